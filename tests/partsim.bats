@@ -336,6 +336,41 @@ free"
 	assert_match "$stderr" $'scenario:3: cut touched nothing\npartsim: again with -s [0-9]+'
 }
 
+@test "partsim run: nothing breaks the net while it delivers what is left" {
+	printf '%s\n' 'wait carried n1 n2 1' 'cut n1 n2' 'at 1h heal' 'wait idle' \
+	    'partition n1 n2' >scenario
+	cat >client <<-'EOF'
+		perl -MIO::Socket::UNIX -e 'my $l = IO::Socket::UNIX->new(Listen => 1,
+		    Local => "net/n2/raft") or die; open(my $r, ">", "ready");
+		    my $s = $l->accept; my $n = 0; while (read($s, my $b, 65536)) {
+		    $n += length $b } open(my $f, ">", "part"); print $f $n; close $f;
+		    rename "part", "got"' &
+		until [ -e ready ]; do partsim -q wait 10ms; done
+		perl -MIO::Socket::UNIX -e 'my $s = IO::Socket::UNIX->new(
+		    Peer => "net/n1/to/n2") or die; print $s "x"; $s->flush;
+		    until (`partsim status n1 n2` =~ /blocked/) { }
+		    print $s "x" x 600000'
+	EOF
+	mkdir -p net/n2
+	run -0 partsim -C net run -n 2 -f scenario sh client
+	wait_until 30 test -e got
+	assert_eq "$(cat got)" 600001
+}
+
+@test "partsim wait idle: a net that is taken down is no answer" {
+	mkdir -p net/n2
+	spawn_ready "$peer" echo net/n2/raft
+	spawn_ready partsim -C net up -n 2
+	spawn "$peer" rtt net/n1/to/n2 1000000
+	partsim -q -C net wait conns n1 n2 1
+	partsim -q -C net at +1h cut n1 n2
+	spawn partsim -C net wait idle
+	local waiter=$spawned
+	partsim -q -C net wait 100ms
+	partsim -q -C net quit
+	wait_status 69 "$waiter"
+}
+
 @test "partsim run: on a terminal pause stops the node alone" {
 	printf '%s\n' 'node n1' 'wait conns n1 n2 1' 'pause n1' 'wait 100ms' \
 	    'resume n1' >scenario

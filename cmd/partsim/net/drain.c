@@ -26,6 +26,22 @@ lift_all(struct link_net *n)
 		}
 }
 
+/*
+ * That no line is scheduled any more is not what somebody waited for; nor must the
+ * scenario go on, and break what is being delivered.
+ */
+static void
+end_waits(struct link_net *n)
+{
+	struct source *s, *next;
+
+	for (s = n->ctl->sources; s != NULL; s = next) {
+		next = s->next;
+		if (s->waiting)
+			source_free(n, s);
+	}
+}
+
 /* Everything has gone on that came from the source before now. */
 static bool
 flow_empty(struct flow *d)
@@ -46,7 +62,9 @@ link_drain(struct link_net *n, struct mono deadline)
 	struct conn *c, *next;
 	struct mono turn;
 
+	end_waits(n);
 	lift_all(n);
+	n->ctl->draining = true;
 	for (struct port *p = n->ports; p != NULL; p = p->next) {
 		while (port_event(n, p))
 			;

@@ -89,6 +89,7 @@ struct control {
 	bool has_seed;			/* of its own: those of scenarios are
 					   left out */
 	enum link_state state;
+	bool draining;			/* nothing is broken any more */
 	char failure[NETCTL_ERR_MAX + 64];
 	int failure_status;
 

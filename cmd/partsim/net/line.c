@@ -46,6 +46,10 @@ obey(struct link_net *n, const struct netctl *c, const char *line,
 	bool past = c->has_at && !c->at_now && base + c->at_ns <= net_now(n);
 	struct answer ignored = { .body = a->body };
 
+	if (n->ctl->draining && !c->shows && c->verb != NETCTL_QUIT) {
+		answer_fail(a, EX_UNAVAILABLE, "the net is being taken down");
+		return;
+	}
 	/* What was scheduled before it and is due comes first. */
 	if (past && n->ctl->scheds_cnt > 0 && n->heap[1]->at_ns <= n->now_ns)
 		past = false;
