@@ -81,6 +81,12 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	done
 }
 
+@test "raftctl: the last try gets the time for its refusal, 69" {
+	fake_node '100 -CLUSTERDOWN there is no leader'
+	run -69 raftctl -W 0.55 put a 1
+	run -69 raftctl -W 0.55 lock l true
+}
+
 @test "snapshot: waits for -W, and no longer" {
 	fake_node '1000000 +OK'
 	run -69 timeout 30 raftctl -W 0.1 snapshot

@@ -34,6 +34,7 @@
 #include "sock.h"
 
 #define NAP_NS		INT64_C(20000000)
+#define FAIR_NS		(NUM_NS_PER_S / 2)
 #define SOON_NS		(2 * NUM_NS_PER_S)
 #define GREET_NS	NUM_NS_PER_S	/* on other machines */
 
@@ -502,10 +503,14 @@ ctl_try(struct ctl *c, const struct words *w, struct mono deadline,
     int64_t timeout_ns, bool *maybe)
 {
 	int64_t left = mono_left_ns(deadline);
+	int64_t fair = c->wait_ns < FAIR_NS ? c->wait_ns : FAIR_NS;
 	struct words copy;
 	redisReply *r = NULL;
 	size_t i;
 
+	/* A last try without time for its answer would turn "no" into "perhaps". */
+	if (!*maybe && left < fair)
+		left = fair;
 	if (left < timeout_ns)
 		timeout_ns = left;
 	c->refused = 0;
