@@ -17,8 +17,19 @@
 #define PATIENCE	2	/* timeouts until a store must have worked */
 #define TIMEOUT_NS	(2 * NUM_NS_PER_S)
 #define AGREE_NS	(15 * NUM_NS_PER_S)
+#define REST_NS		(250 * NUM_NS_PER_MS)
 /* Every command ends: at the latest it is killed. */
 #define FOREVER_NS	(INT64_MAX / 2)
+
+/* A store that is starting or catching up needs the processor more than we. */
+static bool
+try_again(struct run *r, struct mono deadline)
+{
+	if (mono_passed(deadline))
+		return false;
+	r->driver->turn(r, run_now(r) + REST_NS);
+	return true;
+}
 
 /*
  * What the partition changes can only be told of a store that works without
@@ -42,7 +53,7 @@ works(struct run *r)
 			put &= a.base_puts > 0;
 			good &= put && a.no_gets == 0;
 		}
-	} while (!good && !mono_passed(deadline));
+	} while (!good && try_again(r, deadline));
 	r->cut_ns += r->next_due;
 	r->heal_ns += r->next_due;
 	r->end_ns += r->next_due;
@@ -238,7 +249,7 @@ int
 probe_main(struct options *o, char *operands[])
 {
 	static struct run r;
-	int64_t limit;
+	struct mono deadline;
 	char *cut;
 
 	(void)operands;
@@ -253,8 +264,9 @@ probe_main(struct options *o, char *operands[])
 	if (works(&r)) {
 		experiment_run(&r, cut, NULL);
 		load_drain(&r, FOREVER_NS);
-		limit = run_now(&r) + AGREE_NS;
-		while (!(r.equal_digests = agree(&r)) && run_now(&r) < limit)
+		deadline = mono_after(AGREE_NS);
+		while (!(r.equal_digests = agree(&r)) &&
+		    try_again(&r, deadline))
 			;
 	}
 	free(cut);
