@@ -119,9 +119,10 @@ WITH_BIN = DSUTILS_BIN='$(CURDIR)/$(BIN)' PATH="$(CURDIR)/$(BIN):$$PATH"
 # processors; and the files that take longest begin first.
 PROVE = $(WITH_BIN) CPU_LOG='$(CURDIR)/$(B)/cpu' prove --timer --failures \
 	--comments --exec tests/tap.sh --statefile=$(B)/prove
-LONG = $(patsubst %,tests/%.bats,queue_nats_fail queue_nats released examples \
-	cap-demo crash raftnode raftnode_upgrade qpush qpop_run qpop lincheck raftctl \
-	partsim cap-demo_probe qctl partsim_etcd)
+LONG = $(patsubst %,tests/%.bats,cap-demo_probe cap-demo raftctl examples \
+	raftnode_fault raftnode_limit queue_nats_fail queue_nats partsim_shape \
+	raftctl_sure qpop_run cap-demo_stores raftnode_upgrade raftnode crash \
+	raftctl_lock raftctl_machines released) $(AGAINS)
 LONG_FIRST = $(foreach file,$(LONG),$(filter $(file),$(1))) \
 	$(filter-out $(LONG),$(1))
 
@@ -141,7 +142,7 @@ check: deps
 	@rm -rf $(B)/prove $(B)/cpu
 	@mkdir -p $(B)/cpu
 	@$(AGAIN) all $(if $(TESTS),$(filter $(BIN)/%,$(TESTS)),$(UNITS) $(FUZZERS))
-	@$(PROVE) --state=save -j$$((3 * $(JOBS))) $(call LONG_FIRST,\
+	@$(PROVE) --state=save -j$$((5 * $(JOBS))) $(call LONG_FIRST,\
 	    $(or $(TESTS),$(BATS) $(AGAINS) $(UNITS) $(FUZZERS))) || rc=$$?; \
 	    cat $(B)/cpu/*.file | awk '{ t = $$1 + $$2; all += t; \
 		sub(".*/", "", $$3); if (t >= 1) printf "%.0f %s,\n", t, $$3 } \

@@ -77,7 +77,7 @@ teardown_test() {
 		done
 	fi
 	if [ -d "${CPU_LOG-}" ]; then	# what each test took, beside its file's
-		{ echo "$BATS_TEST_DESCRIPTION"; times; } \
+		{ echo "$SECONDS s: $BATS_TEST_DESCRIPTION"; times; } \
 		    >>"$CPU_LOG/${BATS_TEST_FILENAME##*/}.tests"
 	fi
 	for file in "$san_log".*; do

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2016,SC2034,SC2154	# for those who load it
-# raft: clusters of real nodes, for raftnode.bats, raftctl.bats and the torture.
+# raft: clusters of real nodes, for the tests and the torture.
 # Loaded behind helpers.
 #
 #	setup_raft		for setup(): setup_test(), and $RAFT_DIR
@@ -12,7 +12,7 @@
 #	agreed			do all nodes have the same digest?
 #	info N FIELD		of INFO
 #	fake_node TEXT ...	a node that is none, see there
-#	load SECS [option ...]	clients in the background; history in $history
+#	load_start SECS [...]	clients in the background; history in $history
 
 T=0.3		# the default election timeout
 
@@ -100,7 +100,7 @@ build_load() {
 	load=$out
 }
 
-load() {
+load_start() {
 	history=$BATS_TEST_TMPDIR/history.tsv
 	"$load" -C "$RAFT_DIR" -W "$1" "${@:2}" >"$history" \
 	    2>"$BATS_TEST_TMPDIR/load.err" 3>&- &

@@ -21,8 +21,6 @@ tcp_of() {
 	done
 }
 
-now_ms() { echo $(($(now_us) / 1000)); }
-
 kill_all() {
 	local i
 	for ((i = 1; i <= nodes; i++)); do node_kill KILL "$i"; done

@@ -108,7 +108,7 @@ level() { [ "$(info "$1" level)" = "$2" ]; }
 	wait_until 30 holds
 	spawn raftctl -W 1h elect -t 20s -m standby job sleep 1000
 	wait_until 30 waits
-	load 1000
+	load_start 1000
 	watch_digests
 	wait_until 30 compared 1
 	step 1 new

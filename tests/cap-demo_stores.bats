@@ -1,0 +1,140 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154	# bats sets status, output, stderr
+# Stores that are not ours: a real etcd of three members, a real Redis primary
+# with a replica, asked as cap-demo(1) tells.
+
+bats_require_minimum_version 1.8.0
+load helpers
+
+setup_file() {
+	PEERS=$("$BATS_TEST_DIRNAME/peers.sh" etcd-server etcd-client \
+	    redis-server redis-tools)
+	export PEERS
+}
+
+setup() {
+	setup_test
+	export PATH=$PATH:$PEERS ETCDCTL_API=3 PARTSIM_NET=$PWD/net
+	free_ports 10
+	base=$port
+}
+
+# The N-th cap-demo probe of the page, with the ports of this test; further
+# arguments are put behind.
+recipe() {
+	local n=$1
+	shift
+	perl -e '
+	    my ($n, $base, $page) = splice @ARGV, 0, 3;
+	    open(F, "<", $page) or die;
+	    my $text = join "", <F>;
+	    my @found = $text =~ /^(cap-demo probe .*?)\n\.Ed/msg;
+	    my $r = $found[$n - 1];
+	    $r =~ s/\\e/\\/g;
+	    $r =~ s/127\.0\.0\.1:237(\d)/"127.0.0.1:" . ($base + $1)/ge;
+	    $r =~ s/6379/$base + 1/ge;
+	    $r =~ s/6380/$base + 2/ge;
+	    print $r' "$n" "$base" "$BATS_TEST_DIRNAME/../man/cap-demo.1" >recipe
+	printf ' "$@"\n' >>recipe
+	cat recipe
+	bash recipe "$@"
+}
+
+# What stores of others do in time depends on the machine: one run out of four
+# that ends with this status and shows all of these is proof enough.  All of
+# them are in the file "runs".
+# proves recipe status regex ... [-- argument ...]
+proves() {
+	local n=$1 want=$2 seed regex missing regexes=()
+	shift 2
+	while [ $# -gt 0 ] && [ "$1" != -- ]; do
+		regexes+=("$1")
+		shift
+	done
+	for seed in 7 8 9 10; do
+		run recipe "$n" -s $seed "${@:2}"
+		printf '%s\n' "$output" >>runs
+		missing=''
+		[ "$status" -eq "$want" ] || missing="status $want"
+		for regex in "${regexes[@]}"; do
+			[[ $output =~ $regex ]] || missing=$regex
+		done
+		[ -n "$missing" ] || return 0
+		echo "seed $seed does not show: $missing"
+	done
+	return 1
+}
+
+start_etcd() {
+	local i cluster=''
+	spawn_ready partsim up -s 42 -n 3
+	for i in 1 2 3; do
+		partsim -q node n$i listen tcp:127.0.0.1:$((base + 3 + i)) \
+		    to tcp:127.0.0.1:$((base + 6 + i))
+		cluster+=,n$i=http://127.0.0.1:$((base + 3 + i))
+	done
+	for i in 1 2 3; do
+		spawn etcd --name n$i --data-dir "$PWD/d$i" \
+		    --listen-peer-urls http://127.0.0.1:$((base + 6 + i)) \
+		    --initial-advertise-peer-urls http://127.0.0.1:$((base + 3 + i)) \
+		    --listen-client-urls http://127.0.0.1:$((base + i)) \
+		    --advertise-client-urls http://127.0.0.1:$((base + i)) \
+		    --initial-cluster "${cluster#,}" --unsafe-no-fsync
+		partsim -q node n$i pid "$spawned"
+	done
+	for i in 1 2 3; do
+		wait_until 20 etcdctl --endpoints 127.0.0.1:$((base + i)) \
+		    --command-timeout=1s put warm up
+	done
+}
+
+cli() { redis-cli -p $((base + $1)) "${@:2}"; }
+linked() { cli 2 info replication | grep -q master_link_status:up; }
+written() { [ "$(cli 1 set warm up)" = OK ]; }
+
+# start_redis arguments for the primary
+start_redis() {
+	spawn_ready partsim up -s 42 -n 2
+	partsim -q node n1 listen tcp:127.0.0.1:$((base + 5)) \
+	    to tcp:127.0.0.1:$((base + 1))
+	mkdir d1 d2
+	spawn redis-server --port $((base + 1)) --dir "$PWD/d1" --save '' \
+	    --repl-diskless-sync-delay 0 --repl-ping-replica-period 1 "$@"
+	partsim -q node n1 pid "$spawned"
+	spawn redis-server --port $((base + 2)) --dir "$PWD/d2" --save '' \
+	    --replicaof 127.0.0.1 $((base + 5))
+	partsim -q node n2 pid "$spawned"
+	wait_until 20 linked
+	wait_until 10 written
+}
+
+# bats test_tags=slow
+@test "cap-demo probe of etcd: linearizable CP, serializable reads neither" {
+	start_etcd
+	proves 1 0 $'\nStrong operations stayed right, but n[123] [(]isolated side[)]' \
+	    $'\nstrong: behaved CP in this run\n' \
+	    $'\neventual: behaved neither CP nor AP in this run\n' \
+	    'all nodes returned the same' -- -W 16s --timeout 3s
+	run ! grep 'stale strong reads: [1-9]' runs
+}
+
+# bats test_tags=slow
+@test "cap-demo probe of Redis: replica reads are AP" {
+	start_redis
+	proves 2 0 $'\nEventual operations were answered on every side, but' \
+	    $'\neventual: behaved AP in this run\n' -- -W 8s
+}
+
+# bats test_tags=slow
+@test "cap-demo probe of Redis: WAIT is neither, and reads go back in time" {
+	start_redis
+	# Not every violation has a name.
+	proves 3 1 $'\nstrong: behaved neither CP nor AP in this run\n' \
+	    '(new/old inversion|stale read)' -- -W 10s --timeout 3s
+}
+
+# bats test_tags=slow
+@test "cap-demo probe of Redis: min-replicas and reads of the primary are CP" {
+	start_redis --min-replicas-to-write 1 --min-replicas-max-lag 2
+	proves 4 0 $'\nstrong: behaved CP in this run\n' -- -W 16s --timeout 3s
+}

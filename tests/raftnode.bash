@@ -1,0 +1,37 @@
+# shellcheck shell=bash disable=SC2034,SC2154	# for those who load it
+# raftnode: what its test files share.  Loaded after helpers and raft.
+
+setup_file() {
+	[ -x "${DSUTILS_BIN:-build/bin}/raftnode" ] || skip 'no libraft'
+	build_load "$BATS_FILE_TMPDIR/load"
+	"$BATS_TEST_DIRNAME/peers.sh" redis-tools >/dev/null
+}
+
+setup() {
+	setup_test
+	export RAFT_DIR=$BATS_TEST_TMPDIR/raft
+	load=$BATS_FILE_TMPDIR/load
+	peers=$(cd "$BATS_TEST_DIRNAME/.." && pwd)/build/peers/bin
+}
+
+teardown() {
+	stop "${spawn_pids[@]}"
+	[ -z "${mounted-}" ] || umount -q "$mounted" || umount -ql "$mounted" || :
+	teardown_test
+}
+
+cli() { "$peers/redis-cli" -s "$RAFT_DIR/$1/client" "${@:2}"; }
+
+# Two nodes or more with different histories are together: one stops and says why.
+noticed() {
+	local i
+	for i in 1 2 3; do
+		! grep -q 'from an older copy' "${node_err[i]}" || return 0
+	done
+	return 1
+}
+
+nap_ms() {
+	local until=$(($(now_us) + $1 * 1000))
+	while [ "$(now_us)" -lt "$until" ]; do nap; done
+}

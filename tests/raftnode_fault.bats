@@ -1,0 +1,513 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2034,SC2154	# for raft.bash; bats sets the others
+# raftnode when processes, links, clocks and disks fail.
+
+bats_require_minimum_version 1.8.0
+load helpers
+load raft
+load raftnode
+
+# How soon is told by unit/raft_fixture_test, in virtual time, and the bench.
+write_soon() { raftctl -W 30 put soon "$RANDOM"; }
+
+@test "raftnode: the leader is killed, writes go on" {
+	local l
+	cluster 3
+	raftctl put before 1
+	l=$(leader)
+	node_kill KILL "${l#n}"
+	run -0 raftctl -W 30 put after 1
+	assert_eq "$(raftctl get before)" 1
+	node_start "${l#n}"
+	wait_until 30 agreed
+	grep -q 'start.*election' "${node_err[@]}"
+	grep -q 'event\|leader id=' "${node_err[@]}"
+}
+
+@test "raftnode: the isolated leader refuses, the others go on" {
+	local l
+	cluster_links 3
+	l=$(leader)
+	partsim -q isolate "$l"
+	run -0 raftctl -i "$(other_than "$l")" -W 30 put a majority
+	run raftctl -i "$l" -W 1 put a minority
+	[[ $status -eq 69 || $status -eq 79 ]]
+	run -69 raftctl -i "$l" -W 0.5 get a
+	grep -q 'unable to contact majority of cluster -> step down' \
+	    "${node_err[${l#n}]}"
+	grep -q 'grant vote' "${node_err[@]}"
+	partsim -q heal
+	run -0 write_soon
+	wait_until 30 agreed
+	assert_eq "$(raftctl get a)" majority
+}
+
+other_than() {
+	local i
+	for ((i = 1; i <= nodes; i++)); do
+		[ "n$i" = "$1" ] || { echo "n$i"; return; }
+	done
+}
+
+@test "raftnode: a write that was under way when the leader was cut off is UNKNOWN" {
+	local l
+	cluster_links 3
+	unknown() {
+		partsim -q heal
+		l=$(leader)
+		partsim -q isolate "$l"
+		cli "$l" SET a 1 | grep -q '^UNKNOWN'
+	}
+	wait_until 30 unknown
+	partsim -q heal
+	run -0 write_soon
+}
+
+@test "raftnode: a write that was passed on to a leader that sleeps is UNKNOWN" {
+	local l said
+	cluster 3
+	unknown() {
+		l=$(leader)
+		node_kill STOP "${l#n}"
+		said=$(cli "$(other_than "$l")" SET a 1)
+		node_kill CONT "${l#n}"
+		[[ $said = UNKNOWN* ]]
+	}
+	wait_until 30 unknown
+}
+
+# n1 leads, and has the patience of a minute: cut off, it goes on believing so.
+@test "raftnode: linear reads are right where a leader does not know that it was deposed" {
+	local f
+	raftctl init -n 3
+	export PARTSIM_NET=$RAFT_DIR
+	spawn_ready partsim up -s 42 -n 3
+	node_options=(--links) nodes=3
+	node_start 1 -e 60s
+	node_start 2
+	node_start 3
+	wait_until 30 raftctl -q transfer n1
+	raftctl put a old
+	leveled() { [ "$(info 1 level)" = 1 ]; }
+	wait_until 30 leveled
+	assert_eq "$(cli n1 LOCK job holder 60000)" 1
+	assert_eq "$(cli n1 LOCK job me 60000)" 0
+	partsim -q isolate n1
+	raftctl -i n2 -W 30 put a new
+	assert_eq "$(info 1 role)" leader
+	run -69 raftctl -i n1 -W 0.5 get a
+	assert_eq "$(raftctl -i n1 -c leader get a)" old
+	run -69 raftctl -i n1 -W 0.5 member
+	run -124 timeout 1 "$peers/redis-cli" -s raft/n1/client KEEPALIVE job me
+	# A follower that is cut off knows old values, and tells them only if stale
+	# ones will do.
+	partsim -q heal
+	raftctl -W 30 put a older
+	wait_until 30 agreed
+	f=$(other)
+	partsim -q isolate "$f"
+	raftctl -i "$(other_than "$f")" -W 30 put a newest
+	assert_eq "$(raftctl -i "$f" -c stale get a)" older
+	run -69 raftctl -i "$f" -W 0.5 -c leader get a
+	run -69 raftctl -i "$f" -W 0.5 get a
+}
+
+# The others have what was written last, but hear only with the next heartbeat
+# that it is committed; until one of them has committed an entry of its own, 200 ms
+# after it was elected, it cannot know.
+@test "raftnode: a new leader answers once it knows what was acknowledged before" {
+	local l
+	cluster_links 3 -b 500ms -e 1s
+	raftctl -W 30 put a old
+	wait_until 30 agreed
+	partsim -q delay all all 100ms
+	l=$(leader)
+	raftctl -i "$l" -W 30 put a new
+	node_kill KILL "${l#n}"
+	assert_eq "$(raftctl -c leader -W 30 get a)" new
+}
+
+# libraft makes its seed of rand(), which nodes that start together may share.
+@test "raftnode: nodes with the same seed do not vote against each other for ever" {
+	! sanitized || skip 'not with a sanitizer'
+	echo 'int rand(void); int rand(void) { return 7; }' >same.c
+	${CC:-cc} -shared -fPIC -o same.so same.c
+	LD_PRELOAD=$PWD/same.so cluster_links 3 -b 500ms -e 1s
+	partsim -q delay all all 100ms
+	run -0 leader
+	node_kill KILL "${output#n}"
+	run -0 raftctl -W 60 put a 1
+}
+
+@test "raftnode: with --links nothing goes past the links" {
+	local i
+	raftctl init -n 3
+	node_options=(--links)
+	for i in 1 2 3; do node_start $i; done
+	run -69 raftctl -W 2 wait
+	spawn_ready partsim -C "$RAFT_DIR" up -n 3
+	run -0 raftctl -W 30 put a 1
+}
+
+@test "raftnode: three of five go on, two do not" {
+	cluster_links 5
+	partsim -q partition n1,n2 n3,n4,n5
+	run -0 raftctl -i n4 -W 30 put a 1
+	run -69 raftctl -i n1 -W 1 get a
+	partsim -q heal
+	run -0 write_soon
+	wait_until 30 agreed
+}
+
+@test "raftnode: histories under cuts are linearizable" {
+	local l i
+	cluster_links 3
+	load_start 5
+	l=$(leader)
+	partsim -q isolate "$l"
+	raftctl -i "$(other_than "$l")" put moved 1
+	partsim -q heal
+	l=$(leader)
+	partsim -q oneway "$l" "$(other_than "$l")"
+	partsim -q wait 700ms
+	partsim -q heal
+	partsim -q partition bridge
+	partsim -q wait 500ms
+	partsim -q heal
+	load_judge
+	run -0 write_soon
+	wait_until 30 agreed
+}
+
+@test "raftnode: histories under kill -9 are linearizable" {
+	local i n
+	RANDOM=7
+	cluster 3
+	load_start 5
+	for i in 1 2 3; do
+		n=$((RANDOM % 3 + 1))
+		node_kill KILL "$n"
+		nap_ms $((RANDOM % 800))
+		node_start "$n"
+		nap_ms $((RANDOM % 500))
+	done
+	load_judge
+	wait_until 30 agreed
+}
+
+@test "raftnode: a leader that slept does not answer with old values" {
+	local l i
+	cluster 3
+	load_start 5
+	for i in 1 2; do
+		l=$(leader)
+		node_kill STOP "${l#n}"
+		nap_ms 900
+		node_kill CONT "${l#n}"
+		nap_ms 500
+	done
+	load_judge
+	wait_until 30 agreed
+}
+
+@test "raftnode: below its reserve a leader refuses to grow" {
+	cluster 1 -r 1000000G
+	full() { cli n1 SET a 1 | grep -q NOSPACE; }
+	wait_until 30 full
+	run -75 raftctl put a 1
+	assert_match "$stderr" NOSPACE
+	run -1 raftctl del a
+	run -1 raftctl get a
+}
+
+@test "raftnode: a leader whose disk is full hands over to one that has room" {
+	raftctl init -n 3
+	node_start 1 -r 1000000G
+	node_start 2 -r 1000000G
+	node_start 3
+	nodes=3
+	raftctl -W 30 wait
+	raftctl -W 30 transfer n1
+	leads() { [ "$(leader)" = n3 ]; }
+	wait_until 30 leads
+	run -0 raftctl -W 30 put a 1
+	grep -q 'handing_over to=n3' "${node_err[1]}" "${node_err[2]}"
+}
+
+@test "raftnode: what is done needs no room when it is asked for again" {
+	cluster 1
+	ask() { run talk 1 < <(printf 'REQ me %s SET a 1\r\n' "$1"); }
+	ask 1
+	assert_match "$output" '^.OK'
+	node_kill TERM 1
+	wait_status 0 "${node_pid[1]}"
+	node_start 1 -r 1000000G
+	raftctl wait
+	full() { raftctl status | grep -q '^n1: its disk is full'; }
+	wait_until 30 full
+	run -69 raftctl status
+	ask 1
+	assert_match "$output" '^.OK'
+	ask 2
+	assert_match "$output" '^-NOSPACE'
+}
+
+@test "raftnode: a disk that fails ends the node" {
+	local f
+	cluster 3
+	f=$(other) f=${f#n}
+	rm -r "raft/n$f/data/log"
+	# Whoever is to lead writes its term down first.
+	raftctl -W 5 transfer "n$f" || :
+	wait_status 74 "${node_pid[f]}"
+	grep -q 'disk_error' "${node_err[f]}"
+	run -0 raftctl -W 30 put a 1
+}
+
+# The kernel tells each error once, to whoever syncs next.
+@test "raftnode: an error of the disk during a snapshot ends the node" {
+	local i
+	raftctl init -n 1
+	DSUTILS_FAULT=range:1:EIO node_start 1
+	for i in {1..10}; do
+		head -c 1000000 /dev/zero | raftctl -W 30 put "k$i" || break
+	done
+	raftctl snapshot || :
+	raftctl -W 1 put last 1 || :
+	wait_status 74 "${node_pid[1]}"
+	run ! compgen -G 'raft/n1/data/log/snapshot-*'
+	node_start 1
+	run -0 raftctl -W 30 get k1
+}
+
+@test "raftnode: a full disk refuses nobody who waits for a lock" {
+	cluster 1
+	leveled() { [ "$(info 1 level)" = 1 ]; }
+	wait_until 30 leveled
+	run -0 talk 1 <<<$'LOCK l a 60000\r\nLOCK l b 60000\r'
+	node_kill TERM 1
+	wait_status 0
+	node_start 1 -r 1000000G
+	raftctl -W 30 wait
+	run -0 talk 1 <<<$'LOCK l c 60000\r\nLOCK l b 60000\r'
+	assert_match "$output" $'^-NOSPACE .*\n:0\r$'
+}
+
+# libraft cannot delete this one.
+@test "raftnode: a snapshot that libraft cannot store ends the node" {
+	local i log=raft/n1/data/log
+	cluster 1
+	for i in 1 2; do
+		raftctl put a $i
+		raftctl snapshot
+	done
+	mkdir $log/snapshot-1-1-1
+	touch $log/snapshot-1-1-1.meta
+	raftctl put a 3
+	run -69 raftctl snapshot
+	wait_status 74 "${node_pid[1]}"
+	rmdir $log/snapshot-1-1-1
+	node_start 1
+	run -0 raftctl -W 30 get a
+	assert_eq "$output" 3
+}
+
+@test "raftnode: a full disk loses nothing that was acknowledged" {
+	full_disk n1
+}
+
+@test "raftnode: a follower with a full disk holds up nobody" {
+	full_disk n2
+}
+
+# The disk of n1 fills up while this one leads, at first.
+full_disk() {	# leader
+	local i n
+	[ "$(id -u)" -eq 0 ] || skip 'needs root for a small file system'
+	raftctl init -n 3
+	mkdir -p raft/n1/data/log
+	mount -t tmpfs -o size=40m none raft/n1/data/log 2>/dev/null ||
+	    skip 'cannot mount'
+	mounted=$PWD/raft/n1/data/log
+	node_options=(-r 0 --snapshot-entries 100000)
+	nodes=3
+	for i in 1 2 3; do node_start "$i"; done
+	raftctl -W 30 wait
+	[ "$(leader)" = "$1" ] || raftctl transfer "$1"
+	head -c 1000000 /dev/zero >big
+	for ((n = 0; n < 60; n++)); do
+		raftctl -W 3 put "k$((n % 4))" <big || break
+	done
+	run -0 raftctl -W 30 put last 1
+	# n1 has noticed, and lives: there may be room again.
+	wait_until 30 grep -q 'disk_full message="retry' "${node_err[1]}"
+	assert_eq "$(raftctl -W 30 get last)" 1
+	run -0 mount -o remount,size=400m "$mounted"
+	wait_until 60 agreed
+	dead "${node_pid[1]}" && return 1
+	for i in 1 2 3; do
+		node_kill KILL "$i" || :
+	done
+	# A child that was saving the state ends a little later.
+	wait_until 30 umount -q "$mounted"
+	mounted=
+}
+
+@test "raftnode: a change of members that takes long holds up nobody else" {
+	local f change
+	begun() { cli n1 MEMBER ADD n4 | grep -q BUSY; }
+	# n4 counts as there for as long as the leader's patience.
+	raftctl -q init -n 3
+	node_start 1 -e 60s
+	for i in 2 3; do node_start $i -e 2s; done
+	nodes=3
+	wait_until 30 raftctl -q transfer n1
+	raftctl put a 1
+	raftctl member add n4
+	node_start 4
+	nodes=4
+	wait_until 30 agreed
+	f=$(other)
+	node_kill STOP 4
+	raftctl put a 2
+	raftctl -q -i "$f" -W 30 member promote n4 &
+	change=$!
+	wait_until 10 begun
+	assert_eq "$(raftctl -i "$f" -W 3 get a)" 2
+	kill -0 "$change"
+	node_kill CONT 4
+	wait "$change"
+}
+
+@test "raftnode: members come, learn, vote and go" {
+	cluster 3
+	raftctl put a 1
+	run -0 raftctl member add n4
+	assert_match "$(raftctl member list)" 'n4.learner'
+	# It is not there: it cannot be made a voter.
+	run -65 raftctl -W 3 member promote n4
+	assert_match "$stderr" 'n4|answer'
+	node_start 4
+	nodes=4
+	wait_until 30 raftctl -W 30 member promote n4
+	wait_until 30 agreed
+	run -0 raftctl status
+	assert_match "$output" '4 voters, a majority is 3, 4 answer'
+	assert_match "$output" 'warning: 4 voters'
+	run -65 raftctl member add n4
+	run -0 raftctl member demote n4
+	run -0 raftctl member remove n4
+	assert_eq "$(raftctl member list | wc -l)" 3
+	run -65 raftctl member remove n9
+	assert_eq "$(raftctl get a)" 1
+}
+
+# The last command is answered before a majority can have the one before it.
+@test "raftnode: MEMBER LIST has no change that may still be lost" {
+	cluster 3
+	run -0 talk "$(leader | tr -d n)" \
+	    <<<$'READCONSISTENCY stale\r\nMEMBER ADD n4\r\nMEMBER LIST\r'
+	assert_match "$output" '^\+OK[[:space:]]+\+OK[[:space:]]+\*3'
+	assert_eq "$(raftctl member | wc -l)" 4
+}
+
+# Killed between the two steps of an addition, when it notes the first one.
+@test "raftnode: a member that is half added keeps its address" {
+	local add='MEMBER ADD n4=tcp:127.0.0.1'
+	cluster 1
+	leveled() { [ "$(info 1 level)" = 1 ]; }
+	wait_until 30 leveled
+	node_kill TERM 1
+	wait_status 0 "${node_pid[1]}"
+	DSUTILS_FAULT=write:2:kill node_start 1
+	raftctl -W 30 wait
+	run talk 1 <<<"$add:7001"$'\r'
+	wait_status 137 "${node_pid[1]}"
+	node_start 1
+	assert_match "$(raftctl -W 30 member)" 'n4.spare'
+	run talk 1 <<<"$add:7002"$'\r'
+	assert_match "$output" '^-ERR .*7001; remove it first'
+	run talk 1 <<<"$add:7001"$'\r'
+	assert_match "$output" '^\+OK'
+}
+
+# A voter would notice by itself.
+@test "raftnode: a learner that was removed knows no leader any more" {
+	cluster 1
+	raftctl member add n2
+	node_start 2
+	follows() { [ "$(info 2 leader)" = "$1" ]; }
+	wait_until 30 follows n1
+	raftctl member remove n2
+	wait_until 30 follows ''
+	assert_eq "$(info 2 role)" learner
+}
+
+@test "raftnode: has room for a new member, whoever was one before" {
+	cluster 1
+	perl -MIO::Socket::UNIX -e '
+	    my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
+	    for my $n (10 .. 42) {
+		for (qw(ADD REMOVE)) {
+			print $s "MEMBER $_ n$n\r\n";
+			<$s> =~ /OK/ or die;
+		}
+	    }'
+	raftctl member add n2
+	node_start 2
+	wait_until 30 raftctl -q member promote n2
+}
+
+# bats test_tags=slow
+@test "raftnode: reads are answered after any number of voters" {
+	local i
+	cluster 1
+	for i in {2..34}; do
+		raftctl -W 30 member add "n$i"
+		node_start "$i"
+		wait_until 30 raftctl -q member promote "n$i"
+		run -1 raftctl -i n1 get nothing
+		[ "$i" -eq 34 ] || raftctl -W 30 member remove "n$i"
+		[ "$i" -eq 34 ] || node_kill KILL "$i"
+	done
+}
+
+@test "raftnode: no change of members without a majority afterwards" {
+	local l a b
+	cluster 3
+	l=$(leader)
+	a=$(other)
+	for b in n1 n2 n3; do [ "$b" = "$l" ] || [ "$b" = "$a" ] || break; done
+	node_kill STOP "${b#n}"
+	nap_ms 700		# longer than silence counts as presence
+	run -65 raftctl -i "$l" member remove "$a"
+	assert_match "$stderr" 'a majority is 2, and 1 answer'
+	node_kill CONT "${b#n}"
+	run -0 write_soon
+}
+
+@test "raftnode: a member joins while a link is cut" {
+	local l f
+	cluster_links 3
+	l=$(leader) f=$(other)
+	partsim -q node n4
+	partsim -q cut "$l" "$f"
+	raftctl -W 30 put a 1
+	run -0 raftctl -W 30 member add n4
+	node_start 4
+	nodes=4
+	wait_until 30 raftctl -W 30 member promote n4
+	partsim -q heal
+	run -0 write_soon
+	wait_until 30 agreed
+}
+
+@test "raftnode: leadership is handed over" {
+	local f
+	cluster 3
+	f=$(other)
+	run -0 raftctl transfer "$f"
+	assert_eq "$(leader)" "$f"
+	run -0 raftctl transfer
+	[ "$(leader)" != "$f" ]
+}
