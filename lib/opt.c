@@ -240,14 +240,14 @@ bool
 opt_looks_taken(const struct opt_set *set, const char *word)
 {
 	const struct opt *o;
-	bool is_long = strncmp(word, "--", 2) == 0;
+	/* Of a long name, which may be abbreviated. */
+	size_t len = strncmp(word, "--", 2) == 0 ? strcspn(word + 2, "=") : 0;
 
 	if (word[0] != '-' || word[1] == '\0')
 		return false;
 	for (o = set->options; o->name != NULL; o++)
-		if (taken(set, o) && (is_long ? strcspn(word + 2, "=") ==
-		    strlen(o->name) && strncmp(word + 2, o->name,
-		    strlen(o->name)) == 0 : word[1] == o->id))
+		if (taken(set, o) && (len > 0 ?
+		    strncmp(word + 2, o->name, len) == 0 : word[1] == o->id))
 			return true;
 	return false;
 }

@@ -320,6 +320,7 @@ newline!'
 	run -64 raftctl del k -F job:99
 	assert_match "$stderr" '^raftctl: -F: options go before'
 	run -64 raftctl del k --old theirs
+	run -64 raftctl del k --fen job:99
 	run -64 raftctl del k -W 1
 	run -64 raftctl put k -t10
 	run -64 raftctl cas -o precious k -t 10

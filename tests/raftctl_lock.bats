@@ -318,6 +318,13 @@ echo ${#p}'\'' | cat\r'
 	assert_file log $'first\n5'
 }
 
+@test "watch: -- may come before the command" {
+	cluster 1
+	raftctl put conf one
+	run -0 raftctl watch -n 1 conf -- cat
+	assert_eq "$output" one
+}
+
 @test "watch: changes that are no longer kept do no harm to a command" {
 	cluster 1
 	raftctl put k first

@@ -169,6 +169,7 @@ next_change(struct ctl *c, const char *key, int64_t from, int64_t *last)
 int
 ctl_follow(struct ctl *c, int argc, char *argv[])
 {
+	char **command = argv + 1;
 	int64_t from, last = -1, rev;
 	uint64_t done = 0;
 	int rc = EX_OK;
@@ -178,14 +179,14 @@ ctl_follow(struct ctl *c, int argc, char *argv[])
 	if (c->json || c->has_rev || c->how.kind != FRAME_DELIM ||
 	    c->how.delim != '\n')
 		errx(EX_USAGE, "watch with a command takes only -n");
-	if (strcmp(argv[1], "--") == 0)
-		argv++;
-	if (argv[1] == NULL)
+	if (strcmp(command[0], "--") == 0)
+		command++;
+	if (command[0] == NULL)
 		ctl_usage();
 	c->consistency = NULL;		/* an older value would be the last */
 	from = ctl_number(c, "REVISION", 0) + 1;
 	for (;;) {
-		rev = run_newest(c, argv[0], argv + 1, last, &rc);
+		rev = run_newest(c, argv[0], command, last, &rc);
 		done += rev != last;
 		last = rev;
 		if (c->count != 0 && done >= c->count)
