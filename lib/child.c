@@ -268,13 +268,19 @@ child_foreground(void)
 	return ours;
 }
 
+bool
+child_has_signal(int sig, int code)
+{
+	return code == SI_KERNEL && (sig != SIGHUP || getsid(0) != getpid());
+}
+
 void
 child_signal(pid_t pid, int sig)
 {
 	pid_t *pids = NULL, group = getpgid(pid);
 	ssize_t cnt;
 
-	if (group != getpgrp()) {
+	if (group == pid || group == -1) {
 		(void)kill(-pid, sig);
 		return;
 	}
@@ -335,6 +341,17 @@ struct process {
 static pid_t *strangers;
 static size_t strangers_cnt;
 
+/* A process whose first thread has ended is shown as a zombie, and runs on. */
+static bool
+has_threads(const char *after_name)
+{
+	const char *p = after_name;
+
+	for (int field = 2; p != NULL && field < 20; field++)
+		p = strchr(p + 1, ' ');
+	return p != NULL && strtol(p, NULL, 10) > 1;
+}
+
 /* 1: a living process; 0: it has ended, as zombies have; -1 with errno. */
 static int
 read_process(const char *pid, struct process *p)
@@ -353,7 +370,7 @@ read_process(const char *pid, struct process *p)
 	text[n] = '\0';
 	/* The name before may hold anything: PID (NAME) STATE PARENT */
 	if ((after = strrchr(text, ')')) == NULL || strlen(after) < 5 ||
-	    after[2] == 'Z' || after[2] == 'X')
+	    after[2] == 'X' || (after[2] == 'Z' && !has_threads(after)))
 		return 0;
 	p->pid = (pid_t)strtol(pid, NULL, 10);
 	p->parent = (pid_t)strtol(after + 4, NULL, 10);

@@ -63,8 +63,15 @@ int	child_shell_status(int status);
 bool	child_foreground(void);
 
 /*
- * To a command that has not been waited for: its process group, or, if that is
- * ours, the command and what it started in our group.
+ * Did the terminal send this signal to all of our process group, so that a
+ * command in the foreground has it already?  code is its si_code.  A hangup
+ * goes to the leader of the session alone.  Safe in a signal handler.
+ */
+bool	child_has_signal(int sig, int code);
+
+/*
+ * To a command that has not been waited for: its process group, or, if it shares
+ * one, the command and what it started in that group.
  */
 void	child_signal(pid_t pid, int sig);
 

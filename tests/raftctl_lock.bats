@@ -32,6 +32,50 @@ setup() { setup_raft; }
 	run -0 raftctl -W 0 lock l true
 }
 
+@test "lock: kill -9 of the job ends what has left its process group, too" {
+	cluster 1
+	echo 'timeout 600 sh -c "echo \$\$ >pid; exec sleep 600"; :' >job
+	terminal
+	keys 'raftctl lock l sh job\r'
+	wait_until 30 test -s pid
+	keys '\032'
+	sees 'Stopped'
+	keys 'kill -9 %%1\r'
+	wait_until 10 dead "$(cat pid)"
+}
+
+@test "lock: a hangup reaches the command when no shell is there to pass it on" {
+	local program
+	cluster 1
+	echo 'echo $$ >pid; exec sleep 600' >job
+	for program in 'raftctl lock -t 1h l' 'partsim -C net run' \
+	    'lincheck record -o h read k -'; do
+		terminal "$program sh job"
+		wait_until 30 test -s pid
+		kill -KILL "$terminal_pid"
+		wait_until 10 dead "$(cat pid)"
+		rm pid keyboard
+	done
+	run -0 raftctl -W 30 lock l true
+}
+
+@test "lock: a process whose first thread has ended is ended, too" {
+	cluster 1
+	${CC:-cc} -pthread -o headless -x c - <<-'EOF'
+		#include <pthread.h>
+		#include <unistd.h>
+		static void *rest(void *arg) { pause(); return arg; }
+		int main(void) {
+			pthread_t t;
+			alarm(60);
+			pthread_create(&t, NULL, rest, NULL);
+			pthread_exit(NULL);
+		}
+	EOF
+	run -0 raftctl lock l sh -c './headless >/dev/null &
+	    until grep -q ") Z" /proc/$!/stat; do sleep $poll; done'
+}
+
 @test "lock: a command that stops by itself gives the prompt back" {
 	cluster 1
 	terminal

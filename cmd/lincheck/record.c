@@ -77,7 +77,7 @@ on_signal(int sig, siginfo_t *si, void *context)
 	if (sig == SIGCHLD)
 		return;
 	caught = sig;
-	by_key = si->si_code == SI_KERNEL;
+	by_key = child_has_signal(sig, si->si_code);
 }
 
 enum { FAIL_STATUS = 256, KEEP_EMPTY, NIL_STATUS };

@@ -40,7 +40,7 @@ on_signal(int sig, siginfo_t *si, void *context)
 	(void)context;
 	if (sig == SIGCHLD)
 		child_changed = 1;
-	else if (!in_front || si->si_code != SI_KERNEL)
+	else if (!in_front || !child_has_signal(sig, si->si_code))
 		caught = sig, caught_cnt++;
 	/* Else it was a key, which the command has got and decides about. */
 	if (net != NULL)

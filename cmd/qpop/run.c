@@ -97,11 +97,13 @@ send_signal(const struct slot *s, int sig)
 static void
 pass_on(struct run *r, const struct signalfd_siginfo *si)
 {
+	int sig = (int)si->ssi_signo;
+
 	for (unsigned int i = 0; i < r->o->jobs; i++) {
 		struct slot *s = &r->slots[i];
 
-		if (send_signal(s, s->foreground && si->ssi_code == SI_KERNEL ?
-		    0 : (int)si->ssi_signo))
+		if (send_signal(s, s->foreground &&
+		    child_has_signal(sig, si->ssi_code) ? 0 : sig))
 			s->put_back = true;
 	}
 }

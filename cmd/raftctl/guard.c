@@ -279,9 +279,10 @@ not_started(struct lease *l, pid_t pid, const char *name)
 }
 
 /*
- * It stays in raftctl's session, or the command could not be stopped and continued
- * from a terminal.  With a command in the foreground it stays in the process group,
- * too: a parent in another one would count as a shell that can continue it.
+ * It leaves raftctl's process group, so that it outlives "kill -9 %1".  To the
+ * kernel, a parent in another group of the same session is a shell that can
+ * continue a stopped command.  That is right for a command with its own group;
+ * with one in the foreground the guardian leaves the session, too.
  */
 static _Noreturn void
 guard(struct lease *l, struct renewal *r, char *argv[], int alive, int news)
@@ -303,8 +304,7 @@ guard(struct lease *l, struct renewal *r, char *argv[], int alive, int news)
 		not_started(l, pid, argv[0]);
 	atomic_store(&l->command, pid);
 	(void)!write(news, "", 1);
-	if (!l->foreground)
-		(void)setpgid(0, 0);
+	(void)(l->foreground ? setsid() : setpgid(0, 0));
 	(void)prctl(PR_SET_NAME, "lock-guardian");
 	let_go(&alive, &news, &sfd);
 	watch(l, r, getppid(), alive, sfd);
@@ -348,7 +348,7 @@ pass_signals(struct lease *l, int sfd)
 			continue;	/* it could not be started */
 		if (sig == SIGTSTP)
 			stop(l);
-		else if (!l->foreground || si.ssi_code != SI_KERNEL)
+		else if (!l->foreground || !child_has_signal(sig, si.ssi_code))
 			child_signal(atomic_load(&l->command), sig);
 		else			/* a key: the command has it */
 			l->interrupted = l->interrupted || sig == SIGINT;
