@@ -211,6 +211,46 @@ every_verb() {
 	assert_eq "$(raftctl -C m1 member | cut -f 1 | xargs)" 'n1 n2 n4'
 }
 
+@test "machines: the repair of the tutorial, at the address of the lost node" {
+	machines
+	node_kill KILL 3
+	local new=n4=tcp:127.0.0.1:$((port + 2))
+	wait_until 30 raftctl -C m1 put k v
+	run -75 raftctl -C m1 -W 3 member replace n3 "$new"
+	mkdir m4
+	cp -r m1/n4 m4
+	machine_start 4
+	run -0 raftctl -C m1 -W 30 member replace n3 "$new"
+	assert_eq "$(raftctl -C m1 member | cut -f 1,2 | xargs)" \
+	    'n1 voter n2 voter n4 voter'
+	assert_eq "$(raftctl -C m4 -i 4 -c stale get k)" v
+
+	# A voter that is started from the unused copy is of no use while empty.
+	raftctl -C m1 -W 30 transfer n1
+	node_kill KILL 4
+	rm -r m4/n4
+	mv m1/n4 m4
+	machine_start 4
+	follows() { [ -n "$(RAFT_DIR=m4 info 4 leader)" ]; }
+	wait_until 30 follows
+	run raftctl -C m1 status
+	[[ $output != *'1 more may fail' ]] || raftctl -C m4 -i 4 -c stale get k
+}
+
+@test "machines: status refuses addresses of two clusters, 65" {
+	local i list=''
+	free_ports 2
+	for i in 0 1; do
+		raftctl -C "c$i" init -n 1
+		spawn_ready raftnode -C "c$i" -i 1 \
+		    --listen tcp:127.0.0.1:$((port + i))
+		raftctl -C "c$i" -W 30 wait
+		list+=,tcp:127.0.0.1:$((port + i))
+	done
+	run -65 raftctl -C "${list#,}" status
+	assert_match "$stderr" 'belong to different clusters'
+}
+
 @test "machines: new members are known when the own node is down" {
 	local i
 	machines

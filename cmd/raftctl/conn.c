@@ -430,8 +430,8 @@ open_socket(const struct ctl *c, const struct door *d)
 	return sock_connect(path);
 }
 
-static bool
-connect_to(struct ctl *c, const struct door *d, int64_t timeout_ns)
+bool
+ctl_connect(struct ctl *c, const struct door *d, int64_t timeout_ns)
 {
 	int fd, flags;
 
@@ -472,7 +472,7 @@ ctl_connect_here(struct ctl *c, uint64_t id, int64_t timeout_ns)
 {
 	struct door d = { .id = id };
 
-	return connect_to(c, &d, timeout_ns);
+	return ctl_connect(c, &d, timeout_ns);
 }
 
 /* --- requests ------------------------------------------------------------ */
@@ -515,7 +515,7 @@ ctl_try(struct ctl *c, const struct words *w, struct mono deadline,
 		timeout_ns = left;
 	c->refused = 0;
 	for (i = 0; c->ctx == NULL && i < c->doors_cnt; i++)
-		if (!connect_to(c, &c->doors[c->next_door], timeout_ns))
+		if (!ctl_connect(c, &c->doors[c->next_door], timeout_ns))
 			ctl_rotate(c);
 	if (c->ctx != NULL) {
 		set_timeout(c->ctx, timeout_ns);

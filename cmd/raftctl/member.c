@@ -171,13 +171,71 @@ place(const struct ctl *c)
 	return ctl_is_away(c) ? "." : c->dir;
 }
 
+/* In the new node's directory: which node it replaces. */
+#define REPLACES	"replaces"
+
+/* The new node's directory, or -1. */
+static int
+open_node(const struct ctl *c, uint64_t id)
+{
+	char path[PATH_MAX];
+
+	if (snprintf(path, sizeof(path), "%s/n%" PRIu64, place(c), id) >=
+	    (int)sizeof(path))
+		errc(EX_CANTCREAT, ENAMETOOLONG, "%s", place(c));
+	return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+static bool
+replaces(const struct ctl *c, uint64_t id, uint64_t old)
+{
+	int dir = open_node(c, id), fd = -1;
+	uint64_t noted = 0;
+	char text[32] = "";
+
+	if (dir != -1) {
+		fd = openat(dir, REPLACES, O_RDONLY | O_CLOEXEC);
+		(void)close(dir);
+	}
+	if (fd != -1) {
+		(void)fsdur_pread_all(fd, text, sizeof(text) - 1, 0);
+		(void)close(fd);
+	}
+	text[strcspn(text, "\n")] = '\0';
+	return cluster_parse_id(text, &noted) == 0 && noted == old;
+}
+
+static void
+note_replaced(const struct ctl *c, uint64_t id, uint64_t old)
+{
+	int dir, len;
+	char text[32];
+
+	if (replaces(c, id, old))
+		return;
+	len = snprintf(text, sizeof(text), "n%" PRIu64 "\n", old);
+	dir = open_node(c, id);
+	if (dir == -1 || share_write(dir, REPLACES, text, (size_t)len, 0600,
+	    (gid_t)-1) == -1)
+		err(exit_status_made(errno), "%s/n%" PRIu64 "/" REPLACES,
+		    place(c), id);
+	(void)close(dir);
+}
+
 static struct cluster made;	/* by us, for a node that may be refused */
 
 static void
 unmake(struct ctl *c)
 {
-	if (made.id != 0)
-		cluster_delete(place(c), made.id);
+	int dir;
+
+	if (made.id == 0)
+		return;
+	if ((dir = open_node(c, made.id)) != -1) {
+		(void)unlinkat(dir, REPLACES, 0);
+		(void)close(dir);
+	}
+	cluster_delete(place(c), made.id);
 	made.id = 0;
 }
 
@@ -231,21 +289,34 @@ begun(const struct ctl *c, const struct cluster *cl)
 	return true;
 }
 
-static int
-add(struct ctl *c, uint64_t id, const char *address)
+/* If the first step of an addition is refused, its directory is removed. */
+static void
+add_step(struct ctl *c, const char *change, uint64_t id, const char *address)
 {
-	redisReply *members = ask_members(c), *r;
+	redisReply *r = ask_change(c, change, id, address);
+
+	if (r->type == REDIS_REPLY_ERROR && !c->begun)
+		unmake(c);
+	check_change(c, r);
+	freeReplyObject(r);
+	c->begun = true;
+}
+
+/* old: the node that it replaces, or 0.  Two members cannot share an address. */
+static int
+add(struct ctl *c, uint64_t id, const char *address, uint64_t old)
+{
+	redisReply *members = ask_members(c);
+	const redisReply *former = find(members, old);
 	const char *role = role_of(members, id);
+	bool here, added, in_the_way = former != NULL && address[0] != '\0' &&
+	    strcmp(address_of(former), address) == 0;
 	struct cluster cl;
-	bool here;
 
 	describe(c, members, id, address, &cl);
 	here = begun(c, &cl);
-	if (here && strcmp(role, "learner") == 0) {
-		freeReplyObject(members);
-		return EX_OK;
-	}
-	if (role[0] != '\0' && strcmp(role, "spare") != 0)
+	added = here && strcmp(role, "learner") == 0;
+	if (!added && role[0] != '\0' && strcmp(role, "spare") != 0)
 		errx(EX_DATAERR, "n%" PRIu64 " is a member already.  If it has "
 		    "lost its disk, another number must take its place: "
 		    "raftctl member replace", id);
@@ -257,12 +328,13 @@ add(struct ctl *c, uint64_t id, const char *address)
 		made = cl;
 		c->undo = unmake;
 	}
-	r = ask_change(c, "ADD", id, address);
-	if (r->type == REDIS_REPLY_ERROR)
-		unmake(c);
-	ctl_check(r);
+	if (old != 0)
+		note_replaced(c, id, old);
+	if (in_the_way)
+		add_step(c, "REMOVE", old, "");
+	if (!added)
+		add_step(c, "ADD", id, address);
 	c->undo = NULL;
-	freeReplyObject(r);
 	return EX_OK;
 }
 
@@ -290,57 +362,6 @@ promote(struct ctl *c, uint64_t id)
 
 /* --- replacing ----------------------------------------------------------- */
 
-/* In the new node's directory: which node it replaces. */
-#define REPLACES	"replaces"
-
-/* The new node's directory, or -1. */
-static int
-open_node(const struct ctl *c, uint64_t id)
-{
-	char path[PATH_MAX];
-
-	if (snprintf(path, sizeof(path), "%s/n%" PRIu64, place(c), id) >=
-	    (int)sizeof(path))
-		errc(EX_CANTCREAT, ENAMETOOLONG, "%s", place(c));
-	return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-}
-
-static bool
-replaces(const struct ctl *c, uint64_t id, uint64_t old)
-{
-	int dir = open_node(c, id), fd = -1;
-	uint64_t noted = 0;
-	char text[32] = "";
-
-	if (dir != -1) {
-		fd = openat(dir, REPLACES, O_RDONLY | O_CLOEXEC);
-		(void)close(dir);
-	}
-	if (fd != -1) {
-		(void)fsdur_pread_all(fd, text, sizeof(text) - 1, 0);
-		(void)close(fd);
-	}
-	text[strcspn(text, "\n")] = '\0';
-	return cluster_parse_id(text, &noted) == 0 && noted == old;
-}
-
-static void
-note_replaced(const struct ctl *c, uint64_t id, uint64_t old)
-{
-	int dir, len;
-	char text[32];
-
-	if (replaces(c, id, old))
-		return;
-	len = snprintf(text, sizeof(text), "n%" PRIu64 "\n", old);
-	dir = open_node(c, id);
-	if (dir == -1 || share_write(dir, REPLACES, text, (size_t)len, 0600,
-	    (gid_t)-1) == -1)
-		err(exit_status_made(errno), "%s/n%" PRIu64 "/" REPLACES,
-		    place(c), id);
-	(void)close(dir);
-}
-
 /*
  * Every step is left out when it is done, so this can be asked for again.  A
  * voter that did not come to replace the old node is needed beside it.
@@ -357,8 +378,10 @@ replace(struct ctl *c, uint64_t old, uint64_t id, const char *address)
 	freeReplyObject(members);
 	if (old == id)
 		errx(EX_USAGE, "the new node must have another number");
-	if (!there && !voter)
-		errx(EX_DATAERR, "n%" PRIu64 " is not a member", old);
+	if (!there && !voter && !replaces(c, id, old))
+		errx(EX_DATAERR, "n%" PRIu64 " is not a member%s", old,
+		    learner ? "; to make the new node a voter, use: raftctl "
+		    "member promote" : "");
 	if (voter && !replaces(c, id, old))
 		errx(EX_DATAERR, "n%" PRIu64 " is a voter already, and %s does "
 		    "not say that it replaces n%" PRIu64 ".  If it was added "
@@ -367,15 +390,17 @@ replace(struct ctl *c, uint64_t old, uint64_t id, const char *address)
 	/* The directory of a learner may have moved to its machine. */
 	if (!voter && (!learner || cluster_read(place(c), id, &cl) == 0 ||
 	    errno != ENOENT)) {
-		(void)add(c, id, address);
+		(void)add(c, id, address, old);
 		c->begun = true;
-		note_replaced(c, id, old);
 	}
 	if (!voter && !promote(c, id))
 		errx(EX_TEMPFAIL, "n%" PRIu64 " is added, but does not run yet.  "
 		    "Start it with %s/n%" PRIu64 ", on its machine, then run "
 		    "this command again", id, place(c), id);
 	c->begun = c->begun || !voter;
+	members = ask_members(c);
+	there = find(members, old) != NULL;
+	freeReplyObject(members);
 	return there ? must_change(c, "REMOVE", old) : EX_OK;
 }
 
@@ -400,7 +425,7 @@ ctl_member(struct ctl *c, int argc, char *argv[])
 	if (argc == 3)
 		return replace(c, old, id, address);
 	if (strcmp(argv[0], "add") == 0)
-		return add(c, id, address);
+		return add(c, id, address, 0);
 	if (strcmp(argv[0], "promote") == 0 && address[0] == '\0') {
 		if (promote(c, id))
 			return EX_OK;

@@ -75,6 +75,7 @@ bool	ctl_is_here(const struct ctl *c, uint64_t id);
 /* Was its directory copied to another machine, and left here too? */
 bool	ctl_is_left(const struct ctl *c, uint64_t id);
 bool	ctl_is_away(const struct ctl *c);	/* dir is a list of addresses */
+bool	ctl_connect(struct ctl *c, const struct door *d, int64_t timeout_ns);
 /* To the socket of a node that is here, and no other. */
 bool	ctl_connect_here(struct ctl *c, uint64_t id, int64_t timeout_ns);
 redisReply	*ctl_heard(struct ctl *c, redisReply *r);	/* notes a refusal */

@@ -4,6 +4,7 @@
  * be down or cut off from that node.
  */
 
+#include <err.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -127,6 +128,34 @@ look_again(struct ctl *c, struct view *v)
 	choose(v);
 }
 
+/* With addresses of two clusters, two clients could hold one lock. */
+static void
+check_addresses(struct ctl *c)
+{
+	char first[sizeof(c->home.name)] = "", name[sizeof(first)];
+	const char *known = NULL;
+	redisReply *r;
+
+	for (size_t i = 0; i < c->doors_cnt; i++) {
+		if (!ctl_connect(c, &c->doors[i], LOOK_NS))
+			continue;
+		name[0] = '\0';
+		r = redisCommand(c->ctx, "INFO");
+		if (r != NULL && r->type == REDIS_REPLY_STRING)
+			(void)info_field(r->str, "cluster", name, sizeof(name));
+		freeReplyObject(r);
+		if (name[0] == '\0')
+			continue;
+		if (known != NULL && strcmp(name, first) != 0)
+			errx(EX_DATAERR, "%s and %s belong to different "
+			    "clusters; take one of them out of the list", known,
+			    c->doors[i].address);
+		known = c->doors[i].address;
+		(void)strlcpy(first, name, sizeof(first));
+	}
+	ctl_drop(c);
+}
+
 /* --- a node in a line ---------------------------------------------------- */
 
 /* What the leader says of it: "lag=" or "heard_ms="; NULL: nothing. */
@@ -238,8 +267,8 @@ useless(const struct view *v, size_t i)
 		return "the leader does not hear it";
 	/* A new leader does not know yet how far the others are. */
 	p = peer_field(v, v->ids[i], "lag=", room);
-	if (p != NULL && strtoll(p, NULL, 10) > BEHIND && last >= 0 &&
-	    last + BEHIND < number(v->leader, "commit"))
+	if (last == 0 || (p != NULL && strtoll(p, NULL, 10) > BEHIND &&
+	    last > 0 && last + BEHIND < number(v->leader, "commit")))
 		return "it has to catch up first";
 	return NULL;
 }
@@ -380,6 +409,8 @@ ctl_status(struct ctl *c, int argc, char *argv[])
 	(void)argv;
 	if (argc != 0)
 		ctl_usage();
+	if (ctl_is_away(c))
+		check_addresses(c);
 	look(c, &v);
 	look_again(c, &v);
 	if (v.best == NULL)
