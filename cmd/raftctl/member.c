@@ -302,8 +302,11 @@ add_step(struct ctl *c, const char *change, uint64_t id, const char *address)
 	c->begun = true;
 }
 
-/* old: the node that it replaces, or 0.  Two members cannot share an address. */
-static int
+/*
+ * old: the node that it replaces, or 0.  True if that had to be removed first,
+ * because two members cannot share an address.
+ */
+static bool
 add(struct ctl *c, uint64_t id, const char *address, uint64_t old)
 {
 	redisReply *members = ask_members(c);
@@ -335,7 +338,7 @@ add(struct ctl *c, uint64_t id, const char *address, uint64_t old)
 	if (!added)
 		add_step(c, "ADD", id, address);
 	c->undo = NULL;
-	return EX_OK;
+	return in_the_way;
 }
 
 /* Until it has caught up; false: it does not answer.  It may just have been started. */
@@ -390,7 +393,8 @@ replace(struct ctl *c, uint64_t old, uint64_t id, const char *address)
 	/* The directory of a learner may have moved to its machine. */
 	if (!voter && (!learner || cluster_read(place(c), id, &cl) == 0 ||
 	    errno != ENOENT)) {
-		(void)add(c, id, address, old);
+		if (add(c, id, address, old))
+			there = false;
 		c->begun = true;
 	}
 	if (!voter && !promote(c, id))
@@ -398,9 +402,6 @@ replace(struct ctl *c, uint64_t old, uint64_t id, const char *address)
 		    "Start it with %s/n%" PRIu64 ", on its machine, then run "
 		    "this command again", id, place(c), id);
 	c->begun = c->begun || !voter;
-	members = ask_members(c);
-	there = find(members, old) != NULL;
-	freeReplyObject(members);
 	return there ? must_change(c, "REMOVE", old) : EX_OK;
 }
 
@@ -424,8 +425,10 @@ ctl_member(struct ctl *c, int argc, char *argv[])
 		errx(EX_USAGE, "%s: not a node", argv[argc - 1]);
 	if (argc == 3)
 		return replace(c, old, id, address);
-	if (strcmp(argv[0], "add") == 0)
-		return add(c, id, address, 0);
+	if (strcmp(argv[0], "add") == 0) {
+		(void)add(c, id, address, 0);
+		return EX_OK;
+	}
 	if (strcmp(argv[0], "promote") == 0 && address[0] == '\0') {
 		if (promote(c, id))
 			return EX_OK;
