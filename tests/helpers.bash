@@ -194,7 +194,14 @@ sanitized() {
 
 now_us() { printf '%s' "${EPOCHREALTIME/./}"; }
 
-nap() { sleep "$poll"; }
+# Nobody writes to the FIFO of tap.sh; that saves a process for each look.
+nap() {
+	if [ -p "${TAP_SILENCE-}" ]; then
+		read -rt "$poll" _ <>"$TAP_SILENCE" || :
+	else
+		sleep "$poll"
+	fi
+}
 
 alive() {
 	local stat=''

@@ -524,6 +524,7 @@ f: 8'
 		close a
 		recv b
 		recv b
+		close b
 		! partsim -q clear
 		open c net/n1/to/n2
 		accept d L

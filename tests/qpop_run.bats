@@ -1078,7 +1078,8 @@ ${pair%:*}: taking no more messages\$"
 	dead_is '"signal":9'
 	qctl dead requeue -aq q
 	run -137 qpop -r 1 q sh -c 'kill -KILL $PPID'
-	run -123 qpop -q -W 20 -r 1 q cat
+	qpush q c
+	run -123 qpop -q -a -W 20 -r 1 q cat
 	assert_eq "$stderr" ''
 }
 

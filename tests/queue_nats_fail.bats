@@ -41,9 +41,13 @@ setup() {
 	again() { restart 1; wait_until 30 answers 1; }
 	qctl create $url/q partitions=1 ack-wait=1s
 	qpush $url/q first
+	# While this one is there, the server does not look what is gone.  It saves
+	# leases in the background, and may stop before it has saved the last one.
+	while qpop -W 1500ms -l 1h $url/q >receipt; do
+		end_server
+		again
+	done
 	qpush -k k $url/q 2 3
-	# While this one is there, the server does not look what is gone.
-	qpop -l 1h $url/q >receipt
 	api CONSUMER.MSG.NEXT.dsqueue-q.main-1
 	end_server
 	cp store1/jetstream/*/streams/dsqueue-q/obs/main-1/o.dat before

@@ -45,7 +45,10 @@ watch() {
 }
 
 [ -z "${TAP_SH-}" ] || unset CPU_LOG	# in a test, which has its own
-export TAP_SH=$$
+dir=$(mktemp -d)
+trap 'rm -rf "$dir"' EXIT
+mkfifo "$dir/silence"			# see nap in helpers.bash
+export TAP_SH=$$ TAP_SILENCE=$dir/silence LC_ALL=C
 cpu=/dev/null
 [ ! -d "${CPU_LOG-}" ] || cpu=$CPU_LOG/${1##*/}.file
 TIMEFORMAT="%U %S $1"

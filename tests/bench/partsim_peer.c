@@ -301,7 +301,8 @@ stuff(struct end *e)
  *	listen L ADDR		open A ADDR		accept B L [MS]
  *	send A TEXT		raw A TEXT (no newline)	recv A [MS]
  *	shut A (write side)	close A			reset A (RST)
- *	stuff A (fill it)	! COMMAND (its output is shown)
+ *	stuff A (fill it)	! COMMAND (its output is shown; it must succeed,
+ *				unless it redirects its errors)
  *	pass A TEXT (raw, and a descriptor)
  *	urgent A TEXT (raw, and its last byte is urgent)
  *	each prints "NAME: what happened" where there is something to tell
@@ -315,8 +316,8 @@ play_line(char *line)
 
 	if (strcmp(word, "!") == 0) {
 		fflush(stdout);
-		if (system(line) == -1)
-			err(71, "system");
+		if (system(line) != 0 && strstr(line, "2>") == NULL)
+			errx(1, "%s: failed", line);
 		return;
 	}
 	if ((name = strsep(&line, " ")) == NULL)
