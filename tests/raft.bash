@@ -141,3 +141,12 @@ fake_node() {
 		close $c;
 	    }' -- "$@"
 }
+
+# Node N gets to know of this member, and knows that the change is committed: that
+# list goes into its snapshots.
+has_member_for_good() {
+	listed() { [[ $(info "$1" members) = *"$2"* ]]; }
+	wait_until 30 listed "$@"
+	wait_until 30 raftctl -q transfer "$1"
+	assert_match "$(raftctl -W 30 member | tr '\t' =)" "$2"
+}

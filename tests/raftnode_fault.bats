@@ -353,6 +353,15 @@ full_disk() {	# leader
 	mounted=
 }
 
+@test "raftnode: one that was down during a change of members keeps the new ones" {
+	cluster 3
+	node_kill KILL 3
+	raftctl -W 30 put a 1
+	raftctl -W 30 member add n4
+	node_start 3
+	has_member_for_good 3 n4=learner
+}
+
 @test "raftnode: a change of members that takes long holds up nobody else" {
 	local f change
 	begun() { cli n1 MEMBER ADD n4 | grep -q BUSY; }

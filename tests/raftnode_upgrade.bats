@@ -159,3 +159,18 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	begin 4 new
 	run -0 raftctl -W 30 member replace n3 n4
 }
+
+# bats test_tags=slow
+@test "upgrade: a change of members that a node missed, from the other release" {
+	local pair i
+	for pair in 'old new' 'new old'; do
+		rm -rf raft
+		"$old/raftctl" -q init -n 3
+		for i in 1 2; do begin $i "${pair% *}"; done
+		raftctl -W 30 put a 1
+		raftctl -W 30 member add n4
+		begin 3 "${pair#* }"
+		has_member_for_good 3 n4=learner
+		stop "${node_pid[@]}"
+	done
+}

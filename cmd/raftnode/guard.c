@@ -77,16 +77,26 @@ guard_conflict(const struct raft *r, const struct raft_message *message)
 	    term_of(&r->trail, a->prev_log_index) != a->prev_log_term;
 }
 
-void
-guard_entries(struct raft *r, struct raft_message *message)
+static void
+keep_entries(struct raft_append_entries *a, unsigned int first, unsigned int cnt)
 {
-	struct raft_append_entries *a = &message->append_entries;
+	if (cnt > 0) {
+		memmove(a->entries, a->entries + first,
+		    cnt * sizeof(a->entries[0]));
+	} else if (a->n_entries > 0) {
+		raft_free(a->entries[0].batch);
+		raft_free(a->entries);
+		a->entries = NULL;
+	}
+	a->n_entries = cnt;
+}
+
+static void
+skip_committed(struct raft *r, struct raft_append_entries *a)
+{
 	raft_term term;
 	raft_index cut;
 
-	if (message->type != RAFT_APPEND_ENTRIES ||
-	    a->term < raft_current_term(r))
-		return;
 	/* Our snapshot may have come from a leader without guard_snapshot().
 	 * It is committed, so this leader knows its term. */
 	if (a->prev_log_index == r->trail.snapshot.index)
@@ -98,16 +108,45 @@ guard_entries(struct raft *r, struct raft_message *message)
 	cut = raft_commit_index(r) - a->prev_log_index;
 	a->prev_log_index = raft_commit_index(r);
 	a->prev_log_term = term;
-	if (a->n_entries == 0)
-		return;
-	if (cut < a->n_entries) {
-		a->n_entries -= (unsigned int)cut;
-		memmove(a->entries, a->entries + cut,
-		    a->n_entries * sizeof(a->entries[0]));
-		return;
+	if (cut > a->n_entries)
+		cut = a->n_entries;
+	keep_entries(a, (unsigned int)cut, a->n_entries - (unsigned int)cut);
+}
+
+/*
+ * libraft notes a change of members under the index of the first new entry of its
+ * message, and it remembers one change that is not applied yet.  A change that is
+ * noted wrongly or overwritten never counts as committed: snapshots would have
+ * the old members.
+ */
+static void
+end_before_change(struct raft *r, struct raft_append_entries *a)
+{
+	raft_index open = r->configuration_uncommitted_index, index;
+	bool due = open > raft_last_applied(r) && open <= a->leader_commit;
+	bool first = true;
+
+	for (unsigned int i = 0; i < a->n_entries; i++) {
+		index = a->prev_log_index + 1 + i;
+		if (term_of(&r->trail, index) == a->entries[i].term)
+			continue;
+		if (a->entries[i].type == RAFT_CHANGE &&
+		    (!first || (due && open < index))) {
+			keep_entries(a, 0, i);
+			return;
+		}
+		first = false;
 	}
-	raft_free(a->entries[0].batch);
-	raft_free(a->entries);
-	a->entries = NULL;
-	a->n_entries = 0;
+}
+
+void
+guard_entries(struct raft *r, struct raft_message *message)
+{
+	struct raft_append_entries *a = &message->append_entries;
+
+	if (message->type != RAFT_APPEND_ENTRIES ||
+	    a->term < raft_current_term(r))
+		return;
+	skip_committed(r, a);
+	end_before_change(r, a);
 }

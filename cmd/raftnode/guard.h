@@ -12,8 +12,12 @@
  *
  * What is committed here is the same in the log of every leader of this or a
  * later term, so entries up to the commit index are taken off the message's
- * front, which then begins behind it.  Changes the message in place and frees
- * what it takes off, as libraft would.
+ * front, which then begins behind it.
+ *
+ * The message ends before a change of members that libraft would not note
+ * rightly.  The leader sends the rest again, as after a lost message.
+ *
+ * Changes the message in place and frees what it takes off, as libraft would.
  */
 void	guard_entries(struct raft *r, struct raft_message *message);
 

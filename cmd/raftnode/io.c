@@ -264,6 +264,20 @@ send_part(struct node *n, struct sending *s, const struct raft_message *m)
 	return rv;
 }
 
+/* A change of members begins a part, for nodes without guard_entries(). */
+static unsigned int
+part_length(const struct raft_entry *entries, unsigned int cnt)
+{
+	uint64_t len = 0;
+
+	for (unsigned int i = 0; i < cnt; i++) {
+		len += entries[i].buf.len;
+		if (i > 0 && (len > PART_BYTES || entries[i].type == RAFT_CHANGE))
+			return i;
+	}
+	return cnt;
+}
+
 /*
  * libraft limits the number of entries in a message, but not their length, and a
  * node refuses a message that is too long.  So the entries leave in several
@@ -277,19 +291,13 @@ send_parts(struct node *n, struct sending *s, struct raft_message *m)
 {
 	struct raft_append_entries *a = &m->append_entries;
 	unsigned int left = a->n_entries;
-	uint64_t len;
 
 	if (left > 0 && s->peer->first == a->prev_log_index + 1)
 		left = 0;
 	if (left > 0)
 		s->first = s->peer->first = a->prev_log_index + 1;
 	do {
-		len = 0;
-		for (a->n_entries = 0; a->n_entries < left &&
-		    (a->n_entries == 0 || len +
-		    a->entries[a->n_entries].buf.len <= PART_BYTES);
-		    a->n_entries++)
-			len += a->entries[a->n_entries].buf.len;
+		a->n_entries = part_length(a->entries, left);
 		if (send_part(n, s, m) != 0 || a->n_entries == 0)
 			return;
 		a->prev_log_index += a->n_entries;
