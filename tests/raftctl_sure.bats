@@ -353,6 +353,12 @@ members() {
 	assert_match "$stderr" 'run the same command again'
 }
 
+@test "transfer: one that was not done in time may still happen, 79" {
+	fake_node $'$13\r\n\r\nleader:n1\r\n' \
+	    '-ERR leadership was not taken over in time'
+	run -79 raftctl -W 1 transfer n2
+}
+
 @test "member, transfer: with -W 0 the answer is still waited for" {
 	fake_node '200 +OK'
 	run -0 raftctl -W 0 member remove n3

@@ -474,9 +474,9 @@ vote_twice() {
 
 @test "raftnode: nothing of a transaction is done, as there are none" {
 	cluster 1
-	run talk 1 <<<$'MULTI\r\nSET a 1\r\nEXEC\r'
-	assert_match "$output" $'^-ERR [^\n]*MULTI[^\n]*$'
-	run -1 raftctl get a
+	run cli n1 <<<$'MULTI\nSET a 1\nSET b 1\nEXEC\nSET c 1'
+	assert_eq "$(grep -c '^ERR .*MULTI' <<<"$output")" 4
+	assert_eq "$(raftctl list)" c
 }
 
 # Programs like nc(1) close their side when their input ends.

@@ -153,8 +153,7 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	run ! raftctl -W 3 member replace n3 n4
 	run -0 raftctl member
 	assert_match "$output" $'n3\tvoter.*n4\tlearner'
-	# It stops at the next entry.
-	raftctl put a 1
+	# It stops, although nothing was written since the decision.
 	wait_status 70
 	begin 4 new
 	run -0 raftctl -W 30 member replace n3 n4

@@ -476,7 +476,7 @@ static bool
 ask_transfer(struct ctl *c, const char *to, struct mono deadline)
 {
 	struct words w = { 0 };
-	bool maybe = false, asked;
+	bool maybe = false, asked, late;
 	redisReply *r;
 
 	words_add(&w, "MEMBER");
@@ -487,9 +487,11 @@ ask_transfer(struct ctl *c, const char *to, struct mono deadline)
 	if (r == NULL)
 		return maybe;
 	/* On a busy machine an election may take longer than it is given. */
+	late = r->type == REDIS_REPLY_ERROR && strstr(r->str, "in time") != NULL;
+	c->begun = c->begun || late;
 	asked = !ctl_error_is(r, "CLUSTERDOWN") && !ctl_error_is(r, "BUSY") &&
-	    (r->type != REDIS_REPLY_ERROR || strstr(r->str, "in time") == NULL);
-	if (asked && !ctl_error_is(r, "UNKNOWN"))
+	    !late;
+	if (asked && !c->begun && !ctl_error_is(r, "UNKNOWN"))
 		ctl_check(r);
 	freeReplyObject(r);
 	return asked;
@@ -516,7 +518,7 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 		if (before != 0 && ask_transfer(c, argv[0], deadline))
 			break;
 		if (mono_passed(deadline))
-			errx(EX_UNAVAILABLE, before == 0 ?
+			errx(c->begun ? EX_UNKNOWN : EX_UNAVAILABLE, before == 0 ?
 			    "there is no leader" :
 			    "no other node took over in time");
 		ctl_nap();

@@ -443,14 +443,17 @@ do_http(struct conn *c, const struct resp_arg *argv, size_t argc)
 	conn_close(c);
 }
 
-/* Else the writes behind it would be done, and only EXEC fail. */
+/*
+ * MULTI and all of its transaction.  To hang up instead would not do: clients
+ * connect again, and send the rest.
+ */
 static void
 do_multi(struct conn *c, const struct resp_arg *argv, size_t argc)
 {
-	(void)argv;
 	(void)argc;
-	conn_error(c, "ERR there is no MULTI here: what follows is not done");
-	c->ending = true;
+	conn_error(c, "ERR there is no MULTI here: nothing up to EXEC or "
+	    "DISCARD is done");
+	c->in_multi = !word(argv, "EXEC") && !word(argv, "DISCARD");
 }
 
 /* REQ client seq command... */
@@ -573,6 +576,10 @@ command(struct conn *c, const struct resp_arg *argv, size_t argc)
 	}
 	if (c->stranger && !for_strangers(argv)) {
 		conn_error(c, "NOAUTH Authentication required.");
+		return;
+	}
+	if (c->in_multi && !word(argv, "QUIT")) {
+		do_multi(c, argv, argc);
 		return;
 	}
 	/* The usual ones first. */

@@ -285,7 +285,7 @@ on_transfer(struct raft_transfer *req)
 	if (leader != 0 && leader == n->transfer_to)
 		slot_reply(s, "+OK\r\n", 5);
 	else
-		slot_error(s, "ERR leadership was not taken over in time");
+		slot_error(s, "UNKNOWN leadership was not taken over in time");
 }
 
 /* Of the voters that answer, the one that has most of the log; 0: there is none. */

@@ -110,6 +110,7 @@ struct conn {
 	bool no_forward;
 	bool stranger;		/* has to give the password first */
 	bool dirty, reading, stopped, ending, closing, write_busy;
+	bool in_multi;		/* everything is refused until EXEC */
 	char name[64];
 };
 

@@ -100,6 +100,7 @@ empty(struct round *r)
 		buf_release(&r->args);
 	buf_release(&r->batch.b);
 	r->batch.count = 0;
+	r->batch.level = 0;
 }
 
 /* Those that came before the next write of the round. */
@@ -229,7 +230,8 @@ submit_entry(struct node *n, struct round *r)
 		fail();
 	r->origin = ++n->origin == 0 ? ++n->origin : n->origin;
 	fsm_info(n->fsm, &info);
-	r->batch.level = info.level;
+	if (r->batch.level < info.level)
+		r->batch.level = info.level;
 	r->clock = node_clock(n);
 	if (fsm_batch_end(&r->batch, r->clock, r->origin) == -1)
 		fail();

@@ -63,6 +63,8 @@ raise_level(struct node *n)
 	argv[1].len = (size_t)snprintf(text, sizeof(text), "%d", FSM_LEVEL);
 	argv[1].data = (const unsigned char *)text;
 	propose(n, argv, 2);
+	/* An older node must stop at this entry: there may never be a next. */
+	n->next->batch.level = FSM_LEVEL;
 }
 
 static void
