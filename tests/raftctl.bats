@@ -361,7 +361,7 @@ newline!'
 	rm -r raft/n3
 	run -64 raftctl member replace n3 n3
 	run -65 raftctl member replace n7 n4
-	run -75 raftctl -W 0.5 member replace n3 n4
+	run -75 raftctl -W 2 member replace n3 n4
 	assert_match "$stderr" 'n4 is added, but does not run yet'
 	assert_eq "$(raftctl member | cut -f 2 | xargs)" 'voter voter voter learner'
 	node_start 4

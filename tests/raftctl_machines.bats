@@ -224,17 +224,6 @@ every_verb() {
 	assert_eq "$(raftctl -C m1 member | cut -f 1,2 | xargs)" \
 	    'n1 voter n2 voter n4 voter'
 	assert_eq "$(raftctl -C m4 -i 4 -c stale get k)" v
-
-	# A voter that is started from the unused copy is of no use while empty.
-	raftctl -C m1 -W 30 transfer n1
-	node_kill KILL 4
-	rm -r m4/n4
-	mv m1/n4 m4
-	machine_start 4
-	follows() { [ -n "$(RAFT_DIR=m4 info 4 leader)" ]; }
-	wait_until 30 follows
-	run raftctl -C m1 status
-	[[ $output != *'1 more may fail' ]] || raftctl -C m4 -i 4 -c stale get k
 }
 
 @test "machines: status refuses addresses of two clusters, 65" {

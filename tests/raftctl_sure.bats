@@ -98,6 +98,24 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	run -69 raftctl -C "tcp:127.0.0.1:$port" -W 0.3 snapshot
 }
 
+@test "status: a follower that was restored from a copy is none to rely on" {
+	cluster 3 -e 2s
+	local f
+	f=$(other | tr -d n)
+	stop "${node_pid[f]}"
+	cp -a "raft/n$f/data" copy
+	node_start "$f"
+	raftctl -W 30 put a 1
+	stored() { agreed && [ "$(awk "/^n$f / { print \$7 }" status.txt)" = 0 ]; }
+	wait_until 30 stored
+	stop "${node_pid[f]}"
+	rm -r "raft/n$f/data"
+	mv copy "raft/n$f/data"
+	node_start "$f"
+	told() { [[ $(raftctl status) = *"n$f: it has lost entries"*'0 more'* ]]; }
+	wait_until 30 told
+}
+
 @test "status: a voter that the leader does not hear is none to rely on" {
 	raftctl init -n 3
 	node_start 1
@@ -354,8 +372,9 @@ members() {
 }
 
 @test "transfer: one that was not done in time may still happen, 79" {
-	fake_node $'$13\r\n\r\nleader:n1\r\n' \
-	    '-ERR leadership was not taken over in time'
+	local info=$'\r\nleader:n1\r\nrole:leader\r\nserving:1\r\n'
+	info=\$${#info}$'\r\n'$info
+	fake_node "$info" "$info" '-ERR leadership was not taken over in time'
 	run -79 raftctl -W 1 transfer n2
 }
 
@@ -392,7 +411,7 @@ members() {
 	[ "$(id -u)" -eq 0 ] || skip 'not root'
 	cluster 1
 	chown 65534:65534 raft
-	run -75 raftctl -W 0.1 member replace n1 n2
+	run -75 raftctl -W 2 member replace n1 n2
 	assert_eq "$(stat -c '%u %a' raft/n2/replaces)" '65534 600'
 }
 

@@ -148,7 +148,7 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	for i in 1 2 3; do begin $i new; done
 	raftctl -W 30 wait
 	wait_until 30 level "$(leader | tr -d n)" 1
-	run -75 raftctl -W 0.1 member replace n3 n4
+	run -75 raftctl -W 2 member replace n3 n4
 	spawn "$old/raftnode" -C "$RAFT_DIR" -i 4
 	run ! raftctl -W 3 member replace n3 n4
 	run -0 raftctl member
@@ -172,4 +172,26 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 		has_member_for_good 3 n4=learner
 		stop "${node_pid[@]}"
 	done
+}
+
+# bats test_tags=slow
+@test "upgrade: old members in a snapshot of the release are shown and repaired" {
+	local i
+	"$old/raftctl" -q init -n 3
+	for i in 1 2; do begin $i old; done
+	raftctl -W 30 put a 1
+	raftctl -W 30 member add n4
+	begin 3 old
+	wait_until 30 raftctl -q -i 3 -c stale get a
+	# Until the segment with the change is full, and then removed.
+	head -c 1000000 /dev/zero >big
+	for i in {1..10}; do raftctl -W 30 put big <big; done
+	for i in {1..300}; do raftctl -W 30 put a "$i"; done
+	for i in 1 2 3; do replace $i new; done
+	wait_until 30 raftctl -q transfer n1
+	differs() { [[ $(raftctl status) = *'n3: its list of members differs'* ]]; }
+	wait_until 30 differs
+	raftctl -W 30 member add n5
+	raftctl -W 30 member remove n5
+	has_member_for_good 3 n4=learner
 }

@@ -249,6 +249,42 @@ number(const char *info, const char *name)
 	    INT64_MAX, &n) == 0 ? (int64_t)n : -1;
 }
 
+/* A node that was asked before the leader may only seem so: ask it again. */
+static bool
+has_forgotten(const struct view *v, size_t i)
+{
+	char room[128];
+	const char *match = peer_field(v, v->ids[i], "match=", room);
+	int64_t last = number(v->info[i]->str, "last");
+
+	return match != NULL && last >= 0 && last < strtoll(match, NULL, 10) &&
+	    number(v->info[i]->str, "term") == number(v->leader, "term");
+}
+
+static void
+look_at_laggards(struct ctl *c, struct view *v)
+{
+	for (size_t i = 0; i < v->cnt; i++) {
+		if (v->info[i] == NULL || !has_forgotten(v, i))
+			continue;
+		freeReplyObject(v->info[i]);
+		ask(c, v, i);
+	}
+}
+
+/* Although its log is the same as the leader's. */
+static bool
+has_other_members(const struct view *v, size_t i)
+{
+	const char *info = v->info[i]->str;
+	int64_t last = number(v->leader, "last");
+	char its[1024], leaders[1024];
+
+	return number(info, "last") == last && number(info, "commit") == last &&
+	    strcmp(info_field(info, "members", its, sizeof(its)),
+	    info_field(v->leader, "members", leaders, sizeof(leaders))) != 0;
+}
+
 /* A follower that answers us: is it of any use to the leader? */
 static const char *
 useless(const struct view *v, size_t i)
@@ -267,9 +303,14 @@ useless(const struct view *v, size_t i)
 		return "the leader does not hear it";
 	/* A new leader does not know yet how far the others are. */
 	p = peer_field(v, v->ids[i], "lag=", room);
-	if (last == 0 || (p != NULL && strtoll(p, NULL, 10) > BEHIND &&
-	    last > 0 && last + BEHIND < number(v->leader, "commit")))
+	if (p != NULL && strtoll(p, NULL, 10) > BEHIND && last >= 0 &&
+	    last + BEHIND < number(v->leader, "commit"))
 		return "it has to catch up first";
+	if (has_forgotten(v, i))
+		return "it has lost entries that it had acknowledged: replace it";
+	if (has_other_members(v, i))
+		return "its list of members differs from the leader's: see "
+		    "raftnode(8), Upgrades";
 	return NULL;
 }
 
@@ -413,6 +454,7 @@ ctl_status(struct ctl *c, int argc, char *argv[])
 		check_addresses(c);
 	look(c, &v);
 	look_again(c, &v);
+	look_at_laggards(c, &v);
 	if (v.best == NULL)
 		ctl_refused(c);
 	print_nodes(c, &v);
