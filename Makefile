@@ -122,7 +122,8 @@ PROVE = $(WITH_BIN) CPU_LOG='$(CURDIR)/$(B)/cpu' prove --timer --failures \
 LONG = $(patsubst %,tests/%.bats,cap-demo_probe cap-demo raftctl examples \
 	raftnode_fault raftnode_limit queue_nats_fail queue_nats partsim_shape \
 	raftctl_sure qpop_run cap-demo_stores raftnode_upgrade raftnode crash \
-	raftctl_lock raftctl_machines released) $(AGAINS)
+	raftctl_lock raftctl_machines raftnode_crash qpush qctl partsim \
+	partsim_time released toolkit) $(AGAINS)
 LONG_FIRST = $(foreach file,$(LONG),$(filter $(file),$(1))) \
 	$(filter-out $(LONG),$(1))
 

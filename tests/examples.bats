@@ -7,10 +7,8 @@ load helpers
 
 # What pages take for granted to be there.
 setup_file() {
-	# shellcheck disable=SC2046	# two names
 	PEERS=$("$BATS_TEST_DIRNAME/peers.sh" curl etcd-server \
-	    etcd-client nats-server redis-server redis-tools socat \
-	    $(postgresql))
+	    etcd-client nats-server redis-server redis-tools socat)
 	export PEERS
 }
 
@@ -48,7 +46,12 @@ replay() {
 @test "examples: dsqueue(5)" { replay man/dsqueue.5; }
 @test "examples: dsqueue-nats(7)" { replay man/dsqueue-nats.7; }
 @test "examples: partsim(1)" { replay man/partsim.1; }
-@test "examples: partsim-ci(7)" { replay man/partsim-ci.7; }
+# bats test_tags=slow
+@test "examples: partsim-ci(7)" {
+	# shellcheck disable=SC2046	# two names
+	"$BATS_TEST_DIRNAME/peers.sh" $(postgresql)
+	replay man/partsim-ci.7
+}
 @test "examples: cap-demo(1)" { replay man/cap-demo.1; }
 @test "examples: raftnode(8)" { replay man/raftnode.8; }
 @test "examples: raftctl(1)" { replay man/raftctl.1; }
@@ -61,7 +64,7 @@ replay() {
 	cd "$BATS_TEST_DIRNAME/.."
 	for page in $(grep -lE '^(\.Sh EXAMPLES|\$ )' man/*.[1-8]); do
 		echo "$page"
-		grep -qF "replay $page;" "$BATS_TEST_FILENAME"
+		grep -qwF "replay $page" "$BATS_TEST_FILENAME"
 	done
 }
 

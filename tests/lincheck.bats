@@ -483,6 +483,7 @@ tangled() {
 	assert_match "$output" 'line 5: .* saw the first one again'
 }
 
+# bats test_tags=slow
 @test "lincheck: no time to explain is no reason to go on" {
 	tangled 100000 >h
 	run lincheck -W 1 h
@@ -502,6 +503,7 @@ tangled() {
 	assert_match "$output" $'\n2 of 601 operations show it, whoever held the lock before:'
 }
 
+# bats test_tags=slow
 @test "lincheck: a long search shows its progress on a terminal, nowhere else" {
 	command -v script >/dev/null || skip 'no script(1)'
 	hard >h

@@ -17,7 +17,7 @@
 # $peer is that program, $port the first of ten ports of this test alone.
 
 setup_file() {
-	${CC:-cc} -O2 -D_GNU_SOURCE -o "$BATS_FILE_TMPDIR/peer" \
+	${CC:-cc} -D_GNU_SOURCE -o "$BATS_FILE_TMPDIR/peer" \
 	    "$BATS_TEST_DIRNAME/bench/partsim_peer.c"
 }
 

@@ -205,7 +205,7 @@ C
 
 @test "nats: a limit that is set while messages come drops none" {
 	local i times=12
-	! sanitized || times=3
+	[ -n "${SLOW-}" ] || times=3
 	start_server
 	qctl create $url/q
 	spawn qpush $url/q < <(seq 10000000)
@@ -310,6 +310,7 @@ C
 	assert_match "$(qctl peek -a $url/q; qctl dead peek -a $url/q)" precious
 }
 
+# bats test_tags=slow
 @test "nats: what failed and waits for its next try holds up nobody for ack-wait" {
 	start_server
 	qctl create $url/q backoff=20ms tries=0 ack-wait=1h

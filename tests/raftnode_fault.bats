@@ -316,6 +316,7 @@ other_than() {
 	full_disk n1
 }
 
+# bats test_tags=slow
 @test "raftnode: a follower with a full disk holds up nobody" {
 	full_disk n2
 }

@@ -211,6 +211,7 @@ use_queue() {
 # --- between hosts --------------------------------------------------------------------
 
 # Two hosts, each with one node; what crosses between them goes through spiped.
+# bats test_tags=slow
 @test "security: nodes talk through encrypted tunnels, and only with the key" {
 	local port1 port2
 	PATH=$("$BATS_TEST_DIRNAME/../tests/peers.sh" spiped):$PATH

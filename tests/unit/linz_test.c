@@ -1,7 +1,7 @@
 /*
  * linz_test: judge() against a brute-force oracle that shares no code with it.
  *
- * linz_test [count [seed [model]]]: random histories a model, 2000 by default.
+ * linz_test [count [seed [model]]]: random histories a model; 2000 with $SLOW.
  * Verdicts must agree both ways; a witness order must stand up to a check that
  * replays it; what is left in a window must have no order by itself.  On longer
  * histories the fast judges must agree with the search.
@@ -1192,7 +1192,7 @@ windows(long count, uint64_t seed, const char *only)
 int
 main(int argc, char *argv[])
 {
-	long count = argc > 1 ? strtol(argv[1], NULL, 10) : 2000;
+	long count = argc > 1 ? strtol(argv[1], NULL, 10) : tap_trials(2000);
 	uint64_t seed = argc > 2 ? strtoull(argv[2], NULL, 10) : 1;
 
 	many(count, seed, argc > 3 ? argv[3] : NULL);

@@ -5,7 +5,7 @@
  * commit index that never moves under load, a follower that stays stuck), then
  * random ones.
  *
- *	RAFT_SEED=N	only this seed		RAFT_SEEDS=N	how many (100),
+ *	RAFT_SEED=N	only this seed		RAFT_SEEDS=N	how many,
  *						from RAFT_SEED if both
  *
  * Snapshots take the node's own ways.  They are written while the state goes on,
@@ -1000,7 +1000,7 @@ main(void)
 	static const uint64_t hard[] = { 19, 32, 52, 147, 153, 186, 190,
 	    381 };
 	const char *one = getenv("RAFT_SEED"), *many = getenv("RAFT_SEEDS");
-	uint64_t first = 1, cnt = 100, seed;
+	uint64_t first = 1, cnt = tap_trials(100), seed;
 
 	if (many != NULL)
 		cnt = strtoull(many, NULL, 10);

@@ -192,6 +192,15 @@ tap_skip(const char *title, const char *why)
 	printf("ok %d - %s # SKIP %s\n", ++tap_count, title, why);
 }
 
+/* Of random trials: all with $SLOW set, as in .ci/run, and else a quarter. */
+TAP_FN unsigned int
+tap_trials(unsigned int all)
+{
+	const char *slow = getenv("SLOW");
+
+	return slow != NULL && slow[0] != '\0' ? all : all / 4;
+}
+
 /* A fresh directory under $TMPDIR, made once; tap_end() removes it. */
 TAP_FN const char *
 tap_tmpdir(void)
