@@ -839,3 +839,45 @@ status 0'
 	wait_status 0 "$net"
 	assert_match "$(cut -d' ' -f3 "/proc/$spawned/stat")" '[SRD]'
 }
+
+@test "partsim rate: a connection that finds the buffer full gets its part" {
+	up 2 -b 1M
+	partsim -q rate n1 n2 1mbps
+	partsim -q delay n1 n2 50ms
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 9);
+		sub sender {
+			my $c = c("net/n1/to/n2");
+			push @s, a($l);
+			if (!fork) { close $_ for @s; 1 while syswrite($c, "x" x 65536); exit }
+		}
+		sub take {
+			@got = (0, 0);
+			while ($got[0] + $got[1] < $_[0]) {
+				my $r = "";
+				vec($r, fileno($_), 1) = 1 for @s;
+				select($r, undef, undef, undef);
+				vec($r, fileno($s[$_]), 1) and
+				    $got[$_] += sysread($s[$_], my $b, 65536) for 0..$#s;
+			}
+		}
+		sender; 1 until `partsim status` =~ /buffered=\d{7}/;
+		sender; take(1) until $got[1];
+		take(500000) for 1, 2;
+		print "@got";
+	EOF
+	[ "${output% *}" -lt $((${output#* } * 2)) ]
+}
+
+@test "partsim rate: a slow link saves nothing up while it rests" {
+	up
+	partsim -q rate n1 n2 1kbps
+	partsim -q wait 200ms
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2"); my $s = a($l);
+		my $start = Time::HiRes::time;
+		all($c, "x" x 200); shutdown($c, 1); end($s);
+		print int 1000 * (Time::HiRes::time - $start);
+	EOF
+	[ "$output" -ge 180 ]
+}

@@ -14,7 +14,7 @@
 #include "wire.h"
 
 #define SLICE_GAP_NS	(100 * NUM_NS_PER_US)
-#define BURST_SHARE	100		/* of a second's bytes */
+#define BURST_NS	(10 * NUM_NS_PER_MS)	/* of unused rate is kept */
 #define QUANTUM_SHARE	200
 #define QUANTUM_MIN	256.0
 #define STUCK_NS	(50 * NUM_NS_PER_MS)	/* a busy machine */
@@ -22,9 +22,22 @@
 
 /* --- out of the net ---------------------------------------------------- */
 
+/* Bytes whose delay is over, however many chunks they are in; at most `most`. */
+static size_t
+due_bytes(const struct flow *d, size_t most)
+{
+	size_t sum = 0;
+
+	for (const struct chunk *ck = d->head; ck != NULL && sum < most &&
+	    ck->at_ns <= d->conn->net->now_ns; ck = ck->next)
+		sum += ck->len;
+	return sum < most ? sum : most;
+}
+
 /*
  * Bytes that the link's rate lets pass now; 0 and *at: when to ask again.
- * Each direction books one small piece ahead, so they all take turns.
+ * Each direction books one small piece ahead, so they all take turns.  Their
+ * timers keep the order of the turns even when the net is late.
  */
 static size_t
 rate_allows(struct flow *d, size_t want, int64_t *at)
@@ -32,7 +45,9 @@ rate_allows(struct flow *d, size_t want, int64_t *at)
 	struct link *l = d->link;
 	int64_t now = net_now(d->conn->net);
 	enum fault_kind kind = FAULT_RATE;
-	double rate, burst, piece;
+	bool its_turn = l->holders == 1 ||
+	    (d->booked > 0 && d->timer.index == 0);
+	double rate, piece;
 
 	/* The slower of two. */
 	if (!(d->hit & FAULT_BIT(FAULT_RATE)) ||
@@ -40,23 +55,20 @@ rate_allows(struct flow *d, size_t want, int64_t *at)
 	    l->fault[FAULT_CHAOS_RATE].number < l->fault[FAULT_RATE].number))
 		kind = FAULT_CHAOS_RATE;
 	rate = (double)l->fault[kind].number;
-	burst = rate / BURST_SHARE;
 	if (d->booked == 0) {
-		if (burst < LINK_BURST_MIN)
-			burst = LINK_BURST_MIN;
 		piece = rate / QUANTUM_SHARE / (double)l->conns;
 		if (piece < QUANTUM_MIN)
 			piece = QUANTUM_MIN;
-		d->booked = (double)want < piece ? want : (size_t)piece;
-		/* What nobody used is there for a burst. */
-		if (l->booked_ns < now - (int64_t)(burst / rate * 1e9))
-			l->booked_ns = now - (int64_t)(burst / rate * 1e9);
+		d->booked = due_bytes(d, (size_t)piece);
+		if (l->booked_ns < now - BURST_NS)
+			l->booked_ns = now - BURST_NS;
 		l->booked_ns += (int64_t)((double)d->booked / rate * 1e9);
 		d->booked_ns = l->booked_ns;
 	}
-	if (now >= d->booked_ns)
+	if (now < d->booked_ns)
+		fault_effect(d->conn->net, l, kind);
+	else if (its_turn)
 		return d->booked < want ? d->booked : want;
-	fault_effect(d->conn->net, l, kind);
 	*at = d->booked_ns;
 	return 0;
 }

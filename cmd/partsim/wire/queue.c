@@ -14,6 +14,10 @@
 void
 flow_account(struct flow *d, int64_t memory)
 {
+	int holders = (d->buffered + memory > 0) - (d->buffered > 0);
+
+	d->link->holders += holders;
+	d->conn->net->holders += holders;
 	d->buffered += memory;
 	d->link->buffered += memory;
 	d->conn->net->buffered += memory;
@@ -119,6 +123,22 @@ flow_queue(struct flow *d, const void *data, size_t len, unsigned int flags)
 	return 0;
 }
 
+/*
+ * A flow can use its part of a rate only if it has bytes ready, so the second
+ * half of a buffer is kept for the flows that hold less than an equal part.
+ */
+static bool
+has_its_part(const struct flow *d)
+{
+	const struct link_net *n = d->conn->net;
+	const struct link *l = d->link;
+
+	return (l->buffered > n->link_buffer / 2 &&
+	    d->buffered * l->holders > n->link_buffer) ||
+	    (n->buffered > n->net_buffer / 2 &&
+	    d->buffered * n->holders > n->net_buffer);
+}
+
 size_t
 flow_room(const struct flow *d, size_t most)
 {
@@ -126,7 +146,8 @@ flow_room(const struct flow *d, size_t most)
 	uint64_t left;
 
 	if (d->link->buffered < n->link_buffer &&
-	    n->buffered < n->net_buffer) {
+	    n->buffered < n->net_buffer &&
+	    !((d->hit & FAULT_RATES) && has_its_part(d))) {
 		left = n->link_buffer - d->link->buffered;
 		if (left > most)
 			return most;

@@ -51,7 +51,6 @@
 #define LINK_PASS_MAX	262144U		/* the same, if they are not copied */
 #define BULK_MIN	4096		/* a read this large leaves nothing */
 #define LINK_TURN_MAX	524288U		/* bytes of one direction in a turn */
-#define LINK_BURST_MIN	1500.0		/* bytes a rate lets pass at once */
 #define LINK_EVENTS_MAX	32		/* epoll events in a turn */
 #define LINK_PIDS_MAX	16U		/* processes of a node */
 #define LINK_PORTS_MAX	16384U
@@ -200,6 +199,7 @@ struct link {
 	struct port *ports;		/* that `from` calls */
 	int64_t booked_ns;		/* rate: taken up to this time */
 	uint64_t buffered;		/* bytes of memory held */
+	uint64_t holders;		/* flows that hold some */
 	uint64_t conns;			/* flows, now */
 	uint64_t opened, deferred, refused, resets;
 	uint64_t carried, held_ever, dropped;
@@ -350,7 +350,7 @@ struct link_net {
 	size_t conns_cnt;
 	unsigned char *buf;		/* LINK_READ_MAX */
 	int pipe[2];			/* for large reads; -1: there is none */
-	uint64_t buffered;
+	uint64_t buffered, holders;	/* of all links */
 	uint64_t link_buffer, net_buffer;	/* the most it may be */
 
 	bool fault_ever[FAULT_KINDS];
