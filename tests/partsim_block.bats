@@ -662,3 +662,19 @@ b: again'
 		recv b
 	EOF
 }
+
+@test "partsim isolate: neither a cut nor another isolation replaces it" {
+	up 3
+	local verb
+	partsim -q isolate n1 mode drop
+	for verb in 'cut n1 n2 count 1' 'isolate n2 p 0'; do
+		partsim -q <<<"$verb"
+		run -0 partsim assert blocked n1 n2
+		run -0 partsim assert blocked n2 n1
+		run -0 partsim status n1 n2
+		assert_match "${lines[0]}" 'frame=none cut:drop\(0\) never-used'
+	done
+	run -0 partsim isolate n1,n2 p 0
+	assert_eq "$output" 'ok links=6 conns=0'
+	run -0 partsim assert open n1 n3
+}

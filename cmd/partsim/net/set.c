@@ -14,6 +14,7 @@ struct setting {
 	struct fault_hits hits;
 	int64_t rtt_ns;
 	const struct link *unframed;
+	bool named[NETCTL_NODES_MAX + 1];	/* by the first operand */
 };
 
 static void
@@ -25,6 +26,22 @@ set_one(struct link_net *n, struct link *l, void *arg)
 		flap_stop(n, l);
 	fault_begin(n, l, s->kind);
 	fault_set(n, l, s->kind, s->c, &s->hits);
+}
+
+/* Each end has a fault of its own, which leaves that of the other as it is. */
+static void
+isolate_one(struct link_net *n, struct link *l, void *arg)
+{
+	struct setting *s = arg;
+	uint64_t links = s->hits.links;
+
+	s->kind = FAULT_ISOLATE_FROM;
+	if (s->named[l->from->index])
+		set_one(n, l, s);
+	s->kind = FAULT_ISOLATE_TO;
+	if (s->named[l->to->index])
+		set_one(n, l, s);
+	s->hits.links = links + 1;
 }
 
 static void
@@ -113,6 +130,8 @@ verb_fault(struct link_net *n, const struct netctl *c, struct answer *a)
 	struct setting s = { .kind = kind_of(c), .c = c };
 	bool both = c->verb != NETCTL_ONEWAY && !c->oneway;
 	const char *b = c->verb == NETCTL_ISOLATE ? "all" : c->b;
+	pair_fn set = c->verb == NETCTL_ISOLATE && !c->chaos ? isolate_one :
+	    set_one;
 	char text[24];
 
 	if (FAULT_BIT(s.kind) & FAULT_FRAMED) {
@@ -127,7 +146,8 @@ verb_fault(struct link_net *n, const struct netctl *c, struct answer *a)
 			return;
 		}
 	}
-	if (pairs_each(n, c->a, b, both, a, set_one, &s) == -1)
+	if (set_nodes(n, c->a, s.named, a) == -1 ||
+	    pairs_each(n, c->a, b, both, a, set, &s) == -1)
 		return;
 	answer_hits(a, &s.hits);
 	if (FAULT_BIT(s.kind) & FAULT_DELAYS) {

@@ -13,14 +13,31 @@ seconds(const struct link_net *n, int64_t at_ns)
 	return (double)(at_ns - n->start_ns) / 1e9;
 }
 
+/* Of the faults in force that are shown as this kind, the strongest; or NULL. */
+static const struct fault *
+strongest(const struct link *l, enum fault_kind shown)
+{
+	const struct fault *best = NULL, *f;
+
+	for (enum fault_kind k = shown; fault_shown_as(k) == shown; k++) {
+		f = &l->fault[k];
+		if (f->on && (best == NULL || f->mode > best->mode ||
+		    (f->mode == best->mode && f->effects > best->effects)))
+			best = f;
+	}
+	return best;
+}
+
 /* "cut hold bites=3 first=1.203", with the fault's own parameter. */
 static int
 put_fault(struct link_net *n, struct buf *b, const struct link *l,
     enum fault_kind k, bool json)
 {
-	const struct fault *f = &l->fault[k];
+	const struct fault *f = strongest(l, k);
 	char param[48] = "", time[24];
 
+	if (f == NULL)
+		return 0;
 	if (k <= FAULT_CONNECT) {
 		(void)snprintf(param, sizeof(param), ":%s",
 		    netctl_mode_name(f->mode));
@@ -90,8 +107,7 @@ status_link(struct link_net *n, struct link *l, struct answer *a, bool json)
 	    l->opened, l->deferred, l->refused, l->resets,
 	    netctl_frame_name(l->frame));
 	for (int k = 0; rc == 0 && k < FAULT_RESET; k++)
-		if (l->fault[k].on)
-			rc = put_fault(n, &b, l, (enum fault_kind)k, json);
+		rc = put_fault(n, &b, l, (enum fault_kind)k, json);
 	if (rc == 0 && json)
 		rc = buf_put_str(&b, "],\"down\":[");
 	for (const struct port *p = l->ports; rc == 0 && p != NULL;

@@ -127,8 +127,8 @@ is_over(const struct fault *f, enum fault_kind k, uint64_t verb)
 	return !f->on && f->ended + (k >= FAULT_RESET) <= verb;
 }
 
-void
-fault_recount(struct link_net *n, enum fault_kind k)
+static uint64_t
+effects_now(const struct link_net *n, enum fault_kind k)
 {
 	const struct fault *f;
 	uint64_t sum = 0;
@@ -139,7 +139,17 @@ fault_recount(struct link_net *n, enum fault_kind k)
 				f = &n->links[i][j]->fault[k];
 				sum += is_over(f, k, n->verbs) ? 0 : f->effects;
 			}
-	n->fault_effects[k] = sum;
+	return sum;
+}
+
+void
+fault_recount(struct link_net *n, enum fault_kind k)
+{
+	enum fault_kind shown = fault_shown_as(k);
+
+	n->fault_effects[shown] = 0;
+	for (k = shown; fault_shown_as(k) == shown; k++)
+		n->fault_effects[shown] += effects_now(n, k);
 }
 
 void
@@ -149,8 +159,9 @@ fault_begin(struct link_net *n, struct link *l, enum fault_kind k)
 
 	if (!f->on)
 		f->effects = 0, f->first_ns = 0;
-	fault_recount(n, k);
-	n->fault_ever[k] = true;
+	if (n->fault_effects[fault_shown_as(k)] > 0)
+		fault_recount(n, k);
+	n->fault_ever[fault_shown_as(k)] = true;
 	l->faulted = n->verbs;
 }
 

@@ -9,10 +9,17 @@
 #include "wire.h"
 
 const char *const fault_names[FAULT_KINDS] = {
-	"partition", "cut", "oneway", "hold", "flap", "chaos", "connect",
+	"partition", "cut", "cut", "cut",
+	"oneway", "hold", "flap", "chaos", "connect",
 	"delay", "chaos-delay", "rate", "chaos-rate", "slice", "limit-bytes",
 	"loss", "dup", "reorder", "corrupt", "reset", "half-close"
 };
+
+enum fault_kind
+fault_shown_as(enum fault_kind k)
+{
+	return k == FAULT_ISOLATE_FROM || k == FAULT_ISOLATE_TO ? FAULT_CUT : k;
+}
 
 struct node *
 node_find(struct link_net *n, const char *name)

@@ -97,7 +97,9 @@ struct timer {
 /* --- faults ---------------------------------------------------------- */
 
 enum fault_kind {
-	FAULT_PARTITION, FAULT_CUT, FAULT_ONEWAY, FAULT_HOLD, FAULT_FLAP,
+	FAULT_PARTITION, FAULT_CUT,
+	FAULT_ISOLATE_FROM, FAULT_ISOLATE_TO,	/* by the end that is isolated */
+	FAULT_ONEWAY, FAULT_HOLD, FAULT_FLAP,
 	FAULT_CHAOS,			/* those of chaos are its own */
 	FAULT_CONNECT,			/* the last that blocks */
 	FAULT_DELAY, FAULT_CHAOS_DELAY, FAULT_RATE, FAULT_CHAOS_RATE,
@@ -353,7 +355,7 @@ struct link_net {
 	uint64_t buffered, holders;	/* of all links */
 	uint64_t link_buffer, net_buffer;	/* the most it may be */
 
-	bool fault_ever[FAULT_KINDS];
+	bool fault_ever[FAULT_KINDS];	/* both by fault_shown_as() */
 	uint64_t fault_effects[FAULT_KINDS];
 
 	FILE *log_files[2], *trace_file;	/* or NULL */
@@ -394,6 +396,8 @@ bool	link_scarce(int errnum);
 
 /* links.c */
 extern const char *const fault_names[FAULT_KINDS];
+/* The kind as users see it: an isolation is shown and counted as a cut. */
+enum fault_kind fault_shown_as(enum fault_kind k);
 struct node *node_find(struct link_net *n, const char *name);
 /* The link, which is made if it is missing; NULL: no memory. */
 struct link *link_get(struct link_net *n, unsigned int from, unsigned int to);
