@@ -790,3 +790,26 @@ n1 {"n1":2,"n2":2} receive 4 bytes from n2 conn 1'
 	run -0 partsim status n1 n2
 	assert_eq "$(grep -c delay <<<"$output")" 0 'delays in the core'
 }
+
+@test "partsim assert bit: a new fault inherits no evidence" {
+	up 3
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 9); my $k = c("net/control");
+		sub ask { syswrite($k, "$_[0]\n"); <$k> =~ /^ok/ }
+		for (["delay n1 n2 1ms", "delay n1 n2 5s"],
+		    ["limit-bytes n1 n2 2", "limit-bytes n1 n2 1M"],
+		    ["partition n1 mode drop", "partition n2 mode drop"],
+		    ["partition n1", "heal", "partition n1,n2,n3"],
+		    ["cut n1 n2", "heal", "chaos 2h min 1h"]) {
+			my ($first, @then) = @$_;
+			my $c = c("net/n1/to/n2"); push @open, $c, a($l);
+			ask($first); all($c, "abc");
+			# The same line again is no new fault.
+			ask($_) or die $_ for "wait bit n1 n2", $first,
+			    "assert bit n1 n2", @then;
+			ask($_) and print "@then: $_\n" for "assert bit", "assert bit n1 n2";
+			ask($_) for "heal", "clear";
+		}
+	EOF
+	assert_eq "$output" ''
+}

@@ -161,6 +161,7 @@ chaos_start(struct link_net *n, const struct netctl *c, struct answer *a)
 		return;
 	}
 	chaos_stop(n, NULL);
+	fault_begin_nowhere(n);
 	ctl->chaos_faults = c->faults != 0 ? c->faults : CHAOS_DEFAULT;
 	ctl->chaos_min_ns = min;
 	ctl->chaos_max_ns = max > min ? max : min;

@@ -112,7 +112,8 @@ down_one(struct link_net *n, struct link *l, void *arg)
 	struct flapping *f = arg;
 
 	flap_stop(n, l);
-	fault_begin(n, l, FAULT_FLAP);
+	if (!fault_is(&l->fault[FAULT_FLAP], f->c))
+		fault_begin(n, l, FAULT_FLAP);
 	fault_set(n, l, FAULT_FLAP, f->c, &f->hits);
 }
 

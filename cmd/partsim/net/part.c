@@ -217,11 +217,29 @@ put_partition(struct link_net *n, struct buf *b, const struct netctl *c,
 	return rc;
 }
 
+/* Does it differ from the partition in force, on any link? */
+static bool
+is_new(const struct link_net *n, const struct netctl *c, enum fault_kind kind,
+    const bool *cut)
+{
+	size_t m = n->nodes_cnt - 1;
+	const struct link *l;
+
+	for (size_t i = 0; i < m * m; i++) {
+		l = n->links[i / m + 1][i % m + 1];
+		if (l != NULL && (cut[i] ? !fault_is(&l->fault[kind], c) :
+		    l->fault[kind].on))
+			return true;
+	}
+	return false;
+}
+
 static void
 partition_apply(struct link_net *n, const struct netctl *c, const bool *cut,
     struct fault_hits *h)
 {
 	enum fault_kind kind = c->chaos ? FAULT_CHAOS : FAULT_PARTITION;
+	bool begins = is_new(n, c, kind, cut);
 	struct fault_hits lifted = { 0 };
 	size_t m = n->nodes_cnt - 1;
 	struct link *l;
@@ -231,7 +249,8 @@ partition_apply(struct link_net *n, const struct netctl *c, const bool *cut,
 		for (unsigned int j = 0; j < m; j++)
 			if (i != j && cut[i * m + j] &&
 			    (l = link_get(n, i + 1, j + 1)) != NULL) {
-				fault_begin(n, l, kind);
+				if (begins)
+					fault_begin(n, l, kind);
 				fault_set(n, l, kind, c, h);
 			}
 	for (unsigned int i = 0; i < m; i++)
@@ -239,9 +258,10 @@ partition_apply(struct link_net *n, const struct netctl *c, const bool *cut,
 			if (!cut[i * m + j] &&
 			    (l = n->links[i + 1][j + 1]) != NULL)
 				fault_lift(n, l, FAULT_BIT(kind), &lifted);
-	/* What the partition before has touched counts only where both cut. */
-	if (h->links > 0)
-		fault_recount(n, kind);
+	if (h->links == 0)
+		fault_begin_nowhere(n);
+	n->fault_ever[kind] = true;
+	fault_recount(n, kind);
 }
 
 void

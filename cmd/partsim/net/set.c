@@ -22,9 +22,8 @@ set_one(struct link_net *n, struct link *l, void *arg)
 {
 	struct setting *s = arg;
 
-	if (s->kind == FAULT_FLAP)
-		flap_stop(n, l);
-	fault_begin(n, l, s->kind);
+	if (!fault_is(&l->fault[s->kind], s->c))
+		fault_begin(n, l, s->kind);
 	fault_set(n, l, s->kind, s->c, &s->hits);
 }
 
@@ -101,8 +100,6 @@ kind_of(const struct netctl *c)
 		return c->connect ? FAULT_CONNECT : FAULT_ONEWAY;
 	case NETCTL_HOLD:
 		return FAULT_HOLD;
-	case NETCTL_FLAP:
-		return FAULT_FLAP;
 	case NETCTL_DELAY:
 		return FAULT_DELAY;
 	case NETCTL_RATE:

@@ -117,6 +117,10 @@ hit_flow(struct link_net *n, struct flow *d, enum fault_kind k,
 		end_conn(c, h);
 		return;
 	}
+	/* What an earlier fault has stopped now waits for this one. */
+	if ((FAULT_BIT(k) & FAULT_BLOCKS) && flow_waits(d) &&
+	    (d->queued + d->partial.len > 0 || (d->side == 0 && c->deferred)))
+		fault_effect(n, d->link, k);
 	flow_refresh(d, h);
 }
 
@@ -157,12 +161,29 @@ fault_begin(struct link_net *n, struct link *l, enum fault_kind k)
 {
 	struct fault *f = &l->fault[k];
 
-	if (!f->on)
-		f->effects = 0, f->first_ns = 0;
+	f->effects = 0;
+	f->first_ns = 0;
 	if (n->fault_effects[fault_shown_as(k)] > 0)
 		fault_recount(n, k);
 	n->fault_ever[fault_shown_as(k)] = true;
 	l->faulted = n->verbs;
+}
+
+void
+fault_begin_nowhere(struct link_net *n)
+{
+	for (size_t i = 0; i < n->nodes_cnt; i++)
+		for (size_t j = 0; j < n->nodes_cnt; j++)
+			if (n->links[i][j] != NULL)
+				n->links[i][j]->faulted = n->verbs;
+}
+
+bool
+fault_is(const struct fault *f, const struct netctl *c)
+{
+	return f->on && f->mode == c->mode && f->dist == c->dist &&
+	    f->p == c->p && f->count == c->count && f->time_ns == c->time_ns &&
+	    f->time2_ns == c->time2_ns && f->number == c->number;
 }
 
 void

@@ -531,6 +531,10 @@ void	fault_effect(struct link_net *n, struct link *l, enum fault_kind k);
  * set again and again, and begins once.
  */
 void	fault_begin(struct link_net *n, struct link *l, enum fault_kind k);
+/* A new fault that has picked no link is the newest one of them all. */
+void	fault_begin_nowhere(struct link_net *n);
+/* Is it in force just as c says?  Then c sets no new fault. */
+bool	fault_is(const struct fault *f, const struct netctl *c);
 void	fault_set(struct link_net *n, struct link *l, enum fault_kind k,
 	    const struct netctl *c, struct fault_hits *h);
 void	fault_lift(struct link_net *n, struct link *l, unsigned int kinds,
