@@ -813,3 +813,10 @@ n1 {"n1":2,"n2":2} receive 4 bytes from n2 conn 1'
 	EOF
 	assert_eq "$output" ''
 }
+
+@test "partsim log: the opening faults of a replay come before its command" {
+	echo 'cut n1 n2' >scenario
+	run -0 partsim run -n 12 -f scenario -l log true
+	grep -q '^at 0.000 cut n1 n2' log
+	run -0 partsim run -f log partsim assert blocked n1 n2
+}

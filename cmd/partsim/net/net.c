@@ -275,6 +275,7 @@ link_failure(const struct link_net *n, int *status)
 int
 link_step(struct link_net *n, struct mono deadline)
 {
+	n->running = true;
 	/* What a timer did may be what a source waits for. */
 	if (timers_fire(n))
 		sources_check(n);

@@ -113,7 +113,9 @@ add(struct link_net *n, bool comment, const char *ev, const char *text,
 	struct log_line ll = { .ev = ev, .comment = comment };
 	size_t size;
 
-	ll.t_ns = net_now(n) - n->start_ns;
+	/* A replay obeys the lines of time 0 before it is ready, too. */
+	net_now(n);
+	ll.t_ns = n->running ? n->now_ns - n->start_ns : 0;
 	ll.wall_ns = wall_now_ns();
 	ll.seq = n->log_seq++;
 	ll.text = strdup(text);

@@ -328,6 +328,7 @@ struct fault_hits {
 struct link_net {
 	struct control *ctl;		/* who gives orders: net/inside.h */
 	int64_t start_ns, now_ns;
+	bool running;			/* it is set up, and carries bytes */
 	uint64_t seed;
 	uint64_t verbs;			/* obeyed so far */
 
