@@ -820,3 +820,19 @@ n1 {"n1":2,"n2":2} receive 4 bytes from n2 conn 1'
 	grep -q '^at 0.000 cut n1 n2' log
 	run -0 partsim run -f log partsim assert blocked n1 n2
 }
+
+@test "partsim chaos: does not end a pause that the user has added" {
+	up
+	local node
+	for node in n1 n2; do
+		spawn sleep 600
+		partsim -q node $node pid "$spawned"
+	done
+	partsim -q chaos 2h faults pause min 1ms max 1h
+	wait_until 30 eval 'partsim status | grep -q paused=yes'
+	partsim -q pause all
+	partsim -q chaos stop
+	run -0 partsim status
+	partsim -q resume all
+	assert_eq "$(count paused=yes <<<"$output")" 2
+}

@@ -385,3 +385,17 @@ a: reset'
 	EOF
 	assert_eq "$output" whole
 }
+
+@test "partsim quit: a paused node gets what was sent to it" {
+	up
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2"); my $s = a($l);
+		my $pid = fork // die;
+		if (!$pid) { close $c; print length end($s); exit }
+		system("partsim -q node n2 pid $pid && partsim -q pause n2") == 0 or die;
+		all($c, "x" x 600000); close $c;
+		system("partsim -q quit");
+		wait;
+	EOF
+	assert_eq "$output" 600000
+}

@@ -51,7 +51,8 @@ chaos_break(struct link_net *n)
 {
 	struct control *ctl = n->ctl;
 	size_t m = n->nodes_cnt - 1;
-	const struct node *first, *second;
+	const struct node *second;
+	struct node *first;
 	char line[128];
 	const char *a, *b;
 
@@ -87,7 +88,7 @@ chaos_break(struct link_net *n)
 		break;
 	case NETCTL_CHAOS_PAUSE:
 		/* Who is paused already would go on when chaos ends it. */
-		if (first->procs_cnt == 0 || first->procs[0].paused) {
+		if (first->procs_cnt == 0 || node_paused(first)) {
 			log_note(n, "chaos", "%s: left as it is", a);
 			ctl->chaos_now = 0;
 			return;
@@ -100,6 +101,7 @@ chaos_break(struct link_net *n)
 	}
 	ctl->chaos_idle = false;
 	(void)ctl->obey(n, line, "chaos", 0);
+	first->chaos_paused = ctl->chaos_now == NETCTL_CHAOS_PAUSE;
 }
 
 /* And mend exactly that. */
@@ -110,6 +112,9 @@ chaos_mend(struct link_net *n)
 	char line[64];
 
 	if (ctl->chaos_now == 0 || ctl->chaos_now == NETCTL_CHAOS_RESET)
+		return;
+	if (ctl->chaos_now == NETCTL_CHAOS_PAUSE &&
+	    !n->nodes[ctl->chaos_a]->chaos_paused)
 		return;
 	(void)strlcpy(line, "heal chaos", sizeof(line));
 	if (ctl->chaos_now == NETCTL_CHAOS_PAUSE)

@@ -4,6 +4,8 @@
  * file would pass for the end of the data.
  */
 
+#include <signal.h>
+
 #include "inside.h"
 #include "num.h"
 
@@ -13,10 +15,14 @@ static void
 lift_all(struct link_net *n)
 {
 	struct fault_hits h = { 0 };
+	struct answer ignored = { 0 };
 	struct link *l;
 
 	chaos_stop(n, NULL);
 	sched_free_all(n);
+	for (size_t i = 0; i < n->nodes_cnt; i++)
+		if (node_paused(n->nodes[i]))
+			(void)node_signal(n->nodes[i], SIGCONT, &ignored);
 	for (size_t i = 0; i < n->nodes_cnt; i++)
 		for (size_t j = 0; j < n->nodes_cnt; j++) {
 			if ((l = n->links[i][j]) == NULL)

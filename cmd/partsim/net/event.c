@@ -95,11 +95,21 @@ verb_end(struct link_net *n, const struct netctl *c, struct answer *a)
 		answer_result(a, "conns=%" PRIu64, e.hits.conns);
 }
 
+bool
+node_paused(const struct node *b)
+{
+	for (size_t i = 0; i < b->procs_cnt; i++)
+		if (b->procs[i].paused && process_lives(&b->procs[i]))
+			return true;
+	return false;
+}
+
 int
 node_signal(struct node *b, int sig, struct answer *a)
 {
 	int sent = 0;
 
+	b->chaos_paused = false;
 	for (size_t i = 0; i < b->procs_cnt; i++) {
 		if (!process_lives(&b->procs[i]))
 			continue;

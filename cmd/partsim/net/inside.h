@@ -189,6 +189,7 @@ void	show_status(struct link_net *n, const struct netctl *c,
 int	put_modifiers(struct buf *b, const struct netctl *c);	/* as given */
 
 /* event.c */
+bool	node_paused(const struct node *b);
 /* To all processes of the node that live: how many.  May answer_fail. */
 int	node_signal(struct node *b, int sig, struct answer *a);
 

@@ -158,6 +158,7 @@ struct node {
 	int watch;			/* inotify */
 	struct process procs[LINK_PIDS_MAX];
 	size_t procs_cnt;
+	bool chaos_paused;		/* and nobody has signalled it since */
 	bool has_addr;
 	struct sockaddr_storage addr;
 };
