@@ -678,3 +678,20 @@ b: again'
 	assert_eq "$output" 'ok links=6 conns=0'
 	run -0 partsim assert open n1 n3
 }
+
+@test "partsim: a TCP caller belongs to its nearest registered ancestor" {
+	up 3
+	partsim -q node n3 listen "tcp:127.0.0.1:$port" to unix:net/n3/raft
+	PORT=$port perls <<-'EOF'
+		my $l = l("net/n3/raft", 1);
+		for ("n1", "n2") {
+			system("partsim -q node $_ pid $$") == 0 or die;
+			if (fork) { wait; exit }
+		}
+		socket(my $c, AF_INET, SOCK_STREAM, 0);
+		connect($c, sockaddr_in($ENV{PORT}, INADDR_LOOPBACK)) or die $!;
+		my $s = a($l);
+		system("partsim assert conns n2 n3 1");
+	EOF
+	assert_eq "$output" ok
+}

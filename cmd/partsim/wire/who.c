@@ -102,16 +102,27 @@ parent_of(pid_t pid)
 	return ppid > 0 ? (pid_t)ppid : 0;
 }
 
-/* The node whose process this is, or one of its ancestors. */
+/* The node that this very process is registered for. */
+static unsigned int
+registered_for(const struct link_net *n, pid_t pid)
+{
+	for (size_t i = 1; i < n->nodes_cnt; i++)
+		for (size_t k = 0; k < n->nodes[i]->procs_cnt; k++)
+			if (n->nodes[i]->procs[k].pid == pid &&
+			    process_lives(&n->nodes[i]->procs[k]))
+				return (unsigned int)i;
+	return LINK_UNKNOWN;
+}
+
+/* The node of this process, or of its nearest ancestor that has one. */
 static unsigned int
 node_of_pid(const struct link_net *n, pid_t pid)
 {
+	unsigned int node;
+
 	for (int depth = 0; pid > 1 && depth < DEPTH_MAX; depth++) {
-		for (size_t i = 1; i < n->nodes_cnt; i++)
-			for (size_t k = 0; k < n->nodes[i]->procs_cnt; k++)
-				if (n->nodes[i]->procs[k].pid == pid &&
-				    process_lives(&n->nodes[i]->procs[k]))
-					return (unsigned int)i;
+		if ((node = registered_for(n, pid)) != LINK_UNKNOWN)
+			return node;
 		pid = parent_of(pid);
 	}
 	return LINK_UNKNOWN;
@@ -286,9 +297,13 @@ thread_children(int dirfd, const char *tid, pid_t *pids, int max)
 	return cnt;
 }
 
-/* 1 a descendant has the socket, 0 none has, -1 the kernel does not tell. */
+/*
+ * 1 a descendant has the socket, 0 none has, -1 the kernel does not tell.  The
+ * descendants of another registered process are left to that one.
+ */
 static int
-descendant_has(pid_t pid, uint64_t inode, int *last, int depth)
+descendant_has(const struct link_net *n, pid_t pid, uint64_t inode, int *last,
+    int depth)
 {
 	pid_t pids[CHILDREN_MAX];
 	const struct dirent *de;
@@ -307,10 +322,13 @@ descendant_has(pid_t pid, uint64_t inode, int *last, int depth)
 			rc = -1;
 		if (cnt == CHILDREN_MAX)
 			rc = -1;	/* more than we care to hold */
-		for (int i = 0; rc == 0 && i < cnt; i++)
+		for (int i = 0; rc == 0 && i < cnt; i++) {
+			if (registered_for(n, pids[i]) != LINK_UNKNOWN)
+				continue;
 			rc = process_has(pids[i], inode, last) ? 1 :
 			    depth == 0 ? 0 :
-			    descendant_has(pids[i], inode, last, depth - 1);
+			    descendant_has(n, pids[i], inode, last, depth - 1);
+		}
 	}
 	if (d != NULL)
 		closedir(d);
@@ -340,7 +358,7 @@ node_of_inode(const struct link_net *n, uint64_t inode)
 			pr = &n->nodes[i]->procs[k];
 			if (!process_lives(pr))
 				continue;
-			r = descendant_has(pr->pid, inode, &pr->child_fd,
+			r = descendant_has(n, pr->pid, inode, &pr->child_fd,
 			    DEPTH_MAX);
 			if (r == 1)
 				return (unsigned int)i;
