@@ -399,3 +399,18 @@ a: reset'
 	EOF
 	assert_eq "$output" 600000
 }
+
+@test "partsim link: a circle is refused, however it is spelt" {
+	up
+	local at=tcp:127.0.0.1:$port host
+	for host in localhost 0.0.0.0 '[::ffff:127.0.0.1]'; do
+		run -64 partsim link n1 n2 listen "$at" to "tcp:$host:$port"
+		assert_match "$stderr" 'would call itself'
+	done
+	run -64 partsim node n2 listen "tcp:0.0.0.0:$port" to "$at"
+	run -64 partsim link n1 n2 listen unix:one to unix:./one
+	[ ! -e one ]
+	# A chain is fine until it closes.
+	run -0 partsim link n1 n2 listen "$at" to unix:net/n1/to/n2
+	run -64 partsim link n2 n1 listen unix:net/n2/raft to "$at"
+}

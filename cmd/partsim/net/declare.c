@@ -141,18 +141,18 @@ listen_to(struct link_net *n, struct link *l, struct node *shared,
     const struct netctl *c, const char *name, struct answer *a)
 {
 	struct address at = { 0 }, to = { 0 };
+	bool same = strcmp(c->listen, c->to) == 0;	/* even if it is in use */
 	struct port *p;
 	char text[NETCTL_LINE_MAX], line[3 * NETCTL_LINE_MAX];
 
 	if (!address_ok(c->listen, &at, a) || !address_ok(c->to, &to, a))
 		goto out;
-	if (strcmp(c->listen, c->to) == 0) {
-		answer_fail(a, EX_USAGE, "%s would call itself", c->to);
-		goto out;
-	}
-	if (port_make(n, l, shared, &at, &to, name, &p) == -1) {
-		answer_fail(a, EX_CANTCREAT, "%s: %s", c->listen,
-		    strerror(errno));
+	if (same || port_make(n, l, shared, &at, &to, name, &p) == -1) {
+		if (same || errno == EDEADLK)
+			answer_fail(a, EX_USAGE, "%s would call itself", c->to);
+		else
+			answer_fail(a, EX_CANTCREAT, "%s: %s", c->listen,
+			    strerror(errno));
 		goto out;
 	}
 	(void)address_format(&p->listen, text, sizeof(text));

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "num.h"
 #include "wire.h"
@@ -83,6 +84,63 @@ address_format(const struct address *a, char *buf, size_t len)
 		    ntohs(six ? in6->sin6_port : in->sin_port));
 	}
 	return n < 0 || (size_t)n >= len ? -1 : 0;
+}
+
+/* One form for both families: IPv4 is mapped into IPv6. */
+static struct sockaddr_in6
+mapped(const struct address *a)
+{
+	struct sockaddr_in6 in6;
+	struct sockaddr_in in;
+
+	memcpy(&in6, &a->sa, sizeof(in6));
+	if (a->sa.ss_family == AF_INET) {
+		memcpy(&in, &a->sa, sizeof(in));
+		in6 = (struct sockaddr_in6){ .sin6_port = in.sin_port };
+		in6.sin6_addr.s6_addr32[2] = htonl(0xffff);
+		in6.sin6_addr.s6_addr32[3] = in.sin_addr.s_addr;
+	}
+	return in6;
+}
+
+static bool
+is_any(const struct in6_addr *host)
+{
+	return IN6_IS_ADDR_UNSPECIFIED(host) ||
+	    (IN6_IS_ADDR_V4MAPPED(host) && host->s6_addr32[3] == 0);
+}
+
+/* Only an address of this machine can be bound. */
+static bool
+is_here(const struct address *a)
+{
+	struct sockaddr_in6 sa;
+	bool here;
+	int fd;
+
+	if ((fd = socket(a->sa.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0)) == -1)
+		return false;
+	memcpy(&sa, &a->sa, sizeof(sa));
+	sa.sin6_port = 0;		/* sin_port is at the same place */
+	here = bind(fd, (struct sockaddr *)&sa, a->sa_len) == 0;
+	close(fd);
+	return here;
+}
+
+bool
+address_reaches(const struct address *to, const struct address *listen)
+{
+	struct sockaddr_in6 x = mapped(to), y = mapped(listen);
+	bool four = IN6_IS_ADDR_V4MAPPED(&x.sin6_addr);
+
+	if (x.sin6_port != y.sin6_port)
+		return false;
+	if (is_any(&y.sin6_addr))
+		return (four || !IN6_IS_ADDR_V4MAPPED(&y.sin6_addr)) &&
+		    is_here(to);
+	if (is_any(&x.sin6_addr))	/* which calls the loopback address */
+		x.sin6_addr.s6_addr32[3] = htonl(four ? INADDR_LOOPBACK : 1);
+	return IN6_ARE_ADDR_EQUAL(&x.sin6_addr, &y.sin6_addr);
 }
 
 void

@@ -5,6 +5,7 @@
  */
 
 #include <sys/epoll.h>
+#include <sys/stat.h>
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -140,6 +141,34 @@ port_again(struct link_net *n, void *arg)
 		(void)port_event(n, p);
 }
 
+/* The listener of the net that a call of `to` arrives at, or NULL. */
+static const struct port *
+port_at(const struct link_net *n, const struct address *to)
+{
+	struct stat st = { 0 };
+
+	if (!to->tcp && stat(to->path, &st) == -1)
+		return NULL;
+	for (const struct port *p = n->ports; p != NULL; p = p->next)
+		if (p->listen.tcp == to->tcp && (to->tcp ?
+		    address_reaches(to, &p->listen) :
+		    p->made.dev == st.st_dev && p->made.ino == st.st_ino))
+			return p;
+	return NULL;
+}
+
+/* One caller of such a listener would use up all descriptors. */
+static bool
+calls_itself(const struct link_net *n, const struct port *p)
+{
+	const struct port *hop = p;
+
+	for (size_t i = 0; i < n->ports_cnt && hop != NULL; i++)
+		if ((hop = port_at(n, &hop->to)) == p)
+			return true;
+	return false;
+}
+
 int
 port_make(struct link_net *n, struct link *l, struct node *shared,
     struct address *at, const struct address *to,
@@ -186,6 +215,12 @@ port_make(struct link_net *n, struct link *l, struct node *shared,
 	p->next = n->ports;
 	n->ports = p;
 	n->ports_cnt++;
+	if (calls_itself(n, p)) {
+		at->path = p->to.path = NULL;	/* each is freed once */
+		port_free(n, p);
+		errno = EDEADLK;
+		return -1;
+	}
 	if (shared == NULL) {
 		p->node = l->to;
 		p->link_next = l->ports;

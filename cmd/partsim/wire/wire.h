@@ -419,10 +419,15 @@ void	made_remove(const struct made *m, const char *path);
 /* address.c */
 int	address_parse(const char *text, struct address *a);
 int	address_format(const struct address *a, char *buf, size_t len);
+/* Does a call of `to` arrive at this listener?  Both are TCP. */
+bool	address_reaches(const struct address *to, const struct address *listen);
 void	address_release(struct address *a);
 
 /* port.c */
-/* A listener of link l, or of `shared`, whom all may call by it. */
+/*
+ * A listener of link l, or of `shared`, whom all may call by it.  EDEADLK: its
+ * calls would come back to it.
+ */
 int	port_make(struct link_net *n, struct link *l, struct node *shared,
 	    struct address *listen, const struct address *to, const char *name,
 	    struct port **pp);		/* addresses are taken on success */
