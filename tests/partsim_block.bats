@@ -695,3 +695,15 @@ b: again'
 	EOF
 	assert_eq "$output" ok
 }
+
+@test "partsim oneway connect mode drop: the bytes of a new caller are lost" {
+	up
+	partsim -q oneway n1 n2 connect mode drop
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
+		all($c, "lost");
+		1 until `partsim status n1 n2` =~ /(held|dropped)=4/ and print "$1 ";
+		system("partsim heal");
+	EOF
+	assert_match "$output" '^dropped ok .* reset=1'
+}

@@ -41,7 +41,7 @@ flow_refresh(struct flow *d, struct fault_hits *h)
 	flow_set_blocked(d);
 	if (!was && d->blocked)
 		flow_hold(d);
-	if (was && !d->blocked && d->doomed) {
+	if (d->doomed && !d->blocked && !flow_loses(d)) {
 		end_conn(d->conn, h);
 		return;
 	}

@@ -160,16 +160,14 @@ flow_ingest(struct flow *d, const unsigned char *data, size_t len)
 	struct link_net *n = d->conn->net;
 	struct link *l = d->link;
 
-	if (d->blocked) {
-		for (int k = 0; k < FAULT_CONNECT; k++)
-			if (d->hit & FAULT_BIT(k))
-				fault_effect(n, l, (enum fault_kind)k);
-		if (d->mode != NETCTL_MODE_HOLD) {
-			l->dropped += len;
-			d->doomed = true;
-			trace_seen(n, SEEN_DROPPED, d, n->now_ns, len);
-			return 0;
-		}
+	for (int k = 0; d->blocked && k < FAULT_CONNECT; k++)
+		if (d->hit & FAULT_BIT(k))
+			fault_effect(n, l, (enum fault_kind)k);
+	if (flow_loses(d)) {
+		l->dropped += len;
+		d->doomed = true;
+		trace_seen(n, SEEN_DROPPED, d, n->now_ns, len);
+		return 0;
 	}
 	if (flow_waits(d)) {
 		l->held_ever += len;

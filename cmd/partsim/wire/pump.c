@@ -396,7 +396,7 @@ flow_in(struct flow *d, bool *moved, size_t *budget)
 	struct end *src = &c->end[d->side];
 	const struct end *dst = &c->end[!d->side];
 	bool direct = plain(d);
-	bool away = d->discard || (d->blocked && d->mode != NETCTL_MODE_HOLD);
+	bool away = d->discard || (!direct && flow_loses(d));
 	size_t cap = away ? LINK_READ_MAX : flow_room(d, LINK_READ_MAX);
 	size_t peeked = 0;
 	unsigned char *data = NULL;

@@ -208,6 +208,14 @@ flow_waits(const struct flow *d)
 	return d->blocked || (d->side == 0 && d->conn->deferred);
 }
 
+bool
+flow_loses(const struct flow *d)
+{
+	return (d->blocked && d->mode != NETCTL_MODE_HOLD) ||
+	    ((d->hit & FAULT_BIT(FAULT_CONNECT)) && d->conn->deferred &&
+	    d->link->fault[FAULT_CONNECT].mode == NETCTL_MODE_DROP);
+}
+
 /* What is under way when the link is blocked waits with the rest. */
 void
 flow_hold(struct flow *d)

@@ -507,6 +507,7 @@ size_t	flow_room(const struct flow *d, size_t most);
 void	flow_account(struct flow *d, int64_t memory);
 /* Does a fault keep its bytes, or the call that brings them? */
 bool	flow_waits(const struct flow *d);
+bool	flow_loses(const struct flow *d);	/* the bytes that come now */
 void	flow_hold(struct flow *d);	/* blocked from here on */
 void	flow_run_later(struct flow *d);
 void	flow_wake_at(struct flow *d, int64_t at_ns);
