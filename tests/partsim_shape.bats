@@ -881,3 +881,15 @@ status 0'
 	EOF
 	[ "$output" -ge 180 ]
 }
+
+@test "partsim frame: counts an open connection once" {
+	up
+	want='b: x
+a: y
+ok links=2 unframed=1'
+	conversation unix '' 'send a x
+		recv b
+		send b y
+		recv a
+		! partsim frame n1 n2 line' "$want"
+}

@@ -836,3 +836,9 @@ n1 {"n1":2,"n2":2} receive 4 bytes from n2 conn 1'
 	partsim -q resume all
 	assert_eq "$(count paused=yes <<<"$output")" 2
 }
+
+@test "partsim -l, -t: one file for both is refused" {
+	run -64 partsim run -n 2 -l out -t ./out true
+	assert_match "$stderr" 'overwrite each other'
+	run -0 partsim run -n 2 -l /dev/null -t /dev/null true
+}

@@ -92,16 +92,23 @@ open_output(const char *path, FILE **fp)
 	return 0;
 }
 
+/* Would writing to `output` overwrite the file at path?  "-" is dash_fd. */
+static bool
+overwrites(const char *output, const char *path, int dash_fd)
+{
+	struct stat in, out;
+
+	return path != NULL && output != NULL && stat(output, &out) == 0 &&
+	    (strcmp(path, "-") == 0 ? fstat(dash_fd, &in) :
+	    stat(path, &in)) == 0 && S_ISREG(in.st_mode) &&
+	    in.st_dev == out.st_dev && in.st_ino == out.st_ino;
+}
+
 /* What is written empties its file first: not that of the scenario. */
 static void
 spare_scenario(const char *scenario, const char *output)
 {
-	struct stat in, out;
-
-	if (scenario != NULL && output != NULL && stat(output, &out) == 0 &&
-	    (strcmp(scenario, "-") == 0 ? fstat(STDIN_FILENO, &in) :
-	    stat(scenario, &in)) == 0 && S_ISREG(in.st_mode) &&
-	    in.st_dev == out.st_dev && in.st_ino == out.st_ino)
+	if (overwrites(output, scenario, STDIN_FILENO))
 		errx(EX_USAGE, "%s: this file holds the scenario (-f) and would "
 		    "be overwritten; write to another one", output);
 }
@@ -227,6 +234,12 @@ bring_up(const struct options *o, bool children)
 			errx(EX_TEMPFAIL, "%s: a net is up there already",
 			    o->net);
 		err(exit_status_made(errno), "%s", o->net);
+	}
+	/* Only now do both files exist. */
+	if (overwrites(o->log, o->trace, STDOUT_FILENO)) {
+		link_close(net);
+		errx(EX_USAGE, "%s: the log (-l) and the trace (-t) would "
+		    "overwrite each other; use two files", o->log);
 	}
 	catch_signals(children);
 	(void)snprintf(seed, sizeof(seed), "%" PRIu64, o->seed);

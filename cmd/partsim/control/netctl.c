@@ -52,9 +52,9 @@ want_faults(struct parser *p)
 
 /* A time of 0 is one that was not given, so the least is 1ns. */
 static int
-given_time(struct parser *p, int64_t *ns)
+given_time(struct parser *p, int64_t max_ns, int64_t *ns)
 {
-	if (word_time(p, TIME_MAX_NS, ns) == -1)
+	if (word_time(p, max_ns, ns) == -1)
 		return -1;
 	*ns += *ns == 0;
 	return 0;
@@ -91,14 +91,14 @@ option(struct parser *p, const char *word)
 			return -1;
 		c->dist = (enum netctl_dist)i;
 	} else if ((p->opts & OPT_GAP) && strcmp(word, "gap") == 0) {
-		return word_time(p, DELAY_MAX_NS, &c->time2_ns);
+		return given_time(p, DELAY_MAX_NS, &c->time2_ns);
 	} else if ((p->opts & OPT_NAME) && strcmp(word, "name") == 0) {
 		return word_name(p, &c->name);
 	} else if (((p->opts & OPT_WITHIN) && strcmp(word, "within") == 0) ||
 	    ((p->opts & OPT_MINMAX) && strcmp(word, "max") == 0)) {
-		return given_time(p, &c->within_ns);
+		return given_time(p, TIME_MAX_NS, &c->within_ns);
 	} else if ((p->opts & OPT_MINMAX) && strcmp(word, "min") == 0) {
-		return given_time(p, &c->time2_ns);
+		return given_time(p, TIME_MAX_NS, &c->time2_ns);
 	} else if ((p->opts & OPT_FAULTS) && strcmp(word, "faults") == 0) {
 		return want_faults(p);
 	} else if ((p->opts & OPT_JSON) && strcmp(word, "json") == 0) {

@@ -257,7 +257,6 @@ set_frame(struct link_net *n, struct link *l, void *arg)
 {
 	struct framing *fr = arg;
 
-	(void)n;
 	fr->links++;
 	if (l->frame == fr->frame)
 		return;			/* message faults go on */
@@ -269,8 +268,11 @@ set_frame(struct link_net *n, struct link *l, void *arg)
 			continue;
 		}
 		flow_run_later(d);
-		if (d->unframed && fr->frame != NETCTL_RAW)
+		if (d->unframed && fr->frame != NETCTL_RAW &&
+		    d->conn->counted != n->verbs) {
+			d->conn->counted = n->verbs;
 			fr->unframed++;
+		}
 	}
 	if (fr->frame == NETCTL_RAW) {
 		struct fault_hits h = { 0 };
