@@ -11,25 +11,24 @@ load partsim
 @test "partsim delay: old connections and new, opened by either, each direction" {
 	up
 	want='b: silent
-b: there
 a: silent
+OTHER: silent
+b: there
 a: back
-OTHER: nobody
 OTHER: new'
 	each <<-'EOF'
-		! partsim -q delay n1 n2 1s
+		! partsim -q delay n1 n2 1h
 		send a there
-		recv b 40
-		recv b
 		send b back
-		recv a 40
-		recv a
 		OPEN
 		send NEW new
-		! partsim -q hold n1 n2
-		TAKE 10
-		! partsim -q release n1 n2
 		TAKE
+		recv b 40
+		recv a 40
+		recv OTHER 40
+		! partsim -q delay n1 n2 1ms
+		recv b
+		recv a
 		recv OTHER
 		! partsim -q clear n1 n2
 		close a
