@@ -818,7 +818,9 @@ n1 {"n1":2,"n2":2} receive 4 bytes from n2 conn 1'
 	echo 'cut n1 n2' >scenario
 	run -0 partsim run -n 12 -f scenario -l log true
 	grep -q '^at 0.000 cut n1 n2' log
-	run -0 partsim run -f log partsim assert blocked n1 n2
+	# The closing heal comes at its time, however slow the command is.
+	grep -v heal log >opening
+	run -0 partsim run -f opening partsim assert blocked n1 n2
 }
 
 @test "partsim chaos: does not end a pause that the user has added" {

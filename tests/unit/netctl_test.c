@@ -60,6 +60,8 @@ test_faults(void)
 	refused("delay n1 n2 50ms dist exp", "needs a jitter");
 	refused("delay n1 n2 2h", "not a time");
 	refused("delay n1 n2 -1s", "not a time");
+	understood("slice n1 n2 1 gap 0", NETCTL_SLICE);
+	is_int(c.time2_ns, 1, "no gap is not the default gap");
 	understood("rate n1 n2 1mbit", NETCTL_RATE);
 	is_uint(c.number, 125000, "a megabit in bytes");
 	understood("rate n1 n2 64kbps", NETCTL_RATE);
