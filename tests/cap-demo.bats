@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2154	# bats sets status, output, stderr
-# cap-demo run and pacelc.
+# cap-demo run.
 
 bats_require_minimum_version 1.8.0
 load helpers
@@ -97,11 +97,13 @@ load cap-demo
 	# Nothing is refused to eventual operations, nothing answered to strong
 	# ones of the minority while it lasts; strong reads are never stale.
 	assert_eq "$(json type=phase level=eventual refused <out | sort -u)" 0
-	assert_eq "$(json type=phase level=eventual unknown <out | sort -u)" 0
+	assert_eq "$(json type=phase level=eventual unknown <out)" \
+	    "$(json type=phase level=eventual late <out)"
 	assert_eq "$(json type=phase level=strong stale <out | sort -u)" 0
 	run -0 json type=phase phase=during side=minority level=strong refused <out
 	[ "$output" -gt 0 ]
-	run -0 json type=phase phase=before level=strong refused <out
+	# In the minority, the cut may meet operations that began before it.
+	run -0 json type=phase phase=before side=majority level=strong refused <out
 	assert_eq "$(sort -u <<<"$output")" 0
 	perl -MJSON::PP -e '
 	    while (<STDIN>) {
@@ -130,103 +132,11 @@ load cap-demo
 	[ "$(json type=counter level=eventual lost <out)" -gt 0 ]
 }
 
-@test "cap-demo run: the same seed asks the same of the same" {
-	for i in 1 2; do
-		cap-demo -J -s 99 -W 1s --history h$i >out$i || [ $? -le 2 ]
-		# Until an answer decides what comes next, all is the same.
-		cut -f 4,5 h$i | head -n 20 >begin$i
-	done
-	assert_eq "$(json type=run groups <out1)" "$(json type=run groups <out2)"
-	cmp begin1 begin2
-	cap-demo -J -s 98 -W 1s --history h3 >/dev/null || [ $? -le 2 ]
-	cut -f 4,5 h3 | head -n 20 >begin3
-	run -1 cmp begin1 begin3
-}
-
-@test "cap-demo run --history: lincheck says the same of the files" {
-	run -0 cap-demo -q -s 13 -W 2s --history h
-	assert_eq "$output" ''
-	run -0 lincheck h
-	assert_eq "$output" linearizable
-	run -1 lincheck h.eventual
-	assert_eq "${lines[0]}" not-linearizable
-}
-
-@test "cap-demo run --history: whatever its name, and nothing of an earlier run" {
-	run -0 cap-demo -J -c strong -s 15 -W 2s --history -h
-	assert_eq "$(json type=verdict lincheck <<<"$output")" linearizable
-	run -0 lincheck -- -h
-	# There were no strong operations now.
-	run -0 cap-demo -q -c eventual -s 15 -W 2s -p halves --history -h
-	run -2 lincheck -- -h
-	assert_eq "${lines[0]}" unknown
-}
-
-@test "cap-demo run: its figures are those of its history" {
-	local options
-	for options in '' '-c strong --delay 20ms --timeout 60ms' \
-	    '-c eventual --siblings' '--weak-writer' '--skew n1=+5s'; do
-		# shellcheck disable=SC2086	# several words
-		cap-demo -J -s 3 -W 3s $options --history h --report r.html \
-		    >out || [ $? -le 2 ]
-		run -0 figures h out
-		[ "${output% figures}" -gt 60 ]
-	done
-	# They would be missed.
-	sed 's/"acked":[0-9]*/"acked":7777/' out >other
-	run -1 figures h other
-	assert_match "$output" 'acked: told 7777, the history has [0-9]'
-	# The page has the same.
-	perl -MJSON::PP -0 -e '
-	    open(F, "<", "r.html") or die; my $page = <F>;
-	    for (map { decode_json($_) } split /\n/, <STDIN>) {
-		next if $_->{type} ne "phase";
-		my $row = join "<td>", @$_{qw(phase side level tried ok refused
-		    unknown)};
-		$page =~ /<td>\Q$row\E<td>[^\n]*<td>$_->{stale}\n/ ||
-		    $page =~ /<td>\Q$row\E<td>[^\n]*<td>$_->{stale}</ or die $row;
-		$rows++;
-	    }
-	    $rows >= 12 or die' <out
-}
-
 @test "cap-demo run: its caller ignores SIGCHLD, and lincheck is heard all the same" {
 	# 2: on a busy machine there may be no verdict on the strong ones.
 	run perl -e '$SIG{CHLD} = "IGNORE"; exec @ARGV' cap-demo -s 11 -W 3s
 	[[ $status = [02] ]]
 	assert_match "$output" $'\neventual: behaved AP in this run\n'
-}
-
-@test "cap-demo run --history: a file that lacks something in the middle is 74" {
-	run -74 strace -f -o trace -P "$PWD/h.operations" -e trace=write \
-	    -e inject=write:error=ENOSPC:when=2 \
-	    cap-demo -q -W 1s -s 5 --history h
-	assert_match "$stderr" 'h.operations: not all of it could be written'
-}
-
-@test "cap-demo run: p99 of few operations is the slowest" {
-	spawn_ready partsim -C idle up -n 2
-	mkdir store
-	cap-demo probe -C idle -J -s 79 -W 2s -r 20 --node n1=a --node n2=b \
-	    --get 'sh -c "cat store/{key} 2>/dev/null || true"' --history h \
-	    --put 'sh -c "echo {value} >store/{key}
-		! mkdir store/first 2>/dev/null || exec sleep .4"' \
-	    >out || [ $? -le 2 ]
-	run -0 json type=phase phase=before p99_ms <out
-	[ "${output%.*}" -ge 400 ]
-}
-
-@test "cap-demo run -C: what the run before left is not this one's" {
-	cap-demo -q -C kept -c strong -W 1s -s 1 || [ $? -le 2 ]
-	cap-demo -J -C kept -c strong -W 1s -s 1 >out || [ $? -le 2 ]
-	assert_eq "$(json type=verdict lincheck <out)" linearizable
-}
-
-@test "cap-demo run: writes that could not be read at the end are not called lost" {
-	cap-demo -J -s 3 -W 2s --delay 20ms --timeout 30ms >out || [ $? -le 2 ]
-	run -0 json type=writes keys=mixed level=eventual unmeasured <out
-	[ "$output" -gt 0 ]
-	assert_eq "$(json type=writes keys=mixed lost_unread <out | sort -u)" 0
 }
 
 @test "cap-demo run: a partition that cuts nothing is 2" {
@@ -235,6 +145,7 @@ load cap-demo
 	assert_match "$output" $'\nstrong: inconclusive\n'
 }
 
+# bats test_tags=slow
 @test "cap-demo run --delay: the cut meets writes half done, some come true later" {
 	local seed verdict unknown=0 revived=0
 	# Short patience and slow links: more than half of the runs show one.
@@ -295,60 +206,6 @@ load cap-demo
 	[ ! -e kept/control ]
 }
 
-@test "cap-demo run --siblings: merging clients lose nothing of a set" {
-	run -0 cap-demo -J -s 17 -W 4s --siblings -c eventual
-	printf '%s\n' "$output" >out
-	assert_eq "$(json type=set level=eventual lost <out)" 0
-	[ "$(json type=end siblings_max <out)" -gt 1 ]
-	[ "$(json type=set level=eventual acked <out)" -gt 10 ]
-}
-
-@test "cap-demo run --amnesia: replicas that forget break strong reads" {
-	local seed
-	for seed in {18..25}; do
-		run cap-demo -s $seed -W 4s --amnesia
-		[ "$status" -ne 1 ] || break
-	done
-	assert_eq "$status" 1
-	assert_match "$output" '--amnesia: replicas forgot'
-	assert_match "$output" 'meet: key s[123]: (stale read|new/old inversion)'
-	no_line_longer_than_80 "$output"
-}
-
-# bats test_tags=slow
-@test "cap-demo run --no-write-back: some seed shows an inversion" {
-	local seed
-	# Not every violation has a name.
-	local named='regular: key s[123]: (new/old inversion|stale read)'
-	for seed in 1 2 3 4 5 6; do
-		run cap-demo -s $seed -W 5s --no-write-back -c strong
-		assert_match "$status" '^[01]$'
-		[[ ! $output =~ $named ]] || break
-	done
-	assert_eq "$status" 1
-	assert_match "$output" "$named"
-}
-
-@test "cap-demo run --weak-writer: an eventual write undoes strong ones" {
-	local seed
-	for seed in {1..8}; do
-		run cap-demo -s $seed -W 4s --weak-writer
-		[ "$status" -ne 1 ] || break
-	done
-	assert_eq "$status" 1
-	assert_match "$output" '--weak-writer: a key is as strong as its weakest writer: key s'
-	assert_match "$output" $'\nstrong: behaved CP in this run\n'
-}
-
-@test "cap-demo run --skew: what came later loses to a fast clock" {
-	run -1 cap-demo -s 20 -W 3s --skew n1=+5s
-	assert_match "$output" '--skew: .* [1-9][0-9]* acknowledged writes'
-	# Its entries are declined where such a clock is not believed.
-	run cap-demo -J -s 20 -W 2s --skew n1=+5s --max-skew 1s
-	printf '%s\n' "$output" >out
-	[ "$(json type=end declined <out)" -gt 0 ]
-}
-
 @test "cap-demo run: a signal takes everything down" {
 	export TMPDIR=$PWD/tmp
 	mkdir tmp
@@ -385,69 +242,6 @@ load cap-demo
 	run -69 env PATH="$PWD/bin" cap-demo pacelc --report r.html
 	assert_match "$stderr" 'needs gnuplot'
 	[ ! -e r.html ]
-}
-
-# --- pacelc ----------------------------------------------------------------------------
-
-# Is every fitted b within 15 % of what is expected?
-fits() {
-	perl -MJSON::PP -e '
-	    while (<STDIN>) {
-		$o = decode_json($_);
-		next if $o->{type} ne "fit" || $o->{points} < 2;
-		$n++;
-		print "$o->{operation}: b = $o->{b}, $o->{expected} expected\n";
-		$off = abs($o->{b} - $o->{expected});
-		$bad = 1 if $off > ($o->{expected} > 0 ? 0.15 *
-		    $o->{expected} : 0.15);
-	    }
-	    exit($bad || $n < 4)'
-}
-
-# bats test_tags=slow
-@test "cap-demo pacelc: b is the number of one-way delays, within 15 %" {
-	# A busy machine only ever adds: one run that fits is proof enough.
-	local try
-	for try in 1 2 3 4; do
-		cap-demo pacelc -J -s "2$try" -W 2s \
-		    --delays 0,10ms,25ms,50ms >out
-		! fits <out || break
-	done
-	fits <out
-	# The price of no wait: with 50 ms between them reads are stale.
-	run -0 json type=delay delay_ms=50 stale_eventual <out
-	awk "BEGIN { exit !($output > 0) }"
-	assert_eq "$(json type=delay stale_strong <out | sort -u)" 0
-}
-
-@test "cap-demo pacelc: the table fits 80 columns, its options work" {
-	run -0 cap-demo pacelc -s 23 -n 5 -r 60 -W 500ms --delays 0,5ms,10ms \
-	    --timeout 2s -C kept
-	assert_match "${lines[0]}" '^Strong writes waited [0-9.]+ one-way delays, '
-	assert_match "${lines[1]}" '^Eventual writes waited [0-9.]+ one-way delays, '
-	assert_match "$output" 'fastest tenth = a \+ b x d'
-	assert_match "$output" '5 replicas, no partition, 60 operations/s, seed 23'
-	no_line_longer_than_80 "$output"
-	[ -d kept/n5/data ]
-	run -0 cap-demo pacelc -q -s 23 -W 1s --delays 0,5ms --report r.html
-	assert_eq "$output" ''
-	assert_eq "$(grep -c '<svg' r.html)" 3 plots
-	assert_match "$(cat r.html)" 'fastest tenth = a \+ b x d'
-	cap-demo pacelc -J -s 23 -W 1s --delays 0,10ms,20ms --history h >out
-	run -0 figures h out
-	[ "${output% figures}" -gt 50 ]
-	# No line goes through one point, however often it is measured.
-	run -2 cap-demo pacelc -W 500ms --delays 5ms,5ms
-	assert_match "$output" 'strong write +too few'
-}
-
-@test "cap-demo pacelc: a replica that is gone is 69" {
-	spawn cap-demo pacelc -C kept -W 2s --delays 0,5ms
-	wait_until 10 grep -qs s1 kept/n3/data/log
-	kill -KILL "$(pgrep -P "$spawned" -f -- '-i n3')"
-	wait_until 60 dead "$spawned"
-	wait_status 69
-	assert_match "$(cat "$spawn_err")" 'the replicas did not become equal'
 }
 
 # --- examples that take long ---------------------------------------------------------------------------

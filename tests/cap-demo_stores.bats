@@ -89,7 +89,7 @@ start_etcd() {
 }
 
 cli() { redis-cli -p $((base + $1)) "${@:2}"; }
-linked() { cli 2 info replication | grep -q master_link_status:up; }
+linked() { cli "$1" info replication | grep -q master_link_status:up; }
 written() { [ "$(cli 1 set warm up)" = OK ]; }
 
 # start_redis arguments for the primary
@@ -104,7 +104,7 @@ start_redis() {
 	spawn redis-server --port $((base + 2)) --dir "$PWD/d2" --save '' \
 	    --replicaof 127.0.0.1 $((base + 5))
 	partsim -q node n2 pid "$spawned"
-	wait_until 20 linked
+	wait_until 20 linked 2
 	wait_until 10 written
 }
 
@@ -123,6 +123,18 @@ start_redis() {
 	start_redis
 	proves 2 0 $'\nEventual operations were answered on every side, but' \
 	    $'\neventual: behaved AP in this run\n' -- -W 8s
+}
+
+# bats test_tags=slow
+@test "cap-demo probe of Redis: two replicas, which never talk to each other" {
+	start_redis
+	mkdir d3
+	spawn redis-server --port $((base + 3)) --dir "$PWD/d3" --save ''
+	partsim -q node n3 pid "$spawned"
+	wait_until 20 cli 3 replicaof 127.0.0.1 $((base + 5))
+	wait_until 20 linked 3
+	proves 2 0 $'\neventual: behaved AP in this run\n' 'n2>n3 0' -- -W 8s \
+	    -p 'n3 n1,n2' --node n3=$((base + 3))
 }
 
 # bats test_tags=slow

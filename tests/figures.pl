@@ -29,6 +29,16 @@ my @print = map { decode_json($_) } <STDIN>;
 my ($run) = grep { $_->{type} eq "run" } @print;
 my $heal = $run ? $run->{heal_ms} / 1000 : 9e9;
 
+# An answer that waited for healing is none during the partition.
+my %usual;
+for my $o (grep { $run && $_->{ok} } @ops) {
+	my $usual = \($usual{"$o->{level} $o->{f}"} //= 0.25);
+	my $took = $o->{end} - $o->{start};
+	$$usual = $took if $took > $$usual && 1000 * $o->{end} <= $run->{cut_ms};
+	$o->{late} = $o->{phase} eq "during" && $o->{end} > $heal &&
+	    $heal - $o->{start} > $$usual;
+}
+
 sub same {
 	my ($what, $told, $want, $slack) = @_;
 	$checked++;
@@ -85,9 +95,11 @@ sub phase {
 		$most = @m if @m > $most;
 	}
 	same("$name tried", $j->{tried}, scalar @o);
-	same("$name ok", $j->{ok}, scalar @took);
+	my $late = grep { $_->{late} } @o;
+	same("$name late", $j->{late}, $late);
+	same("$name ok", $j->{ok}, @took - $late);
 	same("$name refused", $j->{refused}, scalar @refused);
-	same("$name unknown", $j->{unknown}, @o - @took - @refused);
+	same("$name unknown", $j->{unknown}, @o - @took - @refused + $late);
 	same("$name p50", $j->{p50_ms}, percentile(50, @took), 0.001);
 	same("$name p99", $j->{p99_ms}, percentile(99, @took), 0.001);
 	same("$name refuse p50", $j->{refuse_p50_ms}, percentile(50, @refused),
@@ -197,7 +209,7 @@ sub verdict {
 	    /\tok$/ } <$h>);
 	same("$j->{level} asked", $j->{asked}, scalar @o);
 	same("$j->{level} unanswered", $j->{unanswered}, scalar grep {
-	    !$_->{ok} || $_->{end} > $heal } @o);
+	    !$_->{ok} || $_->{late} } @o);
 }
 
 # Once the replicas are equal, all tell the same until somebody writes.
@@ -208,6 +220,10 @@ sub end {
 	same("siblings", $j->{siblings_max}, $most);
 	return unless defined $j->{converged_ms};
 	my $equal = $heal + $j->{converged_ms} / 1000;
+	# For a second, clients write only if the replicas are equal already.
+	same("writes before the replicas were equal", 0, scalar grep {
+	    $_->{f} eq "write" && $_->{register} && $_->{start} > $heal &&
+	    $_->{due} < $heal + 1 && $_->{start} < $equal - 1e-6 } @ops);
 	my %told;
 	for my $r (grep { $_->{read} && $_->{level} eq "eventual" &&
 	    $_->{start} > $equal } @ops) {
@@ -249,7 +265,7 @@ sub delay {
 		    $_->{level} eq $level } @o;
 		my $stale = grep { scalar(() = missed($_)) } @r;
 		same("$name stale $level", $j->{"stale_$level"},
-		    @r ? $stale / @r : 0, 0.0001);
+		    @r ? $stale / @r : undef, 0.0001);
 	}
 	my $from = -1;
 	for my $step (@{$j->{pbs}}) {
@@ -275,7 +291,11 @@ sub fit {
 	my $j = shift;
 	my @p = @{$rows{$j->{operation}}};
 	my ($x, $y, $xy, $xx, $rest) = (0) x 5;
-	return if $j->{points} < 2;
+	if ($j->{points} < 2) {
+		same("$j->{operation} $_", $j->{$_}, undef)
+		    for qw(a_ms b residual_ms);
+		return;
+	}
 	$x += $_->[0] / @p, $y += $_->[1] / @p for @p;
 	$xy += ($_->[0] - $x) * ($_->[1] - $y), $xx += ($_->[0] - $x) ** 2
 	    for @p;

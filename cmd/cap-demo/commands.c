@@ -40,6 +40,12 @@ struct command {			/* one that runs */
 	struct mono deadline;
 };
 
+struct ack {				/* what puts printed before the cut */
+	uint64_t hash;
+	bool seen, varies;
+};
+
+static struct ack acks[LEVELS][PROBE_NODES_MAX + 1];
 static struct command commands[RUNNING_MAX];
 static size_t commands_cnt;
 static uint32_t processes;
@@ -201,6 +207,18 @@ read_output(struct command *k)
 	} while (got > 0);
 }
 
+static const char *
+first_line(struct command *k)
+{
+	char *text;
+
+	if (buf_put_byte(&k->text, '\0') == -1)
+		err(EX_OSERR, NULL);
+	text = (char *)k->text.data;
+	text[strcspn(text, "\r\n")] = '\0';
+	return text;
+}
+
 /*
  * What a get printed: its first line.  All that is none of our values is
  * NO_VALUE; the stamp tells whether two of them are the same.
@@ -209,16 +227,23 @@ static uint32_t
 read_value(const struct run *r, struct command *k, struct stamp *stamp)
 {
 	bool nothing = k->text.len == 0;
-	char *text;
+	const char *text = first_line(k);
 
-	if (buf_put_byte(&k->text, '\0') == -1)
-		err(EX_OSERR, NULL);
-	text = (char *)k->text.data;
-	text[strcspn(text, "\r\n")] = '\0';
 	stamp->hlc = hash64(text, strlen(text), 0);
 	if (nothing || (text[0] == '\0' && !r->o->keep_empty))
 		return 0;
 	return load_value(r, k->text.data);
+}
+
+static void
+note_strange(struct strange *s, const char *text)
+{
+	if (s->cnt++ > 0)
+		return;
+	(void)strlcpy(s->text, text, sizeof(s->text));
+	for (char *p = s->text; *p != '\0'; p++)
+		if ((unsigned char)*p < ' ' || (unsigned char)*p > '~')
+			*p = '?';
 }
 
 /*
@@ -229,12 +254,28 @@ static void
 refuse_strange(struct run *r, struct rec *c, const char *text)
 {
 	c->outcome = ABD_REFUSED;
-	if (r->strange++ > 0)
-		return;
-	(void)strlcpy(r->strange_text, text, sizeof(r->strange_text));
-	for (char *p = r->strange_text; *p != '\0'; p++)
-		if ((unsigned char)*p < ' ' || (unsigned char)*p > '~')
-			*p = '?';
+	note_strange(&r->strange_gets, text);
+}
+
+/*
+ * Some clients print an error and exit with 0.  Where puts always printed the
+ * same line before the partition, another line need not be an acknowledgement.
+ */
+static void
+check_ack(struct run *r, struct rec *c, const char *text)
+{
+	struct ack *usual = &acks[c->level][c->node];
+	uint64_t hash = hash64(text, strlen(text), 0);
+	bool differs = usual->seen && hash != usual->hash;
+
+	if (!r->net.cut && r->healed_ns == -1) {
+		usual->varies |= differs;
+		usual->seen = true;
+		usual->hash = hash;
+	} else if (differs && !usual->varies) {
+		c->outcome = ABD_UNKNOWN;
+		note_strange(&r->strange_puts[c->level], text);
+	}
 }
 
 static bool
@@ -269,6 +310,8 @@ finish(struct run *r, struct command *k, bool late)
 	else
 		c->outcome = c->put && !surely_refused(r->o, rc) ?
 		    ABD_UNKNOWN : ABD_REFUSED;
+	if (rc == 0 && c->put)
+		check_ack(r, c, first_line(k));
 	if (rc == 0 && !c->put) {
 		c->value = read_value(r, k, &c->stamp);
 		c->siblings = 1;
@@ -326,6 +369,14 @@ choose(struct run *r, struct rec *c)
 	c->node = (uint8_t)(1 + draw(&r->random, r->net.cnt));
 	c->level = (uint8_t)r->keys[c->key].level;
 	c->put = draw(&r->random, 2) == 0;
+	/*
+	 * A write that arrives after healing makes the nodes equal even if the
+	 * store repairs nothing.  So the first key of each level is left alone,
+	 * early enough that no write of it is in flight then.
+	 */
+	if (c->put && c->key % PROBE_KEYS == 0 &&
+	    c->due > r->heal_ns - (r->heal_ns - r->cut_ns) / 4)
+		c->key++;
 }
 
 void

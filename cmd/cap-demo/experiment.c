@@ -10,6 +10,8 @@
 #include "exits.h"
 #include "run.h"
 
+#define EXTRA_QUARTERS	4	/* of the duration, for nodes to recover */
+
 void
 experiment_begin(struct run *r, const struct options *o)
 {
@@ -36,6 +38,20 @@ shift(struct run *r, enum phase ended)
 	r->end_ns += late;
 }
 
+static bool
+any_down(struct run *r)
+{
+	struct available a;
+
+	judge_late(r);
+	for (unsigned int l = 0; l < LEVELS; l++) {
+		judge_available(r, &a, l);
+		if (a.down != 0)
+			return true;
+	}
+	return false;
+}
+
 void
 experiment_run(struct run *r, const char *cut, void (*worse)(struct run *r))
 {
@@ -50,6 +66,11 @@ experiment_run(struct run *r, const char *cut, void (*worse)(struct run *r))
 	shift(r, DURING);
 	r->healed_ns = run_now(r);
 	load_until(r, r->end_ns, AFTER);
+	/* Under load: without it, a store that is overloaded recovers, too. */
+	for (int i = 0; i < EXTRA_QUARTERS && any_down(r); i++) {
+		r->end_ns += r->o->wait_ns / 4;
+		load_until(r, r->end_ns, AFTER);
+	}
 }
 
 int

@@ -3,6 +3,7 @@
 #include "fields.h"
 
 #include <err.h>
+#include <math.h>
 
 #include "exits.h"
 #include "num.h"
@@ -44,6 +45,7 @@ const struct field cell_fields[] = {
 	{ "ok", "ok", AT(cell, ok), 6, BOTH, false },
 	{ "refused", "refused", AT(cell, refused), 7, BOTH, false },
 	{ "unknown", "unknown", AT(cell, unknown), 7, BOTH, false },
+	{ "late", NULL, AT(cell, late), 0, 0, false },
 	{ "p50_ms", "p50", AT(cell, p50), 7, BOTH, true },
 	{ "p99_ms", "p99", AT(cell, p99), 7, BOTH, true },
 	{ "refuse_p50_ms", NULL, AT(cell, refuse50), 0, 0, true },
@@ -164,13 +166,16 @@ json_count(struct json_object *o, const char *name, uint64_t value)
 	json_object_object_add(o, name, json_object_new_uint64(value));
 }
 
+/* null for NAN. */
 void
 json_decimal(struct json_object *o, const char *name, double value)
 {
-	struct json_object *d = json_object_new_double(value);
+	struct json_object *d = isnan(value) ? NULL :
+	    json_object_new_double(value);
 
-	json_object_set_serializer(d, json_object_double_to_json_string,
-	    (void *)(uintptr_t)"%.4f", NULL);
+	if (d != NULL)
+		json_object_set_serializer(d, json_object_double_to_json_string,
+		    (void *)(uintptr_t)"%.4f", NULL);
 	json_object_object_add(o, name, d);
 }
 

@@ -53,6 +53,7 @@ fill_cell(const struct run *r, struct cell *cell, enum phase phase,
 		cell->tried++;
 		if (judge_answered(c)) {
 			took[cell->ok++] = c->end - c->due;
+			cell->late += c->late;
 			cell->reads += judge_is_read(r, c);
 			cell->stale += age[i] > 0;
 			if (age[i] > cell->stale_max_ns)
@@ -70,6 +71,9 @@ fill_cell(const struct run *r, struct cell *cell, enum phase phase,
 	cell->p50 = judge_percentile(took, cell->ok, 50);
 	cell->p99 = judge_percentile(took, cell->ok, 99);
 	cell->refuse50 = judge_percentile(refusal, cell->refused, 50);
+	/* While the partition lasted, nobody knew their outcome. */
+	cell->ok -= cell->late;
+	cell->unknown += cell->late;
 	free(took);
 	free(refusal);
 }
@@ -264,6 +268,7 @@ void
 judge(struct run *r, struct results *res)
 {
 	memset(res, 0, sizeof(*res));
+	judge_late(r);
 	fill_fates(r, res);
 	fill_cells(r, res);
 	fill_rmw(r, res);

@@ -327,6 +327,7 @@ since_cut(const struct net *n, struct link_proof *p)
 		if (strcmp(old->from_name, p->from_name) != 0 ||
 		    strcmp(old->to_name, p->to_name) != 0)
 			continue;
+		p->was_blocked = old->blocked;
 		p->held -= old->held;
 		p->dropped -= old->dropped;
 		p->deferred -= old->deferred;
@@ -364,47 +365,6 @@ add_proof(struct net *n, const char *line)
 	json_object_put(o);
 }
 
-static bool
-blocked(const struct net *n, unsigned int a, unsigned int b)
-{
-	for (size_t i = 0; i < n->proofs_cnt; i++) {
-		const struct link_proof *p = &n->proofs[i];
-
-		if (p->blocked && ((p->from == a && p->to == b) ||
-		    (p->from == b && p->to == a)))
-			return true;
-	}
-	return false;
-}
-
-/* The set of nodes that a talks with in both directions, itself too. */
-static uint32_t
-reach(const struct net *n, unsigned int a)
-{
-	uint32_t set = 1U << a;
-
-	for (unsigned int b = 1; b <= n->cnt; b++)
-		if (b != a && !blocked(n, a, b))
-			set |= 1U << b;
-	return set;
-}
-
-static enum side
-side_of(const struct net *n, unsigned int a)
-{
-	uint32_t set = reach(n, a);
-	unsigned int cnt = (unsigned int)__builtin_popcount(set);
-
-	if (cnt == 1 && n->cnt > 1)
-		return ISOLATED;
-	if (cnt < abd_majority(n->cnt))
-		return MINORITY;
-	for (unsigned int b = 1; b <= n->cnt; b++)
-		if ((set >> b & 1) != 0 && reach(n, b) != set)
-			return BRIDGE;
-	return MAJORITY;
-}
-
 void
 net_look(struct net *n, bool sides)
 {
@@ -418,8 +378,8 @@ net_look(struct net *n, bool sides)
 		if (line[0] == ' ')
 			add_proof(n, line + 1);
 	buf_release(&answer);
-	for (unsigned int i = 1; sides && i <= n->cnt; i++)
-		n->side[i] = side_of(n, i);
+	if (sides)
+		sides_find(n);
 }
 
 void
@@ -472,21 +432,18 @@ net_check_names(const struct net *n)
 	}
 }
 
+/* Not every pair of nodes talks: two replicas of one primary never do. */
 bool
 net_bit(const struct net *n)
 {
-	bool any = false;
-
-	for (size_t i = 0; i < n->proofs_cnt; i++) {
+	for (size_t i = 0; n->old != NULL && i < n->proofs_cnt; i++) {
 		const struct link_proof *p = &n->proofs[i];
 
-		if (!p->blocked)
-			continue;
-		any = true;
-		if (p->held == 0 && p->dropped == 0 && p->deferred == 0)
-			return false;
+		if (p->blocked && !p->was_blocked &&
+		    (p->held > 0 || p->dropped > 0 || p->deferred > 0))
+			return true;
 	}
-	return any;
+	return false;
 }
 
 /* --- replicas ------------------------------------------------------------ */

@@ -157,8 +157,10 @@ fit_row(const struct options *o, struct sweep *s, int row)
 		sxx += x * x;
 		sxy += x * y;
 	}
-	if (f->points < 2)
+	if (f->points < 2) {
+		f->a = f->b = f->rms = (double)NAN;
 		return;
+	}
 	f->b = (n * sxy - sx * sy) / (n * sxx - sx * sx);
 	f->a = (sy - f->b * sx) / n;
 	for (size_t d = 0; d < o->delays_cnt; d++)

@@ -20,7 +20,7 @@ struct point {				/* of a row at one delay */
 };
 
 struct fit {
-	double a, b, rms;		/* seconds, delays, seconds */
+	double a, b, rms;		/* seconds, delays, seconds; or NAN */
 	unsigned int points;
 };
 

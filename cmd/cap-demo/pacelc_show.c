@@ -22,7 +22,7 @@ const int64_t pacelc_steps[PBS_STEPS] = { 1, 2, 5, 10, 20, 50, 100 };
 static double
 share(unsigned int part, unsigned int all)
 {
-	return all == 0 ? 0 : 100.0 * part / all;
+	return all == 0 ? (double)NAN : 100.0 * part / all;
 }
 
 /* What did waiting cost, and what did it buy? */
@@ -74,8 +74,11 @@ show_delays(FILE *f, const struct options *o, const struct sweep *s)
 		fprintf(f, "stale %s reads, %%%*s", level_names[l],
 		    (int)(11 - strlen(level_names[l])), "");
 		for (size_t d = 0; d < o->delays_cnt; d++)
-			fprintf(f, " %8.1f", share(s->stale[d][l],
-			    s->reads[d][l]));
+			if (s->reads[d][l] == 0)
+				fprintf(f, " %8s", "-");
+			else
+				fprintf(f, " %8.1f", share(s->stale[d][l],
+				    s->reads[d][l]));
 		putc('\n', f);
 	}
 }
@@ -238,7 +241,7 @@ plot_stale(FILE *f, const struct options *o, const struct sweep *s)
 		    (double)o->delays_ns[d] / 1e6,
 		    share(s->stale[d][0], s->reads[d][0]),
 		    share(s->stale[d][1], s->reads[d][1]));
-	plot_put(&p, "EOD\n");
+	plot_put(&p, "\n0 -1 -1\nEOD\n");	/* never empty, never seen */
 	for (int l = 0; l < LEVELS; l++)
 		plot_series(&p, PLOT_LINKED, lines[rows[l]].colour,
 		    level_names[l], "$d using 1:%d", l + 2);

@@ -57,7 +57,7 @@ plot_available(FILE *f, const struct run *r, const struct results *res)
 		if (c->phase == FINAL || at >= SLOTS)
 			continue;
 		asked[s][c->level][at]++;
-		ok[s][c->level][at] += judge_answered(c);
+		ok[s][c->level][at] += judge_in_time(c);
 	}
 	begin(&p, r, "available", "operations answered, %");
 	plot_put(&p, "set yrange [-4:106]\n");

@@ -33,7 +33,7 @@ try_again(struct run *r, struct mono deadline)
 
 /*
  * What the partition changes can only be told of a store that works without
- * it: write every key, then read until every node has answered.
+ * it: write every key, then read until every node has returned a value.
  */
 static bool
 works(struct run *r)
@@ -51,7 +51,7 @@ works(struct run *r)
 		for (size_t k = 0; k < r->keys_cnt; k++) {
 			judge_available(r, &a, r->keys[k].level);
 			put &= a.base_puts > 0;
-			good &= put && a.no_gets == 0;
+			good &= judge_has_base(&a);
 		}
 	} while (!good && try_again(r, deadline));
 	r->cut_ns += r->next_due;

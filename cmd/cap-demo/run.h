@@ -46,6 +46,7 @@ struct rec {
 	uint8_t key, node, phase, level, outcome, rounds, reason, siblings;
 	bool put, done, modify;		/* modify: of a read-modify-write */
 	bool roaming;			/* its client goes to any replica */
+	bool late;			/* its answer waited for healing */
 	/* Of an acknowledged write: */
 	bool replaced;			/* somebody saw it and wrote over it */
 	bool current;			/* read at the end */
@@ -64,6 +65,7 @@ struct link_proof {
 	uint64_t deferred;		/* connections; refused and reset ones too */
 	char from_name[40], to_name[40];
 	bool blocked;
+	bool was_blocked;		/* before our partition, too */
 };
 
 struct net {
@@ -81,6 +83,12 @@ struct net {
 	bool cut;			/* our partition is in force */
 	enum side side[DVV_NODES_MAX + 1];
 	char groups[128];		/* "n3/n1,n2", or the shape's name */
+};
+
+/* Commands that exited with 0, but printed something unexpected. */
+struct strange {
+	size_t cnt;
+	char text[61];			/* of the first one */
 };
 
 struct run;
@@ -111,8 +119,7 @@ struct run {
 	struct rec *recs;
 	size_t recs_cnt, recs_cap, open;
 	size_t skipped;			/* could not begin in time */
-	size_t strange;			/* gets that printed no value */
-	char strange_text[61];		/* the first of these */
+	struct strange strange_gets, strange_puts[LEVELS];
 	uint32_t sessions_cnt;
 	uint64_t sync_bytes, declined;
 	bool equal_digests;		/* at the very end */
@@ -146,10 +153,14 @@ void	net_start_node(struct net *n, const struct options *o, unsigned int id);
 void	net_wait_node(struct net *n, unsigned int id);
 void	net_forget_data(struct net *n, unsigned int id);	/* amnesia */
 void	net_connect(struct net *n, unsigned int id);
-bool	net_bit(const struct net *n);	/* every cut link held something */
+bool	net_bit(const struct net *n);	/* a link we cut held something */
 char	*net_program(const char *name);	/* beside us, or as it is */
 void	net_signals(void);		/* end by INT, TERM: clean up first */
 _Noreturn void	net_die(struct net *n);	/* of the caught signal */
+
+/* --- sides.c --------------------------------------------------------- */
+
+void	sides_find(struct net *n);	/* from its proofs */
 
 /* --- load.c: the schedule -------------------------------------------- */
 
@@ -199,7 +210,8 @@ int	experiment_end(struct run *r, int (*conclude)(const struct run *r,
 
 struct cell {				/* phase x side x level */
 	unsigned int tried, ok, refused, unknown, reads, stale;
-	int64_t p50, p99;		/* of ok, from due; -1 none */
+	unsigned int late;		/* of unknown: answered after healing */
+	int64_t p50, p99;		/* of answers, from due; -1 none */
 	int64_t refuse50;		/* time to refuse */
 	int64_t stale_max_ns;
 	unsigned int stale_max_k;
@@ -231,9 +243,12 @@ enum verdict { INCONCLUSIVE, BEHAVED_CP, BEHAVED_AP, BEHAVED_NEITHER,
 /* Who answered under the partition; sets of nodes, bit = number. */
 struct available {
 	unsigned int asked, unanswered;
-	uint32_t stopped;		/* less than half as often as before */
+	bool dropped;			/* fewer answers than chance explains */
+	uint32_t stopped;		/* and recovered after healing */
+	uint32_t down;			/* stopped, and did not recover */
 	uint32_t unasked;		/* too little to tell */
 	uint32_t no_puts, no_gets;	/* none succeeded before, either */
+	uint32_t no_values;		/* no get found a value before */
 	uint32_t gone;			/* no get succeeded at the end */
 	unsigned int base_puts;		/* that succeeded before, anywhere */
 	unsigned int base_asked, base_unanswered;
@@ -263,6 +278,13 @@ static inline bool
 judge_answered(const struct rec *c)
 {
 	return c->done && c->outcome == ABD_OK;
+}
+
+/* Does it count as available?  After judge_late(). */
+static inline bool
+judge_in_time(const struct rec *c)
+{
+	return judge_answered(c) && !c->late;
 }
 
 static inline bool
@@ -302,10 +324,21 @@ void	history_close(FILE *f, const char *path);
 /* Write the histories, and let lincheck judge them. */
 void	history_judge(struct run *r, struct results *res);
 
-/* --- verdict.c ------------------------------------------------------- */
+/* --- available.c ----------------------------------------------------- */
 
+void	judge_late(struct run *r);	/* mark the records that are */
 void	judge_available(const struct run *r, struct available *a,
 	    unsigned int level);
+
+/* Did a probed store work before the partition? */
+static inline bool
+judge_has_base(const struct available *a)
+{
+	return a->base_puts > 0 && a->no_values == 0;
+}
+
+/* --- verdict.c ------------------------------------------------------- */
+
 enum verdict	judge_verdict(const struct run *r, const struct results *res,
 	    unsigned int level);
 /* Did it stay right, did it go on answering, and where; or why nobody knows.

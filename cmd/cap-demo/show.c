@@ -142,6 +142,19 @@ show_skipped(const struct run *r)
 }
 
 static void
+show_late(const struct results *res)
+{
+	unsigned int late = 0;
+
+	for (int s = 0; s < SIDES; s++)
+		for (int l = 0; l < LEVELS; l++)
+			late += res->cells[DURING][s][l].late;
+	if (late > 0)
+		printf("%u of the unknown operations were answered, but only "
+		    "after healing\n", late);
+}
+
+static void
 show_cells(const struct results *res)
 {
 	printf("%-6s %-8s %-8s", "phase", "side", "level");
@@ -214,7 +227,7 @@ show_fate(const struct run *r, const struct fate *f)
 	const struct { unsigned int cnt; const char *what; } notes[] = {
 		{ is_probe(r) ? 0 : f->unmeasured, "acknowledged writes: the "
 		    "final read was refused, their fate is unknown" },
-		{ f->revived, "unknown writes took effect after healing" },
+		{ f->revived, "unknown writes were first read after healing" },
 		{ is_probe(r) ? 0 : f->undone, "acknowledged strong writes "
 		    "were undone by an eventual one" },
 		{ is_probe(r) ? 0 : f->overtaken, "lost to a write "
@@ -374,6 +387,7 @@ show_text(const struct run *r, const struct results *res)
 	putchar('\n');
 	show_head(r);
 	show_cells(res);
+	show_late(res);
 	show_skipped(r);
 	show_stale(res);
 	show_refusals(res);

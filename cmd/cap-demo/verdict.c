@@ -1,125 +1,15 @@
 /*
  * verdict: did the store stay right, and did it stay available?
  *
- * lincheck answers the first question.  For the second, each node is compared
- * with itself: it has stopped answering if it answered less than half as often
- * during the partition as before it, and chance is unlikely to be the
- * reason.  So a store that is always a little slow is not called unavailable.
+ * lincheck answers the first question, and available.c the second.
  */
 
 #include <err.h>
-#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "exits.h"
 #include "run.h"
-
-#define CHANCE		0.01	/* that a node is wrongly called stopped */
-
-struct share {				/* of the operations at one node */
-	unsigned int tried, ok;
-	unsigned int late;	/* healing came before an answer was due */
-};
-
-/* The longest that such an answer took before the partition. */
-static int64_t
-usual(const struct run *r, unsigned int level, bool put)
-{
-	int64_t most = 0;
-
-	for (size_t i = 0; i < r->recs_cnt; i++) {
-		const struct rec *c = &r->recs[i];
-
-		if (c->phase == BEFORE && c->level == level && c->put == put &&
-		    judge_answered(c) && c->end - c->start > most)
-			most = c->end - c->start;
-	}
-	return most;
-}
-
-static struct share
-share_of(const struct run *r, enum phase phase, unsigned int level,
-    unsigned int node, bool put)
-{
-	int64_t last = phase == DURING ? r->heal_ns : NEVER;
-	int64_t patience = phase == DURING ? usual(r, level, put) : 0;
-	struct share s = { 0 };
-
-	for (size_t i = 0; i < r->recs_cnt; i++) {
-		const struct rec *c = &r->recs[i];
-
-		if (c->phase != phase || c->level != level ||
-		    c->node != node || c->put != put)
-			continue;
-		s.tried++;
-		/* What came only after healing does not count. */
-		s.ok += judge_answered(c) && c->end <= last;
-		s.late += judge_answered(c) && c->end > last &&
-		    last - c->start <= patience;
-	}
-	return s;
-}
-
-/* How likely are so few answers, or fewer, if nothing has changed? */
-static double
-chance(struct share before, struct share during)
-{
-	double p = (before.ok + 1.0) / (before.tried + 2.0), sum = 0;
-	unsigned int n = during.tried;
-
-	for (unsigned int k = 0; k <= during.ok; k++)
-		sum += exp(lgamma(n + 1.0) - lgamma(k + 1.0) -
-		    lgamma(n - k + 1.0) + k * log(p) + (n - k) * log(1 - p));
-	return sum;
-}
-
-static void
-judge_node(const struct run *r, struct available *a, unsigned int level,
-    unsigned int node)
-{
-	struct share last = share_of(r, FINAL, level, node, false);
-	unsigned int asked = 0;
-
-	if (last.tried > 0 && last.ok == 0)
-		a->gone |= 1U << node;
-	for (int put = 0; put < 2; put++) {
-		struct share b = share_of(r, BEFORE, level, node, put != 0);
-		struct share d = share_of(r, DURING, level, node, put != 0);
-
-		asked += d.tried;
-		a->asked += d.tried;
-		a->unanswered += d.tried - d.ok;
-		if (put != 0 && b.tried > 0 && b.ok == 0)
-			a->no_puts |= 1U << node;
-		if (put == 0 && b.ok == 0)
-			a->no_gets |= 1U << node;
-		a->base_puts += put != 0 ? b.ok : 0;
-		a->base_asked += b.tried;
-		a->base_unanswered += b.tried - b.ok;
-		d.tried -= d.late;
-		/* It did answer such questions before. */
-		if (d.tried == 0 && b.ok > 0)
-			a->unasked |= 1U << node;
-		if (d.tried == 0 || 2 * (uint64_t)d.ok * b.tried >=
-		    (uint64_t)b.ok * d.tried)
-			continue;
-		if (chance(b, d) < CHANCE)
-			a->stopped |= 1U << node;
-		else
-			a->unasked |= 1U << node;
-	}
-	if (asked == 0)
-		a->unasked |= 1U << node;
-}
-
-void
-judge_available(const struct run *r, struct available *a, unsigned int level)
-{
-	memset(a, 0, sizeof(*a));
-	for (unsigned int node = 1; node <= r->net.cnt; node++)
-		judge_node(r, a, level, node);
-}
 
 /* A node that answers no more has crashed, whatever the partition did.  Our own
  * replicas would not become equal then. */
@@ -146,8 +36,9 @@ judge_verdict(const struct run *r, const struct results *res,
 
 	if (c->status < 0)
 		return NOT_ASKED;
-	if (!res->bit || a->asked == 0 || (answered && a->unasked != 0) ||
-	    overloaded(r, a) || crashed(r, a))
+	if (!res->bit || a->asked == 0 || overloaded(r, a) || crashed(r, a) ||
+	    a->down != 0 || r->strange_puts[level].cnt > 0 ||
+	    (answered && (a->dropped || a->unasked != 0)))
 		return INCONCLUSIVE;
 	if (c->status == 0 && !answered)
 		return BEHAVED_CP;
@@ -232,16 +123,45 @@ add_sides(struct buf *b, const struct run *r, uint32_t set)
 	}
 }
 
+/* Why a probe made no partition; the other level may be to blame. */
+static void
+add_no_base(struct buf *b, const struct run *r, const struct results *res,
+    int level)
+{
+	const struct available *a = &res->available[level];
+
+	add(b, "no ");
+	if (judge_has_base(a)) {
+		a = &res->available[LEVELS - 1 - level];
+		add(b, level_names[LEVELS - 1 - level]);
+		add(b, " ");
+	}
+	if (a->base_puts == 0) {
+		add(b, "put succeeded before the partition");
+	} else if (a->no_gets != 0) {
+		add(b, "get succeeded before the partition at ");
+		add_nodes(b, r, a->no_gets);
+	} else {
+		add(b, "get returned a value before the partition at ");
+		add_nodes(b, r, a->no_values);
+	}
+}
+
 /* Why nothing follows from this level: the first reason that holds. */
 static void
 add_reason(struct buf *b, const struct run *r, const struct results *res,
-    const struct judged *c, const struct available *a)
+    int level)
 {
-	if (is_probe(r) && a->base_puts == 0) {
-		add(b, "no put succeeded before the partition");
-	} else if (is_probe(r) && a->no_gets != 0) {
-		add(b, "no get succeeded before the partition at ");
-		add_nodes(b, r, a->no_gets);
+	const struct available *a = &res->available[level];
+	const struct strange *strange = &r->strange_puts[level];
+
+	if (r->healed_ns == -1) {
+		add_no_base(b, r, res, level);
+	} else if (strange->cnt > 0) {
+		if (buf_printf(b, "%zu puts exited with 0 but printed something "
+		    "new, such as \"%s\"; a put that fails must exit with "
+		    "another status", strange->cnt, strange->text) == -1)
+			err(EX_OSERR, NULL);
 	} else if (overloaded(r, a)) {
 		if (buf_printf(b, "%u of %u went unanswered before the "
 		    "partition, too: try a lower rate (-r)", a->base_unanswered,
@@ -254,8 +174,16 @@ add_reason(struct buf *b, const struct run *r, const struct results *res,
 		add_nodes(b, r, a->gone);
 	} else if (!res->bit) {
 		add(b, "the partition held up no traffic");
-	} else if (c->status == 2) {
+	} else if (a->down != 0) {
+		add_nodes(b, r, a->down);
+		add(b, " stopped answering and did not recover after healing; "
+		    "check the store, or try a lower rate (-r) or a longer run "
+		    "(-W)");
+	} else if (res->judged[level].status == 2) {
 		add(b, "lincheck could not judge the history");
+	} else if (a->dropped) {
+		add(b, "fewer were answered during the partition, but no node "
+		    "clearly stopped; try a longer run (-W)");
 	} else if (a->unasked != 0) {
 		add(b, "too little was asked during the partition at ");
 		add_nodes(b, r, a->unasked);
@@ -303,7 +231,7 @@ add_verdict(struct buf *b, const struct run *r, const struct results *res,
 			    "operations: " : "No verdict on eventual "
 			    "operations: ");
 		}
-		add_reason(b, r, res, c, a);
+		add_reason(b, r, res, level);
 		break;
 	}
 	add(b, ".");
@@ -325,9 +253,9 @@ judge_sentence(const struct run *r, const struct results *res, int level)
 		add(&b, " After the partition the nodes stayed different.");
 	if (level == REGWIRE_EVENTUAL && judge_vanished(r))
 		add(&b, " Keys that had been written were empty at the end.");
-	if ((r->strange > 0 && buf_printf(&b, " %zu gets printed something "
-	    "that was never put, such as \"%s\".", r->strange,
-	    r->strange_text) == -1) || buf_put_byte(&b, '\0') == -1)
+	if ((r->strange_gets.cnt > 0 && buf_printf(&b, " %zu gets printed "
+	    "something that was never put, such as \"%s\".", r->strange_gets.cnt,
+	    r->strange_gets.text) == -1) || buf_put_byte(&b, '\0') == -1)
 		err(EX_OSERR, NULL);
 	return (char *)b.data;
 }

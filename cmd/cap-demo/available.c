@@ -1,0 +1,142 @@
+/*
+ * available: count what each node answered in each phase.  A node is compared
+ * with itself, so a store that is always a little slow is not unavailable.
+ */
+
+#include <string.h>
+
+#include "num.h"
+#include "outage.h"
+#include "run.h"
+
+/* A busy machine holds up any answer this long now and then. */
+#define STALL_NS	(250 * NUM_NS_PER_MS)
+
+struct tally {				/* of one node, or of all */
+	struct outage_counts counts[OUTAGE_KINDS];
+	/* During the partition, without answers that healing may have helped. */
+	struct share sure[OUTAGE_KINDS];
+	struct share final;
+	bool found;			/* a value, before the partition */
+};
+
+void
+judge_late(struct run *r)
+{
+	int64_t longest[LEVELS][2] = { { 0 } };
+
+	/* The records are in the order of their phases. */
+	for (size_t i = 0; i < r->recs_cnt; i++) {
+		struct rec *c = &r->recs[i];
+		int64_t *usual = &longest[c->level][c->put];
+		int64_t waited = r->heal_ns - c->start;
+
+		if (!judge_answered(c))
+			continue;
+		/* The partition itself may have held up one that ended later. */
+		if (c->end <= r->cut_ns && c->end - c->start > *usual)
+			*usual = c->end - c->start;
+		c->late = c->phase == DURING && c->end > r->heal_ns &&
+		    waited > *usual && waited > STALL_NS;
+	}
+}
+
+static void
+count(struct share *s, bool ok)
+{
+	s->tried++;
+	s->ok += ok;
+}
+
+static double
+part_left(const struct rec *c, int64_t from_ns, int64_t to_ns)
+{
+	return (double)(to_ns - c->start) / (double)(to_ns - from_ns + 1);
+}
+
+static void
+count_rec(const struct run *r, const struct rec *c, struct tally *t)
+{
+	const int kinds[] = { c->put ? OUTAGE_PUTS : OUTAGE_GETS, OUTAGE_BOTH };
+	bool ok = judge_in_time(c);
+
+	t->found |= c->phase == BEFORE && judge_is_read(r, c) && c->value != 0;
+	if (c->phase == FINAL)
+		count(&t->final, ok);
+	for (int i = 0; i < 2; i++) {
+		struct outage_counts *n = &t->counts[kinds[i]];
+
+		if (c->phase == BEFORE) {
+			count(&n->before, ok);
+		} else if (c->phase == DURING) {
+			outage_count(n->during,
+			    part_left(c, r->cut_ns, r->heal_ns), ok);
+			if (!ok || c->end <= r->heal_ns)
+				count(&t->sure[kinds[i]], ok);
+		} else if (c->phase == AFTER) {
+			outage_count(n->after,
+			    part_left(c, r->heal_ns, r->end_ns), ok);
+		}
+	}
+}
+
+/* Has the node shown that it still answers all that it answered before? */
+static bool
+kept_answering(const struct tally *t)
+{
+	for (int k = 0; k < OUTAGE_KINDS; k++)
+		if ((t->sure[k].tried == 0 && t->counts[k].before.ok > 0) ||
+		    outage_halved(t->counts[k].before, t->sure[k]))
+			return false;
+	return t->sure[OUTAGE_BOTH].tried > 0;
+}
+
+static void
+judge_node(const struct run *r, const struct tally *t, struct available *a,
+    uint32_t bit)
+{
+	enum outage outage = outage_judge(t->counts, r->net.cnt);
+	struct share writes = t->counts[OUTAGE_PUTS].before;
+
+	if (writes.tried > 0 && writes.ok == 0)
+		a->no_puts |= bit;
+	if (t->counts[OUTAGE_GETS].before.ok == 0)
+		a->no_gets |= bit;
+	if (!t->found)
+		a->no_values |= bit;
+	if (t->final.tried > 0 && t->final.ok == 0)
+		a->gone |= bit;
+	if (!kept_answering(t))
+		a->unasked |= bit;
+	if (outage == OUTAGE_ENDED)
+		a->stopped |= bit;
+	if (outage == OUTAGE_LASTS)
+		a->down |= bit;
+	a->dropped |= outage != OUTAGE_NONE;
+}
+
+void
+judge_available(const struct run *r, struct available *a, unsigned int level)
+{
+	struct tally nodes[DVV_NODES_MAX + 1] = { 0 }, all = { 0 };
+	const struct outage_counts *both = &all.counts[OUTAGE_BOTH];
+
+	for (size_t i = 0; i < r->recs_cnt; i++) {
+		const struct rec *c = &r->recs[i];
+
+		if (c->level != level)
+			continue;
+		count_rec(r, c, &nodes[c->node]);
+		count_rec(r, c, &all);
+	}
+	memset(a, 0, sizeof(*a));
+	a->asked = both->during[0].tried;
+	a->unanswered = a->asked - both->during[0].ok;
+	a->base_puts = all.counts[OUTAGE_PUTS].before.ok;
+	a->base_asked = both->before.tried;
+	a->base_unanswered = a->base_asked - both->before.ok;
+	/* The sum may show a drop that is too small to show at any one node. */
+	a->dropped = outage_judge(all.counts, 1) != OUTAGE_NONE;
+	for (unsigned int i = 1; i <= r->net.cnt; i++)
+		judge_node(r, &nodes[i], a, 1U << i);
+}

@@ -1,0 +1,105 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154	# bats sets status, output, stderr
+# cap-demo run: its histories, and the figures that are computed from them.
+
+bats_require_minimum_version 1.8.0
+load helpers
+load cap-demo
+
+@test "cap-demo run: the same seed asks the same of the same" {
+	for i in 1 2; do
+		cap-demo -J -s 99 -W 1s --history h$i >out$i || [ $? -le 2 ]
+		# Until an answer decides what comes next, all is the same.
+		cut -f 4,5 h$i | head -n 20 >begin$i
+	done
+	assert_eq "$(json type=run groups <out1)" "$(json type=run groups <out2)"
+	cmp begin1 begin2
+	cap-demo -J -s 98 -W 1s --history h3 >/dev/null || [ $? -le 2 ]
+	cut -f 4,5 h3 | head -n 20 >begin3
+	run -1 cmp begin1 begin3
+}
+
+@test "cap-demo run --history: lincheck says the same of the files" {
+	run -0 cap-demo -q -s 13 -W 2s --history h
+	assert_eq "$output" ''
+	run -0 lincheck h
+	assert_eq "$output" linearizable
+	run -1 lincheck h.eventual
+	assert_eq "${lines[0]}" not-linearizable
+}
+
+@test "cap-demo run --history: whatever its name, and nothing of an earlier run" {
+	run -0 cap-demo -J -c strong -s 15 -W 2s --history -h
+	assert_eq "$(json type=verdict lincheck <<<"$output")" linearizable
+	run -0 lincheck -- -h
+	# There were no strong operations now.
+	run -0 cap-demo -q -c eventual -s 15 -W 2s -p halves --history -h
+	run -2 lincheck -- -h
+	assert_eq "${lines[0]}" unknown
+}
+
+@test "cap-demo run: its figures are those of its history" {
+	local options
+	for options in '' '-c strong --delay 20ms --timeout 60ms' \
+	    '-c eventual --siblings' '--weak-writer' '--skew n1=+5s'; do
+		# shellcheck disable=SC2086	# several words
+		cap-demo -J -s 3 -W 3s $options --history h --report r.html \
+		    >out || [ $? -le 2 ]
+		run -0 figures h out
+		[ "${output% figures}" -gt 60 ]
+	done
+	# They would be missed.
+	sed 's/"acked":[0-9]*/"acked":7777/' out >other
+	run -1 figures h other
+	assert_match "$output" 'acked: told 7777, the history has [0-9]'
+	sed 's/"converged_ms":[0-9]*/"converged_ms":7777/' out >other
+	if awk '$7 == "after" && $9 == "write" && $10 ~ /^[sem][0-9]/ &&
+	    $1 < 3 { n++ } END { exit !n }' h.operations; then
+		run -1 figures h other
+		assert_match "$output" 'writes before the replicas were equal'
+	fi
+	# The page has the same.
+	perl -MJSON::PP -0 -e '
+	    open(F, "<", "r.html") or die; my $page = <F>;
+	    for (map { decode_json($_) } split /\n/, <STDIN>) {
+		next if $_->{type} ne "phase";
+		my $row = join "<td>", @$_{qw(phase side level tried ok refused
+		    unknown)};
+		$page =~ /<td>\Q$row\E<td>[^\n]*<td>$_->{stale}\n/ ||
+		    $page =~ /<td>\Q$row\E<td>[^\n]*<td>$_->{stale}</ or die $row;
+		$rows++;
+	    }
+	    $rows >= 12 or die' <out
+}
+
+@test "cap-demo run --history: a file that lacks something in the middle is 74" {
+	run -74 strace -f -o trace -P "$PWD/h.operations" -e trace=write \
+	    -e inject=write:error=ENOSPC:when=2 \
+	    cap-demo -q -W 1s -s 5 --history h
+	assert_match "$stderr" 'h.operations: not all of it could be written'
+}
+
+@test "cap-demo run: p99 of few operations is the slowest" {
+	spawn_ready partsim -C idle up -n 2
+	mkdir store
+	cap-demo probe -C idle -J -s 79 -W 2s -r 20 --node n1=a --node n2=b \
+	    --get 'sh -c "cat store/{key} 2>/dev/null || true"' --history h \
+	    --put 'sh -c "echo {value} >store/{key}
+		! mkdir store/first 2>/dev/null || exec sleep .4"' \
+	    >out || [ $? -le 2 ]
+	run -0 json type=phase phase=before p99_ms <out
+	[ "${output%.*}" -ge 400 ]
+}
+
+@test "cap-demo run -C: what the run before left is not this one's" {
+	cap-demo -q -C kept -c strong -W 1s -s 1 || [ $? -le 2 ]
+	cap-demo -J -C kept -c strong -W 1s -s 1 >out || [ $? -le 2 ]
+	assert_eq "$(json type=verdict lincheck <out)" linearizable
+}
+
+@test "cap-demo run: writes that could not be read at the end are not called lost" {
+	cap-demo -J -s 3 -W 2s --delay 20ms --timeout 30ms >out || [ $? -le 2 ]
+	run -0 json type=writes keys=mixed level=eventual unmeasured <out
+	[ "$output" -gt 0 ]
+	assert_eq "$(json type=writes keys=mixed lost_unread <out | sort -u)" 0
+}

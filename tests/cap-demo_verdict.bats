@@ -1,0 +1,156 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154	# bats sets status, output, stderr
+# cap-demo probe: stores that invite a false verdict.
+
+bats_require_minimum_version 1.8.0
+load helpers
+load cap-demo
+
+# Probe a store of files, at n1 and n2: probe_files LEVEL CODE [option ...]
+# CODE runs before each operation.  It sees $op, $node, $key and $value, can ask
+# is_cut and was_cut, and can change the $files that a put writes.  The result
+# is printed as one line.  The replicas of start_net keep the links busy.
+probe_files() {
+	local prefix=-- rc=0
+	[ "$1" = strong ] || prefix=--eventual-
+	{
+		cat <<-'END'
+			op=$1 node=$2 key=$3 value=$4 files=$3
+			is_cut() { partsim -q assert blocked n1 n2 && : >was-cut; }
+			was_cut() { [ -e was-cut ] || is_cut; }
+		END
+		echo "$2"
+		cat <<-'END'
+			[ $op = put ] || exec tail -n 1 $files
+			for file in $files; do echo $value >>$file; done
+		END
+	} >store
+	cap-demo probe -s 1 -W 4s -r 40 --timeout 20s -p n1 --node n1=1 \
+	    --node n2=2 "${prefix}get" 'sh store get {node} {key}' \
+	    "${prefix}put" 'sh store put {node} {key} {value}' "${@:3}" >out ||
+	    rc=$?
+	tr -s ' \n' ' ' <out
+	return $rc
+}
+
+setup() {
+	setup_test
+	! sanitized || skip 'a process an operation is too slow so'
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: a store that recovers only without load is not CP, 2" {
+	start_net 2
+	# After the cut it answers only when 25 gets came without a put.
+	run -2 probe_files strong 'if was_cut; then
+		[ $op = get ] || { : >gets; exit 1; }
+		echo >>gets; [ $(wc -l <gets) -gt 25 ] || exit 1
+	    fi'
+	assert_match "$output" '^No verdict .* did not recover after healing'
+}
+
+@test "cap-demo probe: puts that die for good are not CP, 2" {
+	start_net 2
+	run -2 probe_files strong '[ $op = get ] || ! was_cut || exit 1'
+	assert_match "$output" '^No verdict .* did not recover after healing'
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: the load goes on for a node that recovers slowly" {
+	start_net 2
+	# A quarter of the run asks n1 about 30 times.
+	run -0 probe_files strong 'if [ $node = n1 ] && was_cut; then
+		! is_cut && echo >>since && [ $(wc -l <since) -gt 40 ] || exit 1
+	    fi' -W 6s
+	assert_match "$output" '^Strong operations stayed right, but n1 '
+	assert_match "$output" ', after (3|4.5|6|7.5)s;'
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: new writes do not hide that nothing is repaired, 1" {
+	start_net 2
+	run -1 probe_files eventual 'files=$node.$key
+	    [ $op = get ] || is_cut || files="n1.$key n2.$key"' -W 6s
+	assert_match "$output" 'After the partition the nodes stayed different'
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: a store that refuses only late in the partition is not AP" {
+	start_net 2
+	# Its reads are stale, and it takes puts for 4 of the 6 seconds.
+	run -0 probe_files eventual 'if is_cut; then
+		[ $op = put ] || exec head -n 1 $key
+		date +%s%3N >>times
+		[ $(($(tail -n 1 times) - $(head -n 1 times))) -lt 4000 ] || exit 1
+	    fi' -W 12s -r 30
+	assert_match "$output" 'eventual: behaved neither CP nor AP'
+}
+
+@test "cap-demo probe: slow now and then is not unavailable, partition or not" {
+	start_net 2
+	# At each node every sixth get and put comes too late, all the time.
+	run -0 probe_files eventual 'echo $$ >>$node.$op
+	    nth=$(grep -nx $$ $node.$op)
+	    [ $((${nth%%:*} % 6)) != 3 ] || exec sleep 60
+	    [ $op = put ] || ! is_cut || exec head -n 1 $key' \
+	    -W 8s -r 20 --timeout 4s
+	assert_match "$output" 'eventual: behaved AP in this run'
+	assert_match "$output" 'unanswered during the partition: [1-9]'
+}
+
+@test "cap-demo probe: sides are those of the whole net, whose pairs may be idle" {
+	start_net 2
+	local name
+	for name in n3 n4 n5; do partsim -q node $name; done
+	run -0 probe_files strong '[ $node = n2 ] || ! is_cut || exit 1' \
+	    -p 'n1,n3 n2,n4,n5'
+	assert_match "$output" 'but n1 \(minority side\) stopped answering'
+	assert_match "$output" ' during majority strong .* n3>n4 0 '
+}
+
+@test "cap-demo probe: traffic that the user holds up proves no partition" {
+	start_net 2
+	partsim -q node n3
+	partsim -q hold n1 n2
+	run -2 probe_files strong : -p n3 -W 1s
+	assert_match "$output" 'the partition held up no traffic'
+}
+
+@test "cap-demo probe: a get that never finds a value is no base, 2" {
+	start_net 2
+	run -2 probe_files strong '[ $op$node != getn2 ] || exit 0' --timeout 2s
+	assert_match "$output" '^No verdict on strong operations: no get returned a value before the partition at n2[.]'
+	# The first line has the reason even when the other level is to blame.
+	run -2 probe_files strong : --eventual-get 'false {key}' --timeout 2s
+	assert_match "$output" '^No verdict on strong operations: no eventual get succeeded'
+}
+
+@test "cap-demo probe: a put that prints an error is no acknowledgement, 2" {
+	start_net 2
+	run -2 probe_files strong 'if [ $op = put ]; then
+		! is_cut || exec echo NOREPLICAS; echo OK
+	    fi' -r 20
+	assert_match "$output" '^No verdict .* something new, such as "NOREPLICAS"'
+	# Output that always differs means nothing.
+	run -2 probe_files strong '[ $op = get ] || echo $value' -W 1s
+	[[ $output != *'something new'* ]]
+}
+
+@test "cap-demo probe: keys that are empty at the end are lost, 1" {
+	start_net 2
+	run -1 probe_files eventual '[ $op = put ] || ! was_cut || exit 0' -r 10
+	assert_match "$output" 'written were empty at the end[.]'
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: table and verdict agree on answers after healing" {
+	start_net 2
+	run -0 probe_files strong '[ $node = n2 ] ||
+	    while is_cut; do partsim -q wait 500ms; done' \
+	    -W 8s -r 20 -J --history h
+	run -0 json type=phase phase=during late <out
+	[ "$output" -gt 0 ]
+	assert_eq "$(json type=phase phase=during unknown <out)" "$output"
+	assert_eq "$(json type=verdict unanswered <out)" "$output"
+	figures h out
+}
