@@ -119,8 +119,8 @@ WITH_BIN = DSUTILS_BIN='$(CURDIR)/$(BIN)' PATH="$(CURDIR)/$(BIN):$$PATH"
 # processors; and the files that take longest begin first.
 PROVE = $(WITH_BIN) CPU_LOG='$(CURDIR)/$(B)/cpu' prove --timer --failures \
 	--comments --exec tests/tap.sh --statefile=$(B)/prove
-LONG = $(patsubst %,tests/%.bats,cap-demo_probe cap-demo raftctl examples \
-	raftnode_fault raftnode_limit queue_nats_fail queue_nats partsim_shape \
+LONG = $(patsubst %,tests/%.bats,raftctl examples cap-demo_verdict cap-demo_probe \
+	raftnode_fault raftnode_limit queue_nats_fail queue_nats cap-demo \
 	raftctl_sure qpop_run cap-demo_stores raftnode_upgrade raftnode crash \
 	raftctl_lock raftctl_machines raftnode_crash qpush qctl partsim \
 	partsim_time released toolkit) $(AGAINS)

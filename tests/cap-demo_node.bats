@@ -220,10 +220,12 @@ refused_at_once() {
 	run -0 put k v
 }
 
-@test "cap-demo node --links: without a net it is 69, and makes nothing" {
-	run -69 timeout 20 cap-demo node -C d -i 1 --links
-	assert_match "$stderr" 'd/control: --links needs a net'
-	assert_eq "$output$(ls)" ''
+@test "cap-demo node --links: the net may come up after the replicas" {
+	spawn_ready cap-demo node -C d -i 1 -n 2 --links
+	spawn_ready cap-demo node -C d -i 2 -n 2 --links
+	run -69 cap-demo get -C d -W 300ms k
+	spawn_ready partsim -C d up -n 2
+	wait_until 5 put k v
 }
 
 # Does it end with that status, and within so many ms?  A busy machine gets

@@ -338,22 +338,6 @@ open_store(struct node *n)
 		    (uintmax_t)regstore_removed(n->store));
 }
 
-/* Without a net, links lead nowhere. */
-static void
-check_net(const struct options *o)
-{
-	char *path;
-	int fd;
-
-	if (asprintf(&path, "%s/control", o->dir) == -1)
-		err(EX_OSERR, NULL);
-	if ((fd = sock_connect(path)) == -1)
-		err(EX_UNAVAILABLE, "%s: --links needs a net, and none is up "
-		    "there; start one with partsim up", path);
-	(void)close(fd);
-	free(path);
-}
-
 static void
 init(struct node *n, const struct options *o)
 {
@@ -413,8 +397,6 @@ node_main(struct options *o, char *operands[])
 		    "and -i id are needed");
 	if (o->id > o->replicas)
 		errx(EX_USAGE, "node: -i %u of -n %u", o->id, o->replicas);
-	if (o->links && o->replicas > 1)
-		check_net(o);
 	init(&n, o);
 	listeners[0] = listen_at(o, "store");
 	listeners[1] = listen_at(o, "client");
