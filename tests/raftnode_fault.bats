@@ -363,6 +363,35 @@ full_disk() {	# leader
 	has_member_for_good 3 n4=learner
 }
 
+@test "raftnode: a snapshot that is due while the log is replayed has all members" {
+	local i
+	cluster 1
+	raftctl -W 30 member add n2
+	for i in {1..20}; do raftctl -W 30 put a "$i"; done
+	stop "${node_pid[1]}"
+	node_start 1 --snapshot-entries 16
+	wait_until 30 compgen -G 'raft/n1/data/log/snapshot-*.meta'
+	stop "${node_pid[1]}"
+	node_start 1
+	has_member_for_good 1 n2=learner
+}
+
+@test "raftnode: a lone voter never leads in a term that had a leader before" {
+	local term old new
+	cluster 2
+	old=$(leader | tr -d n) new=$((3 - old))
+	term=$(info "$old" term)
+	raftctl -W 30 member demote "$old"
+	raftctl -W 30 put a 1
+	[ "$(info "$new" term)" -gt "$term" ]
+	term=$(info "$new" term)
+	node_kill KILL "$new"
+	node_start "$new"
+	raftctl -W 30 put a 2
+	[ "$(info "$new" term)" -gt "$term" ]
+	wait_until 30 agreed
+}
+
 @test "raftnode: a change of members that takes long holds up nobody else" {
 	local f change
 	begun() { cli n1 MEMBER ADD n4 | grep -q BUSY; }

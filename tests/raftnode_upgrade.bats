@@ -190,7 +190,9 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	for i in 1 2 3; do replace $i new; done
 	wait_until 30 raftctl -q transfer n1
 	differs() { [[ $(raftctl status) = *'n3: its list of members differs'* ]]; }
+	load_start 1000
 	wait_until 30 differs
+	stop "$load_pid"
 	raftctl -W 30 member add n5
 	raftctl -W 30 member remove n5
 	has_member_for_good 3 n4=learner

@@ -249,7 +249,6 @@ number(const char *info, const char *name)
 	    INT64_MAX, &n) == 0 ? (int64_t)n : -1;
 }
 
-/* A node that was asked before the leader may only seem so: ask it again. */
 static bool
 has_forgotten(const struct view *v, size_t i)
 {
@@ -261,28 +260,27 @@ has_forgotten(const struct view *v, size_t i)
 	    number(v->info[i]->str, "term") == number(v->leader, "term");
 }
 
+static bool
+has_other_members(const struct view *v, size_t i)
+{
+	char its[1024], leaders[1024];
+
+	return v->leader != NULL && strcmp(
+	    info_field(v->info[i]->str, "members", its, sizeof(its)),
+	    info_field(v->leader, "members", leaders, sizeof(leaders))) != 0;
+}
+
+/* A node that was asked before the leader may only seem to differ. */
 static void
 look_at_laggards(struct ctl *c, struct view *v)
 {
 	for (size_t i = 0; i < v->cnt; i++) {
-		if (v->info[i] == NULL || !has_forgotten(v, i))
+		if (v->info[i] == NULL ||
+		    (!has_forgotten(v, i) && !has_other_members(v, i)))
 			continue;
 		freeReplyObject(v->info[i]);
 		ask(c, v, i);
 	}
-}
-
-/* Although its log is the same as the leader's. */
-static bool
-has_other_members(const struct view *v, size_t i)
-{
-	const char *info = v->info[i]->str;
-	int64_t last = number(v->leader, "last");
-	char its[1024], leaders[1024];
-
-	return number(info, "last") == last && number(info, "commit") == last &&
-	    strcmp(info_field(info, "members", its, sizeof(its)),
-	    info_field(v->leader, "members", leaders, sizeof(leaders))) != 0;
 }
 
 /* A follower that answers us: is it of any use to the leader? */
@@ -308,8 +306,8 @@ useless(const struct view *v, size_t i)
 		return "it has to catch up first";
 	if (has_forgotten(v, i))
 		return "it has lost entries that it had acknowledged: replace it";
-	if (has_other_members(v, i))
-		return "its list of members differs from the leader's: see "
+	if (last >= number(v->leader, "commit") && has_other_members(v, i))
+		return "its list of members differs; if that lasts, see "
 		    "raftnode(8), Upgrades";
 	return NULL;
 }

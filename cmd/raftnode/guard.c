@@ -29,9 +29,16 @@ guard_snapshot(const struct raft *r, struct raft_message *message)
 {
 	struct raft_install_snapshot *s = &message->install_snapshot;
 
-	if (message->type == RAFT_INSTALL_SNAPSHOT)
-		s->last_term = term_of(&r->trail, s->last_index);
-	return message->type != RAFT_INSTALL_SNAPSHOT || s->last_term != 0;
+	if (message->type != RAFT_INSTALL_SNAPSHOT)
+		return true;
+	/* guard_started() has not repaired the file. */
+	if (s->conf_index < r->configuration_committed_index &&
+	    r->configuration_committed_index <= s->last_index) {
+		s->conf = r->configuration_committed;
+		s->conf_index = r->configuration_committed_index;
+	}
+	s->last_term = term_of(&r->trail, s->last_index);
+	return s->last_term != 0;
 }
 
 bool
@@ -123,15 +130,18 @@ static void
 end_before_change(struct raft *r, struct raft_append_entries *a)
 {
 	raft_index open = r->configuration_uncommitted_index, index;
-	bool due = open > raft_last_applied(r) && open <= a->leader_commit;
 	bool first = true;
 
 	for (unsigned int i = 0; i < a->n_entries; i++) {
 		index = a->prev_log_index + 1 + i;
 		if (term_of(&r->trail, index) == a->entries[i].term)
 			continue;
-		if (a->entries[i].type == RAFT_CHANGE &&
-		    (!first || (due && open < index))) {
+		if (a->entries[i].type == RAFT_CHANGE && (!first ||
+		    (open > raft_last_applied(r) && open < index))) {
+			/* No change is made before the last is committed; a
+			 * leader that has just started does not know that. */
+			if (first && a->leader_commit < open)
+				a->leader_commit = open;
 			keep_entries(a, 0, i);
 			return;
 		}
@@ -149,4 +159,31 @@ guard_entries(struct raft *r, struct raft_message *message)
 		return;
 	skip_committed(r, a);
 	end_before_change(r, a);
+}
+
+bool
+guard_members_stale(struct raft *r)
+{
+	return r->configuration_uncommitted_index != 0 &&
+	    r->configuration_uncommitted_index <= raft_last_applied(r);
+}
+
+int
+guard_started(struct raft *r)
+{
+	int rv = 0;
+
+	if (!guard_members_stale(r))
+		return 0;
+	raft_configuration_close(&r->configuration_committed);
+	raft_configuration_init(&r->configuration_committed);
+	for (unsigned int i = 0; rv == 0 && i < r->configuration.n; i++) {
+		const struct raft_server *s = &r->configuration.servers[i];
+
+		rv = raft_configuration_add(&r->configuration_committed, s->id,
+		    s->address, s->role);
+	}
+	r->configuration_committed_index = r->configuration_uncommitted_index;
+	r->configuration_uncommitted_index = 0;
+	return rv;
 }

@@ -22,8 +22,9 @@
 void	guard_entries(struct raft *r, struct raft_message *message);
 
 /*
- * Give a snapshot that is to be sent the term of its last entry; false: it is
- * not known, and the message must not be sent.  Other messages may leave.
+ * Give a snapshot that is to be sent the term and the members of its last entry;
+ * false: the term is not known, and the message must not be sent.  Other messages
+ * may leave.  message is a copy that owns nothing.
  */
 bool	guard_snapshot(const struct raft *r, struct raft_message *message);
 
@@ -54,5 +55,17 @@ void	guard_missing(struct raft_append_entries_result *r);
  * would free the message twice.
  */
 bool	guard_conflict(const struct raft *r, const struct raft_message *message);
+
+/*
+ * Has a change of members been applied that libraft does not count as committed?
+ * A snapshot would get the members of before.
+ */
+bool	guard_members_stale(struct raft *r);
+
+/*
+ * After raft_start().  Release 0.1 took such snapshots, and libraft never applies
+ * a change that its snapshot covers.  Returns libraft's code.
+ */
+int	guard_started(struct raft *r);
 
 #endif /* CMD_RAFTNODE_GUARD_H */

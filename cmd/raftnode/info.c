@@ -6,16 +6,6 @@
 #include "exits.h"
 #include "raftnode.h"
 
-static unsigned int
-voters(const struct raft_configuration *conf)
-{
-	unsigned int i, n = 0;
-
-	for (i = 0; i < conf->n; i++)
-		n += conf->servers[i].role == RAFT_VOTER;
-	return n;
-}
-
 static const char *
 role_name(int role)
 {
@@ -71,7 +61,7 @@ static void
 put_raft(struct node *n, struct buf *out)
 {
 	uint64_t leader = node_leader(n);
-	unsigned int cnt = voters(&n->raft.configuration);
+	unsigned int cnt = node_voters(&n->raft.configuration);
 
 	(void)buf_printf(out, "# Raft\r\nid:n%" PRIu64 "\r\ncluster:%s\r\n"
 	    "role:%s\r\n", n->o.id, n->cluster.name, own_role(n));

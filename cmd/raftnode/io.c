@@ -73,12 +73,40 @@ node_io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 	return real.load(io, term, voted_for, snapshot, start, entries, cnt);
 }
 
+const struct raft_configuration *
+node_io_members(const struct raft_snapshot *s, const struct raft_entry *entries,
+    size_t cnt, struct raft_configuration *room)
+{
+	while (cnt > 0 && entries[cnt - 1].type != RAFT_CHANGE)
+		cnt--;
+	if (cnt > 0 && raft_configuration_decode(&entries[cnt - 1].buf, room) == 0)
+		return room;
+	raft_configuration_init(room);
+	return s == NULL ? NULL : &s->configuration;
+}
+
+/*
+ * libraft lets a lone voter lead again in its old term.  Its learners may have
+ * entries that it had sent but not stored, and would take new ones for those.
+ */
+static bool
+needs_term(const struct node *n, const struct raft_configuration *conf)
+{
+	if (conf == NULL || conf->n == 1 || node_voters(conf) != 1)
+		return false;
+	for (unsigned int i = 0; i < conf->n; i++)
+		if (conf->servers[i].id == n->o.id)
+			return conf->servers[i].role == RAFT_VOTER;
+	return false;
+}
+
 static int
 io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     struct raft_snapshot **snapshot, raft_index *start,
     struct raft_entry *entries[], size_t *cnt)
 {
 	int rv = real.load(io, term, voted_for, snapshot, start, entries, cnt);
+	struct raft_configuration room;
 	raft_index last;
 
 	if (rv != 0)
@@ -89,7 +117,13 @@ io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 	last_whole(node_of(io), last);
 	last_remembers(node_of(io), *term, *voted_for);
 	compare_loaded(*snapshot, *start, *entries, *cnt);
-	return 0;
+	if (needs_term(node_of(io), node_io_members(*snapshot, *entries, *cnt,
+	    &room))) {
+		*voted_for = 0;
+		rv = io_set_term(io, ++*term);
+	}
+	raft_configuration_close(&room);
+	return rv;
 }
 
 static int

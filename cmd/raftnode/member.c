@@ -216,6 +216,30 @@ promote(struct node *n, struct slot *s, uint64_t id)
 		refuse_candidate(n, "ERR the node does not answer");
 }
 
+/* Of the voters that answer, the one that has most of the log; 0: there is none. */
+static uint64_t
+successor(const struct node *n)
+{
+	const struct raft_configuration *conf = &n->raft.configuration;
+	raft_index match, most = 0;
+	uint64_t best = 0;
+	unsigned int i;
+
+	for (i = 0; i < conf->n; i++) {
+		const struct raft_server *s = &conf->servers[i];
+
+		if (s->role != RAFT_VOTER || s->id == n->o.id ||
+		    !alive(n, s->id) ||
+		    raft_match_index(&n->raft, s->id, &match) != 0)
+			continue;
+		if (best == 0 || match > most) {
+			best = s->id;
+			most = match;
+		}
+	}
+	return best;
+}
+
 static void
 change(struct node *n, const struct request *q, uint64_t id,
     const char *tcp)
@@ -254,6 +278,12 @@ change(struct node *n, const struct request *q, uint64_t id,
 		conn_error(q->conn, text);
 		return;
 	}
+	/* A lone voter leads without an election, so in this term, beside us. */
+	if (id == n->o.id && !vote && node_voters(&n->raft.configuration) == 2) {
+		(void)member_hand_over(n, successor(n));
+		conn_error(q->conn, "BUSY the other voter takes over first");
+		return;
+	}
 	memset(&n->change, 0, sizeof(n->change));
 	n->change.data = n;
 	n->learner = add && s == NULL ? id : 0;
@@ -286,30 +316,6 @@ on_transfer(struct raft_transfer *req)
 		slot_reply(s, "+OK\r\n", 5);
 	else
 		slot_error(s, "UNKNOWN leadership was not taken over in time");
-}
-
-/* Of the voters that answer, the one that has most of the log; 0: there is none. */
-static uint64_t
-successor(const struct node *n)
-{
-	const struct raft_configuration *conf = &n->raft.configuration;
-	raft_index match, most = 0;
-	uint64_t best = 0;
-	unsigned int i;
-
-	for (i = 0; i < conf->n; i++) {
-		const struct raft_server *s = &conf->servers[i];
-
-		if (s->role != RAFT_VOTER || s->id == n->o.id ||
-		    !alive(n, s->id) ||
-		    raft_match_index(&n->raft, s->id, &match) != 0)
-			continue;
-		if (best == 0 || match > most) {
-			best = s->id;
-			most = match;
-		}
-	}
-	return best;
 }
 
 static int

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "exits.h"
+#include "guard.h"
 #include "log.h"
 #include "raftnode.h"
 
@@ -371,16 +372,11 @@ print_voters(const struct raft_snapshot *snapshot,
     const struct raft_entry *entries, size_t cnt)
 {
 	struct raft_configuration decoded;
-	const struct raft_configuration *conf = snapshot == NULL ? NULL :
-	    &snapshot->configuration;
+	const struct raft_configuration *conf = node_io_members(snapshot,
+	    entries, cnt, &decoded);
 	const char *before = "voters ";
 	unsigned int i;
 
-	while (cnt > 0 && entries[cnt - 1].type != RAFT_CHANGE)
-		cnt--;
-	if (cnt > 0 && raft_configuration_decode(&entries[cnt - 1].buf,
-	    &decoded) == 0)
-		conf = &decoded;
 	for (i = 0; conf != NULL && i < conf->n; i++) {
 		if (conf->servers[i].role != RAFT_VOTER)
 			continue;
@@ -389,6 +385,7 @@ print_voters(const struct raft_snapshot *snapshot,
 	}
 	if (*before == ',')
 		printf("\n");
+	raft_configuration_close(&decoded);
 }
 
 void
@@ -436,6 +433,7 @@ node_raft_start(struct node *n)
 	else if (n->cluster.state != CLUSTER_STARTED)
 		write_cluster(n, CLUSTER_STARTED);
 	must(n, raft_start(&n->raft), "start");
+	must(n, guard_started(&n->raft), "start");
 	/* A lone voter leads at once: that is news, too. */
 	n->last_state = RAFT_FOLLOWER;
 	n->last_term = raft_current_term(&n->raft);

@@ -280,6 +280,7 @@ struct node {
 /* --- self.c -------------------------------------------------------------- */
 
 _Noreturn void	node_die(int status, const char *why);
+unsigned int	node_voters(const struct raft_configuration *conf);
 bool	node_is_leader(const struct node *n);
 /* The last committed entry that is on this disk. */
 uint64_t	node_commit(const struct node *n);
@@ -351,6 +352,13 @@ void	node_io_turn(void);		/* tell of messages that were not sent */
 int	node_io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 	    struct raft_snapshot **snapshot, raft_index *start,
 	    struct raft_entry *entries[], size_t *cnt);
+/*
+ * The newest members in a loaded log, committed or not; NULL: it names none.
+ * room is the caller's to close.
+ */
+const struct raft_configuration	*node_io_members(const struct raft_snapshot *s,
+	    const struct raft_entry *entries, size_t cnt,
+	    struct raft_configuration *room);
 void	node_heard(struct node *n, uint64_t id);	/* something, just now */
 void	node_give(struct node *n, struct raft_message *m);	/* to libraft */
 void	node_put(struct node *n, unsigned int trailing,

@@ -130,3 +130,13 @@ node_address(uint64_t id, const char *address, char out[CLUSTER_ADDRESS_MAX])
 	else
 		(void)snprintf(out, CLUSTER_ADDRESS_MAX, "n%" PRIu64, id);
 }
+
+unsigned int
+node_voters(const struct raft_configuration *conf)
+{
+	unsigned int i, n = 0;
+
+	for (i = 0; i < conf->n; i++)
+		n += conf->servers[i].role == RAFT_VOTER;
+	return n;
+}

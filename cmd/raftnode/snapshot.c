@@ -27,6 +27,7 @@
 
 #include "exits.h"
 #include "fsdur.h"
+#include "guard.h"
 #include "log.h"
 #include "raftnode.h"
 
@@ -213,7 +214,7 @@ state_snapshot(struct node *n, struct raft_buffer *bufs[], unsigned int *cnt)
 	int64_t now = mono_now().ns;
 
 	if (n->no_snapshots || saving.pid != 0 || fetch_busy() ||
-	    now < saving.retry_at)
+	    now < saving.retry_at || guard_members_stale(&n->raft))
 		return RAFT_BUSY;
 	saving.index = raft_last_applied(&n->raft);
 	if (begin(n) == -1) {
