@@ -931,6 +931,7 @@ can be one node only"
 	run -0 partsim node n2 pid "$spawned"
 	run -0 partsim node n1 addr 127.0.0.9
 	run -0 partsim node n1 addr 127.0.0.9
+	run -64 partsim node n2 addr ::ffff:127.0.0.9
 	run -64 partsim node n2 addr 127.0.0.9
 	assert_match "$stderr" '127.0.0.9 is the address of n1'
 	run -0 partsim node n2 addr 127.0.0.8

@@ -99,6 +99,69 @@ partsim: delay touched nothing'
 	EOF
 }
 
+@test "partsim assert bit: a fault that is repeated, a partition that is ended" {
+	up
+	want='b: x
+partsim: nothing between n1 and n2 was touched
+b: y'
+	plays <<-'EOF'
+		listen L net/n2/raft
+		open a net/n1/to/n2
+		accept b L
+		! partsim -q oneway n2 n1
+		! partsim -q delay n1 n2 1ms
+		send a x
+		recv b
+		! partsim -q clear
+		! partsim -q oneway n2 n1
+		! partsim assert bit n1 n2 2>&1
+		! partsim -q partition n1 n2
+		send a y
+		! partsim -q wait bit n1 n2 within 30s
+		! partsim -q partition pairs n1/n1
+		recv b
+		! partsim -q assert bit n1 n2
+	EOF
+}
+
+@test "partsim -t: bytes are sent once, and received as far as they arrive" {
+	up 2 -t trace
+	partsim -q frame n1 n2 line
+	want='b: bb
+b: bb
+b: end in a line'
+	plays <<-'EOF'
+		listen L net/n2/raft
+		open a net/n1/to/n2
+		accept b L
+		! partsim -q loss n1 n2 1 count 1
+		! partsim -q dup n1 n2 1 count 1
+		send a a
+		send a bb
+		recv b
+		recv b
+		! partsim -q limit-bytes n1 n2 7
+		send a cccccccc
+		recv b
+	EOF
+	partsim -q quit
+	assert_match "$(grep -oE '(send|receive) [0-9]+' trace | xargs)" \
+	    '^send 2 send 3 receive 3 receive 3 send 9 receive 7$'
+}
+
+@test "partsim diagram: bytes that wait for a slow reader are counted once" {
+	up
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 1);
+		my $c = c("net/n1/to/n2");
+		my $s = a($l);
+		if (!fork) { all($c, "x" x (2 << 20)); exit }
+		close $c;
+		select(undef, undef, undef, .002) while sysread($s, $b, 65536);
+	EOF
+	assert_match "$(partsim diagram)" '-2(.0)?M'
+}
+
 @test "partsim assert bit A B: what ended before the last fault is no evidence of it" {
 	up
 	want='b: x

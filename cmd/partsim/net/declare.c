@@ -107,6 +107,7 @@ node_addr(struct link_net *n, struct node *b, const struct netctl *c,
 		in->sin_family = AF_INET;
 	} else if (inet_pton(AF_INET6, c->to, &in6->sin6_addr) == 1) {
 		in6->sin6_family = AF_INET6;
+		address_unmap(&addr);
 	} else {
 		answer_fail(a, EX_USAGE, "\"%s\" is not an IP "
 		    "address", c->to);

@@ -251,6 +251,7 @@ partition_apply(struct link_net *n, const struct netctl *c, const bool *cut,
 			    (l = link_get(n, i + 1, j + 1)) != NULL) {
 				if (begins)
 					fault_begin(n, l, kind);
+				l->faulted = n->verbs;
 				fault_set(n, l, kind, c, h);
 			}
 	for (unsigned int i = 0; i < m; i++)
@@ -258,6 +259,9 @@ partition_apply(struct link_net *n, const struct netctl *c, const bool *cut,
 			if (!cut[i * m + j] &&
 			    (l = n->links[i + 1][j + 1]) != NULL)
 				fault_lift(n, l, FAULT_BIT(kind), &lifted);
+	/* "pairs n1/n1" is the way to end a partition and no other fault. */
+	if (h->links == 0 && c->shape == NETCTL_PAIRS)
+		return;
 	if (h->links == 0)
 		fault_begin_nowhere(n);
 	n->fault_ever[kind] = true;

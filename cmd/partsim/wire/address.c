@@ -149,3 +149,17 @@ address_release(struct address *a)
 	free(a->path);
 	a->path = NULL;
 }
+
+void
+address_unmap(struct sockaddr_storage *sa)
+{
+	struct sockaddr_in6 in6 = *(const struct sockaddr_in6 *)sa;
+	struct sockaddr_in *in = (struct sockaddr_in *)sa;
+
+	if (sa->ss_family != AF_INET6 || !IN6_IS_ADDR_V4MAPPED(&in6.sin6_addr))
+		return;
+	memset(sa, 0, sizeof(*sa));
+	in->sin_family = AF_INET;
+	in->sin_port = in6.sin6_port;
+	memcpy(&in->sin_addr, in6.sin6_addr.s6_addr + 12, 4);
+}

@@ -42,7 +42,9 @@ flow_decide(struct flow *d, enum fault_kind k)
 	    f->p)
 		return false;
 	f->used++;
-	if (f->p < 1 || f->count > 0)
+	/* The isolations of both ends are one cut to the reader. */
+	if ((f->p < 1 || f->count > 0) && (k != FAULT_ISOLATE_TO ||
+	    !(d->hit & FAULT_BIT(FAULT_ISOLATE_FROM))))
 		log_decision(n, d, k, 0);
 	return true;
 }

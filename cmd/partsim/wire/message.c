@@ -35,6 +35,31 @@ swap_timer(struct link_net *n, void *arg)
 	d->later.run(n, d);
 }
 
+static void
+lose(struct flow *d, size_t len)
+{
+	struct link_net *n = d->conn->net;
+
+	d->link->dropped += len;
+	free(trace_sent(n, d, len));
+	trace_seen(n, SEEN_DROPPED, d, n->now_ns, len);
+}
+
+/* The message that was queued last: in the trace it is sent only once. */
+static int
+repeat(struct flow *d, const unsigned char *data, size_t len)
+{
+	struct chunk *ck;
+
+	if (d->tail->clock == NULL)
+		return flow_queue(d, data, len, 0);
+	if ((ck = chunk_new(d, data, len, len, 0)) == NULL)
+		return -1;
+	ck->clock = trace_copy(d->tail->clock);
+	chunk_append(d, ck);
+	return 0;
+}
+
 /* One whole message: lost, changed, doubled, held back, or just passed on. */
 static int
 message(struct flow *d, unsigned char *data, size_t len)
@@ -47,8 +72,7 @@ message(struct flow *d, unsigned char *data, size_t len)
 	if (fault_draw_frame(n, d, FAULT_LOSS)) {
 		fault_hit_frame(n, d, FAULT_LOSS);
 		fault_effect(n, d->link, FAULT_LOSS);
-		d->link->dropped += len;
-		trace_seen(n, SEEN_DROPPED, d, n->now_ns, len);
+		lose(d, len);
 		return 0;
 	}
 	if (fault_draw_frame(n, d, FAULT_CORRUPT)) {
@@ -76,7 +100,7 @@ message(struct flow *d, unsigned char *data, size_t len)
 		return 0;
 	}
 	if (flow_queue(d, data, len, 0) == -1 ||
-	    (again && flow_queue(d, data, len, 0) == -1))
+	    (again && repeat(d, data, len) == -1))
 		return -1;
 	if (d->swap != NULL)
 		fault_effect(n, d->link, FAULT_REORDER);
@@ -164,9 +188,8 @@ flow_ingest(struct flow *d, const unsigned char *data, size_t len)
 		if (d->hit & FAULT_BIT(k))
 			fault_effect(n, l, (enum fault_kind)k);
 	if (flow_loses(d)) {
-		l->dropped += len;
 		d->doomed = true;
-		trace_seen(n, SEEN_DROPPED, d, n->now_ns, len);
+		lose(d, len);
 		return 0;
 	}
 	if (flow_waits(d)) {

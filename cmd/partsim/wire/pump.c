@@ -45,7 +45,7 @@ rate_allows(struct flow *d, size_t want, int64_t *at)
 	struct link *l = d->link;
 	int64_t now = net_now(d->conn->net);
 	enum fault_kind kind = FAULT_RATE;
-	bool its_turn = l->holders == 1 ||
+	bool its_turn = l->holders <= 1 ||
 	    (d->booked > 0 && d->timer.index == 0);
 	double rate, piece;
 
@@ -206,18 +206,6 @@ out_flag(struct flow *d)
 	return true;
 }
 
-static void
-out_chunk_done(struct flow *d)
-{
-	struct link_net *n = d->conn->net;
-	struct chunk *ck = d->head;
-
-	trace_seen(n, SEEN_BYTES, d, ck->sent_ns, ck->off);
-	if (ck->clock != NULL)
-		trace_delivered(n, d, ck->clock, ck->off);
-	chunk_pop(d);
-}
-
 /* Deliver what is due. */
 static void
 flow_out(struct flow *d, bool *moved)
@@ -255,8 +243,11 @@ flow_out(struct flow *d, bool *moved)
 		ck->off += w;
 		ck->len -= w;
 		d->queued -= w;
+		trace_seen(c->net, SEEN_BYTES, d, ck->sent_ns, w);
+		if (ck->clock != NULL)
+			trace_delivered(c->net, d, ck->clock, w);
 		if (ck->len == 0)
-			out_chunk_done(d);
+			chunk_pop(d);
 		if (!out_done(d, w))
 			return;
 	}
@@ -322,7 +313,7 @@ through(struct flow *d)
 	d->out += done;
 	d->link->carried += done;
 	d->frames++;
-	trace_seen(n, SEEN_BYTES, d, n->now_ns, (size_t)r);
+	trace_seen(n, SEEN_BYTES, d, n->now_ns, done);
 	if (done == (size_t)r)
 		return r;
 	out_stuck(d, w == -1 ? errno : EAGAIN);
@@ -341,7 +332,7 @@ straight(struct flow *d, const unsigned char *data, size_t len)
 	d->out += w;
 	d->link->carried += w;
 	d->frames++;
-	trace_seen(d->conn->net, SEEN_BYTES, d, d->conn->net->now_ns, len);
+	trace_seen(d->conn->net, SEEN_BYTES, d, d->conn->net->now_ns, w);
 	return w == len ? 0 : flow_queue(d, data + w, len - w, 0);
 }
 

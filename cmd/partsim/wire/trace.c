@@ -76,16 +76,22 @@ uint32_t *
 trace_sent(struct link_net *n, const struct flow *d, uint64_t bytes)
 {
 	const struct node *from = d->link->from;
-	uint32_t *row, *copy;
+	uint32_t *row;
 
 	if (n->clocks == NULL || is_full(n))
 		return NULL;
 	row = n->clocks + from->index * ROW;
 	row[from->index]++;
 	write_event(n, from, "send", bytes, d->link->to, d->conn->ordinal);
-	if ((copy = malloc(ROW * sizeof(*copy))) != NULL)
-		memcpy(copy, row, ROW * sizeof(*copy));
-	return copy;
+	return trace_copy(row);
+}
+
+uint32_t *
+trace_copy(const uint32_t *clock)
+{
+	uint32_t *copy = clock == NULL ? NULL : malloc(ROW * sizeof(*copy));
+
+	return copy == NULL ? NULL : memcpy(copy, clock, ROW * sizeof(*copy));
 }
 
 void
@@ -112,6 +118,8 @@ trace_seen(struct link_net *n, enum seen_kind kind, const struct flow *d,
 	unsigned char to = (unsigned char)d->link->to->index;
 	struct seen *s;
 
+	if (kind == SEEN_BYTES && bytes == 0)
+		return;
 	/* A run of the same is one event. */
 	if (n->seen_cnt > 0) {
 		s = &n->seen[(n->seen_cnt - 1) % LINK_SEEN_MAX];

@@ -202,7 +202,7 @@ struct link {
 	struct port *ports;		/* that `from` calls */
 	int64_t booked_ns;		/* rate: taken up to this time */
 	uint64_t buffered;		/* bytes of memory held */
-	uint64_t holders;		/* flows that hold some */
+	uint64_t holders;		/* flows that hold more than a little */
 	uint64_t conns;			/* flows, now */
 	uint64_t opened, deferred, refused, resets;
 	uint64_t carried, held_ever, dropped;
@@ -421,6 +421,8 @@ int	address_parse(const char *text, struct address *a);
 int	address_format(const struct address *a, char *buf, size_t len);
 /* Does a call of `to` arrive at this listener?  Both are TCP. */
 bool	address_reaches(const struct address *to, const struct address *listen);
+/* An IPv4 address in the form of IPv6 gets its own form. */
+void	address_unmap(struct sockaddr_storage *sa);
 void	address_release(struct address *a);
 
 /* port.c */
@@ -581,6 +583,7 @@ void	trace_seen(struct link_net *n, enum seen_kind kind,
 void	trace_verb(struct link_net *n, const char *text);
 /* The clock of the sender, to go with the bytes; NULL: none is kept. */
 uint32_t *trace_sent(struct link_net *n, const struct flow *d, uint64_t bytes);
+uint32_t *trace_copy(const uint32_t *clock);	/* likewise; NULL is allowed */
 void	trace_delivered(struct link_net *n, const struct flow *d,
 	    const uint32_t *clock, uint64_t bytes);
 void	trace_free(struct link_net *n);
