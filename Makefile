@@ -132,7 +132,7 @@ deps:
 	@tests/deps.sh $(NEEDS)
 
 demo: deps
-	@$(AGAIN) all
+	+@$(AGAIN) all
 	@$(if $(wildcard tests/demo.sh),$(WITH_BIN) tests/demo.sh)
 
 # One run of prove, so that one line at the end counts every test.  TESTS
@@ -142,7 +142,7 @@ check: NEEDS += test
 check: deps
 	@rm -rf $(B)/prove $(B)/cpu
 	@mkdir -p $(B)/cpu
-	@$(AGAIN) all $(if $(TESTS),$(filter $(BIN)/%,$(TESTS)),$(UNITS) $(FUZZERS))
+	+@$(AGAIN) all $(if $(TESTS),$(filter $(BIN)/%,$(TESTS)),$(UNITS) $(FUZZERS))
 	@$(PROVE) --state=save -j$$((5 * $(JOBS))) $(call LONG_FIRST,\
 	    $(or $(TESTS),$(BATS) $(AGAINS) $(UNITS) $(FUZZERS))) || rc=$$?; \
 	    cat $(B)/cpu/*.file | awk '{ t = $$1 + $$2; all += t; \
@@ -157,19 +157,19 @@ recheck:
 	@$(PROVE) --state=failed,save
 
 unit:
-	@$(AGAIN) check TESTS='$(UNITS)'
+	+@$(AGAIN) check TESTS='$(UNITS)'
 
 bats:
-	@$(AGAIN) check TESTS='$(BATS)'
+	+@$(AGAIN) check TESTS='$(BATS)'
 
 # The same tests under the sanitizers.
 SAN = -O1 -g1 -fno-omit-frame-pointer -fno-sanitize-recover=all
 asan:
-	@TEST_LIMIT=600 $(AGAIN) check V=asan \
+	+@TEST_LIMIT=600 $(AGAIN) check V=asan \
 	    CFLAGS='$(SAN) -fsanitize=address,undefined'
 
 tsan:
-	@TEST_LIMIT=600 $(AGAIN) check V=tsan CFLAGS='$(SAN) -fsanitize=thread'
+	+@TEST_LIMIT=600 $(AGAIN) check V=tsan CFLAGS='$(SAN) -fsanitize=thread'
 
 lint: deps
 	@tests/deps.sh lint
@@ -179,7 +179,7 @@ lint: deps
 # them, and tests/bench.sh and tests/torture.sh say what else they take.
 bench torture: deps
 	@tests/deps.sh test $@
-	@$(AGAIN) all
+	+@$(AGAIN) all
 	@$(WITH_BIN) tests/$@.sh $(TESTS)
 
 # Hostile bytes, with TIME (seconds for all) and SEED; TESTS names some:

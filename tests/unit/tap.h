@@ -196,9 +196,9 @@ tap_skip(const char *title, const char *why)
 TAP_FN unsigned int
 tap_trials(unsigned int all)
 {
-	const char *slow = getenv("SLOW");
+	const char *wanted = getenv("SLOW");
 
-	return slow != NULL && slow[0] != '\0' ? all : all / 4;
+	return wanted != NULL && wanted[0] != '\0' ? all : all / 4;
 }
 
 /* A fresh directory under $TMPDIR, made once; tap_end() removes it. */
