@@ -226,6 +226,12 @@ every_verb() {
 	assert_eq "$(raftctl -C m4 -i 4 -c stale get k)" v
 }
 
+@test "machines: a new member without an address is warned of" {
+	machines
+	run -0 raftctl -C m1 -W 30 member add n4
+	assert_match "$stderr" 'n4 gets no address'
+}
+
 @test "machines: status refuses addresses of two clusters, 65" {
 	local i list=''
 	free_ports 2

@@ -324,6 +324,11 @@ add(struct ctl *c, uint64_t id, const char *address, uint64_t old)
 		    "lost its disk, another number must take its place: "
 		    "raftctl member replace", id);
 	freeReplyObject(members);
+	/* No refusal: on one machine it works. */
+	if (address[0] == '\0' && cl.addresses[0][0] != '\0' && !added)
+		warnx("n%" PRIu64 " gets no address, so members on other machines "
+		    "cannot reach it; if there are any, remove it and add "
+		    "another as nK=tcp:HOST:PORT", id);
 	if (!here) {
 		if (cluster_create(place(c), &cl) == -1)
 			err(exit_status_made(errno), "%s/n%" PRIu64, place(c),
