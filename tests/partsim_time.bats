@@ -144,6 +144,9 @@ b: end in a line'
 		send a cccccccc
 		recv b
 	EOF
+	run -0 partsim assert bit
+	partsim -q loss n1 n2 1 count 1
+	run -1 partsim assert bit
 	partsim -q quit
 	assert_match "$(grep -oE '(send|receive) [0-9]+' trace | xargs)" \
 	    '^send 2 send 3 receive 3 receive 3 send 9 receive 7$'
@@ -867,8 +870,8 @@ n1 {"n1":2,"n2":2} receive 4 bytes from n2 conn 1'
 			my ($first, @then) = @$_;
 			my $c = c("net/n1/to/n2"); push @open, $c, a($l);
 			ask($first); all($c, "abc");
-			# The same line again is no new fault.
-			ask($_) or die $_ for "wait bit n1 n2", $first,
+			# The same line again is no new fault, unless it counts.
+			ask($_) or die $_ for "wait bit n1 n2", grep(!/limit/, $first),
 			    "assert bit n1 n2", @then;
 			ask($_) and print "@then: $_\n" for "assert bit", "assert bit n1 n2";
 			ask($_) for "heal", "clear";

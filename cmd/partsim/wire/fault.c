@@ -181,6 +181,9 @@ fault_begin_nowhere(struct link_net *n)
 bool
 fault_is(const struct fault *f, const struct netctl *c)
 {
+	/* These count from nothing again. */
+	if (c->count > 0 || c->verb == NETCTL_LIMIT)
+		return false;
 	return f->on && f->mode == c->mode && f->dist == c->dist &&
 	    f->p == c->p && f->count == c->count && f->time_ns == c->time_ns &&
 	    f->time2_ns == c->time2_ns && f->number == c->number;

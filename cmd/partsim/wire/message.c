@@ -35,8 +35,8 @@ swap_timer(struct link_net *n, void *arg)
 	d->later.run(n, d);
 }
 
-static void
-lose(struct flow *d, size_t len)
+void
+flow_count_lost(struct flow *d, size_t len)
 {
 	struct link_net *n = d->conn->net;
 
@@ -72,7 +72,7 @@ message(struct flow *d, unsigned char *data, size_t len)
 	if (fault_draw_frame(n, d, FAULT_LOSS)) {
 		fault_hit_frame(n, d, FAULT_LOSS);
 		fault_effect(n, d->link, FAULT_LOSS);
-		lose(d, len);
+		flow_count_lost(d, len);
 		return 0;
 	}
 	if (fault_draw_frame(n, d, FAULT_CORRUPT)) {
@@ -189,7 +189,7 @@ flow_ingest(struct flow *d, const unsigned char *data, size_t len)
 			fault_effect(n, l, (enum fault_kind)k);
 	if (flow_loses(d)) {
 		d->doomed = true;
-		lose(d, len);
+		flow_count_lost(d, len);
 		return 0;
 	}
 	if (flow_waits(d)) {

@@ -348,7 +348,7 @@ came_in(struct flow *d, const unsigned char *data, ssize_t r, bool direct)
 			return straight(d, data, (size_t)r);
 		if (!d->discard)
 			return flow_ingest(d, data, (size_t)r);
-		d->link->dropped += (size_t)r;
+		flow_count_lost(d, (size_t)r);
 		return 0;
 	}
 	d->closed_in = true;

@@ -517,6 +517,7 @@ void	flow_drop(struct flow *d);	/* all that waits in it */
 void	flow_release(struct flow *d);
 
 /* message.c */
+void	flow_count_lost(struct flow *d, size_t len);
 int	flow_ingest(struct flow *d, const unsigned char *data, size_t len);
 int	flow_unpart(struct flow *d);	/* half a message goes on as bytes */
 /* Its link has another framing now, which nobody can pick up in mid-stream. */
