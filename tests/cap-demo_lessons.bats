@@ -132,3 +132,10 @@ fits() {
 	wait_status 69
 	assert_match "$(cat "$spawn_err")" 'the replicas did not become equal'
 }
+
+@test "cap-demo run: an option that broke nothing says so" {
+	run cap-demo -s 1 -W 400ms -n 2 --amnesia
+	assert_match "$output" '--amnesia: no replica was erased'
+	run cap-demo -s 1 -W 400ms -c eventual --no-write-back --weak-writer
+	assert_match "$output" 'regular: nothing was judged.*writer: nothing was judged'
+}

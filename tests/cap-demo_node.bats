@@ -304,3 +304,11 @@ ends_within() {
 	put -c eventual -i 3 k slightly
 	wait_until 5 has 1 k slightly
 }
+
+@test "cap-demo node: a replica beyond its -n gets no majority from it" {
+	start_nodes 1
+	local log=$spawn_err
+	spawn_ready cap-demo node -C d -i 2 -n 3
+	wait_until 5 grep -q 'replica-ignored from=n2' "$log"
+	run -69 put -i 2 -W 500ms k v
+}

@@ -108,6 +108,12 @@ setup() {
 	assert_match "$output" ' during majority strong .* n3>n4 0 '
 }
 
+@test "cap-demo probe: no verdict on every side when one is not asked" {
+	start_net 3
+	run -2 probe_files strong : -p n3 -W 2s
+	assert_match "$output" 'no --node is on the side of n3'
+}
+
 @test "cap-demo probe: traffic that the user holds up proves no partition" {
 	start_net 2
 	partsim -q node n3

@@ -55,6 +55,7 @@ forget(struct run *r)
 			net_forget_data(&r->net, id);
 			net_start_node(&r->net, r->o, id);
 			net_wait_node(&r->net, id);
+			r->erased = true;
 			others++;
 		}
 		(void)snprintf(name, sizeof(name), "%sn%u",

@@ -82,6 +82,7 @@ struct net {
 	size_t old_cnt;
 	bool cut;			/* our partition is in force */
 	enum side side[DVV_NODES_MAX + 1];
+	char left_out[40];		/* a node of a side that is not asked */
 	char groups[128];		/* "n3/n1,n2", or the shape's name */
 };
 
@@ -121,6 +122,7 @@ struct run {
 	size_t skipped;			/* could not begin in time */
 	struct strange strange_gets, strange_puts[LEVELS];
 	uint32_t sessions_cnt;
+	bool erased;			/* --amnesia found a replica for it */
 	uint64_t sync_bytes, declined;
 	bool equal_digests;		/* at the very end */
 	/* Final contents of sets and counters, per key. */

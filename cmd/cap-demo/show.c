@@ -347,16 +347,24 @@ show_converged(const struct run *r, const struct results *res)
 
 /* --- lessons ------------------------------------------------------------- */
 
+static const char *
+finding(const struct judged *j)
+{
+	return j->status == 1 ? j->anomaly : j->status == 0 ?
+	    "no violation this time; try another seed" : "nothing was judged";
+}
+
 /* What an option broke, by its name. */
 static void
 show_lesson(const struct run *r, const struct results *res)
 {
 	const struct options *o = r->o;
-	const struct judged *strong = &res->judged[REGWIRE_STRONG];
-	const char *found = strong->status == 1 ? strong->anomaly :
-	    "no violation this time; try another seed";
+	const char *found = finding(&res->judged[REGWIRE_STRONG]);
 
-	if (o->amnesia)
+	if (o->amnesia && !r->erased)
+		printf("--amnesia: no replica was erased, because the partition "
+		    "has no majority side\n");
+	else if (o->amnesia)
 		printf("--amnesia: replicas forgot what they had acknowledged, "
 		    "so majorities no longer\n  meet: %s\n", found);
 	if (o->no_write_back)
@@ -364,8 +372,8 @@ show_lesson(const struct run *r, const struct results *res)
 		    "so the register is only\n  regular: %s\n", found);
 	if (o->weak_writer) {
 		printf("--weak-writer: a key is as strong as its weakest "
-		    "writer: %s\n", res->plain.status == 1 ?
-		    res->plain.anomaly : "no violation this time");
+		    "writer: %s\n", res->plain.status == 0 ?
+		    "no violation this time" : finding(&res->plain));
 		show_counterexample(stdout, &res->plain);
 	}
 	if (o->skew_node != 0) {

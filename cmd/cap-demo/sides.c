@@ -40,6 +40,17 @@ side_of(const bool *apart, size_t cnt, size_t node)
 	return reached <= cnt / 2 ? MINORITY : alike ? MAJORITY : BRIDGE;
 }
 
+/* The nodes that are asked come first. */
+static bool
+side_is_asked(const bool *apart, size_t cnt, size_t asked_cnt, size_t node)
+{
+	for (size_t i = 0; i < asked_cnt; i++)
+		if (memcmp(&apart[i * cnt], &apart[node * cnt],
+		    cnt * sizeof(*apart)) == 0)
+			return true;
+	return false;
+}
+
 void
 sides_find(struct net *n)
 {
@@ -67,6 +78,10 @@ sides_find(struct net *n)
 	}
 	for (unsigned int i = 1; i <= n->cnt; i++)
 		n->side[i] = side_of(apart, cnt, i - 1);
+	n->left_out[0] = '\0';
+	for (size_t i = n->cnt; i < cnt; i++)
+		if (!side_is_asked(apart, cnt, n->cnt, i))
+			(void)strlcpy(n->left_out, names[i], sizeof(n->left_out));
 	free(apart);
 	free(names);
 }

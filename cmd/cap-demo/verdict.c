@@ -38,7 +38,8 @@ judge_verdict(const struct run *r, const struct results *res,
 		return NOT_ASKED;
 	if (!res->bit || a->asked == 0 || overloaded(r, a) || crashed(r, a) ||
 	    a->down != 0 || r->strange_puts[level].cnt > 0 ||
-	    (answered && (a->dropped || a->unasked != 0)))
+	    (answered && (a->dropped || a->unasked != 0 ||
+	    r->net.left_out[0] != '\0')))
 		return INCONCLUSIVE;
 	if (c->status == 0 && !answered)
 		return BEHAVED_CP;
@@ -181,6 +182,9 @@ add_reason(struct buf *b, const struct run *r, const struct results *res,
 		    "(-W)");
 	} else if (res->judged[level].status == 2) {
 		add(b, "lincheck could not judge the history");
+	} else if (r->net.left_out[0] != '\0') {
+		add(b, "no --node is on the side of ");
+		add(b, r->net.left_out);
 	} else if (a->dropped) {
 		add(b, "fewer were answered during the partition, but no node "
 		    "clearly stopped; try a longer run (-W)");

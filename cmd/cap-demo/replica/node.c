@@ -77,7 +77,16 @@ static void
 serve(struct node *n, struct conn *c, const struct regwire_msg *m)
 {
 	struct regwire_msg r = { .from = (uint16_t)n->id, .id = m->id };
+	static bool told;
 
+	/* It has another -n, so its majorities need not meet ours. */
+	if (m->from > n->cnt) {
+		if (!told)
+			log_warn("replica-ignored from=n%u replicas=%u",
+			    (unsigned int)m->from, n->cnt);
+		told = true;
+		return;
+	}
 	switch (m->type) {
 	case REGWIRE_PING:
 		r.type = REGWIRE_PONG;
