@@ -358,7 +358,9 @@ propose() {
 
 @test "raftnode: long answers all arrive, also through a follower" {
 	local f n
-	cluster 3
+	# Copying 60 MB can stall a leader for longer than the usual timeout, and
+	# an election would rightly end the requests.
+	cluster 3 -e 3s
 	head -c 1000000 /dev/zero | tr '\0' x | raftctl put big
 	f=$(other)
 	yes $'GET big\r' | head -n 60 >gets

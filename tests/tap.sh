@@ -15,7 +15,7 @@ unset BATS_TEST_TIMEOUT
 # bats (helpers.bash looks there), on stderr otherwise.
 export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_leaks=1:abort_on_error=0}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
-export TSAN_OPTIONS=${TSAN_OPTIONS:-halt_on_error=1:die_after_fork=0:second_deadlock_stack=1:suppressions=$(
+export TSAN_OPTIONS=${TSAN_OPTIONS:-halt_on_error=1:atexit_sleep_ms=20:die_after_fork=0:second_deadlock_stack=1:suppressions=$(
     cd "$(dirname "$0")" && pwd)/tsan.supp}
 
 # Under nohup(1) too, tests are killed by the signals they are sent.
