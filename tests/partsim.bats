@@ -1102,3 +1102,20 @@ transfer() {	# to via
 	    to "tcp:127.0.0.1:$((port + 1))"
 	transfer "tcp:127.0.0.1:$((port + 1))" "tcp:127.0.0.1:$port"
 }
+
+@test "partsim -f: says that only the last one is read" {
+	run -0 partsim run -f first -f /dev/null true
+	assert_match "$stderr" 'first is not read'
+}
+
+@test "partsim node pid: a child takes its connections from its parent's node" {
+	up 3
+	spawn_ready "$peer" echo server
+	partsim -q node n1 listen "unix:$PWD/shared" to "unix:$PWD/server"
+	partsim -q node n3 pid $$
+	spawn perl -MIO::Socket::UNIX -e '$s = IO::Socket::UNIX->new("shared"); <$s>'
+	partsim -q wait conns n3 n1 1 within 30s
+	partsim -q node n2 pid "$spawned"
+	run -0 partsim assert conns n2 n1 1
+	run -0 partsim assert conns n3 n1 0
+}

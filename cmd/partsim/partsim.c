@@ -95,6 +95,9 @@ parse(struct options *o, bool given[READY_FD + 1], int argc, char *argv[])
 			o->net = optarg;
 			break;
 		case 'f':
+			if (o->file != NULL)
+				warnx("%s is not read: only the last -f counts",
+				    o->file);
 			o->file = optarg;
 			break;
 		case 'J':

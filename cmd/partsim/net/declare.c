@@ -10,7 +10,7 @@
 #include "inside.h"
 #include "num.h"
 
-/* Connections of "?" that turn out to be of a registered process. */
+/* Connections that turn out to be of another node than was known. */
 static size_t
 recognise(struct link_net *n)
 {
@@ -21,11 +21,11 @@ recognise(struct link_net *n)
 
 	for (c = n->conns; c != NULL; c = next) {
 		next = c->next;
-		if (c->lingers || c->link->from->index != LINK_UNKNOWN ||
-		    c->port->link != NULL)
+		if (c->lingers || c->port->link != NULL)
 			continue;
 		who = who_calls(n, c->end[0].fd, c->end[0].local);
-		if (who <= (int)LINK_UNKNOWN || (l = link_get(n,
+		if (who <= (int)LINK_UNKNOWN ||
+		    who == (int)c->link->from->index || (l = link_get(n,
 		    (unsigned int)who, c->link->to->index)) == NULL)
 			continue;
 		conn_join(c, l);

@@ -94,7 +94,7 @@ conn_accept(struct link_net *n, struct port *p, int fd)
 	return 0;
 }
 
-/* Move a connection of "?" to the node it turned out to be of. */
+/* Move a connection to the node it turned out to be of. */
 void
 conn_join(struct conn *c, struct link *l)
 {
@@ -117,7 +117,7 @@ conn_join(struct conn *c, struct link *l)
 	c->link = l;
 	l->opened++;
 	conn_decide(c);
-	/* Bytes that a fault of "?" has thrown away are missing for ever. */
+	/* Bytes that a fault of the old link has thrown away stay missing. */
 	if (conn_barred(c) >= (int)NETCTL_MODE_RESET)
 		conn_turn_away(c);
 	else if (!whole || (c->flow[0].doomed && !c->flow[0].blocked) ||
