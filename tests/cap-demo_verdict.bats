@@ -110,8 +110,22 @@ setup() {
 
 @test "cap-demo probe: no verdict on every side when one is not asked" {
 	start_net 3
-	run -2 probe_files strong : -p n3 -W 2s
+	run -2 probe_files strong '! partsim -q assert blocked n1 n3 || exit 1' -p n3
 	assert_match "$output" 'no --node is on the side of n3'
+}
+
+@test "cap-demo probe: no verdict when a node may talk past the partition" {
+	start_net 2
+	partsim -q node n2 listen "unix:$PWD/shared" to "unix:$PWD/d/n2/client"
+	mkdir -p way/n1
+	ln -s "$PWD/shared" way/n1/client
+	local stranger='cap-demo put -C way -c eventual k v'
+	partsim -q node n2 pid "${node[2]}"
+	run -2 probe_files strong "$stranger" -W 2s
+	assert_match "$output" 'talked past the partition; .* the pid of n1[.]'
+	partsim -q node n1 pid "${node[1]}"
+	run -2 probe_files strong "$stranger" -W 1s
+	[[ $output != *'talked past'* ]]
 }
 
 @test "cap-demo probe: traffic that the user holds up proves no partition" {

@@ -154,6 +154,8 @@ set_skew(struct options *o, const char *text)
 		if (eq == NULL || (size_t)(eq - text) >= sizeof(name))
 			opt_refuse("not node=time, such as n2=+5s");
 		memcpy(name, text, (size_t)(eq - text));
+		if (o->skew_node != 0)
+			warnx("--skew: only the last one counts");
 		o->skew_node = node_number(name);
 		text = eq + 1;
 	}

@@ -329,6 +329,7 @@ since_cut(const struct net *n, struct link_proof *p)
 			continue;
 		p->was_blocked = old->blocked;
 		p->held -= old->held;
+		p->carried -= old->carried;
 		p->dropped -= old->dropped;
 		p->deferred -= old->deferred;
 	}
@@ -356,11 +357,14 @@ add_proof(struct net *n, const char *line)
 		p->from = node_id(n, p->from_name);
 		p->to = node_id(n, p->to_name);
 		p->blocked = strcmp(text(o, "state"), "blocked") == 0;
+		p->carried = member(o, "carried");
 		p->held = member(o, "held_ever");
 		p->dropped = member(o, "dropped");
 		p->deferred = member(o, "deferred") + member(o, "refused") +
 		    member(o, "reset");
 		since_cut(n, p);
+	} else if (member(o, "pid") != 0 && member(o, "ended") == 0) {
+		n->registered |= 1U << node_id(n, text(o, "node"));
 	}
 	json_object_put(o);
 }
@@ -373,6 +377,7 @@ net_look(struct net *n, bool sides)
 
 	net_tell(n, &answer, "status json");
 	n->proofs_cnt = 0;
+	n->registered = 0;
 	rest = (char *)answer.data;
 	while ((line = strsep(&rest, "\n")) != NULL)
 		if (line[0] == ' ')
@@ -444,6 +449,17 @@ net_bit(const struct net *n)
 			return true;
 	}
 	return false;
+}
+
+/* When every node has its process, unknown callers are clients. */
+uint32_t
+net_leaks(const struct net *n)
+{
+	for (size_t i = 0; n->old != NULL && i < n->proofs_cnt; i++)
+		if (strcmp(n->proofs[i].from_name, "?") == 0 &&
+		    n->proofs[i].carried > 0)
+			return ((2U << n->cnt) - 2) & ~n->registered;
+	return 0;
 }
 
 /* --- replicas ------------------------------------------------------------ */

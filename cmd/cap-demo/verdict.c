@@ -38,8 +38,8 @@ judge_verdict(const struct run *r, const struct results *res,
 		return NOT_ASKED;
 	if (!res->bit || a->asked == 0 || overloaded(r, a) || crashed(r, a) ||
 	    a->down != 0 || r->strange_puts[level].cnt > 0 ||
-	    (answered && (a->dropped || a->unasked != 0 ||
-	    r->net.left_out[0] != '\0')))
+	    net_leaks(&r->net) != 0 || r->net.left_out[0] != '\0' ||
+	    (answered && (a->dropped || a->unasked != 0)))
 		return INCONCLUSIVE;
 	if (c->status == 0 && !answered)
 		return BEHAVED_CP;
@@ -173,6 +173,10 @@ add_reason(struct buf *b, const struct run *r, const struct results *res,
 	} else if (crashed(r, a)) {
 		add(b, "no get succeeded after the partition at ");
 		add_nodes(b, r, a->gone);
+	} else if (net_leaks(&r->net) != 0) {
+		add(b, "an unknown caller talked past the partition; tell partsim "
+		    "the pid of ");
+		add_nodes(b, r, net_leaks(&r->net));
 	} else if (!res->bit) {
 		add(b, "the partition held up no traffic");
 	} else if (a->down != 0) {
