@@ -232,6 +232,24 @@ every_verb() {
 	assert_match "$stderr" 'n4 gets no address'
 }
 
+@test "machines: a node that was down elects one that joined meanwhile" {
+	local new
+	machines
+	new=n4=tcp:127.0.0.1:$((port + 3))
+	node_kill KILL 2
+	raftctl -C m1 -W 30 member add "$new"
+	mkdir m4
+	cp -r m1/n4 m4
+	machine_start 4
+	wait_until 30 raftctl -C m1 -W 30 member replace n3 "$new"
+	raftctl -C m4 -W 30 put k v
+	node_kill KILL 1
+	node_kill KILL 3
+	machine_start 2
+	run -0 raftctl -C m2 -W 60 get k
+	assert_eq "$output" v
+}
+
 @test "machines: status refuses addresses of two clusters, 65" {
 	local i list=''
 	free_ports 2

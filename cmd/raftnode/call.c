@@ -25,7 +25,26 @@
 
 /* --- connecting ---------------------------------------------------------- */
 
-/* As the log has it; before there is one, as the cluster file has. */
+static struct {
+	uint64_t id;
+	char address[CLUSTER_ADDRESS_MAX];
+} learnt[CLUSTER_NODES_MAX];
+
+void
+call_learn(uint64_t id, const char *address)
+{
+	static size_t oldest;
+	size_t i = 0;
+
+	while (i < CLUSTER_NODES_MAX && learnt[i].id != id)
+		i++;
+	if (i == CLUSTER_NODES_MAX)
+		i = oldest++ % CLUSTER_NODES_MAX;
+	learnt[i].id = id;
+	(void)strlcpy(learnt[i].address, address, sizeof(learnt[i].address));
+}
+
+/* As the log has it, or else the cluster file, or else the node itself said. */
 static const char *
 address_of(const struct node *n, uint64_t id)
 {
@@ -38,6 +57,9 @@ address_of(const struct node *n, uint64_t id)
 	for (i = 0; i < n->cluster.voters_cnt; i++)
 		if (n->cluster.voters[i] == id)
 			return n->cluster.addresses[i];
+	for (i = 0; i < CLUSTER_NODES_MAX; i++)
+		if (learnt[i].id == id)
+			return learnt[i].address;
 	return "";
 }
 

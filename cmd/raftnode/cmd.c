@@ -476,8 +476,8 @@ do_req(struct conn *c, const struct resp_arg *argv, size_t argc)
 
 /*
  * From another node: FWD consistency client seq command..., CONFIRM term
- * number, STATE index offset, LEVEL, ROOM or DIGEST, or what a client of that
- * node asks this one.
+ * number, STATE index offset, LEVEL, ROOM, DIGEST or ADDRESS, or what a client
+ * of that node asks this one.
  */
 static void
 do_forwarded(struct conn *c, const struct resp_arg *argv, size_t argc)
@@ -511,6 +511,10 @@ do_forwarded(struct conn *c, const struct resp_arg *argv, size_t argc)
 	if (argc == 3 && survey_answer(c->node, &argv[0], &b)) {
 		conn_reply(c, b.data, b.len);
 		buf_release(&b);
+		return;
+	}
+	if (argc == 2 && word(&argv[0], "ADDRESS") && announce_hear(&argv[1])) {
+		text_reply(c, "+OK\r\n");
 		return;
 	}
 	if (argc == 1 && word(&argv[0], "INFO")) {

@@ -222,6 +222,7 @@ on_sweep(uv_timer_t *t)
 	survey_sweep(n);
 	member_sweep(n);
 	compare_sweep(n);
+	announce_sweep(n);
 }
 
 static void
