@@ -378,6 +378,11 @@ members() {
 	run -79 raftctl -W 1 transfer n2
 }
 
+@test "member: a refusal after a request without an answer is 79" {
+	fake_node '' '-ERR there would be 3 voters' "$(members learner)"
+	run -79 raftctl -W 30 member promote n2
+}
+
 @test "member, transfer: with -W 0 the answer is still waited for" {
 	fake_node '200 +OK'
 	run -0 raftctl -W 0 member remove n3

@@ -133,6 +133,8 @@ ask_change(struct ctl *c, const char *change, uint64_t id, const char *address)
 	    (!c->again && strcmp(change, "REMOVE") == 0 && !ctl_is_here(c, id)) ||
 	    (strcmp(change, "ADD") == 0 &&
 	    strcmp(address_of(find(members, id)), address) != 0)) {
+		/* A request without an answer may still be on its way. */
+		c->begun = before || again;
 		freeReplyObject(members);
 		return r;
 	}
@@ -145,8 +147,8 @@ static void
 check_change(const struct ctl *c, const redisReply *r)
 {
 	if (c->begun && r->type == REDIS_REPLY_ERROR)
-		errx(EX_UNKNOWN, "%s; a part is done: run the same command "
-		    "again", r->str);
+		errx(EX_UNKNOWN, "%s; a part may be done: run the same "
+		    "command again", r->str);
 	ctl_check(r);
 }
 
@@ -437,7 +439,8 @@ ctl_member(struct ctl *c, int argc, char *argv[])
 	if (strcmp(argv[0], "promote") == 0 && address[0] == '\0') {
 		if (promote(c, id))
 			return EX_OK;
-		errx(EX_DATAERR, "n%" PRIu64 " does not answer", id);
+		errx(c->begun ? EX_UNKNOWN : EX_DATAERR, "n%" PRIu64
+		    " does not answer", id);
 	}
 	for (i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
 		if (strcmp(argv[0], changes[i][0]) == 0 && address[0] == '\0')
