@@ -275,6 +275,16 @@ child_has_signal(int sig, int code)
 }
 
 void
+child_pass_key(pid_t pid, int sig)
+{
+	int errnum = errno;
+
+	if (getpgid(pid) == pid)
+		(void)kill(-pid, sig);
+	errno = errnum;
+}
+
+void
 child_signal(pid_t pid, int sig)
 {
 	pid_t *pids = NULL, group = getpgid(pid);

@@ -70,6 +70,12 @@ bool	child_foreground(void);
 bool	child_has_signal(int sig, int code);
 
 /*
+ * Pass such a signal on if the command in the foreground has missed it, because it
+ * made a group of its own, as timeout(1) does.  Safe in a signal handler.
+ */
+void	child_pass_key(pid_t pid, int sig);
+
+/*
  * To a command that has not been waited for: its process group, or, if it shares
  * one, the command and what it started in that group.
  */

@@ -44,6 +44,29 @@ setup() { setup_raft; }
 	wait_until 10 dead "$(cat pid)"
 }
 
+@test "lock: keys reach a command that has left the terminal's process group" {
+	local program
+	cluster 1
+	qpush q m
+	echo 'echo $$ >pid; exec sleep 600' >job
+	terminal
+	for program in 'raftctl lock l' 'raftctl watch k' 'qpop -x q' \
+	    'partsim -C net run' 'lincheck record -o h read k -'; do
+		keys "$program timeout 600 sh job\\r"
+		wait_until 30 test -s pid
+		if [ "$program" = 'raftctl lock l' ]; then
+			keys '\032'
+			sees 'Stopped.*% '
+			keys 'fg\r'
+			wait_until 30 grep -q ') S' "/proc/$(cat pid)/stat"
+		fi
+		keys '\003'
+		sees '% '
+		wait_until 10 dead "$(cat pid)"
+		rm pid
+	done
+}
+
 @test "lock: a hangup reaches the command when no shell is there to pass it on" {
 	local program
 	cluster 1

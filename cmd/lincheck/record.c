@@ -252,7 +252,9 @@ stop(struct record *r)
 
 	if (r->pid == 0)
 		return;
-	if (!r->in_front || !by_key)	/* else it has had the signal */
+	if (r->in_front && by_key)
+		child_pass_key(r->pid, (int)caught);
+	else
 		child_signal(r->pid, caught != 0 ? (int)caught : SIGTERM);
 	while (waitpid(r->pid, &r->status, WNOHANG) == 0) {
 		struct timespec ts = { 0, 5000000 };

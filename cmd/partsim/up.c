@@ -32,7 +32,7 @@
 static struct link_net *net;
 static FILE *trace_file, *log_file, *said;	/* the last: -v */
 static volatile sig_atomic_t caught, caught_cnt, child_changed;
-static bool in_front;			/* the command has the terminal */
+static volatile pid_t in_front;		/* the command, if it has the terminal */
 
 static void
 on_signal(int sig, siginfo_t *si, void *context)
@@ -42,7 +42,8 @@ on_signal(int sig, siginfo_t *si, void *context)
 		child_changed = 1;
 	else if (!in_front || !child_has_signal(sig, si->si_code))
 		caught = sig, caught_cnt++;
-	/* Else it was a key, which the command has got and decides about. */
+	else			/* a key, which the command decides about */
+		child_pass_key(in_front, sig);
 	if (net != NULL)
 		link_wake(net);
 }
@@ -382,7 +383,7 @@ start_command(const struct options *o, char *argv[])
 	fflush(NULL);
 	pid = child_start(&plan);
 	saved = errno;
-	in_front = plan.foreground;
+	in_front = plan.foreground && pid > 0 ? pid : 0;
 	if (in_front)
 		child_look_for_stops();
 	if (pid > 0)

@@ -143,6 +143,8 @@ read_signals(struct run *r)
 		if (sig == SIGCHLD ||
 		    (sig == SIGTSTP && in_foreground(r) != NULL))
 			continue;	/* reap() handles it */
+		if (in_foreground(r) != NULL && child_has_signal(sig, si.ssi_code))
+			child_pass_key(r->slots[0].pid, sig);
 		if (sig == SIGTSTP)
 			suspend(r, stop_self);
 		else if (r->sig != 0)

@@ -59,16 +59,19 @@ block_signals(void)
  * The first signal lets the command end, and then us; the next ones are passed on.
  */
 static int
-wait_command(pid_t pid, const sigset_t *set)
+wait_command(pid_t pid, bool foreground, const sigset_t *set)
 {
 	int status, first = 0, sig;
+	siginfo_t si;
 
 	while (waitpid(pid, &status, WNOHANG) != pid) {
-		sig = sigwaitinfo(set, NULL);
+		sig = sigwaitinfo(set, &si);
 		if (sig == -1 || sig == SIGCHLD)
 			continue;
 		if (first != 0)
 			child_signal(pid, sig);
+		else if (foreground && child_has_signal(sig, si.si_code))
+			child_pass_key(pid, sig);
 		first = sig;
 	}
 	if (first != 0)
@@ -97,7 +100,7 @@ run(const struct ctl *c, char *argv[], int64_t rev, const redisReply *value)
 		err(pid == 0 ? child_status_of(errno) : EX_OSERR, "%s",
 		    argv[0]);
 	(void)close(in.ours);
-	rc = wait_command(pid, &set);
+	rc = wait_command(pid, plan.foreground, &set);
 	if (rc != 0 && !c->quiet)
 		warnx("%s: exit status %d at revision %s; it runs again after the "
 		    "next change", argv[0], rc, text);

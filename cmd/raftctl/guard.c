@@ -327,8 +327,12 @@ stop(struct lease *l)
 	pid_t command = atomic_load(&l->command);
 
 	if (l->foreground) {
-		if (atomic_exchange(&l->stopped, false))
+		if (atomic_exchange(&l->stopped, false)) {
 			child_stop_job();
+			child_pass_key(command, SIGCONT);
+		} else {		/* such a group is deaf to SIGTSTP */
+			child_pass_key(command, SIGSTOP);
+		}
 		return;
 	}
 	child_signal(command, SIGTSTP);
@@ -350,8 +354,10 @@ pass_signals(struct lease *l, int sfd)
 			stop(l);
 		else if (!l->foreground || !child_has_signal(sig, si.ssi_code))
 			child_signal(atomic_load(&l->command), sig);
-		else			/* a key: the command has it */
+		else {
+			child_pass_key(atomic_load(&l->command), sig);
 			l->interrupted = l->interrupted || sig == SIGINT;
+		}
 	}
 }
 

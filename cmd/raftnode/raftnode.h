@@ -7,7 +7,7 @@
  *   io call conn statefile		disk, other nodes, clients, the state
  *   fetch snapshot receive peer		what libraft hears and stores
  *   forward relay confirm round park	where requests wait
- *   member info survey compare		what is known of the members
+ *   member info survey compare announce	what is known of the members
  *   trace raft cmd			libraft; what a request asks for
  *   raftnode				the loop
  *
