@@ -186,7 +186,7 @@ echo ${#p}'\'' | cat\r'
 	sees 'fg.*raftctl'
 	keys '\032'
 	sees 'Stopped'
-	grep -q '^State:.T' "/proc/$(cat pid)/status"
+	wait_until 10 grep -q '^State:.T' "/proc/$(cat pid)/status"
 	run -75 raftctl -W 2 lock l true
 	touch go
 	keys 'fg; echo st$?\r'

@@ -203,7 +203,8 @@ vote_twice() {
 	for i in 1 3; do node_start $i; done
 	"${@:2}"
 	raftctl -W 30 put a forged
-	node_start 2
+	# If it stood for election and won, the others would stop instead.
+	node_start 2 -e 30s
 	wait_until 30 noticed
 }
 
