@@ -1119,3 +1119,19 @@ transfer() {	# to via
 	run -0 partsim assert conns n2 n1 1
 	run -0 partsim assert conns n3 n1 0
 }
+
+@test "partsim node pid: the connections of a dead child stay behind their cut" {
+	up 3
+	spawn_ready "$peer" echo server
+	partsim -q node n1 listen "unix:$PWD/shared" to "unix:$PWD/server"
+	spawn sleep 600
+	export next=$spawned
+	perls <<-'EOF'
+		my $child = fork or do { my $c = c("shared"); end($c); exit };
+		for ("node n3 pid $$", "node n2 pid $child", "wait conns n2 n1 1",
+		    "cut n1 n2", "kill n2") { system("partsim -q $_") == 0 or die }
+		1 until `cat /proc/$child/stat` =~ /\) Z/;
+		print `partsim node n2 pid $ENV{next}`;
+	EOF
+	assert_eq "$output" 'ok pids=1 joined=0'
+}

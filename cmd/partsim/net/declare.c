@@ -10,9 +10,9 @@
 #include "inside.h"
 #include "num.h"
 
-/* Connections that turn out to be of another node than was known. */
+/* Connections that turn out to be of this node. */
 static size_t
-recognise(struct link_net *n)
+recognise(struct link_net *n, const struct node *b)
 {
 	struct conn *c, *next;
 	struct link *l;
@@ -21,11 +21,10 @@ recognise(struct link_net *n)
 
 	for (c = n->conns; c != NULL; c = next) {
 		next = c->next;
-		if (c->lingers || c->port->link != NULL)
+		if (c->lingers || c->port->link != NULL || c->link->from == b)
 			continue;
 		who = who_calls(n, c->end[0].fd, c->end[0].local);
-		if (who <= (int)LINK_UNKNOWN ||
-		    who == (int)c->link->from->index || (l = link_get(n,
+		if (who != (int)b->index || (l = link_get(n,
 		    (unsigned int)who, c->link->to->index)) == NULL)
 			continue;
 		conn_join(c, l);
@@ -90,7 +89,7 @@ node_pids(struct link_net *n, struct node *b, const struct netctl *c,
 		process_close(&b->procs[i]);
 	memcpy(b->procs, procs, cnt * sizeof(procs[0]));
 	b->procs_cnt = cnt;
-	answer_result(a, "pids=%zu joined=%zu", cnt, recognise(n));
+	answer_result(a, "pids=%zu joined=%zu", cnt, recognise(n, b));
 	log_note(n, "node", "%s", c->rest);
 	a->logged = true;		/* another run has other processes */
 }
@@ -123,7 +122,7 @@ node_addr(struct link_net *n, struct node *b, const struct netctl *c,
 		}
 	b->addr = addr;
 	b->has_addr = true;
-	answer_result(a, "joined=%zu", recognise(n));
+	answer_result(a, "joined=%zu", recognise(n, b));
 }
 
 static bool
