@@ -99,7 +99,7 @@ load cap-demo
 
 @test "cap-demo run: writes that could not be read at the end are not called lost" {
 	# A replica that wakes up late takes an answer that has come meanwhile.
-	cap-demo -J -s 3 -W 2s --delay 300ms --timeout 30ms >out || [ $? -le 2 ]
+	cap-demo -J -s 3 -W 2s --delay 200ms --timeout 30ms >out || [ $? -le 2 ]
 	run -0 json type=writes keys=mixed level=eventual unmeasured <out
 	[ "$output" -gt 0 ]
 	assert_eq "$(json type=writes keys=mixed lost_unread <out | sort -u)" 0

@@ -126,6 +126,15 @@ setup() {
 	partsim -q node n1 pid "${node[1]}"
 	run -2 probe_files strong "$stranger" -W 1s
 	[[ $output != *'talked past'* ]]
+	partsim -q node unasked
+	run -2 probe_files strong "$stranger" -W 2s
+	assert_match "$output" 'the pid of unasked[.]'
+}
+
+@test "cap-demo probe: no verdict when somebody else ends its partition" {
+	start_net 2
+	run -2 probe_files strong 'is_cut && partsim -q at +500ms heal'
+	assert_match "$output" 'another user of the net ended or changed'
 }
 
 @test "cap-demo probe: traffic that the user holds up proves no partition" {

@@ -319,15 +319,17 @@ node_id(const struct net *n, const char *name)
 
 /* The net counts from its start: an earlier partition proves nothing. */
 static void
-since_cut(const struct net *n, struct link_proof *p)
+since_cut(struct net *n, struct link_proof *p)
 {
 	for (size_t i = 0; i < n->old_cnt; i++) {
-		const struct link_proof *old = &n->old[i];
+		struct link_proof *old = &n->old[i];
 
 		if (strcmp(old->from_name, p->from_name) != 0 ||
 		    strcmp(old->to_name, p->to_name) != 0)
 			continue;
 		p->was_blocked = old->blocked;
+		p->lifted = old->ours && !p->blocked;
+		old->ours = p->blocked && !old->blocked;
 		p->held -= old->held;
 		p->carried -= old->carried;
 		p->dropped -= old->dropped;
@@ -363,9 +365,19 @@ add_proof(struct net *n, const char *line)
 		p->deferred = member(o, "deferred") + member(o, "refused") +
 		    member(o, "reset");
 		since_cut(n, p);
-	} else if (member(o, "pid") != 0 && member(o, "ended") == 0) {
-		n->registered |= 1U << node_id(n, text(o, "node"));
 	}
+	json_object_put(o);
+}
+
+static void
+note_process(struct net *n, const char *line)
+{
+	struct json_object *o = json_tokener_parse(line);
+
+	if (o != NULL && member(o, "pid") != 0 && member(o, "ended") == 0)
+		for (size_t i = 0; i < n->proofs_cnt; i++)
+			n->proofs[i].registered |= strcmp(text(o, "node"),
+			    n->proofs[i].from_name) == 0;
 	json_object_put(o);
 }
 
@@ -374,14 +386,19 @@ net_look(struct net *n, bool sides)
 {
 	struct buf answer = { 0 };
 	char *line, *rest;
+	size_t len;
 
 	net_tell(n, &answer, "status json");
 	n->proofs_cnt = 0;
-	n->registered = 0;
 	rest = (char *)answer.data;
+	len = strlen(rest);
 	while ((line = strsep(&rest, "\n")) != NULL)
 		if (line[0] == ' ')
 			add_proof(n, line + 1);
+	for (size_t at = 0; at < len; at += strlen(line) + 1) {
+		line = (char *)answer.data + at;
+		note_process(n, line);
+	}
 	buf_release(&answer);
 	if (sides)
 		sides_find(n);
@@ -452,14 +469,30 @@ net_bit(const struct net *n)
 }
 
 /* When every node has its process, unknown callers are clients. */
-uint32_t
-net_leaks(const struct net *n)
+const char *
+net_leak(const struct net *n)
 {
-	for (size_t i = 0; n->old != NULL && i < n->proofs_cnt; i++)
-		if (strcmp(n->proofs[i].from_name, "?") == 0 &&
-		    n->proofs[i].carried > 0)
-			return ((2U << n->cnt) - 2) & ~n->registered;
-	return 0;
+	const char *suspect = NULL;
+	bool talked = false;
+
+	for (size_t i = 0; n->old != NULL && i < n->proofs_cnt; i++) {
+		const struct link_proof *p = &n->proofs[i];
+
+		if (strcmp(p->from_name, "?") == 0)
+			talked |= p->carried > 0;
+		else if (!p->registered)
+			suspect = p->from_name;
+	}
+	return talked ? suspect : NULL;
+}
+
+bool
+net_lifted(const struct net *n)
+{
+	for (size_t i = 0; i < n->proofs_cnt; i++)
+		if (n->proofs[i].lifted)
+			return true;
+	return false;
 }
 
 /* --- replicas ------------------------------------------------------------ */

@@ -64,6 +64,9 @@ struct link_proof {
 	uint64_t carried, held, dropped;	/* bytes */
 	uint64_t deferred;		/* connections; refused and reset ones too */
 	char from_name[40], to_name[40];
+	bool registered;		/* from has a process that lives */
+	bool ours;			/* in old: our partition blocked it */
+	bool lifted;			/* and it is open again */
 	bool blocked;
 	bool was_blocked;		/* before our partition, too */
 };
@@ -82,7 +85,6 @@ struct net {
 	size_t old_cnt;
 	bool cut;			/* our partition is in force */
 	enum side side[DVV_NODES_MAX + 1];
-	uint32_t registered;		/* nodes with a process that lives */
 	char left_out[40];		/* a node of a side that is not asked */
 	char groups[128];		/* "n3/n1,n2", or the shape's name */
 };
@@ -157,8 +159,9 @@ void	net_wait_node(struct net *n, unsigned int id);
 void	net_forget_data(struct net *n, unsigned int id);	/* amnesia */
 void	net_connect(struct net *n, unsigned int id);
 bool	net_bit(const struct net *n);	/* a link we cut held something */
-/* The nodes that may have talked past the partition as the unknown caller. */
-uint32_t	net_leaks(const struct net *n);
+/* A node that may have talked past the partition as the unknown caller; NULL. */
+const char	*net_leak(const struct net *n);
+bool	net_lifted(const struct net *n);	/* somebody opened a cut link */
 char	*net_program(const char *name);	/* beside us, or as it is */
 void	net_signals(void);		/* end by INT, TERM: clean up first */
 _Noreturn void	net_die(struct net *n);	/* of the caught signal */

@@ -38,7 +38,8 @@ judge_verdict(const struct run *r, const struct results *res,
 		return NOT_ASKED;
 	if (!res->bit || a->asked == 0 || overloaded(r, a) || crashed(r, a) ||
 	    a->down != 0 || r->strange_puts[level].cnt > 0 ||
-	    net_leaks(&r->net) != 0 || r->net.left_out[0] != '\0' ||
+	    net_leak(&r->net) != NULL || net_lifted(&r->net) ||
+	    r->net.left_out[0] != '\0' ||
 	    (answered && (a->dropped || a->unasked != 0)))
 		return INCONCLUSIVE;
 	if (c->status == 0 && !answered)
@@ -173,10 +174,12 @@ add_reason(struct buf *b, const struct run *r, const struct results *res,
 	} else if (crashed(r, a)) {
 		add(b, "no get succeeded after the partition at ");
 		add_nodes(b, r, a->gone);
-	} else if (net_leaks(&r->net) != 0) {
+	} else if (net_lifted(&r->net)) {
+		add(b, "another user of the net ended or changed the partition");
+	} else if (net_leak(&r->net) != NULL) {
 		add(b, "an unknown caller talked past the partition; tell partsim "
 		    "the pid of ");
-		add_nodes(b, r, net_leaks(&r->net));
+		add(b, net_leak(&r->net));
 	} else if (!res->bit) {
 		add(b, "the partition held up no traffic");
 	} else if (a->down != 0) {
