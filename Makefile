@@ -27,16 +27,13 @@ ifeq ($(WERROR),1)
 WARN += -Werror
 endif
 
-# Read once; what is not there yet is told by the first line below.
+# Read once, so "make deps all" cannot use the libbsd that it installs.
 BSD_CFLAGS := $(shell $(PKG_CONFIG) --cflags libbsd-overlay 2>/dev/null)
 BSD_LIBS := $(shell $(PKG_CONFIG) --libs libbsd-overlay 2>/dev/null)
 # Asked each time: "deps" may have brought it meanwhile.
 RAFT = $(shell $(PKG_CONFIG) --atleast-version=0.22 raft 2>/dev/null && echo yes)
 # Queues on a server; "make NATS=" leaves them out.
 NATS := $(shell $(PKG_CONFIG) --exists libnats 2>/dev/null && echo yes)
-ifeq ($(or $(MAKECMDGOALS),all)$(BSD_LIBS),all)
-$(error libbsd is not there: "make deps" installs what a build needs)
-endif
 
 BASE_CFLAGS = -std=c11 -D_GNU_SOURCE -DVERSION='"$(VERSION)"' $(WARN) \
 	-D_FORTIFY_SOURCE=2 -fstack-protector-strong -fPIE -pthread -Ilib \
@@ -89,6 +86,7 @@ all: $(PROGS:%=$(BIN)/%)
 
 $(B)/tests/%.o: BASE_CFLAGS += -I.
 $(B)/%.o: %.c Makefile
+	$(if $(BSD_LIBS),,$(error libbsd is missing: run "make deps", then make again))
 	@mkdir -p $(@D)
 	@echo '  CC $@'
 	$(Q)$(CC) $(BASE_CFLAGS) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<

@@ -99,8 +99,12 @@ plain_make() {
 }
 
 @test "toolkit: make says what to do when libbsd is not there" {
-	run -2 plain_make PKG_CONFIG=false
-	assert_match "$stderr" 'make deps'
+	local goal
+	# Without its headers, objects would compile and crash when they run.
+	for goal in all install build/bare/partsim; do
+		run -2 plain_make -n V=bare PKG_CONFIG=false "$goal"
+		assert_match "$stderr" 'make deps'
+	done
 }
 
 @test "toolkit: a program is built without the parts and libraries of others" {
