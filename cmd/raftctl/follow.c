@@ -40,7 +40,7 @@ value_file(const redisReply *value)
 static sigset_t
 block_signals(void)
 {
-	static const int sigs[] = { SIGINT, SIGTERM, SIGHUP };
+	static const int sigs[] = { SIGINT, SIGTERM, SIGHUP, SIGTSTP };
 	struct sigaction old;
 	sigset_t set;
 
@@ -55,6 +55,21 @@ block_signals(void)
 	return set;
 }
 
+/* ^Z, which misses a command that has a process group of its own. */
+static void
+stop_both(pid_t pid)
+{
+	sigset_t key;
+
+	(void)sigemptyset(&key);
+	(void)sigaddset(&key, SIGTSTP);
+	child_pass_key(pid, SIGSTOP);
+	(void)raise(SIGTSTP);
+	(void)sigprocmask(SIG_UNBLOCK, &key, NULL);	/* until fg or bg */
+	(void)sigprocmask(SIG_BLOCK, &key, NULL);
+	child_pass_key(pid, SIGCONT);
+}
+
 /*
  * The first signal lets the command end, and then us; the next ones are passed on.
  */
@@ -66,7 +81,9 @@ wait_command(pid_t pid, bool foreground, const sigset_t *set)
 
 	while (waitpid(pid, &status, WNOHANG) != pid) {
 		sig = sigwaitinfo(set, &si);
-		if (sig == -1 || sig == SIGCHLD)
+		if (sig == SIGTSTP)
+			stop_both(pid);
+		if (sig == -1 || sig == SIGCHLD || sig == SIGTSTP)
 			continue;
 		if (first != 0)
 			child_signal(pid, sig);
