@@ -385,14 +385,14 @@ newline!'
 }
 
 @test "raftctl: a snapshot that is refused is none" {
-	fake_node '-BUSY too many wait for a snapshot' +OK
+	fake_node '-BUSY too many wait for a snapshot'
 	run -69 raftctl snapshot
 	assert_match "$stderr" 'n1: BUSY'
 	# Released nodes do not know how to wait.
 	stop "$spawned"
 	rm -r raft
 	fake_node '-ERR wrong number of arguments' +OK
-	run -0 raftctl -W 30 snapshot
+	run -0 raftctl -W 30 -i 1 snapshot
 	assert_match "$stderr" 'n1 runs an older release, which does not say when'
 }
 
@@ -596,7 +596,7 @@ newline!'
 
 @test "lock: renewed for as long as the command runs" {
 	cluster 1
-	run -0 raftctl lock -t 600ms l sleep 2
+	run -0 raftctl lock -t 4s l sleep 5
 	run -0 raftctl -W 1 lock l true
 }
 
@@ -636,11 +636,11 @@ newline!'
 
 @test "lock: kept while raftctl is stopped and its command runs" {
 	cluster 1
-	spawn raftctl lock -t 1s l sh -c 'echo held
+	spawn raftctl lock -t 4s l sh -c 'echo held
 	    until [ -e go ]; do sleep $poll; done; echo "done"'
 	wait_until 30 grep -qx held "$spawn_out"
 	kill -STOP "$spawned"
-	run -75 raftctl -W 3 lock l true
+	run -75 raftctl -W 5 lock l true
 	kill -CONT "$spawned"		# it gives the lock back
 	touch go
 	wait_status 0

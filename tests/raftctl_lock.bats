@@ -13,14 +13,14 @@ setup() { setup_raft; }
 	seq 100 >notes
 	cluster 1
 	terminal
-	keys 'raftctl lock -t 1s l less notes\r'
+	keys 'raftctl lock -t 4s l less notes\r'
 	sees 'less notes'
 	sees 'notes'
 	keys '\032'
 	sees 'Stopped'
 	sees '% '
 	# For longer than the lease lasts.
-	run -75 raftctl -W 3 lock l true
+	run -75 raftctl -W 5 lock l true
 	keys 'fg\r'
 	sees ':'
 	keys 'G'
@@ -54,9 +54,10 @@ setup() { setup_raft; }
 	    'partsim -C net run' 'lincheck record -o h read k -'; do
 		keys "$program timeout 600 sh job\\r"
 		wait_until 30 test -s pid
-		if [ "$program" = 'raftctl lock l' ]; then
+		if [[ $program = raftctl* ]]; then
 			keys '\032'
 			sees 'Stopped.*% '
+			wait_until 30 grep -q ') T' "/proc/$(cat pid)/stat"
 			keys 'fg\r'
 			wait_until 30 grep -q ') S' "/proc/$(cat pid)/stat"
 		fi
@@ -180,14 +181,14 @@ echo ${#p}'\'' | cat\r'
 @test "lock: one that was begun in the background stops and goes on, too" {
 	cluster 1
 	terminal
-	keys "raftctl lock -t 1s l sh -c 'echo \$\$ >pid; until [ -e go ]; do sleep $poll; done' &\r"
+	keys "raftctl lock -t 4s l sh -c 'echo \$\$ >pid; until [ -e go ]; do sleep $poll; done' &\r"
 	wait_until 30 test -s pid
 	keys 'fg\r'
 	sees 'fg.*raftctl'
 	keys '\032'
 	sees 'Stopped'
 	wait_until 10 grep -q '^State:.T' "/proc/$(cat pid)/status"
-	run -75 raftctl -W 2 lock l true
+	run -75 raftctl -W 5 lock l true
 	touch go
 	keys 'fg; echo st$?\r'
 	sees 'st0'
@@ -220,15 +221,41 @@ echo ${#p}'\'' | cat\r'
 	echo 'open sesame' >password
 	export RAFT_PASSWORD_FILE=password
 	cluster 1 -a "tcp:127.0.0.1:$port" --password-file password
-	spawn raftctl -C "tcp:127.0.0.1:$port" lock -t 1s l sh -c 'echo held
+	spawn raftctl -C "tcp:127.0.0.1:$port" lock -t 4s l sh -c 'echo held
 	    until [ -e go ]; do sleep $poll; done; echo "done"'
 	wait_until 30 grep -qx held "$spawn_out"
 	kill -STOP "$spawned"
-	run -75 raftctl -W 3 lock l true
+	run -75 raftctl -W 5 lock l true
 	kill -CONT "$spawned"
 	touch go
 	wait_status 0
 	grep -qx 'done' "$spawn_out"
+}
+
+# Each answer takes longer than the guardian waits before it asks again.
+@test "lock: kept on a slow cluster" {
+	cluster 1
+	export PARTSIM_NET=net
+	spawn_ready partsim up -n 2
+	mkdir -p far/n1
+	partsim -q link n1 n2 listen "unix:$PWD/far/n1/client" \
+	    to "unix:$RAFT_DIR/n1/client"
+	run -0 raftctl -C far lock -t 6s l sh -c 'partsim delay n1 n2 350ms
+	    sleep 5; partsim clear'
+	assert_match "$output" 'rtt=700ms'
+}
+
+# The guardian begins at the node that gave the lock: the only one that was there.
+@test "lock: kept when a node takes the renewal and never answers" {
+	cluster 1
+	mkdir -p two/n1 two/n2
+	ln -s "$RAFT_DIR/n1/client" two/n1/client
+	spawn_ready perl -MIO::Socket::UNIX -e '
+	    my $l = IO::Socket::UNIX->new(Local => "silent", Listen => 9) or die;
+	    $| = 1; print "ready\n"; my $c = $l->accept; print scalar <$c>; sleep'
+	run -0 raftctl -C two lock -t 6s l sh -c 'mv two/n1/client two/n2
+	    ln -s "$PWD/silent" two/n1/client; sleep 5; rm two/n1/client'
+	assert_match "$(cat "$spawn_out")" '\*3'
 }
 
 @test "lock: says after a second who has the lock, but not with -q" {

@@ -211,6 +211,15 @@ every_verb() {
 	assert_eq "$(raftctl -C m1 member | cut -f 1 | xargs)" 'n1 n2 n4'
 }
 
+@test "machines: snapshot at a removed node does not skip later members" {
+	machines
+	wait_until 30 raftctl -q -C m1 transfer n1
+	raftctl -C m1 -W 30 member remove n3
+	raftctl -C m1 -W 30 member add n4=tcp:127.0.0.1:$((port + 3))
+	run -69 raftctl -C m3 -W 3 snapshot	# n4 was never started
+	assert_match "$stderr" 'n4: '
+}
+
 @test "machines: the repair of the tutorial, at the address of the lost node" {
 	machines
 	node_kill KILL 3

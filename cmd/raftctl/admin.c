@@ -179,12 +179,11 @@ one_snapshot(struct ctl *c, uint64_t id)
 	return rc;
 }
 
-/* The nodes here, then the members that are elsewhere. */
 int
 ctl_snapshot(struct ctl *c, int argc, char *argv[])
 {
-	uint64_t ids[CTL_NODES_MAX + CLUSTER_NODES_MAX];
-	size_t cnt = 0, i;
+	const uint64_t *ids;
+	size_t cnt;
 	int rc = EX_OK;
 
 	(void)argv;
@@ -192,14 +191,9 @@ ctl_snapshot(struct ctl *c, int argc, char *argv[])
 		ctl_usage();
 	if (c->id != 0)
 		return one_snapshot(c, c->id);
-	for (; cnt < c->nodes_cnt; cnt++)
-		ids[cnt] = c->nodes[cnt];
-	for (i = 0; i < cnt; i++)
-		rc |= one_snapshot(c, ids[i]);
-	cnt = ctl_members(c, ids, cnt, sizeof(ids) / sizeof(ids[0]));
-	if (cnt == 0)
+	if ((cnt = ctl_all_nodes(c, &ids)) == 0)
 		errx(EX_UNAVAILABLE, "no node answers");
-	for (; i < cnt; i++)
+	for (size_t i = 0; i < cnt; i++)
 		rc |= one_snapshot(c, ids[i]);
 	ctl_drop(c);
 	return rc;

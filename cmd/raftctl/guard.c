@@ -36,10 +36,11 @@
 #include "raftctl.h"
 
 #define SWEEP_NAPS	100	/* of 20 ms, for what outlives the command */
+#define TRY_NS		NUM_NS_PER_S	/* then another node is asked, too */
 
 struct lease {
 	_Atomic int64_t end_ns;
-	_Atomic int64_t ttl_ns;
+	int64_t ttl_ns;
 	_Atomic pid_t command;
 	_Atomic int status;	/* how it ended, as a shell says it */
 	_Atomic bool empty;	/* and nothing is left of it */
@@ -48,12 +49,6 @@ struct lease {
 	_Atomic bool stopped;	/* at the terminal; raftctl shall stop, too */
 	bool foreground;	/* the command shares our process group */
 	bool interrupted;	/* by ^C */
-};
-
-struct renewal {
-	lease_renew *renew;
-	void *arg;
-	int64_t next_ns;
 };
 
 struct lease *
@@ -65,13 +60,6 @@ lease_new(void)
 	if (l == MAP_FAILED)
 		err(EX_OSERR, "mmap");
 	return l;
-}
-
-void
-lease_until(struct lease *l, int64_t end_ns, int64_t ttl_ns)
-{
-	atomic_store(&l->ttl_ns, ttl_ns);
-	atomic_store(&l->end_ns, end_ns);
 }
 
 bool
@@ -95,7 +83,7 @@ lease_empty(const struct lease *l)
 static int64_t
 grace_ns(const struct lease *l)
 {
-	int64_t g = atomic_load(&l->ttl_ns) / 4;
+	int64_t g = l->ttl_ns / 4;
 
 	return g < 2 * NUM_NS_PER_S ? g : 2 * NUM_NS_PER_S;
 }
@@ -103,7 +91,7 @@ grace_ns(const struct lease *l)
 static int64_t
 margin_ns(const struct lease *l)
 {
-	int64_t m = atomic_load(&l->ttl_ns) / 10;
+	int64_t m = l->ttl_ns / 10;
 
 	return m < NUM_NS_PER_S / 2 ? m : NUM_NS_PER_S / 2;
 }
@@ -214,20 +202,22 @@ let_go(int *alive, int *news, int *sfd)
 	closefrom(6);
 }
 
-/* A try must end before it is time for TERM. */
-static void
+/* When the next try is due.  Each must end well before it is time for TERM. */
+static int64_t
 renew(struct lease *l, struct renewal *r)
 {
-	int64_t ttl = atomic_load(&l->ttl_ns), now = boot_now_ns();
-	int64_t left = atomic_load(&l->end_ns) - grace_ns(l) - now;
+	int64_t left = atomic_load(&l->end_ns) - grace_ns(l) - boot_now_ns();
+	enum renew_result result = RENEW_OPEN;
 
-	if (now < r->next_ns || left < NUM_NS_PER_MS || atomic_load(&l->lost))
-		return;
-	r->next_ns = now + ttl / 3;
-	if (!r->renew(r->arg, l, left / 4))
+	if (left > 0 && !atomic_load(&l->lost))
+		result = renew_try(r, left / 4 < TRY_NS ? left / 4 : TRY_NS);
+	if (result == RENEW_DONE) {
+		atomic_store(&l->end_ns, r->sent_ns + l->ttl_ns);
+		return r->sent_ns + l->ttl_ns / 3;
+	}
+	if (result == RENEW_LOST)
 		atomic_store(&l->end_ns, boot_now_ns() + grace_ns(l));
-	else if (atomic_load(&l->end_ns) < r->next_ns + ttl / 3)
-		r->next_ns = boot_now_ns() + ttl / 20;	/* sooner */
+	return boot_now_ns() + l->ttl_ns / 20;
 }
 
 /* Until the command has ended, or cannot be ended. */
@@ -238,17 +228,17 @@ watch(struct lease *l, struct renewal *r, pid_t job, int alive, int sfd)
 	    { .fd = sfd, .events = POLLIN } };
 	pid_t command = atomic_load(&l->command);
 	struct signalfd_siginfo si;
-	int64_t left;
+	int64_t left, next_ns = r->sent_ns + l->ttl_ns / 3;
 
 	while (!reap(l, command)) {
+		if (p[0].fd != -1 && boot_now_ns() >= next_ns)
+			next_ns = renew(l, r);
 		left = enforce(l, 0);
 		/* What runs as another user cannot be ended. */
 		if (boot_now_ns() > atomic_load(&l->end_ns) + NUM_NS_PER_S)
 			_exit(0);
-		if (p[0].fd != -1)
-			renew(l, r);
-		if (p[0].fd != -1 && r->next_ns - boot_now_ns() < left)
-			left = r->next_ns - boot_now_ns();
+		if (p[0].fd != -1 && next_ns - boot_now_ns() < left)
+			left = next_ns - boot_now_ns();
 		if (poll(p, 2, poll_ms(left)) <= 0)
 			continue;
 		(void)!read(sfd, &si, sizeof(si));
@@ -428,17 +418,16 @@ take_signals(void)
 }
 
 int
-lease_run(struct lease *l, char *argv[], lease_renew *renew_lease, void *arg)
+lease_run(struct lease *l, char *argv[], struct renewal *r)
 {
-	int64_t ttl = atomic_load(&l->ttl_ns);
-	struct renewal r = { .renew = renew_lease, .arg = arg,
-	    .next_ns = atomic_load(&l->end_ns) - ttl + ttl / 3 };
 	int alive, news, sfd = take_signals();
 	pid_t guardian;
 
+	l->ttl_ns = r->ttl_ns;
+	atomic_store(&l->end_ns, r->sent_ns + r->ttl_ns);
 	l->foreground = child_foreground();
 	if (sfd == -1 || child_adopt() == -1 || (guardian =
-	    start_guardian(l, &r, argv, &alive, &news)) == -1) {
+	    start_guardian(l, r, argv, &alive, &news)) == -1) {
 		warn("%s", argv[0]);
 		(void)close(sfd);	/* to give the lock back takes one */
 		atomic_store(&l->empty, true);

@@ -264,34 +264,6 @@ obtain(struct claim *cl)
 	exit(c->busy_status);
 }
 
-static bool
-renew(void *arg, struct lease *l, int64_t within_ns)
-{
-	struct claim *cl = arg;
-	struct words w = { 0 };
-	int64_t sent = boot_now_ns(), limit = cl->ttl_ns / 6;
-	bool maybe = true, lost = false;
-	redisReply *r;
-
-	words_add(&w, "KEEPALIVE");
-	words_add(&w, cl->name);
-	words_add(&w, cl->owner);
-	if (limit > NUM_NS_PER_S)
-		limit = NUM_NS_PER_S;
-	r = ctl_try(cl->ctl, &w, MONO_NEVER,
-	    limit < within_ns ? limit : within_ns, &maybe);
-	if (r == NULL)
-		return true;
-	if (r->type == REDIS_REPLY_INTEGER && r->integer == cl->token)
-		lease_until(l, sent + cl->ttl_ns, cl->ttl_ns);
-	else if (passing(r))
-		ctl_rotate(cl->ctl);
-	else
-		lost = true;
-	freeReplyObject(r);
-	return !lost;
-}
-
 static void
 get(struct claim *cl)
 {
@@ -311,18 +283,20 @@ run(struct ctl *c, const char *name, const char *value, char *argv[])
 	struct claim cl = { .ctl = c, .name = name, .value = value,
 	    .runs = true };
 	struct lease *l = lease_new();
+	struct renewal renewal;
 	char token[24];
 	bool given, lost;
 	int rc;
 
 	get(&cl);
-	lease_until(l, cl.sent_ns + cl.ttl_ns, cl.ttl_ns);
+	renewal = (struct renewal){ .ctl = c, .name = name, .owner = cl.owner,
+	    .token = cl.token, .ttl_ns = cl.ttl_ns, .sent_ns = cl.sent_ns };
 	(void)snprintf(token, sizeof(token), "%" PRId64, cl.token);
 	if (setenv("RAFT_LOCK_TOKEN", token, 1) == -1 ||
 	    setenv("RAFT_LOCK_NAME", name, 1) == -1)
 		err(EX_OSERR, "setenv");
 	ctl_drop(c);			/* two processes cannot share it */
-	rc = lease_run(l, argv, renew, &cl);
+	rc = lease_run(l, argv, &renewal);
 	if (!lease_empty(l)) {
 		warnx("%s: the command left processes that cannot be ended; the "
 		    "lock is held until its time is over", name);

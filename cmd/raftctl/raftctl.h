@@ -152,6 +152,9 @@ size_t	info_members(const char *info, uint64_t ids[], size_t cnt, size_t max);
 /* The same, as whoever answers first says, or else the cluster file here. */
 size_t	ctl_members(struct ctl *c, uint64_t ids[], size_t cnt, size_t max);
 
+/* status.c: the nodes that status shows; their number.  *ids stays valid. */
+size_t	ctl_all_nodes(struct ctl *c, const uint64_t **ids);
+
 /* out.c: the record in the framing that was asked for */
 struct json_object;
 _Noreturn void	ctl_stdout_failed(void);
@@ -207,18 +210,36 @@ redisReply	*ctl_changes(struct ctl *c, const char *prefix, int64_t from,
 /* The number that a command answers, or that stands there in its array. */
 int64_t	ctl_number(struct ctl *c, const char *command, size_t element);
 
+/* renew.c: the renewal of a lock's lease. */
+#define RENEW_OPEN_MAX	4
+
+struct renewal {
+	struct ctl *ctl;
+	const char *name, *owner;
+	int64_t token, ttl_ns;
+	int64_t sent_ns;	/* when the last confirmed request was sent */
+	struct request {
+		redisContext *ctx;
+		size_t door;
+		int64_t sent_ns;
+	} open[RENEW_OPEN_MAX];	/* not answered yet, the oldest first */
+	size_t open_cnt;
+};
+
+enum renew_result { RENEW_DONE, RENEW_OPEN, RENEW_LOST };
+
+/* Ask one more node, and wait at most within_ns for any of those asked. */
+enum renew_result	renew_try(struct renewal *r, int64_t within_ns);
+
 /*
- * guard.c: run a command while a lease is good.  renew is called in another
- * process, which has a copy of everything; it has so long for an answer.
- * false: the lease is lost.  Signals stay blocked.
+ * guard.c: run a command while a lease is good.  Another process
+ * renews it, with a copy of the renewal.  Signals stay blocked.
  */
 struct lease;
-typedef bool	lease_renew(void *arg, struct lease *l, int64_t within_ns);
 struct lease	*lease_new(void);
-void	lease_until(struct lease *l, int64_t end_ns, int64_t ttl_ns);
 bool	lease_lost(const struct lease *l);
 bool	lease_interrupted(const struct lease *l);	/* by ^C */
 bool	lease_empty(const struct lease *l);	/* nothing of it runs */
-int	lease_run(struct lease *l, char *argv[], lease_renew *renew, void *arg);
+int	lease_run(struct lease *l, char *argv[], struct renewal *r);
 
 #endif /* CMD_RAFTCTL_RAFTCTL_H */

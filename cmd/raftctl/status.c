@@ -105,6 +105,18 @@ look(struct ctl *c, struct view *v)
 	} while (i < v->cnt);
 }
 
+size_t
+ctl_all_nodes(struct ctl *c, const uint64_t **ids)
+{
+	static struct view v;
+
+	look(c, &v);
+	for (size_t i = 0; i < v.cnt; i++)
+		freeReplyObject(v.info[i]);
+	*ids = v.ids;
+	return v.cnt;
+}
+
 /* The leader may have heard a silent node just before that stopped. */
 static void
 look_again(struct ctl *c, struct view *v)

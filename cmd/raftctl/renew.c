@@ -1,0 +1,99 @@
+/*
+ * renew: ask the cluster to renew a lease.
+ *
+ * A silent node may be cut off, so the next node is asked soon.  But the whole
+ * cluster may just be slow, so the earlier requests stay open, and the first
+ * confirmation counts, whichever request it answers.
+ */
+
+#include <poll.h>
+
+#include "num.h"
+#include "raftctl.h"
+
+/* Send the request to the next node that can be reached. */
+static void
+ask(struct renewal *r, int64_t within_ns)
+{
+	struct ctl *c = r->ctl;
+	int64_t sent_ns = boot_now_ns();
+	int done = 0;
+
+	for (size_t i = 0; c->ctx == NULL; i++) {
+		if (i == c->doors_cnt || boot_now_ns() - sent_ns >= within_ns)
+			return;
+		if (!ctl_connect(c, &c->doors[c->next_door], within_ns))
+			ctl_rotate(c);
+	}
+	if (redisAppendCommand(c->ctx, "KEEPALIVE %s %s", r->name,
+	    r->owner) == REDIS_OK) {
+		while (!done && redisBufferWrite(c->ctx, &done) == REDIS_OK)
+			;
+	}
+	if (done) {
+		/* A slow cluster answers the oldest ones first. */
+		if (r->open_cnt == RENEW_OPEN_MAX)
+			redisFree(r->open[--r->open_cnt].ctx);
+		r->open[r->open_cnt++] = (struct request){ .ctx = c->ctx,
+		    .door = c->next_door, .sent_ns = sent_ns };
+		c->ctx = NULL;
+	}
+	ctl_rotate(c);
+}
+
+/* Take the request out of the open ones, and read its answer. */
+static enum renew_result
+read_answer(struct renewal *r, size_t i)
+{
+	struct request q = r->open[i];
+	enum renew_result result = RENEW_OPEN;
+	void *answer = NULL;
+	const redisReply *reply;
+
+	for (r->open_cnt--; i < r->open_cnt; i++)
+		r->open[i] = r->open[i + 1];
+	(void)redisGetReply(q.ctx, &answer);
+	if ((reply = answer) != NULL && reply->type != REDIS_REPLY_ERROR)
+		result = reply->type == REDIS_REPLY_INTEGER &&
+		    reply->integer == r->token ? RENEW_DONE : RENEW_LOST;
+	freeReplyObject(answer);
+	if (result != RENEW_DONE) {
+		redisFree(q.ctx);
+		return result;
+	}
+	while (r->open_cnt > 0)
+		redisFree(r->open[--r->open_cnt].ctx);
+	r->sent_ns = q.sent_ns;
+	r->ctl->ctx = q.ctx;		/* this node is asked next time, too */
+	r->ctl->next_door = q.door;
+	return result;
+}
+
+static enum renew_result
+hear(struct renewal *r, int64_t within_ns)
+{
+	struct pollfd p[RENEW_OPEN_MAX];
+	enum renew_result result = RENEW_OPEN;
+	size_t i, cnt = r->open_cnt;
+
+	for (i = 0; i < cnt; i++)
+		p[i] = (struct pollfd){ .fd = r->open[i].ctx->fd,
+		    .events = POLLIN };
+	if (cnt == 0 || poll(p, cnt, (int)(within_ns / NUM_NS_PER_MS)) <= 0)
+		return result;
+	while (result == RENEW_OPEN && cnt-- > 0)
+		if (p[cnt].revents != 0)
+			result = read_answer(r, cnt);
+	return result;
+}
+
+enum renew_result
+renew_try(struct renewal *r, int64_t within_ns)
+{
+	enum renew_result result = hear(r, 0);
+
+	if (result != RENEW_OPEN)
+		return result;
+	ask(r, within_ns);
+	return hear(r, within_ns);
+}
