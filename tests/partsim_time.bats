@@ -910,3 +910,15 @@ n1 {"n1":2,"n2":2} receive 4 bytes from n2 conn 1'
 	assert_match "$stderr" 'overwrite each other'
 	run -0 partsim run -n 2 -l /dev/null -t /dev/null true
 }
+
+@test "partsim -f: a scenario saved on Windows runs, and its log replays" {
+	printf '\357\273\277' >windows
+	printf '%s\r\n' '# a comment' 'cut n1 n2' 'assert blocked n1 n2 # sure' \
+	    'at 1h heal' 'chaos 1h' >>windows
+	run -0 partsim run -n 2 -f windows -l log true
+	assert_eq "$(count $'\r' log)" 0 'carriage returns'
+	assert_eq "$(count 'assert blocked n1 n2 holds$' log)" 1 assertions
+	run -0 partsim run -f log true
+	up
+	run -0 partsim -q <windows
+}

@@ -125,44 +125,27 @@ take_answer(struct session *s)
 	return rc;
 }
 
-/* Does it print what can be JSON, and -J asks for that? */
+/* Send a line and print its answer; false: the line asks for nothing. */
 static bool
-wants_json(const struct session *s, const char *line)
+ask(struct session *s, const char *line)
 {
 	char err[NETCTL_ERR_MAX];
-	struct netctl c;
-
-	return s->o->json && netctl_parse(&c, line, err) == 1 &&
-	    c.what != NETCTL_JSON &&
-	    (c.verb == NETCTL_STATUS || c.verb == NETCTL_LOG);
-}
-
-/* Send a line, which may be changed, and print its answer. */
-static void
-ask(struct session *s, char *line)
-{
 	const char *end = "\n";
+	struct netctl c;
+	int rc;
 
-	if (wants_json(s, line)) {
-		netctl_strip(line);
+	if ((rc = netctl_parse(&c, line, err)) == 0)
+		return false;
+	if (rc == 1 && s->o->json && c.what != NETCTL_JSON &&
+	    (c.verb == NETCTL_STATUS || c.verb == NETCTL_LOG)) {
+		line = c.text;
 		end = " json\n";
 	}
 	send_all(s->fd, line, strcspn(line, "\n"));
 	send_all(s->fd, end, strlen(end));
 	if (take_answer(s) == -1)
 		errx(EX_UNAVAILABLE, "the net went down before it answered");
-}
-
-/* An answer comes for every line but these. */
-static bool
-is_blank(const char *line)
-{
-	size_t len;
-
-	line += strspn(line, " \t");
-	for (len = strcspn(line, "\n"); len > 0 && line[len - 1] == '\r'; len--)
-		;
-	return len == 0 || (*line == '#' && memchr(line, '\r', len) == NULL);
+	return true;
 }
 
 static void
@@ -176,8 +159,7 @@ from_stdin(struct session *s)
 		s->line_no++;
 		if (memchr(line, '\0', (size_t)len) != NULL)
 			errx(EX_DATAERR, "stdin:%lu: a NUL", s->line_no);
-		if (!is_blank(line))
-			ask(s, line);
+		(void)ask(s, line);
 	}
 	if (!feof(stdin))
 		err(EX_IOERR, "stdin");
@@ -209,9 +191,8 @@ partsim_send(const struct options *o, int argc, char *argv[])
 		    NETCTL_LINE_MAX - 1);
 	if (buf_put_byte(&line, '\0') == -1)
 		err(EX_OSERR, NULL);
-	if (is_blank((char *)line.data))
+	if (!ask(&s, (char *)line.data))
 		errx(EX_USAGE, "no verb");
-	ask(&s, (char *)line.data);
 	buf_release(&line);
 	fclose(s.in);
 	return s.status;

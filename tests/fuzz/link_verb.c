@@ -59,13 +59,11 @@ static bool
 harmless(const char *line)
 {
 	static struct netctl c, again;
-	char why[NETCTL_ERR_MAX], stripped[NETCTL_LINE_MAX + 64];
+	char why[NETCTL_ERR_MAX];
 
 	if (netctl_parse(&c, line, why) != 1)
 		return true;
-	(void)snprintf(stripped, sizeof(stripped), "%s", line);
-	netctl_strip(stripped);
-	must(netctl_parse(&again, stripped, why) == 1 &&
+	must(netctl_parse(&again, c.text, why) == 1 &&
 	    again.verb == c.verb && again.words_cnt == c.words_cnt);
 	return c.verb != NETCTL_LINK && c.verb != NETCTL_SOCKET &&
 	    (c.verb != NETCTL_NODE || c.what == NETCTL_PLAIN) &&

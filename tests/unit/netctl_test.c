@@ -111,7 +111,9 @@ test_prefixes(void)
 	understood(line, NETCTL_CUT);
 	ok(c.has_at && c.at_now && c.at_ns == 1500000000, "at");
 	ok(c.every_ns == 2000000000 && c.repeat == 5, "every, repeat");
-	is_str(c.rest, "cut n1 n2 # x", "the rest");
+	is_str(c.rest, "cut n1 n2", "the rest");
+	understood("  at 1 cut n1 n2\t# x\r\n", NETCTL_CUT);
+	is_str(c.text, "at 1 cut n1 n2", "the words alone");
 	understood("at 3.201 heal", NETCTL_HEAL);
 	ok(!c.at_now && c.at_ns == 3201000000, "as the log writes it");
 	refused("at 1s", "verb is missing");
@@ -134,7 +136,6 @@ test_names(void)
 	static const char *const sockets[] = { "", ".a", "a/b", "a b", "a#b",
 	    "a,b", "a?", "a\nb", "a\"b", "a\\b", "\351",
 	    "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa" };
-	char text[] = "  cut n1 n2\t# x\n";
 
 	ok(netctl_name_ok("n1") && netctl_name_ok("A-b_9"), "names");
 	for (size_t i = 0; i < sizeof(no) / sizeof(no[0]); i++)
@@ -143,8 +144,6 @@ test_names(void)
 	    "names of sockets");
 	for (size_t i = 0; i < sizeof(sockets) / sizeof(sockets[0]); i++)
 		ok(!netctl_socket_ok(sockets[i]), "socket %zu is no name", i);
-	netctl_strip(text);
-	is_str(text, "cut n1 n2", "strip");
 	for (unsigned int i = 0; i < NETCTL_VERBS; i++) {
 		const char *name = netctl_verb_name((enum netctl_verb)i);
 

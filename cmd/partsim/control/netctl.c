@@ -11,6 +11,8 @@
 
 #include "inside.h"
 
+#define BYTE_ORDER_MARK	"\xef\xbb\xbf"	/* some editors begin a file so */
+
 static const char *const modes[] = { "hold", "drop", "reset", "refuse" };
 static const char *const dists[] = {
 	"constant", "uniform", "normal", "exp", "pareto"
@@ -219,8 +221,12 @@ static int
 split(struct parser *p, const char *line)
 {
 	struct netctl *c = p->c;
-	size_t len = strcspn(line, "\n"), i;
+	size_t len, end = 0, i;
 
+	if (strncmp(line, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
+		line += strlen(BYTE_ORDER_MARK);
+	line += strspn(line, " \t");
+	len = strcspn(line, "\n");
 	while (len > 0 && line[len - 1] == '\r')
 		len--;
 	/* What is behind it would be lost without a word. */
@@ -247,9 +253,10 @@ split(struct parser *p, const char *line)
 		for (; i < len && c->copy[i] != ' ' && c->copy[i] != '\t'; i++)
 			if (iscntrl((unsigned char)c->copy[i]))
 				return word_fail(p, "a control character");
+		end = i;
 	}
-	if (i < len)
-		c->copy[i] = '\0';
+	memcpy(c->text, line, end);
+	c->text[end] = '\0';
 	return 0;
 }
 
@@ -275,7 +282,7 @@ netctl_parse(struct netctl *c, const char *line, char err[NETCTL_ERR_MAX])
 	if ((c->verb = netctl_verb_find(word)) == NETCTL_VERBS)
 		return word_fail(&p, "unknown word \"%s\"; partsim -h lists "
 		    "the verbs", word);
-	c->rest = line + (word - c->copy);
+	c->rest = c->text + (word - c->copy);
 	if ((c->has_at || c->every_ns > 0 || c->repeat > 0) &&
 	    c->verb == NETCTL_WAIT)
 		return word_fail(&p, "wait cannot be scheduled");
@@ -295,23 +302,6 @@ netctl_parse(struct netctl *c, const char *line, char err[NETCTL_ERR_MAX])
 	    c->verb == NETCTL_DELAY)
 		return word_fail(&p, "dist needs a jitter");
 	return 1;
-}
-
-void
-netctl_strip(char *line)
-{
-	size_t len, i;
-
-	for (i = 0; line[i] != '\0'; i++)
-		if (line[i] == '\r' || line[i] == '\n' || (line[i] == '#' &&
-		    (i == 0 || line[i - 1] == ' ' || line[i - 1] == '\t')))
-			break;
-	line[i] = '\0';
-	for (len = i; len > 0 && (line[len - 1] == ' ' ||
-	    line[len - 1] == '\t'); len--)
-		line[len - 1] = '\0';
-	i = strspn(line, " \t");
-	memmove(line, line + i, len - i + 1);
 }
 
 const char *

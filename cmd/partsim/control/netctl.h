@@ -3,8 +3,7 @@
  *
  * Source:  partsim-control(5), which is the grammar.
  * Memory:  the words of a struct netctl are in its own copy of the line, so it
- *          cannot be copied itself; only `rest` points into the caller's line,
- *          and is good as long as that is.
+ *          cannot be copied itself.
  * Errors:  0 or 1, or -1 with EINVAL and a message in err[].
  * Threads: safe; no state.
  */
@@ -75,12 +74,12 @@ struct netctl {
 	enum netctl_what what;
 	bool shows;			/* its answer has lines before ok */
 
-	/* Prefixes; the rest of the line is in `rest`, untouched. */
+	/* Prefixes; the rest of the line is in `rest`. */
 	bool has_at, at_now;		/* at T, at +T */
 	int64_t at_ns;
 	int64_t every_ns;		/* 0: no */
 	uint64_t repeat;		/* 0: not given */
-	const char *rest;		/* the line after its prefixes */
+	const char *rest;		/* `text` after its prefixes */
 
 	const char *a, *b;		/* node sets, NULL: not given */
 	const char *name;		/* of a socket */
@@ -105,6 +104,7 @@ struct netctl {
 	char *words[NETCTL_WORDS_MAX];
 	size_t words_cnt;
 	char copy[NETCTL_LINE_MAX];	/* what the words point into */
+	char text[NETCTL_LINE_MAX];	/* from the first word to the last */
 };
 
 /*
@@ -113,9 +113,6 @@ struct netctl {
  */
 int	netctl_parse(struct netctl *c, const char *line,
 	    char err[NETCTL_ERR_MAX]);
-
-/* The line without its comment and outer blanks, as it goes to the log. */
-void	netctl_strip(char *line);
 
 const char *netctl_verb_name(enum netctl_verb verb);
 const char *netctl_mode_name(enum netctl_mode mode);

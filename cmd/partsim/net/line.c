@@ -13,18 +13,13 @@ static void
 log_answer(struct link_net *n, const struct netctl *c, struct answer *a,
     const char *by)
 {
-	char *text;
-
-	if (a->logged || (a->status != 0 && !a->done) ||
-	    (text = strdup(c->rest)) == NULL)
+	if (a->logged || (a->status != 0 && !a->done))
 		return;
-	netctl_strip(text);
 	if (buf_put_byte(&a->result, '\0') == 0) {
-		log_verb(n, netctl_verb_name(c->verb), text,
+		log_verb(n, netctl_verb_name(c->verb), c->rest,
 		    (char *)a->result.data, by);
 		a->result.len--;
 	}
-	free(text);
 }
 
 /* Answers that were made and not taken, of all connections. */
@@ -39,8 +34,8 @@ pending(const struct link_net *n)
 }
 
 static void
-obey(struct link_net *n, const struct netctl *c, const char *line,
-    struct source *s, struct answer *a)
+obey(struct link_net *n, const struct netctl *c, struct source *s,
+    struct answer *a)
 {
 	int64_t base = s != NULL ? s->base_ns : n->start_ns;
 	bool past = c->has_at && !c->at_now && base + c->at_ns <= net_now(n);
@@ -54,12 +49,12 @@ obey(struct link_net *n, const struct netctl *c, const char *line,
 	if (past && n->ctl->scheds_cnt > 0 && n->heap[1]->at_ns <= n->now_ns)
 		past = false;
 	if (c->verb == NETCTL_WAIT && s != NULL) {
-		(void)source_wait(s, line, a);
+		(void)source_wait(s, c->text, a);
 		return;
 	}
 	if (c->every_ns > 0 || (c->has_at && !past)) {
 		if (sched_add(n, c, base, a) == 0)
-			log_note(n, "at", "%s", line);
+			log_note(n, "at", "%s", c->text);
 		return;
 	}
 	if (c->shows && pending(n) > PENDING_MAX) {
@@ -107,7 +102,7 @@ net_line(struct link_net *n, const char *line, struct source *s,
 		a.status = EX_USAGE;
 	} else if (r == 1) {
 		a.line_no = s != NULL && s->fd == -1 ? s->line_no : 0;
-		obey(n, c, line, s, &a);
+		obey(n, c, s, &a);
 	}
 	if (a.status == 0 && a.lines > 0)
 		(void)buf_printf(&a.result, "%slines=%zu",

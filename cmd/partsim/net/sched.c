@@ -102,7 +102,6 @@ sched_add(struct link_net *n, const struct netctl *c, int64_t base_ns,
 		return -1;
 	}
 	timer_arm(n, &s->timer, at);
-	netctl_strip(s->line);
 	(void)buf_printf(&a->result, "id=%" PRIu64 " at=%.3f", s->id,
 	    (double)(at - n->start_ns) / 1e9);
 	return 0;
