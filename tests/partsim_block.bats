@@ -707,3 +707,30 @@ b: again'
 	EOF
 	assert_match "$output" '^dropped ok .* reset=1'
 }
+
+@test "partsim count: a fault that resets ends as many connections as it says" {
+	up
+	want='b: end
+d: old
+f: new'
+	local fault
+	for fault in 'cut n1 n2' 'isolate n1,n2' 'partition n1' 'flap n1 n2 down'; do
+		plays <<-EOF
+			listen L net/n2/raft
+			open a net/n1/to/n2
+			accept b L
+			open c net/n1/to/n2
+			accept d L
+			! partsim -q $fault mode reset count 1
+			recv b
+			send c old
+			recv d
+			open e net/n1/to/n2
+			accept f L
+			send e new
+			recv f
+		EOF
+		partsim -q heal
+		partsim -q wait conns n1 n2 0 within 30s
+	done
+}

@@ -87,6 +87,22 @@ count_conn(struct link_net *n, struct conn *c, struct fault_hits *h)
 	h->conns++;
 }
 
+/*
+ * A verb sets its fault on one link after the other.  A connection that the
+ * first one resets is gone for the others, but counts for them as well.
+ */
+static void
+count_ended(const struct link_net *n, const struct conn *c)
+{
+	struct link *l;
+
+	for (unsigned int s = 0; s < 2; s++) {
+		l = c->flow[s].link;
+		l->ended = l->ended_by == n->verbs ? l->ended + 1 : 1;
+		l->ended_by = n->verbs;
+	}
+}
+
 static void
 hit_flow(struct link_net *n, struct flow *d, enum fault_kind k,
     struct fault_hits *h)
@@ -114,6 +130,8 @@ hit_flow(struct link_net *n, struct flow *d, enum fault_kind k,
 		d->limit_from = d->out;
 	if ((FAULT_BIT(k) & FAULT_BLOCKS) && f->mode >= NETCTL_MODE_RESET) {
 		fault_effect(n, d->link, k);
+		if (k != FAULT_CONNECT)
+			count_ended(n, c);
 		end_conn(c, h);
 		return;
 	}
@@ -201,7 +219,7 @@ fault_set(struct link_net *n, struct link *l, enum fault_kind k,
 	f->dist = c->dist;
 	f->p = c->p;
 	f->count = c->count;
-	f->used = 0;
+	f->used = l->ended_by == n->verbs ? l->ended : 0;
 	f->time_ns = c->time_ns;
 	f->time2_ns = c->time2_ns;
 	f->number = c->number;

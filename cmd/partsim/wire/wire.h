@@ -197,6 +197,8 @@ struct link {
 	struct node *from, *to;
 	struct fault fault[FAULT_KINDS];
 	uint64_t faulted;		/* last by the verb of this number */
+	uint64_t ended, ended_by;	/* connections that the faults of the
+					   verb of this number have reset */
 	enum netctl_frame frame;
 	struct flow *flows;		/* whose bytes go this way */
 	struct port *ports;		/* that `from` calls */
