@@ -892,3 +892,28 @@ ok links=2 unframed=1'
 		recv a
 		! partsim frame n1 n2 line' "$want"
 }
+
+@test "partsim rate: a heartbeat takes no part of the buffer, recognised late or not" {
+	up 2 -b 1M
+	partsim -q node n2 listen unix:shared to unix:net/n2/raft
+	partsim -q rate n1 n2 1mbps
+	partsim -q delay '?,n1' n2 1h
+	perls <<-'EOF'
+		sub buffered { `partsim status` =~ /buffered=(\d+)/; $1 }
+		my $l = l("net/n2/raft", 9);
+		for my $via ("net/n1/to/n2", "shared") {
+			my $before = buffered;
+			push @s, c($via), a($l);
+			all($s[-2], "beat\n");
+			1 until buffered > $before;
+		}
+		print `partsim node n1 pid $$`;
+		my $bulk = c("net/n1/to/n2");
+		my $pid = fork or do { all($bulk, "x" x 2000000); exit };
+		1 until buffered > 1000000 or time - $^T > 20;
+		kill 9, $pid;
+		wait;
+		print buffered > 1000000 ? "full" : buffered;
+	EOF
+	assert_eq "$output" $'ok pids=1 joined=1\nfull'
+}

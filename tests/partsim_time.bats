@@ -922,3 +922,16 @@ n1 {"n1":2,"n2":2} receive 4 bytes from n2 conn 1'
 	up
 	run -0 partsim -q <windows
 }
+
+@test "partsim log -d: a connection between two isolated nodes is chosen once" {
+	up
+	want='n1 n2 conn 1 cut
+n2 n1 answers conn 1 cut'
+	plays <<-'EOF'
+		listen L net/n2/raft
+		open a net/n1/to/n2
+		accept b L
+		! partsim -q isolate n1,n2 count 1
+		! partsim log -d | grep conn
+	EOF
+}

@@ -104,7 +104,7 @@ flow_link(struct flow *d, struct link *l)
 		d->next->prev = d;
 	l->flows = d;
 	l->buffered += d->buffered;
-	l->holders += d->buffered > 0;
+	l->holders += d->buffered > FLOW_LITTLE;
 	l->conns++;
 }
 
@@ -118,6 +118,6 @@ flow_unlink(struct flow *d)
 	if (d->next != NULL)
 		d->next->prev = d->prev;
 	d->link->buffered -= d->buffered;
-	d->link->holders -= d->buffered > 0;
+	d->link->holders -= d->buffered > FLOW_LITTLE;
 	d->link->conns--;
 }

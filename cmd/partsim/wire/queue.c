@@ -14,8 +14,8 @@
 void
 flow_account(struct flow *d, int64_t memory)
 {
-	int holders = (d->buffered + memory > FLOW_MIN / 2) -
-	    (d->buffered > FLOW_MIN / 2);
+	int holders = (d->buffered + memory > FLOW_LITTLE) -
+	    (d->buffered > FLOW_LITTLE);
 
 	d->link->holders += holders;
 	d->conn->net->holders += holders;

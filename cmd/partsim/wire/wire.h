@@ -47,6 +47,7 @@
 #include "rand.h"
 
 #define FLOW_MIN	4096U		/* bytes a flow may always hold */
+#define FLOW_LITTLE	(FLOW_MIN / 2)	/* with no more, it is no holder */
 #define LINK_READ_MAX	65536U		/* bytes of one read */
 #define LINK_PASS_MAX	262144U		/* the same, if they are not copied */
 #define BULK_MIN	4096		/* a read this large leaves nothing */
