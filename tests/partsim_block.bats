@@ -734,3 +734,14 @@ f: new'
 		partsim -q wait conns n1 n2 0 within 30s
 	done
 }
+
+@test "partsim partition: unknown callers are refused as a group" {
+	up 3
+	local groups
+	for groups in '? n1' 'n1,? n2' 'primaries ?' 'one ?' 'bridge n1,n2,?'; do
+		run -64 partsim partition "$groups"
+		assert_match "$stderr" 'cut them by name'
+	done
+	run -0 partsim assert open all all
+	run -0 partsim partition n1 '# why not?'
+}

@@ -111,8 +111,7 @@ ordered(struct link_net *n, const char *list, size_t *order, struct answer *a)
 		len = strcspn(list, ",");
 		(void)strlcpy(name, list, len < sizeof(name) ? len + 1 :
 		    sizeof(name));
-		if ((b = node_find(n, name)) == NULL ||
-		    b->index == LINK_UNKNOWN) {
+		if ((b = node_find(n, name)) == NULL) {
 			answer_fail(a, EX_NOINPUT, "no node \"%s\"", name);
 			return -1;
 		}
