@@ -1135,3 +1135,10 @@ transfer() {	# to via
 	EOF
 	assert_eq "$output" 'ok pids=1 joined=0'
 }
+
+@test "partsim socket: is made although a link has the same name" {
+	up
+	partsim -q link n1 n2 listen unix:front to unix:back name api
+	run -0 partsim socket api
+	[ -S net/n1/to/n2.api ]
+}

@@ -29,22 +29,24 @@ pair_socket(struct link_net *n, struct node *a, struct node *b,
 {
 	struct address at = { 0 }, to = { 0 };
 	struct link *l;
+	struct port *p;
 
 	if ((l = link_get(n, a->index, b->index)) == NULL ||
 	    link_get(n, b->index, a->index) == NULL)
 		return -1;
-	for (struct port *p = l->ports; p != NULL; p = p->link_next)
-		if (strcmp(p->name, name) == 0)
+	for (p = l->ports; p != NULL; p = p->link_next)
+		if (p->paired && strcmp(p->name, name) == 0)
 			return 0;
 	at.path = net_path(n->ctl->dir, a->name, "to", b->name, name);
 	to.path = net_path(n->ctl->dir, b->name, name[0] != '\0' ? name :
 	    DEFAULT_SOCKET, NULL, NULL);
 	if (at.path == NULL || to.path == NULL ||
-	    port_make(n, l, NULL, &at, &to, name, NULL) == -1) {
+	    port_make(n, l, NULL, &at, &to, name, &p) == -1) {
 		address_release(&at);
 		address_release(&to);
 		return -1;
 	}
+	p->paired = true;
 	return 0;
 }
 

@@ -179,6 +179,7 @@ struct port {
 	struct node *node;		/* the one that is called */
 	struct address listen, to;
 	char name[NETCTL_NAME_MAX + 1];	/* "" for the default socket */
+	bool paired;			/* DIR/A/to/B.name, not of a verb link */
 	bool refusing;
 	bool deaf;			/* it should listen again, and cannot */
 	bool polled;
