@@ -935,3 +935,27 @@ n2 n1 answers conn 1 cut'
 		! partsim log -d | grep conn
 	EOF
 }
+
+@test "partsim chaos: one that found nothing to pause has failed" {
+	up
+	run -0 partsim chaos 20ms faults pause
+	assert_eq "$output" 'ok seed=42 processes=0'
+	run -69 partsim wait idle within 30s
+	assert_match "$stderr" 'chaos has broken nothing'
+	assert_eq "$(partsim log | count 'failed: chaos')" 1 failures
+	partsim -q heal
+	run -0 partsim wait idle within 30s
+	# A process that has ended is none.
+	spawn sleep 600
+	partsim -q node n1 pid "$spawned"
+	partsim -q kill n1
+	wait_status 137
+	run -69 partsim <<<$'chaos 100ms faults pause max 1ms\nwait idle'
+	assert_match "$output" 'processes=0'
+	local at
+	for at in '' 'at +1ms'; do
+		echo "$at chaos 20ms faults pause" >scenario
+		run -69 partsim -C other up -n 2 -f scenario
+		assert_match "$stderr" 'scenario:1: chaos has broken nothing'
+	done
+}

@@ -88,7 +88,7 @@ chaos_break(struct link_net *n)
 		break;
 	case NETCTL_CHAOS_PAUSE:
 		/* Who is paused already would go on when chaos ends it. */
-		if (first->procs_cnt == 0 || node_paused(first)) {
+		if (node_processes(first) == 0 || node_paused(first)) {
 			log_note(n, "chaos", "%s: left as it is", a);
 			ctl->chaos_now = 0;
 			return;
@@ -133,6 +133,12 @@ chaos_fire(struct link_net *n, void *arg)
 	(void)arg;
 	if (ctl->chaos_timer.at_ns >= ctl->chaos_end_ns) {
 		chaos_stop(n, "chaos ended");
+		ctl->chaos_failed = ctl->chaos_idle;
+		if (ctl->chaos_failed && ctl->chaos_line_no > 0)
+			net_fail(n, EX_UNAVAILABLE, ctl->chaos_line_no,
+			    CHAOS_FAILURE);
+		else if (ctl->chaos_failed)
+			log_note(n, "failed", "failed: %s", CHAOS_FAILURE);
 		return;
 	}
 	ctl->chaos_step++;
@@ -172,6 +178,7 @@ chaos_start(struct link_net *n, const struct netctl *c, struct answer *a)
 	ctl->chaos_max_ns = max > min ? max : min;
 	ctl->chaos = ctl->chaos_idle = true;
 	ctl->chaos_faulty = false;
+	ctl->chaos_line_no = a->line_no;
 	ctl->chaos_end_ns = n->now_ns + c->time_ns;
 	ctl->chaos_timer.fire = chaos_fire;
 	log_note(n, "chaos", "%s seed %" PRIu64, c->rest, n->seed);
@@ -186,7 +193,7 @@ chaos_stop(struct link_net *n, const char *why)
 	bool was = ctl->chaos;
 
 	timer_disarm(n, &ctl->chaos_timer);
-	ctl->chaos = false;
+	ctl->chaos = ctl->chaos_failed = false;
 	if (was && ctl->chaos_faulty)
 		chaos_mend(n);
 	ctl->chaos_faulty = false;
@@ -197,6 +204,8 @@ chaos_stop(struct link_net *n, const char *why)
 void
 verb_chaos(struct link_net *n, const struct netctl *c, struct answer *a)
 {
+	size_t processes = 0;
+
 	if (c->what == NETCTL_ENDED)
 		chaos_stop(n, "chaos stop");
 	else if (n->nodes_cnt < 3)
@@ -204,4 +213,10 @@ verb_chaos(struct link_net *n, const struct netctl *c, struct answer *a)
 	else
 		chaos_start(n, c, a);
 	answer_result(a, "seed=%" PRIu64, n->seed);
+	if (!(c->faults & NETCTL_CHAOS_PAUSE))
+		return;
+	/* None is no error yet: they may be registered in time. */
+	for (size_t i = 1; i < n->nodes_cnt; i++)
+		processes += node_processes(n->nodes[i]);
+	answer_result(a, "processes=%zu", processes);
 }

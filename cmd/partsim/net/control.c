@@ -66,7 +66,7 @@ control_run(struct source *s)
 			    "%d bytes\n", EX_DATAERR, NETCTL_LINE_MAX - 1);
 			s->closing = true;
 		} else {
-			(void)net_line(s->net, line, s, NULL, &s->out);
+			(void)net_line(s->net, line, s, &s->out);
 		}
 		if (!source_flush(s))
 			return false;

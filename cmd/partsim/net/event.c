@@ -95,6 +95,16 @@ verb_end(struct link_net *n, const struct netctl *c, struct answer *a)
 		answer_result(a, "conns=%" PRIu64, e.hits.conns);
 }
 
+size_t
+node_processes(const struct node *b)
+{
+	size_t cnt = 0;
+
+	for (size_t i = 0; i < b->procs_cnt; i++)
+		cnt += process_lives(&b->procs[i]);
+	return cnt;
+}
+
 bool
 node_paused(const struct node *b)
 {

@@ -34,6 +34,9 @@
 #define SCHED_MAX	65536U		/* lines for later */
 #define REPEAT_NOW_MAX	1000U		/* without an interval */
 
+#define CHAOS_FAILURE	"chaos has broken nothing: it found no process to " \
+			"pause (node n1 pid P)"
+
 /* A line for later. */
 struct sched {
 	uint64_t id;
@@ -96,6 +99,8 @@ struct control {
 	uint64_t shapes;		/* random ones chosen so far */
 	bool chaos, chaos_faulty;
 	bool chaos_idle;		/* the last one has broken nothing */
+	bool chaos_failed;		/* and its time has run out */
+	uint64_t chaos_line_no;		/* of the scenario, or 0 */
 	int64_t chaos_end_ns, chaos_min_ns, chaos_max_ns;
 	uint64_t chaos_step;
 	unsigned int chaos_faults, chaos_now;	/* NETCTL_CHAOS_* */
@@ -189,6 +194,7 @@ void	show_status(struct link_net *n, const struct netctl *c,
 int	put_modifiers(struct buf *b, const struct netctl *c);	/* as given */
 
 /* event.c */
+size_t	node_processes(const struct node *b);	/* that live */
 bool	node_paused(const struct node *b);
 /* To all processes of the node that live: how many.  May answer_fail. */
 int	node_signal(struct node *b, int sig, struct answer *a);
@@ -228,7 +234,7 @@ void	sources_check(struct link_net *n);	/* conditions waited for */
 /* line.c */
 /* 1 answered, 0 nothing to answer (yet, if s waits), -1 answered with err. */
 int	net_line(struct link_net *n, const char *line, struct source *s,
-	    const char *by, struct buf *reply);
+	    struct buf *reply);
 int	obey_later(struct link_net *n, const char *line, const char *by,
 	    uint64_t line_no);		/* see struct control */
 

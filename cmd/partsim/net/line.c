@@ -86,12 +86,12 @@ obey(struct link_net *n, const struct netctl *c, struct source *s,
 	}
 }
 
-/* 1 answered, 0 nothing to answer (yet, if s waits), -1 answered with err. */
-int
-net_line(struct link_net *n, const char *line, struct source *s,
-    const char *by, struct buf *reply)
+/* As net_line(); a says where the answer goes, and who asks. */
+static int
+answer_line(struct link_net *n, const char *line, struct source *s,
+    struct answer a)
 {
-	struct answer a = { .body = reply, .by = by };
+	struct buf *reply = a.body;
 	size_t start = reply->len;
 	struct netctl *c;
 	int r = -1, said = 0;
@@ -101,7 +101,6 @@ net_line(struct link_net *n, const char *line, struct source *s,
 	} else if ((r = netctl_parse(c, line, a.err)) == -1) {
 		a.status = EX_USAGE;
 	} else if (r == 1) {
-		a.line_no = s != NULL && s->fd == -1 ? s->line_no : 0;
 		obey(n, c, s, &a);
 	}
 	if (a.status == 0 && a.lines > 0)
@@ -129,12 +128,20 @@ net_line(struct link_net *n, const char *line, struct source *s,
 }
 
 int
+net_line(struct link_net *n, const char *line, struct source *s,
+    struct buf *reply)
+{
+	return answer_line(n, line, s, (struct answer){ .body = reply,
+	    .line_no = s != NULL ? s->line_no : 0 });
+}
+
+int
 link_command(struct link_net *n, const char *line, struct buf *reply)
 {
 	int r;
 
 	net_now(n);
-	r = net_line(n, line, NULL, NULL, reply);
+	r = net_line(n, line, NULL, reply);
 	conn_reap(n);
 	return r != 0;
 }
@@ -148,7 +155,8 @@ obey_later(struct link_net *n, const char *line, const char *by,
 	long status;
 	int rc;
 
-	rc = net_line(n, line, NULL, by, &reply);
+	rc = answer_line(n, line, NULL, (struct answer){ .body = &reply,
+	    .by = by, .line_no = line_no });
 	if (rc == -1 && reply.len > 4) {
 		reply.data[reply.len - 1] = '\0';
 		status = strtol((char *)reply.data + 4, &text, 10);

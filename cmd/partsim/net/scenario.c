@@ -25,7 +25,7 @@ scenario_run(struct source *s)
 	    source_line(s, line) == 1) {
 		s->line_no++;
 		reply.len = 0;
-		if (net_line(n, line, s, NULL, &reply) == -1) {
+		if (net_line(n, line, s, &reply) == -1) {
 			char *message;
 			long status;
 

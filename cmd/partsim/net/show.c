@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "exits.h"
 #include "inside.h"
 #include "num.h"
 
@@ -307,9 +308,14 @@ condition(struct link_net *n, const struct netctl *c, struct answer *a,
 {
 	struct tally t = { .count = c->what == NETCTL_CONNS };
 
+	if (c->what == NETCTL_IDLE && n->ctl->chaos_failed) {
+		answer_fail(a, EX_UNAVAILABLE, "%s", CHAOS_FAILURE);
+		return -1;
+	}
 	if (c->what == NETCTL_IDLE) {
-		(void)snprintf(why, why_len, "%zu lines are scheduled",
-		    n->ctl->scheds_cnt);
+		(void)snprintf(why, why_len, "%zu lines are scheduled%s",
+		    n->ctl->scheds_cnt, n->ctl->chaos ? ", and chaos goes on" :
+		    "");
 		return n->ctl->scheds_cnt == 0 && !n->ctl->chaos;
 	}
 	if (c->what == NETCTL_EFFECT && c->a == NULL)

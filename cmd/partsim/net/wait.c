@@ -11,8 +11,9 @@
 #include "inside.h"
 #include "num.h"
 
+/* Answer ok, or as a says if that has failed; then the next lines come. */
 static void
-wait_over(struct source *s, const char *answer)
+wait_over(struct source *s, const struct answer *a)
 {
 	struct link_net *n = s->net;
 
@@ -21,43 +22,36 @@ wait_over(struct source *s, const char *answer)
 	free(s->wait);
 	s->wait = NULL;
 	s->waiting = false;
-	if (s->fd != -1)
-		(void)buf_put_str(&s->out, answer);
+	if (s->fd != -1 && a->status == 0)
+		(void)buf_put_str(&s->out, "ok\n");
+	else if (s->fd != -1)
+		(void)buf_printf(&s->out, "err %d %s\n", a->status, a->err);
+	else if (a->status != 0)
+		net_fail(n, a->status, s->line_no, a->err);
+	source_rerun(s);
 }
 
 static void
 wait_timer(struct link_net *n, void *arg)
 {
-	struct source *s = arg;
-
 	(void)n;
-	wait_over(s, "ok\n");
-	source_rerun(s);
+	wait_over(arg, &(struct answer){ 0 });
 }
 
 static void
 wait_ran_out(struct link_net *n, void *arg)
 {
 	struct source *s = arg;
-	char why[NETCTL_ERR_MAX] = "the time is not over", text[NETCTL_ERR_MAX + 64], time[24];
+	char why[NETCTL_ERR_MAX] = "the time is not over", time[24];
 	struct answer a = { 0 };
 
 	/* It may have come at the last moment. */
-	if (s->wait->what != NETCTL_PLAIN &&
-	    condition(n, s->wait, &a, why, sizeof(why)) == 1) {
-		wait_over(s, "ok\n");
-		source_rerun(s);
-		return;
-	}
-	(void)snprintf(text, sizeof(text), "err %d waited %s in vain: %s\n",
-	    EX_TEMPFAIL, num_format_duration(s->wait->within_ns, time,
-	    sizeof(time)), a.status != 0 ? a.err : why);
-	wait_over(s, text);
-	if (s->fd == -1) {
-		text[strlen(text) - 1] = '\0';
-		net_fail(n, EX_TEMPFAIL, s->line_no, strchr(text, 'w'));
-	}
-	source_rerun(s);
+	if (s->wait->what == NETCTL_PLAIN ||
+	    condition(n, s->wait, &a, why, sizeof(why)) == 0)
+		answer_fail(&a, EX_TEMPFAIL, "waited %s in vain: %s",
+		    num_format_duration(s->wait->within_ns, time, sizeof(time)),
+		    why);
+	wait_over(s, &a);
 }
 
 /* 1 it holds now, 0 not yet, -1. */
@@ -101,15 +95,14 @@ out:
 	return r;
 }
 
-/* Somebody whose wait is over: *r tells how. */
+/* Somebody whose wait is over: a tells how. */
 static struct source *
-whose_turn(const struct link_net *n, int *r)
+whose_turn(const struct link_net *n, struct answer *a)
 {
-	struct answer a = { 0 };
-
+	a->status = 0;
 	for (struct source *s = n->ctl->sources; s != NULL; s = s->next)
 		if (s->waiting && s->wait->what != NETCTL_PLAIN &&
-		    (*r = wait_holds(s, &a)) != 0)
+		    wait_holds(s, a) != 0)
 			return s;
 	return NULL;
 }
@@ -117,12 +110,10 @@ whose_turn(const struct link_net *n, int *r)
 void
 sources_check(struct link_net *n)
 {
+	struct answer a = { 0 };
 	struct source *s;
-	int r;
 
 	/* From the beginning each time, as the list may have changed. */
-	while ((s = whose_turn(n, &r)) != NULL) {
-		wait_over(s, r == 1 ? "ok\n" : "err 66 no such node\n");
-		source_rerun(s);
-	}
+	while ((s = whose_turn(n, &a)) != NULL)
+		wait_over(s, &a);
 }
