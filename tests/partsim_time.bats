@@ -959,3 +959,19 @@ n2 n1 answers conn 1 cut'
 		assert_match "$stderr" 'scenario:1: chaos has broken nothing'
 	done
 }
+
+@test "partsim run -f: says when the command ended before chaos or a flap began" {
+	local line
+	for line in 'chaos 2h min 1h' 'flap n1 n2 up 1h down 1s'; do
+		echo "$line" >scenario
+		run -0 partsim run -n 2 -f scenario true
+		assert_eq "$stderr" \
+		    'partsim: scenario:1: the command ended before this line was done'
+	done
+	for line in 'chaos 2h faults cut max 1ms' 'flap n1 n2 up 1ms down 1h'; do
+		echo "$line" >scenario
+		run -0 partsim run -n 2 -f scenario \
+		    sh -c 'until partsim log | grep -q links=2; do :; done'
+		assert_eq "$stderr" ''
+	done
+}

@@ -40,6 +40,7 @@ flap_fire(struct link_net *n, void *arg)
 	struct fault_hits h = { 0 };
 
 	n->verbs++;
+	l->flap_line_no = 0;
 	l->flap_is_down = !l->flap_is_down;
 	if (l->flap_is_down) {
 		fault_set(n, l, FAULT_FLAP, &c, &h);
@@ -76,10 +77,12 @@ flap_stop(struct link_net *n, struct link *l)
 {
 	timer_disarm(n, &l->flap);
 	l->flap_leads = false;
+	l->flap_line_no = 0;
 }
 
 struct flapping {
 	const struct netctl *c;
+	uint64_t line_no;
 	struct fault_hits hits;
 };
 
@@ -91,8 +94,10 @@ flap_one(struct link_net *n, struct link *l, void *arg)
 
 	/* One link of a pair leads, the other follows. */
 	flap_stop(n, l);
-	if (back == NULL || !back->flap_leads)
+	if (back == NULL || !back->flap_leads) {
 		flap_start(n, l, f->c);
+		l->flap_line_no = f->line_no;
+	}
 	fault_begin(n, l, FAULT_FLAP);
 	f->hits.links++;
 }
@@ -121,7 +126,7 @@ down_one(struct link_net *n, struct link *l, void *arg)
 void
 verb_flap(struct link_net *n, const struct netctl *c, struct answer *a)
 {
-	struct flapping f = { .c = c };
+	struct flapping f = { .c = c, .line_no = a->line_no };
 	char *stop;
 
 	/* "down" and "up" are of a log: they stay until the next. */

@@ -238,6 +238,13 @@ link_state(const struct link_net *n)
 	return n->ctl->state;
 }
 
+/* Of two numbers of lines; 0 is none. */
+static uint64_t
+earlier(uint64_t a, uint64_t b)
+{
+	return a == 0 || (b != 0 && b < a) ? b : a;
+}
+
 uint64_t
 link_unfinished(const struct link_net *n)
 {
@@ -247,9 +254,16 @@ link_unfinished(const struct link_net *n)
 
 	/* A line that comes for ever has done its part when it came once. */
 	for (const struct sched *s = n->ctl->scheds; s != NULL; s = s->next)
-		if ((!s->came || s->left > 0) && s->line_no > 0 &&
-		    (line == 0 || s->line_no < line))
-			line = s->line_no;
+		if (!s->came || s->left > 0)
+			line = earlier(line, s->line_no);
+	/* So have chaos and flaps when they have broken something. */
+	if (n->ctl->chaos && n->ctl->chaos_idle)
+		line = earlier(line, n->ctl->chaos_line_no);
+	for (size_t i = 0; i < n->nodes_cnt; i++)
+		for (size_t j = 0; j < n->nodes_cnt; j++)
+			if (n->links[i][j] != NULL)
+				line = earlier(line,
+				    n->links[i][j]->flap_line_no);
 	return line;
 }
 

@@ -215,6 +215,7 @@ struct link {
 	enum netctl_mode flap_mode;
 	double flap_p;
 	uint64_t flap_count;
+	uint64_t flap_line_no;		/* of the scenario, until it was down */
 	bool flap_is_down, flap_leads;	/* one of a pair leads the other */
 };
 
