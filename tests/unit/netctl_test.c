@@ -101,6 +101,9 @@ test_partitions(void)
 	refused("partition", "missing");
 	refused("partition n1,,n2", "neither a group");
 	refused("partition all", "neither a group");
+	understood("delay n1 n2 5ms dist constant jitter 2ms", NETCTL_DELAY);
+	ok(c.dist == NETCTL_CONSTANT, "dist counts before jitter, too");
+	understood("delay n1 n2 5ms jitter 0ms", NETCTL_DELAY);
 }
 
 static void

@@ -44,6 +44,7 @@ struct parser {
 	struct netctl *c;
 	size_t at;			/* next word */
 	unsigned int opts;		/* allowed */
+	bool has_dist;
 	char *err;
 };
 

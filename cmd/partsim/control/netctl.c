@@ -84,14 +84,12 @@ option(struct parser *p, const char *word)
 	} else if ((p->opts & OPT_CHAOS) && strcmp(word, "chaos") == 0) {
 		c->chaos = true;
 	} else if ((p->opts & OPT_JITTER) && strcmp(word, "jitter") == 0) {
-		if (word_time(p, DELAY_MAX_NS, &c->time2_ns) == -1)
-			return -1;
-		if (c->dist == NETCTL_CONSTANT)
-			c->dist = NETCTL_UNIFORM;
+		return word_time(p, DELAY_MAX_NS, &c->time2_ns);
 	} else if ((p->opts & OPT_DIST) && strcmp(word, "dist") == 0) {
 		if (word_choice(p, dists, WORD_COUNT(dists), "dist", &i) == -1)
 			return -1;
 		c->dist = (enum netctl_dist)i;
+		p->has_dist = true;
 	} else if ((p->opts & OPT_GAP) && strcmp(word, "gap") == 0) {
 		return given_time(p, DELAY_MAX_NS, &c->time2_ns);
 	} else if ((p->opts & OPT_NAME) && strcmp(word, "name") == 0) {
@@ -301,6 +299,8 @@ netctl_parse(struct netctl *c, const char *line, char err[NETCTL_ERR_MAX])
 	if (c->dist != NETCTL_CONSTANT && c->time2_ns == 0 &&
 	    c->verb == NETCTL_DELAY)
 		return word_fail(&p, "dist needs a jitter");
+	if (!p.has_dist && c->time2_ns > 0 && c->verb == NETCTL_DELAY)
+		c->dist = NETCTL_UNIFORM;
 	return 1;
 }
 
