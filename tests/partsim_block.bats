@@ -745,3 +745,13 @@ f: new'
 	run -0 partsim assert open all all
 	run -0 partsim partition n1 '# why not?'
 }
+
+@test "partsim partition: says when a link that it opens cannot listen again" {
+	up 3
+	partsim -q partition n1 mode refuse
+	rm net/n1/to/n2
+	mkdir net/n1/to/n2
+	run -73 partsim partition n3
+	assert_match "$stderr" 'n1/to/n2: it cannot listen again yet'
+	run -0 partsim assert blocked n3 n1,n2
+}

@@ -258,6 +258,10 @@ partition_apply(struct link_net *n, const struct netctl *c, const bool *cut,
 			if (!cut[i * m + j] &&
 			    (l = n->links[i + 1][j + 1]) != NULL)
 				fault_lift(n, l, FAULT_BIT(kind), &lifted);
+	if (lifted.deaf != NULL) {
+		h->deaf = lifted.deaf;
+		h->error = lifted.error;
+	}
 	/* "pairs n1/n1" is the way to end a partition and no other fault. */
 	if (h->links == 0 && c->shape == NETCTL_PAIRS)
 		return;
