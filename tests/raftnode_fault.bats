@@ -392,6 +392,49 @@ full_disk() {	# leader
 	wait_until 30 agreed
 }
 
+# n1 is added again, and has no more than the part of the log in which the former
+# n1 was the only voter.
+returns_halfway() {
+	cluster_links 1
+	partsim -q node n2
+	raftctl -W 30 member add n2
+	head -c 500000 /dev/zero | raftctl -W 30 put big
+	node_start 2
+	wait_until 30 raftctl -q member promote n2
+	raftctl -W 30 member remove n1
+	stop "${node_pid[1]}"
+	rm -r raft/n1/data
+	raftctl -W 30 put a 1
+	partsim -q rate n2 n1 80kbit
+	raftctl -W 30 member add n1
+	node_start 1
+	halfway() { [[ $(info 1 members) = n1=voter* ]]; }
+	wait_until 30 halfway
+}
+
+@test "raftnode: a number that is used again does not lead the past" {
+	returns_halfway
+	partsim -q cut n1 n2
+	run ! raftctl -i n1 -W 1 put a 2
+	node_kill KILL 1
+	node_start 1
+	assert_eq "$(info 1 role)" learner
+	partsim -q heal
+	partsim -q rate n2 n1 1000mbit
+	raftctl -W 30 member promote n1
+	wait_until 30 raftctl -q transfer n1
+	assert_eq "$(raftctl -W 30 get a)" 1
+}
+
+@test "raftnode: one that has not caught up can be recovered from" {
+	returns_halfway
+	stop "${node_pid[@]}"
+	rm -r raft/n2/data
+	raftctl recover -y n1
+	node_start 1
+	raftctl -W 30 put a 2
+}
+
 @test "raftnode: a change of members that takes long holds up nobody else" {
 	local f change
 	begun() { cli n1 MEMBER ADD n4 | grep -q BUSY; }

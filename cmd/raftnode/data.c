@@ -150,5 +150,6 @@ data_open(struct node *n)
 			err(exit_status(errno), "%s/n%" PRIu64 "/data/cluster",
 			    n->o.dir, n->o.id);
 	}
+	join_open(n, log_fd);
 	clear_leftovers(n, log_fd);
 }

@@ -20,6 +20,12 @@ term_of(const struct raft_trail *t, raft_index index)
 	return index == t->snapshot.index ? t->snapshot.term : 0;
 }
 
+raft_term
+guard_stored_term(const struct raft *r)
+{
+	return term_of(&r->trail, r->last_stored);
+}
+
 /*
  * libraft sends the newest snapshot on the disk with the term of the last one
  * that it has in memory.  These differ while a snapshot is being stored.

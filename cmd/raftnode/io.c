@@ -95,7 +95,7 @@ needs_term(const struct node *n, const struct raft_configuration *conf)
 	if (conf == NULL || conf->n == 1 || node_voters(conf) != 1)
 		return false;
 	for (unsigned int i = 0; i < conf->n; i++)
-		if (conf->servers[i].id == n->o.id)
+		if (conf->servers[i].id == n->raft.id)
 			return conf->servers[i].role == RAFT_VOTER;
 	return false;
 }
@@ -397,6 +397,7 @@ node_give(struct node *n, struct raft_message *message)
 {
 	if (guard_conflict(&n->raft, message))
 		node_die(EX_DATAERR, LAST_FORGOTTEN);
+	join_hear(n, message);
 	guard_entries(&n->raft, message);
 	real_recv(&n->io, message);
 }

@@ -123,7 +123,7 @@ node_note_members(struct node *n)
 	size_t i;
 
 	if (n->cluster.state != CLUSTER_STARTED || conf->n == 0 ||
-	    conf->n > CLUSTER_NODES_MAX)
+	    conf->n > CLUSTER_NODES_MAX || join_pending())
 		return;
 	memset(now.voters, 0, sizeof(now.voters));
 	memset(now.addresses, 0, sizeof(now.addresses));
@@ -239,6 +239,7 @@ node_raft_watch(struct node *n)
 	raft_id leader;
 
 	node_io_turn();
+	join_turn(n);
 	fetch_turn(n);
 	try_again(n);
 	if (!n->state_changed || n->closing)
@@ -432,6 +433,7 @@ node_raft_start(struct node *n)
 		recover(n);
 	else if (n->cluster.state != CLUSTER_STARTED)
 		write_cluster(n, CLUSTER_STARTED);
+	join_turn(n);
 	must(n, raft_start(&n->raft), "start");
 	must(n, guard_started(&n->raft), "start");
 	/* A lone voter leads at once: that is news, too. */

@@ -3,7 +3,8 @@
  *
  * Calls between files run one way.  From the ground up:
  *
- *   self last clear data guard message	this node, its log, checks
+ *   self guard message			this node, checks
+ *   last join clear data		its log
  *   io call conn statefile		disk, other nodes, clients, the state
  *   fetch snapshot receive peer		what libraft hears and stores
  *   forward relay confirm round park	where requests wait
@@ -326,6 +327,13 @@ void	last_remembers(const struct node *n, uint64_t in_term,
 	    uint64_t voted_for);
 /* Is the log not where it was?  It was deleted, or a copy has its place. */
 bool	last_gone(const struct node *n);
+
+/* --- join.c: a new member is no voter of the past ------------------------ */
+
+void	join_open(const struct node *n, int dirfd);
+bool	join_pending(void);		/* are its members those of the past? */
+void	join_hear(struct node *n, const struct raft_message *m);
+void	join_turn(struct node *n);	/* also before raft_start() */
 
 /* --- clear.c: what a crash left in the log's directory ------------------- */
 

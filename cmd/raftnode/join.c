@@ -1,0 +1,102 @@
+/*
+ * join: a node that was added neither votes nor stands for election until its
+ * log has reached its addition.
+ *
+ * It replays all earlier lists of members on the way.  If a former member had
+ * its number, those lists make it a voter, perhaps the only one, and libraft
+ * would act on them.  So libraft knows the node by a number that is in no list,
+ * until the old ones are past; other nodes see the number of the hello only.
+ *
+ * A leader first asks a new member for the entry that ended its log when it
+ * added that member, or when it was elected.  That entry follows the removal of
+ * any former member, and precedes the promotion of this one.  It may still be
+ * replaced by one of a later term, so logs are compared as in an election.
+ */
+
+#include <err.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "exits.h"
+#include "fsdur.h"
+#include "guard.h"
+#include "log.h"
+#include "raftnode.h"
+#include "share.h"
+
+#define FILE_NAME	"joining"
+#define NOBODY		UINT64_MAX
+
+static int log_fd;
+static unsigned char goal[16];	/* term and index, as in the file */
+static bool pending;
+
+static void
+forget(void)
+{
+	if (fsdur_unlink(log_fd, FILE_NAME) == -1)
+		node_die(exit_status(errno), strerror(errno));
+	pending = false;
+}
+
+void
+join_open(const struct node *n, int dirfd)
+{
+	int fd = openat(dirfd, FILE_NAME, O_RDONLY | O_CLOEXEC);
+	ssize_t got;
+
+	log_fd = dirfd;
+	if (fd == -1 && errno == ENOENT)
+		return;
+	if (fd == -1 || (got = fsdur_pread_all(fd, goal, sizeof(goal), 0)) == -1)
+		err(exit_status(errno), "%s/" FILE_NAME, n->log_dir);
+	(void)close(fd);
+	if (got != sizeof(goal))
+		errx(EX_DATAERR, "%s/" FILE_NAME " is damaged; bring in a new "
+		    "node with raftctl member replace", n->log_dir);
+	pending = true;
+	if (n->cluster.state == CLUSTER_RECOVERING)
+		forget();
+}
+
+bool
+join_pending(void)
+{
+	return pending;
+}
+
+void
+join_hear(struct node *n, const struct raft_message *m)
+{
+	if (pending || m->type != RAFT_APPEND_ENTRIES ||
+	    raft_last_index(&n->raft) != 0)
+		return;
+	le_put64(goal, m->append_entries.prev_log_term);
+	le_put64(goal + 8, m->append_entries.prev_log_index);
+	if (share_write(log_fd, FILE_NAME, goal, sizeof(goal), 0600,
+	    (gid_t)-1) == -1)
+		node_die(exit_status(errno), strerror(errno));
+	pending = true;
+	join_turn(n);
+}
+
+static bool
+reached(const struct raft *r)
+{
+	raft_term term = guard_stored_term(r);
+
+	return term != le_get64(goal) ? term > le_get64(goal) :
+	    r->last_stored >= le_get64(goal + 8);
+}
+
+void
+join_turn(struct node *n)
+{
+	if (pending && reached(&n->raft)) {
+		forget();
+		log_info("joined index=%llu", n->raft.last_stored);
+	}
+	n->raft.id = pending ? NOBODY : n->o.id;
+}
