@@ -235,6 +235,21 @@ every_verb() {
 	assert_eq "$(raftctl -C m4 -i 4 -c stale get k)" v
 }
 
+@test "machines: the copy that init left does not make a first voter again" {
+	machines
+	raftctl -C m1 -W 30 member remove n3
+	stop "${node_pid[3]}"
+	rm -r m3/n3
+	raftctl -C m1 -W 30 member add n3=tcp:127.0.0.1:$((port + 2))
+	cp -r m1/n3 m3
+	stop "${node_pid[1]}" "${node_pid[2]}"
+	machine_start 3
+	assert_eq "$(RAFT_DIR=m3 info 3 role)" learner
+	machine_start 1
+	machine_start 2
+	raftctl -C m1 -W 60 member promote n3
+}
+
 @test "machines: a new member without an address is warned of" {
 	machines
 	run -0 raftctl -C m1 -W 30 member add n4

@@ -271,24 +271,31 @@ describe(struct ctl *c, const redisReply *members, uint64_t id,
 
 /* Is its directory here, made for this cluster?  Then an addition goes on. */
 static bool
-begun(const struct ctl *c, const struct cluster *cl)
+begun(const struct ctl *c, const struct cluster *cl, struct cluster *have)
 {
-	struct cluster have;
-
-	if (cluster_read(place(c), cl->id, &have) == -1) {
+	if (cluster_read(place(c), cl->id, have) == -1) {
 		if (errno == ENOENT)
 			return false;
 		err(exit_status(errno), "%s/n%" PRIu64, place(c), cl->id);
 	}
-	if (strcmp(have.name, cl->name) != 0)
+	if (strcmp(have->name, cl->name) != 0)
 		errx(EX_CANTCREAT, "%s/n%" PRIu64 " belongs to another cluster",
 		    place(c), cl->id);
-	if (cl->address[0] != '\0' && strcmp(cl->address, have.address) != 0)
+	if (cl->address[0] != '\0' && strcmp(cl->address, have->address) != 0)
 		errx(EX_CANTCREAT, "%s/n%" PRIu64 " is there, and the node "
 		    "listens at %s; add it with that address, or a node with a "
-		    "new number", place(c), cl->id, have.address[0] != '\0' ?
-		    have.address : "no address of TCP");
+		    "new number", place(c), cl->id, have->address[0] != '\0' ?
+		    have->address : "no address of TCP");
 	return true;
+}
+
+/* With the directory that init wrote, it would start as one of the first voters. */
+static void
+make_joining(const struct ctl *c, struct cluster *have)
+{
+	have->state = CLUSTER_JOINING;
+	if (cluster_write(place(c), have) == -1)
+		err(exit_status_made(errno), "%s/n%" PRIu64, place(c), have->id);
 }
 
 /* If the first step of an addition is refused, its directory is removed. */
@@ -316,10 +323,10 @@ add(struct ctl *c, uint64_t id, const char *address, uint64_t old)
 	const char *role = role_of(members, id);
 	bool here, added, in_the_way = former != NULL && address[0] != '\0' &&
 	    strcmp(address_of(former), address) == 0;
-	struct cluster cl;
+	struct cluster cl, have;
 
 	describe(c, members, id, address, &cl);
-	here = begun(c, &cl);
+	here = begun(c, &cl, &have);
 	added = here && strcmp(role, "learner") == 0;
 	if (!added && role[0] != '\0' && strcmp(role, "spare") != 0)
 		errx(EX_DATAERR, "n%" PRIu64 " is a member already.  If it has "
@@ -337,6 +344,8 @@ add(struct ctl *c, uint64_t id, const char *address, uint64_t old)
 			    id);
 		made = cl;
 		c->undo = unmake;
+	} else if (have.state == CLUSTER_NEW) {
+		make_joining(c, &have);
 	}
 	if (old != 0)
 		note_replaced(c, id, old);
