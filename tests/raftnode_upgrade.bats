@@ -175,6 +175,32 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 }
 
 # bats test_tags=slow
+@test "upgrade: a snapshot of the release is sent on with the right members" {
+	local i
+	"$old/raftctl" -q init -n 3
+	for i in 1 2 3; do begin $i old; done
+	raftctl -W 30 put a 1
+	wait_until 30 raftctl -q -i 3 -c stale get a
+	# n3 begins a new segment, and later deletes only the one before it.
+	stop "${node_pid[3]}"
+	raftctl -W 30 put a 2
+	raftctl -W 30 member add n4
+	begin 3 old
+	head -c 1000000 /dev/zero >big
+	for i in 1 2 3; do raftctl -W 30 put big <big; done
+	for i in {1..70}; do raftctl -W 30 put a "$i"; done
+	compacted() { ! compgen -G 'raft/n3/data/log/0*01-*' >found; }
+	wait_until 30 compacted
+	stop "${node_pid[3]}"
+	node_start 3
+	wait_until 30 raftctl -q transfer n3
+	node_start 4
+	wait_until 30 raftctl -q -i 4 -c stale get a
+	grep -q 'snapshot_offered .* from=n3' "${node_err[4]}"
+	assert_match "$(info 4 members)" n4=learner
+}
+
+# bats test_tags=slow
 @test "upgrade: old members in a snapshot of the release are shown and repaired" {
 	local i
 	"$old/raftctl" -q init -n 3
