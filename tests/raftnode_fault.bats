@@ -264,6 +264,45 @@ other_than() {
 	run -0 raftctl -W 30 put a 1
 }
 
+# libraft's writes wait while the file "hang" exists; the node goes on answering.
+# bats test_tags=slow
+@test "raftnode: status does not rely on one whose disk hangs" {
+	! sanitized || skip 'a library that is loaded first'
+	cat >hang.c <<-'EOF'
+		#define _GNU_SOURCE
+		#include <dlfcn.h>
+		#include <errno.h>
+		#include <stdarg.h>
+		#include <sys/syscall.h>
+		#include <unistd.h>
+		long syscall(long nr, ...) {
+			long (*real)(long, ...) = dlsym(RTLD_NEXT, "syscall"), a[6];
+			va_list v;
+			va_start(v, nr);
+			for (int i = 0; i < 6; i++) a[i] = va_arg(v, long);
+			va_end(v);
+			while (nr == SYS_io_submit && !access("hang", F_OK)) {
+				if (gettid() == getpid()) { errno = EAGAIN; return -1; }
+				usleep(20000);
+			}
+			return real(nr, a[0], a[1], a[2], a[3], a[4], a[5]);
+		}
+	EOF
+	${CC:-cc} -shared -fPIC -o hang.so hang.c -ldl
+	raftctl -q init -n 3
+	node_start 1
+	node_start 2
+	LD_PRELOAD=$PWD/hang.so node_start 3 -e 60s
+	says() { [[ $(raftctl status) = *"$1"* ]]; }
+	wait_until 30 says '1 more may fail'
+	: >hang
+	raftctl -W 30 put a 1
+	wait_until 30 says 'n3: its disk hangs'
+	wait_until 30 says '0 more may fail'
+	rm hang
+	wait_until 30 says '1 more may fail'
+}
+
 # The kernel tells each error once, to whoever syncs next.
 @test "raftnode: an error of the disk during a snapshot ends the node" {
 	local i

@@ -17,6 +17,7 @@
 #define LOOK_NS		(NUM_NS_PER_S / 2)
 #define HEARD_MS	200		/* what the leader has just heard of */
 #define SILENT_MS	2000		/* and of what it hears no more */
+#define HANGS_MS	5000		/* a disk that has ended no write */
 #define BEHIND		128		/* entries: more than are under way */
 #define SEEN_MAX	(CTL_NODES_MAX + CLUSTER_NODES_MAX)
 
@@ -345,6 +346,8 @@ remark(const struct view *v, size_t i, bool *fit)
 	info = v->info[i]->str;
 	if (info_is(info, "disk_full", "1"))
 		return "its disk is full: what adds data is refused";
+	if (number(info, "disk_wait_ms") > HANGS_MS)
+		return "its disk hangs: it cannot acknowledge writes";
 	if (v->leader != NULL && strcmp(info_field(info, "leader", room,
 	    sizeof(room)), info_field(v->leader, "id", leader,
 	    sizeof(leader))) != 0)

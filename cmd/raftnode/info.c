@@ -79,6 +79,8 @@ put_raft(struct node *n, struct buf *out)
 	(void)buf_printf(out, "fsync_p99_us:%" PRId64 "\r\nsnapshots:%d\r\n"
 	    "election_ms:%" PRId64 "\r\n", node_latency_p99(n) / 1000,
 	    !n->no_snapshots, n->o.election_ms);
+	(void)buf_printf(out, "disk_wait_ms:%" PRId64 "\r\n", n->writing == 0 ?
+	    0 : (mono_now().ns - n->writing_ns) / 1000000);
 	if (node_is_leader(n))
 		put_peers(n, out);
 }

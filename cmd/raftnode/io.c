@@ -196,6 +196,8 @@ on_appended(struct raft_io_append *mine, int status)
 		    raft_strerror(status));
 		node_die(EX_IOERR, "the disk failed");
 	}
+	n->writing--;
+	n->writing_ns = now;
 	n->latency_ns[n->latency_cnt++ % LATENCIES] = took;
 	if (took > SLOW_NS && now - n->slow_told_ns > 1000000000) {
 		n->slow_told_ns = now;
@@ -223,6 +225,8 @@ io_append(struct raft_io *io, struct raft_io_append *req,
 	    "append");
 	if (rv != 0)
 		free(a);
+	else if (a->node->writing++ == 0)
+		a->node->writing_ns = a->begin_ns;
 	return rv;
 }
 

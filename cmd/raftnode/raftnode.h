@@ -235,6 +235,8 @@ struct node {
 	int64_t latency_ns[LATENCIES];
 	uint64_t latency_cnt;
 	int64_t slow_told_ns;
+	unsigned int writing;	/* appends that are not on the disk yet */
+	int64_t writing_ns;	/* none of them has ended since then */
 
 	/* rounds */
 	struct round rounds[2];
