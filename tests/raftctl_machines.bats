@@ -274,6 +274,26 @@ every_verb() {
 	assert_eq "$output" v
 }
 
+@test "machines: a node that was down follows one that has moved meanwhile" {
+	machines
+	node_kill KILL 2
+	# Without n2, a majority needs another voter while n3 is away.
+	raftctl -C m1 -W 30 member add n4=tcp:127.0.0.1:$((port + 3))
+	machine_start 4 -C m1
+	wait_until 30 raftctl -q -C m1 member promote n4
+	wait_until 30 raftctl -q -C m1 member remove n3
+	node_kill KILL 3
+	rm -r m1/n3 m3/n3
+	raftctl -C m1 -W 30 member add n3=tcp:127.0.0.1:$((port + 4))
+	mv m1/n3 m3
+	machine_start 3
+	wait_until 30 raftctl -q -C m1 member promote n3
+	wait_until 30 raftctl -q -C m1 transfer n3
+	machine_start 2
+	raftctl -C m3 -W 30 put k v
+	wait_until 30 raftctl -q -C m2 -i 2 -c stale get k
+}
+
 @test "machines: status refuses addresses of two clusters, 65" {
 	local i list=''
 	free_ports 2

@@ -75,7 +75,7 @@ announce_sweep(struct node *n)
 }
 
 bool
-announce_hear(const struct resp_arg *member)
+announce_hear(const struct node *n, const struct resp_arg *member)
 {
 	char text[CLUSTER_ADDRESS_MAX + 32] = "", address[CLUSTER_ADDRESS_MAX];
 	uint64_t id;
@@ -85,6 +85,6 @@ announce_hear(const struct resp_arg *member)
 	memcpy(text, member->data, member->len);
 	if (cluster_parse_member(text, &id, address) == -1)
 		return false;
-	call_learn(id, address);
+	call_learn(n, id, address);
 	return true;
 }

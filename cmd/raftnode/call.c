@@ -27,11 +27,19 @@
 
 static struct {
 	uint64_t id;
+	raft_index members;	/* the list that this node had then */
 	char address[CLUSTER_ADDRESS_MAX];
 } learnt[CLUSTER_NODES_MAX];
 
+static raft_index
+members_index(const struct raft *r)
+{
+	return r->configuration_uncommitted_index != 0 ?
+	    r->configuration_uncommitted_index : r->configuration_committed_index;
+}
+
 void
-call_learn(uint64_t id, const char *address)
+call_learn(const struct node *n, uint64_t id, const char *address)
 {
 	static size_t oldest;
 	size_t i = 0;
@@ -41,26 +49,36 @@ call_learn(uint64_t id, const char *address)
 	if (i == CLUSTER_NODES_MAX)
 		i = oldest++ % CLUSTER_NODES_MAX;
 	learnt[i].id = id;
+	learnt[i].members = members_index(&n->raft);
 	(void)strlcpy(learnt[i].address, address, sizeof(learnt[i].address));
 }
 
-/* As the log has it, or else the cluster file, or else the node itself said. */
+/*
+ * As the log has it, or else the cluster file, or else the node itself said.  Its
+ * own word comes first until the members change here: the log may still have the
+ * address of a former member with that number.
+ */
 static const char *
 address_of(const struct node *n, uint64_t id)
 {
 	const struct raft_configuration *conf = &n->raft.configuration;
+	const char *said = "";
 	size_t i;
 
+	for (i = 0; i < CLUSTER_NODES_MAX; i++) {
+		if (learnt[i].id != id)
+			continue;
+		said = learnt[i].address;
+		if (learnt[i].members == members_index(&n->raft))
+			return said;
+	}
 	for (i = 0; i < conf->n; i++)
 		if (conf->servers[i].id == id)
 			return conf->servers[i].address;
 	for (i = 0; i < n->cluster.voters_cnt; i++)
 		if (n->cluster.voters[i] == id)
 			return n->cluster.addresses[i];
-	for (i = 0; i < CLUSTER_NODES_MAX; i++)
-		if (learnt[i].id == id)
-			return learnt[i].address;
-	return "";
+	return said;
 }
 
 static int

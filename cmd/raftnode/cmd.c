@@ -513,7 +513,8 @@ do_forwarded(struct conn *c, const struct resp_arg *argv, size_t argc)
 		buf_release(&b);
 		return;
 	}
-	if (argc == 2 && word(&argv[0], "ADDRESS") && announce_hear(&argv[1])) {
+	if (argc == 2 && word(&argv[0], "ADDRESS") &&
+	    announce_hear(c->node, &argv[1])) {
 		text_reply(c, "+OK\r\n");
 		return;
 	}

@@ -400,13 +400,14 @@ bool	call_send(struct call *c, const struct buf *questions);
 bool	call_ask(struct call *c, const char *word, uint64_t first,
 	    uint64_t second);
 size_t	call_unsent(const struct call *c);	/* bytes in the queue */
-/* The address to use while neither log nor cluster file has one. */
-void	call_learn(uint64_t id, const char *address);
+/* Where a node says that it listens; this node's log may be too old to know. */
+void	call_learn(const struct node *n, uint64_t id, const char *address);
 
 /* --- announce.c ---------------------------------------------------------- */
 
 void	announce_sweep(struct node *n);
-bool	announce_hear(const struct resp_arg *member);	/* "n4=tcp:HOST:PORT" */
+/* member: "n4=tcp:HOST:PORT" */
+bool	announce_hear(const struct node *n, const struct resp_arg *member);
 
 /* --- conn.c: clients, and other nodes that ask --------------------------- */
 
