@@ -735,15 +735,14 @@ f: new'
 	done
 }
 
-@test "partsim partition: unknown callers are refused as a group" {
+@test "partsim partition: says that it leaves unknown callers alone" {
 	up 3
-	local groups
-	for groups in '? n1' 'n1,? n2' 'primaries ?' 'one ?' 'bridge n1,n2,?'; do
-		run -64 partsim partition "$groups"
-		assert_match "$stderr" 'cut them by name'
-	done
-	run -0 partsim assert open all all
+	run -0 partsim partition 'n1,? n2'
+	assert_match "$output" 'groups=n1/n2/n3 ignored=\?$'
+	run -0 partsim log
+	assert_match "$output" 'partition n1 n2 n3 .*ignored.\?'
 	run -0 partsim partition n1 '# why not?'
+	assert_match "$output" 'groups=n1/n2,n3$'
 }
 
 @test "partsim partition: says when a link that it opens cannot listen again" {

@@ -147,9 +147,6 @@ parse_partition(struct parser *p)
 	if (shape == -1)
 		p->at--;
 	c->shape = shape == -1 ? NETCTL_GROUPS : (enum netctl_shape)shape;
-	if (strchr(c->rest, '?') != NULL)
-		return word_fail(p, "partition: unknown callers (?) are in no "
-		    "group; cut them by name, as in: cut ? n1");
 	if (c->shape == NETCTL_GROUPS || c->shape == NETCTL_PAIRS) {
 		c->list = c->words + p->at;
 		while ((word = word_peek(p)) != NULL && !is_option(word)) {

@@ -111,7 +111,8 @@ ordered(struct link_net *n, const char *list, size_t *order, struct answer *a)
 		len = strcspn(list, ",");
 		(void)strlcpy(name, list, len < sizeof(name) ? len + 1 :
 		    sizeof(name));
-		if ((b = node_find(n, name)) == NULL) {
+		if ((b = node_find(n, name)) == NULL ||
+		    b->index == LINK_UNKNOWN) {
 			answer_fail(a, EX_NOINPUT, "no node \"%s\"", name);
 			return -1;
 		}
@@ -302,6 +303,8 @@ verb_partition(struct link_net *n, const struct netctl *c, struct answer *a)
 	if (put_groups(n, &shown, group, groups, cut, '/') == 0 && groups > 0)
 		answer_result(a, "groups=%s", (char *)shown.data);
 	buf_release(&shown);
+	if (strchr(c->rest, '?') != NULL)
+		answer_result(a, "ignored=?");
 	if (put_partition(n, &line, c, order, group, groups, cut) == 0 &&
 	    put_modifiers(&line, c) == 0 && buf_put_byte(&line, '\0') == 0) {
 		(void)buf_put_byte(&a->result, '\0');
