@@ -312,3 +312,10 @@ ends_within() {
 	wait_until 5 grep -q 'replica-ignored from=n2' "$log"
 	run -69 put -i 2 -W 500ms k v
 }
+
+@test "cap-demo put: a request that was sent at the last moment may be done, 79" {
+	start_nodes 1
+	run -79 strace -o trace -e inject=sendto:delay_exit=300ms \
+	    cap-demo put -C d -W 0 -c eventual late v
+	run -0 cap-demo get -C d -c eventual late
+}

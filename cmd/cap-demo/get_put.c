@@ -40,19 +40,16 @@ static int
 ask(struct conn *c, const struct regwire_msg *q, struct regwire_msg *a,
     struct mono deadline)
 {
-	bool sent = false;
-	size_t used, len;
+	size_t used;
 	int rc;
 
+	/* A replica does nothing about a request that is not complete. */
 	conn_put(c, q);
-	len = c->out.len;
-	while (c->out.len > 0) {
-		if (conn_flush(c) == -1 || mono_passed(deadline))
-			return sent ? 0 : -1;
-		sent |= c->out.len < len;
-		if (c->out.len > 0)
-			wait_for(c, POLLOUT, deadline);
-	}
+	while ((rc = conn_flush(c)) == 0 && c->out.len > 0 &&
+	    !mono_passed(deadline))
+		wait_for(c, POLLOUT, deadline);
+	if (rc == -1 || c->out.len > 0)
+		return -1;
 	for (;;) {
 		if ((rc = conn_next(c, a, &used)) == 1)
 			return 1;
