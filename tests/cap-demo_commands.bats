@@ -145,3 +145,11 @@ same_load() {
 	wait_status 130
 	run -0 partsim -C idle assert open n1 n2
 }
+
+@test "cap-demo probe -J: writes that a store overwrote are not called lost" {
+	spawn_ready partsim -C idle up -n 2
+	run -2 cap-demo probe -C idle -J -W 100ms --node n1=a --node n2=b \
+	    --get "$file_get" --put "$file_put"
+	assert_match "$output" '"reconcile":null'
+	assert_match "$output" '"acked":[1-9].*"lost_unread":null,.*"undone":null,'
+}

@@ -152,6 +152,9 @@ sub writes {
 			    $_->{end} < $w->{start} } @others;
 		}
 	}
+	# Another store does not say which writes it overwrote.
+	@n{qw(current overwritten lost_read lost_unread unmeasured undone
+	    overtaken)} = () if $run->{job} eq "probe";
 	same("writes $j->{keys} $j->{level} $_", $j->{$_}, $n{$_}) for keys %n;
 }
 

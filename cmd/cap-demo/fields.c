@@ -64,13 +64,13 @@ const struct field fate_fields[] = {
 	{ "lost_read", "lost read", AT(fate, lost_read), 10, OURS, false },
 	{ "lost_unread", "lost unread", AT(fate, lost_unread), 11, OURS,
 	    false },
-	{ "unmeasured", NULL, AT(fate, unmeasured), 0, 0, false },
+	{ "unmeasured", NULL, AT(fate, unmeasured), 0, OURS, false },
 	{ "refused", "refused", AT(fate, refused), 7, OTHERS, false },
 	{ "unknown", "unknown", AT(fate, unknown), 7, BOTH, false },
 	{ "appeared", "came", AT(fate, appeared), 5, BOTH, false },
 	{ "revived", NULL, AT(fate, revived), 0, 0, false },
-	{ "undone", NULL, AT(fate, undone), 0, 0, false },
-	{ "overtaken", NULL, AT(fate, overtaken), 0, 0, false },
+	{ "undone", NULL, AT(fate, undone), 0, OURS, false },
+	{ "overtaken", NULL, AT(fate, overtaken), 0, OURS, false },
 	{ "unexpected", NULL, AT(fate, unexpected), 0, 0, false },
 	{ NULL, NULL, 0, 0, 0, false }
 };
@@ -111,7 +111,7 @@ void
 fields_head(FILE *f, const struct field *fields, int shown, bool html)
 {
 	for (; fields->name != NULL; fields++) {
-		if ((fields->shown & shown) == 0)
+		if (fields->head == NULL || (fields->shown & shown) == 0)
 			continue;
 		if (html)
 			fprintf(f, "<th>%s", fields->head);
@@ -127,7 +127,7 @@ fields_row(FILE *f, const struct field *fields, int shown, bool html,
 	char text[24];
 
 	for (; fields->name != NULL; fields++) {
-		if ((fields->shown & shown) == 0)
+		if (fields->head == NULL || (fields->shown & shown) == 0)
 			continue;
 		if (fields->time)
 			(void)show_ms(time_of(fields, of), text);
@@ -154,10 +154,12 @@ json_begin(const char *type)
 	return o;
 }
 
+/* null for NULL. */
 void
 json_text(struct json_object *o, const char *name, const char *value)
 {
-	json_object_object_add(o, name, json_object_new_string(value));
+	json_object_object_add(o, name, value == NULL ? NULL :
+	    json_object_new_string(value));
 }
 
 void
@@ -196,10 +198,13 @@ json_flag(struct json_object *o, const char *name, bool value)
 }
 
 void
-json_fields(struct json_object *o, const struct field *fields, const void *of)
+json_fields(struct json_object *o, const struct field *fields, int whose,
+    const void *of)
 {
 	for (; fields->name != NULL; fields++)
-		if (fields->time)
+		if (fields->shown == OURS && whose == OTHERS)
+			json_text(o, fields->name, NULL);
+		else if (fields->time)
 			json_ms(o, fields->name, time_of(fields, of));
 		else
 			json_count(o, fields->name, count_of(fields, of));

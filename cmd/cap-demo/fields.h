@@ -13,7 +13,8 @@
 
 #include "run.h"
 
-/* Whose results have a column for it; JSON has all. */
+/* Whose results have a column for it.  JSON has all fields, but those that are
+ * OURS alone are null for another store. */
 enum { OURS = 1, OTHERS = 2, BOTH = 3 };
 
 struct field {
@@ -42,7 +43,7 @@ void	json_decimal(struct json_object *o, const char *name, double value);
 void	json_ms(struct json_object *o, const char *name, int64_t ns);
 void	json_flag(struct json_object *o, const char *name, bool value);
 void	json_fields(struct json_object *o, const struct field *fields,
-	    const void *of);
+	    int whose, const void *of);
 void	json_end(struct json_object *o);	/* print and free it */
 
 #endif /* CMD_CAP_DEMO_FIELDS_H */

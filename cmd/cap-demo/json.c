@@ -21,7 +21,8 @@ print_run(const struct run *r)
 	json_ms(o, "heal_ms", r->heal_ns);
 	json_ms(o, "end_ms", r->end_ns);
 	json_ms(o, "timeout_ms", r->o->timeout_ns);
-	json_text(o, "reconcile", r->o->siblings ? "siblings" : "lww");
+	json_text(o, "reconcile", is_probe(r) ? NULL :
+	    r->o->siblings ? "siblings" : "lww");
 	json_end(o);
 }
 
@@ -33,18 +34,18 @@ print_cell(const struct cell *c, int phase, int side, int level)
 	json_text(o, "phase", phase_names[phase]);
 	json_text(o, "side", side_names[side]);
 	json_text(o, "level", level_names[level]);
-	json_fields(o, cell_fields, c);
+	json_fields(o, cell_fields, BOTH, c);
 	json_end(o);
 }
 
 static void
-print_fate(const struct fate *f, int class, int level)
+print_fate(const struct run *r, const struct fate *f, int class, int level)
 {
 	struct json_object *o = json_begin("writes");
 
 	json_text(o, "keys", class_names[class]);
 	json_text(o, "level", level_names[level]);
-	json_fields(o, fate_fields, f);
+	json_fields(o, fate_fields, is_probe(r) ? OTHERS : OURS, f);
 	json_end(o);
 }
 
@@ -57,7 +58,7 @@ print_rmw(const char *type, const struct rmw *m, int level)
 		return;
 	o = json_begin(type);
 	json_text(o, "level", level_names[level]);
-	json_fields(o, rmw_fields, m);
+	json_fields(o, rmw_fields, OURS, m);
 	json_end(o);
 }
 
@@ -166,7 +167,7 @@ show_json(const struct run *r, const struct results *res)
 	for (int k = 0; k < REGISTERS; k++)
 		for (int l = 0; l < LEVELS; l++)
 			if (judge_has_writes(&res->fates[k][l]))
-				print_fate(&res->fates[k][l], k, l);
+				print_fate(r, &res->fates[k][l], k, l);
 	for (int l = 0; l < LEVELS; l++) {
 		print_rmw("set", &res->sets[l], l);
 		print_rmw("counter", &res->counters[l], l);
