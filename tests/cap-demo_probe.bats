@@ -167,6 +167,6 @@ first() {
 	wait_until 60 dead "$spawned"
 	wait_status 2
 	assert_eq "$(json type=verdict level=strong summary <"$spawn_out")" \
-	    'No verdict on strong operations: no get succeeded after the partition at n3.'
+	    'No verdict on strong operations: a key could not be read after the partition at n3.'
 	assert_eq "$(json type=end converged <"$spawn_out")" 0
 }

@@ -183,3 +183,22 @@ setup() {
 	assert_eq "$(json type=verdict unanswered <out)" "$output"
 	figures h out
 }
+
+@test "cap-demo probe: gets that fail now and then are no difference" {
+	spawn_ready partsim -C d up -n 2
+	export PARTSIM_NET=$PWD/d
+	# The two keys take turns at failing, so no round of reads is complete.
+	run -2 probe_files eventual 'if [ $op$node = getn2 ]; then
+		echo >>$key.gets; name=${key%.*}
+		[ $((($(wc -l <$key.gets) + ${name#e}) % 2)) = 0 ] || exit 1
+	    fi' -W 0
+	assert_match "$output" 'all nodes returned the same in the end'
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: a key that cannot be read in the end is no difference, 2" {
+	start_net 2
+	run -2 probe_files eventual '[ $op$node${key%.*} != getn2e1 ] ||
+	    ! was_cut || exit 1'
+	assert_match "$output" 'a key could not be read after the partition at n2'
+}

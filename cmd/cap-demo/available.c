@@ -16,7 +16,7 @@ struct tally {				/* of one node, or of all */
 	struct outage_counts counts[OUTAGE_KINDS];
 	/* During the partition, without answers that healing may have helped. */
 	struct share sure[OUTAGE_KINDS];
-	struct share final;
+	uint32_t final_asked, final_read;	/* keys, bit = number */
 	bool found;			/* a value, before the partition */
 };
 
@@ -61,8 +61,10 @@ count_rec(const struct run *r, const struct rec *c, struct tally *t)
 	bool ok = judge_in_time(c);
 
 	t->found |= c->phase == BEFORE && judge_is_read(r, c) && c->value != 0;
-	if (c->phase == FINAL)
-		count(&t->final, ok);
+	if (c->phase == FINAL) {
+		t->final_asked |= 1U << c->key;
+		t->final_read |= (uint32_t)ok << c->key;
+	}
 	for (int i = 0; i < 2; i++) {
 		struct outage_counts *n = &t->counts[kinds[i]];
 
@@ -104,7 +106,7 @@ judge_node(const struct run *r, const struct tally *t, struct available *a,
 		a->no_gets |= bit;
 	if (!t->found)
 		a->no_values |= bit;
-	if (t->final.tried > 0 && t->final.ok == 0)
+	if (t->final_read != t->final_asked)
 		a->gone |= bit;
 	if (!kept_answering(t))
 		a->unasked |= bit;

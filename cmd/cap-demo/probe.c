@@ -60,20 +60,28 @@ works(struct run *r)
 	return good;
 }
 
-/* Do all nodes say the same? */
+/*
+ * Read every key at every node: do they all say the same?  A get that fails
+ * shows no difference, so the node's answer of an earlier round stands.
+ */
 static bool
 agree(struct run *r)
 {
-	size_t first = load_every(r, FINAL, false, FOREVER_NS);
-	bool same = true;
+	const struct rec *last[KEYS_MAX][PROBE_NODES_MAX + 1] = { { NULL } };
 
-	for (size_t i = first; i < r->recs_cnt; i++) {
-		const struct rec *c = &r->recs[i], *last = c - (i > first);
+	(void)load_every(r, FINAL, false, FOREVER_NS);
+	for (size_t i = 0; i < r->recs_cnt; i++) {
+		const struct rec *c = &r->recs[i];
 
-		same &= c->outcome == ABD_OK && (c->key != last->key ||
-		    c->stamp.hlc == last->stamp.hlc);
+		if (c->phase == FINAL && judge_answered(c))
+			last[c->key][c->node] = c;
 	}
-	return same;
+	for (size_t k = 0; k < r->keys_cnt; k++)
+		for (unsigned int i = 1; i <= r->net.cnt; i++)
+			if (last[k][i] == NULL ||
+			    last[k][i]->stamp.hlc != last[k][1]->stamp.hlc)
+				return false;
+	return true;
 }
 
 static void

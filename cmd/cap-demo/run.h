@@ -257,7 +257,7 @@ struct available {
 	uint32_t unasked;		/* too little to tell */
 	uint32_t no_puts, no_gets;	/* none succeeded before, either */
 	uint32_t no_values;		/* no get found a value before */
-	uint32_t gone;			/* no get succeeded at the end */
+	uint32_t gone;			/* a key could not be read at the end */
 	unsigned int base_puts;		/* that succeeded before, anywhere */
 	unsigned int base_asked, base_unanswered;
 };

@@ -172,7 +172,7 @@ add_reason(struct buf *b, const struct run *r, const struct results *res,
 	} else if (a->asked == 0) {
 		add(b, "nothing was asked during the partition");
 	} else if (crashed(r, a)) {
-		add(b, "no get succeeded after the partition at ");
+		add(b, "a key could not be read after the partition at ");
 		add_nodes(b, r, a->gone);
 	} else if (net_lifted(&r->net)) {
 		add(b, "another user of the net ended or changed the partition");
