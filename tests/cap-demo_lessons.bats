@@ -124,13 +124,18 @@ fits() {
 	assert_eq "$(json type=fit 'operation=strong write' b <out)" null
 }
 
-@test "cap-demo pacelc: a replica that is gone is 69" {
-	spawn cap-demo pacelc -C kept -W 2s --delays 0,5ms
-	wait_until 10 grep -qs s1 kept/n3/data/log
-	kill -KILL "$(pgrep -P "$spawned" -f -- '-i n3')"
-	wait_until 60 dead "$spawned"
-	wait_status 69
-	assert_match "$(cat "$spawn_err")" 'the replicas did not become equal'
+@test "cap-demo run, pacelc: a replica that is gone is 69" {
+	local verb
+	for verb in 'run -W 3s' 'pacelc -W 2s --delays 0,5ms'; do
+		# shellcheck disable=SC2086	# several words
+		spawn cap-demo $verb -C kept
+		wait_until 10 grep -qs s1 kept/n3/data/log
+		kill -KILL "$(pgrep -P "$spawned" -f -- '-i n3')"
+		wait_until 60 dead "$spawned"
+		wait_status 69
+		assert_match "$(cat "$spawn_err")" 'replica n3 ended during the run'
+		rm -r kept
+	done
 }
 
 @test "cap-demo run: an option that broke nothing says so" {

@@ -202,3 +202,11 @@ setup() {
 	    ! was_cut || exit 1'
 	assert_match "$output" 'a key could not be read after the partition at n2'
 }
+
+@test "cap-demo probe: a net that ends after healing leaves no result, 69" {
+	start_net 2
+	run -69 probe_files strong 'if was_cut && partsim -q assert open n1 n2; then
+		partsim -q quit
+	    fi' -r 20
+	assert_match "$stderr" 'the net stopped answering'
+}

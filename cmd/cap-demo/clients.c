@@ -454,6 +454,10 @@ clients_converge(struct run *r)
 	r->equal_digests = false;
 	while (!r->equal_digests && (now = run_now(r)) < limit) {
 		ask_digests(r, now);
+		for (unsigned int i = 1; i <= r->net.cnt; i++)
+			if (r->net.conns[i].fd == -1)
+				errx(EX_UNAVAILABLE, "replica n%u ended during "
+				    "the run, so there is no result", i);
 		while (!r->equal_digests &&
 		    (unsigned int)__builtin_popcount(answered) < r->net.cnt &&
 		    run_now(r) < now + NUM_NS_PER_S && run_now(r) < limit)

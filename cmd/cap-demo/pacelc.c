@@ -235,7 +235,7 @@ pacelc_main(struct options *o, char *operands[])
 	clients_wait_seen(&r);
 	sweep_all(&r, &s);
 	clients_converge(&r);
-	if (!r.equal_digests)		/* one that is gone waits for nobody */
+	if (!r.equal_digests)
 		errx(EX_UNAVAILABLE, "the replicas did not become equal after "
 		    "the load; -v shows why");
 	for (size_t d = 0; d < o->delays_cnt; d++)

@@ -195,7 +195,8 @@ void	clients_keys(struct run *r);
 /* Until all replicas see all: before that, strong operations are refused. */
 void	clients_wait_seen(struct run *r);
 void	clients_begin(struct run *r);	/* time begins */
-/* Ask all for their digests until they are equal, or it is hopeless. */
+/* Ask all for their digests until they are equal, or it is hopeless.  Exits if
+ * something other than the experiment has kept the replicas apart. */
 void	clients_converge(struct run *r);
 void	clients_end(void);
 
