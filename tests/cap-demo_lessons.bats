@@ -144,3 +144,12 @@ fits() {
 	run cap-demo -s 1 -W 400ms -c eventual --no-write-back --weak-writer
 	assert_match "$output" 'regular: nothing was judged.*writer: nothing was judged'
 }
+
+@test "cap-demo run --skew: the last one counts, and spoils the directory, 65" {
+	run cap-demo -q -C kept -W 400ms --skew n9=+1s --skew n1=+1h
+	assert_match "$status" '^[012]$'
+	assert_eq "$stderr" 'cap-demo: --skew: only the last one counts'
+	run -65 cap-demo -C kept -W 400ms
+	assert_match "$stderr" 'kept: the clocks of the replicas are ahead'
+	assert_eq "$output" ''
+}

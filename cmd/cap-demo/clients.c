@@ -470,6 +470,10 @@ clients_converge(struct run *r)
 		r->sync_bytes += infos[i].sync_bytes;
 		r->declined += infos[i].declined;
 	}
+	/* A replica's clock is kept in its log, and never goes back. */
+	if (r->declined > 0 && !(r->o->skew_node != 0 && r->o->has_max_skew))
+		errx(EX_DATAERR, "%s: the clocks of the replicas are ahead, as "
+		    "after a run with --skew; use another directory", r->net.dir);
 }
 
 static bool
