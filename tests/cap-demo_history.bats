@@ -92,9 +92,12 @@ load cap-demo
 }
 
 @test "cap-demo run -C: what the run before left is not this one's" {
-	cap-demo -q -C kept -c strong -W 1s -s 1 || [ $? -le 2 ]
+	mkdir kept
+	cap-demo -q -C kept -c strong -W 1s -s 1 --history kept/strong.tsv ||
+	    [ $? -le 2 ]
 	cap-demo -J -C kept -c strong -W 1s -s 1 >out || [ $? -le 2 ]
 	assert_eq "$(json type=verdict lincheck <out)" linearizable
+	[ -s kept/strong.tsv ]
 }
 
 @test "cap-demo run: writes that could not be read at the end are not called lost" {

@@ -2,6 +2,7 @@
  * history: write down what was asked and answered, and let lincheck judge it.
  */
 
+#include <sys/mman.h>
 #include <sys/wait.h>
 
 #include <err.h>
@@ -33,6 +34,19 @@ history_close(FILE *f, const char *path)
 
 	if (!whole || fclose(f) == EOF)
 		err(EX_IOERR, "%s: not all of it could be written", path);
+}
+
+/* A file of --history; its path becomes the caller's. */
+static FILE *
+open_history(const struct run *r, const char *suffix, char **path)
+{
+	FILE *f;
+
+	if (asprintf(path, "%s%s", r->o->history, suffix) == -1)
+		err(EX_OSERR, NULL);
+	if ((f = fsdur_output(*path)) == NULL)
+		err(exit_status_made(errno), "%s", *path);
+	return f;
 }
 
 static void
@@ -113,12 +127,8 @@ history_operations(const struct run *r)
 	static const char *const outcomes[] = { [ABD_OK] = "ok",
 	    [ABD_REFUSED] = "refused", [ABD_UNKNOWN] = "unknown" };
 	char *path;
-	FILE *f;
+	FILE *f = open_history(r, ".operations", &path);
 
-	if (asprintf(&path, "%s.operations", r->o->history) == -1)
-		err(EX_OSERR, NULL);
-	if ((f = fsdur_output(path)) == NULL)
-		err(exit_status_made(errno), "%s", path);
 	fputs("due\tstart\tend\tclient\tnode\tside\tphase\tlevel\tf\tkey\t"
 	    "value\toutcome\trounds\tsiblings\toverwritten\tstamp\n", f);
 	for (size_t i = 0; i < r->recs_cnt; i++) {
@@ -167,49 +177,30 @@ take_words(struct judged *j)
 	}
 }
 
-/* With in, also open it to be read from the start. */
-static unsigned int
-write_history(const struct run *r, enum history which, const char *file,
-    int *in)
-{
-	FILE *f = fsdur_output(file);
-	unsigned int cnt;
-
-	if (f == NULL)
-		err(exit_status_made(errno), "%s", file);
-	if (in != NULL && (*in = open(file, O_RDONLY | O_CLOEXEC)) == -1)
-		err(exit_status(errno), "%s", file);
-	/* Nothing stays in a net or a directory but what --history asks for. */
-	if (which == OF_PLAIN || r->o->history == NULL)
-		(void)unlink(file);
-	cnt = put_history(r, f, which);
-	history_close(f, file);
-	return cnt;
-}
-
-/* Write that history there and run lincheck on it. */
+/* Let lincheck judge that history, whatever becomes of the user's copy. */
 static void
-check_one(struct run *r, enum history which, const char *file,
-    struct judged *j)
+check_one(struct run *r, enum history which, struct judged *j)
 {
 	char *path = net_program("lincheck");
-	char *argv[] = { path, NULL };	/* a name could be one of its options */
+	char *argv[] = { path, NULL };
 	struct child_fd streams[2] = { { .its = STDIN_FILENO },
 	    { .its = STDOUT_FILENO } };
 	struct child_plan plan = { .argv = argv, .fds = streams, .fds_cnt = 2,
 	    .on_death = SIGTERM };
-	int fds[2], in, status;
+	int fds[2], in = memfd_create("history", MFD_CLOEXEC), status;
+	FILE *f = in == -1 ? NULL : fdopen(in, "w");
 	ssize_t got;
 	pid_t pid;
 
-	j->ops = write_history(r, which, file, &in);
-	if (pipe2(fds, O_CLOEXEC) == -1)
-		err(EX_OSERR, "pipe");
+	if (f == NULL || pipe2(fds, O_CLOEXEC) == -1)
+		err(EX_OSERR, "the history");
+	j->ops = put_history(r, f, which);
+	if (fflush(f) == EOF || ferror(f) || lseek(in, 0, SEEK_SET) == -1)
+		err(EX_OSERR, "the history");
 	streams[0].ours = in;
 	streams[1].ours = fds[1];
 	if ((pid = child_start(&plan)) <= 0)
 		err(EX_SOFTWARE, "%s", path);
-	(void)close(in);
 	(void)close(fds[1]);
 	do {
 		if (signal_caught != 0)
@@ -223,46 +214,43 @@ check_one(struct run *r, enum history which, const char *file,
 	(void)close(fds[0]);
 	while (waitpid(pid, &status, 0) == -1 && errno == EINTR)
 		;
+	(void)fclose(f);		/* not earlier: it may move the offset */
 	if (buf_put_byte(&j->text, '\0') == -1)
 		err(EX_OSERR, NULL);
 	take_words(j);
 	j->status = child_shell_status(status);
 	if (j->status > 2)
-		errx(EX_SOFTWARE, "lincheck cannot read %s", file);
+		errx(EX_SOFTWARE, "lincheck failed with status %d", j->status);
+	free(path);
+}
+
+static void
+keep_history(const struct run *r, enum history which, const char *suffix)
+{
+	char *path;
+	FILE *f = open_history(r, suffix, &path);
+
+	(void)put_history(r, f, which);
+	history_close(f, path);
 	free(path);
 }
 
 void
 history_judge(struct run *r, struct results *res)
 {
-	struct judged *judged = res->judged;
-	char *strong, *other, *plain;
-
-	if (asprintf(&strong, "%s%s", r->o->history != NULL ? r->o->history :
-	    r->net.dir, r->o->history != NULL ? "" : "/strong.tsv") == -1 ||
-	    asprintf(&other, "%s%s", r->o->history != NULL ? r->o->history :
-	    r->net.dir, r->o->history != NULL ? ".eventual" :
-	    "/eventual.tsv") == -1 ||
-	    asprintf(&plain, "%s/plain.tsv", r->net.dir) == -1)
-		err(EX_OSERR, NULL);
-	for (int l = 0; l < LEVELS; l++)
-		judged[l].status = -1;
-	res->plain.status = -1;
-	/* A level that was not asked for has no history, and none of an earlier
-	 * run either. */
-	if (r->o->level != LEVEL_EVENTUAL)
-		check_one(r, OF_STRONG, strong, &judged[REGWIRE_STRONG]);
-	else if (r->o->history != NULL)
-		(void)write_history(r, OF_STRONG, strong, NULL);
-	if (r->o->level != LEVEL_STRONG)
-		check_one(r, OF_EVENTUAL, other, &judged[REGWIRE_EVENTUAL]);
-	else if (r->o->history != NULL)
-		(void)write_history(r, OF_EVENTUAL, other, NULL);
-	if (r->o->weak_writer)
-		check_one(r, OF_PLAIN, plain, &res->plain);
-	if (r->o->history != NULL)
+	/* Even of a level that was not asked: an earlier run's must not stay. */
+	if (r->o->history != NULL) {
+		keep_history(r, OF_STRONG, "");
+		keep_history(r, OF_EVENTUAL, ".eventual");
 		history_operations(r);
-	free(strong);
-	free(other);
-	free(plain);
+	}
+	for (int l = 0; l < LEVELS; l++)
+		res->judged[l].status = -1;
+	res->plain.status = -1;
+	if (r->o->level != LEVEL_EVENTUAL)
+		check_one(r, OF_STRONG, &res->judged[REGWIRE_STRONG]);
+	if (r->o->level != LEVEL_STRONG)
+		check_one(r, OF_EVENTUAL, &res->judged[REGWIRE_EVENTUAL]);
+	if (r->o->weak_writer)
+		check_one(r, OF_PLAIN, &res->plain);
 }
