@@ -25,10 +25,11 @@ yes='true {key} {value}'
 @test "cap-demo probe: what was left out is counted, and an empty line may be a value" {
 	spawn_ready partsim -C idle up -n 2
 	local probe=(cap-demo probe -C idle -J -W 2s --node n1=a --node n2=b)
-	"${probe[@]}" -r 200 --timeout 20s \
+	"${probe[@]}" -r 200 --timeout 20s --report r.html \
 	    --put 'sh -c "echo {value} >>{key}; exec sleep 1"' \
 	    --get "sh -c '$file_get; exec sleep 1'" >out || [ $? -le 2 ]
 	[ "$(json type=end skipped <out)" -gt 50 ]
+	grep "$(json type=end skipped <out) more operations could not" r.html
 	"${probe[@]}" --put "$yes" --get 'sh -c echo {key}' >out || [ $? -eq 2 ]
 	assert_match "$(json type=verdict anomaly <out)" 'stale read'
 	"${probe[@]}" --put "$yes" --get 'sh -c echo {key}' --keep-empty >out || [ $? -eq 2 ]

@@ -52,7 +52,8 @@ load cap-demo
 }
 
 @test "cap-demo run --skew: what came later loses to a fast clock" {
-	run -1 cap-demo -s 20 -W 3s --skew n1=+5s
+	run -1 cap-demo -s 20 -W 3s --skew n1=+5s --report r.html
+	grep -e '^--skew: the newest stamp wins' r.html
 	assert_match "$output" '--skew: .* [1-9][0-9]* acknowledged writes'
 	# Its entries are declined where such a clock is not believed.
 	run cap-demo -J -s 20 -W 2s --skew n1=+5s --max-skew 1s

@@ -103,7 +103,8 @@ setup() {
 	local name
 	for name in n3 n4 n5; do partsim -q node $name; done
 	run -0 probe_files strong '[ $node = n2 ] || ! is_cut || exit 1' \
-	    -p 'n1,n3 n2,n4,n5'
+	    -p 'n1,n3 n2,n4,n5' --report r.html
+	grep ' n3&gt;n4 0' r.html
 	assert_match "$output" 'but n1 \(minority side\) stopped answering'
 	assert_match "$output" ' during majority strong .* n3>n4 0 '
 }
@@ -209,4 +210,12 @@ setup() {
 		partsim -q quit
 	    fi' -r 20
 	assert_match "$stderr" 'the net stopped answering'
+}
+
+@test "cap-demo probe: a refused write that is read is in the first lines, 1" {
+	spawn_ready partsim -C d up -n 2
+	run -1 probe_files eventual '[ $op$node != putn1 ] ||
+	    { echo $value >$key.kept; exit 3; }
+	    [ $op = put ] || files=$key.kept' -C d -W 0 --fail-status 3
+	assert_match "$output" '^[^.]*[.] [0-9]+ refused writes were read: a status'
 }

@@ -26,6 +26,8 @@ begin(struct plot *p, const struct run *r, const char *name, const char *y)
 {
 	plot_begin(p, name, "seconds since the start", y);
 	plot_put(p, "set xrange [0:%.3f]\n", seconds(r->end_ns));
+	if (r->healed_ns == -1)
+		return;
 	plot_put(p, "set object 1 rect from %.3f, graph 0 to %.3f, graph 1 fc "
 	    "rgb '#f6e7d8' fs solid noborder behind\n", seconds(r->cut_ns),
 	    seconds(r->heal_ns));

@@ -276,6 +276,8 @@ probe_main(struct options *o, char *operands[])
 		while (!(r.equal_digests = agree(&r)) &&
 		    try_again(&r, deadline))
 			;
+	} else {
+		r.cut_ns = r.heal_ns = r.end_ns = run_now(&r);
 	}
 	free(cut);
 	return experiment_end(&r, conclude);

@@ -150,7 +150,7 @@ put_verdicts(FILE *f, const struct run *r, const struct results *res)
 	}
 }
 
-/* What lincheck said, and what was asked. */
+/* In the words of the terminal, so that the two cannot disagree. */
 static void
 put_details(FILE *f, const struct run *r, const struct results *res)
 {
@@ -160,7 +160,8 @@ put_details(FILE *f, const struct run *r, const struct results *res)
 
 	if (m == NULL)
 		err(EX_OSERR, NULL);
-	show_verdicts(m, res);
+	show_missed(m, r, res);
+	show_findings(m, r, res);
 	if (is_probe(r))
 		show_commands(m, r->o);
 	if (fclose(m) == EOF)
@@ -193,25 +194,6 @@ report_end(const struct options *o, FILE *f)
 	history_close(f, o->report);
 }
 
-static void
-put_end(FILE *f, const struct run *r, const struct results *res)
-{
-	char a[24];
-
-	fprintf(f, "<p>The partition held up %s. ", res->bit ? "traffic on "
-	    "every link that it cut" : "no traffic, so this run proves "
-	    "nothing");
-	if (is_probe(r))
-		fprintf(f, "In the end the nodes %s the same.", res->converged ?
-		    "returned" : "did not return");
-	else if (!res->converged)
-		fputs("The replicas did not become equal after healing.", f);
-	else if (r->converged_ns >= 0)
-		fprintf(f, "The replicas were equal %s after healing.",
-		    show_ms(r->converged_ns, a));
-	fputs("</p>\n", f);
-}
-
 void
 report_write(const struct run *r, const struct results *res)
 {
@@ -223,7 +205,7 @@ report_write(const struct run *r, const struct results *res)
 	    "replicas, last writer wins");
 	put_escaped(f, r->o->shape);
 	fputs("</b> (", f);
-	put_escaped(f, r->net.groups);
+	put_escaped(f, r->healed_ns == -1 ? "not made" : r->net.groups);
 	fprintf(f, ") from %.1f s to %.1f s of %.1f s, %g operations a second,"
 	    " seed %" PRIu64 ".</p>\n", (double)r->cut_ns / 1e9,
 	    (double)r->heal_ns / 1e9, (double)r->end_ns / 1e9, r->o->rate,
@@ -232,6 +214,5 @@ report_write(const struct run *r, const struct results *res)
 	put_cells(f, res);
 	put_fates(f, r, res);
 	put_details(f, r, res);
-	put_end(f, r, res);
 	report_end(r->o, f);
 }

@@ -385,7 +385,10 @@ void	show_progress_end(void);
 
 void	show_text(const struct run *r, const struct results *res);
 void	show_json(const struct run *r, const struct results *res);
-void	show_verdicts(FILE *f, const struct results *res);
+/* Operations that were answered too late, or not started. */
+void	show_missed(FILE *f, const struct run *r, const struct results *res);
+/* The cut links, whether the nodes became equal, verdicts, and lessons. */
+void	show_findings(FILE *f, const struct run *r, const struct results *res);
 void	show_commands(FILE *f, const struct options *o);	/* of probe */
 
 /* Can what is asked for be drawn, and be written? */

@@ -68,7 +68,7 @@ show_counterexample(FILE *f, const struct judged *j)
 	}
 }
 
-void
+static void
 show_verdicts(FILE *f, const struct results *res)
 {
 	for (int l = 0; l < LEVELS; l++) {
@@ -132,17 +132,8 @@ show_head(const struct run *r)
 	    num_format_duration(o->timeout_ns, d, sizeof(d)));
 }
 
-/* The load was lighter than asked for. */
-static void
-show_skipped(const struct run *r)
-{
-	if (r->skipped > 0)
-		printf("%zu more operations could not be started in time; try "
-		    "a lower rate (-r)\n", r->skipped);
-}
-
-static void
-show_late(const struct results *res)
+void
+show_missed(FILE *f, const struct run *r, const struct results *res)
 {
 	unsigned int late = 0;
 
@@ -150,8 +141,11 @@ show_late(const struct results *res)
 		for (int l = 0; l < LEVELS; l++)
 			late += res->cells[DURING][s][l].late;
 	if (late > 0)
-		printf("%u of the unknown operations were answered, but only "
-		    "after healing\n", late);
+		fprintf(f, "%u of the unknown operations were answered, but "
+		    "only after healing\n", late);
+	if (r->skipped > 0)
+		fprintf(f, "%zu more operations could not be started in time; "
+		    "try a lower rate (-r)\n", r->skipped);
 }
 
 static void
@@ -232,9 +226,6 @@ show_fate(const struct run *r, const struct fate *f)
 		    "were undone by an eventual one" },
 		{ is_probe(r) ? 0 : f->overtaken, "lost to a write "
 		    "acknowledged before they began" },
-		{ f->unexpected, is_probe(r) ? "refused writes were read: a "
-		    "status of --fail-status proves nothing" : "refused writes "
-		    "were read: this is a bug" },
 	};
 
 	for (size_t i = 0; i < sizeof(notes) / sizeof(*notes); i++)
@@ -297,51 +288,51 @@ show_sessions(const struct results *res)
 /* --- the net ------------------------------------------------------------- */
 
 static void
-show_proof(const struct run *r, const struct results *res)
+show_proof(FILE *f, const struct run *r, const struct results *res)
 {
 	char buf[24];
 	unsigned int n = 0;
 
-	fputs("\ncut links, bytes held:", stdout);
+	fputs("\ncut links, bytes held:", f);
 	for (size_t i = 0; i < r->net.proofs_cnt; i++) {
 		const struct link_proof *p = &r->net.proofs[i];
 
 		if (!p->blocked)
 			continue;
 		if (n++ % 4 == 3)
-			fputs("\n ", stdout);
-		printf(" %s>%s %s", p->from_name, p->to_name,
+			fputs("\n ", f);
+		fprintf(f, " %s>%s %s", p->from_name, p->to_name,
 		    num_format_size(p->held + p->dropped, buf, sizeof(buf)));
 	}
-	puts(n == 0 ? " none" : "");
+	fputs(n == 0 ? " none\n" : "\n", f);
 	if (!res->bit)
-		puts("the partition held up no traffic, so this run proves "
-		    "nothing");
+		fputs("the partition held up no traffic, so this run proves "
+		    "nothing\n", f);
 }
 
 static void
-show_converged(const struct run *r, const struct results *res)
+show_converged(FILE *f, const struct run *r, const struct results *res)
 {
 	char a[24], b[24];
 
 	if (is_probe(r)) {
-		puts(res->converged ? "all nodes returned the same in the end" :
-		    "the nodes did not return the same in the end");
+		fprintf(f, "%s the same in the end\n", res->converged ?
+		    "all nodes returned" : "the nodes did not return");
 		return;
 	}
 	if (!res->converged)
-		puts("the replicas did NOT become equal after healing");
+		fputs("the replicas did NOT become equal after healing\n", f);
 	else if (r->converged_ns >= 0)
-		printf("replicas equal %s after healing, %s sent to "
+		fprintf(f, "replicas equal %s after healing, %s sent to "
 		    "reconcile\n", show_ms(r->converged_ns, a),
 		    num_format_size(r->sync_bytes, b, sizeof(b)));
 	else
-		printf("replicas equal at the end, %s sent to reconcile\n",
+		fprintf(f, "replicas equal at the end, %s sent to reconcile\n",
 		    num_format_size(r->sync_bytes, b, sizeof(b)));
 	if (res->siblings_max > 1)
-		printf("up to %u siblings of one key\n", res->siblings_max);
+		fprintf(f, "up to %u siblings of one key\n", res->siblings_max);
 	if (r->declined > 0)
-		printf("%" PRIu64 " entries declined for a clock too far "
+		fprintf(f, "%" PRIu64 " entries declined for a clock too far "
 		    "ahead\n", r->declined);
 }
 
@@ -356,25 +347,25 @@ finding(const struct judged *j)
 
 /* What an option broke, by its name. */
 static void
-show_lesson(const struct run *r, const struct results *res)
+show_lesson(FILE *f, const struct run *r, const struct results *res)
 {
 	const struct options *o = r->o;
 	const char *found = finding(&res->judged[REGWIRE_STRONG]);
 
 	if (o->amnesia && !r->erased)
-		printf("--amnesia: no replica was erased, because the partition "
-		    "has no majority side\n");
+		fprintf(f, "--amnesia: no replica was erased, because the "
+		    "partition has no majority side\n");
 	else if (o->amnesia)
-		printf("--amnesia: replicas forgot what they had acknowledged, "
-		    "so majorities no longer\n  meet: %s\n", found);
+		fprintf(f, "--amnesia: replicas forgot what they had "
+		    "acknowledged, so majorities no longer\n  meet: %s\n", found);
 	if (o->no_write_back)
-		printf("--no-write-back: reads do not publish what they saw, "
-		    "so the register is only\n  regular: %s\n", found);
+		fprintf(f, "--no-write-back: reads do not publish what they "
+		    "saw, so the register is only\n  regular: %s\n", found);
 	if (o->weak_writer) {
-		printf("--weak-writer: a key is as strong as its weakest "
+		fprintf(f, "--weak-writer: a key is as strong as its weakest "
 		    "writer: %s\n", res->plain.status == 0 ?
 		    "no violation this time" : finding(&res->plain));
-		show_counterexample(stdout, &res->plain);
+		show_counterexample(f, &res->plain);
 	}
 	if (o->skew_node != 0) {
 		unsigned int lost = 0;
@@ -382,10 +373,22 @@ show_lesson(const struct run *r, const struct results *res)
 		for (int k = 0; k < REGISTERS; k++)
 			for (int l = 0; l < LEVELS; l++)
 				lost += res->fates[k][l].overtaken;
-		printf("--skew: the newest stamp wins, not the latest write: "
-		    "%u acknowledged writes\n  lost to one that was "
+		fprintf(f, "--skew: the newest stamp wins, not the latest "
+		    "write: %u acknowledged writes\n  lost to one that was "
 		    "acknowledged before they began\n", lost);
 	}
+}
+
+void
+show_findings(FILE *f, const struct run *r, const struct results *res)
+{
+	if (r->healed_ns != -1) {	/* there was a partition */
+		show_proof(f, r, res);
+		show_converged(f, r, res);
+	}
+	putc('\n', f);
+	show_verdicts(f, res);
+	show_lesson(f, r, res);
 }
 
 void
@@ -395,8 +398,7 @@ show_text(const struct run *r, const struct results *res)
 	putchar('\n');
 	show_head(r);
 	show_cells(res);
-	show_late(res);
-	show_skipped(r);
+	show_missed(stdout, r, res);
 	show_stale(res);
 	show_refusals(res);
 	show_fates(r, res);
@@ -404,11 +406,5 @@ show_text(const struct run *r, const struct results *res)
 		show_rmw(res);
 		show_sessions(res);
 	}
-	if (r->healed_ns != -1) {	/* there was a partition */
-		show_proof(r, res);
-		show_converged(r, res);
-	}
-	putchar('\n');
-	show_verdicts(stdout, res);
-	show_lesson(r, res);
+	show_findings(stdout, r, res);
 }
