@@ -138,6 +138,15 @@ setup() {
 	assert_match "$output" 'another user of the net ended or changed'
 }
 
+@test "cap-demo probe: no verdict when its partition was open for a while" {
+	start_net 2
+	run -2 probe_files strong 'if is_cut && [ $(wc -l <asked) -gt 10 ] &&
+	    mkdir once; then
+		partsim -q heal; cap-demo put -C d k v; partsim -q partition n1
+	    fi; ! was_cut || echo >>asked' -r 20
+	assert_match "$output" 'another user of the net ended or changed'
+}
+
 @test "cap-demo probe: traffic that the user holds up proves no partition" {
 	start_net 2
 	partsim -q node n3

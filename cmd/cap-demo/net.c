@@ -328,12 +328,15 @@ since_cut(struct net *n, struct link_proof *p)
 		    strcmp(old->to_name, p->to_name) != 0)
 			continue;
 		p->was_blocked = old->blocked;
-		p->lifted = old->ours && !p->blocked;
-		old->ours = p->blocked && !old->blocked;
 		p->held -= old->held;
 		p->carried -= old->carried;
 		p->dropped -= old->dropped;
 		p->deferred -= old->deferred;
+		p->lifted = old->ours && (!p->blocked || p->carried > 0);
+		old->ours = p->blocked && !old->blocked;
+		/* What it carried until the cut was in force is no leak. */
+		if (old->ours)
+			old->carried += p->carried;
 	}
 }
 

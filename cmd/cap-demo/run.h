@@ -66,7 +66,7 @@ struct link_proof {
 	char from_name[40], to_name[40];
 	bool registered;		/* from has a process that lives */
 	bool ours;			/* in old: our partition blocked it */
-	bool lifted;			/* and it is open again */
+	bool lifted;			/* and it was open since */
 	bool blocked;
 	bool was_blocked;		/* before our partition, too */
 };
