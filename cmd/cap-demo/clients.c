@@ -473,7 +473,8 @@ clients_converge(struct run *r)
 	/* A replica's clock is kept in its log, and never goes back. */
 	if (r->declined > 0 && !(r->o->skew_node != 0 && r->o->has_max_skew))
 		errx(EX_DATAERR, "%s: the clocks of the replicas are ahead, as "
-		    "after a run with --skew; use another directory", r->net.dir);
+		    "after a run with --skew; use another directory",
+		    r->net.dir);
 }
 
 static bool

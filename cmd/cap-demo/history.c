@@ -214,7 +214,7 @@ check_one(struct run *r, enum history which, struct judged *j)
 	(void)close(fds[0]);
 	while (waitpid(pid, &status, 0) == -1 && errno == EINTR)
 		;
-	(void)fclose(f);		/* not earlier: it may move the offset */
+	(void)fclose(f);	/* not earlier: it may move the offset */
 	if (buf_put_byte(&j->text, '\0') == -1)
 		err(EX_OSERR, NULL);
 	take_words(j);
@@ -238,7 +238,7 @@ keep_history(const struct run *r, enum history which, const char *suffix)
 void
 history_judge(struct run *r, struct results *res)
 {
-	/* Even of a level that was not asked: an earlier run's must not stay. */
+	/* All files are written, so that none of an earlier run stays. */
 	if (r->o->history != NULL) {
 		keep_history(r, OF_STRONG, "");
 		keep_history(r, OF_EVENTUAL, ".eventual");

@@ -357,7 +357,8 @@ show_lesson(FILE *f, const struct run *r, const struct results *res)
 		    "partition has no majority side\n");
 	else if (o->amnesia)
 		fprintf(f, "--amnesia: replicas forgot what they had "
-		    "acknowledged, so majorities no longer\n  meet: %s\n", found);
+		    "acknowledged, so majorities no longer\n  meet: %s\n",
+		    found);
 	if (o->no_write_back)
 		fprintf(f, "--no-write-back: reads do not publish what they "
 		    "saw, so the register is only\n  regular: %s\n", found);

@@ -258,9 +258,9 @@ judge_sentence(const struct run *r, const struct results *res, int level)
 	add_verdict(&b, r, res, level);
 	for (int k = 0; k < REGISTERS; k++)
 		unexpected += res->fates[k][level].unexpected;
-	if (unexpected > 0 && buf_printf(&b, " %u refused writes were read: %s.",
-	    unexpected, is_probe(r) ? "a status of --fail-status proves nothing" :
-	    "this is a bug") == -1)
+	if (unexpected > 0 && buf_printf(&b, " %u refused writes were read: "
+	    "%s.", unexpected, is_probe(r) ? "a status of --fail-status proves "
+	    "nothing" : "this is a bug") == -1)
 		err(EX_OSERR, NULL);
 	if (is_probe(r) && a->no_puts != 0 && a->base_puts > 0) {
 		add(&b, " Puts at ");
