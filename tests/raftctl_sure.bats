@@ -304,6 +304,24 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	assert_match "$(cat "$spawn_err")" '500 keys are deleted'
 }
 
+# The pipe is full when the signal comes, and its reader goes on afterwards.
+@test "tail: a signal does not cut a record" {
+	local len
+	cluster 1
+	mkfifo pipe
+	full() { grep -q pipe_w "/proc/$spawned/wchan"; }
+	for len in 999 99999; do
+		from=$(($(raftctl tail | wc -l) + 1))
+		seq -f "%0$len.f" $((2000000 / len)) | raftctl propose
+		spawn sh -c 'exec raftctl tail -f -r "$1" >pipe' - "$from"
+		exec 8<pipe
+		wait_until 30 full
+		kill -TERM "$spawned"
+		assert_eq "$(awk '{ print length }' <&8 | sort -u)" "$len"
+		wait_status 143
+	done
+}
+
 @test "load: says so when others wrote meanwhile, 79" {
 	local key='{"key":"a","value":"1"}' ends='{"key":"b","value":"","ttl_ms":1}'
 	dump=$'{"raft_dump":1,"rev":1}\n'$key$'\n'$ends$'\n{"keys":2}'

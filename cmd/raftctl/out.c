@@ -3,8 +3,10 @@
 #include <err.h>
 #include <errno.h>
 #include <json-c/json.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdio_ext.h>
 #include <string.h>
 
 #include "column.h"
@@ -41,16 +43,37 @@ ctl_must(int rc)
 		err(EX_OSERR, NULL);
 }
 
+static void
+put(const struct buf *b)
+{
+	if (b->len > 0 && fwrite(b->data, 1, b->len, stdout) != b->len)
+		ctl_stdout_failed();
+}
+
+/*
+ * A reader takes half a record at the end of its input for a whole one, so no
+ * signal may end us within a record.  A pipe takes up to PIPE_BUF bytes at once
+ * or not at all; during a longer record, signals wait.
+ */
 void
 ctl_record(const struct ctl *c, const struct buf *record)
 {
 	static struct buf b;
+	sigset_t before;
 
 	b.len = 0;
 	if (frame_put(&c->how, &b, record->data, record->len) == -1)
 		err(EX_OSERR, NULL);
-	if (b.len > 0 && fwrite(b.data, 1, b.len, stdout) != b.len)
-		ctl_stdout_failed();
+	if (__fpending(stdout) + b.len > PIPE_BUF)
+		ctl_flush();
+	if (b.len <= PIPE_BUF) {
+		put(&b);
+		return;
+	}
+	ctl_block(&before);
+	put(&b);
+	ctl_flush();
+	(void)sigprocmask(SIG_SETMASK, &before, NULL);
 }
 
 void
