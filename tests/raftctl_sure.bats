@@ -198,6 +198,30 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	assert_eq "$output" 1
 }
 
+# The machine sleeps for an hour after the request.  The cluster would take the same
+# request for a new one, and say that the key exists.
+@test "cas: is not sent again when the cluster has forgotten it, 79" {
+	! sanitized || skip 'it is loaded first'
+	cat >clock.c <<'C'
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+int clock_gettime(clockid_t id, struct timespec *t)
+{
+	struct stat st;
+	long rc = syscall(SYS_clock_gettime, id, t);
+	if (id == CLOCK_BOOTTIME && stat("asked", &st) == 0 && st.st_size > 0)
+		t->tv_sec += 3600;
+	return (int)rc;
+}
+C
+	${CC:-cc} -shared -fPIC -o clock.so clock.c
+	fake_node '' '$-1'
+	run -79 env LD_PRELOAD="$PWD/clock.so" raftctl -W 30d cas -a k v
+	assert_eq "$(wc -l <asked)" 1
+}
+
 # As while a password is changed: one node has the old one still.
 @test "raftctl: a node with another password neither ends it nor is a proof" {
 	local here i

@@ -37,6 +37,7 @@
 #define FAIR_NS		(NUM_NS_PER_S / 2)
 #define SOON_NS		(2 * NUM_NS_PER_S)
 #define GREET_NS	NUM_NS_PER_S	/* on other machines */
+#define REPEAT_NS	(55 * 60 * NUM_NS_PER_S)	/* a session lasts an hour */
 
 void
 words_add_bytes(struct words *w, const void *data, size_t len)
@@ -570,6 +571,7 @@ ask(struct ctl *c, const struct words *w, bool write, int64_t longer_ns)
 	struct mono deadline = mono_after(c->wait_ns);
 	struct mono tell = c->quiet ? MONO_NEVER : mono_after(NUM_NS_PER_S);
 	redisReply *r, *last = NULL;
+	int64_t first_ns = 0;		/* the first try that may have arrived */
 	bool maybe = false;
 
 	ctl_stop_if_caught();
@@ -577,6 +579,10 @@ ask(struct ctl *c, const struct words *w, bool write, int64_t longer_ns)
 		int64_t limit = c->wait_ns == 0 ? c->try_ns : mono_left_ns(
 		    deadline);
 
+		if (!maybe)
+			first_ns = boot_now_ns();
+		else if (boot_now_ns() - first_ns > REPEAT_NS)
+			give_up(c, maybe, last);
 		r = ctl_try(c, w, mono_after(limit), c->try_ns, &maybe);
 		maybe = write && (maybe || (r != NULL &&
 		    ctl_error_is(r, "UNKNOWN")));
