@@ -246,6 +246,15 @@ C
 	run -77 raftctl -C "$here" --password-file none put a 9
 }
 
+@test "lock: a password from a pipe is good for every connection" {
+	free_ports 1
+	echo secret >password
+	cluster 1 -a "tcp:127.0.0.1:$port" --password-file password
+	run -0 raftctl -C "tcp:127.0.0.1:$port" -W 30 \
+	    --password-file <(echo secret) lock l true
+	run -1 raftctl lock
+}
+
 @test "lock: nobody is asked to take back what is free by now" {
 	cluster 1
 	spawn raftctl -W 30d lock -t 1s l sh -c 'echo; exec sleep 1000'

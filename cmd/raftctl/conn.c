@@ -349,15 +349,21 @@ set_consistency(struct ctl *c)
 	return good;
 }
 
-/* Nodes that listen for clients by TCP may want to know a password. */
+/*
+ * Nodes that listen for clients by TCP may want to know a password.  The file may
+ * get a new one while we run; a pipe gives it only once.
+ */
 static bool
 authenticate(struct ctl *c, const struct door *d)
 {
-	char password[PASSWORD_MAX];
+	static char password[PASSWORD_MAX];
+	char newest[PASSWORD_MAX];
 	redisReply *r;
 	bool wrong;
 
-	if (password_read(c->password_file, password) == -1) {
+	if (password_read(c->password_file, newest) == 0) {
+		(void)strlcpy(password, newest, sizeof(password));
+	} else if (password[0] == '\0') {
 		refuse(c, errno == EBADMSG ? EX_DATAERR : exit_status(errno),
 		    "%s: %s", c->password_file, strerror(errno));
 		return false;
