@@ -322,6 +322,7 @@ newline!'
 	run -64 raftctl del k --old theirs
 	run -64 raftctl del k --fen job:99
 	run -64 raftctl del k -W 1
+	run -64 raftctl del k --help
 	run -64 raftctl put k -t10
 	run -64 raftctl cas -o precious k -t 10
 	assert_eq "$(raftctl get k)" precious

@@ -305,12 +305,13 @@ take_verb(int *argc, char *argv[])
 	return &verbs[v];
 }
 
-/* A condition that is taken for a key would not be checked. */
+/* Taken for a key, a condition would not be checked, and --help would delete. */
 static void
 check_operands(char *const operands[])
 {
 	for (; *operands != NULL; operands++)
-		if (opt_looks_taken(&set, *operands))
+		if (opt_looks_taken(&set, *operands) ||
+		    strcmp(*operands, "--help") == 0)
 			errx(EX_USAGE, "%s: options go before the first "
 			    "operand; if this is a key or a value, put -- "
 			    "before the operands", *operands);
