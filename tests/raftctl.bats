@@ -1280,12 +1280,14 @@ loopback() {
 	run -65 raftctl load < <(sed 's/"ttl_ms":[0-9]*/&.0/' one)
 	assert_match "$stderr" 'ttl_ms is not a whole number'
 	run -1 raftctl list
-	# Of two values of a key the last one counts.
+	# Of two values of a key the last one counts.  Blank lines do not.
 	run -0 raftctl load <<-'EOF'
 		{"raft_dump":1}
 		{"key":"a","value":"1"}
+
 		{"key":"a","value":"2"}
 		{"keys":2}
+
 	EOF
 	assert_eq "$(raftctl get a)" 2
 	raftctl del a

@@ -374,7 +374,8 @@ read_dump(struct entries *all)
 	ssize_t len;
 
 	while ((len = getline(&text, &cap, stdin)) != -1) {
-		line++;
+		if (++line > 1 && strspn(text, " \t\r\n") == (size_t)len)
+			continue;
 		if (whole)
 			bad_line(line, "something follows the last line");
 		o = jsonline_read(&tok, text, (size_t)len, &why);
