@@ -479,6 +479,22 @@ members() {
 	assert_eq "$stderr" 'raftctl: CLUSTERDOWN no leader'
 }
 
+@test "watch: by address, notices a cluster that is made while the command runs" {
+	free_ports 1
+	cluster 1 -a "tcp:127.0.0.1:$port"
+	for _ in 1 2 3; do raftctl put k old; done
+	spawn raftctl -C "tcp:127.0.0.1:$port" -W 1h watch k sh -c '
+	    cat; until [ -e go ]; do sleep $poll; done'
+	local seen=$spawn_out
+	wait_until 30 grep -q old "$seen"
+	node_kill KILL 1
+	rm -r raft
+	cluster 1 -a "tcp:127.0.0.1:$port"
+	raftctl put k new
+	touch go
+	wait_until 30 grep -q new "$seen"
+}
+
 # It answers, but the records of the leader never come.
 @test "tail: without -f it does not wait for longer than -W" {
 	fake_node $'*2\r\n:1\r\n:3' $'*2\r\n:1\r\n:3' $'*1\r\n:1'

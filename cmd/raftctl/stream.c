@@ -160,6 +160,9 @@ ctl_number(struct ctl *c, const char *command, size_t element)
 	v = r->type == REDIS_REPLY_INTEGER ? r->integer :
 	    r->element[element]->integer;
 	freeReplyObject(r);
+	/* No file here names the cluster that this number belongs to. */
+	if (ctl_is_away(c) && c->home.name[0] == '\0')
+		(void)same_cluster(c);
 	return v;
 }
 
