@@ -917,3 +917,25 @@ ok links=2 unframed=1'
 	EOF
 	assert_eq "$output" $'ok pids=1 joined=1\nfull'
 }
+
+@test "partsim half-close: half a message for a dead peer costs the link no buffer" {
+	up
+	partsim -q frame n1 n2 line
+	perls <<-'EOF'
+		sub verb { system("partsim -q @_") == 0 or die "@_" }
+		my $l = l("net/n2/raft", 8); my $c = c("net/n1/to/n2");
+		my $s = a($l);
+		verb("half-close n1 n2"); verb("hold n1 n2");
+		shutdown($c, SHUT_RD);
+		all($s, "whole\n" . "x" x 30000);
+		1 until `partsim status n1 n2` =~ / held=30006 /;
+		verb("heal"); verb("wait conns n1 n2 0 within 30s");
+		close($c); close($s);
+		1 until `partsim status` =~ / conns=0 buffered=0 /;
+		verb("frame n1 n2 none");
+		$c = c("net/n1/to/n2"); $s = a($l);
+		verb("hold n1 n2");
+		all($s, "x" x 20000);
+		1 until `partsim status n1 n2` =~ / held=20000 /;
+	EOF
+}

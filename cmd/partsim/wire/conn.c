@@ -100,6 +100,7 @@ conn_join(struct conn *c, struct link *l)
 {
 	struct link *back = link_get(c->net, l->to->index, l->from->index);
 	enum netctl_frame frame;
+	int64_t memory;
 	bool whole = true;
 
 	if (back == NULL)
@@ -107,8 +108,11 @@ conn_join(struct conn *c, struct link *l)
 	c->ordinal = ++c->port->ordinals[l->from->index];
 	for (unsigned int s = 0; s < 2; s++) {
 		frame = c->flow[s].link->frame;
+		memory = (int64_t)c->flow[s].buffered;
+		flow_account(&c->flow[s], -memory);
 		flow_unlink(&c->flow[s]);
 		flow_link(&c->flow[s], s == 0 ? l : back);
+		flow_account(&c->flow[s], memory);
 		c->flow[s].hit = 0;
 		if (c->flow[s].link->frame != frame)
 			whole &= flow_reframe(&c->flow[s]) == 0;

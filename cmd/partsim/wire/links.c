@@ -103,8 +103,6 @@ flow_link(struct flow *d, struct link *l)
 	if ((d->next = l->flows) != NULL)
 		d->next->prev = d;
 	l->flows = d;
-	l->buffered += d->buffered;
-	l->holders += d->buffered > FLOW_LITTLE;
 	l->conns++;
 }
 
@@ -117,7 +115,5 @@ flow_unlink(struct flow *d)
 		d->link->flows = d->next;
 	if (d->next != NULL)
 		d->next->prev = d->prev;
-	d->link->buffered -= d->buffered;
-	d->link->holders -= d->buffered > FLOW_LITTLE;
 	d->link->conns--;
 }

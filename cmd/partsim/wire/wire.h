@@ -412,6 +412,7 @@ struct link *link_get(struct link_net *n, unsigned int from, unsigned int to);
 bool	link_blocked(const struct link_net *n, const struct link *l);
 bool	link_open_to_all(const struct link_net *n, const struct link *l);
 struct flow *oldest_flow(struct link *l);	/* then ->prev */
+/* The list of the link only: memory is booked by flow_account(). */
 void	flow_link(struct flow *d, struct link *l);
 void	flow_unlink(struct flow *d);
 
