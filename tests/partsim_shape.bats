@@ -313,6 +313,41 @@ a: end'
 	EOF
 }
 
+@test "partsim limit-bytes: a reset does not overtake the bytes before the limit" {
+	up
+	partsim -q link n1 n2 listen "tcp:127.0.0.1:$((port + 1))" \
+	    to "tcp:127.0.0.1:$port"
+	partsim -q limit-bytes n1 n2 20000 mode reset
+	PORT=$port perls <<-'EOF'
+		sub at { sockaddr_in($ENV{PORT} + $_[0], INADDR_LOOPBACK) }
+		socket(my $l, AF_INET, SOCK_STREAM, 0);
+		setsockopt($l, SOL_SOCKET, SO_REUSEADDR, 1);
+		setsockopt($l, SOL_SOCKET, SO_RCVBUF, 4096);
+		bind($l, at(0)) or die $!; listen($l, 8);
+		socket(my $c, AF_INET, SOCK_STREAM, 0);
+		connect($c, at(1)) or die $!;
+		my $s = a($l);
+		all($c, "x" x 30000);
+		system("partsim -q wait carried n1 n2 20000 within 30s");
+		all($s, "too late");
+		print length end($s), $!{ECONNRESET} ? " reset" : " end";
+		print ", ", length end($c);
+	EOF
+	assert_eq "$output" '20000 reset, 0' 'what the ends got'
+}
+
+@test "partsim limit-bytes: the bytes after the limit count as dropped" {
+	up
+	partsim -q limit-bytes n1 n2 10
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 8); my $c = c("net/n1/to/n2");
+		all($c, "x" x 100);
+		end(a($l));
+	EOF
+	run -0 partsim status n1 n2
+	[[ ${lines[0]} == *' carried=10 '*' dropped=90 '* ]]
+}
+
 @test "partsim limit-bytes: the ends may talk on, and lose nothing of what came" {
 	up
 	want='b: 123456

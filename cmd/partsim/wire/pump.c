@@ -102,6 +102,14 @@ out_allowed(struct flow *d, int64_t *wake_at)
 	return want;
 }
 
+static void
+throw_away(struct flow *d)
+{
+	d->link->dropped += d->queued + d->partial.len +
+	    (d->swap != NULL ? d->swap->len : 0);
+	flow_drop(d);
+}
+
 /*
  * So many bytes were allowed: both ends see an end of file.  They may talk on
  * into the void; if we closed instead, that would reset them, and take away
@@ -112,7 +120,7 @@ limit_reached(struct flow *d)
 {
 	struct conn *c = d->conn;
 
-	flow_drop(d);
+	throw_away(d);
 	for (unsigned int s = 0; s < 2; s++) {
 		/* An end that was dropped with the rest is made again. */
 		if (&c->flow[s] != d &&
@@ -125,6 +133,25 @@ limit_reached(struct flow *d)
 		}
 		flow_run_later(&c->flow[s]);
 	}
+}
+
+/*
+ * The same with a reset, which must not overtake the bytes that were allowed.
+ * Nothing more is read while it waits for them.
+ */
+static void
+limit_reset(struct flow *d)
+{
+	struct conn *c = d->conn;
+
+	for (unsigned int s = 0; s < 2; s++) {
+		throw_away(&c->flow[s]);
+		c->flow[s].closed_in = true;
+	}
+	if (flow_end(d, CHUNK_RESET) == -1)
+		(void)conn_reset(c);
+	else
+		d->head->at_ns = 0;	/* those bytes have had the delay */
 }
 
 /* After n bytes went out; false if that ended the connection. */
@@ -147,7 +174,7 @@ out_done(struct flow *d, size_t len)
 		if (f[FAULT_LIMIT].mode < NETCTL_MODE_RESET)
 			limit_reached(d);
 		else
-			(void)conn_reset(d->conn);
+			limit_reset(d);
 	}
 	return !d->conn->gone;
 }
