@@ -23,6 +23,8 @@ load cap-demo
 	assert_eq "$status" 1
 	assert_match "$output" '--amnesia: replicas forgot'
 	assert_match "$output" 'meet: key s[123]: (stale read|new/old inversion)'
+	# What the moved partition refused was not refused after healing.
+	assert_match "$output" $'\nmoved  majority strong +[0-9]+ +[0-9]+ +[0-9]'
 	no_line_longer_than_80 "$output"
 }
 
@@ -142,6 +144,7 @@ fits() {
 @test "cap-demo run: an option that broke nothing says so" {
 	run cap-demo -s 1 -W 400ms -n 2 --amnesia
 	assert_match "$output" '--amnesia: no replica was erased'
+	[[ $output != *$'\nmoved '* ]]
 	run cap-demo -s 1 -W 400ms -c eventual --no-write-back --weak-writer
 	assert_match "$output" 'regular: nothing was judged.*writer: nothing was judged'
 }

@@ -10,7 +10,8 @@
 
 #define AT(noun, member)	offsetof(struct noun, member)
 
-const char *const phase_names[] = { "before", "during", "after", "final" };
+const char *const phase_names[] = { "before", "during", "moved", "after",
+    "final" };
 const char *const side_names[] = { "majority", "minority", "isolated",
     "bridge" };
 const char *const level_names[] = { "strong", "eventual" };

@@ -92,7 +92,8 @@ put_cells(FILE *f, const struct results *res)
 				if (c->tried == 0)
 					continue;
 				fprintf(f, "\n<tr%s><td>%s<td>%s<td>%s",
-				    p == DURING ? " class=cut" : "",
+				    p == DURING || p == MOVED ?
+				    " class=cut" : "",
 				    phase_names[p], side_names[s],
 				    level_names[l]);
 				fields_row(f, cell_fields, BOTH, true, c);

@@ -62,8 +62,10 @@ forget(struct run *r)
 		    names[0] != '\0' ? "," : "", id);
 		(void)strlcat(names, name, sizeof(names));
 	}
+	if (!r->erased)		/* one group of all would be no partition */
+		return;
 	net_tell(&r->net, NULL, "partition %s mode drop", names);
-	load_until(r, run_now(r) + (r->end_ns - r->heal_ns) / 2, AFTER);
+	load_until(r, run_now(r) + (r->end_ns - r->heal_ns) / 2, MOVED);
 }
 
 static void

@@ -17,7 +17,8 @@
 #include "store/abd.h"
 #include "store/conn.h"
 
-enum phase { BEFORE, DURING, AFTER, FINAL, PHASES };
+/* MOVED: under the second partition of --amnesia. */
+enum phase { BEFORE, DURING, MOVED, AFTER, FINAL, PHASES };
 enum side { MAJORITY, MINORITY, ISOLATED, BRIDGE, SIDES };
 
 /* What a key is for; register keys come first. */
