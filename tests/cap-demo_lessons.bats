@@ -141,6 +141,19 @@ fits() {
 	done
 }
 
+# bats test_tags=slow
+@test "cap-demo run: a replica that hangs is 69, and is ended" {
+	local replica
+	spawn cap-demo -W 3s -C kept
+	wait_until 10 grep -qs s1 kept/n3/data/log
+	replica=$(pgrep -P "$spawned" -f -- '-i n3')
+	kill -STOP "$replica"
+	wait_until 60 dead "$spawned" || kill -KILL "$replica"
+	wait_status 69
+	assert_match "$(cat "$spawn_err")" 'replica n3 hangs'
+	dead "$replica"
+}
+
 @test "cap-demo run: an option that broke nothing says so" {
 	run cap-demo -s 1 -W 400ms -n 2 --amnesia
 	assert_match "$output" '--amnesia: no replica was erased'

@@ -450,6 +450,7 @@ void
 clients_converge(struct run *r)
 {
 	int64_t limit = run_now(r) + CONVERGE_NS, now;
+	uint32_t heard = 0;
 
 	r->equal_digests = false;
 	while (!r->equal_digests && (now = run_now(r)) < limit) {
@@ -464,9 +465,13 @@ clients_converge(struct run *r)
 			wait_answers(r, now + NUM_NS_PER_S);
 		if (!r->equal_digests)
 			wait_answers(r, run_now(r) + WATCH_NS);
+		heard |= answered;
 	}
 	given_up = true;
 	for (unsigned int i = 1; i <= r->net.cnt; i++) {
+		if ((heard & 1U << i) == 0)
+			errx(EX_UNAVAILABLE, "replica n%u hangs or is "
+			    "overloaded, so there is no result", i);
 		r->sync_bytes += infos[i].sync_bytes;
 		r->declined += infos[i].declined;
 	}

@@ -126,6 +126,7 @@ stop(struct child *c, int sig)
 	if (c->pid == 0)
 		return;
 	(void)kill(c->pid, sig);
+	(void)kill(c->pid, SIGCONT);	/* a stopped one would never end */
 	while (waitpid(c->pid, NULL, 0) == -1 && errno == EINTR)
 		;
 	c->pid = 0;
