@@ -145,6 +145,17 @@ load cap-demo
 	assert_match "$output" $'\nstrong: inconclusive\n'
 }
 
+@test "cap-demo run: bytes sent to reconcile count from healing on" {
+	# Over slow links replicas differ all the time: 26k in the whole run.
+	cap-demo -J -s 1 -W 3s -c eventual --delay 50ms -p n1,n2,n3 >out ||
+	    [ $? -eq 2 ]
+	[ "$(json type=end reconcile_bytes <out)" -lt 10000 ]
+	# What the partition dropped has to be sent again.
+	cap-demo -J -s 1 -W 1s -c eventual -p 'majority mode drop' >out ||
+	    [ $? -eq 2 ]
+	[ "$(json type=end reconcile_bytes <out)" -gt 0 ]
+}
+
 # bats test_tags=slow
 @test "cap-demo run --delay: the cut meets writes half done, some come true later" {
 	local seed verdict unknown=0 revived=0

@@ -49,6 +49,7 @@ static bool given_up;			/* on equal replicas */
 static uint32_t answered;		/* of the digests asked for */
 static int64_t asked_at;
 static struct regwire_info infos[DVV_NODES_MAX + 1];
+static uint64_t synced_before;		/* bytes, until healing */
 
 /* Is the time being taken until the replicas are equal? */
 static bool
@@ -325,6 +326,17 @@ take_result(struct run *r, const struct regwire_msg *m)
 	}
 }
 
+/* Replicas reconcile all the time, and count the bytes since they started. */
+static uint64_t
+synced(const struct run *r)
+{
+	uint64_t sum = 0;
+
+	for (unsigned int i = 1; i <= r->net.cnt; i++)
+		sum += infos[i].sync_bytes;
+	return sum;
+}
+
 static void
 take_info(struct run *r, const struct regwire_msg *m)
 {
@@ -341,7 +353,10 @@ take_info(struct run *r, const struct regwire_msg *m)
 	for (unsigned int i = 2; i <= r->net.cnt; i++)
 		equal &= infos[i].digest == infos[1].digest;
 	r->equal_digests = equal;
-	if (equal && watching(r))
+	if (!watching(r))
+		return;
+	r->sync_bytes = synced(r) - synced_before;
+	if (equal)
 		r->converged_ns = run_now(r) - r->healed_ns;
 }
 
@@ -447,6 +462,18 @@ wait_answers(struct run *r, int64_t until)
 }
 
 void
+clients_before_heal(struct run *r, enum phase phase)
+{
+	int64_t now = run_now(r);
+
+	ask_digests(r, now);
+	while ((unsigned int)__builtin_popcount(answered) < r->net.cnt &&
+	    run_now(r) < now + NUM_NS_PER_S)
+		load_until(r, run_now(r) + NUM_NS_PER_MS, phase);
+	synced_before = synced(r);
+}
+
+void
 clients_converge(struct run *r)
 {
 	int64_t limit = run_now(r) + CONVERGE_NS, now;
@@ -472,7 +499,6 @@ clients_converge(struct run *r)
 		if ((heard & 1U << i) == 0)
 			errx(EX_UNAVAILABLE, "replica n%u hangs or is "
 			    "overloaded, so there is no result", i);
-		r->sync_bytes += infos[i].sync_bytes;
 		r->declined += infos[i].declined;
 	}
 	/* A replica's clock is kept in its log, and never goes back. */

@@ -53,15 +53,15 @@ any_down(struct run *r)
 }
 
 void
-experiment_run(struct run *r, const char *cut, void (*worse)(struct run *r))
+experiment_run(struct run *r, const char *cut, void (*last)(struct run *r))
 {
 	load_until(r, r->cut_ns, BEFORE);
 	net_cut(&r->net, cut);
 	shift(r, BEFORE);
 	load_until(r, r->heal_ns, DURING);
 	net_look(&r->net, false);
-	if (worse != NULL)
-		worse(r);
+	if (last != NULL)
+		last(r);
 	net_heal(&r->net);
 	shift(r, DURING);
 	r->healed_ns = run_now(r);

@@ -69,6 +69,14 @@ forget(struct run *r)
 }
 
 static void
+end_partition(struct run *r)
+{
+	if (r->o->amnesia)
+		forget(r);
+	clients_before_heal(r, r->erased ? MOVED : DURING);
+}
+
+static void
 set_delays(struct run *r)
 {
 	const struct options *o = r->o;
@@ -133,7 +141,7 @@ run_main(struct options *o, char *operands[])
 	clients_wait_seen(&r);
 	set_delays(&r);
 	clients_begin(&r);
-	experiment_run(&r, cut, o->amnesia ? forget : NULL);
+	experiment_run(&r, cut, end_partition);
 	free(cut);
 	load_drain(&r, o->timeout_ns + GRACE_NS);
 	clients_converge(&r);

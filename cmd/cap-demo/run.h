@@ -127,7 +127,8 @@ struct run {
 	struct strange strange_gets, strange_puts[LEVELS];
 	uint32_t sessions_cnt;
 	bool erased;			/* --amnesia found a replica for it */
-	uint64_t sync_bytes, declined;
+	uint64_t sync_bytes;		/* from healing until equal */
+	uint64_t declined;
 	bool equal_digests;		/* at the very end */
 	/* Final contents of sets and counters, per key. */
 	char *final[KEYS_MAX];
@@ -196,6 +197,8 @@ void	clients_keys(struct run *r);
 /* Until all replicas see all: before that, strong operations are refused. */
 void	clients_wait_seen(struct run *r);
 void	clients_begin(struct run *r);	/* time begins */
+/* Note what has been sent to reconcile so far; the load goes on meanwhile. */
+void	clients_before_heal(struct run *r, enum phase phase);
 /* Ask all for their digests until they are equal, or it is hopeless.  Exits if
  * something other than the experiment has kept the replicas apart. */
 void	clients_converge(struct run *r);
@@ -208,10 +211,10 @@ void	commands_begin(struct run *r);	/* time begins */
 /* --- experiment.c ---------------------------------------------------- */
 
 void	experiment_begin(struct run *r, const struct options *o);
-/* The three phases; cut: the partition, as for net_cut(); worse, or NULL: what
+/* The three phases; cut: the partition, as for net_cut(); last, or NULL: what
  * else happens before it heals. */
 void	experiment_run(struct run *r, const char *cut,
-	    void (*worse)(struct run *r));
+	    void (*last)(struct run *r));
 /* Judge and show it, clean up: the exit status. */
 int	experiment_end(struct run *r, int (*conclude)(const struct run *r,
 	    const struct results *res));
