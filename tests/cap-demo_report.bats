@@ -81,6 +81,8 @@ measure() {
 @test "cap-demo --report: with siblings and one level there are plots as well" {
 	run -0 cap-demo -q -s 42 -W 2s -c eventual --siblings --report r.html
 	assert_eq "$(grep -c '<svg' r.html)" 4 plots
+	# No write was refused, so no border shows the colour of refusals.
+	run -1 grep "<path stroke='rgb(204, 204, 204)'" r.html
 }
 
 # Does what was measured fit, and say what it shows?  fits plots page-is-light

@@ -216,7 +216,7 @@ plot_fates(FILE *f, const struct run *r, const struct results *res)
 
 	plot_begin(&p, "fates", "", "writes");
 	plot_put(&p, "set style data histograms\n"
-	    "set style histogram rowstacked\nset style fill solid\n"
+	    "set style histogram rowstacked\nset style fill solid noborder\n"
 	    "unset xlabel\nset boxwidth 0.7\nset yrange [0:1<*]\n"
 	    "set bmargin 3.5\n$d << EOD\n");
 	for (int k = 0; k < REGISTERS; k++)
