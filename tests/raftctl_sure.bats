@@ -252,6 +252,11 @@ C
 	cluster 1 -a "tcp:127.0.0.1:$port" --password-file password
 	run -0 raftctl -C "tcp:127.0.0.1:$port" -W 30 \
 	    --password-file <(echo secret) lock l true
+	# To open this one again would wait for a writer.
+	mkfifo fifo
+	spawn sh -c 'echo secret >fifo'
+	run -0 timeout -s KILL 20 raftctl -C "tcp:127.0.0.1:$port" -W 30 \
+	    --password-file fifo lock l true
 	run -1 raftctl lock
 }
 

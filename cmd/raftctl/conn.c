@@ -12,6 +12,7 @@
 
 #include <sys/random.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 
 #include <dirent.h>
 #include <err.h>
@@ -349,9 +350,18 @@ set_consistency(struct ctl *c)
 	return good;
 }
 
+static bool
+is_regular(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) == 0 && S_ISREG(st.st_mode);
+}
+
 /*
- * Nodes that listen for clients by TCP may want to know a password.  The file may
- * get a new one while we run; a pipe gives it only once.
+ * Nodes that listen for clients by TCP may want to know a password.  A regular file
+ * may get a new one while we run.  Anything else is read only once: a second read
+ * may wait for ever, and in a guardian /dev/fd/3 is a pipe of its own.
  */
 static bool
 authenticate(struct ctl *c, const struct door *d)
@@ -361,7 +371,8 @@ authenticate(struct ctl *c, const struct door *d)
 	redisReply *r;
 	bool wrong;
 
-	if (password_read(c->password_file, newest) == 0) {
+	if ((password[0] == '\0' || is_regular(c->password_file)) &&
+	    password_read(c->password_file, newest) == 0) {
 		(void)strlcpy(password, newest, sizeof(password));
 	} else if (password[0] == '\0') {
 		refuse(c, errno == EBADMSG ? EX_DATAERR : exit_status(errno),
