@@ -93,6 +93,12 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	assert_match "$stderr" 'n1: no answer'
 }
 
+@test "snapshot: by address, with a very long -W" {
+	free_ports 1
+	cluster 1 -a "tcp:127.0.0.1:$port"
+	run -0 raftctl -C "tcp:127.0.0.1:$port" -W 30d snapshot
+}
+
 @test "snapshot: nobody answers, 69" {
 	free_ports 1
 	run -69 raftctl -C "tcp:127.0.0.1:$port" -W 0.3 snapshot

@@ -8,6 +8,7 @@
 #include "raftctl.h"
 
 #define DOOR_NS		NUM_NS_PER_S	/* for the node in between */
+#define RELAY_NS_MAX	(3600 * NUM_NS_PER_S)	/* that node refuses more */
 
 const char node_down[] = "down";
 const char node_older[] = "answers, but is too old to say more";
@@ -25,6 +26,8 @@ through_others(struct ctl *c, uint64_t id, int64_t timeout_ns,
 	size_t i;
 	bool maybe;
 
+	if (timeout_ns > RELAY_NS_MAX)
+		timeout_ns = RELAY_NS_MAX;
 	(void)snprintf(name, sizeof(name), "n%" PRIu64, id);
 	(void)strlcpy(copy, command, sizeof(copy));
 	words_add(&w, "NODE");
