@@ -38,7 +38,7 @@
 #define FAIR_NS		(NUM_NS_PER_S / 2)
 #define SOON_NS		(2 * NUM_NS_PER_S)
 #define GREET_NS	NUM_NS_PER_S	/* on other machines */
-#define REPEAT_NS	(55 * 60 * NUM_NS_PER_S)	/* a session lasts an hour */
+#define REPEAT_NS	(NUM_NS_PER_S * 60 * 55)	/* a session lasts an hour */
 
 void
 words_add_bytes(struct words *w, const void *data, size_t len)
