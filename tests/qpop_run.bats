@@ -1319,20 +1319,12 @@ work_script() {
 		pids[v]=$spawned
 	done
 	wait_until 20 eval '[ "$(qdepth q)" = 0 ]'
-	# Not before it has come so far that it does more than die of it.
-	heeds_term() {
-		local name mask
-		while read -r name mask; do
-			[[ $name != Sig@(Blk|Cgt): ]] ||
-			    ((!(0x${mask:8} >> 14 & 1))) || return 0
-		done <"/proc/$1/status"
-		return 1
-	}
-	for p in "${pids[@]}"; do wait_until 20 heeds_term "$p"; done
-	for p in "${pids[@]}"; do kill -TERM "$p"; done
-	# The thread sanitizer blocks signals before qpop does, and lets go again.
+	# While it starts, TERM kills it, even if a lock defers that for a moment.
+	heeds_term() { grep -qs ^sigmask: "/proc/$1"/fdinfo/*; }	# a signalfd
 	for p in "${pids[@]}"; do
-		wait "$p" || [[ $? -eq 143 && ${DSUTILS_BIN-} = */tsan ]]
+		wait_until 20 heeds_term "$p"
+		kill -TERM "$p"
+		wait_status 0 "$p"
 	done
 	# A killed command may have begun without an end: it had its TERM.
 	sort -n log.* | awk '
@@ -1342,7 +1334,8 @@ work_script() {
 	    }
 	    $2 == "end" && $5 == "ok" { done[$3] = $4 }
 	    END {
-		for (k in done) if (done[k] != '"$N"') bad = 1
+		for (k in done)
+			if (done[k] != '"$N"') { print k " ends at " done[k]; bad = 1 }
 		exit bad
 	    }'
 }
