@@ -116,7 +116,7 @@ settle(struct entries *all)
 			continue;
 		}
 		e->order = kept;
-		all->v[kept++] = *e;
+		memmove(&all->v[kept++], e, sizeof(*e));
 	}
 	all->cnt = kept;
 }
