@@ -474,6 +474,31 @@ returns_halfway() {
 	raftctl -W 30 put a 2
 }
 
+# n2 led when the former n1 died, and still has heartbeats for it in its queue.
+@test "raftnode: old heartbeats do not make a new node the former voter" {
+	local removed
+	cluster 3
+	wait_until 30 raftctl -q transfer n2
+	node_kill KILL 1
+	missed() {
+		[[ $(info 2 peer_n1) =~ heard_ms=([0-9]+) ]] &&
+		    ((BASH_REMATCH[1] > 300))
+	}
+	wait_until 30 missed
+	wait_until 30 raftctl -q transfer n3
+	raftctl -W 30 member add n4
+	raftctl -W 30 member remove n1
+	removed=$(info 3 commit)
+	rm -r raft/n1/data
+	raftctl -W 30 member add n1
+	node_kill KILL 3
+	node_start 1
+	wait_until 30 test -e raft/n1/data/log/joining
+	node_start 3
+	wait_until 30 grep -q ' joined ' "${node_err[1]}"
+	[ "$(sed -n 's/.* joined index=//p' "${node_err[1]}")" -ge "$removed" ]
+}
+
 @test "raftnode: a change of members that takes long holds up nobody else" {
 	local f change
 	begun() { cli n1 MEMBER ADD n4 | grep -q BUSY; }

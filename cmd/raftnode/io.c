@@ -70,7 +70,17 @@ node_io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     struct raft_snapshot **snapshot, raft_index *start,
     struct raft_entry *entries[], size_t *cnt)
 {
-	return real.load(io, term, voted_for, snapshot, start, entries, cnt);
+	int rv = real.load(io, term, voted_for, snapshot, start, entries, cnt);
+
+	if (rv != 0)
+		return rv;
+	/* Either may be the end of the log. */
+	if (*snapshot != NULL)
+		join_stored(node_of(io), (*snapshot)->term, (*snapshot)->index);
+	if (*cnt > 0)
+		join_stored(node_of(io), (*entries)[*cnt - 1].term,
+		    *start + *cnt - 1);
+	return 0;
 }
 
 const struct raft_configuration *
@@ -105,7 +115,7 @@ io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     struct raft_snapshot **snapshot, raft_index *start,
     struct raft_entry *entries[], size_t *cnt)
 {
-	int rv = real.load(io, term, voted_for, snapshot, start, entries, cnt);
+	int rv = node_io_load(io, term, voted_for, snapshot, start, entries, cnt);
 	struct raft_configuration room;
 	raft_index last;
 

@@ -11,6 +11,8 @@
  * added that member, or when it was elected.  That entry follows the removal of
  * any former member, and precedes the promotion of this one.  It may still be
  * replaced by one of a later term, so logs are compared as in an election.
+ * Heartbeats for the former member may still wait in the queue of an earlier
+ * leader, so the goal is the newest entry asked for while the log is empty.
  */
 
 #include <err.h>
@@ -21,7 +23,6 @@
 
 #include "exits.h"
 #include "fsdur.h"
-#include "guard.h"
 #include "log.h"
 #include "raftnode.h"
 #include "share.h"
@@ -30,7 +31,10 @@
 #define NOBODY		UINT64_MAX
 
 static int log_fd;
-static unsigned char goal[16];	/* term and index, as in the file */
+static struct {			/* as in the file */
+	unsigned char term[8], index[8];
+	char cluster[CLUSTER_NAME_LEN];
+} goal;
 static bool pending;
 
 static void
@@ -50,14 +54,15 @@ join_open(const struct node *n, int dirfd)
 	log_fd = dirfd;
 	if (fd == -1 && errno == ENOENT)
 		return;
-	if (fd == -1 || (got = fsdur_pread_all(fd, goal, sizeof(goal), 0)) == -1)
+	if (fd == -1 || (got = fsdur_pread_all(fd, &goal, sizeof(goal), 0)) == -1)
 		err(exit_status(errno), "%s/" FILE_NAME, n->log_dir);
 	(void)close(fd);
 	if (got != sizeof(goal))
 		errx(EX_DATAERR, "%s/" FILE_NAME " is damaged; bring in a new "
 		    "node with raftctl member replace", n->log_dir);
 	pending = true;
-	if (n->cluster.state == CLUSTER_RECOVERING)
+	/* It was recovered from, perhaps by a release that leaves the file. */
+	if (memcmp(goal.cluster, n->cluster.name, sizeof(goal.cluster)) != 0)
 		forget();
 }
 
@@ -67,36 +72,39 @@ join_pending(void)
 	return pending;
 }
 
+/* Less than 0 for an entry before the goal, more than 0 for one after it. */
+static int
+compare(raft_term term, raft_index index)
+{
+	if (term != le_get64(goal.term))
+		return term < le_get64(goal.term) ? -1 : 1;
+	return index < le_get64(goal.index) ? -1 : index > le_get64(goal.index);
+}
+
 void
 join_hear(struct node *n, const struct raft_message *m)
 {
-	if (pending || m->type != RAFT_APPEND_ENTRIES ||
-	    raft_last_index(&n->raft) != 0)
+	const struct raft_append_entries *a = &m->append_entries;
+
+	if (m->type != RAFT_APPEND_ENTRIES || raft_last_index(&n->raft) != 0 ||
+	    compare(a->prev_log_term, a->prev_log_index) <= 0)
 		return;
-	le_put64(goal, m->append_entries.prev_log_term);
-	le_put64(goal + 8, m->append_entries.prev_log_index);
-	if (share_write(log_fd, FILE_NAME, goal, sizeof(goal), 0600,
+	le_put64(goal.term, a->prev_log_term);
+	le_put64(goal.index, a->prev_log_index);
+	memcpy(goal.cluster, n->cluster.name, sizeof(goal.cluster));
+	if (share_write(log_fd, FILE_NAME, &goal, sizeof(goal), 0600,
 	    (gid_t)-1) == -1)
 		node_die(exit_status(errno), strerror(errno));
 	pending = true;
-	join_turn(n);
-}
-
-static bool
-reached(const struct raft *r)
-{
-	raft_term term = guard_stored_term(r);
-
-	return term != le_get64(goal) ? term > le_get64(goal) :
-	    r->last_stored >= le_get64(goal + 8);
+	n->raft.id = NOBODY;
 }
 
 void
-join_turn(struct node *n)
+join_stored(struct node *n, raft_term term, raft_index index)
 {
-	if (pending && reached(&n->raft)) {
+	if (pending && compare(term, index) >= 0) {
 		forget();
-		log_info("joined index=%llu", n->raft.last_stored);
+		log_info("joined index=%llu", index);
 	}
 	n->raft.id = pending ? NOBODY : n->o.id;
 }

@@ -239,7 +239,7 @@ node_raft_watch(struct node *n)
 	raft_id leader;
 
 	node_io_turn();
-	join_turn(n);
+	join_stored(n, guard_stored_term(&n->raft), n->raft.last_stored);
 	fetch_turn(n);
 	try_again(n);
 	if (!n->state_changed || n->closing)
@@ -433,7 +433,6 @@ node_raft_start(struct node *n)
 		recover(n);
 	else if (n->cluster.state != CLUSTER_STARTED)
 		write_cluster(n, CLUSTER_STARTED);
-	join_turn(n);
 	must(n, raft_start(&n->raft), "start");
 	must(n, guard_started(&n->raft), "start");
 	/* A lone voter leads at once: that is news, too. */

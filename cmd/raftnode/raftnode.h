@@ -335,7 +335,8 @@ bool	last_gone(const struct node *n);
 void	join_open(const struct node *n, int dirfd);
 bool	join_pending(void);		/* are its members those of the past? */
 void	join_hear(struct node *n, const struct raft_message *m);
-void	join_turn(struct node *n);	/* also before raft_start() */
+/* The log on the disk ends with this entry. */
+void	join_stored(struct node *n, raft_term term, raft_index index);
 
 /* --- clear.c: what a crash left in the log's directory ------------------- */
 
