@@ -458,6 +458,9 @@ returns_halfway() {
 	node_kill KILL 1
 	node_start 1
 	assert_eq "$(info 1 role)" learner
+	stop "${node_pid[1]}"
+	node_start 1
+	assert_eq "$(info 1 role)" learner
 	partsim -q heal
 	partsim -q rate n2 n1 1000mbit
 	raftctl -W 30 member promote n1

@@ -239,7 +239,8 @@ node_raft_watch(struct node *n)
 	raft_id leader;
 
 	node_io_turn();
-	join_stored(n, guard_stored_term(&n->raft), n->raft.last_stored);
+	if (!n->closing)	/* libraft frees its records of terms */
+		join_stored(n, guard_stored_term(&n->raft), n->raft.last_stored);
 	fetch_turn(n);
 	try_again(n);
 	if (!n->state_changed || n->closing)
@@ -446,6 +447,7 @@ on_raft_closed(struct raft *r)
 {
 	struct node *n = r->data;
 
+	(void)uv_timer_stop(&n->sweep_timer);	/* it reads what is freed */
 	raft_uv_close(&n->io);
 	uv_stop(n->loop);
 }
