@@ -143,6 +143,12 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	DSUTILS_FAULT=tmpfile:1+:EOPNOTSUPP node_start 3
 	wait_until 30 says '^n3: it has to catch up first'
 	wait_until 30 says '2 answer: 0 more may fail'
+	# The same when only the leader hears it: this socket answers nobody.
+	rm raft/n3/client
+	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
+	    my $l = IO::Socket::UNIX->new(Local => "raft/n3/client", Listen => 99)
+		or die; print "ready\n"; 1 while $l->accept'
+	wait_until 30 says '^n3: it has to catch up first'
 	# Together with n1 it would decide nothing, not even this.
 	run -65 raftctl -W 30 member remove n2
 	assert_match "$stderr" 'would be 2 voters, .* 1 answer'

@@ -340,6 +340,10 @@ remark(const struct view *v, size_t i, bool *fit)
 		p = peer_field(v, v->ids[i], "heard_ms=", room);
 		if (p == NULL || *p == '-' || strtoll(p, NULL, 10) > HEARD_MS)
 			return NULL;
+		p = peer_field(v, v->ids[i], "match=", room);
+		if (p != NULL &&
+		    strtoll(p, NULL, 10) + BEHIND < number(v->leader, "commit"))
+			return "it has to catch up first";
 		*fit = true;
 		return "it does not answer here, but the leader hears it";
 	}
