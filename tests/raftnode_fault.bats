@@ -266,7 +266,7 @@ other_than() {
 
 # libraft's writes wait while the file "hang" exists; the node goes on answering.
 # bats test_tags=slow
-@test "raftnode: status does not rely on one whose disk hangs" {
+@test "raftnode: nobody relies on one whose disk hangs" {
 	! sanitized || skip 'a library that is loaded first'
 	cat >hang.c <<-'EOF'
 		#define _GNU_SOURCE
@@ -290,8 +290,8 @@ other_than() {
 	EOF
 	${CC:-cc} -shared -fPIC -o hang.so hang.c -ldl
 	raftctl -q init -n 3
-	node_start 1
-	node_start 2
+	node_start 1 -e 2s
+	node_start 2 -e 2s
 	LD_PRELOAD=$PWD/hang.so node_start 3 -e 60s
 	says() { [[ $(raftctl status) = *"$1"* ]]; }
 	wait_until 30 says '1 more may fail'
@@ -299,8 +299,10 @@ other_than() {
 	raftctl -W 30 put a 1
 	wait_until 30 says 'n3: its disk hangs'
 	wait_until 30 says '0 more may fail'
+	run -65 raftctl -W 10 member remove "$(leader | tr 12 21)"
 	rm hang
 	wait_until 30 says '1 more may fail'
+	wait_until 30 raftctl -q member remove n2
 }
 
 # The kernel tells each error once, to whoever syncs next.

@@ -12,6 +12,14 @@
 
 #define BEHIND	128		/* entries: more than are under way */
 #define SILENT_NS	INT64_C(2000000000)
+#define STUCK_NS	INT64_C(3000000000)
+
+/* What the members have stored, in their order, and since when that is too little. */
+static struct progress {
+	uint64_t id;
+	raft_index match;
+	int64_t since_ns;
+} progress[CLUSTER_NODES_MAX];
 
 /* Does the node that is to vote understand the log?  See promote(). */
 static struct call candidate;
@@ -56,15 +64,44 @@ alive(const struct node *n, uint64_t id)
 	return node_hears(n, id, n->o.election_ms);
 }
 
+static void
+note_progress(struct node *n)
+{
+	const struct raft_configuration *conf = &n->raft.configuration;
+
+	for (size_t i = 0; i < CLUSTER_NODES_MAX; i++) {
+		struct progress now = { i < conf->n ? conf->servers[i].id : 0, 0,
+		    mono_now().ns };
+
+		if (!n->serving || !alive(n, now.id) ||
+		    raft_match_index(&n->raft, now.id, &now.match) != 0 ||
+		    now.match >= raft_commit_index(&n->raft))
+			now.id = 0;
+		if (now.id != progress[i].id || now.match != progress[i].match)
+			progress[i] = now;
+	}
+}
+
+/* A node whose disk hangs goes on answering heartbeats. */
+static bool
+stuck(uint64_t id, raft_index match)
+{
+	for (size_t i = 0; i < CLUSTER_NODES_MAX; i++)
+		if (progress[i].id == id && progress[i].match == match)
+			return mono_now().ns - progress[i].since_ns > STUCK_NS;
+	return false;
+}
+
 /* Does it answer, and has it nearly all of the log?  A new leader learns that. */
 static bool
 follows(struct node *n, uint64_t id)
 {
 	raft_index match;
 
-	return id == n->o.id || (alive(n, id) &&
-	    raft_match_index(&n->raft, id, &match) == 0 &&
-	    raft_last_index(&n->raft) - match <= BEHIND);
+	if (raft_match_index(&n->raft, id, &match) != 0 || stuck(id, match))
+		return false;
+	return id == n->o.id ||
+	    (alive(n, id) && raft_last_index(&n->raft) - match <= BEHIND);
 }
 
 /*
@@ -88,7 +125,7 @@ safe(struct node *n, uint64_t id, bool voter, char *why, size_t why_len)
 	if (all > 0 && up >= all / 2 + 1)
 		return true;
 	(void)snprintf(why, why_len, "ERR there would be %u voters, a majority "
-	    "is %u, and %u answer and are not far behind", all, all / 2 + 1, up);
+	    "is %u, and %u answer and keep up", all, all / 2 + 1, up);
 	return false;
 }
 
@@ -195,7 +232,7 @@ on_silent(struct call *c, const char *why)
 void
 member_sweep(struct node *n)
 {
-	(void)n;
+	note_progress(n);
 	if (candidate.pipe != NULL && mono_now().ns - asked_ns > SILENT_NS)
 		on_silent(&candidate, "timeout");
 }
