@@ -474,9 +474,17 @@ returns_halfway() {
 	returns_halfway
 	stop "${node_pid[@]}"
 	rm -r raft/n2/data
-	raftctl recover -y n1
+	run -1 raftctl recover -y n1
+	assert_match "$stderr" 'add --lost n2'
+	cp raft/n1/data/log/joining .
+	raftctl recover -y --lost n2 n1
 	node_start 1
 	raftctl -W 30 put a 2
+	# Release 0.1 would have left the file.
+	stop "${node_pid[1]}"
+	cp joining raft/n1/data/log
+	node_start 1
+	raftctl -W 30 put a 3
 }
 
 # n2 led when the former n1 died, and still has heartbeats for it in its queue.

@@ -291,11 +291,11 @@ begun(const struct ctl *c, const struct cluster *cl, struct cluster *have)
 
 /* With the directory that init wrote, it would start as one of the first voters. */
 static void
-make_joining(const struct ctl *c, struct cluster *have)
+make_joining(const struct ctl *c, struct cluster *cl, const char *address)
 {
-	have->state = CLUSTER_JOINING;
-	if (cluster_write(place(c), have) == -1)
-		err(exit_status_made(errno), "%s/n%" PRIu64, place(c), have->id);
+	(void)strlcpy(cl->address, address, sizeof(cl->address));
+	if (cluster_write(place(c), cl) == -1)
+		err(exit_status_made(errno), "%s/n%" PRIu64, place(c), cl->id);
 }
 
 /* If the first step of an addition is refused, its directory is removed. */
@@ -345,7 +345,7 @@ add(struct ctl *c, uint64_t id, const char *address, uint64_t old)
 		made = cl;
 		c->undo = unmake;
 	} else if (have.state == CLUSTER_NEW) {
-		make_joining(c, &have);
+		make_joining(c, &cl, have.address);
 	}
 	if (old != 0)
 		note_replaced(c, id, old);

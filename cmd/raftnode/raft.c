@@ -390,6 +390,15 @@ print_voters(const struct raft_snapshot *snapshot,
 	raft_configuration_close(&decoded);
 }
 
+/* Its log has only voters of the past; any member at its addition may vote. */
+static void
+print_members(const struct cluster *cl)
+{
+	for (size_t i = 0; i < cl->voters_cnt; i++)
+		printf("%sn%" PRIu64, i == 0 ? "voters " : ",", cl->voters[i]);
+	printf("\n");
+}
+
 void
 node_raft_last(struct node *n)
 {
@@ -418,7 +427,9 @@ node_raft_last(struct node *n)
 		warnx("%s: the log is damaged, its last %" PRIu64 " entries "
 		    "are lost", n->log_dir, last_lost(last));
 	printf("%llu %llu\n", last_term, last);
-	if (n->o.verbose)
+	if (n->o.verbose && join_pending())
+		print_members(&n->cluster);
+	else if (n->o.verbose)
 		print_voters(snapshot, entries, cnt);
 	if (fflush(stdout) == EOF)
 		node_die(EX_IOERR, "stdout");
