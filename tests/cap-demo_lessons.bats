@@ -70,7 +70,7 @@ fits() {
 	perl -MJSON::PP -e '
 	    while (<STDIN>) {
 		$o = decode_json($_);
-		next if $o->{type} ne "fit" || $o->{points} < 2;
+		next if $o->{type} ne "fit" || !defined $o->{b};
 		$n++;
 		print "$o->{operation}: b = $o->{b}, $o->{expected} expected\n";
 		$off = abs($o->{b} - $o->{expected});
@@ -86,7 +86,7 @@ fits() {
 	local try
 	for try in 1 2 3 4; do
 		cap-demo pacelc -J -s "2$try" -W 2s \
-		    --delays 0,10ms,25ms,50ms >out
+		    --delays 0,10ms,25ms,50ms >out || [ $? -eq 2 ]
 		! fits <out || break
 	done
 	fits <out
@@ -97,7 +97,7 @@ fits() {
 }
 
 @test "cap-demo pacelc: the table fits 80 columns, its options work" {
-	run -0 cap-demo pacelc -s 23 -n 5 -r 60 -W 500ms --delays 0,5ms,10ms \
+	run -0 cap-demo pacelc -s 23 -n 5 -r 60 -W 1s --delays 0,100ms \
 	    --timeout 2s -C kept
 	assert_match "${lines[0]}" '^Strong writes waited [0-9.]+ one-way delays, '
 	assert_match "${lines[1]}" '^Eventual writes waited [0-9.]+ one-way delays, '
@@ -105,11 +105,11 @@ fits() {
 	assert_match "$output" '5 replicas, no partition, 60 operations/s, seed 23'
 	no_line_longer_than_80 "$output"
 	[ -d kept/n5/data ]
-	run -0 cap-demo pacelc -q -s 23 -W 1s --delays 0,5ms --report r.html
+	run -0 cap-demo pacelc -q -s 23 -W 1s --delays 0,100ms --report r.html
 	assert_eq "$output" ''
 	assert_eq "$(grep -c '<svg' r.html)" 3 plots
 	assert_match "$(cat r.html)" 'fastest tenth = a \+ b x d'
-	cap-demo pacelc -J -s 23 -W 1s --delays 0,10ms,20ms --history h >out
+	cap-demo pacelc -J -s 23 -W 1s --delays 0,20ms,100ms --history h >out
 	run -0 figures h out
 	[ "${output% figures}" -gt 50 ]
 	# No line goes through one point, however often it is measured.
@@ -125,6 +125,17 @@ fits() {
 	"${pacelc[@]}" -J >out || [ $? -eq 2 ]
 	assert_eq "$(json type=delay delay_ms=200 stale_strong <out)" null
 	assert_eq "$(json type=fit 'operation=strong write' b <out)" null
+}
+
+@test "cap-demo pacelc: a slope that noise could explain is no result, 2" {
+	local pacelc=(cap-demo pacelc -s 1 -W 1s --delays '0,100us')
+	run -2 "${pacelc[@]}" --report r.html
+	assert_match "${lines[0]}" '^Noise hides what strong operations wait for'
+	assert_match "$output" $'\nstrong write +too noisy for these delays\n'
+	no_line_longer_than_80 "$output"
+	assert_eq "$(grep -c '<svg' r.html)" 3 plots
+	run -2 "${pacelc[@]}" -J
+	assert_eq "$(json type=fit b <<<"$output" | sort -u)" null
 }
 
 @test "cap-demo run, pacelc: a replica that is gone is 69" {

@@ -294,7 +294,7 @@ sub fit {
 	my $j = shift;
 	my @p = @{$rows{$j->{operation}}};
 	my ($x, $y, $xy, $xx, $rest) = (0) x 5;
-	if ($j->{points} < 2) {
+	if ($j->{points} < 2 || !defined $j->{b}) {
 		same("$j->{operation} $_", $j->{$_}, undef)
 		    for qw(a_ms b residual_ms);
 		return;

@@ -48,7 +48,7 @@ medians(const struct run *r, struct sweep *s, size_t d)
 				took[n++] = c->end - c->due;
 		}
 		judge_sort(took, n);
-		s->points[d][row].cnt = (unsigned int)n;
+		s->points[d][row].noise = n < 5 ? 0 : fit_noise(took, n);
 		s->points[d][row].p10 = n < 5 ? -1 :
 		    judge_percentile(took, n, 10);
 		s->points[d][row].p50 = n < 5 ? -1 :
@@ -137,39 +137,16 @@ staleness(const struct run *r, struct sweep *s, size_t cnt)
 static void
 fit_row(const struct options *o, struct sweep *s, int row)
 {
-	double x, y, n = 0, sx = 0, sy = 0, sxx = 0, sxy = 0, rest, sum = 0;
-	struct fit *f = &s->fits[row];
-	int64_t first = -1;
+	struct fit_point p[DELAYS_MAX] = { 0 };
+	size_t cnt = 0;
 
-	for (size_t d = 0; d < o->delays_cnt; d++) {
-		if (s->points[d][row].p50 < 0)
-			continue;
-		x = (double)o->delays_ns[d] / 1e9;
-		y = (double)s->points[d][row].p10 / 1e9;
-		/* No line goes through one point, measured twice. */
-		if (first == -1)
-			first = o->delays_ns[d];
-		if (f->points == 0 || o->delays_ns[d] != first)
-			f->points++;
-		n++;
-		sx += x;
-		sy += y;
-		sxx += x * x;
-		sxy += x * y;
-	}
-	if (f->points < 2) {
-		f->a = f->b = f->rms = (double)NAN;
-		return;
-	}
-	f->b = (n * sxy - sx * sy) / (n * sxx - sx * sx);
-	f->a = (sy - f->b * sx) / n;
 	for (size_t d = 0; d < o->delays_cnt; d++)
-		if (s->points[d][row].p50 >= 0) {
-			rest = (double)s->points[d][row].p10 / 1e9 - f->a -
-			    f->b * (double)o->delays_ns[d] / 1e9;
-			sum += rest * rest;
-		}
-	f->rms = sqrt(sum / n);
+		if (s->points[d][row].p10 >= 0)
+			p[cnt++] = (struct fit_point){
+			    (double)o->delays_ns[d] / 1e9,
+			    (double)s->points[d][row].p10 / 1e9,
+			    s->points[d][row].noise };
+	s->fits[row] = fit_line(p, cnt);
 }
 
 /* --- the sweep ----------------------------------------------------------- */
@@ -244,7 +221,7 @@ pacelc_main(struct options *o, char *operands[])
 	for (int row = 0; row < ROWS; row++) {
 		fit_row(o, &s, row);
 		/* A level that has no line has not been measured. */
-		failed += s.fits[row].points < 2 && row != READ_TWICE;
+		failed += isnan(s.fits[row].b) && row != READ_TWICE;
 	}
 	if (o->json) {
 		pacelc_json(o, &s);

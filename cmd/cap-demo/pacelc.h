@@ -2,6 +2,7 @@
 #ifndef CMD_CAP_DEMO_PACELC_H
 #define CMD_CAP_DEMO_PACELC_H
 
+#include "fit.h"
 #include "run.h"
 
 #define PBS_STEPS	7
@@ -16,12 +17,7 @@ struct pacelc_row {
 
 struct point {				/* of a row at one delay */
 	int64_t p50, p10;		/* -1: too few */
-	unsigned int cnt;
-};
-
-struct fit {
-	double a, b, rms;		/* seconds, delays, seconds; or NAN */
-	unsigned int points;
+	double noise;			/* of p10, in seconds */
 };
 
 struct sweep {

@@ -46,6 +46,10 @@ pacelc_answer(FILE *f, const struct options *o, const struct sweep *s,
 		if (w->points < 2 || r->points < 2)
 			fprintf(f, "Too few %s operations were answered to say "
 			    "what they wait for.%s", level_names[l], end);
+		else if (isnan(w->b) || isnan(r->b))
+			fprintf(f, "Noise hides what %s operations wait for; "
+			    "try --delays further apart.%s", level_names[l],
+			    end);
 		else
 			fprintf(f, "%s writes waited %.1f one-way delays, reads "
 			    "%.1f; stale reads: %u of %u.%s",
@@ -91,9 +95,10 @@ show_fits(FILE *f, const struct sweep *s)
 	for (int row = 0; row < ROWS; row++) {
 		const struct fit *t = &s->fits[row];
 
-		if (t->points < 2)
-			fprintf(f, "%-26s   too few of them\n",
-			    pacelc_rows[row].name);
+		if (isnan(t->b))
+			fprintf(f, "%-26s   %s\n", pacelc_rows[row].name,
+			    t->points < 2 ? "too few of them" :
+			    "too noisy for these delays");
 		else
 			fprintf(f, "%-26s %7.2fms %7.2f %9.0f %7.2fms\n",
 			    pacelc_rows[row].name, t->a * 1e3,
@@ -213,10 +218,11 @@ plot_latency(FILE *f, const struct options *o, const struct sweep *s)
 				    t->a * 1e3 + t->b *
 				    (double)o->delays_ns[d] / 1e6);
 		plot_put(&p, "EOD\n");
-		plot_series(&p, lines[row].mark, lines[row].colour,
-		    pacelc_rows[row].name, "$d%d using 1:3", row);
-		plot_series(&p, PLOT_CIRCLE, lines[row].colour, NULL,
-		    "$d%d using 1:2", row);
+		if (!isnan(t->b))
+			plot_series(&p, lines[row].mark, lines[row].colour,
+			    pacelc_rows[row].name, "$d%d using 1:3", row);
+		plot_series(&p, PLOT_CIRCLE, lines[row].colour, isnan(t->b) ?
+		    pacelc_rows[row].name : NULL, "$d%d using 1:2", row);
 	}
 	plot_end(&p, f, "Latency = a + b x delay. Strong operations wait for "
 	    "answers from other replicas, eventual ones for nobody. Circles: "
