@@ -98,6 +98,13 @@ setup() {
 	assert_match "$output" 'unanswered during the partition: [1-9]'
 }
 
+@test "cap-demo probe: refused operations are not called answered, 2" {
+	start_net 2
+	run -2 probe_files strong '[ $node.$op != n2.put ] || exit 1'
+	assert_match "$output" '^No verdict on strong operations: they stayed right and no node stopped'
+	assert_match "$output" 'unanswered during the partition: [1-9]'
+}
+
 @test "cap-demo probe: sides are those of the whole net, whose pairs may be idle" {
 	start_net 2
 	local name

@@ -199,8 +199,8 @@ add_reason(struct buf *b, const struct run *r, const struct results *res,
 		add(b, "too little was asked during the partition at ");
 		add_nodes(b, r, a->unasked);
 	} else {
-		add(b, "all were right and answered, so the partition did not "
-		    "show");
+		add(b, "they stayed right and no node stopped answering, so "
+		    "the partition did not show");
 	}
 }
 
