@@ -22,6 +22,15 @@ yes='true {key} {value}'
 	assert_eq "$(json type=writes keys=strong refused <out)" 0
 }
 
+@test "cap-demo probe: waiting for a command without output costs no processor" {
+	! sanitized || skip 'the sanitizers use the processor themselves'
+	local TIMEFORMAT='%U %S' quiet='sh -c "exec sleep 2 >/dev/null" {key}'
+	spawn_ready partsim -C idle up -n 2
+	{ time cap-demo probe -q -C idle --timeout 1s --node n1=a --node n2=b \
+	    --get "$quiet" --put "$quiet {value}" || [ $? -eq 2 ]; } 2>used
+	awk '{ print; exit $1 + $2 > 0.3 }' used
+}
+
 @test "cap-demo probe: what was left out is counted, and an empty line may be a value" {
 	spawn_ready partsim -C idle up -n 2
 	local probe=(cap-demo probe -C idle -J -W 2s --node n1=a --node n2=b)

@@ -36,6 +36,7 @@ struct command {			/* one that runs */
 	size_t rec;
 	pid_t pid;
 	int pidfd, out;
+	bool out_ended;			/* poll(2) would report it for ever */
 	struct buf text;
 	struct mono deadline;
 };
@@ -205,6 +206,7 @@ read_output(struct command *k)
 		if (got > 0 && k->text.len < OUTPUT_MAX)
 			k->text.len += (size_t)got;
 	} while (got > 0);
+	k->out_ended = got == 0;
 }
 
 static const char *
@@ -340,8 +342,8 @@ turn(struct run *r, int64_t until)
 	for (size_t i = 0; i < cnt; i++) {
 		p[2 * i] = (struct pollfd){ .fd = commands[i].pidfd,
 		    .events = POLLIN };
-		p[2 * i + 1] = (struct pollfd){ .fd = commands[i].out,
-		    .events = POLLIN };
+		p[2 * i + 1] = (struct pollfd){ .events = POLLIN,
+		    .fd = commands[i].out_ended ? -1 : commands[i].out };
 		if (commands[i].deadline.ns < next.ns)
 			next = commands[i].deadline;
 	}
@@ -353,7 +355,7 @@ turn(struct run *r, int64_t until)
 		net_die(&r->net);
 	}
 	for (size_t i = cnt; i-- > 0;) {
-		if ((p[2 * i + 1].revents & POLLIN) != 0)
+		if (p[2 * i + 1].revents != 0)
 			read_output(&commands[i]);
 		if (p[2 * i].revents != 0)
 			finish(r, &commands[i], false);
