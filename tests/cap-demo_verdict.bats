@@ -75,6 +75,17 @@ setup() {
 }
 
 # bats test_tags=slow
+@test "cap-demo probe: the level whose keys stay different is blamed, 1" {
+	start_net 2
+	run -1 probe_files strong 'files=$node.$key
+	    [ $op = get ] || was_cut || files="n1.$key n2.$key"' \
+	    --eventual-get 'tail -n 1 {key}' \
+	    --eventual-put 'sh -c "echo {value} >>{key}"'
+	assert_match "$output" 'the nodes stayed different[.] No verdict on eventual'
+	assert_eq "$(grep -o 'stayed different' <<<"$output" | wc -l)" 1
+}
+
+# bats test_tags=slow
 @test "cap-demo probe: a store that refuses only late in the partition is not AP" {
 	start_net 2
 	# Its reads are stale, and it takes puts for 4 of the 6 seconds.

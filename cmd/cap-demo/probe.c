@@ -76,12 +76,13 @@ agree(struct run *r)
 		if (c->phase == FINAL && judge_answered(c))
 			last[c->key][c->node] = c;
 	}
+	memset(r->differ, 0, sizeof(r->differ));
 	for (size_t k = 0; k < r->keys_cnt; k++)
 		for (unsigned int i = 1; i <= r->net.cnt; i++)
-			if (last[k][i] == NULL ||
+			if (last[k][1] == NULL || last[k][i] == NULL ||
 			    last[k][i]->stamp.hlc != last[k][1]->stamp.hlc)
-				return false;
-	return true;
+				r->differ[r->keys[k].level] = true;
+	return !r->differ[REGWIRE_STRONG] && !r->differ[REGWIRE_EVENTUAL];
 }
 
 static void

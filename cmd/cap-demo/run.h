@@ -130,6 +130,7 @@ struct run {
 	uint64_t sync_bytes;		/* from healing until equal */
 	uint64_t declined;
 	bool equal_digests;		/* at the very end */
+	bool differ[LEVELS];		/* probe: whose keys were not equal */
 	/* Final contents of sets and counters, per key. */
 	char *final[KEYS_MAX];
 };

@@ -267,7 +267,7 @@ judge_sentence(const struct run *r, const struct results *res, int level)
 		add_nodes(&b, r, a->no_puts);
 		add(&b, " failed before the partition, too.");
 	}
-	if (level == REGWIRE_EVENTUAL && judge_diverged(r, res))
+	if (r->differ[level] && judge_diverged(r, res))
 		add(&b, " After the partition the nodes stayed different.");
 	if (level == REGWIRE_EVENTUAL && judge_vanished(r))
 		add(&b, " Keys that had been written were empty at the end.");
