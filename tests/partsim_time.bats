@@ -721,6 +721,43 @@ n1 {"n1":2,"n2":2} receive 4 bytes from n2 conn 1'
 	    'trace: 1[2-9][0-9]{3} events .* head -n 10000 trace'
 }
 
+@test "partsim diagram: nothing crosses a cut, and a verb comes before its effects" {
+	up
+	spawn sleep 600
+	partsim -q node n2 pid "$spawned"
+	perls <<-'EOF'
+		sub verb { system("partsim -q @_") == 0 or die "@_" }
+		my $l = l("net/n2/raft", 8);
+		verb("cut n1 n2");
+		my $c = c("net/n1/to/n2");
+		all($c, "abc");
+		1 until `partsim status n1 n2` =~ / held=3 /;
+		verb("heal"); verb("cut n1 n2 mode reset"); verb("heal");
+		verb("limit-bytes n1 n2 10 mode hold count 1000000 p 1.0 oneway");
+		a($l); $c = c("net/n1/to/n2");
+		all($c, "x" x 100);
+		end(a($l));
+		verb("kill n2");
+	EOF
+	run -0 partsim diagram
+	run -0 sed -E '1,/node n2/d; s/^ *[0-9.]+ +//; s/ \+[0-9a-z.]+s-/-/
+	    s/[ |]*$//; s/^\|[.-]+//; s/[.-]+([x>])$/ \1/' <<<"$output"
+	assert_eq "$output" '== cut n1 n2
+held #1 x
+held 3 x
+== heal
+open #1 >
+3 >
+== cut n1 n2 mode reset
+reset #1 x
+== heal
+== limit-bytes n1 n2 10 mode hold count 1000000...
+open #2 >
+10 >
+lost 90 x
+== kill n2'
+}
+
 @test "partsim diagram: 80 columns, and SVG" {
 	up 7
 	want=''

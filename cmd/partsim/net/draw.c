@@ -67,6 +67,19 @@ plan(struct drawing *dr, struct link_net *n, uint64_t rows,
 		add_lane(dr, LINK_UNKNOWN, lanes_max);
 }
 
+static bool
+is_call(const struct seen *s)
+{
+	return s->kind == SEEN_OPEN || s->kind == SEEN_DEFERRED;
+}
+
+static bool
+falls_short(const struct seen *s)
+{
+	return s->kind == SEEN_HELD || s->kind == SEEN_DROPPED ||
+	    s->kind == SEEN_DEFERRED;
+}
+
 static void
 event_label(const struct seen *s, char *text, size_t len, bool shortly)
 {
@@ -93,6 +106,10 @@ event_label(const struct seen *s, char *text, size_t len, bool shortly)
 		(void)snprintf(text, len, shortly ? "#%" PRIu64 :
 		    "open #%" PRIu64, s->ordinal);
 		break;
+	case SEEN_DEFERRED:
+		(void)snprintf(text, len, shortly ? "#%" PRIu64 :
+		    "held #%" PRIu64, s->ordinal);
+		break;
 	case SEEN_RESET:
 		(void)snprintf(text, len, shortly ? "R%" PRIu64 :
 		    "reset #%" PRIu64, s->ordinal);
@@ -111,14 +128,13 @@ text_arrow(char *row, const struct seen *s, int a, int b)
 {
 	int lo = a < b ? a : b, hi = a < b ? b : a, gap = hi - lo - 1, at;
 	char label[64];
-	char shaft = s->kind == SEEN_OPEN ? '.' : '-';
+	char shaft = is_call(s) ? '.' : '-';
 	size_t len;
 
 	for (int x = lo + 1; x < hi; x++)
 		row[x] = shaft;
 	row[a < b ? hi - 1 : lo + 1] = a < b ? '>' : '<';
-	if (s->kind == SEEN_HELD || s->kind == SEEN_DROPPED ||
-	    s->kind == SEEN_RESET)
+	if (falls_short(s) || s->kind == SEEN_RESET)
 		row[a < b ? hi - 1 : lo + 1] = 'x';
 	event_label(s, label, sizeof(label), false);
 	len = strlen(label);
@@ -211,7 +227,7 @@ static const char *
 colour(enum seen_kind kind)
 {
 	switch (kind) {
-	case SEEN_HELD:
+	case SEEN_HELD: case SEEN_DEFERRED:
 		return "#c60";
 	case SEEN_DROPPED: case SEEN_RESET:
 		return "#c00";
@@ -265,12 +281,11 @@ svg_event(const struct drawing *dr, const struct seen *s, int y, int width,
 	    SVG_LANE / 2;
 	x2 = SVG_LEFT + (int)(dr->lane_of[s->to] - 1) * SVG_LANE +
 	    SVG_LANE / 2;
-	end = s->kind == SEEN_HELD || s->kind == SEEN_DROPPED ?
-	    x1 + (x2 - x1) * 2 / 3 : x2;
+	end = falls_short(s) ? x1 + (x2 - x1) * 2 / 3 : x2;
 	body_line(a, "<line x1=\"%d\" y1=\"%d\" x2=\"%d\" y2=\"%d\" "
 	    "stroke=\"%s\"%s marker-end=\"url(#%s)\"/>", x1, y - 2, end, y + 6,
-	    colour(s->kind), s->kind == SEEN_OPEN ?
-	    " stroke-dasharray=\"3 3\"" : "", end == x2 ? "a" : "x");
+	    colour(s->kind), is_call(s) ? " stroke-dasharray=\"3 3\"" : "",
+	    end == x2 ? "a" : "x");
 	event_label(s, label, sizeof(label), false);
 	svg_text(a, (x1 + end) / 2, y - 2, "middle", label);
 }

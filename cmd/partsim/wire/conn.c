@@ -88,7 +88,6 @@ conn_accept(struct link_net *n, struct port *p, int fd)
 	if (p->link == NULL && who == LINK_UNKNOWN)
 		log_note(n, "unknown", "caller ? of %s conn %llu",
 		    p->node->name, (unsigned long long)c->ordinal);
-	trace_seen(n, SEEN_OPEN, &c->flow[0], n->now_ns, 0);
 	conn_decide(c);
 	conn_dial(c);
 	return 0;

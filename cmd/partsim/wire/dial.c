@@ -110,6 +110,13 @@ port_told(struct link_net *n, struct port *p, int error)
 		    p->node->name, text, strerror(error));
 }
 
+static void
+got_through(struct conn *c)
+{
+	c->end[1].connected = true;
+	trace_seen(c->net, SEEN_OPEN, &c->flow[0], c->net->now_ns, 0);
+}
+
 /* The call has got through, or failed, or neither. */
 static void
 conn_dialled(struct conn *c)
@@ -129,7 +136,7 @@ conn_dialled(struct conn *c)
 	if (error != 0)
 		(void)conn_reset(c);
 	else
-		e->connected = true;
+		got_through(c);
 }
 
 /* A call under way must not arrive behind a fault that was set since. */
@@ -221,6 +228,7 @@ conn_dial(struct conn *c)
 		if (!c->deferred) {
 			c->link->deferred++;
 			connect_effect(c);
+			trace_seen(n, SEEN_DEFERRED, &c->flow[0], n->now_ns, 0);
 		}
 		c->deferred = true;
 		conn_pump(c);		/* what it sends is held, or dropped */
@@ -256,6 +264,6 @@ conn_dial(struct conn *c)
 		return;
 	}
 	port_told(n, c->port, 0);
-	e->connected = true;
+	got_through(c);
 	conn_pump(c);
 }

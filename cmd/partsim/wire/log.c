@@ -151,6 +151,7 @@ log_aside(struct link_net *n, const char *ev, const char *text,
     const char *result, const char *by)
 {
 	add(n, true, ev, text, result, by);
+	trace_verb(n, text);
 }
 
 void

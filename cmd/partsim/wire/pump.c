@@ -105,8 +105,12 @@ out_allowed(struct flow *d, int64_t *wake_at)
 static void
 throw_away(struct flow *d)
 {
-	d->link->dropped += d->queued + d->partial.len +
+	struct link_net *n = d->conn->net;
+	uint64_t len = d->queued + d->partial.len +
 	    (d->swap != NULL ? d->swap->len : 0);
+
+	d->link->dropped += len;
+	trace_seen(n, SEEN_DROPPED, d, n->now_ns, len);
 	flow_drop(d);
 }
 

@@ -116,16 +116,16 @@ trace_seen(struct link_net *n, enum seen_kind kind, const struct flow *d,
 {
 	unsigned char from = (unsigned char)d->link->from->index;
 	unsigned char to = (unsigned char)d->link->to->index;
+	bool of_bytes = kind < SEEN_VERB;
 	struct seen *s;
 
-	if (kind == SEEN_BYTES && bytes == 0)
+	if (of_bytes && bytes == 0)
 		return;
 	/* A run of the same is one event. */
-	if (n->seen_cnt > 0) {
+	if (of_bytes && n->seen_cnt > 0) {
 		s = &n->seen[(n->seen_cnt - 1) % LINK_SEEN_MAX];
 		if (s->kind == kind && s->from == from && s->to == to &&
-		    s->ordinal == d->conn->ordinal && kind != SEEN_OPEN &&
-		    kind != SEEN_RESET) {
+		    s->ordinal == d->conn->ordinal && s->verbs == n->verbs) {
 			s->bytes += bytes;
 			s->times++;
 			s->at_ns = n->now_ns;
@@ -135,17 +135,28 @@ trace_seen(struct link_net *n, enum seen_kind kind, const struct flow *d,
 	s = &n->seen[n->seen_cnt++ % LINK_SEEN_MAX];
 	*s = (struct seen){ .sent_ns = sent_ns, .at_ns = n->now_ns,
 	    .kind = kind, .from = from, .to = to, .bytes = bytes, .times = 1,
-	    .ordinal = d->conn->ordinal };
+	    .ordinal = d->conn->ordinal, .verbs = n->verbs };
 }
 
+/* A verb is logged when it is done, but drawn before what it has caused. */
 void
 trace_verb(struct link_net *n, const char *text)
 {
-	struct seen *s = &n->seen[n->seen_cnt++ % LINK_SEEN_MAX];
+	uint64_t i = n->seen_cnt++;
+	int64_t at = n->now_ns;
+	struct seen *s;
 
-	*s = (struct seen){ .sent_ns = n->now_ns, .at_ns = n->now_ns,
-	    .kind = SEEN_VERB };
-	(void)strlcpy(s->text, text, sizeof(s->text));
+	for (; i > 0 && n->seen_cnt - i < LINK_SEEN_MAX; i--) {
+		s = &n->seen[(i - 1) % LINK_SEEN_MAX];
+		if (s->kind == SEEN_VERB || s->verbs != n->verbs)
+			break;
+		at = s->at_ns;
+		n->seen[i % LINK_SEEN_MAX] = *s;
+	}
+	s = &n->seen[i % LINK_SEEN_MAX];
+	*s = (struct seen){ .sent_ns = at, .at_ns = at, .kind = SEEN_VERB };
+	if (strlcpy(s->text, text, sizeof(s->text)) >= sizeof(s->text))
+		memset(s->text + sizeof(s->text) - 4, '.', 3);
 }
 
 void

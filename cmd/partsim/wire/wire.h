@@ -314,14 +314,16 @@ struct decision {
 	uint64_t ordinal, frame;
 };
 
+/* Those before SEEN_VERB count bytes. */
 enum seen_kind { SEEN_BYTES, SEEN_HELD, SEEN_DROPPED, SEEN_VERB, SEEN_OPEN,
-	SEEN_RESET };
+	SEEN_DEFERRED, SEEN_RESET };
 
 struct seen {
 	int64_t sent_ns, at_ns;
 	enum seen_kind kind;
 	unsigned char from, to;
 	uint64_t ordinal, bytes, times;
+	uint64_t verbs;			/* begun by then */
 	char text[48];
 };
 
