@@ -758,6 +758,27 @@ lost 90 x
 == kill n2'
 }
 
+# bats test_tags=slow
+@test "partsim -t: the last line counts all events that were not written" {
+	up 2 -t trace
+	partsim -q frame n1 n2 line
+	partsim -q dup n1 n2 1
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
+		if (!fork) {	# three events a line, and some after the million
+			all($c, "\n" x 334000);
+			system("partsim -q wait carried n1 n2 668000");
+			all($c, "\n" x 1000);
+			exit;
+		}
+		close $c;
+		end(a($l));
+	EOF
+	partsim -q quit
+	wait_status 0 "$net"
+	assert_match "$(tail -n 1 trace)" '\} 5000 more events were not written$'
+}
+
 @test "partsim diagram: 80 columns, and SVG" {
 	up 7
 	want=''

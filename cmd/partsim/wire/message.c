@@ -51,7 +51,7 @@ repeat(struct flow *d, const unsigned char *data, size_t len)
 {
 	struct chunk *ck;
 
-	if (d->tail->clock == NULL)
+	if (d->conn->net->trace_file == NULL)
 		return flow_queue(d, data, len, 0);
 	if ((ck = chunk_new(d, data, len, len, 0)) == NULL)
 		return -1;

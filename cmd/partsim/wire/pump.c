@@ -275,8 +275,7 @@ flow_out(struct flow *d, bool *moved)
 		ck->len -= w;
 		d->queued -= w;
 		trace_seen(c->net, SEEN_BYTES, d, ck->sent_ns, w);
-		if (ck->clock != NULL)
-			trace_delivered(c->net, d, ck->clock, w);
+		trace_delivered(c->net, d, ck->clock, w);
 		if (ck->len == 0)
 			chunk_pop(d);
 		if (!out_done(d, w))

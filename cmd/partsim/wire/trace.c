@@ -99,10 +99,11 @@ trace_delivered(struct link_net *n, const struct flow *d,
     const uint32_t *clock, uint64_t bytes)
 {
 	const struct node *to = d->link->to;
-	uint32_t *row = n->clocks + to->index * ROW;
+	uint32_t *row;
 
-	if (is_full(n))
+	if (n->clocks == NULL || is_full(n) || clock == NULL)
 		return;
+	row = n->clocks + to->index * ROW;
 	for (size_t i = 0; i < ROW; i++)
 		if (clock[i] > row[i])
 			row[i] = clock[i];
