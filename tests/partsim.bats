@@ -1136,6 +1136,19 @@ transfer() {	# to via
 	assert_eq "$output" 'ok pids=1 joined=0'
 }
 
+@test "partsim node pid: process 1 of a container is a node like any other" {
+	local box=(unshare --map-root-user --pid --fork --mount-proc)
+	"${box[@]}" true 2>/dev/null || skip 'name spaces are not permitted'
+	cat >scenario <<-'EOF'
+		node n1 pid 1
+		node n2 listen unix:shared to unix:nobody
+	EOF
+	run -0 "${box[@]}" sh -c '"$@"; exit' sh partsim run -f scenario \
+	    perl -MIO::Socket::UNIX -e '$s = IO::Socket::UNIX->new("shared");
+	    <$s>; exec "partsim status"'
+	assert_match "$output" $'\nn1 n2 open [^\n]* opened=1 '
+}
+
 @test "partsim socket: is made although a link has the same name" {
 	up
 	partsim -q link n1 n2 listen unix:front to unix:back name api

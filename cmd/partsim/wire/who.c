@@ -120,7 +120,7 @@ node_of_pid(const struct link_net *n, pid_t pid)
 {
 	unsigned int node;
 
-	for (int depth = 0; pid > 1 && depth < DEPTH_MAX; depth++) {
+	for (int depth = 0; pid > 0 && depth < DEPTH_MAX; depth++) {
 		if ((node = registered_for(n, pid)) != LINK_UNKNOWN)
 			return node;
 		pid = parent_of(pid);
