@@ -1149,6 +1149,25 @@ transfer() {	# to via
 	assert_match "$output" $'\nn1 n2 open [^\n]* opened=1 '
 }
 
+@test "partsim node pid: the log names a process that may not be examined" {
+	local modest=()
+	[ "$(id -u)" -ne 0 ] || modest=(setpriv --bounding-set -sys_ptrace)
+	"${modest[@]}" true || skip 'capabilities cannot be dropped'
+	spawn_ready "${modest[@]}" partsim up -n 2
+	partsim -q node n2 listen "tcp:127.0.0.1:$port" to unix:nobody
+	PORT=$port perls <<-'EOF'
+		require "syscall.ph";
+		syscall(SYS_prctl(), 4, 0, 0, 0, 0) == 0 or die; # not dumpable
+		system("partsim -q node n1 pid $$");
+		socket(my $c, AF_INET, SOCK_STREAM, 0);
+		connect($c, sockaddr_in($ENV{PORT}, INADDR_LOOPBACK));
+		end($c);
+		print $$;
+	EOF
+	assert_match "$(partsim log)" \
+	    "caller \\? of n2 conn 1: no permission to examine process $output"
+}
+
 @test "partsim socket: is made although a link has the same name" {
 	up
 	partsim -q link n1 n2 listen unix:front to unix:back name api

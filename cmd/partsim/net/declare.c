@@ -23,7 +23,7 @@ recognise(struct link_net *n, const struct node *b)
 		next = c->next;
 		if (c->lingers || c->port->link != NULL || c->link->from == b)
 			continue;
-		who = who_calls(n, c->end[0].fd, c->end[0].local);
+		who = who_calls(n, c->end[0].fd, c->end[0].local, NULL);
 		if (who != (int)b->index || (l = link_get(n,
 		    (unsigned int)who, c->link->to->index)) == NULL)
 			continue;

@@ -33,19 +33,33 @@ files_left(const struct link_net *n)
 	    used + CONN_FILES * (n->conns_cnt + 1) <= n->files_max;
 }
 
+static void
+log_unknown(const struct conn *c, pid_t unreadable)
+{
+	char why[64] = "";
+
+	if (unreadable != 0)
+		(void)snprintf(why, sizeof(why), ": no permission to examine "
+		    "process %d", (int)unreadable);
+	log_note(c->net, "unknown", "caller ? of %s conn %llu%s",
+	    c->port->node->name, (unsigned long long)c->ordinal, why);
+}
+
 int
 conn_accept(struct link_net *n, struct port *p, int fd)
 {
 	struct link *l = p->link, *back;
 	int who = LINK_UNKNOWN;
 	struct conn *c = NULL;
+	pid_t unreadable = 0;
 
 	if (n->conns_cnt == LINK_CONNS_MAX || !files_left(n)) {
 		errno = EMFILE;
 		return -1;
 	}
 	if (l == NULL) {
-		if ((who = who_calls(n, fd, !p->listen.tcp)) == -1)
+		who = who_calls(n, fd, !p->listen.tcp, &unreadable);
+		if (who == -1)
 			return -1;
 		l = link_get(n, (unsigned int)who, p->node->index);
 	}
@@ -86,8 +100,7 @@ conn_accept(struct link_net *n, struct port *p, int fd)
 	n->conns_cnt++;
 	l->opened++;
 	if (p->link == NULL && who == LINK_UNKNOWN)
-		log_note(n, "unknown", "caller ? of %s conn %llu",
-		    p->node->name, (unsigned long long)c->ordinal);
+		log_unknown(c, unreadable);
 	conn_decide(c);
 	conn_dial(c);
 	return 0;

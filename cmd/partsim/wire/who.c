@@ -38,6 +38,9 @@ looked(bool ok)
 	blind |= !ok && link_scarce(errno);
 }
 
+/* The first process whose descriptors the kernel did not show; 0: none. */
+static _Thread_local pid_t hidden;
+
 #define DEPTH_MAX	64		/* generations below a registered pid */
 #define CHILDREN_MAX	256		/* of one thread */
 #define STATE_ALL	0xffffffffU
@@ -234,15 +237,41 @@ table_inode(const struct sockaddr_storage *peer,
 	return found;
 }
 
-/* dirfd is a /proc/PID/fd: is its descriptor `name` that socket? */
 static bool
-is_socket(int dirfd, const char *name, const char *want)
+has_program(pid_t pid)
+{
+	char path[32], first;
+	bool has;
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
+	if ((fd = open(path, O_RDONLY | O_CLOEXEC)) == -1)
+		return false;
+	has = read(fd, &first, 1) == 1;
+	close(fd);
+	return has;
+}
+
+/* After a look at the descriptors of a process has failed. */
+static void
+check_hidden(pid_t pid)
+{
+	/* Those of a zombie are root's, but it has none. */
+	if (errno == EACCES && hidden == 0 && has_program(pid))
+		hidden = pid;
+}
+
+/* dirfd is /proc/PID/fd: is its descriptor `name` that socket? */
+static bool
+is_socket(pid_t pid, int dirfd, const char *name, const char *want)
 {
 	char got[40];
 	ssize_t len = readlinkat(dirfd, name, got, sizeof(got) - 1);
 
-	if (len <= 0)
+	if (len == -1) {
+		check_hidden(pid);
 		return false;
+	}
 	got[len] = '\0';
 	return strcmp(got, want) == 0;
 }
@@ -264,11 +293,13 @@ process_has(pid_t pid, uint64_t inode, int *last)
 	(void)snprintf(name, sizeof(name), "%d", *last);
 	d = opendir(path);
 	looked(d != NULL);
-	if (d == NULL)
+	if (d == NULL) {
+		check_hidden(pid);
 		return false;
-	found = is_socket(dirfd(d), name, want);
+	}
+	found = is_socket(pid, dirfd(d), name, want);
 	while (!found && (de = readdir(d)) != NULL)
-		if ((found = is_socket(dirfd(d), de->d_name, want)))
+		if ((found = is_socket(pid, dirfd(d), de->d_name, want)))
 			*last = (int)strtol(de->d_name, NULL, 10);
 	closedir(d);
 	return found;
@@ -432,12 +463,15 @@ who(struct link_net *n, int fd, bool local)
 }
 
 int
-who_calls(struct link_net *n, int fd, bool local)
+who_calls(struct link_net *n, int fd, bool local, pid_t *unreadable)
 {
 	unsigned int node;
 
 	blind = false;
+	hidden = 0;
 	node = who(n, fd, local);
+	if (unreadable != NULL)
+		*unreadable = hidden;
 	if (node != LINK_UNKNOWN || !blind)
 		return (int)node;
 	errno = EMFILE;

@@ -449,8 +449,11 @@ bool	port_event(struct link_net *n, struct port *p);
 void	port_free(struct link_net *n, struct port *p);
 
 /* who.c */
-/* -1: it could not be looked up for want of descriptors or memory. */
-int	who_calls(struct link_net *n, int fd, bool local);
+/*
+ * -1: it could not be looked up for want of descriptors or memory.  Unless it
+ * is NULL, *unreadable gets a process of a node that may not be examined, or 0.
+ */
+int	who_calls(struct link_net *n, int fd, bool local, pid_t *unreadable);
 int	process_open(pid_t pid, struct process *pr);	/* ESRCH: it ended */
 bool	process_lives(const struct process *pr);
 void	process_close(struct process *pr);	/* and let it go on */
