@@ -776,7 +776,8 @@ lost 90 x
 	EOF
 	partsim -q quit
 	wait_status 0 "$net"
-	assert_match "$(tail -n 1 trace)" '\} 5000 more events were not written$'
+	assert_match "$(tail -n 1 trace)" \
+	    '^[0-9]+ n1 \{"n1":[0-9]+\} 5000 more events were not written$'
 }
 
 @test "partsim diagram: 80 columns, and SVG" {

@@ -196,6 +196,7 @@ link_close(struct link_net *n)
 	sched_free_all(n);
 	while (n->ports != NULL)
 		port_free(n, n->ports);
+	trace_free(n);			/* its last line names nodes */
 	close_nodes(n);
 	if (n->ctl->listener != -1) {
 		close(n->ctl->listener);
@@ -206,7 +207,6 @@ link_close(struct link_net *n)
 	}
 	if (n->ctl->dir != NULL)
 		made_remove(&n->ctl->made_dir, n->ctl->dir);
-	trace_free(n);
 	log_free(n);
 	if (n->ctl->dir_fd != -1)
 		close(n->ctl->dir_fd);
