@@ -298,6 +298,22 @@ C
 	assert_match "$stderr" 'loaded only [0-9]+ keys'
 }
 
+@test "load: keys that were sent and not confirmed are counted as such" {
+	{
+		echo '{"raft_dump":1}'
+		seq -f '{"key":"%g","value":""}' 3
+		echo '{"keys":3}'
+	} >dump
+	fake_node :1 :0 '-UNKNOWN perhaps done'
+	run -79 raftctl -W 0 load <dump
+	assert_match "$stderr" 'loaded only 0 keys, and perhaps 3 more'
+	stop "$spawned"
+	rm -r raft
+	fake_node :1 :0 '-CLUSTERDOWN no leader'
+	run -69 raftctl -W 0 load <dump
+	assert_match "$stderr" 'loaded only 0 keys; '
+}
+
 @test "propose: once some records are in the log, a failure is 79" {
 	fake_node :499 '-CLUSTERDOWN no leader'
 	seq 600 >records

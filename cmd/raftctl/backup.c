@@ -401,7 +401,7 @@ read_dump(struct entries *all)
 	free(text);
 }
 
-static size_t loaded;
+static size_t loaded, unsure;	/* keys: confirmed; sent, and not answered */
 
 /*
  * A revision is a key set or a key gone.  So those since the beginning and the keys
@@ -449,16 +449,29 @@ write_some(struct ctl *c, const struct entry *e, size_t cnt)
 			bytes += e[n].key_len + e[n].value_len;
 		}
 	}
+	ctl_stop_if_caught();
+	unsure = n;
 	r = ctl_write(c, &w);
+	unsure = 0;
 	ctl_expect(r, REDIS_REPLY_STATUS, 0);
 	freeReplyObject(r);
 	return n;
 }
 
 static void
+not_written(struct ctl *c)
+{
+	(void)c;
+	unsure = 0;
+}
+
+static void
 tell_loaded(void)
 {
-	if (loaded != SIZE_MAX)
+	if (unsure > 0)
+		warnx("loaded only %zu keys, and perhaps %zu more; delete all "
+		    "keys and try again", loaded, unsure);
+	else if (loaded != SIZE_MAX)
 		warnx("loaded only %zu keys; delete them and try again",
 		    loaded);
 }
@@ -479,6 +492,7 @@ ctl_load(struct ctl *c, int argc, char *argv[])
 	if (ctl_number(c, "DBSIZE", 0) != 0)
 		errx(EX_CANTCREAT, "there are keys in this cluster already; "
 		    "nothing was loaded");
+	c->undo = not_written;
 	ctl_tell(tell_loaded);
 	while (loaded < all.cnt) {
 		loaded += write_some(c, &all.v[loaded], all.cnt - loaded);
