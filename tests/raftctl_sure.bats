@@ -165,6 +165,21 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	for i in {1..6}; do run -0 raftctl -W 5 lock l true; done
 }
 
+@test "a node that uses up -W is named: the other one was not asked" {
+	local n
+	for n in n1 n2; do
+		mkdir -p raft/$n
+		spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
+		    my $l = IO::Socket::UNIX->new(Local => $ARGV[0], Listen => 9)
+			or die; print "ready\n"; sleep' raft/$n/client
+	done
+	run -69 raftctl -W 0.1 get k
+	assert_match "$stderr" 'n[12] does not answer, and not every node'
+	stop "${spawn_pids[@]}"
+	run -69 raftctl -W 0.1 get k
+	assert_match "$stderr" 'no node answers'
+}
+
 @test "lock: definitely not obtained, 69; the lock is free" {
 	fake_node '-CLUSTERDOWN there is no leader'
 	run -69 raftctl -W 0.3 lock l true

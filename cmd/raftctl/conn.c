@@ -280,6 +280,7 @@ ctl_rotate(struct ctl *c)
 {
 	ctl_drop(c);
 	c->next_door = (c->next_door + 1) % c->doors_cnt;
+	c->doors_tried++;
 }
 
 static void
@@ -506,6 +507,18 @@ ctl_nobody(const struct ctl *c)
 	return text;
 }
 
+const char *
+ctl_silence(const struct ctl *c, const char *all)
+{
+	static char text[sizeof(c->at) + 64];
+
+	if (c->id != 0 || c->doors_tried >= c->doors_cnt)
+		return all;
+	(void)snprintf(text, sizeof(text), "%s does not answer, and not every "
+	    "node was asked (see -W)", c->at);
+	return text;
+}
+
 bool
 ctl_error_is(const redisReply *r, const char *code)
 {
@@ -555,7 +568,7 @@ static const char *
 reason(const struct ctl *c, const redisReply *last)
 {
 	return last != NULL ? last->str : c->refused != 0 ? c->refusal :
-	    ctl_nobody(c);
+	    ctl_silence(c, ctl_nobody(c));
 }
 
 static _Noreturn void
@@ -592,6 +605,7 @@ ask(struct ctl *c, const struct words *w, bool write, int64_t longer_ns)
 	bool maybe = false;
 
 	ctl_stop_if_caught();
+	c->doors_tried = 0;
 	for (;;) {
 		int64_t limit = c->wait_ns == 0 ? c->try_ns : mono_left_ns(
 		    deadline);

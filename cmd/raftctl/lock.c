@@ -237,6 +237,7 @@ obtain(struct claim *cl)
 	struct ctl *c = cl->ctl;
 	struct mono deadline = mono_after(c->wait_ns == 0 ?
 	    2 * NUM_NS_PER_S : c->wait_ns), tell = mono_after(NUM_NS_PER_S);
+	const char *why;
 	int rc;
 
 	do {
@@ -255,10 +256,11 @@ obtain(struct claim *cl)
 		else if (rc == -1)
 			ctl_nap();
 	} while (rc != 2 && !mono_passed(deadline));
+	why = ctl_silence(c, "nobody answers");
 	if (rc != 2)
 		give_up(cl);
 	if (!cl->reached)
-		errx(EX_UNAVAILABLE, "%s: nobody answers", cl->name);
+		errx(EX_UNAVAILABLE, "%s: %s", cl->name, why);
 	if (!c->quiet)
 		warnx("%s: not obtained", cl->name);
 	exit(c->busy_status);

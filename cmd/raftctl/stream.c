@@ -62,6 +62,7 @@ stream_ask(struct ctl *c, const struct words *w)
 	struct mono deadline = mono_after(c->wait_ns);
 	redisReply *r;
 
+	c->doors_tried = 0;
 	for (;;) {
 		bool maybe = false;
 
@@ -74,7 +75,8 @@ stream_ask(struct ctl *c, const struct words *w)
 			return r;
 		freeReplyObject(r);
 		if (mono_passed(deadline))
-			errx(EX_UNAVAILABLE, "%s", ctl_nobody(c));
+			errx(EX_UNAVAILABLE, "%s",
+			    ctl_silence(c, ctl_nobody(c)));
 		ctl_nap();
 	}
 }
