@@ -459,6 +459,8 @@ echo ${#p}'\'' | cat\r'
 
 @test "watch: a command that fails is reported, not repeated" {
 	cluster 1
+	run -1 raftctl watch -n 1 k false
+	assert_eq "$stderr" 'raftctl: false: exit status 1 at revision 0'
 	spawn raftctl watch k sh -c 'cat >>log; echo >>log; exit 3'
 	wait_until 30 grep -q 'exit status 3 at revision 0' "$spawn_err"
 	raftctl put k v

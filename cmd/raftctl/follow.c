@@ -96,6 +96,8 @@ wait_command(pid_t pid, bool foreground, const sigset_t *set)
 	return child_shell_status(status);
 }
 
+static uint64_t runs;
+
 /* Its exit status. */
 static int
 run(const struct ctl *c, char *argv[], int64_t rev, const redisReply *value)
@@ -118,9 +120,11 @@ run(const struct ctl *c, char *argv[], int64_t rev, const redisReply *value)
 		    argv[0]);
 	(void)close(in.ours);
 	rc = wait_command(pid, plan.foreground, &set);
+	runs++;
 	if (rc != 0 && !c->quiet)
-		warnx("%s: exit status %d at revision %s; it runs again after the "
-		    "next change", argv[0], rc, text);
+		warnx("%s: exit status %d at revision %s%s", argv[0], rc, text,
+		    runs == c->count ? "" :
+		    "; it runs again after the next change");
 	(void)sigprocmask(SIG_UNBLOCK, &set, NULL);
 	return rc;
 }
@@ -190,8 +194,7 @@ int
 ctl_follow(struct ctl *c, int argc, char *argv[])
 {
 	char **command = argv + 1;
-	int64_t from, last = -1, rev;
-	uint64_t done = 0;
+	int64_t from, last = -1;
 	int rc = EX_OK;
 
 	if (argc < 2)
@@ -206,10 +209,8 @@ ctl_follow(struct ctl *c, int argc, char *argv[])
 	c->consistency = NULL;		/* an older value would be the last */
 	from = ctl_number(c, "REVISION", 0) + 1;
 	for (;;) {
-		rev = run_newest(c, argv[0], command, last, &rc);
-		done += rev != last;
-		last = rev;
-		if (c->count != 0 && done >= c->count)
+		last = run_newest(c, argv[0], command, last, &rc);
+		if (c->count != 0 && runs >= c->count)
 			return rc;
 		from = next_change(c, argv[0], from, &last);
 	}
