@@ -106,6 +106,7 @@ setup() {
 	    [ $op = put ] || ! is_cut || exec head -n 1 $key' \
 	    -W 8s -r 20 --timeout 4s
 	assert_match "$output" 'eventual: behaved AP in this run'
+	[[ $output != *'should have replaced'* ]]
 	assert_match "$output" 'unanswered during the partition: [1-9]'
 }
 
@@ -191,6 +192,15 @@ setup() {
 	# Output that always differs means nothing.
 	run -2 probe_files strong '[ $op = get ] || echo $value' -W 1s
 	[[ $output != *'something new'* ]]
+}
+
+@test "cap-demo probe: a store that keeps only the first write is told so, 0" {
+	start_net 2
+	run -0 probe_files eventual '[ $op = put ] || exec head -n 1 $key' \
+	    -r 20 --report r.html
+	local said='[.] In the end the nodes agreed on a value that a later'
+	assert_match "$output" "^Eventual operations [^.]*$said"
+	grep "class=verdict.*$said" r.html
 }
 
 @test "cap-demo probe: keys that are empty at the end are lost, 1" {

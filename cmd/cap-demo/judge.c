@@ -92,9 +92,14 @@ fill_cells(const struct run *r, struct results *res)
 			for (unsigned int l = 0; l < LEVELS; l++)
 				fill_cell(r, &res->cells[p][s][l], p, s,
 				    (enum regwire_level)l, age, behind);
-	for (size_t i = 0; i < r->recs_cnt; i++)
-		if (r->recs[i].siblings > res->siblings_max)
-			res->siblings_max = r->recs[i].siblings;
+	for (size_t i = 0; i < r->recs_cnt; i++) {
+		const struct rec *c = &r->recs[i];
+
+		if (c->siblings > res->siblings_max)
+			res->siblings_max = c->siblings;
+		if (c->phase == FINAL && judge_is_read(r, c))
+			res->ended_stale[c->key] = c->value != 0 && age[i] > 0;
+	}
 	free(age);
 	free(behind);
 }

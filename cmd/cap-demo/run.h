@@ -274,6 +274,7 @@ struct results {
 	struct rmw sets[LEVELS], counters[LEVELS];
 	unsigned int session[GUARANTEES][2];	/* sticky and roaming */
 	unsigned int siblings_max;
+	bool ended_stale[KEYS_MAX];	/* its last read found an old value */
 	struct judged judged[LEVELS], plain;
 	enum verdict verdict[LEVELS];
 	struct available available[LEVELS];

@@ -80,6 +80,17 @@ judge_vanished(const struct run *r)
 	return any;
 }
 
+/* Did the nodes of a store agree on a value that had been overwritten? */
+static bool
+agreed_on_stale(const struct run *r, const struct results *res, int level)
+{
+	bool any = false;
+
+	for (size_t k = 0; k < r->keys_cnt; k++)
+		any |= (int)r->keys[k].level == level && res->ended_stale[k];
+	return any && is_probe(r) && !r->differ[level];
+}
+
 /* --- in a sentence ------------------------------------------------------- */
 
 static void
@@ -269,6 +280,9 @@ judge_sentence(const struct run *r, const struct results *res, int level)
 	}
 	if (r->differ[level] && judge_diverged(r, res))
 		add(&b, " After the partition the nodes stayed different.");
+	if (agreed_on_stale(r, res, level))
+		add(&b, " In the end the nodes agreed on a value that a later, "
+		    "acknowledged write should have replaced.");
 	if (level == REGWIRE_EVENTUAL && judge_vanished(r))
 		add(&b, " Keys that had been written were empty at the end.");
 	if ((r->strange_gets.cnt > 0 && buf_printf(&b, " %zu gets printed "
