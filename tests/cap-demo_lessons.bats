@@ -97,7 +97,7 @@ fits() {
 }
 
 @test "cap-demo pacelc: the table fits 80 columns, its options work" {
-	run -0 cap-demo pacelc -s 23 -n 5 -r 60 -W 1s --delays 0,100ms \
+	run -0 pacelc_with_lines -s 23 -n 5 -r 60 -W 1s --delays 0,100ms \
 	    --timeout 2s -C kept
 	assert_match "${lines[0]}" '^Strong writes waited [0-9.]+ one-way delays, '
 	assert_match "${lines[1]}" '^Eventual writes waited [0-9.]+ one-way delays, '
@@ -105,11 +105,11 @@ fits() {
 	assert_match "$output" '5 replicas, no partition, 60 operations/s, seed 23'
 	no_line_longer_than_80 "$output"
 	[ -d kept/n5/data ]
-	run -0 cap-demo pacelc -q -s 23 -W 1s --delays 0,100ms --report r.html
+	run -0 pacelc_with_lines -q -s 23 -W 1s --delays 0,100ms --report r.html
 	assert_eq "$output" ''
 	assert_eq "$(grep -c '<svg' r.html)" 3 plots
 	assert_match "$(cat r.html)" 'fastest tenth = a \+ b x d'
-	cap-demo pacelc -J -s 23 -W 1s --delays 0,20ms,100ms --history h >out
+	pacelc_with_lines -J -s 23 -W 1s --delays 0,20ms,100ms --history h >out
 	run -0 figures h out
 	[ "${output% figures}" -gt 50 ]
 	# No line goes through one point, however often it is measured.

@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.8.0
 load helpers
+load cap-demo
 
 setup() {
 	setup_test
@@ -111,7 +112,7 @@ fits() {
 	    skip 'no chromium: apt-get install chromium'
 	local dark=--blink-settings=preferredColorScheme=0 plots width
 	cap-demo -q -s 43 -W 4s --report 4.html
-	cap-demo pacelc -q -s 43 -W 1s --delays 0,100ms --report 3.html
+	pacelc_with_lines -q -s 43 -W 1s --delays 0,100ms --report 3.html
 	for plots in 4 3; do
 		for width in 1400 400; do
 			run -0 measure $width $plots.html

@@ -18,7 +18,7 @@ figure 'seconds' '<= 30' demo
 # measures, and what the algorithm says.
 columns 'one-way delays in a' measured expected 'rest, ms'
 cap-demo pacelc -J -s "$seed" --delays "$(full 0,5ms,10ms,20ms,50ms 0,20ms)" \
-    >pacelc
+    >pacelc || [ $? -eq 2 ]	# no line for some level: its rows are left out
 jq -r 'select(.type == "fit" and .b != null) |
     [.operation, .b, .expected, .a_ms] | @tsv' pacelc |
     while IFS=$'\t' read -r what b expected a; do
