@@ -64,7 +64,7 @@ stop_both(pid_t pid)
 	(void)sigemptyset(&key);
 	(void)sigaddset(&key, SIGTSTP);
 	child_pass_key(pid, SIGSTOP);
-	(void)raise(SIGTSTP);
+	(void)kill(getpid(), SIGTSTP);
 	(void)sigprocmask(SIG_UNBLOCK, &key, NULL);	/* until fg or bg */
 	(void)sigprocmask(SIG_BLOCK, &key, NULL);
 	child_pass_key(pid, SIGCONT);
