@@ -512,6 +512,26 @@ returns_halfway() {
 	[ "$(sed -n 's/.* joined index=//p' "${node_err[1]}")" -ge "$removed" ]
 }
 
+# The link breaks while the entry that makes n2 a voter is on its way.
+# bats test_tags=slow
+@test "raftnode: a learner that missed its promotion can vote" {
+	cluster_links 1
+	partsim -q node n2
+	raftctl -W 30 member add n2
+	node_start 2
+	wait_until 30 agreed
+	partsim -q delay n1 n2 700ms oneway
+	spawn raftctl -q -i n1 -W 60 member promote n2
+	promoted() { [[ $(info 1 members) = *n2=voter* ]]; }
+	wait_until 30 promoted
+	partsim -q cut n1 n2 mode reset
+	deposed() { [ "$(info 1 role)" != leader ]; }
+	wait_until 30 deposed
+	partsim -q clear
+	partsim -q heal
+	raftctl -W 20 put a 1
+}
+
 @test "raftnode: a change of members that takes long holds up nobody else" {
 	local f change
 	begun() { cli n1 MEMBER ADD n4 | grep -q BUSY; }

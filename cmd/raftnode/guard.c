@@ -167,6 +167,37 @@ guard_entries(struct raft *r, struct raft_message *message)
 	end_before_change(r, a);
 }
 
+/* Our own place in the list, if we follow without a vote. */
+static struct raft_server *
+as_learner(const struct raft *r)
+{
+	for (unsigned int i = 0; i < r->configuration.n; i++) {
+		struct raft_server *s = &r->configuration.servers[i];
+
+		if (s->id == r->id && s->role != RAFT_VOTER &&
+		    r->state == RAFT_FOLLOWER)
+			return s;
+	}
+	return NULL;
+}
+
+void
+guard_give(struct raft *r, struct raft_message *message, raft_io_recv_cb recv)
+{
+	struct raft_server *self;
+	int role;
+
+	if (message->type != RAFT_REQUEST_VOTE || (self = as_learner(r)) == NULL) {
+		recv(r->io, message);
+		return;
+	}
+	role = self->role;
+	self->role = RAFT_VOTER;
+	message->request_vote.disrupt_leader = true;
+	recv(r->io, message);	/* such a message leaves the list in place */
+	self->role = role;
+}
+
 bool
 guard_members_stale(struct raft *r)
 {

@@ -21,6 +21,16 @@
  */
 void	guard_entries(struct raft *r, struct raft_message *message);
 
+/*
+ * Give a message to libraft, so that a learner votes when it is asked to.  Only a
+ * candidate that takes it for a voter asks, and may have the entry of its promotion
+ * alone: without that vote no leader could ever deliver the entry (Ongaro's
+ * dissertation, 4.1).  libraft refuses as a learner, and also because a learner
+ * never gives up its last leader.
+ */
+void	guard_give(struct raft *r, struct raft_message *message,
+	    raft_io_recv_cb recv);
+
 /* The term of the last entry on the disk; 0: there is none. */
 raft_term	guard_stored_term(const struct raft *r);
 

@@ -413,7 +413,7 @@ node_give(struct node *n, struct raft_message *message)
 		node_die(EX_DATAERR, LAST_FORGOTTEN);
 	join_hear(n, message);
 	guard_entries(&n->raft, message);
-	real_recv(&n->io, message);
+	guard_give(&n->raft, message, real_recv);
 }
 
 static int
