@@ -487,16 +487,17 @@ returns_halfway() {
 	raftctl -W 30 put a 3
 }
 
+missed() {
+	[[ $(info 2 peer_n1) =~ heard_ms=([0-9]+) ]] &&
+	    ((BASH_REMATCH[1] > 300))
+}
+
 # n2 led when the former n1 died, and still has heartbeats for it in its queue.
 @test "raftnode: old heartbeats do not make a new node the former voter" {
 	local removed
 	cluster 3
 	wait_until 30 raftctl -q transfer n2
 	node_kill KILL 1
-	missed() {
-		[[ $(info 2 peer_n1) =~ heard_ms=([0-9]+) ]] &&
-		    ((BASH_REMATCH[1] > 300))
-	}
 	wait_until 30 missed
 	wait_until 30 raftctl -q transfer n3
 	raftctl -W 30 member add n4
@@ -510,6 +511,57 @@ returns_halfway() {
 	node_start 3
 	wait_until 30 grep -q ' joined ' "${node_err[1]}"
 	[ "$(sed -n 's/.* joined index=//p' "${node_err[1]}")" -ge "$removed" ]
+}
+
+# The second n1 dies before it stores an entry, so the queue of n2 has messages
+# that begin with the first one.  The third n1 gets them.
+# bats test_tags=slow
+@test "raftnode: old entries do not make a new node the former voter" {
+	! sanitized || skip 'a library that is loaded first'
+	cat >fail.c <<-'EOF'
+		#define _GNU_SOURCE
+		#include <dlfcn.h>
+		#include <stdarg.h>
+		#include <sys/syscall.h>
+		#include <unistd.h>
+		long syscall(long nr, ...) {
+			long (*real)(long, ...) = dlsym(RTLD_NEXT, "syscall"), a[6];
+			va_list v;
+			va_start(v, nr);
+			for (int i = 0; i < 6; i++) a[i] = va_arg(v, long);
+			va_end(v);
+			if (nr == SYS_io_submit &&
+			    !access("raft/n1/data/log/joining", F_OK))
+				_exit(74);
+			return real(nr, a[0], a[1], a[2], a[3], a[4], a[5]);
+		}
+	EOF
+	${CC:-cc} -shared -fPIC -o fail.so fail.c -ldl
+	cluster 1
+	cli n1 -r 140 INCR a >/dev/null
+	for i in 2 3; do
+		raftctl -W 30 member add n$i
+		node_start $i
+		wait_until 30 raftctl -q member promote n$i
+	done
+	wait_until 30 raftctl -q transfer n2
+	raftctl -W 30 member remove n1
+	node_kill KILL 1
+	rm -r raft/n1/data
+	raftctl -W 30 member add n1
+	LD_PRELOAD=$PWD/fail.so node_start 1
+	wait_status 74 "${node_pid[1]}"
+	wait_until 30 missed
+	wait_until 30 raftctl -q transfer n3
+	raftctl -W 30 member remove n1
+	rm -r raft/n1/data
+	raftctl -W 30 member add n1
+	node_kill KILL 3
+	node_start 1
+	wait_until 30 test -e raft/n1/data/log/joining
+	run ! raftctl -i n1 -W 1 put a lost
+	node_start 3
+	wait_until 30 raftctl -q member promote n1
 }
 
 # The link breaks while the entry that makes n2 a voter is on its way.

@@ -13,6 +13,8 @@
  * replaced by one of a later term, so logs are compared as in an election.
  * Heartbeats for the former member may still wait in the queue of an earlier
  * leader, so the goal is the newest entry asked for while the log is empty.
+ * Messages in that queue may ask for no entry, if the former member had none
+ * either.  Then the goal is the term and the commit index of their sender.
  */
 
 #include <err.h>
@@ -85,12 +87,21 @@ void
 join_hear(struct node *n, const struct raft_message *m)
 {
 	const struct raft_append_entries *a = &m->append_entries;
+	raft_term term;
+	raft_index index;
 
-	if (m->type != RAFT_APPEND_ENTRIES || raft_last_index(&n->raft) != 0 ||
-	    compare(a->prev_log_term, a->prev_log_index) <= 0)
+	if (m->type != RAFT_APPEND_ENTRIES || raft_last_index(&n->raft) != 0)
 		return;
-	le_put64(goal.term, a->prev_log_term);
-	le_put64(goal.index, a->prev_log_index);
+	term = a->prev_log_term;
+	index = a->prev_log_index;
+	if (index == 0 && !pending) {
+		term = a->term;
+		index = a->leader_commit;
+	}
+	if (compare(term, index) <= 0)
+		return;
+	le_put64(goal.term, term);
+	le_put64(goal.index, index);
 	memcpy(goal.cluster, n->cluster.name, sizeof(goal.cluster));
 	if (share_write(log_fd, FILE_NAME, &goal, sizeof(goal), 0600,
 	    (gid_t)-1) == -1)
