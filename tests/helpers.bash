@@ -68,6 +68,9 @@ teardown_test() {
 	for pid in "${spawn_pids[@]}"; do
 		! ours "$pid" || ends+=("$pid")
 	done
+	if [ -z "${BATS_TEST_COMPLETED-}" ]; then	# why, as the servers saw it
+		tail -v -n 12 "$BATS_TEST_TMPDIR"/spawn.*.err 2>/dev/null | cut -c -200
+	fi
 	stop "${ends[@]}"
 	if ! no_leftovers && ! wait_until 2 no_leftovers; then
 		for pid in $(leftovers); do
