@@ -149,6 +149,7 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	    my $l = IO::Socket::UNIX->new(Local => "raft/n3/client", Listen => 99)
 		or die; print "ready\n"; 1 while $l->accept'
 	wait_until 30 says '^n3: it has to catch up first'
+	stop "$spawned"		# a request to it would have an unknown fate
 	# Together with n1 it would decide nothing, not even this.
 	run -65 raftctl -W 30 member remove n2
 	assert_match "$stderr" 'would be 2 voters, .* 1 answer'

@@ -263,17 +263,16 @@ propose() {
 	run -0 raftctl put a 1
 }
 
-# Heartbeats wait behind it.
+# Heartbeats wait behind it.  The link is slow rather than the entry long: a node
+# is silent while it computes the checksum, for a second on a busy machine.
 @test "raftnode: an entry that takes longer than an election arrives" {
 	local term
 	cluster_links 3 -e 1s -b 100ms
 	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	term=$(info 1 term)
-	partsim -q rate n1 n2 20mbit
-	partsim -q rate n1 n3 20mbit
-	partsim -q rate n2 n3 20mbit
-	assert_eq "$(propose 8)" :8
+	partsim -q rate all all 2500kbit
+	assert_eq "$(propose 1)" :1
 	assert_eq "$(info 1 term)" "$term"
 }
 
