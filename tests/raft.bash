@@ -11,6 +11,7 @@
 #	other			prints a node that does not lead, n1
 #	agreed			do all nodes have the same digest?
 #	info N FIELD		of INFO
+#	add_entries N		to the log, a write each
 #	fake_node TEXT ...	a node that is none, see there
 #	load_start SECS [...]	clients in the background; history in $history
 
@@ -67,6 +68,19 @@ talk() {
 	    my $s = IO::Socket::UNIX->new(Peer => $ARGV[0]) or exit 69;
 	    local $/; my $in = <STDIN>; print $s $in; $s->flush;
 	    shutdown($s, 1); print <$s>' "$RAFT_DIR/n$1/client" 2>/dev/null
+}
+
+# One write after the other, through n1.  A busy machine may elect in between.
+add_entries() {
+	perl -MIO::Socket::UNIX -e '
+	    my $s = IO::Socket::UNIX->new(Peer => $ARGV[0]) or die;
+	    alarm 120;
+	    for (1 .. $ARGV[1]) {
+		print $s "SET a $_\r\n";
+		next if (<$s> // die) =~ /OK/;
+		select undef, undef, undef, $ENV{poll};
+		redo;
+	    }' "$RAFT_DIR/n1/client" "$1"
 }
 
 # On a busy machine there may be none for a moment.

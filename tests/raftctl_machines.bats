@@ -180,9 +180,7 @@ every_verb() {
 		machine_start $i --snapshot-entries 16
 	done
 	raftctl -C m1 -W 30 wait
-	perl -MIO::Socket::UNIX -e '
-	    my $s = IO::Socket::UNIX->new(Peer => "m1/n1/client") or die;
-	    for (1 .. 200) { print $s "SET a $_\r\n"; <$s> =~ /OK/ or die }'
+	RAFT_DIR=m1 add_entries 200
 	raftctl -C m1 -q snapshot || :	# n3 is not there
 	DSUTILS_FAULT=tmpfile:1+:EOPNOTSUPP machine_start 3
 	# Before it knows the leader, they would not stay with it.

@@ -136,9 +136,7 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	node_start 1 --snapshot-entries 16
 	node_start 2 --snapshot-entries 16
 	raftctl -W 30 wait
-	perl -MIO::Socket::UNIX -e '
-	    my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
-	    for (1 .. 200) { print $s "SET a $_\r\n"; <$s> =~ /OK/ or die }'
+	add_entries 200
 	raftctl -q snapshot || :	# n3 is not there
 	DSUTILS_FAULT=tmpfile:1+:EOPNOTSUPP node_start 3
 	wait_until 30 says '^n3: it has to catch up first'
