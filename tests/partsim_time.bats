@@ -1034,3 +1034,9 @@ n2 n1 answers conn 1 cut'
 		assert_eq "$stderr" ''
 	done
 }
+
+@test "partsim run: a command that waits for a failed scenario is answered" {
+	printf 'at 1h heal\nwait bit within 300ms\n' >scenario
+	run -75 partsim run -n 2 -f scenario partsim wait idle
+	assert_eq "$output" ok
+}

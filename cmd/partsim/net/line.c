@@ -143,6 +143,7 @@ link_command(struct link_net *n, const char *line, struct buf *reply)
 	net_now(n);
 	r = net_line(n, line, NULL, reply);
 	conn_reap(n);
+	n->news = true;			/* it may be what a source waits for */
 	return r != 0;
 }
 
