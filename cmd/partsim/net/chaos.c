@@ -99,9 +99,12 @@ chaos_break(struct link_net *n)
 		(void)snprintf(line, sizeof(line), "cut %s %s chaos", a, b);
 		break;
 	}
-	ctl->chaos_idle = false;
 	(void)ctl->obey(n, line, "chaos", 0);
-	first->chaos_paused = ctl->chaos_now == NETCTL_CHAOS_PAUSE;
+	/* The process may be another user's. */
+	first->chaos_paused = ctl->chaos_now == NETCTL_CHAOS_PAUSE &&
+	    node_paused(first);
+	if (ctl->chaos_now != NETCTL_CHAOS_PAUSE || first->chaos_paused)
+		ctl->chaos_idle = false;
 }
 
 /* And mend exactly that. */

@@ -34,8 +34,8 @@
 #define SCHED_MAX	65536U		/* lines for later */
 #define REPEAT_NOW_MAX	1000U		/* without an interval */
 
-#define CHAOS_FAILURE	"chaos has broken nothing: it found no process to " \
-			"pause (node n1 pid P)"
+#define CHAOS_FAILURE	"chaos has broken nothing: it found no process that " \
+			"it may pause (node n1 pid P)"
 
 /* A line for later. */
 struct sched {
