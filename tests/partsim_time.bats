@@ -1055,3 +1055,18 @@ n2 n1 answers conn 1 cut'
 	assert_match "$stderr" 'scenario:2: chaos has broken nothing'
 	grep -q 'failed: pause n1: .*not permitted' log
 }
+
+@test "partsim pause: a signal to the net does not make a process count as ended" {
+	sanitized && skip 'a library that is loaded first'
+	cat >signal.c <<-'EOF'
+		#include <errno.h>
+		int poll(void) { errno = EINTR; return -1; }
+	EOF
+	${CC:-cc} -shared -fPIC -o signal.so signal.c
+	LD_PRELOAD=$PWD/signal.so up
+	spawn sleep 600
+	run -0 partsim node n1 pid "$spawned"
+	run -0 partsim pause all
+	assert_eq "$output" 'ok processes=1'
+	partsim -q resume all
+}

@@ -54,7 +54,8 @@ process_lives(const struct process *pr)
 {
 	struct pollfd p = { .fd = pr->fd, .events = POLLIN };
 
-	return poll(&p, 1, 0) == 0;
+	/* A signal makes it fail, even without a wait: that is no end. */
+	return poll(&p, 1, 0) != 1;
 }
 
 int
