@@ -414,3 +414,16 @@ a: reset'
 	run -0 partsim link n1 n2 listen "$at" to unix:net/n1/to/n2
 	run -64 partsim link n2 n1 listen unix:net/n2/raft to "$at"
 }
+
+@test "partsim: the last descriptor is enough for a verb, and no process is missing" {
+	local free=0
+	up
+	spawn sleep 600
+	while [ -L "/proc/$net/fd/$free" ]; do free=$((free + 1)); done
+	prlimit --pid "$net" --nofile=$((free + 1))
+	run -0 partsim version
+	run -71 partsim node n1 pid "$spawned"
+	assert_match "$stderr" "process $spawned: Too many open files"
+	partsim -q quit
+	wait_status 0 "$net"
+}

@@ -126,11 +126,13 @@ control_call(struct link_net *n, struct watch *w, uint32_t events)
 {
 	static const char denied[] = "err 77 not your net\n";
 	struct source *s;
+	bool took = false;
 	int fd;
 
 	(void)w;
 	(void)events;
 	while ((fd = sock_accept(n->ctl->listener)) != -1) {
+		took = true;
 		if (sock_check(fd, false, NULL) == -1) {
 			(void)send(fd, denied, sizeof(denied) - 1,
 			    MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -151,6 +153,7 @@ control_call(struct link_net *n, struct watch *w, uint32_t events)
 		if (net_watch(n->controls, fd, &s->watch, EPOLLIN) == -1)
 			source_free(n, s);
 	}
-	if (errno != EAGAIN && n->clients_cnt > 0)
-		evict(n);		/* out of descriptors */
+	/* Out of descriptors, accept(2) fails even when nobody else calls. */
+	if (!took && errno != EAGAIN)
+		evict(n);
 }

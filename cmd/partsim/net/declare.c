@@ -75,8 +75,13 @@ node_pids(struct link_net *n, struct node *b, const struct netctl *c,
 			break;
 		}
 		if (process_open((pid_t)pid, &procs[cnt]) == -1) {
-			answer_fail(a, EX_UNAVAILABLE, "no process %s",
-			    c->list[cnt]);
+			if (errno == ESRCH || errno == EINVAL ||
+			    errno == ENOENT)	/* or only a thread */
+				answer_fail(a, EX_UNAVAILABLE, "no process %s",
+				    c->list[cnt]);
+			else
+				answer_fail(a, EX_OSERR, "process %s: %s",
+				    c->list[cnt], strerror(errno));
 			break;
 		}
 	}
