@@ -427,3 +427,28 @@ a: reset'
 	partsim -q quit
 	wait_status 0 "$net"
 }
+
+@test "partsim: without memory a scheduled assertion still fails" {
+	sanitized && skip 'a library that is loaded first'
+	cat >fail.c <<-'EOF'
+		#include <errno.h>
+		#include <stddef.h>
+		#include <unistd.h>
+		void *__libc_malloc(size_t), *__libc_realloc(void *, size_t);
+		/* Small calls fail once "ready" has been written. */
+		static int fails(size_t n) {
+			return n < 256 && lseek(1, 0, SEEK_CUR) > 0 && (errno = ENOMEM);
+		}
+		void *malloc(size_t n) { return fails(n) ? NULL : __libc_malloc(n); }
+		void *realloc(void *p, size_t n) {
+			return fails(n) ? NULL : __libc_realloc(p, n);
+		}
+	EOF
+	${CC:-cc} -shared -fPIC -o fail.so fail.c
+	local when
+	for when in 'at +50ms' 'every 50ms'; do
+		printf '%s assert bit\nat +200ms quit\n' "$when" >scenario
+		run -1 sh -c 'LD_PRELOAD=./fail.so partsim up -n 2 -f scenario >out'
+		assert_match "$stderr" 'scenario:1: no fault was ever set'
+	done
+}

@@ -86,23 +86,33 @@ obey(struct link_net *n, const struct netctl *c, struct source *s,
 	}
 }
 
-/* As net_line(); a says where the answer goes, and who asks. */
+/* 1 obeyed, 0 the line asks for nothing, -1 failed, and a says why. */
 static int
-answer_line(struct link_net *n, const char *line, struct source *s,
-    struct answer a)
+obey_line(struct link_net *n, const char *line, struct source *s,
+    struct answer *a)
 {
-	struct buf *reply = a.body;
-	size_t start = reply->len;
 	struct netctl *c;
-	int r = -1, said = 0;
+	int r = -1;
 
-	if ((c = malloc(sizeof(*c))) == NULL) {
-		answer_fail(&a, EX_OSERR, "%s", strerror(errno));
-	} else if ((r = netctl_parse(c, line, a.err)) == -1) {
-		a.status = EX_USAGE;
-	} else if (r == 1) {
-		obey(n, c, s, &a);
-	}
+	if ((c = malloc(sizeof(*c))) == NULL)
+		answer_fail(a, EX_OSERR, "%s", strerror(errno));
+	else if ((r = netctl_parse(c, line, a->err)) == -1)
+		a->status = EX_USAGE;
+	else if (r == 1)
+		obey(n, c, s, a);
+	free(c);
+	return a->status != 0 ? -1 : r;
+}
+
+int
+net_line(struct link_net *n, const char *line, struct source *s,
+    struct buf *reply)
+{
+	struct answer a = { .body = reply,
+	    .line_no = s != NULL ? s->line_no : 0 };
+	size_t start = reply->len;
+	int r = obey_line(n, line, s, &a), said = 0;
+
 	if (a.status == 0 && a.lines > 0)
 		(void)buf_printf(&a.result, "%slines=%zu",
 		    a.result.len > 0 ? " " : "", a.lines);
@@ -123,16 +133,7 @@ answer_line(struct link_net *n, const char *line, struct source *s,
 			s->closing = true;
 	}
 	buf_release(&a.result);
-	free(c);
 	return r;
-}
-
-int
-net_line(struct link_net *n, const char *line, struct source *s,
-    struct buf *reply)
-{
-	return answer_line(n, line, s, (struct answer){ .body = reply,
-	    .line_no = s != NULL ? s->line_no : 0 });
 }
 
 int
@@ -151,22 +152,15 @@ int
 obey_later(struct link_net *n, const char *line, const char *by,
     uint64_t line_no)
 {
-	struct buf reply = { 0 };
-	char *text;
-	long status;
-	int rc;
+	struct buf body = { 0 };
+	struct answer a = { .body = &body, .by = by, .line_no = line_no };
+	int rc = obey_line(n, line, NULL, &a);
 
-	rc = answer_line(n, line, NULL, (struct answer){ .body = &reply,
-	    .by = by, .line_no = line_no });
-	if (rc == -1 && reply.len > 4) {
-		reply.data[reply.len - 1] = '\0';
-		status = strtol((char *)reply.data + 4, &text, 10);
-		text += strspn(text, " ");
-		if (line_no > 0)
-			net_fail(n, (int)status, line_no, text);
-		else
-			log_note(n, "failed", "failed: %s: %s", line, text);
-	}
-	buf_release(&reply);
+	if (rc == -1 && line_no > 0)
+		net_fail(n, a.status, line_no, a.err);
+	else if (rc == -1)
+		log_note(n, "failed", "failed: %s: %s", line, a.err);
+	buf_release(&a.result);
+	buf_release(&body);
 	return rc;
 }

@@ -28,36 +28,21 @@ static void
 sched_fire(struct link_net *n, void *arg)
 {
 	struct sched *s = arg;
-	uint64_t times = 1, id = s->id;
-	char by[32];
+	uint64_t times = s->every_ns == 0 && s->left > 0 ? s->left : 1;
+	uint64_t line_no = s->line_no;
+	char by[32], line[NETCTL_LINE_MAX];
 
 	s->came = true;
-	if (s->every_ns == 0)
-		times = s->left > 0 ? s->left : 1;
 	(void)snprintf(by, sizeof(by), s->every_ns > 0 ? "every id=%" PRIu64 :
-	    "at id=%" PRIu64, id);
-	if (s->every_ns > 0 && (s->left == 0 || --s->left > 0)) {
+	    "at id=%" PRIu64, s->id);
+	/* The line may be a stop: s is dealt with before it is obeyed. */
+	(void)strlcpy(line, s->line, sizeof(line));
+	if (s->every_ns > 0 && (s->left == 0 || --s->left > 0))
 		timer_arm(n, &s->timer, s->timer.at_ns + s->every_ns);
-		/* The line itself may be a stop: s is not looked at again. */
-		char *line = strdup(s->line);
-		uint64_t line_no = s->line_no;
-
-		if (line != NULL)
-			(void)n->ctl->obey(n, line, by, line_no);
-		free(line);
-		return;
-	}
-	/* Unlinked first, so that "wait idle" and stop see it gone. */
-	{
-		char *line = s->line;
-		uint64_t line_no = s->line_no;
-
-		s->line = NULL;
+	else
 		sched_free(n, s);
-		while (times-- > 0 && n->ctl->obey(n, line, by, line_no) != -1)
-			;
-		free(line);
-	}
+	while (times-- > 0 && n->ctl->obey(n, line, by, line_no) != -1)
+		;
 }
 
 int
