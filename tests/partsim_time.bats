@@ -1070,3 +1070,12 @@ n2 n1 answers conn 1 cut'
 	assert_eq "$output" 'ok processes=1'
 	partsim -q resume all
 }
+
+@test "partsim log json: a line keeps the seed of its time" {
+	up 3 -J -l written
+	partsim -q partition majority
+	partsim -q seed 7
+	partsim log json >shown
+	grep -q '"ev":"partition".*"seed":42}' shown
+	cmp written shown
+}

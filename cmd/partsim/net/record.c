@@ -64,7 +64,7 @@ show_lost(struct link_net *n, const struct netctl *c, struct answer *a)
 	char text[48];
 	struct log_line ll = { .ev = "lost", .comment = true, .text = text,
 	    .t_ns = net_now(n) - n->start_ns, .wall_ns = wall_now_ns(),
-	    .seq = n->log_seq };
+	    .seq = n->log_seq, .seed = n->seed };
 	struct buf b = { 0 };
 
 	if (n->log_lost == 0)
@@ -74,7 +74,7 @@ show_lost(struct link_net *n, const struct netctl *c, struct answer *a)
 	if (c->what != NETCTL_JSON)
 		body_line(a, "# %s", text);
 	else
-		body_buf(a, log_put(&b, n, &ll, true), &b);
+		body_buf(a, log_put(&b, &ll, true), &b);
 	buf_release(&b);
 }
 
@@ -92,7 +92,7 @@ log_show(struct link_net *n, const struct netctl *c, struct answer *a)
 			continue;
 		}
 		b.len = 0;
-		body_buf(a, log_put(&b, n, ll, c->what == NETCTL_JSON), &b);
+		body_buf(a, log_put(&b, ll, c->what == NETCTL_JSON), &b);
 	}
 	buf_release(&b);
 	show_lost(n, c, a);

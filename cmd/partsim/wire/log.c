@@ -58,7 +58,7 @@ put_text(struct buf *b, const struct log_line *ll)
 }
 
 static int
-put_json(struct buf *b, const struct link_net *n, const struct log_line *ll)
+put_json(struct buf *b, const struct log_line *ll)
 {
 	if (buf_printf(b, "{\"seq\":%" PRIu64 ",\"t\":%" PRId64 ".%06" PRId64
 	    ",\"wall\":%" PRId64 ",\"ev\":\"%s\",\"text\":", ll->seq,
@@ -71,14 +71,13 @@ put_json(struct buf *b, const struct link_net *n, const struct log_line *ll)
 	if (ll->by != NULL && (buf_put_str(b, ",\"by\":") == -1 ||
 	    json_text(b, ll->by) == -1))
 		return -1;
-	return buf_printf(b, ",\"seed\":%" PRIu64 "}", n->seed);
+	return buf_printf(b, ",\"seed\":%" PRIu64 "}", ll->seed);
 }
 
 int
-log_put(struct buf *b, const struct link_net *n, const struct log_line *ll,
-    bool json)
+log_put(struct buf *b, const struct log_line *ll, bool json)
 {
-	return json ? put_json(b, n, ll) : put_text(b, ll);
+	return json ? put_json(b, ll) : put_text(b, ll);
 }
 
 static void
@@ -88,7 +87,7 @@ write_line(const struct link_net *n, const struct log_line *ll, FILE *to)
 
 	if (to == NULL)
 		return;
-	if (ll->text != NULL && log_put(&b, n, ll, n->log_json) == 0)
+	if (ll->text != NULL && log_put(&b, ll, n->log_json) == 0)
 		fprintf(to, "%.*s\n", (int)b.len, (char *)b.data);
 	else
 		fputs(n->log_json ? "{\"t\":0,\"ev\":\"lost\",\"text\":"
@@ -110,7 +109,7 @@ static void
 add(struct link_net *n, bool comment, const char *ev, const char *text,
     const char *result, const char *by)
 {
-	struct log_line ll = { .ev = ev, .comment = comment };
+	struct log_line ll = { .ev = ev, .comment = comment, .seed = n->seed };
 	size_t size;
 
 	/* A replay obeys the lines of time 0 before it is ready, too. */

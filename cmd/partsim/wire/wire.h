@@ -302,7 +302,7 @@ struct conn {
 
 struct log_line {
 	int64_t t_ns, wall_ns;
-	uint64_t seq;
+	uint64_t seq, seed;
 	const char *ev;			/* static */
 	bool comment;
 	char *text, *result, *by;
@@ -582,8 +582,7 @@ void	log_note(struct link_net *n, const char *ev, const char *fmt, ...)
 	    __attribute__((format(printf, 3, 4)));
 void	log_decision(struct link_net *n, const struct flow *d,
 	    enum fault_kind k, uint64_t frame);
-int	log_put(struct buf *b, const struct link_net *n,
-	    const struct log_line *ll, bool json);
+int	log_put(struct buf *b, const struct log_line *ll, bool json);
 int	json_text(struct buf *b, const char *text);	/* with its quotes */
 void	log_free(struct link_net *n);
 
