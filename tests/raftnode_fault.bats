@@ -717,6 +717,15 @@ missed() {
 	run -0 write_soon
 }
 
+@test "raftnode: a new leader waits to hear a voter before it refuses" {
+	cluster_links 3
+	wait_until 30 raftctl -q transfer n1
+	cli n1 -r 140 INCR a >/dev/null
+	partsim -q delay n3 n2 600ms oneway
+	wait_until 30 raftctl -q transfer n2
+	raftctl -W 30 member remove n1
+}
+
 @test "raftnode: a member joins while a link is cut" {
 	local l f
 	cluster_links 3

@@ -12,7 +12,9 @@
 
 #define BEHIND	128		/* entries: more than are under way */
 #define SILENT_NS	INT64_C(2000000000)
+#define NEW_MS	2000		/* for a new leader to hear from all members */
 #define STUCK_NS	INT64_C(3000000000)
+#define TOO_NEW	"CLUSTERDOWN the leader is new; try again"
 
 /* What the members have stored, in their order, and since when that is too little. */
 static struct progress {
@@ -127,6 +129,14 @@ safe(struct node *n, uint64_t id, bool voter, char *why, size_t why_len)
 	(void)snprintf(why, why_len, "ERR there would be %u voters, a majority "
 	    "is %u, and %u answer and keep up", all, all / 2 + 1, up);
 	return false;
+}
+
+/* For want of answers.  A new leader serves before it has all of them. */
+static void
+refuse(const struct node *n, const struct request *q, const char *why)
+{
+	conn_error(q->conn, mono_now().ns / 1000000 - n->hearing_ms < NEW_MS ?
+	    TOO_NEW : why);
 }
 
 static void
@@ -312,7 +322,7 @@ change(struct node *n, const struct request *q, uint64_t id,
 		return;
 	}
 	if (!add && !safe(n, id, vote, text, sizeof(text))) {
-		conn_error(q->conn, text);
+		refuse(n, q, text);
 		return;
 	}
 	/* A lone voter leads without an election, so in this term, beside us. */
@@ -393,7 +403,7 @@ transfer(struct node *n, const struct request *q, uint64_t to)
 		return;
 	}
 	if (!alive(n, to)) {
-		conn_error(q->conn, "ERR the node does not answer");
+		refuse(n, q, "ERR the node does not answer");
 		return;
 	}
 	if ((rv = begin_transfer(n, to)) != 0) {
@@ -424,7 +434,7 @@ member_command(struct node *n, const struct request *q)
 	if (!node_is_leader(n)) {
 		forward_request(n, q, FORWARD_CHANGE);
 	} else if (!n->serving) {
-		conn_error(q->conn, "CLUSTERDOWN the leader is new; try again");
+		conn_error(q->conn, TOO_NEW);
 	} else if (word(&q->argv[1], "TRANSFER")) {
 		transfer(n, q, id);
 	} else if (word(&q->argv[1], "ADD") ||

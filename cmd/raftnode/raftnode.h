@@ -220,7 +220,7 @@ struct node {
 	bool serving;		/* leader, and an entry of ours is committed */
 	int64_t begin_at_ns;	/* try again then to serve; 0: no need */
 	raft_term serving_term;
-	int64_t hearing_ms;	/* of clients since then, by mono_now() */
+	int64_t hearing_ms;	/* of others since then, by mono_now() */
 	int64_t clock_base, boot_base;	/* the cluster clock, and when */
 	uint64_t applied_bytes;	/* since the last snapshot */
 	uint64_t snapshot_index;	/* of that one */
