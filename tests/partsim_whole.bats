@@ -452,3 +452,14 @@ a: reset'
 		assert_match "$stderr" 'scenario:1: no fault was ever set'
 	done
 }
+
+@test "partsim -l: a limit of file size or a reader who has gone gives 74" {
+	echo quit >scenario
+	run -74 bash -o pipefail -c '(ulimit -f 0
+	    exec partsim up -q -n 2 -f scenario -l log) 2>&1 | cat'
+	assert_eq "$output" 'partsim: log: not all of it could be written'
+	[ ! -e net ]
+	run -74 perl -e '$SIG{PIPE} = "DEFAULT"; pipe R, W; close R;
+	    open STDOUT, ">&W"; exec @ARGV' partsim up -q -n 2 -f scenario -l -
+	[ ! -e net ]
+}

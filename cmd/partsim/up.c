@@ -62,9 +62,6 @@ catch_signals(bool children)
 	    (hup.sa_handler != SIG_IGN && sigaction(SIGHUP, &sa, NULL) == -1) ||
 	    (children && sigaction(SIGCHLD, &sa, NULL) == -1))
 		err(EX_OSERR, "sigaction");
-	sa = (struct sigaction){ .sa_handler = SIG_IGN };
-	if (sigaction(SIGPIPE, &sa, NULL) == -1)
-		err(EX_OSERR, "sigaction");
 }
 
 /* --- bringing it up ---------------------------------------------------- */
@@ -228,6 +225,9 @@ bring_up(const struct options *o, bool children)
 	opts = o;
 	spare_scenario(o->file, o->log);
 	spare_scenario(o->file, o->trace);
+	/* A write that fails is an error, from the first line of the log on. */
+	(void)signal(SIGPIPE, SIG_IGN);
+	(void)signal(SIGXFSZ, SIG_IGN);
 	if (link_open(&net, o->net, &lo) == -1) {
 		if (unopened != NULL)
 			err(exit_status_made(errno), "%s", unopened);
