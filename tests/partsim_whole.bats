@@ -463,3 +463,26 @@ a: reset'
 	    open STDOUT, ">&W"; exec @ARGV' partsim up -q -n 2 -f scenario -l -
 	[ ! -e net ]
 }
+
+@test "partsim -l, -t: a line for which there is no memory gives 74" {
+	sanitized && skip 'a library that is loaded first'
+	cat >fail.c <<-'EOF'
+		#include <stddef.h>
+		#include <string.h>
+		void *__libc_malloc(size_t);
+		/* The text of one line, and the clock of a piece: 65 numbers. */
+		char *strdup(const char *s) {
+			return strcmp(s, "cut n1 n2") == 0 ? NULL :
+			    strcpy(__libc_malloc(strlen(s) + 1), s);
+		}
+		void *malloc(size_t n) { return n == 260 ? NULL : __libc_malloc(n); }
+	EOF
+	${CC:-cc} -shared -fPIC -o fail.so fail.c
+	mkdir -p net/n2
+	spawn_ready "$peer" echo net/n2/raft
+	LD_PRELOAD=$PWD/fail.so run -74 partsim run -n 2 -l log partsim cut n1 n2
+	assert_eq "$stderr" 'partsim: log: not all of it could be written'
+	LD_PRELOAD=$PWD/fail.so run -74 partsim run -n 2 -t trace \
+	    "$peer" rtt net/n1/to/n2 1
+	assert_eq "$stderr" 'partsim: trace: not all of it could be written'
+}

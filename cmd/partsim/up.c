@@ -265,9 +265,9 @@ step(void)
 
 /* A trace or a log that is not whole must not pass for one. */
 static int
-close_output(FILE *f, const char *path)
+close_output(FILE *f, const char *path, bool gap)
 {
-	bool bad = f != NULL && ferror(f);
+	bool bad = gap || (f != NULL && ferror(f));
 
 	if (f == NULL || (fclose(f) == 0 && !bad))
 		return EX_OK;
@@ -306,6 +306,7 @@ static int
 take_down(const struct options *o, int status)
 {
 	struct link_net *n = net;
+	bool log_gap, trace_gap;
 	int rc;
 
 	link_drain(n, mono_after(DRAIN_NS));
@@ -313,11 +314,13 @@ take_down(const struct options *o, int status)
 		warnx("%s: %" PRIu64 " events are too many for ShiViz; give it "
 		    "the beginning: head -n %u %s", o->trace, link_traced(n),
 		    TRACE_MANY, o->trace);
+	log_gap = link_log_gap(n);
+	trace_gap = link_trace_gap(n);
 	net = NULL;			/* a signal may come at any time */
 	link_close(n);
-	rc = close_output(trace_file, o->trace);
+	rc = close_output(trace_file, o->trace, trace_gap);
 	status = status != EX_OK ? status : rc;
-	rc = close_output(log_file, o->log);
+	rc = close_output(log_file, o->log, log_gap);
 	if (said != NULL)
 		(void)fclose(said);
 	return status != EX_OK ? status : rc;

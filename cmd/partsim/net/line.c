@@ -13,13 +13,15 @@ static void
 log_answer(struct link_net *n, const struct netctl *c, struct answer *a,
     const char *by)
 {
+	bool has_result;
+
 	if (a->logged || (a->status != 0 && !a->done))
 		return;
-	if (buf_put_byte(&a->result, '\0') == 0) {
-		log_verb(n, netctl_verb_name(c->verb), c->rest,
-		    (char *)a->result.data, by);
+	has_result = buf_put_byte(&a->result, '\0') == 0;
+	log_verb(n, netctl_verb_name(c->verb), c->rest,
+	    has_result ? (char *)a->result.data : NULL, by);
+	if (has_result)
 		a->result.len--;
-	}
 }
 
 /* Answers that were made and not taken, of all connections. */

@@ -91,6 +91,9 @@ enum link_state	link_state(const struct link_net *n);
 uint64_t link_unfinished(const struct link_net *n);
 uint64_t link_seed(const struct link_net *n);	/* as it is now */
 uint64_t link_traced(const struct link_net *n);	/* events so far */
+/* Has memory run out for a line of logs[0], or of the trace? */
+bool	link_log_gap(const struct link_net *n);
+bool	link_trace_gap(const struct link_net *n);
 /* Why a line of the scenario failed; *status is 0 if none has. */
 const char *link_failure(const struct link_net *n, int *status);
 

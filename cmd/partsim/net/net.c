@@ -279,6 +279,18 @@ link_traced(const struct link_net *n)
 	return n->traced;
 }
 
+bool
+link_log_gap(const struct link_net *n)
+{
+	return n->log_gap;
+}
+
+bool
+link_trace_gap(const struct link_net *n)
+{
+	return n->trace_gap;
+}
+
 const char *
 link_failure(const struct link_net *n, int *status)
 {

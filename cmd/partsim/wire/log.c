@@ -80,14 +80,17 @@ log_put(struct buf *b, const struct log_line *ll, bool json)
 	return json ? put_json(b, ll) : put_text(b, ll);
 }
 
-static void
+/* False: there was no memory for it. */
+static bool
 write_line(const struct link_net *n, const struct log_line *ll, FILE *to)
 {
 	struct buf b = { 0 };
+	bool whole;
 
 	if (to == NULL)
-		return;
-	if (ll->text != NULL && log_put(&b, ll, n->log_json) == 0)
+		return true;
+	whole = ll->text != NULL && log_put(&b, ll, n->log_json) == 0;
+	if (whole)
 		fprintf(to, "%.*s\n", (int)b.len, (char *)b.data);
 	else
 		fputs(n->log_json ? "{\"t\":0,\"ev\":\"lost\",\"text\":"
@@ -95,6 +98,7 @@ write_line(const struct link_net *n, const struct log_line *ll, FILE *to)
 		    "# no memory for a line\n", to);
 	fflush(to);
 	buf_release(&b);
+	return whole;
 }
 
 static void
@@ -122,8 +126,9 @@ add(struct link_net *n, bool comment, const char *ev, const char *text,
 	ll.by = by != NULL ? strdup(by) : NULL;
 	if (n->log == NULL)
 		n->log = calloc(LINK_LOG_LINES, sizeof(*n->log));
-	write_line(n, &ll, n->log_files[0]);
-	write_line(n, &ll, n->log_files[1]);
+	if (!write_line(n, &ll, n->log_files[0]))
+		n->log_gap = true;
+	(void)write_line(n, &ll, n->log_files[1]);
 	/* Comments leave half of the room to what replays. */
 	size = strlen(text) + (result != NULL ? strlen(result) : 0);
 	if (n->log == NULL || ll.text == NULL ||

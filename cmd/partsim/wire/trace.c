@@ -101,8 +101,12 @@ trace_delivered(struct link_net *n, const struct flow *d,
 	const struct node *to = d->link->to;
 	uint32_t *row;
 
-	if (n->clocks == NULL || is_full(n) || clock == NULL)
+	if (n->clocks == NULL || is_full(n))
 		return;
+	if (clock == NULL) {		/* there was no memory for the copy */
+		n->trace_gap = true;
+		return;
+	}
 	row = n->clocks + to->index * ROW;
 	for (size_t i = 0; i < ROW; i++)
 		if (clock[i] > row[i])

@@ -369,6 +369,7 @@ struct link_net {
 
 	FILE *log_files[2], *trace_file;	/* or NULL */
 	bool log_json;
+	bool log_gap, trace_gap;	/* no memory for a line of the file */
 	struct log_line *log;
 	size_t log_cnt, log_bytes;
 	uint64_t log_seq, log_lost;
