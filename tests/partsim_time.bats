@@ -1079,3 +1079,13 @@ n2 n1 answers conn 1 cut'
 	grep -q '"ev":"partition".*"seed":42}' shown
 	cmp written shown
 }
+
+@test "partsim quit: hides neither a failure nor a wait of its own turn" {
+	# Both are due when the first turn begins.
+	printf 'at +0 quit\nat +0 assert bit\n' >scenario
+	run -1 partsim up -n 2 -f scenario
+	assert_match "$stderr" 'scenario:2: no fault was ever set'
+	printf 'at +10ms quit\nwait idle\nassert bit\n' >scenario
+	run -0 partsim up -n 2 -f scenario
+	assert_eq "$stderr" 'partsim: scenario:2: the net ended before this line was done'
+}

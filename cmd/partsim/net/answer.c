@@ -95,12 +95,13 @@ net_fail(struct link_net *n, int status, uint64_t line_no, const char *why)
 {
 	struct control *ctl = n->ctl;
 
-	if (ctl->state == LINK_QUIT || ctl->state == LINK_FAILED)
+	if (ctl->failure_status != 0)
 		return;
 	(void)snprintf(ctl->failure, sizeof(ctl->failure), "%s:%" PRIu64 ": %s",
 	    ctl->scenario_name, line_no, why);
 	log_note(n, "failed", "failed: %s", ctl->failure);
 	ctl->failure_status = status;
-	ctl->state = LINK_FAILED;
+	if (ctl->state != LINK_QUIT)
+		ctl->state = LINK_FAILED;
 	n->news = true;
 }

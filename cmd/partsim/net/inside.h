@@ -95,6 +95,7 @@ struct control {
 	bool draining;			/* nothing is broken any more */
 	char failure[NETCTL_ERR_MAX + 64];
 	int failure_status;
+	uint64_t late_line_no;		/* a wait that ended after quit, or 0 */
 
 	uint64_t shapes;		/* random ones chosen so far */
 	bool chaos, chaos_faulty;

@@ -250,7 +250,7 @@ link_unfinished(const struct link_net *n)
 {
 	const struct source *scenario = n->ctl->scenario;
 	uint64_t line = scenario != NULL && scenario->waiting ?
-	    scenario->line_no : 0;
+	    scenario->line_no : n->ctl->late_line_no;
 
 	/* A line that comes for ever has done its part when it came once. */
 	for (const struct sched *s = n->ctl->scheds; s != NULL; s = s->next)

@@ -21,6 +21,8 @@ scenario_run(struct source *s)
 	char line[NETCTL_LINE_MAX];
 	struct buf reply = { 0 };
 
+	if (n->ctl->state == LINK_QUIT && n->ctl->failure_status == 0)
+		n->ctl->late_line_no = s->line_no;
 	while (!s->waiting && n->ctl->state == LINK_RUNNING &&
 	    source_line(s, line) == 1) {
 		s->line_no++;
