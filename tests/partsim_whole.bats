@@ -486,3 +486,14 @@ a: reset'
 	    "$peer" rtt net/n1/to/n2 1
 	assert_eq "$stderr" 'partsim: trace: not all of it could be written'
 }
+
+@test "partsim -l /dev/stdout: the log and the output of a job share a file" {
+	local fd
+	for fd in 1 2; do
+		sh -c "{ echo before; partsim run -n 1 -l /dev/fd/$fd \
+		    sh -c 'echo tests >&$fd'; } >job 2>&1"
+		assert_match "$(cat job)" $'^before\n# at 0.000 partsim .*node n1\ntests\nat .* heal'
+	done
+	partsim run -n 1 -l /dev/stderr sh -c 'echo tests >&2' 2>job
+	assert_match "$(cat job)" $'^# at 0.000 partsim .*node n1\ntests\n'
+}

@@ -69,27 +69,6 @@ catch_signals(bool children)
 static const struct options *opts;
 static const char *unopened;		/* the output that cannot be made */
 
-static int
-open_output(const char *path, FILE **fp)
-{
-	FILE *f;
-	int fd;
-
-	unopened = path;
-	if (strcmp(path, "-") == 0) {
-		fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3);
-	} else {
-		if ((f = fsdur_output(path)) == NULL)
-			return -1;
-		fd = fcntl(fileno(f), F_DUPFD_CLOEXEC, 3);
-		fclose(f);
-	}
-	if (fd == -1 || (*fp = output_open(fd)) == NULL)
-		return -1;
-	unopened = NULL;
-	return 0;
-}
-
 /* Would writing to `output` overwrite the file at path?  "-" is dash_fd. */
 static bool
 overwrites(const char *output, const char *path, int dash_fd)
@@ -100,6 +79,30 @@ overwrites(const char *output, const char *path, int dash_fd)
 	    (strcmp(path, "-") == 0 ? fstat(dash_fd, &in) :
 	    stat(path, &in)) == 0 && S_ISREG(in.st_mode) &&
 	    in.st_dev == out.st_dev && in.st_ino == out.st_ino;
+}
+
+static int
+open_output(const char *path, FILE **fp)
+{
+	FILE *f;
+	int fd;
+
+	unopened = path;
+	/* Two writers of one file have to share their position in it. */
+	if (strcmp(path, "-") == 0 || overwrites(path, "-", STDOUT_FILENO)) {
+		fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3);
+	} else if (overwrites(path, "-", STDERR_FILENO)) {
+		fd = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3);
+	} else {
+		if ((f = fsdur_output(path)) == NULL)
+			return -1;
+		fd = fcntl(fileno(f), F_DUPFD_CLOEXEC, 3);
+		fclose(f);
+	}
+	if (fd == -1 || (*fp = output_open(fd)) == NULL)
+		return -1;
+	unopened = NULL;
+	return 0;
 }
 
 /* What is written empties its file first: not that of the scenario. */
