@@ -497,3 +497,8 @@ a: reset'
 	partsim run -n 1 -l /dev/stderr sh -c 'echo tests >&2' 2>job
 	assert_match "$(cat job)" $'^# at 0.000 partsim .*node n1\ntests\n'
 }
+
+@test "partsim run: sees its command end although SIGCHLD was blocked" {
+	run -3 timeout -s KILL 20 perl -MPOSIX -e 'sigprocmask(SIG_BLOCK,
+	    POSIX::SigSet->new(SIGCHLD)); exec @ARGV' partsim run sh -c 'exit 3'
+}

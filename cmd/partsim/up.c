@@ -62,6 +62,9 @@ catch_signals(bool children)
 	    (hup.sa_handler != SIG_IGN && sigaction(SIGHUP, &sa, NULL) == -1) ||
 	    (children && sigaction(SIGCHLD, &sa, NULL) == -1))
 		err(EX_OSERR, "sigaction");
+	/* Our parent may have left it blocked. */
+	sigaddset(&sa.sa_mask, SIGCHLD);
+	(void)sigprocmask(SIG_UNBLOCK, &sa.sa_mask, NULL);
 }
 
 /* --- bringing it up ---------------------------------------------------- */
