@@ -182,7 +182,10 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 @test "lock: definitely not obtained, 69; the lock is free" {
 	fake_node '-CLUSTERDOWN there is no leader'
 	run -69 raftctl -W 0.3 lock l true
-	assert_match "$stderr" 'l: nobody answers'
+	assert_match "$stderr" 'l: CLUSTERDOWN there is no leader'
+	stop "$spawned"
+	run -69 raftctl -W 0.1 elect l true
+	assert_match "$stderr" 'l: no node answers'
 }
 
 @test "lock: a refusal of somebody who waits in line takes him out of it" {
@@ -194,7 +197,7 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	rm -r raft
 	fake_node '' '-NOSPACE full' '-CLUSTERDOWN no leader'
 	run -79 raftctl -W 0.3 lock l true
-	assert_match "$stderr" 'l: no node answers; the lock may be held'
+	assert_match "$stderr" 'l: CLUSTERDOWN no leader; the lock may be held'
 	stop "$spawned"
 	rm -r raft
 	fake_node '-NOSPACE full'

@@ -507,15 +507,27 @@ ctl_nobody(const struct ctl *c)
 	return text;
 }
 
-const char *
-ctl_silence(const struct ctl *c, const char *all)
+void
+ctl_begin(struct ctl *c)
 {
-	static char text[sizeof(c->at) + 64];
+	c->doors_tried = 0;
+	c->error[0] = '\0';
+}
 
-	if (c->id != 0 || c->doors_tried >= c->doors_cnt)
-		return all;
-	(void)snprintf(text, sizeof(text), "%s does not answer, and not every "
-	    "node was asked (see -W)", c->at);
+const char *
+ctl_reason(const struct ctl *c)
+{
+	static char text[sizeof(c->refusal)];
+
+	if (c->error[0] != '\0')
+		(void)strlcpy(text, c->error, sizeof(text));
+	else if (c->refused != 0)
+		(void)strlcpy(text, c->refusal, sizeof(text));
+	else if (c->id != 0 || c->doors_tried >= c->doors_cnt)
+		return ctl_nobody(c);
+	else
+		(void)snprintf(text, sizeof(text), "%s does not answer, and not "
+		    "every node was asked (see -W)", c->at);
 	return text;
 }
 
@@ -556,6 +568,8 @@ ctl_try(struct ctl *c, const struct words *w, struct mono deadline,
 	}
 	if (!*maybe && !c->begun)
 		ctl_refused(c);
+	if (r != NULL && r->type == REDIS_REPLY_ERROR && c->refused == 0)
+		(void)strlcpy(c->error, r->str, sizeof(c->error));
 	if (c->ctx == NULL || (r != NULL && c->refused == 0))
 		return r;
 	*maybe = *maybe || c->refused == 0;
@@ -564,17 +578,10 @@ ctl_try(struct ctl *c, const struct words *w, struct mono deadline,
 	return NULL;
 }
 
-static const char *
-reason(const struct ctl *c, const redisReply *last)
-{
-	return last != NULL ? last->str : c->refused != 0 ? c->refusal :
-	    ctl_silence(c, ctl_nobody(c));
-}
-
 static _Noreturn void
-give_up(struct ctl *c, bool maybe, const redisReply *last)
+give_up(struct ctl *c, bool maybe)
 {
-	const char *why = reason(c, last);
+	const char *why = ctl_reason(c);
 
 	maybe = maybe || c->begun;
 	if (!maybe && c->undo != NULL)
@@ -600,12 +607,12 @@ ask(struct ctl *c, const struct words *w, bool write, int64_t longer_ns)
 {
 	struct mono deadline = mono_after(c->wait_ns);
 	struct mono tell = c->quiet ? MONO_NEVER : mono_after(NUM_NS_PER_S);
-	redisReply *r, *last = NULL;
+	redisReply *r;
 	int64_t first_ns = 0;		/* the first try that may have arrived */
 	bool maybe = false;
 
 	ctl_stop_if_caught();
-	c->doors_tried = 0;
+	ctl_begin(c);
 	for (;;) {
 		int64_t limit = c->wait_ns == 0 ? c->try_ns : mono_left_ns(
 		    deadline);
@@ -613,20 +620,18 @@ ask(struct ctl *c, const struct words *w, bool write, int64_t longer_ns)
 		if (!maybe)
 			first_ns = boot_now_ns();
 		else if (boot_now_ns() - first_ns > REPEAT_NS)
-			give_up(c, maybe, last);
+			give_up(c, maybe);
 		r = ctl_try(c, w, mono_after(limit), c->try_ns, &maybe);
 		maybe = write && (maybe || (r != NULL &&
 		    ctl_error_is(r, "UNKNOWN")));
 		if (r != NULL && !passing(r, maybe)) {
-			freeReplyObject(last);
 			c->again = maybe;
 			return r;
 		}
 		if (r != NULL) {
 			if (c->verbose)
 				warnx("%s: %s", c->at, r->str);
-			freeReplyObject(last);
-			last = r;
+			freeReplyObject(r);
 			ctl_rotate(c);
 		}
 		if (maybe && longer_ns > 0 && mono_passed(deadline)) {
@@ -634,10 +639,10 @@ ask(struct ctl *c, const struct words *w, bool write, int64_t longer_ns)
 			longer_ns = 0;
 		}
 		if (c->wait_ns == 0 || mono_passed(deadline) || ctl_caught() != 0)
-			give_up(c, maybe, last);
+			give_up(c, maybe);
 		/* Not when the end, which says the same, is near. */
 		if (mono_passed(tell) && mono_left_ns(deadline) > SOON_NS) {
-			warnx("%s; trying again", reason(c, last));
+			warnx("%s; trying again", ctl_reason(c));
 			tell = MONO_NEVER;
 		}
 		ctl_nap();

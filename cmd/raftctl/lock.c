@@ -86,6 +86,7 @@ withdraw(struct claim *cl)
 	words_add(&w, cl->name);
 	words_add(&w, cl->owner);
 	ctl_once(cl->ctl, &w, &once, seq);
+	ctl_begin(cl->ctl);
 	while (!done && !mono_passed(deadline)) {
 		r = ctl_try(cl->ctl, &once, deadline, NUM_NS_PER_S, &maybe);
 		done = r != NULL && r->type == REDIS_REPLY_INTEGER;
@@ -103,8 +104,9 @@ withdraw(struct claim *cl)
 static void
 tell_held(const struct claim *cl)
 {
-	warnx("%s: no node answers; the lock may be held for another %"
-	    PRId64 " s, by nobody", cl->name, cl->ttl_ns / NUM_NS_PER_S + 1);
+	warnx("%s: %s; the lock may be held for another %" PRId64
+	    " s, by nobody", cl->name, ctl_reason(cl->ctl),
+	    cl->ttl_ns / NUM_NS_PER_S + 1);
 }
 
 static void
@@ -240,6 +242,7 @@ obtain(struct claim *cl)
 	const char *why;
 	int rc;
 
+	ctl_begin(c);
 	do {
 		check_caught(cl);
 		rc = claim(cl, deadline);
@@ -256,7 +259,7 @@ obtain(struct claim *cl)
 		else if (rc == -1)
 			ctl_nap();
 	} while (rc != 2 && !mono_passed(deadline));
-	why = ctl_silence(c, "nobody answers");
+	why = ctl_reason(c);
 	if (rc != 2)
 		give_up(cl);
 	if (!cl->reached)

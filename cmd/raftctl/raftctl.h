@@ -52,6 +52,7 @@ struct ctl {
 	struct door *doors;	/* the near ones first */
 	size_t doors_cnt, next_door;
 	size_t doors_tried;	/* in vain, for this request */
+	char error[256];	/* the last one that a node answered to it */
 	struct cluster home;	/* of a node here */
 	void (*undo)(struct ctl *c);	/* before the end, if nothing was done */
 	char client[48];
@@ -82,8 +83,9 @@ bool	ctl_connect_here(struct ctl *c, uint64_t id, int64_t timeout_ns);
 redisReply	*ctl_heard(struct ctl *c, redisReply *r);	/* notes a refusal */
 void	ctl_refused(const struct ctl *c);	/* end, if we were */
 const char	*ctl_nobody(const struct ctl *c);	/* of all that may be asked */
-/* Why a request got no answer: all, or that some nodes did not have their turn. */
-const char	*ctl_silence(const struct ctl *c, const char *all);
+void	ctl_begin(struct ctl *c);	/* a request, before its first try */
+/* Why its tries have failed; the text is good until the next call. */
+const char	*ctl_reason(const struct ctl *c);
 void	ctl_drop(struct ctl *c);
 void	ctl_rotate(struct ctl *c);
 

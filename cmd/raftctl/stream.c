@@ -62,7 +62,7 @@ stream_ask(struct ctl *c, const struct words *w)
 	struct mono deadline = mono_after(c->wait_ns);
 	redisReply *r;
 
-	c->doors_tried = 0;
+	ctl_begin(c);
 	for (;;) {
 		bool maybe = false;
 
@@ -75,8 +75,7 @@ stream_ask(struct ctl *c, const struct words *w)
 			return r;
 		freeReplyObject(r);
 		if (mono_passed(deadline))
-			errx(EX_UNAVAILABLE, "%s",
-			    ctl_silence(c, ctl_nobody(c)));
+			errx(EX_UNAVAILABLE, "%s", ctl_reason(c));
 		ctl_nap();
 	}
 }
