@@ -494,6 +494,34 @@ echo ${#p}'\'' | cat\r'
 	sees 'st130'
 }
 
+# less(1) and vi(1) restore the screen first; a prompt before that would vanish.
+@test "watch: after ^Z the prompt comes only when the command has stopped" {
+	cluster 1
+	cat >tidy <<-'EOF'
+	$| = 1;
+	$SIG{TSTP} = sub { $key = 1 };
+	print "up\n";
+	select undef, undef, undef, 0.02 until $key;
+	print "tidying\n";
+	select undef, undef, undef, 0.02 until -e "go";
+	open my $stat, "<", "/proc/" . getppid . "/stat" or die;
+	print <$stat> =~ /\) T/ ? "too late\n" : "in time\n";
+	kill STOP => $$;
+	print "gone on\n";
+	EOF
+	terminal
+	keys 'raftctl watch -n 1 k perl tidy\r'
+	sees 'up'
+	keys '\032'
+	sees 'tidying'
+	touch go
+	sees 'in time'
+	sees 'Stopped'
+	keys 'fg\r'
+	sees 'gone on'
+	sees '% '
+}
+
 @test "watch: a signal lets the command end, the next one reaches it" {
 	cluster 1
 	spawn raftctl watch k sh -c 'echo up; until [ -e go ]; do sleep $poll; done

@@ -55,15 +55,14 @@ block_signals(void)
 	return set;
 }
 
-/* ^Z, which misses a command that has a process group of its own. */
+/* Stop beside a command that has stopped, and continue with it. */
 static void
-stop_both(pid_t pid)
+stop_with(pid_t pid)
 {
 	sigset_t key;
 
 	(void)sigemptyset(&key);
 	(void)sigaddset(&key, SIGTSTP);
-	child_pass_key(pid, SIGSTOP);
 	(void)kill(getpid(), SIGTSTP);
 	(void)sigprocmask(SIG_UNBLOCK, &key, NULL);	/* until fg or bg */
 	(void)sigprocmask(SIG_BLOCK, &key, NULL);
@@ -72,17 +71,25 @@ stop_both(pid_t pid)
 
 /*
  * The first signal lets the command end, and then us; the next ones are passed on.
+ * After ^Z the command stops first: it may have a screen to restore.
  */
 static int
 wait_command(pid_t pid, bool foreground, const sigset_t *set)
 {
 	int status, first = 0, sig;
+	bool stopping = false;
 	siginfo_t si;
 
 	while (waitpid(pid, &status, WNOHANG) != pid) {
 		sig = sigwaitinfo(set, &si);
-		if (sig == SIGTSTP)
-			stop_both(pid);
+		if (sig == SIGTSTP) {
+			child_pass_key(pid, SIGSTOP);
+			stopping = true;
+		}
+		if (stopping && child_stopped(pid)) {
+			stop_with(pid);
+			stopping = false;
+		}
 		if (sig == -1 || sig == SIGCHLD || sig == SIGTSTP)
 			continue;
 		if (first != 0)
@@ -93,6 +100,8 @@ wait_command(pid_t pid, bool foreground, const sigset_t *set)
 	}
 	if (first != 0)
 		exit_by_signal(first);
+	if (stopping)			/* it has ended instead */
+		(void)kill(getpid(), SIGTSTP);
 	return child_shell_status(status);
 }
 
