@@ -241,7 +241,7 @@ echo ${#p}'\'' | cat\r'
 	partsim -q link n1 n2 listen "unix:$PWD/far/n1/client" \
 	    to "unix:$RAFT_DIR/n1/client"
 	run -0 raftctl -C far lock -t 6s l sh -c 'partsim delay n1 n2 350ms
-	    sleep 5; partsim clear'
+	    s=5; sleep $s; partsim clear'
 	assert_match "$output" 'rtt=700ms'
 }
 
@@ -254,8 +254,16 @@ echo ${#p}'\'' | cat\r'
 	    my $l = IO::Socket::UNIX->new(Local => "silent", Listen => 9) or die;
 	    $| = 1; print "ready\n"; my $c = $l->accept; print scalar <$c>; sleep'
 	run -0 raftctl -C two lock -t 6s l sh -c 'mv two/n1/client two/n2
-	    ln -s "$PWD/silent" two/n1/client; sleep 5; rm two/n1/client'
+	    ln -s "$PWD/silent" two/n1/client; s=5; sleep $s; rm two/n1/client'
 	assert_match "$(cat "$spawn_out")" '\*3'
+}
+
+# As on a busy machine with many processes.
+@test "lock: what is left behind is ended in time when /proc is slow" {
+	cluster 1
+	run -0 strace -f -o /dev/null -P /proc -e inject=openat:delay_enter=200000 \
+	    raftctl lock l sh -c 'trap "" TERM; sleep 60 >&- 2>&- & echo $!'
+	dead "$output"
 }
 
 @test "lock: says after a second who has the lock, but not with -q" {

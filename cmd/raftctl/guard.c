@@ -35,7 +35,8 @@
 #include "num.h"
 #include "raftctl.h"
 
-#define SWEEP_NAPS	100	/* of 20 ms, for what outlives the command */
+#define SWEEP_NS	NUM_NS_PER_S	/* TERM to KILL, after the command */
+#define KILL_NAPS	50	/* of 20 ms; then it cannot be ended */
 #define TRY_NS		NUM_NS_PER_S	/* then another node is asked, too */
 
 struct lease {
@@ -131,21 +132,35 @@ reap(struct lease *l, pid_t command)
 	return ended;
 }
 
-/* End what the command left behind; false if some of it cannot be ended. */
+static bool
+all_ended(struct lease *l)
+{
+	(void)reap(l, 0);
+	return child_none();
+}
+
+/*
+ * End what the command left behind; false if some of it cannot be ended.  Each
+ * signal costs a search of all processes, and nobody renews the lease meanwhile.
+ */
 static bool
 sweep(struct lease *l)
 {
-	for (int i = 0; i < SWEEP_NAPS; i++) {
-		int64_t left = atomic_load(&l->end_ns) - boot_now_ns();
+	int64_t kill_ns = boot_now_ns() + SWEEP_NS;
 
-		(void)reap(l, 0);
-		if (child_none())
-			return true;
-		signal_below(l, i == 0 ? SIGTERM : i >= SWEEP_NAPS / 2 ||
-		    left < margin_ns(l) ? SIGKILL : SIGCONT, 0);
+	if (all_ended(l))
+		return true;
+	if (kill_ns > atomic_load(&l->end_ns) - margin_ns(l))
+		kill_ns = atomic_load(&l->end_ns) - margin_ns(l);
+	signal_below(l, SIGTERM, 0);
+	signal_below(l, SIGCONT, 0);
+	while (!all_ended(l) && boot_now_ns() < kill_ns)
+		ctl_nap();
+	for (int i = 0; i < KILL_NAPS && !all_ended(l); i++) {
+		signal_below(l, SIGKILL, 0);
 		ctl_nap();
 	}
-	return false;
+	return all_ended(l);
 }
 
 /* TERM and KILL when it is time; how long until the next of them, in ns. */
