@@ -385,6 +385,12 @@ newline!'
 	run -0 raftctl member add "n2=tcp:127.0.0.1:${port[0]}"
 }
 
+@test "raftctl: snapshot does not ask for a directory that is no member's" {
+	cluster 1
+	mkdir raft/n2		# as partsim makes them
+	run -0 raftctl -W 30 snapshot
+}
+
 @test "raftctl: a snapshot that is refused is none" {
 	fake_node '-BUSY too many wait for a snapshot'
 	run -69 raftctl snapshot

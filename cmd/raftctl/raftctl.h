@@ -157,7 +157,10 @@ size_t	info_members(const char *info, uint64_t ids[], size_t cnt, size_t max);
 /* The same, as whoever answers first says, or else the cluster file here. */
 size_t	ctl_members(struct ctl *c, uint64_t ids[], size_t cnt, size_t max);
 
-/* status.c: the nodes that status shows; their number.  *ids stays valid. */
+/*
+ * status.c: all nodes that answer or may be members; their number.  *ids stays
+ * valid.
+ */
 size_t	ctl_all_nodes(struct ctl *c, const uint64_t **ids);
 
 /* out.c: the record in the framing that was asked for */

@@ -110,12 +110,21 @@ size_t
 ctl_all_nodes(struct ctl *c, const uint64_t **ids)
 {
 	static struct view v;
+	char members[1024] = "", name[32];
+	size_t cnt = 0;
 
 	look(c, &v);
-	for (size_t i = 0; i < v.cnt; i++)
+	if (v.leader != NULL)
+		(void)info_field(v.leader, "members", members, sizeof(members));
+	for (size_t i = 0; i < v.cnt; i++) {
+		(void)snprintf(name, sizeof(name), "n%" PRIu64 "=", v.ids[i]);
+		if (v.info[i] != NULL || members[0] == '\0' ||
+		    strstr(members, name) != NULL)
+			v.ids[cnt++] = v.ids[i];
 		freeReplyObject(v.info[i]);
+	}
 	*ids = v.ids;
-	return v.cnt;
+	return cnt;
 }
 
 /* The leader may have heard a silent node just before that stopped. */
