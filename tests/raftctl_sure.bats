@@ -275,6 +275,17 @@ C
 	run -77 raftctl -C "$here" --password-file none put a 9
 }
 
+@test "lock: the lines after a password are the command's" {
+	free_ports 1
+	echo secret >password
+	cluster 1 -a "tcp:127.0.0.1:$port" --password-file password
+	run -0 raftctl -C "tcp:127.0.0.1:$port" -W 30 --password-file /dev/stdin \
+	    lock l cat < <(echo $'secret\ninput')
+	assert_eq "$output" input
+	run -65 raftctl -C "tcp:127.0.0.1:$port" --password-file /dev/null get a
+	assert_match "$stderr" 'the first line is empty'
+}
+
 @test "lock: a password from a pipe is good for every connection" {
 	free_ports 1
 	echo secret >password

@@ -377,7 +377,7 @@ authenticate(struct ctl *c, const struct door *d)
 		(void)strlcpy(password, newest, sizeof(password));
 	} else if (password[0] == '\0') {
 		refuse(c, errno == EBADMSG ? EX_DATAERR : exit_status(errno),
-		    "%s: %s", c->password_file, strerror(errno));
+		    "%s: %s", c->password_file, password_error(errno));
 		return false;
 	}
 	r = redisCommand(c->ctx, "AUTH %s", password);

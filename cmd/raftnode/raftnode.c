@@ -144,8 +144,8 @@ read_password(struct node *n)
 
 	if (n->o.password_file != NULL &&
 	    password_read(n->o.password_file, n->password) == -1)
-		err(errno == EBADMSG ? EX_DATAERR : exit_status(errno), "%s",
-		    n->o.password_file);
+		errx(errno == EBADMSG ? EX_DATAERR : exit_status(errno),
+		    "%s: %s", n->o.password_file, password_error(errno));
 	if (listen != NULL && n->password[0] == '\0' &&
 	    strncmp(listen, "tcp:127.", 8) != 0 &&
 	    strncmp(listen, "tcp:[::1]:", 10) != 0)

@@ -15,6 +15,7 @@ password_read(const char *path, char password[PASSWORD_MAX])
 
 	if (f == NULL)
 		return -1;
+	(void)setvbuf(f, NULL, _IONBF, 0);	/* the rest of a pipe is not ours */
 	errno = EBADMSG;		/* an empty file sets none */
 	len = fgets(password, PASSWORD_MAX, f) == NULL ? 0 :
 	    strcspn(password, "\n");
@@ -29,4 +30,11 @@ password_read(const char *path, char password[PASSWORD_MAX])
 	}
 	password[len] = '\0';
 	return 0;
+}
+
+const char *
+password_error(int errnum)
+{
+	return errnum == EBADMSG ? "the first line is empty, or too long for a "
+	    "password" : strerror(errnum);
 }
