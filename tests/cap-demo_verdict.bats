@@ -203,6 +203,18 @@ setup() {
 	grep "class=verdict.*$said" r.html
 }
 
+@test "cap-demo probe: a store that mixes up its keys is wrong, 1" {
+	start_net 2
+	run -1 probe_files eventual 'files=all' -W 1s -J --history h
+	# The history names the key that each value was written to.
+	local cnt
+	cnt=$(awk 'NR == FNR { if ($4 == "write") key[$6] = $5; next }
+	    $4 == "read" && $7 != "-" { n += key[$7] != $5 }
+	    END { print n }' h.eventual h.eventual)
+	assert_match "$output" "[.] $cnt gets returned a value that was never written"
+	figures h out
+}
+
 @test "cap-demo probe: keys that are empty at the end are lost, 1" {
 	start_net 2
 	run -1 probe_files eventual '[ $op = put ] || ! was_cut || exit 0' -r 10

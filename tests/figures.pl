@@ -25,6 +25,11 @@ while (<$f>) {
 	$o{read} = $o{f} eq "read" && $o{ok} && $o{register} && $o{value} ne "?";
 	push @ops, \%o;
 }
+# The value of another key is neither fresh nor stale.
+for my $o (grep { $_->{read} } @ops) {
+	my $w = written($o) or next;
+	$o->{read} = $w->{f} eq "write" && $w->{key} eq $o->{key};
+}
 my @print = map { decode_json($_) } <STDIN>;
 my ($run) = grep { $_->{type} eq "run" } @print;
 my $heal = $run ? $run->{heal_ms} / 1000 : 9e9;

@@ -60,7 +60,7 @@ count_rec(const struct run *r, const struct rec *c, struct tally *t)
 	const int kinds[] = { c->put ? OUTAGE_PUTS : OUTAGE_GETS, OUTAGE_BOTH };
 	bool ok = judge_in_time(c);
 
-	t->found |= c->phase == BEFORE && judge_is_read(r, c) && c->value != 0;
+	t->found |= c->phase == BEFORE && judge_found(r, c);
 	if (c->phase == FINAL) {
 		t->final_asked |= 1U << c->key;
 		t->final_read |= (uint32_t)ok << c->key;

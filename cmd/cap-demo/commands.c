@@ -320,7 +320,7 @@ finish(struct run *r, struct command *k, bool late)
 		if (c->value == NO_VALUE && k->text.data[0] != '\0')
 			refuse_strange(r, c, (const char *)k->text.data);
 		else if (c->phase == FINAL && c->value != 0 &&
-		    c->value != NO_VALUE)
+		    judge_is_read(r, c))
 			r->recs[c->value - 1].current = true;
 	}
 	(void)close(k->out);

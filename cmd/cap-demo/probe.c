@@ -246,7 +246,8 @@ conclude(const struct run *r, const struct results *res)
 
 	for (unsigned int l = 0; l < LEVELS; l++) {
 		open |= res->verdict[l] == INCONCLUSIVE;
-		wrong |= res->fates[STRONG_KEYS][l].unexpected > 0 ||
+		wrong |= res->mixed_up[l] > 0 ||
+		    res->fates[STRONG_KEYS][l].unexpected > 0 ||
 		    res->fates[EVENTUAL_KEYS][l].unexpected > 0;
 	}
 	if (r->healed_ns == -1)		/* there was no partition at all */

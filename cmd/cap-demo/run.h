@@ -274,6 +274,7 @@ struct results {
 	struct rmw sets[LEVELS], counters[LEVELS];
 	unsigned int session[GUARANTEES][2];	/* sticky and roaming */
 	unsigned int siblings_max;
+	unsigned int mixed_up[LEVELS];	/* reads of another key's value */
 	bool ended_stale[KEYS_MAX];	/* its last read found an old value */
 	struct judged judged[LEVELS], plain;
 	enum verdict verdict[LEVELS];
@@ -308,12 +309,28 @@ judge_is_register(const struct run *r, const struct rec *c)
 	return r->keys[c->key].class < REGISTERS;
 }
 
-/* Reads of sets and counters, and of strangers' values, are not looked at. */
+/* Did a read of a register return one of the values of this run? */
+static inline bool
+judge_found(const struct run *r, const struct rec *c)
+{
+	return !c->put && judge_answered(c) && judge_is_register(r, c) &&
+	    c->value != 0 && c->value != NO_VALUE;
+}
+
+/* And was it never written to this key? */
+static inline bool
+judge_mixed_up(const struct run *r, const struct rec *c)
+{
+	return judge_found(r, c) && (!r->recs[c->value - 1].put ||
+	    r->recs[c->value - 1].key != c->key);
+}
+
+/* Only a read that found no value, or one of its key, is fresh or stale. */
 static inline bool
 judge_is_read(const struct run *r, const struct rec *c)
 {
 	return !c->put && judge_answered(c) && judge_is_register(r, c) &&
-	    c->value != NO_VALUE;
+	    c->value != NO_VALUE && !judge_mixed_up(r, c);
 }
 
 /* --- order.c --------------------------------------------------------- */

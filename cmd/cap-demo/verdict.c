@@ -267,6 +267,10 @@ judge_sentence(const struct run *r, const struct results *res, int level)
 	unsigned int unexpected = 0;
 
 	add_verdict(&b, r, res, level);
+	if (res->mixed_up[level] > 0 && buf_printf(&b, " %u gets returned a "
+	    "value that was never written to their key.",
+	    res->mixed_up[level]) == -1)
+		err(EX_OSERR, NULL);
 	for (int k = 0; k < REGISTERS; k++)
 		unexpected += res->fates[k][level].unexpected;
 	if (unexpected > 0 && buf_printf(&b, " %u refused writes were read: "
