@@ -194,6 +194,14 @@ setup() {
 	[[ $output != *'something new'* ]]
 }
 
+@test "cap-demo probe: a get that prints an error is blamed on its level" {
+	spawn_ready partsim -C d up -n 2
+	run -2 probe_files eventual '[ $op = put ] || ! mkdir once ||
+	    exec echo LOADING' -C d -W 0 --get "$file_get" --put "$file_put"
+	assert_match "$output" 'on eventual operations: [^.]*[.] 1 gets printed'
+	assert_eq "$(grep -o LOADING <<<"$output" | wc -l)" 1
+}
+
 @test "cap-demo probe: a store that keeps only the first write is told so, 0" {
 	start_net 2
 	run -0 probe_files eventual '[ $op = put ] || exec head -n 1 $key' \

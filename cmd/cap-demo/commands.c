@@ -256,7 +256,7 @@ static void
 refuse_strange(struct run *r, struct rec *c, const char *text)
 {
 	c->outcome = ABD_REFUSED;
-	note_strange(&r->strange_gets, text);
+	note_strange(&r->strange_gets[c->level], text);
 }
 
 /*

@@ -141,7 +141,8 @@ print_end(const struct run *r, const struct results *res)
 
 	json_flag(o, "bit", res->bit);
 	json_count(o, "skipped", r->skipped);
-	json_count(o, "strange", r->strange_gets.cnt);
+	json_count(o, "strange", r->strange_gets[REGWIRE_STRONG].cnt +
+	    r->strange_gets[REGWIRE_EVENTUAL].cnt);
 	if (r->healed_ns != -1)		/* there was a partition */
 		json_flag(o, "converged", res->converged);
 	if (!is_probe(r)) {

@@ -124,7 +124,7 @@ struct run {
 	struct rec *recs;
 	size_t recs_cnt, recs_cap, open;
 	size_t skipped;			/* could not begin in time */
-	struct strange strange_gets, strange_puts[LEVELS];
+	struct strange strange_gets[LEVELS], strange_puts[LEVELS];
 	uint32_t sessions_cnt;
 	bool erased;			/* --amnesia found a replica for it */
 	uint64_t sync_bytes;		/* from healing until equal */

@@ -263,6 +263,7 @@ char *
 judge_sentence(const struct run *r, const struct results *res, int level)
 {
 	const struct available *a = &res->available[level];
+	const struct strange *strange = &r->strange_gets[level];
 	struct buf b = { 0 };
 	unsigned int unexpected = 0;
 
@@ -289,9 +290,9 @@ judge_sentence(const struct run *r, const struct results *res, int level)
 		    "acknowledged write should have replaced.");
 	if (level == REGWIRE_EVENTUAL && judge_vanished(r))
 		add(&b, " Keys that had been written were empty at the end.");
-	if ((r->strange_gets.cnt > 0 && buf_printf(&b, " %zu gets printed "
-	    "something that was never put, such as \"%s\".", r->strange_gets.cnt,
-	    r->strange_gets.text) == -1) || buf_put_byte(&b, '\0') == -1)
+	if ((strange->cnt > 0 && buf_printf(&b, " %zu gets printed something "
+	    "that was never put, such as \"%s\".", strange->cnt,
+	    strange->text) == -1) || buf_put_byte(&b, '\0') == -1)
 		err(EX_OSERR, NULL);
 	return (char *)b.data;
 }
