@@ -229,6 +229,13 @@ setup() {
 	assert_match "$output" 'written were empty at the end[.]'
 }
 
+@test "cap-demo probe --keep-empty: empty values at the end are lost, 1" {
+	start_net 2
+	run -1 probe_files eventual '[ $op = put ] || ! was_cut || exec echo' \
+	    -r 10 --keep-empty
+	assert_match "$output" 'written were empty at the end[.]'
+}
+
 # bats test_tags=slow
 @test "cap-demo probe: table and verdict agree on answers after healing" {
 	start_net 2
