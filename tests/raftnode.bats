@@ -595,6 +595,19 @@ peer_says() {
 	assert_eq "$output" $':0\r'
 }
 
+# n2 was cut off as a candidate, and has missed its removal and the demotion of n1.
+@test "raftnode: a former voter does not unseat a leader through a learner" {
+	cluster 3
+	wait_until 30 raftctl -q transfer n3
+	wait_until 30 raftctl -q member remove n2
+	node_kill KILL 2
+	wait_until 30 raftctl -q member demote n1
+	demoted() { [ "$(info 1 role)" = learner ]; }
+	wait_until 30 demoted
+	peer_says 'message(3, q64(1000, 2, 1, 1, 0))'
+	[ "$(info 1 term)" -lt 1000 ]
+}
+
 @test "raftnode: what is not a message of a peer is refused" {
 	local what n=0 log
 	cluster 1

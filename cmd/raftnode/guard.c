@@ -181,13 +181,24 @@ as_learner(const struct raft *r)
 	return NULL;
 }
 
+static bool
+knows_more(struct raft *r, const struct raft_request_vote *v)
+{
+	raft_index last = raft_last_index(r);
+	raft_term term = term_of(&r->trail, last);
+
+	return v->last_log_term != term ? v->last_log_term > term :
+	    v->last_log_index > last;
+}
+
 void
 guard_give(struct raft *r, struct raft_message *message, raft_io_recv_cb recv)
 {
 	struct raft_server *self;
 	int role;
 
-	if (message->type != RAFT_REQUEST_VOTE || (self = as_learner(r)) == NULL) {
+	if (message->type != RAFT_REQUEST_VOTE || (self = as_learner(r)) == NULL ||
+	    !knows_more(r, &message->request_vote)) {
 		recv(r->io, message);
 		return;
 	}
