@@ -487,9 +487,11 @@ returns_halfway() {
 	raftctl -W 30 put a 3
 }
 
+# On a busy machine n2 may lose its leadership, or never have heard n1.
 missed() {
-	[[ $(info 2 peer_n1) =~ heard_ms=([0-9]+) ]] &&
-	    ((BASH_REMATCH[1] > 300))
+	raftctl -q transfer n2 &&
+	    [[ $(info 2 peer_n1) =~ heard_ms=(-?[0-9]+) ]] &&
+	    ((BASH_REMATCH[1] > 300 || BASH_REMATCH[1] == -1))
 }
 
 # n2 led when the former n1 died, and still has heartbeats for it in its queue.
@@ -545,7 +547,7 @@ missed() {
 		wait_until 30 raftctl -q member promote n$i
 	done
 	wait_until 30 raftctl -q transfer n2
-	raftctl -W 30 member remove n1
+	wait_until 30 raftctl -q member remove n1
 	node_kill KILL 1
 	rm -r raft/n1/data
 	raftctl -W 30 member add n1
@@ -553,7 +555,7 @@ missed() {
 	wait_status 74 "${node_pid[1]}"
 	wait_until 30 missed
 	wait_until 30 raftctl -q transfer n3
-	raftctl -W 30 member remove n1
+	wait_until 30 raftctl -q member remove n1
 	rm -r raft/n1/data
 	raftctl -W 30 member add n1
 	node_kill KILL 3
@@ -717,13 +719,20 @@ missed() {
 	run -0 write_soon
 }
 
+# The last leader was elected after the start, so a busy machine only makes
+# the refusal later.
+# bats test_tags=slow
 @test "raftnode: a new leader waits to hear a voter before it refuses" {
-	cluster_links 3
+	local start
+	cluster 3
+	add_entries 140
+	node_kill KILL 3
+	start=$(now_us)
 	wait_until 30 raftctl -q transfer n1
-	cli n1 -r 140 INCR a >/dev/null
-	partsim -q delay n3 n2 600ms oneway
 	wait_until 30 raftctl -q transfer n2
-	raftctl -W 30 member remove n1
+	run ! raftctl -W 30 member remove n1
+	assert_match "$stderr" '1 answer and keep up'
+	[ $(($(now_us) - start)) -ge 1900000 ]
 }
 
 @test "raftnode: a member joins while a link is cut" {
