@@ -264,9 +264,9 @@ other_than() {
 	run -0 raftctl -W 30 put a 1
 }
 
-# libraft's writes wait while the file "hang" exists; the node goes on answering.
-# bats test_tags=slow
-@test "raftnode: nobody relies on one whose disk hangs" {
+# hang.so: libraft's writes wait while the file "hang" exists; the node goes on
+# answering.
+build_hang() {
 	! sanitized || skip 'a library that is loaded first'
 	cat >hang.c <<-'EOF'
 		#define _GNU_SOURCE
@@ -289,6 +289,11 @@ other_than() {
 		}
 	EOF
 	${CC:-cc} -shared -fPIC -o hang.so hang.c -ldl
+}
+
+# bats test_tags=slow
+@test "raftnode: nobody relies on one whose disk hangs" {
+	build_hang
 	raftctl -q init -n 3
 	node_start 1 -e 2s
 	node_start 2 -e 2s
@@ -583,6 +588,28 @@ missed() {
 	wait_until 30 deposed
 	partsim -q clear
 	partsim -q heal
+	raftctl -W 20 put a 1
+}
+
+# If n2 alone had the entry, it would neither stand for election nor vote for n1.
+# bats test_tags=slow
+@test "raftnode: the leader of two dies before it has stored a demotion" {
+	build_hang
+	raftctl -q init -n 1
+	LD_PRELOAD=$PWD/hang.so node_start 1 -e 60s
+	raftctl -W 30 member add n2
+	node_start 2 -e 60s
+	wait_until 30 raftctl -q member promote n2
+	wait_until 30 agreed
+	: >hang
+	spawn raftctl -q -i n1 -W 60 member demote n2
+	demoted() { [[ $(info 1 members) = *n2=learner* ]]; }
+	wait_until 30 demoted
+	nap_ms 300
+	node_kill KILL 1
+	node_kill KILL 2
+	node_start 1
+	node_start 2
 	raftctl -W 20 put a 1
 }
 

@@ -327,6 +327,22 @@ part_length(const struct raft_entry *entries, unsigned int cnt)
 }
 
 /*
+ * The change that leaves one voter waits until that voter has stored it.  If only
+ * the demoted node had it after a crash, that node would neither stand for
+ * election nor vote for the shorter log.  It is sent again, as after a loss.
+ */
+static unsigned int
+ready_cnt(const struct raft *r, const struct raft_append_entries *a)
+{
+	raft_index change = r->configuration_uncommitted_index;
+
+	if (change <= r->last_stored || node_voters(&r->configuration) != 1 ||
+	    change <= a->prev_log_index || change > a->prev_log_index + a->n_entries)
+		return a->n_entries;
+	return (unsigned int)(change - a->prev_log_index - 1);
+}
+
+/*
  * libraft limits the number of entries in a message, but not their length, and a
  * node refuses a message that is too long.  So the entries leave in several
  * messages, each of which follows the one before.
@@ -338,7 +354,7 @@ static void
 send_parts(struct node *n, struct sending *s, struct raft_message *m)
 {
 	struct raft_append_entries *a = &m->append_entries;
-	unsigned int left = a->n_entries;
+	unsigned int left = ready_cnt(&n->raft, a);
 
 	if (left > 0 && s->peer->first == a->prev_log_index + 1)
 		left = 0;
