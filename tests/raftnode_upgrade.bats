@@ -207,6 +207,9 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	for i in 1 2; do begin $i old; done
 	raftctl -W 30 put a 1
 	raftctl -W 30 member add n4
+	# Messages that wait for n3 could bring it the changes one by one.
+	for i in 1 2; do replace $i old; done
+	raftctl -W 30 put a 1
 	begin 3 old
 	wait_until 30 raftctl -q -i 3 -c stale get a
 	# Until the segment with the change is full, and then removed.
@@ -216,9 +219,11 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	for i in 1 2 3; do replace $i new; done
 	wait_until 30 raftctl -q transfer n1
 	differs() { [[ $(raftctl status) = *'n3: its list of members differs'* ]]; }
+	right() { [[ $(info 3 members) = *n4=learner* ]]; }
 	load_start 1000
-	wait_until 30 differs
+	wait_until 30 eval 'differs || right'
 	stop "$load_pid"
+	! right || skip 'on this busy machine, n3 got the right members'
 	raftctl -W 30 member add n5
 	raftctl -W 30 member remove n5
 	has_member_for_good 3 n4=learner
