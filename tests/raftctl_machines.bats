@@ -329,3 +329,28 @@ every_verb() {
 	assert_eq $((status + other)) 65
 	assert_eq "$(find m1 m2 -name n4 | wc -l)" 1
 }
+
+# Nobody calls n4: the leader has gone.
+new_node_alone() {
+	local i
+	machines
+	wait_until 30 raftctl -q -C m1 member add n4=tcp:127.0.0.1:$((port + 3))
+	mkdir m4
+	mv m1/n4 m4
+	for i in 1 2 3; do node_kill KILL "$i"; done
+	machine_start 4
+}
+
+@test "status: a node with an empty log does not judge the cluster" {
+	new_node_alone
+	run -69 raftctl -C m4 status
+	assert_match "${lines[-1]}" '^not known .*list of members'
+	run -69 raftctl -C m4 status -J
+	assert_match "${lines[-1]}" '"unknown"'
+}
+
+@test "snapshot: a node with an empty log is not every node" {
+	new_node_alone
+	run -69 raftctl -C m4 snapshot
+	assert_match "$stderr" 'list of members'
+}

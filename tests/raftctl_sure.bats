@@ -629,3 +629,13 @@ under() { [ "$(ttl "$@")" -le 3599000 ]; }
 	raftctl put b 1
 	under get -J a
 }
+
+@test "status: voters that an older node cannot ask are not counted as lost" {
+	local text=$'id:n1\r\nrole:learner\r\nleader:n2\r\ncommit:5\r\n'
+	local unknown='-ERR unknown command'
+	text+=$'members:n1=learner,n2=voter\r\n'
+	fake_node "\$${#text}"$'\r\n'"$text" "$unknown"
+	run -69 raftctl status
+	assert_match "$output" 'n2 +not known: older nodes'
+	assert_match "${lines[-1]}" '^not known .*could be asked'
+}

@@ -12,6 +12,7 @@
 
 const char node_down[] = "down";
 const char node_older[] = "answers, but is too old to say more";
+const char node_unasked[] = "not known: older nodes cannot ask others";
 
 /*
  * The first node may be silent itself, or too old for that; another may not be.
@@ -45,7 +46,7 @@ through_others(struct ctl *c, uint64_t id, int64_t timeout_ns,
 		if (r == NULL || !ctl_error_is(r, "ERR") ||
 		    strstr(r->str, "unknown command") == NULL)
 			break;
-		*why = "not known: older nodes cannot ask others";
+		*why = node_unasked;
 		freeReplyObject(r);
 		r = NULL;
 		ctl_rotate(c);

@@ -145,6 +145,7 @@ redisReply	*ctl_node(struct ctl *c, uint64_t id, int64_t timeout_ns,
 
 extern const char	node_down[];	/* it is here, and refuses */
 extern const char	node_older[];	/* it is too old to say more */
+extern const char	node_unasked[];	/* those that answer are too old to ask it */
 
 /* The value of "name:" in the text of INFO; "" if it is not there. */
 const char	*info_field(const char *info, const char *name, char *room,
@@ -159,7 +160,7 @@ size_t	ctl_members(struct ctl *c, uint64_t ids[], size_t cnt, size_t max);
 
 /*
  * status.c: all nodes that answer or may be members; their number.  *ids stays
- * valid.
+ * valid.  Ends the program if those that answer know no members.
  */
 size_t	ctl_all_nodes(struct ctl *c, const uint64_t **ids);
 

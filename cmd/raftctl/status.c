@@ -21,6 +21,8 @@
 #define BEHIND		128		/* entries: more than are under way */
 #define SEEN_MAX	(CTL_NODES_MAX + CLUSTER_NODES_MAX)
 
+#define NO_MEMBERS	"no node that answers has the list of members yet"
+
 /* 79 columns: of the digest what the eye can compare. */
 #define ROW	"%-5s %-10s %5s %5s %9s %9s %6s %6s %7s %.8s\n"
 
@@ -57,7 +59,8 @@ choose(struct view *v)
 		if (num_u64(info_field(info, "commit", room, sizeof(room)), 0,
 		    UINT64_MAX, &commit) == -1)
 			commit = 0;
-		if (v->best == NULL || commit > most) {
+		if (v->best == NULL || commit > most ||
+		    info_is(v->best, "members", "")) {
 			v->best = info;
 			most = commit;
 		}
@@ -114,6 +117,8 @@ ctl_all_nodes(struct ctl *c, const uint64_t **ids)
 	size_t cnt = 0;
 
 	look(c, &v);
+	if (v.best != NULL && info_is(v.best, "members", ""))
+		errx(EX_UNAVAILABLE, NO_MEMBERS);
 	if (v.leader != NULL)
 		(void)info_field(v.leader, "members", members, sizeof(members));
 	for (size_t i = 0; i < v.cnt; i++) {
@@ -376,7 +381,7 @@ remark(const struct view *v, size_t i, bool *fit)
 }
 
 struct votes {
-	unsigned int all, need, up;
+	unsigned int all, need, up, unasked;
 };
 
 static struct votes
@@ -401,21 +406,37 @@ count(const struct view *v)
 			    id == v->ids[i]) {
 				(void)remark(v, i, &fit);
 				n.up += fit;
+				n.unasked += v->info[i] == NULL &&
+				    v->why[i] == node_unasked;
 			}
 	}
 	n.need = n.all / 2 + 1;
 	return n;
 }
 
+/* Why a cluster that does not look well from here may be well; or NULL. */
+static const char *
+doubt(const struct view *v, const struct votes *n)
+{
+	if (n->all == 0)
+		return NO_MEMBERS;
+	if (n->unasked > 0 && n->up + n->unasked >= n->need &&
+	    (n->up < n->need || !v->led))
+		return "not every voter could be asked";
+	return NULL;
+}
+
 static void
-quorum_json(const struct votes *n, bool leader)
+quorum_json(const struct view *v, const struct votes *n)
 {
 	struct json_object *o = ctl_json();
 
 	ctl_json_int(o, "voters", n->all);
 	ctl_json_int(o, "majority", n->need);
 	ctl_json_int(o, "answer", n->up);
-	ctl_json_int(o, "leaders", leader);
+	ctl_json_int(o, "leaders", v->led);
+	if (doubt(v, n) != NULL)
+		ctl_json_text(o, "unknown", doubt(v, n));
 	ctl_json_line(o);
 }
 
@@ -429,6 +450,10 @@ quorum_words(const struct view *v, const struct votes *n)
 	for (i = 0; i < v->cnt; i++)
 		if ((why = remark(v, i, &fit)) != NULL)
 			printf("n%" PRIu64 ": %s\n", v->ids[i], why);
+	if ((why = doubt(v, n)) != NULL) {
+		printf("not known whether the cluster works: %s\n", why);
+		return;
+	}
 	printf("%u voter%s, a majority is %u, %u answer: ", n->all,
 	    n->all == 1 ? "" : "s", n->need, n->up);
 	if (n->up < n->need)
@@ -437,7 +462,7 @@ quorum_words(const struct view *v, const struct votes *n)
 		printf("there is no leader yet\n");
 	else
 		printf("%u more may fail\n", n->up - n->need);
-	if (n->all % 2 == 0 && n->all > 0)
+	if (n->all % 2 == 0)
 		printf("warning: %u voters tolerate no more failures than "
 		    "%u\n", n->all, n->all - 1);
 }
@@ -487,7 +512,7 @@ ctl_status(struct ctl *c, int argc, char *argv[])
 	if (v.best != NULL) {
 		n = count(&v);
 		if (c->json)
-			quorum_json(&n, v.led);
+			quorum_json(&v, &n);
 		else
 			quorum_words(&v, &n);
 		if (v.led && n.up >= n.need)
