@@ -606,6 +606,13 @@ peer_says() {
 	wait_until 30 demoted
 	peer_says 'message(3, q64(1000, 2, 1, 1, 0))'
 	[ "$(info 1 term)" -lt 1000 ]
+	# After a start, the learner has not heard of the leader yet.
+	node_kill STOP 3
+	node_kill KILL 1
+	node_start 1
+	peer_says 'message(3, q64(1000, 2, 1, 1, 0))'
+	node_kill CONT 3
+	[ "$(info 1 term)" -lt 1000 ]
 }
 
 @test "raftnode: what is not a message of a peer is refused" {

@@ -197,11 +197,12 @@ guard_give(struct raft *r, struct raft_message *message, raft_io_recv_cb recv)
 	struct raft_server *self;
 	int role;
 
-	if (message->type != RAFT_REQUEST_VOTE || (self = as_learner(r)) == NULL ||
-	    !knows_more(r, &message->request_vote)) {
+	if (message->type != RAFT_REQUEST_VOTE || (self = as_learner(r)) == NULL) {
 		recv(r->io, message);
 		return;
 	}
+	if (!knows_more(r, &message->request_vote))
+		return;
 	role = self->role;
 	self->role = RAFT_VOTER;
 	message->request_vote.disrupt_leader = true;

@@ -28,8 +28,8 @@ void	guard_entries(struct raft *r, struct raft_message *message);
  * dissertation, 4.1).  libraft refuses as a learner, and also because a learner
  * never gives up its last leader.
  *
- * A candidate whose log is not newer has missed a demotion instead.  Its term would
- * reach the leader through the learner, and unseat it.
+ * A candidate whose log is not newer has missed a demotion instead, and gets no
+ * answer.  Its term would reach the leader through the learner, and unseat it.
  */
 void	guard_give(struct raft *r, struct raft_message *message,
 	    raft_io_recv_cb recv);
