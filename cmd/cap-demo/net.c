@@ -125,8 +125,8 @@ stop(struct child *c, int sig)
 {
 	if (c->pid == 0)
 		return;
-	(void)kill(c->pid, sig);
 	(void)kill(c->pid, SIGCONT);	/* a stopped one would never end */
+	(void)kill(c->pid, sig);
 	while (waitpid(c->pid, NULL, 0) == -1 && errno == EINTR)
 		;
 	c->pid = 0;
