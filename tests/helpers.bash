@@ -266,8 +266,9 @@ wait_status() {
 stop() {
 	local pid watch='' slack=8
 	for pid; do
-		dead "$pid" || kill -TERM "$pid" 2>/dev/null || :
+		# In this order: CONT would hang a leak checker that has begun.
 		dead "$pid" || kill -CONT "$pid" 2>/dev/null || :
+		dead "$pid" || kill -TERM "$pid" 2>/dev/null || :
 	done
 	for pid; do
 		wait_until 2 dead "$pid" || kill -KILL "$pid" 2>/dev/null || :

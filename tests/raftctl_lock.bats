@@ -359,9 +359,10 @@ echo ${#p}'\'' | cat\r'
 	exec 8<>pipe
 	dd if=/dev/zero of=pipe bs=4096 oflag=nonblock 2>/dev/null || :	# full
 	spawn sh -c 'exec raftctl lock --hold -t 500ms l >pipe'
-	held() { raftctl lock >locks; }
-	ended() { ! held; }
-	wait_until 30 held
+	# A look at the lock could miss it; with the lock, signals are blocked.
+	had_it() { grep -zq '^Name:.raftctl.*SigBlk:.0*[1-9a-f]' "/proc/$spawned/status"; }
+	ended() { ! raftctl lock >locks; }
+	wait_until 30 had_it
 	wait_until 30 ended
 	head -c 4096 <&8 >/dev/null
 	wait_status 79

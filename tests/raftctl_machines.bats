@@ -58,9 +58,11 @@ every_verb() {
 	does 0 '' transfer
 	does "$([ "$1" = 0 ] && echo 0 || echo 69)" '' snapshot
 	[ "$1" = 0 ] || assert_match "$stderr" "n$1: (down|no answer)"
-	does 0 any status
-	assert_eq "$(grep -cE '^n[123] +(leader|follower)' <<<"$output")" \
-	    $(($1 == 0 ? 3 : 2))
+	settled() {		# a busy machine may be electing
+		does 0 any status &&
+		    assert_eq "$(grep -cE '^n[123] +(leader|follower)' <<<"$output")" "$1"
+	}
+	wait_until 30 settled $(($1 == 0 ? 3 : 2))
 	[ "$1" = 0 ] || assert_match "$output" "n$1 +$2"
 	assert_match "$output" '3 voters, a majority is 2'
 }

@@ -383,7 +383,8 @@ full_disk() {	# leader
 	[ "$(leader)" = "$1" ] || raftctl transfer "$1"
 	head -c 1000000 /dev/zero >big
 	for ((n = 0; n < 60; n++)); do
-		raftctl -W 3 put "k$((n % 4))" <big || break
+		raftctl -W 3 put "k$((n % 4))" <big && continue
+		! grep -q disk_full "${node_err[1]}" || break	# or an election
 	done
 	run -0 raftctl -W 30 put last 1
 	# n1 has noticed, and lives: there may be room again.
