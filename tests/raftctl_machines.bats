@@ -59,7 +59,7 @@ every_verb() {
 	does "$([ "$1" = 0 ] && echo 0 || echo 69)" '' snapshot
 	[ "$1" = 0 ] || assert_match "$stderr" "n$1: (down|no answer)"
 	settled() {		# a busy machine may be electing
-		does 0 any status &&
+		run -0 raftctl -W 10 -C "$here" status &&
 		    assert_eq "$(grep -cE '^n[123] +(leader|follower)' <<<"$output")" "$1"
 	}
 	wait_until 30 settled $(($1 == 0 ? 3 : 2))
