@@ -194,6 +194,17 @@ setup() {
 	[[ $output != *'something new'* ]]
 }
 
+# bats test_tags=slow
+@test "cap-demo probe: a store that takes no writes after healing is not AP, 2" {
+	start_net 2
+	run -2 probe_files eventual 'if is_cut; then
+		[ $op$node != getn2 ] || exec head -n 1 $key
+	    elif was_cut; then
+		[ $op = get ] || exit 1
+	    fi'
+	assert_match "$output" 'n1 and n2 stopped answering and did not recover'
+}
+
 @test "cap-demo probe: a get that prints an error is blamed on its level" {
 	spawn_ready partsim -C d up -n 2
 	run -2 probe_files eventual '[ $op = put ] || ! mkdir once ||

@@ -93,3 +93,10 @@ outage_judge(const struct outage_counts counts[OUTAGE_KINDS],
 	}
 	return worst == OUTAGE_ENDED && dead ? OUTAGE_LASTS : worst;
 }
+
+bool
+outage_at_end(const struct outage_counts *c)
+{
+	return c->after[1].ok == 0 &&
+	    outage_chance(c->before, c->after[1]) < UNLIKELY;
+}
