@@ -234,12 +234,24 @@ setup() {
 	figures h out
 }
 
+@test "cap-demo probe: keys that are empty for a while are not lost" {
+	spawn_ready partsim -C d up -n 2
+	# The second get of a key at a node is in the first of the final rounds.
+	run -2 probe_files eventual 'if [ $op = get ]; then
+		echo >>$key.$node; [ $(wc -l <$key.$node) != 2 ] || exit 0
+	    fi' -C d -W 0
+	assert_match "$output" 'all nodes returned the same in the end'
+	[[ $output != *'empty at the end'* ]]
+}
+
+# bats test_tags=slow
 @test "cap-demo probe: keys that are empty at the end are lost, 1" {
 	start_net 2
 	run -1 probe_files eventual '[ $op = put ] || ! was_cut || exit 0' -r 10
 	assert_match "$output" 'written were empty at the end[.]'
 }
 
+# bats test_tags=slow
 @test "cap-demo probe --keep-empty: empty values at the end are lost, 1" {
 	start_net 2
 	run -1 probe_files eventual '[ $op = put ] || ! was_cut || exec echo' \

@@ -275,9 +275,11 @@ probe_main(struct options *o, char *operands[])
 		experiment_run(&r, cut, NULL);
 		load_drain(&r, FOREVER_NS);
 		deadline = mono_after(AGREE_NS);
-		while (!(r.equal_digests = agree(&r)) &&
-		    try_again(&r, deadline))
-			;
+		/* Nodes that all reload their data agree, too: on nothing. */
+		do
+			r.equal_digests = agree(&r);
+		while ((!r.equal_digests || judge_vanished(&r)) &&
+		    try_again(&r, deadline));
 	} else {
 		r.cut_ns = r.heal_ns = r.end_ns = run_now(&r);
 	}
