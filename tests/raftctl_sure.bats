@@ -639,3 +639,9 @@ under() { [ "$(ttl "$@")" -le 3599000 ]; }
 	assert_match "$output" 'n2 +not known: older nodes'
 	assert_match "${lines[-1]}" '^not known .*could be asked'
 }
+
+@test "member add: a full disk leaves no directory behind" {
+	cluster 1
+	DSUTILS_FAULT=write:1+:ENOSPC run -75 raftctl -W 30 member add n2
+	[ ! -e raft/n2 ]
+}

@@ -293,6 +293,11 @@ cluster_create(const char *dir, const struct cluster *c)
 		rc = write_at(data, c);
 out:
 	saved = errno;
+	/* An empty directory would pass for a node that is down. */
+	if (rc == -1 && node != -1) {
+		(void)unlinkat(node, "data", AT_REMOVEDIR);
+		(void)unlinkat(top, name, AT_REMOVEDIR);
+	}
 	if (data != -1)
 		(void)close(data);
 	if (node != -1)
