@@ -120,6 +120,11 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	node_start "$f"
 	told() { [[ $(raftctl status) = *"n$f: it has lost entries"*'0 more'* ]]; }
 	wait_until 30 told
+	# The leader and this one would decide nothing.
+	follows() { [ -n "$(info "$f" leader)" ]; }
+	wait_until 30 follows
+	run -65 raftctl -W 30 member remove $((6 - f - $(leader | tr -d n)))
+	assert_match "$stderr" 'would be 2 voters, .* 1 answer'
 }
 
 @test "status: a voter that the leader does not hear is none to rely on" {

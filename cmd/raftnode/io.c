@@ -422,9 +422,27 @@ node_heard(struct node *n, uint64_t id)
 	peer_of(n, id)->heard_ns = mono_now().ns;
 }
 
+bool
+node_forgot(struct node *n, uint64_t id)
+{
+	return peer_of(n, id)->forgot;
+}
+
+/* libraft takes such an answer for an old one, and still counts the entries. */
+static void
+note_result(struct node *n, uint64_t id, const struct raft_append_entries_result *r)
+{
+	raft_index match;
+
+	peer_of(n, id)->forgot = raft_match_index(&n->raft, id, &match) == 0 &&
+	    r->last_log_index < match;
+}
+
 void
 node_give(struct node *n, struct raft_message *message)
 {
+	if (message->type == RAFT_APPEND_ENTRIES_RESULT)
+		note_result(n, message->server_id, &message->append_entries_result);
 	if (guard_conflict(&n->raft, message))
 		node_die(EX_DATAERR, LAST_FORGOTTEN);
 	join_hear(n, message);

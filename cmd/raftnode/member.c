@@ -102,8 +102,8 @@ follows(struct node *n, uint64_t id)
 
 	if (raft_match_index(&n->raft, id, &match) != 0 || stuck(id, match))
 		return false;
-	return id == n->o.id ||
-	    (alive(n, id) && raft_last_index(&n->raft) - match <= BEHIND);
+	return id == n->o.id || (alive(n, id) && !node_forgot(n, id) &&
+	    raft_last_index(&n->raft) - match <= BEHIND);
 }
 
 /*
