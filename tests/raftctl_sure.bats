@@ -650,3 +650,16 @@ under() { [ "$(ttl "$@")" -le 3599000 ]; }
 	DSUTILS_FAULT=write:1+:ENOSPC run -75 raftctl -W 30 member add n2
 	[ ! -e raft/n2 ]
 }
+
+# bats test_tags=slow
+@test "status: a voter that lacks a few entries for good is none to rely on" {
+	raftctl init -n 3
+	node_start 1 --snapshot-entries 16
+	node_start 2 --snapshot-entries 16
+	raftctl -W 30 wait
+	add_entries 50
+	raftctl -q snapshot || :	# n3 is not there
+	DSUTILS_FAULT=tmpfile:1+:EOPNOTSUPP node_start 3
+	wait_until 30 says '^n3: it has to catch up first, .* on a volume'
+	wait_until 30 says '2 answer: 0 more may fail'
+}

@@ -310,6 +310,25 @@ look_at_laggards(struct ctl *c, struct view *v)
 	}
 }
 
+/* However few entries it lacks: the leader may no longer have them. */
+static bool
+is_stuck(const struct view *v, size_t i)
+{
+	char name[32];
+
+	(void)snprintf(name, sizeof(name), "stuck_n%" PRIu64, v->ids[i]);
+	return v->leader != NULL && info_is(v->leader, name, "1");
+}
+
+static const char *
+behind(const struct view *v, size_t i)
+{
+	if (v->info[i] != NULL && info_is(v->info[i]->str, "snapshots", "0"))
+		return "it has to catch up first, but can take no snapshots: put "
+		    "its directory on a volume";
+	return "it has to catch up first";
+}
+
 /* A follower that answers us: is it of any use to the leader? */
 static const char *
 useless(const struct view *v, size_t i)
@@ -330,9 +349,11 @@ useless(const struct view *v, size_t i)
 	p = peer_field(v, v->ids[i], "lag=", room);
 	if (p != NULL && strtoll(p, NULL, 10) > BEHIND && last >= 0 &&
 	    last + BEHIND < number(v->leader, "commit"))
-		return "it has to catch up first";
+		return behind(v, i);
 	if (has_forgotten(v, i))
 		return "it has lost entries that it had acknowledged: replace it";
+	if (is_stuck(v, i))
+		return behind(v, i);
 	if (last >= number(v->leader, "commit") && has_other_members(v, i))
 		return "its list of members differs; if that lasts, see "
 		    "raftnode(8), Upgrades";
@@ -355,9 +376,9 @@ remark(const struct view *v, size_t i, bool *fit)
 		if (p == NULL || *p == '-' || strtoll(p, NULL, 10) > HEARD_MS)
 			return NULL;
 		p = peer_field(v, v->ids[i], "match=", room);
-		if (p != NULL &&
-		    strtoll(p, NULL, 10) + BEHIND < number(v->leader, "commit"))
-			return "it has to catch up first";
+		if (is_stuck(v, i) || (p != NULL &&
+		    strtoll(p, NULL, 10) + BEHIND < number(v->leader, "commit")))
+			return behind(v, i);
 		*fit = true;
 		return "it does not answer here, but the leader hears it";
 	}

@@ -54,6 +54,8 @@ put_peers(struct node *n, struct buf *out)
 		    "heard_ms=%" PRId64 "\r\n", id, match,
 		    raft_last_index(&n->raft) - match,
 		    node_silence_ms(n, id));
+		if (member_stuck(id, match))
+			(void)buf_printf(out, "stuck_n%llu:1\r\n", id);
 	}
 }
 

@@ -85,8 +85,8 @@ note_progress(struct node *n)
 }
 
 /* A node whose disk hangs goes on answering heartbeats. */
-static bool
-stuck(uint64_t id, raft_index match)
+bool
+member_stuck(uint64_t id, raft_index match)
 {
 	for (size_t i = 0; i < CLUSTER_NODES_MAX; i++)
 		if (progress[i].id == id && progress[i].match == match)
@@ -100,7 +100,7 @@ follows(struct node *n, uint64_t id)
 {
 	raft_index match;
 
-	if (raft_match_index(&n->raft, id, &match) != 0 || stuck(id, match))
+	if (raft_match_index(&n->raft, id, &match) != 0 || member_stuck(id, match))
 		return false;
 	return id == n->o.id || (alive(n, id) && !node_forgot(n, id) &&
 	    raft_last_index(&n->raft) - match <= BEHIND);

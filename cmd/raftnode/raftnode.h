@@ -535,6 +535,9 @@ void	info_members(struct node *n, struct buf *out);
 void	member_command(struct node *n, const struct request *q);
 void	member_go_on(struct node *n);	/* the second half of an addition */
 void	member_sweep(struct node *n);
+
+/* Has it lacked committed entries for seconds, and stored none behind match? */
+bool	member_stuck(uint64_t id, raft_index match);
 bool	member_hand_over(struct node *n, uint64_t to);	/* leadership */
 
 /* --- survey.c: what a leader has to know of the others ------------------- */
