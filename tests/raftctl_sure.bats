@@ -663,3 +663,10 @@ under() { [ "$(ttl "$@")" -le 3599000 ]; }
 	wait_until 30 says '^n3: it has to catch up first, .* on a volume'
 	wait_until 30 says '2 answer: 0 more may fail'
 }
+
+@test "status: a cluster below its reserve is not said to decide nothing" {
+	cluster 1 --reserve 1000000G
+	wait_until 30 says 'too few have room on their disks'
+	run -69 raftctl status
+	run -1 raftctl -W 30 del a
+}

@@ -402,7 +402,7 @@ remark(const struct view *v, size_t i, bool *fit)
 }
 
 struct votes {
-	unsigned int all, need, up, unasked;
+	unsigned int all, need, up, unasked, full;
 };
 
 static struct votes
@@ -429,6 +429,8 @@ count(const struct view *v)
 				n.up += fit;
 				n.unasked += v->info[i] == NULL &&
 				    v->why[i] == node_unasked;
+				n.full += v->info[i] != NULL &&
+				    info_is(v->info[i]->str, "disk_full", "1");
 			}
 	}
 	n.need = n.all / 2 + 1;
@@ -477,7 +479,9 @@ quorum_words(const struct view *v, const struct votes *n)
 	}
 	printf("%u voter%s, a majority is %u, %u answer: ", n->all,
 	    n->all == 1 ? "" : "s", n->need, n->up);
-	if (n->up < n->need)
+	if (n->up < n->need && n->up + n->full >= n->need)
+		printf("too few have room on their disks\n");
+	else if (n->up < n->need)
 		printf("nothing can be decided\n");
 	else if (!v->led)
 		printf("there is no leader yet\n");
