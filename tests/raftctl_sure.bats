@@ -670,3 +670,35 @@ under() { [ "$(ttl "$@")" -le 3599000 ]; }
 	run -69 raftctl status
 	run -1 raftctl -W 30 del a
 }
+
+# Clients take all connections of node N, which has few.
+crowd() {
+	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1; $SIG{PIPE} = "IGNORE";
+	    for (my ($told, @all); ; select undef, undef, undef, $told ? 0.2 : 0) {
+		my $s = IO::Socket::UNIX->new(Peer => $ARGV[0]) or die;
+		print $s "PING\r\n";
+		if (<$s> =~ /PONG/) { push @all, $s }
+		elsif (!$told++) { print "ready\n" }
+	    }' "raft/n$1/client"
+}
+
+@test "status: a leader that has too many clients is still the leader" {
+	ulimit -n 200
+	cluster 1
+	raftctl -W 30 member add n2
+	node_start 2
+	wait_until 30 raftctl -i 2 wait
+	crowd 1
+	wait_until 30 says '^n1 *leader'
+	node_kill KILL 2
+	wait_until 30 says '^n1 *too many connections'
+}
+
+@test "put: a node that has too many clients has done nothing, 69" {
+	ulimit -n 200
+	cluster 1
+	crowd 1
+	# So long that the node hangs up before all is written.
+	run -69 raftctl -W 1 put a < <(head -c 1000000 /dev/zero)
+	assert_match "$stderr" 'too many connections'
+}

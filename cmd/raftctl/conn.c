@@ -320,6 +320,29 @@ ctl_refused(const struct ctl *c)
 		errx(c->refused, "%s", c->refusal);
 }
 
+/* What hiredis has not read, because it could not write: an error, or NULL. */
+static redisReply *
+last_words(const struct ctl *c)
+{
+	char said[64];
+	ssize_t len = recv(c->ctx->fd, said, sizeof(said), MSG_DONTWAIT);
+	redisReader *reader;
+	void *r = NULL;
+
+	if (len <= 0 || said[0] != '-' || (reader = redisReaderCreate()) == NULL)
+		return NULL;
+	if (redisReaderFeed(reader, said, (size_t)len) == REDIS_OK)
+		(void)redisReaderGetReply(reader, &r);
+	redisReaderFree(reader);
+	return r;
+}
+
+bool
+ctl_is_crowded(const redisReply *r)
+{
+	return r != NULL && ctl_error_is(r, "BUSY too many connections");
+}
+
 /*
  * The answer to what has just been sent, or NULL.  A node that does not serve
  * us says so and hangs up, perhaps before we have written anything.
@@ -327,13 +350,14 @@ ctl_refused(const struct ctl *c)
 redisReply *
 ctl_heard(struct ctl *c, redisReply *r)
 {
-	char said[16];
+	redisReply *said = r != NULL ? r : last_words(c);
 
-	if (r != NULL ? ctl_error_is(r, "NOPERM") : recv(c->ctx->fd, said,
-	    sizeof(said), MSG_DONTWAIT) == sizeof(said) &&
-	    memcmp(said, "-NOPERM ", 8) == 0)
+	if (said != NULL && ctl_error_is(said, "NOPERM"))
 		refuse_user(c);
-	return r;
+	if (said == r || ctl_is_crowded(said))
+		return said;
+	freeReplyObject(said);
+	return NULL;
 }
 
 static bool

@@ -15,7 +15,7 @@ const char node_older[] = "answers, but is too old to say more";
 const char node_unasked[] = "not known: older nodes cannot ask others";
 
 /*
- * The first node may be silent itself, or too old for that; another may not be.
+ * The first node may be silent, crowded, or too old for that; another may not be.
  */
 static redisReply *
 through_others(struct ctl *c, uint64_t id, int64_t timeout_ns,
@@ -36,17 +36,17 @@ through_others(struct ctl *c, uint64_t id, int64_t timeout_ns,
 	words_add_int(&w, ms, sizeof(ms), timeout_ns / NUM_NS_PER_MS);
 	while ((word = strsep(&rest, " ")) != NULL)
 		words_add(&w, word);
-	*why = "no answer";
 	for (i = 0; i < c->doors_cnt; i++) {
 		maybe = false;
 		r = ctl_try(c, &w, mono_after(timeout_ns + DOOR_NS),
 		    timeout_ns + DOOR_NS, &maybe);
 		if (r == NULL && maybe)
 			continue;
-		if (r == NULL || !ctl_error_is(r, "ERR") ||
-		    strstr(r->str, "unknown command") == NULL)
+		if (r != NULL && ctl_error_is(r, "ERR") &&
+		    strstr(r->str, "unknown command") != NULL)
+			*why = node_unasked;
+		else if (!ctl_is_crowded(r))
 			break;
-		*why = node_unasked;
 		freeReplyObject(r);
 		r = NULL;
 		ctl_rotate(c);
@@ -60,6 +60,7 @@ ctl_node(struct ctl *c, uint64_t id, int64_t timeout_ns, const char *command,
 {
 	redisReply *r = NULL;
 
+	*why = "no answer";
 	if (ctl_is_here(c, id) && (c->id == 0 || c->id == id)) {
 		*why = node_down;
 		if (ctl_connect_here(c, id, timeout_ns)) {
@@ -68,7 +69,11 @@ ctl_node(struct ctl *c, uint64_t id, int64_t timeout_ns, const char *command,
 			ctl_refused(c);
 		}
 		ctl_drop(c);
-		return r;
+		if (!ctl_is_crowded(r))
+			return r;
+		/* It still takes calls from other nodes. */
+		*why = "too many connections";
+		freeReplyObject(r);
 	}
 	r = through_others(c, id, timeout_ns, command, why);
 	if (r != NULL && ctl_error_is(r, "NOANSWER")) {

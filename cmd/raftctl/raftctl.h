@@ -143,6 +143,9 @@ void	ctl_block(sigset_t *before);
 redisReply	*ctl_node(struct ctl *c, uint64_t id, int64_t timeout_ns,
 		    const char *command, const char **why);
 
+/* Has the node hung up because it has too many clients?  r may be NULL. */
+bool	ctl_is_crowded(const redisReply *r);
+
 extern const char	node_down[];	/* it is here, and refuses */
 extern const char	node_older[];	/* it is too old to say more */
 extern const char	node_unasked[];	/* those that answer are too old to ask it */
