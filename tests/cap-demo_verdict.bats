@@ -213,6 +213,18 @@ setup() {
 	assert_eq "$(grep -o LOADING <<<"$output" | wc -l)" 1
 }
 
+@test "cap-demo probe: a torn value is a wrong answer and no refusal, 1" {
+	spawn_ready partsim -C d up -n 2
+	local level
+	for level in strong eventual; do
+		# Only the first get of a key at a node returns a whole value.
+		run -1 probe_files $level '[ $op = put ] || mkdir $key.$node ||
+		    exec echo v1v2' -C d -W 0
+		assert_match "$output" '^[^.]* were not always right.* such as "v1v2"'
+		[[ $output != *'empty at the end'* ]]
+	done
+}
+
 @test "cap-demo probe: a store that keeps only the first write is told so, 0" {
 	start_net 2
 	run -0 probe_files eventual '[ $op = put ] || exec head -n 1 $key' \

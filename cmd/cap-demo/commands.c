@@ -248,14 +248,26 @@ note_strange(struct strange *s, const char *text)
 			*p = '?';
 }
 
+/* Is it made of our values, like "v36v43"?  A message has other letters. */
+static bool
+is_torn(const char *text)
+{
+	for (const char *p = text; *p != '\0'; p++)
+		if (*p != 'v' && (!isascii(*p) || isalpha((unsigned char)*p)))
+			return false;
+	return strchr(text, 'v') != NULL;
+}
+
 /*
- * Keys are new in each run and values are unique, so this is no value of the
- * store but a message, printed by a command that exits with 0 all the same.
+ * Keys are new in each run and values are unique, so this is a damaged value,
+ * or a message from a command that exits with 0 all the same.
  */
 static void
-refuse_strange(struct run *r, struct rec *c, const char *text)
+take_strange(struct run *r, struct rec *c, const char *text)
 {
-	c->outcome = ABD_REFUSED;
+	c->torn = is_torn(text);
+	if (!c->torn)
+		c->outcome = ABD_REFUSED;
 	note_strange(&r->strange_gets[c->level], text);
 }
 
@@ -318,7 +330,7 @@ finish(struct run *r, struct command *k, bool late)
 		c->value = read_value(r, k, &c->stamp);
 		c->siblings = 1;
 		if (c->value == NO_VALUE && k->text.data[0] != '\0')
-			refuse_strange(r, c, (const char *)k->text.data);
+			take_strange(r, c, (const char *)k->text.data);
 		else if (c->phase == FINAL && c->value != 0 &&
 		    judge_is_read(r, c))
 			r->recs[c->value - 1].current = true;

@@ -97,7 +97,7 @@ fill_cells(const struct run *r, struct results *res)
 
 		if (c->siblings > res->siblings_max)
 			res->siblings_max = c->siblings;
-		res->mixed_up[c->level] += judge_mixed_up(r, c);
+		res->mixed_up[c->level] += judge_mixed_up(r, c) || c->torn;
 		if (c->phase == FINAL && judge_is_read(r, c))
 			res->ended_stale[c->key] = c->value != 0 && age[i] > 0;
 	}

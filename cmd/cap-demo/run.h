@@ -48,6 +48,7 @@ struct rec {
 	bool put, done, modify;		/* modify: of a read-modify-write */
 	bool roaming;			/* its client goes to any replica */
 	bool late;			/* its answer waited for healing */
+	bool torn;			/* a read of pieces of values */
 	/* Of an acknowledged write: */
 	bool replaced;			/* somebody saw it and wrote over it */
 	bool current;			/* read at the end */
@@ -274,7 +275,7 @@ struct results {
 	struct rmw sets[LEVELS], counters[LEVELS];
 	unsigned int session[GUARANTEES][2];	/* sticky and roaming */
 	unsigned int siblings_max;
-	unsigned int mixed_up[LEVELS];	/* reads of another key's value */
+	unsigned int mixed_up[LEVELS];	/* reads of a foreign or torn value */
 	bool ended_stale[KEYS_MAX];	/* its last read found an old value */
 	struct judged judged[LEVELS], plain;
 	enum verdict verdict[LEVELS];

@@ -73,7 +73,7 @@ judge_vanished(const struct run *r)
 		if (c->put)
 			written[c->key] = true;
 		else if (c->phase == FINAL)
-			empty[c->key] = !judge_found(r, c);
+			empty[c->key] = !judge_found(r, c) && !c->torn;
 	}
 	for (size_t k = 0; k < KEYS_MAX; k++)
 		any |= written[k] && empty[k];
