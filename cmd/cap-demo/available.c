@@ -142,8 +142,9 @@ judge_available(const struct run *r, struct available *a, unsigned int level)
 	for (unsigned int i = 1; i <= r->net.cnt; i++)
 		judge_node(r, &nodes[i], a, 1U << i);
 	/* Healing may move the writes to another node, but must not end them. */
-	if (a->down == 0 && outage_at_end(&all.counts[OUTAGE_PUTS]))
+	if (a->down == 0)
 		for (unsigned int i = 1; i <= r->net.cnt; i++)
-			if (nodes[i].counts[OUTAGE_PUTS].before.ok > 0)
+			if (outage_at_end(&nodes[i].counts[OUTAGE_PUTS],
+			    &all.counts[OUTAGE_PUTS]))
 				a->down |= 1U << i;
 }

@@ -94,9 +94,18 @@ outage_judge(const struct outage_counts counts[OUTAGE_KINDS],
 	return worst == OUTAGE_ENDED && dead ? OUTAGE_LASTS : worst;
 }
 
-bool
-outage_at_end(const struct outage_counts *c)
+static bool
+fell_after(const struct outage_counts *c)
 {
-	return c->after[1].ok == 0 &&
-	    outage_chance(c->before, c->after[1]) < UNLIKELY;
+	struct share silent = c->after[0].ok == 0 ? c->after[0] : c->after[1];
+
+	return outage_chance(c->before, silent) < UNLIKELY;
+}
+
+/* Nodes that always refuse, as followers do, blur the sum. */
+bool
+outage_at_end(const struct outage_counts *node, const struct outage_counts *all)
+{
+	return node->before.ok > 0 && all->after[1].ok == 0 &&
+	    (fell_after(node) || fell_after(all));
 }

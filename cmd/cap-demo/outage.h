@@ -45,8 +45,9 @@ double	outage_chance(struct share high, struct share low);
 enum outage	outage_judge(const struct outage_counts counts[OUTAGE_KINDS],
 	    unsigned int nodes_cnt);
 
-/* Was nothing answered in the second half of the time after healing, and is
- * chance unlikely to be the reason? */
-bool	outage_at_end(const struct outage_counts *c);
+/* Did this node answer before the partition, but no node in the second half of
+ * the time after healing, and is chance unlikely to be the reason? */
+bool	outage_at_end(const struct outage_counts *node,
+	    const struct outage_counts *all);
 
 #endif /* CMD_CAP_DEMO_OUTAGE_H */

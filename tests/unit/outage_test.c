@@ -72,6 +72,24 @@ chance_is(struct share high, struct share low, double want)
 	return fabs(outage_chance(high, low) - want) < 1e-9;
 }
 
+static void
+writes_end(void)
+{
+	const struct outage_counts leader = { .before = { 9, 9 },
+	    .after = { { 8, 0 }, { 2, 0 } } };
+	const struct outage_counts follower = { .before = { 9, 0 },
+	    .after = { { 8, 0 }, { 4, 0 } } };
+	const struct outage_counts unasked = { .before = { 150, 150 } };
+	struct outage_counts all = { .before = { 27, 9 },
+	    .after = { { 12, 0 }, { 6, 0 } } };
+
+	ok(outage_at_end(&leader, &all), "the only writer stops at healing");
+	ok(!outage_at_end(&follower, &all), "a follower has not stopped");
+	all.after[0].ok = all.after[1].ok = 1;
+	ok(!outage_at_end(&leader, &all), "another node takes over");
+	ok(!outage_at_end(&unasked, &unasked), "no write was tried");
+}
+
 int
 main(void)
 {
@@ -101,5 +119,6 @@ main(void)
 	    "overload");
 	expect((struct store){ 100, 0, 0, 1, true }, 33, OUTAGE_LASTS, 99,
 	    "puts die for good");
+	writes_end();
 	return tap_end();
 }
