@@ -69,7 +69,7 @@ void	words_add(struct words *w, const char *text);
 void	words_add_bytes(struct words *w, const void *data, size_t len);
 void	words_add_int(struct words *w, char *room, size_t room_len, int64_t v);
 
-/* conn.c */
+/* door.c */
 void	ctl_find_directories(struct ctl *c);	/* dir/nK, whatever is in them */
 void	ctl_find_nodes(struct ctl *c);	/* the same without those that are retired */
 void	ctl_find_doors(struct ctl *c);	/* these, and those on other machines */
@@ -77,6 +77,8 @@ bool	ctl_is_here(const struct ctl *c, uint64_t id);
 /* Was its directory copied to another machine, and left here too? */
 bool	ctl_is_left(const struct ctl *c, uint64_t id);
 bool	ctl_is_away(const struct ctl *c);	/* dir is a list of addresses */
+
+/* conn.c */
 bool	ctl_connect(struct ctl *c, const struct door *d, int64_t timeout_ns);
 /* To the socket of a node that is here, and no other. */
 bool	ctl_connect_here(struct ctl *c, uint64_t id, int64_t timeout_ns);
