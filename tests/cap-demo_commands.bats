@@ -122,7 +122,7 @@ same_load() {
 	run -2 "${probe[@]}" --get "$file_get" --put "$file_put" --history fast
 	run -2 "${probe[@]}" --get "sh -c '$file_get; exec sleep .5'" \
 	    --put 'sh -c "echo {value} >>{key}; exec sleep .5"' --history slow
-	same_load 120 8 8 fast slow
+	same_load 64 8 8 fast slow	# so many start before any is left out
 	# Clients that only read until the replicas are equal.
 	for i in 1 2; do
 		cap-demo -q -s 7 -r 400 -W 2s --weak-writer --history h$i ||

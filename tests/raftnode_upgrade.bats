@@ -15,12 +15,16 @@ setup_file() {
 	[ -x "${DSUTILS_BIN:-build/bin}/raftnode" ] || skip 'no libraft'
 	git -C "$top" cat-file -e $released 2>/dev/null || skip 'no history'
 	dir=$top/build/released
-	if [ ! -x "$dir/build/bin/raftnode" ]; then
+	if [ ! -e "$dir/done" ]; then
+		rm -rf "$dir"
 		mkdir -p "$dir"
 		git -C "$top" archive $released | tar -x -C "$dir"
-		make -s -C "$dir" V=bin CFLAGS=-O2 build/bin/raftnode \
-		    build/bin/raftctl >"$BATS_FILE_TMPDIR/make" 2>&1 ||
+		# An empty line for each file: silence would pass for a hang.
+		make -C "$dir" V=bin CFLAGS=-O1 build/bin/raftnode \
+		    build/bin/raftctl 2>"$BATS_FILE_TMPDIR/make" | sed -u 's/.*//' >&3
+		[ "${PIPESTATUS[0]}" -eq 0 ] ||
 			{ cat "$BATS_FILE_TMPDIR/make"; return 1; }
+		touch "$dir/done"
 	fi
 	build_load "$BATS_FILE_TMPDIR/load"
 }
