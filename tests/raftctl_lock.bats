@@ -262,7 +262,7 @@ echo ${#p}'\'' | cat\r'
 @test "lock: what is left behind is ended in time when /proc is slow" {
 	cluster 1
 	run -0 strace -f -o /dev/null -P /proc -e inject=openat:delay_enter=200000 \
-	    raftctl lock l sh -c 'trap "" TERM; sleep 60 >&- 2>&- & echo $!'
+	    raftctl lock l sh -c 'trap "" TERM; tail -f /dev/null >log 2>&1 & echo $!'
 	dead "$output"
 }
 
