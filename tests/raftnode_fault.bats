@@ -264,11 +264,10 @@ other_than() {
 	run -0 raftctl -W 30 put a 1
 }
 
-# hang.so: libraft's writes wait while the file "hang" exists; the node goes on
-# answering.
-build_hang() {
+# before_writes NAME STATEMENT: NAME.so runs this C before each write of libraft.
+before_writes() {
 	! sanitized || skip 'a library that is loaded first'
-	cat >hang.c <<-'EOF'
+	cat >"$1.c" <<-EOF
 		#define _GNU_SOURCE
 		#include <dlfcn.h>
 		#include <errno.h>
@@ -281,14 +280,19 @@ build_hang() {
 			va_start(v, nr);
 			for (int i = 0; i < 6; i++) a[i] = va_arg(v, long);
 			va_end(v);
-			while (nr == SYS_io_submit && !access("hang", F_OK)) {
-				if (gettid() == getpid()) { errno = EAGAIN; return -1; }
-				usleep(20000);
-			}
+			if (nr == SYS_io_submit) { $2 }
 			return real(nr, a[0], a[1], a[2], a[3], a[4], a[5]);
 		}
 	EOF
-	${CC:-cc} -shared -fPIC -o hang.so hang.c -ldl
+	${CC:-cc} -shared -fPIC -o "$1.so" "$1.c" -ldl
+}
+
+# hang.so: libraft's writes wait while the file "hang" exists; the node goes on
+# answering.
+build_hang() {
+	before_writes hang 'while (!access("hang", F_OK)) {
+	    if (gettid() == getpid()) { errno = EAGAIN; return -1; }
+	    usleep(20000); }'
 }
 
 # bats test_tags=slow
@@ -525,26 +529,8 @@ missed() {
 # that begin with the first one.  The third n1 gets them.
 # bats test_tags=slow
 @test "raftnode: old entries do not make a new node the former voter" {
-	! sanitized || skip 'a library that is loaded first'
-	cat >fail.c <<-'EOF'
-		#define _GNU_SOURCE
-		#include <dlfcn.h>
-		#include <stdarg.h>
-		#include <sys/syscall.h>
-		#include <unistd.h>
-		long syscall(long nr, ...) {
-			long (*real)(long, ...) = dlsym(RTLD_NEXT, "syscall"), a[6];
-			va_list v;
-			va_start(v, nr);
-			for (int i = 0; i < 6; i++) a[i] = va_arg(v, long);
-			va_end(v);
-			if (nr == SYS_io_submit &&
-			    !access("raft/n1/data/log/joining", F_OK))
-				_exit(74);
-			return real(nr, a[0], a[1], a[2], a[3], a[4], a[5]);
-		}
-	EOF
-	${CC:-cc} -shared -fPIC -o fail.so fail.c -ldl
+	before_writes fail \
+	    'if (!access("raft/n1/data/log/joining", F_OK)) _exit(74);'
 	cluster 1
 	cli n1 -r 140 INCR a >/dev/null
 	for i in 2 3; do
