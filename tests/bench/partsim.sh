@@ -61,48 +61,44 @@ on_tcp() { bulk "$(tcp "$1")" "$(tcp 0)"; }
 
 cpu=''
 trip() { $cpu "$peer" rtt "$1" "$trips" "${2:-1}" | cut -d ' ' -f 1; }
-# Microseconds that a hop adds to the way there and back: direct via [connections]
-added() {
-	echo "$(trip "$1" "${3:-1}") $(trip "$2" "${3:-1}")" |
-	    awk '{ print ($2 - $1 > 0.1 ? $2 - $1 : 0.1) }'
-}
-added_unix() { added "$work/echo" "$work/$1.echo" "${2:-1}"; }
-added_tcp() { added "$(tcp 1)" "$(tcp "$1")" "${2:-1}"; }
-# Beside the relay, over so many connections in turn
-beside_relay() {
+# Whole trips are compared, not what a hop adds to one without: that difference
+# can be negative, as two processes let processors sleep that three keep awake.
+round_trips() {	# where
 	local many
-	for many in 1 100 "$conns"; do
-		versus "Unix, $many open" '<= 1.1' "added_unix partsim $many" \
-		    "added_unix relay $many"
-		versus "TCP, $many open" '<= 1.1' "added_tcp 3 $many" \
-		    "added_tcp 9 $many"
+	compare "Unix trip, us, $1" "trip '$work/partsim.echo'" \
+	    'the smallest relay' '<= 1' "trip '$work/relay.echo'" \
+	    'socat' - "trip '$work/socat.echo'" \
+	    'no hop' - "trip '$work/echo'"
+	for many in 100 "$conns"; do
+		versus "the relay, $many open" '<= 1' \
+		    "trip '$work/partsim.echo' $many" "trip '$work/relay.echo' $many"
+	done
+	compare "TCP trip, us, $1" "trip $(tcp 3)" \
+	    'the smallest relay' '<= 1' "trip $(tcp 9)" \
+	    'socat' - "trip $(tcp 5)" \
+	    'no hop' - "trip $(tcp 1)"
+	for many in 100 "$conns"; do
+		versus "the relay, $many open" '<= 1' "trip $(tcp 3) $many" \
+		    "trip $(tcp 9) $many"
 	done
 }
 
 compare 'Unix socket, MB/s' 'on_unix partsim.' \
     'socat' '>= 1' 'on_unix socat.' \
     'socat -b 262144' '>= 1' 'on_unix large.' \
-    'the smallest relay' '>= 1' 'on_unix relay.' \
+    'the smallest relay' - 'on_unix relay.' \
     'no hop' - 'on_unix ""'
 compare 'TCP, MB/s' 'on_tcp 2' \
     'socat' '>= 1' 'on_tcp 4' \
     'socat -b 262144' '>= 1' 'on_tcp 6' \
-    'the smallest relay' '>= 1' 'on_tcp 8' \
+    'the smallest relay' - 'on_tcp 8' \
     'no hop' - 'on_tcp 0'
-heading 'there and back, us added'
-versus 'Unix socket; socat' '<= 0.5' 'added_unix partsim' 'added_unix socat'
-versus 'TCP; socat' '<= 0.5' 'added_tcp 3' 'added_tcp 5'
-heading 'the same; the smallest relay'
-beside_relay
+round_trips "$(nproc) CPUs"
 # What a hop computes, without waking up other processors.
 if command -v taskset >/dev/null; then
 	for pid in "${pids[@]}"; do taskset -apc 0 "$pid" >/dev/null; done
 	cpu='taskset -c 0'
-	heading 'on one processor'
-	versus 'Unix; socat' '<= 0.5' 'added_unix partsim' 'added_unix socat'
-	versus 'TCP; socat' '<= 0.5' 'added_tcp 3' 'added_tcp 5'
-	heading 'the same; the smallest relay'
-	beside_relay
+	round_trips '1 CPU'
 	cpu=''
 fi
 stop

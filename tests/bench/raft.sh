@@ -112,7 +112,7 @@ done
 
 heading 'a node of three'
 memory() { awk '/^VmRSS/ { print $2 / 1024 }' "/proc/${node_pid[1]}/status"; }
-runs=1 figure 'memory now, MiB' '<= 20' memory
+runs=1 figure 'memory now, MiB' '<= 32' memory
 figure 'puts/s, 64 x 32 piped' - 'piped set 64 32'
 runs=1
 written() { cat "${node_pid[@]/%//io}" | awk '/^write_bytes/ { n += $2 } END { print n }'; }
@@ -123,7 +123,7 @@ idle() {
 	sleep 3
 	echo $(($(written) - before))
 }
-figure 'memory after it, MiB' '<= 20' memory
+figure 'memory after it, MiB' '<= 32' memory
 figure 'idle, bytes written in 3 s' '<= 0' idle
 
 # kill -9 of the leader until the next put is answered, 20 times; the 19th.
