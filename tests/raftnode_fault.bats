@@ -736,6 +736,46 @@ missed() {
 # The last leader was elected after the start, so a busy machine only makes
 # the refusal later.
 # bats test_tags=slow
+# n2 comes back from a copy that lacks a write, and n1 goes on leading.
+restore_n2() {
+	wait_until 30 agreed
+	node_kill KILL 2
+	cp -a raft/n2/data copy
+	node_start 2
+	raftctl -W 30 put a 1
+	stored() { [[ $(info 1 peer_n2) = *,lag=0,* ]]; }
+	wait_until 30 stored
+	node_kill KILL 2
+	rm -r raft/n2/data
+	mv copy raft/n2/data
+	node_start 2
+	refused() { [[ $(cli n1 MEMBER "$@") = 'ERR the node has lost entries'* ]]; }
+}
+
+@test "raftnode: a learner that has lost entries is not promoted" {
+	cluster 1
+	raftctl -W 30 member add n2
+	node_start 2
+	restore_n2
+	# Leadership cannot go to a learner, so this waits without any effect.
+	wait_until 30 refused TRANSFER n2
+	wait_until 30 refused PROMOTE n2
+	raftctl -W 30 put a 2
+}
+
+@test "raftnode: leadership is not handed to a voter that has lost entries" {
+	cluster 1 -e 1m
+	for i in 2 3; do
+		raftctl -W 30 member add n$i
+		node_start $i
+		wait_until 30 raftctl -q member promote n$i
+	done
+	restore_n2
+	wait_until 30 refused PROMOTE n2
+	raftctl -W 30 transfer
+	assert_eq "$(leader)" n3
+}
+
 @test "raftnode: a new leader waits to hear a voter before it refuses" {
 	local start
 	cluster 3

@@ -423,18 +423,26 @@ node_heard(struct node *n, uint64_t id)
 }
 
 bool
-node_forgot(struct node *n, uint64_t id)
+node_forgot(const struct node *n, uint64_t id)
 {
-	return peer_of(n, id)->forgot;
+	for (size_t i = 0; i < CLUSTER_NODES_MAX; i++)
+		if (n->peers[i].id == id)
+			return n->peers[i].forgot;
+	return false;
 }
 
-/* libraft takes such an answer for an old one, and still counts the entries. */
+/*
+ * libraft still counts the entries that a node has lost.  Only a rejection shows
+ * the loss: a node that accepts an old heartbeat reports less than it has, too.
+ */
 static void
 note_result(struct node *n, uint64_t id, const struct raft_append_entries_result *r)
 {
+	struct peer *p = peer_of(n, id);
 	raft_index match;
 
-	peer_of(n, id)->forgot = raft_match_index(&n->raft, id, &match) == 0 &&
+	p->forgot = (p->forgot || r->rejected != 0) &&
+	    raft_match_index(&n->raft, id, &match) == 0 &&
 	    r->last_log_index < match;
 }
 

@@ -66,6 +66,18 @@ alive(const struct node *n, uint64_t id)
 	return node_hears(n, id, n->o.election_ms);
 }
 
+/* Why it can neither vote nor lead; NULL: nothing is known against it. */
+static const char *
+unfit(const struct node *n, uint64_t id)
+{
+	if (!alive(n, id))
+		return "ERR the node does not answer";
+	if (node_forgot(n, id))
+		return "ERR the node has lost entries that it had acknowledged; "
+		    "replace it";
+	return NULL;
+}
+
 static void
 note_progress(struct node *n)
 {
@@ -102,7 +114,7 @@ follows(struct node *n, uint64_t id)
 
 	if (raft_match_index(&n->raft, id, &match) != 0 || member_stuck(id, match))
 		return false;
-	return id == n->o.id || (alive(n, id) && !node_forgot(n, id) &&
+	return id == n->o.id || (unfit(n, id) == NULL &&
 	    raft_last_index(&n->raft) - match <= BEHIND);
 }
 
@@ -263,7 +275,7 @@ promote(struct node *n, struct slot *s, uint64_t id)
 		refuse_candidate(n, "ERR the node does not answer");
 }
 
-/* Of the voters that answer, the one that has most of the log; 0: there is none. */
+/* Of the voters that can lead, the one that has most of the log; 0: none can. */
 static uint64_t
 successor(const struct node *n)
 {
@@ -276,7 +288,7 @@ successor(const struct node *n)
 		const struct raft_server *s = &conf->servers[i];
 
 		if (s->role != RAFT_VOTER || s->id == n->o.id ||
-		    !alive(n, s->id) ||
+		    unfit(n, s->id) != NULL ||
 		    raft_match_index(&n->raft, s->id, &match) != 0)
 			continue;
 		if (best == 0 || match > most) {
@@ -313,8 +325,8 @@ change(struct node *n, const struct request *q, uint64_t id,
 		conn_error(q->conn, text);
 		return;
 	}
-	if (vote && !alive(n, id)) {
-		conn_error(q->conn, "ERR the node does not answer");
+	if (vote && unfit(n, id) != NULL) {
+		conn_error(q->conn, unfit(n, id));
 		return;
 	}
 	if (add && s == NULL && n->raft.configuration.n >= CLUSTER_NODES_MAX) {
@@ -381,7 +393,8 @@ begin_transfer(struct node *n, uint64_t to)
 bool
 member_hand_over(struct node *n, uint64_t to)
 {
-	return !n->transferring && alive(n, to) && begin_transfer(n, to) == 0;
+	return !n->transferring && unfit(n, to) == NULL &&
+	    begin_transfer(n, to) == 0;
 }
 
 static void
@@ -399,11 +412,12 @@ transfer(struct node *n, const struct request *q, uint64_t to)
 		return;
 	}
 	if (to == 0 && (to = successor(n)) == 0) {
-		conn_error(q->conn, "ERR no other voter answers");
+		conn_error(q->conn, "ERR no other voter answers and has all that "
+		    "it acknowledged");
 		return;
 	}
-	if (!alive(n, to)) {
-		refuse(n, q, "ERR the node does not answer");
+	if (unfit(n, to) != NULL) {
+		refuse(n, q, unfit(n, to));
 		return;
 	}
 	if ((rv = begin_transfer(n, to)) != 0) {

@@ -182,7 +182,7 @@ struct peer {
 	unsigned int sending;
 	uint64_t first;		/* of the entries on their way; 0: there are none */
 	int64_t heard_ns;
-	bool forgot;		/* its last answer lacks what it had acknowledged */
+	bool forgot;		/* it lacks entries that it had acknowledged */
 };
 
 #define LATENCIES	1024
@@ -372,7 +372,7 @@ const struct raft_configuration	*node_io_members(const struct raft_snapshot *s,
 	    const struct raft_entry *entries, size_t cnt,
 	    struct raft_configuration *room);
 void	node_heard(struct node *n, uint64_t id);	/* something, just now */
-bool	node_forgot(struct node *n, uint64_t id);	/* see struct peer */
+bool	node_forgot(const struct node *n, uint64_t id);	/* see struct peer */
 void	node_give(struct node *n, struct raft_message *m);	/* to libraft */
 void	node_put(struct node *n, unsigned int trailing,
 	    struct raft_io_snapshot_put *req, const struct raft_snapshot *s,
