@@ -615,6 +615,26 @@ peer_says() {
 	[ "$(info 1 term)" -lt 1000 ]
 }
 
+# Two earlier leaders still have messages for two former members with this number.
+@test "raftnode: old heartbeats and old entries together do not end a join early" {
+	goal() { od -An -tu8 -N16 raft/n1/data/log/joining | xargs; }
+	cluster 2
+	wait_until 30 raftctl -q member remove n1
+	node_kill KILL 1
+	rm -r raft/n1/data
+	raftctl -W 30 member add n1
+	node_kill KILL 2
+	node_start 1
+	# The term, the index and term of the entry before, the commit index
+	peer_says 'message(1, q64(2, 5, 2, 5, 0, 0))'
+	assert_eq "$(goal)" '2 5'
+	peer_says 'message(1, q64(3, 0, 0, 9, 0, 0))'
+	assert_eq "$(goal)" '3 9'
+	# The goal of one leader stays before the promotion.
+	peer_says 'message(1, q64(3, 0, 0, 12, 0, 0))'
+	assert_eq "$(goal)" '3 9'
+}
+
 @test "raftnode: what is not a message of a peer is refused" {
 	local what n=0 log
 	cluster 1

@@ -14,7 +14,8 @@
  * Heartbeats for the former member may still wait in the queue of an earlier
  * leader, so the goal is the newest entry asked for while the log is empty.
  * Messages in that queue may ask for no entry, if the former member had none
- * either.  Then the goal is the term and the commit index of their sender.
+ * either.  If a leader begins with such a message, its term and commit index count
+ * as the entry that it asked for.
  */
 
 #include <err.h>
@@ -38,6 +39,7 @@ static struct {			/* as in the file */
 	char cluster[CLUSTER_NAME_LEN];
 } goal;
 static bool pending;
+static raft_term heard;		/* of the newest leader so far */
 
 static void
 forget(void)
@@ -94,10 +96,12 @@ join_hear(struct node *n, const struct raft_message *m)
 		return;
 	term = a->prev_log_term;
 	index = a->prev_log_index;
-	if (index == 0 && !pending) {
+	if (index == 0 && a->term > heard) {
 		term = a->term;
 		index = a->leader_commit;
 	}
+	if (a->term > heard)
+		heard = a->term;
 	if (compare(term, index) <= 0)
 		return;
 	le_put64(goal.term, term);
