@@ -362,6 +362,30 @@ build_hang() {
 	assert_eq "$output" 3
 }
 
+# There is no room for the state; then for the state, but not for libraft's files.
+# bats test_tags=slow
+@test "raftnode: SNAPSHOT WAIT says that the disk is full" {
+	local room
+	[ "$(id -u)" -eq 0 ] || skip 'needs root for a small file system'
+	raftctl init -n 1
+	mkdir -p raft/n1/data/log
+	mount -t tmpfs -o size=24m none raft/n1/data/log 2>/dev/null ||
+	    skip 'cannot mount'
+	mounted=$PWD/raft/n1/data/log
+	node_start 1 -r 0
+	for room in 0 "$(getconf PAGESIZE)"; do
+		raftctl -W 30 put a "$room"
+		run ! cp /dev/zero "$mounted/fill"
+		truncate -s "-$room" "$mounted/fill"
+		for _ in 1 2; do
+			run -69 raftctl -W 20 snapshot
+			assert_match "$stderr" 'n1: NOSPACE .*No space left'
+		done
+		rm "$mounted/fill"
+		wait_until 30 raftctl snapshot
+	done
+}
+
 @test "raftnode: a full disk loses nothing that was acknowledged" {
 	full_disk n1
 }

@@ -468,6 +468,7 @@ void	fetch_serve(struct conn *c, uint64_t index, uint64_t at);
 void	state_init(struct node *n);
 void	state_stop(void);
 void	state_ask(struct node *n, struct slot *s, bool wait);	/* for one */
+void	state_failed(int errnum);	/* tell the clients that wait for one */
 bool	state_due(const struct node *n);
 int	state_snapshot(struct node *n, struct raft_buffer *bufs[],
 	    unsigned int *cnt);

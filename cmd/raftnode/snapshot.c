@@ -155,6 +155,31 @@ reap(void)
 	saving.pid = 0;
 }
 
+void
+state_failed(int errnum)
+{
+	char text[160];
+
+	(void)snprintf(text, sizeof(text), "%s the snapshot is not written yet: "
+	    "%s; the node keeps trying", errnum == ENOSPC || errnum == EDQUOT ?
+	    "NOSPACE" : "ERR", errnum == ECHILD ? "its writer was killed" :
+	    strerror(errnum));
+	for (size_t i = 0; i < WAITING_MAX; i++) {
+		struct slot *s = waiting[i].slot;
+
+		waiting[i].slot = NULL;
+		if (s != NULL)
+			slot_error(s, text);
+	}
+}
+
+static void
+failed(int errnum)
+{
+	log_warn("snapshot_failed why=\"%s\"", strerror(errnum));
+	state_failed(errnum);
+}
+
 /* --- libraft's side ------------------------------------------------------ */
 
 /*
@@ -218,7 +243,7 @@ state_snapshot(struct node *n, struct raft_buffer *bufs[], unsigned int *cnt)
 		return RAFT_BUSY;
 	saving.index = raft_last_applied(&n->raft);
 	if (begin(n) == -1) {
-		log_warn("snapshot_failed why=\"%s\"", strerror(errno));
+		failed(errno);
 		saving.retry_at = now + RETRY_MS * INT64_C(1000000);
 		return RAFT_BUSY;
 	}
@@ -253,8 +278,10 @@ on_retry(uv_timer_t *t)
 {
 	struct node *n = t->data;
 
-	if (saving.req != NULL && saving.pid == 0 && begin(n) == -1)
+	if (saving.req != NULL && saving.pid == 0 && begin(n) == -1) {
+		failed(errno);
 		(void)uv_timer_start(t, on_retry, RETRY_MS, 0);
+	}
 }
 
 /* A snapshot is on the disk: who is content with it?  The others get another. */
@@ -303,6 +330,9 @@ state_ask(struct node *n, struct slot *s, bool wait)
 	waiting[i].slot = s;
 	waiting[i].applied = applied;
 	node_snapshot_now(n);
+	/* libraft has failed already, and tries again only after seconds. */
+	if (n->no_room && n->raft.legacy.snapshot_taking && saving.req == NULL)
+		state_failed(ENOSPC);
 }
 
 /* libraft has dropped the one before the last now. */
@@ -340,7 +370,7 @@ on_result(uv_poll_t *h, int status, int events)
 		r.error = ECHILD;	/* killed */
 	reap();
 	if (r.error != 0) {
-		log_warn("snapshot_failed why=\"%s\"", strerror(r.error));
+		failed(r.error);
 		if (r.error == EIO)
 			node_die(EX_IOERR, "the disk failed");
 		(void)uv_timer_start(&saving.retry, on_retry, RETRY_MS, 0);

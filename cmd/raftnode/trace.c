@@ -65,6 +65,7 @@ disk(struct node *n, const char *text)
 		if (!n->disk_full)
 			log_warn("disk_full message=%s", quoted);
 		n->disk_full = n->no_room = true;
+		state_failed(errnum);	/* a snapshot waits for the log, too */
 		return;
 	}
 	log_error("disk_error message=%s error=\"%s\"", quoted,
