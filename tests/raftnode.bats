@@ -424,6 +424,21 @@ vote_twice() {
 	assert_eq "$(cli n1 LIST kn a | grep -c '^kn')" 3
 }
 
+@test "raftnode: options of Redis, and the differences that the page lists" {
+	says() { printf '%s\r\n' "$@" | talk 1 | tr -d '\r' | paste -sd ' '; }
+	cluster 1
+	assert_eq "$(says 'CLIENT GETNAME')" '$-1'
+	assert_match "$(says 'HELLO 2 SETNAME me' 'CLIENT GETNAME')" ' me$'
+	assert_eq "$(says 'CONFIG GET nothing save appendonly save')" \
+	    '*4 $10 appendonly $3 yes $4 save $0 '
+	assert_eq "$(says 'SET a 01' 'INCR a' 'SET - -0' 'INCR -')" '+OK :2 +OK :1'
+	assert_eq "$(says 'SCAN 0 MATCH a COUNT 9 TYPE string')" '*2 $1 0 *1 $1 a'
+	assert_eq "$(says 'SCAN 0 TYPE list')" '*2 $1 0 *0'
+	assert_eq "$(says 'KEYS [x-]')" '*1 $1 -'
+	assert_match "$(says 'EXPIRE a 9 NX' 'EXPIRE a 1000000001' 'TTL a')" \
+	    '^-ERR .* -ERR .* :-1$'
+}
+
 @test "raftnode: redis-cli gives the password over TCP" {
 	local p
 	echo sesame >password
@@ -438,6 +453,8 @@ vote_twice() {
 	assert_eq "$("${p[@]}" -a sesame SET a 1)" OK
 	assert_eq "$("${p[@]}" --user default -a sesame GET a)" 1
 	assert_eq "$(printf 'HELLO 2 AUTH default sesame\nGET a\n' |
+	    "${p[@]}" | tail -n 1)" 1
+	assert_eq "$(printf 'HELLO 2 SETNAME me AUTH default sesame\nGET a\n' |
 	    "${p[@]}" | tail -n 1)" 1
 	# Who has the socket in the file system is this user.
 	assert_eq "$(raftctl get a)" 1

@@ -273,24 +273,45 @@ for_strangers(const struct resp_arg *argv)
 	    word(&argv[0], "Host:");
 }
 
+/* false: it is too long, and the name stays as it was */
+static bool
+set_name(struct conn *c, const struct resp_arg *name)
+{
+	if (name->len >= sizeof(c->name))
+		return false;
+	memcpy(c->name, name->data, name->len);
+	c->name[name->len] = '\0';
+	return true;
+}
+
+/* HELLO [2 [AUTH user password] [SETNAME name]] */
 static void
 do_hello(struct conn *c, const struct resp_arg *argv, size_t argc)
 {
 	struct buf b = { 0 };
 	const char *role = node_is_leader(c->node) ? "master" : "replica";
+	const struct resp_arg *name = NULL;
 
 	if (argc > 1 && !word(&argv[1], "2")) {
 		conn_error(c, "NOPROTO unsupported protocol version");
 		return;
 	}
-	if (argc >= 5 && word(&argv[2], "AUTH") &&
-	    !authenticate(c, argv + 3, 2))
-		return;
+	for (size_t i = 2; i + 1 < argc; i++) {
+		if (word(&argv[i], "SETNAME")) {
+			name = &argv[++i];
+		} else if (word(&argv[i], "AUTH") && i + 2 < argc) {
+			if (!authenticate(c, argv + i + 1, 2))
+				return;
+			i += 2;
+		}
+	}
 	if (c->stranger) {
 		conn_error(c, "NOAUTH HELLO must be called with the client "
 		    "already authenticated");
 		return;
 	}
+	if (name != NULL)
+		(void)set_name(c, name);
 	if (resp_array(&b, 10) == -1 || resp_bulk(&b, "server", 6) == -1 ||
 	    resp_bulk(&b, "raftnode", 8) == -1 ||
 	    resp_bulk(&b, "version", 7) == -1 ||
@@ -344,15 +365,15 @@ do_client(struct conn *c, const struct resp_arg *argv, size_t argc)
 		conn_reply(c, b.data, b.len);
 		buf_release(&b);
 	} else if (word(&argv[1], "GETNAME")) {
-		bulk_reply(c, c->name, strlen(c->name));
+		if (c->name[0] == '\0')
+			text_reply(c, "$-1\r\n");
+		else
+			bulk_reply(c, c->name, strlen(c->name));
 	} else if (word(&argv[1], "SETNAME") && argc == 3) {
-		if (argv[2].len >= sizeof(c->name)) {
+		if (set_name(c, &argv[2]))
+			text_reply(c, "+OK\r\n");
+		else
 			conn_error(c, "TOOBIG a name has at most 63 bytes");
-			return;
-		}
-		memcpy(c->name, argv[2].data, argv[2].len);
-		c->name[argv[2].len] = '\0';
-		text_reply(c, "+OK\r\n");
 	} else if (word(&argv[1], "SETINFO")) {
 		text_reply(c, "+OK\r\n");
 	} else if (word(&argv[1], "NOFORWARD")) {
@@ -367,14 +388,21 @@ do_client(struct conn *c, const struct resp_arg *argv, size_t argc)
 static void
 do_config(struct conn *c, const struct resp_arg *argv, size_t argc)
 {
-	if (argc < 3 || !word(&argv[1], "GET"))
+	bool save = false, appendonly = false;
+	char text[64];
+
+	if (argc < 3 || !word(&argv[1], "GET")) {
 		conn_error(c, "ERR only CONFIG GET");
-	else if (word(&argv[2], "save"))
-		text_reply(c, "*2\r\n$4\r\nsave\r\n$0\r\n\r\n");
-	else if (word(&argv[2], "appendonly"))
-		text_reply(c, "*2\r\n$10\r\nappendonly\r\n$3\r\nyes\r\n");
-	else
-		text_reply(c, "*0\r\n");
+		return;
+	}
+	for (size_t i = 2; i < argc; i++) {
+		save |= word(&argv[i], "save");
+		appendonly |= word(&argv[i], "appendonly");
+	}
+	(void)snprintf(text, sizeof(text), "*%d\r\n%s%s", 2 * (save + appendonly),
+	    appendonly ? "$10\r\nappendonly\r\n$3\r\nyes\r\n" : "",
+	    save ? "$4\r\nsave\r\n$0\r\n\r\n" : "");
+	text_reply(c, text);
 }
 
 static void

@@ -78,7 +78,7 @@ static const struct command commands[] = {
 	{ "TTL", FSM_READ, false, 2, 2, read_ttl, NULL },
 	{ "PTTL", FSM_READ, false, 2, 2, read_ttl, NULL },
 	{ "KEYS", FSM_READ, false, 2, 2, read_keys, NULL },
-	{ "SCAN", FSM_READ, false, 2, 6, read_scan, NULL },
+	{ "SCAN", FSM_READ, false, 2, 8, read_scan, NULL },
 	{ "LIST", FSM_READ, false, 2, 5, read_list, NULL },
 	{ "DBSIZE", FSM_READ, false, 1, 1, read_dbsize, NULL },
 	{ "REVISION", FSM_READ, false, 1, 1, read_revision, NULL },

@@ -225,7 +225,7 @@ read_keys(struct fsm *f, const struct resp_arg *argv, size_t argc,
 }
 
 /*
- * SCAN cursor [MATCH glob] [COUNT n].  Redis's cursor is a number; ours counts
+ * SCAN cursor [MATCH glob] [COUNT n] [TYPE t].  The cursor is a number that counts
  * keys in order, so a key that stays is seen unless keys before it go away
  * between two calls; LIST, which resumes from a name, has no such gap.
  */
@@ -239,6 +239,7 @@ read_scan(struct fsm *f, const struct resp_arg *argv, size_t argc,
 	struct key *k;
 	size_t n = 0, j;
 	char next[24];
+	bool strings = true;
 
 	if (!fsm_number(&argv[1], 0, INT64_MAX / 2, &cursor)) {
 		fsm_error(f, out, "ERR invalid cursor");
@@ -247,6 +248,8 @@ read_scan(struct fsm *f, const struct resp_arg *argv, size_t argc,
 	for (j = 2; j + 1 < argc; j += 2) {
 		if (fsm_word(&argv[j], "MATCH"))
 			match = &argv[j + 1];
+		else if (fsm_word(&argv[j], "TYPE"))
+			strings = fsm_word(&argv[j + 1], "STRING");
 		else if (!fsm_word(&argv[j], "COUNT") ||
 		    !fsm_number(&argv[j + 1], 1, 1000000, &count))
 			break;
@@ -257,7 +260,8 @@ read_scan(struct fsm *f, const struct resp_arg *argv, size_t argc,
 	}
 	end = cursor + count;
 	for (k = key_first(f); k != NULL && i < end; k = key_next(k), i++) {
-		if (i < cursor || (match != NULL && !glob(match, k->name)))
+		if (i < cursor || !strings ||
+		    (match != NULL && !glob(match, k->name)))
 			continue;
 		if (!fsm_put(f, resp_bulk(&found, k->name->data,
 		    k->name->len)))
