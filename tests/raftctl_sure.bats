@@ -280,6 +280,16 @@ C
 	run -77 raftctl -C "$here" --password-file none put a 9
 }
 
+@test "raftctl: an empty variable is one that is not set" {
+	free_ports 1
+	cluster 1 -a "tcp:127.0.0.1:$port"
+	RAFT_DIR='' run -64 raftctl wait
+	assert_match "$stderr" 'no cluster is given'
+	RAFT_PASSWORD_FILE='' run -0 raftctl -C "tcp:127.0.0.1:$port" -W 30 wait
+	RAFT_PASSWORD_FILE=absent run -0 raftctl -C "tcp:127.0.0.1:$port" -W 30 \
+	    --password-file '' wait
+}
+
 @test "lock: the lines after a password are the command's" {
 	free_ports 1
 	echo secret >password

@@ -347,6 +347,8 @@ main(int argc, char *argv[])
 		    "RAFT_DIR");
 	if (c.password_file == NULL)
 		c.password_file = getenv("RAFT_PASSWORD_FILE");
+	if (c.password_file != NULL && c.password_file[0] == '\0')
+		c.password_file = NULL;
 	if (verb->needs_nodes)
 		ctl_find_doors(&c);
 	else if (ctl_is_away(&c))
