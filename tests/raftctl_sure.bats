@@ -692,6 +692,23 @@ crowd() {
 	    }' "raft/n$1/client"
 }
 
+@test "status: a node that hangs is not down" {
+	cluster 1
+	node_kill STOP 1
+	run -69 raftctl -c stale status
+	assert_match "$output" 'n1 +no answer'
+	# Callers that gave up stay in its queue, until that is full.
+	perl -MSocket -e 'while (1) {
+	    socket my $s, AF_UNIX, SOCK_STREAM | Socket::SOCK_NONBLOCK, 0 or die;
+	    connect $s, pack_sockaddr_un("raft/n1/client") or exit !$!{EAGAIN};
+	}'
+	run -69 raftctl status
+	assert_match "$output" 'n1 +no answer'
+	node_kill KILL 1
+	run -69 raftctl status
+	assert_match "$output" 'n1 +down'
+}
+
 @test "status: a leader that has too many clients is still the leader" {
 	ulimit -n 200
 	cluster 1
@@ -700,6 +717,8 @@ crowd() {
 	wait_until 30 raftctl -i 2 wait
 	crowd 1
 	wait_until 30 says '^n1 *leader'
+	run raftctl -c stale status
+	assert_match "$output" 'n1 +(leader|follower|candidate|too many)'
 	node_kill KILL 2
 	wait_until 30 says '^n1 *too many connections'
 }

@@ -313,6 +313,7 @@ ctl_connect_here(struct ctl *c, uint64_t id, int64_t timeout_ns)
 {
 	struct door d = { .id = id };
 
+	c->consistency = NULL;		/* so only connect(2) can fail */
 	return ctl_connect(c, &d, timeout_ns);
 }
 

@@ -1,5 +1,6 @@
 /* node: what single nodes say of themselves. */
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -62,11 +63,12 @@ ctl_node(struct ctl *c, uint64_t id, int64_t timeout_ns, const char *command,
 
 	*why = "no answer";
 	if (ctl_is_here(c, id) && (c->id == 0 || c->id == id)) {
-		*why = node_down;
 		if (ctl_connect_here(c, id, timeout_ns)) {
-			*why = "no answer";
 			r = ctl_heard(c, redisCommand(c->ctx, command));
 			ctl_refused(c);
+		} else if (errno == ECONNREFUSED || errno == ENOENT ||
+		    errno == ENOTDIR) {
+			*why = node_down;
 		}
 		ctl_drop(c);
 		if (!ctl_is_crowded(r))

@@ -80,7 +80,7 @@ bool	ctl_is_away(const struct ctl *c);	/* dir is a list of addresses */
 
 /* conn.c */
 bool	ctl_connect(struct ctl *c, const struct door *d, int64_t timeout_ns);
-/* To the socket of a node that is here, and no other. */
+/* To the socket of a node that is here, whatever -c says; false: see errno. */
 bool	ctl_connect_here(struct ctl *c, uint64_t id, int64_t timeout_ns);
 redisReply	*ctl_heard(struct ctl *c, redisReply *r);	/* notes a refusal */
 void	ctl_refused(const struct ctl *c);	/* end, if we were */
