@@ -731,3 +731,18 @@ crowd() {
 	run -69 raftctl -W 1 put a < <(head -c 1000000 /dev/zero)
 	assert_match "$stderr" 'too many connections'
 }
+
+@test "raftctl: a node that has too many clients is not said to be silent" {
+	ulimit -n 200
+	free_ports 1
+	echo secret >password
+	cluster 1 -a "tcp:127.0.0.1:$port"
+	crowd 1
+	crowded() { raftctl -W 0 "$@" 2>&1 | grep -q 'BUSY too many conn'; }
+	wait_until 20 crowded status
+	wait_until 20 crowded -c stale get a
+	export RAFT_DIR=tcp:127.0.0.1:$port
+	wait_until 20 crowded status
+	wait_until 20 crowded get a
+	wait_until 20 crowded --password-file password get a
+}

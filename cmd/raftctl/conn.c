@@ -150,8 +150,12 @@ ctl_heard(struct ctl *c, redisReply *r)
 {
 	redisReply *said = r != NULL ? r : last_words(c);
 
-	if (said != NULL && ctl_error_is(said, "NOPERM"))
+	if (said == NULL)
+		return NULL;
+	if (ctl_error_is(said, "NOPERM"))
 		refuse_user(c);
+	if (ctl_is_crowded(said))	/* perhaps in answer to a greeting */
+		(void)strlcpy(c->error, said->str, sizeof(c->error));
 	if (said == r || ctl_is_crowded(said))
 		return said;
 	freeReplyObject(said);
@@ -202,7 +206,7 @@ authenticate(struct ctl *c, const struct door *d)
 		    "%s: %s", c->password_file, password_error(errno));
 		return false;
 	}
-	r = redisCommand(c->ctx, "AUTH %s", password);
+	r = ctl_heard(c, redisCommand(c->ctx, "AUTH %s", password));
 	wrong = r != NULL && ctl_error_is(r, "WRONGPASS");
 	if (wrong)
 		refuse(c, EX_NOPERM, "%s: the password in %s is wrong",

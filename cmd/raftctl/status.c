@@ -543,7 +543,7 @@ ctl_status(struct ctl *c, int argc, char *argv[])
 		if (v.led && n.up >= n.need)
 			rc = EX_OK;
 	} else if (!c->json) {
-		printf("%s\n", ctl_nobody(c));
+		printf("%s\n", c->error[0] != '\0' ? c->error : ctl_nobody(c));
 	}
 	ctl_flush();
 	for (i = 0; i < v.cnt; i++)
