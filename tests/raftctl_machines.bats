@@ -207,6 +207,8 @@ every_verb() {
 	mkdir m4
 	mv m1/n4 m4
 	machine_start 4
+	run -65 raftctl -C m1 -W 30 member replace n3 "${new%:*}:$((port + 2))"
+	assert_match "$stderr" "n4 is a member already, with ${new#*=};"
 	run -0 raftctl -C m1 -W 30 member replace n3 "$new"
 	assert_eq "$(raftctl -C m1 member | cut -f 1 | xargs)" 'n1 n2 n4'
 }

@@ -71,6 +71,18 @@ role_of(const redisReply *members, uint64_t id)
 	return m == NULL ? "" : m->element[1]->str;
 }
 
+/* A member keeps its address, so a command that names another cannot succeed. */
+static void
+check_address(const redisReply *members, uint64_t id, const char *address)
+{
+	const redisReply *m = find(members, id);
+
+	if (m != NULL && address[0] != '\0' && strcmp(address_of(m), address) != 0)
+		errx(EX_DATAERR, "n%" PRIu64 " is a member already, with %s; "
+		    "for another address, add a node with a new number", id,
+		    address_of(m)[0] != '\0' ? address_of(m) : "no address");
+}
+
 static int
 list(struct ctl *c)
 {
@@ -332,6 +344,7 @@ add(struct ctl *c, uint64_t id, const char *address, uint64_t old)
 		errx(EX_DATAERR, "n%" PRIu64 " is a member already.  If it has "
 		    "lost its disk, another number must take its place: "
 		    "raftctl member replace", id);
+	check_address(members, id, address);
 	freeReplyObject(members);
 	/* No refusal: on one machine it works. */
 	if (address[0] == '\0' && cl.addresses[0][0] != '\0' && !added)
@@ -394,9 +407,10 @@ replace(struct ctl *c, uint64_t old, uint64_t id, const char *address)
 	bool there = role_of(members, old)[0] != '\0';
 	struct cluster cl;
 
-	freeReplyObject(members);
 	if (old == id)
 		errx(EX_USAGE, "the new node must have another number");
+	check_address(members, id, address);
+	freeReplyObject(members);
 	if (!there && !voter && !replaces(c, id, old))
 		errx(EX_DATAERR, "n%" PRIu64 " is not a member%s", old,
 		    learner ? "; to make the new node a voter, use: raftctl "
