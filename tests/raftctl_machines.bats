@@ -222,6 +222,20 @@ every_verb() {
 	assert_match "$stderr" 'n4: '
 }
 
+@test "machines: a change of members does not go by a stale list" {
+	machines
+	wait_until 30 raftctl -q -C m1 transfer n1
+	local new=n4=tcp:127.0.0.1:$((port + 3))
+	raftctl -C m3 -W 30 member add "$new"
+	knows() { raftctl -C m3 -i 3 -c stale member | grep -q 'n4.learner'; }
+	wait_until 30 knows
+	raftctl -C m1 -W 30 member remove n3
+	raftctl -C m1 -W 30 member remove n4
+	knows
+	run -0 raftctl -C m3 -W 30 -c stale member add "$new"
+	assert_match "$(raftctl -C m1 -W 30 member)" 'n4.learner'
+}
+
 @test "machines: the repair of the tutorial, at the address of the lost node" {
 	machines
 	node_kill KILL 3

@@ -447,6 +447,7 @@ ctl_member(struct ctl *c, int argc, char *argv[])
 
 	if (argc == 0 || (argc == 1 && strcmp(argv[0], "list") == 0))
 		return list(c);
+	c->consistency = NULL;		/* by an old list, steps would be skipped */
 	if (argc != (strcmp(argv[0], "replace") == 0 ? 3 : 2))
 		ctl_usage();
 	if (argc == 3 && cluster_parse_id(argv[1], &old) == -1)
