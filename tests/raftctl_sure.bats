@@ -655,6 +655,27 @@ under() { [ "$(ttl "$@")" -le 3599000 ]; }
 	assert_match "${lines[-1]}" '^not known .*could be asked'
 }
 
+@test "status: an older node that is reached by its address does answer" {
+	# It answers INFO only as the request after PING, not as a word of NODE.
+	free_ports 1
+	spawn_ready perl -MIO::Socket::INET -e '$| = 1; $SIG{PIPE} = "IGNORE";
+	    my $l = IO::Socket::INET->new(LocalAddr => $ARGV[0], Listen => 9,
+		ReuseAddr => 1) or die;
+	    print "ready\n";
+	    while (my $c = $l->accept) {
+		while (<$c>) {
+			print $c "+PONG\r\n" if /^PING/;
+			print $c "\$16\r\nmembers:n1=voter\r\n" if /^INFO\r/ && $. < 7;
+			print $c "-ERR unknown command\r\n" if /^NODE/;
+		}
+		close $c;
+	    }' "127.0.0.1:$port"
+	run -69 raftctl -C "tcp:127.0.0.1:$port" status
+	assert_match "${lines[-1]}" '^not known .*could be asked'
+	run -69 raftctl -C "tcp:127.0.0.1:$port" status -J
+	assert_match "${lines[-1]}" '"unknown":'
+}
+
 @test "member add: a full disk leaves no directory behind" {
 	cluster 1
 	DSUTILS_FAULT=write:1+:ENOSPC run -75 raftctl -W 30 member add n2

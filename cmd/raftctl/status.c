@@ -22,6 +22,8 @@
 #define SEEN_MAX	(CTL_NODES_MAX + CLUSTER_NODES_MAX)
 
 #define NO_MEMBERS	"no node that answers has the list of members yet"
+#define NOT_ASKED	"not every voter could be asked"
+#define NOT_KNOWN	"not known whether the cluster works: %s\n"
 
 /* 79 columns: of the digest what the eye can compare. */
 #define ROW	"%-5s %-10s %5s %5s %9s %9s %6s %6s %7s %.8s\n"
@@ -445,7 +447,7 @@ doubt(const struct view *v, const struct votes *n)
 		return NO_MEMBERS;
 	if (n->unasked > 0 && n->up + n->unasked >= n->need &&
 	    (n->up < n->need || !v->led))
-		return "not every voter could be asked";
+		return NOT_ASKED;
 	return NULL;
 }
 
@@ -474,7 +476,7 @@ quorum_words(const struct view *v, const struct votes *n)
 		if ((why = remark(v, i, &fit)) != NULL)
 			printf("n%" PRIu64 ": %s\n", v->ids[i], why);
 	if ((why = doubt(v, n)) != NULL) {
-		printf("not known whether the cluster works: %s\n", why);
+		printf(NOT_KNOWN, why);
 		return;
 	}
 	printf("%u voter%s, a majority is %u, %u answer: ", n->all,
@@ -490,6 +492,25 @@ quorum_words(const struct view *v, const struct votes *n)
 	if (n->all % 2 == 0)
 		printf("warning: %u voters tolerate no more failures than "
 		    "%u\n", n->all, n->all - 1);
+}
+
+/* No node has described itself, but one may have answered with an error. */
+static void
+print_unseen(const struct ctl *c, const struct view *v)
+{
+	const char *why = v->cnt > 0 && v->why[0] == node_unasked ?
+	    NOT_ASKED : c->error;
+	struct json_object *o;
+
+	if (c->json && why[0] != '\0') {
+		o = ctl_json();
+		ctl_json_text(o, "unknown", why);
+		ctl_json_line(o);
+	} else if (why[0] != '\0') {
+		printf(NOT_KNOWN, why);
+	} else if (!c->json) {
+		printf("%s\n", ctl_nobody(c));
+	}
 }
 
 /* The rows in the order of numbers. */
@@ -542,8 +563,8 @@ ctl_status(struct ctl *c, int argc, char *argv[])
 			quorum_words(&v, &n);
 		if (v.led && n.up >= n.need)
 			rc = EX_OK;
-	} else if (!c->json) {
-		printf("%s\n", c->error[0] != '\0' ? c->error : ctl_nobody(c));
+	} else {
+		print_unseen(c, &v);
 	}
 	ctl_flush();
 	for (i = 0; i < v.cnt; i++)
