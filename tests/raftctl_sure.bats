@@ -676,6 +676,14 @@ under() { [ "$(ttl "$@")" -le 3599000 ]; }
 	assert_match "${lines[-1]}" '"unknown":'
 }
 
+@test "transfer: an older node that cannot ask the leader is believed" {
+	local info=$'$11\r\nleader:n2\r\n' unknown='-ERR unknown command'
+	fake_node "$info" "$unknown" '-CLUSTERDOWN there is no leader' \
+	    "$info" "$unknown" :7
+	run -0 raftctl -W 20 transfer n2
+	assert_eq "$(grep -c REVISION asked)" 2
+}
+
 @test "member add: a full disk leaves no directory behind" {
 	cluster 1
 	DSUTILS_FAULT=write:1+:ENOSPC run -75 raftctl -W 30 member add n2

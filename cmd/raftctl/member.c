@@ -474,6 +474,21 @@ ctl_member(struct ctl *c, int argc, char *argv[])
 
 /* --- who leads ----------------------------------------------------------- */
 
+/* Only a leader that serves lets a linear read succeed. */
+static bool
+is_served(struct ctl *c)
+{
+	struct words w = { 0 };
+	bool maybe = false, served;
+	redisReply *r;
+
+	words_add(&w, "REVISION");
+	r = ctl_try(c, &w, mono_after(LOOK_NS), LOOK_NS, &maybe);
+	served = r != NULL && r->type == REDIS_REPLY_INTEGER;
+	freeReplyObject(r);
+	return served;
+}
+
 /* The node that leads and serves, or 0. */
 static uint64_t
 find_leader(struct ctl *c)
@@ -496,9 +511,12 @@ find_leader(struct ctl *c)
 	if (id == 0)
 		return 0;
 	r = ctl_node(c, id, LOOK_NS, "INFO", &why);
-	leads = r == NULL ? why == node_older : r->type == REDIS_REPLY_STRING &&
-	    info_is(r->str, "role", "leader") &&
-	    info_is(r->str, "serving", "1");
+	if (r == NULL)
+		leads = why == node_older || (why == node_unasked && is_served(c));
+	else
+		leads = r->type == REDIS_REPLY_STRING &&
+		    info_is(r->str, "role", "leader") &&
+		    info_is(r->str, "serving", "1");
 	freeReplyObject(r);
 	return leads ? id : 0;
 }
@@ -540,6 +558,7 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 		ctl_usage();
 	if (argc == 1 && cluster_parse_id(argv[0], &to) == -1)
 		errx(EX_USAGE, "%s: not a node", argv[0]);
+	c->consistency = NULL;		/* a stale read shows no leader */
 	do {
 		while ((before = find_leader(c)) == 0 && !mono_passed(deadline))
 			ctl_nap();
