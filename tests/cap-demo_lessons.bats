@@ -28,6 +28,13 @@ load cap-demo
 	no_line_longer_than_80 "$output"
 }
 
+@test "cap-demo run --amnesia: no eventual write is blamed for what is forgotten" {
+	cap-demo -J -s 18 -W 2s -c strong --amnesia --history h >out ||
+	    [ $? -le 2 ]
+	assert_eq "$(json type=writes undone <out)" 0
+	figures h out
+}
+
 # bats test_tags=slow
 @test "cap-demo run --no-write-back: some seed shows an inversion" {
 	local seed

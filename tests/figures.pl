@@ -152,7 +152,10 @@ sub writes {
 			    "overwritten" : !$final ? "unmeasured" : @r ?
 			    "lost_read" : "lost_unread"}++;
 			next if $current || $seen || !$final;
-			$n{undone}++ if $strong && !$beside;
+			my ($winner) = sort { newer($a, $b) ? 1 : -1 } grep {
+			    $_->{outcome} ne "refused" } @others;
+			$n{undone}++ if $strong && !$beside && $winner &&
+			    $winner->{level} eq "eventual";
 			$n{overtaken}++ if grep { $_->{ok} &&
 			    $_->{end} < $w->{start} } @others;
 		}

@@ -110,7 +110,7 @@ fill_cells(const struct run *r, struct results *res)
 /* final: was the key read at the end? */
 static void
 acked_fate(struct fate *f, const struct rec *w, bool final, bool overlapped,
-    bool overtaken)
+    bool overtaken, bool undone)
 {
 	/* A strong write of the same time that came out newer overwrote it. */
 	overlapped &= w->level == REGWIRE_STRONG;
@@ -127,21 +127,23 @@ acked_fate(struct fate *f, const struct rec *w, bool final, bool overlapped,
 		f->lost_unread++;
 	if (w->current || w->replaced || !final)
 		return;
-	f->undone += w->level == REGWIRE_STRONG && !overlapped;
+	f->undone += w->level == REGWIRE_STRONG && !overlapped && undone;
 	f->overtaken += overtaken;
 }
 
 static void
 fill_fates(struct run *r, struct results *res)
 {
-	bool *early = calloc(3 * r->recs_cnt + 1, sizeof(*early));
-	bool *overlapped, *overtaken, final[KEYS_MAX] = { false };
+	bool *early = calloc(4 * r->recs_cnt + 1, sizeof(*early));
+	bool *overlapped, *overtaken, *undone, final[KEYS_MAX] = { false };
 
 	if (early == NULL)
 		err(EX_OSERR, NULL);
 	overlapped = early + r->recs_cnt;
 	overtaken = overlapped + r->recs_cnt;
+	undone = overtaken + r->recs_cnt;
 	judge_losers(r, overlapped, overtaken);
+	judge_undone(r, undone);
 	for (size_t i = 0; i < r->recs_cnt; i++) {
 		const struct rec *c = &r->recs[i];
 
@@ -163,7 +165,7 @@ fill_fates(struct run *r, struct results *res)
 			continue;
 		if (judge_answered(w)) {
 			acked_fate(f, w, final[w->key], overlapped[i],
-			    overtaken[i]);
+			    overtaken[i], undone[i]);
 		} else if (w->done && w->outcome == ABD_REFUSED) {
 			f->refused++;
 			f->unexpected += w->read || w->current;

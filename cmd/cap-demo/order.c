@@ -174,3 +174,33 @@ judge_losers(const struct run *r, bool *overlapped, bool *overtaken)
 	}
 	release(&q);
 }
+
+static int
+by_key_and_stamp(const void *a, const void *b, void *recs)
+{
+	const struct rec *x = (struct rec *)recs + *(const size_t *)a;
+	const struct rec *y = (struct rec *)recs + *(const size_t *)b;
+
+	return x->key != y->key ? x->key - y->key :
+	    stamp_cmp(&x->stamp, &y->stamp);
+}
+
+void
+judge_undone(const struct run *r, bool *undone)
+{
+	size_t *puts = calloc(r->recs_cnt + 1, sizeof(*puts)), cnt = 0;
+
+	if (puts == NULL)
+		err(EX_OSERR, NULL);
+	for (size_t i = 0; i < r->recs_cnt; i++)
+		if (r->recs[i].put && r->recs[i].outcome != ABD_REFUSED)
+			puts[cnt++] = i;
+	qsort_r(puts, cnt, sizeof(*puts), by_key_and_stamp, r->recs);
+	for (size_t i = 0; i + 1 < cnt; i++) {
+		const struct rec *next = &r->recs[puts[i + 1]];
+
+		undone[puts[i]] = next->key == r->recs[puts[i]].key &&
+		    next->level == REGWIRE_EVENTUAL;
+	}
+	free(puts);
+}

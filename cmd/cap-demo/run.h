@@ -345,6 +345,9 @@ void	judge_stale(const struct run *r, int64_t *age, unsigned int *behind);
  */
 void	judge_losers(const struct run *r, bool *overlapped, bool *overtaken);
 
+/* For each write: does an eventual one bear the next stamp of its key? */
+void	judge_undone(const struct run *r, bool *undone);
+
 /* --- history.c ------------------------------------------------------- */
 
 /* For --history: a line for each operation, with all that the figures are made
