@@ -70,6 +70,18 @@ load cap-demo
 	[ "$(json type=end declined <out)" -gt 0 ]
 }
 
+# bats test_tags=slow
+@test "cap-demo run: without a verdict, it names the option to change" {
+	advice() { cap-demo -J -s 1 -c strong "$@" | json type=verdict summary; }
+	# No operation can end in the 100 ms before the partition.
+	run -0 advice -n 2 -W 400ms --delay 200ms
+	assert_match "$output" 'went unanswered; try a longer run \(-W\)[.]$'
+	run -0 advice -n 2 -W 400ms --delay 200ms --timeout 300ms
+	assert_match "$output" 'try a longer --timeout[.]$'
+	run -0 advice -W 1s --skew n1=+2s --max-skew 1ms
+	assert_match "$output" 'try a larger --max-skew[.]$'
+}
+
 # --- pacelc ----------------------------------------------------------------------------
 
 # Is every fitted b within 15 % of what is expected?

@@ -123,6 +123,7 @@ judge_available(const struct run *r, struct available *a, unsigned int level)
 	struct tally nodes[DVV_NODES_MAX + 1] = { 0 }, all = { 0 };
 	const struct outage_counts *both = &all.counts[OUTAGE_BOTH];
 
+	memset(a, 0, sizeof(*a));
 	for (size_t i = 0; i < r->recs_cnt; i++) {
 		const struct rec *c = &r->recs[i];
 
@@ -130,8 +131,9 @@ judge_available(const struct run *r, struct available *a, unsigned int level)
 			continue;
 		count_rec(r, c, &nodes[c->node]);
 		count_rec(r, c, &all);
+		a->base_cut_off += c->phase == BEFORE && !judge_answered(c) &&
+		    c->end > r->cut_ns;
 	}
-	memset(a, 0, sizeof(*a));
 	a->asked = both->during[0].tried;
 	a->unanswered = a->asked - both->during[0].ok;
 	a->base_puts = all.counts[OUTAGE_PUTS].before.ok;

@@ -267,6 +267,7 @@ struct available {
 	uint32_t gone;			/* a key could not be read at the end */
 	unsigned int base_puts;		/* that succeeded before, anywhere */
 	unsigned int base_asked, base_unanswered;
+	unsigned int base_cut_off;	/* of these: still open at the cut */
 };
 
 struct results {

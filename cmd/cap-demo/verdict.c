@@ -160,6 +160,34 @@ add_no_base(struct buf *b, const struct run *r, const struct results *res,
 	}
 }
 
+/* Some options make strong operations fail however light the load is. */
+static const char *
+advice(const struct run *r, int level, const char *otherwise)
+{
+	if (level != REGWIRE_STRONG)
+		return otherwise;
+	if (r->declined > 0)
+		return "replicas refused each other's clocks; try a larger "
+		    "--max-skew";
+	if (r->o->timeout_ns <= 4 * r->o->delay_ns)
+		return "a write takes four times --delay; try a longer "
+		    "--timeout";
+	return otherwise;
+}
+
+static void
+add_overload(struct buf *b, const struct run *r, const struct available *a,
+    int level)
+{
+	unsigned int failed_early = a->base_unanswered - a->base_cut_off;
+
+	if (buf_printf(b, "%u of %u that began before the partition went "
+	    "unanswered; %s", a->base_unanswered, a->base_asked,
+	    advice(r, level, failed_early > a->base_asked / 4 ?
+	    "try a lower rate (-r)" : "try a longer run (-W)")) == -1)
+		err(EX_OSERR, NULL);
+}
+
 /* Why nothing follows from this level: the first reason that holds. */
 static void
 add_reason(struct buf *b, const struct run *r, const struct results *res,
@@ -176,10 +204,7 @@ add_reason(struct buf *b, const struct run *r, const struct results *res,
 		    "another status", strange->cnt, strange->text) == -1)
 			err(EX_OSERR, NULL);
 	} else if (overloaded(r, a)) {
-		if (buf_printf(b, "%u of %u went unanswered before the "
-		    "partition, too: try a lower rate (-r)", a->base_unanswered,
-		    a->base_asked) == -1)
-			err(EX_OSERR, NULL);
+		add_overload(b, r, a, level);
 	} else if (a->asked == 0) {
 		add(b, "nothing was asked during the partition");
 	} else if (crashed(r, a)) {
@@ -195,9 +220,10 @@ add_reason(struct buf *b, const struct run *r, const struct results *res,
 		add(b, "the partition held up no traffic");
 	} else if (a->down != 0) {
 		add_nodes(b, r, a->down);
-		add(b, " stopped answering and did not recover after healing; "
-		    "check the store, or try a lower rate (-r) or a longer run "
-		    "(-W)");
+		add(b, " stopped answering and did not recover after "
+		    "healing; ");
+		add(b, advice(r, level, "check the store, or try a lower rate "
+		    "(-r) or a longer run (-W)"));
 	} else if (res->judged[level].status == 2) {
 		add(b, "lincheck could not judge the history");
 	} else if (r->net.left_out[0] != '\0') {
