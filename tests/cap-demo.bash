@@ -31,18 +31,6 @@ json() {
 	    }' "$@"
 }
 
-# cap-demo pacelc, again if a stall of the machine left it without a line.
-pacelc_with_lines() {
-	local try rc
-	for try in 1 2 3 4 5; do
-		rc=0
-		cap-demo pacelc "$@" >pacelc.out || rc=$?
-		[ $rc -eq 2 ] || break
-	done
-	cat pacelc.out
-	return $rc
-}
-
 no_line_longer_than_80() {
 	awk 'length($0) > 80 { print; bad = 1 } END { exit bad }' <<<"$1"
 }

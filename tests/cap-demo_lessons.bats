@@ -84,53 +84,67 @@ load cap-demo
 
 # --- pacelc ----------------------------------------------------------------------------
 
-# Is every fitted b within 15 % of what is expected?
-fits() {
-	perl -MJSON::PP -e '
-	    while (<STDIN>) {
-		$o = decode_json($_);
-		next if $o->{type} ne "fit" || !defined $o->{b};
-		$n++;
-		print "$o->{operation}: b = $o->{b}, $o->{expected} expected\n";
-		$off = abs($o->{b} - $o->{expected});
-		$bad = 1 if $off > ($o->{expected} > 0 ? 0.15 *
-		    $o->{expected} : 0.15);
-	    }
-	    exit($bad || $n < 4)'
-}
+# Noise can hide a line on a busy machine, so these tests take either outcome;
+# figures.pl decides from the history which one is right.
 
 # bats test_tags=slow
-@test "cap-demo pacelc: b is the number of one-way delays, within 15 %" {
-	# A busy machine only ever adds: one run that fits is proof enough.
-	local try
-	for try in 1 2 3 4; do
-		cap-demo pacelc -J -s "2$try" -W 2s \
-		    --delays 0,10ms,25ms,50ms >out || [ $? -eq 2 ]
-		! fits <out || break
-	done
-	fits <out
-	# The price of no wait: with 50 ms between them reads are stale.
-	run -0 json type=delay delay_ms=50 stale_eventual <out
+@test "cap-demo pacelc: operations wait for as many delays as expected" {
+	local rc=0
+	cap-demo pacelc -J -s 21 -W 3s --delays 0,20ms,150ms --timeout 20s \
+	    --history h >out || rc=$?
+	run -0 figures h out
+	[ "${output% figures}" -gt 50 ]
+	run -0 json type=fit b < <(grep -v 'written back","points' out)
+	assert_eq "$rc" "$([[ $output == *null* ]] && echo 2 || echo 0)"
+	# A busy machine only ever adds, so the fastest of each kind tells.
+	run -0 awk -v from="$(json type=delay delay_ms=150 from_ms <out)" '
+	    NR > 1 && 1000 * $2 >= from && $12 == "ok" {
+		kind = $8 " " $9 " " $13
+		if (!(kind in least) || $3 - $2 < least[kind])
+			least[kind] = $3 - $2
+	    }
+	    END { for (kind in least) print kind, int(least[kind] / 0.15) }
+	    ' h.operations
+	assert_eq "$(sort <<<"$output")" "$(printf '%s\n' 'eventual read 0 0' \
+	    'eventual write 0 0' 'strong read 1 2' 'strong read 2 4' \
+	    'strong write 2 4')" 'level, operation, rounds, delays'
+	assert_eq "$(json type=fit expected <out | xargs)" '4 2 4 0 0'
+	# The price of no wait: reads are stale.
+	run -0 json type=delay delay_ms=150 stale_eventual <out
 	awk "BEGIN { exit !($output > 0) }"
 	assert_eq "$(json type=delay stale_strong <out | sort -u)" 0
 }
 
 @test "cap-demo pacelc: the table fits 80 columns, its options work" {
-	run -0 pacelc_with_lines -s 23 -n 5 -r 60 -W 1s --delays 0,100ms \
-	    --timeout 2s -C kept
-	assert_match "${lines[0]}" '^Strong writes waited [0-9.]+ one-way delays, '
-	assert_match "${lines[1]}" '^Eventual writes waited [0-9.]+ one-way delays, '
+	local waited='writes waited [0-9.]+ one-way delays, reads [0-9.]+; stale'
+	run cap-demo pacelc -s 23 -n 5 -r 60 -W 1s --delays 0,100ms \
+	    --timeout 20s -C kept
+	if [[ ${lines[0]} =~ ^Strong\ $waited &&
+	    ${lines[1]} =~ ^Eventual\ $waited ]]; then
+		assert_eq "$status" 0
+	else
+		assert_eq "$status" 2
+		assert_match "${lines[*]:0:2}" 'Noise hides|Too few'
+	fi
 	assert_match "$output" 'fastest tenth = a \+ b x d'
 	assert_match "$output" '5 replicas, no partition, 60 operations/s, seed 23'
 	no_line_longer_than_80 "$output"
 	[ -d kept/n5/data ]
-	run -0 pacelc_with_lines -q -s 23 -W 1s --delays 0,100ms --report r.html
+	run cap-demo pacelc -q -s 23 -W 1s --delays 0,100ms --timeout 20s \
+	    --report r.html
+	assert_match "$status" '^[02]$'
 	assert_eq "$output" ''
 	assert_eq "$(grep -c '<svg' r.html)" 3 plots
 	assert_match "$(cat r.html)" 'fastest tenth = a \+ b x d'
-	pacelc_with_lines -J -s 23 -W 1s --delays 0,20ms,100ms --history h >out
+	cap-demo pacelc -J -s 23 -W 1s --delays 0,20ms,100ms --history h >out ||
+	    [ $? -eq 2 ]
 	run -0 figures h out
 	[ "${output% figures}" -gt 50 ]
+	# A line that is withheld without reason would be noticed.
+	if grep -q '"b":[-0-9]' out; then
+		sed -E 's/"(a_ms|b|residual_ms)":[-0-9.]+/"\1":null/g' out >other
+		run -1 figures h other
+	fi
 	# No line goes through one point, however often it is measured.
 	run -2 cap-demo pacelc -W 500ms --delays 5ms,5ms
 	assert_match "$output" 'strong write +too few'

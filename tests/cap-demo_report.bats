@@ -112,7 +112,8 @@ fits() {
 	    skip 'no chromium: apt-get install chromium'
 	local dark=--blink-settings=preferredColorScheme=0 plots width
 	cap-demo -q -s 43 -W 4s --report 4.html
-	pacelc_with_lines -q -s 43 -W 1s --delays 0,100ms --report 3.html
+	cap-demo pacelc -q -s 43 -W 1s --delays 0,50ms,100ms --timeout 20s \
+	    --report 3.html || [ $? -eq 2 ]
 	for plots in 4 3; do
 		for width in 1400 400; do
 			run -0 measure $width $plots.html

@@ -7,6 +7,8 @@
 use strict;
 use warnings;
 use JSON::PP;
+use List::Util qw(max sum);
+use POSIX qw(ceil);
 
 my $history = shift;
 my (@ops, @names, $bad, $checked);
@@ -259,6 +261,13 @@ sub row {
 	    "one round");
 }
 
+# The width of the 95 % confidence interval of the tenth percentile, in ms.
+sub interval {
+	my @v = sort { $a <=> $b } @_;
+	my ($rank, $width) = (0.1 * @v, 0.6 * sqrt @v);
+	return 1000 * ($v[ceil($rank + $width)] - $v[max($rank - $width, 0)]);
+}
+
 sub delay {
 	my ($j, $until) = @_;
 	my @o = grep { 1000 * $_->{start} >= $j->{from_ms} - 0.0001 &&
@@ -269,7 +278,8 @@ sub delay {
 		    row($_) eq $row } @o;
 		next if @took < 5;
 		same("$name $row", $j->{$row}, percentile(50, @took), 0.001);
-		push @{$rows{$row}}, [$j->{delay_ms}, percentile(10, @took)];
+		push @{$rows{$row}}, [$j->{delay_ms}, percentile(10, @took),
+		    interval(@took)];
 	}
 	for my $level ("strong", "eventual") {
 		my @r = grep { $_->{read} && $_->{key} =~ /^[se]\d/ &&
@@ -302,16 +312,18 @@ sub fit {
 	my $j = shift;
 	my @p = @{$rows{$j->{operation}}};
 	my ($x, $y, $xy, $xx, $rest) = (0) x 5;
-	if ($j->{points} < 2 || !defined $j->{b}) {
-		same("$j->{operation} $_", $j->{$_}, undef)
-		    for qw(a_ms b residual_ms);
-		return;
-	}
+	my $none = sub { same("$j->{operation} $_", $j->{$_}, undef)
+	    for qw(a_ms b residual_ms) };
+	return $none->() unless grep { $_->[0] != $p[0][0] } @p;
 	$x += $_->[0] / @p, $y += $_->[1] / @p for @p;
 	$xy += ($_->[0] - $x) * ($_->[1] - $y), $xx += ($_->[0] - $x) ** 2
 	    for @p;
 	my $b = $xy / $xx;
-	$rest += ($_->[1] - $y - $b * ($_->[0] - $x)) ** 2 / @p for @p;
+	my $off = sub { abs($_[0][1] - $y - $b * ($_[0][0] - $x)) };
+	$rest += $off->($_) ** 2 / @p for @p;
+	# No line if noise could change b by 0.5.
+	return $none->() if 0.5 <= sum map { abs($_->[0] - $x) / $xx *
+	    max($_->[2], $off->($_), 0.25) } @p;
 	same("$j->{operation} b", $j->{b}, $b, 0.001);
 	same("$j->{operation} a", $j->{a_ms}, $y - $b * $x, 0.001);
 	same("$j->{operation} residual", $j->{residual_ms}, sqrt $rest, 0.001);
