@@ -117,7 +117,7 @@ load cap-demo
 
 @test "cap-demo pacelc: the table fits 80 columns, its options work" {
 	local waited='writes waited [0-9.]+ one-way delays, reads [0-9.]+; stale'
-	run cap-demo pacelc -s 23 -n 5 -r 60 -W 1s --delays 0,100ms \
+	run cap-demo pacelc -s 23 -n 5 -r 100 -W 1s --delays 0,50ms,100ms \
 	    --timeout 20s -C kept
 	if [[ ${lines[0]} =~ ^Strong\ $waited &&
 	    ${lines[1]} =~ ^Eventual\ $waited ]]; then
@@ -126,8 +126,11 @@ load cap-demo
 		assert_eq "$status" 2
 		assert_match "${lines[*]:0:2}" 'Noise hides|Too few'
 	fi
+	if [[ $output =~ written\ back\ +-?[0-9.]+ms\ +[0-9.]+\ +4\  ]]; then
+		assert_match "${lines[2]}" '^Strong reads that were written back waited'
+	fi
 	assert_match "$output" 'fastest tenth = a \+ b x d'
-	assert_match "$output" '5 replicas, no partition, 60 operations/s, seed 23'
+	assert_match "$output" '5 replicas, no partition, 100 operations/s, seed 23'
 	no_line_longer_than_80 "$output"
 	[ -d kept/n5/data ]
 	run cap-demo pacelc -q -s 23 -W 1s --delays 0,100ms --timeout 20s \

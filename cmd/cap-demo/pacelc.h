@@ -34,7 +34,7 @@ struct sweep {
 extern const struct pacelc_row pacelc_rows[ROWS];
 extern const int64_t pacelc_steps[PBS_STEPS];	/* ms */
 
-/* A line for each level, between these. */
+/* The first lines of the result, each between these. */
 void	pacelc_answer(FILE *f, const struct options *o, const struct sweep *s,
 	    const char *begin, const char *end);
 void	pacelc_tables(FILE *f, const struct options *o, const struct sweep *s);

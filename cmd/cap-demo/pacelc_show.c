@@ -56,6 +56,11 @@ pacelc_answer(FILE *f, const struct options *o, const struct sweep *s,
 			    l == REGWIRE_STRONG ? "Strong" : "Eventual",
 			    fmax(w->b, 0), fmax(r->b, 0), stale, reads, end);
 	}
+	/* With many writes or long delays, these are most strong reads. */
+	if (!isnan(s->fits[READ_TWICE].b))
+		fprintf(f, "%sStrong reads that were written back waited %.1f "
+		    "one-way delays.%s", begin, fmax(s->fits[READ_TWICE].b, 0),
+		    end);
 }
 
 static void
