@@ -110,6 +110,15 @@ setup() {
 	assert_match "$output" 'unanswered during the partition: [1-9]'
 }
 
+# bats test_tags=slow
+@test "cap-demo probe: a node that the partition slows down has not stopped" {
+	start_net 2
+	run -2 probe_files strong '[ $node = n2 ] || ! is_cut ||
+	    partsim -q wait 1500ms' -W 8s -r 20 -J --history h
+	[[ $output != *'(isolated side) stopped answering'* ]]
+	figures h out
+}
+
 @test "cap-demo probe: refused operations are not called answered, 2" {
 	start_net 2
 	run -2 probe_files strong '[ $node.$op != n2.put ] || exit 1'

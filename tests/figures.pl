@@ -42,8 +42,12 @@ for my $o (grep { $run && $_->{ok} } @ops) {
 	my $usual = \($usual{"$o->{level} $o->{f}"} //= 0.25);
 	my $took = $o->{end} - $o->{start};
 	$$usual = $took if $took > $$usual && 1000 * $o->{end} <= $run->{cut_ms};
-	$o->{late} = $o->{phase} eq "during" && $o->{end} > $heal &&
-	    $heal - $o->{start} > $$usual;
+	next unless $o->{phase} eq "during" && $o->{end} > $heal;
+	my @took = map { $_->{end} - $_->{start} } grep { $_->{ok} &&
+	    $_->{phase} eq "during" && $_->{end} <= $heal &&
+	    "@$_{qw(node level f)}" eq "@$o{qw(node level f)}" } @ops;
+	$o->{late} = $heal - $o->{start} > max($$usual,
+	    @took ? sum(@took) / @took : 0);
 }
 
 sub same {

@@ -20,24 +20,42 @@ struct tally {				/* of one node, or of all */
 	bool found;			/* a value, before the partition */
 };
 
+struct pace {				/* of answers during the partition */
+	int64_t sum_ns, cnt;
+};
+
+/* A node that the partition only slows down has operations open at healing,
+ * too, but they have not waited longer than its others. */
 void
 judge_late(struct run *r)
 {
+	struct pace paces[DVV_NODES_MAX + 1][LEVELS][2] = { 0 };
 	int64_t longest[LEVELS][2] = { { 0 } };
 
-	/* The records are in the order of their phases. */
 	for (size_t i = 0; i < r->recs_cnt; i++) {
-		struct rec *c = &r->recs[i];
+		const struct rec *c = &r->recs[i];
+		struct pace *p = &paces[c->node][c->level][c->put];
 		int64_t *usual = &longest[c->level][c->put];
-		int64_t waited = r->heal_ns - c->start;
 
 		if (!judge_answered(c))
 			continue;
 		/* The partition itself may have held up one that ended later. */
 		if (c->end <= r->cut_ns && c->end - c->start > *usual)
 			*usual = c->end - c->start;
-		c->late = c->phase == DURING && c->end > r->heal_ns &&
-		    waited > *usual && waited > STALL_NS;
+		if (c->phase == DURING && c->end <= r->heal_ns) {
+			p->sum_ns += c->end - c->start;
+			p->cnt++;
+		}
+	}
+	for (size_t i = 0; i < r->recs_cnt; i++) {
+		struct rec *c = &r->recs[i];
+		const struct pace *p = &paces[c->node][c->level][c->put];
+		int64_t waited = r->heal_ns - c->start;
+
+		c->late = judge_answered(c) && c->phase == DURING &&
+		    c->end > r->heal_ns && waited > STALL_NS &&
+		    waited > longest[c->level][c->put] &&
+		    (p->cnt == 0 || waited > p->sum_ns / p->cnt);
 	}
 }
 
