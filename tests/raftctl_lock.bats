@@ -266,6 +266,19 @@ echo ${#p}'\'' | cat\r'
 	dead "$output"
 }
 
+# The command ends before the first renewal, so the lease is nearly over when
+# its child gets SIGKILL.  A busy machine may really lose the lock: try again.
+# bats test_tags=slow
+@test "lock: is not lost because what is left behind ignores SIGTERM" {
+	cluster 1
+	kept() {
+		raftctl lock -t 1200ms l sh -c 'trap "" TERM
+		    tail -f /dev/null >log 2>&1 & s=0.2; sleep $s; exit 3'
+		[ $? -eq 3 ]
+	}
+	wait_until 20 kept
+}
+
 @test "lock: says after a second who has the lock, but not with -q" {
 	cluster 1
 	spawn raftctl lock l sleep 60

@@ -44,6 +44,7 @@ struct lease {
 	int64_t ttl_ns;
 	_Atomic pid_t command;
 	_Atomic int status;	/* how it ended, as a shell says it */
+	_Atomic bool ended;	/* it has ended */
 	_Atomic bool empty;	/* and nothing is left of it */
 	_Atomic bool lost;	/* it was ended */
 	_Atomic bool termed;	/* by TERM, once */
@@ -119,7 +120,6 @@ signal_below(const struct lease *l, int sig, pid_t guardian)
 static bool
 reap(struct lease *l, pid_t command)
 {
-	bool ended = false;
 	int status;
 	pid_t pid;
 
@@ -127,9 +127,9 @@ reap(struct lease *l, pid_t command)
 		if (pid != command)
 			continue;
 		atomic_store(&l->status, child_shell_status(status));
-		ended = true;
+		atomic_store(&l->ended, true);
 	}
-	return ended;
+	return atomic_load(&l->ended);
 }
 
 static bool
@@ -169,8 +169,10 @@ enforce(struct lease *l, pid_t guardian)
 {
 	int64_t now = boot_now_ns(), end = atomic_load(&l->end_ns);
 
-	if (now >= end - margin_ns(l)) {
+	/* After the command, the signals only end what it left behind. */
+	if (now >= end - grace_ns(l) && !atomic_load(&l->ended))
 		atomic_store(&l->lost, true);
+	if (now >= end - margin_ns(l)) {
 		signal_below(l, SIGKILL, guardian);
 		/* It has to wait for them, and may have been stopped. */
 		if (guardian != 0)
@@ -178,7 +180,6 @@ enforce(struct lease *l, pid_t guardian)
 		return NUM_NS_PER_S / 20;
 	}
 	if (now >= end - grace_ns(l)) {
-		atomic_store(&l->lost, true);
 		if (!atomic_exchange(&l->termed, true)) {
 			signal_below(l, SIGTERM, guardian);
 			signal_below(l, SIGCONT, guardian);
