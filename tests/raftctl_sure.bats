@@ -775,3 +775,21 @@ crowd() {
 	wait_until 20 crowded get a
 	wait_until 20 crowded --password-file password get a
 }
+
+@test "status, snapshot: the address of a new node does not hide the others" {
+	free_ports 2
+	cluster 1 -a "tcp:127.0.0.1:$port"
+	raftctl -W 30 member add n2
+	raftctl -W 30 member remove n2		# so it never gets the list
+	new=tcp:127.0.0.1:$((port + 1))
+	node_options=()
+	node_start 2 -a "$new"
+	run -69 raftctl -C "$new" status
+	assert_match "${lines[-1]}" '^not known .*list of members'
+	run -69 raftctl -C "$new" snapshot
+	assert_match "$stderr" 'list of members'
+	wait_until 30 raftctl -C "$new,tcp:127.0.0.1:$port" status
+	for _ in 1 2 3 4 5 6; do		# the first address is drawn
+		run -0 raftctl -C "$new,tcp:127.0.0.1:$port" snapshot
+	done
+}

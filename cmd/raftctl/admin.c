@@ -192,7 +192,7 @@ ctl_snapshot(struct ctl *c, int argc, char *argv[])
 	if (c->id != 0)
 		return one_snapshot(c, c->id);
 	if ((cnt = ctl_all_nodes(c, &ids)) == 0)
-		errx(EX_UNAVAILABLE, "no node answers");
+		errx(EX_UNAVAILABLE, "%s", ctl_reason(c));
 	for (size_t i = 0; i < cnt; i++)
 		rc |= one_snapshot(c, ids[i]);
 	ctl_drop(c);

@@ -143,16 +143,34 @@ info_members(const char *info, uint64_t ids[], size_t cnt, size_t max)
 	return cnt;
 }
 
+/* INFO of a node that knows the members, or NULL.  A new node knows none yet. */
+static redisReply *
+ask_for_members(struct ctl *c)
+{
+	struct words w = { 0 };
+	redisReply *r;
+
+	words_add(&w, "INFO");
+	for (size_t i = 0; i < c->doors_cnt; i++) {
+		bool maybe = false;
+
+		r = ctl_try(c, &w, mono_after(2 * DOOR_NS), DOOR_NS, &maybe);
+		if (r == NULL || r->type != REDIS_REPLY_STRING ||
+		    !info_is(r->str, "members", ""))
+			return r;
+		freeReplyObject(r);
+		(void)strlcpy(c->error, CTL_NO_MEMBERS, sizeof(c->error));
+		ctl_rotate(c);
+	}
+	return NULL;
+}
+
 size_t
 ctl_members(struct ctl *c, uint64_t ids[], size_t cnt, size_t max)
 {
-	struct words w = { 0 };
-	bool maybe = false;
-	redisReply *r;
+	redisReply *r = ask_for_members(c);
 	size_t i, j;
 
-	words_add(&w, "INFO");
-	r = ctl_try(c, &w, mono_after(2 * DOOR_NS), DOOR_NS, &maybe);
 	if (r != NULL && r->type == REDIS_REPLY_STRING)
 		cnt = info_members(r->str, ids, cnt, max);
 	/* Nobody answers: the cluster file names those whom we asked. */

@@ -15,6 +15,7 @@
 
 #define CTL_ARGS_MAX	1000
 #define CTL_NODES_MAX	1000	/* directories, also of former members */
+#define CTL_NO_MEMBERS	"no node that answers has the list of members yet"
 
 /* A way into the cluster. */
 struct door {
@@ -160,7 +161,7 @@ bool	info_is(const char *info, const char *name, const char *value);
 /* Add the members that this text names to ids; how many there are now. */
 size_t	info_members(const char *info, uint64_t ids[], size_t cnt, size_t max);
 
-/* The same, as whoever answers first says, or else the cluster file here. */
+/* The same, from the first node that knows them, or else the cluster file. */
 size_t	ctl_members(struct ctl *c, uint64_t ids[], size_t cnt, size_t max);
 
 /*

@@ -21,7 +21,6 @@
 #define BEHIND		128		/* entries: more than are under way */
 #define SEEN_MAX	(CTL_NODES_MAX + CLUSTER_NODES_MAX)
 
-#define NO_MEMBERS	"no node that answers has the list of members yet"
 #define NOT_ASKED	"not every voter could be asked"
 #define NOT_KNOWN	"not known whether the cluster works: %s\n"
 
@@ -120,7 +119,7 @@ ctl_all_nodes(struct ctl *c, const uint64_t **ids)
 
 	look(c, &v);
 	if (v.best != NULL && info_is(v.best, "members", ""))
-		errx(EX_UNAVAILABLE, NO_MEMBERS);
+		errx(EX_UNAVAILABLE, CTL_NO_MEMBERS);
 	if (v.leader != NULL)
 		(void)info_field(v.leader, "members", members, sizeof(members));
 	for (size_t i = 0; i < v.cnt; i++) {
@@ -444,7 +443,7 @@ static const char *
 doubt(const struct view *v, const struct votes *n)
 {
 	if (n->all == 0)
-		return NO_MEMBERS;
+		return CTL_NO_MEMBERS;
 	if (n->unasked > 0 && n->up + n->unasked >= n->need &&
 	    (n->up < n->need || !v->led))
 		return NOT_ASKED;
