@@ -774,6 +774,15 @@ crowd() {
 	wait_until 20 crowded status
 	wait_until 20 crowded get a
 	wait_until 20 crowded --password-file password get a
+	wait_until 20 crowded snapshot
+	wait_until 20 crowded -i 1 snapshot
+	wait_until 20 crowded -W 0.1 transfer
+}
+
+@test "transfer: silent nodes are not said to have no leader" {
+	raftctl init -n 1
+	run -69 raftctl -W 0.1 transfer
+	assert_match "$stderr" 'no node answers'
 }
 
 @test "status, snapshot: the address of a new node does not hide the others" {

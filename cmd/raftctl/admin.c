@@ -167,9 +167,13 @@ static int
 one_snapshot(struct ctl *c, uint64_t id)
 {
 	const char *why;
-	redisReply *r = ask_snapshot(c, id, &why);
+	redisReply *r;
 	int rc = EX_OK;
 
+	ctl_begin(c);
+	r = ask_snapshot(c, id, &why);
+	if (strncmp(c->error, "BUSY ", 5) == 0)
+		why = c->error;
 	if (r == NULL || r->type != REDIS_REPLY_STATUS) {
 		warnx("n%" PRIu64 ": %s", id, r != NULL &&
 		    r->type == REDIS_REPLY_ERROR ? r->str : why);

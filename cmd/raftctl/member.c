@@ -489,9 +489,9 @@ is_served(struct ctl *c)
 	return served;
 }
 
-/* The node that leads and serves, or 0. */
+/* The node that leads and serves, or 0.  *heard is set when a node answers. */
 static uint64_t
-find_leader(struct ctl *c)
+find_leader(struct ctl *c, bool *heard)
 {
 	struct words w = { 0 };
 	bool maybe = false, leads;
@@ -502,9 +502,12 @@ find_leader(struct ctl *c)
 
 	words_add(&w, "INFO");
 	r = ctl_try(c, &w, mono_after(LOOK_NS), LOOK_NS, &maybe);
-	if (r == NULL || r->type != REDIS_REPLY_STRING || cluster_parse_id(
-	    info_field(r->str, "leader", room, sizeof(room)), &id) == -1)
-		id = 0;
+	if (r != NULL && r->type == REDIS_REPLY_STRING) {
+		*heard = true;
+		if (cluster_parse_id(info_field(r->str, "leader", room,
+		    sizeof(room)), &id) == -1)
+			id = 0;
+	}
 	if (r != NULL && id == 0)
 		ctl_rotate(c);		/* another node may know */
 	freeReplyObject(r);
@@ -553,6 +556,7 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 	struct mono deadline = mono_after(c->wait_ns > 0 ? c->wait_ns :
 	    c->try_ns);
 	uint64_t first = 0, before, now, to = 0;
+	bool heard = false;
 
 	if (argc > 1)
 		ctl_usage();
@@ -560,7 +564,8 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 		errx(EX_USAGE, "%s: not a node", argv[0]);
 	c->consistency = NULL;		/* a stale read shows no leader */
 	do {
-		while ((before = find_leader(c)) == 0 && !mono_passed(deadline))
+		while ((before = find_leader(c, &heard)) == 0 &&
+		    !mono_passed(deadline))
 			ctl_nap();
 		first = first == 0 ? before : first;
 		if (before != 0 && (before == to ||
@@ -569,13 +574,14 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 		if (before != 0 && ask_transfer(c, argv[0], deadline))
 			break;
 		if (mono_passed(deadline))
-			errx(c->begun ? EX_UNKNOWN : EX_UNAVAILABLE, before == 0 ?
+			errx(c->begun ? EX_UNKNOWN : EX_UNAVAILABLE, "%s",
+			    !heard ? ctl_reason(c) : before == 0 ?
 			    "there is no leader" :
 			    "no other node took over in time");
 		ctl_nap();
 	} while (true);
 	do {
-		now = find_leader(c);
+		now = find_leader(c, &heard);
 		if (now != 0 && now != before && (to == 0 || now == to))
 			return EX_OK;
 		ctl_nap();
