@@ -802,3 +802,14 @@ crowd() {
 		run -0 raftctl -C "$new,tcp:127.0.0.1:$port" snapshot
 	done
 }
+
+@test "status, transfer: a node that was removed is said to be no member" {
+	cluster 1
+	raftctl -W 30 member add n2
+	node_start 2
+	wait_until 30 raftctl -i 2 wait
+	raftctl -W 30 member remove n2
+	wait_until 30 says '^n2: it is not a member'
+	run -65 raftctl -W 30 transfer n9
+	assert_match "$stderr" 'n9 is not a member'
+}

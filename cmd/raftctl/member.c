@@ -524,18 +524,30 @@ find_leader(struct ctl *c, bool *heard)
 	return leads ? id : 0;
 }
 
+/* To the leader, a node that is no member is one that does not answer. */
+static void
+check_member(struct ctl *c, uint64_t id)
+{
+	redisReply *members = ask_members(c);
+
+	if (find(members, id) == NULL)
+		errx(EX_DATAERR, "n%" PRIu64 " is not a member", id);
+	freeReplyObject(members);
+}
+
 /* Asked once: a second time, it would move on.  False: surely not done. */
 static bool
-ask_transfer(struct ctl *c, const char *to, struct mono deadline)
+ask_transfer(struct ctl *c, uint64_t to, struct mono deadline)
 {
 	struct words w = { 0 };
 	bool maybe = false, asked, late;
+	char room[24];
 	redisReply *r;
 
 	words_add(&w, "MEMBER");
 	words_add(&w, "TRANSFER");
-	if (to != NULL)
-		words_add(&w, to);
+	if (to != 0)
+		words_add_int(&w, room, sizeof(room), (int64_t)to);
 	r = ctl_try(c, &w, deadline, mono_left_ns(deadline), &maybe);
 	if (r == NULL)
 		return maybe;
@@ -544,6 +556,8 @@ ask_transfer(struct ctl *c, const char *to, struct mono deadline)
 	c->begun = c->begun || late;
 	asked = !ctl_error_is(r, "CLUSTERDOWN") && !ctl_error_is(r, "BUSY") &&
 	    !late;
+	if (!c->begun && to != 0 && ctl_error_is(r, "ERR"))
+		check_member(c, to);
 	if (asked && !c->begun && !ctl_error_is(r, "UNKNOWN"))
 		ctl_check(r);
 	freeReplyObject(r);
@@ -571,7 +585,7 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 		if (before != 0 && (before == to ||
 		    (to == 0 && before != first)))
 			return EX_OK;
-		if (before != 0 && ask_transfer(c, argv[0], deadline))
+		if (before != 0 && ask_transfer(c, to, deadline))
 			break;
 		if (mono_passed(deadline))
 			errx(c->begun ? EX_UNKNOWN : EX_UNAVAILABLE, "%s",

@@ -110,25 +110,32 @@ look(struct ctl *c, struct view *v)
 	} while (i < v->cnt);
 }
 
+/* Does the leader know that this node is no member? */
+static bool
+is_outside(const struct view *v, uint64_t id)
+{
+	char members[1024] = "", name[32];
+
+	if (v->leader != NULL)
+		(void)info_field(v->leader, "members", members, sizeof(members));
+	(void)snprintf(name, sizeof(name), "n%" PRIu64 "=", id);
+	return members[0] != '\0' && strstr(members, name) == NULL;
+}
+
 size_t
 ctl_all_nodes(struct ctl *c, const uint64_t **ids)
 {
 	static struct view v;
-	char members[1024] = "", name[32];
 	size_t cnt = 0;
 
 	look(c, &v);
 	if (v.best != NULL && info_is(v.best, "members", ""))
 		errx(EX_UNAVAILABLE, CTL_NO_MEMBERS);
-	if (v.leader != NULL)
-		(void)info_field(v.leader, "members", members, sizeof(members));
-	for (size_t i = 0; i < v.cnt; i++) {
-		(void)snprintf(name, sizeof(name), "n%" PRIu64 "=", v.ids[i]);
-		if (v.info[i] != NULL || members[0] == '\0' ||
-		    strstr(members, name) != NULL)
+	for (size_t i = 0; i < v.cnt; i++)
+		if (v.info[i] != NULL || !is_outside(&v, v.ids[i]))
 			v.ids[cnt++] = v.ids[i];
+	for (size_t i = 0; i < v.cnt; i++)
 		freeReplyObject(v.info[i]);
-	}
 	*ids = v.ids;
 	return cnt;
 }
@@ -384,6 +391,8 @@ remark(const struct view *v, size_t i, bool *fit)
 		return "it does not answer here, but the leader hears it";
 	}
 	info = v->info[i]->str;
+	if (is_outside(v, v->ids[i]))
+		return "it is not a member, but it still runs";
 	if (info_is(info, "disk_full", "1"))
 		return "its disk is full: what adds data is refused";
 	if (number(info, "disk_wait_ms") > HANGS_MS)
