@@ -335,7 +335,7 @@ newline!'
 }
 
 @test "raftctl: a change of members that is perhaps done is 79" {
-	fake_node '-UNKNOWN perhaps done' '-CLUSTERDOWN no leader'
+	fake_node +PONG '-UNKNOWN perhaps done' '-CLUSTERDOWN no leader'
 	run -79 raftctl -W 1 member remove n2
 }
 

@@ -372,3 +372,13 @@ new_node_alone() {
 	run -69 raftctl -C m4 snapshot
 	assert_match "$stderr" 'list of members'
 }
+
+# bats test_tags=slow
+@test "machines: a node that hangs can be removed on its own machine" {
+	machines
+	node_kill STOP 1
+	raftctl -C m2 -W 30 wait
+	run -0 raftctl -C m1 -W 20 member remove n1
+	assert_eq "$(raftctl -C m2 -W 30 member | cut -f 1 | xargs)" 'n2 n3'
+	node_kill KILL 1
+}

@@ -473,16 +473,16 @@ members() {
 	[ -e raft/n2/data/cluster ]
 	stop "$spawned"
 	rm -r raft
-	fake_node '' '-ERR it is not a member' "$(members voter)"
+	fake_node +PONG '' '-ERR it is not a member' "$(members voter)"
 	run -0 raftctl -W 30 member remove n3
 	stop "$spawned"
 	rm -r raft
-	fake_node '-ERR it is not a member' "$(members voter)"
+	fake_node +PONG '-ERR it is not a member' "$(members voter)"
 	run -65 raftctl -W 30 member remove n3
 	assert_match "$stderr" 'it is not a member'
 	stop "$spawned"
 	rm -r raft
-	fake_node '-ERR there would be 1 voters' "$(members voter)"
+	fake_node +PONG '-ERR there would be 1 voters' "$(members voter)"
 	run -65 raftctl -W 30 member remove n2
 }
 
@@ -506,12 +506,12 @@ members() {
 }
 
 @test "member: a refusal after a request without an answer is 79" {
-	fake_node '' '-ERR there would be 3 voters' "$(members learner)"
+	fake_node +PONG '' '-ERR there would be 3 voters' "$(members learner)"
 	run -79 raftctl -W 30 member promote n2
 }
 
 @test "member, transfer: with -W 0 the answer is still waited for" {
-	fake_node '200 +OK'
+	fake_node +PONG '200 +OK'
 	run -0 raftctl -W 0 member remove n3
 	stop "$spawned"
 	rm -r raft

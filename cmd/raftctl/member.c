@@ -103,6 +103,16 @@ list(struct ctl *c)
 
 /* --- changes ------------------------------------------------------------- */
 
+/* A change gets all of -W for its answer, so it must not go to a node that hangs. */
+static void
+find_awake(struct ctl *c)
+{
+	struct words w = { 0 };
+
+	words_add(&w, "PING");
+	freeReplyObject(ctl_read(c, &w));
+}
+
 /* What the node is after the change. */
 static const char *
 role_after(const char *change)
@@ -461,14 +471,17 @@ ctl_member(struct ctl *c, int argc, char *argv[])
 		return EX_OK;
 	}
 	if (strcmp(argv[0], "promote") == 0 && address[0] == '\0') {
+		find_awake(c);
 		if (promote(c, id))
 			return EX_OK;
 		errx(c->begun ? EX_UNKNOWN : EX_DATAERR, "n%" PRIu64
 		    " does not answer", id);
 	}
 	for (i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
-		if (strcmp(argv[0], changes[i][0]) == 0 && address[0] == '\0')
+		if (strcmp(argv[0], changes[i][0]) == 0 && address[0] == '\0') {
+			find_awake(c);
 			return must_change(c, changes[i][1], id);
+		}
 	ctl_usage();
 }
 
