@@ -119,6 +119,32 @@ setup() {
 	figures h out
 }
 
+# bats test_tags=slow
+@test "cap-demo probe: a node that slows down late has not stopped either" {
+	start_net 2
+	# Its fast answers, in 5 of the 8 seconds, are no measure for the others.
+	run probe_files strong 'if [ $node = n1 ] && is_cut; then
+		date +%s%3N >>times
+		[ $(($(tail -n 1 times) - $(head -n 1 times))) -lt 5000 ] ||
+		    partsim -q wait 1200ms
+	    fi' -W 16s -r 30 -J --history h
+	assert_eq "$status" 2
+	[[ $output != *'(isolated side) stopped answering'* ]]
+	figures h out
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: one slow answer does not hide that a node stopped" {
+	start_net 2
+	# Under the cut, n1 answers its first get and put after 3 s, and no other.
+	run -0 probe_files strong 'if [ $node = n1 ] && is_cut; then
+		if mkdir first.$op; then partsim -q wait 3s
+		else while is_cut; do partsim -q wait 200ms; done; fi
+	    fi' -W 8s -r 20 -J --history h
+	assert_match "$output" 'but n1 \(isolated side\) stopped answering'
+	figures h out
+}
+
 @test "cap-demo probe: refused operations are not called answered, 2" {
 	start_net 2
 	run -2 probe_files strong '[ $node.$op != n2.put ] || exit 1'

@@ -42,12 +42,17 @@ for my $o (grep { $run && $_->{ok} } @ops) {
 	my $usual = \($usual{"$o->{level} $o->{f}"} //= 0.25);
 	my $took = $o->{end} - $o->{start};
 	$$usual = $took if $took > $$usual && 1000 * $o->{end} <= $run->{cut_ms};
-	next unless $o->{phase} eq "during" && $o->{end} > $heal;
-	my @took = map { $_->{end} - $_->{start} } grep { $_->{ok} &&
-	    $_->{phase} eq "during" && $_->{end} <= $heal &&
-	    "@$_{qw(node level f)}" eq "@$o{qw(node level f)}" } @ops;
-	$o->{late} = $heal - $o->{start} > max($$usual,
-	    @took ? sum(@took) / @took : 0);
+}
+# Each answer during the partition excuses three that had waited no longer.
+my @during = grep { $run && $_->{ok} && $_->{phase} eq "during" } @ops;
+for my $o (reverse grep { $_->{end} > $heal } @during) {
+	my $waited = $heal - $o->{start};
+	next if $waited <= $usual{"$o->{level} $o->{f}"};
+	my @same = grep { "@$_{qw(node level f)}" eq "@$o{qw(node level f)}" }
+	    @during;
+	my $slower = grep { $_->{end} <= $heal &&
+	    $_->{end} - $_->{start} >= $waited } @same;
+	$o->{3 * $slower > grep({ $_->{excused} } @same) ? "excused" : "late"} = 1;
 }
 
 sub same {

@@ -3,14 +3,20 @@
  * with itself, so a store that is always a little slow is not unavailable.
  */
 
+#include <err.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "exits.h"
 #include "num.h"
 #include "outage.h"
 #include "run.h"
 
 /* A busy machine holds up any answer this long now and then. */
 #define STALL_NS	(250 * NUM_NS_PER_MS)
+/* For each slow answer: enough for a node whose answers take most of the
+ * partition, and too few for one that works off a queue now and then. */
+#define EXCUSES		3
 
 struct tally {				/* of one node, or of all */
 	struct outage_counts counts[OUTAGE_KINDS];
@@ -20,43 +26,75 @@ struct tally {				/* of one node, or of all */
 	bool found;			/* a value, before the partition */
 };
 
-struct pace {				/* of answers during the partition */
-	int64_t sum_ns, cnt;
-};
-
-/* A node that the partition only slows down has operations open at healing,
- * too, but they have not waited longer than its others. */
-void
-judge_late(struct run *r)
+static bool
+is_kind(const struct rec *c, unsigned int level, bool put)
 {
-	struct pace paces[DVV_NODES_MAX + 1][LEVELS][2] = { 0 };
-	int64_t longest[LEVELS][2] = { { 0 } };
+	return judge_answered(c) && c->level == level && c->put == put;
+}
+
+/* The partition itself may have held up an answer that came after it began. */
+static int64_t
+usual_wait(const struct run *r, unsigned int level, bool put)
+{
+	int64_t longest = STALL_NS;
 
 	for (size_t i = 0; i < r->recs_cnt; i++) {
 		const struct rec *c = &r->recs[i];
-		struct pace *p = &paces[c->node][c->level][c->put];
-		int64_t *usual = &longest[c->level][c->put];
 
-		if (!judge_answered(c))
-			continue;
-		/* The partition itself may have held up one that ended later. */
-		if (c->end <= r->cut_ns && c->end - c->start > *usual)
-			*usual = c->end - c->start;
-		if (c->phase == DURING && c->end <= r->heal_ns) {
-			p->sum_ns += c->end - c->start;
-			p->cnt++;
-		}
+		if (is_kind(c, level, put) && c->end <= r->cut_ns &&
+		    c->end - c->start > longest)
+			longest = c->end - c->start;
 	}
+	return longest;
+}
+
+/*
+ * A node that the partition only slows down has operations open at healing,
+ * too, but it has answered others that waited longer.  The slowest answers
+ * excuse the youngest operations.  took: room for all records.
+ */
+static void
+mark_late(struct run *r, unsigned int node, unsigned int level, bool put,
+    int64_t *took)
+{
+	int64_t usual = usual_wait(r, level, put);
+	size_t cnt = 0, excused = 0;
+
 	for (size_t i = 0; i < r->recs_cnt; i++) {
+		const struct rec *c = &r->recs[i];
+
+		if (is_kind(c, level, put) && c->node == node &&
+		    c->phase == DURING && c->end <= r->heal_ns)
+			took[cnt++] = c->end - c->start;
+	}
+	judge_sort(took, cnt);
+	for (size_t i = r->recs_cnt; i-- > 0;) {
 		struct rec *c = &r->recs[i];
-		const struct pace *p = &paces[c->node][c->level][c->put];
 		int64_t waited = r->heal_ns - c->start;
 
-		c->late = judge_answered(c) && c->phase == DURING &&
-		    c->end > r->heal_ns && waited > STALL_NS &&
-		    waited > longest[c->level][c->put] &&
-		    (p->cnt == 0 || waited > p->sum_ns / p->cnt);
+		if (!is_kind(c, level, put) || c->node != node ||
+		    c->phase != DURING || c->end <= r->heal_ns ||
+		    waited <= usual)
+			continue;
+		c->late = excused / EXCUSES >= cnt ||
+		    waited > took[cnt - 1 - excused / EXCUSES];
+		excused += !c->late;
 	}
+}
+
+void
+judge_late(struct run *r)
+{
+	int64_t *took = calloc(r->recs_cnt + 1, sizeof(*took));
+
+	if (took == NULL)
+		err(EX_OSERR, NULL);
+	for (unsigned int i = 1; i <= r->net.cnt; i++)
+		for (unsigned int l = 0; l < LEVELS; l++) {
+			mark_late(r, i, l, false, took);
+			mark_late(r, i, l, true, took);
+		}
+	free(took);
 }
 
 static void
