@@ -14,6 +14,13 @@ load cap-demo
 	[ "$(json type=set level=eventual acked <out)" -gt 10 ]
 }
 
+@test "cap-demo run --siblings --skew: a read is as fresh as its last sibling" {
+	# With this seed, keys are read between healing and their next write.
+	cap-demo -J -s 6 -W 1s -c eventual --siblings --skew n1=+5s --history h \
+	    >out || [ $? -le 2 ]
+	figures h out
+}
+
 @test "cap-demo run --amnesia: replicas that forget break strong reads" {
 	local seed
 	for seed in {18..25}; do

@@ -129,7 +129,7 @@ sub phase {
 sub writes {
 	my $j = shift;
 	my $class = substr $j->{keys}, 0, 1;
-	# The history has only the first of several siblings.
+	# The history has only one of several siblings.
 	return if grep { $_->{phase} eq "final" && $_->{register} &&
 	    $_->{siblings} > 1 } @ops;
 	my %n = map { $_ => 0 } qw(acked current overwritten lost_read
@@ -252,6 +252,9 @@ sub end {
 		next if grep { $_->{f} eq "write" && $_->{key} eq $r->{key} &&
 		    $_->{start} > $heal && $_->{start} < $r->{end} } @ops;
 		$told{$r->{key}}{$r->{value}} = 1;
+		# Siblings keep every write that no later one has replaced.
+		same("writes that read $r->{id} missed", 0,
+		    scalar(() = missed($r))) if $run->{reconcile} eq "siblings";
 	}
 	same("$_ once equal", 1, scalar keys %{$told{$_}}) for keys %told;
 }

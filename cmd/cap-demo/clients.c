@@ -285,6 +285,24 @@ modify(struct run *r, const struct rec *get, const struct dvv *e)
 
 /* --- answers ------------------------------------------------------------- */
 
+/*
+ * The write that a read is judged by.  Strong reads are a register of the first
+ * sibling.  An eventual read is as fresh as the sibling whose write began last,
+ * which a wrong clock may have put anywhere.
+ */
+static uint32_t
+value_read(const struct run *r, const struct rec *c, const struct dvv *e)
+{
+	uint32_t last = 0, v;
+
+	for (size_t i = 0; i < e->cnt; i++) {
+		v = load_value(r, e->versions[i].value);
+		if (i == 0 || (c->level == REGWIRE_EVENTUAL && v > last))
+			last = v;
+	}
+	return last;
+}
+
 static void
 take_result(struct run *r, const struct regwire_msg *m)
 {
@@ -301,8 +319,7 @@ take_result(struct run *r, const struct regwire_msg *m)
 	c->stamp = m->stamp;
 	if (!c->put && c->outcome == ABD_OK) {
 		c->siblings = (uint8_t)m->entry.cnt;
-		c->value = m->entry.cnt == 0 ? 0 :
-		    load_value(r, m->entry.versions[0].value);
+		c->value = value_read(r, c, &m->entry);
 		if (c->modify && c->phase != FINAL)
 			modify(r, c, &m->entry);
 		else if (c->phase == FINAL && m->entry.cnt > 0 &&
