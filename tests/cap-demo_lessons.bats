@@ -78,6 +78,19 @@ load cap-demo
 }
 
 # bats test_tags=slow
+@test "cap-demo run: a set that cannot be read has not lost 0 of 0" {
+	# n2 refuses what n1 has written; with this seed, that is the set alone.
+	run -1 cap-demo -s 83 -n 2 -W 2s -r 20 -c strong --skew n1=+60s \
+	    --max-skew 1ms --history h
+	if grep -Eq $'\twrite\t(set|count).s\t[^\t]*\tok' h.operations &&
+	    ! grep -q $'\tfinal\t.*\tset.s\t.*\tok' h.operations; then
+		assert_match "$output" 'read-modify-write: set unreadable, counter '
+	else
+		skip 'the set could be read this time'
+	fi
+}
+
+# bats test_tags=slow
 @test "cap-demo run: without a verdict, it names the option to change" {
 	advice() { cap-demo -J -s 1 -c strong "$@" | json type=verdict summary; }
 	# No operation can end in the 100 ms before the partition.

@@ -54,7 +54,7 @@ print_rmw(const char *type, const struct rmw *m, int level)
 {
 	struct json_object *o;
 
-	if (m->acked == 0)
+	if (m->acked == 0 || !m->measured)
 		return;
 	o = json_begin(type);
 	json_text(o, "level", level_names[level]);

@@ -211,13 +211,16 @@ fill_rmw(const struct run *r, struct results *res)
 		    &res->counters[r->keys[k].level];
 		unsigned int most;
 
-		if (r->keys[k].class < REGISTERS || r->final[k] == NULL)
+		if (r->keys[k].class < REGISTERS)
 			continue;
 		memset(there, 0, r->recs_cnt * sizeof(*there));
-		most = read_list(r, r->final[k], there);
+		most = read_list(r, r->final[k] != NULL ? r->final[k] : "",
+		    there);
 		for (size_t i = 0; i < r->recs_cnt; i++) {
 			const struct rec *w = &r->recs[i];
 
+			m->measured |= w->key == k && w->phase == FINAL &&
+			    judge_answered(w);
 			if (!w->put || w->key != k)
 				continue;
 			m->acked += judge_answered(w);

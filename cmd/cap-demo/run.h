@@ -250,6 +250,7 @@ struct judged {				/* one history, by lincheck */
 
 struct rmw {				/* sets and counters at a level */
 	unsigned int acked, unknown, present, lost;
+	bool measured;			/* it could be read at the end */
 };
 
 enum verdict { INCONCLUSIVE, BEHAVED_CP, BEHAVED_AP, BEHAVED_NEITHER,

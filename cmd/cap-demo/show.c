@@ -256,16 +256,27 @@ show_fates(const struct run *r, const struct results *res)
 }
 
 static void
+show_lost(const char *what, const struct rmw *m)
+{
+	if (m->measured)
+		printf("%s lost %u of %u", what, m->lost, m->acked);
+	else
+		printf("%s unreadable", what);
+}
+
+static void
 show_rmw(const struct results *res)
 {
 	putchar('\n');
 	for (int l = 0; l < LEVELS; l++) {
 		const struct rmw *s = &res->sets[l], *c = &res->counters[l];
 
-		if (s->acked + c->acked > 0)
-			printf("%s read-modify-write: set lost %u of %u, "
-			    "counter lost %u of %u\n", level_names[l], s->lost,
-			    s->acked, c->lost, c->acked);
+		if (s->acked + c->acked == 0)
+			continue;
+		printf("%s read-modify-write: ", level_names[l]);
+		show_lost("set", s);
+		show_lost(", counter", c);
+		putchar('\n');
 	}
 }
 
