@@ -232,3 +232,36 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	raftctl -W 30 member remove n5
 	has_member_for_good 3 n4=learner
 }
+
+# A leader of the release does not say where it listens.
+# bats test_tags=slow
+@test "upgrade: a new member calls no former address of its leader" {
+	local i at=tcp:127.0.0.1
+	free_ports 5
+	"$old/raftctl" -q init n1=$at:"$port" n2=$at:$((port + 1)) \
+	    n3=$at:$((port + 2))
+	for i in 1 2; do begin $i old; done
+	# A node stores changes of members one by one.
+	for i in {5..8}; do
+		raftctl -W 30 member add "n$i=$at:$((port + 4))"
+		raftctl -W 30 member remove "n$i"
+	done
+	raftctl -W 30 member remove n3
+	rm -r raft/n[35-8]
+	raftctl -W 30 member add n3=$at:$((port + 3))
+	begin 3 old
+	wait_until 30 raftctl -q member promote n3
+	wait_until 30 raftctl -q transfer n3
+	raftctl -W 30 member add n4=$at:$((port + 4))
+	# n4 dies when it has stored the first lists of members.
+	i=0
+	while [ "$(raftnode -C raft -i 4 --last)" = '0 0' ]; do
+		DSUTILS_FAULT=write:$((++i)):kill spawn raftnode -C raft -i 4
+		wait_status 137
+	done
+	# A new leader sends no entries until it has an answer.
+	replace 3 old
+	wait_until 30 raftctl -q transfer n3
+	begin 4 new
+	wait_until 30 grep -q joined "${node_err[4]}"
+}

@@ -56,13 +56,14 @@ call_learn(const struct node *n, uint64_t id, const char *address)
 /*
  * As the log has it, or else the cluster file, or else the node itself said.  Its
  * own word comes first until the members change here: the log may still have the
- * address of a former member with that number.
+ * address of a former member with that number.  For the same reason the file comes
+ * before the log of a node that is joining.
  */
 static const char *
 address_of(const struct node *n, uint64_t id)
 {
 	const struct raft_configuration *conf = &n->raft.configuration;
-	const char *said = "";
+	const char *said = "", *filed = NULL;
 	size_t i;
 
 	for (i = 0; i < CLUSTER_NODES_MAX; i++) {
@@ -72,13 +73,15 @@ address_of(const struct node *n, uint64_t id)
 		if (learnt[i].members == members_index(&n->raft))
 			return said;
 	}
+	for (i = 0; i < n->cluster.voters_cnt; i++)
+		if (n->cluster.voters[i] == id)
+			filed = n->cluster.addresses[i];
+	if (filed != NULL && join_pending())
+		return filed;
 	for (i = 0; i < conf->n; i++)
 		if (conf->servers[i].id == id)
 			return conf->servers[i].address;
-	for (i = 0; i < n->cluster.voters_cnt; i++)
-		if (n->cluster.voters[i] == id)
-			return n->cluster.addresses[i];
-	return said;
+	return filed != NULL ? filed : said;
 }
 
 static int
