@@ -97,6 +97,38 @@ count() { grep -c "$1" "$2" || :; }
 	wait_until 30 few
 }
 
+# The second attempt at a snapshot has entries after its index.  n2 fetches it, and
+# takes its own while it still skips those entries.
+# bats test_tags=slow
+@test "raftnode: a snapshot of a state that is ahead of the log repeats nothing" {
+	local obstacle
+	cluster 1
+	leveled() { [ "$(info 1 level)" = 1 ]; }
+	wait_until 30 leveled
+	add_entries 60
+	fill 3
+	obstacle=raft/n1/data/log/state-$(info 1 applied)
+	mkdir "$obstacle"
+	run ! raftctl snapshot
+	"$peers/redis-cli" -s raft/n1/client -r 150 INCR n >counted
+	rmdir "$obstacle"
+	wait_until 30 grep -q snapshot_taken "${node_err[1]}"
+	raftctl -W 30 member add n2
+	node_start 2 --snapshot-entries 100
+	wait_until 30 grep -q snapshot_taken "${node_err[2]}"
+	grep -q snapshot_fetched "${node_err[2]}"
+	stop "${node_pid[@]}"
+	# Without a leader, it has nothing but its snapshot.
+	node_start 2
+	[ "$(info 2 applied)" -ge $((${obstacle##*-} + 150)) ]
+	stop "${node_pid[2]}"
+	node_start 1
+	raftctl -W 30 put end 1
+	node_start 2
+	wait_until 30 raftctl -q -i n2 -c stale get end
+	assert_eq "$(raftctl -i n2 -c stale get n)" 150
+}
+
 @test "raftnode: a node far behind hears its leader while it gets the state" {
 	local i late log offered
 	cluster_links 3

@@ -72,10 +72,10 @@ put_raft(struct node *n, struct buf *out)
 	else
 		(void)buf_put_str(out, "leader:\r\n");
 	(void)buf_printf(out, "term:%llu\r\nvoted_for:%llu\r\n"
-	    "commit:%llu\r\napplied:%llu\r\nlast:%llu\r\nserving:%d\r\n"
+	    "commit:%llu\r\napplied:%" PRIu64 "\r\nlast:%llu\r\nserving:%d\r\n"
 	    "voters:%u\r\nquorum:%u\r\n",
 	    raft_current_term(&n->raft), raft_voted_for(&n->raft),
-	    raft_commit_index(&n->raft), raft_last_applied(&n->raft),
+	    raft_commit_index(&n->raft), node_applied(n),
 	    raft_last_index(&n->raft), n->serving, cnt, cnt / 2 + 1);
 	put_members(n, out);
 	(void)buf_printf(out, "fsync_p99_us:%" PRId64 "\r\nsnapshots:%d\r\n"

@@ -288,6 +288,8 @@ unsigned int	node_voters(const struct raft_configuration *conf);
 bool	node_is_leader(const struct node *n);
 /* The last committed entry that is on this disk. */
 uint64_t	node_commit(const struct node *n);
+/* The last entry in the state; a restored one may be ahead of libraft. */
+uint64_t	node_applied(struct node *n);
 uint64_t	node_leader(const struct node *n);	/* 0: none known */
 
 /* Has this node, or the other one, sent anything in so long? */

@@ -36,6 +36,14 @@ node_commit(const struct node *n)
 	return commit < n->raft.last_stored ? commit : n->raft.last_stored;
 }
 
+uint64_t
+node_applied(struct node *n)
+{
+	uint64_t applied = raft_last_applied(&n->raft);
+
+	return applied > n->state_applied ? applied : n->state_applied;
+}
+
 bool
 node_hears(const struct node *n, uint64_t id, int64_t within_ms)
 {

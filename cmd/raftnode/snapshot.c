@@ -125,7 +125,7 @@ begin(struct node *n)
 	if (pipe2(fd, O_CLOEXEC) == -1)
 		return -1;
 	saving.node = n;
-	saving.applied = raft_last_applied(&n->raft);
+	saving.applied = node_applied(n);
 	saving.begin_ns = mono_now().ns;
 	saving.pid = fork();
 	if (saving.pid == 0)
