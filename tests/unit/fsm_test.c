@@ -250,9 +250,9 @@ test_level(void)
 	DO(FSM_RAISE " 1", ":1\r\n");
 	fsm_info(f, &info);
 	is_uint(info.level, 1, "level 1: as all have agreed");
-	ok(fsm_waits(f, argv, argc, 5000), "level 1: B is heard without one");
+	ok(fsm_waits(f, argv, argc, 4000), "level 1: B is heard without one");
 	argc = split("LOCK l B 2000", copy, argv);
-	ok(!fsm_waits(f, argv, argc, 1), "level 1: another TTL is a change");
+	ok(!fsm_waits(f, argv, argc, 5000), "level 1: another TTL is a change");
 	argc = split("LOCK l A 1000", copy, argv);
 	ok(!fsm_waits(f, argv, argc, 1), "level 1: so is the holder's renewal");
 	argc = split("KEEPALIVE l C", copy, argv);

@@ -448,11 +448,11 @@ fsm_waits(struct fsm *f, const struct resp_arg *argv, size_t argc,
 	    (!asks && (argc != 3 || !fsm_word(&argv[0], "KEEPALIVE"))))
 		return false;
 	m = lock_member(f, &argv[1], &argv[2]);
-	if (m == NULL || m->token != 0 || (asks &&
-	    (!fsm_number(&argv[3], 1, FSM_TTL_MAX, &ttl) || ttl != m->ttl)))
+	if (m == NULL || m->token != 0)
 		return false;
 	m->heard_ms = now_ms;
-	return true;
+	return !asks ||
+	    (fsm_number(&argv[3], 1, FSM_TTL_MAX, &ttl) && ttl == m->ttl);
 }
 
 bool
