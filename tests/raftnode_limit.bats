@@ -170,9 +170,12 @@ count() { grep -c "$1" "$2" || :; }
 		grep -q 'snapshot_offered.* have=[1-9]' "$log"
 	}
 	wait_until 30 goes_on
+	# The node cannot take a snapshot now; the one that it fetches will do.
+	spawn raftctl -W 10m -i "$late" snapshot
 	partsim -q clear
 	wait_until 30 agreed
 	grep -q snapshot_restored "$log"
+	wait_status 0
 }
 
 # One bit of a file is another, in the middle.

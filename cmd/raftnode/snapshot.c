@@ -414,6 +414,7 @@ state_restore(struct node *n, const struct raft_buffer *b)
 	n->applied_bytes = 0;
 	n->snapshot_index = r.index;
 	schedule(n, r.len);
+	answer_waiting(n, r.applied);
 	log_info("snapshot_restored index=%" PRIu64 " bytes=%" PRIu64, r.index,
 	    r.len);
 }
