@@ -170,7 +170,9 @@ load cap-demo
 	fi
 	# No line goes through one point, however often it is measured.
 	run -2 cap-demo pacelc -W 500ms --delays 5ms,5ms
-	assert_match "$output" 'strong write +too few'
+	assert_match "$output" 'strong write +too few different delays'
+	assert_match "${lines[0]}" '^One delay cannot show what strong '
+	no_line_longer_than_80 "$output"
 }
 
 @test "cap-demo pacelc: a figure that was not measured is not 0" {

@@ -25,6 +25,15 @@ share(unsigned int part, unsigned int all)
 	return all == 0 ? (double)NAN : 100.0 * part / all;
 }
 
+static bool
+has_one_delay(const struct options *o)
+{
+	for (size_t d = 1; d < o->delays_cnt; d++)
+		if (o->delays_ns[d] != o->delays_ns[0])
+			return false;
+	return true;
+}
+
 /* What did waiting cost, and what did it buy? */
 void
 pacelc_answer(FILE *f, const struct options *o, const struct sweep *s,
@@ -43,7 +52,11 @@ pacelc_answer(FILE *f, const struct options *o, const struct sweep *s,
 			stale += s->stale[d][l];
 		}
 		fputs(begin, f);
-		if (w->points < 2 || r->points < 2)
+		if (has_one_delay(o))
+			fprintf(f, "One delay cannot show what %s operations "
+			    "wait for; add one to --delays.%s",
+			    level_names[l], end);
+		else if (w->points < 2 || r->points < 2)
 			fprintf(f, "Too few %s operations were answered to say "
 			    "what they wait for.%s", level_names[l], end);
 		else if (isnan(w->b) || isnan(r->b))
@@ -93,7 +106,7 @@ show_delays(FILE *f, const struct options *o, const struct sweep *s)
 }
 
 static void
-show_fits(FILE *f, const struct sweep *s)
+show_fits(FILE *f, const struct options *o, const struct sweep *s)
 {
 	fprintf(f, "\n%-26s %9s %7s %9s %9s\n", "fastest tenth = a + b x d",
 	    "a", "b", "expected", "residual");
@@ -102,6 +115,7 @@ show_fits(FILE *f, const struct sweep *s)
 
 		if (isnan(t->b))
 			fprintf(f, "%-26s   %s\n", pacelc_rows[row].name,
+			    has_one_delay(o) ? "too few different delays" :
 			    t->points < 2 ? "too few of them" :
 			    "too noisy for these delays");
 		else
@@ -140,7 +154,7 @@ void
 pacelc_tables(FILE *f, const struct options *o, const struct sweep *s)
 {
 	show_delays(f, o, s);
-	show_fits(f, s);
+	show_fits(f, o, s);
 	show_pbs(f, o, s);
 }
 
