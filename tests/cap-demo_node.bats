@@ -195,6 +195,21 @@ refused_at_once() {
 	assert_eq "$output" v
 }
 
+@test "cap-demo node: it leaves the sockets of its successor alone" {
+	start_nodes 1
+	local first=${node[1]}
+	rm -r d
+	start_nodes 1
+	stop "$first"
+	run -0 put still there
+}
+
+@test "cap-demo run: a replica that ends at once was not waited for, 69" {
+	start_nodes 1
+	run -69 cap-demo -C d -W 1s
+	assert_match "$stderr" 'a replica ended before it was ready'
+}
+
 @test "cap-demo node: --ready-fd, NOTIFY_SOCKET, -q, TERM is 0, INT kills" {
 	perl -MSocket -e 'socket(S, AF_UNIX, SOCK_DGRAM, 0);
 	    bind(S, sockaddr_un("notify")) or die; $| = 1; print "ready\n";

@@ -113,6 +113,9 @@ wait_ready(struct child *c, const char *what)
 	if (rc <= 0 || read(c->ready, &byte, 1) != 1) {
 		if (running != NULL)
 			net_stop(running);
+		if (rc > 0)
+			errx(EX_UNAVAILABLE, "%s ended before it was ready",
+			    what);
 		errx(EX_UNAVAILABLE, "%s did not start within %d s; -v shows "
 		    "why", what, (int)(READY_NS / NUM_NS_PER_S));
 	}

@@ -305,14 +305,14 @@ make_dir(const char *path)
 }
 
 static int
-listen_at(const struct options *o, const char *name)
+listen_at(const struct options *o, const char *name, struct stat *made)
 {
 	char *path = path_of(o->dir, o->id, name);
 	int fd = sock_listen(path, 0600);
 
 	if (fd == -1 && errno == EADDRINUSE)
 		errx(EX_TEMPFAIL, "%s: a replica runs there already", path);
-	if (fd == -1)
+	if (fd == -1 || lstat(path, made) == -1)
 		err(exit_status(errno), "%s", path);
 	free(path);
 	return fd;
@@ -372,14 +372,18 @@ init(struct node *n, const struct options *o)
 }
 
 static void
-finish(struct node *n, const int listeners[2])
+finish(struct node *n, const int listeners[2], const struct stat made[2])
 {
 	static const char *const names[2] = { "store", "client" };
 
 	for (size_t i = 0; i < 2; i++) {
 		char *path = path_of(n->o->dir, n->id, names[i]);
+		struct stat st;
 
-		(void)unlink(path);
+		/* If the directory was removed, it may be another replica's. */
+		if (lstat(path, &st) == 0 && st.st_dev == made[i].st_dev &&
+		    st.st_ino == made[i].st_ino)
+			(void)unlink(path);
 		free(path);
 		(void)close(listeners[i]);
 	}
@@ -398,6 +402,7 @@ node_main(struct options *o, char *operands[])
 {
 	static struct node n;
 	int listeners[2];
+	struct stat made[2];
 	struct mono wake;
 
 	(void)operands;
@@ -407,8 +412,8 @@ node_main(struct options *o, char *operands[])
 	if (o->id > o->replicas)
 		errx(EX_USAGE, "node: -i %u of -n %u", o->id, o->replicas);
 	init(&n, o);
-	listeners[0] = listen_at(o, "store");
-	listeners[1] = listen_at(o, "client");
+	listeners[0] = listen_at(o, "store", &made[0]);
+	listeners[1] = listen_at(o, "client", &made[1]);
 	signals_catch();
 	ready_say(o->quiet, o->ready_fd);
 	while (signal_caught == 0) {
@@ -419,7 +424,7 @@ node_main(struct options *o, char *operands[])
 	}
 	ready_notify("STOPPING=1");
 	flush_all(&n);
-	finish(&n, listeners);
+	finish(&n, listeners, made);
 	if (signal_caught != SIGTERM)
 		exit_by_signal((int)signal_caught);
 	return EX_OK;
