@@ -86,6 +86,35 @@ measure() {
 	run -1 grep "<path stroke='rgb(204, 204, 204)'" r.html
 }
 
+# From now on, the script of each plot is kept in NAME.plot.
+keep_scripts() {
+	mkdir bin
+	cat >bin/gnuplot <<-END
+		#!/bin/sh
+		cat >script
+		name=\$(sed -n "1s/.* name '\([a-z]*\)'.*/\1/p" script)
+		cp script "\$name.plot"
+		exec $(command -v gnuplot) script
+	END
+	chmod +x bin/gnuplot
+	PATH=$PWD/bin:$PATH
+}
+
+# bats test_tags=slow
+@test "cap-demo --report: writes whose fate is unknown are not left out" {
+	local writes unknown
+	keep_scripts
+	# n2 refuses what n1 has written, so strong reads fail to the end.
+	run -1 cap-demo -J -s 1 -n 2 -W 1s --skew n1=+60s --max-skew 1ms \
+	    --history h --report r.html
+	unknown=$(grep -Eo '"unmeasured":[0-9]+' <<<"$output" |
+	    awk -F : '{ n += $2 } END { print n }')
+	assert_match "$(cat r.html)" "<p>$unknown acknowledged writes: the final"
+	writes=$(grep -Ec $'\twrite\t[sem][0-9]\t' h.operations)
+	assert_eq "$(awk '/^"/ { for (i = 2; i <= NF; i++) n += $i }
+	    END { print n }' fates.plot)" "$writes" 'writes in the plot'
+}
+
 # Does what was measured fit, and say what it shows?  fits plots page-is-light
 fits() {
 	perl -MJSON::PP -e '

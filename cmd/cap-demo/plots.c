@@ -208,6 +208,7 @@ plot_fates(FILE *f, const struct run *r, const struct results *res)
 		{ "overwritten", "#56B4E9", false },
 		{ "lost, read", "#E69F00", false },
 		{ "lost, never read", "#D55E00", false },
+		{ "acknowledged, fate unknown", "#CC79A7", false },
 		{ "unknown", "#999999", true },
 		{ "refused", "#cccccc", true },
 	};
@@ -230,18 +231,18 @@ plot_fates(FILE *f, const struct run *r, const struct results *res)
 			if ((blank = strchr(name, ' ')) != NULL)
 				*blank = '\0';
 			/* Of others' stores only the answers are known. */
-			plot_put(&p, "\"%s%s%s\" %u %u %u %u %u %u\n", name,
+			plot_put(&p, "\"%s%s%s\" %u %u %u %u %u %u %u\n", name,
 			    blank != NULL ? "\\n" : "", blank != NULL ?
 			    blank + 1 : "", is_probe(r) ? v->acked : v->current,
 			    v->replaced, v->lost_read, v->lost_unread,
-			    v->unknown, v->refused);
+			    v->unmeasured, v->unknown, v->refused);
 		}
 	plot_put(&p, "EOD\n");
-	for (int i = 0; i < 6; i++)
+	for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++)
 		if (!is_probe(r) || parts[i].others)
 			plot_series(&p, PLOT_BOX, parts[i].colour, i == 0 &&
 			    is_probe(r) ? "acknowledged" : parts[i].name,
-			    "$d using %d%s", i + 2, i == 0 ? ":xtic(1)" : "");
+			    "$d using %zu%s", i + 2, i == 0 ? ":xtic(1)" : "");
 	plot_end(&p, f, is_probe(r) ? "Writes, by the keys they went to: how "
 	    "many were acknowledged, refused, or are unknown, which means that "
 	    "they may have happened." : "Writes, by the keys they went to, and what "

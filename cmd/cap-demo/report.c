@@ -105,6 +105,7 @@ static void
 put_fates(FILE *f, const struct run *r, const struct results *res)
 {
 	int shown = is_probe(r) ? OTHERS : OURS;
+	unsigned int unmeasured = 0;
 	char name[32];
 
 	fputs("<h2>Writes</h2><div class=scroll><table class=text1>"
@@ -117,8 +118,12 @@ put_fates(FILE *f, const struct run *r, const struct results *res)
 			fprintf(f, "\n<tr><td>%s", fate_name(r, k, l, name));
 			fields_row(f, fate_fields, shown, true,
 			    &res->fates[k][l]);
+			unmeasured += res->fates[k][l].unmeasured;
 		}
 	fputs("</table></div>\n", f);
+	if (!is_probe(r) && unmeasured > 0)
+		fprintf(f, "<p>%u acknowledged writes: the final read was "
+		    "refused, their fate is unknown.</p>\n", unmeasured);
 }
 
 /* Text of ours and of lincheck's, safe in HTML. */
