@@ -115,6 +115,12 @@ keep_scripts() {
 	    END { print n }' fates.plot)" "$writes" 'writes in the plot'
 }
 
+@test "cap-demo --report: it shows when --amnesia moved the partition" {
+	cap-demo -q -s 3 -W 1s --amnesia --report r.html || [ $? -le 2 ]
+	assert_match "$(cat r.html)" '<p>At [0-9.]+ s the partition moved'
+	assert_eq "$(grep -c '>moved</tspan>' r.html)" 2 'plots over time'
+}
+
 # Does what was measured fit, and say what it shows?  fits plots page-is-light
 fits() {
 	perl -MJSON::PP -e '

@@ -33,6 +33,13 @@ begin(struct plot *p, const struct run *r, const char *name, const char *y)
 	    seconds(r->heal_ns));
 	plot_put(p, "set label 1 'partition' at %.3f, graph 0.5 center tc rgb "
 	    "'#885522'\n", seconds((r->cut_ns + r->heal_ns) / 2));
+	if (!r->erased)
+		return;
+	plot_put(p, "set object 2 rect from %.3f, graph 0 to %.3f, graph 1 fc "
+	    "rgb '#e8cdb2' fs solid noborder behind\n", seconds(r->moved_ns),
+	    seconds(r->heal_ns));
+	plot_put(p, "set label 2 'moved' at %.3f, graph 0.15 center rotate tc "
+	    "rgb '#885522'\n", seconds((r->moved_ns + r->heal_ns) / 2));
 }
 
 static const char *

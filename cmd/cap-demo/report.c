@@ -216,6 +216,10 @@ report_write(const struct run *r, const struct results *res)
 	    " seed %" PRIu64 ".</p>\n", (double)r->cut_ns / 1e9,
 	    (double)r->heal_ns / 1e9, (double)r->end_ns / 1e9, r->o->rate,
 	    r->o->seed);
+	if (r->erased)
+		fprintf(f, "<p>At %.1f s the partition moved and cut off other "
+		    "replicas. Plots and tables keep the names of the first "
+		    "sides.</p>\n", (double)r->moved_ns / 1e9);
 	plots_write(f, r, res);
 	put_cells(f, res);
 	put_fates(f, r, res);

@@ -65,7 +65,8 @@ forget(struct run *r)
 	if (!r->erased)		/* one group of all would be no partition */
 		return;
 	net_tell(&r->net, NULL, "partition %s mode drop", names);
-	load_until(r, run_now(r) + (r->end_ns - r->heal_ns) / 2, MOVED);
+	r->moved_ns = run_now(r);
+	load_until(r, r->moved_ns + (r->end_ns - r->heal_ns) / 2, MOVED);
 }
 
 static void

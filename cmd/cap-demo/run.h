@@ -119,6 +119,7 @@ struct run {
 	struct mono zero;		/* when the load began */
 	int64_t next_due, next_progress;
 	int64_t cut_ns, heal_ns, end_ns;	/* the phases */
+	int64_t moved_ns;			/* if erased */
 	int64_t healed_ns, converged_ns;	/* -1: did not */
 	struct key keys[KEYS_MAX];
 	size_t keys_cnt;
