@@ -121,6 +121,19 @@ keep_scripts() {
 	assert_eq "$(grep -c '>moved</tspan>' r.html)" 2 'plots over time'
 }
 
+@test "cap-demo --report: each side has its line, with gaps where none asked" {
+	keep_scripts
+	cap-demo -q -s 3 -W 1s -r 60 -n 5 -p 'n1 n2,n3 n4,n5' --report r.html ||
+	    [ $? -le 2 ]
+	assert_match "$(cat r.html)" 'dotted #0072B2"></i>strong, minority'
+	assert_match "$(cat r.html)" 'dashed #0072B2"></i>strong, isolated'
+	# No piece of a line is longer than one of the 48 slots of time.
+	awk -F '[]: ]' '/^set xrange/ { slot = $4 / 48 }
+	    !/^[0-9]/ { last = ""; next }
+	    last != "" && $1 - last > 1.5 * slot { print; exit 1 }
+	    { last = $1 }' available.plot
+}
+
 # Does what was measured fit, and say what it shows?  fits plots page-is-light
 fits() {
 	perl -MJSON::PP -e '

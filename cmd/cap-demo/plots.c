@@ -49,9 +49,29 @@ title_of(int level, const char *of, char buf[40])
 	return buf;
 }
 
+/* A step for each slot.  Where nothing was asked the line has a gap: joined, it
+ * would show answers that nobody gave. */
+static void
+put_shares(struct plot *p, const unsigned int *ok, const unsigned int *asked,
+    int64_t slot)
+{
+	for (int t = 0; t < SLOTS; t++) {
+		if (asked[t] > 0)
+			for (int end = t; end <= t + 1; end++)
+				plot_put(p, "%.3f %.1f\n", seconds(end * slot),
+				    100.0 * ok[t] / asked[t]);
+		else
+			plot_put(p, "\n");
+	}
+}
+
 static void
 plot_available(FILE *f, const struct run *r, const struct results *res)
 {
+	/* No partition has both a majority and a bridge. */
+	static const enum plot_mark marks[SIDES] = { [MAJORITY] = PLOT_LINE,
+	    [BRIDGE] = PLOT_LINE, [MINORITY] = PLOT_DOTTED,
+	    [ISOLATED] = PLOT_DASHED };
 	unsigned int asked[SIDES][LEVELS][SLOTS] = { 0 };
 	unsigned int ok[SIDES][LEVELS][SLOTS] = { 0 };
 	int64_t slot = r->end_ns / SLOTS + 1;
@@ -75,19 +95,15 @@ plot_available(FILE *f, const struct run *r, const struct results *res)
 			if (res->cells[DURING][s][l].tried == 0)
 				continue;
 			plot_put(&p, "$d%d%d << EOD\n", s, l);
-			for (int t = 0; t < SLOTS; t++)
-				if (asked[s][l][t] > 0)
-					plot_put(&p, "%.3f %.1f\n", seconds(
-					    (2 * t + 1) * slot) / 2, 100.0 *
-					    ok[s][l][t] / asked[s][l][t]);
+			put_shares(&p, ok[s][l], asked[s][l], slot);
 			plot_put(&p, "EOD\n");
-			plot_series(&p, s == MAJORITY ? PLOT_LINE : PLOT_DASHED,
-			    colours[l], title_of(l, side_names[s], title),
-			    "$d%d%d", s, l);
+			plot_series(&p, marks[s], colours[l], title_of(l,
+			    side_names[s], title), "$d%d%d", s, l);
 		}
 	plot_end(&p, f, "Availability: the share of operations that were "
-	    "answered, by the time when they were due. A CP store stops on the "
-	    "side without a majority; an AP store goes on everywhere.");
+	    "answered, by the time when they were due. A line has a gap where "
+	    "no operation was started. A CP store stops on the side without a "
+	    "majority; an AP store goes on everywhere.");
 }
 
 static void
