@@ -91,6 +91,23 @@ load cap-demo
 }
 
 # bats test_tags=slow
+@test "cap-demo run: a set or counter that is found empty has lost its writes" {
+	# With these seeds the only operation adds to it, at n1.  The others
+	# decline the entry for its clock, and then n1 is erased.
+	local lose=(cap-demo -W 1s -r 0.001 -c eventual -p n3 --amnesia
+	    --skew n1=+60s --max-skew 1ms --timeout 20s --history h)
+	local -A want=([42]='set lost 1 of 1, counter lost 0 of 0'
+	    [2]='set lost 0 of 0, counter lost 1 of 1')
+	local s
+	for s in "${!want[@]}"; do
+		run "${lose[@]}" -s "$s"
+		grep -q $'\twrite\t.*\tok' h.operations ||
+		    skip 'n1 was erased before it answered'
+		assert_match "$output" "read-modify-write: ${want[$s]}"
+	done
+}
+
+# bats test_tags=slow
 @test "cap-demo run: without a verdict, it names the option to change" {
 	advice() { cap-demo -J -s 1 -c strong "$@" | json type=verdict summary; }
 	# No operation can end in the 100 ms before the partition.

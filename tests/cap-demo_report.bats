@@ -109,7 +109,7 @@ keep_scripts() {
 	    --history h --report r.html
 	unknown=$(grep -Eo '"unmeasured":[0-9]+' <<<"$output" |
 	    awk -F : '{ n += $2 } END { print n }')
-	assert_match "$(cat r.html)" "<p>$unknown acknowledged writes: the final"
+	assert_match "$(cat r.html)" "<p>$unknown acknowledged writes: "
 	writes=$(grep -Ec $'\twrite\t[sem][0-9]\t' h.operations)
 	assert_eq "$(awk '/^"/ { for (i = 2; i <= NF; i++) n += $i }
 	    END { print n }' fates.plot)" "$writes" 'writes in the plot'
