@@ -97,22 +97,40 @@ count() { grep -c "$1" "$2" || :; }
 	wait_until 30 few
 }
 
-# The second attempt at a snapshot has entries after its index.  n2 fetches it, and
-# takes its own while it still skips those entries.
-# bats test_tags=slow
-@test "raftnode: a snapshot of a state that is ahead of the log repeats nothing" {
-	local obstacle
-	cluster 1
+# n1 begins a snapshot, and cannot write it until snapshot_ends.  Then its state has
+# the entries after its index, too.
+snapshot_begins() {
 	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	add_entries 60
 	fill 3
 	obstacle=raft/n1/data/log/state-$(info 1 applied)
 	mkdir "$obstacle"
-	run ! raftctl snapshot
-	"$peers/redis-cli" -s raft/n1/client -r 150 INCR n >counted
+	run ! raftctl -i n1 snapshot
+}
+
+snapshot_ends() {
 	rmdir "$obstacle"
 	wait_until 30 grep -q snapshot_taken "${node_err[1]}"
+}
+
+# Node N, which was added before the snapshot, stores it.  It dies when it deletes the
+# file "joining", so it has no entry after the snapshot.
+gets_snapshot_only() {
+	local i=0
+	until compgen -G "raft/n$1/data/log/snapshot-*.meta"; do
+		DSUTILS_FAULT=unlink:$((++i)):kill spawn raftnode -C raft -i "$1"
+		wait_status 137
+	done
+}
+
+# n2 takes its own snapshot while it still skips entries.
+# bats test_tags=slow
+@test "raftnode: a snapshot of a state that is ahead of the log repeats nothing" {
+	cluster 1
+	snapshot_begins
+	cli n1 -r 150 INCR n >counted
+	snapshot_ends
 	raftctl -W 30 member add n2
 	node_start 2 --snapshot-entries 100
 	wait_until 30 grep -q snapshot_taken "${node_err[2]}"
@@ -127,6 +145,29 @@ count() { grep -c "$1" "$2" || :; }
 	node_start 2
 	wait_until 30 raftctl -q -i n2 -c stale get end
 	assert_eq "$(raftctl -i n2 -c stale get n)" 150
+}
+
+# bats test_tags=slow
+@test "raftnode: recovery from a state that is ahead of the log skips nothing" {
+	local applied last
+	cluster 1
+	raftctl -W 30 member add n2
+	snapshot_begins
+	cli n1 -r 150 INCR n >counted
+	applied=$(info 1 applied)
+	snapshot_ends
+	gets_snapshot_only 2
+	stop "${node_pid[1]}"
+	rm -r raft/n1
+	last=$(raftnode -C raft -i 2 --last)
+	raftctl recover -y --lost n1
+	node_start 2
+	[ "$(raftctl -W 30 lock l printenv RAFT_LOCK_TOKEN)" -gt 1000000000 ]
+	assert_eq "$(cli n2 INCR n)" 151
+	assert_eq "${last#* }" "$applied"
+	stop "${node_pid[2]}"
+	node_start 2
+	assert_eq "$(raftctl -W 30 get n)" 151
 }
 
 @test "raftnode: a node far behind hears its leader while it gets the state" {

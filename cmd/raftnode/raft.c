@@ -179,11 +179,42 @@ begin_again(struct node *n, struct first *f)
 }
 
 static void
+on_filled(struct raft_barrier *req, int status)
+{
+	(void)status;
+	free(req);
+}
+
+/*
+ * After recover the log may end before the last entry in the restored state.  New
+ * commands under those numbers would be skipped, so empty entries take them.
+ */
+static bool
+fill_log(struct node *n)
+{
+	while (raft_last_index(&n->raft) < n->state_applied) {
+		struct raft_barrier *req = calloc(1, sizeof(*req));
+
+		if (req == NULL)
+			node_die(EX_OSERR, "out of memory");
+		if (raft_barrier(&n->raft, req, on_filled) != 0) {
+			free(req);
+			return false;
+		}
+	}
+	return true;
+}
+
+static void
 begin_leading(struct node *n)
 {
-	struct first *f = calloc(1, sizeof(*f));
+	struct first *f;
 
-	if (f == NULL)
+	if (!fill_log(n)) {
+		later(n);
+		return;
+	}
+	if ((f = calloc(1, sizeof(*f))) == NULL)
 		node_die(EX_OSERR, "out of memory");
 	f->node = n;
 	f->term = raft_current_term(&n->raft);
@@ -404,6 +435,7 @@ node_raft_last(struct node *n)
 {
 	struct raft_snapshot *snapshot = NULL;
 	struct raft_entry *entries = NULL;
+	struct state_record r;
 	raft_index start, last = 0;
 	raft_term term, last_term = 0;
 	raft_id voted_for;
@@ -426,6 +458,10 @@ node_raft_last(struct node *n)
 	if (last_lost(last) > 0)
 		warnx("%s: the log is damaged, its last %" PRIu64 " entries "
 		    "are lost", n->log_dir, last_lost(last));
+	/* The term of that entry is not known; it is at least this one. */
+	if (snapshot != NULL && state_record(snapshot->bufs[0].base,
+	    snapshot->bufs[0].len, &r) == 0 && r.applied > last)
+		last = r.applied;
 	printf("%llu %llu\n", last_term, last);
 	if (n->o.verbose && join_pending())
 		print_members(&n->cluster);
