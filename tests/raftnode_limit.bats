@@ -170,6 +170,46 @@ gets_snapshot_only() {
 	assert_eq "$(raftctl -W 30 get n)" 151
 }
 
+# bats test_tags=slow
+@test "raftnode: a snapshot older than the node's state is no other history" {
+	cluster 1
+	raftctl -W 30 member add n2
+	node_start 2
+	raftctl -W 30 member add n3
+	snapshot_begins
+	add_entries 60
+	fill 6
+	raftctl -W 30 -i n2 snapshot
+	cli n1 -r 10 INCR n >counted
+	snapshot_ends
+	gets_snapshot_only 3
+	wait_until 30 raftctl -q member promote n2
+	wait_until 30 raftctl -q transfer n2
+	raftctl -W 30 put end 1
+	node_start 3
+	wait_until 30 raftctl -q -i n3 -c stale get end
+	grep -q snapshot_fetched "${node_err[3]}"
+	assert_eq "$(raftctl -i n3 -c stale get n)" 10
+}
+
+# bats test_tags=slow
+@test "raftnode: a leader that lacks entries of a fetched state is noticed" {
+	cluster 1
+	raftctl -W 30 member add n2
+	snapshot_begins
+	cp -a raft/n1/data copy
+	cli n1 -r 10 INCR n >counted
+	snapshot_ends
+	gets_snapshot_only 2
+	stop "${node_pid[1]}"
+	rm -r raft/n1/data
+	mv copy raft/n1/data
+	node_start 1
+	node_start 2
+	wait_status 65
+	grep -q 'from an older copy' "${node_err[2]}"
+}
+
 @test "raftnode: a node far behind hears its leader while it gets the state" {
 	local i late log offered
 	cluster_links 3

@@ -100,7 +100,8 @@ compare_fetched(struct node *n, const struct fsm *f, uint64_t applied)
 	/* It was slow, and this node has caught up by itself. */
 	if (applied < raft_last_applied(&n->raft) || applied < last_committed())
 		return;
-	fsm_info(n->fsm, &info);
+	/* A restored state may be ahead of the log, and so of this one. */
+	fsm_info(applied < n->state_applied ? f : n->fsm, &info);
 	number = info.batches;
 	known = fsm_origin(n->fsm, number, &ours);
 	if (loaded.number > number) {
@@ -177,7 +178,10 @@ void
 compare_sweep(struct node *n)
 {
 	uint64_t id = node_leader(n), applied = raft_last_applied(&n->raft);
+	uint64_t committed = last_committed();
 
+	if (committed < n->state_applied)
+		committed = n->state_applied;
 	if (id == 0 || id == n->o.id || (leader.pipe != NULL &&
 	    leader.to != id) || (asked != 0 && ++waited == PATIENCE))
 		forget();
@@ -187,7 +191,7 @@ compare_sweep(struct node *n)
 	leader.ended = on_ended;
 	if (leader.pipe == NULL && !call_begin(&leader, n, id))
 		return;
-	if (call_ask(&leader, "DIGEST", applied, last_committed())) {
+	if (call_ask(&leader, "DIGEST", applied, committed)) {
 		asked = applied;
 		waited = 0;
 	} else {
