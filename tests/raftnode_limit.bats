@@ -51,24 +51,37 @@ count() { grep -c "$1" "$2" || :; }
 	wait_until 30 grep -q snapshot_taken "${node_err[1]}"
 }
 
+# Stop the child that writes a snapshot while the file has no name yet.  It is quick,
+# so this may fail.
+caught() {
+	raftctl put again "$RANDOM"
+	cli n1 SNAPSHOT		# which does not wait for it
+	for _ in {1..50}; do
+		read -r child <"/proc/${node_pid[1]}/task/${node_pid[1]}/children"
+		kill -STOP "$child" || continue
+		stat -L -c %h "/proc/$child/fd"/* | grep -qx 0 && return
+		kill -CONT "$child"
+	done 2>/dev/null
+	return 1
+}
+
+@test "raftnode: SNAPSHOT takes another one if one is being written" {
+	local child applied
+	cluster 1
+	fill 3
+	wait_until 30 caught
+	raftctl -W 30 put a 1
+	applied=$(info 1 applied)
+	assert_eq "$(cli n1 SNAPSHOT)" OK
+	kill -CONT "$child"
+	wait_until 30 grep -q "snapshot_taken index=$applied " "${node_err[1]}"
+}
+
 @test "raftnode: a snapshot is written beside the work, by a child that may die" {
 	local child taken
 	cluster 1
 	raftctl put a 0
 	fill 30
-	# Stop the child while the file has no name yet: it is quick, so until
-	# that succeeds.
-	caught() {
-		raftctl put again "$RANDOM"
-		cli n1 SNAPSHOT		# which does not wait for it
-		for _ in {1..50}; do
-			read -r child <"/proc/${node_pid[1]}/task/${node_pid[1]}/children"
-			kill -STOP "$child" || continue
-			stat -L -c %h "/proc/$child/fd"/* | grep -qx 0 && return
-			kill -CONT "$child"
-		done 2>/dev/null
-		return 1
-	}
 	wait_until 30 caught
 	taken=$(count snapshot_taken "${node_err[1]}")
 	for _ in 1 2 3; do cli n1 INCR a; done

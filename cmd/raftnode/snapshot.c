@@ -74,6 +74,7 @@ static struct {
 	struct slot *slot;	/* NULL: free */
 	uint64_t applied;
 } waiting[WAITING_MAX];
+static uint64_t asked;		/* the same for the last request, waiting or not */
 
 /* --- the child ----------------------------------------------------------- */
 
@@ -290,15 +291,13 @@ answer_waiting(struct node *n, uint64_t applied)
 {
 	size_t i;
 
+	if (asked > applied)
+		node_snapshot_now(n);
 	for (i = 0; i < WAITING_MAX; i++) {
 		struct slot *s = waiting[i].slot;
 
-		if (s == NULL)
+		if (s == NULL || waiting[i].applied > applied)
 			continue;
-		if (waiting[i].applied > applied) {
-			node_snapshot_now(n);
-			continue;
-		}
 		waiting[i].slot = NULL;
 		slot_reply(s, "+OK\r\n", 5);
 	}
@@ -314,6 +313,7 @@ state_ask(struct node *n, struct slot *s, bool wait)
 		slot_error(s, "ERR " NO_SNAPSHOTS);
 		return;
 	}
+	asked = applied;
 	if (!wait)
 		node_snapshot_now(n);
 	if (!wait || (applied == n->snapshot_index &&
