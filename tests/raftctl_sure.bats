@@ -133,7 +133,7 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	node_start 2
 	node_start 3 --links	# there are none: it only listens
 	wait_until 30 says '^n3: the leader does not hear it'
-	wait_until 30 says '2 answer: 0 more may fail'
+	wait_until 30 says '3 answer, 2 count: 0 more may fail'
 }
 
 @test "status: a voter that cannot get the data is none to rely on" {
@@ -145,7 +145,7 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	raftctl -q snapshot || :	# n3 is not there
 	DSUTILS_FAULT=tmpfile:1+:EOPNOTSUPP node_start 3
 	wait_until 30 says '^n3: it has to catch up first'
-	wait_until 30 says '2 answer: 0 more may fail'
+	wait_until 30 says '3 answer, 2 count: 0 more may fail'
 	# The same when only the leader hears it: this socket answers nobody.
 	rm raft/n3/client
 	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
@@ -700,12 +700,12 @@ under() { [ "$(ttl "$@")" -le 3599000 ]; }
 	raftctl -q snapshot || :	# n3 is not there
 	DSUTILS_FAULT=tmpfile:1+:EOPNOTSUPP node_start 3
 	wait_until 30 says '^n3: it has to catch up first, .* on a volume'
-	wait_until 30 says '2 answer: 0 more may fail'
+	wait_until 30 says '3 answer, 2 count: 0 more may fail'
 }
 
 @test "status: a cluster below its reserve is not said to decide nothing" {
 	cluster 1 --reserve 1000000G
-	wait_until 30 says 'too few have room on their disks'
+	wait_until 30 says '1 answer, 0 count: too few have room on their disks'
 	run -69 raftctl status
 	run -1 raftctl -W 30 del a
 }

@@ -412,7 +412,7 @@ remark(const struct view *v, size_t i, bool *fit)
 }
 
 struct votes {
-	unsigned int all, need, up, unasked, full;
+	unsigned int all, need, answer, up, unasked, full;
 };
 
 static struct votes
@@ -436,6 +436,7 @@ count(const struct view *v)
 			if (cluster_parse_id(one, &id) == 0 &&
 			    id == v->ids[i]) {
 				(void)remark(v, i, &fit);
+				n.answer += fit || v->info[i] != NULL;
 				n.up += fit;
 				n.unasked += v->info[i] == NULL &&
 				    v->why[i] == node_unasked;
@@ -487,8 +488,11 @@ quorum_words(const struct view *v, const struct votes *n)
 		printf(NOT_KNOWN, why);
 		return;
 	}
-	printf("%u voter%s, a majority is %u, %u answer: ", n->all,
-	    n->all == 1 ? "" : "s", n->need, n->up);
+	printf("%u voter%s, a majority is %u, %u answer", n->all,
+	    n->all == 1 ? "" : "s", n->need, n->answer);
+	if (n->up < n->answer)
+		printf(", %u count", n->up);
+	printf(": ");
 	if (n->up < n->need && n->up + n->full >= n->need)
 		printf("too few have room on their disks\n");
 	else if (n->up < n->need)
