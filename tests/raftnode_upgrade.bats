@@ -265,3 +265,34 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	begin 4 new
 	wait_until 30 grep -q joined "${node_err[4]}"
 }
+
+# n2 fetches a snapshot that was written at the second attempt, and takes its own
+# while it still skips the entries after the index.
+# bats test_tags=slow
+@test "upgrade: status names a released node that has applied entries twice" {
+	local obstacle
+	"$old/raftctl" -q init -n 1
+	node_options=()
+	spawn_ready "$old/raftnode" -C raft -i 1
+	raftctl -W 30 member add n2
+	stop "$spawned"
+	node_start 1
+	add_entries 60
+	for _ in 1 2 3; do head -c 1000000 /dev/zero | raftctl -W 30 put big; done
+	obstacle=raft/n1/data/log/state-$(info 1 applied)
+	mkdir "$obstacle"
+	run ! raftctl -i n1 snapshot
+	add_entries 150
+	rmdir "$obstacle"
+	wait_until 30 grep -q snapshot_taken "${node_err[1]}"
+	spawn_ready "$old/raftnode" -C raft -i 2 --snapshot-entries 100
+	wait_until 30 grep -q snapshot_taken "$spawn_err"
+	caught_up() { [ "$(info 2 applied)" = "$(info 1 applied)" ]; }
+	wait_until 30 caught_up
+	run -0 raftctl status
+	[[ $output != *'data differs'* ]]
+	stop "$spawned"
+	spawn_ready "$old/raftnode" -C raft -i 2
+	differs() { raftctl status | grep -q '^n2: its data differs'; }
+	wait_until 30 differs
+}

@@ -305,6 +305,18 @@ has_other_members(const struct view *v, size_t i)
 	    info_field(v->leader, "members", leaders, sizeof(leaders))) != 0;
 }
 
+/* A node of release 0.1 does not notice that itself. */
+static bool
+has_other_data(const struct view *v, size_t i)
+{
+	const char *info = v->info[i]->str;
+	char room[64];
+
+	return number(info, "applied") == number(v->leader, "applied") &&
+	    !info_is(info, "digest", info_field(v->leader, "digest", room,
+	    sizeof(room)));
+}
+
 /* A node that was asked before the leader may only seem to differ. */
 static void
 look_at_laggards(struct ctl *c, struct view *v)
@@ -365,6 +377,9 @@ useless(const struct view *v, size_t i)
 	if (last >= number(v->leader, "commit") && has_other_members(v, i))
 		return "its list of members differs; if that lasts, see "
 		    "raftnode(8), Upgrades";
+	if (has_other_data(v, i))
+		return "its data differs from the leader's; see raftnode(8), "
+		    "Upgrades and CAVEATS";
 	return NULL;
 }
 
