@@ -29,6 +29,7 @@ load cap-demo
 	done
 	assert_eq "$status" 1
 	assert_match "$output" '--amnesia: replicas forgot'
+	assert_match "$output" ', during [0-9.]+m?s, moved [0-9.]+m?s,'
 	assert_match "$output" 'meet: key s[123]: (stale read|new/old inversion)'
 	# What the moved partition refused was not refused after healing.
 	assert_match "$output" $'\nmoved  majority strong +[0-9]+ +[0-9]+ +[0-9]'
@@ -39,6 +40,17 @@ load cap-demo
 	cap-demo -J -s 18 -W 2s -c strong --amnesia --history h >out ||
 	    [ $? -le 2 ]
 	assert_eq "$(json type=writes undone <out)" 0
+	figures h out
+}
+
+# bats test_tags=slow
+@test "cap-demo run --amnesia: what the move interrupts has not stopped before" {
+	local moved
+	cap-demo -J -s 2 -W 2s -c strong --amnesia --delay 50ms --history h \
+	    >out || [ $? -le 2 ]
+	moved=$(json type=run moved_ms <out)
+	awk -F '\t' -v moved="$moved" '$6 == "majority" && $7 == "during" &&
+	    $3 * 1000 > moved { print; exit 1 }' h.operations
 	figures h out
 }
 

@@ -35,6 +35,7 @@ for my $o (grep { $_->{read} } @ops) {
 my @print = map { decode_json($_) } <STDIN>;
 my ($run) = grep { $_->{type} eq "run" } @print;
 my $heal = $run ? $run->{heal_ms} / 1000 : 9e9;
+my $until = $run && $run->{moved_ms} ? $run->{moved_ms} / 1000 : $heal;
 
 # An answer that waited for healing is none during the partition.
 my %usual;
@@ -45,12 +46,12 @@ for my $o (grep { $run && $_->{ok} } @ops) {
 }
 # Each answer during the partition excuses three that had waited no longer.
 my @during = grep { $run && $_->{ok} && $_->{phase} eq "during" } @ops;
-for my $o (reverse grep { $_->{end} > $heal } @during) {
-	my $waited = $heal - $o->{start};
+for my $o (reverse grep { $_->{end} > $until } @during) {
+	my $waited = $until - $o->{start};
 	next if $waited <= $usual{"$o->{level} $o->{f}"};
 	my @same = grep { "@$_{qw(node level f)}" eq "@$o{qw(node level f)}" }
 	    @during;
-	my $slower = grep { $_->{end} <= $heal &&
+	my $slower = grep { $_->{end} <= $until &&
 	    $_->{end} - $_->{start} >= $waited } @same;
 	$o->{3 * $slower > grep({ $_->{excused} } @same) ? "excused" : "late"} = 1;
 }

@@ -64,16 +64,16 @@ mark_late(struct run *r, unsigned int node, unsigned int level, bool put,
 		const struct rec *c = &r->recs[i];
 
 		if (is_kind(c, level, put) && c->node == node &&
-		    c->phase == DURING && c->end <= r->heal_ns)
+		    c->phase == DURING && c->end <= during_end(r))
 			took[cnt++] = c->end - c->start;
 	}
 	judge_sort(took, cnt);
 	for (size_t i = r->recs_cnt; i-- > 0;) {
 		struct rec *c = &r->recs[i];
-		int64_t waited = r->heal_ns - c->start;
+		int64_t waited = during_end(r) - c->start;
 
 		if (!is_kind(c, level, put) || c->node != node ||
-		    c->phase != DURING || c->end <= r->heal_ns ||
+		    c->phase != DURING || c->end <= during_end(r) ||
 		    waited <= usual)
 			continue;
 		c->late = excused / EXCUSES >= cnt ||
@@ -128,8 +128,8 @@ count_rec(const struct run *r, const struct rec *c, struct tally *t)
 			count(&n->before, ok);
 		} else if (c->phase == DURING) {
 			outage_count(n->during,
-			    part_left(c, r->cut_ns, r->heal_ns), ok);
-			if (!ok || c->end <= r->heal_ns)
+			    part_left(c, r->cut_ns, during_end(r)), ok);
+			if (!ok || c->end <= during_end(r))
 				count(&t->sure[kinds[i]], ok);
 		} else if (c->phase == AFTER) {
 			outage_count(n->after,

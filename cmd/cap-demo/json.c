@@ -18,6 +18,8 @@ print_run(const struct run *r)
 	json_count(o, "seed", r->o->seed);
 	json_decimal(o, "rate", r->o->rate);
 	json_ms(o, "cut_ms", r->cut_ns);
+	if (r->erased)
+		json_ms(o, "moved_ms", r->moved_ns);
 	json_ms(o, "heal_ms", r->heal_ns);
 	json_ms(o, "end_ms", r->end_ns);
 	json_ms(o, "timeout_ms", r->o->timeout_ns);

@@ -66,6 +66,11 @@ forget(struct run *r)
 		return;
 	net_tell(&r->net, NULL, "partition %s mode drop", names);
 	r->moved_ns = run_now(r);
+	/* If these fail, the first partition is not the reason. */
+	for (size_t i = 0; i < r->recs_cnt; i++)
+		if (!r->recs[i].done && r->recs[i].phase == DURING &&
+		    r->net.side[r->recs[i].node] == MAJORITY)
+			r->recs[i].phase = MOVED;
 	load_until(r, r->moved_ns + (r->end_ns - r->heal_ns) / 2, MOVED);
 }
 

@@ -144,6 +144,13 @@ is_probe(const struct run *r)
 	return r->o->nodes_cnt > 0;
 }
 
+/* When the phase DURING ended. */
+static inline int64_t
+during_end(const struct run *r)
+{
+	return r->erased ? r->moved_ns : r->heal_ns;
+}
+
 /* --- net.c: processes and the net ------------------------------------ */
 
 void	net_start(struct net *n, const struct options *o);

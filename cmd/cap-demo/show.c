@@ -117,7 +117,7 @@ static void
 show_head(const struct run *r)
 {
 	const struct options *o = r->o;
-	char a[24], b[24], c[24], d[24];
+	char a[24], b[24];
 
 	printf("cap-demo: %u %s, partition %s (%s), seed %" PRIu64 "\n",
 	    r->net.cnt, is_probe(r) ? "nodes" : o->siblings ?
@@ -125,11 +125,12 @@ show_head(const struct run *r)
 	    r->healed_ns == -1 ? "not made" : r->net.groups, o->seed);
 	if (is_probe(r))
 		show_commands(stdout, o);
-	printf("%g operations/s; before %s, during %s, after %s; timeout %s"
-	    "\n\n", o->rate, whole_ms(r->cut_ns, a),
-	    whole_ms(r->heal_ns - r->cut_ns, b),
-	    whole_ms(r->end_ns - r->heal_ns, c),
-	    num_format_duration(o->timeout_ns, d, sizeof(d)));
+	printf("%g operations/s; before %s, during %s, ", o->rate,
+	    whole_ms(r->cut_ns, a), whole_ms(during_end(r) - r->cut_ns, b));
+	if (r->erased)
+		printf("moved %s,\n  ", whole_ms(r->heal_ns - r->moved_ns, a));
+	printf("after %s; timeout %s\n\n", whole_ms(r->end_ns - r->heal_ns, a),
+	    num_format_duration(o->timeout_ns, b, sizeof(b)));
 }
 
 void
@@ -142,7 +143,7 @@ show_missed(FILE *f, const struct run *r, const struct results *res)
 			late += res->cells[DURING][s][l].late;
 	if (late > 0)
 		fprintf(f, "%u of the unknown operations were answered, but "
-		    "only after healing\n", late);
+		    "only after %s\n", late, r->erased ? "the move" : "healing");
 	if (r->skipped > 0)
 		fprintf(f, "%zu more operations could not be started in time; "
 		    "try a lower rate (-r)\n", r->skipped);
