@@ -76,6 +76,7 @@ load cap-demo
 	done
 	assert_eq "$status" 1
 	assert_match "$output" '--weak-writer: a key is as strong as its weakest writer: key s'
+	assert_match "$output" 'missed only eventual writes are not counted'
 	assert_match "$output" $'\nstrong: behaved CP in this run\n'
 }
 

@@ -214,8 +214,8 @@ plot_stale(FILE *f, const struct run *r)
 	}
 	plot_end(&p, f, "Staleness: each mark is a read, and how long before "
 	    "it the oldest write was acknowledged that it missed. At 0 a read "
-	    "was fresh. Of reads at the same moment, the freshest and the stalest "
-	    "are shown.");
+	    "was fresh; for a strong read only strong writes count. Of reads at "
+	    "the same moment, the freshest and the stalest are shown.");
 	free(age);
 	free(behind);
 }

@@ -171,7 +171,7 @@ show_cells(const struct results *res)
 }
 
 static void
-show_stale(const struct results *res)
+show_stale(const struct run *r, const struct results *res)
 {
 	for (int l = 0; l < LEVELS; l++) {
 		struct cell all = { 0 };
@@ -195,6 +195,9 @@ show_stale(const struct results *res)
 		if (all.stale > 0)
 			printf(", the oldest %s and %u versions behind",
 			    show_ms(all.stale_max_ns, buf), all.stale_max_k);
+		if (l == REGWIRE_STRONG && r->o->weak_writer)
+			fputs("\n  reads that missed only eventual writes are "
+			    "not counted", stdout);
 		putchar('\n');
 	}
 }
@@ -412,7 +415,7 @@ show_text(const struct run *r, const struct results *res)
 	show_head(r);
 	show_cells(res);
 	show_missed(stdout, r, res);
-	show_stale(res);
+	show_stale(r, res);
 	show_refusals(res);
 	show_fates(r, res);
 	if (!is_probe(r)) {
