@@ -134,6 +134,15 @@ keep_scripts() {
 	    { last = $1 }' available.plot
 }
 
+@test "cap-demo pacelc --report: delays in order, and intervals by both ends" {
+	keep_scripts
+	cap-demo pacelc -q -s 1 -W 200ms --delays 20ms,0,10ms --report r.html ||
+	    [ $? -eq 2 ]
+	assert_eq "$(awk '/^[0-9]+[.]/ { printf "%d ", $1 }' stale.plot)" '0 10 20 '
+	assert_match "$(cat r.html)" $'\nms +0-1 +1-2 +2-5 .* 50-100\n'
+	run -1 grep 'at most' r.html
+}
+
 # Does what was measured fit, and say what it shows?  fits plots page-is-light
 fits() {
 	perl -MJSON::PP -e '

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "fields.h"
@@ -23,6 +24,15 @@ static double
 share(unsigned int part, unsigned int all)
 {
 	return all == 0 ? (double)NAN : 100.0 * part / all;
+}
+
+/* Each read counts in one step only: "5-10". */
+static const char *
+step_name(int step, char buf[24])
+{
+	(void)snprintf(buf, 24, "%d-%d", step == 0 ? 0 :
+	    (int)pacelc_steps[step - 1], (int)pacelc_steps[step]);
+	return buf;
 }
 
 static bool
@@ -133,9 +143,9 @@ show_pbs(FILE *f, const struct options *o, const struct sweep *s)
 
 	fputs("\neventual reads that return the last write, % by time since "
 	    "its answer\n", f);
-	fprintf(f, "%-20s", "up to");
+	fprintf(f, "%-20s", "ms");
 	for (int k = 0; k < PBS_STEPS; k++)
-		fprintf(f, " %5jdms", (intmax_t)pacelc_steps[k]);
+		fprintf(f, " %7s", step_name(k, buf));
 	putc('\n', f);
 	for (size_t d = 0; d < o->delays_cnt; d++) {
 		fprintf(f, "delay %-14s", num_format_duration(o->delays_ns[d],
@@ -248,24 +258,34 @@ plot_latency(FILE *f, const struct options *o, const struct sweep *s)
 	    "measured; lines: fitted.");
 }
 
+static int
+by_delay(const void *a, const void *b)
+{
+	const double *x = a, *y = b;
+
+	return x[0] < y[0] ? -1 : x[0] > y[0];
+}
+
 static void
 plot_stale(FILE *f, const struct options *o, const struct sweep *s)
 {
 	static const int rows[LEVELS] = { WRITE_STRONG, WRITE_EVENTUAL };
 	struct plot p = { 0 };
-	double most = 1;
+	double most = 1, points[DELAYS_MAX][1 + LEVELS];
 
-	for (size_t d = 0; d < o->delays_cnt; d++)
-		for (int l = 0; l < LEVELS; l++)
-			most = fmax(most, share(s->stale[d][l],
-			    s->reads[d][l]));
+	for (size_t d = 0; d < o->delays_cnt; d++) {
+		points[d][0] = (double)o->delays_ns[d] / 1e6;
+		for (int l = 0; l < LEVELS; l++) {
+			points[d][1 + l] = share(s->stale[d][l], s->reads[d][l]);
+			most = fmax(most, points[d][1 + l]);
+		}
+	}
+	qsort(points, o->delays_cnt, sizeof(*points), by_delay);
 	plot_begin(&p, "stale", "one-way delay, ms", "stale reads, %");
 	plot_put(&p, "set yrange [0:%.1f]\n$d << EOD\n", 1.05 * most);
 	for (size_t d = 0; d < o->delays_cnt; d++)
-		plot_put(&p, "%.3f %.2f %.2f\n",
-		    (double)o->delays_ns[d] / 1e6,
-		    share(s->stale[d][0], s->reads[d][0]),
-		    share(s->stale[d][1], s->reads[d][1]));
+		plot_put(&p, "%.3f %.2f %.2f\n", points[d][0], points[d][1],
+		    points[d][2]);
 	plot_put(&p, "\n0 -1 -1\nEOD\n");	/* never empty, never seen */
 	for (int l = 0; l < LEVELS; l++)
 		plot_series(&p, PLOT_LINKED, lines[rows[l]].colour,
@@ -280,7 +300,7 @@ plot_pbs(FILE *f, const struct options *o, const struct sweep *s)
 	struct plot p = { 0 };
 	char delay[24], colour[8];
 
-	plot_begin(&p, "pbs", "ms since the write was acknowledged, at most",
+	plot_begin(&p, "pbs", "ms since the write was acknowledged",
 	    "fresh reads, %");
 	plot_put(&p, "set logscale x\nset xrange [0.8:125]\n"
 	    "set yrange [-4:106]\nset xtics (1,2,5,10,20,50,100)\n");
@@ -301,7 +321,8 @@ plot_pbs(FILE *f, const struct options *o, const struct sweep *s)
 	}
 	plot_end(&p, f, "How long eventual reads stay stale: the share that "
 	    "returned the last write, by the time since its acknowledgement, "
-	    "with each one-way delay.");
+	    "with each one-way delay. A point stands for the reads between the "
+	    "previous mark of the axis and its own.");
 }
 
 void
