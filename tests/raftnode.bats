@@ -93,6 +93,20 @@ damage_log() {
 	raftctl -W 20 wait
 }
 
+@test "raftnode: one whose snapshot is damaged is not recovered from" {
+	cluster 2
+	raftctl -W 30 put a 1
+	raftctl -W 30 snapshot
+	wait_until 30 agreed
+	stop "${node_pid[@]}"
+	rm raft/n1/data/log/state-*
+	run -65 raftnode -C raft -i 1 --last
+	run -0 raftctl recover -y
+	assert_match "$output" 'n1.not readable'
+	node_start 2
+	assert_eq "$(raftctl -W 30 get a)" 1
+}
+
 # Killed between cutting its log and writing on, it would else seem to have lost
 # what it cut: where the log ends is on disk before.
 @test "raftnode: what is cut from a log is not taken for lost" {

@@ -435,7 +435,7 @@ node_raft_last(struct node *n)
 {
 	struct raft_snapshot *snapshot = NULL;
 	struct raft_entry *entries = NULL;
-	struct state_record r;
+	struct state_record r = { 0 };
 	raft_index start, last = 0;
 	raft_term term, last_term = 0;
 	raft_id voted_for;
@@ -447,6 +447,8 @@ node_raft_last(struct node *n)
 		must(n, node_io_load(&n->io, &term, &voted_for, &snapshot,
 		    &start, &entries, &cnt), "log");
 		if (snapshot != NULL) {
+			/* recover must not choose a node that cannot start. */
+			fsm_close(state_load(n, &snapshot->bufs[0], &r));
 			last = snapshot->index;
 			last_term = snapshot->term;
 		}
@@ -459,8 +461,7 @@ node_raft_last(struct node *n)
 		warnx("%s: the log is damaged, its last %" PRIu64 " entries "
 		    "are lost", n->log_dir, last_lost(last));
 	/* The term of that entry is not known; it is at least this one. */
-	if (snapshot != NULL && state_record(snapshot->bufs[0].base,
-	    snapshot->bufs[0].len, &r) == 0 && r.applied > last)
+	if (r.applied > last)
 		last = r.applied;
 	printf("%llu %llu\n", last_term, last);
 	if (n->o.verbose && join_pending())

@@ -476,6 +476,8 @@ int	state_snapshot(struct node *n, struct raft_buffer *bufs[],
 	    unsigned int *cnt);
 bool	state_put(unsigned int trailing, struct raft_io_snapshot_put *req,
 	    const struct raft_snapshot *s, raft_io_snapshot_put_cb cb);
+struct fsm	*state_load(const struct node *n, const struct raft_buffer *b,
+	    struct state_record *r);	/* or die */
 void	state_restore(struct node *n, const struct raft_buffer *b);
 
 /* --- receive.c: a peer's messages; takes the pipe, from raft_malloc() ---- */

@@ -384,20 +384,20 @@ on_result(uv_poll_t *h, int status, int events)
 	saving.req = NULL;
 }
 
-/* From libraft: at the start, or what fetch.c has made ready. */
-void
-state_restore(struct node *n, const struct raft_buffer *b)
+/* The state that a snapshot stands for: what fetch.c has made ready, or its file. */
+struct fsm *
+state_load(const struct node *n, const struct raft_buffer *b,
+    struct state_record *r)
 {
-	struct state_record r;
 	struct fsm *f;
 	int fd;
 
-	if (state_record(b->base, b->len, &r) == -1)
+	if (state_record(b->base, b->len, r) == -1)
 		node_die(EX_DATAERR, "a snapshot is not readable");
-	if ((f = fetch_take(r.index)) == NULL) {
-		fd = state_open(n, r.index);
+	if ((f = fetch_take(r->index)) == NULL) {
+		fd = state_open(n, r->index);
 		if (fd != -1)
-			f = state_read(fd, &r);
+			f = state_read(fd, r);
 		if (f == NULL && (errno == ENOENT || errno == EBADMSG))
 			node_die(EX_DATAERR, "the state of a snapshot is "
 			    "missing or damaged");
@@ -405,6 +405,16 @@ state_restore(struct node *n, const struct raft_buffer *b)
 			node_die(exit_status(errno), strerror(errno));
 		(void)close(fd);
 	}
+	return f;
+}
+
+/* From libraft: at the start, or after a fetch. */
+void
+state_restore(struct node *n, const struct raft_buffer *b)
+{
+	struct state_record r;
+	struct fsm *f = state_load(n, b, &r);
+
 	state_free(n, n->fsm);
 	n->fsm = f;
 	node_clock_set(n);
