@@ -267,13 +267,19 @@ vote_twice() {
 	wait_status 65 "${node_pid[2]}"
 }
 
-@test "raftnode: one that has forgotten its vote does not start" {
+@test "raftnode: one that has forgotten its vote starts only after recover" {
 	cluster 3
 	node_kill TERM 1
 	wait_status 0 "${node_pid[1]}"
 	rm raft/n1/data/log/metadata?
 	run -65 raftnode -C raft -i 1
 	assert_match "$stderr" 'forgotten how it voted'
+	# As the only voter it needs no votes, but a term that fits its log.
+	stop "${node_pid[2]}" "${node_pid[3]}"
+	rm -r raft/n2 raft/n3
+	raftctl recover -y --lost n2,n3
+	node_start 1
+	raftctl -W 20 put a 1
 }
 
 # It would go on writing to files that are gone when it ends.

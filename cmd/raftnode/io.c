@@ -117,20 +117,28 @@ io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 {
 	int rv = node_io_load(io, term, voted_for, snapshot, start, entries, cnt);
 	struct raft_configuration room;
-	raft_index last;
+	raft_term last_term = 0;
+	raft_index last = 0;
 
 	if (rv != 0)
 		return rv;
-	last = *cnt > 0 ? *start + *cnt - 1 : 0;
-	if (*snapshot != NULL && (*snapshot)->index > last)
+	if (*cnt > 0) {
+		last = *start + *cnt - 1;
+		last_term = (*entries)[*cnt - 1].term;
+	}
+	if (*snapshot != NULL && (*snapshot)->index > last) {
 		last = (*snapshot)->index;
+		last_term = (*snapshot)->term;
+	}
 	last_whole(node_of(io), last);
 	last_remembers(node_of(io), *term, *voted_for);
 	compare_loaded(*snapshot, *start, *entries, *cnt);
 	if (needs_term(node_of(io), node_io_members(*snapshot, *entries, *cnt,
-	    &room))) {
+	    &room)) || *term < last_term) {
+		/* recover accepts a node that has lost its term. */
+		*term = (*term < last_term ? last_term : *term) + 1;
 		*voted_for = 0;
-		rv = io_set_term(io, ++*term);
+		rv = io_set_term(io, *term);
 	}
 	raft_configuration_close(&room);
 	return rv;
