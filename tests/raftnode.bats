@@ -66,7 +66,7 @@ damage_log() {
 	    -o trace -P "$PWD/raft/n2/data/log/last" -e trace=pread64 \
 	    -e inject=pread64:error=EIO raftnode -C raft -i 2
 	run -65 raftnode -C raft -i 2
-	assert_match "$stderr" 'damaged, its last [1-9][0-9]* entries are lost'
+	assert_match "$stderr" 'damaged, [1-9][0-9]* entries are lost'
 	# By now libraft has made a whole log of what it found.
 	run -65 raftnode -C raft -i 2
 	assert_match "$stderr" 'must not come back'

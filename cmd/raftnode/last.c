@@ -163,7 +163,7 @@ last_whole(const struct node *n, uint64_t last)
 	if (lost == 0)
 		return;
 	if (n->cluster.state != CLUSTER_RECOVERING)
-		errx(EX_DATAERR, "%s: the log is damaged, its last %" PRIu64
+		errx(EX_DATAERR, "%s: the log is damaged, %" PRIu64
 		    " entries are lost: others may count on them, and this "
 		    "node must not come back as n%" PRIu64 "; bring in a new "
 		    "node with raftctl member add", n->log_dir, lost, n->o.id);

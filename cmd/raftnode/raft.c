@@ -458,8 +458,8 @@ node_raft_last(struct node *n)
 		}
 	}
 	if (last_lost(last) > 0)
-		warnx("%s: the log is damaged, its last %" PRIu64 " entries "
-		    "are lost", n->log_dir, last_lost(last));
+		warnx("%s: the log is damaged, %" PRIu64 " entries are "
+		    "lost", n->log_dir, last_lost(last));
 	/* The term of that entry is not known; it is at least this one. */
 	if (r.applied > last)
 		last = r.applied;
