@@ -134,7 +134,7 @@ first() {
 	assert_eq "${lines[0]}" 'No verdict on strong operations: no put succeeded before the partition.'
 	assert_match "$output" ', during 0s?, after 0s?;'
 	assert_match "$(cat r.html)" 'no put succeeded before the partition'
-	assert_match "$(cat r.html)" '</b> \(not made\)'
+	assert_match "$(cat r.html)" '</b> \(not made\), seed [0-9]+[.]'
 	run -1 grep -E 'the same|>partition<' r.html
 	run -2 "${probe[@]}" --put "$yes" --get 'sh -c "exit 3" {key}'
 	assert_match "$output" '^No verdict on strong operations: no get succeeded'

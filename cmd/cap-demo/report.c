@@ -212,10 +212,12 @@ report_write(const struct run *r, const struct results *res)
 	put_escaped(f, r->o->shape);
 	fputs("</b> (", f);
 	put_escaped(f, r->healed_ns == -1 ? "not made" : r->net.groups);
-	fprintf(f, ") from %.1f s to %.1f s of %.1f s, %g operations a second,"
-	    " seed %" PRIu64 ".</p>\n", (double)r->cut_ns / 1e9,
-	    (double)r->heal_ns / 1e9, (double)r->end_ns / 1e9, r->o->rate,
-	    r->o->seed);
+	putc(')', f);
+	if (r->healed_ns != -1)
+		fprintf(f, " from %.1f s to %.1f s of %.1f s, %g operations a "
+		    "second", (double)r->cut_ns / 1e9, (double)r->heal_ns / 1e9,
+		    (double)r->end_ns / 1e9, r->o->rate);
+	fprintf(f, ", seed %" PRIu64 ".</p>\n", r->o->seed);
 	if (r->erased)
 		fprintf(f, "<p>At %.1f s the partition moved and cut off other "
 		    "replicas. Plots and tables keep the names of the first "
