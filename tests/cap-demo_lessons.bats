@@ -21,6 +21,21 @@ load cap-demo
 	figures h out
 }
 
+@test "cap-demo run --siblings: a newer sibling keeps no session guarantee" {
+	local heal crossed
+	cap-demo -J -s 6 -W 1s -c eventual --siblings --history h >out ||
+	    [ $? -le 2 ]
+	heal=$(json type=run heal_ms <out)
+	# Writes that cannot have met their client's write on the other side.
+	crossed=$(awk -F '\t' -v heal="$heal" '$7 == "during" && $9 == "write" &&
+	    $10 ~ /^e/ && $12 == "ok" && $3 * 1000 < heal - 100 {
+		n += all[$4, $10]++ > here[$4, $10, $6]++
+	    } END { print n + 0 }' h.operations)
+	[ "$(json type=sessions clients=roaming monotonic_writes <out)" \
+	    -ge "$crossed" ]
+	figures h out
+}
+
 @test "cap-demo run --amnesia: replicas that forget break strong reads" {
 	local seed
 	for seed in {18..25}; do

@@ -199,6 +199,12 @@ sub modified {
 	same("$key lost", $j->{lost}, $acked > $present ? $acked - $present : 0);
 }
 
+# Does the first operation include a write that the second does not?
+sub includes_more {
+	my ($x, $y) = map { [split /,/, $_->{context}] } @_;
+	return grep { $x->[$_] > $y->[$_] } 0 .. $#$x;
+}
+
 sub sessions {
 	my $j = shift;
 	my $roaming = $j->{clients} eq "roaming";
@@ -208,8 +214,9 @@ sub sessions {
 	for my $o (grep { ($_->{client} =~ /\*/) == $roaming } @o) {
 		my ($client) = $o->{client} =~ /(\d+)/;
 		my @past = grep { $_->{id} < $o->{id} &&
-		    $_->{key} eq $o->{key} && newer($_, $o) &&
-		    $_->{client} =~ /^$client\b/ } @o;
+		    $_->{key} eq $o->{key} && $_->{client} =~ /^$client\b/ &&
+		    (newer($_, $o) || $run->{reconcile} eq "siblings" &&
+		    includes_more($_, $o)) } @o;
 		my $w = grep { $_->{f} eq "write" } @past;
 		my $r = grep { $_->{f} eq "read" } @past;
 		$o->{f} eq "write" ? $mw : $ryw += $w > 0;

@@ -317,6 +317,11 @@ take_result(struct run *r, const struct regwire_msg *m)
 	end_rec(r, c, m->outcome, m->reason);
 	c->rounds = m->rounds;
 	c->stamp = m->stamp;
+	if (c->level == REGWIRE_EVENTUAL && c->outcome == ABD_OK) {
+		for (unsigned int i = 1; i <= r->net.cnt; i++)
+			c->context[i] = (uint32_t)m->entry.context[i];
+		c->context[c->node] += c->put;	/* the write itself */
+	}
 	if (!c->put && c->outcome == ABD_OK) {
 		c->siblings = (uint8_t)m->entry.cnt;
 		c->value = value_read(r, c, &m->entry);

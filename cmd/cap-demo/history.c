@@ -130,7 +130,8 @@ history_operations(const struct run *r)
 	FILE *f = open_history(r, ".operations", &path);
 
 	fputs("due\tstart\tend\tclient\tnode\tside\tphase\tlevel\tf\tkey\t"
-	    "value\toutcome\trounds\tsiblings\toverwritten\tstamp\n", f);
+	    "value\toutcome\trounds\tsiblings\toverwritten\tstamp\tcontext\n",
+	    f);
 	for (size_t i = 0; i < r->recs_cnt; i++) {
 		const struct rec *c = &r->recs[i];
 
@@ -146,10 +147,13 @@ history_operations(const struct run *r)
 		    level_names[c->level], c->put ? "write" : "read",
 		    r->keys[c->key].name);
 		put_value(f, r, c);
-		fprintf(f, "\t%s\t%u\t%u\t%s\t%" PRIu64 ".%u.%" PRIu64 "\n",
+		fprintf(f, "\t%s\t%u\t%u\t%s\t%" PRIu64 ".%u.%" PRIu64,
 		    c->done ? outcomes[c->outcome] : "unknown", c->rounds,
 		    c->siblings, c->replaced ? "yes" : "no", c->stamp.hlc,
 		    c->stamp.node, c->stamp.seq);
+		for (unsigned int n = 1; n <= r->net.cnt; n++)
+			fprintf(f, "%c%u", n == 1 ? '\t' : ',', c->context[n]);
+		putc('\n', f);
 	}
 	history_close(f, path);
 	free(path);

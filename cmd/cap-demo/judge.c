@@ -237,23 +237,39 @@ fill_rmw(const struct run *r, struct results *res)
 
 /* --- sessions ------------------------------------------------------------ */
 
-struct memory {				/* of a session, for one key */
-	struct stamp read, written;
+struct past {				/* of reads, or of writes */
+	struct stamp newest;
+	uint32_t context[DVV_NODES_MAX + 1];
 };
 
-/* RYW, MR: a read older than the session's own past; MW, WFR: a write. */
+struct memory {				/* of a session, for one key */
+	struct past read, written;
+};
+
+/* A newer stamp replaces a concurrent write only if the last writer wins. */
+static bool
+misses(const struct run *r, const struct rec *c, const struct past *p)
+{
+	for (unsigned int i = 1; r->o->siblings && i <= r->net.cnt; i++)
+		if (c->context[i] < p->context[i])
+			return true;
+	return stamp_cmp(&c->stamp, &p->newest) < 0;
+}
+
+/* RYW, MR: a read misses the session's own past; MW, WFR: a write does. */
 static void
-one_session_op(const struct rec *c, struct memory *m,
+one_session_op(const struct run *r, const struct rec *c, struct memory *m,
     unsigned int session[GUARANTEES][2])
 {
-	session[c->put ? 2 : 0][c->roaming] +=
-	    stamp_cmp(&c->stamp, &m->written) < 0;
-	session[c->put ? 3 : 1][c->roaming] +=
-	    stamp_cmp(&c->stamp, &m->read) < 0;
-	if (c->put && stamp_cmp(&c->stamp, &m->written) > 0)
-		m->written = c->stamp;
-	if (!c->put && stamp_cmp(&c->stamp, &m->read) > 0)
-		m->read = c->stamp;
+	struct past *p = c->put ? &m->written : &m->read;
+
+	session[c->put ? 2 : 0][c->roaming] += misses(r, c, &m->written);
+	session[c->put ? 3 : 1][c->roaming] += misses(r, c, &m->read);
+	if (stamp_cmp(&c->stamp, &p->newest) > 0)
+		p->newest = c->stamp;
+	for (unsigned int i = 1; i <= r->net.cnt; i++)
+		if (c->context[i] > p->context[i])
+			p->context[i] = c->context[i];
 }
 
 static void
@@ -269,8 +285,8 @@ fill_sessions(const struct run *r, struct results *res)
 
 		if (judge_answered(c) && c->phase != FINAL &&
 		    r->keys[c->key].class == EVENTUAL_KEYS)
-			one_session_op(c, &m[c->session * KEYS_MAX + c->key],
-			    res->session);
+			one_session_op(r, c,
+			    &m[c->session * KEYS_MAX + c->key], res->session);
 	}
 	free(m);
 }

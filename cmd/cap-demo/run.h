@@ -42,6 +42,8 @@ struct key {
 struct rec {
 	int64_t due, start, end;	/* end is NEVER while open */
 	struct stamp stamp;		/* of what was written or read */
+	/* Eventual: how many writes of each replica it includes; see dvv.h. */
+	uint32_t context[DVV_NODES_MAX + 1];
 	uint32_t value;			/* 0 nil, else of record value - 1 */
 	uint32_t session, process;
 	uint8_t key, node, phase, level, outcome, rounds, reason, siblings;
