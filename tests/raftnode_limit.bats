@@ -223,6 +223,33 @@ gets_snapshot_only() {
 	grep -q 'from an older copy' "${node_err[2]}"
 }
 
+# The leader has read them from its disk, and sends 128 of them at once.
+# bats test_tags=slow
+@test "raftnode: entries on their way to a slow node outlive a snapshot" {
+	local i
+	export PARTSIM_NET=$RAFT_DIR
+	spawn_ready partsim up -b 64k -n 3
+	cluster 3 --links --snapshot-entries 300
+	wait_until 30 agreed
+	node_kill KILL 3
+	wait_until 30 raftctl -q transfer 1
+	cli n1 -r 180 SET big "$(printf %15000s x)" >/dev/null
+	stop "${node_pid[1]}" "${node_pid[2]}"
+	for i in 1 2; do
+		partsim -q rate "n$i" n3 100kbit
+		partsim -q rate n3 "n$i" 100kbit
+		node_start "$i"
+	done
+	raftctl -W 30 wait
+	node_start 3
+	follows() { [ -n "$(info 3 leader)" ]; }
+	wait_until 30 follows
+	add_entries 400
+	for i in 1 2; do raftctl -W 30 -i "$i" snapshot; done
+	partsim -q clear
+	wait_until 30 agreed
+}
+
 @test "raftnode: a node far behind hears its leader while it gets the state" {
 	local i late log offered
 	cluster_links 3

@@ -110,6 +110,29 @@ needs_term(const struct node *n, const struct raft_configuration *conf)
 	return false;
 }
 
+/*
+ * The entries of a segment share one block of memory.  libraft frees it when the
+ * last of them leaves the log, even while others are being sent, and again after
+ * that.  So each entry gets a block of its own, as new entries do.
+ */
+static void
+separate(struct raft_entry *entries, size_t cnt)
+{
+	for (size_t i = 0; i < cnt; i++) {
+		struct raft_entry *e = &entries[i];
+		void *own = raft_malloc(e->buf.len > 0 ? e->buf.len : 1);
+
+		if (own == NULL)
+			node_die(EX_OSERR, "out of memory");
+		if (e->buf.len > 0)
+			memcpy(own, e->buf.base, e->buf.len);
+		if (i + 1 == cnt || e[1].batch != e->batch)
+			raft_free(e->batch);
+		e->buf.base = own;
+		e->batch = NULL;
+	}
+}
+
 static int
 io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     struct raft_snapshot **snapshot, raft_index *start,
@@ -132,6 +155,7 @@ io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 	}
 	last_whole(node_of(io), last);
 	last_remembers(node_of(io), *term, *voted_for);
+	separate(*entries, *cnt);
 	compare_loaded(*snapshot, *start, *entries, *cnt);
 	if (needs_term(node_of(io), node_io_members(*snapshot, *entries, *cnt,
 	    &room)) || *term < last_term) {
