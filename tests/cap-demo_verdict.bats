@@ -353,3 +353,10 @@ setup() {
 	    [ $op = put ] || files=$key.kept' -C d -W 0 --fail-status 3
 	assert_match "$output" '^[^.]*[.] [0-9]+ refused writes were read: a status'
 }
+
+@test "cap-demo probe: v01 is not the value v1, 1" {
+	spawn_ready partsim -C d up -n 2
+	run -1 probe_files strong '[ $op = put ] || mkdir $key.$node ||
+	    exec sed -n "\$s/v/v0/p" $key' -C d -W 0
+	assert_match "$output" '^[^.]* were not always right.* such as "v0[1-9]'
+}

@@ -78,11 +78,11 @@ load_value(const struct run *r, const unsigned char *text)
 	unsigned long v;
 	char *end;
 
-	if (text[0] != 'v')
+	/* strtoul(3) would also take blanks, a sign and leading zeros. */
+	if (text[0] != 'v' || text[1] < '1' || text[1] > '9')
 		return NO_VALUE;
 	v = strtoul((const char *)text + 1, &end, 10);
-	return *end != '\0' || v == 0 || v > r->recs_cnt ? NO_VALUE :
-	    (uint32_t)v;
+	return *end != '\0' || v > r->recs_cnt ? NO_VALUE : (uint32_t)v;
 }
 
 /* --- the schedule -------------------------------------------------------- */
