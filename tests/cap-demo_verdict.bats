@@ -360,3 +360,12 @@ setup() {
 	    exec sed -n "\$s/v/v0/p" $key' -C d -W 0
 	assert_match "$output" '^[^.]* were not always right.* such as "v0[1-9]'
 }
+
+@test "cap-demo probe: an earlier partition ends before the first operation" {
+	spawn_ready partsim -C d up -n 2
+	local -x PARTSIM_NET=$PWD/d
+	partsim -q partition n1
+	run -2 probe_files strong '[ $op = get ] || ! is_cut || exit 1' -W 0 \
+	    --timeout 5s
+	[ ! -e was-cut ]
+}

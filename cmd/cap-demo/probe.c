@@ -270,6 +270,8 @@ probe_main(struct options *o, char *operands[])
 	net_look(&r.net, true);
 	net_check_names(&r.net);
 	cut = choose_partition(&r);
+	/* The time before the partition must be a time without one. */
+	net_heal(&r.net);
 	commands_begin(&r);
 	if (works(&r)) {
 		experiment_run(&r, cut, NULL);
