@@ -369,3 +369,9 @@ setup() {
 	    --timeout 5s
 	[ ! -e was-cut ]
 }
+
+@test "cap-demo probe: a node that took no put before the partition is named" {
+	spawn_ready partsim -C d up -n 2
+	run -2 probe_files strong '[ $op$node != putn1 ] || exit 1' -C d -W 0
+	assert_match "$output" '[.] No put succeeded before the partition at n1[.]'
+}

@@ -305,9 +305,9 @@ judge_sentence(const struct run *r, const struct results *res, int level)
 	    "nothing" : "this is a bug") == -1)
 		err(EX_OSERR, NULL);
 	if (is_probe(r) && a->no_puts != 0 && a->base_puts > 0) {
-		add(&b, " Puts at ");
+		add(&b, " No put succeeded before the partition at ");
 		add_nodes(&b, r, a->no_puts);
-		add(&b, " failed before the partition, too.");
+		add(&b, ".");
 	}
 	if (r->differ[level] && judge_diverged(r, res))
 		add(&b, " After the partition the nodes stayed different.");
