@@ -57,6 +57,10 @@ load cap-demo
 	run -64 "${probe[@]}" --get 'x {key}' --put 'y {key} {value}' \
 	    --eventual-put 'y {key} {value}'
 	assert_match "$stderr" '--eventual-put needs --eventual-get'
+	run -64 "${probe[@]}" --eventual-get 'x {key}'
+	assert_match "$stderr" 'needs --eventual-put, or both --get and --put$'
+	run -64 "${probe[@]}" --eventual-get 'x {key}' --put 'y {key} {value}'
+	assert_match "$stderr" 'or both --eventual-get and --eventual-put$'
 	# What cannot be written is said before there is something to write.
 	run -73 cap-demo --history /nonexistent/h
 	assert_eq "$output" ''

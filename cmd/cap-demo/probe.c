@@ -222,10 +222,11 @@ set_defaults(struct options *o)
 		    "--node name=addr");
 	if ((o->get == NULL) != (o->put == NULL) ||
 	    (o->get == NULL && o->eventual_get == NULL))
-		errx(EX_USAGE, "probe needs both --get and --put, or "
-		    "--eventual-get");
+		errx(EX_USAGE, "probe needs both --get and --put, or both "
+		    "--eventual-get and --eventual-put");
 	if (o->get == NULL && o->eventual_put == NULL)
-		errx(EX_USAGE, "--eventual-get needs --put or --eventual-put");
+		errx(EX_USAGE, "--eventual-get needs --eventual-put, or both "
+		    "--get and --put");
 	if (o->eventual_get == NULL && o->eventual_put != NULL)
 		errx(EX_USAGE, "--eventual-put needs --eventual-get: what is "
 		    "never read shows nothing");
