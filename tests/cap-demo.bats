@@ -269,3 +269,9 @@ load cap-demo
 	violated() { run cap-demo -W 4s --amnesia; [ "$status" -eq 1 ]; }
 	violated || violated || violated
 }
+
+@test "cap-demo run: a long heading is wrapped, and the seed stays in one piece" {
+	run cap-demo -n 5 -W 400ms -s 123456789
+	assert_match "$output" $'\n  seed 123456789\n'
+	no_line_longer_than_80 "$output"
+}

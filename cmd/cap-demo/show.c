@@ -113,16 +113,32 @@ whole_ms(int64_t ns, char buf[24])
 	return num_format_duration(ns / NUM_NS_PER_MS * NUM_NS_PER_MS, buf, 24);
 }
 
+/* A clause moves to the next line as a whole.  Returns the new column. */
+static int
+put_clause(int column, const char *clause)
+{
+	if ((size_t)column + 1 + strlen(clause) <= WIDTH)
+		return column + printf(" %s", clause);
+	putchar('\n');
+	return printf("  %s", clause);
+}
+
 static void
 show_head(const struct run *r)
 {
 	const struct options *o = r->o;
-	char a[24], b[24];
+	char a[24], b[24], seed[32], *cut;
+	int column;
 
-	printf("cap-demo: %u %s, partition %s (%s), seed %" PRIu64 "\n",
-	    r->net.cnt, is_probe(r) ? "nodes" : o->siblings ?
-	    "replicas, siblings" : "replicas, last writer wins", o->shape,
-	    r->healed_ns == -1 ? "not made" : r->net.groups, o->seed);
+	if (asprintf(&cut, "partition %s (%s),", o->shape,
+	    r->healed_ns == -1 ? "not made" : r->net.groups) == -1)
+		err(EX_OSERR, NULL);
+	(void)snprintf(seed, sizeof(seed), "seed %" PRIu64, o->seed);
+	column = printf("cap-demo: %u %s,", r->net.cnt, is_probe(r) ? "nodes" :
+	    o->siblings ? "replicas, siblings" : "replicas, last writer wins");
+	(void)put_clause(put_clause(column, cut), seed);
+	putchar('\n');
+	free(cut);
 	if (is_probe(r))
 		show_commands(stdout, o);
 	printf("%g operations/s; before %s, during %s, ", o->rate,
