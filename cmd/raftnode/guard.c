@@ -26,6 +26,12 @@ guard_stored_term(const struct raft *r)
 	return term_of(&r->trail, r->last_stored);
 }
 
+raft_term
+guard_last_term(struct raft *r)
+{
+	return term_of(&r->trail, raft_last_index(r));
+}
+
 /*
  * libraft sends the newest snapshot on the disk with the term of the last one
  * that it has in memory.  These differ while a snapshot is being stored.
@@ -185,7 +191,7 @@ static bool
 knows_more(struct raft *r, const struct raft_request_vote *v)
 {
 	raft_index last = raft_last_index(r);
-	raft_term term = term_of(&r->trail, last);
+	raft_term term = guard_last_term(r);
 
 	return v->last_log_term != term ? v->last_log_term > term :
 	    v->last_log_index > last;

@@ -37,6 +37,9 @@ void	guard_give(struct raft *r, struct raft_message *message,
 /* The term of the last entry on the disk; 0: there is none. */
 raft_term	guard_stored_term(const struct raft *r);
 
+/* The same for the last entry of the log, on the disk or not. */
+raft_term	guard_last_term(struct raft *r);
+
 /*
  * Give a snapshot that is to be sent the term and the members of its last entry;
  * false: the term is not known, and the message must not be sent.  Other messages

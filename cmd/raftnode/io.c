@@ -110,29 +110,6 @@ needs_term(const struct node *n, const struct raft_configuration *conf)
 	return false;
 }
 
-/*
- * The entries of a segment share one block of memory.  libraft frees it when the
- * last of them leaves the log, even while others are being sent, and again after
- * that.  So each entry gets a block of its own, as new entries do.
- */
-static void
-separate(struct raft_entry *entries, size_t cnt)
-{
-	for (size_t i = 0; i < cnt; i++) {
-		struct raft_entry *e = &entries[i];
-		void *own = raft_malloc(e->buf.len > 0 ? e->buf.len : 1);
-
-		if (own == NULL)
-			node_die(EX_OSERR, "out of memory");
-		if (e->buf.len > 0)
-			memcpy(own, e->buf.base, e->buf.len);
-		if (i + 1 == cnt || e[1].batch != e->batch)
-			raft_free(e->batch);
-		e->buf.base = own;
-		e->batch = NULL;
-	}
-}
-
 static int
 io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     struct raft_snapshot **snapshot, raft_index *start,
@@ -155,7 +132,6 @@ io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 	}
 	last_whole(node_of(io), last);
 	last_remembers(node_of(io), *term, *voted_for);
-	separate(*entries, *cnt);
 	compare_loaded(*snapshot, *start, *entries, *cnt);
 	if (needs_term(node_of(io), node_io_members(*snapshot, *entries, *cnt,
 	    &room)) || *term < last_term) {
@@ -273,7 +249,7 @@ io_append(struct raft_io *io, struct raft_io_append *req,
 }
 
 struct sending {
-	struct raft_io_send *req;
+	struct raft_io_send *req;	/* NULL: libraft has it back */
 	raft_io_send_cb cb;
 	struct peer *peer;
 	uint64_t first;		/* entry in it; 0: none */
@@ -284,6 +260,7 @@ struct sending {
 struct part {
 	struct raft_io_send mine;
 	struct sending *of;
+	struct raft_entry entries[];	/* copies; their data follows */
 };
 
 /* Messages that were not sent: told on the next turn, as if they had been. */
@@ -312,7 +289,8 @@ sent(struct sending *s, int status)
 	s->peer->sending--;
 	if (s->peer->first == s->first)
 		s->peer->first = 0;
-	s->cb(s->req, status);
+	if (s->req != NULL)
+		s->cb(s->req, status);
 	free(s);
 }
 
@@ -327,17 +305,44 @@ on_sent(struct raft_io_send *mine, int status)
 		sent(s, status);
 }
 
-static int
-send_part(struct node *n, struct sending *s, const struct raft_message *m)
+static struct part *
+part_new(const struct raft_entry *entries, unsigned int cnt)
 {
-	struct part *p = malloc(sizeof(*p));
+	size_t len = sizeof(struct part) + cnt * sizeof(*entries);
+	unsigned char *data;
+	struct part *p;
+
+	for (unsigned int i = 0; i < cnt; i++)
+		len += entries[i].buf.len;
+	if ((p = malloc(len)) == NULL)
+		return NULL;
+	data = (unsigned char *)&p->entries[cnt];
+	for (unsigned int i = 0; i < cnt; i++) {
+		p->entries[i] = entries[i];
+		p->entries[i].buf.base = data;
+		if (entries[i].buf.len > 0)
+			memcpy(data, entries[i].buf.base, entries[i].buf.len);
+		data += entries[i].buf.len;
+	}
+	return p;
+}
+
+static int
+send_part(struct node *n, struct sending *s, const struct raft_message *message)
+{
+	struct raft_message m = *message;
+	struct raft_append_entries *a = &m.append_entries;
+	struct part *p = m.type == RAFT_APPEND_ENTRIES ?
+	    part_new(a->entries, a->n_entries) : part_new(NULL, 0);
 	int rv;
 
 	if (p == NULL)
 		return RAFT_NOMEM;
+	if (m.type == RAFT_APPEND_ENTRIES)
+		a->entries = p->entries;
 	p->mine.data = p;
 	p->of = s;
-	if ((rv = real.send(&n->io, &p->mine, m, on_sent)) == 0)
+	if ((rv = real.send(&n->io, &p->mine, &m, on_sent)) == 0)
 		s->parts++;
 	else
 		free(p);
@@ -421,16 +426,23 @@ io_send(struct raft_io *io, struct raft_io_send *req,
 	s->cb = cb;
 	s->peer = peer_of(n, message->server_id);
 	s->peer->sending++;
-	if (s->peer->sending > NODE_SEND_MAX || !known) {
-		STAILQ_INSERT_TAIL(&dropped, s, entry);
-		return 0;
-	}
 	if (m.type == RAFT_APPEND_ENTRIES_RESULT && above.fetching())
 		guard_missing(&m.append_entries_result);
-	if (m.type == RAFT_APPEND_ENTRIES)
-		send_parts(n, s, &m);
-	else
-		(void)send_part(n, s, &m);
+	if (s->peer->sending <= NODE_SEND_MAX && known) {
+		if (m.type == RAFT_APPEND_ENTRIES)
+			send_parts(n, s, &m);
+		else
+			(void)send_part(n, s, &m);
+	}
+	/*
+	 * The parts have copies, because entries must not leave the log while
+	 * they are lent to us.  libraft would free those from one segment twice,
+	 * and it could not store one that a later leader brings back.
+	 */
+	if (m.type == RAFT_APPEND_ENTRIES) {
+		s->req = NULL;
+		cb(req, 0);
+	}
 	/* libraft would take an error for its own end. */
 	if (s->parts == 0)
 		STAILQ_INSERT_TAIL(&dropped, s, entry);
@@ -481,13 +493,30 @@ note_result(struct node *n, uint64_t id, const struct raft_append_entries_result
 void
 node_give(struct node *n, struct raft_message *message)
 {
+	bool entries = message->type == RAFT_APPEND_ENTRIES;
+	unsigned int writing = n->writing;
+	raft_index last;
+	raft_term term;
+
 	if (message->type == RAFT_APPEND_ENTRIES_RESULT)
 		note_result(n, message->server_id, &message->append_entries_result);
 	if (guard_conflict(&n->raft, message))
 		node_die(EX_DATAERR, LAST_FORGOTTEN);
 	join_hear(n, message);
 	guard_entries(&n->raft, message);
+	last = raft_last_index(&n->raft);
+	term = guard_last_term(&n->raft);
 	guard_give(&n->raft, message, real_recv);
+	/*
+	 * libraft cannot store an entry that was cut and comes back while its
+	 * first write still waits for the disk.  It counts the entry anyway, and
+	 * would store all later ones under wrong numbers.
+	 */
+	if (entries && n->writing == writing &&
+	    (raft_last_index(&n->raft) != last ||
+	    guard_last_term(&n->raft) != term))
+		node_die(EX_SOFTWARE, "libraft did not store entries from the "
+		    "leader; start the node again");
 }
 
 static int
