@@ -107,6 +107,26 @@ damage_log() {
 	assert_eq "$(raftctl -W 30 get a)" 1
 }
 
+@test "raftnode: an unreadable snapshot stops recover only with the newest log" {
+	local i f
+	cluster 3
+	raftctl -W 30 put a 1
+	wait_until 30 agreed
+	for i in 1 3; do raftctl -W 30 -i "$i" snapshot; done
+	stop "${node_pid[3]}"
+	cp -a raft/n3 behind
+	raftctl -W 30 put a 2
+	stop "${node_pid[1]}" "${node_pid[2]}"
+	for f in raft/n3/data/log/state-*; do ln -sf "${f##*/}" "$f"; done
+	cp -a raft other
+	run -0 raftctl recover -y
+	rm -r other/n2 other/n3
+	mv behind other/n3
+	for f in other/n1/data/log/state-*; do ln -sf "${f##*/}" "$f"; done
+	run -1 raftctl -C other recover -y --lost n2
+	assert_match "$stderr" 'n1 cannot be read'
+}
+
 # Killed between cutting its log and writing on, it would else seem to have lost
 # what it cut: where the log ends is on disk before.
 @test "raftnode: what is cut from a log is not taken for lost" {

@@ -95,6 +95,7 @@ static void
 look(const struct ctl *c, uint64_t id, struct survivor *s)
 {
 	char text[600], *index, *voters;
+	int status;
 
 	s->found = UNREADABLE;
 	if (cluster_read(c->dir, id, &s->cluster) == -1) {
@@ -108,18 +109,15 @@ look(const struct ctl *c, uint64_t id, struct survivor *s)
 		s->found = RETIRED;
 		return;
 	}
-	switch (run_raftnode(c, id, text, sizeof(text))) {
-	case EX_OK:
-		break;
+	switch (status = run_raftnode(c, id, text, sizeof(text))) {
 	case EX_TEMPFAIL:
 		s->found = runs(c, id) ? RUNNING : FAILED;
 		return;
 	case EX_DATAERR:
 	case EX_CONFIG:
 		return;
-	default:
-		s->found = FAILED;
-		return;
+	default:	/* the log may have been read, but not the snapshot */
+		break;
 	}
 	voters = text;
 	index = strsep(&voters, "\n");
@@ -132,7 +130,7 @@ look(const struct ctl *c, uint64_t id, struct survivor *s)
 		return;
 	*index++ = '\0';
 	if (num_u64(text, 0, UINT64_MAX, &s->term) == 0 &&
-	    num_u64(index, 0, UINT64_MAX, &s->index) == 0)
+	    num_u64(index, 0, UINT64_MAX, &s->index) == 0 && status == EX_OK)
 		s->found = s->index > 0 ? USABLE : UNREADABLE;
 }
 
@@ -201,6 +199,17 @@ listed(const char *list, uint64_t id)
 	return false;
 }
 
+/* Is the end of its log known, and does a usable node have as much? */
+static bool
+covered(const struct ctl *c, const struct survivor *all, const struct survivor *s)
+{
+	for (size_t i = 0; s->index > 0 && i < c->nodes_cnt; i++)
+		if (all[i].found == USABLE && !ahead(s, &all[i]) &&
+		    strcmp(s->cluster.name, all[i].cluster.name) == 0)
+			return true;
+	return false;
+}
+
 /* Where a node cannot be read, the user has to say that it is lost. */
 static void
 check_failed(const struct ctl *c, const struct survivor *all)
@@ -208,7 +217,8 @@ check_failed(const struct ctl *c, const struct survivor *all)
 	size_t i;
 
 	for (i = 0; i < c->nodes_cnt; i++)
-		if (all[i].found == FAILED && !listed(c->lost, c->nodes[i]))
+		if (all[i].found == FAILED && !covered(c, all, &all[i]) &&
+		    !listed(c->lost, c->nodes[i]))
 			errx(EX_NO, "nothing done: n%" PRIu64 " cannot be read, "
 			    "and it may have a newer log than the others.  "
 			    "Repair that; or, if the node is lost for ever, "

@@ -435,7 +435,7 @@ node_raft_last(struct node *n)
 {
 	struct raft_snapshot *snapshot = NULL;
 	struct raft_entry *entries = NULL;
-	struct state_record r = { 0 };
+	struct state_record r;
 	raft_index start, last = 0;
 	raft_term term, last_term = 0;
 	raft_id voted_for;
@@ -447,8 +447,6 @@ node_raft_last(struct node *n)
 		must(n, node_io_load(&n->io, &term, &voted_for, &snapshot,
 		    &start, &entries, &cnt), "log");
 		if (snapshot != NULL) {
-			/* recover must not choose a node that cannot start. */
-			fsm_close(state_load(n, &snapshot->bufs[0], &r));
 			last = snapshot->index;
 			last_term = snapshot->term;
 		}
@@ -461,7 +459,8 @@ node_raft_last(struct node *n)
 		warnx("%s: the log is damaged, %" PRIu64 " entries are "
 		    "lost", n->log_dir, last_lost(last));
 	/* The term of that entry is not known; it is at least this one. */
-	if (r.applied > last)
+	if (snapshot != NULL && state_record(snapshot->bufs[0].base,
+	    snapshot->bufs[0].len, &r) == 0 && r.applied > last)
 		last = r.applied;
 	printf("%llu %llu\n", last_term, last);
 	if (n->o.verbose && join_pending())
@@ -470,6 +469,9 @@ node_raft_last(struct node *n)
 		print_voters(snapshot, entries, cnt);
 	if (fflush(stdout) == EOF)
 		node_die(EX_IOERR, "stdout");
+	/* recover must not choose a node that cannot start. */
+	if (snapshot != NULL)
+		fsm_close(state_load(n, &snapshot->bufs[0], &r));
 	_exit(EX_OK);		/* the log in memory goes with us */
 }
 
