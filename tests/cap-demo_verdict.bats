@@ -206,7 +206,7 @@ setup() {
 	partsim -q node n3
 	partsim -q hold n1 n2
 	run -2 probe_files strong : -p n3 -W 1s
-	assert_match "$output" 'the partition held up no traffic'
+	assert_match "$output" 'held up no traffic; another fault blocks the link n1>n2'
 }
 
 @test "cap-demo probe: a get that never finds a value is no base, 2" {
@@ -374,4 +374,13 @@ setup() {
 	spawn_ready partsim -C d up -n 2
 	run -2 probe_files strong '[ $op$node != putn1 ] || exit 1' -C d -W 0
 	assert_match "$output" '[.] No put succeeded before the partition at n1[.]'
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: nodes that the user keeps apart need not agree, 2" {
+	start_net 3
+	partsim -q isolate n2
+	run -2 probe_files eventual 'files=$node.$key' -r 20
+	assert_match "$output" 'differ in the end; another fault blocks the link n1>n2'
+	[[ $output != *'stayed different'* ]]
 }

@@ -412,6 +412,26 @@ net_look(struct net *n, bool sides)
 }
 
 void
+net_look_kept(struct net *n)
+{
+	struct net now = { 0 };
+	struct buf answer = { 0 };
+	char *line, *rest;
+
+	net_tell(n, &answer, "status json");
+	rest = (char *)answer.data;
+	while ((line = strsep(&rest, "\n")) != NULL)
+		if (line[0] == ' ')
+			add_proof(&now, line + 1);
+	for (size_t i = 0; i < now.proofs_cnt && n->kept[0] == '\0'; i++)
+		if (now.proofs[i].blocked)
+			(void)snprintf(n->kept, sizeof(n->kept), "%s>%s",
+			    now.proofs[i].from_name, now.proofs[i].to_name);
+	free(now.proofs);
+	buf_release(&answer);
+}
+
+void
 net_heal(struct net *n)
 {
 	net_tell(n, NULL, LIFT, n->names[1], n->names[1]);

@@ -90,6 +90,7 @@ struct net {
 	bool cut;			/* our partition is in force */
 	enum side side[DVV_NODES_MAX + 1];
 	char left_out[40];		/* a node of a side that is not asked */
+	char kept[80];			/* "n1>n2": blocked even in the end */
 	char groups[128];		/* "n3/n1,n2", or the shape's name */
 };
 
@@ -163,6 +164,7 @@ void	net_stop(struct net *n);
 void	net_tell(struct net *n, struct buf *out, const char *format, ...)
 	    __attribute__((format(printf, 3, 4)));
 void	net_look(struct net *n, bool sides);	/* proofs; and sides */
+void	net_look_kept(struct net *n);	/* leaves the proofs as they are */
 void	net_check_names(const struct net *n);	/* after net_look() */
 /* In the words that follow the verb partition. */
 void	net_cut(struct net *n, const char *words);

@@ -26,6 +26,13 @@ overloaded(const struct run *r, const struct available *a)
 	return !is_probe(r) && a->base_unanswered > a->base_asked / 4;
 }
 
+/* Nodes cannot be expected to agree across a link that the user has cut. */
+static bool
+kept_apart(const struct run *r, unsigned int level)
+{
+	return r->differ[level] && r->net.kept[0] != '\0';
+}
+
 enum verdict
 judge_verdict(const struct run *r, const struct results *res,
     unsigned int level)
@@ -39,7 +46,7 @@ judge_verdict(const struct run *r, const struct results *res,
 	if (!res->bit || a->asked == 0 || overloaded(r, a) || crashed(r, a) ||
 	    a->down != 0 || r->strange_puts[level].cnt > 0 ||
 	    net_leak(&r->net) != NULL || net_lifted(&r->net) ||
-	    r->net.left_out[0] != '\0' ||
+	    r->net.left_out[0] != '\0' || kept_apart(r, level) ||
 	    (answered && (a->dropped || a->unasked != 0)))
 		return INCONCLUSIVE;
 	if (c->status == 0 && !answered)
@@ -52,11 +59,11 @@ judge_verdict(const struct run *r, const struct results *res,
 bool
 judge_diverged(const struct run *r, const struct results *res)
 {
-	bool gone = false;
+	bool excused = false;
 
-	for (int l = 0; l < LEVELS; l++)
-		gone |= res->available[l].gone != 0;
-	return is_probe(r) && r->healed_ns != -1 && !res->converged && !gone;
+	for (unsigned int l = 0; l < LEVELS; l++)
+		excused |= res->available[l].gone != 0 || kept_apart(r, l);
+	return is_probe(r) && r->healed_ns != -1 && !res->converged && !excused;
 }
 
 bool
@@ -188,6 +195,14 @@ add_overload(struct buf *b, const struct run *r, const struct available *a,
 		err(EX_OSERR, NULL);
 }
 
+static void
+add_kept(struct buf *b, const struct run *r)
+{
+	if (r->net.kept[0] != '\0' && buf_printf(b, "; another fault blocks "
+	    "the link %s (see partsim status)", r->net.kept) == -1)
+		err(EX_OSERR, NULL);
+}
+
 /* Why nothing follows from this level: the first reason that holds. */
 static void
 add_reason(struct buf *b, const struct run *r, const struct results *res,
@@ -218,6 +233,10 @@ add_reason(struct buf *b, const struct run *r, const struct results *res,
 		add(b, net_leak(&r->net));
 	} else if (!res->bit) {
 		add(b, "the partition held up no traffic");
+		add_kept(b, r);
+	} else if (kept_apart(r, (unsigned int)level)) {
+		add(b, "the nodes differ in the end");
+		add_kept(b, r);
 	} else if (a->down != 0) {
 		add_nodes(b, r, a->down);
 		add(b, " stopped answering and did not recover after "
