@@ -384,3 +384,11 @@ setup() {
 	assert_match "$output" 'differ in the end; another fault blocks the link n1>n2'
 	[[ $output != *'stayed different'* ]]
 }
+
+@test "cap-demo probe: the groups are complete when names are long" {
+	local i long=replica-in-the-far-data-center
+	spawn_ready partsim -C d up -n 2
+	for i in 1 2 3 4 5; do partsim -q -C d node $long$i; done
+	run -2 probe_files strong : -C d -W 0 -J
+	assert_match "$output" "\"groups\":\"n1[^\"]*,${long}5\""
+}

@@ -29,6 +29,7 @@ enum class { STRONG_KEYS, EVENTUAL_KEYS, MIXED_KEYS, REGISTERS,
 #define GUARANTEES	4		/* of sessions: RYW MR MW WFR */
 #define KEYS_MAX	16
 #define PROBE_KEYS	2		/* of each level */
+#define NET_NODES_MAX	64		/* as in partsim */
 #define NEVER		INT64_MAX
 #define NO_VALUE	UINT32_MAX	/* a read that found something else */
 
@@ -91,7 +92,7 @@ struct net {
 	enum side side[DVV_NODES_MAX + 1];
 	char left_out[40];		/* a node of a side that is not asked */
 	char kept[80];			/* "n1>n2": blocked even in the end */
-	char groups[128];		/* "n3/n1,n2", or the shape's name */
+	char groups[NET_NODES_MAX * 40];	/* "n3/n1,n2", or the shape */
 };
 
 /* Commands that exited with 0, but printed something unexpected. */
