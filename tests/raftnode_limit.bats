@@ -292,6 +292,27 @@ gets_snapshot_only() {
 	wait_until 30 agreed
 }
 
+# Each copy of the value gets new pages.  The wakeups of the leader are the clock.
+# bats test_tags=slow
+@test "raftnode: entries are not copied again and again for a node that is down" {
+	local proc before until
+	export MALLOC_MMAP_THRESHOLD_=65536
+	cluster 3 -e 1s
+	wait_until 30 raftctl -q transfer 2
+	node_kill KILL 3
+	wait_until 30 raftctl -q transfer 1
+	printf %1000000s x | raftctl -W 30 put big
+	proc=/proc/${node_pid[1]}
+	wakeups() { awk '/^voluntary/ { print $2 }' "$proc/status"; }
+	woke() { (($(wakeups) > until)); }
+	before=$(cut -d' ' -f10 "$proc/stat")
+	until=$(($(wakeups) + 200))
+	wait_until 60 woke
+	(($(cut -d' ' -f10 "$proc/stat") - before < 1000))
+	node_start 3
+	wait_until 30 agreed
+}
+
 @test "raftnode: a node far behind hears its leader while it gets the state" {
 	local i late log offered
 	cluster_links 3

@@ -289,6 +289,8 @@ sent(struct sending *s, int status)
 	s->peer->sending--;
 	if (s->peer->first == s->first)
 		s->peer->first = 0;
+	if (status != 0 && s->first != 0)
+		s->peer->away = true;
 	if (s->req != NULL)
 		s->cb(s->req, status);
 	free(s);
@@ -385,7 +387,8 @@ ready_cnt(const struct raft *r, const struct raft_append_entries *a)
  * messages, each of which follows the one before.
  *
  * To a node that it is not sure of, libraft sends the same entries with each
- * heartbeat.  Those that are still on their way need not go again.
+ * heartbeat.  Those that are still on their way need not go again.  Nor are they
+ * copied again and again for a node that is down: it must answer a heartbeat first.
  */
 static void
 send_parts(struct node *n, struct sending *s, struct raft_message *m)
@@ -393,7 +396,7 @@ send_parts(struct node *n, struct sending *s, struct raft_message *m)
 	struct raft_append_entries *a = &m->append_entries;
 	unsigned int left = ready_cnt(&n->raft, a);
 
-	if (left > 0 && s->peer->first == a->prev_log_index + 1)
+	if (s->peer->away || s->peer->first == a->prev_log_index + 1)
 		left = 0;
 	if (left > 0)
 		s->first = s->peer->first = a->prev_log_index + 1;
@@ -463,7 +466,10 @@ node_io_turn(void)
 void
 node_heard(struct node *n, uint64_t id)
 {
-	peer_of(n, id)->heard_ns = mono_now().ns;
+	struct peer *p = peer_of(n, id);
+
+	p->heard_ns = mono_now().ns;
+	p->away = false;
 }
 
 bool

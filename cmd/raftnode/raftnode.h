@@ -180,6 +180,7 @@ struct uplink {
 struct peer {
 	uint64_t id;		/* 0: free */
 	unsigned int sending;
+	bool away;		/* entries did not reach it, and it is silent since */
 	uint64_t first;		/* of the entries on their way; 0: there are none */
 	int64_t heard_ns;
 	bool forgot;		/* it lacks entries that it had acknowledged */
