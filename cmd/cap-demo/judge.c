@@ -9,20 +9,6 @@
 
 /* --- times --------------------------------------------------------------- */
 
-static int
-by_value(const void *a, const void *b)
-{
-	const int64_t *x = a, *y = b;
-
-	return *x < *y ? -1 : *x > *y;
-}
-
-void
-judge_sort(int64_t *v, size_t cnt)
-{
-	qsort(v, cnt, sizeof(*v), by_value);
-}
-
 int64_t
 judge_percentile(const int64_t *v, size_t cnt, unsigned int percent)
 {

@@ -204,3 +204,17 @@ judge_undone(const struct run *r, bool *undone)
 	}
 	free(puts);
 }
+
+static int
+by_value(const void *a, const void *b)
+{
+	const int64_t *x = a, *y = b;
+
+	return *x < *y ? -1 : *x > *y;
+}
+
+void
+judge_sort(int64_t *v, size_t cnt)
+{
+	qsort(v, cnt, sizeof(*v), by_value);
+}

@@ -302,7 +302,6 @@ struct results {
 /* Everything but the exit status. */
 void	judge(struct run *r, struct results *res);
 
-void	judge_sort(int64_t *v, size_t cnt);
 /* Of sorted times; -1: there are none. */
 int64_t	judge_percentile(const int64_t *v, size_t cnt, unsigned int percent);
 
@@ -350,6 +349,9 @@ judge_is_read(const struct run *r, const struct rec *c)
 }
 
 /* --- order.c --------------------------------------------------------- */
+
+/* Times, the shortest first. */
+void	judge_sort(int64_t *v, size_t cnt);
 
 /* For each read: how stale, 0 not; and by how many versions. */
 void	judge_stale(const struct run *r, int64_t *age, unsigned int *behind);
