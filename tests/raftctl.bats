@@ -847,7 +847,7 @@ anyone() {
 	wait_until 60 told
 	cut_off() { raftctl status | grep -q "^$f: it does not hear the leader"; }
 	wait_until 30 cut_off
-	assert_match "$(raftctl status)" '2 answer: 0 more may fail'
+	assert_match "$(raftctl status)" '3 answer, 2 count: 0 more may fail'
 }
 
 @test "watch, tail: from a number that does not exist yet" {
