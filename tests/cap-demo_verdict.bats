@@ -392,3 +392,42 @@ setup() {
 	run -2 probe_files strong : -C d -W 0 -J
 	assert_match "$output" "\"groups\":\"n1[^\"]*,${long}5\""
 }
+
+# bats test_tags=slow
+@test "cap-demo probe: a node that the user pauses is not unavailable, 2" {
+	start_net 2
+	spawn sleep 600
+	partsim -q node n2 pid "$spawned"
+	run -2 probe_files strong 'if [ $node = n2 ] && is_cut; then
+		! mkdir once || partsim -q pause n2; exit 1
+	    fi; [ ! -d once ] || is_cut || ! mkdir twice || partsim -q resume n2'
+	assert_match "$output" 'changed its faults during the probe .see "pause"'
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: nodes behind a long delay need not agree, 2" {
+	start_net 3
+	partsim -q delay n2 n3 60s
+	# In the end n2 is empty, like a replica that waits for a new copy.
+	run -2 probe_files eventual '[ $op$node != getn2 ] || ! was_cut || exit 0' \
+	    -r 20
+	assert_match "$output" 'differ in the end; another fault hinders the link'
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: a short delay does not excuse nodes that differ, 1" {
+	start_net 2
+	partsim -q delay n1 n2 5ms
+	run -1 probe_files eventual 'files=$node.$key' -r 20
+	assert_match "$output" 'stayed different'
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: nodes need not agree while a third is paused, 2" {
+	start_net 3
+	spawn sleep 600
+	partsim -q node n3 pid "$spawned"
+	partsim -q pause n3
+	run -2 probe_files eventual 'files=$node.$key' -r 20
+	assert_match "$output" 'differ in the end; another fault pauses n3'
+}

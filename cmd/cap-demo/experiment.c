@@ -80,8 +80,8 @@ experiment_end(struct run *r, int (*conclude)(const struct run *r,
 	static struct results res;
 
 	show_progress_end();
-	/* If the net has ended, or is still cut, the store is not to blame. */
-	net_look_kept(&r->net);
+	/* If the net has ended, the store is not to blame for what followed. */
+	net_tell(&r->net, NULL, "status");
 	judge(r, &res);
 	res.status = conclude(r, &res);
 	if (r->o->json)

@@ -24,6 +24,7 @@
 
 #define READY_NS	(20 * NUM_NS_PER_S)
 #define TELL_NS		(10 * NUM_NS_PER_S)
+#define LONG_DELAY_NS	NUM_NS_PER_S
 #define HEAL_MS		1000
 #define ARGS_MAX	24
 
@@ -412,26 +413,6 @@ net_look(struct net *n, bool sides)
 }
 
 void
-net_look_kept(struct net *n)
-{
-	struct net now = { 0 };
-	struct buf answer = { 0 };
-	char *line, *rest;
-
-	net_tell(n, &answer, "status json");
-	rest = (char *)answer.data;
-	while ((line = strsep(&rest, "\n")) != NULL)
-		if (line[0] == ' ')
-			add_proof(&now, line + 1);
-	for (size_t i = 0; i < now.proofs_cnt && n->kept[0] == '\0'; i++)
-		if (now.proofs[i].blocked)
-			(void)snprintf(n->kept, sizeof(n->kept), "%s>%s",
-			    now.proofs[i].from_name, now.proofs[i].to_name);
-	free(now.proofs);
-	buf_release(&answer);
-}
-
-void
 net_heal(struct net *n)
 {
 	net_tell(n, NULL, LIFT, n->names[1], n->names[1]);
@@ -520,6 +501,119 @@ net_lifted(const struct net *n)
 		if (n->proofs[i].lifted)
 			return true;
 	return false;
+}
+
+/* --- faults that are not ours -------------------------------------------- */
+
+/* Pass each line of the answer to a verb to note(), as an object. */
+static void
+each_object(struct net *n, const char *verb,
+    void (*note)(struct net *n, struct json_object *o))
+{
+	struct buf answer = { 0 };
+	struct json_object *o;
+	char *line, *rest;
+
+	net_tell(n, &answer, "%s json", verb);
+	rest = (char *)answer.data;
+	while ((line = strsep(&rest, "\n")) != NULL)
+		if (line[0] == ' ' && (o = json_tokener_parse(line)) != NULL) {
+			note(n, o);
+			json_object_put(o);
+		}
+	buf_release(&answer);
+}
+
+static double
+seconds(struct json_object *o)
+{
+	return json_object_get_double(json_object_object_get(o, "t"));
+}
+
+static void
+note_time(struct net *n, struct json_object *o)
+{
+	if (text(o, "net")[0] != '\0')
+		n->now = seconds(o);
+}
+
+double
+net_time(struct net *n)
+{
+	each_object(n, "status", note_time);
+	return n->now;
+}
+
+/* A short delay leaves the nodes enough time to agree. */
+static bool
+hinders(struct json_object *fault)
+{
+	int64_t ns;
+
+	if (strstr(text(fault, "fault"), "delay") != NULL &&
+	    num_duration(text(fault, "with"), &ns) == 0 && ns < LONG_DELAY_NS)
+		return false;
+	return member(fault, "bites") > 0;
+}
+
+static void
+note_kept(struct net *n, struct json_object *o)
+{
+	struct json_object *faults;
+	bool blocked = strcmp(text(o, "state"), "blocked") == 0, any = blocked;
+
+	if (member(o, "paused") != 0)
+		(void)snprintf(n->kept, sizeof(n->kept), "pauses %s (see "
+		    "partsim status)", text(o, "node"));
+	if (n->kept[0] != '\0' ||
+	    !json_object_object_get_ex(o, "faults", &faults))
+		return;
+	for (size_t i = 0; i < json_object_array_length(faults); i++)
+		any |= hinders(json_object_array_get_idx(faults, i));
+	if (any)
+		(void)snprintf(n->kept, sizeof(n->kept), "%s the link %s>%s "
+		    "(see partsim status)", blocked ? "blocks" : "hinders",
+		    text(o, "from"), text(o, "to"));
+}
+
+/* Did this line of the log begin or end a fault? */
+static bool
+changes_faults(struct json_object *o)
+{
+	static const char *const verbs[] = { "partition", "cut", "oneway",
+	    "isolate", "hold", "release", "flap", "heal", "liveness", "delay",
+	    "rate", "slice", "limit-bytes", "loss", "dup", "reorder", "corrupt",
+	    "clear", "reset", "half-close", "pause", "resume", "kill" };
+	const char *hit = strchr(text(o, "result"), '=');
+
+	if (hit == NULL || hit[1] == '0')	/* as in "links=0" */
+		return false;
+	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
+		if (strcmp(text(o, "ev"), verbs[i]) == 0)
+			return true;
+	return false;
+}
+
+static void
+note_change(struct net *n, struct json_object *o)
+{
+	if (seconds(o) < n->load_began || !changes_faults(o))
+		return;
+	/* One partition is ours. */
+	if (strcmp(text(o, "ev"), "partition") == 0 && n->partitions++ == 0)
+		return;
+	if (n->changed[0] == '\0')
+		(void)strlcpy(n->changed, text(o, "ev"), sizeof(n->changed));
+	if (n->kept[0] == '\0' && seconds(o) >= n->load_ended)
+		(void)strlcpy(n->kept, "began or ended during the last reads "
+		    "(see partsim log)", sizeof(n->kept));
+}
+
+void
+net_look_others(struct net *n)
+{
+	each_object(n, "status", note_kept);
+	each_object(n, "log", note_change);
 }
 
 /* --- replicas ------------------------------------------------------------ */

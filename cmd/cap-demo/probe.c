@@ -275,14 +275,17 @@ probe_main(struct options *o, char *operands[])
 	net_heal(&r.net);
 	commands_begin(&r);
 	if (works(&r)) {
+		r.net.load_began = net_time(&r.net);
 		experiment_run(&r, cut, NULL);
 		load_drain(&r, FOREVER_NS);
+		r.net.load_ended = net_time(&r.net);
 		deadline = mono_after(AGREE_NS);
 		/* Nodes that all reload their data agree, too: on nothing. */
 		do
 			r.equal_digests = agree(&r);
 		while ((!r.equal_digests || judge_vanished(&r)) &&
 		    try_again(&r, deadline));
+		net_look_others(&r.net);
 	} else {
 		r.cut_ns = r.heal_ns = r.end_ns = run_now(&r);
 	}

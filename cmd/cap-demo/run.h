@@ -91,7 +91,11 @@ struct net {
 	bool cut;			/* our partition is in force */
 	enum side side[DVV_NODES_MAX + 1];
 	char left_out[40];		/* a node of a side that is not asked */
-	char kept[80];			/* "n1>n2": blocked even in the end */
+	/* Probe: faults of others.  The times are the net's, in seconds. */
+	char kept[128];			/* what one of them did in the end */
+	char changed[16];		/* the first verb since the load began */
+	unsigned int partitions;	/* since then, with ours */
+	double now, load_began, load_ended;
 	char groups[NET_NODES_MAX * 40];	/* "n3/n1,n2", or the shape */
 };
 
@@ -165,7 +169,8 @@ void	net_stop(struct net *n);
 void	net_tell(struct net *n, struct buf *out, const char *format, ...)
 	    __attribute__((format(printf, 3, 4)));
 void	net_look(struct net *n, bool sides);	/* proofs; and sides */
-void	net_look_kept(struct net *n);	/* leaves the proofs as they are */
+void	net_look_others(struct net *n);	/* kept and changed */
+double	net_time(struct net *n);
 void	net_check_names(const struct net *n);	/* after net_look() */
 /* In the words that follow the verb partition. */
 void	net_cut(struct net *n, const char *words);

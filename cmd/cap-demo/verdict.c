@@ -26,7 +26,7 @@ overloaded(const struct run *r, const struct available *a)
 	return !is_probe(r) && a->base_unanswered > a->base_asked / 4;
 }
 
-/* Nodes cannot be expected to agree across a link that the user has cut. */
+/* Nodes cannot be expected to agree while a fault of the user hinders them. */
 static bool
 kept_apart(const struct run *r, unsigned int level)
 {
@@ -47,6 +47,7 @@ judge_verdict(const struct run *r, const struct results *res,
 	    a->down != 0 || r->strange_puts[level].cnt > 0 ||
 	    net_leak(&r->net) != NULL || net_lifted(&r->net) ||
 	    r->net.left_out[0] != '\0' || kept_apart(r, level) ||
+	    r->net.changed[0] != '\0' ||
 	    (answered && (a->dropped || a->unasked != 0)))
 		return INCONCLUSIVE;
 	if (c->status == 0 && !answered)
@@ -84,7 +85,7 @@ judge_vanished(const struct run *r)
 	}
 	for (size_t k = 0; k < KEYS_MAX; k++)
 		any |= written[k] && empty[k];
-	return any;
+	return any && !kept_apart(r, REGWIRE_EVENTUAL);
 }
 
 /* Did the nodes of a store agree on a value that had been overwritten? */
@@ -198,8 +199,8 @@ add_overload(struct buf *b, const struct run *r, const struct available *a,
 static void
 add_kept(struct buf *b, const struct run *r)
 {
-	if (r->net.kept[0] != '\0' && buf_printf(b, "; another fault blocks "
-	    "the link %s (see partsim status)", r->net.kept) == -1)
+	if (r->net.kept[0] != '\0' && buf_printf(b, "; another fault %s",
+	    r->net.kept) == -1)
 		err(EX_OSERR, NULL);
 }
 
@@ -237,6 +238,11 @@ add_reason(struct buf *b, const struct run *r, const struct results *res,
 	} else if (kept_apart(r, (unsigned int)level)) {
 		add(b, "the nodes differ in the end");
 		add_kept(b, r);
+	} else if (r->net.changed[0] != '\0') {
+		add(b, "another user of the net changed its faults during the "
+		    "probe (see \"");
+		add(b, r->net.changed);
+		add(b, "\" in partsim log)");
 	} else if (a->down != 0) {
 		add_nodes(b, r, a->down);
 		add(b, " stopped answering and did not recover after "
