@@ -168,25 +168,28 @@ void	net_stop(struct net *n);
  * (may be NULL).  Exits when the net refuses. */
 void	net_tell(struct net *n, struct buf *out, const char *format, ...)
 	    __attribute__((format(printf, 3, 4)));
-void	net_look(struct net *n, bool sides);	/* proofs; and sides */
-void	net_look_others(struct net *n);	/* kept and changed */
-double	net_time(struct net *n);
-void	net_check_names(const struct net *n);	/* after net_look() */
-/* In the words that follow the verb partition. */
-void	net_cut(struct net *n, const char *words);
 void	net_heal(struct net *n);
 void	net_kill_node(struct net *n, unsigned int id);
 void	net_start_node(struct net *n, const struct options *o, unsigned int id);
 void	net_wait_node(struct net *n, unsigned int id);
 void	net_forget_data(struct net *n, unsigned int id);	/* amnesia */
 void	net_connect(struct net *n, unsigned int id);
+char	*net_program(const char *name);	/* beside us, or as it is */
+void	net_signals(void);		/* end by INT, TERM: clean up first */
+_Noreturn void	net_die(struct net *n);	/* of the caught signal */
+
+/* --- links.c: the partition, and what the net tells ------------------- */
+
+void	net_look(struct net *n, bool sides);	/* proofs; and sides */
+void	net_look_others(struct net *n);	/* kept and changed */
+double	net_time(struct net *n);
+void	net_check_names(const struct net *n);	/* after net_look() */
+/* In the words that follow the verb partition. */
+void	net_cut(struct net *n, const char *words);
 bool	net_bit(const struct net *n);	/* a link we cut held something */
 /* A node that may have talked past the partition as the unknown caller; NULL. */
 const char	*net_leak(const struct net *n);
 bool	net_lifted(const struct net *n);	/* somebody opened a cut link */
-char	*net_program(const char *name);	/* beside us, or as it is */
-void	net_signals(void);		/* end by INT, TERM: clean up first */
-_Noreturn void	net_die(struct net *n);	/* of the caught signal */
 
 /* --- sides.c --------------------------------------------------------- */
 

@@ -1,0 +1,332 @@
+/*
+ * links: make the partition, and ask partsim what it did to the links
+ * and which other faults there were.
+ */
+
+#include <err.h>
+#include <json-c/json.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "exits.h"
+#include "num.h"
+#include "run.h"
+
+#define LONG_DELAY_NS	NUM_NS_PER_S
+
+/* --- what the net tells -------------------------------------------------- */
+
+static uint64_t
+member(struct json_object *o, const char *name)
+{
+	struct json_object *v;
+
+	return json_object_object_get_ex(o, name, &v) ?
+	    json_object_get_uint64(v) : 0;
+}
+
+static const char *
+text(struct json_object *o, const char *name)
+{
+	struct json_object *v;
+
+	return json_object_object_get_ex(o, name, &v) ?
+	    json_object_get_string(v) : "";
+}
+
+/* Its number with us, 0 for a node that is none of ours. */
+static unsigned int
+node_id(const struct net *n, const char *name)
+{
+	for (unsigned int i = 1; i <= n->cnt; i++)
+		if (strcmp(n->names[i], name) == 0)
+			return i;
+	return 0;
+}
+
+/* The net counts from its start: an earlier partition proves nothing. */
+static void
+since_cut(struct net *n, struct link_proof *p)
+{
+	for (size_t i = 0; i < n->old_cnt; i++) {
+		struct link_proof *old = &n->old[i];
+
+		if (strcmp(old->from_name, p->from_name) != 0 ||
+		    strcmp(old->to_name, p->to_name) != 0)
+			continue;
+		p->was_blocked = old->blocked;
+		p->held -= old->held;
+		p->carried -= old->carried;
+		p->dropped -= old->dropped;
+		p->deferred -= old->deferred;
+		p->lifted = old->ours && (!p->blocked || p->carried > 0);
+		old->ours = p->blocked && !old->blocked;
+		/* What it carried until the cut was in force is no leak. */
+		if (old->ours)
+			old->carried += p->carried;
+	}
+}
+
+static void
+add_proof(struct net *n, const char *line)
+{
+	struct json_object *o = json_tokener_parse(line);
+	struct link_proof *p;
+
+	if (o == NULL)
+		return;
+	if (text(o, "from")[0] != '\0') {
+		p = reallocarray(n->proofs, n->proofs_cnt + 1, sizeof(*p));
+		if (p == NULL)
+			err(EX_OSERR, NULL);
+		n->proofs = p;
+		p += n->proofs_cnt++;
+		memset(p, 0, sizeof(*p));
+		(void)snprintf(p->from_name, sizeof(p->from_name), "%s",
+		    text(o, "from"));
+		(void)snprintf(p->to_name, sizeof(p->to_name), "%s",
+		    text(o, "to"));
+		p->from = node_id(n, p->from_name);
+		p->to = node_id(n, p->to_name);
+		p->blocked = strcmp(text(o, "state"), "blocked") == 0;
+		p->carried = member(o, "carried");
+		p->held = member(o, "held_ever");
+		p->dropped = member(o, "dropped");
+		p->deferred = member(o, "deferred") + member(o, "refused") +
+		    member(o, "reset");
+		since_cut(n, p);
+	}
+	json_object_put(o);
+}
+
+static void
+note_process(struct net *n, const char *line)
+{
+	struct json_object *o = json_tokener_parse(line);
+
+	if (o != NULL && member(o, "pid") != 0 && member(o, "ended") == 0)
+		for (size_t i = 0; i < n->proofs_cnt; i++)
+			n->proofs[i].registered |= strcmp(text(o, "node"),
+			    n->proofs[i].from_name) == 0;
+	json_object_put(o);
+}
+
+void
+net_look(struct net *n, bool sides)
+{
+	struct buf answer = { 0 };
+	char *line, *rest;
+	size_t len;
+
+	net_tell(n, &answer, "status json");
+	n->proofs_cnt = 0;
+	rest = (char *)answer.data;
+	len = strlen(rest);
+	while ((line = strsep(&rest, "\n")) != NULL)
+		if (line[0] == ' ')
+			add_proof(n, line + 1);
+	for (size_t at = 0; at < len; at += strlen(line) + 1) {
+		line = (char *)answer.data + at;
+		note_process(n, line);
+	}
+	buf_release(&answer);
+	if (sides)
+		sides_find(n);
+}
+
+/* The groups are in the answer: "ok links=4 conns=4 groups=n3/n1,n2". */
+void
+net_cut(struct net *n, const char *words)
+{
+	struct buf answer = { 0 };
+	const char *groups;
+
+	net_look(n, false);
+	n->old = n->proofs;
+	n->old_cnt = n->proofs_cnt;
+	n->proofs = NULL;
+	n->proofs_cnt = 0;
+	n->cut = true;
+	net_tell(n, &answer, "partition %s", words);
+	groups = strstr((char *)answer.data, "groups=");
+	if (groups != NULL) {
+		groups += strlen("groups=");
+		(void)snprintf(n->groups, sizeof(n->groups), "%.*s",
+		    (int)strcspn(groups, " \n"), groups);
+	} else {
+		(void)snprintf(n->groups, sizeof(n->groups), "%s", words);
+	}
+	buf_release(&answer);
+	net_look(n, true);
+}
+
+/* A name that the net does not know would be on no side of its partition. */
+void
+net_check_names(const struct net *n)
+{
+	for (unsigned int i = 1; i <= n->cnt; i++) {
+		bool known = false;
+
+		if (node_id(n, n->names[i]) != i)
+			errx(EX_USAGE, "--node %s: given twice", n->names[i]);
+		for (size_t k = 0; k < n->proofs_cnt; k++)
+			known |= n->proofs[k].from == i;
+		if (!known)
+			errx(EX_NOINPUT, "--node %s: no such node in the net "
+			    "%s", n->names[i], n->dir);
+	}
+}
+
+/* Not every pair of nodes talks: two replicas of one primary never do. */
+bool
+net_bit(const struct net *n)
+{
+	for (size_t i = 0; n->old != NULL && i < n->proofs_cnt; i++) {
+		const struct link_proof *p = &n->proofs[i];
+
+		if (p->blocked && !p->was_blocked &&
+		    (p->held > 0 || p->dropped > 0 || p->deferred > 0))
+			return true;
+	}
+	return false;
+}
+
+/* When every node has its process, unknown callers are clients. */
+const char *
+net_leak(const struct net *n)
+{
+	const char *suspect = NULL;
+	bool talked = false;
+
+	for (size_t i = 0; n->old != NULL && i < n->proofs_cnt; i++) {
+		const struct link_proof *p = &n->proofs[i];
+
+		if (strcmp(p->from_name, "?") == 0)
+			talked |= p->carried > 0;
+		else if (!p->registered)
+			suspect = p->from_name;
+	}
+	return talked ? suspect : NULL;
+}
+
+bool
+net_lifted(const struct net *n)
+{
+	for (size_t i = 0; i < n->proofs_cnt; i++)
+		if (n->proofs[i].lifted)
+			return true;
+	return false;
+}
+
+/* --- faults that are not ours -------------------------------------------- */
+
+/* Pass each line of the answer to a verb to note(), as an object. */
+static void
+each_object(struct net *n, const char *verb,
+    void (*note)(struct net *n, struct json_object *o))
+{
+	struct buf answer = { 0 };
+	struct json_object *o;
+	char *line, *rest;
+
+	net_tell(n, &answer, "%s json", verb);
+	rest = (char *)answer.data;
+	while ((line = strsep(&rest, "\n")) != NULL)
+		if (line[0] == ' ' && (o = json_tokener_parse(line)) != NULL) {
+			note(n, o);
+			json_object_put(o);
+		}
+	buf_release(&answer);
+}
+
+static double
+seconds(struct json_object *o)
+{
+	return json_object_get_double(json_object_object_get(o, "t"));
+}
+
+static void
+note_time(struct net *n, struct json_object *o)
+{
+	if (text(o, "net")[0] != '\0')
+		n->now = seconds(o);
+}
+
+double
+net_time(struct net *n)
+{
+	each_object(n, "status", note_time);
+	return n->now;
+}
+
+/* A short delay leaves the nodes enough time to agree. */
+static bool
+hinders(struct json_object *fault)
+{
+	int64_t ns;
+
+	if (strstr(text(fault, "fault"), "delay") != NULL &&
+	    num_duration(text(fault, "with"), &ns) == 0 && ns < LONG_DELAY_NS)
+		return false;
+	return member(fault, "bites") > 0;
+}
+
+static void
+note_kept(struct net *n, struct json_object *o)
+{
+	struct json_object *faults;
+	bool blocked = strcmp(text(o, "state"), "blocked") == 0, any = blocked;
+
+	if (member(o, "paused") != 0)
+		(void)snprintf(n->kept, sizeof(n->kept), "pauses %s (see "
+		    "partsim status)", text(o, "node"));
+	if (n->kept[0] != '\0' ||
+	    !json_object_object_get_ex(o, "faults", &faults))
+		return;
+	for (size_t i = 0; i < json_object_array_length(faults); i++)
+		any |= hinders(json_object_array_get_idx(faults, i));
+	if (any)
+		(void)snprintf(n->kept, sizeof(n->kept), "%s the link %s>%s "
+		    "(see partsim status)", blocked ? "blocks" : "hinders",
+		    text(o, "from"), text(o, "to"));
+}
+
+/* Did this line of the log begin or end a fault? */
+static bool
+changes_faults(struct json_object *o)
+{
+	static const char *const verbs[] = { "partition", "cut", "oneway",
+	    "isolate", "hold", "release", "flap", "heal", "liveness", "delay",
+	    "rate", "slice", "limit-bytes", "loss", "dup", "reorder", "corrupt",
+	    "clear", "reset", "half-close", "pause", "resume", "kill" };
+	const char *hit = strchr(text(o, "result"), '=');
+
+	if (hit == NULL || hit[1] == '0')	/* as in "links=0" */
+		return false;
+	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
+		if (strcmp(text(o, "ev"), verbs[i]) == 0)
+			return true;
+	return false;
+}
+
+static void
+note_change(struct net *n, struct json_object *o)
+{
+	if (seconds(o) < n->load_began || !changes_faults(o))
+		return;
+	/* One partition is ours. */
+	if (strcmp(text(o, "ev"), "partition") == 0 && n->partitions++ == 0)
+		return;
+	if (n->changed[0] == '\0')
+		(void)strlcpy(n->changed, text(o, "ev"), sizeof(n->changed));
+	if (n->kept[0] == '\0' && seconds(o) >= n->load_ended)
+		(void)strlcpy(n->kept, "began or ended during the last reads "
+		    "(see partsim log)", sizeof(n->kept));
+}
+
+void
+net_look_others(struct net *n)
+{
+	each_object(n, "status", note_kept);
+	each_object(n, "log", note_change);
+}
