@@ -431,3 +431,13 @@ setup() {
 	run -2 probe_files eventual 'files=$node.$key' -r 20
 	assert_match "$output" 'differ in the end; another fault pauses n3'
 }
+
+# bats test_tags=slow
+@test "cap-demo probe: nodes need not agree after a loss that has ended, 2" {
+	start_net 2
+	partsim -q frame n1 n2 u32le
+	partsim -q loss n1 n2 1%
+	run -2 probe_files eventual 'files=$node.$key
+	    ! is_cut || ! mkdir once || partsim -q clear' -r 20
+	assert_match "$output" 'differ in the end; another fault .* .see "clear"'
+}

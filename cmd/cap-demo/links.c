@@ -319,9 +319,10 @@ note_change(struct net *n, struct json_object *o)
 		return;
 	if (n->changed[0] == '\0')
 		(void)strlcpy(n->changed, text(o, "ev"), sizeof(n->changed));
-	if (n->kept[0] == '\0' && seconds(o) >= n->load_ended)
-		(void)strlcpy(n->kept, "began or ended during the last reads "
-		    "(see partsim log)", sizeof(n->kept));
+	/* What a loss or a kill has destroyed is missing after it, too. */
+	if (n->kept[0] == '\0')
+		(void)snprintf(n->kept, sizeof(n->kept), "began or ended "
+		    "during the probe (see \"%s\" in partsim log)", n->changed);
 }
 
 void

@@ -278,7 +278,6 @@ probe_main(struct options *o, char *operands[])
 		r.net.load_began = net_time(&r.net);
 		experiment_run(&r, cut, NULL);
 		load_drain(&r, FOREVER_NS);
-		r.net.load_ended = net_time(&r.net);
 		deadline = mono_after(AGREE_NS);
 		/* Nodes that all reload their data agree, too: on nothing. */
 		do

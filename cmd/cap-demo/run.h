@@ -92,10 +92,10 @@ struct net {
 	enum side side[DVV_NODES_MAX + 1];
 	char left_out[40];		/* a node of a side that is not asked */
 	/* Probe: faults of others.  The times are the net's, in seconds. */
-	char kept[128];			/* what one of them did in the end */
+	char kept[128];			/* how one may keep the nodes apart */
 	char changed[16];		/* the first verb since the load began */
 	unsigned int partitions;	/* since then, with ours */
-	double now, load_began, load_ended;
+	double now, load_began;
 	char groups[NET_NODES_MAX * 40];	/* "n3/n1,n2", or the shape */
 };
 
