@@ -441,3 +441,10 @@ setup() {
 	    ! is_cut || ! mkdir once || partsim -q clear' -r 20
 	assert_match "$output" 'differ in the end; another fault .* .see "clear"'
 }
+
+# bats test_tags=slow
+@test "cap-demo probe: the load does not start under an early partition" {
+	start_net 2
+	run -2 probe_files strong '! mkdir once || partsim -q partition n1' -r 20
+	assert_match "$output" 'so the partition did not show'
+}

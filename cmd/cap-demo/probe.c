@@ -275,6 +275,7 @@ probe_main(struct options *o, char *operands[])
 	net_heal(&r.net);
 	commands_begin(&r);
 	if (works(&r)) {
+		net_heal(&r.net);	/* a scenario may have made one since */
 		r.net.load_began = net_time(&r.net);
 		experiment_run(&r, cut, NULL);
 		load_drain(&r, FOREVER_NS);
