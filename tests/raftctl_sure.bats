@@ -136,6 +136,23 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	wait_until 30 says '3 answer, 2 count: 0 more may fail'
 }
 
+# As behind a firewall: n3 reaches the others, and they do not find it.
+@test "status: a voter that only asks for votes is none to rely on" {
+	raftctl init -n 3
+	mkdir away
+	mv raft/n3 away
+	ln -s ../raft/n1 ../raft/n2 away
+	node_start 1
+	node_start 2
+	raftctl -W 30 wait
+	RAFT_DIR=away node_start 3 -b 20ms -e 40ms
+	stands() { [ "$(RAFT_DIR=away info 3 role)" = candidate ]; }
+	wait_until 30 stands
+	wait_until 30 says 'more may fail'
+	assert_match "$(<status.txt)" ' 2 answer: 0 more may fail'
+	run -65 raftctl -W 30 member remove n2
+}
+
 @test "status: a voter that cannot get the data is none to rely on" {
 	raftctl init -n 3
 	node_start 1 --snapshot-entries 16

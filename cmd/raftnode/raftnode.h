@@ -374,7 +374,7 @@ int	node_io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 const struct raft_configuration	*node_io_members(const struct raft_snapshot *s,
 	    const struct raft_entry *entries, size_t cnt,
 	    struct raft_configuration *room);
-void	node_heard(struct node *n, uint64_t id);	/* something, just now */
+void	node_heard(struct node *n, uint64_t id);	/* it leads or answers */
 bool	node_forgot(const struct node *n, uint64_t id);	/* see struct peer */
 void	node_give(struct node *n, struct raft_message *m);	/* to libraft */
 void	node_put(struct node *n, unsigned int trailing,

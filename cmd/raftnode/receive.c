@@ -82,7 +82,9 @@ deliver(struct sender *s)
 
 	m.server_address = s->address;
 	begin(s);
-	node_heard(s->node, s->id);
+	/* A node that nobody can reach asks for votes all the time. */
+	if (m.type != RAFT_REQUEST_VOTE)
+		node_heard(s->node, s->id);
 	if (m.type == RAFT_INSTALL_SNAPSHOT)
 		fetch_offer(s->node, &m);
 	else
