@@ -1227,6 +1227,15 @@ loopback() {
 	done
 }
 
+@test "raftctl: a stream ends when a later line cannot be written" {
+	! sanitized || skip 'a library that is loaded first'
+	cluster 1
+	seq 1000 | raftctl propose
+	run -74 timeout 20 sh -c 'trap "" XFSZ; ulimit -f 1
+	    exec stdbuf -oL raftctl tail -f >out'
+	assert_match "$stderr" 'stdout: File too large'
+}
+
 @test "raftctl: -d and -L where records are read or written" {
 	cluster 1
 	printf 'a;b;;c' | raftctl propose -d ';'

@@ -43,10 +43,12 @@ ctl_must(int rc)
 		err(EX_OSERR, NULL);
 }
 
+/* When the output is buffered by lines, fwrite(3) may count what it has lost. */
 static void
 put(const struct buf *b)
 {
-	if (b->len > 0 && fwrite(b->data, 1, b->len, stdout) != b->len)
+	if (b->len > 0 && (fwrite(b->data, 1, b->len, stdout) != b->len ||
+	    ferror(stdout)))
 		ctl_stdout_failed();
 }
 
