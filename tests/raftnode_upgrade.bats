@@ -296,3 +296,19 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	differs() { raftctl status | grep -q '^n2: its data differs'; }
 	wait_until 30 differs
 }
+
+@test "upgrade: a released node elsewhere counts only if the leader hears it" {
+	raftctl init -n 3
+	mkdir here
+	ln -s ../raft/n1 ../raft/n2 here
+	begin 1 new
+	begin 2 new
+	raftctl -W 30 wait
+	says() { [[ $(raftctl -C here status) = *"too old"*"$1"* ]]; }
+	# There are no links: it only listens.
+	spawn_ready "$old/raftnode" -C "$RAFT_DIR" -i 3 --links
+	wait_until 30 says '3 answer, 2 count: 0 more may fail'
+	stop "$spawned"
+	begin 3 old
+	wait_until 30 says '3 answer: 1 more may fail'
+}

@@ -349,13 +349,13 @@ behind(const struct view *v, size_t i)
 	return "it has to catch up first";
 }
 
-/* A follower that answers us: is it of any use to the leader? */
+/* A follower that answers us, perhaps without INFO: is it of use to the leader? */
 static const char *
 useless(const struct view *v, size_t i)
 {
-	int64_t limit, last = number(v->info[i]->str, "last");
 	char room[128];
 	const char *p = peer_field(v, v->ids[i], "heard_ms=", room);
+	int64_t limit, last;
 
 	if (p == NULL)
 		return NULL;
@@ -365,7 +365,13 @@ useless(const struct view *v, size_t i)
 		limit = SILENT_MS;
 	if (*p == '-' || (limit >= 0 && strtoll(p, NULL, 10) > limit))
 		return "the leader does not hear it";
+	if (v->info[i] == NULL) {
+		p = peer_field(v, v->ids[i], "match=", room);
+		return is_stuck(v, i) || (p != NULL && strtoll(p, NULL, 10) +
+		    BEHIND < number(v->leader, "commit")) ? behind(v, i) : NULL;
+	}
 	/* A new leader does not know yet how far the others are. */
+	last = number(v->info[i]->str, "last");
 	p = peer_field(v, v->ids[i], "lag=", room);
 	if (p != NULL && strtoll(p, NULL, 10) > BEHIND && last >= 0 &&
 	    last + BEHIND < number(v->leader, "commit"))
@@ -392,18 +398,16 @@ remark(const struct view *v, size_t i, bool *fit)
 
 	*fit = false;
 	if (v->info[i] == NULL) {
-		*fit = v->why[i] == node_older;
-		if (*fit || v->why[i] == node_down)
-			return NULL;
+		bool older = v->why[i] == node_older;
+
 		p = peer_field(v, v->ids[i], "heard_ms=", room);
-		if (p == NULL || *p == '-' || strtoll(p, NULL, 10) > HEARD_MS)
+		if (!older && (v->why[i] == node_down || p == NULL ||
+		    *p == '-' || strtoll(p, NULL, 10) > HEARD_MS))
 			return NULL;
-		p = peer_field(v, v->ids[i], "match=", room);
-		if (is_stuck(v, i) || (p != NULL &&
-		    strtoll(p, NULL, 10) + BEHIND < number(v->leader, "commit")))
-			return behind(v, i);
-		*fit = true;
-		return "it does not answer here, but the leader hears it";
+		p = useless(v, i);
+		*fit = p == NULL;
+		return p != NULL || older ? p :
+		    "it does not answer here, but the leader hears it";
 	}
 	info = v->info[i]->str;
 	if (is_outside(v, v->ids[i]))
@@ -451,7 +455,8 @@ count(const struct view *v)
 			if (cluster_parse_id(one, &id) == 0 &&
 			    id == v->ids[i]) {
 				(void)remark(v, i, &fit);
-				n.answer += fit || v->info[i] != NULL;
+				n.answer += fit || v->info[i] != NULL ||
+				    v->why[i] == node_older;
 				n.up += fit;
 				n.unasked += v->info[i] == NULL &&
 				    v->why[i] == node_unasked;
