@@ -588,6 +588,13 @@ members() {
 	wait_until 30 grep -q new "$seen"
 }
 
+@test "watch: leaves a node that knows the leader but cannot reach it" {
+	local info=$'$10\r\n\nleader:n2'
+	fake_node :0 $'*1\r\n:1' "$info" "$info" '-CLUSTERDOWN cannot be reached' ''
+	run -69 timeout 60 raftctl -W 2 watch
+	assert_match "$stderr" 'no node has a leader and all data'
+}
+
 # It answers, but the records of the leader never come.
 @test "tail: without -f it does not wait for longer than -W" {
 	fake_node $'*2\r\n:1\r\n:3' $'*2\r\n:1\r\n:3' $'*1\r\n:1'

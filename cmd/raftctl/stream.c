@@ -111,7 +111,7 @@ next_number(struct ctl *c, const char *command)
 
 /*
  * Nothing has come for a while, up to this number.  That is no answer from a node
- * that is cut off and knows no leader, nor from one that has not got what the
+ * that knows no leader or cannot reach it, nor from one that has not got what the
  * leader had at the last look.  Then another one is asked.
  */
 static void
@@ -120,11 +120,14 @@ look_for_leader(struct ctl *c, const char *command, int64_t from)
 	static size_t without;
 	redisReply *r = c->ctx == NULL ? NULL :
 	    ctl_heard(c, redisCommand(c->ctx, "INFO"));
+	int64_t next = 0;
 
 	if (r != NULL && from >= leader_next && (r->type != REDIS_REPLY_STRING ||
-	    strstr(r->str, "\nleader:n") != NULL)) {
+	    strstr(r->str, "\nleader:n") != NULL))
+		next = next_number(c, command);
+	if (next != 0) {
 		without = 0;
-		leader_next = next_number(c, command);
+		leader_next = next;
 	} else {
 		ctl_rotate(c);
 		if (++without == c->doors_cnt && !c->quiet)
