@@ -192,6 +192,9 @@ gets_snapshot_only() {
 	snapshot_begins
 	add_entries 60
 	fill 6
+	# Only a snapshot after the big entries leaves a log that is short enough.
+	has_all() { [ "$(info 2 applied)" = "$(info 1 applied)" ]; }
+	wait_until 30 has_all
 	raftctl -W 30 -i n2 snapshot
 	cli n1 -r 10 INCR n >counted
 	snapshot_ends
