@@ -61,8 +61,8 @@ on_tcp() { bulk "$(tcp "$1")" "$(tcp 0)"; }
 
 cpu=''
 trip() { $cpu "$peer" rtt "$1" "$trips" "${2:-1}" | cut -d ' ' -f 1; }
-# Whole trips are compared, not what a hop adds to one without: that difference
-# can be negative, as two processes let processors sleep that three keep awake.
+# Whole trips are compared, not what a hop adds to one without: on two processors
+# a trip through partsim can be the shorter of the two.
 round_trips() {	# where
 	local many
 	compare "Unix trip, us, $1" "trip '$work/partsim.echo'" \
