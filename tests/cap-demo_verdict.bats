@@ -448,3 +448,12 @@ setup() {
 	run -2 probe_files strong '! mkdir once || partsim -q partition n1' -r 20
 	assert_match "$output" 'so the partition did not show'
 }
+
+# bats test_tags=slow
+@test "cap-demo probe: another fault does not excuse a wrong answer, 1" {
+	start_net 2
+	run -1 probe_files strong 'files=$node.$key
+	    ! is_cut || ! mkdir once || partsim -q delay n1 n2 5ms' -r 20
+	[ -d once ]
+	assert_match "${lines[0]}" 'were not always right'
+}
