@@ -273,7 +273,7 @@ echo ${#p}'\'' | cat\r'
 	cluster 1
 	kept() {
 		raftctl lock -t 1200ms l sh -c 'trap "" TERM
-		    tail -f /dev/null >log 2>&1 & s=0.2; sleep $s; exit 3'
+		    tail -f /dev/null >log 2>&1 & exit 3'
 		[ $? -eq 3 ]
 	}
 	wait_until 20 kept

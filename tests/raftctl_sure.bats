@@ -153,14 +153,19 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	run -65 raftctl -W 30 member remove n2
 }
 
-@test "status: a voter that cannot get the data is none to rely on" {
+# n3 needs a snapshot, and cannot store one.
+n3_stays_behind() {	# by so many entries
 	raftctl init -n 3
 	node_start 1 --snapshot-entries 16
 	node_start 2 --snapshot-entries 16
 	raftctl -W 30 wait
-	add_entries 200
+	add_entries "$1"
 	raftctl -q snapshot || :	# n3 is not there
 	DSUTILS_FAULT=tmpfile:1+:EOPNOTSUPP node_start 3
+}
+
+@test "status: a voter that cannot get the data is none to rely on" {
+	n3_stays_behind 200
 	wait_until 30 says '^n3: it has to catch up first'
 	wait_until 30 says '3 answer, 2 count: 0 more may fail'
 	# The same when only the leader hears it: this socket answers nobody.
@@ -716,13 +721,7 @@ under() { [ "$(ttl "$@")" -le 3599000 ]; }
 
 # bats test_tags=slow
 @test "status: a voter that lacks a few entries for good is none to rely on" {
-	raftctl init -n 3
-	node_start 1 --snapshot-entries 16
-	node_start 2 --snapshot-entries 16
-	raftctl -W 30 wait
-	add_entries 50
-	raftctl -q snapshot || :	# n3 is not there
-	DSUTILS_FAULT=tmpfile:1+:EOPNOTSUPP node_start 3
+	n3_stays_behind 50
 	wait_until 30 says '^n3: it has to catch up first, .* on a volume'
 	wait_until 30 says '3 answer, 2 count: 0 more may fail'
 }

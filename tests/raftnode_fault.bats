@@ -362,16 +362,21 @@ build_hang() {
 	assert_eq "$output" 3
 }
 
+# The log of n1 gets a file system of its own, $mounted.
+small_disk() {	# size
+	[ "$(id -u)" -eq 0 ] || skip 'needs root for a small file system'
+	mkdir -p raft/n1/data/log
+	mount -t tmpfs -o "size=$1" none raft/n1/data/log 2>/dev/null ||
+	    skip 'cannot mount'
+	mounted=$PWD/raft/n1/data/log
+}
+
 # There is no room for the state; then for the state, but not for libraft's files.
 # bats test_tags=slow
 @test "raftnode: SNAPSHOT WAIT says that the disk is full" {
 	local room
-	[ "$(id -u)" -eq 0 ] || skip 'needs root for a small file system'
 	raftctl init -n 1
-	mkdir -p raft/n1/data/log
-	mount -t tmpfs -o size=24m none raft/n1/data/log 2>/dev/null ||
-	    skip 'cannot mount'
-	mounted=$PWD/raft/n1/data/log
+	small_disk 24m
 	node_start 1 -r 0
 	for room in 0 "$(getconf PAGESIZE)"; do
 		raftctl -W 30 put a "$room"
@@ -398,12 +403,8 @@ build_hang() {
 # The disk of n1 fills up while this one leads, at first.
 full_disk() {	# leader
 	local i n
-	[ "$(id -u)" -eq 0 ] || skip 'needs root for a small file system'
 	raftctl init -n 3
-	mkdir -p raft/n1/data/log
-	mount -t tmpfs -o size=40m none raft/n1/data/log 2>/dev/null ||
-	    skip 'cannot mount'
-	mounted=$PWD/raft/n1/data/log
+	small_disk 40m
 	node_options=(-r 0 --snapshot-entries 100000)
 	nodes=3
 	for i in 1 2 3; do node_start "$i"; done
@@ -757,9 +758,6 @@ missed() {
 	run -0 write_soon
 }
 
-# The last leader was elected after the start, so a busy machine only makes
-# the refusal later.
-# bats test_tags=slow
 # n2 comes back from a copy that lacks a write, and n1 goes on leading.
 restore_n2() {
 	wait_until 30 agreed
@@ -800,6 +798,9 @@ restore_n2() {
 	assert_eq "$(leader)" n3
 }
 
+# The last leader was elected after the start, so a busy machine only makes
+# the refusal later.
+# bats test_tags=slow
 @test "raftnode: a new leader waits to hear a voter before it refuses" {
 	local start
 	cluster 3

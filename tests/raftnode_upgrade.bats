@@ -9,7 +9,6 @@ load raft
 
 released=034b959
 
-# bats test_tags=slow
 setup_file() {
 	local top=$BATS_TEST_DIRNAME/.. dir
 	[ -x "${DSUTILS_BIN:-build/bin}/raftnode" ] || skip 'no libraft'
@@ -101,6 +100,7 @@ step() {
 
 level() { [ "$(info "$1" level)" = "$2" ]; }
 
+# bats test_tags=slow
 @test "upgrade: node by node, and back until the last one" {
 	local i standby
 	"$old/raftctl" -q init -n 3
@@ -297,6 +297,7 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	wait_until 30 differs
 }
 
+# bats test_tags=slow
 @test "upgrade: a released node elsewhere counts only if the leader hears it" {
 	raftctl init -n 3
 	mkdir here
