@@ -215,6 +215,13 @@ n3_stays_behind() {	# by so many entries
 	assert_match "$stderr" 'l: no node answers'
 }
 
+# On a busy machine, the answer to UNLOCK may come too late as well: 79.
+@test "lock: one that is granted too late was not busy" {
+	fake_node '300 :7'
+	run raftctl -W 0.7 lock -t 500ms -E 0 l true
+	assert_match "$status $stderr" '^69 .*was granted, but|^79 '
+}
+
 @test "lock: a refusal of somebody who waits in line takes him out of it" {
 	fake_node :0 :0 '-NOSPACE full' :1
 	run -75 raftctl -W 30 lock l true

@@ -27,8 +27,8 @@ struct claim {
 	int64_t ttl_ns;
 	int64_t token;
 	int64_t sent_ns;	/* when what was confirmed was sent */
-	bool reached;		/* the cluster has answered */
-	bool asked;		/* so it may have the lock */
+	bool busy;		/* by the last answer, another client has it */
+	bool asked;		/* a request may have arrived: it may be ours */
 	bool gone;		/* it had none when it gave it back */
 	bool runs;		/* a command will run under it */
 };
@@ -166,12 +166,12 @@ claim(struct claim *cl, struct mono deadline)
 	if (r != NULL && !passing(r)) {
 		if (refused(r))
 			give_up(cl);
-		cl->reached = true;
 		rc = 2;
 		if (ctl_some(r, REDIS_REPLY_INTEGER, 0)) {
 			cl->token = r->integer;
 			rc = cl->token > 0;
 		}
+		cl->busy = rc != 1;
 	} else if (r != NULL) {
 		ctl_rotate(cl->ctl);
 	}
@@ -250,6 +250,10 @@ obtain(struct claim *cl)
 		/* After a late answer or a suspend, the lease may be over. */
 		if (rc == 1 && boot_now_ns() < cl->sent_ns + cl->ttl_ns / 2)
 			return;
+		if (rc == 1)
+			(void)strlcpy(c->error, "the lock was granted, but the "
+			    "answer took half of its ttl (see -t)",
+			    sizeof(c->error));
 		if (rc == 0 && !c->quiet && mono_passed(tell)) {
 			tell_waiting(cl);
 			tell = MONO_NEVER;
@@ -262,7 +266,7 @@ obtain(struct claim *cl)
 	why = ctl_reason(c);
 	if (rc != 2)
 		give_up(cl);
-	if (!cl->reached)
+	if (!cl->busy)
 		errx(EX_UNAVAILABLE, "%s: %s", cl->name, why);
 	if (!c->quiet)
 		warnx("%s: not obtained", cl->name);
