@@ -222,6 +222,21 @@ n3_stays_behind() {	# by so many entries
 	assert_match "$status $stderr" '^69 .*was granted, but|^79 '
 }
 
+@test "elect: a standby says when it has lost the cluster, and found it again" {
+	local standby said
+	cluster 1
+	raftctl -W 30 lock --hold -t 1h e
+	spawn raftctl -W 1h elect e true
+	standby=$spawned said=$spawn_err
+	says() { [[ $(tail -n 1 "$said") = *"$1" ]]; }
+	wait_until 30 says '; waiting'
+	node_kill KILL 1
+	wait_until 30 says 'e: no node answers; trying again'
+	node_start 1
+	wait_until 30 says '; waiting'
+	stop "$standby"
+}
+
 @test "lock: a refusal of somebody who waits in line takes him out of it" {
 	fake_node :0 :0 '-NOSPACE full' :1
 	run -75 raftctl -W 30 lock l true

@@ -29,7 +29,6 @@
 
 #define NAP_NS		INT64_C(20000000)
 #define FAIR_NS		(NUM_NS_PER_S / 2)
-#define SOON_NS		(2 * NUM_NS_PER_S)
 #define GREET_NS	NUM_NS_PER_S	/* on other machines */
 #define REPEAT_NS	(NUM_NS_PER_S * 60 * 55)	/* a session lasts an hour */
 
@@ -468,7 +467,7 @@ ask(struct ctl *c, const struct words *w, bool write, int64_t longer_ns)
 		if (c->wait_ns == 0 || mono_passed(deadline) || ctl_caught() != 0)
 			give_up(c, maybe);
 		/* Not when the end, which says the same, is near. */
-		if (mono_passed(tell) && mono_left_ns(deadline) > SOON_NS) {
+		if (mono_passed(tell) && mono_left_ns(deadline) > CTL_SOON_NS) {
 			warnx("%s; trying again", ctl_reason(c));
 			tell = MONO_NEVER;
 		}

@@ -207,6 +207,28 @@ tell_waiting(const struct claim *cl)
 	freeReplyObject(r);
 }
 
+struct delay {
+	enum cause { CAUSE_NONE, CAUSE_LINE, CAUSE_CLUSTER } cause, told;
+	struct mono due;
+};
+
+/* A standby may wait for months: say why, when a new cause has lasted a second. */
+static void
+tell_delay(const struct claim *cl, struct delay *d, enum cause cause,
+    struct mono deadline)
+{
+	if (cause != d->cause)
+		d->due = mono_after(NUM_NS_PER_S);
+	d->cause = cause;
+	if (cl->ctl->quiet || cause == d->told || !mono_passed(d->due))
+		return;
+	d->told = cause;
+	if (cause == CAUSE_LINE)
+		tell_waiting(cl);
+	else if (mono_left_ns(deadline) > CTL_SOON_NS)
+		warnx("%s: %s; trying again", cl->name, ctl_reason(cl->ctl));
+}
+
 /* Wait, for a short time, until our node sees a change. */
 static void
 look(struct claim *cl, struct mono deadline)
@@ -238,7 +260,8 @@ obtain(struct claim *cl)
 {
 	struct ctl *c = cl->ctl;
 	struct mono deadline = mono_after(c->wait_ns == 0 ?
-	    2 * NUM_NS_PER_S : c->wait_ns), tell = mono_after(NUM_NS_PER_S);
+	    2 * NUM_NS_PER_S : c->wait_ns);
+	struct delay delay = { 0 };
 	const char *why;
 	int rc;
 
@@ -254,14 +277,15 @@ obtain(struct claim *cl)
 			(void)strlcpy(c->error, "the lock was granted, but the "
 			    "answer took half of its ttl (see -t)",
 			    sizeof(c->error));
-		if (rc == 0 && !c->quiet && mono_passed(tell)) {
-			tell_waiting(cl);
-			tell = MONO_NEVER;
-		}
-		if (rc == 0)
+		if (rc != 2)
+			tell_delay(cl, &delay, rc == 0 ? CAUSE_LINE :
+			    CAUSE_CLUSTER, deadline);
+		if (rc == 0) {
+			ctl_begin(c);	/* earlier errors are over */
 			look(cl, deadline);
-		else if (rc == -1)
+		} else if (rc == -1) {
 			ctl_nap();
+		}
 	} while (rc != 2 && !mono_passed(deadline));
 	why = ctl_reason(c);
 	if (rc != 2)

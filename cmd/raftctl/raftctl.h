@@ -15,6 +15,7 @@
 
 #define CTL_ARGS_MAX	1000
 #define CTL_NODES_MAX	1000	/* directories, also of former members */
+#define CTL_SOON_NS	INT64_C(2000000000)	/* before the end: no warning */
 #define CTL_NO_MEMBERS	"no node that answers has the list of members yet"
 
 /* A way into the cluster. */
