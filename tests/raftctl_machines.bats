@@ -172,6 +172,15 @@ every_verb() {
 	done
 }
 
+# Without links, n1 reaches nobody.  raftctl on its machine does.
+@test "machines: status looks beyond a node that cannot reach the others" {
+	machines
+	node_kill KILL 1
+	machine_start 1 --links
+	sees() { raftctl -C m1 status | grep -q '3 answer, 2 count: 0 more'; }
+	wait_until 30 sees
+}
+
 # It hears the leader, but cannot store the snapshot that it needs.
 @test "machines: watch and tail leave a node that gets no data" {
 	local i seen

@@ -12,6 +12,7 @@
 #define RELAY_NS_MAX	(3600 * NUM_NS_PER_S)	/* that node refuses more */
 
 const char node_down[] = "down";
+const char node_silent[] = "no answer";
 const char node_older[] = "answers, but is too old to say more";
 const char node_unasked[] = "not known: older nodes cannot ask others";
 
@@ -61,7 +62,7 @@ ctl_node(struct ctl *c, uint64_t id, int64_t timeout_ns, const char *command,
 {
 	redisReply *r = NULL;
 
-	*why = "no answer";
+	*why = node_silent;
 	if (ctl_is_here(c, id) && (c->id == 0 || c->id == id)) {
 		if (ctl_connect_here(c, id, timeout_ns)) {
 			r = ctl_heard(c, redisCommand(c->ctx, command));

@@ -151,6 +151,7 @@ redisReply	*ctl_node(struct ctl *c, uint64_t id, int64_t timeout_ns,
 bool	ctl_is_crowded(const redisReply *r);
 
 extern const char	node_down[];	/* it is here, and refuses */
+extern const char	node_silent[];	/* down, hung or cut off */
 extern const char	node_older[];	/* it is too old to say more */
 extern const char	node_unasked[];	/* those that answer are too old to ask it */
 

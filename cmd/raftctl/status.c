@@ -83,11 +83,40 @@ ask(struct ctl *c, struct view *v, size_t i)
 	redisReply *r = ctl_node(c, v->ids[i], LOOK_NS, "INFO", &v->why[i]);
 
 	if (r != NULL && r->type != REDIS_REPLY_STRING) {
-		v->why[i] = "no answer";
+		v->why[i] = node_silent;
 		freeReplyObject(r);
 		r = NULL;
 	}
 	v->info[i] = r;
+}
+
+/* Is it silent, and was it asked through another node? */
+static bool
+is_unreached(const struct ctl *c, const struct view *v, size_t i)
+{
+	return v->info[i] == NULL && v->why[i] == node_silent &&
+	    !ctl_is_here(c, v->ids[i]);
+}
+
+/* The node that asked the others for us may be the one that is cut off. */
+static void
+look_elsewhere(struct ctl *c, struct view *v)
+{
+	size_t first = c->next_door;
+
+	for (size_t door = 0; door < c->doors_cnt && !v->led; door++) {
+		for (size_t i = 0; door != first && i < v->cnt; i++) {
+			if (!is_unreached(c, v, i))
+				continue;
+			if (!ctl_connect(c, &c->doors[door], LOOK_NS))
+				break;
+			c->next_door = door;
+			ask(c, v, i);
+			if (v->why[i] == node_unasked)	/* the first one could */
+				v->why[i] = node_silent;
+		}
+		choose(v);
+	}
 }
 
 /* The nodes here, then the members that they name, and those that these name. */
@@ -104,6 +133,7 @@ look(struct ctl *c, struct view *v)
 		for (; i < v->cnt; i++)
 			ask(c, v, i);
 		choose(v);
+		look_elsewhere(c, v);
 		v->cnt = v->best != NULL ? info_members(v->best, v->ids,
 		    v->cnt, SEEN_MAX) : i == v->cnt ? ctl_members(c, v->ids,
 		    v->cnt, SEEN_MAX) : v->cnt;
