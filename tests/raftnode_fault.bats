@@ -115,6 +115,26 @@ other_than() {
 # The others have what was written last, but hear only with the next heartbeat
 # that it is committed; until one of them has committed an entry of its own, 200 ms
 # after it was elected, it cannot know.
+# As after the start of a firewall that lets open connections be.
+@test "raftnode: a leader that cannot open connections goes on serving" {
+	cluster_links 3 -e 1s
+	wait_until 30 raftctl -q transfer 2
+	wait_until 30 raftctl -q transfer 1
+	partsim -q oneway n1 n2 connect
+	partsim -q oneway n1 n3 connect
+	raftctl -W 20 put a 1
+	assert_eq "$(raftctl -W 20 get a)" 1
+	raftctl -W 20 put a 2
+	assert_eq "$(raftctl -W 20 get a)" 2
+	partsim -q heal
+	writes_nothing() {
+		local last
+		last=$(info 1 last)
+		raftctl get a && [ "$(info 1 last)" = "$last" ]
+	}
+	wait_until 30 writes_nothing
+}
+
 @test "raftnode: a new leader answers once it knows what was acknowledged before" {
 	local l
 	cluster_links 3 -b 500ms -e 1s

@@ -8,6 +8,9 @@
  *
  * One question is under way at a time; reads that come meanwhile wait for the
  * next.  A voter that does not answer within a heartbeat is asked again.
+ *
+ * The questions have connections of their own, which a firewall may refuse while
+ * those of libraft go on working.  So a question may stay open for a whole term.
  */
 
 #include <stdlib.h>
@@ -27,8 +30,9 @@ struct voter {
 static struct voter voters[CLUSTER_NODES_MAX];	/* as members are in the log */
 static uint64_t question;	/* its number */
 static bool asking;
+static int64_t late_ns;		/* it is late then; INT64_MAX: that was said */
 static uv_timer_t timer;
-static void (*confirmed)(struct node *n);
+static void (*confirmed)(struct node *n), (*late)(struct node *n);
 
 static void
 count(struct node *n)
@@ -118,8 +122,14 @@ on_timer(uv_timer_t *t)
 {
 	struct node *n = t->data;
 
-	if (asking && n->serving)
-		ask_all(n);
+	if (!asking || !n->serving)
+		return;
+	ask_all(n);
+	count(n);		/* the voters may be fewer by now */
+	if (asking && mono_now().ns > late_ns) {
+		late_ns = INT64_MAX;
+		late(n);
+	}
 }
 
 void
@@ -130,11 +140,14 @@ confirm_init(struct node *n)
 }
 
 void
-confirm_begin(struct node *n, void (*done)(struct node *))
+confirm_begin(struct node *n, void (*done)(struct node *),
+    void (*overdue)(struct node *))
 {
 	size_t i;
 
 	confirmed = done;
+	late = overdue;
+	late_ns = mono_now().ns + n->o.election_ms * 1000000;
 	question++;
 	asking = true;
 	for (i = 0; i < CLUSTER_NODES_MAX; i++)
@@ -143,6 +156,12 @@ confirm_begin(struct node *n, void (*done)(struct node *))
 	(void)uv_timer_start(&timer, on_timer, (uint64_t)n->o.heartbeat_ms,
 	    (uint64_t)n->o.heartbeat_ms);
 	count(n);
+}
+
+bool
+confirm_open(void)
+{
+	return asking;
 }
 
 /* No longer the leader. */

@@ -511,7 +511,10 @@ void	relay_add(struct node *n, struct conn *c, uint64_t to, uint64_t ms,
 /* --- confirm.c: does this node still lead? ------------------------------- */
 
 void	confirm_init(struct node *n);
-void	confirm_begin(struct node *n, void (*done)(struct node *n));
+/* overdue is called once, after an election timeout; the question stays open. */
+void	confirm_begin(struct node *n, void (*done)(struct node *n),
+	    void (*overdue)(struct node *n));
+bool	confirm_open(void);	/* is the last question without a majority? */
 void	confirm_end(void);
 void	confirm_answer(struct node *n, uint64_t term, uint64_t number,
 	    struct buf *out);

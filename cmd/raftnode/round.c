@@ -4,13 +4,14 @@
  * Reads wait for the entry that is submitted after they came, or for the
  * voters' confirmation when there is nothing to write: then this node was still
  * the leader after they came, and all that was acknowledged before is in the
- * state.
+ * state.  While a confirmation is overdue, reads get an entry without commands.
  */
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "exits.h"
+#include "log.h"
 #include "raftnode.h"
 
 static _Noreturn void
@@ -246,26 +247,12 @@ submit_entry(struct node *n, struct round *r)
 	return rv;
 }
 
-void
-round_submit(struct node *n)
+static void
+through_log(struct node *n)
 {
-	struct round *r = n->next;
-	int rv;
+	struct round *r = n->flying;
+	int rv = submit_entry(n, r);
 
-	if (n->flying != NULL || !n->serving || n->closing)
-		return;
-	if (r->writes_cnt == 0 && r->reads_cnt == 0 && !n->tick_wanted)
-		return;
-	n->flying = r;
-	n->next = r == &n->rounds[0] ? &n->rounds[1] : &n->rounds[0];
-	n->entry_full = false;
-	if (r->writes_cnt > 0 || n->tick_wanted) {
-		n->tick_wanted = false;
-		rv = submit_entry(n, r);
-	} else {
-		confirm_begin(n, confirmed);
-		rv = 0;
-	}
 	if (rv == 0)
 		return;
 	/* Refused at once: not in the log. */
@@ -276,6 +263,34 @@ round_submit(struct node *n)
 	else
 		give_up(r, "CLUSTERDOWN leadership was lost",
 		    "CLUSTERDOWN leadership was lost");
+}
+
+/* All later requests, writes too, wait behind these reads. */
+static void
+overdue(struct node *n)
+{
+	log_warn("reads_unconfirmed term=%llu", n->serving_term);
+	through_log(n);
+}
+
+void
+round_submit(struct node *n)
+{
+	struct round *r = n->next;
+
+	if (n->flying != NULL || !n->serving || n->closing)
+		return;
+	if (r->writes_cnt == 0 && r->reads_cnt == 0 && !n->tick_wanted)
+		return;
+	n->flying = r;
+	n->next = r == &n->rounds[0] ? &n->rounds[1] : &n->rounds[0];
+	n->entry_full = false;
+	if (r->writes_cnt > 0 || n->tick_wanted || confirm_open()) {
+		n->tick_wanted = false;
+		through_log(n);
+	} else {
+		confirm_begin(n, confirmed, overdue);
+	}
 }
 
 void
