@@ -672,6 +672,23 @@ peer_says() {
 	[ "$(info 1 term)" -lt 1000 ]
 }
 
+# n1 has seen elections that nobody won, and n2 has missed them.
+@test "raftnode: a node with a later term and one with a longer log elect" {
+	cluster 3
+	node_kill KILL 1
+	raftctl -W 30 put a 1
+	wait_until 30 raftctl -q transfer n2
+	node_kill KILL 2
+	node_kill KILL 3
+	node_start 1
+	peer_says 'message(3, q64(1000, 2, 1, 1, 0))'
+	assert_eq "$(info 1 term)" 1000
+	node_kill KILL 1	# with its answer for n2
+	node_start 1
+	node_start 2
+	assert_eq "$(raftctl -W 20 get a)" 1
+}
+
 # Two earlier leaders still have messages for two former members with this number.
 @test "raftnode: old heartbeats and old entries together do not end a join early" {
 	goal() { od -An -tu8 -N16 raft/n1/data/log/joining | xargs; }

@@ -84,6 +84,13 @@ guard_missing(struct raft_append_entries_result *r)
 		r->rejected++;
 }
 
+void
+guard_refusal(const struct raft *r, struct raft_request_vote_result *v)
+{
+	if (!v->vote_granted && v->term < raft_current_term(r))
+		v->term = raft_current_term(r);
+}
+
 bool
 guard_conflict(const struct raft *r, const struct raft_message *message)
 {

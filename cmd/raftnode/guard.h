@@ -70,6 +70,12 @@ bool	guard_late(const struct raft *r, struct raft_message *message,
 void	guard_missing(struct raft_append_entries_result *r);
 
 /*
+ * libraft refuses a pre-vote for an old term with that same term, so the candidate
+ * never learns the present one.  If it has the longer log, nobody could be elected.
+ */
+void	guard_refusal(const struct raft *r, struct raft_request_vote_result *v);
+
+/*
  * Does the leader have another entry where our last committed one is?  libraft
  * would free the message twice.
  */

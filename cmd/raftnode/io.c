@@ -431,6 +431,8 @@ io_send(struct raft_io *io, struct raft_io_send *req,
 	s->peer->sending++;
 	if (m.type == RAFT_APPEND_ENTRIES_RESULT && above.fetching())
 		guard_missing(&m.append_entries_result);
+	if (m.type == RAFT_REQUEST_VOTE_RESULT)
+		guard_refusal(&n->raft, &m.request_vote_result);
 	if (s->peer->sending <= NODE_SEND_MAX && known) {
 		if (m.type == RAFT_APPEND_ENTRIES)
 			send_parts(n, s, &m);
