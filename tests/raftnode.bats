@@ -689,6 +689,19 @@ peer_says() {
 	assert_eq "$(raftctl -W 20 get a)" 1
 }
 
+# n2 hands leadership over, and then n1 hears nobody.
+@test "raftnode: a candidate that hears no answers raises the term only once" {
+	local tried
+	tries() { grep -c 'stay candidate' "${node_err[1]}" || :; }
+	tried_again() { (($(tries) > tried + 2)); }
+	raftctl -q init -n 3
+	node_start 1 -b 20ms -e 40ms
+	peer_says 'message(1, q64(2, 1, 1, 1, 0, 0)) . message(6, q64(2, 1, 1))'
+	tried=$(tries)
+	wait_until 30 tried_again
+	assert_eq "$(info 1 term)" 3
+}
+
 # Two earlier leaders still have messages for two former members with this number.
 @test "raftnode: old heartbeats and old entries together do not end a join early" {
 	goal() { od -An -tu8 -N16 raft/n1/data/log/joining | xargs; }

@@ -223,6 +223,18 @@ guard_give(struct raft *r, struct raft_message *message, raft_io_recv_cb recv)
 	self->role = role;
 }
 
+void
+guard_tick(struct raft *r, raft_io_tick_cb tick)
+{
+	if (r->state == RAFT_CANDIDATE &&
+	    r->io->time(r->io) >= r->election_timer_start +
+	    r->candidate_state.randomized_election_timeout) {
+		r->candidate_state.in_pre_vote = true;
+		r->candidate_state.disrupt_leader = false;
+	}
+	tick(r->io);
+}
+
 bool
 guard_members_stale(struct raft *r)
 {

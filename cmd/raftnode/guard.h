@@ -34,6 +34,13 @@ void	guard_entries(struct raft *r, struct raft_message *message);
 void	guard_give(struct raft *r, struct raft_message *message,
 	    raft_io_recv_cb recv);
 
+/*
+ * Let libraft's time go on, so that each new election begins with a pre-vote.
+ * libraft raises the term with every attempt after the first, and after a transfer
+ * each attempt unseats the leader: for ever, if the candidate hears no answers.
+ */
+void	guard_tick(struct raft *r, raft_io_tick_cb tick);
+
 /* The term of the last entry on the disk; 0: there is none. */
 raft_term	guard_stored_term(const struct raft *r);
 

@@ -26,6 +26,7 @@
 
 static struct raft_io real;	/* libraft's own functions */
 static raft_io_recv_cb real_recv;
+static raft_io_tick_cb real_tick;
 static struct node_io_hooks above;
 
 static struct node *
@@ -527,13 +528,20 @@ node_give(struct node *n, struct raft_message *message)
 		    "leader; start the node again");
 }
 
+static void
+on_tick(struct raft_io *io)
+{
+	guard_tick(io->data, real_tick);
+}
+
 static int
 io_start(struct raft_io *io, unsigned int msecs, raft_io_tick_cb tick,
     raft_io_recv_cb recv)
 {
 	/* Nobody calls it but us: libraft's own reader is not used. */
 	real_recv = recv;
-	return real.start(io, msecs, tick, recv);
+	real_tick = tick;
+	return real.start(io, msecs, on_tick, recv);
 }
 
 void
