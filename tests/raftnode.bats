@@ -702,6 +702,24 @@ peer_says() {
 	assert_eq "$(info 1 term)" 3
 }
 
+# Figure 8 of the Raft paper.  The messages of three leaders arrive at once, so the
+# first write of the entry has not ended when the entry comes back.
+@test "raftnode: stops when libraft does not store an entry, 70" {
+	# The term of the leader, and that of its entry 2, a barrier
+	entry() { echo "message(1, q64($1, 1, 1, 1, 1, $2, 2 | 8 << 32, 0)) . q64(0)"; }
+	raftctl -q init -n 5
+	node_start 1
+	peer_says "$(entry 2 2) . $(entry 3 3) . $(entry 4 2)"
+	wait_status 70 "${node_pid[1]}"
+	grep -q 'did not store entries.*start the node again' "${node_err[1]}"
+	node_start 1
+	peer_says "$(entry 4 2)"
+	stored() { [ "$(info 1 last) $(info 1 disk_wait_ms)" = '2 0' ]; }
+	wait_until 30 stored
+	peer_says 'message(1, q64(4, 2, 2, 2, 0, 0))'
+	assert_eq "$(info 1 commit)" 2
+}
+
 # Two earlier leaders still have messages for two former members with this number.
 @test "raftnode: old heartbeats and old entries together do not end a join early" {
 	goal() { od -An -tu8 -N16 raft/n1/data/log/joining | xargs; }
