@@ -112,9 +112,6 @@ other_than() {
 	run -69 raftctl -i "$f" -W 0.5 get a
 }
 
-# The others have what was written last, but hear only with the next heartbeat
-# that it is committed; until one of them has committed an entry of its own, 200 ms
-# after it was elected, it cannot know.
 # As after the start of a firewall that lets open connections be.
 @test "raftnode: a leader that cannot open connections goes on serving" {
 	cluster_links 3 -e 1s
@@ -135,6 +132,9 @@ other_than() {
 	wait_until 30 writes_nothing
 }
 
+# The others have what was written last, but hear only with the next heartbeat
+# that it is committed; until one of them has committed an entry of its own, 200 ms
+# after it was elected, it cannot know.
 @test "raftnode: a new leader answers once it knows what was acknowledged before" {
 	local l
 	cluster_links 3 -b 500ms -e 1s
