@@ -145,6 +145,40 @@ setup() {
 	figures h out
 }
 
+# bats test_tags=slow
+@test "cap-demo probe: refusals of a store that is starting are no standard" {
+	start_net 2
+	# Under the cut n1 answers every third operation, and n2 reads old values.
+	run -0 probe_files eventual 'echo >>all; [ $(wc -l <all) -gt 64 ] || exit 1
+	    if is_cut; then
+		[ $op$node != getn2 ] || exec head -n 1 $key
+		[ $node = n2 ] ||
+		    { echo >>cut; [ $(($(wc -l <cut) % 3)) = 0 ]; } || exit 1
+	    fi' -W 6s -r 30
+	assert_match "$output" '^[^.]* n1 \(isolated side\) stopped answering'
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: waiting for a store that is starting is no standard" {
+	start_net 2
+	run -0 probe_files strong 'if [ $op = put ]; then
+		[ -e $key ] || partsim -q wait 4s
+		[ $node = n2 ] || while is_cut; do partsim -q wait 500ms; done
+	    fi' -W 8s -r 20 -J --history h
+	assert_match "$output" 'but n1 \(isolated side\) stopped answering'
+	figures h out
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: a node that is always slower than the run has not stopped" {
+	start_net 2
+	run -2 probe_files strong '[ $op$node != putn1 ] || partsim -q wait 3s' \
+	    -J --history h
+	[[ $output != *'stopped answering.'* ]]
+	assert_eq "$(json type=verdict unanswered <out)" 0
+	figures h out
+}
+
 @test "cap-demo probe: refused operations are not called answered, 2" {
 	start_net 2
 	run -2 probe_files strong '[ $node.$op != n2.put ] || exit 1'

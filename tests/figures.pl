@@ -38,17 +38,19 @@ my $heal = $run ? $run->{heal_ms} / 1000 : 9e9;
 my $until = $run && $run->{moved_ms} ? $run->{moved_ms} / 1000 : $heal;
 
 # An answer that waited for healing is none during the partition.
-my %usual;
-for my $o (grep { $run && $_->{ok} } @ops) {
-	my $usual = \($usual{"$o->{level} $o->{f}"} //= 0.25);
-	my $took = $o->{end} - $o->{start};
-	$$usual = $took if $took > $$usual && 1000 * $o->{end} <= $run->{cut_ms};
+my (%early, %loaded);
+for my $o (grep { $run && $_->{ok} && 1000 * $_->{end} <= $run->{cut_ms} } @ops) {
+	my $when = 1000 * $o->{due} < $run->{load_ms} - 0.001 ? \%early : \%loaded;
+	push @{$when->{"@$o{qw(node level f)}"}}, $o;
 }
+my %usual;
+push @{$usual{"$_->{level} $_->{f}"}}, $_->{end} - $_->{start}
+    for map { @$_ } values %{{%early, %loaded}};
 # Each answer during the partition excuses three that had waited no longer.
 my @during = grep { $run && $_->{ok} && $_->{phase} eq "during" } @ops;
 for my $o (reverse grep { $_->{end} > $until } @during) {
 	my $waited = $until - $o->{start};
-	next if $waited <= $usual{"$o->{level} $o->{f}"};
+	next if $waited <= max(0.25, @{$usual{"$o->{level} $o->{f}"} // []});
 	my @same = grep { "@$_{qw(node level f)}" eq "@$o{qw(node level f)}" }
 	    @during;
 	my $slower = grep { $_->{end} <= $until &&

@@ -32,17 +32,29 @@ is_kind(const struct rec *c, unsigned int level, bool put)
 	return judge_answered(c) && c->level == level && c->put == put;
 }
 
+/* Did a probe ask this before its load, of a store that may still be starting? */
+static bool
+is_early(const struct run *r, const struct rec *c)
+{
+	return c->due < r->load_ns;
+}
+
 /* The partition itself may have held up an answer that came after it began. */
 static int64_t
 usual_wait(const struct run *r, unsigned int level, bool put)
 {
+	bool loaded[DVV_NODES_MAX + 1] = { false };
 	int64_t longest = STALL_NS;
 
-	for (size_t i = 0; i < r->recs_cnt; i++) {
+	/* Early answers are the measure only of a node that gave no others. */
+	for (size_t i = r->recs_cnt; i-- > 0;) {
 		const struct rec *c = &r->recs[i];
 
-		if (is_kind(c, level, put) && c->end <= r->cut_ns &&
-		    c->end - c->start > longest)
+		if (!is_kind(c, level, put) || c->end > r->cut_ns ||
+		    (is_early(r, c) && loaded[c->node]))
+			continue;
+		loaded[c->node] = !is_early(r, c);
+		if (c->end - c->start > longest)
 			longest = c->end - c->start;
 	}
 	return longest;
@@ -173,17 +185,34 @@ judge_node(const struct run *r, const struct tally *t, struct available *a,
 	a->dropped |= outage != OUTAGE_NONE;
 }
 
+/* Of the attempts to read or write a key at a node before the load, only the
+ * best one counts: a store that starts late would set itself a low standard. */
+static void
+choose_early(const struct run *r, const struct rec *best[][KEYS_MAX][2])
+{
+	for (size_t i = 0; i < r->recs_cnt && is_early(r, &r->recs[i]); i++) {
+		const struct rec *c = &r->recs[i];
+		const struct rec **b = &best[c->node][c->key][c->put];
+
+		if (*b == NULL || !judge_answered(*b) || judge_found(r, c))
+			*b = c;
+	}
+}
+
 void
 judge_available(const struct run *r, struct available *a, unsigned int level)
 {
 	struct tally nodes[DVV_NODES_MAX + 1] = { 0 }, all = { 0 };
 	const struct outage_counts *both = &all.counts[OUTAGE_BOTH];
+	const struct rec *best[DVV_NODES_MAX + 1][KEYS_MAX][2] = { 0 };
 
 	memset(a, 0, sizeof(*a));
+	choose_early(r, best);
 	for (size_t i = 0; i < r->recs_cnt; i++) {
 		const struct rec *c = &r->recs[i];
 
-		if (c->level != level)
+		if (c->level != level ||
+		    (is_early(r, c) && c != best[c->node][c->key][c->put]))
 			continue;
 		count_rec(r, c, &nodes[c->node]);
 		count_rec(r, c, &all);

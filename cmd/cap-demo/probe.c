@@ -54,9 +54,10 @@ works(struct run *r)
 			good &= judge_has_base(&a);
 		}
 	} while (!good && try_again(r, deadline));
-	r->cut_ns += r->next_due;
-	r->heal_ns += r->next_due;
-	r->end_ns += r->next_due;
+	r->load_ns = r->next_due;
+	r->cut_ns += r->load_ns;
+	r->heal_ns += r->load_ns;
+	r->end_ns += r->load_ns;
 	return good;
 }
 
