@@ -439,6 +439,23 @@ setup() {
 }
 
 # bats test_tags=slow
+@test "cap-demo probe: only the end of a pause counts, whichever verb ends it" {
+	start_net 3
+	spawn sleep 600
+	partsim -q node n3 pid "$spawned"
+	local verb once='! is_cut || ! mkdir once || partsim -q'
+	run -2 probe_files strong "$once resume n3" -W 2s -r 20
+	rmdir once
+	[[ $output != *'changed its faults'* ]]
+	for verb in resume liveness; do
+		partsim -q pause n3
+		run -2 probe_files strong "$once $verb n3" -W 2s -r 20
+		rmdir once
+		assert_match "$output" "changed its faults .* .see \"$verb\""
+	done
+}
+
+# bats test_tags=slow
 @test "cap-demo probe: nodes behind a long delay need not agree, 2" {
 	start_net 3
 	partsim -q delay n2 n3 60s

@@ -246,17 +246,17 @@ seconds(struct json_object *o)
 }
 
 static void
-note_time(struct net *n, struct json_object *o)
+note_load(struct net *n, struct json_object *o)
 {
 	if (text(o, "net")[0] != '\0')
-		n->now = seconds(o);
+		n->load_began = seconds(o);
+	n->resumed += member(o, "paused") != 0;
 }
 
-double
-net_time(struct net *n)
+void
+net_note_load(struct net *n)
 {
-	each_object(n, "status", note_time);
-	return n->now;
+	each_object(n, "status", note_load);
 }
 
 /* A short delay leaves the nodes enough time to agree. */
@@ -277,9 +277,11 @@ note_kept(struct net *n, struct json_object *o)
 	struct json_object *faults;
 	bool blocked = strcmp(text(o, "state"), "blocked") == 0, any = blocked;
 
-	if (member(o, "paused") != 0)
+	if (member(o, "paused") != 0) {
+		n->resumed--;
 		(void)snprintf(n->kept, sizeof(n->kept), "pauses %s (see "
 		    "partsim status)", text(o, "node"));
+	}
 	if (n->kept[0] != '\0' ||
 	    !json_object_object_get_ex(o, "faults", &faults))
 		return;
@@ -293,18 +295,22 @@ note_kept(struct net *n, struct json_object *o)
 
 /* Did this line of the log begin or end a fault? */
 static bool
-changes_faults(struct json_object *o)
+changes_faults(const struct net *n, struct json_object *o)
 {
 	static const char *const verbs[] = { "partition", "cut", "oneway",
 	    "isolate", "hold", "release", "flap", "heal", "liveness", "delay",
 	    "rate", "slice", "limit-bytes", "loss", "dup", "reorder", "corrupt",
-	    "clear", "reset", "half-close", "pause", "resume", "kill" };
-	const char *hit = strchr(text(o, "result"), '=');
+	    "clear", "reset", "half-close", "pause", "kill" };
+	const char *ev = text(o, "ev"), *hit = strchr(text(o, "result"), '=');
 
+	/* Their results do not say whether a process had been paused. */
+	if (n->resumed > 0 &&
+	    (strcmp(ev, "resume") == 0 || strcmp(ev, "liveness") == 0))
+		return true;
 	if (hit == NULL || hit[1] == '0')	/* as in "links=0" */
 		return false;
 	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
-		if (strcmp(text(o, "ev"), verbs[i]) == 0)
+		if (strcmp(ev, verbs[i]) == 0)
 			return true;
 	return false;
 }
@@ -312,7 +318,7 @@ changes_faults(struct json_object *o)
 static void
 note_change(struct net *n, struct json_object *o)
 {
-	if (seconds(o) < n->load_began || !changes_faults(o))
+	if (seconds(o) < n->load_began || !changes_faults(n, o))
 		return;
 	/* One partition is ours. */
 	if (strcmp(text(o, "ev"), "partition") == 0 && n->partitions++ == 0)

@@ -277,7 +277,7 @@ probe_main(struct options *o, char *operands[])
 	commands_begin(&r);
 	if (works(&r)) {
 		net_heal(&r.net);	/* a scenario may have made one since */
-		r.net.load_began = net_time(&r.net);
+		net_note_load(&r.net);
 		experiment_run(&r, cut, NULL);
 		load_drain(&r, FOREVER_NS);
 		deadline = mono_after(AGREE_NS);

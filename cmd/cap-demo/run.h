@@ -95,7 +95,8 @@ struct net {
 	char kept[128];			/* how one may keep the nodes apart */
 	char changed[16];		/* the first verb since the load began */
 	unsigned int partitions;	/* since then, with ours */
-	double now, load_began;
+	double load_began;
+	int resumed;			/* processes paused then, less now */
 	char groups[NET_NODES_MAX * 40];	/* "n3/n1,n2", or the shape */
 };
 
@@ -182,8 +183,8 @@ _Noreturn void	net_die(struct net *n);	/* of the caught signal */
 /* --- links.c: the partition, and what the net tells ------------------- */
 
 void	net_look(struct net *n, bool sides);	/* proofs; and sides */
-void	net_look_others(struct net *n);	/* kept and changed */
-double	net_time(struct net *n);
+void	net_note_load(struct net *n);	/* it starts now */
+void	net_look_others(struct net *n);	/* kept and changed, once */
 void	net_check_names(const struct net *n);	/* after net_look() */
 /* In the words that follow the verb partition. */
 void	net_cut(struct net *n, const char *words);
