@@ -17,6 +17,7 @@
 /* For each slow answer: enough for a node whose answers take most of the
  * partition, and too few for one that works off a queue now and then. */
 #define EXCUSES		3
+#define LAST_QUARTER	2	/* among the tails of a phase */
 
 struct tally {				/* of one node, or of all */
 	struct outage_counts counts[OUTAGE_KINDS];
@@ -152,8 +153,12 @@ count_rec(const struct run *r, const struct rec *c, struct tally *t)
 
 /* Has the node shown that it still answers all that it answered before? */
 static bool
-kept_answering(const struct tally *t)
+kept_answering(const struct run *r, const struct tally *t)
 {
+	/* Commands that hang can use up all room until healing. */
+	if (r->skipped > 0 &&
+	    t->counts[OUTAGE_BOTH].during[LAST_QUARTER].tried == 0)
+		return false;
 	for (int k = 0; k < OUTAGE_KINDS; k++)
 		if ((t->sure[k].tried == 0 && t->counts[k].before.ok > 0) ||
 		    outage_halved(t->counts[k].before, t->sure[k]))
@@ -176,7 +181,7 @@ judge_node(const struct run *r, const struct tally *t, struct available *a,
 		a->no_values |= bit;
 	if (t->final_read != t->final_asked)
 		a->gone |= bit;
-	if (!kept_answering(t))
+	if (!kept_answering(r, t))
 		a->unasked |= bit;
 	if (outage == OUTAGE_ENDED)
 		a->stopped |= bit;
