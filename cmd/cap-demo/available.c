@@ -33,7 +33,7 @@ is_kind(const struct rec *c, unsigned int level, bool put)
 	return judge_answered(c) && c->level == level && c->put == put;
 }
 
-/* Did a probe ask this before its load, of a store that may still be starting? */
+/* Was it asked before the load, of a store that may still be starting? */
 static bool
 is_early(const struct run *r, const struct rec *c)
 {

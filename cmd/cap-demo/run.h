@@ -127,7 +127,7 @@ struct run {
 	uint64_t random;
 	struct mono zero;		/* when the load began */
 	int64_t next_due, next_progress;
-	int64_t load_ns;		/* a probe waited for its store until then */
+	int64_t load_ns;		/* probe: when its first attempts ended */
 	int64_t cut_ns, heal_ns, end_ns;	/* the phases */
 	int64_t moved_ns;			/* if erased */
 	int64_t healed_ns, converged_ns;	/* -1: did not */
