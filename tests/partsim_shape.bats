@@ -209,6 +209,15 @@ f: reset'
 	plays <script
 }
 
+@test "partsim status: shows the jitter of a delay" {
+	up
+	partsim -q delay n1 n2 5ms jitter 2s
+	assert_match "$(partsim status n1 n2)" ' delay:5ms\(0\) jitter=2s'
+	assert_match "$(partsim -J status n1 n2)" '"with":"5ms".*"jitter":"2s"}'
+	partsim -q delay n1 n2 5ms
+	[[ $(partsim status) != *jitter* ]]
+}
+
 @test "partsim delay: does not cap the rate" {
 	up
 	partsim -q delay n1 n2 20ms

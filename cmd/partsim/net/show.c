@@ -35,7 +35,7 @@ put_fault(struct link_net *n, struct buf *b, const struct link *l,
     enum fault_kind k, bool json)
 {
 	const struct fault *f = strongest(l, k);
-	char param[48] = "", time[24];
+	char param[48] = "", jitter[48] = "", time[24];
 
 	if (f == NULL)
 		return 0;
@@ -45,6 +45,11 @@ put_fault(struct link_net *n, struct buf *b, const struct link *l,
 	} else if (FAULT_BIT(k) & FAULT_DELAYS) {
 		(void)snprintf(param, sizeof(param), ":%s",
 		    num_format_duration(f->time_ns, time, sizeof(time)));
+		if (f->dist != NETCTL_CONSTANT)
+			(void)snprintf(jitter, sizeof(jitter), json ?
+			    ",\"jitter\":\"%s\"" : " jitter=%s",
+			    num_format_duration(f->time2_ns, time,
+			    sizeof(time)));
 	} else if ((FAULT_BIT(k) & FAULT_RATES) || k == FAULT_SLICE ||
 	    k == FAULT_LIMIT) {
 		(void)snprintf(param, sizeof(param), ":%" PRIu64, f->number);
@@ -53,14 +58,15 @@ put_fault(struct link_net *n, struct buf *b, const struct link *l,
 	}
 	if (json)
 		return buf_printf(b, "%s{\"fault\":\"%s\",\"with\":\"%s\","
-		    "\"bites\":%" PRIu64 ",\"first\":%.3f}",
+		    "\"bites\":%" PRIu64 ",\"first\":%.3f%s}",
 		    b->data[b->len - 1] == '[' ? "" : ",", fault_names[k],
 		    param[0] != '\0' ? param + 1 : "", f->effects,
-		    f->effects > 0 ? seconds(n, f->first_ns) : 0.0);
+		    f->effects > 0 ? seconds(n, f->first_ns) : 0.0, jitter);
 	if (f->effects == 0)
-		return buf_printf(b, " %s%s(0)", fault_names[k], param);
-	return buf_printf(b, " %s%s(%" PRIu64 "@%.3f)", fault_names[k], param,
-	    f->effects, seconds(n, f->first_ns));
+		return buf_printf(b, " %s%s(0)%s", fault_names[k], param,
+		    jitter);
+	return buf_printf(b, " %s%s(%" PRIu64 "@%.3f)%s", fault_names[k], param,
+	    f->effects, seconds(n, f->first_ns), jitter);
 }
 
 /* A destination that did not answer the last call. */
