@@ -475,6 +475,14 @@ setup() {
 }
 
 # bats test_tags=slow
+@test "cap-demo probe: jitter can make a short delay long, 2" {
+	start_net 3
+	partsim -q delay n2 n3 5ms jitter 60s
+	run -2 probe_files eventual 'files=$node.$key' -r 20
+	assert_match "$output" 'another fault hinders the link'
+}
+
+# bats test_tags=slow
 @test "cap-demo probe: a short delay does not excuse nodes that differ, 1" {
 	start_net 2
 	partsim -q delay n1 n2 5ms

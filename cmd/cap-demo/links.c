@@ -263,10 +263,13 @@ net_note_load(struct net *n)
 static bool
 hinders(struct json_object *fault)
 {
-	int64_t ns;
+	int64_t ns, jitter_ns;
 
+	if (num_duration(text(fault, "jitter"), &jitter_ns) == -1)
+		jitter_ns = 0;
 	if (strstr(text(fault, "fault"), "delay") != NULL &&
-	    num_duration(text(fault, "with"), &ns) == 0 && ns < LONG_DELAY_NS)
+	    num_duration(text(fault, "with"), &ns) == 0 &&
+	    ns + jitter_ns < LONG_DELAY_NS)
 		return false;
 	return member(fault, "bites") > 0;
 }
