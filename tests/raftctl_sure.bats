@@ -222,6 +222,14 @@ n3_stays_behind() {	# by so many entries
 	assert_match "$status $stderr" '^69 .*was granted, but|^79 '
 }
 
+# The node sleeps beyond -W, and wakes up in time for UNLOCK.
+# bats test_tags=slow
+@test "lock: one that was busy before a long silence may have been free" {
+	fake_node :0 '6000 :7' :1
+	run raftctl -W 5 lock -E 0 l true
+	assert_match "$status $stderr" '^69 .*l: no node answers|^79 '
+}
+
 @test "elect: a standby says when it has lost the cluster, and found it again" {
 	local standby said
 	cluster 1

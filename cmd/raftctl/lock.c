@@ -17,6 +17,7 @@
 
 #define SLICE_MS	300		/* one look at the line */
 #define WITHDRAW_NS	(2 * NUM_NS_PER_S)
+#define BUSY_NS		(3 * NUM_NS_PER_S)	/* more than one hung node costs */
 #define TTL_NS		(10 * NUM_NS_PER_S)
 #define TTL_MIN_NS	(NUM_NS_PER_S / 2)
 
@@ -28,6 +29,7 @@ struct claim {
 	int64_t token;
 	int64_t sent_ns;	/* when what was confirmed was sent */
 	bool busy;		/* by the last answer, another client has it */
+	struct mono known;	/* until then that answer counts without a newer one */
 	bool asked;		/* a request may have arrived: it may be ours */
 	bool gone;		/* it had none when it gave it back */
 	bool runs;		/* a command will run under it */
@@ -172,6 +174,7 @@ claim(struct claim *cl, struct mono deadline)
 			rc = cl->token > 0;
 		}
 		cl->busy = rc != 1;
+		cl->known = mono_after(BUSY_NS);
 	} else if (r != NULL) {
 		ctl_rotate(cl->ctl);
 	}
@@ -284,6 +287,7 @@ obtain(struct claim *cl)
 			ctl_begin(c);	/* earlier errors are over */
 			look(cl, deadline);
 		} else if (rc == -1) {
+			cl->busy = cl->busy && !mono_passed(cl->known);
 			ctl_nap();
 		}
 	} while (rc != 2 && !mono_passed(deadline));
