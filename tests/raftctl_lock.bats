@@ -194,6 +194,20 @@ echo ${#p}'\'' | cat\r'
 	sees 'st0'
 }
 
+@test "lock, watch: a command in the background that wants the terminal is reported" {
+	cluster 1
+	terminal
+	keys "raftctl lock l sh -c 'read a' &\r"
+	sees 'raftctl: sh: stopped, because it wants the terminal'
+	keys 'kill $!; wait $!; echo st$?\r'
+	sees 'st143'
+	run -1 raftctl lock
+	keys "raftctl watch k sh -c 'read a </dev/tty' &\r"
+	sees 'raftctl: sh: stopped, because it wants the terminal'
+	keys 'kill -HUP $!; kill $!; wait $!; echo st$?\r'
+	sees 'st143'
+}
+
 @test "elect: the command has the terminal" {
 	cluster 1
 	terminal

@@ -72,9 +72,10 @@ stop_with(pid_t pid)
 /*
  * The first signal lets the command end, and then us; the next ones are passed on.
  * After ^Z the command stops first: it may have a screen to restore.
+ * name: the command, for a warning; or NULL.
  */
 static int
-wait_command(pid_t pid, bool foreground, const sigset_t *set)
+wait_command(pid_t pid, bool foreground, const sigset_t *set, const char *name)
 {
 	int status, first = 0, sig;
 	bool stopping = false;
@@ -90,10 +91,13 @@ wait_command(pid_t pid, bool foreground, const sigset_t *set)
 			stop_with(pid);
 			stopping = false;
 		}
+		if (sig == SIGCHLD && !foreground && name != NULL &&
+		    ctl_wants_terminal(pid))
+			warnx("%s: " CTL_NO_TERMINAL, name);
 		if (sig == -1 || sig == SIGCHLD || sig == SIGTSTP)
 			continue;
 		if (first != 0)
-			child_signal(pid, sig);
+			ctl_pass(pid, sig);
 		else if (foreground && child_has_signal(sig, si.si_code))
 			child_pass_key(pid, sig);
 		first = sig;
@@ -128,7 +132,7 @@ run(const struct ctl *c, char *argv[], int64_t rev, const redisReply *value)
 		err(pid == 0 ? child_status_of(errno) : EX_OSERR, "%s",
 		    argv[0]);
 	(void)close(in.ours);
-	rc = wait_command(pid, plan.foreground, &set);
+	rc = wait_command(pid, plan.foreground, &set, c->quiet ? NULL : argv[0]);
 	runs++;
 	if (rc != 0 && !c->quiet)
 		warnx("%s: exit status %d at revision %s%s", argv[0], rc, text,

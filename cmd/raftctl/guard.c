@@ -49,6 +49,7 @@ struct lease {
 	_Atomic bool lost;	/* it was ended */
 	_Atomic bool termed;	/* by TERM, once */
 	_Atomic bool stopped;	/* at the terminal; raftctl shall stop, too */
+	_Atomic bool stuck;	/* in the background; raftctl shall say so */
 	bool foreground;	/* the command shares our process group */
 	bool interrupted;	/* by ^C */
 };
@@ -262,6 +263,8 @@ watch(struct lease *l, struct renewal *r, pid_t job, int alive, int sfd)
 			atomic_store(&l->stopped, true);
 			(void)kill(job, SIGTSTP);
 		}
+		if (!l->foreground && ctl_wants_terminal(command))
+			atomic_store(&l->stuck, true);
 		if (p[0].revents == 0)
 			continue;
 		/* raftctl is gone: nobody renews any more. */
@@ -359,7 +362,7 @@ pass_signals(struct lease *l, int sfd)
 		if (sig == SIGTSTP)
 			stop(l);
 		else if (!l->foreground || !child_has_signal(sig, si.ssi_code))
-			child_signal(atomic_load(&l->command), sig);
+			ctl_pass(atomic_load(&l->command), sig);
 		else {
 			child_pass_key(atomic_load(&l->command), sig);
 			l->interrupted = l->interrupted || sig == SIGINT;
@@ -367,9 +370,9 @@ pass_signals(struct lease *l, int sfd)
 	}
 }
 
-/* Until the guardian ends. */
+/* Until the guardian ends.  name: the command, for a warning; or NULL. */
 static void
-follow(struct lease *l, int sfd, int news, pid_t guardian)
+follow(struct lease *l, int sfd, int news, pid_t guardian, const char *name)
 {
 	struct pollfd p[2] = { { .fd = sfd, .events = POLLIN },
 	    { .fd = news, .events = POLLIN } };
@@ -379,6 +382,8 @@ follow(struct lease *l, int sfd, int news, pid_t guardian)
 
 		(void)poll(p, 2, atomic_load(&l->lost) ? 20 : poll_ms(left));
 		pass_signals(l, sfd);
+		if (atomic_exchange(&l->stuck, false) && name != NULL)
+			warnx("%s: " CTL_NO_TERMINAL, name);
 	}
 }
 
@@ -449,7 +454,7 @@ lease_run(struct lease *l, char *argv[], struct renewal *r)
 		atomic_store(&l->empty, true);
 		return EX_OSERR;
 	}
-	follow(l, sfd, news, guardian);
+	follow(l, sfd, news, guardian, r->ctl->quiet ? NULL : argv[0]);
 	(void)waitpid(guardian, NULL, 0);
 	if (!atomic_load(&l->empty)) {
 		atomic_store(&l->lost, true);
