@@ -173,12 +173,16 @@ every_verb() {
 }
 
 # Without links, n1 reaches nobody.  raftctl on its machine does.
-@test "machines: status looks beyond a node that cannot reach the others" {
+@test "machines: status and transfer look beyond a node that cannot reach the others" {
 	machines
 	node_kill KILL 1
 	machine_start 1 --links
 	sees() { raftctl -C m1 status | grep -q '3 answer, 2 count: 0 more'; }
 	wait_until 30 sees
+	RAFT_DIR=m1
+	hears() { [ -n "$(info 1 leader)" ]; }
+	wait_until 30 hears
+	wait_until 30 raftctl -C m1 transfer
 }
 
 # It hears the leader, but cannot store the snapshot that it needs.

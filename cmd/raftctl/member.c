@@ -534,6 +534,8 @@ find_leader(struct ctl *c, bool *heard)
 		    info_is(r->str, "role", "leader") &&
 		    info_is(r->str, "serving", "1");
 	freeReplyObject(r);
+	if (!leads)
+		ctl_rotate(c);		/* another node may reach it */
 	return leads ? id : 0;
 }
 
