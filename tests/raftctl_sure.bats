@@ -230,6 +230,21 @@ n3_stays_behind() {	# by so many entries
 	assert_match "$status $stderr" '^69 .*l: no node answers|^79 '
 }
 
+# bats test_tags=slow
+@test "lock: one that was busy before raftctl was stopped may have been free" {
+	local rc=0 end
+	fake_node :0 '6000 :7' :1
+	spawn raftctl -W 5 lock -E 0 l true
+	wait_until 30 grep -q LOCKWAIT asked
+	kill -STOP "$spawned"
+	end=$((SECONDS + 6))
+	is_over() { ((SECONDS >= end)); }
+	wait_until 30 is_over
+	kill -CONT "$spawned"
+	wait "$spawned" || rc=$?
+	assert_match "$rc" '^[67]9$'
+}
+
 @test "elect: a standby says when it has lost the cluster, and found it again" {
 	local standby said
 	cluster 1

@@ -287,11 +287,12 @@ obtain(struct claim *cl)
 			ctl_begin(c);	/* earlier errors are over */
 			look(cl, deadline);
 		} else if (rc == -1) {
-			cl->busy = cl->busy && !mono_passed(cl->known);
 			ctl_nap();
 		}
 	} while (rc != 2 && !mono_passed(deadline));
-	why = ctl_reason(c);
+	cl->busy = cl->busy && !mono_passed(cl->known);
+	why = rc == 0 ? "raftctl was stopped or held up until -W was over" :
+	    ctl_reason(c);
 	if (rc != 2)
 		give_up(cl);
 	if (!cl->busy)
