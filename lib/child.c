@@ -284,8 +284,8 @@ child_pass_key(pid_t pid, int sig)
 	errno = errnum;
 }
 
-void
-child_signal(pid_t pid, int sig)
+static void
+signal_all(pid_t pid, int sig)
 {
 	pid_t *pids = NULL, group = getpgid(pid);
 	ssize_t cnt;
@@ -300,6 +300,24 @@ child_signal(pid_t pid, int sig)
 		if (getpgid(pids[i]) == group)
 			(void)kill(pids[i], sig);
 	free(pids);
+}
+
+void
+child_signal(pid_t pid, int sig)
+{
+	signal_all(pid, sig);
+	if (sig == SIGINT || sig == SIGTERM || sig == SIGHUP || sig == SIGQUIT)
+		signal_all(pid, SIGCONT);
+}
+
+bool
+child_wants_terminal(pid_t pid)
+{
+	siginfo_t si = { .si_pid = 0 };
+
+	return waitid(pid == 0 ? P_ALL : P_PID, (id_t)pid, &si, WSTOPPED |
+	    WNOHANG | WNOWAIT) == 0 && si.si_pid != 0 &&
+	    (si.si_status == SIGTTIN || si.si_status == SIGTTOU);
 }
 
 static volatile sig_atomic_t typed = true;	/* or nobody looks */

@@ -77,9 +77,19 @@ void	child_pass_key(pid_t pid, int sig);
 
 /*
  * To a command that has not been waited for: its process group, or, if it shares
- * one, the command and what it started in that group.
+ * one, the command and what it started in that group.  SIGCONT follows INT, TERM,
+ * HUP and QUIT, because a stopped process would not act on them.
  */
 void	child_signal(pid_t pid, int sig);
+
+/*
+ * Has the kernel stopped this command (0: any) because it used the terminal from a
+ * group of its own?  No shell can see that, so the user has to be told.
+ */
+bool	child_wants_terminal(pid_t pid);
+
+#define CHILD_NO_TERMINAL	"stopped, because it wants the terminal and is " \
+	"not in the foreground"
 
 /*
  * Has the command stopped since this was last asked?  To be asked after each SIGCHLD.

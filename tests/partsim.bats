@@ -4,6 +4,7 @@
 bats_require_minimum_version 1.8.0
 load helpers
 load partsim
+load terminal
 
 # --- the program -------------------------------------------------------------
 
@@ -369,6 +370,14 @@ free"
 	partsim -q -C net wait 100ms
 	partsim -q -C net quit
 	wait_status 69 "$waiter"
+}
+
+@test "partsim run: in the background, a command that wants the terminal is reported" {
+	terminal
+	keys "partsim run -n 1 sh -c 'read a' &\r"
+	sees 'partsim: the command has stopped, because it wants the terminal'
+	keys 'kill $!; wait $!; echo st$?\r'
+	sees 'st143'
 }
 
 @test "partsim run: on a terminal pause stops the node alone" {

@@ -641,6 +641,16 @@ ${pair%:*}: taking no more messages\$"
 	run -1 grep -q secret "$screen"
 }
 
+@test "qpop: a command that cannot have the terminal is reported, and can be ended" {
+	qpush q host
+	terminal
+	keys "qpop -x -P 2 q sh -c 'read a </dev/tty' &\r"
+	sees 'qpop: sh: stopped, because it wants the terminal'
+	keys 'kill -HUP $!; kill $!; wait $!; echo st$?\r'
+	sees 'st1[0-9][0-9]'
+	assert_eq "$(qdepth q)" 1
+}
+
 @test "qpop: -x: -T ends all of a command in the foreground" {
 	qpush q a
 	terminal

@@ -408,6 +408,8 @@ command_ended(pid_t pid, int *status)
 {
 	pid_t r;
 
+	if (child_changed && !in_front && child_wants_terminal(pid))
+		warnx("the command has " CHILD_NO_TERMINAL);
 	child_changed = 0;
 	if (in_front && child_stopped(pid))
 		child_stop_job();

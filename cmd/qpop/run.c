@@ -235,6 +235,10 @@ reap(struct run *r)
 	s = in_foreground(r);
 	if (s != NULL && child_stopped(s->pid))
 		suspend(r, child_stop_job);
+	if (s == NULL && !r->told_terminal && child_wants_terminal(0)) {
+		warnx("%s: " CHILD_NO_TERMINAL, r->o->command[0]);
+		r->told_terminal = true;
+	}
 }
 
 /* Its messages are settled, or cannot be settled. */

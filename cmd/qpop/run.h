@@ -71,6 +71,7 @@ struct run {
 	bool drained;			/* closed, and nothing will come */
 	int sig;			/* the first one that asked us to stop */
 	bool typed;			/* it came from the keyboard */
+	bool told_terminal;		/* that a command wants it in vain */
 	int stop_status;		/* 124, 126, 127: a command stopped us */
 	int status;			/* the queue failed */
 	struct mono sync_at;		/* acknowledgements wait for a sync */

@@ -92,12 +92,12 @@ wait_command(pid_t pid, bool foreground, const sigset_t *set, const char *name)
 			stopping = false;
 		}
 		if (sig == SIGCHLD && !foreground && name != NULL &&
-		    ctl_wants_terminal(pid))
-			warnx("%s: " CTL_NO_TERMINAL, name);
+		    child_wants_terminal(pid))
+			warnx("%s: " CHILD_NO_TERMINAL, name);
 		if (sig == -1 || sig == SIGCHLD || sig == SIGTSTP)
 			continue;
 		if (first != 0)
-			ctl_pass(pid, sig);
+			child_signal(pid, sig);
 		else if (foreground && child_has_signal(sig, si.si_code))
 			child_pass_key(pid, sig);
 		first = sig;

@@ -263,7 +263,7 @@ watch(struct lease *l, struct renewal *r, pid_t job, int alive, int sfd)
 			atomic_store(&l->stopped, true);
 			(void)kill(job, SIGTSTP);
 		}
-		if (!l->foreground && ctl_wants_terminal(command))
+		if (!l->foreground && child_wants_terminal(command))
 			atomic_store(&l->stuck, true);
 		if (p[0].revents == 0)
 			continue;
@@ -362,7 +362,7 @@ pass_signals(struct lease *l, int sfd)
 		if (sig == SIGTSTP)
 			stop(l);
 		else if (!l->foreground || !child_has_signal(sig, si.ssi_code))
-			ctl_pass(atomic_load(&l->command), sig);
+			child_signal(atomic_load(&l->command), sig);
 		else {
 			child_pass_key(atomic_load(&l->command), sig);
 			l->interrupted = l->interrupted || sig == SIGINT;
@@ -383,7 +383,7 @@ follow(struct lease *l, int sfd, int news, pid_t guardian, const char *name)
 		(void)poll(p, 2, atomic_load(&l->lost) ? 20 : poll_ms(left));
 		pass_signals(l, sfd);
 		if (atomic_exchange(&l->stuck, false) && name != NULL)
-			warnx("%s: " CTL_NO_TERMINAL, name);
+			warnx("%s: " CHILD_NO_TERMINAL, name);
 	}
 }
 

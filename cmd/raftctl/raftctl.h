@@ -17,8 +17,6 @@
 #define CTL_NODES_MAX	1000	/* directories, also of former members */
 #define CTL_SOON_NS	INT64_C(2000000000)	/* before the end: no warning */
 #define CTL_NO_MEMBERS	"no node that answers has the list of members yet"
-#define CTL_NO_TERMINAL	"stopped, because it wants the terminal; end raftctl, " \
-	"and run it in the foreground"
 
 /* A way into the cluster. */
 struct door {
@@ -140,11 +138,6 @@ void	ctl_await_input(int fd);	/* or stop */
 void	ctl_catch(void);
 int	ctl_caught(void);
 void	ctl_block(sigset_t *before);
-
-/* Pass a signal on to a command; one that should end it wakes it up, too. */
-void	ctl_pass(pid_t command, int sig);
-/* Has the kernel stopped our child, because it used the terminal of others? */
-bool	ctl_wants_terminal(pid_t command);
 
 /*
  * node.c: what one node says to a command of INFO or SNAPSHOT: over its socket

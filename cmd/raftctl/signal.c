@@ -3,14 +3,11 @@
  * were ignored when we began stay ignored: nohup(1).
  */
 
-#include <sys/wait.h>
-
 #include <err.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 
-#include "child.h"
 #include "exits.h"
 #include "raftctl.h"
 
@@ -90,24 +87,4 @@ ctl_await_input(int fd)
 		(void)ppoll(&in, 1, NULL, &before);
 	(void)sigprocmask(SIG_SETMASK, &before, NULL);
 	ctl_stop_if_caught();
-}
-
-/* --- commands ------------------------------------------------------------ */
-
-void
-ctl_pass(pid_t command, int sig)
-{
-	child_signal(command, sig);
-	if (sig == SIGINT || sig == SIGTERM || sig == SIGHUP || sig == SIGQUIT)
-		child_signal(command, SIGCONT);
-}
-
-bool
-ctl_wants_terminal(pid_t command)
-{
-	siginfo_t si = { .si_pid = 0 };
-
-	return waitid(P_PID, (id_t)command, &si, WSTOPPED | WNOHANG |
-	    WNOWAIT) == 0 && si.si_pid == command &&
-	    (si.si_status == SIGTTIN || si.si_status == SIGTTOU);
 }
