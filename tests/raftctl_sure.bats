@@ -847,6 +847,24 @@ crowd() {
 	wait_until 20 crowded -W 0.1 transfer
 }
 
+@test "transfer: a node that cannot reach the leader is not the only one asked" {
+	local list
+	free_ports 2
+	export PARTSIM_NET=$RAFT_DIR
+	spawn_ready partsim up -s 42 -n 3
+	raftctl init -n 3
+	node_options=(--links -e 1s)
+	node_start 1
+	node_start 2 -a "tcp:127.0.0.1:$port"
+	node_start 3 -a "tcp:127.0.0.1:$((port + 1))"
+	list=tcp:127.0.0.1:$port,tcp:127.0.0.1:$((port + 1))
+	wait_until 30 raftctl -q transfer n1
+	partsim -q oneway n2 n1 connect mode refuse
+	for _ in 1 2 3 4 5 6 7 8; do		# the first address is drawn
+		run -0 raftctl -C "$list" -W 20 transfer n1
+	done
+}
+
 @test "transfer: silent nodes are not said to have no leader" {
 	raftctl init -n 1
 	run -69 raftctl -W 0.1 transfer

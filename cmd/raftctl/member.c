@@ -438,9 +438,9 @@ replace(struct ctl *c, uint64_t old, uint64_t id, const char *address)
 		c->begun = true;
 	}
 	if (!voter && !promote(c, id))
-		errx(EX_TEMPFAIL, "n%" PRIu64 " is added, but does not run yet.  "
-		    "Start it with %s/n%" PRIu64 ", on its machine, then run "
-		    "this command again", id, place(c), id);
+		errx(EX_TEMPFAIL, "n%" PRIu64 " is added, but does not run yet, "
+		    "or the leader cannot reach it.  Start it with %s/n%" PRIu64
+		    ", on its machine, then run this command again", id, place(c), id);
 	c->begun = c->begun || !voter;
 	return there ? must_change(c, "REMOVE", old) : EX_OK;
 }
@@ -502,9 +502,14 @@ is_served(struct ctl *c)
 	return served;
 }
 
-/* The node that leads and serves, or 0.  *heard is set when a node answers. */
+struct search {
+	bool heard;		/* some node has answered */
+	uint64_t silent;	/* the leader that was named last did not; or 0 */
+};
+
+/* The node that leads and serves, or 0. */
 static uint64_t
-find_leader(struct ctl *c, bool *heard)
+find_leader(struct ctl *c, struct search *s)
 {
 	struct words w = { 0 };
 	bool maybe = false, leads;
@@ -516,7 +521,7 @@ find_leader(struct ctl *c, bool *heard)
 	words_add(&w, "INFO");
 	r = ctl_try(c, &w, mono_after(LOOK_NS), LOOK_NS, &maybe);
 	if (r != NULL && r->type == REDIS_REPLY_STRING) {
-		*heard = true;
+		*s = (struct search){ .heard = true };
 		if (cluster_parse_id(info_field(r->str, "leader", room,
 		    sizeof(room)), &id) == -1)
 			id = 0;
@@ -533,10 +538,25 @@ find_leader(struct ctl *c, bool *heard)
 		leads = r->type == REDIS_REPLY_STRING &&
 		    info_is(r->str, "role", "leader") &&
 		    info_is(r->str, "serving", "1");
+	if (!leads && r == NULL)
+		s->silent = id;
+	if (!leads)
+		ctl_rotate(c);		/* another node may reach it */
 	freeReplyObject(r);
 	if (!leads)
 		ctl_rotate(c);		/* another node may reach it */
 	return leads ? id : 0;
+}
+
+static _Noreturn void
+not_transferred(const struct ctl *c, const struct search *s, const char *why)
+{
+	int status = c->begun ? EX_UNKNOWN : EX_UNAVAILABLE;
+
+	if (s->silent == 0)
+		errx(status, "%s", s->heard ? why : ctl_reason(c));
+	errx(status, "n%" PRIu64 " is said to be the leader, but cannot be "
+	    "reached%s", s->silent, c->id != 0 ? "; try without -i" : "");
 }
 
 /* To the leader, a node that is no member is one that does not answer. */
@@ -575,6 +595,8 @@ ask_transfer(struct ctl *c, uint64_t to, struct mono deadline)
 		check_member(c, to);
 	if (asked && !c->begun && !ctl_error_is(r, "UNKNOWN"))
 		ctl_check(r);
+	if (!asked)
+		ctl_rotate(c);
 	freeReplyObject(r);
 	return asked;
 }
@@ -585,7 +607,7 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 	struct mono deadline = mono_after(c->wait_ns > 0 ? c->wait_ns :
 	    c->try_ns);
 	uint64_t first = 0, before, now, to = 0;
-	bool heard = false;
+	struct search s = { 0 };
 
 	if (argc > 1)
 		ctl_usage();
@@ -593,7 +615,7 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 		errx(EX_USAGE, "%s: not a node", argv[0]);
 	c->consistency = NULL;		/* a stale read shows no leader */
 	do {
-		while ((before = find_leader(c, &heard)) == 0 &&
+		while ((before = find_leader(c, &s)) == 0 &&
 		    !mono_passed(deadline))
 			ctl_nap();
 		first = first == 0 ? before : first;
@@ -603,17 +625,16 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 		if (before != 0 && ask_transfer(c, to, deadline))
 			break;
 		if (mono_passed(deadline))
-			errx(c->begun ? EX_UNKNOWN : EX_UNAVAILABLE, "%s",
-			    !heard ? ctl_reason(c) : before == 0 ?
-			    "there is no leader" :
+			not_transferred(c, &s, before == 0 ? "there is no leader" :
 			    "no other node took over in time");
 		ctl_nap();
 	} while (true);
+	c->begun = true;
 	do {
-		now = find_leader(c, &heard);
+		now = find_leader(c, &s);
 		if (now != 0 && now != before && (to == 0 || now == to))
 			return EX_OK;
 		ctl_nap();
 	} while (!mono_passed(deadline));
-	errx(EX_UNKNOWN, "leadership was not handed over in time");
+	not_transferred(c, &s, "leadership was not handed over in time");
 }
