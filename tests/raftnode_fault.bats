@@ -132,6 +132,21 @@ other_than() {
 	wait_until 30 writes_nothing
 }
 
+# bats test_tags=slow
+@test "raftnode: a change of members does not wait in a link that is cut" {
+	cluster_links 3 -e 2s
+	wait_until 30 raftctl -q transfer 1
+	raftctl -W 30 -i 2 wait
+	partsim -q oneway n2 n1
+	run timeout 20 "$peers/redis-cli" -s raft/n2/client MEMBER ADD n4
+	assert_match "$output" 'CLUSTERDOWN .*cannot be reached'
+	run -69 raftctl -W 1 -i 2 transfer 3
+	assert_match "$stderr" 'n1 is said to be the leader'
+	partsim -q heal
+	raftctl -W 30 -i 2 member add n5
+	assert_eq "$(raftctl -W 30 member | cut -f 1 | xargs)" 'n1 n2 n3 n5'
+}
+
 # The others have what was written last, but hear only with the next heartbeat
 # that it is committed; until one of them has committed an entry of its own, 200 ms
 # after it was elected, it cannot know.

@@ -4,6 +4,10 @@
  * never passes them on again.  Each is "FWD CONSISTENCY CLIENT SEQ COMMAND...";
  * answers come back in order.  What was sent and not answered when the
  * connection ends is perhaps done, if it was a write.
+ *
+ * A change of members or a transfer has no time limit and no session.  It leaves
+ * only after the leader has answered a question on the same connection, so that it
+ * does not wait in a link that is cut, and happen when that is healed.
  */
 
 #include <stdlib.h>
@@ -18,6 +22,8 @@
 #define OUT_MAX		(UINT64_C(16) << 20)
 #define KEEP_SIZE	((size_t)262144)	/* an empty buffer of more is freed */
 #define PATIENCE_NS	INT64_C(5000000000)
+#define KNOCK_NS	INT64_C(2000000000)
+#define UNREACHABLE	"CLUSTERDOWN the leader cannot be reached"
 
 static struct uplink *
 uplink_of(struct call *c)
@@ -34,7 +40,7 @@ fail_sent(struct uplink *l)
 
 	while ((f = STAILQ_FIRST(&l->sent)) != NULL) {
 		STAILQ_REMOVE_HEAD(&l->sent, entry);
-		slot_error(f->slot, f->write ?
+		slot_error(f->slot, l->knocked_ns != 0 ? UNREACHABLE : f->write ?
 		    "UNKNOWN the leader went away; perhaps done" :
 		    "CLUSTERDOWN the leader went away");
 		free(f);
@@ -53,6 +59,7 @@ on_ended(struct call *c, const char *why)
 	buf_release(&l->out);
 	l->until_ns = 0;
 	fail_sent(l);
+	l->knocked_ns = 0;
 }
 
 static void
@@ -95,6 +102,10 @@ on_answer(struct call *c, const unsigned char *data, size_t len)
 	struct uplink *l = uplink_of(c);
 	struct forward *f = STAILQ_FIRST(&l->sent);
 
+	if (l->knocked_ns != 0) {
+		l->knocked_ns = 0;
+		return;
+	}
 	if (f == NULL) {
 		hang_up(l, "protocol");
 		return;
@@ -132,6 +143,17 @@ open_uplink(struct uplink *l, struct node *n, uint64_t to)
 		return true;
 	hang_up(l, "other_leader");
 	return call_begin(&l->call, n, to);
+}
+
+/* Any answer will do: release 0.1 says that it does not know the question. */
+static bool
+knock(struct uplink *l)
+{
+	l->knocked_ns = mono_now().ns;
+	if (call_ask(&l->call, "LEVEL", FSM_LEVEL, 0))
+		return true;
+	hang_up(l, "write");
+	return false;
 }
 
 static int
@@ -193,8 +215,9 @@ forward_request(struct node *n, const struct request *q, enum forward_kind kind)
 		conn_error(q->conn, "BUSY too many requests are waiting");
 		return;
 	}
-	if (!open_uplink(l, n, leader)) {
-		conn_error(q->conn, "CLUSTERDOWN the leader cannot be reached");
+	if (!open_uplink(l, n, leader) ||
+	    (kind == FORWARD_CHANGE && l->sent_cnt == 0 && !knock(l))) {
+		conn_error(q->conn, UNREACHABLE);
 		return;
 	}
 	if ((f = calloc(1, sizeof(*f))) == NULL || encode(&l->out, q) == -1)
@@ -206,11 +229,22 @@ forward_request(struct node *n, const struct request *q, enum forward_kind kind)
 	l->sent_cnt++;
 }
 
+/* A new connection takes two round trips, and one may take an election timeout. */
+static bool
+knocked_in_vain(const struct uplink *l)
+{
+	int64_t ns = mono_now().ns - l->knocked_ns;
+
+	return ns > KNOCK_NS && ns / 1000000 > 2 * l->call.node->o.election_ms;
+}
+
 static void
 flush(struct uplink *l)
 {
+	if (l->knocked_ns != 0 && knocked_in_vain(l))
+		hang_up(l, "timeout");
 	/* What is not taken stays in out, which is bounded. */
-	if (l->call.pipe == NULL || l->out.len == 0 ||
+	if (l->call.pipe == NULL || l->out.len == 0 || l->knocked_ns != 0 ||
 	    call_unsent(&l->call) > OUT_MAX)
 		return;
 	if (!call_send(&l->call, &l->out))

@@ -175,6 +175,7 @@ struct uplink {
 	STAILQ_HEAD(forward_list, forward) sent;
 	size_t sent_cnt;
 	int64_t until_ns;	/* it goes to the last leader; 0: to the present one */
+	int64_t knocked_ns;	/* out waits for an answer since then; 0: it does not */
 };
 
 struct peer {
