@@ -147,6 +147,16 @@ other_than() {
 	assert_eq "$(raftctl -W 30 member | cut -f 1 | xargs)" 'n1 n2 n3 n5'
 }
 
+@test "raftnode: a change of members during a transfer is to be tried again" {
+	cluster 3 -e 1s
+	busy() {
+		raftctl -q transfer 1 && raftctl -i 3 wait &&
+		    printf 'MEMBER TRANSFER n3\r\nMEMBER DEMOTE n2\r\n' |
+		    talk 1 | grep -q '^-BUSY leadership'
+	}
+	wait_until 30 busy
+}
+
 # The others have what was written last, but hear only with the next heartbeat
 # that it is committed; until one of them has committed an entry of its own, 200 ms
 # after it was elected, it cannot know.
@@ -424,6 +434,27 @@ small_disk() {	# size
 		rm "$mounted/fill"
 		wait_until 30 raftctl snapshot
 	done
+}
+
+# n2 is slow, so it is still catching up when the leader begins to promote it.
+# bats test_tags=slow
+@test "raftnode: a promotion that finds no room does not hold up later changes" {
+	export PARTSIM_NET=$RAFT_DIR
+	spawn_ready partsim up -s 42 -n 2
+	raftctl init -n 1
+	small_disk 40m
+	node_options=(--links -r 0)
+	node_start 1
+	raftctl -W 30 member add n2
+	run ! cp /dev/zero "$mounted/fill"
+	head -c 500000 /dev/zero >big
+	refused() { ! raftctl -W 30 put a <big; }
+	wait_until 60 refused
+	partsim -q rate n1 n2 4mbps
+	node_start 2
+	run -75 raftctl -W 20 member promote n2
+	rm "$mounted/fill"
+	wait_until 30 raftctl member promote n2
 }
 
 @test "raftnode: a full disk loses nothing that was acknowledged" {

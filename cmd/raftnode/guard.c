@@ -236,6 +236,17 @@ guard_tick(struct raft *r, raft_io_tick_cb tick)
 }
 
 bool
+guard_change_dropped(struct raft *r)
+{
+	if (r->legacy.change == NULL || r->legacy.change->catch_up_id != 0 ||
+	    r->configuration_uncommitted_index != 0 ||
+	    r->configuration_committed_index > raft_last_applied(r))
+		return false;
+	r->legacy.change = NULL;
+	return true;
+}
+
+bool
 guard_members_stale(struct raft *r)
 {
 	return r->configuration_uncommitted_index != 0 &&

@@ -41,6 +41,12 @@ void	guard_give(struct raft *r, struct raft_message *message,
  */
 void	guard_tick(struct raft *r, raft_io_tick_cb tick);
 
+/*
+ * A majority may have no room at the moment when a new voter has caught up.  Then
+ * libraft makes no entry, and never says so.  True once for such a change.
+ */
+bool	guard_change_dropped(struct raft *r);
+
 /* The term of the last entry on the disk; 0: there is none. */
 raft_term	guard_stored_term(const struct raft *r);
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "guard.h"
 #include "raftnode.h"
 
 #define BEHIND	128		/* entries: more than are under way */
@@ -210,7 +211,12 @@ begun(struct node *n, struct slot *s, int rv)
 		return;
 	(void)snprintf(text, sizeof(text), "%s %s",
 	    rv == RAFT_CANTCHANGE ? "BUSY" : "ERR", raft_strerror(rv));
-	slot_error(s, text);
+	if (rv == RAFT_NOSPACE)
+		slot_error(s, "NOSPACE the disks of a majority are full");
+	else if (rv == RAFT_NOTLEADER)	/* during a transfer, too */
+		slot_error(s, "BUSY leadership is changing");
+	else
+		slot_error(s, text);
 }
 
 static void
@@ -257,6 +263,9 @@ member_sweep(struct node *n)
 	note_progress(n);
 	if (candidate.pipe != NULL && mono_now().ns - asked_ns > SILENT_NS)
 		on_silent(&candidate, "timeout");
+	if (n->serving && n->change_slot != NULL && candidate.pipe == NULL &&
+	    guard_change_dropped(&n->raft))
+		begun(n, n->change_slot, RAFT_NOSPACE);
 }
 
 /*
