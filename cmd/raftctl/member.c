@@ -540,8 +540,6 @@ find_leader(struct ctl *c, struct search *s)
 		    info_is(r->str, "serving", "1");
 	if (!leads && r == NULL)
 		s->silent = id;
-	if (!leads)
-		ctl_rotate(c);		/* another node may reach it */
 	freeReplyObject(r);
 	if (!leads)
 		ctl_rotate(c);		/* another node may reach it */
