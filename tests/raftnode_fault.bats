@@ -147,6 +147,16 @@ other_than() {
 	assert_eq "$(raftctl -W 30 member | cut -f 1 | xargs)" 'n1 n2 n3 n5'
 }
 
+@test "raftctl status: a leader that cannot be asked is not said to be missing" {
+	cluster_links 3 -e 1s
+	partsim -q oneway n3 n1 connect mode refuse
+	unasked() {
+		raftctl -q transfer 1 &&
+		    raftctl -i 3 status | grep -q ': the leader does not answer$'
+	}
+	wait_until 30 unasked
+}
+
 @test "raftnode: a change of members during a transfer is to be tried again" {
 	cluster 3 -e 1s
 	busy() {

@@ -35,6 +35,7 @@ struct view {
 	const char *leader;	/* what the serving leader tells, or NULL */
 	const char *best;	/* what is best known of the members, or NULL */
 	bool led;		/* there is a leader, perhaps one that says little */
+	bool leader_silent;	/* the one that `best` follows does not answer */
 };
 
 /* --- looking ------------------------------------------------------------- */
@@ -69,11 +70,15 @@ choose(struct view *v)
 	if (v->leader != NULL)
 		v->best = v->leader;
 	v->led = v->leader != NULL;
+	v->leader_silent = false;
 	for (i = 0; i < v->cnt && v->best != NULL; i++) {
 		(void)snprintf(room, sizeof(room), "n%" PRIu64, v->ids[i]);
-		if (v->why[i] == node_older && v->info[i] == NULL &&
-		    info_is(v->best, "leader", room))
+		if (v->info[i] != NULL || !info_is(v->best, "leader", room))
+			continue;
+		if (v->why[i] == node_older)
 			v->led = true;
+		else
+			v->leader_silent = true;
 	}
 }
 
@@ -548,7 +553,8 @@ quorum_words(const struct view *v, const struct votes *n)
 	else if (n->up < n->need)
 		printf("nothing can be decided\n");
 	else if (!v->led)
-		printf("there is no leader yet\n");
+		printf("%s\n", v->leader_silent ? "the leader does not answer" :
+		    "there is no leader yet");
 	else
 		printf("%u more may fail\n", n->up - n->need);
 	if (n->all % 2 == 0)
