@@ -97,6 +97,19 @@ setup() {
 	assert_match "$output" 'eventual: behaved neither CP nor AP'
 }
 
+# bats test_tags=slow
+@test "cap-demo probe: a stop that few operations meet is not AP, 2" {
+	start_net 3
+	# With this seed, n1 gets one put before the partition and nine during
+	# it.  It refuses the last three, and the reads of n2 are stale.
+	run -2 probe_files eventual 'if is_cut; then
+		[ $op$node != getn2 ] || exec head -n 1 $key
+		[ $op$node != putn1 ] ||
+		    { echo >>puts; [ $(wc -l <puts) -le 6 ]; } || exit 1
+	    fi' -W 8s -r 10 -s 277 --node n3=3
+	assert_match "$output" '^Eventual .* their availability: fewer were answered'
+}
+
 @test "cap-demo probe: slow now and then is not unavailable, partition or not" {
 	start_net 2
 	# At each node every sixth get and put comes too late, all the time.

@@ -231,8 +231,12 @@ judge_available(const struct run *r, struct available *a, unsigned int level)
 	a->base_unanswered = a->base_asked - both->before.ok;
 	/* The sum may show a drop that is too small to show at any one node. */
 	a->dropped = outage_judge(all.counts, 1) != OUTAGE_NONE;
-	for (unsigned int i = 1; i <= r->net.cnt; i++)
+	for (unsigned int i = 1; i <= r->net.cnt; i++) {
 		judge_node(r, &nodes[i], a, 1U << i);
+		for (int k = 0; k < OUTAGE_KINDS; k++)
+			a->dropped |= outage_suspected(&nodes[i].counts[k],
+			    &all.counts[k]);
+	}
 	/* Healing may move the writes to another node, but must not end them. */
 	if (a->down == 0)
 		for (unsigned int i = 1; i <= r->net.cnt; i++)

@@ -94,6 +94,18 @@ outage_judge(const struct outage_counts counts[OUTAGE_KINDS],
 	return worst == OUTAGE_ENDED && dead ? OUTAGE_LASTS : worst;
 }
 
+/* The earlier operations of one node may be too few to show a drop. */
+bool
+outage_suspected(const struct outage_counts *node,
+    const struct outage_counts *all)
+{
+	for (int t = 0; t < OUTAGE_TAILS; t++)
+		if (outage_halved(node->before, node->during[t]) &&
+		    outage_chance(all->before, node->during[t]) < UNLIKELY)
+			return true;
+	return false;
+}
+
 static bool
 fell_after(const struct outage_counts *c)
 {

@@ -45,6 +45,11 @@ double	outage_chance(struct share high, struct share low);
 enum outage	outage_judge(const struct outage_counts counts[OUTAGE_KINDS],
 	    unsigned int nodes_cnt);
 
+/* Did its answers fall by half during the partition, and is chance unlikely to
+ * be the reason if it was as reliable before as all nodes together? */
+bool	outage_suspected(const struct outage_counts *node,
+	    const struct outage_counts *all);
+
 /* Did this node answer before the partition, but no node in the second half of
  * the time after healing, and is chance unlikely to be the reason? */
 bool	outage_at_end(const struct outage_counts *node,

@@ -90,6 +90,20 @@ writes_end(void)
 	ok(!outage_at_end(&unasked, &unasked), "no write was tried");
 }
 
+static void
+few_operations(void)
+{
+	struct outage_counts node = { .before = { 3, 3 },
+	    .during = { { 6, 3 }, { 3, 0 } } };
+	const struct outage_counts reliable = { .before = { 15, 15 } };
+	const struct outage_counts unreliable = { .before = { 15, 10 } };
+
+	ok(outage_suspected(&node, &reliable), "the only failures are its last");
+	ok(!outage_suspected(&node, &unreliable), "failures are usual");
+	node.before.ok = 0;
+	ok(!outage_suspected(&node, &reliable), "it has never answered");
+}
+
 int
 main(void)
 {
@@ -120,5 +134,6 @@ main(void)
 	expect((struct store){ 100, 0, 0, 1, true }, 33, OUTAGE_LASTS, 99,
 	    "puts die for good");
 	writes_end();
+	few_operations();
 	return tap_end();
 }
