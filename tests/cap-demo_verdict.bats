@@ -257,6 +257,13 @@ setup() {
 	assert_match "$output" 'another user of the net ended or changed'
 }
 
+@test "cap-demo probe: no verdict on a partition of some connections, 2" {
+	start_net 2
+	run -2 probe_files strong : -p 'n1 count 100' -W 2s -r 20
+	assert_match "$output" '^No verdict [^.]* need not block every connection'
+	assert_match "$output" ' during isolated .* bytes held: n1>n2 '
+}
+
 @test "cap-demo probe: traffic that the user holds up proves no partition" {
 	start_net 2
 	partsim -q node n3

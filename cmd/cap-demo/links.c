@@ -67,6 +67,22 @@ since_cut(struct net *n, struct link_proof *p)
 	}
 }
 
+/* Does a partition block only some connections of this link? */
+static bool
+is_partly_cut(struct json_object *link)
+{
+	struct json_object *faults;
+
+	if (strcmp(text(link, "state"), "partly") != 0 ||
+	    !json_object_object_get_ex(link, "faults", &faults))
+		return false;
+	for (size_t i = 0; i < json_object_array_length(faults); i++)
+		if (strcmp(text(json_object_array_get_idx(faults, i), "fault"),
+		    "partition") == 0)
+			return true;
+	return false;
+}
+
 static void
 add_proof(struct net *n, const char *line)
 {
@@ -89,6 +105,8 @@ add_proof(struct net *n, const char *line)
 		p->from = node_id(n, p->from_name);
 		p->to = node_id(n, p->to_name);
 		p->blocked = strcmp(text(o, "state"), "blocked") == 0;
+		if (is_partly_cut(o))
+			n->partly = p->blocked = true;
 		p->carried = member(o, "carried");
 		p->held = member(o, "held_ever");
 		p->dropped = member(o, "dropped");
@@ -120,6 +138,7 @@ net_look(struct net *n, bool sides)
 
 	net_tell(n, &answer, "status json");
 	n->proofs_cnt = 0;
+	n->partly = false;
 	rest = (char *)answer.data;
 	len = strlen(rest);
 	while ((line = strsep(&rest, "\n")) != NULL)

@@ -89,6 +89,7 @@ struct net {
 	struct link_proof *old;		/* and before we cut anything */
 	size_t old_cnt;
 	bool cut;			/* our partition is in force */
+	bool partly;			/* it lets some connections pass */
 	enum side side[DVV_NODES_MAX + 1];
 	char left_out[40];		/* a node of a side that is not asked */
 	/* Probe: faults of others.  The times are the net's, in seconds. */

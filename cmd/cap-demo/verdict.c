@@ -47,7 +47,7 @@ judge_verdict(const struct run *r, const struct results *res,
 	    a->down != 0 || r->strange_puts[level].cnt > 0 ||
 	    net_leak(&r->net) != NULL || net_lifted(&r->net) ||
 	    r->net.left_out[0] != '\0' || kept_apart(r, level) ||
-	    r->net.changed[0] != '\0' ||
+	    r->net.changed[0] != '\0' || r->net.partly ||
 	    (answered && (a->dropped || a->unasked != 0)))
 		return INCONCLUSIVE;
 	if (c->status == 0 && !answered)
@@ -226,6 +226,9 @@ add_reason(struct buf *b, const struct run *r, const struct results *res,
 	} else if (crashed(r, a)) {
 		add(b, "a key could not be read after the partition at ");
 		add_nodes(b, r, a->gone);
+	} else if (r->net.partly) {
+		add(b, "the partition need not block every connection; give it "
+		    "no p or count");
 	} else if (net_lifted(&r->net)) {
 		add(b, "another user of the net ended or changed the partition");
 	} else if (net_leak(&r->net) != NULL) {
