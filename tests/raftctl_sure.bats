@@ -232,10 +232,21 @@ n3_stays_behind() {	# by so many entries
 
 # bats test_tags=slow
 @test "lock: one that was busy before raftctl was stopped may have been free" {
-	local rc=0 end
 	fake_node :0 '6000 :7' :1
+	stopped_in_line LOCKWAIT
+}
+
+# bats test_tags=slow
+@test "lock: an answer that came while raftctl was stopped is an old one" {
+	fake_node '1500 :0' :1
+	stopped_in_line ' LOCK '
+}
+
+# Stop a client at this request until its -W is over: it must not say "busy".
+stopped_in_line() {
+	local rc=0 end
 	spawn raftctl -W 5 lock -E 0 l true
-	wait_until 30 grep -q LOCKWAIT asked
+	wait_until 30 grep -q "$1" asked
 	kill -STOP "$spawned"
 	end=$((SECONDS + 6))
 	is_over() { ((SECONDS >= end)); }

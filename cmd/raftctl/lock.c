@@ -157,12 +157,14 @@ claim(struct claim *cl, struct mono deadline)
 	struct words w = { 0 }, once = { 0 };
 	char room[24], seq[24];
 	bool maybe = cl->asked;
+	struct mono known;
 	redisReply *r;
 	int rc = -1;
 
 	claim_words(cl, &w, room);
 	ctl_once(cl->ctl, &w, &once, seq);
 	cl->sent_ns = boot_now_ns();
+	known = mono_after(BUSY_NS);	/* we may be stopped before we read it */
 	r = ctl_try(cl->ctl, &once, deadline, 2 * NUM_NS_PER_S, &maybe);
 	cl->asked = cl->asked || maybe || (r != NULL && !refused(r));
 	if (r != NULL && !passing(r)) {
@@ -174,7 +176,7 @@ claim(struct claim *cl, struct mono deadline)
 			rc = cl->token > 0;
 		}
 		cl->busy = rc != 1;
-		cl->known = mono_after(BUSY_NS);
+		cl->known = known;
 	} else if (r != NULL) {
 		ctl_rotate(cl->ctl);
 	}
@@ -290,7 +292,7 @@ obtain(struct claim *cl)
 			ctl_nap();
 		}
 	} while (rc != 2 && !mono_passed(deadline));
-	cl->busy = cl->busy && !mono_passed(cl->known);
+	cl->busy = cl->busy && (rc == 2 || !mono_passed(cl->known));
 	why = rc == 0 ? "raftctl was stopped or held up until -W was over" :
 	    ctl_reason(c);
 	if (rc != 2)
