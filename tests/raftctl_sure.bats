@@ -656,6 +656,48 @@ members() {
 	assert_match "$stderr" 'no node has a leader and all data'
 }
 
+@test "watch, tail -f: say when no node answers, but not with -q" {
+	local pids=() errs=() i
+	cluster 1
+	raftctl -W 30 put k v
+	raftctl -W 30 propose <<<v
+	follow() {
+		spawn raftctl -W 1h "$@"
+		pids+=("$spawned") errs+=("$spawn_err")
+		wait_until 30 grep -q v "$spawn_out"
+	}
+	follow -q tail -f
+	follow tail -f
+	follow watch -r 1
+	follow watch k cat
+	node_kill KILL 1
+	for i in 1 2 3; do
+		wait_until 30 grep -q 'no node answers; trying again' "${errs[i]}"
+	done
+	for i in "${pids[@]}"; do
+		stop "$i"
+	done
+	assert_eq "$(cat "${errs[0]}")" ''
+	assert_eq "$(grep -c 'no node answers' "${errs[1]}")" 1
+}
+
+# Between the two times, changes come without a pause.
+@test "watch: says each time that there is no leader" {
+	local info=$'$0\r\n'
+	fake_node :0 $'*1\r\n:1' "$info" "$info" \
+	    "$(changes 2 '1 put k v')" "$info" $'*1\r\n:2' "$info" \
+	    "$(changes 3 '2 put k w')" "$info"
+	run -0 timeout 60 raftctl -W 30 watch -n 2
+	assert_eq "$(grep -c 'no node has a leader' <<<"$stderr")" 2
+}
+
+@test "watch: leaves a node at which too many requests wait" {
+	fake_node :0 '-BUSY too many requests are waiting' $'$0\r\n' \
+	    "$(changes 2 '1 put k v')" $'$0\r\n'
+	run -0 raftctl -v -W 30 watch -n 1
+	assert_eq "$(grep -c asking <<<"$stderr")" 2
+}
+
 # It answers, but the records of the leader never come.
 @test "tail: without -f it does not wait for longer than -W" {
 	fake_node $'*2\r\n:1\r\n:3' $'*2\r\n:1\r\n:3' $'*1\r\n:1'

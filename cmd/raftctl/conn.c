@@ -357,6 +357,16 @@ ctl_reason(const struct ctl *c)
 	return text;
 }
 
+/* Not when the end, which says the same, is near. */
+void
+ctl_tell_retry(const struct ctl *c, struct mono *due, struct mono deadline)
+{
+	if (mono_passed(*due) && mono_left_ns(deadline) > CTL_SOON_NS) {
+		warnx("%s; trying again", ctl_reason(c));
+		*due = MONO_NEVER;
+	}
+}
+
 bool
 ctl_error_is(const redisReply *r, const char *code)
 {
@@ -466,11 +476,7 @@ ask(struct ctl *c, const struct words *w, bool write, int64_t longer_ns)
 		}
 		if (c->wait_ns == 0 || mono_passed(deadline) || ctl_caught() != 0)
 			give_up(c, maybe);
-		/* Not when the end, which says the same, is near. */
-		if (mono_passed(tell) && mono_left_ns(deadline) > CTL_SOON_NS) {
-			warnx("%s; trying again", ctl_reason(c));
-			tell = MONO_NEVER;
-		}
+		ctl_tell_retry(c, &tell, deadline);
 		ctl_nap();
 	}
 }

@@ -90,6 +90,9 @@ const char	*ctl_nobody(const struct ctl *c);	/* of all that may be asked */
 void	ctl_begin(struct ctl *c);	/* a request, before its first try */
 /* Why its tries have failed; the text is good until the next call. */
 const char	*ctl_reason(const struct ctl *c);
+/* Print that reason once, when it is due. */
+void	ctl_tell_retry(const struct ctl *c, struct mono *due,
+	    struct mono deadline);
 void	ctl_drop(struct ctl *c);
 void	ctl_rotate(struct ctl *c);
 

@@ -22,6 +22,7 @@
 #define READ_SIZE	65536
 
 static int64_t leader_next;	/* what came next at the leader, at the last look */
+static size_t without;		/* looks in a row that found no leader */
 
 /*
  * A cluster that was made again, for example to load a backup, counts from 1 again:
@@ -60,6 +61,7 @@ static redisReply *
 stream_ask(struct ctl *c, const struct words *w)
 {
 	struct mono deadline = mono_after(c->wait_ns);
+	struct mono tell = c->quiet ? MONO_NEVER : mono_after(NUM_NS_PER_S);
 	redisReply *r;
 
 	ctl_begin(c);
@@ -71,11 +73,17 @@ stream_ask(struct ctl *c, const struct words *w)
 			freeReplyObject(r);
 			return NULL;
 		}
+		if (r != NULL && r->type == REDIS_REPLY_ARRAY && r->elements > 1)
+			without = 0;	/* a busy stream has no time for a look */
 		if (r != NULL && !ctl_error_is(r, "BUSY"))
 			return r;
+		if (r != NULL)
+			ctl_rotate(c);
 		freeReplyObject(r);
 		if (mono_passed(deadline))
 			errx(EX_UNAVAILABLE, "%s", ctl_reason(c));
+		if (c->doors_tried >= c->doors_cnt)
+			ctl_tell_retry(c, &tell, deadline);
 		ctl_nap();
 	}
 }
@@ -117,7 +125,6 @@ next_number(struct ctl *c, const char *command)
 static void
 look_for_leader(struct ctl *c, const char *command, int64_t from)
 {
-	static size_t without;
 	redisReply *r = c->ctx == NULL ? NULL :
 	    ctl_heard(c, redisCommand(c->ctx, "INFO"));
 	int64_t next = 0;
