@@ -467,6 +467,37 @@ small_disk() {	# size
 	wait_until 30 raftctl member promote n2
 }
 
+# n3 is elected before it knows that its last entry is committed.  libraft then
+# begins the term with an entry of its own, and n1 has no room for that.
+# bats test_tags=slow
+@test "raftnode: a leader that began without room answers when it steps down" {
+	raftctl init -n 3
+	small_disk 40m
+	node_start 1 -r 0 -e 3s
+	node_start 2 -e 1s
+	node_start 3 -e 1s
+	wait_until 30 raftctl -q transfer 2
+	run ! cp /dev/zero "$mounted/fill"
+	head -c 1000000 /dev/zero >big
+	for _ in {1..9}; do raftctl -W 30 put a <big; done
+	raftctl -W 30 put a 1
+	wait_until 30 agreed
+	node_kill KILL 2
+	node_kill KILL 3
+	is() { [ "$(info "$1" role)" = "$2" ]; }
+	wait_until 30 is 1 candidate
+	node_start 3 -e 1s
+	elected() { is 3 leader || is 1 leader; }
+	wait_until 30 elected
+	node_start 2 -e 1s
+	wait_until 30 raftctl -q transfer 3
+	raftctl -W 30 -i 3 put a 2
+	node_kill KILL 1
+	node_kill KILL 2
+	run timeout 20 "$peers/redis-cli" -s raft/n3/client SET a 3
+	assert_match "$output" '^(UNKNOWN|CLUSTERDOWN) '
+}
+
 @test "raftnode: a full disk loses nothing that was acknowledged" {
 	full_disk n1
 }

@@ -224,6 +224,13 @@ guard_give(struct raft *r, struct raft_message *message, raft_io_recv_cb recv)
 }
 
 void
+guard_elected(struct raft *r)
+{
+	if (r->state == RAFT_LEADER)
+		r->legacy.prev_state = RAFT_LEADER;
+}
+
+void
 guard_tick(struct raft *r, raft_io_tick_cb tick)
 {
 	if (r->state == RAFT_CANDIDATE &&

@@ -35,6 +35,13 @@ void	guard_give(struct raft *r, struct raft_message *message,
 	    raft_io_recv_cb recv);
 
 /*
+ * After each message.  If a node that voted for this one has no room, libraft may
+ * fail to make the first entry of the term.  It leads anyway, but has not noted
+ * that: on stepping down it would never end the requests that are under way.
+ */
+void	guard_elected(struct raft *r);
+
+/*
  * Let libraft's time go on, so that each new election begins with a pre-vote.
  * libraft raises the term with every attempt after the first, and after a transfer
  * each attempt unseats the leader: for ever, if the candidate hears no answers.

@@ -516,6 +516,7 @@ node_give(struct node *n, struct raft_message *message)
 	last = raft_last_index(&n->raft);
 	term = guard_last_term(&n->raft);
 	guard_give(&n->raft, message, real_recv);
+	guard_elected(&n->raft);
 	/*
 	 * libraft cannot store an entry that was cut and comes back while its
 	 * first write still waits for the disk.  It counts the entry anyway, and
