@@ -284,7 +284,8 @@ node_raft_watch(struct node *n)
 	if (n->raft.state != n->last_state || term != n->last_term) {
 		log_info("state role=%s term=%llu was=%s",
 		    state_name(n->raft.state), term, state_name(n->last_state));
-		if (n->last_state == RAFT_LEADER)
+		/* It may have led, and taken requests, since the last call. */
+		if (n->last_state == RAFT_LEADER || !node_is_leader(n))
 			end_leading(n);
 		n->last_state = n->raft.state;
 		n->last_term = term;
