@@ -408,6 +408,22 @@ build_hang() {
 	wait_until 30 raftctl -q member remove n2
 }
 
+# bats test_tags=slow
+@test "raftnode: a full leader tries another node if one does not take over" {
+	build_hang
+	raftctl -q init -n 3
+	node_start 1 -r 1000000G -e 1500ms
+	LD_PRELOAD=$PWD/hang.so node_start 2 -e 60s
+	node_start 3
+	raftctl -W 30 put a 1
+	: >hang
+	raftctl -W 30 put a 2
+	wait_until 30 raftctl -q transfer 1
+	run raftctl -W 20 put a 3
+	rm hang
+	[ "$status" -eq 0 ]
+}
+
 # The kernel tells each error once, to whoever syncs next.
 @test "raftnode: an error of the disk during a snapshot ends the node" {
 	local i

@@ -159,14 +159,19 @@ ask_levels(struct node *n)
 		raise_level(n);
 }
 
+/* A node with room may fail to take over, so each gets one attempt a round. */
 static void
 look_for_room(struct node *n)
 {
 	size_t i;
 
+	if (n->transferring)
+		return;
 	for (i = 0; i < members_cnt; i++)
 		if (members[i].answer[ROOM] != 0 &&
 		    member_hand_over(n, members[i].id)) {
+			members[i].answer[ROOM] = 0;
+			rounds = 0;
 			log_warn("handing_over to=n%llu why=disk_full",
 			    (unsigned long long)members[i].id);
 			return;
