@@ -1177,6 +1177,31 @@ transfer() {	# to via
 	    "caller \\? of n2 conn 1: no permission to examine process $output"
 }
 
+@test "partsim status: counts callers that sent bytes and were gone too soon" {
+	up
+	partsim -q node n2 listen "tcp:127.0.0.1:$port" to unix:nobody
+	partsim -q node n2 listen unix:shared to unix:nobody
+	PORT=$port NET=$net perls <<-'EOF'
+		sub t { socket(my $s, AF_INET, SOCK_STREAM, 0);
+		    connect($s, sockaddr_in($ENV{PORT}, INADDR_LOOPBACK)); $s }
+		kill STOP => $ENV{NET};
+		all(t(), "gone");
+		send(t(), "x" x 1e6, MSG_DONTWAIT);	# its end is still under way
+		fork or all(c("shared"), "gone"), exit;
+		wait;
+		t();				# sends nothing
+		all(c("shared"), "its process lives");
+		all(my $waits = t(), "waits for an answer");
+		shutdown($waits, 1);
+		kill CONT => $ENV{NET};
+		end($waits);
+	EOF
+	wait_until 5 sh -c 'partsim status | grep -q "^? n2 .* opened=6 "'
+	assert_match "$(partsim status)" ' opened=6 [^?]* vanished=3'
+	assert_match "$(partsim -J status)" '"down":\[\],"vanished":3\}'
+	assert_eq "$(partsim log | count 'gone before it could be')" 3
+}
+
 @test "partsim socket: is made although a link has the same name" {
 	up
 	partsim -q link n1 n2 listen unix:front to unix:back name api

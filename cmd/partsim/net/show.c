@@ -122,7 +122,12 @@ status_link(struct link_net *n, struct link *l, struct answer *a, bool json)
 		if (p->down != 0)
 			rc = put_down(&b, p, json);
 	if (rc == 0 && json)
-		rc = buf_put_str(&b, "]}");
+		rc = buf_put_byte(&b, ']');
+	if (rc == 0 && l->vanished > 0)
+		rc = buf_printf(&b, json ? ",\"vanished\":%" PRIu64 :
+		    " vanished=%" PRIu64, l->vanished);
+	if (rc == 0 && json)
+		rc = buf_put_byte(&b, '}');
 	else if (rc == 0 && l->carried == 0 && l->conns + l->opened == 0)
 		rc = buf_put_str(&b, " never-used");
 	body_buf(a, rc, &b);

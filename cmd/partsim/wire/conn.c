@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "wire.h"
 
@@ -34,13 +35,18 @@ files_left(const struct link_net *n)
 }
 
 static void
-log_unknown(const struct conn *c, pid_t unreadable)
+note_unknown(const struct conn *c, pid_t unreadable)
 {
 	char why[64] = "";
 
-	if (unreadable != 0)
+	if (who_vanished(c->end[0].fd, c->end[0].local)) {
+		c->link->vanished++;
+		(void)strlcpy(why, ": gone before it could be looked up",
+		    sizeof(why));
+	} else if (unreadable != 0) {
 		(void)snprintf(why, sizeof(why), ": no permission to examine "
 		    "process %d", (int)unreadable);
+	}
 	log_note(c->net, "unknown", "caller ? of %s conn %llu%s",
 	    c->port->node->name, (unsigned long long)c->ordinal, why);
 }
@@ -100,7 +106,7 @@ conn_accept(struct link_net *n, struct port *p, int fd)
 	n->conns_cnt++;
 	l->opened++;
 	if (p->link == NULL && who == LINK_UNKNOWN)
-		log_unknown(c, unreadable);
+		note_unknown(c, unreadable);
 	conn_decide(c);
 	conn_dial(c);
 	return 0;

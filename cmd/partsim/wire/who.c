@@ -5,6 +5,7 @@
  * descriptors of some process.
  */
 
+#include <sys/ioctl.h>
 #include <sys/pidfd.h>
 #include <sys/stat.h>
 
@@ -44,6 +45,7 @@ static _Thread_local pid_t hidden;
 #define DEPTH_MAX	64		/* generations below a registered pid */
 #define CHILDREN_MAX	256		/* of one thread */
 #define STATE_ALL	0xffffffffU
+#define CLOSED		UINT64_MAX	/* as an inode: no process has the socket */
 
 /*
  * Its number may be another's by now.  One that nobody has waited for still takes
@@ -190,7 +192,7 @@ diag_inode(const struct sockaddr_storage *peer,
 	if (len >= (ssize_t)NLMSG_LENGTH(sizeof(*msg)) &&
 	    u.head.nlmsg_type == SOCK_DIAG_BY_FAMILY) {
 		msg = NLMSG_DATA(&u.head);
-		inode = msg->idiag_inode;
+		inode = msg->idiag_inode != 0 ? msg->idiag_inode : CLOSED;
 	}
 	close(fd);
 	return inode;
@@ -232,7 +234,8 @@ table_inode(const struct sockaddr_storage *peer,
 			cnt += field[cnt][0] != '\0' ? 1 : 0;
 		if (cnt == 10 && same_name(field[1], p) &&
 		    same_name(field[2], s))
-			found = strtoull(field[9], NULL, 10);
+			found = strcmp(field[9], "0") == 0 ? CLOSED :
+			    strtoull(field[9], NULL, 10);
 	}
 	fclose(f);
 	return found;
@@ -429,11 +432,37 @@ same_host(const struct sockaddr_storage *a, const struct sockaddr_storage *b)
 	return memcmp(x, y, sizeof(x)) == 0;
 }
 
+static bool
+get_ends(int fd, struct sockaddr_storage *peer, struct sockaddr_storage *self)
+{
+	socklen_t len = sizeof(*peer);
+
+	if (getpeername(fd, (struct sockaddr *)peer, &len) == -1)
+		return false;
+	len = sizeof(*self);
+	if (getsockname(fd, (struct sockaddr *)self, &len) == -1)
+		return false;
+	address_unmap(peer);
+	address_unmap(self);
+	return true;
+}
+
+/* 0 if the peer's socket is not on this machine. */
+static uint64_t
+peer_inode(const struct sockaddr_storage *peer,
+    const struct sockaddr_storage *self)
+{
+	uint64_t inode = diag_inode(peer, self);
+
+	/* Our own end is there for sure: who finds that one can tell. */
+	return inode != 0 || diag_inode(self, peer) != 0 ? inode :
+	    table_inode(peer, self);
+}
+
 static unsigned int
 who(struct link_net *n, int fd, bool local)
 {
 	struct sockaddr_storage peer = { 0 }, self = { 0 };
-	socklen_t len = sizeof(peer);
 	struct sock_peer cred;
 	bool registered = false;
 	uint64_t inode;
@@ -441,13 +470,8 @@ who(struct link_net *n, int fd, bool local)
 	if (local)
 		return sock_peer(fd, &cred) == 0 ? node_of_pid(n, cred.pid) :
 		    LINK_UNKNOWN;
-	if (getpeername(fd, (struct sockaddr *)&peer, &len) == -1)
+	if (!get_ends(fd, &peer, &self))
 		return LINK_UNKNOWN;
-	len = sizeof(self);
-	if (getsockname(fd, (struct sockaddr *)&self, &len) == -1)
-		return LINK_UNKNOWN;
-	address_unmap(&peer);
-	address_unmap(&self);
 	for (size_t i = 1; i < n->nodes_cnt; i++) {
 		if (n->nodes[i]->has_addr &&
 		    same_host(&n->nodes[i]->addr, &peer))
@@ -456,11 +480,9 @@ who(struct link_net *n, int fd, bool local)
 	}
 	if (!registered)
 		return LINK_UNKNOWN;
-	/* Our own end is there for sure: who finds that one can tell. */
-	if ((inode = diag_inode(&peer, &self)) == 0 &&
-	    diag_inode(&self, &peer) == 0)
-		inode = table_inode(&peer, &self);
-	return inode == 0 ? LINK_UNKNOWN : node_of_inode(n, inode);
+	inode = peer_inode(&peer, &self);
+	return inode == 0 || inode == CLOSED ? LINK_UNKNOWN :
+	    node_of_inode(n, inode);
 }
 
 int
@@ -477,4 +499,22 @@ who_calls(struct link_net *n, int fd, bool local, pid_t *unreadable)
 		return (int)node;
 	errno = EMFILE;
 	return -1;
+}
+
+/* A caller that has only shut its side and waits for an answer is still there. */
+bool
+who_vanished(int fd, bool local)
+{
+	struct sockaddr_storage peer = { 0 }, self = { 0 };
+	struct sock_peer cred;
+	int unread;
+
+	if (ioctl(fd, FIONREAD, &unread) == -1 || unread == 0)
+		return false;
+	if (local)
+		return sock_peer(fd, &cred) == 0 && kill(cred.pid, 0) == -1 &&
+		    errno == ESRCH;
+	if (!get_ends(fd, &peer, &self))	/* it has sent a reset */
+		return true;
+	return peer_inode(&peer, &self) == CLOSED;
 }

@@ -209,6 +209,7 @@ struct link {
 	uint64_t holders;		/* flows that hold more than a little */
 	uint64_t conns;			/* flows, now */
 	uint64_t opened, deferred, refused, resets;
+	uint64_t vanished;		/* unknown callers; see who_vanished() */
 	uint64_t carried, held_ever, dropped;
 	struct timer flap;
 	int64_t flap_up_ns, flap_down_ns;
@@ -455,6 +456,8 @@ void	port_free(struct link_net *n, struct port *p);
  * is NULL, *unreadable gets a process of a node that may not be examined, or 0.
  */
 int	who_calls(struct link_net *n, int fd, bool local, pid_t *unreadable);
+/* Has the caller sent bytes, and gone too soon to be looked up? */
+bool	who_vanished(int fd, bool local);
 int	process_open(pid_t pid, struct process *pr);	/* ESRCH: it ended */
 bool	process_lives(const struct process *pr);
 void	process_close(struct process *pr);	/* and let it go on */
