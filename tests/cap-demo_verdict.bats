@@ -242,6 +242,28 @@ setup() {
 	assert_match "$output" 'the pid of unasked[.]'
 }
 
+# bats test_tags=slow
+@test "cap-demo probe: no verdict when callers are too brief to be recognised" {
+	spawn_ready partsim -C d up -n 2
+	local net=$spawned
+	export PARTSIM_NET=$PWD/d
+	start_nodes 2 --links
+	partsim -q node n1 pid "${node[1]}"
+	partsim -q node n2 pid "${node[2]}"
+	partsim -q node n2 listen "unix:$PWD/shared" to "unix:$PWD/d/n2/client"
+	echo 'use IO::Socket::UNIX; IO::Socket::UNIX->new("shared")->print(1)' \
+	    >send
+	local brief="kill -STOP $net; perl send; kill -CONT $net"
+	run -2 probe_files strong "if [ \$node = n1 ] && is_cut; then
+		! mkdir once || { $brief; }
+		exit 1
+	    fi"
+	assert_match "$output" '^No verdict [^.]* gone too soon to be recognised'
+	# The caller of an earlier partition does not count.
+	run probe_files strong : -W 1s
+	[[ $output != *'gone too soon'* ]]
+}
+
 @test "cap-demo probe: no verdict when somebody else ends its partition" {
 	start_net 2
 	run -2 probe_files strong 'is_cut && partsim -q at +500ms heal'

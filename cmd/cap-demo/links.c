@@ -59,6 +59,7 @@ since_cut(struct net *n, struct link_proof *p)
 		p->carried -= old->carried;
 		p->dropped -= old->dropped;
 		p->deferred -= old->deferred;
+		p->vanished -= old->vanished;
 		p->lifted = old->ours && (!p->blocked || p->carried > 0);
 		old->ours = p->blocked && !old->blocked;
 		/* What it carried until the cut was in force is no leak. */
@@ -112,6 +113,7 @@ add_proof(struct net *n, const char *line)
 		p->dropped = member(o, "dropped");
 		p->deferred = member(o, "deferred") + member(o, "refused") +
 		    member(o, "reset");
+		p->vanished = member(o, "vanished");
 		since_cut(n, p);
 	}
 	json_object_put(o);
@@ -226,6 +228,15 @@ net_leak(const struct net *n)
 			suspect = p->from_name;
 	}
 	return talked ? suspect : NULL;
+}
+
+bool
+net_slipped(const struct net *n)
+{
+	for (size_t i = 0; n->old != NULL && i < n->proofs_cnt; i++)
+		if (n->proofs[i].vanished > 0 && n->proofs[i].carried > 0)
+			return true;
+	return false;
 }
 
 bool

@@ -68,6 +68,7 @@ struct link_proof {
 	unsigned int from, to;
 	uint64_t carried, held, dropped;	/* bytes */
 	uint64_t deferred;		/* connections; refused and reset ones too */
+	uint64_t vanished;		/* callers that could not be looked up */
 	char from_name[40], to_name[40];
 	bool registered;		/* from has a process that lives */
 	bool ours;			/* in old: our partition blocked it */
@@ -192,6 +193,8 @@ void	net_cut(struct net *n, const char *words);
 bool	net_bit(const struct net *n);	/* a link we cut held something */
 /* A node that may have talked past the partition as the unknown caller; NULL. */
 const char	*net_leak(const struct net *n);
+/* Did callers pass the partition that were gone too soon to be recognised? */
+bool	net_slipped(const struct net *n);
 bool	net_lifted(const struct net *n);	/* somebody opened a cut link */
 
 /* --- sides.c --------------------------------------------------------- */

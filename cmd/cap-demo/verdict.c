@@ -45,10 +45,10 @@ judge_verdict(const struct run *r, const struct results *res,
 		return NOT_ASKED;
 	if (!res->bit || a->asked == 0 || overloaded(r, a) || crashed(r, a) ||
 	    a->down != 0 || r->strange_puts[level].cnt > 0 ||
-	    net_leak(&r->net) != NULL || net_lifted(&r->net) ||
-	    r->net.left_out[0] != '\0' || kept_apart(r, level) ||
-	    r->net.changed[0] != '\0' || r->net.partly ||
-	    (answered && (a->dropped || a->unasked != 0)))
+	    net_leak(&r->net) != NULL || net_slipped(&r->net) ||
+	    net_lifted(&r->net) || r->net.left_out[0] != '\0' ||
+	    kept_apart(r, level) || r->net.changed[0] != '\0' ||
+	    r->net.partly || (answered && (a->dropped || a->unasked != 0)))
 		return INCONCLUSIVE;
 	if (c->status == 0 && !answered)
 		return BEHAVED_CP;
@@ -231,6 +231,10 @@ add_reason(struct buf *b, const struct run *r, const struct results *res,
 		    "no p or count");
 	} else if (net_lifted(&r->net)) {
 		add(b, "another user of the net ended or changed the partition");
+	} else if (net_slipped(&r->net)) {
+		add(b, "callers that were gone too soon to be recognised may "
+		    "have talked past the partition; give the nodes links or "
+		    "source addresses of their own");
 	} else if (net_leak(&r->net) != NULL) {
 		add(b, "an unknown caller talked past the partition; tell partsim "
 		    "the pid of ");
