@@ -380,6 +380,16 @@ free"
 	sees 'st143'
 }
 
+@test "partsim run: a signal for the command ends the pauses, and status says so" {
+	spawn_ready partsim -C net run -n 1 sh -c 'trap "" TERM
+	    mkfifo over; cat over &
+	    partsim -q node n1 pid $! && partsim -q pause n1 && echo ready; wait'
+	kill -TERM "$spawned"
+	wait_until 30 sh -c 'partsim -C net status | grep -q paused=no'
+	: >over
+	wait_status 143
+}
+
 @test "partsim run: on a terminal pause stops the node alone" {
 	printf '%s\n' 'node n1' 'wait conns n1 n2 1' 'pause n1' 'wait 100ms' \
 	    'resume n1' >scenario

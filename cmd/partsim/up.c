@@ -419,15 +419,16 @@ command_ended(pid_t pid, int *status)
 }
 
 /* One that comes in between is passed on in its turn. */
-static void
+static bool
 pass_signals(pid_t pid)
 {
 	static int passed;
 
-	if (caught_cnt != passed) {
-		passed = caught_cnt;
-		child_signal(pid, caught);
-	}
+	if (caught_cnt == passed)
+		return false;
+	passed = caught_cnt;
+	child_signal(pid, caught);
+	return true;
 }
 
 /* The command may outlive its net. */
@@ -466,7 +467,8 @@ partsim_run(const struct options *o, char *argv[])
 		quit = link_state(net) == LINK_QUIT;
 		if (ended || quit)
 			break;
-		pass_signals(pid);
+		if (pass_signals(pid))	/* that has woken the paused nodes */
+			ask("resume all");
 		step();
 		if (child_changed)
 			ended = command_ended(pid, &status);
