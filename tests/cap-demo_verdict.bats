@@ -303,6 +303,14 @@ setup() {
 	assert_match "$output" '^No verdict on strong operations: no eventual get succeeded'
 }
 
+@test "cap-demo probe: -J lists no cut links of an earlier partition" {
+	start_net 2
+	partsim -q partition n1 n2
+	run -2 probe_files strong 'exit 1' --timeout 1s -J
+	assert_match "$output" '"type":"verdict"'
+	[[ $output != *'"type":"link"'* ]]
+}
+
 @test "cap-demo probe: a put that prints an error is no acknowledgement, 2" {
 	start_net 2
 	run -2 probe_files strong 'if [ $op = put ]; then

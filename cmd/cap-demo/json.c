@@ -177,7 +177,8 @@ show_json(const struct run *r, const struct results *res)
 		print_rmw("counter", &res->counters[l], l);
 	}
 	print_sessions(r, res);
-	print_links(r);
+	if (r->net.old != NULL)		/* else no partition is ours */
+		print_links(r);
 	for (int l = 0; l < LEVELS; l++)
 		print_verdict(r, res, l);
 	if (res->plain.status >= 0)
