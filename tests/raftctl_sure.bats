@@ -25,6 +25,19 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	run -0 raftctl recover -y --lost n2,n3
 }
 
+@test "recover: the same command finishes a recovery that was interrupted" {
+	free_ports 3
+	raftctl init "n1=tcp:127.0.0.1:$port" "n2=tcp:127.0.0.1:$((port + 1))" \
+	    "n3=tcp:127.0.0.1:$((port + 2))"
+	node_start 1
+	node_kill KILL 1
+	DSUTILS_FAULT=rename:2:EIO run -74 raftctl recover -y --lost n2,n3
+	grep -q 'state retired' raft/n2/data/cluster
+	run -0 raftctl recover -y --lost n2,n3
+	node_start 1
+	raftctl -W 30 wait
+}
+
 @test "recover: refuses to go on when the voters are not known" {
 	raftctl init -n 1
 	node_start 1

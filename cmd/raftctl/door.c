@@ -34,8 +34,8 @@ by_number(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
-static bool
-retired(const struct ctl *c, uint64_t id)
+bool
+ctl_is_retired(const struct ctl *c, uint64_t id)
 {
 	struct cluster cl;
 
@@ -77,7 +77,7 @@ ctl_find_nodes(struct ctl *c)
 
 	ctl_find_directories(c);
 	for (i = 0; i < c->nodes_cnt; i++)
-		if (!retired(c, c->nodes[i]))
+		if (!ctl_is_retired(c, c->nodes[i]))
 			c->nodes[kept++] = c->nodes[i];
 	c->nodes_cnt = kept;
 	if (c->nodes_cnt == 0)

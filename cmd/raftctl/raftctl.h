@@ -78,6 +78,7 @@ void	ctl_find_doors(struct ctl *c);	/* these, and those on other machines */
 bool	ctl_is_here(const struct ctl *c, uint64_t id);
 /* Was its directory copied to another machine, and left here too? */
 bool	ctl_is_left(const struct ctl *c, uint64_t id);
+bool	ctl_is_retired(const struct ctl *c, uint64_t id);	/* by recover */
 bool	ctl_is_away(const struct ctl *c);	/* dir is a list of addresses */
 
 /* conn.c */

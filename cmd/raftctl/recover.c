@@ -253,6 +253,9 @@ all_here(const struct ctl *c, const struct survivor *all,
 	while ((one = strsep(&rest, ",")) != NULL) {
 		if (cluster_parse_id(one, &id) == -1 || failed(c, all, id))
 			continue;
+		/* An earlier run has dealt with it, with or without --lost. */
+		if (ctl_is_retired(c, id))
+			continue;
 		if (!ctl_is_left(c, id) && (cluster_read(c->dir, id, &cl) == 0 ||
 		    errno != ENOENT)) {
 			if (listed(c->lost, id))
