@@ -973,6 +973,26 @@ can be one node only"
 	assert_match "$output" '\? n2 .* opened=1 '
 }
 
+@test "partsim: a caller that has sent a reset still has its source address" {
+	up
+	partsim -q node n2 listen "tcp:127.0.0.1:$port" to unix:nobody
+	partsim -q node n1 addr 127.0.0.9
+	PORT=$port NET=$net perls <<-'EOF'
+		kill STOP => $ENV{NET};
+		for ("127.0.0.9", "127.0.0.1") {
+			socket(my $s, AF_INET, SOCK_STREAM, 0);
+			bind($s, sockaddr_in(0, inet_aton($_)));
+			setsockopt($s, SOL_SOCKET, SO_LINGER, pack("ii", 1, 0));
+			connect($s, sockaddr_in($ENV{PORT}, INADDR_LOOPBACK));
+			all($s, "gone");
+		}
+		kill CONT => $ENV{NET};
+	EOF
+	wait_until 30 sh -c 'partsim status | grep -q "^? n2 "'
+	assert_match "$(partsim status | grep '^n1 n2 ')" ' opened=1 '
+	assert_match "$(partsim status | grep '^? n2 ')" ' opened=1 .* vanished=1'
+}
+
 # --- load -----------------------------------------------------------------------------------------------
 
 @test "partsim: a peer that never reads is held back, the rest goes on" {

@@ -432,15 +432,14 @@ same_host(const struct sockaddr_storage *a, const struct sockaddr_storage *b)
 	return memcmp(x, y, sizeof(x)) == 0;
 }
 
+/* Unlike getpeername(2), SO_PEERNAME also names a peer that has sent a reset. */
 static bool
 get_ends(int fd, struct sockaddr_storage *peer, struct sockaddr_storage *self)
 {
-	socklen_t len = sizeof(*peer);
+	socklen_t len = sizeof(*self);
 
-	if (getpeername(fd, (struct sockaddr *)peer, &len) == -1)
-		return false;
-	len = sizeof(*self);
-	if (getsockname(fd, (struct sockaddr *)self, &len) == -1)
+	if (getsockname(fd, (struct sockaddr *)self, &len) == -1 ||
+	    getsockopt(fd, SOL_SOCKET, SO_PEERNAME, peer, &len) == -1)
 		return false;
 	address_unmap(peer);
 	address_unmap(self);
@@ -506,6 +505,7 @@ bool
 who_vanished(int fd, bool local)
 {
 	struct sockaddr_storage peer = { 0 }, self = { 0 };
+	socklen_t len = sizeof(peer);
 	struct sock_peer cred;
 	int unread;
 
@@ -514,7 +514,8 @@ who_vanished(int fd, bool local)
 	if (local)
 		return sock_peer(fd, &cred) == 0 && kill(cred.pid, 0) == -1 &&
 		    errno == ESRCH;
-	if (!get_ends(fd, &peer, &self))	/* it has sent a reset */
+	if (get_ends(fd, &peer, &self) && peer_inode(&peer, &self) == CLOSED)
 		return true;
-	return peer_inode(&peer, &self) == CLOSED;
+	/* After a reset the caller has no socket at all. */
+	return getpeername(fd, (struct sockaddr *)&peer, &len) == -1;
 }
