@@ -242,6 +242,19 @@ setup() {
 	assert_match "$output" 'the pid of unasked[.]'
 }
 
+@test "cap-demo probe: no verdict when a node may listen past the partition" {
+	start_net 2
+	partsim -q node n2 listen "unix:$PWD/shared" to "unix:$PWD/feed"
+	partsim -q node n2 pid "${node[2]}"
+	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
+	    $feed = IO::Socket::UNIX->new(Local => "feed", Listen => 1);
+	    print "ready\n";
+	    $_->print(1), $_->close while $_ = $feed->accept'
+	echo 'use IO::Socket::UNIX; IO::Socket::UNIX->new("shared")->getc' >listen
+	run -2 probe_files strong '! is_cut || perl listen' -W 2s -r 20
+	assert_match "$output" 'talked past the partition; .* the pid of n1[.]'
+}
+
 # bats test_tags=slow
 @test "cap-demo probe: no verdict when callers are too brief to be recognised" {
 	spawn_ready partsim -C d up -n 2

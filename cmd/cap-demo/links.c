@@ -222,7 +222,8 @@ net_leak(const struct net *n)
 	for (size_t i = 0; n->old != NULL && i < n->proofs_cnt; i++) {
 		const struct link_proof *p = &n->proofs[i];
 
-		if (strcmp(p->from_name, "?") == 0)
+		if (strcmp(p->from_name, "?") == 0 ||
+		    strcmp(p->to_name, "?") == 0)
 			talked |= p->carried > 0;
 		else if (!p->registered)
 			suspect = p->from_name;

@@ -189,6 +189,15 @@ status_one(struct link_net *n, struct link *l, void *arg)
 	status_link(n, l, s->a, s->json);
 }
 
+/* The links of unknown callers are left out until there is something to tell. */
+static bool
+is_listed(const struct link_net *n, const struct link *l)
+{
+	return (l->from->index != LINK_UNKNOWN &&
+	    l->to->index != LINK_UNKNOWN) || l->opened > 0 || l->carried > 0 ||
+	    !link_open_to_all(n, l);
+}
+
 void
 show_status(struct link_net *n, const struct netctl *c, struct answer *a)
 {
@@ -209,9 +218,8 @@ show_status(struct link_net *n, const struct netctl *c, struct answer *a)
 	status_shared(n, a, s.json);
 	for (size_t i = 0; i < n->nodes_cnt; i++)
 		for (size_t j = 0; j < n->nodes_cnt; j++)
-			if (n->links[i][j] != NULL && ((i != LINK_UNKNOWN &&
-			    j != LINK_UNKNOWN) || n->links[i][j]->opened > 0 ||
-			    !link_open_to_all(n, n->links[i][j])))
+			if (n->links[i][j] != NULL &&
+			    is_listed(n, n->links[i][j]))
 				status_link(n, n->links[i][j], a, s.json);
 }
 
