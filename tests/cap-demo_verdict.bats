@@ -225,6 +225,7 @@ setup() {
 	assert_match "$output" 'no --node is on the side of n3'
 }
 
+# bats test_tags=slow
 @test "cap-demo probe: no verdict when a node may talk past the partition" {
 	start_net 2
 	partsim -q node n2 listen "unix:$PWD/shared" to "unix:$PWD/d/n2/client"
@@ -234,9 +235,13 @@ setup() {
 	partsim -q node n2 pid "${node[2]}"
 	run -2 probe_files strong "$stranger" -W 2s
 	assert_match "$output" 'talked past the partition; .* the pid of n1[.]'
+	run -2 probe_files strong "$stranger
+	    ! is_cut || partsim -q node n1 pid ${node[1]}" -W 2s -r 20
+	assert_match "$output" 'talked past the partition; .* the pid of n1[.]'
 	partsim -q node n1 pid "${node[1]}"
-	run -2 probe_files strong "$stranger" -W 1s
+	run -2 probe_files strong "$stranger" -W 2s -r 20
 	[[ $output != *'talked past'* ]]
+	assert_match "$output" 'unknown callers that passed the partition: [1-9]'
 	partsim -q node unasked
 	run -2 probe_files strong "$stranger" -W 2s
 	assert_match "$output" 'the pid of unasked[.]'

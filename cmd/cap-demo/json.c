@@ -17,6 +17,7 @@ print_run(const struct run *r)
 	json_text(o, "groups", r->net.groups);
 	json_count(o, "seed", r->o->seed);
 	json_decimal(o, "rate", r->o->rate);
+	json_count(o, "unknown_bytes", net_unknown_bytes(&r->net));
 	json_ms(o, "load_ms", r->load_ns);
 	json_ms(o, "cut_ms", r->cut_ns);
 	if (r->erased)

@@ -212,23 +212,37 @@ net_bit(const struct net *n)
 	return false;
 }
 
-/* When every node has its process, unknown callers are clients. */
+uint64_t
+net_unknown_bytes(const struct net *n)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; n->old != NULL && i < n->proofs_cnt; i++)
+		if (strcmp(n->proofs[i].from_name, "?") == 0 ||
+		    strcmp(n->proofs[i].to_name, "?") == 0)
+			sum += n->proofs[i].carried;
+	return sum;
+}
+
+static const char *
+unregistered(const struct link_proof *proofs, size_t cnt)
+{
+	while (cnt-- > 0)
+		if (!proofs[cnt].registered &&
+		    strcmp(proofs[cnt].from_name, "?") != 0)
+			return proofs[cnt].from_name;
+	return NULL;
+}
+
+/* When every node had its process all along, unknown callers are clients. */
 const char *
 net_leak(const struct net *n)
 {
-	const char *suspect = NULL;
-	bool talked = false;
+	const char *suspect = unregistered(n->proofs, n->proofs_cnt);
 
-	for (size_t i = 0; n->old != NULL && i < n->proofs_cnt; i++) {
-		const struct link_proof *p = &n->proofs[i];
-
-		if (strcmp(p->from_name, "?") == 0 ||
-		    strcmp(p->to_name, "?") == 0)
-			talked |= p->carried > 0;
-		else if (!p->registered)
-			suspect = p->from_name;
-	}
-	return talked ? suspect : NULL;
+	if (net_unknown_bytes(n) == 0)
+		return NULL;
+	return suspect != NULL ? suspect : unregistered(n->old, n->old_cnt);
 }
 
 bool

@@ -191,6 +191,7 @@ void	net_check_names(const struct net *n);	/* after net_look() */
 /* In the words that follow the verb partition. */
 void	net_cut(struct net *n, const char *words);
 bool	net_bit(const struct net *n);	/* a link we cut held something */
+uint64_t	net_unknown_bytes(const struct net *n);	/* since the cut began */
 /* A node that may have talked past the partition as the unknown caller; NULL. */
 const char	*net_leak(const struct net *n);
 /* Did callers pass the partition that were gone too soon to be recognised? */

@@ -321,6 +321,7 @@ show_sessions(const struct results *res)
 static void
 show_proof(FILE *f, const struct run *r, const struct results *res)
 {
+	uint64_t unknown = net_unknown_bytes(&r->net);
 	char buf[24];
 	unsigned int n = 0;
 
@@ -336,6 +337,9 @@ show_proof(FILE *f, const struct run *r, const struct results *res)
 		    num_format_size(p->held + p->dropped, buf, sizeof(buf)));
 	}
 	fputs(n == 0 ? " none\n" : "\n", f);
+	if (unknown > 0)
+		fprintf(f, "bytes of unknown callers that passed the partition: "
+		    "%s\n", num_format_size(unknown, buf, sizeof(buf)));
 	if (!res->bit)
 		fputs("the partition held up no traffic, so this run proves "
 		    "nothing\n", f);
