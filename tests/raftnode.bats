@@ -625,21 +625,31 @@ vote_twice() {
 
 # --- hostile peers ---------------------------------------------------------------------
 
-# A hello as n2 to n1, and bytes after it, as a perl expression; behind it the
-# kind of the connection, 2 for requests that are answered.
-peer_says() {
+# Run perl code in which peer(KIND) connects to n1 and says hello as n2.  Kind 1
+# is for messages, kind 2 for requests that are answered.
+as_peer() {
 	perl -MIO::Socket::UNIX -e '
 	    $SIG{PIPE} = "IGNORE";
-	    my $s = IO::Socket::UNIX->new(Peer => "$ARGV[0]/n1/raft") or die;
-	    my ($c) = `sed -n "s/^cluster //p" $ARGV[0]/n1/data/cluster` =~ /(.*)/;
+	    my ($dir, $code) = splice @ARGV, 0, 2;
+	    my ($c) = `sed -n "s/^cluster //p" $dir/n1/data/cluster` =~ /(.*)/;
 	    sub q64 { pack "Q<*", @_ }
 	    sub message { my ($t, $h) = @_;
 		pack("CxCxx4Q<", $t, 2, length $h) . $h }
-	    print $s "RAFTNODE" . pack("VV", 1, $ARGV[2]) . pack("H*", $c) .
-		q64(2, 1);
-	    print $s eval $ARGV[1];
+	    sub dial { IO::Socket::UNIX->new(Peer => "$dir/n1/$_[0]") or die }
+	    sub peer { my $s = dial "raft";
+		print $s "RAFTNODE" . pack("VVH*", 1, $_[0], $c) . q64(2, 1); $s }
+	    eval $code;
+	    die $@ if $@' "$RAFT_DIR" "$@"
+}
+
+# A hello as n2 to n1, and bytes after it, as a perl expression; behind it the
+# kind of the connection.
+peer_says() {
+	as_peer '
+	    my $s = peer $ARGV[1];
+	    print $s eval $ARGV[0];
 	    die $@ if $@;
-	    $s->flush; shutdown $s, 1; print <$s>' "$RAFT_DIR" "$1" "${2:-1}"
+	    $s->flush; shutdown $s, 1; print <$s>' "$1" "${2:-1}"
 }
 
 @test "raftnode: who is in another term does not confirm a leader" {
@@ -700,6 +710,35 @@ peer_says() {
 	tried=$(tries)
 	wait_until 30 tried_again
 	assert_eq "$(info 1 term)" 3
+}
+
+# n1 stands still while a vote, a request and news of a later leader arrive.  It
+# was asleep with nothing to read, so epoll(7) reports the three in that order.
+@test "raftnode: a request to a leader of one moment is answered" {
+	raftctl -q init -n 3
+	node_start 1 -e 60s
+	run -0 as_peer '
+	    alarm 30;
+	    my $pid = shift;
+	    my ($voter, $leader, $client) = (peer(1), peer(1), dial "client");
+	    sub await { select undef, undef, undef, 0.02 until $_[0]->() }
+	    sub info { print $client "INFO\r\n";
+		read $client, my $text, 2 + substr <$client>, 1; $text }
+	    sub status { open my $f, "<", "/proc/$pid/stat" or die;
+		(split " ", <$f>)[2] }
+	    print $leader message(1, q64(2, 1, 1, 1, 0, 0));
+	    await sub { info() =~ /leader:n2/ };
+	    print $voter message(6, q64(2, 1, 1));
+	    await sub { info() =~ /role:candidate/ };
+	    await sub { status() eq "S" };
+	    kill "STOP", $pid;
+	    await sub { status() eq "T" };
+	    print $voter message(4, q64(3, 1, 0));
+	    print $client "SET a 1\r\n";
+	    print $leader message(1, q64(4, 1, 1, 1, 0, 0));
+	    kill "CONT", $pid;
+	    print scalar <$client>' "${node_pid[1]}"
+	assert_eq "$output" $'-CLUSTERDOWN leadership was lost\r'
 }
 
 # Figure 8 of the Raft paper.  The messages of three leaders arrive at once, so the

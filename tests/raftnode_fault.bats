@@ -167,45 +167,6 @@ other_than() {
 	wait_until 30 busy
 }
 
-# n3 stands still while n1's vote, a request, and news of a later leader arrive, in
-# that order.  Then it reads all three at once.
-# bats test_tags=slow
-@test "raftnode: a request to a leader of one moment is answered" {
-	export PARTSIM_NET=$RAFT_DIR
-	spawn_ready partsim up -s 42 -n 3
-	raftctl init -n 3
-	node_start 1 -l -e 60s
-	node_start 2 -l -e 1s
-	node_start 3 -l -e 60s
-	raftctl -W 30 -i 3 wait
-	wait_until 30 raftctl -q transfer 1
-	raftctl -W 30 -i 3 put a 1
-	partsim -q delay n1 n3 400ms
-	partsim -q oneway n2 n3
-	spawn_ready perl -MIO::Socket::UNIX -e '
-	    $| = 1; alarm 30;
-	    my ($old, $new) = map { IO::Socket::UNIX->new(
-		Peer => "raft/$_/client") or die } "n1", "n3";
-	    print $old "MEMBER TRANSFER n3\r\n";
-	    for (my $info = ""; $info !~ /role:(candidate|leader)/; ) {
-		select undef, undef, undef, 0.02;
-		print $new "INFO\r\n";
-		read $new, $info, 2 + substr <$new>, 1;
-	    }
-	    select undef, undef, undef, 0.1;	# until it is idle
-	    kill "STOP", $ARGV[0];
-	    select undef, undef, undef, 0.6;
-	    print $new "SET a 2\r\n";
-	    print "ready\n";
-	    print STDERR scalar <$new>' "${node_pid[3]}"
-	leads() { [ "$(info 2 serving)" = 1 ]; }
-	wait_until 30 leads
-	partsim -q heal
-	nap_ms 300
-	node_kill CONT 3
-	wait_until 30 grep -q '^[-+]' "$spawn_err"
-}
-
 # The others have what was written last, but hear only with the next heartbeat
 # that it is committed; until one of them has committed an entry of its own, 200 ms
 # after it was elected, it cannot know.
