@@ -167,6 +167,17 @@ other_than() {
 	wait_until 30 busy
 }
 
+# n1 stops leading when its removal is committed, and nobody tells it who is next.
+# bats test_tags=slow
+@test "raftnode: a transfer is answered by a leader that is being removed" {
+	cluster 3 -e 1s
+	wait_until 30 raftctl -q transfer 1
+	wait_until 30 agreed
+	printf 'MEMBER REMOVE n1\r\nMEMBER TRANSFER n2\r\n' >requests
+	spawn talk 1 <requests
+	wait_until 30 eval "[ \$(wc -l <'$spawn_out') -eq 2 ]"
+}
+
 # The others have what was written last, but hear only with the next heartbeat
 # that it is committed; until one of them has committed an entry of its own, 200 ms
 # after it was elected, it cannot know.

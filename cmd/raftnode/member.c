@@ -28,6 +28,8 @@ static struct progress {
 static struct call candidate;
 static int64_t asked_ns;
 
+static int64_t transfer_end_ms;	/* its client waits no longer */
+
 static bool
 word(const struct resp_arg *arg, const char *text)
 {
@@ -257,10 +259,26 @@ on_silent(struct call *c, const char *why)
 	refuse_candidate(c->node, "ERR the node does not answer");
 }
 
+/*
+ * libraft ends a transfer only when it knows the next leader.  A node that was
+ * removed or is cut off does not hear of one.
+ */
+static void
+expire_transfer(struct node *n)
+{
+	struct slot *s = n->transfer_slot;
+
+	if (s == NULL || mono_now().ns / 1000000 < transfer_end_ms)
+		return;
+	n->transfer_slot = NULL;
+	slot_error(s, "UNKNOWN this node has not heard of a new leader");
+}
+
 void
 member_sweep(struct node *n)
 {
 	note_progress(n);
+	expire_transfer(n);
 	if (candidate.pipe != NULL && mono_now().ns - asked_ns > SILENT_NS)
 		on_silent(&candidate, "timeout");
 	if (n->serving && n->change_slot != NULL && candidate.pipe == NULL &&
@@ -437,6 +455,7 @@ transfer(struct node *n, const struct request *q, uint64_t to)
 		return;
 	}
 	n->transfer_slot = slot_new(q->conn);
+	transfer_end_ms = mono_now().ns / 1000000 + 2 * n->o.election_ms + NEW_MS;
 }
 
 /* MEMBER ADD n | PROMOTE n | DEMOTE n | REMOVE n | TRANSFER [n] */
