@@ -316,6 +316,20 @@ gets_snapshot_only() {
 	wait_until 30 agreed
 }
 
+# The state is one slice, and that takes longer than a node waits in silence.
+# bats test_tags=slow
+@test "raftnode: a node far behind gets the state over a slow link" {
+	cluster_links 3 --snapshot-entries 20
+	node_kill KILL 3
+	head -c 450000 /dev/zero | raftctl -W 30 put big
+	add_entries 50
+	raftctl -i 1 snapshot
+	raftctl -i 2 snapshot
+	partsim -q rate all n3 1000kbit
+	node_start 3
+	wait_until 60 grep -q snapshot_restored "${node_err[3]}"
+}
+
 @test "raftnode: a node far behind hears its leader while it gets the state" {
 	local i late log offered
 	cluster_links 3

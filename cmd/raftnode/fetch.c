@@ -369,7 +369,8 @@ fetch_sweep(void)
 	int64_t now = mono_now().ns;
 
 	if (fetch.step == ASKING && !fetch.working &&
-	    now - fetch.moved_ns > SILENT_NS)
+	    now - fetch.moved_ns > SILENT_NS &&
+	    now - fetch.call.heard_ns > SILENT_NS)
 		give_up("silence");
 	if (given.index != 0 && now - given.used_ns > KEEP_NS)
 		close_given();
