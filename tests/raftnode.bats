@@ -741,6 +741,32 @@ peer_says() {
 	assert_eq "$output" $'-CLUSTERDOWN leadership was lost\r'
 }
 
+# After its start n1 has the whole log, but does not know that it is committed.
+# It is offered the state of n2, and is elected before n2 sends that.
+@test "raftnode: a node that is elected while it fetches takes snapshots" {
+	local term last
+	cluster 2 -e 1s
+	wait_until 30 raftctl -q transfer 2
+	raftctl -W 30 put a 1
+	raftctl -i 2 snapshot
+	wait_until 30 agreed
+	node_kill STOP 2
+	node_kill KILL 1
+	node_start 1 -e 60s
+	term=$(info 1 term) last=$(info 1 last)
+	peer_says "my \$r = \`cat raft/n2/data/log/snapshot-*[0-9]\`;
+	    my \$c = pack('CQ<(Q<Z*C)2x7', 1, 2, 1, 'n1', 1, 2, 'n2', 1);
+	    message(1, q64($term, 0, 0, 0, 0, 0)) .
+	    message(5, q64($term, unpack('x8Q<', \$r), $term, 1, length \$c) .
+		\$c . q64(length \$r, 0)) . \$r .
+	    message(6, q64($term, $last, $term)) . message(4, q64($term + 1, 1, 0))"
+	grep -q snapshot_offered "${node_err[1]}"
+	node_kill CONT 2
+	raftctl -W 30 -i 1 put a 2
+	wait_until 30 grep -q snapshot_fetch "${node_err[1]}"
+	raftctl -W 20 -i 1 snapshot
+}
+
 # Figure 8 of the Raft paper.  The messages of three leaders arrive at once, so the
 # first write of the entry has not ended when the entry comes back.
 @test "raftnode: stops when libraft does not store an entry, 70" {

@@ -324,6 +324,15 @@ fetch_offer(struct node *n, struct raft_message *m)
 		give_up("no connection");
 }
 
+/* The node has caught up by itself meanwhile. */
+static void
+drop_state(struct node *n)
+{
+	state_free(n, fetch.fsm);
+	fetch.fsm = NULL;
+	fetch.step = IDLE;
+}
+
 /* Give the message to libraft once it can take it. */
 void
 fetch_turn(struct node *n)
@@ -331,18 +340,18 @@ fetch_turn(struct node *n)
 	char address[CLUSTER_ADDRESS_MAX];
 	struct raft_message m = fetch.message;
 
+	if (fetch.step == READY && node_is_leader(n)) {
+		drop_message(&m);
+		drop_state(n);
+	}
 	if (fetch.step != READY ||
 	    !guard_late(&n->raft, &m, address, sizeof(address)))
 		return;
 	compare_fetched(n, fetch.fsm, fetch.record.applied);
 	fetch.step = GIVEN;
 	node_give(n, &m);
-	if (fetch.step == GIVEN && !n->raft.snapshot.installing) {
-		/* It has caught up by itself meanwhile. */
-		state_free(n, fetch.fsm);
-		fetch.fsm = NULL;
-		fetch.step = IDLE;
-	}
+	if (fetch.step == GIVEN && !n->raft.snapshot.installing)
+		drop_state(n);
 }
 
 struct fsm *
