@@ -167,6 +167,17 @@ other_than() {
 	wait_until 30 busy
 }
 
+# n3 has just answered, so the change is accepted.  It needs n3 to be committed.
+# bats test_tags=slow
+@test "raftnode: a leader that is being demoted steps down without a majority" {
+	cluster 3 -e 2s
+	wait_until 30 raftctl -q transfer 1
+	wait_until 30 agreed
+	node_kill KILL 3
+	run -0 timeout 30 "$peers/redis-cli" -s raft/n1/client MEMBER DEMOTE n1
+	assert_match "$output" '^(UNKNOWN|CLUSTERDOWN|ERR) '
+}
+
 # n1 stops leading when its removal is committed, and nobody tells it who is next.
 # bats test_tags=slow
 @test "raftnode: a transfer is answered by a leader that is being removed" {

@@ -180,15 +180,14 @@ guard_entries(struct raft *r, struct raft_message *message)
 	end_before_change(r, a);
 }
 
-/* Our own place in the list, if we follow without a vote. */
+/* Our own place in the list, if we are in this state without a vote. */
 static struct raft_server *
-as_learner(const struct raft *r)
+as_learner(const struct raft *r, unsigned short state)
 {
 	for (unsigned int i = 0; i < r->configuration.n; i++) {
 		struct raft_server *s = &r->configuration.servers[i];
 
-		if (s->id == r->id && s->role != RAFT_VOTER &&
-		    r->state == RAFT_FOLLOWER)
+		if (s->id == r->id && s->role != RAFT_VOTER && r->state == state)
 			return s;
 	}
 	return NULL;
@@ -210,7 +209,8 @@ guard_give(struct raft *r, struct raft_message *message, raft_io_recv_cb recv)
 	struct raft_server *self;
 	int role;
 
-	if (message->type != RAFT_REQUEST_VOTE || (self = as_learner(r)) == NULL) {
+	if (message->type != RAFT_REQUEST_VOTE ||
+	    (self = as_learner(r, RAFT_FOLLOWER)) == NULL) {
 		recv(r->io, message);
 		return;
 	}
@@ -233,6 +233,17 @@ guard_elected(struct raft *r)
 void
 guard_tick(struct raft *r, raft_io_tick_cb tick)
 {
+	struct raft_server *self = as_learner(r, RAFT_LEADER);
+
+	if (self != NULL) {
+		struct raft_server real = *self;
+
+		self->id = 0;
+		self->role = RAFT_SPARE;	/* gets no heartbeats */
+		tick(r->io);	/* a leader's tick leaves the list in place */
+		*self = real;
+		return;
+	}
 	if (r->state == RAFT_CANDIDATE &&
 	    r->io->time(r->io) >= r->election_timer_start +
 	    r->candidate_state.randomized_election_timeout) {

@@ -45,6 +45,9 @@ void	guard_elected(struct raft *r);
  * Let libraft's time go on, so that each new election begins with a pre-vote.
  * libraft raises the term with every attempt after the first, and after a transfer
  * each attempt unseats the leader: for ever, if the candidate hears no answers.
+ *
+ * A leader whose demotion is not committed yet is hidden from the list meanwhile.
+ * libraft would count it toward the majority, and it would never step down.
  */
 void	guard_tick(struct raft *r, raft_io_tick_cb tick);
 
