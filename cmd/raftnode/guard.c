@@ -238,8 +238,9 @@ guard_tick(struct raft *r, raft_io_tick_cb tick)
 	if (self != NULL) {
 		struct raft_server real = *self;
 
-		self->id = 0;
-		self->role = RAFT_SPARE;	/* gets no heartbeats */
+		/* A spare gets no heartbeats, unless its id is 0. */
+		self->id = UINT64_MAX;
+		self->role = RAFT_SPARE;
 		tick(r->io);	/* a leader's tick leaves the list in place */
 		*self = real;
 		return;
