@@ -973,6 +973,22 @@ can be one node only"
 	assert_match "$output" '\? n2 .* opened=1 '
 }
 
+@test "partsim: the log says which node gets the callers that bind no address" {
+	up 3
+	local via=$((port + 1))
+	partsim -q node n3 listen "tcp:127.0.0.1:$via" to "tcp:127.0.0.1:$port"
+	spawn_ready "$peer" echo "tcp:127.0.0.1:$port"
+	partsim -q node n1 addr 127.0.0.1
+	partsim -q node n2 addr 127.0.0.2
+	partsim -q node n2 pid $$
+	partsim -q node n3 addr ::1
+	run -0 "$peer" rtt "tcp:127.0.0.1:$via" 1
+	partsim -q assert carried n1 n3
+	assert_eq "$(partsim log | sed -n 's/.* bind no source address //p')" \
+	    'come from 127.0.0.1 and count as n1
+come from ::1 and count as n3'
+}
+
 @test "partsim: a caller that has sent a reset still has its source address" {
 	up
 	partsim -q node n2 listen "tcp:127.0.0.1:$port" to unix:nobody

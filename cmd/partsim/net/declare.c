@@ -127,6 +127,11 @@ node_addr(struct link_net *n, struct node *b, const struct netctl *c,
 		}
 	b->addr = addr;
 	b->has_addr = true;
+	if (in->sin_family == AF_INET ?
+	    in->sin_addr.s_addr == htonl(INADDR_LOOPBACK) :
+	    IN6_IS_ADDR_LOOPBACK(&in6->sin6_addr))
+		log_note(n, "node", "callers that bind no source address come "
+		    "from %s and count as %s", c->to, b->name);
 	answer_result(a, "joined=%zu", recognise(n, b));
 }
 
