@@ -67,6 +67,20 @@ refused_at_once() {
 	assert_eq "$output" new
 }
 
+# bats test_tags=slow
+@test "cap-demo node: a replica catches up on more than fits in a buffer" {
+	local big n
+	big=$(head -c 16000 /dev/zero | tr '\0' x)
+	spawn_ready cap-demo node -C d -i 1
+	for n in {1..250}; do
+		put -c eventual "k$n" "$big"
+	done
+	spawn_ready cap-demo node -C d -i 2
+	for n in {1..250}; do
+		wait_until 20 get -c eventual -i 2 "k$n" >/dev/null
+	done
+}
+
 @test "cap-demo put: a timeout while storing is 79, before that 69" {
 	start_net 3
 	put k old

@@ -31,12 +31,15 @@
 
 /* --- messages ------------------------------------------------------------ */
 
-/* Send what we have in the buckets that differ. */
+/*
+ * Send what we have in the buckets that differ.  If not all of it fits, the next
+ * answer continues there: the first keys alone may never make a bucket equal.
+ */
 static void
 heed_digest(struct node *n, const struct regwire_msg *m)
 {
 	const uint64_t *ours = regstore_digests(n->store);
-	const struct regstore_key *k = NULL;
+	const struct regstore_key *k;
 	struct regwire_msg s = { .type = REGWIRE_SYNC,
 	    .from = (uint16_t)n->id };
 	struct peer *p = &n->peers[m->from];
@@ -46,7 +49,11 @@ heed_digest(struct node *n, const struct regwire_msg *m)
 	    mono_now().ns - p->digested.ns < HEED_NS)
 		return;
 	p->digested = mono_now();
-	while ((k = regstore_next(n->store, k)) != NULL) {
+	for (uint64_t left = regstore_count(n->store);
+	    left > 0 && node_has_room(p); left--) {
+		if ((k = regstore_next(n->store, p->compared)) == NULL)
+			k = regstore_next(n->store, NULL);
+		p->compared = k;
 		if (ours[regstore_bucket(k)] == m->digest[regstore_bucket(k)])
 			continue;
 		s.key = k->key;

@@ -31,6 +31,7 @@ struct peer {
 	struct mono retry;		/* not before */
 	struct mono answered;		/* when it last did */
 	struct mono digested;		/* when its digest was last heeded */
+	const struct regstore_key *compared;	/* last, with its digest */
 	bool known;			/* it has answered once */
 };
 
@@ -63,6 +64,7 @@ void	op_release_all(struct node *n);
 /* --- peers.c --------------------------------------------------------- */
 
 int64_t		node_wall_ms(const struct node *n);
+bool		node_has_room(const struct peer *p);	/* for a message */
 /* Messages to a peer that does not take them are lost: the protocol copes. */
 void		node_to_peer(struct node *n, unsigned int i,
 		    const struct regwire_msg *m);

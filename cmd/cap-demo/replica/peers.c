@@ -38,12 +38,18 @@ node_seen(const struct node *n)
 	return set;
 }
 
+bool
+node_has_room(const struct peer *p)
+{
+	return p->c.fd != -1 && p->c.out.len < DROP_MIN;
+}
+
 void
 node_to_peer(struct node *n, unsigned int i, const struct regwire_msg *m)
 {
 	struct peer *p = &n->peers[i];
 
-	if (p->c.fd != -1 && p->c.out.len < DROP_MIN)
+	if (node_has_room(p))
 		conn_put(&p->c, m);
 }
 
