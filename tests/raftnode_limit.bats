@@ -431,6 +431,20 @@ flip() {
 	run -0 raftctl snapshot
 }
 
+# For example when the data is larger than the free space.
+@test "raftnode: status reports snapshots that fail, until one is written" {
+	cluster 1
+	raftctl -W 30 put a 1
+	mkdir raft/n1/data/log/state-{1..50}
+	run -69 raftctl -W 30 snapshot
+	run -0 raftctl status
+	assert_match "$output" 'n1: it cannot write a snapshot.*: Is a directory'
+	rmdir raft/n1/data/log/state-*
+	wait_until 30 grep -q snapshot_taken "${node_err[1]}"
+	run -0 raftctl status
+	[[ $output != *snapshot* ]]
+}
+
 @test "raftnode: SNAPSHOT takes one" {
 	cluster 1
 	raftctl put a 1

@@ -424,6 +424,25 @@ useless(const struct view *v, size_t i)
 	return NULL;
 }
 
+/* What needs attention on a node that counts; good until the next call. */
+static const char *
+warning(const char *info)
+{
+	static char text[256];
+	char why[128];
+
+	if (info_is(info, "snapshots", "0"))
+		return "it can take no snapshots: put its directory on a "
+		    "volume";
+	if (info_field(info, "snapshot_error", why, sizeof(why))[0] != '\0') {
+		(void)snprintf(text, sizeof(text), "it cannot write a snapshot, "
+		    "so its log grows: %s", why);
+		return text;
+	}
+	return info_is(info, "level", "") ?
+	    "it runs an older release; new features wait for it" : NULL;
+}
+
 /* Why a node cannot be relied on, or is although it is silent; NULL: all well. */
 static const char *
 remark(const struct view *v, size_t i, bool *fit)
@@ -458,11 +477,7 @@ remark(const struct view *v, size_t i, bool *fit)
 	if ((p = useless(v, i)) != NULL)
 		return p;
 	*fit = true;
-	if (info_is(info, "snapshots", "0"))
-		return "it can take no snapshots: put its directory on a "
-		    "volume";
-	return info_is(info, "level", "") ?
-	    "it runs an older release; new features wait for it" : NULL;
+	return warning(info);
 }
 
 struct votes {

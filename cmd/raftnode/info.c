@@ -83,6 +83,7 @@ put_raft(struct node *n, struct buf *out)
 	    !n->no_snapshots, n->o.election_ms);
 	(void)buf_printf(out, "disk_wait_ms:%" PRId64 "\r\n", n->writing == 0 ?
 	    0 : (mono_now().ns - n->writing_ns) / 1000000);
+	(void)buf_printf(out, "snapshot_error:%s\r\n", state_error());
 	if (node_is_leader(n))
 		put_peers(n, out);
 }

@@ -473,6 +473,7 @@ void	state_init(struct node *n);
 void	state_stop(void);
 void	state_ask(struct node *n, struct slot *s, bool wait);	/* for one */
 void	state_failed(int errnum);	/* tell the clients that wait for one */
+const char	*state_error(void);	/* why the last one failed, or "" */
 bool	state_due(const struct node *n);
 int	state_snapshot(struct node *n, struct raft_buffer *bufs[],
 	    unsigned int *cnt);

@@ -61,6 +61,7 @@ static struct {
 	uint64_t bytes;
 	int64_t begin_ns, pause_ns, retry_at;
 	uv_timer_t retry;
+	int error;		/* of the last attempt; 0: it succeeded */
 
 	/* libraft's request, kept back until there is something to put. */
 	struct raft_io_snapshot_put *req;
@@ -156,6 +157,12 @@ reap(void)
 	saving.pid = 0;
 }
 
+static const char *
+cause(int errnum)
+{
+	return errnum == ECHILD ? "its writer was killed" : strerror(errnum);
+}
+
 void
 state_failed(int errnum)
 {
@@ -163,8 +170,7 @@ state_failed(int errnum)
 
 	(void)snprintf(text, sizeof(text), "%s the snapshot is not written yet: "
 	    "%s; the node keeps trying", errnum == ENOSPC || errnum == EDQUOT ?
-	    "NOSPACE" : "ERR", errnum == ECHILD ? "its writer was killed" :
-	    strerror(errnum));
+	    "NOSPACE" : "ERR", cause(errnum));
 	for (size_t i = 0; i < WAITING_MAX; i++) {
 		struct slot *s = waiting[i].slot;
 
@@ -177,8 +183,15 @@ state_failed(int errnum)
 static void
 failed(int errnum)
 {
-	log_warn("snapshot_failed why=\"%s\"", strerror(errnum));
+	log_warn("snapshot_failed why=\"%s\"", cause(errnum));
+	saving.error = errnum;
 	state_failed(errnum);
+}
+
+const char *
+state_error(void)
+{
+	return saving.error == 0 ? "" : cause(saving.error);
 }
 
 /* --- libraft's side ------------------------------------------------------ */
@@ -377,6 +390,7 @@ on_result(uv_poll_t *h, int status, int events)
 		return;
 	}
 	state_put_record(&r.record, s->bufs[0].base);
+	saving.error = 0;
 	saving.bytes = r.record.len;
 	schedule(n, saving.bytes);
 	saving.snapshot = NULL;
@@ -423,6 +437,7 @@ state_restore(struct node *n, const struct raft_buffer *b)
 	n->applied_something = true;
 	n->applied_bytes = 0;
 	n->snapshot_index = r.index;
+	saving.error = 0;	/* no snapshot is due any more */
 	schedule(n, r.len);
 	answer_waiting(n, r.applied);
 	log_info("snapshot_restored index=%" PRIu64 " bytes=%" PRIu64, r.index,
