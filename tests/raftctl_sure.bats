@@ -38,6 +38,28 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	raftctl -W 30 wait
 }
 
+@test "recover: a directory retired long ago is not the voter of that number" {
+	cluster 2
+	node_kill KILL 1
+	node_kill KILL 2
+	rm -r raft/n2/data/log/*
+	raftctl recover -y n1
+	node_start 1
+	# The new n2 runs on another machine, and the old one stays here.
+	mv raft/n2 retired
+	raftctl -W 30 member add n2
+	node_start 2
+	wait_until 30 raftctl member promote n2
+	node_kill KILL 1
+	node_kill KILL 2
+	mv raft/n2 elsewhere
+	mv retired raft/n2
+	run -1 raftctl recover -y
+	assert_match "$stderr" 'two clusters.*--lost n2'
+	run -0 raftctl recover -y --lost n2
+	run -0 raftctl recover -y --lost n2
+}
+
 @test "recover: refuses to go on when the voters are not known" {
 	raftctl init -n 1
 	node_start 1

@@ -236,6 +236,14 @@ failed(const struct ctl *c, const struct survivor *all, uint64_t id)
 	return false;
 }
 
+/* A finished run has renamed the survivor, and has asked about all voters. */
+static bool
+same_cluster(const struct survivor *s, const struct cluster *cl)
+{
+	return s->cluster.state == CLUSTER_RECOVERING ||
+	    strcmp(cl->name, s->cluster.name) == 0;
+}
+
 /* Name the voters that may go on elsewhere; false: there are some. */
 static bool
 all_here(const struct ctl *c, const struct survivor *all,
@@ -245,6 +253,7 @@ all_here(const struct ctl *c, const struct survivor *all,
 	struct cluster cl;
 	struct buf away = { 0 };
 	uint64_t id;
+	bool ours;
 
 	if (s->voters[0] == '\0')
 		errx(EX_CONFIG, "raftnode does not say who the voters of n%"
@@ -253,11 +262,13 @@ all_here(const struct ctl *c, const struct survivor *all,
 	while ((one = strsep(&rest, ",")) != NULL) {
 		if (cluster_parse_id(one, &id) == -1 || failed(c, all, id))
 			continue;
+		/* A node of a former cluster may have had the same number. */
+		ours = cluster_read(c->dir, id, &cl) == 0 ? same_cluster(s, &cl) :
+		    errno != ENOENT;
 		/* An earlier run has dealt with it, with or without --lost. */
-		if (ctl_is_retired(c, id))
+		if (ours && ctl_is_retired(c, id))
 			continue;
-		if (!ctl_is_left(c, id) && (cluster_read(c->dir, id, &cl) == 0 ||
-		    errno != ENOENT)) {
+		if (ours && !ctl_is_left(c, id)) {
 			if (listed(c->lost, id))
 				errx(EX_USAGE, "--lost %s: n%" PRIu64 " is "
 				    "here", c->lost, id);
