@@ -241,6 +241,17 @@ load cap-demo
 	assert_eq "$(json type=fit b <<<"$output" | sort -u)" null
 }
 
+# bats test_tags=slow
+@test "cap-demo pacelc: says when it has left operations out" {
+	spawn cap-demo pacelc -q -W 4s --delays 0,5ms -C kept
+	wait_until 30 grep -qs s1 kept/n3/data/log
+	kill -STOP "$spawned"
+	nap_ms 1500		# operations are left out after a second
+	kill -CONT "$spawned"
+	wait_until 60 dead "$spawned"
+	grep -q '[1-9][0-9]* operations were left out' "$spawn_err"
+}
+
 @test "cap-demo run, pacelc: a replica that is gone is 69" {
 	local verb
 	for verb in 'run -W 3s' 'pacelc -W 2s --delays 0,5ms'; do

@@ -235,6 +235,12 @@ wait_until() {
 	done
 }
 
+# Only where time itself is what a test needs.
+nap_ms() {
+	local until=$(($(now_us) + $1 * 1000))
+	while [ "$(now_us)" -lt "$until" ]; do nap; done
+}
+
 # --- processes -------------------------------------------------------------
 
 spawn() {

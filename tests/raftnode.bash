@@ -30,8 +30,3 @@ noticed() {
 	done
 	return 1
 }
-
-nap_ms() {
-	local until=$(($(now_us) + $1 * 1000))
-	while [ "$(now_us)" -lt "$until" ]; do nap; done
-}

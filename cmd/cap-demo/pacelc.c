@@ -215,6 +215,9 @@ pacelc_main(struct options *o, char *operands[])
 	if (!r.equal_digests)
 		errx(EX_UNAVAILABLE, "the replicas did not become equal after "
 		    "the load; -v shows why");
+	if (r.skipped > 0)
+		warnx("%zu operations were left out, so the load was lower; "
+		    "try a lower rate (-r)", r.skipped);
 	for (size_t d = 0; d < o->delays_cnt; d++)
 		medians(&r, &s, d);
 	staleness(&r, &s, o->delays_cnt);
