@@ -519,7 +519,9 @@ small_disk() {	# size
 	head -c 1000000 /dev/zero >big
 	for _ in {1..9}; do raftctl -W 30 put a <big; done
 	raftctl -W 30 put a 1
-	wait_until 30 agreed
+	has_all() { [ "$(info "$1" applied)" = "$(info 2 last)" ]; }
+	wait_until 30 has_all 1
+	wait_until 30 has_all 3
 	node_kill KILL 2
 	node_kill KILL 3
 	is() { [ "$(info "$1" role)" = "$2" ]; }
