@@ -247,7 +247,8 @@ setup() {
 	assert_match "$output" 'the pid of unasked[.]'
 }
 
-@test "cap-demo probe: no verdict when a node may listen past the partition" {
+# A net in which "perl listen", as an unknown caller, gets one byte from n2.
+start_feed() {
 	start_net 2
 	partsim -q node n2 listen "unix:$PWD/shared" to "unix:$PWD/feed"
 	partsim -q node n2 pid "${node[2]}"
@@ -256,8 +257,21 @@ setup() {
 	    print "ready\n";
 	    $_->print(1), $_->close while $_ = $feed->accept'
 	echo 'use IO::Socket::UNIX; IO::Socket::UNIX->new("shared")->getc' >listen
+}
+
+@test "cap-demo probe: no verdict when a node may listen past the partition" {
+	start_feed
 	run -2 probe_files strong '! is_cut || perl listen' -W 2s -r 20
 	assert_match "$output" 'talked past the partition; .* the pid of n1[.]'
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: unknown_bytes are those of the partition alone" {
+	start_feed
+	perl listen
+	run -2 probe_files strong '! is_cut || ! mkdir once || perl listen' \
+	    -W 8s -r 20 -J
+	assert_eq "$(json type=run unknown_bytes <out)" 1
 }
 
 # bats test_tags=slow
