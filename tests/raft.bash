@@ -98,6 +98,7 @@ other() {
 	raftctl status | awk '$2 == "follower" { print $1; exit }'
 }
 
+# The digests are equal, and status has no remark about any node.
 agreed() {
 	raftctl status >status.txt || return
 	! grep -q down status.txt || return

@@ -279,13 +279,11 @@ n3_stays_behind() {	# by so many entries
 
 # Stop a client at this request until its -W is over: it must not say "busy".
 stopped_in_line() {
-	local rc=0 end
+	local rc=0
 	spawn raftctl -W 5 lock -E 0 l true
 	wait_until 30 grep -q "$1" asked
 	kill -STOP "$spawned"
-	end=$((SECONDS + 6))
-	is_over() { ((SECONDS >= end)); }
-	wait_until 30 is_over
+	nap_ms 5000
 	kill -CONT "$spawned"
 	wait "$spawned" || rc=$?
 	assert_match "$rc" '^[67]9$'

@@ -98,7 +98,7 @@ struct net {
 	char changed[16];		/* the first verb since the load began */
 	unsigned int partitions;	/* since then, with ours */
 	double load_began;
-	int resumed;			/* processes paused then, less now */
+	int resumed;			/* paused processes then, minus now */
 	char groups[NET_NODES_MAX * 40];	/* "n3/n1,n2", or the shape */
 };
 

@@ -292,6 +292,7 @@ obtain(struct claim *cl)
 			ctl_nap();
 		}
 	} while (rc != 2 && !mono_passed(deadline));
+	/* A refusal is final; a place in line may be out of date. */
 	cl->busy = cl->busy && (rc == 2 || !mono_passed(cl->known));
 	why = rc == 0 ? "raftctl was stopped or held up until -W was over" :
 	    ctl_reason(c);

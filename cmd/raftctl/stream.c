@@ -22,7 +22,7 @@
 #define READ_SIZE	65536
 
 static int64_t leader_next;	/* what came next at the leader, at the last look */
-static size_t without;		/* looks in a row that found no leader */
+static size_t leaderless;	/* looks in a row that found no leader */
 
 /*
  * A cluster that was made again, for example to load a backup, counts from 1 again:
@@ -74,7 +74,7 @@ stream_ask(struct ctl *c, const struct words *w)
 			return NULL;
 		}
 		if (r != NULL && r->type == REDIS_REPLY_ARRAY && r->elements > 1)
-			without = 0;	/* a busy stream has no time for a look */
+			leaderless = 0;	/* a busy stream has no time for a look */
 		if (r != NULL && !ctl_error_is(r, "BUSY"))
 			return r;
 		if (r != NULL)
@@ -133,11 +133,11 @@ look_for_leader(struct ctl *c, const char *command, int64_t from)
 	    strstr(r->str, "\nleader:n") != NULL))
 		next = next_number(c, command);
 	if (next != 0) {
-		without = 0;
+		leaderless = 0;
 		leader_next = next;
 	} else {
 		ctl_rotate(c);
-		if (++without == c->doors_cnt && !c->quiet)
+		if (++leaderless == c->doors_cnt && !c->quiet)
 			warnx("no node has a leader and all data; waiting for "
 			    "one");
 	}

@@ -30,7 +30,7 @@ struct voter {
 static struct voter voters[CLUSTER_NODES_MAX];	/* as members are in the log */
 static uint64_t question;	/* its number */
 static bool asking;
-static int64_t late_ns;		/* it is late then; INT64_MAX: that was said */
+static int64_t late_ns;		/* when it is overdue; INT64_MAX: reported */
 static uv_timer_t timer;
 static void (*confirmed)(struct node *n), (*late)(struct node *n);
 
