@@ -162,22 +162,21 @@ load cap-demo
 
 # bats test_tags=slow
 @test "cap-demo run --delay: the cut meets writes half done, some come true later" {
-	local seed verdict unknown=0 revived=0
-	# Short patience and slow links: more than half of the runs show one.
-	for seed in {1..24}; do
-		cap-demo -J -s $seed -W 1s --delay 50ms --timeout 210ms -r 60 \
-		    -c strong >out || [ $? -eq 2 ]
-		unknown=$((unknown + $(json type=writes keys=strong unknown <out)))
-		revived=$((revived + $(json type=writes keys=strong revived <out)))
-		# A busy machine may answer nothing in time: there is nothing
-		# to judge then.
+	local seed verdict revived
+	# No side has a majority, so nothing overwrites or reads what the cut
+	# interrupts.  Only a busy machine needs a second seed.
+	for seed in {1..8}; do
+		cap-demo -J -s $seed -W 2s --delay 50ms --timeout 600ms -r 100 \
+		    -c strong -p 'n1 n2 n3 mode reset' --history h >out ||
+		    [ $? -eq 2 ]
+		revived=$(json type=writes keys=strong revived <out)
 		verdict=$(json type=verdict lincheck <out)
 		[ "$verdict" != not-linearizable ]
-		[ $revived -eq 0 ] || break
+		[ "$revived" -eq 0 ] || break
 	done
-	[ $unknown -gt 0 ]
-	[ $revived -gt 0 ]
+	[ "$revived" -gt 0 ]
 	assert_eq "$verdict" linearizable
+	figures h out
 }
 
 @test "cap-demo run -p: the partition has the mode that was asked for" {

@@ -38,14 +38,16 @@ load cap-demo
 
 @test "cap-demo run --amnesia: replicas that forget break strong reads" {
 	local seed
+	# Not every violation has a name.
+	local named='meet: key s[123]: (stale read|new/old inversion)'
 	for seed in {18..25}; do
 		run cap-demo -s $seed -W 4s --amnesia
-		[ "$status" -ne 1 ] || break
+		[[ ! $output =~ $named ]] || break
 	done
 	assert_eq "$status" 1
 	assert_match "$output" '--amnesia: replicas forgot'
 	assert_match "$output" ', during [0-9.]+m?s, moved [0-9.]+m?s,'
-	assert_match "$output" 'meet: key s[123]: (stale read|new/old inversion)'
+	assert_match "$output" "$named"
 	# What the moved partition refused was not refused after healing.
 	assert_match "$output" $'\nmoved  majority strong +[0-9]+ +[0-9]+ +[0-9]'
 	no_line_longer_than_80 "$output"
