@@ -76,6 +76,20 @@ setup() {
 	assert_eq "$(qpop -a $url/q | sort)" $'1\n2\n3'
 }
 
+@test "nats: a consumer does not take a new queue for the one that was removed" {
+	start_server
+	qctl create $url/q partitions=1
+	qpush $url/q 1
+	spawn qpop -f $url/q
+	wait_until 10 depth_is $url/q 0
+	kill -STOP "$spawned"
+	qctl rm $url/q
+	qctl create $url/q partitions=256
+	kill -CONT "$spawned"
+	wait_status 66 "$spawned"
+	assert_match "$(<"$spawn_err")" 'no such queue'
+}
+
 @test "nats: a message that came too late for its consumer was not tried" {
 	start_server
 	mkfifo go

@@ -54,7 +54,7 @@ jet_arrived(void *arg, struct line_msg *m)
 
 	if (jet_reply(line_reply(m), &r) == -1)
 		return true;
-	if (q->parts == NULL || r.part > q->set.parts)
+	if (r.part >= q->parts_cnt)
 		return false;
 	atomic_store(&q->parts[r.part].waits, false);
 	if (atomic_load(&q->hungry))
@@ -105,7 +105,7 @@ request_ended(struct jet *q, const char *word, struct line_msg *m)
 	bool refused;
 
 	round = *end == '.' ? strtoul(end + 1, NULL, 10) : 0;
-	if (q->parts == NULL || part > q->set.parts || status == NULL)
+	if (part >= q->parts_cnt || status == NULL)
 		return;
 	p = &q->parts[part];
 	refused = strcmp(status, "409") == 0;
@@ -140,8 +140,7 @@ jet_receive(struct jet *q, struct line_msg *m)
 	struct jet_reply r;
 
 	if (jet_reply(line_reply(m), &r) == 0) {
-		if (q->parts != NULL && r.part <= q->set.parts &&
-		    stash(q, m, &r) == 0)
+		if (r.part < q->parts_cnt && stash(q, m, &r) == 0)
 			return;
 	} else if (strncmp(subject, q->inbox, len) == 0) {
 		if (subject[len] == 'w' || subject[len] == 'p')

@@ -230,6 +230,12 @@ read_description(struct jet *q)
 		errno = EBADMSG;
 		return -1;
 	}
+	/* What we know of consumers is about a queue that was removed. */
+	if (q->parts != NULL && (s.parts + 1 != q->parts_cnt ||
+	    strcmp(s.id, q->set.id) != 0)) {
+		errno = ENOENT;
+		return -1;
+	}
 	q->set = s;
 	return 0;
 }

@@ -34,13 +34,12 @@ static void *
 keep(void *arg)
 {
 	struct jet *q = arg;
-	int64_t every = (int64_t)q->set.ack_wait_ns / SHARE;
 	struct timespec ts;
 	struct mono at;
 
 	(void)pthread_mutex_lock(&q->lock);
 	while (!q->quit) {
-		at = mono_after(every);
+		at = mono_after(q->keep_ns);
 		ts.tv_sec = at.ns / NUM_NS_PER_S;
 		ts.tv_nsec = at.ns % NUM_NS_PER_S;
 		if (pthread_cond_clockwait(&q->wake, &q->lock,
@@ -57,6 +56,7 @@ start_keeper(struct jet *q)
 	sigset_t all, saved;
 	int rc;
 
+	q->keep_ns = (int64_t)q->set.ack_wait_ns / SHARE;
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);
 	rc = pthread_create(&q->keeper, NULL, keep, q);

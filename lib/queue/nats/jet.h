@@ -23,7 +23,7 @@
  * Errors:  as in queue.h; what an errno cannot say is left for queue_why().
  * Threads: one thread uses a struct jet.  Two others see parts of it: the one
  *          that receives (jet_arrived) and the one that keeps messages held
- *          (hold.c).
+ *          (hold.c).  Neither reads set, which every jet_read() rewrites.
  */
 #ifndef LIB_QUEUE_NATS_JET_H
 #define LIB_QUEUE_NATS_JET_H
@@ -190,8 +190,9 @@ struct jet {
 	bool full;			/* the last one was refused */
 
 	/* taking */
-	uint32_t group;			/* that parts tells of; 0: none */
+	_Atomic uint32_t group;		/* that parts tells of; 0: none */
 	struct jet_part *parts;		/* 0: without a key, then 1 to set.parts */
+	atomic_uint parts_cnt;		/* 0 until they are there */
 	unsigned int part, of;		/* of -p */
 	atomic_bool hungry;		/* what comes now is taken */
 	bool wants;			/* messages, rather than room */
@@ -210,6 +211,7 @@ struct jet {
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
 	pthread_t keeper;
+	int64_t keep_ns;		/* between its signs of life */
 	bool keeps, quit;
 	struct jet_held *held;
 	size_t held_cap;

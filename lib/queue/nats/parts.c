@@ -159,6 +159,7 @@ look(struct jet *q, uint32_t group)
 	if (q->parts == NULL &&
 	    (q->parts = calloc(q->set.parts + 1, sizeof(*q->parts))) == NULL)
 		return -1;
+	q->parts_cnt = (unsigned int)q->set.parts + 1;
 	if (jet_consumer(q, group, 0, l.prefix) == -1)
 		return -1;
 	*strrchr(l.prefix, '0') = '\0';
