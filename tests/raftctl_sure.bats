@@ -60,6 +60,38 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	run -0 raftctl recover -y --lost n2
 }
 
+@test "recover: a removed member's directory is not the voter of that number" {
+	free_ports 3
+	raftctl init "n1=tcp:127.0.0.1:$port"
+	node_start 1
+	raftctl -W 30 member add "n2=tcp:127.0.0.1:$((port + 1))"
+	node_start 2
+	raftctl -W 30 member remove n2
+	node_kill KILL 2
+	# The new n2 runs on another machine, and the old one stays here.
+	mv raft/n2 removed
+	raftctl -W 30 member add "n2=tcp:127.0.0.1:$((port + 2))"
+	node_start 2
+	wait_until 30 raftctl member promote n2
+	node_kill KILL 1
+	node_kill KILL 2
+	run -1 raftctl recover
+	[[ $stderr != *'two clusters'* ]]
+	mv raft/n2 elsewhere
+	mv removed raft/n2
+	run -1 raftctl recover -y
+	assert_match "$stderr" 'two clusters.*--lost n2'
+	# The same when only the end of the old log is known.
+	printf '#!/bin/sh\n[ "$4" = n2 ] || exec "%s/raftnode" "$@"\n' \
+	    "$DSUTILS_BIN" >raftnode
+	echo 'echo 1 1; exit 74' >>raftnode
+	chmod +x raftnode
+	PATH=$PWD:$PATH run -1 raftctl recover -y
+	assert_match "$stderr" 'two clusters.*--lost n2'
+	run -0 raftctl recover -y --lost n2
+	run -0 raftctl recover -y --lost n2
+}
+
 @test "recover: refuses to go on when the voters are not known" {
 	raftctl init -n 1
 	node_start 1

@@ -29,6 +29,8 @@
 #include "num.h"
 #include "raftctl.h"
 
+#define VOTERS_LEN	(CLUSTER_NODES_MAX * (CLUSTER_ADDRESS_MAX + 16))
+
 /* FAILED: nothing is known of it; it may know most, or run again one day. */
 enum found { USABLE, RUNNING, UNREADABLE, RETIRED, FAILED };
 
@@ -36,7 +38,7 @@ struct survivor {
 	struct cluster cluster;
 	enum found found;
 	uint64_t term, index;
-	char voters[512];	/* n1,n2,... by its log */
+	char voters[VOTERS_LEN];	/* n1,n2=tcp:HOST:PORT,... by its log */
 };
 
 /* Run raftnode --last; its exit status, and what it says. */
@@ -94,7 +96,7 @@ runs(const struct ctl *c, uint64_t id)
 static void
 look(const struct ctl *c, uint64_t id, struct survivor *s)
 {
-	char text[600], *index, *voters;
+	char text[VOTERS_LEN + 64], *index, *voters;
 	int status;
 
 	s->found = UNREADABLE;
@@ -236,12 +238,24 @@ failed(const struct ctl *c, const struct survivor *all, uint64_t id)
 	return false;
 }
 
-/* A finished run has renamed the survivor, and has asked about all voters. */
+/*
+ * Is the directory with this number that of the voter?  A removed member or a
+ * node of a former cluster may have had the same number.  A voter without an
+ * address (NULL) cannot be on another machine.
+ */
 static bool
-same_cluster(const struct survivor *s, const struct cluster *cl)
+has_directory(const struct ctl *c, const struct survivor *s, uint64_t id,
+    const char *address)
 {
+	struct cluster cl;
+
+	if (cluster_read(c->dir, id, &cl) == -1)
+		return errno != ENOENT;
+	if (address != NULL && strcmp(cl.address, address) != 0)
+		return false;
+	/* A finished run has renamed the survivor, and has asked about all voters. */
 	return s->cluster.state == CLUSTER_RECOVERING ||
-	    strcmp(cl->name, s->cluster.name) == 0;
+	    strcmp(cl.name, s->cluster.name) == 0;
 }
 
 /* Name the voters that may go on elsewhere; false: there are some. */
@@ -250,7 +264,6 @@ all_here(const struct ctl *c, const struct survivor *all,
     const struct survivor *s)
 {
 	char copy[sizeof(s->voters)], *rest = copy, *one;
-	struct cluster cl;
 	struct buf away = { 0 };
 	uint64_t id;
 	bool ours;
@@ -260,13 +273,11 @@ all_here(const struct ctl *c, const struct survivor *all,
 		    PRIu64 " are; is it of an older release?", s->cluster.id);
 	(void)strlcpy(copy, s->voters, sizeof(copy));
 	while ((one = strsep(&rest, ",")) != NULL) {
-		if (cluster_parse_id(one, &id) == -1 || failed(c, all, id))
+		if (cluster_parse_id(strsep(&one, "="), &id) == -1)
 			continue;
-		/* A node of a former cluster may have had the same number. */
-		ours = cluster_read(c->dir, id, &cl) == 0 ? same_cluster(s, &cl) :
-		    errno != ENOENT;
-		/* An earlier run has dealt with it, with or without --lost. */
-		if (ours && ctl_is_retired(c, id))
+		ours = has_directory(c, s, id, one);
+		/* check_failed() or an earlier run has dealt with it. */
+		if (ours && (failed(c, all, id) || ctl_is_retired(c, id)))
 			continue;
 		if (ours && !ctl_is_left(c, id)) {
 			if (listed(c->lost, id))

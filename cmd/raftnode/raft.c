@@ -400,6 +400,15 @@ recover(struct node *n)
 	data_own(n);
 }
 
+/* As in the cluster file: a node that is reached by its socket has no address. */
+static void
+print_member(const char *before, uint64_t id, const char *address)
+{
+	printf("%sn%" PRIu64, before, id);
+	if (strncmp(address, "tcp:", 4) == 0)
+		printf("=%s", address);
+}
+
 /* The voters by the newest configuration in the log, committed or not. */
 static void
 print_voters(const struct raft_snapshot *snapshot,
@@ -414,7 +423,8 @@ print_voters(const struct raft_snapshot *snapshot,
 	for (i = 0; conf != NULL && i < conf->n; i++) {
 		if (conf->servers[i].role != RAFT_VOTER)
 			continue;
-		printf("%sn%llu", before, conf->servers[i].id);
+		print_member(before, conf->servers[i].id,
+		    conf->servers[i].address);
 		before = ",";
 	}
 	if (*before == ',')
@@ -427,7 +437,8 @@ static void
 print_members(const struct cluster *cl)
 {
 	for (size_t i = 0; i < cl->voters_cnt; i++)
-		printf("%sn%" PRIu64, i == 0 ? "voters " : ",", cl->voters[i]);
+		print_member(i == 0 ? "voters " : ",", cl->voters[i],
+		    cl->addresses[i]);
 	printf("\n");
 }
 
