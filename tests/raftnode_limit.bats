@@ -439,6 +439,10 @@ flip() {
 	run -69 raftctl -W 30 snapshot
 	run -0 raftctl status
 	assert_match "$output" 'n1: it cannot write a snapshot.*: Is a directory'
+	remark=$(sed -n 's/^n1: //p' <<<"$output")
+	run -0 raftctl status -J
+	assert_eq "$(sed -n 's/.*,"remark":"\(.*\)"}$/\1/p' <<<"$output")" \
+	    "$remark"
 	rmdir raft/n1/data/log/state-*
 	wait_until 30 grep -q snapshot_taken "${node_err[1]}"
 	run -0 raftctl status

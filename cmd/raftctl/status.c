@@ -243,7 +243,7 @@ peer_field(const struct view *v, uint64_t id, const char *field,
 	return p == NULL ? NULL : p + strlen(field);
 }
 
-static void
+static struct json_object *
 node_json(const struct view *v, size_t i)
 {
 	static const char *const numbers[] = { "term", "voted_for", "commit",
@@ -258,8 +258,7 @@ node_json(const struct view *v, size_t i)
 	ctl_json_text(o, "node", id);
 	if (info == NULL) {
 		ctl_json_text(o, "role", v->why[i]);
-		ctl_json_line(o);
-		return;
+		return o;
 	}
 	ctl_json_text(o, "role", info_field(info, "role", room, sizeof(room)));
 	for (j = 0; j < sizeof(numbers) / sizeof(numbers[0]); j++)
@@ -275,7 +274,7 @@ node_json(const struct view *v, size_t i)
 		ctl_json_int(o, "rev", (int64_t)n);
 	ctl_json_text(o, "digest", info_field(info, "digest", room,
 	    sizeof(room)));
-	ctl_json_line(o);
+	return o;
 }
 
 static void
@@ -596,6 +595,18 @@ print_unseen(const struct ctl *c, const struct view *v)
 	}
 }
 
+static void
+print_json(const struct view *v, size_t i)
+{
+	struct json_object *o = node_json(v, i);
+	const char *why;
+	bool fit;
+
+	if ((why = remark(v, i, &fit)) != NULL)
+		ctl_json_text(o, "remark", why);
+	ctl_json_line(o);
+}
+
 /* The rows in the order of numbers. */
 static void
 print_nodes(const struct ctl *c, const struct view *v)
@@ -613,7 +624,7 @@ print_nodes(const struct ctl *c, const struct view *v)
 				next = i;
 		last = v->ids[next];
 		if (c->json)
-			node_json(v, next);
+			print_json(v, next);
 		else
 			node_row(v, next);
 	}
