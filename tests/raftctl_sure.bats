@@ -22,7 +22,9 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	run -1 raftctl recover -y
 	assert_match "$stderr" ' n2,n3: voters .* --lost n2,n3'
 	grep -q 'state started' raft/n1/data/cluster
-	run -0 raftctl recover -y --lost n2,n3
+	run -1 raftctl recover -y --lost n2
+	assert_match "$stderr" 'add --lost n3'
+	run -0 raftctl recover -y --lost n2 --lost n3
 }
 
 @test "recover: the same command finishes a recovery that was interrupted" {

@@ -156,6 +156,18 @@ frame_how(struct ctl *c, int ch)
 		opt_refuse("not one byte");
 }
 
+/* recover names the voters that are missing, and asks for one more --lost. */
+static void
+add_lost(struct ctl *c)
+{
+	static struct buf all;
+
+	ctl_must(buf_printf(&all, "%s%s", c->lost == NULL ? "" : ",", optarg));
+	ctl_must(buf_put_byte(&all, '\0'));
+	all.len--;
+	c->lost = (const char *)all.data;
+}
+
 static void
 verb_option(struct ctl *c, int ch)
 {
@@ -206,7 +218,7 @@ verb_option(struct ctl *c, int ch)
 		c->hold = true;
 		break;
 	case OPT_LOST:
-		c->lost = optarg;
+		add_lost(c);
 		break;
 	case 'y':
 		c->yes = true;
