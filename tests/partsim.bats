@@ -410,7 +410,7 @@ free"
 	cat >client <<-'EOF'
 		until grep -q 'again with -s' err; do partsim -q wait 10ms; done
 		partsim log | grep -o 'failed: .*'
-		partsim status | grep -o -e 'scheduled=.*' -e ' delay.*'
+		partsim status | grep -o -e 'scheduled=.*chaos=no' -e ' delay.*'
 		exec "$1" rtt net/n1/to/n2 1 >/dev/null
 	EOF
 	mkdir -p net/n2

@@ -1089,3 +1089,40 @@ n2 n1 answers conn 1 cut'
 	run -0 partsim up -n 2 -f scenario
 	assert_eq "$stderr" 'partsim: scenario:2: the net ended before this line was done'
 }
+
+@test "partsim status: counts the verbs that changed a fault, and no others" {
+	up 3
+	spawn sleep 600
+	local cnt by line pid=$spawned
+	while read -r cnt by line; do
+		partsim -q <<<"$line"
+		assert_match "$(partsim status)" " changes=$cnt changed-by=$by"$'\n'
+	done <<-EOF
+		0 none heal
+		0 none reset n1 n2
+		0 none frame all all line
+		0 none node n1 pid $pid
+		0 none resume n1
+		0 none liveness all
+		1 partition partition n1
+		1 partition partition n2,n3
+		2 partition partition n1 mode drop
+		3 partition partition pairs n1/n1
+		4 loss loss n1 n2 1
+		5 frame frame all all none
+		6 pause pause n1
+		7 node node n1 pid $pid
+		8 pause pause n1
+		9 liveness liveness n1
+		10 kill kill n1
+	EOF
+	partsim -q flap n1 n2 up 1ms down 1h
+	partsim -q wait 2ms
+	assert_match "$(partsim status json)" '"changes":11,"changed_by":"flap"}'
+	mkdir -p net/n3
+	spawn_ready "$peer" echo net/n3/raft
+	spawn socat -u UNIX:net/n1/to/n3 -
+	partsim -q wait conns n1 n3 1
+	partsim -q reset n1 n3
+	assert_match "$(partsim status)" ' changes=12 changed-by=reset'
+}

@@ -90,6 +90,8 @@ node_pids(struct link_net *n, struct node *b, const struct netctl *c,
 			close(procs[cnt].fd);
 		return;
 	}
+	if (node_paused(b))
+		fault_changed(n);
 	for (size_t i = 0; i < b->procs_cnt; i++)
 		process_close(&b->procs[i]);
 	memcpy(b->procs, procs, cnt * sizeof(procs[0]));

@@ -33,6 +33,7 @@ is_chosen(struct link_net *n, struct ending *e, struct flow *d,
 	if (e->c->p < 1 || e->c->count > 0)
 		log_decision(n, d, k, number);
 	fault_effect(n, d->link, k);
+	fault_changed(n);
 	return true;
 }
 
@@ -115,7 +116,7 @@ node_paused(const struct node *b)
 }
 
 int
-node_signal(struct node *b, int sig, struct answer *a)
+node_signal(struct link_net *n, struct node *b, int sig, struct answer *a)
 {
 	int sent = 0;
 
@@ -124,6 +125,8 @@ node_signal(struct node *b, int sig, struct answer *a)
 		if (!process_lives(&b->procs[i]))
 			continue;
 		if (pidfd_send_signal(b->procs[i].fd, sig, NULL, 0) == 0) {
+			if (sig != SIGCONT || b->procs[i].paused)
+				fault_changed(n);
 			b->procs[i].paused = sig == SIGSTOP;
 			sent++;
 		} else if (errno != ESRCH) {
@@ -151,7 +154,7 @@ verb_signal(struct link_net *n, const struct netctl *c, struct answer *a)
 	for (size_t i = 1; i < n->nodes_cnt; i++) {
 		if (!in[i])
 			continue;
-		r = node_signal(n->nodes[i], sig, a);
+		r = node_signal(n, n->nodes[i], sig, a);
 		sent += r;
 		if (r == 0 && named && a->status == 0)
 			answer_fail(a, EX_UNAVAILABLE, n->nodes[i]->procs_cnt ==

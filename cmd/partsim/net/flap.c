@@ -40,6 +40,7 @@ flap_fire(struct link_net *n, void *arg)
 	struct fault_hits h = { 0 };
 
 	n->verbs++;
+	n->verb = "flap";
 	l->flap_line_no = 0;
 	l->flap_is_down = !l->flap_is_down;
 	if (l->flap_is_down) {

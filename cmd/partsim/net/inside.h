@@ -198,7 +198,8 @@ int	put_modifiers(struct buf *b, const struct netctl *c);	/* as given */
 size_t	node_processes(const struct node *b);	/* that live */
 bool	node_paused(const struct node *b);
 /* To all processes of the node that live: how many.  May answer_fail. */
-int	node_signal(struct node *b, int sig, struct answer *a);
+int	node_signal(struct link_net *n, struct node *b, int sig,
+	    struct answer *a);
 
 /* show.c */
 /* 1 it holds, 0 it does not (the reason in why), -1 after answer_fail. */

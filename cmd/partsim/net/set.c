@@ -197,7 +197,7 @@ verb_liveness(struct link_net *n, const struct netctl *c, struct answer *a)
 				lift_one(n, n->links[i][j], &s);
 		}
 		if (in[i])
-			(void)node_signal(n->nodes[i], SIGCONT, &ignored);
+			(void)node_signal(n, n->nodes[i], SIGCONT, &ignored);
 	}
 	answer_hits(a, &s.hits);
 }

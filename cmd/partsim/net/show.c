@@ -209,11 +209,14 @@ show_status(struct link_net *n, const struct netctl *c, struct answer *a)
 	}
 	body_line(a, s.json ? "{\"net\":\"up\",\"t\":%.3f,\"seed\":%" PRIu64
 	    ",\"nodes\":%zu,\"conns\":%zu,\"buffered\":%" PRIu64
-	    ",\"scheduled\":%zu,\"chaos\":%s}" : "net up t=%.3f seed=%" PRIu64
-	    " nodes=%zu conns=%zu buffered=%" PRIu64 " scheduled=%zu chaos=%s",
+	    ",\"scheduled\":%zu,\"chaos\":%s,\"changes\":%" PRIu64
+	    ",\"changed_by\":\"%s\"}" : "net up t=%.3f seed=%" PRIu64
+	    " nodes=%zu conns=%zu buffered=%" PRIu64 " scheduled=%zu chaos=%s"
+	    " changes=%" PRIu64 " changed-by=%s",
 	    seconds(n, net_now(n)), n->seed, n->nodes_cnt - 1, n->conns_cnt,
 	    n->buffered, n->ctl->scheds_cnt, n->ctl->chaos ? s.json ? "true" :
-	    "yes" : s.json ? "false" : "no");
+	    "yes" : s.json ? "false" : "no", n->changes,
+	    n->changed_by != NULL ? n->changed_by : "none");
 	status_nodes(n, a, s.json);
 	status_shared(n, a, s.json);
 	for (size_t i = 0; i < n->nodes_cnt; i++)

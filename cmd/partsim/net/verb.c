@@ -120,6 +120,7 @@ int
 verb_obey(struct link_net *n, const struct netctl *c, struct answer *a)
 {
 	n->verbs++;
+	n->verb = netctl_verb_name(c->verb);
 	a->logged = verbs[c->verb].silent;
 	verbs[c->verb].obey(n, c, a);
 	return a->status == 0 ? 0 : -1;

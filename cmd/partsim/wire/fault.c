@@ -78,6 +78,14 @@ refresh_ports(struct link_net *n, struct link *l, struct fault_hits *h)
 
 /* --- setting and lifting ----------------------------------------------- */
 
+void
+fault_changed(struct link_net *n)
+{
+	n->changes += n->changed != n->verbs;
+	n->changed = n->verbs;
+	n->changed_by = n->verb;
+}
+
 static void
 count_conn(struct link_net *n, struct conn *c, struct fault_hits *h)
 {
@@ -214,6 +222,8 @@ fault_set(struct link_net *n, struct link *l, enum fault_kind k,
 	struct fault *f = &l->fault[k];
 	struct flow *d, *next;
 
+	if (!fault_is(f, c))
+		fault_changed(n);
 	f->on = true;
 	f->mode = c->mode;
 	f->dist = c->dist;
@@ -268,6 +278,7 @@ fault_lift(struct link_net *n, struct link *l, unsigned int kinds,
 	}
 	if (had == 0)
 		return;
+	fault_changed(n);
 	h->links++;
 	refresh_ports(n, l, h);
 	for (d = oldest_flow(l); d != NULL; d = next) {

@@ -340,6 +340,10 @@ struct link_net {
 	bool running;			/* it is set up, and carries bytes */
 	uint64_t seed;
 	uint64_t verbs;			/* obeyed so far */
+	const char *verb;		/* the last of them; static */
+	uint64_t changes;		/* verbs that changed a fault */
+	uint64_t changed;		/* the number of the last such verb */
+	const char *changed_by;		/* and its name, or NULL */
 
 	int epoll, wake;
 	int controls;			/* epoll too: where verbs come in */
@@ -552,6 +556,8 @@ struct link_rand flow_key(struct link_net *n, const struct flow *d,
 void	fault_effect(struct link_net *n, struct link *l, enum fault_kind k);
 
 /* fault.c */
+/* The verb at work has begun, changed or ended a fault, or caused an event. */
+void	fault_changed(struct link_net *n);
 /*
  * A new fault: what it touches from now on is its evidence.  One that flaps is
  * set again and again, and begins once.
