@@ -547,6 +547,22 @@ start_feed() {
 }
 
 # bats test_tags=slow
+@test "cap-demo probe: a declaration that ends a fault is a change, too" {
+	start_net 3
+	spawn sleep 600
+	# After healing, at the latest in the final reads.
+	local line once='! partsim log | grep ^at | tail -n 2 | head -n 1 |
+	    grep -q "partition n1" || ! mkdir once || partsim -q'
+	for line in "node n3 pid $spawned" 'frame n2 n3 none'; do
+		printf '%s\n' "node n3 pid $spawned" 'pause n3' \
+		    'frame n2 n3 line' 'loss n2 n3 0' | partsim -q
+		run -2 probe_files strong "$once $line" -W 2s -r 20
+		rmdir once
+		assert_match "$output" "changed its faults .* .see \"${line%% *}\""
+	done
+}
+
+# bats test_tags=slow
 @test "cap-demo probe: nodes behind a long delay need not agree, 2" {
 	start_net 3
 	partsim -q delay n2 n3 60s

@@ -14,6 +14,8 @@
 
 #define LONG_DELAY_NS	NUM_NS_PER_S
 
+typedef void (*note_fn)(struct net *n, struct json_object *o);
+
 /* --- what the net tells -------------------------------------------------- */
 
 static uint64_t
@@ -85,72 +87,83 @@ is_partly_cut(struct json_object *link)
 }
 
 static void
-add_proof(struct net *n, const char *line)
+add_proof(struct net *n, struct json_object *o)
 {
-	struct json_object *o = json_tokener_parse(line);
 	struct link_proof *p;
 
-	if (o == NULL)
+	if (text(o, "from")[0] == '\0')
 		return;
-	if (text(o, "from")[0] != '\0') {
-		p = reallocarray(n->proofs, n->proofs_cnt + 1, sizeof(*p));
-		if (p == NULL)
-			err(EX_OSERR, NULL);
-		n->proofs = p;
-		p += n->proofs_cnt++;
-		memset(p, 0, sizeof(*p));
-		(void)snprintf(p->from_name, sizeof(p->from_name), "%s",
-		    text(o, "from"));
-		(void)snprintf(p->to_name, sizeof(p->to_name), "%s",
-		    text(o, "to"));
-		p->from = node_id(n, p->from_name);
-		p->to = node_id(n, p->to_name);
-		p->blocked = strcmp(text(o, "state"), "blocked") == 0;
-		if (is_partly_cut(o))
-			n->partly = p->blocked = true;
-		p->carried = member(o, "carried");
-		p->held = member(o, "held_ever");
-		p->dropped = member(o, "dropped");
-		p->deferred = member(o, "deferred") + member(o, "refused") +
-		    member(o, "reset");
-		p->vanished = member(o, "vanished");
-		since_cut(n, p);
-	}
-	json_object_put(o);
+	p = reallocarray(n->proofs, n->proofs_cnt + 1, sizeof(*p));
+	if (p == NULL)
+		err(EX_OSERR, NULL);
+	n->proofs = p;
+	p += n->proofs_cnt++;
+	memset(p, 0, sizeof(*p));
+	(void)snprintf(p->from_name, sizeof(p->from_name), "%s",
+	    text(o, "from"));
+	(void)snprintf(p->to_name, sizeof(p->to_name), "%s",
+	    text(o, "to"));
+	p->from = node_id(n, p->from_name);
+	p->to = node_id(n, p->to_name);
+	p->blocked = strcmp(text(o, "state"), "blocked") == 0;
+	if (is_partly_cut(o))
+		n->partly = p->blocked = true;
+	p->carried = member(o, "carried");
+	p->held = member(o, "held_ever");
+	p->dropped = member(o, "dropped");
+	p->deferred = member(o, "deferred") + member(o, "refused") +
+	    member(o, "reset");
+	p->vanished = member(o, "vanished");
+	since_cut(n, p);
 }
 
 static void
-note_process(struct net *n, const char *line)
+note_process(struct net *n, struct json_object *o)
 {
-	struct json_object *o = json_tokener_parse(line);
-
-	if (o != NULL && member(o, "pid") != 0 && member(o, "ended") == 0)
+	if (member(o, "pid") != 0 && member(o, "ended") == 0)
 		for (size_t i = 0; i < n->proofs_cnt; i++)
 			n->proofs[i].registered |= strcmp(text(o, "node"),
 			    n->proofs[i].from_name) == 0;
-	json_object_put(o);
+}
+
+/* The net counts the verbs that changed a fault: are there more than ours? */
+static void
+note_changes(struct net *n, struct json_object *o)
+{
+	if (text(o, "net")[0] == '\0')
+		return;
+	if (n->watched && n->changed[0] == '\0' &&
+	    member(o, "changes") > n->changes)
+		(void)strlcpy(n->changed, text(o, "changed_by"),
+		    sizeof(n->changed));
+	n->changes = member(o, "changes");
+}
+
+/* Pass all lines of one status to each of the notes, which end with NULL. */
+static void
+read_status(struct net *n, const note_fn *notes)
+{
+	struct buf answer = { 0 };
+	struct json_object *o;
+
+	net_tell(n, &answer, "status json");
+	for (; *notes != NULL; notes++)
+		for (const char *line = (char *)answer.data; line[0] == ' ';
+		    line = strchr(line, '\n') + 1) {
+			o = json_tokener_parse(line);
+			(*notes)(n, o);
+			json_object_put(o);
+		}
+	buf_release(&answer);
 }
 
 void
 net_look(struct net *n, bool sides)
 {
-	struct buf answer = { 0 };
-	char *line, *rest;
-	size_t len;
-
-	net_tell(n, &answer, "status json");
 	n->proofs_cnt = 0;
 	n->partly = false;
-	rest = (char *)answer.data;
-	len = strlen(rest);
-	while ((line = strsep(&rest, "\n")) != NULL)
-		if (line[0] == ' ')
-			add_proof(n, line + 1);
-	for (size_t at = 0; at < len; at += strlen(line) + 1) {
-		line = (char *)answer.data + at;
-		note_process(n, line);
-	}
-	buf_release(&answer);
+	read_status(n, (note_fn[]){ note_changes, add_proof, note_process,
+	    NULL });
 	if (sides)
 		sides_find(n);
 }
@@ -168,6 +181,7 @@ net_cut(struct net *n, const char *words)
 	n->proofs = NULL;
 	n->proofs_cnt = 0;
 	n->cut = true;
+	n->changes++;
 	net_tell(n, &answer, "partition %s", words);
 	groups = strstr((char *)answer.data, "groups=");
 	if (groups != NULL) {
@@ -265,43 +279,11 @@ net_lifted(const struct net *n)
 
 /* --- faults that are not ours -------------------------------------------- */
 
-/* Pass each line of the answer to a verb to note(), as an object. */
-static void
-each_object(struct net *n, const char *verb,
-    void (*note)(struct net *n, struct json_object *o))
-{
-	struct buf answer = { 0 };
-	struct json_object *o;
-	char *line, *rest;
-
-	net_tell(n, &answer, "%s json", verb);
-	rest = (char *)answer.data;
-	while ((line = strsep(&rest, "\n")) != NULL)
-		if (line[0] == ' ' && (o = json_tokener_parse(line)) != NULL) {
-			note(n, o);
-			json_object_put(o);
-		}
-	buf_release(&answer);
-}
-
-static double
-seconds(struct json_object *o)
-{
-	return json_object_get_double(json_object_object_get(o, "t"));
-}
-
-static void
-note_load(struct net *n, struct json_object *o)
-{
-	if (text(o, "net")[0] != '\0')
-		n->load_began = seconds(o);
-	n->resumed += member(o, "paused") != 0;
-}
-
 void
 net_note_load(struct net *n)
 {
-	each_object(n, "status", note_load);
+	net_look(n, false);
+	n->watched = true;
 }
 
 /* A short delay leaves the nodes enough time to agree. */
@@ -325,11 +307,9 @@ note_kept(struct net *n, struct json_object *o)
 	struct json_object *faults;
 	bool blocked = strcmp(text(o, "state"), "blocked") == 0, any = blocked;
 
-	if (member(o, "paused") != 0) {
-		n->resumed--;
+	if (member(o, "paused") != 0)
 		(void)snprintf(n->kept, sizeof(n->kept), "pauses %s (see "
 		    "partsim status)", text(o, "node"));
-	}
 	if (n->kept[0] != '\0' ||
 	    !json_object_object_get_ex(o, "faults", &faults))
 		return;
@@ -341,47 +321,12 @@ note_kept(struct net *n, struct json_object *o)
 		    text(o, "from"), text(o, "to"));
 }
 
-/* Did this line of the log begin or end a fault? */
-static bool
-changes_faults(const struct net *n, struct json_object *o)
-{
-	static const char *const verbs[] = { "partition", "cut", "oneway",
-	    "isolate", "hold", "release", "flap", "heal", "liveness", "delay",
-	    "rate", "slice", "limit-bytes", "loss", "dup", "reorder", "corrupt",
-	    "clear", "reset", "half-close", "pause", "kill" };
-	const char *ev = text(o, "ev"), *hit = strchr(text(o, "result"), '=');
-
-	/* Their results do not say whether a process had been paused. */
-	if (n->resumed > 0 &&
-	    (strcmp(ev, "resume") == 0 || strcmp(ev, "liveness") == 0))
-		return true;
-	if (hit == NULL || hit[1] == '0')	/* as in "links=0" */
-		return false;
-	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
-		if (strcmp(ev, verbs[i]) == 0)
-			return true;
-	return false;
-}
-
-static void
-note_change(struct net *n, struct json_object *o)
-{
-	if (seconds(o) < n->load_began || !changes_faults(n, o))
-		return;
-	/* One partition is ours. */
-	if (strcmp(text(o, "ev"), "partition") == 0 && n->partitions++ == 0)
-		return;
-	if (n->changed[0] == '\0')
-		(void)strlcpy(n->changed, text(o, "ev"), sizeof(n->changed));
-	/* What a loss or a kill has destroyed is missing after it, too. */
-	if (n->kept[0] == '\0')
-		(void)snprintf(n->kept, sizeof(n->kept), "began or ended "
-		    "during the probe (see \"%s\" in partsim log)", n->changed);
-}
-
 void
 net_look_others(struct net *n)
 {
-	each_object(n, "status", note_kept);
-	each_object(n, "log", note_change);
+	read_status(n, (note_fn[]){ note_changes, note_kept, NULL });
+	/* What a loss or a kill has destroyed is missing after it, too. */
+	if (n->kept[0] == '\0' && n->changed[0] != '\0')
+		(void)snprintf(n->kept, sizeof(n->kept), "began or ended "
+		    "during the probe (see \"%s\" in partsim log)", n->changed);
 }

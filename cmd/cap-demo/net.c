@@ -295,6 +295,7 @@ net_heal(struct net *n)
 {
 	net_tell(n, NULL, LIFT, n->names[1], n->names[1]);
 	n->cut = false;
+	n->changes++;
 }
 
 /* --- replicas ------------------------------------------------------------ */

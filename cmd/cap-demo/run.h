@@ -93,12 +93,11 @@ struct net {
 	bool partly;			/* it lets some connections pass */
 	enum side side[DVV_NODES_MAX + 1];
 	char left_out[40];		/* a node of a side that is not asked */
-	/* Probe: faults of others.  The times are the net's, in seconds. */
+	/* Probe: faults of others. */
 	char kept[128];			/* how one may keep the nodes apart */
-	char changed[16];		/* the first verb since the load began */
-	unsigned int partitions;	/* since then, with ours */
-	double load_began;
-	int resumed;			/* paused processes then, minus now */
+	char changed[16];		/* a verb that changed one under load */
+	bool watched;			/* the load has begun */
+	uint64_t changes;		/* last seen, plus our verbs since */
 	char groups[NET_NODES_MAX * 40];	/* "n3/n1,n2", or the shape */
 };
 
