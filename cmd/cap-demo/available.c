@@ -233,9 +233,7 @@ judge_available(const struct run *r, struct available *a, unsigned int level)
 	a->dropped = outage_judge(all.counts, 1) != OUTAGE_NONE;
 	for (unsigned int i = 1; i <= r->net.cnt; i++) {
 		judge_node(r, &nodes[i], a, 1U << i);
-		for (int k = 0; k < OUTAGE_KINDS; k++)
-			a->dropped |= outage_suspected(&nodes[i].counts[k],
-			    &all.counts[k]);
+		a->dropped |= outage_suspected(nodes[i].counts, all.counts);
 	}
 	/* Healing may move the writes to another node, but must not end them. */
 	if (a->down == 0)

@@ -96,13 +96,19 @@ outage_judge(const struct outage_counts counts[OUTAGE_KINDS],
 
 /* The earlier operations of one node may be too few to show a drop. */
 bool
-outage_suspected(const struct outage_counts *node,
-    const struct outage_counts *all)
+outage_suspected(const struct outage_counts node[OUTAGE_KINDS],
+    const struct outage_counts all[OUTAGE_KINDS])
 {
-	for (int t = 0; t < OUTAGE_TAILS; t++)
-		if (outage_halved(node->before, node->during[t]) &&
-		    outage_chance(all->before, node->during[t]) < UNLIKELY)
-			return true;
+	struct share puts = node[OUTAGE_PUTS].before;
+	/* At a read-only replica, a few puts in a row would pass for a drop. */
+	int kinds = puts.tried > 0 && puts.ok == 0 ? OUTAGE_BOTH : OUTAGE_KINDS;
+
+	for (int k = 0; k < kinds; k++)
+		for (int t = 0; t < OUTAGE_TAILS; t++)
+			if (outage_halved(node[k].before, node[k].during[t]) &&
+			    outage_chance(all[k].before, node[k].during[t]) <
+			    UNLIKELY)
+				return true;
 	return false;
 }
 

@@ -47,8 +47,8 @@ enum outage	outage_judge(const struct outage_counts counts[OUTAGE_KINDS],
 
 /* Did its answers fall by half during the partition, and is chance unlikely to
  * be the reason if it was as reliable before as all nodes together? */
-bool	outage_suspected(const struct outage_counts *node,
-	    const struct outage_counts *all);
+bool	outage_suspected(const struct outage_counts node[OUTAGE_KINDS],
+	    const struct outage_counts all[OUTAGE_KINDS]);
 
 /* Did this node answer before the partition, but no node in the second half of
  * the time after healing, and is chance unlikely to be the reason? */

@@ -93,15 +93,37 @@ writes_end(void)
 static void
 few_operations(void)
 {
-	struct outage_counts node = { .before = { 3, 3 },
-	    .during = { { 6, 3 }, { 3, 0 } } };
-	const struct outage_counts reliable = { .before = { 15, 15 } };
-	const struct outage_counts unreliable = { .before = { 15, 10 } };
+	struct outage_counts node[OUTAGE_KINDS] = { [OUTAGE_BOTH] = {
+	    .before = { 3, 3 }, .during = { { 6, 3 }, { 3, 0 } } } };
+	struct outage_counts all[OUTAGE_KINDS] = {
+	    [OUTAGE_BOTH].before = { 15, 10 } };
 
-	ok(outage_suspected(&node, &reliable), "the only failures are its last");
-	ok(!outage_suspected(&node, &unreliable), "failures are usual");
-	node.before.ok = 0;
-	ok(!outage_suspected(&node, &reliable), "it has never answered");
+	ok(!outage_suspected(node, all), "failures are usual");
+	all[OUTAGE_BOTH].before.ok = 15;
+	ok(outage_suspected(node, all), "the only failures are its last");
+	node[OUTAGE_BOTH].before.ok = 0;
+	ok(!outage_suspected(node, all), "it has never answered");
+}
+
+/* The last five operations of the replica happen to be puts. */
+static void
+read_only_replica(void)
+{
+	struct outage_counts node[OUTAGE_KINDS] = {
+	    [OUTAGE_GETS] = { .before = { 10, 10 }, .during = { { 5, 5 } } },
+	    [OUTAGE_PUTS] = { .before = { 10, 0 },
+		.during = { { 5, 0 }, { 5, 0 } } },
+	    [OUTAGE_BOTH] = { .before = { 20, 10 },
+		.during = { { 10, 5 }, { 5, 0 } } } };
+	const struct outage_counts all[OUTAGE_KINDS] = {
+	    [OUTAGE_GETS].before = { 20, 20 },
+	    [OUTAGE_PUTS].before = { 20, 10 },
+	    [OUTAGE_BOTH].before = { 40, 30 } };
+
+	ok(!outage_suspected(node, all), "it refuses puts, as it always did");
+	node[OUTAGE_GETS].during[0] = (struct share){ 7, 5 };
+	node[OUTAGE_GETS].during[1] = (struct share){ 2, 0 };
+	ok(outage_suspected(node, all), "it refuses its last gets, too");
 }
 
 int
@@ -135,5 +157,6 @@ main(void)
 	    "puts die for good");
 	writes_end();
 	few_operations();
+	read_only_replica();
 	return tap_end();
 }
