@@ -94,6 +94,19 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	run -0 raftctl recover -y --lost n2
 }
 
+@test "recover: the chosen node may have got another address" {
+	free_ports 2
+	raftctl init "n1=tcp:127.0.0.1:$port"
+	node_start 1
+	raftctl -W 30 put a 1
+	node_kill KILL 1
+	sed -i "/^node /s/:$port/:$((port + 1))/" raft/n1/data/cluster
+	run -0 raftctl recover -y
+	node_start 1
+	assert_eq "$(raftctl -W 30 get a)" 1
+	assert_eq "$(raftctl -W 30 member | cut -f 3)" "tcp:127.0.0.1:$((port + 1))"
+}
+
 @test "recover: refuses to go on when the voters are not known" {
 	raftctl init -n 1
 	node_start 1

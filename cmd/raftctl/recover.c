@@ -241,7 +241,8 @@ failed(const struct ctl *c, const struct survivor *all, uint64_t id)
 /*
  * Is the directory with this number that of the voter?  A removed member or a
  * node of a former cluster may have had the same number.  A voter without an
- * address (NULL) cannot be on another machine.
+ * address (NULL) cannot be on another machine.  The survivor is here whatever
+ * its address: the user may have changed that for another machine.
  */
 static bool
 has_directory(const struct ctl *c, const struct survivor *s, uint64_t id,
@@ -251,7 +252,8 @@ has_directory(const struct ctl *c, const struct survivor *s, uint64_t id,
 
 	if (cluster_read(c->dir, id, &cl) == -1)
 		return errno != ENOENT;
-	if (address != NULL && strcmp(cl.address, address) != 0)
+	if (id != s->cluster.id && address != NULL &&
+	    strcmp(cl.address, address) != 0)
 		return false;
 	/* A finished run has renamed the survivor, and has asked about all voters. */
 	return s->cluster.state == CLUSTER_RECOVERING ||
