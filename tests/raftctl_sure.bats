@@ -263,6 +263,19 @@ n3_stays_behind() {	# by so many entries
 	run -0 raftctl -W 30 member remove n3
 }
 
+# The leader offers it with every heartbeat.
+# bats test_tags=slow
+@test "raftnode: tries once a second to get data that it cannot store" {
+	local start before
+	n3_stays_behind 200
+	failures() { grep -c snapshot_fetch_failed "${node_err[3]}" || :; }
+	three_more() { [ "$(failures)" -ge $((before + 3)) ]; }
+	start=$(now_us)
+	before=$(failures)
+	wait_until 30 three_more
+	[ $(($(now_us) - start)) -ge 1500000 ]
+}
+
 # The learner is asked first as often as not.
 @test "lock: of two nodes the one that sleeps is not asked again and again" {
 	local i

@@ -303,6 +303,7 @@ fetch_offer(struct node *n, struct raft_message *m)
 	if (fetch.fd == 0 && (fetch.fd = state_new(n)) == -1) {
 		log_warn("snapshot_fetch_failed why=\"%s\"", strerror(errno));
 		fetch.fd = 0;
+		fetch.retry_at = mono_now().ns + RETRY_NS;
 		drop_message(m);
 		return;
 	}
