@@ -373,6 +373,20 @@ newline!'
 }
 
 # It would wait for the node where it does not listen.
+@test "raftctl: member add refuses a directory whose log is gone" {
+	cluster 1
+	raftctl -W 30 member add n2
+	node_start 2
+	raftctl -W 30 member remove n2
+	node_kill KILL 2
+	mv raft/n2/data/log log
+	run -73 raftctl -W 30 member add n2
+	assert_match "$stderr" 'n2 has started before, and its log is gone'
+	assert_eq "$(raftctl member)" 'n1	voter'
+	mv log raft/n2/data/log
+	run -0 raftctl -W 30 member add n2
+}
+
 @test "raftctl: member add with an address that the node does not have" {
 	local port
 	mapfile -t port < <(free_port 2)
