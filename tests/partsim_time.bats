@@ -327,6 +327,15 @@ partsim: partition touched nothing'
 	run -66 partsim up -f missing
 }
 
+@test "partsim -f: a directory is no file, 66" {
+	mkdir scenarios
+	run -66 partsim run -n 2 -f scenarios touch ran
+	assert_eq "$stderr" 'partsim: scenarios: Is a directory'
+	run -66 partsim up -f scenarios
+	[ ! -e ran ]
+	[ ! -e net ]
+}
+
 @test "partsim: the log replays as it is" {
 	up 5
 	partsim -q partition majority

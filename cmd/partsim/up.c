@@ -210,7 +210,8 @@ start_scenario(const char *file)
 		link_close(net);
 		if (why[0] != '\0')
 			errx(EX_DATAERR, "%s", why);
-		errc(exit_status(saved), saved, "%s", file);
+		errc(saved == EISDIR ? EX_NOINPUT : exit_status(saved), saved,
+		    "%s", file);
 	}
 }
 
