@@ -146,14 +146,37 @@ same_load() {
 	run -0 partsim -C idle assert open n1 n2
 }
 
+# Start a probe that gets the signal $1 from its own commands while its
+# partition is in force.  $2 is an option of env(1).
+probe_signalled() {
+	cat >store <<-END
+		! partsim -q -C idle assert blocked n1 n2 ||
+		    { : >sent; kill -$1 \$PPID; }
+		exec tail -n 1 "\$1"
+	END
+	ulimit -c 0
+	env "$2" cap-demo probe -C idle -s 1 -W 2s -r 40 --timeout 20s \
+	    --node n1=a --node n2=b --put "$file_put" --get 'sh store {key}'
+}
+
 @test "cap-demo probe: one that is interrupted heals the user's net" {
 	spawn_ready partsim -C idle up -n 2
-	spawn cap-demo probe -C idle -W 12s --node n1=a --node n2=b \
-	    --put "sh -c 'echo {value} >{addr}.{key}'" --get 'cat {addr}.{key}'
-	wait_until 60 partsim -q -C idle assert blocked n1 n2
-	kill -INT "$spawned"
-	wait_status 130
-	run -0 partsim -C idle assert open n1 n2
+	local sig
+	for sig in HUP INT QUIT TERM; do
+		run -$((128 + $(kill -l $sig))) probe_signalled $sig \
+		    --default-signal
+		run -0 partsim -C idle assert open n1 n2
+	done
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: HUP and QUIT stay ignored" {
+	spawn_ready partsim -C idle up -n 2
+	local sig
+	for sig in HUP QUIT; do
+		run -2 probe_signalled $sig --ignore-signal=$sig
+		rm sent
+	done
 }
 
 @test "cap-demo probe -J: writes that a store overwrote are not called lost" {

@@ -60,7 +60,7 @@ int	node_main(struct options *o, char *operands[]);
 int	get_main(struct options *o, char *operands[]);
 int	put_main(struct options *o, char *operands[]);
 
-/* signals.c: the last INT, TERM or HUP, once they are caught; 0: none. */
+/* signals.c: the last HUP, INT, QUIT or TERM that was caught; 0: none. */
 extern volatile sig_atomic_t signal_caught;
 void	signals_catch(void);
 

@@ -14,17 +14,26 @@ on_signal(int sig)
 	signal_caught = sig;
 }
 
+static int
+catch_unless_ignored(int sig, const struct sigaction *sa)
+{
+	struct sigaction old;
+
+	if (sigaction(sig, NULL, &old) == -1)
+		return -1;
+	return old.sa_handler == SIG_IGN ? 0 : sigaction(sig, sa, NULL);
+}
+
 void
 signals_catch(void)
 {
-	struct sigaction sa = { .sa_handler = on_signal }, hup;
+	struct sigaction sa = { .sa_handler = on_signal };
 
 	sigemptyset(&sa.sa_mask);
 	if (sigaction(SIGINT, &sa, NULL) == -1 ||
 	    sigaction(SIGTERM, &sa, NULL) == -1 ||
-	    sigaction(SIGHUP, NULL, &hup) == -1 ||
-	    /* nohup(1) */
-	    (hup.sa_handler != SIG_IGN && sigaction(SIGHUP, &sa, NULL) == -1) ||
+	    catch_unless_ignored(SIGHUP, &sa) == -1 ||	/* nohup(1) */
+	    catch_unless_ignored(SIGQUIT, &sa) == -1 ||
 	    signal(SIGPIPE, SIG_IGN) == SIG_ERR)
 		err(EX_OSERR, "sigaction");
 }
