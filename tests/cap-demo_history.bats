@@ -79,6 +79,51 @@ load cap-demo
 	assert_match "$stderr" 'h.operations: not all of it could be written'
 }
 
+@test "cap-demo --history: a file that cannot be made is noticed at the start" {
+	spawn_ready partsim -C idle up -n 2
+	local name
+	for name in h h.eventual h.operations; do
+		mkdir $name
+		run -73 cap-demo probe -C idle -W 100ms --node n1=a --node n2=b \
+		    --get 'touch ran {key}' --put 'touch ran {key} {value}' \
+		    --history h
+		assert_eq "$stderr" "cap-demo: $name: Is a directory"
+		[ ! -e ran ]
+		rm -r h*
+	done
+}
+
+@test "cap-demo: the result is printed even if a file fails in the end" {
+	spawn_ready partsim -C idle up -n 2
+	local probe=(cap-demo probe -C idle -J -W 100ms --node n1=a --node n2=b
+	    --get "$file_get" --put "$file_put")
+	ln -s /dev/full full
+	run -74 "${probe[@]}" --history full --report r.html
+	assert_match "$stderr" '^cap-demo: full: not all of it .*: No space left'
+	assert_match "$output" '"type":"verdict"'
+	assert_eq "$(json type=end status <<<"$output")" 74
+	[ -s full.operations ]
+	[ -s r.html ]
+	run -74 "${probe[@]}" --report full
+	assert_match "$output" '"type":"verdict"'
+	mkdir out
+	run -73 "${probe[@]}" --history out/h \
+	    --get 'sh -c "rm -rf out; tail -n 1 {key}"'
+	assert_match "$output" '"type":"verdict"'
+}
+
+@test "cap-demo --history: a FIFO is opened once" {
+	spawn_ready partsim -C idle up -n 2
+	mkfifo h
+	spawn sh -c 'exec cat h >got'
+	local reader=$spawned
+	spawn cap-demo probe -C idle -W 100ms --node n1=a --node n2=b \
+	    --get "$file_get" --put "$file_put" --history h
+	wait "$reader"
+	grep write got
+	wait_status 2
+}
+
 @test "cap-demo run: p99 of few operations is the slowest" {
 	spawn_ready partsim -C idle up -n 2
 	mkdir store

@@ -83,7 +83,7 @@ experiment_end(struct run *r, int (*conclude)(const struct run *r,
 	/* If the net has ended, the store is not to blame for what followed. */
 	net_tell(&r->net, NULL, "status");
 	judge(r, &res);
-	res.status = conclude(r, &res);
+	res.status = res.unwritten != EX_OK ? res.unwritten : conclude(r, &res);
 	if (r->o->json)
 		show_json(r, &res);
 	else if (!r->o->quiet)

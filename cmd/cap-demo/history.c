@@ -22,31 +22,28 @@
 
 #define TEXT_MAX	65536
 
-/* Strong operations, eventual writes of their keys being indeterminate; those
- * of eventual keys; strong keys with eventual writes as done. */
-enum history { OF_STRONG, OF_EVENTUAL, OF_PLAIN };
-
 /* What failed in the middle is not what fclose(3) tells. */
-void
+int
 history_close(FILE *f, const char *path)
 {
 	bool whole = fflush(f) == 0 && !ferror(f);
 
-	if (!whole || fclose(f) == EOF)
-		err(EX_IOERR, "%s: not all of it could be written", path);
+	if (fclose(f) == 0 && whole)
+		return EX_OK;
+	warn("%s: not all of it could be written", path);
+	return EX_IOERR;
 }
 
-/* A file of --history; its path becomes the caller's. */
-static FILE *
-open_history(const struct run *r, const char *suffix, char **path)
+char *
+history_path(const struct options *o, enum history which)
 {
-	FILE *f;
+	static const char *const suffixes[] = { [OF_STRONG] = "",
+	    [OF_EVENTUAL] = ".eventual", [OF_ALL] = ".operations" };
+	char *path;
 
-	if (asprintf(path, "%s%s", r->o->history, suffix) == -1)
+	if (asprintf(&path, "%s%s", o->history, suffixes[which]) == -1)
 		err(EX_OSERR, NULL);
-	if ((f = fsdur_output(*path)) == NULL)
-		err(exit_status_made(errno), "%s", *path);
-	return f;
+	return path;
 }
 
 static void
@@ -121,13 +118,11 @@ put_value(FILE *f, const struct run *r, const struct rec *c)
 		putc('?', f);
 }
 
-void
-history_operations(const struct run *r)
+static void
+put_operations(const struct run *r, FILE *f)
 {
 	static const char *const outcomes[] = { [ABD_OK] = "ok",
 	    [ABD_REFUSED] = "refused", [ABD_UNKNOWN] = "unknown" };
-	char *path;
-	FILE *f = open_history(r, ".operations", &path);
 
 	fputs("due\tstart\tend\tclient\tnode\tside\tphase\tlevel\tf\tkey\t"
 	    "value\toutcome\trounds\tsiblings\toverwritten\tstamp\tcontext\n",
@@ -155,8 +150,27 @@ history_operations(const struct run *r)
 			fprintf(f, "%c%u", n == 1 ? '\t' : ',', c->context[n]);
 		putc('\n', f);
 	}
-	history_close(f, path);
+}
+
+int
+history_keep(const struct run *r, enum history which)
+{
+	char *path = history_path(r->o, which);
+	FILE *f = fsdur_output(path);
+	int status;
+
+	if (f == NULL) {
+		status = exit_status_made(errno);
+		warn("%s", path);
+	} else {
+		if (which == OF_ALL)
+			put_operations(r, f);
+		else
+			(void)put_history(r, f, which);
+		status = history_close(f, path);
+	}
 	free(path);
+	return status;
 }
 
 /* --- lincheck ------------------------------------------------------------ */
@@ -228,25 +242,15 @@ check_one(struct run *r, enum history which, struct judged *j)
 	free(path);
 }
 
-static void
-keep_history(const struct run *r, enum history which, const char *suffix)
-{
-	char *path;
-	FILE *f = open_history(r, suffix, &path);
-
-	(void)put_history(r, f, which);
-	history_close(f, path);
-	free(path);
-}
-
 void
 history_judge(struct run *r, struct results *res)
 {
 	/* All files are written, so that none of an earlier run stays. */
-	if (r->o->history != NULL) {
-		keep_history(r, OF_STRONG, "");
-		keep_history(r, OF_EVENTUAL, ".eventual");
-		history_operations(r);
+	for (int i = 0; r->o->history != NULL && i <= OF_ALL; i++) {
+		int status = history_keep(r, (enum history)i);
+
+		if (status != EX_OK)
+			res->unwritten = status;
 	}
 	for (int l = 0; l < LEVELS; l++)
 		res->judged[l].status = -1;

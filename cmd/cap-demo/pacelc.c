@@ -199,6 +199,7 @@ pacelc_main(struct options *o, char *operands[])
 	static struct run r;
 	static struct sweep s;
 	unsigned int failed = 0;
+	int status = EX_OK;
 
 	(void)operands;
 	set_defaults(o);
@@ -237,11 +238,11 @@ pacelc_main(struct options *o, char *operands[])
 	if (o->report != NULL)
 		pacelc_report(o, &s);
 	if (o->history != NULL)
-		history_operations(&r);
+		status = history_keep(&r, OF_ALL);
 	net_stop(&r.net);
 	clients_end();
 	load_end(&r);
 	if (fflush(stdout) == EOF)
 		err(EX_IOERR, "stdout");
-	return failed > 0 ? EX_NOVERDICT : EX_OK;
+	return status == EX_OK && failed > 0 ? EX_NOVERDICT : status;
 }

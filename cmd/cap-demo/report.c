@@ -3,6 +3,8 @@
  * that it can be read on a telephone; wider pages show two beside each other.
  */
 
+#include <sys/stat.h>
+
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -56,9 +58,11 @@ static const char style[] =
 static void
 check_output(const char *path)
 {
+	struct stat st;
 	int fd;
 
-	if (path == NULL)
+	/* The reader of a FIFO would take the close for the end. */
+	if (path == NULL || (stat(path, &st) == 0 && S_ISFIFO(st.st_mode)))
 		return;
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	if (fd == -1 || close(fd) == -1)
@@ -72,8 +76,14 @@ report_check(const struct options *o)
 		plot_check();
 	check_output(o->report);
 	/* pacelc has nothing for lincheck to judge. */
-	if (o->history != NULL && strcmp(o->job, "pacelc") != 0)
-		check_output(o->history);
+	if (o->history == NULL || strcmp(o->job, "pacelc") == 0)
+		return;
+	for (int i = 0; i <= OF_ALL; i++) {
+		char *path = history_path(o, (enum history)i);
+
+		check_output(path);
+		free(path);
+	}
 }
 
 /* --- the page ------------------------------------------------------------ */
@@ -197,7 +207,8 @@ void
 report_end(const struct options *o, FILE *f)
 {
 	fputs("</html>\n", f);
-	history_close(f, o->report);
+	if (history_close(f, o->report) != EX_OK)
+		exit(EX_IOERR);
 }
 
 void

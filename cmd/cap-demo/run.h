@@ -310,6 +310,7 @@ struct results {
 	enum verdict verdict[LEVELS];
 	struct available available[LEVELS];
 	bool bit, converged;
+	int unwritten;			/* the exit status of --history */
 	int status;			/* exit */
 };
 
@@ -381,12 +382,23 @@ void	judge_undone(const struct run *r, bool *undone);
 
 /* --- history.c ------------------------------------------------------- */
 
-/* For --history: a line for each operation, with all that the figures are made
- * of. */
-void	history_operations(const struct run *r);
+/* Those up to OF_ALL are the files of --history. */
+enum history {
+	OF_STRONG,	/* eventual writes of their keys are indeterminate */
+	OF_EVENTUAL,	/* the operations on eventual keys */
+	OF_ALL,		/* with all that the figures are made of */
+	OF_PLAIN	/* strong keys, with eventual writes as done */
+};
 
-/* Close a file that was written; ends the program if not all of it is there. */
-void	history_close(FILE *f, const char *path);
+/* The name of its file; the caller's. */
+char	*history_path(const struct options *o, enum history which);
+
+/*
+ * Write its file; close a file that was written.  Both return EX_OK, or warn
+ * and return the exit status: the result is still worth printing.
+ */
+int	history_keep(const struct run *r, enum history which);
+int	history_close(FILE *f, const char *path);
 
 /* Write the histories, and let lincheck judge them. */
 void	history_judge(struct run *r, struct results *res);
