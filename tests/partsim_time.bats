@@ -1135,3 +1135,31 @@ n2 n1 answers conn 1 cut'
 	partsim -q reset n1 n3
 	assert_match "$(partsim status)" ' changes=12 changed-by=reset'
 }
+
+@test "partsim status: counts a declaration that changes what a fault hits" {
+	up 3
+	spawn_ready "$peer" echo net/n3/raft
+	partsim -q node n3 listen unix:net/shared to unix:net/n3/raft
+	spawn socat -u UNIX:net/shared -
+	partsim -q wait conns '?' n3 1
+	local cnt by line pid=$spawned
+	spawn sleep 600
+	while read -r cnt by line; do
+		partsim -q <<<"$line"
+		assert_match "$(partsim status)" " changes=$cnt changed-by=$by"$'\n'
+	done <<-EOF
+		0 none node n1 pid $pid
+		0 none node n1 pid $spawned
+		1 cut cut n2 n3
+		2 node node n2 pid $pid
+		2 node node n2 pid $pid
+		2 node node n1 pid $$
+		2 node node n2 pid $spawned
+		3 node node n1 pid $pid
+		3 node frame n1 n2 line
+		3 node frame n1 n2 resp
+		4 loss loss n1 n2 1
+		4 loss frame n1 n2 resp
+		5 frame frame n1 n2 line
+	EOF
+}

@@ -10,12 +10,19 @@
 #include "inside.h"
 #include "num.h"
 
+static bool
+is_hit(const struct conn *c)
+{
+	return c->flow[0].hit != 0 || c->flow[1].hit != 0;
+}
+
 /* Connections that turn out to be of this node. */
 static size_t
 recognise(struct link_net *n, const struct node *b)
 {
 	struct conn *c, *next;
 	struct link *l;
+	bool was_hit;
 	int who;
 	size_t cnt = 0;
 
@@ -27,7 +34,10 @@ recognise(struct link_net *n, const struct node *b)
 		if (who != (int)b->index || (l = link_get(n,
 		    (unsigned int)who, c->link->to->index)) == NULL)
 			continue;
+		was_hit = is_hit(c);
 		conn_join(c, l);
+		if (was_hit || is_hit(c))
+			fault_changed(n);
 		cnt++;
 	}
 	return cnt;
@@ -273,6 +283,10 @@ set_frame(struct link_net *n, struct link *l, void *arg)
 	if (l->frame == fr->frame)
 		return;			/* message faults go on */
 	l->frame = fr->frame;
+	/* Message faults end on the connections that are in use. */
+	for (int k = 0; k < FAULT_KINDS; k++)
+		if ((FAULT_BIT(k) & FAULT_FRAMED) && l->fault[k].on)
+			fault_changed(n);
 	for (struct flow *d = l->flows, *next; d != NULL; d = next) {
 		next = d->next;
 		if (flow_reframe(d) == -1) {
