@@ -1049,6 +1049,13 @@ z!'
 	run -1 raftctl recover -y
 	assert_match "$stderr" 'nothing done: n1 cannot be read'
 	mv away raft/n1/data/cluster
+	# This file can be opened, but not read.
+	mv raft/n2/data/log/owner away
+	mkdir raft/n2/data/log/owner
+	run -1 raftctl recover -y
+	assert_match "$stderr" 'nothing done: n2 cannot be read'
+	rmdir raft/n2/data/log/owner
+	mv away raft/n2/data/log/owner
 	mv raft/n2/data/log/last away
 	mkdir raft/n2/data/log/last
 	run -1 raftctl recover -y

@@ -68,9 +68,9 @@ check_mark(struct node *n)
 		    "is gone: it may have voted and must not come back as n%"
 		    PRIu64 "; bring in a new node with raftctl member add",
 		    n->log_dir, n->o.id);
-	if (fd == -1)
+	if (fd == -1 ||
+	    (got = fsdur_pread_all(fd, have, sizeof(have) - 1, 0)) == -1)
 		err(exit_status(errno), "%s/owner", n->log_dir);
-	got = fsdur_pread_all(fd, have, sizeof(have) - 1, 0);
 	(void)close(fd);
 	/* The log of the cluster before becomes this one's. */
 	if (n->cluster.state == CLUSTER_RECOVERING)
