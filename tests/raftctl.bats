@@ -372,7 +372,6 @@ newline!'
 	assert_eq "$(raftctl -i 4 get a)" 1
 }
 
-# It would wait for the node where it does not listen.
 @test "raftctl: member add refuses a directory whose log is gone" {
 	cluster 1
 	raftctl -W 30 member add n2
@@ -387,6 +386,30 @@ newline!'
 	run -0 raftctl -W 30 member add n2
 }
 
+@test "raftctl: init and member add refuse the log of another cluster" {
+	cluster 1
+	raftctl -W 30 member add n2
+	node_start 2
+	raftctl -W 30 member remove n2
+	node_kill KILL 2
+	rm raft/n2/data/cluster
+	mkdir -p other/n2
+	cp -a raft/n2/data other/n2
+	run -73 raftctl -C other init -n 3
+	assert_match "$stderr" 'other/n2/data/log is the log of another'
+	assert_eq "$(ls other)" n2
+	raftctl -C other init -n 1
+	spawn_ready raftnode -C other -i 1
+	run -73 raftctl -C other -W 30 member add n2
+	assert_match "$stderr" 'other/n2/data/log is the log of another'
+	assert_eq "$(ls other/n2/data)" log
+	assert_eq "$(raftctl -C other -W 30 member)" 'n1	voter'
+	# With its own log, the node can start.
+	run -0 raftctl -W 30 member add n2
+	node_start 2
+}
+
+# It would wait for the node where it does not listen.
 @test "raftctl: member add with an address that the node does not have" {
 	local port
 	mapfile -t port < <(free_port 2)

@@ -123,6 +123,10 @@ ctl_init(struct ctl *c, int argc, char *argv[])
 	}
 	one_at_a_time(c);
 	check_unused(c);
+	for (i = 0; i < cnt; i++) {
+		cl.id = cl.voters[i];
+		ctl_check_log(c->dir, &cl);
+	}
 	create(c, &cl);
 	if (cnt % 2 == 0)
 		warnx("%zu voters tolerate no more failures than %zu", cnt,

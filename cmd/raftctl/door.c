@@ -13,6 +13,7 @@
 #include <dirent.h>
 #include <err.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -21,6 +22,7 @@
 #include <unistd.h>
 
 #include "exits.h"
+#include "fsdur.h"
 #include "raftctl.h"
 #include "sock.h"
 
@@ -91,6 +93,32 @@ ctl_is_here(const struct ctl *c, uint64_t id)
 {
 	return c->nodes_cnt > 0 && bsearch(&id, c->nodes, c->nodes_cnt,
 	    sizeof(c->nodes[0]), by_number) != NULL;
+}
+
+void
+ctl_check_log(const char *dir, const struct cluster *cl)
+{
+	char path[PATH_MAX], want[64], have[sizeof(want)] = "";
+	int fd;
+
+	if (snprintf(path, sizeof(path), "%s/n%" PRIu64 "/data/log/owner", dir,
+	    cl->id) >= (int)sizeof(path))
+		errc(EX_CANTCREAT, ENAMETOOLONG, "%s", dir);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd == -1 && (errno == ENOENT || errno == ENOTDIR)) {
+		if (cl->state == CLUSTER_STARTED)
+			errx(EX_CANTCREAT, "%s/n%" PRIu64 " has started before, "
+			    "and its log is gone; add a node with a new number",
+			    dir, cl->id);
+		return;
+	}
+	if (fd == -1 || fsdur_pread_all(fd, have, sizeof(have) - 1, 0) == -1)
+		err(exit_status_made(errno), "%s", path);
+	(void)close(fd);
+	(void)snprintf(want, sizeof(want), "%s n%" PRIu64 "\n", cl->name, cl->id);
+	if (strcmp(have, want) != 0)
+		errx(EX_CANTCREAT, "%s/n%" PRIu64 "/data/log is the log of "
+		    "another node or cluster; move it away first", dir, cl->id);
 }
 
 /* --- doors --------------------------------------------------------------- */

@@ -311,20 +311,6 @@ begun(const struct ctl *c, const struct cluster *cl, struct cluster *have)
 	return true;
 }
 
-/* raftnode refuses to start with such a directory. */
-static void
-check_log(const struct ctl *c, const struct cluster *have)
-{
-	int dir = open_node(c, have->id);
-
-	if (have->state == CLUSTER_STARTED &&
-	    faccessat(dir, "data/log/owner", F_OK, 0) == -1 && errno == ENOENT)
-		errx(EX_CANTCREAT, "%s/n%" PRIu64 " has started before, and its "
-		    "log is gone; add a node with a new number", place(c),
-		    have->id);
-	(void)close(dir);
-}
-
 /* With the directory that init wrote, it would start as one of the first voters. */
 static void
 make_joining(const struct ctl *c, struct cluster *cl, const char *address)
@@ -370,6 +356,7 @@ add(struct ctl *c, uint64_t id, const char *address, uint64_t old)
 		    "raftctl member replace", id);
 	check_address(members, id, address);
 	freeReplyObject(members);
+	ctl_check_log(place(c), here ? &have : &cl);
 	/* No refusal: on one machine it works. */
 	if (address[0] == '\0' && cl.addresses[0][0] != '\0' && !added)
 		warnx("n%" PRIu64 " gets no address, so members on other machines "
@@ -383,8 +370,6 @@ add(struct ctl *c, uint64_t id, const char *address, uint64_t old)
 		c->undo = unmake;
 	} else if (have.state == CLUSTER_NEW) {
 		make_joining(c, &cl, have.address);
-	} else {
-		check_log(c, &have);
 	}
 	if (old != 0)
 		note_replaced(c, id, old);

@@ -80,6 +80,8 @@ bool	ctl_is_here(const struct ctl *c, uint64_t id);
 bool	ctl_is_left(const struct ctl *c, uint64_t id);
 bool	ctl_is_retired(const struct ctl *c, uint64_t id);	/* by recover */
 bool	ctl_is_away(const struct ctl *c);	/* dir is a list of addresses */
+/* Exit if raftnode would refuse the log in dir, given this cluster file. */
+void	ctl_check_log(const char *dir, const struct cluster *cl);
 
 /* conn.c */
 bool	ctl_connect(struct ctl *c, const struct door *d, int64_t timeout_ns);
