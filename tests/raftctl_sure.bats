@@ -910,6 +910,37 @@ under() { [ "$(ttl "$@")" -le 3599000 ]; }
 	[ ! -e raft/n2 ]
 }
 
+@test "member add: a sync that fails leaves no directory behind" {
+	local i
+	cluster 1
+	for i in {1..20}; do
+		DSUTILS_FAULT=sync:$i:EIO run raftctl -W 30 member add n2
+		[ "$status" -eq 74 ] || break
+		[ ! -e raft/n2 ]
+	done
+	assert_eq "$status" 0
+	[ "$i" -gt 2 ]
+}
+
+@test "del: a refusal after a part that is done is 79" {
+	fake_node '-NOSPACE full' :500 '-NOSPACE full'
+	run -75 raftctl del {1..600}
+	run -79 raftctl del {1..600}
+	assert_match "$stderr" 'NOSPACE full.*500 keys are deleted'
+}
+
+@test "raftnode --last: output that is lost is 74, however it is buffered" {
+	! sanitized || skip 'stdbuf is loaded before the sanitizer'
+	raftctl init -n 1
+	run -74 sh -c 'stdbuf -oL raftnode -C raft -i 1 --last >/dev/full'
+}
+
+@test "raftnode -a: says that it ignores all but the last" {
+	raftctl init -n 1
+	run -0 raftnode -C raft -i 1 --last -a tcp:127.0.0.1:1 -a tcp:127.0.0.1:2
+	assert_match "$stderr" 'tcp:127.0.0.1:1 is ignored'
+}
+
 # bats test_tags=slow
 @test "status: a voter that lacks a few entries for good is none to rely on" {
 	n3_stays_behind 50

@@ -217,6 +217,8 @@ del_some(struct ctl *c, int argc, char *argv[], bool terms)
 		words_add(&w, argv[i]);
 	add_terms(c, &w, room);
 	r = ctl_write(c, &w);
+	if (c->begun && r->type == REDIS_REPLY_ERROR)
+		errx(EX_UNKNOWN, "%s", r->str);
 	ctl_expect(r, REDIS_REPLY_INTEGER, 0);
 	cnt = r->integer;
 	freeReplyObject(r);

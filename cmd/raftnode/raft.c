@@ -479,7 +479,7 @@ node_raft_last(struct node *n)
 		print_members(&n->cluster);
 	else if (n->o.verbose)
 		print_voters(snapshot, entries, cnt);
-	if (fflush(stdout) == EOF)
+	if (fflush(stdout) == EOF || ferror(stdout))
 		node_die(EX_IOERR, "stdout");
 	/* recover must not choose a node that cannot start. */
 	if (snapshot != NULL)

@@ -79,6 +79,9 @@ one_option(struct options *o, int ch)
 	case 'a':
 		if (!sock_tcp_valid(optarg))
 			opt_refuse("not tcp:HOST:PORT, where HOST is a number");
+		if (o->listen != NULL && strcmp(o->listen, optarg) != 0)
+			warnx("%s is ignored: only the last -a counts",
+			    o->listen);
 		o->listen = optarg;
 		break;
 	case 'b':

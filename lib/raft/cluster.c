@@ -280,6 +280,7 @@ cluster_create(const char *dir, const struct cluster *c)
 {
 	char name[32];
 	int top, node = -1, data = -1, rc = -1, saved;
+	bool ours = false;
 
 	if ((top = open_top(dir)) == -1)
 		return -1;
@@ -289,15 +290,18 @@ cluster_create(const char *dir, const struct cluster *c)
 		goto out;
 	if (faccessat(data, FILE_NAME, F_OK, 0) == 0)
 		errno = EEXIST;
-	else if (errno == ENOENT)
+	else if ((ours = errno == ENOENT))
 		rc = write_at(data, c);
 out:
 	saved = errno;
+	/* The file has its name already when the last sync fails. */
+	if (rc == -1 && ours)
+		(void)unlinkat(data, FILE_NAME, 0);
 	/* An empty directory would pass for a node that is down. */
-	if (rc == -1 && node != -1) {
+	if (rc == -1 && node != -1)
 		(void)unlinkat(node, "data", AT_REMOVEDIR);
+	if (rc == -1)
 		(void)unlinkat(top, name, AT_REMOVEDIR);
-	}
 	if (data != -1)
 		(void)close(data);
 	if (node != -1)
