@@ -377,6 +377,12 @@ partsim: partition touched nothing'
 	run -1 partsim run -n 2 -f scenario -l log -t trace true
 }
 
+@test "partsim -f: a new log is not taken for a missing scenario" {
+	run -66 partsim run -n 2 -f again -l again true
+	run -66 partsim run -n 2 -f again -t again true
+	[ ! -e again ]
+}
+
 @test "partsim -s: counts more than the seed of a scenario" {
 	printf 'node n1\n at 0 seed 7 # as in a log\nassert bit\n' >scenario
 	run -1 partsim up -f scenario

@@ -230,6 +230,10 @@ bring_up(const struct options *o, bool children)
 		(void)setrlimit(RLIMIT_NOFILE, &rl);
 	}
 	opts = o;
+	/* A log of the same name would be taken for the missing scenario. */
+	if (o->file != NULL && strcmp(o->file, "-") != 0 &&
+	    access(o->file, F_OK) == -1)
+		err(exit_status(errno), "%s", o->file);
 	spare_scenario(o->file, o->log);
 	spare_scenario(o->file, o->trace);
 	/* A write that fails is an error, from the first line of the log on. */
