@@ -16,9 +16,12 @@ is_hit(const struct conn *c)
 	return c->flow[0].hit != 0 || c->flow[1].hit != 0;
 }
 
-/* Connections that turn out to be of this node. */
+/*
+ * Connections that turn out to be of this node.  *unexamined counts those whose
+ * caller could not be looked up.
+ */
 static size_t
-recognise(struct link_net *n, const struct node *b)
+recognise(struct link_net *n, const struct node *b, size_t *unexamined)
 {
 	struct conn *c, *next;
 	struct link *l;
@@ -31,6 +34,8 @@ recognise(struct link_net *n, const struct node *b)
 		if (c->lingers || c->port->link != NULL || c->link->from == b)
 			continue;
 		who = who_calls(n, c->end[0].fd, c->end[0].local, NULL);
+		if (who == -1 && unexamined != NULL)
+			++*unexamined;
 		if (who != (int)b->index || (l = link_get(n,
 		    (unsigned int)who, c->link->to->index)) == NULL)
 			continue;
@@ -65,7 +70,7 @@ node_pids(struct link_net *n, struct node *b, const struct netctl *c,
 {
 	struct process procs[LINK_PIDS_MAX];
 	const struct node *other;
-	size_t cnt = 0;
+	size_t cnt = 0, unexamined = 0;
 	uint64_t pid;
 
 	if (c->list_cnt > LINK_PIDS_MAX) {
@@ -106,7 +111,12 @@ node_pids(struct link_net *n, struct node *b, const struct netctl *c,
 		process_close(&b->procs[i]);
 	memcpy(b->procs, procs, cnt * sizeof(procs[0]));
 	b->procs_cnt = cnt;
-	answer_result(a, "pids=%zu joined=%zu", cnt, recognise(n, b));
+	answer_result(a, "pids=%zu joined=%zu", cnt,
+	    recognise(n, b, &unexamined));
+	if (unexamined > 0)
+		answer_fail(a, EX_OSERR, "node %s: out of descriptors or memory "
+		    "to look up the callers of %zu connections; repeat the line",
+		    b->name, unexamined);
 	log_note(n, "node", "%s", c->rest);
 	a->logged = true;		/* another run has other processes */
 }
@@ -144,7 +154,7 @@ node_addr(struct link_net *n, struct node *b, const struct netctl *c,
 	    IN6_IS_ADDR_LOOPBACK(&in6->sin6_addr))
 		log_note(n, "node", "callers that bind no source address come "
 		    "from %s and count as %s", c->to, b->name);
-	answer_result(a, "joined=%zu", recognise(n, b));
+	answer_result(a, "joined=%zu", recognise(n, b, NULL));
 }
 
 static bool
