@@ -748,6 +748,30 @@ d: there'
 	assert_match "$stderr" 'at most 64 names'
 }
 
+@test "partsim node: makes a removed directory and its sockets again" {
+	up 3
+	partsim -q cut n1 n3 mode refuse
+	rm -r net/n1
+	partsim -q node n2
+	[ ! -e net/n1 ]
+	assert_eq "$(partsim status | count '^n1 .* missing=1 ')" 2
+	assert_eq "$(partsim -J status | count '"missing":1}')" 2
+	partsim -q node n1
+	assert_eq "$(partsim status | count missing)" 0
+	perls <<-'EOF'
+		my @l = map { l("net/$_", 1) } qw(n2/raft n3/raft n1/api);
+		eval { c("net/n1/to/n3") } and die;
+		print $@ =~ /refused/ ? "refused" : $@;
+		system("partsim -q heal") == 0 or die;
+		for my $to (2, 3) {
+			all(my $s = c("net/n1/to/n$to"), " $to\n");
+			print readline(a($l[$to - 2])) =~ s/\n//r;
+		}
+	EOF
+	assert_eq "$output" 'refused 2 3'
+	wait_until 30 test -S net/n2/to/n1.api
+}
+
 @test "partsim: port 0 is named in the answer" {
 	up
 	run -0 partsim link n1 n2 listen tcp:localhost:0 to tcp:127.0.0.1:1

@@ -181,6 +181,25 @@ node_new(struct link_net *n, const char *name)
 	return b;
 }
 
+/* To wipe a node, a user may have removed its directory, our sockets included. */
+static int
+node_restore(struct link_net *n, struct node *b)
+{
+	const struct link *l;
+	int error = 0;
+
+	for (size_t j = 1; j < n->nodes_cnt; j++) {
+		if ((l = n->links[b->index][j]) == NULL)
+			continue;
+		for (struct port *p = l->ports; p != NULL; p = p->link_next)
+			if (port_missing(p) && (node_dirs(n, b) == -1 ||
+			    port_restore(n, p) == -1))
+				error = errno;
+	}
+	errno = error;
+	return error == 0 ? 0 : -1;
+}
+
 int
 node_make(struct link_net *n, const char *name, struct node **np)
 {
@@ -192,6 +211,8 @@ node_make(struct link_net *n, const char *name, struct node **np)
 	*np = b;
 	if (b->index == LINK_UNKNOWN)
 		return 0;
+	if (node_restore(n, b) == -1)
+		error = errno;
 	/* Also for one that is there: something may have been in the way. */
 	for (size_t i = 1; i < n->nodes_cnt; i++) {
 		if (node_socket(n, n->nodes[i], "") == -1)

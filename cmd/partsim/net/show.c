@@ -93,12 +93,23 @@ held_now(const struct link *l)
 	return held;
 }
 
+static size_t
+missing_sockets(const struct link *l)
+{
+	size_t cnt = 0;
+
+	for (const struct port *p = l->ports; p != NULL; p = p->link_next)
+		cnt += port_missing(p);
+	return cnt;
+}
+
 static void
 status_link(struct link_net *n, struct link *l, struct answer *a, bool json)
 {
 	struct buf b = { 0 };
 	const char *state = link_blocked(n, l) ? "blocked" :
 	    link_open_to_all(n, l) ? "open" : "partly";
+	size_t missing = missing_sockets(l);
 	int rc;
 
 	rc = buf_printf(&b, json ? "{\"from\":\"%s\",\"to\":\"%s\","
@@ -126,6 +137,9 @@ status_link(struct link_net *n, struct link *l, struct answer *a, bool json)
 	if (rc == 0 && l->vanished > 0)
 		rc = buf_printf(&b, json ? ",\"vanished\":%" PRIu64 :
 		    " vanished=%" PRIu64, l->vanished);
+	if (rc == 0 && missing > 0)
+		rc = buf_printf(&b, json ? ",\"missing\":%zu" : " missing=%zu",
+		    missing);
 	if (rc == 0 && json)
 		rc = buf_put_byte(&b, '}');
 	else if (rc == 0 && l->carried == 0 && l->conns + l->opened == 0)

@@ -251,6 +251,18 @@ port_stop(struct link_net *n, struct port *p)
 		(void)shutdown(p->fd, SHUT_RD);
 }
 
+/* Its path is left for a moment, and refuses as well. */
+static int
+rebind(struct port *p)
+{
+	if (p->fd != -1)
+		close(p->fd);
+	if ((p->fd = sock_bind(p->listen.path, 0600)) == -1)
+		return -1;
+	made_at(&p->made, p->listen.path);
+	return 0;
+}
+
 int
 port_refuse(struct link_net *n, struct port *p, bool refuse)
 {
@@ -265,13 +277,23 @@ port_refuse(struct link_net *n, struct port *p, bool refuse)
 		return -1;
 	}
 	port_stop(n, p);
-	if (p->fd == -1 || p->listen.tcp)
-		return 0;
-	/* Its path is left for a moment, and refuses as well. */
-	close(p->fd);
-	if ((p->fd = sock_bind(p->listen.path, 0600)) != -1)
-		made_at(&p->made, p->listen.path);
+	if (p->fd != -1 && !p->listen.tcp)
+		(void)rebind(p);
 	return 0;
+}
+
+bool
+port_missing(const struct port *p)
+{
+	struct stat st;
+
+	return p->paired && lstat(p->listen.path, &st) == -1 && errno == ENOENT;
+}
+
+int
+port_restore(struct link_net *n, struct port *p)
+{
+	return p->refusing ? rebind(p) : port_listen(n, p);
 }
 
 bool
