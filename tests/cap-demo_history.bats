@@ -93,6 +93,11 @@ load cap-demo
 	done
 }
 
+@test "cap-demo --history: the report does not overwrite it" {
+	run -64 cap-demo -W 400ms --history h --report ./h
+	assert_match "$stderr" 'the report would overwrite the history'
+}
+
 @test "cap-demo: the result is printed even if a file fails in the end" {
 	spawn_ready partsim -C idle up -n 2
 	local probe=(cap-demo probe -C idle -J -W 100ms --node n1=a --node n2=b

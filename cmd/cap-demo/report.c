@@ -69,6 +69,15 @@ check_output(const char *path)
 		err(exit_status_made(errno), "%s", path);
 }
 
+static bool
+same_file(const char *a, const char *b)
+{
+	struct stat x, y;
+
+	return stat(a, &x) == 0 && stat(b, &y) == 0 && S_ISREG(x.st_mode) &&
+	    x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
 void
 report_check(const struct options *o)
 {
@@ -82,6 +91,9 @@ report_check(const struct options *o)
 		char *path = history_path(o, (enum history)i);
 
 		check_output(path);
+		if (o->report != NULL && same_file(path, o->report))
+			errx(EX_USAGE, "%s: the report would overwrite the "
+			    "history; use two files", o->report);
 		free(path);
 	}
 }
