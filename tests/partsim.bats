@@ -390,6 +390,21 @@ free"
 	wait_status 143
 }
 
+@test "partsim: a pause outlasts the SIGCONT that fg sends to the whole job" {
+	up
+	spawn sleep 600
+	local node=$spawned
+	partsim -q node n1 pid "$node"
+	partsim -q pause n1
+	wait_until 30 grep -q '^State:.T' "/proc/$node/status"
+	kill -CONT "$node" "$net"
+	wait_until 30 grep -q '^State:.T' "/proc/$node/status"
+	partsim -q resume n1
+	kill -CONT "$net"
+	partsim -q version
+	run -1 grep -q '^State:.T' "/proc/$node/status"
+}
+
 @test "partsim run: on a terminal pause stops the node alone" {
 	printf '%s\n' 'node n1' 'wait conns n1 n2 1' 'pause n1' 'wait 100ms' \
 	    'resume n1' >scenario

@@ -31,7 +31,7 @@
 
 static struct link_net *net;
 static FILE *trace_file, *log_file, *said;	/* the last: -v */
-static volatile sig_atomic_t caught, caught_cnt, child_changed;
+static volatile sig_atomic_t caught, caught_cnt, child_changed, continued;
 static volatile pid_t in_front;		/* the command, if it has the terminal */
 
 static void
@@ -40,6 +40,8 @@ on_signal(int sig, siginfo_t *si, void *context)
 	(void)context;
 	if (sig == SIGCHLD)
 		child_changed = 1;
+	else if (sig == SIGCONT)
+		continued = 1;
 	else if (!in_front || !child_has_signal(sig, si->si_code))
 		caught = sig, caught_cnt++;
 	else			/* a key, which the command decides about */
@@ -62,6 +64,8 @@ catch_signals(bool children)
 	    (hup.sa_handler != SIG_IGN && sigaction(SIGHUP, &sa, NULL) == -1) ||
 	    (children && sigaction(SIGCHLD, &sa, NULL) == -1))
 		err(EX_OSERR, "sigaction");
+	sa.sa_flags |= SA_RESTART;
+	(void)sigaction(SIGCONT, &sa, NULL);
 	/* Our parent may have left it blocked. */
 	sigaddset(&sa.sa_mask, SIGCHLD);
 	(void)sigprocmask(SIG_UNBLOCK, &sa.sa_mask, NULL);
@@ -265,6 +269,11 @@ bring_up(const struct options *o, bool children)
 static void
 step(void)
 {
+	/* fg and bg continue the whole job, which may include paused nodes. */
+	if (continued) {
+		continued = 0;
+		link_pause_again(net);
+	}
 	if (link_step(net, outputs_wait() ? mono_after(AGAIN_NS) :
 	    MONO_NEVER) == -1) {
 		int saved = errno;
@@ -320,6 +329,7 @@ take_down(const struct options *o, int status)
 	bool log_gap, trace_gap;
 	int rc;
 
+	(void)signal(SIGCONT, SIG_DFL);	/* it would end the wait for a reader */
 	link_drain(n, mono_after(DRAIN_NS));
 	if (link_traced(n) > TRACE_MANY)
 		warnx("%s: %" PRIu64 " events are too many for ShiViz; give it "

@@ -64,6 +64,9 @@ void	link_drain(struct link_net *n, struct mono deadline);
 int	link_step(struct link_net *n, struct mono deadline);
 void	link_wake(struct link_net *n);		/* safe in signal handlers */
 
+/* Stop the paused processes again: somebody else may have continued them. */
+void	link_pause_again(struct link_net *n);
+
 /*
  * Obey one line and append the answer to reply, as on the control socket.
  * 1 when there is an answer, 0 when the line asked for nothing; a wait is

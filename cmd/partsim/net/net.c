@@ -9,6 +9,7 @@
 #include <sys/epoll.h>
 #include <sys/file.h>
 #include <sys/inotify.h>
+#include <sys/pidfd.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 
@@ -16,6 +17,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -310,6 +312,16 @@ link_step(struct link_net *n, struct mono deadline)
 	conn_reap(n);
 	sources_check(n);
 	return 0;
+}
+
+void
+link_pause_again(struct link_net *n)
+{
+	for (size_t i = 0; i < n->nodes_cnt; i++)
+		for (size_t k = 0; k < n->nodes[i]->procs_cnt; k++)
+			if (n->nodes[i]->procs[k].paused)
+				(void)pidfd_send_signal(
+				    n->nodes[i]->procs[k].fd, SIGSTOP, NULL, 0);
 }
 
 void
