@@ -2,6 +2,7 @@
 # shellcheck disable=SC2034,SC2154	# for raft.bash; bats sets the others
 # raftnode, killed at each change that it makes to its log, while libraft changes
 # it in several steps: it has to start again, and to agree with the others.
+# The same after one of these steps has failed.
 
 bats_require_minimum_version 1.8.0
 load helpers
@@ -56,6 +57,12 @@ crash_everywhere() {	# node
 	done
 	echo "killed $crashes times"
 	[ "$crashes" -gt 2 ]
+}
+
+failing_start() {	# node, then settings of the shim
+	mkdir -p "raft/n$1/data/log"
+	spawn_ready env LD_PRELOAD="$BATS_FILE_TMPDIR/shim.so" \
+	    CRASH_DIR="raft/n$1/data/log" "${@:2}" raftnode -C raft -i "$1"
 }
 
 @test "raftnode: killed at its first start" {
@@ -118,4 +125,45 @@ crash_everywhere() {	# node
 	wait_until 30 other_leads 3
 	node_start 3
 	wait_until 30 agreed
+}
+
+# Left open, it would be read after the later ones: a would be "old" again.
+@test "raftnode: a segment that cannot be closed ends the node" {
+	raftctl init -n 1
+	failing_start 1 FAIL_OP=truncate FAIL_AT=1
+	raftctl -W 30 put a old
+	run -69 raftctl snapshot
+	wait_status 74
+	grep -q 'disk_error op=close_segment' "$spawn_err"
+	node_start 1
+	raftctl -W 30 put a new
+	node_kill KILL 1
+	node_start 1
+	run -0 raftctl -W 30 get a
+	assert_eq "$output" new
+}
+
+@test "raftnode: entries that cannot be taken back end the node" {
+	raftctl init -n 3
+	node_start 1 -e 1m
+	node_start 2 -e 1m
+	node_start 3
+	wait_until 30 raftctl -q transfer 1
+	raftctl -W 30 put a 1
+	node_kill KILL 2
+	node_kill KILL 3
+	spawn raftctl -W 30 -i 1 put ALONE 1
+	wait_until 30 grep -qr ALONE raft/n1/data/log
+	stop "$spawned"
+	node_kill KILL 1
+	node_start 2
+	node_start 3
+	raftctl -W 30 put a 2
+	raftnode -C raft -i 1 --last	# closes its segments
+	failing_start 1 FAIL_OP=rename FAIL_AT=1 FAIL_ERRNO=ENOSPC
+	wait_until 30 grep -q 'disk_error op=truncate' "$spawn_err"
+	wait_status 74
+	node_start 1
+	wait_until 30 agreed
+	run -1 raftctl -i 1 -c stale get ALONE
 }

@@ -4,9 +4,13 @@
  * retries a failed write for ever; here it ends the node, unless it is for lack
  * of space, which may come back.  libraft does not say why it could not make a
  * file, so the disk is asked.
+ *
+ * When libraft cannot close a segment or take entries back, it tells nobody else
+ * and writes on.  The next start would read those entries in the wrong place.
  */
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,6 +40,12 @@ any(const char *text, const char *const *list, size_t cnt)
 	return false;
 }
 
+static bool
+begins(const char *text, const char *words)
+{
+	return strncmp(text, words, strlen(words)) == 0;
+}
+
 /* What libraft says when a write has failed, with its result in the end. */
 static bool
 write_lacks_room(const char *text)
@@ -55,7 +65,7 @@ disk(struct node *n, const char *text)
 	int errnum;
 
 	(void)log_quote(text, quoted, sizeof(quoted));
-	if (strncmp(text, "retry failed write", 18) == 0) {
+	if (begins(text, "retry failed write")) {
 		errnum = write_lacks_room(text) ? ENOSPC : EIO;
 	} else if ((errnum = node_disk_room(n)) == 0) {
 		log_info("disk_retry message=%s", quoted);
@@ -73,6 +83,29 @@ disk(struct node *n, const char *text)
 	node_die(EX_IOERR, "the disk failed");
 }
 
+/*
+ * Ending at once, even in one of libraft's threads, leaves what a crash would.
+ * Not every failure to take entries back has a message, but success has one.
+ */
+static void
+watch_segments(const char *text)
+{
+	static atomic_bool taken_back;
+	char quoted[256];
+
+	if (begins(text, "uv truncate work cb ok"))
+		atomic_store(&taken_back, true);
+	if (begins(text, "truncate segment "))
+		log_error("disk_error op=close_segment message=%s",
+		    log_quote(text, quoted, sizeof(quoted)));
+	else if (begins(text, "uv truncate after work") &&
+	    !atomic_exchange(&taken_back, false))
+		log_error("disk_error op=truncate");
+	else
+		return;
+	node_die(EX_IOERR, "the disk failed or is full");
+}
+
 void
 node_trace(struct raft_tracer *t, int type, const void *info)
 {
@@ -86,9 +119,10 @@ node_trace(struct raft_tracer *t, int type, const void *info)
 	text = i->diagnostic.message;
 	while (*text == ' ' || *text == '>')
 		text++;
-	if (strncmp(text, "retry failed write", 18) == 0 ||
-	    strncmp(text, "retry creating segment", 22) == 0 ||
-	    strncmp(text, "retry snapshot w", 16) == 0) {
+	watch_segments(text);
+	if (begins(text, "retry failed write") ||
+	    begins(text, "retry creating segment") ||
+	    begins(text, "retry snapshot w")) {
 		disk(n, text);
 		return;
 	}
