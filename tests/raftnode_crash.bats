@@ -167,3 +167,10 @@ failing_start() {	# node, then settings of the shim
 	wait_until 30 agreed
 	run -1 raftctl -i 1 -c stale get ALONE
 }
+
+# The first allocation is libraft's probe of the disk.
+@test "raftnode: one that started without room serves when there is some" {
+	raftctl init -n 1
+	failing_start 1 FAIL_OP=allocate FAIL_AT=2 FAIL_ERRNO=ENOSPC
+	run -0 raftctl -W 30 put a 1
+}

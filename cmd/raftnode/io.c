@@ -28,6 +28,7 @@ static struct raft_io real;	/* libraft's own functions */
 static raft_io_recv_cb real_recv;
 static raft_io_tick_cb real_tick;
 static struct node_io_hooks above;
+static bool appended;		/* since the start */
 
 static struct node *
 node_of(struct raft_io *io)
@@ -240,6 +241,7 @@ io_append(struct raft_io *io, struct raft_io_append *req,
 	*a = (struct append){ .req = req, .cb = cb, .node = node_of(io),
 	    .begin_ns = mono_now().ns };
 	a->mine.data = a;
+	appended = true;
 	rv = checked(io, real.append(io, &a->mine, entries, cnt, on_appended),
 	    "append");
 	if (rv != 0)
@@ -456,10 +458,16 @@ io_send(struct raft_io *io, struct raft_io_send *req,
 }
 
 void
-node_io_turn(void)
+node_io_turn(struct node *n)
 {
 	struct sending *s;
 
+	/*
+	 * If libraft found no room at its start, it looks again only when it gets
+	 * entries.  It would never get any while a majority reports no room.
+	 */
+	if (!appended && n->io.capacity == 0)
+		n->io.capacity = NODE_SEGMENT / 1024;
 	while ((s = STAILQ_FIRST(&dropped)) != NULL) {
 		STAILQ_REMOVE_HEAD(&dropped, entry);
 		sent(s, RAFT_NOCONNECTION);

@@ -269,7 +269,7 @@ node_raft_watch(struct node *n)
 	raft_term term = raft_current_term(&n->raft);
 	raft_id leader;
 
-	node_io_turn();
+	node_io_turn(n);
 	if (!n->closing)	/* libraft frees its records of terms */
 		join_stored(n, guard_stored_term(&n->raft), n->raft.last_stored);
 	fetch_turn(n);

@@ -363,7 +363,7 @@ struct node_io_hooks {
 };
 
 void	node_io_wrap(struct node *n, const struct node_io_hooks *hooks);
-void	node_io_turn(void);		/* tell of messages that were not sent */
+void	node_io_turn(struct node *n);		/* tell of messages that were not sent */
 /* As libraft loads the log, damaged or not. */
 int	node_io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 	    struct raft_snapshot **snapshot, raft_index *start,
