@@ -174,3 +174,16 @@ failing_start() {	# node, then settings of the shim
 	failing_start 1 FAIL_OP=allocate FAIL_AT=2 FAIL_ERRNO=ENOSPC
 	run -0 raftctl -W 30 put a 1
 }
+
+# bats test_tags=slow
+@test "raftnode: a new segment that cannot be synced ends the node" {
+	cluster 1
+	raftctl -W 30 put a 1
+	node_kill KILL 1
+	raftnode -C raft -i 1 --last	# closes its segments
+	failing_start 1 FAIL_OP=sync FAIL_AT=2
+	wait_until 60 grep -q 'disk_error.*creating segment' "$spawn_err"
+	wait_status 74
+	node_start 1
+	run -0 raftctl -W 30 get a
+}

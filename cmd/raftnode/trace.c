@@ -11,8 +11,10 @@
 
 #include <errno.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "exits.h"
 #include "log.h"
@@ -58,6 +60,20 @@ write_lacks_room(const char *text)
 	    errnum == EDQUOT;
 }
 
+/*
+ * libraft leaves a new segment behind if it cannot sync the directory, and then
+ * fails for ever because the file exists.
+ */
+static bool
+left_behind(const struct node *n, const char *text)
+{
+	char path[sizeof(n->log_dir) + 32];
+	const char *name = strstr(text, "open-");
+
+	return name != NULL && snprintf(path, sizeof(path), "%s/%s", n->log_dir,
+	    name) < (int)sizeof(path) && access(path, F_OK) == 0;
+}
+
 static void
 disk(struct node *n, const char *text)
 {
@@ -67,6 +83,8 @@ disk(struct node *n, const char *text)
 	(void)log_quote(text, quoted, sizeof(quoted));
 	if (begins(text, "retry failed write")) {
 		errnum = write_lacks_room(text) ? ENOSPC : EIO;
+	} else if (left_behind(n, text)) {
+		errnum = EIO;
 	} else if ((errnum = node_disk_room(n)) == 0) {
 		log_info("disk_retry message=%s", quoted);
 		return;		/* there is room again */
