@@ -187,3 +187,30 @@ failing_start() {	# node, then settings of the shim
 	node_start 1
 	run -0 raftctl -W 30 get a
 }
+
+@test "raftnode: a snapshot that cannot be read does not damage the log" {
+	local meta file
+	cluster 3 --snapshot-entries 16
+	raftctl -W 30 put a 1
+	wait_until 30 agreed
+	raftctl -i 3 snapshot
+	node_kill KILL 3
+	add_entries 60
+	raftctl -W 30 -i 1 snapshot
+	raftctl -W 30 -i 2 snapshot
+	node_start 3 --snapshot-entries 8192
+	wait_until 30 grep -q snapshot_fetched "$spawn_err"
+	raftctl -W 30 put a 2
+	wait_until 30 agreed
+	node_kill KILL 3
+	meta=$(printf '%s\n' raft/n3/data/log/*.meta | sort -V | tail -n 1)
+	for file in "$meta" "${meta%.meta}"; do
+		mv "$file" saved
+		ln -s "${file##*/}" "$file"
+		run -74 raftnode -C raft -i 3 --last
+		assert_match "$stderr" 'a snapshot cannot be read'
+		mv saved "$file"
+	done
+	node_start 3
+	wait_until 30 agreed
+}

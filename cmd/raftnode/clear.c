@@ -26,6 +26,7 @@
 #include <dirent.h>
 #include <err.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -45,7 +46,10 @@ struct files {
 	struct segment *segments;	/* the closed ones, in order */
 	size_t cnt;
 	uint64_t term, index;	/* of the newest snapshot */
+	uint64_t older;		/* the index of the one before; 0: none */
 };
+
+static char needed[NAME_MAX + 1];
 
 static int
 by_first(const void *a, const void *b)
@@ -99,10 +103,15 @@ look_at(const char *name, struct files *f)
 		s.end = v[1];
 		add_segment(f, &s);
 	}
-	if (strncmp(name, "snapshot-", 9) == 0 && numbers(name + 9, v, 3) &&
-	    (v[0] > f->term || (v[0] == f->term && v[1] > f->index))) {
+	if (strncmp(name, "snapshot-", 9) != 0 || !numbers(name + 9, v, 3))
+		return;
+	if (v[0] > f->term || (v[0] == f->term && v[1] > f->index)) {
+		f->older = f->index;
 		f->term = v[0];
 		f->index = v[1];
+		(void)strlcpy(needed, name, sizeof(needed));
+	} else if (v[1] > f->older) {
+		f->older = v[1];
 	}
 }
 
@@ -180,5 +189,15 @@ clear_leftovers(const struct node *n, int dirfd)
 	} else {
 		delete_after(n, dirfd, &f, find_cut(&f), "taken_back");
 	}
+	if (f.older == f.index || (f.cnt > 0 &&
+	    f.segments[0].first <= f.older + 1 &&
+	    f.segments[f.cnt - 1].end >= f.index))
+		needed[0] = '\0';
 	free(f.segments);
+}
+
+const char *
+clear_needed_snapshot(void)
+{
+	return needed[0] == '\0' ? NULL : needed;
 }

@@ -550,6 +550,7 @@ io_start(struct raft_io *io, unsigned int msecs, raft_io_tick_cb tick,
 	/* Nobody calls it but us: libraft's own reader is not used. */
 	real_recv = recv;
 	real_tick = tick;
+	node_of(io)->loaded = true;
 	return real.start(io, msecs, on_tick, recv);
 }
 

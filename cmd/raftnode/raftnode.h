@@ -232,6 +232,7 @@ struct node {
 	unsigned int snapshot_entries;	/* or so many entries */
 	uint64_t state_applied;	/* the last entry in the restored state */
 	bool disk_full;		/* nothing that adds data is taken */
+	bool loaded;		/* libraft has read the log, and runs */
 	bool no_room;		/* the log cannot grow */
 	bool no_snapshots;	/* nor be cut, where its directory is */
 	struct peer peers[CLUSTER_NODES_MAX];
@@ -346,6 +347,8 @@ void	join_stored(struct node *n, raft_term term, raft_index index);
 /* --- clear.c: what a crash left in the log's directory ------------------- */
 
 void	clear_leftovers(const struct node *n, int dirfd);
+/* Afterwards: the newest snapshot's file, unless the log can replace it; or NULL. */
+const char	*clear_needed_snapshot(void);
 
 /* --- data.c -------------------------------------------------------------- */
 
@@ -363,7 +366,7 @@ struct node_io_hooks {
 };
 
 void	node_io_wrap(struct node *n, const struct node_io_hooks *hooks);
-void	node_io_turn(struct node *n);		/* tell of messages that were not sent */
+void	node_io_turn(struct node *n);	/* after each of libraft's turns */
 /* As libraft loads the log, damaged or not. */
 int	node_io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 	    struct raft_snapshot **snapshot, raft_index *start,

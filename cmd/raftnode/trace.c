@@ -124,6 +124,28 @@ watch_segments(const char *text)
 	node_die(EX_IOERR, "the disk failed or is full");
 }
 
+/*
+ * libraft takes a snapshot that it cannot read for a damaged one, and tries the one
+ * before.  If the entries between them are gone, it reports the log as damaged, or
+ * gives the later entries their numbers for good.
+ */
+static void
+watch_snapshots(const struct node *n, const char *text)
+{
+	static const char *const calls[] = { "open snapshot-", "read snapshot-",
+	    "stat snapshot-", "is_empty snapshot-" };
+	const char *needed = clear_needed_snapshot();
+	char quoted[256];
+
+	if (n->loaded || needed == NULL || strstr(text, needed) == NULL ||
+	    !any(text, calls, sizeof(calls) / sizeof(calls[0])) ||
+	    strstr(text, "short read") != NULL)
+		return;
+	log_error("disk_error op=load message=%s",
+	    log_quote(text, quoted, sizeof(quoted)));
+	node_die(EX_IOERR, "a snapshot cannot be read");
+}
+
 void
 node_trace(struct raft_tracer *t, int type, const void *info)
 {
@@ -138,6 +160,7 @@ node_trace(struct raft_tracer *t, int type, const void *info)
 	while (*text == ' ' || *text == '>')
 		text++;
 	watch_segments(text);
+	watch_snapshots(n, text);
 	if (begins(text, "retry failed write") ||
 	    begins(text, "retry creating segment") ||
 	    begins(text, "retry snapshot w")) {
