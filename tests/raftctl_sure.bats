@@ -151,6 +151,15 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	EOF
 }
 
+@test "load: a read error within a line is not a damaged dump" {
+	raftctl init -n 1
+	printf '{"raft_dump":1,"x":"%01000000d"}\n' 0 >dump
+	ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 run -74 strace -o trace \
+	    -P "$PWD/dump" -e trace=read -e inject=read:error=EIO:when=2 \
+	    raftctl load <dump
+	assert_match "$stderr" 'stdin: Input/output error'
+}
+
 # It does not say that a key is missing, a lock free, or a write done.
 @test "raftctl: an answer of another kind than expected is none, 70" {
 	local verb

@@ -373,7 +373,8 @@ read_dump(struct entries *all)
 	int64_t n;
 	ssize_t len;
 
-	while ((len = getline(&text, &cap, stdin)) != -1) {
+	/* Before a read error, getline(3) returns the part that it has. */
+	while ((len = getline(&text, &cap, stdin)) != -1 && !ferror(stdin)) {
 		if (++line > 1 && strspn(text, " \t\r\n") == (size_t)len)
 			continue;
 		if (whole)
