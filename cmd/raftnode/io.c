@@ -466,7 +466,7 @@ node_io_turn(struct node *n)
 	 * If libraft found no room at its start, it looks again only when it gets
 	 * entries.  It would never get any while a majority reports no room.
 	 */
-	if (!appended && n->io.capacity == 0)
+	if (!appended && !n->no_room && n->io.capacity == 0)
 		n->io.capacity = NODE_SEGMENT / 1024;
 	while ((s = STAILQ_FIRST(&dropped)) != NULL) {
 		STAILQ_REMOVE_HEAD(&dropped, entry);
@@ -547,11 +547,16 @@ static int
 io_start(struct raft_io *io, unsigned int msecs, raft_io_tick_cb tick,
     raft_io_recv_cb recv)
 {
+	int rv;
+
 	/* Nobody calls it but us: libraft's own reader is not used. */
 	real_recv = recv;
 	real_tick = tick;
 	node_of(io)->loaded = true;
-	return real.start(io, msecs, on_tick, recv);
+	rv = real.start(io, msecs, on_tick, recv);
+	if (io->capacity == 0)
+		node_of(io)->no_room = true;	/* node_disk_check() looks again */
+	return rv;
 }
 
 void
