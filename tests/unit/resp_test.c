@@ -109,6 +109,8 @@ test_frame(void)
 	    "frame: no such type");
 	is_err(resp_frame((const unsigned char *)"*9999999999\r\n", 13, &used),
 	    EBADMSG, "frame: absurd");
+	is_int(resp_frame((const unsigned char *)":-9223372036854775808\r\n", 23,
+	    &used), 1, "frame: the lowest number");
 }
 
 static void

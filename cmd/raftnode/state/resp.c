@@ -37,10 +37,11 @@ read_number(const unsigned char *data, size_t len, size_t pos, int64_t *v,
 	for (; i < end; i++) {
 		if (data[i] < '0' || data[i] > '9' ||
 		    __builtin_mul_overflow(n, 10, &n) ||
-		    __builtin_add_overflow(n, data[i] - '0', &n))
+		    __builtin_add_overflow(n, minus ? '0' - data[i] :
+		    data[i] - '0', &n))
 			return -1;
 	}
-	*v = minus ? -n : n;
+	*v = n;
 	*next = end + 2;
 	return 1;
 }
