@@ -72,7 +72,7 @@ talk() {
 
 # One write after the other, through n1.  A busy machine may elect in between.
 add_entries() {
-	perl -MIO::Socket::UNIX -e '
+	poll=$poll perl -MIO::Socket::UNIX -e '
 	    my $s = IO::Socket::UNIX->new(Peer => $ARGV[0]) or die;
 	    alarm 120;
 	    for (1 .. $ARGV[1]) {
