@@ -787,6 +787,24 @@ d: there'
 	wait_until 30 test -S net/n2/to/n1.api
 }
 
+@test "partsim node: replaces the dead sockets of a restored backup" {
+	up 3
+	cp -a net/n1 backup
+	rm -r net/n1
+	mv backup net/n1
+	assert_eq "$(partsim status | count '^n1 .* missing=1')" 2
+	perls <<-'EOF'
+		unlink "net/n1/to/n3";
+		my @l = map { l("net/$_", 1) } qw(n2/raft n1/to/n3);
+		my $other = (stat "net/n1/to/n3")[1];
+		system("partsim -q node n1") == 0 or die;
+		(stat "net/n1/to/n3")[1] == $other or die "replaced";
+		all(my $s = c("net/n1/to/n2"), "through\n");
+		print scalar readline(a($l[0]));
+	EOF
+	assert_eq "$output" through
+}
+
 @test "partsim: port 0 is named in the answer" {
 	up
 	run -0 partsim link n1 n2 listen tcp:localhost:0 to tcp:127.0.0.1:1

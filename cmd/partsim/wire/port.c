@@ -287,7 +287,12 @@ port_missing(const struct port *p)
 {
 	struct stat st;
 
-	return p->paired && lstat(p->listen.path, &st) == -1 && errno == ENOENT;
+	if (!p->paired || made_stands(&p->made, p->listen.path))
+		return false;
+	if (lstat(p->listen.path, &st) == -1)
+		return errno == ENOENT;
+	/* A backup of the directory has sockets, but nobody listens there. */
+	return S_ISSOCK(st.st_mode) && sock_probe(p->listen.path) == 0;
 }
 
 int

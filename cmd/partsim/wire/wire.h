@@ -450,7 +450,7 @@ int	port_make(struct link_net *n, struct link *l, struct node *shared,
 void	port_stop(struct link_net *n, struct port *p);	/* for good */
 /* -1: it cannot listen again, which is tried until it can. */
 int	port_refuse(struct link_net *n, struct port *p, bool refuse);
-/* Has a socket in a node's to/ been removed?  Make it again, as it was. */
+/* Is a socket in a node's to/ gone, or a dead copy?  Make it again. */
 bool	port_missing(const struct port *p);
 int	port_restore(struct link_net *n, struct port *p);
 /* Take callers in; true: there may be more. */
