@@ -254,6 +254,20 @@ load cap-demo
 	grep -q '[1-9][0-9]* operations were left out' "$spawn_err"
 }
 
+# bats test_tags=slow
+@test "cap-demo pacelc: counts what is left out at the end of a delay, too" {
+	spawn cap-demo pacelc -q -s 1 -W 3s --delays 0,5ms -C kept --history h
+	local left_out
+	wait_until 30 grep -qs s1 kept/n3/data/log
+	kill -STOP "$spawned" || :
+	nap_ms 4000		# past the end of the load
+	kill -CONT "$spawned" || :
+	wait_until 60 dead "$spawned"
+	left_out=$(grep -o '[0-9]* operations were left out' "$spawn_err" || :)
+	# About 600 fall due; at most the last second of a delay is in neither.
+	(($(wc -l <h.operations) + 10#0${left_out%% *} > 400))
+}
+
 @test "cap-demo run, pacelc: a replica that is gone is 69" {
 	local verb
 	for verb in 'run -W 3s' 'pacelc -W 2s --delays 0,5ms'; do

@@ -105,31 +105,40 @@ turn(struct run *r, int64_t until)
 	r->driver->turn(r, until);
 }
 
+/* Start the operation that is due, or leave it out. */
+static void
+take_due(struct run *r, enum phase phase)
+{
+	double gap = (double)NUM_NS_PER_S / r->o->rate;
+	struct rec *c = load_rec(r, r->next_due, phase);
+
+	/* Skipped or not, it takes its share of chance: the seed decides what
+	 * comes next. */
+	r->driver->choose(r, c);
+	/* Later it would say nothing about this phase. */
+	if (r->open >= r->driver->open_max ||
+	    run_now(r) - r->next_due > LATE_NS) {
+		r->recs_cnt--;
+		r->skipped++;
+	} else {
+		r->driver->begin(r, c);
+	}
+	r->next_due += (int64_t)(draw_exp(&r->random) * gap);
+}
+
 void
 load_until(struct run *r, int64_t until_ns, enum phase phase)
 {
-	double gap = (double)NUM_NS_PER_S / r->o->rate;
-	struct rec *c;
 	int64_t now;
 
 	while ((now = run_now(r)) < until_ns) {
-		for (; r->next_due <= now; r->next_due +=
-		    (int64_t)(draw_exp(&r->random) * gap)) {
-			/* Skipped or not, it takes its share of chance: the
-			 * seed decides what comes next. */
-			c = load_rec(r, r->next_due, phase);
-			r->driver->choose(r, c);
-			/* Later it would say nothing about this phase. */
-			if (r->open >= r->driver->open_max ||
-			    run_now(r) - r->next_due > LATE_NS) {
-				r->recs_cnt--;
-				r->skipped++;
-				continue;
-			}
-			r->driver->begin(r, c);
-		}
+		while (r->next_due <= now)
+			take_due(r, phase);
 		turn(r, r->next_due < until_ns ? r->next_due : until_ns);
 	}
+	/* After ^Z, there may be no later phase to count what was left out. */
+	while (r->next_due < until_ns && now - r->next_due > LATE_NS)
+		take_due(r, phase);
 }
 
 void
