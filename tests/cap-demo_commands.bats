@@ -169,6 +169,12 @@ probe_signalled() {
 	done
 }
 
+@test "cap-demo probe: says when a stopped net may keep the partition" {
+	spawn_ready partsim -C idle up -n 2
+	run -143 probe_signalled "STOP $spawned; kill -TERM" --default-signal
+	assert_match "$stderr" 'idle: .* the partition may remain'
+}
+
 # bats test_tags=slow
 @test "cap-demo probe: HUP and QUIT stay ignored" {
 	spawn_ready partsim -C idle up -n 2

@@ -422,10 +422,13 @@ lift_cut(struct net *n)
 	char answer[256];
 
 	if (n->cut && n->partsim.pid == 0 && n->control != -1 &&
-	    dprintf(n->control, LIFT "\n", n->names[1], n->names[1]) > 0 &&
-	    poll(&p, 1, HEAL_MS) == 1 &&
-	    read(n->control, answer, sizeof(answer)) == -1)
-		errno = 0;		/* the net is gone, too */
+	    dprintf(n->control, LIFT "\n", n->names[1], n->names[1]) > 0) {
+		if (poll(&p, 1, HEAL_MS) != 1)
+			warnx("%s: the net does not answer, so the partition may "
+			    "remain; end it with partsim heal", n->dir);
+		else if (read(n->control, answer, sizeof(answer)) == -1)
+			errno = 0;	/* the net is gone, too */
+	}
 	n->cut = false;
 }
 
