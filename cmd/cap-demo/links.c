@@ -305,7 +305,8 @@ static void
 note_kept(struct net *n, struct json_object *o)
 {
 	struct json_object *faults;
-	bool blocked = strcmp(text(o, "state"), "blocked") == 0, any = blocked;
+	bool blocked = strcmp(text(o, "state"), "blocked") == 0;
+	bool any = blocked || member(o, "missing") > 0;
 
 	if (member(o, "paused") != 0)
 		(void)snprintf(n->kept, sizeof(n->kept), "pauses %s (see "
