@@ -1298,8 +1298,9 @@ transfer() {	# to via
 		shutdown($waits, 1);
 		kill CONT => $ENV{NET};
 		end($waits);
+		# Stay alive until the Unix callers have been looked up, too.
+		1 until (qx(partsim status) or die) =~ / opened=6 /;
 	EOF
-	wait_until 5 sh -c 'partsim status | grep -q "^? n2 .* opened=6 "'
 	assert_match "$(partsim status)" ' opened=6 [^?]* vanished=3'
 	assert_match "$(partsim -J status)" '"down":\[\],"vanished":3\}'
 	assert_eq "$(partsim log | count 'gone before it could be')" 3
