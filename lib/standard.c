@@ -15,12 +15,16 @@ static void
 check_output(int status, void *arg)
 {
 	(void)arg;
-	/* A network file system may say only then that the disk is full. */
-	if (status == EX_OK && (fflush(stdout) == EOF || ferror(stdout) ||
-	    close(STDOUT_FILENO) == -1)) {
+	if (status != EX_OK)
+		return;
+	/* A network file system may say only at the close that it is full. */
+	if (fflush(stdout) == EOF || close(STDOUT_FILENO) == -1)
 		warn("stdout");
-		_exit(EX_IOERR);
-	}
+	else if (ferror(stdout))	/* errno is of a later call by now */
+		warnx("stdout: not all of it could be written");
+	else
+		return;
+	_exit(EX_IOERR);
 }
 
 void
