@@ -96,6 +96,13 @@ load cap-demo
 @test "cap-demo --history: the report does not overwrite it" {
 	run -64 cap-demo -W 400ms --history h --report ./h
 	assert_match "$stderr" 'the report would overwrite the history'
+	run -64 cap-demo pacelc -W 400ms --history h --report h.operations
+}
+
+@test "cap-demo: output that is lost line by line gets no wrong cause" {
+	! sanitized || skip 'stdbuf is loaded before the sanitizer'
+	run -74 sh -c 'stdbuf -oL cap-demo -V >/dev/full'
+	assert_eq "$stderr" 'cap-demo: stdout: not all of it could be written'
 }
 
 @test "cap-demo: the result is printed even if a file fails in the end" {

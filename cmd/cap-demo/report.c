@@ -84,10 +84,11 @@ report_check(const struct options *o)
 	if (o->report != NULL)
 		plot_check();
 	check_output(o->report);
-	/* pacelc has nothing for lincheck to judge. */
-	if (o->history == NULL || strcmp(o->job, "pacelc") == 0)
+	if (o->history == NULL)
 		return;
-	for (int i = 0; i <= OF_ALL; i++) {
+	/* pacelc has nothing for lincheck to judge. */
+	for (int i = strcmp(o->job, "pacelc") == 0 ? OF_ALL : 0; i <= OF_ALL;
+	    i++) {
 		char *path = history_path(o, (enum history)i);
 
 		check_output(path);
