@@ -589,6 +589,14 @@ start_feed() {
 }
 
 # bats test_tags=slow
+@test "cap-demo probe: nodes whose calls are refused need not agree, 2" {
+	start_net 3
+	partsim -q oneway n2 n3 connect mode refuse
+	run -2 probe_files eventual 'files=$node.$key' -r 20
+	assert_match "$output" 'another fault hinders the link n2>n3'
+}
+
+# bats test_tags=slow
 @test "cap-demo probe: a short delay does not excuse nodes that differ, 1" {
 	start_net 2
 	partsim -q delay n1 n2 5ms

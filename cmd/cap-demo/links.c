@@ -298,7 +298,10 @@ hinders(struct json_object *fault)
 	    num_duration(text(fault, "with"), &ns) == 0 &&
 	    ns + jitter_ns < LONG_DELAY_NS)
 		return false;
-	return member(fault, "bites") > 0;
+	/* A socket that refuses its callers cannot count them. */
+	return member(fault, "bites") > 0 ||
+	    (strcmp(text(fault, "fault"), "connect") == 0 &&
+	    strcmp(text(fault, "with"), "refuse") == 0);
 }
 
 static void
