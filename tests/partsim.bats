@@ -805,6 +805,32 @@ d: there'
 	assert_eq "$output" through
 }
 
+@test "partsim wait conns: a TCP call that was refused is no connection" {
+	up
+	partsim -q link n1 n2 listen "tcp:127.0.0.1:$port" \
+	    to "tcp:127.0.0.1:$((port + 1))"
+	port=$port perls <<-'EOF'
+		sub at { sockaddr_in($ENV{port} + $_[0], INADDR_LOOPBACK) }
+		sub tcp { socket(my $s, AF_INET, SOCK_STREAM, 0); $s }
+		my ($ctl, $early);
+		# A busy kernel may put off its refusal, but not every time.
+		for (1 .. 200) {
+			all($ctl = c("net/control"), "seed\nwait conns n1 n2 1\n");
+			sysread($ctl, $early, 99);
+			my $s = tcp();
+			end($s) if connect($s, at(0));
+			system("partsim -q wait conns n1 n2 0") == 0 or die;
+			recv($ctl, my $more, 99, MSG_DONTWAIT);
+			last if ($early .= $more) !~ /^ok$/m;
+		}
+		die "the wait has ended" if $early =~ /^ok$/m;
+		my ($l, $s) = (tcp(), tcp());
+		bind($l, at(1)) && listen($l, 1) && connect($s, at(0)) or die $!;
+		print scalar readline($ctl);
+	EOF
+	assert_eq "$output" ok
+}
+
 @test "partsim: port 0 is named in the answer" {
 	up
 	run -0 partsim link n1 n2 listen tcp:localhost:0 to tcp:127.0.0.1:1

@@ -261,6 +261,8 @@ conn_dial(struct conn *c)
 	if (c->port->to.tcp) {
 		e->writable = false;
 		end_out(c, 1, true);
+		/* "wait conns" must not see a call that was refused. */
+		conn_dialled(c);
 		return;
 	}
 	port_told(n, c->port, 0);
