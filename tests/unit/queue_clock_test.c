@@ -4,9 +4,13 @@
  * when it was made, which looks the same.
  */
 
+#include <sys/syscall.h>
+
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
+#include <unistd.h>
 
 #include "clock.h"
 #include "crc.h"
@@ -18,6 +22,18 @@
 
 static struct queue *q;
 static uint32_t group;
+static bool held_up;
+
+/* Stands in for the C library's: a busy machine pauses between two clocks. */
+int
+clock_gettime(clockid_t id, struct timespec *ts)
+{
+	static const struct timespec gap = { 0, 5000000 };
+
+	if (held_up)
+		(void)nanosleep(&gap, NULL);
+	return (int)syscall(SYS_clock_gettime, id, ts);
+}
 
 /* False: it has an id that is remembered. */
 static bool
@@ -103,17 +119,21 @@ main(void)
 	int64_t now;
 
 	(void)snprintf(path, sizeof(path), "%s/q", tap_tmpdir());
+	held_up = true;
 	if (queue_open(&q, path, QUEUE_MAKE, NULL, NULL) == -1 ||
 	    queue_group(q, "main", &group) == -1)
 		tap_bail("open");
 	queue_limits(q, &l);
-	is_int(l.ahead_ns, 0, "the wall clock was not set");
+	is_int(l.ahead_ns, 0, "a pause is not taken for a clock that was set");
+	held_up = false;
+	queue_limits(q, &l);
+	is_int(l.ahead_ns, 0, "nor is one while the queue was made");
 	now = wall_now_ns();
 	push("in an hour", queue_due_after(&l, now, HOUR));
 	push("at a time", now + HOUR / 2);
 	push("in two hours", queue_due_after(&l, now, 2 * HOUR));
 	is_int(next(0), -1, "nothing is due");
-	set_back(HOUR + 10000000);
+	set_back(HOUR + HOUR / 120);
 	queue_limits(q, &l);
 	ok(l.ahead_ns > HOUR, "it was set back by an hour");
 	now = wall_now_ns();

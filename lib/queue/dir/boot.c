@@ -115,10 +115,13 @@ dirs_of(const struct queue *q, int *why)
 static struct witness
 witness_now(const struct queue *q, const char *id, int *why)
 {
-	return (struct witness){ .stamp = q->stamp, .boot = *id == '\0' ? 0 :
-	    hash64(id, strlen(id), 0), .dirs = dirs_of(q, why),
-	    .up_ns = (uint64_t)boot_now_ns(),
-	    .wall_ns = (uint64_t)wall_now_ns() };
+	struct witness w = { .stamp = q->stamp, .boot = *id == '\0' ? 0 :
+	    hash64(id, strlen(id), 0), .dirs = dirs_of(q, why) };
+
+	/* In this order, a pause between them cannot put boot_wall_ns() ahead. */
+	w.wall_ns = (uint64_t)wall_now_ns();
+	w.up_ns = (uint64_t)boot_now_ns();
+	return w;
 }
 
 static uint64_t

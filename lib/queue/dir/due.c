@@ -15,10 +15,13 @@
 struct now
 due_now(const struct queue *q)
 {
-	struct now now = { .wall = (uint64_t)wall_now_ns() };
 	uint64_t steady = boot_wall_ns(q);
+	struct now now = { .wall = (uint64_t)wall_now_ns() };
 
-	/* The two clocks are not read at the same instant. */
+	/*
+	 * The two clocks are not read at the same instant.  In this order, a pause
+	 * between them does not look like a wall clock that was set back.
+	 */
 	now.steady = steady > now.wall + NUM_NS_PER_MS ? steady : now.wall;
 	return now;
 }
