@@ -214,3 +214,55 @@ failing_start() {	# node, then settings of the shim
 	node_start 3
 	wait_until 30 agreed
 }
+
+# Build NAME.so from the C on standard input.
+preload() {
+	{
+		printf '#include <%s.h>\n' dlfcn errno fcntl stdlib string unistd
+		cat
+	} >"$1.c"
+	${CC:-cc} -D_GNU_SOURCE -shared -fPIC -o "$1.so" "$1.c" -ldl
+}
+
+# n1 leads, stores a snapshot slowly, and writes an entry that nobody else gets.
+@test "raftnode: entries are taken back although a snapshot is being stored" {
+	preload slow <<-'EOF'
+		int linkat(int a, const char *b, int c, const char *to, int e) {
+			int (*real)() = dlsym(RTLD_NEXT, "linkat");
+			while (strstr(to, "/snapshot-") && access("go", F_OK)) {
+				close(creat("storing", 0600));
+				usleep(20000);
+			}
+			return real(a, b, c, to, e);
+		}
+	EOF
+	raftctl init -n 3
+	LD_PRELOAD=$PWD/slow.so node_start 1 -e 1m
+	node_start 2 -e 1m
+	node_start 3
+	wait_until 30 raftctl -q transfer 1
+	raftctl -W 30 put a 1
+	talk 1 <<<$'SNAPSHOT\r'
+	wait_until 30 test -e storing
+	node_kill KILL 2
+	node_kill KILL 3
+	spawn raftctl -W 30 -i 1 put ALONE 1
+	wait_until 30 grep -qr ALONE raft/n1/data/log
+	stop "$spawned"
+	node_kill STOP 1
+	node_start 2
+	node_start 3
+	raftctl -W 30 -i 2 put a 2
+	node_kill CONT 1
+	follows() { [ "$(info 1 role)" = follower ]; }
+	wait_until 30 follows
+	nap_ms 300	# the leader sends what replaces the entry
+	: >go
+	wait_until 30 agreed
+	gone() { ! grep -qr ALONE raft/n1/data/log; }
+	wait_until 30 gone
+	node_kill KILL 1
+	node_start 1
+	wait_until 30 agreed
+	run -1 raftctl -i 1 -c stale get ALONE
+}

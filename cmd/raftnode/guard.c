@@ -103,6 +103,23 @@ guard_conflict(const struct raft *r, const struct raft_message *message)
 	    term_of(&r->trail, a->prev_log_index) != a->prev_log_term;
 }
 
+bool
+guard_cuts(const struct raft *r, const struct raft_message *message)
+{
+	const struct raft_append_entries *a = &message->append_entries;
+
+	if (message->type != RAFT_APPEND_ENTRIES ||
+	    a->term < raft_current_term(r))
+		return false;
+	for (unsigned int i = 0; i < a->n_entries; i++) {
+		raft_term ours = term_of(&r->trail, a->prev_log_index + 1 + i);
+
+		if (ours != 0 && ours != a->entries[i].term)
+			return true;
+	}
+	return false;
+}
+
 static void
 keep_entries(struct raft_append_entries *a, unsigned int first, unsigned int cnt)
 {

@@ -104,6 +104,9 @@ void	guard_refusal(const struct raft *r, struct raft_request_vote_result *v);
  */
 bool	guard_conflict(const struct raft *r, const struct raft_message *message);
 
+/* Would the message replace entries in our log? */
+bool	guard_cuts(const struct raft *r, const struct raft_message *message);
+
 /*
  * Has a change of members been applied that libraft does not count as committed?
  * A snapshot would get the members of before.

@@ -170,12 +170,14 @@ io_snapshot_put(struct raft_io *io, unsigned int trailing,
 static struct {
 	struct raft_io *io;
 	raft_io_snapshot_put_cb cb;
+	bool busy;
 } storing;
 
 /* libraft itself would go on as if nobody had asked for it. */
 static void
 on_stored(struct raft_io_snapshot_put *req, int status)
 {
+	storing.busy = false;
 	storing.cb(req, checked(storing.io, status, "snapshot_put"));
 }
 
@@ -190,6 +192,7 @@ node_put(struct node *n, unsigned int trailing,
 
 	storing.io = &n->io;
 	storing.cb = cb;
+	storing.busy = true;
 	if (rv == 0)
 		rv = real.snapshot_put(&n->io, trailing, req, snapshot,
 		    on_stored);
@@ -521,6 +524,15 @@ node_give(struct node *n, struct raft_message *message)
 		node_die(EX_DATAERR, LAST_FORGOTTEN);
 	join_hear(n, message);
 	guard_entries(&n->raft, message);
+	/*
+	 * While libraft stores a snapshot, it can lose a request to take entries
+	 * back, and they stay on the disk.  The leader will send the message again.
+	 */
+	if (storing.busy && guard_cuts(&n->raft, message)) {
+		raft_free(message->append_entries.entries[0].batch);
+		raft_free(message->append_entries.entries);
+		return;
+	}
 	last = raft_last_index(&n->raft);
 	term = guard_last_term(&n->raft);
 	guard_give(&n->raft, message, real_recv);
