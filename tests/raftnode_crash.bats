@@ -266,3 +266,46 @@ preload() {
 	wait_until 30 agreed
 	run -1 raftctl -i 1 -c stale get ALONE
 }
+
+# The long entry waits for the write before it, so libraft has nobody to tell when
+# it finds no buffer.
+@test "raftnode: no write is acknowledged that libraft had no memory for" {
+	preload scarce <<-'EOF'
+		#include <stdarg.h>
+		#include <sys/syscall.h>
+		void *aligned_alloc(size_t align, size_t len) {
+			void *(*real)() = dlsym(RTLD_NEXT, "aligned_alloc");
+			return len > 500000 ? NULL : real(align, len);
+		}
+		long syscall(long nr, ...) {
+			long (*real)(long, ...) = dlsym(RTLD_NEXT, "syscall"), a[6];
+			va_list v;
+			va_start(v, nr);
+			for (int i = 0; i < 6; i++) a[i] = va_arg(v, long);
+			va_end(v);
+			while (nr == SYS_io_submit && !access("hang", F_OK)) {
+				if (gettid() == getpid()) { errno = EAGAIN; return -1; }
+				usleep(20000);
+			}
+			return real(nr, a[0], a[1], a[2], a[3], a[4], a[5]);
+		}
+	EOF
+	raftctl init -n 3
+	node_start 1 -e 1m
+	node_start 2
+	LD_PRELOAD=$PWD/scarce.so node_start 3 -e 1m
+	wait_until 30 raftctl -q transfer 1
+	raftctl -W 30 put a 1
+	wait_until 30 agreed
+	: >hang
+	raftctl -W 30 -i 1 put a 2
+	has_all() { [ "$(info 3 last)" = "$(info 1 last)" ]; }
+	wait_until 30 has_all
+	head -c 1000000 /dev/zero | raftctl -W 30 -i 1 put big
+	wait_until 30 has_all
+	rm hang
+	raftctl -W 30 -i 1 put a 3
+	wait_status 71 "${node_pid[3]}"
+	node_start 3
+	wait_until 30 agreed
+}

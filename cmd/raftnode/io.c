@@ -240,7 +240,7 @@ io_append(struct raft_io *io, struct raft_io_append *req,
 	int rv;
 
 	if (a == NULL)
-		return RAFT_NOMEM;
+		node_die(EX_OSERR, "out of memory");
 	*a = (struct append){ .req = req, .cb = cb, .node = node_of(io),
 	    .begin_ns = mono_now().ns };
 	a->mine.data = a;

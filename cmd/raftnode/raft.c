@@ -333,6 +333,7 @@ node_raft_init(struct node *n)
 	};
 	n->tracer = (struct raft_tracer){ .impl = n, .version = 2,
 	    .emit = node_trace };
+	heap_init();
 	peer_init(n);
 	n->io.version = 1;
 	must(n, raft_uv_init(&n->io, n->loop, n->log_dir, &n->transport),

@@ -350,6 +350,10 @@ void	clear_leftovers(const struct node *n, int dirfd);
 /* Afterwards: the newest snapshot's file, unless the log can replace it; or NULL. */
 const char	*clear_needed_snapshot(void);
 
+/* --- heap.c -------------------------------------------------------------- */
+
+void	heap_init(void);	/* libraft gets its memory, or the node ends */
+
 /* --- data.c -------------------------------------------------------------- */
 
 void	data_open(struct node *n);
