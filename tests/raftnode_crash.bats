@@ -309,3 +309,42 @@ preload() {
 	node_start 3
 	wait_until 30 agreed
 }
+
+# 6 MB in one entry: libraft writes beyond the room that it has allocated.
+long_write() {
+	perl -e 'print "*13\r\n\$4\r\nMSET\r\n";
+	    print "\$1\r\n$_\r\n\$1000000\r\n", "x" x 1e6, "\r\n" for 1 .. 6' | talk 1
+}
+
+@test "raftnode: a write that finds no room ends the node, which starts again" {
+	raftctl init -n 1
+	spawn_ready prlimit --fsize=$((5 << 20)) raftnode -C raft -i 1
+	raftctl -W 30 put a 1
+	run long_write
+	wait_status 74
+	grep -q 'disk_error.*short write' "$spawn_err"
+	node_start 1
+	assert_eq "$(raftctl -W 30 get a)" 1
+	run -1 raftctl get 1
+}
+
+@test "raftnode: an open segment that is almost full is read, a cut one is damage" {
+	local segments
+	cluster 1
+	decided() { [ "$(info 1 level)" = 1 ]; }
+	wait_until 30 decided
+	stop "${node_pid[1]}"
+	DSUTILS_FAULT=tmpfile:1+:EOPNOTSUPP node_start 1	# no snapshots
+	raftctl -W 30 wait
+	run -0 long_write
+	assert_match "$output" OK
+	stop "${node_pid[1]}"
+	segments=(raft/n1/data/log/0*-0*)
+	mv "${segments[-1]}" raft/n1/data/log/open-1
+	cp -a raft damaged
+	truncate -s +8 raft/n1/data/log/open-1
+	node_start 1
+	run -0 raftctl -W 30 get 6
+	truncate -s 5M damaged/n1/data/log/open-1
+	run -65 raftnode -C damaged -i 1
+}

@@ -1,9 +1,10 @@
 /*
  * trace: what libraft tells about itself, as events.  Elections, votes and
  * step-downs with their reasons are told always, the rest with -v.  libraft
- * retries a failed write for ever; here it ends the node, unless it is for lack
- * of space, which may come back.  libraft does not say why it could not make a
- * file, so the disk is asked.
+ * tries for ever to make a file; here that ends the node, unless it is for lack
+ * of space, which may come back.  libraft does not say why it failed, so the disk
+ * is asked.  A failed write of entries always ends the node, because libraft
+ * crashes when it tries again.
  *
  * When libraft cannot close a segment or take entries back, it tells nobody else
  * and writes on.  The next start would read those entries in the wrong place.
@@ -12,7 +13,6 @@
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -48,18 +48,6 @@ begins(const char *text, const char *words)
 	return strncmp(text, words, strlen(words)) == 0;
 }
 
-/* What libraft says when a write has failed, with its result in the end. */
-static bool
-write_lacks_room(const char *text)
-{
-	const char *p = strstr(text, "write failed: -");
-	long errnum = p == NULL ? 0 :
-	    strtol(p + strlen("write failed: -"), NULL, 10);
-
-	return strstr(text, "short write") != NULL || errnum == ENOSPC ||
-	    errnum == EDQUOT;
-}
-
 /*
  * libraft leaves a new segment behind if it cannot sync the directory, and then
  * fails for ever because the file exists.
@@ -81,9 +69,7 @@ disk(struct node *n, const char *text)
 	int errnum;
 
 	(void)log_quote(text, quoted, sizeof(quoted));
-	if (begins(text, "retry failed write")) {
-		errnum = write_lacks_room(text) ? ENOSPC : EIO;
-	} else if (left_behind(n, text)) {
+	if (left_behind(n, text)) {
 		errnum = EIO;
 	} else if ((errnum = node_disk_room(n)) == 0) {
 		log_info("disk_retry message=%s", quoted);
@@ -113,7 +99,10 @@ watch_segments(const char *text)
 
 	if (begins(text, "uv truncate work cb ok"))
 		atomic_store(&taken_back, true);
-	if (begins(text, "truncate segment "))
+	if (begins(text, "retry failed write"))
+		log_error("disk_error op=append message=%s",
+		    log_quote(text, quoted, sizeof(quoted)));
+	else if (begins(text, "truncate segment "))
 		log_error("disk_error op=close_segment message=%s",
 		    log_quote(text, quoted, sizeof(quoted)));
 	else if (begins(text, "uv truncate after work") &&
@@ -161,8 +150,7 @@ node_trace(struct raft_tracer *t, int type, const void *info)
 		text++;
 	watch_segments(text);
 	watch_snapshots(n, text);
-	if (begins(text, "retry failed write") ||
-	    begins(text, "retry creating segment") ||
+	if (begins(text, "retry creating segment") ||
 	    begins(text, "retry snapshot w")) {
 		disk(n, text);
 		return;
