@@ -348,3 +348,22 @@ long_write() {
 	truncate -s 5M damaged/n1/data/log/open-1
 	run -65 raftnode -C damaged -i 1
 }
+
+@test "raftnode: a leader that cannot read its snapshot for another node stops" {
+	local file
+	cluster 1 --snapshot-entries 16
+	decided() { [ "$(info 1 level)" = 1 ]; }
+	wait_until 30 decided
+	add_entries 40
+	raftctl -W 30 snapshot
+	stop "${node_pid[1]}"
+	node_start 1 --snapshot-entries 8192
+	for file in raft/n1/data/log/*.meta; do
+		rm "$file"
+		mkdir "$file"
+	done
+	raftctl -W 30 member add n2
+	node_start 2
+	wait_status 74 "${node_pid[1]}"
+	grep -q 'disk_error op=snapshot_get' "${node_err[1]}"
+}

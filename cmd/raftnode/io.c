@@ -199,6 +199,28 @@ node_put(struct node *n, unsigned int trailing,
 	(void)checked(&n->io, rv, "snapshot_put");
 }
 
+static struct {
+	struct raft_io *io;
+	raft_io_snapshot_get_cb cb;	/* the same for all requests */
+} getting;
+
+/* After an error libraft would free memory that it never had. */
+static void
+on_got(struct raft_io_snapshot_get *req, struct raft_snapshot *snapshot,
+    int status)
+{
+	getting.cb(req, snapshot, checked(getting.io, status, "snapshot_get"));
+}
+
+static int
+io_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *req,
+    raft_io_snapshot_get_cb cb)
+{
+	getting.io = io;
+	getting.cb = cb;
+	return real.snapshot_get(io, req, on_got);
+}
+
 struct append {
 	struct raft_io_append mine;
 	struct raft_io_append *req;
@@ -581,6 +603,7 @@ node_io_wrap(struct node *n, const struct node_io_hooks *hooks)
 	n->io.load = io_load;
 	n->io.truncate = io_truncate;
 	n->io.snapshot_put = io_snapshot_put;
+	n->io.snapshot_get = io_snapshot_get;
 	n->io.append = io_append;
 	n->io.send = io_send;
 	n->io.start = io_start;
