@@ -217,8 +217,11 @@ del_some(struct ctl *c, int argc, char *argv[], bool terms)
 		words_add(&w, argv[i]);
 	add_terms(c, &w, room);
 	r = ctl_write(c, &w);
-	if (c->begun && r->type == REDIS_REPLY_ERROR)
-		errx(EX_UNKNOWN, "%s", r->str);
+	if (c->begun && r->type == REDIS_REPLY_ERROR) {
+		warnx("%s", r->str);
+		freeReplyObject(r);
+		exit(EX_UNKNOWN);
+	}
 	ctl_expect(r, REDIS_REPLY_INTEGER, 0);
 	cnt = r->integer;
 	freeReplyObject(r);

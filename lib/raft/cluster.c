@@ -290,7 +290,8 @@ cluster_create(const char *dir, const struct cluster *c)
 		goto out;
 	if (faccessat(data, FILE_NAME, F_OK, 0) == 0)
 		errno = EEXIST;
-	else if ((ours = errno == ENOENT))
+	ours = errno == ENOENT;
+	if (ours)
 		rc = write_at(data, c);
 out:
 	saved = errno;
