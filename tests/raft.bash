@@ -165,3 +165,38 @@ has_member_for_good() {
 	wait_until 30 raftctl -q transfer "$1"
 	assert_match "$(raftctl -W 30 member | tr '\t' =)" "$2"
 }
+
+# Build NAME.so from the C on standard input.
+preload() {
+	! sanitized || skip 'a library that is loaded first'
+	{
+		printf '#include <%s.h>\n' dlfcn errno fcntl stdlib string unistd
+		cat
+	} >"$1.c"
+	${CC:-cc} -D_GNU_SOURCE -shared -fPIC -o "$1.so" "$1.c" -ldl
+}
+
+# before_writes NAME STATEMENT: NAME.so runs this C before each write of libraft.
+before_writes() {
+	preload "$1" <<-EOF
+		#include <stdarg.h>
+		#include <sys/syscall.h>
+		long syscall(long nr, ...) {
+			long (*real)(long, ...) = dlsym(RTLD_NEXT, "syscall"), a[6];
+			va_list v;
+			va_start(v, nr);
+			for (int i = 0; i < 6; i++) a[i] = va_arg(v, long);
+			va_end(v);
+			if (nr == SYS_io_submit) { $2 }
+			return real(nr, a[0], a[1], a[2], a[3], a[4], a[5]);
+		}
+	EOF
+}
+
+# hang.so: libraft's writes wait while the file "hang" exists; the node goes on
+# answering.
+build_hang() {
+	before_writes hang 'while (!access("hang", F_OK)) {
+	    if (gettid() == getpid()) { errno = EAGAIN; return -1; }
+	    usleep(20000); }'
+}

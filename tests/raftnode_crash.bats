@@ -59,6 +59,18 @@ crash_everywhere() {	# node
 	[ "$crashes" -gt 2 ]
 }
 
+# n1 leads, and stores an entry that nobody else gets.
+write_alone() {
+	node_kill KILL 2
+	node_kill KILL 3
+	spawn raftctl -W 30 -i 1 put ALONE 1
+	wait_until 30 grep -qr ALONE raft/n1/data/log
+	stop "$spawned"
+}
+
+# The node has applied the entry that turns the new features on.
+decided() { [ "$(info "$1" level)" = 1 ]; }
+
 failing_start() {	# node, then settings of the shim
 	mkdir -p "raft/n$1/data/log"
 	spawn_ready env LD_PRELOAD="$BATS_FILE_TMPDIR/shim.so" \
@@ -106,8 +118,7 @@ failing_start() {	# node, then settings of the shim
 	cluster 3
 	# An entry that comes late would be in an open segment, where libraft has
 	# none when it takes back others.
-	decided() { [ "$(info 3 level)" = 1 ]; }
-	wait_until 30 decided
+	wait_until 30 decided 3
 	for i in 1 2 3; do
 		raftctl put "a$i" 1
 		wait_until 30 agreed
@@ -150,11 +161,7 @@ failing_start() {	# node, then settings of the shim
 	node_start 3
 	wait_until 30 raftctl -q transfer 1
 	raftctl -W 30 put a 1
-	node_kill KILL 2
-	node_kill KILL 3
-	spawn raftctl -W 30 -i 1 put ALONE 1
-	wait_until 30 grep -qr ALONE raft/n1/data/log
-	stop "$spawned"
+	write_alone
 	node_kill KILL 1
 	node_start 2
 	node_start 3
@@ -215,15 +222,6 @@ failing_start() {	# node, then settings of the shim
 	wait_until 30 agreed
 }
 
-# Build NAME.so from the C on standard input.
-preload() {
-	{
-		printf '#include <%s.h>\n' dlfcn errno fcntl stdlib string unistd
-		cat
-	} >"$1.c"
-	${CC:-cc} -D_GNU_SOURCE -shared -fPIC -o "$1.so" "$1.c" -ldl
-}
-
 # n1 leads, stores a snapshot slowly, and writes an entry that nobody else gets.
 @test "raftnode: entries are taken back although a snapshot is being stored" {
 	preload slow <<-'EOF'
@@ -244,11 +242,7 @@ preload() {
 	raftctl -W 30 put a 1
 	talk 1 <<<$'SNAPSHOT\r'
 	wait_until 30 test -e storing
-	node_kill KILL 2
-	node_kill KILL 3
-	spawn raftctl -W 30 -i 1 put ALONE 1
-	wait_until 30 grep -qr ALONE raft/n1/data/log
-	stop "$spawned"
+	write_alone
 	node_kill STOP 1
 	node_start 2
 	node_start 3
@@ -271,29 +265,16 @@ preload() {
 # it finds no buffer.
 @test "raftnode: no write is acknowledged that libraft had no memory for" {
 	preload scarce <<-'EOF'
-		#include <stdarg.h>
-		#include <sys/syscall.h>
 		void *aligned_alloc(size_t align, size_t len) {
 			void *(*real)() = dlsym(RTLD_NEXT, "aligned_alloc");
 			return len > 500000 ? NULL : real(align, len);
 		}
-		long syscall(long nr, ...) {
-			long (*real)(long, ...) = dlsym(RTLD_NEXT, "syscall"), a[6];
-			va_list v;
-			va_start(v, nr);
-			for (int i = 0; i < 6; i++) a[i] = va_arg(v, long);
-			va_end(v);
-			while (nr == SYS_io_submit && !access("hang", F_OK)) {
-				if (gettid() == getpid()) { errno = EAGAIN; return -1; }
-				usleep(20000);
-			}
-			return real(nr, a[0], a[1], a[2], a[3], a[4], a[5]);
-		}
 	EOF
+	build_hang
 	raftctl init -n 3
 	node_start 1 -e 1m
 	node_start 2
-	LD_PRELOAD=$PWD/scarce.so node_start 3 -e 1m
+	LD_PRELOAD=$PWD/scarce.so:$PWD/hang.so node_start 3 -e 1m
 	wait_until 30 raftctl -q transfer 1
 	raftctl -W 30 put a 1
 	wait_until 30 agreed
@@ -331,8 +312,7 @@ long_write() {
 @test "raftnode: an open segment that is almost full is read, a cut one is damage" {
 	local segments
 	cluster 1
-	decided() { [ "$(info 1 level)" = 1 ]; }
-	wait_until 30 decided
+	wait_until 30 decided 1
 	stop "${node_pid[1]}"
 	DSUTILS_FAULT=tmpfile:1+:EOPNOTSUPP node_start 1	# no snapshots
 	raftctl -W 30 wait
@@ -352,8 +332,7 @@ long_write() {
 @test "raftnode: a leader that cannot read its snapshot for another node stops" {
 	local file
 	cluster 1 --snapshot-entries 16
-	decided() { [ "$(info 1 level)" = 1 ]; }
-	wait_until 30 decided
+	wait_until 30 decided 1
 	add_entries 40
 	raftctl -W 30 snapshot
 	stop "${node_pid[1]}"

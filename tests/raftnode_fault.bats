@@ -341,37 +341,6 @@ other_than() {
 	run -0 raftctl -W 30 put a 1
 }
 
-# before_writes NAME STATEMENT: NAME.so runs this C before each write of libraft.
-before_writes() {
-	! sanitized || skip 'a library that is loaded first'
-	cat >"$1.c" <<-EOF
-		#define _GNU_SOURCE
-		#include <dlfcn.h>
-		#include <errno.h>
-		#include <stdarg.h>
-		#include <sys/syscall.h>
-		#include <unistd.h>
-		long syscall(long nr, ...) {
-			long (*real)(long, ...) = dlsym(RTLD_NEXT, "syscall"), a[6];
-			va_list v;
-			va_start(v, nr);
-			for (int i = 0; i < 6; i++) a[i] = va_arg(v, long);
-			va_end(v);
-			if (nr == SYS_io_submit) { $2 }
-			return real(nr, a[0], a[1], a[2], a[3], a[4], a[5]);
-		}
-	EOF
-	${CC:-cc} -shared -fPIC -o "$1.so" "$1.c" -ldl
-}
-
-# hang.so: libraft's writes wait while the file "hang" exists; the node goes on
-# answering.
-build_hang() {
-	before_writes hang 'while (!access("hang", F_OK)) {
-	    if (gettid() == getpid()) { errno = EAGAIN; return -1; }
-	    usleep(20000); }'
-}
-
 # bats test_tags=slow
 @test "raftnode: nobody relies on one whose disk hangs" {
 	build_hang

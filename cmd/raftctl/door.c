@@ -98,7 +98,7 @@ ctl_is_here(const struct ctl *c, uint64_t id)
 void
 ctl_check_log(const char *dir, const struct cluster *cl)
 {
-	char path[PATH_MAX], want[64], have[sizeof(want)] = "";
+	char path[PATH_MAX], want[CLUSTER_MARK_LEN], have[sizeof(want)] = "";
 	int fd;
 
 	if (snprintf(path, sizeof(path), "%s/n%" PRIu64 "/data/log/owner", dir,
@@ -115,7 +115,7 @@ ctl_check_log(const char *dir, const struct cluster *cl)
 	if (fd == -1 || fsdur_pread_all(fd, have, sizeof(have) - 1, 0) == -1)
 		err(exit_status_made(errno), "%s", path);
 	(void)close(fd);
-	(void)snprintf(want, sizeof(want), "%s n%" PRIu64 "\n", cl->name, cl->id);
+	(void)cluster_mark(cl, want);
 	if (strcmp(have, want) != 0)
 		errx(EX_CANTCREAT, "%s/n%" PRIu64 "/data/log is the log of "
 		    "another node or cluster; move it away first", dir, cl->id);

@@ -63,7 +63,7 @@ struct files {
 	uint64_t older;		/* the index of the one before; 0: none */
 };
 
-static char needed[NAME_MAX + 1];
+static char needed[NAME_MAX + 1];	/* for clear_needed_snapshot() */
 
 static int
 by_first(const void *a, const void *b)
@@ -165,6 +165,7 @@ pad(const struct node *n, int dirfd, const char *name)
 	(void)close(fd);
 }
 
+/* List the files, and pad the open segments among them. */
 static void
 look(const struct node *n, struct files *f)
 {
@@ -244,6 +245,7 @@ clear_leftovers(const struct node *n, int dirfd)
 	} else {
 		delete_after(n, dirfd, &f, find_cut(&f), "taken_back");
 	}
+	/* The snapshot before and the log after it can replace the newest. */
 	if (f.older == f.index || (f.cnt > 0 &&
 	    f.segments[0].first <= f.older + 1 &&
 	    f.segments[f.cnt - 1].end >= f.index))

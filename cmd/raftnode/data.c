@@ -28,20 +28,11 @@
 
 static int log_fd;	/* locked for life: two processes would ruin the log */
 
-#define MARK_LEN	64
-
-static int
-mark(const struct node *n, char text[MARK_LEN])
-{
-	return snprintf(text, MARK_LEN, "%s n%" PRIu64 "\n", n->cluster.name,
-	    n->o.id);
-}
-
 void
 data_own(struct node *n)
 {
-	char text[MARK_LEN];
-	int len = mark(n, text);
+	char text[CLUSTER_MARK_LEN];
+	int len = cluster_mark(&n->cluster, text);
 
 	if (share_write(log_fd, "owner", text, (size_t)len, 0600,
 	    (gid_t)-1) == -1)
@@ -51,9 +42,9 @@ data_own(struct node *n)
 static void
 check_mark(struct node *n)
 {
-	char want[MARK_LEN], have[MARK_LEN] = "";
+	char want[CLUSTER_MARK_LEN], have[CLUSTER_MARK_LEN] = "";
 	size_t from = 0;
-	int fd, len = mark(n, want);
+	int fd, len = cluster_mark(&n->cluster, want);
 	ssize_t got;
 
 	fd = openat(log_fd, "owner", O_RDONLY | O_CLOEXEC);
