@@ -805,6 +805,13 @@ d: there'
 	assert_eq "$output" through
 }
 
+@test "partsim node: makes the removed directory of the only node again" {
+	up 1
+	rm -r net/n1
+	partsim -q node n1
+	[ -d net/n1/to ]
+}
+
 @test "partsim wait conns: a TCP call that was refused is no connection" {
 	up
 	partsim -q link n1 n2 listen "tcp:127.0.0.1:$port" \

@@ -133,28 +133,35 @@ scan_fire(struct link_net *n, void *arg)
 	timer_arm(n, &n->ctl->scan, n->now_ns + SCAN_NS);
 }
 
+/* One that is there takes no descriptor, of which there may be none left. */
+static int
+dir_make(const char *path, struct made *m)
+{
+	struct stat st;
+	int fd;
+
+	if (stat(path, &st) == 0 && S_ISDIR(st.st_mode))
+		return access(path, R_OK);
+	return (fd = dir_open(path, m)) == -1 ? -1 : close(fd);
+}
+
 static int
 node_dirs(struct link_net *n, struct node *b)
 {
 	char *path = net_path(n->ctl->dir, b->name, NULL, NULL, NULL);
 	char *to = net_path(n->ctl->dir, b->name, "to", NULL, NULL);
-	int fd = -1;
+	bool there = path != NULL && to != NULL &&
+	    dir_make(path, &b->dir) == 0 && dir_make(to, &b->to) == 0;
 
-	if (path != NULL && to != NULL &&
-	    (fd = dir_open(path, &b->dir)) != -1) {
-		close(fd);
-		fd = dir_open(to, &b->to);
-	}
-	if (fd != -1) {
-		close(fd);
+	if (there) {
 		b->watch = inotify_add_watch(n->ctl->inotify, path,
 		    IN_CREATE | IN_MOVED_TO | IN_ONLYDIR);
-		if (b->watch == -1)
+		if (b->watch == -1 && n->ctl->scan.index == 0)
 			timer_arm(n, &n->ctl->scan, n->now_ns + SCAN_NS);
 	}
 	free(path);
 	free(to);
-	return fd == -1 ? -1 : 0;
+	return there ? 0 : -1;
 }
 
 /* The directories of a new node, and a place among the others. */
@@ -188,12 +195,13 @@ node_restore(struct link_net *n, struct node *b)
 	const struct link *l;
 	int error = 0;
 
+	if (node_dirs(n, b) == -1)
+		return -1;
 	for (size_t j = 1; j < n->nodes_cnt; j++) {
 		if ((l = n->links[b->index][j]) == NULL)
 			continue;
 		for (struct port *p = l->ports; p != NULL; p = p->link_next)
-			if (port_missing(p) && (node_dirs(n, b) == -1 ||
-			    port_restore(n, p) == -1))
+			if (port_missing(p) && port_restore(n, p) == -1)
 				error = errno;
 	}
 	errno = error;
@@ -312,18 +320,18 @@ int
 dir_open(const char *path, struct made *m)
 {
 	struct stat st;
-	bool missing = stat(path, &st) == -1 && errno == ENOENT;
-	char *copy = strdup(path), *name = NULL;
+	char *copy, *name = NULL;
 	int dirfd = -1, fd = -1, saved;
 
+	if (stat(path, &st) == 0 || errno != ENOENT)
+		return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	/* dirname(3) and basename(3), which cut the path in two. */
-	if (copy != NULL && (name = strdup(path)) != NULL)
+	if ((copy = strdup(path)) != NULL && (name = strdup(path)) != NULL)
 		dirfd = open(dirname(copy), O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (dirfd != -1)
-		fd = missing ? share_dir(dirfd, basename(name), 0700,
-		    (gid_t)-1) : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+		fd = share_dir(dirfd, basename(name), 0700, (gid_t)-1);
 	saved = errno;
-	if (missing && fd != -1)
+	if (fd != -1)
 		made_at(m, path);
 	if (dirfd != -1)
 		close(dirfd);
