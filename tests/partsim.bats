@@ -812,6 +812,32 @@ d: there'
 	[ -d net/n1/to ]
 }
 
+@test "partsim assert open, socket: a link whose socket is gone is not open" {
+	up
+	partsim -q socket api
+	rm net/n1/to/n2.api
+	run -1 partsim assert open n1 n2
+	assert_match "$stderr" 'n1 to n2 .* missing sockets: 1$'
+	run -1 partsim assert blocked n1 n2
+	run -0 partsim assert open n2 n1
+	assert_eq "$(partsim status | count '^n1 n2 partly .* missing=1')" 1
+	mkdir net/n1/to/n2.api
+	run -73 partsim socket api
+	run -73 partsim node n1
+	rm -r net/n1
+	partsim -q socket api
+	run -0 partsim assert open n1 n2
+	perls <<-'EOF'
+		my $l = l("net/n2/api", 1);
+		all(my $s = c("net/n1/to/n2.api"), "through\n");
+		print scalar readline(a($l));
+	EOF
+	assert_eq "$output" through
+	partsim -q link n1 n2 listen unix:own to unix:net/n2/api
+	rm own
+	run -1 partsim assert open n1 n2
+}
+
 @test "partsim wait conns: a TCP call that was refused is no connection" {
 	up
 	partsim -q link n1 n2 listen "tcp:127.0.0.1:$port" \

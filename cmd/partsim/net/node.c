@@ -67,29 +67,6 @@ node_socket(struct link_net *n, struct node *b, const char *name)
 	return error == 0 ? 0 : -1;
 }
 
-int
-net_socket(struct link_net *n, const char *name)
-{
-	int error = 0;
-	size_t i;
-
-	for (i = 0; i < n->ctl->names_cnt; i++)
-		if (strcmp(n->ctl->names[i], name) == 0)
-			break;
-	if (i == CONTROL_NAMES_MAX) {
-		errno = EMLINK;
-		return -1;
-	}
-	if (i == n->ctl->names_cnt)
-		(void)strlcpy(n->ctl->names[n->ctl->names_cnt++], name,
-		    sizeof(n->ctl->names[0]));
-	for (i = 1; i < n->nodes_cnt; i++)
-		if (node_socket(n, n->nodes[i], name) == -1)
-			error = errno;
-	errno = error;
-	return error == 0 ? 0 : -1;
-}
-
 /* A name appeared in the directory of b: is it a socket that was bound? */
 static void
 node_bound(struct link_net *n, struct node *b, const char *name)
@@ -201,9 +178,35 @@ node_restore(struct link_net *n, struct node *b)
 		if ((l = n->links[b->index][j]) == NULL)
 			continue;
 		for (struct port *p = l->ports; p != NULL; p = p->link_next)
-			if (port_missing(p) && port_restore(n, p) == -1)
+			if (p->paired && port_restore(n, p) == -1)
 				error = errno;
 	}
+	errno = error;
+	return error == 0 ? 0 : -1;
+}
+
+int
+net_socket(struct link_net *n, const char *name)
+{
+	int error = 0;
+	size_t i;
+
+	for (i = 0; i < n->ctl->names_cnt; i++)
+		if (strcmp(n->ctl->names[i], name) == 0)
+			break;
+	if (i == CONTROL_NAMES_MAX) {
+		errno = EMLINK;
+		return -1;
+	}
+	if (i == n->ctl->names_cnt)
+		(void)strlcpy(n->ctl->names[n->ctl->names_cnt++], name,
+		    sizeof(n->ctl->names[0]));
+	for (i = 1; i < n->nodes_cnt; i++)
+		if (node_restore(n, n->nodes[i]) == -1)
+			error = errno;
+	for (i = 1; i < n->nodes_cnt; i++)
+		if (node_socket(n, n->nodes[i], name) == -1)
+			error = errno;
 	errno = error;
 	return error == 0 ? 0 : -1;
 }

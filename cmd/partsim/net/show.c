@@ -93,23 +93,13 @@ held_now(const struct link *l)
 	return held;
 }
 
-static size_t
-missing_sockets(const struct link *l)
-{
-	size_t cnt = 0;
-
-	for (const struct port *p = l->ports; p != NULL; p = p->link_next)
-		cnt += port_missing(p);
-	return cnt;
-}
-
 static void
 status_link(struct link_net *n, struct link *l, struct answer *a, bool json)
 {
 	struct buf b = { 0 };
 	const char *state = link_blocked(n, l) ? "blocked" :
 	    link_open_to_all(n, l) ? "open" : "partly";
-	size_t missing = missing_sockets(l);
+	size_t missing = link_missing(l);
 	int rc;
 
 	rc = buf_printf(&b, json ? "{\"from\":\"%s\",\"to\":\"%s\","
@@ -286,7 +276,7 @@ show_help(struct link_net *n, const struct netctl *c, struct answer *a)
 
 struct tally {
 	bool count;			/* connections, which takes time */
-	uint64_t carried, conns, effects, links, blocked, open;
+	uint64_t carried, conns, effects, links, blocked, open, missing;
 	uint64_t newest;		/* fault, by the number of its verb */
 };
 
@@ -300,15 +290,25 @@ newest_one(struct link_net *n, struct link *l, void *arg)
 		t->newest = l->faulted;
 }
 
+/* It looks at files, which a wait must not do in every turn. */
+static void
+state_one(struct link_net *n, struct link *l, void *arg)
+{
+	struct tally *t = arg;
+
+	t->links++;
+	t->blocked += link_blocked(n, l) ? 1 : 0;
+	t->open += link_open_to_all(n, l) ? 1 : 0;
+	t->missing += link_missing(l);
+}
+
 static void
 tally_one(struct link_net *n, struct link *l, void *arg)
 {
 	struct tally *t = arg;
 
-	t->links++;
+	(void)n;
 	t->carried += l->carried;
-	t->blocked += link_blocked(n, l) ? 1 : 0;
-	t->open += link_open_to_all(n, l) ? 1 : 0;
 	for (struct flow *d = l->flows; t->count && d != NULL; d = d->next)
 		t->conns += d->side == 0 ? 1 : 0;
 	t->effects += fault_evidence(l, t->newest);
@@ -343,6 +343,8 @@ condition(struct link_net *n, const struct netctl *c, struct answer *a,
     char *why, size_t why_len)
 {
 	struct tally t = { .count = c->what == NETCTL_CONNS };
+	bool state = c->what == NETCTL_BLOCKED || c->what == NETCTL_OPEN;
+	char missing[48] = "";
 
 	if (c->what == NETCTL_IDLE && n->ctl->chaos_failed) {
 		answer_fail(a, EX_UNAVAILABLE, "%s", CHAOS_FAILURE);
@@ -359,9 +361,12 @@ condition(struct link_net *n, const struct netctl *c, struct answer *a,
 	if (c->what == NETCTL_EFFECT &&
 	    pairs_each(n, c->a, c->b, true, a, newest_one, &t) == -1)
 		return -1;
-	if (pairs_each(n, c->a, c->b, c->what == NETCTL_EFFECT, a, tally_one,
-	    &t) == -1)
+	if (pairs_each(n, c->a, c->b, c->what == NETCTL_EFFECT, a,
+	    state ? state_one : tally_one, &t) == -1)
 		return -1;
+	if (t.missing > 0)
+		(void)snprintf(missing, sizeof(missing), "; missing sockets: %"
+		    PRIu64, t.missing);
 	switch (c->what) {
 	case NETCTL_EFFECT:
 		(void)snprintf(why, why_len, "nothing between %s and %s was "
@@ -375,9 +380,9 @@ condition(struct link_net *n, const struct netctl *c, struct answer *a,
 		return t.blocked == t.links;
 	case NETCTL_OPEN:
 		(void)snprintf(why, why_len, "%" PRIu64 " of %" PRIu64
-		    " links from %s to %s are blocked%s", t.links - t.open,
+		    " links from %s to %s are blocked%s%s", t.links - t.open,
 		    t.links, c->a, c->b, t.open + t.blocked == t.links ? "" :
-		    " for some connections");
+		    " for some connections", missing);
 		return t.open == t.links;
 	case NETCTL_CARRIED:
 		(void)snprintf(why, why_len, "%s to %s carried %" PRIu64

@@ -81,6 +81,16 @@ link_blocked(const struct link_net *n, const struct link *l)
 	    n->links[l->to->index][l->from->index], NETCTL_MODE_RESET, true);
 }
 
+size_t
+link_missing(const struct link *l)
+{
+	size_t cnt = 0;
+
+	for (const struct port *p = l->ports; p != NULL; p = p->link_next)
+		cnt += !p->listen.tcp && !made_stands(&p->made, p->listen.path);
+	return cnt;
+}
+
 bool
 link_open_to_all(const struct link_net *n, const struct link *l)
 {
@@ -92,7 +102,7 @@ link_open_to_all(const struct link_net *n, const struct link *l)
 	for (const struct port *p = l->ports; p != NULL; p = p->link_next)
 		if (p->deaf)
 			return false;
-	return true;
+	return link_missing(l) == 0;
 }
 
 void

@@ -282,22 +282,12 @@ port_refuse(struct link_net *n, struct port *p, bool refuse)
 	return 0;
 }
 
-bool
-port_missing(const struct port *p)
-{
-	struct stat st;
-
-	if (!p->paired || made_stands(&p->made, p->listen.path))
-		return false;
-	if (lstat(p->listen.path, &st) == -1)
-		return errno == ENOENT;
-	/* A backup of the directory has sockets, but nobody listens there. */
-	return S_ISSOCK(st.st_mode) && sock_probe(p->listen.path) == 0;
-}
-
 int
 port_restore(struct link_net *n, struct port *p)
 {
+	if (made_stands(&p->made, p->listen.path) ||
+	    sock_probe(p->listen.path) == 1)
+		return 0;
 	return p->refusing ? rebind(p) : port_listen(n, p);
 }
 

@@ -419,6 +419,8 @@ struct link *link_get(struct link_net *n, unsigned int from, unsigned int to);
 /* For everybody?  Who resets the answers blocks the link as well. */
 bool	link_blocked(const struct link_net *n, const struct link *l);
 bool	link_open_to_all(const struct link_net *n, const struct link *l);
+/* Its Unix sockets whose path is gone, or is something else's now. */
+size_t	link_missing(const struct link *l);
 struct flow *oldest_flow(struct link *l);	/* then ->prev */
 /* The list of the link only: memory is booked by flow_account(). */
 void	flow_link(struct flow *d, struct link *l);
@@ -450,8 +452,7 @@ int	port_make(struct link_net *n, struct link *l, struct node *shared,
 void	port_stop(struct link_net *n, struct port *p);	/* for good */
 /* -1: it cannot listen again, which is tried until it can. */
 int	port_refuse(struct link_net *n, struct port *p, bool refuse);
-/* Is a socket in a node's to/ gone, or a dead copy?  Make it again. */
-bool	port_missing(const struct port *p);
+/* Make a Unix socket again, unless it is there or another server answers. */
 int	port_restore(struct link_net *n, struct port *p);
 /* Take callers in; true: there may be more. */
 bool	port_event(struct link_net *n, struct port *p);
