@@ -983,3 +983,37 @@ ok links=2 unframed=1'
 		1 until `partsim status n1 n2` =~ / held=20000 /;
 	EOF
 }
+
+@test "partsim rate: a slow link carries bytes while other verbs come" {
+	up
+	perls <<-'EOF'
+		sub verb { system("partsim -q @_") == 0 or die "@_" }
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
+		my $s = a($l);
+		verb("rate n1 n2 1kbps");
+		verb("every 5ms rate n1 n2 1kbps");
+		verb("flap n1 n2 up 5ms down 1ms");
+		all($c, "x" x 300);
+		verb("wait carried n1 n2 300 within 20s");
+	EOF
+}
+
+@test "partsim rate: a link saves nothing up while it is cut" {
+	up
+	partsim -q rate n1 n2 1kbps
+	perls <<-'EOF'
+		my $ctl = c("net/control");
+		sub verb { all($ctl, "@_\n"); readline($ctl) =~ /^ok/ or die "@_" }
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
+		my $s = a($l);
+		my $start = Time::HiRes::time;
+		all($c, "x" x 200); shutdown($c, 1);
+		verb("wait bit"); verb("cut n1 n2");
+		my $open = Time::HiRes::time - $start;
+		verb("wait 300ms");
+		$start = Time::HiRes::time;
+		verb("heal"); end($s);
+		print int 1000 * ($open + Time::HiRes::time - $start);
+	EOF
+	[ "$output" -ge 180 ]
+}

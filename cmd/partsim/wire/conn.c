@@ -132,6 +132,7 @@ conn_join(struct conn *c, struct link *l)
 		flow_link(&c->flow[s], s == 0 ? l : back);
 		flow_account(&c->flow[s], memory);
 		c->flow[s].hit = 0;
+		c->flow[s].booked = 0;
 		if (c->flow[s].link->frame != frame)
 			whole &= flow_reframe(&c->flow[s]) == 0;
 	}
