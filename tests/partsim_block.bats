@@ -754,3 +754,20 @@ f: new'
 	assert_match "$stderr" 'n1/to/n2: it cannot listen again yet'
 	run -0 partsim assert blocked n3 n1,n2
 }
+
+@test "partsim status: a byte that is held twice counts once" {
+	up
+	partsim -q delay n1 n2 1h
+	perls <<-'EOF'
+		sub verb { system("partsim -q @_") == 0 or die "@_" }
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
+		my $s = a($l);
+		verb("cut n1 n2"); all($c, "abc");
+		1 until `partsim status n1 n2` =~ / held=3 /;
+		verb("heal"); all($c, "de");
+		1 until `partsim status n1 n2` =~ / delay:\w+\(2@/;
+		verb($_) for ("cut n1 n2", "heal") x 2;
+		print `partsim status n1 n2` =~ /held-ever=(\d+)/;
+	EOF
+	assert_eq "$output" 5
+}

@@ -194,6 +194,7 @@ flow_ingest(struct flow *d, const unsigned char *data, size_t len)
 	}
 	if (flow_waits(d)) {
 		l->held_ever += len;
+		d->held_in = d->in;
 		trace_seen(n, SEEN_HELD, d, n->now_ns, len);
 	}
 	if (l->frame != NETCTL_RAW && !d->unframed)

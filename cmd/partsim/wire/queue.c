@@ -221,9 +221,12 @@ flow_loses(const struct flow *d)
 void
 flow_hold(struct flow *d)
 {
+	uint64_t len = d->queued + d->partial.len, fresh = d->in - d->held_in;
+
+	d->link->held_ever += len < fresh ? len : fresh;
+	d->held_in = d->in;
 	if (d->queued == 0)
 		return;
-	d->link->held_ever += d->queued;
 	for (int k = 0; k < FAULT_CONNECT; k++)
 		if (d->hit & FAULT_BIT(k))
 			fault_effect(d->conn->net, d->link, (enum fault_kind)k);

@@ -276,6 +276,7 @@ struct flow {
 	uint64_t buffered;		/* memory */
 	uint64_t queued;		/* bytes of the stream in it */
 	uint64_t in, out, limit_from;
+	uint64_t held_in;		/* `in` when bytes last counted as held */
 	uint64_t stuck_out;		/* `out` when no more was taken */
 	int64_t stuck_ns;		/* until then it is waited for */
 	int64_t not_before_ns;		/* slice */
