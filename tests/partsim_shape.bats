@@ -1017,3 +1017,19 @@ ok links=2 unframed=1'
 	EOF
 	[ "$output" -ge 180 ]
 }
+
+@test "partsim loss, node: say when a connection escapes the message faults" {
+	up
+	partsim -q node n2 listen unix:shared to unix:net/n2/raft
+	partsim -q frame n1 n2 line
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 1); my $c = c("shared"); my $s = a($l);
+		all($c, "early\n"); readline($s);
+		print `partsim node n1 pid $$`, `partsim loss n1 n2 1`;
+		print `partsim loss n2 n1 1 oneway`;
+	EOF
+	assert_eq "$output" 'ok pids=1 joined=1 unframed=1
+ok links=2 conns=1 unframed=1
+ok links=1 conns=1'
+	assert_eq "$(partsim log | count 'n1 n2 conn 1 .* mid-stream')" 1
+}

@@ -47,6 +47,8 @@ answer_hits(struct answer *a, const struct fault_hits *h)
 	if (h->reset > 0 || h->closed > 0)
 		answer_result(a, "reset=%" PRIu64 " closed=%" PRIu64, h->reset,
 		    h->closed);
+	if (h->unframed > 0)
+		answer_result(a, "unframed=%" PRIu64, h->unframed);
 	if (h->deaf != NULL) {
 		a->done = true;
 		answer_fail(a, EX_CANTCREAT, "%s: it cannot listen again yet: "

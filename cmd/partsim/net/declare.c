@@ -16,26 +16,31 @@ is_hit(const struct conn *c)
 	return c->flow[0].hit != 0 || c->flow[1].hit != 0;
 }
 
+static bool
+is_unframed(const struct flow *d)
+{
+	return d->unframed && d->link->frame != NETCTL_RAW;
+}
+
 /*
- * Connections that turn out to be of this node.  *unexamined counts those whose
- * caller could not be looked up.
+ * Answer with the connections that turn out to be of this node.  The result is
+ * the number of those whose caller could not be looked up.
  */
 static size_t
-recognise(struct link_net *n, const struct node *b, size_t *unexamined)
+recognise(struct link_net *n, const struct node *b, struct answer *a)
 {
 	struct conn *c, *next;
 	struct link *l;
 	bool was_hit;
 	int who;
-	size_t cnt = 0;
+	size_t cnt = 0, unframed = 0, unexamined = 0;
 
 	for (c = n->conns; c != NULL; c = next) {
 		next = c->next;
 		if (c->lingers || c->port->link != NULL || c->link->from == b)
 			continue;
 		who = who_calls(n, c->end[0].fd, c->end[0].local, NULL);
-		if (who == -1 && unexamined != NULL)
-			++*unexamined;
+		unexamined += who == -1;
 		if (who != (int)b->index || (l = link_get(n,
 		    (unsigned int)who, c->link->to->index)) == NULL)
 			continue;
@@ -44,8 +49,17 @@ recognise(struct link_net *n, const struct node *b, size_t *unexamined)
 		if (was_hit || is_hit(c))
 			fault_changed(n);
 		cnt++;
+		if (!is_unframed(&c->flow[0]) && !is_unframed(&c->flow[1]))
+			continue;
+		unframed++;
+		log_note(n, "unframed", "%s %s conn %" PRIu64 " was recognised "
+		    "in mid-stream: its messages cannot be told apart", b->name,
+		    l->to->name, c->ordinal);
 	}
-	return cnt;
+	answer_result(a, "joined=%zu", cnt);
+	if (unframed > 0)
+		answer_result(a, "unframed=%zu", unframed);
+	return unexamined;
 }
 
 /* Another node that the process is registered for, or NULL. */
@@ -70,7 +84,7 @@ node_pids(struct link_net *n, struct node *b, const struct netctl *c,
 {
 	struct process procs[LINK_PIDS_MAX];
 	const struct node *other;
-	size_t cnt = 0, unexamined = 0;
+	size_t cnt = 0, unexamined;
 	uint64_t pid;
 
 	if (c->list_cnt > LINK_PIDS_MAX) {
@@ -111,9 +125,8 @@ node_pids(struct link_net *n, struct node *b, const struct netctl *c,
 		process_close(&b->procs[i]);
 	memcpy(b->procs, procs, cnt * sizeof(procs[0]));
 	b->procs_cnt = cnt;
-	answer_result(a, "pids=%zu joined=%zu", cnt,
-	    recognise(n, b, &unexamined));
-	if (unexamined > 0)
+	answer_result(a, "pids=%zu", cnt);
+	if ((unexamined = recognise(n, b, a)) > 0)
 		answer_fail(a, EX_OSERR, "node %s: out of descriptors or memory "
 		    "to look up the callers of %zu connections; repeat the line",
 		    b->name, unexamined);
@@ -154,7 +167,7 @@ node_addr(struct link_net *n, struct node *b, const struct netctl *c,
 	    IN6_IS_ADDR_LOOPBACK(&in6->sin6_addr))
 		log_note(n, "node", "callers that bind no source address come "
 		    "from %s and count as %s", c->to, b->name);
-	answer_result(a, "joined=%zu", recognise(n, b, NULL));
+	(void)recognise(n, b, a);	/* by its address, without a lookup */
 }
 
 static bool

@@ -148,6 +148,10 @@ hit_flow(struct link_net *n, struct flow *d, enum fault_kind k,
 	/* Connections that are through already are none of connect's. */
 	if (k == FAULT_CONNECT && (d->side != 0 || c->end[1].connected))
 		return;
+	if ((FAULT_BIT(k) & FAULT_FRAMED) && d->unframed) {
+		h->unframed += c->missed != n->verbs;
+		c->missed = n->verbs;
+	}
 	if (!flow_decide(d, k)) {
 		flow_refresh(d, h);
 		return;

@@ -297,6 +297,7 @@ struct conn {
 	bool lingers;			/* over, until its peers have closed */
 	bool gone;
 	uint64_t counted;		/* by the verb of this number */
+	uint64_t missed;		/* likewise, as unframed */
 	struct timer redial;
 	unsigned int redials;		/* in vain so far, up to a limit */
 	struct conn *prev, *next;
@@ -331,7 +332,7 @@ struct seen {
 };
 
 struct fault_hits {
-	uint64_t links, conns, reset, closed;
+	uint64_t links, conns, reset, closed, unframed;
 	const struct port *deaf;	/* it cannot listen again */
 	int error;			/* because of this */
 };
