@@ -1033,3 +1033,17 @@ ok links=2 conns=1 unframed=1
 ok links=1 conns=1'
 	assert_eq "$(partsim log | count 'n1 n2 conn 1 .* mid-stream')" 1
 }
+
+@test "partsim rate: bytes that are thrown away take no time of the link" {
+	up
+	partsim -q rate n1 n2 4bps
+	perls <<-'EOF'
+		sub verb { system("partsim -q @_") == 0 or die "@_" }
+		my $l = l("net/n2/raft", 2);
+		all(my $first = c("net/n1/to/n2"), "x" x 256);
+		verb("wait bit"); verb("reset n1 n2");
+		verb("limit-bytes n1 n2 1");
+		all(my $second = c("net/n1/to/n2"), "x" x 256);
+		verb("wait carried n1 n2 1 within 20s");
+	EOF
+}

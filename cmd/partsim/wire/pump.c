@@ -40,7 +40,7 @@ due_bytes(const struct flow *d, size_t most)
  * timers keep the order of the turns even when the net is late.
  */
 static size_t
-rate_allows(struct flow *d, size_t want, int64_t *at)
+rate_allows(struct flow *d, size_t want, uint64_t left, int64_t *at)
 {
 	struct link *l = d->link;
 	int64_t now = net_now(d->conn->net);
@@ -59,10 +59,12 @@ rate_allows(struct flow *d, size_t want, int64_t *at)
 		piece = rate / QUANTUM_SHARE / (double)l->conns;
 		if (piece < QUANTUM_MIN)
 			piece = QUANTUM_MIN;
-		d->booked = due_bytes(d, (size_t)piece);
+		d->booked = due_bytes(d, piece < (double)left ? (size_t)piece :
+		    left);
 		if (l->booked_ns < now - BURST_NS)
 			l->booked_ns = now - BURST_NS;
-		l->booked_ns += (int64_t)((double)d->booked / rate * 1e9);
+		d->turn_ns = (int64_t)((double)d->booked / rate * 1e9);
+		l->booked_ns += d->turn_ns;
 		d->booked_ns = l->booked_ns;
 	}
 	if (now < d->booked_ns)
@@ -79,7 +81,7 @@ out_allowed(struct flow *d, int64_t *wake_at)
 {
 	const struct fault *f = d->link->fault;
 	size_t want = d->head->len;
-	uint64_t left;
+	uint64_t left = UINT64_MAX;	/* up to a limit */
 
 	*wake_at = 0;
 	if (d->hit & FAULT_BIT(FAULT_SLICE)) {
@@ -98,7 +100,7 @@ out_allowed(struct flow *d, int64_t *wake_at)
 			want = left;
 	}
 	if (d->hit & FAULT_RATES)
-		want = rate_allows(d, want, wake_at);
+		want = rate_allows(d, want, left, wake_at);
 	return want;
 }
 

@@ -165,6 +165,12 @@ flow_room(const struct flow *d, size_t most)
 void
 flow_drop(struct flow *d)
 {
+	int64_t ahead = d->booked_ns - d->conn->net->now_ns;
+
+	/* Others would wait for a turn of the rate that nobody takes. */
+	if (d->booked > 0 && ahead > 0)
+		d->link->booked_ns -= ahead < d->turn_ns ? ahead : d->turn_ns;
+	d->booked = 0;
 	while (d->head != NULL)
 		chunk_pop(d);
 	if (d->swap != NULL) {

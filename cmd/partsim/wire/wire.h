@@ -282,6 +282,7 @@ struct flow {
 	int64_t not_before_ns;		/* slice */
 	size_t booked;			/* rate: may go at that time */
 	int64_t booked_ns;
+	int64_t turn_ns;		/* of the link's time, for those bytes */
 	int64_t blocked_ns;		/* since when, if it has booked */
 	struct timer timer, swap_timer;
 };
