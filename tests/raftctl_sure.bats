@@ -843,6 +843,33 @@ changes() {
 }
 
 # At each revision there is one of the two.
+@test "dump: a number that there is no memory for is not written as null" {
+	local n
+	cluster 1
+	raftctl -W 30 put -t 1d session ann
+	# json-c is part of the program; hiredis would crash.
+	preload fail <<-'EOF'
+		void *__libc_malloc(size_t);
+		void *malloc(size_t len) {
+			static int n;
+			Dl_info caller;
+			if (!dladdr(__builtin_return_address(0), &caller) ||
+			    strstr(caller.dli_fname, ".so.") ||
+			    ++n != atoi(getenv("FAIL_AT")))
+				return __libc_malloc(len);
+			close(creat("failed", 0600));
+			errno = ENOMEM;
+			return NULL;
+		}
+	EOF
+	for ((n = 1; ; n++)); do
+		FAIL_AT=$n LD_PRELOAD=$PWD/fail.so raftctl -W 30 dump >backup || :
+		run -1 grep null backup
+		rm failed || break
+	done
+	[ "$n" -gt 1 ]
+}
+
 @test "dump: a key that takes the place of another meanwhile is not missing" {
 	fake_node :1 $'*1\r\n:0' :2 "$(changes 3 '2 put old v')" '*-1' \
 	    :4 "$(changes 5 '3 put new v' '4 del old')" \

@@ -107,7 +107,7 @@ ctl_json(void)
 void
 ctl_json_int(struct json_object *o, const char *name, int64_t v)
 {
-	ctl_must(json_object_object_add(o, name, json_object_new_int64(v)));
+	ctl_must(jsonline_add(o, name, json_object_new_int64(v)));
 }
 
 void
