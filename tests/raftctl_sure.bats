@@ -27,6 +27,31 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	run -0 raftctl recover -y --lost n2 --lost n3
 }
 
+@test "recover: a copy that was left here is no node when a read fails, either" {
+	local n
+	free_ports 2
+	raftctl init "n1=tcp:127.0.0.1:$port" "n2=tcp:127.0.0.1:$((port + 1))"
+	node_start 1
+	node_kill KILL 1
+	preload fail <<-'EOF'
+		int openat(int dir, const char *name, int flags, ...) {
+			int (*real)(int, const char *, int, ...) = dlsym(RTLD_NEXT, "openat");
+			static int n;
+			if (strcmp(program_invocation_short_name, "raftctl") ||
+			    strcmp(name, "cluster") || ++n != atoi(getenv("FAIL_AT")))
+				return real(dir, name, flags, 0600);
+			close(creat("failed", 0600));
+			errno = EIO;
+			return -1;
+		}
+	EOF
+	for ((n = 1; ; n++)); do
+		FAIL_AT=$n LD_PRELOAD=$PWD/fail.so run -1 raftctl recover -y
+		rm failed || break
+	done
+	[ "$n" -gt 1 ]
+}
+
 @test "recover: the same command finishes a recovery that was interrupted" {
 	free_ports 3
 	raftctl init "n1=tcp:127.0.0.1:$port" "n2=tcp:127.0.0.1:$((port + 1))" \

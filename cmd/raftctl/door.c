@@ -36,8 +36,9 @@ by_number(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
-bool
-ctl_is_retired(const struct ctl *c, uint64_t id)
+/* By recover. */
+static bool
+is_retired(const struct ctl *c, uint64_t id)
 {
 	struct cluster cl;
 
@@ -79,7 +80,7 @@ ctl_find_nodes(struct ctl *c)
 
 	ctl_find_directories(c);
 	for (i = 0; i < c->nodes_cnt; i++)
-		if (!ctl_is_retired(c, c->nodes[i]))
+		if (!is_retired(c, c->nodes[i]))
 			c->nodes[kept++] = c->nodes[i];
 	c->nodes_cnt = kept;
 	if (c->nodes_cnt == 0)
@@ -190,30 +191,28 @@ distant_doors(struct ctl *c)
 
 /* Then its node never ran here, and has an address. */
 bool
-ctl_is_left(const struct ctl *c, uint64_t id)
+ctl_is_left(const struct ctl *c, const struct cluster *cl)
 {
 	char path[PATH_MAX];
-	struct cluster cl;
 
-	return cluster_read(c->dir, id, &cl) == 0 && cl.address[0] != '\0' &&
-	    (cl.state == CLUSTER_NEW || cl.state == CLUSTER_JOINING) &&
+	return cl->address[0] != '\0' &&
+	    (cl->state == CLUSTER_NEW || cl->state == CLUSTER_JOINING) &&
 	    snprintf(path, sizeof(path), "%s/n%" PRIu64 "/client", c->dir,
-	    id) < (int)sizeof(path) && access(path, F_OK) == -1;
+	    cl->id) < (int)sizeof(path) && access(path, F_OK) == -1;
 }
 
 static void
 forget_left(struct ctl *c)
 {
+	struct cluster cl;
 	size_t i, kept = 0;
 
 	for (i = 0; i < c->nodes_cnt; i++)
-		kept += !ctl_is_left(c, c->nodes[i]);
-	if (kept == 0)			/* a new cluster, all of it here */
-		return;
-	for (i = kept = 0; i < c->nodes_cnt; i++)
-		if (!ctl_is_left(c, c->nodes[i]))
+		if (cluster_read(c->dir, c->nodes[i], &cl) == -1 ||
+		    !ctl_is_left(c, &cl))
 			c->nodes[kept++] = c->nodes[i];
-	c->nodes_cnt = kept;
+	if (kept > 0)			/* or a new cluster, all of it here */
+		c->nodes_cnt = kept;
 }
 
 void

@@ -77,8 +77,7 @@ void	ctl_find_nodes(struct ctl *c);	/* the same without those that are retired *
 void	ctl_find_doors(struct ctl *c);	/* these, and those on other machines */
 bool	ctl_is_here(const struct ctl *c, uint64_t id);
 /* Was its directory copied to another machine, and left here too? */
-bool	ctl_is_left(const struct ctl *c, uint64_t id);
-bool	ctl_is_retired(const struct ctl *c, uint64_t id);	/* by recover */
+bool	ctl_is_left(const struct ctl *c, const struct cluster *cl);
 bool	ctl_is_away(const struct ctl *c);	/* dir is a list of addresses */
 /* Exit if raftnode would refuse the log in dir, given this cluster file. */
 void	ctl_check_log(const char *dir, const struct cluster *cl);

@@ -239,25 +239,20 @@ failed(const struct ctl *c, const struct survivor *all, uint64_t id)
 }
 
 /*
- * Is the directory with this number that of the voter?  A removed member or a
+ * Is this cluster file that of the voter with its number?  A removed member or a
  * node of a former cluster may have had the same number.  A voter without an
  * address (NULL) cannot be on another machine.  The survivor is here whatever
  * its address: the user may have changed that for another machine.
  */
 static bool
-has_directory(const struct ctl *c, const struct survivor *s, uint64_t id,
-    const char *address)
+is_voter(const struct survivor *s, const struct cluster *cl, const char *address)
 {
-	struct cluster cl;
-
-	if (cluster_read(c->dir, id, &cl) == -1)
-		return errno != ENOENT;
-	if (id != s->cluster.id && address != NULL &&
-	    strcmp(cl.address, address) != 0)
+	if (cl->id != s->cluster.id && address != NULL &&
+	    strcmp(cl->address, address) != 0)
 		return false;
 	/* A finished run has renamed the survivor, and has asked about all voters. */
 	return s->cluster.state == CLUSTER_RECOVERING ||
-	    strcmp(cl.name, s->cluster.name) == 0;
+	    strcmp(cl->name, s->cluster.name) == 0;
 }
 
 /* Name the voters that may go on elsewhere; false: there are some. */
@@ -267,6 +262,7 @@ all_here(const struct ctl *c, const struct survivor *all,
 {
 	char copy[sizeof(s->voters)], *rest = copy, *one;
 	struct buf away = { 0 };
+	struct cluster cl;
 	uint64_t id;
 	bool ours;
 
@@ -277,11 +273,11 @@ all_here(const struct ctl *c, const struct survivor *all,
 	while ((one = strsep(&rest, ",")) != NULL) {
 		if (cluster_parse_id(strsep(&one, "="), &id) == -1)
 			continue;
-		ours = has_directory(c, s, id, one);
+		ours = cluster_read(c->dir, id, &cl) == 0 && is_voter(s, &cl, one);
 		/* check_failed() or an earlier run has dealt with it. */
-		if (ours && (failed(c, all, id) || ctl_is_retired(c, id)))
+		if (ours && (failed(c, all, id) || cl.state == CLUSTER_RETIRED))
 			continue;
-		if (ours && !ctl_is_left(c, id)) {
+		if (ours && !ctl_is_left(c, &cl)) {
 			if (listed(c->lost, id))
 				errx(EX_USAGE, "--lost %s: n%" PRIu64 " is "
 				    "here", c->lost, id);
