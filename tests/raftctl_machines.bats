@@ -337,6 +337,27 @@ every_verb() {
 	assert_match "$stderr" 'belong to different clusters'
 }
 
+@test "machines: status names the addresses that it could not check" {
+	local good wrong none
+	free_ports 3
+	good=tcp:127.0.0.1:$port wrong=tcp:127.0.0.1:$((port + 1))
+	none=tcp:127.0.0.1:$((port + 2))
+	echo 'open sesame' >password
+	raftctl -C m1 init -n 1
+	raftctl -C other init -n 1
+	machine_start 1 --listen "$good"
+	spawn_ready raftnode -C other -i 1 --listen "$wrong" --password-file password
+	status_of() { raftctl -C "$@" status 2>said; }
+	wait_until 30 status_of "$wrong,$good,$none"
+	assert_match "$(<said)" "^raftctl: $wrong,$none: not checked"
+	wait_until 30 status_of "$good"
+	assert_eq "$(<said)" ''
+	wait_until 30 status_of "$good,$none" -q
+	assert_eq "$(<said)" ''
+	wait_until 30 status_of "$good,$none" -i 1
+	assert_eq "$(<said)" ''
+}
+
 @test "machines: new members are known when the own node is down" {
 	local i
 	machines

@@ -198,24 +198,37 @@ look_again(struct ctl *c, struct view *v)
 	choose(v);
 }
 
-/* With addresses of two clusters, two clients could hold one lock. */
+/* The name of the cluster behind a door; "" if it does not tell. */
+static void
+cluster_at(struct ctl *c, const struct door *d, char *name, size_t name_len)
+{
+	redisReply *r = ctl_connect(c, d, LOOK_NS) ?
+	    redisCommand(c->ctx, "INFO") : NULL;
+
+	name[0] = '\0';
+	if (r != NULL && r->type == REDIS_REPLY_STRING)
+		(void)info_field(r->str, "cluster", name, name_len);
+	freeReplyObject(r);
+}
+
+/*
+ * With addresses of two clusters, two clients could hold one lock.  An address that
+ * does not work would not show in the table: one node asks the others for us.
+ */
 static void
 check_addresses(struct ctl *c)
 {
 	char first[sizeof(c->home.name)] = "", name[sizeof(first)];
 	const char *known = NULL;
-	redisReply *r;
+	static struct buf silent;
 
 	for (size_t i = 0; i < c->doors_cnt; i++) {
-		if (!ctl_connect(c, &c->doors[i], LOOK_NS))
+		cluster_at(c, &c->doors[i], name, sizeof(name));
+		if (name[0] == '\0') {
+			ctl_must(buf_printf(&silent, "%s%s", silent.len > 0 ?
+			    "," : "", c->doors[i].address));
 			continue;
-		name[0] = '\0';
-		r = redisCommand(c->ctx, "INFO");
-		if (r != NULL && r->type == REDIS_REPLY_STRING)
-			(void)info_field(r->str, "cluster", name, sizeof(name));
-		freeReplyObject(r);
-		if (name[0] == '\0')
-			continue;
+		}
 		if (known != NULL && strcmp(name, first) != 0)
 			errx(EX_DATAERR, "%s and %s belong to different "
 			    "clusters; take one of them out of the list", known,
@@ -223,6 +236,11 @@ check_addresses(struct ctl *c)
 		known = c->doors[i].address;
 		(void)strlcpy(first, name, sizeof(first));
 	}
+	/* With -i, the addresses of the other nodes count as silent, too. */
+	if (known != NULL && silent.len > 0 && c->id == 0 && !c->quiet)
+		warnx("%.*s: not checked: no node answers there, or it refuses "
+		    "this client", (int)silent.len, (const char *)silent.data);
+	buf_release(&silent);
 	ctl_drop(c);
 }
 
