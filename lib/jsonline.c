@@ -21,6 +21,11 @@
 
 #define NAME_SIZE	64U
 
+struct census {
+	size_t values;		/* that are not null */
+	size_t longest;		/* token, in bytes */
+};
+
 static bool
 blank(char c)
 {
@@ -120,13 +125,15 @@ word(const char *p, const char *end)
 	return NULL;
 }
 
-/* What is wrong with the tokens, or NULL; *values: so many that are not null. */
+/* What is wrong with the tokens, or NULL. */
 static const char *
-tokens(const char *p, const char *end, size_t *values)
+tokens(const char *p, const char *end, struct census *c)
 {
 	char before = '\0';		/* the last token's first byte */
 
 	while (p < end) {
+		const char *from = p;
+
 		if (blank(*p)) {
 			p++;
 			continue;
@@ -135,9 +142,9 @@ tokens(const char *p, const char *end, size_t *values)
 			return "a comma before a closing bracket";
 		before = *p;
 		if (before == ':')
-			--*values;	/* what stands before it is a name */
+			c->values--;	/* what stands before it is a name */
 		else if (strchr("}],n", before) == NULL)
-			++*values;
+			c->values++;
 		if (*p != '\0' && strchr("{}[],:", *p) != NULL)
 			p++;
 		else if (*p == '"') {
@@ -151,6 +158,8 @@ tokens(const char *p, const char *end, size_t *values)
 				    "have";
 		} else if ((p = word(p, end)) == NULL)
 			return "something that is no part of JSON";
+		if ((size_t)(p - from) > c->longest)
+			c->longest = (size_t)(p - from);
 	}
 	return NULL;
 }
@@ -207,23 +216,26 @@ struct json_object *
 jsonline_read(struct json_tokener **tok, const char *text, size_t len,
     const char **why)
 {
-	size_t values = 0;
-	const char *end = text + len, *fault = tokens(text, end, &values);
+	struct census c = { 0 };
+	const char *end = text + len, *fault = tokens(text, end, &c);
 	enum json_tokener_error rc;
 	struct json_object *object;
 
 	if (fault != NULL)
 		return wrong(NULL, why, fault);
-	if (len > INT_MAX) {
+	if (len >= INT_MAX) {
 		errno = EMSGSIZE;
 		return NULL;
 	}
-	if (*tok == NULL &&
-	    (*tok = json_tokener_new_ex(JSONLINE_DEPTH_MAX)) == NULL) {
+	if (*tok == NULL)
+		*tok = json_tokener_new_ex(JSONLINE_DEPTH_MAX);
+	/* json-c drops a part of a token if its buffer cannot grow: grow it now. */
+	if (*tok == NULL ||
+	    printbuf_memset((*tok)->pb, 0, 0, (int)c.longest + 1) == -1) {
 		errno = ENOMEM;
 		return NULL;
 	}
-	object = parse(*tok, text, len, values);
+	object = parse(*tok, text, len, c.values);
 	rc = json_tokener_get_error(*tok);
 	if (errno == ENOMEM) {		/* the object may lack a member */
 		json_object_put(object);

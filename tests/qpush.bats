@@ -472,17 +472,18 @@ C
 	assert_eq "$(qpop -J third | jq -r .id)" '7 of 9'
 }
 
-@test "qpush: -J without memory stores no message that lacks its key" {
-	local i good=0
+@test "qpush: -J without memory stores no message that lacks a part" {
+	local i good=0 long
+	long=$(seq -s , 100)
 	fail_malloc
 	for ((i = 1; i < 400 && good < 10; i++)); do
 		run env LD_PRELOAD="$PWD/fail.so" FAIL_AT=$i qpush -J q \
-		    <<<'{"key":"a","id":"b'$i'","attempt":1,"payload":"c"}'
+		    <<<'{"key":"a","id":"b'$i'","payload":"'"$long"'","attempt":1}'
 		good=$((status == 0 ? good + 1 : 0))
 	done
 	[ "$i" -gt 20 ]
 	run qpop -a -o '%k %s\n' q
-	assert_eq "$(sort -u <<<"$output")" 'a c'
+	assert_eq "$(sort -u <<<"$output")" "a $long"
 }
 
 @test "qpush: -J keeps a delay and forgets a wrong time" {

@@ -114,16 +114,18 @@ fail_malloc() {
 	cat >fail.c <<'C'
 #include <errno.h>
 #include <stdlib.h>
-void *__libc_malloc(size_t);
-void *malloc(size_t len)
+void *__libc_malloc(size_t), *__libc_realloc(void *, size_t);
+static int fails(void)
 {
 	static long n;
 	const char *at = getenv("FAIL_AT");
 	if (at == NULL || ++n != atol(at))
-		return __libc_malloc(len);
+		return 0;
 	errno = ENOMEM;
-	return NULL;
+	return 1;
 }
+void *malloc(size_t len) { return fails() ? NULL : __libc_malloc(len); }
+void *realloc(void *p, size_t len) { return fails() ? NULL : __libc_realloc(p, len); }
 C
 	${CC:-cc} -shared -fPIC -o fail.so fail.c
 }
