@@ -118,6 +118,14 @@ load cap-demo
 	[ -s r.html ]
 	run -74 "${probe[@]}" --report full
 	assert_match "$output" '"type":"verdict"'
+	assert_eq "$(json type=end status <<<"$output")" 74
+	mkdir out
+	run -73 "${probe[@]}" --report out/r.html \
+	    --get 'sh -c "rm -rf out; tail -n 1 {key}"'
+	assert_eq "$(json type=end status <<<"$output")" 73
+	run -74 cap-demo pacelc -W 200ms --delays 0,5ms --report full \
+	    --history p
+	[ -s p.operations ]
 	mkdir out
 	run -73 "${probe[@]}" --history out/h \
 	    --get 'sh -c "rm -rf out; tail -n 1 {key}"'

@@ -90,6 +90,8 @@ experiment_end(struct run *r, int (*conclude)(const struct run *r,
 		show_text(r, &res);
 	if (r->o->report != NULL)
 		report_write(r, &res);
+	if (r->o->json)
+		show_json_end(r, &res);
 	net_stop(&r->net);
 	load_end(r);
 	buf_release(&res.judged[REGWIRE_STRONG].text);

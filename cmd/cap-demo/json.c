@@ -138,27 +138,6 @@ print_plain(const struct results *res)
 	json_end(o);
 }
 
-static void
-print_end(const struct run *r, const struct results *res)
-{
-	struct json_object *o = json_begin("end");
-
-	json_flag(o, "bit", res->bit);
-	json_count(o, "skipped", r->skipped);
-	json_count(o, "strange", r->strange_gets[REGWIRE_STRONG].cnt +
-	    r->strange_gets[REGWIRE_EVENTUAL].cnt);
-	if (r->healed_ns != -1)		/* there was a partition */
-		json_flag(o, "converged", res->converged);
-	if (!is_probe(r)) {
-		json_ms(o, "converged_ms", r->converged_ns);
-		json_count(o, "reconcile_bytes", r->sync_bytes);
-		json_count(o, "declined", r->declined);
-		json_count(o, "siblings_max", res->siblings_max);
-	}
-	json_count(o, "status", (uint64_t)res->status);
-	json_end(o);
-}
-
 void
 show_json(const struct run *r, const struct results *res)
 {
@@ -184,5 +163,25 @@ show_json(const struct run *r, const struct results *res)
 		print_verdict(r, res, l);
 	if (res->plain.status >= 0)
 		print_plain(res);
-	print_end(r, res);
+}
+
+void
+show_json_end(const struct run *r, const struct results *res)
+{
+	struct json_object *o = json_begin("end");
+
+	json_flag(o, "bit", res->bit);
+	json_count(o, "skipped", r->skipped);
+	json_count(o, "strange", r->strange_gets[REGWIRE_STRONG].cnt +
+	    r->strange_gets[REGWIRE_EVENTUAL].cnt);
+	if (r->healed_ns != -1)		/* there was a partition */
+		json_flag(o, "converged", res->converged);
+	if (!is_probe(r)) {
+		json_ms(o, "converged_ms", r->converged_ns);
+		json_count(o, "reconcile_bytes", r->sync_bytes);
+		json_count(o, "declined", r->declined);
+		json_count(o, "siblings_max", res->siblings_max);
+	}
+	json_count(o, "status", (uint64_t)res->status);
+	json_end(o);
 }

@@ -235,10 +235,10 @@ pacelc_main(struct options *o, char *operands[])
 		    "seed %ju\n\n", o->replicas, o->rate, (uintmax_t)o->seed);
 		pacelc_tables(stdout, o, &s);
 	}
-	if (o->report != NULL)
-		pacelc_report(o, &s);
 	if (o->history != NULL)
 		status = history_keep(&r, OF_ALL);
+	if (o->report != NULL)
+		pacelc_report(o, &s, &status);
 	net_stop(&r.net);
 	clients_end();
 	load_end(&r);

@@ -39,6 +39,7 @@ void	pacelc_answer(FILE *f, const struct options *o, const struct sweep *s,
 	    const char *begin, const char *end);
 void	pacelc_tables(FILE *f, const struct options *o, const struct sweep *s);
 void	pacelc_json(const struct options *o, const struct sweep *s);
-void	pacelc_report(const struct options *o, const struct sweep *s);
+void	pacelc_report(const struct options *o, const struct sweep *s,
+	    int *status);
 
 #endif /* CMD_CAP_DEMO_PACELC_H */

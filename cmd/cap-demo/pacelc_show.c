@@ -326,10 +326,13 @@ plot_pbs(FILE *f, const struct options *o, const struct sweep *s)
 }
 
 void
-pacelc_report(const struct options *o, const struct sweep *s)
+pacelc_report(const struct options *o, const struct sweep *s, int *status)
 {
-	FILE *f = report_begin(o, "What consistency costs without a partition");
+	FILE *f = report_begin(o, "What consistency costs without a partition",
+	    status);
 
+	if (f == NULL)
+		return;
 	pacelc_answer(f, o, s, "<p class=verdict>", "</p>\n");
 	fprintf(f, "<p>%u replicas, %g operations a second, seed %" PRIu64
 	    ".</p>\n<div class=plots>\n", o->replicas, o->rate, o->seed);
@@ -339,5 +342,5 @@ pacelc_report(const struct options *o, const struct sweep *s)
 	fputs("</div>\n<pre class=scroll>", f);
 	pacelc_tables(f, o, s);		/* nothing in them needs escaping */
 	fputs("</pre>\n", f);
-	report_end(o, f);
+	report_end(o, f, status);
 }

@@ -202,12 +202,15 @@ put_details(FILE *f, const struct run *r, const struct results *res)
 }
 
 FILE *
-report_begin(const struct options *o, const char *title)
+report_begin(const struct options *o, const char *title, int *status)
 {
 	FILE *f = fsdur_output(o->report);
 
-	if (f == NULL)
-		err(exit_status_made(errno), "%s", o->report);
+	if (f == NULL) {
+		*status = exit_status_made(errno);
+		warn("%s", o->report);
+		return NULL;
+	}
 	fprintf(f, "<!DOCTYPE html>\n<html lang=en><meta charset=utf-8>"
 	    "<meta name=viewport content=\"width=device-width\">"
 	    "<link rel=icon href=\"data:,\">"
@@ -217,18 +220,20 @@ report_begin(const struct options *o, const char *title)
 }
 
 void
-report_end(const struct options *o, FILE *f)
+report_end(const struct options *o, FILE *f, int *status)
 {
 	fputs("</html>\n", f);
 	if (history_close(f, o->report) != EX_OK)
-		exit(EX_IOERR);
+		*status = EX_IOERR;
 }
 
 void
-report_write(const struct run *r, const struct results *res)
+report_write(const struct run *r, struct results *res)
 {
-	FILE *f = report_begin(r->o, "What the partition cost");
+	FILE *f = report_begin(r->o, "What the partition cost", &res->status);
 
+	if (f == NULL)
+		return;
 	put_verdicts(f, r, res);
 	fprintf(f, "<p>%u %s, partition <b>", r->net.cnt, is_probe(r) ?
 	    "nodes" : r->o->siblings ? "replicas, siblings" :
@@ -250,5 +255,5 @@ report_write(const struct run *r, const struct results *res)
 	put_cells(f, res);
 	put_fates(f, r, res);
 	put_details(f, r, res);
-	report_end(r->o, f);
+	report_end(r->o, f, &res->status);
 }

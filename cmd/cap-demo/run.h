@@ -455,6 +455,8 @@ void	show_progress_end(void);
 
 void	show_text(const struct run *r, const struct results *res);
 void	show_json(const struct run *r, const struct results *res);
+/* Its last line, once the exit status is known. */
+void	show_json_end(const struct run *r, const struct results *res);
 /* Operations that were answered too late, or not started. */
 void	show_missed(FILE *f, const struct run *r, const struct results *res);
 /* The cut links, whether the nodes became equal, verdicts, and lessons. */
@@ -463,11 +465,15 @@ void	show_commands(FILE *f, const struct options *o);	/* of probe */
 
 /* Can what is asked for be drawn, and be written? */
 void	report_check(const struct options *o);
-void	report_write(const struct run *r, const struct results *res);
+/* If the file fails, it warns and sets res->status. */
+void	report_write(const struct run *r, struct results *res);
 
-/* A page of something else: between these it is the caller's. */
-FILE	*report_begin(const struct options *o, const char *title);
-void	report_end(const struct options *o, FILE *f);
+/*
+ * A page of something else: between these it is the caller's.  If the file
+ * fails, they warn and set the exit status, and report_begin() returns NULL.
+ */
+FILE	*report_begin(const struct options *o, const char *title, int *status);
+void	report_end(const struct options *o, FILE *f, int *status);
 
 /* --- plots.c --------------------------------------------------------- */
 
