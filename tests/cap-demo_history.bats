@@ -99,6 +99,14 @@ load cap-demo
 	run -64 cap-demo pacelc -W 400ms --history h --report h.operations
 }
 
+@test "cap-demo: the result does not overwrite history or report" {
+	run -64 sh -c 'cap-demo -W 400ms --report out >out'
+	assert_match "$stderr" 'out: standard output goes there, too'
+	run -64 sh -c 'cap-demo -qJ -W 400ms --history h >h.eventual'
+	cap-demo -q -W 400ms --report /dev/stdout >out || [ $? -le 2 ]
+	grep '</html>' out
+}
+
 @test "cap-demo: output that is lost line by line gets no wrong cause" {
 	! sanitized || skip 'stdbuf is loaded before the sanitizer'
 	run -74 sh -c 'stdbuf -oL cap-demo -V >/dev/full'

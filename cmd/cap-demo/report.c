@@ -54,9 +54,18 @@ static const char style[] =
     ".plots{grid-template-columns:1fr 1fr}.scroll{overflow:visible}"
     "th,td{padding:1px 5px}h2{break-after:avoid}tr{break-inside:avoid}}";
 
+static bool
+same_file(const char *path, const struct stat *other)
+{
+	struct stat st;
+
+	return stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
+	    st.st_dev == other->st_dev && st.st_ino == other->st_ino;
+}
+
 /* What is there stays until there is something new to write. */
 static void
-check_output(const char *path)
+check_output(const struct options *o, const char *path)
 {
 	struct stat st;
 	int fd;
@@ -67,15 +76,10 @@ check_output(const char *path)
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	if (fd == -1 || close(fd) == -1)
 		err(exit_status_made(errno), "%s", path);
-}
-
-static bool
-same_file(const char *a, const char *b)
-{
-	struct stat x, y;
-
-	return stat(a, &x) == 0 && stat(b, &y) == 0 && S_ISREG(x.st_mode) &&
-	    x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+	if ((o->json || !o->quiet) && fstat(STDOUT_FILENO, &st) == 0 &&
+	    same_file(path, &st))
+		errx(EX_USAGE, "%s: standard output goes there, too; use two "
+		    "files", path);
 }
 
 void
@@ -83,16 +87,18 @@ report_check(const struct options *o)
 {
 	if (o->report != NULL)
 		plot_check();
-	check_output(o->report);
+	check_output(o, o->report);
 	if (o->history == NULL)
 		return;
 	/* pacelc has nothing for lincheck to judge. */
 	for (int i = strcmp(o->job, "pacelc") == 0 ? OF_ALL : 0; i <= OF_ALL;
 	    i++) {
 		char *path = history_path(o, (enum history)i);
+		struct stat st;
 
-		check_output(path);
-		if (o->report != NULL && same_file(path, o->report))
+		check_output(o, path);
+		if (o->report != NULL && stat(o->report, &st) == 0 &&
+		    same_file(path, &st))
 			errx(EX_USAGE, "%s: the report would overwrite the "
 			    "history; use two files", o->report);
 		free(path);
