@@ -169,6 +169,17 @@ probe_signalled() {
 	done
 }
 
+@test "cap-demo probe: heals even if it is interrupted during a long answer" {
+	spawn_ready partsim -C idle up -n 40
+	# A verb takes two writes; the seventh verb follows the partition.
+	run -143 strace -o trace -e trace=write \
+	    -e inject=write:signal=TERM:when=14 \
+	    cap-demo probe -C idle -W 0 -p n1 --node n1=a --node n2=b \
+	    --timeout 20s --get "$file_get" --put "$file_put"
+	assert_match "$(cat trace)" '"partition n1".*"status json".*SIGTERM'
+	[[ $stderr == *'may remain'* ]] || partsim -C idle assert open n1 n2
+}
+
 @test "cap-demo probe: says when a stopped net may keep the partition" {
 	spawn_ready partsim -C idle up -n 2
 	run -143 probe_signalled "STOP $spawned; kill -TERM" --default-signal

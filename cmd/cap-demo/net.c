@@ -1,5 +1,6 @@
 /* net: start and stop partsim and the replicas, and send verbs to partsim. */
 
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
@@ -23,7 +24,7 @@
 
 #define READY_NS	(20 * NUM_NS_PER_S)
 #define TELL_NS		(10 * NUM_NS_PER_S)
-#define HEAL_MS		1000
+#define HEAL_NS		NUM_NS_PER_S
 #define ARGS_MAX	24
 
 /*
@@ -414,21 +415,33 @@ net_attach(struct net *n, const struct options *o)
 	connect_control(n);
 }
 
-/* A net of the user goes on when we end, without our partition. */
+/* Read to the end of the control connection; false: it did not come in time. */
+static bool
+read_answers(const struct net *n)
+{
+	struct pollfd p = { .fd = n->control, .events = POLLIN };
+	struct mono deadline = mono_after(HEAL_NS);
+	char answer[4096];
+
+	(void)shutdown(n->control, SHUT_WR);
+	while (poll(&p, 1, mono_left_ms(deadline)) == 1)
+		if (read(n->control, answer, sizeof(answer)) <= 0)
+			return true;
+	return false;
+}
+
+/*
+ * A net of the user goes on when we end, without our partition.  The answer to
+ * an earlier verb may be under way, and the net obeys only after it was read.
+ */
 static void
 lift_cut(struct net *n)
 {
-	struct pollfd p = { .fd = n->control, .events = POLLIN };
-	char answer[256];
-
 	if (n->cut && n->partsim.pid == 0 && n->control != -1 &&
-	    dprintf(n->control, LIFT "\n", n->names[1], n->names[1]) > 0) {
-		if (poll(&p, 1, HEAL_MS) != 1)
-			warnx("%s: the net does not answer, so the partition may "
-			    "remain; end it with partsim heal", n->dir);
-		else if (read(n->control, answer, sizeof(answer)) == -1)
-			errno = 0;	/* the net is gone, too */
-	}
+	    dprintf(n->control, LIFT "\n", n->names[1], n->names[1]) > 0 &&
+	    !read_answers(n))
+		warnx("%s: the net does not answer, so the partition may "
+		    "remain; end it with partsim heal", n->dir);
 	n->cut = false;
 }
 
