@@ -264,8 +264,21 @@ load cap-demo
 	kill -CONT "$spawned" || :
 	wait_until 60 dead "$spawned"
 	left_out=$(grep -o '[0-9]* operations were left out' "$spawn_err" || :)
-	# About 600 fall due; at most the last second of a delay is in neither.
+	# About 600 fall due.
 	(($(wc -l <h.operations) + 10#0${left_out%% *} > 400))
+}
+
+# bats test_tags=slow
+@test "cap-demo pacelc: a short stall at the end of a delay drops nothing" {
+	! sanitized || skip 'the leak checker does not work under strace'
+	local left_out
+	# Each wait lasts longer than the load at a delay.
+	run strace -o trace -e trace=ppoll -e inject=ppoll:delay_exit=250000 \
+	    cap-demo pacelc -q -s 1 -W 200ms -r 200 --delays 0,5ms \
+	    --timeout 20s --history h
+	left_out=$(grep -o '[0-9]* operations were left out' <<<"$stderr" || :)
+	# About 80 fall due.
+	(($(wc -l <h.operations) + 10#0${left_out%% *} > 50))
 }
 
 @test "cap-demo run, pacelc: a replica that is gone is 69" {

@@ -71,6 +71,7 @@ experiment_run(struct run *r, const char *cut, void (*last)(struct run *r))
 		r->end_ns += r->o->wait_ns / 4;
 		load_until(r, r->end_ns, AFTER);
 	}
+	load_rest(r, r->end_ns, AFTER);
 }
 
 int

@@ -136,8 +136,12 @@ load_until(struct run *r, int64_t until_ns, enum phase phase)
 			take_due(r, phase);
 		turn(r, r->next_due < until_ns ? r->next_due : until_ns);
 	}
-	/* After ^Z, there may be no later phase to count what was left out. */
-	while (r->next_due < until_ns && now - r->next_due > LATE_NS)
+}
+
+void
+load_rest(struct run *r, int64_t until_ns, enum phase phase)
+{
+	while (r->next_due < until_ns)
 		take_due(r, phase);
 }
 

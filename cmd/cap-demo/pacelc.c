@@ -187,7 +187,8 @@ sweep_all(struct run *r, struct sweep *s)
 		    (intmax_t)(o->delays_ns[d] / NUM_NS_PER_US));
 		s->first[d] = r->recs_cnt;
 		s->from_ns[d] = run_now(r);
-		load_until(r, run_now(r) + o->wait_ns, BEFORE);
+		load_until(r, s->from_ns[d] + o->wait_ns, BEFORE);
+		load_rest(r, s->from_ns[d] + o->wait_ns, BEFORE);
 		load_drain(r, o->timeout_ns + NUM_NS_PER_S);
 		s->first[d + 1] = r->recs_cnt;
 	}

@@ -213,6 +213,8 @@ uint32_t	load_value(const struct run *r, const unsigned char *text);
 int64_t	run_now(const struct run *r);
 /* Operations as they fall due, until this time; returns then. */
 void	load_until(struct run *r, int64_t until_ns, enum phase phase);
+/* When a load ends, after ^Z for example: start or count what is overdue. */
+void	load_rest(struct run *r, int64_t until_ns, enum phase phase);
 /* Wait for what is open, at most this long; then it stays open. */
 void	load_drain(struct run *r, int64_t limit_ns);
 /* Read or write every key at every node, and wait; the first record. */
