@@ -225,8 +225,10 @@ load cap-demo
 @test "cap-demo pacelc: a figure that was not measured is not 0" {
 	local pacelc=(cap-demo pacelc -s 1 -W 500ms --delays '0,200ms'
 	    --timeout 200ms)
-	run -2 "${pacelc[@]}" --report r.html
+	run -2 "${pacelc[@]}" --report r.html --history h
 	assert_match "$output" $'\nstale strong reads, % +[-0.]+ +-\n'
+	assert_match "$stderr" "$(awk 'NR > 1 { n += $12 != "ok" }
+	    END { print ": " n " of " NR - 1 }' h.operations) op"
 	"${pacelc[@]}" -J >out || [ $? -eq 2 ]
 	assert_eq "$(json type=delay delay_ms=200 stale_strong <out)" null
 	assert_eq "$(json type=fit 'operation=strong write' b <out)" null

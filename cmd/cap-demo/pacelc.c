@@ -194,6 +194,23 @@ sweep_all(struct run *r, struct sweep *s)
 	}
 }
 
+/* The figures are those of the answered operations alone. */
+static void
+warn_missing(const struct run *r)
+{
+	size_t unanswered = 0;
+
+	for (size_t i = 0; i < r->recs_cnt; i++)
+		unanswered += !judge_answered(&r->recs[i]);
+	if (unanswered > 0)
+		warnx("%zu of %zu operations were not answered and count in no "
+		    "figure; try a longer --timeout or a lower rate (-r)",
+		    unanswered, r->recs_cnt);
+	if (r->skipped > 0)
+		warnx("%zu operations were left out, so the load was lower; "
+		    "try a lower rate (-r)", r->skipped);
+}
+
 int
 pacelc_main(struct options *o, char *operands[])
 {
@@ -217,9 +234,7 @@ pacelc_main(struct options *o, char *operands[])
 	if (!r.equal_digests)
 		errx(EX_UNAVAILABLE, "the replicas did not become equal after "
 		    "the load; -v shows why");
-	if (r.skipped > 0)
-		warnx("%zu operations were left out, so the load was lower; "
-		    "try a lower rate (-r)", r.skipped);
+	warn_missing(&r);
 	for (size_t d = 0; d < o->delays_cnt; d++)
 		medians(&r, &s, d);
 	staleness(&r, &s, o->delays_cnt);
