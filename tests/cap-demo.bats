@@ -220,6 +220,12 @@ load cap-demo
 	[ ! -e kept/control ]
 }
 
+@test "cap-demo run: a replica that only refused did not go on answering, 2" {
+	# With this seed, the isolated one is first asked during the partition.
+	run -2 cap-demo -J -c strong -r 10 -W 2s -s 2
+	[[ $output != *'no node stopped answering'* ]]
+}
+
 @test "cap-demo run: a signal takes everything down" {
 	export TMPDIR=$PWD/tmp
 	mkdir tmp

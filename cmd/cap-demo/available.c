@@ -163,7 +163,7 @@ kept_answering(const struct run *r, const struct tally *t)
 		if ((t->sure[k].tried == 0 && t->counts[k].before.ok > 0) ||
 		    outage_halved(t->counts[k].before, t->sure[k]))
 			return false;
-	return t->sure[OUTAGE_BOTH].tried > 0;
+	return t->sure[OUTAGE_BOTH].ok > 0;
 }
 
 static void
