@@ -226,6 +226,12 @@ load cap-demo
 	[[ $output != *'no node stopped answering'* ]]
 }
 
+@test "cap-demo run: a tiny rate starts the first operation and no other, 2" {
+	run -2 cap-demo -J -r 1e-12 -W 400ms -s 1
+	assert_match "$(json type=phase tried <<<"$output")" '^[12]$'
+	assert_eq "$(json type=end skipped <<<"$output")" 0
+}
+
 @test "cap-demo run: a signal takes everything down" {
 	export TMPDIR=$PWD/tmp
 	mkdir tmp

@@ -20,6 +20,7 @@
 
 #define PROGRESS_NS	(250 * NUM_NS_PER_MS)
 #define LATE_NS		NUM_NS_PER_S	/* what falls due waits no longer */
+#define GAP_MAX_NS	1e18		/* a tiny rate must not overflow */
 
 /* --- chance -------------------------------------------------------------- */
 
@@ -123,7 +124,7 @@ take_due(struct run *r, enum phase phase)
 	} else {
 		r->driver->begin(r, c);
 	}
-	r->next_due += (int64_t)(draw_exp(&r->random) * gap);
+	r->next_due += (int64_t)fmin(draw_exp(&r->random) * gap, GAP_MAX_NS);
 }
 
 void
