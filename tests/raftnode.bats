@@ -785,6 +785,33 @@ peer_says() {
 	assert_eq "$(info 1 commit)" 2
 }
 
+# The sender may lead the present term by now, and would count what the answer says.
+@test "raftnode: the answer to a message of an old term acknowledges nothing" {
+	local what n=0
+	raftctl -q init -n 3
+	spawn_ready perl -MIO::Socket::UNIX -e '
+	    my $l = IO::Socket::UNIX->new(Local => "raft/n2/raft", Listen => 9) or die;
+	    open(my $out, ">", "answers") or die;
+	    $out->autoflush; $| = 1; print "ready\n";
+	    while (my $c = $l->accept) {
+		read $c, my $hello, 48;
+		next if unpack("x12V", $hello) != 1;
+		while (read($c, my $m, 48) == 48) {
+			print $out join(" ", unpack "x16Q<3", $m), "\n";
+		}
+	    }'
+	node_start 1 -e 1m
+	# A heartbeat of term 5; then of term 4: heartbeats, and a first entry
+	for what in 'q64(5, 0, 0, 0, 0, 0))' 'q64(4, 0, 0, 0, 0, 0))' \
+	    'q64(4, 1, 1, 1, 0, 0))' 'q64(4, 0, 0, 0, 1, 1, 2 | 8 << 32, 0)) . q64(0)'; do
+		peer_says "message(1, $what"
+		n=$((n + 1))
+		wait_until 30 eval "[ \$(wc -l <answers) -eq $n ]"
+	done
+	# The term, the rejected entry, the last entry
+	assert_eq "$(sed 1d answers | sort -u)" '5 0 0'
+}
+
 # Two earlier leaders still have messages for two former members with this number.
 @test "raftnode: old heartbeats and old entries together do not end a join early" {
 	goal() { od -An -tu8 -N16 raft/n1/data/log/joining | xargs; }

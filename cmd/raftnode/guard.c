@@ -104,6 +104,15 @@ guard_conflict(const struct raft *r, const struct raft_message *message)
 }
 
 bool
+guard_outdated(const struct raft *r, const struct raft_message *message)
+{
+	if (message->type == RAFT_APPEND_ENTRIES)
+		return message->append_entries.term < raft_current_term(r);
+	return message->type == RAFT_INSTALL_SNAPSHOT &&
+	    message->install_snapshot.term < raft_current_term(r);
+}
+
+bool
 guard_cuts(const struct raft *r, const struct raft_message *message)
 {
 	const struct raft_append_entries *a = &message->append_entries;

@@ -104,6 +104,13 @@ void	guard_refusal(const struct raft *r, struct raft_request_vote_result *v);
  */
 bool	guard_conflict(const struct raft *r, const struct raft_message *message);
 
+/*
+ * Does it bring entries or a snapshot from an earlier term?  libraft answers in the
+ * present term, often with success, and leaves the last index unset.  If the sender
+ * leads again by then, it would count entries as stored that never came here.
+ */
+bool	guard_outdated(const struct raft *r, const struct raft_message *message);
+
 /* Would the message replace entries in our log? */
 bool	guard_cuts(const struct raft *r, const struct raft_message *message);
 

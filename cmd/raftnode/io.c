@@ -29,6 +29,7 @@ static raft_io_recv_cb real_recv;
 static raft_io_tick_cb real_tick;
 static struct node_io_hooks above;
 static bool appended;		/* since the start */
+static bool outdated;		/* the message that libraft is answering */
 
 static struct node *
 node_of(struct raft_io *io)
@@ -457,6 +458,11 @@ io_send(struct raft_io *io, struct raft_io_send *req,
 	s->cb = cb;
 	s->peer = peer_of(n, message->server_id);
 	s->peer->sending++;
+	if (m.type == RAFT_APPEND_ENTRIES_RESULT && outdated) {
+		/* It tells the term, and nothing else. */
+		m.append_entries_result.rejected = 0;
+		m.append_entries_result.last_log_index = 0;
+	}
 	if (m.type == RAFT_APPEND_ENTRIES_RESULT && above.fetching())
 		guard_missing(&m.append_entries_result);
 	if (m.type == RAFT_REQUEST_VOTE_RESULT)
@@ -557,7 +563,9 @@ node_give(struct node *n, struct raft_message *message)
 	}
 	last = raft_last_index(&n->raft);
 	term = guard_last_term(&n->raft);
+	outdated = guard_outdated(&n->raft, message);
 	guard_give(&n->raft, message, real_recv);
+	outdated = false;
 	guard_elected(&n->raft);
 	/*
 	 * libraft cannot store an entry that was cut and comes back while its
