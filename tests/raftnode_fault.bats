@@ -568,6 +568,26 @@ full_disk() {	# leader
 	has_member_for_good 1 n2=learner
 }
 
+# After a start, n1 knows no later commit than its snapshot, which lies before the
+# addition.  So n2 stops there for a moment, and its own snapshot is due.
+@test "raftnode: a snapshot has no members from later entries" {
+	local i
+	raftctl init -n 2
+	node_start 1
+	node_start 2 -e 1m
+	add_entries 40
+	assert_eq "$(cli n1 SNAPSHOT WAIT)" OK
+	raftctl -W 30 member add n3
+	for i in 1 2; do stop "${node_pid[i]}"; done
+	node_start 2 -e 1m --snapshot-entries 16
+	node_start 1
+	wait_until 30 grep -q snapshot_taken "${node_err[2]}"
+	wait_until 30 raftctl -q transfer 2
+	node_start 3
+	wait_until 30 agreed
+	run -1 grep not_a_message "${node_err[3]}"
+}
+
 @test "raftnode: a lone voter never leads in a term that had a leader before" {
 	local term old new
 	cluster 2

@@ -291,11 +291,18 @@ guard_change_dropped(struct raft *r)
 	return true;
 }
 
-bool
-guard_members_stale(struct raft *r)
+static bool
+members_stale(struct raft *r)
 {
 	return r->configuration_uncommitted_index != 0 &&
 	    r->configuration_uncommitted_index <= raft_last_applied(r);
+}
+
+bool
+guard_members_fit(struct raft *r)
+{
+	return !members_stale(r) &&
+	    r->configuration_committed_index <= raft_last_applied(r);
 }
 
 int
@@ -303,7 +310,7 @@ guard_started(struct raft *r)
 {
 	int rv = 0;
 
-	if (!guard_members_stale(r))
+	if (!members_stale(r))
 		return 0;
 	raft_configuration_close(&r->configuration_committed);
 	raft_configuration_init(&r->configuration_committed);

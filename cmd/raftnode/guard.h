@@ -115,14 +115,16 @@ bool	guard_outdated(const struct raft *r, const struct raft_message *message);
 bool	guard_cuts(const struct raft *r, const struct raft_message *message);
 
 /*
- * Has a change of members been applied that libraft does not count as committed?
- * A snapshot would get the members of before.
+ * Would a snapshot get the members of its last entry?  Not if a change has been
+ * applied that libraft does not count as committed yet.  Nor after a start, until
+ * the last change but one is applied: libraft counts that one from the beginning,
+ * and other nodes refuse a snapshot with members from a later entry.
  */
-bool	guard_members_stale(struct raft *r);
+bool	guard_members_fit(struct raft *r);
 
 /*
- * After raft_start().  Release 0.1 took such snapshots, and libraft never applies
- * a change that its snapshot covers.  Returns libraft's code.
+ * After raft_start().  Release 0.1 took snapshots with old members, and libraft
+ * never applies a change that its snapshot covers.  Returns libraft's code.
  */
 int	guard_started(struct raft *r);
 

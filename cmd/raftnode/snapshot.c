@@ -253,7 +253,7 @@ state_snapshot(struct node *n, struct raft_buffer *bufs[], unsigned int *cnt)
 	int64_t now = mono_now().ns;
 
 	if (n->no_snapshots || saving.pid != 0 || fetch_busy() ||
-	    now < saving.retry_at || guard_members_stale(&n->raft))
+	    now < saving.retry_at || !guard_members_fit(&n->raft))
 		return RAFT_BUSY;
 	saving.index = raft_last_applied(&n->raft);
 	if (begin(n) == -1) {
