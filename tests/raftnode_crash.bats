@@ -291,6 +291,41 @@ failing_start() {	# node, then settings of the shim
 	wait_until 30 agreed
 }
 
+# libraft would report a failure of a write that is in its log already.
+@test "raftnode: no memory to store or send an entry ends the node, 71" {
+	local n
+	preload scarce <<-'EOF'
+		static __thread int left;
+		int raft_apply(void *r, void *req, void *b, unsigned n, void *cb) {
+			int (*real)() = dlsym(RTLD_NEXT, "raft_apply"), rv;
+			left = access("fail", F_OK) ? 0 : atoi(getenv("FAIL_AT"));
+			rv = real(r, req, b, n, cb);
+			left = 0;
+			return rv;
+		}
+		void *__libc_calloc(size_t, size_t);
+		void *calloc(size_t cnt, size_t len) {
+			if (left > 0 && --left == 0 && !unlink("fail")) return NULL;
+			return __libc_calloc(cnt, len);
+		}
+	EOF
+	failed() {
+		add_entries 3 || :
+		[ ! -e fail ]
+	}
+	raftctl -q init -n 2
+	node_start 2 -e 1m
+	for n in 1 2 3 4 5 6; do
+		LD_PRELOAD=$PWD/scarce.so FAIL_AT=$n node_start 1
+		raftctl -W 30 put a "$n"
+		: >fail
+		wait_until 30 failed
+		wait_status 71 "${node_pid[1]}"
+		stop "${node_pid[2]}"
+		node_start 2 -e 1m
+	done
+}
+
 # 6 MB in one entry: libraft writes beyond the room that it has allocated.
 long_write() {
 	perl -e 'print "*13\r\n\$4\r\nMSET\r\n";

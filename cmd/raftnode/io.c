@@ -450,7 +450,7 @@ io_send(struct raft_io *io, struct raft_io_send *req,
 	bool known = guard_snapshot(&n->raft, &m);
 
 	if (s == NULL)
-		return RAFT_NOMEM;
+		node_die(EX_OSERR, "out of memory");
 	if (!known)
 		log_warn("snapshot_not_sent index=%llu why=term_unknown",
 		    m.install_snapshot.last_index);
