@@ -769,20 +769,68 @@ peer_says() {
 
 # Figure 8 of the Raft paper.  The messages of three leaders arrive at once, so the
 # first write of the entry has not ended when the entry comes back.
-@test "raftnode: stops when libraft does not store an entry, 70" {
+@test "raftnode: an entry that is replaced and comes back is stored" {
 	# The term of the leader, and that of its entry 2, a barrier
 	entry() { echo "message(1, q64($1, 1, 1, 1, 1, $2, 2 | 8 << 32, 0)) . q64(0)"; }
 	raftctl -q init -n 5
 	node_start 1
 	peer_says "$(entry 2 2) . $(entry 3 3) . $(entry 4 2)"
-	wait_status 70 "${node_pid[1]}"
-	grep -q 'did not store entries.*start the node again' "${node_err[1]}"
-	node_start 1
-	peer_says "$(entry 4 2)"
-	stored() { [ "$(info 1 last) $(info 1 disk_wait_ms)" = '2 0' ]; }
+	stored() {
+		peer_says "$(entry 4 2) . message(1, q64(4, 2, 2, 2, 0, 0))"
+		[ "$(info 1 commit) $(info 1 disk_wait_ms)" = '2 0' ]
+	}
 	wait_until 30 stored
-	peer_says 'message(1, q64(4, 2, 2, 2, 0, 0))'
-	assert_eq "$(info 1 commit)" 2
+	stop "${node_pid[1]}"
+	assert_eq "$(raftnode -C raft -i 1 --last)" '2 2'
+}
+
+# libraft loses the second of two requests to take entries back, if that one waits
+# for a new file when a snapshot is stored.
+@test "raftnode: entries are taken back twice while new files are scarce" {
+	local term
+	# The leader's term, the index and term of the entry before, the entry's term
+	entry() {
+		peer_says "message(1, q64($1, $2, $3, 1, 1, $4, 2 | 8 << 32, 0)) . q64(0)"
+	}
+	stored() { [ "$(info 1 last) $(info 1 disk_wait_ms)" = "$1 0" ]; }
+	whole() {
+		entry 6 1 1 4 && entry 6 2 4 5 && entry 6 3 5 6 && entry 6 4 6 6 &&
+		    stored 5
+	}
+	preload scarce <<-'EOF'
+		int posix_fallocate(int fd, off_t at, off_t len) {
+			int (*real)() = dlsym(RTLD_NEXT, "posix_fallocate");
+			while (len > 1000000 && gettid() != getpid() &&
+			    access("all", F_OK) && unlink("one"))
+				usleep(20000);
+			return real(fd, at, len);
+		}
+	EOF
+	raftctl -q init -n 5
+	LD_PRELOAD=$PWD/scarce.so node_start 1 -e 1m
+	for term in 2 3; do	# these use up the files that were made at the start
+		entry "$term" 1 1 "$term"
+		wait_until 30 stored 2
+	done
+	entry 4 1 1 4
+	nap_ms 300		# entry 2 is taken back
+	entry 4 2 4 4
+	entry 5 2 4 5
+	entry 5 3 5 5
+	whole || :
+	assert_eq "$(info 1 leader) $(info 1 term)" 'n2 6'
+	: >one
+	nap_ms 500		# and entry 3
+	peer_says 'message(1, q64(6, 2, 4, 2, 0, 0))'
+	talk 1 <<<$'SNAPSHOT\r'
+	peer_says 'message(1, q64(6, 2, 4, 2, 0, 0))'
+	nap_ms 500		# the snapshot waits for the log
+	: >all
+	wait_until 30 whole
+	wait_until 30 grep -q snapshot_taken "${node_err[1]}"
+	node_kill KILL 1
+	run -0 raftnode -C raft -i 1 --last
+	assert_eq "$output" '6 5'
 }
 
 # The sender may lead the present term by now, and would count what the answer says.

@@ -112,23 +112,6 @@ guard_outdated(const struct raft *r, const struct raft_message *message)
 	    message->install_snapshot.term < raft_current_term(r);
 }
 
-bool
-guard_cuts(const struct raft *r, const struct raft_message *message)
-{
-	const struct raft_append_entries *a = &message->append_entries;
-
-	if (message->type != RAFT_APPEND_ENTRIES ||
-	    a->term < raft_current_term(r))
-		return false;
-	for (unsigned int i = 0; i < a->n_entries; i++) {
-		raft_term ours = term_of(&r->trail, a->prev_log_index + 1 + i);
-
-		if (ours != 0 && ours != a->entries[i].term)
-			return true;
-	}
-	return false;
-}
-
 static void
 keep_entries(struct raft_append_entries *a, unsigned int first, unsigned int cnt)
 {
@@ -194,8 +177,21 @@ end_before_change(struct raft *r, struct raft_append_entries *a)
 	}
 }
 
+/* Would the message replace entries in our log? */
+static bool
+cuts(const struct raft *r, const struct raft_append_entries *a)
+{
+	for (unsigned int i = 0; i < a->n_entries; i++) {
+		raft_term ours = term_of(&r->trail, a->prev_log_index + 1 + i);
+
+		if (ours != 0 && ours != a->entries[i].term)
+			return true;
+	}
+	return false;
+}
+
 void
-guard_entries(struct raft *r, struct raft_message *message)
+guard_entries(struct raft *r, struct raft_message *message, bool disk_busy)
 {
 	struct raft_append_entries *a = &message->append_entries;
 
@@ -204,6 +200,8 @@ guard_entries(struct raft *r, struct raft_message *message)
 		return;
 	skip_committed(r, a);
 	end_before_change(r, a);
+	if (disk_busy && cuts(r, a))
+		keep_entries(a, 0, 0);
 }
 
 /* Our own place in the list, if we are in this state without a vote. */

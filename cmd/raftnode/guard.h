@@ -17,9 +17,13 @@
  * The message ends before a change of members that libraft would not note
  * rightly.  The leader sends the rest again, as after a lost message.
  *
+ * While the disk is busy with entries or a snapshot, a message that would replace
+ * entries keeps none of its own.  libraft can lose the request to take entries
+ * back then, and it cannot store one that returns before its first write has ended.
+ *
  * Changes the message in place and frees what it takes off, as libraft would.
  */
-void	guard_entries(struct raft *r, struct raft_message *message);
+void	guard_entries(struct raft *r, struct raft_message *message, bool disk_busy);
 
 /*
  * Give a message to libraft, so that a learner votes when it is asked to.  Only a
@@ -110,9 +114,6 @@ bool	guard_conflict(const struct raft *r, const struct raft_message *message);
  * leads again by then, it would count entries as stored that never came here.
  */
 bool	guard_outdated(const struct raft *r, const struct raft_message *message);
-
-/* Would the message replace entries in our log? */
-bool	guard_cuts(const struct raft *r, const struct raft_message *message);
 
 /*
  * Would a snapshot get the members of its last entry?  Not if a change has been

@@ -541,42 +541,16 @@ note_result(struct node *n, uint64_t id, const struct raft_append_entries_result
 void
 node_give(struct node *n, struct raft_message *message)
 {
-	bool entries = message->type == RAFT_APPEND_ENTRIES;
-	unsigned int writing = n->writing;
-	raft_index last;
-	raft_term term;
-
 	if (message->type == RAFT_APPEND_ENTRIES_RESULT)
 		note_result(n, message->server_id, &message->append_entries_result);
 	if (guard_conflict(&n->raft, message))
 		node_die(EX_DATAERR, LAST_FORGOTTEN);
 	join_hear(n, message);
-	guard_entries(&n->raft, message);
-	/*
-	 * While libraft stores a snapshot, it can lose a request to take entries
-	 * back, and they stay on the disk.  The leader will send the message again.
-	 */
-	if (storing.busy && guard_cuts(&n->raft, message)) {
-		raft_free(message->append_entries.entries[0].batch);
-		raft_free(message->append_entries.entries);
-		return;
-	}
-	last = raft_last_index(&n->raft);
-	term = guard_last_term(&n->raft);
+	guard_entries(&n->raft, message, n->writing > 0 || storing.busy);
 	outdated = guard_outdated(&n->raft, message);
 	guard_give(&n->raft, message, real_recv);
 	outdated = false;
 	guard_elected(&n->raft);
-	/*
-	 * libraft cannot store an entry that was cut and comes back while its
-	 * first write still waits for the disk.  It counts the entry anyway, and
-	 * would store all later ones under wrong numbers.
-	 */
-	if (entries && n->writing == writing &&
-	    (raft_last_index(&n->raft) != last ||
-	    guard_last_term(&n->raft) != term))
-		node_die(EX_SOFTWARE, "libraft did not store entries from the "
-		    "leader; start the node again");
 }
 
 static void

@@ -182,7 +182,7 @@ guarded_recv(struct raft_io *io, struct raft_message *m)
 	struct sim_node *n = node_of(io);
 
 	if (m->type != RAFT_INSTALL_SNAPSHOT || !guard_wanted(io->data, m)) {
-		guard_entries(io->data, m);
+		guard_entries(io->data, m, false);
 		real_recv(io, m);
 	} else if (n->holding) {
 		drop_snapshot(m);
