@@ -1047,3 +1047,21 @@ ok links=1 conns=1'
 		verb("wait carried n1 n2 1 within 20s");
 	EOF
 }
+
+@test "partsim rate: connections that healing resets leave no turns behind" {
+	up
+	partsim -q rate n1 n2 4bps
+	perls <<-'EOF'
+		sub verb { system("partsim -q @_") == 0 or die "@_" }
+		my $l = l("net/n2/raft", 3);
+		my @c = map { c("net/n1/to/n2") } 1, 2;
+		all($_, "x" x 256) for @c;
+		1 until `partsim status` =~ / buffered=(\d+)/ and $1 > 4096;
+		verb("cut n1 n2 mode drop");
+		all($_, "x") for @c;
+		1 until `partsim status n1 n2` =~ / dropped=2 /;
+		verb("heal");
+		all(my $new = c("net/n1/to/n2"), "x");
+		verb("wait carried n1 n2 1 within 20s");
+	EOF
+}

@@ -60,15 +60,15 @@ flow_refresh(struct flow *d, struct fault_hits *h)
 	bool was = d->blocked;
 
 	flow_set_blocked(d);
+	if (d->doomed && !d->blocked && !flow_loses(d)) {
+		end_conn(d->conn, h);
+		return;
+	}
 	if (!was && d->blocked) {
 		d->blocked_ns = d->conn->net->now_ns;
 		flow_hold(d);
 	} else if (was && !d->blocked && d->booked > 0) {
 		postpone(d);
-	}
-	if (d->doomed && !d->blocked && !flow_loses(d)) {
-		end_conn(d->conn, h);
-		return;
 	}
 	if (!(d->hit & FAULT_DELAYS))
 		undelay(d);
