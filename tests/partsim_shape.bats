@@ -1065,3 +1065,20 @@ ok links=1 conns=1'
 		verb("wait carried n1 n2 1 within 20s");
 	EOF
 }
+
+@test "partsim status: held-ever counts what message faults leave to be held" {
+	up
+	partsim -q frame n1 n2 line
+	perls <<-'EOF'
+		sub verb { system("partsim -q @_") == 0 or die "@_" }
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
+		my $s = a($l);
+		verb("cut n1 n2"); verb("dup n1 n2 1"); all($c, "abc\n");
+		1 until `partsim status n1 n2` =~ / held=8 held-ever=(\d+)/;
+		print "$1 ";
+		verb("loss n1 n2 1"); all($c, "de\n");
+		1 until `partsim status n1 n2` =~ /held-ever=(\d+) dropped=3 /;
+		print $1;
+	EOF
+	assert_eq "$output" '8 8'
+}

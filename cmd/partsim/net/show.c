@@ -89,7 +89,7 @@ held_now(const struct link *l)
 
 	for (const struct flow *d = l->flows; d != NULL; d = d->next)
 		if (flow_waits(d))
-			held += d->queued + d->partial.len;
+			held += flow_len(d);
 	return held;
 }
 

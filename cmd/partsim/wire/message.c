@@ -183,6 +183,7 @@ flow_ingest(struct flow *d, const unsigned char *data, size_t len)
 {
 	struct link_net *n = d->conn->net;
 	struct link *l = d->link;
+	int rc;
 
 	for (int k = 0; d->blocked && k < FAULT_CONNECT; k++)
 		if (d->hit & FAULT_BIT(k))
@@ -192,15 +193,17 @@ flow_ingest(struct flow *d, const unsigned char *data, size_t len)
 		flow_count_lost(d, len);
 		return 0;
 	}
+	if (l->frame != NETCTL_RAW && !d->unframed) {
+		rc = framed(d, data, len);
+	} else {
+		d->frames++;
+		rc = flow_queue(d, data, len, 0);
+	}
 	if (flow_waits(d)) {
-		l->held_ever += len;
-		d->held_in = d->in;
+		flow_count_held(d);
 		trace_seen(n, SEEN_HELD, d, n->now_ns, len);
 	}
-	if (l->frame != NETCTL_RAW && !d->unframed)
-		return framed(d, data, len);
-	d->frames++;
-	return flow_queue(d, data, len, 0);
+	return rc;
 }
 
 int

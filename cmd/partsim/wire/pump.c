@@ -108,8 +108,7 @@ static void
 throw_away(struct flow *d)
 {
 	struct link_net *n = d->conn->net;
-	uint64_t len = d->queued + d->partial.len +
-	    (d->swap != NULL ? d->swap->len : 0);
+	uint64_t len = flow_len(d);
 
 	d->link->dropped += len;
 	trace_seen(n, SEEN_DROPPED, d, n->now_ns, len);

@@ -223,14 +223,28 @@ flow_loses(const struct flow *d)
 	    d->link->fault[FAULT_CONNECT].mode == NETCTL_MODE_DROP);
 }
 
+uint64_t
+flow_len(const struct flow *d)
+{
+	return d->queued + d->partial.len +
+	    (d->swap != NULL ? d->swap->len : 0);
+}
+
+void
+flow_count_held(struct flow *d)
+{
+	uint64_t from = d->held_to > d->out ? d->held_to : d->out;
+
+	d->held_to = d->out + flow_len(d);
+	if (d->held_to > from)
+		d->link->held_ever += d->held_to - from;
+}
+
 /* What is under way when the link is blocked waits with the rest. */
 void
 flow_hold(struct flow *d)
 {
-	uint64_t len = d->queued + d->partial.len, fresh = d->in - d->held_in;
-
-	d->link->held_ever += len < fresh ? len : fresh;
-	d->held_in = d->in;
+	flow_count_held(d);
 	if (d->queued == 0)
 		return;
 	for (int k = 0; k < FAULT_CONNECT; k++)

@@ -276,7 +276,7 @@ struct flow {
 	uint64_t buffered;		/* memory */
 	uint64_t queued;		/* bytes of the stream in it */
 	uint64_t in, out, limit_from;
-	uint64_t held_in;		/* `in` when bytes last counted as held */
+	uint64_t held_to;		/* `out` after the last byte that was held */
 	uint64_t stuck_out;		/* `out` when no more was taken */
 	int64_t stuck_ns;		/* until then it is waited for */
 	int64_t not_before_ns;		/* slice */
@@ -537,6 +537,8 @@ void	flow_account(struct flow *d, int64_t memory);
 /* Does a fault keep its bytes, or the call that brings them? */
 bool	flow_waits(const struct flow *d);
 bool	flow_loses(const struct flow *d);	/* the bytes that come now */
+uint64_t flow_len(const struct flow *d);	/* all bytes that are in it */
+void	flow_count_held(struct flow *d);	/* each of them once */
 void	flow_hold(struct flow *d);	/* blocked from here on */
 void	flow_run_later(struct flow *d);
 void	flow_wake_at(struct flow *d, int64_t at_ns);
