@@ -838,6 +838,20 @@ d: there'
 	run -1 partsim assert open n1 n2
 }
 
+@test "partsim assert open: a link whose socket could not be made is not open" {
+	up
+	mkdir net/n1/to/n2.api net/n1/to/n3
+	run -73 partsim socket api
+	run -73 partsim node n3
+	run -1 partsim assert open n1 n2
+	run -1 partsim assert open n1 n3
+	run -0 partsim assert open n2,n3 all
+	assert_eq "$(partsim status | count '^n1 n[23] partly .* missing=1')" 2
+	rmdir net/n1/to/n2.api net/n1/to/n3
+	partsim -q node n3
+	run -0 partsim assert open all all
+}
+
 @test "partsim wait conns: a TCP call that was refused is no connection" {
 	up
 	partsim -q link n1 n2 listen "tcp:127.0.0.1:$port" \

@@ -22,6 +22,24 @@
 #define DEFAULT_SOCKET	"raft"
 #define SCAN_NS		(200 * NUM_NS_PER_MS)
 
+static bool
+has_socket(const struct link *l, const char *name)
+{
+	for (const struct port *p = l->ports; p != NULL; p = p->link_next)
+		if (p->paired && strcmp(p->name, name) == 0)
+			return true;
+	return false;
+}
+
+/* The default socket is due on every link, and so are those of "socket". */
+static void
+count_unmade(const struct link_net *n, struct link *l)
+{
+	l->unmade = !has_socket(l, "");
+	for (size_t i = 0; i < n->ctl->names_cnt; i++)
+		l->unmade += !has_socket(l, n->ctl->names[i]);
+}
+
 /* The socket by which a reaches b's NAME, "" for the default. */
 static int
 pair_socket(struct link_net *n, struct node *a, struct node *b,
@@ -34,9 +52,8 @@ pair_socket(struct link_net *n, struct node *a, struct node *b,
 	if ((l = link_get(n, a->index, b->index)) == NULL ||
 	    link_get(n, b->index, a->index) == NULL)
 		return -1;
-	for (p = l->ports; p != NULL; p = p->link_next)
-		if (p->paired && strcmp(p->name, name) == 0)
-			return 0;
+	if (has_socket(l, name))
+		return 0;
 	at.path = net_path(n->ctl->dir, a->name, "to", b->name, name);
 	to.path = net_path(n->ctl->dir, b->name, name[0] != '\0' ? name :
 	    DEFAULT_SOCKET, NULL, NULL);
@@ -44,9 +61,12 @@ pair_socket(struct link_net *n, struct node *a, struct node *b,
 	    port_make(n, l, NULL, &at, &to, name, &p) == -1) {
 		address_release(&at);
 		address_release(&to);
+		count_unmade(n, l);
 		return -1;
 	}
 	p->paired = true;
+	if (l->unmade > 0)
+		count_unmade(n, l);
 	return 0;
 }
 

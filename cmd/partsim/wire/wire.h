@@ -204,6 +204,7 @@ struct link {
 	enum netctl_frame frame;
 	struct flow *flows;		/* whose bytes go this way */
 	struct port *ports;		/* that `from` calls */
+	size_t unmade;			/* ports that are due, and failed */
 	int64_t booked_ns;		/* rate: taken up to this time */
 	uint64_t buffered;		/* bytes of memory held */
 	uint64_t holders;		/* flows that hold more than a little */
@@ -423,7 +424,7 @@ struct link *link_get(struct link_net *n, unsigned int from, unsigned int to);
 /* For everybody?  Who resets the answers blocks the link as well. */
 bool	link_blocked(const struct link_net *n, const struct link *l);
 bool	link_open_to_all(const struct link_net *n, const struct link *l);
-/* Its Unix sockets whose path is gone, or is something else's now. */
+/* Its Unix sockets that were never made, are gone, or have been replaced. */
 size_t	link_missing(const struct link *l);
 struct flow *oldest_flow(struct link *l);	/* then ->prev */
 /* The list of the link only: memory is booked by flow_account(). */
