@@ -1082,3 +1082,16 @@ ok links=1 conns=1'
 	EOF
 	assert_eq "$output" '8 8'
 }
+
+@test "partsim rate: a connection that is blocked takes no time of the link" {
+	up
+	partsim -q rate n1 n2 4bps
+	perls <<-'EOF'
+		sub verb { system("partsim -q @_") == 0 or die "@_" }
+		my $l = l("net/n2/raft", 2);
+		all(my $first = c("net/n1/to/n2"), "x" x 256);
+		verb("wait bit"); verb("cut n1 n2 count 1");
+		all(my $second = c("net/n1/to/n2"), "x");
+		verb("wait carried n1 n2 1 within 20s");
+	EOF
+}

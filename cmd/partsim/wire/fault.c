@@ -48,9 +48,12 @@ unbook(struct link_net *n, struct link *l)
 static void
 postpone(struct flow *d)
 {
-	d->booked_ns += d->conn->net->now_ns - d->blocked_ns;
-	if (d->link->booked_ns < d->booked_ns)
-		d->link->booked_ns = d->booked_ns;
+	int64_t now = d->conn->net->now_ns;
+
+	d->booked_ns += now - d->blocked_ns;
+	if (d->link->booked_ns < now)
+		d->link->booked_ns = now;
+	d->link->booked_ns += d->owed_ns;
 }
 
 /* After its hits have changed. */
@@ -60,15 +63,16 @@ flow_refresh(struct flow *d, struct fault_hits *h)
 	bool was = d->blocked;
 
 	flow_set_blocked(d);
-	if (d->doomed && !d->blocked && !flow_loses(d)) {
-		end_conn(d->conn, h);
-		return;
-	}
 	if (!was && d->blocked) {
 		d->blocked_ns = d->conn->net->now_ns;
+		d->owed_ns = flow_give_back(d);
 		flow_hold(d);
 	} else if (was && !d->blocked && d->booked > 0) {
 		postpone(d);
+	}
+	if (d->doomed && !d->blocked && !flow_loses(d)) {
+		end_conn(d->conn, h);
+		return;
 	}
 	if (!(d->hit & FAULT_DELAYS))
 		undelay(d);

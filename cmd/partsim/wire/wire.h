@@ -285,6 +285,7 @@ struct flow {
 	int64_t booked_ns;
 	int64_t turn_ns;		/* of the link's time, for those bytes */
 	int64_t blocked_ns;		/* since when, if it has booked */
+	int64_t owed_ns;		/* of its turn, given back since then */
 	struct timer timer, swap_timer;
 };
 
@@ -543,6 +544,7 @@ void	flow_count_held(struct flow *d);	/* each of them once */
 void	flow_hold(struct flow *d);	/* blocked from here on */
 void	flow_run_later(struct flow *d);
 void	flow_wake_at(struct flow *d, int64_t at_ns);
+int64_t	flow_give_back(struct flow *d);	/* the rest of its turn: so long */
 void	flow_drop(struct flow *d);	/* all that waits in it */
 void	flow_release(struct flow *d);
 
