@@ -771,3 +771,17 @@ f: new'
 	EOF
 	assert_eq "$output" 5
 }
+
+@test "partsim node: the cut of a late node holds the bytes that are under way" {
+	up
+	partsim -q node n2 listen unix:shared to unix:net/n2/raft
+	partsim -q delay '?' n2 1h
+	partsim -q cut n1 n2
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 1); my $c = c("shared"); my $s = a($l);
+		all($c, "abc");
+		system("partsim -q wait bit '?' n2; partsim -q node n1 pid $$");
+		print `partsim status n1 n2`;
+	EOF
+	assert_match "${lines[0]}" ' held=3 held-ever=3 .* cut:hold\(1@'
+}

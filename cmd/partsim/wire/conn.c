@@ -133,6 +133,7 @@ conn_join(struct conn *c, struct link *l)
 		flow_account(&c->flow[s], memory);
 		c->flow[s].hit = 0;
 		c->flow[s].booked = 0;
+		c->flow[s].held_to = 0;
 		if (c->flow[s].link->frame != frame)
 			whole &= flow_reframe(&c->flow[s]) == 0;
 	}
@@ -140,6 +141,9 @@ conn_join(struct conn *c, struct link *l)
 	c->link = l;
 	l->opened++;
 	conn_decide(c);
+	for (unsigned int s = 0; s < 2; s++)
+		if (c->flow[s].blocked)
+			flow_hold(&c->flow[s]);
 	/* Bytes that a fault of the old link has thrown away stay missing. */
 	if (conn_barred(c) >= (int)NETCTL_MODE_RESET)
 		conn_turn_away(c);
