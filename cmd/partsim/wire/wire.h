@@ -277,7 +277,7 @@ struct flow {
 	uint64_t buffered;		/* memory */
 	uint64_t queued;		/* bytes of the stream in it */
 	uint64_t in, out, limit_from;
-	uint64_t held_to;		/* `out` after the last byte that was held */
+	uint64_t held_to;		/* `out` after the last held byte */
 	uint64_t stuck_out;		/* `out` when no more was taken */
 	int64_t stuck_ns;		/* until then it is waited for */
 	int64_t not_before_ns;		/* slice */
@@ -544,7 +544,7 @@ void	flow_count_held(struct flow *d);	/* each of them once */
 void	flow_hold(struct flow *d);	/* blocked from here on */
 void	flow_run_later(struct flow *d);
 void	flow_wake_at(struct flow *d, int64_t at_ns);
-int64_t	flow_give_back(struct flow *d);	/* the rest of its turn: so long */
+int64_t	flow_give_back(struct flow *d);	/* its turn; returns how long */
 void	flow_drop(struct flow *d);	/* all that waits in it */
 void	flow_release(struct flow *d);
 
