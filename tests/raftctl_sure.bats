@@ -27,6 +27,20 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	run -0 raftctl recover -y --lost n2 --lost n3
 }
 
+@test "recover: a copy that was left here is no node after a failed start, either" {
+	free_ports 2
+	raftctl init "n1=tcp:127.0.0.1:$port" "n2=tcp:127.0.0.1:$((port + 1))"
+	mkdir away
+	cp -r raft/n2 away
+	node_start 1
+	spawn_ready raftnode -C away -i 2
+	run -75 raftnode -C raft -i 2
+	wait_until 30 raftctl status
+	node_kill KILL 1
+	run -1 raftctl recover -y
+	assert_match "$stderr" 'add --lost n2'
+}
+
 @test "recover: a copy that was left here is no node when a read fails, either" {
 	local n
 	free_ports 2

@@ -189,7 +189,10 @@ distant_doors(struct ctl *c)
 	}
 }
 
-/* Then its node never ran here, and has an address. */
+/*
+ * Then its node never ran here, and has an address.  The file of the socket proves
+ * nothing: a start that fails, as it does on the wrong machine, leaves it behind.
+ */
 bool
 ctl_is_left(const struct ctl *c, const struct cluster *cl)
 {
@@ -198,7 +201,7 @@ ctl_is_left(const struct ctl *c, const struct cluster *cl)
 	return cl->address[0] != '\0' &&
 	    (cl->state == CLUSTER_NEW || cl->state == CLUSTER_JOINING) &&
 	    snprintf(path, sizeof(path), "%s/n%" PRIu64 "/client", c->dir,
-	    cl->id) < (int)sizeof(path) && access(path, F_OK) == -1;
+	    cl->id) < (int)sizeof(path) && sock_probe(path) != 1;
 }
 
 static void
