@@ -358,6 +358,21 @@ every_verb() {
 	assert_eq "$(<said)" ''
 }
 
+@test "machines: status names the address of a removed node" {
+	local kept gone
+	free_ports 2
+	kept=tcp:127.0.0.1:$port gone=tcp:127.0.0.1:$((port + 1))
+	raftctl -q -C m1 init -n 2
+	machine_start 1 --listen "$kept"
+	spawn_ready raftnode -C m1 -i 2 --listen "$gone"
+	wait_until 30 raftctl -q -C m1 member remove n2
+	check_list() { raftctl -C "$@" status 2>said; }
+	wait_until 30 check_list "$kept,$gone"
+	assert_match "$(<said)" "^raftctl: $gone: n2 is not a member"
+	wait_until 30 check_list "$kept,$gone" -q
+	assert_eq "$(<said)" ''
+}
+
 @test "machines: new members are known when the own node is down" {
 	local i
 	machines

@@ -198,32 +198,38 @@ look_again(struct ctl *c, struct view *v)
 	choose(v);
 }
 
-/* The name of the cluster behind a door; "" if it does not tell. */
-static void
-cluster_at(struct ctl *c, const struct door *d, char *name, size_t name_len)
+/* The number of the node behind a door, and its cluster; 0 and "" if it does not tell. */
+static uint64_t
+node_at(struct ctl *c, const struct door *d, char *name, size_t name_len)
 {
 	redisReply *r = ctl_connect(c, d, LOOK_NS) ?
 	    redisCommand(c->ctx, "INFO") : NULL;
+	uint64_t id = 0;
+	char room[32];
 
 	name[0] = '\0';
-	if (r != NULL && r->type == REDIS_REPLY_STRING)
+	if (r != NULL && r->type == REDIS_REPLY_STRING &&
+	    cluster_parse_id(info_field(r->str, "id", room, sizeof(room)), &id) == 0)
 		(void)info_field(r->str, "cluster", name, name_len);
 	freeReplyObject(r);
+	return id;
 }
 
 /*
  * With addresses of two clusters, two clients could hold one lock.  An address that
- * does not work would not show in the table: one node asks the others for us.
+ * does not work would not show in the table: one node asks the others for us.  A removed
+ * node does that too, but it serves no other request.
  */
 static void
-check_addresses(struct ctl *c)
+check_addresses(struct ctl *c, const struct view *v)
 {
 	char first[sizeof(c->home.name)] = "", name[sizeof(first)];
 	const char *known = NULL;
 	static struct buf silent;
 
 	for (size_t i = 0; i < c->doors_cnt; i++) {
-		cluster_at(c, &c->doors[i], name, sizeof(name));
+		uint64_t id = node_at(c, &c->doors[i], name, sizeof(name));
+
 		if (name[0] == '\0') {
 			ctl_must(buf_printf(&silent, "%s%s", silent.len > 0 ?
 			    "," : "", c->doors[i].address));
@@ -233,6 +239,10 @@ check_addresses(struct ctl *c)
 			errx(EX_DATAERR, "%s and %s belong to different "
 			    "clusters; take one of them out of the list", known,
 			    c->doors[i].address);
+		if (is_outside(v, id) && info_is(v->leader, "cluster", name) &&
+		    !c->quiet)
+			warnx("%s: n%" PRIu64 " is not a member; take it out of "
+			    "the list", c->doors[i].address, id);
 		known = c->doors[i].address;
 		(void)strlcpy(first, name, sizeof(first));
 	}
@@ -659,13 +669,13 @@ ctl_status(struct ctl *c, int argc, char *argv[])
 	(void)argv;
 	if (argc != 0)
 		ctl_usage();
-	if (ctl_is_away(c))
-		check_addresses(c);
 	look(c, &v);
 	look_again(c, &v);
 	look_at_laggards(c, &v);
 	if (v.best == NULL)
 		ctl_refused(c);
+	if (ctl_is_away(c))
+		check_addresses(c, &v);
 	print_nodes(c, &v);
 	if (v.best != NULL) {
 		n = count(&v);
