@@ -998,6 +998,36 @@ ok links=2 unframed=1'
 	EOF
 }
 
+@test "partsim rate: a slow link carries bytes while its rate changes" {
+	up
+	partsim -q rate n1 n2 8000bit
+	partsim -q every 7ms rate n1 n2 9600bit
+	partsim -q every 11ms rate n1 n2 8000bit
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
+		all($c, "x" x 600);
+		system(qw(partsim -q wait carried n1 n2 600 within 20s)) == 0 or die;
+	EOF
+}
+
+@test "partsim rate: a piece that waits shrinks with the rate" {
+	up
+	partsim -q rate n1 n2 200mbps
+	partsim -q slice n1 n2 1 gap 1h
+	perls <<-'EOF'
+		sub verb { system("partsim -q @_") == 0 or die "@_" }
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
+		my $s = a($l);
+		verb("cut n1 n2"); all($c, "x" x 20000);
+		1 until `partsim status n1 n2` =~ / held=20000 /;
+		verb("heal"); verb("wait carried n1 n2 1");
+		verb("rate n1 n2 1bps"); verb("slice n1 n2 1M");
+		verb("wait carried n1 n2 257");
+		print `partsim status n1 n2` =~ / carried=(\d+)/;
+	EOF
+	assert_eq "$output" 257
+}
+
 @test "partsim rate: a link saves nothing up while it is cut" {
 	up
 	partsim -q rate n1 n2 1kbps

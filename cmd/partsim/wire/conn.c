@@ -128,11 +128,11 @@ conn_join(struct conn *c, struct link *l)
 		frame = c->flow[s].link->frame;
 		memory = (int64_t)c->flow[s].buffered;
 		flow_account(&c->flow[s], -memory);
+		rate_leave(&c->flow[s]);
 		flow_unlink(&c->flow[s]);
 		flow_link(&c->flow[s], s == 0 ? l : back);
 		flow_account(&c->flow[s], memory);
 		c->flow[s].hit = 0;
-		c->flow[s].booked = 0;
 		c->flow[s].held_to = 0;
 		if (c->flow[s].link->frame != frame)
 			whole &= flow_reframe(&c->flow[s]) == 0;

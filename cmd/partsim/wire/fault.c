@@ -32,30 +32,6 @@ end_conn(struct conn *c, struct fault_hits *h)
 		h->closed++;
 }
 
-/* The turns that were booked are those of another rate. */
-static void
-unbook(struct link_net *n, struct link *l)
-{
-	l->booked_ns = n->now_ns;
-	for (struct flow *d = l->flows; d != NULL; d = d->next)
-		d->booked = 0;
-}
-
-/*
- * A flow keeps its turn of a rate, which comes as much later as it was blocked.
- * If it booked a new one, a link that flaps might never get to any turn.
- */
-static void
-postpone(struct flow *d)
-{
-	int64_t now = d->conn->net->now_ns;
-
-	d->booked_ns += now - d->blocked_ns;
-	if (d->link->booked_ns < now)
-		d->link->booked_ns = now;
-	d->link->booked_ns += d->owed_ns;
-}
-
 /* After its hits have changed. */
 static void
 flow_refresh(struct flow *d, struct fault_hits *h)
@@ -63,13 +39,8 @@ flow_refresh(struct flow *d, struct fault_hits *h)
 	bool was = d->blocked;
 
 	flow_set_blocked(d);
-	if (!was && d->blocked) {
-		d->blocked_ns = d->conn->net->now_ns;
-		d->owed_ns = flow_give_back(d);
+	if (!was && d->blocked)
 		flow_hold(d);
-	} else if (was && !d->blocked && d->booked > 0) {
-		postpone(d);
-	}
 	if (d->doomed && !d->blocked && !flow_loses(d)) {
 		end_conn(d->conn, h);
 		return;
@@ -78,6 +49,7 @@ flow_refresh(struct flow *d, struct fault_hits *h)
 		undelay(d);
 	if (!(d->hit & FAULT_BIT(FAULT_SLICE)))
 		d->not_before_ns = 0;
+	rate_refresh(d);
 	/* Its timer was for the faults of before. */
 	timer_disarm(d->conn->net, &d->timer);
 	flow_run_later(d);
@@ -254,11 +226,9 @@ fault_set(struct link_net *n, struct link *l, enum fault_kind k,
 	struct fault *f = &l->fault[k];
 	struct flow *d, *next;
 
-	if (!fault_is(f, c)) {
+	if (!fault_is(f, c))
 		fault_changed(n);
-		if (FAULT_BIT(k) & FAULT_RATES)
-			unbook(n, l);
-	}
+	rate_settle(n, l);
 	f->on = true;
 	f->mode = c->mode;
 	f->dist = c->dist;
@@ -312,8 +282,7 @@ fault_lift(struct link_net *n, struct link *l, unsigned int kinds,
 	if (had == 0)
 		return;
 	fault_changed(n);
-	if (had & FAULT_RATES)
-		unbook(n, l);
+	rate_settle(n, l);
 	h->links++;
 	refresh_ports(n, l, h);
 	for (d = oldest_flow(l); d != NULL; d = next) {

@@ -37,14 +37,15 @@ link_get(struct link_net *n, unsigned int from, unsigned int to)
 
 	if (*lp != NULL)
 		return *lp;
-	if (timers_reserve(n, 1) == -1)
+	if (timers_reserve(n, LINK_TIMERS) == -1)
 		return NULL;
 	if ((l = calloc(1, sizeof(*l))) == NULL) {
-		timers_release(n, 1);
+		timers_release(n, LINK_TIMERS);
 		return NULL;
 	}
 	l->from = n->nodes[from];
 	l->to = n->nodes[to];
+	TAILQ_INIT(&l->line.flows);
 	*lp = l;
 	return l;
 }

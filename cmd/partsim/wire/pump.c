@@ -14,79 +14,22 @@
 #include "wire.h"
 
 #define SLICE_GAP_NS	(100 * NUM_NS_PER_US)
-#define BURST_NS	(10 * NUM_NS_PER_MS)	/* of unused rate is kept */
-#define QUANTUM_SHARE	200
-#define QUANTUM_MIN	256.0
 #define STUCK_NS	(50 * NUM_NS_PER_MS)	/* a busy machine */
 #define UNSENT_NS	(2 * NUM_NS_PER_MS)	/* look again so soon */
 
 /* --- out of the net ---------------------------------------------------- */
 
-/* Bytes whose delay is over, however many chunks they are in; at most `most`. */
+/* How much of the head may be written now, 0: not yet, and it will be woken. */
 static size_t
-due_bytes(const struct flow *d, size_t most)
-{
-	size_t sum = 0;
-
-	for (const struct chunk *ck = d->head; ck != NULL && sum < most &&
-	    ck->at_ns <= d->conn->net->now_ns; ck = ck->next)
-		sum += ck->len;
-	return sum < most ? sum : most;
-}
-
-/*
- * Bytes that the link's rate lets pass now; 0 and *at: when to ask again.
- * Each direction books one small piece ahead, so they all take turns.  Their
- * timers keep the order of the turns even when the net is late.
- */
-static size_t
-rate_allows(struct flow *d, size_t want, uint64_t left, int64_t *at)
-{
-	struct link *l = d->link;
-	int64_t now = net_now(d->conn->net);
-	enum fault_kind kind = FAULT_RATE;
-	bool its_turn = l->holders <= 1 ||
-	    (d->booked > 0 && d->timer.index == 0);
-	double rate, piece;
-
-	/* The slower of two. */
-	if (!(d->hit & FAULT_BIT(FAULT_RATE)) ||
-	    ((d->hit & FAULT_BIT(FAULT_CHAOS_RATE)) &&
-	    l->fault[FAULT_CHAOS_RATE].number < l->fault[FAULT_RATE].number))
-		kind = FAULT_CHAOS_RATE;
-	rate = (double)l->fault[kind].number;
-	if (d->booked == 0) {
-		piece = rate / QUANTUM_SHARE / (double)l->conns;
-		if (piece < QUANTUM_MIN)
-			piece = QUANTUM_MIN;
-		d->booked = due_bytes(d, piece < (double)left ? (size_t)piece :
-		    left);
-		if (l->booked_ns < now - BURST_NS)
-			l->booked_ns = now - BURST_NS;
-		d->turn_ns = (int64_t)((double)d->booked / rate * 1e9);
-		l->booked_ns += d->turn_ns;
-		d->booked_ns = l->booked_ns;
-	}
-	if (now < d->booked_ns)
-		fault_effect(d->conn->net, l, kind);
-	else if (its_turn)
-		return d->booked < want ? d->booked : want;
-	*at = d->booked_ns;
-	return 0;
-}
-
-/* How much of the head may be written now, 0: not yet. */
-static size_t
-out_allowed(struct flow *d, int64_t *wake_at)
+out_allowed(struct flow *d)
 {
 	const struct fault *f = d->link->fault;
-	size_t want = d->head->len;
-	uint64_t left = UINT64_MAX;	/* up to a limit */
+	size_t want = d->head->len, piece;
+	uint64_t most = UINT64_MAX;
 
-	*wake_at = 0;
 	if (d->hit & FAULT_BIT(FAULT_SLICE)) {
 		if (d->conn->net->now_ns < d->not_before_ns) {
-			*wake_at = d->not_before_ns;
+			flow_wake_at(d, d->not_before_ns);
 			return 0;
 		}
 		if (want > f[FAULT_SLICE].number) {
@@ -94,14 +37,13 @@ out_allowed(struct flow *d, int64_t *wake_at)
 			fault_effect(d->conn->net, d->link, FAULT_SLICE);
 		}
 	}
-	if (d->hit & FAULT_BIT(FAULT_LIMIT)) {
-		left = f[FAULT_LIMIT].number - (d->out - d->limit_from);
-		if (want > left)
-			want = left;
+	if (d->hit & FAULT_BIT(FAULT_LIMIT))
+		most = f[FAULT_LIMIT].number - (d->out - d->limit_from);
+	if (d->hit & FAULT_RATES) {
+		piece = rate_allows(d, most);
+		most = piece < most ? piece : most;
 	}
-	if (d->hit & FAULT_RATES)
-		want = rate_allows(d, want, left, wake_at);
-	return want;
+	return want < most ? want : most;
 }
 
 static void
@@ -169,7 +111,7 @@ out_done(struct flow *d, size_t len)
 	d->out += len;
 	d->link->carried += len;
 	if (d->hit & FAULT_RATES)
-		d->booked -= len < d->booked ? len : d->booked;
+		d->piece -= len;
 	if (d->hit & FAULT_BIT(FAULT_SLICE))
 		d->not_before_ns = net_now(n) + (f[FAULT_SLICE].time2_ns > 0 ?
 		    f[FAULT_SLICE].time2_ns : SLICE_GAP_NS);
@@ -245,7 +187,6 @@ flow_out(struct flow *d, bool *moved)
 	struct conn *c = d->conn;
 	struct end *dst = &c->end[!d->side];
 	struct chunk *ck;
-	int64_t wake_at;
 	size_t want, w;
 
 	while ((ck = d->head) != NULL && !d->blocked && dst->connected) {
@@ -263,12 +204,8 @@ flow_out(struct flow *d, bool *moved)
 				return;
 			continue;
 		}
-		if (!dst->writable)
+		if (!dst->writable || (want = out_allowed(d)) == 0)
 			return;
-		if ((want = out_allowed(d, &wake_at)) == 0) {
-			flow_wake_at(d, wake_at);
-			return;
-		}
 		if ((w = out_write(d, ck->data + ck->off, want)) == 0)
 			continue;
 		*moved = true;

@@ -162,28 +162,10 @@ flow_room(const struct flow *d, size_t most)
 	return 0;
 }
 
-/* Others would wait for a turn of the rate that nobody takes. */
-int64_t
-flow_give_back(struct flow *d)
-{
-	int64_t end = d->booked_ns < d->link->booked_ns ? d->booked_ns :
-	    d->link->booked_ns;
-	int64_t rest = end - d->conn->net->now_ns;
-
-	if (d->booked == 0 || rest < 0)
-		return 0;
-	if (rest > d->turn_ns)
-		rest = d->turn_ns;
-	d->link->booked_ns -= rest;
-	return rest;
-}
-
 void
 flow_drop(struct flow *d)
 {
-	if (!d->blocked)		/* else it has done so */
-		(void)flow_give_back(d);
-	d->booked = 0;
+	rate_leave(d);
 	while (d->head != NULL)
 		chunk_pop(d);
 	if (d->swap != NULL) {

@@ -11,6 +11,7 @@
  * pump.c     bytes through a connection; queue.c what waits in the net;
  *            message.c what is held, dropped, or cut into messages that have
  *            faults of their own; frame.c where messages end
+ * rate.c     whose bytes a slow link carries next
  * decide.c   which fault hits which connection; rand.c its dice
  * fault.c    faults are set and lifted
  * log.c      what was done and decided; trace.c what was seen on the wire
@@ -33,6 +34,7 @@
 #ifndef CMD_PARTSIM_WIRE_WIRE_H
 #define CMD_PARTSIM_WIRE_WIRE_H
 
+#include <sys/queue.h>
 #include <sys/socket.h>
 
 #include <stdbool.h>
@@ -57,6 +59,7 @@
 #define LINK_PORTS_MAX	16384U
 #define LINK_CONNS_MAX	65536U
 #define CONN_TIMERS	5		/* of one connection */
+#define LINK_TIMERS	2		/* of one link */
 #define LINK_LOG_LINES	65536U		/* kept for the log verb */
 #define LINK_LOG_BYTES	(16U << 20)	/* of text in them */
 #define LINK_DECISIONS	131072U		/* kept for log -d */
@@ -195,6 +198,14 @@ struct port {
 
 struct flow;
 
+/* The flows that wait for the rate of a link. */
+struct line {
+	TAILQ_HEAD(, flow) flows;
+	struct flow *turn;		/* those before it are blocked */
+	int64_t spent_ns;		/* the link's time, up to here */
+	struct timer timer;
+};
+
 struct link {
 	struct node *from, *to;
 	struct fault fault[FAULT_KINDS];
@@ -205,7 +216,7 @@ struct link {
 	struct flow *flows;		/* whose bytes go this way */
 	struct port *ports;		/* that `from` calls */
 	size_t unmade;			/* ports that are due, and failed */
-	int64_t booked_ns;		/* rate: taken up to this time */
+	struct line line;
 	uint64_t buffered;		/* bytes of memory held */
 	uint64_t holders;		/* flows that hold more than a little */
 	uint64_t conns;			/* flows, now */
@@ -281,11 +292,10 @@ struct flow {
 	uint64_t stuck_out;		/* `out` when no more was taken */
 	int64_t stuck_ns;		/* until then it is waited for */
 	int64_t not_before_ns;		/* slice */
-	size_t booked;			/* rate: may go at that time */
-	int64_t booked_ns;
-	int64_t turn_ns;		/* of the link's time, for those bytes */
-	int64_t blocked_ns;		/* since when, if it has booked */
-	int64_t owed_ns;		/* of its turn, given back since then */
+	size_t piece;			/* rate: the bytes that go next */
+	double paid;			/* of them */
+	bool waits;			/* in line, until all are */
+	TAILQ_ENTRY(flow) in_line;
 	struct timer timer, swap_timer;
 };
 
@@ -544,9 +554,18 @@ void	flow_count_held(struct flow *d);	/* each of them once */
 void	flow_hold(struct flow *d);	/* blocked from here on */
 void	flow_run_later(struct flow *d);
 void	flow_wake_at(struct flow *d, int64_t at_ns);
-int64_t	flow_give_back(struct flow *d);	/* its turn; returns how long */
 void	flow_drop(struct flow *d);	/* all that waits in it */
 void	flow_release(struct flow *d);
+
+/* rate.c */
+/*
+ * Bytes that it may write now.  0: it stands in line with a piece of at most so
+ * many, and is run when they are paid for.
+ */
+size_t	rate_allows(struct flow *d, uint64_t most);
+void	rate_settle(struct link_net *n, struct link *l);	/* before faults change */
+void	rate_refresh(struct flow *d);	/* after its hits have changed */
+void	rate_leave(struct flow *d);	/* its piece will not be written */
 
 /* message.c */
 void	flow_count_lost(struct flow *d, size_t len);

@@ -1,0 +1,179 @@
+/*
+ * rate: the flows of a link stand in line, each with one small piece of its
+ * bytes.  The link's time pays for the piece of the first one that is not
+ * blocked.  That flow then writes its piece, and joins the line again.
+ *
+ * Nothing is promised ahead.  A flow that ends leaves the line, and one that is
+ * blocked keeps its place and what has been paid.  So the link is never idle
+ * while a flow could use it, whatever other faults do meanwhile.
+ */
+
+#include "num.h"
+#include "wire.h"
+
+#define BURST_NS	(10 * NUM_NS_PER_MS)	/* of unused time is kept */
+#define ROUNDS		200	/* a second, unless pieces would be too small */
+#define PIECE_MIN	256.0
+
+/* The slower of the rates that hit it. */
+static enum fault_kind
+kind_of(const struct flow *d)
+{
+	const struct fault *f = d->link->fault;
+
+	return !(d->hit & FAULT_BIT(FAULT_RATE)) ||
+	    ((d->hit & FAULT_BIT(FAULT_CHAOS_RATE)) &&
+	    f[FAULT_CHAOS_RATE].number < f[FAULT_RATE].number) ?
+	    FAULT_CHAOS_RATE : FAULT_RATE;
+}
+
+static double
+rate_of(const struct flow *d)
+{
+	return (double)d->link->fault[kind_of(d)].number;
+}
+
+/* The length of its piece, if it has so many bytes. */
+static size_t
+piece_of(const struct flow *d, uint64_t most)
+{
+	uint64_t holders = d->link->holders > 0 ? d->link->holders : 1;
+	double piece = rate_of(d) / ROUNDS / (double)holders;
+
+	if (piece < PIECE_MIN)
+		piece = PIECE_MIN;
+	return piece < (double)most ? (size_t)piece : most;
+}
+
+/* Bytes whose delay is over, however many chunks they are in; at most `most`. */
+static size_t
+due_bytes(const struct flow *d, size_t most)
+{
+	size_t sum = 0;
+
+	for (const struct chunk *ck = d->head; ck != NULL && sum < most &&
+	    ck->at_ns <= d->conn->net->now_ns; ck = ck->next)
+		sum += ck->len;
+	return sum < most ? sum : most;
+}
+
+/* The time that its piece still costs. */
+static int64_t
+owed_ns(const struct flow *d)
+{
+	double bytes = (double)d->piece - d->paid;
+
+	return bytes > 0 ? (int64_t)(bytes / rate_of(d) * 1e9) : 0;
+}
+
+static void
+step_out(struct flow *d)
+{
+	struct line *q = &d->link->line;
+
+	if (q->turn == d)
+		q->turn = TAILQ_NEXT(d, in_line);
+	TAILQ_REMOVE(&q->flows, d, in_line);
+	d->waits = false;
+}
+
+/* Spend the time up to now.  Returns the flow that has to wait on, or NULL. */
+static struct flow *
+pay(struct link_net *n, struct line *q)
+{
+	struct flow *d;
+
+	while ((d = q->turn) != NULL) {
+		if (d->blocked) {
+			q->turn = TAILQ_NEXT(d, in_line);
+		} else if (q->spent_ns + owed_ns(d) <= n->now_ns) {
+			q->spent_ns += owed_ns(d);
+			step_out(d);
+			later_add(n, &d->later);
+		} else {
+			d->paid += (double)(n->now_ns - q->spent_ns) / 1e9 *
+			    rate_of(d);
+			q->spent_ns = n->now_ns;
+			break;
+		}
+	}
+	return d;
+}
+
+static void
+serve(struct link_net *n, void *arg)
+{
+	struct line *q = arg;
+	const struct flow *d = pay(n, q);
+
+	if (d == NULL)
+		return;
+	fault_effect(n, d->link, kind_of(d));
+	timer_arm(n, &q->timer, n->now_ns + owed_ns(d));
+}
+
+static void
+serve_soon(struct link_net *n, struct line *q)
+{
+	q->timer.fire = serve;
+	q->timer.arg = q;
+	timer_arm(n, &q->timer, n->now_ns);
+}
+
+size_t
+rate_allows(struct flow *d, uint64_t most)
+{
+	struct link_net *n = d->conn->net;
+	struct line *q = &d->link->line;
+
+	if (d->waits)
+		return 0;
+	if (d->piece > 0)
+		return d->piece;
+	d->piece = due_bytes(d, piece_of(d, most));
+	d->paid = 0;
+	d->waits = true;
+	TAILQ_INSERT_TAIL(&q->flows, d, in_line);
+	if (q->turn == NULL) {
+		q->turn = d;
+		if (q->spent_ns < n->now_ns - BURST_NS)
+			q->spent_ns = n->now_ns - BURST_NS;
+		serve_soon(n, q);
+	}
+	return 0;
+}
+
+void
+rate_settle(struct link_net *n, struct link *l)
+{
+	struct line *q = &l->line;
+
+	(void)pay(n, q);
+	q->spent_ns = n->now_ns;	/* a link that is blocked saves nothing */
+	if ((q->turn = TAILQ_FIRST(&q->flows)) != NULL)
+		serve_soon(n, q);
+}
+
+void
+rate_refresh(struct flow *d)
+{
+	if (d->hit & FAULT_RATES)
+		d->piece = piece_of(d, d->piece);
+	else
+		rate_leave(d);
+}
+
+void
+rate_leave(struct flow *d)
+{
+	struct line *q = &d->link->line;
+
+	d->piece = 0;
+	if (!d->waits)
+		return;
+	if (q->turn == d) {		/* the time was spent on it */
+		q->spent_ns = d->conn->net->now_ns;
+		serve_soon(d->conn->net, q);
+	}
+	step_out(d);
+}
