@@ -189,3 +189,9 @@ fits() {
 		[ "$(grep -ac '/Type /Page$' $plots.pdf)" -le 2 ]
 	done
 }
+
+@test "cap-demo --report: a run without writes has a page, too" {
+	run -2 cap-demo -q -s 2 -r 1e-12 -W 400ms --report r.html --history h
+	run -1 grep -P '\twrite\t[sem][0-9]\t' h.operations
+	assert_eq "$(tail -n 1 r.html)" '</html>'
+}

@@ -237,6 +237,7 @@ plot_fates(FILE *f, const struct run *r, const struct results *res)
 	};
 	struct plot p = { 0 };
 	char name[32];
+	bool any = false;	/* gnuplot fails on a histogram of nothing */
 
 	plot_begin(&p, "fates", "", "writes");
 	plot_put(&p, "set style data histograms\n"
@@ -250,6 +251,7 @@ plot_fates(FILE *f, const struct run *r, const struct results *res)
 
 			if (!judge_has_writes(v))
 				continue;
+			any = true;
 			(void)fate_name(r, k, l, name);
 			if ((blank = strchr(name, ' ')) != NULL)
 				*blank = '\0';
@@ -261,7 +263,7 @@ plot_fates(FILE *f, const struct run *r, const struct results *res)
 			    v->unmeasured, v->unknown, v->refused);
 		}
 	plot_put(&p, "EOD\n");
-	for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++)
+	for (size_t i = 0; any && i < sizeof(parts) / sizeof(*parts); i++)
 		if (!is_probe(r) || parts[i].others)
 			plot_series(&p, PLOT_BOX, parts[i].colour, i == 0 &&
 			    is_probe(r) ? "acknowledged" : parts[i].name,
