@@ -195,3 +195,20 @@ fits() {
 	run -1 grep -P '\twrite\t[sem][0-9]\t' h.operations
 	assert_eq "$(tail -n 1 r.html)" '</html>'
 }
+
+# A gnuplot that passes the check at the start, and then runs this instead.
+gnuplot_then() {
+	mkdir bin
+	printf '#!/bin/sh\ngrep -q xlabel || exit 0\n%s\n' "$1" >bin/gnuplot
+	chmod +x bin/gnuplot
+	PATH=$PWD/bin:$PATH
+}
+
+@test "cap-demo --report: if gnuplot fails, page and JSON are complete, 70" {
+	gnuplot_then 'exit 1'
+	run -70 cap-demo -J -W 400ms --report r.html
+	assert_eq "$(json type=end status <<<"$output")" 70
+	assert_match "$(cat r.html)" 'could not draw.*Verdicts.*</html>$'
+	run -70 cap-demo pacelc -q -W 200ms --delays 0,5ms --report r.html
+	assert_match "$stderr" 'r.html: gnuplot could not draw'
+}

@@ -28,6 +28,8 @@ static const struct { const char *gnuplot, *css, *sign; } marks[] = {
 	[PLOT_BOX] = { "", NULL, "&#9632;" },
 };
 
+static bool failed;
+
 /* What gnuplot makes of the script: its exit status. */
 static int
 gnuplot(const struct buf *script, struct buf *out)
@@ -137,28 +139,46 @@ plot_series(struct plot *p, enum plot_mark mark, const char *colour,
 		err(EX_OSERR, NULL);
 }
 
+/* The plot, in out; NULL if gnuplot failed. */
+static const char *
+draw_svg(struct plot *p, struct buf *out)
+{
+	int rc;
+
+	if (buf_put(&p->script, p->series.data, p->series.len) == -1 ||
+	    buf_put_byte(&p->script, '\n') == -1)
+		err(EX_OSERR, NULL);
+	rc = gnuplot(&p->script, out);
+	if (buf_put_byte(out, '\0') == -1)
+		err(EX_OSERR, NULL);
+	return rc == 0 ? strstr((char *)out->data, "<svg") : NULL;
+}
+
 void
 plot_end(struct plot *p, FILE *f, const char *caption)
 {
 	struct buf out = { 0 };
-	char *svg;
 
 	if (p->series.len > 0) {
-		if (buf_put(&p->script, p->series.data, p->series.len) == -1 ||
-		    buf_put_byte(&p->script, '\n') == -1)
-			err(EX_OSERR, NULL);
-		if (gnuplot(&p->script, &out) != 0 ||
-		    buf_put_byte(&out, '\0') == -1)
-			errx(EX_SOFTWARE, "gnuplot could not draw");
-		svg = strstr((char *)out.data, "<svg");
+		const char *svg = draw_svg(p, &out);
+
+		failed |= svg == NULL;
 		if (svg == NULL)
-			errx(EX_SOFTWARE, "gnuplot drew nothing");
-		fprintf(f, "<figure><div class=plot>%s<p class=legend>%.*s</p>"
-		    "</div><figcaption>%s</figcaption></figure>\n", svg,
-		    (int)p->legend.len, p->legend.data, caption);
+			fputs("<p>gnuplot could not draw this plot.</p>\n", f);
+		else
+			fprintf(f, "<figure><div class=plot>%s<p class=legend>"
+			    "%.*s</p></div><figcaption>%s</figcaption>"
+			    "</figure>\n", svg, (int)p->legend.len,
+			    p->legend.data, caption);
 	}
 	buf_release(&out);
 	buf_release(&p->script);
 	buf_release(&p->series);
 	buf_release(&p->legend);
+}
+
+bool
+plot_failed(void)
+{
+	return failed;
 }

@@ -3,11 +3,13 @@
  * part of a page.
  *
  * Colours are those of a light page; the page's style turns them for a dark
- * one.  Errors end the program.
+ * one.  Errors end the program, except that a plot which gnuplot fails to draw
+ * is left out.
  */
 #ifndef CMD_CAP_DEMO_PLOT_H
 #define CMD_CAP_DEMO_PLOT_H
 
+#include <stdbool.h>
 #include <stdio.h>
 
 #include "buf.h"
@@ -42,5 +44,8 @@ void	plot_series(struct plot *p, enum plot_mark mark, const char *colour,
 
 /* The picture, unless it has no series; then p is empty again. */
 void	plot_end(struct plot *p, FILE *f, const char *caption);
+
+/* Was a plot left out because gnuplot failed? */
+bool	plot_failed(void);
 
 #endif /* CMD_CAP_DEMO_PLOT_H */

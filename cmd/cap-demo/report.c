@@ -229,6 +229,10 @@ void
 report_end(const struct options *o, FILE *f, int *status)
 {
 	fputs("</html>\n", f);
+	if (plot_failed()) {
+		warnx("%s: gnuplot could not draw every plot", o->report);
+		*status = EX_SOFTWARE;
+	}
 	if (history_close(f, o->report) != EX_OK)
 		*status = EX_IOERR;
 }
