@@ -212,3 +212,21 @@ gnuplot_then() {
 	run -70 cap-demo pacelc -q -W 200ms --delays 0,5ms --report r.html
 	assert_match "$stderr" 'r.html: gnuplot could not draw'
 }
+
+@test "cap-demo --report: a signal while gnuplot draws ends both" {
+	export TMPDIR=$PWD/tmp
+	mkdir tmp
+	# shellcheck disable=SC2016	# for the script
+	gnuplot_then 'kill -TERM $PPID; echo "<svg/>"'
+	run -143 cap-demo -J -W 400ms --report r.html
+	[[ $output != *'"type":"end"'* ]]
+	run -143 cap-demo pacelc -W 200ms --delays 0,5ms --report r.html
+	rm -r bin
+	gnuplot_then ': >drawing; exec sleep 600'
+	spawn cap-demo -W 400ms --report r.html
+	wait_until 30 test -e drawing
+	kill -TERM "$spawned"
+	wait_status 143
+	assert_eq "$(ls tmp)" ''
+	no_leftovers
+}

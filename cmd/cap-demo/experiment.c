@@ -91,6 +91,8 @@ experiment_end(struct run *r, int (*conclude)(const struct run *r,
 		show_text(r, &res);
 	if (r->o->report != NULL)
 		report_write(r, &res);
+	if (signal_caught != 0)		/* the status would be untrue */
+		net_die(&r->net);
 	if (r->o->json)
 		show_json_end(r, &res);
 	net_stop(&r->net);

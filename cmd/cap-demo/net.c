@@ -140,6 +140,8 @@ stop_running(void)
 {
 	if (running != NULL)
 		net_stop(running);
+	if (signal_caught != 0)		/* after the last wait that checks */
+		exit_by_signal((int)signal_caught);
 }
 
 void

@@ -7,11 +7,13 @@
 
 #include <err.h>
 #include <errno.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "cap-demo.h"
 #include "child.h"
 #include "exits.h"
 
@@ -50,8 +52,10 @@ gnuplot(const struct buf *script, struct buf *out)
 		err(EX_OSERR, "gnuplot");
 	if (pid == 0)
 		return child_status_of(errno);
-	while (waitpid(pid, &status, 0) == -1 && errno == EINTR)
-		;
+	do
+		if (signal_caught != 0)
+			child_signal(pid, SIGKILL);
+	while (waitpid(pid, &status, 0) == -1 && errno == EINTR);
 	if (lseek(result, 0, SEEK_SET) == -1)
 		err(EX_OSERR, "gnuplot");
 	do {

@@ -229,7 +229,7 @@ void
 report_end(const struct options *o, FILE *f, int *status)
 {
 	fputs("</html>\n", f);
-	if (plot_failed()) {
+	if (plot_failed() && signal_caught == 0) {
 		warnx("%s: gnuplot could not draw every plot", o->report);
 		*status = EX_SOFTWARE;
 	}
