@@ -286,3 +286,26 @@ load cap-demo
 	assert_match "$output" $'\n  seed 123456789\n'
 	no_line_longer_than_80 "$output"
 }
+
+# Start cap-demo with these words, and give its net a verb while it is stopped.
+disturb() {
+	spawn cap-demo "${@:2}" -C kept
+	wait_until 30 grep -qs s1 kept/n3/data/log
+	kill -STOP "$spawned"
+	partsim -q -C kept <<<"$1"
+	kill -CONT "$spawned"
+	wait_until 60 dead "$spawned"
+}
+
+@test "cap-demo run -C: no verdict when another program adds a fault, 2" {
+	disturb 'delay n1 n2 1ms' run -J -s 42 -W 4s
+	wait_status 2
+	assert_match "$(json type=verdict level=strong summary <"$spawn_out")" \
+	    'changed its faults during the run .with "delay"'
+}
+
+@test "cap-demo pacelc -C: says when another program adds a fault, 2" {
+	disturb 'delay n1 n2 1ms' pacelc -W 2s --delays 0,20ms
+	wait_status 2
+	assert_match "$(cat "$spawn_err")" 'another user of the net'
+}

@@ -5,6 +5,7 @@
 
 #include <err.h>
 #include <json-c/json.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -323,6 +324,30 @@ note_kept(struct net *n, struct json_object *o)
 		(void)snprintf(n->kept, sizeof(n->kept), "%s the link %s>%s "
 		    "(see partsim status)", blocked ? "blocks" : "hinders",
 		    text(o, "from"), text(o, "to"));
+}
+
+void
+net_look_changes(struct net *n)
+{
+	read_status(n, (note_fn[]){ note_changes, NULL });
+}
+
+/* Look on both sides: a verb that changes nothing must not cover for another. */
+void
+net_set_fault(struct net *n, const char *format, ...)
+{
+	char *verb;
+	va_list ap;
+
+	va_start(ap, format);
+	if (vasprintf(&verb, format, ap) == -1)
+		err(EX_OSERR, NULL);
+	va_end(ap);
+	net_look_changes(n);
+	n->changes++;
+	net_tell(n, NULL, "%s", verb);
+	net_look_changes(n);
+	free(verb);
 }
 
 void

@@ -379,6 +379,7 @@ net_start(struct net *n, const struct options *o)
 
 	running = n;
 	n->cnt = o->replicas;
+	n->watched = true;
 	n->control = -1;
 	n->dir = dir_of(o, &n->own_dir);
 	for (unsigned int i = 0; i <= DVV_NODES_MAX; i++) {

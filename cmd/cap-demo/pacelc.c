@@ -183,7 +183,7 @@ sweep_all(struct run *r, struct sweep *s)
 		if (isatty(STDERR_FILENO) && !o->quiet)
 			warnx("delay %s", num_format_duration(o->delays_ns[d],
 			    buf, sizeof(buf)));
-		net_tell(&r->net, NULL, "delay all all %jdus",
+		net_set_fault(&r->net, "delay all all %jdus",
 		    (intmax_t)(o->delays_ns[d] / NUM_NS_PER_US));
 		s->first[d] = r->recs_cnt;
 		s->from_ns[d] = run_now(r);
@@ -235,6 +235,13 @@ pacelc_main(struct options *o, char *operands[])
 		errx(EX_UNAVAILABLE, "the replicas did not become equal after "
 		    "the load; -v shows why");
 	warn_missing(&r);
+	net_look_changes(&r.net);
+	if (r.net.changed[0] != '\0') {
+		warnx("another user of the net changed its faults (\"%s\"), so "
+		    "the figures need not belong to these delays",
+		    r.net.changed);
+		failed++;
+	}
 	for (size_t d = 0; d < o->delays_cnt; d++)
 		medians(&r, &s, d);
 	staleness(&r, &s, o->delays_cnt);

@@ -64,7 +64,7 @@ forget(struct run *r)
 	}
 	if (!r->erased)		/* one group of all would be no partition */
 		return;
-	net_tell(&r->net, NULL, "partition %s mode drop", names);
+	net_set_fault(&r->net, "partition %s mode drop", names);
 	r->moved_ns = run_now(r);
 	/* If these fail, the first partition is not the reason. */
 	for (size_t i = 0; i < r->recs_cnt; i++)
@@ -88,15 +88,15 @@ set_delays(struct run *r)
 	const struct options *o = r->o;
 
 	if (o->delay_ns > 0)
-		net_tell(&r->net, NULL, "delay all all %jdus",
+		net_set_fault(&r->net, "delay all all %jdus",
 		    (intmax_t)(o->delay_ns / NUM_NS_PER_US));
 	/*
 	 * Reads must meet half a write for this one to show: what n1 stores is
 	 * at n2 long before it reaches the rest, who are a majority without.
 	 */
 	if (o->no_write_back) {
-		net_tell(&r->net, NULL, "delay n1 n3,n4,n5 300ms oneway");
-		net_tell(&r->net, NULL, "delay n2 n3,n4,n5 20ms oneway");
+		net_set_fault(&r->net, "delay n1 n3,n4,n5 300ms oneway");
+		net_set_fault(&r->net, "delay n2 n3,n4,n5 20ms oneway");
 	}
 }
 
@@ -105,6 +105,7 @@ static int
 conclude(const struct run *r, const struct results *res)
 {
 	bool wrong = res->judged[REGWIRE_STRONG].status == 1, open = !res->bit;
+	bool undisturbed = r->net.changed[0] == '\0';
 
 	for (unsigned int l = 0; l < LEVELS; l++) {
 		enum verdict want = l == REGWIRE_STRONG ? BEHAVED_CP :
@@ -117,14 +118,14 @@ conclude(const struct run *r, const struct results *res)
 		else
 			wrong = true;
 		if (l == REGWIRE_EVENTUAL && res->available[l].stopped != 0)
-			wrong = true;
+			wrong |= undisturbed;
 	}
 	for (unsigned int k = 0; k < REGISTERS; k++)
 		for (unsigned int l = 0; l < LEVELS; l++)
 			wrong |= res->fates[k][l].unexpected > 0 ||
 			    (r->o->skew_node != 0 &&
 			    res->fates[k][l].overtaken > 0);
-	wrong |= !res->converged;
+	wrong |= !res->converged && undisturbed;
 	wrong |= r->o->weak_writer && res->plain.status == 1;
 	return wrong ? EX_NO : open ? EX_NOVERDICT : EX_OK;
 }
@@ -153,5 +154,6 @@ run_main(struct options *o, char *operands[])
 	clients_converge(&r);
 	(void)load_every(&r, FINAL, false, o->timeout_ns + GRACE_NS);
 	clients_end();
+	net_look_changes(&r.net);
 	return experiment_end(&r, conclude);
 }

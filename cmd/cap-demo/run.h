@@ -93,10 +93,10 @@ struct net {
 	bool partly;			/* it lets some connections pass */
 	enum side side[DVV_NODES_MAX + 1];
 	char left_out[40];		/* a node of a side that is not asked */
-	/* Probe: faults of others. */
+	/* Faults of others. */
 	char kept[128];			/* how one may keep the nodes apart */
 	char changed[16];		/* a verb that changed one under load */
-	bool watched;			/* the load has begun */
+	bool watched;			/* probe: once the load has begun */
 	uint64_t changes;		/* last seen, plus our verbs since */
 	char groups[NET_NODES_MAX * 40];	/* "n3/n1,n2", or the shape */
 };
@@ -185,6 +185,10 @@ _Noreturn void	net_die(struct net *n);	/* of the caught signal */
 
 void	net_look(struct net *n, bool sides);	/* proofs; and sides */
 void	net_note_load(struct net *n);	/* it starts now */
+/* As net_tell(), for a fault that is not to be taken for somebody else's. */
+void	net_set_fault(struct net *n, const char *format, ...)
+	    __attribute__((format(printf, 2, 3)));
+void	net_look_changes(struct net *n);	/* changed */
 void	net_look_others(struct net *n);	/* kept and changed, once */
 void	net_check_names(const struct net *n);	/* after net_look() */
 /* In the words that follow the verb partition. */

@@ -246,10 +246,12 @@ add_reason(struct buf *b, const struct run *r, const struct results *res,
 		add(b, "the nodes differ in the end");
 		add_kept(b, r);
 	} else if (r->net.changed[0] != '\0') {
-		add(b, "another user of the net changed its faults during the "
-		    "probe (see \"");
-		add(b, r->net.changed);
-		add(b, "\" in partsim log)");
+		/* The log of our own net ends with it. */
+		if (buf_printf(b, "another user of the net changed its faults "
+		    "during the %s (%s \"%s\"%s)", r->o->job, is_probe(r) ?
+		    "see" : "with", r->net.changed, is_probe(r) ?
+		    " in partsim log" : "") == -1)
+			err(EX_OSERR, NULL);
 	} else if (a->down != 0) {
 		add_nodes(b, r, a->down);
 		add(b, " stopped answering and did not recover after "
