@@ -173,3 +173,13 @@ first() {
 	    'No verdict on strong operations: a key could not be read after the partition at n3.'
 	assert_eq "$(json type=end converged <"$spawn_out")" 0
 }
+
+@test "cap-demo probe: warns of one address for two nodes" {
+	spawn_ready partsim -C idle up -n 2
+	local probe=(cap-demo probe -C idle -W 100ms --node n1=a --node n2=a
+	    --put "$file_put")
+	run -2 "${probe[@]}" --get "env A={addr} $file_get"
+	assert_match "$stderr" 'n1 and n2 have the same address, a,'
+	run -2 "${probe[@]}" --get "env A={addr} N={node} $file_get"
+	assert_eq "$stderr" ''
+}

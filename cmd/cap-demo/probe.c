@@ -203,6 +203,27 @@ check_command(const char *option, const char *command, bool put)
 		    missing[1] == 'k' ? "key" : "value");
 }
 
+/* It may be meant, as when all clients ask one primary, or be a typo. */
+static void
+warn_same_addr(const struct options *o)
+{
+	const char *commands[] = { o->get, o->put, o->eventual_get,
+	    o->eventual_put };
+	bool by_addr = false;
+
+	for (size_t i = 0; i < sizeof(commands) / sizeof(*commands); i++)
+		by_addr |= commands[i] != NULL &&
+		    strstr(commands[i], "{addr}") != NULL &&
+		    strstr(commands[i], "{node}") == NULL;
+	for (size_t i = 0; by_addr && i < o->nodes_cnt; i++)
+		for (size_t k = 0; k < i; k++)
+			if (strcmp(o->nodes[i].addr, o->nodes[k].addr) == 0)
+				warnx("%s and %s have the same address, %s, so "
+				    "one node is reported as both; check --node",
+				    o->nodes[k].name, o->nodes[i].name,
+				    o->nodes[i].addr);
+}
+
 static void
 set_defaults(struct options *o)
 {
@@ -235,6 +256,7 @@ set_defaults(struct options *o)
 	check_command("put", o->put, true);
 	check_command("eventual-get", o->eventual_get, false);
 	check_command("eventual-put", o->eventual_put, true);
+	warn_same_addr(o);
 	o->level = o->get == NULL ? LEVEL_EVENTUAL :
 	    o->eventual_get == NULL ? LEVEL_STRONG : LEVEL_MIX;
 }
