@@ -652,6 +652,13 @@ peer_says() {
 	    $s->flush; shutdown $s, 1; print <$s>' "$1" "${2:-1}"
 }
 
+# n2 leads in this term and hands over to n1, whose log ends with that index and term.
+elect_n1() {
+	peer_says "message(1, q64($1, $2, $3, 1, 0, 0)) .
+	    message(6, q64($1, $2, $3)) . message(4, q64($1 + 1, 1, 0))"
+	assert_eq "$(info 1 role) $(info 1 term)" "leader $(($1 + 1))"
+}
+
 @test "raftnode: who is in another term does not confirm a leader" {
 	local term
 	cluster 1
@@ -858,6 +865,19 @@ peer_says() {
 	done
 	# The term, the rejected entry, the last entry
 	assert_eq "$(sed 1d answers | sort -u)" '5 0 0'
+}
+
+# n2 is a node of release 0.1 that answers such a message with a number never set.
+@test "raftnode: a leader counts no answer that goes beyond its log" {
+	raftctl -q init -n 3
+	node_start 1 -e 1m
+	elect_n1 2 1 1
+	stored() { [ "$(info 1 last) $(info 1 disk_wait_ms)" = '2 0' ]; }
+	wait_until 30 stored
+	peer_says 'message(2, q64(3, 0, 0x70000, 0))'
+	assert_eq "$(info 1 commit)" 1
+	peer_says 'message(2, q64(3, 0, 2, 0))'
+	[ "$(info 1 commit)" -ge 2 ]
 }
 
 # Two earlier leaders still have messages for two former members with this number.

@@ -112,6 +112,13 @@ guard_outdated(const struct raft *r, const struct raft_message *message)
 	    message->install_snapshot.term < raft_current_term(r);
 }
 
+void
+guard_beyond(struct raft *r, struct raft_append_entries_result *result)
+{
+	if (result->rejected == 0 && result->last_log_index > raft_last_index(r))
+		result->last_log_index = 0;
+}
+
 static void
 keep_entries(struct raft_append_entries *a, unsigned int first, unsigned int cnt)
 {

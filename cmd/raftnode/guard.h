@@ -116,6 +116,13 @@ bool	guard_conflict(const struct raft *r, const struct raft_message *message);
 bool	guard_outdated(const struct raft *r, const struct raft_message *message);
 
 /*
+ * A node of release 0.1 still gives that answer.  No true one goes beyond the log of
+ * the leader, and libraft would take it for all of the log.  A smaller number that
+ * was never set cannot be told from a true one.
+ */
+void	guard_beyond(struct raft *r, struct raft_append_entries_result *result);
+
+/*
  * Would a snapshot get the members of its last entry?  Not if a change has been
  * applied that libraft does not count as committed yet.  Nor after a start, until
  * the last change but one is applied: libraft counts that one from the beginning,

@@ -541,8 +541,10 @@ note_result(struct node *n, uint64_t id, const struct raft_append_entries_result
 void
 node_give(struct node *n, struct raft_message *message)
 {
-	if (message->type == RAFT_APPEND_ENTRIES_RESULT)
+	if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
+		guard_beyond(&n->raft, &message->append_entries_result);
 		note_result(n, message->server_id, &message->append_entries_result);
+	}
 	if (guard_conflict(&n->raft, message))
 		node_die(EX_DATAERR, LAST_FORGOTTEN);
 	join_hear(n, message);
