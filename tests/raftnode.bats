@@ -880,6 +880,14 @@ elect_n1() {
 	[ "$(info 1 commit)" -ge 2 ]
 }
 
+# n1 had asked before its start.  The answer names the term that it had asked for.
+@test "raftnode: a late answer to a pre-vote does not raise the term" {
+	raftctl -q init -n 3
+	node_start 1 -e 1m
+	peer_says 'message(4, q64(2, 0, 1))'
+	assert_eq "$(info 1 term)" 1
+}
+
 # Two earlier leaders still have messages for two former members with this number.
 @test "raftnode: old heartbeats and old entries together do not end a join early" {
 	goal() { od -An -tu8 -N16 raft/n1/data/log/joining | xargs; }

@@ -240,6 +240,9 @@ guard_give(struct raft *r, struct raft_message *message, raft_io_recv_cb recv)
 	struct raft_server *self;
 	int role;
 
+	if (message->type == RAFT_REQUEST_VOTE_RESULT &&
+	    r->state != RAFT_CANDIDATE)
+		return;
 	if (message->type != RAFT_REQUEST_VOTE ||
 	    (self = as_learner(r, RAFT_FOLLOWER)) == NULL) {
 		recv(r->io, message);

@@ -34,6 +34,9 @@ void	guard_entries(struct raft *r, struct raft_message *message, bool disk_busy)
  *
  * A candidate whose log is not newer has missed a demotion instead, and gets no
  * answer.  Its term would reach the leader through the learner, and unseat it.
+ *
+ * Only a candidate is given votes.  In any other state libraft can adopt the term
+ * of a late pre-vote, which nobody has begun, and that unseats the leader, too.
  */
 void	guard_give(struct raft *r, struct raft_message *message,
 	    raft_io_recv_cb recv);
