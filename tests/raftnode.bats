@@ -888,6 +888,31 @@ elect_n1() {
 	assert_eq "$(info 1 term)" 1
 }
 
+# Until it commits, n1 cannot know that no other leader has begun another change.
+@test "raftnode: a leader that was elected again promotes nobody before it serves" {
+	local term
+	raftctl -q init -n 2
+	node_start 1 -e 1m
+	node_start 2
+	raftctl -W 30 member add n3
+	node_start 3
+	decided() { [ "$(info 1 level)" = 1 ]; }
+	wait_until 30 decided
+	wait_until 30 raftctl -q transfer 1
+	raftctl -W 30 put a 1
+	wait_until 30 agreed
+	node_kill KILL 2
+	node_kill STOP 3
+	term=$(info 1 term)
+	spawn sh -c '"$0" -s raft/n1/client MEMBER PROMOTE n3 >answer' "$peers/redis-cli"
+	asked() { [ -s answer ] || [[ $(cli n1 MEMBER REMOVE n9) = BUSY* ]]; }
+	wait_until 30 asked
+	elect_n1 $((term + 1)) "$(info 1 last)" "$term"
+	node_kill CONT 3
+	wait_until 30 test -s answer
+	assert_match "$(info 1 members)" n3=learner
+}
+
 # Two earlier leaders still have messages for two former members with this number.
 @test "raftnode: old heartbeats and old entries together do not end a join early" {
 	goal() { od -An -tu8 -N16 raft/n1/data/log/joining | xargs; }

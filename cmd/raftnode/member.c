@@ -16,6 +16,7 @@
 #define NEW_MS	2000		/* for a new leader to hear from all members */
 #define STUCK_NS	INT64_C(3000000000)
 #define TOO_NEW	"CLUSTERDOWN the leader is new; try again"
+#define CHANGING	"BUSY leadership is changing"
 
 /* What the members have stored, in their order, and since when that is too little. */
 static struct progress {
@@ -216,7 +217,7 @@ begun(struct node *n, struct slot *s, int rv)
 	if (rv == RAFT_NOSPACE)
 		slot_error(s, "NOSPACE the disks of a majority are full");
 	else if (rv == RAFT_NOTLEADER)	/* during a transfer, too */
-		slot_error(s, "BUSY leadership is changing");
+		slot_error(s, CHANGING);
 	else
 		slot_error(s, text);
 }
@@ -245,6 +246,11 @@ on_level(struct call *c, const unsigned char *data, size_t len)
 	if (strtoull(text, NULL, 10) < info.level) {
 		refuse_candidate(n, "ERR the node runs an older release, which "
 		    "cannot read the log of this cluster any more");
+		return;
+	}
+	/* This node may have been elected again since the question. */
+	if (!n->serving || n->serving_term != raft_current_term(&n->raft)) {
+		refuse_candidate(n, CHANGING);
 		return;
 	}
 	call_end(c);
