@@ -1151,3 +1151,27 @@ crowd() {
 	run -65 raftctl -W 30 transfer n9
 	assert_match "$stderr" 'n9 is not a member'
 }
+
+# --- the feeder of dsutils-recipes(7) ------------------------------------------------
+
+# Create its queues and define feed(), with the lines of the page.
+feeder() {
+	eval "$(sed -n '/^.Ss One stream/,/^$ feed east/{ /feed east/d; s/^[$>] //p; }' \
+	    "$BATS_TEST_DIRNAME/../man/dsutils-recipes.7")"
+}
+
+@test "recipes: the feeder fails when raftctl does" {
+	feeder
+	run -66 feed east
+}
+
+# bats test_tags=slow
+@test "recipes: a feeder that is started again stores no record twice" {
+	cluster 1
+	feeder
+	seq 100002 | raftctl -W 60 propose
+	raftctl() { command raftctl "$@" -n 100002; }
+	feed east
+	feed east
+	assert_eq "$(qdepth east)" 100002
+}
