@@ -381,3 +381,44 @@ long_write() {
 	wait_status 74 "${node_pid[1]}"
 	grep -q 'disk_error op=snapshot_get' "${node_err[1]}"
 }
+
+# The shim marks the addresses of a list of members instead of freeing them.
+@test "raftnode: the members change while a snapshot is read for another node" {
+	preload slow <<-'EOF'
+		#include <stdio.h>
+		#include <sys/stat.h>
+		void __libc_free(void *);
+		int open64(const char *path, int flags, ...) {
+			int (*real)() = dlsym(RTLD_NEXT, "open64");
+			if (strstr(path, ".meta") && !rename("hold", "held")) {
+				while (!access("held", F_OK)) usleep(20000);
+				mkdir("went_on", 0700);
+			}
+			return real(path, flags, 0600);
+		}
+		void free(void *p) {
+			if (p && !memcmp(p, "n2", 3)) memcpy(p, "\1\1", 3);
+			else __libc_free(p);
+		}
+		int strcmp(const char *a, const char *b) {
+			if (b[0] == 1 && b[1] == 1) abort();
+			return strncmp(a, b, strlen(a) + 1);
+		}
+	EOF
+	cluster 1 --snapshot-entries 16
+	wait_until 30 decided 1
+	add_entries 40
+	raftctl -W 30 snapshot
+	stop "${node_pid[1]}"
+	LD_PRELOAD=$PWD/slow.so node_start 1 --snapshot-entries 8192
+	raftctl -W 30 member add n2
+	: >hold
+	node_start 2
+	wait_until 30 test -e held
+	raftctl -W 30 member add n3
+	rm held
+	wait_until 30 test -e went_on
+	add_entries 10
+	node_kill TERM 1
+	wait_status 0 "${node_pid[1]}"
+}

@@ -43,6 +43,11 @@ guard_snapshot(const struct raft *r, struct raft_message *message)
 
 	if (message->type != RAFT_INSTALL_SNAPSHOT)
 		return true;
+	/* The address was freed if the members changed while it was read. */
+	message->server_address = "";
+	for (unsigned int i = 0; i < r->configuration.n; i++)
+		if (r->configuration.servers[i].id == message->server_id)
+			message->server_address = r->configuration.servers[i].address;
 	/* guard_started() has not repaired the file. */
 	if (s->conf_index < r->configuration_committed_index &&
 	    r->configuration_committed_index <= s->last_index) {
