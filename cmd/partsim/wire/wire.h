@@ -200,7 +200,7 @@ struct flow;
 
 /* The flows that wait for the rate of a link. */
 struct line {
-	TAILQ_HEAD(, flow) flows;
+	TAILQ_HEAD(waiting, flow) flows;
 	struct flow *turn;		/* those before it are blocked */
 	int64_t spent_ns;		/* the link's time, up to here */
 	struct timer timer;
