@@ -852,6 +852,20 @@ d: there'
 	run -0 partsim assert open all all
 }
 
+@test "partsim assert open: nor is one that lacks the socket for what a node has bound" {
+	up 3
+	mkdir net/n1/to/n2.api
+	perls <<<'l("net/n2/api", 1)'
+	wait_until 30 test -S net/n3/to/n2.api
+	run -1 partsim assert open n1 n2
+	partsim -q node n2
+	assert_eq "$(partsim status | count missing)" 1
+	assert_match "$(partsim status n1 n2)" '^n1 n2 partly .* missing=1 '
+	rmdir net/n1/to/n2.api
+	partsim -q node n2
+	run -0 partsim assert open all all
+}
+
 @test "partsim wait conns: a TCP call that was refused is no connection" {
 	up
 	partsim -q link n1 n2 listen "tcp:127.0.0.1:$port" \

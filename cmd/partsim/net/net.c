@@ -178,8 +178,10 @@ close_nodes(struct link_net *n)
 		if (i != LINK_UNKNOWN)
 			node_remove(n, n->nodes[i]);
 		for (size_t j = 0; j < n->nodes_cnt; j++) {
-			if (n->links[i][j] != NULL)
-				timer_disarm(n, &n->links[i][j]->flap);
+			if (n->links[i][j] == NULL)
+				continue;
+			timer_disarm(n, &n->links[i][j]->flap);
+			buf_release(&n->links[i][j]->unmade);
 			free(n->links[i][j]);
 		}
 	}

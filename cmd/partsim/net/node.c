@@ -31,13 +31,25 @@ has_socket(const struct link *l, const char *name)
 	return false;
 }
 
-/* The default socket is due on every link, and so are those of "socket". */
+/* Remember whether the socket of this name is missing. */
 static void
-count_unmade(const struct link_net *n, struct link *l)
+note_unmade(struct link *l, const char *name, bool missing)
 {
-	l->unmade = !has_socket(l, "");
-	for (size_t i = 0; i < n->ctl->names_cnt; i++)
-		l->unmade += !has_socket(l, n->ctl->names[i]);
+	struct buf *b = &l->unmade;
+	char entry[UNMADE_LEN] = "";
+	size_t at = 0;
+	int saved = errno;
+
+	(void)strlcpy(entry, name, sizeof(entry));
+	while (at < b->len && memcmp(b->data + at, entry, UNMADE_LEN) != 0)
+		at += UNMADE_LEN;
+	if (missing && at == b->len) {
+		(void)buf_put(b, entry, UNMADE_LEN);
+	} else if (!missing && at < b->len) {
+		b->len -= UNMADE_LEN;
+		memmove(b->data + at, b->data + b->len, UNMADE_LEN);
+	}
+	errno = saved;
 }
 
 /* The socket by which a reaches b's NAME, "" for the default. */
@@ -61,12 +73,11 @@ pair_socket(struct link_net *n, struct node *a, struct node *b,
 	    port_make(n, l, NULL, &at, &to, name, &p) == -1) {
 		address_release(&at);
 		address_release(&to);
-		count_unmade(n, l);
+		note_unmade(l, name, true);
 		return -1;
 	}
 	p->paired = true;
-	if (l->unmade > 0)
-		count_unmade(n, l);
+	note_unmade(l, name, false);
 	return 0;
 }
 

@@ -60,6 +60,7 @@
 #define LINK_CONNS_MAX	65536U
 #define CONN_TIMERS	5		/* of one connection */
 #define LINK_TIMERS	2		/* of one link */
+#define UNMADE_LEN	(NETCTL_NAME_MAX + 1)	/* bytes of a name in unmade */
 #define LINK_LOG_LINES	65536U		/* kept for the log verb */
 #define LINK_LOG_BYTES	(16U << 20)	/* of text in them */
 #define LINK_DECISIONS	131072U		/* kept for log -d */
@@ -215,7 +216,7 @@ struct link {
 	enum netctl_frame frame;
 	struct flow *flows;		/* whose bytes go this way */
 	struct port *ports;		/* that `from` calls */
-	size_t unmade;			/* ports that are due, and failed */
+	struct buf unmade;		/* names of ports that failed */
 	struct line line;
 	uint64_t buffered;		/* bytes of memory held */
 	uint64_t holders;		/* flows that hold more than a little */
