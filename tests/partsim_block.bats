@@ -785,3 +785,30 @@ f: new'
 	EOF
 	assert_match "${lines[0]}" ' held=3 held-ever=3 .* cut:hold\(1@'
 }
+
+@test "partsim oneway connect count: an open connection of a late node is not counted" {
+	up
+	partsim -q node n2 listen unix:shared to unix:net/n2/raft
+	partsim -q oneway n1 n2 connect count 1
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 1); my $c = c("shared"); my $s = a($l);
+		system("partsim -q node n1 pid $$");
+		my $new = c("shared");
+		print `partsim -q wait conns n1 n2 2; partsim status n1 n2`;
+	EOF
+	assert_match "${lines[0]}" ' deferred=1 .* connect:hold\(1@'
+}
+
+@test "partsim oneway connect: holds the waiting call of a late node" {
+	up
+	partsim -q node n2 listen unix:shared to unix:net/n2/raft
+	partsim -q cut '?' n2
+	partsim -q oneway n1 n2 connect
+	perls <<-'EOF'
+		my $c = c("shared");
+		all($c, "abc");
+		1 until `partsim status '?' n2` =~ /held=3/;
+		print `partsim -q node n1 pid $$; partsim status n1 n2`;
+	EOF
+	assert_match "${lines[0]}" ' held=3 held-ever=3 .* deferred=1 .* connect:hold\(1@'
+}

@@ -140,6 +140,7 @@ conn_join(struct conn *c, struct link *l)
 	c->link->opened--;
 	c->link = l;
 	l->opened++;
+	c->deferred = false;		/* not on this link, so far */
 	conn_decide(c);
 	for (unsigned int s = 0; s < 2; s++)
 		if (c->flow[s].blocked)

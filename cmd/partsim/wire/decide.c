@@ -32,7 +32,9 @@ flow_decide(struct flow *d, enum fault_kind k)
 	struct link_net *n = d->conn->net;
 	struct fault *f = &d->link->fault[k];
 
-	if (!f->on || (k == FAULT_CONNECT && d->side != 0))
+	/* Connections that are through already are none of connect's. */
+	if (!f->on || (k == FAULT_CONNECT && (d->side != 0 ||
+	    d->conn->end[1].connected)))
 		return false;
 	if (FAULT_BIT(k) & FAULT_FRAMED)
 		return !d->unframed;

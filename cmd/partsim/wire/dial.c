@@ -227,6 +227,7 @@ conn_dial(struct conn *c)
 	if (mode != -1) {
 		if (!c->deferred) {
 			c->link->deferred++;
+			flow_count_held(&c->flow[0]);
 			connect_effect(c);
 			trace_seen(n, SEEN_DEFERRED, &c->flow[0], n->now_ns, 0);
 		}

@@ -121,9 +121,6 @@ hit_flow(struct link_net *n, struct flow *d, enum fault_kind k,
 	if (c->gone)			/* both directions are on this link */
 		return;
 	d->hit &= ~FAULT_BIT(k);
-	/* Connections that are through already are none of connect's. */
-	if (k == FAULT_CONNECT && (d->side != 0 || c->end[1].connected))
-		return;
 	if ((FAULT_BIT(k) & FAULT_FRAMED) && d->unframed) {
 		h->unframed += c->missed != n->verbs;
 		c->missed = n->verbs;
