@@ -1125,3 +1125,21 @@ ok links=1 conns=1'
 		verb("wait carried n1 n2 1 within 20s");
 	EOF
 }
+
+@test "partsim rate: the net ends well right after a reset, while other lines wait" {
+	up
+	partsim -q rate n1 n2 1bps
+	NET=$net perls <<-'EOF'
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2"); my $s = a($l);
+		my @ctl = map { c("net/control") } 1, 2;
+		all($c, "x" x 256);
+		for (@ctl) { all($_, "wait bit\n"); sysread($_, my $ok, 3) }
+		kill "STOP", $ENV{NET};
+		1 until `cat /proc/$ENV{NET}/stat` =~ /\) T/;
+		all($ctl[0], "\n" x 4000);
+		all($ctl[1], "reset n1 n2\nquit\n");
+		kill "CONT", $ENV{NET};
+		end($ctl[1]);
+	EOF
+	wait_status 0 "$net"
+}
