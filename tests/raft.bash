@@ -136,7 +136,7 @@ load_judge() {
 # ever with the last; "" hangs up, "N text" comes after N ms.  What it was asked
 # is in the file "asked".
 fake_node() {
-	mkdir -p raft/n1
+	[ -d raft/n1 ] || raftctl -C raft init -n 1
 	spawn_ready perl -MIO::Socket::UNIX -e '
 	    $| = 1; $SIG{PIPE} = "IGNORE";
 	    my $l = IO::Socket::UNIX->new(Local => "raft/n1/client",

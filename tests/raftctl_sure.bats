@@ -839,6 +839,23 @@ members() {
 	assert_eq "$(grep -c asking <<<"$stderr")" 2
 }
 
+@test "watch: through a tunnel, notices a cluster that is made while the command runs" {
+	cluster 1
+	mkdir -p far/n1
+	ln -s "$RAFT_DIR/n1/client" far/n1/client
+	for _ in 1 2 3; do raftctl put k old; done
+	spawn raftctl -C far -W 1h watch k sh -c '
+	    cat; until [ -e go ]; do sleep $poll; done'
+	local seen=$spawn_out
+	wait_until 30 grep -q old "$seen"
+	node_kill KILL 1
+	rm -r raft
+	cluster 1
+	raftctl put k new
+	touch go
+	wait_until 30 grep -q new "$seen"
+}
+
 # It answers, but the records of the leader never come.
 @test "tail: without -f it does not wait for longer than -W" {
 	fake_node $'*2\r\n:1\r\n:3' $'*2\r\n:1\r\n:3' $'*1\r\n:1'

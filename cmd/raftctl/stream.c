@@ -172,7 +172,7 @@ ctl_number(struct ctl *c, const char *command, size_t element)
 	    r->element[element]->integer;
 	freeReplyObject(r);
 	/* No file here names the cluster that this number belongs to. */
-	if (ctl_is_away(c) && c->home.name[0] == '\0')
+	if (c->home.name[0] == '\0')
 		(void)same_cluster(c);
 	return v;
 }
