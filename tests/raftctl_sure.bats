@@ -1169,6 +1169,20 @@ crowd() {
 	assert_match "$stderr" 'n9 is not a member'
 }
 
+# bats test_tags=slow
+@test "status: data at the quota is reported" {
+	cluster 1
+	head -c 1048576 /dev/zero >value
+	for i in {1..255}; do
+		raftctl -W 60 put "k$i" <value
+	done
+	run -75 raftctl -W 60 put k256 <value
+	wait_until 30 says '^n1: its data fills over 90% of the quota'
+	raftctl -W 60 del k{1..30}
+	raftctl -W 60 wait
+	run -1 says quota
+}
+
 # --- the feeder of dsutils-recipes(7) ------------------------------------------------
 
 # Create its queues and define feed(), with the lines of the page.

@@ -12,6 +12,7 @@
 
 #include "exits.h"
 #include "num.h"
+#include "raft/limits.h"
 #include "raftctl.h"
 
 #define LOOK_NS		(NUM_NS_PER_S / 2)
@@ -466,6 +467,9 @@ warning(const char *info)
 		    "so its log grows: %s", why);
 		return text;
 	}
+	if (number(info, "bytes") > FSM_STATE_MAX / 10 * 9)
+		return "its data fills over 90% of the quota; at 100%, new keys "
+		    "and locks are refused";
 	return info_is(info, "level", "") ?
 	    "it runs an older release; new features wait for it" : NULL;
 }

@@ -8,6 +8,7 @@
 #define FSM_VALUE_MAX	1048576		/* of a value or a record */
 #define FSM_NAME_MAX	1024		/* of a lock's name, owner or value */
 #define FSM_CLIENT_MAX	128		/* of a session's name */
+#define FSM_STATE_MAX	(INT64_C(256) << 20)	/* of all keys, values and locks */
 #define FSM_TTL_MAX	INT64_C(1000000000000)
 
 #endif /* LIB_RAFT_LIMITS_H */
