@@ -1206,3 +1206,52 @@ feeder() {
 	feed east
 	assert_eq "$(qdepth east)" 100002
 }
+
+# --- other examples of the manual, when something has failed ---------------------------
+
+# The commands of a page, from the line that matches $2 to the one that matches $3.
+typed() { sed -n "/$2/,/$3/{ s/^[\$>] //; s/\\\\(aq/'/g; /^\\./!p; }" "$BATS_TEST_DIRNAME/../man/$1"; }
+
+@test "recipes: the counter fails when it has not counted" {
+	eval "$(typed raftctl.1 '^$ increment()' '^> }')"
+	run -66 increment
+	cluster 1
+	run -1 increment
+	raftctl put count 7
+	increment
+	assert_eq "$(raftctl get count)" 8
+}
+
+@test "recipes: a key that does not exist leaves its file alone" {
+	cluster 1
+	echo 7 >version.conf
+	eval "$(typed raftctl.1 '^$ raftctl watch -n 1' '^$ cat' | sed '$d')"
+	assert_eq "$(cat version.conf)" 7
+}
+
+@test "recipes: a dump that fails leaves the backup alone" {
+	line=$(typed dsutils-consensus.7 '^raftctl dump' '^.Ed')
+	cluster 1
+	raftctl put a b
+	eval "$line"
+	RAFT_DIR=none run -66 eval "$line"
+	assert_eq "$(tail -qn 1 backup*)" '{"keys":1}'
+}
+
+@test "recipes: cron hears of a nightly job that hangs" {
+	line=$(typed dsutils-recipes.7 '^0 3 ' '^.Ed' | sed 's/^0 3 [* ]*//; s/1h/0/')
+	cluster 1
+	raftctl lock --hold -t 1h nightly
+	run -0 sh -c "$line"
+	assert_eq "$output" 'status 75'
+}
+
+@test "recipes: the check of a cluster notices one dead node" {
+	eval "$(typed dsutils-recipes.7 '^$ healthy()' '^> }')"
+	run -1 healthy
+	cluster 3
+	wait_until 30 healthy
+	node_kill KILL 3
+	wait_until 30 raftctl status
+	run -1 healthy
+}
