@@ -180,6 +180,38 @@ probe_signalled() {
 	[[ $stderr == *'may remain'* ]] || partsim -C idle assert open n1 n2
 }
 
+@test "cap-demo probe: what its commands started ends with it, however it ends" {
+	spawn_ready partsim -C idle up -n 2
+	# The put at n2 ends the probe once the one at n1 has a child.
+	cat >store <<-'END'
+		if [ "$1" = n1 ]; then
+			flock lock sh -c ': >held; exec sleep 60'
+			exit
+		fi
+		until [ -e held ]; do :; done
+		exit 127
+	END
+	run -127 cap-demo probe -C idle --timeout 60s --node n1=a --node n2=b \
+	    --get "$file_get" --put 'sh store {node} {key} {value}'
+	wait_until 10 flock -n lock true
+}
+
+@test "cap-demo probe: a signal while it waits for the net ends all children" {
+	spawn_ready partsim -C idle up -n 2
+	# The first four puts come before the load.  The others hang.
+	cat >store <<-'END'
+		echo "$2" >>"$1"
+		[ "${2#v}" -le 4 ] || flock -s lock sleep 60
+	END
+	# A verb takes two writes; the eighth verb precedes the healing.
+	run -143 strace -o trace -e trace=write \
+	    -e inject=write:signal=TERM:when=16 \
+	    cap-demo probe -C idle -s 1 -W 2s -p n1 --node n1=a --node n2=b \
+	    --timeout 60s --get "$file_get" --put 'sh store {key} {value}'
+	assert_match "$(cat trace)" '"partition n1".*"status json".*SIGTERM'
+	wait_until 10 flock -n lock true
+}
+
 @test "cap-demo probe: says when a stopped net may keep the partition" {
 	spawn_ready partsim -C idle up -n 2
 	run -143 probe_signalled "STOP $spawned; kill -TERM" --default-signal

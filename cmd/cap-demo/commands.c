@@ -167,6 +167,7 @@ begin(struct run *r, struct rec *c)
 	    .fds_cnt = r->o->verbose ? 2 : 3, .on_death = SIGKILL };
 	int ends[2], null = open("/dev/null", O_RDWR | O_CLOEXEC);
 
+	memset(k, 0, sizeof(*k));
 	c->process = processes++;
 	if (c->put)
 		c->value = (uint32_t)(c - r->recs) + 1;
@@ -176,7 +177,6 @@ begin(struct run *r, struct rec *c)
 	fds[0] = (struct child_fd){ null, STDIN_FILENO };
 	fds[1] = (struct child_fd){ ends[1], STDOUT_FILENO };
 	fds[2] = (struct child_fd){ null, STDERR_FILENO };
-	memset(k, 0, sizeof(*k));
 	c->start = run_now(r);
 	k->pid = child_start(&plan);
 	if (k->pid == 0)
@@ -311,6 +311,7 @@ finish(struct run *r, struct command *k, bool late)
 		child_signal(k->pid, SIGKILL);
 	while (waitpid(k->pid, &status, 0) == -1 && errno == EINTR)
 		;
+	k->pid = 0;
 	c->end = run_now(r);
 	c->done = true;
 	rc = WIFEXITED(status) && !late ? WEXITSTATUS(status) : -1;
@@ -361,11 +362,8 @@ turn(struct run *r, int64_t until)
 	}
 	if (poll(p, 2 * cnt, mono_left_ms(next)) == -1 && errno != EINTR)
 		err(EX_OSERR, "poll");
-	if (signal_caught != 0) {
-		while (commands_cnt > 0)
-			finish(r, &commands[0], true);
+	if (signal_caught != 0)
 		net_die(&r->net);
-	}
 	for (size_t i = cnt; i-- > 0;) {
 		if (p[2 * i + 1].revents != 0)
 			read_output(&commands[i]);
@@ -393,12 +391,25 @@ choose(struct run *r, struct rec *c)
 		c->key++;
 }
 
+/* Our death would kill only the commands, and not what they have started. */
+static void
+kill_all(void)
+{
+	for (size_t i = 0; i < commands_cnt; i++)
+		if (commands[i].pid > 0) {
+			child_signal(commands[i].pid, SIGKILL);
+			(void)waitpid(commands[i].pid, NULL, 0);
+		}
+}
+
 void
 commands_begin(struct run *r)
 {
 	static const struct driver driver = { RUNNING_MAX, choose, begin,
 	    turn };
 
+	if (atexit(kill_all) != 0)
+		errx(EX_OSERR, "atexit");
 	r->driver = &driver;
 	r->zero = mono_now();
 	r->next_due = r->next_progress = 0;

@@ -140,7 +140,7 @@ stop_running(void)
 {
 	if (running != NULL)
 		net_stop(running);
-	if (signal_caught != 0)		/* after the last wait that checks */
+	if (signal_caught != 0)
 		exit_by_signal((int)signal_caught);
 }
 
@@ -155,11 +155,9 @@ net_signals(void)
 _Noreturn void
 net_die(struct net *n)
 {
-	int sig = signal_caught;
-
 	show_progress_end();
 	net_stop(n);
-	exit_by_signal(sig);
+	exit(EX_SOFTWARE);	/* the last handler dies of the signal */
 }
 
 /* --- the directory ------------------------------------------------------- */
