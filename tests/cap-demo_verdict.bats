@@ -49,6 +49,17 @@ setup() {
 	assert_match "$output" '^No verdict .* did not recover after healing'
 }
 
+# bats test_tags=slow
+@test "cap-demo probe: answers that come after the load are no recovery, 2" {
+	start_net 2
+	# After the cut, an operation fails if 25 others begin while it runs.
+	run -2 probe_files strong 'if was_cut; then
+		echo >>begun; most=$(($(wc -l <begun) + 25))
+		(exec sleep 1); [ $(wc -l <begun) -lt $most ] || exit 1
+	    fi'
+	assert_match "$output" '^No verdict '
+}
+
 @test "cap-demo probe: puts that die for good are not CP, 2" {
 	start_net 2
 	run -2 probe_files strong '[ $op = get ] || ! was_cut || exit 1'

@@ -144,7 +144,8 @@ count_rec(const struct run *r, const struct rec *c, struct tally *t)
 			    part_left(c, r->cut_ns, during_end(r)), ok);
 			if (!ok || c->end <= during_end(r))
 				count(&t->sure[kinds[i]], ok);
-		} else if (c->phase == AFTER) {
+		} else if (c->phase == AFTER && (!ok || c->end <= r->end_ns)) {
+			/* Once the load ends, an overloaded store answers. */
 			outage_count(n->after,
 			    part_left(c, r->heal_ns, r->end_ns), ok);
 		}
