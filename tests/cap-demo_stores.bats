@@ -150,3 +150,26 @@ start_redis() {
 	start_redis --min-replicas-to-write 1 --min-replicas-max-lag 2
 	proves 4 0 $'\nstrong: behaved CP in this run\n' -- -W 16s --timeout 3s
 }
+
+# bats test_tags=slow
+@test "recipes: a trial that made no partition is not called linearizable" {
+	sed -n '/^[.]\\" file: trial/,/^[.]Ed/p' \
+	    "$BATS_TEST_DIRNAME/../man/dsutils-recipes.7" |
+	    base=$base perl -pe '$_ = "" if /^[.]/; s/\\e/\\/g;
+		s/:23([789])\$i/:\$(($ENV{base} + ($1 - 7) * 3 + i))/g' >trial
+	# A store whose puts succeed, and whose gets fail.
+	mkdir bin
+	printf '#!/bin/sh\nexec sleep 600\n' >bin/etcd
+	printf '#!/bin/sh\n[ "$4" = put ]\n' >bin/etcdctl
+	chmod +x trial bin/*
+	trial() {
+		PATH=$PWD/bin:$PATH partsim run -n 3 ./trial 2>log | lincheck
+	}
+	run -2 trial
+	grep 'no get succeeded before the partition' log
+	# The files of an earlier trial, and a probe that does not start.
+	echo during >history.operations
+	sed -i 's/{value}/{typo}/' trial
+	run -2 trial
+	grep '{value} is missing' log
+}
