@@ -194,6 +194,18 @@ partsim: nothing between n1 and n2 was touched'
 	EOF
 }
 
+@test "partsim assert bit: a delayed end of file is no evidence" {
+	up
+	partsim -q delay n1 n2 1ms
+	want='b: end
+partsim: delay touched nothing'
+	both <<-'EOF'
+		close a
+		recv b
+		! partsim assert bit 2>&1
+	EOF
+}
+
 @test "partsim assert bit: a cut that was healed is no evidence of the others" {
 	up 3
 	want='ok

@@ -64,7 +64,7 @@ chunk_new(struct flow *d, const void *data, size_t len, size_t cap,
 
 /* When what arrives now is to be delivered, once what came earlier has been. */
 static int64_t
-delivery(struct flow *d)
+delivery(struct flow *d, const struct chunk *ck)
 {
 	struct link_net *n = d->conn->net;
 	const struct fault *f;
@@ -79,7 +79,7 @@ delivery(struct flow *d)
 		    d->frames);
 		delay = link_rand_delay(key, f->time_ns, f->time2_ns, f->dist);
 		at += delay;
-		if (delay > 0)
+		if (delay > 0 && ck->len > 0)
 			fault_effect(n, d->link, (enum fault_kind)k);
 	}
 	return at;
@@ -88,7 +88,7 @@ delivery(struct flow *d)
 void
 chunk_append(struct flow *d, struct chunk *ck)
 {
-	ck->at_ns = delivery(d);
+	ck->at_ns = delivery(d, ck);
 	ck->next = NULL;
 	if (d->tail != NULL)
 		d->tail->next = ck;
