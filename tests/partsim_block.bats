@@ -266,6 +266,27 @@ c: nobody'
 	EOF
 }
 
+@test "partsim status: a link whose bytes were all held or dropped has been used" {
+	local mode
+	for mode in hold drop; do
+		up
+		want=''
+		plays <<-EOF
+			listen L net/n2/raft
+			open a net/n1/to/n2
+			accept b L
+			! partsim -q oneway n2 n1 mode $mode
+			send b x
+			! partsim -q wait bit within 30s
+			! partsim -q reset n1 n2
+		EOF
+		run -0 partsim status n1 n2
+		assert_match "${lines[1]}" '^n2 n1 blocked conns=0 carried=0 .*\)$'
+		partsim -q quit
+		rm -f net/n2/raft
+	done
+}
+
 @test "partsim: heal of a pair leaves others" {
 	up 3
 	partsim -q isolate n1
