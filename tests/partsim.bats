@@ -644,6 +644,16 @@ err 65 a line of more than 8191 bytes'
 	run -1 partsim assert bit
 }
 
+@test "partsim: an empty operand, as of a variable that is not set, is reported" {
+	up 3
+	run -0 partsim -q partition one ''
+	assert_eq "$stderr" 'partsim: operand 2 of partition is empty, and is left out'
+	run -0 partsim -q heal n1 ' ' n2
+	assert_eq "$stderr" 'partsim: operand 2 of heal is empty, and is left out'
+	run -0 partsim -q heal n1 n2
+	assert_eq "$stderr" ''
+}
+
 @test "partsim: help, peers, status json, log json" {
 	up
 	run -0 partsim help

@@ -183,6 +183,10 @@ partsim_send(const struct options *o, int argc, char *argv[])
 	for (int i = 0; i < argc; i++) {
 		if (strpbrk(argv[i], "\r\n") != NULL)
 			errx(EX_USAGE, "a line break in an argument");
+		/* Without its operands, a verb may mean all nodes, or any. */
+		if (i > 0 && argv[i][strspn(argv[i], " \t")] == '\0')
+			warnx("operand %d of %s is empty, and is left out", i,
+			    argv[0]);
 		if (buf_printf(&line, "%s%s", i > 0 ? " " : "", argv[i]) == -1)
 			err(EX_OSERR, NULL);
 	}
