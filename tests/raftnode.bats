@@ -320,6 +320,17 @@ vote_twice() {
 	wait_status 74 "${node_pid[1]}"
 }
 
+@test "raftnode: a cluster file that is deleted under it is written again" {
+	cluster 1
+	raftctl put a 1
+	mv raft/n1/data/cluster before
+	wait_until 30 grep -q cluster_file_restored "${node_err[1]}"
+	cmp before raft/n1/data/cluster
+	node_kill KILL 1
+	node_start 1
+	assert_eq "$(raftctl -W 30 get a)" 1
+}
+
 # As it comes with the directory, copied to its machine once more.
 @test "raftnode: a cluster file from before the first start leaves the log alone" {
 	raftctl init -n 1

@@ -23,6 +23,7 @@
 #include "buf.h"
 #include "exits.h"
 #include "fsdur.h"
+#include "log.h"
 #include "raftnode.h"
 #include "share.h"
 
@@ -37,6 +38,17 @@ data_own(struct node *n)
 	if (share_write(log_fd, "owner", text, (size_t)len, 0600,
 	    (gid_t)-1) == -1)
 		err(exit_status(errno), "%s/owner", n->log_dir);
+}
+
+/* The next start needs it.  When the disk is full, a later call will do it. */
+void
+data_keep(const struct node *n)
+{
+	struct cluster there;
+
+	if (cluster_read(n->o.dir, n->o.id, &there) == -1 && errno == ENOENT &&
+	    cluster_write(n->o.dir, &n->cluster) == 0)
+		log_warn("cluster_file_restored");
 }
 
 static void

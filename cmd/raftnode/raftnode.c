@@ -217,6 +217,7 @@ on_sweep(uv_timer_t *t)
 	struct node *n = t->data;
 
 	node_disk_check(n);
+	data_keep(n);
 	node_note_members(n);
 	peer_sweep(n);
 	conn_sweep(n);

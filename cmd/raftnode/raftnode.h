@@ -358,6 +358,7 @@ void	heap_init(void);	/* libraft gets its memory, or the node ends */
 
 void	data_open(struct node *n);
 void	data_own(struct node *n);	/* mark the log as this cluster's */
+void	data_keep(const struct node *n);	/* restore a deleted cluster file */
 
 /* --- io.c ---------------------------------------------------------------- */
 
