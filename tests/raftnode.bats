@@ -565,6 +565,17 @@ vote_twice() {
 	assert_eq "$(cli "$f" LOCKWAIT l me 3000)" 0
 }
 
+@test "raftnode: LOCKWAIT refuses a time that is not in milliseconds" {
+	local ms
+	cluster 1
+	assert_eq "$(cli n1 LOCK l holder 600000)" 1
+	assert_eq "$(cli n1 LOCK l me 600000)" 0
+	for ms in 5s 1.5 -1 ''; do
+		assert_match "$(cli n1 LOCKWAIT l me "$ms")" '^ERR .*not an integer'
+	done
+	assert_eq "$(cli n1 LOCKWAIT l me 0)" 0
+}
+
 # A browser sends what a page tells it to, to any port of its machine.
 @test "raftnode: a web page that posts to a node is hung up on" {
 	local request

@@ -369,8 +369,14 @@ lock_wait(struct fsm *f, const struct resp_arg *argv, size_t argc,
     uint64_t *cursor, bool last, struct buf *out)
 {
 	struct member *m = lock_member(f, &argv[1], &argv[2]);
+	int64_t ms;
 
 	(void)argc;
+	if (!fsm_number(&argv[3], 0, FSM_TTL_MAX, &ms)) {
+		fsm_error(f, out,
+		    "ERR value is not an integer or out of range");
+		return 1;
+	}
 	/* A node that lags behind may not know yet who has come. */
 	if (m != NULL)
 		*cursor = 1;
