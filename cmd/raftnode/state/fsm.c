@@ -12,7 +12,7 @@
 #include "inside.h"
 
 static const struct fsm_limits defaults = {
-	.state_bytes = UINT64_C(256) << 20,
+	.state_bytes = FSM_STATE_MAX,
 	.watch_bytes = UINT64_C(64) << 20,
 	.tail_bytes = UINT64_C(64) << 20,
 	.watch_cnt = 100000,
