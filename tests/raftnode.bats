@@ -245,6 +245,9 @@ vote_twice() {
 @test "raftnode: one that voted twice does not go unnoticed" {
 	vote_twice 1
 	wait_status 65 "${node_pid[2]}"
+	# If systemd started it again, it could be elected and stop the others.
+	grep -qE '^RestartPreventExitStatus=.*\<65\>' \
+	    "$BATS_TEST_DIRNAME/../examples/raftnode@.service"
 }
 
 # Not every entry is a change: the same number of entries, of changes another.
