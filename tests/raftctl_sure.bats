@@ -936,6 +936,23 @@ changes() {
 	assert_eq "${lines[2]}" '{"keys":1}'
 }
 
+@test "dump: pages of two clusters are no backup" {
+	local page=$'*2\r\n:1\r\n*4\r\n$1\r\nk\r\n$1\r\nv\r\n:1\r\n:-1'
+	fake_node :2 "$page" "" $'*1\r\n:0' :0 $'$13\r\ncluster:other'
+	run -75 raftctl -W 1h dump
+	assert_eq "$output" ''
+	assert_match "$stderr" 'another cluster'
+}
+
+@test "dump: goes on after a broken connection to the same cluster" {
+	local info
+	raftctl -C raft init -n 1
+	info=$(sed -n 's/^cluster /cluster:/p' raft/n1/data/cluster)
+	fake_node :0 "" $'*1\r\n:0' :0 "\$${#info}"$'\r\n'"$info"
+	run -0 raftctl -W 1h dump
+	assert_eq "${lines[1]}" '{"keys":0}'
+}
+
 ttl() { raftctl "$@" | sed -n 's/.*"ttl_ms":\([0-9]*\).*/\1/p'; }
 
 under() { [ "$(ttl "$@")" -le 3599000 ]; }

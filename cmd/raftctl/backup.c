@@ -286,6 +286,7 @@ ctl_dump(struct ctl *c, int argc, char *argv[])
 		ctl_usage();
 	c->consistency = NULL;		/* pages of several nodes differ */
 	from = ctl_number(c, "REVISION", 0);
+	c->fresh = false;		/* only a later connection can lead elsewhere */
 	while (read_page(c, &all))
 		;
 	do {
@@ -296,6 +297,9 @@ ctl_dump(struct ctl *c, int argc, char *argv[])
 		settle(&all);
 		from = to;
 	} while (!find_ttls(c, &all));
+	if (!ctl_same_cluster(c))
+		errx(EX_TEMPFAIL, "these nodes are another cluster now; no dump "
+		    "was written");
 	o = ctl_json();
 	ctl_json_int(o, "raft_dump", 1);
 	ctl_json_int(o, "rev", to);

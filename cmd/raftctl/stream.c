@@ -29,8 +29,8 @@ static size_t leaderless;	/* looks in a row that found no leader */
  * our numbers mean something else there, or nothing yet.  Its nodes are new, and so
  * is the connection.
  */
-static bool
-same_cluster(struct ctl *c)
+bool
+ctl_same_cluster(struct ctl *c)
 {
 	char name[sizeof(c->home.name)];
 	bool same = true;
@@ -69,7 +69,7 @@ stream_ask(struct ctl *c, const struct words *w)
 		bool maybe = false;
 
 		r = ctl_try(c, w, MONO_NEVER, BLOCK_NS, &maybe);
-		if (r != NULL && !same_cluster(c)) {
+		if (r != NULL && !ctl_same_cluster(c)) {
 			freeReplyObject(r);
 			return NULL;
 		}
@@ -173,7 +173,7 @@ ctl_number(struct ctl *c, const char *command, size_t element)
 	freeReplyObject(r);
 	/* No file here names the cluster that this number belongs to. */
 	if (c->home.name[0] == '\0')
-		(void)same_cluster(c);
+		(void)ctl_same_cluster(c);
 	return v;
 }
 
