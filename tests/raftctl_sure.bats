@@ -1266,9 +1266,9 @@ typed() { sed -n "/$2/,/$3/{ s/^[\$>] //; s/\\\\(aq/'/g; /^\\./!p; }" "$BATS_TES
 @test "recipes: the check of a cluster notices one dead node" {
 	eval "$(typed dsutils-recipes.7 '^$ healthy()' '^> }')"
 	run -1 healthy
-	cluster 3
+	cluster 5
 	wait_until 30 healthy
 	node_kill KILL 3
-	wait_until 30 raftctl status
+	wait_until 30 says '1 more may fail'
 	run -1 healthy
 }
