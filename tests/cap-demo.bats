@@ -309,3 +309,12 @@ disturb() {
 	wait_status 2
 	assert_match "$(cat "$spawn_err")" 'another user of the net'
 }
+
+@test "cap-demo pacelc --report: the page repeats every warning" {
+	# A strong write needs 800 ms with the second delay.
+	disturb 'delay n1 n2 1ms' pacelc -W 2s --delays 0,200ms \
+	    --timeout 500ms --report page
+	wait_status 2
+	grep 'Warning: another user of the net' page
+	grep 'Warning: [0-9]* of [0-9]* operations were not answered' page
+}

@@ -9,6 +9,7 @@
 
 #include <err.h>
 #include <math.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -194,21 +195,37 @@ sweep_all(struct run *r, struct sweep *s)
 	}
 }
 
-/* The figures are those of the answered operations alone. */
+static void __attribute__((format(printf, 2, 3)))
+doubt(struct sweep *s, const char *format, ...)
+{
+	char *text = s->doubts[s->doubts_cnt++];
+	va_list ap;
+
+	va_start(ap, format);
+	(void)vsnprintf(text, sizeof(*s->doubts), format, ap);
+	va_end(ap);
+	warnx("%s", text);
+}
+
+/* Warn of all that makes the figures less true than they look. */
 static void
-warn_missing(const struct run *r)
+find_doubts(const struct run *r, struct sweep *s)
 {
 	size_t unanswered = 0;
 
 	for (size_t i = 0; i < r->recs_cnt; i++)
 		unanswered += !judge_answered(&r->recs[i]);
 	if (unanswered > 0)
-		warnx("%zu of %zu operations were not answered and count in no "
-		    "figure; try a longer --timeout or a lower rate (-r)",
+		doubt(s, "%zu of %zu operations were not answered and count in "
+		    "no figure; try a longer --timeout or a lower rate (-r)",
 		    unanswered, r->recs_cnt);
 	if (r->skipped > 0)
-		warnx("%zu operations were left out, so the load was lower; "
+		doubt(s, "%zu operations were left out, so the load was lower; "
 		    "try a lower rate (-r)", r->skipped);
+	if (r->net.changed[0] != '\0')
+		doubt(s, "another user of the net changed its faults (\"%s\"), "
+		    "so the figures need not belong to these delays",
+		    r->net.changed);
 }
 
 int
@@ -234,14 +251,9 @@ pacelc_main(struct options *o, char *operands[])
 	if (!r.equal_digests)
 		errx(EX_UNAVAILABLE, "the replicas did not become equal after "
 		    "the load; -v shows why");
-	warn_missing(&r);
 	net_look_changes(&r.net);
-	if (r.net.changed[0] != '\0') {
-		warnx("another user of the net changed its faults (\"%s\"), so "
-		    "the figures need not belong to these delays",
-		    r.net.changed);
-		failed++;
-	}
+	find_doubts(&r, &s);
+	failed += r.net.changed[0] != '\0';
 	for (size_t d = 0; d < o->delays_cnt; d++)
 		medians(&r, &s, d);
 	staleness(&r, &s, o->delays_cnt);

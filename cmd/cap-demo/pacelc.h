@@ -6,6 +6,7 @@
 #include "run.h"
 
 #define PBS_STEPS	7
+#define DOUBTS_MAX	3
 
 enum row { WRITE_STRONG, READ_STRONG, READ_TWICE, WRITE_EVENTUAL,
     READ_EVENTUAL, ROWS };
@@ -27,6 +28,8 @@ struct sweep {
 	size_t first[DELAYS_MAX + 1];	/* records of each delay */
 	int64_t from_ns[DELAYS_MAX];	/* when each began */
 	struct fit fits[ROWS];
+	char doubts[DOUBTS_MAX][160];	/* the warnings, for the page */
+	size_t doubts_cnt;
 };
 
 /* --- pacelc_show.c --------------------------------------------------- */

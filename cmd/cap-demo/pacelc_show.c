@@ -333,6 +333,9 @@ pacelc_report(const struct options *o, const struct sweep *s, int *status)
 
 	if (f == NULL)
 		return;
+	for (size_t i = 0; i < s->doubts_cnt; i++)
+		fprintf(f, "<p class=verdict><b>Warning: %s.</b></p>\n",
+		    s->doubts[i]);
 	pacelc_answer(f, o, s, "<p class=verdict>", "</p>\n");
 	fprintf(f, "<p>%u replicas, %g operations a second, seed %" PRIu64
 	    ".</p>\n<div class=plots>\n", o->replicas, o->rate, o->seed);
