@@ -183,6 +183,27 @@ refused_at_once() {
 	assert_match "$(cat "$spawn_err")" "log-damaged removed-bytes=$((size - 8))\$"
 }
 
+@test "cap-demo node: a log that is taken away under it is written again" {
+	local log=d/n1/data/log accident
+	start_nodes 1
+	for accident in "rm $log" "mv $log old" "cp old $log" "mv old $log"; do
+		put before "$accident"
+		$accident
+		put after "$accident"
+		stop "${node[1]}"
+		start_nodes 1
+		assert_eq "$(get before), $(get after)" "$accident, $accident"
+	done
+}
+
+@test "cap-demo node: it acknowledges nothing once its directory is gone, 74" {
+	start_nodes 1
+	rm -r d/n1/data
+	run -79 put k v
+	wait_status 74
+	assert_match "$(cat "$spawn_err")" 'n1: the log: No such file'
+}
+
 @test "cap-demo node: one replica a directory, 75" {
 	start_nodes 1
 	run -75 cap-demo node -C d -i 1 -n 1

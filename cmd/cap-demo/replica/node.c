@@ -247,7 +247,8 @@ static void
 flush_all(struct node *n)
 {
 	if (regstore_commit(n->store) == -1)
-		err(exit_status(errno), "n%u: the log", n->id);
+		err(errno == ENOENT ? EX_IOERR : exit_status(errno),
+		    "n%u: the log", n->id);
 	for (size_t i = n->conns_cnt; i-- > 0;)
 		if (n->conns[i]->out.len > 0 && conn_flush(n->conns[i]) == -1)
 			forget(n, i);

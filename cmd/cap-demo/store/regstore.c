@@ -231,12 +231,31 @@ out:
 	return rc;
 }
 
+/* Would the next start read what we have written?  1 yes, 0 no, -1. */
+static int
+log_in_place(const struct regstore *s)
+{
+	struct stat ours, named;
+
+	if (fstat(s->fd, &ours) == -1)
+		return -1;
+	if (fstatat(s->dirfd, LOG_NAME, &named, 0) == -1)
+		return errno == ENOENT ? 0 : -1;
+	return named.st_dev == ours.st_dev && named.st_ino == ours.st_ino &&
+	    named.st_size == s->log_len;
+}
+
 int
 regstore_commit(struct regstore *s)
 {
+	int in_place;
+
 	if (s->queued.len == 0)
 		return 0;
-	if (s->log_len > REWRITE_MIN && s->log_len > REWRITE_TIMES * s->live_len)
+	if ((in_place = log_in_place(s)) == -1)
+		return -1;
+	if (!in_place || (s->log_len > REWRITE_MIN &&
+	    s->log_len > REWRITE_TIMES * s->live_len))
 		return rewrite(s);
 	if (fsdur_pwrite_all(s->fd, s->queued.data, s->queued.len,
 	    s->log_len) == -1 || fsdur_sync(s->fd) == -1)

@@ -8,7 +8,8 @@
  *          of a key counts.  A record that is not whole ends the log: it was
  *          being written in a crash and nobody was told of it.
  * Rewrite: once the log is several times what is alive, as a new file that
- *          replaces the old one.
+ *          replaces the old one.  Also when a commit finds that somebody has
+ *          removed, replaced or shortened the log.
  * Use:     changes are queued and become durable together in
  *          regstore_commit(); nothing may be acknowledged before that.
  * Errors:  -1 with errno: ENOMEM; EBADMSG not such a log; of fsdur.h.
