@@ -52,11 +52,10 @@ setup() {
 # bats test_tags=slow
 @test "cap-demo probe: answers that come after the load are no recovery, 2" {
 	start_net 2
-	# After the cut, an operation fails if 25 others begin while it runs.
-	run -2 probe_files strong 'if was_cut; then
-		echo >>begun; most=$(($(wc -l <begun) + 25))
-		(exec sleep 1); [ $(wc -l <begun) -lt $most ] || exit 1
-	    fi'
+	# After healing, each answer takes five quarters of the run.  The load
+	# never goes on longer, whatever the speed of the machine.
+	run -2 probe_files strong '! is_cut || exit 1
+	    [ ! -e was-cut ] || (exec sleep 2.5)' -W 2s
 	assert_match "$output" '^No verdict '
 }
 
