@@ -152,7 +152,7 @@ start_redis() {
 }
 
 # bats test_tags=slow
-@test "recipes: a trial that made no partition is not called linearizable" {
+@test "recipes: a trial that cut nothing off is not called linearizable" {
 	sed -n '/^[.]\\" file: trial/,/^[.]Ed/p' \
 	    "$BATS_TEST_DIRNAME/../man/dsutils-recipes.7" |
 	    base=$base perl -pe '$_ = "" if /^[.]/; s/\\e/\\/g;
@@ -168,8 +168,18 @@ start_redis() {
 	run -2 trial
 	grep 'no get succeeded before the partition' log
 	# The files of an earlier trial, and a probe that does not start.
-	echo during >history.operations
+	printf '0\t1\tc0\twrite\tk\tv1\t-\tok\n' >history
+	cp trial sound
 	sed -i 's/{value}/{typo}/' trial
 	run -2 trial
 	grep '{value} is missing' log
+	# A store of files, which the partition does not touch.
+	cp sound trial
+	cat >bin/etcdctl <<-'END'
+		#!/bin/sh
+		[ "$4" = put ] || exec tail -n 1 "$5"
+		echo "$6" >>"$5"
+	END
+	run -2 trial
+	grep 'the partition held up no traffic' log
 }
