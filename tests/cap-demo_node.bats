@@ -369,3 +369,20 @@ ends_within() {
 	    cap-demo put -C d -W 0 -c eventual late v
 	run -0 cap-demo get -C d -c eventual late
 }
+
+# bats test_tags=slow
+@test "tutorial: its experiment always catches a store that is eventual" {
+	! sanitized || skip 'it starts too many processes'
+	local file
+	for file in clients experiment; do
+		sed -n "/^[.].\" file: $file/,/^[.]Ed/p" \
+		    "$BATS_TEST_DIRNAME/../man/dsutils-partitions.7" |
+		    perl -pe '$_ = "" if /^[.]/; s/\\&//; s/\\e/\\/;
+			s/-c \$level/-c eventual/' >$file
+		chmod +x $file
+	done
+	for _ in $(seq 15); do
+		run -1 partsim -C net run -n 3 ./experiment
+		assert_match "$output" not-linearizable
+	done
+}
