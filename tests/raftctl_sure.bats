@@ -944,6 +944,14 @@ changes() {
 	assert_match "$stderr" 'another cluster'
 }
 
+@test "load: keys that went to a former cluster are not loaded" {
+	printf '%s\n' '{"raft_dump":1}' '{"key":"a","value":"1","ttl_ms":9000}' \
+	    '{"key":"b","value":"2"}' '{"keys":2}' >backup
+	fake_node :0 :0 +OK "" +OK :1
+	run -79 raftctl -W 1h load <backup
+	assert_match "$stderr" 'created again'
+}
+
 @test "dump: goes on after a broken connection to the same cluster" {
 	local info
 	raftctl -C raft init -n 1

@@ -424,6 +424,9 @@ check_alone(struct ctl *c, int64_t cnt, int64_t from)
 		rev = ctl_number(c, "REVISION", 0);
 		left = ctl_number(c, "DBSIZE", 0);
 	} while (rev - from <= 2 * cnt && ctl_number(c, "REVISION", 0) != rev);
+	if (rev - from < cnt)
+		errx(EX_UNKNOWN, "the cluster was created again meanwhile, so keys "
+		    "are missing; delete all keys and try again");
 	if (rev - from + left > 2 * cnt)
 		errx(EX_UNKNOWN, "other clients wrote meanwhile: some keys may "
 		    "have the wrong one of two values");
