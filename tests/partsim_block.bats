@@ -287,6 +287,22 @@ c: nobody'
 	done
 }
 
+@test "partsim status: a link on which a fault has bitten has been used" {
+	up
+	want=''
+	plays <<-'EOF'
+		listen L net/n2/raft
+		open a net/n1/to/n2
+		accept b L
+		! partsim -q delay n2 n1 1h oneway
+		send b x
+		! partsim -q wait bit within 30s
+		! partsim -q reset n1 n2
+	EOF
+	run -0 partsim status n1 n2
+	assert_match "${lines[1]}" '^n2 n1 open conns=0 carried=0 .*\)$'
+}
+
 @test "partsim: heal of a pair leaves others" {
 	up 3
 	partsim -q isolate n1

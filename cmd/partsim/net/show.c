@@ -133,7 +133,7 @@ status_link(struct link_net *n, struct link *l, struct answer *a, bool json)
 	if (rc == 0 && json)
 		rc = buf_put_byte(&b, '}');
 	else if (rc == 0 && l->carried + l->held_ever + l->dropped == 0 &&
-	    l->conns + l->opened == 0)
+	    l->conns + l->opened + fault_evidence(l, 0) == 0)
 		rc = buf_put_str(&b, " never-used");
 	body_buf(a, rc, &b);
 	buf_release(&b);
