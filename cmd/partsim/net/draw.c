@@ -8,6 +8,7 @@
 
 #include "inside.h"
 #include "num.h"
+#include "utf8.h"
 
 #define TEXT_COLS	80
 #define TEXT_LEFT	10		/* for the time */
@@ -242,13 +243,16 @@ static void
 svg_text(struct answer *a, int x, int y, const char *anchor, const char *text)
 {
 	struct buf b = { 0 };
+	size_t len;
 	int rc = 0;
 
-	for (; rc == 0 && *text != '\0'; text++) {
+	for (; rc == 0 && *text != '\0'; text += len > 0 ? len : 1) {
+		/* One broken character would make all of it no XML. */
+		len = utf8_next(text, strlen(text));
 		if (*text == '<' || *text == '>' || *text == '&')
 			rc = buf_printf(&b, "&#%d;", *text);
 		else
-			rc = buf_put_byte(&b, (unsigned char)*text);
+			rc = buf_put(&b, text, len);
 	}
 	if (rc == -1)
 		body_buf(a, rc, &b);
