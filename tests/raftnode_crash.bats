@@ -179,7 +179,7 @@ failing_start() {	# node, then settings of the shim
 @test "raftnode: one that started without room serves when there is some" {
 	raftctl init -n 1
 	failing_start 1 FAIL_OP=allocate FAIL_AT=2 FAIL_ERRNO=ENOSPC
-	run -0 raftctl -W 30 put a 1
+	wait_until 30 raftctl put a 1	# it refuses until it has looked again
 }
 
 # bats test_tags=slow
