@@ -501,6 +501,23 @@ C
 	assert_eq "$(qdepth $url/q)" 2
 }
 
+# A thread of libnats may still use OpenSSL then.
+@test "nats: tls:// frees nothing of OpenSSL at the exit" {
+	! sanitized || skip 'a library that is loaded first'
+	${CC:-cc} -D_GNU_SOURCE -shared -fPIC -o exit.so -x c - <<-'EOF'
+		#include <dlfcn.h>
+		#include <stdio.h>
+		int __cxa_atexit(void *fn, void *arg, void *dso) {
+			Dl_info of;
+			if (dladdr(fn, &of)) fprintf(stderr, "%s\n", of.dli_fname);
+			return 0;
+		}
+	EOF
+	nats_ports
+	LD_PRELOAD=$PWD/exit.so run -69 qpush "tls://127.0.0.1:$base/q" a
+	[[ $stderr != *libcrypto* ]]
+}
+
 @test "nats: tls:// wants a certificate for the name it asked" {
 	local name
 	command -v openssl >/dev/null || skip 'no openssl'

@@ -39,6 +39,7 @@
 #define FLUSH_MS	1000
 #define MOMENT_MS	2		/* for a few, and one for each hundred */
 #define FEW		64U		/* messages that are not worth a wait */
+#define NO_ATEXIT	0x80000U	/* OPENSSL_INIT_NO_ATEXIT */
 
 #define STRING(x)	#x
 #define SONAME(major, minor)	"libnats.so." STRING(major) "." STRING(minor)
@@ -130,6 +131,7 @@ load(void)
 	static void *handle;
 	static const char soname[] = SONAME(NATS_VERSION_MAJOR,
 	    NATS_VERSION_MINOR);
+	int (*init_crypto)(uint64_t options, const void *settings);
 	void *h;
 
 	if (handle != NULL)
@@ -145,6 +147,9 @@ load(void)
 	if ((*(void **)&nats.name = dlsym(h, #name)) == NULL)		\
 		return queue_fail(ENOTSUP, "%s has no %s", soname, #name);
 	FUNCTIONS(FIND)
+	/* At the exit, OpenSSL would free what a thread of libnats still uses. */
+	if ((*(void **)&init_crypto = dlsym(h, "OPENSSL_init_crypto")) != NULL)
+		(void)init_crypto(NO_ATEXIT, NULL);
 	handle = h;
 	return 0;
 }
