@@ -105,6 +105,7 @@ perls() {
 		    my $n = syswrite($s, $b) or return; substr($b, 0, $n) = "" } }
 		sub end { my ($s, $b) = ($_[0], "");
 		    1 while sysread($s, $b, 1 << 18, length $b); $b }
+		sub verb { system("partsim -q @_") == 0 or die "@_" }
 	EOF
 	cat script.end >>script
 	run -0 perl script

@@ -796,7 +796,6 @@ f: new'
 	up
 	partsim -q delay n1 n2 1h
 	perls <<-'EOF'
-		sub verb { system("partsim -q @_") == 0 or die "@_" }
 		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
 		my $s = a($l);
 		verb("cut n1 n2"); all($c, "abc");

@@ -966,7 +966,6 @@ ok links=2 unframed=1'
 	up
 	partsim -q frame n1 n2 line
 	perls <<-'EOF'
-		sub verb { system("partsim -q @_") == 0 or die "@_" }
 		my $l = l("net/n2/raft", 8); my $c = c("net/n1/to/n2");
 		my $s = a($l);
 		verb("half-close n1 n2"); verb("hold n1 n2");
@@ -987,7 +986,6 @@ ok links=2 unframed=1'
 @test "partsim rate: a slow link carries bytes while other verbs come" {
 	up
 	perls <<-'EOF'
-		sub verb { system("partsim -q @_") == 0 or die "@_" }
 		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
 		my $s = a($l);
 		verb("rate n1 n2 1kbps");
@@ -1006,7 +1004,7 @@ ok links=2 unframed=1'
 	perls <<-'EOF'
 		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
 		all($c, "x" x 600);
-		system(qw(partsim -q wait carried n1 n2 600 within 20s)) == 0 or die;
+		verb("wait carried n1 n2 600 within 20s");
 	EOF
 }
 
@@ -1015,7 +1013,6 @@ ok links=2 unframed=1'
 	partsim -q rate n1 n2 200mbps
 	partsim -q slice n1 n2 1 gap 1h
 	perls <<-'EOF'
-		sub verb { system("partsim -q @_") == 0 or die "@_" }
 		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
 		my $s = a($l);
 		verb("cut n1 n2"); all($c, "x" x 20000);
@@ -1033,16 +1030,16 @@ ok links=2 unframed=1'
 	partsim -q rate n1 n2 1kbps
 	perls <<-'EOF'
 		my $ctl = c("net/control");
-		sub verb { all($ctl, "@_\n"); readline($ctl) =~ /^ok/ or die "@_" }
+		sub ask { all($ctl, "@_\n"); readline($ctl) =~ /^ok/ or die "@_" }
 		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
 		my $s = a($l);
 		my $start = Time::HiRes::time;
 		all($c, "x" x 200); shutdown($c, 1);
-		verb("wait bit"); verb("cut n1 n2");
+		ask("wait bit"); ask("cut n1 n2");
 		my $open = Time::HiRes::time - $start;
-		verb("wait 300ms");
+		ask("wait 300ms");
 		$start = Time::HiRes::time;
-		verb("heal"); end($s);
+		ask("heal"); end($s);
 		print int 1000 * ($open + Time::HiRes::time - $start);
 	EOF
 	[ "$output" -ge 180 ]
@@ -1068,7 +1065,6 @@ ok links=1 conns=1'
 	up
 	partsim -q rate n1 n2 4bps
 	perls <<-'EOF'
-		sub verb { system("partsim -q @_") == 0 or die "@_" }
 		my $l = l("net/n2/raft", 2);
 		all(my $first = c("net/n1/to/n2"), "x" x 256);
 		verb("wait bit"); verb("reset n1 n2");
@@ -1082,7 +1078,6 @@ ok links=1 conns=1'
 	up
 	partsim -q rate n1 n2 4bps
 	perls <<-'EOF'
-		sub verb { system("partsim -q @_") == 0 or die "@_" }
 		my $l = l("net/n2/raft", 3);
 		my @c = map { c("net/n1/to/n2") } 1, 2;
 		all($_, "x" x 256) for @c;
@@ -1100,7 +1095,6 @@ ok links=1 conns=1'
 	up
 	partsim -q frame n1 n2 line
 	perls <<-'EOF'
-		sub verb { system("partsim -q @_") == 0 or die "@_" }
 		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
 		my $s = a($l);
 		verb("cut n1 n2"); verb("dup n1 n2 1"); all($c, "abc\n");
@@ -1117,7 +1111,6 @@ ok links=1 conns=1'
 	up
 	partsim -q rate n1 n2 4bps
 	perls <<-'EOF'
-		sub verb { system("partsim -q @_") == 0 or die "@_" }
 		my $l = l("net/n2/raft", 2);
 		all(my $first = c("net/n1/to/n2"), "x" x 256);
 		verb("wait bit"); verb("cut n1 n2 count 1");

@@ -753,7 +753,6 @@ n1 {"n1":2,"n2":2} receive 4 bytes from n2 conn 1'
 	spawn sleep 600
 	partsim -q node n2 pid "$spawned"
 	perls <<-'EOF'
-		sub verb { system("partsim -q @_") == 0 or die "@_" }
 		my $l = l("net/n2/raft", 8);
 		verb("cut n1 n2");
 		my $c = c("net/n1/to/n2");

@@ -157,7 +157,8 @@ net_die(struct net *n)
 {
 	show_progress_end();
 	net_stop(n);
-	exit(EX_SOFTWARE);	/* the last handler dies of the signal */
+	/* The exit handlers run, and stop_running() dies of the signal. */
+	exit(EX_SOFTWARE);
 }
 
 /* --- the directory ------------------------------------------------------- */

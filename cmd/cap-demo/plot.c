@@ -52,10 +52,10 @@ gnuplot(const struct buf *script, struct buf *out)
 		err(EX_OSERR, "gnuplot");
 	if (pid == 0)
 		return child_status_of(errno);
-	do
+	do {
 		if (signal_caught != 0)
 			child_signal(pid, SIGKILL);
-	while (waitpid(pid, &status, 0) == -1 && errno == EINTR);
+	} while (waitpid(pid, &status, 0) == -1 && errno == EINTR);
 	if (lseek(result, 0, SEEK_SET) == -1)
 		err(EX_OSERR, "gnuplot");
 	do {

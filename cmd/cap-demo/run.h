@@ -188,7 +188,7 @@ void	net_note_load(struct net *n);	/* it starts now */
 /* As net_tell(), for a fault that is not to be taken for somebody else's. */
 void	net_set_fault(struct net *n, const char *format, ...)
 	    __attribute__((format(printf, 2, 3)));
-void	net_look_changes(struct net *n);	/* changed */
+void	net_look_changes(struct net *n);	/* sets n->changed */
 void	net_look_others(struct net *n);	/* kept and changed, once */
 void	net_check_names(const struct net *n);	/* after net_look() */
 /* In the words that follow the verb partition. */

@@ -226,7 +226,7 @@ check_addresses(struct ctl *c, const struct view *v)
 {
 	char first[sizeof(c->home.name)] = "", name[sizeof(first)];
 	const char *known = NULL;
-	static struct buf silent;
+	static struct buf silent;	/* no leak when errx() ends us */
 
 	for (size_t i = 0; i < c->doors_cnt; i++) {
 		uint64_t id = node_at(c, &c->doors[i], name, sizeof(name));

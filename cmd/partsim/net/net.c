@@ -181,7 +181,7 @@ close_nodes(struct link_net *n)
 			if (n->links[i][j] == NULL)
 				continue;
 			timer_disarm(n, &n->links[i][j]->flap);
-			timer_disarm(n, &n->links[i][j]->line.timer);
+			timer_disarm(n, &n->links[i][j]->rate_line.timer);
 			buf_release(&n->links[i][j]->unmade);
 			free(n->links[i][j]);
 		}

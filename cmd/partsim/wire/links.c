@@ -45,7 +45,7 @@ link_get(struct link_net *n, unsigned int from, unsigned int to)
 	}
 	l->from = n->nodes[from];
 	l->to = n->nodes[to];
-	TAILQ_INIT(&l->line.flows);
+	TAILQ_INIT(&l->rate_line.flows);
 	*lp = l;
 	return l;
 }

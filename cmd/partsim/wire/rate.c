@@ -69,23 +69,23 @@ owed_ns(const struct flow *d)
 static void
 step_out(struct flow *d)
 {
-	struct line *q = &d->link->line;
+	struct rate_line *q = &d->link->rate_line;
 
 	if (q->turn == d)
-		q->turn = TAILQ_NEXT(d, in_line);
-	TAILQ_REMOVE(&q->flows, d, in_line);
-	d->waits = false;
+		q->turn = TAILQ_NEXT(d, line_entry);
+	TAILQ_REMOVE(&q->flows, d, line_entry);
+	d->in_line = false;
 }
 
-/* Spend the time up to now.  Returns the flow that has to wait on, or NULL. */
+/* Spend the time up to now.  Returns the first flow that still waits, or NULL. */
 static struct flow *
-pay(struct link_net *n, struct line *q)
+pay(struct link_net *n, struct rate_line *q)
 {
 	struct flow *d;
 
 	while ((d = q->turn) != NULL) {
 		if (d->blocked) {
-			q->turn = TAILQ_NEXT(d, in_line);
+			q->turn = TAILQ_NEXT(d, line_entry);
 		} else if (q->spent_ns + owed_ns(d) <= n->now_ns) {
 			q->spent_ns += owed_ns(d);
 			step_out(d);
@@ -103,7 +103,7 @@ pay(struct link_net *n, struct line *q)
 static void
 serve(struct link_net *n, void *arg)
 {
-	struct line *q = arg;
+	struct rate_line *q = arg;
 	const struct flow *d = pay(n, q);
 
 	if (d == NULL)
@@ -113,7 +113,7 @@ serve(struct link_net *n, void *arg)
 }
 
 static void
-serve_soon(struct link_net *n, struct line *q)
+serve_soon(struct link_net *n, struct rate_line *q)
 {
 	q->timer.fire = serve;
 	q->timer.arg = q;
@@ -124,16 +124,16 @@ size_t
 rate_allows(struct flow *d, uint64_t most)
 {
 	struct link_net *n = d->conn->net;
-	struct line *q = &d->link->line;
+	struct rate_line *q = &d->link->rate_line;
 
-	if (d->waits)
+	if (d->in_line)
 		return 0;
 	if (d->piece > 0)
 		return d->piece;
 	d->piece = due_bytes(d, piece_of(d, most));
 	d->paid = 0;
-	d->waits = true;
-	TAILQ_INSERT_TAIL(&q->flows, d, in_line);
+	d->in_line = true;
+	TAILQ_INSERT_TAIL(&q->flows, d, line_entry);
 	if (q->turn == NULL) {
 		q->turn = d;
 		if (q->spent_ns < n->now_ns - BURST_NS)
@@ -146,7 +146,7 @@ rate_allows(struct flow *d, uint64_t most)
 void
 rate_settle(struct link_net *n, struct link *l)
 {
-	struct line *q = &l->line;
+	struct rate_line *q = &l->rate_line;
 
 	(void)pay(n, q);
 	q->spent_ns = n->now_ns;	/* a link that is blocked saves nothing */
@@ -166,10 +166,10 @@ rate_refresh(struct flow *d)
 void
 rate_leave(struct flow *d)
 {
-	struct line *q = &d->link->line;
+	struct rate_line *q = &d->link->rate_line;
 
 	d->piece = 0;
-	if (!d->waits)
+	if (!d->in_line)
 		return;
 	if (q->turn == d) {		/* the time was spent on it */
 		q->spent_ns = d->conn->net->now_ns;

@@ -200,10 +200,10 @@ struct port {
 struct flow;
 
 /* The flows that wait for the rate of a link. */
-struct line {
+struct rate_line {
 	TAILQ_HEAD(waiting, flow) flows;
 	struct flow *turn;		/* those before it are blocked */
-	int64_t spent_ns;		/* the link's time, up to here */
+	int64_t spent_ns;		/* the link's time is used up to here */
 	struct timer timer;
 };
 
@@ -217,7 +217,7 @@ struct link {
 	struct flow *flows;		/* whose bytes go this way */
 	struct port *ports;		/* that `from` calls */
 	struct buf unmade;		/* names of ports that failed */
-	struct line line;
+	struct rate_line rate_line;
 	uint64_t buffered;		/* bytes of memory held */
 	uint64_t holders;		/* flows that hold more than a little */
 	uint64_t conns;			/* flows, now */
@@ -294,9 +294,9 @@ struct flow {
 	int64_t stuck_ns;		/* until then it is waited for */
 	int64_t not_before_ns;		/* slice */
 	size_t piece;			/* rate: the bytes that go next */
-	double paid;			/* of them */
-	bool waits;			/* in line, until all are */
-	TAILQ_ENTRY(flow) in_line;
+	double paid;			/* those that the link's time has paid */
+	bool in_line;			/* until all of them are paid */
+	TAILQ_ENTRY(flow) line_entry;
 	struct timer timer, swap_timer;
 };
 
