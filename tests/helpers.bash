@@ -168,6 +168,16 @@ assert_file() {
 	return 1
 }
 
+# Take a hundred ports until this test ends, unless another test of the run has
+# them.  Its server may be down for now, and its clients would come to ours.
+claim_ports() {
+	local claim=${CPU_LOG-}/.ports$(($1 / 100)) owner=$$
+	[ -d "${CPU_LOG-}" ] || return 0
+	[ ! -e "$claim" ] || read -r owner <"$claim" || return
+	[ "$owner" = $$ ] || dead "$owner" || return
+	echo $$ >"$claim"
+}
+
 # Below those the kernel picks from.  Tests that run at the same time begin to
 # look at different places.
 free_ports() {
@@ -180,6 +190,7 @@ free_ports() {
 			printf -v hex ' %04X ' $((port + i))
 			[[ $used != *"$hex"* ]] || continue 2
 		done
+		claim_ports "$port" || continue
 		return
 	done
 	echo "no $1 free ports in a row"

@@ -124,6 +124,15 @@ not ok 1 inner'
 	assert_match "$port" '^[1-3][0-9][0-9]00$'
 }
 
+@test "helpers: free_ports leaves out what another test has taken" {
+	local first
+	CPU_LOG=$PWD free_ports 100
+	first=$port
+	echo "$PPID" >".ports$((first / 100))"
+	CPU_LOG=$PWD free_ports 100
+	[ "$port" -ne "$first" ]
+}
+
 @test "helpers: spawn_ready waits for the line ready" {
 	spawn_ready bash -c 'read -rt 0.1 <> <(:); echo ready; exec cat' </dev/zero
 	alive "$spawned"

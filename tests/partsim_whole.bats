@@ -318,17 +318,17 @@ d: late'
 	perls <<-EOF
 		my \$l = l("net/n2/raft", 1);
 		my \$control = c("net/control");
-		sub verb { all(\$control, "@_\\n"); scalar readline(\$control) }
+		sub ask { all(\$control, "@_\\n"); scalar readline(\$control) }
 		sub limit { system("prlimit --pid $net --nofile=@_:") == 0 or die }
 		socket(my \$s, PF_INET, SOCK_STREAM, 0);
 		connect(\$s, sockaddr_in($port, INADDR_LOOPBACK)) or die \$!;
 		my \$accepted = a(\$l);
-		verb("version") for 1, 2;	# earlier clients are gone by then
+		ask("version") for 1, 2;	# earlier clients are gone by then
 		my @free = grep { !-l "/proc/$net/fd/\$_" } 0..99;
 		limit(\$free[1]);		# one is left, for the process
-		print verb("node n1 pid \$\$");
+		print ask("node n1 pid \$\$");
 		limit(100);
-		print verb("node n1 pid \$\$");
+		print ask("node n1 pid \$\$");
 	EOF
 	assert_match "${lines[0]}" '^err 71 node n1: .* of 1 connections; repeat'
 	assert_eq "${lines[1]}" 'ok pids=1 joined=1'
