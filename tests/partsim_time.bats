@@ -289,6 +289,24 @@ partsim: chaos touched nothing'
 	EOF
 }
 
+@test "partsim assert bit: chaos is one fault, whatever its last turn touched" {
+	up
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
+		my $s = a($l);
+		verb("chaos 2h faults reset min 1ms max 1ms");
+		verb("wait 50ms"); verb("chaos stop");
+	EOF
+	grep -q ' reset n. n. chaos # conns=1 ' <(partsim log)
+	# More turns, as the log has them, on links that nobody uses.
+	printf '%s chaos\n' 'reset n1 n2' 'cut n1 n2' heal 'delay n1 n2 1s' heal \
+	    'rate n1 n2 1kbps' heal 'partition n1' heal | partsim -q
+	run -0 partsim assert bit
+	partsim -q <<<$'chaos 2h faults cut min 1ms max 1ms\nwait 50ms'
+	run -1 partsim assert bit
+	assert_eq "$stderr" 'partsim: chaos touched nothing'
+}
+
 @test "partsim reset: one of nobody is no fault" {
 	up
 	run -66 partsim reset n1 n9

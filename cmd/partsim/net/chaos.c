@@ -84,7 +84,7 @@ chaos_break(struct link_net *n)
 		    8 + link_rand_below(chaos_key(n, "kb"), 505));
 		break;
 	case NETCTL_CHAOS_RESET:
-		(void)snprintf(line, sizeof(line), "reset %s %s", a, b);
+		(void)snprintf(line, sizeof(line), "reset %s %s chaos", a, b);
 		break;
 	case NETCTL_CHAOS_PAUSE:
 		/* Who is paused already would go on when chaos ends it. */
@@ -176,6 +176,7 @@ chaos_start(struct link_net *n, const struct netctl *c, struct answer *a)
 	}
 	chaos_stop(n, NULL);
 	fault_begin_nowhere(n);
+	n->fault_effects[FAULT_CHAOS] = 0;
 	ctl->chaos_faults = c->faults != 0 ? c->faults : CHAOS_DEFAULT;
 	ctl->chaos_min_ns = min;
 	ctl->chaos_max_ns = max > min ? max : min;

@@ -41,13 +41,14 @@ static void
 reset_one(struct link_net *n, struct link *l, void *arg)
 {
 	struct ending *e = arg;
+	enum fault_kind k = e->c->chaos ? FAULT_CHAOS_RESET : FAULT_RESET;
 	struct flow *d, *next;
 
 	e->hits.links++;
-	fault_event(n, l, FAULT_RESET);
+	fault_event(n, l, k);
 	for (d = oldest_flow(l); d != NULL; d = next) {
 		next = d->prev;
-		if (d->side != 0 || !is_chosen(n, e, d, FAULT_RESET))
+		if (d->side != 0 || !is_chosen(n, e, d, k))
 			continue;
 		if (conn_reset(d->conn))
 			e->hits.reset++;

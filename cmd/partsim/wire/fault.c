@@ -176,8 +176,10 @@ effects_now(const struct link_net *n, enum fault_kind k)
 void
 fault_recount(struct link_net *n, enum fault_kind k)
 {
-	enum fault_kind shown = fault_shown_as(k);
+	enum fault_kind shown = fault_counted_as(k);
 
+	if (shown == FAULT_CHAOS)	/* its turns add up */
+		return;
 	n->fault_effects[shown] = 0;
 	for (k = shown; fault_shown_as(k) == shown; k++)
 		n->fault_effects[shown] += effects_now(n, k);
@@ -190,9 +192,9 @@ fault_begin(struct link_net *n, struct link *l, enum fault_kind k)
 
 	f->effects = 0;
 	f->first_ns = 0;
-	if (n->fault_effects[fault_shown_as(k)] > 0)
+	if (n->fault_effects[fault_counted_as(k)] > 0)
 		fault_recount(n, k);
-	n->fault_ever[fault_shown_as(k)] = true;
+	n->fault_ever[fault_counted_as(k)] = true;
 	l->faulted = n->verbs;
 }
 

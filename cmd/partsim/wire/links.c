@@ -12,13 +12,20 @@ const char *const fault_names[FAULT_KINDS] = {
 	"partition", "cut", "cut", "cut",
 	"oneway", "hold", "flap", "chaos", "connect",
 	"delay", "chaos-delay", "rate", "chaos-rate", "slice", "limit-bytes",
-	"loss", "dup", "reorder", "corrupt", "reset", "half-close"
+	"loss", "dup", "reorder", "corrupt", "reset", "reset", "half-close"
 };
 
 enum fault_kind
 fault_shown_as(enum fault_kind k)
 {
 	return k == FAULT_ISOLATE_FROM || k == FAULT_ISOLATE_TO ? FAULT_CUT : k;
+}
+
+enum fault_kind
+fault_counted_as(enum fault_kind k)
+{
+	return (FAULT_BIT(k) & FAULT_OF_CHAOS) ? FAULT_CHAOS :
+	    fault_shown_as(k);
 }
 
 struct node *

@@ -110,7 +110,8 @@ enum fault_kind {
 	FAULT_DELAY, FAULT_CHAOS_DELAY, FAULT_RATE, FAULT_CHAOS_RATE,
 	FAULT_SLICE, FAULT_LIMIT,
 	FAULT_LOSS, FAULT_DUP, FAULT_REORDER, FAULT_CORRUPT,
-	FAULT_RESET, FAULT_HALFCLOSE,	/* events: only evidence */
+	FAULT_RESET, FAULT_CHAOS_RESET,	/* events: only evidence */
+	FAULT_HALFCLOSE,
 	FAULT_KINDS
 };
 
@@ -121,7 +122,8 @@ enum fault_kind {
 #define FAULT_RATES	(FAULT_BIT(FAULT_RATE) | FAULT_BIT(FAULT_CHAOS_RATE))
 #define FAULT_OF_CHAOS	(FAULT_BIT(FAULT_CHAOS) | \
 			    FAULT_BIT(FAULT_CHAOS_DELAY) | \
-			    FAULT_BIT(FAULT_CHAOS_RATE))
+			    FAULT_BIT(FAULT_CHAOS_RATE) | \
+			    FAULT_BIT(FAULT_CHAOS_RESET))
 #define FAULT_FRAMED	(FAULT_BIT(FAULT_LOSS) | FAULT_BIT(FAULT_DUP) | \
 			    FAULT_BIT(FAULT_REORDER) | \
 			    FAULT_BIT(FAULT_CORRUPT))
@@ -386,7 +388,7 @@ struct link_net {
 	uint64_t buffered, holders;	/* of all links */
 	uint64_t link_buffer, net_buffer;	/* the most it may be */
 
-	bool fault_ever[FAULT_KINDS];	/* both by fault_shown_as() */
+	bool fault_ever[FAULT_KINDS];	/* both by fault_counted_as() */
 	uint64_t fault_effects[FAULT_KINDS];
 
 	FILE *log_files[2], *trace_file;	/* or NULL */
@@ -430,6 +432,8 @@ bool	link_scarce(int errnum);
 extern const char *const fault_names[FAULT_KINDS];
 /* The kind as users see it: an isolation is shown and counted as a cut. */
 enum fault_kind fault_shown_as(enum fault_kind k);
+/* The same for "assert bit", to which all faults of chaos are one. */
+enum fault_kind fault_counted_as(enum fault_kind k);
 struct node *node_find(struct link_net *n, const char *name);
 /* The link, which is made if it is missing; NULL: no memory. */
 struct link *link_get(struct link_net *n, unsigned int from, unsigned int to);
