@@ -48,6 +48,24 @@ load partsim
 	run -0 partsim assert blocked n1 n2
 }
 
+@test "partsim every, flap: a net that was stopped skips the turns it has missed" {
+	up
+	partsim -q every 20ms reset n1 n2
+	partsim -q flap n1 n2 up 20ms down 20ms
+	kill -STOP "$net"
+	partsim -C other run partsim -q wait 400ms
+	kill -CONT "$net"
+	partsim -q wait 200ms
+	run -0 partsim log json
+	# However late the net is, six turns take more than one interval.
+	# shellcheck disable=SC2016
+	run -0 perl -MJSON::PP -ne '$e = decode_json($_);
+	    next unless ($e->{by} // "") =~ /^(every|flap$)/;
+	    $t = $times{$1} //= []; push @$t, $e->{t};
+	    die "too soon: $_" if @$t > 5 && $$t[-1] - $$t[-6] < 0.019;
+	    END { $? ||= keys %times != 2 }' <<<"$output"
+}
+
 @test "partsim: wait for bytes, connections, bites" {
 	up
 	want='ok

@@ -53,8 +53,8 @@ flap_fire(struct link_net *n, void *arg)
 			fault_lift(n, back, FAULT_BIT(FAULT_FLAP), &h);
 	}
 	flap_log(n, l, &c, &h);
-	timer_arm(n, &l->flap, l->flap.at_ns + (l->flap_is_down ?
-	    l->flap_down_ns : l->flap_up_ns));
+	timer_repeat(n, &l->flap, l->flap_is_down ? l->flap_down_ns :
+	    l->flap_up_ns, l->flap_down_ns + l->flap_up_ns);
 }
 
 static void

@@ -37,7 +37,9 @@ sched_fire(struct link_net *n, void *arg)
 	    "at id=%" PRIu64, s->id);
 	/* The line may be a stop: s is dealt with before it is obeyed. */
 	(void)strlcpy(line, s->line, sizeof(line));
-	if (s->every_ns > 0 && (s->left == 0 || --s->left > 0))
+	if (s->every_ns > 0 && s->left == 0)
+		timer_repeat(n, &s->timer, s->every_ns, s->every_ns);
+	else if (s->every_ns > 0 && --s->left > 0)
 		timer_arm(n, &s->timer, s->timer.at_ns + s->every_ns);
 	else
 		sched_free(n, s);

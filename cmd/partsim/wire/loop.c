@@ -135,6 +135,17 @@ timer_arm(struct link_net *n, struct timer *t, int64_t at_ns)
 }
 
 void
+timer_repeat(struct link_net *n, struct timer *t, int64_t step_ns,
+    int64_t period_ns)
+{
+	int64_t at = t->at_ns + step_ns;
+
+	if (at < n->now_ns)
+		at += (n->now_ns - at) / period_ns * period_ns;
+	timer_arm(n, t, at);
+}
+
+void
 timer_disarm(struct link_net *n, struct timer *t)
 {
 	struct timer *last;

@@ -423,6 +423,9 @@ void	net_unwatch(int epoll, int fd);
 int	timers_reserve(struct link_net *n, size_t cnt);
 void	timers_release(struct link_net *n, size_t cnt);
 void	timer_arm(struct link_net *n, struct timer *t, int64_t at_ns);
+/* Arm it step_ns after its last time; skip whole periods that are over. */
+void	timer_repeat(struct link_net *n, struct timer *t, int64_t step_ns,
+	    int64_t period_ns);
 void	timer_disarm(struct link_net *n, struct timer *t);
 int64_t	net_now(struct link_net *n);	/* read the clock */
 /* No memory or descriptors just now: what failed is to be tried again. */
