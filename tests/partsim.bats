@@ -868,10 +868,13 @@ d: there'
 	perls <<<'l("net/n2/api", 1)'
 	wait_until 30 test -S net/n3/to/n2.api
 	run -1 partsim assert open n1 n2
-	partsim -q node n2
+	run -73 partsim node n1
+	run -73 partsim node n2
+	run -0 partsim node n3
 	assert_eq "$(partsim status | count missing)" 1
 	assert_match "$(partsim status n1 n2)" '^n1 n2 partly .* missing=1 '
 	rmdir net/n1/to/n2.api
+	rm net/n2/api			# its server is down just now
 	partsim -q node n2
 	run -0 partsim assert open all all
 }

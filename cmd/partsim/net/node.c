@@ -242,6 +242,24 @@ net_socket(struct link_net *n, const char *name)
 	return error == 0 ? 0 : -1;
 }
 
+/* Try again those sockets of a link that could not be made. */
+static int
+remake_sockets(struct link_net *n, const struct link *l)
+{
+	char name[UNMADE_LEN];
+	int error = 0;
+
+	/* From the end, as one that is made leaves the list. */
+	for (size_t at = l != NULL ? l->unmade.len : 0; at > 0;) {
+		at -= UNMADE_LEN;
+		memcpy(name, l->unmade.data + at, UNMADE_LEN);
+		if (pair_socket(n, l->from, l->to, name) == -1)
+			error = errno;
+	}
+	errno = error;
+	return error == 0 ? 0 : -1;
+}
+
 int
 node_make(struct link_net *n, const char *name, struct node **np)
 {
@@ -265,6 +283,12 @@ node_make(struct link_net *n, const char *name, struct node **np)
 	}
 	for (size_t i = 1; i < n->nodes_cnt; i++)
 		node_scan(n, n->nodes[i]);
+	for (size_t i = 1; i < n->nodes_cnt; i++) {
+		if (remake_sockets(n, n->links[b->index][i]) == -1)
+			error = errno;
+		if (remake_sockets(n, n->links[i][b->index]) == -1)
+			error = errno;
+	}
 	errno = error;
 	return error == 0 ? 0 : -1;
 }
