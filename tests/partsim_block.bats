@@ -301,6 +301,24 @@ c: nobody'
 	EOF
 	run -0 partsim status n1 n2
 	assert_match "${lines[1]}" '^n2 n1 open conns=0 carried=0 .*\)$'
+	partsim -q delay n1 n2 1ms
+	assert_eq "$(partsim status n1 n2 | count never-used)" 0
+}
+
+@test "partsim status: lists the answers that an unknown caller has lost" {
+	up
+	partsim -q node n2 listen unix:front to unix:back
+	want=''
+	plays <<-'EOF'
+		listen L back
+		open a front
+		accept b L
+		! partsim -q oneway n2 '?' mode drop
+		send b x
+		! partsim -q wait bit within 30s
+		! partsim -q heal
+	EOF
+	assert_eq "$(partsim status | count '^n2 ? open .* dropped=2 ')" 1
 }
 
 @test "partsim: heal of a pair leaves others" {

@@ -93,6 +93,13 @@ held_now(const struct link *l)
 	return held;
 }
 
+static bool
+was_used(const struct link *l)
+{
+	return l->bitten ||
+	    l->opened + l->carried + l->held_ever + l->dropped > 0;
+}
+
 static void
 status_link(struct link_net *n, struct link *l, struct answer *a, bool json)
 {
@@ -132,8 +139,7 @@ status_link(struct link_net *n, struct link *l, struct answer *a, bool json)
 		    missing);
 	if (rc == 0 && json)
 		rc = buf_put_byte(&b, '}');
-	else if (rc == 0 && l->carried + l->held_ever + l->dropped == 0 &&
-	    l->conns + l->opened + fault_evidence(l, 0) == 0)
+	else if (rc == 0 && l->conns == 0 && !was_used(l))
 		rc = buf_put_str(&b, " never-used");
 	body_buf(a, rc, &b);
 	buf_release(&b);
@@ -199,7 +205,7 @@ static bool
 is_listed(const struct link_net *n, const struct link *l)
 {
 	return (l->from->index != LINK_UNKNOWN &&
-	    l->to->index != LINK_UNKNOWN) || l->opened > 0 || l->carried > 0 ||
+	    l->to->index != LINK_UNKNOWN) || was_used(l) ||
 	    !link_open_to_all(n, l);
 }
 

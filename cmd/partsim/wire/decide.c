@@ -76,6 +76,7 @@ fault_effect(struct link_net *n, struct link *l, enum fault_kind k)
 
 	if (f->effects++ == 0)
 		f->first_ns = n->now_ns;
+	l->bitten = true;
 	n->fault_effects[fault_counted_as(k)]++;
 }
 

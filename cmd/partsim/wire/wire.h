@@ -226,6 +226,7 @@ struct link {
 	uint64_t opened, deferred, refused, resets;
 	uint64_t vanished;		/* unknown callers; see who_vanished() */
 	uint64_t carried, held_ever, dropped;
+	bool bitten;			/* by any fault, ever */
 	struct timer flap;
 	int64_t flap_up_ns, flap_down_ns;
 	enum netctl_mode flap_mode;
