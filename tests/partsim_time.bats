@@ -881,14 +881,17 @@ lost 90 x
 	assert_eq "$(awk 'length > 80' <<<"$output")" '' 'lines too wide'
 }
 
-@test "partsim diagram svg: a verb that is cut off within a character is still UTF-8" {
+@test "partsim diagram: a verb that is cut off within a character is still UTF-8" {
 	local long
 	long=$(printf '\303\251%.0s' {1..30})
 	up
 	partsim -q link n1 n2 listen "unix:$long" to unix:there
 	partsim -q link n1 n2 listen "unix:x$long" to unix:there
-	partsim diagram svg >drawn
-	assert_eq "$(count "unix:x\\?${long:0:8}" drawn)" 2
+	partsim diagram >drawn
+	# A name that is no UTF-8 itself would spoil the XML.
+	partsim -q link n1 n2 listen $'unix:\351' to unix:there
+	partsim diagram svg >>drawn
+	assert_eq "$(count "unix:x\\?${long:0:8}" drawn)" 4
 	run -0 iconv -f UTF-8 -t UTF-8 drawn
 }
 

@@ -150,6 +150,7 @@ trace_verb(struct link_net *n, const char *text)
 	uint64_t i = n->seen_cnt++;
 	int64_t at = n->now_ns;
 	struct seen *s;
+	size_t cut = sizeof(s->text) - sizeof("...");
 
 	for (; i > 0 && n->seen_cnt - i < LINK_SEEN_MAX; i--) {
 		s = &n->seen[(i - 1) % LINK_SEEN_MAX];
@@ -160,8 +161,11 @@ trace_verb(struct link_net *n, const char *text)
 	}
 	s = &n->seen[i % LINK_SEEN_MAX];
 	*s = (struct seen){ .sent_ns = at, .at_ns = at, .kind = SEEN_VERB };
-	if (strlcpy(s->text, text, sizeof(s->text)) >= sizeof(s->text))
-		memset(s->text + sizeof(s->text) - 4, '.', 3);
+	if (strlcpy(s->text, text, sizeof(s->text)) < sizeof(s->text))
+		return;
+	while (cut > 0 && (text[cut] & 0xc0) == 0x80)	/* within a character */
+		cut--;
+	memcpy(s->text + cut, "...", sizeof("..."));
 }
 
 void
