@@ -1015,6 +1015,23 @@ lost 90 x
 	assert_eq "$output" ''
 }
 
+@test "partsim seed: a fault that chooses other connections is a new one" {
+	up
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 20);
+		verb("cut n1 n2 p 0.5");
+		my @c = map { c("net/n1/to/n2") } 1 .. 20;
+		verb("wait conns n1 n2 20");
+	EOF
+	partsim -q wait conns n1 n2 0 within 30s
+	partsim -q cut n1 n2 p 0.5
+	run -0 partsim assert bit
+	partsim -q seed 7
+	partsim -q cut n1 n2 p 0.5
+	run -1 partsim assert bit
+	assert_match "$(partsim status)" ' changes=2 '
+}
+
 @test "partsim log: the opening faults of a replay come before its command" {
 	echo 'cut n1 n2' >scenario
 	run -0 partsim run -n 12 -f scenario -l log true

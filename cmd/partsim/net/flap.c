@@ -118,7 +118,7 @@ down_one(struct link_net *n, struct link *l, void *arg)
 	struct flapping *f = arg;
 
 	flap_stop(n, l);
-	if (!fault_is(&l->fault[FAULT_FLAP], f->c))
+	if (!fault_is(n, &l->fault[FAULT_FLAP], f->c))
 		fault_begin(n, l, FAULT_FLAP);
 	l->faulted = n->verbs;
 	fault_set(n, l, FAULT_FLAP, f->c, &f->hits);

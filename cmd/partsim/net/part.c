@@ -227,7 +227,7 @@ is_new(const struct link_net *n, const struct netctl *c, enum fault_kind kind,
 
 	for (size_t i = 0; i < m * m; i++) {
 		l = n->links[i / m + 1][i % m + 1];
-		if (l != NULL && (cut[i] ? !fault_is(&l->fault[kind], c) :
+		if (l != NULL && (cut[i] ? !fault_is(n, &l->fault[kind], c) :
 		    l->fault[kind].on))
 			return true;
 	}

@@ -22,7 +22,7 @@ set_one(struct link_net *n, struct link *l, void *arg)
 {
 	struct setting *s = arg;
 
-	if (!fault_is(&l->fault[s->kind], s->c))
+	if (!fault_is(n, &l->fault[s->kind], s->c))
 		fault_begin(n, l, s->kind);
 	l->faulted = n->verbs;
 	fault_set(n, l, s->kind, s->c, &s->hits);

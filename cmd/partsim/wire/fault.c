@@ -208,14 +208,16 @@ fault_begin_nowhere(struct link_net *n)
 }
 
 bool
-fault_is(const struct fault *f, const struct netctl *c)
+fault_is(const struct link_net *n, const struct fault *f,
+    const struct netctl *c)
 {
 	/* These count from nothing again. */
 	if (c->count > 0 || c->verb == NETCTL_LIMIT)
 		return false;
 	return f->on && f->mode == c->mode && f->dist == c->dist &&
 	    f->p == c->p && f->count == c->count && f->time_ns == c->time_ns &&
-	    f->time2_ns == c->time2_ns && f->number == c->number;
+	    f->time2_ns == c->time2_ns && f->number == c->number &&
+	    (c->p >= 1 || f->seed == n->seed);
 }
 
 void
@@ -225,13 +227,14 @@ fault_set(struct link_net *n, struct link *l, enum fault_kind k,
 	struct fault *f = &l->fault[k];
 	struct flow *d, *next;
 
-	if (!fault_is(f, c))
+	if (!fault_is(n, f, c))
 		fault_changed(n);
 	rate_settle(n, l);
 	f->on = true;
 	f->mode = c->mode;
 	f->dist = c->dist;
 	f->p = c->p;
+	f->seed = n->seed;
 	f->count = c->count;
 	f->used = l->ended_by == n->verbs ? l->ended : 0;
 	f->time_ns = c->time_ns;

@@ -133,6 +133,7 @@ struct fault {
 	enum netctl_mode mode;
 	enum netctl_dist dist;
 	double p;
+	uint64_t seed;			/* that p was drawn with */
 	uint64_t count, used;		/* count 0: no limit */
 	int64_t time_ns, time2_ns;
 	uint64_t number;
@@ -607,7 +608,8 @@ void	fault_begin(struct link_net *n, struct link *l, enum fault_kind k);
 /* A new fault that has picked no link is the newest one of them all. */
 void	fault_begin_nowhere(struct link_net *n);
 /* Is it in force just as c says?  Then c sets no new fault. */
-bool	fault_is(const struct fault *f, const struct netctl *c);
+bool	fault_is(const struct link_net *n, const struct fault *f,
+	    const struct netctl *c);
 void	fault_set(struct link_net *n, struct link *l, enum fault_kind k,
 	    const struct netctl *c, struct fault_hits *h);
 void	fault_lift(struct link_net *n, struct link *l, unsigned int kinds,
