@@ -952,6 +952,20 @@ changes() {
 	assert_match "$stderr" 'created again'
 }
 
+@test "load: other revisions do not make up for keys in a former cluster" {
+	printf '%s\n' '{"raft_dump":1}' '{"key":"a","value":"1","ttl_ms":9000}' \
+	    '{"key":"b","value":"2"}' '{"keys":2}' >backup
+	fake_node :0 :0 +OK "" +OK :2 :2 :2 $'$13\r\ncluster:other'
+	run -79 raftctl -W 1h load <backup
+	assert_match "$stderr" 'created again'
+}
+
+@test "dump: a cluster that was created while it waited is no backup" {
+	fake_node "" :0 $'*1\r\n:0' :0 $'$13\r\ncluster:other'
+	run -75 raftctl -W 1h dump
+	assert_eq "$output" ''
+}
+
 @test "dump: goes on after a broken connection to the same cluster" {
 	local info
 	raftctl -C raft init -n 1

@@ -286,7 +286,6 @@ ctl_dump(struct ctl *c, int argc, char *argv[])
 		ctl_usage();
 	c->consistency = NULL;		/* pages of several nodes differ */
 	from = ctl_number(c, "REVISION", 0);
-	c->fresh = false;		/* only a later connection can lead elsewhere */
 	while (read_page(c, &all))
 		;
 	do {
@@ -424,9 +423,9 @@ check_alone(struct ctl *c, int64_t cnt, int64_t from)
 		rev = ctl_number(c, "REVISION", 0);
 		left = ctl_number(c, "DBSIZE", 0);
 	} while (rev - from <= 2 * cnt && ctl_number(c, "REVISION", 0) != rev);
-	if (rev - from < cnt)
+	if (rev - from < cnt || !ctl_same_cluster(c))
 		errx(EX_UNKNOWN, "the cluster was created again meanwhile, so keys "
-		    "are missing; delete all keys and try again");
+		    "may be missing; delete all keys and try again");
 	if (rev - from + left > 2 * cnt)
 		errx(EX_UNKNOWN, "other clients wrote meanwhile: some keys may "
 		    "have the wrong one of two values");
@@ -497,6 +496,7 @@ ctl_load(struct ctl *c, int argc, char *argv[])
 	settle(&all);
 	c->consistency = NULL;		/* keys may be missing on one node */
 	from = ctl_number(c, "REVISION", 0);
+	c->fresh = false;		/* only a later connection can lead elsewhere */
 	if (ctl_number(c, "DBSIZE", 0) != 0)
 		errx(EX_CANTCREAT, "there are keys in this cluster already; "
 		    "nothing was loaded");
