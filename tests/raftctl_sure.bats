@@ -1285,6 +1285,17 @@ typed() { sed -n "/$2/,/$3/{ s/^[\$>] //; s/\\\\(aq/'/g; /^\\./!p; }" "$BATS_TES
 	assert_eq "$output" 'status 75'
 }
 
+@test "status: the directory of a former member is no node that is down" {
+	cluster 1
+	raftctl -W 30 member add n8
+	says '^n8 *down'
+	raftctl -W 30 member remove n8
+	run -0 raftctl status
+	[[ $output != *n8* ]]
+	run -69 raftctl -i 8 status
+	assert_match "$output" 'n8 +down'
+}
+
 @test "recipes: the check of a cluster notices one dead node" {
 	eval "$(typed dsutils-recipes.7 '^$ healthy()' '^> }')"
 	run -1 healthy

@@ -125,6 +125,34 @@ look_elsewhere(struct ctl *c, struct view *v)
 	}
 }
 
+/* Does the leader know that this node is no member? */
+static bool
+is_outside(const struct view *v, uint64_t id)
+{
+	char members[1024] = "", name[32];
+
+	if (v->leader != NULL)
+		(void)info_field(v->leader, "members", members, sizeof(members));
+	(void)snprintf(name, sizeof(name), "n%" PRIu64 "=", id);
+	return members[0] != '\0' && strstr(members, name) == NULL;
+}
+
+/* The directory of a former member may still be here. */
+static void
+forget_former(struct view *v)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < v->cnt; i++) {
+		if (v->info[i] == NULL && is_outside(v, v->ids[i]))
+			continue;
+		v->ids[kept] = v->ids[i];
+		v->info[kept] = v->info[i];
+		v->why[kept++] = v->why[i];
+	}
+	v->cnt = kept;
+}
+
 /* The nodes here, then the members that they name, and those that these name. */
 static void
 look(struct ctl *c, struct view *v)
@@ -144,36 +172,21 @@ look(struct ctl *c, struct view *v)
 		    v->cnt, SEEN_MAX) : i == v->cnt ? ctl_members(c, v->ids,
 		    v->cnt, SEEN_MAX) : v->cnt;
 	} while (i < v->cnt);
-}
-
-/* Does the leader know that this node is no member? */
-static bool
-is_outside(const struct view *v, uint64_t id)
-{
-	char members[1024] = "", name[32];
-
-	if (v->leader != NULL)
-		(void)info_field(v->leader, "members", members, sizeof(members));
-	(void)snprintf(name, sizeof(name), "n%" PRIu64 "=", id);
-	return members[0] != '\0' && strstr(members, name) == NULL;
+	forget_former(v);
 }
 
 size_t
 ctl_all_nodes(struct ctl *c, const uint64_t **ids)
 {
 	static struct view v;
-	size_t cnt = 0;
 
 	look(c, &v);
 	if (v.best != NULL && info_is(v.best, "members", ""))
 		errx(EX_UNAVAILABLE, CTL_NO_MEMBERS);
 	for (size_t i = 0; i < v.cnt; i++)
-		if (v.info[i] != NULL || !is_outside(&v, v.ids[i]))
-			v.ids[cnt++] = v.ids[i];
-	for (size_t i = 0; i < v.cnt; i++)
 		freeReplyObject(v.info[i]);
 	*ids = v.ids;
-	return cnt;
+	return v.cnt;
 }
 
 /* The leader may have heard a silent node just before that stopped. */
