@@ -544,6 +544,19 @@ vote_twice() {
 	assert_eq "$(cli n1 KEEPALIVE l me)" 0
 }
 
+# A follower passes on the requests of all its clients over one connection.
+@test "raftnode: clients that keep their places together write nothing" {
+	local before hour=3600000
+	cluster 1
+	leveled() { [ "$(info 1 level)" = 1 ]; }
+	wait_until 30 leveled
+	printf "LOCK l %s $hour\r\n" holder a b | talk 1
+	before=$(info 1 last)
+	run talk 1 < <(printf '%s\r\n' 'GET k' 'KEEPALIVE l a' "LOCK l b $hour")
+	assert_eq "$(tr -d '\r' <<<"$output" | xargs)" '$-1 :0 :0'
+	assert_eq "$(info 1 last)" "$before"
+}
+
 @test "raftnode: nothing of a transaction is done, as there are none" {
 	cluster 1
 	run cli n1 <<<$'MULTI\nSET a 1\nSET b 1\nEXEC\nSET c 1'

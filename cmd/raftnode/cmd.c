@@ -139,8 +139,8 @@ do_write(struct node *n, const struct request *q)
 		    "is given twice");
 	else if (!node_is_leader(n))
 		forward_request(n, q, FORWARD_WRITE);
-	else if (waits && next_in_turn(q))	/* true if this node still leads */
-		round_add(n, q, false);
+	else if (waits && q->conn->last_write == NULL)
+		round_add(n, q, false);	/* true if this node still leads */
 	else if (n->disk_full && !waits && fsm_grows(q->argv) &&
 	    !fsm_answered(n->fsm, q->client, q->client_len, q->seq))
 		conn_error(q->conn, survey_seeking(n) ?

@@ -100,6 +100,7 @@ struct conn {
 	struct buf in, out, writing;
 	uv_write_t write;
 	struct slot_list slots;
+	struct slot *last_write;	/* on its way to the log; NULL: none */
 	size_t slots_cnt, soon_cnt;	/* unanswered; no matter what happens */
 	size_t held;		/* bytes of answers behind an open slot */
 	size_t answer_len;	/* expected, from the last ones */

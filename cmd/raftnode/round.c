@@ -73,8 +73,10 @@ add_write(struct round *r, const struct request *q)
 	if (fsm_batch_add(&r->batch, q->client, q->client_len, q->seq,
 	    q->argv, q->argc) == -1)
 		fail();
+	if (q->conn != NULL)
+		q->conn->last_write = slot_new(q->conn);
 	r->writes[r->writes_cnt++] = q->conn == NULL ? NULL :
-	    slot_new(q->conn);
+	    q->conn->last_write;
 }
 
 /* The caller knows that this node leads. */
