@@ -584,6 +584,24 @@ propose() {
 	run -0 raftctl -W 30 snapshot
 }
 
+# Each of these requests takes a descriptor for as long as n2 is silent.
+@test "raftnode: nor do they use them up with NODE" {
+	raftctl init -n 2
+	spawn_ready bash -c 'ulimit -n 100; exec raftnode -C "$RAFT_DIR" -i 1'
+	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
+	    my $s = IO::Socket::UNIX->new(Local => "raft/n2/raft", Listen => 999)
+		or die;
+	    print "ready\n"; sleep'
+	run -0 perl -MIO::Socket::UNIX -e '
+	    my ($s, $next) = map {
+		IO::Socket::UNIX->new(Peer => "raft/n1/client") or die } 1, 2;
+	    print $s "PING\r\n" . "NODE n2 3600000 INFO\r\n" x 20;
+	    <$s>;
+	    print $next "NODE n1 3600000 INFO\r\n";
+	    print scalar <$next>'
+	assert_match "$output" 'BUSY too many requests'
+}
+
 @test "raftnode: hostile clients disturb nobody" {
 	cluster 1
 	raftctl put a 1

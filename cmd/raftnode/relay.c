@@ -9,7 +9,7 @@
 #include "exits.h"
 #include "raftnode.h"
 
-#define RELAYS_MAX	64
+#define CLIENTS_A_RELAY	16	/* each relay takes a descriptor, too */
 
 struct relay {
 	struct call call;	/* must be first */
@@ -67,7 +67,7 @@ relay_add(struct node *n, struct conn *c, uint64_t to, uint64_t ms,
 {
 	struct relay *r;
 
-	if (relays_cnt >= RELAYS_MAX) {
+	if (relays_cnt >= n->conns_max / CLIENTS_A_RELAY) {
 		conn_error(c, "BUSY too many requests are waiting");
 		return;
 	}
