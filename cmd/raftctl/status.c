@@ -511,7 +511,7 @@ remark(const struct view *v, size_t i, bool *fit)
 	if (is_outside(v, v->ids[i]))
 		return "it is not a member, but it still runs";
 	if (info_is(info, "disk_full", "1"))
-		return "its disk is full: what adds data is refused";
+		return "its disk is full: make room on it";
 	if (number(info, "disk_wait_ms") > HANGS_MS)
 		return "its disk hangs: it cannot acknowledge writes";
 	if (v->leader != NULL && strcmp(info_field(info, "leader", room,
