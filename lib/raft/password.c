@@ -10,24 +10,22 @@ int
 password_read(const char *path, char password[PASSWORD_MAX])
 {
 	FILE *f = fopen(path, "re");
-	int saved;
-	size_t len;
+	size_t len = 0;
+	int ch, errnum;
 
 	if (f == NULL)
 		return -1;
 	(void)setvbuf(f, NULL, _IONBF, 0);	/* the rest of a pipe is not ours */
-	errno = EBADMSG;		/* an empty file sets none */
-	len = fgets(password, PASSWORD_MAX, f) == NULL ? 0 :
-	    strcspn(password, "\n");
-	saved = errno;
+	while ((ch = getc(f)) > 0 && ch != '\n' && len < PASSWORD_MAX - 2)
+		password[len++] = (char)ch;
+	if (len > 0 && password[len - 1] == '\r')
+		len--;
+	errnum = ferror(f) ? errno :
+	    len == 0 || (ch != '\n' && ch != EOF) ? EBADMSG : 0;
 	(void)fclose(f);
-	errno = saved;
-	if (len == 0)
+	errno = errnum;
+	if (errnum != 0)
 		return -1;
-	if (password[len] == '\0' && len == PASSWORD_MAX - 1) {
-		errno = EBADMSG;
-		return -1;
-	}
 	password[len] = '\0';
 	return 0;
 }
@@ -35,6 +33,6 @@ password_read(const char *path, char password[PASSWORD_MAX])
 const char *
 password_error(int errnum)
 {
-	return errnum == EBADMSG ? "the first line is empty, or too long for a "
-	    "password" : strerror(errnum);
+	return errnum == EBADMSG ? "the first line is empty, too long, or has a "
+	    "NUL byte" : strerror(errnum);
 }

@@ -1,7 +1,9 @@
 /*
- * password: what clients over TCP must know, as the first line of a file.
+ * password: what clients over TCP must know, as the first line of a file.  The
+ * line may end with CR LF.
  *
- * Errors:  0, or -1 with errno; EBADMSG: the line is empty or too long.
+ * Errors:  0, or -1 with errno; EBADMSG: the line is empty, too long, or has a
+ *          NUL byte.
  */
 #ifndef LIB_RAFT_PASSWORD_H
 #define LIB_RAFT_PASSWORD_H

@@ -50,6 +50,11 @@ test_password(void)
 	is_int(pwrite(fd, "open sesame\nmore\n", 17, 0), 17, "two lines");
 	is_int(password_read(path, got), 0, "read");
 	is_str(got, "open sesame", "the first one, without its newline");
+	is_int(pwrite(fd, "open\r\n", 6, 0), 6, "saved with CR LF");
+	is_int(password_read(path, got), 0, "read");
+	is_str(got, "open", "without both");
+	is_int(pwrite(fd, "o\0pen\n", 6, 0), 6, "with a NUL byte");
+	is_err(password_read(path, got), EBADMSG, "does not end there");
 	memset(big, 'x', sizeof(big));
 	is_int(pwrite(fd, big, sizeof(big), 0), sizeof(big), "a long one");
 	is_err(password_read(path, got), EBADMSG, "is not cut short");
