@@ -97,6 +97,11 @@ load cap-demo
 	assert_match "$output" $'\nstrong: behaved CP in this run\n'
 }
 
+@test "cap-demo run --weak-writer: the table of writes stays aligned" {
+	run cap-demo -s 1 -W 1s -c eventual --weak-writer
+	assert_match "$output" $'\nwrites, by key    acked[^\n]*\neventual {8}[ 0-9]{7} '
+}
+
 @test "cap-demo run --skew: what came later loses to a fast clock" {
 	run -1 cap-demo -s 20 -W 3s --skew n1=+5s --report r.html
 	grep -e '^--skew: the newest stamp wins' r.html

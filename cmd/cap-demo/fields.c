@@ -99,7 +99,8 @@ time_of(const struct field *f, const void *of)
 const char *
 fate_name(const struct run *r, int class, int level, char buf[32])
 {
-	bool both = class == MIXED_KEYS || r->o->weak_writer;
+	bool both = class == MIXED_KEYS ||
+	    (class == STRONG_KEYS && r->o->weak_writer);
 
 	(void)snprintf(buf, 32, "%s%s%s", class_names[class],
 	    both ? ", " : "", both ? level_names[level] : "");
