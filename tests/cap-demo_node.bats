@@ -197,11 +197,14 @@ refused_at_once() {
 }
 
 @test "cap-demo node: it acknowledges nothing once its directory is gone, 74" {
-	start_nodes 1
-	rm -r d/n1/data
-	run -79 put k v
-	wait_status 74
-	assert_match "$(cat "$spawn_err")" 'n1: the log: No such file'
+	local data=d/n1/data accident
+	for accident in "rm -r $data" "mv $data a" "mv $data b; cp -r b $data"; do
+		start_nodes 1
+		eval "$accident"
+		run -79 put k v
+		wait_status 74
+		assert_match "$(cat "$spawn_err")" 'n1: the log: No such file'
+	done
 }
 
 @test "cap-demo node: one replica a directory, 75" {

@@ -14,12 +14,7 @@
 static int
 open_here(struct regstore **s)
 {
-	int dirfd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
-
-	must(dirfd != -1);
-	rc = regstore_open(s, dirfd, DVV_VERSIONS_MAX);
-	close(dirfd);
-	return rc;
+	return regstore_open(s, ".", DVV_VERSIONS_MAX);
 }
 
 int

@@ -7,6 +7,7 @@
 
 #include "tap.h"
 
+static const char *path;
 static int dir;
 
 static void
@@ -32,7 +33,7 @@ static struct regstore *
 reopen(struct regstore *s)
 {
 	regstore_close(s);
-	if (regstore_open(&s, dir, 1) == -1)
+	if (regstore_open(&s, path, 1) == -1)
 		tap_bail("regstore_open");
 	return s;
 }
@@ -57,7 +58,7 @@ test_keys(void)
 	is_uint(regstore_count(s), 1000, "all keys are there again");
 	is_str(value(s, "k999"), "k999", "with their values");
 	ok(regstore_digest(s) == digest, "and their digest");
-	is_err(regstore_open(&other, dir, 1), EBUSY, "nobody else may");
+	is_err(regstore_open(&other, path, 1), EBUSY, "nobody else may");
 	is_uint(regstore_clock(s), 5999, "and the clock");
 	for (const struct regstore_key *k = regstore_next(s, NULL); k != NULL;
 	    k = regstore_next(s, k))
@@ -114,7 +115,7 @@ test_torn(void)
 	if (write(fd, "something else", 14) == -1)
 		tap_bail("write");
 	(void)close(fd);
-	is_err(regstore_open(&s, dir, 1), EBADMSG, "not a log");
+	is_err(regstore_open(&s, path, 1), EBADMSG, "not a log");
 	(void)unlinkat(dir, "log", 0);
 }
 
@@ -147,7 +148,8 @@ test_rewrite(void)
 int
 main(void)
 {
-	if ((dir = open(tap_tmpdir(), O_RDONLY | O_DIRECTORY)) == -1)
+	path = tap_tmpdir();
+	if ((dir = open(path, O_RDONLY | O_DIRECTORY)) == -1)
 		tap_bail("open");
 	test_keys();
 	test_torn();

@@ -8,7 +8,6 @@
 
 #include <err.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -331,7 +330,6 @@ open_store(struct node *n)
 {
 	const struct options *o = n->o;
 	char *path;
-	int fd;
 
 	make_dir(o->dir);
 	path = path_of(o->dir, o->id, "");
@@ -339,15 +337,12 @@ open_store(struct node *n)
 	free(path);
 	path = path_of(o->dir, o->id, "data");
 	make_dir(path);
-	if ((fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) == -1)
-		err(exit_status(errno), "%s", path);
-	if (regstore_open(&n->store, fd, n->limit) == -1) {
+	if (regstore_open(&n->store, path, n->limit) == -1) {
 		if (errno == EBUSY)
 			errx(EX_TEMPFAIL, "%s: a replica runs there already",
 			    path);
 		err(exit_status(errno), "%s/log", path);
 	}
-	(void)close(fd);
 	free(path);
 	n->clock.last = regstore_clock(n->store);
 	if (regstore_removed(n->store) > 0)

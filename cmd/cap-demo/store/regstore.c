@@ -14,6 +14,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -34,6 +35,7 @@
 _Static_assert(REGSTORE_BUCKETS == REGWIRE_BUCKETS, "one digest");
 
 struct regstore {
+	char *dir;
 	int dirfd, fd;
 	off_t log_len;
 	off_t live_len;			/* after the last rewrite */
@@ -231,18 +233,32 @@ out:
 	return rc;
 }
 
-/* Would the next start read what we have written?  1 yes, 0 no, -1. */
+static bool
+same_file(const struct stat *a, const struct stat *b)
+{
+	return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
+}
+
+/*
+ * Would the next start read what we have written?  1 yes, 0 no, -1.  ENOENT:
+ * it would not even look into our directory, so a new log does not help.
+ */
 static int
 log_in_place(const struct regstore *s)
 {
 	struct stat ours, named;
 
+	if (fstat(s->dirfd, &ours) == -1 || stat(s->dir, &named) == -1)
+		return -1;
+	if (!same_file(&named, &ours)) {
+		errno = ENOENT;
+		return -1;
+	}
 	if (fstat(s->fd, &ours) == -1)
 		return -1;
 	if (fstatat(s->dirfd, LOG_NAME, &named, 0) == -1)
 		return errno == ENOENT ? 0 : -1;
-	return named.st_dev == ours.st_dev && named.st_ino == ours.st_ino &&
-	    named.st_size == s->log_len;
+	return same_file(&named, &ours) && named.st_size == s->log_len;
 }
 
 int
@@ -331,13 +347,13 @@ read_log(struct regstore *s)
 
 /* Lock the directory, as long as it is open; remove half-made files. */
 static int
-lock_and_sweep(struct regstore *s, int dirfd)
+lock_and_sweep(struct regstore *s)
 {
 	const struct dirent *e;
 	DIR *dir;
 	int fd;
 
-	s->dirfd = openat(dirfd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	s->dirfd = open(s->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (s->dirfd == -1)
 		return -1;
 	if (flock(s->dirfd, LOCK_EX | LOCK_NB) == -1) {
@@ -345,7 +361,7 @@ lock_and_sweep(struct regstore *s, int dirfd)
 			errno = EBUSY;
 		return -1;
 	}
-	fd = openat(dirfd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	fd = openat(s->dirfd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd == -1 || (dir = fdopendir(fd)) == NULL)
 		return -1;
 	while ((e = readdir(dir)) != NULL)
@@ -357,7 +373,7 @@ lock_and_sweep(struct regstore *s, int dirfd)
 }
 
 int
-regstore_open(struct regstore **sp, int dirfd, size_t limit)
+regstore_open(struct regstore **sp, const char *dir, size_t limit)
 {
 	struct regstore *s = calloc(1, sizeof(*s));
 	int saved;
@@ -366,7 +382,8 @@ regstore_open(struct regstore **sp, int dirfd, size_t limit)
 		return -1;
 	s->fd = s->dirfd = -1;
 	s->limit = limit;
-	if (grow(s) == -1 || lock_and_sweep(s, dirfd) == -1)
+	if ((s->dir = strdup(dir)) == NULL || grow(s) == -1 ||
+	    lock_and_sweep(s) == -1)
 		goto fail;
 	s->fd = openat(s->dirfd, LOG_NAME, O_RDWR | O_CLOEXEC);
 	if (s->fd == -1 && errno != ENOENT)
@@ -404,6 +421,7 @@ regstore_close(struct regstore *s)
 		(void)close(s->fd);
 	if (s->dirfd != -1)
 		(void)close(s->dirfd);
+	free(s->dir);
 	free(s);
 }
 

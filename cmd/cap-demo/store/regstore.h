@@ -12,7 +12,8 @@
  *          removed, replaced or shortened the log.
  * Use:     changes are queued and become durable together in
  *          regstore_commit(); nothing may be acknowledged before that.
- * Errors:  -1 with errno: ENOMEM; EBADMSG not such a log; of fsdur.h.
+ * Errors:  -1 with errno: ENOMEM; EBADMSG not such a log; ENOENT DIR has been
+ *          removed, moved or replaced; of fsdur.h.
  *          After a failed commit the process must end: what is on the disk is
  *          unknown, and the next sync would not tell.
  */
@@ -41,7 +42,7 @@ struct regstore_key {
  * Opens or makes DIR/log and keeps others out of DIR; *sp goes to
  * regstore_close().  EBUSY: another process has it.
  */
-int	regstore_open(struct regstore **sp, int dirfd, size_t limit);
+int	regstore_open(struct regstore **sp, const char *dir, size_t limit);
 void	regstore_close(struct regstore *s);
 
 /* NULL: never written. */
