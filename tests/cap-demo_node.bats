@@ -373,17 +373,31 @@ ends_within() {
 	run -0 cap-demo get -C d -c eventual late
 }
 
-# bats test_tags=slow
-@test "tutorial: its experiment always catches a store that is eventual" {
-	! sanitized || skip 'it starts too many processes'
+# The scripts of the tutorial, changed by this command of sed.
+save_experiment() {
 	local file
 	for file in clients experiment; do
 		sed -n "/^[.].\" file: $file/,/^[.]Ed/p" \
 		    "$BATS_TEST_DIRNAME/../man/dsutils-partitions.7" |
-		    perl -pe '$_ = "" if /^[.]/; s/\\&//; s/\\e/\\/;
-			s/-c \$level/-c eventual/' >$file
+		    sed '/^[.]/d; s/\\&//; s/\\e/\\/g;'"$1" >$file
 		chmod +x $file
 	done
+}
+
+# bats test_tags=slow
+@test "tutorial: its experiment passes no store that never returned a value" {
+	local verb
+	for verb in get put; do
+		save_experiment "s/cap-demo $verb/cap-demo typo/"
+		run -2 partsim -C net run -n 3 ./experiment
+		assert_match "$stderr" 'no read returned a value'
+	done
+}
+
+# bats test_tags=slow
+@test "tutorial: its experiment always catches a store that is eventual" {
+	! sanitized || skip 'it starts too many processes'
+	save_experiment 's/-c $level/-c eventual/'
 	for _ in $(seq 15); do
 		run -1 partsim -C net run -n 3 ./experiment
 		assert_match "$output" not-linearizable
