@@ -151,20 +151,25 @@ start_redis() {
 	proves 4 0 $'\nstrong: behaved CP in this run\n' -- -W 16s --timeout 3s
 }
 
-# bats test_tags=slow
-@test "recipes: a trial that cut nothing off is not called linearizable" {
+# The script of dsutils-recipes(7), with the ports of this test.
+save_trial() {
 	sed -n '/^[.]\\" file: trial/,/^[.]Ed/p' \
 	    "$BATS_TEST_DIRNAME/../man/dsutils-recipes.7" |
 	    base=$base perl -pe '$_ = "" if /^[.]/; s/\\e/\\/g;
-		s/:23([789])\$i/:\$(($ENV{base} + ($1 - 7) * 3 + i))/g' >trial
-	# A store whose puts succeed, and whose gets fail.
+		s/:23([789])(\$i|\d)/:\$(($ENV{base} + ($1 - 7) * 3 + $2))/g' >trial
+	chmod +x trial
 	mkdir bin
+}
+
+trial() { PATH=$PWD/bin:$PATH partsim run -n 3 ./trial 2>log | lincheck; }
+
+# bats test_tags=slow
+@test "recipes: a trial that cut nothing off is not called linearizable" {
+	save_trial
+	# A store whose puts succeed, and whose gets fail.
 	printf '#!/bin/sh\nexec sleep 600\n' >bin/etcd
 	printf '#!/bin/sh\n[ "$4" = put ]\n' >bin/etcdctl
-	chmod +x trial bin/*
-	trial() {
-		PATH=$PWD/bin:$PATH partsim run -n 3 ./trial 2>log | lincheck
-	}
+	chmod +x bin/*
 	run -2 trial
 	grep 'no get succeeded before the partition' log
 	# The files of an earlier trial, and a probe that does not start.
@@ -182,4 +187,38 @@ start_redis() {
 	END
 	run -2 trial
 	grep 'the partition held up no traffic' log
+}
+
+# bats test_tags=slow
+@test "recipes: a trial does not take an etcd that was left running for its own" {
+	local i members=''
+	save_trial
+	for i in 1 2 3; do
+		members+=,n$i=http://127.0.0.1:$((base + 3 + i))
+	done
+	spawn etcd --name n2 --data-dir old --initial-cluster "${members#,}" \
+	    --listen-peer-urls http://127.0.0.1:$((base + 8)) \
+	    --initial-advertise-peer-urls http://127.0.0.1:$((base + 5)) \
+	    --listen-client-urls http://127.0.0.1:$((base + 2)) \
+	    --advertise-client-urls http://127.0.0.1:$((base + 2))
+	wait_until 60 grep -q 'starting server' "$spawn_err"
+	run -2 trial
+	grep 'an etcd has ended' log
+}
+
+# bats test_tags=slow
+@test "recipes: a trial does not wait for ever for an etcd that has ended" {
+	save_trial
+	printf '#!/bin/sh\nexit 1\n' | tee bin/etcd >bin/etcdctl
+	chmod +x bin/*
+	run -2 trial
+	grep 'an etcd has ended' log
+}
+
+# bats test_tags=slow
+@test "recipes: a trial prints no history after a probe that failed" {
+	save_trial
+	ln -s /dev/full history.operations
+	run -2 trial
+	grep 'not all of it could be written' log
 }
