@@ -879,6 +879,17 @@ d: there'
 	run -0 partsim assert open all all
 }
 
+@test "partsim node pid, addr, listen: work although a further socket is missing" {
+	up
+	mkdir net/n1/to/n2.api
+	perls <<<'l("net/n2/api", 1)'
+	spawn sleep 600
+	run -0 partsim node n2 pid "$spawned"
+	run -0 partsim node n2 addr 127.0.0.2
+	run -0 partsim node n1 listen unix:front to unix:back
+	run -73 partsim node n2
+}
+
 @test "partsim wait conns: a TCP call that was refused is no connection" {
 	up
 	partsim -q link n1 n2 listen "tcp:127.0.0.1:$port" \

@@ -275,7 +275,8 @@ verb_node(struct link_net *n, const struct netctl *c, struct answer *a)
 	struct node *b = node_find(n, c->a);
 	bool fresh = b == NULL;
 
-	if (node_make(n, c->a, &b) == -1)
+	if (node_make(n, c->a, &b) == -1 ||
+	    (c->what == NETCTL_PLAIN && node_retry(n, b) == -1))
 		answer_fail(a, EX_CANTCREAT, "node %s: %s", c->a,
 		    errno == EMLINK ? "a net has at most 64 nodes" :
 		    strerror(errno));

@@ -155,6 +155,8 @@ int	nodes_open(struct link_net *n);
  * is tried again when it is asked for again.
  */
 int	node_make(struct link_net *n, const char *name, struct node **np);
+/* Try again the sockets from and to b that could not be made. */
+int	node_retry(struct link_net *n, const struct node *b);
 void	node_remove(struct link_net *n, struct node *b);	/* its files */
 int	net_socket(struct link_net *n, const char *name);
 

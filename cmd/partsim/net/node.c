@@ -283,6 +283,15 @@ node_make(struct link_net *n, const char *name, struct node **np)
 	}
 	for (size_t i = 1; i < n->nodes_cnt; i++)
 		node_scan(n, n->nodes[i]);
+	errno = error;
+	return error == 0 ? 0 : -1;
+}
+
+int
+node_retry(struct link_net *n, const struct node *b)
+{
+	int error = 0;
+
 	for (size_t i = 1; i < n->nodes_cnt; i++) {
 		if (remake_sockets(n, n->links[b->index][i]) == -1)
 			error = errno;
