@@ -890,6 +890,28 @@ d: there'
 	run -73 partsim node n2
 }
 
+@test "partsim link: one at the usual path stands for the socket that a node binds" {
+	up
+	partsim -q link n1 n2 listen unix:net/n1/to/n2.api to unix:net/n2/api
+	perls <<<'l("net/n2/api", 1)'
+	run -0 partsim node n2
+	run -0 partsim assert open n1 n2
+}
+
+@test "partsim link: an address of the net is neither called nor taken over" {
+	local at mode
+	up 3
+	for at in unix:front "tcp:127.0.0.1:$port"; do
+		partsim -q link n1 n2 listen "$at" to unix:back
+		for mode in hold refuse; do
+			partsim -q cut n1 n2 mode $mode
+			run -73 partsim link n1 n3 listen "$at" to unix:back
+			run -1 partsim assert bit
+		done
+		partsim -q heal
+	done
+}
+
 @test "partsim wait conns: a TCP call that was refused is no connection" {
 	up
 	partsim -q link n1 n2 listen "tcp:127.0.0.1:$port" \

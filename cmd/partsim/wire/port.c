@@ -181,6 +181,11 @@ port_make(struct link_net *n, struct link *l, struct node *shared,
 		errno = EMLINK;
 		return -1;
 	}
+	/* A probe would count as a caller, and one that refuses looks free. */
+	if (port_at(n, at) != NULL) {
+		errno = EADDRINUSE;
+		return -1;
+	}
 	if (timers_reserve(n, 1) == -1)
 		return -1;
 	if ((p = calloc(1, sizeof(*p))) == NULL) {
