@@ -271,23 +271,27 @@ partsim: nothing between all and all was touched'
 
 @test "partsim assert bit: a flap or chaos to come has touched nothing" {
 	up
-	want='partsim: flap touched nothing
-partsim: nothing between n1 and n2 was touched
+	want='partsim: chaos touched nothing
 partsim: chaos touched nothing
-partsim: chaos touched nothing'
+partsim: flap touched nothing
+partsim: nothing between n1 and n2 was touched'
 	plays <<-'EOF'
 		listen L net/n2/raft
 		open a net/n1/to/n2
 		accept b L
 		! partsim -q reset n1 n2
 		! partsim -q assert bit
-		! partsim -q flap n1 n2 up 1h down 1s
-		! partsim assert bit 2>&1
-		! partsim assert bit n1 n2 2>&1
 		! partsim -q chaos 1h min 1m max 1m
 		! partsim assert bit 2>&1
 		! partsim -q chaos stop
 		! partsim assert bit 2>&1
+		open c net/n1/to/n2
+		accept d L
+		! partsim -q reset n1 n2
+		! partsim -q assert bit n1 n2
+		! partsim -q flap n1 n2 up 1h down 1s
+		! partsim assert bit 2>&1
+		! partsim assert bit n1 n2 2>&1
 	EOF
 }
 
@@ -323,6 +327,33 @@ partsim: chaos touched nothing'
 	partsim -q <<<$'chaos 2h faults cut min 1ms max 1ms\nwait 50ms'
 	run -1 partsim assert bit
 	assert_eq "$stderr" 'partsim: chaos touched nothing'
+}
+
+@test "partsim assert bit: chaos that has only paused does not count as touching" {
+	local node
+	up
+	for node in n1 n2; do
+		spawn sleep 600
+		partsim -q node $node pid "$spawned"
+	done
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
+		my $s = a($l);
+		verb("reset n1 n2"); verb("assert bit");
+	EOF
+	partsim -q <<<$'chaos 20ms faults pause\nwait idle'
+	run -1 partsim assert bit
+	assert_eq "$stderr" 'partsim: chaos touched nothing'
+}
+
+@test "partsim chaos: a new one begins without the fault that liveness has kept" {
+	up
+	partsim -q chaos 2h faults cut min 1ms max 1h
+	wait_until 30 partsim assert blocked n1 n2
+	partsim -q liveness n1
+	run -0 partsim assert blocked n1 n2
+	partsim -q chaos 2h min 1h
+	run -0 partsim assert open n1 n2
 }
 
 @test "partsim reset: one of nobody is no fault" {

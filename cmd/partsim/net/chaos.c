@@ -175,7 +175,11 @@ chaos_start(struct link_net *n, const struct netctl *c, struct answer *a)
 		return;
 	}
 	chaos_stop(n, NULL);
+	/* A fault that liveness has kept must not be evidence for this one. */
+	if (n->fault_ever[FAULT_CHAOS])
+		(void)ctl->obey(n, "heal chaos", "chaos", 0);
 	fault_begin_nowhere(n);
+	n->fault_ever[FAULT_CHAOS] = true;
 	n->fault_effects[FAULT_CHAOS] = 0;
 	ctl->chaos_faults = c->faults != 0 ? c->faults : CHAOS_DEFAULT;
 	ctl->chaos_min_ns = min;

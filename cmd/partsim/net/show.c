@@ -326,10 +326,6 @@ all_effective(const struct link_net *n, char *why, size_t why_len)
 {
 	bool any = false;
 
-	if (n->ctl->chaos_idle) {
-		(void)snprintf(why, why_len, "chaos touched nothing");
-		return 0;
-	}
 	for (int k = 0; k < FAULT_KINDS; k++) {
 		if (!n->fault_ever[k])
 			continue;
