@@ -325,6 +325,8 @@ newline!'
 	run -64 raftctl del k --help
 	run -64 raftctl put k -t10
 	run -64 raftctl cas -o precious k -t 10
+	run -64 raftctl cas -o -- k -t10
+	run -1 raftctl cas -o -- -- k -t10
 	assert_eq "$(raftctl get k)" precious
 	raftctl put k -5
 	assert_eq "$(raftctl get k)" -5

@@ -336,6 +336,7 @@ main(int argc, char *argv[])
 	    .sure_ns = SURE_NS, .busy_status = EX_TEMPFAIL,
 	    .how = { FRAME_DELIM, '\n' } };
 	const struct verb *verb;
+	const char *last_arg = NULL;	/* of an option: it may be "--" too */
 	int ch, rc;
 
 	standard_streams();
@@ -344,13 +345,16 @@ main(int argc, char *argv[])
 	ctl_set = &set;
 	if ((verb = take_verb(&argc, argv)) != NULL)
 		use_verb(verb);
-	while ((ch = opt_next(&set, argc, argv)) != -1)
+	while ((ch = opt_next(&set, argc, argv)) != -1) {
 		one_option(&c, ch);
+		last_arg = optarg;
+	}
 	if (verb == NULL)
 		ctl_usage();
 	if (verb->fn != ctl_put && verb->fn != ctl_cas && verb->fn != ctl_del)
 		opt_hint(&set, argv + optind);
-	else if (strcmp(argv[optind - 1], "--") != 0)
+	else if (argv[optind - 1] == last_arg ||
+	    strcmp(argv[optind - 1], "--") != 0)
 		check_operands(argv + optind);
 	if (c.dir == NULL)
 		c.dir = getenv("RAFT_DIR");
