@@ -90,6 +90,8 @@ kill_all() {
 	run -64 raftctl -C fourth init 3
 	run -0 raftctl -C other init -n 4
 	assert_match "$stderr" 'no more failures than 3'
+	run -0 raftctl -q -C quiet init -n 4
+	assert_eq "$stderr" ''
 	run -64 raftctl -C third init -n 33
 	# All of it is on the disk, the name of the cluster's directory, too.
 	mkdir parent

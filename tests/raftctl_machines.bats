@@ -283,6 +283,8 @@ every_verb() {
 	machines
 	run -0 raftctl -C m1 -W 30 member add n4
 	assert_match "$stderr" 'n4 gets no address'
+	run -0 raftctl -q -C m1 -W 30 member add n5
+	assert_eq "$stderr" ''
 }
 
 @test "machines: a node that was down elects one that joined meanwhile" {

@@ -128,7 +128,7 @@ ctl_init(struct ctl *c, int argc, char *argv[])
 		ctl_check_log(c->dir, &cl);
 	}
 	create(c, &cl);
-	if (cnt % 2 == 0)
+	if (cnt % 2 == 0 && !c->quiet)
 		warnx("%zu voters tolerate no more failures than %zu", cnt,
 		    cnt - 1);
 	return EX_OK;

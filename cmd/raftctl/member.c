@@ -358,7 +358,8 @@ add(struct ctl *c, uint64_t id, const char *address, uint64_t old)
 	freeReplyObject(members);
 	ctl_check_log(place(c), here ? &have : &cl);
 	/* No refusal: on one machine it works. */
-	if (address[0] == '\0' && cl.addresses[0][0] != '\0' && !added)
+	if (address[0] == '\0' && cl.addresses[0][0] != '\0' && !added &&
+	    !c->quiet)
 		warnx("n%" PRIu64 " gets no address, so members on other machines "
 		    "cannot reach it; if there are any, remove it and add "
 		    "another as nK=tcp:HOST:PORT", id);
