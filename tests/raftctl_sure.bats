@@ -877,7 +877,7 @@ members() {
 # The key ends between the change that is read and the question for its time.
 @test "dump: a key that has ended is not kept for ever" {
 	fake_node :1 $'*1\r\n:0' :2 "$(changes 3 '2 put k v')" '*-1' \
-	    :3 "$(changes 4 '3 expire k')"
+	    :3 "$(changes 4 '3 expire k')" $'$5\r\nid:n1'
 	run -0 raftctl dump
 	assert_eq "$output" $'{"raft_dump":1,"rev":3}\n{"keys":0}'
 }
@@ -929,7 +929,7 @@ changes() {
 @test "dump: a key that takes the place of another meanwhile is not missing" {
 	fake_node :1 $'*1\r\n:0' :2 "$(changes 3 '2 put old v')" '*-1' \
 	    :4 "$(changes 5 '3 put new v' '4 del old')" \
-	    $'*4\r\n$1\r\nv\r\n:3\r\n:3\r\n:-1'
+	    $'*4\r\n$1\r\nv\r\n:3\r\n:3\r\n:-1' $'$5\r\nid:n1'
 	run -0 raftctl dump
 	assert_eq "${lines[0]}" '{"raft_dump":1,"rev":4}'
 	assert_eq "${lines[1]}" '{"key":"new","value":"v"}'
@@ -962,6 +962,12 @@ changes() {
 
 @test "dump: a cluster that was created while it waited is no backup" {
 	fake_node "" :0 $'*1\r\n:0' :0 $'$13\r\ncluster:other'
+	run -75 raftctl -W 1h dump
+	assert_eq "$output" ''
+}
+
+@test "dump: a node that hangs up has not confirmed its cluster" {
+	fake_node :0 $'*1\r\n:0' :0 ""
 	run -75 raftctl -W 1h dump
 	assert_eq "$output" ''
 }

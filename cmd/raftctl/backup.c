@@ -299,6 +299,9 @@ ctl_dump(struct ctl *c, int argc, char *argv[])
 	if (!ctl_same_cluster(c))
 		errx(EX_TEMPFAIL, "these nodes are another cluster now; no dump "
 		    "was written");
+	if (c->fresh)
+		errx(EX_TEMPFAIL, "%s did not say which cluster it belongs to; "
+		    "no dump was written", c->at);
 	o = ctl_json();
 	ctl_json_int(o, "raft_dump", 1);
 	ctl_json_int(o, "rev", to);

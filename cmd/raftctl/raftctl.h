@@ -231,7 +231,10 @@ redisReply	*ctl_changes(struct ctl *c, const char *prefix, int64_t from,
 		    int64_t max);
 /* The number that a command answers, or that stands there in its array. */
 int64_t	ctl_number(struct ctl *c, const char *command, size_t element);
-/* Does the connection lead to the cluster that we know?  Asks only on a fresh one. */
+/*
+ * Does the connection lead to the cluster that we know?  Asks only on a fresh one.
+ * Without an answer this is true, and the connection stays fresh.
+ */
 bool	ctl_same_cluster(struct ctl *c);
 
 /* renew.c: the renewal of a lock's lease. */
