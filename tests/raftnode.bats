@@ -557,6 +557,20 @@ vote_twice() {
 	assert_eq "$(info 1 last)" "$before"
 }
 
+# Requests behind a write follow it into the log, but draw in no further ones.
+@test "raftnode: clients that keep their places stop writing after a write" {
+	local before
+	cluster 1
+	leveled() { [ "$(info 1 level)" = 1 ]; }
+	wait_until 30 leveled
+	printf 'LOCK l %s 3600000\r\n' holder a | talk 1
+	before=$(info 1 last)
+	perl -e 'print "*3\r\n\$3\r\nSET\r\n\$1\r\nk\r\n\$600000\r\n",
+	    "x" x 600000, "\r\n", "KEEPALIVE l a\r\n" x 3000' | talk 1 >answers
+	assert_eq "$(grep -c '^:0' answers)" 3000
+	[ "$(info 1 last)" -le $((before + 2)) ]
+}
+
 @test "raftnode: nothing of a transaction is done, as there are none" {
 	cluster 1
 	run cli n1 <<<$'MULTI\nSET a 1\nSET b 1\nEXEC\nSET c 1'

@@ -139,15 +139,15 @@ do_write(struct node *n, const struct request *q)
 		    "is given twice");
 	else if (!node_is_leader(n))
 		forward_request(n, q, FORWARD_WRITE);
-	else if (waits && q->conn->last_write == NULL)
-		round_add(n, q, false);	/* true if this node still leads */
-	else if (n->disk_full && !waits && fsm_grows(q->argv) &&
+	else if (waits)	/* as a read: true if this node still leads */
+		round_add(n, q, q->conn->last_write != NULL);
+	else if (n->disk_full && fsm_grows(q->argv) &&
 	    !fsm_answered(n->fsm, q->client, q->client_len, q->seq))
 		conn_error(q->conn, survey_seeking(n) ?
 		    "BUSY the leader's disk is full; looking for another" :
 		    "NOSPACE the leader's disk is full");
 	else
-		round_add(n, q, true);
+		round_change(n, q);
 }
 
 static void

@@ -100,7 +100,7 @@ struct conn {
 	struct buf in, out, writing;
 	uv_write_t write;
 	struct slot_list slots;
-	struct slot *last_write;	/* on its way to the log; NULL: none */
+	struct slot *last_write;	/* of round_change(); NULL: answered */
 	size_t slots_cnt, soon_cnt;	/* unanswered; no matter what happens */
 	size_t held;		/* bytes of answers behind an open slot */
 	size_t answer_len;	/* expected, from the last ones */
@@ -535,6 +535,8 @@ void	confirm_answer(struct node *n, uint64_t term, uint64_t number,
 void	round_init(struct node *n);
 /* q->conn may be NULL for a write: nobody waits for its answer. */
 void	round_add(struct node *n, const struct request *q, bool write);
+/* A write that may change the answers to later requests of its connection. */
+void	round_change(struct node *n, const struct request *q);
 void	round_submit(struct node *n);
 void	round_applied(struct node *n, const struct raft_buffer *entry);
 void	round_lost(struct node *n);	/* no longer leader */

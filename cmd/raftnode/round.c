@@ -73,10 +73,8 @@ add_write(struct round *r, const struct request *q)
 	if (fsm_batch_add(&r->batch, q->client, q->client_len, q->seq,
 	    q->argv, q->argc) == -1)
 		fail();
-	if (q->conn != NULL)
-		q->conn->last_write = slot_new(q->conn);
 	r->writes[r->writes_cnt++] = q->conn == NULL ? NULL :
-	    q->conn->last_write;
+	    slot_new(q->conn);
 }
 
 /* The caller knows that this node leads. */
@@ -89,6 +87,13 @@ round_add(struct node *n, const struct request *q, bool write)
 		add_read(n->next, q);
 	n->entry_full = fsm_batch_size(&n->next->batch) >= NODE_ENTRY_BYTES ||
 	    n->next->writes_cnt + n->next->reads_cnt >= NODE_ENTRY_CNT;
+}
+
+void
+round_change(struct node *n, const struct request *q)
+{
+	round_add(n, q, true);
+	q->conn->last_write = n->next->writes[n->next->writes_cnt - 1];
 }
 
 /* --- the end of a round -------------------------------------------------- */
