@@ -96,6 +96,7 @@ bool	fsm_grows(const struct resp_arg *argv);
  * Is this a request of somebody who waits in line for a lock, and would change
  * nothing?  Then it needs no entry: the answer is 0.  A client in line counts as
  * heard at now_ms, a time of this machine, even when its request changes the TTL.
+ * His first request after fsm_gone() has named him needs an entry.
  */
 bool	fsm_waits(struct fsm *f, const struct resp_arg *argv, size_t argc,
 	    int64_t now_ms);
