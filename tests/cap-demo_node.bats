@@ -395,6 +395,13 @@ save_experiment() {
 }
 
 # bats test_tags=slow
+@test "tutorial: its experiment passes no store of which one node never answers" {
+	save_experiment 's/-i $n"/-i ${n\/3\/typo}"/'
+	run -2 partsim -C net run -n 3 ./experiment
+	assert_match "$stderr" 'no read returned a value on n3'
+}
+
+# bats test_tags=slow
 @test "tutorial: its experiment always catches a store that is eventual" {
 	! sanitized || skip 'it starts too many processes'
 	save_experiment 's/-c $level/-c eventual/'
