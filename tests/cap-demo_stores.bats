@@ -207,6 +207,18 @@ trial() { PATH=$PWD/bin:$PATH partsim run -n 3 ./trial 2>log | lincheck; }
 }
 
 # bats test_tags=slow
+@test "recipes: a trial ends if an earlier net has one of its addresses" {
+	save_trial
+	printf '#!/bin/sh\nexit 1\n' | tee bin/etcd >bin/etcdctl
+	chmod +x bin/*
+	spawn_ready partsim -C old up -n 3
+	partsim -C old node n1 listen tcp:127.0.0.1:$((base + 4)) \
+	    to tcp:127.0.0.1:$((base + 7))
+	run -2 trial
+	assert_match "$(tail -n 1 log)" 'Address already in use'
+}
+
+# bats test_tags=slow
 @test "recipes: a trial does not wait for ever for an etcd that has ended" {
 	save_trial
 	printf '#!/bin/sh\nexit 1\n' | tee bin/etcd >bin/etcdctl
