@@ -131,6 +131,7 @@ refused_at_once() {
 	for fault in write sync; do
 		for n in 1 2 3 4 5 6; do
 			rm -rf d
+			mkdir -p d/n1/data	# so that its syncs are not counted
 			spawn env DSUTILS_FAULT=$fault:$n:kill \
 			    cap-demo node -q -C d -i 1 -n 1
 			local victim=$spawned
@@ -167,6 +168,15 @@ refused_at_once() {
 	run put k 2
 	assert_match "$status" '^(69|79)$'
 	wait_status 75
+}
+
+@test "cap-demo node: syncs the directories that it makes before it serves" {
+	local above
+	run -75 strace -y -o trace -e trace=fsync,listen \
+	    -e inject=listen:error=EADDRINUSE cap-demo node -C d -i 1 -n 1
+	for above in . d d/n1; do
+		grep -F "<$(realpath $above)>)" trace
+	done
 }
 
 @test "cap-demo node: says how much of a damaged log it has removed" {

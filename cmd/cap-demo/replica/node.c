@@ -8,6 +8,7 @@
 
 #include <err.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@
 #include <unistd.h>
 
 #include "exits.h"
+#include "fsdur.h"
 #include "log.h"
 #include "node.h"
 #include "num.h"
@@ -304,11 +306,27 @@ loop_once(struct node *n, const int listeners[2], struct mono wake)
 
 /* --- beginning and end --------------------------------------------------- */
 
+/* A power cut must not take a new directory away, and the log with it. */
 static void
 make_dir(const char *path)
 {
-	if (mkdir(path, 0700) == -1 && errno != EEXIST)
-		err(exit_status_made(errno), "%s", path);
+	char *above;
+	int fd;
+
+	if (mkdir(path, 0700) == -1) {
+		if (errno != EEXIST)
+			err(exit_status_made(errno), "%s", path);
+		return;
+	}
+	if (asprintf(&above, "%s/..", path) == -1)
+		err(EX_OSERR, NULL);
+	/* A directory that we may write but not read cannot be synced. */
+	fd = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (fd == -1 ? errno != EACCES : fsdur_sync_dir(fd) == -1)
+		err(exit_status(errno), "%s", above);
+	if (fd != -1)
+		(void)close(fd);
+	free(above);
 }
 
 static int
