@@ -912,6 +912,55 @@ d: there'
 	done
 }
 
+@test "partsim link: a listener on all addresses does not take over one that refuses" {
+	up 3
+	partsim -q link n1 n2 listen "tcp:127.0.0.2:$port" to unix:back
+	partsim -q cut n1 n2 mode refuse
+	run -73 partsim link n1 n3 listen "tcp:0.0.0.0:$port" to unix:back
+	run -0 partsim heal
+}
+
+@test "partsim link: a new socket replaces one of the link that was removed" {
+	local at
+	up
+	partsim -q link n1 n2 listen unix:front to unix:back
+	for at in front net/n1/to/n2; do
+		rm $at
+		partsim -q link n1 n2 listen unix:$at to unix:back
+		run -0 partsim assert open n1 n2
+		partsim -q cut n1 n2 mode refuse
+		run -0 partsim heal
+		partsim -q cut n1 n2
+		partsim -q node n1
+		run -1 partsim assert bit
+		partsim -q heal
+	done
+}
+
+@test "partsim heal: a removed socket does not take its path back from another link" {
+	up 3
+	partsim -q link n1 n2 listen unix:front to unix:back
+	rm front
+	partsim -q link n1 n3 listen unix:front to unix:back
+	partsim -q cut n1 n3 mode refuse
+	partsim -q cut n1 n2 mode refuse
+	run -73 partsim heal n1 n2
+	run -1 partsim assert open n1 n2
+	perls <<<'exit(eval { c("front") } ? 1 : 0)'
+}
+
+@test "partsim status: a file with the inode of a closed socket is not that socket" {
+	up
+	mkdir dir
+	partsim -q link n1 n2 listen unix:dir/front to unix:back
+	mv dir old
+	partsim -q cut n1 n2 mode refuse
+	# As if the file system had given the inode to another server.
+	mv old dir
+	run -0 partsim status n1 n2
+	assert_match "$output" ' missing=1'
+}
+
 @test "partsim wait conns: a TCP call that was refused is no connection" {
 	up
 	partsim -q link n1 n2 listen "tcp:127.0.0.1:$port" \

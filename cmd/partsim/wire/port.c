@@ -96,26 +96,73 @@ port_unpoll(struct link_net *n, struct port *p)
 	p->polled = false;
 }
 
+/* The listener of the net that a call of `to` arrives at, or NULL. */
+static const struct port *
+port_at(const struct link_net *n, const struct address *to)
+{
+	struct stat st = { 0 };
+
+	if (!to->tcp && stat(to->path, &st) == -1)
+		return NULL;
+	for (const struct port *p = n->ports; p != NULL; p = p->next)
+		if (p->listen.tcp == to->tcp && (to->tcp ?
+		    address_reaches(to, &p->listen) :
+		    p->made.dev == st.st_dev && p->made.ino == st.st_ino))
+			return p;
+	return NULL;
+}
+
+/* A probe would count as a caller, and a listener that refuses looks free. */
+static bool
+is_taken(const struct link_net *n, const struct address *at)
+{
+	if (!at->tcp)
+		return port_at(n, at) != NULL;
+	for (const struct port *p = n->ports; p != NULL; p = p->next)
+		if (p->listen.tcp && (p->refusing || p->deaf) &&
+		    (address_reaches(at, &p->listen) ||
+		    address_reaches(&p->listen, at)))
+			return true;
+	return false;
+}
+
+/* Its path is left for a moment, and refuses as well. */
+static int
+rebind(struct link_net *n, struct port *p)
+{
+	port_unpoll(n, p);
+	/* Once it is closed, another file may get its inode. */
+	if (!made_stands(&p->made, p->listen.path))
+		p->made = (struct made){ 0 };
+	if (p->fd != -1)
+		close(p->fd);
+	p->fd = -1;
+	if (!p->made.made && is_taken(n, &p->listen)) {
+		errno = EADDRINUSE;
+		return -1;
+	}
+	if ((p->fd = sock_bind(p->listen.path, 0600)) == -1)
+		return -1;
+	made_at(&p->made, p->listen.path);
+	return 0;
+}
+
 /* Listen, now or as soon as it can be done. */
 static int
 port_listen(struct link_net *n, struct port *p)
 {
 	int saved;
 
-	/* Removed meanwhile, or another server's. */
-	if (p->fd != -1 && !p->listen.tcp &&
-	    !made_stands(&p->made, p->listen.path)) {
-		port_unpoll(n, p);
-		close(p->fd);
-		p->fd = -1;
+	if (!p->listen.tcp && link_listens_at(p->link, p->listen.path, p)) {
+		p->deaf = false;	/* the user has replaced it */
+		return 0;
 	}
-	if (p->fd == -1 && p->listen.tcp) {
+	if (p->listen.tcp && p->fd == -1)
 		p->fd = inet_bind(&p->listen);
-	} else if (p->fd == -1) {
-		p->fd = sock_bind(p->listen.path, 0600);
-		if (p->fd != -1)
-			made_at(&p->made, p->listen.path);
-	}
+	/* Removed meanwhile, or another server's. */
+	if (!p->listen.tcp &&
+	    (p->fd == -1 || !made_stands(&p->made, p->listen.path)))
+		(void)rebind(n, p);
 	p->deaf = p->fd == -1 || listen(p->fd, SOMAXCONN) == -1;
 	if (!p->deaf && port_poll(n, p) == 0)
 		return 0;
@@ -139,22 +186,6 @@ port_again(struct link_net *n, void *arg)
 
 	if (!p->refusing && port_listen(n, p) == 0)
 		(void)port_event(n, p);
-}
-
-/* The listener of the net that a call of `to` arrives at, or NULL. */
-static const struct port *
-port_at(const struct link_net *n, const struct address *to)
-{
-	struct stat st = { 0 };
-
-	if (!to->tcp && stat(to->path, &st) == -1)
-		return NULL;
-	for (const struct port *p = n->ports; p != NULL; p = p->next)
-		if (p->listen.tcp == to->tcp && (to->tcp ?
-		    address_reaches(to, &p->listen) :
-		    p->made.dev == st.st_dev && p->made.ino == st.st_ino))
-			return p;
-	return NULL;
 }
 
 /* One caller of such a listener would use up all descriptors. */
@@ -181,8 +212,7 @@ port_make(struct link_net *n, struct link *l, struct node *shared,
 		errno = EMLINK;
 		return -1;
 	}
-	/* A probe would count as a caller, and one that refuses looks free. */
-	if (port_at(n, at) != NULL) {
+	if (is_taken(n, at)) {
 		errno = EADDRINUSE;
 		return -1;
 	}
@@ -256,18 +286,6 @@ port_stop(struct link_net *n, struct port *p)
 		(void)shutdown(p->fd, SHUT_RD);
 }
 
-/* Its path is left for a moment, and refuses as well. */
-static int
-rebind(struct port *p)
-{
-	if (p->fd != -1)
-		close(p->fd);
-	if ((p->fd = sock_bind(p->listen.path, 0600)) == -1)
-		return -1;
-	made_at(&p->made, p->listen.path);
-	return 0;
-}
-
 int
 port_refuse(struct link_net *n, struct port *p, bool refuse)
 {
@@ -283,17 +301,17 @@ port_refuse(struct link_net *n, struct port *p, bool refuse)
 	}
 	port_stop(n, p);
 	if (p->fd != -1 && !p->listen.tcp)
-		(void)rebind(p);
+		(void)rebind(n, p);
 	return 0;
 }
 
 int
 port_restore(struct link_net *n, struct port *p)
 {
-	if (made_stands(&p->made, p->listen.path) ||
+	if (made_stands(&p->made, p->listen.path) || is_taken(n, &p->listen) ||
 	    sock_probe(p->listen.path) == 1)
 		return 0;
-	return p->refusing ? rebind(p) : port_listen(n, p);
+	return p->refusing ? rebind(n, p) : port_listen(n, p);
 }
 
 bool
@@ -302,6 +320,8 @@ port_event(struct link_net *n, struct port *p)
 	int64_t start = n->now_ns, took;
 	int fd;
 
+	if (p->fd == -1)
+		return false;
 	/* To learn who calls takes time; the others wait for the next turn. */
 	for (unsigned int i = 0; i < ACCEPTS_MAX && !p->refusing && (i == 0 ||
 	    p->link != NULL || net_now(n) - start < ACCEPTS_NS); i++) {

@@ -447,6 +447,9 @@ bool	link_blocked(const struct link_net *n, const struct link *l);
 bool	link_open_to_all(const struct link_net *n, const struct link *l);
 /* Its Unix sockets that were never made, are gone, or have been replaced. */
 size_t	link_missing(const struct link *l);
+/* Has the user put a socket of l at path, other than `but`?  l may be NULL. */
+bool	link_listens_at(const struct link *l, const char *path,
+	    const struct port *but);
 struct flow *oldest_flow(struct link *l);	/* then ->prev */
 /* The list of the link only: memory is booked by flow_account(). */
 void	flow_link(struct flow *d, struct link *l);
