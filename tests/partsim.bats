@@ -515,6 +515,14 @@ scheduled=0 chaos=no'
 	assert_eq "$stderr" 'partsim: stdin: Cannot allocate memory'
 }
 
+@test "partsim: the verbs after a line that is too long are obeyed" {
+	up
+	printf 'seed #%08185d\nseed #%08186d\nseed\n' 0 0 >verbs
+	run -65 partsim <verbs
+	assert_eq "$output" $'ok seed=42\nok seed=42'
+	assert_eq "$stderr" 'partsim: stdin:2: a line of more than 8191 bytes'
+}
+
 @test "partsim: the control socket speaks lines" {
 	up
 	want='c: ok seed=42

@@ -132,6 +132,7 @@ ask(struct session *s, const char *line)
 	char err[NETCTL_ERR_MAX];
 	const char *end = "\n";
 	struct netctl c;
+	size_t len;
 	int rc;
 
 	if ((rc = netctl_parse(&c, line, err)) == 0)
@@ -141,7 +142,15 @@ ask(struct session *s, const char *line)
 		line = c.text;
 		end = " json\n";
 	}
-	send_all(s->fd, line, strcspn(line, "\n"));
+	len = strcspn(line, "\n");
+	/* The net would end the connection, and not hear the lines after it. */
+	if (s->line_no > 0 && len + strlen(end) > NETCTL_LINE_MAX) {
+		warnx("stdin:%lu: a line of more than %d bytes", s->line_no,
+		    NETCTL_LINE_MAX - 1);
+		s->status = EX_DATAERR;
+		return true;
+	}
+	send_all(s->fd, line, len);
 	send_all(s->fd, end, strlen(end));
 	if (take_answer(s) == -1)
 		errx(EX_UNAVAILABLE, "the net went down before it answered");
