@@ -858,7 +858,8 @@ members() {
 
 # It answers, but the records of the leader never come.
 @test "tail: without -f it does not wait for longer than -W" {
-	fake_node $'*2\r\n:1\r\n:3' $'*2\r\n:1\r\n:3' $'*1\r\n:1'
+	fake_node $'*2\r\n:1\r\n:3' $'*2\r\n:1\r\n:3' $'400 *1\r\n:1' \
+	    $'$5\r\nid:n1'
 	run -69 timeout 60 raftctl -W 0.3 tail
 	assert_match "$stderr" 'has record 1'
 }
@@ -958,6 +959,21 @@ changes() {
 	fake_node :0 :0 +OK "" +OK :2 :2 :2 $'$13\r\ncluster:other'
 	run -79 raftctl -W 1h load <backup
 	assert_match "$stderr" 'created again'
+}
+
+@test "load: a node that hangs up has not confirmed its cluster" {
+	printf '%s\n' '{"raft_dump":1}' '{"key":"a","value":"1"}' '{"keys":1}' >backup
+	fake_node :0 :0 "" +OK :1 :1 :1 ""
+	run -79 raftctl -W 1h load <backup
+	assert_match "$stderr" 'n1 did not say which cluster'
+}
+
+@test "watch: prints no change from a node that has not confirmed its cluster" {
+	fake_node :1 "" "$(changes 3 '2 put k v')" "" "$(changes 3 '2 put k v')" \
+	    $'$13\r\ncluster:other'
+	run -1 raftctl -W 1h watch -n 1
+	assert_eq "$output" ''
+	assert_match "$stderr" 'another cluster'
 }
 
 @test "dump: a cluster that was created while it waited is no backup" {

@@ -429,6 +429,9 @@ check_alone(struct ctl *c, int64_t cnt, int64_t from)
 	if (rev - from < cnt || !ctl_same_cluster(c))
 		errx(EX_UNKNOWN, "the cluster was created again meanwhile, so keys "
 		    "may be missing; delete all keys and try again");
+	if (c->fresh)
+		errx(EX_UNKNOWN, "%s did not say which cluster it belongs to; "
+		    "check that all keys are there", c->at);
 	if (rev - from + left > 2 * cnt)
 		errx(EX_UNKNOWN, "other clients wrote meanwhile: some keys may "
 		    "have the wrong one of two values");

@@ -75,7 +75,7 @@ stream_ask(struct ctl *c, const struct words *w)
 		}
 		if (r != NULL && r->type == REDIS_REPLY_ARRAY && r->elements > 1)
 			leaderless = 0;	/* a busy stream has no time for a look */
-		if (r != NULL && !ctl_error_is(r, "BUSY"))
+		if (r != NULL && !c->fresh && !ctl_error_is(r, "BUSY"))
 			return r;
 		if (r != NULL)
 			ctl_rotate(c);
