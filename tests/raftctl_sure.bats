@@ -976,6 +976,19 @@ changes() {
 	assert_match "$stderr" 'another cluster'
 }
 
+@test "load: says how many keys a dump has, and how many it should have" {
+	raftctl init -n 1
+	printf '%s\n' '{"raft_dump":1}' '{"key":"a","value":"1"}' '{"keys":0}' >backup
+	run -65 raftctl load <backup
+	assert_match "$stderr" 'line 3: it counts 0 keys, but the dump has 1;'
+}
+
+@test "dump: the older release may be that of the node that was asked" {
+	fake_node :0 '-ERR wrong number of arguments'
+	run -78 raftctl -W 1h dump
+	assert_match "$stderr" 'n1 or the leader runs an older release'
+}
+
 @test "dump: a cluster that was created while it waited is no backup" {
 	fake_node "" :0 $'*1\r\n:0' :0 $'$13\r\ncluster:other'
 	run -75 raftctl -W 1h dump

@@ -142,8 +142,8 @@ read_page(struct ctl *c, struct entries *all)
 	words_add(&w, "TTL");
 	r = ctl_read(c, &w);
 	if (ctl_error_is(r, "ERR") && strstr(r->str, "wrong number") != NULL)
-		errx(EX_CONFIG, "the leader runs an older release, which cannot "
-		    "tell when keys end; upgrade it first");
+		errx(EX_CONFIG, "%s or the leader runs an older release, which "
+		    "cannot tell when keys end; see raftctl status", c->at);
 	ctl_expect(r, REDIS_REPLY_ARRAY, 1);
 	for (i = 1; i < r->elements; i++) {
 		redisReply *const *e = r->element[i]->element;
@@ -394,7 +394,9 @@ read_dump(struct entries *all)
 			bad_line(line, "this is not a dump of raftctl");
 		whole = line > 1 && number_of(o, "keys", &n);
 		if (whole && (uint64_t)n != all->cnt)
-			bad_line(line, "keys are missing before it");
+			errx(EX_DATAERR, "line %zu: it counts %" PRId64 " keys, but "
+			    "the dump has %zu; nothing was loaded", line, n,
+			    all->cnt);
 		if (line > 1 && !whole)
 			read_entry(o, line, all);
 		json_object_put(o);
