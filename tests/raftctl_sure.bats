@@ -989,6 +989,13 @@ changes() {
 	assert_match "$stderr" 'n1 or the leader runs an older release'
 }
 
+@test "raftctl: -q prints no hint at a terminal" {
+	run -64 script -qec 'raftctl -C raft init n1 -n 1' log
+	assert_match "$output" 'not read as an option'
+	run -64 script -qec 'raftctl -q -C raft init n1 -n 1' log
+	run -1 grep 'not read' log
+}
+
 @test "dump: a cluster that was created while it waited is no backup" {
 	fake_node "" :0 $'*1\r\n:0' :0 $'$13\r\ncluster:other'
 	run -75 raftctl -W 1h dump

@@ -351,11 +351,13 @@ main(int argc, char *argv[])
 	}
 	if (verb == NULL)
 		ctl_usage();
-	if (verb->fn != ctl_put && verb->fn != ctl_cas && verb->fn != ctl_del)
-		opt_hint(&set, argv + optind);
-	else if (argv[optind - 1] == last_arg ||
-	    strcmp(argv[optind - 1], "--") != 0)
+	if (verb->fn != ctl_put && verb->fn != ctl_cas && verb->fn != ctl_del) {
+		if (!c.quiet)
+			opt_hint(&set, argv + optind);
+	} else if (argv[optind - 1] == last_arg ||
+	    strcmp(argv[optind - 1], "--") != 0) {
 		check_operands(argv + optind);
+	}
 	if (c.dir == NULL)
 		c.dir = getenv("RAFT_DIR");
 	if (c.dir == NULL || c.dir[0] == '\0')
