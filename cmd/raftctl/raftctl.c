@@ -53,7 +53,7 @@ static const struct opt options[] = {
 	{ 't', "ttl", "ttl", "delete the key after this time; free the lock "
 	    "this long after its holder died (10s)" },
 	{ 'v', "verbose", NULL, "report which node is asked" },
-	{ 'W', "wait", "wait", "try, or wait for a lock, at most this long "
+	{ 'W', "wait", "wait", "try each request, or wait for a lock, this long "
 	    "(5s)" },
 	{ 'w', "whole", NULL, "print the value without a newline" },
 	{ 'y', "yes", NULL, "carry out the recovery" },
