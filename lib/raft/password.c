@@ -16,12 +16,12 @@ password_read(const char *path, char password[PASSWORD_MAX])
 	if (f == NULL)
 		return -1;
 	(void)setvbuf(f, NULL, _IONBF, 0);	/* the rest of a pipe is not ours */
-	while ((ch = getc(f)) > 0 && ch != '\n' && len < PASSWORD_MAX - 2)
+	while ((ch = getc(f)) > 0 && ch != '\n' && len < PASSWORD_MAX - 1)
 		password[len++] = (char)ch;
 	if (len > 0 && password[len - 1] == '\r')
 		len--;
-	errnum = ferror(f) ? errno :
-	    len == 0 || (ch != '\n' && ch != EOF) ? EBADMSG : 0;
+	errnum = ferror(f) ? errno : len == 0 || len > PASSWORD_MAX - 2 ||
+	    (ch != '\n' && ch != EOF) ? EBADMSG : 0;
 	(void)fclose(f);
 	errno = errnum;
 	if (errnum != 0)

@@ -58,6 +58,10 @@ test_password(void)
 	memset(big, 'x', sizeof(big));
 	is_int(pwrite(fd, big, sizeof(big), 0), sizeof(big), "a long one");
 	is_err(password_read(path, got), EBADMSG, "is not cut short");
+	is_int(pwrite(fd, "\n", 1, PASSWORD_MAX - 1), 1, "a byte too long");
+	is_err(password_read(path, got), EBADMSG, "is refused");
+	is_int(pwrite(fd, "\r", 1, PASSWORD_MAX - 2), 1, "the longest, CR LF");
+	is_int(password_read(path, got), 0, "is not");
 	is_int(pwrite(fd, "\n", 1, 0), 1, "an empty line");
 	is_err(password_read(path, got), EBADMSG, "sets none");
 	(void)close(fd);
