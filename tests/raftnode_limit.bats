@@ -602,6 +602,12 @@ propose() {
 	assert_match "$output" 'BUSY too many requests'
 }
 
+@test "raftnode: with very few descriptors, one NODE request is allowed" {
+	raftctl init -n 1
+	spawn_ready bash -c 'ulimit -n 31; exec raftnode -C "$RAFT_DIR" -i 1'
+	assert_match "$(cli n1 NODE n1 60000 INFO)" 'id:n1'
+}
+
 @test "raftnode: hostile clients disturb nobody" {
 	cluster 1
 	raftctl put a 1

@@ -67,7 +67,7 @@ relay_add(struct node *n, struct conn *c, uint64_t to, uint64_t ms,
 {
 	struct relay *r;
 
-	if (relays_cnt >= n->conns_max / CLIENTS_A_RELAY) {
+	if (relays_cnt * CLIENTS_A_RELAY >= n->conns_max) {
 		conn_error(c, "BUSY too many requests are waiting");
 		return;
 	}
