@@ -557,7 +557,7 @@ vote_twice() {
 	assert_eq "$(info 1 last)" "$before"
 }
 
-# Requests behind a write follow it into the log, but draw in no further ones.
+# Requests beside a write go into the log with it, but draw in no further ones.
 @test "raftnode: clients that keep their places stop writing after a write" {
 	local before
 	cluster 1

@@ -405,6 +405,78 @@ other_than() {
 	assert_match "$output" $'^-NOSPACE .*\n:0\r$'
 }
 
+# A node whose disk hangs while the file "hang" exists, and a holder of the lock l.
+held_on_slow_disk() {
+	build_hang
+	raftctl -q init -n 1
+	LD_PRELOAD=$PWD/hang.so node_start 1 -e 60s
+	leveled() { [ "$(info 1 level)" = 1 ]; }
+	wait_until 30 leveled
+	assert_eq "$(cli n1 LOCK l holder 3600000)" 1
+}
+
+# Returns when the node has read this request of a new client.
+arrives() {
+	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
+	    my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
+	    print $s "PING\r\n$ARGV[0]\r\n";
+	    <$s>;
+	    print "ready\n";
+	    print scalar <$s>' "$1"
+}
+
+# Let the disk go on, and check the answer to the last request.
+is_answered() {
+	rm hang
+	wait_status 0
+	assert_eq "$(tail -n 1 "$spawn_out")" "$1"$'\r'
+}
+
+# The lease began before the request came, so the answer 0 would promise too much.
+@test "raftnode: a client in line renews the lock that it is just getting" {
+	held_on_slow_disk
+	assert_eq "$(cli n1 LOCK l me 3600000)" 0
+	: >hang
+	arrives 'UNLOCK l holder'
+	arrives 'KEEPALIVE l me'
+	is_answered :2
+}
+
+@test "raftnode: of the times that a client in line asks for, the last counts" {
+	held_on_slow_disk
+	assert_eq "$(cli n1 LOCK l me 7200000)" 0
+	: >hang
+	arrives 'LOCK l me 3600000'
+	arrives 'LOCK l me 7200000'
+	is_answered :0
+	assert_eq "$(cli n1 UNLOCK l holder)" 1
+	[ "$(cli n1 HOLDER l | sed -n 5p)" -gt 3600000 ]
+}
+
+@test "raftnode: a client in line is not silent while its request waits" {
+	held_on_slow_disk
+	assert_eq "$(cli n1 LOCK l me 500)" 0
+	: >hang
+	arrives 'SET a 1'
+	arrives 'LOCK l me 3600000'
+	nap_ms 2000
+	is_answered :0
+	assert_eq "$(cli n1 KEEPALIVE l me)" 0
+}
+
+@test "raftnode: a place in line that is being removed is not confirmed" {
+	local before
+	held_on_slow_disk
+	before=$(info 1 last)
+	assert_eq "$(cli n1 LOCK l me 500)" 0
+	: >hang
+	removing() { [ "$(info 1 last)" -ge $((before + 2)) ]; }
+	wait_until 30 removing
+	arrives 'KEEPALIVE l me'
+	arrives 'KEEPALIVE l me'
+	is_answered '$-1'
+}
+
 # libraft cannot delete this one.
 @test "raftnode: a snapshot that libraft cannot store ends the node" {
 	local i log=raft/n1/data/log
@@ -451,6 +523,22 @@ small_disk() {	# size
 		rm "$mounted/fill"
 		wait_until 30 raftctl snapshot
 	done
+}
+
+# bats test_tags=slow
+@test "raftnode: a write that finds no room takes no client in line with it" {
+	raftctl init -n 1
+	small_disk 40m
+	node_start 1 -r 0
+	leveled() { [ "$(info 1 level)" = 1 ]; }
+	wait_until 30 leveled
+	printf 'LOCK l %s 3600000\r\n' holder me | talk 1
+	run ! cp /dev/zero "$mounted/fill"
+	head -c 500000 /dev/zero >big
+	refused() { ! raftctl -W 30 put a <big; }
+	wait_until 60 refused
+	run -0 talk 1 <<<$'DEL a\r\nKEEPALIVE l me\r'
+	assert_match "${lines[1]}" '^(-CLUSTERDOWN |:0)'
 }
 
 # n2 is slow, so it is still catching up when the leader begins to promote it.

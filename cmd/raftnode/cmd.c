@@ -71,8 +71,6 @@ command_read(struct node *n, const struct resp_arg *argv, size_t argc,
 {
 	if (word(&argv[0], "MEMBER"))
 		info_members(n, out);
-	else if (fsm_kind(argv, argc) == FSM_WRITE)	/* waits in do_write() */
-		(void)resp_int(out, 0);
 	else if (fsm_read(n->fsm, argv, argc, node_clock(n), out) == -1)
 		node_die(EX_OSERR, "out of memory");
 }
@@ -129,9 +127,6 @@ too_big(const struct request *q)
 static void
 do_write(struct node *n, const struct request *q)
 {
-	bool waits = n->serving && fsm_waits(n->fsm, q->argv, q->argc,
-	    mono_now().ns / 1000000);
-
 	if (too_big(q))
 		conn_error(q->conn, "TOOBIG a request has at most 32 MiB");
 	else if (fsm_repeats(q->argv, q->argc))
@@ -139,15 +134,14 @@ do_write(struct node *n, const struct request *q)
 		    "is given twice");
 	else if (!node_is_leader(n))
 		forward_request(n, q, FORWARD_WRITE);
-	else if (waits)	/* as a read: true if this node still leads */
-		round_add(n, q, q->conn->last_write != NULL);
 	else if (n->disk_full && fsm_grows(q->argv) &&
+	    !fsm_waits(n->fsm, q->argv, q->argc, mono_now().ns / 1000000) &&
 	    !fsm_answered(n->fsm, q->client, q->client_len, q->seq))
 		conn_error(q->conn, survey_seeking(n) ?
 		    "BUSY the leader's disk is full; looking for another" :
 		    "NOSPACE the leader's disk is full");
 	else
-		round_change(n, q);
+		round_add(n, q, true);
 }
 
 static void

@@ -120,8 +120,6 @@ slot_reply(struct slot *s, const void *data, size_t len)
 		return;
 	}
 	not_soon(s);
-	if (s == c->last_write)
-		c->last_write = NULL;
 	if (s == STAILQ_FIRST(&c->slots)) {
 		STAILQ_REMOVE_HEAD(&c->slots, entry);
 		c->slots_cnt--;

@@ -73,6 +73,7 @@ struct slot {
 	STAILQ_ENTRY(slot) entry;
 	struct conn *conn;	/* NULL: it is gone */
 	bool soon, done;
+	bool in_line;		/* its request only keeps a place; see round.c */
 	struct buf reply;
 	void (*abandon)(struct slot *s);	/* see slot_waits() */
 	void *waits;
@@ -100,7 +101,6 @@ struct conn {
 	struct buf in, out, writing;
 	uv_write_t write;
 	struct slot_list slots;
-	struct slot *last_write;	/* of round_change(); NULL: answered */
 	size_t slots_cnt, soon_cnt;	/* unanswered; no matter what happens */
 	size_t held;		/* bytes of answers behind an open slot */
 	size_t answer_len;	/* expected, from the last ones */
@@ -142,7 +142,7 @@ struct round {
 	struct waiting_read *reads;
 	size_t reads_cnt, reads_cap, read_next;
 	struct buf args;
-	uint64_t origin;	/* 0: only reads, behind a confirmation */
+	uint64_t origin;	/* 0: no entry, but a confirmation */
 	int64_t clock;		/* of its entry */
 };
 
@@ -249,6 +249,7 @@ struct node {
 	bool entry_full;	/* next takes no more */
 	uint64_t origin;
 	bool tick_wanted;
+	bool gone_wanted;	/* a look for silent clients in line */
 	uv_timer_t due_timer;
 	int64_t due_at;
 
@@ -533,10 +534,9 @@ void	confirm_answer(struct node *n, uint64_t term, uint64_t number,
 /* --- round.c ------------------------------------------------------------- */
 
 void	round_init(struct node *n);
-/* q->conn may be NULL for a write: nobody waits for its answer. */
 void	round_add(struct node *n, const struct request *q, bool write);
-/* A write that may change the answers to later requests of its connection. */
-void	round_change(struct node *n, const struct request *q);
+/* A write that nobody but this node has asked for. */
+void	round_propose(struct node *n, const struct resp_arg *argv, size_t argc);
 void	round_submit(struct node *n);
 void	round_applied(struct node *n, const struct raft_buffer *entry);
 void	round_lost(struct node *n);	/* no longer leader */

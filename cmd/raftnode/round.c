@@ -5,6 +5,10 @@
  * voters' confirmation when there is nothing to write: then this node was still
  * the leader after they came, and all that was acknowledged before is in the
  * state.  While a confirmation is overdue, reads get an entry without commands.
+ *
+ * Clients that only keep their places in line for a lock need no entry either.
+ * Who is in line, and who has been silent for too long, is decided when a round
+ * begins: before that, the entry on its way may change it.
  */
 
 #include <stdlib.h>
@@ -56,8 +60,10 @@ add_read(struct round *r, const struct request *q)
 }
 
 static void
-add_write(struct round *r, const struct request *q)
+add_write(struct node *n, const struct request *q)
 {
+	struct round *r = n->next;
+	struct slot *s = q->conn == NULL ? NULL : slot_new(q->conn);
 	size_t cap;
 	void *p;
 
@@ -73,8 +79,10 @@ add_write(struct round *r, const struct request *q)
 	if (fsm_batch_add(&r->batch, q->client, q->client_len, q->seq,
 	    q->argv, q->argc) == -1)
 		fail();
-	r->writes[r->writes_cnt++] = q->conn == NULL ? NULL :
-	    slot_new(q->conn);
+	if (s != NULL)
+		s->in_line = fsm_waits(n->fsm, q->argv, q->argc,
+		    mono_now().ns / 1000000);
+	r->writes[r->writes_cnt++] = s;
 }
 
 /* The caller knows that this node leads. */
@@ -82,7 +90,7 @@ void
 round_add(struct node *n, const struct request *q, bool write)
 {
 	if (write)
-		add_write(n->next, q);
+		add_write(n, q);
 	else
 		add_read(n->next, q);
 	n->entry_full = fsm_batch_size(&n->next->batch) >= NODE_ENTRY_BYTES ||
@@ -90,10 +98,12 @@ round_add(struct node *n, const struct request *q, bool write)
 }
 
 void
-round_change(struct node *n, const struct request *q)
+round_propose(struct node *n, const struct resp_arg *argv, size_t argc)
 {
-	round_add(n, q, true);
-	q->conn->last_write = n->next->writes[n->next->writes_cnt - 1];
+	struct request q = { .argv = argv, .argc = argc,
+	    .client = (const unsigned char *)"" };
+
+	round_add(n, &q, true);
 }
 
 /* --- the end of a round -------------------------------------------------- */
@@ -149,13 +159,28 @@ give_up(struct round *r, const char *writes, const char *reads)
 }
 
 static void
-unknown(struct round *r)
+not_done(struct round *r)
 {
-	give_up(r, "UNKNOWN leadership was lost; perhaps done",
+	give_up(r, "CLUSTERDOWN leadership was lost",
 	    "CLUSTERDOWN leadership was lost");
 }
 
-/* A round of reads only; its turn in the loop goes on to submit the next. */
+/* Clients in line need no room, so they may ask again, as readers do. */
+static void
+no_room(struct round *r)
+{
+	static const char again[] = "CLUSTERDOWN the disks of a majority are full";
+
+	for (size_t i = 0; i < r->writes_cnt; i++) {
+		if (r->writes[i] == NULL || !r->writes[i]->in_line)
+			continue;
+		slot_error(r->writes[i], again);
+		r->writes[i] = NULL;
+	}
+	give_up(r, "NOSPACE the disks of a majority are full", again);
+}
+
+/* A round without an entry; its turn in the loop goes on to submit the next. */
 static void
 confirmed(struct node *n)
 {
@@ -164,6 +189,8 @@ confirmed(struct node *n)
 	if (r == NULL || r->origin != 0)
 		return;
 	n->flying = NULL;
+	while (r->answered < r->writes_cnt)
+		slot_reply(r->writes[r->answered++], ":0\r\n", 4);
 	answer_reads(n, r);
 	empty(r);
 }
@@ -180,7 +207,8 @@ on_apply(struct raft_apply *req, int status, void *result)
 	if (status == 0 || r == NULL)
 		return;
 	n->flying = NULL;
-	unknown(r);
+	give_up(r, "UNKNOWN leadership was lost; perhaps done",
+	    "CLUSTERDOWN leadership was lost");
 }
 
 struct replies {
@@ -265,11 +293,9 @@ through_log(struct node *n)
 	/* Refused at once: not in the log. */
 	n->flying = NULL;
 	if (rv == RAFT_NOSPACE)
-		give_up(r, "NOSPACE the disks of a majority are full",
-		    "CLUSTERDOWN the disks of a majority are full");
+		no_room(r);
 	else
-		give_up(r, "CLUSTERDOWN leadership was lost",
-		    "CLUSTERDOWN leadership was lost");
+		not_done(r);
 }
 
 /* All later requests, writes too, wait behind these reads. */
@@ -280,19 +306,39 @@ overdue(struct node *n)
 	through_log(n);
 }
 
+/* After this node hung, their requests may still wait to be read. */
+static void
+remove_silent(struct node *n, int64_t now_ms)
+{
+	struct resp_arg gone[FSM_GONE_ARGC];
+
+	while (!node_hung(n) && fsm_gone(n->fsm, now_ms, n->hearing_ms, gone)) {
+		round_propose(n, gone, FSM_GONE_ARGC);
+		n->tick_wanted = true;
+		if (n->entry_full)
+			return;		/* the next round goes on */
+	}
+	n->gone_wanted = false;
+}
+
 void
 round_submit(struct node *n)
 {
 	struct round *r = n->next;
+	int64_t now_ms = mono_now().ns / 1000000;
+	bool waits;
 
 	if (n->flying != NULL || !n->serving || n->closing)
 		return;
+	waits = fsm_batch_waits(n->fsm, &r->batch, now_ms);
+	if (n->gone_wanted)
+		remove_silent(n, now_ms);
 	if (r->writes_cnt == 0 && r->reads_cnt == 0 && !n->tick_wanted)
 		return;
 	n->flying = r;
 	n->next = r == &n->rounds[0] ? &n->rounds[1] : &n->rounds[0];
 	n->entry_full = false;
-	if (r->writes_cnt > 0 || n->tick_wanted || confirm_open()) {
+	if (!waits || n->tick_wanted || confirm_open()) {
 		n->tick_wanted = false;
 		through_log(n);
 	} else {
@@ -308,10 +354,9 @@ round_lost(struct node *n)
 	confirm_end();
 	if (r != NULL && r->origin == 0) {
 		n->flying = NULL;
-		unknown(r);
+		not_done(r);
 	}
-	give_up(n->next, "CLUSTERDOWN leadership was lost",
-	    "CLUSTERDOWN leadership was lost");
+	not_done(n->next);
 	n->entry_full = false;
 	n->tick_wanted = false;
 }

@@ -7,9 +7,6 @@
  *
  * Who has room on his disk: when the leader's is full, it hands leadership
  * over.
- *
- * Who no longer waits for a lock: waiting needs no entries, so nobody else
- * notices.
  */
 
 #include <stdlib.h>
@@ -36,16 +33,6 @@ static struct member members[CLUSTER_NODES_MAX];
 static size_t members_cnt;	/* without this node */
 static unsigned int rounds;	/* in which nobody with room was found */
 
-/* What nobody but this node has asked for. */
-static void
-propose(struct node *n, const struct resp_arg *argv, size_t argc)
-{
-	struct request q = { .argv = argv, .argc = argc,
-	    .client = (const unsigned char *)"" };
-
-	round_add(n, &q, true);
-}
-
 /* If all have said since they were asked last that they understand it. */
 static void
 raise_level(struct node *n)
@@ -62,7 +49,7 @@ raise_level(struct node *n)
 		return;
 	argv[1].len = (size_t)snprintf(text, sizeof(text), "%d", FSM_LEVEL);
 	argv[1].data = (const unsigned char *)text;
-	propose(n, argv, 2);
+	round_propose(n, argv, 2);
 	/* An older node must stop at this entry: there may never be a next. */
 	n->next->batch.level = FSM_LEVEL;
 }
@@ -184,9 +171,7 @@ look_for_room(struct node *n)
 void
 survey_sweep(struct node *n)
 {
-	struct resp_arg gone[FSM_GONE_ARGC];
 	struct fsm_info info;
-	int64_t now = mono_now().ns / 1000000;
 
 	fsm_info(n->fsm, &info);
 	if (!n->serving || (info.level >= FSM_LEVEL && !n->disk_full)) {
@@ -200,10 +185,7 @@ survey_sweep(struct node *n)
 	}
 	if (!n->serving || !n->disk_full)
 		rounds = 0;
-	/* Their requests may have waited for this node. */
-	while (n->serving && !n->entry_full && !node_hung(n) &&
-	    fsm_gone(n->fsm, now, n->hearing_ms, gone))
-		propose(n, gone, FSM_GONE_ARGC);
+	n->gone_wanted = true;
 }
 
 bool

@@ -270,10 +270,6 @@ test_level(void)
 	ok(!fsm_gone(f, 6000, 0, argv), "level 1: told once");
 	ok(!fsm_gone(f, 9000, 8600, argv),
 	    "level 1: a new leader gives them time");
-	argc = split("KEEPALIVE l B", copy, argv);
-	ok(!fsm_waits(f, argv, argc, 9000),
-	    "level 1: B comes too late, and has to follow the GONE");
-	ok(fsm_waits(f, argv, argc, 9000), "level 1: once, as that may be lost");
 	DO("GONE l B", ":1\r\n");
 	DO("GONE l A", ":0\r\n");
 	now_ms += 100;

@@ -164,6 +164,22 @@ fsm_batch_end(struct fsm_batch *batch, int64_t clock_ms, uint64_t origin)
 	return 0;
 }
 
+bool
+fsm_batch_waits(struct fsm *f, const struct fsm_batch *batch, int64_t now_ms)
+{
+	static _Thread_local struct entry_command c;
+	struct entry e;
+	bool all = true;
+
+	if (batch->count == 0)
+		return true;
+	e = (struct entry){ batch->b.data + ENTRY_HEAD,
+	    batch->b.len - ENTRY_HEAD, batch->count, 0 };
+	while (entry_next(&e, &c))
+		all &= fsm_waits(f, c.argv, c.argc, now_ms);
+	return all;
+}
+
 size_t
 fsm_batch_size(const struct fsm_batch *batch)
 {

@@ -96,7 +96,6 @@ bool	fsm_grows(const struct resp_arg *argv);
  * Is this a request of somebody who waits in line for a lock, and would change
  * nothing?  Then it needs no entry: the answer is 0.  A client in line counts as
  * heard at now_ms, a time of this machine, even when its request changes the TTL.
- * His first request after fsm_gone() has named him needs an entry.
  */
 bool	fsm_waits(struct fsm *f, const struct resp_arg *argv, size_t argc,
 	    int64_t now_ms);
@@ -150,6 +149,9 @@ int	fsm_batch_add(struct fsm_batch *batch, const void *client,
 int	fsm_batch_end(struct fsm_batch *batch, int64_t clock_ms,
 	    uint64_t origin);
 size_t	fsm_batch_size(const struct fsm_batch *batch);
+/* fsm_waits() for every command, before fsm_batch_end(): is it true of all? */
+bool	fsm_batch_waits(struct fsm *f, const struct fsm_batch *batch,
+	    int64_t now_ms);
 uint64_t	fsm_entry_origin(const void *entry, size_t len); /* 0: none */
 
 /*

@@ -81,7 +81,6 @@ struct member {
 	int64_t ttl;
 	struct due due;
 	int64_t heard_ms;	/* here, not part of the state; see fsm_waits() */
-	bool leaving;		/* likewise: a GONE may be on its way to the log */
 };
 
 struct lock_name {

@@ -457,10 +457,6 @@ fsm_waits(struct fsm *f, const struct resp_arg *argv, size_t argc,
 	if (m == NULL || m->token != 0)
 		return false;
 	m->heard_ms = now_ms;
-	if (m->leaving) {
-		m->leaving = false;
-		return false;
-	}
 	return !asks ||
 	    (fsm_number(&argv[3], 1, FSM_TTL_MAX, &ttl) && ttl == m->ttl);
 }
@@ -483,7 +479,6 @@ fsm_gone(struct fsm *f, int64_t now_ms, int64_t since_ms,
 			if (m->token != 0 || now_ms - heard < m->ttl)
 				continue;
 			m->heard_ms = now_ms;	/* the next call has the next */
-			m->leaving = true;
 			argv[0] = (struct resp_arg){
 			    (const unsigned char *)"GONE", 4 };
 			argv[1] = (struct resp_arg){ l->name->data,
