@@ -143,6 +143,15 @@ load cap-demo
 }
 
 # bats test_tags=slow
+@test "cap-demo run: a fast load does not fill the set before the end" {
+	# Unchecked, it would add 2400 elements, and the set has room for 800.
+	run cap-demo -s 1 -r 2000 -c eventual --history h
+	[ "$(grep -c $'\tafter\t.*\twrite\tcount.e\t' h.operations)" -ge 50 ] ||
+	    skip 'the machine is too slow for this load'
+	grep -q $'\tafter\t.*\twrite\tset.e\t' h.operations
+}
+
+# bats test_tags=slow
 @test "cap-demo run: without a verdict, it names the option to change" {
 	advice() { cap-demo -J -s 1 -c strong "$@" | json type=verdict summary; }
 	# No operation can end in the 100 ms before the partition.

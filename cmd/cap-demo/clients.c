@@ -29,7 +29,7 @@
 #define SEEN_NS		(10 * NUM_NS_PER_S)
 #define CONVERGE_NS	(10 * NUM_NS_PER_S)
 #define RMW_PERCENT	20
-#define SET_MAX		4096U		/* bytes; then only a counter grows */
+#define SET_MAX		4096U		/* bytes, at the end of the load */
 #define PUT_PERCENT	50
 #define RARE_PERCENT	10		/* so that reads meet the old state */
 #define WEAK_PERCENT	30		/* of the writes to strong keys */
@@ -250,7 +250,14 @@ join_set(struct buf *b, const struct dvv *e)
 	}
 }
 
-/* Write what a read found, and one more; a set that is full stays as it is. */
+/* A set that was full early would show nothing of the partition. */
+static bool
+set_has_room(const struct run *r, const struct rec *get, size_t len)
+{
+	return len < SET_MAX && (int64_t)len * r->end_ns <= SET_MAX * get->due;
+}
+
+/* Write what a read found, and one more; a set without room stays as it is. */
 static void
 modify(struct run *r, const struct rec *get, const struct dvv *e)
 {
@@ -266,7 +273,7 @@ modify(struct run *r, const struct rec *get, const struct dvv *e)
 		v = strtoul((char *)e->versions[i].value, NULL, 10);
 		most = v > most ? v : most;
 	}
-	if (value.len < SET_MAX) {
+	if (!set || set_has_room(r, get, value.len)) {
 		(void)snprintf(next, sizeof(next), "%zu", set ?
 		    r->recs_cnt + 1 : most + 1);
 		add_word(&value, next, strlen(next));
