@@ -151,11 +151,11 @@ start_redis() {
 	proves 4 0 $'\nstrong: behaved CP in this run\n' -- -W 16s --timeout 3s
 }
 
-# The script of dsutils-recipes(7), with the ports of this test.
+# The script of dsutils-recipes(7), with the ports of this test and short probes.
 save_trial() {
 	sed -n '/^[.]\\" file: trial/,/^[.]Ed/p' \
 	    "$BATS_TEST_DIRNAME/../man/dsutils-recipes.7" |
-	    base=$base perl -pe '$_ = "" if /^[.]/; s/\\e/\\/g;
+	    base=$base perl -pe '$_ = "" if /^[.]/; s/\\e/\\/g; s/-W \$time/-W 2s/;
 		s/:23([789])(\$i|\d)/:\$(($ENV{base} + ($1 - 7) * 3 + $2))/g' >trial
 	chmod +x trial
 	mkdir bin
@@ -187,6 +187,28 @@ trial() { PATH=$PWD/bin:$PATH partsim run -n 3 ./trial 2>log | lincheck; }
 	END
 	run -2 trial
 	grep 'the partition held up no traffic' log
+}
+
+# bats test_tags=slow
+@test "recipes: a trial prints only the history of a probe with a verdict" {
+	save_trial
+	printf '#!/bin/sh\nexec sleep 600\n' >bin/etcd
+	printf '#!/bin/sh\n' >bin/etcdctl
+	# Each probe exits with the next of the statuses.
+	cat >bin/cap-demo <<-'END'
+		#!/bin/sh
+		printf '0\t1\tc0\twrite\tk\tv1\t-\tok\n' >history
+		read -r status rest <statuses
+		echo "$rest" >statuses
+		exit "$status"
+	END
+	chmod +x bin/*
+	echo 2 2 0 >statuses
+	run -0 trial
+	echo 2 2 2 0 >statuses
+	run -2 trial
+	echo 69 0 >statuses
+	run -2 trial
 }
 
 # bats test_tags=slow
