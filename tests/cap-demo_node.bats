@@ -383,13 +383,15 @@ ends_within() {
 	run -0 cap-demo get -C d -c eventual late
 }
 
-# The scripts of the tutorial, changed by this command of sed.
+# The scripts of the tutorial, changed by this command of sed.  They give up
+# after a number of rounds, whatever time that takes.
 save_experiment() {
 	local file
 	for file in clients experiment; do
 		sed -n "/^[.].\" file: $file/,/^[.]Ed/p" \
 		    "$BATS_TEST_DIRNAME/../man/dsutils-partitions.7" |
-		    sed '/^[.]/d; s/\\&//; s/\\e/\\/g;'"$1" >$file
+		    sed '/^[.]/d; s/\\&//; s/\\e/\\/g
+			s/SECONDS > 30/++rounds > 10/;'"$1" >$file
 		chmod +x $file
 	done
 }
@@ -409,6 +411,18 @@ save_experiment() {
 	save_experiment 's/-i $n"/-i ${n\/3\/typo}"/'
 	run -2 partsim -C net run -n 3 ./experiment
 	assert_match "$stderr" 'no read returned a value on n3'
+}
+
+# bats test_tags=slow
+@test "tutorial: its experiment wants answers before and after the partition" {
+	local silent
+	for silent in '! -e cut' '-e cut'; do
+		rm -f cut
+		save_experiment "s/^partsim partition/touch cut; &/
+		    s/^level=/[ $silent ] \\&\\& exit; &/"
+		run -2 partsim -C net run -n 3 ./experiment
+		assert_match "$stderr" 'no read returned a value'
+	done
 }
 
 # bats test_tags=slow
