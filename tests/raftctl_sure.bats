@@ -983,6 +983,19 @@ changes() {
 	assert_match "$stderr" 'line 3: it counts 0 keys, but the dump has 1;'
 }
 
+@test "load: a line with a key is never the last one" {
+	fake_node :0 :0 +OK :2
+	printf '%s\n' '{"raft_dump":1}' '{"key":"a","value":"1","keys":0}' >backup
+	run -65 raftctl -W 1h load <backup
+	assert_match "$stderr" 'the last line is missing'
+	printf '%s\n' '{"key_b64":"Yg==","value":"2","keys":1,"ttl_ms":null}' >>backup
+	run -65 raftctl -W 1h load <backup
+	assert_match "$stderr" 'the last line is missing'
+	echo '{"keys":2}' >>backup
+	raftctl -W 1h load <backup
+	assert_match "$(<asked)" 'MSET a 1 b 2'
+}
+
 @test "dump: the older release may be that of the node that was asked" {
 	fake_node :0 '-ERR wrong number of arguments'
 	run -78 raftctl -W 1h dump

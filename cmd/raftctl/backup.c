@@ -336,6 +336,13 @@ number_of(struct json_object *o, const char *name, int64_t *v)
 	return true;
 }
 
+static bool
+has_key(struct json_object *o)
+{
+	return json_object_object_get(o, "key") != NULL ||
+	    json_object_object_get(o, "key_b64") != NULL;
+}
+
 static void
 read_entry(struct json_object *o, size_t line, struct entries *all)
 {
@@ -392,7 +399,7 @@ read_dump(struct entries *all)
 			bad_line(line, why);
 		if (line == 1 && (!number_of(o, "raft_dump", &n) || n != 1))
 			bad_line(line, "this is not a dump of raftctl");
-		whole = line > 1 && number_of(o, "keys", &n);
+		whole = line > 1 && !has_key(o) && number_of(o, "keys", &n);
 		if (whole && (uint64_t)n != all->cnt)
 			errx(EX_DATAERR, "line %zu: it counts %" PRId64 " keys, but "
 			    "the dump has %zu; nothing was loaded", line, n,
