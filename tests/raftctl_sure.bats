@@ -976,6 +976,22 @@ changes() {
 	assert_match "$stderr" 'another cluster'
 }
 
+# As with a list of addresses, no file names the cluster.
+@test "watch: starts at no revision of a node that has not named its cluster" {
+	mkdir -p raft/n1
+	fake_node :7 "" :0 $'$13\r\ncluster:other' "$(changes 2 '1 put k v')"
+	run -0 raftctl -W 1h watch -n 1
+	assert_eq "$output" $'1\tput\tk\tv'
+	assert_match "$(<asked)" 'RWATCH  1 '
+}
+
+@test "watch: does not ask for the name of the cluster for longer than -W" {
+	mkdir -p raft/n1
+	fake_node :7
+	run -69 raftctl -W 0 watch
+	assert_match "$stderr" 'n1 did not say which cluster'
+}
+
 @test "load: says how many keys a dump has, and how many it should have" {
 	raftctl init -n 1
 	printf '%s\n' '{"raft_dump":1}' '{"key":"a","value":"1"}' '{"keys":0}' >backup

@@ -157,8 +157,8 @@ flush(void)
 	}
 }
 
-int64_t
-ctl_number(struct ctl *c, const char *command, size_t element)
+static int64_t
+read_number(struct ctl *c, const char *command, size_t element)
 {
 	struct words w = { 0 };
 	redisReply *r;
@@ -171,10 +171,29 @@ ctl_number(struct ctl *c, const char *command, size_t element)
 	v = r->type == REDIS_REPLY_INTEGER ? r->integer :
 	    r->element[element]->integer;
 	freeReplyObject(r);
-	/* No file here names the cluster that this number belongs to. */
-	if (c->home.name[0] == '\0')
-		(void)ctl_same_cluster(c);
 	return v;
+}
+
+/* If no file here names the cluster that the number belongs to, the node must. */
+int64_t
+ctl_number(struct ctl *c, const char *command, size_t element)
+{
+	struct mono deadline = mono_after(c->wait_ns);
+
+	for (;;) {
+		int64_t v = read_number(c, command, element);
+
+		if (c->home.name[0] != '\0')
+			return v;
+		(void)ctl_same_cluster(c);
+		if (!c->fresh)
+			return v;
+		if (mono_passed(deadline))
+			errx(EX_UNAVAILABLE, "%s did not say which cluster it "
+			    "belongs to", c->at);
+		ctl_rotate(c);
+		ctl_nap();
+	}
 }
 
 static void
