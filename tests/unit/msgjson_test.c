@@ -206,6 +206,7 @@ test_refused(void)
 	    "{\"payload\":\"a\"}{}", "{\"payload\":\"a\"",
 	    "{\"payload\":\"\xff\"}", "{\"payload_b64\":\"a\"}",
 	    "{\"payload_b64\":\"\xc3\xa4\"}",
+	    "{\"payload_b64\":\"YQ==\\u0000YQ==\"}",
 	    "{\"payload\":\"a\",\"payload_b64\":\"YQ==\"}",
 	    "{\"payload\":\"a\",\"key\":1}", "{\"payload\":\"a\",\"id\":[]}",
 	    "{\"payload\":\"a\",\"ts\":0}", "{'payload':'a'}" };
