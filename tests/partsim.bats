@@ -583,6 +583,21 @@ err 65 a line of more than 8191 bytes'
 	sanitized || [ "$(awk '/^VmRSS/ { print $2 }' "/proc/$net/status")" -lt 65536 ]
 }
 
+@test "partsim: a client for which there is no room does not say that the net is down" {
+	up
+	perls <<-'EOF'
+		open($in, "|-", "partsim -q 2>said") or die $!;
+		syswrite($in, "cut n1 n2\n");
+		verb("wait 1ms") until `partsim status` =~ /blocked/;
+		for (1..256) { push @s, c("net/control");
+		    syswrite($s[-1], "seed\n"); sysread($s[-1], $b, 99) }
+		syswrite($in, "heal\n");
+		close($in);
+		exit($? >> 8 != 69);
+	EOF
+	assert_match "$(<said)" 'or has too many clients'
+}
+
 @test "partsim: answers that nobody takes are bounded" {
 	up
 	for _ in 1 2 3 4 5 6 7 8; do partsim -q repeat 1000 heal; done

@@ -153,7 +153,8 @@ ask(struct session *s, const char *line)
 	send_all(s->fd, line, len);
 	send_all(s->fd, end, strlen(end));
 	if (take_answer(s) == -1)
-		errx(EX_UNAVAILABLE, "the net went down before it answered");
+		errx(EX_UNAVAILABLE, "no answer: the net went down, or has too "
+		    "many clients");
 	return true;
 }
 
