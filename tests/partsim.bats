@@ -960,6 +960,29 @@ d: there'
 	done
 }
 
+@test "partsim link: a socket that was replaced leaves status and peers, and its name" {
+	local verb
+	up
+	for verb in 'link n1 n2' 'node n2'; do
+		partsim <<<"$verb listen unix:front to unix:back"
+		perls <<<'end(c("front"))'
+		run -0 partsim status
+		assert_match "$output" ' down=unix:back'
+		rm front
+		partsim <<<"$verb listen unix:front to unix:back"
+		perls <<<'$l = l("back", 1); $c = c("front"); a($l)'
+		assert_eq "$(partsim status | count down=)" 0
+		rm front back
+	done
+	for _ in 1 2; do
+		rm -f api
+		partsim -q link n2 n1 listen unix:api to unix:back name api
+	done
+	run -73 partsim link n2 n1 listen unix:api to unix:back name api
+	run -73 partsim link n2 n1 listen unix:other to unix:back name api
+	assert_eq "$(partsim peers n2 | count unix:api)" 1
+}
+
 @test "partsim heal: a removed socket does not take its path back from another link" {
 	up 3
 	partsim -q link n1 n2 listen unix:front to unix:back

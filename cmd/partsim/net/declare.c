@@ -200,6 +200,7 @@ listen_to(struct link_net *n, struct link *l, struct node *shared,
 			    strerror(errno));
 		goto out;
 	}
+	port_replace(n, p);
 	(void)address_format(&p->listen, text, sizeof(text));
 	answer_result(a, "listen=%s", text);
 	if (l != NULL)
@@ -217,13 +218,24 @@ out:
 	address_release(&to);
 }
 
-static bool
-name_taken(const struct link *l, const char *name)
+static const struct port *
+port_named(const struct link *l, const char *name)
 {
-	for (const struct port *p = l->ports; p != NULL; p = p->link_next)
-		if (strcmp(p->name, name) == 0)
-			return true;
-	return false;
+	const struct port *p = l->ports;
+
+	while (p != NULL && strcmp(p->name, name) != 0)
+		p = p->link_next;
+	return p;
+}
+
+/* The name of a socket is free for the one that replaces it. */
+static bool
+name_taken(const struct link *l, const struct netctl *c)
+{
+	const struct port *p = c->name != NULL ? port_named(l, c->name) : NULL;
+
+	return p != NULL && (p->listen.tcp || strncmp(c->listen, "unix:", 5) != 0 ||
+	    strcmp(c->listen + 5, p->listen.path) != 0);
 }
 
 void
@@ -249,13 +261,13 @@ verb_link(struct link_net *n, const struct netctl *c, struct answer *a)
 		answer_fail(a, EX_OSERR, "%s", strerror(errno));
 		return;
 	}
-	if (c->name != NULL && name_taken(l, c->name)) {
+	if (name_taken(l, c)) {
 		answer_fail(a, EX_CANTCREAT, "%s %s has a socket %s", c->a,
 		    c->b, c->name);
 		return;
 	}
 	(void)strlcpy(name, c->name != NULL ? c->name : kind, sizeof(name));
-	for (unsigned int i = 2; c->name == NULL && name_taken(l, name); i++)
+	for (unsigned int i = 2; c->name == NULL && port_named(l, name); i++)
 		(void)snprintf(name, sizeof(name), "%s%u", kind, i);
 	listen_to(n, l, NULL, c, name, a);
 }

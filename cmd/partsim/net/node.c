@@ -31,6 +31,16 @@ has_socket(const struct link *l, const char *name)
 	return false;
 }
 
+/* The user may have put a socket of the link there. */
+static bool
+listens_at(const struct link *l, const char *path)
+{
+	for (const struct port *p = l->ports; p != NULL; p = p->link_next)
+		if (made_stands(&p->made, path))
+			return true;
+	return false;
+}
+
 /* Remember whether the socket of this name is missing. */
 static void
 note_unmade(struct link *l, const char *name, bool missing)
@@ -67,7 +77,7 @@ pair_socket(struct link_net *n, struct node *a, struct node *b,
 	if (has_socket(l, name))
 		return 0;
 	at.path = net_path(n->ctl->dir, a->name, "to", b->name, name);
-	if (at.path != NULL && link_listens_at(l, at.path, NULL)) {
+	if (at.path != NULL && listens_at(l, at.path)) {
 		address_release(&at);
 		note_unmade(l, name, false);
 		return 0;

@@ -89,24 +89,13 @@ link_blocked(const struct link_net *n, const struct link *l)
 	    n->links[l->to->index][l->from->index], NETCTL_MODE_RESET, true);
 }
 
-bool
-link_listens_at(const struct link *l, const char *path, const struct port *but)
-{
-	for (const struct port *p = l != NULL ? l->ports : NULL; p != NULL;
-	    p = p->link_next)
-		if (p != but && !p->paired && made_stands(&p->made, path))
-			return true;
-	return false;
-}
-
 size_t
 link_missing(const struct link *l)
 {
 	size_t cnt = l->unmade.len / UNMADE_LEN;
 
 	for (const struct port *p = l->ports; p != NULL; p = p->link_next)
-		cnt += !p->listen.tcp && !made_stands(&p->made, p->listen.path) &&
-		    !link_listens_at(l, p->listen.path, p);
+		cnt += !p->listen.tcp && !made_stands(&p->made, p->listen.path);
 	return cnt;
 }
 

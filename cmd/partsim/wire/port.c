@@ -153,10 +153,6 @@ port_listen(struct link_net *n, struct port *p)
 {
 	int saved;
 
-	if (!p->listen.tcp && link_listens_at(p->link, p->listen.path, p)) {
-		p->deaf = false;	/* the user has replaced it */
-		return 0;
-	}
 	if (p->listen.tcp && p->fd == -1)
 		p->fd = inet_bind(&p->listen);
 	/* Removed meanwhile, or another server's. */
@@ -284,6 +280,28 @@ port_stop(struct link_net *n, struct port *p)
 	p->caller = -1;
 	if (p->fd != -1)
 		(void)shutdown(p->fd, SHUT_RD);
+}
+
+/* The old ones stay in the net, as connections and decisions point to them. */
+void
+port_replace(struct link_net *n, const struct port *p)
+{
+	struct port **pp;
+
+	for (struct port *old = p->next; old != NULL; old = old->next) {
+		if (old->link != p->link || old->node != p->node ||
+		    old->listen.tcp || !made_stands(&p->made, old->listen.path))
+			continue;
+		old->down = 0;
+		if (old->deaf)
+			port_stop(n, old);
+		if (old->link == NULL)
+			continue;
+		for (pp = &old->link->ports; *pp != NULL && *pp != old;)
+			pp = &(*pp)->link_next;
+		if (*pp == old)
+			*pp = old->link_next;
+	}
 }
 
 int

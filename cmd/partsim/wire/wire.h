@@ -447,9 +447,6 @@ bool	link_blocked(const struct link_net *n, const struct link *l);
 bool	link_open_to_all(const struct link_net *n, const struct link *l);
 /* Its Unix sockets that were never made, are gone, or have been replaced. */
 size_t	link_missing(const struct link *l);
-/* Has the user put a socket of l at path, other than `but`?  l may be NULL. */
-bool	link_listens_at(const struct link *l, const char *path,
-	    const struct port *but);
 struct flow *oldest_flow(struct link *l);	/* then ->prev */
 /* The list of the link only: memory is booked by flow_account(). */
 void	flow_link(struct flow *d, struct link *l);
@@ -479,6 +476,8 @@ int	port_make(struct link_net *n, struct link *l, struct node *shared,
 	    struct address *listen, const struct address *to, const char *name,
 	    struct port **pp);		/* addresses are taken on success */
 void	port_stop(struct link_net *n, struct port *p);	/* for good */
+/* The newest listener takes over from those of its link that had its path. */
+void	port_replace(struct link_net *n, const struct port *p);
 /* -1: it cannot listen again, which is tried until it can. */
 int	port_refuse(struct link_net *n, struct port *p, bool refuse);
 /* Make a Unix socket again, unless it is there or another server answers. */
