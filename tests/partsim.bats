@@ -517,7 +517,8 @@ scheduled=0 chaos=no'
 
 @test "partsim: the verbs after a line that is too long are obeyed" {
 	up
-	printf 'seed #%08185d\nseed #%08186d\nseed\n' 0 0 >verbs
+	# The last line is only a comment, which may have any length.
+	printf 'seed #%08185d\nseed #%08186d\nseed\n#%09000d\n' 0 0 0 >verbs
 	run -65 partsim <verbs
 	assert_eq "$output" $'ok seed=42\nok seed=42'
 	assert_eq "$stderr" 'partsim: stdin:2: a line of more than 8191 bytes'

@@ -231,6 +231,8 @@ split(struct parser *p, const char *line)
 	if (memchr(line, '\r', len) != NULL)
 		return word_fail(p, "a carriage return within the line: lines "
 		    "must end with a newline");
+	if (line[0] == '#')		/* a comment may have any length */
+		len = 0;
 	if (len >= sizeof(c->copy))
 		return word_fail(p, "a line of more than %u bytes",
 		    NETCTL_LINE_MAX - 1);
