@@ -402,7 +402,7 @@ save_experiment() {
 	for verb in get put; do
 		save_experiment "s/cap-demo $verb/cap-demo typo/"
 		run -2 partsim -C net run -n 3 ./experiment
-		assert_match "$stderr" 'no read returned a value'
+		assert_match "$stderr" 'reads or writes fail'
 	done
 }
 
@@ -410,7 +410,7 @@ save_experiment() {
 @test "tutorial: its experiment passes no store of which one node never answers" {
 	save_experiment 's/-i $n"/-i ${n\/3\/typo}"/'
 	run -2 partsim -C net run -n 3 ./experiment
-	assert_match "$stderr" 'no read returned a value on n3'
+	assert_match "$stderr" 'reads or writes fail on n3'
 }
 
 # bats test_tags=slow
@@ -421,8 +421,16 @@ save_experiment() {
 		save_experiment "s/^partsim partition/touch cut; &/
 		    s/^level=/[ $silent ] \\&\\& exit; &/"
 		run -2 partsim -C net run -n 3 ./experiment
-		assert_match "$stderr" 'no read returned a value'
+		assert_match "$stderr" 'reads or writes fail'
 	done
+}
+
+# bats test_tags=slow
+@test "tutorial: its experiment passes no store that stays read-only" {
+	save_experiment 's/^partsim partition/touch cut; &/
+	    s/record write/[ -e cut ] || &/'
+	run -2 partsim -C net run -n 3 ./experiment
+	assert_match "$stderr" 'reads or writes fail'
 }
 
 # bats test_tags=slow
