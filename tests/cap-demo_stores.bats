@@ -200,6 +200,7 @@ trial() { PATH=$PWD/bin:$PATH partsim run -n 3 ./trial 2>log | lincheck; }
 		printf '0\t1\tc0\twrite\tk\tv1\t-\tok\n' >history
 		read -r status rest <statuses
 		echo "$rest" >statuses
+		[ ! -e stale ] || { cat stale >>history; rm stale; }
 		exit "$status"
 	END
 	chmod +x bin/*
@@ -209,6 +210,11 @@ trial() { PATH=$PWD/bin:$PATH partsim run -n 3 ./trial 2>log | lincheck; }
 	run -2 trial
 	echo 69 0 >statuses
 	run -2 trial
+	# A later probe does not make up for a wrong answer.
+	printf '2\t3\tc1\tread\tk\t-\t-\tok\n' >stale
+	echo 2 0 >statuses
+	run -2 trial
+	grep not-linearizable log
 }
 
 # bats test_tags=slow
