@@ -415,14 +415,17 @@ held_on_slow_disk() {
 	assert_eq "$(cli n1 LOCK l holder 3600000)" 1
 }
 
-# Returns when the node has read this request of a new client.
+# Returns when the node has read these requests, each argument from a new client.
+# It takes many at once only from a client whose answers have been short.
 arrives() {
 	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
-	    my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
-	    print $s "PING\r\n$ARGV[0]\r\n";
-	    <$s>;
+	    for (@ARGV) {
+		push @all, $s = IO::Socket::UNIX->new(Peer => "raft/n1/client");
+		print $s "PING\r\n" x 20 . "$_\r\n";
+		<$s> for 1 .. 20;
+	    }
 	    print "ready\n";
-	    print scalar <$s>' "$1"
+	    print scalar <$s> for split /\n/, $ARGV[-1]' "$@"
 }
 
 # Let the disk go on, and check the answer to the last request.
@@ -462,6 +465,26 @@ is_answered() {
 	nap_ms 2000
 	is_answered :0
 	assert_eq "$(cli n1 KEEPALIVE l me)" 0
+}
+
+# The next entry is full with 8192 requests, and the node reads no further ones.
+@test "raftnode: a client in line is not silent while the node does not read" {
+	local began many=()
+	held_on_slow_disk
+	assert_eq "$(cli n1 LOCK l me 3600000)" 0
+	for _ in {1..9}; do
+		many+=("$(printf 'DEL %d\n' {1..1000})")
+	done
+	many[8]+=$'\nKEEPALIVE l me'
+	: >hang
+	began=$(date +%s%3N)
+	arrives 'LOCK l me 1000' "${many[@]}"
+	if [ $(($(date +%s%3N) - began)) -ge 1000 ]; then
+		rm hang
+		skip 'the client was too slow to keep its place'
+	fi
+	nap_ms 2500
+	is_answered :0
 }
 
 @test "raftnode: a place in line that is being removed is not confirmed" {

@@ -249,7 +249,7 @@ struct node {
 	bool entry_full;	/* next takes no more */
 	uint64_t origin;
 	bool tick_wanted;
-	bool gone_wanted;	/* a look for silent clients in line */
+	int64_t swept_ms;	/* clients silent until then leave the line; 0: none */
 	uv_timer_t due_timer;
 	int64_t due_at;
 

@@ -185,7 +185,9 @@ survey_sweep(struct node *n)
 	}
 	if (!n->serving || !n->disk_full)
 		rounds = 0;
-	n->gone_wanted = true;
+	/* A client is not silent while its requests are not read. */
+	if (!n->entry_full)
+		n->swept_ms = mono_now().ns / 1000000;
 }
 
 bool
