@@ -984,6 +984,21 @@ d: there'
 	assert_eq "$(partsim peers n2 | count unix:api)" 1
 }
 
+@test "partsim link: the usual socket does not come back once it was replaced" {
+	up 3
+	for _ in 1 2; do
+		rm net/n1/to/n2
+		partsim -q link n1 n2 listen unix:net/n1/to/n2 to unix:back
+	done
+	rm -r net/n1
+	spawn sleep 600
+	run -0 partsim node n3 pid "$spawned"
+	partsim -q node n1
+	run -1 partsim assert open n1 n2
+	run -0 partsim link n1 n2 listen unix:net/n1/to/n2 to unix:back
+	run -0 partsim assert open n1 n2,n3
+}
+
 @test "partsim heal: a removed socket does not take its path back from another link" {
 	up 3
 	partsim -q link n1 n2 listen unix:front to unix:back

@@ -26,7 +26,7 @@ static bool
 has_socket(const struct link *l, const char *name)
 {
 	for (const struct port *p = l->ports; p != NULL; p = p->link_next)
-		if (p->paired && strcmp(p->name, name) == 0)
+		if (p->pair != NULL && strcmp(p->pair->name, name) == 0)
 			return true;
 	return false;
 }
@@ -91,7 +91,7 @@ pair_socket(struct link_net *n, struct node *a, struct node *b,
 		note_unmade(l, name, true);
 		return -1;
 	}
-	p->paired = true;
+	p->pair = p;
 	note_unmade(l, name, false);
 	return 0;
 }
@@ -224,7 +224,7 @@ node_restore(struct link_net *n, struct node *b)
 		if ((l = n->links[b->index][j]) == NULL)
 			continue;
 		for (struct port *p = l->ports; p != NULL; p = p->link_next)
-			if (p->paired && port_restore(n, p) == -1)
+			if (p->pair == p && port_restore(n, p) == -1)
 				error = errno;
 	}
 	errno = error;

@@ -186,7 +186,8 @@ struct port {
 	struct node *node;		/* the one that is called */
 	struct address listen, to;
 	char name[NETCTL_NAME_MAX + 1];	/* "" for the default socket */
-	bool paired;			/* DIR/A/to/B.name, not of a verb link */
+	const struct port *pair;	/* DIR/A/to/B.name: itself, or the one
+					   that it has replaced; or NULL */
 	bool refusing;
 	bool deaf;			/* it should listen again, and cannot */
 	bool polled;
@@ -477,7 +478,7 @@ int	port_make(struct link_net *n, struct link *l, struct node *shared,
 	    struct port **pp);		/* addresses are taken on success */
 void	port_stop(struct link_net *n, struct port *p);	/* for good */
 /* The newest listener takes over from those of its link that had its path. */
-void	port_replace(struct link_net *n, const struct port *p);
+void	port_replace(struct link_net *n, struct port *p);
 /* -1: it cannot listen again, which is tried until it can. */
 int	port_refuse(struct link_net *n, struct port *p, bool refuse);
 /* Make a Unix socket again, unless it is there or another server answers. */
