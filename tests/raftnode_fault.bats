@@ -467,15 +467,10 @@ is_answered() {
 	assert_eq "$(cli n1 KEEPALIVE l me)" 0
 }
 
-# The next entry is full with 8192 requests, and the node reads no further ones.
-@test "raftnode: a client in line is not silent while the node does not read" {
-	local began many=()
-	held_on_slow_disk
-	assert_eq "$(cli n1 LOCK l me 3600000)" 0
-	for _ in {1..9}; do
-		many+=("$(printf 'DEL %d\n' {1..1000})")
-	done
-	many[8]+=$'\nKEEPALIVE l me'
+# The client in line asks in time, behind these requests that wait for the disk.
+keeps_place_behind() {
+	local began many=("$@")
+	many[-1]+=$'\nKEEPALIVE l me'
 	: >hang
 	began=$(date +%s%3N)
 	arrives 'LOCK l me 1000' "${many[@]}"
@@ -485,6 +480,46 @@ is_answered() {
 	fi
 	nap_ms 2500
 	is_answered :0
+}
+
+# The next entry is full with 8192 requests, and the node reads no further ones.
+@test "raftnode: a client in line is not silent while the node does not read" {
+	local many=()
+	held_on_slow_disk
+	assert_eq "$(cli n1 LOCK l me 3600000)" 0
+	for _ in {1..9}; do
+		many+=("$(printf 'DEL %d\n' {1..1000})")
+	done
+	keeps_place_behind "${many[@]}"
+}
+
+# All clients of a follower share one connection, and its 1024 open requests.
+@test "raftnode: a client in line is not silent behind the requests of others" {
+	held_on_slow_disk
+	assert_eq "$(cli n1 LOCK l me 3600000)" 0
+	keeps_place_behind "$(printf 'DEL %d\n' {1..1100})"
+}
+
+# Each write fills an entry, and the next one is always there.
+@test "raftnode: silent clients leave the line under a load of big writes" {
+	before_writes slow 'if (!access("slow", F_OK)) {
+	    if (gettid() == getpid()) { errno = EAGAIN; return -1; }
+	    usleep(100000); }'
+	raftctl -q init -n 1
+	LD_PRELOAD=$PWD/slow.so node_start 1 -e 60s
+	leveled() { [ "$(info 1 level)" = 1 ]; }
+	wait_until 30 leveled
+	assert_eq "$(cli n1 LOCK l holder 3600000)" 1
+	: >slow
+	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
+	    my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
+	    print $s "LOCK l $_ 500\r\n" for 1 .. 30;
+	    <$s> eq ":0\r\n" or die for 1 .. 30;
+	    print "ready\n";
+	    my $set = "*3\r\n\$3\r\nSET\r\n\$1\r\na\r\n\$600000\r\n";
+	    print $s $set . "x" x 600000 . "\r\n" while 1'
+	nobody_waits() { [ "$(cli n1 HOLDER l | sed -n 6p)" = 0 ]; }
+	wait_until 30 nobody_waits
 }
 
 @test "raftnode: a place in line that is being removed is not confirmed" {

@@ -252,11 +252,17 @@ conn_sweep(struct node *n)
 /* --- reading ------------------------------------------------------------- */
 
 static bool
+at_limit(const struct conn *c)
+{
+	return c->slots_cnt >= NODE_SLOTS_MAX ||
+	    c->held + c->soon_cnt * c->answer_len >= NODE_OUT_MAX ||
+	    c->out.len + c->writing.len > OUT_SLOW;
+}
+
+static bool
 must_stop(const struct conn *c)
 {
-	return c->slots_cnt >= NODE_SLOTS_MAX || c->node->entry_full ||
-	    c->held + c->soon_cnt * c->answer_len >= NODE_OUT_MAX ||
-	    c->out.len + c->writing.len > OUT_SLOW || c->node->closing;
+	return at_limit(c) || c->node->entry_full || c->node->closing;
 }
 
 static void
@@ -265,10 +271,23 @@ stop(struct conn *c)
 	if (c->stopped)
 		return;
 	c->stopped = true;
+	c->stopped_ms = mono_now().ns / 1000000;
 	TAILQ_INSERT_TAIL(&c->node->stopped, c, stopped_entry);
 	if (c->reading)
 		(void)uv_read_stop((uv_stream_t *)c->pipe);
 	c->reading = false;
+}
+
+/* One that takes no answers, or waits for an event, may stay so for ever. */
+int64_t
+conn_unread_since_ms(const struct node *n)
+{
+	const struct conn *c;
+
+	TAILQ_FOREACH(c, &n->stopped, stopped_entry)
+		if (c->soon_cnt > 0 || !at_limit(c))
+			return c->stopped_ms;
+	return mono_now().ns / 1000000;
 }
 
 /* Run what has come, until it is used up or the answers have no room. */

@@ -106,6 +106,7 @@ struct conn {
 	size_t answer_len;	/* expected, from the last ones */
 	size_t unread;		/* since took_ns; for conn_sweep() */
 	int64_t took_ns;
+	int64_t stopped_ms;	/* a request has been unread since then */
 	enum consistency consistency;
 	uint64_t id;
 	bool peer;		/* another node forwards */
@@ -435,6 +436,8 @@ void	conn_close(struct conn *c);
 void	conn_flush_all(struct node *n);
 bool	conn_resume_all(struct node *n);	/* were there any? */
 void	conn_sweep(struct node *n);
+/* Since when has this node held up a request?  Now, if it holds up none. */
+int64_t	conn_unread_since_ms(const struct node *n);
 struct slot	*slot_new(struct conn *c);
 
 /*

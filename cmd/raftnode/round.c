@@ -308,16 +308,16 @@ overdue(struct node *n)
 
 /* After this node hung, their requests may still wait to be read. */
 static void
-remove_silent(struct node *n)
+remove_silent(struct node *n, int64_t now_ms)
 {
 	struct resp_arg gone[FSM_GONE_ARGC];
 
 	while (!node_hung(n) &&
-	    fsm_gone(n->fsm, n->swept_ms, n->hearing_ms, gone)) {
+	    fsm_gone(n->fsm, now_ms, n->hearing_ms, n->swept_ms, gone)) {
 		round_propose(n, gone, FSM_GONE_ARGC);
 		n->tick_wanted = true;
 		if (n->entry_full)
-			break;		/* the next sweep goes on */
+			return;		/* the next round goes on */
 	}
 	n->swept_ms = 0;
 }
@@ -326,13 +326,14 @@ void
 round_submit(struct node *n)
 {
 	struct round *r = n->next;
+	int64_t now_ms = mono_now().ns / 1000000;
 	bool waits;
 
 	if (n->flying != NULL || !n->serving || n->closing)
 		return;
-	waits = fsm_batch_waits(n->fsm, &r->batch, mono_now().ns / 1000000);
+	waits = fsm_batch_waits(n->fsm, &r->batch, now_ms);
 	if (n->swept_ms != 0)
-		remove_silent(n);
+		remove_silent(n, now_ms);
 	if (r->writes_cnt == 0 && r->reads_cnt == 0 && !n->tick_wanted)
 		return;
 	n->flying = r;

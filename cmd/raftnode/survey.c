@@ -186,8 +186,7 @@ survey_sweep(struct node *n)
 	if (!n->serving || !n->disk_full)
 		rounds = 0;
 	/* A client is not silent while its requests are not read. */
-	if (!n->entry_full)
-		n->swept_ms = mono_now().ns / 1000000;
+	n->swept_ms = conn_unread_since_ms(n);
 }
 
 bool

@@ -102,13 +102,13 @@ bool	fsm_waits(struct fsm *f, const struct resp_arg *argv, size_t argc,
 
 /*
  * Somebody who waits, and of whom nothing was heard for as long as his lease
- * would be, counted from since_ms at the earliest: the command that takes him
+ * would be, between since_ms and until_ms: the command that takes him
  * out of the line, with FSM_GONE_ARGC arguments that are good until the next
  * entry.  Another call has the next one; the same comes again after as long.
  */
 #define FSM_GONE_ARGC	3
 bool	fsm_gone(struct fsm *f, int64_t now_ms, int64_t since_ms,
-	    struct resp_arg argv[FSM_GONE_ARGC]);
+	    int64_t until_ms, struct resp_arg argv[FSM_GONE_ARGC]);
 
 /* Is this request, or a later one of the client, done already? */
 bool	fsm_answered(struct fsm *f, const void *client, size_t len,

@@ -462,7 +462,7 @@ fsm_waits(struct fsm *f, const struct resp_arg *argv, size_t argc,
 }
 
 bool
-fsm_gone(struct fsm *f, int64_t now_ms, int64_t since_ms,
+fsm_gone(struct fsm *f, int64_t now_ms, int64_t since_ms, int64_t until_ms,
     struct resp_arg argv[FSM_GONE_ARGC])
 {
 	struct lock_name *l;
@@ -476,7 +476,7 @@ fsm_gone(struct fsm *f, int64_t now_ms, int64_t since_ms,
 			if (m->heard_ms == 0)	/* a new one */
 				m->heard_ms = now_ms;
 			heard = m->heard_ms > since_ms ? m->heard_ms : since_ms;
-			if (m->token != 0 || now_ms - heard < m->ttl)
+			if (m->token != 0 || until_ms - heard < m->ttl)
 				continue;
 			m->heard_ms = now_ms;	/* the next call has the next */
 			argv[0] = (struct resp_arg){
