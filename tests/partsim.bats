@@ -858,7 +858,7 @@ d: there'
 	mkdir net/n1/to/n2.api
 	run -73 partsim socket api
 	run -73 partsim node n1
-	rm -r net/n1
+	mv net/n1 gone	# at once: the net keeps trying to make the socket
 	partsim -q socket api
 	run -0 partsim assert open n1 n2
 	perls <<-'EOF'
