@@ -172,7 +172,7 @@ size_t	info_members(const char *info, uint64_t ids[], size_t cnt, size_t max);
 size_t	ctl_members(struct ctl *c, uint64_t ids[], size_t cnt, size_t max);
 
 /*
- * status.c: all nodes that answer or may be members; their number.  *ids stays
+ * view.c: all nodes that answer or may be members; their number.  *ids stays
  * valid.  Ends the program if those that answer know no members.
  */
 size_t	ctl_all_nodes(struct ctl *c, const uint64_t **ids);

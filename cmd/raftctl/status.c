@@ -1,10 +1,5 @@
-/*
- * status: every member in a line, and what the votes allow.  Members that are
- * on other machines are asked through a node that answers, so a silent one may
- * be down or cut off from that node.
- */
+/* status: every member in a line, and what the votes allow. */
 
-#include <err.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,259 +9,17 @@
 #include "num.h"
 #include "raft/limits.h"
 #include "raftctl.h"
+#include "view.h"
 
-#define LOOK_NS		(NUM_NS_PER_S / 2)
-#define HEARD_MS	200		/* what the leader has just heard of */
-#define SILENT_MS	2000		/* and of what it hears no more */
+#define SILENT_MS	2000		/* the leader no longer hears a node */
 #define HANGS_MS	5000		/* a disk that has ended no write */
 #define BEHIND		128		/* entries: more than are under way */
-#define SEEN_MAX	(CTL_NODES_MAX + CLUSTER_NODES_MAX)
 
 #define NOT_ASKED	"not every voter could be asked"
 #define NOT_KNOWN	"not known whether the cluster works: %s\n"
 
 /* 79 columns: of the digest what the eye can compare. */
 #define ROW	"%-5s %-10s %5s %5s %9s %9s %6s %6s %7s %.8s\n"
-
-struct view {
-	uint64_t ids[SEEN_MAX];
-	redisReply *info[SEEN_MAX];	/* text, or NULL */
-	const char *why[SEEN_MAX];	/* that it is NULL */
-	size_t cnt;
-	const char *leader;	/* what the serving leader tells, or NULL */
-	const char *best;	/* what is best known of the members, or NULL */
-	bool led;		/* there is a leader, perhaps one that says little */
-	bool leader_silent;	/* the one that `best` follows does not answer */
-};
-
-/* --- looking ------------------------------------------------------------- */
-
-/* The leader knows the members best, then the node with the longest log. */
-static void
-choose(struct view *v)
-{
-	uint64_t commit, most = 0;
-	char room[64];
-	size_t i;
-
-	v->leader = v->best = NULL;
-	for (i = 0; i < v->cnt; i++) {
-		const char *info;
-
-		if (v->info[i] == NULL)
-			continue;
-		info = v->info[i]->str;
-		if (info_is(info, "role", "leader") &&
-		    info_is(info, "serving", "1"))
-			v->leader = info;
-		if (num_u64(info_field(info, "commit", room, sizeof(room)), 0,
-		    UINT64_MAX, &commit) == -1)
-			commit = 0;
-		if (v->best == NULL || commit > most ||
-		    info_is(v->best, "members", "")) {
-			v->best = info;
-			most = commit;
-		}
-	}
-	if (v->leader != NULL)
-		v->best = v->leader;
-	v->led = v->leader != NULL;
-	v->leader_silent = false;
-	for (i = 0; i < v->cnt && v->best != NULL; i++) {
-		(void)snprintf(room, sizeof(room), "n%" PRIu64, v->ids[i]);
-		if (v->info[i] != NULL || !info_is(v->best, "leader", room))
-			continue;
-		if (v->why[i] == node_older)
-			v->led = true;
-		else
-			v->leader_silent = true;
-	}
-}
-
-static void
-ask(struct ctl *c, struct view *v, size_t i)
-{
-	redisReply *r = ctl_node(c, v->ids[i], LOOK_NS, "INFO", &v->why[i]);
-
-	if (r != NULL && r->type != REDIS_REPLY_STRING) {
-		v->why[i] = node_silent;
-		freeReplyObject(r);
-		r = NULL;
-	}
-	v->info[i] = r;
-}
-
-/* Is it silent, and was it asked through another node? */
-static bool
-is_unreached(const struct ctl *c, const struct view *v, size_t i)
-{
-	return v->info[i] == NULL && v->why[i] == node_silent &&
-	    !ctl_is_here(c, v->ids[i]);
-}
-
-/* The node that asked the others for us may be the one that is cut off. */
-static void
-look_elsewhere(struct ctl *c, struct view *v)
-{
-	size_t first = c->next_door;
-
-	for (size_t door = 0; door < c->doors_cnt && !v->led; door++) {
-		for (size_t i = 0; door != first && i < v->cnt; i++) {
-			if (!is_unreached(c, v, i))
-				continue;
-			if (!ctl_connect(c, &c->doors[door], LOOK_NS))
-				break;
-			c->next_door = door;
-			ask(c, v, i);
-			if (v->why[i] == node_unasked)	/* the first one could */
-				v->why[i] = node_silent;
-		}
-		choose(v);
-	}
-}
-
-/* Does the leader know that this node is no member? */
-static bool
-is_outside(const struct view *v, uint64_t id)
-{
-	char members[1024] = "", name[32];
-
-	if (v->leader != NULL)
-		(void)info_field(v->leader, "members", members, sizeof(members));
-	(void)snprintf(name, sizeof(name), "n%" PRIu64 "=", id);
-	return members[0] != '\0' && strstr(members, name) == NULL;
-}
-
-/* The directory of a former member may still be here. */
-static void
-forget_former(struct view *v)
-{
-	size_t kept = 0;
-
-	for (size_t i = 0; i < v->cnt; i++) {
-		if (v->info[i] == NULL && is_outside(v, v->ids[i]))
-			continue;
-		v->ids[kept] = v->ids[i];
-		v->info[kept] = v->info[i];
-		v->why[kept++] = v->why[i];
-	}
-	v->cnt = kept;
-}
-
-/* The nodes here, then the members that they name, and those that these name. */
-static void
-look(struct ctl *c, struct view *v)
-{
-	size_t i = 0;
-
-	if (c->id != 0)
-		v->ids[v->cnt++] = c->id;
-	for (; c->id == 0 && v->cnt < c->nodes_cnt; v->cnt++)
-		v->ids[v->cnt] = c->nodes[v->cnt];
-	do {
-		for (; i < v->cnt; i++)
-			ask(c, v, i);
-		choose(v);
-		look_elsewhere(c, v);
-		v->cnt = v->best != NULL ? info_members(v->best, v->ids,
-		    v->cnt, SEEN_MAX) : i == v->cnt ? ctl_members(c, v->ids,
-		    v->cnt, SEEN_MAX) : v->cnt;
-	} while (i < v->cnt);
-	forget_former(v);
-}
-
-size_t
-ctl_all_nodes(struct ctl *c, const uint64_t **ids)
-{
-	static struct view v;
-
-	look(c, &v);
-	if (v.best != NULL && info_is(v.best, "members", ""))
-		errx(EX_UNAVAILABLE, CTL_NO_MEMBERS);
-	for (size_t i = 0; i < v.cnt; i++)
-		freeReplyObject(v.info[i]);
-	*ids = v.ids;
-	return v.cnt;
-}
-
-/* The leader may have heard a silent node just before that stopped. */
-static void
-look_again(struct ctl *c, struct view *v)
-{
-	struct mono later = mono_after(NUM_NS_PER_MS * HEARD_MS * 2);
-	size_t i, leader = v->cnt;
-	bool silent = false;
-
-	for (i = 0; i < v->cnt; i++)
-		if (v->info[i] == NULL)
-			silent = silent || (v->why[i] != node_down &&
-			    v->why[i] != node_older);
-		else if (v->info[i]->str == v->leader)
-			leader = i;
-	if (!silent || leader == v->cnt)
-		return;
-	while (!mono_passed(later))
-		ctl_nap();
-	freeReplyObject(v->info[leader]);
-	ask(c, v, leader);
-	choose(v);
-}
-
-/* The number of the node behind a door, and its cluster; 0 and "" if it does not tell. */
-static uint64_t
-node_at(struct ctl *c, const struct door *d, char *name, size_t name_len)
-{
-	redisReply *r = ctl_connect(c, d, LOOK_NS) ?
-	    redisCommand(c->ctx, "INFO") : NULL;
-	uint64_t id = 0;
-	char room[32];
-
-	name[0] = '\0';
-	if (r != NULL && r->type == REDIS_REPLY_STRING &&
-	    cluster_parse_id(info_field(r->str, "id", room, sizeof(room)), &id) == 0)
-		(void)info_field(r->str, "cluster", name, name_len);
-	freeReplyObject(r);
-	return id;
-}
-
-/*
- * With addresses of two clusters, two clients could hold one lock.  An address that
- * does not work would not show in the table: one node asks the others for us.  A removed
- * node does that too, but it serves no other request.
- */
-static void
-check_addresses(struct ctl *c, const struct view *v)
-{
-	char first[sizeof(c->home.name)] = "", name[sizeof(first)];
-	const char *known = NULL;
-	static struct buf silent;	/* no leak when errx() ends us */
-
-	for (size_t i = 0; i < c->doors_cnt; i++) {
-		uint64_t id = node_at(c, &c->doors[i], name, sizeof(name));
-
-		if (name[0] == '\0') {
-			ctl_must(buf_printf(&silent, "%s%s", silent.len > 0 ?
-			    "," : "", c->doors[i].address));
-			continue;
-		}
-		if (known != NULL && strcmp(name, first) != 0)
-			errx(EX_DATAERR, "%s and %s belong to different "
-			    "clusters; take one of them out of the list", known,
-			    c->doors[i].address);
-		if (is_outside(v, id) && info_is(v->leader, "cluster", name) &&
-		    !c->quiet)
-			warnx("%s: n%" PRIu64 " is not a member; take it out of "
-			    "the list", c->doors[i].address, id);
-		known = c->doors[i].address;
-		(void)strlcpy(first, name, sizeof(first));
-	}
-	/* With -i, the addresses of the other nodes count as silent, too. */
-	if (known != NULL && silent.len > 0 && c->id == 0 && !c->quiet)
-		warnx("%.*s: not checked: no node answers there, or it refuses "
-		    "this client", (int)silent.len, (const char *)silent.data);
-	buf_release(&silent);
-	ctl_drop(c);
-}
 
 /* --- a node in a line ---------------------------------------------------- */
 
@@ -402,7 +155,7 @@ look_at_laggards(struct ctl *c, struct view *v)
 		    (!has_forgotten(v, i) && !has_other_members(v, i)))
 			continue;
 		freeReplyObject(v->info[i]);
-		ask(c, v, i);
+		view_ask(c, v, i);
 	}
 }
 
@@ -508,7 +261,7 @@ remark(const struct view *v, size_t i, bool *fit)
 		    "it does not answer here, but the leader hears it";
 	}
 	info = v->info[i]->str;
-	if (is_outside(v, v->ids[i]))
+	if (view_is_outside(v, v->ids[i]))
 		return "it is not a member, but it still runs";
 	if (info_is(info, "disk_full", "1"))
 		return "its disk is full: make room on it";
@@ -686,13 +439,13 @@ ctl_status(struct ctl *c, int argc, char *argv[])
 	(void)argv;
 	if (argc != 0)
 		ctl_usage();
-	look(c, &v);
-	look_again(c, &v);
+	view_look(c, &v);
+	view_look_again(c, &v);
 	look_at_laggards(c, &v);
 	if (v.best == NULL)
 		ctl_refused(c);
 	if (ctl_is_away(c))
-		check_addresses(c, &v);
+		view_check_addresses(c, &v);
 	print_nodes(c, &v);
 	if (v.best != NULL) {
 		n = count(&v);

@@ -1,0 +1,237 @@
+/* view: see view.h. */
+
+#include "view.h"
+
+#include <err.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "exits.h"
+#include "num.h"
+
+#define LOOK_NS		(NUM_NS_PER_S / 2)
+
+/* The leader knows the members best, then the node with the longest log. */
+static void
+choose(struct view *v)
+{
+	uint64_t commit, most = 0;
+	char room[64];
+	size_t i;
+
+	v->leader = v->best = NULL;
+	for (i = 0; i < v->cnt; i++) {
+		const char *info;
+
+		if (v->info[i] == NULL)
+			continue;
+		info = v->info[i]->str;
+		if (info_is(info, "role", "leader") &&
+		    info_is(info, "serving", "1"))
+			v->leader = info;
+		if (num_u64(info_field(info, "commit", room, sizeof(room)), 0,
+		    UINT64_MAX, &commit) == -1)
+			commit = 0;
+		if (v->best == NULL || commit > most ||
+		    info_is(v->best, "members", "")) {
+			v->best = info;
+			most = commit;
+		}
+	}
+	if (v->leader != NULL)
+		v->best = v->leader;
+	v->led = v->leader != NULL;
+	v->leader_silent = false;
+	for (i = 0; i < v->cnt && v->best != NULL; i++) {
+		(void)snprintf(room, sizeof(room), "n%" PRIu64, v->ids[i]);
+		if (v->info[i] != NULL || !info_is(v->best, "leader", room))
+			continue;
+		if (v->why[i] == node_older)
+			v->led = true;
+		else
+			v->leader_silent = true;
+	}
+}
+
+void
+view_ask(struct ctl *c, struct view *v, size_t i)
+{
+	redisReply *r = ctl_node(c, v->ids[i], LOOK_NS, "INFO", &v->why[i]);
+
+	if (r != NULL && r->type != REDIS_REPLY_STRING) {
+		v->why[i] = node_silent;
+		freeReplyObject(r);
+		r = NULL;
+	}
+	v->info[i] = r;
+}
+
+/* Is it silent, and was it asked through another node? */
+static bool
+is_unreached(const struct ctl *c, const struct view *v, size_t i)
+{
+	return v->info[i] == NULL && v->why[i] == node_silent &&
+	    !ctl_is_here(c, v->ids[i]);
+}
+
+/* The node that asked the others for us may be the one that is cut off. */
+static void
+look_elsewhere(struct ctl *c, struct view *v)
+{
+	size_t first = c->next_door;
+
+	for (size_t door = 0; door < c->doors_cnt && !v->led; door++) {
+		for (size_t i = 0; door != first && i < v->cnt; i++) {
+			if (!is_unreached(c, v, i))
+				continue;
+			if (!ctl_connect(c, &c->doors[door], LOOK_NS))
+				break;
+			c->next_door = door;
+			view_ask(c, v, i);
+			if (v->why[i] == node_unasked)	/* the first one could */
+				v->why[i] = node_silent;
+		}
+		choose(v);
+	}
+}
+
+bool
+view_is_outside(const struct view *v, uint64_t id)
+{
+	char members[1024] = "", name[32];
+
+	if (v->leader != NULL)
+		(void)info_field(v->leader, "members", members, sizeof(members));
+	(void)snprintf(name, sizeof(name), "n%" PRIu64 "=", id);
+	return members[0] != '\0' && strstr(members, name) == NULL;
+}
+
+/* The directory of a former member may still be here. */
+static void
+forget_former(struct view *v)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < v->cnt; i++) {
+		if (v->info[i] == NULL && view_is_outside(v, v->ids[i]))
+			continue;
+		v->ids[kept] = v->ids[i];
+		v->info[kept] = v->info[i];
+		v->why[kept++] = v->why[i];
+	}
+	v->cnt = kept;
+}
+
+void
+view_look(struct ctl *c, struct view *v)
+{
+	size_t i = 0;
+
+	if (c->id != 0)
+		v->ids[v->cnt++] = c->id;
+	for (; c->id == 0 && v->cnt < c->nodes_cnt; v->cnt++)
+		v->ids[v->cnt] = c->nodes[v->cnt];
+	do {
+		for (; i < v->cnt; i++)
+			view_ask(c, v, i);
+		choose(v);
+		look_elsewhere(c, v);
+		v->cnt = v->best != NULL ? info_members(v->best, v->ids,
+		    v->cnt, SEEN_MAX) : i == v->cnt ? ctl_members(c, v->ids,
+		    v->cnt, SEEN_MAX) : v->cnt;
+	} while (i < v->cnt);
+	forget_former(v);
+}
+
+size_t
+ctl_all_nodes(struct ctl *c, const uint64_t **ids)
+{
+	static struct view v;
+
+	view_look(c, &v);
+	if (v.best != NULL && info_is(v.best, "members", ""))
+		errx(EX_UNAVAILABLE, CTL_NO_MEMBERS);
+	for (size_t i = 0; i < v.cnt; i++)
+		freeReplyObject(v.info[i]);
+	*ids = v.ids;
+	return v.cnt;
+}
+
+void
+view_look_again(struct ctl *c, struct view *v)
+{
+	struct mono later = mono_after(NUM_NS_PER_MS * HEARD_MS * 2);
+	size_t i, leader = v->cnt;
+	bool silent = false;
+
+	for (i = 0; i < v->cnt; i++)
+		if (v->info[i] == NULL)
+			silent = silent || (v->why[i] != node_down &&
+			    v->why[i] != node_older);
+		else if (v->info[i]->str == v->leader)
+			leader = i;
+	if (!silent || leader == v->cnt)
+		return;
+	while (!mono_passed(later))
+		ctl_nap();
+	freeReplyObject(v->info[leader]);
+	view_ask(c, v, leader);
+	choose(v);
+}
+
+/* The number of the node behind a door, and its cluster; 0 and "" if it does not tell. */
+static uint64_t
+node_at(struct ctl *c, const struct door *d, char *name, size_t name_len)
+{
+	redisReply *r = ctl_connect(c, d, LOOK_NS) ?
+	    redisCommand(c->ctx, "INFO") : NULL;
+	uint64_t id = 0;
+	char room[32];
+
+	name[0] = '\0';
+	if (r != NULL && r->type == REDIS_REPLY_STRING &&
+	    cluster_parse_id(info_field(r->str, "id", room, sizeof(room)), &id) == 0)
+		(void)info_field(r->str, "cluster", name, name_len);
+	freeReplyObject(r);
+	return id;
+}
+
+/*
+ * With addresses of two clusters, two clients could hold one lock.  An address that
+ * does not work would not show in the table: one node asks the others for us.  A removed
+ * node does that too, but it serves no other request.
+ */
+void
+view_check_addresses(struct ctl *c, const struct view *v)
+{
+	char first[sizeof(c->home.name)] = "", name[sizeof(first)];
+	const char *known = NULL;
+	static struct buf silent;	/* no leak when errx() ends us */
+
+	for (size_t i = 0; i < c->doors_cnt; i++) {
+		uint64_t id = node_at(c, &c->doors[i], name, sizeof(name));
+
+		if (name[0] == '\0') {
+			ctl_must(buf_printf(&silent, "%s%s", silent.len > 0 ?
+			    "," : "", c->doors[i].address));
+			continue;
+		}
+		if (known != NULL && strcmp(name, first) != 0)
+			errx(EX_DATAERR, "%s and %s belong to different "
+			    "clusters; take one of them out of the list", known,
+			    c->doors[i].address);
+		if (view_is_outside(v, id) && info_is(v->leader, "cluster", name) &&
+		    !c->quiet)
+			warnx("%s: n%" PRIu64 " is not a member; take it out of "
+			    "the list", c->doors[i].address, id);
+		known = c->doors[i].address;
+		(void)strlcpy(first, name, sizeof(first));
+	}
+	/* With -i, the addresses of the other nodes count as silent, too. */
+	if (known != NULL && silent.len > 0 && c->id == 0 && !c->quiet)
+		warnx("%.*s: not checked: no node answers there, or it refuses "
+		    "this client", (int)silent.len, (const char *)silent.data);
+	buf_release(&silent);
+	ctl_drop(c);
+}

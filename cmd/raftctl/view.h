@@ -1,0 +1,36 @@
+/*
+ * view: what each node says about itself and the cluster.  Members that are on
+ * other machines are asked through a node that answers, so a silent one may be
+ * down or cut off from that node.
+ */
+#ifndef CMD_RAFTCTL_VIEW_H
+#define CMD_RAFTCTL_VIEW_H
+
+#include "raftctl.h"
+
+#define HEARD_MS	200		/* what the leader has just heard of */
+#define SEEN_MAX	(CTL_NODES_MAX + CLUSTER_NODES_MAX)
+
+struct view {
+	uint64_t ids[SEEN_MAX];
+	redisReply *info[SEEN_MAX];	/* text, or NULL */
+	const char *why[SEEN_MAX];	/* that it is NULL */
+	size_t cnt;
+	const char *leader;	/* what the serving leader tells, or NULL */
+	const char *best;	/* what is best known of the members, or NULL */
+	bool led;		/* there is a leader, perhaps one that says little */
+	bool leader_silent;	/* the one that `best` follows does not answer */
+};
+
+/* Ask the nodes here, the members that they name, and those that these name. */
+void	view_look(struct ctl *c, struct view *v);
+/* The leader may have heard a silent node just before that stopped. */
+void	view_look_again(struct ctl *c, struct view *v);
+/* Ask the i-th node; the caller has freed its last answer. */
+void	view_ask(struct ctl *c, struct view *v, size_t i);
+/* Does the leader know that this node is no member? */
+bool	view_is_outside(const struct view *v, uint64_t id);
+/* Warn of useless addresses in the list; exit if they are of two clusters. */
+void	view_check_addresses(struct ctl *c, const struct view *v);
+
+#endif /* CMD_RAFTCTL_VIEW_H */
