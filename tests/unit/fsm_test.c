@@ -264,10 +264,10 @@ test_level(void)
 	DO("SET a 1", "+OK\r\n");
 	ASK("HOLDER l", "*6\r\n$1\r\nl\r\n$1\r\nA\r\n:1\r\n$0\r\n\r\n:100\r\n:2\r\n");
 	/* B was heard at 5000 and C, who is new, at the first look. */
-	ok(!fsm_gone(f, 5999, 0, 5000, argv),
-	    "level 1: unread time is no silence");
 	ok(!fsm_gone(f, 5999, 0, 5999, argv),
 	    "level 1: B may be silent for his TTL");
+	ok(!fsm_gone(f, 6000, 0, 5999, argv),
+	    "level 1: unread time is no silence");
 	ok(fsm_gone(f, 6000, 0, 6000, argv), "level 1: and no longer");
 	is_uint(argv[2].data[0], 'B', "level 1: it is B");
 	ok(!fsm_gone(f, 6000, 0, 6000, argv), "level 1: told once");
