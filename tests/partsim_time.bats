@@ -6,6 +6,16 @@ bats_require_minimum_version 1.8.0
 load helpers
 load partsim
 
+# A net whose two nodes have a process each, which chaos can pause.
+up_with_processes() {
+	local node
+	up
+	for node in n1 n2; do
+		spawn sleep 600
+		partsim -q node $node pid "$spawned"
+	done
+}
+
 # --- time, evidence, log -----------------------------------------------------------------------------
 
 @test "partsim: at, every, repeat, stop, wait idle" {
@@ -330,12 +340,7 @@ partsim: nothing between n1 and n2 was touched'
 }
 
 @test "partsim assert bit: chaos that has only paused does not count as touching" {
-	local node
-	up
-	for node in n1 n2; do
-		spawn sleep 600
-		partsim -q node $node pid "$spawned"
-	done
+	up_with_processes
 	perls <<-'EOF'
 		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
 		my $s = a($l);
@@ -1073,12 +1078,7 @@ lost 90 x
 }
 
 @test "partsim chaos: does not end a pause that the user has added" {
-	up
-	local node
-	for node in n1 n2; do
-		spawn sleep 600
-		partsim -q node $node pid "$spawned"
-	done
+	up_with_processes
 	partsim -q chaos 2h faults pause min 1ms max 1h
 	wait_until 30 eval 'partsim status | grep -q paused=yes'
 	partsim -q pause all

@@ -1054,7 +1054,6 @@ under() { [ "$(ttl "$@")" -le 3599000 ]; }
 	local i
 	cluster 3
 	# From then on nothing is written by itself.
-	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	raftctl put -t 1h a 1
 	wait_until 30 agreed

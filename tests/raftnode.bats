@@ -216,7 +216,6 @@ vote_twice() {
 	local i
 	cluster 3 --snapshot-entries 16
 	# Before that, snapshots do not tell who made the entries.
-	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	raftctl put a old
 	raftctl -W 30 transfer n1
@@ -533,7 +532,6 @@ vote_twice() {
 
 @test "raftnode: an answer at once counts what was asked for before it" {
 	cluster 1
-	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	run talk 1 <<<$'READCONSISTENCY leader\r\nSET a 1\r\nGET a\r'
 	assert_eq "$(tr -d '\r' <<<"$output" | xargs)" '+OK +OK $1 1'
@@ -548,7 +546,6 @@ vote_twice() {
 @test "raftnode: clients that keep their places together write nothing" {
 	local before hour=3600000
 	cluster 1
-	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	printf "LOCK l %s $hour\r\n" holder a b | talk 1
 	before=$(info 1 last)
@@ -561,7 +558,6 @@ vote_twice() {
 @test "raftnode: clients that keep their places stop writing after a write" {
 	local before
 	cluster 1
-	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	printf 'LOCK l %s 3600000\r\n' holder a | talk 1
 	before=$(info 1 last)

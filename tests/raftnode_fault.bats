@@ -88,7 +88,6 @@ other_than() {
 	node_start 3
 	wait_until 30 raftctl -q transfer n1
 	raftctl put a old
-	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	assert_eq "$(cli n1 LOCK job holder 60000)" 1
 	assert_eq "$(cli n1 LOCK job me 60000)" 0
@@ -394,7 +393,6 @@ other_than() {
 
 @test "raftnode: a full disk refuses nobody who waits for a lock" {
 	cluster 1
-	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	run -0 talk 1 <<<$'LOCK l a 60000\r\nLOCK l b 60000\r'
 	node_kill TERM 1
@@ -410,7 +408,6 @@ held_on_slow_disk() {
 	build_hang
 	raftctl -q init -n 1
 	LD_PRELOAD=$PWD/hang.so node_start 1 -e 60s
-	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	assert_eq "$(cli n1 LOCK l holder 3600000)" 1
 }
@@ -507,7 +504,6 @@ keeps_place_behind() {
 	    usleep(100000); }'
 	raftctl -q init -n 1
 	LD_PRELOAD=$PWD/slow.so node_start 1 -e 60s
-	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	assert_eq "$(cli n1 LOCK l holder 3600000)" 1
 	: >slow
@@ -588,7 +584,6 @@ small_disk() {	# size
 	raftctl init -n 1
 	small_disk 40m
 	node_start 1 -r 0
-	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	printf 'LOCK l %s 3600000\r\n' holder me | talk 1
 	run ! cp /dev/zero "$mounted/fill"
@@ -969,7 +964,6 @@ missed() {
 @test "raftnode: a member that is half added keeps its address" {
 	local add='MEMBER ADD n4=tcp:127.0.0.1'
 	cluster 1
-	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	node_kill TERM 1
 	wait_status 0 "${node_pid[1]}"

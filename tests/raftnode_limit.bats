@@ -113,7 +113,6 @@ caught() {
 # n1 begins a snapshot, and cannot write it until snapshot_ends.  Then its state has
 # the entries after its index, too.
 snapshot_begins() {
-	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	add_entries 60
 	fill 3
@@ -522,7 +521,6 @@ propose() {
 @test "raftnode: an entry that takes longer than an election arrives" {
 	local term
 	cluster_links 3 -e 1s -b 100ms
-	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	term=$(info 1 term)
 	partsim -q rate all all 2500kbit
@@ -733,7 +731,6 @@ propose() {
 
 @test "raftnode: one that hung throws nobody out of the line for a lock" {
 	cluster 1
-	leveled() { [ "$(info 1 level)" = 1 ]; }
 	wait_until 30 leveled
 	assert_eq "$(cli n1 LOCK l holder 60000)" 1
 	assert_eq "$(cli n1 LOCK l me 1500)" 0
