@@ -334,7 +334,7 @@ jsonline_get_bytes(struct json_object *object, const char *name,
 		return -1;
 	n = b64_pton(json_object_get_string(b64), decoded->data,
 	    decoded->cap);
-	/* It stops at a NUL. */
+	/* b64_pton() takes a NUL for the end. */
 	if (n < 0 || strlen(json_object_get_string(b64)) != *len)
 		return no_bytes(why, "a _b64 is not base64");
 	*data = decoded->data;

@@ -278,7 +278,10 @@ stop(struct conn *c)
 	c->reading = false;
 }
 
-/* One that takes no answers, or waits for an event, may stay so for ever. */
+/*
+ * A connection does not count if only its own client holds it up, by reading no
+ * answers or by waiting for an event: that may last for ever.
+ */
 int64_t
 conn_unread_since_ms(const struct node *n)
 {

@@ -250,7 +250,8 @@ struct node {
 	bool entry_full;	/* next takes no more */
 	uint64_t origin;
 	bool tick_wanted;
-	int64_t swept_ms;	/* clients silent until then leave the line; 0: none */
+	int64_t read_until_ms;	/* look for clients in line who were silent
+				   until then; 0: no look is due */
 	uv_timer_t due_timer;
 	int64_t due_at;
 

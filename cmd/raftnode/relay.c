@@ -9,7 +9,7 @@
 #include "exits.h"
 #include "raftnode.h"
 
-#define CLIENTS_A_RELAY	16	/* each relay takes a descriptor, too */
+#define CONNS_PER_RELAY	16	/* each relay takes a descriptor, too */
 
 struct relay {
 	struct call call;	/* must be first */
@@ -67,7 +67,7 @@ relay_add(struct node *n, struct conn *c, uint64_t to, uint64_t ms,
 {
 	struct relay *r;
 
-	if (relays_cnt * CLIENTS_A_RELAY >= n->conns_max) {
+	if (relays_cnt * CONNS_PER_RELAY >= n->conns_max) {
 		conn_error(c, "BUSY too many requests are waiting");
 		return;
 	}

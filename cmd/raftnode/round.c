@@ -312,14 +312,14 @@ remove_silent(struct node *n, int64_t now_ms)
 {
 	struct resp_arg gone[FSM_GONE_ARGC];
 
-	while (!node_hung(n) &&
-	    fsm_gone(n->fsm, now_ms, n->hearing_ms, n->swept_ms, gone)) {
+	while (!node_hung(n) && fsm_gone(n->fsm, now_ms, n->hearing_ms,
+	    n->read_until_ms, gone)) {
 		round_propose(n, gone, FSM_GONE_ARGC);
 		n->tick_wanted = true;
 		if (n->entry_full)
 			return;		/* the next round goes on */
 	}
-	n->swept_ms = 0;
+	n->read_until_ms = 0;
 }
 
 void
@@ -332,7 +332,7 @@ round_submit(struct node *n)
 	if (n->flying != NULL || !n->serving || n->closing)
 		return;
 	waits = fsm_batch_waits(n->fsm, &r->batch, now_ms);
-	if (n->swept_ms != 0)
+	if (n->read_until_ms != 0)
 		remove_silent(n, now_ms);
 	if (r->writes_cnt == 0 && r->reads_cnt == 0 && !n->tick_wanted)
 		return;

@@ -186,7 +186,7 @@ survey_sweep(struct node *n)
 	if (!n->serving || !n->disk_full)
 		rounds = 0;
 	/* A client is not silent while its requests are not read. */
-	n->swept_ms = conn_unread_since_ms(n);
+	n->read_until_ms = conn_unread_since_ms(n);
 }
 
 bool

@@ -176,9 +176,9 @@ effects_now(const struct link_net *n, enum fault_kind k)
 void
 fault_recount(struct link_net *n, enum fault_kind k)
 {
-	enum fault_kind shown = fault_counted_as(k);
+	enum fault_kind shown = fault_shown_as(k);
 
-	if (shown == FAULT_CHAOS)	/* its turns add up */
+	if (fault_counted_as(k) == FAULT_CHAOS)	/* its turns add up */
 		return;
 	n->fault_effects[shown] = 0;
 	for (k = shown; fault_shown_as(k) == shown; k++)

@@ -112,7 +112,10 @@ port_at(const struct link_net *n, const struct address *to)
 	return NULL;
 }
 
-/* A probe would count as a caller, and a listener that refuses looks free. */
+/*
+ * Has a listener of the net this address?  The kernel cannot be asked: a test
+ * call would count as a caller, and a listener that refuses looks free.
+ */
 static bool
 is_taken(const struct link_net *n, const struct address *at)
 {
