@@ -1023,6 +1023,25 @@ d: there'
 	assert_match "$output" ' missing=1'
 }
 
+@test "partsim link: a call that the kernel connects to itself is no answer" {
+	local box=(unshare --map-root-user --net)
+	"${box[@]}" true 2>/dev/null || skip 'name spaces are not permitted'
+	echo 'link n1 n2 listen unix:front to tcp:127.0.0.1:50000' >scenario
+	cat >client <<-'EOF'
+		use IO::Socket::UNIX; $SIG{PIPE} = "IGNORE";
+		socket(my $s, AF_INET, SOCK_STREAM, 0);
+		# SIOCSIFFLAGS; then all calls come from the port that they call.
+		ioctl($s, 0x8914, my $up = pack("a16 s x22", "lo", 1)) or die $!;
+		system("echo 50000 50000 >/proc/sys/net/ipv4/ip_local_port_range");
+		$s = IO::Socket::UNIX->new("front") or die $!;
+		print $s "ping\n";
+		print scalar <$s>;
+		exec "partsim status n1 n2";
+	EOF
+	run -0 "${box[@]}" partsim run -n 2 -f scenario perl client
+	assert_match "${lines[0]}" '^n1 n2 open conns=0 carried=0 .* down='
+}
+
 @test "partsim wait conns: a TCP call that was refused is no connection" {
 	up
 	partsim -q link n1 n2 listen "tcp:127.0.0.1:$port" \

@@ -117,6 +117,18 @@ got_through(struct conn *c)
 	trace_seen(c->net, SEEN_OPEN, &c->flow[0], c->net->now_ns, 0);
 }
 
+/* If nobody listens at a port, the kernel may choose it as the call's source. */
+static bool
+answers_itself(int fd)
+{
+	struct sockaddr_storage self, peer;
+	socklen_t len = sizeof(self);
+
+	return getsockname(fd, (struct sockaddr *)&self, &len) == 0 &&
+	    getpeername(fd, (struct sockaddr *)&peer, &len) == 0 &&
+	    memcmp(&self, &peer, len) == 0;
+}
+
 /* The call has got through, or failed, or neither. */
 static void
 conn_dialled(struct conn *c)
@@ -132,6 +144,8 @@ conn_dialled(struct conn *c)
 	len = sizeof(error);
 	if (getsockopt(e->fd, SOL_SOCKET, SO_ERROR, &error, &len) == -1)
 		error = errno;
+	if (error == 0 && answers_itself(e->fd))
+		error = ECONNREFUSED;
 	port_told(c->net, c->port, error);
 	if (error != 0)
 		(void)conn_reset(c);
