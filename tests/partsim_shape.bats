@@ -824,6 +824,44 @@ b: end'
 	run -69 partsim pause n1
 }
 
+@test "partsim pause: a thread that waits in the kernel lets no other one run" {
+	up
+	cat >threads.c <<-'EOF'
+		#include <pthread.h>
+		#include <signal.h>
+		#include <sys/prctl.h>
+		#include <unistd.h>
+		static void *idle(void *arg) { for (;;) pause(); }
+		int main(void) {
+			pthread_t t;
+			pthread_create(&t, 0, idle, 0);
+			if (vfork() == 0) {	/* like a long fsync(2) */
+				prctl(PR_SET_PDEATHSIG, SIGKILL);
+				write(1, "ready\n", 6);
+				idle(0);
+			}
+		}
+	EOF
+	${CC:-cc} -pthread -o threads threads.c
+	spawn_ready ./threads
+	partsim -q node n1 pid "$spawned"
+	partsim -q pause n1
+	wait_until 5 grep -q ') T ' "/proc/$spawned"/task/*/stat
+	partsim -q resume n1
+	run -1 grep -q ') T ' "/proc/$spawned"/task/*/stat
+	partsim -q kill n1
+}
+
+@test "partsim pause, kill: process 1, which would ignore them, is an error" {
+	local verb box=(unshare --map-root-user --pid --fork --mount-proc)
+	"${box[@]}" true 2>/dev/null || skip 'name spaces are not permitted'
+	echo 'node n1 pid 1' >scenario
+	for verb in pause kill; do
+		run -77 "${box[@]}" sh -c '"$@"; exit' sh \
+		    partsim run -f scenario partsim $verb n1
+	done
+}
+
 @test "partsim resume, liveness: dead processes, and nodes without, stop nothing" {
 	up 3
 	spawn sleep 60

@@ -3,8 +3,6 @@
  * time it is asked for, so its number on the link is part of the decision.
  */
 
-#include <sys/pidfd.h>
-
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -125,7 +123,7 @@ node_signal(struct link_net *n, struct node *b, int sig, struct answer *a)
 	for (size_t i = 0; i < b->procs_cnt; i++) {
 		if (!process_lives(&b->procs[i]))
 			continue;
-		if (pidfd_send_signal(b->procs[i].fd, sig, NULL, 0) == 0) {
+		if (process_signal(&b->procs[i], sig) == 0) {
 			if (sig != SIGCONT || b->procs[i].paused)
 				fault_changed(n);
 			b->procs[i].paused = sig == SIGSTOP;

@@ -9,7 +9,6 @@
 #include <sys/epoll.h>
 #include <sys/file.h>
 #include <sys/inotify.h>
-#include <sys/pidfd.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 
@@ -323,8 +322,8 @@ link_pause_again(struct link_net *n)
 	for (size_t i = 0; i < n->nodes_cnt; i++)
 		for (size_t k = 0; k < n->nodes[i]->procs_cnt; k++)
 			if (n->nodes[i]->procs[k].paused)
-				(void)pidfd_send_signal(
-				    n->nodes[i]->procs[k].fd, SIGSTOP, NULL, 0);
+				(void)process_signal(&n->nodes[i]->procs[k],
+				    SIGSTOP);
 }
 
 void

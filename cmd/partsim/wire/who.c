@@ -75,11 +75,47 @@ process_open(pid_t pid, struct process *pr)
 	return -1;
 }
 
+/*
+ * The kernel leaves it to one thread to stop the others.  They would run on
+ * while that thread waits for a disk or a processor.
+ */
+static void
+stop_threads(pid_t pid)
+{
+	const struct dirent *de;
+	char path[32];
+	uint64_t tid;
+	DIR *d;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/task", (int)pid);
+	if ((d = opendir(path)) == NULL)
+		return;
+	while ((de = readdir(d)) != NULL)
+		if (num_u64(de->d_name, 1, INT32_MAX, &tid) == 0)
+			(void)tgkill(pid, (pid_t)tid, SIGSTOP);
+	closedir(d);
+}
+
+int
+process_signal(const struct process *pr, int sig)
+{
+	/* The kernel would report success, and drop the signal. */
+	if (pr->pid == 1 && sig != SIGCONT) {
+		errno = EPERM;
+		return -1;
+	}
+	if (pidfd_send_signal(pr->fd, sig, NULL, 0) == -1)
+		return -1;
+	if (sig == SIGSTOP)
+		stop_threads(pr->pid);
+	return 0;
+}
+
 void
 process_close(struct process *pr)
 {
 	if (pr->paused)
-		(void)pidfd_send_signal(pr->fd, SIGCONT, NULL, 0);
+		(void)process_signal(pr, SIGCONT);
 	close(pr->fd);
 }
 

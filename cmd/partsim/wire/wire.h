@@ -497,6 +497,7 @@ int	who_calls(struct link_net *n, int fd, bool local, pid_t *unreadable);
 bool	who_vanished(int fd, bool local);
 int	process_open(pid_t pid, struct process *pr);	/* ESRCH: it ended */
 bool	process_lives(const struct process *pr);
+int	process_signal(const struct process *pr, int sig);
 void	process_close(struct process *pr);	/* and let it go on */
 
 /* conn.c */
