@@ -378,6 +378,34 @@ a: abc'
 	EOF
 }
 
+# bats test_tags=slow
+@test "partsim limit-bytes: a slow receiver that talks on gets all of the bytes" {
+	up
+	partsim -q link n1 n2 listen "tcp:127.0.0.1:$((port + 1))" \
+	    to "tcp:127.0.0.1:$port"
+	partsim -q limit-bytes n1 n2 20000 oneway
+	PORT=$port perls <<-'EOF'
+		sub at { sockaddr_in($ENV{PORT} + $_[0], INADDR_LOOPBACK) }
+		socket(my $l, AF_INET, SOCK_STREAM, 0);
+		setsockopt($l, SOL_SOCKET, SO_REUSEADDR, 1);
+		setsockopt($l, SOL_SOCKET, SO_RCVBUF, 4096);
+		bind($l, at(0)) or die $!; listen($l, 8);
+		socket(my $c, AF_INET, SOCK_STREAM, 0);
+		connect($c, at(1)) or die $!;
+		my $s = a($l);
+		all($c, "x" x 30000);
+		end($c);
+		# A later connection, with no bytes left to deliver, is closed.
+		my ($m, $later) = (l("net/n2/raft", 8), c("net/n1/to/n2"));
+		all($later, "x" x 30000);
+		end($later);
+		verb("wait 10ms") while syswrite($later, "x");
+		all($s, "thanks");
+		print length end($s);
+	EOF
+	assert_eq "$output" 20000
+}
+
 @test "partsim limit-bytes: the end comes, whatever was under way behind the limit" {
 	up
 	want='b: 0123456789

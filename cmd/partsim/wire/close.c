@@ -63,8 +63,13 @@ conn_reset(struct conn *c)
 static void
 linger_over(struct link_net *n, void *arg)
 {
-	(void)n;
-	conn_close(arg);
+	struct conn *c = arg;
+
+	if (end_unsent(&c->end[0], n->now_ns) ||
+	    end_unsent(&c->end[1], n->now_ns))
+		timer_arm(n, &c->redial, n->now_ns + LINGER_NS);
+	else
+		conn_close(c);
 }
 
 /*
