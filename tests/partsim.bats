@@ -999,6 +999,17 @@ d: there'
 	run -0 partsim assert open n1 n2,n3
 }
 
+@test "partsim link: the usual socket does not appear where a link stood for it" {
+	up
+	partsim -q link n1 n2 listen unix:net/n1/to/n2.api to unix:back
+	partsim -q socket api
+	rm -r net/n1
+	run -0 partsim node n2 addr 127.0.0.2
+	partsim -q node n1
+	run -0 partsim link n1 n2 listen unix:net/n1/to/n2.api to unix:back
+	run -0 partsim assert open n1 n2
+}
+
 @test "partsim heal: a removed socket does not take its path back from another link" {
 	up 3
 	partsim -q link n1 n2 listen unix:front to unix:back

@@ -182,6 +182,7 @@ close_nodes(struct link_net *n)
 			timer_disarm(n, &n->links[i][j]->flap);
 			timer_disarm(n, &n->links[i][j]->rate_line.timer);
 			buf_release(&n->links[i][j]->unmade);
+			buf_release(&n->links[i][j]->served);
 			free(n->links[i][j]);
 		}
 	}

@@ -22,13 +22,15 @@
 #define DEFAULT_SOCKET	"raft"
 #define SCAN_NS		(200 * NUM_NS_PER_MS)
 
-static bool
-has_socket(const struct link *l, const char *name)
+/* Its place in a list of names of sockets, or the length of the list. */
+static size_t
+name_at(const struct buf *b, const char *name)
 {
-	for (const struct port *p = l->ports; p != NULL; p = p->link_next)
-		if (p->pair != NULL && strcmp(p->pair->name, name) == 0)
-			return true;
-	return false;
+	size_t at = 0;
+
+	while (at < b->len && strcmp((char *)b->data + at, name) != 0)
+		at += SOCKET_NAME_LEN;
+	return at;
 }
 
 /* The user may have put a socket of the link there. */
@@ -41,23 +43,20 @@ listens_at(const struct link *l, const char *path)
 	return false;
 }
 
-/* Remember whether the socket of this name is missing. */
+/* Add the name to such a list, or remove it. */
 static void
-note_unmade(struct link *l, const char *name, bool missing)
+note_name(struct buf *b, const char *name, bool listed)
 {
-	struct buf *b = &l->unmade;
-	char entry[UNMADE_LEN] = "";
-	size_t at = 0;
+	char entry[SOCKET_NAME_LEN] = "";
+	size_t at = name_at(b, name);
 	int saved = errno;
 
 	(void)strlcpy(entry, name, sizeof(entry));
-	while (at < b->len && memcmp(b->data + at, entry, UNMADE_LEN) != 0)
-		at += UNMADE_LEN;
-	if (missing && at == b->len) {
-		(void)buf_put(b, entry, UNMADE_LEN);
-	} else if (!missing && at < b->len) {
-		b->len -= UNMADE_LEN;
-		memmove(b->data + at, b->data + b->len, UNMADE_LEN);
+	if (listed && at == b->len) {
+		(void)buf_put(b, entry, SOCKET_NAME_LEN);
+	} else if (!listed && at < b->len) {
+		b->len -= SOCKET_NAME_LEN;
+		memmove(b->data + at, b->data + b->len, SOCKET_NAME_LEN);
 	}
 	errno = saved;
 }
@@ -74,13 +73,12 @@ pair_socket(struct link_net *n, struct node *a, struct node *b,
 	if ((l = link_get(n, a->index, b->index)) == NULL ||
 	    link_get(n, b->index, a->index) == NULL)
 		return -1;
-	if (has_socket(l, name))
+	if (name_at(&l->served, name) < l->served.len)
 		return 0;
 	at.path = net_path(n->ctl->dir, a->name, "to", b->name, name);
 	if (at.path != NULL && listens_at(l, at.path)) {
 		address_release(&at);
-		note_unmade(l, name, false);
-		return 0;
+		goto served;
 	}
 	to.path = net_path(n->ctl->dir, b->name, name[0] != '\0' ? name :
 	    DEFAULT_SOCKET, NULL, NULL);
@@ -88,11 +86,13 @@ pair_socket(struct link_net *n, struct node *a, struct node *b,
 	    port_make(n, l, NULL, &at, &to, name, &p) == -1) {
 		address_release(&at);
 		address_release(&to);
-		note_unmade(l, name, true);
+		note_name(&l->unmade, name, true);
 		return -1;
 	}
-	p->pair = p;
-	note_unmade(l, name, false);
+	p->paired = true;
+served:
+	note_name(&l->served, name, true);
+	note_name(&l->unmade, name, false);
 	return 0;
 }
 
@@ -224,7 +224,7 @@ node_restore(struct link_net *n, struct node *b)
 		if ((l = n->links[b->index][j]) == NULL)
 			continue;
 		for (struct port *p = l->ports; p != NULL; p = p->link_next)
-			if (p->pair == p && port_restore(n, p) == -1)
+			if (p->paired && port_restore(n, p) == -1)
 				error = errno;
 	}
 	errno = error;
@@ -261,13 +261,13 @@ net_socket(struct link_net *n, const char *name)
 static int
 remake_sockets(struct link_net *n, const struct link *l)
 {
-	char name[UNMADE_LEN];
+	char name[SOCKET_NAME_LEN];
 	int error = 0;
 
 	/* From the end, as one that is made leaves the list. */
 	for (size_t at = l != NULL ? l->unmade.len : 0; at > 0;) {
-		at -= UNMADE_LEN;
-		memcpy(name, l->unmade.data + at, UNMADE_LEN);
+		at -= SOCKET_NAME_LEN;
+		memcpy(name, l->unmade.data + at, SOCKET_NAME_LEN);
 		if (pair_socket(n, l->from, l->to, name) == -1)
 			error = errno;
 	}

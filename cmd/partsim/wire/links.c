@@ -92,7 +92,7 @@ link_blocked(const struct link_net *n, const struct link *l)
 size_t
 link_missing(const struct link *l)
 {
-	size_t cnt = l->unmade.len / UNMADE_LEN;
+	size_t cnt = l->unmade.len / SOCKET_NAME_LEN;
 
 	for (const struct port *p = l->ports; p != NULL; p = p->link_next)
 		cnt += !p->listen.tcp && !made_stands(&p->made, p->listen.path);

@@ -287,7 +287,7 @@ port_stop(struct link_net *n, struct port *p)
 
 /* The old ones stay in the net, as connections and decisions point to them. */
 void
-port_replace(struct link_net *n, struct port *p)
+port_replace(struct link_net *n, const struct port *p)
 {
 	struct port **pp;
 
@@ -295,8 +295,6 @@ port_replace(struct link_net *n, struct port *p)
 		if (old->link != p->link || old->node != p->node ||
 		    old->listen.tcp || !made_stands(&p->made, old->listen.path))
 			continue;
-		if (old->pair != NULL)
-			p->pair = old->pair;
 		old->down = 0;
 		if (old->deaf)
 			port_stop(n, old);

@@ -60,7 +60,7 @@
 #define LINK_CONNS_MAX	65536U
 #define CONN_TIMERS	5		/* of one connection */
 #define LINK_TIMERS	2		/* of one link */
-#define UNMADE_LEN	(NETCTL_NAME_MAX + 1)	/* bytes of a name in unmade */
+#define SOCKET_NAME_LEN	(NETCTL_NAME_MAX + 1)	/* in unmade and served */
 #define LINK_LOG_LINES	65536U		/* kept for the log verb */
 #define LINK_LOG_BYTES	(16U << 20)	/* of text in them */
 #define LINK_DECISIONS	131072U		/* kept for log -d */
@@ -186,8 +186,7 @@ struct port {
 	struct node *node;		/* the one that is called */
 	struct address listen, to;
 	char name[NETCTL_NAME_MAX + 1];	/* "" for the default socket */
-	const struct port *pair;	/* DIR/A/to/B.name: itself, or the one
-					   that it has replaced; or NULL */
+	bool paired;			/* DIR/A/to/B.name, not of a verb link */
 	bool refusing;
 	bool deaf;			/* it should listen again, and cannot */
 	bool polled;
@@ -221,6 +220,7 @@ struct link {
 	struct flow *flows;		/* whose bytes go this way */
 	struct port *ports;		/* that `from` calls */
 	struct buf unmade;		/* names of ports that failed */
+	struct buf served;		/* and of those that have been there */
 	struct rate_line rate_line;
 	uint64_t buffered;		/* bytes of memory held */
 	uint64_t holders;		/* flows that hold more than a little */
@@ -478,7 +478,7 @@ int	port_make(struct link_net *n, struct link *l, struct node *shared,
 	    struct port **pp);		/* addresses are taken on success */
 void	port_stop(struct link_net *n, struct port *p);	/* for good */
 /* The newest listener takes over from those of its link that had its path. */
-void	port_replace(struct link_net *n, struct port *p);
+void	port_replace(struct link_net *n, const struct port *p);
 /* -1: it cannot listen again, which is tried until it can. */
 int	port_refuse(struct link_net *n, struct port *p, bool refuse);
 /* Make a Unix socket again, unless it is there or another server answers. */
