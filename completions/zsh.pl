@@ -113,8 +113,9 @@ for my $page (@ARGV) {
 		    $line =~ /^\.(?:Op )?Cm (.*)/;
 		verb($prog, $1) if $prog =~ /^(?:qctl|raftctl)$/ &&
 		    $line =~ /^\.It Cm ((?!\S+ Ns ).*)/;
-		verb("partsim", $1) if $prog eq "partsim-control" &&
-		    $line =~ /^\.It Ic ([a-z , -]+)/;
+		if ($prog eq "partsim-control" && $line =~ /^\.It Ic (?!count)/) {
+			verb("partsim", $_) for $line =~ /(?:It Ic|, Ic|,) ([a-z-]+)/g;
+		}
 		item($prog, $1, @lines) if $section eq "DESCRIPTION" &&
 		    $page !~ /5$/ && $line =~ /^\.It (.*)/;
 		$before = $line;

@@ -121,6 +121,18 @@ zsh_completions() {
 	assert_eq "$(zsh_offers 'raftctl lock name rmdi' | xargs)" rmdir
 }
 
+@test "completions: the verbs and nodes of a net" {
+	local verbs
+	spawn_ready partsim -C net up -n 2
+	verbs=$(partsim -C net help | grep -oE '^[a-z-]+( |$)' |
+	    xargs printf '%s\n' up run every repeat | sort | xargs)
+	assert_eq "$(offers partsim '')" "$verbs"
+	assert_eq "$(offers partsim -C net cut '')" 'n1 n2'
+	assert_eq "$(PARTSIM_NET=net offers partsim kill '')" 'n1 n2'
+	zsh_completions
+	assert_eq "$(zsh_offers 'partsim ' | xargs -n 1 | sort | xargs)" "$verbs"
+}
+
 @test "examples: the units use options that there are" {
 	local unit prog page words word n=0
 	for unit in "$BATS_TEST_DIRNAME"/../examples/*.service; do
