@@ -745,6 +745,19 @@ propose() {
 	wait_until 30 gone
 }
 
+# With a long heartbeat, nothing wakes the node after it has accepted a connection.
+@test "raftnode: one that is idle does not think that it hung" {
+	raftctl init -n 1
+	node_start 1 -b 20s -e 1m
+	wait_until 30 leveled
+	assert_eq "$(cli n1 LOCK l holder 3600000)" 1
+	assert_eq "$(cli n1 LOCK l dead 4000)" 0
+	left() {
+		[[ $({ nap_ms 1300; echo HOLDER l; } | talk 1) == *$'\n:0\r' ]]
+	}
+	wait_until 30 left
+}
+
 # Two commands under one lock would be worse than a lock that is free too late.
 @test "raftnode: nothing ends early, whoever leads next" {
 	local begin left

@@ -93,17 +93,23 @@ node_hung(const struct node *n)
 	    (n->hung_ns != 0 && now - n->hung_ns < WAKING_NS);
 }
 
+/*
+ * The next sweep or libraft's next tick ends the wait.  uv_backend_timeout() is no
+ * help: after any change of a watcher it says 0, and the loop waits all the same.
+ */
 void
 node_waits(struct node *n)
 {
 	int64_t now = boot_now_ns();
-	int ms = uv_backend_timeout(n->loop);
+	int64_t ms = (int64_t)uv_timer_get_due_in(&n->sweep_timer);
 
+	if (ms > n->o.heartbeat_ms)
+		ms = n->o.heartbeat_ms;
 	if (n->wake_ns != 0 && now - n->wake_ns > HUNG_NS) {
 		n->hung_ns = now;
 		n->hearing_ms = mono_now().ns / 1000000;
 	}
-	n->wake_ns = now + (ms < 0 ? 0 : ms * INT64_C(1000000));
+	n->wake_ns = now + ms * 1000000;
 }
 
 /*
