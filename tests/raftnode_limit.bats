@@ -758,6 +758,35 @@ propose() {
 	wait_until 30 left
 }
 
+# The first stop makes a sweep overdue, so another is due during the second stop.
+@test "raftnode: nor does one that stood still for only a moment" {
+	local began
+	cluster 1
+	wait_until 30 leveled
+	assert_eq "$(cli n1 LOCK l holder 3600000)" 1
+	age_ms() { echo $((($(now_us) - began) / 1000)); }
+	node_kill STOP 1
+	nap_ms 1100
+	began=$(now_us)
+	node_kill CONT 1
+	for _ in 1 2; do cli n1 LOCK l me 1900; done
+	nap_ms $((1680 - $(age_ms)))
+	node_kill STOP 1
+	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
+	    my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
+	    print $s "KEEPALIVE l me\r\n";
+	    print "ready\n";
+	    print scalar <$s>'
+	if [ "$(age_ms)" -ge 1900 ]; then
+		node_kill CONT 1
+		skip 'the client was too slow to keep its place'
+	fi
+	nap_ms $((2060 - $(age_ms)))
+	node_kill CONT 1
+	wait_status 0
+	assert_eq "$(tail -n 1 "$spawn_out")" $':0\r'
+}
+
 # Two commands under one lock would be worse than a lock that is free too late.
 @test "raftnode: nothing ends early, whoever leads next" {
 	local begin left

@@ -271,7 +271,7 @@ stop(struct conn *c)
 	if (c->stopped)
 		return;
 	c->stopped = true;
-	c->stopped_ms = mono_now().ns / 1000000;
+	c->stopped_ms = c->node->polled_ms;
 	TAILQ_INSERT_TAIL(&c->node->stopped, c, stopped_entry);
 	if (c->reading)
 		(void)uv_read_stop((uv_stream_t *)c->pipe);
@@ -290,7 +290,7 @@ conn_unread_since_ms(const struct node *n)
 	TAILQ_FOREACH(c, &n->stopped, stopped_entry)
 		if (c->soon_cnt > 0 || !at_limit(c))
 			return c->stopped_ms;
-	return mono_now().ns / 1000000;
+	return n->polled_ms;
 }
 
 /* Run what has come, until it is used up or the answers have no room. */

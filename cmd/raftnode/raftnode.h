@@ -266,6 +266,7 @@ struct node {
 	size_t conns_cnt, conns_max, parks_cnt;
 	uint64_t out_bytes, next_conn, commands;
 	int64_t wake_ns, hung_ns;	/* the loop wants to go on; it was late */
+	int64_t polled_ms;	/* later requests may not have been seen yet */
 	bool applied_something;
 	struct uplink uplink, change_uplink;
 	uv_poll_t client_poll, peer_poll;
@@ -437,7 +438,7 @@ void	conn_close(struct conn *c);
 void	conn_flush_all(struct node *n);
 bool	conn_resume_all(struct node *n);	/* were there any? */
 void	conn_sweep(struct node *n);
-/* Since when has this node held up a request?  Now, if it holds up none. */
+/* Since when may a request have waited for this node to read it? */
 int64_t	conn_unread_since_ms(const struct node *n);
 struct slot	*slot_new(struct conn *c);
 

@@ -110,6 +110,7 @@ node_waits(struct node *n)
 		n->hearing_ms = mono_now().ns / 1000000;
 	}
 	n->wake_ns = now + ms * 1000000;
+	n->polled_ms = mono_now().ns / 1000000;
 }
 
 /*
