@@ -22,6 +22,8 @@ teardown() {
 
 cli() { "$peers/redis-cli" -s "$RAFT_DIR/$1/client" "${@:2}"; }
 
+nobody_waits() { [ "$(cli n1 LOCKS | awk 'NR % 6 == 0' | sort -u)" = 0 ]; }
+
 # Two nodes or more with different histories are together: one stops and says why.
 noticed() {
 	local i

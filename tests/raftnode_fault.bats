@@ -514,7 +514,6 @@ keeps_place_behind() {
 	    print "ready\n";
 	    my $set = "*3\r\n\$3\r\nSET\r\n\$1\r\na\r\n\$600000\r\n";
 	    print $s $set . "x" x 600000 . "\r\n" while 1'
-	nobody_waits() { [ "$(cli n1 HOLDER l | sed -n 6p)" = 0 ]; }
 	wait_until 30 nobody_waits
 }
 

@@ -787,6 +787,22 @@ propose() {
 	assert_eq "$(tail -n 1 "$spawn_out")" $':0\r'
 }
 
+@test "raftnode: a client that waits for NODE keeps no silent one in line" {
+	cluster 3 -e 2s
+	wait_until 30 leveled
+	raftctl -q -W 30 transfer n1
+	assert_eq "$(cli n1 LOCK l holder 3600000)" 1
+	node_kill STOP 2
+	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
+	    my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
+	    print $s "PING\r\nNODE n2 3600000 INFO\r\n" . "PING\r\n" x 1100;
+	    <$s>;
+	    print "ready\n"; sleep'
+	assert_eq "$(cli n1 LOCK l dead 500)" 0
+	wait_until 30 nobody_waits
+	node_kill CONT 2
+}
+
 # Two commands under one lock would be worse than a lock that is free too late.
 @test "raftnode: nothing ends early, whoever leads next" {
 	local begin left

@@ -443,8 +443,8 @@ int64_t	conn_unread_since_ms(const struct node *n);
 struct slot	*slot_new(struct conn *c);
 
 /*
- * It may take long.  abandon is called once if whoever asked has gone, and must
- * still reply; waits is for it.
+ * It may take long.  abandon, unless NULL, is called once if whoever asked has
+ * gone, and must still reply; waits is for it.
  */
 void	slot_waits(struct slot *s, void (*abandon)(struct slot *), void *waits);
 void	slot_reply(struct slot *s, const void *data, size_t len);	/* or NULL */

@@ -75,6 +75,7 @@ relay_add(struct node *n, struct conn *c, uint64_t to, uint64_t ms,
 		node_die(EX_OSERR, "out of memory");
 	relays_cnt++;
 	r->slot = slot_new(c);
+	slot_waits(r->slot, NULL, NULL);
 	r->call.to = to;
 	r->call.answer = on_answer;
 	r->call.ended = on_ended;
