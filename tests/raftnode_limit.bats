@@ -803,6 +803,21 @@ propose() {
 	node_kill CONT 2
 }
 
+# A leader that searches for too long is replaced, and the next one begins again.
+# bats test_tags=slow
+@test "raftnode: silent clients leave the lines of very many locks" {
+	cluster 3
+	wait_until 30 leveled
+	perl -MIO::Socket::UNIX -e '
+	    my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
+	    for my $i (1 .. 80) {
+		print $s map "LOCK $i.$_ holder 3600000\r\n" .
+		    "LOCK $i.$_ dead 3000\r\n", 1 .. 500;
+		<$s> for 1 .. 1000;
+	    }'
+	wait_until 30 nobody_waits
+}
+
 # Two commands under one lock would be worse than a lock that is free too late.
 @test "raftnode: nothing ends early, whoever leads next" {
 	local begin left

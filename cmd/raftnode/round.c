@@ -306,20 +306,26 @@ overdue(struct node *n)
 	through_log(n);
 }
 
-/* After this node hung, their requests may still wait to be read. */
+static bool
+propose_gone(void *arg, const struct resp_arg *argv, size_t argc)
+{
+	struct node *n = arg;
+
+	round_propose(n, argv, argc);
+	n->tick_wanted = true;
+	return !n->entry_full;
+}
+
+/*
+ * After this node hung, their requests may still wait to be read.  When the entry
+ * is full, the next round goes on.
+ */
 static void
 remove_silent(struct node *n, int64_t now_ms)
 {
-	struct resp_arg gone[FSM_GONE_ARGC];
-
-	while (!node_hung(n) && fsm_gone(n->fsm, now_ms, n->hearing_ms,
-	    n->read_until_ms, gone)) {
-		round_propose(n, gone, FSM_GONE_ARGC);
-		n->tick_wanted = true;
-		if (n->entry_full)
-			return;		/* the next round goes on */
-	}
-	n->read_until_ms = 0;
+	if (node_hung(n) || fsm_gone(n->fsm, now_ms, n->hearing_ms,
+	    n->read_until_ms, propose_gone, n))
+		n->read_until_ms = 0;
 }
 
 void

@@ -230,6 +230,24 @@ test_locks(void)
 	ASK("HOLDER l", "*6\r\n$1\r\nl\r\n$1\r\nB\r\n:5\r\n$0\r\n\r\n:1000\r\n:1\r\n");
 }
 
+static bool
+note_owner(void *arg, const struct resp_arg *argv, size_t argc)
+{
+	const char letter[2] = { (char)argv[argc - 1].data[0] };
+
+	(void)strlcat(arg, letter, sizeof(reply));
+	return true;
+}
+
+/* The first letters of the clients in line that are to be removed. */
+static const char *
+gone(int64_t at_ms, int64_t since_ms, int64_t until_ms)
+{
+	reply[0] = '\0';
+	(void)fsm_gone(f, at_ms, since_ms, until_ms, note_owner, reply);
+	return reply;
+}
+
 /* What a node that does not know the level takes for an unknown command. */
 static void
 test_level(void)
@@ -264,15 +282,12 @@ test_level(void)
 	DO("SET a 1", "+OK\r\n");
 	ASK("HOLDER l", "*6\r\n$1\r\nl\r\n$1\r\nA\r\n:1\r\n$0\r\n\r\n:100\r\n:2\r\n");
 	/* B was heard at 5000 and C, who is new, at the first look. */
-	ok(!fsm_gone(f, 5999, 0, 5999, argv),
-	    "level 1: B may be silent for his TTL");
-	ok(!fsm_gone(f, 6000, 0, 5999, argv),
-	    "level 1: unread time is no silence");
-	ok(fsm_gone(f, 6000, 0, 6000, argv), "level 1: and no longer");
-	is_uint(argv[2].data[0], 'B', "level 1: it is B");
-	ok(!fsm_gone(f, 6000, 0, 6000, argv), "level 1: told once");
-	ok(!fsm_gone(f, 9000, 8600, 9000, argv),
-	    "level 1: a new leader gives them time");
+	ok(!*gone(5999, 0, 5999), "level 1: B may be silent for his TTL");
+	ok(!*gone(6000, 0, 5999), "level 1: unread time is no silence");
+	is_str(gone(6000, 0, 6000), "B", "level 1: and no longer");
+	ok(!*gone(6000, 0, 6000), "level 1: told once");
+	ok(!*gone(9000, 8600, 9000), "level 1: a new leader gives them time");
+	is_str(gone(9600, 8600, 9600), "BC", "level 1: one search finds all");
 	DO("GONE l B", ":1\r\n");
 	DO("GONE l A", ":0\r\n");
 	now_ms += 100;

@@ -101,14 +101,14 @@ bool	fsm_waits(struct fsm *f, const struct resp_arg *argv, size_t argc,
 	    int64_t now_ms);
 
 /*
- * Somebody who waits, and of whom nothing was heard for as long as his lease
- * would be, between since_ms and until_ms: the command that takes him
- * out of the line, with FSM_GONE_ARGC arguments that are good until the next
- * entry.  Another call has the next one; the same comes again after as long.
+ * Find the clients in line that were silent for as long as their lease would be,
+ * between since_ms and until_ms.  For each, propose gets the command that removes
+ * it, and returns false to end the search; then the result is false, too.  A client
+ * that was found counts as heard at now_ms.
  */
-#define FSM_GONE_ARGC	3
+typedef bool fsm_propose_fn(void *arg, const struct resp_arg *argv, size_t argc);
 bool	fsm_gone(struct fsm *f, int64_t now_ms, int64_t since_ms,
-	    int64_t until_ms, struct resp_arg argv[FSM_GONE_ARGC]);
+	    int64_t until_ms, fsm_propose_fn *propose, void *arg);
 
 /* Is this request, or a later one of the client, done already? */
 bool	fsm_answered(struct fsm *f, const void *client, size_t len,

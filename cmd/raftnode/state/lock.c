@@ -463,14 +463,15 @@ fsm_waits(struct fsm *f, const struct resp_arg *argv, size_t argc,
 
 bool
 fsm_gone(struct fsm *f, int64_t now_ms, int64_t since_ms, int64_t until_ms,
-    struct resp_arg argv[FSM_GONE_ARGC])
+    fsm_propose_fn *propose, void *arg)
 {
+	struct resp_arg argv[3] = { { (const unsigned char *)"GONE", 4 } };
 	struct lock_name *l;
 	struct member *m;
 	int64_t heard;
 
 	if (f->level == 0)
-		return false;
+		return true;
 	RB_FOREACH(l, lock_tree, &f->locks) {
 		TAILQ_FOREACH(m, &l->members, entry) {
 			if (m->heard_ms == 0)	/* a new one */
@@ -478,15 +479,14 @@ fsm_gone(struct fsm *f, int64_t now_ms, int64_t since_ms, int64_t until_ms,
 			heard = m->heard_ms > since_ms ? m->heard_ms : since_ms;
 			if (m->token != 0 || until_ms - heard < m->ttl)
 				continue;
-			m->heard_ms = now_ms;	/* the next call has the next */
-			argv[0] = (struct resp_arg){
-			    (const unsigned char *)"GONE", 4 };
+			m->heard_ms = now_ms;
 			argv[1] = (struct resp_arg){ l->name->data,
 			    l->name->len };
 			argv[2] = (struct resp_arg){ m->owner->data,
 			    m->owner->len };
-			return true;
+			if (!propose(arg, argv, 3))
+				return false;
 		}
 	}
-	return false;
+	return true;
 }
