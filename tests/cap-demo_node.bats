@@ -368,6 +368,17 @@ ends_within() {
 	wait_until 5 has 1 k slightly
 }
 
+@test "cap-demo node: a clock that was set back costs no acknowledged write" {
+	start_nodes 3
+	stop "${node[1]}"
+	spawn_ready cap-demo node -C d -i 1 --skew -1h
+	# Its stamps stay ahead of its clock, so it cannot store its own write.
+	declined() { ! put k one 2>err && grep -q 'too far ahead' err; }
+	wait_until 10 declined
+	put -c eventual k two
+	wait_until 10 has 2 k two
+}
+
 @test "cap-demo node: a replica beyond its -n gets no majority from it" {
 	start_nodes 1
 	local log=$spawn_err

@@ -156,18 +156,24 @@ op_question(const struct node *n, const struct op *op)
 	return m;
 }
 
-/* The entry to all replicas; ours is merged at once. */
+/*
+ * The entry to all replicas; ours is merged first.  A write that only the others
+ * know would get the same dot as our next one, and each would remove the other.
+ */
 static void
 op_store(struct node *n, struct op **slot)
 {
 	struct op *op = *slot;
 	struct regwire_msg m;
-	bool taken;
+	bool taken = node_merge(n, op->key, op->key_len, &op->abd.entry);
 
+	if (!taken && op->abd.write) {
+		op_end(n, slot, ABD_REFUSED, REGWIRE_SKEW);
+		return;
+	}
 	op->rounds = 2;
 	m = op_question(n, op);
 	node_to_all(n, &m);
-	taken = node_merge(n, op->key, op->key_len, &op->abd.entry);
 	op_step(n, slot, abd_stored(&op->abd, n->id, taken));
 }
 
