@@ -14,6 +14,21 @@ load cap-demo
 	[ "$(json type=set level=eventual acked <out)" -gt 10 ]
 }
 
+@test "cap-demo run --siblings: a replica that stalls has lost no write" {
+	local replica
+	spawn cap-demo -J -s 3 -W 3s -r 400 -c eventual --siblings -p n3 \
+	    --timeout 10ms -C kept
+	wait_until 10 grep -qs e1 kept/n3/data/log
+	replica=$(pgrep -P "$spawned" -f -- '-i n1')
+	# Its clients give up, and it carries out their writes afterwards.
+	kill -STOP "$replica"
+	partsim -C kept -q wait 800ms
+	kill -CONT "$replica"
+	wait "$spawned" || [ $? -le 2 ]
+	assert_eq "$(json type=writes lost_read <"$spawn_out")" 0
+	assert_eq "$(json type=writes lost_unread <"$spawn_out")" 0
+}
+
 @test "cap-demo run --siblings --skew: a read is as fresh as its last sibling" {
 	# With this seed, keys are read between healing and their next write.
 	cap-demo -J -s 6 -W 1s -c eventual --siblings --skew n1=+5s --history h \

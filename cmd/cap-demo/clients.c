@@ -310,20 +310,38 @@ value_read(const struct run *r, const struct rec *c, const struct dvv *e)
 	return last;
 }
 
+/* The versions in an answer: those that a write replaced, or the final ones. */
+static void
+mark_versions(struct run *r, const struct rec *c, const struct dvv *e)
+{
+	for (size_t i = 0; i < e->cnt; i++) {
+		uint32_t v = load_value(r, e->versions[i].value);
+
+		if (v != NO_VALUE && c->put)
+			r->recs[v - 1].replaced = true;
+		else if (v != NO_VALUE && c->phase == FINAL)
+			r->recs[v - 1].current = true;
+	}
+}
+
 static void
 take_result(struct run *r, const struct regwire_msg *m)
 {
 	struct rec *c;
-	uint32_t v;
 
 	if (m->id == 0 || m->id > r->recs_cnt)
 		return;
 	c = &r->recs[m->id - 1];
+	/* A write whose client has given up replaces others all the same. */
+	if (c->done && (!c->put || m->outcome == ABD_REFUSED))
+		return;
+	c->stamp = m->stamp;
+	if (m->outcome != ABD_REFUSED)
+		mark_versions(r, c, &m->entry);
 	if (c->done)
 		return;
 	end_rec(r, c, m->outcome, m->reason);
 	c->rounds = m->rounds;
-	c->stamp = m->stamp;
 	if (c->level == REGWIRE_EVENTUAL && c->outcome == ABD_OK) {
 		for (unsigned int i = 1; i <= r->net.cnt; i++)
 			c->context[i] = (uint32_t)m->entry.context[i];
@@ -344,14 +362,6 @@ take_result(struct run *r, const struct regwire_msg *m)
 			free(r->final[c->key]);
 			r->final[c->key] = (char *)all.data;
 		}
-	}
-	for (size_t i = 0; m->outcome != ABD_REFUSED && i < m->entry.cnt; i++) {
-		v = load_value(r, m->entry.versions[i].value);
-		c = &r->recs[m->id - 1];	/* modify() may have moved it */
-		if (v != NO_VALUE && c->put)
-			r->recs[v - 1].replaced = true;
-		else if (v != NO_VALUE && c->phase == FINAL)
-			r->recs[v - 1].current = true;
 	}
 }
 
