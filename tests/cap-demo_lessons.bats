@@ -128,6 +128,23 @@ load cap-demo
 }
 
 # bats test_tags=slow
+@test "cap-demo run --skew: a write that was overwritten is not also lost" {
+	# With a delay, strong writes overlap each other.
+	cap-demo -J -s 1 -W 4s --skew n2=+5s --delay 50ms -p n2 --history h \
+	    >out || [ $? -le 2 ]
+	figures h out
+}
+
+# bats test_tags=slow
+@test "cap-demo run: the end of the load is not the time to become equal" {
+	# The others decline each write of n2 for 3 s.
+	cap-demo -J -s 1 -W 6s -c eventual -p n2 --skew n2=+4s --max-skew 1s \
+	    >out || [ $? -le 2 ]
+	assert_eq "$(json type=end converged <out)" 1
+	assert_eq "$(json type=end converged_ms <out)" null
+}
+
+# bats test_tags=slow
 @test "cap-demo run: a set that cannot be read has not lost 0 of 0" {
 	# n2 refuses what n1 has written; with this seed, that is the set alone.
 	run -1 cap-demo -s 83 -n 2 -W 2s -r 20 -c strong --skew n1=+60s \

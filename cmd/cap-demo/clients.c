@@ -45,7 +45,8 @@ static size_t sessions_cap;
 static uint32_t processes;
 static int64_t next_sweep, next_watch;
 static size_t first_open;
-static bool given_up;			/* on equal replicas */
+static bool watched;			/* for equal replicas, to the end */
+static bool resumed;			/* writes, before they were equal */
 static uint32_t answered;		/* of the digests asked for */
 static int64_t asked_at;
 static struct regwire_info infos[DVV_NODES_MAX + 1];
@@ -55,7 +56,7 @@ static uint64_t synced_before;		/* bytes, until healing */
 static bool
 watching(const struct run *r)
 {
-	return r->healed_ns != -1 && r->converged_ns == -1 && !given_up;
+	return r->healed_ns != -1 && !watched;
 }
 
 /* --- what is asked ------------------------------------------------------- */
@@ -184,6 +185,7 @@ choose(struct run *r, struct rec *c)
 	bool both = draw(&r->random, 100) < RMW_PERCENT;
 	const struct key *k;
 
+	resumed |= watching(r) && !quiet;
 	c->key = pick_key(r, both);
 	k = &r->keys[c->key];
 	c->node = (uint8_t)(1 + draw(&r->random, r->net.cnt));
@@ -395,7 +397,9 @@ take_info(struct run *r, const struct regwire_msg *m)
 	if (!watching(r))
 		return;
 	r->sync_bytes = synced(r) - synced_before;
-	if (equal)
+	watched = equal;
+	/* New writes can keep replicas apart for as long as the load lasts. */
+	if (equal && !resumed)
 		r->converged_ns = run_now(r) - r->healed_ns;
 }
 
@@ -533,7 +537,7 @@ clients_converge(struct run *r)
 			wait_answers(r, run_now(r) + WATCH_NS);
 		heard |= answered;
 	}
-	given_up = true;
+	watched = true;
 	for (unsigned int i = 1; i <= r->net.cnt; i++) {
 		if ((heard & 1U << i) == 0)
 			errx(EX_UNAVAILABLE, "replica n%u hangs or is "
