@@ -165,10 +165,10 @@ sub writes {
 			$n{$current ? "current" : $seen || $beside ?
 			    "overwritten" : !$final ? "unmeasured" : @r ?
 			    "lost_read" : "lost_unread"}++;
-			next if $current || $seen || !$final;
+			next if $current || $seen || $beside || !$final;
 			my ($winner) = sort { newer($a, $b) ? 1 : -1 } grep {
 			    $_->{outcome} ne "refused" } @others;
-			$n{undone}++ if $strong && !$beside && $winner &&
+			$n{undone}++ if $strong && $winner &&
 			    $winner->{level} eq "eventual";
 			$n{overtaken}++ if grep { $_->{ok} &&
 			    $_->{end} < $w->{start} } @others;

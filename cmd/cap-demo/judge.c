@@ -111,9 +111,9 @@ acked_fate(struct fate *f, const struct rec *w, bool final, bool overlapped,
 		f->lost_read++;
 	else
 		f->lost_unread++;
-	if (w->current || w->replaced || !final)
+	if (w->current || w->replaced || overlapped || !final)
 		return;
-	f->undone += w->level == REGWIRE_STRONG && !overlapped && undone;
+	f->undone += w->level == REGWIRE_STRONG && undone;
 	f->overtaken += overtaken;
 }
 
