@@ -112,6 +112,20 @@ load cap-demo
 	assert_match "$output" $'\nstrong: behaved CP in this run\n'
 }
 
+@test "cap-demo run --weak-writer: the lines that it cites are those of --history" {
+	local seed line op key value
+	for seed in {1..8}; do
+		run cap-demo -s $seed -W 2s --weak-writer --history h
+		[ "$status" -ne 1 ] || break
+	done
+	sed -En '/^--weak-writer/,$s/^ *line ([0-9]+): (read|write) (s[1-3]) (-> )?(v[0-9]+).*/\1 \2 \3 \5/p' \
+	    <<<"$output" >cited
+	[ -s cited ] || skip 'no violation this time'
+	while read -r line op key value; do
+		assert_match "$(sed -n "${line}p" h)" $'\t'"$op"$'\t'"$key.*$value"$'\t'
+	done <cited
+}
+
 @test "cap-demo run --weak-writer: the table of writes stays aligned" {
 	run cap-demo -s 1 -W 1s -c eventual --weak-writer
 	assert_match "$output" $'\nwrites, by key    acked[^\n]*\neventual {8}[ 0-9]{7} '

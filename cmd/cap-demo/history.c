@@ -88,13 +88,12 @@ put_history(const struct run *r, FILE *f, enum history which)
 		bool ok = judge_answered(c);
 
 		if (class >= REGISTERS || (!c->put && !ok) ||
-		    (class == EVENTUAL_KEYS) != (which == OF_EVENTUAL) ||
-		    (class == MIXED_KEYS && which == OF_PLAIN))
+		    (class == EVENTUAL_KEYS) != (which == OF_EVENTUAL))
 			continue;
 		if (which != OF_EVENTUAL && c->level == REGWIRE_EVENTUAL) {
 			if (!c->put)
 				continue;
-			ok &= which == OF_PLAIN;
+			ok &= which == OF_PLAIN && class == STRONG_KEYS;
 		}
 		history_line(f, r, c, ok ? "ok" : refused ? "fail" : "info");
 		cnt += ok;

@@ -393,7 +393,7 @@ enum history {
 	OF_STRONG,	/* eventual writes of their keys are indeterminate */
 	OF_EVENTUAL,	/* the operations on eventual keys */
 	OF_ALL,		/* with all that the figures are made of */
-	OF_PLAIN	/* strong keys, with eventual writes as done */
+	OF_PLAIN	/* OF_STRONG, but those of strong keys are done */
 };
 
 /* The name of its file; the caller's. */
