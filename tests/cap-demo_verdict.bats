@@ -454,6 +454,18 @@ start_feed() {
 	figures h out
 }
 
+# bats test_tags=slow
+@test "cap-demo probe: the timeline shows no answers that waited for healing" {
+	command -v script >/dev/null || skip 'no script(1)'
+	start_net 2
+	export -f probe_files
+	export code='[ $node = n2 ] ||
+	    while is_cut; do partsim -q wait 500ms; done'
+	SHELL=$BASH script -qec 'probe_files strong "$code" -W 6s -r 20' log ||
+	    [ $? -eq 2 ]
+	assert_match "$(grep -a 'isolated strong   |' log | tail -n 1)" '\|.*[.+].*\|'
+}
+
 @test "cap-demo probe: gets that fail now and then are no difference" {
 	spawn_ready partsim -C d up -n 2
 	export PARTSIM_NET=$PWD/d

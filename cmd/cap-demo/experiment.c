@@ -72,6 +72,7 @@ experiment_run(struct run *r, const char *cut, void (*last)(struct run *r))
 		load_until(r, r->end_ns, AFTER);
 	}
 	load_rest(r, r->end_ns, AFTER);
+	show_progress(r, run_now(r));	/* now that late answers are known */
 }
 
 int

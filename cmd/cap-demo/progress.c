@@ -25,7 +25,7 @@ slot_mark(const struct run *r, size_t *at, enum side side, unsigned int level,
 		    r->net.side[c->node] != side)
 			continue;
 		asked++;
-		ok += c->outcome == ABD_OK;
+		ok += judge_in_time(c);
 	}
 	if (asked == 0)
 		return ' ';
