@@ -87,6 +87,7 @@ load cap-demo
 	assert_match "$output" 'cut links, bytes held: n[123]>n[123] [0-9.]+'
 	assert_match "$output" 'replicas equal '
 	assert_match "$output" 'stale strong reads: 0 of [1-9]'
+	assert_match "$output" ', up to [0-9.]+m?s and [0-9]+ versions behind'
 	assert_match "$output" 'seed 11'
 	no_line_longer_than_80 "$output"
 	assert_eq "$(ls tmp)" '' 'what is left in TMPDIR'

@@ -209,7 +209,7 @@ show_stale(const struct run *r, const struct results *res)
 		printf("stale %s reads: %u of %u", level_names[l], all.stale,
 		    all.reads);
 		if (all.stale > 0)
-			printf(", the oldest %s and %u versions behind",
+			printf(", up to %s and %u versions behind",
 			    show_ms(all.stale_max_ns, buf), all.stale_max_k);
 		if (l == REGWIRE_STRONG && r->o->weak_writer)
 			fputs("\n  reads that missed only eventual writes are "
