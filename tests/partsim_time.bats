@@ -1092,6 +1092,9 @@ lost 90 x
 	run -64 partsim run -n 2 -l out -t ./out true
 	assert_match "$stderr" 'overwrite each other'
 	run -0 partsim run -n 2 -l /dev/null -t /dev/null true
+	assert_eq "$stderr" ''
+	run -0 partsim run -n 2 -l - -t - true
+	assert_match "$stderr" 'are mixed'
 }
 
 @test "partsim -f: a scenario saved on Windows runs, and its log replays" {

@@ -257,6 +257,10 @@ bring_up(const struct options *o, bool children)
 		errx(EX_USAGE, "%s: the log (-l) and the trace (-t) would "
 		    "overwrite each other; use two files", o->log);
 	}
+	if (o->log != NULL && o->trace != NULL && strcmp(o->log, "-") == 0 &&
+	    strcmp(o->trace, "-") == 0)
+		warnx("the log (-l) and the trace (-t) are mixed on standard "
+		    "output; to use them, write one to a file");
 	catch_signals(children);
 	(void)snprintf(seed, sizeof(seed), "%" PRIu64, o->seed);
 	tell("seed", seed);
