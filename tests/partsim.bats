@@ -390,6 +390,20 @@ free"
 	wait_status 143
 }
 
+@test "partsim run: a paused node that the command leaves behind continues" {
+	mkfifo over
+	run -0 partsim run -n 1 sh -c '{ : <over; echo >lived; } >out 2>&1 &
+	    partsim -q node n1 pid $! && partsim -q pause n1
+	    until grep -q "^State:.T" /proc/$!/status; do :; done'
+	timeout 10 sh -c ': >over'
+	wait_until 30 test -s lived
+}
+
+@test "partsim run: an orphan of the command does not stay as a zombie" {
+	run -0 partsim run -n 1 sh -c 'pid=$(true & echo $!)
+	    while kill -0 $pid; do :; done'
+}
+
 @test "partsim: a pause outlasts the SIGCONT that fg sends to the whole job" {
 	up
 	spawn sleep 600

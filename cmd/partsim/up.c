@@ -408,6 +408,8 @@ start_command(const struct options *o, char *argv[])
 	pid_t pid;
 	int saved;
 
+	/* The kernel hangs up on an orphaned group that has a paused node. */
+	(void)child_adopt();
 	fflush(NULL);
 	pid = child_start(&plan);
 	saved = errno;
@@ -432,8 +434,9 @@ command_ended(pid_t pid, int *status)
 	child_changed = 0;
 	if (in_front && child_stopped(pid))
 		child_stop_job();
-	while ((r = waitpid(pid, status, WNOHANG)) == -1 && errno == EINTR)
-		;
+	do				/* the others are adopted orphans */
+		r = waitpid(-1, status, WNOHANG);
+	while (r == -1 ? errno == EINTR : r != 0 && r != pid);
 	return r != 0;
 }
 
