@@ -400,6 +400,7 @@ a: abc'
 		all($later, "x" x 30000);
 		end($later);
 		verb("wait 10ms") while syswrite($later, "x");
+		verb("wait 6s");	# and it takes nothing for a second period
 		all($s, "thanks");
 		print length end($s);
 	EOF

@@ -334,6 +334,21 @@ d: late'
 	assert_eq "${lines[1]}" 'ok pids=1 joined=1'
 }
 
+@test "partsim: bytes that the net has not noticed arrive before it is gone" {
+	up
+	NET=$net perls <<-'EOF'
+		my $l = l("net/n2/raft", 8);
+		my @pairs = map { [c("net/n1/to/n2"), a($l)] } 1 .. 400;
+		kill STOP => $ENV{NET};
+		1 until `cat /proc/$ENV{NET}/stat` =~ /\) T /;
+		all($_->[0], "bye"), close $_->[0] for @pairs;
+		kill $_ => $ENV{NET} for qw(TERM CONT);
+		print scalar grep { end($_->[1]) eq "bye" } @pairs;
+	EOF
+	assert_eq "$output" 400
+	wait_status 0
+}
+
 @test "partsim run: what was held arrives before the net is gone" {
 	mkdir -p net/n2
 	cat >held <<-'EOF'

@@ -56,7 +56,7 @@ flow_empty(struct flow *d)
 
 	if (!d->emptied)
 		d->emptied = c->end[!d->side].dead || (d->head == NULL &&
-		    (d->closed_in || !c->end[d->side].readable) &&
+		    (d->closed_in || !end_unread(&c->end[d->side])) &&
 		    c->end[!d->side].connected &&
 		    !end_unsent(&c->end[!d->side], c->net->now_ns));
 	return d->emptied;

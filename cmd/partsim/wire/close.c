@@ -65,8 +65,7 @@ linger_over(struct link_net *n, void *arg)
 {
 	struct conn *c = arg;
 
-	if (end_unsent(&c->end[0], n->now_ns) ||
-	    end_unsent(&c->end[1], n->now_ns))
+	if (end_owed(&c->end[0]) > 0 || end_owed(&c->end[1]) > 0)
 		timer_arm(n, &c->redial, n->now_ns + LINGER_NS);
 	else
 		conn_close(c);

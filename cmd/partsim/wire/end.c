@@ -13,6 +13,7 @@
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 
 #include "num.h"
 #include "wire.h"
@@ -121,7 +122,17 @@ end_take(struct end *e, unsigned char *buf, size_t cap, size_t peeked)
 }
 
 bool
-end_unsent(struct end *e, int64_t now_ns)
+end_unread(const struct end *e)
+{
+	struct pollfd p = { .fd = e->fd, .events = POLLRDHUP };
+	int unread = 0;
+
+	return e->readable || poll(&p, 1, 0) != 0 ||
+	    (ioctl(e->fd, FIONREAD, &unread) == 0 && unread > (e->kept ? 1 : 0));
+}
+
+int
+end_owed(const struct end *e)
 {
 	struct tcp_info info;
 	socklen_t len = sizeof(info);
@@ -130,6 +141,16 @@ end_unsent(struct end *e, int64_t now_ns)
 	if (e->fd == -1 || e->local || ioctl(e->fd, SIOCOUTQ, &left) == -1 ||
 	    left == 0 || getsockopt(e->fd, IPPROTO_TCP, TCP_INFO, &info,
 	    &len) == -1 || info.tcpi_state == TCP_CLOSE)
+		return 0;
+	return left;
+}
+
+bool
+end_unsent(struct end *e, int64_t now_ns)
+{
+	int left = end_owed(e);
+
+	if (left == 0)
 		return false;
 	if (left != e->unsent) {
 		e->unsent = left;

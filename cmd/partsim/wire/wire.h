@@ -530,6 +530,9 @@ int	end_take(struct end *e, unsigned char *buf, size_t cap, size_t peeked);
  * them away.  Not for ever: it may never read them.
  */
 bool	end_unsent(struct end *e, int64_t now_ns);
+int	end_owed(const struct end *e);	/* those bytes, however long it takes */
+/* Are there bytes or an end to read, even if their event has not come yet? */
+bool	end_unread(const struct end *e);
 /* Closed now, it gives its peer an end of file: nothing may be left unread. */
 void	end_finish(struct link_net *n, const struct end *e);
 /* Closed now, it resets its peer; false: it is a Unix one that will not see. */
