@@ -161,6 +161,15 @@ load cap-demo
 	[ "$(json type=end reconcile_bytes <out)" -gt 0 ]
 }
 
+@test "cap-demo run: no write of the partition begins after healing" {
+	# Reads of the set and the counter wait in the cut links until then.
+	cap-demo -J -s 1 -W 800ms -r 400 -c strong -n 2 --delay 20ms --history h \
+	    >out || [ $? -eq 2 ]
+	run -0 awk -v heal="$(json type=run heal_ms <out)" \
+	    '$7 == "during" && 1000 * $2 > heal + 0.001' h.operations
+	assert_eq "$output" ''
+}
+
 # bats test_tags=slow
 @test "cap-demo run --delay: the cut meets writes half done, some come true later" {
 	local seed verdict revived
