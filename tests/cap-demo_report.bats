@@ -134,6 +134,24 @@ keep_scripts() {
 	    { last = $1 }' available.plot
 }
 
+@test "cap-demo --report: a backlog is drawn where it was started" {
+	! sanitized || skip 'the leak checker does not work under strace'
+	keep_scripts
+	# As after ^Z: each wait lasts for several of the 48 slots of time.
+	strace -o trace -e trace=ppoll -e inject=ppoll:delay_exit=150000 \
+	    cap-demo -q -s 1 -W 1s -c eventual --history h --report r.html ||
+	    [ $? -le 2 ]
+	awk -F '[]: \t]' 'NR == FNR { starts[NR] = $2; next }
+	    /^set xrange/ { slot = $4 / 48 + 0.002 }
+	    /^[0-9]/ {
+		for (i in starts)
+			if ((starts[i] - $1) ^ 2 <= slot ^ 2)
+				next
+		print
+		exit 1
+	    }' h.operations available.plot
+}
+
 @test "cap-demo pacelc --report: delays in order, and intervals by both ends" {
 	keep_scripts
 	cap-demo pacelc -q -s 1 -W 200ms --delays 20ms,0,10ms --report r.html ||

@@ -81,7 +81,7 @@ plot_available(FILE *f, const struct run *r, const struct results *res)
 	for (size_t i = 0; i < r->recs_cnt; i++) {
 		const struct rec *c = &r->recs[i];
 		enum side s = r->net.side[c->node];
-		int64_t at = c->due / slot;
+		int64_t at = c->start / slot;
 
 		if (c->phase == FINAL || at >= SLOTS)
 			continue;
@@ -101,9 +101,9 @@ plot_available(FILE *f, const struct run *r, const struct results *res)
 			    side_names[s], title), "$d%d%d", s, l);
 		}
 	plot_end(&p, f, "Availability: the share of operations that were "
-	    "answered, by the time when they were due. A line has a gap where "
-	    "no operation was started. A CP store stops on the side without a "
-	    "majority; an AP store goes on everywhere.");
+	    "answered, by the time when they were started. A line has a gap "
+	    "where no operation was started. A CP store stops on the side "
+	    "without a majority; an AP store goes on everywhere.");
 }
 
 static void
