@@ -282,6 +282,11 @@ load cap-demo
 	no_line_longer_than_80 "$output"
 }
 
+@test "cap-demo pacelc -J: names its seed" {
+	cap-demo pacelc -J -s 23 -W 200ms --delays 0,5ms >out || [ $? -eq 2 ]
+	assert_eq "$(json type=delay seed <out | xargs)" '23 23'
+}
+
 @test "cap-demo pacelc: a figure that was not measured is not 0" {
 	local pacelc=(cap-demo pacelc -s 1 -W 500ms --delays '0,200ms'
 	    --timeout 200ms)

@@ -175,6 +175,7 @@ json_delay(const struct options *o, const struct sweep *s, size_t d)
 	struct json_object *list = json_object_new_array();
 
 	json_decimal(j, "delay_ms", (double)o->delays_ns[d] / 1e6);
+	json_count(j, "seed", o->seed);
 	json_ms(j, "from_ms", s->from_ns[d]);
 	for (int row = 0; row < ROWS; row++)
 		if (s->points[d][row].p50 >= 0)
