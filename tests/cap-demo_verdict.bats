@@ -466,6 +466,19 @@ start_feed() {
 	assert_match "$(grep -a 'isolated strong   |' log | tail -n 1)" '\|.*[.+].*\|'
 }
 
+# bats test_tags=slow
+@test "cap-demo probe: nor does the timeline show those that outlast the load" {
+	command -v script >/dev/null || skip 'no script(1)'
+	start_net 2
+	export -f probe_files
+	# The load never goes on longer than five quarters after healing.
+	export code='[ $node = n2 ] || ! is_cut || {
+	    while is_cut; do partsim -q wait 500ms; done; partsim -q wait 5500ms; }'
+	SHELL=$BASH script -qec 'probe_files strong "$code" -r 20' log ||
+	    [ $? -eq 2 ]
+	assert_match "$(grep -a 'isolated strong   |' log | tail -n 1)" '\|.*[.+].*\|'
+}
+
 @test "cap-demo probe: gets that fail now and then are no difference" {
 	spawn_ready partsim -C d up -n 2
 	export PARTSIM_NET=$PWD/d

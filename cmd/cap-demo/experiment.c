@@ -72,7 +72,6 @@ experiment_run(struct run *r, const char *cut, void (*last)(struct run *r))
 		load_until(r, r->end_ns, AFTER);
 	}
 	load_rest(r, r->end_ns, AFTER);
-	show_progress(r, run_now(r));	/* now that late answers are known */
 }
 
 int
@@ -81,6 +80,11 @@ experiment_end(struct run *r, int (*conclude)(const struct run *r,
 {
 	static struct results res;
 
+	/* Only now are all answers in that waited for healing. */
+	if (r->healed_ns != -1) {
+		judge_late(r);
+		show_progress(r, r->end_ns);
+	}
 	show_progress_end();
 	/* If the net has ended, the store is not to blame for what followed. */
 	net_tell(&r->net, NULL, "status");
