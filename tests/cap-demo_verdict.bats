@@ -479,6 +479,14 @@ start_feed() {
 	assert_match "$(grep -a 'isolated strong   |' log | tail -n 1)" '\|.*[.+].*\|'
 }
 
+# bats test_tags=slow
+@test "cap-demo probe: a node that hangs has not refused" {
+	start_net 2
+	run probe_files strong '[ $node = n2 ] || ! is_cut || partsim -q wait 1m' \
+	    --timeout 2s -r 10
+	assert_match "$output" 'side let strong operations time out after '
+}
+
 @test "cap-demo probe: gets that fail now and then are no difference" {
 	spawn_ready partsim -C d up -n 2
 	export PARTSIM_NET=$PWD/d

@@ -307,8 +307,10 @@ finish(struct run *r, struct command *k, bool late)
 	struct rec *c = &r->recs[k->rec];
 	int status, rc;
 
-	if (late)
+	if (late) {
 		child_signal(k->pid, SIGKILL);
+		c->reason = REGWIRE_TIMEOUT;
+	}
 	while (waitpid(k->pid, &status, 0) == -1 && errno == EINTR)
 		;
 	k->pid = 0;

@@ -48,6 +48,7 @@ fill_cell(const struct run *r, struct cell *cell, enum phase phase,
 				cell->stale_max_k = behind[i];
 		} else if (c->done && c->outcome == ABD_REFUSED) {
 			refusal[cell->refused++] = c->end - c->due;
+			cell->timed_out += c->reason == REGWIRE_TIMEOUT;
 		} else {
 			cell->unknown++;
 		}

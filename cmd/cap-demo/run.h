@@ -259,6 +259,7 @@ int	experiment_end(struct run *r, int (*conclude)(const struct run *r,
 struct cell {				/* phase x side x level */
 	unsigned int tried, ok, refused, unknown, reads, stale;
 	unsigned int late;		/* of unknown: answered after healing */
+	unsigned int timed_out;		/* of refused */
 	int64_t p50, p99;		/* of answers, from due; -1 none */
 	int64_t refuse50;		/* time to refuse */
 	int64_t stale_max_ns;

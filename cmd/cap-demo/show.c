@@ -227,8 +227,10 @@ show_refusals(const struct results *res)
 		const struct cell *c = &res->cells[DURING][s][REGWIRE_STRONG];
 
 		if (c->refused > 0)
-			printf("the %s side refused strong operations after "
-			    "%s (median)\n", side_names[s],
+			printf("the %s side %s after %s (median)\n",
+			    side_names[s], c->timed_out > c->refused / 2 ?
+			    "let strong operations time out" :
+			    "refused strong operations",
 			    show_ms(c->refuse50, buf));
 	}
 }
