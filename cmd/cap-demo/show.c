@@ -364,8 +364,8 @@ show_converged(FILE *f, const struct run *r, const struct results *res)
 		    "reconcile\n", show_ms(r->converged_ns, a),
 		    num_format_size(r->sync_bytes, b, sizeof(b)));
 	else
-		fprintf(f, "replicas equal only after writes had resumed, %s "
-		    "sent to reconcile\n",
+		fprintf(f, "replicas found equal only after writes had "
+		    "resumed, %s sent to reconcile\n",
 		    num_format_size(r->sync_bytes, b, sizeof(b)));
 	if (res->siblings_max > 1)
 		fprintf(f, "up to %u siblings of one key\n", res->siblings_max);
