@@ -720,7 +720,7 @@ members() {
 @test "transfer: one that was not done in time may still happen, 79" {
 	local info=$'\r\nleader:n1\r\nrole:leader\r\nserving:1\r\n'
 	info=\$${#info}$'\r\n'$info
-	fake_node "$info" "$info" '-ERR leadership was not taken over in time'
+	fake_node "$info" "$info" :7 '-ERR leadership was not taken over in time'
 	run -79 raftctl -W 1 transfer n2
 }
 
@@ -1241,6 +1241,31 @@ crowd() {
 	for _ in 1 2 3 4 5 6 7 8; do		# the first address is drawn
 		run -0 raftctl -C "$list" -W 20 transfer n1
 	done
+}
+
+@test "status, transfer: a leader that has been replaced is not believed" {
+	export PARTSIM_NET=$RAFT_DIR
+	spawn_ready partsim up -s 42 -n 3
+	raftctl init -n 3
+	node_options=(--links -e 1s)
+	node_start 1
+	node_start 2
+	node_start 3 -e 1m
+	wait_until 30 raftctl -q transfer n3
+	partsim -q isolate n3
+	raftctl -W 30 -i 1 wait
+	run -69 raftctl -i 3 -W 1 transfer n3
+	run ! raftctl -W 1 transfer n3
+	wait_until 30 says '^n3: it does not hear the leader'
+	assert_eq "$(info 3 role)" leader
+}
+
+@test "transfer: a leader is believed when it has confirmed a read" {
+	local info=$'\r\nleader:n1\r\nrole:leader\r\nserving:1\r\n'
+	info=\$${#info}$'\r\n'$info
+	fake_node "$info" "$info" '' "$info" "$info" :7
+	run -0 raftctl -W 20 transfer n1
+	assert_eq "$(grep -c REVISION asked)" 2
 }
 
 @test "transfer: silent nodes are not said to have no leader" {

@@ -489,16 +489,18 @@ ctl_member(struct ctl *c, int argc, char *argv[])
 
 /* --- who leads ----------------------------------------------------------- */
 
-/* Only a leader that serves lets a linear read succeed. */
+/* A leader may not know that it has been replaced, but then linear reads fail. */
 static bool
-is_served(struct ctl *c)
+is_served(struct ctl *c, struct mono deadline)
 {
 	struct words w = { 0 };
 	bool maybe = false, served;
 	redisReply *r;
 
+	if (mono_left_ns(deadline) < LOOK_NS)
+		deadline = mono_after(LOOK_NS);
 	words_add(&w, "REVISION");
-	r = ctl_try(c, &w, mono_after(LOOK_NS), LOOK_NS, &maybe);
+	r = ctl_try(c, &w, deadline, c->try_ns, &maybe);
 	served = r != NULL && r->type == REDIS_REPLY_INTEGER;
 	freeReplyObject(r);
 	return served;
@@ -511,7 +513,7 @@ struct search {
 
 /* The node that leads and serves, or 0. */
 static uint64_t
-find_leader(struct ctl *c, struct search *s)
+find_leader(struct ctl *c, struct search *s, struct mono deadline)
 {
 	struct words w = { 0 };
 	bool maybe = false, leads;
@@ -519,6 +521,7 @@ find_leader(struct ctl *c, struct search *s)
 	char room[32];
 	redisReply *r;
 	uint64_t id = 0;
+	size_t door;
 
 	words_add(&w, "INFO");
 	r = ctl_try(c, &w, mono_after(LOOK_NS), LOOK_NS, &maybe);
@@ -534,16 +537,18 @@ find_leader(struct ctl *c, struct search *s)
 	if (id == 0)
 		return 0;
 	r = ctl_node(c, id, LOOK_NS, "INFO", &why);
+	door = c->next_door;
 	if (r == NULL)
-		leads = why == node_older || (why == node_unasked && is_served(c));
+		leads = why == node_older || why == node_unasked;
 	else
 		leads = r->type == REDIS_REPLY_STRING &&
 		    info_is(r->str, "role", "leader") &&
 		    info_is(r->str, "serving", "1");
+	leads = leads && is_served(c, deadline);
 	if (!leads && r == NULL)
 		s->silent = id;
 	freeReplyObject(r);
-	if (!leads)
+	if (!leads && c->next_door == door)
 		ctl_rotate(c);		/* another node may reach it */
 	return leads ? id : 0;
 }
@@ -615,7 +620,7 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 		errx(EX_USAGE, "%s: not a node", argv[0]);
 	c->consistency = NULL;		/* a stale read shows no leader */
 	do {
-		while ((before = find_leader(c, &s)) == 0 &&
+		while ((before = find_leader(c, &s, deadline)) == 0 &&
 		    !mono_passed(deadline))
 			ctl_nap();
 		first = first == 0 ? before : first;
@@ -631,7 +636,7 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 	} while (true);
 	c->begun = true;
 	do {
-		now = find_leader(c, &s);
+		now = find_leader(c, &s, deadline);
 		if (now != 0 && now != before && (to == 0 || now == to))
 			return EX_OK;
 		ctl_nap();

@@ -12,7 +12,17 @@
 
 #define LOOK_NS		(NUM_NS_PER_S / 2)
 
-/* The leader knows the members best, then the node with the longest log. */
+static uint64_t
+number(const char *info, const char *name)
+{
+	char room[32];
+	uint64_t n;
+
+	return num_u64(info_field(info, name, room, sizeof(room)), 0,
+	    UINT64_MAX, &n) == 0 ? n : 0;
+}
+
+/* The newest leader knows the members best, then the node with the longest log. */
 static void
 choose(struct view *v)
 {
@@ -28,11 +38,10 @@ choose(struct view *v)
 			continue;
 		info = v->info[i]->str;
 		if (info_is(info, "role", "leader") &&
-		    info_is(info, "serving", "1"))
+		    info_is(info, "serving", "1") && (v->leader == NULL ||
+		    number(info, "term") > number(v->leader, "term")))
 			v->leader = info;
-		if (num_u64(info_field(info, "commit", room, sizeof(room)), 0,
-		    UINT64_MAX, &commit) == -1)
-			commit = 0;
+		commit = number(info, "commit");
 		if (v->best == NULL || commit > most ||
 		    info_is(v->best, "members", "")) {
 			v->best = info;
