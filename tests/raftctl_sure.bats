@@ -1400,3 +1400,39 @@ typed() { sed -n "/$2/,/$3/{ s/^[\$>] //; s/\\\\(aq/'/g; /^\\./!p; }" "$BATS_TES
 	wait_until 30 says '1 more may fail'
 	run -1 healthy
 }
+
+# --- as process 1 of a container -----------------------------------------------------
+
+# Start raftctl so; $first is its pid out here.
+spawn_first() {
+	local box=(unshare --map-current-user --pid --kill-child)
+	"${box[@]}" true 2>/dev/null || skip 'name spaces are not permitted'
+	spawn "${box[@]}" raftctl "$@"
+	wait_until 30 pgrep -P "$spawned"
+	first=$(pgrep -P "$spawned")
+}
+
+@test "raftctl: SIGTERM ends it as process 1, too" {
+	cluster 1
+	echo one | raftctl propose
+	spawn_first tail -f
+	wait_until 30 grep -q one "$spawn_out"
+	kill "$first"
+	wait_until 30 test ! -e "/proc/$first"
+	wait "$spawned" || assert_eq $? 143
+}
+
+@test "watch: as process 1, it leaves no zombies of its command" {
+	cluster 1
+	mkfifo during end after
+	spawn_first watch k sh -c '(cat during &); cat after & echo begun
+	    exec cat end'
+	children() { [ "$(pgrep -c -P "$first")" -eq "$1" ]; }
+	wait_until 30 grep -q begun "$spawn_out"
+	: >during
+	wait_until 30 children 1
+	: >end
+	wait_until 30 pgrep -P "$first" -f 'cat after'
+	: >after
+	wait_until 30 children 0
+}

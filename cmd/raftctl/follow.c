@@ -69,6 +69,18 @@ stop_with(pid_t pid)
 	child_pass_key(pid, SIGCONT);
 }
 
+/* Is pid among the children that have ended?  Process 1 inherits orphans, too. */
+static bool
+reap(pid_t pid, int *status)
+{
+	pid_t ended;
+
+	while ((ended = waitpid(-1, status, WNOHANG)) > 0)
+		if (ended == pid)
+			return true;
+	return false;
+}
+
 /*
  * The first signal lets the command end, and then us; the next ones are passed on.
  * After ^Z the command stops first: it may have a screen to restore.
@@ -81,7 +93,7 @@ wait_command(pid_t pid, bool foreground, const sigset_t *set, const char *name)
 	bool stopping = false;
 	siginfo_t si;
 
-	while (waitpid(pid, &status, WNOHANG) != pid) {
+	while (!reap(pid, &status)) {
 		sig = sigwaitinfo(set, &si);
 		if (sig == SIGTSTP) {
 			child_pass_key(pid, SIGSTOP);
@@ -104,6 +116,8 @@ wait_command(pid_t pid, bool foreground, const sigset_t *set, const char *name)
 	}
 	if (first != 0)
 		exit_by_signal(first);
+	(void)signal(SIGCHLD, SIG_IGN);	/* no zombies until the next run */
+	(void)reap(0, NULL);
 	if (stopping)			/* it has ended instead */
 		(void)kill(getpid(), SIGTSTP);
 	return child_shell_status(status);

@@ -342,6 +342,7 @@ main(int argc, char *argv[])
 	standard_streams();
 	if (signal(SIGPIPE, SIG_IGN) == SIG_ERR)
 		err(EX_OSERR, "signal");
+	ctl_be_mortal();
 	ctl_set = &set;
 	if ((verb = take_verb(&argc, argv)) != NULL)
 		use_verb(verb);

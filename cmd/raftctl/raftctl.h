@@ -139,6 +139,9 @@ void	ctl_tell(void (*tell)(void));
 void	ctl_stop_if_caught(void);
 void	ctl_await_input(int fd);	/* or stop */
 
+/* Without that, they end us at once, also as process 1 of a container. */
+void	ctl_be_mortal(void);
+
 /* The steps of it: note a signal; which one came, or 0; hold them back. */
 void	ctl_catch(void);
 int	ctl_caught(void);

@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "exits.h"
 #include "raftctl.h"
@@ -20,10 +21,10 @@ on_signal(int sig)
 	caught = sig;
 }
 
-void
-ctl_catch(void)
+static void
+handle(void (*handler)(int))
 {
-	struct sigaction sa = { .sa_handler = on_signal }, was;
+	struct sigaction sa = { .sa_handler = handler }, was;
 	size_t i;
 
 	(void)sigemptyset(&sa.sa_mask);
@@ -32,6 +33,20 @@ ctl_catch(void)
 		    (was.sa_handler != SIG_IGN &&
 		    sigaction(wanted[i], &sa, NULL) == -1))
 			err(EX_OSERR, "sigaction");
+}
+
+/* The kernel drops a signal for process 1 unless that has a handler. */
+void
+ctl_be_mortal(void)
+{
+	if (getpid() == 1)
+		handle(exit_by_signal);
+}
+
+void
+ctl_catch(void)
+{
+	handle(on_signal);
 }
 
 int
