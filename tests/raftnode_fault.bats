@@ -1089,6 +1089,34 @@ restore_n2() {
 	[ $(($(now_us) - start)) -ge 1900000 ]
 }
 
+# bats test_tags=slow
+@test "raftnode: a dead voter does not count for a long election timeout" {
+	raftctl -q init -n 1
+	node_start 1 -e 1m
+	for i in 2 3; do
+		raftctl -W 30 member add "n$i"
+		node_start "$i" -e 1m
+		raftctl -W 30 member promote "n$i"
+	done
+	node_kill KILL 3
+	nap_ms 2000
+	run -65 raftctl -W 30 member remove n2
+	assert_match "$stderr" '1 answer and keep up'
+	run -65 raftctl -W 30 transfer n3
+	assert_match "$stderr" 'does not answer'
+	# The others are not to blame for the time that the leader stood still.
+	node_kill STOP 1
+	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
+	    my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
+	    print $s "MEMBER REMOVE n3\r\n";
+	    print "ready\n";
+	    print scalar <$s>'
+	nap_ms 2100
+	node_kill CONT 1
+	wait_status 0
+	assert_match "$(tail -n 1 "$spawn_out")" '^(.OK|-CLUSTERDOWN)'
+}
+
 @test "raftnode: a member joins while a link is cut" {
 	local l f
 	cluster_links 3

@@ -13,6 +13,7 @@
 
 #define BEHIND	128		/* entries: more than are under way */
 #define SILENT_NS	INT64_C(2000000000)
+#define SILENT_BEATS	4
 #define NEW_MS	2000		/* for a new leader to hear from all members */
 #define STUCK_NS	INT64_C(3000000000)
 #define TOO_NEW	"CLUSTERDOWN the leader is new; try again"
@@ -64,10 +65,13 @@ member(const struct node *n, uint64_t id)
 	return NULL;
 }
 
+/* A long election timeout must not make a dead node count for that long. */
 static bool
 alive(const struct node *n, uint64_t id)
 {
-	return node_hears(n, id, n->o.election_ms);
+	return node_hears(n, id, n->o.election_ms) &&
+	    (node_hears(n, id, SILENT_NS / 1000000) ||
+	    node_hears(n, id, SILENT_BEATS * n->o.heartbeat_ms));
 }
 
 /* Why it can neither vote nor lead; NULL: nothing is known against it. */
@@ -91,7 +95,7 @@ note_progress(struct node *n)
 		struct progress now = { i < conf->n ? conf->servers[i].id : 0, 0,
 		    mono_now().ns };
 
-		if (!n->serving || !alive(n, now.id) ||
+		if (!n->serving || !node_hears(n, now.id, n->o.election_ms) ||
 		    raft_match_index(&n->raft, now.id, &now.match) != 0 ||
 		    now.match >= raft_commit_index(&n->raft))
 			now.id = 0;
@@ -147,12 +151,12 @@ safe(struct node *n, uint64_t id, bool voter, char *why, size_t why_len)
 	return false;
 }
 
-/* For want of answers.  A new leader serves before it has all of them. */
+/* For want of answers.  A leader that is new, or hung, has not read all of them. */
 static void
 refuse(const struct node *n, const struct request *q, const char *why)
 {
-	conn_error(q->conn, mono_now().ns / 1000000 - n->hearing_ms < NEW_MS ?
-	    TOO_NEW : why);
+	conn_error(q->conn, node_hung(n) ||
+	    mono_now().ns / 1000000 - n->hearing_ms < NEW_MS ? TOO_NEW : why);
 }
 
 static void
@@ -445,8 +449,8 @@ transfer(struct node *n, const struct request *q, uint64_t to)
 		return;
 	}
 	if (to == 0 && (to = successor(n)) == 0) {
-		conn_error(q->conn, "ERR no other voter answers and has all that "
-		    "it acknowledged");
+		conn_error(q->conn, node_hung(n) ? TOO_NEW :
+		    "ERR no other voter answers and has all that it acknowledged");
 		return;
 	}
 	if (unfit(n, to) != NULL) {
