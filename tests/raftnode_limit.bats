@@ -412,6 +412,57 @@ flip() {
 	assert_match "$stderr" 'stopped why="Too many levels'
 }
 
+# A million locks with long names make such a state.  Keys with holes for values
+# are quicker.
+# bats test_tags=slow
+@test "raftnode: a state of more than 1 GiB is read again" {
+	local lib=$BATS_TEST_DIRNAME/../lib log=raft/n1/data/log
+	cat >grow.c <<-'EOF'
+		#include <sys/mman.h>
+		#include <fcntl.h>
+		#include <string.h>
+		#include <unistd.h>
+		#include "buf.h"
+		#include "crc.h"
+		enum { HEAD = 120, KEYS = 1025, VALUE = 1 << 20, KEY = VALUE + 36 };
+		int main(int argc, char *argv[])
+		{
+			int state = open(argv[1], O_RDWR), record = open(argv[2], O_RDWR);
+			size_t old = lseek(state, 0, SEEK_END), len = old + KEYS * KEY;
+			unsigned char r[48], *p;
+			if (ftruncate(state, len) || read(record, r, 48) != 48)
+				return 1;
+			p = mmap(0, len, PROT_READ | PROT_WRITE, MAP_SHARED, state, 0);
+			memcpy(p + HEAD + KEYS * KEY, p + HEAD, old - HEAD);
+			memset(p + HEAD, 0, old - HEAD);
+			for (int i = 0; i < KEYS; i++) {
+				unsigned char *k = p + HEAD + i * KEY;
+				le_put32(k, 4);
+				k[4] = i / 256;
+				k[5] = i % 256;
+				le_put32(k + 8, VALUE);
+			}
+			le_put64(p + 8, len);
+			le_put64(p + 56, KEYS);
+			le_put32(p + 4, hash64(p + 8, len - 8, 0) >> 32);
+			le_put64(r + 24, len);
+			le_put64(r + 32, le_get32(p + 4));
+			le_put32(r + 4, hash64(r + 8, 40, 0) >> 32);
+			return pwrite(record, r, 48, 0) != 48;
+		}
+	EOF
+	${CC:-cc} -O2 -D_GNU_SOURCE -iquote "$lib" -o grow grow.c \
+	    "$lib"/{buf,crc}.c -lisal -lxxhash
+	cluster 1
+	assert_eq "$(cli n1 LOCK l holder 3600000)" 1
+	raftctl -W 30 snapshot
+	stop "${node_pid[1]}"
+	./grow $log/state-* $log/snapshot-*[0-9]
+	node_start 1
+	raftctl -W 30 wait
+	assert_eq "$(cli n1 DBSIZE)" 1025
+}
+
 # The layers of a container, on older kernels.
 @test "raftnode: says so where the file system allows no snapshots" {
 	raftctl init -n 1

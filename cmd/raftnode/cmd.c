@@ -518,7 +518,7 @@ do_forwarded(struct conn *c, const struct resp_arg *argv, size_t argc)
 	}
 	if (argc == 3 && word(&argv[0], "STATE") &&
 	    number(&argv[1], INT64_MAX, &term) &&
-	    number(&argv[2], STATE_FILE_MAX, &question)) {
+	    number(&argv[2], INT64_MAX, &question)) {
 		fetch_serve(c, term, question);
 		return;
 	}

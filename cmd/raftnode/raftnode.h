@@ -455,7 +455,6 @@ void	conn_error(struct conn *c, const char *text);
 /* --- statefile.c: the state in files, of which libraft has records ------- */
 
 #define STATE_RECORD	48
-#define STATE_FILE_MAX	(UINT64_C(1) << 30)
 
 struct state_record {
 	uint64_t index;		/* in the file's name */

@@ -48,7 +48,7 @@ state_record(const void *data, size_t len, struct state_record *r)
 		return -1;
 	*r = (struct state_record){ le_get64(p + 8), le_get64(p + 16),
 	    le_get64(p + 24), le_get64(p + 32) };
-	return r->applied < r->index || r->len > STATE_FILE_MAX ? -1 : 0;
+	return r->applied < r->index ? -1 : 0;
 }
 
 static void
