@@ -266,6 +266,7 @@ struct node {
 	size_t conns_cnt, conns_max, parks_cnt;
 	uint64_t out_bytes, next_conn, commands;
 	int64_t wake_ns, hung_ns;	/* the loop wants to go on; it was late */
+	int64_t polling_ms;	/* the last wait for events began then */
 	int64_t polled_ms;	/* later requests may not have been seen yet */
 	bool applied_something;
 	struct uplink uplink, change_uplink;

@@ -110,7 +110,9 @@ node_waits(struct node *n)
 		n->hearing_ms = mono_now().ns / 1000000;
 	}
 	n->wake_ns = now + ms * 1000000;
-	n->polled_ms = mono_now().ns / 1000000;
+	/* A new connection is accepted in one turn, and read in the next. */
+	n->polled_ms = n->polling_ms;
+	n->polling_ms = mono_now().ns / 1000000;
 }
 
 /*
