@@ -509,8 +509,8 @@ keeps_place_behind() {
 	: >slow
 	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
 	    my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
-	    print $s "LOCK l $_ 500\r\n" for 1 .. 30;
-	    <$s> eq ":0\r\n" or die for 1 .. 30;
+	    print $s "LOCK l $_ 500\r\n" for 1 .. 1000;
+	    <$s> eq ":0\r\n" or die for 1 .. 1000;
 	    print "ready\n";
 	    my $set = "*3\r\n\$3\r\nSET\r\n\$1\r\na\r\n\$600000\r\n";
 	    print $s $set . "x" x 600000 . "\r\n" while 1'

@@ -306,25 +306,36 @@ overdue(struct node *n)
 	through_log(n);
 }
 
+/* Removals have room of their own in an entry: clients may fill every one. */
+struct removals {
+	struct node *node;
+	size_t size_max, cnt;
+};
+
 static bool
 propose_gone(void *arg, const struct resp_arg *argv, size_t argc)
 {
-	struct node *n = arg;
+	struct removals *r = arg;
+	struct node *n = r->node;
 
 	round_propose(n, argv, argc);
 	n->tick_wanted = true;
-	return !n->entry_full;
+	return fsm_batch_size(&n->next->batch) < r->size_max &&
+	    ++r->cnt < NODE_ENTRY_CNT;
 }
 
 /*
- * After this node hung, their requests may still wait to be read.  When the entry
- * is full, the next round goes on.
+ * After this node hung, their requests may still wait to be read.  When the room
+ * is used up, the next round goes on.
  */
 static void
 remove_silent(struct node *n, int64_t now_ms)
 {
+	struct removals r = { n,
+	    fsm_batch_size(&n->next->batch) + NODE_ENTRY_BYTES, 0 };
+
 	if (node_hung(n) || fsm_gone(n->fsm, now_ms, n->hearing_ms,
-	    n->read_until_ms, propose_gone, n))
+	    n->read_until_ms, propose_gone, &r))
 		n->read_until_ms = 0;
 }
 
