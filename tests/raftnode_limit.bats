@@ -857,7 +857,7 @@ propose() {
 # A leader that searches for too long is replaced, and the next one begins again.
 # bats test_tags=slow
 @test "raftnode: silent clients leave the lines of very many locks" {
-	cluster 3
+	cluster 3 -e 3s
 	wait_until 30 leveled
 	perl -MIO::Socket::UNIX -e '
 	    my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
