@@ -904,7 +904,8 @@ missed() {
 @test "raftnode: a change of members that takes long holds up nobody else" {
 	local f change
 	begun() { cli n1 MEMBER ADD n4 | grep -q BUSY; }
-	# n4 counts as there for as long as the leader's patience.
+	# The leader waits an election timeout for n4 to store what it lacks.
+	build_hang
 	raftctl -q init -n 3
 	node_start 1 -e 60s
 	for i in 2 3; do node_start $i -e 2s; done
@@ -912,18 +913,18 @@ missed() {
 	wait_until 30 raftctl -q transfer n1
 	raftctl put a 1
 	raftctl member add n4
-	node_start 4
+	LD_PRELOAD=$PWD/hang.so node_start 4
 	nodes=4
 	wait_until 30 agreed
 	f=$(other)
-	node_kill STOP 4
+	: >hang
 	raftctl put a 2
 	raftctl -q -i "$f" -W 30 member promote n4 &
 	change=$!
 	wait_until 10 begun
 	assert_eq "$(raftctl -i "$f" -W 3 get a)" 2
 	kill -0 "$change"
-	node_kill CONT 4
+	rm hang
 	wait "$change"
 }
 
