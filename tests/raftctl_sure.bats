@@ -1268,6 +1268,16 @@ crowd() {
 	assert_eq "$(grep -c REVISION asked)" 2
 }
 
+# On slow links, the read before the request and the request use up -W.
+# bats test_tags=slow
+@test "transfer: the new leader gets time of its own to be confirmed" {
+	local old=$'\r\nleader:n1\r\nrole:leader\r\nserving:1\r\n'
+	old=\$${#old}$'\r\n'$old
+	local new=${old/n1/n2}
+	fake_node "$old" "$old" :7 '4000 ' "$old" "$old" :7 "$new" "$new" :7
+	run -0 raftctl -W 4 transfer n2
+}
+
 @test "transfer: silent nodes are not said to have no leader" {
 	raftctl init -n 1
 	run -69 raftctl -W 0.1 transfer

@@ -609,8 +609,8 @@ ask_transfer(struct ctl *c, uint64_t to, struct mono deadline)
 int
 ctl_transfer(struct ctl *c, int argc, char *argv[])
 {
-	struct mono deadline = mono_after(c->wait_ns > 0 ? c->wait_ns :
-	    c->try_ns);
+	int64_t wait_ns = c->wait_ns > 0 ? c->wait_ns : c->try_ns;
+	struct mono deadline = mono_after(wait_ns);
 	uint64_t first = 0, before, now, to = 0;
 	struct search s = { 0 };
 
@@ -635,6 +635,7 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 		ctl_nap();
 	} while (true);
 	c->begun = true;
+	deadline = mono_after(wait_ns);	/* slow links may have used up the first */
 	do {
 		now = find_leader(c, &s, deadline);
 		if (now != 0 && now != before && (to == 0 || now == to))
