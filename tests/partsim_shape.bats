@@ -322,12 +322,14 @@ a: end'
 	EOF
 }
 
-@test "partsim limit-bytes: a reset does not overtake the bytes before the limit" {
+# Run perl with a TCP connection from $c to $s, which has little room to receive.
+# The link ends it after 20000 bytes; operands are further words of limit-bytes.
+limited_tcp() {
 	up
 	partsim -q link n1 n2 listen "tcp:127.0.0.1:$((port + 1))" \
 	    to "tcp:127.0.0.1:$port"
-	partsim -q limit-bytes n1 n2 20000 mode reset
-	PORT=$port perls <<-'EOF'
+	partsim -q limit-bytes n1 n2 20000 "$@"
+	cat >pair.pl <<-'EOF'
 		sub at { sockaddr_in($ENV{PORT} + $_[0], INADDR_LOOPBACK) }
 		socket(my $l, AF_INET, SOCK_STREAM, 0);
 		setsockopt($l, SOL_SOCKET, SO_REUSEADDR, 1);
@@ -336,6 +338,13 @@ a: end'
 		socket(my $c, AF_INET, SOCK_STREAM, 0);
 		connect($c, at(1)) or die $!;
 		my $s = a($l);
+	EOF
+	cat >>pair.pl
+	PORT=$port perls <pair.pl
+}
+
+@test "partsim limit-bytes: a reset does not overtake the bytes before the limit" {
+	limited_tcp mode reset <<-'EOF'
 		all($c, "x" x 30000);
 		system("partsim -q wait carried n1 n2 20000 within 30s");
 		all($s, "too late");
@@ -380,19 +389,7 @@ a: abc'
 
 # bats test_tags=slow
 @test "partsim limit-bytes: a slow receiver that talks on gets all of the bytes" {
-	up
-	partsim -q link n1 n2 listen "tcp:127.0.0.1:$((port + 1))" \
-	    to "tcp:127.0.0.1:$port"
-	partsim -q limit-bytes n1 n2 20000 oneway
-	PORT=$port perls <<-'EOF'
-		sub at { sockaddr_in($ENV{PORT} + $_[0], INADDR_LOOPBACK) }
-		socket(my $l, AF_INET, SOCK_STREAM, 0);
-		setsockopt($l, SOL_SOCKET, SO_REUSEADDR, 1);
-		setsockopt($l, SOL_SOCKET, SO_RCVBUF, 4096);
-		bind($l, at(0)) or die $!; listen($l, 8);
-		socket(my $c, AF_INET, SOCK_STREAM, 0);
-		connect($c, at(1)) or die $!;
-		my $s = a($l);
+	limited_tcp oneway <<-'EOF'
 		all($c, "x" x 30000);
 		end($c);
 		# A later connection, with no bytes left to deliver, is closed.

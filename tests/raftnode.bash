@@ -22,6 +22,16 @@ teardown() {
 
 cli() { "$peers/redis-cli" -s "$RAFT_DIR/$1/client" "${@:2}"; }
 
+# Send a request to n1, which may be stopped; the answer will end $spawn_out.
+spawn_request() {
+	# shellcheck disable=SC2016	# perl's variables
+	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
+	    my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
+	    print $s "$ARGV[0]\r\n";
+	    print "ready\n";
+	    print scalar <$s>' "$1"
+}
+
 nobody_waits() { [ "$(cli n1 LOCKS | awk 'NR % 6 == 0' | sort -u)" = 0 ]; }
 
 # Two nodes or more with different histories are together: one stops and says why.

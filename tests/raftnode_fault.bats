@@ -1107,11 +1107,7 @@ restore_n2() {
 	assert_match "$stderr" 'does not answer'
 	# The others are not to blame for the time that the leader stood still.
 	node_kill STOP 1
-	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
-	    my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
-	    print $s "MEMBER REMOVE n3\r\n";
-	    print "ready\n";
-	    print scalar <$s>'
+	spawn_request 'MEMBER REMOVE n3'
 	nap_ms 2100
 	node_kill CONT 1
 	wait_status 0

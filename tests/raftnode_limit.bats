@@ -823,11 +823,7 @@ propose() {
 	for _ in 1 2; do cli n1 LOCK l me 1900; done
 	nap_ms $((1680 - $(age_ms)))
 	node_kill STOP 1
-	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
-	    my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
-	    print $s "KEEPALIVE l me\r\n";
-	    print "ready\n";
-	    print scalar <$s>'
+	spawn_request 'KEEPALIVE l me'
 	if [ "$(age_ms)" -ge 1900 ]; then
 		node_kill CONT 1
 		skip 'the client was too slow to keep its place'
