@@ -1278,6 +1278,22 @@ crowd() {
 	run -0 raftctl -W 4 transfer n2
 }
 
+@test "transfer: the new leader is known by its term, without a read" {
+	local old=$'\r\nleader:n1\r\nterm:5\r\nrole:leader\r\nserving:1\r\n'
+	old=\$${#old}$'\r\n'$old
+	local new=${old/n1/n2}
+	fake_node "$old" "$old" :7 +OK "${new/:5/:4}" "${new/:5/:4}" "${new/:5/:6}"
+	run -0 raftctl -W 20 transfer n2
+	assert_eq "$(grep -c REVISION asked) $(wc -l <asked)" '1 8'
+}
+
+@test "transfer: a leader that is slow to serve is not said to be none" {
+	local info=$'\r\nleader:n1\r\nrole:leader\r\nserving:1\r\n'
+	fake_node "\$${#info}"$'\r\n'"$info"	# also to a read
+	run -69 raftctl -W 1 transfer n1
+	assert_match "$stderr" 'n1 is said to be the leader, but did not serve a read'
+}
+
 @test "transfer: silent nodes are not said to have no leader" {
 	raftctl init -n 1
 	run -69 raftctl -W 0.1 transfer

@@ -508,12 +508,19 @@ is_served(struct ctl *c, struct mono deadline)
 
 struct search {
 	bool heard;		/* some node has answered */
-	uint64_t silent;	/* the leader that was named last did not; or 0 */
+	uint64_t named;		/* the leader that it named, or 0 */
+	bool silent;		/* and that one did not answer */
+	uint64_t term;		/* of that leader; 0: not known */
 };
 
-/* The node that leads and serves, or 0. */
+/*
+ * The node that leads and serves, or 0.  since: the term of a leader that was
+ * confirmed, or 0.  Whoever has a higher one was elected later and needs no read,
+ * which on slow links takes longer than the election.
+ */
 static uint64_t
-find_leader(struct ctl *c, struct search *s, struct mono deadline)
+find_leader(struct ctl *c, struct search *s, uint64_t since,
+    struct mono deadline)
 {
 	struct words w = { 0 };
 	bool maybe = false, leads;
@@ -538,30 +545,37 @@ find_leader(struct ctl *c, struct search *s, struct mono deadline)
 		return 0;
 	r = ctl_node(c, id, LOOK_NS, "INFO", &why);
 	door = c->next_door;
-	if (r == NULL)
-		leads = why == node_older || why == node_unasked;
-	else
-		leads = r->type == REDIS_REPLY_STRING &&
-		    info_is(r->str, "role", "leader") &&
+	*s = (struct search){ .heard = true, .named = id, .silent = r == NULL };
+	leads = r == NULL && (why == node_older || why == node_unasked);
+	if (r != NULL && r->type == REDIS_REPLY_STRING) {
+		leads = info_is(r->str, "role", "leader") &&
 		    info_is(r->str, "serving", "1");
-	leads = leads && is_served(c, deadline);
-	if (!leads && r == NULL)
-		s->silent = id;
+		s->term = info_number(r->str, "term");
+	}
+	leads = leads && (since != 0 && s->term != 0 ? s->term > since :
+	    is_served(c, deadline));
+	s->silent = s->silent && !leads;
 	freeReplyObject(r);
 	if (!leads && c->next_door == door)
 		ctl_rotate(c);		/* another node may reach it */
 	return leads ? id : 0;
 }
 
+/* why: NULL if no leader was found. */
 static _Noreturn void
 not_transferred(const struct ctl *c, const struct search *s, const char *why)
 {
 	int status = c->begun ? EX_UNKNOWN : EX_UNAVAILABLE;
 
-	if (s->silent == 0)
-		errx(status, "%s", s->heard ? why : ctl_reason(c));
-	errx(status, "n%" PRIu64 " is said to be the leader, but cannot be "
-	    "reached%s", s->silent, c->id != 0 ? "; try without -i" : "");
+	if (s->silent)
+		errx(status, "n%" PRIu64 " is said to be the leader, but cannot "
+		    "be reached%s", s->named, c->id != 0 ? "; try without -i" :
+		    "");
+	if (why == NULL && s->named != 0)
+		errx(status, "n%" PRIu64 " is said to be the leader, but did "
+		    "not serve a read in time (see -W)", s->named);
+	errx(status, "%s", !s->heard ? ctl_reason(c) : why == NULL ?
+	    "there is no leader" : why);
 }
 
 /* To the leader, a node that is no member is one that does not answer. */
@@ -611,7 +625,7 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 {
 	int64_t wait_ns = c->wait_ns > 0 ? c->wait_ns : c->try_ns;
 	struct mono deadline = mono_after(wait_ns);
-	uint64_t first = 0, before, now, to = 0;
+	uint64_t first = 0, before, now, term, to = 0;
 	struct search s = { 0 };
 
 	if (argc > 1)
@@ -620,7 +634,7 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 		errx(EX_USAGE, "%s: not a node", argv[0]);
 	c->consistency = NULL;		/* a stale read shows no leader */
 	do {
-		while ((before = find_leader(c, &s, deadline)) == 0 &&
+		while ((before = find_leader(c, &s, 0, deadline)) == 0 &&
 		    !mono_passed(deadline))
 			ctl_nap();
 		first = first == 0 ? before : first;
@@ -630,14 +644,15 @@ ctl_transfer(struct ctl *c, int argc, char *argv[])
 		if (before != 0 && ask_transfer(c, to, deadline))
 			break;
 		if (mono_passed(deadline))
-			not_transferred(c, &s, before == 0 ? "there is no leader" :
+			not_transferred(c, &s, before == 0 ? NULL :
 			    "no other node took over in time");
 		ctl_nap();
 	} while (true);
 	c->begun = true;
+	term = s.term;
 	deadline = mono_after(wait_ns);	/* slow links may have used up the first */
 	do {
-		now = find_leader(c, &s, deadline);
+		now = find_leader(c, &s, term, deadline);
 		if (now != 0 && now != before && (to == 0 || now == to))
 			return EX_OK;
 		ctl_nap();

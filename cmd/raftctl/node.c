@@ -116,6 +116,16 @@ info_field(const char *info, const char *name, char *room, size_t room_len)
 	return room;
 }
 
+uint64_t
+info_number(const char *info, const char *name)
+{
+	char room[32];
+	uint64_t n;
+
+	return num_u64(info_field(info, name, room, sizeof(room)), 0,
+	    UINT64_MAX, &n) == 0 ? n : 0;
+}
+
 bool
 info_is(const char *info, const char *name, const char *value)
 {

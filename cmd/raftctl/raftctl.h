@@ -166,6 +166,7 @@ extern const char	node_unasked[];	/* those that answer are too old to ask it */
 /* The value of "name:" in the text of INFO; "" if it is not there. */
 const char	*info_field(const char *info, const char *name, char *room,
 		    size_t room_len);
+uint64_t info_number(const char *info, const char *name);	/* or 0 */
 bool	info_is(const char *info, const char *name, const char *value);
 
 /* Add the members that this text names to ids; how many there are now. */

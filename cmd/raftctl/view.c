@@ -12,16 +12,6 @@
 
 #define LOOK_NS		(NUM_NS_PER_S / 2)
 
-static uint64_t
-number(const char *info, const char *name)
-{
-	char room[32];
-	uint64_t n;
-
-	return num_u64(info_field(info, name, room, sizeof(room)), 0,
-	    UINT64_MAX, &n) == 0 ? n : 0;
-}
-
 /* The newest leader knows the members best, then the node with the longest log. */
 static void
 choose(struct view *v)
@@ -39,9 +29,10 @@ choose(struct view *v)
 		info = v->info[i]->str;
 		if (info_is(info, "role", "leader") &&
 		    info_is(info, "serving", "1") && (v->leader == NULL ||
-		    number(info, "term") > number(v->leader, "term")))
+		    info_number(info, "term") >
+		    info_number(v->leader, "term")))
 			v->leader = info;
-		commit = number(info, "commit");
+		commit = info_number(info, "commit");
 		if (v->best == NULL || commit > most ||
 		    info_is(v->best, "members", "")) {
 			v->best = info;
