@@ -68,6 +68,37 @@ replay() {
 	done
 }
 
+# --- recipes, beyond what their sessions show ------------------------------------
+
+# The lines of dsutils-recipes(7) from the first that matches to the end of its block.
+recipe() {
+	sed -n "/$1/,/^.Ed/{ s/\\\\e%/%/; s,/srv/,,; /^\\./!p; }" \
+	    "$BATS_TEST_DIRNAME/../man/dsutils-recipes.7"
+}
+
+@test "recipes: an urgent job that fails lets no normal job go first" {
+	qpush normal 'exit 255'
+	qpush urgent false 'touch done; exit 255'
+	run -124 sh -c "$(recipe '^# worker')" worker sh -c
+	[ -e 'done' ]
+}
+
+@test "recipes: the worker ends when the urgent queue fails" {
+	qpush normal 'exit 255'
+	qctl create urgent
+	echo junk >urgent/queue
+	run -65 sh -c "$(recipe '^# worker')" worker sh -c
+}
+
+@test "recipes: the jobs of two nights do not overlap" {
+	line=$(recipe '^30 3 ' | sed 's/^30 3 [* ]*//')
+	eval "${line/\%F/monday}"
+	eval "${line/\%F/tuesday}"
+	assert_eq "$(qdepth jobs)" 2
+	run -0 qpop jobs sh -c 'qpop jobs; echo $?'
+	assert_eq "$output" 1
+}
+
 # --- the judge itself ------------------------------------------------------------
 
 page() {
