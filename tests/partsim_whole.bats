@@ -349,6 +349,32 @@ d: late'
 	wait_status 0
 }
 
+@test "partsim: callers that wait at a listener arrive before the net is gone" {
+	local files
+	# A shared listener takes few callers in a turn; so do few descriptors.
+	for files in 1024 100; do
+		spawn_ready prlimit --nofile=$files partsim up -n 2
+		partsim -q node n2 listen unix:net/shared to "tcp:127.0.0.1:$port"
+		NET=$spawned PORT=$port perls <<-'EOF'
+			socket(my $l, AF_INET, SOCK_STREAM, 0);
+			setsockopt($l, SOL_SOCKET, SO_REUSEADDR, 1);
+			bind($l, sockaddr_in($ENV{PORT}, INADDR_LOOPBACK)) or die $!;
+			listen($l, 400);
+			my $control = c("net/control");
+			kill STOP => $ENV{NET};
+			1 until `cat /proc/$ENV{NET}/stat` =~ /\) T /;
+			all(c("net/shared"), "bye") for 1 .. 200;
+			kill $_ => $ENV{NET} for qw(TERM CONT);
+			end($control);	# the net is gone
+			$l->blocking(0);
+			while (accept(my $s, $l)) { $cnt++ if end($s) eq "bye" }
+			print $cnt;
+		EOF
+		assert_eq "$output" 200
+		wait_status 0
+	done
+}
+
 @test "partsim run: what was held arrives before the net is gone" {
 	mkdir -p net/n2
 	cat >held <<-'EOF'

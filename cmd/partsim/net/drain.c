@@ -10,6 +10,7 @@
 #include "num.h"
 
 #define TURN_NS		(2 * NUM_NS_PER_MS)
+#define CALLERS_NS	(100 * NUM_NS_PER_MS)	/* between two turns */
 
 static void
 lift_all(struct link_net *n)
@@ -62,6 +63,27 @@ flow_empty(struct flow *d)
 	return d->emptied;
 }
 
+/*
+ * A listener is closed when nobody waits at it.  Callers come before bytes, since a
+ * caller that is answered may call again.  True: somebody may still wait.
+ */
+static bool
+take_callers(struct link_net *n)
+{
+	struct mono limit = mono_after(CALLERS_NS);
+	bool any = false, more;
+
+	for (struct port *p = n->ports; p != NULL; p = p->next) {
+		do
+			more = port_event(n, p);
+		while (more && p->short_of == 0 && !mono_passed(limit));
+		if (!more && !p->refusing)
+			port_stop(n, p);
+		any |= more;
+	}
+	return any;
+}
+
 void
 link_drain(struct link_net *n, struct mono deadline)
 {
@@ -71,12 +93,7 @@ link_drain(struct link_net *n, struct mono deadline)
 	end_waits(n);
 	lift_all(n);
 	n->ctl->draining = true;
-	for (struct port *p = n->ports; p != NULL; p = p->next) {
-		while (port_event(n, p))
-			;
-		port_stop(n, p);
-	}
-	while (n->conns != NULL && !mono_passed(deadline)) {
+	while (!mono_passed(deadline) && (take_callers(n) || n->conns != NULL)) {
 		for (c = n->conns; c != NULL; c = next) {
 			next = c->next;
 			/* Half a message has nothing to wait for any more. */

@@ -341,7 +341,7 @@ port_event(struct link_net *n, struct port *p)
 	int64_t start = n->now_ns, took;
 	int fd;
 
-	if (p->fd == -1)
+	if (p->fd == -1 || p->refusing)
 		return false;
 	/* To learn who calls takes time; the others wait for the next turn. */
 	for (unsigned int i = 0; i < ACCEPTS_MAX && !p->refusing && (i == 0 ||
@@ -363,7 +363,7 @@ port_event(struct link_net *n, struct port *p)
 			    p->node->name, strerror(errno));
 		p->short_of = errno;
 		timer_arm(n, &p->again, n->now_ns + AGAIN_NS);
-		return false;
+		return link_scarce(p->short_of);
 	}
 	/* Whoever calls all the time must not keep the links from working. */
 	took = net_now(n) - start;
@@ -371,7 +371,7 @@ port_event(struct link_net *n, struct port *p)
 		return !p->refusing;
 	port_unpoll(n, p);
 	timer_arm(n, &p->again, n->now_ns + LINKS_SHARE * took);
-	return false;
+	return true;
 }
 
 void
