@@ -375,6 +375,19 @@ d: late'
 	done
 }
 
+@test "partsim quit: half a message arrives, even if no fault had held it" {
+	up
+	partsim -q frame n1 n2 line
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2"); my $s = a($l);
+		all($c, "whole\nhalf");
+		sysread($s, my $b, 99);
+		verb("quit");
+		print end($s);
+	EOF
+	assert_eq "$output" half
+}
+
 @test "partsim run: what was held arrives before the net is gone" {
 	mkdir -p net/n2
 	cat >held <<-'EOF'

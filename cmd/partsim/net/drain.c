@@ -49,6 +49,18 @@ end_waits(struct link_net *n)
 	}
 }
 
+/* Half a message has nothing to wait for any more. */
+static void
+unframe(struct flow *d)
+{
+	if (d->unframed)
+		return;
+	d->unframed = true;
+	if (flow_unpart(d) == -1)
+		(void)conn_reset(d->conn);
+	flow_run_later(d);
+}
+
 /* Everything has gone on that came from the source before now. */
 static bool
 flow_empty(struct flow *d)
@@ -96,12 +108,8 @@ link_drain(struct link_net *n, struct mono deadline)
 	while (!mono_passed(deadline) && (take_callers(n) || n->conns != NULL)) {
 		for (c = n->conns; c != NULL; c = next) {
 			next = c->next;
-			/* Half a message has nothing to wait for any more. */
-			for (unsigned int s = 0; s < 2; s++) {
-				c->flow[s].unframed = true;
-				if (flow_unpart(&c->flow[s]) == -1)
-					(void)conn_reset(c);
-			}
+			unframe(&c->flow[0]);
+			unframe(&c->flow[1]);
 			if (!c->gone && flow_empty(&c->flow[0]) &&
 			    flow_empty(&c->flow[1]))
 				conn_leave(c);
