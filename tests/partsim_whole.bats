@@ -388,6 +388,27 @@ d: late'
 	assert_eq "$output" half
 }
 
+@test "partsim quit: a finished stream arrives, even from its sender's kernel" {
+	up
+	partsim -q link n1 n2 listen "tcp:127.0.0.1:$port" to unix:net/n2/raft
+	NET=$net PORT=$port perls <<-'EOF'
+		my $l = l("net/n2/raft", 1);
+		socket(my $c, AF_INET, SOCK_STREAM, 0);
+		# Small segments at SO_MAX_PACING_RATE: gaps, as BBR makes them.
+		setsockopt($c, Socket::IPPROTO_TCP, Socket::TCP_MAXSEG, 1000) or die $!;
+		setsockopt($c, SOL_SOCKET, 47, 200000) or die $!;
+		setsockopt($c, SOL_SOCKET, SO_SNDBUF, 100000) or die $!;
+		connect($c, sockaddr_in($ENV{PORT}, INADDR_LOOPBACK)) or die $!;
+		my $s = a($l);
+		all($c, "x" x 60000);
+		close $c;
+		kill TERM => $ENV{NET};
+		print length end($s);
+	EOF
+	assert_eq "$output" 60000
+	wait_status 0
+}
+
 @test "partsim run: what was held arrives before the net is gone" {
 	mkdir -p net/n2
 	cat >held <<-'EOF'

@@ -66,12 +66,13 @@ static bool
 flow_empty(struct flow *d)
 {
 	struct conn *c = d->conn;
+	struct end *src = &c->end[d->side], *dst = &c->end[!d->side];
 
+	/* The source's kernel is asked before ours: bytes move that way. */
 	if (!d->emptied)
-		d->emptied = c->end[!d->side].dead || (d->head == NULL &&
-		    (d->closed_in || !end_unread(&c->end[d->side])) &&
-		    c->end[!d->side].connected &&
-		    !end_unsent(&c->end[!d->side], c->net->now_ns));
+		d->emptied = dst->dead || (d->head == NULL && dst->connected &&
+		    !end_unsent(dst, c->net->now_ns) && (d->closed_in ||
+		    (!who_is_ending(src->fd, src->local) && !end_unread(src))));
 	return d->emptied;
 }
 

@@ -127,7 +127,7 @@ end_unread(const struct end *e)
 	struct pollfd p = { .fd = e->fd, .events = POLLRDHUP };
 	int unread = 0;
 
-	return e->readable || poll(&p, 1, 0) != 0 ||
+	return poll(&p, 1, 0) != 0 ||
 	    (ioctl(e->fd, FIONREAD, &unread) == 0 && unread > (e->kept ? 1 : 0));
 }
 

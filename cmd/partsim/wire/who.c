@@ -17,6 +17,7 @@
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -192,10 +193,10 @@ fill(const struct sockaddr_storage *sa, __be32 addr[4], __be16 *port)
 	}
 }
 
-/* The inode of the peer's own socket: its source is the peer's name. */
-static uint64_t
-diag_inode(const struct sockaddr_storage *peer,
-    const struct sockaddr_storage *self)
+/* Look up the peer's own socket: its source is the peer's name. */
+static bool
+diag(const struct sockaddr_storage *peer, const struct sockaddr_storage *self,
+    struct inet_diag_msg *msg)
 {
 	struct request rq = {
 		.head = { .nlmsg_len = sizeof(rq),
@@ -211,8 +212,6 @@ diag_inode(const struct sockaddr_storage *peer,
 		struct nlmsghdr head;
 		char bytes[1024];
 	} u;
-	const struct inet_diag_msg *msg;
-	uint64_t inode = 0;
 	ssize_t len = -1;
 	int fd;
 
@@ -221,17 +220,27 @@ diag_inode(const struct sockaddr_storage *peer,
 	fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
 	looked(fd != -1);
 	if (fd == -1)
-		return 0;
+		return false;
 	(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
 	if (send(fd, &rq, sizeof(rq), 0) == (ssize_t)sizeof(rq))
 		len = recv(fd, &u, sizeof(u), 0);
-	if (len >= (ssize_t)NLMSG_LENGTH(sizeof(*msg)) &&
-	    u.head.nlmsg_type == SOCK_DIAG_BY_FAMILY) {
-		msg = NLMSG_DATA(&u.head);
-		inode = msg->idiag_inode != 0 ? msg->idiag_inode : CLOSED;
-	}
 	close(fd);
-	return inode;
+	if (len < (ssize_t)NLMSG_LENGTH(sizeof(*msg)) ||
+	    u.head.nlmsg_type != SOCK_DIAG_BY_FAMILY)
+		return false;
+	memcpy(msg, NLMSG_DATA(&u.head), sizeof(*msg));
+	return true;
+}
+
+static uint64_t
+diag_inode(const struct sockaddr_storage *peer,
+    const struct sockaddr_storage *self)
+{
+	struct inet_diag_msg msg;
+
+	if (!diag(peer, self, &msg))
+		return 0;
+	return msg.idiag_inode != 0 ? msg.idiag_inode : CLOSED;
 }
 
 /* Does "0100007F:1F90", as in /proc/net/tcp, name this address? */
@@ -554,4 +563,15 @@ who_vanished(int fd, bool local)
 		return true;
 	/* After a reset the caller has no socket at all. */
 	return getpeername(fd, (struct sockaddr *)&peer, &len) == -1;
+}
+
+bool
+who_is_ending(int fd, bool local)
+{
+	struct sockaddr_storage peer = { 0 }, self = { 0 };
+	struct inet_diag_msg msg;
+
+	return !local && get_ends(fd, &peer, &self) &&
+	    diag(&peer, &self, &msg) && (msg.idiag_state == TCP_FIN_WAIT1 ||
+	    msg.idiag_state == TCP_CLOSING || msg.idiag_state == TCP_LAST_ACK);
 }

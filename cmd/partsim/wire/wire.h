@@ -495,6 +495,8 @@ void	port_free(struct link_net *n, struct port *p);
 int	who_calls(struct link_net *n, int fd, bool local, pid_t *unreadable);
 /* Has the caller sent bytes, and gone too soon to be looked up? */
 bool	who_vanished(int fd, bool local);
+/* Has a peer on this machine ended its stream, and its kernel still sends it? */
+bool	who_is_ending(int fd, bool local);
 int	process_open(pid_t pid, struct process *pr);	/* ESRCH: it ended */
 bool	process_lives(const struct process *pr);
 int	process_signal(const struct process *pr, int sig);
