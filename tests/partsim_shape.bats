@@ -392,16 +392,24 @@ a: abc'
 	limited_tcp oneway <<-'EOF'
 		all($c, "x" x 30000);
 		end($c);
+		# The same, but this sender resets its connection.
+		socket(my $d, AF_INET, SOCK_STREAM, 0);
+		connect($d, at(1)) or die $!;
+		my $t = a($l);
+		all($d, "x" x 30000);
+		end($d);
+		setsockopt($d, SOL_SOCKET, SO_LINGER, pack("ii", 1, 0));
+		close $d;
 		# A later connection, with no bytes left to deliver, is closed.
 		my ($m, $later) = (l("net/n2/raft", 8), c("net/n1/to/n2"));
 		all($later, "x" x 30000);
 		end($later);
 		verb("wait 10ms") while syswrite($later, "x");
 		verb("wait 6s");	# and it takes nothing for a second period
-		all($s, "thanks");
-		print length end($s);
+		all($_, "thanks") for $s, $t;
+		print length end($s), " ", length end($t);
 	EOF
-	assert_eq "$output" 20000
+	assert_eq "$output" '20000 20000'
 }
 
 @test "partsim limit-bytes: the end comes, whatever was under way behind the limit" {

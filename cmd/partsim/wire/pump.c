@@ -410,7 +410,7 @@ conn_done(struct flow *d)
 	for (unsigned int s = 0; s < 2; s++) {
 		if (!c->flow[s].end_sent && !c->end[!s].dead)
 			return;
-		talks |= !c->flow[s].closed_in && !c->end[!s].dead;
+		talks |= !c->flow[s].closed_in && c->flow[s].end_sent;
 	}
 	if (talks)
 		conn_linger(c);
