@@ -401,6 +401,9 @@ other_than() {
 	raftctl -W 30 wait
 	run -0 talk 1 <<<$'LOCK l c 60000\r\nLOCK l b 60000\r'
 	assert_match "$output" $'^-NOSPACE .*\n:0\r$'
+	run -0 talk 1 <<<$'UNLOCK l a\r'
+	run -0 talk 1 <<<$'LOCK l b 60000\r\nELECT l b 60000 v\r'
+	assert_eq "$output" $':2\r\n:2\r'
 }
 
 # A node whose disk hangs while the file "hang" exists, and a holder of the lock l.

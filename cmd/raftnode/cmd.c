@@ -134,8 +134,7 @@ do_write(struct node *n, const struct request *q)
 		    "is given twice");
 	else if (!node_is_leader(n))
 		forward_request(n, q, FORWARD_WRITE);
-	else if (n->disk_full && fsm_grows(q->argv) &&
-	    !fsm_waits(n->fsm, q->argv, q->argc, mono_now().ns / 1000000) &&
+	else if (n->disk_full && fsm_grows(n->fsm, q->argv) &&
 	    !fsm_answered(n->fsm, q->client, q->client_len, q->seq))
 		conn_error(q->conn, survey_seeking(n) ?
 		    "BUSY the leader's disk is full; looking for another" :

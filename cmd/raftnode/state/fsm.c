@@ -110,10 +110,12 @@ fsm_kind(const struct resp_arg *argv, size_t argc)
 }
 
 bool
-fsm_grows(const struct resp_arg *argv)
+fsm_grows(struct fsm *f, const struct resp_arg *argv)
 {
 	const struct command *c = find(&argv[0]);
 
+	if (c != NULL && (c->fn == lock_lock || c->fn == lock_elect))
+		return lock_member(f, &argv[1], &argv[2]) == NULL;
 	return c != NULL && c->grows;
 }
 

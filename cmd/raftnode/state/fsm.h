@@ -88,9 +88,9 @@ bool	fsm_repeats(const struct resp_arg *argv, size_t argc);
 
 /*
  * A command against the quota: may it add bytes?  Deletions, unlocks and
- * renewals may go on when a disk is nearly full.
+ * renewals may go on when a disk is nearly full.  A repeated LOCK is a renewal.
  */
-bool	fsm_grows(const struct resp_arg *argv);
+bool	fsm_grows(struct fsm *f, const struct resp_arg *argv);
 
 /*
  * Is this a request of somebody who waits in line for a lock, and would change
