@@ -689,6 +689,15 @@ full_disk() {	# leader
 	mounted=
 }
 
+# An addition is two changes.  n1 sends its next heartbeat after 30 seconds.
+@test "raftnode: a change of members after another waits for no heartbeat" {
+	raftctl -q init -n 2
+	node_start 1 -b 30s -e 1m
+	node_start 2
+	wait_until 30 raftctl -q transfer n1
+	run -0 raftctl -i n1 -W 25 member add n3
+}
+
 @test "raftnode: one that was down during a change of members keeps the new ones" {
 	cluster 3
 	node_kill KILL 3

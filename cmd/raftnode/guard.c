@@ -216,6 +216,18 @@ guard_entries(struct raft *r, struct raft_message *message, bool disk_busy)
 		keep_entries(a, 0, 0);
 }
 
+bool
+guard_commit_first(struct raft *r, const struct raft_message *message)
+{
+	const struct raft_append_entries *a = &message->append_entries;
+
+	return message->type == RAFT_APPEND_ENTRIES && a->n_entries > 0 &&
+	    a->entries[0].type == RAFT_CHANGE &&
+	    r->configuration_uncommitted_index > raft_last_applied(r) &&
+	    r->configuration_uncommitted_index <= a->prev_log_index &&
+	    term_of(&r->trail, a->prev_log_index) == a->prev_log_term;
+}
+
 /* Our own place in the list, if we are in this state without a vote. */
 static struct raft_server *
 as_learner(const struct raft *r, unsigned short state)

@@ -26,6 +26,14 @@
 void	guard_entries(struct raft *r, struct raft_message *message, bool disk_busy);
 
 /*
+ * Does the message begin with a change of members, while the change before is not
+ * applied here?  Then guard_entries() would keep none of its entries, and the leader
+ * would send them again only after two heartbeats.  Its commit index applies that
+ * change, so give libraft the message without its entries first.
+ */
+bool	guard_commit_first(struct raft *r, const struct raft_message *message);
+
+/*
  * Give a message to libraft, so that a learner votes when it is asked to.  Only a
  * candidate that takes it for a voter asks, and may have the entry of its promotion
  * alone: without that vote no leader could ever deliver the entry (Ongaro's

@@ -536,10 +536,11 @@ note_result(struct node *n, uint64_t id, const struct raft_append_entries_result
 	p->forgot = (p->forgot || r->rejected != 0) &&
 	    raft_match_index(&n->raft, id, &match) == 0 &&
 	    r->last_log_index < match;
+	p->full = r->features != 0 && r->capacity < n->raft.capacity_threshold;
 }
 
-void
-node_give(struct node *n, struct raft_message *message)
+static void
+give(struct node *n, struct raft_message *message)
 {
 	if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
 		guard_beyond(&n->raft, &message->append_entries_result);
@@ -553,6 +554,24 @@ node_give(struct node *n, struct raft_message *message)
 	guard_give(&n->raft, message, real_recv);
 	outdated = false;
 	guard_elected(&n->raft);
+}
+
+void
+node_give_header(struct node *n, const struct raft_message *message)
+{
+	struct raft_message m = *message;
+
+	m.append_entries.entries = NULL;
+	m.append_entries.n_entries = 0;
+	give(n, &m);
+}
+
+void
+node_give(struct node *n, struct raft_message *message)
+{
+	if (guard_commit_first(&n->raft, message))
+		node_give_header(n, message);
+	give(n, message);
 }
 
 static void

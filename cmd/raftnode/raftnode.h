@@ -391,7 +391,10 @@ const struct raft_configuration	*node_io_members(const struct raft_snapshot *s,
 	    struct raft_configuration *room);
 void	node_heard(struct node *n, uint64_t id);	/* it leads or answers */
 bool	node_forgot(const struct node *n, uint64_t id);	/* see struct peer */
+bool	node_full(const struct node *n, uint64_t id);	/* the same */
 void	node_give(struct node *n, struct raft_message *m);	/* to libraft */
+/* The same for AppendEntries without the entries, which stay the caller's. */
+void	node_give_header(struct node *n, const struct raft_message *m);
 void	node_put(struct node *n, unsigned int trailing,
 	    struct raft_io_snapshot_put *req, const struct raft_snapshot *s,
 	    raft_io_snapshot_put_cb cb);

@@ -106,10 +106,8 @@ sign_of_life(struct sender *s)
 		return;
 	s->heard_ns = now;
 	m.server_address = s->address;
-	m.append_entries.entries = NULL;
-	m.append_entries.n_entries = 0;
 	node_heard(s->node, s->id);
-	node_give(s->node, &m);
+	node_give_header(s->node, &m);
 }
 
 static int
