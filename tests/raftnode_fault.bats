@@ -596,6 +596,49 @@ small_disk() {	# size
 	assert_match "${lines[1]}" '^(-CLUSTERDOWN |:0)'
 }
 
+# n1 is the one that is full: first as a follower, then as the leader.
+# bats test_tags=slow
+@test "raftnode: no transfer when the next leader would have no room to begin" {
+	local l
+	raftctl -q init -n 2
+	small_disk 40m
+	node_options=(-r 0 -e 3s)
+	node_start 1
+	node_start 2
+	head -c 500000 /dev/zero >big
+	refused() { raftctl -W 30 put a <big 2>&1 | grep -q 'NOSPACE.*majority'; }
+	for l in 2 1; do
+		wait_until 30 raftctl -q transfer "n$l"
+		run ! cp /dev/zero "$mounted/fill"
+		wait_until 60 refused
+		assert_match "$(cli "n$l" MEMBER TRANSFER)" '^NOSPACE '
+		run -1 raftctl -W 30 get b
+		rm "$mounted/fill"
+		wait_until 30 raftctl put a 1
+	done
+}
+
+# A refused demotion shows that n1 has too little room; it still keeps up then.
+# bats test_tags=slow
+@test "raftnode: no removal after which a majority has no room" {
+	raftctl -q init -n 3
+	small_disk 40m
+	node_options=(-r 0 -e 3s)
+	node_start 1
+	# libraft does not free the entry of a change that it refuses.
+	ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 node_start 2
+	node_start 3
+	wait_until 30 raftctl -q transfer n2
+	run ! cp /dev/zero "$mounted/fill"
+	head -c 500000 /dev/zero >big
+	while raftctl -W 30 member demote n3; do
+		raftctl -W 30 member promote n3
+		raftctl -W 30 put a <big
+	done
+	run -75 raftctl -W 30 member remove n3
+	run -0 raftctl -W 30 put a 1
+}
+
 # n2 is slow, so it is still catching up when the leader begins to promote it.
 # bats test_tags=slow
 @test "raftnode: a promotion that finds no room does not hold up later changes" {

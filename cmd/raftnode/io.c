@@ -523,6 +523,17 @@ node_forgot(const struct node *n, uint64_t id)
 	return false;
 }
 
+bool
+node_full(const struct node *n, uint64_t id)
+{
+	if (id == n->o.id)
+		return n->io.capacity < n->raft.capacity_threshold;
+	for (size_t i = 0; i < CLUSTER_NODES_MAX; i++)
+		if (n->peers[i].id == id)
+			return n->peers[i].full;
+	return false;
+}
+
 /*
  * libraft still counts the entries that a node has lost.  Only a rejection shows
  * the loss: a node that accepts an old heartbeat reports less than it has, too.

@@ -18,6 +18,7 @@
 #define STUCK_NS	INT64_C(3000000000)
 #define TOO_NEW	"CLUSTERDOWN the leader is new; try again"
 #define CHANGING	"BUSY leadership is changing"
+#define NO_ROOM	"NOSPACE the disks of a majority are full"
 
 /* What the members have stored, in their order, and since when that is too little. */
 static struct progress {
@@ -151,6 +152,28 @@ safe(struct node *n, uint64_t id, bool voter, char *why, size_t why_len)
 	return false;
 }
 
+/*
+ * Does a majority of the voters answer, but not have room?  Then libraft makes no
+ * entries.  The voter with the id without is left out; 0: none is.
+ */
+static bool
+lacks_room(const struct node *n, uint64_t without)
+{
+	const struct raft_configuration *conf = &n->raft.configuration;
+	unsigned int all = 0, up = 0, able = 0;
+
+	for (unsigned int i = 0; i < conf->n; i++) {
+		const struct raft_server *s = &conf->servers[i];
+
+		if (s->id == without || s->role != RAFT_VOTER)
+			continue;
+		all++;
+		up += alive(n, s->id);
+		able += alive(n, s->id) && !node_full(n, s->id);
+	}
+	return up > all / 2 && able <= all / 2;
+}
+
 /* For want of answers.  A leader that is new, or hung, has not read all of them. */
 static void
 refuse(const struct node *n, const struct request *q, const char *why)
@@ -219,7 +242,7 @@ begun(struct node *n, struct slot *s, int rv)
 	(void)snprintf(text, sizeof(text), "%s %s",
 	    rv == RAFT_CANTCHANGE ? "BUSY" : "ERR", raft_strerror(rv));
 	if (rv == RAFT_NOSPACE)
-		slot_error(s, "NOSPACE the disks of a majority are full");
+		slot_error(s, NO_ROOM);
 	else if (rv == RAFT_NOTLEADER)	/* during a transfer, too */
 		slot_error(s, CHANGING);
 	else
@@ -374,6 +397,14 @@ change(struct node *n, const struct request *q, uint64_t id,
 		refuse(n, q, text);
 		return;
 	}
+	/*
+	 * libraft checks this only for a change of roles.  If room is lacking
+	 * already, the removal may be a step of the repair.
+	 */
+	if (remove && lacks_room(n, id) && !lacks_room(n, 0)) {
+		conn_error(q->conn, "NOSPACE the disks of a majority would be full");
+		return;
+	}
 	/* A lone voter leads without an election, so in this term, beside us. */
 	if (id == n->o.id && !vote && node_voters(&n->raft.configuration) == 2) {
 		(void)member_hand_over(n, successor(n));
@@ -414,11 +445,17 @@ on_transfer(struct raft_transfer *req)
 		slot_error(s, "UNKNOWN leadership was not taken over in time");
 }
 
+/*
+ * A new leader serves only after an entry of its own, for which a majority must
+ * have room.  This one can at least answer reads.
+ */
 static int
 begin_transfer(struct node *n, uint64_t to)
 {
 	int rv;
 
+	if (lacks_room(n, 0))
+		return RAFT_NOSPACE;
 	memset(&n->transfer, 0, sizeof(n->transfer));
 	n->transfer.data = n;
 	n->transfer_to = to;
@@ -461,7 +498,7 @@ transfer(struct node *n, const struct request *q, uint64_t to)
 		(void)snprintf(text, sizeof(text), "ERR %s",
 		    rv == RAFT_BADID ? "it is not a voter" :
 		    raft_strerror(rv));
-		conn_error(q->conn, text);
+		conn_error(q->conn, rv == RAFT_NOSPACE ? NO_ROOM : text);
 		return;
 	}
 	n->transfer_slot = slot_new(q->conn);
