@@ -113,14 +113,18 @@ load cap-demo
 }
 
 @test "cap-demo run --weak-writer: the lines that it cites are those of --history" {
-	local seed line op key value
+	local seed line op key value clean=0
+	# Not every seed shows a violation, and not every violation has lines.
 	for seed in {1..8}; do
 		run cap-demo -s $seed -W 2s --weak-writer --history h
-		[ "$status" -ne 1 ] || break
+		sed -En '/^--weak-writer/,$s/^ *line ([0-9]+): (read|write) (s[1-3]) (-> )?(v[0-9]+).*/\1 \2 \3 \5/p' \
+		    <<<"$output" >cited
+		[ ! -s cited ] || break
+		[[ $output != *'weakest writer: no violation this time'* ]] ||
+		    clean=$((clean + 1))
 	done
-	sed -En '/^--weak-writer/,$s/^ *line ([0-9]+): (read|write) (s[1-3]) (-> )?(v[0-9]+).*/\1 \2 \3 \5/p' \
-	    <<<"$output" >cited
-	[ -s cited ] || skip 'no violation this time'
+	[ $clean -lt 8 ] || skip 'no violation this time'
+	[ -s cited ]
 	while read -r line op key value; do
 		assert_match "$(sed -n "${line}p" h)" $'\t'"$op"$'\t'"$key.*$value"$'\t'
 	done <cited
