@@ -404,6 +404,17 @@ start_feed() {
 	grep "class=verdict.*$said" r.html
 }
 
+@test "cap-demo probe: an unknown write that was read can become stale" {
+	start_net 2
+	# The first put under the cut fails, but its value stays for good.
+	run probe_files eventual '[ $op = get ] || [ -L $key.won ] || ! is_cut ||
+		! ln -s $value $key.won || exit 1
+	    [ $op = put ] || [ ! -L $key.won ] || exec readlink $key.won' \
+	    -W 6s -r 20 -J --history h
+	assert_match "$output" 'In the end the nodes agreed on a value that a later'
+	figures h out
+}
+
 @test "cap-demo probe: a store that mixes up its keys is wrong, 1" {
 	start_net 2
 	run -1 probe_files eventual 'files=all' -W 1s -J --history h

@@ -7,7 +7,7 @@
 use strict;
 use warnings;
 use JSON::PP;
-use List::Util qw(max sum);
+use List::Util qw(max min sum);
 use POSIX qw(ceil);
 
 my $history = shift;
@@ -86,14 +86,17 @@ sub newer {
 sub written { $_[0]{value} =~ /^v(\d+)$/ ? $ops[$1 - 1] : undef }
 
 # The writes that a read missed.
+my %known;	# when a value was first acknowledged or read
 sub missed {
 	my $r = shift;
 	my $saw = written($r);
 	my $strong = $r->{level} eq "strong";
-	return () if $saw && (!$saw->{ok} ||
-	    ($strong && $saw->{level} ne "strong"));
+	my $known = $known{"$r->{level} $r->{value}"} //= !$saw ? -1 : min(
+	    $saw->{ok} && (!$strong || $saw->{level} eq "strong") ?
+	    $saw->{end} : (), map { $_->{end} } grep { $_->{read} &&
+	    $_->{level} eq $r->{level} && $_->{value} eq $r->{value} } @ops);
 	return grep { $_->{f} eq "write" && $_->{ok} && $_->{key} eq $r->{key} &&
-	    (!$saw || $_->{start} > $saw->{end}) && $_->{end} < $r->{start} &&
+	    $_->{start} > $known && $_->{end} < $r->{start} &&
 	    (!$strong || $_->{level} eq "strong") } @ops;
 }
 

@@ -77,28 +77,30 @@ answer(struct question *q)
 
 /* --- stale reads --------------------------------------------------------- */
 
-/* Ask for what began after the write that was seen had been acknowledged, and
- * was acknowledged before the read began. */
+/*
+ * Ask for what began after the value was known, and was acknowledged before the
+ * read began.  A write in doubt is known only once it has been read.
+ * known: since when, for each value.  Reads come in the order of their start.
+ */
 static void
-ask_read(struct question *q, size_t i)
+ask_read(struct question *q, size_t i, int64_t *known)
 {
-	const struct rec *c = &q->r->recs[i], *saw;
+	const struct rec *c = &q->r->recs[i];
 
-	if (c->value == 0) {
-		add_window(q, i, INT64_MIN, c->start);
-		return;
-	}
-	/* What a write in doubt may hide, nobody knows. */
-	saw = &q->r->recs[c->value - 1];
-	if (judge_answered(saw) && (!q->strong || saw->level == REGWIRE_STRONG))
-		add_window(q, i, saw->end, c->start);
+	add_window(q, i, known[c->value], c->start);
+	if (c->end < known[c->value])
+		known[c->value] = c->end;
 }
 
 void
 judge_stale(const struct run *r, int64_t *age, unsigned int *behind)
 {
+	int64_t *known = calloc(r->recs_cnt + 1, sizeof(*known));
 	struct question q;
 
+	if (known == NULL)
+		err(EX_OSERR, NULL);
+	known[0] = INT64_MIN;		/* no value: every write is newer */
 	init(&q, r);
 	for (size_t i = 0; i < r->recs_cnt; i++) {
 		age[i] = 0;
@@ -110,11 +112,18 @@ judge_stale(const struct run *r, int64_t *age, unsigned int *behind)
 		for (size_t i = 0; i < r->recs_cnt; i++) {
 			const struct rec *c = &r->recs[i];
 
-			if (is_write(&q, c) && judge_answered(c))
+			known[i + 1] = NEVER;
+			if (is_write(&q, c) && judge_answered(c)) {
 				add_write(&q, c, c->start, c->end);
-			else if (c->key == q.key && judge_is_read(r, c) &&
+				known[i + 1] = c->end;
+			}
+		}
+		for (size_t i = 0; i < r->recs_cnt; i++) {
+			const struct rec *c = &r->recs[i];
+
+			if (c->key == q.key && judge_is_read(r, c) &&
 			    (c->level == REGWIRE_STRONG) == q.strong)
-				ask_read(&q, i);
+				ask_read(&q, i, known);
 		}
 		answer(&q);
 		for (size_t i = 0; i < q.windows_cnt; i++) {
@@ -126,6 +135,7 @@ judge_stale(const struct run *r, int64_t *age, unsigned int *behind)
 		}
 	}
 	release(&q);
+	free(known);
 }
 
 /* --- writes that lost ---------------------------------------------------- */
