@@ -170,6 +170,17 @@ load cap-demo
 	assert_eq "$output" ''
 }
 
+@test "cap-demo run: no write begins after the cut or the move that ends its phase" {
+	# Reads of the set and the counter are open at both moments.
+	cap-demo -J -s 1 -W 800ms -r 400 -c strong --amnesia --delay 20ms \
+	    --history h >out || [ $? -le 2 ]
+	run -0 awk -v cut="$(json type=run cut_ms <out)" \
+	    -v moved="$(json type=run moved_ms <out)" \
+	    '$7 == "before" && 1000 * $2 > cut + 0.001 ||
+	    $7 == "during" && 1000 * $2 > moved + 0.001' h.operations
+	assert_eq "$output" ''
+}
+
 # bats test_tags=slow
 @test "cap-demo run --delay: the cut meets writes half done, some come true later" {
 	local seed verdict revived

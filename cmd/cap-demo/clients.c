@@ -352,8 +352,8 @@ take_result(struct run *r, const struct regwire_msg *m)
 	if (!c->put && c->outcome == ABD_OK) {
 		c->siblings = (uint8_t)m->entry.cnt;
 		c->value = value_read(r, c, &m->entry);
-		/* Healing ends it: its write would keep the replicas apart. */
-		if (c->modify && (r->healed_ns == -1 || c->phase == AFTER))
+		/* A later write would count in a phase that is over. */
+		if (c->modify && c->phase == r->phase)
 			modify(r, c, &m->entry);
 		else if (c->phase == FINAL && m->entry.cnt > 0 &&
 		    r->keys[c->key].class >= REGISTERS) {

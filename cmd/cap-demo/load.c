@@ -132,6 +132,7 @@ load_until(struct run *r, int64_t until_ns, enum phase phase)
 {
 	int64_t now;
 
+	r->phase = phase;
 	while ((now = run_now(r)) < until_ns) {
 		while (r->next_due <= now)
 			take_due(r, phase);

@@ -128,6 +128,7 @@ struct run {
 	uint64_t random;
 	struct mono zero;		/* when the load began */
 	int64_t next_due, next_progress;
+	enum phase phase;		/* of the load; never FINAL */
 	int64_t load_ns;		/* probe: when its first attempts ended */
 	int64_t cut_ns, heal_ns, end_ns;	/* the phases */
 	int64_t moved_ns;			/* if erased */
