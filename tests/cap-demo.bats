@@ -281,6 +281,25 @@ load cap-demo
 	assert_match "$(cat log)" ' s of 2.0, partition, '
 }
 
+@test "cap-demo run: the timeline draws a backlog where it was started" {
+	command -v script >/dev/null || skip 'no script(1)'
+	! sanitized || skip 'the leak checker does not work under strace'
+	# As after ^Z: each wait lasts for several of the 56 slots of time.
+	script -qec 'strace -o trace -e trace=ppoll \
+	    -e inject=ppoll:delay_exit=150000 \
+	    cap-demo -J -s 1 -W 1s -c eventual --history h >out' log ||
+	    [ $? -le 2 ]
+	grep -a 'majority eventual |' log | tail -n 1 | cut -d '|' -f 2 >marks
+	grep -q '#' marks
+	run -0 awk -v end="$(json type=run end_ms <out)" '
+	    NR == FNR { at = 56000 * $2 / end; used[int(at - 0.01)]
+		used[int(at + 0.01)]; next }
+	    { for (i = 0; i < 56; i++)
+		if (substr($0, i + 1, 1) != " " && !(i in used))
+			print i }' h.operations marks
+	assert_eq "$output" ''
+}
+
 @test "cap-demo run --report: without gnuplot 69, before anything is done" {
 	mkdir bin
 	ln -s "$DSUTILS_BIN"/* bin/

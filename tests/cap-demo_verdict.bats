@@ -490,6 +490,16 @@ start_feed() {
 	assert_match "$(grep -a 'isolated strong   |' log | tail -n 1)" '\|.*[.+].*\|'
 }
 
+@test "cap-demo probe: the timeline tells of no partition that was not made" {
+	command -v script >/dev/null || skip 'no script(1)'
+	start_net 2
+	export -f probe_files
+	SHELL=$BASH run -2 script -qec \
+	    'probe_files strong "exit 1" -W 400ms --timeout 500ms' log
+	assert_eq "$(sed -En 's/.* s of [0-9.]+, ([^,]*),.*/\1/p' log | sort -u)" \
+	    'before the partition'
+}
+
 # bats test_tags=slow
 @test "cap-demo probe: a node that hangs has not refused" {
 	start_net 2

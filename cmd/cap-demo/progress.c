@@ -11,17 +11,17 @@
 
 static int chart_lines;			/* on the terminal now */
 
-/* One slot of time: # all answered, + some, . none, blank nothing asked. */
+/* The next slot: # all answered, + some, . none, blank nothing asked. */
 static char
 slot_mark(const struct run *r, size_t *at, enum side side, unsigned int level,
-    int64_t from, int64_t to)
+    int64_t to)
 {
 	unsigned int asked = 0, ok = 0;
 
-	for (; *at < r->recs_cnt && r->recs[*at].due < to; (*at)++) {
+	for (; *at < r->recs_cnt && r->recs[*at].start < to; (*at)++) {
 		const struct rec *c = &r->recs[*at];
 
-		if (c->due < from || !c->done || c->level != level ||
+		if (!c->done || c->level != level ||
 		    r->net.side[c->node] != side)
 			continue;
 		asked++;
@@ -52,7 +52,7 @@ show_progress(const struct run *r, int64_t now)
 			for (int64_t t = 0; t < now && len < CHART_SLOTS;
 			    t += slot)
 				line[len++] = slot_mark(r, &at, (enum side)s,
-				    l, t, t + slot);
+				    l, t + slot);
 			if (strspn(line, " ") == len)
 				continue;
 			fprintf(stderr, "\r\033[K%-8s %-8s |%-*s|\n",
@@ -61,8 +61,8 @@ show_progress(const struct run *r, int64_t now)
 		}
 	fprintf(stderr, "\r\033[K%.1f s of %.1f, %s, %zu operations, "
 	    "%zu open\n", (double)now / 1e9, (double)r->end_ns / 1e9,
-	    now < r->cut_ns ? "before the partition" : now < r->heal_ns ?
-	    "partition" : "healed", r->recs_cnt, r->open);
+	    r->phase == BEFORE ? "before the partition" : r->phase == AFTER ?
+	    "healed" : "partition", r->recs_cnt, r->open);
 	chart_lines++;
 }
 
