@@ -72,7 +72,8 @@ replay() {
 
 # The lines of dsutils-recipes(7) from the first that matches to the end of its block.
 recipe() {
-	sed -n "/$1/,/^.Ed/{ s/\\\\e%/%/; s,/srv/,,; /^\\./!p; }" \
+	sed -n "/$1/,/^.Ed/{ s/\\\\e%/%/; s/\\\\e/\\\\/g; s,/srv/,,
+	    s/^[\$>] //; /^\\./!p; }" \
 	    "$BATS_TEST_DIRNAME/../man/dsutils-recipes.7"
 }
 
@@ -88,6 +89,56 @@ recipe() {
 	qctl create urgent
 	echo junk >urgent/queue
 	run -65 sh -c "$(recipe '^# worker')" worker sh -c
+}
+
+@test "recipes: an idle worker lets no normal job go first" {
+	# Both jobs arrive while it waits.
+	qpop() {
+		if [[ $* == *'-W 1'* ]]; then
+			qpush urgent 'touch done; exit 255'
+			qpush normal 'exit 255'
+		fi
+		command qpop "$@"
+	}
+	export -f qpop
+	run -124 bash -c "$(recipe '^# worker')" worker sh -c
+	[ -e 'done' ]
+}
+
+@test "recipes: a dead letter of any group raises the alarm" {
+	qctl create jobs groups=main,mail
+	qpush jobs one
+	run -123 qpop -g mail jobs sh -c 'exit 65'
+	run -1 sh -c "$(recipe '^. qdepth .*-A 10m' | head -n 1)"
+}
+
+@test "recipes: a backup that fails says so, and spares the last one" {
+	local backup
+	backup=$(recipe '^. backup() ')
+	seq 100000 | qpush jobs
+	bash -c "$backup"
+	run ! bash -c "ulimit -f 100; $backup"
+	run -0 bash -c "$(recipe '^. qctl rm jobs' | sed '$d')"
+	assert_eq "$output" 100000
+}
+
+@test "recipes: a remote job arrives whole, and its crash is a try" {
+	local job=$'ann\'s "file" #7 & $5 \\ *\n'
+	# As the real one: a shell reads the joined words, and a signal gives 255.
+	ssh() { perl -e 'system "bash", "-c", "@ARGV"; exit($? & 127 ? 255 : $? >> 8)' "${@:2}"; }
+	export -f ssh
+	printf '%s\n' '#!/bin/sh' 'printf "[%s]" "$@" >got' 'kill -9 $$' >process
+	chmod +x process
+	PATH=$PWD:$PATH run -137 bash -c "$(recipe '^... file: remote')" remote "$job"
+	assert_eq "$(cat got)" "[$job]"
+}
+
+@test "recipes: a move leaves no message that waits for its time" {
+	qpush jobs one
+	run -123 qpop -B 2s jobs false
+	qpush -D 1s jobs two
+	run -0 sh -c "$(recipe '^qctl close' | sed 's,nats://host/jobs,far,')"
+	assert_eq "$(qdepth jobs) $(qdepth far)" '0 2'
 }
 
 @test "recipes: the jobs of two nights do not overlap" {
