@@ -786,6 +786,47 @@ test_sync(void)
 	}
 }
 
+/* The number in the header of a segment, as it is on disk; add raises it there. */
+static uint64_t
+head_seq(uint64_t base, uint64_t add)
+{
+	unsigned char raw[WAL_HEAD_SIZE];
+	struct wal_head h;
+	char name[17];
+	int fd;
+
+	wal_name(base, name);
+	fd = openat(w.dirfd, name, O_RDWR | O_CLOEXEC);
+	if (fd == -1 || pread(fd, raw, sizeof(raw), 0) != sizeof(raw) ||
+	    wal_head_decode(&w, raw, &h) == -1)
+		tap_bail("%s", name);
+	h.seq += add;
+	wal_head_encode(&w, &h, raw);
+	if (pwrite(fd, raw, sizeof(raw), 0) != sizeof(raw) || close(fd) == -1)
+		tap_bail("%s", name);
+	return h.seq;
+}
+
+/* A segment ends while somebody who has synced is in the middle of wal_publish(). */
+static void
+test_half_synced(void)
+{
+	uint64_t durable, end_seq;
+
+	prepare(&durable);
+	word_put(&w.words->syncing, word(&w.words->tail));
+	word_put(&w.words->durable_seq, 15);
+	is_int(wal_roll(&w), 0, "half synced: the segment ends");
+	is_uint(head_seq(durable, 0), 9, "half synced: the next one's number");
+	mended("half synced", durable);
+
+	prepare(&durable);
+	is_int(wal_save_tail(&w), 0, "half synced: once more");
+	is_uint(head_seq(durable, 6), 15, "half synced: as 0.1 could leave it");
+	is_int(recover(0, &end_seq), 0, "half synced: recover");
+	is_uint(read_from(0, 0, NULL), 15, "half synced: nothing is cut off");
+}
+
 static void
 test_full(void)
 {
@@ -908,6 +949,7 @@ main(int argc, char *argv[])
 		return other_process(argv[1], argv[2], argv[3]);
 	(void)unsetenv("DSUTILS_FAULT");
 	test_sync();
+	test_half_synced();
 	test_full();
 	test_roll();
 	test_read();

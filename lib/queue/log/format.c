@@ -154,10 +154,33 @@ wal_run_decode(const struct wal *w, const unsigned char *in, uint64_t *pos,
 	return -1;
 }
 
+/*
+ * The first batch knows the first number best: release 0.1 can write one into the
+ * header that is too high.
+ */
+static int
+get_head(const struct wal *w, int fd, uint64_t base, struct wal_head *h)
+{
+	unsigned char raw[WAL_HEAD_SIZE + WAL_BATCH_SIZE] = { 0 };
+	ssize_t n = wal_get(w, fd, raw, sizeof(raw), sizeof(raw), 0);
+	struct wal_batch b;
+
+	if (n == -1 || (n >= (ssize_t)WAL_HEAD_SIZE &&
+	    wal_head_decode(w, raw, h) == -1))
+		return -1;
+	if (n < (ssize_t)WAL_HEAD_SIZE || h->base != base) {
+		errno = EBADMSG;
+		return -1;
+	}
+	if (wal_batch_decode(w, base, raw + WAL_HEAD_SIZE, &b) == 0 &&
+	    b.seq < h->seq)
+		h->seq = b.seq;
+	return 0;
+}
+
 int
 wal_head_read(const struct wal *w, uint64_t base, struct wal_head *h)
 {
-	unsigned char raw[WAL_HEAD_SIZE];
 	char name[17];
 	int fd, r = -1, saved;
 
@@ -165,13 +188,7 @@ wal_head_read(const struct wal *w, uint64_t base, struct wal_head *h)
 	if ((fd = openat(w->dirfd, name, O_RDONLY | FSDUR_INSIDE)) == -1)
 		return -1;
 	for (int look = 0; r == -1 && look < 2; look++) {
-		r = wal_get_all(w, fd, raw, sizeof(raw), 0);
-		if (r == 0)
-			r = wal_head_decode(w, raw, h);
-		if (r == 0 && h->base != base) {
-			errno = EBADMSG;
-			r = -1;
-		}
+		r = get_head(w, fd, base, h);
 		if (r == -1 && errno != EBADMSG)
 			break;
 		if (r == -1)

@@ -224,7 +224,8 @@ int
 wal_save_tail(struct wal *w)
 {
 	struct wal_words *s = w->words;
-	uint64_t from, to, end, end_seq;
+	struct wal_batch first;
+	uint64_t from, to, seq, end, end_seq;
 	uint32_t epoch = (uint32_t)word_get(&s->epoch);
 
 	if (wal_open_current(w) == -1)
@@ -237,11 +238,17 @@ wal_save_tail(struct wal *w)
 	}
 	if (from < w->fd_base)
 		from = w->fd_base;
-	if (wal_check_range(w, w->fd, w->fd_base, from, to,
-	    word_get(&s->durable_seq), &end, &end_seq) == -1)
+	/* A sync that ends meanwhile moves durable_seq past this batch. */
+	if (wal_read_batch(w, w->fd, w->fd_base, from, &first) == 0)
+		seq = first.seq;
+	else if (errno == EBADMSG)
+		seq = word_get(&s->durable_seq);
+	else
 		return -1;
-	if (make_segment(w, from, word_get(&s->durable_seq), epoch,
-	    end - from) == -1) {
+	if (wal_check_range(w, w->fd, w->fd_base, from, to, seq, &end,
+	    &end_seq) == -1)
+		return -1;
+	if (make_segment(w, from, seq, epoch, end - from) == -1) {
 		word_put(&s->lost_gen, word_get(&s->lost_gen) + 1);
 		word_wake(&s->durable);
 		return -1;
