@@ -69,6 +69,15 @@ reboot() { export DSUTILS_BOOT_ID=$BATS_TEST_NAME.$((++boots)); }
 	run -0 qctl verify a
 }
 
+@test "ids: with dedup-time=0, a move keeps messages that have the same id" {
+	qctl create a dedup-time=0
+	qctl create b dedup-time=0
+	qpush -i x a one
+	qpush -i x a two
+	qpop -aJ -b 1000 a qpush -J b
+	assert_eq "$(qctl dump b | jq -r '.id + .payload' | xargs)" 'xone xtwo'
+}
+
 # The consumer writes before it acknowledges.
 @test "ids: taken out, edited and put back into the same queue" {
 	seq 500 | qpush -I 1 q
