@@ -375,6 +375,38 @@ d: late'
 	done
 }
 
+@test "partsim quit: callers that never stop do not keep held bytes back" {
+	up 3 -b 16M
+	partsim -q node n3 listen unix:net/shared to unix:net/n3/raft
+	NET=$net perls <<-'EOF'
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2"); my $s = a($l);
+		verb("cut n1 n2");
+		all($c, "x" x 12000000);
+		close $c;
+		my $n3 = l("net/n3/raft", 100);
+		my $server = fork or do { alarm 60; close a($n3) while 1 };
+		pipe(my $begun, my $tell);
+		for (1 .. 2) {
+			next if fork;
+			alarm 60;
+			for (my $i = 1;; $i++) {
+				socket(my $d, AF_UNIX, SOCK_STREAM, 0);
+				connect($d, sockaddr_un("net/shared")) or exit;
+				all($d, "hello");
+				close $tell if $i == 1000;
+			}
+		}
+		close $tell;
+		end($begun);
+		kill TERM => $ENV{NET};
+		print length end($s);
+		kill KILL => $server;
+		1 until wait == -1;
+	EOF
+	assert_eq "$output" 12000000
+	wait_status 0
+}
+
 @test "partsim quit: half a message arrives, even if no fault had held it" {
 	up
 	partsim -q frame n1 n2 line

@@ -10,7 +10,7 @@
 #include "num.h"
 
 #define TURN_NS		(2 * NUM_NS_PER_MS)
-#define CALLERS_NS	(100 * NUM_NS_PER_MS)	/* between two turns */
+#define CALLERS_NS	(100 * NUM_NS_PER_MS)	/* before the first bytes */
 
 static void
 lift_all(struct link_net *n)
@@ -78,12 +78,12 @@ flow_empty(struct flow *d)
 
 /*
  * A listener is closed when nobody waits at it.  Callers come before bytes, since a
- * caller that is answered may call again.  True: somebody may still wait.
+ * caller that is answered may call again; but only until the limit, since some never
+ * stop calling.  True: somebody may still wait.
  */
 static bool
-take_callers(struct link_net *n)
+take_callers(struct link_net *n, struct mono limit)
 {
-	struct mono limit = mono_after(CALLERS_NS);
 	bool any = false, more;
 
 	for (struct port *p = n->ports; p != NULL; p = p->next) {
@@ -101,12 +101,14 @@ void
 link_drain(struct link_net *n, struct mono deadline)
 {
 	struct conn *c, *next;
-	struct mono turn;
+	struct mono turn, limit;
 
 	end_waits(n);
 	lift_all(n);
 	n->ctl->draining = true;
-	while (!mono_passed(deadline) && (take_callers(n) || n->conns != NULL)) {
+	limit = mono_after(CALLERS_NS);
+	while (!mono_passed(deadline) &&
+	    (take_callers(n, limit) || n->conns != NULL)) {
 		for (c = n->conns; c != NULL; c = next) {
 			next = c->next;
 			unframe(&c->flow[0]);
