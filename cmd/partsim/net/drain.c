@@ -61,6 +61,15 @@ unframe(struct flow *d)
 	flow_run_later(d);
 }
 
+/* The source's kernel is asked before ours, since bytes move that way. */
+static bool
+has_more(const struct end *src)
+{
+	if (end_unread(src))		/* much cheaper to learn */
+		return true;
+	return who_is_ending(src->fd, src->local) || end_unread(src);
+}
+
 /* Everything has gone on that came from the source before now. */
 static bool
 flow_empty(struct flow *d)
@@ -68,11 +77,10 @@ flow_empty(struct flow *d)
 	struct conn *c = d->conn;
 	struct end *src = &c->end[d->side], *dst = &c->end[!d->side];
 
-	/* The source's kernel is asked before ours: bytes move that way. */
 	if (!d->emptied)
 		d->emptied = dst->dead || (d->head == NULL && dst->connected &&
-		    !end_unsent(dst, c->net->now_ns) && (d->closed_in ||
-		    (!who_is_ending(src->fd, src->local) && !end_unread(src))));
+		    !end_unsent(dst, c->net->now_ns) &&
+		    (d->closed_in || !has_more(src)));
 	return d->emptied;
 }
 
