@@ -739,6 +739,27 @@ ticks() { awk '{ print $14 + $15 }' "/proc/$net/stat"; }
 	run -0 partsim run -f - partsim assert blocked n1 n2 <in
 }
 
+@test "partsim -f: a signal ends the wait for a scenario, and nothing is run" {
+	local pipe
+	mkfifo open unopened
+	exec {pipe}<>open
+	echo 'node n1' >&"$pipe"
+	spawn partsim up -n 1 -f - <open
+	wait_until 10 test -d net/n1
+	kill "$spawned"
+	wait_status 0
+	assert_eq "$(<"$spawn_out")" ''
+	assert_eq "$(<"$spawn_err")" \
+	    'partsim: -: the net ended before the scenario was read'
+	[ ! -e net ]
+	spawn partsim run -n 1 -f unopened touch ran
+	wait_until 10 test -d net/n1
+	kill "$spawned"
+	wait_status 143
+	[ ! -e net ]
+	[ ! -e ran ]
+}
+
 @test "partsim -l, -J: the log as it happens" {
 	up 2 -l log.json -J
 	partsim -q cut n1 n2

@@ -51,7 +51,7 @@ on_signal(int sig, siginfo_t *si, void *context)
 }
 
 static void
-catch_signals(bool children)
+catch_ending_signals(void)
 {
 	struct sigaction sa = { .sa_sigaction = on_signal,
 	    .sa_flags = SA_SIGINFO }, hup;
@@ -61,8 +61,19 @@ catch_signals(bool children)
 	    sigaction(SIGTERM, &sa, NULL) == -1 ||
 	    sigaction(SIGHUP, NULL, &hup) == -1 ||
 	    /* nohup(1) */
-	    (hup.sa_handler != SIG_IGN && sigaction(SIGHUP, &sa, NULL) == -1) ||
-	    (children && sigaction(SIGCHLD, &sa, NULL) == -1))
+	    (hup.sa_handler != SIG_IGN && sigaction(SIGHUP, &sa, NULL) == -1))
+		err(EX_OSERR, "sigaction");
+}
+
+/* Not before the scenario has been read: they would end the wait for it. */
+static void
+catch_other_signals(bool children)
+{
+	struct sigaction sa = { .sa_sigaction = on_signal,
+	    .sa_flags = SA_SIGINFO };
+
+	sigemptyset(&sa.sa_mask);
+	if (children && sigaction(SIGCHLD, &sa, NULL) == -1)
 		err(EX_OSERR, "sigaction");
 	sa.sa_flags |= SA_RESTART;
 	(void)sigaction(SIGCONT, &sa, NULL);
@@ -203,13 +214,18 @@ start_scenario(const char *file)
 	int fd, saved;
 
 	fd = strcmp(file, "-") == 0 ? dup(STDIN_FILENO) :
-	    open(file, O_RDONLY | O_CLOEXEC);
+	    open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd == -1) {
 		saved = errno;
 		link_close(net);
 		errc(exit_status(saved), saved, "%s", file);
 	}
 	if (link_scenario(net, fd, file, why, sizeof(why)) == -1) {
+		if (errno == EINTR && caught != 0) {
+			warnx("%s: the net ended before the scenario was read",
+			    file);
+			return;
+		}
 		saved = errno;
 		link_close(net);
 		if (why[0] != '\0')
@@ -261,13 +277,14 @@ bring_up(const struct options *o, bool children)
 	    strcmp(o->trace, "-") == 0)
 		warnx("the log (-l) and the trace (-t) are mixed on standard "
 		    "output; to use them, write one to a file");
-	catch_signals(children);
+	catch_ending_signals();
 	(void)snprintf(seed, sizeof(seed), "%" PRIu64, o->seed);
 	tell("seed", seed);
 	if (o->nodes != NULL)
 		make_nodes(o->nodes);
 	if (o->file != NULL)
 		start_scenario(o->file);
+	catch_other_signals(children);
 }
 
 static void
@@ -357,7 +374,7 @@ partsim_up(const struct options *o)
 	int status;
 
 	bring_up(o, false);
-	if (link_state(net) != LINK_FAILED)
+	if (caught == 0 && link_state(net) != LINK_FAILED)
 		ready_say(o->quiet, o->ready_fd);
 	while (caught == 0 && link_state(net) != LINK_QUIT &&
 	    link_state(net) != LINK_FAILED)
@@ -381,6 +398,13 @@ remove_own(void)
 {
 	if (own[0] != '\0')
 		(void)rmdir(own);
+}
+
+static _Noreturn void
+end_by_signal(void)
+{
+	remove_own();
+	exit_by_signal((int)caught);
 }
 
 const char *
@@ -477,6 +501,10 @@ partsim_run(const struct options *o, char *argv[])
 	if (setenv("PARTSIM_NET", o->net, 1) == -1)
 		err(EX_OSERR, NULL);
 	bring_up(o, true);
+	if (caught != 0) {
+		(void)take_down(o, EX_OK);
+		end_by_signal();
+	}
 	pid = start_command(o, argv);
 	for (;;) {
 		if (failed == EX_OK && (failed = say_failure()) != EX_OK) {
@@ -502,10 +530,8 @@ partsim_run(const struct options *o, char *argv[])
 	failed = take_down(o, failed);
 	if (!ended)
 		wait_for_command(pid, &status);
-	if (caught != 0) {
-		remove_own();
-		exit_by_signal((int)caught);
-	}
+	if (caught != 0)
+		end_by_signal();
 	status = child_shell_status(status);
 	return status != 0 ? status : failed;
 }

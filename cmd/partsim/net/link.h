@@ -77,7 +77,8 @@ int	link_command(struct link_net *n, const char *line, struct buf *reply);
 /*
  * Take lines from fd (which becomes the net's) until its end: a scenario.  All
  * of it is read and checked first; -1 with EBADMSG and a message with the
- * line's number in err.  name goes into messages.
+ * line's number in err.  name goes into messages.  EINTR: a signal or link_wake()
+ * has ended the wait for it, and no line was obeyed.
  */
 int	link_scenario(struct link_net *n, int fd, const char *name,
 	    char *err, size_t err_len);

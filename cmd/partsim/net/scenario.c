@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -43,15 +44,24 @@ scenario_run(struct source *s)
 }
 
 static int
-slurp(int fd, struct buf *b)
+slurp(const struct link_net *n, int fd, struct buf *b)
 {
+	struct pollfd p[] = { { .fd = fd, .events = POLLIN },
+	    { .fd = n->wake, .events = POLLIN } };
 	ssize_t r;
 
+	/* poll(2) would wait for ever on a pipe that cannot be read. */
+	if (read(fd, p, 0) == -1 && errno != EAGAIN)
+		return -1;
 	for (;;) {
-		if (buf_reserve(b, 65536) == -1)
+		if (buf_reserve(b, 65536) == -1 || poll(p, 2, -1) == -1)
 			return -1;
+		if (p[1].revents != 0) {
+			errno = EINTR;
+			return -1;
+		}
 		r = read(fd, b->data + b->len, b->cap - b->len);
-		if (r == -1 && errno == EINTR)
+		if (r == -1 && errno == EAGAIN)
 			continue;
 		if (r <= 0)
 			return (int)r;
@@ -120,7 +130,7 @@ link_scenario(struct link_net *n, int fd, const char *name, char *err,
 	int rc, saved;
 
 	err[0] = '\0';
-	rc = slurp(fd, &text);
+	rc = slurp(n, fd, &text);
 	saved = errno;
 	close(fd);
 	errno = saved;
