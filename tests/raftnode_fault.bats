@@ -435,6 +435,16 @@ is_answered() {
 	assert_eq "$(tail -n 1 "$spawn_out")" "$1"$'\r'
 }
 
+@test "raftnode: fsync_p99_us of few writes is the slowest" {
+	held_on_slow_disk
+	: >hang
+	spawn_request 'SET a 1'
+	slow() { (($(info 1 disk_wait_ms) >= 500)); }
+	wait_until 30 slow
+	is_answered +OK
+	(($(info 1 fsync_p99_us) >= 500000))
+}
+
 # The lease began before the request came, so the answer 0 would promise too much.
 @test "raftnode: a client in line renews the lock that it is just getting" {
 	held_on_slow_disk

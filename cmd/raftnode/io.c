@@ -644,7 +644,8 @@ node_latency_p99(const struct node *n)
 		return 0;
 	memcpy(sorted, n->latency_ns, cnt * sizeof(sorted[0]));
 	qsort(sorted, cnt, sizeof(sorted[0]), compare);
-	return sorted[(cnt - 1) * 99 / 100];
+	/* The nearest rank: of fewer than 100, p99 is the slowest. */
+	return sorted[(cnt * 99 + 99) / 100 - 1];
 }
 
 /* As libraft allocates its segments: a quota is noticed, too. */
