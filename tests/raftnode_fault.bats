@@ -628,6 +628,38 @@ small_disk() {	# size
 	done
 }
 
+# The next file of n1's log is never ready: first as a follower, then as the leader.
+# bats test_tags=slow
+@test "raftnode: a slow disk with room does not prevent a transfer" {
+	local l
+	preload late <<-'EOF'
+		int posix_fallocate(int fd, off_t at, off_t len) {
+			int (*real)(int, off_t, off_t) =
+			    dlsym(RTLD_NEXT, "posix_fallocate");
+			while (gettid() != getpid() && !access("late", F_OK))
+				usleep(20000);
+			return real(fd, at, len);
+		}
+		int posix_fallocate64(int fd, off64_t at, off64_t len) {
+			return posix_fallocate(fd, at, len);
+		}
+	EOF
+	raftctl -q init -n 2
+	node_options=(-e 3s)
+	LD_PRELOAD=$PWD/late.so node_start 1
+	node_start 2
+	head -c 500000 /dev/zero >big
+	refused() { raftctl -W 30 put a <big 2>&1 | grep -q 'NOSPACE.*majority'; }
+	for l in 2 1; do
+		wait_until 30 raftctl -q transfer "n$l"
+		: >late
+		wait_until 60 refused
+		assert_match "$(cli "n$l" MEMBER TRANSFER)" '^(OK|UNKNOWN )'
+		rm late
+		wait_until 30 raftctl put a 1
+	done
+}
+
 # A refused demotion shows that n1 has too little room; it still keeps up then.
 # bats test_tags=slow
 @test "raftnode: no removal after which a majority has no room" {

@@ -23,6 +23,7 @@
 
 #define SLOW_NS		INT64_C(100000000)
 #define PART_BYTES	(UINT64_C(4) << 20)	/* of entries in a message */
+#define FEATURE_FULL	0x8000		/* see log_full(); libraft ignores it */
 
 static struct raft_io real;	/* libraft's own functions */
 static raft_io_recv_cb real_recv;
@@ -440,6 +441,20 @@ send_parts(struct node *n, struct sending *s, struct raft_message *m)
 	} while (left > 0);
 }
 
+/*
+ * libraft also counts too little room while large writes use up segments faster
+ * than a slow disk makes new ones.
+ */
+static bool
+log_full(const struct node *n)
+{
+	struct statvfs v;
+
+	return n->io.capacity < n->raft.capacity_threshold && (n->no_room ||
+	    statvfs(n->log_dir, &v) == -1 ||
+	    (uint64_t)v.f_bavail * v.f_frsize < NODE_SEGMENT);
+}
+
 static int
 io_send(struct raft_io *io, struct raft_io_send *req,
     const struct raft_message *message, raft_io_send_cb cb)
@@ -465,6 +480,8 @@ io_send(struct raft_io *io, struct raft_io_send *req,
 	}
 	if (m.type == RAFT_APPEND_ENTRIES_RESULT && above.fetching())
 		guard_missing(&m.append_entries_result);
+	if (m.type == RAFT_APPEND_ENTRIES_RESULT && log_full(n))
+		m.append_entries_result.features |= FEATURE_FULL;
 	if (m.type == RAFT_REQUEST_VOTE_RESULT)
 		guard_refusal(&n->raft, &m.request_vote_result);
 	if (s->peer->sending <= NODE_SEND_MAX && known) {
@@ -527,7 +544,7 @@ bool
 node_full(const struct node *n, uint64_t id)
 {
 	if (id == n->o.id)
-		return n->io.capacity < n->raft.capacity_threshold;
+		return log_full(n);
 	for (size_t i = 0; i < CLUSTER_NODES_MAX; i++)
 		if (n->peers[i].id == id)
 			return n->peers[i].full;
@@ -547,7 +564,7 @@ note_result(struct node *n, uint64_t id, const struct raft_append_entries_result
 	p->forgot = (p->forgot || r->rejected != 0) &&
 	    raft_match_index(&n->raft, id, &match) == 0 &&
 	    r->last_log_index < match;
-	p->full = r->features != 0 && r->capacity < n->raft.capacity_threshold;
+	p->full = (r->features & FEATURE_FULL) != 0;
 }
 
 static void

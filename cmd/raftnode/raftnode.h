@@ -187,7 +187,7 @@ struct peer {
 	uint64_t first;		/* of the entries on their way; 0: there are none */
 	int64_t heard_ns;
 	bool forgot;		/* it lacks entries that it had acknowledged */
-	bool full;		/* its log has too little room for libraft */
+	bool full;		/* its disk has too little room for libraft */
 };
 
 #define LATENCIES	1024
