@@ -622,6 +622,7 @@ small_disk() {	# size
 		run ! cp /dev/zero "$mounted/fill"
 		wait_until 60 refused
 		assert_match "$(cli "n$l" MEMBER TRANSFER)" '^NOSPACE '
+		assert_match "$(cli "n$l" MEMBER DEMOTE "n$l")" '^NOSPACE '
 		run -1 raftctl -W 30 get b
 		rm "$mounted/fill"
 		wait_until 30 raftctl put a 1
@@ -667,8 +668,7 @@ small_disk() {	# size
 	small_disk 40m
 	node_options=(-r 0 -e 3s)
 	node_start 1
-	# libraft does not free the entry of a change that it refuses.
-	ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 node_start 2
+	node_start 2
 	node_start 3
 	wait_until 30 raftctl -q transfer n2
 	run ! cp /dev/zero "$mounted/fill"
@@ -678,6 +678,30 @@ small_disk() {	# size
 		raftctl -W 30 put a <big
 	done
 	run -75 raftctl -W 30 member remove n3
+	run -0 raftctl -W 30 put a 1
+}
+
+# n4 had room when it was last heard.  Four voters without it need n1.
+# bats test_tags=slow
+@test "raftnode: the room of a voter that is down allows no promotion" {
+	local i
+	raftctl -q init -n 4
+	small_disk 40m
+	node_options=(-r 0 -e 3s)
+	for i in 1 2 3 4; do node_start "$i"; done
+	wait_until 30 raftctl -q transfer n2
+	raftctl -W 30 member demote n1
+	wait_until 30 agreed
+	node_kill KILL 4
+	silent() { (($(info 2 peer_n4 | sed 's/.*=//') > 2000)); }
+	wait_until 30 silent
+	run ! cp /dev/zero "$mounted/fill"
+	head -c 500000 /dev/zero >big
+	while raftctl -W 30 member promote n1; do
+		raftctl -W 30 member demote n1
+		raftctl -W 30 put a <big
+	done
+	run -75 raftctl -W 30 member promote n1
 	run -0 raftctl -W 30 put a 1
 }
 

@@ -154,10 +154,10 @@ safe(struct node *n, uint64_t id, bool voter, char *why, size_t why_len)
 
 /*
  * Does a majority of the voters answer, but not have room?  Then libraft makes no
- * entries.  The voter with the id without is left out; 0: none is.
+ * entries, or none is committed.  id and voter are as for safe(); id 0: no change.
  */
 static bool
-lacks_room(const struct node *n, uint64_t without)
+lacks_room(const struct node *n, uint64_t id, bool voter)
 {
 	const struct raft_configuration *conf = &n->raft.configuration;
 	unsigned int all = 0, up = 0, able = 0;
@@ -165,7 +165,7 @@ lacks_room(const struct node *n, uint64_t without)
 	for (unsigned int i = 0; i < conf->n; i++) {
 		const struct raft_server *s = &conf->servers[i];
 
-		if (s->id == without || s->role != RAFT_VOTER)
+		if (s->id == id ? !voter : s->role != RAFT_VOTER)
 			continue;
 		all++;
 		up += alive(n, s->id);
@@ -398,17 +398,18 @@ change(struct node *n, const struct request *q, uint64_t id,
 		return;
 	}
 	/*
-	 * libraft checks this only for a change of roles.  If room is lacking
-	 * already, the removal may be a step of the repair.
+	 * libraft's own check counts the room of voters that are down.  If room is
+	 * lacking already, the change may be a step of the repair.
 	 */
-	if (remove && lacks_room(n, id) && !lacks_room(n, 0)) {
+	if (lacks_room(n, id, vote) && !lacks_room(n, 0, false)) {
 		conn_error(q->conn, "NOSPACE the disks of a majority would be full");
 		return;
 	}
 	/* A lone voter leads without an election, so in this term, beside us. */
 	if (id == n->o.id && !vote && node_voters(&n->raft.configuration) == 2) {
 		(void)member_hand_over(n, successor(n));
-		conn_error(q->conn, "BUSY the other voter takes over first");
+		conn_error(q->conn, lacks_room(n, 0, false) ? NO_ROOM :
+		    "BUSY the other voter takes over first");
 		return;
 	}
 	memset(&n->change, 0, sizeof(n->change));
@@ -454,7 +455,7 @@ begin_transfer(struct node *n, uint64_t to)
 {
 	int rv;
 
-	if (lacks_room(n, 0))
+	if (lacks_room(n, 0, false))
 		return RAFT_NOSPACE;
 	memset(&n->transfer, 0, sizeof(n->transfer));
 	n->transfer.data = n;
