@@ -123,6 +123,41 @@ need_unshare() {
 	sound q
 }
 
+@test "queue: what a killed push left stays hidden when the next segment goes" {
+	qpush -D 1h q later
+	seq 1000 >lines
+	DSUTILS_FAULT=write:1:torn run -137 qpush q <lines
+	qctl compact q
+	seq -f %0200g 3 | qpush q
+	qpop -a q
+	qctl compact q
+	qpush q a b c
+	assert_eq "$(qctl peek -a q | xargs)" 'later a b c'
+	qctl group add q audit
+	assert_eq "$(qpop -g audit -a q | xargs)" 'a b c'
+	sound q
+}
+
+@test "queue: a segment that never came into use does not end the one before" {
+	qctl create q segment=64k
+	spawn qdepth -f q		# so that nobody recovers the queue
+	wait_until 10 test -s "$spawn_out"
+	qpush q first
+	qpop q
+	seq -f %01000g 70 | qpush -A q
+	seq -f %01000g 10 | qpush -A q
+	DSUTILS_FAULT=rename:1:killafter run -137 qctl compact q
+	# It has listed the segments, and is at its checkpoint.
+	inject '/^renameat:1:SIGSTOP' qpop -a q
+	stopped_inside "$spawned"
+	qpush q payment
+	kill -CONT "$inside"
+	wait_status 0
+	qpop -a q >>"$spawn_out" || :
+	assert_eq "$(tail -n 1 "$spawn_out")" payment
+	sound q
+}
+
 @test "queue: closed, it is drained only when every push has ended" {
 	qpush q first
 	qpop q

@@ -36,6 +36,7 @@ struct segment {
 	uint64_t seq, end_seq;
 	uint64_t newest_ns;		/* nothing in it is younger */
 	off_t size;
+	bool compact;
 };
 
 static bool
@@ -327,11 +328,14 @@ rewrite(struct queue *q, const struct segment *s, uint64_t *freed)
 
 /* --- all segments -------------------------------------------------------- */
 
-/* What is known of the segments; one beside a damaged header is left out. */
+/*
+ * What is known of the segments; one beside a damaged header is left out.  So is
+ * a file behind the one that is being written: it may never come into use.
+ */
 static int
 list_segments(struct queue *q, struct segment **list, size_t *cnt)
 {
-	uint64_t *bases = NULL;
+	uint64_t last = word_get(&q->log.words->base), *bases = NULL;
 	struct segment *s = NULL;
 	struct wal_head h;
 	struct stat st;
@@ -342,7 +346,7 @@ list_segments(struct queue *q, struct segment **list, size_t *cnt)
 	if (wal_list(q->log_fd, &bases, &all) == -1 ||
 	    (s = calloc(all + 1, sizeof(*s))) == NULL)
 		goto out;
-	for (size_t i = 0; i < all; i++) {
+	for (size_t i = 0; i < all && bases[i] <= last; i++) {
 		wal_name(bases[i], name);
 		if (wal_head_read(&q->log, bases[i], &h) == -1 ||
 		    fstatat(q->log_fd, name, &st, 0) == -1) {
@@ -359,6 +363,7 @@ list_segments(struct queue *q, struct segment **list, size_t *cnt)
 		s[n].base = bases[i];
 		s[n].seq = h.seq;
 		s[n].size = st.st_size;
+		s[n].compact = (h.flags & WAL_COMPACT) != 0;
 		n++;
 	}
 	r = 0;
@@ -383,11 +388,35 @@ retained(const struct queue *q, const struct segment *s)
 	    s->end + bytes > word_get(&q->log.words->tail);
 }
 
+/*
+ * A file may go on behind its end, with what a killed producer left.  Only the
+ * next file hides that: cut it off before the next one goes.
+ */
+static int
+cut_to_end(const struct queue *q, const struct segment *s)
+{
+	off_t size = (off_t)(WAL_HEAD_SIZE + s->end - s->base);
+	char name[17];
+	int fd, r, saved;
+
+	if (s->compact || s->end == 0 || s->size <= size)
+		return 0;
+	wal_name(s->base, name);
+	if ((fd = openat(q->log_fd, name, O_RDWR | FSDUR_INSIDE)) == -1)
+		return errno == ENOENT ? 0 : -1;
+	r = fsdur_truncate(fd, size) == -1 ? -1 : fsdur_sync(fd);
+	saved = errno;
+	close(fd);
+	errno = saved;
+	return r;
+}
+
 /* part: of a segment that must be kept, write anew what is left. */
 static int
-reclaim_segment(struct queue *q, const struct segment *s, bool part,
-    bool force, uint64_t *freed)
+reclaim_segment(struct queue *q, const struct segment *list, size_t i,
+    bool part, bool force, uint64_t *freed)
 {
+	const struct segment *s = &list[i];
 	struct judging j = { .s = s };
 	uint64_t all = s->end_seq - s->seq;
 
@@ -401,7 +430,8 @@ reclaim_segment(struct queue *q, const struct segment *s, bool part,
 		return -1;
 	if (part)
 		return rewrite(q, s, freed);
-	if (fsdur_fault_point("unlink") == -1)
+	if ((i > 0 && cut_to_end(q, &list[i - 1]) == -1) ||
+	    fsdur_fault_point("unlink") == -1)
 		return -1;
 	j.unlink = true;
 	if (index_run(q, judge_fn, &j) == -1)
@@ -426,7 +456,7 @@ reclaim_list(struct queue *q, const struct segment *list, size_t cnt,
 		for (size_t i = 0; i + 1 < cnt; i++) {
 			if (list[i].end_seq <= list[i].seq ||
 			    retained(q, &list[i]) || reclaim_segment(q,
-			    &list[i], part != 0, force, freed) == 0)
+			    list, i, part != 0, force, freed) == 0)
 				continue;
 			if (part == 0 || (errno != EBADMSG && !no_space()))
 				return -1;
