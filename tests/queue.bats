@@ -158,6 +158,41 @@ need_unshare() {
 	sound q
 }
 
+@test "queue: a reset to the oldest skips nothing that is pushed meanwhile" {
+	qpush q first
+	qpop q
+	qctl compact q
+	inject close:1:SIGSTOP -P "$PWD/q/log" \
+	    qctl group reset q main from=oldest
+	stopped_inside "$spawned"
+	qpush q payment
+	kill -CONT "$inside"
+	wait_status 0
+	run -0 qpop q
+	assert_eq "$output" payment
+}
+
+@test "queue: a message whose number alone is published is not lost" {
+	qpush q first
+	inject fdatasync:1:SIGSTOP qpush q payment
+	stopped_inside "$spawned"
+	# Its next step: visible_seq of the log, and the complement.
+	perl -e '
+	    open(my $f, "+<", "q/control") or die $!;
+	    seek($f, 120, 0);
+	    print $f pack("Q", 2);
+	    seek($f, 216, 0);
+	    print $f pack("Q", ~2)'
+	assert_eq "$(qdepth q)" 2
+	sound q
+	run -0 qctl dump q
+	run -0 qctl repair q
+	assert_eq "$output" ''
+	kill -CONT "$inside"
+	wait_status 0
+	assert_eq "$(qpop -a q | xargs)" 'first payment'
+}
+
 @test "queue: closed, it is drained only when every push has ended" {
 	qpush q first
 	qpop q

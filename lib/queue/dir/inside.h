@@ -590,6 +590,9 @@ enum item { ITEM_NONE, ITEM_BATCH, ITEM_MESSAGE, ITEM_DAMAGE };
 int	msg_item(struct wal_reader *r, uint64_t *pos, uint64_t limit,
 	    struct wal_batch *b, struct msg_head *h, struct queue_message *m);
 
+/* Where the visible log ends, and exactly the number that comes there. */
+int	msg_end(struct queue *q, uint64_t *pos, uint64_t *seq);
+
 /* The first message at or after pos whose number is at least seq, through the
  * delivering reader: 1, 0 there is none, -1. */
 int	msg_at(struct queue *q, uint64_t pos, uint64_t seq,

@@ -421,13 +421,12 @@ dir_browse(struct queue *q, uint32_t group, uint64_t *pos,
 	struct state s = { .group = group };
 	struct wal_batch b;
 	struct msg_head h;
-	uint64_t limit;
+	uint64_t limit = word_get(&q->log.words->visible);
 	bool any;
 	int got;
 
-	if (*pos == 0)		/* the place follows the number */
-		q->browsed = word_get(&q->log.words->visible_seq);
-	limit = word_get(&q->log.words->visible);
+	if (*pos == 0 && msg_end(q, &limit, &q->browsed) == -1)
+		return -1;
 	/* What dead consumers had is not in flight. */
 	if (*pos == 0 && limit > 0 && index_run(q, holder_sweep_fn, &any) == -1)
 		return -1;

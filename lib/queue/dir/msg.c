@@ -196,6 +196,31 @@ msg_item(struct wal_reader *r, uint64_t *pos, uint64_t limit,
 	return got;
 }
 
+/*
+ * The number in the page may be ahead of the position.  Then a batch lies at the
+ * position, and tells.  It is not visible yet, so no other reader is to keep it.
+ */
+int
+msg_end(struct queue *q, uint64_t *pos, uint64_t *seq)
+{
+	uint64_t at = *pos = word_get(&q->log.words->visible);
+	struct queue_message m;
+	struct wal_reader rd;
+	struct wal_batch b;
+	struct msg_head h;
+	int got, saved;
+
+	*seq = word_get(&q->log.words->visible_seq);
+	wal_reader_init(&rd, &q->log);
+	got = item_at(&rd, &at, word_get(&q->log.words->tail), &b, &h, &m);
+	saved = errno;
+	wal_reader_release(&rd);
+	errno = saved;
+	if (got == ITEM_BATCH && b.seq < *seq)
+		*seq = b.seq;
+	return got == -1 ? -1 : 0;
+}
+
 int
 msg_at(struct queue *q, uint64_t pos, uint64_t seq, struct queue_message *m)
 {
@@ -225,12 +250,14 @@ static int
 walk(struct queue *q, uint64_t at, uint64_t seq, uint64_t ts_ns,
     uint64_t *found, uint64_t *pos)
 {
-	uint64_t limit = word_get(&q->log.words->visible);
+	uint64_t limit, last;
 	struct queue_message m;
 	struct wal_batch b;
 	struct msg_head h;
 	int got;
 
+	if (msg_end(q, &limit, &last) == -1)
+		return -1;
 	while (at < limit) {
 		got = msg_item(&q->data_rd, &at, limit, &b, &h, &m);
 		if (got == -1)
@@ -250,7 +277,7 @@ walk(struct queue *q, uint64_t at, uint64_t seq, uint64_t ts_ns,
 			at += h.size;
 		}
 	}
-	*found = word_get(&q->log.words->visible_seq);
+	*found = last;
 	*pos = limit;
 	return 0;
 }

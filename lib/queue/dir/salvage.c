@@ -82,13 +82,14 @@ lost_fn(struct queue *q, void *arg)
 static int
 mark_lost(struct queue *q, struct salvage *s)
 {
-	uint64_t limit = word_get(&q->log.words->visible);
-	uint64_t last = word_get(&q->log.words->visible_seq), pos = 0;
+	uint64_t limit, last, pos = 0;
 	struct queue_message m;
 	struct wal_batch b;
 	struct msg_head h;
 	int got;
 
+	if (msg_end(q, &limit, &last) == -1)
+		return -1;
 	s->start = 0;
 	do {
 		got = pos >= limit ? ITEM_NONE : msg_item(&q->data_rd, &pos,

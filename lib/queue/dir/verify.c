@@ -113,14 +113,14 @@ verify_heads(const struct wal *w, int dirfd, const char *what,
 static int
 verify_log(struct queue *q, struct verifying *v)
 {
-	uint64_t limit = word_get(&q->log.words->visible);
-	uint64_t last = word_get(&q->log.words->visible_seq);
-	uint64_t pos = 0, before, seq = 0;
+	uint64_t limit, last, pos = 0, before, seq = 0;
 	struct queue_message m;
 	struct wal_batch b;
 	struct msg_head h;
 	int got;
 
+	if (msg_end(q, &limit, &last) == -1)
+		return -1;
 	while (pos < limit) {
 		before = pos;
 		got = msg_item(&q->data_rd, &pos, limit, &b, &h, &m);
