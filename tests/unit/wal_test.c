@@ -825,6 +825,14 @@ test_half_synced(void)
 	is_uint(head_seq(durable, 6), 15, "half synced: as 0.1 could leave it");
 	is_int(recover(0, &end_seq), 0, "half synced: recover");
 	is_uint(read_from(0, 0, NULL), 15, "half synced: nothing is cut off");
+
+	prepare(&durable);
+	word_put(&w.words->durable_seq, 15);
+	word_put(&w.words->visible_seq, 15);
+	word_put(&w.words->durable, word(&w.words->tail));
+	is_int(wal_commit_all(&w), 0, "half synced: another one is done");
+	is_uint(word(&w.words->visible), word(&w.words->tail),
+	    "half synced: what it has appended is visible");
 }
 
 static void

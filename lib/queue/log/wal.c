@@ -244,8 +244,12 @@ wal_commit(struct wal *w, const struct wal_place *at)
 			errno = EIO;
 			return -1;
 		}
-		if (durable >= at->end)
+		if (durable >= at->end) {
+			/* Who synced may not have come so far yet. */
+			if (word_get(&s->visible) < durable)
+				word_raise(&s->visible, durable);
 			return 0;
+		}
 		if (lock_try(w->lock, w->lock_commit) == 0) {
 			r = word_get(&s->durable) >= at->end ? 0 : sync_now(w);
 			saved = errno;
