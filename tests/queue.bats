@@ -193,6 +193,25 @@ need_unshare() {
 	assert_eq "$(qpop -a q | xargs)" 'first payment'
 }
 
+@test "queue: verify is quiet when files go that it has just listed" {
+	local dir
+	for dir in log journal; do
+		qpush q one
+		qpop q
+		rm q/control		# both logs begin a new segment
+		qpush q two
+		# The first list is for the headers.
+		inject close:2:SIGSTOP -P "$PWD/q/$dir" qctl verify q
+		stopped_inside "$spawned"
+		qctl set q tries=3
+		qctl set q tries=4
+		qctl compact q
+		kill -CONT "$inside"
+		wait_status 0
+		rm -r q trace
+	done
+}
+
 @test "queue: closed, it is drained only when every push has ended" {
 	qpush q first
 	qpop q

@@ -148,31 +148,43 @@ verify_log(struct queue *q, struct verifying *v)
 
 /* --- journal and checkpoints --------------------------------------------- */
 
+/* Where the journal begins by now: each checkpoint may remove its oldest files. */
 static int
-verify_journal(struct queue *q, struct verifying *v)
+journal_start(const struct queue *q, uint64_t tail, uint64_t *start)
 {
-	uint64_t tail = word_get(&q->journal.words->tail), *bases = NULL;
-	uint64_t pos, at;
-	const unsigned char *body;
-	struct wal_batch b;
+	uint64_t *bases = NULL;
 	size_t cnt = 0;
-	bool bad = false;
-	int got = 0;
 
 	if (wal_list(q->journal_fd, &bases, &cnt) == -1)
 		return -1;
-	for (pos = cnt > 0 ? bases[0] : tail; pos < tail; bad = got == 0) {
+	*start = cnt > 0 ? bases[0] : tail;
+	free(bases);
+	return 0;
+}
+
+static int
+verify_journal(struct queue *q, struct verifying *v)
+{
+	uint64_t tail = word_get(&q->journal.words->tail), start, pos, at;
+	const unsigned char *body;
+	struct wal_batch b;
+	bool bad = false;
+	int got;
+
+	if (journal_start(q, tail, &start) == -1)
+		return -1;
+	for (pos = start; pos < tail; bad = got == 0 && at >= start) {
 		at = pos;
 		got = journal_next(q, &pos, tail, &body, &b);
-		if (got == -1)
-			break;
+		if (got == -1 || (got == 0 && !bad &&
+		    journal_start(q, tail, &start) == -1))
+			return -1;
 		if (got == 1)
 			pos += WAL_BATCH_SIZE + b.body_len;
-		else if (!bad)
+		else if (!bad && at >= start)
 			found(v, "journal: damaged at %" PRIu64, at);
 	}
-	free(bases);
-	return got == -1 ? -1 : 0;
+	return 0;
 }
 
 static int

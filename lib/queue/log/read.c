@@ -360,7 +360,6 @@ wal_read(struct wal_reader *r, uint64_t *pos, uint64_t limit, size_t want,
     const unsigned char **data, size_t *avail)
 {
 	uint64_t off, len, gen;
-	bool listed = false;
 
 	if (*pos >= r->win_pos && *pos - r->win_pos + want <= r->win_len) {
 		*data = r->win + (*pos - r->win_pos);
@@ -378,7 +377,6 @@ wal_read(struct wal_reader *r, uint64_t *pos, uint64_t limit, size_t want,
 			if (wal_list(r->w->dirfd, &r->bases, &r->bases_cnt) ==
 			    -1)
 				return -1;
-			listed = true;
 			if (r->bases_cnt == 0) {	/* all are lost */
 				*pos = limit;
 				return 0;
@@ -386,7 +384,7 @@ wal_read(struct wal_reader *r, uint64_t *pos, uint64_t limit, size_t want,
 		}
 		if ((r->fd == -1 || *pos < r->bases[r->cur] ||
 		    *pos >= r->end) && open_segment(r, *pos) == -1) {
-			if (errno == ENOENT && !listed) {
+			if (errno == ENOENT) {
 				wal_reader_refresh(r);	/* it has gone since */
 				continue;
 			}
