@@ -212,6 +212,23 @@ need_unshare() {
 	done
 }
 
+@test "queue: a copy whose last segment was compacted meanwhile has it all" {
+	local listed
+	qpush -D 1h q one
+	seq 1000 | qpush q
+	qpush -D 1h q two
+	listed=(q/log/*)
+	qpop -a q >/dev/null
+	qctl compact q
+	mkdir -p copy/log
+	cp "${listed[@]}" copy/log
+	cp -a q/state q/journal q/queue copy
+	qpush copy three
+	assert_eq "$(qctl peek -a copy | xargs)" 'one two three'
+	assert_eq "$(qdepth copy)" 3
+	sound copy
+}
+
 @test "queue: closed, it is drained only when every push has ended" {
 	qpush q first
 	qpop q

@@ -154,6 +154,39 @@ find_true_end(const struct wal *w, int fd, const struct wal_head *h,
 	return find_end(w, fd, h, to, floor, end, end_seq);
 }
 
+/*
+ * The newest segment of a copy may have been compacted while it was made: the
+ * log ends with the last batch of which something was kept.
+ */
+static int
+find_compact_end(struct wal *w, const struct wal_head *h, uint64_t *end,
+    uint64_t *end_seq)
+{
+	const unsigned char *p;
+	struct wal_reader rd;
+	struct wal_batch b;
+	uint64_t pos = h->base;
+	size_t avail;
+	int got, saved;
+
+	*end = h->base;
+	*end_seq = h->seq;
+	wal_reader_init(&rd, w);
+	while ((got = wal_read(&rd, &pos, UINT64_MAX, WAL_BATCH_SIZE, &p,
+	    &avail)) == 1)
+		if (avail >= WAL_BATCH_SIZE &&
+		    wal_batch_decode(w, pos, p, &b) == 0) {
+			*end = pos += WAL_BATCH_SIZE + b.body_len;
+			*end_seq = b.seq + b.count;
+		} else {
+			pos += 8;
+		}
+	saved = errno;
+	wal_reader_release(&rd);
+	errno = saved;
+	return got;
+}
+
 /* The number behind the last whole batch of a segment. */
 static int
 number_behind(const struct wal *w, uint64_t base, uint64_t *seq)
@@ -227,8 +260,7 @@ wal_recover(struct wal *w, uint64_t floor, uint32_t epoch, uint64_t *end_seq)
 		if (r == 0 && h.seq == 0 && h.base > 0)
 			r = number_of(w, fd, bases, cnt, st.st_size, &h.seq);
 		if (r == 0 && (h.flags & WAL_COMPACT)) {
-			end = h.base;
-			seq = h.seq;
+			r = find_compact_end(w, &h, &end, &seq);
 		} else if (r == 0) {
 			uint64_t to = h.base + (st.st_size >
 			    (off_t)WAL_HEAD_SIZE ? (uint64_t)st.st_size -
