@@ -107,14 +107,14 @@ load cap-demo
 		[ "$status" -ne 1 ] || break
 	done
 	assert_eq "$status" 1
-	assert_match "$output" '--weak-writer: a key is as strong as its weakest writer: key s'
+	assert_match "$output" '--weak-writer: a key is as strong as its weakest writer: (key s|not-lin)'
 	assert_match "$output" 'missed only eventual writes are not counted'
 	assert_match "$output" $'\nstrong: behaved CP in this run\n'
 }
 
 @test "cap-demo run --weak-writer: the lines that it cites are those of --history" {
 	local seed line op key value clean=0
-	# Not every seed shows a violation, and not every violation has lines.
+	# Not every seed shows a violation.
 	for seed in {1..8}; do
 		run cap-demo -s $seed -W 2s --weak-writer --history h
 		sed -En '/^--weak-writer/,$s/^ *line ([0-9]+): (read|write) (s[1-3]) (-> )?(v[0-9]+).*/\1 \2 \3 \5/p' \
@@ -128,6 +128,29 @@ load cap-demo
 	while read -r line op key value; do
 		assert_match "$(sed -n "${line}p" h)" $'\t'"$op"$'\t'"$key.*$value"$'\t'
 	done <cited
+}
+
+@test "cap-demo run: a violation without a name is shown, and is not denied" {
+	local cited
+	# Whatever the run does, the lincheck beside it judges this history.
+	tr ' ' '\t' >unnamed <<-'END'
+		1 - c0 write s1 v1 - info
+		2 3 c1 read s1 - v1 ok
+		4 5 c2 write s1 v2 - ok
+		6 7 c3 read s1 - v1 ok
+	END
+	run -1 lincheck unnamed
+	assert_match "$output" 'no known anomaly'
+	mkdir bin
+	cp "$DSUTILS_BIN/cap-demo" bin
+	printf '#!/bin/sh\nexec lincheck unnamed\n' >bin/lincheck
+	chmod +x bin/lincheck
+	run -1 bin/cap-demo -s 1 -W 400ms -c strong --weak-writer
+	cited=$(sed -n '/^--weak-writer/,$s/^ *line \([0-9]*\):.*/\1/p' <<<"$output")
+	assert_eq "$(xargs <<<"$cited")" '1 2 3 4'
+	assert_match "$output" $'these 4 operations [^\n]*\n +line 1: write s1 v1 '
+	assert_match "$output" $'weakest writer: not-linearizable\n'
+	no_line_longer_than_80 "$output"
 }
 
 @test "cap-demo run --weak-writer: the table of writes stays aligned" {

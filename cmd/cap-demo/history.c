@@ -21,6 +21,7 @@
 #include "run.h"
 
 #define TEXT_MAX	65536
+#define CITED		"\n  line "	/* how lincheck names an operation */
 
 /* What failed in the middle is not what fclose(3) tells. */
 int
@@ -174,11 +175,15 @@ history_keep(const struct run *r, enum history which)
 
 /* --- lincheck ------------------------------------------------------------ */
 
-/* Lines 2 and on, up to the diagram: what happened, in words. */
+/*
+ * Lines 2 and on, up to the diagram: what happened, in words.  If the words cite
+ * no operation, the list below the diagram is kept, too.
+ */
 static void
 take_words(struct judged *j)
 {
-	char *text = (char *)j->text.data, *line, *end;
+	char *text = (char *)j->text.data, *line, *end, *list;
+	size_t len = 0;
 
 	(void)snprintf(j->verdict, sizeof(j->verdict), "%.*s",
 	    (int)strcspn(text, "\n"), text);
@@ -187,11 +192,18 @@ take_words(struct judged *j)
 	line++;
 	(void)snprintf(j->anomaly, sizeof(j->anomaly), "%.*s",
 	    (int)strcspn(line, "\n"), line);
-	if ((end = strstr(line, " operations show it")) != NULL) {
-		while (end > line && end[-1] != '\n')
-			end--;
-		*end = '\0';
+	if ((end = strstr(line, " operations show it")) == NULL)
+		return;
+	while (*end != '\n')
+		end--;
+	list = strstr(line, CITED);
+	j->unnamed = list != NULL && list > end;
+	if (j->unnamed) {
+		while (strncmp(list + len, CITED, strlen(CITED)) == 0)
+			len += 1 + strcspn(list + len + 1, "\n");
+		memmove(end, list, len);
 	}
+	end[len] = '\0';
 }
 
 /* Let lincheck judge that history, whatever becomes of the user's copy. */

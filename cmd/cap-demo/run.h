@@ -280,6 +280,7 @@ struct judged {				/* one history, by lincheck */
 	int status;			/* 0 yes, 1 no, 2 unknown; -1 not run */
 	unsigned int ops;
 	char verdict[32], anomaly[160];
+	bool unnamed;			/* it is "no known anomaly" */
 	struct buf text;		/* all lincheck said */
 };
 

@@ -379,6 +379,8 @@ show_converged(FILE *f, const struct run *r, const struct results *res)
 static const char *
 finding(const struct judged *j)
 {
+	if (j->unnamed)		/* its anomaly would read like an all-clear */
+		return j->verdict;
 	return j->status == 1 ? j->anomaly : j->status == 0 ?
 	    "no violation this time; try another seed" : "nothing was judged";
 }
