@@ -500,6 +500,13 @@ start_feed() {
 	    'before the partition'
 }
 
+@test "cap-demo probe: a partition that it healed first gives no side its name" {
+	start_net 2
+	partsim -q partition n1
+	run -2 probe_files strong 'exit 1' -W 400ms --timeout 100ms -J
+	assert_eq "$(json type=phase side <out)" majority
+}
+
 # bats test_tags=slow
 @test "cap-demo probe: a node that hangs has not refused" {
 	start_net 2

@@ -291,11 +291,12 @@ probe_main(struct options *o, char *operands[])
 	experiment_begin(&r, o);
 	make_keys(&r);
 	net_attach(&r.net, o);
-	net_look(&r.net, true);
+	net_look(&r.net, false);
 	net_check_names(&r.net);
 	cut = choose_partition(&r);
 	/* The time before the partition must be a time without one. */
 	net_heal(&r.net);
+	net_look(&r.net, true);
 	commands_begin(&r);
 	if (works(&r)) {
 		net_heal(&r.net);	/* a scenario may have made one since */
