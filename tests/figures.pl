@@ -263,11 +263,13 @@ sub end {
 	for my $r (grep { $_->{read} && $_->{level} eq "eventual" &&
 	    $_->{start} > $equal } @ops) {
 		next if grep { $_->{f} eq "write" && $_->{key} eq $r->{key} &&
-		    $_->{start} > $heal && $_->{start} < $r->{end} } @ops;
+		    $_->{end} > $heal && $_->{start} < $r->{end} } @ops;
 		$told{$r->{key}}{$r->{value}} = 1;
-		# Siblings keep every write that no later one has replaced.
+		# Siblings keep every write that no later one has replaced,
+		# unless an erased replica has numbered two writes alike.
 		same("writes that read $r->{id} missed", 0,
-		    scalar(() = missed($r))) if $run->{reconcile} eq "siblings";
+		    scalar(() = missed($r))) if $run->{reconcile} eq "siblings" &&
+		    !$run->{moved_ms};
 	}
 	same("$_ once equal", 1, scalar keys %{$told{$_}}) for keys %told;
 }
