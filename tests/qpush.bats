@@ -850,6 +850,31 @@ slowly() {
 	done
 }
 
+# ^C ends the producer too, so the end of the input comes with the signal.
+@test "qpush: -A takes no input for complete that ends with a signal" {
+	qctl create q
+	seq 5 >in
+	ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 run -143 strace -o trace \
+	    -P "$PWD/in" -e trace=read -e inject=read:signal=TERM:when=2 \
+	    qpush -A q <in
+	assert_match "$stderr" 'stored 0'
+	assert_eq "$(qdepth q)" 0
+}
+
+@test "qpush: half a record is dropped when the input ends with a signal" {
+	for i in $(seq 20); do
+		from_fifo "q$i"
+		printf 'a\nhal' >&8
+		watch=$spawned wait_until 30 depth_is "q$i" 1
+		kill -STOP "$spawned"
+		kill -TERM "$spawned"
+		exec 8>&-
+		kill -CONT "$spawned"
+		wait_status 143
+		assert_eq "$(taken "q$i")" 'a|'
+	done
+}
+
 @test "qpush: a signal ends the wait for room" {
 	qctl create q max-messages=2
 	spawn qpush q <<<$'a\nb\nc'

@@ -95,8 +95,11 @@ source_fill(struct source *s, struct failure *f)
 		return fail(f, EX_IOERR, "stdin: %s",
 		    strerror(errno));
 	}
-	if (n == 0)
+	if (n == 0) {
 		s->eof = true;
+		/* ^C ends the producer too, perhaps in the middle of a record. */
+		s->interrupted = qpush_signal_sent();
+	}
 	s->to += (size_t)n;
 	s->bytes += (uint64_t)n;
 	return 0;

@@ -72,6 +72,8 @@ int	fail_errno(struct failure *f, const char *what, int errnum);
 int	qpush_catch(void);		/* from here on; -1: errno */
 /* The signal that asks to end, or 0. */
 int	qpush_signal(void);
+/* Has one been sent?  For any thread, also before the handler has run. */
+bool	qpush_signal_sent(void);
 /* A descriptor that becomes readable with it, or by qpush_wake(). */
 int	qpush_wake_fd(void);
 void	qpush_wake(void);

@@ -8,6 +8,8 @@
 
 #include "qpush.h"
 
+static const int sigs[] = { SIGINT, SIGTERM };
+static sigset_t ours;		/* of those: neither ignored nor blocked */
 static volatile sig_atomic_t caught;
 static int wake_fd = -1;
 
@@ -22,6 +24,23 @@ int
 qpush_signal(void)
 {
 	return caught;
+}
+
+/* A signal is pending, or its handler is reset: the kernel does that in one step. */
+bool
+qpush_signal_sent(void)
+{
+	struct sigaction now;
+	sigset_t pending;
+
+	(void)sigpending(&pending);
+	for (size_t i = 0; i < sizeof(sigs) / sizeof(sigs[0]); i++)
+		if (sigismember(&ours, sigs[i]) == 1 &&
+		    (sigismember(&pending, sigs[i]) == 1 ||
+		    (sigaction(sigs[i], NULL, &now) == 0 &&
+		    now.sa_handler != on_signal)))
+			return true;
+	return false;
 }
 
 int
@@ -43,17 +62,21 @@ qpush_wake(void)
 int
 qpush_catch(void)
 {
-	static const int sigs[] = { SIGINT, SIGTERM };
 	struct sigaction sa = { .sa_handler = on_signal,
 	    .sa_flags = SA_RESETHAND }, old;
+	sigset_t blocked;
 
 	if ((wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) == -1)
 		return -1;
 	(void)signal(SIGPIPE, SIG_IGN);	/* how many are stored is to be told */
 	sigemptyset(&sa.sa_mask);
+	sigemptyset(&ours);
+	(void)sigprocmask(SIG_BLOCK, NULL, &blocked);
 	for (size_t i = 0; i < sizeof(sigs) / sizeof(sigs[0]); i++)
 		if (sigaction(sigs[i], NULL, &old) == 0 &&
-		    old.sa_handler != SIG_IGN)
-			sigaction(sigs[i], &sa, NULL);
+		    old.sa_handler != SIG_IGN &&
+		    sigismember(&blocked, sigs[i]) == 0 &&
+		    sigaction(sigs[i], &sa, NULL) == 0)
+			sigaddset(&ours, sigs[i]);
 	return 0;
 }
