@@ -407,6 +407,52 @@ d: late'
 	wait_status 0
 }
 
+# These system calls take so many microseconds longer, as with much to do.
+up_slowed() {	# call:time ...
+	local inject=("${@/:/:delay_exit=}") calls=${*%:*}
+	spawn_ready env ASAN_OPTIONS="${ASAN_OPTIONS-}:detect_leaks=0" strace -Df \
+	    --seccomp-bpf -o /dev/null --trace="${calls// /,}" \
+	    "${inject[@]/#/--inject=}" partsim up -n 2 -b 16M
+}
+
+@test "partsim quit: long turns do not keep waiting callers back" {
+	up_slowed accept4:10000 epoll_pwait2:400000
+	partsim -q node n2 listen unix:net/shared to unix:net/n2/.server
+	NET=$spawned perls <<-'EOF'
+		my $l = l("net/n2/.server", 100);
+		my $control = c("net/control");
+		all(c("net/shared"), "bye") for 1 .. 30;
+		kill TERM => $ENV{NET};
+		end($control);	# the net is gone
+		$l->blocking(0);
+		while (accept(my $s, $l)) { $cnt++ if end($s) eq "bye" }
+		print $cnt;
+	EOF
+	assert_eq "$output" 30
+	wait_status 0
+}
+
+@test "partsim quit: looking at stuck connections does not keep held bytes back" {
+	up_slowed getsockopt:100000
+	partsim -q link n2 n1 listen unix:net/stuck to "tcp:127.0.0.1:$port"
+	NET=$spawned PORT=$port perls <<-'EOF'
+		socket(my $deaf, AF_INET, SOCK_STREAM, 0);
+		setsockopt($deaf, SOL_SOCKET, $_, 1) for SO_REUSEADDR, SO_RCVBUF;
+		bind($deaf, sockaddr_in($ENV{PORT}, INADDR_LOOPBACK)) or die $!;
+		listen($deaf, 1);
+		all(my $stuck = c("net/stuck"), "x" x 10000);
+		verb("wait carried n2 n1 10000");
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2"); my $s = a($l);
+		verb("cut n1 n2");
+		all($c, "x" x 12000000);
+		close $c;
+		kill TERM => $ENV{NET};
+		print length end($s);
+	EOF
+	assert_eq "$output" 12000000
+	wait_status 0
+}
+
 @test "partsim quit: half a message arrives, even if no fault had held it" {
 	up
 	partsim -q frame n1 n2 line

@@ -105,28 +105,56 @@ take_callers(struct link_net *n, struct mono limit)
 	return any;
 }
 
+static void
+leave_emptied(struct link_net *n)
+{
+	struct conn *c, *next;
+
+	for (c = n->conns; c != NULL; c = next) {
+		next = c->next;
+		unframe(&c->flow[0]);
+		unframe(&c->flow[1]);
+		if (!c->gone && flow_empty(&c->flow[0]) &&
+		    flow_empty(&c->flow[1]))
+			conn_leave(c);
+	}
+}
+
+/* Take turns for so long, unless all is quiet: the time of the longest, or -1. */
+static int64_t
+move_bytes(struct link_net *n, int64_t time_ns, struct mono deadline)
+{
+	struct mono until = mono_after(time_ns), began;
+	int64_t longest = 0, took;
+
+	do {
+		began = mono_now();
+		if (link_step(n, mono_after(TURN_NS)) == -1)
+			return -1;
+		if ((took = mono_now().ns - began.ns) > longest)
+			longest = took;
+	} while (n->stirred && !mono_passed(until) && !mono_passed(deadline));
+	return longest;
+}
+
+/*
+ * Neither callers nor bytes may starve the others.  Bytes may take as much time as all
+ * else has taken, and then callers as much as one turn of bytes.
+ */
 void
 link_drain(struct link_net *n, struct mono deadline)
 {
-	struct conn *c, *next;
-	struct mono turn, limit;
+	int64_t callers_ns = CALLERS_NS;
+	struct mono began;
 
 	end_waits(n);
 	lift_all(n);
 	n->ctl->draining = true;
-	limit = mono_after(CALLERS_NS);
-	while (!mono_passed(deadline) &&
-	    (take_callers(n, limit) || n->conns != NULL)) {
-		for (c = n->conns; c != NULL; c = next) {
-			next = c->next;
-			unframe(&c->flow[0]);
-			unframe(&c->flow[1]);
-			if (!c->gone && flow_empty(&c->flow[0]) &&
-			    flow_empty(&c->flow[1]))
-				conn_leave(c);
-		}
-		turn = mono_after(TURN_NS);
-		if (link_step(n, turn.ns < deadline.ns ? turn : deadline) == -1)
-			return;
+	while (callers_ns != -1 && !mono_passed(deadline)) {
+		began = mono_now();
+		if (!take_callers(n, mono_after(callers_ns)) && n->conns == NULL)
+			break;
+		leave_emptied(n);
+		callers_ns = move_bytes(n, mono_now().ns - began.ns, deadline);
 	}
 }
