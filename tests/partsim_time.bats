@@ -760,6 +760,19 @@ ticks() { awk '{ print $14 + $15 }' "/proc/$net/stat"; }
 	[ ! -e ran ]
 }
 
+@test "partsim -f: waits for a file server that has a lease on the scenario" {
+	echo 'cut n1 n2' >scenario
+	run perl -MFcntl=F_SETLEASE,F_WRLCK -e '
+	    open(my $f, "+<", "scenario") or die $!;
+	    $SIG{IO} = sub { close $f };
+	    fcntl($f, F_SETLEASE, F_WRLCK) or exit 99;
+	    my $pid = fork or exec @ARGV;
+	    waitpid($pid, 0);
+	    exit $? >> 8' partsim run -n 2 -f scenario partsim assert blocked n1 n2
+	[ "$status" != 99 ] || skip 'this file system has no leases'
+	assert_eq "$output" ok
+}
+
 @test "partsim -l, -J: the log as it happens" {
 	up 2 -l log.json -J
 	partsim -q cut n1 n2

@@ -207,15 +207,25 @@ make_nodes(const char *nodes)
 	free(list);
 }
 
+/* The writer of a FIFO is waited for later; the holder of a lease, here. */
+static int
+open_scenario(const char *file)
+{
+	int fd;
+
+	if (strcmp(file, "-") == 0)
+		return dup(STDIN_FILENO);
+	fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	return fd == -1 && errno == EAGAIN ? open(file, O_RDONLY | O_CLOEXEC) : fd;
+}
+
 static void
 start_scenario(const char *file)
 {
 	char why[512];
 	int fd, saved;
 
-	fd = strcmp(file, "-") == 0 ? dup(STDIN_FILENO) :
-	    open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-	if (fd == -1) {
+	if ((fd = open_scenario(file)) == -1) {
 		saved = errno;
 		link_close(net);
 		errc(exit_status(saved), saved, "%s", file);
