@@ -629,10 +629,25 @@ small_disk() {	# size
 	done
 }
 
-# The next file of n1's log is never ready: first as a follower, then as the leader.
+# statvfs(2) shows free blocks, and libraft is silent about its failure for 5 seconds.
 # bats test_tags=slow
-@test "raftnode: a slow disk with room does not prevent a transfer" {
-	local l
+@test "raftnode: no transfer when the disk of a voter has no inodes left" {
+	local i
+	raftctl -q init -n 2
+	small_disk 60m,nr_inodes=100
+	node_options=(-r 0 -e 3s)
+	node_start 1
+	node_start 2
+	wait_until 30 raftctl -q transfer n2
+	for ((i = 0; i < 100; i++)); do touch "$mounted/fill$i" 2>/dev/null || :; done
+	head -c 500000 /dev/zero >big
+	refused() { raftctl -W 30 put a <big 2>&1 | grep -q 'NOSPACE.*majority'; }
+	wait_until 60 refused
+	assert_match "$(cli n2 MEMBER TRANSFER)" '^NOSPACE '
+}
+
+# late.so: libraft's next file is not ready while the file "late" exists.
+build_late() {
 	preload late <<-'EOF'
 		int posix_fallocate(int fd, off_t at, off_t len) {
 			int (*real)(int, off_t, off_t) =
@@ -645,6 +660,42 @@ small_disk() {	# size
 			return posix_fallocate(fd, at, len);
 		}
 	EOF
+}
+
+# n1 is the one that was full: first as a follower, then as the leader.
+# bats test_tags=slow
+@test "raftnode: no transfer until libraft has used the room that returned" {
+	local l at
+	build_late
+	raftctl -q init -n 2
+	small_disk 40m
+	node_options=(-r 0 -e 3s)
+	LD_PRELOAD=$PWD/late.so node_start 1
+	node_start 2
+	head -c 500000 /dev/zero >big
+	refused() { raftctl -W 30 put a <big 2>&1 | grep -q 'NOSPACE.*majority'; }
+	has_room() { [ "$(info 1 disk_full)" = 0 ]; }
+	heard() { (($(info 2 peer_n1 | sed 's/.*=//') < (${EPOCHREALTIME/./} - at) / 2000)); }
+	for l in 2 1; do
+		wait_until 30 raftctl -q transfer "n$l"
+		run ! cp /dev/zero "$mounted/fill"
+		wait_until 60 refused
+		: >late
+		rm "$mounted/fill"
+		wait_until 30 has_room
+		at=${EPOCHREALTIME/./}
+		((l == 1)) || wait_until 30 heard
+		assert_match "$(cli "n$l" MEMBER TRANSFER)" '^NOSPACE '
+		rm late
+		wait_until 30 raftctl put a 1
+	done
+}
+
+# The next file of n1's log is never ready: first as a follower, then as the leader.
+# bats test_tags=slow
+@test "raftnode: a slow disk with room does not prevent a transfer" {
+	local l
+	build_late
 	raftctl -q init -n 2
 	node_options=(-e 3s)
 	LD_PRELOAD=$PWD/late.so node_start 1

@@ -443,16 +443,19 @@ send_parts(struct node *n, struct sending *s, struct raft_message *m)
 
 /*
  * libraft also counts too little room while large writes use up segments faster
- * than a slow disk makes new ones.
+ * than a slow disk makes new ones.  A disk that was full counts as full until libraft
+ * has made a segment, which it tries only every 5 seconds.
  */
 static bool
 log_full(const struct node *n)
 {
+	static bool full;
 	struct statvfs v;
 
-	return n->io.capacity < n->raft.capacity_threshold && (n->no_room ||
-	    statvfs(n->log_dir, &v) == -1 ||
+	full = n->io.capacity < n->raft.capacity_threshold && (full || n->no_room ||
+	    statvfs(n->log_dir, &v) == -1 || (v.f_files > 0 && v.f_favail == 0) ||
 	    (uint64_t)v.f_bavail * v.f_frsize < NODE_SEGMENT);
+	return full;
 }
 
 static int
@@ -516,6 +519,7 @@ node_io_turn(struct node *n)
 	 */
 	if (!appended && !n->no_room && n->io.capacity == 0)
 		n->io.capacity = NODE_SEGMENT / 1024;
+	(void)log_full(n);	/* a leader must notice it, too */
 	while ((s = STAILQ_FIRST(&dropped)) != NULL) {
 		STAILQ_REMOVE_HEAD(&dropped, entry);
 		sent(s, RAFT_NOCONNECTION);
