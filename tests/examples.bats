@@ -122,6 +122,27 @@ recipe() {
 	assert_eq "$output" 100000
 }
 
+@test "recipes: a backup that the consumers overtake is not kept" {
+	local backup before
+	backup=$(recipe '^. backup() ')
+	qpush jobs one
+	bash -c "$backup"
+	before=$(cksum jobs.tar)
+	# The queue drops a part of the journal after tar has read the checkpoints.
+	tar() {
+		[ "${*: -2}" = 'journal queue' ] || { command tar "$@"; return; }
+		command tar "${@:1:$#-2}"
+		for _ in 1 2; do
+			seq 15000 | qpush -F 1 jobs
+			qpop -a -b 1000 jobs true
+			qctl compact -q jobs
+		done
+		command tar -rf jobs.new -C jobs journal queue
+	}
+	run -1 bash -c "$(declare -f tar); $backup"
+	assert_eq "$(cksum jobs.tar)" "$before"
+}
+
 @test "recipes: a remote job arrives whole, and its crash is a try" {
 	local job=$'ann\'s "file" #7 & $5 \\ *\n'
 	# As the real one: a shell reads the joined words, and a signal gives 255.
