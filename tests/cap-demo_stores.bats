@@ -32,7 +32,7 @@ recipe() {
 	    my $r = $found[$n - 1];
 	    $r =~ s/\\e/\\/g;
 	    $r =~ s/127\.0\.0\.1:237(\d)/"127.0.0.1:" . ($base + $1)/ge;
-	    $r =~ s/6379/$base + 1/ge;
+	    $r =~ s/6382/$base + 1/ge;
 	    $r =~ s/6380/$base + 2/ge;
 	    print $r' "$n" "$base" "$BATS_TEST_DIRNAME/../man/cap-demo.1" >recipe
 	printf ' "$@"\n' >>recipe
