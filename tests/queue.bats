@@ -229,6 +229,17 @@ need_unshare() {
 	sound copy
 }
 
+# As on btrfs, where a name is left out that a compaction renames meanwhile.
+@test "queue: a segment that one reading of the directory misses is not lost" {
+	local n
+	for n in 1 2 3 4 5 6; do
+		qpush q payment
+		run -0 traced -o trace -P "$PWD/q/log" -e trace=getdents64 \
+		    -e "inject=getdents64:retval=0:when=$n" qpop q
+		assert_eq "$output$stderr" payment
+	done
+}
+
 @test "queue: closed, it is drained only when every push has ended" {
 	qpush q first
 	qpop q

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "array.h"
 #include "buf.h"
 #include "crc.h"
 #include "fsdur.h"
@@ -36,14 +37,33 @@ compare(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
+static int
+add_names(DIR *dir, uint64_t **list, size_t *cnt, size_t *cap)
+{
+	const struct dirent *e;
+	uint64_t base;
+
+	while (errno = 0, (e = readdir(dir)) != NULL) {
+		if (wal_name_parse(e->d_name, &base) == -1)
+			continue;
+		if (array_room(list, *cnt, cap, sizeof(**list)) == -1)
+			return -1;
+		(*list)[(*cnt)++] = base;
+	}
+	return errno == 0 ? 0 : -1;
+}
+
+/*
+ * The directory is read twice: readdir(3) may leave out a name that a rename
+ * gives to another file meanwhile, and on btrfs it does.
+ */
 int
 wal_list(int dirfd, uint64_t **bases, size_t *cnt)
 {
-	uint64_t *list = NULL, base;
-	struct dirent *e;
+	uint64_t *list = NULL;
 	size_t n = 0, cap = 0;
 	DIR *dir;
-	int fd, saved;
+	int fd, r, saved;
 
 	if ((fd = openat(dirfd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)) == -1)
 		return -1;
@@ -53,23 +73,13 @@ wal_list(int dirfd, uint64_t **bases, size_t *cnt)
 		errno = saved;
 		return -1;
 	}
-	while (errno = 0, (e = readdir(dir)) != NULL) {
-		if (wal_name_parse(e->d_name, &base) == -1)
-			continue;
-		if (n == cap) {
-			uint64_t *p;
-
-			cap = cap == 0 ? 64 : cap * 2;
-			p = reallocarray(list, cap, sizeof(*list));
-			if (p == NULL)
-				break;
-			list = p;
-		}
-		list[n++] = base;
+	if ((r = add_names(dir, &list, &n, &cap)) == 0) {
+		rewinddir(dir);
+		r = add_names(dir, &list, &n, &cap);
 	}
 	saved = errno;
 	closedir(dir);
-	if (saved != 0) {
+	if (r == -1) {
 		free(list);
 		errno = saved;
 		return -1;
@@ -77,7 +87,10 @@ wal_list(int dirfd, uint64_t **bases, size_t *cnt)
 	if (n > 0)
 		qsort(list, n, sizeof(*list), compare);
 	*bases = list;
-	*cnt = n;
+	*cnt = 0;
+	for (size_t i = 0; i < n; i++)
+		if (i == 0 || list[i] != list[i - 1])
+			list[(*cnt)++] = list[i];
 	return 0;
 }
 
