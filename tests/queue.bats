@@ -240,6 +240,24 @@ need_unshare() {
 	done
 }
 
+@test "queue: a compaction leaves out nothing that a power cut brings back" {
+	local durable
+	seq 1000 | qpush q
+	qpush q one two
+	qpop -n 1000 q >/dev/null
+	inject openat:1:SIGSTOP -P .c0000000000000000 qctl compact q
+	stopped_inside "$spawned"
+	DSUTILS_FAULT=index:2:kill run -137 qpop q
+	assert_eq "$output $(qdepth q)" 'one 1'
+	kill -CONT "$inside"
+	wait_status 0
+	# The journal keeps what was synced.
+	durable=$(od -An -tu8 -j288 -N8 q/control)
+	truncate -s $((64 + durable)) q/journal/0000000000000000
+	export DSUTILS_BOOT_ID=another
+	sound q
+}
+
 @test "queue: closed, it is drained only when every push has ended" {
 	qpush q first
 	qpop q

@@ -304,7 +304,9 @@ rewrite(struct queue *q, const struct segment *s, uint64_t *freed)
 	if (c.fd == -1)
 		return -1;
 	wal_reader_init(&c.rd, &q->log);
-	if (copy_items(&c) == 0 && finish_copy(&c) == 0)
+	/* What was finished meanwhile is left out too: that is on disk first. */
+	if (copy_items(&c) == 0 && finish_copy(&c) == 0 &&
+	    wal_commit_all(&q->journal) == 0)
 		r = 0;
 	if (r == 0 && (q->log.salvage || c.off + WORTH < s->size) &&
 	    (r = index_run(q, swap_fn, &c)) == 0) {
@@ -425,11 +427,11 @@ reclaim_segment(struct queue *q, const struct segment *list, size_t i,
 	if (j.removable == 0 || part != (j.removable < all) ||
 	    (part && !force && j.removable * 2 < all))
 		return 0;
+	if (part)
+		return rewrite(q, s, freed);
 	/* What this rests on is on disk first. */
 	if (wal_commit_all(&q->journal) == -1)
 		return -1;
-	if (part)
-		return rewrite(q, s, freed);
 	if ((i > 0 && cut_to_end(q, &list[i - 1]) == -1) ||
 	    fsdur_fault_point("unlink") == -1)
 		return -1;
