@@ -258,6 +258,16 @@ need_unshare() {
 	sound q
 }
 
+@test "queue: a message that is pushed while it is looked for is not damaged" {
+	qpush q zero
+	inject close:1:SIGSTOP -P "$PWD/q/log" qctl peek q 2
+	stopped_inside "$spawned"
+	qpush q one two
+	kill -CONT "$inside"
+	wait_status 1
+	assert_eq "$(grep -c damaged "$spawn_err")" 0
+}
+
 @test "queue: closed, it is drained only when every push has ended" {
 	qpush q first
 	qpop q

@@ -290,7 +290,7 @@ struct queue {
 	uint64_t waiting_finished;	/* see reclaim_waiting */
 	bool waiting_idle;
 	struct buf found;		/* a message read by number */
-	uint64_t browsed;		/* when browsing began, there were so many */
+	uint64_t browsed;		/* so many were there when the log was read */
 	struct said said;
 };
 

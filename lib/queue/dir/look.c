@@ -443,6 +443,8 @@ dir_browse(struct queue *q, uint32_t group, uint64_t *pos,
 		if (got == ITEM_MESSAGE)
 			break;
 	}
+	if (q->browsed < h.seq)
+		q->browsed = h.seq;
 	s.seq = h.seq;
 	s.due_ns = m->due_ns;
 	s.m = m;
@@ -464,7 +466,8 @@ dir_find(struct queue *q, uint32_t group, uint64_t seq,
 
 	if (control_fresh(q) == -1 || index_run(q, holder_sweep_fn, &any) == -1)
 		return -1;
-	if (msg_find(q, seq, &found, &pos) == -1)
+	if (msg_end(q, &pos, &q->browsed) == -1 ||
+	    msg_find(q, seq, &found, &pos) == -1)
 		return -1;
 	return found != seq ? 0 : dir_browse(q, group, &pos, m, state);
 }
@@ -511,9 +514,11 @@ dir_expect(struct queue *q, uint32_t group, uint64_t *seq, uint64_t end,
     enum queue_state *state)
 {
 	uint64_t stored = word_get(&q->log.words->visible_seq);
-	struct expecting a = { group, seq, end == UINT64_MAX ? q->browsed :
-		end < stored ? end : stored, state };
+	struct expecting a = { group, seq, end < stored ? end : stored, state };
 
+	/* One that came after the look at the log is not missing from it. */
+	if (a.end > q->browsed)
+		a.end = q->browsed;
 	return *seq >= a.end ? 0 : index_run(q, expect_fn, &a);
 }
 

@@ -169,6 +169,7 @@ dir_open_as(struct queue **qp, const char *path, const char *text,
 	    q->waiting_fd = q->log.fd = q->journal.fd = q->log_rd.fd =
 	    q->data_rd.fd = q->jrn_rd.fd = -1;
 	q->mode = mode;
+	q->browsed = UINT64_MAX;
 	q->patience = MONO_NEVER;
 	q->slow = slow;
 	q->slow_arg = slow_arg;
