@@ -268,6 +268,30 @@ need_unshare() {
 	assert_eq "$(grep -c damaged "$spawn_err")" 0
 }
 
+@test "queue: through a read-only mount a busy queue is not taken for empty" {
+	local n
+	need_unshare -m
+	cat >looker <<-'END'
+	mount --bind q q && mount -o remount,ro,bind q && exec "$@"
+	END
+	qpush q job
+	# When it has listed the journal, and then the checkpoints.
+	for n in journal state; do
+		spawn "${space[@]}" sh looker \
+		    env ASAN_OPTIONS="$ASAN_OPTIONS:detect_leaks=0" \
+		    strace -o trace -e trace=close -P "$PWD/q/$n" \
+		    -e inject=close:signal=SIGSTOP:when=1 qdepth q
+		stopped_inside "$spawned"
+		qpush q next
+		qpop q
+		[ "$n" = journal ] || qctl set q tries=3
+		kill -CONT "$inside"
+		wait_status 0
+		assert_eq "$(<"$spawn_out")" 1
+		rm trace
+	done
+}
+
 @test "queue: closed, it is drained only when every push has ended" {
 	qpush q first
 	qpop q

@@ -43,6 +43,26 @@ end_job() {
 	run -0 qctl verify q
 }
 
+@test "queue: a disk that was away: new messages are not finished as lost ones" {
+	local n size
+	# Its recovery is killed at each step, until it has no more.
+	for ((n = 1; ; n++)); do
+		rm -rf q
+		qpush q one
+		cp q/control old
+		size=$(stat -c %s q/log/*)
+		qpush -S q two three
+		qpop -a q
+		cat old >q/control
+		truncate -s "$size" q/log/*
+		DSUTILS_FAULT=any:$n:kill run qdepth q
+		qpush q four five
+		assert_eq "$(qpop -a q | xargs)" 'four five' "step $n"
+		qctl verify q
+		[ "$status" -eq 137 ] || break
+	done
+}
+
 @test "queue: an atomic push without its last part is not taken over" {
 	qpush q one
 	cp q/control old

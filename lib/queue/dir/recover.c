@@ -85,6 +85,10 @@ fill(struct queue *q)
 		return -1;
 	if (got == 1 && groups_load(q) == -1)
 		return -1;
+	/* Others write on beside a view, and may have made it just now. */
+	if (q->view && word_get(&q->journal.words->tail) < applied &&
+	    wal_begin(&q->journal, applied, 0, 0) == -1)
+		return -1;
 	root->applied = applied;
 	root->next_view += 1;
 	for (size_t i = 0; i < q->groups_cnt; i++)
@@ -266,14 +270,41 @@ recover_logs(struct queue *q, enum worth worth, uint64_t *end_seq,
 	return 0;
 }
 
+/*
+ * Say where the log ends.  Without a boot that is needed if the disk was away
+ * and has lost messages that the journal speaks of: new ones get their numbers.
+ */
 static int
-boot_record(struct queue *q, uint64_t end_seq, uint64_t end_pos)
+end_record(struct queue *q, bool boot, uint64_t end_seq, uint64_t end_pos)
 {
-	if (record_begin(q, J_BOOT) == -1 || record_u64(q, end_seq) == -1 ||
-	    record_u64(q, end_pos) == -1 || record_u64(q, 0) == -1)
+	if (!boot && q->idx.root.touched <= end_seq &&
+	    q->idx.root.ids_pos <= end_pos)
+		return 0;
+	if (record_begin(q, boot ? J_BOOT : J_CUT) == -1 ||
+	    record_u64(q, end_seq) == -1 || record_u64(q, end_pos) == -1 ||
+	    record_u64(q, 0) == -1)
 		return -1;
 	record_end(q);
-	return record_commit(q);
+	if (record_commit(q) == -1 || q->idx.broken) {
+		errno = q->idx.broken ? EIO : errno;
+		return -1;
+	}
+	return 0;
+}
+
+/*
+ * Others write on beside a view.  Its log must be younger than its journal:
+ * otherwise more messages are finished than it knows of, and the depth is too
+ * small.
+ */
+static int
+view_log_again(struct queue *q, uint64_t *end_seq, uint64_t *end_pos)
+{
+	if (wal_recover(&q->log, 0, new_epoch(), end_seq) == -1)
+		return -1;
+	*end_pos = word_get(&q->log.words->tail);
+	word_put(&q->ctl->ids_end, *end_pos);
+	return 0;
 }
 
 static int
@@ -292,6 +323,11 @@ recover_locked(struct queue *q, enum worth worth)
 		drop_indexes(q);
 		if (queue_move_aside(q) == -1)
 			return -1;
+	}
+	/* Its logs will soon look right: if we are killed, it is not whole. */
+	if (worth == WORTH_OLD) {
+		word_put(&c->index_bad, 1);
+		word_put(&c->now_not.finished, word_get(&c->now.finished));
 	}
 	if (recover_logs(q, worth, &end_seq, &end_pos) == -1)
 		return -1;
@@ -314,21 +350,17 @@ recover_locked(struct queue *q, enum worth worth)
 	if ((word_get(&c->index_bad) != 0 || index_open(q) == -1) &&
 	    (index_close(q), rebuild(q)) == -1)
 		return -1;
-	if (groups_begin(q) == -1 || journal_redo(q) == -1)
+	if (groups_begin(q) == -1 || journal_redo(q) == -1 ||
+	    (q->view && view_log_again(q, &end_seq, &end_pos) == -1))
 		return -1;
-	if (boot && (boot_record(q, end_seq, end_pos) == -1 ||
-	    q->idx.broken)) {
-		errno = q->idx.broken ? EIO : errno;
-		return -1;
-	}
-	if (attrs_load(q, values) == -1)
+	if (end_record(q, boot, end_seq, end_pos) == -1 ||
+	    wal_commit_all(&q->journal) == -1 || attrs_load(q, values) == -1)
 		return -1;
 	control_mirror(q, values);
 	if (groups_commit(q) == -1)
 		return -1;
 	q->idx.attrs_changed = false;
-	if (boot && !q->view && (wal_commit_all(&q->journal) == -1 ||
-	    holder_tidy(q, true) == -1))
+	if (boot && !q->view && holder_tidy(q, true) == -1)
 		return -1;
 	word_put(&c->magic, CONTROL_MAGIC);
 	word_put(&c->stamp, q->stamp);

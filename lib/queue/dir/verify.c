@@ -316,7 +316,10 @@ index_fn(struct queue *q, void *arg)
 		found(v, "holders: %016" PRIx64 " has messages but no FIFO: "
 		    "nobody can tell whether it lives; qctl nack --force "
 		    "frees them", id++);
-	if (got == -1 || replay_apart(q, v) == -1)
+	/* A view has no index but the one that it has just replayed. */
+	if (got == -1 || q->view)
+		return got;
+	if (replay_apart(q, v) == -1)
 		return -1;
 	if (v->sum != sum)
 		found(v, "index: differs from the journal (%" PRIu64
