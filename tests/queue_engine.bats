@@ -39,6 +39,19 @@ teardown() {
 	assert_eq "$output" $'three\nfour'
 }
 
+@test "queue: new messages are not finished as those that a failed sync lost" {
+	qpush q one
+	qpush -S q two three
+	qpop -a q
+	# The kernel has dropped what it could not write.
+	truncate -s -8 q/log/*
+	truncate -s +8 q/log/*
+	DSUTILS_FAULT=sync:1:EIO run -74 qpush q refused
+	qpush q four five six
+	assert_eq "$(qpop -a q | xargs)" 'four five six'
+	qctl verify q
+}
+
 half_made() { compgen -G 'q/log/.c*' >/dev/null; }
 
 @test "queue: a reset beside a compaction begins where it says" {

@@ -273,6 +273,7 @@ struct queue {
 	uint32_t rec_cnt;
 	size_t rec_at;			/* where the open one begins */
 	struct wal_place jrn_last;	/* our latest journal batch; end 0: synced */
+	uint64_t loss_noted;		/* log.lost_gen that the journal has */
 	bool doubted;			/* an index was rebuilt on suspicion */
 	bool took;			/* queue_take was called before */
 	bool paced;			/* and gave nothing for the rate alone */

@@ -182,6 +182,32 @@ dir_push_abandon(struct queue *q)
 	lock_drop(&q->lock, LOCK_APPEND);
 }
 
+/*
+ * Under APPEND.  The numbers of lost messages are given out again, but not
+ * before index_run() has voided what the journal says of them.
+ */
+static bool
+loss_open(const struct queue *q)
+{
+	return word_get(&q->log.words->lost_gen) != q->loss_noted;
+}
+
+static int
+append_begin(struct queue *q)
+{
+	for (;;) {
+		/* The page may be removed before we have its lock. */
+		while (lock_take(&q->lock, LOCK_APPEND, q->patience) == -1)
+			if (!control_again(q))
+				return -1;
+		if (!loss_open(q))
+			return 0;
+		lock_drop(&q->lock, LOCK_APPEND);
+		if (index_redo(q) == -1)
+			return -1;
+	}
+}
+
 static int
 push_plain(struct queue *q, struct queue_batch *b, int flags,
     struct queue_pushed *out)
@@ -189,10 +215,8 @@ push_plain(struct queue *q, struct queue_batch *b, int flags,
 	bool first = !q->append_held;
 	int r, saved;
 
-	/* The page may be removed before we have its lock. */
-	while (first && lock_take(&q->lock, LOCK_APPEND, q->patience) == -1)
-		if (!control_again(q))
-			return -1;
+	if (first && append_begin(q) == -1)
+		return -1;
 	r = check_room(q, b, !first);
 	if (r == 0)
 		r = append(q, b, flags, out);
@@ -443,8 +467,8 @@ push_fn(struct queue *q, void *arg)
 		return 0;
 	if (lock_take(&q->lock, LOCK_APPEND, q->patience) == -1)
 		return -1;
-	p->unsynced = attr_now(q, ATTR_MAX_PER_KEY) != 0 &&
-	    word_get(&q->log.words->visible) < word_get(&q->log.words->tail);
+	p->unsynced = loss_open(q) || (attr_now(q, ATTR_MAX_PER_KEY) != 0 &&
+	    word_get(&q->log.words->visible) < word_get(&q->log.words->tail));
 	p->out->end = 0;
 	p->out->lost_gen = word_get(&q->log.words->lost_gen);
 	memset(p->ids, 0, p->size * sizeof(*p->ids));
