@@ -171,9 +171,9 @@ probe_signalled() {
 
 @test "cap-demo probe: heals even if it is interrupted during a long answer" {
 	spawn_ready partsim -C idle up -n 40
-	# A verb takes two writes; the seventh verb follows the partition.
+	# A verb takes two writes; the eighth verb follows the partition.
 	run -143 strace -o trace -e trace=write \
-	    -e inject=write:signal=TERM:when=14 \
+	    -e inject=write:signal=TERM:when=16 \
 	    cap-demo probe -C idle -W 0 -p n1 --node n1=a --node n2=b \
 	    --timeout 20s --get "$file_get" --put "$file_put"
 	assert_match "$(cat trace)" '"partition n1".*"status json".*SIGTERM'
