@@ -52,6 +52,37 @@ teardown() {
 	qctl verify q
 }
 
+@test "queue: nor when the sync that fails is that of a full segment" {
+	qctl create q segment=65536
+	qpush q one
+	qpush -S q two three
+	qpop -a q
+	truncate -s -8 q/log/*
+	truncate -s +8 q/log/*
+	DSUTILS_FAULT=sync:1:EIO run -74 qpush q no "$(printf %70000s x)"
+	qpush q four five six
+	assert_eq "$(qpop -a q | xargs)" 'four five six'
+	qctl verify q
+}
+
+@test "queue: nor when a power cut follows the failed sync" {
+	local durable how
+	for how in -q -I1; do
+		rm -rf q
+		qpush q one
+		qpush -S q two three
+		qpop -a q
+		truncate -s -8 q/log/*
+		truncate -s +8 q/log/*
+		DSUTILS_FAULT=sync:1:EIO run -74 qpush q refused
+		qpush "$how" q four five
+		# The journal keeps what was synced.
+		durable=$(od -An -tu8 -j288 -N8 q/control)
+		truncate -s $((64 + durable)) q/journal/0000000000000000
+		assert_eq "$(DSUTILS_BOOT_ID=another qpop -a q | xargs)" 'four five'
+	done
+}
+
 half_made() { compgen -G 'q/log/.c*' >/dev/null; }
 
 @test "queue: a reset beside a compaction begins where it says" {

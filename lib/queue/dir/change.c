@@ -74,10 +74,7 @@ prepare(struct queue *q)
 	}
 	if (groups_begin(q) == -1 || journal_redo(q) == -1)
 		return -1;
-	if (note_loss(q) == -1)
-		return -1;
-	q->loss_noted = q->idx.root.lost_gen;
-	return note_forgotten(q);
+	return note_loss(q) == -1 ? -1 : note_forgotten(q);
 }
 
 /* Make a new one under a new number; whoever has the old one open sees it. */

@@ -187,6 +187,7 @@ open_again(struct queue *q)
 	if (control_open(q) == -1)
 		return -1;
 	q->jrn_last.end = 0;	/* whoever made the page synced the journal */
+	q->loss_noted = 0;	/* and it counts anew */
 	return 0;
 }
 

@@ -184,12 +184,32 @@ dir_push_abandon(struct queue *q)
 
 /*
  * Under APPEND.  The numbers of lost messages are given out again, but not
- * before index_run() has voided what the journal says of them.
+ * before what the journal says of them is void, also after a power cut.
  */
 static bool
 loss_open(const struct queue *q)
 {
 	return word_get(&q->log.words->lost_gen) != q->loss_noted;
+}
+
+static int
+noted_fn(struct queue *q, void *arg)
+{
+	*(uint64_t *)arg = q->idx.root.lost_gen;
+	return 0;
+}
+
+static int
+loss_close(struct queue *q)
+{
+	uint64_t noted = 0;
+
+	if (index_run(q, noted_fn, &noted) == -1)
+		return -1;
+	if (wal_commit_all(&q->journal) == -1)
+		return control_again(q) ? 0 : -1;
+	q->loss_noted = noted;
+	return 0;
 }
 
 static int
@@ -203,7 +223,7 @@ append_begin(struct queue *q)
 		if (!loss_open(q))
 			return 0;
 		lock_drop(&q->lock, LOCK_APPEND);
-		if (index_redo(q) == -1)
+		if (loss_close(q) == -1)
 			return -1;
 	}
 }
@@ -496,7 +516,8 @@ push_indexed(struct queue *q, struct queue_batch *b, int flags,
 	p.seqs = seqs != NULL ? seqs : calloc(b->count, sizeof(*p.seqs));
 	if (p.ids != NULL && p.keys != NULL && p.seqs != NULL) {
 		while ((r = index_run(q, push_fn, &p)) != -1 && p.unsynced)
-			if (wal_commit_all(&q->log) == -1) {
+			if ((loss_open(q) ? loss_close(q) :
+			    wal_commit_all(&q->log)) == -1) {
 				r = -1;
 				break;
 			}

@@ -269,6 +269,20 @@ wal_save_tail(struct wal *w)
 	return 0;
 }
 
+/* Who is about to append must not take the place of what was lost. */
+static int
+save_whole_tail(struct wal *w)
+{
+	uint64_t lost_gen = word_get(&w->words->lost_gen);
+
+	if (wal_save_tail(w) == -1)
+		return -1;
+	if (word_get(&w->words->lost_gen) == lost_gen)
+		return 0;
+	errno = EIO;
+	return -1;
+}
+
 int
 wal_roll(struct wal *w)
 {
@@ -281,11 +295,11 @@ wal_roll(struct wal *w)
 		return 0;
 	if (word_get(&s->durable) < tail) {
 		if (word_get(&s->syncing) != 0)
-			return wal_save_tail(w);
+			return save_whole_tail(w);
 		/* Stays if this fails and cannot be mended now. */
 		word_put(&s->syncing, tail);
 		if (fsdur_sync(w->fd) == -1)
-			return wal_save_tail(w);
+			return save_whole_tail(w);
 		wal_publish(w, tail, seq);
 		word_put(&s->syncing, 0);
 	}
