@@ -36,8 +36,10 @@ with_receipts(const struct options *o, int argc, char *argv[],
 		fate->due_ns = queue_due_after(&l, wall_now_ns(),
 		    o->delay_ns);
 	if (queue_receipts(q, receipts, errnums, (size_t)cnt, fate,
-	    o->lease_ns) == -1)
+	    o->lease_ns) == -1) {
+		free(errnums);
 		die(argv[0], NULL);
+	}
 	for (int i = 0; i < cnt; i++) {
 		if (errnums[i] == EINVAL) {
 			warnx("%s: not a receipt", receipts[i]);
@@ -73,8 +75,10 @@ take_away(const struct options *o, int argc, char *argv[])
 	errnums = errnums_for(argc);
 	q = open_queue(argv[0], QUEUE_USE);
 	if (queue_nack(q, group_number(q, argv[0], o->group), o->force,
-	    seqs.seq, errnums, seqs.cnt) == -1)
+	    seqs.seq, errnums, seqs.cnt) == -1) {
+		free(errnums);
 		die(argv[0], NULL);
+	}
 	for (size_t i = 0; i < seqs.cnt; i++)
 		if (errnums[i] != 0) {
 			warnx("%" PRIu64 ": %s", seqs.seq[i],
