@@ -39,41 +39,38 @@ teardown() {
 	assert_eq "$output" $'three\nfour'
 }
 
-@test "queue: new messages are not finished as those that a failed sync lost" {
+# Two messages that were never synced are finished.
+finish_and_lose() {
 	qpush q one
 	qpush -S q two three
 	qpop -a q
 	# The kernel has dropped what it could not write.
 	truncate -s -8 q/log/*
 	truncate -s +8 q/log/*
+}
+
+@test "queue: new messages are not finished as those that a failed sync lost" {
+	finish_and_lose
 	DSUTILS_FAULT=sync:1:EIO run -74 qpush q refused
 	qpush q four five six
 	assert_eq "$(qpop -a q | xargs)" 'four five six'
 	qctl verify q
 }
 
-@test "queue: nor when the sync that fails is that of a full segment" {
+@test "queue: a failed sync of a full segment finishes no new message" {
 	qctl create q segment=65536
-	qpush q one
-	qpush -S q two three
-	qpop -a q
-	truncate -s -8 q/log/*
-	truncate -s +8 q/log/*
+	finish_and_lose
 	DSUTILS_FAULT=sync:1:EIO run -74 qpush q no "$(printf %70000s x)"
 	qpush q four five six
 	assert_eq "$(qpop -a q | xargs)" 'four five six'
 	qctl verify q
 }
 
-@test "queue: nor when a power cut follows the failed sync" {
+@test "queue: a power cut after a failed sync finishes no new message" {
 	local durable how
 	for how in -q -I1; do
 		rm -rf q
-		qpush q one
-		qpush -S q two three
-		qpop -a q
-		truncate -s -8 q/log/*
-		truncate -s +8 q/log/*
+		finish_and_lose
 		DSUTILS_FAULT=sync:1:EIO run -74 qpush q refused
 		qpush "$how" q four five
 		# The journal keeps what was synced.

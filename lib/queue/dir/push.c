@@ -265,7 +265,7 @@ struct pushing {
 	int flags;
 	struct queue_pushed *out;
 	uint64_t *seqs;
-	bool unsynced;		/* the rest must be on disk first */
+	bool unsynced;		/* the rest, or a loss, must be on disk first */
 	bool done;		/* appended, whatever becomes of the index */
 	struct seen *ids, *keys;	/* hash tables of `size` places */
 	size_t size;
