@@ -22,6 +22,7 @@
  *   round.c      puts it into the next entry; raftnode.c's turn() submits
  *                that, once the one before is committed
  *   io.c         writes and sends it for libraft
+ *   disk.c       tells how slow and how full its disk is
  *   raft.c       hears of its commit
  *   state/fsm.c  applies it; round.c fills the slot
  * A GET waits in the same round, which confirm.c ends if it has no writes.
@@ -399,6 +400,9 @@ void	node_give_header(struct node *n, const struct raft_message *m);
 void	node_put(struct node *n, unsigned int trailing,
 	    struct raft_io_snapshot_put *req, const struct raft_snapshot *s,
 	    raft_io_snapshot_put_cb cb);
+
+/* --- disk.c: how the disk does ------------------------------------------- */
+
 int64_t	node_latency_p99(const struct node *n);
 void	node_disk_check(struct node *n);	/* sets disk_full */
 
