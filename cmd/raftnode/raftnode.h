@@ -22,7 +22,6 @@
  *   round.c      puts it into the next entry; raftnode.c's turn() submits
  *                that, once the one before is committed
  *   io.c         writes and sends it for libraft
- *   disk.c       tells how slow and how full its disk is
  *   raft.c       hears of its commit
  *   state/fsm.c  applies it; round.c fills the slot
  * A GET waits in the same round, which confirm.c ends if it has no writes.
