@@ -629,6 +629,26 @@ small_disk() {	# size
 	done
 }
 
+# libraft has its next files already, so it notices nothing while little is written.
+@test "raftnode: an idle node reports a disk without inodes as full" {
+	local i
+	raftctl init -n 1
+	small_disk 100m,nr_inodes=100
+	node_start 1
+	raftctl -W 30 put a 1
+	is_full() { [ "$(info 1 disk_full)" = "$1" ]; }
+	prepared() { [ -e "$mounted/open-3" ]; }
+	wait_until 20 prepared
+	for ((i = 0; i < 100; i++)); do touch "$mounted/fill$i" 2>/dev/null || :; done
+	wait_until 20 is_full 1
+	run -69 raftctl status
+	assert_match "$output" 'n1: its disk is full'
+	raftctl del a
+	rm "$mounted"/fill*
+	wait_until 20 is_full 0
+	raftctl put a 2
+}
+
 # statvfs(2) shows free blocks, and libraft is silent about its failure for 5 seconds.
 # bats test_tags=slow
 @test "raftnode: no transfer when the disk of a voter has no inodes left" {

@@ -64,8 +64,11 @@ node_disk_check(struct node *n)
 	if (last_gone(n) || statvfs(n->log_dir, &v) == -1)
 		node_die(EX_IOERR, "the log was deleted or moved, or its disk "
 		    "is gone");
-	/* There may be a quota that statvfs(2) does not know. */
-	if (n->no_room)
+	/*
+	 * Only a try is certain: statvfs(2) may not know a quota, and some file
+	 * systems report no free inodes although they have some.
+	 */
+	if (n->no_room || (v.f_files > 0 && v.f_favail == 0))
 		n->no_room = node_disk_room(n) != 0;
 	full = n->no_room ||
 	    (uint64_t)v.f_bavail * v.f_frsize < n->o.reserve;
