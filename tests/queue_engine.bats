@@ -39,14 +39,18 @@ teardown() {
 	assert_eq "$output" $'three\nfour'
 }
 
+# The kernel has dropped what it could not write.
+lose_last_batch() {
+	truncate -s -8 q/log/*
+	truncate -s +8 q/log/*
+}
+
 # Two messages that were never synced are finished.
 finish_and_lose() {
 	qpush q one
 	qpush -S q two three
 	qpop -a q
-	# The kernel has dropped what it could not write.
-	truncate -s -8 q/log/*
-	truncate -s +8 q/log/*
+	lose_last_batch
 }
 
 @test "queue: new messages are not finished as those that a failed sync lost" {
@@ -78,6 +82,35 @@ finish_and_lose() {
 		truncate -s $((64 + durable)) q/journal/0000000000000000
 		assert_eq "$(DSUTILS_BOOT_ID=another qpop -a q | xargs)" 'four five'
 	done
+}
+
+@test "queue: a consumer does not take lost messages for the new ones" {
+	qpush q one
+	qpush -S q two three
+	spawn qpop -f q
+	wait_until 10 qdepth -x 0 q
+	lose_last_batch
+	DSUTILS_FAULT=sync:1:EIO run -74 qpush q refused
+	qpush q four five six
+	qctl close q
+	wait_status 0
+	assert_eq "$(xargs <"$spawn_out")" 'one two three four five six'
+}
+
+@test "queue: a claim that was lost in part covers no new message" {
+	qpush q one
+	qpush -S q two three
+	mkfifo out
+	# It prints more than a pipe holds.
+	spawn sh -c 'exec qpop -n 3 -o "$1" q >out' - "$(printf %99000s '')%s"
+	exec 8<out
+	read -rn 1 -u 8
+	lose_last_batch
+	DSUTILS_FAULT=sync:1:EIO run -74 qpush q refused
+	qpush q four five six
+	cat <&8 >/dev/null
+	assert_eq "$(qpop -a q | xargs)" 'four five six'
+	qctl verify q
 }
 
 half_made() { compgen -G 'q/log/.c*' >/dev/null; }

@@ -572,8 +572,12 @@ cut_group(struct queue *q, struct group *g, uint64_t end, uint64_t end_pos,
 {
 	struct claim_row c;
 	uint64_t seq = boot ? 0 : end;
-	int got;
+	int got = claim_covers(q, g->no, end, &c);
 
+	/* A run may have been lost in part. */
+	if (got == -1 || (got == 1 && (split(q, g, &c, end, end_pos) == -1 ||
+	    claim_put(q, g->no, &c) == -1)))
+		return -1;
 	while ((got = claim_next(q, g->no, seq, &c)) == 1) {
 		seq = c.start + 1;
 		if (cut(q, g, &c, c.start + c.count, c.end) == -1)

@@ -372,8 +372,12 @@ int
 wal_read(struct wal_reader *r, uint64_t *pos, uint64_t limit, size_t want,
     const unsigned char **data, size_t *avail)
 {
-	uint64_t off, len, gen;
+	uint64_t off, len, gen = atomic_load(&r->w->words->lost_gen);
 
+	/* Other bytes take the positions of those that were lost. */
+	if (gen != r->lost_gen)
+		wal_reader_refresh(r);
+	r->lost_gen = gen;
 	if (*pos >= r->win_pos && *pos - r->win_pos + want <= r->win_len) {
 		*data = r->win + (*pos - r->win_pos);
 		*avail = r->win_len - (size_t)(*pos - r->win_pos);

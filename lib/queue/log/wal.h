@@ -244,6 +244,7 @@ struct wal_reader {
 	unsigned char *win;		/* bytes from win_pos on */
 	size_t win_len, win_cap;
 	uint64_t win_pos;
+	uint64_t lost_gen;		/* of the words, before win was read */
 	uint64_t doubted;		/* 1 + base of the segment, or 0 */
 };
 
