@@ -292,6 +292,35 @@ need_unshare() {
 	done
 }
 
+# FILE SYSCALL N cmd ...: it stops there, after a look at the end of the log.
+# A failed sync then loses messages, and those of $size bytes get their numbers.
+loses_no_new_message() {
+	qpush q zero
+	printf '%100s\n' one two three | qpush -S q
+	spawn env ASAN_OPTIONS="$ASAN_OPTIONS:detect_leaks=0" \
+	    strace -o trace -e trace="$2" -P "$PWD/q/$1" \
+	    -e inject="$2:signal=SIGSTOP:when=$3" "${@:4}"
+	stopped_inside "$spawned"
+	truncate -s -8 q/log/*
+	truncate -s +8 q/log/*
+	DSUTILS_FAULT=sync:1:EIO run -74 qpush q refused
+	printf "%${size}s\n" five six seven eight | qpush q
+	kill -CONT "$inside"
+	wait "$spawned" || true
+	qpop -a -g late q || true
+	assert_eq "$(qpop -a q | xargs)" 'zero five six seven eight'
+	assert_match "$(<"$spawn_err")" 'lost messages meanwhile; try again'
+	sound q
+}
+
+@test "queue: a repair beside a failed sync discards no new message" {
+	size=200 loses_no_new_message log close 1 qctl repair q
+}
+
+@test "queue: a new group beside a failed sync discards no new message" {
+	size=5 loses_no_new_message control fcntl 2 qctl group add q late from=3
+}
+
 @test "queue: closed, it is drained only when every push has ended" {
 	qpush q first
 	qpop q

@@ -113,6 +113,13 @@ finish_and_lose() {
 	qctl verify q
 }
 
+@test "queue: repair replaces an index that cannot be opened" {
+	qpush q one
+	for index in q/index/*; do ln -sf nowhere "$index"; done
+	qctl repair q
+	assert_eq "$(qpop q)" one
+}
+
 half_made() { compgen -G 'q/log/.c*' >/dev/null; }
 
 @test "queue: a reset beside a compaction begins where it says" {

@@ -171,6 +171,7 @@ struct grouping {
 	enum queue_from from;
 	uint64_t value;
 	uint64_t first, pos;
+	uint64_t lost_gen;	/* of the log, when these were found */
 	struct buf gone;	/* numbers from there on that are not there */
 };
 
@@ -196,7 +197,10 @@ begin_at(struct queue *q, struct grouping *a)
 static int
 find_beginning(struct queue *q, void *arg)
 {
-	return begin_at(q, arg);
+	struct grouping *a = arg;
+
+	a->lost_gen = q->idx.root.lost_gen;
+	return begin_at(q, a);
 }
 
 static void
@@ -255,7 +259,7 @@ add_fn(struct queue *q, void *arg)
 		return -1;
 	}
 	begin_now(q, a);
-	if (gone_keep(q, &a->gone) == -1 ||
+	if (loss_check(q, a->lost_gen) == -1 || gone_keep(q, &a->gone) == -1 ||
 	    record_begin(q, J_GROUP) == -1 ||
 	    record_u64(q, no) == -1 ||
 	    record_u64(q, a->first) == -1 || record_u64(q, a->pos) == -1 ||
@@ -289,7 +293,7 @@ reset_fn(struct queue *q, void *arg)
 	if (group_find(q, a->group) == NULL)
 		return no_group();
 	begin_now(q, a);
-	if (gone_keep(q, &a->gone) == -1 ||
+	if (loss_check(q, a->lost_gen) == -1 || gone_keep(q, &a->gone) == -1 ||
 	    record_begin(q, J_RESET) == -1 ||
 	    record_u64(q, a->group) == -1 || record_u64(q, a->first) == -1 ||
 	    record_u64(q, a->pos) == -1)

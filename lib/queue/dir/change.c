@@ -216,6 +216,13 @@ index_redo(struct queue *q)
 }
 
 int
+loss_check(const struct queue *q, uint64_t lost_gen)
+{
+	return q->idx.root.lost_gen == lost_gen ? 0 : queue_fail(EIO,
+	    "a failed sync may have lost messages meanwhile; try again");
+}
+
+int
 journal_sync(struct queue *q)
 {
 	/* If the page alone was removed, its maker syncs the journal. */

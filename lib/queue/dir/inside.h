@@ -347,6 +347,12 @@ int	index_redo(struct queue *q);	/* only what killed ones left undone */
  * another errno.  Returns -1.
  */
 int	queue_failed(const struct queue *q);
+/*
+ * Under INDEX, before an earlier look at the log is journaled: after a loss,
+ * numbers and positions belong to other messages.  EIO: the log's lost_gen has
+ * changed since.
+ */
+int	loss_check(const struct queue *q, uint64_t lost_gen);
 int	journal_sync(struct queue *q);	/* our records, outside INDEX */
 
 /* --- index.c --------------------------------------------------------- */

@@ -21,6 +21,7 @@ struct salvage {
 	queue_report report;
 	void *arg;
 	uint64_t start, end, pos;	/* the log does not hold these */
+	uint64_t lost_gen;		/* of the log, before it was read */
 };
 
 /* Does somebody wait for it who has not taken it?  What is taken comes back,
@@ -60,6 +61,8 @@ lost_fn(struct queue *q, void *arg)
 	char text[64];
 	int got;
 
+	if (loss_check(q, s->lost_gen) == -1)
+		return -1;
 	q->rec.len = 0;
 	while (at < s->end) {
 		if ((got = done_removable(q, at, s->end, &up_to)) == -1)
@@ -88,6 +91,12 @@ mark_lost(struct queue *q, struct salvage *s)
 	struct msg_head h;
 	int got;
 
+	/* With the lock, no loss is half published. */
+	while (lock_take(&q->lock, LOCK_APPEND, q->patience) == -1)
+		if (!control_again(q))
+			return -1;
+	s->lost_gen = word_get(&q->log.words->lost_gen);
+	lock_drop(&q->lock, LOCK_APPEND);
 	if (msg_end(q, &limit, &last) == -1)
 		return -1;
 	s->start = 0;
