@@ -321,6 +321,23 @@ loses_no_new_message() {
 	size=5 loses_no_new_message control fcntl 2 qctl group add q late from=3
 }
 
+@test "queue: a checkpoint is not kept if the journal lost part of it" {
+	qpush q one two
+	# It leaves an acknowledgement that is not synced.
+	spawn qpop -f q
+	qctl wait q
+	kill -KILL "$spawned"
+	wait_status 137
+	inject fdatasync:1:SIGSTOP qctl repair q
+	stopped_inside "$spawned"
+	truncate -s -8 q/journal/*
+	truncate -s +8 q/journal/*
+	DSUTILS_FAULT=sync:1:EIO run -74 qctl close q
+	kill -CONT "$inside"
+	wait_status 74
+	sound q
+}
+
 @test "queue: closed, it is drained only when every push has ended" {
 	qpush q first
 	qpop q

@@ -36,7 +36,7 @@ struct out {
 	uint64_t chain;
 	struct buf buf;
 	char tmp[40];
-	uint64_t applied;
+	struct wal_place at;		/* where its journal ends */
 };
 
 static int
@@ -84,7 +84,7 @@ put_head(struct out *o)
 	memcpy(raw, CHECKPOINT_MAGIC, 8);	/* NOLINT: no string */
 	le_put64(raw + 8, 1);
 	memcpy(raw + 16, o->q->id, 16);
-	le_put64(raw + 32, o->applied);
+	le_put64(raw + 32, o->at.end);
 	memcpy(words, r, sizeof(words));
 	for (size_t i = 0; i < ROOT_WORDS; i++)
 		le_put64(raw + 40 + 8 * i, words[i]);
@@ -153,7 +153,8 @@ write_out(struct queue *q, void *arg)
 	o->off = 0;
 	o->chain = 0;
 	o->buf.len = 0;
-	o->applied = q->idx.root.applied;
+	o->at.end = q->idx.root.applied;
+	o->at.lost_gen = word_get(&q->journal.words->lost_gen);
 	/* Segments may go once this is on disk, and ids with them. */
 	if (ids_all(q) == -1)
 		return -1;
@@ -204,12 +205,12 @@ checkpoint_make(struct queue *q)
 
 	if (index_run(q, write_out, &o) == -1 ||
 	    fsdur_truncate(o.fd, o.off) == -1 ||
-	    fsdur_sync(o.fd) == -1 || wal_commit_all(&q->journal) == -1)
+	    fsdur_sync(o.fd) == -1 || wal_commit(&q->journal, &o.at) == -1)
 		goto out;
-	wal_name(o.applied, name);
+	wal_name(o.at.end, name);
 	if (fsdur_rename(q->state_fd, o.tmp, name) == -1)
 		goto out;
-	word_put(&q->ctl->checkpointed, o.applied);
+	word_put(&q->ctl->checkpointed, o.at.end);
 	word_put(&q->ctl->checkpoint_bytes, (uint64_t)o.off);
 	r = index_run(q, forget_old, NULL);
 out:
