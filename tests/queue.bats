@@ -321,6 +321,21 @@ loses_no_new_message() {
 	size=5 loses_no_new_message control fcntl 2 qctl group add q late from=3
 }
 
+@test "queue: after a failed sync, the copy is checked as well" {
+	qpush q one
+	# Its second write is the header of the copy.
+	DSUTILS_FAULT=sync:1:EIO inject pwrite64:2:SIGSTOP qpush q two
+	stopped_inside "$spawned"
+	compgen -G 'q/log/.0*'
+	truncate -s -8 q/log/*
+	truncate -s +8 q/log/*
+	kill -CONT "$inside"
+	wait_status 74
+	qpush q three
+	assert_eq "$(qpop -a q | xargs)" 'one three'
+	sound q
+}
+
 @test "queue: a checkpoint is not kept if the journal lost part of it" {
 	qpush q one two
 	# It leaves an acknowledgement that is not synced.

@@ -132,6 +132,21 @@ wal_trim(int fd)
 		errno = 0;	/* they stay, for no use */
 }
 
+/* The kernel may have dropped pages since the original was checked. */
+static int
+check_copy(const struct wal *w, int fd, const struct wal_head *h, uint64_t len)
+{
+	uint64_t end, end_seq;
+
+	if (wal_check_range(w, fd, h->base, h->base, h->base + len, h->seq,
+	    &end, &end_seq) == -1)
+		return -1;
+	if (end == h->base + len)
+		return 0;
+	errno = EIO;
+	return -1;
+}
+
 /*
  * Make, sync and publish the segment file that begins at base, with copy_len
  * bytes of the current one behind its header.  Nothing refers to it until the
@@ -173,7 +188,7 @@ make_segment(struct wal *w, uint64_t base, uint64_t seq, uint32_t epoch,
 	}
 	free(copy);
 	copy = NULL;
-	if (fsdur_sync(fd) == -1)
+	if (check_copy(w, fd, &h, copy_len) == -1 || fsdur_sync(fd) == -1)
 		goto fail;
 	word_put(&w->words->rolling, base + 1);
 	if (fsdur_rename(w->dirfd, tmp, name) == -1)
