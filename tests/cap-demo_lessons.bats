@@ -29,6 +29,21 @@ load cap-demo
 	assert_eq "$(json type=writes lost_unread <"$spawn_out")" 0
 }
 
+@test "cap-demo run --timeout: an answer that comes later is none" {
+	local replica
+	spawn cap-demo -J -s 3 -W 2s -r 400 -c eventual -p n3 --timeout 50ms \
+	    -C kept --history h
+	wait_until 10 grep -qs e1 kept/n3/data/log
+	replica=$(pgrep -P "$spawned" -f -- '-i n3')
+	kill -STOP "$replica"
+	partsim -C kept -q wait 300ms
+	kill -CONT "$replica"
+	wait "$spawned" || [ $? -le 2 ]
+	run -0 awk '$12 == "ok" && $3 - $2 > 0.050001' h.operations
+	assert_eq "$output" ''
+	figures h "$spawn_out"
+}
+
 @test "cap-demo run --siblings --skew: a read is as fresh as its last sibling" {
 	# With this seed, keys are read between healing and their next write.
 	cap-demo -J -s 6 -W 1s -c eventual --siblings --skew n1=+5s --history h \

@@ -128,6 +128,11 @@ end_rec(struct run *r, struct rec *c, enum abd_outcome outcome,
 {
 	c->done = true;
 	c->end = run_now(r);
+	/* We listen beyond the timeout only to hear why an operation failed. */
+	if (outcome == ABD_OK && c->end - c->start > r->o->timeout_ns) {
+		outcome = c->put ? ABD_UNKNOWN : ABD_REFUSED;
+		reason = REGWIRE_TIMEOUT;
+	}
 	c->outcome = (uint8_t)outcome;
 	c->reason = reason;
 	r->open--;
@@ -338,7 +343,7 @@ take_result(struct run *r, const struct regwire_msg *m)
 	if (c->done && (!c->put || m->outcome == ABD_REFUSED))
 		return;
 	c->stamp = m->stamp;
-	if (m->outcome != ABD_REFUSED)
+	if (c->put && m->outcome != ABD_REFUSED)
 		mark_versions(r, c, &m->entry);
 	if (c->done)
 		return;
@@ -350,6 +355,7 @@ take_result(struct run *r, const struct regwire_msg *m)
 		c->context[c->node] += c->put;	/* the write itself */
 	}
 	if (!c->put && c->outcome == ABD_OK) {
+		mark_versions(r, c, &m->entry);
 		c->siblings = (uint8_t)m->entry.cnt;
 		c->value = value_read(r, c, &m->entry);
 		/* A later write would count in a phase that is over. */
