@@ -51,6 +51,12 @@ load cap-demo
 	figures h out
 }
 
+@test "cap-demo run --siblings: a slow write is no reason for a stale read" {
+	cap-demo -J -s 1 -W 1500ms -r 500 -p bridge --siblings --delay 100ms \
+	    --history h >out || [ $? -le 2 ]
+	figures h out
+}
+
 @test "cap-demo run --siblings: a newer sibling keeps no session guarantee" {
 	local heal crossed
 	cap-demo -J -s 6 -W 1s -c eventual --siblings --history h >out ||

@@ -253,6 +253,12 @@ sub end {
 	return unless exists $j->{siblings_max};
 	my ($most) = sort { $b <=> $a } map { $_->{siblings} } @ops;
 	same("siblings", $j->{siblings_max}, $most);
+	# A replica keeps its own write as a sibling, or one that replaced it.
+	same("reads that missed a write of their replica", 0, scalar grep {
+	    my $r = $_;
+	    $r->{read} && $r->{level} eq "eventual" && $r->{siblings} > 1 &&
+	    grep { $_->{node} eq $r->{node} } missed($r) } @ops)
+	    if !$run->{moved_ms} && $most < 60;
 	return unless defined $j->{converged_ms};
 	my $equal = $heal + $j->{converged_ms} / 1000;
 	# For a second, clients write only if the replicas are equal already.

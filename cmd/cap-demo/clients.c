@@ -299,20 +299,36 @@ modify(struct run *r, const struct rec *get, const struct dvv *e)
 
 /* --- answers ------------------------------------------------------------- */
 
+/* Since when eventual clients know of a write that this read has returned. */
+static int64_t
+known_since(struct rec *w, const struct rec *read)
+{
+	if (w->first_read == NEVER)
+		w->first_read = read->end;
+	return judge_answered(w) && w->end < w->first_read ? w->end :
+	    w->first_read;
+}
+
 /*
  * The write that a read is judged by.  Strong reads are a register of the first
- * sibling.  An eventual read is as fresh as the sibling whose write began last,
- * which a wrong clock may have put anywhere.
+ * sibling.  An eventual read is as fresh as the sibling that became known last:
+ * a slow write may have replaced writes that began after it.
  */
 static uint32_t
-value_read(const struct run *r, const struct rec *c, const struct dvv *e)
+value_read(struct run *r, const struct rec *c, const struct dvv *e)
 {
-	uint32_t last = 0, v;
+	int64_t latest = -1, known;
+	uint32_t last = 0;
 
 	for (size_t i = 0; i < e->cnt; i++) {
-		v = load_value(r, e->versions[i].value);
-		if (i == 0 || (c->level == REGWIRE_EVENTUAL && v > last))
+		uint32_t v = load_value(r, e->versions[i].value);
+
+		if (c->level == REGWIRE_STRONG || v == NO_VALUE)
+			return v;
+		if ((known = known_since(&r->recs[v - 1], c)) > latest) {
+			latest = known;
 			last = v;
+		}
 	}
 	return last;
 }

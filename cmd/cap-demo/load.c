@@ -69,7 +69,7 @@ load_rec(struct run *r, int64_t due, enum phase phase)
 		err(EX_OSERR, NULL);
 	c = &r->recs[r->recs_cnt++];
 	*c = (struct rec){ .due = due, .start = due, .end = NEVER,
-	    .phase = (uint8_t)phase };
+	    .first_read = NEVER, .phase = (uint8_t)phase };
 	return c;
 }
 

@@ -42,6 +42,7 @@ struct key {
 
 struct rec {
 	int64_t due, start, end;	/* end is NEVER while open */
+	int64_t first_read;		/* by an eventual read, or NEVER */
 	struct stamp stamp;		/* of what was written or read */
 	/* Eventual: how many writes of each replica it includes; see dvv.h. */
 	uint32_t context[DVV_NODES_MAX + 1];
