@@ -166,11 +166,15 @@ load cap-demo
 	cp "$DSUTILS_BIN/cap-demo" bin
 	printf '#!/bin/sh\nexec lincheck unnamed\n' >bin/lincheck
 	chmod +x bin/lincheck
-	run -1 bin/cap-demo -s 1 -W 400ms -c strong --weak-writer
-	cited=$(sed -n '/^--weak-writer/,$s/^ *line \([0-9]*\):.*/\1/p' <<<"$output")
+	run -1 bin/cap-demo -s 1 -W 400ms -c strong --amnesia --no-write-back \
+	    --weak-writer
+	cited=$(sed -n 's/^ *line \([0-9]*\):.*/\1/p' <<<"$output")
 	assert_eq "$(xargs <<<"$cited")" '1 2 3 4'
 	assert_match "$output" $'these 4 operations [^\n]*\n +line 1: write s1 v1 '
-	assert_match "$output" $'weakest writer: not-linearizable\n'
+	assert_match "$output" $'meet: not-linearizable\n'
+	# No option takes the blame for what another may have done.
+	assert_match "$output" 'either of these two options may be the cause'
+	assert_match "$output" '--weak-writer: no conclusion'
 	no_line_longer_than_80 "$output"
 }
 

@@ -391,6 +391,7 @@ show_lesson(FILE *f, const struct run *r, const struct results *res)
 {
 	const struct options *o = r->o;
 	const char *found = finding(&res->judged[REGWIRE_STRONG]);
+	bool broken = res->judged[REGWIRE_STRONG].status == 1;
 
 	if (o->amnesia && !r->erased)
 		fprintf(f, "--amnesia: no replica was erased, because the "
@@ -402,7 +403,12 @@ show_lesson(FILE *f, const struct run *r, const struct results *res)
 	if (o->no_write_back)
 		fprintf(f, "--no-write-back: reads do not publish what they "
 		    "saw, so the register is only\n  regular: %s\n", found);
-	if (o->weak_writer) {
+	if (r->erased && o->no_write_back && broken)
+		fputs("  either of these two options may be the cause\n", f);
+	if (o->weak_writer && broken) {
+		fputs("--weak-writer: no conclusion, because the strong "
+		    "operations were wrong anyway\n", f);
+	} else if (o->weak_writer) {
 		fprintf(f, "--weak-writer: a key is as strong as its weakest "
 		    "writer: %s\n", res->plain.status == 0 ?
 		    "no violation this time" : finding(&res->plain));
