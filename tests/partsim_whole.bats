@@ -47,6 +47,36 @@ load partsim
 	assert_eq "$output" reset
 }
 
+@test "partsim: a reset in answer to many bytes is no end of the data" {
+	up 2
+	partsim -q link n1 n2 listen tcp:127.0.0.1:$((port + 1)) \
+	    to tcp:127.0.0.1:$port
+	NET=$net PORT=$port perls <<-'EOF'
+		sub at { sockaddr_in($ENV{PORT} + $_[0], INADDR_LOOPBACK) }
+		sub call { socket(my $s, AF_INET, SOCK_STREAM, 0);
+		    connect($s, at(@_)) or die $!; $s }
+		socket(my $l, AF_INET, SOCK_STREAM, 0);
+		setsockopt($l, SOL_SOCKET, SO_REUSEADDR, 1);
+		bind($l, at(0)) && listen($l, 5) or die $!;
+		my $c = call(1); my $s = a($l); my $other = call(0);
+		all($s, "y" x 20000);
+		read($c, my $got, 20000) == 20000 or die "lost";
+		kill STOP => $ENV{NET};
+		1 until `cat /proc/$ENV{NET}/stat` =~ /\) T /;
+		$_->blocking(0) for $c, $s;
+		# Pieces that are apart in memory take the kernel several sends.
+		syswrite($_, "y" x 500) for ($s, $other) x 60;
+		# The client's kernel gives up the rest when the pieces come.
+		while (my $n = syswrite($c, "x" x 65536)) { $left += $n }
+		close $c;
+		kill CONT => $ENV{NET};
+		$s->blocking(1);
+		$left -= $n while $n = sysread($s, $got, 1 << 18);
+		print defined $n && $left > 0 ? "an end of file" : "no false end";
+	EOF
+	assert_eq "$output" 'no false end'
+}
+
 @test "partsim: an urgent byte behind many bytes arrives" {
 	up 2
 	partsim -q link n1 n2 listen tcp:127.0.0.1:$((port + 1)) \

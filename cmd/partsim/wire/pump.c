@@ -284,6 +284,12 @@ through(struct flow *d)
 	trace_seen(n, SEEN_BYTES, d, n->now_ns, done);
 	if (done == (size_t)r)
 		return r;
+	/*
+	 * A splice that has written some bytes swallows the error that stops it.
+	 * The next one fails as if the peer had finished its stream.
+	 */
+	if (w == -1 && errno == EPIPE && done > 0 && !dst->local && !dst->hangup)
+		errno = ECONNRESET;
 	out_stuck(d, w == -1 ? errno : EAGAIN);
 	if (queue_rest(d, (size_t)r - done) == -1)
 		(void)conn_reset(d->conn);
