@@ -44,6 +44,17 @@ load cap-demo
 	figures h "$spawn_out"
 }
 
+@test "cap-demo run --timeout: an answer that waited during ^Z is not late" {
+	spawn cap-demo -q -s 3 -W 2s -c strong --delay 50ms -C kept --history h
+	wait_until 10 grep -qs s1 kept/n3/data/log
+	kill -STOP "$spawned"
+	partsim -C kept -q wait 1100ms
+	kill -CONT "$spawned"
+	wait "$spawned" || [ $? -le 2 ]
+	run -0 awk '$12 == "ok" && $3 - $2 > 1' h.operations
+	assert_match "$output" ok
+}
+
 @test "cap-demo run --siblings --skew: a read is as fresh as its last sibling" {
 	# With this seed, keys are read between healing and their next write.
 	cap-demo -J -s 6 -W 1s -c eventual --siblings --skew n1=+5s --history h \

@@ -6,10 +6,13 @@
  * write continues as another process.
  */
 
+#include <sys/param.h>
+
 #include <err.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -44,6 +47,7 @@ static struct session *sessions;
 static size_t sessions_cap;
 static uint32_t processes;
 static int64_t next_sweep, next_watch;
+static sigset_t sigcont;		/* blocked, so that it stays pending */
 static size_t first_open;
 static bool watched;			/* for equal replicas, to the end */
 static bool resumed;			/* writes, before they were equal */
@@ -122,14 +126,29 @@ take_session(struct run *r, unsigned int node)
 
 /* --- sending ------------------------------------------------------------- */
 
+/* Answers that came while we were stopped, by ^Z for example, are not late. */
+static int64_t
+listening_since(const struct run *r)
+{
+	static int64_t since;
+
+	if (sigtimedwait(&sigcont, NULL, &(struct timespec){ 0 }) == SIGCONT)
+		since = run_now(r);
+	return since;
+}
+
 static void
 end_rec(struct run *r, struct rec *c, enum abd_outcome outcome,
     uint8_t reason)
 {
+	int64_t since;
+
 	c->done = true;
 	c->end = run_now(r);
+	since = listening_since(r);
 	/* We listen beyond the timeout only to hear why an operation failed. */
-	if (outcome == ABD_OK && c->end - c->start > r->o->timeout_ns) {
+	if (outcome == ABD_OK &&
+	    c->end - MAX(c->start, since) > r->o->timeout_ns) {
 		outcome = c->put ? ABD_UNKNOWN : ABD_REFUSED;
 		reason = REGWIRE_TIMEOUT;
 	}
@@ -469,12 +488,14 @@ listen_to(struct run *r, unsigned int node)
 static void
 sweep(struct run *r, int64_t now)
 {
+	int64_t since = listening_since(r);
 	bool all = true;
 
 	for (size_t i = first_open; i < r->recs_cnt; i++) {
 		struct rec *c = &r->recs[i];
 
-		if (!c->done && now - c->start > r->o->timeout_ns + GRACE_NS)
+		if (!c->done &&
+		    now - MAX(c->start, since) > r->o->timeout_ns + GRACE_NS)
 			end_rec(r, c, c->put ? ABD_UNKNOWN : ABD_REFUSED,
 			    REGWIRE_TIMEOUT);
 		all &= c->done;
@@ -629,6 +650,9 @@ clients_begin(struct run *r)
 {
 	static const struct driver driver = { OPEN_MAX, choose, begin, turn };
 
+	(void)sigemptyset(&sigcont);
+	(void)sigaddset(&sigcont, SIGCONT);
+	(void)sigprocmask(SIG_BLOCK, &sigcont, NULL);
 	r->driver = &driver;
 	r->zero = mono_now();
 	r->next_due = r->next_progress = next_sweep = next_watch = 0;
