@@ -183,7 +183,7 @@ C
 
 	# The server would drop what is above a new limit.
 	seq 100 | qpush $url/q
-	for limit in max-messages=10 max-bytes=2k max-per-key=3; do
+	for limit in max-messages=10 max-per-key=3; do
 		run -75 qctl set $url/q $limit
 	done
 	run -0 qctl set $url/q max-messages=200
@@ -201,6 +201,37 @@ C
 	run -65 qdepth $url/q
 	assert_eq "$(qpop -a $url/q | wc -l)" 101
 	assert_eq "$(qdepth $url/q)" 0
+}
+
+@test "nats: a queue that is full of bytes drops no message for a new one" {
+	local size n q
+	start_server
+	qctl create $url/ours
+	qctl create $url/earlier
+	# Some of these sizes leave almost enough room for the next message.
+	for size in 900 930 960 990; do
+		qctl set $url/ours max-bytes=$size
+		change dsqueue-earlier ".max_bytes = $size"
+		for q in $url/ours $url/earlier; do
+			assert_eq "$(qctl info $q | grep ^max-bytes | cut -f 2)" $size
+			run -75 qpush -W 0 $q {1..30}
+			n=${stderr##*stored }
+			((n > 5))
+			assert_eq "$(qpop -a $q)" "$(seq "$n")"
+		done
+	done
+	run -65 qpush -W 0 $q "$(printf %0990d 0)"
+
+	# Nor for a dead letter that comes back.
+	qpush $q dead
+	run -123 qpop $q sh -c 'exit 65'
+	qpush $q "$(printf %0730d 0)"
+	run -75 qctl dead requeue -a $q
+	assert_eq "$(qpop -o %S $q)" 730
+
+	# Several producers could still meet the limit of the server.
+	qctl set $q max-bytes=2k
+	assert_eq "$(api STREAM.INFO.dsqueue-earlier | jq .config.max_bytes)" -1
 }
 
 @test "nats: a limit that is set while messages come drops none" {

@@ -22,22 +22,25 @@
 #define TEXT_MAX	4096U		/* of a description */
 #define FRESH_NS	NUM_NS_PER_S
 #define LOOKS		10		/* in a second, how fast a queue grows */
+#define RECORD_BYTES	46U		/* the server's own, and "NATS/1.0" */
 
 /* --- attributes: their names, and where they stand ----------------------- */
 
 enum kind { COUNT, SIZE, DURATION, YESNO };
 enum where { FIELD, DESCRIPTION };	/* in the configuration, or its text */
+enum { MAX_BYTES = 1 };
 
 static const struct attribute {
 	const char *name;
 	enum kind kind;
 	enum where where;
-	const char *field;		/* FIELD */
+	const char *field;		/* where it is set, it counts */
 	size_t offset;			/* DESCRIPTION: in struct jet_setting */
 	bool fixed;			/* once the queue is made */
 } attributes[] = {
 	{ "max-messages", COUNT, FIELD, "max_msgs", 0, false },
-	{ "max-bytes", SIZE, FIELD, "max_bytes", 0, false },
+	[MAX_BYTES] = { "max-bytes", SIZE, DESCRIPTION, "max_bytes",
+	    offsetof(struct jet_setting, max_bytes), false },
 	{ "max-message", SIZE, DESCRIPTION, NULL,
 	    offsetof(struct jet_setting, max_message), false },
 	{ "max-per-key", COUNT, FIELD, "max_msgs_per_subject", 0, false },
@@ -70,10 +73,11 @@ place(const struct attribute *a, const struct jet_setting *s)
 }
 
 static uint64_t
-value_now(struct jet *q, const struct attribute *a)
+value_now(const struct jet *q, const struct attribute *a)
 {
-	return a->where == FIELD ? json_u64(q->config, a->field) :
-	    *place(a, &q->set);
+	uint64_t v = a->field == NULL ? 0 : json_u64(q->config, a->field);
+
+	return v != 0 || a->where == FIELD ? v : *place(a, &q->set);
 }
 
 static int
@@ -156,9 +160,9 @@ take_value(struct json_object *config, struct jet_setting *s,
 	if (a->fixed && !making)
 		return queue_fail(ENOTSUP, "%s= is fixed when a queue is made",
 		    name);
-	if (a->where == FIELD)
-		put_field(config, a->field, v);
-	else
+	if (a->field != NULL)
+		put_field(config, a->field, a->where == FIELD ? v : 0);
+	if (a->where == DESCRIPTION)
 		*place(a, s) = v;
 	return 0;
 }
@@ -348,6 +352,36 @@ jet_refresh(struct jet *q)
 	    jet_read(q);
 }
 
+static uint64_t
+max_bytes(const struct jet *q)
+{
+	return value_now(q, &attributes[MAX_BYTES]);
+}
+
+uint64_t
+jet_bytes_left(const struct jet *q)
+{
+	uint64_t most = max_bytes(q);
+
+	return most == 0 ? UINT64_MAX : most > q->bytes ? most - q->bytes : 0;
+}
+
+int
+jet_room_for(const struct jet *q, const struct jet_out *out, uint64_t *room)
+{
+	uint64_t size = RECORD_BYTES + strlen((char *)out->subject.data) +
+	    out->len;
+
+	for (const char *const *h = out->headers; *h != NULL; h++)
+		size += strlen(*h) + 2;
+	if (size < *room) {
+		*room -= size;
+		return 0;
+	}
+	errno = size < max_bytes(q) ? EAGAIN : EMSGSIZE;
+	return -1;
+}
+
 void
 jet_limits(struct queue *queue, struct queue_limits *l)
 {
@@ -358,7 +392,7 @@ jet_limits(struct queue *queue, struct queue_limits *l)
 	(void)jet_refresh(q);		/* else what was true last */
 	*l = (struct queue_limits){
 		.max_messages = json_u64(q->config, "max_msgs"),
-		.max_bytes = json_u64(q->config, "max_bytes"),
+		.max_bytes = max_bytes(q),
 		.max_message = q->set.max_message != 0 &&
 		    q->set.max_message < most ? q->set.max_message : most,
 		.max_per_key = json_u64(q->config, "max_msgs_per_subject"),
@@ -439,9 +473,7 @@ fits(struct jet *q, const struct attribute *a, const char *value)
 	(void)line_wait(q->line, 1, -1, mono_after(NUM_NS_PER_S / LOOKS));
 	if (jet_read(q) == -1)
 		return -1;
-	pushed = (q->last_seq - pushed) * LOOKS;
-	now = a->kind != SIZE ? q->messages + pushed : q->messages == 0 ? 0 :
-	    q->bytes + q->bytes / q->messages * pushed;
+	now = q->messages + (q->last_seq - pushed) * LOOKS;
 	if (now <= limit)
 		return 0;
 	return queue_fail(EAGAIN, "%s=%" PRIu64 " is less than the %" PRIu64

@@ -244,27 +244,31 @@ push_anew(struct jet *q, const struct queue_message *m, int64_t died_ns,
 {
 	struct jet_out out = { .len = 0 };
 	struct jet_letter l = { .stream = q->stream };
-	const char *headers[2 * HEADERS_CNT + 1], **h;
+	const char **h;
 	char id[48];
+	uint64_t room = jet_bytes_left(q);
 	int rc;
 
+	if (room != UINT64_MAX && jet_read(q) == -1)
+		return -1;
+	room = jet_bytes_left(q);
 	if ((rc = jet_form_out(q, m, 0, &out)) == 0) {
 		/* The one it had may have been seen not long ago.  Numbers
 		 * begin anew after some crashes, so the time tells, too. */
 		snprintf(id, sizeof(id), "r%" PRIu64 "-%" PRIx64, no,
 		    (uint64_t)died_ns);
-		memcpy(headers, out.headers, sizeof(out.headers));
-		headers[1] = id;
-		for (h = headers; *h != NULL; h += 2)
+		out.headers[1] = id;
+		for (h = out.headers; *h != NULL; h += 2)
 			;
 		*h++ = "Dsq-Msg-Id";
 		*h++ = (char *)out.id.data;
 		*h = NULL;
 		l.subject = (char *)out.subject.data;
-		l.headers = headers;
+		l.headers = out.headers;
 		l.data = out.data;
 		l.len = out.len;
-		rc = jet_store(q, &l, true);
+		rc = jet_room_for(q, &out, &room) == -1 ? -1 :
+		    jet_store(q, &l, true);
 	}
 	jet_out_release(&out);
 	return rc;

@@ -120,6 +120,7 @@ struct jet_setting {			/* what a stream's description keeps */
 	uint64_t backoff_ns;
 	uint64_t ack_wait_ns;
 	uint64_t max_message;		/* 0: what the server takes */
+	uint64_t max_bytes;		/* see jet_room_for() */
 	uint64_t closed, paused;
 	uint64_t made;			/* its consumers are there */
 	char groups[JET_GROUPS_MAX][QUEUE_NAME_MAX + 1];
@@ -365,7 +366,7 @@ unsigned int jet_part_of(const struct jet *q, const void *key, size_t len);
 struct jet_out {
 	struct buf subject, id, body;
 	char ts[24], front[48];
-	const char *headers[9];
+	const char *headers[9];	/* a requeued one has a pair more */
 	const void *data;
 	size_t len;
 	bool usual;			/* subject is that of no key */
@@ -386,6 +387,15 @@ int	jet_write_settings(struct json_object *config,
 	    const struct jet_setting *s);
 int	jet_read(struct jet *q);	/* the stream's state and settings */
 int	jet_refresh(struct jet *q);	/* the same, if what we know is old */
+/*
+ * Producers keep max-bytes themselves: a server of version 2.9 takes a
+ * message that almost fits, and drops older ones for it.  Take out from *room,
+ * which begins as jet_bytes_left().  EAGAIN: it does not fit; EMSGSIZE: it never
+ * will.
+ */
+int	jet_room_for(const struct jet *q, const struct jet_out *out,
+	    uint64_t *room);
+uint64_t jet_bytes_left(const struct jet *q);	/* UINT64_MAX: no limit */
 /* 0, or ENOTSUP: somebody changed the stream so that it loses messages. */
 int	jet_check_settings(const struct jet *q);
 int	jet_mend_settings(struct jet *q);

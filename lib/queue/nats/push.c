@@ -68,12 +68,18 @@ out:
 /* --- the server's part --------------------------------------------------- */
 
 static int
+form(struct jet *q, struct pushing *p, size_t i)
+{
+	i += p->from;
+	return jet_form_out(q, &p->m[i], q->pushed + i, &p->out);
+}
+
+static int
 send_one(struct jet *q, void *arg, size_t i, const char *reply)
 {
 	struct pushing *p = arg;
 
-	i += p->from;
-	if (jet_form_out(q, &p->m[i], q->pushed + i, &p->out) == -1)
+	if (form(q, p, i) == -1)
 		return -1;
 	return line_send(q->line, (char *)p->out.subject.data, reply,
 	    p->out.headers, p->out.data, p->out.len);
@@ -137,30 +143,30 @@ unpack(struct jet *q, const struct queue_batch *b, int flags, size_t *cnt)
 }
 
 /*
- * So many of the next cnt messages may be on their way at once.  In a queue
+ * So many of the next *cnt messages may be on their way at once.  In a queue
  * with limits that is half of what it has room for: if one were refused, and
  * room made before the next one came, they would change places.
  */
-static size_t
-worth_sending(struct jet *q, size_t cnt)
+static int
+worth_sending(struct jet *q, struct pushing *p, size_t *cnt)
 {
-	uint64_t most = json_u64(q->config, "max_msgs"), room = UINT64_MAX;
-	uint64_t bytes = json_u64(q->config, "max_bytes"), each;
+	uint64_t most = json_u64(q->config, "max_msgs"), room, half;
+	size_t n = 0;
 
-	if (most == 0 && bytes == 0 &&
-	    json_u64(q->config, "max_msgs_per_subject") == 0)
-		return cnt;
+	if (most == 0 && jet_bytes_left(q) == UINT64_MAX)
+		return 0;
 	if (jet_read(q) == -1)
-		return 1;		/* it will be told why */
-	if (most != 0)
-		room = most > q->messages ? most - q->messages : 0;
-	if (bytes != 0 && q->messages > 0) {
-		each = q->bytes / q->messages + 1;
-		bytes = (bytes > q->bytes ? bytes - q->bytes : 0) / each;
-		room = bytes < room ? bytes : room;
-	}
-	room /= 2;
-	return room == 0 ? 1 : room < cnt ? (size_t)room : cnt;
+		return -1;
+	half = most > q->messages + 1 ? (most - q->messages) / 2 : 1;
+	if (most != 0 && half < *cnt)
+		*cnt = (size_t)half;
+	room = jet_bytes_left(q);
+	for (half = room / 2; n < *cnt && room >= half; n++)
+		if (form(q, p, n) == -1 ||
+		    jet_room_for(q, &p->out, &room) == -1)
+			break;
+	*cnt = n;
+	return n > 0 ? 0 : -1;
 }
 
 static int
@@ -172,8 +178,10 @@ publish(struct jet *q, struct pushing *p, size_t cnt)
 	int rc = follows == NULL ? -1 : 0, errnum;
 
 	while (rc == 0 && p->from < cnt) {
-		ask.cnt = worth_sending(q, cnt - p->from);
-		rc = chain(p->m + p->from, ask.cnt, follows);
+		ask.cnt = cnt - p->from;
+		rc = worth_sending(q, p, &ask.cnt);
+		if (rc == 0)
+			rc = chain(p->m + p->from, ask.cnt, follows);
 		ask.follows = follows;
 		if (rc == 0)
 			rc = jet_ask(q, &ask);
