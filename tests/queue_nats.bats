@@ -524,6 +524,20 @@ C
 	cut -d ' ' -f 1 out | cmp - lines || { sed -n 25,45p out; false; }
 }
 
+@test "nats: a wait for room that outlasts dedup-time stores nothing twice" {
+	start_server
+	qctl create $url/q max-per-key=1 dedup-time=100ms
+	spawn qpush -F 1:: $url/q a:1 a:2 b:1
+	wait_until 10 depth_is $url/q 2
+	run -0 qpop -l 1h $url/q
+	receipt=${output%$'\t'a:1}
+	assert_eq "$(qpop $url/q)" b:1
+	run -1 qpop -W 2s $url/q
+	qctl ack $url/q "$receipt"
+	wait_status 0
+	assert_eq "$(qpop -a $url/q)" a:2
+}
+
 @test "nats: numbers that cannot be printed: what is stored is counted once" {
 	start_server
 	qctl create $url/q max-messages=2

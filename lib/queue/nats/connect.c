@@ -87,6 +87,7 @@ jet_disconnect(struct jet *q)
 	buf_release(&q->key);
 	buf_release(&q->id);
 	buf_release(&q->found);
+	free(q->ahead);
 	free(q->stash);
 	free(q->parts);
 	free(q->dead);

@@ -158,6 +158,11 @@ struct jet_got {			/* a message that came */
 	struct jet_reply r;
 };
 
+struct jet_ahead {			/* what came of a message that was pushed */
+	uint64_t seq;			/* 0: not stored */
+	bool duplicate;
+};
+
 struct jet_held;
 
 struct jet {
@@ -188,6 +193,8 @@ struct jet {
 	/* pushing */
 	uint64_t nonce;			/* makes our ids ours */
 	uint64_t pushed;		/* messages, the last id */
+	struct jet_ahead *ahead;	/* of the messages after these */
+	size_t ahead_cnt;
 	bool full;			/* the last one was refused */
 
 	/* taking */

@@ -4,7 +4,9 @@
  * Many messages are on their way at once, but only one of a key: when one is
  * refused or lost, none of its key has overtaken it, and it is sent again under
  * the same id, which the server stores once.  The ids count what was stored, so
- * a caller that comes again with what was not gets the same ones.
+ * a caller that comes again with what was not gets the same ones.  Messages that
+ * were stored ahead of a refused one are not sent again: the wait for room may
+ * be longer than the server remembers an id.
  */
 
 #include "jet.h"
@@ -21,17 +23,15 @@
 
 struct pushing {
 	const struct queue_message *m;	/* of the batch */
-	uint64_t *seqs;			/* 0: not stored */
-	size_t from;			/* the questions begin there */
+	const uint32_t *asked;		/* the message of each question */
 	struct jet_out out;
-	uint64_t duplicates;
 };
 
 /* --- one by one within a key --------------------------------------------- */
 
 /* follows[i]: the next message of the same key. */
 static int
-chain(const struct queue_message *m, size_t cnt, uint32_t *follows)
+chain(const struct pushing *p, size_t cnt, uint32_t *follows)
 {
 	size_t size = 16, at;
 	uint64_t *hashes;
@@ -45,12 +45,13 @@ chain(const struct queue_message *m, size_t cnt, uint32_t *follows)
 	if (hashes == NULL || last == NULL)
 		goto out;
 	for (size_t i = 0; i < cnt; i++) {
+		const struct queue_message *m = &p->m[p->asked[i]];
 		uint64_t h;
 
 		follows[i] = UINT32_MAX;
-		if (m[i].key == NULL)
+		if (m->key == NULL)
 			continue;
-		h = hash64(m[i].key, m[i].key_len, 0) | 1;	/* 0: free */
+		h = hash64(m->key, m->key_len, 0) | 1;	/* 0: free */
 		for (at = h & (size - 1); hashes[at] != 0 && hashes[at] != h;)
 			at = (at + 1) & (size - 1);
 		if (hashes[at] == h)
@@ -70,7 +71,7 @@ out:
 static int
 form(struct jet *q, struct pushing *p, size_t i)
 {
-	i += p->from;
+	i = p->asked[i];
 	return jet_form_out(q, &p->m[i], q->pushed + i, &p->out);
 }
 
@@ -89,13 +90,9 @@ static int
 answer_one(struct jet *q, void *arg, size_t i, struct line_msg *m)
 {
 	struct pushing *p = arg;
-	bool duplicate;
-	int rc;
+	struct jet_ahead *a = &q->ahead[p->asked[i]];
+	int rc = jet_stored(q, q->stream, m, &a->seq, &a->duplicate);
 
-	i += p->from;
-	rc = jet_stored(q, q->stream, m, &p->seqs[i], &duplicate);
-	/* Without an id of the user's it is only a second copy of ours. */
-	p->duplicates += rc == 1 && duplicate && p->m[i].id != NULL;
 	/* What is refused for good may be so because the queue was closed. */
 	if (rc == -1 && errno == EMSGSIZE)
 		q->stale = true;
@@ -175,24 +172,42 @@ publish(struct jet *q, struct pushing *p, size_t cnt)
 	struct jet_ask ask = { .arg = p, .send = send_one,
 	    .answer = answer_one, .change = true };
 	uint32_t *follows = calloc(cnt + 1, sizeof(*follows));
-	int rc = follows == NULL ? -1 : 0, errnum;
+	uint32_t *todo = calloc(cnt + 1, sizeof(*todo));
+	int rc = follows == NULL || todo == NULL ? -1 : 0, errnum;
+	size_t left = 0;
 
-	while (rc == 0 && p->from < cnt) {
-		ask.cnt = cnt - p->from;
-		rc = worth_sending(q, p, &ask.cnt);
-		if (rc == 0)
-			rc = chain(p->m + p->from, ask.cnt, follows);
-		ask.follows = follows;
-		if (rc == 0)
-			rc = jet_ask(q, &ask);
-		if (rc == 0)
-			p->from += ask.cnt;
+	for (uint32_t i = 0; rc == 0 && i < cnt; i++)
+		if (q->ahead[i].seq == 0)
+			todo[left++] = i;
+	ask.follows = follows;
+	for (size_t at = 0; rc == 0 && at < left; at += ask.cnt) {
+		p->asked = todo + at;
+		ask.cnt = left - at;
+		if (worth_sending(q, p, &ask.cnt) == -1 ||
+		    chain(p, ask.cnt, follows) == -1 || jet_ask(q, &ask) == -1)
+			rc = -1;
 	}
 	errnum = errno;
+	free(todo);
 	free(follows);
 	q->full = rc == -1 && errnum == EAGAIN;
 	errno = errnum;
 	return rc;
+}
+
+static int
+cover(struct jet *q, size_t cnt)
+{
+	struct jet_ahead *more;
+
+	if (cnt <= q->ahead_cnt)
+		return 0;
+	if ((more = reallocarray(q->ahead, cnt, sizeof(*more))) == NULL)
+		return -1;
+	memset(more + q->ahead_cnt, 0, (cnt - q->ahead_cnt) * sizeof(*more));
+	q->ahead = more;
+	q->ahead_cnt = cnt;
+	return 0;
 }
 
 /* What came of the batch, and what the caller is to know of it. */
@@ -202,14 +217,18 @@ tell(struct jet *q, const struct pushing *p, size_t cnt,
 {
 	size_t i;
 
-	for (i = 0; i < cnt && p->seqs[i] != 0; i++)
+	for (i = 0; i < cnt && q->ahead[i].seq != 0; i++) {
 		if (seqs != NULL)
-			seqs[i] = p->seqs[i];
+			seqs[i] = q->ahead[i].seq;
+		/* Without an id of the user's it is a second copy of ours. */
+		out->stored += !q->ahead[i].duplicate || p->m[i].id == NULL;
+	}
 	out->done = i;
-	out->seq = i == 0 ? 0 : p->seqs[0];
-	out->stored = i - (p->duplicates < i ? p->duplicates : i);
-	for (; i < cnt; i++)
-		out->beyond += p->seqs[i] != 0;
+	out->seq = q->ahead[0].seq;
+	q->ahead_cnt -= i;
+	memmove(q->ahead, q->ahead + i, q->ahead_cnt * sizeof(*q->ahead));
+	for (i = 0; i < q->ahead_cnt; i++)
+		out->beyond += q->ahead[i].seq != 0;
 	q->pushed += out->done;
 }
 
@@ -247,7 +266,7 @@ jet_push(struct queue *queue, struct queue_batch *b, int flags,
 	}
 	if (jet_check_settings(q) == -1 || check_consumers(q) == -1)
 		return -1;
-	if ((p.seqs = calloc(b->count, sizeof(*p.seqs))) == NULL)
+	if (cover(q, b->count) == -1)
 		return -1;
 	if ((p.m = unpack(q, b, flags, &cnt)) != NULL)
 		rc = publish(q, &p, cnt);
@@ -258,7 +277,6 @@ jet_push(struct queue *queue, struct queue_batch *b, int flags,
 		rc = -1;
 	}
 	jet_out_release(&p.out);
-	free(p.seqs);
 	free((void *)(uintptr_t)p.m);
 	/* Too large for a closed queue, where nothing is small enough. */
 	if (rc == -1 && errnum == EMSGSIZE && q->stale &&
