@@ -488,15 +488,47 @@ C
 	qctl create nothing
 	qpush $url/q a
 	first=$(qpop -l 1s $url/q | cut -f 1)
-	run -0 qpop -W 20 -l 1s $url/q
+	run -0 qpop -W 20 -l 1h $url/q
 	second=${output%%$'\t'*}
 	run -1 qctl nack $url/q "$first"
-	run -0 qctl extend -l 1h $url/q "$second"
+	run -1 qctl extend -l 1ms $url/q "$first"
+	run -0 qctl extend -l 2h $url/q "$second"
 	run -1 qpop -W 2s nothing
 	run -1 qpop $url/q
-	run -0 qctl nack $url/q "$second"
-	run -0 qpop $url/q
-	assert_eq "$output" a
+	# As if its first end had passed.
+	run -0 qctl nack $url/q "${second%.*}.${first##*.}"
+	run -0 qpop -W 20 -l 1h $url/q
+	assert_eq "${output#*$'\t'}" a
+	run -1 qctl nack $url/q "$second"
+	run -1 qctl extend -l 1ms $url/q "$second"
+	run -1 qpop $url/q
+}
+
+@test "nats: nack is no try, and ack removes its notes" {
+	local i receipt
+	start_server
+	qctl create $url/q tries=2
+	qpush $url/q dead
+	run -123 qpop $url/q sh -c 'exit 65'
+	lease() { receipt=$(qpop -W 20 -l 1h $url/q | cut -f 1); }
+	qpush $url/q a
+	for i in 1 2; do
+		lease
+		qctl nack $url/q "$receipt"
+	done
+	lease
+	qctl ack $url/q "$receipt"
+	wait_until 20 eval '[ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = 1 ]'
+	assert_eq "$(qctl dead peek $url/q)" dead
+
+	qpush $url/q b
+	for i in '' '-D 0' ''; do
+		lease
+		# shellcheck disable=SC2086
+		qctl nack $i $url/q "$receipt"
+	done
+	run -0 qpop -W 20 $url/q sh -c 'echo $Q_ATTEMPT'
+	assert_eq "$output" 2
 }
 
 @test "nats: put back uncounted is no try" {

@@ -12,17 +12,17 @@
 
 #include "num.h"
 
-/* Messages come to one group only of those that a queue has. */
 void
-jet_notes_of(const struct jet *q, uint64_t seq,
+jet_notes_of(const struct jet *q, uint32_t group, uint64_t seq,
     char subject[JET_SUBJECT_MAX])
 {
 	snprintf(subject, JET_SUBJECT_MAX, "dsqaside.%s.back.%" PRIu32 ".%"
-	    PRIu64, q->name, q->group, seq);
+	    PRIu64, q->name, group, seq);
 }
 
 int
-jet_note_untried(struct jet *q, const char *reply, const char *answer)
+jet_note_untried(struct jet *q, uint32_t group, const char *reply,
+    const char *answer)
 {
 	char subject[JET_SUBJECT_MAX], id[64];
 	const char *headers[] = { "Nats-Msg-Id", id, NULL };
@@ -30,8 +30,8 @@ jet_note_untried(struct jet *q, const char *reply, const char *answer)
 
 	if (jet_reply(reply, &r) == -1)
 		return 0;
-	jet_notes_of(q, r.seq, subject);
-	snprintf(id, sizeof(id), "%" PRIu32 "-%" PRIu64 "-%" PRIu64, q->group,
+	jet_notes_of(q, group, r.seq, subject);
+	snprintf(id, sizeof(id), "%" PRIu32 "-%" PRIu64 "-%" PRIu64, group,
 	    r.seq, r.delivered);
 	return line_send(q->line, subject, answer, headers, "", 0);
 }
@@ -42,7 +42,7 @@ jet_bounce(struct jet *q, struct line_msg *m)
 	static const char verb[] = "-NAK";
 	const char *reply = line_reply(m);
 
-	(void)jet_note_untried(q, reply, NULL);
+	(void)jet_note_untried(q, q->group, reply, NULL);
 	(void)line_send(q->line, reply, NULL, NULL, verb, sizeof(verb) - 1);
 }
 

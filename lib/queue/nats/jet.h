@@ -249,9 +249,10 @@ void	jet_bounce(struct jet *q, struct line_msg *m);
  * A delivery that no command saw, or that does not count, is no try: a note
  * aside says so.  answer: where the server tells that it is stored, or NULL.
  */
-int	jet_note_untried(struct jet *q, const char *reply, const char *answer);
+int	jet_note_untried(struct jet *q, uint32_t group, const char *reply,
+	    const char *answer);
 /* The subject of a message's notes. */
-void	jet_notes_of(const struct jet *q, uint64_t seq,
+void	jet_notes_of(const struct jet *q, uint32_t group, uint64_t seq,
 	    char subject[JET_SUBJECT_MAX]);
 
 /* --- ask.c: questions ------------------------------------------------ */

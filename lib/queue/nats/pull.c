@@ -50,7 +50,7 @@ jet_no_more(struct jet *q)
 
 		p->ours = false;
 		p->maybe = true;
-		(void)jet_note_untried(q, reply, NULL);
+		(void)jet_note_untried(q, q->group, reply, NULL);
 		(void)jet_tell(q, reply, "-NAK");
 		line_free(q->stash[i].m);
 	}

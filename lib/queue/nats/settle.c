@@ -109,7 +109,7 @@ send_notes(struct jet *q, void *arg, size_t no, const char *reply)
 
 	(void)no;
 	for (size_t i = w->from; i < w->to; i++)
-		if (jet_note_untried(q, line_reply(
+		if (jet_note_untried(q, q->group, line_reply(
 		    q->held[w->c->extents[i].pos].m), i + 1 == w->to ? reply :
 		    NULL) == -1)
 			return -1;
@@ -172,7 +172,7 @@ drop(struct jet *q, struct queue_claim *c, size_t i, bool back)
 	if (h->noted && !back) {
 		char notes[JET_SUBJECT_MAX];
 
-		jet_notes_of(q, c->extents[i].seq, notes);
+		jet_notes_of(q, q->group, c->extents[i].seq, notes);
 		forget_notes(q, notes);
 	}
 	jet_let_go(q, c->extents[i].pos);
@@ -340,45 +340,36 @@ jet_receipt(const struct queue *queue, const struct queue_claim *c,
 		    NUM_NS_PER_MS);
 }
 
-/* Where the later end of a lease that was extended is noted. */
-static void
-extensions_of(const struct jet *q, const char *receipt,
-    char subject[JET_SUBJECT_MAX])
-{
-	snprintf(subject, JET_SUBJECT_MAX, "dsqaside.%s.lease.%.*s", q->name,
-	    (int)(strrchr(receipt, '.') - receipt - 9), receipt + 9);
-}
+struct lease {				/* what a receipt stands for */
+	char reply[JET_SUBJECT_MAX];
+	char notes[JET_SUBJECT_MAX];	/* where another end of it is noted */
+	struct jet_reply r;
+	uint32_t group;
+	int64_t ends_ms;
+};
 
-/*
- * Somebody else may have it when the lease is over.  Receipts of released
- * versions end in a number that is no time, and are taken as they are.
- */
+/* Whose consumer does the word name?  0: nobody's. */
 static int
-check_lease(struct jet *q, const char *receipt)
+group_in(const struct jet *q, const char *word, struct lease *l)
 {
-	int64_t ends_ms = strtoll(strrchr(receipt, '.') + 1, NULL, 10),
-	    now_ms = wall_now_ns() / NUM_NS_PER_MS;
-	char notes[JET_SUBJECT_MAX], text[JET_SUBJECT_MAX + 24];
-	struct jet_form f;
-	int rc = 0;
+	char name[JET_NAME_MAX];
 
-	if (ends_ms < TIMES_MS || now_ms < ends_ms)
-		return 0;
-	extensions_of(q, receipt, notes);
-	snprintf(text, sizeof(text), "{\"last_by_subj\":\"%s\"}", notes);
-	if ((rc = jet_get(q, q->aside, text, &f)) == 1 &&
-	    now_ms < strtoll(f.data, NULL, 10))
-		return 0;
-	if (rc != -1)
-		errno = ESTALE;
+	for (l->group = (uint32_t)q->set.groups_cnt; l->group > 0; l->group--) {
+		if (jet_consumer(q, l->group, l->r.part, name) == -1)
+			return -1;
+		if (strncmp(word, name, strlen(name)) == 0 &&
+		    word[strlen(name)] == '.')
+			return 0;
+	}
+	errno = EINVAL;
 	return -1;
 }
 
 /* The message must be there: an acknowledgement is never refused. */
 static int
-reply_of(struct jet *q, const char *receipt, char reply[JET_SUBJECT_MAX])
+lease_of(struct jet *q, const char *receipt, struct lease *l)
 {
-	struct jet_reply r;
+	const char *end = strrchr(receipt, '.');
 	struct jet_form f;
 	char text[48];
 	int rc;
@@ -387,51 +378,110 @@ reply_of(struct jet *q, const char *receipt, char reply[JET_SUBJECT_MAX])
 		errno = EINVAL;
 		return -1;
 	}
-	snprintf(reply, JET_SUBJECT_MAX, "$JS.ACK.%s.%s", q->stream,
+	snprintf(l->reply, sizeof(l->reply), "$JS.ACK.%s.%s", q->stream,
 	    receipt + 9);
 	if (strpbrk(receipt, " *>\t\r\n") != NULL ||
-	    strchr(receipt, '-') == NULL || jet_reply(reply, &r) == -1 ||
-	    r.seq == 0 || r.delivered == 0) {
+	    jet_reply(l->reply, &l->r) == -1 || l->r.seq == 0 ||
+	    l->r.delivered == 0) {
 		errno = EINVAL;
 		return -1;
 	}
-	snprintf(text, sizeof(text), "{\"seq\":%" PRIu64 "}", r.seq);
+	if (group_in(q, receipt + 9, l) == -1)
+		return -1;
+	snprintf(l->notes, sizeof(l->notes), "dsqaside.%s.lease.%.*s", q->name,
+	    (int)(end - receipt - 9), receipt + 9);
+	/* Receipts of released versions end in a number that is no time. */
+	if ((l->ends_ms = strtoll(end + 1, NULL, 10)) < TIMES_MS)
+		l->ends_ms = INT64_MAX;
+	snprintf(text, sizeof(text), "{\"seq\":%" PRIu64 "}", l->r.seq);
 	rc = jet_get(q, q->stream, text, &f);
 	if (rc == 0)
 		errno = ESTALE;
 	return rc == 1 ? 0 : -1;
 }
 
+/* Somebody else may have the message when the lease is over. */
+static int
+check_lease(struct jet *q, const struct lease *l)
+{
+	char text[JET_SUBJECT_MAX + 24];
+	struct jet_form f;
+	int rc;
+
+	snprintf(text, sizeof(text), "{\"last_by_subj\":\"%s\"}", l->notes);
+	if ((rc = jet_get(q, q->aside, text, &f)) == -1)
+		return -1;
+	if (wall_now_ns() / NUM_NS_PER_MS <
+	    (rc == 1 ? strtoll(f.data, NULL, 10) : l->ends_ms))
+		return 0;
+	errno = ESTALE;
+	return -1;
+}
+
+static int
+note_end(struct jet *q, const struct lease *l, int64_t ends_ns)
+{
+	char ends[24];
+	struct jet_letter letter = { .stream = q->aside, .subject = l->notes,
+	    .data = ends };
+
+	letter.len = (size_t)snprintf(ends, sizeof(ends), "%" PRId64,
+	    ends_ns / NUM_NS_PER_MS);
+	return jet_store(q, &letter, false);
+}
+
+static int
+send_untried(struct jet *q, void *arg, size_t no, const char *answer)
+{
+	const struct lease *l = arg;
+
+	(void)no;
+	return jet_note_untried(q, l->group, l->reply, answer);
+}
+
+static int
+ack_lease(struct jet *q, const struct lease *l)
+{
+	char notes[JET_SUBJECT_MAX];
+
+	/* Those of its earlier leases, too. */
+	snprintf(notes, sizeof(notes), "dsqaside.%s.lease.*.*.%" PRIu64 ".*.*",
+	    q->name, l->r.seq);
+	forget_notes(q, l->r.delivered > 1 && q->set.groups_cnt == 1 ? notes :
+	    l->notes);
+	if (l->r.delivered > 1) {
+		jet_notes_of(q, l->group, l->r.seq, notes);
+		forget_notes(q, notes);
+	}
+	return jet_tell(q, l->reply, "+ACK");
+}
+
 static int
 one_receipt(struct jet *q, const char *receipt, const struct queue_fate *fate,
     int64_t lease_ns)
 {
-	char reply[JET_SUBJECT_MAX], notes[JET_SUBJECT_MAX], ends[24];
-	struct jet_letter l = { .stream = q->aside, .subject = notes,
-	    .data = ends };
+	struct lease l;
+	struct jet_ask untried = { .arg = &l, .cnt = 1, .send = send_untried,
+	    .answer = noted };
 	int64_t ends_ns = wall_now_ns() + lease_ns;
 
-	if (reply_of(q, receipt, reply) == -1)
+	if (lease_of(q, receipt, &l) == -1)
 		return -1;
-	extensions_of(q, receipt, notes);
-	if (fate == NULL) {
-		l.len = (size_t)snprintf(ends, sizeof(ends), "%" PRId64,
-		    ends_ns / NUM_NS_PER_MS);
-		return jet_store(q, &l, false) == -1 ? -1 :
-		    tell_later(q, reply, ends_ns);
-	}
-	if (fate->kind != QUEUE_ACK && check_lease(q, receipt) == -1)
+	if (fate != NULL && fate->kind == QUEUE_ACK)
+		return ack_lease(q, &l);
+	if (check_lease(q, &l) == -1)
 		return -1;
-	forget_notes(q, notes);
-	switch (fate->kind) {
-	case QUEUE_ACK:
-		return jet_tell(q, reply, "+ACK");
-	case QUEUE_DIE:
+	if (fate == NULL)
+		return note_end(q, &l, ends_ns) == -1 ? -1 :
+		    tell_later(q, l.reply, ends_ns);
+	if (fate->kind == QUEUE_DIE)
 		return queue_fail(ENOTSUP, "a message at a server cannot be "
 		    "made dead by its receipt");
-	default:
-		return tell_later(q, reply, fate->due_ns);
-	}
+	if ((fate->kind == QUEUE_BACK && jet_ask(q, &untried) == -1) ||
+	    tell_later(q, l.reply, fate->due_ns) == -1)
+		return -1;
+	(void)note_end(q, &l, 0);	/* the message is back in any case */
+	return 0;
 }
 
 int

@@ -35,7 +35,7 @@ tries_before(struct jet *q, struct jet_held *h)
 	char filter[JET_SUBJECT_MAX];
 	uint64_t cnt;
 
-	jet_notes_of(q, h->r.seq, filter);
+	jet_notes_of(q, q->group, h->r.seq, filter);
 	if (jet_count_aside(q, filter, true, &cnt) == -1)
 		return -1;
 	h->noted = cnt > 0;
@@ -66,7 +66,8 @@ claim_one(struct jet *q, const struct queue_take *how, struct queue_claim *c,
 		return -1;
 	}
 	h = &q->held[at];
-	if (how->run && got->r.delivered > 1 && tries_before(q, h) == -1)
+	if ((how->run || how->lease_ns > 0) && got->r.delivered > 1 &&
+	    tries_before(q, h) == -1)
 		return -1;
 	if (how->run && how->tries != 0 && h->attempt > how->tries) {
 		if (jet_die(q, h->m, h->attempt - 1, &dead) == -1)
