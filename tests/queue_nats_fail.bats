@@ -106,6 +106,19 @@ setup() {
 	wait_status 0
 }
 
+# bats test_tags=slow
+@test "nats: -W does not end a push while the server answers" {
+	export PARTSIM_NET=$PWD/net
+	start_server
+	spawn_ready partsim up -n c,n1
+	partsim -q link c n1 listen tcp:127.0.0.1:$((base + 9)) \
+	    to tcp:127.0.0.1:$((base + 1))
+	qctl create $url/q
+	partsim -q delay c n1 100ms oneway
+	run -0 qpush -W 0 -k key nats://127.0.0.1:$((base + 9))/q {1..60}
+	assert_eq "$(qdepth $url/q)" 60
+}
+
 @test "nats: a push whose answer was lost: 79" {
 	export PARTSIM_NET=$PWD/net DSQUEUE_TIMEOUT=1s
 	start_server

@@ -27,6 +27,7 @@
 #define LATER_MAX_NS	NUM_NS_PER_S
 #define NOBODY_NS	(2 * NUM_NS_PER_S)	/* at the API: it is off */
 #define GONE_NS		(NUM_NS_PER_S / 5)	/* elsewhere: is the queue gone? */
+#define PATIENCE_NS	(5 * NUM_NS_PER_S)	/* at least, for an answer */
 #define REPLY_MAX	80U
 #define SUBJECT_MAX	512U
 
@@ -250,8 +251,6 @@ pause(struct asking *w, struct jet *q, bool connected, struct mono end)
 
 	if (end.ns < until.ns)
 		until = end;
-	if (q->patience.ns < until.ns)
-		until = q->patience;
 	if (w->nobody_end.ns < until.ns)
 		until = w->nobody_end;
 	if (!connected && mono_after(LATER_NS).ns < until.ns)
@@ -267,16 +266,28 @@ pause(struct asking *w, struct jet *q, bool connected, struct mono end)
 	}
 	if (mono_passed(w->nobody_end) && nobody(w, q) == -1)
 		return -1;
-	if (mono_passed(end) || mono_passed(q->patience))
+	if (mono_passed(end))
 		return give_up(w, q);
 	return 0;
+}
+
+/* A caller that does not want to wait for others still waits for the server. */
+static struct mono
+silence_end(const struct jet *q)
+{
+	struct mono end = mono_after(q->silence_ns),
+	    least = mono_after(PATIENCE_NS);
+
+	if (least.ns < q->patience.ns)
+		least = q->patience;
+	return least.ns < end.ns ? least : end;
 }
 
 int
 jet_ask(struct jet *q, const struct jet_ask *ask)
 {
 	struct asking w;
-	struct mono end = mono_after(q->silence_ns);
+	struct mono end = silence_end(q);
 	struct line_msg *m;
 	bool connected;
 	int rc, errnum;
@@ -299,7 +310,7 @@ jet_ask(struct jet *q, const struct jet_ask *ask)
 
 			receive(&w, q, m);
 			if (w.done > done)
-				end = mono_after(q->silence_ns);
+				end = silence_end(q);
 		} while ((m = line_next(q->line)) != NULL);
 	}
 	errnum = errno;

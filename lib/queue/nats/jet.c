@@ -13,10 +13,6 @@
 
 #include <json-c/json.h>
 
-#include "num.h"
-
-#define PATIENCE_NS	(5 * NUM_NS_PER_S)
-
 /* --- opening ------------------------------------------------------------- */
 
 static void
@@ -53,13 +49,10 @@ jet_open(struct queue **qp, const char *path, enum queue_mode mode,
 	return 0;
 }
 
-/* Who does not want to wait for others has to wait for the server still. */
 static void
 jet_patience(struct queue *queue, struct mono deadline)
 {
-	struct mono least = mono_after(PATIENCE_NS);
-
-	jet_of(queue)->patience = deadline.ns < least.ns ? least : deadline;
+	jet_of(queue)->patience = deadline;
 }
 
 static const char *
