@@ -649,6 +649,27 @@ small_disk() {	# size
 	raftctl put a 2
 }
 
+# ext4 does this after an error; statvfs(2) does not show it on all kernels.
+@test "raftnode: an idle node stops when its disk has become read-only, 74" {
+	local status=0
+	[ "$(id -u)" -eq 0 ] || skip 'needs root for a small file system'
+	raftctl init -n 1
+	mkdir -p raft/n1/data/log
+	truncate -s 64M img
+	mkfs.ext4 -q -e remount-ro img || skip 'no mkfs.ext4'
+	mount -o loop img raft/n1/data/log || skip 'cannot mount'
+	mounted=$PWD/raft/n1/data/log
+	node_start 1 -r 0
+	wait_until 20 leveled
+	wait_until 20 test -e "$mounted/open-3"
+	raftctl -W 30 put a 1
+	mount -o remount,abort "$mounted" || :
+	run ! touch "$mounted/file"
+	wait_until 20 grep -q 'why="the disk failed' "${node_err[1]}"
+	wait "${node_pid[1]}" || status=$?
+	assert_eq "$status" 74
+}
+
 # statvfs(2) shows free blocks, and libraft is silent about its failure for 5 seconds.
 # bats test_tags=slow
 @test "raftnode: no transfer when the disk of a voter has no inodes left" {

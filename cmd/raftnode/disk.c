@@ -53,6 +53,25 @@ node_disk_room(const struct node *n)
 	return errnum;
 }
 
+/*
+ * An idle node writes nothing, so no failure would tell it.  statvfs(2) does not show
+ * that ext4 has become read-only after an error; an open for writing does.
+ */
+static void
+check_writable(const struct node *n)
+{
+	char path[sizeof(n->log_dir) + 8];
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "%s/last", n->log_dir);
+	if ((fd = open(path, O_WRONLY | O_CLOEXEC)) != -1) {
+		(void)close(fd);
+	} else if (errno == EROFS || errno == EIO) {
+		log_error("disk_error op=open error=\"%s\"", strerror(errno));
+		node_die(EX_IOERR, "the disk failed");
+	}
+}
+
 void
 node_disk_check(struct node *n)
 {
@@ -64,6 +83,7 @@ node_disk_check(struct node *n)
 	if (last_gone(n) || statvfs(n->log_dir, &v) == -1)
 		node_die(EX_IOERR, "the log was deleted or moved, or its disk "
 		    "is gone");
+	check_writable(n);
 	/*
 	 * Only a try is certain: statvfs(2) may not know a quota, and some file
 	 * systems report no free inodes although they have some.
