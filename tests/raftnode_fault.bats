@@ -649,6 +649,25 @@ small_disk() {	# size
 	raftctl put a 2
 }
 
+# The state takes one inode, and libraft needs two more at once.
+@test "raftnode: a snapshot that fails only in libraft is reported" {
+	local i
+	raftctl init -n 1
+	small_disk 100m,nr_inodes=100
+	node_start 1
+	raftctl -W 30 put a 1
+	wait_until 20 test -e "$mounted/open-3"
+	for ((i = 0; i < 100; i++)); do touch "$mounted/fill$i" 2>/dev/null || :; done
+	rm "$mounted"/fill[01]
+	run -69 raftctl -W 20 snapshot
+	assert_match "$stderr" 'n1: .*libraft cannot create'
+	says() { raftctl status | grep -q 'n1: it cannot write a snapshot'; }
+	wait_until 20 says
+	rm "$mounted"/fill*
+	wait_until 20 raftctl -q -W 20 snapshot
+	run -1 says
+}
+
 # ext4 does this after an error; statvfs(2) does not show it on all kernels.
 @test "raftnode: an idle node stops when its disk has become read-only, 74" {
 	local status=0

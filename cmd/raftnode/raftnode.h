@@ -495,6 +495,8 @@ void	state_init(struct node *n);
 void	state_stop(void);
 void	state_ask(struct node *n, struct slot *s, bool wait);	/* for one */
 void	state_failed(int errnum);	/* tell the clients that wait for one */
+#define STATE_IN_LIBRAFT	(-1)	/* as errnum: libraft does not say why */
+void	state_attempt_failed(int errnum);	/* and tell state_error(), too */
 const char	*state_error(void);	/* why the last one failed, or "" */
 bool	state_due(const struct node *n);
 int	state_snapshot(struct node *n, struct raft_buffer *bufs[],

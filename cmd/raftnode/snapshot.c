@@ -160,6 +160,8 @@ reap(void)
 static const char *
 cause(int errnum)
 {
+	if (errnum == STATE_IN_LIBRAFT)
+		return "libraft cannot create its files";
 	return errnum == ECHILD ? "its writer was killed" : strerror(errnum);
 }
 
@@ -180,8 +182,8 @@ state_failed(int errnum)
 	}
 }
 
-static void
-failed(int errnum)
+void
+state_attempt_failed(int errnum)
 {
 	log_warn("snapshot_failed why=\"%s\"", cause(errnum));
 	saving.error = errnum;
@@ -257,7 +259,7 @@ state_snapshot(struct node *n, struct raft_buffer *bufs[], unsigned int *cnt)
 		return RAFT_BUSY;
 	saving.index = raft_last_applied(&n->raft);
 	if (begin(n) == -1) {
-		failed(errno);
+		state_attempt_failed(errno);
 		saving.retry_at = now + RETRY_MS * INT64_C(1000000);
 		return RAFT_BUSY;
 	}
@@ -293,7 +295,7 @@ on_retry(uv_timer_t *t)
 	struct node *n = t->data;
 
 	if (saving.req != NULL && saving.pid == 0 && begin(n) == -1) {
-		failed(errno);
+		state_attempt_failed(errno);
 		(void)uv_timer_start(t, on_retry, RETRY_MS, 0);
 	}
 }
@@ -354,11 +356,13 @@ on_put(struct raft_io_snapshot_put *req, int status)
 {
 	uint64_t index = saving.index, applied = saving.applied;
 
-	if (status == 0)
+	if (status == 0) {
+		saving.error = 0;
 		log_info("snapshot_taken index=%" PRIu64 " bytes=%" PRIu64
 		    " ms=%lld pause_us=%lld", index, saving.bytes,
 		    (long long)(mono_now().ns - saving.begin_ns) / 1000000,
 		    (long long)saving.pause_ns / 1000);
+	}
 	saving.cb(req, status);		/* may begin the next one */
 	if (status != 0)
 		return;
@@ -383,14 +387,13 @@ on_result(uv_poll_t *h, int status, int events)
 		r.error = ECHILD;	/* killed */
 	reap();
 	if (r.error != 0) {
-		failed(r.error);
+		state_attempt_failed(r.error);
 		if (r.error == EIO)
 			node_die(EX_IOERR, "the disk failed");
 		(void)uv_timer_start(&saving.retry, on_retry, RETRY_MS, 0);
 		return;
 	}
 	state_put_record(&r.record, s->bufs[0].base);
-	saving.error = 0;
 	saving.bytes = r.record.len;
 	schedule(n, saving.bytes);
 	saving.snapshot = NULL;

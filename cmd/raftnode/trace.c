@@ -73,7 +73,10 @@ disk(struct node *n, const char *text)
 		errnum = EIO;
 	} else if ((errnum = node_disk_room(n)) == 0) {
 		log_info("disk_retry message=%s", quoted);
-		return;		/* there is room again */
+		/* There is room again, or only for one of a snapshot's files. */
+		if (begins(text, "retry snapshot w"))
+			state_attempt_failed(STATE_IN_LIBRAFT);
+		return;
 	}
 	if (errnum == ENOSPC || errnum == EDQUOT) {
 		if (!n->disk_full)
