@@ -380,7 +380,10 @@ has_threads(const char *after_name)
 	return p != NULL && strtol(p, NULL, 10) > 1;
 }
 
-/* 1: a living process; 0: it has ended, as zombies have; -1 with errno. */
+/*
+ * 1: a living process; 0: it has ended, as zombies have, or the mount option
+ * hidepid hides it; -1 with errno.
+ */
 static int
 read_process(const char *pid, struct process *p)
 {
@@ -390,7 +393,8 @@ read_process(const char *pid, struct process *p)
 
 	(void)snprintf(path, sizeof(path), "/proc/%s/stat", pid);
 	if ((fd = open(path, O_RDONLY | O_CLOEXEC)) == -1)
-		return errno == ENOENT || errno == ESRCH ? 0 : -1;
+		return errno == ENOENT || errno == ESRCH || errno == EPERM ?
+		    0 : -1;
 	n = read(fd, text, sizeof(text) - 1);
 	(void)close(fd);
 	if (n == -1)

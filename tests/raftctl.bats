@@ -600,19 +600,23 @@ newline!'
 	    raftctl lock l sh -c 'exit 3'
 }
 
-@test "lock: held until its time is over when something cannot be ended, 79" {
-	local somebody=(setpriv --reuid 64001 --regid 64001 --clear-groups)
+# A cluster of another user; "${somebody[@]}" runs a command as that user.
+as_somebody() {
+	somebody=(setpriv --reuid 64001 --regid 64001 --clear-groups)
 	[ "$(id -u)" -eq 0 ] || skip 'needs root to be somebody else'
 	while [ "$PWD" != / ]; do chmod o+x . 2>/dev/null || :; cd ..; done
 	cd "$BATS_TEST_TMPDIR"
 	cp -r "$DSUTILS_BIN" bin
-	cp "$(command -v setpriv)" bin/as_root
 	chmod -R a+rX bin
-	chmod u+s bin/as_root
 	PATH=$PWD/bin:$PATH
 	install -d -o 64001 -g 64001 theirs
 	export RAFT_DIR=$PWD/theirs/raft
 	cluster 1
+}
+
+@test "lock: held until its time is over when something cannot be ended, 79" {
+	as_somebody
+	install -m 4755 "$(command -v setpriv)" bin/as_root
 	[ "$("${somebody[@]}" as_root --reuid 0 id -u)" = 0 ] || skip 'no suid here'
 	run -79 "${somebody[@]}" raftctl lock -t 60s l sh -c '
 	    as_root --reuid 0 --regid 0 --clear-groups sleep 60 >&- 2>&- & echo $!
@@ -739,6 +743,16 @@ newline!'
 	assert_match "$stderr" 'cannot be ended'
 	run -75 raftctl -W 0 lock l true
 	kill "$(cat pid)"
+}
+
+@test "lock: ends what is left when /proc denies the processes of others" {
+	local hide='mount -t proc -o hidepid=1 none /proc'
+	unshare -m sh -c "$hide" 2>/dev/null || skip 'cannot mount'
+	as_somebody
+	run -0 unshare -m sh -c "$hide"' && exec "$@"' - "${somebody[@]}" \
+	    raftctl lock -t 60s l sh -c 'cd theirs; setsid sh -c "echo \$\$ >pid
+	    exec sleep 60" >&- 2>&- & until [ -s pid ]; do sleep $poll; done'
+	run ! kill -0 "$(cat theirs/pid)"
 }
 
 @test "lock: under nohup the command survives a hangup" {
