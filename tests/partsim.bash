@@ -12,7 +12,8 @@
 #				one of them that opened it, OTHER the other
 #	perls			run the Perl program on stdin, with these: c PATH
 #				connects, l PATH BACKLOG listens, a LISTENER accepts,
-#				all SOCKET BYTES sends, end SOCKET reads to the end
+#				all SOCKET BYTES sends, end SOCKET reads to the end;
+#				tc and tl are c and l for a TCP port
 #
 # $peer is that program, $port the first of ten ports of this test alone.
 
@@ -100,6 +101,12 @@ perls() {
 		    bind($s, sockaddr_un($_[0])) or die $!; listen($s, $_[1]); $s }
 		sub c { socket(my $s, AF_UNIX, SOCK_STREAM, 0);
 		    connect($s, sockaddr_un($_[0])) or die $!; $s }
+		sub lo { sockaddr_in($_[0], INADDR_LOOPBACK) }
+		sub tl { socket(my $s, AF_INET, SOCK_STREAM, 0);
+		    setsockopt($s, SOL_SOCKET, SO_REUSEADDR, 1);
+		    bind($s, lo($_[0])) or die $!; listen($s, $_[1]); $s }
+		sub tc { socket(my $s, AF_INET, SOCK_STREAM, 0);
+		    connect($s, lo($_[0])) or die $!; $s }
 		sub a { accept(my $s, $_[0]) or die $!; $s }
 		sub all { my ($s, $b) = @_; while (length $b) {
 		    my $n = syswrite($s, $b) or return; substr($b, 0, $n) = "" } }

@@ -77,6 +77,28 @@ load partsim
 	assert_eq "$output" 'no false end'
 }
 
+@test "partsim: a server that resets a call at once has answered it" {
+	up 2
+	partsim -q link n1 n2 listen tcp:127.0.0.1:$((port + 1)) \
+	    to tcp:127.0.0.1:$port
+	NET=$net PORT=$port perls <<-'EOF'
+		my $l = tl($ENV{PORT}, 0);
+		# The net's call waits until the backlog has room.
+		my $first = tc($ENV{PORT}); my $c = tc($ENV{PORT} + 1);
+		verb("wait conns n1 n2 1 within 30s");
+		kill STOP => $ENV{NET};
+		1 until `cat /proc/$ENV{NET}/stat` =~ /\) T /;
+		a($l); my $s = a($l);
+		all($s, "busy");
+		setsockopt($s, SOL_SOCKET, SO_LINGER, pack("ii", 1, 0));
+		close $s;
+		kill CONT => $ENV{NET};
+		print end($c), $!{ECONNRESET} ? ", reset" : ", end";
+	EOF
+	assert_eq "$output" 'busy, reset'
+	assert_eq "$(partsim log | count 'does not answer')" 0
+}
+
 @test "partsim: an urgent byte behind many bytes arrives" {
 	up 2
 	partsim -q link n1 n2 listen tcp:127.0.0.1:$((port + 1)) \

@@ -146,6 +146,12 @@ conn_dialled(struct conn *c)
 		error = errno;
 	if (error == 0 && answers_itself(e->fd))
 		error = ECONNREFUSED;
+	/* It got through, and has ended already; recv(2) will not tell how. */
+	if (error == ECONNRESET || error == EPIPE) {
+		e->dead = e->hangup = true;
+		e->reset = error == ECONNRESET;
+		error = 0;
+	}
 	port_told(c->net, c->port, error);
 	if (error != 0)
 		(void)conn_reset(c);
