@@ -99,6 +99,26 @@ load partsim
 	assert_eq "$(partsim log | count 'does not answer')" 0
 }
 
+@test "partsim: a held caller that only listens gets no empty answer" {
+	up 2
+	partsim -q link n1 n2 listen tcp:127.0.0.1:$port to unix:net/n2/raft
+	partsim -q cut n1 n2
+	PORT=$port perls <<-'EOF'
+		my $l = l("net/n2/raft", 5);
+		my @c = map tc($ENV{PORT}), 1 .. 3;
+		shutdown($_, SHUT_WR) for @c;
+		1 until `partsim status n1 n2` =~ /deferred=3/;
+		# Two of them give up after all, one just before healing.
+		close shift @c;
+		verb("wait conns n1 n2 2 within 30s");
+		close shift @c;
+		verb("heal");
+		all(a($l), "answer");
+		print end($c[0]);
+	EOF
+	assert_eq "$output" answer
+}
+
 @test "partsim: an urgent byte behind many bytes arrives" {
 	up 2
 	partsim -q link n1 n2 listen tcp:127.0.0.1:$((port + 1)) \

@@ -17,6 +17,7 @@
 
 #define REDIAL_NS	(2 * NUM_NS_PER_MS)	/* a full backlog */
 #define REDIALS_MAX	5			/* doublings of that */
+#define LOOK_NS		(500 * NUM_NS_PER_MS)	/* is the caller still there? */
 
 void
 conn_pump(struct conn *c)
@@ -177,10 +178,12 @@ hang_up(struct conn *c)
 /*
  * A caller that gives up while a fault holds its call has never called: its
  * connection must not turn up after healing.  A TCP caller that has sent
- * something may only have shut its side, so its bytes still count.
+ * something may only have shut its side, so its bytes still count.  One that has
+ * sent nothing waits as long as it has its socket.  If that cannot be seen, it
+ * is reset: an end of file would pass for an empty answer.
  */
 static bool
-gave_up(const struct conn *c, uint32_t events)
+gave_up(struct conn *c, uint32_t events)
 {
 	const struct flow *d = &c->flow[0];
 
@@ -188,7 +191,11 @@ gave_up(const struct conn *c, uint32_t events)
 		return false;
 	if (c->end[0].local)
 		return events & EPOLLHUP;
-	return (events & EPOLLERR) || (d->closed_in && d->in == 0);
+	if ((events & EPOLLERR) || !d->closed_in || d->in > 0)
+		return events & EPOLLERR;
+	/* To close a socket that was shut causes no event. */
+	timer_arm(c->net, &c->redial, c->net->now_ns + LOOK_NS);
+	return !who_is_there(c->end[0].fd);
 }
 
 void
@@ -202,7 +209,7 @@ conn_event(struct link_net *n, struct watch *w, uint32_t events)
 	if (c->gone || e->fd == -1)
 		return;
 	if (gave_up(c, events)) {
-		conn_close(c);
+		conn_leave(c);
 		return;
 	}
 	if (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
@@ -217,7 +224,7 @@ conn_event(struct link_net *n, struct watch *w, uint32_t events)
 		e->readable = true;
 		flow_pump(&c->flow[side]);
 		if (!c->gone && gave_up(c, events))
-			conn_close(c);
+			conn_leave(c);
 	}
 	if (c->gone || !(events & EPOLLOUT))
 		return;
@@ -242,6 +249,10 @@ conn_dial(struct conn *c)
 		return;
 	if (mode >= (int)NETCTL_MODE_RESET) {
 		conn_turn_away(c);
+		return;
+	}
+	if (gave_up(c, 0)) {
+		conn_leave(c);
 		return;
 	}
 	if (mode != -1) {

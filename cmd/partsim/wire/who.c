@@ -566,6 +566,15 @@ who_vanished(int fd, bool local)
 }
 
 bool
+who_is_there(int fd)
+{
+	struct sockaddr_storage peer = { 0 }, self = { 0 };
+	uint64_t inode = get_ends(fd, &peer, &self) ? peer_inode(&peer, &self) : 0;
+
+	return inode != 0 && inode != CLOSED;
+}
+
+bool
 who_is_ending(int fd, bool local)
 {
 	struct sockaddr_storage peer = { 0 }, self = { 0 };

@@ -495,6 +495,8 @@ void	port_free(struct link_net *n, struct port *p);
 int	who_calls(struct link_net *n, int fd, bool local, pid_t *unreadable);
 /* Has the caller sent bytes, and gone too soon to be looked up? */
 bool	who_vanished(int fd, bool local);
+/* Is a TCP peer on this machine, and has it not closed its socket? */
+bool	who_is_there(int fd);
 /* Has a peer on this machine ended its stream, and its kernel still sends it? */
 bool	who_is_ending(int fd, bool local);
 int	process_open(pid_t pid, struct process *pr);	/* ESRCH: it ended */
@@ -542,7 +544,7 @@ bool	end_reset(const struct end *e);
 
 /* close.c */
 void	conn_close(struct conn *c);
-/* The net goes: a stream that has not come to its end is reset. */
+/* Give it up: a stream that has not come to its end is reset. */
 void	conn_leave(struct conn *c);
 /* Reset both ends; true if every local peer sees it. */
 bool	conn_reset(struct conn *c);
