@@ -119,6 +119,19 @@ load partsim
 	assert_eq "$output" answer
 }
 
+@test "partsim: a caller that waits for a descriptor gets no empty answer" {
+	spawn_ready sh -c 'ulimit -n 60; exec partsim up -s 42 -n 2'
+	partsim -q link n1 n2 listen tcp:127.0.0.1:$port to unix:net/n2/raft
+	PORT=$port perls <<-'EOF'
+		my $l = l("net/n2/raft", 99);
+		my @c = map tc($ENV{PORT}), 1 .. 40;
+		1 until `partsim log` =~ /callers of n2 wait/;
+		verb("cut n1 n2 mode refuse");
+		print scalar grep defined sysread($_, my $got, 1), @c;
+	EOF
+	assert_eq "$output" 0 'ends of file'
+}
+
 @test "partsim: an urgent byte behind many bytes arrives" {
 	up 2
 	partsim -q link n1 n2 listen tcp:127.0.0.1:$((port + 1)) \

@@ -270,6 +270,17 @@ port_make(struct link_net *n, struct link *l, struct node *shared,
 	return 0;
 }
 
+/* It is reset, as are those that wait in the backlog. */
+static void
+drop_caller(struct port *p)
+{
+	if (p->caller == -1)
+		return;
+	(void)end_reset(&(struct end){ .fd = p->caller, .local = !p->listen.tcp });
+	close(p->caller);
+	p->caller = -1;
+}
+
 /* Refuse callers; a Unix socket that was shut down can never listen again. */
 void
 port_stop(struct link_net *n, struct port *p)
@@ -278,9 +289,7 @@ port_stop(struct link_net *n, struct port *p)
 	p->deaf = false;
 	timer_disarm(n, &p->again);
 	port_unpoll(n, p);
-	if (p->caller != -1)
-		close(p->caller);
-	p->caller = -1;
+	drop_caller(p);
 	if (p->fd != -1)
 		(void)shutdown(p->fd, SHUT_RD);
 }
@@ -387,8 +396,7 @@ port_free(struct link_net *n, struct port *p)
 		}
 	timer_disarm(n, &p->again);
 	timers_release(n, 1);
-	if (p->caller != -1)
-		close(p->caller);
+	drop_caller(p);
 	if (p->fd != -1) {
 		port_unpoll(n, p);
 		close(p->fd);
