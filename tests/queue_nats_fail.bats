@@ -119,6 +119,16 @@ setup() {
 	assert_eq "$(qdepth $url/q)" 60
 }
 
+@test "nats: a push that ends with later messages stored: 79" {
+	start_server
+	qctl create $url/q max-per-key=1
+	spawn qpush -F 1:: $url/q a:1 a:2 b:1
+	wait_until 10 depth_is $url/q 2
+	change dsqueue-q '.max_age = 3600000000000'
+	wait_status 79
+	assert_match "$(cat "$spawn_err")" 'of the next ones 1 are stored too'
+}
+
 @test "nats: a push whose answer was lost: 79" {
 	export PARTSIM_NET=$PWD/net DSQUEUE_TIMEOUT=1s
 	start_server

@@ -32,7 +32,7 @@ fail_queue(const struct store *s, int errnum, struct failure *f)
 	const char *path = s->o->path, *why = queue_why(errnum);
 	int status = queue_status(errnum);
 
-	if (s->beyond > 0 && status == EX_TEMPFAIL)
+	if (s->beyond > 0 && status != EX_NOINPUT)
 		return fail(f, EX_UNKNOWN, "%s: %s; of the next ones %" PRIu64
 		    " are stored too", path, why, s->beyond);
 	return fail(f, status, "%s: %s", path, why);
