@@ -326,6 +326,17 @@ C
 	run -75 qpop -q -r 1 $url/q false
 }
 
+@test "nats: a closed queue takes no dead letter back, and says why" {
+	start_server
+	qpush $url/q dead
+	run -123 qpop $url/q sh -c 'exit 65'
+	qctl close $url/q
+	run -75 qctl dead requeue -a $url/q
+	assert_match "$stderr" 'the queue is closed'
+	qctl open $url/q
+	assert_eq "$(qctl dead requeue -a $url/q)" 1
+}
+
 @test "nats: a dead letter that dies again is another one" {
 	start_server
 	qpush $url/q precious
@@ -527,6 +538,9 @@ C
 		# shellcheck disable=SC2086
 		qctl nack $i $url/q "$receipt"
 	done
+	run -0 qpop -W 20 -l 1h -o %a $url/q
+	assert_eq "${output#*$'\t'}" 2
+	qctl nack $url/q "${output%$'\t'*}"
 	run -0 qpop -W 20 $url/q sh -c 'echo $Q_ATTEMPT'
 	assert_eq "$output" 2
 }

@@ -292,6 +292,10 @@ requeue_one(struct queue *queue, uint32_t group, uint64_t seq)
 			errno = ENOMSG;
 		return -1;
 	}
+	if (q->set.closed) {
+		errno = ESHUTDOWN;
+		return -1;
+	}
 	if (living(q, &f, seq, &m) == -1)
 		return -1;
 	if (m.id == NULL) {
