@@ -32,13 +32,43 @@ setup() {
 	wait_status 0 "$follower"
 }
 
+end_server() {
+	kill "${server_pids[1]}"
+	wait_until 20 dead "${server_pids[1]}"
+}
+
+again() {
+	restart 1
+	wait_until 30 answers 1
+}
+
+@test "nats: a number that is used again stands for another message" {
+	local stream=store1/jetstream/\$G/streams/dsqueue-q receipt
+	crash() {
+		end_server
+		rm -r "$stream"
+		cp -a before "$stream"
+		again
+	}
+	start_server
+	qctl create $url/q partitions=1
+	end_server
+	cp -a "$stream" before
+	again
+	qpush $url/q lost
+	receipt=$(qpop -l 1h $url/q | cut -f 1)
+	for word in one two three; do
+		crash
+		assert_eq "$(qpush --print-seq $url/q $word)" 1
+		run -1 qctl ack $url/q "$receipt"
+		run -123 qpop $url/q sh -c 'exit 65'
+	done
+	assert_eq "$(qctl dead requeue -a $url/q)" 3
+	assert_eq "$(qpop -a $url/q)" $'one\ntwo\nthree'
+}
+
 @test "nats: a consumer that a crash set back hides no message" {
 	start_server
-	end_server() {
-		kill "${server_pids[1]}"
-		wait_until 20 dead "${server_pids[1]}"
-	}
-	again() { restart 1; wait_until 30 answers 1; }
 	qctl create $url/q partitions=1 ack-wait=1s
 	qpush $url/q first
 	# While this one is there, the server does not look what is gone.  It saves

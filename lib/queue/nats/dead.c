@@ -15,8 +15,36 @@
 #include <json-c/json.h>
 
 #define HEADERS_CNT	10U
+#define REUSED		UINT64_C(1000000000000)	/* added to such a number */
+
+static int
+get_dead(struct jet *q, uint32_t group, uint64_t seq, struct jet_form *f)
+{
+	char text[JET_SUBJECT_MAX];
+
+	snprintf(text, sizeof(text), "{\"last_by_subj\":"
+	    "\"dsqaside.%s.dead.%u.%" PRIu64 "\"}", q->name, group, seq);
+	return jet_get(q, q->aside, text, f);
+}
 
 /* --- dying --------------------------------------------------------------- */
+
+/*
+ * After a crash a server may use a number again.  A letter that is older than
+ * the message is that of another one, and would be hidden by ours.
+ */
+static int
+number_of(struct jet *q, const struct jet_reply *r, uint64_t *no)
+{
+	struct jet_form f;
+	int rc;
+
+	*no = r->seq;
+	while ((rc = get_dead(q, q->group, *no, &f)) == 1 && f.ts_ns < r->ts_ns)
+		*no += REUSED;
+	/* A stream that is missing is not a queue that was removed. */
+	return rc == -1 && errno != ENOENT ? -1 : 0;
+}
 
 int
 jet_die(struct jet *q, struct line_msg *m, uint32_t attempt,
@@ -35,12 +63,15 @@ jet_die(struct jet *q, struct line_msg *m, uint32_t attempt,
 	struct buf output = { 0 };
 	struct jet_reply r;
 	size_t len = fate->output_len;
+	uint64_t no;
 	int rc;
 
 	if (jet_reply(line_reply(m), &r) == -1)
 		return 0;
+	if (number_of(q, &r, &no) == -1)
+		return -1;
 	snprintf(subject, sizeof(subject), "dsqaside.%s.dead.%u.%" PRIu64,
-	    q->name, q->group, r.seq);
+	    q->name, q->group, no);
 	snprintf(tries, sizeof(tries), "%" PRIu32, attempt);
 	snprintf(status, sizeof(status), "%d", fate->status);
 	for (size_t i = 0; i < sizeof(kept) / sizeof(kept[0]); i++) {
@@ -134,16 +165,6 @@ list_dead(struct jet *q, uint32_t group)
 }
 
 /* --- one of them --------------------------------------------------------- */
-
-static int
-get_dead(struct jet *q, uint32_t group, uint64_t seq, struct jet_form *f)
-{
-	char text[JET_SUBJECT_MAX];
-
-	snprintf(text, sizeof(text), "{\"last_by_subj\":"
-	    "\"dsqaside.%s.dead.%u.%" PRIu64 "\"}", q->name, group, seq);
-	return jet_get(q, q->aside, text, f);
-}
 
 static const char *
 or_empty(const char *text)

@@ -365,7 +365,10 @@ group_in(const struct jet *q, const char *word, struct lease *l)
 	return -1;
 }
 
-/* The message must be there: an acknowledgement is never refused. */
+/*
+ * The message must be there: an acknowledgement is never refused.  After a crash
+ * another message may have its number, but not its time.
+ */
 static int
 lease_of(struct jet *q, const char *receipt, struct lease *l)
 {
@@ -395,9 +398,11 @@ lease_of(struct jet *q, const char *receipt, struct lease *l)
 		l->ends_ms = INT64_MAX;
 	snprintf(text, sizeof(text), "{\"seq\":%" PRIu64 "}", l->r.seq);
 	rc = jet_get(q, q->stream, text, &f);
-	if (rc == 0)
+	if (rc == 1 && f.ts_ns == l->r.ts_ns)
+		return 0;
+	if (rc != -1)
 		errno = ESTALE;
-	return rc == 1 ? 0 : -1;
+	return -1;
 }
 
 /* Somebody else may have the message when the lease is over. */
