@@ -193,6 +193,21 @@ setup() {
 }
 
 # bats test_tags=slow
+@test "cap-demo probe: an answer that waited during ^Z is no standard" {
+	start_net 2
+	# One put before the cut stops the probe for longer than the cut lasts.
+	run -0 probe_files strong 'echo >>all; if [ $op = put ]; then
+		if [ $(wc -l <all) -gt 40 ] && mkdir once; then
+			kill -STOP $PPID
+			{ partsim -q wait 5s; kill -CONT $PPID; } &
+		fi
+		[ $node = n2 ] || while is_cut; do partsim -q wait 500ms; done
+	    fi' -W 8s -J --history h
+	assert_match "$output" 'but n1 \(isolated side\) stopped answering'
+	figures h out
+}
+
+# bats test_tags=slow
 @test "cap-demo probe: a node that is always slower than the run has not stopped" {
 	start_net 2
 	run -2 probe_files strong '[ $op$node != putn1 ] || partsim -q wait 3s' \

@@ -39,7 +39,8 @@ my $until = $run && $run->{moved_ms} ? $run->{moved_ms} / 1000 : $heal;
 
 # An answer that waited for healing is none during the partition.
 my (%early, %loaded);
-for my $o (grep { $run && $_->{ok} && 1000 * $_->{end} <= $run->{cut_ms} } @ops) {
+for my $o (grep { $run && $_->{ok} && $_->{suspended} eq "no" &&
+    1000 * $_->{end} <= $run->{cut_ms} } @ops) {
 	my $when = 1000 * $o->{due} < $run->{load_ms} - 0.001 ? \%early : \%loaded;
 	push @{$when->{"@$o{qw(node level f)}"}}, $o;
 }

@@ -52,7 +52,7 @@ usual_wait(const struct run *r, unsigned int level, bool put)
 		const struct rec *c = &r->recs[i];
 
 		if (!is_kind(c, level, put) || c->end > r->cut_ns ||
-		    (is_early(r, c) && loaded[c->node]))
+		    c->suspended || (is_early(r, c) && loaded[c->node]))
 			continue;
 		loaded[c->node] = !is_early(r, c);
 		if (c->end - c->start > longest)

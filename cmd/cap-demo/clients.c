@@ -12,7 +12,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -47,7 +46,6 @@ static struct session *sessions;
 static size_t sessions_cap;
 static uint32_t processes;
 static int64_t next_sweep, next_watch;
-static sigset_t sigcont;		/* blocked, so that it stays pending */
 static size_t first_open;
 static bool watched;			/* for equal replicas, to the end */
 static bool resumed;			/* writes, before they were equal */
@@ -126,26 +124,14 @@ take_session(struct run *r, unsigned int node)
 
 /* --- sending ------------------------------------------------------------- */
 
-/* Answers that came while we were stopped, by ^Z for example, are not late. */
-static int64_t
-listening_since(const struct run *r)
-{
-	static int64_t since;
-
-	if (sigtimedwait(&sigcont, NULL, &(struct timespec){ 0 }) == SIGCONT)
-		since = run_now(r);
-	return since;
-}
-
 static void
 end_rec(struct run *r, struct rec *c, enum abd_outcome outcome,
     uint8_t reason)
 {
 	int64_t since;
 
-	c->done = true;
-	c->end = run_now(r);
-	since = listening_since(r);
+	load_done(r, c);
+	since = load_listening_since(r);
 	/* We listen beyond the timeout only to hear why an operation failed. */
 	if (outcome == ABD_OK &&
 	    c->end - MAX(c->start, since) > r->o->timeout_ns) {
@@ -488,7 +474,7 @@ listen_to(struct run *r, unsigned int node)
 static void
 sweep(struct run *r, int64_t now)
 {
-	int64_t since = listening_since(r);
+	int64_t since = load_listening_since(r);
 	bool all = true;
 
 	for (size_t i = first_open; i < r->recs_cnt; i++) {
@@ -650,12 +636,8 @@ clients_begin(struct run *r)
 {
 	static const struct driver driver = { OPEN_MAX, choose, begin, turn };
 
-	(void)sigemptyset(&sigcont);
-	(void)sigaddset(&sigcont, SIGCONT);
-	(void)sigprocmask(SIG_BLOCK, &sigcont, NULL);
-	r->driver = &driver;
-	r->zero = mono_now();
-	r->next_due = r->next_progress = next_sweep = next_watch = 0;
+	load_begin(r, &driver);
+	next_sweep = next_watch = 0;
 }
 
 void

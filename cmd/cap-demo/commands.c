@@ -314,8 +314,7 @@ finish(struct run *r, struct command *k, bool late)
 	while (waitpid(k->pid, &status, 0) == -1 && errno == EINTR)
 		;
 	k->pid = 0;
-	c->end = run_now(r);
-	c->done = true;
+	load_done(r, c);
 	rc = WIFEXITED(status) && !late ? WEXITSTATUS(status) : -1;
 	if (rc == EX_NOTFOUND || rc == EX_CANNOTRUN)
 		errx(rc, "%s: the command, or one in it, %s",
@@ -412,7 +411,5 @@ commands_begin(struct run *r)
 
 	if (atexit(kill_all) != 0)
 		errx(EX_OSERR, "atexit");
-	r->driver = &driver;
-	r->zero = mono_now();
-	r->next_due = r->next_progress = 0;
+	load_begin(r, &driver);
 }

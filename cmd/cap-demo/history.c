@@ -125,8 +125,8 @@ put_operations(const struct run *r, FILE *f)
 	    [ABD_REFUSED] = "refused", [ABD_UNKNOWN] = "unknown" };
 
 	fputs("due\tstart\tend\tclient\tnode\tside\tphase\tlevel\tf\tkey\t"
-	    "value\toutcome\trounds\tsiblings\toverwritten\tstamp\tcontext\n",
-	    f);
+	    "value\toutcome\trounds\tsiblings\toverwritten\tstamp\tcontext\t"
+	    "suspended\n", f);
 	for (size_t i = 0; i < r->recs_cnt; i++) {
 		const struct rec *c = &r->recs[i];
 
@@ -148,7 +148,7 @@ put_operations(const struct run *r, FILE *f)
 		    c->stamp.node, c->stamp.seq);
 		for (unsigned int n = 1; n <= r->net.cnt; n++)
 			fprintf(f, "%c%u", n == 1 ? '\t' : ',', c->context[n]);
-		putc('\n', f);
+		fprintf(f, "\t%s\n", c->suspended ? "yes" : "no");
 	}
 }
 

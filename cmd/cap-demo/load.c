@@ -9,6 +9,7 @@
 #include <err.h>
 #include <inttypes.h>
 #include <math.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,6 +22,8 @@
 #define PROGRESS_NS	(250 * NUM_NS_PER_MS)
 #define LATE_NS		NUM_NS_PER_S	/* what falls due waits no longer */
 #define GAP_MAX_NS	1e18		/* a tiny rate must not overflow */
+
+static sigset_t sigcont;		/* blocked, so that it stays pending */
 
 /* --- chance -------------------------------------------------------------- */
 
@@ -94,6 +97,35 @@ run_now(const struct run *r)
 	return mono_now().ns - r->zero.ns;
 }
 
+void
+load_begin(struct run *r, const struct driver *driver)
+{
+	(void)sigemptyset(&sigcont);
+	(void)sigaddset(&sigcont, SIGCONT);
+	(void)sigprocmask(SIG_BLOCK, &sigcont, NULL);
+	r->driver = driver;
+	r->zero = mono_now();
+	r->next_due = r->next_progress = 0;
+}
+
+int64_t
+load_listening_since(const struct run *r)
+{
+	static int64_t since;
+
+	if (sigtimedwait(&sigcont, NULL, &(struct timespec){ 0 }) == SIGCONT)
+		since = run_now(r);
+	return since;
+}
+
+void
+load_done(const struct run *r, struct rec *c)
+{
+	c->done = true;
+	c->end = run_now(r);
+	c->suspended = load_listening_since(r) > c->due;
+}
+
 static void
 turn(struct run *r, int64_t until)
 {
@@ -104,6 +136,7 @@ turn(struct run *r, int64_t until)
 		r->next_progress = now + PROGRESS_NS;
 	}
 	r->driver->turn(r, until);
+	(void)load_listening_since(r);	/* before new operations start */
 }
 
 /* Start the operation that is due, or leave it out. */

@@ -52,6 +52,7 @@ struct rec {
 	bool put, done, modify;		/* modify: of a read-modify-write */
 	bool roaming;			/* its client goes to any replica */
 	bool late;			/* its answer waited for healing */
+	bool suspended;			/* its time includes a stop of ours */
 	bool torn;			/* a read of pieces of values */
 	/* Of an acknowledged write: */
 	bool replaced;			/* somebody saw it and wrote over it */
@@ -217,6 +218,10 @@ struct rec	*load_rec(struct run *r, int64_t due, enum phase phase);
 /* What a register's text names: a record's number plus one, 0, NO_VALUE. */
 uint32_t	load_value(const struct run *r, const unsigned char *text);
 int64_t	run_now(const struct run *r);
+void	load_begin(struct run *r, const struct driver *driver);
+/* When we last continued after a stop, such as ^Z, or 0. */
+int64_t	load_listening_since(const struct run *r);
+void	load_done(const struct run *r, struct rec *c);	/* it ends now */
 /* Operations as they fall due, until this time; returns then. */
 void	load_until(struct run *r, int64_t until_ns, enum phase phase);
 /* When a load ends, after ^Z for example: start or count what is overdue. */
