@@ -374,6 +374,18 @@ load cap-demo
 }
 
 # bats test_tags=slow
+@test "cap-demo pacelc: the time under ^Z is no latency" {
+	spawn cap-demo pacelc -J -s 1 -W 1s --delays 50ms,0 -C kept --history h
+	wait_until 30 grep -qs s1 kept/n3/data/log
+	kill -STOP "$spawned"
+	partsim -C kept -q wait 1100ms
+	kill -CONT "$spawned"
+	wait "$spawned" || [ $? -eq 2 ]
+	grep -q 'yes$' h.operations
+	figures h "$spawn_out"
+}
+
+# bats test_tags=slow
 @test "cap-demo pacelc: says when it has left operations out" {
 	spawn cap-demo pacelc -q -W 4s --delays 0,5ms -C kept
 	wait_until 30 grep -qs s1 kept/n3/data/log

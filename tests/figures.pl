@@ -309,7 +309,7 @@ sub delay {
 	my $name = "delay $j->{delay_ms}";
 	for my $row (keys %rows) {
 		my @took = map { $_->{end} - $_->{due} } grep { $_->{ok} &&
-		    row($_) eq $row } @o;
+		    $_->{suspended} eq "no" && row($_) eq $row } @o;
 		next if @took < 5;
 		same("$name $row", $j->{$row}, percentile(50, @took), 0.001);
 		push @{$rows{$row}}, [$j->{delay_ms}, percentile(10, @took),

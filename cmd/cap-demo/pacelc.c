@@ -44,7 +44,7 @@ medians(const struct run *r, struct sweep *s, size_t d)
 		for (size_t i = s->first[d]; i < s->first[d + 1]; i++) {
 			const struct rec *c = &r->recs[i];
 
-			if (c->done && c->outcome == ABD_OK &&
+			if (judge_answered(c) && !c->suspended &&
 			    row_of(c) == row)
 				took[n++] = c->end - c->due;
 		}
