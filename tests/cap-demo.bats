@@ -5,6 +5,7 @@
 bats_require_minimum_version 1.8.0
 load helpers
 load cap-demo
+load terminal
 
 # --- usage -------------------------------------------------------------------------
 
@@ -279,6 +280,14 @@ load cap-demo
 	run -0 script -qec 'stty cols 80; cap-demo -s 21 -W 2s >/dev/null' log
 	assert_match "$(tr -d '\r' <log)" 'majority strong   \|#+'
 	assert_match "$(cat log)" ' s of 2.0, partition, '
+}
+
+@test "cap-demo run: the load does not wait for a terminal after ^S" {
+	terminal
+	keys '\023' 'cap-demo -J -s 1 -W 400ms >out\r'
+	wait_until 20 grep -qs '"type":"end"' out
+	keys '\021'
+	sees '% '
 }
 
 @test "cap-demo run: the timeline draws a backlog where it was started" {

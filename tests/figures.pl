@@ -307,6 +307,8 @@ sub delay {
 	my @o = grep { 1000 * $_->{start} >= $j->{from_ms} - 0.0001 &&
 	    1000 * $_->{start} < $until } @ops;
 	my $name = "delay $j->{delay_ms}";
+	same("$name due before it", 0,
+	    scalar grep { 1000 * $_->{due} < $j->{from_ms} - 0.001 } @o);
 	for my $row (keys %rows) {
 		my @took = map { $_->{end} - $_->{due} } grep { $_->{ok} &&
 		    $_->{suspended} eq "no" && row($_) eq $row } @o;

@@ -187,7 +187,7 @@ sweep_all(struct run *r, struct sweep *s)
 		net_set_fault(&r->net, "delay all all %jdus",
 		    (intmax_t)(o->delays_ns[d] / NUM_NS_PER_US));
 		s->first[d] = r->recs_cnt;
-		s->from_ns[d] = run_now(r);
+		s->from_ns[d] = r->next_due = run_now(r);
 		load_until(r, s->from_ns[d] + o->wait_ns, BEFORE);
 		load_rest(r, s->from_ns[d] + o->wait_ns, BEFORE);
 		load_drain(r, o->timeout_ns + NUM_NS_PER_S);

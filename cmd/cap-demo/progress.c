@@ -1,5 +1,6 @@
 /* progress: draw a timeline on the terminal while the load runs. */
 
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -38,8 +39,11 @@ void
 show_progress(const struct run *r, int64_t now)
 {
 	int64_t slot = r->end_ns / CHART_SLOTS + 1;
+	struct pollfd p = { .fd = STDERR_FILENO, .events = POLLOUT };
 
 	if (r->o->quiet || !isatty(STDERR_FILENO) || r->end_ns == 0)
+		return;
+	if (poll(&p, 1, 0) != 1)	/* after ^S, the load would wait, too */
 		return;
 	if (chart_lines > 0)
 		fprintf(stderr, "\033[%dA", chart_lines);
