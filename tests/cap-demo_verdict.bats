@@ -226,6 +226,22 @@ setup() {
 	assert_match "$output" 'their availability: too little was asked'
 }
 
+@test "cap-demo probe: puts that start just before healing, after ^Z, show nothing" {
+	start_net 2
+	# The puts hang from the stop until healing, and n2 reads old values.
+	run probe_files eventual 'if is_cut; then
+		if mkdir once; then
+			{ partsim -q wait 1s; kill -STOP $PPID; : >stopped
+			partsim -q wait 2800ms; kill -CONT $PPID; } &
+		fi
+		[ $op$node != getn2 ] || exec head -n 1 $key
+		[ $op = get ] || [ ! -e stopped ] ||
+		    while is_cut; do partsim -q wait 200ms; done
+	    fi' -W 8s -r 20
+	assert_match "$output" '^Eventual operations were not always right'
+}
+
+# bats test_tags=slow
 @test "cap-demo probe: refused operations are not called answered, 2" {
 	start_net 2
 	run -2 probe_files strong '[ $node.$op != n2.put ] || exit 1'

@@ -22,7 +22,7 @@
 struct tally {				/* of one node, or of all */
 	struct outage_counts counts[OUTAGE_KINDS];
 	/* During the partition, without answers that healing may have helped. */
-	struct share sure[OUTAGE_KINDS];
+	struct share sure[OUTAGE_KINDS][OUTAGE_TAILS];
 	uint32_t final_asked, final_read;	/* keys, bit = number */
 	bool found;			/* a value, before the partition */
 };
@@ -140,10 +140,11 @@ count_rec(const struct run *r, const struct rec *c, struct tally *t)
 		if (c->phase == BEFORE) {
 			count(&n->before, ok);
 		} else if (c->phase == DURING) {
-			outage_count(n->during,
-			    part_left(c, r->cut_ns, during_end(r)), ok);
+			double left = part_left(c, r->cut_ns, during_end(r));
+
+			outage_count(n->during, left, ok);
 			if (!ok || c->end <= during_end(r))
-				count(&t->sure[kinds[i]], ok);
+				outage_count(t->sure[kinds[i]], left, ok);
 		} else if (c->phase == AFTER && (!ok || c->end <= r->end_ns)) {
 			/* Once the load ends, an overloaded store answers. */
 			outage_count(n->after,
@@ -156,15 +157,17 @@ count_rec(const struct run *r, const struct rec *c, struct tally *t)
 static bool
 kept_answering(const struct run *r, const struct tally *t)
 {
-	/* Commands that hang can use up all room until healing. */
-	if (r->skipped > 0 &&
-	    t->counts[OUTAGE_BOTH].during[LAST_QUARTER].tried == 0)
-		return false;
-	for (int k = 0; k < OUTAGE_KINDS; k++)
-		if ((t->sure[k].tried == 0 && t->counts[k].before.ok > 0) ||
-		    outage_halved(t->counts[k].before, t->sure[k]))
+	/* Commands that hang, or ^Z, can keep the load away until healing. */
+	int tail = r->skipped > 0 ? LAST_QUARTER : 0;
+
+	for (int k = 0; k < OUTAGE_KINDS; k++) {
+		struct share before = t->counts[k].before;
+
+		if ((t->sure[k][tail].tried == 0 && before.ok > 0) ||
+		    outage_halved(before, t->sure[k][0]))
 			return false;
-	return t->sure[OUTAGE_BOTH].ok > 0;
+	}
+	return t->sure[OUTAGE_BOTH][0].ok > 0;
 }
 
 static void
