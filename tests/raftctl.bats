@@ -605,7 +605,7 @@ as_somebody() {
 	somebody=(setpriv --reuid 64001 --regid 64001 --clear-groups)
 	[ "$(id -u)" -eq 0 ] || skip 'needs root to be somebody else'
 	while [ "$PWD" != / ]; do chmod o+x . 2>/dev/null || :; cd ..; done
-	cd "$BATS_TEST_TMPDIR"
+	cd "$BATS_TEST_TMPDIR" || return
 	cp -r "$DSUTILS_BIN" bin
 	chmod -R a+rX bin
 	PATH=$PWD/bin:$PATH
@@ -753,6 +753,23 @@ as_somebody() {
 	    raftctl lock -t 60s l sh -c 'cd theirs; setsid sh -c "echo \$\$ >pid
 	    exec sleep 60" >&- 2>&- & until [ -s pid ]; do sleep $poll; done'
 	run ! kill -0 "$(cat theirs/pid)"
+}
+
+# It hides set-id programs, which the kernel does not kill with their parent either.
+@test "lock: ends a command that /proc hides from its own user" {
+	local hide='mount -t proc -o hidepid=2 none /proc'
+	unshare -m sh -c "$hide" 2>/dev/null || skip 'cannot mount'
+	as_somebody
+	[ "$(cat /proc/sys/fs/suid_dumpable)" != 1 ] || skip "nothing is hidden"
+	install -m 2111 "$(command -v sleep)" bin/hidden
+	hiding=(unshare -m sh -c "$hide"' && exec "$@"' - "${somebody[@]}")
+	"${hiding[@]}" raftctl lock -t 60s l sh -c 'hidden 600 >&- 2>&- &
+	    while [ -e /proc/$! ]; do sleep $poll; done'
+	spawn "${hiding[@]}" raftctl lock -t 60s l sh -c 'echo $$; exec hidden 600'
+	wait_until 30 grep -q . "$spawn_out"
+	wait_until 30 grep -qx hidden "/proc/$(cat "$spawn_out")/comm"
+	kill -KILL "$spawned"
+	wait_until 30 dead "$(cat "$spawn_out")"
 }
 
 @test "lock: under nohup the command survives a hangup" {

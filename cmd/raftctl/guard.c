@@ -101,19 +101,35 @@ margin_ns(const struct lease *l)
 
 /* --- ending what runs ---------------------------------------------------- */
 
-/* To all that is below us, but not to the guardian. */
+/* Has the command, or a child of ours in its group, kept its number in use? */
+static bool
+in_use(const struct lease *l, pid_t command)
+{
+	siginfo_t si;
+
+	return command > 0 && (!atomic_load(&l->ended) || waitid(P_PGID,
+	    (id_t)command, &si, WEXITED | WNOHANG | WNOWAIT) == 0);
+}
+
+/*
+ * To all that is below us, but not to the guardian, and once to each.  The command and
+ * its group do not depend on /proc, which may be missing or hide them (hidepid).
+ */
 static void
 signal_below(const struct lease *l, int sig, pid_t guardian)
 {
-	pid_t *pids;
+	pid_t *pids, command = atomic_load(&l->command);
 	ssize_t cnt = child_below(getpid(), &pids);
+	bool group = in_use(l, command) && kill(-command, sig) == 0;
+	bool reached = group || command <= 0 || atomic_load(&l->ended);
 
-	/* Without /proc the command's group is all that can be found. */
-	if (cnt == -1 && atomic_load(&l->command) > 0)
-		child_signal(atomic_load(&l->command), sig);
-	for (ssize_t i = 0; i < cnt; i++)
-		if (pids[i] != guardian)
+	for (ssize_t i = 0; i < cnt; i++) {
+		reached = reached || pids[i] == command;
+		if (pids[i] != guardian && !(group && getpgid(pids[i]) == command))
 			(void)kill(pids[i], sig);
+	}
+	if (!reached)
+		child_signal(command, sig);
 	free(pids);
 }
 
