@@ -1225,6 +1225,19 @@ crowd() {
 	wait_until 20 crowded -W 0.1 transfer
 }
 
+@test "raftctl: nor is one on another machine, and it logs no refusal" {
+	ulimit -n 200
+	free_ports 2
+	raftctl -q init n1=tcp:127.0.0.1:"$port" n2=tcp:127.0.0.1:$((port + 1))
+	mkdir other
+	mv raft/n2 other
+	node_start 1
+	crowd 1
+	crowded() { raftctl -C other -W 0 get a 2>&1 | grep -q 'BUSY too many'; }
+	wait_until 20 crowded
+	run -1 grep peer_refused "${node_err[1]}"
+}
+
 @test "transfer: a node that cannot reach the leader is not the only one asked" {
 	local list
 	free_ports 2

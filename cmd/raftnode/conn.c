@@ -482,13 +482,16 @@ refuse(int fd, const char *text)
 {
 	/* A fresh socket takes this much at once. */
 	(void)!write(fd, text, strlen(text));
-	(void)close(fd);
 }
 
+/* Not logged: refused clients try again many times a second. */
 bool
-conn_room(const struct node *n)
+conn_admit(const struct node *n, int fd)
 {
-	return n->conns_cnt < n->conns_max;
+	if (n->conns_cnt < n->conns_max)
+		return true;
+	refuse(fd, "-BUSY too many connections\r\n");
+	return false;
 }
 
 void
@@ -505,10 +508,11 @@ conn_accept(struct node *n, int from)
 			log_warn("client_refused uid=%ju",
 			    (uintmax_t)who.uid);
 			refuse(fd, "-NOPERM this node serves its own user\r\n");
+			(void)close(fd);
 			continue;
 		}
-		if (!conn_room(n)) {
-			refuse(fd, "-BUSY too many connections\r\n");
+		if (!conn_admit(n, fd)) {
+			(void)close(fd);
 			continue;
 		}
 		if ((pipe = malloc(sizeof(*pipe))) == NULL ||

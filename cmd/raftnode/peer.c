@@ -116,9 +116,9 @@ guest_welcome(struct guest *g)
 	uv_pipe_t *pipe = g->pipe;
 	struct hello h = { .cluster = n->cluster.name, .to = n->o.id };
 	const char *why = hello_read(g->hello, &h);
+	int fd = -1;
 
-	if (why == NULL && h.kind == HELLO_CLIENT && !conn_room(n))
-		why = "too_many_clients";
+	(void)uv_fileno((uv_handle_t *)pipe, &fd);
 	if (why != NULL) {
 		guest_refuse(g, why);
 		return;
@@ -126,8 +126,10 @@ guest_welcome(struct guest *g)
 	guest_leave(g);
 	if (h.kind == HELLO_RAFT)
 		receive_new(n, h.from, pipe);
-	else
+	else if (h.kind == HELLO_ASK || conn_admit(n, fd))
 		(void)conn_new(n, pipe, h.kind == HELLO_ASK);
+	else
+		uv_close((uv_handle_t *)pipe, (uv_close_cb)raft_free);
 }
 
 static void

@@ -441,7 +441,7 @@ bool	announce_hear(const struct node *n, const struct resp_arg *member);
 
 struct conn	*conn_new(struct node *n, uv_pipe_t *pipe, bool peer);
 void	conn_accept(struct node *n, int from);
-bool	conn_room(const struct node *n);	/* for one more client */
+bool	conn_admit(const struct node *n, int fd);	/* or tell it -BUSY */
 void	conn_close(struct conn *c);
 void	conn_flush_all(struct node *n);
 bool	conn_resume_all(struct node *n);	/* were there any? */
