@@ -119,6 +119,25 @@ load partsim
 	assert_eq "$output" answer
 }
 
+@test "partsim: a held caller that is recognised late can still give up" {
+	up 2
+	partsim -q node n2 listen tcp:127.0.0.1:$port to unix:net/n2/raft
+	partsim -q cut '?,n1' n2
+	PORT=$port perls <<-'EOF'
+		my $c = tc($ENV{PORT});
+		verb("wait conns '?' n2 1 within 30s");
+		shutdown($c, SHUT_WR);
+		# The net reads the end of the stream no later than this line.
+		verb("assert conns '?' n2 1");
+		verb("node n1 pid $$");
+		verb("assert conns n1 n2 1");
+		close $c;
+		verb("wait conns n1 n2 0 within 20s");
+		print "gone";
+	EOF
+	assert_eq "$output" gone
+}
+
 @test "partsim: a caller that waits for a descriptor gets no empty answer" {
 	spawn_ready sh -c 'ulimit -n 60; exec partsim up -s 42 -n 2'
 	partsim -q link n1 n2 listen tcp:127.0.0.1:$port to unix:net/n2/raft

@@ -251,18 +251,18 @@ conn_dial(struct conn *c)
 		conn_turn_away(c);
 		return;
 	}
+	if (mode != -1 && !c->deferred) {
+		c->link->deferred++;
+		flow_count_held(&c->flow[0]);
+		connect_effect(c);
+		trace_seen(n, SEEN_DEFERRED, &c->flow[0], n->now_ns, 0);
+		c->deferred = true;
+	}
 	if (gave_up(c, 0)) {
 		conn_leave(c);
 		return;
 	}
 	if (mode != -1) {
-		if (!c->deferred) {
-			c->link->deferred++;
-			flow_count_held(&c->flow[0]);
-			connect_effect(c);
-			trace_seen(n, SEEN_DEFERRED, &c->flow[0], n->now_ns, 0);
-		}
-		c->deferred = true;
 		conn_pump(c);		/* what it sends is held, or dropped */
 		return;
 	}
