@@ -772,6 +772,40 @@ as_somebody() {
 	wait_until 30 dead "$(cat "$spawn_out")"
 }
 
+# Run a script in a PID name space.  Its "stranger" takes the number of the command as
+# soon as that is free, and "spared" says whether no other signal has ended it.
+with_stranger() {
+	unshare -pf --mount-proc sh -c 'echo 9 >/proc/sys/kernel/ns_last_pid' \
+	    2>/dev/null || skip 'cannot choose process numbers'
+	cluster 1
+	unshare -pf --mount-proc --kill-child sh -ec '
+	started() {
+		until [ -s ids ]; do sleep $poll; done
+		lock=$!; read -r guardian command <ids
+	}
+	stranger() {
+		while [ -e /proc/$command ]; do sleep $poll; done
+		echo $((command - 1)) >/proc/sys/kernel/ns_last_pid
+		setsid sleep 600 &
+	}
+	spared() { wait $lock || :; kill -USR1 $!; wait $! || [ "$(kill -l $?)" = USR1 ]; }
+	'"$1"
+}
+
+@test "lock: passes no signal to a process that got the number of the command" {
+	with_stranger 'raftctl lock -t 60s l sh -c "echo \$PPID \$\$ >ids
+	    exec sleep 600" &
+	    started; kill -STOP $lock; kill $command
+	    until grep -q "^State:.Z" /proc/$guardian/status; do sleep $poll; done
+	    stranger; kill $lock; kill -CONT $lock; spared'
+}
+
+@test "lock: nor does it kill that process after the guardian was killed" {
+	with_stranger 'raftctl lock -t 60s l sh -c "trap \"\" TERM
+	    setsid sh -c \"echo \$PPID \$\$ >ids; exec sleep 600\" & wait" &
+	    started; kill -KILL $guardian; stranger; spared'
+}
+
 @test "lock: under nohup the command survives a hangup" {
 	cluster 1
 	spawn nohup raftctl lock l sh -c 'echo held

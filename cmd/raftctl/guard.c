@@ -135,13 +135,13 @@ signal_below(const struct lease *l, int sig, pid_t guardian)
 
 /* Wait for ended children; has the command ended? */
 static bool
-reap(struct lease *l, pid_t command)
+reap(struct lease *l)
 {
 	int status;
 	pid_t pid;
 
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
-		if (pid != command)
+		if (pid != atomic_load(&l->command) || atomic_load(&l->ended))
 			continue;
 		atomic_store(&l->status, child_shell_status(status));
 		atomic_store(&l->ended, true);
@@ -152,7 +152,7 @@ reap(struct lease *l, pid_t command)
 static bool
 all_ended(struct lease *l)
 {
-	(void)reap(l, 0);
+	(void)reap(l);
 	return child_none();
 }
 
@@ -263,7 +263,7 @@ watch(struct lease *l, struct renewal *r, pid_t job, int alive, int sfd)
 	struct signalfd_siginfo si;
 	int64_t left, next_ns = r->sent_ns + l->ttl_ns / 3;
 
-	while (!reap(l, command)) {
+	while (!reap(l)) {
 		if (p[0].fd != -1 && boot_now_ns() >= next_ns)
 			next_ns = renew(l, r);
 		left = enforce(l, 0);
@@ -342,6 +342,14 @@ guard(struct lease *l, struct renewal *r, char *argv[], int alive, int news)
 
 /* --- raftctl ------------------------------------------------------------- */
 
+/* Once the command has ended, its number may be that of a stranger. */
+static void
+pass(const struct lease *l, void (*how)(pid_t, int), int sig)
+{
+	if (!atomic_load(&l->ended))
+		how(atomic_load(&l->command), sig);
+}
+
 /*
  * ^Z.  In the foreground it is the command that stops first; the guardian tells.
  * Another command has not got the key.
@@ -349,20 +357,18 @@ guard(struct lease *l, struct renewal *r, char *argv[], int alive, int news)
 static void
 stop(struct lease *l)
 {
-	pid_t command = atomic_load(&l->command);
-
 	if (l->foreground) {
 		if (atomic_exchange(&l->stopped, false)) {
 			child_stop_job();
-			child_pass_key(command, SIGCONT);
+			pass(l, child_pass_key, SIGCONT);
 		} else {		/* such a group is deaf to SIGTSTP */
-			child_pass_key(command, SIGSTOP);
+			pass(l, child_pass_key, SIGSTOP);
 		}
 		return;
 	}
-	child_signal(command, SIGTSTP);
+	pass(l, child_signal, SIGTSTP);
 	(void)kill(getpid(), SIGSTOP);
-	child_signal(command, SIGCONT);
+	pass(l, child_signal, SIGCONT);
 }
 
 static void
@@ -378,9 +384,9 @@ pass_signals(struct lease *l, int sfd)
 		if (sig == SIGTSTP)
 			stop(l);
 		else if (!l->foreground || !child_has_signal(sig, si.ssi_code))
-			child_signal(atomic_load(&l->command), sig);
+			pass(l, child_signal, sig);
 		else {
-			child_pass_key(atomic_load(&l->command), sig);
+			pass(l, child_pass_key, sig);
 			l->interrupted = l->interrupted || sig == SIGINT;
 		}
 	}
