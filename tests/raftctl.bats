@@ -757,7 +757,7 @@ as_somebody() {
 
 # It hides set-id programs, which the kernel does not kill with their parent either.
 @test "lock: ends a command that /proc hides from its own user" {
-	local hide='mount -t proc -o hidepid=2 none /proc'
+	local guardian pid hide='mount -t proc -o hidepid=2 none /proc'
 	unshare -m sh -c "$hide" 2>/dev/null || skip 'cannot mount'
 	as_somebody
 	[ "$(cat /proc/sys/fs/suid_dumpable)" != 1 ] || skip "nothing is hidden"
@@ -770,6 +770,15 @@ as_somebody() {
 	wait_until 30 grep -qx hidden "/proc/$(cat "$spawn_out")/comm"
 	kill -KILL "$spawned"
 	wait_until 30 dead "$(cat "$spawn_out")"
+	# Without its guardian, and with an older child, as after "> >(tee log)".
+	spawn "${hiding[@]}" sh -c 'setpriv --pdeathsig KILL sleep 600 & exec "$@"' - \
+	    raftctl lock -t 60s m sh -c 'echo $PPID $$; exec hidden 600'
+	wait_until 30 grep -q . "$spawn_out"
+	read -r guardian pid <"$spawn_out"
+	wait_until 30 grep -qx hidden "/proc/$pid/comm"
+	kill -KILL "$guardian"
+	wait_status 79
+	dead "$pid"
 }
 
 # Run a script in a PID name space.  Its "stranger" takes the number of the command as

@@ -101,14 +101,21 @@ margin_ns(const struct lease *l)
 
 /* --- ending what runs ---------------------------------------------------- */
 
+static bool
+has_child(idtype_t type, pid_t id)
+{
+	siginfo_t si;
+
+	return id > 0 &&
+	    waitid(type, (id_t)id, &si, WEXITED | WNOHANG | WNOWAIT) == 0;
+}
+
 /* Has the command, or a child of ours in its group, kept its number in use? */
 static bool
 in_use(const struct lease *l, pid_t command)
 {
-	siginfo_t si;
-
-	return command > 0 && (!atomic_load(&l->ended) || waitid(P_PGID,
-	    (id_t)command, &si, WEXITED | WNOHANG | WNOWAIT) == 0);
+	return command > 0 &&
+	    (!atomic_load(&l->ended) || has_child(P_PGID, command));
 }
 
 /*
@@ -152,8 +159,12 @@ reap(struct lease *l)
 static bool
 all_ended(struct lease *l)
 {
+	pid_t command = atomic_load(&l->command);
+
 	(void)reap(l);
-	return child_none();
+	/* child_none() may depend on /proc. */
+	return !has_child(P_PID, command) && !has_child(P_PGID, command) &&
+	    child_none();
 }
 
 /*
