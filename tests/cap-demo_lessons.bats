@@ -222,6 +222,20 @@ load cap-demo
 }
 
 # bats test_tags=slow
+@test "cap-demo run: the replicas are compared again after a long ^Z" {
+	spawn cap-demo -J -s 1 -W 2s -c eventual -C kept
+	wait_until 30 grep -qs e1 kept/n3/data/log
+	# The last writes are still under way long after the load has ended.
+	partsim -C kept -q delay all all 5s
+	partsim -C kept -q wait 3s
+	kill -STOP "$spawned"
+	partsim -C kept -q wait 10s
+	kill -CONT "$spawned"
+	wait "$spawned" || [ $? -le 2 ]
+	assert_eq "$(json type=end converged <"$spawn_out")" 1
+}
+
+# bats test_tags=slow
 @test "cap-demo run: a set that cannot be read has not lost 0 of 0" {
 	# n2 refuses what n1 has written; with this seed, that is the set alone.
 	run -1 cap-demo -s 83 -n 2 -W 2s -r 20 -c strong --skew n1=+60s \

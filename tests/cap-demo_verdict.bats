@@ -66,6 +66,18 @@ setup() {
 }
 
 # bats test_tags=slow
+@test "cap-demo probe: ^Z does not use up the time to recover" {
+	start_net 2
+	run -0 probe_files strong 'if is_cut; then [ $node = n2 ] || exit 1
+	    elif [ -e was-cut ] && mkdir once; then
+		kill -STOP $PPID
+		{ partsim -q wait 7s; kill -CONT $PPID; } &
+	    fi' -J --history h
+	assert_match "$output" 'but n1 \(isolated side\) stopped answering'
+	figures h out
+}
+
+# bats test_tags=slow
 @test "cap-demo probe: the load goes on for a node that recovers slowly" {
 	start_net 2
 	# A quarter of the run asks n1 about 30 times.
@@ -544,6 +556,21 @@ start_feed() {
 	run probe_files strong '[ $node = n2 ] || ! is_cut || partsim -q wait 1m' \
 	    --timeout 2s -r 10
 	assert_match "$output" 'side let strong operations time out after '
+}
+
+# bats test_tags=slow
+@test "cap-demo probe: reads from before a long ^Z are not the last" {
+	start_net 2
+	# Only the first of the final reads of each key finds n2 behind.
+	run -2 probe_files eventual 'if [ $op$node = getn2 ] &&
+	    ! mkdir $key.early && mkdir $key.final; then
+		if mkdir once; then
+			kill -STOP $PPID
+			{ partsim -q wait 15s; kill -CONT $PPID; } &
+		fi
+		exit 0
+	    fi' -W 0
+	assert_match "$output" 'all nodes returned the same in the end'
 }
 
 @test "cap-demo probe: gets that fail now and then are no difference" {

@@ -553,7 +553,9 @@ clients_converge(struct run *r)
 	uint32_t heard = 0;
 
 	r->equal_digests = false;
-	while (!r->equal_digests && (now = run_now(r)) < limit) {
+	/* The last question comes after the limit: ^Z makes answers old. */
+	do {
+		now = run_now(r);
 		ask_digests(r, now);
 		for (unsigned int i = 1; i <= r->net.cnt; i++)
 			if (r->net.conns[i].fd == -1)
@@ -561,12 +563,12 @@ clients_converge(struct run *r)
 				    "the run, so there is no result", i);
 		while (!r->equal_digests &&
 		    (unsigned int)__builtin_popcount(answered) < r->net.cnt &&
-		    run_now(r) < now + NUM_NS_PER_S && run_now(r) < limit)
+		    run_now(r) < now + NUM_NS_PER_S)
 			wait_answers(r, now + NUM_NS_PER_S);
 		if (!r->equal_digests)
 			wait_answers(r, run_now(r) + WATCH_NS);
 		heard |= answered;
-	}
+	} while (!r->equal_digests && now < limit);
 	watched = true;
 	for (unsigned int i = 1; i <= r->net.cnt; i++) {
 		if ((heard & 1U << i) == 0)

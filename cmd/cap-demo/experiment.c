@@ -4,6 +4,8 @@
  * and for a store that is not ours (probe.c).
  */
 
+#include <sys/param.h>
+
 #include <err.h>
 #include <stdio.h>
 
@@ -68,7 +70,8 @@ experiment_run(struct run *r, const char *cut, void (*last)(struct run *r))
 	load_until(r, r->end_ns, AFTER);
 	/* Under load: without it, a store that is overloaded recovers, too. */
 	for (int i = 0; i < EXTRA_QUARTERS && any_down(r); i++) {
-		r->end_ns += r->o->wait_ns / 4;
+		r->end_ns = MAX(r->end_ns, load_listening_since(r)) +
+		    r->o->wait_ns / 4;
 		load_until(r, r->end_ns, AFTER);
 	}
 	load_rest(r, r->end_ns, AFTER);

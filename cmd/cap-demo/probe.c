@@ -23,9 +23,9 @@
 
 /* A store that is starting or catching up needs the processor more than we. */
 static bool
-try_again(struct run *r, struct mono deadline)
+try_again(struct run *r, bool last)
 {
-	if (mono_passed(deadline))
+	if (last)
 		return false;
 	r->driver->turn(r, run_now(r) + REST_NS);
 	return true;
@@ -53,7 +53,7 @@ works(struct run *r)
 			put &= a.base_puts > 0;
 			good &= judge_has_base(&a);
 		}
-	} while (!good && try_again(r, deadline));
+	} while (!good && try_again(r, mono_passed(deadline)));
 	r->load_ns = r->next_due;
 	r->cut_ns += r->load_ns;
 	r->heal_ns += r->load_ns;
@@ -84,6 +84,21 @@ agree(struct run *r)
 			    last[k][i]->stamp.hlc != last[k][1]->stamp.hlc)
 				r->differ[r->keys[k].level] = true;
 	return !r->differ[REGWIRE_STRONG] && !r->differ[REGWIRE_EVENTUAL];
+}
+
+/* Reads that began before the deadline may be old, after ^Z for example. */
+static void
+converge(struct run *r)
+{
+	struct mono deadline = mono_after(AGREE_NS);
+	bool last;
+
+	/* Nodes that all reload their data agree, too: on nothing. */
+	do {
+		last = mono_passed(deadline);
+		r->equal_digests = agree(r);
+	} while ((!r->equal_digests || judge_vanished(r)) &&
+	    try_again(r, last));
 }
 
 static void
@@ -283,7 +298,6 @@ int
 probe_main(struct options *o, char *operands[])
 {
 	static struct run r;
-	struct mono deadline;
 	char *cut;
 
 	(void)operands;
@@ -303,12 +317,7 @@ probe_main(struct options *o, char *operands[])
 		net_note_load(&r.net);
 		experiment_run(&r, cut, NULL);
 		load_drain(&r, FOREVER_NS);
-		deadline = mono_after(AGREE_NS);
-		/* Nodes that all reload their data agree, too: on nothing. */
-		do
-			r.equal_digests = agree(&r);
-		while ((!r.equal_digests || judge_vanished(&r)) &&
-		    try_again(&r, deadline));
+		converge(&r);
 		net_look_others(&r.net);
 	} else {
 		r.cut_ns = r.heal_ns = r.end_ns = run_now(&r);
