@@ -677,7 +677,8 @@ as_somebody() {
 @test "lock: a guardian ends the command when raftctl is killed" {
 	local pid
 	cluster 1
-	spawn raftctl lock -t 2s l sh -c 'echo $$; exec sleep 60'
+	# That must not depend on spare descriptors.
+	spawn prlimit --nofile=16 raftctl lock -t 2s l sh -c 'echo $$; exec sleep 600'
 	wait_until 30 grep -q . "$spawn_out"
 	pid=$(cat "$spawn_out")
 	kill -KILL "$spawned"

@@ -187,7 +187,7 @@ is_regular(const char *path)
 /*
  * Nodes that listen for clients by TCP may want to know a password.  A regular file
  * may get a new one while we run.  Anything else is read only once: a second read
- * may wait for ever, and in a guardian /dev/fd/3 is a pipe of its own.
+ * may wait for ever, and in a guardian /dev/fd/N may be a pipe of its own.
  */
 static bool
 authenticate(struct ctl *c, const struct door *d)

@@ -228,22 +228,16 @@ poll_ms(int64_t ns)
 
 /* Close all descriptors except these three. */
 static void
-let_go(int *alive, int *news, int *sfd)
+let_go(int alive, int news, int sfd)
 {
-	int null = open("/dev/null", O_RDWR), i;
+	int null = open("/dev/null", O_RDWR), fd;
 
-	for (i = 0; null != -1 && i < 3; i++)
-		(void)dup2(null, i);
-	*alive = fcntl(*alive, F_DUPFD_CLOEXEC, 16);
-	*news = fcntl(*news, F_DUPFD_CLOEXEC, 16);
-	*sfd = fcntl(*sfd, F_DUPFD_CLOEXEC, 16);
-	(void)dup2(*alive, 3);
-	(void)dup2(*news, 4);
-	(void)dup2(*sfd, 5);
-	*alive = 3;
-	*news = 4;
-	*sfd = 5;
-	closefrom(6);
+	for (fd = 0; null != -1 && fd < 3; fd++)
+		(void)dup2(null, fd);
+	for (fd = 3; fd <= alive || fd <= news || fd <= sfd; fd++)
+		if (fd != alive && fd != news && fd != sfd)
+			(void)close(fd);
+	closefrom(fd);
 }
 
 /* When the next try is due.  Each must end well before it is time for TERM. */
@@ -342,7 +336,7 @@ guard(struct lease *l, struct renewal *r, char *argv[], int alive, int news)
 	(void)!write(news, "", 1);
 	(void)(l->foreground ? setsid() : setpgid(0, 0));
 	(void)prctl(PR_SET_NAME, "lock-guardian");
-	let_go(&alive, &news, &sfd);
+	let_go(alive, news, sfd);
 	watch(l, r, getppid(), alive, sfd);
 	atomic_store(&l->empty, sweep(l));
 	/* A machine that slept wakes up when somebody else may have the lock. */
