@@ -529,7 +529,7 @@ newline!'
 
 @test "lock: not obtained" {
 	cluster 1
-	spawn raftctl lock -t 30s l sh -c 'echo held; exec sleep 60'
+	spawn raftctl lock -t 30s l sh -c 'echo held; exec sleep 600'
 	wait_until 30 grep -qx held "$spawn_out"
 	run -75 raftctl -W 0.5 lock l true
 	assert_match "$stderr" 'not obtained'
@@ -561,9 +561,9 @@ newline!'
 
 @test "lock: what the command leaves in its group ends before the lock" {
 	cluster 1
-	run -0 raftctl lock l sh -c 'sleep 60 & echo $!'
+	run -0 raftctl lock l sh -c 'sleep 600 >&- 2>&- & echo $!'
 	dead "$output"
-	run -0 raftctl lock l sh -c 'trap "" TERM; { sleep 60 & echo $!; }'
+	run -0 raftctl lock l sh -c 'trap "" TERM; { sleep 600 >&- 2>&- & echo $!; }'
 	dead "$output"
 }
 
@@ -571,10 +571,11 @@ newline!'
 @test "lock: what leaves the command's group ends before the lock, too" {
 	local pid
 	cluster 1
-	run -0 raftctl lock l sh -c 'trap "" TERM; (setsid sleep 60 & echo $!)'
+	run -0 raftctl lock l sh -c 'trap "" TERM
+	    (setsid sleep 600 >&- 2>&- & echo $!)'
 	dead "$output"
 	spawn raftctl lock -t 10s l raftctl lock -t 60s inner setsid -w sh -c '
-	    trap "" TERM; echo $$; exec sleep 60'
+	    trap "" TERM; echo $$; exec sleep 600'
 	wait_until 30 grep -q . "$spawn_out"
 	pid=$(cat "$spawn_out")
 	kill -KILL "$spawned"
@@ -585,7 +586,7 @@ newline!'
 @test "lock: raftctl ends the command when the guardian is killed, 79" {
 	local pid
 	cluster 1
-	spawn raftctl lock -t 60s l sh -c 'setsid sleep 60 & echo $!; wait'
+	spawn raftctl lock -t 60s l sh -c 'setsid sleep 600 & echo $!; wait'
 	wait_until 30 grep -q . "$spawn_out"
 	pid=$(cat "$spawn_out")
 	kill -KILL "$(cat "/proc/$spawned/task/$spawned/children")"
@@ -619,7 +620,7 @@ as_somebody() {
 	install -m 4755 "$(command -v setpriv)" bin/as_root
 	[ "$("${somebody[@]}" as_root --reuid 0 id -u)" = 0 ] || skip 'no suid here'
 	run -79 "${somebody[@]}" raftctl lock -t 60s l sh -c '
-	    as_root --reuid 0 --regid 0 --clear-groups sleep 60 >&- 2>&- & echo $!
+	    as_root --reuid 0 --regid 0 --clear-groups sleep 600 >&- 2>&- & echo $!
 	    s=0.02; until grep -q "^Uid:.0.0" /proc/$!/status; do sleep $s; done'
 	kill "$output"
 	assert_match "$stderr" 'cannot be ended'
@@ -740,7 +741,7 @@ as_somebody() {
 	cluster 1
 	run -79 unshare -m sh -c 'mount -t tmpfs none /proc && exec "$@"' - \
 	    raftctl lock -t 60s l sh -c 'setsid sh -c "echo \$\$ >pid
-	    exec sleep 60" >&- 2>&- & until [ -s pid ]; do sleep $poll; done'
+	    exec sleep 600" >&- 2>&- & until [ -s pid ]; do sleep $poll; done'
 	assert_match "$stderr" 'cannot be ended'
 	run -75 raftctl -W 0 lock l true
 	kill "$(cat pid)"
@@ -752,7 +753,7 @@ as_somebody() {
 	as_somebody
 	run -0 unshare -m sh -c "$hide"' && exec "$@"' - "${somebody[@]}" \
 	    raftctl lock -t 60s l sh -c 'cd theirs; setsid sh -c "echo \$\$ >pid
-	    exec sleep 60" >&- 2>&- & until [ -s pid ]; do sleep $poll; done'
+	    exec sleep 600" >&- 2>&- & until [ -s pid ]; do sleep $poll; done'
 	run ! kill -0 "$(cat theirs/pid)"
 }
 
@@ -873,7 +874,7 @@ with_stranger() {
 
 @test "elect: one leader at a time, its value can be seen" {
 	cluster 1
-	spawn raftctl elect -m host1 -t 5s e sh -c 'echo on; exec sleep 60'
+	spawn raftctl elect -m host1 -t 5s e sh -c 'echo on; exec sleep 600'
 	wait_until 30 grep -qx on "$spawn_out"
 	assert_eq "$(raftctl elect e)" host1
 	run -75 raftctl -W 0.3 elect e true

@@ -127,7 +127,7 @@ setup() { setup_raft; }
 	cluster 1
 	cat >often <<-'EOF'
 	for i in 1 2 3; do
-		raftctl lock l sh -c 'echo up; exec sleep 60'
+		raftctl lock l sh -c 'echo up; exec sleep 600'
 	done
 	echo after
 	EOF
@@ -295,7 +295,7 @@ echo ${#p}'\'' | cat\r'
 
 @test "lock: says after a second who has the lock, but not with -q" {
 	cluster 1
-	spawn raftctl lock l sleep 60
+	spawn raftctl lock l sleep 600
 	wait_until 30 raftctl lock
 	run -75 raftctl -W 3 lock l true
 	assert_match "$stderr" "^raftctl: l: held by $HOSTNAME:$spawned; waiting"
@@ -303,7 +303,7 @@ echo ${#p}'\'' | cat\r'
 	run -75 raftctl -q -W 2 lock l true
 	assert_eq "$stderr" ''
 	spawn raftctl elect -m 'host
-	1' e sleep 60
+	1' e sleep 600
 	wait_until 30 raftctl elect e
 	run -75 raftctl -W 3 elect e true
 	assert_match "$stderr" 'e: held by host.n.t1; waiting'
