@@ -6,6 +6,13 @@ bats_require_minimum_version 1.8.0
 load helpers
 load cap-demo
 
+# Stop a process of a run in the directory "kept", as ^Z and fg do.
+stop_for() {	# time pid
+	kill -STOP "$2"
+	partsim -C kept -q wait "$1"
+	kill -CONT "$2"
+}
+
 @test "cap-demo run --siblings: merging clients lose nothing of a set" {
 	run -0 cap-demo -J -s 17 -W 4s --siblings -c eventual
 	printf '%s\n' "$output" >out
@@ -21,9 +28,7 @@ load cap-demo
 	wait_until 10 grep -qs e1 kept/n3/data/log
 	replica=$(pgrep -P "$spawned" -f -- '-i n1')
 	# Its clients give up, and it carries out their writes afterwards.
-	kill -STOP "$replica"
-	partsim -C kept -q wait 800ms
-	kill -CONT "$replica"
+	stop_for 800ms "$replica"
 	wait "$spawned" || [ $? -le 2 ]
 	assert_eq "$(json type=writes lost_read <"$spawn_out")" 0
 	assert_eq "$(json type=writes lost_unread <"$spawn_out")" 0
@@ -35,9 +40,7 @@ load cap-demo
 	    -C kept --history h
 	wait_until 10 grep -qs e1 kept/n3/data/log
 	replica=$(pgrep -P "$spawned" -f -- '-i n3')
-	kill -STOP "$replica"
-	partsim -C kept -q wait 300ms
-	kill -CONT "$replica"
+	stop_for 300ms "$replica"
 	wait "$spawned" || [ $? -le 2 ]
 	run -0 awk '$12 == "ok" && $3 - $2 > 0.050001' h.operations
 	assert_eq "$output" ''
@@ -47,9 +50,7 @@ load cap-demo
 @test "cap-demo run --timeout: an answer that waited during ^Z is not late" {
 	spawn cap-demo -q -s 3 -W 2s -c strong --delay 50ms -C kept --history h
 	wait_until 10 grep -qs s1 kept/n3/data/log
-	kill -STOP "$spawned"
-	partsim -C kept -q wait 1100ms
-	kill -CONT "$spawned"
+	stop_for 1100ms "$spawned"
 	wait "$spawned" || [ $? -le 2 ]
 	run -0 awk '$12 == "ok" && $3 - $2 > 1' h.operations
 	assert_match "$output" ok
@@ -228,9 +229,7 @@ load cap-demo
 	# The last writes are still under way long after the load has ended.
 	partsim -C kept -q delay all all 5s
 	partsim -C kept -q wait 3s
-	kill -STOP "$spawned"
-	partsim -C kept -q wait 10s
-	kill -CONT "$spawned"
+	stop_for 10s "$spawned"
 	wait "$spawned" || [ $? -le 2 ]
 	assert_eq "$(json type=end converged <"$spawn_out")" 1
 }
@@ -391,9 +390,7 @@ load cap-demo
 @test "cap-demo pacelc: the time under ^Z is no latency" {
 	spawn cap-demo pacelc -J -s 1 -W 1s --delays 50ms,0 -C kept --history h
 	wait_until 30 grep -qs s1 kept/n3/data/log
-	kill -STOP "$spawned"
-	partsim -C kept -q wait 1100ms
-	kill -CONT "$spawned"
+	stop_for 1100ms "$spawned"
 	wait "$spawned" || [ $? -eq 2 ]
 	grep -q 'yes$' h.operations
 	figures h "$spawn_out"

@@ -52,13 +52,8 @@ load partsim
 	partsim -q link n1 n2 listen tcp:127.0.0.1:$((port + 1)) \
 	    to tcp:127.0.0.1:$port
 	NET=$net PORT=$port perls <<-'EOF'
-		sub at { sockaddr_in($ENV{PORT} + $_[0], INADDR_LOOPBACK) }
-		sub call { socket(my $s, AF_INET, SOCK_STREAM, 0);
-		    connect($s, at(@_)) or die $!; $s }
-		socket(my $l, AF_INET, SOCK_STREAM, 0);
-		setsockopt($l, SOL_SOCKET, SO_REUSEADDR, 1);
-		bind($l, at(0)) && listen($l, 5) or die $!;
-		my $c = call(1); my $s = a($l); my $other = call(0);
+		my $l = tl($ENV{PORT}, 5); my $c = tc($ENV{PORT} + 1);
+		my $s = a($l); my $other = tc($ENV{PORT});
 		all($s, "y" x 20000);
 		read($c, my $got, 20000) == 20000 or die "lost";
 		kill STOP => $ENV{NET};

@@ -13,6 +13,7 @@
 #	$lookers $makers	such commands of all programs; $makers make a queue
 #	removed_under queue	each program notices that its queue is gone
 #	last_line		of what the last command said
+#	lose_last_batch dir	of that log, as after a failed sync
 #	fail_malloc		make fail.so: with LD_PRELOAD=$PWD/fail.so, the
 #				call of malloc(3) with the number FAIL_AT fails
 
@@ -128,4 +129,10 @@ void *malloc(size_t len) { return fails() ? NULL : __libc_malloc(len); }
 void *realloc(void *p, size_t len) { return fails() ? NULL : __libc_realloc(p, len); }
 C
 	${CC:-cc} -shared -fPIC -o fail.so fail.c
+}
+
+# The kernel has dropped what it could not write.
+lose_last_batch() {	# directory of a log
+	truncate -s -8 "$1"/*
+	truncate -s +8 "$1"/*
 }

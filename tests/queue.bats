@@ -301,8 +301,7 @@ loses_no_new_message() {
 	    strace -o trace -e trace="$2" -P "$PWD/q/$1" \
 	    -e inject="$2:signal=SIGSTOP:when=$3" "${@:4}"
 	stopped_inside "$spawned"
-	truncate -s -8 q/log/*
-	truncate -s +8 q/log/*
+	lose_last_batch q/log
 	DSUTILS_FAULT=sync:1:EIO run -74 qpush q refused
 	printf "%${size}s\n" five six seven eight | qpush q
 	kill -CONT "$inside"
@@ -327,8 +326,7 @@ loses_no_new_message() {
 	DSUTILS_FAULT=sync:1:EIO inject pwrite64:2:SIGSTOP qpush q two
 	stopped_inside "$spawned"
 	compgen -G 'q/log/.0*'
-	truncate -s -8 q/log/*
-	truncate -s +8 q/log/*
+	lose_last_batch q/log
 	kill -CONT "$inside"
 	wait_status 74
 	qpush q three
@@ -345,8 +343,7 @@ loses_no_new_message() {
 	wait_status 137
 	inject fdatasync:1:SIGSTOP qctl repair q
 	stopped_inside "$spawned"
-	truncate -s -8 q/journal/*
-	truncate -s +8 q/journal/*
+	lose_last_batch q/journal
 	DSUTILS_FAULT=sync:1:EIO run -74 qctl close q
 	kill -CONT "$inside"
 	wait_status 74

@@ -4,6 +4,7 @@
 bats_require_minimum_version 1.8.0
 
 load helpers
+load queue
 
 setup() {
 	setup_test
@@ -39,18 +40,12 @@ teardown() {
 	assert_eq "$output" $'three\nfour'
 }
 
-# The kernel has dropped what it could not write.
-lose_last_batch() {
-	truncate -s -8 q/log/*
-	truncate -s +8 q/log/*
-}
-
 # Two messages that were never synced are finished.
 finish_and_lose() {
 	qpush q one
 	qpush -S q two three
 	qpop -a q
-	lose_last_batch
+	lose_last_batch q/log
 }
 
 @test "queue: new messages are not finished as those that a failed sync lost" {
@@ -89,7 +84,7 @@ finish_and_lose() {
 	qpush -S q two three
 	spawn qpop -f q
 	wait_until 10 qdepth -x 0 q
-	lose_last_batch
+	lose_last_batch q/log
 	DSUTILS_FAULT=sync:1:EIO run -74 qpush q refused
 	qpush q four five six
 	qctl close q
@@ -105,7 +100,7 @@ finish_and_lose() {
 	spawn sh -c 'exec qpop -n 3 -o "$1" q >out' - "$(printf %99000s '')%s"
 	exec 8<out
 	read -rn 1 -u 8
-	lose_last_batch
+	lose_last_batch q/log
 	DSUTILS_FAULT=sync:1:EIO run -74 qpush q refused
 	qpush q four five six
 	cat <&8 >/dev/null

@@ -629,17 +629,20 @@ small_disk() {	# size
 	done
 }
 
+use_up_inodes() {
+	local i
+	for ((i = 0; i < 100; i++)); do touch "$mounted/fill$i" 2>/dev/null || :; done
+}
+
 # libraft has its next files already, so it notices nothing while little is written.
 @test "raftnode: an idle node reports a disk without inodes as full" {
-	local i
 	raftctl init -n 1
 	small_disk 100m,nr_inodes=100
 	node_start 1
 	raftctl -W 30 put a 1
 	is_full() { [ "$(info 1 disk_full)" = "$1" ]; }
-	prepared() { [ -e "$mounted/open-3" ]; }
-	wait_until 20 prepared
-	for ((i = 0; i < 100; i++)); do touch "$mounted/fill$i" 2>/dev/null || :; done
+	wait_until 20 test -e "$mounted/open-3"
+	use_up_inodes
 	wait_until 20 is_full 1
 	run -69 raftctl status
 	assert_match "$output" 'n1: its disk is full'
@@ -651,13 +654,12 @@ small_disk() {	# size
 
 # The state takes one inode, and libraft needs two more at once.
 @test "raftnode: a snapshot that fails only in libraft is reported" {
-	local i
 	raftctl init -n 1
 	small_disk 100m,nr_inodes=100
 	node_start 1
 	raftctl -W 30 put a 1
 	wait_until 20 test -e "$mounted/open-3"
-	for ((i = 0; i < 100; i++)); do touch "$mounted/fill$i" 2>/dev/null || :; done
+	use_up_inodes
 	rm "$mounted"/fill[01]
 	run -69 raftctl -W 20 snapshot
 	assert_match "$stderr" 'n1: .*libraft cannot create'
@@ -670,7 +672,6 @@ small_disk() {	# size
 
 # ext4 does this after an error; statvfs(2) does not show it on all kernels.
 @test "raftnode: an idle node stops when its disk has become read-only, 74" {
-	local status=0
 	[ "$(id -u)" -eq 0 ] || skip 'needs root for a small file system'
 	raftctl init -n 1
 	mkdir -p raft/n1/data/log
@@ -685,21 +686,19 @@ small_disk() {	# size
 	mount -o remount,abort "$mounted" || :
 	run ! touch "$mounted/file"
 	wait_until 20 grep -q 'why="the disk failed' "${node_err[1]}"
-	wait "${node_pid[1]}" || status=$?
-	assert_eq "$status" 74
+	wait_status 74 "${node_pid[1]}"
 }
 
 # statvfs(2) shows free blocks, and libraft is silent about its failure for 5 seconds.
 # bats test_tags=slow
 @test "raftnode: no transfer when the disk of a voter has no inodes left" {
-	local i
 	raftctl -q init -n 2
 	small_disk 60m,nr_inodes=100
 	node_options=(-r 0 -e 3s)
 	node_start 1
 	node_start 2
 	wait_until 30 raftctl -q transfer n2
-	for ((i = 0; i < 100; i++)); do touch "$mounted/fill$i" 2>/dev/null || :; done
+	use_up_inodes
 	head -c 500000 /dev/zero >big
 	refused() { raftctl -W 30 put a <big 2>&1 | grep -q 'NOSPACE.*majority'; }
 	wait_until 60 refused

@@ -28,13 +28,13 @@
 
 enum kind { COUNT, SIZE, DURATION, YESNO };
 enum where { FIELD, DESCRIPTION };	/* in the configuration, or its text */
-enum { MAX_BYTES = 1 };
+enum { MAX_BYTES = 1 };			/* its place in attributes[] */
 
 static const struct attribute {
 	const char *name;
 	enum kind kind;
 	enum where where;
-	const char *field;		/* where it is set, it counts */
+	const char *field;		/* of the server; if set, it wins */
 	size_t offset;			/* DESCRIPTION: in struct jet_setting */
 	bool fixed;			/* once the queue is made */
 } attributes[] = {
