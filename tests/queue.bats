@@ -320,6 +320,10 @@ loses_no_new_message() {
 	size=5 loses_no_new_message control fcntl 2 qctl group add q late from=3
 }
 
+@test "queue: a reset beside a failed sync discards no new message" {
+	size=5 loses_no_new_message control fcntl 4 qctl group reset q main from=3
+}
+
 @test "queue: after a failed sync, the copy is checked as well" {
 	qpush q one
 	# Its second write is the header of the copy.
