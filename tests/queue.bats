@@ -140,10 +140,11 @@ need_unshare() {
 
 @test "queue: a segment that never came into use does not end the one before" {
 	qctl create q segment=64k
-	spawn qdepth -f q		# so that nobody recovers the queue
-	wait_until 10 test -s "$spawn_out"
-	qpush q first
-	qpop q
+	# A producer keeps the queue open, so that nobody recovers it.
+	mkfifo in
+	spawn qpush q <>in
+	echo first >in
+	qpop -W 60 q
 	seq -f %01000g 70 | qpush -A q
 	seq -f %01000g 10 | qpush -A q
 	DSUTILS_FAULT=rename:1:killafter run -137 qctl compact q
