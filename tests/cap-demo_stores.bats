@@ -155,7 +155,7 @@ start_redis() {
 save_trial() {
 	sed -n '/^[.]\\" file: trial/,/^[.]Ed/p' \
 	    "$BATS_TEST_DIRNAME/../man/dsutils-recipes.7" |
-	    base=$base perl -pe '$_ = "" if /^[.]/; s/\\e/\\/g; s/-W \$time/-W 2s/;
+	    base=$base perl -pe '$_ = "" if /^[.]/; s/\\e/\\/g; s/-W .*?\)s/-W 2s/;
 		s/:23([789])(\$i|\d)/:\$(($ENV{base} + ($1 - 7) * 3 + $2))/g' >trial
 	chmod +x trial
 	mkdir bin
@@ -168,7 +168,7 @@ trial() { PATH=$PWD/bin:$PATH partsim run -n 3 ./trial 2>log | lincheck; }
 	save_trial
 	# A store whose puts succeed, and whose gets fail.
 	printf '#!/bin/sh\nexec sleep 600\n' >bin/etcd
-	printf '#!/bin/sh\n[ "$4" = put ]\n' >bin/etcdctl
+	printf '#!/bin/sh\n[ "$3" = put ]\n' >bin/etcdctl
 	chmod +x bin/*
 	run -2 trial
 	grep 'no get succeeded before the partition' log
@@ -182,8 +182,8 @@ trial() { PATH=$PWD/bin:$PATH partsim run -n 3 ./trial 2>log | lincheck; }
 	cp sound trial
 	cat >bin/etcdctl <<-'END'
 		#!/bin/sh
-		[ "$4" = put ] || exec tail -n 1 "$5"
-		echo "$6" >>"$5"
+		[ "$3" = put ] || exec tail -n 1 "$4"
+		echo "$5" >>"$4"
 	END
 	run -2 trial
 	grep 'the partition held up no traffic' log
