@@ -751,6 +751,45 @@ b: again'
 	assert_eq "$output" ok
 }
 
+@test "partsim: a TCP caller that moves its socket to another descriptor is known" {
+	sanitized && skip 'a library that is loaded first'
+	# The net has listed descriptor 99, and reads it only when it is closed.
+	cat >late.c <<-'EOF'
+		#include <fcntl.h>
+		#include <string.h>
+		#include <sys/syscall.h>
+		#include <unistd.h>
+		ssize_t readlinkat(int dir, const char *name, char *b, size_t n) {
+			ssize_t r;
+			while ((r = syscall(SYS_readlinkat, dir, name, b, n)) > 0 &&
+			    strcmp(name, "99") == 0) {
+				close(creat("listed", 0600));
+				usleep(1000);
+			}
+			return r;
+		}
+	EOF
+	${CC:-cc} -shared -fPIC -o late.so late.c
+	LD_PRELOAD=$PWD/late.so up
+	partsim -q node n2 listen "tcp:127.0.0.1:$port" to unix:net/n2/raft
+	PORT=$port perls <<-'EOF'
+		use POSIX ();
+		my $l = l("net/n2/raft", 1);
+		verb("node n1 pid $$");
+		socket(my $s, AF_INET, SOCK_STREAM, 0);
+		POSIX::dup2(fileno $s, 99);
+		close $s;
+		open(my $c, "+<&=", 99) or die $!;
+		connect($c, lo($ENV{PORT})) or die $!;
+		sleep(0.01) until -e "listed";
+		POSIX::dup2(99, 0);	# as a shell does for </dev/tcp/...
+		close $c;
+		my $accepted = a($l);
+		system("partsim assert conns n1 n2 1");
+	EOF
+	assert_eq "$output" ok
+}
+
 @test "partsim oneway connect mode drop: the bytes of a new caller are lost" {
 	up
 	partsim -q oneway n1 n2 connect mode drop

@@ -509,6 +509,7 @@ who(struct link_net *n, int fd, bool local)
 	struct sockaddr_storage peer = { 0 }, self = { 0 };
 	struct sock_peer cred;
 	bool registered = false;
+	unsigned int node;
 	uint64_t inode;
 
 	if (local)
@@ -525,8 +526,14 @@ who(struct link_net *n, int fd, bool local)
 	if (!registered)
 		return LINK_UNKNOWN;
 	inode = peer_inode(&peer, &self);
-	return inode == 0 || inode == CLOSED ? LINK_UNKNOWN :
-	    node_of_inode(n, inode);
+	if (inode == 0 || inode == CLOSED)
+		return LINK_UNKNOWN;
+	/*
+	 * The caller runs on meanwhile.  It may move the socket to a descriptor
+	 * that the search has passed, as a shell does for a redirection.
+	 */
+	node = node_of_inode(n, inode);
+	return node != LINK_UNKNOWN ? node : node_of_inode(n, inode);
 }
 
 int
