@@ -763,13 +763,14 @@ b: again'
 			ssize_t r;
 			while ((r = syscall(SYS_readlinkat, dir, name, b, n)) > 0 &&
 			    strcmp(name, "99") == 0) {
-				close(creat("listed", 0600));
+				close(open("listed", O_WRONLY | O_NONBLOCK));
 				usleep(1000);
 			}
 			return r;
 		}
 	EOF
 	${CC:-cc} -shared -fPIC -o late.so late.c
+	mkfifo listed
 	LD_PRELOAD=$PWD/late.so up
 	partsim -q node n2 listen "tcp:127.0.0.1:$port" to unix:net/n2/raft
 	PORT=$port perls <<-'EOF'
@@ -781,7 +782,7 @@ b: again'
 		close $s;
 		open(my $c, "+<&=", 99) or die $!;
 		connect($c, lo($ENV{PORT})) or die $!;
-		sleep(0.01) until -e "listed";
+		open(my $listed, "<", "listed") or die $!;
 		POSIX::dup2(99, 0);	# as a shell does for </dev/tcp/...
 		close $c;
 		my $accepted = a($l);
