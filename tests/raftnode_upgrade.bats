@@ -270,7 +270,7 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 # while it still skips the entries after the index.
 # bats test_tags=slow
 @test "upgrade: status names a released node that has applied entries twice" {
-	local obstacle
+	local obstacle before
 	"$old/raftctl" -q init -n 1
 	node_options=()
 	spawn_ready "$old/raftnode" -C raft -i 1
@@ -283,6 +283,10 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	mkdir "$obstacle"
 	run ! raftctl -i n1 snapshot
 	add_entries 150
+	# An attempt that began before the last entry must fail, too.
+	failures() { grep -c snapshot_failed "${node_err[1]}"; }
+	before=$(failures)
+	wait_until 30 eval '[ "$(failures)" -gt "$before" ]'
 	rmdir "$obstacle"
 	wait_until 30 grep -q snapshot_taken "${node_err[1]}"
 	spawn_ready "$old/raftnode" -C raft -i 2 --snapshot-entries 100
