@@ -688,6 +688,21 @@ as_somebody() {
 	run -0 raftctl -W 10 lock l true
 }
 
+@test "lock: a guardian at its limit of open files finds what was left" {
+	local left guardian
+	cluster 1
+	spawn raftctl lock -t 9s l sh -c 'setsid sleep 600 & echo $! $PPID; wait'
+	wait_until 30 grep -q . "$spawn_out"
+	read -r left guardian <"$spawn_out"
+	spawn_pids+=("$left")
+	# A search of /proc takes two descriptors, and the renewal has one of them.
+	wait_until 30 test -S "/proc/$guardian/fd/3"
+	prlimit --pid "$guardian" --nofile=5
+	kill -KILL "$spawned"
+	wait_until 30 dead "$guardian"
+	dead "$left"
+}
+
 @test "lock: kept while raftctl is stopped and its command runs" {
 	cluster 1
 	spawn raftctl lock -t 4s l sh -c 'echo held

@@ -226,7 +226,7 @@ poll_ms(int64_t ns)
 
 /* --- the guardian -------------------------------------------------------- */
 
-/* Close all descriptors except these three. */
+/* Close all descriptors except these three, which may be -1. */
 static void
 let_go(int alive, int news, int sfd)
 {
@@ -338,6 +338,8 @@ guard(struct lease *l, struct renewal *r, char *argv[], int alive, int news)
 	(void)prctl(PR_SET_NAME, "lock-guardian");
 	let_go(alive, news, sfd);
 	watch(l, r, getppid(), alive, sfd);
+	/* Connections to nodes may have the descriptors that a search takes. */
+	let_go(-1, news, -1);
 	atomic_store(&l->empty, sweep(l));
 	/* A machine that slept wakes up when somebody else may have the lock. */
 	if (boot_now_ns() >= atomic_load(&l->end_ns))
