@@ -419,6 +419,8 @@ newline!'
 	mapfile -t port < <(free_port 2)
 	cluster 1
 	run -0 raftctl member add "n2=tcp:127.0.0.1:${port[0]}"
+	# On another machine, n2 could not answer it.
+	assert_match "$stderr" 'n1 has no address'
 	run -0 raftctl member remove n2
 	run -73 raftctl member add "n2=tcp:127.0.0.1:${port[1]}"
 	assert_match "$stderr" "listens at tcp:127.0.0.1:${port[0]}"

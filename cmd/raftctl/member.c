@@ -320,6 +320,27 @@ make_joining(const struct ctl *c, struct cluster *cl, const char *address)
 		err(exit_status_made(errno), "%s/n%" PRIu64, place(c), cl->id);
 }
 
+/* Answers take connections of their own.  No refusal: on one machine it works. */
+static void
+warn_of_addresses(const struct cluster *cl)
+{
+	bool none = cl->address[0] == '\0';
+	size_t i = 0;
+
+	while (i < cl->voters_cnt && (cl->addresses[i][0] == '\0') == none)
+		i++;
+	if (i == cl->voters_cnt)
+		return;
+	if (none)
+		warnx("n%" PRIu64 " gets no address, so members on other machines "
+		    "cannot reach it; if there are any, remove it and add "
+		    "another as nK=tcp:HOST:PORT", cl->id);
+	else
+		warnx("n%" PRIu64 " has no address, so n%" PRIu64 " cannot reach "
+		    "it from another machine; see member add in raftctl(1)",
+		    cl->voters[i], cl->id);
+}
+
 /* If the first step of an addition is refused, its directory is removed. */
 static void
 add_step(struct ctl *c, const char *change, uint64_t id, const char *address)
@@ -357,12 +378,8 @@ add(struct ctl *c, uint64_t id, const char *address, uint64_t old)
 	check_address(members, id, address);
 	freeReplyObject(members);
 	ctl_check_log(place(c), here ? &have : &cl);
-	/* No refusal: on one machine it works. */
-	if (address[0] == '\0' && cl.addresses[0][0] != '\0' && !added &&
-	    !c->quiet)
-		warnx("n%" PRIu64 " gets no address, so members on other machines "
-		    "cannot reach it; if there are any, remove it and add "
-		    "another as nK=tcp:HOST:PORT", id);
+	if (!added && !c->quiet)
+		warn_of_addresses(&cl);
 	if (!here) {
 		if (cluster_create(place(c), &cl) == -1)
 			err(exit_status_made(errno), "%s/n%" PRIu64, place(c),
