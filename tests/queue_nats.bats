@@ -493,6 +493,8 @@ C
 	assert_match "$output" '^two ([2-9]|[1-9][0-9]+)$'
 }
 
+no_notes() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = 0 ]; }
+
 @test "nats: a receipt whose lease is over gives back nothing" {
 	local first second
 	start_server
@@ -543,6 +545,31 @@ C
 	qctl nack $url/q "${output%$'\t'*}"
 	run -0 qpop -W 20 $url/q sh -c 'echo $Q_ATTEMPT'
 	assert_eq "$output" 2
+}
+
+@test "nats: the tries of many messages take one question" {
+	local before
+	start_server
+	seq 60 | qpush $url/q
+	qpop -n 60 -l 1h $url/q | cut -f 1 >receipts
+	head -n 20 receipts | xargs qctl nack -D 0 $url/q
+	tail -n 40 receipts | xargs qctl nack $url/q
+	before=$(api INFO | jq .api.total)
+	qpop -W 20 -n 60 -l 1h -o '%s %a\n' $url/q >out
+	[ "$(api INFO | jq .api.total)" -lt $((before + 60)) ]
+	cut -f 2 out | sort -n | cmp - <(seq -f '%g 2' 20; seq -f '%g 1' 21 60)
+	cut -f 1 out | xargs qctl ack $url/q
+	wait_until 20 no_notes
+}
+
+@test "nats: ack removes the notes of many leases" {
+	start_server
+	qpush $url/q a
+	for _ in {1..9}; do
+		qctl nack $url/q "$(qpop -W 20 -l 1h $url/q | cut -f 1)"
+	done
+	qctl ack $url/q "$(qpop -W 20 -l 1h $url/q | cut -f 1)"
+	wait_until 20 no_notes
 }
 
 @test "nats: put back uncounted is no try" {

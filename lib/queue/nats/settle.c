@@ -148,12 +148,19 @@ put_back(struct jet *q, const struct queue_claim *c, size_t from, size_t to)
 
 /* --- the claim ----------------------------------------------------------- */
 
-/* They are of no use any more; if they stay, no harm. */
+/*
+ * They are of no use any more; if they stay, no harm.  Version 2.9 loads a whole
+ * file of the stream for each purge, unless a read has just left it in memory.
+ */
 static void
 forget_notes(struct jet *q, const char *notes)
 {
-	char subject[JET_SUBJECT_MAX], text[JET_SUBJECT_MAX + 16];
+	char subject[JET_SUBJECT_MAX], text[JET_SUBJECT_MAX + 24];
 
+	snprintf(subject, sizeof(subject), "$JS.API.STREAM.MSG.GET.%s",
+	    q->aside);
+	snprintf(text, sizeof(text), "{\"last_by_subj\":\"%s\"}", notes);
+	(void)line_send(q->line, subject, NULL, NULL, text, strlen(text));
 	snprintf(subject, sizeof(subject), "$JS.API.STREAM.PURGE.%s",
 	    q->aside);
 	snprintf(text, sizeof(text), "{\"filter\":\"%s\"}", notes);
@@ -309,6 +316,7 @@ jet_lease(struct jet *q, const struct queue_claim *c, int64_t lease_ns)
 }
 
 #define RECEIPT_WORDS	5
+#define FEW_LEASES	8U	/* of a message: cheaper to purge one by one */
 #define TIMES_MS	INT64_C(1000000000000)	/* in 2001 */
 
 /*
@@ -343,10 +351,24 @@ jet_receipt(const struct queue *queue, const struct queue_claim *c,
 struct lease {				/* what a receipt stands for */
 	char reply[JET_SUBJECT_MAX];
 	char notes[JET_SUBJECT_MAX];	/* where another end of it is noted */
+	char name[QUEUE_RECEIPT_MAX];	/* in the note, after that end */
 	struct jet_reply r;
 	uint32_t group;
 	int64_t ends_ms;
 };
+
+/* The subject for the lease of this delivery of the message; 0: of all. */
+static void
+lease_notes(const struct jet *q, const struct lease *l, uint64_t delivery,
+    char subject[JET_SUBJECT_MAX])
+{
+	char word[24] = "*";
+
+	if (delivery > 0)
+		snprintf(word, sizeof(word), "%" PRIu64, delivery);
+	snprintf(subject, JET_SUBJECT_MAX, "dsqaside.%s.lease.%" PRIu32 ".%"
+	    PRIu64 ".%s", q->name, l->group, l->r.seq, word);
+}
 
 /* Whose consumer does the word name?  0: nobody's. */
 static int
@@ -391,8 +413,9 @@ lease_of(struct jet *q, const char *receipt, struct lease *l)
 	}
 	if (group_in(q, receipt + 9, l) == -1)
 		return -1;
-	snprintf(l->notes, sizeof(l->notes), "dsqaside.%s.lease.%.*s", q->name,
-	    (int)(end - receipt - 9), receipt + 9);
+	lease_notes(q, l, l->r.delivered, l->notes);
+	snprintf(l->name, sizeof(l->name), " %.*s", (int)(end - receipt - 9),
+	    receipt + 9);
 	/* Receipts of released versions end in a number that is no time. */
 	if ((l->ends_ms = strtoll(end + 1, NULL, 10)) < TIMES_MS)
 		l->ends_ms = INT64_MAX;
@@ -405,19 +428,26 @@ lease_of(struct jet *q, const char *receipt, struct lease *l)
 	return -1;
 }
 
-/* Somebody else may have the message when the lease is over. */
+/*
+ * Somebody else may have the message when the lease is over.  After a crash the
+ * note may be that of another lease with the same numbers.
+ */
 static int
 check_lease(struct jet *q, const struct lease *l)
 {
 	char text[JET_SUBJECT_MAX + 24];
 	struct jet_form f;
+	char *name = NULL;
+	int64_t ends_ms;
 	int rc;
 
 	snprintf(text, sizeof(text), "{\"last_by_subj\":\"%s\"}", l->notes);
 	if ((rc = jet_get(q, q->aside, text, &f)) == -1)
 		return -1;
-	if (wall_now_ns() / NUM_NS_PER_MS <
-	    (rc == 1 ? strtoll(f.data, NULL, 10) : l->ends_ms))
+	ends_ms = rc == 1 ? strtoll(f.data, &name, 10) : 0;
+	if (name == NULL || strcmp(name, l->name) != 0)
+		ends_ms = l->ends_ms;
+	if (wall_now_ns() / NUM_NS_PER_MS < ends_ms)
 		return 0;
 	errno = ESTALE;
 	return -1;
@@ -426,12 +456,12 @@ check_lease(struct jet *q, const struct lease *l)
 static int
 note_end(struct jet *q, const struct lease *l, int64_t ends_ns)
 {
-	char ends[24];
+	char ends[24 + QUEUE_RECEIPT_MAX];
 	struct jet_letter letter = { .stream = q->aside, .subject = l->notes,
 	    .data = ends };
 
-	letter.len = (size_t)snprintf(ends, sizeof(ends), "%" PRId64,
-	    ends_ns / NUM_NS_PER_MS);
+	letter.len = (size_t)snprintf(ends, sizeof(ends), "%" PRId64 "%s",
+	    ends_ns / NUM_NS_PER_MS, l->name);
 	return jet_store(q, &letter, false);
 }
 
@@ -448,12 +478,13 @@ static int
 ack_lease(struct jet *q, const struct lease *l)
 {
 	char notes[JET_SUBJECT_MAX];
+	uint64_t delivery = l->r.delivered > FEW_LEASES ? 0 : l->r.delivered;
 
-	/* Those of its earlier leases, too. */
-	snprintf(notes, sizeof(notes), "dsqaside.%s.lease.*.*.%" PRIu64 ".*.*",
-	    q->name, l->r.seq);
-	forget_notes(q, l->r.delivered > 1 && q->set.groups_cnt == 1 ? notes :
-	    l->notes);
+	/* Those of its earlier leases, too.  A wildcard visits every subject. */
+	do {
+		lease_notes(q, l, delivery, notes);
+		forget_notes(q, notes);
+	} while (delivery-- > 1);
 	if (l->r.delivered > 1) {
 		jet_notes_of(q, l->group, l->r.seq, notes);
 		forget_notes(q, notes);

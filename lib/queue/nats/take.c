@@ -8,6 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <json-c/json.h>
+
+#define MANY	16U	/* messages whose notes are worth one list of all */
+
 /* --- a claim ------------------------------------------------------------- */
 
 static int
@@ -28,15 +32,54 @@ sort(struct jet_got *got, size_t cnt)
 		}
 }
 
+static bool
+may_have_notes(const struct queue_take *how, const struct jet_got *got)
+{
+	return (how->run || how->lease_ns > 0) && got->r.delivered > 1;
+}
+
+/*
+ * The server goes through all subjects aside to count the notes of one message,
+ * so ask once for the first cnt of the stash.  *list is the caller's; it stays
+ * NULL if the messages are few, or if the answer does not hold all subjects.
+ */
+static int
+list_notes(struct jet *q, const struct queue_take *how, size_t cnt,
+    struct json_object **list)
+{
+	struct json_object *a, *subjects;
+	char filter[JET_SUBJECT_MAX];
+	size_t again = 0;
+
+	for (size_t i = 0; i < cnt; i++)
+		again += may_have_notes(how, &q->stash[i]);
+	if (again < MANY)
+		return 0;
+	snprintf(filter, sizeof(filter), "dsqaside.%s.back.>", q->name);
+	if ((a = jet_read_aside(q, filter, 0)) == NULL)
+		return -1;
+	subjects = json_object_object_get(json_object_object_get(a, "state"),
+	    "subjects");
+	if (subjects == NULL)
+		*list = json_object_new_object();
+	else if (json_u64(a, "total") ==
+	    (uint64_t)json_object_object_length(subjects))
+		*list = json_object_get(subjects);
+	json_object_put(a);
+	return 0;
+}
+
 /* How often it was tried: deliveries without those noted aside. */
 static int
-tries_before(struct jet *q, struct jet_held *h)
+tries_before(struct jet *q, struct jet_held *h, struct json_object *list)
 {
 	char filter[JET_SUBJECT_MAX];
 	uint64_t cnt;
 
 	jet_notes_of(q, q->group, h->r.seq, filter);
-	if (jet_count_aside(q, filter, true, &cnt) == -1)
+	if (list != NULL)
+		cnt = json_u64(list, filter);
+	else if (jet_count_aside(q, filter, true, &cnt) == -1)
 		return -1;
 	h->noted = cnt > 0;
 	if (cnt < h->r.delivered)
@@ -50,7 +93,7 @@ tries_before(struct jet *q, struct jet_held *h)
  */
 static int
 claim_one(struct jet *q, const struct queue_take *how, struct queue_claim *c,
-    const struct jet_got *got)
+    const struct jet_got *got, struct json_object *list)
 {
 	const struct queue_fate dead = { .kind = QUEUE_DIE,
 	    .reason = "tries" };
@@ -66,8 +109,7 @@ claim_one(struct jet *q, const struct queue_take *how, struct queue_claim *c,
 		return -1;
 	}
 	h = &q->held[at];
-	if ((how->run || how->lease_ns > 0) && got->r.delivered > 1 &&
-	    tries_before(q, h) == -1)
+	if (may_have_notes(how, got) && tries_before(q, h, list) == -1)
 		return -1;
 	if (how->run && how->tries != 0 && h->attempt > how->tries) {
 		if (jet_die(q, h->m, h->attempt - 1, &dead) == -1)
@@ -87,8 +129,9 @@ claim_one(struct jet *q, const struct queue_take *how, struct queue_claim *c,
 static int
 claim_all(struct jet *q, const struct queue_take *how, struct queue_claim *c)
 {
+	struct json_object *list = NULL;
 	size_t cnt = q->stash_cnt, i = 0;
-	int rc = 0;
+	int rc;
 
 	sort(q->stash, cnt);
 	if (cnt > how->max_messages)
@@ -96,8 +139,14 @@ claim_all(struct jet *q, const struct queue_take *how, struct queue_claim *c)
 	if ((c->extents = calloc(cnt + 1, sizeof(*c->extents))) == NULL)
 		return -1;
 	c->extents_cap = cnt;
-	while (i < cnt && rc == 0)
-		rc = claim_one(q, how, c, &q->stash[i++]);
+	rc = list_notes(q, how, cnt, &list);
+	while (i < cnt && rc == 0) {
+		/* A message that comes during a question may move the stash. */
+		struct jet_got got = q->stash[i++];
+
+		rc = claim_one(q, how, c, &got, list);
+	}
+	json_object_put(list);
 	q->stash_cnt -= i;
 	memmove(q->stash, q->stash + i, q->stash_cnt * sizeof(*q->stash));
 	return rc;
