@@ -505,7 +505,7 @@ no_notes() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = 0 ]; }
 	second=${output%%$'\t'*}
 	run -1 qctl nack $url/q "$first"
 	run -1 qctl extend -l 1ms $url/q "$first"
-	run -0 qctl extend -l 2h $url/q "$second"
+	run -0 qctl extend -l 100000d $url/q "$second"
 	run -1 qpop -W 2s nothing
 	run -1 qpop $url/q
 	# As if its first end had passed.

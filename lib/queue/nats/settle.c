@@ -297,10 +297,20 @@ jet_settle_each(struct queue *queue, struct queue_claim *c,
 
 /* --- leases and receipts ------------------------------------------------- */
 
+/* Nanoseconds since the epoch end in 2262, here and in the server. */
+#define LEASE_MAX_NS	(NUM_NS_PER_S * 86400 * 36500)
+
+static int64_t
+lease_end(int64_t lease_ns)
+{
+	return wall_now_ns() + (lease_ns < LEASE_MAX_NS ? lease_ns :
+	    LEASE_MAX_NS);
+}
+
 int
 jet_lease(struct jet *q, const struct queue_claim *c, int64_t lease_ns)
 {
-	int64_t due = wall_now_ns() + lease_ns;
+	int64_t due = lease_end(lease_ns);
 
 	for (size_t i = 0; i < c->extents_cnt; i++) {
 		struct jet_held *h = &q->held[c->extents[i].pos];
@@ -499,7 +509,7 @@ one_receipt(struct jet *q, const char *receipt, const struct queue_fate *fate,
 	struct lease l;
 	struct jet_ask untried = { .arg = &l, .cnt = 1, .send = send_untried,
 	    .answer = noted };
-	int64_t ends_ns = wall_now_ns() + lease_ns;
+	int64_t ends_ns = lease_end(lease_ns);
 
 	if (lease_of(q, receipt, &l) == -1)
 		return -1;
