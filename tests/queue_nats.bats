@@ -505,11 +505,15 @@ no_notes() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = 0 ]; }
 	second=${output%%$'\t'*}
 	run -1 qctl nack $url/q "$first"
 	run -1 qctl extend -l 1ms $url/q "$first"
-	run -0 qctl extend -l 100000d $url/q "$second"
+	# As if its first end were near.
+	extend() {
+		second=${second%.*}.$(($(date +%s%3N) + 2000))
+		qctl extend -l 100000d $url/q "$second"
+	}
+	wait_until 20 extend
 	run -1 qpop -W 2s nothing
 	run -1 qpop $url/q
-	# As if its first end had passed.
-	run -0 qctl nack $url/q "${second%.*}.${first##*.}"
+	run -0 qctl nack $url/q "$second"
 	run -0 qpop -W 20 -l 1h $url/q
 	assert_eq "${output#*$'\t'}" a
 	run -1 qctl nack $url/q "$second"

@@ -42,14 +42,16 @@ again() {
 	wait_until 30 answers 1
 }
 
+# The directory $stream is again as in the copy "before".
+crash() {
+	end_server
+	rm -r "$stream"
+	cp -a before "$stream"
+	again
+}
+
 @test "nats: a number that is used again stands for another message" {
 	local stream=store1/jetstream/\$G/streams/dsqueue-q receipt
-	crash() {
-		end_server
-		rm -r "$stream"
-		cp -a before "$stream"
-		again
-	}
 	start_server
 	qctl create $url/q partitions=1
 	end_server
@@ -65,6 +67,19 @@ again() {
 	done
 	assert_eq "$(qctl dead requeue -a $url/q)" 3
 	assert_eq "$(qpop -a $url/q)" $'one\ntwo\nthree'
+}
+
+@test "nats: a lease that a crash undid spoils no later one" {
+	local stream=store1/jetstream/\$G/streams/dsqueue-q
+	start_server
+	qctl create $url/q partitions=1
+	qpush $url/q a
+	end_server
+	cp -a "$stream" before
+	again
+	qctl nack $url/q "$(qpop -l 1h $url/q | cut -f 1)"
+	crash
+	qctl nack $url/q "$(qpop -l 1h $url/q | cut -f 1)"
 }
 
 @test "nats: a consumer that a crash set back hides no message" {

@@ -361,7 +361,7 @@ jet_receipt(const struct queue *queue, const struct queue_claim *c,
 struct lease {				/* what a receipt stands for */
 	char reply[JET_SUBJECT_MAX];
 	char notes[JET_SUBJECT_MAX];	/* where another end of it is noted */
-	char name[QUEUE_RECEIPT_MAX];	/* in the note, after that end */
+	char name[QUEUE_RECEIPT_MAX + 1];	/* the receipt, after that end */
 	struct jet_reply r;
 	uint32_t group;
 	int64_t ends_ms;
@@ -424,8 +424,7 @@ lease_of(struct jet *q, const char *receipt, struct lease *l)
 	if (group_in(q, receipt + 9, l) == -1)
 		return -1;
 	lease_notes(q, l, l->r.delivered, l->notes);
-	snprintf(l->name, sizeof(l->name), " %.*s", (int)(end - receipt - 9),
-	    receipt + 9);
+	snprintf(l->name, sizeof(l->name), " %s", receipt);
 	/* Receipts of released versions end in a number that is no time. */
 	if ((l->ends_ms = strtoll(end + 1, NULL, 10)) < TIMES_MS)
 		l->ends_ms = INT64_MAX;
