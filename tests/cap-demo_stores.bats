@@ -42,17 +42,18 @@ recipe() {
 
 # What stores of others do in time depends on the machine: one run out of four
 # that ends with this status and shows all of these is proof enough.  All of
-# them are in the file "runs".
-# proves recipe status regex ... [-- argument ...]
+# them are in the file "runs".  The last two go slowly, for a busy machine.
+# proves recipe seconds status regex ... [-- argument ...]
 proves() {
-	local n=$1 want=$2 seed regex missing regexes=()
-	shift 2
+	local n=$1 secs=$2 want=$3 seed=6 slow regex missing regexes=()
+	shift 3
 	while [ $# -gt 0 ] && [ "$1" != -- ]; do
 		regexes+=("$1")
 		shift
 	done
-	for seed in 7 8 9 10; do
-		run recipe "$n" -s $seed "${@:2}"
+	for slow in 1 1 2 4; do
+		run recipe "$n" -s $((++seed)) -W $((secs * slow))s \
+		    -r $((20 / slow)) "${@:2}"
 		printf '%s\n' "$output" >>runs
 		missing=''
 		[ "$status" -eq "$want" ] || missing="status $want"
@@ -111,18 +112,18 @@ start_redis() {
 # bats test_tags=slow
 @test "cap-demo probe of etcd: linearizable CP, serializable reads neither" {
 	start_etcd
-	proves 1 0 $'\nStrong operations stayed right, but n[123] [(]isolated side[)]' \
+	proves 1 16 0 $'\nStrong operations stayed right, but n[123] [(]isolated side[)]' \
 	    $'\nstrong: behaved CP in this run\n' \
 	    $'\neventual: behaved neither CP nor AP in this run\n' \
-	    'all nodes returned the same' -- -W 16s --timeout 3s
+	    'all nodes returned the same' -- --timeout 3s
 	run ! grep 'stale strong reads: [1-9]' runs
 }
 
 # bats test_tags=slow
 @test "cap-demo probe of Redis: replica reads are AP" {
 	start_redis
-	proves 2 0 $'\nEventual operations were answered on every side, but' \
-	    $'\neventual: behaved AP in this run\n' -- -W 8s
+	proves 2 8 0 $'\nEventual operations were answered on every side, but' \
+	    $'\neventual: behaved AP in this run\n'
 }
 
 # bats test_tags=slow
@@ -133,7 +134,7 @@ start_redis() {
 	partsim -q node n3 pid "$spawned"
 	wait_until 20 cli 3 replicaof 127.0.0.1 $((base + 5))
 	wait_until 20 linked 3
-	proves 2 0 $'\neventual: behaved AP in this run\n' 'n2>n3 0' -- -W 8s \
+	proves 2 8 0 $'\neventual: behaved AP in this run\n' 'n2>n3 0' -- \
 	    -p 'n3 n1,n2' --node n3=$((base + 3))
 }
 
@@ -141,14 +142,14 @@ start_redis() {
 @test "cap-demo probe of Redis: WAIT is neither, and reads go back in time" {
 	start_redis
 	# Not every violation has a name.
-	proves 3 1 $'\nstrong: behaved neither CP nor AP in this run\n' \
-	    '(new/old inversion|stale read)' -- -W 10s --timeout 3s
+	proves 3 10 1 $'\nstrong: behaved neither CP nor AP in this run\n' \
+	    '(new/old inversion|stale read)' -- --timeout 3s
 }
 
 # bats test_tags=slow
 @test "cap-demo probe of Redis: min-replicas and reads of the primary are CP" {
 	start_redis --min-replicas-to-write 1 --min-replicas-max-lag 2
-	proves 4 0 $'\nstrong: behaved CP in this run\n' -- -W 16s --timeout 3s
+	proves 4 16 0 $'\nstrong: behaved CP in this run\n' -- --timeout 3s
 }
 
 # The script of dsutils-recipes(7), with the ports of this test and short probes.
