@@ -29,7 +29,7 @@
 # README.md has its session between <!-- session: begin --> and end.
 #
 # What still runs at the end is ended.  What a shell on a terminal tells of its
-# jobs is left out.
+# jobs is left out, and so is "trying again", which raftctl says on a busy machine.
 
 use strict;
 use warnings;
@@ -251,10 +251,14 @@ for my $i (0 .. $#steps) {
 	next if defined $s->{until};
 	$got = moved($got, map { $ports{$_} => $_ } keys %ports);
 	$got =~ s/^(\S*script: line \d+: +\d+|\[\d+\][-+ ]) +$ENDED\b.*\n( +.*\| .*\n)*//mg;
+	$got =~ s/^raftctl: .*; trying again\n//mg;
 	next if same($got, $s->{want}, @{$s->{varies}});
 	print "$name:$s->{line}: \$ $s->{command}\n";
 	print "    told: $_\n" for split /\n/, $s->{want};
 	print "    came: $_\n" for split /\n/, $got;
+	for my $log ($s->{command} =~ /\b2>(\w+\.log)/g) {
+		print "    $log: $_\n" for split /\n/, slurp("$dir/here/$log") // '';
+	}
 	$bad = 1;
 }
 if ($late) {
