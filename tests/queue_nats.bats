@@ -566,6 +566,20 @@ no_notes() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = 0 ]; }
 	wait_until 20 no_notes
 }
 
+@test "nats: more bytes come again than one claim takes, each once" {
+	local how
+	start_server
+	qctl create $url/q partitions=1
+	{ seq 20; seq -f %0100000g 8; seq 20; } >in
+	for how in '-l 1h' -m ''; do
+		qpush $url/q <in
+		qpop -n 28 -l 1h $url/q | cut -f 1 | xargs qctl nack $url/q
+		# shellcheck disable=SC2086
+		qpop -n 48 $how $url/q | cut -f 2 | cmp - in
+		qctl purge $url/q
+	done
+}
+
 @test "nats: ack removes the notes of many leases" {
 	start_server
 	qpush $url/q a

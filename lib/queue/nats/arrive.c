@@ -71,6 +71,7 @@ stash(struct jet *q, struct line_msg *m, const struct jet_reply *r)
 	size_t cap = q->stash_cap == 0 ? 64 : 2 * q->stash_cap;
 	struct jet_part *p = &q->parts[r->part];
 	struct jet_got *more;
+	size_t len;
 
 	if (q->stash_cnt == q->stash_cap) {
 		more = reallocarray(q->stash, cap, sizeof(*more));
@@ -82,6 +83,9 @@ stash(struct jet *q, struct line_msg *m, const struct jet_reply *r)
 	q->stash[q->stash_cnt++] = (struct jet_got){ m, *r };
 	p->pending = r->pending;
 	p->last = r->seq;
+	p->again = r->delivered > 1;	/* those come before all others */
+	(void)line_data(m, &len);
+	p->size = (7 * p->size + len) / 8;
 	p->ours = r->part > 0;
 	p->met = true;
 	p->silences = 0;

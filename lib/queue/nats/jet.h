@@ -132,6 +132,8 @@ struct jet_part {			/* what is known of a consumer */
 	uint64_t out;			/* delivered, and not settled */
 	uint64_t last;			/* number it delivered last */
 	bool maybe;			/* one may have come back to it */
+	bool again;			/* the next one may be a redelivery */
+	uint64_t size;			/* running mean of its payloads */
 	bool counted;			/* there was one to be had, just now */
 	bool ours;			/* we have the one it gives out at a time */
 	uint64_t asked;			/* messages that we expect now */

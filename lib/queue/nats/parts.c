@@ -66,7 +66,7 @@ note_part(struct jet *q, const char *prefix, struct json_object *info,
 	seen[part] = true;
 	p->pending = json_u64(info, "num_pending");
 	p->out = json_u64(info, "num_ack_pending");
-	p->maybe = p->out > 0;
+	p->maybe = p->again = p->out > 0;
 	p->none = false;
 	p->counted = p->pending > 0 && !p->maybe;
 	p->silent = p->silent && p->pending + p->out > 0;

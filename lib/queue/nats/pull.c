@@ -23,6 +23,7 @@
 #include "num.h"
 
 #define BYTES_MIN	(512U << 10)	/* that are worth a request */
+#define BYTES_MAX	(32U << 20)	/* a server buffers twice that */
 #define SOON_NS		(5 * NUM_NS_PER_MS)	/* for what may be there, */
 #define COUNTED_NS	(50 * NUM_NS_PER_MS)	/* and what is */
 #define INSIST_NS	NUM_NS_PER_S	/* where there must be something, */
@@ -83,10 +84,36 @@ request(struct jet *q, unsigned int part, const char *reply, const char *text)
 	return line_send(q->line, subject, inbox, NULL, text, strlen(text));
 }
 
-/* Of the messages without a key, many at once. */
-static int
-request_many(struct jet *q, uint64_t cnt, uint64_t bytes)
+/*
+ * How many messages without a key to ask for.  The count should end a request,
+ * not max_bytes: when a redelivery exceeds that, version 2.9 skips the message
+ * until its old lease or ack-wait ends, and delivers the newest one in flight a
+ * second time.
+ */
+static uint64_t
+fitting(const struct jet *q, const struct queue_take *how)
 {
+	const struct jet_part *p = &q->parts[0];
+	uint64_t size = q->messages == 0 ? 0 : q->bytes / q->messages;
+	uint64_t bytes = how->max_bytes > BYTES_MIN || how->at_most_once ?
+	    how->max_bytes : BYTES_MIN;
+
+	if (p->large || (p->again && bytes < BYTES_MIN))
+		return 1;
+	if (bytes > q->bytes_max)
+		bytes = q->bytes_max;
+	if (size < p->size)
+		size = p->size;
+	size += size / 4 + 1;
+	return bytes < size ? 1 : bytes / size;
+}
+
+/* The limit on bytes is a promise only to a command and with -m. */
+static int
+request_many(struct jet *q, uint64_t cnt, const struct queue_take *how)
+{
+	uint64_t bytes = how->run || how->at_most_once ? how->max_bytes :
+	    BYTES_MAX;
 	char reply[32], text[96], limit[40] = "";
 
 	snprintf(reply, sizeof(reply), "p0.%lu", ++q->parts[0].round);
@@ -176,7 +203,7 @@ best(struct jet *q)
 
 /* Ask for up to cnt messages, where there may be some: how many, or -1. */
 static int64_t
-ask_for(struct jet *q, uint64_t cnt, uint64_t bytes)
+ask_for(struct jet *q, uint64_t cnt, const struct queue_take *how)
 {
 	struct jet_part *p;
 	uint64_t asked = 0, n;
@@ -185,14 +212,16 @@ ask_for(struct jet *q, uint64_t cnt, uint64_t bytes)
 	while (asked < cnt && (p = best(q)) != NULL) {
 		unsigned int part = (unsigned int)(p - q->parts);
 
-		n = part > 0 || p->large ? 1 : cnt - asked;
+		n = part > 0 ? 1 : fitting(q, how);
+		if (n > cnt - asked)
+			n = cnt - asked;
 		/* No more than there are: else their end has to be told. */
 		if (p->pending > 0 && !p->maybe && n > p->pending)
 			n = p->pending;
 		if (n > q->batch_max)
 			n = q->batch_max;
 		if ((part > 0 ? request_next(q, part) :
-		    request_many(q, n, bytes)) == -1)
+		    request_many(q, n, how)) == -1)
 			return errno == ENOTCONN ? 0 : -1;
 		p->maybe = p->large = p->met = false;
 		p->asked = n;
@@ -360,9 +389,7 @@ jet_gather(struct jet *q, const struct queue_take *how)
 	while ((m = line_next(q->line)) != NULL)
 		jet_receive(q, m);
 	while (q->stash_cnt < how->max_messages) {
-		asked = ask_for(q, how->max_messages - q->stash_cnt,
-		    how->max_bytes > BYTES_MIN || how->at_most_once ?
-		    how->max_bytes : BYTES_MIN);
+		asked = ask_for(q, how->max_messages - q->stash_cnt, how);
 		if (asked == -1 || (asked > 0 && collect(q) == -1))
 			return -1;
 		if (q->stash_cnt > 0)
