@@ -897,6 +897,12 @@ dead_consumer() {
 	run -0 qctl peek -v -J -S in-flight jobs
 	assert_match "$output" '"lease_left_ms":3[0-9]{6},'
 	run -0 qctl ack jobs "$receipt"
+	queue_of longest
+	receipt=$(qpop -l 9223372036s jobs | cut -f 1)
+	run -0 qctl extend -l 9223372036s jobs "$receipt"
+	run -0 qctl peek -v -J -S in-flight jobs
+	assert_match "$output" '"lease_left_ms":9223[0-9]{9},'
+	run -0 qctl ack jobs "$receipt"
 	queue_of two
 	receipt=$(qpop -l 20ms jobs | cut -f 1)
 	run -0 qpop -W 10 jobs

@@ -549,7 +549,8 @@ hold_fn(struct queue *q, void *arg)
 	h->fenced = (c.flags & CLAIM_FENCED) != 0;
 	h->lease_left_ns = -1;
 	if (c.flags & CLAIM_LEASE) {
-		h->lease_left_ns = (int64_t)c.deadline_ns - boot_now_ns();
+		h->lease_left_ns = (int64_t)(c.deadline_ns -
+		    (uint64_t)boot_now_ns());
 		if (h->lease_left_ns < 0)
 			h->lease_left_ns = 0;
 	} else {

@@ -424,7 +424,7 @@ extend_record(struct queue *q, const struct receipt *r, int64_t lease_ns)
 {
 	if (record_begin(q, J_EXTEND) == -1 ||
 	    record_u64(q, r->group) == -1 || record_u64(q, r->seq) == -1 ||
-	    record_u64(q, (uint64_t)(boot_now_ns() + lease_ns)) == -1)
+	    record_u64(q, (uint64_t)boot_now_ns() + (uint64_t)lease_ns) == -1)
 		return -1;
 	record_end(q);
 	return 0;

@@ -392,7 +392,7 @@ claim_record(struct queue *q, struct taking *t)
 	    (how->at_most_once ? CLAIM_ACKED : 0);
 	if (how->lease_ns > 0) {
 		c->flags |= CLAIM_LEASE;
-		deadline = (uint64_t)(boot_now_ns() + how->lease_ns);
+		deadline = (uint64_t)boot_now_ns() + (uint64_t)how->lease_ns;
 	}
 	if (record_begin(q, J_CLAIM) == -1 || record_u64(q, t->group) == -1 ||
 	    record_u64(q, c->flags) == -1 || record_u64(q, c->no) == -1 ||
