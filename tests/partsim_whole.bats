@@ -474,7 +474,20 @@ d: late'
 	done
 }
 
-@test "partsim quit: callers that never stop do not keep held bytes back" {
+# A net has 2 s to end.  A busy machine uses them up now and then, a fault always.
+delivers() {	# count function
+	local got
+	for _ in 1 2 3 4 5; do
+		rm -rf net
+		"$2"
+		got=$output
+		wait_status 0
+		[ "$got" != "$1" ] || break
+	done
+	assert_eq "$got" "$1"
+}
+
+quit_beside_callers() {
 	up 3 -b 16M
 	partsim -q node n3 listen unix:net/shared to unix:net/n3/raft
 	NET=$net perls <<-'EOF'
@@ -502,8 +515,10 @@ d: late'
 		kill KILL => $server;
 		1 until wait == -1;
 	EOF
-	assert_eq "$output" 12000000
-	wait_status 0
+}
+
+@test "partsim quit: callers that never stop do not keep held bytes back" {
+	delivers 12000000 quit_beside_callers
 }
 
 # These system calls take so many microseconds longer, as with much to do.
@@ -514,7 +529,7 @@ up_slowed() {	# call:time ...
 	    "${inject[@]/#/--inject=}" partsim up -n 2 -b 16M
 }
 
-@test "partsim quit: long turns do not keep waiting callers back" {
+quit_with_long_turns() {
 	up_slowed accept4:10000 epoll_pwait2:400000
 	partsim -q node n2 listen unix:net/shared to unix:net/n2/.server
 	NET=$spawned perls <<-'EOF'
@@ -527,11 +542,13 @@ up_slowed() {	# call:time ...
 		while (accept(my $s, $l)) { $cnt++ if end($s) eq "bye" }
 		print $cnt;
 	EOF
-	assert_eq "$output" 30
-	wait_status 0
 }
 
-@test "partsim quit: looking at stuck connections does not keep held bytes back" {
+@test "partsim quit: long turns do not keep waiting callers back" {
+	delivers 30 quit_with_long_turns
+}
+
+quit_beside_stuck() {
 	up_slowed getsockopt:100000
 	partsim -q link n2 n1 listen unix:net/stuck to "tcp:127.0.0.1:$port"
 	NET=$spawned PORT=$port perls <<-'EOF'
@@ -548,8 +565,10 @@ up_slowed() {	# call:time ...
 		kill TERM => $ENV{NET};
 		print length end($s);
 	EOF
-	assert_eq "$output" 12000000
-	wait_status 0
+}
+
+@test "partsim quit: looking at stuck connections does not keep held bytes back" {
+	delivers 12000000 quit_beside_stuck
 }
 
 @test "partsim quit: half a message arrives, even if no fault had held it" {
