@@ -201,12 +201,14 @@ trial() { PATH=$PWD/bin:$PATH partsim run -n 3 ./trial 2>log | lincheck; }
 		printf '0\t1\tc0\twrite\tk\tv1\t-\tok\n' >history
 		read -r status rest <statuses
 		echo "$rest" >statuses
+		echo "$*" >>calls
 		[ ! -e stale ] || { cat stale >>history; rm stale; }
 		exit "$status"
 	END
 	chmod +x bin/*
 	echo 2 2 0 >statuses
 	run -0 trial
+	assert_eq "$(grep -o -- '-r [0-9]*' calls | xargs)" '-r 12 -r 6 -r 3'
 	echo 2 2 2 0 >statuses
 	run -2 trial
 	echo 69 0 >statuses

@@ -191,6 +191,15 @@ page() {
 	assert_match "$stderr" 'page.1:3: neither a session nor marked'
 }
 
+@test "examples: a failure shows its log, and waiting for a leader is none" {
+	page '.Bd -literal' '$ echo "raftctl: no leader; trying again"' \
+	    '$ { echo why >&2; } 2>a.log' 'more' '.Ed'
+	run -1 "$BATS_TEST_DIRNAME/examples.pl" page.1
+	assert_eq "$output" 'page.1:4: $ { echo why >&2; } 2>a.log
+    told: more
+    a.log: why'
+}
+
 @test "examples: files, waiting, what varies, what is not run" {
 	page '.\" file: say' '.Bd -literal' '#!/bin/sh' "printf '1\\en%s\\en3\\en' \$1" \
 	    '.Ed' '.\" not run: it says why' '.Bd -literal' 'false' '.Ed' \

@@ -997,6 +997,20 @@ status 0'
 	[ "$output" -ge 180 ]
 }
 
+@test "partsim frame oneway: half a message passes in the other direction" {
+	up
+	partsim -q frame n1 n2 line oneway
+	perls <<-'EOF'
+		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2"); my $s = a($l);
+		all($c, "whole\nhalf");
+		all($s, "back");
+		sysread($c, my $back, 99);
+		sysread($s, my $there, 99);
+		print "$back $there";
+	EOF
+	assert_eq "$output" 'back whole'
+}
+
 @test "partsim frame: counts an open connection once" {
 	up
 	want='b: x

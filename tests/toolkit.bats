@@ -168,6 +168,9 @@ plain_prove() {
 	run -1 env -u MAKEFLAGS BAD=lint copy/.ci/run
 	assert_match "$output" 'FAILED +[0-9]+ s  make lint'
 	assert_match "$output" 'ok +[0-9]+ s  make asan'
+	# Nothing stands between the steps, or after them.
+	assert_eq "$(tail -n 6 <<<"$output" | cut -d ' ' -f 1 | xargs)" \
+	    'ok ok FAILED ok ok =='
 	run -1 env -u MAKEFLAGS BAD='check recheck' copy/.ci/run
 	# What passed on a second try is green, but named.
 	mkdir -p copy/build/obj-bin
