@@ -320,7 +320,10 @@ make_joining(const struct ctl *c, struct cluster *cl, const char *address)
 		err(exit_status_made(errno), "%s/n%" PRIu64, place(c), cl->id);
 }
 
-/* Answers take connections of their own.  No refusal: on one machine it works. */
+/*
+ * A node answers on a connection that it opens itself, so across machines both
+ * sides need an address.  This is no error, because on one machine it works.
+ */
 static void
 warn_of_addresses(const struct cluster *cl)
 {

@@ -361,7 +361,8 @@ jet_receipt(const struct queue *queue, const struct queue_claim *c,
 struct lease {				/* what a receipt stands for */
 	char reply[JET_SUBJECT_MAX];
 	char notes[JET_SUBJECT_MAX];	/* where another end of it is noted */
-	char name[QUEUE_RECEIPT_MAX + 1];	/* the receipt, after that end */
+	/* A note is the end in milliseconds, then this: a space and the receipt. */
+	char name[QUEUE_RECEIPT_MAX + 1];
 	struct jet_reply r;
 	uint32_t group;
 	int64_t ends_ms;
