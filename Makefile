@@ -36,7 +36,7 @@ RAFT = $(shell $(PKG_CONFIG) --atleast-version=0.22 raft 2>/dev/null && echo yes
 NATS := $(shell $(PKG_CONFIG) --exists libnats 2>/dev/null && echo yes)
 
 BASE_CFLAGS = -std=c11 -D_GNU_SOURCE -DVERSION='"$(VERSION)"' $(WARN) \
-	-D_FORTIFY_SOURCE=2 -fstack-protector-strong -fPIE -pthread -Ilib \
+	-D_FORTIFY_SOURCE=2 -fstack-protector-strong -fPIE -pthread -I. \
 	$(BSD_CFLAGS)
 BASE_LDFLAGS = -pie -Wl,-z,relro,-z,now,--as-needed -pthread
 BASE_LIBS = $(BSD_LIBS)
@@ -84,7 +84,6 @@ EXAMPLES = $(wildcard examples/*)
 
 all: $(PROGS:%=$(BIN)/%)
 
-$(B)/tests/%.o: BASE_CFLAGS += -I.
 $(B)/%.o: %.c Makefile
 	$(if $(BSD_LIBS),,$(error libbsd is missing: run "make deps", then make again))
 	@mkdir -p $(@D)

@@ -19,14 +19,10 @@ function parent(path) {
 	return match(path, /\/[^\/]*$/) ? substr(path, 1, RSTART - 1) : ""
 }
 
-# The file that #include "name" means in file.
-function find(file, name,    at) {
-	at = parent(file)
-	while (sub(/^\.\.\//, "", name))
-		at = parent(at)
-	if ((at "/" name) in there)
-		return at "/" name
-	return ("lib/" name) in there ? "lib/" name : name
+# The file that #include "name" means in file: a bare name is in the same
+# folder, and a path begins at the top of the tree.
+function find(file, name) {
+	return name ~ /\// ? name : parent(file) "/" name
 }
 
 /^#include "/ {

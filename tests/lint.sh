@@ -18,7 +18,7 @@ pages=(man/*.[1-8])
 bats=(tests/*.bats)
 scripts=(tests/*.sh tests/*.bash tests/{bench,torture,fuzz}/*.{sh,bash} .ci/run)
 
-flags=(-std=c11 -D_GNU_SOURCE '-DVERSION="0"' -I. -Ilib -Itests/unit)
+flags=(-std=c11 -D_GNU_SOURCE '-DVERSION="0"' -I.)
 read -ra bsd < <(pkg-config --cflags libbsd-overlay)
 flags+=("${bsd[@]}")
 
@@ -76,7 +76,7 @@ gate_cppcheck() {
 	    --suppress=unusedStructMember --suppress=unmatchedSuppression \
 	    --suppress=unreadVariable --suppress=nullPointerRedundantCheck \
 	    --suppress=nullPointerArithmeticRedundantCheck \
-	    -I. -Ilib -Itests/unit -D_GNU_SOURCE '-DVERSION="0"' \
+	    -I. -D_GNU_SOURCE '-DVERSION="0"' \
 	    "${sources[@]}" 2>&1
 }
 
@@ -95,6 +95,12 @@ gate_headers_alone() {
 # Lines "FILE HEADER" for what our sources include of ours.
 includes() {
 	find lib cmd -name '*.[ch]' -exec awk -v edges=1 -f parts.awk {} +
+}
+
+# A header of another folder is named by its path from the top of the tree.
+gate_include_paths() {
+	! grep -rn --include='*.[ch]' '^#include ".*/' lib cmd tests |
+	    grep -vE '#include "(lib|cmd|tests)/'
 }
 
 # Folders use each other one way.

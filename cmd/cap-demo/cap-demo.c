@@ -9,11 +9,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/opt.h"
+#include "lib/standard.h"
 #include "cap-demo.h"
-#include "exits.h"
-#include "num.h"
-#include "opt.h"
-#include "standard.h"
 
 #define RATE_MAX	2000.0		/* operations a second */
 #define LOAD_MAX_NS	(3600 * NUM_NS_PER_S)

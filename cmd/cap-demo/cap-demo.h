@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/dvv.h"
+#include "cmd/cap-demo/store/dvv.h"
 
 #define PROBE_NODES_MAX	DVV_NODES_MAX
 #define STATUS_LIST_MAX	32

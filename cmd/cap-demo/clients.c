@@ -15,9 +15,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "array.h"
-#include "exits.h"
-#include "num.h"
+#include "lib/array.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "run.h"
 
 #define OPEN_MAX	65536U

@@ -19,10 +19,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "child.h"
-#include "crc.h"
-#include "exits.h"
-#include "num.h"
+#include "lib/child.h"
+#include "lib/crc.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "run.h"
 
 #define RUNNING_MAX	64

@@ -9,7 +9,7 @@
 #include <err.h>
 #include <stdio.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "run.h"
 
 #define EXTRA_QUARTERS	4	/* of the duration, for nodes to recover */

@@ -5,8 +5,8 @@
 #include <err.h>
 #include <math.h>
 
-#include "exits.h"
-#include "num.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 
 #define AT(noun, member)	offsetof(struct noun, member)
 

@@ -10,13 +10,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/cap-demo/store/abd.h"
+#include "cmd/cap-demo/store/conn.h"
+#include "lib/clock.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/sock.h"
 #include "cap-demo.h"
-#include "clock.h"
-#include "exits.h"
-#include "num.h"
-#include "sock.h"
-#include "store/abd.h"
-#include "store/conn.h"
 
 /* For the answer that says that time is up. */
 #define GRACE_NS	(200 * NUM_NS_PER_MS)

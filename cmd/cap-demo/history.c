@@ -14,10 +14,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "child.h"
-#include "exits.h"
-#include "fsdur.h"
-#include "num.h"
+#include "lib/child.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
+#include "lib/num.h"
 #include "run.h"
 
 #define TEXT_MAX	65536

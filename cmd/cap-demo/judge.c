@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "run.h"
 
 /* --- times --------------------------------------------------------------- */

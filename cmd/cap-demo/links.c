@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
-#include "num.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "run.h"
 
 #define LONG_DELAY_NS	NUM_NS_PER_S

@@ -13,10 +13,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "array.h"
-#include "exits.h"
-#include "num.h"
-#include "random.h"
+#include "lib/array.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/random.h"
 #include "run.h"
 
 #define PROGRESS_NS	(250 * NUM_NS_PER_MS)

@@ -16,11 +16,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "child.h"
-#include "exits.h"
-#include "num.h"
+#include "lib/child.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/sock.h"
 #include "run.h"
-#include "sock.h"
 
 #define READY_NS	(20 * NUM_NS_PER_S)
 #define TELL_NS		(10 * NUM_NS_PER_S)

@@ -8,7 +8,7 @@
 #include <err.h>
 #include <stdlib.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "run.h"
 #include "window.h"
 

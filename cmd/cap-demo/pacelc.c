@@ -14,8 +14,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "num.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "pacelc.h"
 
 #define RATE		100.0

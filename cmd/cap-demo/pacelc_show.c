@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/num.h"
 #include "fields.h"
-#include "num.h"
 #include "pacelc.h"
 #include "plot.h"
 

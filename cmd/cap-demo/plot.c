@@ -13,9 +13,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/child.h"
+#include "lib/exits.h"
 #include "cap-demo.h"
-#include "child.h"
-#include "exits.h"
 
 #define SVG_MAX		(8U << 20)	/* bytes of one plot */
 

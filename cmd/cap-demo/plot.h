@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "buf.h"
+#include "lib/buf.h"
 
 struct plot {				/* zeroed: nothing yet */
 	struct buf script;		/* axes and data */

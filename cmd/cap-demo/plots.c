@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
-#include "num.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "plot.h"
 #include "run.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "num.h"
+#include "lib/num.h"
 #include "run.h"
 
 #define CHART_SLOTS	56

@@ -13,9 +13,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
 #include "fields.h"
-#include "fsdur.h"
 #include "plot.h"
 #include "run.h"
 

@@ -12,10 +12,10 @@
 
 #include <stdio.h>
 
+#include "cmd/cap-demo/store/abd.h"
+#include "cmd/cap-demo/store/conn.h"
+#include "lib/clock.h"
 #include "cap-demo.h"
-#include "clock.h"
-#include "store/abd.h"
-#include "store/conn.h"
 
 /* MOVED: under the second partition of --amnesia. */
 enum phase { BEFORE, DURING, MOVED, AFTER, FINAL, PHASES };

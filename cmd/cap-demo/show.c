@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "fields.h"
-#include "num.h"
 #include "run.h"
 
 #define WIDTH		80U

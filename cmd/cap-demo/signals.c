@@ -3,8 +3,8 @@
 #include <err.h>
 #include <signal.h>
 
+#include "lib/exits.h"
 #include "cap-demo.h"
-#include "exits.h"
 
 volatile sig_atomic_t signal_caught;
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "run.h"
 
 /* A node that answers no more has crashed, whatever the partition did.  Our own

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/hlc.h"
+#include "cmd/cap-demo/store/hlc.h"
 
 struct window_write {
 	int64_t a, b;			/* two moments of it */

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "lincheck.h"
 
 struct log {

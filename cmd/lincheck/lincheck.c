@@ -9,14 +9,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "history/hist.h"
-#include "history/op.h"
-#include "judge/linz.h"
+#include "cmd/lincheck/history/hist.h"
+#include "cmd/lincheck/history/op.h"
+#include "cmd/lincheck/judge/linz.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/opt.h"
+#include "lib/standard.h"
 #include "lincheck.h"
-#include "num.h"
-#include "opt.h"
-#include "standard.h"
 
 #define WAIT_DEFAULT	(60 * NUM_NS_PER_S)
 #define MEMORY_DEFAULT	(UINT64_C(1) << 30)

@@ -5,9 +5,9 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "history/hist.h"
-#include "history/op.h"
-#include "judge/linz.h"
+#include "cmd/lincheck/history/hist.h"
+#include "cmd/lincheck/history/op.h"
+#include "cmd/lincheck/judge/linz.h"
 
 struct lincheck_levels {		/* -c all: the verdict of each */
 	bool asked;

@@ -32,14 +32,14 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "buf.h"
-#include "child.h"
-#include "clock.h"
-#include "exits.h"
-#include "history/hist.h"
+#include "cmd/lincheck/history/hist.h"
+#include "lib/buf.h"
+#include "lib/child.h"
+#include "lib/clock.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/opt.h"
 #include "lincheck.h"
-#include "num.h"
-#include "opt.h"
 
 #define RESULT_MAX	(16U << 20)	/* bytes of output that are recorded */
 #define STATUS_CNT	256

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "lincheck.h"
 
 #define VALUE_MAX	60		/* bytes of a value that are shown */

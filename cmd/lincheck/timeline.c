@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
-#include "fsdur.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
 #include "lincheck.h"
 
 #define COLUMNS		80

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "buf.h"
+#include "lib/buf.h"
 #include "partsim.h"
 
 #define WAIT_MAX	(64U << 20)	/* bytes that wait for their reader */

@@ -7,11 +7,11 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "control/netctl.h"
-#include "exits.h"
-#include "opt.h"
+#include "cmd/partsim/control/netctl.h"
+#include "lib/exits.h"
+#include "lib/opt.h"
+#include "lib/standard.h"
 #include "partsim.h"
-#include "standard.h"
 
 #define BUFFER_MIN	4096U
 #define BUFFER_MAX	(UINT64_C(1) << 30)

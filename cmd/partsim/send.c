@@ -10,13 +10,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "buf.h"
-#include "clock.h"
-#include "control/netctl.h"
-#include "exits.h"
-#include "num.h"
+#include "cmd/partsim/control/netctl.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/sock.h"
 #include "partsim.h"
-#include "sock.h"
 
 #define START_NS	(2 * NUM_NS_PER_S)	/* a net may need to come up */
 

@@ -15,15 +15,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "buf.h"
-#include "child.h"
-#include "control/netctl.h"
-#include "exits.h"
-#include "fsdur.h"
-#include "net/link.h"
-#include "num.h"
+#include "cmd/partsim/control/netctl.h"
+#include "cmd/partsim/net/link.h"
+#include "lib/buf.h"
+#include "lib/child.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
+#include "lib/num.h"
+#include "lib/ready.h"
 #include "partsim.h"
-#include "ready.h"
 
 #define AGAIN_NS	(50 * NUM_NS_PER_MS)	/* a reader may read again */
 #define TRACE_MANY	10000U			/* for a browser */

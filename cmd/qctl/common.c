@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
-#include "num.h"
-#include "queue/say.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/queue/say.h"
 
 void
 die(const char *path, const char *what)

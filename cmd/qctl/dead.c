@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "buf.h"
-#include "exits.h"
-#include "queue/msgjson.h"
+#include "lib/buf.h"
+#include "lib/exits.h"
+#include "lib/queue/msgjson.h"
 
 struct job {
 	const struct options *o;

@@ -9,7 +9,7 @@
 #include <err.h>
 #include <stdlib.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 
 struct side {
 	uint32_t group;

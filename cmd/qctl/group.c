@@ -9,12 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clock.h"
-#include "exits.h"
-#include "num.h"
-#include "queue/due.h"
-#include "queue/msgjson.h"
-#include "queue/say.h"
+#include "lib/clock.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/queue/due.h"
+#include "lib/queue/msgjson.h"
+#include "lib/queue/say.h"
 
 struct start {
 	enum queue_from from;

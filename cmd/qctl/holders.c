@@ -21,10 +21,10 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "buf.h"
-#include "clock.h"
-#include "exits.h"
-#include "num.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 
 #define SCAN_NS		NUM_NS_PER_S	/* what is younger is not read again */
 

@@ -16,12 +16,12 @@
 #include <unistd.h>
 #include <wchar.h>
 
-#include "buf.h"
-#include "clock.h"
-#include "column.h"
-#include "exits.h"
-#include "num.h"
-#include "utf8.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/column.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/utf8.h"
 
 #define BEGINNING	80U		/* bytes of a message, at least */
 #define WIDTH		80U		/* if the terminal does not tell */

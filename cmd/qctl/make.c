@@ -12,9 +12,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "num.h"
-#include "queue/say.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/queue/say.h"
 
 #define VALUE_MAX	128		/* bytes of an attribute as text */
 

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "clock.h"
-#include "exits.h"
+#include "lib/clock.h"
+#include "lib/exits.h"
 
 /* --- wait ---------------------------------------------------------------- */
 

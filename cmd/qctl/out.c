@@ -10,11 +10,11 @@
 
 #include <json-c/json.h>
 
-#include "buf.h"
-#include "column.h"
-#include "exits.h"
-#include "jsonline.h"
-#include "queue/msgjson.h"
+#include "lib/buf.h"
+#include "lib/column.h"
+#include "lib/exits.h"
+#include "lib/jsonline.h"
+#include "lib/queue/msgjson.h"
 
 #define OUT_FULL	262144		/* bytes gathered before a write */
 

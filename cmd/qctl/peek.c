@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "clock.h"
-#include "exits.h"
-#include "num.h"
+#include "lib/clock.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 
 static void
 held_text(const struct held *h)

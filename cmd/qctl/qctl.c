@@ -8,12 +8,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "exits.h"
-#include "num.h"
-#include "opt.h"
-#include "queue/due.h"
-#include "standard.h"
+#include "lib/clock.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/opt.h"
+#include "lib/queue/due.h"
+#include "lib/standard.h"
 
 #define SYNOPSES_MAX	2
 

@@ -7,8 +7,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "frame.h"
-#include "queue/queue.h"
+#include "lib/frame.h"
+#include "lib/queue/queue.h"
 
 struct json_object;
 

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clock.h"
-#include "exits.h"
+#include "lib/clock.h"
+#include "lib/exits.h"
 
 static int *
 errnums_for(int cnt)

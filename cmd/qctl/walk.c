@@ -11,7 +11,7 @@
 #include <inttypes.h>
 #include <limits.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 
 /* --- damage ---------------------------------------------------------------- */
 

@@ -13,8 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "num.h"
+#include "lib/clock.h"
+#include "lib/num.h"
 #include "qdepth.h"
 
 #define SAMPLES		60

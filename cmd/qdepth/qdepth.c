@@ -6,12 +6,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "exits.h"
-#include "opt.h"
+#include "lib/clock.h"
+#include "lib/exits.h"
+#include "lib/opt.h"
+#include "lib/queue/say.h"
+#include "lib/standard.h"
 #include "qdepth.h"
-#include "queue/say.h"
-#include "standard.h"
 
 static const struct opt options[] = {
 	{ 'A', "age", "age", "exit with 1 if an unfinished message is older" },

@@ -7,8 +7,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "buf.h"
-#include "queue/queue.h"
+#include "lib/buf.h"
+#include "lib/queue/queue.h"
 
 enum form { FORM_NUMBER, FORM_TABLE, FORM_JSON, FORM_PROM };
 

@@ -7,11 +7,11 @@
 
 #include <json-c/json.h>
 
-#include "column.h"
-#include "jsonline.h"
-#include "num.h"
+#include "lib/column.h"
+#include "lib/jsonline.h"
+#include "lib/num.h"
+#include "lib/utf8.h"
 #include "qdepth.h"
-#include "utf8.h"
 
 #define TEXT_MAX	32
 

@@ -5,10 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "exits.h"
+#include "lib/clock.h"
+#include "lib/exits.h"
+#include "lib/queue/say.h"
 #include "qdepth.h"
-#include "queue/say.h"
 
 int64_t
 view_age_ns(int64_t ts_ns)

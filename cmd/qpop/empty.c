@@ -10,7 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "num.h"
+#include "lib/num.h"
 #include "qpop.h"
 
 #define LOOK_MAX	1000U		/* messages, for one that is delayed */

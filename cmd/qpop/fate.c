@@ -27,10 +27,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
-#include "fsdur.h"
-#include "num.h"
-#include "random.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
+#include "lib/num.h"
+#include "lib/random.h"
 #include "run.h"
 
 #define STATUS_LATER	111		/* qmail's 75 */

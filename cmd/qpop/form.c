@@ -12,10 +12,10 @@
 
 #include <json-c/json.h>
 
-#include "jsonline.h"
-#include "num.h"
+#include "lib/jsonline.h"
+#include "lib/num.h"
+#include "lib/queue/msgjson.h"
 #include "qpop.h"
-#include "queue/msgjson.h"
 
 #define TOKENS	"sSRkKTthpoia"
 

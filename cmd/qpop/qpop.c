@@ -8,11 +8,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "num.h"
-#include "opt.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/opt.h"
+#include "lib/standard.h"
 #include "qpop.h"
-#include "standard.h"
 
 #define TRIES_MAX	UINT32_MAX
 #define LEAST_NS	(NUM_NS_PER_MS / 1000)	/* of what cannot be 0 */

@@ -14,10 +14,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "buf.h"
-#include "clock.h"
-#include "frame.h"
-#include "queue/queue.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/frame.h"
+#include "lib/queue/queue.h"
 
 #define QPOP_JOBS_MAX	1024U
 #define QPOP_BATCH_MAX	65536U

@@ -23,9 +23,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "fsdur.h"
-#include "num.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
+#include "lib/num.h"
 #include "run.h"
 
 #define READ_SIZE	(64U << 10)

@@ -26,9 +26,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "child.h"
-#include "exits.h"
-#include "num.h"
+#include "lib/child.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "run.h"
 
 #define BATCH_BYTES	(16U << 20)	/* of messages in one command */

@@ -18,12 +18,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "array.h"
-#include "child.h"
-#include "exits.h"
-#include "fsdur.h"
-#include "num.h"
-#include "queue/say.h"
+#include "lib/array.h"
+#include "lib/child.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
+#include "lib/num.h"
+#include "lib/queue/say.h"
 #include "run.h"
 
 #ifndef MFD_NOEXEC_SEAL

@@ -25,9 +25,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "array.h"
-#include "exits.h"
-#include "num.h"
+#include "lib/array.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "qpop.h"
 
 #define CLAIM_MIN	(4U << 10)	/* bytes claimed at once */

@@ -5,9 +5,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "num.h"
+#include "lib/num.h"
+#include "lib/queue/say.h"
 #include "qpop.h"
-#include "queue/say.h"
 
 #define LOCK_WAIT_NS	NUM_NS_PER_S	/* for a lock, at least */
 

@@ -14,8 +14,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "fsdur.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
 #include "qpush.h"
 
 struct spool_head {

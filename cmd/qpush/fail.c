@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "qpush.h"
 
 int

@@ -10,7 +10,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "qpush.h"
 
 /* The record without what belongs to the file rather than to it. */

@@ -17,7 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "qpush.h"
 
 #define PIPE_BYTES	(1 << 20)

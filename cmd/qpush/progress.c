@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "num.h"
+#include "lib/clock.h"
+#include "lib/num.h"
 #include "qpush.h"
 
 #define FIRST_NS	NUM_NS_PER_S		/* short work stays silent */

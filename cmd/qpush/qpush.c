@@ -9,12 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "num.h"
-#include "opt.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/opt.h"
+#include "lib/queue/due.h"
+#include "lib/standard.h"
 #include "qpush.h"
-#include "queue/due.h"
-#include "standard.h"
 
 #define FIELD_MAX	65535U
 #define DELIM_MAX	64U		/* bytes of -K */

@@ -16,10 +16,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "buf.h"
-#include "frame.h"
-#include "queue/msgjson.h"
-#include "queue/queue.h"
+#include "lib/buf.h"
+#include "lib/frame.h"
+#include "lib/queue/msgjson.h"
+#include "lib/queue/queue.h"
 
 #define BATCH_BYTES	(UINT32_C(1) << 20)	/* of a batch, more or less */
 #define BATCHES_MAX	8		/* that gather while the disk is busy */

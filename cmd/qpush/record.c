@@ -5,8 +5,8 @@
 #include <limits.h>
 #include <string.h>
 
-#include "exits.h"
-#include "num.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "qpush.h"
 
 /* A byte may take six as JSON, and the rest of the object has its bounds. */

@@ -10,10 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
-#include "num.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/queue/say.h"
 #include "qpush.h"
-#include "queue/say.h"
 
 /* Locks are waited for so long at least, whatever -W: see warn_slow(). */
 #define PATIENCE_NS	(2 * NUM_NS_PER_S)

@@ -15,11 +15,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "buf.h"
-#include "exits.h"
-#include "jsonline.h"
-#include "num.h"
-#include "raft/limits.h"
+#include "lib/buf.h"
+#include "lib/exits.h"
+#include "lib/jsonline.h"
+#include "lib/num.h"
+#include "lib/raft/limits.h"
 #include "raftctl.h"
 
 #define PAGE		"1000"

@@ -20,12 +20,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "num.h"
-#include "raft/hello.h"
-#include "raft/password.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/raft/hello.h"
+#include "lib/raft/password.h"
+#include "lib/sock.h"
 #include "raftctl.h"
-#include "sock.h"
 
 #define NAP_NS		INT64_C(20000000)
 #define FAIR_NS		(NUM_NS_PER_S / 2)

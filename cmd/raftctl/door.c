@@ -21,10 +21,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "fsdur.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
+#include "lib/sock.h"
 #include "raftctl.h"
-#include "sock.h"
 
 /* --- nodes --------------------------------------------------------------- */
 

@@ -16,9 +16,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "child.h"
-#include "exits.h"
-#include "fsdur.h"
+#include "lib/child.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
 #include "raftctl.h"
 
 #define PAGE		1000

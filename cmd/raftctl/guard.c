@@ -30,9 +30,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "child.h"
-#include "exits.h"
-#include "num.h"
+#include "lib/child.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "raftctl.h"
 
 #define SWEEP_NS	NUM_NS_PER_S	/* TERM to KILL, after the command */

@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "num.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "raftctl.h"
 
 #define SLICE_MS	300		/* one look at the line */

@@ -13,11 +13,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "fsdur.h"
-#include "num.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
+#include "lib/num.h"
+#include "lib/share.h"
 #include "raftctl.h"
-#include "share.h"
 
 #define LOOK_NS		(NUM_NS_PER_S / 2)
 

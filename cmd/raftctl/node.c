@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "num.h"
+#include "lib/num.h"
 #include "raftctl.h"
 
 #define DOOR_NS		NUM_NS_PER_S	/* for the node in between */

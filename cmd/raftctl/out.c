@@ -9,9 +9,9 @@
 #include <stdio_ext.h>
 #include <string.h>
 
-#include "column.h"
-#include "exits.h"
-#include "jsonline.h"
+#include "lib/column.h"
+#include "lib/exits.h"
+#include "lib/jsonline.h"
 #include "raftctl.h"
 
 const struct opt_set *ctl_set;

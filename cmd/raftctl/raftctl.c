@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
-#include "num.h"
-#include "opt.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/opt.h"
+#include "lib/standard.h"
 #include "raftctl.h"
-#include "standard.h"
 
 #define WAIT_NS		(5 * NUM_NS_PER_S)
 #define TRY_NS		(2 * NUM_NS_PER_S)

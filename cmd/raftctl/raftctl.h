@@ -8,10 +8,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "clock.h"
-#include "frame.h"
-#include "opt.h"
-#include "raft/cluster.h"
+#include "lib/clock.h"
+#include "lib/frame.h"
+#include "lib/opt.h"
+#include "lib/raft/cluster.h"
 
 #define CTL_ARGS_MAX	1000
 #define CTL_NODES_MAX	1000	/* directories, also of former members */

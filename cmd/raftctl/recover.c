@@ -24,9 +24,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "child.h"
-#include "exits.h"
-#include "num.h"
+#include "lib/child.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "raftctl.h"
 
 #define VOTERS_LEN	(CLUSTER_NODES_MAX * (CLUSTER_ADDRESS_MAX + 16))

@@ -8,7 +8,7 @@
 
 #include <poll.h>
 
-#include "num.h"
+#include "lib/num.h"
 #include "raftctl.h"
 
 /* Send the request to the next node that can be reached. */

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "raftctl.h"
 
 static const int wanted[] = { SIGINT, SIGTERM, SIGHUP };

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
-#include "num.h"
-#include "raft/limits.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/raft/limits.h"
 #include "raftctl.h"
 #include "view.h"
 

@@ -9,10 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "buf.h"
-#include "exits.h"
-#include "num.h"
-#include "raft/limits.h"
+#include "lib/buf.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/raft/limits.h"
 #include "raftctl.h"
 
 #define BLOCK_MS	1000

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "exits.h"
-#include "num.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 
 #define LOOK_NS		(NUM_NS_PER_S / 2)
 

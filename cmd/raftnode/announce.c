@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "raftnode.h"
 
 #define SILENT_MS	1000

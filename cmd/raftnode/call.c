@@ -17,9 +17,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
+#include "lib/exits.h"
+#include "lib/sock.h"
 #include "raftnode.h"
-#include "sock.h"
 
 #define READ_SIZE	65536
 

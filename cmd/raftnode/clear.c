@@ -38,9 +38,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "fsdur.h"
-#include "log.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
+#include "lib/log.h"
 #include "message.h"
 #include "raftnode.h"
 

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "exits.h"
-#include "log.h"
-#include "num.h"
+#include "lib/exits.h"
+#include "lib/log.h"
+#include "lib/num.h"
 #include "raftnode.h"
 
 #define RELAY_MS_MAX	3600000

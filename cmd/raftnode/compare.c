@@ -20,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "raftnode.h"
 
 #define DIGESTS		4096		/* of the last changes */

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "raftnode.h"
 
 #define UNSENT_MAX	4096	/* bytes of questions on their way */

@@ -13,10 +13,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "log.h"
+#include "lib/exits.h"
+#include "lib/log.h"
+#include "lib/sock.h"
 #include "raftnode.h"
-#include "sock.h"
 
 #define READ_SIZE	65536
 #define KEEP_SIZE	((size_t)262144)	/* an empty buffer of more is freed */

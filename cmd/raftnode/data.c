@@ -20,12 +20,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "buf.h"
-#include "exits.h"
-#include "fsdur.h"
-#include "log.h"
+#include "lib/buf.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
+#include "lib/log.h"
+#include "lib/share.h"
 #include "raftnode.h"
-#include "share.h"
 
 static int log_fd;	/* locked for life: two processes would ruin the log */
 

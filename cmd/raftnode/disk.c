@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "log.h"
+#include "lib/exits.h"
+#include "lib/log.h"
 #include "raftnode.h"
 
 static int

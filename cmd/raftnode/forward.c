@@ -14,8 +14,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "log.h"
+#include "lib/exits.h"
+#include "lib/log.h"
 #include "raftnode.h"
 
 #define SENT_MAX	8192		/* unanswered */

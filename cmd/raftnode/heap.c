@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "raftnode.h"
 
 static void *

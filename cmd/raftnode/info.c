@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "raftnode.h"
 
 static const char *

@@ -24,11 +24,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "fsdur.h"
-#include "log.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
+#include "lib/log.h"
+#include "lib/share.h"
 #include "raftnode.h"
-#include "share.h"
 
 #define FILE_NAME	"joining"
 #define NOBODY		UINT64_MAX

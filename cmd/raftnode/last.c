@@ -24,8 +24,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "exits.h"
-#include "fsdur.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
 #include "raftnode.h"
 
 static int fd = -1;		/* of the file */

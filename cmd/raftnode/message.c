@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-#include "buf.h"
-#include "raft/cluster.h"
+#include "lib/buf.h"
+#include "lib/raft/cluster.h"
 
 #define ENTRIES_MAX	2048U
 #define INDEX_MAX	(UINT64_C(1) << 56)	/* of terms and indexes */

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "log.h"
+#include "lib/exits.h"
+#include "lib/log.h"
+#include "lib/sock.h"
 #include "raftnode.h"
-#include "sock.h"
 
 #define HELLO_MS	5000
 #define GUESTS_MAX	64

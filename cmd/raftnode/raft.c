@@ -11,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
+#include "lib/exits.h"
+#include "lib/log.h"
 #include "guard.h"
-#include "log.h"
 #include "raftnode.h"
 
 #define INFLIGHT	128U

@@ -12,14 +12,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "log.h"
-#include "num.h"
-#include "opt.h"
+#include "lib/exits.h"
+#include "lib/log.h"
+#include "lib/num.h"
+#include "lib/opt.h"
+#include "lib/ready.h"
+#include "lib/sock.h"
+#include "lib/standard.h"
 #include "raftnode.h"
-#include "ready.h"
-#include "sock.h"
-#include "standard.h"
 
 #define ELECTION_MIN_MS	10
 #define ELECTION_MAX_MS	60000

@@ -41,13 +41,13 @@
 #include <sys/queue.h>
 #include <uv.h>
 
-#include "buf.h"
-#include "clock.h"
-#include "raft/cluster.h"
-#include "raft/hello.h"
-#include "raft/password.h"
-#include "state/fsm.h"
-#include "state/resp.h"
+#include "cmd/raftnode/state/fsm.h"
+#include "cmd/raftnode/state/resp.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/raft/cluster.h"
+#include "lib/raft/hello.h"
+#include "lib/raft/password.h"
 
 #define NODE_CONNS_MAX		1024	/* client connections */
 #define NODE_FILES		256U	/* descriptors that clients leave alone */

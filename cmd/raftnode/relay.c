@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "raftnode.h"
 
 #define CONNS_PER_RELAY	16	/* each relay takes a descriptor, too */

@@ -14,8 +14,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
-#include "log.h"
+#include "lib/exits.h"
+#include "lib/log.h"
 #include "raftnode.h"
 
 static _Noreturn void

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "log.h"
+#include "lib/log.h"
 #include "raftnode.h"
 
 #define HUNG_NS		INT64_C(500000000)	/* later than the loop wanted */

@@ -25,10 +25,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "fsdur.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
+#include "lib/log.h"
 #include "guard.h"
-#include "log.h"
 #include "raftnode.h"
 
 #define RETRY_MS	1000

@@ -16,9 +16,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "crc.h"
-#include "exits.h"
-#include "fsdur.h"
+#include "lib/crc.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
 #include "raftnode.h"
 
 #define RECORD_MAGIC	UINT32_C(0x31505352)	/* "RSP1" */

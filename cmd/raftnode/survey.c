@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "log.h"
+#include "lib/log.h"
 #include "raftnode.h"
 
 #define ROUNDS_MAX	4		/* a second each, of looking for room */

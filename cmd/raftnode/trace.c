@@ -16,8 +16,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "log.h"
+#include "lib/exits.h"
+#include "lib/log.h"
 #include "raftnode.h"
 
 static const char *const told[] = {

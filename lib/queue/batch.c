@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "buf.h"
-#include "clock.h"
-#include "crc.h"
-#include "log/wal.h"
-#include "num.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/crc.h"
+#include "lib/num.h"
+#include "lib/queue/log/wal.h"
 
 /* Extension fields: u32 type << 24 | length, then the bytes. */
 #define EXT_KEY		1U

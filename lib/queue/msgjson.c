@@ -16,8 +16,8 @@
 
 #include <json-c/json.h>
 
-#include "jsonline.h"
-#include "num.h"
+#include "lib/jsonline.h"
+#include "lib/num.h"
 
 #define NAME_MAX_LEN	64U
 #define GIVEN		"id_given"

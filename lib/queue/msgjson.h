@@ -25,8 +25,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "buf.h"
-#include "frame.h"
+#include "lib/buf.h"
+#include "lib/frame.h"
 #include "queue.h"
 
 struct json_object;

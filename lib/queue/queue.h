@@ -36,7 +36,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "clock.h"
+#include "lib/clock.h"
 
 #define QUEUE_KEY_MAX		65536U		/* bytes in a key or an id */
 #define QUEUE_MESSAGE_MAX	(UINT32_C(1) << 30)	/* largest max-message */

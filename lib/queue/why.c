@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "ops.h"
 
 /* Where a queue means something else by it than other files do. */

@@ -15,11 +15,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "buf.h"
-#include "fsdur.h"
-#include "num.h"
-#include "share.h"
-#include "sock.h"
+#include "lib/buf.h"
+#include "lib/fsdur.h"
+#include "lib/num.h"
+#include "lib/share.h"
+#include "lib/sock.h"
 
 #define FILE_NAME	"cluster"
 #define FILE_MAX	8192

@@ -7,10 +7,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "clock.h"
-#include "exits.h"
-#include "num.h"
-#include "queue/queue.h"
+#include "lib/clock.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/queue/queue.h"
 
 int
 main(int argc, char *argv[])

@@ -12,8 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/raft/cluster.h"
 #include "fuzz.h"
-#include "raft/cluster.h"
 
 #define FIRST	"dsutils-raft 1\n"
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "frame.h"
+#include "lib/frame.h"
 #include "fuzz.h"
 
 /* All records, in steps of `step`, as the framing has them. */

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "cmd/raftnode/state/fsm.h"
-#include "crc.h"
+#include "lib/crc.h"
 #include "fuzz.h"
 
 #define HEAD	32U

@@ -10,7 +10,7 @@
 
 #include "cmd/raftnode/state/fsm.h"
 #include "cmd/raftnode/state/resp.h"
-#include "crc.h"
+#include "lib/crc.h"
 #include "fuzz.h"
 
 #define HEAD	120U

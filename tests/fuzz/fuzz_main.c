@@ -10,7 +10,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 
-#include "../unit/tap.h"
+#include "tests/unit/tap.h"
 #include "fuzz.h"
 
 #define INPUT_MAX	(1U << 20)	/* bytes */

@@ -10,10 +10,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/partsim/wire/frame.h"
 #include "cmd/partsim/net/link.h"
+#include "cmd/partsim/wire/frame.h"
+#include "lib/sock.h"
 #include "fuzz.h"
-#include "sock.h"
 
 static struct link_net *net;
 static int listener = -1;

@@ -17,8 +17,8 @@
 
 #include "cmd/partsim/control/netctl.h"
 #include "cmd/partsim/net/link.h"
+#include "lib/sock.h"
 #include "fuzz.h"
-#include "sock.h"
 
 #define LINES_MAX	64
 #define CALLERS		4

@@ -8,8 +8,8 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "lib/queue/msgjson.h"
 #include "fuzz.h"
-#include "queue/msgjson.h"
 
 static void
 same(const void *a, size_t a_len, const void *b, size_t b_len)

@@ -14,11 +14,11 @@
 #include <string.h>
 
 #include "cmd/partsim/control/netctl.h"
-#include "frame.h"
+#include "lib/frame.h"
+#include "lib/num.h"
+#include "lib/raft/cluster.h"
+#include "lib/sock.h"
 #include "fuzz.h"
-#include "num.h"
-#include "raft/cluster.h"
-#include "sock.h"
 
 static void
 number(const char *text)

@@ -26,10 +26,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "buf.h"
-#include "crc.h"
+#include "lib/buf.h"
+#include "lib/crc.h"
+#include "lib/queue/queue.h"
 #include "fuzz.h"
-#include "queue/queue.h"
 
 #define HEAD		7U		/* of a file in an input */
 #define FILES_MAX	16

@@ -33,8 +33,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/exits.h"
 #include "cutmodel.h"
-#include "exits.h"
 #include "scenario.h"
 #include "trial.h"
 

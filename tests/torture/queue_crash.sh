@@ -28,7 +28,7 @@ build() {
 		exec 9>&-
 		return
 	fi
-	set -- -std=c11 -D_GNU_SOURCE -O1 -g -Wall -Wextra -Ilib
+	set -- -std=c11 -D_GNU_SOURCE -O1 -g -Wall -Wextra -I.
 	$CC "$@" -fPIC -shared -o "$out/crashshim.so" "$src/crashshim.c" \
 	    -pthread &&
 	$CC "$@" -o "$out/toy/qpush" "$src/toyqueue.c" || exit 70

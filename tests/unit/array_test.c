@@ -1,6 +1,6 @@
 /* array: room, and what a failure leaves. */
 
-#include "array.h"
+#include "lib/array.h"
 
 #include <stdint.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* buf: growing, dropping, and little-endian integers byte by byte. */
 
-#include "buf.h"
+#include "lib/buf.h"
 
 #include "tap.h"
 

@@ -2,7 +2,7 @@
  * child: what a command is given, what a failed start says, and who is below us.
  */
 
-#include "child.h"
+#include "lib/child.h"
 
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -12,7 +12,7 @@
 #include <pty.h>
 #include <signal.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "tap.h"
 
 #define W(text)	(char []){ text }

@@ -1,6 +1,6 @@
 /* clock: deadlines at the edges; that time passes is taken on trust. */
 
-#include "clock.h"
+#include "lib/clock.h"
 
 #include <limits.h>
 

@@ -1,6 +1,6 @@
 /* cluster: names of members, and the file as it is written and read. */
 
-#include "raft/cluster.h"
+#include "lib/raft/cluster.h"
 
 #include <sys/stat.h>
 

@@ -1,6 +1,6 @@
 /* column: no user's bytes make a line or a column of their own. */
 
-#include "column.h"
+#include "lib/column.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* crc: known values, places that differ, and long inputs. */
 
-#include "crc.h"
+#include "lib/crc.h"
 
 #include "tap.h"
 

@@ -3,7 +3,7 @@
  * the variable is read once a process.
  */
 
-#include "fsdur.h"
+#include "lib/fsdur.h"
 
 #include <sys/wait.h>
 
@@ -12,7 +12,7 @@
 #include <limits.h>
 #include <signal.h>
 
-#include "share.h"
+#include "lib/share.h"
 #include "tap.h"
 
 static int dirfd_;

@@ -1,12 +1,12 @@
 /* hello and password: what nodes and clients must know of each other. */
 
-#include "raft/hello.h"
+#include "lib/raft/hello.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "raft/password.h"
+#include "lib/raft/password.h"
 #include "tap.h"
 
 static void

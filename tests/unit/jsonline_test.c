@@ -3,11 +3,11 @@
  * qpush -J and lincheck, which both read through it.
  */
 
-#include "jsonline.h"
+#include "lib/jsonline.h"
 
 #include <json-c/json.h>
 
-#include "queue/msgjson.h"
+#include "lib/queue/msgjson.h"
 #include "tap.h"
 
 static struct json_tokener *tok;

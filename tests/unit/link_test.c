@@ -6,7 +6,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "sock.h"
+#include "lib/sock.h"
 #include "tap.h"
 
 static struct link_net *net;

@@ -1,6 +1,6 @@
 /* log: one event is one line, whatever a peer sent; errno stays. */
 
-#include "log.h"
+#include "lib/log.h"
 
 #include <fcntl.h>
 

@@ -1,10 +1,10 @@
 /* msgjson: there and back for all bytes, and what is not a message. */
 
-#include "queue/msgjson.h"
+#include "lib/queue/msgjson.h"
 
-#include "jsonline.h"
+#include "lib/jsonline.h"
+#include "lib/utf8.h"
 #include "tap.h"
-#include "utf8.h"
 
 #define ROUNDS	2000
 

@@ -1,6 +1,6 @@
 /* num: what users may write, what they may not, and back. */
 
-#include "num.h"
+#include "lib/num.h"
 
 #include "tap.h"
 

@@ -1,12 +1,12 @@
 /* opt: which options a synopsis names, what is said of them, and -h. */
 
-#include "opt.h"
+#include "lib/opt.h"
 
 #include <sys/wait.h>
 
 #include <getopt.h>
 
-#include "num.h"
+#include "lib/num.h"
 #include "tap.h"
 
 static void

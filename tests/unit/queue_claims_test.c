@@ -4,7 +4,7 @@
 #include <dirent.h>
 #include <lmdb.h>
 
-#include "queue/queue.h"
+#include "lib/queue/queue.h"
 
 #include "tap.h"
 

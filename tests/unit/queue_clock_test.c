@@ -12,10 +12,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "crc.h"
-#include "queue/dir/inside.h"
-#include "queue/queue.h"
+#include "lib/clock.h"
+#include "lib/crc.h"
+#include "lib/queue/dir/inside.h"
+#include "lib/queue/queue.h"
 #include "tap.h"
 
 #define HOUR	(INT64_C(3600) * 1000000000)

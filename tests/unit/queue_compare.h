@@ -10,9 +10,9 @@
 
 #include <setjmp.h>
 
-#include "clock.h"
-#include "queue/dir/inside.h"
-#include "queue/queue.h"
+#include "lib/clock.h"
+#include "lib/queue/dir/inside.h"
+#include "lib/queue/queue.h"
 #include "queue_twin.h"
 #include "tap.h"
 

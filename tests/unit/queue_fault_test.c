@@ -16,11 +16,11 @@
 #include <fcntl.h>
 #include <signal.h>
 
-#include "../torture/crashlog.h"
-#include "buf.h"
-#include "clock.h"
-#include "exits.h"
-#include "queue/queue.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/exits.h"
+#include "lib/queue/queue.h"
+#include "tests/torture/crashlog.h"
 #include "tap.h"
 
 #define ARGS_MAX	16

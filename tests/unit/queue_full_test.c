@@ -9,7 +9,7 @@
 #include <sched.h>
 #include <stdlib.h>
 
-#include "queue/queue.h"
+#include "lib/queue/queue.h"
 
 #include "tap.h"
 

@@ -14,8 +14,8 @@
 #include <fcntl.h>
 #include <time.h>
 
-#include "clock.h"
-#include "queue/queue.h"
+#include "lib/clock.h"
+#include "lib/queue/queue.h"
 #include "queue_compare.h"
 #include "queue_twin.h"
 #include "queue_work.h"

@@ -12,7 +12,7 @@
 #include <fcntl.h>
 #include <xxhash.h>
 
-#include "queue/queue.h"
+#include "lib/queue/queue.h"
 #include "tap.h"
 
 /* --- the reader ----------------------------------------------------------- */

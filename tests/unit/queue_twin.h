@@ -14,7 +14,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "queue/queue.h"
+#include "lib/queue/queue.h"
 
 #define TWIN_MESSAGES	3000
 #define TWIN_GROUPS	4

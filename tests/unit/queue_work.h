@@ -6,8 +6,8 @@
 #ifndef TESTS_QUEUE_WORK_H
 #define TESTS_QUEUE_WORK_H
 
-#include "clock.h"
-#include "queue/queue.h"
+#include "lib/clock.h"
+#include "lib/queue/queue.h"
 #include "queue_compare.h"
 #include "queue_twin.h"
 #include "tap.h"

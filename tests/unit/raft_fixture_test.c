@@ -24,7 +24,7 @@
 
 #include "cmd/raftnode/guard.h"
 #include "cmd/raftnode/state/fsm.h"
-#include "crc.h"
+#include "lib/crc.h"
 #include "tap.h"
 
 #define NODES_MAX	5

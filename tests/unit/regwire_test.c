@@ -3,7 +3,7 @@
 #include "cmd/cap-demo/store/regwire.h"
 
 #include "cmd/cap-demo/store/abd.h"
-#include "crc.h"
+#include "lib/crc.h"
 #include "tap.h"
 
 static struct dvv entry;

@@ -3,7 +3,7 @@
  * of another user, and by users who belong to a group.
  */
 
-#include "share.h"
+#include "lib/share.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -14,7 +14,7 @@
 #include <fcntl.h>
 #include <grp.h>
 
-#include "fsdur.h"
+#include "lib/fsdur.h"
 #include "tap.h"
 
 #define ALICE	61001

@@ -6,8 +6,8 @@
  * every batch of a kind looks like every other but for its place.
  */
 
-#include "queue/log/inside.h"
-#include "queue/log/wal.h"
+#include "lib/queue/log/inside.h"
+#include "lib/queue/log/wal.h"
 
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -15,9 +15,9 @@
 #include <fcntl.h>
 #include <signal.h>
 
-#include "buf.h"
-#include "crc.h"
-#include "fsdur.h"
+#include "lib/buf.h"
+#include "lib/crc.h"
+#include "lib/fsdur.h"
 #include "tap.h"
 
 #define MAGIC		"waltest1"

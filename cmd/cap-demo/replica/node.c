@@ -16,13 +16,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "fsdur.h"
-#include "log.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
+#include "lib/log.h"
+#include "lib/num.h"
+#include "lib/ready.h"
+#include "lib/sock.h"
 #include "node.h"
-#include "num.h"
-#include "ready.h"
-#include "sock.h"
 
 #define OUT_MAX		(8U << 20)	/* bytes that wait for one peer */
 #define PING_NS		(100 * NUM_NS_PER_MS)

@@ -2,12 +2,12 @@
 #ifndef CMD_CAP_DEMO_REPLICA_NODE_H
 #define CMD_CAP_DEMO_REPLICA_NODE_H
 
-#include "../cap-demo.h"
-#include "../store/abd.h"
-#include "../store/conn.h"
-#include "../store/hlc.h"
-#include "../store/regstore.h"
-#include "clock.h"
+#include "cmd/cap-demo/cap-demo.h"
+#include "cmd/cap-demo/store/abd.h"
+#include "cmd/cap-demo/store/conn.h"
+#include "cmd/cap-demo/store/hlc.h"
+#include "cmd/cap-demo/store/regstore.h"
+#include "lib/clock.h"
 
 #define OPS_MAX		1024		/* operations at once */
 #define CONNS_MAX	512		/* that others made to us */

@@ -2,10 +2,10 @@
 
 #include <err.h>
 
-#include "exits.h"
-#include "log.h"
+#include "lib/exits.h"
+#include "lib/log.h"
+#include "lib/num.h"
 #include "node.h"
-#include "num.h"
 
 #define DROP_MIN	(1U << 20)	/* from here on, messages get lost */
 #define SEEN_NS		(500 * NUM_NS_PER_MS)

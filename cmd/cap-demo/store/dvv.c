@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "buf.h"
-#include "crc.h"
+#include "lib/buf.h"
+#include "lib/crc.h"
 
 void
 dvv_release(struct dvv *d)

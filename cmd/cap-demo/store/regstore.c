@@ -19,11 +19,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "buf.h"
-#include "crc.h"
-#include "fsdur.h"
+#include "lib/buf.h"
+#include "lib/crc.h"
+#include "lib/fsdur.h"
+#include "lib/share.h"
 #include "regwire.h"
-#include "share.h"
 
 #define LOG_NAME	"log"
 #define MAGIC		"capdemo1"

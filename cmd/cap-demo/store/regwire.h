@@ -17,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "buf.h"
+#include "lib/buf.h"
 #include "dvv.h"
 
 #define REGWIRE_FRAME_MAX	(2U << 20)	/* bytes after the length */

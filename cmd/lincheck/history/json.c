@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/jsonline.h"
 #include "inside.h"
-#include "jsonline.h"
 
 #define DEPTH_MAX	64
 

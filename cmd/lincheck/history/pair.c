@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "array.h"
+#include "lib/array.h"
 #include "inside.h"
 
 #define LATE_MAX	4096	/* operations back that a late answer may be for */

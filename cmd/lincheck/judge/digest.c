@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "../history/op.h"
+#include "cmd/lincheck/history/op.h"
 
 __extension__ typedef unsigned __int128 wide;
 

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "../history/op.h"
-#include "clock.h"
+#include "cmd/lincheck/history/op.h"
+#include "lib/clock.h"
 #include "digest.h"
 #include "linz.h"
 

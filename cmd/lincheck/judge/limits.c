@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "array.h"
+#include "lib/array.h"
 #include "search.h"
 
 #define TICK		256		/* steps between looks at the clock */

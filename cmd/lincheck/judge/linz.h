@@ -23,8 +23,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "../history/op.h"
-#include "clock.h"
+#include "cmd/lincheck/history/op.h"
+#include "lib/clock.h"
 
 enum linz_model {
 	LINZ_AUTO,

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "array.h"
+#include "lib/array.h"
 #include "inside.h"
 
 static int

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-#include "array.h"
+#include "lib/array.h"
 #include "inside.h"
 
 /* Of a key, what was seen; ANY: all operations of the kind were. */

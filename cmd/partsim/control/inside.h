@@ -9,8 +9,8 @@
 #ifndef CMD_PARTSIM_CONTROL_INSIDE_H
 #define CMD_PARTSIM_CONTROL_INSIDE_H
 
+#include "lib/num.h"
 #include "netctl.h"
-#include "num.h"
 
 #define TIME_MAX_NS	(INT64_C(366) * 86400 * NUM_NS_PER_S)
 #define DELAY_MAX_NS	(INT64_C(3600) * NUM_NS_PER_S)

@@ -9,9 +9,9 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "exits.h"
+#include "lib/exits.h"
+#include "lib/sock.h"
 #include "inside.h"
-#include "sock.h"
 
 #define LINES_MAX	64U		/* of one source in a turn */
 

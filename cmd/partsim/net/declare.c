@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "inside.h"
-#include "num.h"
 
 static bool
 is_hit(const struct conn *c)

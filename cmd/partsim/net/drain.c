@@ -6,8 +6,8 @@
 
 #include <signal.h>
 
+#include "lib/num.h"
 #include "inside.h"
-#include "num.h"
 
 #define TURN_NS		(2 * NUM_NS_PER_MS)
 #define CALLERS_NS	(100 * NUM_NS_PER_MS)	/* before the first bytes */

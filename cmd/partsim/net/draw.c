@@ -6,9 +6,9 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "lib/num.h"
+#include "lib/utf8.h"
 #include "inside.h"
-#include "num.h"
-#include "utf8.h"
 
 #define TEXT_COLS	80
 #define TEXT_LEFT	10		/* for the time */

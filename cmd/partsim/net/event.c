@@ -8,7 +8,7 @@
 #include <signal.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "inside.h"
 
 struct ending {

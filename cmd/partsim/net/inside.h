@@ -25,8 +25,8 @@
 #ifndef CMD_PARTSIM_NET_INSIDE_H
 #define CMD_PARTSIM_NET_INSIDE_H
 
-#include "../control/netctl.h"
-#include "../wire/wire.h"
+#include "cmd/partsim/control/netctl.h"
+#include "cmd/partsim/wire/wire.h"
 #include "link.h"
 
 #define CONTROL_NAMES_MAX 64U		/* socket names of a net */

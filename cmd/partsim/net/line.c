@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "inside.h"
 
 #define PENDING_MAX	(64U << 20)	/* bytes of answers not yet taken */

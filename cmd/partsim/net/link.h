@@ -23,8 +23,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "buf.h"
-#include "clock.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
 
 #define LINK_BUFFER	(UINT64_C(4) << 20)	/* bytes of a directed link */
 #define LINK_TOTAL	(UINT64_C(32) << 20)	/* bytes the net holds */

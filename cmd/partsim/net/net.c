@@ -21,9 +21,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/num.h"
+#include "lib/sock.h"
 #include "inside.h"
-#include "num.h"
-#include "sock.h"
 
 #define NET_TIMERS	2		/* chaos, scan */
 

@@ -15,9 +15,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/num.h"
+#include "lib/share.h"
 #include "inside.h"
-#include "num.h"
-#include "share.h"
 
 #define DEFAULT_SOCKET	"raft"
 #define SCAN_NS		(200 * NUM_NS_PER_MS)

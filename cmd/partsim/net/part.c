@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "inside.h"
 #include "shape.h"
 

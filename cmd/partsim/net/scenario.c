@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "inside.h"
 
 #define SCENARIO_MAX	(16U << 20)	/* bytes */

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "inside.h"
 
 static void

@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <signal.h>
 
-#include "exits.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "inside.h"
-#include "num.h"
 
 struct setting {
 	enum fault_kind kind;

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "inside.h"
 
 int

@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "../control/netctl.h"
-#include "../wire/rand.h"
+#include "cmd/partsim/control/netctl.h"
+#include "cmd/partsim/wire/rand.h"
 
 /*
  * group[i] is the group of node i.  Fill cut[] so that groups are apart.

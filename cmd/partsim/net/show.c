@@ -2,9 +2,9 @@
 
 #include <inttypes.h>
 
-#include "exits.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "inside.h"
-#include "num.h"
 
 /* --- status ------------------------------------------------------------ */
 

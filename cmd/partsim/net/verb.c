@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
 #include "inside.h"
 
 /* --- verbs that are too small for a file ------------------------------- */

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "exits.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 #include "inside.h"
-#include "num.h"
 
 /* Answer ok, or as a says if that has failed; then the next lines come. */
 static void

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "num.h"
+#include "lib/num.h"
 #include "wire.h"
 
 static int

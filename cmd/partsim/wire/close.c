@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "num.h"
+#include "lib/num.h"
 #include "wire.h"
 
 #define LINGER_NS	(5 * NUM_NS_PER_S)

@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "num.h"
-#include "sock.h"
+#include "lib/num.h"
+#include "lib/sock.h"
 #include "wire.h"
 
 #define REDIAL_NS	(2 * NUM_NS_PER_MS)	/* a full backlog */

@@ -15,7 +15,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 
-#include "num.h"
+#include "lib/num.h"
 #include "wire.h"
 
 #define END_EVENTS	(EPOLLIN | EPOLLPRI | EPOLLRDHUP | EPOLLET)

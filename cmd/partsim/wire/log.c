@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "num.h"
-#include "utf8.h"
+#include "lib/num.h"
+#include "lib/utf8.h"
 #include "wire.h"
 
 /* A byte that is no UTF-8 is told as the character of its number. */

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "num.h"
+#include "lib/num.h"
 #include "wire.h"
 
 #define RUN_NS		(2 * NUM_NS_PER_MS)

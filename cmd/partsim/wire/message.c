@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-#include "num.h"
+#include "lib/num.h"
 #include "wire.h"
 
 #define SWAP_NS		(20 * NUM_NS_PER_MS)	/* reorder waits so long */

@@ -13,8 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "num.h"
-#include "sock.h"
+#include "lib/num.h"
+#include "lib/sock.h"
 #include "wire.h"
 
 #define AGAIN_NS	(20 * NUM_NS_PER_MS)	/* after EMFILE */

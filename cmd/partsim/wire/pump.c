@@ -10,7 +10,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "num.h"
+#include "lib/num.h"
 #include "wire.h"
 
 #define SLICE_GAP_NS	(100 * NUM_NS_PER_US)

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "../control/netctl.h"
+#include "cmd/partsim/control/netctl.h"
 
 struct link_rand {
 	uint64_t state;

@@ -8,7 +8,7 @@
  * while a flow could use it, whatever other faults do meanwhile.
  */
 
-#include "num.h"
+#include "lib/num.h"
 #include "wire.h"
 
 #define BURST_NS	(10 * NUM_NS_PER_MS)	/* of unused time is kept */

@@ -24,8 +24,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "num.h"
-#include "sock.h"
+#include "lib/num.h"
+#include "lib/sock.h"
 #include "wire.h"
 
 /*

@@ -42,9 +42,9 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "../control/netctl.h"
-#include "buf.h"
-#include "clock.h"
+#include "cmd/partsim/control/netctl.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
 #include "frame.h"
 #include "rand.h"
 

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "crc.h"
+#include "lib/crc.h"
 #include "inside.h"
 
 #define ENTRY_MAGIC	UINT32_C(0x31424652)	/* "RFB1", of level 0 */

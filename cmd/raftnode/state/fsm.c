@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "crc.h"
+#include "lib/crc.h"
 #include "inside.h"
 
 static const struct fsm_limits defaults = {

@@ -20,8 +20,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "buf.h"
-#include "raft/limits.h"
+#include "lib/buf.h"
+#include "lib/raft/limits.h"
 #include "resp.h"
 
 /*

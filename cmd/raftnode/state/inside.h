@@ -8,7 +8,7 @@
 #include <sys/queue.h>
 #include <sys/tree.h>
 
-#include "buf.h"
+#include "lib/buf.h"
 #include "fsm.h"
 #include "resp.h"
 

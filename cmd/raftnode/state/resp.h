@@ -17,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "buf.h"
+#include "lib/buf.h"
 
 #define RESP_ARGS_MAX	1024		/* arguments of one request */
 #define RESP_INLINE_MAX	65536		/* bytes of an inline request */

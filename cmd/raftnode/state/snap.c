@@ -9,8 +9,8 @@
 #include <fcntl.h>
 #include <string.h>
 
-#include "crc.h"
-#include "fsdur.h"
+#include "lib/crc.h"
+#include "lib/fsdur.h"
 #include "inside.h"
 
 #define SNAP_MAGIC	UINT32_C(0x31534652)	/* "RFS1" */

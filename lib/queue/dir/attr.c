@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/num.h"
 #include "inside.h"
-#include "num.h"
 
 enum kind { COUNT, SIZE, DURATION, YESNO, RETAIN, RATE };
 

@@ -27,8 +27,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "crc.h"
-#include "fsdur.h"
+#include "lib/crc.h"
+#include "lib/fsdur.h"
 #include "inside.h"
 
 /* --- the boot ------------------------------------------------------------ */

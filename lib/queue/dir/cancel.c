@@ -14,8 +14,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "buf.h"
-#include "fsdur.h"
+#include "lib/buf.h"
+#include "lib/fsdur.h"
 #include "inside.h"
 
 #define STEP	256U			/* messages in a transaction */

@@ -12,7 +12,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "fsdur.h"
+#include "lib/fsdur.h"
 #include "inside.h"
 
 #define RUN_TRIES	3

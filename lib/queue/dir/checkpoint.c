@@ -18,11 +18,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/crc.h"
+#include "lib/fsdur.h"
+#include "lib/random.h"
+#include "lib/share.h"
 #include "checkpoint.h"
-#include "crc.h"
-#include "fsdur.h"
-#include "random.h"
-#include "share.h"
 
 #define KEPT		2U
 #define DUE_BYTES	(UINT64_C(16) << 20)

@@ -13,9 +13,9 @@
 #include <stddef.h>
 #include <unistd.h>
 
-#include "fsdur.h"
+#include "lib/fsdur.h"
+#include "lib/share.h"
 #include "inside.h"
-#include "share.h"
 
 #define VIEW_NS		INT64_C(500000000)	/* then look again */
 #define LOOKS		5		/* at words that others write */

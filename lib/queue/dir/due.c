@@ -8,9 +8,9 @@
  * versions leave none, and their times follow the wall clock, too.
  */
 
-#include "clock.h"
+#include "lib/clock.h"
+#include "lib/num.h"
 #include "inside.h"
-#include "num.h"
 
 struct now
 due_now(const struct queue *q)

@@ -13,9 +13,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "crc.h"
-#include "fsdur.h"
-#include "share.h"
+#include "lib/crc.h"
+#include "lib/fsdur.h"
+#include "lib/share.h"
 
 static bool
 groups_ok(const char *list)

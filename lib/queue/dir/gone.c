@@ -13,8 +13,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "lib/num.h"
 #include "inside.h"
-#include "num.h"
 
 int
 reclaim_lock(struct queue *q)

@@ -22,11 +22,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "crc.h"
-#include "fsdur.h"
+#include "lib/crc.h"
+#include "lib/fsdur.h"
+#include "lib/random.h"
+#include "lib/share.h"
 #include "inside.h"
-#include "random.h"
-#include "share.h"
 
 #define PROBE_NS	INT64_C(5000000)	/* at most so often, */
 #define PROBE_MAX	256			/* and so many at once */

@@ -22,10 +22,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "crc.h"
-#include "fsdur.h"
+#include "lib/crc.h"
+#include "lib/fsdur.h"
+#include "lib/share.h"
 #include "inside.h"
-#include "share.h"
 
 #define MAP_SIZE	((size_t)64 << 30)
 #define SMALL		(UINT64_C(256) << 10)	/* walked when opened */

@@ -24,12 +24,12 @@
 
 #include <lmdb.h>
 
-#include "buf.h"
-#include "lock.h"
-#include "queue/batch.h"
-#include "queue/log/wal.h"
-#include "queue/ops.h"
-#include "queue/queue.h"
+#include "lib/buf.h"
+#include "lib/lock.h"
+#include "lib/queue/batch.h"
+#include "lib/queue/log/wal.h"
+#include "lib/queue/ops.h"
+#include "lib/queue/queue.h"
 
 enum { LOCK_INDEX, LOCK_APPEND, LOCK_LOG_COMMIT, LOCK_JOURNAL_COMMIT };
 

@@ -24,11 +24,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "crc.h"
-#include "fsdur.h"
+#include "lib/crc.h"
+#include "lib/fsdur.h"
+#include "lib/random.h"
+#include "lib/share.h"
 #include "inside.h"
-#include "random.h"
-#include "share.h"
 
 #define TRIES		100
 

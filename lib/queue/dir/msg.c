@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "crc.h"
+#include "lib/crc.h"
+#include "lib/num.h"
 #include "inside.h"
-#include "num.h"
 
 #define NEAR	(UINT64_C(64) << 10)	/* bytes that are read at once */
 

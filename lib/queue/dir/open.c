@@ -12,9 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "fsdur.h"
+#include "lib/fsdur.h"
+#include "lib/share.h"
 #include "inside.h"
-#include "share.h"
 
 #define LOG_MAGIC	"dqlog001"
 #define JOURNAL_MAGIC	"dqjrn001"

@@ -12,8 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "crc.h"
-#include "fsdur.h"
+#include "lib/crc.h"
+#include "lib/fsdur.h"
 #include "inside.h"
 
 const char *const queue_subdirs[QUEUE_SUBDIRS] = { "log", "journal", "state",

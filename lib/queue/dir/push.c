@@ -15,8 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "crc.h"
-#include "fsdur.h"
+#include "lib/crc.h"
+#include "lib/fsdur.h"
 #include "inside.h"
 
 #define RESERVE_LOOK_NS	UINT64_C(1000000000)

@@ -20,11 +20,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "crc.h"
-#include "fsdur.h"
+#include "lib/crc.h"
+#include "lib/fsdur.h"
+#include "lib/num.h"
+#include "lib/share.h"
 #include "inside.h"
-#include "num.h"
-#include "share.h"
 
 #define RUN_SIZE	24U		/* in the table */
 #define TRAILER_MAGIC	0x534e5552U	/* "RUNS" */

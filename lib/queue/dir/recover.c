@@ -18,10 +18,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "crc.h"
-#include "fsdur.h"
+#include "lib/crc.h"
+#include "lib/fsdur.h"
+#include "lib/random.h"
 #include "inside.h"
-#include "random.h"
 
 /* --- the index ------------------------------------------------------------ */
 

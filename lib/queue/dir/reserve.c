@@ -19,9 +19,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "fsdur.h"
+#include "lib/fsdur.h"
+#include "lib/share.h"
 #include "inside.h"
-#include "share.h"
 
 #define BEHIND		(INT64_C(1) << 20)	/* an end: at least so much */
 #define FILL_MIN	(INT64_C(16) << 10)

@@ -11,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/crc.h"
+#include "lib/fsdur.h"
 #include "checkpoint.h"
-#include "crc.h"
-#include "fsdur.h"
 
 #define LOAD_STEP	1000	/* entries a transaction */
 

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "fsdur.h"
+#include "lib/fsdur.h"
 #include "inside.h"
 
 struct salvage {

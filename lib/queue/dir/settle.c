@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/num.h"
 #include "inside.h"
-#include "num.h"
 
 /* --- records ------------------------------------------------------------- */
 

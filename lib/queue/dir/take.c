@@ -14,7 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "array.h"
+#include "lib/array.h"
 #include "inside.h"
 
 #define SCAN_STEP	500

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "crc.h"
+#include "lib/crc.h"
 #include "inside.h"
 
 #define REPLAY_GEN	(UINT64_MAX / 2)	/* the file's number */

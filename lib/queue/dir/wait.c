@@ -23,8 +23,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/num.h"
 #include "inside.h"
-#include "num.h"
 
 #define LONGEST_NS	NUM_NS_PER_S
 #define STEP_NS		INT64_C(20000000)	/* without inotify */

@@ -16,10 +16,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "array.h"
-#include "buf.h"
-#include "crc.h"
-#include "fsdur.h"
+#include "lib/array.h"
+#include "lib/buf.h"
+#include "lib/crc.h"
+#include "lib/fsdur.h"
 
 #define WINDOW_MIN	(64U << 10)
 #define WINDOW_MAX	(1U << 20)

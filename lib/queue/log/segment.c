@@ -11,10 +11,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "fsdur.h"
+#include "lib/clock.h"
+#include "lib/fsdur.h"
+#include "lib/share.h"
 #include "inside.h"
-#include "share.h"
 
 #define SPARE_MIN	(32U << 10)
 

@@ -20,8 +20,8 @@
 #include <errno.h>
 #include <fcntl.h>
 
-#include "crc.h"
-#include "fsdur.h"
+#include "lib/crc.h"
+#include "lib/fsdur.h"
 #include "inside.h"
 
 #define BESIDE_NS	INT64_C(500000000)	/* then do not rely on others */

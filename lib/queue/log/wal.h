@@ -30,8 +30,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "clock.h"
-#include "lock.h"
+#include "lib/clock.h"
+#include "lib/lock.h"
 
 #define WAL_HEAD_SIZE	64U		/* segment header, bytes */
 #define WAL_BATCH_SIZE	48U		/* batch header, bytes */

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "num.h"
+#include "lib/num.h"
 
 void
 jet_notes_of(const struct jet *q, uint32_t group, uint64_t seq,

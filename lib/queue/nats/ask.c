@@ -19,7 +19,7 @@
 
 #include <json-c/json.h>
 
-#include "num.h"
+#include "lib/num.h"
 
 #define WINDOW_MAX	4096U		/* questions on their way */
 #define AGAIN_NS	(2 * NUM_NS_PER_S)	/* without any answer */

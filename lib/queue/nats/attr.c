@@ -17,7 +17,7 @@
 
 #include <json-c/json.h>
 
-#include "num.h"
+#include "lib/num.h"
 
 #define TEXT_MAX	4096U		/* of a description */
 #define FRESH_NS	NUM_NS_PER_S

@@ -10,8 +10,8 @@
 
 #include <json-c/json.h>
 
-#include "num.h"
-#include "random.h"
+#include "lib/num.h"
+#include "lib/random.h"
 
 #define SILENCE_DEFAULT	(30 * NUM_NS_PER_S)
 

@@ -16,8 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "crc.h"
-#include "num.h"
+#include "lib/crc.h"
+#include "lib/num.h"
 
 #define PART_SEED	445135U		/* a to p fall into sixteen partitions */
 #define OWN_ID_MAX	64U

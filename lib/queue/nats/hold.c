@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "num.h"
+#include "lib/num.h"
 
 #define SHARE	3			/* signs of life within ack-wait */
 

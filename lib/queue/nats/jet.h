@@ -31,8 +31,8 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "buf.h"
-#include "queue/ops.h"
+#include "lib/buf.h"
+#include "lib/queue/ops.h"
 
 #define JET_PARTS_MAX	256U		/* partitions of keys */
 #define JET_GROUPS_MAX	16U

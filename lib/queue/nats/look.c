@@ -11,7 +11,7 @@
 
 #include <json-c/json.h>
 
-#include "num.h"
+#include "lib/num.h"
 
 /* --- numbers ------------------------------------------------------------- */
 

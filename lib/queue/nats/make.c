@@ -16,8 +16,8 @@
 
 #include <json-c/json.h>
 
-#include "num.h"
-#include "random.h"
+#include "lib/num.h"
+#include "lib/random.h"
 
 #define PARTS_DEFAULT	16U
 #define TRIES_DEFAULT	5U

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "crc.h"
+#include "lib/crc.h"
 
 static bool
 plain(unsigned char c)

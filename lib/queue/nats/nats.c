@@ -31,7 +31,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "num.h"
+#include "lib/num.h"
 
 #define CONNECT_MS	2000
 #define RECONNECT_MS	50		/* between two attempts, and as much */

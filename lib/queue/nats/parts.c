@@ -12,7 +12,7 @@
 
 #include <json-c/json.h>
 
-#include "num.h"
+#include "lib/num.h"
 
 #define PULL_MAX	4096U		/* messages in one request */
 #define WAIT_NS		(30 * NUM_NS_PER_S)	/* of a request that waits */

@@ -20,7 +20,7 @@
 
 #include <json-c/json.h>
 
-#include "num.h"
+#include "lib/num.h"
 
 #define BYTES_MIN	(512U << 10)	/* that are worth a request */
 #define BYTES_MAX	(32U << 20)	/* a server buffers twice that */

@@ -17,7 +17,7 @@
 
 #include <json-c/json.h>
 
-#include "crc.h"
+#include "lib/crc.h"
 
 #define HEADERS_MAX	1024U		/* of a usual message, and its subject */
 

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "num.h"
+#include "lib/num.h"
 
 /* --- one message --------------------------------------------------------- */
 
