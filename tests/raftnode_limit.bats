@@ -422,8 +422,8 @@ flip() {
 		#include <fcntl.h>
 		#include <string.h>
 		#include <unistd.h>
-		#include "buf.h"
-		#include "crc.h"
+		#include "lib/buf.h"
+		#include "lib/crc.h"
 		enum { HEAD = 120, KEYS = 1025, VALUE = 1 << 20, KEY = VALUE + 36 };
 		int main(int argc, char *argv[])
 		{
@@ -451,7 +451,7 @@ flip() {
 			return pwrite(record, r, 48, 0) != 48;
 		}
 	EOF
-	${CC:-cc} -O2 -D_GNU_SOURCE -iquote "$lib" -o grow grow.c \
+	${CC:-cc} -O2 -D_GNU_SOURCE -iquote "$lib/.." -o grow grow.c \
 	    "$lib"/{buf,crc}.c -lisal -lxxhash
 	cluster 1
 	assert_eq "$(cli n1 LOCK l holder 3600000)" 1
