@@ -36,7 +36,7 @@ no_line_longer_than_80() {
 }
 
 # All figures that a run printed, computed once more from its history.
-figures() { perl "$BATS_TEST_DIRNAME/figures.pl" "$1" <"$2"; }
+figures() { perl "$REPO/tests/figures.pl" "$1" <"$2"; }
 
 # A store that is always right, and uses no net: a file for each key.
 file_get='tail -n 1 {key}'

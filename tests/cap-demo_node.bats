@@ -400,7 +400,7 @@ save_experiment() {
 	local file
 	for file in clients experiment; do
 		sed -n "/^[.].\" file: $file/,/^[.]Ed/p" \
-		    "$BATS_TEST_DIRNAME/../man/dsutils-partitions.7" |
+		    "$REPO/man/dsutils-partitions.7" |
 		    sed '/^[.]/d; s/\\&//; s/\\e/\\/g
 			s/SECONDS > 30/++rounds > 10/;'"$1" >$file
 		chmod +x $file

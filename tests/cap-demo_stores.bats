@@ -7,7 +7,7 @@ bats_require_minimum_version 1.8.0
 load helpers
 
 setup_file() {
-	PEERS=$("$BATS_TEST_DIRNAME/peers.sh" etcd-server etcd-client \
+	PEERS=$("$REPO/tests/peers.sh" etcd-server etcd-client \
 	    redis-server redis-tools)
 	export PEERS
 }
@@ -34,7 +34,7 @@ recipe() {
 	    $r =~ s/127\.0\.0\.1:237(\d)/"127.0.0.1:" . ($base + $1)/ge;
 	    $r =~ s/6382/$base + 1/ge;
 	    $r =~ s/6380/$base + 2/ge;
-	    print $r' "$n" "$base" "$BATS_TEST_DIRNAME/../man/cap-demo.1" >recipe
+	    print $r' "$n" "$base" "$REPO/man/cap-demo.1" >recipe
 	printf ' "$@"\n' >>recipe
 	cat recipe
 	bash recipe "$@"
@@ -155,7 +155,7 @@ start_redis() {
 # The script of dsutils-recipes(7), with the ports of this test and short probes.
 save_trial() {
 	sed -n '/^[.]\\" file: trial/,/^[.]Ed/p' \
-	    "$BATS_TEST_DIRNAME/../man/dsutils-recipes.7" |
+	    "$REPO/man/dsutils-recipes.7" |
 	    base=$base perl -pe '$_ = "" if /^[.]/; s/\\e/\\/g; s/-W .*?\)s/-W 2s/;
 		s/:23([789])(\$i|\d)/:\$(($ENV{base} + ($1 - 7) * 3 + $2))/g' >trial
 	chmod +x trial

@@ -17,13 +17,13 @@ offers() {
 		COMP_WORDS=("$@") COMP_CWORD=$(($# - 1))
 		"_$1" "$1" "${@: -1}" "${@: -2:1}" 2>/dev/null
 		printf "%s\n" "${COMPREPLY[@]}"' bash \
-	    "$BATS_TEST_DIRNAME/../completions/$1" "$@" | sort | xargs
+	    "$REPO/completions/$1" "$@" | sort | xargs
 }
 
 @test "completions: every option of every page" {
 	local prog page verb option all
 	for prog in raftctl raftnode partsim lincheck cap-demo; do
-		page=$(echo "$BATS_TEST_DIRNAME/../man/$prog".[18])
+		page=$(echo "$REPO/man/$prog".[18])
 		all=$(offers "$prog" --)
 		if [ "$prog" = raftctl ]; then
 			for verb in $(offers raftctl ''); do
@@ -91,14 +91,14 @@ zsh_offers() {
 
 zsh_completions() {
 	command -v zsh >/dev/null || skip 'no zsh'
-	perl "$BATS_TEST_DIRNAME/../completions/zsh.pl" \
-	    "$BATS_TEST_DIRNAME"/../man/*.[1-8] >_dsutils
+	perl "$REPO/completions/zsh.pl" \
+	    "$REPO"/man/*.[1-8] >_dsutils
 }
 
 @test "completions: zsh has every option of every source" {
 	local prog all option file
 	zsh_completions
-	for file in "$BATS_TEST_DIRNAME"/../cmd/*/; do
+	for file in "$REPO"/cmd/*/; do
 		prog=$(basename "$file")
 		all=$(sed -n "/^$prog)/,/;;/p" _dsutils | tr "'{},[)" ' ')
 		while read -r option; do
@@ -135,10 +135,10 @@ zsh_completions() {
 
 @test "examples: the units use options that there are" {
 	local unit prog page words word n=0
-	for unit in "$BATS_TEST_DIRNAME"/../examples/*.service; do
+	for unit in "$REPO"/examples/*.service; do
 		words=$(sed -n 's|^ExecStart=/usr/local/bin/||p' "$unit")
 		prog=${words%% *}
-		page=$(echo "$BATS_TEST_DIRNAME/../man/$prog".[18])
+		page=$(echo "$REPO/man/$prog".[18])
 		for word in ${words#* }; do
 			[[ $word = -? ]] || continue
 			grep -qE "^\.It Fl ${word#-}( |$)" "$page" ||

@@ -7,13 +7,13 @@ bats_require_minimum_version 1.8.0
 load helpers
 
 setup_file() {
-	"$BATS_TEST_DIRNAME/torture/queue_crash.sh" build
+	"$REPO/tests/torture/queue_crash.sh" build
 }
 
 setup() {
 	setup_test
-	T=$(cd "$BATS_TEST_DIRNAME/../build/torture" && pwd)
-	S=$BATS_TEST_DIRNAME/torture
+	T=$REPO/build/torture
+	S=$REPO/tests/torture
 	if [[ $BATS_TEST_DESCRIPTION == queue:* ]]; then
 		[ -x "$DSUTILS_BIN/qctl" ] || skip "qctl is not built"
 		bin=$DSUTILS_BIN

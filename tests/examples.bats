@@ -7,7 +7,7 @@ load helpers
 
 # What pages take for granted to be there.
 setup_file() {
-	PEERS=$("$BATS_TEST_DIRNAME/peers.sh" curl etcd-server \
+	PEERS=$("$REPO/tests/peers.sh" curl etcd-server \
 	    etcd-client nats-server redis-server redis-tools socat)
 	export PEERS
 }
@@ -20,17 +20,17 @@ postgresql() {
 
 replay() {
 	[ -x "$DSUTILS_BIN/raftnode" ] ||
-	    ! grep -q '^\$ .*raftnode' "$BATS_TEST_DIRNAME/../$1" ||
+	    ! grep -q '^\$ .*raftnode' "$REPO/$1" ||
 	    skip 'no libraft'
-	with_nats || ! grep -q '^\$ .*nats' "$BATS_TEST_DIRNAME/../$1" ||
+	with_nats || ! grep -q '^\$ .*nats' "$REPO/$1" ||
 	    skip 'built without libnats'
 	# Root runs PostgreSQL in a name space; see peers.sh.
 	[ "$(id -u)" -ne 0 ] || unshare --user true 2>/dev/null ||
-	    ! grep -q '^\$ initdb' "$BATS_TEST_DIRNAME/../$1" ||
+	    ! grep -q '^\$ initdb' "$REPO/$1" ||
 	    skip 'name spaces are not permitted'
 	# Those first: some refuse to run as root, but for the wrappers there.
-	PATH=$DSUTILS_BIN:$PEERS:$PATH run -0 "$BATS_TEST_DIRNAME/examples.pl" \
-	    "$BATS_TEST_DIRNAME/../$1"
+	PATH=$DSUTILS_BIN:$PEERS:$PATH run -0 "$REPO/tests/examples.pl" \
+	    "$REPO/$1"
 }
 
 @test "examples: README.md" { replay README.md; }
@@ -49,7 +49,7 @@ replay() {
 # bats test_tags=slow
 @test "examples: partsim-ci(7)" {
 	# shellcheck disable=SC2046	# two names
-	"$BATS_TEST_DIRNAME/peers.sh" $(postgresql)
+	"$REPO/tests/peers.sh" $(postgresql)
 	replay man/partsim-ci.7
 }
 @test "examples: cap-demo(1)" { replay man/cap-demo.1; }
@@ -61,7 +61,7 @@ replay() {
 
 @test "examples: no page is left out" {
 	local page
-	cd "$BATS_TEST_DIRNAME/.."
+	cd "$REPO"
 	for page in $(grep -lE '^(\.Sh EXAMPLES|\$ )' man/*.[1-8]); do
 		echo "$page"
 		grep -qwF "replay $page" "$BATS_TEST_FILENAME"
@@ -74,7 +74,7 @@ replay() {
 recipe() {
 	sed -n "/$1/,/^.Ed/{ s/\\\\e%/%/; s/\\\\e/\\\\/g; s,/srv/,,
 	    s/^[\$>] //; /^\\./!p; }" \
-	    "$BATS_TEST_DIRNAME/../man/dsutils-recipes.7"
+	    "$REPO/man/dsutils-recipes.7"
 }
 
 @test "recipes: an urgent job that fails lets no normal job go first" {
@@ -179,22 +179,22 @@ page() {
 
 @test "examples: what differs is told, with its line" {
 	page '.Bd -literal' '$ echo one' two '$ true' '.Ed'
-	run -1 "$BATS_TEST_DIRNAME/examples.pl" page.1
+	run -1 "$REPO/tests/examples.pl" page.1
 	assert_eq "$output" 'page.1:3: $ echo one
     told: two
     came: one'
 	page '.Bd -literal' '$ echo one >&2' one '$ exit' '$ true' '.Ed'
-	run -1 "$BATS_TEST_DIRNAME/examples.pl" page.1
+	run -1 "$REPO/tests/examples.pl" page.1
 	assert_eq "$output" 'page.1:6: not reached: $ true'
 	page '.Bd -literal' 'true' '.Ed'
-	run ! "$BATS_TEST_DIRNAME/examples.pl" page.1
+	run ! "$REPO/tests/examples.pl" page.1
 	assert_match "$stderr" 'page.1:3: neither a session nor marked'
 }
 
 @test "examples: a failure shows its log, and waiting for a leader is none" {
 	page '.Bd -literal' '$ echo "raftctl: no leader; trying again"' \
 	    '$ { echo why >&2; } 2>a.log' 'more' '.Ed'
-	run -1 "$BATS_TEST_DIRNAME/examples.pl" page.1
+	run -1 "$REPO/tests/examples.pl" page.1
 	assert_eq "$output" 'page.1:4: $ { echo why >&2; } 2>a.log
     told: more
     a.log: why'
@@ -206,21 +206,21 @@ page() {
 	    '.\" varies: [0-9]+ ms' '.Bd -literal' '$ { sleep .1; echo 7 ms >f; } &' \
 	    '.\" until: test -s f' '$ cat f' '9 ms' '$ cat f \e' '> say' '9 ms' \
 	    '#!/bin/sh' '...' '$ sh say 2' '1' '...' '3' '.Ed'
-	run -0 "$BATS_TEST_DIRNAME/examples.pl" page.1
+	run -0 "$REPO/tests/examples.pl" page.1
 	assert_eq "$output$stderr" ''
 }
 
 @test "examples: a page that hangs is ended" {
 	page '.Bd -literal' '$ cat </dev/zero >/dev/null' '.Ed'
-	EXAMPLES_LIMIT=1 run -1 "$BATS_TEST_DIRNAME/examples.pl" page.1
+	EXAMPLES_LIMIT=1 run -1 "$REPO/tests/examples.pl" page.1
 	assert_match "$output" 'not done after 1 s'
 }
 
 @test "examples: ports of the page are others, and look the same" {
 	page '.\" ports: 23' '.Bd -literal' '$ i=79; echo 127.0.0.1:2379 :23$i >f' \
 	    '$ cat f' '127.0.0.1:2379 :2379' '.Ed'
-	run -0 "$BATS_TEST_DIRNAME/examples.pl" page.1
+	run -0 "$REPO/tests/examples.pl" page.1
 	page '.\" ports: 23' '.Bd -literal' '$ test 2379 -lt 10000 || echo other' \
 	    'other' '.Ed'
-	run -0 "$BATS_TEST_DIRNAME/examples.pl" page.1
+	run -0 "$REPO/tests/examples.pl" page.1
 }

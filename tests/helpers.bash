@@ -26,6 +26,7 @@
 #	nap			20 ms: only inside loops with a limit
 #	sanitized		is this a build with a sanitizer?
 
+REPO=$(cd "${BASH_SOURCE[0]%/*}/.." && pwd)	# the top of the source tree
 poll=0.02			# seconds between two looks
 slack=30			# seconds a busy machine may take for nothing
 
@@ -36,10 +37,7 @@ setup_test() {
 	set +T
 	trap 'bats_error_trap; failed_in' ERR
 
-	if [ -z "${DSUTILS_BIN-}" ]; then
-		DSUTILS_BIN=$(cd "$BATS_TEST_DIRNAME/.." && pwd)/build/bin
-		export DSUTILS_BIN
-	fi
+	export DSUTILS_BIN=${DSUTILS_BIN:-$REPO/build/bin}
 	export PATH=$DSUTILS_BIN:$PATH LC_ALL=C SHELL=/bin/sh
 	unset DSUTILS_FAULT PARTSIM_NET NOTIFY_SOCKET
 

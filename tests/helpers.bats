@@ -7,7 +7,7 @@ load helpers
 # Run one test, given as text, in a bats of its own; $HERE is our directory.
 inner() {
 	mkdir -p inner
-	cp "$BATS_TEST_DIRNAME/helpers.bash" inner/
+	cp "$REPO/tests/helpers.bash" inner/
 	{
 		printf '%s\n' 'bats_require_minimum_version 1.8.0' 'load helpers'
 		printf '@test "inner" {\n%s\n}\n' "$1"
@@ -184,7 +184,7 @@ not ok 1 inner'
 	printf '%s\n' '@test "hang" {' "echo \$BASHPID >'$PWD/pid'" \
 	    'read -r <> <(:)' '}' >hang/h.bats
 	run -1 env -u BATS_FILTER -u CPU_LOG PATH="$BATS_ROOT/bin:$PATH" TMPDIR="$PWD" TEST_LIMIT=5 \
-	    "$BATS_TEST_DIRNAME/tap.sh" hang/h.bats
+	    "$REPO/tests/tap.sh" hang/h.bats
 	assert_match "$output" 'nothing was heard of it for 5 s'
 	[ ! -e pid ] || wait_until 2 dead "$(cat pid)"
 }

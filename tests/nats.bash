@@ -23,7 +23,7 @@
 
 # $NATS_BIN may name another version.
 nats_path() {
-	: "${NATS_BIN:=$("$BATS_TEST_DIRNAME/peers.sh" nats-server)/nats-server}"
+	: "${NATS_BIN:=$("$REPO/tests/peers.sh" nats-server)/nats-server}"
 	export NATS_BIN
 }
 

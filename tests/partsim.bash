@@ -19,7 +19,7 @@
 
 setup_file() {
 	${CC:-cc} -D_GNU_SOURCE -o "$BATS_FILE_TMPDIR/peer" \
-	    "$BATS_TEST_DIRNAME/bench/partsim_peer.c"
+	    "$REPO/tests/bench/partsim_peer.c"
 }
 
 setup() {

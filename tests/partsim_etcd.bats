@@ -8,7 +8,7 @@ load helpers
 load partsim
 
 setup_file() {
-	PEERS=$("$BATS_TEST_DIRNAME/peers.sh" etcd-server etcd-client)
+	PEERS=$("$REPO/tests/peers.sh" etcd-server etcd-client)
 	export PEERS
 }
 

@@ -7,7 +7,7 @@ load helpers
 load partsim
 
 setup_file() {
-	PEERS=$("$BATS_TEST_DIRNAME/peers.sh" redis-server redis-tools)
+	PEERS=$("$REPO/tests/peers.sh" redis-server redis-tools)
 	export PEERS
 }
 

@@ -168,7 +168,7 @@ load partsim
 }
 
 @test "partsim: many connections of every kind, and every byte of them" {
-	TIME=4 SEED=$RANDOM run -0 "$BATS_TEST_DIRNAME/torture/partsim.sh"
+	TIME=4 SEED=$RANDOM run -0 "$REPO/tests/torture/partsim.sh"
 	assert_match "$output" 'connections, .* nothing lost'
 }
 

@@ -1379,13 +1379,13 @@ offers() {
 		COMP_WORDS=("$@") COMP_CWORD=$(($# - 1))
 		"_$1" "$1" "${@: -1}" "${@: -2:1}" 2>/dev/null
 		printf "%s\n" "${COMPREPLY[@]}"' bash \
-	    "$BATS_TEST_DIRNAME/../completions/$1" "$@" | sort | xargs
+	    "$REPO/completions/$1" "$@" | sort | xargs
 }
 
 @test "completions: every option of every page, for each program" {
 	local prog verb option all page
 	for prog in qpush qpop qdepth qctl; do
-		page=$BATS_TEST_DIRNAME/../man/$prog.1
+		page=$REPO/man/$prog.1
 		all=$(offers "$prog" --)
 		if [ "$prog" = qctl ]; then
 			for verb in create info peek nack extend wait purge \

@@ -114,7 +114,7 @@ build_load() {
 	read -ra cc <<<"${CC:-cc}"
 	read -ra flags < <(pkg-config --cflags --libs hiredis)
 	"${cc[@]}" -std=c11 -O2 -g -D_GNU_SOURCE -pthread -o "$out" \
-	    "$BATS_TEST_DIRNAME/torture/raft_load.c" "${flags[@]}"
+	    "$REPO/tests/torture/raft_load.c" "${flags[@]}"
 	load=$out
 }
 

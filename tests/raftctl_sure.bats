@@ -1361,7 +1361,7 @@ crowd() {
 # Create its queues and define feed(), with the lines of the page.
 feeder() {
 	eval "$(sed -n '/^.Ss One stream/,/^$ feed east/{ /feed east/d; s/^[$>] //p; }' \
-	    "$BATS_TEST_DIRNAME/../man/dsutils-recipes.7")"
+	    "$REPO/man/dsutils-recipes.7")"
 }
 
 @test "recipes: the feeder fails when raftctl does" {
@@ -1383,7 +1383,7 @@ feeder() {
 # --- other examples of the manual, when something has failed ---------------------------
 
 # The commands of a page, from the line that matches $2 to the one that matches $3.
-typed() { sed -n "/$2/,/$3/{ s/^[\$>] //; s/\\\\(aq/'/g; /^\\./!p; }" "$BATS_TEST_DIRNAME/../man/$1"; }
+typed() { sed -n "/$2/,/$3/{ s/^[\$>] //; s/\\\\(aq/'/g; /^\\./!p; }" "$REPO/man/$1"; }
 
 @test "recipes: the counter fails when it has not counted" {
 	eval "$(typed raftctl.1 '^$ increment()' '^> }')"

@@ -4,14 +4,14 @@
 setup_file() {
 	[ -x "${DSUTILS_BIN:-build/bin}/raftnode" ] || skip 'no libraft'
 	build_load "$BATS_FILE_TMPDIR/load"
-	"$BATS_TEST_DIRNAME/peers.sh" redis-tools >/dev/null
+	"$REPO/tests/peers.sh" redis-tools >/dev/null
 }
 
 setup() {
 	setup_test
 	export RAFT_DIR=$BATS_TEST_TMPDIR/raft
 	load=$BATS_FILE_TMPDIR/load
-	peers=$(cd "$BATS_TEST_DIRNAME/.." && pwd)/build/peers/bin
+	peers=$REPO/build/peers/bin
 }
 
 teardown() {

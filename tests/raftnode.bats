@@ -246,7 +246,7 @@ vote_twice() {
 	wait_status 65 "${node_pid[2]}"
 	# If systemd started it again, it could be elected and stop the others.
 	grep -qE '^RestartPreventExitStatus=.*\<65\>' \
-	    "$BATS_TEST_DIRNAME/../examples/raftnode@.service"
+	    "$REPO/examples/raftnode@.service"
 }
 
 # Not every entry is a change: the same number of entries, of changes another.

@@ -14,7 +14,7 @@ setup_file() {
 	read -ra cc <<<"${CC:-cc}"
 	"${cc[@]}" -std=c11 -D_GNU_SOURCE -O2 -fPIC -shared -pthread \
 	    -o "$BATS_FILE_TMPDIR/shim.so" \
-	    "$BATS_TEST_DIRNAME/torture/crashshim.c"
+	    "$REPO/tests/torture/crashshim.c"
 }
 
 setup() {

@@ -416,7 +416,7 @@ flip() {
 # are quicker.
 # bats test_tags=slow
 @test "raftnode: a state of more than 1 GiB is read again" {
-	local lib=$BATS_TEST_DIRNAME/../lib log=raft/n1/data/log
+	local lib=$REPO/lib log=raft/n1/data/log
 	cat >grow.c <<-'EOF'
 		#include <sys/mman.h>
 		#include <fcntl.h>

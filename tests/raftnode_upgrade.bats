@@ -10,7 +10,7 @@ load raft
 released=034b959
 
 setup_file() {
-	local top=$BATS_TEST_DIRNAME/.. dir
+	local top=$REPO dir
 	[ -x "${DSUTILS_BIN:-build/bin}/raftnode" ] || skip 'no libraft'
 	git -C "$top" cat-file -e $released 2>/dev/null || skip 'no history'
 	dir=$top/build/released
@@ -32,7 +32,7 @@ setup() {
 	setup_test
 	export RAFT_DIR=$BATS_TEST_TMPDIR/raft
 	load=$BATS_FILE_TMPDIR/load
-	old=$(cd "$BATS_TEST_DIRNAME/../build/released/build/bin" && pwd)
+	old=$REPO/build/released/build/bin
 	nodes=3
 }
 

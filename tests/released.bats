@@ -7,6 +7,6 @@ load helpers
 
 @test "released: what 0.1.0 promised still holds" {
 	sanitized && skip 'its clocks are those of the release'
-	TMPDIR=$PWD run -0 "$BATS_TEST_DIRNAME/released/check.sh" "$DSUTILS_BIN"
+	TMPDIR=$PWD run -0 "$REPO/tests/released/check.sh" "$DSUTILS_BIN"
 	assert_match "$output" '[0-9]{4} checks, 0 failed'
 }

@@ -214,7 +214,7 @@ use_queue() {
 # bats test_tags=slow
 @test "security: nodes talk through encrypted tunnels, and only with the key" {
 	local port1 port2
-	PATH=$("$BATS_TEST_DIRNAME/../tests/peers.sh" spiped):$PATH
+	PATH=$("$REPO/tests/peers.sh" spiped):$PATH
 	raftctl -q -C all init -n 2
 	mkdir -p a/n1/to b/n2/to
 	mv all/n1/data a/n1/

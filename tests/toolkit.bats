@@ -6,7 +6,6 @@ load helpers
 
 setup() {
 	setup_test
-	REPO=$(cd "$BATS_TEST_DIRNAME/.." && pwd)
 	PROGS=()
 	local file
 	for file in "$REPO"/cmd/*/; do

@@ -8,7 +8,6 @@ set -uo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 time=${TIME:-60} seed=${SEED:-1}
-export BATS_TEST_DIRNAME=$root/tests
 PATH=$(cd "${DSUTILS_BIN:-$root/build/bin}" && pwd):$PATH
 work=$(mktemp -d)
 cd "$work" || exit

@@ -9,7 +9,6 @@ set -uo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 time=${TIME:-60} seed=${SEED:-1}
-export BATS_TEST_DIRNAME=$root/tests
 PATH=$(cd "${DSUTILS_BIN:-$root/build/bin}" && pwd):$PATH
 if ! command -v raftnode >/dev/null; then
 	echo 'torture/raft: no raftnode, skipped'

@@ -8,7 +8,6 @@ set -uo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 time=${TIME:-300} writes=${WRITES:-1000000} behind=${BEHIND:-100000}
-export BATS_TEST_DIRNAME=$root/tests
 PATH=$(cd "${DSUTILS_BIN:-$root/build/bin}" && pwd):$PATH
 if ! command -v raftnode >/dev/null; then
 	echo 'torture/raft_million: no raftnode, skipped'

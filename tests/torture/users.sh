@@ -25,7 +25,7 @@ fi
 
 work=$(mktemp -d)
 cd "$work" || exit 73
-export BATS_TEST_DIRNAME=$root/tests BATS_TEST_TMPDIR=$work
+export BATS_TEST_TMPDIR=$work
 # shellcheck disable=SC2317	# helpers want that of bats
 run() { :; }
 # shellcheck source=tests/helpers.bash
