@@ -113,16 +113,11 @@ AGAIN = $(MAKE) --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$(JOBS))
 WITH_BIN = DSUTILS_BIN='$(CURDIR)/$(BIN)' PATH="$(CURDIR)/$(BIN):$$PATH"
 
 # Tests mostly wait for something, so more of them run than there are
-# processors; and the files that take longest begin first.
+# processors; and the files with the tag "long" begin first.
 PROVE = $(WITH_BIN) CPU_LOG='$(CURDIR)/$(B)/cpu' prove --timer --failures \
 	--comments --exec tests/tap.sh --statefile=$(B)/prove
-LONG = $(patsubst %,tests/%.bats,raftctl examples cap-demo_verdict cap-demo_probe \
-	raftnode_fault raftnode_limit queue_nats_fail queue_nats cap-demo \
-	raftctl_sure qpop_run cap-demo_stores raftnode_upgrade raftnode crash \
-	raftctl_lock raftctl_machines raftnode_crash qpush qctl partsim \
-	partsim_time released toolkit) $(AGAINS)
-LONG_FIRST = $(foreach file,$(LONG),$(filter $(file),$(1))) \
-	$(filter-out $(LONG),$(1))
+LONG = $(shell grep -l 'bats file_tags=long' $(BATS)) $(AGAINS)
+LONG_FIRST = $(filter $(LONG),$(1)) $(filter-out $(LONG),$(1))
 
 NEEDS = build raft
 deps:

@@ -2,6 +2,7 @@
 # shellcheck disable=SC2154	# bats sets status, output, stderr
 # cap-demo probe, of our own replicas and of stores made of shell commands.
 
+# bats file_tags=long
 bats_require_minimum_version 1.8.0
 load helpers
 load cap-demo

@@ -3,6 +3,7 @@
 # Stores that are not ours: a real etcd of three members, a real Redis primary
 # with a replica, asked as cap-demo(1) tells.
 
+# bats file_tags=long
 bats_require_minimum_version 1.8.0
 load helpers
 

@@ -3,6 +3,7 @@
 # tests/torture/queue_crash.sh does at length.  First that the tools find the
 # mistakes planted in a toy, then the queue itself.
 
+# bats file_tags=long
 bats_require_minimum_version 1.8.0
 load helpers
 

@@ -2,6 +2,7 @@
 # Every page does what it says: its sessions are typed and compared.  How a page
 # writes them down is told in examples.pl.
 
+# bats file_tags=long
 bats_require_minimum_version 1.8.0
 load helpers
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2154,SC2034	# bats sets status, output, stderr
 
+# bats file_tags=long
 bats_require_minimum_version 1.8.0
 load helpers
 load partsim

@@ -2,6 +2,7 @@
 # shellcheck disable=SC2154,SC2034	# bats sets status, output, stderr
 # What happens when, and what proves it.
 
+# bats file_tags=long
 bats_require_minimum_version 1.8.0
 load helpers
 load partsim

@@ -1,3 +1,4 @@
+# bats file_tags=long
 bats_require_minimum_version 1.8.0
 load helpers
 load queue
@@ -86,6 +87,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 
 # --- create, set, info, rm --------------------------------------------------------
 
+# Not on NATS: on a server a queue has no mode and no owner.
+# bats test_tags=no-nats
 @test "qctl create: defaults, and 73 when there is one" {
 	run -0 qctl create jobs
 	assert_eq "$(info max-messages)" 0
@@ -98,6 +101,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	assert_eq "$(info max-messages)" 0 'of the old one'
 }
 
+# Not on NATS: on a server a queue has no mode and no owner.
+# bats test_tags=no-nats
 @test "qctl create: attributes, all of them or no queue" {
 	run -0 qctl create jobs max-messages=7 mode=660 "group=$(id -g)" \
 	    groups=a,b segment=1M tries=2 backoff=1.5s
@@ -122,6 +127,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	assert_eq "$(find . -maxdepth 1 -name '.tmp-*')" ''
 }
 
+# Not on NATS: about directories, their files and locks.
+# bats test_tags=no-nats
 @test "qctl create: what stands in the way is kept, status 73" {
 	mkdir jobs
 	echo mine >jobs/file
@@ -159,6 +166,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	done
 }
 
+# Not on NATS: about directories, their files and locks.
+# bats test_tags=no-nats
 @test "qctl create --force-fs: on a network file system, else 78" {
 	DSUTILS_FS=nfs run -78 qctl create jobs
 	assert_match "$stderr" 'network file system'
@@ -171,6 +180,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	assert_eq "$(qdepth jobs)" 1
 }
 
+# Not on NATS: about directories, their files and locks.
+# bats test_tags=no-nats
 @test "qctl create: file systems that were not known as remote: old queues open" {
 	qpush jobs one
 	DSUTILS_FS=gfs2 run -78 qctl create other
@@ -192,6 +203,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	assert_eq "$(qdepth jobs)" 2
 }
 
+# Not on NATS: a server has fewer attributes.
+# bats test_tags=no-nats
 @test "qctl set: every attribute that info tells of can be set to it" {
 	local name value n=0
 	queue_of one
@@ -206,6 +219,7 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	[ "$n" -ge 11 ]
 }
 
+# bats test_tags=nats
 @test "qctl set paused: nothing is delivered, pushes go on" {
 	queue_of one
 	run -0 qctl set jobs paused=yes
@@ -233,6 +247,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	run -0 qctl info --json jobs
 }
 
+# Not on NATS: one server alone is not called durable.
+# bats test_tags=no-nats
 @test "qctl info: a file system in memory is not durable" {
 	local dir
 	[ "$(stat -fc %T /dev/shm)" = tmpfs ] || skip 'no tmpfs'
@@ -282,6 +298,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	run -0 qctl wait -W 0 jobs
 }
 
+# Not on NATS: a server has one group.
+# bats test_tags=no-nats
 @test "qctl wait: dead letters are not waited for, groups one by one" {
 	queue_of one
 	qctl group add jobs other
@@ -296,6 +314,7 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 
 # --- peek, dump ---------------------------------------------------------------------
 
+# bats test_tags=nats
 @test "qctl peek: shows the first, takes nothing" {
 	queue_of one two three
 	run -0 qctl peek jobs
@@ -326,6 +345,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	qctl peek --whole jobs | cmp - <(printf one)
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qctl peek: by key, id, number and state" {
 	local seq id
 	qpush -k a jobs a1 a2
@@ -358,6 +379,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	run -1 qctl peek -S finished jobs
 }
 
+# Not on NATS: a server has one group.
+# bats test_tags=no-nats
 @test "qctl peek: finished messages while another group needs them" {
 	queue_of one two
 	qctl group add -q jobs slow
@@ -379,6 +402,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	assert_match "$output" '"state":"ready"'
 }
 
+# Not on NATS: a server does not tell who has a message, nor takes it away.
+# bats test_tags=no-nats
 @test "qctl peek -v: the processes that hold a message" {
 	local holder
 	queue_of slow
@@ -403,6 +428,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	assert_eq "$(qdepth jobs)" 0
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qctl peek -v: delays and leases" {
 	qpush -D 1h jobs later
 	run -0 qctl peek -v jobs
@@ -415,6 +442,7 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	assert_match "$output" '"lease_left_ms":3[0-9]{6}'
 }
 
+# bats test_tags=nats
 @test "qctl dump: what qpush -J restores" {
 	qpush -k a -i i1 jobs 'with a tab	and "quotes"'
 	printf '\0\377' | qpush -w -k b -i i2 jobs
@@ -445,6 +473,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	assert_eq "$(qpop -a jobs)" "$(seq 3000)"
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qctl dump: damaged messages are named, and it ends with 1" {
 	qctl create jobs groups=a,b
 	seq -f 'message %g' 0 9 | qpush jobs
@@ -470,6 +500,8 @@ qctl: jobs: message 8 is damaged and not in the dump'
 	assert_eq "$stderr" 'qctl: one: message 1 is damaged and not in the dump'
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qctl dump, ls, peek: a damaged message is named, with numbers, too" {
 	printf '%s\n' one two three | qpush jobs
 	perl -pi -e 's/two/tvo/' jobs/log/*
@@ -488,6 +520,8 @@ qctl: jobs: message 8 is damaged and not in the dump'
 	run -0 qctl ls -S finished jobs
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qctl dump: what is in flight, delayed or blocked is in it" {
 	qpush -k k jobs taken blocked
 	qpush -D 1h jobs later
@@ -502,6 +536,8 @@ qctl: jobs: message 8 is damaged and not in the dump'
 	    'taken blocked later'
 }
 
+# Not on NATS: a server has one group.
+# bats test_tags=no-nats
 @test "qctl dump: of all groups, of one, of a state" {
 	queue_of one two three
 	qctl group add -q jobs other
@@ -523,6 +559,8 @@ qctl: jobs: message 8 is damaged and not in the dump'
 
 # Each message that is looked at in the index is a transaction of its own, and
 # the 20th of a process fails.
+# Not on NATS: a server counts messages from 1.
+# bats test_tags=no-nats
 @test "qctl: a message named by its number is found without the others" {
 	local last=30000
 	seq 0 "$last" | qpush jobs
@@ -549,6 +587,8 @@ qctl: jobs: message 8 is damaged and not in the dump'
 	assert_eq "$output" "$(seq 1001 3000)"
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qctl: many receipts, or dead letters, share a sync" {
 	seq 600 | qpush jobs
 	mapfile -t receipts < <(qpop -a -l 1h jobs | cut -f 1)
@@ -578,6 +618,8 @@ qctl: jobs: message 8 is damaged and not in the dump'
 	assert_eq "$(info tries)" 5
 }
 
+# Not on NATS: no rate on a server.
+# bats test_tags=no-nats
 @test "qctl info: what cannot be read is no value" {
 	local i
 	qctl create jobs rate=7/s
@@ -597,6 +639,8 @@ qctl: jobs: message 8 is damaged and not in the dump'
 	[ "$i" -gt 1 ]
 }
 
+# Not on NATS: a server does not tell who has a message, nor takes it away.
+# bats test_tags=no-nats
 @test "qctl ls: without descriptors a consumer is not unknown" {
 	qpush jobs one
 	spawn qpop jobs sh -c 'echo $$ >pid; exec sleep 60'
@@ -620,6 +664,8 @@ qctl: jobs: message 8 is damaged and not in the dump'
 	run -0 qctl cancel -q jobs 0
 }
 
+# Not on NATS: no rate on a server.
+# bats test_tags=no-nats
 @test "qctl set rate: -a waits for it until it has its -n messages" {
 	qctl create jobs rate=50/s
 	seq 8 | qpush jobs
@@ -629,6 +675,8 @@ qctl: jobs: message 8 is damaged and not in the dump'
 	assert_eq "$output" $'4\n5\n6'
 }
 
+# Not on NATS: no rate on a server.
+# bats test_tags=no-nats
 @test "qctl set rate: all consumers together start no more than that" {
 	local begun end
 	qctl create jobs rate=10/s backoff=1ms
@@ -670,6 +718,8 @@ qctl: jobs: message 8 is damaged and not in the dump'
 
 # --- ls, cancel ---------------------------------------------------------------------
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qctl ls: a line for each message, with who has it" {
 	printf '%s\n' one two $'th\tree' four | qpush -k $'a\tb' jobs
 	qpush -D 1h jobs later
@@ -696,6 +746,8 @@ $'0\tin-flight\t1\ta\\tb\tone
 	stop "$spawned"
 }
 
+# Not on NATS: a server counts messages from 1.
+# bats test_tags=no-nats
 @test "qctl ls: the dead too; on a terminal lines are cut" {
 	printf 'first\n%0200d\n%s\n' 7 "$(printf '\303\244%.0s' {1..200})" |
 	    qpush jobs
@@ -710,6 +762,8 @@ $'0\tin-flight\t1\ta\\tb\tone
 	assert_eq "$(tr -d '\r' <<<"${lines[3]}" | wc -m)" 91
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qctl cancel: what waits is gone, and gives its id back" {
 	printf '%s\n' a,1 b,2 c,3 d,4 | qpush -F 1:, -I 2:, jobs
 	qpush -D 1h jobs later
@@ -725,6 +779,8 @@ $'0\tin-flight\t1\ta\\tb\tone
 	run -66 qctl cancel nothing 1
 }
 
+# Not on NATS: a server does not cancel messages.
+# bats test_tags=no-nats
 @test "qctl cancel: a message that waits for its retry" {
 	seq 3 | qpush jobs
 	run qpop -q -n 1 -B 1h jobs false
@@ -735,6 +791,8 @@ $'0\tin-flight\t1\ta\\tb\tone
 	run -0 qctl verify jobs
 }
 
+# Not on NATS: a server does not cancel messages.
+# bats test_tags=no-nats
 @test "qctl cancel: the qpop that runs the command ends it, and has not failed" {
 	printf '%s\n' slow fast fast | qpush -k key jobs
 	spawn qpop -q -a jobs sh -c 'read -r x; echo "$x"
@@ -749,6 +807,8 @@ $'0\tin-flight\t1\ta\\tb\tone
 	run -0 qctl verify jobs
 }
 
+# Not on NATS: a server does not cancel messages.
+# bats test_tags=no-nats
 @test "qctl cancel: with -m the command is ended, too" {
 	qpush jobs slow
 	spawn qpop -m jobs sh -c 'read -r x; echo "$x"; exec sleep 60'
@@ -757,6 +817,8 @@ $'0\tin-flight\t1\ta\\tb\tone
 	wait_status 0
 }
 
+# Not on NATS: a server does not cancel messages.
+# bats test_tags=no-nats
 @test "qctl cancel: of a batch the other messages come again" {
 	seq 3 | qpush jobs
 	spawn qpop -q -a -b 3 jobs sh -c 'cat; [ -e once ] || {
@@ -776,6 +838,8 @@ dead_consumer() {
 	wait_until 10 dead "$(cat pid)"
 }
 
+# Not on NATS: a server does not cancel messages.
+# bats test_tags=no-nats
 @test "qctl: what a dead consumer had waits, whoever looks first" {
 	dead_consumer
 	run -0 qctl cancel jobs 0
@@ -798,6 +862,8 @@ dead_consumer() {
 	[ "$(grep -c O_WRONLY trace)" -lt 50 ]
 }
 
+# Not on NATS: a server does not cancel messages.
+# bats test_tags=no-nats
 @test "qctl cancel: a consumer that does not answer lets its command run on" {
 	seq 2 | qpush -k key jobs
 	mkfifo go
@@ -814,6 +880,8 @@ dead_consumer() {
 	assert_file "$spawn_out" $'1\n2'
 }
 
+# Not on NATS: a server does not cancel messages.
+# bats test_tags=no-nats
 @test "qctl cancel: the receipt of a leased message is stale" {
 	seq 2 | qpush jobs
 	receipt=$(qpop -l 1h jobs | cut -f 1)
@@ -825,6 +893,7 @@ dead_consumer() {
 
 # --- receipts -------------------------------------------------------------------------
 
+# bats test_tags=nats
 @test "qctl ack: the receipt is good once" {
 	local receipt
 	queue_of one two
@@ -862,6 +931,8 @@ dead_consumer() {
 	assert_eq "$(qdepth jobs)" 1
 }
 
+# Not on NATS: a server does not tell who has a message, nor takes it away.
+# bats test_tags=no-nats
 @test "qctl nack: waits again; -D later; --dead never" {
 	local receipt
 	queue_of one
@@ -885,6 +956,8 @@ dead_consumer() {
 	assert_match "$output" 'nacked'
 }
 
+# Not on NATS: a server does not tell who has a message, nor takes it away.
+# bats test_tags=no-nats
 @test "qctl extend: the lease ends later" {
 	local receipt
 	queue_of one
@@ -910,6 +983,8 @@ dead_consumer() {
 	run -1 qctl extend -l 1h jobs "$receipt"
 }
 
+# Not on NATS: a server does not tell who has a message, nor takes it away.
+# bats test_tags=no-nats
 @test "qctl nack by number: the key stays blocked while its holder lives" {
 	local seq
 	qpush -k k jobs one two
@@ -933,6 +1008,8 @@ dead_consumer() {
 	run -64 qctl nack --dead jobs "$seq"
 }
 
+# Not on NATS: a server does not tell who has a message, nor takes it away.
+# bats test_tags=no-nats
 @test "qctl nack by number: a stream that is being written goes on" {
 	local seq
 	seq 20000 | qpush jobs
@@ -949,6 +1026,8 @@ dead_consumer() {
 	seq 20000 | cmp - got
 }
 
+# Not on NATS: a server does not tell who has a message, nor takes it away.
+# bats test_tags=no-nats
 @test "qctl nack --force: what a stream has printed comes again: 123" {
 	seq 20000 | qpush jobs
 	mkfifo pipe
@@ -981,6 +1060,8 @@ away while they were printed, and come again"
 
 # --- dead letters ------------------------------------------------------------------------
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qctl dead: a damaged letter is named, and has no payload" {
 	qpush jobs one two
 	run qpop -aq -r 1 jobs false
@@ -996,6 +1077,8 @@ away while they were printed, and come again"
 	run -0 qctl dead peek jobs 1
 }
 
+# Not on NATS: it counts on few allocations; queue_nats.bats has another.
+# bats test_tags=no-nats
 @test "qctl ls -m: without memory a message is not one that does not match" {
 	local i good=0
 	fail_malloc
@@ -1009,6 +1092,8 @@ away while they were printed, and come again"
 	[ "$i" -gt 20 ]
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qctl dead requeue: a damaged letter stays, and is named" {
 	qpush jobs one two
 	run qpop -aq -r 1 jobs false
@@ -1021,6 +1106,7 @@ away while they were printed, and come again"
 	run -0 qctl dead rm jobs 0
 }
 
+# bats test_tags=nats
 @test "qctl dead ls: number, time, tries, reason, status, key, last line" {
 	qpush -k 'a	b' jobs one
 	run -1 qctl dead ls jobs
@@ -1101,6 +1187,8 @@ it broke'
 	assert_match "$stderr" 'end'
 }
 
+# Not on NATS: a requeued message is the last of its key.
+# bats test_tags=no-nats
 @test "qctl dead requeue: back in its place, tries anew" {
 	local seq
 	qpush -k k jobs one two three
@@ -1118,6 +1206,7 @@ it broke'
 	assert_eq "$output" 0
 }
 
+# bats test_tags=nats
 @test "qctl dead requeue and rm: by match, by key, all; -q is silent" {
 	qpush -k a jobs a1 a2
 	qpush -k b jobs b1
@@ -1135,6 +1224,8 @@ it broke'
 	assert_eq "$(qdepth jobs)" 2
 }
 
+# Not on NATS: a server has one group.
+# bats test_tags=no-nats
 @test "qctl dead: of the group that gave up, not of others" {
 	queue_of one
 	qctl group add -q jobs other
@@ -1146,6 +1237,8 @@ it broke'
 	assert_eq "$output" one
 }
 
+# Not on NATS: a server has one group.
+# bats test_tags=no-nats
 @test "qctl ls, cancel, dead rm: of the group that is named, not of others" {
 	qctl create jobs groups=main,other
 	queue_of one two three
@@ -1165,6 +1258,8 @@ it broke'
 
 # --- groups ---------------------------------------------------------------------------------
 
+# Not on NATS: a server has one group.
+# bats test_tags=no-nats
 @test "qctl group: add, ls, rm" {
 	queue_of one two
 	run -0 qctl group add jobs audit
@@ -1192,6 +1287,8 @@ it broke'
 	assert_eq "$(qdepth jobs)" 2
 }
 
+# Not on NATS: a server has one group.
+# bats test_tags=no-nats
 @test "qctl group add: from a number or a time" {
 	local seq before
 	queue_of one two
@@ -1211,6 +1308,8 @@ it broke'
 	    $'main\t3\nby-number\t2\nby-time\t1\nhour-ago\t3\nby-date\t3\nsilent\t3'
 }
 
+# Not on NATS: a server has one group.
+# bats test_tags=no-nats
 @test "qctl group reset: what was acknowledged comes again" {
 	queue_of one two three
 	qctl set jobs retain=1h
@@ -1229,6 +1328,8 @@ it broke'
 	run -66 qctl group reset jobs nobody from=new
 }
 
+# Not on NATS: a server has one group.
+# bats test_tags=no-nats
 @test "qctl group rm: who works on a message keeps its key, also anew" {
 	qctl create jobs groups=main,other
 	qpush -k K jobs one two
@@ -1254,6 +1355,8 @@ it broke'
 
 # --- purge, compact, verify, repair ------------------------------------------------------
 
+# Not on NATS: a server has one group.
+# bats test_tags=no-nats
 @test "qctl purge: in every group, or in one" {
 	queue_of one two
 	run -0 qctl purge jobs
@@ -1274,6 +1377,8 @@ it broke'
 	run -66 qctl purge -g nobody jobs
 }
 
+# Not on NATS: a server does not tell who has a message, nor takes it away.
+# bats test_tags=no-nats
 @test "qctl purge: a message in flight is ended, its key stays blocked" {
 	qpush -k k jobs one
 	mkfifo hold
@@ -1289,6 +1394,8 @@ it broke'
 	assert_eq "$output" two
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qctl compact: space comes back, messages stay" {
 	local before
 	seq 100000 109999 | sed 's/.*/&&&&&&&&&&&&&&&&/' | qpush jobs
@@ -1305,6 +1412,8 @@ it broke'
 	assert_eq "$output" last
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qctl compact: waits for another process that is at it" {
 	seq 10000 | qpush jobs
 	qpop -a jobs >/dev/null
@@ -1320,6 +1429,8 @@ it broke'
 	wait_status 0 "$holder"
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qctl verify: silent when whole, 1 and a line when a byte is wrong" {
 	local file at
 	seq 1000 2000 | qpush jobs
@@ -1336,6 +1447,8 @@ it broke'
 	cmp got <(seq 1000 2000 | grep -vx 1500)
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qctl repair: what is derived is made anew" {
 	qpush -k a jobs one two
 	kill_all 65 no -n 1
@@ -1350,6 +1463,8 @@ it broke'
 
 # --- permission -------------------------------------------------------------------------
 
+# Not on NATS: about directories, their files and locks.
+# bats test_tags=no-nats
 @test "qctl: no permission answers 77" {
 	[ "$(id -u)" -eq 0 ] || skip 'needs root to be somebody else'
 	command -v setpriv >/dev/null || skip 'no setpriv'
@@ -1359,6 +1474,8 @@ it broke'
 	    "$(command -v qctl)" set "$PWD/jobs" tries=1
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qctl: an output that cannot be written answers 74" {
 	queue_of one
 	run -74 sh -c 'qctl peek jobs >/dev/full'
@@ -1402,6 +1519,8 @@ offers() {
 	done
 }
 
+# Not on NATS: about directories, their files and locks.
+# bats test_tags=no-nats
 @test "completions: verbs, queues, groups, attributes" {
 	qctl create jobs groups=audit,main
 	mkdir other

@@ -23,6 +23,7 @@ holder() {
 
 # --- the number --------------------------------------------------------------------
 
+# bats test_tags=nats
 @test "qdepth: one integer" {
 	qpush q a b c
 	run -0 qdepth q
@@ -34,6 +35,8 @@ holder() {
 	assert_eq "$(qdepth q)" 0
 }
 
+# Not on NATS: about directories, their files and locks.
+# bats test_tags=no-nats
 @test "qdepth: exact also after who was killed half-way" {
 	qpush q a b c
 	# The first is to find the group, then the message is taken.
@@ -56,6 +59,8 @@ holder() {
 	assert_eq "$output" ''
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qdepth: many delayed messages count as such, or it is said" {
 	local partly='some delayed ones are counted as ready'
 	seq 50000 | qpush -D 1h q
@@ -72,6 +77,8 @@ holder() {
 	assert_eq "$output$stderr" 250000
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qdepth: ready, in flight and delayed count, the dead do not" {
 	qpush -k k q held behind
 	qpush q free
@@ -91,6 +98,8 @@ holder() {
 	run -64 qdepth -S sleeping q
 }
 
+# Not on NATS: a server has one group.
+# bats test_tags=no-nats
 @test "qdepth: -g and --group" {
 	qctl create q groups=a,b
 	qpush q 1 2 3
@@ -128,6 +137,8 @@ holder() {
 
 older() { ! qdepth -A "$1" q >/dev/null; }
 
+# Not on NATS: the age is that of the server; no rates.
+# bats test_tags=no-nats
 @test "qdepth: -A and --age" {
 	qpush q a
 	run -0 qdepth -A 1h q
@@ -148,6 +159,8 @@ older() { ! qdepth -A "$1" q >/dev/null; }
 
 # --- forms -------------------------------------------------------------------------------
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qdepth: -a and --all" {
 	qpush -k k q held behind
 	qpush q free free
@@ -180,6 +193,8 @@ older() { ! qdepth -A "$1" q >/dev/null; }
 	wait_status 0
 }
 
+# Not on NATS: a server has one group.
+# bats test_tags=no-nats
 @test "qdepth: -a of several queues and groups" {
 	qctl create q groups=a,b
 	qpush q 1
@@ -195,6 +210,8 @@ older() { ! qdepth -A "$1" q >/dev/null; }
 	assert_match "$output" 'depth'
 }
 
+# Not on NATS: the age is that of the server; no rates.
+# bats test_tags=no-nats
 @test "qdepth: an empty queue drains at once, rates are seen" {
 	seq 6000 | qpush q
 	qpop -a q >/dev/null
@@ -204,6 +221,8 @@ older() { ! qdepth -A "$1" q >/dev/null; }
 	assert_eq "$(qdepth -J q | jq '.out_rate > 10')" true
 }
 
+# Not on NATS: a server has one group.
+# bats test_tags=no-nats
 @test "qdepth: -J and --json" {
 	qctl create q groups=a,b
 	qpush q 1 2
@@ -301,6 +320,8 @@ older() { ! qdepth -A "$1" q >/dev/null; }
 	assert_eq "$(tail -n 1 "$spawn_out")" 3
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qdepth: -f draws curves on a terminal" {
 	seq 300 | qpush q
 	qpush -D 1h q later
@@ -335,6 +356,8 @@ older() { ! qdepth -A "$1" q >/dev/null; }
 	assert_eq "$(qdepth q)" 200001
 }
 
+# Not on NATS: about directories, their files and locks.
+# bats test_tags=no-nats
 @test "qdepth: permission to read is enough for the number, else 77" {
 	need_nobody
 	qctl create q mode=644
@@ -346,6 +369,8 @@ older() { ! qdepth -A "$1" q >/dev/null; }
 	run -77 as_nobody qdepth "$PWD/private"
 }
 
+# Not on NATS: about directories, their files and locks.
+# bats test_tags=no-nats
 @test "qdepth: who may only read gets no number from a damaged page" {
 	need_nobody
 	qctl create q mode=644
@@ -361,6 +386,8 @@ older() { ! qdepth -A "$1" q >/dev/null; }
 	done
 }
 
+# Not on NATS: it counts on few allocations; queue_nats.bats has another.
+# bats test_tags=no-nats
 @test "qdepth: -J without memory is an error, not null" {
 	local i good=0
 	fail_malloc
@@ -397,6 +424,8 @@ older() { ! qdepth -A "$1" q >/dev/null; }
 	run -0 qdepth --version
 }
 
+# Not on NATS: about directories, their files and locks.
+# bats test_tags=no-nats
 @test "qdepth: a lock that is not given back is named, with -q it is not" {
 	qpush q a
 	hold_lock 0 q
@@ -417,6 +446,8 @@ older() { ! qdepth -A "$1" q >/dev/null; }
 	assert_eq "$(cat "$quiet_err" "$quiet2_err")" ''
 }
 
+# Not on NATS: a server needs fewer descriptors; queue_nats_fail.bats has this.
+# bats test_tags=no-nats
 @test "qdepth: no descriptors left answers 71" {
 	sanitized && skip 'the leak checker spins without descriptors'
 	qpush q a

@@ -47,6 +47,7 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 	[ ! -e q ]
 }
 
+# bats test_tags=nats
 @test "qpop: a missing queue answers 66 and is not made" {
 	run -66 qpop q
 	assert_eq "$stderr" 'qpop: q: no such queue'
@@ -61,6 +62,7 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 	depth 0 q && depth 0 r && depth 0 s
 }
 
+# bats test_tags=nats
 @test "qpop: an empty queue answers 1 and is silent" {
 	qpush q a
 	qpop q >/dev/null
@@ -73,6 +75,7 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 
 # --- how many ------------------------------------------------------------------
 
+# bats test_tags=nats
 @test "qpop: one message, -n, -a, in order" {
 	seq 10 | qpush q
 	run -0 qpop q
@@ -93,6 +96,8 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 	assert_eq "$output" $'1\n2'
 }
 
+# Not on NATS: a million messages, or nearly, take a server too long.
+# bats test_tags=no-nats
 @test "qpop: a million lines come back byte for byte" {
 	seq 1000000 >lines
 	qpush q <lines
@@ -114,6 +119,8 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 	qpop -n 3 --whole q | cmp - <(printf ab)
 }
 
+# Not on NATS: the server takes 1 MiB.
+# bats test_tags=no-nats
 @test "qpop: binary messages, and one of 16 MiB, come back byte for byte" {
 	head -c 16777216 /dev/urandom >big
 	head -c 70000 /dev/urandom >small
@@ -178,6 +185,7 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 
 # --- waiting -----------------------------------------------------------------------
 
+# bats test_tags=nats
 @test "qpop: -W waits for a first message" {
 	qctl create q
 	spawn qpop -W 20 q
@@ -189,6 +197,8 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 	assert_depth 1
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qpop: -W that ran out answers 1" {
 	qctl create q
 	run -1 qpop -W 30ms q
@@ -197,12 +207,15 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 	run -1 qpop -W 30ms q
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qpop: -W waits for a delayed message" {
 	qpush -D 300ms q later
 	run -0 qpop -W 20 q
 	assert_eq "$output" later
 }
 
+# bats test_tags=nats
 @test "qpop: -f goes on, and ends with 0 on TERM" {
 	spawn qpop -f q
 	wait_until 10 qdepth q
@@ -233,6 +246,7 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 	run -1 qpop -f -W 50ms q
 }
 
+# bats test_tags=nats
 @test "qpop: -f ends with 0 once a closed queue is drained" {
 	seq 3 | qpush q
 	spawn qpop -f q
@@ -244,6 +258,7 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 	run -1 qpop q
 }
 
+# bats test_tags=nats
 @test "qpop: a waiting qpop notices that the queue was removed: 66" {
 	spawn qpop -f q
 	wait_until 10 qdepth q
@@ -253,6 +268,7 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 	wait_status 66
 }
 
+# bats test_tags=nats
 @test "qpop: paused queues deliver nothing until they go on" {
 	qpush q a
 	qctl set q paused=yes
@@ -284,6 +300,7 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 
 # --- signals and readers ---------------------------------------------------------
 
+# bats test_tags=nats
 @test "qpop: INT and TERM end it by that signal, nothing is taken" {
 	qctl create q
 	for sig in INT TERM HUP; do
@@ -311,6 +328,8 @@ writes() {
 	    [ "$(cut -d " " -f 1 "/proc/$spawned/syscall")" = 1 ]'
 }
 
+# Not on NATS: a killed consumer's messages come after ack-wait.
+# bats test_tags=no-nats
 @test "qpop: killed while writing, the rest is there for others at once" {
 	stuck_reader
 	seq 100000 >lines
@@ -328,6 +347,8 @@ writes() {
 	{ head -n $(($(head -n 1 rest) - 1)) got; cat rest; } | cmp - lines
 }
 
+# Not on NATS: acknowledged first, it does not wait again.
+# bats test_tags=no-nats
 @test "qpop: TERM while writing: a whole record, the rest is put back" {
 	stuck_reader
 	seq 100000 >lines
@@ -405,6 +426,7 @@ full() {
 	assert_depth 0
 }
 
+# bats test_tags=nats
 @test "qpop: a waiting qpop notices that its reader is gone" {
 	qctl create q
 	mkfifo pipe
@@ -418,6 +440,8 @@ full() {
 	wait_status 141
 }
 
+# Not on NATS: it needs qctl verify, which a server does not have.
+# bats test_tags=no-nats
 @test "qpop: a closed output is 74, and nothing is taken" {
 	qpush q a
 	run -74 bash -c 'qpop q >&-'
@@ -435,6 +459,8 @@ full() {
 	assert_eq "$output" 1
 }
 
+# Not on NATS: a million messages, or nearly, take a server too long.
+# bats test_tags=no-nats
 @test "qpop: a file that may not grow is 74; what it took whole is not repeated" {
 	seq 1000000 >lines
 	qpush q <lines
@@ -445,6 +471,8 @@ full() {
 	{ head -n "$whole" out; qpop -a q; } | cmp - lines
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpop: a regular file is synced before the acknowledgement" {
 	seq 3 | qpush q
 	traced -e trace=write,pwrite64,fdatasync sh -c 'qpop -a q >out'
@@ -455,6 +483,8 @@ full() {
 	assert_file out $'1\n2\n3'
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpop: acknowledgements are synced before exit" {
 	synced() {
 		awk '/pwrite64\(/ { j = NR } /f(data)?sync\(/ { s = NR }
@@ -472,6 +502,8 @@ full() {
 
 # --- several consumers -----------------------------------------------------------
 
+# Not on NATS: a million messages, or nearly, take a server too long.
+# bats test_tags=no-nats
 @test "qpop: several at once share the work, nothing comes twice" {
 	seq 200000 >lines
 	qpush q <lines
@@ -509,6 +541,8 @@ full() {
 	run -0 qpop -p 3/3 q
 }
 
+# Not on NATS: a server has one group.
+# bats test_tags=no-nats
 @test "qpop: groups have every message each" {
 	qctl create q groups=a,b
 	seq 3 | qpush q
@@ -541,6 +575,8 @@ full() {
 	[[ "$(head -n 1 rest)" > "$(tail -n 2 got | head -n 1)" ]]
 }
 
+# Not on NATS: acknowledged first, it does not wait again.
+# bats test_tags=no-nats
 @test "qpop: -m: what was not begun to be written waits again" {
 	for framing in '' -J; do
 		seq 1000 | qpush q
@@ -555,6 +591,8 @@ full() {
 	run -0 qctl verify q
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpop: -m is durable before the first byte" {
 	qpush q a
 	traced -e trace=write,pwrite64,fdatasync qpop -m q
@@ -562,6 +600,7 @@ full() {
 	    /write\(1,/ { w = NR } END { exit !(j && s > j && w > s) }' trace
 }
 
+# bats test_tags=nats
 @test "qpop: -l prints a receipt and leaves the message in flight" {
 	qpush q hello
 	run -0 qpop -l 1h q
@@ -621,6 +660,8 @@ full() {
 	assert_eq "$output" hello
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpop: under -f acknowledgements are synced while it waits; 74 if not" {
 	qctl create q
 	qpush q a
@@ -631,6 +672,8 @@ full() {
 	assert_depth 0
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpop: -m that cannot be made durable delivers nothing and puts back" {
 	seq 5 | qpush q
 	DSUTILS_FAULT=sync:1+:EIO run -74 qpop -m -n 3 q
@@ -641,6 +684,8 @@ full() {
 	run -0 qctl verify q
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpop: what is damaged is skipped and told once, -q or not" {
 	seq 1000 1009 | qpush q
 	seq 1000 1009 | qpush quiet
@@ -658,6 +703,8 @@ full() {
 	    'qpop: quiet: 3 messages from 3 on are damaged and were skipped'
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpop: damage behind what was taken is told by who reads it" {
 	seq 1000 1004 | qpush q
 	run -123 qpop -n 5 -P 5 -B 0 q false
@@ -674,6 +721,8 @@ failing() {
 	strace -f -o trace "$@"
 }
 
+# Not on NATS: about directories, their files and locks.
+# bats test_tags=no-nats
 @test "qpop: a consumer that cannot be looked at is no empty queue" {
 	local paths=() name
 	qpush q a
@@ -702,6 +751,8 @@ failing() {
 	((i > 9))
 }
 
+# Not on NATS: a server keeps no finished messages.
+# bats test_tags=no-nats
 @test "qpop: -J with -0, -d and -L: the line is a record" {
 	qpush q a b c d
 	qpop -J0 q | tr '\0' 0 | grep -qx '{.*"payload":"a"}0'

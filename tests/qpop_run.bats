@@ -2,6 +2,7 @@
 # qpop(1) with commands: real processes, every row of the table of fates.
 # shellcheck disable=SC2016
 
+# bats file_tags=long
 bats_require_minimum_version 1.8.0
 load helpers
 load terminal
@@ -41,6 +42,7 @@ lines() { [ "$(cat -- "${@:2}" 2>/dev/null | wc -l)" -ge "$1" ]; }
 
 # --- the table of fates ------------------------------------------------------------
 
+# bats test_tags=nats
 @test "qpop: exit 0 acknowledges" {
 	qpush q a b
 	run -0 qpop -a q true
@@ -49,11 +51,13 @@ lines() { [ "$(cat -- "${@:2}" 2>/dev/null | wc -l)" -ge "$1" ]; }
 	run -1 qpop q true
 }
 
+# bats test_tags=nats
 @test "qpop: a command that removes the queue ends it: 66" {
 	qpush q 1 2
 	run -66 qpop -a q qctl rm q
 }
 
+# bats test_tags=nats
 @test "qpop: other statuses count and come again, until the last try" {
 	for code in 1 2 64 66 74 99 101 110 112 125 128 254; do
 		qpush q a
@@ -71,6 +75,7 @@ lines() { [ "$(cat -- "${@:2}" 2>/dev/null | wc -l)" -ge "$1" ]; }
 	done
 }
 
+# bats test_tags=nats
 @test "qpop: 75 and 111 come again, uncounted" {
 	for code in 75 111; do
 		qpush q a
@@ -83,6 +88,7 @@ lines() { [ "$(cat -- "${@:2}" 2>/dev/null | wc -l)" -ge "$1" ]; }
 	done
 }
 
+# bats test_tags=nats
 @test "qpop: 65 and 100 are dead at once" {
 	for code in 65 100; do
 		qpush q a
@@ -96,6 +102,7 @@ lines() { [ "$(cat -- "${@:2}" 2>/dev/null | wc -l)" -ge "$1" ]; }
 	done
 }
 
+# bats test_tags=nats
 @test "qpop: 126, 127 and 255 have used a try, and stop qpop, which says why" {
 	for pair in 126:126 127:127 255:124; do
 		qpush q a b
@@ -222,6 +229,8 @@ ${pair%:*}: taking no more messages\$"
 	run -123 qpop -n 1 -B 0 q sh -c '[ "$Q_ATTEMPT" = 3 ]'
 }
 
+# Not on NATS: a server counts messages from 1.
+# bats test_tags=no-nats
 @test "qpop: -r 0 tries for ever; options beat attributes" {
 	qpush q a
 	qctl set q tries=1 backoff=0
@@ -322,6 +331,8 @@ ${pair%:*}: taking no more messages\$"
 
 # --- what a command is given -------------------------------------------------------------
 
+# Not on NATS: the server takes 1 MiB.
+# bats test_tags=no-nats
 @test "qpop: the message is stdin exactly, and can be read twice" {
 	head -c 20000000 /dev/urandom >big
 	qctl create q max-message=32M
@@ -375,6 +386,8 @@ ${pair%:*}: taking no more messages\$"
 	assert_eq "$(cut -d ' ' -f 1 ids | sort -u | wc -l)" 1
 }
 
+# Not on NATS: a server does not tell who has a message, nor takes it away.
+# bats test_tags=no-nats
 @test "qpop: a command has its own process group and one holder" {
 	qpush q a b
 	cat >look <<-'EOF'
@@ -433,6 +446,8 @@ ${pair%:*}: taking no more messages\$"
 	assert_depth 1
 }
 
+# Not on NATS: a server counts messages from 1.
+# bats test_tags=no-nats
 @test "qpop: -x: what cannot be an argument is dead at once" {
 	printf 'a\0b' | qpush -w q
 	head -c 200000 /dev/zero | tr '\0' x | qpush -w q
@@ -484,6 +499,8 @@ ${pair%:*}: taking no more messages\$"
 	assert_depth 1
 }
 
+# Not on NATS: a server does not cancel messages.
+# bats test_tags=no-nats
 @test "qpop: of a batch that is done, only the cancelled one is taken away" {
 	qpush q a b c
 	mkfifo pipe
@@ -541,6 +558,8 @@ ${pair%:*}: taking no more messages\$"
 	assert_eq "$(qctl dead ls q | cut -f 4,5)" $'rejected\t65'
 }
 
+# Not on NATS: a server does not cancel messages.
+# bats test_tags=no-nats
 @test "qpop: at a terminal a cancelled -x command leaves nothing behind" {
 	qpush q job
 	printf '%s\n' '#!/bin/sh' \
@@ -554,6 +573,8 @@ ${pair%:*}: taking no more messages\$"
 	wait_until 10 dead "$(cat up)"
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qpop: at a terminal an empty answer says why" {
 	terminal
 	keys 'qctl create q; qpop q; echo $?\r'
@@ -748,6 +769,8 @@ ${pair%:*}: taking no more messages\$"
 	assert_eq "$(wc -c <out)" 3000003
 }
 
+# Not on NATS: it needs qctl verify, which a server does not have.
+# bats test_tags=no-nats
 @test "qpop: a slow reader of parallel commands holds up output, not signals" {
 	mkfifo pipe
 	exec 7<>pipe
@@ -789,6 +812,7 @@ ${pair%:*}: taking no more messages\$"
 
 # --- -P, -n, -a, -f ---------------------------------------------------------------------------
 
+# bats test_tags=nats
 @test "qpop: -P runs commands at once, slots are distinct" {
 	seq 4 | qpush q
 	run -0 qpop -a -P 4 q sh -c '
@@ -805,6 +829,8 @@ ${pair%:*}: taking no more messages\$"
 	assert_eq "$output" 1234567891011121314151617181920
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qpop: one message, -n N, and -a do not wait for backoff or delay" {
 	seq 5 | qpush q
 	qpush -D 1h q later
@@ -879,6 +905,8 @@ ${pair%:*}: taking no more messages\$"
 	assert_eq "$output$stderr" a
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qpop: -f answers 123 when its message died with another consumer" {
 	qpush q a
 	spawn qpop -q -f -B 2s q false
@@ -910,6 +938,8 @@ ${pair%:*}: taking no more messages\$"
 	assert_depth 0
 }
 
+# Not on NATS: the server takes 1 MiB.
+# bats test_tags=no-nats
 @test "qpop: -b takes at most 16 MiB, and one message always" {
 	qctl create q max-message=20M
 	head -c 7000000 /dev/zero >seven
@@ -925,6 +955,7 @@ ${pair%:*}: taking no more messages\$"
 	assert_eq "$output" $'3:\n1\n3\n6\n2:\n2\n5\n1:\n4'
 }
 
+# bats test_tags=nats
 @test "qpop: -b: descriptor 3 says the fate of records" {
 	seq 6 | qpush q
 	run -123 qpop -B 0 -r 2 -n 6 -b 6 q sh -c '
@@ -985,6 +1016,8 @@ ${pair%:*}: taking no more messages\$"
 	run -1 qpop q true
 }
 
+# Not on NATS: acknowledged first, its key is free.
+# bats test_tags=no-nats
 @test "qpop: -m: acknowledged before the start; its key stays busy" {
 	printf '%s\n' k:1 k:2 | qpush -K : q
 	mkfifo gate
@@ -998,6 +1031,8 @@ ${pair%:*}: taking no more messages\$"
 	assert_eq "$output" 2
 }
 
+# Not on NATS: acknowledged first, it does not wait again.
+# bats test_tags=no-nats
 @test "qpop: -m: what was not started waits again" {
 	printf '#!/no/such/interpreter\n' >script
 	chmod +x script
@@ -1012,6 +1047,7 @@ ${pair%:*}: taking no more messages\$"
 
 # --- signals ---------------------------------------------------------------------------------
 
+# bats test_tags=nats
 @test "qpop: the first signal lets commands end, then qpop dies of it" {
 	for sig in INT TERM HUP; do
 		qpush q a b
@@ -1061,6 +1097,8 @@ ${pair%:*}: taking no more messages\$"
 
 # --- death of qpop and of its commands --------------------------------------------------------
 
+# Not on NATS: a killed consumer's messages come after ack-wait.
+# bats test_tags=no-nats
 @test "qpop: killed, its command gets TERM and the message comes at once" {
 	qpush q a
 	spawn qpop q sh -c 'trap "echo term >told; exit" TERM; echo $$ >pid
@@ -1078,6 +1116,8 @@ ${pair%:*}: taking no more messages\$"
 	assert_file told term
 }
 
+# Not on NATS: a killed consumer's messages come after ack-wait.
+# bats test_tags=no-nats
 @test "qpop: what died with its consumer is named, and no silent 1" {
 	qpush q a b
 	run -137 qpop -r 1 q sh -c 'kill -KILL $PPID'
@@ -1093,6 +1133,8 @@ ${pair%:*}: taking no more messages\$"
 	assert_eq "$stderr" ''
 }
 
+# Not on NATS: a killed consumer's messages come after ack-wait.
+# bats test_tags=no-nats
 @test "qpop: a command that outlives its killed qpop keeps the message" {
 	qpush q a
 	mkfifo gate
@@ -1113,6 +1155,8 @@ ${pair%:*}: taking no more messages\$"
 	assert_depth 0
 }
 
+# Not on NATS: a killed consumer's messages come after ack-wait.
+# bats test_tags=no-nats
 @test "qpop: so does a child of the command" {
 	qpush q a
 	spawn qpop q sh -c 'trap "" TERM; (while [ ! -e go ]; do ./tick; done) &
@@ -1125,6 +1169,8 @@ ${pair%:*}: taking no more messages\$"
 	run -0 qpop -W 20 q true
 }
 
+# Not on NATS: no order between keys, and keys may share a partition.
+# bats test_tags=no-nats
 @test "qpop: a stopped consumer keeps its messages, others go on" {
 	printf '%s\n' a:1 a:2 b:1 b:2 c:1 | qpush -K : q
 	spawn qpop -a q sh -c 'echo >up; while [ ! -e go ]; do ./tick; done
@@ -1163,6 +1209,8 @@ stopped_or_gone() {
 	dead "$spawned" || grep -q '^State:.T' "/proc/$spawned/status"
 }
 
+# Not on NATS: a killed consumer's messages come after ack-wait.
+# bats test_tags=no-nats
 @test "qpop: a poison message that kills qpop each time is dead in the end" {
 	qpush q poison
 	for i in 1 2 3; do
@@ -1175,6 +1223,8 @@ stopped_or_gone() {
 	dead_is '"tries":3'
 }
 
+# Not on NATS: a server does not tell who has a message, nor takes it away.
+# bats test_tags=no-nats
 @test "qpop: a claim ended by qctl: the ack changes nothing, and it is told" {
 	qpush q a
 	mkfifo gate
@@ -1189,6 +1239,8 @@ stopped_or_gone() {
 	assert_depth 1
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpop: a try is made durable while its command runs; 74 if not" {
 	qpush q a b
 	mkfifo gate
@@ -1202,6 +1254,8 @@ stopped_or_gone() {
 	assert_file up ''
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpop: -m that cannot be made durable delivers nothing: 74" {
 	qpush q a
 	run -74 env DSUTILS_FAULT=sync:1+:EIO qpop -m q
@@ -1211,6 +1265,8 @@ stopped_or_gone() {
 	[ ! -e ran ]
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpop: a damaged message is skipped and told, the others are run" {
 	qpush q aaaa bbbb cccc
 	# They were taken once, so that their places are known.
@@ -1227,6 +1283,8 @@ stopped_or_gone() {
 
 # --- order per key ----------------------------------------------------------------------------
 
+# Not on NATS: no order between keys, and keys may share a partition.
+# bats test_tags=no-nats
 @test "qpop: a failing message holds back its key, and nobody else's" {
 	printf '%s\n' a:1 b:1 a:2 b:2 c:1 | qpush -K : q
 	run -123 qpop -a -B 1h q sh -c 'm=$(cat); echo "$Q_KEY$m"
@@ -1235,6 +1293,8 @@ stopped_or_gone() {
 	assert_depth 2
 }
 
+# Not on NATS: a requeued message is the last of its key.
+# bats test_tags=no-nats
 @test "qpop: a dead message frees its key; requeued it goes first" {
 	printf '%s\n' a:1 a:2 a:3 | qpush -K : q
 	run -123 qpop -n 2 -q q sh -c 'm=$(cat); echo "$m"; [ "$m" != 1 ] || exit 65'
@@ -1309,6 +1369,8 @@ work_script() {
 	assert_depth 0
 }
 
+# Not on NATS: a killed consumer's messages come after ack-wait.
+# bats test_tags=no-nats
 @test "qpop: the same with -P, and consumers killed meanwhile" {
 	work_script
 	N=12
@@ -1350,7 +1412,8 @@ work_script() {
 	    }'
 }
 
-# bats test_tags=slow
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=slow,no-nats
 @test "qpop: 100,000 blocked and delayed messages cost a pop nothing" {
 	pops() {
 		strace -f -c -o "$1" qpop -n 50 -g main q true

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2154	# bats sets status, output, stderr
 
+# bats file_tags=long
 bats_require_minimum_version 1.8.0
 load helpers
 load queue
@@ -36,6 +37,7 @@ syncs() {
 
 # --- messages and framing ------------------------------------------------------------
 
+# bats test_tags=nats
 @test "qpush: operands are messages, exactly" {
 	run -0 qpush q one '' $'two\nlines' -n --
 	assert_eq "$output" '' stdout
@@ -45,6 +47,7 @@ syncs() {
 	assert_eq "$(taken q)" 'last|'
 }
 
+# bats test_tags=nats
 @test "qpush: lines, an empty one, a last one without newline" {
 	printf 'a\n\nb c\nend' | qpush q
 	assert_eq "$(taken q)" 'a||b c|end|'
@@ -57,6 +60,7 @@ syncs() {
 	assert_eq "$(qdepth q)" 0
 }
 
+# bats test_tags=nats
 @test "qpush: -0 and --null" {
 	printf 'a\nb\0c\0' | qpush -0 q
 	printf 'd\0\0e' | qpush --null q
@@ -72,6 +76,7 @@ syncs() {
 	assert_match "$stderr" '-d ab: not one byte'
 }
 
+# bats test_tags=nats
 @test "qpush: -L and --length, also cut off" {
 	printf '\0\0\0\3a\nb\0\0\0\0\0\0\0\1c' | qpush -L q
 	assert_eq "$(taken q)" $'a\nb||c|'
@@ -92,6 +97,8 @@ syncs() {
 	assert_eq "$(taken q)" $'a\nb|c|'
 }
 
+# Not on NATS: the server takes 1 MiB.
+# bats test_tags=no-nats
 @test "qpush: all bytes, and 16 MiB, come out as they went in" {
 	head -c 16777216 /dev/urandom >big
 	qpush -w q <big
@@ -101,6 +108,8 @@ syncs() {
 	qpop -w q | cmp - bytes
 }
 
+# Not on NATS: a million messages, or nearly, take a server too long.
+# bats test_tags=no-nats
 @test "qpush: a million lines, byte for byte" {
 	seq -f 'line %.0f' 1000000 >lines
 	qpush q <lines
@@ -114,6 +123,7 @@ syncs() {
 
 # --- keys -------------------------------------------------------------------------------
 
+# bats test_tags=nats
 @test "qpush: -k and --key, the empty one too" {
 	qpush -k a q 1
 	qpush --key '' q 2
@@ -121,6 +131,7 @@ syncs() {
 	assert_eq "$(keyed q)" 'a:1|:2|-:3|'
 }
 
+# bats test_tags=nats
 @test "qpush: -K and --key-delimiter" {
 	printf 'a:1\n:2\n3\nb:4:5\nc:\n' | qpush -K : q
 	printf 'd\t6\n' | qpush --key-delimiter '\t' q
@@ -144,6 +155,8 @@ syncs() {
 # The keys of a queue's messages, then their ids, with a bar between them.
 names() { qctl peek -aJ "$1" | jq -r '[.key, .id] | join("|")'; }
 
+# Not on NATS: no all or nothing (-A) on a server.
+# bats test_tags=no-nats
 @test "qpush: a table gives the same keys as each program saves it" {
 	local bom=$'\357\273\277' want=$'ann|1\nbob, jr.|2\ncarol "c"|3' form
 	local quoted=$'ann,1,x\n"bob, jr.",2,y\n"carol ""c""",3,z\n' n=0
@@ -260,6 +273,7 @@ names() { qctl peek -aJ "$1" | jq -r '[.key, .id] | join("|")'; }
 	done
 }
 
+# bats test_tags=nats
 @test "qpush: a key of 64 KiB, not of a byte more, not with a NUL" {
 	head -c 65536 /dev/zero | tr '\0' k >key
 	{ cat key; echo :long; } | qpush -K : q
@@ -278,6 +292,7 @@ names() { qctl peek -aJ "$1" | jq -r '[.key, .id] | join("|")'; }
 
 # --- ids ------------------------------------------------------------------------------------
 
+# bats test_tags=nats
 @test "qpush: -i and --id store once" {
 	run -0 qpush --print-seq -i x q first
 	first=$output
@@ -309,6 +324,8 @@ names() { qctl peek -aJ "$1" | jq -r '[.key, .id] | join("|")'; }
 
 # --- delay ------------------------------------------------------------------------------------
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qpush: -D and --delay until a time" {
 	local at
 	at=$(date -d '+1 hour' +%H:%M)
@@ -323,6 +340,8 @@ names() { qctl peek -aJ "$1" | jq -r '[.key, .id] | join("|")'; }
 	assert_match "$stderr" '^qpush: -D 25:00: not a duration'
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qpush: -D holds when the clock is set back while it runs" {
 	! sanitized || skip 'it is loaded first'
 	cat >clock.c <<'C'
@@ -357,6 +376,8 @@ C
 	assert_match "$output" 'due in (1h|59[0-9.]*m).*due in (1h|59[0-9.]*m)'
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qpush: -D and --delay" {
 	qpush -D 1h q later
 	qpush q now
@@ -369,6 +390,8 @@ C
 
 # --- all or nothing ----------------------------------------------------------------------------
 
+# Not on NATS: no all or nothing (-A) on a server.
+# bats test_tags=no-nats
 @test "qpush: -A and --atomic, all or nothing" {
 	printf 'a\nb\n' | qpush -A q
 	qpush --atomic q c d
@@ -380,6 +403,8 @@ C
 	assert_eq "$(qdepth q)" 0
 }
 
+# Not on NATS: no all or nothing (-A) on a server.
+# bats test_tags=no-nats
 @test "qpush: -A of megabytes, and its bad end" {
 	seq -f '%.0f some more text to make it long' 200000 >lines
 	mkdir tmp
@@ -396,6 +421,8 @@ C
 	assert_match "$stderr" 'qpush.*none/qpush'
 }
 
+# Not on NATS: no all or nothing (-A) on a server.
+# bats test_tags=no-nats
 @test "qpush: -A with ids may be large too" {
 	seq 100000 | sed 's/$/ some more text to make it long enough/' >lines
 	qpush -A -I 1 q <lines
@@ -403,6 +430,8 @@ C
 	qpop -a q | cmp - lines
 }
 
+# Not on NATS: no all or nothing (-A) on a server.
+# bats test_tags=no-nats
 @test "qpush: atomic batches of two producers do not mix" {
 	seq -f 'a %.0f some text' 60000 >a
 	seq -f 'b %.0f some text' 60000 >b
@@ -415,6 +444,8 @@ C
 	cmp out <(cat a b) || cmp out <(cat b a)
 }
 
+# Not on NATS: no all or nothing (-A) on a server.
+# bats test_tags=no-nats
 @test "qpush: -A and a message that can never fit" {
 	qctl create q max-messages=3
 	# Told before the input ends.
@@ -435,6 +466,8 @@ C
 	assert_eq "$(last_line)" 'qpush: stored 0'
 }
 
+# Not on NATS: no all or nothing (-A) on a server.
+# bats test_tags=no-nats
 @test "qpush: -A meets a limit that was set while it read" {
 	qctl create q
 	mkfifo in
@@ -459,6 +492,7 @@ C
 
 # --- JSON -----------------------------------------------------------------------------------------
 
+# bats test_tags=nats
 @test "qpush: -J and --json take back what qpop -J wrote" {
 	printf 'k:a "quoted" \\ line\n\xff:\xfe\n:\n' | qpush -K : old
 	printf 'a\0b\n' | qpush -i '7 of 9' -w old
@@ -486,6 +520,8 @@ C
 	assert_eq "$(sort -u <<<"$output")" "a $long"
 }
 
+# Not on NATS: no delay (-D) on a server.
+# bats test_tags=no-nats
 @test "qpush: -J keeps a delay and forgets a wrong time" {
 	qpush -J q '{"payload":"later","due":"2200-01-01T00:00:00Z"}' \
 	    '{"payload":"now","due":"2001-01-01T00:00:00Z","ts":"2200-01-01T00:00:00Z"}'
@@ -512,6 +548,7 @@ C
 
 # --- limits ------------------------------------------------------------------------------------------
 
+# bats test_tags=nats
 @test "qpush: -W and --wait on a full queue" {
 	qctl create q max-messages=10
 	run -75 qpush -W 0 q < <(seq 25)
@@ -525,6 +562,8 @@ C
 	run -64 qpush -W x q a
 }
 
+# Not on NATS: no count of waiting producers; queue_nats.bats has these.
+# bats test_tags=no-nats
 @test "qpush: a full queue makes the producer wait" {
 	qctl create q max-messages=10
 	seq 200 >lines
@@ -552,6 +591,8 @@ C
 	assert_eq "${stderr//waiting/}" "$stderr"
 }
 
+# Not on NATS: no count of waiting producers.
+# bats test_tags=no-nats
 @test "qpush: a producer that waits is told of a new limit, and of a close" {
 	local waiting='[ "$(qdepth -J q | jq .producers_waiting)" = 1 ]'
 	qctl create q max-messages=1
@@ -568,6 +609,7 @@ C
 	assert_eq "$(taken q)" 'a|b|'
 }
 
+# bats test_tags=nats
 @test "qpush: what can never fit is refused at once" {
 	qctl create q max-message=100 max-messages=1000
 	head -c 100 /dev/zero | qpush -w q
@@ -586,6 +628,8 @@ C
 	assert_match "$stderr" 'record 1: longer than max-message'
 }
 
+# Not on NATS: others of the batch may be stored after the refused one: 79.
+# bats test_tags=no-nats
 @test "qpush: max-bytes and max-per-key make it wait too" {
 	qctl create q max-bytes=1M
 	run -75 qpush -W 0 q < <(seq -f '%.0f a line of some length or other' 100000)
@@ -598,6 +642,7 @@ C
 	assert_eq "$(last_line)" 'qpush: stored 5'
 }
 
+# bats test_tags=nats
 @test "qpush: a closed queue answers 75" {
 	qpush q a
 	qctl close q
@@ -612,6 +657,7 @@ C
 
 # --- promptness, and the price of safety --------------------------------------------------------
 
+# bats test_tags=nats
 @test "qpush: a lone message is not held back" {
 	from_fifo q
 	for ((i = 1; i <= 3; i++)); do
@@ -627,6 +673,8 @@ C
 	assert_eq "$(taken q)" 'message 1|message 2|message 3|half and half|end|'
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpush: one flush for what arrives together" {
 	qpush q first
 	seq 100000 >lines
@@ -635,6 +683,8 @@ C
 	[ "$output" -ge 1 ] && [ "$output" -le 40 ]
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpush: exit 0 comes after a flush later than the write" {
 	qpush q first
 	traced -f -s 200 -o trace -e trace=pwrite64,pwritev,fdatasync,fsync,exit_group \
@@ -655,6 +705,8 @@ C
 	assert_eq "$(qdepth q)" 1002
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpush: sixteen at once share flushes" {
 	qpush q first
 	cat >one <<-'END'
@@ -670,6 +722,8 @@ C
 	[ "$calls" -ge 1 ] && [ "$calls" -lt 110 ]
 }
 
+# Not on NATS: a million messages, or nearly, take a server too long.
+# bats test_tags=no-nats
 @test "qpush: keeps within its memory" {
 	sanitized && skip 'counts the sanitizer'
 	from_fifo q
@@ -684,6 +738,8 @@ C
 
 # --- --print-seq, -q --------------------------------------------------------------------------
 
+# Not on NATS: no all or nothing (-A) on a server.
+# bats test_tags=no-nats
 @test "qpush: --print-seq" {
 	qpush --print-seq q a b >numbers
 	printf 'c\nd' | qpush --print-seq q >>numbers
@@ -759,6 +815,8 @@ slowly() {
 	run -77 as_nobody qpush "$PWD/closed/q" x
 }
 
+# Not on NATS: a server needs fewer descriptors; queue_nats_fail.bats has this.
+# bats test_tags=no-nats
 @test "qpush: no descriptors left answers 71" {
 	sanitized && skip 'the leak checker spins without descriptors'
 	qpush q a
@@ -766,6 +824,8 @@ slowly() {
 	assert_eq "$(last_line)" 'qpush: stored 0'
 }
 
+# Not on NATS: about directories, their files and locks.
+# bats test_tags=no-nats
 @test "qpush: a lock that is never given back is named, and answers 75" {
 	qpush q a
 	hold_lock 1 q
@@ -781,6 +841,8 @@ slowly() {
 	assert_eq "$(taken q)" 'a|c|'
 }
 
+# Not on NATS: the server takes 1 MiB.
+# bats test_tags=no-nats
 @test "qpush -W: holds where large batches have just filled the queue" {
 	# Each of these lines is a batch; some wait for a common sync.
 	for _ in {1..8}; do head -c 1100000 /dev/zero | tr '\0' x; echo; done >lines
@@ -789,6 +851,8 @@ slowly() {
 	assert_eq "$(last_line)" 'qpush: stored 2'
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpush: a failing flush answers 74" {
 	qpush q a
 	DSUTILS_FAULT=sync:1+:EIO run -74 qpush --print-seq q b
@@ -807,6 +871,8 @@ slowly() {
 	    cmp - <(cat lines lines lines | head -n "$stored")
 }
 
+# Not on NATS: the disk is the server's.
+# bats test_tags=no-nats
 @test "qpush: a full disk answers 75 with what is stored" {
 	qpush q a
 	seq -f '%.0f a line of some length or other' 100000 >lines
@@ -818,6 +884,8 @@ slowly() {
 	qpop -a q | cmp - <(echo a; cat lines)
 }
 
+# Not on NATS: no count of waiting producers; queue_nats.bats has these.
+# bats test_tags=no-nats
 @test "qpush: a queue removed under it answers 66" {
 	qctl create q max-messages=1
 	qpush q a
@@ -875,6 +943,8 @@ slowly() {
 	done
 }
 
+# Not on NATS: no count of waiting producers; queue_nats.bats has these.
+# bats test_tags=no-nats
 @test "qpush: a signal ends the wait for room" {
 	qctl create q max-messages=2
 	spawn qpush q <<<$'a\nb\nc'
@@ -885,6 +955,8 @@ slowly() {
 	assert_eq "$(taken q)" 'a|b|'
 }
 
+# Not on NATS: about directories, their files and locks.
+# bats test_tags=no-nats
 @test "qpush: the second signal kills, whatever it waits for" {
 	qpush q a
 	hold_lock 1 q

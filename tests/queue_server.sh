@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
-# queue_server.sh [all]: the tests of the queue once more, with every queue at
-# a real nats-server instead of in a directory; as TAP.  queue_server.list says
-# which: by default those marked +, which take a minute at most; with "all" all
-# but those marked -, each of which has its reason there.
+# queue_server.sh [all]: the tests of the queue's programs again, with every queue
+# on a real nats-server instead of in a directory; as TAP.  By default it runs the
+# tests with the tag "nats", which take a minute at most.  With "all" it runs every
+# test without the tag "no-nats".
 
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
-list=$here/queue_server.list
+tags=nats
+[ "${1-}" != all ] || tags='!no-nats'
 files=("$here"/{qpush,qpop,qpop_run,qdepth,qctl}.bats)
 
 case ${DSUTILS_BIN-} in
@@ -32,16 +33,6 @@ finish() {
 }
 trap finish EXIT
 
-# Titles to run, as one expression that matches nothing else.
-titles() {
-	if [ "${1-}" = all ]; then
-		sed -n 's/^@test "\(.*\)" {$/\1/p' "${files[@]}" |
-		    grep -vxFf <(sed -n 's/^-	\([^	]*\)	.*/\1/p' "$list")
-	else
-		sed -n 's/^+	//p' "$list"
-	fi | sed 's/[][().*+?{}|^$\\]/\\&/g' | paste -sd '|'
-}
-
 cat >"$dir/conf" <<END
 listen: "127.0.0.1:-1"
 ports_file_dir: "$dir"
@@ -61,4 +52,4 @@ fi
 
 export QUEUES_AT=$url/
 # Also in the background of a shell, which ignores some.
-env --default-signal bats --tap --filter "^($(titles "$@"))\$" "${files[@]}"
+env --default-signal bats --tap --filter-tags "$tags" "${files[@]}"

@@ -2,6 +2,7 @@
 # shellcheck disable=SC2154,SC2016	# bats sets status, output, stderr
 # raftctl: every verb, option and status, against real nodes.
 
+# bats file_tags=long
 bats_require_minimum_version 1.8.0
 load helpers
 load raft

@@ -2,6 +2,7 @@
 # raftctl(1): lock and elect as a person uses them, at a real pseudo-terminal.
 # shellcheck disable=SC2016
 
+# bats file_tags=long
 bats_require_minimum_version 1.8.0
 load helpers
 load terminal

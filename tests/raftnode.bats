@@ -2,6 +2,7 @@
 # shellcheck disable=SC2034,SC2154	# for raft.bash; bats sets the others
 # raftnode: starting, refusing to start, and its two protocols.
 
+# bats file_tags=long
 bats_require_minimum_version 1.8.0
 load helpers
 load raft

@@ -2,6 +2,7 @@
 # What a release promised: every verb and option is used, and what it stored is
 # opened; see released/check.sh.
 
+# bats file_tags=long
 bats_require_minimum_version 1.8.0
 load helpers
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # What holds for all programs together, and for the way they are built.
 
+# bats file_tags=long
 bats_require_minimum_version 1.8.0
 load helpers
 
