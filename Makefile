@@ -45,7 +45,7 @@ BASE_LIBS = $(BSD_LIBS)
 # libraries.  So "make build/bin/partsim" compiles what partsim uses, and needs
 # the libraries of that.  Not by way of a file: two makes may run at once, and
 # one of them as root.
-$(foreach part,$(shell awk -f parts.awk $$(find cmd lib tests/unit tests/fuzz \
+$(foreach part,$(shell awk -f tools/parts.awk $$(find cmd lib tests/unit tests/fuzz \
 	tests/bench -name '*.[ch]')),$(eval $(subst :, ,$(part))))
 
 # The libraries of these headers.  The small ones are linked in: a one-shot push
@@ -70,9 +70,9 @@ UNITS = $(patsubst tests/%.c,$(BIN)/%,$(filter-out $(if $(RAFT),,\
 	tests/unit/raft_%),$(wildcard tests/unit/*_test.c)))
 FUZZERS = $(patsubst tests/%.c,$(BIN)/%,$(filter-out tests/fuzz/fuzz_%.c \
 	$(if $(RAFT),,tests/fuzz/raftnode_%),$(wildcard tests/fuzz/*.c)))
-BATS = $(wildcard tests/*.bats)
+BATS = $(wildcard tests/*/*.bats)
 # The queue's tests once more, at a server.
-AGAINS = tests/queue_server.sh
+AGAINS = tests/queue/again_on_nats.sh
 PAGES = $(wildcard man/*.[1-8])
 COMPLETIONS = $(filter-out %.pl,$(wildcard completions/*))
 EXAMPLES = $(wildcard examples/*)
@@ -115,20 +115,20 @@ WITH_BIN = DSUTILS_BIN='$(CURDIR)/$(BIN)' PATH="$(CURDIR)/$(BIN):$$PATH"
 # Tests mostly wait for something, so more of them run than there are
 # processors; and the files with the tag "long" begin first.
 PROVE = $(WITH_BIN) CPU_LOG='$(CURDIR)/$(B)/cpu' prove --timer --failures \
-	--comments --exec tests/tap.sh --statefile=$(B)/prove
+	--comments --exec tests/support/tap.sh --statefile=$(B)/prove
 LONG = $(shell grep -l 'bats file_tags=long' $(BATS)) $(AGAINS)
 LONG_FIRST = $(filter $(LONG),$(1)) $(filter-out $(LONG),$(1))
 
 NEEDS = build raft
 deps:
-	@tests/deps.sh $(NEEDS)
+	@tools/deps.sh $(NEEDS)
 
 demo: deps
 	+@$(AGAIN) all
-	@$(if $(wildcard tests/demo.sh),$(WITH_BIN) tests/demo.sh)
+	@$(if $(wildcard tools/demo.sh),$(WITH_BIN) tools/demo.sh)
 
 # One run of prove, so that one line at the end counts every test.  TESTS
-# names some of them: make check TESTS=tests/qpop.bats BATS_FILTER=empty
+# names some of them: make check TESTS=tests/queue/qpop.bats BATS_FILTER=empty
 # SLOW=1 runs also what is marked with "# bats test_tags=slow".
 check: NEEDS += test
 check: deps
@@ -164,20 +164,20 @@ tsan:
 	+@TEST_LIMIT=600 $(AGAIN) check V=tsan CFLAGS='$(SAN) -fsanitize=thread'
 
 lint: deps
-	@tests/deps.sh lint
-	@tests/lint.sh
+	@tools/deps.sh lint
+	@tools/lint.sh
 
 # Beside the real peers, and everything long and seeded; TESTS names some of
 # them, and tests/bench.sh and tests/torture.sh say what else they take.
 bench torture: deps
-	@tests/deps.sh test $@
+	@tools/deps.sh test $@
 	+@$(AGAIN) all
 	@$(WITH_BIN) tests/$@.sh $(TESTS)
 
 # Hostile bytes, with TIME (seconds for all) and SEED; TESTS names some:
 # make fuzz TESTS='hist queue'
 fuzz: deps
-	@tests/deps.sh fuzz
+	@tools/deps.sh fuzz
 	@tests/fuzz/run.sh $(TESTS)
 
 # The manual for browsers, and the pages that README.md links to.

@@ -22,8 +22,8 @@ mkdir -p "$logs"
 [ $# -gt 0 ] || set -- tests/torture/*.sh
 
 run() { :; }		# helpers want that of bats
-# shellcheck source=tests/helpers.bash
-. tests/helpers.bash
+# shellcheck source=tests/support/helpers.bash
+. tests/support/helpers.bash
 
 part=''
 finish() {

@@ -73,7 +73,7 @@ bench() {
 		echo "no $prog: skipped"
 		exit 0
 	done
-	[ $# -eq 1 ] || PATH=$PATH:$("$root/tests/peers.sh" "${@:2}")
+	[ $# -eq 1 ] || PATH=$PATH:$("$root/tests/support/peers.sh" "${@:2}")
 	mkdir -p "${WORK:=$root/build}"
 	work=$(mktemp -d "$WORK/bench.XXXXXX")
 	trap 'stop; rm -rf "$work"' EXIT

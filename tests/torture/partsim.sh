@@ -12,8 +12,8 @@ PATH=$(cd "${DSUTILS_BIN:-$root/build/bin}" && pwd):$PATH
 work=$(mktemp -d)
 cd "$work" || exit
 run() { :; }		# helpers want that of bats
-# shellcheck source=tests/helpers.bash
-. "$root/tests/helpers.bash"
+# shellcheck source=tests/support/helpers.bash
+. "$root/tests/support/helpers.bash"
 export PARTSIM_NET=$work/net
 net=''
 

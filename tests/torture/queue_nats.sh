@@ -7,15 +7,15 @@
 
 set -euo pipefail
 
-here=$(cd "$(dirname "$0")/.." && pwd)
+here=$(cd "$(dirname "$0")/../queue" && pwd)
 time=${TIME:-600} end=$((SECONDS + ${TIME:-600})) cases=0
 export TORTURE=1 TEST_LIMIT=${TEST_LIMIT:-600}
 mapfile -t titles < <(sed -n 's/^@test "\(nats: .*\)" {$/\1/p' \
-    "$here/queue_nats_fail.bats" | grep 'at random\|three servers\|majority')
+    "$here/nats_failures.bats" | grep 'at random\|three servers\|majority')
 for title in "${titles[@]}"; do
 	[ "$SECONDS" -lt "$end" ] || break
-	BATS_FILTER="^$title\$" "$here/tap.sh" "$here/queue_nats_fail.bats"
+	BATS_FILTER="^$title\$" "$here/../support/tap.sh" "$here/nats_failures.bats"
 	cases=$((cases + 1))
 done
-[ "$time" -lt 1200 ] || "$here/queue_server.sh" all
+[ "$time" -lt 1200 ] || "$here/again_on_nats.sh" all
 echo "$cases of ${#titles[@]} cases: nothing lost, in order"

@@ -17,10 +17,10 @@ work=$(mktemp -d -p "${DIR:-/dev/shm}" || mktemp -d) || exit
 cd "$work" || exit
 BATS_TEST_TMPDIR=$work
 run() { :; }		# helpers want that of bats
-# shellcheck source=tests/helpers.bash
-. "$root/tests/helpers.bash"
-# shellcheck source=tests/raft.bash
-. "$root/tests/raft.bash"
+# shellcheck source=tests/support/helpers.bash
+. "$root/tests/support/helpers.bash"
+# shellcheck source=tests/support/raft.bash
+. "$root/tests/support/raft.bash"
 export watch=''
 spawn_pids=() spawned=''
 

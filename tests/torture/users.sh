@@ -28,8 +28,8 @@ cd "$work" || exit 73
 export BATS_TEST_TMPDIR=$work
 # shellcheck disable=SC2317	# helpers want that of bats
 run() { :; }
-# shellcheck source=tests/helpers.bash
-. "$root/tests/helpers.bash"
+# shellcheck source=tests/support/helpers.bash
+. "$root/tests/support/helpers.bash"
 pids=()
 
 finish() {

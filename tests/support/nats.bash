@@ -1,0 +1,176 @@
+# shellcheck shell=bash disable=SC2034,SC2154	# bats sets status, output, stderr
+# nats: real nats-server processes for tests; loaded after helpers.
+#
+#	server_config N [line ...]	a file nN.conf of one server, with its store
+#	start_server		a single one; $url is nats://host:port
+#	start_cluster		three, n1 to n3, that replicate; $urls names all;
+#				with $PARTSIM_NET set, through partsim: between the
+#				servers, and (node c) between client and server
+#	api SUBJECT [JSON] [N]	ask the JetStream API of server N, 1 by default
+#	change STREAM JQ	change its configuration, as an administrator would
+#	remove_consumer QUEUE NAME
+#	relay WORD [gone]	$relayed is server 1 behind a line that breaks once,
+#				instead of passing on an answer with this word; for
+#				good with "gone"; any other text, as long as the
+#				word, is passed on in its place, each time
+#	leader STREAM		the number of the server that leads it
+#	restart N		start server N again
+#	$server_pids[N]		their processes
+#	depth_is QUEUE N
+#	lines_in N FILE ...	there are as many lines at least
+#	delivered LINES LOG	every line "key number" of LINES is in LOG, those of
+#				each key in order; what came again does not count
+
+# $NATS_BIN may name another version.
+nats_path() {
+	: "${NATS_BIN:=$("$REPO/tests/support/peers.sh" nats-server)/nats-server}"
+	export NATS_BIN
+}
+
+# Twenty ports follow $base that nobody uses.
+nats_ports() {
+	free_ports 21
+	base=$port
+}
+
+server_config() {
+	local n=$1
+	shift
+	printf '%s\n' "server_name: n$n" "listen: 127.0.0.1:$((base + n))" \
+	    "jetstream { store_dir: \"$PWD/store$n\" }" "$@" >"n$n.conf"
+}
+
+restart() {
+	spawn "$NATS_BIN" -c "n$1.conf"
+	server_pids[$1]=$spawned
+}
+
+answers() { api INFO '' "$1" >/dev/null; }
+
+start_server() {
+	nats_ports
+	server_pids=()
+	server_config 1 "$@"
+	restart 1
+	url=nats://127.0.0.1:$((base + 1))
+	wait_until 30 answers 1
+}
+
+start_cluster() {
+	local n routes='' listen advertise
+	nats_ports
+	server_pids=()
+	urls=nats://
+	for n in 1 2 3; do
+		if [ -n "${PARTSIM_NET-}" ]; then
+			partsim -q node n$n listen tcp:127.0.0.1:$((base + 8 + n)) \
+			    to tcp:127.0.0.1:$((base + 4 + n))
+			partsim -q link c n$n listen tcp:127.0.0.1:$((base + 12 + n)) \
+			    to tcp:127.0.0.1:$((base + n))
+		fi
+		routes+="${routes:+,}nats://127.0.0.1:$((base + n + (${#PARTSIM_NET} ? 8 : 4)))"
+		urls+=,127.0.0.1:$((base + n + (${#PARTSIM_NET} ? 12 : 0)))
+	done
+	urls=${urls/,/}
+	for n in 1 2 3; do
+		listen=127.0.0.1:$((base + 4 + n))
+		advertise=127.0.0.1:$((base + n + (${#PARTSIM_NET} ? 8 : 4)))
+		server_config $n "client_advertise: \"127.0.0.1:$((base + n +
+		    (${#PARTSIM_NET} ? 12 : 0)))\"" \
+		    "cluster { name: test, listen: $listen," \
+		    "advertise: \"$advertise\", routes: [$routes] }"
+		restart $n
+		[ -z "${PARTSIM_NET-}" ] || partsim -q node n$n pid "$spawned"
+	done
+	for n in 1 2 3; do
+		wait_until 20 answers $n
+	done
+	# Each answers before all of them know that three are there.
+	wait_until 20 api STREAM.CREATE.t '{"name":"t","num_replicas":3}' >/dev/null
+	api STREAM.DELETE.t >/dev/null || :
+}
+
+api() {
+	perl -MIO::Socket::INET -e '
+	    my ($port, $subject, $text) = @ARGV;
+	    my $s = IO::Socket::INET->new(PeerAddr => "127.0.0.1",
+		PeerPort => $port, Timeout => 2) or exit 1;
+	    $SIG{ALRM} = sub { exit 1 };
+	    alarm 2;
+	    <$s>;
+	    printf $s "CONNECT {\"verbose\":false}\r\nSUB _INBOX.t 1\r\n" .
+		"PUB \$JS.API.%s _INBOX.t %d\r\n%s\r\n", $subject,
+		length($text), $text;
+	    while (<$s>) {
+		print($s "PONG\r\n"), next if /^PING/;
+		next unless /^MSG .* (\d+)/;
+		read($s, my $answer, $1);
+		print "$answer\n";
+		exit($answer =~ /"error"/ ? 1 : 0);
+	    }
+	    exit 1' $((base + ${3:-1})) "$1" "${2-}"
+}
+
+change() {
+	api "STREAM.UPDATE.$1" "$(api "STREAM.INFO.$1" | jq -c ".config | $2")" \
+	    >/dev/null
+}
+
+# Who waits there makes it again at once, and then version 2.9 says that it
+# cannot remove its files.
+remove_consumer() { api "CONSUMER.DELETE.dsqueue-$1.$2" >/dev/null || :; }
+
+relay() {
+	relayed=nats://127.0.0.1:$((base + 20))
+	spawn_ready perl -MIO::Select -MIO::Socket::INET -e '
+	    my ($port, $server, $word, $gone) = @ARGV;
+	    my $l = IO::Socket::INET->new(Listen => 9, ReuseAddr => 1,
+		LocalAddr => "127.0.0.1:$port") or die $!;
+	    my ($s, %to, %down) = IO::Select->new($l);
+	    $| = 1;
+	    print "ready\n";
+	    while (1) {
+		for my $in ($s->can_read) {
+		    if ($in == $l) {
+			my $c = $l->accept;
+			my $d = IO::Socket::INET->new("127.0.0.1:$server") or die $!;
+			($to{$c}, $to{$d}, $down{$d}) = ($d, $c, 1);
+			$s->add($c, $d);
+			next;
+		    }
+		    my $out = $to{$in} or next;
+		    my $n = sysread($in, my $data, 65536);
+		    my $cut = $word && $down{$in} && $data =~ /\Q$word/;
+		    $cut = 0, $data =~ s/\Q$word/$gone/g
+			if $cut && $gone && $gone ne "gone";
+		    next if $n && !$cut && syswrite($out, $data);
+		    exit if $cut && $gone;
+		    $word = "" if $cut;
+		    $s->remove($in, $out);
+		    delete @to{$in, $out};
+		    $_->close for $in, $out;
+		}
+	    }' $((base + 20)) $((base + 1)) "$@"
+}
+
+leader() {
+	local n
+	for n in 1 2 3; do
+		api "STREAM.INFO.$1" '' $n | jq -er '.cluster.leader // empty' |
+		    tr -d n && return
+	done
+	return 1
+}
+
+depth_is() { [ "$(qdepth "$1" 2>/dev/null)" = "$2" ]; }
+
+lines_in() { [ "$(cat -- "${@:2}" 2>/dev/null | wc -l)" -ge "$1" ]; }
+
+delivered() {
+	cat "$2" >came
+	set -- "$1" came
+	sort -u "$2" | comm -23 <(sort "$1") - >missing
+	[ ! -s missing ] || { echo "missing:"; head missing; return 1; }
+	awk '!($0 in seen) { if ($2 < last[$1]) { print "order: " $0; bad = 1 }
+	    last[$1] = $2 } { seen[$0] = 1 } END { exit bad }' "$2"
+}

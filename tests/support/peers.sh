@@ -1,0 +1,91 @@
+#!/usr/bin/env bash
+# peers.sh PACKAGE ...: fetch Debian packages with the libraries that the
+# machine lacks and unpack them under build/peers.  Nothing is installed and
+# nothing is started.  Prints the directory with their programs:
+#
+#	PATH=$(tests/support/peers.sh redis-server redis-tools):$PATH
+#
+# Each program there is a small script that sets LD_LIBRARY_PATH and becomes
+# the real one, so its pid is the program's own.
+
+set -euo pipefail
+
+repo=$(cd "$(dirname "$0")/../.." && pwd)
+peers=$repo/build/peers
+root=$peers/root
+mkdir -p "$peers/bin" "$peers/done" "$root"
+
+if [ $# -eq 0 ]; then
+	echo 'usage: peers.sh package ...' >&2
+	exit 64
+fi
+
+# The packages, and the libraries apt would have to install for them.  All at
+# once: apt-get reads its lists anew each time.
+with_libraries() {
+	printf '%s\n' "$@"
+	apt-get -s -q --no-install-recommends install "$@" 2>/dev/null |
+	    awk '$1 == "Inst" && $2 ~ /^lib/ { print $2 }'
+}
+
+fetch() {
+	local package deb missing=()
+	for package; do
+		[ -e "$peers/done/$package" ] || missing+=("$package")
+	done
+	[ ${#missing[@]} -gt 0 ] || return 0
+	echo "peers: fetching ${missing[*]}" >&2
+	# Into an empty directory: the files' names are not known beforehand.
+	rm -rf "$peers/deb"
+	mkdir "$peers/deb"
+	(cd "$peers/deb" && apt-get -q -o APT::Sandbox::User="$(id -un)" \
+	    download "${missing[@]}") >&2
+	for deb in "$peers"/deb/*.deb; do
+		dpkg-deb -x "$deb" "$root"
+	done
+	rm -rf "$peers/deb"
+	touch "${missing[@]/#/$peers/done/}"
+}
+
+# PostgreSQL refuses to run as root; in a namespace it is somebody else.
+disguise() {
+	case $1:$(id -u) in
+	initdb:0 | postgres:0)
+		echo 'unshare --user --map-user=1000 --map-group=1000 --' ;;
+	esac
+}
+
+wrap() {
+	local program name libs
+	libs=$(find "$root/usr/lib" "$root/lib" -name '*.so.*' -printf '%h\n' \
+	    2>/dev/null | sort -u | paste -sd :) || :
+	for program in "$root"/usr/bin/* "$root"/usr/sbin/* \
+	    "$root"/usr/lib/postgresql/*/bin/*; do
+		[ -x "$program" ] || continue
+		name=${program##*/}
+		# Written beside and moved: another run may be reading it.
+		{
+			echo '#!/bin/sh'
+			printf 'export LD_LIBRARY_PATH="%s"\n' "$libs"
+			printf 'exec %s "%s" "$@"\n' "$(disguise "$name")" \
+			    "$program"
+		} >"$peers/bin/.$name.$$"
+		chmod +x "$peers/bin/.$name.$$"
+		mv "$peers/bin/.$name.$$" "$peers/bin/$name"
+	done
+}
+
+exec 9>"$peers/lock"
+flock 9
+names=()
+for name; do
+	[ -e "$peers/done/.$name" ] || names+=("$name")
+done
+if [ ${#names[@]} -gt 0 ]; then
+	"$repo/tools/deps.sh" --lists
+	mapfile -t packages < <(with_libraries "${names[@]}" | sort -u)
+	fetch "${packages[@]}"
+	wrap
+	touch "${names[@]/#/$peers/done/.}"
+fi
+printf '%s\n' "$peers/bin"

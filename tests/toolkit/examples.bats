@@ -1,0 +1,227 @@
+#!/usr/bin/env bats
+# Every page does what it says: its sessions are typed and compared.  How a page
+# writes them down is told in examples.pl.
+
+# bats file_tags=long
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+
+# What pages take for granted to be there.
+setup_file() {
+	PEERS=$("$REPO/tests/support/peers.sh" curl etcd-server \
+	    etcd-client nats-server redis-server redis-tools socat)
+	export PEERS
+}
+
+# The one that Debian's "postgresql" stands for here, and its client.
+postgresql() {
+	apt-cache depends postgresql |
+	    sed -n 's/.*Depends: postgresql-\([0-9]*\)$/postgresql-\1 postgresql-client-\1/p'
+}
+
+replay() {
+	[ -x "$DSUTILS_BIN/raftnode" ] ||
+	    ! grep -q '^\$ .*raftnode' "$REPO/$1" ||
+	    skip 'no libraft'
+	with_nats || ! grep -q '^\$ .*nats' "$REPO/$1" ||
+	    skip 'built without libnats'
+	# Root runs PostgreSQL in a name space; see peers.sh.
+	[ "$(id -u)" -ne 0 ] || unshare --user true 2>/dev/null ||
+	    ! grep -q '^\$ initdb' "$REPO/$1" ||
+	    skip 'name spaces are not permitted'
+	# Those first: some refuse to run as root, but for the wrappers there.
+	PATH=$DSUTILS_BIN:$PEERS:$PATH run -0 "$REPO/tests/support/examples.pl" \
+	    "$REPO/$1"
+}
+
+@test "examples: README.md" { replay README.md; }
+@test "examples: dsutils(7)" { replay man/dsutils.7; }
+@test "examples: dsutils-queues(7)" { replay man/dsutils-queues.7; }
+@test "examples: dsutils-partitions(7)" { replay man/dsutils-partitions.7; }
+@test "examples: dsutils-consensus(7)" { replay man/dsutils-consensus.7; }
+@test "examples: dsutils-recipes(7)" { replay man/dsutils-recipes.7; }
+@test "examples: qpush(1)" { replay man/qpush.1; }
+@test "examples: qpop(1)" { replay man/qpop.1; }
+@test "examples: qdepth(1)" { replay man/qdepth.1; }
+@test "examples: qctl(1)" { replay man/qctl.1; }
+@test "examples: dsqueue(5)" { replay man/dsqueue.5; }
+@test "examples: dsqueue-nats(7)" { replay man/dsqueue-nats.7; }
+@test "examples: partsim(1)" { replay man/partsim.1; }
+# bats test_tags=slow
+@test "examples: partsim-ci(7)" {
+	# shellcheck disable=SC2046	# two names
+	"$REPO/tests/support/peers.sh" $(postgresql)
+	replay man/partsim-ci.7
+}
+@test "examples: cap-demo(1)" { replay man/cap-demo.1; }
+@test "examples: raftnode(8)" { replay man/raftnode.8; }
+@test "examples: raftctl(1)" { replay man/raftctl.1; }
+@test "examples: raft-dump(5)" { replay man/raft-dump.5; }
+@test "examples: lincheck(1)" { replay man/lincheck.1; }
+@test "examples: lincheck-history(5)" { replay man/lincheck-history.5; }
+
+@test "examples: no page is left out" {
+	local page
+	cd "$REPO"
+	for page in $(grep -lE '^(\.Sh EXAMPLES|\$ )' man/*.[1-8]); do
+		echo "$page"
+		grep -qwF "replay $page" "$BATS_TEST_FILENAME"
+	done
+}
+
+# --- recipes, beyond what their sessions show ------------------------------------
+
+# The lines of dsutils-recipes(7) from the first that matches to the end of its block.
+recipe() {
+	sed -n "/$1/,/^.Ed/{ s/\\\\e%/%/; s/\\\\e/\\\\/g; s,/srv/,,
+	    s/^[\$>] //; /^\\./!p; }" \
+	    "$REPO/man/dsutils-recipes.7"
+}
+
+@test "recipes: an urgent job that fails lets no normal job go first" {
+	qpush normal 'exit 255'
+	qpush urgent false 'touch done; exit 255'
+	run -124 sh -c "$(recipe '^# worker')" worker sh -c
+	[ -e 'done' ]
+}
+
+@test "recipes: the worker ends when the urgent queue fails" {
+	qpush normal 'exit 255'
+	qctl create urgent
+	echo junk >urgent/queue
+	run -65 sh -c "$(recipe '^# worker')" worker sh -c
+}
+
+@test "recipes: an idle worker lets no normal job go first" {
+	# Both jobs arrive while it waits.
+	qpop() {
+		if [[ $* == *'-W 1'* ]]; then
+			qpush urgent 'touch done; exit 255'
+			qpush normal 'exit 255'
+		fi
+		command qpop "$@"
+	}
+	export -f qpop
+	run -124 bash -c "$(recipe '^# worker')" worker sh -c
+	[ -e 'done' ]
+}
+
+@test "recipes: a dead letter of any group raises the alarm" {
+	qctl create jobs groups=main,mail
+	qpush jobs one
+	run -123 qpop -g mail jobs sh -c 'exit 65'
+	run -1 sh -c "$(recipe '^. qdepth .*-A 10m' | head -n 1)"
+}
+
+@test "recipes: a backup that fails says so, and spares the last one" {
+	local backup
+	backup=$(recipe '^. backup() ')
+	seq 100000 | qpush jobs
+	bash -c "$backup"
+	run ! bash -c "ulimit -f 100; $backup"
+	run -0 bash -c "$(recipe '^. qctl rm jobs' | sed '$d')"
+	assert_eq "$output" 100000
+}
+
+@test "recipes: a backup that the consumers overtake is not kept" {
+	local backup before
+	backup=$(recipe '^. backup() ')
+	qpush jobs one
+	bash -c "$backup"
+	before=$(cksum jobs.tar)
+	# The queue drops a part of the journal after tar has read the checkpoints.
+	tar() {
+		[ "${*: -2}" = 'journal queue' ] || { command tar "$@"; return; }
+		command tar "${@:1:$#-2}"
+		for _ in 1 2; do
+			seq 15000 | qpush -F 1 jobs
+			qpop -a -b 1000 jobs true
+			qctl compact -q jobs
+		done
+		command tar -rf jobs.new -C jobs journal queue
+	}
+	run -1 bash -c "$(declare -f tar); $backup"
+	assert_eq "$(cksum jobs.tar)" "$before"
+}
+
+@test "recipes: a remote job arrives whole, and its crash is a try" {
+	local job=$'ann\'s "file" #7 & $5 \\ *\n'
+	# As the real one: a shell reads the joined words, and a signal gives 255.
+	ssh() { perl -e 'system "bash", "-c", "@ARGV"; exit($? & 127 ? 255 : $? >> 8)' "${@:2}"; }
+	export -f ssh
+	printf '%s\n' '#!/bin/sh' 'printf "[%s]" "$@" >got' 'kill -9 $$' >process
+	chmod +x process
+	PATH=$PWD:$PATH run -137 bash -c "$(recipe '^... file: remote')" remote "$job"
+	assert_eq "$(cat got)" "[$job]"
+}
+
+@test "recipes: a move leaves no message that waits for its time" {
+	qpush jobs one
+	run -123 qpop -B 2s jobs false
+	qpush -D 1s jobs two
+	run -0 sh -c "$(recipe '^qctl close' | sed 's,nats://host/jobs,far,')"
+	assert_eq "$(qdepth jobs) $(qdepth far)" '0 2'
+}
+
+@test "recipes: the jobs of two nights do not overlap" {
+	line=$(recipe '^30 3 ' | sed 's/^30 3 [* ]*//')
+	eval "${line/\%F/monday}"
+	eval "${line/\%F/tuesday}"
+	assert_eq "$(qdepth jobs)" 2
+	run -0 qpop jobs sh -c 'qpop jobs; echo $?'
+	assert_eq "$output" 1
+}
+
+# --- the judge itself ------------------------------------------------------------
+
+page() {
+	printf '%s\n' '.Sh EXAMPLES' "$@" >page.1
+}
+
+@test "examples: what differs is told, with its line" {
+	page '.Bd -literal' '$ echo one' two '$ true' '.Ed'
+	run -1 "$REPO/tests/support/examples.pl" page.1
+	assert_eq "$output" 'page.1:3: $ echo one
+    told: two
+    came: one'
+	page '.Bd -literal' '$ echo one >&2' one '$ exit' '$ true' '.Ed'
+	run -1 "$REPO/tests/support/examples.pl" page.1
+	assert_eq "$output" 'page.1:6: not reached: $ true'
+	page '.Bd -literal' 'true' '.Ed'
+	run ! "$REPO/tests/support/examples.pl" page.1
+	assert_match "$stderr" 'page.1:3: neither a session nor marked'
+}
+
+@test "examples: a failure shows its log, and waiting for a leader is none" {
+	page '.Bd -literal' '$ echo "raftctl: no leader; trying again"' \
+	    '$ { echo why >&2; } 2>a.log' 'more' '.Ed'
+	run -1 "$REPO/tests/support/examples.pl" page.1
+	assert_eq "$output" 'page.1:4: $ { echo why >&2; } 2>a.log
+    told: more
+    a.log: why'
+}
+
+@test "examples: files, waiting, what varies, what is not run" {
+	page '.\" file: say' '.Bd -literal' '#!/bin/sh' "printf '1\\en%s\\en3\\en' \$1" \
+	    '.Ed' '.\" not run: it says why' '.Bd -literal' 'false' '.Ed' \
+	    '.\" varies: [0-9]+ ms' '.Bd -literal' '$ { sleep .1; echo 7 ms >f; } &' \
+	    '.\" until: test -s f' '$ cat f' '9 ms' '$ cat f \e' '> say' '9 ms' \
+	    '#!/bin/sh' '...' '$ sh say 2' '1' '...' '3' '.Ed'
+	run -0 "$REPO/tests/support/examples.pl" page.1
+	assert_eq "$output$stderr" ''
+}
+
+@test "examples: a page that hangs is ended" {
+	page '.Bd -literal' '$ cat </dev/zero >/dev/null' '.Ed'
+	EXAMPLES_LIMIT=1 run -1 "$REPO/tests/support/examples.pl" page.1
+	assert_match "$output" 'not done after 1 s'
+}
+
+@test "examples: ports of the page are others, and look the same" {
+	page '.\" ports: 23' '.Bd -literal' '$ i=79; echo 127.0.0.1:2379 :23$i >f' \
+	    '$ cat f' '127.0.0.1:2379 :2379' '.Ed'
+	run -0 "$REPO/tests/support/examples.pl" page.1
+	page '.\" ports: 23' '.Bd -literal' '$ test 2379 -lt 10000 || echo other' \
+	    'other' '.Ed'
+	run -0 "$REPO/tests/support/examples.pl" page.1
+}

@@ -1,0 +1,287 @@
+#!/usr/bin/env bash
+# lint.sh [GATE ...]: what must hold of the sources before they are tested.
+# Every gate is a function gate_NAME that prints what is wrong and fails; all
+# of them run, and one summary ends the output.  `make lint` installs the tools;
+# those of Debian 12 are meant, newer ones have opinions of their own.
+
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
+export LC_ALL=C
+
+cpus=$(nproc)
+out=build/lint
+mkdir -p "$out"
+shopt -s nullglob
+mapfile -t sources < <(find lib cmd tests/unit tests/fuzz -name '*.c')
+mapfile -t headers < <(find lib cmd tests/unit tests/fuzz -name '*.h')
+pages=(man/*.[1-8])
+bats=(tests/*/*.bats)
+scripts=(tools/*.sh tests/*.sh tests/{support,queue,bench,torture,fuzz}/*.{sh,bash}
+    .ci/run)
+
+flags=(-std=c11 -D_GNU_SOURCE '-DVERSION="0"' -I.)
+read -ra bsd < <(pkg-config --cflags libbsd-overlay)
+flags+=("${bsd[@]}")
+
+# Begun first, so that no processor is left without work in the end.
+largest() { ls -S "$@" 2>/dev/null; }
+
+# --- compilers -----------------------------------------------------------
+
+# Everything once more, with warnings as errors and gcc's analyzer, which the
+# tests are spared.  gcc 12 calls it a leak when a pointer leaves through an
+# argument; the leak checker of `make asan` is the better judge.
+gcc_cflags='-O2 -g -Wlogical-op -Wduplicated-cond -Wduplicated-branches'
+gcc_make=(make -s -j"$cpus" V=lint-gcc CC=gcc WERROR=1)
+gcc_objects=build/obj-lint-gcc
+
+gcc_programs() {
+	"${gcc_make[@]}" all \
+	    CFLAGS="$gcc_cflags -fanalyzer -Wno-analyzer-malloc-leak"
+}
+
+gate_gcc() {
+	local tests
+	tests=(tests/unit/*.c tests/fuzz/*.c)
+	tests=("${tests[@]/#/$gcc_objects/}")
+	gcc_programs &&
+	    "${gcc_make[@]}" "${tests[@]/%.c/.o}" CFLAGS="$gcc_cflags"
+}
+
+# The same warnings by clang, and what else it knows.  Its analyzer follows a
+# function for so many steps; by default 225000, which takes ten times as long
+# and goes round loops once more.
+gate_clang_tidy() {
+	local warn arg steps=()
+	for arg in -Xclang -analyzer-config -Xclang \
+	    "max-nodes=${LINT_STEPS:-20000}"; do
+		steps+=("--extra-arg=$arg")
+	done
+	read -ra warn < <(make -pn help-nothing 2>/dev/null |
+	    sed -n 's/^WARN = //p')
+	[ ${#warn[@]} -gt 9 ] || return
+	largest "${sources[@]}" | xargs -P "$cpus" -I {} \
+	    clang-tidy --quiet "${steps[@]}" {} -- "${flags[@]}" "${warn[@]}" \
+	    2>"$out/tidy" && return
+	grep -v 'warnings.* generated' "$out/tidy"
+	return 1
+}
+
+# Not asked for: narrower scopes (declarations stand at the top of a block),
+# members that only a union or the disk sees, and two checks that do not follow a
+# pointer into a structure, or see _Noreturn in a header; both compilers do.
+gate_cppcheck() {
+	cppcheck -j "$cpus" --quiet --std=c11 --error-exitcode=1 \
+	    --enable=warning,portability,performance,style --inline-suppr \
+	    --suppress=missingIncludeSystem --suppress=variableScope \
+	    --suppress=unusedStructMember --suppress=unmatchedSuppression \
+	    --suppress=unreadVariable --suppress=nullPointerRedundantCheck \
+	    --suppress=nullPointerArithmeticRedundantCheck \
+	    -I. -D_GNU_SOURCE '-DVERSION="0"' \
+	    "${sources[@]}" 2>&1
+}
+
+# --- who includes whom -----------------------------------------------------
+
+gate_headers_alone() {
+	local header rc=0
+	for header in "${headers[@]}"; do
+		printf '#include "%s"\n' "$header" |
+		    gcc "${flags[@]}" -Wall -Wextra -Werror -fsyntax-only \
+			-x c - || rc=1
+	done
+	return "$rc"
+}
+
+# Lines "FILE HEADER" for what our sources include of ours.
+includes() {
+	find lib cmd -name '*.[ch]' -exec awk -v edges=1 -f tools/parts.awk {} +
+}
+
+# A header of another folder is named by its path from the top of the tree.
+gate_include_paths() {
+	! grep -rn --include='*.[ch]' '^#include ".*/' lib cmd tests |
+	    grep -vE '#include "(lib|cmd|tests)/'
+}
+
+# Folders use each other one way.
+gate_folders_acyclic() {
+	includes | sed -E 's|/[^/]*( )|\1|; s|/[^/]*$||' | awk '$1 != $2' |
+	    sort -u | tsort >/dev/null
+}
+
+# Files call each other one way: lines "CALLER CALLED", by the symbols of the
+# objects.  A program's symbols are its own, those of lib are everybody's.
+calls() {
+	local object
+	for object in $(find lib cmd -name '*.c' | sed 's/c$/o/'); do
+		[ ! -e "$gcc_objects/$object" ] || echo "$object"
+	done | (cd "$gcc_objects" && xargs nm -A -P) | awk '
+	    function room(file, word) {
+		split(file, word, "/")
+		return word[1] == "lib" ? "lib" : word[2]
+	    }
+	    { sub(/\.o:$/, "", $1) }
+	    $3 == "U" { users[$1 " " $2] }
+	    $3 ~ /^[TDBRVW]$/ { home[room($1), $2] = $1 }
+	    END {
+		for (user in users) {
+			split(user, a)
+			called = home[room(a[1]), a[2]]
+			if (called == "")
+				called = home["lib", a[2]]
+			if (called != "" && called != a[1])
+				print a[1], called
+		}
+	    }' | sort -u
+}
+
+gate_calls_one_way() {
+	gcc_programs && calls | tsort >/dev/null
+}
+
+# lib includes nothing of a program, a program nothing of another; and what
+# inside.h tells is for its own folder.
+gate_rooms_apart() {
+	includes | awk '
+	    { split($1, a, "/"); split($2, b, "/") }
+	    b[1] == "cmd" && (a[1] != "cmd" || a[2] != b[2]) ||
+	    $2 ~ /\/inside\.h$/ && index($1, substr($2, 1, length($2) - 8)) != 1 {
+		print $1 " includes " $2; bad = 1
+	    }
+	    END { exit bad }'
+}
+
+gate_raft_in_raftnode() {
+	! grep -rnE '^#include <(raft|raft/.*|uv)\.h>' lib cmd |
+	    grep -v '^cmd/raftnode/'
+}
+
+# --- manual pages ------------------------------------------------------------
+
+# "In" at the beginning of a heading is a macro, too, and makes <the> next word.
+gate_mandoc() {
+	[ ${#pages[@]} -eq 0 ] || mandoc -T lint -W warning "${pages[@]}" &&
+	    ! grep -nE '^\.(It|S[hs]) (In|No|So|Do|An|At) [a-z]' "${pages[@]}"
+}
+
+# man(1) of Debian does not wrap the cells of a table but the last of a row: the
+# others must be as short as the words that .Bl -column was given for them.
+gate_tables() {
+	perl -ne '
+	    @width = map { length } /"(.*?)"/g if /^\.Bl -column/;
+	    if (/^\.Bl -column.*\x27/) {	# groff 1.23 ends the width there
+		print "$ARGV: an apostrophe in a width: $_";
+		$bad = 1;
+	    }
+	    @width = () if /^\.El/;
+	    next unless @width && s/^\.It //;
+	    @cells = split / Ta\b ?/;
+	    for (0 .. $#cells - 1) {
+		$cells[$_] =~ s/\b(?:Sy|Li|Fl|Pa|Cm|Ic|No|Ns) |[\\"]//g;
+		next if length $cells[$_] <= ($width[$_] // 0);
+		print "$ARGV: too wide for its column: $cells[$_]\n";
+		$bad = 1;
+	    }
+	    END { exit($bad // 0) }' "${pages[@]}" /dev/null
+}
+
+gate_sections() {
+	perl -e '
+	    my @want = ("NAME", "SYNOPSIS", "DESCRIPTION", "ENVIRONMENT",
+		"FILES", "EXIT STATUS", "EXAMPLES", "DIAGNOSTICS", "SEE ALSO",
+		"CAVEATS");
+	    my $bad = 0;
+	    for my $page (@ARGV) {
+		open(my $f, "<", $page) or die "$page: $!\n";
+		my %has = map { /^\.Sh (.*?)\s*$/ ? ($1 => 1) : () } <$f>;
+		for my $section (@want) {
+			next if $has{$section};
+			print "$page: no section $section\n";
+			$bad = 1;
+		}
+	    }
+	    exit $bad' man/*.[18]
+}
+
+# Every program has a page and tests.
+gate_complete() {
+	local file prog rc=0 found
+	for file in cmd/*/; do
+		prog=$(basename "$file")
+		found=(man/"$prog".[18])
+		if [ ${#found[@]} -eq 0 ]; then
+			echo "$prog has no page"
+			rc=1
+		fi
+		found=(tests/*/"$prog".bats)
+		if [ ${#found[@]} -eq 0 ]; then
+			echo "$prog has no tests"
+			rc=1
+		fi
+	done
+	return "$rc"
+}
+
+# The options of getopt_long(3) in the source are those of the page's lists:
+# ".It Fl x , Fl -long".  -h and -V are told once, in dsutils(7).
+gate_options() {
+	perl tools/options.pl cmd/*/*.c
+}
+
+# --- scripts and the rest ----------------------------------------------------
+
+gate_shellcheck() {
+	# bats sets $status, $output, $stderr.
+	largest "${bats[@]}" | xargs -P "$cpus" -n 1 \
+	    shellcheck -S warning -e SC2154 &&
+	    largest "${scripts[@]}" | xargs -P "$cpus" -n 2 \
+		shellcheck -x -S warning
+}
+
+# A test waits for something, with a limit; see wait_until in helpers.bash.
+gate_no_bare_sleep() {
+	! grep -nE '(^|;|&&|\|\||[[:space:]](do|then|else))[[:space:]]*sleep[[:space:]]+[0-9.]' \
+	    "${bats[@]}" tests/support/*.bash
+}
+
+# What README.md links to is made from the pages: by `make html`.
+gate_markdown() {
+	rm -rf "$out/markdown"
+	perl man/web.pl -m "$out/markdown" man/dsutils*.7 &&
+	    diff -r man/markdown "$out/markdown"
+}
+
+# The targets of the Makefile are those CONTRIBUTING.md tells of.
+gate_targets() {
+	local target rc=0
+	for target in $(make -s -pn help-nothing 2>/dev/null |
+	    sed -n 's/^\.PHONY://p'); do
+		[ "$target" != all ] || continue
+		grep -q "make $target" CONTRIBUTING.md && continue
+		echo "CONTRIBUTING.md does not tell of make $target"
+		rc=1
+	done
+	return "$rc"
+}
+
+# -------------------------------------------------------------------------------
+
+gates=("$@")
+if [ ${#gates[@]} -eq 0 ]; then
+	mapfile -t gates < <(sed -n 's/^gate_\([a-z_]*\)() .*/\1/p' "$0")
+fi
+failed=()
+for gate in "${gates[@]}"; do
+	begin=$SECONDS
+	if "gate_$gate" >"$out/$gate.log" 2>&1; then
+		printf 'ok      %-18s %3d s\n' "$gate" $((SECONDS - begin))
+	else
+		printf 'FAILED  %-18s %3d s\n' "$gate" $((SECONDS - begin))
+		grep -v "^ *\(CC\|LD\|AR\) build/" "$out/$gate.log" | sed "s/^/    /" | head -n 100
+		failed+=("$gate")
+	fi
+done
+printf 'lint: %d passed, %d failed, %d s\n' \
+    $((${#gates[@]} - ${#failed[@]})) ${#failed[@]} "$SECONDS"
+[ ${#failed[@]} -eq 0 ]
