@@ -133,6 +133,9 @@ warn_skipped(const struct hist_note *note, const char *name)
 	if (note->unknown > 0)
 		warnx("%s: skipped %ju records of functions that no model has, "
 		    "such as \"%s\"", name, (uintmax_t)note->unknown, f.data);
+	if (note->steps_back > 0)
+		warnx("%s: line %ju: the time steps back; the order of the file "
+		    "counts", name, (uintmax_t)note->steps_back);
 	if (note->twice > 0)
 		warnx("%s: skipped %ju lines that repeat another, the first is "
 		    "line %ju", name, (uintmax_t)note->twice,

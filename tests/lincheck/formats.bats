@@ -248,7 +248,38 @@ judged() {
 	assert_eq "${lines[1]}" 'linearizable: unknown, sequential: unknown, regular: unknown'
 }
 
-@test "lincheck: events in another order than their times are refused" {
+@test "lincheck: times may step back where the index rises or processes interleave" {
+	events >edn <<-END
+		0 invoke acquire :time 790, :index 0
+		0 ok acquire :time 820, :index 1
+		1 invoke acquire :time 740, :index 2
+		1 ok acquire :time 830, :index 3
+	END
+	sed -E 's/:([a-z]+) /"\1":/g; s/::([a-z]+)/:"\1"/g' edn >flat
+	sed 's/}/,"error":[]}/' flat >nested
+	for file in edn flat nested; do
+		run -1 lincheck "$file"
+		assert_eq "${lines[1]}$stderr" 'two holders'
+	done
+	# Two files, each with an index of its own.
+	sed 's/index 2/index 0/; s/index 3/index 1/' edn >h
+	run -65 lincheck h
+	sed 's/, :index .//' edn >h
+	run -65 lincheck h
+	events >>h <<<'0 invoke release :time 900'
+	judged 1 not-linearizable
+	assert_match "$stderr" 'line 3: the time steps back'
+	# Two files whose processes interleave, under other names or the same.
+	printf '%s %s read :value nil, :time %s\n' 0 invoke 1 1 invoke 2 0 ok 3 \
+	    1 ok 4 0 invoke 5 0 ok 6 | events >a
+	for prefix in 9 ''; do
+		sed "s/process /&$prefix/" a | cat a - >h
+		run -65 lincheck h
+		assert_match "$stderr" 'line 7: by its time this comes before line 5'
+	done
+}
+
+@test "lincheck: concatenated files of events are refused" {
 	printf '{"process":%s,"type":"%s","f":"%s","value":%s,"time":%s}\n' \
 	    0 invoke write 1 1.5 0 ok write 1 2.5 0 invoke write 2 10 0 ok write 2 11 >a
 	printf '{"process":%s,"type":"%s","f":"%s","value":%s,"time":%s}\n' \

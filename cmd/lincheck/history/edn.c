@@ -276,12 +276,13 @@ hist_edn_value(struct hist_reader *r, const char **p, const char *e,
 	return 0;
 }
 
-enum field { F_TYPE, F_PROCESS, F_F, F_KEY, F_VALUE, F_TIME, F_OTHER };
+enum field { F_TYPE, F_PROCESS, F_F, F_KEY, F_VALUE, F_TIME, F_INDEX,
+	F_OTHER };
 
 static const char *const fields[] = {
 	[F_TYPE] = "type", [F_PROCESS] = "process", [F_F] = "f",
 	[F_KEY] = "key", [F_VALUE] = "value",
-	[F_TIME] = "time",
+	[F_TIME] = "time", [F_INDEX] = "index",
 };
 
 static enum field
@@ -332,9 +333,11 @@ map(struct edn *x, struct hist_event *e, unsigned int *seen)
 		if (x->p < x->e && *x->p == '}')
 			return hist_bad(x->r, x->line,
 			    "a map with a key but no value");
-		x->drop = what == F_OTHER || what == F_TIME;
+		x->drop = what >= F_TIME;
 		if (what == F_TIME)	/* a } is behind it at least */
 			e->time = strtod(x->p, NULL);
+		else if (what == F_INDEX)
+			e->index = strtoll(x->p, NULL, 10);
 		if (value(x, DEPTH_MAX, &id) == -1)
 			return -1;
 		x->drop = false;
@@ -372,6 +375,7 @@ hist_edn_read(struct hist_reader *r)
 			if ((seen & 1U << i) == 0)
 				return hist_bad(r, line, "no :%s", fields[i]);
 		e.has_value = (seen & 1U << F_VALUE) != 0;
+		e.has_index = (seen & 1U << F_INDEX) != 0;
 		if (hist_pair(r, &e) == -1)
 			return -1;
 	}

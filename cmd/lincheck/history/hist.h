@@ -50,6 +50,7 @@ struct hist_note {
 	uint64_t unknown;		/* records of unknown functions, too */
 	char unknown_f[41];		/* the first of these */
 	bool unknown_op;	/* one had a value */
+	uint64_t steps_back;	/* first line whose time was overruled */
 	uint64_t twice;			/* lines that repeat another, skipped */
 	uint64_t twice_line;		/* the first of these */
 };

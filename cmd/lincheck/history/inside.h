@@ -21,6 +21,20 @@ struct hist_src {
 
 #define HIST_CONTAINERS	8		/* brackets around all maps */
 
+/* By its time, the event at line precedes an operation that has ended. */
+struct hist_step {
+	uint32_t line, before;		/* 0, 0: no such event */
+};
+
+struct hist_clock {			/* belongs to clock.c */
+	double latest;			/* call of all that has ended */
+	uint32_t latest_line;
+	struct hist_step first;
+	struct hist_step own;		/* the first within one process */
+	int64_t index;			/* of the last event */
+	bool unindexed;			/* an index is missing, or falls */
+};
+
 struct hist_reader {
 	struct hist_src src;
 	const struct hist_conf *conf;
@@ -30,8 +44,7 @@ struct hist_reader {
 	struct op_numbers procs;
 	struct hist_seat *seats;	/* by the process's number */
 	size_t seats_cnt, seats_cap;
-	double latest;			/* call of all that has ended */
-	uint32_t latest_line;
+	struct hist_clock times;
 	int64_t clock;			/* events so far */
 	uint32_t record;		/* the number of this one, from 1 */
 	bool sparse;			/* not every line had a record */
@@ -50,6 +63,8 @@ struct hist_reader {
 struct hist_seat {			/* of a process that sent events */
 	uint32_t open;			/* index + 1 into ops */
 	double call;			/* by the time of the event */
+	int64_t first, last;		/* numbers of its events */
+	struct hist_step step;		/* of its first event */
 };
 
 enum hist_type { HIST_INVOKE, HIST_OK, HIST_FAIL, HIST_INFO };
@@ -58,6 +73,8 @@ struct hist_event {
 	enum hist_type type;
 	uint32_t proc, f, key, value;
 	bool has_value;			/* nil is one */
+	bool has_index;
+	int64_t index;
 	double time;			/* of any unit; 0: not known */
 	uint64_t line;
 };
@@ -92,6 +109,15 @@ int	hist_too_long(struct hist_reader *r);
 
 /* "invoke" and so on, a colon before it allowed: 0, -1. */
 int	hist_type_parse(const char *text, size_t len, enum hist_type *type);
+
+/* --- clock.c --------------------------------------------------------- */
+
+/* Note the time and index of an event, before it is paired. */
+void	hist_clock_event(struct hist_reader *r, const struct hist_event *e,
+	    struct hist_seat *s);
+
+/* At the end: -1 with EBADMSG if files of events were merely concatenated. */
+int	hist_clock_check(struct hist_reader *r);
 
 /* --- pair.c ---------------------------------------------------------- */
 

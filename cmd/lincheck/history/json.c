@@ -131,7 +131,7 @@ name(struct hist_reader *r, uint32_t *id)
 
 /* The members of an operation that we know; NULL: it has none of the name. */
 enum member { M_PROCESS, M_TYPE, M_CLASS, M_F, M_KEY, M_VALUE, M_ARGUMENT,
-	M_RESULT, M_START, M_END, M_TIME, M_CNT };
+	M_RESULT, M_START, M_END, M_TIME, M_INDEX, M_CNT };
 
 struct members {
 	struct json_object *of[M_CNT];
@@ -140,7 +140,7 @@ struct members {
 
 static const char *const names[M_CNT] = { "process", "type", "class", "f",
     "key", "value", "argument", "result", "start", "end",
-    "time" };
+    "time", "index" };
 
 static void
 collect(struct json_object *j, struct members *m)
@@ -269,6 +269,8 @@ event(struct hist_reader *r, const struct members *m, uint64_t line)
 	if (value(r, line, m->of[M_PROCESS], DEPTH_MAX, &e.proc) == -1)
 		return -1;
 	e.has_value = m->has[M_VALUE];
+	e.has_index = json_object_is_type(m->of[M_INDEX], json_type_int);
+	e.index = json_object_get_int64(m->of[M_INDEX]);
 	if (json_object_is_type(m->of[M_TIME], json_type_string))
 		e.time = spelt_time(json_object_get_string(m->of[M_TIME]),
 		    (size_t)json_object_get_string_len(m->of[M_TIME]));
@@ -454,6 +456,9 @@ flat(struct hist_reader *r, const char *text, size_t len, uint64_t line)
 	    intern(r, &m[M_VALUE], &e.value) == -1)
 		return -1;
 	e.has_value = m[M_VALUE].text != NULL;
+	e.has_index = m[M_INDEX].kind == OP_ATOM;
+	if (e.has_index)
+		e.index = strtoll(m[M_INDEX].text, NULL, 10);
 	if (m[M_TIME].kind == OP_ATOM)
 		e.time = strtod(m[M_TIME].text, NULL);
 	else if (m[M_TIME].kind == OP_STRING)

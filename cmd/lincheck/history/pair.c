@@ -113,35 +113,7 @@ invoke(struct hist_reader *r, const struct hist_event *e, struct hist_seat *s)
 	if (hist_add(r, &op) == -1)
 		return -1;
 	s->open = (uint32_t)r->h->cnt;
-	s->call = e->time;
 	return 0;
-}
-
-/*
- * Where events stand one file after the other, what comes after an operation that
- * ended may by the clock be before its start.
- */
-static int
-check_time(struct hist_reader *r, const struct hist_event *e,
-    const struct hist_seat *s)
-{
-	/* An end that is less than its start is no time of that clock. */
-	if (e->time <= 0 || e->time >= r->latest ||
-	    (e->type != HIST_INVOKE && e->time < s->call))
-		return 0;
-	return hist_bad(r, e->line, "by its time this comes before %s %u: the "
-	    "events of several clients must be sorted by time", r->h->crowded ?
-	    "record" : "line", r->latest_line);
-}
-
-static void
-note_end(struct hist_reader *r, struct hist_seat *s)
-{
-	if (s->call > r->latest) {
-		r->latest = s->call;
-		r->latest_line = r->h->ops[s->open - 1].call_line;
-	}
-	s->open = 0;
 }
 
 /*
@@ -289,9 +261,8 @@ hist_pair(struct hist_reader *r, const struct hist_event *e)
 	s = seat(r, e->proc);
 	if (s == NULL)
 		return -1;
-	if (check_time(r, e, s) == -1)
-		return -1;
 	r->clock++;
+	hist_clock_event(r, e, s);
 	if (e->type == HIST_INVOKE)
 		return invoke(r, e, s);
 	op = s->open == 0 ? NULL : &r->h->ops[s->open - 1];
@@ -305,7 +276,7 @@ hist_pair(struct hist_reader *r, const struct hist_event *e)
 			    op_text(r->v, e->proc, &len));
 		op = late;
 	} else {
-		note_end(r, s);
+		s->open = 0;
 	}
 	op->ret_line = hist_place(r, e->line);
 	op->result = e->value;
@@ -527,7 +498,7 @@ hist_finish(struct hist_reader *r)
 {
 	struct op_history *h = r->h;
 
-	if (take_keys(r) == -1)
+	if (hist_clock_check(r) == -1 || take_keys(r) == -1)
 		return -1;
 	if (h->cnt == 0 || (!h->timed && !r->conf->reuse))
 		return 0;

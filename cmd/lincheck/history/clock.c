@@ -1,0 +1,64 @@
+/*
+ * clock: decide whether the order of a file is the order of its events.
+ *
+ * Threads read the clock before they append an event, so times step back a
+ * little in ordinary histories.  They also step back where the files of several
+ * clients were concatenated, and there the order of the file is wrong.  Two
+ * signs give a concatenation away: no process has events on both sides of the
+ * step, or the time of one process steps back.  An index that rises through the
+ * file overrules both.
+ */
+
+#include "inside.h"
+
+void
+hist_clock_event(struct hist_reader *r, const struct hist_event *e,
+    struct hist_seat *s)
+{
+	struct hist_clock *c = &r->times;
+	struct hist_step step = { (uint32_t)e->line, c->latest_line };
+	/* An end that is less than its start is a duration, not a time. */
+	bool back = e->time > 0 && e->time < c->latest &&
+	    (e->type == HIST_INVOKE || e->time >= s->call);
+
+	c->unindexed |= !e->has_index || (r->clock > 1 && e->index <= c->index);
+	c->index = e->index;
+	if (back && c->first.line == 0)
+		c->first = step;
+	if (back && e->time < s->call && c->own.line == 0)
+		c->own = step;
+	if (back && s->first == 0)
+		s->step = step;
+	if (s->first == 0)
+		s->first = r->clock;
+	s->last = r->clock;
+	if (e->type == HIST_INVOKE) {
+		s->call = e->time;
+	} else if (s->open != 0 && s->call > c->latest) {
+		c->latest = s->call;
+		c->latest_line = r->h->ops[s->open - 1].call_line;
+	}
+}
+
+int
+hist_clock_check(struct hist_reader *r)
+{
+	struct hist_step seam = r->times.own;
+	int64_t last = 0;		/* event of the processes so far */
+
+	if (!r->times.unindexed)
+		return 0;
+	r->note->steps_back = r->times.first.line;
+	for (size_t i = 0; i < r->seats_cnt && seam.line == 0; i++) {
+		if (r->seats[i].first > last)
+			seam = r->seats[i].step;
+		if (r->seats[i].last > last)
+			last = r->seats[i].last;
+	}
+	if (seam.line == 0)
+		return 0;
+	return hist_bad(r, seam.line, "by its time this comes before %s %u: "
+	    "sort the events of concatenated files by time, or remove the "
+	    "times if the order is right", r->h->crowded ? "record" : "line",
+	    seam.before);
+}
