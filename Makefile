@@ -31,13 +31,15 @@ endif
 BSD_CFLAGS := $(shell $(PKG_CONFIG) --cflags libbsd-overlay 2>/dev/null)
 BSD_LIBS := $(shell $(PKG_CONFIG) --libs libbsd-overlay 2>/dev/null)
 # Asked each time: "deps" may have brought it meanwhile.
-RAFT = $(shell $(PKG_CONFIG) --atleast-version=0.22 raft 2>/dev/null && echo yes)
+# raftnode uses private fields of libraft; ANY_LIBRAFT=1 accepts a later version.
+RAFT = $(shell $(PKG_CONFIG) --$(if $(ANY_LIBRAFT),atleast,exact)-version=0.22.1 \
+	raft 2>/dev/null && echo yes)
 # Queues on a server; "make NATS=" leaves them out.
 NATS := $(shell $(PKG_CONFIG) --exists libnats 2>/dev/null && echo yes)
 
 BASE_CFLAGS = -std=c11 -D_GNU_SOURCE -DVERSION='"$(VERSION)"' $(WARN) \
 	-D_FORTIFY_SOURCE=2 -fstack-protector-strong -fPIE -pthread -I. \
-	$(BSD_CFLAGS)
+	$(BSD_CFLAGS) $(if $(ANY_LIBRAFT),-DANY_LIBRAFT)
 BASE_LDFLAGS = -pie -Wl,-z,relro,-z,now,--as-needed -pthread
 BASE_LIBS = $(BSD_LIBS)
 

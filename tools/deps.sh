@@ -11,7 +11,7 @@
 set -euo pipefail
 
 source_file=/etc/apt/sources.list.d/dsutils-backports.sources
-raft_min=0.22
+raft_min=0.22.1
 
 # group, command or -, package
 packages() {

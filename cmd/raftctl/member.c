@@ -263,18 +263,38 @@ unmake(struct ctl *c)
 	made.id = 0;
 }
 
-/* What the new node has to know: its cluster, and whom it may hear from. */
-static void
+/* INFO of the node that has just served a linear read, and so has the leader's term. */
+static redisReply *
+ask_fresh_info(struct ctl *c)
+{
+	struct words w = { 0 };
+
+	words_add(&w, "INFO");
+	for (;;) {
+		size_t door = c->next_door;
+		redisReply *r = ctl_read(c, &w);
+
+		if (c->next_door == door)
+			return r;
+		freeReplyObject(r);
+		freeReplyObject(ask_members(c));
+	}
+}
+
+/*
+ * What the new node has to know: its cluster, and whom it may hear from.  Returns the
+ * term of the leader that has just listed the members.
+ */
+static uint64_t
 describe(struct ctl *c, const redisReply *members, uint64_t id,
     const char *address, struct cluster *cl)
 {
-	struct words w = { 0 };
-	redisReply *r;
+	redisReply *r = ask_fresh_info(c);
+	uint64_t term;
 	size_t i;
 
-	words_add(&w, "INFO");
-	r = ctl_read(c, &w);
 	ctl_expect(r, REDIS_REPLY_STRING, 0);
+	term = info_number(r->str, "term");
 	*cl = (struct cluster){ .id = id, .state = CLUSTER_JOINING };
 	if (strlen(info_field(r->str, "cluster", cl->name,
 	    sizeof(cl->name))) != CLUSTER_NAME_LEN)
@@ -289,6 +309,7 @@ describe(struct ctl *c, const redisReply *members, uint64_t id,
 		    sizeof(cl->addresses[i]));
 		cl->voters_cnt++;
 	}
+	return term;
 }
 
 /* Is its directory here, made for this cluster?  Then an addition goes on. */
@@ -370,8 +391,8 @@ add(struct ctl *c, uint64_t id, const char *address, uint64_t old)
 	bool here, added, in_the_way = former != NULL && address[0] != '\0' &&
 	    strcmp(address_of(former), address) == 0;
 	struct cluster cl, have;
+	uint64_t term = describe(c, members, id, address, &cl);
 
-	describe(c, members, id, address, &cl);
 	here = begun(c, &cl, &have);
 	added = here && strcmp(role, "learner") == 0;
 	if (!added && role[0] != '\0' && strcmp(role, "spare") != 0)
@@ -391,6 +412,12 @@ add(struct ctl *c, uint64_t id, const char *address, uint64_t old)
 		c->undo = unmake;
 	} else if (have.state == CLUSTER_NEW) {
 		make_joining(c, &cl, have.address);
+	}
+	if (!added && cluster_term_write(place(c), id, term) == -1) {
+		int saved = errno;
+
+		unmake(c);
+		errc(exit_status_made(saved), saved, "%s/n%" PRIu64, place(c), id);
 	}
 	if (old != 0)
 		note_replaced(c, id, old);

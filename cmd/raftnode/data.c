@@ -141,6 +141,9 @@ data_open(struct node *n)
 		errx(EX_TEMPFAIL, "n%" PRIu64 " is running already", n->o.id);
 	/* It may have changed while we did not hold the lock. */
 	read_cluster(n);
+	if (cluster_term_read(n->o.dir, n->o.id, &n->added_term) == -1)
+		err(errno == EBADMSG ? EX_CONFIG : exit_status(errno),
+		    "%s/n%" PRIu64 "/data/term", n->o.dir, n->o.id);
 	check_mark(n);
 	last_open(n, log_fd);
 	/*

@@ -20,6 +20,23 @@ term_of(const struct raft_trail *t, raft_index index)
 	return index == t->snapshot.index ? t->snapshot.term : 0;
 }
 
+bool
+guard_layout(struct raft *r, raft_index index)
+{
+	const struct raft_trail *t = &r->trail;
+	raft_index last = t->snapshot.index;
+
+	/* The numbers first: records may not be a pointer. */
+	if (t->offset > index || last > index)
+		return false;
+	if (t->front != t->back) {
+		if (t->front >= t->size || t->back >= t->size)
+			return false;
+		last = t->records[(t->back + t->size - 1) % t->size].index;
+	}
+	return last == raft_last_index(r) && last >= index;
+}
+
 raft_term
 guard_stored_term(const struct raft *r)
 {

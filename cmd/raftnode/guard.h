@@ -5,6 +5,20 @@
 #include <raft.h>
 #include <stdbool.h>
 
+#if RAFT_VERSION_NUMBER != 2201 && !defined(ANY_LIBRAFT)
+#error "raftnode uses private fields of libraft 0.22.1; make ANY_LIBRAFT=1 overrides this"
+#endif
+
+#define GUARD_OTHER_LIBRAFT	"the installed libraft is not the one that raftnode " \
+	"was built with; install libraft 0.22.1"
+
+/*
+ * After raft_start(): are libraft's private fields where its header said?  Its
+ * releases move them under one soname, and it does not export its version.  The
+ * loaded log ended with this entry.
+ */
+bool	guard_layout(struct raft *r, raft_index index);
+
 /*
  * A follower that has compacted its log refuses entries whose predecessor it
  * no longer has, one by one down to the first, which has none: then libraft

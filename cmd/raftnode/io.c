@@ -136,6 +136,12 @@ io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 	last_whole(node_of(io), last);
 	last_remembers(node_of(io), *term, *voted_for);
 	compare_loaded(*snapshot, *start, *entries, *cnt);
+	node_of(io)->loaded_index = last;
+	if (*term < node_of(io)->added_term) {
+		*term = node_of(io)->added_term;
+		*voted_for = 0;
+		rv = io_set_term(io, *term);
+	}
 	if (needs_term(node_of(io), node_io_members(*snapshot, *entries, *cnt,
 	    &room)) || *term < last_term) {
 		/* recover accepts a node that has lost its term. */

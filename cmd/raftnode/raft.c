@@ -498,6 +498,8 @@ node_raft_start(struct node *n)
 	else if (n->cluster.state != CLUSTER_STARTED)
 		write_cluster(n, CLUSTER_STARTED);
 	must(n, raft_start(&n->raft), "start");
+	if (!guard_layout(&n->raft, n->loaded_index))
+		node_die(EX_CONFIG, GUARD_OTHER_LIBRAFT);
 	must(n, guard_started(&n->raft), "start");
 	/* A lone voter leads at once: that is news, too. */
 	n->last_state = RAFT_FOLLOWER;

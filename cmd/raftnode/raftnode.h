@@ -208,6 +208,8 @@ struct options {
 struct node {
 	struct options o;
 	struct cluster cluster;
+	uint64_t added_term;	/* see cluster_term_read() */
+	uint64_t loaded_index;	/* the end of the log at the start */
 	char log_dir[512];
 	char password[PASSWORD_MAX];	/* of clients over TCP; "": none */
 	uv_loop_t *loop;

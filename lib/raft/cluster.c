@@ -23,6 +23,8 @@
 
 #define FILE_NAME	"cluster"
 #define FILE_MAX	8192
+#define TERM_NAME	"term"
+#define TERM_MAX	(UINT64_C(1) << 55)	/* far below what peers refuse */
 
 static const char *const states[] = { "new", "joining", "started",
 	"recovering", "retired" };
@@ -89,6 +91,26 @@ data_path(const char *dir, uint64_t id, char path[PATH_MAX])
 		return -1;
 	}
 	return 0;
+}
+
+static int
+open_data(const char *dir, uint64_t id)
+{
+	char path[PATH_MAX];
+
+	return data_path(dir, id, path) == -1 ? -1 :
+	    open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
+/* Close fd, and return rc with its errno. */
+static int
+closing(int fd, int rc)
+{
+	int saved = errno;
+
+	(void)close(fd);
+	errno = saved;
+	return rc;
 }
 
 /* --- reading ------------------------------------------------------------- */
@@ -162,32 +184,39 @@ bad:
 	return -1;
 }
 
+static int
+read_text(const char *dir, uint64_t id, const char *name, char text[FILE_MAX])
+{
+	int dirfd = open_data(dir, id), fd, len;
+
+	if (dirfd == -1 ||
+	    (fd = closing(dirfd, openat(dirfd, name, O_RDONLY | FSDUR_INSIDE))) == -1 ||
+	    (len = closing(fd, (int)fsdur_pread_all(fd, text, FILE_MAX - 1, 0))) == -1)
+		return -1;
+	text[len] = '\0';
+	return 0;
+}
+
 int
 cluster_read(const char *dir, uint64_t id, struct cluster *c)
 {
-	char path[PATH_MAX], text[FILE_MAX];
-	ssize_t n;
-	int dirfd, fd, saved;
+	char text[FILE_MAX];
 
-	if (data_path(dir, id, path) == -1)
-		return -1;
-	dirfd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (dirfd == -1)
-		return -1;
-	fd = openat(dirfd, FILE_NAME, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-	saved = errno;
-	(void)close(dirfd);
-	errno = saved;
-	if (fd == -1)
-		return -1;
-	n = fsdur_pread_all(fd, text, sizeof(text) - 1, 0);
-	saved = errno;
-	(void)close(fd);
-	errno = saved;
-	if (n == -1)
-		return -1;
-	text[n] = '\0';
-	return parse(text, id, c);
+	return read_text(dir, id, FILE_NAME, text) == -1 ? -1 : parse(text, id, c);
+}
+
+int
+cluster_term_read(const char *dir, uint64_t id, uint64_t *term)
+{
+	char text[FILE_MAX], *rest = text;
+
+	*term = 0;
+	if (read_text(dir, id, TERM_NAME, text) == -1)
+		return errno == ENOENT ? 0 : -1;
+	if (num_u64(strsep(&rest, "\n"), 0, TERM_MAX, term) == 0 && rest != NULL)
+		return 0;
+	errno = EBADMSG;
+	return -1;
 }
 
 /* --- writing ------------------------------------------------------------- */
@@ -229,19 +258,20 @@ write_at(int dirfd, const struct cluster *c)
 int
 cluster_write(const char *dir, const struct cluster *c)
 {
-	char path[PATH_MAX];
-	int dirfd, rc, saved;
+	int dirfd = open_data(dir, c->id);
 
-	if (data_path(dir, c->id, path) == -1)
-		return -1;
-	dirfd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (dirfd == -1)
-		return -1;
-	rc = write_at(dirfd, c);
-	saved = errno;
-	(void)close(dirfd);
-	errno = saved;
-	return rc;
+	return dirfd == -1 ? -1 : closing(dirfd, write_at(dirfd, c));
+}
+
+int
+cluster_term_write(const char *dir, uint64_t id, uint64_t term)
+{
+	char text[24];
+	int len = snprintf(text, sizeof(text), "%" PRIu64 "\n", term);
+	int dirfd = open_data(dir, id);
+
+	return dirfd == -1 ? -1 : closing(dirfd, share_write(dirfd, TERM_NAME,
+	    text, (size_t)len, 0600, (gid_t)-1));
 }
 
 /* Make name in dirfd if it is not there; open it.  It is there to stay. */
@@ -323,11 +353,13 @@ void
 cluster_delete(const char *dir, uint64_t id)
 {
 	char path[PATH_MAX];
+	int dirfd;
 
-	if (data_path(dir, id, path) == -1 ||
-	    strlcat(path, "/" FILE_NAME, sizeof(path)) >= sizeof(path))
+	if (data_path(dir, id, path) == -1 || (dirfd = open_data(dir, id)) == -1)
 		return;
-	(void)unlink(path);
-	(void)rmdir(dirname(path));
+	(void)unlinkat(dirfd, FILE_NAME, 0);
+	(void)unlinkat(dirfd, TERM_NAME, 0);
+	(void)close(dirfd);
+	(void)rmdir(path);
 	(void)rmdir(dirname(path));
 }

@@ -59,10 +59,18 @@ int	cluster_read(const char *dir, uint64_t id, struct cluster *c);
 /* Make DIR/nK and DIR/nK/data as needed and a new file: EEXIST. */
 int	cluster_create(const char *dir, const struct cluster *c);
 
-/* Remove the file, and the directories if nothing else is in them. */
+/* Remove the files, and the directories if nothing else is in them. */
 void	cluster_delete(const char *dir, uint64_t id);
 
 /* Replace the file, durably. */
 int	cluster_write(const char *dir, const struct cluster *c);
+
+/*
+ * DIR/nK/data/term: the term in which the node was added.  It starts in no earlier
+ * one, or it could follow a deposed leader that takes it for a former member with
+ * its number.  Without the file, *term is 0.
+ */
+int	cluster_term_read(const char *dir, uint64_t id, uint64_t *term);
+int	cluster_term_write(const char *dir, uint64_t id, uint64_t term);
 
 #endif /* LIB_RAFT_CLUSTER_H */

@@ -34,7 +34,7 @@ fuzzers() {
 		name=$(basename "$file" .c)
 		case $name in
 		fuzz_*) ;;
-		raftnode_*) ! pkg-config --atleast-version=0.22 raft ||
+		raftnode_*) ! pkg-config --exact-version=0.22.1 raft ||
 		    echo "$name" ;;
 		*) echo "$name" ;;
 		esac

@@ -1013,6 +1013,61 @@ returns_halfway() {
 	assert_eq "$(raftctl -W 30 get a)" 1
 }
 
+# n1 leads and is paused.  The others remove it and give n3 a new disk.  n1 wakes up
+# and reaches the new n3 first.  Its long timeout keeps it from stepping down by itself.
+sleeps_through_reuse() {	# is the former n3 up or down while n1 leads?
+	export PARTSIM_NET=$RAFT_DIR
+	spawn_ready partsim up -n 3
+	raftctl -q init -n 3
+	node_start 1 -l -e 1m
+	node_start 2 -l
+	[ "$1" = down ] || node_start 3 -l
+	wait_until 30 raftctl -q transfer n1
+	raftctl -W 30 put k old
+	node_kill STOP 1
+	partsim -q isolate n1 mode reset
+	[ "$1" = up ] || node_start 3 -l
+	raftctl -i 2 -W 30 put k new
+	wait_until 30 raftctl -q -i 2 transfer n2
+	wait_until 30 raftctl -q -i 2 member remove n1
+	wait_until 30 raftctl -q -i 2 member remove n3
+	node_kill KILL 3
+	rm -r raft/n3/data
+	raftctl -i 2 -W 30 member add n3
+	partsim -q cut n2 n3 mode reset
+	partsim -q heal n1 n3
+	node_start 3 -l
+	node_kill CONT 1
+	met() { [ "$(info 1 role)" != leader ] || [ "$(info 3 leader)" = n1 ]; }
+	wait_until 30 met
+}
+
+@test "raftnode: a number that is used again confirms no read of a deposed leader" {
+	sleeps_through_reuse up
+	run -69 raftctl -i 1 -W 1 get k
+}
+
+@test "raftnode: a number that is used again stores no write of a deposed leader" {
+	sleeps_through_reuse down
+	run ! raftctl -i 1 -W 1 put k lost
+	assert_eq "$(info 3 last)" 0
+}
+
+@test "raftnode: a damaged file of the first term is refused, 78" {
+	cluster 1
+	raftctl -W 30 member add n2
+	: >raft/n2/data/term
+	run -78 raftnode -C raft -i 2
+	assert_match "$stderr" n2/data/term
+}
+
+@test "raftnode: a libraft whose fields are elsewhere is refused, 78" {
+	preload other <<<'long long raft_last_index(void *r) { return 77; }'
+	raftctl -q init -n 3
+	LD_PRELOAD=$PWD/other.so run -78 raftnode -C raft -i 1
+	assert_match "$stderr" 'install libraft 0.22.1'
+}
+
 @test "raftnode: one that has not caught up can be recovered from" {
 	returns_halfway
 	stop "${node_pid[@]}"
