@@ -66,7 +66,7 @@ print_op(const struct op_history *h, uint32_t op)
 {
 	struct buf b = { 0 };
 
-	need(linz_describe(h, op, VALUE_MAX, &b));
+	need(op_describe(h, op, VALUE_MAX, &b));
 	printf("%.*s", (int)b.len, b.data);
 	buf_release(&b);
 }

@@ -77,7 +77,7 @@ set_label(struct diagram *d, struct bar *b)
 
 	copy.key = OP_NIL;
 	one.ops = &copy;
-	if (linz_describe(&one, 0, LABEL_MAX, &t) == -1 ||
+	if (op_describe(&one, 0, LABEL_MAX, &t) == -1 ||
 	    buf_put_byte(&t, 0) == -1)
 		err(EX_OSERR, NULL);
 	narrow((char *)t.data);
@@ -333,7 +333,7 @@ list(const struct diagram *d)
 		t.len = 0;
 		if (op_print_place(p->h, op, ", ", &t) == -1 ||
 		    buf_put_str(&t, ": ") == -1 ||
-		    linz_describe(p->h, op, 200, &t) == -1)
+		    op_describe(p->h, op, 200, &t) == -1)
 			err(EX_OSERR, NULL);
 		printf("  %.*s", (int)t.len, t.data);
 		if (p->h->timed)

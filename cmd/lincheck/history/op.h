@@ -115,6 +115,13 @@ int	op_print(const struct op_values *v, uint32_t id, size_t max,
 int	op_print_place(const struct op_history *h, uint32_t op,
 	    const char *between, struct buf *out);
 
+/* "write x 3", "read x -> 3": one operation, values cut at max bytes. */
+int	op_describe(const struct op_history *h, uint32_t op, size_t max,
+	    struct buf *out);
+
+/* "lines 3 and 4: read x -> 1 by process 2". */
+int	op_say(const struct op_history *h, uint32_t op, struct buf *b);
+
 void	op_history_release(struct op_history *h);	/* also closes values */
 
 #endif /* CMD_LINCHECK_HISTORY_OP_H */

@@ -13,7 +13,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "inside.h"
+#include "cmd/lincheck/judge/explain/explain.h"
+#include "cmd/lincheck/judge/model/bind.h"
+#include "cmd/lincheck/judge/search/search.h"
 
 #define FIRST_STATES	UINT64_C(20000)	/* each key, before any has more */
 
