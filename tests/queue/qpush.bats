@@ -506,6 +506,8 @@ C
 	assert_eq "$(qpop -J third | jq -r .id)" '7 of 9'
 }
 
+# Not on NATS: it counts on few allocations; nats.bats has another.
+# bats test_tags=no-nats
 @test "qpush: -J without memory stores no message that lacks a part" {
 	local i good=0 long
 	long=$(seq -s , 100)

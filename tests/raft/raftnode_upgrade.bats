@@ -11,21 +11,10 @@ load ../support/raft
 released=034b959
 
 setup_file() {
-	local top=$REPO dir
 	[ -x "${DSUTILS_BIN:-build/bin}/raftnode" ] || skip 'no libraft'
-	git -C "$top" cat-file -e $released 2>/dev/null || skip 'no history'
-	dir=$top/build/released
-	if [ ! -e "$dir/done" ]; then
-		rm -rf "$dir"
-		mkdir -p "$dir"
-		git -C "$top" archive $released | tar -x -C "$dir"
-		# An empty line for each file: silence would pass for a hang.
-		make -C "$dir" V=bin CFLAGS=-O1 build/bin/raftnode \
-		    build/bin/raftctl 2>"$BATS_FILE_TMPDIR/make" | sed -u 's/.*//' >&3
-		[ "${PIPESTATUS[0]}" -eq 0 ] ||
-			{ cat "$BATS_FILE_TMPDIR/make"; return 1; }
-		touch "$dir/done"
-	fi
+	git -C "$REPO" cat-file -e $released 2>/dev/null || skip 'no history'
+	old=$("$REPO/tests/support/release.sh" $released raftnode raftctl)
+	export old
 	build_load "$BATS_FILE_TMPDIR/load"
 }
 
@@ -33,7 +22,6 @@ setup() {
 	setup_test
 	export RAFT_DIR=$BATS_TEST_TMPDIR/raft
 	load=$BATS_FILE_TMPDIR/load
-	old=$REPO/build/released/build/bin
 	nodes=3
 }
 

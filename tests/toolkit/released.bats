@@ -6,8 +6,14 @@
 bats_require_minimum_version 1.8.0
 load ../support/helpers
 
-@test "released: what 0.1.0 promised still holds" {
+@test "released: what 034b959 promised still holds" {
 	sanitized && skip 'its clocks are those of the release'
 	TMPDIR=$PWD run -0 "$REPO/tests/released/check.sh" "$DSUTILS_BIN"
 	assert_match "$output" '[0-9]{4} checks, 0 failed'
+}
+
+@test "released: what 4c5dfa6 added still holds" {
+	sanitized && skip 'its clocks are those of the release'
+	TMPDIR=$PWD run -0 "$REPO/tests/released/check-4c5dfa6.sh" "$DSUTILS_BIN"
+	assert_match "$output" '[0-9]{3} checks, 0 failed'
 }
