@@ -47,9 +47,11 @@ plain_make() {
 }
 
 @test "toolkit: -V prints name and version" {
+	version=$(sed -n '1s/.*(\(.*\)).*/\1/p' "$REPO/debian/changelog")
+	grep -qx "# Upgrading to $version" "$REPO/NEWS.md"
 	for prog in "${PROGS[@]}"; do
 		run -0 "$prog" -V
-		assert_match "$output" "^$prog [0-9]+\.[0-9]+\.[0-9]+$"
+		assert_eq "$output" "$prog $version"
 		run -0 "$prog" --version
 		assert_match "$output" "^$prog [0-9]"
 	done
