@@ -103,6 +103,8 @@ sub item {
 
 for my $page (@ARGV) {
 	my ($prog) = $page =~ m{([^/]+)\.[158]$} or next;
+	# The page of a verb, such as raftctl-lock(1), adds to its program.
+	$prog =~ s/^(cap-demo|[a-z]+).*/$1/ if $page !~ /5$/;
 	my ($section, $before) = ("", "");
 	open(my $f, "<", $page) or die "$page: $!\n";
 	chomp(my @lines = <$f>);

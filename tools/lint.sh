@@ -195,8 +195,11 @@ gate_sections() {
 	    for my $page (@ARGV) {
 		open(my $f, "<", $page) or die "$page: $!\n";
 		my %has = map { /^\.Sh (.*?)\s*$/ ? ($1 => 1) : () } <$f>;
+		# The page of a verb may leave some to that of its program.
+		my $verb = !-d $page =~ s/^man(.*)\.\d$/cmd$1/r;
 		for my $section (@want) {
 			next if $has{$section};
+			next if $verb && $section =~ /^(ENV|FILES|DIAG|CAV)/;
 			print "$page: no section $section\n";
 			$bad = 1;
 		}

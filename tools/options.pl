@@ -40,8 +40,8 @@ for my $prog (sort keys %source) {
 		$code{"-$1"} = 1 if defined $1;
 	}
 
-	open(my $f, "<", $file) or die "$file: $!\n";
-	while (my $line = <$f>) {
+	local @ARGV = ($file, glob("man/$prog-*.[18]"));	# pages of verbs
+	while (my $line = <<>>) {
 		next unless $line =~ /^\.It\b/;
 		while ($line =~ /\bFl (?:(Fl )|(\\?-))?([A-Za-z0-9][A-Za-z0-9-]*)/g) {
 			my ($long, $name) = ($1 || $2, $3);

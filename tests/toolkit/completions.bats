@@ -21,9 +21,8 @@ offers() {
 }
 
 @test "completions: every option of every page" {
-	local prog page verb option all
+	local prog verb option all
 	for prog in raftctl raftnode partsim lincheck cap-demo; do
-		page=$(echo "$REPO/man/$prog".[18])
 		all=$(offers "$prog" --)
 		if [ "$prog" = raftctl ]; then
 			for verb in $(offers raftctl ''); do
@@ -32,7 +31,7 @@ offers() {
 		fi
 		while read -r option; do
 			assert_match " $all " " --$option " "$prog"
-		done < <(grep '^\.It' "$page" | grep -o 'Fl -[a-z][a-z-]*' |
+		done < <(grep -h '^\.It' "$REPO/man/$prog"*.[18] | grep -o 'Fl -[a-z][a-z-]*' |
 		    sed 's/Fl -//' | sort -u)
 	done
 }
