@@ -16,6 +16,8 @@ MANDIR = $(PREFIX)/share/man
 COMPDIR = $(PREFIX)/share/bash-completion/completions
 ZSHDIR = $(PREFIX)/share/zsh/site-functions
 DOCDIR = $(PREFIX)/share/doc/dsutils
+UNITDIR = $(PREFIX)/lib/systemd/system
+SYSUSERSDIR = $(PREFIX)/lib/sysusers.d
 B = build/obj-$(V)
 BIN = build/$(V)
 
@@ -62,6 +64,9 @@ SHARED_raft.h = -lraft
 SHARED_raft/fixture.h = -lraft
 SHARED_uv.h = -luv
 SHARED_hiredis/hiredis.h = -lhiredis
+# The archive of each -lNAME, or the shared library where the system has no archive.
+static = $(foreach lib,$(1),$(or $(filter /%,$(shell \
+	$(CC) -print-file-name=$(lib:-l%=lib%.a))),$(lib)))
 libs = $(sort $(foreach header,$(USES_$(2)),$($(1)_$(header))))
 objs = $(patsubst %.c,$(B)/%.o,$(sort $(filter-out $(if $(NATS),,\
 	lib/queue/nats/%),$(SRCS_$(1)))))
@@ -77,7 +82,8 @@ BATS = $(wildcard tests/*/*.bats)
 AGAINS = tests/queue/again_on_nats.sh
 PAGES = $(wildcard man/*.[1-8])
 COMPLETIONS = $(filter-out %.pl,$(wildcard completions/*))
-EXAMPLES = $(wildcard examples/*)
+SERVICES = $(wildcard systemd/*.service)
+DOCS = NEWS.md $(shell find examples -type f 2>/dev/null)
 
 .DELETE_ON_ERROR:
 .SECONDARY:
@@ -85,6 +91,8 @@ EXAMPLES = $(wildcard examples/*)
 	html install uninstall clean
 
 all: $(PROGS:%=$(BIN)/%)
+	@$(if $(RAFT),:,echo 'raftnode is left out: it needs libraft 0.22.1' >&2)
+	@$(if $(NATS),:,echo 'queues on NATS are left out: they need libnats' >&2)
 
 $(B)/%.o: %.c Makefile
 	$(if $(BSD_LIBS),,$(error libbsd is missing: run "make deps", then make again))
@@ -96,8 +104,8 @@ define link
 	@mkdir -p $(@D)
 	@echo '  LD $@'
 	$(Q)$(CC) $(BASE_LDFLAGS) $(CFLAGS) $(LDFLAGS) -o $@ $^ \
-	    -Wl,-Bstatic $(call libs,STATIC,$(@:$(BIN)/%=%)) -lbsd -lmd \
-	    -Wl,-Bdynamic $(call libs,SHARED,$(@:$(BIN)/%=%)) $(BASE_LIBS)
+	    $(call static,$(call libs,STATIC,$(@:$(BIN)/%=%)) -lbsd -lmd) \
+	    $(call libs,SHARED,$(@:$(BIN)/%=%)) $(BASE_LIBS)
 endef
 
 .SECONDEXPANSION:
@@ -184,6 +192,7 @@ fuzz: deps
 
 # The manual for browsers, and the pages that README.md links to.
 html:
+	@command -v mandoc >/dev/null || { echo 'make html needs mandoc' >&2; exit 1; }
 	@perl man/web.pl build/html $(PAGES)
 	@perl man/web.pl -m man/markdown $(wildcard man/dsutils*.7)
 	@echo build/html/index.html
@@ -202,10 +211,15 @@ install: all
 	done
 	perl completions/zsh.pl $(PAGES) >build/_dsutils
 	install -D -m 644 build/_dsutils "$(DESTDIR)$(ZSHDIR)/_dsutils"
-	for file in $(EXAMPLES); do \
-		sed 's|/usr/local/bin/|$(PREFIX)/bin/|' "$$file" >build/example && \
-		install -D -m 644 build/example \
-		    "$(DESTDIR)$(DOCDIR)/$$file" || exit; \
+	for file in $(SERVICES); do \
+		sed 's|/usr/local/bin/|$(PREFIX)/bin/|' "$$file" | \
+		    install -D -m 644 /dev/stdin \
+		    "$(DESTDIR)$(UNITDIR)/$${file##*/}" || exit; \
+	done
+	install -D -m 644 -t "$(DESTDIR)$(SYSUSERSDIR)" systemd/dsutils.conf
+	for file in $(DOCS); do \
+		install -D -m "$$(test -x "$$file" && echo 755 || echo 644)" \
+		    "$$file" "$(DESTDIR)$(DOCDIR)/$$file" || exit; \
 	done
 
 # Directories of others stay, even if we made them.
@@ -217,7 +231,8 @@ uninstall:
 	for file in $(COMPLETIONS); do \
 		rm -f "$(DESTDIR)$(COMPDIR)/$${file##*/}"; \
 	done
-	rm -f "$(DESTDIR)$(ZSHDIR)/_dsutils"
+	for file in $(SERVICES); do rm -f "$(DESTDIR)$(UNITDIR)/$${file##*/}"; done
+	rm -f "$(DESTDIR)$(ZSHDIR)/_dsutils" "$(DESTDIR)$(SYSUSERSDIR)/dsutils.conf"
 	rm -rf "$(DESTDIR)$(DOCDIR)"
 
 clean:

@@ -37,6 +37,7 @@ packages() {
 	test	less		less
 	test	socat		socat
 	test	gnuplot		gnuplot-nox
+	test	systemd-analyze	systemd
 	test	zsh		zsh
 	test	xz		xz-utils
 	lint	clang		clang

@@ -128,6 +128,8 @@ names() {
 }
 
 installed() {
+	# Otherwise all of systemd comes, and leaves files of its own.
+	install_in bare install systemd-standalone-sysusers
 	names >"$work/before"
 	cp "$out"/dsutils_*.deb "$work/bare/src"
 	install_in bare install "/src/$(cd "$out" && ls dsutils_*.deb)"

@@ -136,7 +136,7 @@ ${pair%:*}: taking no more messages\$"
 
 # Restart=on-failure, as systemd does it, but at once.
 @test "qpop: the example's service goes on with others after such a job" {
-	unit=$REPO/examples/qpop@.service
+	unit=$REPO/systemd/qpop@.service
 	grep -qx 'StartLimitIntervalSec=0' "$unit"
 	grep -qE '^RestartSec=[1-9]' "$unit"
 	read -ra start < <(sed -n 's/^ExecStart=//p' "$unit" |

@@ -247,7 +247,7 @@ vote_twice() {
 	wait_status 65 "${node_pid[2]}"
 	# If systemd started it again, it could be elected and stop the others.
 	grep -qE '^RestartPreventExitStatus=.*\<65\>' \
-	    "$REPO/examples/raftnode@.service"
+	    "$REPO/systemd/raftnode@.service"
 }
 
 # Not every entry is a change: the same number of entries, of changes another.

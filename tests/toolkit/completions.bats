@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2154,SC2016	# bats sets status, output, stderr
 # completions: for bash those of raftctl, raftnode, partsim, lincheck and
-# cap-demo, for zsh all; and the units of examples/.
+# cap-demo, for zsh all; and the units of systemd/.
 
 bats_require_minimum_version 1.8.0
 load ../support/helpers
@@ -134,7 +134,7 @@ zsh_completions() {
 
 @test "examples: the units use options that there are" {
 	local unit prog page words word n=0
-	for unit in "$REPO"/examples/*.service; do
+	for unit in "$REPO"/systemd/*.service; do
 		words=$(sed -n 's|^ExecStart=/usr/local/bin/||p' "$unit")
 		prog=${words%% *}
 		page=$(echo "$REPO/man/$prog".[18])
@@ -144,9 +144,6 @@ zsh_completions() {
 			    { echo "$unit: $word"; return 1; }
 			n=$((n + 1))
 		done
-		! command -v systemd-analyze >/dev/null ||
-		    ! systemd-analyze verify --man=no "$unit" 2>&1 |
-		    grep -v 'not executable' | grep "${unit##*/}:"
 	done
 	[ "$n" -ge 7 ]
 }

@@ -90,14 +90,50 @@ plain_make() {
 	for page in "$REPO"/man/*.[1-8]; do
 		cmp "$page" "$at/share/man/man${page##*.}/${page##*/}"
 	done
-	for file in "$REPO"/examples/*; do
+	diff -r "$REPO/examples" "$at/share/doc/dsutils/examples"
+	cmp "$REPO/NEWS.md" "$at/share/doc/dsutils/NEWS.md"
+	for file in "$REPO"/systemd/*.service; do
 		grep -q '^ExecStart=/opt/ds/bin/' \
-		    "$at/share/doc/dsutils/examples/${file##*/}"
+		    "$at/lib/systemd/system/${file##*/}"
 	done
 	run -0 plain_make uninstall V="$(basename "$DSUTILS_BIN")" \
 	    DESTDIR="$root" PREFIX=/opt/ds
 	run -0 find "root dir" ! -type d -o -name '*dsutils*'
 	assert_eq "$output" '' 'left over'
+}
+
+@test "toolkit: the installed units can be enabled, and have their user" {
+	local variant=V=${DSUTILS_BIN##*/}
+	[ -x "$DSUTILS_BIN/raftnode" ] || skip 'no libraft'
+	run -0 plain_make install "$variant" PREFIX="$PWD/usr/local"
+	run -1 systemctl --root="$PWD" is-enabled qpop@jobs raftnode@1 partsim
+	assert_eq "${lines[*]}" 'disabled disabled disabled'
+	run -0 systemctl --root="$PWD" enable qpop@jobs raftnode@1 partsim
+	[ -L etc/systemd/system/multi-user.target.wants/qpop@jobs.service ]
+	run -0 systemd-analyze verify --man=no usr/local/lib/systemd/system/*
+	run -1 grep -E 'qpop|raftnode|partsim' <<<"$stderr"
+	run -0 systemd-sysusers --root="$PWD"
+	assert_eq "$(cut -d : -f 1 etc/passwd)" \
+	    "$(sed -n 's/^User=//p' usr/local/lib/systemd/system/* | sort -u)"
+}
+
+@test "toolkit: make says that it leaves out raftnode" {
+	run -0 plain_make RAFT= PROGS=
+	assert_match "$stderr" 'raftnode is left out: it needs libraft'
+}
+
+@test "toolkit: without static archives, the shared libraries are linked" {
+	sanitized && skip 'the objects need other flags'
+	cat >cc <<-'END'
+	#!/bin/sh
+	case $1 in -print-file-name=*) exec echo "${1#*=}"; esac
+	exec cc "$@"
+	END
+	chmod +x cc
+	run -0 plain_make V="${DSUTILS_BIN##*/}" CC="$PWD/cc" BIN="$PWD" "$PWD/qpush"
+	assert_match "$(ldd qpush)" liblmdb
+	./qpush q shared
+	assert_eq "$(qpop q)" shared
 }
 
 @test "toolkit: make says what to do when libbsd is not there" {
@@ -112,11 +148,11 @@ plain_make() {
 @test "toolkit: a program is built without the parts and libraries of others" {
 	run -0 plain_make -n V=alone build/alone/partsim
 	assert_match "$output" 'cmd/partsim/partsim[.]c'
-	run -1 grep -E 'lib/(queue|raft)/|cmd/[^p]|-l(lmdb|json-c|raft|uv|isal)' \
+	run -1 grep -E 'lib/(queue|raft)/|cmd/[^p]|(-l|/lib)(lmdb|json-c|raft|uv|isal)' \
 	    <<<"$output"
 	run -0 plain_make -n V=alone build/alone/raftctl
 	assert_match "$output" '-lhiredis'
-	run -1 grep -E 'lib/queue/|cmd/raftnode|-l(lmdb|raft|uv)' <<<"$output"
+	run -1 grep -E 'lib/queue/|cmd/raftnode|(-l|/lib)(lmdb|raft|uv)' <<<"$output"
 	[ ! -e "$REPO/build/alone" ]
 }
 
