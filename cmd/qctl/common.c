@@ -10,7 +10,7 @@
 
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "lib/queue/say.h"
+#include "lib/qcli/say.h"
 
 void
 die(const char *path, const char *what)

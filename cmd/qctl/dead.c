@@ -11,7 +11,7 @@
 
 #include "lib/buf.h"
 #include "lib/exits.h"
-#include "lib/queue/msgjson.h"
+#include "lib/qcli/msgjson.h"
 
 struct job {
 	const struct options *o;

@@ -12,9 +12,9 @@
 #include "lib/clock.h"
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "lib/queue/due.h"
-#include "lib/queue/msgjson.h"
-#include "lib/queue/say.h"
+#include "lib/qcli/due.h"
+#include "lib/qcli/msgjson.h"
+#include "lib/qcli/say.h"
 
 struct start {
 	enum queue_from from;

@@ -45,7 +45,6 @@ struct listing {
 	struct buf line;
 	size_t column;
 	int64_t now_ns;
-	struct queue_limits limits;
 };
 
 static void
@@ -139,7 +138,7 @@ put_consumer(struct listing *l, const struct queue_message *m,
     enum queue_state state, const struct held *h)
 {
 	const struct holder *who = h == NULL ? NULL : at_work(h);
-	int64_t left = queue_due_left(&l->limits, l->now_ns, m->due_ns);
+	int64_t left = queue_due_left(l->q, m->due_ns);
 	char text[24];
 	struct buf b = { 0 };
 
@@ -228,7 +227,6 @@ qctl_ls(const struct options *o, int argc, char *argv[])
 	most = shown_at_most(o, &seqs, UINT64_MAX);
 	l.q = open_queue(argv[0], QUEUE_READ);
 	l.group = group_number(l.q, argv[0], o->group);
-	queue_limits(l.q, &l.limits);
 	walk_init(&w, o, l.q, argv[0], l.group, &seqs, ALL);
 	for (; shown < most && walk_next(&w, &m, &state); shown++) {
 		if (shown == 0 && !o->json)

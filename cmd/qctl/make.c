@@ -14,7 +14,7 @@
 
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "lib/queue/say.h"
+#include "lib/qcli/say.h"
 
 #define VALUE_MAX	128		/* bytes of an attribute as text */
 

@@ -14,7 +14,7 @@
 #include "lib/column.h"
 #include "lib/exits.h"
 #include "lib/jsonline.h"
-#include "lib/queue/msgjson.h"
+#include "lib/qcli/msgjson.h"
 
 #define OUT_FULL	262144		/* bytes gathered before a write */
 

@@ -39,15 +39,12 @@ struct peek {
 
 /* -v: where the message stands, on stderr; it is itself written later. */
 static void
-describe(struct queue *q, const struct queue_message *m,
+describe(const struct queue *q, const struct queue_message *m,
     enum queue_state state, const struct held *held)
 {
-	struct queue_limits limits;
 	char text[24];
-	int64_t left;
+	int64_t left = queue_due_left(q, m->due_ns);
 
-	queue_limits(q, &limits);
-	left = queue_due_left(&limits, wall_now_ns(), m->due_ns);
 	fprintf(stderr, "%s: seq %" PRIu64 ", %s, attempt %" PRIu32 ", %zu bytes",
 	    getprogname(), m->seq, state_name(state), m->attempt,
 	    m->payload_len);

@@ -12,7 +12,7 @@
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/opt.h"
-#include "lib/queue/due.h"
+#include "lib/qcli/due.h"
 #include "lib/standard.h"
 
 #define SYNOPSES_MAX	2

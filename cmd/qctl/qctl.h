@@ -8,7 +8,7 @@
 #include <sys/types.h>
 
 #include "lib/frame.h"
-#include "lib/queue/queue.h"
+#include "lib/queue/admin.h"
 
 struct json_object;
 

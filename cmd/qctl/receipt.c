@@ -29,12 +29,9 @@ with_receipts(const struct options *o, int argc, char *argv[],
 	struct queue *q = open_queue(argv[0], QUEUE_USE);
 	int cnt = argc - 1, *errnums = errnums_for(cnt), status = EX_OK;
 	char **receipts = argv + 1;
-	struct queue_limits l;
 
-	queue_limits(q, &l);
 	if (fate != NULL && o->delay_ns >= 0)
-		fate->due_ns = queue_due_after(&l, wall_now_ns(),
-		    o->delay_ns);
+		fate->due_ns = queue_due(q, o->delay_ns);
 	if (queue_receipts(q, receipts, errnums, (size_t)cnt, fate,
 	    o->lease_ns) == -1) {
 		free(errnums);

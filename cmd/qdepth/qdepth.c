@@ -9,7 +9,7 @@
 #include "lib/clock.h"
 #include "lib/exits.h"
 #include "lib/opt.h"
-#include "lib/queue/say.h"
+#include "lib/qcli/say.h"
 #include "lib/standard.h"
 #include "qdepth.h"
 

@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "lib/buf.h"
-#include "lib/queue/queue.h"
+#include "lib/queue/admin.h"
 
 enum form { FORM_NUMBER, FORM_TABLE, FORM_JSON, FORM_PROM };
 

@@ -7,7 +7,7 @@
 
 #include "lib/clock.h"
 #include "lib/exits.h"
-#include "lib/queue/say.h"
+#include "lib/qcli/say.h"
 #include "qdepth.h"
 
 int64_t

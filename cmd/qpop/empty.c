@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "lib/num.h"
+#include "lib/queue/admin.h"
 #include "qpop.h"
 
 #define LOOK_MAX	1000U		/* messages, for one that is delayed */

@@ -218,8 +218,7 @@ later(const struct run *r, const struct taken *t, struct queue_fate *f)
 	int64_t base = r->o->has_backoff ? r->o->backoff_ns :
 	    r->limits.backoff_ns;
 
-	f->due_ns = queue_due_after(&r->limits, wall_now_ns(),
-	    backoff_ns(base, t->attempt));
+	f->due_ns = queue_due(r->c->q, backoff_ns(base, t->attempt));
 }
 
 static void
@@ -300,7 +299,7 @@ look_again(const void *node, VISIT which, void *run)
 	struct run *r = run;
 
 	if ((which == postorder || which == leaf) && !r->failed)
-		r->failed = take_waits(r->q, r->o, **(uint64_t *const *)node);
+		r->failed = take_waits(r->c, **(uint64_t *const *)node);
 }
 
 /* Another consumer may have finished the message meanwhile. */
@@ -324,7 +323,7 @@ taken_away(struct run *r, const struct queue_fate *fates, size_t cnt)
 		if (!r->o->quiet)
 			warnx("%s: message %" PRIu64 " was taken away from its "
 			    "command", r->o->path, fates[i].seq);
-		if (!take_waits(r->q, r->o, fates[i].seq))
+		if (!take_waits(r->c, fates[i].seq))
 			forget_failure(r, fates[i].seq);
 		else if (fates[i].kind == QUEUE_ACK)
 			r->failed = true;
@@ -335,12 +334,12 @@ static void
 settle(struct run *r, struct slot *s, struct queue_fate *fates,
     size_t cnt)
 {
-	if (queue_settle_each(r->q, &s->claim, fates, cnt) == 0)
+	if (queue_settle_each(r->c->q, s->claim, fates, cnt) == 0)
 		return;
 	if (errno == ESTALE)
 		taken_away(r, fates, cnt);
 	else
-		take_failed(r->o, "a message will come again", &r->status);
+		take_failed(r->c, "a message will come again");
 }
 
 void
@@ -362,7 +361,7 @@ fate_settle(struct run *r, struct slot *s)
 	/* It may have failed because nobody reads our output. */
 	if (status_of(s) != 0 && relay_gone())
 		r->out_gone = true;
-	queue_limits(r->q, &r->limits);
+	queue_limits(r->c->q, &r->limits);
 	for (size_t i = 0; i < s->cnt; i++) {
 		struct queue_fate *f = &fates[i];
 

@@ -14,7 +14,7 @@
 
 #include "lib/jsonline.h"
 #include "lib/num.h"
-#include "lib/queue/msgjson.h"
+#include "lib/qcli/msgjson.h"
 #include "qpop.h"
 
 #define TOKENS	"sSRkKTthpoia"

@@ -245,7 +245,7 @@ main(int argc, char *argv[])
 {
 	struct options o = { .group_name = "main", .frame = FRAME_LINES,
 	    .count = UINT64_MAX, .wait_ns = -1, .jobs = 1, .batch = 1 };
-	struct queue *q;
+	struct consumer c;
 	int rc;
 
 	standard_streams();
@@ -258,9 +258,9 @@ main(int argc, char *argv[])
 	}
 	/* A limit on the size of files is an error like a full disk. */
 	(void)signal(SIGXFSZ, SIG_IGN);
-	q = take_open(&o);
-	rc = o.command == NULL ? stream_main(q, &o) : run_main(q, &o);
-	take_tell_skipped(q, &o);
-	queue_close(q);
+	take_open(&c, &o);
+	rc = o.command == NULL ? stream_main(&c) : run_main(&c);
+	take_tell_skipped(&c);
+	queue_close(c.q);
 	return rc;
 }

@@ -50,38 +50,63 @@ struct options {
 	int64_t limit_ns;		/* -T; 0: none */
 };
 
-/* --- stream.c, run.c: the exit status -------------------------------- */
+/* --- take.c: the queue, and what -a, -f, -n and -W mean --------------- */
 
-int	stream_main(struct queue *q, const struct options *o);
-int	run_main(struct queue *q, const struct options *o);
-
-/* --- take.c: the queue, as both use it -------------------------------- */
+struct consumer {
+	struct queue *q;
+	const struct options *o;
+	uint64_t taken;			/* messages, for -n */
+	struct mono deadline;		/* of -W */
+	int64_t again_ns;		/* as of queue_take() */
+	bool armed;			/* queue_arm() came before the last take */
+	bool drained;			/* closed, and nothing will come */
+	int status;			/* of the first failure; 0: none */
+};
 
 /* Open the queue and find o->group, or end the program. */
-struct queue *take_open(struct options *o);
+void	take_open(struct consumer *c, struct options *o);
 
-/* queue_take(), but with -W, do not wait much longer than that for a lock. */
-int	take_messages(struct queue *q, const struct options *o,
-	    const struct queue_take *how, struct mono deadline,
-	    struct queue_claim *claim, int64_t *again_ns);
+/*
+ * Take up to how->max_messages, as -m, -n and -p allow; the caller adds them to
+ * c->taken.  False: there is none now, or c->status is set.
+ */
+bool	take_messages(struct consumer *c, struct queue_take *how,
+	    struct queue_claim *claim);
 
-/* Is the queue closed and everything in the group finished?  1, 0, -1. */
-int	take_drained(struct queue *q, const struct options *o);
+/* Work was done: -W counts from now. */
+void	take_busy(struct consumer *c);
+
+/* With nothing in hand and nothing to take: is there something to wait for? */
+bool	take_patient(struct consumer *c);
+
+/*
+ * After a take that gave nothing: return when another is worth trying, at the
+ * latest at until, or if idle when -W ends.  True: fd is readable.
+ */
+bool	take_rest(struct consumer *c, bool idle, int fd, struct mono until);
 
 /*
  * Is the message, which an administrator took away, waiting, taken again or dead?
  * Without its group it is none of that.
  */
-bool	take_waits(struct queue *q, const struct options *o, uint64_t seq);
+bool	take_waits(const struct consumer *c, uint64_t seq);
 
 /* Report the damaged messages that were skipped since the last call. */
-void	take_tell_skipped(struct queue *q, const struct options *o);
+void	take_tell_skipped(const struct consumer *c);
 
 /*
  * A function of queue.h has failed: print errno and what the failure means (or
  * NULL), and set the exit status.  Only the first failure is reported.
  */
-void	take_failed(const struct options *o, const char *what, int *status);
+void	take_failed(struct consumer *c, const char *what);
+
+/* The exit status when nothing has failed. */
+int	take_verdict(const struct consumer *c);
+
+/* --- stream.c, run.c: the exit status -------------------------------- */
+
+int	stream_main(struct consumer *c);
+int	run_main(struct consumer *c);
 
 /* --- empty.c ---------------------------------------------------------- */
 

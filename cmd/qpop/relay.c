@@ -175,8 +175,8 @@ write_out(struct run *r)
 		if (n == -1) {
 			if (errno != EPIPE) {
 				warn("stdout");
-				r->status = r->status == 0 ? EX_IOERR :
-				    r->status;
+				r->c->status = r->c->status == 0 ? EX_IOERR :
+				    r->c->status;
 			}
 			reader_gone(r);
 			return;

@@ -39,17 +39,11 @@
 #define FILES_SLOT	6U
 #define EVENTS_MAX	64
 
-static void
-failed(struct run *r, const char *what)
-{
-	take_failed(r->o, what, &r->status);
-}
-
 static bool
 stopping(const struct run *r)
 {
-	return r->left == 0 || r->sig != 0 || r->stop_status != 0 ||
-	    r->status != 0 || r->out_gone;
+	return r->c->taken >= r->o->count || r->sig != 0 || r->stop_status != 0 ||
+	    r->c->status != 0 || r->out_gone;
 }
 
 /* --- signals ------------------------------------------------------------- */
@@ -246,11 +240,11 @@ static void
 free_slot(struct run *r, struct slot *s)
 {
 	spawn_done(s);
-	queue_claim_release(&s->claim);
+	queue_claim_release(s->claim);
 	s->state = SLOT_FREE;
 	s->out_end = 0;
 	r->running--;
-	r->deadline = mono_after(r->o->wait_ns);
+	take_busy(r->c);
 	if (r->sync_at.ns == INT64_MAX)
 		r->sync_at = mono_after(SYNC_NS);
 }
@@ -296,9 +290,9 @@ limit_commands(struct run *r)
 static void
 not_started(struct run *r, struct slot *s, bool damaged)
 {
-	if (queue_settle(r->q, &s->claim, damaged ? UINT64_MAX : 0) == -1 &&
+	if (queue_settle(r->c->q, s->claim, damaged ? UINT64_MAX : 0) == -1 &&
 	    errno != ESTALE)
-		failed(r, NULL);
+		take_failed(r->c, NULL);
 }
 
 static void
@@ -313,9 +307,8 @@ start_in(struct run *r, struct slot *s)
 	syncer_want(r->syncer);
 	r->sync_at = MONO_NEVER;
 	rc = spawn(r, s);
-	r->taken += s->cnt;
-	if (r->left != UINT64_MAX)
-		r->left -= s->cnt < r->left ? s->cnt : r->left;
+	r->c->taken += s->cnt;
+	take_busy(r->c);
 	if (rc == EX_OK) {
 		fate_put_back(r, s, s->spare, s->spare_cnt);
 		s->alarm = r->o->limit_ns > 0 ? mono_after(r->o->limit_ns) :
@@ -331,8 +324,8 @@ start_in(struct run *r, struct slot *s)
 	free_slot(r, s);
 	if (rc == EX_NOTFOUND || rc == EX_CANNOTRUN)
 		r->stop_status = rc;
-	else if (rc != EX_NO && rc != EX_DATAERR && r->status == 0)
-		r->status = rc;
+	else if (rc != EX_NO && rc != EX_DATAERR && r->c->status == 0)
+		r->c->status = rc;
 }
 
 /* --- taking -------------------------------------------------------------- */
@@ -351,57 +344,21 @@ static bool
 take(struct run *r)
 {
 	struct queue_take how = { .max_bytes = BATCH_BYTES,
-	    .part = r->o->part, .parts = r->o->parts, .single = true,
-	    .run = true, .at_most_once = r->o->once, .died = fate_died,
-	    .arg = r };
+	    .max_messages = r->o->batch, .single = true, .run = true,
+	    .died = fate_died, .arg = r };
 	struct slot *s;
-	int rc;
 
-	queue_limits(r->q, &r->limits);
+	queue_limits(r->c->q, &r->limits);
 	how.tries = r->o->has_tries ? r->o->tries : r->limits.tries;
 	while (!stopping(r) && (s = free_one(r)) != NULL) {
-		how.max_messages = r->left < r->o->batch ? r->left :
-		    r->o->batch;
-		rc = take_messages(r->q, r->o, &how, r->deadline, &s->claim,
-		    &r->again_ns);
-		if (rc == -1)
-			failed(r, NULL);
-		if (rc != 1)
+		if (!take_messages(r->c, &how, s->claim))
 			return false;
 		start_in(r, s);
-		r->deadline = mono_after(r->o->wait_ns);
 		/* Settle the commands that have ended meanwhile first. */
 		if (r->running > 1)
 			return true;
 	}
 	return true;
-}
-
-/* -W is for the first message; after it, -a waits for the queue's rate. */
-static bool
-waits_for_first(const struct run *r)
-{
-	return r->o->wait_ns >= 0 && r->taken == 0;
-}
-
-/* With nothing running and nothing to take: is there something to wait for? */
-static bool
-patient(struct run *r)
-{
-	int rc;
-
-	if (stopping(r))
-		return false;
-	if (!r->o->follow)
-		return waits_for_first(r) ? !mono_passed(r->deadline) :
-		    r->o->all && queue_paced(r->q);
-	if (mono_passed(r->deadline))
-		return false;
-	rc = take_drained(r->q, r->o);
-	if (rc == -1)
-		failed(r, NULL);
-	r->drained = rc == 1;
-	return rc == 0;
 }
 
 /* --- waiting ------------------------------------------------------------- */
@@ -418,11 +375,8 @@ next_step(const struct run *r)
 {
 	struct mono at = r->sync_at;
 
-	if (r->running == 0) {
-		if (r->o->follow || waits_for_first(r))
-			earlier(&at, r->deadline);
+	if (r->running == 0)
 		return at;
-	}
 	earlier(&at, r->look_at);
 	for (unsigned int i = 0; i < r->o->jobs; i++)
 		if (r->slots[i].state == SLOT_RUNS)
@@ -447,15 +401,6 @@ read_events(struct run *r, int timeout_ms)
 	}
 }
 
-static void
-wait_queue(struct run *r)
-{
-	if (queue_wait(r->q, r->again_ns, r->epfd, next_step(r)) == -1 &&
-	    errno != EPIPE && errno != ETIMEDOUT && errno != EINTR)
-		failed(r, NULL);
-	read_events(r, 0);
-}
-
 /*
  * A command that works on a cancelled message is ended as by -T.  One that has
  * ended by itself meanwhile has done the others.
@@ -464,7 +409,7 @@ static void
 look_at(struct run *r, struct slot *s)
 {
 	relay_err(r, s);
-	if (!queue_cancelled(r->q, &s->claim) || !send_signal(s, 0))
+	if (!queue_cancelled(r->c->q, s->claim) || !send_signal(s, 0))
 		return;
 	s->put_back = true;
 	if (!s->told)
@@ -487,7 +432,7 @@ timers(struct run *r)
 	}
 	if (syncer_error(r->syncer) != 0) {
 		errno = syncer_error(r->syncer);
-		failed(r, NULL);
+		take_failed(r->c, NULL);
 	}
 	limit_commands(r);
 }
@@ -497,8 +442,6 @@ timers(struct run *r)
 static void
 loop(struct run *r)
 {
-	bool armed = false;
-
 	for (;;) {
 		reap(r);
 		relay_out(r);
@@ -510,18 +453,13 @@ loop(struct run *r)
 			read_events(r, mono_left_ms(next_step(r)));
 			continue;
 		}
-		if (take(r)) {
-			armed = false;
-			read_events(r, 0);
-			continue;
+		if (!take(r)) {
+			if (r->running == 0 && !take_patient(r->c))
+				return;
+			(void)take_rest(r->c, r->running == 0, r->epfd,
+			    next_step(r));
 		}
-		if (r->running == 0 && !patient(r))
-			return;
-		if (!armed && queue_arm(r->q) == -1)
-			failed(r, NULL);
-		else if (armed)
-			wait_queue(r);
-		armed = !armed;
+		read_events(r, 0);
 	}
 }
 
@@ -541,10 +479,10 @@ raise_files(const struct run *r)
 static int
 verdict(struct run *r)
 {
-	if (r->taken > 0 && queue_sync(r->q) == -1)
-		failed(r, "messages may come again after a crash");
-	if (r->status != 0)
-		return r->status;
+	if (r->c->taken > 0 && queue_sync(r->c->q) == -1)
+		take_failed(r->c, "messages may come again after a crash");
+	if (r->c->status != 0)
+		return r->c->status;
 	if (r->sig == SIGTERM && r->o->follow)
 		return EX_OK;
 	if (r->sig != 0)
@@ -555,21 +493,18 @@ verdict(struct run *r)
 		return EX_IOERR;
 	if (r->stop_status != 0)
 		return r->stop_status;
-	if (r->failed || (r->failures != NULL && (!r->drained ||
+	if (r->failed || (r->failures != NULL && (!r->c->drained ||
 	    fate_in_vain(r))))
 		return EX_SOMEFAILED;
-	if (r->taken > 0 || r->drained)
-		return EX_OK;
-	empty_tell(r->q, r->o, r->again_ns);
-	return EX_NO;
+	return take_verdict(r->c);
 }
 
 int
-run_main(struct queue *q, const struct options *o)
+run_main(struct consumer *c)
 {
-	struct run r = { .q = q, .o = o, .left = o->count,
-	    .sync_at = MONO_NEVER, .look_at = MONO_NEVER,
-	    .deadline = mono_after(o->wait_ns) };
+	const struct options *o = c->o;
+	struct run r = { .c = c, .o = o, .sync_at = MONO_NEVER,
+	    .look_at = MONO_NEVER };
 	int rc = spawn_init(&r);
 
 	if (rc != EX_OK) {
@@ -579,11 +514,13 @@ run_main(struct queue *q, const struct options *o)
 	raise_files(&r);
 	r.slots = calloc(o->jobs, sizeof(*r.slots));
 	if (r.slots == NULL || take_signals(&r) == -1 ||
-	    (r.syncer = syncer_start(queue_needs_sync(q) ? o->path : NULL)) ==
+	    (r.syncer = syncer_start(queue_needs_sync(c->q) ? o->path : NULL)) ==
 	    NULL)
 		err(EX_OSERR, NULL);
 	for (unsigned int i = 0; i < o->jobs; i++) {
 		r.slots[i].no = i + 1;
+		if ((r.slots[i].claim = queue_claim_open()) == NULL)
+			err(EX_OSERR, NULL);
 		r.slots[i].err_fd = r.slots[i].fate_fd = -1;
 	}
 	relay_init(&r);
@@ -594,6 +531,7 @@ run_main(struct queue *q, const struct options *o)
 	spawn_release(&r);
 	fate_release(&r);
 	for (unsigned int i = 0; i < o->jobs; i++) {
+		queue_claim_close(r.slots[i].claim);
 		free(r.slots[i].taken);
 		free(r.slots[i].spare);
 	}

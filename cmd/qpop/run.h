@@ -29,7 +29,7 @@ struct slot {
 	pid_t pid;
 	bool foreground;		/* it shares our process group */
 	int status;			/* of wait(2) */
-	struct queue_claim claim;
+	struct queue_claim *claim;
 	struct taken *taken;		/* what the command has, */
 	size_t cnt, cap;
 	struct taken *spare;		/* and what is put back unread */
@@ -54,29 +54,23 @@ struct slot {
 };
 
 struct run {
-	struct queue *q;
+	struct consumer *c;
 	const struct options *o;
 	struct syncer *syncer;
 	struct queue_limits limits;
 	struct slot *slots;
 	unsigned int running;		/* slots not free */
-	uint64_t left;			/* messages still wanted */
-	uint64_t taken;			/* messages */
 	bool failed;			/* a message failed for good */
 	void *failures;			/* failed, and to be tried again: tsearch(3) */
 	size_t failures_cnt;
 	int epfd, sigfd;
 	bool pipe_ignored;		/* SIGPIPE, when we began */
-	int64_t again_ns;		/* as of queue_take() */
-	bool drained;			/* closed, and nothing will come */
 	int sig;			/* the first one that asked us to stop */
 	bool typed;			/* it came from the keyboard */
 	bool told_terminal;		/* that a command wants it in vain */
 	int stop_status;		/* 124, 126, 127: a command stopped us */
-	int status;			/* the queue failed */
 	struct mono sync_at;		/* acknowledgements wait for a sync */
 	struct mono look_at;		/* for output on stderr */
-	struct mono deadline;		/* of -W */
 	/* spawn.c */
 	char *path;			/* of the command's file */
 	char **argv;			/* with -x: with room for the message, */

@@ -23,7 +23,7 @@
 #include "lib/exits.h"
 #include "lib/fsdur.h"
 #include "lib/num.h"
-#include "lib/queue/say.h"
+#include "lib/qcli/say.h"
 #include "run.h"
 
 #ifndef MFD_NOEXEC_SEAL
@@ -99,7 +99,7 @@ spawn_init(struct run *r)
 	r->argv = calloc(argc + 2, sizeof(*r->argv));
 	r->envp = calloc(n + ENV_MAX + 1, sizeof(*r->envp));
 	if (r->argv == NULL || r->envp == NULL ||
-	    form_init(&r->form, r->o, r->q, &why) == -1)
+	    form_init(&r->form, r->o, r->c->q, &why) == -1)
 		err(EX_OSERR, NULL);
 	memcpy(r->argv, r->o->command, argc * sizeof(*r->argv));
 	for (size_t i = 0; i < n; i++)
@@ -171,7 +171,7 @@ env_message(struct run *r, const struct queue_message *m)
 	if (m->id != NULL) {
 		rc = put_var(r, "Q_ID", m->id, m->id_len);
 	} else {
-		queue_default_id(r->q, m, text);
+		queue_default_id(r->c->q, m, text);
 		rc = put_str(r, "Q_ID", text);
 	}
 	if (rc == -1 || put_number(r, "Q_SEQ", m->seq) == -1 ||
@@ -301,7 +301,7 @@ write_message(struct run *r, struct slot *s, const struct queue_message *m,
 		return put_argument(r, s, m);
 	if (r->o->batch > 1 || r->o->json) {
 		framed->len = 0;
-		if (form_put(&r->form, framed, &s->claim, m) == -1)
+		if (form_put(&r->form, framed, s->claim, m) == -1)
 			return -1;
 		data = framed->data;
 		len = framed->len;
@@ -327,7 +327,7 @@ write_messages(struct run *r, struct slot *s, int in)
 
 	if (env_common(r, s) == -1)
 		return -1;
-	while ((rc = queue_claim_next(r->q, &s->claim, &m)) == 1) {
+	while ((rc = queue_claim_next(r->c->q, s->claim, &m)) == 1) {
 		if (!fits(r, s, &m)) {
 			if (note(&s->spare, &s->spare_cnt, &s->spare_cap,
 			    &m) == -1)
@@ -351,7 +351,8 @@ write_messages(struct run *r, struct slot *s, int in)
 static pid_t
 start(struct run *r, struct slot *s, int in)
 {
-	struct child_fd fds[6];
+	struct child_fd fds[4 + QUEUE_CLAIM_FDS];
+	int held[QUEUE_CLAIM_FDS];
 	struct child_plan plan = { .argv = r->argv, .path = r->path,
 	    .env = r->envp, .fds = fds, .on_death = SIGTERM };
 
@@ -368,12 +369,8 @@ start(struct run *r, struct slot *s, int in)
 	if (s->fate_fd != -1)
 		fds[plan.fds_cnt++] = (struct child_fd){ s->fate_fd, FATE_FD };
 	/* These keep its messages in flight. */
-	if (s->claim.holder_fd != -1)
-		fds[plan.fds_cnt++] = (struct child_fd){ s->claim.holder_fd,
-		    s->claim.holder_fd };
-	if (s->claim.lock_fd != -1)
-		fds[plan.fds_cnt++] = (struct child_fd){ s->claim.lock_fd,
-		    s->claim.lock_fd };
+	for (size_t i = queue_claim_fds(s->claim, held); i-- > 0;)
+		fds[plan.fds_cnt++] = (struct child_fd){ held[i], held[i] };
 	return child_start(&plan);
 }
 

@@ -46,22 +46,16 @@ struct printed {			/* a message of the claim in hand */
 };
 
 struct stream {
-	struct queue *q;
+	struct consumer *c;
 	const struct options *o;
 	struct form form;
-	uint64_t left;			/* messages still wanted */
-	uint64_t taken;
 	uint32_t chunk, chunk_max;	/* bytes to claim */
 	bool to_file;			/* the output is a regular file */
 	int watch;			/* readable once the reader is gone; -1 */
 	bool was_ignored;		/* SIGPIPE, when we were started */
 	bool gone;			/* the reader */
-	int64_t again_ns;		/* as of queue_take() */
-	bool drained;			/* closed, and nothing will come */
 	bool in_vain;			/* what was printed was taken away */
-	int status;			/* what ended it; 0: nothing yet */
 	struct mono sync_at;		/* acknowledgements wait for a sync */
-	struct mono deadline;		/* of -W */
 	/* the claim in hand */
 	struct buf out;
 	uint64_t start;			/* where out begins among its bytes */
@@ -259,15 +253,8 @@ put(struct stream *s, const struct queue_claim *c,
 static void
 failed(struct stream *s, int status)
 {
-	if (s->status == 0)
-		s->status = status;
-}
-
-/* As take_failed(). */
-static void
-queue_failed(struct stream *s, const char *what)
-{
-	take_failed(s->o, what, &s->status);
+	if (s->c->status == 0)
+		s->c->status = status;
 }
 
 /* The messages that were not written stay in the queue. */
@@ -286,34 +273,6 @@ output_failed(struct stream *s)
 }
 
 /*
- * Put back the leased messages from this number on: nobody has their receipts,
- * whether they could not be printed or not be read.
- */
-static int
-lease_back(struct stream *s, struct queue_claim *c, uint64_t from)
-{
-	struct queue_fate *fates;
-	size_t cnt = 0;
-	int rc;
-
-	if (from == UINT64_MAX)
-		return 0;
-	if ((fates = calloc(c->messages + 1, sizeof(*fates))) == NULL)
-		return -1;
-	for (size_t i = 0; i < c->extents_cnt; i++) {
-		const struct queue_extent *x = &c->extents[i];
-
-		for (uint64_t seq = x->seq; seq < x->seq + x->count; seq++)
-			if (seq >= from)
-				fates[cnt++] = (struct queue_fate){ .seq = seq,
-				    .kind = QUEUE_BACK };
-	}
-	rc = queue_settle_each(s->q, c, fates, cnt);
-	free(fates);
-	return rc;
-}
-
-/*
  * An administrator ended the claim.  Of the messages that were printed, those
  * that he purged are done, and all others come again.
  */
@@ -321,7 +280,7 @@ static void
 taken_away(struct stream *s, size_t done)
 {
 	for (size_t i = 0; i < done; i++) {
-		if (!take_waits(s->q, s->o, s->msgs[i].seq))
+		if (!take_waits(s->c, s->msgs[i].seq))
 			continue;
 		if (!s->o->quiet)
 			warnx("%s: messages from %" PRIu64 " on were taken away "
@@ -346,17 +305,17 @@ settle(struct stream *s, struct queue_claim *c, bool whole)
 		done++;
 	end = done < s->cnt ? s->msgs[done].seq : whole ? UINT64_MAX :
 	    done == 0 ? 0 : s->msgs[done - 1].seq + 1;
-	rc = s->o->lease_ns > 0 ? lease_back(s, c, end) :
-	    queue_settle(s->q, c, end);
+	/* Leased messages stay taken if their receipts were printed. */
+	rc = s->o->lease_ns > 0 ? queue_put_back(s->c->q, c, end) :
+	    queue_settle(s->c->q, c, end);
 	if (rc == -1 && errno != ESTALE)
-		queue_failed(s, "what was printed may come again");
+		take_failed(s->c, "what was printed may come again");
 	else if (rc == -1 && s->o->lease_ns == 0)
 		taken_away(s, done);
 	if (s->sync_at.ns == INT64_MAX)
 		s->sync_at = mono_after(SYNC_NS);
-	s->taken += done;
-	if (s->left != UINT64_MAX)
-		s->left -= done;
+	s->c->taken += done;
+	take_busy(s->c);
 }
 
 /* Claim less for a slow reader, more for a quick one. */
@@ -379,7 +338,7 @@ deliver(struct stream *s, struct queue_claim *c)
 
 	s->cnt = s->out.len = 0;
 	s->start = s->written = 0;
-	while ((rc = room(s)) == 0 && (rc = queue_claim_next(s->q, c, &m)) ==
+	while ((rc = room(s)) == 0 && (rc = queue_claim_next(s->c->q, c, &m)) ==
 	    1) {
 		note(s, m.seq);
 		if (put(s, c, &m) == -1)
@@ -387,7 +346,7 @@ deliver(struct stream *s, struct queue_claim *c)
 	}
 	whole = rc == 0;
 	if (rc == -1)
-		queue_failed(s, NULL);
+		take_failed(s->c, NULL);
 	if (rc == 1)
 		output_failed(s);
 	/* Write what came before the message that failed. */
@@ -411,97 +370,41 @@ static void
 sync_acks(struct stream *s)
 {
 	s->sync_at = MONO_NEVER;
-	if (queue_sync(s->q) == -1)
-		queue_failed(s, "what was printed may come again after a crash");
-}
-
-/* -W is for the first message; after it, -a waits for the queue's rate. */
-static bool
-waits_for_first(const struct stream *s)
-{
-	return s->o->wait_ns >= 0 && s->taken == 0;
-}
-
-/* Is there something to wait for? */
-static int
-patient(struct stream *s)
-{
-	int rc;
-
-	if (!s->o->follow)
-		return waits_for_first(s) ? !mono_passed(s->deadline) :
-		    s->o->all && queue_paced(s->q);
-	if (mono_passed(s->deadline))
-		return 0;
-	rc = take_drained(s->q, s->o);
-	if (rc == -1)
-		queue_failed(s, NULL);
-	s->drained = rc == 1;
-	return rc == 0;
-}
-
-static void
-rest(struct stream *s)
-{
-	struct mono until = s->o->follow || waits_for_first(s) ? s->deadline :
-	    MONO_NEVER;
-
-	if (s->sync_at.ns < until.ns)
-		until = s->sync_at;
-	if (queue_wait(s->q, s->again_ns, s->watch, until) == 0 ||
-	    errno == EINTR || errno == ETIMEDOUT)
-		return;
-	if (errno == EPIPE) {
-		s->gone = true;
-		return;
-	}
-	queue_failed(s, NULL);
+	if (queue_sync(s->c->q) == -1)
+		take_failed(s->c, "what was printed may come again after a crash");
 }
 
 /* With -m, take little at once: a crash would lose it. */
 static void
 loop(struct stream *s)
 {
-	struct queue_take how = { .part = s->o->part, .parts = s->o->parts,
-	    .single = s->o->lease_ns > 0, .at_most_once = s->o->once,
-	    .lease_ns = s->o->lease_ns };
-	struct queue_claim c;
-	bool armed = false;
-	int rc;
+	struct queue_take how = { .max_messages = CLAIM_MESSAGES,
+	    .single = s->o->lease_ns > 0, .lease_ns = s->o->lease_ns };
+	struct queue_claim *claim = queue_claim_open();
 
-	while (s->left > 0 && s->status == 0 && !s->gone && caught == 0) {
+	if (claim == NULL)
+		err(EX_OSERR, NULL);
+	while (s->c->taken < s->o->count && s->c->status == 0 && !s->gone &&
+	    caught == 0) {
 		if (mono_passed(s->sync_at))
 			sync_acks(s);
 		how.max_bytes = s->o->once && s->chunk > CLAIM_FIRST ?
 		    CLAIM_FIRST : s->chunk;
-		how.max_messages = s->left < CLAIM_MESSAGES ? s->left :
-		    CLAIM_MESSAGES;
-		rc = take_messages(s->q, s->o, &how, s->deadline, &c,
-		    &s->again_ns);
-		if (rc == -1) {
-			queue_failed(s, NULL);
-		} else if (rc == 1) {
-			deliver(s, &c);
-			s->deadline = mono_after(s->o->wait_ns);
-			armed = false;
-		} else if (!patient(s)) {
+		if (take_messages(s->c, &how, claim))
+			deliver(s, claim);
+		else if (take_patient(s->c))
+			s->gone = take_rest(s->c, true, s->watch, s->sync_at);
+		else
 			break;
-		} else if (!armed) {
-			armed = true;
-			if (queue_arm(s->q) == -1)
-				queue_failed(s, NULL);
-		} else {
-			rest(s);
-			armed = false;
-		}
 	}
+	queue_claim_close(claim);
 }
 
 static int
 verdict(struct stream *s)
 {
-	if (s->status != 0)
-		return s->status;
+	if (s->c->status != 0)
+		return s->c->status;
 	if (caught != 0 && !(caught == SIGTERM && s->o->follow))
 		exit_by_signal((int)caught);
 	if (s->gone) {
@@ -512,22 +415,20 @@ verdict(struct stream *s)
 	}
 	if (s->in_vain && caught == 0)
 		return EX_SOMEFAILED;
-	if (s->taken > 0 || s->drained || caught != 0)
-		return EX_OK;
-	empty_tell(s->q, s->o, s->again_ns);
-	return EX_NO;
+	return caught != 0 ? EX_OK : take_verdict(s->c);
 }
 
 int
-stream_main(struct queue *q, const struct options *o)
+stream_main(struct consumer *c)
 {
-	struct stream s = { .q = q, .o = o, .left = o->count, .watch = -1,
+	const struct options *o = c->o;
+	struct stream s = { .c = c, .o = o, .watch = -1,
 	    .chunk = CLAIM_FIRST, .chunk_max = CLAIM_MAX,
-	    .sync_at = MONO_NEVER, .deadline = mono_after(o->wait_ns) };
+	    .sync_at = MONO_NEVER };
 	struct stat st;
 	const char *why;
 
-	if (form_init(&s.form, o, q, &why) == -1)
+	if (form_init(&s.form, o, c->q, &why) == -1)
 		errx(EX_USAGE, "-o %s: %s", o->format, why);
 	take_signals(&s);
 	if (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode)) {

@@ -5,8 +5,10 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "lib/exits.h"
 #include "lib/num.h"
-#include "lib/queue/say.h"
+#include "lib/qcli/say.h"
+#include "lib/queue/admin.h"
 #include "qpop.h"
 
 #define LOCK_WAIT_NS	NUM_NS_PER_S	/* for a lock, at least */
@@ -22,8 +24,8 @@ be_patient(struct queue *q, const struct options *o, struct mono deadline)
 }
 
 /* -f and -W create a missing queue. */
-struct queue *
-take_open(struct options *o)
+void
+take_open(struct consumer *c, struct options *o)
 {
 	bool make = o->follow || o->wait_ns >= 0;
 	struct queue *q;
@@ -35,11 +37,13 @@ take_open(struct options *o)
 	if (queue_group(q, o->group_name, &o->group) == -1)
 		exit(queue_warn(o->path, NULL));
 	queue_patience(q, MONO_NEVER);
-	return q;
+	*c = (struct consumer){ .q = q, .o = o };
+	take_busy(c);
 }
 
-int
-take_drained(struct queue *q, const struct options *o)
+/* Is the queue closed and everything in the group finished?  1, 0, -1. */
+static int
+drained(struct queue *q, const struct options *o)
 {
 	struct queue_limits l;
 	uint64_t depth;
@@ -55,48 +59,117 @@ take_drained(struct queue *q, const struct options *o)
 }
 
 bool
-take_waits(struct queue *q, const struct options *o, uint64_t seq)
+take_waits(const struct consumer *c, uint64_t seq)
 {
 	enum queue_state state;
-	int got = queue_expect(q, o->group, &seq, seq + 1, &state);
+	int got = queue_expect(c->q, c->o->group, &seq, seq + 1, &state);
 
 	return got == 1 || (got == -1 && errno != ESRCH);
 }
 
 void
-take_tell_skipped(struct queue *q, const struct options *o)
+take_tell_skipped(const struct consumer *c)
 {
-	uint64_t first, cnt = queue_skipped(q, &first);
+	uint64_t first, cnt = queue_skipped(c->q, &first);
 
 	if (cnt == 0)
 		return;
 	/* Even with -q: the exit status does not tell of damage. */
 	if (cnt == 1)
 		warnx("%s: message %" PRIu64 " is damaged and was skipped",
-		    o->path, first);
+		    c->o->path, first);
 	else
 		warnx("%s: %" PRIu64 " messages from %" PRIu64 " on are "
-		    "damaged and were skipped", o->path, cnt, first);
+		    "damaged and were skipped", c->o->path, cnt, first);
 }
 
-int
-take_messages(struct queue *q, const struct options *o,
-    const struct queue_take *how, struct mono deadline,
-    struct queue_claim *claim, int64_t *again_ns)
+bool
+take_messages(struct consumer *c, struct queue_take *how,
+    struct queue_claim *claim)
 {
+	const struct options *o = c->o;
 	int rc;
 
-	be_patient(q, o, deadline);
-	rc = queue_take(q, o->group, how, claim, again_ns);
+	how->part = o->part;
+	how->parts = o->parts;
+	how->at_most_once = o->once;
+	if (how->max_messages > o->count - c->taken)
+		how->max_messages = o->count - c->taken;
+	be_patient(c->q, o, c->deadline);
+	rc = queue_take(c->q, o->group, how, claim, &c->again_ns);
+	if (rc == -1)
+		take_failed(c, NULL);
+	if (rc == 1)
+		c->armed = false;
 	if (o->wait_ns >= 0)
-		queue_patience(q, MONO_NEVER);
-	take_tell_skipped(q, o);
-	return rc;
+		queue_patience(c->q, MONO_NEVER);
+	take_tell_skipped(c);
+	return rc == 1;
 }
 
 void
-take_failed(const struct options *o, const char *what, int *status)
+take_busy(struct consumer *c)
 {
-	if (*status == 0)
-		*status = queue_warn(o->path, what);
+	c->deadline = mono_after(c->o->wait_ns);
+}
+
+/* Without -f, -W is for the first message only. */
+static bool
+waits_for_first(const struct consumer *c)
+{
+	return c->o->wait_ns >= 0 && c->taken == 0;
+}
+
+bool
+take_patient(struct consumer *c)
+{
+	int rc;
+
+	if (c->status != 0)
+		return false;
+	if (!c->o->follow)
+		return waits_for_first(c) ? !mono_passed(c->deadline) :
+		    c->o->all && queue_paced(c->q);
+	if (mono_passed(c->deadline))
+		return false;
+	if ((rc = drained(c->q, c->o)) == -1)
+		take_failed(c, NULL);
+	c->drained = rc == 1;
+	return rc == 0;
+}
+
+/* Every other call only arms the queue: the take between misses no change. */
+bool
+take_rest(struct consumer *c, bool idle, int fd, struct mono until)
+{
+	if (idle && (c->o->follow || waits_for_first(c)) &&
+	    c->deadline.ns < until.ns)
+		until = c->deadline;
+	c->armed = !c->armed;
+	if (c->armed) {
+		if (queue_arm(c->q) == -1)
+			take_failed(c, NULL);
+	} else if (queue_wait(c->q, c->again_ns, fd, until) == -1) {
+		if (errno == EPIPE)
+			return true;
+		if (errno != EINTR && errno != ETIMEDOUT)
+			take_failed(c, NULL);
+	}
+	return false;
+}
+
+void
+take_failed(struct consumer *c, const char *what)
+{
+	if (c->status == 0)
+		c->status = queue_warn(c->o->path, what);
+}
+
+int
+take_verdict(const struct consumer *c)
+{
+	if (c->taken > 0 || c->drained)
+		return EX_OK;
+	empty_tell(c->q, c->o, c->again_ns);
+	return EX_NO;
 }

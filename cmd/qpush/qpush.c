@@ -12,7 +12,7 @@
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/opt.h"
-#include "lib/queue/due.h"
+#include "lib/qcli/due.h"
 #include "lib/standard.h"
 #include "qpush.h"
 
@@ -284,9 +284,7 @@ main(int argc, char *argv[])
 	if (qpush_catch() == -1)
 		refuse(EX_OSERR, "signals: %s", strerror(errno));
 	if (store_open(&s, &o, &f) == 0) {
-		o.limits = s.limits;
-		o.steady_ns = wall_now_ns() + s.limits.ahead_ns -
-		    boot_now_ns();
+		o.q = s.q;
 		progress_init(o.quiet || argc > 0, STDIN_FILENO);
 		if (argc > 0)
 			push_operands(&s, argc, argv, &f);

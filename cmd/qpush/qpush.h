@@ -18,7 +18,7 @@
 
 #include "lib/buf.h"
 #include "lib/frame.h"
-#include "lib/queue/msgjson.h"
+#include "lib/qcli/msgjson.h"
 #include "lib/queue/queue.h"
 
 #define BATCH_BYTES	(UINT32_C(1) << 20)	/* of a batch, more or less */
@@ -41,9 +41,7 @@ struct options {
 	const char *id;			/* -i */
 	int64_t delay_ns, due_ns;	/* from now; or wall clock */
 	int64_t wait_ns;		/* -1: for ever */
-	struct queue_limits limits;	/* of the queue, when it was opened */
-	int64_t steady_ns;		/* add boot_now_ns(): the wall clock, if it is
-					 * not set back from then on */
+	const struct queue *q;		/* for queue_due() */
 	const char *path;
 };
 

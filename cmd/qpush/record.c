@@ -63,18 +63,6 @@ from_json(struct maker *m, struct queue_message *msg, const void *data,
 	return 0;
 }
 
-/* When the delay ends, also after the wall clock was set back meanwhile. */
-static int64_t
-delayed(const struct options *o, int64_t now_ns)
-{
-	int64_t ahead_ns = o->steady_ns + boot_now_ns() - now_ns;
-	const struct queue_limits l = {
-		.ahead_ns = ahead_ns > NUM_NS_PER_MS ? ahead_ns : 0,
-	};
-
-	return queue_due_after(&l, now_ns, o->delay_ns);
-}
-
 static int
 from_record(struct maker *m, struct queue_message *msg, const void *data,
     size_t len, struct failure *f)
@@ -114,7 +102,7 @@ from_record(struct maker *m, struct queue_message *msg, const void *data,
 		msg->id_len = strlen(o->id);
 	}
 	if (o->delay_ns > 0)
-		msg->due_ns = delayed(o, m->now_ns);
+		msg->due_ns = queue_due(o->q, o->delay_ns);
 	if (o->due_ns > m->now_ns)
 		msg->due_ns = o->due_ns;
 	return 0;

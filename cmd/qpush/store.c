@@ -12,7 +12,7 @@
 
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "lib/queue/say.h"
+#include "lib/qcli/say.h"
 #include "qpush.h"
 
 /* Locks are waited for so long at least, whatever -W: see warn_slow(). */

@@ -1,10 +1,40 @@
 /* claim: what a claim holds in this process. */
 
-#include "queue.h"
+#include "claim.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
+
+struct queue_claim *
+queue_claim_open(void)
+{
+	struct queue_claim *c = calloc(1, sizeof(*c));
+
+	if (c != NULL)
+		c->holder_fd = c->lock_fd = -1;
+	return c;
+}
+
+void
+queue_claim_close(struct queue_claim *c)
+{
+	if (c != NULL)
+		queue_claim_release(c);
+	free(c);
+}
+
+size_t
+queue_claim_fds(const struct queue_claim *c, int fds[QUEUE_CLAIM_FDS])
+{
+	size_t cnt = 0;
+
+	if (c->holder_fd != -1)
+		fds[cnt++] = c->holder_fd;
+	if (c->lock_fd != -1)
+		fds[cnt++] = c->lock_fd;
+	return cnt;
+}
 
 void
 queue_claim_release(struct queue_claim *c)

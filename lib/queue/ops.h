@@ -1,16 +1,22 @@
 /*
  * ops: what every kind of queue provides.  There are two: a directory (dir/)
  * and a stream of a NATS server (nats/).  queue.c picks one by the queue's name;
- * programs know queue.h only.
+ * programs know queue.h and admin.h only.
  *
- * An entry has the type of the function of its name in queue.h, and does what
- * is said there.  A missing entry means that this kind cannot do it, or that
+ * An entry has the type of the function of its name in those headers, and does
+ * the same.  A missing entry means that this kind cannot do it, or that
  * there is nothing to do: queue.c says which.
  */
 #ifndef LIB_QUEUE_OPS_H
 #define LIB_QUEUE_OPS_H
 
+#include "admin.h"
+#include "claim.h"
 #include "queue.h"
+
+/* A due_ns from queue_due() leaves this remainder; see dsqueue(5). */
+#define QUEUE_DUE_UNIT	INT64_C(1024)
+#define QUEUE_DUE_MARK	INT64_C(677)
 
 #define OP(name)	__typeof__(queue_##name) *name	/* NOLINT */
 
@@ -77,6 +83,8 @@ struct queue_ops {
 /* Every struct queue, whatever its kind, begins with this; queue.c sets it. */
 struct queue_kind {
 	const struct queue_ops *ops;
+	/* Plus boot_now_ns(): the wall clock, had it not been set back. */
+	_Atomic int64_t steady_ns;
 };
 
 static inline const struct queue_ops *

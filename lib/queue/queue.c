@@ -60,9 +60,12 @@ static int
 open_as(const struct queue_ops *ops, struct queue **qp, const char *path,
     enum queue_mode mode, queue_slow slow, const void *slow_arg)
 {
+	struct queue_limits l;
+
 	if (ops == NULL || ops->open(qp, path, mode, slow, slow_arg) == -1)
 		return -1;
 	((struct queue_kind *)(void *)*qp)->ops = ops;
+	queue_limits(*qp, &l);		/* sets the clock of queue_due() */
 	return 0;
 }
 
@@ -109,12 +112,6 @@ queue_remove(const char *path)
 	const struct queue_ops *ops = ops_for(path);
 
 	return ops == NULL ? -1 : ops->remove(path);
-}
-
-void
-queue_limits(struct queue *q, struct queue_limits *l)
-{
-	ops_of(q)->limits(q, l);
 }
 
 /* What set or check has said of an attribute. */
@@ -230,6 +227,30 @@ queue_settle_each(struct queue *q, struct queue_claim *c,
     struct queue_fate *fates, size_t fates_cnt)
 {
 	return ops_of(q)->settle_each(q, c, fates, fates_cnt);
+}
+
+int
+queue_put_back(struct queue *q, struct queue_claim *c, uint64_t from)
+{
+	struct queue_fate *fates;
+	size_t cnt = 0;
+	int rc;
+
+	if (from == UINT64_MAX)
+		return 0;
+	if ((fates = calloc(c->messages + 1, sizeof(*fates))) == NULL)
+		return -1;
+	for (size_t i = 0; i < c->extents_cnt; i++) {
+		const struct queue_extent *x = &c->extents[i];
+
+		for (uint64_t seq = x->seq; seq < x->seq + x->count; seq++)
+			if (seq >= from)
+				fates[cnt++] = (struct queue_fate){ .seq = seq,
+				    .kind = QUEUE_BACK };
+	}
+	rc = queue_settle_each(q, c, fates, cnt);
+	free(fates);
+	return rc;
 }
 
 int

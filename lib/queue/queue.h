@@ -2,6 +2,7 @@
  * queue: a durable queue of messages, used by any number of processes at once.
  * It is a directory, without a daemon, or at nats://... a stream of a server;
  * what follows is said of the directory, ops.h tells how the kinds meet.
+ * This header is for producers and consumers; admin.h has the rest.
  *
  * Source:  dsqueue(5) for every byte on disk, and for the words: stored,
  *          waiting, ready, delayed, blocked, in flight, acknowledged, dead,
@@ -57,24 +58,7 @@ struct queue;
 const char *queue_why(int errnum);
 int	queue_status(int errnum);
 
-/* --- making and opening ---------------------------------------------- */
-
-struct queue_create {
-	mode_t mode;			/* of files; directories get x as well */
-	gid_t gid;			/* (gid_t)-1: the creator's */
-	uint64_t segment;		/* bytes of a segment, 0: the default */
-	const char *groups;		/* "a,b"; NULL: "main" */
-	bool force_fs;			/* on a network file system all the same */
-	const char *const *attributes;	/* "name=value", then NULL; or NULL */
-};
-
-/*
- * Make the queue.  NULL: all defaults.  Nobody sees it without its attributes.
- * EEXIST: there is one, or something else of that name; ENXIO: there is no
- * directory to make it in; EBUSY: one is being removed there; EINVAL: no such
- * attribute, or no such value.
- */
-int	queue_create(const char *path, const struct queue_create *how);
+/* --- opening --------------------------------------------------------- */
 
 enum queue_mode {
 	QUEUE_READ,			/* look only: qdepth; needs no write access */
@@ -98,8 +82,6 @@ void	queue_close(struct queue *q);		/* NULL is allowed */
 /* Give up on a lock at the deadline, with ETIMEDOUT; at first MONO_NEVER. */
 void	queue_patience(struct queue *q, struct mono deadline);
 
-int	queue_remove(const char *path);		/* with all it holds */
-
 const char *queue_id(const struct queue *q);	/* 32 hex digits */
 
 /* --- attributes ------------------------------------------------------ */
@@ -115,56 +97,20 @@ struct queue_limits {
 	uint64_t retain_bytes;
 	uint64_t tries;			/* 0: no limit */
 	int64_t backoff_ns;
-	int64_t ahead_ns;		/* see queue_due_after() */
+	int64_t ahead_ns;		/* the wall clock was set back so far */
 	bool closed, paused;
 };
 
 void	queue_limits(struct queue *q, struct queue_limits *l);
 
 /*
- * The due_ns of a message that is to wait for a duration.  It ends with a mark:
- * when the wall clock is set back, such a message waits no longer.  Any other
- * due_ns is a time of the wall clock.
+ * The due_ns of a message that is to wait for delay_ns from now, even if the
+ * wall clock is set back meanwhile.  Any other due_ns follows the wall clock.
+ * Any thread may call these two.
  */
-#define QUEUE_DUE_UNIT	INT64_C(1024)
-#define QUEUE_DUE_MARK	INT64_C(677)
-
-static inline int64_t
-queue_due_after(const struct queue_limits *l, int64_t now_ns, int64_t delay_ns)
-{
-	int64_t due;
-
-	if (__builtin_add_overflow(now_ns + l->ahead_ns, delay_ns, &due) ||
-	    due > INT64_MAX - 2 * QUEUE_DUE_UNIT)
-		due = INT64_MAX - 2 * QUEUE_DUE_UNIT;
-	return due - due % QUEUE_DUE_UNIT + QUEUE_DUE_UNIT + QUEUE_DUE_MARK;
-}
-
-/* How long the message has still to wait; not more than 0: no longer. */
-static inline int64_t
-queue_due_left(const struct queue_limits *l, int64_t now_ns, int64_t due_ns)
-{
-	return due_ns - now_ns - (due_ns % QUEUE_DUE_UNIT == QUEUE_DUE_MARK ?
-	    l->ahead_ns : 0);
-}
-
-/*
- * Set one attribute by its name in qctl(1), from text; durable on return.
- * max-messages max-bytes max-message max-per-key dedup-count dedup-time
- * retain (a duration or a size) tries backoff closed paused rate (30/m).
- * EINVAL: no such attribute, or not such a value.
- */
-int	queue_set(struct queue *q, const char *name, const char *value);
-
-/* The same, without setting it: 0 if the value is allowed. */
-int	queue_check(struct queue *q, const char *name, const char *value);
-
-/*
- * Attribute number i as text: its name, or NULL: with errno 0 behind the last,
- * else it could not be read.
- */
-const char *queue_attribute(struct queue *q, size_t i, char *value,
-	    size_t value_len);
+int64_t	queue_due(const struct queue *q, int64_t delay_ns);
+/* The time until due_ns; 0 or less once it has come. */
+int64_t	queue_due_left(const struct queue *q, int64_t due_ns);
 
 /* --- pushing --------------------------------------------------------- */
 
@@ -274,26 +220,19 @@ void	queue_waiting(struct queue *q, bool on);
 
 /* --- taking ---------------------------------------------------------- */
 
-struct queue_extent {			/* messages that follow each other */
-	uint64_t seq, count;
-	uint64_t pos, end;		/* in the log */
-	uint64_t kh;			/* hash of the key, 0: no key */
-	uint32_t attempt;
-};
+/* Messages that this process has taken and not yet settled. */
+struct queue_claim;
 
-struct queue_claim {
-	uint64_t no;
-	uint32_t group;
-	uint32_t flags;
-	uint64_t holder;
-	int holder_fd, lock_fd;		/* inherit both to keep the claim; or -1 */
-	struct queue_extent *extents;	/* ascending; owned by the claim */
-	size_t extents_cnt, extents_cap;
-	uint64_t messages;
-	/* reading */
-	size_t at;			/* extent */
-	uint64_t at_seq, at_pos;
-};
+/* An empty claim, for any number of takes.  NULL: ENOMEM. */
+struct queue_claim *queue_claim_open(void);
+void	queue_claim_close(struct queue_claim *c);	/* NULL is allowed */
+
+/*
+ * The descriptors that keep the claim's messages in flight, for a command to
+ * inherit; returns their number.  They are close-on-exec, and stay the claim's.
+ */
+#define QUEUE_CLAIM_FDS	2
+size_t	queue_claim_fds(const struct queue_claim *c, int fds[QUEUE_CLAIM_FDS]);
 
 struct queue_take {
 	uint64_t max_messages;
@@ -314,8 +253,8 @@ int	queue_group(struct queue *q, const char *name, uint32_t *group);
 /*
  * Take messages for this process: 1 and *claim, 0 if none can be taken now
  * (*again_ns: wall clock at which a delayed one is due, 0 if none is).
- * claim is initialised by it.  run gives the claim a holder of its own, whose
- * fd (close-on-exec here) a command inherits; otherwise the process's holder.
+ * The claim must be empty.  run gives it a holder of its own, see
+ * queue_claim_fds(); otherwise it has the process's holder.
  * Nothing is given out while paused.
  */
 int	queue_take(struct queue *q, uint32_t group,
@@ -328,7 +267,7 @@ int	queue_take(struct queue *q, uint32_t group,
  */
 bool	queue_paced(const struct queue *q);
 
-/* Memory and holder_fd; the messages stay taken while a holder lives. */
+/* Empty the claim; unsettled messages stay taken while a holder lives. */
 void	queue_claim_release(struct queue_claim *c);
 
 /*
@@ -378,6 +317,17 @@ struct queue_fate {
 int	queue_settle_each(struct queue *q, struct queue_claim *c,
 	    struct queue_fate *fates, size_t fates_cnt);
 
+/* Put back the claim's messages from this number on, read or not, uncounted. */
+int	queue_put_back(struct queue *q, struct queue_claim *c, uint64_t from);
+
+/*
+ * For the consumer, now and then while a command works on the claim: true, once,
+ * if one of its messages was cancelled.  End the command and settle the claim
+ * with QUEUE_BACK for each message: the cancelled ones stay finished.  It costs a
+ * read(2).
+ */
+bool	queue_cancelled(struct queue *q, const struct queue_claim *c);
+
 /* Make what was journaled so far, by anybody, durable. */
 int	queue_sync(struct queue *q);
 /* Is there ever anything for it to do? */
@@ -413,157 +363,10 @@ int	queue_arm(struct queue *q);
 int	queue_wait(struct queue *q, int64_t due_ns, int fd,
 	    struct mono deadline);
 
-/* --- looking --------------------------------------------------------- */
-
 /*
  * Messages some group has not finished, or (group not 0) that group; no lock,
  * no index for the first.
  */
 int	queue_depth(struct queue *q, uint32_t group, uint64_t *depth);
-
-struct queue_group_stats {
-	char name[QUEUE_NAME_MAX + 1];
-	uint32_t group;
-	uint64_t depth, ready, in_flight, delayed, dead, blocked_keys;
-	int64_t oldest_ns;		/* ts of the oldest unfinished; 0 none */
-	bool partly;	/* some delayed messages may be counted as ready */
-};
-
-struct queue_stats {
-	uint64_t depth, dead, damaged;
-	uint64_t pushed, finished;	/* since the queue was made */
-	uint64_t live_bytes, disk_bytes;
-	double push_rate, finish_rate;	/* a second, over the last minute */
-	unsigned int consumers, producers_waiting;
-	struct queue_group_stats *groups;	/* the caller's, free() */
-	size_t groups_cnt;
-	int64_t oldest_ns;
-	bool durable;			/* false on a file system in memory */
-	const char *fs;
-};
-
-int	queue_stats(struct queue *q, struct queue_stats *st);
-
-enum queue_state {
-	QUEUE_READY = 1, QUEUE_IN_FLIGHT = 2, QUEUE_DELAYED = 4,
-	QUEUE_DEAD = 8, QUEUE_FINISHED = 16,
-};
-
-/*
- * Walk the stored messages of a group in order, leaving everything as it is.
- * *pos starts at 0 and is moved on; 1, 0 at the end, -1.  m points into q.
- */
-int	queue_browse(struct queue *q, uint32_t group, uint64_t *pos,
-	    struct queue_message *m, enum queue_state *state);
-
-/*
- * The message of that number, as browsing returns it; 0: it is not stored.  It
- * costs the same wherever the message is.
- */
-int	queue_find(struct queue *q, uint32_t group, uint64_t seq,
-	    struct queue_message *m, enum queue_state *state);
-
-/*
- * The first number from *seq up to end (UINT64_MAX: the last one there was when
- * browsing began) whose message is stored and not acknowledged by the group,
- * whether it can be read or not: 1, 0 none, -1.  What browsing and queue_find()
- * did not return is damaged.
- */
-int	queue_expect(struct queue *q, uint32_t group, uint64_t *seq,
-	    uint64_t end, enum queue_state *state);
-
-/* How the message seq is held in the group: 1, 0 not in flight.  A message that
- * was read before stays good. */
-struct queue_hold {
-	uint64_t claim;
-	char holder[64];		/* path of the FIFO below the queue; "" */
-	int64_t lease_left_ns;		/* of a lease; else -1 */
-	bool fenced;
-};
-int	queue_hold(struct queue *q, uint32_t group, uint64_t seq,
-	    struct queue_hold *h);
-
-/* --- the dead -------------------------------------------------------- */
-
-struct queue_dead {
-	struct queue_message m;		/* points into q until the next call */
-	uint64_t tries;
-	int64_t died_ns;
-	int status;			/* as in struct queue_fate */
-	char reason[32];
-	unsigned char output[QUEUE_OUTPUT_MAX];
-	size_t output_len;
-	bool damaged;			/* of m, only the number is known */
-};
-
-/* The first dead message with a number >= *seq; *seq becomes its number. */
-int	queue_dead_next(struct queue *q, uint32_t group, uint64_t *seq,
-	    struct queue_dead *d);		/* 1, 0 none, -1 */
-
-/*
- * Requeue (back) or remove dead messages; durable on return.  In a directory
- * 10,000 are done at once: all of them, or none when killed.  errnums gets for
- * each 0; ENOMSG: it is not dead; EEXIST: its id was pushed again since, and it
- * stays dead.
- */
-int	queue_dead_many(struct queue *q, uint32_t group, bool back,
-	    const uint64_t *seqs, int *errnums, size_t cnt);
-
-/* --- administration -------------------------------------------------- */
-
-enum queue_from { QUEUE_OLDEST, QUEUE_NEW, QUEUE_SEQ, QUEUE_TIME };
-
-/* value: the number, or wall clock ns.  *first: where it begins.  EEXIST. */
-int	queue_group_add(struct queue *q, const char *name,
-	    enum queue_from from, uint64_t value, uint64_t *first);
-int	queue_group_reset(struct queue *q, uint32_t group,
-	    enum queue_from from, uint64_t value, uint64_t *first);
-int	queue_group_remove(struct queue *q, uint32_t group);	/* EBUSY: last */
-
-/*
- * End the claims on messages in flight: their holders' acknowledgements will be
- * refused.  Unforced, a key stays blocked until its holder has gone.  errnums
- * gets for each 0; ENOMSG: it is not in flight; EBUSY, unless forced: its
- * consumer writes it to its output, with others of the same claim.
- */
-int	queue_nack(struct queue *q, uint32_t group, bool force,
-	    const uint64_t *seqs, int *errnums, size_t cnt);
-
-/*
- * Finish messages in the group before they are done.  errnums gets for each
- *	0		it waited, or was held by a receipt, which is stale now;
- *	EINPROGRESS	a command works on it, and its consumer was told to end
- *			it: once it has ended, queue_hold() returns 0;
- *	EBUSY		a stream consumer has it: it is not cancelled;
- *	ENOMSG		it is finished or dead already, or was never there.
- */
-int	queue_cancel(struct queue *q, uint32_t group, const uint64_t *seqs,
-	    int *errnums, size_t cnt);
-
-/*
- * For the consumer, now and then while a command works on the claim: true, once,
- * if one of its messages was cancelled.  End the command and settle the claim
- * with QUEUE_BACK for each message: the cancelled ones stay finished.  It costs a
- * read(2).
- */
-bool	queue_cancelled(struct queue *q, const struct queue_claim *c);
-
-int	queue_purge(struct queue *q, uint32_t group, uint64_t *count);
-int	queue_compact(struct queue *q, uint64_t *freed_bytes);
-
-/*
- * Compare everything with everything.  report is called once per finding;
- * 0 and *findings.
- */
-typedef void (*queue_report)(void *arg, const char *text);
-int	queue_verify(struct queue *q, queue_report report, void *arg,
-	    uint64_t *findings);
-
-int	queue_repair(struct queue *q);		/* rebuild what is derived */
-/*
- * Of a queue that was opened with QUEUE_MEND: report each message that the disk
- * has lost, and let the others go on without them.
- */
-int	queue_salvage(struct queue *q, queue_report report, void *arg);
 
 #endif /* LIB_QUEUE_QUEUE_H */

@@ -10,7 +10,8 @@
 #include "lib/clock.h"
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "lib/queue/queue.h"
+#include "lib/queue/admin.h"
+#include "lib/queue/claim.h"
 
 int
 main(int argc, char *argv[])

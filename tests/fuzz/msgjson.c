@@ -2,13 +2,13 @@
  * msgjson: bytes as a message in JSON, as qpush -J reads it.  A message that
  * is taken is the same when it is written and read again.
  *
- * Words:   lib/queue/msgjson.c
+ * Words:   lib/qcli/msgjson.c
  */
 
 #include <stdbool.h>
 #include <string.h>
 
-#include "lib/queue/msgjson.h"
+#include "lib/qcli/msgjson.h"
 #include "fuzz.h"
 
 static void
@@ -36,7 +36,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		m.id = "";
 		m.id_len = 0;
 	}
-	must(msgjson_put(&line, NULL, &m) == 0 && memchr(line.data, '\n',
+	must(msgjson_frame(&FRAME_LINES, &line,
+	    msgjson_object(NULL, &m)) == 0 && memchr(line.data, '\n',
 	    line.len) == line.data + line.len - 1);
 	must(msgjson_get(&again, line.data, line.len - 1, &n, &why) == 0);
 	same(m.payload, m.payload_len, n.payload, n.payload_len);

@@ -28,7 +28,8 @@
 
 #include "lib/buf.h"
 #include "lib/crc.h"
-#include "lib/queue/queue.h"
+#include "lib/queue/admin.h"
+#include "lib/queue/claim.h"
 #include "fuzz.h"
 
 #define HEAD		7U		/* of a file in an input */

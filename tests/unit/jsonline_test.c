@@ -7,7 +7,7 @@
 
 #include <json-c/json.h>
 
-#include "lib/queue/msgjson.h"
+#include "lib/qcli/msgjson.h"
 #include "tap.h"
 
 static struct json_tokener *tok;

@@ -1,6 +1,6 @@
 /* msgjson: there and back for all bytes, and what is not a message. */
 
-#include "lib/queue/msgjson.h"
+#include "lib/qcli/msgjson.h"
 
 #include "lib/jsonline.h"
 #include "lib/utf8.h"
@@ -24,7 +24,8 @@ round_trip(struct msgjson *j, const struct queue_message *m)
 	const char *why = "";
 	bool good;
 
-	if (msgjson_put(&line, NULL, m) == -1)
+	if (msgjson_frame(&FRAME_LINES, &line,
+	    msgjson_object(NULL, m)) == -1)
 		return false;
 	good = line.data[line.len - 1] == '\n' &&
 	    memchr(line.data, '\n', line.len) == line.data + line.len - 1 &&
@@ -99,7 +100,8 @@ test_form(void)
 	    "\"id_b64\":\"/w==\",\"attempt\":2,"
 	    "\"payload\":\"a\\\"/\\\\\\n\\u0000\\u0001z\"}\n";
 
-	ok(msgjson_put(&line, NULL, &m) == 0, "form: written");
+	ok(msgjson_frame(&FRAME_LINES, &line,
+	    msgjson_object(NULL, &m)) == 0, "form: written");
 	is_mem(line.data, line.len, want, sizeof(want) - 1,
 	    "form: members, order and escapes");
 	line.len = 0;

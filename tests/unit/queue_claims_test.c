@@ -4,7 +4,8 @@
 #include <dirent.h>
 #include <lmdb.h>
 
-#include "lib/queue/queue.h"
+#include "lib/queue/admin.h"
+#include "lib/queue/claim.h"
 
 #include "tap.h"
 

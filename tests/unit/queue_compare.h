@@ -12,7 +12,7 @@
 
 #include "lib/clock.h"
 #include "lib/queue/dir/inside.h"
-#include "lib/queue/queue.h"
+#include "lib/queue/admin.h"
 #include "queue_twin.h"
 #include "tap.h"
 

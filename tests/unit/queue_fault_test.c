@@ -19,7 +19,7 @@
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/exits.h"
-#include "lib/queue/queue.h"
+#include "lib/queue/admin.h"
 #include "tests/torture/powercut/crashlog.h"
 #include "tap.h"
 

@@ -9,7 +9,8 @@
 #include <sched.h>
 #include <stdlib.h>
 
-#include "lib/queue/queue.h"
+#include "lib/queue/admin.h"
+#include "lib/queue/claim.h"
 
 #include "tap.h"
 

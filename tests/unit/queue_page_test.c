@@ -12,7 +12,8 @@
 #include <fcntl.h>
 #include <xxhash.h>
 
-#include "lib/queue/queue.h"
+#include "lib/queue/admin.h"
+#include "lib/queue/claim.h"
 #include "tap.h"
 
 /* --- the reader ----------------------------------------------------------- */

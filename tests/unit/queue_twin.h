@@ -14,7 +14,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "lib/queue/queue.h"
+#include "lib/queue/admin.h"
+#include "lib/queue/claim.h"
 
 #define TWIN_MESSAGES	3000
 #define TWIN_GROUPS	4

@@ -1,9 +1,9 @@
 /*
  * say: what the programs of the queue tell their users on stderr, each in
- * the same words.  Only this part of the library prints.
+ * the same words.  lib/queue itself never prints.
  */
-#ifndef LIB_QUEUE_SAY_H
-#define LIB_QUEUE_SAY_H
+#ifndef LIB_QCLI_SAY_H
+#define LIB_QCLI_SAY_H
 
 #include <sys/types.h>
 
@@ -20,4 +20,4 @@ void	queue_warn_once(const void *path, const char *what, pid_t pid);
 /* For struct queue_group_stats, where it counts partly. */
 void	queue_warn_partly(const char *path);
 
-#endif /* LIB_QUEUE_SAY_H */
+#endif /* LIB_QCLI_SAY_H */

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <stdint.h>
 
-#include "queue.h"
+#include "lib/queue/queue.h"
 
 int
 queue_warn(const char *path, const char *what)

@@ -7,12 +7,12 @@
  * Summer:  a time that the clocks show twice means the first one; a time that
  *          they skip means one that is later by what they skip.
  */
-#ifndef LIB_QUEUE_DUE_H
-#define LIB_QUEUE_DUE_H
+#ifndef LIB_QCLI_DUE_H
+#define LIB_QCLI_DUE_H
 
 #include <stdint.h>
 
 /* Into nanoseconds since the epoch: 0, or -1 with EINVAL: none of these. */
 int	due_parse(const char *text, int64_t now_ns, int64_t *due_ns);
 
-#endif /* LIB_QUEUE_DUE_H */
+#endif /* LIB_QCLI_DUE_H */

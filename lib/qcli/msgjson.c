@@ -96,13 +96,6 @@ msgjson_object(const struct queue *q, const struct queue_message *m)
 	return object;
 }
 
-int
-msgjson_put(struct buf *out, const struct queue *q,
-    const struct queue_message *m)
-{
-	return jsonline_write(out, msgjson_object(q, m));
-}
-
 /* --- reading ------------------------------------------------------------- */
 
 void

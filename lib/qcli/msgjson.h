@@ -19,29 +19,22 @@
  * Errors:  as each function says.
  * Threads: one struct msgjson per thread.
  */
-#ifndef LIB_QUEUE_MSGJSON_H
-#define LIB_QUEUE_MSGJSON_H
+#ifndef LIB_QCLI_MSGJSON_H
+#define LIB_QCLI_MSGJSON_H
 
 #include <stddef.h>
 #include <stdint.h>
 
 #include "lib/buf.h"
 #include "lib/frame.h"
-#include "queue.h"
+#include "lib/queue/queue.h"
 
 struct json_object;
 struct json_tokener;
 
 #define MSGJSON_TIME_MAX	40U	/* a time, with its NUL */
 
-/* Append m and a newline.  ENOMEM. */
-int	msgjson_put(struct buf *out, const struct queue *q,
-	    const struct queue_message *m);
-
-/*
- * The same in steps, for callers that add members of their own: the object
- * is the caller's, and goes to jsonline_write().  NULL: ENOMEM.
- */
+/* m as an object, the caller's, for msgjson_frame().  NULL: ENOMEM. */
 struct json_object *msgjson_object(const struct queue *q,
 	    const struct queue_message *m);
 
@@ -76,4 +69,4 @@ int	msgjson_get(struct msgjson *j, const void *text, size_t len,
 int	msgjson_frame(const struct frame *how, struct buf *out,
 	    struct json_object *object);
 
-#endif /* LIB_QUEUE_MSGJSON_H */
+#endif /* LIB_QCLI_MSGJSON_H */

@@ -1,0 +1,28 @@
+/* claim: the inside of a claim, for the kinds of queue and their tests. */
+#ifndef LIB_QUEUE_CLAIM_H
+#define LIB_QUEUE_CLAIM_H
+
+#include "queue.h"
+
+struct queue_extent {			/* messages that follow each other */
+	uint64_t seq, count;
+	uint64_t pos, end;		/* in the log */
+	uint64_t kh;			/* hash of the key, 0: no key */
+	uint32_t attempt;
+};
+
+struct queue_claim {
+	uint64_t no;
+	uint32_t group;
+	uint32_t flags;
+	uint64_t holder;
+	int holder_fd, lock_fd;		/* inherit both to keep the claim; or -1 */
+	struct queue_extent *extents;	/* ascending; owned by the claim */
+	size_t extents_cnt, extents_cap;
+	uint64_t messages;
+	/* reading */
+	size_t at;			/* extent */
+	uint64_t at_seq, at_pos;
+};
+
+#endif /* LIB_QUEUE_CLAIM_H */
