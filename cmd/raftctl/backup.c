@@ -7,6 +7,8 @@
  * last of a key is what the key was at the last revision.
  */
 
+#include <sys/param.h>
+
 #include <err.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -26,6 +28,7 @@
 #define LOOK_MS		"1000"
 #define TRIES		1000		/* each looks at less than the one before */
 #define BATCH_BYTES	262144		/* written at once */
+#define JUMPS_MAX	10000		/* a write each; a load takes two */
 
 struct entry {
 	char *key, *value;	/* value: NULL if it was deleted */
@@ -119,6 +122,22 @@ settle(struct entries *all)
 		memmove(&all->v[kept++], e, sizeof(*e));
 	}
 	all->cnt = kept;
+}
+
+/* The last fencing token, as far as the node that we ask knows. */
+static int64_t
+last_token(struct ctl *c)
+{
+	struct words w = { 0 };
+	redisReply *r;
+	int64_t token;
+
+	words_add(&w, "INFO");
+	r = ctl_read(c, &w);
+	ctl_expect(r, REDIS_REPLY_STRING, 0);
+	token = (int64_t)info_number(r->str, "token");
+	freeReplyObject(r);
+	return token;
 }
 
 /* --- dump ---------------------------------------------------------------- */
@@ -278,13 +297,14 @@ ctl_dump(struct ctl *c, int argc, char *argv[])
 {
 	struct entries all = { 0 };
 	struct json_object *o;
-	int64_t from, to;
+	int64_t from, to, token;
 	size_t i, tries = 0;
 
 	(void)argv;
 	if (argc != 0)
 		ctl_usage();
 	c->consistency = NULL;		/* pages of several nodes differ */
+	token = last_token(c);
 	from = ctl_number(c, "REVISION", 0);
 	while (read_page(c, &all))
 		;
@@ -305,6 +325,8 @@ ctl_dump(struct ctl *c, int argc, char *argv[])
 	o = ctl_json();
 	ctl_json_int(o, "raft_dump", 1);
 	ctl_json_int(o, "rev", to);
+	if (token > 0)
+		ctl_json_int(o, "token", token);
 	ctl_json_line(o);
 	for (i = 0; i < all.cnt; i++)
 		print_entry(&all.v[i]);
@@ -373,8 +395,24 @@ read_entry(struct json_object *o, size_t line, struct entries *all)
 	}
 }
 
-/* All of it, so that a file that was cut off changes nothing. */
-static void
+/*
+ * The highest number that the dumped cluster had given out, or -1.  Revisions and
+ * tokens jump together, so rev stands in for a token that is missing or stale.
+ */
+static int64_t
+read_head(struct json_object *o)
+{
+	int64_t version, rev = -1, token = -1;
+
+	if (!number_of(o, "raft_dump", &version) || version != 1)
+		bad_line(1, "this is not a dump of raftctl");
+	(void)number_of(o, "rev", &rev);
+	(void)number_of(o, "token", &token);
+	return MAX(rev, token);
+}
+
+/* All of it, so that a file that was cut off changes nothing; see read_head(). */
+static int64_t
 read_dump(struct entries *all)
 {
 	struct json_tokener *tok = NULL;
@@ -383,7 +421,7 @@ read_dump(struct entries *all)
 	bool whole = false;
 	char *text = NULL;
 	size_t cap = 0, line = 0;
-	int64_t n;
+	int64_t n, highest = -1;
 	ssize_t len;
 
 	/* Before a read error, getline(3) returns the part that it has. */
@@ -397,8 +435,8 @@ read_dump(struct entries *all)
 			err(EX_OSERR, NULL);
 		if (o == NULL)
 			bad_line(line, why);
-		if (line == 1 && (!number_of(o, "raft_dump", &n) || n != 1))
-			bad_line(line, "this is not a dump of raftctl");
+		if (line == 1)
+			highest = read_head(o);
 		whole = line > 1 && !has_key(o) && number_of(o, "keys", &n);
 		if (whole && (uint64_t)n != all->cnt)
 			errx(EX_DATAERR, "line %zu: it counts %" PRId64 " keys, but "
@@ -415,6 +453,39 @@ read_dump(struct entries *all)
 	if (tok != NULL)
 		json_tokener_free(tok);
 	free(text);
+	return highest;
+}
+
+/*
+ * Raise revisions and tokens at least one jump above highest, since the dumped
+ * cluster went on after the dump.  rev is the revision now; returns the new one.
+ */
+static int64_t
+jump_above(struct ctl *c, int64_t highest, int64_t rev)
+{
+	const int64_t jump = (int64_t)FSM_RECOVERED_JUMP;
+	int64_t token = last_token(c), short_by = highest - MIN(rev, token);
+	const char *why = NULL;
+	struct words w = { 0 };
+
+	if (short_by / jump > JUMPS_MAX)
+		why = "rev or token in line 1 is too high";
+	words_add(&w, FSM_RECOVERED);
+	for (; why == NULL && short_by > -jump; short_by -= jump) {
+		redisReply *r = ctl_write(c, &w);
+
+		if (ctl_error_is(r, "ERR unknown command")) {
+			why = "a node runs an older release";
+		} else {
+			ctl_expect(r, REDIS_REPLY_INTEGER, 0);
+			rev += jump;
+		}
+		freeReplyObject(r);
+	}
+	if (why != NULL && !c->quiet)
+		warnx("%s, so fencing tokens and revisions may repeat those of "
+		    "the dumped cluster; stop its former clients", why);
+	return rev;
 }
 
 static size_t loaded, unsure;	/* keys: confirmed; sent, and not answered */
@@ -502,12 +573,12 @@ int
 ctl_load(struct ctl *c, int argc, char *argv[])
 {
 	struct entries all = { 0 };
-	int64_t from;
+	int64_t from, highest;
 
 	(void)argv;
 	if (argc != 0)
 		ctl_usage();
-	read_dump(&all);
+	highest = read_dump(&all);
 	settle(&all);
 	c->consistency = NULL;		/* keys may be missing on one node */
 	from = ctl_number(c, "REVISION", 0);
@@ -515,6 +586,8 @@ ctl_load(struct ctl *c, int argc, char *argv[])
 	if (ctl_number(c, "DBSIZE", 0) != 0)
 		errx(EX_CANTCREAT, "there are keys in this cluster already; "
 		    "nothing was loaded");
+	if (highest >= 0)
+		from = jump_above(c, highest, from);
 	c->undo = not_written;
 	ctl_tell(tell_loaded);
 	while (loaded < all.cnt) {

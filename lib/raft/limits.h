@@ -11,4 +11,12 @@
 #define FSM_STATE_MAX	(INT64_C(256) << 20)	/* of all keys, values and locks */
 #define FSM_TTL_MAX	INT64_C(1000000000000)
 
+/*
+ * The command, without arguments, with which a cluster begins again after recover
+ * or load: revisions, tokens and numbers of records go up by this much, so that
+ * none is given a second time; the history of changes is emptied.
+ */
+#define FSM_RECOVERED		"RECOVERED"
+#define FSM_RECOVERED_JUMP	UINT64_C(1000000000)
+
 #endif /* LIB_RAFT_LIMITS_H */

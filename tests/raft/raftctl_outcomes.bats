@@ -8,6 +8,8 @@ bats_require_minimum_version 1.8.0
 load ../support/helpers
 load ../support/raft
 
+no_token=$'$7\r\ntoken:0'	# INFO, which dump asks for first
+
 setup() { setup_raft; }
 
 says() { raftctl status >status.txt; grep -q "$1" status.txt; }
@@ -186,7 +188,7 @@ says() { raftctl status >status.txt; grep -q "$1" status.txt; }
 	run -69 raftctl -c stale -W 0.3 wait
 	run -69 raftctl -c stale -W 0.3 dump
 	run -69 raftctl -c stale -W 0.3 load <<-'EOF'
-		{"raft_dump":1,"rev":1}
+		{"raft_dump":1}
 		{"keys":0}
 	EOF
 }
@@ -553,7 +555,7 @@ C
 	rm -r raft
 	fake_node :1 :0 +OK '-CLUSTERDOWN no leader'
 	{
-		echo '{"raft_dump":1,"rev":1}'
+		echo '{"raft_dump":1}'
 		seq 600 | sed 's/.*/{"key":"&","value":""}/'
 		echo '{"keys":600}'
 	} >dump
@@ -653,7 +655,7 @@ C
 
 @test "load: says so when others wrote meanwhile, 79" {
 	local key='{"key":"a","value":"1"}' ends='{"key":"b","value":"","ttl_ms":1}'
-	dump=$'{"raft_dump":1,"rev":1}\n'$key$'\n'$ends$'\n{"keys":2}'
+	dump=$'{"raft_dump":1}\n'$key$'\n'$ends$'\n{"keys":2}'
 	# One of the two keys ends, which is a change, too; at first while we count.
 	fake_node :5 :0 +OK +OK :7 :1 :8 :8 :1 :8
 	run -0 raftctl load <<<"$dump"
@@ -666,7 +668,7 @@ C
 	rm -r raft
 	# The load takes longer than the key that ends lives, but it has not ended.
 	fake_node :5 :0 '600 +OK' +OK :8 :2 :8
-	run -79 raftctl load <<<"${dump/:1\}/:500\}}"
+	run -79 raftctl load <<<"${dump/ms\":1/ms\":500}"
 }
 
 # [[n1, voter, n1], [n2, $1, n2]]
@@ -878,7 +880,7 @@ members() {
 
 # The key ends between the change that is read and the question for its time.
 @test "dump: a key that has ended is not kept for ever" {
-	fake_node :1 $'*1\r\n:0' :2 "$(changes 3 '2 put k v')" '*-1' \
+	fake_node "$no_token" :1 $'*1\r\n:0' :2 "$(changes 3 '2 put k v')" '*-1' \
 	    :3 "$(changes 4 '3 expire k')" $'$5\r\nid:n1'
 	run -0 raftctl dump
 	assert_eq "$output" $'{"raft_dump":1,"rev":3}\n{"keys":0}'
@@ -929,7 +931,7 @@ changes() {
 }
 
 @test "dump: a key that takes the place of another meanwhile is not missing" {
-	fake_node :1 $'*1\r\n:0' :2 "$(changes 3 '2 put old v')" '*-1' \
+	fake_node "$no_token" :1 $'*1\r\n:0' :2 "$(changes 3 '2 put old v')" '*-1' \
 	    :4 "$(changes 5 '3 put new v' '4 del old')" \
 	    $'*4\r\n$1\r\nv\r\n:3\r\n:3\r\n:-1' $'$5\r\nid:n1'
 	run -0 raftctl dump
@@ -940,7 +942,7 @@ changes() {
 
 @test "dump: pages of two clusters are no backup" {
 	local page=$'*2\r\n:1\r\n*4\r\n$1\r\nk\r\n$1\r\nv\r\n:1\r\n:-1'
-	fake_node :2 "$page" "" $'*1\r\n:0' :0 $'$13\r\ncluster:other'
+	fake_node "$no_token" :2 "$page" "" $'*1\r\n:0' :0 $'$13\r\ncluster:other'
 	run -75 raftctl -W 1h dump
 	assert_eq "$output" ''
 	assert_match "$stderr" 'another cluster'
@@ -1014,7 +1016,7 @@ changes() {
 }
 
 @test "dump: the older release may be that of the node that was asked" {
-	fake_node :0 '-ERR wrong number of arguments'
+	fake_node "$no_token" :0 '-ERR wrong number of arguments'
 	run -78 raftctl -W 1h dump
 	assert_match "$stderr" 'n1 or the leader runs an older release'
 }
@@ -1027,13 +1029,13 @@ changes() {
 }
 
 @test "dump: a cluster that was created while it waited is no backup" {
-	fake_node "" :0 $'*1\r\n:0' :0 $'$13\r\ncluster:other'
+	fake_node "$no_token" "" :0 $'*1\r\n:0' :0 $'$13\r\ncluster:other'
 	run -75 raftctl -W 1h dump
 	assert_eq "$output" ''
 }
 
 @test "dump: a node that hangs up has not confirmed its cluster" {
-	fake_node :0 $'*1\r\n:0' :0 ""
+	fake_node "$no_token" :0 $'*1\r\n:0' :0 ""
 	run -75 raftctl -W 1h dump
 	assert_eq "$output" ''
 }
@@ -1042,7 +1044,7 @@ changes() {
 	local info
 	raftctl -C raft init -n 1
 	info=$(sed -n 's/^cluster /cluster:/p' raft/n1/data/cluster)
-	fake_node :0 "" $'*1\r\n:0' :0 "\$${#info}"$'\r\n'"$info"
+	fake_node "$no_token" :0 "" $'*1\r\n:0' :0 "\$${#info}"$'\r\n'"$info"
 	run -0 raftctl -W 1h dump
 	assert_eq "${lines[1]}" '{"keys":0}'
 }

@@ -306,3 +306,22 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	begin 3 old
 	wait_until 30 says '3 answer: 1 more may fail'
 }
+
+@test "load: an older node follows the jump of tokens, but cannot begin it" {
+	printf '%s\n' '{"raft_dump":1,"rev":5}' '{"key":"a","value":"1"}' \
+	    '{"keys":1}' >backup
+	raftctl -q init -n 2
+	begin 1 old
+	begin 2 new
+	run -0 raftctl -W 30 -i 1 load <backup
+	assert_match "$stderr" 'older release, so fencing tokens'
+	# A busy machine may elect n1 again.
+	jumped() {
+		raftctl transfer 2 && raftctl -W 30 del a &&
+		    raftctl -W 30 -i 2 load <backup &&
+		    [ "$(info 2 token)" = 2000000000 ]
+	}
+	wait_until 60 jumped
+	same() { [ "$(info 1 digest)" = "$(info 2 digest)" ]; }
+	wait_until 30 same
+}

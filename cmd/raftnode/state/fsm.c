@@ -83,7 +83,7 @@ static const struct command commands[] = {
 	{ "DBSIZE", FSM_READ, false, 1, 1, read_dbsize, NULL },
 	{ "REVISION", FSM_READ, false, 1, 1, read_revision, NULL },
 	{ "RECORDS", FSM_READ, false, 1, 1, read_records, NULL },
-	{ "RECOVERED", FSM_INNER, false, 1, 1, ring_recovered, NULL },
+	{ FSM_RECOVERED, FSM_WRITE, false, 1, 1, ring_recovered, NULL },
 	{ "GONE", FSM_INNER, false, 3, 3, lock_gone, NULL },
 	{ FSM_RAISE, FSM_INNER, false, 2, 2, raise_level, NULL },
 };

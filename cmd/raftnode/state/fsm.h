@@ -168,14 +168,6 @@ typedef void fsm_reply_fn(void *arg, const void *reply, size_t len);
 int	fsm_apply(struct fsm *f, const void *entry, size_t len,
 	    fsm_reply_fn *reply, void *arg);
 
-/*
- * The command, without arguments, with which a cluster that lost a majority
- * begins again: revisions, tokens and numbers of records go up by this much,
- * so that none is given a second time; the history of changes is emptied.
- */
-#define FSM_RECOVERED		"RECOVERED"
-#define FSM_RECOVERED_JUMP	UINT64_C(1000000000)
-
 /* --- snapshots ------------------------------------------------------- */
 
 int	fsm_save(struct fsm *f, struct buf *out);
