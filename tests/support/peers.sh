@@ -7,16 +7,28 @@
 #
 # Each program there is a small script that sets LD_LIBRARY_PATH and becomes
 # the real one, so its pid is the program's own.
+#
+# peers.sh -s SUITE PACKAGE ...: the same from another Debian suite (bookworm,
+# trixie, sid), without libraries: for programs written in Go.
 
 set -euo pipefail
 
 repo=$(cd "$(dirname "$0")/../.." && pwd)
 peers=$repo/build/peers
+suite=''
+apt=(apt-get -q -o APT::Sandbox::User="$(id -un)")
+if [ "${1-}" = -s ]; then
+	suite=$2 peers+=/$2
+	apt+=(-o Dir::Etc::SourceList="$peers/sources.list"
+	    -o Dir::Etc::SourceParts=- -o Dir::State::Lists="$peers/lists"
+	    -o Dir::Cache="$peers" -o Acquire::Languages=none)
+	shift 2
+fi
 root=$peers/root
 mkdir -p "$peers/bin" "$peers/done" "$root"
 
 if [ $# -eq 0 ]; then
-	echo 'usage: peers.sh package ...' >&2
+	echo 'usage: peers.sh [-s suite] package ...' >&2
 	exit 64
 fi
 
@@ -24,8 +36,19 @@ fi
 # once: apt-get reads its lists anew each time.
 with_libraries() {
 	printf '%s\n' "$@"
+	[ -z "$suite" ] || return 0
 	apt-get -s -q --no-install-recommends install "$@" 2>/dev/null |
 	    awk '$1 == "Inst" && $2 ~ /^lib/ { print $2 }'
+}
+
+# Package lists of the suite, from the machine's own mirror and apart from its own.
+suite_lists() {
+	local uri keys=/usr/share/keyrings/debian-archive-keyring.gpg
+	# shellcheck disable=SC2016
+	uri=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
+	echo "deb [signed-by=$keys] $uri $suite main" >"$peers/sources.list"
+	mkdir -p "$peers/lists/partial"
+	"${apt[@]}" update >&2
 }
 
 fetch() {
@@ -38,8 +61,7 @@ fetch() {
 	# Into an empty directory: the files' names are not known beforehand.
 	rm -rf "$peers/deb"
 	mkdir "$peers/deb"
-	(cd "$peers/deb" && apt-get -q -o APT::Sandbox::User="$(id -un)" \
-	    download "${missing[@]}") >&2
+	(cd "$peers/deb" && "${apt[@]}" download "${missing[@]}") >&2
 	for deb in "$peers"/deb/*.deb; do
 		dpkg-deb -x "$deb" "$root"
 	done
@@ -83,6 +105,7 @@ for name; do
 done
 if [ ${#names[@]} -gt 0 ]; then
 	"$repo/tools/deps.sh" --lists
+	[ -z "$suite" ] || suite_lists
 	mapfile -t packages < <(with_libraries "${names[@]}" | sort -u)
 	fetch "${packages[@]}"
 	wrap
