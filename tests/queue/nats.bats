@@ -69,7 +69,7 @@ libnats, which queues on a server need"
 	run -78 qctl verify $url/q
 	run -78 qctl group add $url/q g
 	run -78 qctl create $url/r retain=1d
-	run -78 qctl create $url/r groups=a,b
+	server_from 10 || run -78 qctl create $url/r groups=a,b
 	run -78 qctl set $url/q partitions=3
 	run -78 qctl set $url/q dedup-time=0
 	run -78 qctl create $url/r dedup-time=0
@@ -683,4 +683,15 @@ no_notes() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = 0 ]; }
 	# Nor does it speak in the clear with a server that does.
 	start_server
 	run -69 qpush "tls://${url#nats://}/q" clear
+	NATS_URL=$url run -69 qpush tls:///q clear
+	NATS_URL=${url#nats://} run -69 qpush tls:///q clear
+	run -69 qpush "nats://127.0.0.1:$base,tls://${url#nats://}/q" clear
+	depth_is $url/q 0
+}
+
+@test "nats: NATS_URL needs no scheme" {
+	start_server
+	NATS_URL=${url#nats://} qpush nats:///q a
+	NATS_URL=127.0.0.1:$base,$url qpush nats:///q b
+	assert_eq "$(qpop -a $url/q)" $'a\nb'
 }

@@ -43,6 +43,53 @@ again() {
 	wait_until 30 answers 1
 }
 
+# A restart changes the time at which the server says that a stream was created.
+@test "nats: repair keeps dead letters" {
+	start_server
+	qpush $url/q a b c
+	run -123 qpop -qa -r 1 $url/q false
+	end_server
+	again
+	qctl set $url/q tries=7
+	end_server
+	again
+	qctl repair $url/q
+	assert_eq "$(qctl dead peek -a $url/q)" $'a\nb\nc'
+}
+
+# Group a takes all and group b a part, then every server ends by signal $2.
+groups_survive() {
+	local q=$1/$2 n
+	wait_until 30 qctl create $q groups=a,b partitions=3 ack-wait=2s
+	seq 90 | awk '{ print ($1 % 3 ? "k" $1 % 7 " " : "") $1 }' | qpush -K ' ' $q
+	qpop -f -n 90 -g a $q | sort -n | cmp - <(seq 90)
+	qpop -f -n 20 -g b $q >got
+	kill "-$2" "${server_pids[@]}"
+	for n in "${!server_pids[@]}"; do
+		wait_until 20 dead "${server_pids[n]}"
+		restart "$n"
+	done
+	has_all() { qpop -a -g b $q >>got; sort -nu got | cmp -s - <(seq 90); }
+	wait_until 30 answers 1
+	wait_until 30 has_all
+}
+
+@test "nats: each group keeps its messages through a restart" {
+	newer_server
+	start_server
+	groups_survive $url INT
+	groups_survive $url KILL
+}
+
+# bats test_tags=slow
+@test "nats: three servers, each group keeps its messages through a restart" {
+	torture
+	newer_server
+	start_cluster
+	groups_survive $urls INT
+	groups_survive $urls KILL
+}
+
 # The directory $stream is again as in the copy "before".
 crash() {
 	end_server

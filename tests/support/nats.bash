@@ -27,6 +27,15 @@ nats_path() {
 	export NATS_BIN
 }
 
+# Is the server of version 2.$1 or later?
+server_from() { [ "$("$NATS_BIN" -v | cut -d . -f 2)" -ge "$1" ]; }
+
+# Use version 2.10 in place of an older one.
+newer_server() {
+	server_from 10 ||
+	    NATS_BIN=$("$REPO/tests/support/peers.sh" -s trixie nats-server)/nats-server
+}
+
 # Twenty ports follow $base that nobody uses.
 nats_ports() {
 	free_ports 21

@@ -272,7 +272,6 @@ jet_read(struct jet *q)
 	if ((a = jet_api(q, "STREAM.INFO", q->stream, "")) == NULL)
 		return -1;
 	state = json_object_object_get(a, "state");
-	q->created_ns = jet_parse_time(json_text(a, "created"));
 	q->messages = json_u64(state, "messages");
 	q->bytes = json_u64(state, "bytes");
 	q->first_seq = json_u64(state, "first_seq");

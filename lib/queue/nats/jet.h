@@ -188,7 +188,7 @@ struct jet {
 	struct json_object *config;
 	struct jet_setting set;
 	uint64_t messages, bytes, first_seq, last_seq, consumers;
-	int64_t first_ns, created_ns;
+	int64_t first_ns;
 	unsigned int replicas;
 	char fs[48];			/* "nats-file-3" */
 
@@ -429,7 +429,7 @@ int	jet_drop_consumer(struct jet *q, uint32_t group, unsigned int part);
 int	jet_connect(struct jet **qp, const char *path);	/* no stream yet */
 void	jet_disconnect(struct jet *q);
 int	jet_finish(struct jet *q);	/* making it, if nobody did */
-int	jet_make_aside(struct jet *q);	/* if there is none of this queue */
+int	jet_make_aside(struct jet *q);	/* if it is missing */
 
 /* --- parts.c --------------------------------------------------------- */
 

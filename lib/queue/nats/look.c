@@ -141,8 +141,9 @@ jet_stats(struct queue *queue, struct queue_stats *st)
 	    .finished = q->last_seq - depth, .live_bytes = q->bytes,
 	    .disk_bytes = q->bytes, .oldest_ns = depth == 0 ? 0 : q->first_ns,
 	    .fs = q->fs,
-	    /* Of several groups a restart loses messages. */
-	    .durable = q->replicas >= 3 && q->set.groups_cnt == 1 };
+	    /* Version 2.9, which has no compression, loses messages of groups. */
+	    .durable = q->replicas >= 3 && (q->set.groups_cnt == 1 ||
+	    *json_text(q->config, "compression") != '\0') };
 	st->groups = calloc(q->set.groups_cnt, sizeof(*st->groups));
 	if (st->groups == NULL)
 		return -1;

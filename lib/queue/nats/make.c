@@ -44,29 +44,47 @@ stream_config(const struct jet *q, const char *name, const char *subjects)
 	return c;
 }
 
-/* One that is older than the queue holds the dead letters of another one, whose
- * removal was interrupted. */
 int
 jet_make_aside(struct jet *q)
 {
-	struct json_object *c, *a = jet_api(q, "STREAM.INFO", q->aside, "");
-	int64_t created_ns;
+	struct json_object *c;
 
-	if (a == NULL && errno != ENOENT)
+	if (jet_do(q, "STREAM.INFO", q->aside, NULL) == 0)
+		return 0;
+	if (errno != ENOENT)
 		return -1;
-	if (a != NULL) {
-		created_ns = jet_parse_time(json_text(a, "created"));
-		json_object_put(a);
-		if (created_ns >= q->created_ns)
-			return 0;
-		if (jet_do(q, "STREAM.DELETE", q->aside, NULL) == -1 &&
-		    errno != ENOENT)
-			return -1;
-	}
 	c = stream_config(q, q->aside, "dsqaside");
 	json_put_u64(c, "num_replicas", q->replicas);
 	return jet_do(q, "STREAM.CREATE", q->aside, c) == -1 &&
 	    errno != EEXIST ? -1 : 0;
+}
+
+/*
+ * A queue that is not made yet has had no message.  So the dead letters that were
+ * stored by then belong to an earlier queue, whose removal was interrupted.
+ */
+static int
+discard_leftovers(struct jet *q)
+{
+	struct json_object *a = jet_api(q, "STREAM.INFO", q->aside, "");
+	uint64_t last;
+	char text[48];
+	bool unmade;
+
+	if (a == NULL)
+		return -1;
+	last = json_u64(json_object_object_get(a, "state"), "last_seq");
+	json_object_put(a);
+	if (last == 0)
+		return 0;
+	if ((a = jet_api(q, "STREAM.INFO", q->stream, "")) == NULL)
+		return -1;
+	unmade = strstr(json_text(json_object_object_get(a, "config"),
+	    "description"), " made=0") != NULL &&
+	    json_u64(json_object_object_get(a, "state"), "last_seq") == 0;
+	json_object_put(a);
+	snprintf(text, sizeof(text), "{\"seq\":%" PRIu64 "}", last + 1);
+	return unmade ? jet_discard(q, q->aside, text, &last) : 0;
 }
 
 /* The dead letters' stream, the consumers, and then the gate is opened. */
@@ -75,7 +93,8 @@ jet_finish(struct jet *q)
 {
 	if (q->set.made != 0)
 		return 0;
-	if (jet_make_aside(q) == -1 || jet_make_consumers(q) == -1)
+	if (jet_make_aside(q) == -1 || discard_leftovers(q) == -1 ||
+	    jet_make_consumers(q) == -1)
 		return -1;
 	q->set.made = 1;
 	if (jet_write_settings(q->config, &q->set) == -1)
@@ -155,6 +174,23 @@ take_groups(struct jet_setting *s, const char *list)
 	}
 }
 
+/*
+ * When version 2.9 restarts, it drops messages that only some groups have taken.
+ * libnats does not report the version, but later ones have this field.
+ */
+static int
+check_groups(struct jet *q)
+{
+	struct json_object *a = jet_api(q, "INFO", "", "");
+	bool safe = json_object_object_get(a, "reserved_storage") != NULL;
+
+	if (a == NULL)
+		return -1;
+	json_object_put(a);
+	return safe ? 0 : queue_fail(ENOTSUP, "this server would lose messages "
+	    "of several groups; use version 2.10.27 or later");
+}
+
 static int
 make(struct jet *q, const struct queue_create *how)
 {
@@ -172,11 +208,10 @@ make(struct jet *q, const struct queue_create *how)
 	    jet_take_attributes(q->config, s, how->attributes) == -1) ||
 	    jet_write_settings(q->config, s) == -1)
 		return -1;
-	/* What only some groups have taken is lost when a server restarts. */
-	if (s->groups_cnt > 1)
-		return queue_fail(ENOTSUP, "a server keeps messages safely for "
-		    "one group only; make a queue for each");
-	json_put(q->config, "retention", json_object_new_string("workqueue"));
+	if (s->groups_cnt > 1 && check_groups(q) == -1)
+		return -1;
+	json_put(q->config, "retention", json_object_new_string(
+	    s->groups_cnt == 1 ? "workqueue" : "interest"));
 	asked = json_object_object_get(q->config, "num_replicas") != NULL;
 	if (make_stream(q, q->config, asked) == -1)
 		return errno == EEXIST && take_over(q) == 0 ? jet_finish(q) :

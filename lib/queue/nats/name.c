@@ -104,12 +104,17 @@ split(const char *path, char **servers, char **name)
 	if (slash == NULL || slash[1] == '\0')
 		return queue_fail(EINVAL, "the name is missing: "
 		    "nats://host/name");
+	if (usual == NULL || *usual == '\0')
+		usual = "localhost:4222";
+	/* The scheme of the address stays first: tls:// holds for all servers. */
+	if (strncmp(usual, "nats://", 7) == 0)
+		usual += 7;
 	if (slash != host)
 		*servers = strndup(path, (size_t)(slash - path));
-	else if (usual != NULL && *usual != '\0')
+	else if (strncmp(usual, "tls://", 6) == 0)
 		*servers = strdup(usual);
-	else if (asprintf(servers, "%.*slocalhost:4222", (int)(host - path),
-	    path) == -1)
+	else if (asprintf(servers, "%.*s%s", (int)(host - path), path,
+	    usual) == -1)
 		*servers = NULL;
 	*name = strdup(slash + 1);
 	if (*servers != NULL && *name != NULL)

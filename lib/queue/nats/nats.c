@@ -471,7 +471,7 @@ set_servers(natsOptions *opts, const char *servers)
 	if (s == NATS_OK)
 		s = nats.natsOptions_SetServers(opts,
 		    (const char **)(uintptr_t)urls, cnt);
-	if (s == NATS_OK && strncmp(servers, "tls://", 6) == 0)
+	if (s == NATS_OK && strstr(servers, "tls://") != NULL)
 		s = nats.natsOptions_SetSecure(opts, true);
 	while (cnt > 0)
 		free(urls[--cnt]);
@@ -546,7 +546,7 @@ restore_pipe(const struct sigaction *was, const char *servers)
 {
 	struct sigaction sa = *was;
 
-	if (sa.sa_handler == SIG_DFL && strncmp(servers, "tls://", 6) == 0)
+	if (sa.sa_handler == SIG_DFL && strstr(servers, "tls://") != NULL)
 		sa.sa_handler = on_pipe;
 	(void)sigaction(SIGPIPE, &sa, NULL);
 }
