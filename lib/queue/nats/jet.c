@@ -1,17 +1,17 @@
 /*
  * jet: a queue that is a stream of a NATS server, as the second kind of
- * ops.h; see jet.h for the parts, dsqueue-nats(7) for the meaning.
+ * ops.h; dsqueue-nats(7) says what is stored where.
+ *
+ * Calls run from here through verbs/ and stream/ down to wire/.
  */
 
-#include "jet.h"
+#include "lib/queue/nats/verbs/verbs.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <json-c/json.h>
 
 /* --- opening ------------------------------------------------------------- */
 

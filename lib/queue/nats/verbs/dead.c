@@ -4,15 +4,13 @@
  * it had, so that one who dies twice, for its acknowledgement was lost, is one.
  */
 
-#include "jet.h"
+#include "verbs.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <json-c/json.h>
 
 #define HEADERS_CNT	10U
 #define REUSED		UINT64_C(1000000000000)	/* added to such a number */

@@ -1,6 +1,6 @@
 /* look: how much there is, and what; nothing is changed by it. */
 
-#include "jet.h"
+#include "verbs.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-
-#include <json-c/json.h>
 
 #include "lib/num.h"
 

@@ -3,13 +3,11 @@
  * group, so that what is in a partition is taken one by one.
  */
 
-#include "jet.h"
+#include "stream.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <json-c/json.h>
 
 int
 jet_consumer(const struct jet *q, uint32_t group, unsigned int part,

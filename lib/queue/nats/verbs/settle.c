@@ -6,7 +6,7 @@
  * answered; when the answer does not come, all are said again.
  */
 
-#include "jet.h"
+#include "verbs.h"
 
 #include <errno.h>
 #include <inttypes.h>

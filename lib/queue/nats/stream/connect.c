@@ -1,14 +1,12 @@
 /* connect: a struct jet with its connection; there may be no stream yet. */
 
-#include "jet.h"
+#include "stream.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <json-c/json.h>
 
 #include "lib/num.h"
 #include "lib/random.h"

@@ -1,14 +1,12 @@
 /* take: from what was pulled to a claim, and reading it. */
 
-#include "jet.h"
+#include "verbs.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <json-c/json.h>
 
 #define MANY	16U	/* messages whose notes are worth one list of all */
 

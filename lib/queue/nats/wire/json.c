@@ -1,8 +1,6 @@
 /* json: fields of the server's answers and of our questions. */
 
-#include "jet.h"
-
-#include <json-c/json.h>
+#include "wire.h"
 
 size_t
 json_length(struct json_object *o)

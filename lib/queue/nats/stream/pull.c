@@ -10,15 +10,13 @@
  * late, goes back at once ("bounced") and is noted as not tried.
  */
 
-#include "jet.h"
+#include "stream.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <json-c/json.h>
 
 #include "lib/num.h"
 

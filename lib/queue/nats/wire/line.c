@@ -1,5 +1,5 @@
 /*
- * nats: the connection to a NATS server.
+ * line: the connection to a NATS server.
  *
  * libnats brings OpenSSL with it, which takes longer to load than a push to a
  * directory takes in all: it is opened when the first server is to be spoken
@@ -12,7 +12,7 @@
  * that is started does not inherit its sockets.
  */
 
-#include "jet.h"
+#include "line.h"
 
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -25,13 +25,15 @@
 #include <limits.h>
 #include <nats/nats.h>
 #include <poll.h>
+#include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/num.h"
+#include "lib/queue/ops.h"
 
 #define CONNECT_MS	2000
 #define RECONNECT_MS	50		/* between two attempts, and as much */

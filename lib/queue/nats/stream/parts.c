@@ -2,15 +2,13 @@
  * parts: what the consumers of a group have still to do, one for each partition.
  */
 
-#include "jet.h"
+#include "stream.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <json-c/json.h>
 
 #include "lib/num.h"
 

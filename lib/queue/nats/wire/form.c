@@ -8,7 +8,7 @@
  * there.
  */
 
-#include "jet.h"
+#include "wire.h"
 
 #include <errno.h>
 #include <inttypes.h>

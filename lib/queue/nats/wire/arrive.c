@@ -3,7 +3,7 @@
  * messages, ends of requests, and what the server tells of the stream.
  */
 
-#include "jet.h"
+#include "wire.h"
 
 #include <inttypes.h>
 #include <stdio.h>

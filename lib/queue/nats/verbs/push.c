@@ -9,13 +9,11 @@
  * be longer than the server remembers an id.
  */
 
-#include "jet.h"
+#include "verbs.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <json-c/json.h>
 
 #include "lib/crc.h"
 

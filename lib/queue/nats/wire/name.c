@@ -1,6 +1,6 @@
 /* name: bytes of users as names of the server, and back. */
 
-#include "jet.h"
+#include "wire.h"
 
 #include <errno.h>
 #include <inttypes.h>

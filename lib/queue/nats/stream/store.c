@@ -5,7 +5,7 @@
  * ours that is still on its way, and may be stored or not.
  */
 
-#include "jet.h"
+#include "stream.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -13,8 +13,6 @@
 #include <resolv.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <json-c/json.h>
 
 /* --- putting -------------------------------------------------------------- */
 

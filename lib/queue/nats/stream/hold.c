@@ -7,7 +7,7 @@
  * stopped, or cut off, does not say so.
  */
 
-#include "jet.h"
+#include "stream.h"
 
 #include <errno.h>
 #include <signal.h>

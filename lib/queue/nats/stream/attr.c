@@ -5,7 +5,7 @@
  * stream's description, "dsqueue 1" and then name=value.
  */
 
-#include "jet.h"
+#include "stream.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -14,8 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-
-#include <json-c/json.h>
 
 #include "lib/num.h"
 

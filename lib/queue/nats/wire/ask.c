@@ -9,15 +9,13 @@
  * twice.
  */
 
-#include "jet.h"
+#include "wire.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <json-c/json.h>
 
 #include "lib/num.h"
 

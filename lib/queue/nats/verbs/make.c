@@ -5,7 +5,7 @@
  * consumers are there; whoever finds one that is not ready makes it so.
  */
 
-#include "jet.h"
+#include "verbs.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -13,8 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <json-c/json.h>
 
 #include "lib/num.h"
 #include "lib/random.h"

@@ -1,0 +1,58 @@
+/* line: a connection to NATS servers.  Only line.c knows libnats. */
+#ifndef LIB_QUEUE_NATS_WIRE_LINE_H
+#define LIB_QUEUE_NATS_WIRE_LINE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "lib/clock.h"
+
+struct line;
+struct line_msg;			/* one received; line_free() */
+
+/* A message came, in another thread: false if it is not for the reader. */
+typedef bool (*line_arrived)(void *arg, struct line_msg *m);
+
+/*
+ * Connect to nats://... or tls://... (up to the path).  ENOTSUP: there is no
+ * libnats; ECONNREFUSED: no server; EACCES: it does not want us.
+ */
+int	line_open(struct line **lp, const char *servers, line_arrived arrived,
+	    void *arg);
+void	line_close(struct line *l);	/* what was sent is sent first */
+
+/*
+ * headers: names and values in turn, then NULL; or NULL.  ENOTCONN: there is no
+ * connection now, one is being made; EMSGSIZE: more than the server takes.
+ * Any thread may send.  That the server does not permit it is known later: then
+ * what wants a reply gets EACCES, when it is sent again.
+ */
+int	line_send(struct line *l, const char *subject, const char *reply,
+	    const char *const *headers, const void *data, size_t len);
+int	line_listen(struct line *l, const char *subject);
+/* 0, or EACCES: something was sent to this subject, and refused. */
+int	line_permits(struct line *l, const char *subject);
+
+struct line_msg *line_next(struct line *l);	/* NULL: none now */
+/*
+ * Until there is a message or the connection was made anew: 0; else -1 with
+ * ETIMEDOUT, EINTR, or EPIPE when fd (-1: none) has something.  Where many are
+ * expected it is worth a moment to have them at once.
+ */
+int	line_wait(struct line *l, size_t expected, int fd,
+	    struct mono deadline);
+
+unsigned int line_number(struct line *l);	/* of connections, so far */
+/* Another number: what was sent may be lost with a connection, or refused. */
+unsigned int line_losses(struct line *l);
+size_t	line_payload_max(struct line *l);
+
+const char *line_subject(const struct line_msg *m);
+const char *line_reply(const struct line_msg *m);	/* "" if it has none */
+const void *line_data(const struct line_msg *m, size_t *len);
+const char *line_header(struct line_msg *m, const char *name);	/* NULL: none */
+void	line_free(struct line_msg *m);
+/* Listen no more; what was on its way still arrives, before line_close(). */
+void	line_drain(struct line *l);
+
+#endif /* LIB_QUEUE_NATS_WIRE_LINE_H */

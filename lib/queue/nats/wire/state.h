@@ -1,0 +1,151 @@
+/*
+ * state: an open queue on a server.
+ *
+ * Threads: one thread uses a struct jet.  Two others see parts of it: the one
+ *          that receives (jet_arrived) and the one that keeps messages held
+ *          (hold.c).  Neither reads set, which every jet_read() rewrites.
+ */
+#ifndef LIB_QUEUE_NATS_WIRE_STATE_H
+#define LIB_QUEUE_NATS_WIRE_STATE_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "lib/buf.h"
+#include "lib/queue/ops.h"
+#include "line.h"
+
+#define JET_PARTS_MAX	256U		/* partitions of keys */
+#define JET_GROUPS_MAX	16U
+#define JET_NAME_MAX	200U		/* a stream's name, encoded, with its NUL */
+#define JET_SUBJECT_MAX	512U
+
+struct json_object;
+
+struct jet_setting {			/* what a stream's description keeps */
+	char id[33];
+	uint64_t parts;			/* of keys; unkeyed messages have their own */
+	uint64_t tries;
+	uint64_t backoff_ns;
+	uint64_t ack_wait_ns;
+	uint64_t max_message;		/* 0: what the server takes */
+	uint64_t max_bytes;		/* see jet_room_for() */
+	uint64_t closed, paused;
+	uint64_t made;			/* its consumers are there */
+	char groups[JET_GROUPS_MAX][QUEUE_NAME_MAX + 1];
+	size_t groups_cnt;
+};
+
+struct jet_part {			/* what is known of a consumer */
+	uint64_t pending;		/* not delivered to anybody yet */
+	uint64_t out;			/* delivered, and not settled */
+	uint64_t last;			/* number it delivered last */
+	bool maybe;			/* one may have come back to it */
+	bool again;			/* the next one may be a redelivery */
+	uint64_t size;			/* running mean of its payloads */
+	bool counted;			/* there was one to be had, just now */
+	bool ours;			/* we have the one it gives out at a time */
+	uint64_t asked;			/* messages that we expect now */
+	struct mono asked_end;		/* until then */
+	struct mono waits_end;		/* a waiting request is lost by then */
+	bool met;			/* some have come */
+	bool large;			/* the next one is more than was asked */
+	bool none;			/* it said so since the last look */
+	bool silent;			/* a request was not answered */
+	unsigned int silences;		/* since it gave or answered something */
+	bool changed;			/* by somebody: it hides messages */
+	unsigned long round;		/* number of the request */
+	atomic_bool waits;		/* a request of ours waits there */
+};
+
+struct jet_reply {			/* what a message's reply subject says */
+	uint64_t delivered, seq, pending;
+	int64_t ts_ns;
+	unsigned int part;
+};
+
+struct jet_got {			/* a message that came */
+	struct line_msg *m;
+	struct jet_reply r;
+};
+
+struct jet_ahead {			/* what came of a message that was pushed */
+	uint64_t seq;			/* 0: not stored */
+	bool duplicate;
+};
+
+struct jet_held;
+
+struct jet {
+	struct queue_kind kind;
+	enum queue_mode mode;
+	struct line *line;
+	char inbox[40];			/* "_INBOX.XXXXXXXX." */
+	char name[JET_NAME_MAX];	/* encoded */
+	char stream[JET_NAME_MAX + 16];
+	char aside[JET_NAME_MAX + 16];	/* the stream of the dead and of notes */
+	queue_slow warn;
+	const void *warn_arg;
+	struct mono patience;		/* of the caller */
+	int64_t silence_ns;		/* how long a server may be gone */
+	uint32_t asked;			/* number of the last question */
+	bool repeated;			/* it was asked again */
+
+	/* The stream, as it was at read_at. */
+	struct mono read_at;
+	bool stale;			/* the server says it has changed */
+	struct json_object *config;
+	struct jet_setting set;
+	uint64_t messages, bytes, first_seq, last_seq, consumers;
+	int64_t first_ns;
+	unsigned int replicas;
+	char fs[48];			/* "nats-file-3" */
+
+	/* pushing */
+	uint64_t nonce;			/* makes our ids ours */
+	uint64_t pushed;		/* messages, the last id */
+	struct jet_ahead *ahead;	/* of the messages after these */
+	size_t ahead_cnt;
+	bool full;			/* the last one was refused */
+
+	/* taking */
+	_Atomic uint32_t group;		/* that parts tells of; 0: none */
+	struct jet_part *parts;		/* 0: without a key, then 1 to set.parts */
+	atomic_uint parts_cnt;		/* 0 until they are there */
+	unsigned int part, of;		/* of -p */
+	atomic_bool hungry;		/* what comes now is taken */
+	bool wants;			/* messages, rather than room */
+	bool listens;			/* to what the server tells of the stream */
+	struct mono correct_at;		/* the next jet_correct_parts() */
+	bool waited;			/* requests may still wait there */
+	uint64_t batch_max, bytes_max;	/* of a request */
+	int64_t wait_ns;
+	unsigned int waits_number;	/* of the connection that waits */
+	int64_t pause_ns;		/* between looks for room */
+	struct jet_got *stash;		/* came, and not claimed yet */
+	size_t stash_cnt, stash_cap;
+	struct buf key, id;		/* of the message given out last */
+
+	/* held, under the lock */
+	pthread_mutex_t lock;
+	pthread_cond_t wake;
+	pthread_t keeper;
+	int64_t keep_ns;		/* between its signs of life */
+	bool keeps, quit;
+	struct jet_held *held;
+	size_t held_cap;
+	size_t held_free;		/* the first free one, or held_cap */
+
+	struct buf found;		/* of a message that was looked at */
+	uint64_t *dead;			/* numbers, ascending */
+	size_t dead_cnt;
+	uint32_t dead_group;
+};
+
+static inline struct jet *
+jet_of(struct queue *q)
+{
+	return (struct jet *)(void *)q;
+}
+
+#endif /* LIB_QUEUE_NATS_WIRE_STATE_H */
