@@ -1,6 +1,6 @@
 /*
- * fsdur: file operations that are on stable storage when they return, and the
- * hook through which tests make them fail.
+ * fsdur: file operations that are on stable storage when they return.  Tests
+ * make them fail through fault.h.
  *
  * Source:  fsync(2), rename(2), open(2); the order (file, rename, directory)
  *          after Pillai et al., "All File Systems Are Not Created Equal",
@@ -10,20 +10,6 @@
  *          bytes, and the next sync would say 0.
  * Signals: EINTR is retried everywhere.
  * Threads: safe; nothing is shared but the fault's counter.
- *
- * Faults:  DSUTILS_FAULT=OP:N:ACTION in the environment, read once a process.
- *          OP      write, sync (files and directories), rename, unlink,
- *                  truncate, a name given to fsdur_fault_point(), or any.
- *          N       the N-th such call of this process, from 1; N+ that one
- *                  and all after it.
- *          ACTION  kill: SIGKILL before the call; killafter: once it has
- *                  succeeded; torn: half of a write, then SIGKILL; short: the
- *                  kernel takes half of a write; EIO, ENOSPC, EDQUOT, EROFS,
- *                  EINTR: the call fails without being made.
- *          Several faults are separated by commas.  A specification that
- *          cannot be read makes every operation fail with EINVAL, so that a
- *          test with a typing error does not pass.  Always compiled in: unset,
- *          it costs one predicted branch a call.
  */
 #ifndef LIB_FSDUR_H
 #define LIB_FSDUR_H

@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #include "lib/crc.h"
+#include "lib/fault.h"
 #include "lib/fsdur.h"
 #include "inside.h"
 
@@ -37,7 +38,7 @@
 static void
 boot_id(char id[64])
 {
-	const char *set = getenv("DSUTILS_BOOT_ID");	/* for tests */
+	const char *set = fault_boot_id();
 	ssize_t n;
 	int fd;
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/fault.h"
 #include "inside.h"
 
 /*
@@ -59,7 +60,7 @@ static const struct {
 int
 fs_look(struct queue *q, int fd, bool make, bool force)
 {
-	const char *test = getenv("DSUTILS_FS");	/* for tests: its name */
+	const char *test = fault_fs_name();
 	enum where where = LOCAL;
 	struct statfs fs;
 
