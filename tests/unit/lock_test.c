@@ -3,7 +3,7 @@
  * who is named, signals, and what kill -9 leaves.
  */
 
-#include "lib/lock.h"
+#include "lib/queue/log/lock.h"
 
 #include <sys/mman.h>
 #include <sys/prctl.h>

@@ -814,8 +814,8 @@ test_half_synced(void)
 	uint64_t durable, end_seq;
 
 	prepare(&durable);
-	word_put(&w.words->syncing, word(&w.words->tail));
-	word_put(&w.words->durable_seq, 15);
+	pair_put(&w.words->syncing, word(&w.words->tail));
+	pair_put(&w.words->durable_seq, 15);
 	is_int(wal_roll(&w), 0, "half synced: the segment ends");
 	is_uint(head_seq(durable, 0), 9, "half synced: the next one's number");
 	mended("half synced", durable);
@@ -827,9 +827,9 @@ test_half_synced(void)
 	is_uint(read_from(0, 0, NULL), 15, "half synced: nothing is cut off");
 
 	prepare(&durable);
-	word_put(&w.words->durable_seq, 15);
-	word_put(&w.words->visible_seq, 15);
-	word_put(&w.words->durable, word(&w.words->tail));
+	pair_put(&w.words->durable_seq, 15);
+	pair_put(&w.words->visible_seq, 15);
+	pair_put(&w.words->durable, word(&w.words->tail));
 	is_int(wal_commit_all(&w), 0, "half synced: another one is done");
 	is_uint(word(&w.words->visible), word(&w.words->tail),
 	    "half synced: what it has appended is visible");

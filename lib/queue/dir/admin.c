@@ -170,7 +170,7 @@ struct grouping {
 	uint32_t group;
 	enum queue_from from;
 	uint64_t value;
-	uint64_t first, pos;
+	struct wal_mark first;
 	uint64_t lost_gen;	/* of the log, when these were found */
 	struct buf gone;	/* numbers from there on that are not there */
 };
@@ -181,16 +181,13 @@ begin_at(struct queue *q, struct grouping *a)
 {
 	switch (a->from) {
 	case QUEUE_NEW:
-		/* In this order, as in purge_fn. */
-		a->pos = word_get(&q->log.words->visible);
-		a->first = word_get(&q->log.words->visible_seq);
-		return 0;
+		return 0;	/* begin_now() sets it */
 	case QUEUE_TIME:
-		return msg_find_time(q, a->value, &a->first, &a->pos);
+		return msg_find_time(q, a->value, &a->first.seq, &a->first.pos);
 	case QUEUE_SEQ:
-		return msg_find(q, a->value, &a->first, &a->pos);
+		return msg_find(q, a->value, &a->first.seq, &a->first.pos);
 	default:
-		return msg_find(q, 0, &a->first, &a->pos);
+		return msg_find(q, 0, &a->first.seq, &a->first.pos);
 	}
 }
 
@@ -206,11 +203,8 @@ find_beginning(struct queue *q, void *arg)
 static void
 begin_now(struct queue *q, struct grouping *a)
 {
-	if (a->from != QUEUE_NEW)
-		return;
-	/* Pair of an append that is under way: the position rules. */
-	a->pos = word_get(&q->log.words->visible);
-	a->first = word_get(&q->log.words->visible_seq);
+	if (a->from == QUEUE_NEW)
+		a->first = wal_visible(&q->log);
 }
 
 /* Find out where it begins, then change it, with nothing given back meanwhile. */
@@ -225,9 +219,8 @@ regroup(struct queue *q, struct grouping *a, int (*fn)(struct queue *q,
 	/* What the readers hold in memory may be gone already. */
 	wal_reader_refresh(&q->log_rd);
 	wal_reader_refresh(&q->data_rd);
-	if (index_run(q, find_beginning, a) != -1 &&
-	    (a->from == QUEUE_NEW || gone_find(q, a->first, a->pos,
-	    &a->gone) == 0))
+	if (index_run(q, find_beginning, a) != -1 && (a->from == QUEUE_NEW ||
+	    gone_find(q, a->first.seq, a->first.pos, &a->gone) == 0))
 		r = index_run(q, fn, a);
 	reclaim_unlock(q);
 	buf_release(&a->gone);
@@ -260,9 +253,9 @@ add_fn(struct queue *q, void *arg)
 	}
 	begin_now(q, a);
 	if (loss_check(q, a->lost_gen) == -1 || gone_keep(q, &a->gone) == -1 ||
-	    record_begin(q, J_GROUP) == -1 ||
-	    record_u64(q, no) == -1 ||
-	    record_u64(q, a->first) == -1 || record_u64(q, a->pos) == -1 ||
+	    record_begin(q, J_GROUP) == -1 || record_u64(q, no) == -1 ||
+	    record_u64(q, a->first.seq) == -1 ||
+	    record_u64(q, a->first.pos) == -1 ||
 	    record_bytes(q, a->name, strlen(a->name)) == -1)
 		return -1;
 	record_end(q);
@@ -281,7 +274,7 @@ dir_group_add(struct queue *q, const char *name, enum queue_from from,
 	}
 	if (regroup(q, &a, add_fn) == -1)
 		return -1;
-	*first = a.first;
+	*first = a.first.seq;
 	return settled(q, true);
 }
 
@@ -294,9 +287,9 @@ reset_fn(struct queue *q, void *arg)
 		return no_group();
 	begin_now(q, a);
 	if (loss_check(q, a->lost_gen) == -1 || gone_keep(q, &a->gone) == -1 ||
-	    record_begin(q, J_RESET) == -1 ||
-	    record_u64(q, a->group) == -1 || record_u64(q, a->first) == -1 ||
-	    record_u64(q, a->pos) == -1)
+	    record_begin(q, J_RESET) == -1 || record_u64(q, a->group) == -1 ||
+	    record_u64(q, a->first.seq) == -1 ||
+	    record_u64(q, a->first.pos) == -1)
 		return -1;
 	record_end(q);
 	return gone_record(q, a->group, &a->gone) == -1 ? -1 :
@@ -311,7 +304,7 @@ dir_group_reset(struct queue *q, uint32_t group, enum queue_from from,
 
 	if (regroup(q, &a, reset_fn) == -1)
 		return -1;
-	*first = a.first;
+	*first = a.first.seq;
 	return settled(q, false);
 }
 
@@ -413,18 +406,13 @@ purge_fn(struct queue *q, void *arg)
 {
 	const struct purge *a = arg;
 	const struct group *g = group_find(q, a->group);
-	uint64_t end, end_pos;
+	struct wal_mark end = wal_visible(&q->log);
 
 	if (g == NULL)
 		return no_group();
-	/* Published in the other order: the place is never beyond the number,
-	 * so that a scan from there meets nothing it does not expect. */
-	end_pos = word_get(&q->log.words->visible);
-	end = word_get(&q->log.words->visible_seq);
-	*a->count = end > g->finished ? end - g->finished : 0;
-	if (record_begin(q, J_PURGE) == -1 ||
-	    record_u64(q, a->group) == -1 || record_u64(q, end) == -1 ||
-	    record_u64(q, end_pos) == -1)
+	*a->count = end.seq > g->finished ? end.seq - g->finished : 0;
+	if (record_begin(q, J_PURGE) == -1 || record_u64(q, a->group) == -1 ||
+	    record_u64(q, end.seq) == -1 || record_u64(q, end.pos) == -1)
 		return -1;
 	record_end(q);
 	return record_commit(q);

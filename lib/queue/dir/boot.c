@@ -251,58 +251,7 @@ boot_others(const struct queue *q)
 	return others(q, &why) || why != 0;
 }
 
-/* --- the ends of the logs ------------------------------------------------ */
-
-enum end { END_RIGHT, END_EARLY, END_LATE };
-
-/*
- * Does the newest segment end where the page says?  Only with all locks held
- * the answer is certain: somebody may be appending.
- */
-static enum end
-end_of(const struct wal *w, int *why)
-{
-	const struct wal_words *s = w->words;
-	uint64_t base = word_get(&s->base), tail = word_get(&s->tail);
-	off_t at = (off_t)(WAL_HEAD_SIZE + tail - base);
-	unsigned char head[WAL_BATCH_SIZE];
-	struct wal_batch b;
-	struct stat st;
-	char name[17];
-	ssize_t n;
-	int fd;
-
-	if (word_get(&s->rolling) != 0)
-		return END_LATE;
-	wal_name(tail, name);
-	if (tail != base) {
-		if (faccessat(w->dirfd, name, F_OK, 0) == 0)
-			return END_LATE;
-		if (errno != ENOENT)
-			*why = errno;
-	}
-	wal_name(base, name);
-	/* One that is gone is the business of who appends next. */
-	if (fstatat(w->dirfd, name, &st, 0) == -1) {
-		if (errno != ENOENT)
-			*why = errno;
-		return END_RIGHT;
-	}
-	if (st.st_size == at)
-		return END_RIGHT;
-	if (st.st_size < at)
-		return END_EARLY;
-	/* Behind it lies what was never finished, or what the page forgot. */
-	fd = openat(w->dirfd, name, O_RDONLY | FSDUR_INSIDE);
-	n = fd == -1 ? -1 : wal_get(w, fd, head, sizeof(head), sizeof(head),
-	    at);
-	if (n == -1 && (fd != -1 || errno != ENOENT))
-		*why = errno;
-	if (fd != -1)
-		close(fd);
-	return n == (ssize_t)sizeof(head) &&
-	    wal_batch_decode(w, tail, head, &b) == 0 ? END_LATE : END_RIGHT;
-}
+/* --- the verdict --------------------------------------------------------- */
 
 static enum worth
 judge(struct queue *q, int *why)
@@ -310,7 +259,7 @@ judge(struct queue *q, int *why)
 	bool known = word_get(&q->ctl->magic) == CONTROL_MAGIC, told, same;
 	uint64_t stamp;
 	struct witness then, now;
-	enum end log, journal;
+	enum wal_ending log, journal;
 	char id[64];
 
 	boot_id(id);
@@ -329,13 +278,13 @@ judge(struct queue *q, int *why)
 	q->stamp = word_get(&q->ctl->stamp);
 	if (!control_whole(q))
 		return WORTH_LOGS;
-	log = end_of(&q->log, why);
-	journal = end_of(&q->journal, why);
-	if (((told && then.dirs != now.dirs) || log != END_RIGHT ||
-	    journal != END_RIGHT) && !others(q, why)) {
-		if ((told && then.dirs != now.dirs) || journal == END_EARLY)
+	log = wal_check_end(&q->log, why);
+	journal = wal_check_end(&q->journal, why);
+	if (((told && then.dirs != now.dirs) || log != WAL_END_RIGHT ||
+	    journal != WAL_END_RIGHT) && !others(q, why)) {
+		if ((told && then.dirs != now.dirs) || journal == WAL_END_EARLY)
 			return WORTH_OTHER;
-		if (log == END_LATE || journal == END_LATE)
+		if (log == WAL_END_LATE || journal == WAL_END_LATE)
 			return WORTH_OLD;
 	}
 	return WORTH_ALL;

@@ -21,7 +21,7 @@
 static int
 note_loss(struct queue *q)
 {
-	uint64_t lost_gen = word_get(&q->log.words->lost_gen), end, end_pos;
+	uint64_t lost_gen = wal_losses(&q->log), end, end_pos;
 	int r;
 
 	if (lost_gen == q->idx.root.lost_gen)
@@ -48,7 +48,7 @@ note_loss(struct queue *q)
 static int
 note_forgotten(struct queue *q)
 {
-	uint64_t lost_gen = word_get(&q->journal.words->lost_gen);
+	uint64_t lost_gen = wal_losses(&q->journal);
 
 	if (lost_gen == word_get(&q->ctl->lost_seen))
 		return 0;
@@ -150,11 +150,11 @@ run(struct queue *q, int (*fn)(struct queue *q, void *arg), void *arg)
 		r = prepare(q);
 		if (r == -1 && q->idx.broken && replace(q) == 0)
 			r = prepare(q);
-		journaled = word_get(&q->journal.words->tail);
+		journaled = wal_tail(&q->journal);
 		if (r != -1)
 			r = fn(q, arg);
 		saved = errno;
-		journaled ^= word_get(&q->journal.words->tail);
+		journaled ^= wal_tail(&q->journal);
 		if (r == -1 || q->idx.broken || finish(q) == -1)
 			index_abort(q);
 		if (q->idx.broken) {

@@ -154,14 +154,14 @@ write_out(struct queue *q, void *arg)
 	o->chain = 0;
 	o->buf.len = 0;
 	o->at.end = q->idx.root.applied;
-	o->at.lost_gen = word_get(&q->journal.words->lost_gen);
+	o->at.lost_gen = wal_losses(&q->journal);
 	/* Segments may go once this is on disk, and ids with them. */
 	if (ids_all(q) == -1)
 		return -1;
 	/* What nobody has pushed with an id need not be looked at again. */
 	if (q->idx.root.ids_pos >= word_get(&q->ctl->ids_end) &&
-	    q->idx.root.ids_pos < word_get(&q->log.words->durable))
-		q->idx.root.ids_pos = word_get(&q->log.words->durable);
+	    q->idx.root.ids_pos < wal_durable(&q->log).pos)
+		q->idx.root.ids_pos = wal_durable(&q->log).pos;
 	if (put_head(o) == -1 || index_dump(q, put_entry, o) == -1 ||
 	    (o->buf.len > 0 && flush(o) == -1) || flush(o) == -1)
 		return -1;
@@ -228,7 +228,7 @@ int
 checkpoint_if_due(struct queue *q)
 {
 	uint64_t due = 4 * word_get(&q->ctl->checkpoint_bytes);
-	uint64_t tail = word_get(&q->journal.words->tail);
+	uint64_t tail = wal_tail(&q->journal);
 
 	if (due < DUE_BYTES)
 		due = DUE_BYTES;
@@ -241,21 +241,18 @@ checkpoint_if_due(struct queue *q)
 static bool
 journal_overdue(const struct queue *q)
 {
-	return word_get(&q->journal.words->tail) -
-	    word_get(&q->journal.words->base) > q->journal.limit;
+	return wal_tail(&q->journal) - wal_base(&q->journal) > q->journal.limit;
 }
 
 static int
 roll(struct queue *q)
 {
-	int r, saved;
+	int r;
 
 	if (lock_take(&q->lock, LOCK_INDEX, q->patience) == -1)
 		return -1;
 	r = journal_overdue(q) ? wal_roll(&q->journal) : 0;
-	saved = errno;
 	lock_drop(&q->lock, LOCK_INDEX);
-	errno = saved;
 	return r;
 }
 

@@ -51,7 +51,7 @@ open_file(struct queue *q)
 }
 
 static int
-map(struct queue *q, int prot)
+map(struct queue *q, int prot, bool snapshot)
 {
 	void *p = mmap(NULL, CONTROL_SIZE, prot, MAP_SHARED, q->control_fd, 0);
 
@@ -64,8 +64,9 @@ map(struct queue *q, int prot)
 	    sizeof(*q->witness));
 	q->lock.fd = q->control_fd;
 	q->lock.owner = (prot & PROT_WRITE) == 0 ? NULL : q->ctl->owner;
-	q->log.words = &q->ctl->log.is;
-	q->journal.words = &q->ctl->journal.is;
+	q->view = q->lock.nameless = snapshot;
+	wal_attach(&q->log, &q->ctl->log, snapshot);
+	wal_attach(&q->journal, &q->ctl->journal, snapshot);
 	return 0;
 }
 
@@ -83,7 +84,8 @@ map_others(struct queue *q)
 		return -1;
 	if (st.st_size < (off_t)CONTROL_SIZE)
 		return 0;
-	if (map(q, PROT_READ) == -1 || (worth = boot_judge(q)) == WORTH_FAILED)
+	if (map(q, PROT_READ, false) == -1 ||
+	    (worth = boot_judge(q)) == WORTH_FAILED)
 		return -1;
 	/* Words that do not agree may be about to be changed, or be damaged. */
 	for (int i = 0; worth == WORTH_LOGS && i < LOOKS; i++)
@@ -107,10 +109,9 @@ open_view(struct queue *q, bool number)
 		return got == -1 ? -1 : 0;
 	control_close(q);
 	q->control_fd = memfd_create("control", MFD_CLOEXEC);
-	if (q->control_fd == -1 || ftruncate(q->control_fd, CONTROL_SIZE) ==
-	    -1 || map(q, PROT_READ | PROT_WRITE) == -1)
+	if (q->control_fd == -1 || ftruncate(q->control_fd,
+	    CONTROL_SIZE) == -1 || map(q, PROT_READ | PROT_WRITE, true) == -1)
 		return -1;
-	q->view = q->log.view = q->journal.view = q->lock.nameless = true;
 	q->view_until = mono_after(VIEW_NS);
 	q->settled = got == 1;		/* then the claims are good */
 	return recover(q);
@@ -125,13 +126,13 @@ open_page(struct queue *q)
 			return -1;
 		return open_view(q, errno == EACCES);
 	}
-	if (map(q, PROT_READ | PROT_WRITE) == -1 ||
+	if (map(q, PROT_READ | PROT_WRITE, false) == -1 ||
 	    (q->mode != QUEUE_READ && lock_may_store(&q->lock) == -1) ||
 	    recover(q) == -1)
 		return -1;
 	/* Of who was killed, or synced and shown before the page forgot it. */
-	if (word_get(&q->log.words->visible) < word_get(&q->log.words->tail) &&
-	    !boot_others(q) && wal_finish(&q->log) == -1)
+	if (wal_visible(&q->log).pos < wal_tail(&q->log) && !boot_others(q) &&
+	    wal_finish(&q->log) == -1)
 		return -1;
 	if (wal_mend(&q->log) == -1 || wal_mend(&q->journal) == -1)
 		return -1;
@@ -153,7 +154,7 @@ leave_page(struct queue *q)
 	if (q->inotify_fd != -1)
 		close(q->inotify_fd);
 	q->inotify_fd = -1;
-	q->view = q->log.view = q->journal.view = q->lock.nameless = false;
+	q->view = q->lock.nameless = false;
 }
 
 /* Did a call fail because the page was removed, but not the queue? */

@@ -111,7 +111,7 @@ add(struct queue *q, const struct queue_message *m, uint64_t end)
 int
 ids_catch_up(struct queue *q)
 {
-	uint64_t tail = word_get(&q->log.words->tail), end = 0;
+	uint64_t tail = wal_tail(&q->log), end = 0;
 	uint64_t pos = q->idx.root.ids_pos;
 	struct queue_message m;
 	struct wal_batch b;
@@ -143,16 +143,14 @@ ids_catch_up(struct queue *q)
 int
 ids_all(struct queue *q)
 {
-	int r, saved;
+	int r;
 
 	if (q->idx.root.ids_pos >= word_get(&q->ctl->ids_end))
 		return 0;
 	if (lock_take(&q->lock, LOCK_APPEND, q->patience) == -1)
 		return -1;
 	r = ids_catch_up(q);
-	saved = errno;
 	lock_drop(&q->lock, LOCK_APPEND);
-	errno = saved;
 	return r;
 }
 

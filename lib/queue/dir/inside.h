@@ -25,7 +25,6 @@
 #include <lmdb.h>
 
 #include "lib/buf.h"
-#include "lib/lock.h"
 #include "lib/queue/batch.h"
 #include "lib/queue/log/wal.h"
 #include "lib/queue/ops.h"

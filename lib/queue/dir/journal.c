@@ -193,7 +193,7 @@ journal_next(struct queue *q, uint64_t *pos, uint64_t tail,
 int
 journal_redo(struct queue *q)
 {
-	uint64_t tail = word_get(&q->journal.words->tail);
+	uint64_t tail = wal_tail(&q->journal);
 	uint64_t pos = q->idx.root.applied;
 	const unsigned char *body;
 	struct wal_batch b;

@@ -19,7 +19,7 @@ depth_fn(struct queue *q, void *arg)
 {
 	struct depth *d = arg;
 	const struct group *g = group_find(q, d->group);
-	uint64_t seq = word_get(&q->log.words->visible_seq);
+	uint64_t seq = wal_visible(&q->log).seq;
 
 	if (g == NULL) {
 		errno = ESRCH;
@@ -39,8 +39,7 @@ catch_up(struct queue *q)
 	static const struct timespec step = { 0, 50000 };
 	int tries = 20;
 
-	while (word_get(&q->ctl->applied) <
-	    word_get(&q->journal.words->tail)) {
+	while (word_get(&q->ctl->applied) < wal_tail(&q->journal)) {
 		if (tries-- == 0)
 			return q->ctl_readonly ? 0 : index_redo(q);
 		(void)nanosleep(&step, NULL);
@@ -63,7 +62,7 @@ dir_depth(struct queue *q, uint32_t group, uint64_t *depth)
 	if (control_fresh(q) == -1 || catch_up(q) == -1)
 		return -1;
 	finished = word_get(&q->ctl->now.finished);
-	seq = word_get(&q->log.words->visible_seq);
+	seq = wal_visible(&q->log).seq;
 	*depth = seq > finished ? seq - finished : 0;
 	return 0;
 }
@@ -112,7 +111,7 @@ oldest(struct queue *q, const struct group *g, int64_t *ts_ns)
 	int got;
 
 	*ts_ns = 0;
-	if (word_get(&q->log.words->visible_seq) <= g->finished)
+	if (wal_visible(&q->log).seq <= g->finished)
 		return 0;
 	if (done_find(q, g->no, 0, &r) == -1)
 		return -1;
@@ -132,7 +131,7 @@ static int
 delayed_ahead(struct queue *q, const struct group *g, uint64_t *cnt,
     bool *partly)
 {
-	uint64_t limit = word_get(&q->log.words->visible);
+	uint64_t limit = wal_visible(&q->log).pos;
 	uint64_t pos = g->cursor_pos;
 	struct now now = due_now(q);
 	struct queue_message m;
@@ -194,7 +193,7 @@ static int
 group_stats(struct queue *q, const struct group *g,
     struct queue_group_stats *s)
 {
-	uint64_t seq = word_get(&q->log.words->visible_seq), ahead, below;
+	uint64_t seq = wal_visible(&q->log).seq, ahead, below;
 
 	memset(s, 0, sizeof(*s));
 	memcpy(s->name, g->name, sizeof(s->name));
@@ -259,9 +258,9 @@ dir_stats(struct queue *q, struct queue_stats *st)
 		st->groups = NULL;
 		return -1;
 	}
-	st->pushed = word_get(&q->log.words->visible_seq);
+	st->pushed = wal_visible(&q->log).seq;
 	st->depth = st->pushed > st->finished ? st->pushed - st->finished : 0;
-	tail = word_get(&q->log.words->tail);
+	tail = wal_tail(&q->log);
 	freed = word_get(&q->ctl->freed_bytes);
 	st->disk_bytes = tail > freed ? tail - freed : 0;
 	st->live_bytes = word_get(&q->ctl->now.finished_bytes);
@@ -278,11 +277,10 @@ dir_stats(struct queue *q, struct queue_stats *st)
 		return -1;
 	}
 	if (cnt > 0)
-		st->disk_bytes += word_get(&q->journal.words->tail) -
-		    points[0];
+		st->disk_bytes += wal_tail(&q->journal) - points[0];
 	free(points);
 	st->push_rate = control_rate(q->ctl->pushed_rate,
-	    word_get(&q->log.words->tail_seq));
+	    wal_tail_seq(&q->log));
 	st->finish_rate = control_rate(q->ctl->finished_rate, st->finished);
 	st->durable = q->fs_durable;
 	st->fs = q->fs;
@@ -398,7 +396,7 @@ static int
 look_up(struct queue *q, struct state *s)
 {
 	struct said *said = &q->said;
-	uint64_t tail = word_get(&q->journal.words->tail);
+	uint64_t tail = wal_tail(&q->journal);
 
 	if (s->m->id == NULL && said->group == s->group &&
 	    said->tail == tail && s->seq >= said->start && s->seq < said->end) {
@@ -421,7 +419,7 @@ dir_browse(struct queue *q, uint32_t group, uint64_t *pos,
 	struct state s = { .group = group };
 	struct wal_batch b;
 	struct msg_head h;
-	uint64_t limit = word_get(&q->log.words->visible);
+	uint64_t limit = wal_visible(&q->log).pos;
 	bool any;
 	int got;
 
@@ -513,7 +511,7 @@ int
 dir_expect(struct queue *q, uint32_t group, uint64_t *seq, uint64_t end,
     enum queue_state *state)
 {
-	uint64_t stored = word_get(&q->log.words->visible_seq);
+	uint64_t stored = wal_visible(&q->log).seq;
 	struct expecting a = { group, seq, end < stored ? end : stored, state };
 
 	/* One that came after the look at the log is not missing from it. */

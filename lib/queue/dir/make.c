@@ -107,8 +107,8 @@ make_top(struct queue *q, const struct name *n)
 	if (q->gid == (gid_t)-1)
 		q->gid = (st.st_mode & S_ISGID) != 0 || (geteuid() == 0 &&
 		    st.st_uid != 0) ? st.st_gid : getegid();
-	q->dirfd = share_create_dir(n->parent, queue_dir_mode(q->file_mode), q->gid,
-	    tmp);
+	q->dirfd = share_create_dir(n->parent, queue_dir_mode(q->file_mode),
+	    q->gid, tmp);
 	if (q->dirfd == -1)
 		return -1;
 	if (flock(q->dirfd, LOCK_EX) == 0 &&

@@ -203,16 +203,18 @@ msg_item(struct wal_reader *r, uint64_t *pos, uint64_t limit,
 int
 msg_end(struct queue *q, uint64_t *pos, uint64_t *seq)
 {
-	uint64_t at = *pos = word_get(&q->log.words->visible);
+	struct wal_mark visible = wal_visible(&q->log);
+	uint64_t at = visible.pos;
 	struct queue_message m;
 	struct wal_reader rd;
 	struct wal_batch b;
 	struct msg_head h;
 	int got, saved;
 
-	*seq = word_get(&q->log.words->visible_seq);
+	*pos = visible.pos;
+	*seq = visible.seq;
 	wal_reader_init(&rd, &q->log);
-	got = item_at(&rd, &at, word_get(&q->log.words->tail), &b, &h, &m);
+	got = item_at(&rd, &at, wal_tail(&q->log), &b, &h, &m);
 	saved = errno;
 	wal_reader_release(&rd);
 	errno = saved;
@@ -224,7 +226,7 @@ msg_end(struct queue *q, uint64_t *pos, uint64_t *seq)
 int
 msg_at(struct queue *q, uint64_t pos, uint64_t seq, struct queue_message *m)
 {
-	uint64_t limit = word_get(&q->log.words->visible);
+	uint64_t limit = wal_visible(&q->log).pos;
 	struct wal_batch b;
 	struct msg_head h;
 	int got;
@@ -290,7 +292,7 @@ walk(struct queue *q, uint64_t at, uint64_t seq, uint64_t ts_ns,
 static int
 near(struct queue *q, uint64_t seq, uint64_t *pos)
 {
-	uint64_t limit = word_get(&q->log.words->visible), end = limit;
+	uint64_t limit = wal_visible(&q->log).pos, end = limit;
 	uint64_t middle, at;
 	struct queue_message m;
 	struct wal_batch b;
@@ -324,7 +326,7 @@ msg_find(struct queue *q, uint64_t seq, uint64_t *found, uint64_t *pos)
 int
 msg_entry(struct queue *q, uint64_t seq, struct entry *e)
 {
-	uint64_t limit = word_get(&q->log.words->visible), found, pos;
+	uint64_t limit = wal_visible(&q->log).pos, found, pos;
 	struct queue_message m;
 	struct wal_batch b;
 	struct msg_head h;

@@ -79,7 +79,8 @@ open_dirs(struct queue *q)
 		&q->index_fd, &q->holders_fd };
 
 	for (int i = 0; i < QUEUE_SUBDIRS; i++) {
-		bool derived = fds[i] == &q->index_fd || fds[i] == &q->holders_fd;
+		bool derived = fds[i] == &q->index_fd ||
+		    fds[i] == &q->holders_fd;
 
 		*fds[i] = openat(q->dirfd, queue_subdirs[i], O_RDONLY |
 		    O_DIRECTORY | FSDUR_INSIDE);
@@ -164,10 +165,10 @@ dir_open_as(struct queue **qp, const char *path, const char *text,
 
 	if ((q = calloc(1, sizeof(*q))) == NULL)
 		return -1;
-	q->dirfd = q->text_fd = q->control_fd = q->log_fd = q->journal_fd = q->state_fd =
-	    q->index_fd = q->holders_fd = q->holder_fd = q->inotify_fd =
-	    q->waiting_fd = q->log.fd = q->journal.fd = q->log_rd.fd =
-	    q->data_rd.fd = q->jrn_rd.fd = -1;
+	q->dirfd = q->text_fd = q->control_fd = q->log_fd = q->journal_fd =
+	    q->state_fd = q->index_fd = q->holders_fd = q->holder_fd =
+	    q->inotify_fd = q->waiting_fd = q->log.fd = q->journal.fd =
+	    q->log_rd.fd = q->data_rd.fd = q->jrn_rd.fd = -1;
 	q->mode = mode;
 	q->browsed = UINT64_MAX;
 	q->patience = MONO_NEVER;

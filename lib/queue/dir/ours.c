@@ -39,15 +39,13 @@ int
 ours_text(int dirfd, const char *name)
 {
 	char begin[8];
-	int fd = openat(dirfd, name, O_RDONLY | FSDUR_INSIDE), saved;
+	int fd = openat(dirfd, name, O_RDONLY | FSDUR_INSIDE);
 	ssize_t n;
 
 	if (fd == -1)
 		return errno == ENOENT || errno == ELOOP ? 0 : -1;
 	n = fsdur_pread_all(fd, begin, sizeof(begin), 0);
-	saved = errno;
 	close_fd(fd);
-	errno = saved;
 	return n == -1 ? -1 : n == sizeof(begin) &&
 	    memcmp(begin, "dsqueue ", sizeof(begin)) == 0;
 }
@@ -288,8 +286,9 @@ move_aside(void *arg, int fd, const char *name)
 	snprintf(to, sizeof(to), "%s.%s", name, id);
 	if (renameat(fd, name, fd, to) == -1)
 		return -1;
-	queue_notice(m->q, QUEUE_WARNING_ONCE, "%s/%s belongs to another queue; "
-	    "it is %s/%s now", m->dir, name, m->dir, to);
+	queue_notice(m->q, QUEUE_WARNING_ONCE,
+	    "%s/%s belongs to another queue; " "it is %s/%s now", m->dir, name,
+	    m->dir, to);
 	return 0;
 }
 

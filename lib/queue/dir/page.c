@@ -139,7 +139,7 @@ control_rate(const _Atomic uint64_t *slots, uint64_t count)
 int
 freed_count(struct queue *q)
 {
-	uint64_t end = word_get(&q->log.words->tail), *bases = NULL, have = 0;
+	uint64_t end = wal_tail(&q->log), *bases = NULL, have = 0;
 	struct stat st;
 	size_t cnt = 0;
 	char name[17];

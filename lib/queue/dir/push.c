@@ -31,16 +31,14 @@ used_messages(const struct queue *q)
 	uint64_t dead = word_get(&q->ctl->now.dead);
 
 	/* With what an atomic push has appended and not shown yet. */
-	return (q->log.pending != 0 ? q->log.pending_seq :
-	    word_get(&q->log.words->tail_seq)) - finished + dead;
+	return wal_next(&q->log).seq - finished + dead;
 }
 
 static uint64_t
 used_bytes(const struct queue *q)
 {
 	uint64_t freed = word_get(&q->ctl->freed_bytes);
-	uint64_t tail = q->log.pending != 0 ? q->log.pending :
-	    word_get(&q->log.words->tail);
+	uint64_t tail = wal_next(&q->log).pos;
 
 	return tail > freed ? tail - freed : 0;
 }
@@ -147,12 +145,10 @@ static int
 append(struct queue *q, struct queue_batch *b, int flags,
     struct queue_pushed *out)
 {
-	uint64_t at = q->log.pending != 0 ? q->log.pending :
-	    word_get(&q->log.words->tail);
+	uint64_t at = wal_next(&q->log).pos;
 	struct wal_place place;
 
-	control_count(q->ctl->pushed_rate,
-	    word_get(&q->log.words->tail_seq));
+	control_count(q->ctl->pushed_rate, wal_tail_seq(&q->log));
 	/* Before it can be seen: who is killed in between claims too much. */
 	if ((b->flags & MSG_IDS) != 0 &&
 	    word_get(&q->ctl->ids_end) < at + b->len)
@@ -189,7 +185,7 @@ dir_push_abandon(struct queue *q)
 static bool
 loss_open(const struct queue *q)
 {
-	return word_get(&q->log.words->lost_gen) != q->loss_noted;
+	return wal_losses(&q->log) != q->loss_noted;
 }
 
 static int
@@ -481,23 +477,21 @@ static int
 push_fn(struct queue *q, void *arg)
 {
 	struct pushing *p = arg;
-	int r, saved;
+	int r;
 
 	if (p->done)
 		return 0;
 	if (lock_take(&q->lock, LOCK_APPEND, q->patience) == -1)
 		return -1;
 	p->unsynced = loss_open(q) || (attr_now(q, ATTR_MAX_PER_KEY) != 0 &&
-	    word_get(&q->log.words->visible) < word_get(&q->log.words->tail));
+	    wal_visible(&q->log).pos < wal_tail(&q->log));
 	p->out->end = 0;
-	p->out->lost_gen = word_get(&q->log.words->lost_gen);
+	p->out->lost_gen = wal_losses(&q->log);
 	memset(p->ids, 0, p->size * sizeof(*p->ids));
 	memset(p->keys, 0, p->size * sizeof(*p->keys));
 	r = p->unsynced ? 0 : push_locked(q, p);
 	p->done = r == 0 && !p->unsynced;
-	saved = errno;
 	lock_drop(&q->lock, LOCK_APPEND);
-	errno = saved;
 	return r;
 }
 

@@ -337,7 +337,7 @@ rewrite(struct queue *q, const struct segment *s, uint64_t *freed)
 static int
 list_segments(struct queue *q, struct segment **list, size_t *cnt)
 {
-	uint64_t last = word_get(&q->log.words->base), *bases = NULL;
+	uint64_t last = wal_base(&q->log), *bases = NULL;
 	struct segment *s = NULL;
 	struct wal_head h;
 	struct stat st;
@@ -386,8 +386,7 @@ retained(const struct queue *q, const struct segment *s)
 
 	if (ns != 0 && s->newest_ns + ns > (uint64_t)wall_now_ns())
 		return true;
-	return bytes != 0 &&
-	    s->end + bytes > word_get(&q->log.words->tail);
+	return bytes != 0 && s->end + bytes > wal_tail(&q->log);
 }
 
 /*
@@ -524,14 +523,12 @@ reclaim_if_due(struct queue *q)
 static int
 roll(struct queue *q)
 {
-	int r, saved;
+	int r;
 
 	if (lock_take(&q->lock, LOCK_APPEND, q->patience) == -1)
 		return -1;
 	r = wal_roll(&q->log);
-	saved = errno;
 	lock_drop(&q->lock, LOCK_APPEND);
-	errno = saved;
 	return r;
 }
 

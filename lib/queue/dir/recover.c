@@ -86,7 +86,7 @@ fill(struct queue *q)
 	if (got == 1 && groups_load(q) == -1)
 		return -1;
 	/* Others write on beside a view, and may have made it just now. */
-	if (q->view && word_get(&q->journal.words->tail) < applied &&
+	if (q->view && wal_tail(&q->journal) < applied &&
 	    wal_begin(&q->journal, applied, 0, 0) == -1)
 		return -1;
 	root->applied = applied;
@@ -231,12 +231,10 @@ recover_logs(struct queue *q, enum worth worth, uint64_t *end_seq,
 	/* What the page knew to be durable is durable, whenever it was. */
 	if (word_get(&c->magic) == CONTROL_MAGIC && worth != WORTH_OTHER) {
 		if (wal_words_whole(&c->log)) {
-			log_floor = word_get(&c->log.is.durable);
-			floor_seq = word_get(&c->log.is.durable_seq);
+			log_floor = wal_durable(&q->log).pos;
+			floor_seq = wal_durable(&q->log).seq;
 		}
-		if (word_get(&c->journal.is.durable) ==
-		    ~word_get(&c->journal.not.durable))
-			journal_floor = word_get(&c->journal.is.durable);
+		journal_floor = wal_floor(&c->journal);
 	}
 	wal_release(&q->log);
 	wal_release(&q->journal);
@@ -247,25 +245,24 @@ recover_logs(struct queue *q, enum worth worth, uint64_t *end_seq,
 		return -1;
 	/* What was durable is damaged or missing at its end: that messages
 	 * were there is known, and their numbers are not given out again. */
-	if (word_get(&q->log.words->tail) <= log_floor &&
-	    *end_seq < floor_seq) {
+	if (wal_tail(&q->log) <= log_floor && *end_seq < floor_seq) {
 		if (wal_begin(&q->log, log_floor, floor_seq, new_epoch()) ==
 		    -1)
 			return -1;
 		*end_seq = floor_seq;
 	}
-	*end_pos = word_get(&q->log.words->tail);
+	*end_pos = wal_tail(&q->log);
 	if (wal_recover(&q->journal, journal_floor, new_epoch(), &seq) == -1)
 		return -1;
 	if (worth == WORTH_OTHER && !q->view &&
-	    later_aside(q, word_get(&q->journal.words->tail)) == -1)
+	    later_aside(q, wal_tail(&q->journal)) == -1)
 		return -1;
 	if (newest_checkpoint(q, &newest) == -1)
 		return -1;
 	/* What was there and is not leaves a gap, which verify reports. */
 	if (newest < journal_floor)
 		newest = journal_floor;
-	if (word_get(&q->journal.words->tail) < newest)
+	if (wal_tail(&q->journal) < newest)
 		return wal_begin(&q->journal, newest, seq, new_epoch());
 	return 0;
 }
@@ -302,7 +299,7 @@ view_log_again(struct queue *q, uint64_t *end_seq, uint64_t *end_pos)
 {
 	if (wal_recover(&q->log, 0, new_epoch(), end_seq) == -1)
 		return -1;
-	*end_pos = word_get(&q->log.words->tail);
+	*end_pos = wal_tail(&q->log);
 	word_put(&q->ctl->ids_end, *end_pos);
 	return 0;
 }
@@ -337,11 +334,9 @@ recover_locked(struct queue *q, enum worth worth)
 		word_put(&c->linked, 0);
 		word_put(&c->reclaim_at, 0);
 	}
-	word_put(&c->log.is.lost_gen, 0);
-	word_put(&c->log.not.lost_gen, ~UINT64_C(0));
+	wal_reset_losses(&q->log);
 	word_put(&c->lost_seen, 0);
-	word_put(&c->journal.is.lost_gen, 0);
-	word_put(&c->journal.not.lost_gen, ~UINT64_C(0));
+	wal_reset_losses(&q->journal);
 	word_put(&c->ids_end, end_pos);
 	if (newest_checkpoint(q, &newest) == -1 ||
 	    (all && freed_count(q) == -1))

@@ -94,7 +94,7 @@ reserve_fill(struct queue *q)
 	r = fill(openat(q->index_fd, name, O_RDWR | FSDUR_INSIDE), BEHIND,
 	    2 * BEHIND);
 	if (r == 0) {
-		wal_name(word_get(&q->journal.words->base), name);
+		wal_name(wal_base(&q->journal), name);
 		r = fill(openat(q->journal_fd, name, O_RDWR | FSDUR_INSIDE),
 		    BEHIND, 2 * BEHIND);
 	}

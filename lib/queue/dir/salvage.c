@@ -95,7 +95,7 @@ mark_lost(struct queue *q, struct salvage *s)
 	while (lock_take(&q->lock, LOCK_APPEND, q->patience) == -1)
 		if (!control_again(q))
 			return -1;
-	s->lost_gen = word_get(&q->log.words->lost_gen);
+	s->lost_gen = wal_losses(&q->log);
 	lock_drop(&q->lock, LOCK_APPEND);
 	if (msg_end(q, &limit, &last) == -1)
 		return -1;

@@ -109,19 +109,18 @@ settle(struct queue *q, struct group *g, bool *noted)
 static int
 gap_at_end(struct queue *q, struct group *g)
 {
-	const struct wal_words *s = q->log.words;
 	uint64_t tail, tail_seq;
 	int r = 0;
 
-	if (word_get(&s->visible_seq) <= g->cursor_seq)
+	if (wal_visible(&q->log).seq <= g->cursor_seq)
 		return 0;
 	if (lock_take(&q->lock, LOCK_APPEND, q->patience) == -1)
 		return -1;
 	r = wal_end(&q->log, &tail, &tail_seq);
 	if (r == -1 && errno == ENOENT)
 		r = 0;			/* the file is lost, and all in it */
-	if (r == 0 && word_get(&s->visible) == tail && g->cursor_pos >= tail &&
-	    tail_seq > g->cursor_seq)
+	if (r == 0 && wal_visible(&q->log).pos == tail &&
+	    g->cursor_pos >= tail && tail_seq > g->cursor_seq)
 		r = gap(q, g->cursor_seq, tail_seq, tail);
 	lock_drop(&q->lock, LOCK_APPEND);
 	return r;
@@ -130,7 +129,7 @@ gap_at_end(struct queue *q, struct group *g)
 int
 scan_next(struct queue *q, struct group *g, struct scanned *s)
 {
-	uint64_t limit = word_get(&q->log.words->visible), pos;
+	uint64_t limit = wal_visible(&q->log).pos, pos;
 	struct queue_message m;
 	struct wal_batch b;
 	struct msg_head h;
@@ -194,7 +193,7 @@ int
 scan_to(struct queue *q, uint64_t seq, uint64_t pos, uint64_t *count,
     uint64_t bytes, uint64_t *end)
 {
-	uint64_t limit = word_get(&q->log.words->visible), from = pos;
+	uint64_t limit = wal_visible(&q->log).pos, from = pos;
 	struct queue_message m;
 	struct wal_batch b;
 	struct msg_head h;

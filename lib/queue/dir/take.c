@@ -424,7 +424,7 @@ doubt(struct queue *q, struct taking *t)
 	int got;
 
 	if (q->doubted || g->finished >= g->cursor_seq ||
-	    g->cursor_pos < word_get(&q->log.words->visible))
+	    g->cursor_pos < wal_visible(&q->log).pos)
 		return 0;
 	if ((got = claim_next(q, g->no, 0, &c)) != 0 ||
 	    (got = view_ready(q, g, &lane, 0, &e)) != 0 ||

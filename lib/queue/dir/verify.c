@@ -165,7 +165,7 @@ journal_start(const struct queue *q, uint64_t tail, uint64_t *start)
 static int
 verify_journal(struct queue *q, struct verifying *v)
 {
-	uint64_t tail = word_get(&q->journal.words->tail), start, pos, at;
+	uint64_t tail = wal_tail(&q->journal), start, pos, at;
 	const unsigned char *body;
 	struct wal_batch b;
 	bool bad = false;

@@ -8,13 +8,13 @@
 
 struct stat;
 
-/* --- words.c: a word of struct wal_words ------------------------------- */
+/* --- words.c: a word of struct wal_words, paired with its complement --- */
 
-uint64_t word_get(const _Atomic uint64_t *word);
-void	word_put(_Atomic uint64_t *word, uint64_t v);
-void	word_raise(_Atomic uint64_t *word, uint64_t v);	/* never lowers it */
-void	word_wait(_Atomic uint64_t *word, uint64_t seen);	/* for a change */
-void	word_wake(_Atomic uint64_t *word);
+uint64_t pair_get(const _Atomic uint64_t *word);
+void	pair_put(_Atomic uint64_t *word, uint64_t v);
+void	pair_raise(_Atomic uint64_t *word, uint64_t v);	/* never lowers it */
+void	pair_wait(_Atomic uint64_t *word, uint64_t seen);	/* for a change */
+void	pair_wake(_Atomic uint64_t *word);
 
 /* All before end, where record end_seq begins, is safe: say so and wake. */
 void	wal_publish(struct wal *w, uint64_t end, uint64_t end_seq);

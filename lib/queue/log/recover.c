@@ -254,7 +254,8 @@ wal_recover(struct wal *w, uint64_t floor, uint32_t epoch, uint64_t *end_seq)
 			h.seq = 0;
 		}
 		wal_name(h.base, name);
-		if ((fd = openat(w->dirfd, name, O_RDONLY | FSDUR_INSIDE)) == -1)
+		if ((fd = openat(w->dirfd, name,
+		    O_RDONLY | FSDUR_INSIDE)) == -1)
 			goto fail;
 		r = fstat(fd, &st);
 		if (r == 0 && h.seq == 0 && h.base > 0)
@@ -285,4 +286,49 @@ fail:
 	free(bases);
 	errno = saved;
 	return -1;
+}
+
+enum wal_ending
+wal_check_end(const struct wal *w, int *why)
+{
+	const struct wal_words *s = w->words;
+	uint64_t base = pair_get(&s->base), tail = pair_get(&s->tail);
+	off_t at = (off_t)(WAL_HEAD_SIZE + tail - base);
+	unsigned char head[WAL_BATCH_SIZE];
+	struct wal_batch b;
+	struct stat st;
+	char name[17];
+	ssize_t n;
+	int fd;
+
+	if (pair_get(&s->rolling) != 0)
+		return WAL_END_LATE;
+	wal_name(tail, name);
+	if (tail != base) {
+		if (faccessat(w->dirfd, name, F_OK, 0) == 0)
+			return WAL_END_LATE;
+		if (errno != ENOENT)
+			*why = errno;
+	}
+	wal_name(base, name);
+	/* If the segment is missing, the next append begins a new one. */
+	if (fstatat(w->dirfd, name, &st, 0) == -1) {
+		if (errno != ENOENT)
+			*why = errno;
+		return WAL_END_RIGHT;
+	}
+	if (st.st_size == at)
+		return WAL_END_RIGHT;
+	if (st.st_size < at)
+		return WAL_END_EARLY;
+	/* After the tail lies a torn write, or a batch that the words lack. */
+	fd = openat(w->dirfd, name, O_RDONLY | FSDUR_INSIDE);
+	n = fd == -1 ? -1 : wal_get(w, fd, head, sizeof(head), sizeof(head),
+	    at);
+	if (n == -1 && (fd != -1 || errno != ENOENT))
+		*why = errno;
+	if (fd != -1)
+		close(fd);
+	return n == (ssize_t)sizeof(head) && wal_batch_decode(w, tail, head,
+	    &b) == 0 ? WAL_END_LATE : WAL_END_RIGHT;
 }

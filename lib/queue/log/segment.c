@@ -34,29 +34,29 @@ wal_release(struct wal *w)
 static int
 undo_roll(struct wal *w)
 {
-	uint64_t base = word_get(&w->words->rolling) - 1;
+	uint64_t base = pair_get(&w->words->rolling) - 1;
 	char name[17];
 
-	if (base != word_get(&w->words->base)) {
+	if (base != pair_get(&w->words->base)) {
 		wal_name(base, name);
 		if (fsdur_unlink(w->dirfd, name) == -1 && errno != ENOENT)
 			return -1;
 	}
-	word_put(&w->words->gen, word_get(&w->words->gen) + 1);
-	word_put(&w->words->rolling, 0);
+	pair_put(&w->words->gen, pair_get(&w->words->gen) + 1);
+	pair_put(&w->words->rolling, 0);
 	return 0;
 }
 
 int
 wal_open_current(struct wal *w)
 {
-	uint64_t base = word_get(&w->words->base);
+	uint64_t base = pair_get(&w->words->base);
 	char name[17];
 
-	if (word_get(&w->words->rolling) != 0 && undo_roll(w) == -1)
+	if (pair_get(&w->words->rolling) != 0 && undo_roll(w) == -1)
 		return -1;
 	if (w->fd != -1 && w->fd_base == base &&
-	    w->fd_gen == word_get(&w->words->gen))
+	    w->fd_gen == pair_get(&w->words->gen))
 		return 0;
 	wal_release(w);
 	wal_name(base, name);
@@ -64,8 +64,8 @@ wal_open_current(struct wal *w)
 	if (w->fd == -1)
 		return -1;
 	w->fd_base = base;
-	w->fd_gen = word_get(&w->words->gen);
-	w->fd_clean = word_get(&w->words->syncing) == 0;
+	w->fd_gen = pair_get(&w->words->gen);
+	w->fd_clean = pair_get(&w->words->syncing) == 0;
 	return 0;
 }
 
@@ -81,8 +81,8 @@ wal_end(struct wal *w, uint64_t *tail, uint64_t *seq)
 	struct wal_batch b;
 	ssize_t n;
 
-	*tail = word_get(&s->tail);
-	*seq = word_get(&s->tail_seq);
+	*tail = pair_get(&s->tail);
+	*seq = pair_get(&s->tail_seq);
 	if (wal_open_current(w) == -1)
 		return -1;
 	n = wal_get(w, w->fd, head, sizeof(head), sizeof(head),
@@ -92,7 +92,7 @@ wal_end(struct wal *w, uint64_t *tail, uint64_t *seq)
 	if (n == (ssize_t)sizeof(head) &&
 	    wal_batch_decode(w, *tail, head, &b) == 0 && b.seq < *seq) {
 		*seq = b.seq;
-		word_put(&s->tail_seq, b.seq);
+		pair_put(&s->tail_seq, b.seq);
 	}
 	return 0;
 }
@@ -190,7 +190,7 @@ make_segment(struct wal *w, uint64_t base, uint64_t seq, uint32_t epoch,
 	copy = NULL;
 	if (check_copy(w, fd, &h, copy_len) == -1 || fsdur_sync(fd) == -1)
 		goto fail;
-	word_put(&w->words->rolling, base + 1);
+	pair_put(&w->words->rolling, base + 1);
 	if (fsdur_rename(w->dirfd, tmp, name) == -1)
 		goto fail;
 	if (w->spare != 0 && w->fd != -1)
@@ -212,25 +212,25 @@ fail:
 static void
 publish_segment(struct wal *w, uint64_t base, uint32_t epoch)
 {
-	word_put(&w->words->epoch, epoch);
-	word_put(&w->words->base, base);
-	w->fd_gen = word_get(&w->words->gen) + 1;
-	word_put(&w->words->gen, w->fd_gen);
-	word_put(&w->words->rolling, 0);
+	pair_put(&w->words->epoch, epoch);
+	pair_put(&w->words->base, base);
+	w->fd_gen = pair_get(&w->words->gen) + 1;
+	pair_put(&w->words->gen, w->fd_gen);
+	pair_put(&w->words->rolling, 0);
 }
 
 int
 wal_begin(struct wal *w, uint64_t base, uint64_t seq, uint32_t epoch)
 {
-	if (!w->view && make_segment(w, base, seq, epoch, 0) == -1)
+	if (!w->snapshot && make_segment(w, base, seq, epoch, 0) == -1)
 		return -1;
-	word_put(&w->words->tail_seq, seq);
-	word_put(&w->words->tail, base);
-	word_put(&w->words->durable_seq, seq);
-	word_put(&w->words->durable, base);
-	word_put(&w->words->visible_seq, seq);
-	word_put(&w->words->visible, base);
-	word_put(&w->words->syncing, 0);
+	pair_put(&w->words->tail_seq, seq);
+	pair_put(&w->words->tail, base);
+	pair_put(&w->words->durable_seq, seq);
+	pair_put(&w->words->durable, base);
+	pair_put(&w->words->visible_seq, seq);
+	pair_put(&w->words->visible, base);
+	pair_put(&w->words->syncing, 0);
 	publish_segment(w, base, epoch);
 	return 0;
 }
@@ -241,14 +241,14 @@ wal_save_tail(struct wal *w)
 	struct wal_words *s = w->words;
 	struct wal_batch first;
 	uint64_t from, to, seq, end, end_seq;
-	uint32_t epoch = (uint32_t)word_get(&s->epoch);
+	uint32_t epoch = (uint32_t)pair_get(&s->epoch);
 
 	if (wal_open_current(w) == -1)
 		return -1;
-	from = word_get(&s->durable);
-	to = word_get(&s->tail);
+	from = pair_get(&s->durable);
+	to = pair_get(&s->tail);
 	if (from == to) {
-		word_put(&s->syncing, 0);
+		pair_put(&s->syncing, 0);
 		return 0;
 	}
 	if (from < w->fd_base)
@@ -257,29 +257,29 @@ wal_save_tail(struct wal *w)
 	if (wal_read_batch(w, w->fd, w->fd_base, from, &first) == 0)
 		seq = first.seq;
 	else if (errno == EBADMSG)
-		seq = word_get(&s->durable_seq);
+		seq = pair_get(&s->durable_seq);
 	else
 		return -1;
 	if (wal_check_range(w, w->fd, w->fd_base, from, to, seq, &end,
 	    &end_seq) == -1)
 		return -1;
 	if (make_segment(w, from, seq, epoch, end - from) == -1) {
-		word_put(&s->lost_gen, word_get(&s->lost_gen) + 1);
-		word_wake(&s->durable);
+		pair_put(&s->lost_gen, pair_get(&s->lost_gen) + 1);
+		pair_wake(&s->durable);
 		return -1;
 	}
-	word_put(&s->tail_seq, end_seq);
+	pair_put(&s->tail_seq, end_seq);
 	if (end < to) {
-		word_put(&s->lost_gen, word_get(&s->lost_gen) + 1);
-		word_put(&s->tail, end);
+		pair_put(&s->lost_gen, pair_get(&s->lost_gen) + 1);
+		pair_put(&s->tail, end);
 		/* What -S had shown of it is not there any more. */
-		if (word_get(&s->visible) > end) {
-			word_put(&s->visible, end);
-			word_put(&s->visible_seq, end_seq);
+		if (pair_get(&s->visible) > end) {
+			pair_put(&s->visible, end);
+			pair_put(&s->visible_seq, end_seq);
 		}
 	}
 	publish_segment(w, from, epoch);
-	word_put(&s->syncing, 0);
+	pair_put(&s->syncing, 0);
 	wal_publish(w, end, end_seq);
 	return 0;
 }
@@ -288,11 +288,11 @@ wal_save_tail(struct wal *w)
 static int
 save_whole_tail(struct wal *w)
 {
-	uint64_t lost_gen = word_get(&w->words->lost_gen);
+	uint64_t lost_gen = pair_get(&w->words->lost_gen);
 
 	if (wal_save_tail(w) == -1)
 		return -1;
-	if (word_get(&w->words->lost_gen) == lost_gen)
+	if (pair_get(&w->words->lost_gen) == lost_gen)
 		return 0;
 	errno = EIO;
 	return -1;
@@ -308,37 +308,37 @@ wal_roll(struct wal *w)
 		return -1;
 	if (tail == w->fd_base)
 		return 0;
-	if (word_get(&s->durable) < tail) {
-		if (word_get(&s->syncing) != 0)
+	if (pair_get(&s->durable) < tail) {
+		if (pair_get(&s->syncing) != 0)
 			return save_whole_tail(w);
 		/* Stays if this fails and cannot be mended now. */
-		word_put(&s->syncing, tail);
+		pair_put(&s->syncing, tail);
 		if (fsdur_sync(w->fd) == -1)
 			return save_whole_tail(w);
 		wal_publish(w, tail, seq);
-		word_put(&s->syncing, 0);
+		pair_put(&s->syncing, 0);
 	}
-	if (make_segment(w, tail, seq, (uint32_t)word_get(&s->epoch), 0) == -1)
+	if (make_segment(w, tail, seq, (uint32_t)pair_get(&s->epoch), 0) == -1)
 		return -1;
-	publish_segment(w, tail, (uint32_t)word_get(&s->epoch));
+	publish_segment(w, tail, (uint32_t)pair_get(&s->epoch));
 	return 0;
 }
 
 void
 wal_bump(struct wal *w)
 {
-	bool ours = w->fd != -1 && w->fd_gen == word_get(&w->words->gen);
+	bool ours = w->fd != -1 && w->fd_gen == pair_get(&w->words->gen);
 
-	word_put(&w->words->gen, word_get(&w->words->gen) + 1);
+	pair_put(&w->words->gen, pair_get(&w->words->gen) + 1);
 	if (ours)
-		w->fd_gen = word_get(&w->words->gen);
+		w->fd_gen = pair_get(&w->words->gen);
 }
 
 int
 wal_find_current(struct wal *w, struct stat *st)
 {
 	struct wal_words *s = w->words;
-	uint64_t tail = word_get(&s->tail);
+	uint64_t tail = pair_get(&s->tail);
 
 	if (wal_open_current(w) == 0) {
 		if (fstat(w->fd, st) == -1)
@@ -348,12 +348,12 @@ wal_find_current(struct wal *w, struct stat *st)
 	} else if (errno != ENOENT) {
 		return -1;
 	}
-	if (make_segment(w, tail, word_get(&s->tail_seq),
-	    (uint32_t)word_get(&s->epoch), 0) == -1)
+	if (make_segment(w, tail, pair_get(&s->tail_seq),
+	    (uint32_t)pair_get(&s->epoch), 0) == -1)
 		return -1;
-	if (word_get(&s->durable) < tail)	/* of who waits for it */
-		word_put(&s->lost_gen, word_get(&s->lost_gen) + 1);
-	publish_segment(w, tail, (uint32_t)word_get(&s->epoch));
-	wal_publish(w, tail, word_get(&s->tail_seq));
+	if (pair_get(&s->durable) < tail)	/* of who waits for it */
+		pair_put(&s->lost_gen, pair_get(&s->lost_gen) + 1);
+	publish_segment(w, tail, (uint32_t)pair_get(&s->epoch));
+	wal_publish(w, tail, pair_get(&s->tail_seq));
 	return fstat(w->fd, st);
 }

@@ -45,7 +45,7 @@ wal_abandon(struct wal *w)
 static bool
 time_to_roll(const struct wal *w, size_t len)
 {
-	uint64_t now = word_get(&w->words->tail) - w->fd_base;
+	uint64_t now = pair_get(&w->words->tail) - w->fd_base;
 
 	return now + len > w->limit && (w->spare == 0 || now <= w->limit);
 }
@@ -74,10 +74,10 @@ wal_append(struct wal *w, unsigned char *batch, size_t body_len,
 	int saved;
 
 	assert(body_len <= WAL_BODY_MAX && body_len % 8 == 0);
-	if (w->view) {
-		*at = (struct wal_place){ .pos = word_get(&s->tail),
-			.end = word_get(&s->tail),
-			.seq = word_get(&s->tail_seq) };
+	if (w->snapshot) {
+		*at = (struct wal_place){ .pos = pair_get(&s->tail),
+			.end = pair_get(&s->tail),
+			.seq = pair_get(&s->tail_seq) };
 		return 0;
 	}
 	if (w->pending == 0) {
@@ -88,21 +88,21 @@ wal_append(struct wal *w, unsigned char *batch, size_t body_len,
 		    (errno != ENOSPC && errno != EDQUOT) ||
 		    wal_open_current(w) == -1)) || fstat(w->fd, &st) == -1))
 			return -1;
-		off = (off_t)(WAL_HEAD_SIZE + word_get(&s->tail) - w->fd_base);
+		off = (off_t)(WAL_HEAD_SIZE + pair_get(&s->tail) - w->fd_base);
 		if (st.st_size > off && (wal_end(w, &w->pending,
 		    &w->pending_seq) == -1 || fsdur_truncate(w->fd, off) ==
 		    -1))
 			goto fail;
-		w->pending = word_get(&s->tail);
-		w->pending_seq = word_get(&s->tail_seq);
+		w->pending = pair_get(&s->tail);
+		w->pending_seq = pair_get(&s->tail_seq);
 	}
 	at->pos = w->pending;
 	at->seq = w->pending_seq;
-	at->epoch = (uint32_t)word_get(&s->epoch);
-	at->lost_gen = word_get(&s->lost_gen);
+	at->epoch = (uint32_t)pair_get(&s->epoch);
+	at->lost_gen = pair_get(&s->lost_gen);
 	at->end = at->pos + WAL_BATCH_SIZE + body_len;
 	b.seq = at->seq;
-	b.floor = word_get(&s->durable);
+	b.floor = pair_get(&s->durable);
 	b.body_crc = w->fixup(w, batch + WAL_BATCH_SIZE, body_len, at);
 	wal_batch_encode(w, at->pos, &b, batch);
 	off = (off_t)(WAL_HEAD_SIZE + at->pos - w->fd_base);
@@ -118,8 +118,8 @@ wal_append(struct wal *w, unsigned char *batch, size_t body_len,
 		return 0;
 	}
 	w->pending = 0;
-	word_put(&s->tail_seq, at->seq + count);
-	word_put(&s->tail, at->end);
+	pair_put(&s->tail_seq, at->seq + count);
+	pair_put(&s->tail, at->end);
 	return 0;
 fail:
 	w->pending = 0;
@@ -132,11 +132,11 @@ sync_now(struct wal *w)
 {
 	struct wal_words *s = w->words;
 	uint64_t tail, seq;
-	int r = 0, saved;
+	int r = 0;
 
 	if (lock_take(w->lock, w->lock_append, MONO_NEVER) == -1)
 		return -1;
-	if (word_get(&s->syncing) != 0) {
+	if (pair_get(&s->syncing) != 0) {
 		/* A leader died and took its answer along. */
 		r = wal_save_tail(w);
 		lock_drop(w->lock, w->lock_append);
@@ -146,22 +146,20 @@ sync_now(struct wal *w)
 		lock_drop(w->lock, w->lock_append);
 		return -1;
 	}
-	word_put(&s->syncing, tail);
+	pair_put(&s->syncing, tail);
 	lock_drop(w->lock, w->lock_append);
 
 	if (fsdur_sync(w->fd) == 0) {
 		wal_publish(w, tail, seq);
 		/* Unless we were stopped so long that others went on. */
-		if (word_get(&s->syncing) == tail)
-			word_put(&s->syncing, 0);
+		if (pair_get(&s->syncing) == tail)
+			pair_put(&s->syncing, 0);
 		return 0;
 	}
 	if (lock_take(w->lock, w->lock_append, MONO_NEVER) == -1)
 		return -1;
 	r = wal_save_tail(w);
-	saved = errno;
 	lock_drop(w->lock, w->lock_append);
-	errno = saved;
 	return r;
 }
 
@@ -175,7 +173,7 @@ sync_beside(struct wal *w)
 {
 	uint64_t tail, seq;
 	bool clean;
-	int r = 0, saved;
+	int r = 0;
 
 	if (lock_try(w->lock, w->lock_append) == -1)
 		return errno == EBUSY ? 0 : -1;
@@ -183,9 +181,7 @@ sync_beside(struct wal *w)
 	clean = w->fd_clean;
 	if (r == 0 && !clean)
 		r = wal_save_tail(w);
-	saved = errno;
 	lock_drop(w->lock, w->lock_append);
-	errno = saved;
 	if (r == 0 && clean && (r = fsdur_sync(w->fd)) == 0)
 		wal_publish(w, tail, seq);
 	return r;
@@ -194,18 +190,16 @@ sync_beside(struct wal *w)
 int
 wal_mend(struct wal *w)
 {
-	int r = 0, saved;
+	int r = 0;
 
-	if (word_get(&w->words->syncing) == 0 ||
+	if (pair_get(&w->words->syncing) == 0 ||
 	    lock_try(w->lock, w->lock_commit) == -1)
 		return 0;
-	if (word_get(&w->words->syncing) != 0) {
+	if (pair_get(&w->words->syncing) != 0) {
 		if ((r = lock_take(w->lock, w->lock_append, MONO_NEVER)) ==
 		    0) {
 			r = wal_save_tail(w);
-			saved = errno;
 			lock_drop(w->lock, w->lock_append);
-			errno = saved;
 		}
 	}
 	lock_drop(w->lock, w->lock_commit);
@@ -215,16 +209,14 @@ wal_mend(struct wal *w)
 int
 wal_finish(struct wal *w)
 {
-	int r = 0, saved;
+	int r = 0;
 
-	if (word_get(&w->words->visible) >= word_get(&w->words->tail) ||
+	if (pair_get(&w->words->visible) >= pair_get(&w->words->tail) ||
 	    lock_try(w->lock, w->lock_commit) == -1)
 		return 0;
-	if (word_get(&w->words->visible) < word_get(&w->words->tail))
+	if (pair_get(&w->words->visible) < pair_get(&w->words->tail))
 		r = sync_now(w);
-	saved = errno;
 	lock_drop(w->lock, w->lock_commit);
-	errno = saved;
 	return r;
 }
 
@@ -238,24 +230,24 @@ wal_commit(struct wal *w, const struct wal_place *at)
 	int r, saved;
 
 	for (;;) {
-		durable = word_get(&s->durable);
+		durable = pair_get(&s->durable);
 		/* Read after durable: what was durable before a loss is safe. */
-		if (word_get(&s->lost_gen) != at->lost_gen) {
+		if (pair_get(&s->lost_gen) != at->lost_gen) {
 			errno = EIO;
 			return -1;
 		}
 		if (durable >= at->end) {
 			/* Who synced may not have come so far yet. */
-			if (word_get(&s->visible) < durable)
-				word_raise(&s->visible, durable);
+			if (pair_get(&s->visible) < durable)
+				pair_raise(&s->visible, durable);
 			return 0;
 		}
 		if (lock_try(w->lock, w->lock_commit) == 0) {
-			r = word_get(&s->durable) >= at->end ? 0 : sync_now(w);
+			r = pair_get(&s->durable) >= at->end ? 0 : sync_now(w);
 			saved = errno;
 			lock_drop(w->lock, w->lock_commit);
 			if (r == -1) {
-				word_wake(&s->durable);
+				pair_wake(&s->durable);
 				errno = saved == ENOENT ? ENOENT : EIO;
 				return -1;
 			}
@@ -263,8 +255,8 @@ wal_commit(struct wal *w, const struct wal_place *at)
 		}
 		if (errno != EBUSY)
 			return -1;
-		word_wait(&s->durable, durable);
-		if (mono_passed(beside) && word_get(&s->durable) == durable) {
+		pair_wait(&s->durable, durable);
+		if (mono_passed(beside) && pair_get(&s->durable) == durable) {
 			if (sync_beside(w) == -1) {
 				errno = errno == ENOENT ? ENOENT : EIO;
 				return -1;
@@ -274,7 +266,7 @@ wal_commit(struct wal *w, const struct wal_place *at)
 		if (mono_passed(warn)) {
 			if (w->lock->slow != NULL)
 				w->lock->slow(w->lock->slow_arg,
-				    w->lock_commit, (pid_t)word_get(
+				    w->lock_commit, (pid_t)atomic_load(
 				    &w->lock->owner[w->lock_commit]));
 			warn = mono_after(10 * WAL_SLOW_NS);
 		}
@@ -285,8 +277,8 @@ int
 wal_commit_all(struct wal *w)
 {
 	struct wal_place at = {
-		.lost_gen = word_get(&w->words->lost_gen),
-		.end = word_get(&w->words->tail),
+		.lost_gen = pair_get(&w->words->lost_gen),
+		.end = pair_get(&w->words->tail),
 	};
 
 	return wal_commit(w, &at);

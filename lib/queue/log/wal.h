@@ -31,7 +31,7 @@
 #include <sys/types.h>
 
 #include "lib/clock.h"
-#include "lib/lock.h"
+#include "lock.h"
 
 #define WAL_HEAD_SIZE	64U		/* segment header, bytes */
 #define WAL_BATCH_SIZE	48U		/* batch header, bytes */
@@ -102,7 +102,7 @@ struct wal {
 	uint64_t spare;			/* bytes kept allocated behind limit, for
 					 * when no new segment finds room */
 	struct wal_words *words;	/* is, of a struct wal_shared */
-	bool view;			/* nothing is written: words are private */
+	bool snapshot;			/* nothing is written: words are private */
 	struct lock *lock;
 	unsigned int lock_append;	/* guards appending */
 	unsigned int lock_commit;	/* held by who syncs; only ever tried */
@@ -184,6 +184,42 @@ void	wal_bump(struct wal *w);
  */
 int	wal_recover(struct wal *w, uint64_t floor, uint32_t epoch,
 	    uint64_t *end_seq);
+
+/* --- the shared words; only log/ touches them ------------------------ */
+
+struct wal_mark {
+	uint64_t pos, seq;		/* a position, and the next record's number */
+};
+
+/* Use these words.  snapshot: they are private, and no file is written. */
+void	wal_attach(struct wal *w, struct wal_shared *shared, bool snapshot);
+
+/*
+ * The end of what readers may see, and of what is on stable storage.  During
+ * another process's commit seq may be ahead of pos; it is never behind.
+ */
+struct wal_mark wal_visible(const struct wal *w);
+struct wal_mark wal_durable(const struct wal *w);
+
+uint64_t wal_tail(const struct wal *w);		/* end of what is appended */
+uint64_t wal_tail_seq(const struct wal *w);	/* exact only from wal_end() */
+uint64_t wal_base(const struct wal *w);		/* of the newest segment */
+/* The tail, plus this process's unpublished WAL_MORE batches. */
+struct wal_mark wal_next(const struct wal *w);
+
+/* How often a failed sync has lost appended bytes since the last reset. */
+uint64_t wal_losses(const struct wal *w);
+void	wal_reset_losses(struct wal *w);	/* with all locks held */
+
+/* For wal_recover(): the durable position, or 0 if that word is damaged. */
+uint64_t wal_floor(const struct wal_shared *s);
+
+/*
+ * Do the files end at the tail, before it or after it?  The answer is certain
+ * only with all locks held.  If a call fails, *why is set to its errno.
+ */
+enum wal_ending { WAL_END_RIGHT, WAL_END_EARLY, WAL_END_LATE };
+enum wal_ending wal_check_end(const struct wal *w, int *why);
 
 /* --- the parts of the format ----------------------------------------- */
 

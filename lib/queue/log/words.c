@@ -15,7 +15,7 @@
 #define COMMIT_WAIT_NS	50000000	/* look again after this long */
 
 uint64_t
-word_get(const _Atomic uint64_t *word)
+pair_get(const _Atomic uint64_t *word)
 {
 	return atomic_load_explicit(word, memory_order_acquire);
 }
@@ -24,7 +24,7 @@ word_get(const _Atomic uint64_t *word)
 #define WORDS_CNT	(sizeof(struct wal_words) / sizeof(uint64_t))
 
 void
-word_put(_Atomic uint64_t *word, uint64_t v)
+pair_put(_Atomic uint64_t *word, uint64_t v)
 {
 	atomic_store_explicit(word, v, memory_order_release);
 	atomic_store_explicit(word + WORDS_CNT, ~v, memory_order_release);
@@ -36,15 +36,15 @@ wal_words_whole(const struct wal_shared *s)
 	const _Atomic uint64_t *a = (const _Atomic uint64_t *)&s->is;
 
 	for (size_t i = 0; i < WORDS_CNT; i++)
-		if (word_get(a + i) != ~word_get(a + WORDS_CNT + i))
+		if (pair_get(a + i) != ~pair_get(a + WORDS_CNT + i))
 			return false;
 	return true;
 }
 
 void
-word_raise(_Atomic uint64_t *word, uint64_t v)
+pair_raise(_Atomic uint64_t *word, uint64_t v)
 {
-	uint64_t old = word_get(word);
+	uint64_t old = pair_get(word);
 
 	while (old < v && !atomic_compare_exchange_weak(word, &old, v))
 		;
@@ -65,7 +65,7 @@ futex_word(_Atomic uint64_t *word)
 }
 
 void
-word_wait(_Atomic uint64_t *word, uint64_t seen)
+pair_wait(_Atomic uint64_t *word, uint64_t seen)
 {
 	struct timespec ts = { 0, COMMIT_WAIT_NS };
 
@@ -74,7 +74,7 @@ word_wait(_Atomic uint64_t *word, uint64_t seen)
 }
 
 void
-word_wake(_Atomic uint64_t *word)
+pair_wake(_Atomic uint64_t *word)
 {
 	(void)syscall(SYS_futex, futex_word(word), FUTEX_WAKE, INT_MAX, NULL,
 	    NULL, 0);
@@ -86,11 +86,11 @@ wal_publish(struct wal *w, uint64_t end, uint64_t end_seq)
 {
 	struct wal_words *s = w->words;
 
-	word_raise(&s->durable_seq, end_seq);
-	word_raise(&s->visible_seq, end_seq);
-	word_raise(&s->durable, end);
-	word_raise(&s->visible, end);
-	word_wake(&s->durable);
+	pair_raise(&s->durable_seq, end_seq);
+	pair_raise(&s->visible_seq, end_seq);
+	pair_raise(&s->durable, end);
+	pair_raise(&s->visible, end);
+	pair_wake(&s->durable);
 	if (w->woken != NULL)
 		w->woken(w->woken_arg);
 }
@@ -98,8 +98,78 @@ wal_publish(struct wal *w, uint64_t end, uint64_t end_seq)
 void
 wal_show(struct wal *w, const struct wal_place *at)
 {
-	word_raise(&w->words->visible_seq, word_get(&w->words->tail_seq));
-	word_raise(&w->words->visible, at->end);
+	pair_raise(&w->words->visible_seq, pair_get(&w->words->tail_seq));
+	pair_raise(&w->words->visible, at->end);
 	if (w->woken != NULL)
 		w->woken(w->woken_arg);
+}
+
+void
+wal_attach(struct wal *w, struct wal_shared *shared, bool snapshot)
+{
+	w->words = &shared->is;
+	w->snapshot = snapshot;
+}
+
+/* Read in the opposite order of wal_publish(). */
+struct wal_mark
+wal_visible(const struct wal *w)
+{
+	uint64_t pos = pair_get(&w->words->visible);
+
+	return (struct wal_mark){ pos, pair_get(&w->words->visible_seq) };
+}
+
+struct wal_mark
+wal_durable(const struct wal *w)
+{
+	uint64_t pos = pair_get(&w->words->durable);
+
+	return (struct wal_mark){ pos, pair_get(&w->words->durable_seq) };
+}
+
+uint64_t
+wal_floor(const struct wal_shared *s)
+{
+	uint64_t pos = pair_get(&s->is.durable);
+
+	return pos == ~pair_get(&s->not.durable) ? pos : 0;
+}
+
+uint64_t
+wal_tail(const struct wal *w)
+{
+	return pair_get(&w->words->tail);
+}
+
+uint64_t
+wal_tail_seq(const struct wal *w)
+{
+	return pair_get(&w->words->tail_seq);
+}
+
+uint64_t
+wal_base(const struct wal *w)
+{
+	return pair_get(&w->words->base);
+}
+
+uint64_t
+wal_losses(const struct wal *w)
+{
+	return pair_get(&w->words->lost_gen);
+}
+
+struct wal_mark
+wal_next(const struct wal *w)
+{
+	if (w->pending != 0)
+		return (struct wal_mark){ w->pending, w->pending_seq };
+	return (struct wal_mark){ wal_tail(w), wal_tail_seq(w) };
+}
+
+void
+wal_reset_losses(struct wal *w)
+{
+	pair_put(&w->words->lost_gen, 0);
 }

@@ -13,8 +13,8 @@
  *          unlinked, what it stood for is gone.
  * Threads: one struct lock per thread.
  */
-#ifndef LIB_LOCK_H
-#define LIB_LOCK_H
+#ifndef LIB_QUEUE_LOG_LOCK_H
+#define LIB_QUEUE_LOG_LOCK_H
 
 #include <signal.h>
 #include <stdatomic.h>
@@ -23,7 +23,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "clock.h"
+#include "lib/clock.h"
 
 #define LOCK_MAX	4		/* locks in one file */
 
@@ -45,7 +45,7 @@ struct lock {
 
 int	lock_take(struct lock *l, unsigned int which, struct mono deadline);
 int	lock_try(struct lock *l, unsigned int which);	/* EBUSY: taken */
-void	lock_drop(struct lock *l, unsigned int which);
+void	lock_drop(struct lock *l, unsigned int which);	/* keeps errno */
 int	lock_may_store(const struct lock *l);	/* asked by each who locks */
 
-#endif /* LIB_LOCK_H */
+#endif /* LIB_QUEUE_LOG_LOCK_H */

@@ -59,7 +59,8 @@ entered(struct lock *l, unsigned int which)
 
 	if (l->held == 0) {
 		sigemptyset(&mask);
-		for (size_t i = 0; i < sizeof(held_off) / sizeof(*held_off); i++)
+		for (size_t i = 0; i < sizeof(held_off) / sizeof(*held_off);
+		    i++)
 			sigaddset(&mask, held_off[i]);
 		pthread_sigmask(SIG_BLOCK, &mask, &l->saved);
 	}
