@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "inside.h"
+#include "record.h"
 
 /* Make what was journaled durable, tell everybody, and once more elsewhere:
  * a damaged place in the journal must not forget a group. */
@@ -101,7 +101,7 @@ replaced(struct queue *q, uint64_t seq, uint64_t pos)
 
 struct many_dead {
 	uint32_t group;
-	enum record type;
+	enum record_type type;
 	const uint64_t *seqs;
 	int *errnums;
 	size_t cnt;
@@ -122,18 +122,14 @@ one_of_many(struct queue *q, const struct many_dead *a, uint64_t seq)
 		return ENOMSG;
 	if (got == 2)
 		return EEXIST;
-	if (record_begin(q, a->type) == -1 ||
-	    record_u64(q, a->group) == -1 || record_u64(q, seq) == -1)
-		return -1;
-	record_end(q);
-	return 0;
+	return journal_add(q, &(struct record){ .type = a->type,
+		.group = a->group, .seq = seq });
 }
 
 static int
 many_fn(struct queue *q, void *arg)
 {
 	const struct many_dead *a = arg;
-	bool any = false;
 
 	if (group_find(q, a->group) == NULL)
 		return no_group();
@@ -141,9 +137,8 @@ many_fn(struct queue *q, void *arg)
 		a->errnums[i] = one_of_many(q, a, a->seqs[i]);
 		if (a->errnums[i] == -1)
 			return -1;
-		any |= a->errnums[i] == 0;
 	}
-	return any ? record_commit(q) : 0;
+	return journal_commit(q);
 }
 
 int
@@ -181,7 +176,7 @@ begin_at(struct queue *q, struct grouping *a)
 {
 	switch (a->from) {
 	case QUEUE_NEW:
-		return 0;	/* begin_now() sets it */
+		return 0;	/* commit_beginning() sets it */
 	case QUEUE_TIME:
 		return msg_find_time(q, a->value, &a->first.seq, &a->first.pos);
 	case QUEUE_SEQ:
@@ -200,11 +195,18 @@ find_beginning(struct queue *q, void *arg)
 	return begin_at(q, a);
 }
 
-static void
-begin_now(struct queue *q, struct grouping *a)
+/* Complete a GROUP or RESET record with where the group begins; commit it. */
+static int
+commit_beginning(struct queue *q, struct grouping *a, struct record *r)
 {
 	if (a->from == QUEUE_NEW)
 		a->first = wal_visible(&q->log);
+	r->from.seq = a->first.seq;
+	r->from.pos = a->first.pos;
+	if (loss_check(q, a->lost_gen) == -1 || gone_keep(q, &a->gone) == -1 ||
+	    journal_add(q, r) == -1 || gone_record(q, r->group, &a->gone) == -1)
+		return -1;
+	return journal_commit(q);
 }
 
 /* Find out where it begins, then change it, with nothing given back meanwhile. */
@@ -251,15 +253,8 @@ add_fn(struct queue *q, void *arg)
 		errno = EEXIST;
 		return -1;
 	}
-	begin_now(q, a);
-	if (loss_check(q, a->lost_gen) == -1 || gone_keep(q, &a->gone) == -1 ||
-	    record_begin(q, J_GROUP) == -1 || record_u64(q, no) == -1 ||
-	    record_u64(q, a->first.seq) == -1 ||
-	    record_u64(q, a->first.pos) == -1 ||
-	    record_bytes(q, a->name, strlen(a->name)) == -1)
-		return -1;
-	record_end(q);
-	return gone_record(q, no, &a->gone) == -1 ? -1 : record_commit(q);
+	return commit_beginning(q, a, &(struct record){ .type = J_GROUP,
+		.group = no, .text = a->name, .text_len = strlen(a->name) });
 }
 
 int
@@ -285,15 +280,8 @@ reset_fn(struct queue *q, void *arg)
 
 	if (group_find(q, a->group) == NULL)
 		return no_group();
-	begin_now(q, a);
-	if (loss_check(q, a->lost_gen) == -1 || gone_keep(q, &a->gone) == -1 ||
-	    record_begin(q, J_RESET) == -1 || record_u64(q, a->group) == -1 ||
-	    record_u64(q, a->first.seq) == -1 ||
-	    record_u64(q, a->first.pos) == -1)
-		return -1;
-	record_end(q);
-	return gone_record(q, a->group, &a->gone) == -1 ? -1 :
-	    record_commit(q);
+	return commit_beginning(q, a, &(struct record){ .type = J_RESET,
+		.group = a->group });
 }
 
 int
@@ -319,11 +307,8 @@ remove_fn(struct queue *q, void *arg)
 		errno = EBUSY;
 		return -1;
 	}
-	if (record_begin(q, J_UNGROUP) == -1 ||
-	    record_u64(q, a->group) == -1)
-		return -1;
-	record_end(q);
-	return record_commit(q);
+	return journal_write(q, &(struct record){ .type = J_UNGROUP,
+		.group = a->group });
 }
 
 int
@@ -361,12 +346,9 @@ nack_one(struct queue *q, const struct nacks *a, uint64_t seq)
 		return ENOMSG;
 	if (!a->force && c.count > 1)
 		return EBUSY;
-	if (record_begin(q, J_FENCE) == -1 ||
-	    record_u64(q, a->group) == -1 || record_u64(q, c.start) == -1 ||
-	    record_u64(q, a->force || (c.flags & CLAIM_LEASE) != 0) == -1)
-		return -1;
-	record_end(q);
-	return 0;
+	return journal_add(q, &(struct record){ .type = J_FENCE,
+		.group = a->group, .fence = { .start = c.start,
+		.force = a->force || (c.flags & CLAIM_LEASE) != 0 } });
 }
 
 static int
@@ -382,7 +364,7 @@ nack_fn(struct queue *q, void *arg)
 	for (size_t i = 0; i < a->cnt; i++)
 		if ((a->errnums[i] = nack_one(q, a, a->seqs[i])) == -1)
 			return -1;
-	return q->rec.len == 0 ? 0 : record_commit(q);
+	return journal_commit(q);
 }
 
 int
@@ -411,11 +393,9 @@ purge_fn(struct queue *q, void *arg)
 	if (g == NULL)
 		return no_group();
 	*a->count = end.seq > g->finished ? end.seq - g->finished : 0;
-	if (record_begin(q, J_PURGE) == -1 || record_u64(q, a->group) == -1 ||
-	    record_u64(q, end.seq) == -1 || record_u64(q, end.pos) == -1)
-		return -1;
-	record_end(q);
-	return record_commit(q);
+	return journal_write(q, &(struct record){ .type = J_PURGE,
+		.group = a->group,
+		    .from = { .seq = end.seq, .pos = end.pos } });
 }
 
 int
@@ -439,13 +419,10 @@ struct setting {
 };
 
 static int
-record_attr(struct queue *q, enum attr which, uint64_t value)
+add_attr(struct queue *q, enum attr which, uint64_t value)
 {
-	if (record_begin(q, J_ATTR) == -1 || record_u64(q, which) == -1 ||
-	    record_u64(q, value) == -1)
-		return -1;
-	record_end(q);
-	return 0;
+	return journal_add(q, &(struct record){ .type = J_ATTR,
+		.attr = { which, value } });
 }
 
 static int
@@ -454,11 +431,11 @@ set(struct queue *q, void *arg)
 	const struct setting *s = arg;
 
 	/* retain=0 keeps nothing, even when a size was set before. */
-	if (record_attr(q, s->which, s->value) == -1 ||
+	if (add_attr(q, s->which, s->value) == -1 ||
 	    (s->which == ATTR_RETAIN_NS && s->value == 0 &&
-	    record_attr(q, ATTR_RETAIN_BYTES, 0) == -1))
+	    add_attr(q, ATTR_RETAIN_BYTES, 0) == -1))
 		return -1;
-	return record_commit(q);
+	return journal_commit(q);
 }
 
 int

@@ -11,40 +11,13 @@
 #include <errno.h>
 #include <string.h>
 
-#include "inside.h"
-
-struct words {			/* of a record's body */
-	const unsigned char *p;
-	size_t left;
-	bool short_;
-};
-
-static uint64_t
-words_next(struct words *w)
-{
-	uint64_t v;
-
-	if (w->left < 8) {
-		w->short_ = true;
-		return 0;
-	}
-	v = le_get64(w->p);
-	w->p += 8;
-	w->left -= 8;
-	return v;
-}
+#include "record.h"
 
 /* Messages may count again that were finished: who removes them must know. */
 static void
 wanted_again(struct queue *q)
 {
 	word_put(&q->ctl->wanted_again, word_get(&q->ctl->wanted_again) + 1);
-}
-
-static struct group *
-group_of(struct queue *q, struct words *w)
-{
-	return group_any(q, (uint32_t)words_next(w));
 }
 
 /* --- ending claims ------------------------------------------------------- */
@@ -106,39 +79,29 @@ supersede(struct queue *q, struct group *g, const struct claim_row *c)
 }
 
 static int
-apply_claim(struct queue *q, struct words *w)
+apply_claim(struct queue *q, struct group *g, const struct record *r,
+    bool viewed)
 {
-	struct group *g = group_of(q, w);
 	struct root *root = &q->idx.root;
-	struct claim_row c = { .flags = words_next(w) };
+	struct claim_row c = { .flags = r->claim.flags, .no = r->claim.no,
+		.holder = r->claim.holder,
+		.deadline_ns = r->claim.deadline_ns };
+	struct claimed row;
 	struct entry e;
-	uint64_t n, due;
-	bool viewed;
 
-	c.no = words_next(w);
-	c.holder = words_next(w);
-	c.deadline_ns = words_next(w);
-	n = words_next(w);
-	/* Who takes messages numbers the claim first, and chooses them by
-	 * taking them out of the views: for him that is done. */
-	viewed = c.no < root->next_claim;
-	if (!viewed)
-		root->next_claim = c.no + 1;
-	while (n-- > 0) {
-		c.start = words_next(w);
-		c.count = words_next(w);
-		c.pos = words_next(w);
-		c.end = words_next(w);
-		c.kh = words_next(w);
-		due = words_next(w);
-		c.tries = words_next(w);
-		if (w->short_ || g == NULL || c.count == 0 ||
-		    c.count > UINT64_MAX - c.start)
+	for (size_t i = 0; record_row(r, i, &row, sizeof(row)); i++) {
+		c.start = row.start;
+		c.count = row.count;
+		c.pos = row.pos;
+		c.end = row.end;
+		c.kh = row.kh;
+		c.tries = row.tries;
+		if (c.count == 0 || c.count > UINT64_MAX - c.start)
 			return 0;
 		if (root->touched < c.start + c.count)
 			root->touched = c.start + c.count;
 		e = (struct entry){ c.start, c.count, c.pos, c.end, c.kh,
-			due };
+			row.due_ns };
 		if ((!viewed && (supersede(q, g, &c) == -1 ||
 		    view_take(q, g, &e) == -1)) ||
 		    claim_put(q, g->no, &c) == -1)
@@ -185,20 +148,15 @@ finish(struct queue *q, struct group *g, uint64_t start, uint64_t end,
 }
 
 static int
-apply_ack(struct queue *q, struct words *w)
+apply_ack(struct queue *q, struct group *g, const struct record *r)
 {
-	struct group *g = group_of(q, w);
-	uint64_t n, start, count, end_pos;
+	struct acked row;
 
-	(void)words_next(w);		/* the claim's number */
-	n = words_next(w);
-	while (n-- > 0) {
-		start = words_next(w);
-		count = words_next(w);
-		end_pos = words_next(w);
-		if (w->short_ || g == NULL || count > UINT64_MAX - start)
+	for (size_t i = 0; record_row(r, i, &row, sizeof(row)); i++) {
+		if (row.count > UINT64_MAX - row.start)
 			return 0;
-		if (finish(q, g, start, start + count, end_pos) == -1)
+		if (finish(q, g, row.start, row.start + row.count,
+		    row.end_pos) == -1)
 			return -1;
 	}
 	return 0;
@@ -229,22 +187,17 @@ give_back(struct queue *q, struct group *g, struct claim_row *c,
 }
 
 static int
-apply_back(struct queue *q, struct words *w)
+apply_back(struct queue *q, struct group *g, const struct record *r)
 {
-	struct group *g = group_of(q, w);
-	uint64_t no = words_next(w), uncounted = words_next(w);
-	uint64_t due = words_next(w), n = words_next(w), start;
+	uint64_t start;
 	struct claim_row c;
 	int got;
 
-	while (n-- > 0) {
-		start = words_next(w);
-		if (w->short_ || g == NULL)
-			return 0;
+	for (size_t i = 0; record_row(r, i, &start, sizeof(start)); i++) {
 		if ((got = claim_covers(q, g->no, start, &c)) == -1)
 			return -1;
-		if (got == 1 && c.no == no && give_back(q, g, &c,
-		    uncounted == 0, due) == -1)
+		if (got == 1 && c.no == r->back.claim_no && give_back(q, g, &c,
+		    r->back.uncounted == 0, r->back.due_ns) == -1)
 			return -1;
 	}
 	return 0;
@@ -252,16 +205,13 @@ apply_back(struct queue *q, struct words *w)
 
 /* A claim that was acknowledged when taken (-m), but not durably: undone. */
 static int
-apply_unack(struct queue *q, struct words *w)
+apply_unack(struct queue *q, struct group *g, const struct record *r)
 {
-	struct group *g = group_of(q, w);
-	uint64_t no = words_next(w), seq = 0;
+	uint64_t no = r->claim_no, seq = 0;
 	struct claim_row c;
 	struct range out;
 	int got = 0;
 
-	if (w->short_ || g == NULL)
-		return 0;
 	while ((got = claim_next(q, g->no, seq, &c)) == 1) {
 		seq = c.start + 1;
 		if (c.no != no || (c.flags & CLAIM_ACKED) == 0)
@@ -279,37 +229,24 @@ apply_unack(struct queue *q, struct words *w)
 }
 
 static int
-apply_dead(struct queue *q, struct words *w)
+apply_dead(struct queue *q, struct group *g, const struct record *r)
 {
-	struct group *g = group_of(q, w);
-	uint64_t seq = words_next(w);
-	struct dead_row d;
+	uint64_t seq = r->dead.seq;
 
-	d.pos = words_next(w);
-	d.end = words_next(w);
-	d.kh = words_next(w);
-	d.tries = words_next(w);
-	d.died_ns = words_next(w);
-	d.status = words_next(w);
-	if (w->short_ || g == NULL)
-		return 0;
-	if (finish(q, g, seq, seq + 1, d.end) == -1)
+	if (finish(q, g, seq, seq + 1, r->dead.row.end) == -1)
 		return -1;
-	return dead_put(q, g, seq, &d, w->p, w->left);
+	return dead_put(q, g, seq, &r->dead.row, r->text, r->text_len);
 }
 
 static int
-apply_requeue(struct queue *q, struct words *w)
+apply_requeue(struct queue *q, struct group *g, const struct record *r)
 {
-	struct group *g = group_of(q, w);
-	uint64_t seq = words_next(w), found = seq;
+	uint64_t seq = r->seq, found = seq;
 	struct range out = { seq, seq + 1, 0 };
 	struct dead_row d;
 	struct entry e;
 	int got;
 
-	if (w->short_ || g == NULL)
-		return 0;
 	if ((got = dead_get(q, g->no, &found, &d, NULL)) != 1 || found != seq)
 		return got == -1 ? -1 : 0;
 	e = (struct entry){ seq, 1, d.pos, d.end, d.kh, 0 };
@@ -322,28 +259,22 @@ apply_requeue(struct queue *q, struct words *w)
 }
 
 static int
-apply_buried(struct queue *q, struct words *w)
+apply_buried(struct queue *q, struct group *g, const struct record *r)
 {
-	struct group *g = group_of(q, w);
-	uint64_t seq = words_next(w);
+	uint64_t seq = r->seq;
 
-	if (w->short_ || g == NULL)
-		return 0;
 	if (ids_all(q) == -1 || ids_forget(q, seq, seq + 1) == -1)
 		return -1;
 	return dead_del(q, g, seq) == -1 ? -1 : 0;
 }
 
 static int
-apply_extend(struct queue *q, struct words *w)
+apply_extend(struct queue *q, struct group *g, const struct record *r)
 {
-	struct group *g = group_of(q, w);
-	uint64_t start = words_next(w), deadline = words_next(w);
+	uint64_t start = r->extend.start, deadline = r->extend.deadline_ns;
 	struct claim_row c;
 	int got;
 
-	if (w->short_ || g == NULL)
-		return 0;
 	if ((got = claim_covers(q, g->no, start, &c)) != 1)
 		return got;
 	if (claim_del(q, g->no, &c) == -1)
@@ -353,15 +284,12 @@ apply_extend(struct queue *q, struct words *w)
 }
 
 static int
-apply_fence(struct queue *q, struct words *w)
+apply_fence(struct queue *q, struct group *g, const struct record *r)
 {
-	struct group *g = group_of(q, w);
-	uint64_t start = words_next(w), force = words_next(w);
+	uint64_t start = r->fence.start, force = r->fence.force;
 	struct claim_row c;
 	int got;
 
-	if (w->short_ || g == NULL)
-		return 0;
 	if ((got = claim_covers(q, g->no, start, &c)) != 1)
 		return got;
 	if (force != 0)
@@ -442,13 +370,10 @@ dead_from(struct queue *q, struct group *g, uint64_t seq)
 }
 
 static int
-apply_purge(struct queue *q, struct words *w)
+apply_purge(struct queue *q, struct group *g, const struct record *r)
 {
-	struct group *g = group_of(q, w);
-	uint64_t end = words_next(w), end_pos = words_next(w);
+	uint64_t end = r->from.seq, end_pos = r->from.pos;
 
-	if (w->short_ || g == NULL)
-		return 0;
 	if (ids_give_back(q, g, end) == -1 ||
 	    fence_all(q, g, end, end_pos) == -1 ||
 	    notes_del(q, g, 0, end) == -1 ||
@@ -473,30 +398,27 @@ begin_from(struct queue *q, struct group *g, uint64_t from, uint64_t from_pos)
 }
 
 static int
-apply_reset(struct queue *q, struct words *w)
+apply_reset(struct queue *q, struct group *g, const struct record *r)
 {
-	struct group *g = group_of(q, w);
-	uint64_t from = words_next(w), from_pos = words_next(w);
+	uint64_t from = r->from.seq, from_pos = r->from.pos;
 
-	if (w->short_ || g == NULL)
-		return 0;
 	return ids_give_back(q, g, from) == -1 ? -1 :
 	    begin_from(q, g, from, from_pos);
 }
 
 static int
-apply_group(struct queue *q, struct words *w)
+apply_group(struct queue *q, const struct record *r)
 {
-	uint32_t no = (uint32_t)words_next(w);
-	uint64_t from = words_next(w), from_pos = words_next(w);
+	uint32_t no = r->group;
+	uint64_t from = r->from.seq, from_pos = r->from.pos;
 	char name[QUEUE_NAME_MAX + 1];
 	struct group *g = group_any(q, no);
 
-	if (w->short_ || w->left == 0 || w->left > QUEUE_NAME_MAX ||
+	if (r->text_len == 0 || r->text_len > QUEUE_NAME_MAX ||
 	    (g != NULL && !group_leaving(q, g)))
 		return 0;
-	memcpy(name, w->p, w->left);
-	name[w->left] = '\0';
+	memcpy(name, r->text, r->text_len);
+	name[r->text_len] = '\0';
 	if (q->idx.root.next_group <= no)
 		q->idx.root.next_group = no + 1;
 	g = g != NULL ? group_return(q, g) : group_make(q, no, name);
@@ -505,21 +427,16 @@ apply_group(struct queue *q, struct words *w)
 
 /* Their bytes were given back before the group could want them. */
 static int
-apply_gone(struct queue *q, struct words *w)
+apply_gone(struct queue *q, struct group *g, const struct record *r)
 {
-	struct group *g = group_of(q, w);
-	uint64_t start, end, end_pos, seq;
+	struct range gone;
+	uint64_t seq;
 	struct claim_row c;
 	int got;
 
-	while (w->left > 0) {
-		start = words_next(w);
-		end = words_next(w);
-		end_pos = words_next(w);
-		if (w->short_ || g == NULL)
-			return 0;
-		for (seq = start; (got = claim_next(q, g->no, seq, &c)) == 1 &&
-		    c.start < end; seq = c.start + 1) {
+	for (size_t i = 0; record_row(r, i, &gone, sizeof(gone)); i++) {
+		for (seq = gone.start; (got = claim_next(q, g->no, seq,
+		    &c)) == 1 && c.start < gone.end; seq = c.start + 1) {
 			if (c.flags & CLAIM_ACKED)
 				continue;
 			g->in_flight -= c.count;
@@ -527,18 +444,17 @@ apply_gone(struct queue *q, struct words *w)
 			if (claim_put(q, g->no, &c) == -1)
 				return -1;
 		}
-		if (got == -1 || done_add(q, g, start, end, end_pos, 0) == -1)
+		if (got == -1 ||
+		    done_add(q, g, gone.start, gone.end, gone.end_pos, 0) == -1)
 			return -1;
 	}
 	return 0;
 }
 
 static int
-apply_ungroup(struct queue *q, struct words *w)
+apply_ungroup(struct queue *q, struct group *g)
 {
-	struct group *g = group_of(q, w);
-
-	if (w->short_ || g == NULL || group_leaving(q, g))
+	if (group_leaving(q, g))
 		return 0;
 	if (fence_all(q, g, 0, 0) == -1 || group_leave(q, g) == -1)
 		return -1;
@@ -548,12 +464,12 @@ apply_ungroup(struct queue *q, struct words *w)
 /* --- the log ------------------------------------------------------------- */
 
 static int
-apply_gap(struct queue *q, struct words *w)
+apply_gap(struct queue *q, const struct record *r)
 {
-	uint64_t start = words_next(w), end = words_next(w);
-	uint64_t end_pos = words_next(w);
+	uint64_t start = r->gap.start, end = r->gap.end;
+	uint64_t end_pos = r->gap.end_pos;
 
-	if (w->short_ || start >= end)
+	if (start >= end)
 		return 0;
 	for (size_t i = 0; i < q->groups_cnt; i++)
 		if (done_add(q, &q->groups[i], start, end, end_pos, 0) == -1)
@@ -595,13 +511,11 @@ cut_group(struct queue *q, struct group *g, uint64_t end, uint64_t end_pos,
 }
 
 static int
-apply_cut(struct queue *q, struct words *w, bool boot)
+apply_cut(struct queue *q, const struct record *r, bool boot)
 {
-	uint64_t end = words_next(w), end_pos = words_next(w);
-	uint64_t lost_gen = words_next(w);
+	uint64_t end = r->cut.seq, end_pos = r->cut.pos;
+	uint64_t lost_gen = r->cut.lost_gen;
 
-	if (w->short_)
-		return 0;
 	for (size_t i = 0; i < q->groups_cnt + q->leaving_cnt; i++)
 		if (cut_group(q, &q->groups[i], end, end_pos, boot) == -1)
 			return -1;
@@ -614,49 +528,60 @@ apply_cut(struct queue *q, struct words *w, bool boot)
 }
 
 static int
-apply_attr(struct queue *q, struct words *w)
+apply_attr(struct queue *q, const struct record *r)
 {
-	uint64_t which = words_next(w), value = words_next(w);
+	uint64_t which = r->attr.which, value = r->attr.value;
 
-	if (w->short_ || which >= ATTR_ALL)
+	if (which >= ATTR_ALL)
 		return 0;
 	return attr_put(q, (enum attr)which, value);
 }
 
 static int
-apply_one(struct queue *q, unsigned int type, const unsigned char *body,
-    size_t len)
+apply_to_group(struct queue *q, const struct record *r, bool viewed)
 {
-	struct words w = { body, len, false };
+	struct group *g = group_any(q, r->group);
 
-	switch (type) {
-	case J_CLAIM:	return apply_claim(q, &w);
-	case J_ACK:	return apply_ack(q, &w);
-	case J_BACK:	return apply_back(q, &w);
-	case J_DEAD:	return apply_dead(q, &w);
-	case J_REQUEUE:	return apply_requeue(q, &w);
-	case J_BURIED:	return apply_buried(q, &w);
-	case J_PURGE:	return apply_purge(q, &w);
-	case J_RESET:	return apply_reset(q, &w);
-	case J_GROUP:	return apply_group(q, &w);
-	case J_UNGROUP:	return apply_ungroup(q, &w);
-	case J_ATTR:	return apply_attr(q, &w);
-	case J_GAP:	return apply_gap(q, &w);
-	case J_BOOT:	return apply_cut(q, &w, true);
-	case J_CUT:	return apply_cut(q, &w, false);
-	case J_EXTEND:	return apply_extend(q, &w);
-	case J_FENCE:	return apply_fence(q, &w);
-	case J_UNACK:	return apply_unack(q, &w);
-	case J_GONE:	return apply_gone(q, &w);
-	default:	return 0;	/* of a later version: not for us */
+	if (g == NULL)
+		return 0;
+	switch (r->type) {
+	case J_CLAIM:	return apply_claim(q, g, r, viewed);
+	case J_ACK:	return apply_ack(q, g, r);
+	case J_BACK:	return apply_back(q, g, r);
+	case J_DEAD:	return apply_dead(q, g, r);
+	case J_REQUEUE:	return apply_requeue(q, g, r);
+	case J_BURIED:	return apply_buried(q, g, r);
+	case J_PURGE:	return apply_purge(q, g, r);
+	case J_RESET:	return apply_reset(q, g, r);
+	case J_EXTEND:	return apply_extend(q, g, r);
+	case J_FENCE:	return apply_fence(q, g, r);
+	case J_UNACK:	return apply_unack(q, g, r);
+	case J_GONE:	return apply_gone(q, g, r);
+	case J_UNGROUP:	return apply_ungroup(q, g);
+	default:	return 0;
+	}
+}
+
+static int
+apply_complete(struct queue *q, const struct record *r, bool viewed)
+{
+	switch (r->type) {
+	case J_GROUP:	return apply_group(q, r);
+	case J_ATTR:	return apply_attr(q, r);
+	case J_GAP:	return apply_gap(q, r);
+	case J_BOOT:	return apply_cut(q, r, true);
+	case J_CUT:	return apply_cut(q, r, false);
+	default:	return apply_to_group(q, r, viewed);
 	}
 }
 
 int
-apply_record(struct queue *q, unsigned int type, const unsigned char *body,
-    size_t len)
+apply_record(struct queue *q, const struct record *r, bool viewed)
 {
-	if (apply_one(q, type, body, len) == -1)
+	/* Even a claim that cannot be applied has used up its number. */
+	if (r->type == J_CLAIM && r->claim.no >= q->idx.root.next_claim)
+		q->idx.root.next_claim = r->claim.no + 1;
+	if (!r->incomplete && apply_complete(q, r, viewed) == -1)
 		return -1;
 	return q->leaving_cnt == 0 ? 0 : groups_tidy(q);
 }

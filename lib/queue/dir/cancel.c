@@ -16,7 +16,7 @@
 
 #include "lib/buf.h"
 #include "lib/fsdur.h"
-#include "inside.h"
+#include "record.h"
 
 #define STEP	256U			/* messages in a transaction */
 
@@ -60,23 +60,17 @@ find_entry(struct queue *q, const struct group *g, uint64_t seq,
 static int
 forget_id(struct queue *q, uint32_t group, uint64_t seq)
 {
-	if (record_begin(q, J_BURIED) == -1 || record_u64(q, group) == -1 ||
-	    record_u64(q, seq) == -1)
-		return -1;
-	record_end(q);
-	return 0;
+	return journal_add(q, &(struct record){ .type = J_BURIED,
+		.group = group, .seq = seq });
 }
 
 static int
 ack(struct queue *q, uint32_t group, uint64_t no, uint64_t seq, uint64_t end)
 {
-	if (record_begin(q, J_ACK) == -1 || record_u64(q, group) == -1 ||
-	    record_u64(q, no) == -1 || record_u64(q, 1) == -1 ||
-	    record_u64(q, seq) == -1 || record_u64(q, 1) == -1 ||
-	    record_u64(q, end) == -1)
-		return -1;
-	record_end(q);
-	return 0;
+	struct acked row = { .start = seq, .count = 1, .end_pos = end };
+
+	return journal_add(q, &(struct record){ .type = J_ACK,
+		.group = group, .claim_no = no, .rows = &row, .rows_cnt = 1 });
 }
 
 static int
@@ -84,15 +78,15 @@ cancel_waiting(struct queue *q, struct cancel *a, uint64_t seq,
     const struct entry *e)
 {
 	uint64_t no = q->idx.root.next_claim + a->claims++;
-	const uint64_t claim[] = { a->group, CLAIM_LEASE, no, 0, 1, 1,
-		seq, 1, e->pos, e->end, e->kh, e->due_ns, 0 };
+	struct claimed row = { .start = seq, .count = 1, .pos = e->pos,
+		.end = e->end, .kh = e->kh, .due_ns = e->due_ns };
+	/* A lease that has run out already needs no holder. */
+	struct record claim = { .type = J_CLAIM, .group = a->group,
+		.claim = { .flags = CLAIM_LEASE, .no = no, .deadline_ns = 1 },
+		.rows = &row, .rows_cnt = 1 };
 
-	if (record_begin(q, J_CLAIM) == -1)
+	if (journal_add(q, &claim) == -1)
 		return -1;
-	for (size_t i = 0; i < sizeof(claim) / sizeof(claim[0]); i++)
-		if (record_u64(q, claim[i]) == -1)
-			return -1;
-	record_end(q);
 	return ack(q, a->group, no, seq, e->end);
 }
 
@@ -100,21 +94,17 @@ cancel_waiting(struct queue *q, struct cancel *a, uint64_t seq,
 static int
 cancel_running(struct queue *q, struct cancel *a, const struct claim_row *c)
 {
-	if (buf_put(&a->told, &c->holder, sizeof(c->holder)) == -1)
+	struct record fence = { .type = J_FENCE, .group = a->group,
+		.fence = { .start = c->start, .force = false } };
+	struct range gone = { c->start, c->start + 1, c->end };
+
+	if (buf_put(&a->told, &c->holder, sizeof(c->holder)) == -1 ||
+	    journal_add(q, &fence) == -1)
 		return -1;
-	if (record_begin(q, J_FENCE) == -1 ||
-	    record_u64(q, a->group) == -1 || record_u64(q, c->start) == -1 ||
-	    record_u64(q, 0) == -1)
-		return -1;
-	record_end(q);
 	if ((c->flags & CLAIM_ACKED) != 0)
 		return 0;		/* when taken, purged, or cancelled */
-	if (record_begin(q, J_GONE) == -1 || record_u64(q, a->group) == -1 ||
-	    record_u64(q, c->start) == -1 ||
-	    record_u64(q, c->start + 1) == -1 || record_u64(q, c->end) == -1)
-		return -1;
-	record_end(q);
-	return 0;
+	return journal_add(q, &(struct record){ .type = J_GONE,
+		.group = a->group, .rows = &gone, .rows_cnt = 1 });
 }
 
 /* 0, or the errno of the message; -1: the queue failed. */
@@ -165,7 +155,7 @@ cancel_fn(struct queue *q, void *arg)
 	for (size_t i = 0; i < a->cnt; i++)
 		if ((a->errnums[i] = cancel_one(q, a, g, a->seqs[i])) == -1)
 			return -1;
-	return q->rec.len == 0 ? 0 : record_commit(q);
+	return journal_commit(q);
 }
 
 /* A consumer that has gone, or whose FIFO has, needs no word. */

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "lib/fsdur.h"
-#include "inside.h"
+#include "record.h"
 
 #define RUN_TRIES	3
 
@@ -32,13 +32,8 @@ note_loss(struct queue *q)
 	lock_drop(&q->lock, LOCK_APPEND);
 	if (r == -1)
 		return -1;
-	r = -1;
-	if (record_begin(q, J_CUT) == 0 && record_u64(q, end) == 0 &&
-	    record_u64(q, end_pos) == 0 && record_u64(q, lost_gen) == 0) {
-		record_end(q);
-		r = record_commit(q);
-	}
-	return r;
+	return journal_write(q, &(struct record){ .type = J_CUT,
+		.cut = { .seq = end, .pos = end_pos, .lost_gen = lost_gen } });
 }
 
 /*
@@ -146,7 +141,7 @@ run(struct queue *q, int (*fn)(struct queue *q, void *arg), void *arg)
 			leave(q);
 			continue;
 		}
-		q->rec.len = 0;		/* of what failed half-way */
+		journal_discard(q);		/* of what failed half-way */
 		r = prepare(q);
 		if (r == -1 && q->idx.broken && replace(q) == 0)
 			r = prepare(q);

@@ -14,7 +14,7 @@
 #include <time.h>
 
 #include "lib/num.h"
-#include "inside.h"
+#include "record.h"
 
 int
 reclaim_lock(struct queue *q)
@@ -116,19 +116,9 @@ gone_keep(struct queue *q, struct buf *ranges)
 int
 gone_record(struct queue *q, uint32_t group, const struct buf *ranges)
 {
-	struct range r;
+	struct record gone = { .type = J_GONE, .group = group,
+		.rows = ranges->data,
+		.rows_cnt = ranges->len / sizeof(struct range) };
 
-	if (ranges->len == 0)
-		return 0;
-	if (record_begin(q, J_GONE) == -1 || record_u64(q, group) == -1)
-		return -1;
-	for (size_t off = 0; off < ranges->len; off += sizeof(r)) {
-		memcpy(&r, ranges->data + off, sizeof(r));
-		if (record_u64(q, r.start) == -1 ||
-		    record_u64(q, r.end) == -1 ||
-		    record_u64(q, r.end_pos) == -1)
-			return -1;
-	}
-	record_end(q);
-	return 0;
+	return gone.rows_cnt == 0 ? 0 : journal_add(q, &gone);
 }

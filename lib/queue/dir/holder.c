@@ -180,7 +180,7 @@ back_one(struct queue *q, const struct ikey *k, uint64_t no)
 		return -1;
 	if (got == 0 || c.no != no)	/* of a damaged journal: no claim */
 		return index_del(q, k) == -1 ? -1 : 0;
-	return record_back(q, group, no, false, 0, start);
+	return journal_add_back(q, group, no, false, 0, start);
 }
 
 /* Everything the dead holder had. */
@@ -276,10 +276,10 @@ sweep_some(struct queue *q, bool all, bool *any)
 		}
 		word_put(&q->ctl->probe_next, id);
 	}
-	if (q->rec.len == 0)
+	if (!journal_pending(q))
 		return 0;
 	*any = true;
-	if (record_commit(q) == -1)
+	if (journal_commit(q) == -1)
 		return -1;
 	while (dead_cnt > 0)
 		holder_end(q, dead[--dead_cnt], -1);
@@ -338,7 +338,7 @@ holder_missing(struct queue *q)
 	}
 	if (got == -1)
 		return -1;
-	return q->rec.len == 0 ? 0 : record_commit(q);
+	return journal_commit(q);
 }
 
 int

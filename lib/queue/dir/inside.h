@@ -270,7 +270,6 @@ struct queue {
 	size_t leaving_cnt;		/* removed, behind the others */
 	struct buf rec;			/* journal records being built */
 	uint32_t rec_cnt;
-	size_t rec_at;			/* where the open one begins */
 	struct wal_place jrn_last;	/* our latest journal batch; end 0: synced */
 	uint64_t loss_noted;		/* log.lost_gen that the journal has */
 	bool doubted;			/* an index was rebuilt on suspicion */
@@ -334,7 +333,7 @@ bool	control_again(struct queue *q);
  * end, in a transaction: committed when it returns >= 0, undone when -1.  One
  * that changes nothing writes nothing.
  * When the index turns out to be damaged, it is rebuilt and fn begins anew, with
- * what it has committed to the journal done; so a record_commit() that must not
+ * what it has committed to the journal done; so a journal_commit() that must not
  * happen twice is fn's last act.
  */
 int	index_run(struct queue *q, int (*fn)(struct queue *q, void *arg),
@@ -547,32 +546,26 @@ int	scan_to(struct queue *q, uint64_t seq, uint64_t pos, uint64_t *count,
 
 /* --- journal.c: building, appending and redoing records -------------- */
 
-enum record {
-	J_CLAIM = 1, J_ACK, J_BACK, J_DEAD, J_REQUEUE, J_BURIED, J_PURGE,
-	J_RESET, J_GROUP, J_UNGROUP, J_ATTR, J_GAP, J_BOOT, J_CUT, J_EXTEND,
-	J_FENCE, J_GONE, J_UNACK,
-};
+struct record;
 
-int	record_begin(struct queue *q, enum record type);
-int	record_u64(struct queue *q, uint64_t v);
-int	record_bytes(struct queue *q, const void *p, size_t len);
-void	record_end(struct queue *q);
+int	journal_add(struct queue *q, const struct record *r);
+bool	journal_pending(const struct queue *q);
+void	journal_discard(struct queue *q);
+int	journal_commit_taken(struct queue *q);
+int	journal_write(struct queue *q, const struct record *r);
 /* Append what was built to the journal and apply it to the index. */
-int	record_commit(struct queue *q);
+int	journal_commit(struct queue *q);
 /* Read the batch at *pos; 1, 0 none there: *pos is where to look next. */
 int	journal_next(struct queue *q, uint64_t *pos, uint64_t tail,
 	    const unsigned char **body, struct wal_batch *b);
 int	journal_redo(struct queue *q);	/* from root.applied to the tail */
 /* BACK of one row, to be committed with others. */
-int	record_back(struct queue *q, uint32_t group, uint64_t no,
+int	journal_add_back(struct queue *q, uint32_t group, uint64_t no,
 	    bool uncounted, uint64_t due_ns, uint64_t start);
-/* What is left of a claim that was acknowledged when taken waits again. */
-int	record_unack(struct queue *q, uint32_t group, uint64_t no);
 
 /* --- apply.c: what each record does ---------------------------------- */
 
-int	apply_record(struct queue *q, unsigned int type,
-	    const unsigned char *body, size_t len);
+int	apply_record(struct queue *q, const struct record *r, bool viewed);
 
 /* --- msg.c: records of messages -------------------------------------- */
 

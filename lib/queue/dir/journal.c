@@ -3,140 +3,110 @@
  * appended as one batch, applied; and applied again by who finds an index
  * that has not seen them.
  *
- * Record: u32 type, u32 bytes of body; body; zeros up to 8.  A damaged batch
- * is stepped over: what it said is forgotten, and messages may come again.
+ * A damaged batch is stepped over: what it said is forgotten, and messages may
+ * be delivered again.
  */
 
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
 
-#include "inside.h"
+#include "record.h"
 
-#define RECORD_HEAD	8U
 #define REDO_STEP	256	/* batches a transaction */
 
 int
-record_begin(struct queue *q, enum record type)
+journal_add(struct queue *q, const struct record *r)
 {
-	unsigned char head[RECORD_HEAD];
+	static const unsigned char header[WAL_BATCH_SIZE];	/* the log's */
+	struct buf *batch = &q->rec;
 
-	if (q->rec.len == 0) {
-		if (buf_reserve(&q->rec, WAL_BATCH_SIZE) == -1)
-			return -1;
-		memset(q->rec.data, 0, WAL_BATCH_SIZE);
-		q->rec.len = WAL_BATCH_SIZE;
-		q->rec_cnt = 0;
-	}
-	q->rec_at = q->rec.len;
-	le_put32(head, (uint32_t)type);
-	le_put32(head + 4, 0);
-	if (buf_put(&q->rec, head, sizeof(head)) == -1) {
-		q->rec.len = 0;
+	if ((batch->len == 0 && buf_put(batch, header, sizeof(header)) == -1) ||
+	    record_encode(batch, r) == -1)
 		return -1;
-	}
+	q->rec_cnt++;
 	return 0;
 }
 
 int
-record_u64(struct queue *q, uint64_t v)
+journal_add_back(struct queue *q, uint32_t group, uint64_t no, bool uncounted,
+    uint64_t due_ns, uint64_t start)
 {
-	unsigned char raw[8];
+	struct record back = { .type = J_BACK, .group = group,
+		.back = { no, uncounted, due_ns },
+		.rows = &start, .rows_cnt = 1 };
 
-	le_put64(raw, v);
-	return record_bytes(q, raw, sizeof(raw));
+	return journal_add(q, &back);
 }
 
-int
-record_bytes(struct queue *q, const void *p, size_t len)
+bool
+journal_pending(const struct queue *q)
 {
-	/* One more word, so that record_end cannot fail. */
-	if (buf_reserve(&q->rec, len + 8) == -1) {
-		q->rec.len = 0;
-		return -1;
-	}
-	return buf_put(&q->rec, p, len);
+	return q->rec_cnt > 0;
 }
 
 void
-record_end(struct queue *q)
+journal_discard(struct queue *q)
 {
-	static const unsigned char zeros[8];
-
-	le_put32(q->rec.data + q->rec_at + 4,
-	    (uint32_t)(q->rec.len - q->rec_at - RECORD_HEAD));
-	if (q->rec.len % 8 != 0)
-		(void)buf_put(&q->rec, zeros, 8 - q->rec.len % 8);
-	q->rec_cnt++;
+	q->rec.len = 0;
+	q->rec_cnt = 0;
 }
 
-int
-record_back(struct queue *q, uint32_t group, uint64_t no, bool uncounted,
-    uint64_t due_ns, uint64_t start)
+static int
+apply_batch(struct queue *q, const unsigned char *p, size_t len, bool viewed)
 {
-	if (record_begin(q, J_BACK) == -1 || record_u64(q, group) == -1 ||
-	    record_u64(q, no) == -1 || record_u64(q, uncounted) == -1 ||
-	    record_u64(q, due_ns) == -1 || record_u64(q, 1) == -1 ||
-	    record_u64(q, start) == -1)
-		return -1;
-	record_end(q);
-	return 0;
-}
+	struct record r;
+	size_t size;
 
-int
-record_unack(struct queue *q, uint32_t group, uint64_t no)
-{
-	if (record_begin(q, J_UNACK) == -1 || record_u64(q, group) == -1 ||
-	    record_u64(q, no) == -1)
-		return -1;
-	record_end(q);
+	for (; (size = record_decode(p, len, &r)) > 0; p += size, len -= size)
+		if (apply_record(q, &r, viewed) == -1)
+			return -1;
 	return 0;
 }
 
 static int
-apply_body(struct queue *q, const unsigned char *p, size_t len)
+commit(struct queue *q, bool viewed)
 {
-	uint32_t type, size;
-	size_t padded;
+	unsigned char *batch = q->rec.data;
+	struct wal_place at;
+	size_t len;
+	int r;
 
-	while (len >= RECORD_HEAD) {
-		type = le_get32(p);
-		size = le_get32(p + 4);
-		padded = ((size_t)size + 7) & ~(size_t)7;
-		if (padded > len - RECORD_HEAD)
-			return 0;
-		if (apply_record(q, type, p + RECORD_HEAD, size) == -1)
-			return -1;
-		p += RECORD_HEAD + padded;
-		len -= RECORD_HEAD + padded;
-	}
+	assert(q->lock.depth[LOCK_INDEX] > 0);
+	if (!journal_pending(q))
+		return 0;
+	len = q->rec.len - WAL_BATCH_SIZE;
+	r = wal_append(&q->journal, batch, len, q->rec_cnt, 0, &at);
+	journal_discard(q);
+	if (r == -1)
+		return -1;
+	/* The next sync must also report a loss of our earlier batches. */
+	if (q->jrn_last.end != 0)
+		at.lost_gen = q->jrn_last.lost_gen;
+	q->jrn_last = at;
+	/* The change stands even if the index cannot follow. */
+	if (apply_batch(q, batch + WAL_BATCH_SIZE, len, viewed) == -1)
+		index_broken(q);
+	q->idx.root.applied = at.end;
 	return 0;
 }
 
 int
-record_commit(struct queue *q)
+journal_commit(struct queue *q)
 {
-	size_t len = q->rec.len;
-	struct wal_place at;
-	int r;
+	return commit(q, false);
+}
 
-	assert(len > WAL_BATCH_SIZE && q->lock.depth[LOCK_INDEX] > 0);
-	r = wal_append(&q->journal, q->rec.data, len - WAL_BATCH_SIZE,
-	    q->rec_cnt, 0, &at);
-	q->rec.len = 0;
-	if (r == -1)
-		return -1;
-	/* With the oldest of those not synced yet: what was lost since may
-	 * have been among them. */
-	if (q->jrn_last.end != 0)
-		at.lost_gen = q->jrn_last.lost_gen;
-	q->jrn_last = at;
-	/* It has happened, whatever becomes of the index. */
-	if (apply_body(q, q->rec.data + WAL_BATCH_SIZE, len -
-	    WAL_BATCH_SIZE) == -1)
-		q->idx.broken = true;
-	q->idx.root.applied = at.end;
-	return 0;
+int
+journal_commit_taken(struct queue *q)
+{
+	return commit(q, true);
+}
+
+int
+journal_write(struct queue *q, const struct record *r)
+{
+	return journal_add(q, r) == -1 ? -1 : journal_commit(q);
 }
 
 /* As journal_next, but *pos stays where something is damaged. */
@@ -212,7 +182,7 @@ journal_redo(struct queue *q)
 			lost = true;
 			continue;
 		}
-		if (apply_body(q, body, b.body_len) == -1)
+		if (apply_batch(q, body, b.body_len, false) == -1)
 			return -1;
 		pos += WAL_BATCH_SIZE + b.body_len;
 		q->idx.root.applied = pos;

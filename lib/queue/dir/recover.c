@@ -21,7 +21,7 @@
 #include "lib/crc.h"
 #include "lib/fsdur.h"
 #include "lib/random.h"
-#include "inside.h"
+#include "record.h"
 
 /* --- the index ------------------------------------------------------------ */
 
@@ -274,15 +274,13 @@ recover_logs(struct queue *q, enum worth worth, uint64_t *end_seq,
 static int
 end_record(struct queue *q, bool boot, uint64_t end_seq, uint64_t end_pos)
 {
+	struct record cut = { .type = boot ? J_BOOT : J_CUT,
+		.cut = { .seq = end_seq, .pos = end_pos } };
+
 	if (!boot && q->idx.root.touched <= end_seq &&
 	    q->idx.root.ids_pos <= end_pos)
 		return 0;
-	if (record_begin(q, boot ? J_BOOT : J_CUT) == -1 ||
-	    record_u64(q, end_seq) == -1 || record_u64(q, end_pos) == -1 ||
-	    record_u64(q, 0) == -1)
-		return -1;
-	record_end(q);
-	if (record_commit(q) == -1 || q->idx.broken) {
+	if (journal_write(q, &cut) == -1 || q->idx.broken) {
 		errno = q->idx.broken ? EIO : errno;
 		return -1;
 	}

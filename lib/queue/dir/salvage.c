@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "lib/fsdur.h"
-#include "inside.h"
+#include "record.h"
 
 struct salvage {
 	queue_report report;
@@ -44,13 +44,10 @@ is_waited_for(struct queue *q, uint64_t seq)
 }
 
 static int
-record_gap(struct queue *q, uint64_t start, uint64_t end, uint64_t pos)
+add_gap(struct queue *q, uint64_t start, uint64_t end, uint64_t pos)
 {
-	if (record_begin(q, J_GAP) == -1 || record_u64(q, start) == -1 ||
-	    record_u64(q, end) == -1 || record_u64(q, pos) == -1)
-		return -1;
-	record_end(q);
-	return 0;
+	return journal_add(q, &(struct record){ .type = J_GAP,
+		.gap = { start, end, pos } });
 }
 
 static int
@@ -63,7 +60,6 @@ lost_fn(struct queue *q, void *arg)
 
 	if (loss_check(q, s->lost_gen) == -1)
 		return -1;
-	q->rec.len = 0;
 	while (at < s->end) {
 		if ((got = done_removable(q, at, s->end, &up_to)) == -1)
 			return -1;
@@ -72,13 +68,13 @@ lost_fn(struct queue *q, void *arg)
 			    " is lost", at);
 			s->report(s->arg, text);
 			if ((got = is_waited_for(q, at)) == 1)
-				got = record_gap(q, at, at + 1, s->pos);
+				got = add_gap(q, at, at + 1, s->pos);
 			if (got == -1)
 				return -1;
 		}
 		at = up_to;
 	}
-	return q->rec.len == 0 ? 0 : record_commit(q);
+	return journal_commit(q);
 }
 
 /* Name and mark every message that is wanted and not there. */
@@ -157,8 +153,7 @@ static int
 empty_record(struct queue *q, void *arg)
 {
 	(void)arg;
-	q->rec.len = 0;
-	return record_gap(q, 0, 0, 0) == -1 ? -1 : record_commit(q);
+	return add_gap(q, 0, 0, 0) == -1 ? -1 : journal_commit(q);
 }
 
 static int

@@ -8,7 +8,7 @@
 
 #include <errno.h>
 
-#include "inside.h"
+#include "record.h"
 
 void
 scan_skipped(struct queue *q, uint64_t start, uint64_t end)
@@ -31,11 +31,9 @@ dir_skipped(struct queue *q, uint64_t *first)
 static int
 gap(struct queue *q, uint64_t start, uint64_t end, uint64_t end_pos)
 {
-	if (record_begin(q, J_GAP) == -1 || record_u64(q, start) == -1 ||
-	    record_u64(q, end) == -1 || record_u64(q, end_pos) == -1)
-		return -1;
-	record_end(q);
-	if (record_commit(q) == -1)
+	struct record r = { .type = J_GAP, .gap = { start, end, end_pos } };
+
+	if (journal_write(q, &r) == -1)
 		return -1;
 	if (q->idx.broken) {
 		errno = EBADMSG;

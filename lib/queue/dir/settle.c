@@ -11,57 +11,41 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/array.h"
 #include "lib/num.h"
-#include "inside.h"
+#include "record.h"
+
+#define REASON_MAX	31U	/* bytes kept of a dead letter's reason */
 
 /* --- records ------------------------------------------------------------- */
 
-struct acks {			/* ranges of an ACK record being gathered */
-	struct buf ranges;
-	uint64_t cnt, start, end, end_pos;
+struct acks {			/* rows of an ACK record being gathered */
+	struct acked *rows;
+	size_t cnt, cap;
 };
-
-static int
-acks_flush(struct acks *a)
-{
-	uint64_t w[3] = { a->start, a->end - a->start, a->end_pos };
-	unsigned char raw[24];
-
-	if (a->start == a->end)
-		return 0;
-	for (size_t i = 0; i < 3; i++)
-		le_put64(raw + 8 * i, w[i]);
-	a->cnt++;
-	a->start = a->end;
-	return buf_put(&a->ranges, raw, sizeof(raw));
-}
 
 static int
 acks_add(struct acks *a, uint64_t start, uint64_t end, uint64_t end_pos)
 {
-	if (a->start == a->end || a->end != start) {
-		if (acks_flush(a) == -1)
-			return -1;
-		a->start = start;
-	}
-	a->end = end;
-	a->end_pos = end_pos;
+	const struct acked *last = a->cnt > 0 ? &a->rows[a->cnt - 1] : NULL;
+
+	if (last != NULL && last->start + last->count == start)
+		start = a->rows[--a->cnt].start;	/* join the two */
+	else if (array_room(&a->rows, a->cnt, &a->cap, sizeof(*a->rows)) == -1)
+		return -1;
+	a->rows[a->cnt++] = (struct acked){ start, end - start, end_pos };
 	return 0;
 }
 
+/* Move the gathered rows, if any, into a record. */
 static int
 ack_record(struct queue *q, uint32_t group, uint64_t no, struct acks *a)
 {
-	if (acks_flush(a) == -1)
-		return -1;
-	if (a->cnt == 0)
-		return 0;
-	if (record_begin(q, J_ACK) == -1 || record_u64(q, group) == -1 ||
-	    record_u64(q, no) == -1 || record_u64(q, a->cnt) == -1 ||
-	    record_bytes(q, a->ranges.data, a->ranges.len) == -1)
-		return -1;
-	record_end(q);
-	return 0;
+	struct record ack = { .type = J_ACK, .group = group, .claim_no = no,
+		.rows = a->rows, .rows_cnt = a->cnt };
+
+	a->cnt = 0;
+	return ack.rows_cnt == 0 ? 0 : journal_add(q, &ack);
 }
 
 static int
@@ -73,31 +57,23 @@ dead_record(struct queue *q, uint32_t group, const struct claim_row *c,
 	/* A lease is a try, too, when its holder gives up. */
 	uint64_t tries = c->tries + ((c->flags & (CLAIM_RUN | CLAIM_LEASE)) !=
 	    0);
-	size_t len = f->output_len;
-	char reason[32];
+	struct dead_row row = { .pos = c->pos, .end = c->end, .kh = c->kh,
+		.tries = tries, .died_ns = (uint64_t)wall_now_ns(),
+		.status = (uint64_t)(int64_t)f->status };
+	size_t len = f->output_len, why_len = strnlen(why, REASON_MAX);
+	char text[REASON_MAX + 1 + QUEUE_OUTPUT_MAX];
 
 	if (len > QUEUE_OUTPUT_MAX) {
 		out += len - QUEUE_OUTPUT_MAX;
 		len = QUEUE_OUTPUT_MAX;
 	}
-	snprintf(reason, sizeof(reason), "%s", why);
-	if (record_begin(q, J_DEAD) == -1 || record_u64(q, group) == -1 ||
-	    record_u64(q, c->start) == -1 || record_u64(q, c->pos) == -1 ||
-	    record_u64(q, c->end) == -1 || record_u64(q, c->kh) == -1 ||
-	    record_u64(q, tries) == -1 ||
-	    record_u64(q, (uint64_t)wall_now_ns()) == -1 ||
-	    record_u64(q, (uint64_t)(int64_t)f->status) == -1 ||
-	    record_bytes(q, reason, strlen(reason) + 1) == -1 ||
-	    record_bytes(q, out, len) == -1)
-		return -1;
-	record_end(q);
-	return 0;
-}
-
-static int
-commit_records(struct queue *q)
-{
-	return q->rec.len == 0 ? 0 : record_commit(q);
+	memcpy(text, why, why_len);
+	text[why_len] = '\0';
+	if (len > 0)
+		memcpy(text + why_len + 1, out, len);
+	return journal_add(q, &(struct record){ .type = J_DEAD,
+		.group = group, .dead = { c->start, row },
+		.text = text, .text_len = why_len + 1 + len });
 }
 
 /* The claim's row that begins with seq: 1 ours, 0 gone, 2 ended: let go. */
@@ -147,7 +123,7 @@ row_back(struct queue *q, struct settling *s, const struct claim_row *row,
 		s->unack = true;
 		return 0;
 	}
-	return record_back(q, s->c->group, s->c->no, true, 0, start);
+	return journal_add_back(q, s->c->group, s->c->no, true, 0, start);
 }
 
 static int
@@ -180,9 +156,6 @@ settle_extent(struct queue *q, struct settling *s, struct acks *a,
 			if (acks_add(a, seq, last, done_pos) == -1 ||
 			    ack_record(q, c->group, c->no, a) == -1)
 				return -1;
-			a->cnt = 0;
-			a->ranges.len = 0;
-			a->start = a->end;
 			if (row_back(q, s, &row, last) == -1)
 				return -1;
 		}
@@ -197,11 +170,12 @@ settle_fn(struct queue *q, void *arg)
 	struct settling *s = arg;
 	struct queue_claim *c = s->c;
 	struct acks a = { .cnt = 0 };
+	struct record unack = { .type = J_UNACK, .group = c->group,
+		.claim_no = c->no };
 	uint64_t done, pos;
 	int r = -1;
 
 	s->stale = s->unack = false;
-	q->rec.len = 0;
 	for (size_t i = 0; i < c->extents_cnt; i++) {
 		const struct queue_extent *x = &c->extents[i];
 
@@ -214,11 +188,11 @@ settle_fn(struct queue *q, void *arg)
 			goto out;
 	}
 	/* Those that stay acknowledged have left the claim before. */
-	if (ack_record(q, c->group, c->no, &a) == 0 && (!s->unack ||
-	    record_unack(q, c->group, c->no) == 0))
-		r = commit_records(q);
+	if (ack_record(q, c->group, c->no, &a) == 0 &&
+	    (!s->unack || journal_add(q, &unack) == 0))
+		r = journal_commit(q);
 out:
-	buf_release(&a.ranges);
+	free(a.rows);
 	return r;
 }
 
@@ -265,27 +239,23 @@ static int
 fate_record(struct queue *q, uint32_t group, const struct claim_row *row,
     const struct queue_fate *f)
 {
-	struct acks a = { .cnt = 0 };
-	int r;
+	struct acked all = { row->start, row->count, row->end };
 
 	switch (f->kind) {
 	case QUEUE_ACK:
-		r = acks_add(&a, row->start, row->start + row->count,
-		    row->end);
-		if (r == 0)
-			r = ack_record(q, group, row->no, &a);
-		buf_release(&a.ranges);
-		return r;
+		return journal_add(q, &(struct record){ .type = J_ACK,
+			.group = group, .claim_no = row->no,
+			.rows = &all, .rows_cnt = 1 });
 	case QUEUE_DIE:
 		return dead_record(q, group, row, f);
 	case QUEUE_RETRY:
-		return record_back(q, group, row->no, false,
+		return journal_add_back(q, group, row->no, false,
 		    (uint64_t)f->due_ns, row->start);
 	case QUEUE_RETRY_UNCOUNTED:
-		return record_back(q, group, row->no, true,
+		return journal_add_back(q, group, row->no, true,
 		    (uint64_t)f->due_ns, row->start);
 	default:
-		return record_back(q, group, row->no, true, 0, row->start);
+		return journal_add_back(q, group, row->no, true, 0, row->start);
 	}
 }
 
@@ -298,7 +268,6 @@ each_fn(struct queue *q, void *arg)
 
 	s->stale = false;
 	s->settled = 0;
-	q->rec.len = 0;
 	for (size_t i = 0; i < s->fates_cnt; i++) {
 		struct queue_fate *f = &s->fates[i];
 
@@ -311,11 +280,11 @@ each_fn(struct queue *q, void *arg)
 		if (got == 0)
 			continue;
 		if ((got == 2 || (row.flags & CLAIM_ACKED) != 0 ?
-		    record_back(q, s->c->group, row.no, true, 0, f->seq) :
+		    journal_add_back(q, s->c->group, row.no, true, 0, f->seq) :
 		    fate_record(q, s->c->group, &row, f)) == -1)
 			return -1;
 	}
-	return commit_records(q);
+	return journal_commit(q);
 }
 
 int
@@ -422,12 +391,10 @@ struct receipts {
 static int
 extend_record(struct queue *q, const struct receipt *r, int64_t lease_ns)
 {
-	if (record_begin(q, J_EXTEND) == -1 ||
-	    record_u64(q, r->group) == -1 || record_u64(q, r->seq) == -1 ||
-	    record_u64(q, (uint64_t)boot_now_ns() + (uint64_t)lease_ns) == -1)
-		return -1;
-	record_end(q);
-	return 0;
+	uint64_t deadline_ns = (uint64_t)boot_now_ns() + (uint64_t)lease_ns;
+
+	return journal_add(q, &(struct record){ .type = J_EXTEND,
+		.group = r->group, .extend = { r->seq, deadline_ns } });
 }
 
 /* 0, or the errno of the receipt; -1: the queue failed. */
@@ -464,7 +431,6 @@ receipts_fn(struct queue *q, void *arg)
 {
 	const struct receipts *a = arg;
 
-	q->rec.len = 0;
 	for (size_t i = 0; i < a->cnt; i++) {
 		a->errnums[i] = one_receipt(q, a, a->texts[i]);
 		if (a->errnums[i] == -1)
@@ -472,7 +438,7 @@ receipts_fn(struct queue *q, void *arg)
 		if (a->errnums[i] == 0 && given_before(a, i))
 			a->errnums[i] = ESTALE;
 	}
-	return commit_records(q);
+	return journal_commit(q);
 }
 
 int

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "lib/array.h"
-#include "inside.h"
+#include "record.h"
 
 #define SCAN_STEP	500
 #define HEADS_MAX	(LANES + 1)
@@ -35,8 +35,8 @@ struct taking {
 	struct group *g;
 	struct now now;
 	uint64_t left, bytes_left;
-	struct buf rows;		/* extents of the CLAIM record */
-	uint64_t rows_cnt;
+	struct claimed *rows;		/* of the CLAIM record */
+	size_t rows_cnt, rows_cap;
 	struct buf doomed;		/* struct queue_extent: no tries left */
 	uint64_t *keys;			/* taken by this claim, a hash table */
 	size_t keys_cnt, keys_size;
@@ -140,34 +140,33 @@ one_by_one(const struct taking *t)
 	return t->how->run || t->how->lease_ns > 0;
 }
 
+/* Messages with no key, delay or earlier try can share a row. */
+static bool
+is_plain(const struct claimed *row)
+{
+	return row->kh == 0 && row->due_ns == 0 && row->tries == 0;
+}
+
 static int
 add_row(struct taking *t, const struct entry *e, uint64_t tries)
 {
-	uint64_t w[7] = { e->seq, e->count, e->pos, e->end, e->kh, e->due_ns,
-		tries };
-	unsigned char *last;
+	struct claimed row = { .start = e->seq, .count = e->count,
+		.pos = e->pos, .end = e->end, .kh = e->kh,
+		.due_ns = e->due_ns, .tries = tries };
+	struct claimed *last;
 
-	/* A plain run goes on. */
-	if (!one_by_one(t) && t->rows.len > 0 && e->kh == 0 && tries == 0 &&
-	    e->due_ns == 0) {
-		last = t->rows.data + t->rows.len - sizeof(w);
-		if (le_get64(last + 32) == 0 && le_get64(last + 40) == 0 &&
-		    le_get64(last + 48) == 0 &&
-		    le_get64(last) + le_get64(last + 8) == e->seq &&
-		    le_get64(last + 24) <= e->pos) {
-			le_put64(last + 8, le_get64(last + 8) + e->count);
-			le_put64(last + 24, e->end);
+	if (!one_by_one(t) && t->rows_cnt > 0 && is_plain(&row)) {
+		last = &t->rows[t->rows_cnt - 1];
+		if (is_plain(last) && last->start + last->count == row.start &&
+		    last->end <= row.pos) {
+			last->count += row.count;
+			last->end = row.end;
 			return 0;
 		}
 	}
-	for (size_t i = 0; i < 7; i++) {
-		unsigned char raw[8];
-
-		le_put64(raw, w[i]);
-		if (buf_put(&t->rows, raw, sizeof(raw)) == -1)
-			return -1;
-	}
-	t->rows_cnt++;
+	if (array_room(&t->rows, t->rows_cnt, &t->rows_cap, sizeof(row)) == -1)
+		return -1;
+	t->rows[t->rows_cnt++] = row;
 	return 0;
 }
 
@@ -364,18 +363,13 @@ static int
 dead_record(struct queue *q, struct taking *t, const struct queue_extent *x)
 {
 	static const char why[] = "tries";
+	struct dead_row row = { .pos = x->pos, .end = x->end, .kh = x->kh,
+		.tries = x->attempt - 1, .died_ns = (uint64_t)wall_now_ns(),
+		.status = (uint64_t)(int64_t)-SIGKILL };
 
-	if (record_begin(q, J_DEAD) == -1 ||
-	    record_u64(q, t->group) == -1 || record_u64(q, x->seq) == -1 ||
-	    record_u64(q, x->pos) == -1 || record_u64(q, x->end) == -1 ||
-	    record_u64(q, x->kh) == -1 ||
-	    record_u64(q, x->attempt - 1) == -1 ||
-	    record_u64(q, (uint64_t)wall_now_ns()) == -1 ||
-	    record_u64(q, (uint64_t)(int64_t)-SIGKILL) == -1 ||
-	    record_bytes(q, why, sizeof(why)) == -1)
-		return -1;
-	record_end(q);
-	return 0;
+	return journal_add(q, &(struct record){ .type = J_DEAD,
+		.group = t->group, .dead = { x->seq, row },
+		.text = why, .text_len = sizeof(why) });
 }
 
 static int
@@ -383,30 +377,29 @@ claim_record(struct queue *q, struct taking *t)
 {
 	struct queue_claim *c = t->c;
 	const struct queue_take *how = t->how;
-	uint64_t deadline = 0;
+	struct record r = { .type = J_CLAIM, .group = t->group,
+		.claim = { .holder = c->holder },
+		.rows = t->rows, .rows_cnt = t->rows_cnt };
 	struct queue_extent x;
 
-	/* pick() has told the views: apply_claim() sees it by the number. */
-	c->no = q->idx.root.next_claim++;
+	c->no = q->idx.root.next_claim;
 	c->flags = (how->run ? CLAIM_RUN : 0) |
 	    (how->at_most_once ? CLAIM_ACKED : 0);
 	if (how->lease_ns > 0) {
 		c->flags |= CLAIM_LEASE;
-		deadline = (uint64_t)boot_now_ns() + (uint64_t)how->lease_ns;
+		r.claim.deadline_ns = (uint64_t)boot_now_ns() +
+		    (uint64_t)how->lease_ns;
 	}
-	if (record_begin(q, J_CLAIM) == -1 || record_u64(q, t->group) == -1 ||
-	    record_u64(q, c->flags) == -1 || record_u64(q, c->no) == -1 ||
-	    record_u64(q, c->holder) == -1 || record_u64(q, deadline) == -1 ||
-	    record_u64(q, t->rows_cnt) == -1 ||
-	    record_bytes(q, t->rows.data, t->rows.len) == -1)
+	r.claim.no = c->no;
+	r.claim.flags = c->flags;
+	if (journal_add(q, &r) == -1)
 		return -1;
-	record_end(q);
 	for (size_t i = 0; i < t->doomed.len / sizeof(x); i++) {
 		memcpy(&x, t->doomed.data + i * sizeof(x), sizeof(x));
 		if (dead_record(q, t, &x) == -1)
 			return -1;
 	}
-	return record_commit(q);
+	return journal_commit_taken(q);
 }
 
 /*
@@ -454,7 +447,7 @@ take_fn(struct queue *q, void *arg)
 
 	t->c->extents_cnt = 0;
 	t->c->messages = 0;
-	t->rows.len = t->doomed.len = 0;
+	t->doomed.len = 0;
 	t->rows_cnt = 0;
 	t->keys_cnt = 0;
 	if (t->keys_size > 0)
@@ -543,7 +536,8 @@ unack_fn(struct queue *q, void *arg)
 {
 	const struct queue_claim *c = arg;
 
-	return record_unack(q, c->group, c->no) == -1 ? -1 : record_commit(q);
+	return journal_write(q, &(struct record){ .type = J_UNACK,
+		.group = c->group, .claim_no = c->no });
 }
 
 /* What the last transaction found without a try left, and buried. */
@@ -597,7 +591,7 @@ dir_take(struct queue *q, uint32_t group, const struct queue_take *how,
 		r = -1;
 	}
 	saved = errno;
-	buf_release(&t->rows);
+	free(t->rows);
 	buf_release(&t->doomed);
 	free(t->keys);
 	free(t);
