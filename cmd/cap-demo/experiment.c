@@ -4,13 +4,18 @@
  * and for a store that is not ours (probe.c).
  */
 
+#include "experiment.h"
+
 #include <sys/param.h>
 
 #include <err.h>
 #include <stdio.h>
 
+#include "cmd/cap-demo/base/signals.h"
+#include "cmd/cap-demo/record/history.h"
+#include "cmd/cap-demo/show/show.h"
 #include "lib/exits.h"
-#include "run.h"
+#include "lincheck.h"
 
 #define EXTRA_QUARTERS	4	/* of the duration, for nodes to recover */
 
@@ -19,12 +24,10 @@ experiment_begin(struct run *r, const struct options *o)
 {
 	report_check(o);
 	net_signals();
-	r->o = o;
-	r->random = o->seed;
-	r->cut_ns = o->wait_ns / 4;
-	r->heal_ns = o->wait_ns / 4 * 3;
-	r->end_ns = o->wait_ns;
-	r->healed_ns = r->converged_ns = -1;
+	load_init(r, o);
+	r->seen.cut_ns = o->wait_ns / 4;
+	r->seen.heal_ns = o->wait_ns / 4 * 3;
+	r->seen.end_ns = o->wait_ns;
 }
 
 /* A phase ended now: those behind it last as long as they should, however
@@ -32,12 +35,13 @@ experiment_begin(struct run *r, const struct options *o)
 static void
 shift(struct run *r, enum phase ended)
 {
-	int64_t late = run_now(r) - (ended == BEFORE ? r->cut_ns : r->heal_ns);
+	int64_t late = run_now(r) -
+	    (ended == BEFORE ? r->seen.cut_ns : r->seen.heal_ns);
 
 	if (ended == BEFORE)
-		r->cut_ns += late;
-	r->heal_ns += late;
-	r->end_ns += late;
+		r->seen.cut_ns += late;
+	r->seen.heal_ns += late;
+	r->seen.end_ns += late;
 }
 
 static bool
@@ -45,9 +49,9 @@ any_down(struct run *r)
 {
 	struct available a;
 
-	judge_late(r);
+	judge_late(&r->seen);
 	for (unsigned int l = 0; l < LEVELS; l++) {
-		judge_available(r, &a, l);
+		judge_available(&r->seen, &a, l);
 		if (a.down != 0)
 			return true;
 	}
@@ -57,54 +61,67 @@ any_down(struct run *r)
 void
 experiment_run(struct run *r, const char *cut, void (*last)(struct run *r))
 {
-	load_until(r, r->cut_ns, BEFORE);
+	load_until(r, r->seen.cut_ns, BEFORE);
 	net_cut(&r->net, cut);
 	shift(r, BEFORE);
-	load_until(r, r->heal_ns, DURING);
+	load_until(r, r->seen.heal_ns, DURING);
 	net_look(&r->net, false);
 	if (last != NULL)
 		last(r);
 	net_heal(&r->net);
 	shift(r, DURING);
-	r->healed_ns = run_now(r);
-	load_until(r, r->end_ns, AFTER);
+	r->seen.healed_ns = run_now(r);
+	load_until(r, r->seen.end_ns, AFTER);
 	/* Under load: without it, a store that is overloaded recovers, too. */
 	for (int i = 0; i < EXTRA_QUARTERS && any_down(r); i++) {
-		r->end_ns = MAX(r->end_ns, load_listening_since(r)) +
+		r->seen.end_ns = MAX(r->seen.end_ns, load_listening_since(r)) +
 		    r->o->wait_ns / 4;
-		load_until(r, r->end_ns, AFTER);
+		load_until(r, r->seen.end_ns, AFTER);
 	}
-	load_rest(r, r->end_ns, AFTER);
+	load_rest(r, r->seen.end_ns, AFTER);
+}
+
+/* All files are written, so that none of an earlier run stays. */
+static int
+keep_histories(const struct run *r)
+{
+	int worst = EX_OK, status;
+
+	for (int i = 0; r->o->history != NULL && i <= OF_ALL; i++)
+		if ((status = history_keep(&r->seen, (enum history)i)) != EX_OK)
+			worst = status;
+	return worst;
 }
 
 int
-experiment_end(struct run *r, int (*conclude)(const struct run *r,
-    const struct results *res))
+experiment_end(struct run *r)
 {
 	static struct results res;
+	int kept;
 
 	/* Only now are all answers in that waited for healing. */
-	if (r->healed_ns != -1) {
-		judge_late(r);
-		show_progress(r, r->end_ns);
+	if (r->seen.healed_ns != -1) {
+		judge_late(&r->seen);
+		progress_draw(r, r->seen.end_ns);
 	}
-	show_progress_end();
 	/* If the net has ended, the store is not to blame for what followed. */
 	net_tell(&r->net, NULL, "status");
-	judge(r, &res);
-	res.status = res.unwritten != EX_OK ? res.unwritten : conclude(r, &res);
+	kept = keep_histories(r);
+	lincheck_ask(&r->seen, &res);
+	judge(&r->seen, &res);
+	if (kept != EX_OK)
+		res.status = kept;
 	if (r->o->json)
-		show_json(r, &res);
+		show_json(&r->seen, &res);
 	else if (!r->o->quiet)
-		show_text(r, &res);
+		show_text(&r->seen, &res);
 	if (r->o->report != NULL)
-		report_write(r, &res);
-	if (signal_caught != 0)		/* the status would be untrue */
-		net_die(&r->net);
+		report_write(&r->seen, &res);
+	signals_check();		/* the status would be untrue */
 	if (r->o->json)
-		show_json_end(r, &res);
+		show_json_end(&r->seen, &res);
 	net_stop(&r->net);
-	load_end(r);
+	recording_release(&r->seen);
 	buf_release(&res.judged[REGWIRE_STRONG].text);
 	buf_release(&res.judged[REGWIRE_EVENTUAL].text);
 	buf_release(&res.plain.text);

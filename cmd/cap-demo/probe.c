@@ -8,9 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/cap-demo/judge/judge.h"
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "run.h"
+#include "cap-demo.h"
+#include "experiment.h"
 
 #define RATE		20.0
 #define LOAD_NS		(20 * NUM_NS_PER_S)
@@ -48,16 +50,16 @@ works(struct run *r)
 			(void)load_every(r, BEFORE, true, FOREVER_NS);
 		(void)load_every(r, BEFORE, false, FOREVER_NS);
 		good = put = true;
-		for (size_t k = 0; k < r->keys_cnt; k++) {
-			judge_available(r, &a, r->keys[k].level);
+		for (size_t k = 0; k < r->seen.keys_cnt; k++) {
+			judge_available(&r->seen, &a, r->seen.keys[k].level);
 			put &= a.base_puts > 0;
 			good &= judge_has_base(&a);
 		}
 	} while (!good && try_again(r, mono_passed(deadline)));
-	r->load_ns = r->next_due;
-	r->cut_ns += r->load_ns;
-	r->heal_ns += r->load_ns;
-	r->end_ns += r->load_ns;
+	r->seen.load_ns = r->next_due;
+	r->seen.cut_ns += r->seen.load_ns;
+	r->seen.heal_ns += r->seen.load_ns;
+	r->seen.end_ns += r->seen.load_ns;
 	return good;
 }
 
@@ -71,19 +73,20 @@ agree(struct run *r)
 	const struct rec *last[KEYS_MAX][PROBE_NODES_MAX + 1] = { { NULL } };
 
 	(void)load_every(r, FINAL, false, FOREVER_NS);
-	for (size_t i = 0; i < r->recs_cnt; i++) {
-		const struct rec *c = &r->recs[i];
+	for (size_t i = 0; i < r->seen.recs_cnt; i++) {
+		const struct rec *c = &r->seen.recs[i];
 
-		if (c->phase == FINAL && judge_answered(c))
+		if (c->phase == FINAL && rec_answered(c))
 			last[c->key][c->node] = c;
 	}
-	memset(r->differ, 0, sizeof(r->differ));
-	for (size_t k = 0; k < r->keys_cnt; k++)
-		for (unsigned int i = 1; i <= r->net.cnt; i++)
+	memset(r->seen.differ, 0, sizeof(r->seen.differ));
+	for (size_t k = 0; k < r->seen.keys_cnt; k++)
+		for (unsigned int i = 1; i <= r->seen.net.cnt; i++)
 			if (last[k][1] == NULL || last[k][i] == NULL ||
 			    last[k][i]->stamp.hlc != last[k][1]->stamp.hlc)
-				r->differ[r->keys[k].level] = true;
-	return !r->differ[REGWIRE_STRONG] && !r->differ[REGWIRE_EVENTUAL];
+				r->seen.differ[r->seen.keys[k].level] = true;
+	return !r->seen.differ[REGWIRE_STRONG] &&
+	    !r->seen.differ[REGWIRE_EVENTUAL];
 }
 
 /* Reads that began before the deadline may be old, after ^Z for example. */
@@ -96,8 +99,8 @@ converge(struct run *r)
 	/* Nodes that all reload their data agree, too: on nothing. */
 	do {
 		last = mono_passed(deadline);
-		r->equal_digests = agree(r);
-	} while ((!r->equal_digests || judge_vanished(r)) &&
+		r->seen.equal_digests = agree(r);
+	} while ((!r->seen.equal_digests || judge_vanished(&r->seen)) &&
 	    try_again(r, last));
 }
 
@@ -125,15 +128,15 @@ make_keys(struct run *r)
 static const char **
 shuffle_nodes(const struct run *r, size_t *cnt)
 {
-	const struct link_proof *p = r->net.proofs;
-	const char **names = calloc(r->net.proofs_cnt + 1, sizeof(*names));
+	const struct link_proof *p = r->seen.net.proofs;
+	const char **names = calloc(r->seen.net.proofs_cnt + 1, sizeof(*names));
 	uint64_t random = r->o->seed;
 	size_t at;
 
 	if (names == NULL)
 		err(EX_OSERR, NULL);
 	*cnt = 0;
-	for (size_t i = 0; i < r->net.proofs_cnt; i++) {
+	for (size_t i = 0; i < r->seen.net.proofs_cnt; i++) {
 		if (strcmp(p[i].from_name, "?") == 0 || (i > 0 &&
 		    strcmp(p[i].from_name, p[i - 1].from_name) == 0))
 			continue;	/* a caller nobody knows; known already */
@@ -276,24 +279,6 @@ set_defaults(struct options *o)
 	    o->eventual_get == NULL ? LEVEL_STRONG : LEVEL_MIX;
 }
 
-/* What was called strong must be, and what was called eventual must come. */
-static int
-conclude(const struct run *r, const struct results *res)
-{
-	bool wrong = res->judged[REGWIRE_STRONG].status == 1 ||
-	    judge_diverged(r, res) || judge_vanished(r), open = !res->bit;
-
-	for (unsigned int l = 0; l < LEVELS; l++) {
-		open |= res->verdict[l] == INCONCLUSIVE;
-		wrong |= res->mixed_up[l] > 0 ||
-		    res->fates[STRONG_KEYS][l].unexpected > 0 ||
-		    res->fates[EVENTUAL_KEYS][l].unexpected > 0;
-	}
-	if (r->healed_ns == -1)		/* there was no partition at all */
-		return EX_NOVERDICT;
-	return wrong ? EX_NO : open ? EX_NOVERDICT : EX_OK;
-}
-
 int
 probe_main(struct options *o, char *operands[])
 {
@@ -320,8 +305,8 @@ probe_main(struct options *o, char *operands[])
 		converge(&r);
 		net_look_others(&r.net);
 	} else {
-		r.cut_ns = r.heal_ns = r.end_ns = run_now(&r);
+		r.seen.cut_ns = r.seen.heal_ns = r.seen.end_ns = run_now(&r);
 	}
 	free(cut);
-	return experiment_end(&r, conclude);
+	return experiment_end(&r);
 }

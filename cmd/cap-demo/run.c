@@ -6,7 +6,8 @@
 
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "run.h"
+#include "cap-demo.h"
+#include "experiment.h"
 
 #define RATE		200.0
 #define LOAD_NS		(12 * NUM_NS_PER_S)
@@ -45,33 +46,34 @@ forget(struct run *r)
 	char names[DVV_NODES_MAX * 4] = "", name[8];
 	unsigned int others = 0, id;
 
-	for (id = 1; id <= r->net.cnt; id++)
-		others += r->net.side[id] != MAJORITY;
-	for (id = 1; id <= r->net.cnt; id++) {
-		if (r->net.side[id] == MAJORITY) {
-			if (others >= abd_majority(r->net.cnt))
+	for (id = 1; id <= r->seen.net.cnt; id++)
+		others += r->seen.net.side[id] != MAJORITY;
+	for (id = 1; id <= r->seen.net.cnt; id++) {
+		if (r->seen.net.side[id] == MAJORITY) {
+			if (others >= abd_majority(r->seen.net.cnt))
 				continue;
 			net_kill_node(&r->net, id);
 			net_forget_data(&r->net, id);
 			net_start_node(&r->net, r->o, id);
 			net_wait_node(&r->net, id);
-			r->erased = true;
+			r->seen.erased = true;
 			others++;
 		}
 		(void)snprintf(name, sizeof(name), "%sn%u",
 		    names[0] != '\0' ? "," : "", id);
 		(void)strlcat(names, name, sizeof(names));
 	}
-	if (!r->erased)		/* one group of all would be no partition */
+	if (!r->seen.erased)		/* one group of all would be no partition */
 		return;
 	net_set_fault(&r->net, "partition %s mode drop", names);
-	r->moved_ns = run_now(r);
+	r->seen.moved_ns = run_now(r);
 	/* If these fail, the first partition is not the reason. */
-	for (size_t i = 0; i < r->recs_cnt; i++)
-		if (!r->recs[i].done && r->recs[i].phase == DURING &&
-		    r->net.side[r->recs[i].node] == MAJORITY)
-			r->recs[i].phase = MOVED;
-	load_until(r, r->moved_ns + (r->end_ns - r->heal_ns) / 2, MOVED);
+	for (size_t i = 0; i < r->seen.recs_cnt; i++)
+		if (!r->seen.recs[i].done && r->seen.recs[i].phase == DURING &&
+		    r->seen.net.side[r->seen.recs[i].node] == MAJORITY)
+			r->seen.recs[i].phase = MOVED;
+	load_until(r, r->seen.moved_ns + (r->seen.end_ns - r->seen.heal_ns) / 2,
+	    MOVED);
 }
 
 static void
@@ -79,7 +81,7 @@ end_partition(struct run *r)
 {
 	if (r->o->amnesia)
 		forget(r);
-	clients_before_heal(r, r->erased ? MOVED : DURING);
+	clients_before_heal(r, r->seen.erased ? MOVED : DURING);
 }
 
 static void
@@ -98,36 +100,6 @@ set_delays(struct run *r)
 		net_set_fault(&r->net, "delay n1 n3,n4,n5 300ms oneway");
 		net_set_fault(&r->net, "delay n2 n3,n4,n5 20ms oneway");
 	}
-}
-
-/* Each level has its promise; and nothing may come of what was refused. */
-static int
-conclude(const struct run *r, const struct results *res)
-{
-	bool wrong = res->judged[REGWIRE_STRONG].status == 1, open = !res->bit;
-	bool undisturbed = r->net.changed[0] == '\0';
-
-	for (unsigned int l = 0; l < LEVELS; l++) {
-		enum verdict want = l == REGWIRE_STRONG ? BEHAVED_CP :
-		    BEHAVED_AP;
-
-		if (res->verdict[l] == NOT_ASKED || res->verdict[l] == want)
-			continue;
-		if (res->verdict[l] == INCONCLUSIVE)
-			open = true;
-		else
-			wrong = true;
-		if (l == REGWIRE_EVENTUAL && res->available[l].stopped != 0)
-			wrong |= undisturbed;
-	}
-	for (unsigned int k = 0; k < REGISTERS; k++)
-		for (unsigned int l = 0; l < LEVELS; l++)
-			wrong |= res->fates[k][l].unexpected > 0 ||
-			    (r->o->skew_node != 0 &&
-			    res->fates[k][l].overtaken > 0);
-	wrong |= !res->converged && undisturbed;
-	wrong |= r->o->weak_writer && res->plain.status == 1;
-	return wrong ? EX_NO : open ? EX_NOVERDICT : EX_OK;
 }
 
 int
@@ -155,5 +127,5 @@ run_main(struct options *o, char *operands[])
 	(void)load_every(&r, FINAL, false, o->timeout_ns + GRACE_NS);
 	clients_end();
 	net_look_changes(&r.net);
-	return experiment_end(&r, conclude);
+	return experiment_end(&r);
 }

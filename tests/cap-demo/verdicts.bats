@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2154	# bats sets status, output, stderr
-# cap-demo probe: stores that invite a false verdict.
+# cap-demo probe: stores that invite a false verdict.  These tests hold what is
+# recorded; tests/unit/verdict_test.c holds what follows from a recording.
 
 # bats file_tags=long
 bats_require_minimum_version 1.8.0
@@ -37,27 +38,6 @@ probe_files() {
 setup() {
 	setup_test
 	! sanitized || skip 'a process an operation is too slow so'
-}
-
-# bats test_tags=slow
-@test "cap-demo probe: a store that recovers only without load is not CP, 2" {
-	start_net 2
-	# After the cut it answers only when 25 gets came without a put.
-	run -2 probe_files strong 'if was_cut; then
-		[ $op = get ] || { : >gets; exit 1; }
-		echo >>gets; [ $(wc -l <gets) -gt 25 ] || exit 1
-	    fi'
-	assert_match "$output" '^No verdict .* did not recover after healing'
-}
-
-# bats test_tags=slow
-@test "cap-demo probe: answers that come after the load are no recovery, 2" {
-	start_net 2
-	# After healing, each answer takes five quarters of the run.  The load
-	# never goes on longer, whatever the speed of the machine.
-	run -2 probe_files strong '! is_cut || exit 1
-	    [ ! -e was-cut ] || (exec sleep 2.5)' -W 2s
-	assert_match "$output" '^No verdict '
 }
 
 @test "cap-demo probe: puts that die for good are not CP, 2" {
@@ -109,92 +89,6 @@ setup() {
 }
 
 # bats test_tags=slow
-@test "cap-demo probe: a store that refuses only late in the partition is not AP" {
-	start_net 2
-	# Its reads are stale, and it takes puts for 4 of the 6 seconds.
-	run -0 probe_files eventual 'if is_cut; then
-		[ $op = put ] || exec head -n 1 $key
-		date +%s%3N >>times
-		[ $(($(tail -n 1 times) - $(head -n 1 times))) -lt 4000 ] || exit 1
-	    fi' -W 12s -r 30
-	assert_match "$output" 'eventual: behaved neither CP nor AP'
-}
-
-# bats test_tags=slow
-@test "cap-demo probe: a stop that few operations meet is not AP, 2" {
-	start_net 3
-	# With this seed, n1 gets one put before the partition and nine during
-	# it.  It refuses the last three, and the reads of n2 are stale.
-	run -2 probe_files eventual 'if is_cut; then
-		[ $op$node != getn2 ] || exec head -n 1 $key
-		[ $op$node != putn1 ] ||
-		    { echo >>puts; [ $(wc -l <puts) -le 6 ]; } || exit 1
-	    fi' -W 8s -r 10 -s 277 --node n3=3
-	assert_match "$output" '^Eventual .* their availability: fewer were answered'
-}
-
-@test "cap-demo probe: slow now and then is not unavailable, partition or not" {
-	start_net 2
-	# At each node every sixth get and put comes too late, all the time.
-	run -0 probe_files eventual 'echo $$ >>$node.$op
-	    nth=$(grep -nx $$ $node.$op)
-	    [ $((${nth%%:*} % 6)) != 3 ] || exec sleep 60
-	    [ $op = put ] || ! is_cut || exec head -n 1 $key' \
-	    -W 8s -r 20 --timeout 4s
-	assert_match "$output" 'eventual: behaved AP in this run'
-	[[ $output != *'should have replaced'* ]]
-	assert_match "$output" 'unanswered during the partition: [1-9]'
-}
-
-# bats test_tags=slow
-@test "cap-demo probe: a node that the partition slows down has not stopped" {
-	start_net 2
-	run -2 probe_files strong '[ $node = n2 ] || ! is_cut ||
-	    partsim -q wait 1500ms' -W 8s -r 20 -J --history h
-	[[ $output != *'(isolated side) stopped answering'* ]]
-	figures h out
-}
-
-# bats test_tags=slow
-@test "cap-demo probe: a node that slows down late has not stopped either" {
-	start_net 2
-	# Its fast answers, in 5 of the 8 seconds, are no measure for the others.
-	run probe_files strong 'if [ $node = n1 ] && is_cut; then
-		date +%s%3N >>times
-		[ $(($(tail -n 1 times) - $(head -n 1 times))) -lt 5000 ] ||
-		    partsim -q wait 1200ms
-	    fi' -W 16s -r 30 -J --history h
-	assert_eq "$status" 2
-	[[ $output != *'(isolated side) stopped answering'* ]]
-	figures h out
-}
-
-# bats test_tags=slow
-@test "cap-demo probe: one slow answer does not hide that a node stopped" {
-	start_net 2
-	# Under the cut, n1 answers its first get and put after 3 s, and no other.
-	run -0 probe_files strong 'if [ $node = n1 ] && is_cut; then
-		if mkdir first.$op; then partsim -q wait 3s
-		else while is_cut; do partsim -q wait 200ms; done; fi
-	    fi' -W 8s -r 20 -J --history h
-	assert_match "$output" 'but n1 \(isolated side\) stopped answering'
-	figures h out
-}
-
-# bats test_tags=slow
-@test "cap-demo probe: refusals of a store that is starting are no standard" {
-	start_net 2
-	# Under the cut n1 answers every third operation, and n2 reads old values.
-	run -0 probe_files eventual 'echo >>all; [ $(wc -l <all) -gt 64 ] || exit 1
-	    if is_cut; then
-		[ $op$node != getn2 ] || exec head -n 1 $key
-		[ $node = n2 ] ||
-		    { echo >>cut; [ $(($(wc -l <cut) % 3)) = 0 ]; } || exit 1
-	    fi' -W 6s -r 30
-	assert_match "$output" '^[^.]* n1 \(isolated side\) stopped answering'
-}
-
-# bats test_tags=slow
 @test "cap-demo probe: waiting for a store that is starting is no standard" {
 	start_net 2
 	run -0 probe_files strong 'if [ $op = put ]; then
@@ -217,16 +111,6 @@ setup() {
 		[ $node = n2 ] || while is_cut; do partsim -q wait 500ms; done
 	    fi' -W 8s -J --history h
 	assert_match "$output" 'but n1 \(isolated side\) stopped answering'
-	figures h out
-}
-
-# bats test_tags=slow
-@test "cap-demo probe: a node that is always slower than the run has not stopped" {
-	start_net 2
-	run -2 probe_files strong '[ $op$node != putn1 ] || partsim -q wait 3s' \
-	    -J --history h
-	[[ $output != *'stopped answering.'* ]]
-	assert_eq "$(json type=verdict unanswered <out)" 0
 	figures h out
 }
 
@@ -254,14 +138,6 @@ setup() {
 	assert_match "$output" '^Eventual operations were not always right'
 }
 
-# bats test_tags=slow
-@test "cap-demo probe: refused operations are not called answered, 2" {
-	start_net 2
-	run -2 probe_files strong '[ $node.$op != n2.put ] || exit 1'
-	assert_match "$output" '^No verdict on strong operations: they stayed right and no node stopped'
-	assert_match "$output" 'unanswered during the partition: [1-9]'
-}
-
 @test "cap-demo probe: sides are those of the whole net, whose pairs may be idle" {
 	start_net 2
 	local name
@@ -271,34 +147,6 @@ setup() {
 	grep ' n3&gt;n4 0' r.html
 	assert_match "$output" 'but n1 \(minority side\) stopped answering'
 	assert_match "$output" ' during majority strong .* n3>n4 0 '
-}
-
-@test "cap-demo probe: no verdict on every side when one is not asked" {
-	start_net 3
-	run -2 probe_files strong '! partsim -q assert blocked n1 n3 || exit 1' -p n3
-	assert_match "$output" 'no --node is on the side of n3'
-}
-
-# bats test_tags=slow
-@test "cap-demo probe: no verdict when a node may talk past the partition" {
-	start_net 2
-	partsim -q node n2 listen "unix:$PWD/shared" to "unix:$PWD/d/n2/client"
-	mkdir -p way/n1
-	ln -s "$PWD/shared" way/n1/client
-	local stranger='cap-demo put -C way -c eventual k v'
-	partsim -q node n2 pid "${node[2]}"
-	run -2 probe_files strong "$stranger" -W 2s
-	assert_match "$output" 'talked past the partition; .* the pid of n1[.]'
-	run -2 probe_files strong "$stranger
-	    ! is_cut || partsim -q node n1 pid ${node[1]}" -W 2s -r 20
-	assert_match "$output" 'talked past the partition; .* the pid of n1[.]'
-	partsim -q node n1 pid "${node[1]}"
-	run -2 probe_files strong "$stranger" -W 2s -r 20
-	[[ $output != *'talked past'* ]]
-	assert_match "$output" 'unknown callers that passed the partition: [1-9]'
-	partsim -q node unasked
-	run -2 probe_files strong "$stranger" -W 2s
-	assert_match "$output" 'the pid of unasked[.]'
 }
 
 # A net in which "perl listen", as an unknown caller, gets one byte from n2.
@@ -408,17 +256,6 @@ start_feed() {
 	[[ $output != *'something new'* ]]
 }
 
-# bats test_tags=slow
-@test "cap-demo probe: a store that takes no writes after healing is not AP, 2" {
-	start_net 2
-	run -2 probe_files eventual 'if is_cut; then
-		[ $op$node != getn2 ] || exec head -n 1 $key
-	    elif was_cut; then
-		[ $op = get ] || exit 1
-	    fi'
-	assert_match "$output" 'n1 and n2 stopped answering and did not recover'
-}
-
 @test "cap-demo probe: a get that prints an error is blamed on its level" {
 	spawn_ready partsim -C d up -n 2
 	run -2 probe_files eventual '[ $op = put ] || ! mkdir once ||
@@ -482,31 +319,11 @@ start_feed() {
 }
 
 # bats test_tags=slow
-@test "cap-demo probe: keys that are empty at the end are lost, 1" {
-	start_net 2
-	run -1 probe_files eventual '[ $op = put ] || ! was_cut || exit 0' -r 10
-	assert_match "$output" 'written were empty at the end[.]'
-}
-
-# bats test_tags=slow
 @test "cap-demo probe --keep-empty: empty values at the end are lost, 1" {
 	start_net 2
 	run -1 probe_files eventual '[ $op = put ] || ! was_cut || exec echo' \
 	    -r 10 --keep-empty
 	assert_match "$output" 'written were empty at the end[.]'
-}
-
-# bats test_tags=slow
-@test "cap-demo probe: table and verdict agree on answers after healing" {
-	start_net 2
-	run -0 probe_files strong '[ $node = n2 ] ||
-	    while is_cut; do partsim -q wait 500ms; done' \
-	    -W 8s -r 20 -J --history h
-	run -0 json type=phase phase=during late <out
-	[ "$output" -gt 0 ]
-	assert_eq "$(json type=phase phase=during unknown <out)" "$output"
-	assert_eq "$(json type=verdict unanswered <out)" "$output"
-	figures h out
 }
 
 # bats test_tags=slow
@@ -585,14 +402,6 @@ start_feed() {
 	assert_match "$output" 'all nodes returned the same in the end'
 }
 
-# bats test_tags=slow
-@test "cap-demo probe: a key that cannot be read in the end is no difference, 2" {
-	start_net 2
-	run -2 probe_files eventual '[ $op$node${key%.*} != getn2e1 ] ||
-	    ! was_cut || exit 1'
-	assert_match "$output" 'a key could not be read after the partition at n2'
-}
-
 @test "cap-demo probe: a net that ends after healing leaves no result, 69" {
 	start_net 2
 	run -69 probe_files strong 'if was_cut && partsim -q assert open n1 n2; then
@@ -625,12 +434,6 @@ start_feed() {
 	[ ! -e was-cut ]
 }
 
-@test "cap-demo probe: a node that took no put before the partition is named" {
-	spawn_ready partsim -C d up -n 2
-	run -2 probe_files strong '[ $op$node != putn1 ] || exit 1' -C d -W 0
-	assert_match "$output" '[.] No put succeeded before the partition at n1[.]'
-}
-
 # bats test_tags=slow
 @test "cap-demo probe: nodes that the user keeps apart need not agree, 2" {
 	start_net 3
@@ -646,17 +449,6 @@ start_feed() {
 	for i in 1 2 3 4 5; do partsim -q -C d node $long$i; done
 	run -2 probe_files strong : -C d -W 0 -J
 	assert_match "$output" "\"groups\":\"n1[^\"]*,${long}5\""
-}
-
-# bats test_tags=slow
-@test "cap-demo probe: a node that the user pauses is not unavailable, 2" {
-	start_net 2
-	spawn sleep 600
-	partsim -q node n2 pid "$spawned"
-	run -2 probe_files strong 'if [ $node = n2 ] && is_cut; then
-		! mkdir once || partsim -q pause n2; exit 1
-	    fi; [ ! -d once ] || is_cut || ! mkdir twice || partsim -q resume n2'
-	assert_match "$output" 'changed its faults during the probe .see "pause"'
 }
 
 # bats test_tags=slow
@@ -759,13 +551,4 @@ start_feed() {
 	start_net 2
 	run -2 probe_files strong '! mkdir once || partsim -q partition n1' -r 20
 	assert_match "$output" 'so the partition did not show'
-}
-
-# bats test_tags=slow
-@test "cap-demo probe: another fault does not excuse a wrong answer, 1" {
-	start_net 2
-	run -1 probe_files strong 'files=$node.$key
-	    ! is_cut || ! mkdir once || partsim -q delay n1 n2 5ms' -r 20
-	[ -d once ]
-	assert_match "${lines[0]}" 'were not always right'
 }

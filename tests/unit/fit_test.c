@@ -1,6 +1,6 @@
 /* fit: lines that the points support, and lines that they do not. */
 
-#include "cmd/cap-demo/fit.h"
+#include "cmd/cap-demo/judge/fit.h"
 
 #include <math.h>
 

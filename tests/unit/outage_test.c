@@ -1,6 +1,6 @@
 /* outage: known values, and how often it errs on simulated stores. */
 
-#include "cmd/cap-demo/outage.h"
+#include "cmd/cap-demo/judge/outage.h"
 
 #include <math.h>
 #include <stdlib.h>

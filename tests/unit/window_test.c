@@ -1,6 +1,6 @@
 /* window: against a loop over all writes, for random ones. */
 
-#include "cmd/cap-demo/window.h"
+#include "cmd/cap-demo/judge/window.h"
 
 #include <stdlib.h>
 

@@ -3,6 +3,8 @@
  * changes durable with one sync, and only then send the answers.
  */
 
+#include "node.h"
+
 #include <sys/random.h>
 #include <sys/stat.h>
 
@@ -16,13 +18,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/cap-demo/base/signals.h"
 #include "lib/exits.h"
 #include "lib/fsdur.h"
 #include "lib/log.h"
 #include "lib/num.h"
 #include "lib/ready.h"
 #include "lib/sock.h"
-#include "node.h"
 
 #define OUT_MAX		(8U << 20)	/* bytes that wait for one peer */
 #define PING_NS		(100 * NUM_NS_PER_MS)

@@ -1,0 +1,106 @@
+/* process: see process.h. */
+
+#include "process.h"
+
+#include <sys/wait.h>
+
+#include <err.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cmd/cap-demo/base/signals.h"
+#include "lib/child.h"
+#include "lib/clock.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+
+#define READY_NS	(20 * NUM_NS_PER_S)
+
+char *
+process_path(const char *name)
+{
+	char self[4096], *path, *slash;
+	ssize_t len = readlink("/proc/self/exe", self, sizeof(self) - 1);
+
+	if (len > 0) {
+		self[len] = '\0';
+		if ((slash = strrchr(self, '/')) != NULL)
+			*slash = '\0';
+		if (asprintf(&path, "%s/%s", self, name) == -1)
+			err(EX_OSERR, NULL);
+		if (access(path, X_OK) == 0)
+			return path;
+		free(path);
+	}
+	if ((path = strdup(name)) == NULL)
+		err(EX_OSERR, NULL);
+	return path;
+}
+
+void
+process_start(struct process *c, const char *program, char *args[], size_t cnt)
+{
+	char number[16], *path = process_path(program);
+	int ends[2];
+	struct child_fd fd;
+	struct child_plan plan = { .argv = args, .fds = &fd, .fds_cnt = 1,
+	    .on_death = SIGTERM };
+
+	if (pipe2(ends, O_CLOEXEC) == -1)
+		err(EX_OSERR, "pipe");
+	fd.ours = fd.its = ends[1];
+	(void)snprintf(number, sizeof(number), "%d", ends[1]);
+	args[cnt] = (char *)(uintptr_t)"--ready-fd";
+	args[cnt + 1] = number;
+	args[cnt + 2] = NULL;
+	plan.path = child_find(path);
+	c->pid = plan.path == NULL ? 0 : child_start(&plan);
+	if (c->pid <= 0) {
+		c->pid = 0;
+		err(EX_UNAVAILABLE, "%s", path);
+	}
+	free((char *)(uintptr_t)plan.path);
+	(void)close(ends[1]);
+	c->ready = ends[0];
+	free(path);
+}
+
+void
+process_await(struct process *c, const char *what)
+{
+	struct pollfd p = { .fd = c->ready, .events = POLLIN };
+	struct mono deadline = mono_after(READY_NS);
+	char byte;
+	int rc;
+
+	do
+		rc = poll(&p, 1, mono_left_ms(deadline));
+	while (rc == -1 && errno == EINTR && signal_caught == 0);
+	signals_check();
+	if (rc <= 0 || read(c->ready, &byte, 1) != 1) {
+		if (rc > 0)
+			errx(EX_UNAVAILABLE, "%s ended before it was ready",
+			    what);
+		errx(EX_UNAVAILABLE, "%s did not start within %d s; -v shows "
+		    "why", what, (int)(READY_NS / NUM_NS_PER_S));
+	}
+	(void)close(c->ready);
+	c->ready = -1;
+}
+
+void
+process_stop(struct process *c, int sig)
+{
+	if (c->pid == 0)
+		return;
+	(void)kill(c->pid, SIGCONT);	/* a stopped one would never end */
+	(void)kill(c->pid, sig);
+	while (waitpid(c->pid, NULL, 0) == -1 && errno == EINTR)
+		;
+	c->pid = 0;
+}

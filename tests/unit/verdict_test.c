@@ -1,0 +1,394 @@
+/*
+ * cap-demo's verdicts on stores that invite a false one.  Each store is a
+ * function that changes what a perfect store would have answered.
+ */
+
+#include "cmd/cap-demo/judge/judge.h"
+
+#include "lib/num.h"
+#include "tap.h"
+
+#define MS		NUM_NS_PER_MS
+#define LOAD		(1000 * MS)	/* after a probe's first attempts */
+#define CUT		(3000 * MS)
+#define HEAL		(7000 * MS)
+#define END		(9000 * MS)
+#define STEP		(25 * MS)
+#define N1_STOPPED	"n1 (isolated side) stopped answering"
+#define NO_EFFECT	"the partition did not show"
+#define NO_RECOVERY	"did not recover after healing"
+
+enum answers { RIGHT, WRONG, UNJUDGED };	/* lincheck's status */
+
+typedef void store_fn(struct rec *c);
+
+static struct options options;
+static struct recording r;
+static struct results res;
+static struct link_proof links[3], links_before[3];
+
+/* --- making and judging a recording -------------------------------------- */
+
+static void
+add(store_fn *store, int64_t at, enum phase phase, uint32_t *newest)
+{
+	size_t i = r.recs_cnt;
+	struct rec *c = recording_add(&r, at, phase);
+
+	c->node = (uint8_t)(1 + i % 2);
+	c->put = phase != FINAL && i % 4 < 2;
+	c->level = (uint8_t)r.keys[0].level;
+	c->value = c->put ? (uint32_t)i + 1 : *newest;
+	c->end = at + MS;
+	c->done = true;
+	c->outcome = ABD_OK;
+	if (store != NULL)
+		store(c);
+	if (c->put && c->outcome == ABD_OK)
+		*newest = c->value;
+}
+
+/* Probe one key: every 100 ms, n1 and n2 each get a put and then a get. */
+static void
+probe(enum regwire_level level, store_fn *store)
+{
+	uint32_t newest = 0;
+
+	free(r.recs);
+	options = (struct options){ .job = "probe", .nodes_cnt = 2,
+	    .timeout_ns = 2000 * MS };
+	links[0] = (struct link_proof){ .from_name = "n1", .to_name = "n2",
+	    .registered = true, .blocked = true, .held = 10 };
+	links[1] = (struct link_proof){ .from_name = "n2", .to_name = "n1",
+	    .registered = true, .blocked = true };
+	links[2] = (struct link_proof){ .from_name = "?", .to_name = "n2" };
+	memcpy(links_before, links, sizeof(links));
+	r = (struct recording){ .o = &options, .load_ns = LOAD, .cut_ns = CUT,
+	    .heal_ns = HEAL, .healed_ns = HEAL, .end_ns = END, .keys_cnt = 1,
+	    .equal_digests = true };
+	r.keys[0] = (struct key){ .level = level,
+	    .class = level == REGWIRE_STRONG ? STRONG_KEYS : EVENTUAL_KEYS };
+	r.net = (struct facts){ .cnt = 2, .names = { "", "n1", "n2" },
+	    .proofs = links, .proofs_cnt = 3, .old = links_before,
+	    .old_cnt = 3 };
+	facts_find_sides(&r.net);
+	for (int64_t at = 0; at < END + 2 * STEP; at += STEP)
+		add(store, at, at < CUT ? BEFORE : at < HEAL ? DURING :
+		    at < END ? AFTER : FINAL, &newest);
+}
+
+static void
+expect(const char *title, enum answers answers, enum verdict verdict,
+    int status, const char *words)
+{
+	int level = (int)r.keys[0].level;
+	char *sentence;
+
+	res = (struct results){ .plain.status = -1 };
+	res.judged[level].status = (int)answers;
+	res.judged[1 - level].status = -1;
+	judge(&r, &res);
+	is_int(res.verdict[level], verdict, "%s: verdict", title);
+	is_int(res.status, status, "%s: exit status", title);
+	sentence = judge_sentence(&r, &res, level);
+	ok(strstr(sentence, words) != NULL, "%s: %s", title, sentence);
+	free(sentence);
+}
+
+/* --- stores -------------------------------------------------------------- */
+
+static bool
+is_cut_off(const struct rec *c)
+{
+	return c->node == 1 && c->phase == DURING;
+}
+
+static int64_t
+round_of(const struct rec *c)
+{
+	return c->start / (4 * STEP);
+}
+
+static void
+refuse_if(struct rec *c, bool refused)
+{
+	if (refused)
+		c->outcome = ABD_REFUSED;
+}
+
+static void
+n1_refuses(struct rec *c)
+{
+	refuse_if(c, is_cut_off(c));
+}
+
+static void
+n1_waits_for_healing(struct rec *c)
+{
+	if (is_cut_off(c))
+		c->end = HEAL + MS;
+}
+
+static void
+recovers_without_load(struct rec *c)
+{
+	refuse_if(c, c->phase == DURING || c->phase == AFTER);
+}
+
+static void
+answers_after_the_load(struct rec *c)
+{
+	refuse_if(c, c->phase == DURING);
+	if (c->phase == AFTER)
+		c->end = END + MS;
+}
+
+static void
+puts_die(struct rec *c)
+{
+	refuse_if(c, c->put && c->phase != BEFORE);
+}
+
+static void
+puts_die_at_healing(struct rec *c)
+{
+	refuse_if(c, c->put && c->phase == AFTER);
+}
+
+static void
+refuses_late(struct rec *c)
+{
+	refuse_if(c, c->put && c->phase == DURING &&
+	    c->start > HEAL - 1000 * MS);
+}
+
+static void
+refuses_three_puts(struct rec *c)
+{
+	refuse_if(c, c->put && is_cut_off(c) && c->start >= HEAL - 300 * MS);
+}
+
+static void
+always_unsteady(struct rec *c)
+{
+	refuse_if(c, round_of(c) % 6 == 3);
+}
+
+static void
+n1_slows_down(struct rec *c)
+{
+	if (is_cut_off(c))
+		c->end += 1500 * MS;
+}
+
+static void
+n1_slows_down_late(struct rec *c)
+{
+	if (is_cut_off(c) && c->start > HEAL - 1500 * MS)
+		c->end += 800 * MS;
+}
+
+static void
+one_slow_answer(struct rec *c)
+{
+	n1_waits_for_healing(c);
+	if (is_cut_off(c) && c->start < CUT + 4 * STEP)
+		c->end = c->start + 3000 * MS;
+}
+
+static void
+refuses_while_starting(struct rec *c)
+{
+	refuse_if(c, c->start < LOAD - 4 * STEP ||
+	    (is_cut_off(c) && round_of(c) % 5 >= 2));
+}
+
+static void
+slow_while_starting(struct rec *c)
+{
+	n1_waits_for_healing(c);
+	if (round_of(c) == 0)
+		c->start -= 5000 * MS;
+}
+
+static void
+slow_while_suspended(struct rec *c)
+{
+	n1_waits_for_healing(c);
+	if ((c->suspended = round_of(c) == 15))
+		c->start -= 5000 * MS;
+}
+
+static void
+n1_always_slow(struct rec *c)
+{
+	if (c->node == 1 && c->put && c->start < LOAD)
+		c->start -= 5000 * MS;
+	else if (c->node == 1 && c->put)
+		c->end += 5000 * MS;
+}
+
+static void
+n2_is_read_only(struct rec *c)
+{
+	refuse_if(c, c->node == 2 && c->put);
+}
+
+static void
+n2_ends_unreadable(struct rec *c)
+{
+	refuse_if(c, c->node == 2 && c->phase == FINAL);
+}
+
+static void
+keeps_the_first_write(struct rec *c)
+{
+	if (!c->put)
+		c->value = 1;
+}
+
+static void
+forgets_all(struct rec *c)
+{
+	if (!c->put && c->phase != BEFORE)
+		c->value = 0;
+}
+
+static void
+keeps_a_refused_write(struct rec *c)
+{
+	refuse_if(c, c->start == 0);
+	keeps_the_first_write(c);
+}
+
+/* --- what must come of them ---------------------------------------------- */
+
+#define STRONG(store)	(probe(REGWIRE_STRONG, store), #store)
+#define EVENTUAL(store)	(probe(REGWIRE_EVENTUAL, store), #store)
+
+static void
+stores(void)
+{
+	expect(STRONG(n1_refuses), RIGHT, BEHAVED_CP, 0, N1_STOPPED);
+	expect(STRONG(n1_refuses), WRONG, BEHAVED_NEITHER, 1, N1_STOPPED);
+	expect(STRONG(n1_refuses), UNJUDGED, INCONCLUSIVE, 2,
+	    "could not judge");
+	expect(STRONG(n1_waits_for_healing), RIGHT, BEHAVED_CP, 0, N1_STOPPED);
+	expect(STRONG(recovers_without_load), RIGHT, INCONCLUSIVE, 2,
+	    NO_RECOVERY);
+	expect(STRONG(answers_after_the_load), RIGHT, INCONCLUSIVE, 2,
+	    NO_RECOVERY);
+	expect(STRONG(puts_die), RIGHT, INCONCLUSIVE, 2, NO_RECOVERY);
+	expect(EVENTUAL(puts_die_at_healing), WRONG, INCONCLUSIVE, 2,
+	    NO_RECOVERY);
+	expect(EVENTUAL(refuses_late), WRONG, BEHAVED_NEITHER, 0, "n1 and n2");
+	expect(EVENTUAL(refuses_three_puts), WRONG, INCONCLUSIVE, 2,
+	    "fewer were");
+	expect(EVENTUAL(always_unsteady), WRONG, BEHAVED_AP, 0,
+	    "on every side");
+	expect(STRONG(n1_slows_down), RIGHT, INCONCLUSIVE, 2, NO_EFFECT);
+	expect(STRONG(n1_slows_down_late), RIGHT, INCONCLUSIVE, 2, NO_EFFECT);
+	expect(STRONG(one_slow_answer), RIGHT, BEHAVED_CP, 0, N1_STOPPED);
+	expect(STRONG(refuses_while_starting), RIGHT, BEHAVED_CP, 0,
+	    N1_STOPPED);
+	expect(STRONG(slow_while_starting), RIGHT, BEHAVED_CP, 0, N1_STOPPED);
+	expect(STRONG(slow_while_suspended), RIGHT, BEHAVED_CP, 0, N1_STOPPED);
+	expect(STRONG(n1_always_slow), RIGHT, INCONCLUSIVE, 2, "too little");
+	expect(STRONG(n2_is_read_only), RIGHT, INCONCLUSIVE, 2,
+	    "show. No put succeeded before the partition at n2.");
+	expect(EVENTUAL(n2_ends_unreadable), WRONG, INCONCLUSIVE, 2,
+	    "could not be read after the partition at n2");
+	expect(EVENTUAL(keeps_the_first_write), WRONG, BEHAVED_AP, 0,
+	    "should have replaced");
+	expect(EVENTUAL(forgets_all), WRONG, BEHAVED_AP, 1, "empty at the end");
+	expect(EVENTUAL(keeps_a_refused_write), WRONG, BEHAVED_AP, 1,
+	    "1 refused writes were read");
+}
+
+static void
+late_answers(void)
+{
+	const struct cell *cell = &res.cells[DURING][ISOLATED][REGWIRE_STRONG];
+
+	expect(STRONG(n1_waits_for_healing), RIGHT, BEHAVED_CP, 0, N1_STOPPED);
+	is_uint(cell->late, 75, "all 80 but those of the last 250 ms are late");
+	is_uint(cell->unknown, 75, "the table calls them unknown");
+	is_uint(res.available[REGWIRE_STRONG].unanswered, 75,
+	    "and the verdict unanswered");
+}
+
+/* Each of these alone takes the verdict from a store that behaved CP. */
+static void
+doubtful_nets(void)
+{
+	probe(REGWIRE_STRONG, n1_refuses);
+	links[0].held = 0;
+	expect("idle links", RIGHT, INCONCLUSIVE, 2, "held up no traffic");
+	probe(REGWIRE_STRONG, n1_refuses);
+	links[0].was_blocked = true;
+	expect("cut before", RIGHT, INCONCLUSIVE, 2, "held up no traffic");
+	probe(REGWIRE_STRONG, n1_refuses);
+	links[1].lifted = true;
+	expect("lifted", RIGHT, INCONCLUSIVE, 2, "ended or changed");
+	probe(REGWIRE_STRONG, n1_refuses);
+	r.net.partly = true;
+	expect("partly cut", RIGHT, INCONCLUSIVE, 2, "need not block");
+	probe(REGWIRE_STRONG, n1_refuses);
+	links[2].carried = links[2].vanished = 1;
+	expect("brief caller", RIGHT, INCONCLUSIVE, 2, "gone too soon");
+	links[2].vanished = 0;
+	expect("a client", RIGHT, BEHAVED_CP, 0, N1_STOPPED);
+	links_before[0].registered = false;
+	expect("registered late", RIGHT, INCONCLUSIVE, 2, "the pid of n1.");
+	links[1].registered = false;
+	expect("not registered", RIGHT, INCONCLUSIVE, 2, "the pid of n2.");
+
+	probe(REGWIRE_STRONG, n1_refuses);
+	links[2] = (struct link_proof){ .from_name = "n3", .to_name = "n1" };
+	facts_find_sides(&r.net);
+	expect("a bridge", RIGHT, INCONCLUSIVE, 2, "on the side of n3");
+
+	probe(REGWIRE_STRONG, n1_refuses);
+	(void)strlcpy(r.net.changed, "pause", sizeof(r.net.changed));
+	expect("another fault", RIGHT, INCONCLUSIVE, 2, "see \"pause\"");
+	expect("it excuses no wrong answer", WRONG, INCONCLUSIVE, 1,
+	    "were not always right");
+}
+
+static void
+nodes_that_differ(void)
+{
+	probe(REGWIRE_EVENTUAL, NULL);
+	r.equal_digests = false;
+	r.differ[REGWIRE_EVENTUAL] = true;
+	expect("no repair", WRONG, BEHAVED_AP, 1, "stayed different");
+	(void)strlcpy(r.net.kept, "pauses n3", sizeof(r.net.kept));
+	expect("kept apart", WRONG, INCONCLUSIVE, 2, "another fault pauses n3");
+}
+
+/* Our own replicas promise more: eventual operations never stop. */
+static void
+own_replicas(void)
+{
+	expect(EVENTUAL(n1_refuses), WRONG, BEHAVED_NEITHER, 0, N1_STOPPED);
+	options.nodes_cnt = 0;
+	expect("replica stops", WRONG, BEHAVED_NEITHER, 1, N1_STOPPED);
+	probe(REGWIRE_STRONG, refuses_while_starting);
+	options.nodes_cnt = 0;
+	r.load_ns = 0;
+	expect("overloaded", RIGHT, INCONCLUSIVE, 2, "try a lower rate");
+	options.delay_ns = options.timeout_ns / 4;
+	expect("long delay", RIGHT, INCONCLUSIVE, 2, "longer --timeout");
+}
+
+int
+main(void)
+{
+	stores();
+	late_answers();
+	doubtful_nets();
+	nodes_that_differ();
+	own_replicas();
+	free(r.recs);
+	return tap_end();
+}
