@@ -124,14 +124,10 @@ pacelc_main(struct options *o, char *operands[])
 	/* A level that has no line has not been measured. */
 	for (int row = 0; row < ROWS; row++)
 		failed += isnan(s.fits[row].b) && row != READ_TWICE;
-	if (o->json) {
+	if (o->json)
 		pacelc_json(o, &s);
-	} else if (!o->quiet) {
-		pacelc_answer(stdout, o, &s, "", "\n");
-		printf("\ncap-demo: %u replicas, no partition, %g operations/s, "
-		    "seed %ju\n\n", o->replicas, o->rate, (uintmax_t)o->seed);
-		pacelc_tables(stdout, o, &s);
-	}
+	else if (!o->quiet)
+		pacelc_text(o, &s);
 	if (o->history != NULL)
 		status = history_keep(&r.seen, OF_ALL);
 	if (o->report != NULL)

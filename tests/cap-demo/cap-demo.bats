@@ -283,6 +283,17 @@ load ../support/terminal
 	assert_match "$(cat log)" ' s of 2.0, partition, '
 }
 
+@test "cap-demo: on a terminal the conclusion comes last" {
+	command -v script >/dev/null || skip 'no script(1)'
+	last_paragraph() { tr -d '\r' <<<"$output" | awk -v RS= 'END { print }'; }
+	# With a delay, increments of the counter overlap.
+	run script -qec 'cap-demo -s 1 -W 2s -c strong --delay 20ms --timeout 9s' log
+	assert_match "$(last_paragraph)" '^(S|No verdict on s)trong operations'
+	assert_match "$output" $'counter lost [^\n]*\n  even correct reads'
+	run script -qec 'cap-demo pacelc -W 200ms --delays 0,5ms' log
+	assert_match "$(last_paragraph)" '[Ss]trong .*wait.*[Ee]ventual .*wait'
+}
+
 @test "cap-demo run: the load does not wait for a terminal after ^S" {
 	terminal
 	keys '\023' 'cap-demo -J -s 1 -W 400ms >out\r'

@@ -178,8 +178,11 @@ stop_for() {	# time pid
 	cp "$DSUTILS_BIN/cap-demo" bin
 	printf '#!/bin/sh\nexec lincheck unnamed\n' >bin/lincheck
 	chmod +x bin/lincheck
+	# It cites the lines of a history only if it keeps that history.
+	run -1 bin/cap-demo -s 1 -W 400ms -c strong
+	assert_match "$output" $'these 4 operations [^\n]*\n    write s1 v1 '
 	run -1 bin/cap-demo -s 1 -W 400ms -c strong --amnesia --no-write-back \
-	    --weak-writer
+	    --weak-writer --history h
 	cited=$(sed -n 's/^ *line \([0-9]*\):.*/\1/p' <<<"$output")
 	assert_eq "$(xargs <<<"$cited")" '1 2 3 4'
 	assert_match "$output" $'these 4 operations [^\n]*\n +line 1: write s1 v1 '

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/num.h"
 #include "fields.h"
@@ -48,7 +49,7 @@ has_one_delay(const struct options *o)
 }
 
 /* What did waiting cost, and what did it buy? */
-void
+static void
 pacelc_answer(FILE *f, const struct options *o, const struct sweep *s,
     const char *begin, const char *end)
 {
@@ -163,7 +164,7 @@ show_pbs(FILE *f, const struct options *o, const struct sweep *s)
 	}
 }
 
-void
+static void
 pacelc_tables(FILE *f, const struct options *o, const struct sweep *s)
 {
 	show_delays(f, o, s);
@@ -350,4 +351,21 @@ pacelc_report(const struct options *o, const struct sweep *s, int *status)
 	pacelc_tables(f, o, s);		/* nothing in them needs escaping */
 	fputs("</pre>\n", f);
 	report_end(o, f, status);
+}
+
+/* As show_text() does, it ends with the conclusion at a terminal. */
+void
+pacelc_text(const struct options *o, const struct sweep *s)
+{
+	bool terminal = isatty(STDOUT_FILENO);
+
+	if (!terminal)
+		pacelc_answer(stdout, o, s, "", "\n");
+	printf("\ncap-demo: %u replicas, no partition, %g operations/s, "
+	    "seed %ju\n\n", o->replicas, o->rate, (uintmax_t)o->seed);
+	pacelc_tables(stdout, o, s);
+	if (terminal) {
+		putchar('\n');
+		pacelc_answer(stdout, o, s, "", "\n");
+	}
 }

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/exits.h"
 #include "lib/num.h"
@@ -39,7 +40,6 @@ put_wrapped(FILE *f, const char *indent, const char *line, size_t len)
 
 /* --- the verdicts -------------------------------------------------------- */
 
-/* The reader's question, answered first. */
 static void
 show_sentences(const struct recording *r, const struct results *res)
 {
@@ -54,8 +54,9 @@ show_sentences(const struct recording *r, const struct results *res)
 	}
 }
 
+/* lincheck cites lines of the history, which only --history keeps. */
 static void
-show_counterexample(FILE *f, const struct judged *j)
+show_counterexample(FILE *f, const struct options *o, const struct judged *j)
 {
 	const char *line = (const char *)j->text.data;
 	size_t len;
@@ -63,14 +64,19 @@ show_counterexample(FILE *f, const struct judged *j)
 	if (line == NULL)
 		return;
 	for (line += strcspn(line, "\n"); *line == '\n'; line += len) {
+		int cited = 0;
+
 		line++;
+		if (o->history == NULL)
+			(void)sscanf(line, "%*[ ]line %*[0-9]: %n", &cited);
+		line += cited;
 		len = strcspn(line, "\n");
-		put_wrapped(f, "  ", line, len);
+		put_wrapped(f, cited > 0 ? "    " : "  ", line, len);
 	}
 }
 
 static void
-show_verdicts(FILE *f, const struct results *res)
+show_verdicts(FILE *f, const struct options *o, const struct results *res)
 {
 	for (int l = 0; l < LEVELS; l++) {
 		const struct judged *j = &res->judged[l];
@@ -84,7 +90,7 @@ show_verdicts(FILE *f, const struct results *res)
 		    "partition: %u of %u\n", j->verdict, j->ops, a->unanswered,
 		    a->asked);
 		if (j->status == 1)
-			show_counterexample(f, j);
+			show_counterexample(f, o, j);
 	}
 }
 
@@ -300,6 +306,11 @@ show_rmw(const struct results *res)
 		show_lost("set", s);
 		show_lost(", counter", c);
 		putchar('\n');
+		if (l == REGWIRE_STRONG && ((s->measured && s->lost > 0) ||
+		    (c->measured && c->lost > 0)))
+			puts("  even correct reads and writes lose updates: two "
+			    "clients can read the same\n  value before either "
+			    "writes; only compare-and-set prevents that");
 	}
 }
 
@@ -413,7 +424,7 @@ show_lesson(FILE *f, const struct recording *r, const struct results *res)
 		fprintf(f, "--weak-writer: a key is as strong as its weakest "
 		    "writer: %s\n", res->plain.status == 0 ?
 		    "no violation this time" : finding(&res->plain));
-		show_counterexample(f, &res->plain);
+		show_counterexample(f, o, &res->plain);
 	}
 	if (o->skew_node != 0) {
 		unsigned int lost = 0;
@@ -435,14 +446,18 @@ show_findings(FILE *f, const struct recording *r, const struct results *res)
 		show_converged(f, r, res);
 	}
 	putc('\n', f);
-	show_verdicts(f, res);
+	show_verdicts(f, r->o, res);
 	show_lesson(f, r, res);
 }
 
+/* The conclusion goes where a reader starts: on a screen, that is the end. */
 void
 show_text(const struct recording *r, const struct results *res)
 {
-	show_sentences(r, res);
+	bool terminal = isatty(STDOUT_FILENO);
+
+	if (!terminal)
+		show_sentences(r, res);
 	putchar('\n');
 	show_head(r);
 	show_cells(res);
@@ -455,4 +470,8 @@ show_text(const struct recording *r, const struct results *res)
 		show_sessions(res);
 	}
 	show_findings(stdout, r, res);
+	if (terminal) {
+		putchar('\n');
+		show_sentences(r, res);
+	}
 }

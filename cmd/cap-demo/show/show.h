@@ -38,10 +38,7 @@ void	plots_write(FILE *f, const struct recording *r,
 
 /* --- pacelc.c -------------------------------------------------------- */
 
-/* The first lines of the result, each between these. */
-void	pacelc_answer(FILE *f, const struct options *o, const struct sweep *s,
-	    const char *begin, const char *end);
-void	pacelc_tables(FILE *f, const struct options *o, const struct sweep *s);
+void	pacelc_text(const struct options *o, const struct sweep *s);
 void	pacelc_json(const struct options *o, const struct sweep *s);
 void	pacelc_report(const struct options *o, const struct sweep *s,
 	    int *status);
