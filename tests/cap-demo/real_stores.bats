@@ -35,7 +35,7 @@ recipe() {
 	    $r =~ s/127\.0\.0\.1:237(\d)/"127.0.0.1:" . ($base + $1)/ge;
 	    $r =~ s/6382/$base + 1/ge;
 	    $r =~ s/6380/$base + 2/ge;
-	    print $r' "$n" "$base" "$REPO/man/cap-demo.1" >recipe
+	    print $r' "$n" "$base" "$REPO/man/cap-demo-probe.1" >recipe
 	printf ' "$@"\n' >>recipe
 	cat recipe
 	bash recipe "$@"

@@ -57,7 +57,7 @@ kill_all() {
 @test "raftctl VERB -h: what the page says" {
 	perl -ne 'next unless s/^\.It Cm (?=[a-z])//; s/Op (.*)/[$1]/; s/Oo /[/g;
 	    s/ Oc/]/g; s/Fl /-/g; s/\| (?=\w\b)/| -/g; s/\b(Ar|Cm) //g; s/ Ns //;
-	    print' "$REPO/man/raftctl.1" | sort >page
+	    print' "$REPO"/man/raftctl*.1 | sort >page
 	cut -d ' ' -f 1 page | sort -u | while read -r verb; do
 		raftctl "$verb" -h
 	done >usages

@@ -56,6 +56,8 @@ replay() {
 @test "examples: cap-demo(1)" { replay man/cap-demo.1; }
 @test "examples: raftnode(8)" { replay man/raftnode.8; }
 @test "examples: raftctl(1)" { replay man/raftctl.1; }
+@test "examples: raftctl-lock(1)" { replay man/raftctl-lock.1; }
+@test "examples: raftctl-member(1)" { replay man/raftctl-member.1; }
 @test "examples: raft-dump(5)" { replay man/raft-dump.5; }
 @test "examples: lincheck(1)" { replay man/lincheck.1; }
 @test "examples: lincheck-history(5)" { replay man/lincheck-history.5; }
@@ -64,6 +66,7 @@ replay() {
 	local page
 	cd "$REPO"
 	for page in $(grep -lE '^(\.Sh EXAMPLES|\$ )' man/*.[1-8]); do
+		[ "$page" != man/cap-demo-probe.1 ] || continue	# real_stores.bats
 		echo "$page"
 		grep -qwF "replay $page" "$BATS_TEST_FILENAME"
 	done
