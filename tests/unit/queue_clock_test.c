@@ -14,7 +14,7 @@
 
 #include "lib/clock.h"
 #include "lib/crc.h"
-#include "lib/queue/dir/inside.h"
+#include "lib/queue/dir/verbs/verbs.h"
 #include "lib/queue/queue.h"
 #include "tap.h"
 
@@ -104,7 +104,7 @@ oldest(void)
 static void
 set_back(int64_t ns)
 {
-	struct witness *w = q->witness;
+	struct witness *w = q->disk.page.witness;
 
 	w->wall_ns += (uint64_t)ns;
 	w->sum = hash64(w, offsetof(struct witness, sum), 0);

@@ -11,7 +11,8 @@
 #include <setjmp.h>
 
 #include "lib/clock.h"
-#include "lib/queue/dir/inside.h"
+#include "lib/queue/dir/index/view.h"
+#include "lib/queue/ops.h"
 #include "lib/queue/admin.h"
 #include "queue_twin.h"
 #include "tap.h"

@@ -1,6 +1,6 @@
 /* The bytes of each journal record, as dsqueue(5) lists them. */
 
-#include "lib/queue/dir/record.h"
+#include "lib/queue/dir/journal/record.h"
 #include "tap.h"
 
 static const struct claimed claimed = { .start = 11, .count = 12, .pos = 13,

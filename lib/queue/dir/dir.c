@@ -1,31 +1,22 @@
 /*
  * dir: a queue that is a directory, as one kind of ops.h.
  *
- * The file `queue` makes a directory a queue: see make.c.
- *
- * A message's way through the files behind it:
- *   dir_push()         push.c: limits, then wal_append() to the log
- *   dir_push_commit()  wal_commit(): one sync for all who wait; now it is seen
- *   dir_take()         take.c: the first that can be taken becomes a
- *                      CLAIM in the journal; a FIFO tells if its holder lives
- *   dir_claim_next()   reads it from the log
- *   dir_settle()       settle.c: an ACK, or BACK, or DEAD, in the journal
- *   reclaim_if_due()   reclaim.c: once every group has acknowledged it,
- *                      its place on the disk is given back
+ * The layers, each of which uses only those after it: verbs/, txn/, journal/,
+ * index/, disk/.  CONTRIBUTING.md follows one message through them.
  */
 
-#include "inside.h"
+#include "lib/queue/dir/verbs/verbs.h"
 
 static void
 dir_patience(struct queue *q, struct mono deadline)
 {
-	q->patience = deadline;
+	q->disk.patience = deadline;
 }
 
 static const char *
 dir_id(const struct queue *q)
 {
-	return q->id_hex;
+	return q->disk.files.id_hex;
 }
 
 const struct queue_ops queue_dir_ops = {

@@ -8,7 +8,7 @@
 
 #include <stddef.h>
 
-#include "inside.h"
+#include "lib/queue/dir/index/rows.h"
 
 #define AT(type, member, offset) \
 	_Static_assert(offsetof(struct type, member) == (offset), #member)
@@ -103,3 +103,6 @@ AT(dead_row, tries, 24);
 AT(dead_row, died_ns, 32);
 AT(dead_row, status, 40);
 SIZE(dead_row, 48);
+
+_Static_assert(sizeof(struct control) + sizeof(struct witness) <=
+    CONTROL_SIZE, "control page");

@@ -1,0 +1,232 @@
+/* disk: tie the files, the control page and the two logs together. */
+
+#include "disk.h"
+
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/fsdur.h"
+#include "lib/queue/ops.h"
+#include "lib/share.h"
+#include "msg.h"
+
+#define LOG_MAGIC	"dqlog001"
+#define JOURNAL_MAGIC	"dqjrn001"
+
+static const char *const lock_names[LOCK_MAX] = { "the index lock",
+	"the append lock", "the log's commit lock",
+	"the journal's commit lock" };
+
+static void
+on_slow(void *arg, unsigned int which, pid_t owner)
+{
+	const struct files *files = arg;
+
+	if (files->slow != NULL)
+		files->slow(files->slow_arg, lock_names[which], owner);
+}
+
+static void
+on_commit(void *arg)
+{
+	page_ring(arg);
+}
+
+static void
+set_up_log(struct disk *disk, struct wal *w, bool messages)
+{
+	w->dirfd = messages ? disk->files.log_fd : disk->files.journal_fd;
+	w->mode = disk->files.file_mode;
+	w->gid = disk->files.gid;
+	w->magic = messages ? LOG_MAGIC : JOURNAL_MAGIC;
+	memcpy(w->id, disk->files.id, sizeof(w->id));
+	w->limit = messages ? disk->files.segment : JOURNAL_SEGMENT;
+	w->spare = messages ? 0 : JOURNAL_SPARE;
+	w->lock = &disk->page.lock;
+	w->lock_append = messages ? LOCK_APPEND : LOCK_INDEX;
+	w->lock_commit = messages ? LOCK_LOG_COMMIT : LOCK_JOURNAL_COMMIT;
+	w->woken = messages ? on_commit : NULL;
+	w->woken_arg = &disk->page;
+	w->fixup = messages ? msg_fixup : jrn_fixup;
+	w->verify = messages ? msg_verify : jrn_verify;
+	w->salvage = disk->files.mode == QUEUE_MEND;
+	wal_init(w);
+}
+
+int
+disk_open(struct disk *disk, const char *path, const char *text)
+{
+	struct page *page = &disk->page;
+	int r = files_open(&disk->files, path, text);
+
+	page->fd = page->inotify_fd = disk->holder_fd = -1;
+	disk->patience = MONO_NEVER;
+	page->lock.slow = on_slow;
+	page->lock.slow_arg = &disk->files;
+	set_up_log(disk, &disk->log, true);
+	set_up_log(disk, &disk->journal, false);
+	wal_reader_init(&disk->log_rd, &disk->log);
+	wal_reader_init(&disk->data_rd, &disk->log);
+	wal_reader_init(&disk->jrn_rd, &disk->journal);
+	return r;
+}
+
+void
+disk_close(struct disk *disk)
+{
+	close_fd(disk->holder_fd);
+	wal_reader_release(&disk->log_rd);
+	wal_reader_release(&disk->data_rd);
+	wal_reader_release(&disk->jrn_rd);
+	wal_release(&disk->log);
+	wal_release(&disk->journal);
+	page_close(&disk->page);
+	close_fd(disk->page.inotify_fd);
+	files_close(&disk->files);
+}
+
+/* --- the page ------------------------------------------------------------ */
+
+int
+disk_open_page(struct disk *disk)
+{
+	struct page *page = &disk->page;
+	struct stat st;
+
+	page->fd = openat(disk->files.dirfd, "control", O_RDWR | FSDUR_INSIDE);
+	/* After a power cut it must not be there alone: whoever made `queue`
+	 * may have been killed before that was on disk. */
+	if (page->fd == -1 && errno == ENOENT &&
+	    fsdur_sync_dir(disk->files.dirfd) == 0)
+		page->fd = share_open(disk->files.dirfd, "control",
+		    disk->files.file_mode, disk->files.gid);
+	if (page->fd == -1 || fstat(page->fd, &st) == -1)
+		return -1;
+	if (st.st_size >= (off_t)CONTROL_SIZE)
+		return 0;
+	if (st.st_size == 0)
+		wal_stay(page->fd);
+	do
+		errno = posix_fallocate(page->fd, 0, CONTROL_SIZE);
+	while (errno != 0 && reserve_drop(disk));
+	return errno == 0 ? 0 : -1;
+}
+
+int
+disk_map(struct disk *disk, int prot, bool snapshot)
+{
+	struct page *page = &disk->page;
+	void *p = mmap(NULL, CONTROL_SIZE, prot, MAP_SHARED, page->fd, 0);
+
+	if (p == MAP_FAILED)
+		return -1;
+	page->ctl = p;
+	page->lock.page = (prot & PROT_WRITE) != 0 &&
+	    fs_moves(&disk->files) ? p : NULL;
+	page->lock.page_len = CONTROL_SIZE;
+	page->witness = (struct witness *)(void *)((char *)p + CONTROL_SIZE -
+	    sizeof(*page->witness));
+	page->lock.fd = page->fd;
+	page->lock.owner = (prot & PROT_WRITE) == 0 ? NULL : page->ctl->owner;
+	page->snapshot = page->lock.nameless = snapshot;
+	wal_attach(&disk->log, &page->ctl->log, snapshot);
+	wal_attach(&disk->journal, &page->ctl->journal, snapshot);
+	return 0;
+}
+
+void
+disk_unmap(struct disk *disk)
+{
+	struct page *page = &disk->page;
+
+	wal_release(&disk->log);
+	wal_release(&disk->journal);
+	wal_reader_refresh(&disk->log_rd);
+	wal_reader_refresh(&disk->data_rd);
+	wal_reader_refresh(&disk->jrn_rd);
+	page_close(page);
+	close_fd(page->inotify_fd);
+	page->inotify_fd = -1;
+	page->snapshot = page->lock.nameless = false;
+}
+
+int
+disk_lock(struct disk *disk, unsigned int which)
+{
+	return lock_take(&disk->page.lock, which, disk->patience);
+}
+
+void
+disk_unlock(struct disk *disk, unsigned int which)
+{
+	lock_drop(&disk->page.lock, which);
+}
+
+int
+disk_guard(const struct disk *disk, int op)
+{
+	if (disk->page.snapshot)
+		return 0;
+	while (flock(disk->files.journal_fd, op) == -1)
+		if (errno != EINTR)
+			return -1;
+	if (op == LOCK_UN || !page_gone(&disk->page))
+		return 0;
+	errno = ENOENT;
+	return -1;
+}
+
+int
+disk_count_freed(struct disk *disk)
+{
+	uint64_t end = wal_tail(&disk->log), *bases = NULL, have = 0;
+	struct stat st;
+	size_t cnt = 0;
+	char name[17];
+
+	if (wal_list(disk->files.log_fd, &bases, &cnt) == -1)
+		return -1;
+	for (size_t i = 0; i < cnt; i++) {
+		wal_name(bases[i], name);
+		if (fstatat(disk->files.log_fd, name, &st, 0) == -1) {
+			if (errno == ENOENT)
+				continue;
+			free(bases);
+			return -1;
+		}
+		if (st.st_size > (off_t)WAL_HEAD_SIZE)
+			have += (uint64_t)st.st_size - WAL_HEAD_SIZE;
+	}
+	free(bases);
+	word_put(&disk->page.ctl->freed_bytes, have < end ? end - have : 0);
+	return 0;
+}
+
+uint64_t
+attr_now(const struct disk *disk, enum attr which)
+{
+	return word_get(&disk->page.ctl->now.attr[which]);
+}
+
+int
+disk_failed(const struct disk *disk)
+{
+	int errnum = errno;
+
+	/* ESTALE comes from network file systems. */
+	if (errnum == ESTALE)
+		errnum = EIO;
+	else if (errnum == ENOENT && !page_gone(&disk->page) &&
+	    faccessat(disk->files.dirfd, "queue", F_OK, 0) == 0)
+		return queue_fail(EBADMSG, "a file of its log or journal is "
+		    "missing; run qctl repair");
+	errno = errnum;
+	return -1;
+}

@@ -1,0 +1,15 @@
+/* due: has the time of a delayed message come? */
+#ifndef LIB_QUEUE_DIR_DISK_DUE_H
+#define LIB_QUEUE_DIR_DISK_DUE_H
+
+#include "disk.h"
+
+struct now {
+	uint64_t wall;
+	uint64_t steady;	/* the same, but never set back in this boot */
+};
+
+struct now due_now(const struct disk *disk);
+bool	due_passed(const struct now *now, uint64_t due_ns);
+
+#endif /* LIB_QUEUE_DIR_DISK_DUE_H */

@@ -1,0 +1,107 @@
+/* files: open and close the queue's directories. */
+
+#include "files.h"
+
+#include <sys/stat.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/fsdur.h"
+#include "lib/queue/ops.h"
+#include "lib/share.h"
+
+/*
+ * The file that makes it a queue.  Without it: ENOENT if it may become one, or
+ * is just being made or removed, ENOTDIR if it is something else.
+ */
+static int
+read_text(struct files *files, const char *name, bool *force)
+{
+	struct stat st;
+
+	if (text_read(files, name, force) == -1) {
+		if (errno == ENOENT)
+			errno = ours_why_none(files->dirfd);
+		if (errno != ENOTDIR)
+			return -1;
+		/* It may have become one while we looked. */
+		if (text_read(files, name, force) == -1) {
+			if (errno == ENOENT)
+				errno = ENOTDIR;
+			return -1;
+		}
+	}
+	files->text_fd = openat(files->dirfd, name, O_RDONLY | FSDUR_INSIDE);
+	if (files->text_fd == -1)
+		return -1;
+	if (files->gid != (gid_t)-1)
+		return 0;
+	if (fstat(files->dirfd, &st) == -1)
+		return -1;
+	files->gid = ours_group(&st);
+	return 0;
+}
+
+static int
+open_dirs(struct files *files)
+{
+	int *fds[QUEUE_SUBDIRS] = { &files->log_fd, &files->journal_fd,
+	    &files->state_fd,
+		&files->index_fd, &files->holders_fd };
+
+	for (int i = 0; i < QUEUE_SUBDIRS; i++) {
+		bool derived = fds[i] == &files->index_fd ||
+		    fds[i] == &files->holders_fd;
+
+		*fds[i] = openat(files->dirfd, ours_subdirs[i],
+		    O_RDONLY | O_DIRECTORY | FSDUR_INSIDE);
+		/* Derived, and gone: nothing is lost. */
+		if (*fds[i] == -1 && errno == ENOENT && derived)
+			*fds[i] = share_dir(files->dirfd, ours_subdirs[i],
+			    ours_dir_mode(files->file_mode), files->gid);
+		if (*fds[i] != -1 || (derived && files->mode == QUEUE_READ &&
+		    (errno == EACCES || errno == EROFS)))
+			continue;
+		/* It may just be being removed; else it is not all there. */
+		if (errno == ENOENT &&
+		    faccessat(files->dirfd, "queue", F_OK, 0) == 0)
+			return queue_fail(EBADMSG,
+			    "its directory %s is " "missing", ours_subdirs[i]);
+		return -1;
+	}
+	return 0;
+}
+
+int
+files_open(struct files *files, const char *path, const char *text)
+{
+	bool force;
+
+	files->dirfd = files->text_fd = files->log_fd = files->journal_fd = -1;
+	files->state_fd = files->index_fd = files->holders_fd = -1;
+	if ((files->path = strdup(path)) == NULL)
+		return -1;
+	files->dirfd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (files->dirfd == -1 || read_text(files, text, &force) == -1 ||
+	    fs_look(files, files->dirfd, false, force) == -1)
+		return -1;
+	return open_dirs(files);
+}
+
+void
+files_close(struct files *files)
+{
+	close_fd(files->holders_fd);
+	close_fd(files->index_fd);
+	close_fd(files->state_fd);
+	close_fd(files->journal_fd);
+	close_fd(files->log_fd);
+	close_fd(files->text_fd);
+	close_fd(files->dirfd);
+	free(files->first_groups);
+	free(files->path);
+}

@@ -1,0 +1,105 @@
+/*
+ * files: a queue's directory, and the settings in its file `queue`, the "text".
+ *
+ * Errors:  in all of dir/, -1 with errno; a search returns 1 found, 0 not, -1.
+ */
+#ifndef LIB_QUEUE_DIR_DISK_FILES_H
+#define LIB_QUEUE_DIR_DISK_FILES_H
+
+#include <sys/stat.h>
+
+#include "lib/queue/queue.h"
+
+#define QUEUE_SEGMENT_DEFAULT	(UINT64_C(64) << 20)
+#define QUEUE_SEGMENT_MIN	(UINT64_C(64) << 10)
+#define QUEUE_FILE_MAX		4096U
+
+/* Nothing here changes once the queue is open. */
+struct files {
+	/* Set by the caller of files_open(): */
+	enum queue_mode mode;
+	queue_slow slow;		/* receives warnings; may be NULL */
+	const void *slow_arg;
+
+	char *path;
+	int dirfd, text_fd, log_fd, journal_fd, state_fd;
+	int index_fd, holders_fd;	/* -1: missing, and we may only read */
+	const char *fs;			/* the file system's type */
+	bool fs_durable;
+
+	/* From the text: */
+	unsigned char id[16];
+	char id_hex[33];
+	mode_t file_mode;
+	gid_t gid;
+	uint64_t segment;		/* bytes in a segment of the log */
+	char *first_groups;		/* as created: "main,other" */
+};
+
+/* text is "queue" or MAKING.  Call files_close() even after a failure. */
+int	files_open(struct files *files, const char *path, const char *text);
+void	files_close(struct files *files);
+/* Warn the user; kind is as for queue_slow. */
+void	files_notice(struct files *files, pid_t kind, const char *format, ...)
+	    __attribute__((format(printf, 3, 4)));
+
+/* --- text.c ---------------------------------------------------------- */
+
+/* force: --force-fs.  EBADMSG: damaged.  EPROTONOSUPPORT: a newer version. */
+int	text_read(struct files *files, const char *name, bool *force);
+int	text_write(const struct files *files, const char *name, bool force);
+/* May a new queue have this list of groups? */
+bool	text_groups_ok(const char *list);
+
+/* Processes show that they are alive by shared locks on bytes of the text. */
+#define TEXT_OPEN	0		/* locked by all that have the queue open */
+int	text_lock(int fd, off_t at, bool on);
+/* 1 if the byte is locked through another open file. */
+int	text_locked(const struct files *files, off_t at);
+
+/* --- fs.c ------------------------------------------------------------ */
+
+/* Set fs and fs_durable.  EOPNOTSUPP: no queue can be made or used there. */
+int	fs_look(struct files *files, int fd, bool make, bool force);
+/* Might overwriting a block need a free one, as with copy on write? */
+bool	fs_moves(const struct files *files);
+bool	fs_full(const struct files *files);
+
+/* --- ours.c: which files belong to the queue ------------------------- */
+
+#define QUEUE_SUBDIRS	5
+extern const char *const ours_subdirs[QUEUE_SUBDIRS];	/* "log", ... */
+#define MAKING		"making"	/* the text, until the queue is made */
+#define REMOVED		"removed"	/* the text, once removal has begun */
+
+/* Close fd unless it is -1, and keep errno. */
+void	close_fd(int fd);
+/*
+ * Call fn for each entry of the directory `name`, until it returns nonzero, and
+ * return that.  A missing directory counts as empty.
+ */
+int	names_each(int dirfd, const char *name,
+	    int (*fn)(void *arg, int fd, const char *name), void *arg);
+
+/* 1 if the file is a queue's text, even a damaged one. */
+int	ours_text(int dirfd, const char *name);
+/* ENOTEMPTY: the directory holds a file that is not this queue's. */
+int	ours_only(const struct files *files);
+/* 1 if it is empty, or has only the empty subdirectories of a killed create. */
+int	ours_empty(int dirfd);
+/* The errno for a directory without a text: ENOENT if it may become a queue. */
+int	ours_why_none(int dirfd);
+/* Remove all but the text, which proves that the rest may go. */
+int	ours_remove(int dirfd);
+/* Remove half-made files.  No process may be making one. */
+void	ours_sweep(int dirfd);
+/* Rename segments and checkpoints of other queues, with a warning. */
+int	ours_move_aside(struct files *files);
+
+mode_t	ours_dir_mode(mode_t mode);
+/* The group for files in this directory, when none was asked for. */
+gid_t	ours_group(const struct stat *dir);
+/* Make the directory's name in its parent durable. */
+int	ours_sync_name(int dirfd);
+
+#endif /* LIB_QUEUE_DIR_DISK_FILES_H */

@@ -1,0 +1,104 @@
+/* fs: on which file system is the queue, and can it be there? */
+
+#include <sys/statvfs.h>
+#include <sys/vfs.h>
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/fault.h"
+#include "files.h"
+
+/*
+ * REMOTE: other machines may have it mounted, too, and their locks and shared
+ * pages are not ours.  LATE: the same, but released versions made queues there
+ * without a word, so these are opened, with a warning.
+ */
+#define FULL	(UINT64_C(1) << 20)	/* with less than this free */
+
+enum where { LOCAL, MEMORY, REMOTE, LATE };
+
+static const struct {
+	unsigned long type;
+	const char *name;
+	enum where where;
+} filesystems[] = {
+	{ 0xef53, "ext4", LOCAL },
+	{ 0x58465342, "xfs", LOCAL },
+	{ 0x9123683e, "btrfs", LOCAL },
+	{ 0x2fc12fc1, "zfs", LOCAL },
+	{ 0xf2f52010, "f2fs", LOCAL },
+	{ 0x794c7630, "overlay", LOCAL },
+	{ 0x01021994, "tmpfs", MEMORY },
+	{ 0x858458f6, "ramfs", MEMORY },
+	{ 0x6969, "nfs", REMOTE },
+	{ 0x517b, "smb", REMOTE },
+	{ 0xfe534d42, "smb2", REMOTE },
+	{ 0xff534d42, "cifs", REMOTE },
+	{ 0x01021997, "9p", REMOTE },
+	{ 0x65735546, "fuse", REMOTE },
+	{ 0x00c36400, "ceph", REMOTE },
+	{ 0x5346414f, "afs", REMOTE },
+	{ 0x0bd00bd0, "lustre", REMOTE },
+	{ 0x73757245, "coda", REMOTE },
+	{ 0x6b414653, "kafs", LATE },
+	{ 0x7461636f, "ocfs2", LATE },
+	{ 0x01161970, "gfs2", LATE },
+	{ 0x47504653, "gpfs", LATE },
+	{ 0x19830326, "beegfs", LATE },
+	{ 0x61636673, "acfs", LATE },
+	{ 0x20030528, "orangefs", LATE },
+	{ 0xaad7aaea, "panfs", LATE },
+	{ 0xbeefdead, "snfs", LATE },
+	{ 0xbacbacbc, "vmhgfs", LATE },
+	{ 0x786f4256, "vboxsf", LATE },
+	{ 0x7c7c6673, "prlfs", LATE },
+};
+
+int
+fs_look(struct files *files, int fd, bool make, bool force)
+{
+	const char *test = fault_fs_name();
+	enum where where = LOCAL;
+	struct statfs fs;
+
+	if (fstatfs(fd, &fs) == -1)
+		return -1;
+	files->fs = "other";
+	for (size_t i = 0; i < sizeof(filesystems) / sizeof(*filesystems); i++)
+		if (test != NULL ? strcmp(test, filesystems[i].name) == 0 :
+		    (unsigned long)fs.f_type == filesystems[i].type) {
+			files->fs = filesystems[i].name;
+			where = filesystems[i].where;
+		}
+	files->fs_durable = where != MEMORY;
+	if (force || where < REMOTE)
+		return 0;
+	if (where == REMOTE || make) {
+		errno = EOPNOTSUPP;
+		return -1;
+	}
+	files_notice(files, QUEUE_WARNING,
+	    "it is on a network file system (%s): "
+	    "only programs of one machine may use it", files->fs);
+	return 0;
+}
+
+bool
+fs_full(const struct files *files)
+{
+	struct statvfs fs;
+	uint64_t blocks;
+
+	if (fstatvfs(files->dirfd, &fs) == -1)
+		return false;
+	blocks = geteuid() == 0 ? fs.f_bfree : fs.f_bavail;
+	return blocks * fs.f_frsize < FULL;
+}
+
+bool
+fs_moves(const struct files *files)
+{
+	return strcmp(files->fs, "ext4") != 0 && files->fs_durable;
+}

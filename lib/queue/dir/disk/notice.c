@@ -1,0 +1,20 @@
+/* notice: tell the user something, through whoever opened the queue. */
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "files.h"
+
+void
+files_notice(struct files *files, pid_t kind, const char *format, ...)
+{
+	char text[512];
+	va_list ap;
+
+	if (files->slow == NULL)
+		return;
+	va_start(ap, format);
+	(void)vsnprintf(text, sizeof(text), format, ap);
+	va_end(ap);
+	files->slow(files->slow_arg, text, kind);
+}

@@ -1,0 +1,117 @@
+/*
+ * page: the words that all processes share, once they are mapped.
+ *
+ * Each is a cache of something in the files, is written whole, and what others
+ * act on stands beside its complement.  txn/engine.c opens the page.
+ */
+
+#include "page.h"
+
+#include <sys/mman.h>
+#include <sys/stat.h>
+
+#include <stddef.h>
+#include <unistd.h>
+
+#define MIRROR_CNT	(sizeof(struct mirror) / sizeof(uint64_t))
+
+static void
+mirror_put(_Atomic uint64_t *w, uint64_t v)
+{
+	if (word_get(w) == v && word_get(w + MIRROR_CNT) == ~v)
+		return;
+	word_put(w, v);
+	word_put(w + MIRROR_CNT, ~v);
+}
+
+void
+page_mirror(struct page *page, const struct totals *t, const uint64_t *values)
+{
+	struct mirror *now = &page->ctl->now;
+
+	mirror_put(&now->finished, t->finished);
+	mirror_put(&now->finished_bytes, t->finished_bytes);
+	mirror_put(&now->dead, t->dead);
+	for (int i = 0; values != NULL && i < ATTR_CNT; i++)
+		mirror_put(&now->attr[i], values[i]);
+	word_put(&page->ctl->applied, t->applied);
+	page_count(page->ctl->finished_rate, t->finished);
+}
+
+bool
+page_whole(const struct page *page)
+{
+	const struct control *c = page->ctl;
+	const _Atomic uint64_t *w = (const _Atomic uint64_t *)&c->now;
+
+	for (size_t i = 0; i < MIRROR_CNT; i++)
+		if (word_get(w + i) != ~word_get(w + MIRROR_CNT + i))
+			return false;
+	return wal_words_whole(&c->log) && wal_words_whole(&c->journal);
+}
+
+void
+page_ring(struct page *page)
+{
+	uint64_t bell = word_get(&page->ctl->bell) + 1;
+
+	/* A write, not a store: inotify sees it, and the mapping too. */
+	if (pwrite(page->fd, &bell, sizeof(bell),
+	    offsetof(struct control, bell)) == -1)
+		word_put(&page->ctl->bell, bell);
+}
+
+bool
+page_gone(const struct page *page)
+{
+	struct stat st;
+
+	return !page->snapshot && fstat(page->fd, &st) == 0 && st.st_nlink == 0;
+}
+
+void
+page_close(struct page *page)
+{
+	if (page->ctl != NULL)
+		munmap(page->ctl, CONTROL_SIZE);
+	page->ctl = NULL;
+	if (page->fd != -1)
+		close(page->fd);
+	page->fd = -1;
+}
+
+/* --- rates ---------------------------------------------------------------- */
+
+#define COUNT_MASK	((UINT64_C(1) << 40) - 1)
+
+static uint64_t
+now_s(void)
+{
+	return (uint64_t)(mono_now().ns / 1000000000) & 0xffffff;
+}
+
+void
+page_count(_Atomic uint64_t *slots, uint64_t count)
+{
+	uint64_t s = now_s();
+	_Atomic uint64_t *slot = &slots[s % RATE_SLOTS];
+
+	if (word_get(slot) >> 40 != s)
+		word_put(slot, s << 40 | (count & COUNT_MASK));
+}
+
+double
+page_rate(const _Atomic uint64_t *slots, uint64_t count)
+{
+	uint64_t s = now_s(), oldest = 0, from = count & COUNT_MASK;
+
+	for (int i = 0; i < RATE_SLOTS; i++) {
+		uint64_t v = word_get(&slots[i]), age = s - (v >> 40);
+
+		if (v != 0 && age < 60 && age >= oldest) {
+			oldest = age;
+			from = v & COUNT_MASK;
+		}
+	}
+	return (double)((count - from) & COUNT_MASK) / (double)(oldest + 1);
+}

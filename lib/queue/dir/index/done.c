@@ -1,0 +1,331 @@
+/*
+ * done: which messages each group has finished, as ranges; and from that,
+ * which are finished by all of them or may be removed.
+ */
+
+#include "rows.h"
+
+/* 1, or -1 for an empty range, on which a walk would never end. */
+static int
+range_from(struct txn *tx, const struct ikey *k, const struct ival *v,
+    struct range *r)
+{
+	r->start = ikey_get64(k, GROUP_PREFIX);
+	r->end = v->w[0];
+	r->end_pos = v->w[1];
+	if (r->start < r->end)
+		return 1;
+	index_broken(tx->index);
+	return -1;
+}
+
+static int
+range_put(struct txn *tx, uint32_t group, const struct range *r)
+{
+	struct ikey k;
+	struct ival v;
+
+	row_key(&k, T_DONE, group, r->start);
+	v.n = 2;
+	v.w[0] = r->end;
+	v.w[1] = r->end_pos;
+	v.tail_len = 0;
+	return index_put(tx->index, &k, &v);
+}
+
+static int
+range_del(struct txn *tx, uint32_t group, uint64_t start)
+{
+	struct ikey k;
+
+	row_key(&k, T_DONE, group, start);
+	return index_del(tx->index, &k);
+}
+
+/* The last range that begins at or before seq. */
+static int
+range_before(struct txn *tx, uint32_t group, uint64_t seq, struct range *r)
+{
+	struct ikey k;
+	struct ival v;
+	int got;
+
+	*r = (struct range){ 0, 0, 0 };
+	row_key(&k, T_DONE, group, seq);
+	got = index_seek_back(tx->index, &k, GROUP_PREFIX, &v);
+	return got == 1 ? range_from(tx, &k, &v, r) : got;
+}
+
+int
+done_next(struct txn *tx, uint32_t group, uint64_t seq, struct range *r)
+{
+	struct ikey k;
+	struct ival v;
+	int got;
+
+	*r = (struct range){ 0, 0, 0 };
+	row_key(&k, T_DONE, group, seq);
+	got = index_seek(tx->index, &k, GROUP_PREFIX, &v);
+	return got == 1 ? range_from(tx, &k, &v, r) : got;
+}
+
+int
+done_find(struct txn *tx, uint32_t group, uint64_t seq, struct range *r)
+{
+	int got = range_before(tx, group, seq, r);
+
+	return got == 1 ? r->end > seq : got;
+}
+
+/* Messages of [start, end) that every group but `but` (NULL: none) finished. */
+static int
+done_common(struct txn *tx, const struct group *but, uint64_t start,
+    uint64_t end, uint64_t *cnt)
+{
+	uint64_t next, up_to;
+	struct range r;
+	bool all;
+
+	*cnt = 0;
+	while (start < end) {
+		all = true;
+		up_to = end;
+		next = start;
+		for (size_t i = 0; i < tx->groups_cnt; i++) {
+			const struct group *g = &tx->groups[i];
+			int got;
+
+			if (g == but)
+				continue;
+			if ((got = done_find(tx, g->no, start, &r)) == -1)
+				return -1;
+			if (got == 1) {
+				if (r.end < up_to)
+					up_to = r.end;
+				continue;
+			}
+			all = false;
+			got = done_next(tx, g->no, start, &r);
+			if (got == -1)
+				return -1;
+			if (got == 0 || r.start >= end)
+				return 0;
+			if (r.start > next)
+				next = r.start;
+		}
+		if (all) {
+			*cnt += up_to - start;
+			start = up_to;
+		} else {
+			start = next;
+		}
+	}
+	return 0;
+}
+
+/* Count messages that g has newly (un)finished in the queue's own sums. */
+static int
+finished_by_all(struct txn *tx, const struct group *g, uint64_t start,
+    uint64_t end, uint64_t bytes, bool more)
+{
+	uint64_t cnt = end - start, part = bytes;
+	struct root *r = tx->root;
+
+	if (tx->groups_cnt > 1) {
+		if (done_common(tx, g, start, end, &cnt) == -1)
+			return -1;
+		part = end > start ? bytes / (end - start) * cnt : 0;
+	}
+	if (more) {
+		r->finished += cnt;
+		r->finished_bytes += part;
+	} else {
+		r->finished -= cnt < r->finished ? cnt : r->finished;
+	}
+	return 0;
+}
+
+/* The part of [start, end) that no range covers becomes one with its
+ * neighbours; there may be ranges within. */
+int
+done_add(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
+    uint64_t end_pos, uint64_t bytes)
+{
+	struct range r = { start, end, end_pos }, o;
+	uint64_t at = start;
+	int got;
+
+	if (start >= end)
+		return 0;
+	if (tx->root->touched < end)
+		tx->root->touched = end;
+	group_unquiet(g, start);
+	g->dirty = true;
+	/* What was not finished yet, counted piece by piece. */
+	while (at < end) {
+		if ((got = done_find(tx, g->no, at, &o)) == -1)
+			return -1;
+		if (got == 1) {
+			at = o.end;
+			continue;
+		}
+		if ((got = done_next(tx, g->no, at, &o)) == -1)
+			return -1;
+		if (got == 0 || o.start > end)
+			o.start = end;
+		g->finished += o.start - at;
+		if (finished_by_all(tx, g, at, o.start, bytes, true) == -1)
+			return -1;
+		at = o.start;
+	}
+	if ((got = range_before(tx, g->no, start, &o)) == -1)
+		return -1;
+	if (got == 1 && o.end >= start) {
+		r.start = o.start;
+		if (o.end > r.end || (o.end == r.end && o.end_pos >
+		    r.end_pos)) {
+			r.end = o.end;
+			r.end_pos = o.end_pos;
+		}
+	}
+	while ((got = done_next(tx, g->no, r.start, &o)) == 1 &&
+	    o.start <= r.end) {
+		if (o.end > r.end || (o.end == r.end && o.end_pos >
+		    r.end_pos)) {
+			r.end = o.end;
+			r.end_pos = o.end_pos;
+		}
+		if (range_del(tx, g->no, o.start) == -1)
+			return -1;
+	}
+	return got == -1 ? -1 : range_put(tx, g->no, &r);
+}
+
+int
+done_remove(struct txn *tx, struct group *g, const struct range *out,
+    uint64_t pos)
+{
+	struct range r, left, right;
+	int got;
+
+	if ((got = done_find(tx, g->no, out->start, &r)) != 1)
+		return got;
+	if (r.end < out->end)
+		return 0;
+	if (range_del(tx, g->no, r.start) == -1)
+		return -1;
+	left = (struct range){ r.start, out->start, pos };
+	right = (struct range){ out->end, r.end, r.end_pos };
+	if (left.start < left.end && range_put(tx, g->no, &left) == -1)
+		return -1;
+	if (right.start < right.end && range_put(tx, g->no, &right) == -1)
+		return -1;
+	group_unquiet(g, out->start);
+	g->dirty = true;
+	g->finished -= out->end - out->start;
+	return finished_by_all(tx, g, out->start, out->end, 0, false);
+}
+
+int
+done_recount(struct txn *tx)
+{
+	return done_common(tx, NULL, 0, tx->groups_cnt == 0 ? 0 :
+	    tx->root->touched, &tx->root->finished);
+}
+
+int
+done_set(struct txn *tx, struct group *g, uint64_t end, uint64_t end_pos)
+{
+	struct range r = { 0, end, end_pos };
+
+	if (rows_drop(tx, T_DONE, g->no) == -1)
+		return -1;
+	if (end > 0 && range_put(tx, g->no, &r) == -1)
+		return -1;
+	if (tx->root->touched < end)
+		tx->root->touched = end;
+	g->finished = end;
+	g->quiet = 0;
+	g->dirty = true;
+	return done_recount(tx);
+}
+
+int
+done_cut(struct txn *tx, struct group *g, uint64_t end, uint64_t end_pos)
+{
+	struct range r;
+	int got;
+
+	while ((got = range_before(tx, g->no, UINT64_MAX, &r)) == 1 &&
+	    r.end > end) {
+		if (range_del(tx, g->no, r.start) == -1)
+			return -1;
+		g->finished -= r.end - (r.start > end ? r.start : end);
+		if (r.start < end) {
+			r.end = end;
+			r.end_pos = end_pos;
+			if (range_put(tx, g->no, &r) == -1)
+				return -1;
+		}
+	}
+	g->quiet = 0;
+	g->dirty = true;
+	return got == -1 ? -1 : done_recount(tx);
+}
+
+int
+done_removable(struct txn *tx, uint64_t start, uint64_t end, uint64_t *up_to)
+{
+	uint64_t next = start, seq;
+	struct claim_row c;
+	struct dead_row d;
+	struct range r;
+	int got;
+
+	*up_to = end;
+	for (size_t i = 0; i < tx->groups_cnt + tx->leaving_cnt; i++) {
+		const struct group *g = &tx->groups[i];
+
+		/* Of a group that was removed only its last claims count. */
+		r.end = end;
+		got = i < tx->groups_cnt ? done_find(tx, g->no, start, &r) : 1;
+		if (got == -1)
+			return -1;
+		if (got == 0) {
+			if ((got = done_next(tx, g->no, start, &r)) == -1)
+				return -1;
+			if (got == 0 || r.start > end)
+				r.start = end;
+			if (r.start > next)
+				next = r.start;
+			continue;
+		}
+		if (r.end < *up_to)
+			*up_to = r.end;
+		/* Its taker may not have read it yet: with -m, for one. */
+		if ((got = claim_covers(tx, g->no, start, &c)) == -1)
+			return -1;
+		if (got == 1 && next < c.start + c.count)
+			next = c.start + c.count < end ? c.start + c.count :
+			    end;
+		else if (got == 0 && (got = claim_next(tx, g->no, start,
+		    &c)) == 1 && c.start < *up_to)
+			*up_to = c.start;
+		if (got == -1)
+			return -1;
+		seq = start;
+		if (g->dead == 0)
+			continue;
+		if ((got = dead_get(tx, g->no, &seq, &d, NULL)) == -1)
+			return -1;
+		if (got == 1 && seq == start && next == start)
+			next = start + 1;
+		if (got == 1 && seq < *up_to)
+			*up_to = seq;
+	}
+	if (next > start) {
+		*up_to = next;
+		return 0;
+	}
+	return 1;
+}

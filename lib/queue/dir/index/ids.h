@@ -1,0 +1,30 @@
+/* ids: the window of recently pushed ids. */
+#ifndef LIB_QUEUE_DIR_INDEX_IDS_H
+#define LIB_QUEUE_DIR_INDEX_IDS_H
+
+#include "txn.h"
+
+/* Under APPEND: enter the ids of all that was appended. */
+int	ids_catch_up(struct txn *tx);
+/* The same, but takes APPEND itself. */
+int	ids_all(struct txn *tx);
+/* Delete some of the ids that have left the window. */
+int	ids_expire(struct txn *tx);
+/*
+ * 1: the id belongs to message *seq, whose batch ends at *end, so a push of it
+ * is a duplicate.  ahead: the ids before it in the batch being pushed.  moved:
+ * a message that every group is done with does not count.
+ */
+int	ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead,
+	    bool moved, uint64_t *seq, uint64_t *end);
+/* 1 if the id now belongs to a later message than seq. */
+int	ids_pushed_after(struct txn *tx, const void *id, size_t len,
+	    uint64_t seq);
+/* Free the ids of the messages in [start, end). */
+int	ids_forget(struct txn *tx, uint64_t start, uint64_t end);
+/* Free the ids of the messages before end that the group has not finished. */
+int	ids_give_back(struct txn *tx, const struct group *g, uint64_t end);
+/* The log has lost the messages from seq on, which began at pos. */
+int	ids_cut(struct txn *tx, uint64_t seq, uint64_t pos);
+
+#endif /* LIB_QUEUE_DIR_INDEX_IDS_H */

@@ -1,0 +1,50 @@
+/* txn: begin and end a transaction of the index, with its groups. */
+
+#include "txn.h"
+
+#include <stdlib.h>
+
+#include "attr.h"
+
+int
+txn_init(struct txn *tx, struct disk *disk, struct journal *journal)
+{
+	*tx = (struct txn){ .disk = disk, .journal = journal };
+	if ((tx->index = index_new(disk)) == NULL)
+		return -1;
+	tx->root = index_root(tx->index);
+	return 0;
+}
+
+void
+txn_release(struct txn *tx)
+{
+	index_free(tx->index);
+	free(tx->groups);
+}
+
+int
+txn_begin(struct txn *tx)
+{
+	return index_begin(tx->index) == -1 ? -1 : groups_load(tx);
+}
+
+int
+txn_commit(struct txn *tx)
+{
+	return groups_save(tx) == -1 ? -1 : index_commit(tx->index);
+}
+
+int
+txn_mirror(struct txn *tx)
+{
+	struct totals totals = { .finished = tx->root->finished,
+		.finished_bytes = tx->root->finished_bytes,
+		.dead = tx->root->dead, .applied = tx->root->applied };
+	uint64_t attrs[ATTR_CNT];
+
+	if (tx->attrs_changed && attrs_load(tx, attrs) == -1)
+		return -1;
+	page_mirror(&tx->disk->page, &totals, tx->attrs_changed ? attrs : NULL);
+	return 0;
+}

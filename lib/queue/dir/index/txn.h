@@ -1,0 +1,69 @@
+/*
+ * txn: an open transaction of the index.
+ *
+ * A function that takes a struct txn runs under INDEX: the verbs get one only
+ * from txn_run().  Pointers into it are void once that call returns.
+ */
+#ifndef LIB_QUEUE_DIR_INDEX_TXN_H
+#define LIB_QUEUE_DIR_INDEX_TXN_H
+
+#include "index.h"
+
+struct group {
+	uint32_t no;
+	uint32_t view;
+	uint64_t finished;	/* messages in T_DONE, the dead too */
+	uint64_t dead, in_flight, notes;
+	/* Not in checkpoints: */
+	uint64_t cursor_seq, cursor_pos;
+	uint64_t ready, parked, blocked, waiting;
+	char name[QUEUE_NAME_MAX + 1];
+	/* Not in the index: */
+	uint64_t quiet;		/* no state entry covers [cursor_seq, quiet) */
+	bool dirty;
+};
+
+struct journal;
+
+struct txn {
+	struct disk *disk;
+	struct index *index;
+	struct root *root;
+	struct group *groups;		/* adding or removing one moves others */
+	size_t groups_cnt;
+	size_t leaving_cnt;		/* after those: see group_leave() */
+	bool attrs_changed;		/* the page's mirror lacks a change */
+	struct journal *journal;	/* pending records; NULL: replay only */
+};
+
+int	txn_init(struct txn *tx, struct disk *disk, struct journal *journal);
+void	txn_release(struct txn *tx);
+/* As index_begin() and index_commit(), with the groups. */
+int	txn_begin(struct txn *tx);
+int	txn_commit(struct txn *tx);
+/* Copy totals and changed attributes to the control page. */
+int	txn_mirror(struct txn *tx);
+
+/* --- group.c --------------------------------------------------------- */
+
+int	groups_load(struct txn *tx);
+int	groups_save(struct txn *tx);
+/* NULL with ESRCH if there is no such group. */
+struct group *group_find(struct txn *tx, uint32_t no);
+/* These two just return NULL; group_any() also finds leaving groups. */
+struct group *group_named(struct txn *tx, const char *name);
+struct group *group_any(struct txn *tx, uint32_t no);
+struct group *group_make(struct txn *tx, uint32_t no, const char *name);
+
+/*
+ * A removed group is "leaving" while it has claims.  A new group of the same
+ * name continues it (group_left, group_return), so that their keys stay busy.
+ */
+int	group_leave(struct txn *tx, struct group *g);
+bool	group_leaving(const struct txn *tx, const struct group *g);
+struct group *group_left(struct txn *tx, const char *name);
+struct group *group_return(struct txn *tx, struct group *g);
+/* Forget the leaving groups that have no claims left. */
+int	groups_tidy(struct txn *tx);
+
+#endif /* LIB_QUEUE_DIR_INDEX_TXN_H */

@@ -1,0 +1,43 @@
+/*
+ * view: the messages that wait below a group's cursor: ready, parked behind
+ * their key, or waiting for a time.
+ */
+#ifndef LIB_QUEUE_DIR_INDEX_VIEW_H
+#define LIB_QUEUE_DIR_INDEX_VIEW_H
+
+#include "lib/queue/dir/disk/due.h"
+#include "lib/queue/dir/disk/msg.h"
+#include "txn.h"
+
+struct key_row {
+	uint64_t claimed;	/* messages of the key in claims */
+	uint64_t leader;	/* 1 + number of the one that may be taken, or 0 */
+	uint64_t leader_due;	/* where it is: T_READY, or T_WAIT at that time */
+	uint64_t parked;	/* how many wait behind it */
+};
+
+/* The cursor has passed e, or e was given back. */
+int	view_add(struct txn *tx, struct group *g, const struct entry *e);
+/* The messages of e were taken. */
+int	view_take(struct txn *tx, struct group *g, const struct entry *e);
+/* Add `change` to the number of the key's messages that are in claims. */
+int	view_claimed(struct txn *tx, struct group *g, uint64_t kh, int change);
+/* Make up to `most` messages ready whose time has come. */
+int	view_ripen(struct txn *tx, struct group *g, const struct now *now,
+	    unsigned int most, bool *more);
+/* Move the cursor to 0; view_trash() deletes the old entries bit by bit. */
+int	view_reset(struct txn *tx, struct group *g);
+int	view_trash(struct txn *tx);
+
+/* 1 if a message of the key is taken, or waits below the cursor. */
+int	key_get(struct txn *tx, const struct group *g, uint64_t kh,
+	    struct key_row *row);
+/* The first entry from (*lane, seq) on; from (due, seq) on; of a key. */
+int	view_ready(struct txn *tx, const struct group *g, unsigned int *lane,
+	    uint64_t seq, struct entry *e);
+int	view_waiting(struct txn *tx, const struct group *g, uint64_t due,
+	    uint64_t seq, struct entry *e);
+int	view_parked(struct txn *tx, const struct group *g, uint64_t kh,
+	    uint64_t seq, struct entry *e);
+
+#endif /* LIB_QUEUE_DIR_INDEX_VIEW_H */

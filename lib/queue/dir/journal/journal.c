@@ -1,0 +1,201 @@
+/*
+ * journal: records of what consumers and administrators do: built,
+ * appended as one batch, applied; and applied again by a process that finds
+ * an index that has not seen them.
+ *
+ * A damaged batch is stepped over: what it said is forgotten, and messages may
+ * be delivered again.
+ */
+
+#include "journal.h"
+
+#include <assert.h>
+
+#include "lib/queue/dir/disk/msg.h"
+
+#define REDO_STEP	256	/* batches a transaction */
+
+int
+journal_add(struct txn *tx, const struct record *r)
+{
+	static const unsigned char header[WAL_BATCH_SIZE];	/* the log's */
+	struct buf *batch = &tx->journal->batch;
+
+	if ((batch->len == 0 && buf_put(batch, header, sizeof(header)) == -1) ||
+	    record_encode(batch, r) == -1)
+		return -1;
+	tx->journal->batch_cnt++;
+	return 0;
+}
+
+int
+journal_add_back(struct txn *tx, uint32_t group, uint64_t no, bool uncounted,
+    uint64_t due_ns, uint64_t start)
+{
+	struct record back = { .type = J_BACK, .group = group,
+		.back = { no, uncounted, due_ns },
+		.rows = &start, .rows_cnt = 1 };
+
+	return journal_add(tx, &back);
+}
+
+bool
+journal_pending(const struct txn *tx)
+{
+	return tx->journal->batch_cnt > 0;
+}
+
+void
+journal_discard(struct txn *tx)
+{
+	tx->journal->batch.len = 0;
+	tx->journal->batch_cnt = 0;
+}
+
+static int
+apply_batch(struct txn *tx, const unsigned char *p, size_t len, bool viewed)
+{
+	struct record r;
+	size_t size;
+
+	for (; (size = record_decode(p, len, &r)) > 0; p += size, len -= size)
+		if (apply_record(tx, &r, viewed) == -1)
+			return -1;
+	return 0;
+}
+
+static int
+commit(struct txn *tx, bool viewed)
+{
+	unsigned char *batch = tx->journal->batch.data;
+	struct wal_place at;
+	size_t len;
+	int r;
+
+	assert(tx->disk->page.lock.depth[LOCK_INDEX] > 0);
+	if (!journal_pending(tx))
+		return 0;
+	len = tx->journal->batch.len - WAL_BATCH_SIZE;
+	r = wal_append(&tx->disk->journal, batch, len, tx->journal->batch_cnt,
+	    0, &at);
+	journal_discard(tx);
+	if (r == -1)
+		return -1;
+	/* The next sync must also report a loss of our earlier batches. */
+	if (tx->journal->unsynced.end != 0)
+		at.lost_gen = tx->journal->unsynced.lost_gen;
+	tx->journal->unsynced = at;
+	/* The change stands even if the index cannot follow. */
+	if (apply_batch(tx, batch + WAL_BATCH_SIZE, len, viewed) == -1)
+		index_broken(tx->index);
+	tx->root->applied = at.end;
+	return 0;
+}
+
+int
+journal_commit(struct txn *tx)
+{
+	return commit(tx, false);
+}
+
+int
+journal_commit_taken(struct txn *tx)
+{
+	return commit(tx, true);
+}
+
+int
+journal_write(struct txn *tx, const struct record *r)
+{
+	return journal_add(tx, r) == -1 ? -1 : journal_commit(tx);
+}
+
+/* As journal_next, but *pos stays where something is damaged. */
+static int
+batch_at(struct disk *disk, uint64_t *pos, uint64_t tail,
+    const unsigned char **body, struct wal_batch *b)
+{
+	const unsigned char *p;
+	uint64_t at = *pos;
+	size_t avail;
+	int got;
+
+	got = wal_read(&disk->jrn_rd, pos, tail, WAL_BATCH_SIZE, &p, &avail);
+	if (got == -1)
+		return -1;
+	if (got == 0) {
+		*pos = tail;
+		return 0;
+	}
+	if (*pos != at)
+		return 0;
+	if (avail >= WAL_BATCH_SIZE && wal_batch_decode(&disk->journal, at, p,
+	    b) == 0 && b->body_len <= tail - at - WAL_BATCH_SIZE) {
+		got = wal_read(&disk->jrn_rd, pos, tail,
+		    WAL_BATCH_SIZE + (size_t)b->body_len, &p, &avail);
+		if (got == -1)
+			return -1;
+		if (got == 1 && *pos == at && avail >= WAL_BATCH_SIZE +
+		    (size_t)b->body_len && jrn_verify(&disk->journal,
+		    p + WAL_BATCH_SIZE, b, at) == 0) {
+			*body = p + WAL_BATCH_SIZE;
+			return 1;
+		}
+	}
+	*pos = at;
+	return 0;
+}
+
+int
+journal_next(struct disk *disk, uint64_t *pos, uint64_t tail,
+    const unsigned char **body, struct wal_batch *b)
+{
+	uint64_t at = *pos;
+	int got = batch_at(disk, pos, tail, body, b);
+
+	if (got == 0 && *pos == at && wal_doubt(&disk->jrn_rd))
+		got = batch_at(disk, pos, tail, body, b);
+	if (got == 0 && *pos == at)
+		*pos += 8;
+	return got;
+}
+
+int
+journal_redo(struct txn *tx)
+{
+	uint64_t tail = wal_tail(&tx->disk->journal);
+	uint64_t pos = tx->root->applied;
+	const unsigned char *body;
+	struct wal_batch b;
+	bool lost = false;
+	int got, step = 0;
+
+	if (pos > tail) {
+		index_broken(tx->index);
+		return -1;
+	}
+	while (pos < tail) {
+		got = journal_next(tx->disk, &pos, tail, &body, &b);
+		if (got == -1)
+			return -1;
+		if (got == 0) {
+			lost = true;
+			continue;
+		}
+		if (apply_batch(tx, body, b.body_len, false) == -1)
+			return -1;
+		pos += WAL_BATCH_SIZE + b.body_len;
+		tx->root->applied = pos;
+		if (++step == REDO_STEP) {
+			step = 0;
+			if (txn_commit(tx) == -1 || txn_begin(tx) == -1)
+				return -1;
+		}
+	}
+	tx->root->applied = tail;
+	if (lost)
+		files_notice(&tx->disk->files, QUEUE_WARNING_ONCE,
+		    "part of the journal is lost or damaged; "
+		    "messages may be delivered again");
+	return 0;
+}

@@ -1,0 +1,32 @@
+/*
+ * scan: move a group's cursor over the log.
+ *
+ * The cursor is not journaled.  Each message that it passes, unless finished or
+ * taken, gets one entry in the view.  That entry follows from what lies below
+ * the cursor, so it does no harm if a crash moves the cursor back.
+ */
+#ifndef LIB_QUEUE_DIR_JOURNAL_SCAN_H
+#define LIB_QUEUE_DIR_JOURNAL_SCAN_H
+
+#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/index/txn.h"
+
+struct scanned {
+	struct entry e;
+	uint64_t tries;
+};
+
+/*
+ * The next visible message that is neither finished nor taken: 1, 0, -1.  The
+ * cursor stays before it until scan_pass().  Damage commits a J_GAP.
+ */
+int	scan_next(struct txn *tx, struct group *g, struct scanned *s);
+void	scan_pass(struct group *g, const struct scanned *s);
+/*
+ * Find the *end of *count messages from (seq, pos) on.  If they exceed `bytes`,
+ * lower *count, but not below 1.
+ */
+int	scan_to(struct disk *disk, uint64_t seq, uint64_t pos, uint64_t *count,
+	    uint64_t bytes, uint64_t *end);
+
+#endif /* LIB_QUEUE_DIR_JOURNAL_SCAN_H */

@@ -1,0 +1,207 @@
+/*
+ * change: one change of the queue, from the lock to the commit.
+ *
+ * txn_run() is the way into everything but plain pushes: under INDEX the
+ * index is brought up to what the journal says, the change is decided and
+ * journaled, the shared page told, the index committed.  A process killed in
+ * between has changed the queue if its records are in the journal.
+ */
+
+#include <sys/file.h>
+
+#include <errno.h>
+
+#include "lib/fsdur.h"
+#include "lib/queue/dir/index/view.h"
+#include "lib/queue/dir/journal/sweep.h"
+#include "lib/queue/ops.h"
+#include "inside.h"
+
+#define RUN_TRIES	3
+
+/* The disk lost appended messages: what was said of them is void. */
+static int
+note_loss(struct txn *tx)
+{
+	uint64_t lost_gen = wal_losses(&tx->disk->log), end, end_pos;
+	int r;
+
+	if (lost_gen == tx->root->lost_gen)
+		return 0;
+	if (disk_lock(tx->disk, LOCK_APPEND) == -1)
+		return -1;
+	r = wal_end(&tx->disk->log, &end_pos, &end);
+	disk_unlock(tx->disk, LOCK_APPEND);
+	if (r == -1)
+		return -1;
+	return journal_write(tx, &(struct record){ .type = J_CUT,
+		.cut = { .seq = end, .pos = end_pos, .lost_gen = lost_gen } });
+}
+
+/*
+ * The disk lost journal records, perhaps the one that ended a claim.  Its holder
+ * has then removed its FIFO, so end the claims of holders without one.
+ */
+static int
+note_forgotten(struct txn *tx)
+{
+	uint64_t lost_gen = wal_losses(&tx->disk->journal);
+
+	if (lost_gen == word_get(&tx->disk->page.ctl->lost_seen))
+		return 0;
+	if (sweep_missing(tx) == -1)
+		return -1;
+	word_put(&tx->disk->page.ctl->lost_seen, lost_gen);
+	return 0;
+}
+
+/* Open the current index, begin a transaction, and bring it up to date. */
+static int
+prepare(struct txn *tx)
+{
+	bool bad = word_get(&tx->disk->page.ctl->index_bad) != 0;
+
+	journal_discard(tx);	/* left by an attempt that failed */
+	if (bad || !index_is_current(tx->index)) {
+		index_close(tx->index);
+		if ((bad ? rebuild_shared(tx) : index_open(tx->index)) == -1)
+			return -1;
+	}
+	if (txn_begin(tx) == -1 || journal_redo(tx) == -1)
+		return -1;
+	return note_loss(tx) == -1 ? -1 : note_forgotten(tx);
+}
+
+/* Have the next prepare(), in whichever process, rebuild the index. */
+static void
+condemn_index(struct txn *tx)
+{
+	index_close(tx->index);
+	word_put(&tx->disk->page.ctl->index_bad, 1);
+}
+
+/*
+ * Update the control page, then commit.  If we are killed in between, the page
+ * agrees with the journal, and the next process applies the records again.
+ */
+static int
+finish(struct txn *tx)
+{
+	if (view_trash(tx) == -1 || fsdur_fault_point("mirror") == -1 ||
+	    txn_mirror(tx) == -1 || groups_save(tx) == -1)
+		return -1;
+	if (!index_changed(tx->index)) {	/* most calls only look */
+		index_abort(tx->index);
+		return 0;
+	}
+	if (fsdur_fault_point("index") == -1 || index_commit(tx->index) == -1)
+		return -1;
+	tx->attrs_changed = false;
+	return 0;
+}
+
+enum outcome {
+	DONE,			/* *result is the callback's */
+	FAILED,			/* errno says why */
+	PAGE_GONE,		/* removed, or recovered by another process */
+	INDEX_DAMAGED,		/* the next attempt rebuilds it */
+};
+
+static enum outcome
+attempt_locked(struct txn *tx, txn_fn fn, void *arg, int *result)
+{
+	int r = prepare(tx), saved;
+	uint64_t tail;
+	bool journaled;
+
+	if (r == -1 && index_is_broken(tx->index)) {
+		condemn_index(tx);
+		r = prepare(tx);
+	}
+	tail = wal_tail(&tx->disk->journal);
+	if (r != -1)
+		r = fn(tx, arg);
+	saved = errno;
+	*result = r;
+	journaled = r != -1 && wal_tail(&tx->disk->journal) != tail;
+	/* A refused commit is no failure: the journal has the change. */
+	if (r == -1 || index_is_broken(tx->index) || finish(tx) == -1)
+		index_abort(tx->index);
+	if (index_is_broken(tx->index)) {
+		condemn_index(tx);
+		return journaled ? DONE : INDEX_DAMAGED;
+	}
+	if (r == -1 && saved == ENOENT && page_gone(&tx->disk->page))
+		return PAGE_GONE;
+	errno = saved;
+	return r == -1 ? FAILED : DONE;
+}
+
+static enum outcome
+attempt(struct txn *tx, txn_fn fn, void *arg, int *result)
+{
+	enum outcome outcome = PAGE_GONE;
+	int saved;
+
+	if (disk_lock(tx->disk, LOCK_INDEX) == -1)
+		return errno == ENOENT ? PAGE_GONE : FAILED;
+	if (word_get(&tx->disk->page.ctl->stamp) == tx->disk->page.stamp &&
+	    disk_guard(tx->disk, LOCK_SH) == 0)
+		outcome = attempt_locked(tx, fn, arg, result);
+	saved = errno;
+	(void)disk_guard(tx->disk, LOCK_UN);
+	disk_unlock(tx->disk, LOCK_INDEX);
+	errno = saved;
+	return outcome;
+}
+
+int
+txn_run(struct engine *engine, txn_fn fn, void *arg)
+{
+	const struct page *page = &engine->disk->page;
+	int result = -1, tries = 0;
+
+	if (page->readonly) {
+		errno = EACCES;
+		return -1;
+	}
+	while (tries < RUN_TRIES) {
+		if (!page->snapshot && engine_fresh(engine) == -1)
+			return disk_failed(engine->disk);
+		switch (attempt(&engine->txn, fn, arg, &result)) {
+		case DONE:
+			return result;
+		case FAILED:
+			return disk_failed(engine->disk);
+		case PAGE_GONE:
+		case INDEX_DAMAGED:
+			/* A removed page that we can replace costs no try. */
+			if (page->lock.held > 0 || !page_gone(page))
+				tries++;
+			break;
+		}
+	}
+	errno = EBADMSG;
+	return -1;
+}
+
+static int
+nothing(struct txn *tx, void *arg)
+{
+	(void)tx;
+	(void)arg;
+	return 0;
+}
+
+int
+engine_catch_up(struct engine *engine)
+{
+	return txn_run(engine, nothing, NULL);
+}
+
+int
+loss_check(const struct txn *tx, uint64_t lost_gen)
+{
+	return tx->root->lost_gen == lost_gen ? 0 : queue_fail(EIO,
+	    "a failed sync may have lost messages meanwhile; try again");
+}

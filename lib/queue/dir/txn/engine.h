@@ -1,0 +1,76 @@
+/*
+ * engine: keep page, index and journal in step, across crashes and boots.  This
+ * is how the verbs reach the index.
+ */
+#ifndef LIB_QUEUE_DIR_TXN_ENGINE_H
+#define LIB_QUEUE_DIR_TXN_ENGINE_H
+
+#include "lib/queue/dir/index/txn.h"
+
+struct engine;
+
+/* Open the page, and recover if needed.  Close *enginep even after a failure. */
+int	engine_open(struct engine **enginep, struct disk *disk);
+void	engine_close(struct engine *engine);
+/* Reopen the page if it was removed or replaced.  ENOENT: the queue is gone. */
+int	engine_fresh(struct engine *engine);
+/*
+ * After a failed call: if the cause was that only the page was removed, reopen
+ * it and return true; the call can then be repeated.
+ */
+bool	engine_again(struct engine *engine);
+/* Outside INDEX: make our journal records durable. */
+int	engine_sync(struct engine *engine);
+
+/* --- change.c -------------------------------------------------------- */
+
+typedef int (*txn_fn)(struct txn *tx, void *arg);
+
+/*
+ * Call fn under INDEX with an index that is up to date, and return its result.
+ * The transaction is committed unless that is -1.
+ *
+ * If the index proves damaged, it is rebuilt and fn is called again; what fn had
+ * committed to the journal stands.  So a journal_commit() that must not happen
+ * twice has to be fn's last act.
+ */
+int	txn_run(struct engine *engine, txn_fn fn, void *arg);
+/* Apply the records that killed processes left. */
+int	engine_catch_up(struct engine *engine);
+/*
+ * Call before journaling what an earlier look at the log found.  EIO: the log
+ * has lost messages since lost_gen, so numbers may now mean other messages.
+ */
+int	loss_check(const struct txn *tx, uint64_t lost_gen);
+
+/* --- checkpoint.c, reclaim.c; no lock may be held -------------------- */
+
+int	checkpoint_make(struct engine *engine);
+/*
+ * Sync our records and wake all waiters.  With a checkpoint, two files know of
+ * the change, so that one damaged block cannot undo it.
+ */
+int	engine_publish(struct engine *engine, bool checkpoint);
+
+struct reclaim_seen {		/* at the last reclaim_waiting() */
+	uint64_t finished;
+	bool idle;
+};
+
+/* Give back space if enough messages were finished. */
+int	reclaim_if_due(struct engine *engine);
+/* Give back all that can be, unless another process is at it. */
+int	reclaim_all(struct engine *engine, uint64_t *freed_bytes);
+/* The same for a producer that waits for room; call it about once a second. */
+void	reclaim_waiting(struct engine *engine, struct reclaim_seen *seen);
+/* Replace segments with unreadable blocks, once their loss is journaled. */
+int	reclaim_lost(struct engine *engine);
+
+/* --- for verifying --------------------------------------------------- */
+
+/* Read a checkpoint through.  EBADMSG: it is damaged. */
+int	checkpoint_whole(struct disk *disk, uint64_t applied);
+/* Make index file gen from checkpoint and journal; leaves tx open. */
+int	rebuild_into(struct txn *tx, uint64_t gen);
+
+#endif /* LIB_QUEUE_DIR_TXN_ENGINE_H */

@@ -1,0 +1,320 @@
+/*
+ * settle: what becomes of taken messages: acknowledged, back, dead.
+ *
+ * A claim is checked row by row under INDEX: one that an administrator ended
+ * (fenced) is only let go, and the caller is told ESTALE.
+ */
+
+#include "settle.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/array.h"
+#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/journal/journal.h"
+#include "lib/queue/dir/journal/scan.h"
+
+#define REASON_MAX	31U	/* bytes kept of a dead letter's reason */
+
+/* --- records ------------------------------------------------------------- */
+
+struct acks {			/* rows of an ACK record being gathered */
+	struct acked *rows;
+	size_t cnt, cap;
+};
+
+static int
+acks_add(struct acks *a, uint64_t start, uint64_t end, uint64_t end_pos)
+{
+	const struct acked *last = a->cnt > 0 ? &a->rows[a->cnt - 1] : NULL;
+
+	if (last != NULL && last->start + last->count == start)
+		start = a->rows[--a->cnt].start;	/* join the two */
+	else if (array_room(&a->rows, a->cnt, &a->cap, sizeof(*a->rows)) == -1)
+		return -1;
+	a->rows[a->cnt++] = (struct acked){ start, end - start, end_pos };
+	return 0;
+}
+
+/* Move the gathered rows, if any, into a record. */
+static int
+ack_record(struct txn *tx, uint32_t group, uint64_t no, struct acks *a)
+{
+	struct record ack = { .type = J_ACK, .group = group, .claim_no = no,
+		.rows = a->rows, .rows_cnt = a->cnt };
+
+	a->cnt = 0;
+	return ack.rows_cnt == 0 ? 0 : journal_add(tx, &ack);
+}
+
+static int
+dead_record(struct txn *tx, uint32_t group, const struct claim_row *c,
+    const struct queue_fate *f)
+{
+	const char *why = f->reason != NULL ? f->reason : "";
+	const unsigned char *out = f->output;
+	/* A lease is a try, too, when its holder gives up. */
+	uint64_t tries = c->tries + ((c->flags & (CLAIM_RUN | CLAIM_LEASE)) !=
+	    0);
+	struct dead_row row = { .pos = c->pos, .end = c->end, .kh = c->kh,
+		.tries = tries, .died_ns = (uint64_t)wall_now_ns(),
+		.status = (uint64_t)(int64_t)f->status };
+	size_t len = f->output_len, why_len = strnlen(why, REASON_MAX);
+	char text[REASON_MAX + 1 + QUEUE_OUTPUT_MAX];
+
+	if (len > QUEUE_OUTPUT_MAX) {
+		out += len - QUEUE_OUTPUT_MAX;
+		len = QUEUE_OUTPUT_MAX;
+	}
+	memcpy(text, why, why_len);
+	text[why_len] = '\0';
+	if (len > 0)
+		memcpy(text + why_len + 1, out, len);
+	return journal_add(tx, &(struct record){ .type = J_DEAD,
+		.group = group, .dead = { c->start, row },
+		.text = text, .text_len = why_len + 1 + len });
+}
+
+int
+settle_row(struct txn *tx, uint32_t group, uint64_t no, uint64_t seq,
+    struct claim_row *c)
+{
+	int got = claim_covers(tx, group, seq, c);
+
+	if (got != 1)
+		return got;
+	if (c->no != no || c->start != seq)
+		return 0;
+	return c->flags & CLAIM_FENCED ? 2 : 1;
+}
+
+/* --- streams ------------------------------------------------------------- */
+
+struct settling {
+	struct queue_claim *c;
+	uint64_t end;
+	struct queue_fate *fates;
+	size_t fates_cnt;
+	bool stale;
+	bool unack;		/* some were acknowledged when taken (-m) */
+	uint64_t settled;
+};
+
+/* How many of the extent's numbers have been read and are below end. */
+static uint64_t
+done_of(const struct queue_claim *c, size_t i, uint64_t end)
+{
+	const struct queue_extent *x = &c->extents[i];
+	uint64_t read = i < c->at ? x->seq + x->count : c->at_seq;
+
+	if (i > c->at || read <= x->seq || end <= x->seq)
+		return 0;
+	return (read < end ? read : end) - x->seq;
+}
+
+/* What of a claim was not delivered waits again. */
+static int
+row_back(struct txn *tx, struct settling *s, const struct claim_row *row,
+    uint64_t start)
+{
+	if ((row->flags & (CLAIM_ACKED | CLAIM_FENCED)) == CLAIM_ACKED) {
+		s->unack = true;
+		return 0;
+	}
+	return journal_add_back(tx, s->c->group, s->c->no, true, 0, start);
+}
+
+static int
+settle_extent(struct txn *tx, struct settling *s, struct acks *a,
+    const struct queue_extent *x, uint64_t done, uint64_t done_pos)
+{
+	struct queue_claim *c = s->c;
+	struct claim_row row;
+	uint64_t seq = x->seq, end = x->seq + x->count, last = seq + done;
+	int got;
+
+	/* The rows are as they were claimed: an extent may join several. */
+	while (seq < end) {
+		if ((got = settle_row(tx, c->group, c->no, seq, &row)) == -1)
+			return -1;
+		if (got != 1)
+			s->stale = true;
+		if (got == 0) {
+			seq++;
+			continue;
+		}
+		if (got == 2 || seq >= last) {
+			if (row_back(tx, s, &row, seq) == -1)
+				return -1;
+		} else if (row.start + row.count <= last) {
+			if (acks_add(a, seq, seq + row.count, row.end) == -1)
+				return -1;
+		} else {
+			/* Cut: the rest is a row of its own by then. */
+			if (acks_add(a, seq, last, done_pos) == -1 ||
+			    ack_record(tx, c->group, c->no, a) == -1)
+				return -1;
+			if (row_back(tx, s, &row, last) == -1)
+				return -1;
+		}
+		seq = row.start + row.count;
+	}
+	return 0;
+}
+
+static int
+settle_fn(struct txn *tx, void *arg)
+{
+	struct settling *s = arg;
+	struct queue_claim *c = s->c;
+	struct acks a = { .cnt = 0 };
+	struct record unack = { .type = J_UNACK, .group = c->group,
+		.claim_no = c->no };
+	uint64_t done, pos;
+	int r = -1;
+
+	s->stale = s->unack = false;
+	for (size_t i = 0; i < c->extents_cnt; i++) {
+		const struct queue_extent *x = &c->extents[i];
+
+		done = done_of(c, i, s->end);
+		pos = i == c->at ? c->at_pos : x->end;
+		if (done > 0 && done < done_of(c, i, UINT64_MAX) &&
+		    scan_to(tx->disk, x->seq, x->pos, &done, UINT64_MAX,
+		    &pos) == -1)
+			goto out;
+		if (settle_extent(tx, s, &a, x, done, pos) == -1)
+			goto out;
+	}
+	/* Those that stay acknowledged have left the claim before. */
+	if (ack_record(tx, c->group, c->no, &a) == 0 &&
+	    (!s->unack || journal_add(tx, &unack) == 0))
+		r = journal_commit(tx);
+out:
+	free(a.rows);
+	return r;
+}
+
+/* Nothing of the claim is left: its holder is not needed for it. */
+static void
+let_go(struct queue *q, const struct queue_claim *c)
+{
+	if (c->flags & CLAIM_RUN)
+		holder_end(&q->disk, c->holder, -1);
+	else if (c->holder == q->disk.holder && q->taker.open_claims > 0)
+		q->taker.open_claims--;
+}
+
+void
+settle_announce(struct queue *q)
+{
+	int saved = errno;
+
+	page_ring(&q->disk.page);
+	(void)reclaim_if_due(q->engine);
+	errno = saved;
+}
+
+int
+dir_settle(struct queue *q, struct queue_claim *c, uint64_t end)
+{
+	struct settling s = { .c = c, .end = end };
+
+	if (txn_run(q->engine, settle_fn, &s) == -1)
+		return -1;
+	c->extents_cnt = 0;
+	let_go(q, c);
+	settle_announce(q);
+	if (s.stale) {
+		errno = ESTALE;
+		return -1;
+	}
+	return 0;
+}
+
+/* --- one by one ---------------------------------------------------------- */
+
+int
+settle_fate(struct txn *tx, uint32_t group, const struct claim_row *row,
+    const struct queue_fate *f)
+{
+	struct acked all = { row->start, row->count, row->end };
+
+	switch (f->kind) {
+	case QUEUE_ACK:
+		return journal_add(tx, &(struct record){ .type = J_ACK,
+			.group = group, .claim_no = row->no,
+			.rows = &all, .rows_cnt = 1 });
+	case QUEUE_DIE:
+		return dead_record(tx, group, row, f);
+	case QUEUE_RETRY:
+		return journal_add_back(tx, group, row->no, false,
+		    (uint64_t)f->due_ns, row->start);
+	case QUEUE_RETRY_UNCOUNTED:
+		return journal_add_back(tx, group, row->no, true,
+		    (uint64_t)f->due_ns, row->start);
+	default:
+		return journal_add_back(tx, group, row->no, true, 0,
+		    row->start);
+	}
+}
+
+static int
+each_fn(struct txn *tx, void *arg)
+{
+	struct settling *s = arg;
+	struct claim_row row;
+	int got;
+
+	s->stale = false;
+	s->settled = 0;
+	for (size_t i = 0; i < s->fates_cnt; i++) {
+		struct queue_fate *f = &s->fates[i];
+
+		got = settle_row(tx, s->c->group, s->c->no, f->seq, &row);
+		if (got == -1)
+			return -1;
+		s->settled++;
+		f->stale = got != 1;
+		s->stale |= f->stale;
+		if (got == 0)
+			continue;
+		if ((got == 2 || (row.flags & CLAIM_ACKED) != 0 ?
+		    journal_add_back(tx, s->c->group, row.no, true, 0, f->seq) :
+		    settle_fate(tx, s->c->group, &row, f)) == -1)
+			return -1;
+	}
+	return journal_commit(tx);
+}
+
+int
+dir_settle_each(struct queue *q, struct queue_claim *c,
+    struct queue_fate *fates, size_t fates_cnt)
+{
+	struct settling s = { .c = c, .fates = fates,
+		.fates_cnt = fates_cnt };
+
+	if (txn_run(q->engine, each_fn, &s) == -1)
+		return -1;
+	c->messages -= s.settled < c->messages ? s.settled : c->messages;
+	if (c->messages == 0)
+		let_go(q, c);
+	settle_announce(q);
+	if (s.stale) {
+		errno = ESTALE;
+		return -1;
+	}
+	return 0;
+}
+
+int
+dir_sync(struct queue *q)
+{
+	if (engine_sync(q->engine) == -1)
+		return -1;
+	/* As there: whoever makes the page anew syncs the journal. */
+	return wal_commit_all(&q->disk.journal) == 0 ||
+	    engine_again(q->engine) ? 0 : -1;
+}

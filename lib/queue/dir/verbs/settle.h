@@ -1,0 +1,16 @@
+/* settle: the steps that claims and receipts have in common. */
+#ifndef LIB_QUEUE_DIR_VERBS_SETTLE_H
+#define LIB_QUEUE_DIR_VERBS_SETTLE_H
+
+#include "verbs.h"
+
+/* The row of claim `no` that begins at seq: 1 held, 2 fenced, 0 gone, -1. */
+int	settle_row(struct txn *tx, uint32_t group, uint64_t no, uint64_t seq,
+	    struct claim_row *c);
+/* Add the record that gives the row this fate. */
+int	settle_fate(struct txn *tx, uint32_t group, const struct claim_row *row,
+	    const struct queue_fate *f);
+/* Afterwards: wake waiters and give back space.  Keeps errno. */
+void	settle_announce(struct queue *q);
+
+#endif /* LIB_QUEUE_DIR_VERBS_SETTLE_H */

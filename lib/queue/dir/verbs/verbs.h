@@ -1,0 +1,71 @@
+/* verbs: the operations of queue.h and admin.h on a directory. */
+#ifndef LIB_QUEUE_DIR_VERBS_VERBS_H
+#define LIB_QUEUE_DIR_VERBS_VERBS_H
+
+#include "lib/queue/dir/index/rows.h"
+#include "lib/queue/dir/txn/engine.h"
+#include "lib/queue/ops.h"
+
+struct producer {			/* push.c */
+	bool append_held;		/* by an unfinished atomic push */
+	uint64_t waiting_id;		/* our holder while we wait for room */
+	int waiting_fd;
+	struct reclaim_seen seen;
+};
+
+struct taker {				/* take.c */
+	bool took;			/* dir_take() was called before */
+	bool paced;			/* only the rate held a message back */
+	bool doubted;			/* an index was rebuilt on suspicion */
+	unsigned int open_claims;	/* of disk.holder, not settled yet */
+};
+
+/* What the index said last of messages from start up to end, in a group. */
+struct said {
+	uint32_t group;
+	bool finished;			/* else nothing at all */
+	uint64_t start, end;
+	uint64_t tail;			/* the journal's, at that time */
+};
+
+struct browser {			/* look.c */
+	uint64_t seen;			/* messages in the log when it was read */
+	struct said said;
+};
+
+struct queue {
+	struct queue_kind kind;		/* must be first: see ops.h */
+	struct disk disk;
+	struct engine *engine;
+	struct producer producer;
+	struct taker taker;
+	struct browser browser;
+};
+
+/* As dir_open(); `text` names the file that makes the directory a queue. */
+int	dir_open_as(struct queue **qp, const char *path, const char *text,
+	    enum queue_mode mode, queue_slow slow, const void *slow_arg);
+
+/* dir_NAME does what is documented for queue_NAME. */
+#define OP(name)	__typeof__(queue_##name) dir_##name
+
+OP(create); OP(remove);					/* make.c */
+OP(open); OP(close);					/* open.c */
+OP(set); OP(check); OP(limits); OP(attribute);		/* set.c */
+OP(push); OP(push_abandon); OP(push_commit);		/* push.c */
+OP(push_finish); OP(room); OP(waiting);
+OP(take); OP(paced); OP(claim_next); OP(skipped);	/* take.c */
+OP(settle); OP(settle_each); OP(sync);			/* settle.c */
+OP(receipt); OP(receipts);				/* receipt.c */
+OP(arm); OP(wait);					/* wait.c */
+OP(group); OP(depth); OP(stats);			/* look.c */
+OP(browse); OP(find); OP(expect); OP(hold);
+OP(dead_next); OP(dead_many);				/* dead.c */
+OP(group_add); OP(group_reset); OP(group_remove);	/* groups.c */
+OP(cancel); OP(cancelled); OP(nack); OP(purge);		/* cancel.c */
+OP(verify); OP(repair); OP(compact);			/* verify.c */
+OP(salvage);						/* salvage.c */
+
+#undef OP
+
+#endif /* LIB_QUEUE_DIR_VERBS_VERBS_H */
