@@ -152,6 +152,34 @@ gate_rooms_apart() {
 	    END { exit bad }'
 }
 
+# Only index.c guards its calls of LMDB against a damaged file.
+gate_lmdb_in_index() {
+	! grep -rnE '<lmdb\.h>|\b(mdb|MDB)_' lib cmd |
+	    grep -v '^lib/queue/dir/index/index\.c:'
+}
+
+# A layer of a directory queue includes only lower layers.  So all but verbs/
+# compile without the definition of struct queue, and they may not name it.
+gate_queue_layers() {
+	includes | awk '
+	    function layer(path, part) {
+		if (path !~ "^lib/queue/dir/.*/")
+			return 0
+		split(path, part, "/")
+		return index("disk index journal txn verbs", part[4])
+	    }
+	    layer($1) && layer($1) < layer($2) {
+		print $1 " includes " $2; bad = 1
+	    }
+	    END { exit bad }' &&
+	    ! grep -rnw 'struct queue' lib/queue/dir/{disk,index,journal,txn}
+}
+
+# The log's shared words are read in a fixed order, and written in pairs.
+gate_words_in_log() {
+	! grep -rnE 'words->|\.(is|not)\.' lib/queue/dir
+}
+
 gate_raft_in_raftnode() {
 	! grep -rnE '^#include <(raft|raft/.*|uv)\.h>' lib cmd |
 	    grep -v '^cmd/raftnode/'
