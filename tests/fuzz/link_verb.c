@@ -4,7 +4,7 @@
  * What reaches outside (link, node listen, pid) is only parsed.  A line means
  * the same once it has been stripped for the log, and an answer ends its line.
  *
- * Words:   cmd/partsim/control cmd/partsim/net/verb.c
+ * Words:   cmd/partsim/control cmd/partsim/verb/verb.c
  */
 
 #include <sys/socket.h>

@@ -1,6 +1,6 @@
 /* link_rand: the same key says the same, and what it says is fair enough. */
 
-#include "cmd/partsim/wire/rand.h"
+#include "cmd/partsim/model/rand.h"
 
 #include "tap.h"
 

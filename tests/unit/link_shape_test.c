@@ -1,6 +1,6 @@
 /* link_shape: what each shape must look like for any number of nodes. */
 
-#include "cmd/partsim/net/shape.h"
+#include "cmd/partsim/verb/shape.h"
 
 #include <string.h>
 

@@ -25,7 +25,7 @@ source_watch(struct source *s)
 	if (events == s->events)
 		return;
 	s->events = events;
-	(void)net_rewatch(s->net->controls, s->fd, &s->watch, events);
+	(void)loop_rewatch(s->net->loop.controls, s->fd, &s->watch, events);
 }
 
 static void
@@ -40,7 +40,7 @@ run_later(struct source *s)
 {
 	s->timer.fire = control_again;
 	s->timer.arg = s;
-	timer_arm(s->net, &s->timer, s->net->now_ns);
+	timer_arm(&s->net->loop, &s->timer, s->net->loop.now_ns);
 }
 
 /* Obey what has come; false when the source is done with. */
@@ -84,7 +84,7 @@ control_event(struct link_net *n, struct watch *w, uint32_t events)
 	char bytes[4096];
 	ssize_t r;
 
-	s->used_ns = n->now_ns;
+	s->used_ns = n->loop.now_ns;
 	if (events & (EPOLLHUP | EPOLLERR)) {
 		/* Gone both ways: nobody is there to answer. */
 		if (!(events & EPOLLIN)) {
@@ -150,7 +150,7 @@ control_call(struct link_net *n, struct watch *w, uint32_t events)
 		s->watch = (struct watch){ .event = control_event,
 		    .owner = s };
 		s->events = EPOLLIN;
-		if (net_watch(n->controls, fd, &s->watch, EPOLLIN) == -1)
+		if (loop_watch(n->loop.controls, fd, &s->watch, EPOLLIN) == -1)
 			source_free(n, s);
 	}
 	/* Out of descriptors, accept(2) fails even when nobody else calls. */

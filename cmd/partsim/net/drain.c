@@ -79,7 +79,7 @@ flow_empty(struct flow *d)
 
 	if (!d->emptied)
 		d->emptied = dst->dead || (d->head == NULL && dst->connected &&
-		    !end_unsent(dst, c->net->now_ns) &&
+		    !end_unsent(dst, c->net->loop.now_ns) &&
 		    (d->closed_in || !has_more(src)));
 	return d->emptied;
 }
@@ -133,7 +133,8 @@ move_bytes(struct link_net *n, int64_t time_ns, struct mono deadline)
 			return -1;
 		if ((took = mono_now().ns - began.ns) > longest)
 			longest = took;
-	} while (n->stirred && !mono_passed(until) && !mono_passed(deadline));
+	} while (n->loop.stirred && !mono_passed(until) &&
+	    !mono_passed(deadline));
 	return longest;
 }
 

@@ -40,7 +40,8 @@ obey(struct link_net *n, const struct netctl *c, struct source *s,
     struct answer *a)
 {
 	int64_t base = s != NULL ? s->base_ns : n->start_ns;
-	bool past = c->has_at && !c->at_now && base + c->at_ns <= net_now(n);
+	bool past = c->has_at && !c->at_now &&
+	    base + c->at_ns <= loop_now(&n->loop);
 	struct answer ignored = { .body = a->body };
 
 	if (n->ctl->draining && !c->shows && c->verb != NETCTL_QUIT) {
@@ -48,7 +49,7 @@ obey(struct link_net *n, const struct netctl *c, struct source *s,
 		return;
 	}
 	/* What was scheduled before it and is due comes first. */
-	if (past && n->ctl->scheds_cnt > 0 && n->heap[1]->at_ns <= n->now_ns)
+	if (past && n->ctl->scheds_cnt > 0 && timers_due(&n->loop))
 		past = false;
 	if (c->verb == NETCTL_WAIT && s != NULL) {
 		(void)source_wait(s, c->text, a);
@@ -143,10 +144,10 @@ link_command(struct link_net *n, const char *line, struct buf *reply)
 {
 	int r;
 
-	net_now(n);
+	loop_now(&n->loop);
 	r = net_line(n, line, NULL, reply);
 	conn_reap(n);
-	n->news = true;			/* it may be what a source waits for */
+	n->loop.news = true;			/* it may be what a source waits for */
 	return r != 0;
 }
 

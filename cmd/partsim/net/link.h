@@ -23,6 +23,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "cmd/partsim/verb/state.h"
 #include "lib/buf.h"
 #include "lib/clock.h"
 
@@ -82,13 +83,6 @@ int	link_command(struct link_net *n, const char *line, struct buf *reply);
  */
 int	link_scenario(struct link_net *n, int fd, const char *name,
 	    char *err, size_t err_len);
-
-enum link_state {
-	LINK_RUNNING,			/* a scenario is under way */
-	LINK_IDLE,			/* no scenario, or it ended well */
-	LINK_FAILED,			/* a line failed: see link_failure() */
-	LINK_QUIT			/* quit was asked for */
-};
 
 enum link_state	link_state(const struct link_net *n);
 /* The first line of the scenario that is still to come, or is waited at; 0. */

@@ -25,6 +25,7 @@
 #include "lib/sock.h"
 #include "inside.h"
 
+#define PIPE_SIZE	1048576		/* bytes, the most of a user */
 #define NET_TIMERS	2		/* chaos, scan */
 
 /* Remove sockets in one to/ that nobody listens on any more. */
@@ -103,9 +104,9 @@ open_listener(struct link_net *n)
 		made_at(&n->ctl->made_control, path);
 	free(path);
 	errno = saved;
-	n->control_watch.event = control_call;
-	return n->ctl->listener == -1 ? -1 : net_watch(n->controls,
-	    n->ctl->listener, &n->control_watch, EPOLLIN);
+	n->loop.control_watch.event = control_call;
+	return n->ctl->listener == -1 ? -1 : loop_watch(n->loop.controls,
+	    n->ctl->listener, &n->loop.control_watch, EPOLLIN);
 }
 
 static struct link_net *
@@ -118,11 +119,12 @@ net_new(void)
 		free(n);
 		return NULL;
 	}
-	n->epoll = n->controls = n->wake = n->pipe[0] = n->pipe[1] = -1;
+	loop_init(&n->loop, n);
+	n->pipe[0] = n->pipe[1] = -1;
 	n->ctl->dir_fd = n->ctl->listener = n->ctl->inotify = -1;
 	n->ctl->obey = obey_later;
 	n->ctl->state = LINK_IDLE;
-	n->start_ns = net_now(n);
+	n->start_ns = loop_now(&n->loop);
 	n->files_max = getrlimit(RLIMIT_NOFILE, &rl) == 0 ? rl.rlim_cur : 1024;
 	return n;
 }
@@ -137,7 +139,7 @@ link_open(struct link_net **np, const char *dir, const struct link_options *o)
 
 	if (n == NULL)
 		return -1;
-	if (timers_reserve(n, NET_TIMERS) == -1 ||
+	if (timers_reserve(&n->loop, NET_TIMERS) == -1 ||
 	    (n->buf = malloc(LINK_READ_MAX)) == NULL || open_dir(n, dir) == -1)
 		goto fail;
 	if (lo.open_files != NULL && lo.open_files(&lo) == -1)
@@ -146,15 +148,18 @@ link_open(struct link_net **np, const char *dir, const struct link_options *o)
 	n->ctl->has_seed = lo.has_seed;
 	n->link_buffer = lo.buffer != 0 ? lo.buffer : LINK_BUFFER;
 	n->net_buffer = n->link_buffer * (LINK_TOTAL / LINK_BUFFER);
-	memcpy(n->log_files, lo.logs, sizeof(lo.logs));
-	n->log_json = lo.log_json;
-	n->trace_file = lo.trace;
+	/* Without one, large reads are copied. */
+	if (pipe2(n->pipe, O_CLOEXEC | O_NONBLOCK) == 0)
+		(void)fcntl(n->pipe[0], F_SETPIPE_SZ, PIPE_SIZE);
+	else
+		n->pipe[0] = n->pipe[1] = -1;
 	sweep(dir);
-	if (loop_open(n) == -1 || open_listener(n) == -1 ||
-	    trace_open(n) == -1 || nodes_open(n) == -1)
+	if (loop_open(&n->loop) == -1 || open_listener(n) == -1 ||
+	    log_open(n, lo.logs, lo.log_json) == -1 ||
+	    trace_open(n, lo.trace) == -1 || nodes_open(n) == -1)
 		goto fail;
 	/* Other tools find the place of the log on their clocks by these. */
-	wall_ns = wall_now_ns() - (net_now(n) - n->start_ns);
+	wall_ns = wall_now_ns() - (loop_now(&n->loop) - n->start_ns);
 	log_note(n, "up", "partsim %s clock=%" PRId64 ".%09" PRId64 " wall=%"
 	    PRId64 ".%09" PRId64, VERSION, n->start_ns / NUM_NS_PER_S,
 	    n->start_ns % NUM_NS_PER_S, wall_ns / NUM_NS_PER_S,
@@ -179,8 +184,9 @@ close_nodes(struct link_net *n)
 		for (size_t j = 0; j < n->nodes_cnt; j++) {
 			if (n->links[i][j] == NULL)
 				continue;
-			timer_disarm(n, &n->links[i][j]->flap);
-			timer_disarm(n, &n->links[i][j]->rate_line.timer);
+			timer_disarm(&n->loop, &n->links[i][j]->flap);
+			timer_disarm(&n->loop,
+			    &n->links[i][j]->rate_line.timer);
 			buf_release(&n->links[i][j]->unmade);
 			buf_release(&n->links[i][j]->served);
 			free(n->links[i][j]);
@@ -217,15 +223,9 @@ link_close(struct link_net *n)
 		close(n->ctl->dir_fd);
 	n->ctl->dir_fd = -1;
 	source_free_all(n);
-	free(n->heap);
-	if (n->controls != -1)
-		close(n->controls);
-	if (n->epoll != -1)
-		close(n->epoll);
+	loop_release(&n->loop);
 	if (n->ctl->inotify != -1)
 		close(n->ctl->inotify);
-	if (n->wake != -1)
-		close(n->wake);
 	if (n->pipe[0] != -1) {
 		close(n->pipe[0]);
 		close(n->pipe[1]);
@@ -281,19 +281,19 @@ link_seed(const struct link_net *n)
 uint64_t
 link_traced(const struct link_net *n)
 {
-	return n->traced;
+	return n->trace->traced;
 }
 
 bool
 link_log_gap(const struct link_net *n)
 {
-	return n->log_gap;
+	return n->log->gap;
 }
 
 bool
 link_trace_gap(const struct link_net *n)
 {
-	return n->trace_gap;
+	return n->trace->gap;
 }
 
 const char *
@@ -308,9 +308,9 @@ link_step(struct link_net *n, struct mono deadline)
 {
 	n->running = true;
 	/* What a timer did may be what a source waits for. */
-	if (timers_fire(n))
+	if (timers_fire(&n->loop))
 		sources_check(n);
-	if (loop_turn(n, deadline) == -1)
+	if (loop_turn(&n->loop, deadline) == -1)
 		return -1;
 	conn_reap(n);
 	sources_check(n);
@@ -334,6 +334,6 @@ link_wake(struct link_net *n)
 	int saved = errno;
 
 	/* A full counter wakes as well as a fresh one. */
-	if (write(n->wake, &one, sizeof(one)) == -1)
+	if (write(n->loop.wake, &one, sizeof(one)) == -1)
 		errno = saved;
 }

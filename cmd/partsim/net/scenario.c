@@ -47,7 +47,7 @@ static int
 slurp(const struct link_net *n, int fd, struct buf *b)
 {
 	struct pollfd p[] = { { .fd = fd, .events = POLLIN },
-	    { .fd = n->wake, .events = POLLIN } };
+	    { .fd = n->loop.wake, .events = POLLIN } };
 	ssize_t r;
 
 	/* poll(2) would wait for ever on a pipe that cannot be read. */

@@ -19,16 +19,16 @@ source_new(struct link_net *n, int fd, bool (*run)(struct source *s))
 {
 	struct source *s;
 
-	if (timers_reserve(n, SOURCE_TIMERS) == -1)
+	if (timers_reserve(&n->loop, SOURCE_TIMERS) == -1)
 		return NULL;
 	if ((s = calloc(1, sizeof(*s))) == NULL) {
-		timers_release(n, SOURCE_TIMERS);
+		timers_release(&n->loop, SOURCE_TIMERS);
 		return NULL;
 	}
 	s->net = n;
 	s->fd = fd;
 	s->run = run;
-	s->base_ns = s->used_ns = net_now(n);
+	s->base_ns = s->used_ns = loop_now(&n->loop);
 	if ((s->next = n->ctl->sources) != NULL)
 		s->next->prev = s;
 	n->ctl->sources = s;
@@ -38,9 +38,9 @@ source_new(struct link_net *n, int fd, bool (*run)(struct source *s))
 void
 source_free(struct link_net *n, struct source *s)
 {
-	timer_disarm(n, &s->timer);
-	timer_disarm(n, &s->within);
-	timers_release(n, SOURCE_TIMERS);
+	timer_disarm(&n->loop, &s->timer);
+	timer_disarm(&n->loop, &s->within);
+	timers_release(&n->loop, SOURCE_TIMERS);
 	if (n->ctl->sources == s)
 		n->ctl->sources = s->next;
 	else
@@ -48,7 +48,7 @@ source_free(struct link_net *n, struct source *s)
 	if (s->next != NULL)
 		s->next->prev = s->prev;
 	if (s->fd != -1) {
-		net_unwatch(n->controls, s->fd);
+		loop_unwatch(n->loop.controls, s->fd);
 		close(s->fd);
 		n->clients_cnt--;
 	}

@@ -17,8 +17,8 @@ wait_over(struct source *s, const struct answer *a)
 {
 	struct link_net *n = s->net;
 
-	timer_disarm(n, &s->timer);
-	timer_disarm(n, &s->within);
+	timer_disarm(&n->loop, &s->timer);
+	timer_disarm(&n->loop, &s->within);
 	free(s->wait);
 	s->wait = NULL;
 	s->waiting = false;
@@ -78,18 +78,20 @@ source_wait(struct source *s, const char *line, struct answer *a)
 	if (s->wait->what != NETCTL_PLAIN && (r = wait_holds(s, a)) != 0)
 		goto out;
 	/* It may be armed for lines that a busy turn has left over. */
-	timer_disarm(n, &s->timer);
+	timer_disarm(&n->loop, &s->timer);
 	s->timer.fire = wait_timer;
 	s->within.fire = wait_ran_out;
 	s->timer.arg = s->within.arg = s;
 	if (s->wait->what == NETCTL_PLAIN)
-		timer_arm(n, &s->timer, n->now_ns + s->wait->time_ns);
+		timer_arm(&n->loop, &s->timer,
+		    n->loop.now_ns + s->wait->time_ns);
 	if (s->wait->within_ns > 0)
-		timer_arm(n, &s->within, n->now_ns + s->wait->within_ns);
+		timer_arm(&n->loop, &s->within,
+		    n->loop.now_ns + s->wait->within_ns);
 	s->waiting = a->deferred = true;
 	return 0;
 out:
-	timer_disarm(n, &s->timer);
+	timer_disarm(&n->loop, &s->timer);
 	free(s->wait);
 	s->wait = NULL;
 	return r;

@@ -14,7 +14,7 @@ conn_end(struct conn *c)
 	struct link_net *n = c->net;
 
 	c->gone = true;
-	timer_disarm(n, &c->redial);
+	timer_disarm(&n->loop, &c->redial);
 	for (unsigned int s = 0; s < 2; s++) {
 		flow_release(&c->flow[s]);
 		if (!c->lingers)
@@ -30,7 +30,7 @@ conn_end(struct conn *c)
 	if (c->next != NULL)
 		c->next->prev = c->prev;
 	n->conns_cnt--;
-	timers_release(n, CONN_TIMERS);
+	timers_release(&n->loop, CONN_TIMERS);
 	c->dead_next = n->dead;
 	n->dead = c;
 }
@@ -55,7 +55,8 @@ conn_reset(struct conn *c)
 	all = end_reset(&c->end[0]);
 	all &= end_reset(&c->end[1]);
 	c->link->resets++;
-	trace_seen(c->net, SEEN_RESET, &c->flow[0], c->net->now_ns, 0);
+	trace_seen(c->net, SEEN_RESET, flow_route(&c->flow[0]),
+	    c->net->loop.now_ns, 0);
 	conn_end(c);
 	return all;
 }
@@ -66,7 +67,7 @@ linger_over(struct link_net *n, void *arg)
 	struct conn *c = arg;
 
 	if (end_owed(&c->end[0]) > 0 || end_owed(&c->end[1]) > 0)
-		timer_arm(n, &c->redial, n->now_ns + LINGER_NS);
+		timer_arm(&n->loop, &c->redial, n->loop.now_ns + LINGER_NS);
 	else
 		conn_close(c);
 }
@@ -85,7 +86,7 @@ conn_linger(struct conn *c)
 	flow_unlink(&c->flow[0]);
 	flow_unlink(&c->flow[1]);
 	c->redial.fire = linger_over;
-	timer_arm(c->net, &c->redial, c->net->now_ns + LINGER_NS);
+	timer_arm(&c->net->loop, &c->redial, c->net->loop.now_ns + LINGER_NS);
 }
 
 void

@@ -70,10 +70,10 @@ conn_accept(struct link_net *n, struct port *p, int fd)
 		l = link_get(n, (unsigned int)who, p->node->index);
 	}
 	back = l != NULL ? link_get(n, l->to->index, l->from->index) : NULL;
-	if (back == NULL || timers_reserve(n, CONN_TIMERS) == -1)
+	if (back == NULL || timers_reserve(&n->loop, CONN_TIMERS) == -1)
 		return -1;
 	if ((c = calloc(1, sizeof(*c))) == NULL) {
-		timers_release(n, CONN_TIMERS);
+		timers_release(&n->loop, CONN_TIMERS);
 		return -1;
 	}
 	c->net = n;
@@ -85,7 +85,7 @@ conn_accept(struct link_net *n, struct port *p, int fd)
 		    .side = s, .owner = c };
 	}
 	if (end_open(n, c, 0, fd, !p->listen.tcp) == -1) {
-		timers_release(n, CONN_TIMERS);
+		timers_release(&n->loop, CONN_TIMERS);
 		free(c);
 		return -1;
 	}

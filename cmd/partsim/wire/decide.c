@@ -25,6 +25,20 @@ flow_key(struct link_net *n, const struct flow *d, const char *purpose)
 	return link_rand_number(conn_key(n, d->conn, purpose), d->side + 1);
 }
 
+void
+flow_log_hit(const struct flow *d, enum fault_kind k, uint64_t frame)
+{
+	log_decision(d->conn->net, &(struct decision){
+		.from = (unsigned char)d->link->from->index,
+		.to = (unsigned char)d->link->to->index,
+		.kind = (unsigned char)k,
+		.dialler = (unsigned char)d->side,
+		.socket = d->conn->port->name,
+		.ordinal = d->conn->ordinal,
+		.frame = frame,
+	});
+}
+
 /* Both directions of a connection ask the same question, so they agree. */
 bool
 flow_decide(struct flow *d, enum fault_kind k)
@@ -47,7 +61,7 @@ flow_decide(struct flow *d, enum fault_kind k)
 	/* The isolations of both ends are one cut to the reader. */
 	if ((f->p < 1 || f->count > 0) && (k != FAULT_ISOLATE_TO ||
 	    !(d->hit & FAULT_BIT(FAULT_ISOLATE_FROM))))
-		log_decision(n, d, k, 0);
+		flow_log_hit(d, k, 0);
 	return true;
 }
 
@@ -63,21 +77,10 @@ fault_draw_frame(struct link_net *n, struct flow *d, enum fault_kind k)
 }
 
 void
-fault_hit_frame(struct link_net *n, struct flow *d, enum fault_kind k)
+fault_hit_frame(struct flow *d, enum fault_kind k)
 {
 	d->link->fault[k].used++;
-	log_decision(n, d, k, d->frames);
-}
-
-void
-fault_effect(struct link_net *n, struct link *l, enum fault_kind k)
-{
-	struct fault *f = &l->fault[k];
-
-	if (f->effects++ == 0)
-		f->first_ns = n->now_ns;
-	l->bitten = true;
-	n->fault_effects[fault_counted_as(k)]++;
+	flow_log_hit(d, k, d->frames);
 }
 
 void

@@ -115,7 +115,8 @@ static void
 got_through(struct conn *c)
 {
 	c->end[1].connected = true;
-	trace_seen(c->net, SEEN_OPEN, &c->flow[0], c->net->now_ns, 0);
+	trace_seen(c->net, SEEN_OPEN, flow_route(&c->flow[0]),
+	    c->net->loop.now_ns, 0);
 }
 
 /* If nobody listens at a port, the kernel may choose it as the call's source. */
@@ -166,7 +167,7 @@ hang_up(struct conn *c)
 {
 	struct end *e = &c->end[1];
 
-	timer_disarm(c->net, &c->redial);
+	timer_disarm(&c->net->loop, &c->redial);
 	if (e->fd != -1)
 		conn_dialled(c);	/* it may have been there before */
 	if (c->gone || e->connected || e->fd == -1)
@@ -194,7 +195,7 @@ gave_up(struct conn *c, uint32_t events)
 	if ((events & EPOLLERR) || !d->closed_in || d->in > 0)
 		return events & EPOLLERR;
 	/* To close a socket that was shut causes no event. */
-	timer_arm(c->net, &c->redial, c->net->now_ns + LOOK_NS);
+	timer_arm(&c->net->loop, &c->redial, c->net->loop.now_ns + LOOK_NS);
 	return !who_is_there(c->end[0].fd);
 }
 
@@ -255,7 +256,8 @@ conn_dial(struct conn *c)
 		c->link->deferred++;
 		flow_count_held(&c->flow[0]);
 		connect_effect(c);
-		trace_seen(n, SEEN_DEFERRED, &c->flow[0], n->now_ns, 0);
+		trace_seen(n, SEEN_DEFERRED, flow_route(&c->flow[0]),
+		    n->loop.now_ns, 0);
 		c->deferred = true;
 	}
 	if (gave_up(c, 0)) {
@@ -280,7 +282,7 @@ conn_dial(struct conn *c)
 	if (fd == -1) {
 		/* A full backlog, or nothing to call with: call again. */
 		if (errno == EAGAIN || link_scarce(errno)) {
-			timer_arm(n, &c->redial, n->now_ns +
+			timer_arm(&n->loop, &c->redial, n->loop.now_ns +
 			    (REDIAL_NS << c->redials));
 			if (c->redials < REDIALS_MAX)
 				c->redials++;

@@ -43,7 +43,7 @@ end_open(struct link_net *n, struct conn *c, unsigned int side, int fd,
 	(void)setsockopt(fd, SOL_SOCKET, SO_OOBINLINE, &on, sizeof(on));
 	if (!local)
 		(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-	if (net_watch(n->epoll, fd, &e->watch, END_EVENTS) == -1)
+	if (loop_watch(n->loop.epoll, fd, &e->watch, END_EVENTS) == -1)
 		return -1;
 	e->fd = fd;
 	return 0;
@@ -57,7 +57,7 @@ end_out(struct conn *c, unsigned int side, bool want)
 	if (e->want_out == want || e->fd == -1)
 		return;
 	e->want_out = want;
-	(void)net_rewatch(c->net->epoll, e->fd, &e->watch, END_EVENTS |
+	(void)loop_rewatch(c->net->loop.epoll, e->fd, &e->watch, END_EVENTS |
 	    (want ? EPOLLOUT : 0));
 }
 

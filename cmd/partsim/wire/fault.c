@@ -12,7 +12,7 @@
 static void
 undelay(struct flow *d)
 {
-	int64_t last = d->conn->net->now_ns;
+	int64_t last = d->conn->net->loop.now_ns;
 
 	for (int k = FAULT_DELAY; k <= FAULT_CHAOS_DELAY; k++)
 		if (d->hit & FAULT_BIT(k))
@@ -51,7 +51,7 @@ flow_refresh(struct flow *d, struct fault_hits *h)
 		d->not_before_ns = 0;
 	rate_refresh(d);
 	/* Its timer was for the faults of before. */
-	timer_disarm(d->conn->net, &d->timer);
+	timer_disarm(&d->conn->net->loop, &d->timer);
 	flow_run_later(d);
 	conn_dial(d->conn);
 }
@@ -77,14 +77,6 @@ refresh_ports(struct link_net *n, struct link *l, struct fault_hits *h)
 }
 
 /* --- setting and lifting ----------------------------------------------- */
-
-void
-fault_changed(struct link_net *n)
-{
-	n->changes += n->changed != n->verbs;
-	n->changed = n->verbs;
-	n->changed_by = n->verb;
-}
 
 static void
 count_conn(struct link_net *n, struct conn *c, struct fault_hits *h)
@@ -151,95 +143,14 @@ hit_flow(struct link_net *n, struct flow *d, enum fault_kind k,
 	flow_refresh(d, h);
 }
 
-/* Is it over since the verb of this number?  An event ends as it begins. */
-static bool
-is_over(const struct fault *f, enum fault_kind k, uint64_t verb)
-{
-	return !f->on && f->ended + (k >= FAULT_RESET) <= verb;
-}
-
-static uint64_t
-effects_now(const struct link_net *n, enum fault_kind k)
-{
-	const struct fault *f;
-	uint64_t sum = 0;
-
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		for (size_t j = 0; j < n->nodes_cnt; j++)
-			if (n->links[i][j] != NULL) {
-				f = &n->links[i][j]->fault[k];
-				sum += is_over(f, k, n->verbs) ? 0 : f->effects;
-			}
-	return sum;
-}
-
-void
-fault_recount(struct link_net *n, enum fault_kind k)
-{
-	enum fault_kind shown = fault_shown_as(k);
-
-	if (fault_counted_as(k) == FAULT_CHAOS)	/* its turns add up */
-		return;
-	n->fault_effects[shown] = 0;
-	for (k = shown; fault_shown_as(k) == shown; k++)
-		n->fault_effects[shown] += effects_now(n, k);
-}
-
-void
-fault_begin(struct link_net *n, struct link *l, enum fault_kind k)
-{
-	struct fault *f = &l->fault[k];
-
-	f->effects = 0;
-	f->first_ns = 0;
-	if (n->fault_effects[fault_counted_as(k)] > 0)
-		fault_recount(n, k);
-	n->fault_ever[fault_counted_as(k)] = true;
-	l->faulted = n->verbs;
-}
-
-void
-fault_begin_nowhere(struct link_net *n)
-{
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		for (size_t j = 0; j < n->nodes_cnt; j++)
-			if (n->links[i][j] != NULL)
-				n->links[i][j]->faulted = n->verbs;
-}
-
-bool
-fault_is(const struct link_net *n, const struct fault *f,
-    const struct netctl *c)
-{
-	/* These count from nothing again. */
-	if (c->count > 0 || c->verb == NETCTL_LIMIT)
-		return false;
-	return f->on && f->mode == c->mode && f->dist == c->dist &&
-	    f->p == c->p && f->count == c->count && f->time_ns == c->time_ns &&
-	    f->time2_ns == c->time2_ns && f->number == c->number &&
-	    (c->p >= 1 || f->seed == n->seed);
-}
-
 void
 fault_set(struct link_net *n, struct link *l, enum fault_kind k,
     const struct netctl *c, struct fault_hits *h)
 {
-	struct fault *f = &l->fault[k];
 	struct flow *d, *next;
 
-	if (!fault_is(n, f, c))
-		fault_changed(n);
 	rate_settle(n, l);
-	f->on = true;
-	f->mode = c->mode;
-	f->dist = c->dist;
-	f->p = c->p;
-	f->seed = n->seed;
-	f->count = c->count;
-	f->used = l->ended_by == n->verbs ? l->ended : 0;
-	f->time_ns = c->time_ns;
-	f->time2_ns = c->time2_ns;
-	f->number = c->number;
+	fault_store(n, l, k, c);
 	h->links++;
 	refresh_ports(n, l, h);
 	for (d = oldest_flow(l); d != NULL; d = next) {
@@ -249,41 +160,14 @@ fault_set(struct link_net *n, struct link *l, enum fault_kind k,
 }
 
 void
-fault_event(struct link_net *n, struct link *l, enum fault_kind k)
-{
-	l->fault[k].events++;
-	l->fault[k].ended = n->verbs;
-	fault_begin(n, l, k);
-}
-
-uint64_t
-fault_evidence(const struct link *l, uint64_t newest)
-{
-	uint64_t sum = 0;
-
-	for (int k = 0; k < FAULT_KINDS; k++)
-		if (!is_over(&l->fault[k], (enum fault_kind)k, newest))
-			sum += l->fault[k].effects;
-	return sum;
-}
-
-void
 fault_lift(struct link_net *n, struct link *l, unsigned int kinds,
     struct fault_hits *h)
 {
 	struct flow *d, *next;
-	unsigned int had = 0;
+	unsigned int had = fault_remove(n, l, kinds);
 
-	for (int k = 0; k < FAULT_KINDS; k++) {
-		if (!(kinds & FAULT_BIT(k)) || !l->fault[k].on)
-			continue;
-		l->fault[k].on = false;
-		l->fault[k].ended = n->verbs;
-		had |= FAULT_BIT(k);
-	}
 	if (had == 0)
 		return;
-	fault_changed(n);
 	rate_settle(n, l);
 	h->links++;
 	refresh_ports(n, l, h);

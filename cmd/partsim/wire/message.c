@@ -22,7 +22,7 @@ swap_flush(struct flow *d)
 	if (ck == NULL)
 		return;
 	d->swap = NULL;
-	timer_disarm(d->conn->net, &d->swap_timer);
+	timer_disarm(&d->conn->net->loop, &d->swap_timer);
 	chunk_append(d, ck);
 }
 
@@ -41,8 +41,8 @@ flow_count_lost(struct flow *d, size_t len)
 	struct link_net *n = d->conn->net;
 
 	d->link->dropped += len;
-	free(trace_sent(n, d, len));
-	trace_seen(n, SEEN_DROPPED, d, n->now_ns, len);
+	free(trace_sent(n, flow_route(d), len));
+	trace_seen(n, SEEN_DROPPED, flow_route(d), n->loop.now_ns, len);
 }
 
 /* The message that was queued last: in the trace it is sent only once. */
@@ -51,7 +51,7 @@ repeat(struct flow *d, const unsigned char *data, size_t len)
 {
 	struct chunk *ck;
 
-	if (d->conn->net->trace_file == NULL)
+	if (d->conn->net->trace->file == NULL)
 		return flow_queue(d, data, len, 0);
 	if ((ck = chunk_new(d, data, len, len, 0)) == NULL)
 		return -1;
@@ -70,7 +70,7 @@ message(struct flow *d, unsigned char *data, size_t len)
 
 	d->frames++;
 	if (fault_draw_frame(n, d, FAULT_LOSS)) {
-		fault_hit_frame(n, d, FAULT_LOSS);
+		fault_hit_frame(d, FAULT_LOSS);
 		fault_effect(n, d->link, FAULT_LOSS);
 		flow_count_lost(d, len);
 		return 0;
@@ -79,24 +79,24 @@ message(struct flow *d, unsigned char *data, size_t len)
 		pick = link_rand_bits(link_rand_number(flow_key(n, d, "bit"),
 		    d->frames));
 		if (link_frame_corrupt(d->link->frame, data, len, pick) == 0) {
-			fault_hit_frame(n, d, FAULT_CORRUPT);
+			fault_hit_frame(d, FAULT_CORRUPT);
 			fault_effect(n, d->link, FAULT_CORRUPT);
 		}
 	}
 	if ((again = fault_draw_frame(n, d, FAULT_DUP))) {
-		fault_hit_frame(n, d, FAULT_DUP);
+		fault_hit_frame(d, FAULT_DUP);
 		fault_effect(n, d->link, FAULT_DUP);
 	}
 	d->reordered = !second && !again &&
 	    fault_draw_frame(n, d, FAULT_REORDER);
 	if (d->reordered) {
-		fault_hit_frame(n, d, FAULT_REORDER);
+		fault_hit_frame(d, FAULT_REORDER);
 		if ((d->swap = chunk_new(d, data, len, len, 0)) == NULL)
 			return -1;
-		d->swap->clock = trace_sent(n, d, len);
+		d->swap->clock = trace_sent(n, flow_route(d), len);
 		d->swap_timer.fire = swap_timer;
 		d->swap_timer.arg = d;
-		timer_arm(n, &d->swap_timer, n->now_ns + SWAP_NS);
+		timer_arm(&n->loop, &d->swap_timer, n->loop.now_ns + SWAP_NS);
 		return 0;
 	}
 	if (flow_queue(d, data, len, 0) == -1 ||
@@ -201,7 +201,7 @@ flow_ingest(struct flow *d, const unsigned char *data, size_t len)
 	}
 	if (flow_waits(d)) {
 		flow_count_held(d);
-		trace_seen(n, SEEN_HELD, d, n->now_ns, len);
+		trace_seen(n, SEEN_HELD, flow_route(d), n->loop.now_ns, len);
 	}
 	return rc;
 }

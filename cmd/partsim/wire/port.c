@@ -82,7 +82,7 @@ port_poll(struct link_net *n, struct port *p)
 {
 	if (p->polled)
 		return 0;
-	if (net_watch(n->epoll, p->fd, &p->watch, EPOLLIN) == -1)
+	if (loop_watch(n->loop.epoll, p->fd, &p->watch, EPOLLIN) == -1)
 		return -1;
 	p->polled = true;
 	return 0;
@@ -92,7 +92,7 @@ static void
 port_unpoll(struct link_net *n, struct port *p)
 {
 	if (p->polled)
-		net_unwatch(n->epoll, p->fd);
+		loop_unwatch(n->loop.epoll, p->fd);
 	p->polled = false;
 }
 
@@ -166,7 +166,7 @@ port_listen(struct link_net *n, struct port *p)
 	if (!p->deaf && port_poll(n, p) == 0)
 		return 0;
 	saved = errno;
-	timer_arm(n, &p->again, n->now_ns + AGAIN_NS);
+	timer_arm(&n->loop, &p->again, n->loop.now_ns + AGAIN_NS);
 	errno = saved;
 	return -1;
 }
@@ -215,10 +215,10 @@ port_make(struct link_net *n, struct link *l, struct node *shared,
 		errno = EADDRINUSE;
 		return -1;
 	}
-	if (timers_reserve(n, 1) == -1)
+	if (timers_reserve(&n->loop, 1) == -1)
 		return -1;
 	if ((p = calloc(1, sizeof(*p))) == NULL) {
-		timers_release(n, 1);
+		timers_release(&n->loop, 1);
 		return -1;
 	}
 	p->ordinals = calloc(shared != NULL ? NETCTL_NODES_MAX + 1 : 1,
@@ -234,7 +234,7 @@ port_make(struct link_net *n, struct link *l, struct node *shared,
 			close(p->fd);
 		free(p->ordinals);
 		free(p);
-		timers_release(n, 1);
+		timers_release(&n->loop, 1);
 		errno = saved;
 		return -1;
 	}
@@ -287,7 +287,7 @@ port_stop(struct link_net *n, struct port *p)
 {
 	p->refusing = true;
 	p->deaf = false;
-	timer_disarm(n, &p->again);
+	timer_disarm(&n->loop, &p->again);
 	port_unpoll(n, p);
 	drop_caller(p);
 	if (p->fd != -1)
@@ -347,14 +347,14 @@ port_restore(struct link_net *n, struct port *p)
 bool
 port_event(struct link_net *n, struct port *p)
 {
-	int64_t start = n->now_ns, took;
+	int64_t start = n->loop.now_ns, took;
 	int fd;
 
 	if (p->fd == -1 || p->refusing)
 		return false;
 	/* To learn who calls takes time; the others wait for the next turn. */
 	for (unsigned int i = 0; i < ACCEPTS_MAX && !p->refusing && (i == 0 ||
-	    p->link != NULL || net_now(n) - start < ACCEPTS_NS); i++) {
+	    p->link != NULL || loop_now(&n->loop) - start < ACCEPTS_NS); i++) {
 		fd = p->caller != -1 ? p->caller : sock_accept(p->fd);
 		p->caller = -1;
 		if (fd != -1 && conn_accept(n, p, fd) == 0) {
@@ -371,15 +371,15 @@ port_event(struct link_net *n, struct port *p)
 			log_note(n, "socket", "callers of %s wait: %s",
 			    p->node->name, strerror(errno));
 		p->short_of = errno;
-		timer_arm(n, &p->again, n->now_ns + AGAIN_NS);
+		timer_arm(&n->loop, &p->again, n->loop.now_ns + AGAIN_NS);
 		return link_scarce(p->short_of);
 	}
 	/* Whoever calls all the time must not keep the links from working. */
-	took = net_now(n) - start;
+	took = loop_now(&n->loop) - start;
 	if (p->link != NULL || took < ACCEPTS_NS || p->refusing)
 		return !p->refusing;
 	port_unpoll(n, p);
-	timer_arm(n, &p->again, n->now_ns + LINKS_SHARE * took);
+	timer_arm(&n->loop, &p->again, n->loop.now_ns + LINKS_SHARE * took);
 	return true;
 }
 
@@ -394,8 +394,8 @@ port_free(struct link_net *n, struct port *p)
 			n->ports_cnt--;
 			break;
 		}
-	timer_disarm(n, &p->again);
-	timers_release(n, 1);
+	timer_disarm(&n->loop, &p->again);
+	timers_release(&n->loop, 1);
 	drop_caller(p);
 	if (p->fd != -1) {
 		port_unpoll(n, p);

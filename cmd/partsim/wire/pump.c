@@ -28,7 +28,7 @@ out_allowed(struct flow *d)
 	uint64_t most = UINT64_MAX;
 
 	if (d->hit & FAULT_BIT(FAULT_SLICE)) {
-		if (d->conn->net->now_ns < d->not_before_ns) {
+		if (d->conn->net->loop.now_ns < d->not_before_ns) {
 			flow_wake_at(d, d->not_before_ns);
 			return 0;
 		}
@@ -53,7 +53,7 @@ throw_away(struct flow *d)
 	uint64_t len = flow_len(d);
 
 	d->link->dropped += len;
-	trace_seen(n, SEEN_DROPPED, d, n->now_ns, len);
+	trace_seen(n, SEEN_DROPPED, flow_route(d), n->loop.now_ns, len);
 	flow_drop(d);
 }
 
@@ -113,7 +113,8 @@ out_done(struct flow *d, size_t len)
 	if (d->hit & FAULT_RATES)
 		d->piece -= len;
 	if (d->hit & FAULT_BIT(FAULT_SLICE))
-		d->not_before_ns = net_now(n) + (f[FAULT_SLICE].time2_ns > 0 ?
+		d->not_before_ns = loop_now(&n->loop) +
+		    (f[FAULT_SLICE].time2_ns > 0 ?
 		    f[FAULT_SLICE].time2_ns : SLICE_GAP_NS);
 	if ((d->hit & FAULT_BIT(FAULT_LIMIT)) &&
 	    d->out - d->limit_from >= f[FAULT_LIMIT].number) {
@@ -167,8 +168,8 @@ out_flag(struct flow *d)
 	struct end *dst = &c->end[!d->side];
 
 	if (d->head->flags & CHUNK_RESET) {
-		if (end_unsent(dst, c->net->now_ns)) {
-			flow_wake_at(d, c->net->now_ns + UNSENT_NS);
+		if (end_unsent(dst, c->net->loop.now_ns)) {
+			flow_wake_at(d, c->net->loop.now_ns + UNSENT_NS);
 			return false;
 		}
 		(void)conn_reset(c);
@@ -194,8 +195,8 @@ flow_out(struct flow *d, bool *moved)
 			chunk_pop(d);
 			continue;
 		}
-		if (ck->at_ns > c->net->now_ns &&
-		    ck->at_ns > net_now(c->net)) {
+		if (ck->at_ns > c->net->loop.now_ns &&
+		    ck->at_ns > loop_now(&c->net->loop)) {
 			flow_wake_at(d, ck->at_ns);
 			return;
 		}
@@ -212,8 +213,8 @@ flow_out(struct flow *d, bool *moved)
 		ck->off += w;
 		ck->len -= w;
 		d->queued -= w;
-		trace_seen(c->net, SEEN_BYTES, d, ck->sent_ns, w);
-		trace_delivered(c->net, d, ck->clock, w);
+		trace_seen(c->net, SEEN_BYTES, flow_route(d), ck->sent_ns, w);
+		trace_delivered(c->net, flow_route(d), ck->clock, w);
 		if (ck->len == 0)
 			chunk_pop(d);
 		if (!out_done(d, w))
@@ -231,7 +232,7 @@ plain(const struct flow *d)
 
 	return (d->hit & ~FAULT_BIT(FAULT_CONNECT)) == 0 &&
 	    d->link->frame == NETCTL_RAW && dst->connected && !dst->dead &&
-	    !d->discard && d->conn->net->trace_file == NULL;
+	    !d->discard && d->conn->net->trace->file == NULL;
 }
 
 /* What the destination did not take is read from the pipe, and queued. */
@@ -281,7 +282,7 @@ through(struct flow *d)
 	d->out += done;
 	d->link->carried += done;
 	d->frames++;
-	trace_seen(n, SEEN_BYTES, d, n->now_ns, done);
+	trace_seen(n, SEEN_BYTES, flow_route(d), n->loop.now_ns, done);
 	if (done == (size_t)r)
 		return r;
 	/*
@@ -306,7 +307,8 @@ straight(struct flow *d, const unsigned char *data, size_t len)
 	d->out += w;
 	d->link->carried += w;
 	d->frames++;
-	trace_seen(d->conn->net, SEEN_BYTES, d, d->conn->net->now_ns, w);
+	trace_seen(d->conn->net, SEEN_BYTES, flow_route(d),
+	    d->conn->net->loop.now_ns, w);
 	return w == len ? 0 : flow_queue(d, data + w, len - w, 0);
 }
 
@@ -341,7 +343,7 @@ came_in(struct flow *d, const unsigned char *data, ssize_t r, bool direct)
 static bool
 pause_in(struct flow *d)
 {
-	int64_t now = d->conn->net->now_ns;
+	int64_t now = d->conn->net->loop.now_ns;
 
 	if (d->stuck_out != d->out) {
 		d->stuck_out = d->out;
@@ -389,7 +391,7 @@ flow_in(struct flow *d, bool *moved, size_t *budget)
 		return;
 	}
 	if (r == -1 && (errno == EINTR || link_scarce(errno))) {
-		flow_wake_at(d, c->net->now_ns + UNSENT_NS);
+		flow_wake_at(d, c->net->loop.now_ns + UNSENT_NS);
 		return;
 	}
 	*moved = true;
@@ -420,9 +422,9 @@ conn_done(struct flow *d)
 	}
 	if (talks)
 		conn_linger(c);
-	else if (dead && (end_unsent(&c->end[0], c->net->now_ns) ||
-	    end_unsent(&c->end[1], c->net->now_ns)))
-		flow_wake_at(d, c->net->now_ns + UNSENT_NS);
+	else if (dead && (end_unsent(&c->end[0], c->net->loop.now_ns) ||
+	    end_unsent(&c->end[1], c->net->loop.now_ns)))
+		flow_wake_at(d, c->net->loop.now_ns + UNSENT_NS);
 	else
 		conn_close(c);
 }

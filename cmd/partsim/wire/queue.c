@@ -55,7 +55,7 @@ chunk_new(struct flow *d, const void *data, size_t len, size_t cap,
 	ck->cap = cap;
 	ck->len = len;
 	ck->flags = flags;
-	ck->sent_ns = d->conn->net->now_ns;
+	ck->sent_ns = d->conn->net->loop.now_ns;
 	if (len > 0)
 		memcpy(ck->data, data, len);
 	flow_account(d, chunk_cost(ck));
@@ -69,7 +69,7 @@ delivery(struct flow *d, const struct chunk *ck)
 	struct link_net *n = d->conn->net;
 	const struct fault *f;
 	struct link_rand key;
-	int64_t at = net_now(n), delay;
+	int64_t at = loop_now(&n->loop), delay;
 
 	for (int k = FAULT_DELAY; k <= FAULT_CHAOS_DELAY; k++) {
 		if (!(d->hit & FAULT_BIT(k)))
@@ -107,7 +107,7 @@ flow_queue(struct flow *d, const void *data, size_t len, unsigned int flags)
 	size_t cap = len;
 
 	if (ck != NULL && flags == 0 && ck->flags == 0 && !delayed &&
-	    n->trace_file == NULL && ck->at_ns <= n->now_ns &&
+	    n->trace->file == NULL && ck->at_ns <= n->loop.now_ns &&
 	    ck->cap - ck->off - ck->len >= len) {
 		memcpy(ck->data + ck->off + ck->len, data, len);
 		ck->len += len;
@@ -119,7 +119,7 @@ flow_queue(struct flow *d, const void *data, size_t len, unsigned int flags)
 	if ((ck = chunk_new(d, data, len, cap, flags)) == NULL)
 		return -1;
 	if (len > 0)
-		ck->clock = trace_sent(n, d, len);
+		ck->clock = trace_sent(n, flow_route(d), len);
 	chunk_append(d, ck);
 	return 0;
 }
@@ -174,7 +174,7 @@ flow_drop(struct flow *d)
 		free(d->swap);
 		d->swap = NULL;
 	}
-	timer_disarm(d->conn->net, &d->swap_timer);
+	timer_disarm(&d->conn->net->loop, &d->swap_timer);
 	flow_account(d, -(int64_t)d->partial.cap);
 	buf_release(&d->partial);
 }
@@ -185,23 +185,23 @@ flow_release(struct flow *d)
 	struct link_net *n = d->conn->net;
 
 	flow_drop(d);
-	timer_disarm(n, &d->timer);
+	timer_disarm(&n->loop, &d->timer);
 	free(d->frame);
 	d->frame = NULL;
-	later_drop(n, &d->later);
+	later_drop(&n->loop, &d->later);
 }
 
 void
 flow_run_later(struct flow *d)
 {
 	if (!d->conn->gone)
-		later_add(d->conn->net, &d->later);
+		later_add(&d->conn->net->loop, &d->later);
 }
 
 void
 flow_wake_at(struct flow *d, int64_t at_ns)
 {
-	timer_arm(d->conn->net, &d->timer, at_ns);
+	timer_arm(&d->conn->net->loop, &d->timer, at_ns);
 }
 
 bool

@@ -52,7 +52,7 @@ due_bytes(const struct flow *d, size_t most)
 	size_t sum = 0;
 
 	for (const struct chunk *ck = d->head; ck != NULL && sum < most &&
-	    ck->at_ns <= d->conn->net->now_ns; ck = ck->next)
+	    ck->at_ns <= d->conn->net->loop.now_ns; ck = ck->next)
 		sum += ck->len;
 	return sum < most ? sum : most;
 }
@@ -86,14 +86,15 @@ pay(struct link_net *n, struct rate_line *q)
 	while ((d = q->turn) != NULL) {
 		if (d->blocked) {
 			q->turn = TAILQ_NEXT(d, line_entry);
-		} else if (q->spent_ns + owed_ns(d) <= n->now_ns) {
+		} else if (q->spent_ns + owed_ns(d) <= n->loop.now_ns) {
 			q->spent_ns += owed_ns(d);
 			step_out(d);
-			later_add(n, &d->later);
+			later_add(&n->loop, &d->later);
 		} else {
-			d->paid += (double)(n->now_ns - q->spent_ns) / 1e9 *
+			d->paid += (double)(n->loop.now_ns -
+			    q->spent_ns) / 1e9 *
 			    rate_of(d);
-			q->spent_ns = n->now_ns;
+			q->spent_ns = n->loop.now_ns;
 			break;
 		}
 	}
@@ -109,7 +110,7 @@ serve(struct link_net *n, void *arg)
 	if (d == NULL)
 		return;
 	fault_effect(n, d->link, kind_of(d));
-	timer_arm(n, &q->timer, n->now_ns + owed_ns(d));
+	timer_arm(&n->loop, &q->timer, n->loop.now_ns + owed_ns(d));
 }
 
 static void
@@ -117,7 +118,7 @@ serve_soon(struct link_net *n, struct rate_line *q)
 {
 	q->timer.fire = serve;
 	q->timer.arg = q;
-	timer_arm(n, &q->timer, n->now_ns);
+	timer_arm(&n->loop, &q->timer, n->loop.now_ns);
 }
 
 size_t
@@ -136,8 +137,8 @@ rate_allows(struct flow *d, uint64_t most)
 	TAILQ_INSERT_TAIL(&q->flows, d, line_entry);
 	if (q->turn == NULL) {
 		q->turn = d;
-		if (q->spent_ns < n->now_ns - BURST_NS)
-			q->spent_ns = n->now_ns - BURST_NS;
+		if (q->spent_ns < n->loop.now_ns - BURST_NS)
+			q->spent_ns = n->loop.now_ns - BURST_NS;
 		serve_soon(n, q);
 	}
 	return 0;
@@ -149,7 +150,7 @@ rate_settle(struct link_net *n, struct link *l)
 	struct rate_line *q = &l->rate_line;
 
 	(void)pay(n, q);
-	q->spent_ns = n->now_ns;	/* a link that is blocked saves nothing */
+	q->spent_ns = n->loop.now_ns;	/* a link that is blocked saves nothing */
 	if ((q->turn = TAILQ_FIRST(&q->flows)) != NULL)
 		serve_soon(n, q);
 }
@@ -172,7 +173,7 @@ rate_leave(struct flow *d)
 	if (!d->in_line)
 		return;
 	if (q->turn == d) {		/* the time was spent on it */
-		q->spent_ns = d->conn->net->now_ns;
+		q->spent_ns = d->conn->net->loop.now_ns;
 		serve_soon(d->conn->net, q);
 	}
 	step_out(d);

@@ -6,8 +6,8 @@
  * A draw is a function of its key and of nothing else: not of the time, not
  * of how many draws came before, not of the machine.
  */
-#ifndef CMD_PARTSIM_WIRE_RAND_H
-#define CMD_PARTSIM_WIRE_RAND_H
+#ifndef CMD_PARTSIM_MODEL_RAND_H
+#define CMD_PARTSIM_MODEL_RAND_H
 
 #include <stddef.h>
 #include <stdint.h>
@@ -39,4 +39,4 @@ int64_t	link_rand_delay(struct link_rand key, int64_t base_ns,
 /* Order the n indexes at random (Fisher and Yates). */
 void	link_rand_shuffle(struct link_rand key, size_t *index, size_t n);
 
-#endif /* CMD_PARTSIM_WIRE_RAND_H */
+#endif /* CMD_PARTSIM_MODEL_RAND_H */

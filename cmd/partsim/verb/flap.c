@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#include "inside.h"
+#include "verb.h"
 
 /* "flap n1 n2 down mode reset", in words that replay. */
 static void
@@ -53,7 +53,7 @@ flap_fire(struct link_net *n, void *arg)
 			fault_lift(n, back, FAULT_BIT(FAULT_FLAP), &h);
 	}
 	flap_log(n, l, &c, &h);
-	timer_repeat(n, &l->flap, l->flap_is_down ? l->flap_down_ns :
+	timer_repeat(&n->loop, &l->flap, l->flap_is_down ? l->flap_down_ns :
 	    l->flap_up_ns, l->flap_down_ns + l->flap_up_ns);
 }
 
@@ -69,14 +69,14 @@ flap_start(struct link_net *n, struct link *l, const struct netctl *c)
 	l->flap_count = c->count;
 	l->flap_is_down = false;
 	l->flap_leads = true;
-	timer_arm(n, &l->flap, n->now_ns + c->time_ns);
+	timer_arm(&n->loop, &l->flap, n->loop.now_ns + c->time_ns);
 }
 
 /* No more changes; what is down stays down until it is lifted. */
 void
 flap_stop(struct link_net *n, struct link *l)
 {
-	timer_disarm(n, &l->flap);
+	timer_disarm(&n->loop, &l->flap);
 	l->flap_leads = false;
 	l->flap_line_no = 0;
 }

@@ -8,7 +8,7 @@
 
 #include "lib/num.h"
 #include "lib/utf8.h"
-#include "inside.h"
+#include "verb.h"
 
 #define TEXT_COLS	80
 #define TEXT_LEFT	10		/* for the time */
@@ -31,7 +31,7 @@ struct drawing {
 static const struct seen *
 event_no(const struct drawing *dr, uint64_t i)
 {
-	return &dr->n->seen[i % LINK_SEEN_MAX];
+	return &dr->n->trace->seen[i % LINK_SEEN_MAX];
 }
 
 static void
@@ -52,9 +52,10 @@ plan(struct drawing *dr, struct link_net *n, uint64_t rows,
 
 	memset(dr, 0, sizeof(*dr));
 	dr->n = n;
-	dr->to = n->seen_cnt;
-	kept = n->seen_cnt < LINK_SEEN_MAX ? n->seen_cnt : LINK_SEEN_MAX;
-	dr->from = n->seen_cnt - (kept < rows ? kept : rows);
+	dr->to = n->trace->seen_cnt;
+	kept = n->trace->seen_cnt < LINK_SEEN_MAX ? n->trace->seen_cnt :
+	    LINK_SEEN_MAX;
+	dr->from = n->trace->seen_cnt - (kept < rows ? kept : rows);
 	for (uint64_t i = dr->from; i < dr->to; i++)
 		if (event_no(dr, i)->kind != SEEN_VERB) {
 			in[event_no(dr, i)->from] = true;

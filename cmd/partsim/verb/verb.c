@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "lib/exits.h"
-#include "inside.h"
+#include "verb.h"
 
 /* --- verbs that are too small for a file ------------------------------- */
 
@@ -66,7 +66,7 @@ verb_quit(struct link_net *n, const struct netctl *c, struct answer *a)
 	(void)a;
 	log_note(n, "quit", "quit");
 	n->ctl->state = LINK_QUIT;
-	n->news = true;
+	n->loop.news = true;
 }
 
 /* --- the table --------------------------------------------------------- */

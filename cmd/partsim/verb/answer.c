@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "lib/exits.h"
-#include "inside.h"
+#include "verb.h"
 
 void
 answer_fail(struct answer *a, int status, const char *fmt, ...)
@@ -105,5 +105,5 @@ net_fail(struct link_net *n, int status, uint64_t line_no, const char *why)
 	ctl->failure_status = status;
 	if (ctl->state != LINK_QUIT)
 		ctl->state = LINK_FAILED;
-	n->news = true;
+	n->loop.news = true;
 }

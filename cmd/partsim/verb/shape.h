@@ -5,14 +5,14 @@
  * Units:   nodes are numbers below n; cut[from * n + to] is true when bytes
  *          from one to the other are blocked.
  */
-#ifndef CMD_PARTSIM_NET_SHAPE_H
-#define CMD_PARTSIM_NET_SHAPE_H
+#ifndef CMD_PARTSIM_VERB_SHAPE_H
+#define CMD_PARTSIM_VERB_SHAPE_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
 #include "cmd/partsim/control/netctl.h"
-#include "cmd/partsim/wire/rand.h"
+#include "cmd/partsim/model/rand.h"
 
 /*
  * group[i] is the group of node i.  Fill cut[] so that groups are apart.
@@ -31,4 +31,4 @@ int	link_shape_make(enum netctl_shape shape, struct link_rand key,
 	    size_t n, size_t *order, size_t given, unsigned int *group,
 	    size_t *groups, bool *cut);
 
-#endif /* CMD_PARTSIM_NET_SHAPE_H */
+#endif /* CMD_PARTSIM_VERB_SHAPE_H */

@@ -8,7 +8,7 @@
 
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "inside.h"
+#include "verb.h"
 
 static bool
 is_hit(const struct conn *c)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "lib/exits.h"
-#include "inside.h"
+#include "verb.h"
 
 int
 set_nodes(struct link_net *n, const char *set, bool *in, struct answer *a)

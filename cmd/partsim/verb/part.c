@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "lib/exits.h"
-#include "inside.h"
+#include "verb.h"
 #include "shape.h"
 
 #define PAIRS_MAX	(NETCTL_WORDS_MAX - 16)	/* in a line with all else */

@@ -9,23 +9,28 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "wire.h"
+#include "record.h"
 
 #define TRACE_MAX	1000000U	/* events written */
 #define ROW		((size_t)NETCTL_NODES_MAX + 1)
 
 int
-trace_open(struct link_net *n)
+trace_open(struct link_net *n, FILE *file)
 {
-	if ((n->seen = calloc(LINK_SEEN_MAX, sizeof(*n->seen))) == NULL)
+	if ((n->trace = calloc(1, sizeof(*n->trace))) == NULL)
 		return -1;
-	if (n->trace_file == NULL)
+	n->trace->file = file;
+	if ((n->trace->seen = calloc(LINK_SEEN_MAX,
+	    sizeof(*n->trace->seen))) == NULL)
+		return -1;
+	if (n->trace->file == NULL)
 		return 0;
-	if ((n->clocks = calloc(ROW * ROW, sizeof(*n->clocks))) == NULL)
+	if ((n->trace->clocks = calloc(ROW * ROW,
+	    sizeof(*n->trace->clocks))) == NULL)
 		return -1;
 	/* The first line tells ShiViz how to read the others. */
 	fputs("(?<timestamp>\\d+) (?<host>\\S+) (?<clock>\\{.*\\}) "
-	    "(?<event>.*)\n\n", n->trace_file);
+	    "(?<event>.*)\n\n", n->trace->file);
 	return 0;
 }
 
@@ -34,26 +39,27 @@ trace_node(struct link_net *n)
 {
 	const struct node *b = n->nodes[n->nodes_cnt - 1];
 
-	if (n->clocks != NULL && b->index != LINK_UNKNOWN)
-		n->clocks[b->index * ROW + b->index] = 0;
+	if (n->trace->clocks != NULL && b->index != LINK_UNKNOWN)
+		n->trace->clocks[b->index * ROW + b->index] = 0;
 }
 
 static void
 write_clock(struct link_net *n, const struct node *at)
 {
-	const uint32_t *clock = n->clocks + at->index * ROW;
+	const uint32_t *clock = n->trace->clocks + at->index * ROW;
 	const char *sep = "";
 
-	fprintf(n->trace_file, "%" PRId64 " %s {", n->now_ns - n->start_ns,
+	fprintf(n->trace->file, "%" PRId64 " %s {",
+	    n->loop.now_ns - n->start_ns,
 	    at->name);
 	for (size_t i = 0; i < n->nodes_cnt; i++) {
 		if (clock[i] == 0)
 			continue;
-		fprintf(n->trace_file, "%s\"%s\":%" PRIu32, sep,
+		fprintf(n->trace->file, "%s\"%s\":%" PRIu32, sep,
 		    n->nodes[i]->name, clock[i]);
 		sep = ",";
 	}
-	fputs("} ", n->trace_file);
+	fputs("} ", n->trace->file);
 }
 
 static void
@@ -61,7 +67,7 @@ write_event(struct link_net *n, const struct node *at, const char *what,
     uint64_t bytes, const struct node *other, uint64_t conn)
 {
 	write_clock(n, at);
-	fprintf(n->trace_file, "%s %" PRIu64 " bytes %s %s conn %" PRIu64 "\n",
+	fprintf(n->trace->file, "%s %" PRIu64 " bytes %s %s conn %" PRIu64 "\n",
 	    what, bytes, what[0] == 's' ? "to" : "from", other->name, conn);
 }
 
@@ -69,20 +75,20 @@ write_event(struct link_net *n, const struct node *at, const char *what,
 static bool
 is_full(struct link_net *n)
 {
-	return n->traced++ >= TRACE_MAX;
+	return n->trace->traced++ >= TRACE_MAX;
 }
 
 uint32_t *
-trace_sent(struct link_net *n, const struct flow *d, uint64_t bytes)
+trace_sent(struct link_net *n, struct route r, uint64_t bytes)
 {
-	const struct node *from = d->link->from;
+	const struct node *from = r.link->from;
 	uint32_t *row;
 
-	if (n->clocks == NULL || is_full(n))
+	if (n->trace->clocks == NULL || is_full(n))
 		return NULL;
-	row = n->clocks + from->index * ROW;
+	row = n->trace->clocks + from->index * ROW;
 	row[from->index]++;
-	write_event(n, from, "send", bytes, d->link->to, d->conn->ordinal);
+	write_event(n, from, "send", bytes, r.link->to, r.ordinal);
 	return trace_copy(row);
 }
 
@@ -95,71 +101,71 @@ trace_copy(const uint32_t *clock)
 }
 
 void
-trace_delivered(struct link_net *n, const struct flow *d,
+trace_delivered(struct link_net *n, struct route r,
     const uint32_t *clock, uint64_t bytes)
 {
-	const struct node *to = d->link->to;
+	const struct node *to = r.link->to;
 	uint32_t *row;
 
-	if (n->clocks == NULL || is_full(n))
+	if (n->trace->clocks == NULL || is_full(n))
 		return;
 	if (clock == NULL) {		/* there was no memory for the copy */
-		n->trace_gap = true;
+		n->trace->gap = true;
 		return;
 	}
-	row = n->clocks + to->index * ROW;
+	row = n->trace->clocks + to->index * ROW;
 	for (size_t i = 0; i < ROW; i++)
 		if (clock[i] > row[i])
 			row[i] = clock[i];
 	row[to->index]++;
-	write_event(n, to, "receive", bytes, d->link->from, d->conn->ordinal);
+	write_event(n, to, "receive", bytes, r.link->from, r.ordinal);
 }
 
 void
-trace_seen(struct link_net *n, enum seen_kind kind, const struct flow *d,
+trace_seen(struct link_net *n, enum seen_kind kind, struct route r,
     int64_t sent_ns, uint64_t bytes)
 {
-	unsigned char from = (unsigned char)d->link->from->index;
-	unsigned char to = (unsigned char)d->link->to->index;
+	unsigned char from = (unsigned char)r.link->from->index;
+	unsigned char to = (unsigned char)r.link->to->index;
 	bool of_bytes = kind < SEEN_VERB;
 	struct seen *s;
 
 	if (of_bytes && bytes == 0)
 		return;
 	/* A run of the same is one event. */
-	if (of_bytes && n->seen_cnt > 0) {
-		s = &n->seen[(n->seen_cnt - 1) % LINK_SEEN_MAX];
+	if (of_bytes && n->trace->seen_cnt > 0) {
+		s = &n->trace->seen[(n->trace->seen_cnt - 1) % LINK_SEEN_MAX];
 		if (s->kind == kind && s->from == from && s->to == to &&
-		    s->ordinal == d->conn->ordinal && s->verbs == n->verbs) {
+		    s->ordinal == r.ordinal && s->verbs == n->verbs) {
 			s->bytes += bytes;
 			s->times++;
-			s->at_ns = n->now_ns;
+			s->at_ns = n->loop.now_ns;
 			return;
 		}
 	}
-	s = &n->seen[n->seen_cnt++ % LINK_SEEN_MAX];
-	*s = (struct seen){ .sent_ns = sent_ns, .at_ns = n->now_ns,
+	s = &n->trace->seen[n->trace->seen_cnt++ % LINK_SEEN_MAX];
+	*s = (struct seen){ .sent_ns = sent_ns, .at_ns = n->loop.now_ns,
 	    .kind = kind, .from = from, .to = to, .bytes = bytes, .times = 1,
-	    .ordinal = d->conn->ordinal, .verbs = n->verbs };
+	    .ordinal = r.ordinal, .verbs = n->verbs };
 }
 
 /* A verb is logged when it is done, but drawn before what it has caused. */
 void
 trace_verb(struct link_net *n, const char *text)
 {
-	uint64_t i = n->seen_cnt++;
-	int64_t at = n->now_ns;
+	uint64_t i = n->trace->seen_cnt++;
+	int64_t at = n->loop.now_ns;
 	struct seen *s;
 	size_t cut = sizeof(s->text) - sizeof("...");
 
-	for (; i > 0 && n->seen_cnt - i < LINK_SEEN_MAX; i--) {
-		s = &n->seen[(i - 1) % LINK_SEEN_MAX];
+	for (; i > 0 && n->trace->seen_cnt - i < LINK_SEEN_MAX; i--) {
+		s = &n->trace->seen[(i - 1) % LINK_SEEN_MAX];
 		if (s->kind == SEEN_VERB || s->verbs != n->verbs)
 			break;
 		at = s->at_ns;
-		n->seen[i % LINK_SEEN_MAX] = *s;
+		n->trace->seen[i % LINK_SEEN_MAX] = *s;
 	}
-	s = &n->seen[i % LINK_SEEN_MAX];
+	s = &n->trace->seen[i % LINK_SEEN_MAX];
 	*s = (struct seen){ .sent_ns = at, .at_ns = at, .kind = SEEN_VERB };
 	if (strlcpy(s->text, text, sizeof(s->text)) < sizeof(s->text))
 		return;
@@ -171,15 +177,18 @@ trace_verb(struct link_net *n, const char *text)
 void
 trace_free(struct link_net *n)
 {
-	if (n->clocks != NULL) {
-		if (n->traced > TRACE_MAX && n->nodes_cnt > 1) {
-			n->clocks[ROW + 1]++;
+	if (n->trace == NULL)
+		return;
+	if (n->trace->clocks != NULL) {
+		if (n->trace->traced > TRACE_MAX && n->nodes_cnt > 1) {
+			n->trace->clocks[ROW + 1]++;
 			write_clock(n, n->nodes[1]);
-			fprintf(n->trace_file, "%" PRIu64 " more events were "
-			    "not written\n", n->traced - TRACE_MAX);
+			fprintf(n->trace->file, "%" PRIu64 " more events were "
+			    "not written\n", n->trace->traced - TRACE_MAX);
 		}
-		fflush(n->trace_file);
+		fflush(n->trace->file);
 	}
-	free(n->clocks);
-	free(n->seen);
+	free(n->trace->clocks);
+	free(n->trace->seen);
+	free(n->trace);
 }

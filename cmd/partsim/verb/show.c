@@ -4,7 +4,7 @@
 
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "inside.h"
+#include "verb.h"
 
 /* --- status ------------------------------------------------------------ */
 
@@ -224,7 +224,8 @@ show_status(struct link_net *n, const struct netctl *c, struct answer *a)
 	    ",\"changed_by\":\"%s\"}" : "net up t=%.3f seed=%" PRIu64
 	    " nodes=%zu conns=%zu buffered=%" PRIu64 " scheduled=%zu chaos=%s"
 	    " changes=%" PRIu64 " changed-by=%s",
-	    seconds(n, net_now(n)), n->seed, n->nodes_cnt - 1, n->conns_cnt,
+	    seconds(n, loop_now(&n->loop)), n->seed, n->nodes_cnt - 1,
+	    n->conns_cnt,
 	    n->buffered, n->ctl->scheds_cnt, n->ctl->chaos ? s.json ? "true" :
 	    "yes" : s.json ? "false" : "no", n->changes,
 	    n->changed_by != NULL ? n->changed_by : "none");

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "lib/exits.h"
-#include "inside.h"
+#include "verb.h"
 
 struct ending {
 	const struct netctl *c;
@@ -29,7 +29,7 @@ is_chosen(struct link_net *n, struct ending *e, struct flow *d,
 		return false;
 	e->hits.conns++;
 	if (e->c->p < 1 || e->c->count > 0)
-		log_decision(n, d, k, number);
+		flow_log_hit(d, k, number);
 	fault_effect(n, d->link, k);
 	fault_changed(n);
 	return true;

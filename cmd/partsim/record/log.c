@@ -11,7 +11,7 @@
 
 #include "lib/num.h"
 #include "lib/utf8.h"
-#include "wire.h"
+#include "record.h"
 
 /* A byte that is no UTF-8 is told as the character of its number. */
 int
@@ -89,11 +89,11 @@ write_line(const struct link_net *n, const struct log_line *ll, FILE *to)
 
 	if (to == NULL)
 		return true;
-	whole = ll->text != NULL && log_put(&b, ll, n->log_json) == 0;
+	whole = ll->text != NULL && log_put(&b, ll, n->log->json) == 0;
 	if (whole)
 		fprintf(to, "%.*s\n", (int)b.len, (char *)b.data);
 	else
-		fputs(n->log_json ? "{\"t\":0,\"ev\":\"lost\",\"text\":"
+		fputs(n->log->json ? "{\"t\":0,\"ev\":\"lost\",\"text\":"
 		    "\"no memory for a line\"}\n" :
 		    "# no memory for a line\n", to);
 	fflush(to);
@@ -117,29 +117,29 @@ add(struct link_net *n, bool comment, const char *ev, const char *text,
 	size_t size;
 
 	/* A replay obeys the lines of time 0 before it is ready, too. */
-	net_now(n);
-	ll.t_ns = n->running ? n->now_ns - n->start_ns : 0;
+	loop_now(&n->loop);
+	ll.t_ns = n->running ? n->loop.now_ns - n->start_ns : 0;
 	ll.wall_ns = wall_now_ns();
-	ll.seq = n->log_seq++;
+	ll.seq = n->log->seq++;
 	ll.text = strdup(text);
 	ll.result = result != NULL && result[0] != '\0' ? strdup(result) : NULL;
 	ll.by = by != NULL ? strdup(by) : NULL;
-	if (n->log == NULL)
-		n->log = calloc(LINK_LOG_LINES, sizeof(*n->log));
-	if (!write_line(n, &ll, n->log_files[0]))
-		n->log_gap = true;
-	(void)write_line(n, &ll, n->log_files[1]);
+	if (n->log->lines == NULL)
+		n->log->lines = calloc(LINK_LOG_LINES, sizeof(*n->log->lines));
+	if (!write_line(n, &ll, n->log->files[0]))
+		n->log->gap = true;
+	(void)write_line(n, &ll, n->log->files[1]);
 	/* Comments leave half of the room to what replays. */
 	size = strlen(text) + (result != NULL ? strlen(result) : 0);
-	if (n->log == NULL || ll.text == NULL ||
-	    n->log_cnt >= LINK_LOG_LINES / (comment ? 2 : 1) ||
-	    n->log_bytes + size > LINK_LOG_BYTES / (comment ? 2 : 1)) {
+	if (n->log->lines == NULL || ll.text == NULL ||
+	    n->log->cnt >= LINK_LOG_LINES / (comment ? 2 : 1) ||
+	    n->log->bytes + size > LINK_LOG_BYTES / (comment ? 2 : 1)) {
 		line_release(&ll);
-		n->log_lost++;
+		n->log->lost++;
 		return;
 	}
-	n->log_bytes += size;
-	n->log[n->log_cnt++] = ll;
+	n->log->bytes += size;
+	n->log->lines[n->log->cnt++] = ll;
 }
 
 void
@@ -171,42 +171,46 @@ log_note(struct link_net *n, const char *ev, const char *fmt, ...)
 }
 
 void
-log_decision(struct link_net *n, const struct flow *d, enum fault_kind k,
-    uint64_t frame)
+log_decision(struct link_net *n, const struct decision *d)
 {
 	struct decision *more;
 	size_t cap;
 
-	if (n->decisions_cnt == LINK_DECISIONS) {
-		n->decisions_lost++;
+	if (n->log->decisions_cnt == LINK_DECISIONS) {
+		n->log->decisions_lost++;
 		return;
 	}
-	if (n->decisions_cnt == n->decisions_cap) {
-		cap = n->decisions_cap == 0 ? 256 : n->decisions_cap * 2;
-		more = reallocarray(n->decisions, cap, sizeof(*more));
+	if (n->log->decisions_cnt == n->log->decisions_cap) {
+		cap = n->log->decisions_cap == 0 ? 256 :
+		    n->log->decisions_cap * 2;
+		more = reallocarray(n->log->decisions, cap, sizeof(*more));
 		if (more == NULL) {
-			n->decisions_lost++;
+			n->log->decisions_lost++;
 			return;
 		}
-		n->decisions = more;
-		n->decisions_cap = cap;
+		n->log->decisions = more;
+		n->log->decisions_cap = cap;
 	}
-	n->decisions[n->decisions_cnt++] = (struct decision){
-		.from = (unsigned char)d->link->from->index,
-		.to = (unsigned char)d->link->to->index,
-		.kind = (unsigned char)k,
-		.dialler = (unsigned char)d->side,
-		.port = d->conn->port,
-		.ordinal = d->conn->ordinal,
-		.frame = frame,
-	};
+	n->log->decisions[n->log->decisions_cnt++] = *d;
+}
+
+int
+log_open(struct link_net *n, FILE *const files[2], bool json)
+{
+	if ((n->log = malloc(sizeof(*n->log))) == NULL)
+		return -1;
+	*n->log = (struct log){ .files = { files[0], files[1] }, .json = json };
+	return 0;
 }
 
 void
 log_free(struct link_net *n)
 {
-	for (size_t i = 0; i < n->log_cnt; i++)
-		line_release(&n->log[i]);
+	if (n->log == NULL)
+		return;
+	for (size_t i = 0; i < n->log->cnt; i++)
+		line_release(&n->log->lines[i]);
+	free(n->log->lines);
+	free(n->log->decisions);
 	free(n->log);
-	free(n->decisions);
 }

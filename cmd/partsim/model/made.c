@@ -7,7 +7,7 @@
 
 #include <unistd.h>
 
-#include "wire.h"
+#include "model.h"
 
 void
 made_at(struct made *m, const char *path)

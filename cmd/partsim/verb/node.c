@@ -17,7 +17,7 @@
 
 #include "lib/num.h"
 #include "lib/share.h"
-#include "inside.h"
+#include "verb.h"
 
 #define DEFAULT_SOCKET	"raft"
 #define SCAN_NS		(200 * NUM_NS_PER_MS)
@@ -153,7 +153,7 @@ scan_fire(struct link_net *n, void *arg)
 	for (size_t i = 1; i < n->nodes_cnt; i++)
 		if (n->nodes[i]->watch == -1)
 			node_scan(n, n->nodes[i]);
-	timer_arm(n, &n->ctl->scan, n->now_ns + SCAN_NS);
+	timer_arm(&n->loop, &n->ctl->scan, n->loop.now_ns + SCAN_NS);
 }
 
 /* One that is there takes no descriptor, of which there may be none left. */
@@ -180,7 +180,8 @@ node_dirs(struct link_net *n, struct node *b)
 		b->watch = inotify_add_watch(n->ctl->inotify, path,
 		    IN_CREATE | IN_MOVED_TO | IN_ONLYDIR);
 		if (b->watch == -1 && n->ctl->scan.index == 0)
-			timer_arm(n, &n->ctl->scan, n->now_ns + SCAN_NS);
+			timer_arm(&n->loop, &n->ctl->scan,
+			    n->loop.now_ns + SCAN_NS);
 	}
 	free(path);
 	free(to);
@@ -367,7 +368,7 @@ nodes_open(struct link_net *n)
 	n->ctl->scan.fire = scan_fire;
 	n->ctl->inotify_watch.event = node_noticed;
 	n->ctl->inotify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
-	if (n->ctl->inotify != -1 && net_watch(n->epoll, n->ctl->inotify,
+	if (n->ctl->inotify != -1 && loop_watch(n->loop.epoll, n->ctl->inotify,
 	    &n->ctl->inotify_watch, EPOLLIN) == -1)
 		return -1;
 	return node_make(n, "?", &unknown);

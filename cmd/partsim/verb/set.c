@@ -5,7 +5,7 @@
 
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "inside.h"
+#include "verb.h"
 
 struct setting {
 	enum fault_kind kind;
@@ -187,7 +187,7 @@ verb_liveness(struct link_net *n, const struct netctl *c, struct answer *a)
 	if (set_nodes(n, c->a, in, a) == -1)
 		return;
 	n->ctl->chaos = false;		/* what it did outside stays */
-	timer_disarm(n, &n->ctl->chaos_timer);
+	timer_disarm(&n->loop, &n->ctl->chaos_timer);
 	for (size_t i = 0; i < n->nodes_cnt; i++) {
 		for (size_t j = 0; j < n->nodes_cnt; j++) {
 			if (n->links[i][j] == NULL)

@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "lib/exits.h"
-#include "inside.h"
+#include "verb.h"
 
 static void
 sched_free(struct link_net *n, struct sched *s)
 {
-	timer_disarm(n, &s->timer);
+	timer_disarm(&n->loop, &s->timer);
 	if (s->prev != NULL)
 		s->prev->next = s->next;
 	else
@@ -19,7 +19,7 @@ sched_free(struct link_net *n, struct sched *s)
 	if (s->next != NULL)
 		s->next->prev = s->prev;
 	n->ctl->scheds_cnt--;
-	timers_release(n, 1);
+	timers_release(&n->loop, 1);
 	free(s->line);
 	free(s);
 }
@@ -38,9 +38,9 @@ sched_fire(struct link_net *n, void *arg)
 	/* The line may be a stop: s is dealt with before it is obeyed. */
 	(void)strlcpy(line, s->line, sizeof(line));
 	if (s->every_ns > 0 && s->left == 0)
-		timer_repeat(n, &s->timer, s->every_ns, s->every_ns);
+		timer_repeat(&n->loop, &s->timer, s->every_ns, s->every_ns);
 	else if (s->every_ns > 0 && --s->left > 0)
-		timer_arm(n, &s->timer, s->timer.at_ns + s->every_ns);
+		timer_arm(&n->loop, &s->timer, s->timer.at_ns + s->every_ns);
 	else
 		sched_free(n, s);
 	while (times-- > 0 && n->ctl->obey(n, line, by, line_no) != -1)
@@ -51,11 +51,11 @@ int
 sched_add(struct link_net *n, const struct netctl *c, int64_t base_ns,
     struct answer *a)
 {
-	int64_t at = n->now_ns;
+	int64_t at = n->loop.now_ns;
 	struct sched *s;
 
 	if (c->has_at)
-		at = (c->at_now ? n->now_ns : base_ns) + c->at_ns;
+		at = (c->at_now ? n->loop.now_ns : base_ns) + c->at_ns;
 	else if (c->every_ns > 0)
 		at += c->every_ns;
 	if (c->every_ns == 0 && c->repeat > REPEAT_NOW_MAX) {
@@ -68,7 +68,8 @@ sched_add(struct link_net *n, const struct netctl *c, int64_t base_ns,
 		    n->ctl->scheds_cnt);
 		return -1;
 	}
-	if (timers_reserve(n, 1) == -1 || (s = calloc(1, sizeof(*s))) == NULL) {
+	if (timers_reserve(&n->loop, 1) == -1 ||
+	    (s = calloc(1, sizeof(*s))) == NULL) {
 		answer_fail(a, EX_OSERR, "%s", strerror(errno));
 		return -1;
 	}
@@ -88,7 +89,7 @@ sched_add(struct link_net *n, const struct netctl *c, int64_t base_ns,
 		answer_fail(a, EX_OSERR, "%s", strerror(errno));
 		return -1;
 	}
-	timer_arm(n, &s->timer, at);
+	timer_arm(&n->loop, &s->timer, at);
 	(void)buf_printf(&a->result, "id=%" PRIu64 " at=%.3f", s->id,
 	    (double)(at - n->start_ns) / 1e9);
 	return 0;
@@ -119,5 +120,5 @@ sched_free_all(struct link_net *n)
 {
 	while (n->ctl->scheds != NULL)
 		sched_free(n, n->ctl->scheds);
-	timer_disarm(n, &n->ctl->chaos_timer);
+	timer_disarm(&n->loop, &n->ctl->chaos_timer);
 }

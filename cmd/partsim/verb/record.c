@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "inside.h"
+#include "verb.h"
 
 static int
 number_cmp(uint64_t a, uint64_t b)
@@ -20,7 +20,7 @@ decision_cmp(const void *pa, const void *pb)
 
 	if ((c = number_cmp(a->from, b->from)) != 0 ||
 	    (c = number_cmp(a->to, b->to)) != 0 ||
-	    (c = strcmp(a->port->name, b->port->name)) != 0 ||
+	    (c = strcmp(a->socket, b->socket)) != 0 ||
 	    (c = number_cmp(a->dialler, b->dialler)) != 0 ||
 	    (c = number_cmp(a->ordinal, b->ordinal)) != 0 ||
 	    (c = number_cmp(a->frame, b->frame)) != 0)
@@ -35,27 +35,28 @@ show_decisions(struct link_net *n, struct answer *a)
 	const struct decision *d;
 	char frame[32], name[NETCTL_NAME_MAX + 16];
 
-	if (n->decisions_cnt > 0)
-		qsort(n->decisions, n->decisions_cnt, sizeof(*n->decisions),
+	if (n->log->decisions_cnt > 0)
+		qsort(n->log->decisions, n->log->decisions_cnt,
+		    sizeof(*n->log->decisions),
 		    decision_cmp);
-	for (size_t i = 0; i < n->decisions_cnt; i++) {
-		d = &n->decisions[i];
+	for (size_t i = 0; i < n->log->decisions_cnt; i++) {
+		d = &n->log->decisions[i];
 		frame[0] = name[0] = '\0';
 		if (d->frame > 0)
 			(void)snprintf(frame, sizeof(frame), " %s %" PRIu64,
 			    d->kind >= FAULT_RESET ? "event" : "frame",
 			    d->frame);
-		if (d->port->name[0] != '\0')
+		if (d->socket[0] != '\0')
 			(void)snprintf(name, sizeof(name), " socket %s",
-			    d->port->name);
+			    d->socket);
 		body_line(a, "%s %s%s%s conn %" PRIu64 "%s %s",
 		    n->nodes[d->from]->name, n->nodes[d->to]->name, name,
 		    d->dialler != 0 ? " answers" : "", d->ordinal, frame,
 		    fault_names[d->kind]);
 	}
-	if (n->decisions_lost > 0)
+	if (n->log->decisions_lost > 0)
 		body_line(a, "# %" PRIu64 " decisions were not kept",
-		    n->decisions_lost);
+		    n->log->decisions_lost);
 }
 
 static void
@@ -63,14 +64,14 @@ show_lost(struct link_net *n, const struct netctl *c, struct answer *a)
 {
 	char text[48];
 	struct log_line ll = { .ev = "lost", .comment = true, .text = text,
-	    .t_ns = net_now(n) - n->start_ns, .wall_ns = wall_now_ns(),
-	    .seq = n->log_seq, .seed = n->seed };
+	    .t_ns = loop_now(&n->loop) - n->start_ns, .wall_ns = wall_now_ns(),
+	    .seq = n->log->seq, .seed = n->seed };
 	struct buf b = { 0 };
 
-	if (n->log_lost == 0)
+	if (n->log->lost == 0)
 		return;
 	(void)snprintf(text, sizeof(text), "%" PRIu64 " lines were not kept",
-	    n->log_lost);
+	    n->log->lost);
 	if (c->what != NETCTL_JSON)
 		body_line(a, "# %s", text);
 	else
@@ -84,8 +85,8 @@ log_show(struct link_net *n, const struct netctl *c, struct answer *a)
 	const struct log_line *ll;
 	struct buf b = { 0 };
 
-	for (size_t i = 0; i < n->log_cnt; i++) {
-		ll = &n->log[i];
+	for (size_t i = 0; i < n->log->cnt; i++) {
+		ll = &n->log->lines[i];
 		if (c->what == NETCTL_DECISIONS) {
 			if (!ll->comment)
 				body_line(a, "%s", ll->text);

@@ -9,7 +9,7 @@
 
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "inside.h"
+#include "verb.h"
 
 #define CHAOS_MIN_NS	(500 * NUM_NS_PER_MS)
 #define CHAOS_MAX_NS	(2 * NUM_NS_PER_S)
@@ -152,7 +152,7 @@ chaos_fire(struct link_net *n, void *arg)
 	ctl->chaos_faulty = !ctl->chaos_faulty;
 	at = ctl->chaos_timer.at_ns + min + (int64_t)(link_rand_unit(
 	    chaos_key(n, "time")) * (double)(max - min));
-	timer_arm(n, &ctl->chaos_timer, smaller(at, ctl->chaos_end_ns));
+	timer_arm(&n->loop, &ctl->chaos_timer, smaller(at, ctl->chaos_end_ns));
 }
 
 static void
@@ -187,11 +187,11 @@ chaos_start(struct link_net *n, const struct netctl *c, struct answer *a)
 	ctl->chaos = ctl->chaos_idle = true;
 	ctl->chaos_faulty = false;
 	ctl->chaos_line_no = a->line_no;
-	ctl->chaos_end_ns = n->now_ns + c->time_ns;
+	ctl->chaos_end_ns = n->loop.now_ns + c->time_ns;
 	ctl->chaos_timer.fire = chaos_fire;
 	log_note(n, "chaos", "%s seed %" PRIu64, c->rest, n->seed);
 	/* Healthy first. */
-	timer_arm(n, &ctl->chaos_timer, n->now_ns + min);
+	timer_arm(&n->loop, &ctl->chaos_timer, n->loop.now_ns + min);
 }
 
 void
@@ -200,7 +200,7 @@ chaos_stop(struct link_net *n, const char *why)
 	struct control *ctl = n->ctl;
 	bool was = ctl->chaos;
 
-	timer_disarm(n, &ctl->chaos_timer);
+	timer_disarm(&n->loop, &ctl->chaos_timer);
 	ctl->chaos = ctl->chaos_failed = false;
 	if (was && ctl->chaos_faulty)
 		chaos_mend(n);

@@ -1,0 +1,94 @@
+/*
+ * fault: what is wrong with a directed link, and the evidence that it has
+ * touched traffic.  The effect on the traffic itself is not decided here.
+ */
+#ifndef CMD_PARTSIM_MODEL_FAULT_H
+#define CMD_PARTSIM_MODEL_FAULT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "cmd/partsim/control/netctl.h"
+
+struct link;
+struct link_net;
+
+enum fault_kind {
+	FAULT_PARTITION, FAULT_CUT,
+	FAULT_ISOLATE_FROM, FAULT_ISOLATE_TO,	/* by the end that is isolated */
+	FAULT_ONEWAY, FAULT_HOLD, FAULT_FLAP,
+	FAULT_CHAOS,			/* those of chaos are its own */
+	FAULT_CONNECT,			/* the last that blocks */
+	FAULT_DELAY, FAULT_CHAOS_DELAY, FAULT_RATE, FAULT_CHAOS_RATE,
+	FAULT_SLICE, FAULT_LIMIT,
+	FAULT_LOSS, FAULT_DUP, FAULT_REORDER, FAULT_CORRUPT,
+	FAULT_RESET, FAULT_CHAOS_RESET,	/* events: only evidence */
+	FAULT_HALFCLOSE,
+	FAULT_KINDS
+};
+
+#define FAULT_BIT(k)	(1U << (k))
+#define FAULT_BLOCKS	(FAULT_BIT(FAULT_CONNECT + 1) - 1)
+#define FAULT_SHAPES	((FAULT_BIT(FAULT_RESET) - 1) & ~FAULT_BLOCKS)
+#define FAULT_DELAYS	(FAULT_BIT(FAULT_DELAY) | FAULT_BIT(FAULT_CHAOS_DELAY))
+#define FAULT_RATES	(FAULT_BIT(FAULT_RATE) | FAULT_BIT(FAULT_CHAOS_RATE))
+#define FAULT_OF_CHAOS	(FAULT_BIT(FAULT_CHAOS) | \
+			    FAULT_BIT(FAULT_CHAOS_DELAY) | \
+			    FAULT_BIT(FAULT_CHAOS_RATE) | \
+			    FAULT_BIT(FAULT_CHAOS_RESET))
+#define FAULT_FRAMED	(FAULT_BIT(FAULT_LOSS) | FAULT_BIT(FAULT_DUP) | \
+			    FAULT_BIT(FAULT_REORDER) | \
+			    FAULT_BIT(FAULT_CORRUPT))
+
+struct fault {
+	bool on;
+	enum netctl_mode mode;
+	enum netctl_dist dist;
+	double p;
+	uint64_t seed;			/* that p was drawn with */
+	uint64_t count, used;		/* count 0: no limit */
+	int64_t time_ns, time2_ns;
+	uint64_t number;
+	uint64_t events;		/* reset, half-close: so many */
+	uint64_t effects;		/* since it was set */
+	uint64_t ended;			/* by the verb of this number */
+	int64_t first_ns;		/* of the first */
+};
+
+extern const char *const fault_names[FAULT_KINDS];
+/* The kind as users see it: an isolation is shown and counted as a cut. */
+enum fault_kind fault_shown_as(enum fault_kind k);
+/* The same for "assert bit", to which all faults of chaos are one. */
+enum fault_kind fault_counted_as(enum fault_kind k);
+
+/* The verb at work has begun, changed or ended a fault, or caused an event. */
+void	fault_changed(struct link_net *n);
+/*
+ * A new fault: what it touches from now on is its evidence.  One that flaps is
+ * set again and again, and begins once.
+ */
+void	fault_begin(struct link_net *n, struct link *l, enum fault_kind k);
+/* A new fault that has picked no link is the newest one of them all. */
+void	fault_begin_nowhere(struct link_net *n);
+/* Is it in force just as c says?  Then c sets no new fault. */
+bool	fault_is(const struct link_net *n, const struct fault *f,
+	    const struct netctl *c);
+/* Put the fault into the link, or take these kinds out: those that it had. */
+void	fault_store(struct link_net *n, struct link *l, enum fault_kind k,
+	    const struct netctl *c);
+unsigned int fault_remove(struct link_net *n, struct link *l,
+	    unsigned int kinds);
+
+/* The fault has done something: that is what "assert bit" asks for. */
+void	fault_effect(struct link_net *n, struct link *l, enum fault_kind k);
+/* What faults that have ended touched is no evidence of a new one. */
+void	fault_recount(struct link_net *n, enum fault_kind k);
+/* A reset or half-close begins, and has ended when the verb has. */
+void	fault_event(struct link_net *n, struct link *l, enum fault_kind k);
+/*
+ * How often the faults of a link bit, without those that ended before the
+ * newest fault was set, by the verb of this number.
+ */
+uint64_t fault_evidence(const struct link *l, uint64_t newest);
+
+#endif /* CMD_PARTSIM_MODEL_FAULT_H */

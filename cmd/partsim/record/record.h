@@ -1,0 +1,101 @@
+/*
+ * record: what happened in a net.  The log has verbs and random decisions, the
+ * trace has the traffic.  Only this folder changes their fields.
+ *
+ * Errors:  0, or -1 with errno.  Files stay the caller's.
+ */
+#ifndef CMD_PARTSIM_RECORD_RECORD_H
+#define CMD_PARTSIM_RECORD_RECORD_H
+
+#include <stdio.h>
+
+#include "cmd/partsim/model/model.h"
+
+#define LINK_LOG_LINES	65536U		/* kept for the log verb */
+#define LINK_LOG_BYTES	(16U << 20)	/* of text in them */
+#define LINK_DECISIONS	131072U		/* kept for log -d */
+#define LINK_SEEN_MAX	4096U		/* events kept for the diagram */
+
+struct log_line {
+	int64_t t_ns, wall_ns;
+	uint64_t seq, seed;
+	const char *ev;			/* static */
+	bool comment;
+	char *text, *result, *by;
+};
+
+struct decision {
+	unsigned char from, to, kind, dialler;
+	const char *socket;		/* its name, which lasts as long as the net */
+	uint64_t ordinal, frame;
+};
+
+/* Those before SEEN_VERB count bytes. */
+enum seen_kind { SEEN_BYTES, SEEN_HELD, SEEN_DROPPED, SEEN_VERB, SEEN_OPEN,
+	SEEN_DEFERRED, SEEN_RESET };
+
+struct seen {
+	int64_t sent_ns, at_ns;
+	enum seen_kind kind;
+	unsigned char from, to;
+	uint64_t ordinal, bytes, times;
+	uint64_t verbs;			/* begun by then */
+	char text[48];
+};
+
+/* Where traffic goes: a link, and the number of a connection on it. */
+struct route {
+	const struct link *link;
+	uint64_t ordinal;
+};
+
+struct log {
+	FILE *files[2];			/* or NULL */
+	bool json;
+	bool gap;			/* no memory for a line of files[0] */
+	struct log_line *lines;
+	size_t cnt, bytes;
+	uint64_t seq, lost;
+	struct decision *decisions;
+	size_t decisions_cnt, decisions_cap;
+	uint64_t decisions_lost;
+};
+
+struct trace {
+	FILE *file;			/* or NULL */
+	bool gap;			/* no memory for a line of it */
+	struct seen *seen;
+	uint64_t seen_cnt;
+	uint32_t *clocks;		/* nodes x nodes, with a file */
+	uint64_t traced;
+};
+
+/* log.c */
+int	log_open(struct link_net *n, FILE *const files[2], bool json);
+/* A line that replays: what was done, how it went, and who asked for it. */
+void	log_verb(struct link_net *n, const char *ev, const char *text,
+	    const char *result, const char *by);
+/* The same for what another run cannot repeat: a comment. */
+void	log_aside(struct link_net *n, const char *ev, const char *text,
+	    const char *result, const char *by);
+void	log_note(struct link_net *n, const char *ev, const char *fmt, ...)
+	    __attribute__((format(printf, 3, 4)));
+void	log_decision(struct link_net *n, const struct decision *d);
+int	log_put(struct buf *b, const struct log_line *ll, bool json);
+int	json_text(struct buf *b, const char *text);	/* with its quotes */
+void	log_free(struct link_net *n);
+
+/* trace.c */
+int	trace_open(struct link_net *n, FILE *file);
+void	trace_node(struct link_net *n);
+void	trace_seen(struct link_net *n, enum seen_kind kind,
+	    struct route r, int64_t sent_ns, uint64_t bytes);
+void	trace_verb(struct link_net *n, const char *text);
+/* The clock of the sender, to go with the bytes; NULL: none is kept. */
+uint32_t *trace_sent(struct link_net *n, struct route r, uint64_t bytes);
+uint32_t *trace_copy(const uint32_t *clock);	/* likewise; NULL is allowed */
+void	trace_delivered(struct link_net *n, struct route r,
+	    const uint32_t *clock, uint64_t bytes);
+void	trace_free(struct link_net *n);
+
+#endif /* CMD_PARTSIM_RECORD_RECORD_H */
