@@ -59,6 +59,7 @@ STATIC_xxhash.h = -lxxhash
 STATIC_json-c/json.h = -ljson-c
 STATIC_resolv.h = -lresolv
 SHARED_isa-l/crc.h = -lisal
+SHARED_libmnl/libmnl.h = -lmnl
 SHARED_math.h = -lm
 SHARED_raft.h = -lraft
 SHARED_raft/fixture.h = -lraft

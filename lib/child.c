@@ -105,8 +105,9 @@ child(void *arg)
 
 	if (!p->foreground)
 		(void)setpgid(0, 0);
+	/* A parent in another pid namespace has the number 0. */
 	if (p->on_death != 0 && (prctl(PR_SET_PDEATHSIG, p->on_death) == -1 ||
-	    getppid() != st->parent))
+	    (getppid() != st->parent && getppid() != 0)))
 		quit(st);		/* there is nobody to work for */
 	for (size_t i = 0; i < p->fds_cnt; i++) {
 		const struct child_fd *fd = &p->fds[i];

@@ -222,6 +222,8 @@ opt_next(const struct opt_set *set, int argc, char *argv[])
 			add(&t, o);
 	for (o = standard; o->name != NULL; o++)
 		add(&t, o);
+	/* An option that begins with h does not take --h from --help. */
+	add(&t, &(struct opt){ .id = 'h', .name = "h" });
 	id = getopt_long(argc, argv, t.letters, t.longs, NULL);
 	if (id == -1)
 		return -1;

@@ -22,6 +22,7 @@ packages() {
 	build	-		libc6-dev
 	build	-		libbsd-dev
 	build	-		libmd-dev
+	build	-		libmnl-dev
 	build	-		liblmdb-dev
 	build	-		libisal-dev
 	build	-		libxxhash-dev

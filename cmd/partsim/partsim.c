@@ -1,10 +1,13 @@
 /* partsim: a network you can break; see partsim(1). */
 
 #include <err.h>
+#include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cmd/partsim/control/netctl.h"
@@ -17,7 +20,7 @@
 #define BUFFER_MAX	(UINT64_C(1) << 30)
 #define WIDTH		80
 
-enum { READY_FD = 256 };
+enum { READY_FD = 256, HOSTS, PCAP, PRIVATE, OPTION_IDS };
 
 /* "up" and "run" take the same options before and behind their word. */
 static const struct opt options[] = {
@@ -25,10 +28,13 @@ static const struct opt options[] = {
 	    "a link (4M)" },
 	{ 'C', "dir", "net", "use the net in this directory (PARTSIM_NET)" },
 	{ 'f', "file", "file", "obey the verbs in this file" },
+	{ HOSTS, "hosts", NULL, "give each node a host, and carry packets" },
 	{ 'J', "json", NULL, "print log and status as JSON" },
 	{ 'l', "log", "log", "write what happens to this file" },
 	{ 'n', "nodes", "nodes", "make this many nodes, or nodes with these "
 	    "names" },
+	{ PCAP, "pcap", "file", "write the packets between hosts to this file" },
+	{ PRIVATE, "private", "dir", "give each host an empty directory there" },
 	{ 'q', "quiet", NULL, "print neither \"ok\" nor \"ready\"" },
 	{ READY_FD, "ready-fd", "fd", "write a newline there when the net is "
 	    "up" },
@@ -40,9 +46,11 @@ static const struct opt options[] = {
 
 static const char *const synopses[] = {
 	"[-C net] up [-Jqv] [-b size] [-f file] [-l log] [-n nodes] [-s seed] "
-	    "[-t trace] [--ready-fd fd]",
+	    "[-t trace] [--hosts] [--pcap file] [--private dir] [--ready-fd fd]",
 	"[-C net] run [-Jqv] [-b size] [-f file] [-l log] [-n nodes] [-s seed] "
-	    "[-t trace] command [arg ...]",
+	    "[-t trace] [--hosts] [--pcap file] [--private dir] "
+	    "command [arg ...]",
+	"[-C net] exec node command [arg ...]",
 	"[-C net] [-Jq] [verb [arg ...]]",
 	NULL
 };
@@ -81,7 +89,25 @@ static const struct opt_set set = { options, synopses,
     verbs };
 
 static void
-parse(struct options *o, bool given[READY_FD + 1], int argc, char *argv[])
+add_private(struct options *o, const char *dir)
+{
+	static char paths[HOST_PRIVATE_MAX][PATH_MAX];
+	struct stat st;
+	size_t i = 0;
+
+	while (o->private[i] != NULL)
+		i++;
+	if (i == HOST_PRIVATE_MAX)
+		opt_refuse("more than %u directories", HOST_PRIVATE_MAX);
+	if (realpath(dir, paths[i]) == NULL || stat(paths[i], &st) == -1)
+		err(exit_status(errno), "--private %s", dir);
+	if (!S_ISDIR(st.st_mode) || strcmp(paths[i], "/") == 0)
+		opt_refuse("not a directory below /");
+	o->private[i] = paths[i];
+}
+
+static void
+parse(struct options *o, bool given[OPTION_IDS], int argc, char *argv[])
 {
 	int id;
 
@@ -100,6 +126,9 @@ parse(struct options *o, bool given[READY_FD + 1], int argc, char *argv[])
 				    o->file);
 			o->file = optarg;
 			break;
+		case HOSTS:
+			o->hosts = true;
+			break;
 		case 'J':
 			o->json = true;
 			break;
@@ -108,6 +137,12 @@ parse(struct options *o, bool given[READY_FD + 1], int argc, char *argv[])
 			break;
 		case 'n':
 			o->nodes = optarg;
+			break;
+		case PCAP:
+			o->pcap = optarg;
+			break;
+		case PRIVATE:
+			add_private(o, optarg);
 			break;
 		case 'q':
 			o->quiet = true;
@@ -131,25 +166,27 @@ parse(struct options *o, bool given[READY_FD + 1], int argc, char *argv[])
 
 /* An option that would be ignored may be one that matters. */
 static void
-refuse_others(const char *job, const bool given[READY_FD + 1])
+refuse_others(const char *job, const bool given[OPTION_IDS])
 {
 	bool up = strcmp(job, "up") == 0;
-	const char *letters = up || strcmp(job, "run") == 0 ? "bCfJlnqstv" :
-	    "CJq";
+	bool starts = up || strcmp(job, "run") == 0;
 
 	for (const struct opt *p = options; p->name != NULL; p++)
-		if (given[p->id] && (p->id == READY_FD ? !up :
-		    strchr(letters, p->id) == NULL)) {
+		if (given[p->id] && (p->id == READY_FD ? !up : !starts &&
+		    p->id != 'C' && p->id != 'J' && p->id != 'q')) {
 			warnx("--%s does not apply here", p->name);
 			opt_usage(&set);
 		}
+	if ((given[PCAP] || given[PRIVATE]) && !given[HOSTS])
+		errx(EX_USAGE, "--%s needs --hosts", given[PCAP] ? "pcap" :
+		    "private");
 }
 
 int
 main(int argc, char *argv[])
 {
 	struct options o = { .ready_fd = -1 };
-	bool given[READY_FD + 1] = { false };
+	bool given[OPTION_IDS] = { false };
 	const char *job;
 	char *self = argv[0];
 	int skip;
@@ -159,7 +196,8 @@ main(int argc, char *argv[])
 	argc -= optind;
 	argv += optind;
 	job = argc > 0 ? argv[0] : "";
-	if (strcmp(job, "up") == 0 || strcmp(job, "run") == 0) {
+	if (strcmp(job, "up") == 0 || strcmp(job, "run") == 0 ||
+	    strcmp(job, "exec") == 0) {
 		/* Their own options follow the word. */
 		optind = 0;
 		argv[0] = self;		/* complaints are in its name */
@@ -189,6 +227,12 @@ main(int argc, char *argv[])
 		if (argc == 0)
 			opt_usage(&set);
 		return partsim_run(&o, argv);
+	}
+	if (strcmp(job, "exec") == 0) {
+		skip = argc > 1 && strcmp(argv[1], "--") == 0 ? 2 : 1;
+		if (argc <= skip)
+			opt_usage(&set);
+		return partsim_exec(&o, argv[0], argv + skip);
 	}
 	return partsim_send(&o, argc, argv);
 }

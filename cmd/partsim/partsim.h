@@ -6,13 +6,16 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "cmd/partsim/host/host.h"
+
 struct options {
 	const char *net;		/* -C or PARTSIM_NET */
 	const char *nodes;		/* -n */
 	const char *file;		/* -f */
-	const char *trace, *log;
+	const char *trace, *log, *pcap;
+	const char *private[HOST_PRIVATE_MAX + 1];	/* ends with NULL */
 	uint64_t seed, buffer;
-	bool has_seed, json, quiet, verbose;
+	bool has_seed, hosts, json, quiet, verbose;
 	int ready_fd;
 };
 
@@ -27,9 +30,13 @@ bool	outputs_wait(void);		/* try again; is there more to write? */
 /* A directory for this run alone, which is removed at its end. */
 const char *partsim_own_net(void);
 
-/* The three jobs; each returns the exit status. */
+/* Wait for the net as a verb does: 0 if it has the node, else an exit status. */
+int	partsim_find(const struct options *o, const char *node);
+
+/* The jobs; each returns the exit status. */
 int	partsim_up(const struct options *o);
 int	partsim_run(const struct options *o, char *argv[]);
+int	partsim_exec(const struct options *o, const char *node, char *argv[]);
 int	partsim_send(const struct options *o, int argc, char *argv[]);
 
 #endif /* CMD_PARTSIM_PARTSIM_H */

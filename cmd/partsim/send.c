@@ -25,6 +25,7 @@ struct session {
 	FILE *in;			/* the net's answers */
 	int fd;
 	unsigned long line_no;		/* of standard input, or 0 */
+	bool mute;			/* print only errors */
 	int status;
 };
 
@@ -99,7 +100,8 @@ take_answer(struct session *s)
 	while ((len = getline(&line, &cap, s->in)) != -1) {
 		if (line[0] == ' ') {
 			body = true;
-			fputs(line + 1, stdout);
+			if (!s->mute)
+				fputs(line + 1, stdout);
 			continue;
 		}
 		rc = 0;
@@ -114,7 +116,7 @@ take_answer(struct session *s)
 				warnx("%s", text);
 			s->status = status > 0 && status < 126 ? (int)status :
 			    EX_PROTOCOL;
-		} else if (!body && !s->o->quiet) {
+		} else if (!body && !s->o->quiet && !s->mute) {
 			puts(line);
 		}
 		break;
@@ -176,15 +178,34 @@ from_stdin(struct session *s)
 	free(line);
 }
 
+static void
+begin(struct session *s)
+{
+	s->fd = open_control(s->o->net, s->o->quiet);
+	if ((s->in = fdopen(s->fd, "r")) == NULL)
+		err(EX_OSERR, NULL);
+}
+
+int
+partsim_find(const struct options *o, const char *node)
+{
+	struct session s = { .o = o, .mute = true };
+	char line[NETCTL_NAME_MAX + 8];
+
+	(void)snprintf(line, sizeof(line), "peers %s", node);
+	begin(&s);
+	(void)ask(&s, line);
+	fclose(s.in);
+	return s.status;
+}
+
 int
 partsim_send(const struct options *o, int argc, char *argv[])
 {
 	struct session s = { .o = o };
 	struct buf line = { 0 };
 
-	if ((s.fd = open_control(o->net, o->quiet)) == -1 ||
-	    (s.in = fdopen(s.fd, "r")) == NULL)
-		err(EX_OSERR, NULL);
+	begin(&s);
 	if (argc == 0) {
 		from_stdin(&s);
 		fclose(s.in);

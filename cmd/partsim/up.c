@@ -30,7 +30,8 @@
 #define DRAIN_NS	(2 * NUM_NS_PER_S)	/* for what is under way */
 
 static struct link_net *net;
-static FILE *trace_file, *log_file, *said;	/* the last: -v */
+static FILE *trace_file, *log_file, *pcap_file;
+static FILE *said;			/* -v */
 static volatile sig_atomic_t caught, caught_cnt, child_changed, continued;
 static volatile pid_t in_front;		/* the command, if it has the terminal */
 
@@ -139,6 +140,8 @@ open_outputs(struct link_options *lo)
 		return -1;
 	if (opts->log != NULL && open_output(opts->log, &log_file) == -1)
 		return -1;
+	if (opts->pcap != NULL && open_output(opts->pcap, &pcap_file) == -1)
+		return -1;
 	lo->trace = trace_file;
 	if (opts->verbose)
 		said = output_open(STDERR_FILENO);
@@ -246,6 +249,22 @@ start_scenario(const char *file)
 }
 
 static void
+make_hosts(const struct options *o)
+{
+	struct host_error e;
+
+	if (overwrites(o->pcap, o->log, STDOUT_FILENO) ||
+	    overwrites(o->pcap, o->trace, STDOUT_FILENO)) {
+		link_close(net);
+		errx(EX_USAGE, "%s: --pcap needs a file of its own", o->pcap);
+	}
+	if (link_hosts(net, o->private, pcap_file, &e) == -1) {
+		link_close(net);
+		errx(e.status, "--hosts: %s", e.text);
+	}
+}
+
+static void
 bring_up(const struct options *o, bool children)
 {
 	struct link_options lo = { .seed = o->seed, .has_seed = o->has_seed,
@@ -266,6 +285,7 @@ bring_up(const struct options *o, bool children)
 		err(exit_status(errno), "%s", o->file);
 	spare_scenario(o->file, o->log);
 	spare_scenario(o->file, o->trace);
+	spare_scenario(o->file, o->pcap);
 	/* A write that fails is an error, from the first line of the log on. */
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)signal(SIGXFSZ, SIG_IGN);
@@ -288,6 +308,8 @@ bring_up(const struct options *o, bool children)
 		warnx("the log (-l) and the trace (-t) are mixed on standard "
 		    "output; to use them, write one to a file");
 	catch_ending_signals();
+	if (o->hosts)
+		make_hosts(o);
 	(void)snprintf(seed, sizeof(seed), "%" PRIu64, o->seed);
 	tell("seed", seed);
 	if (o->nodes != NULL)
@@ -372,6 +394,8 @@ take_down(const struct options *o, int status)
 	link_close(n);
 	rc = close_output(trace_file, o->trace, trace_gap);
 	status = status != EX_OK ? status : rc;
+	rc = close_output(pcap_file, o->pcap, false);
+	status = status != EX_OK ? status : rc;
 	rc = close_output(log_file, o->log, log_gap);
 	if (said != NULL)
 		(void)fclose(said);
@@ -433,6 +457,28 @@ partsim_own_net(void)
 	return path;
 }
 
+/* As child_start(), by way of "partsim exec ?", which becomes the command. */
+static pid_t
+start_as_client(struct child_plan plan)
+{
+	static char words[][8] = { "partsim", "exec", "?", "--" };
+	size_t cnt = sizeof(words) / sizeof(words[0]), argc = 0;
+	char **argv;
+	pid_t pid;
+
+	while (plan.argv[argc] != NULL)
+		argc++;
+	if ((argv = calloc(cnt + argc + 1, sizeof(*argv))) == NULL)
+		return -1;
+	for (size_t i = 0; i < cnt + argc; i++)
+		argv[i] = i < cnt ? words[i] : plan.argv[i - cnt];
+	plan.argv = argv;
+	plan.path = "/proc/self/exe";
+	pid = child_start(&plan);
+	free(argv);
+	return pid;
+}
+
 /* Start it, or take the net down and say why not. */
 static pid_t
 start_command(const struct options *o, char *argv[])
@@ -445,7 +491,7 @@ start_command(const struct options *o, char *argv[])
 	/* The kernel hangs up on an orphaned group that has a paused node. */
 	(void)child_adopt();
 	fflush(NULL);
-	pid = child_start(&plan);
+	pid = o->hosts ? start_as_client(plan) : child_start(&plan);
 	saved = errno;
 	in_front = plan.foreground && pid > 0 ? pid : 0;
 	if (in_front)

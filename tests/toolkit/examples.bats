@@ -5,6 +5,7 @@
 # bats file_tags=long
 bats_require_minimum_version 1.8.0
 load ../support/helpers
+load ../support/hosts
 
 # What pages take for granted to be there.
 setup_file() {
@@ -47,6 +48,7 @@ replay() {
 @test "examples: dsqueue(5)" { replay man/dsqueue.5; }
 @test "examples: dsqueue-nats(7)" { replay man/dsqueue-nats.7; }
 @test "examples: partsim(1)" { replay man/partsim.1; }
+@test "examples: partsim-exec(1)" { need_hosts; replay man/partsim-exec.1; }
 # bats test_tags=slow
 @test "examples: partsim-ci(7)" {
 	# shellcheck disable=SC2046	# two names

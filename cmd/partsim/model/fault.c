@@ -107,6 +107,7 @@ fault_store(struct link_net *n, struct link *l, enum fault_kind k,
 
 	if (!fault_is(n, f, c))
 		fault_changed(n);
+	l->faults |= FAULT_BIT(k);
 	f->on = true;
 	f->mode = c->mode;
 	f->dist = c->dist;
@@ -117,6 +118,8 @@ fault_store(struct link_net *n, struct link *l, enum fault_kind k,
 	f->time_ns = c->time_ns;
 	f->time2_ns = c->time2_ns;
 	f->number = c->number;
+	if (l->changed != NULL)
+		l->changed(n, l);
 }
 
 unsigned int
@@ -131,8 +134,12 @@ fault_remove(struct link_net *n, struct link *l, unsigned int kinds)
 		l->fault[k].ended = n->verbs;
 		had |= FAULT_BIT(k);
 	}
-	if (had != 0)
-		fault_changed(n);
+	if (had == 0)
+		return 0;
+	fault_changed(n);
+	l->faults &= ~had;
+	if (l->changed != NULL)
+		l->changed(n, l);
 	return had;
 }
 

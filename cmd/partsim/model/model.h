@@ -56,6 +56,10 @@ struct rate_line {
 struct link {
 	struct node *from, *to;
 	struct fault fault[FAULT_KINDS];
+	unsigned int faults;		/* those that are on, as FAULT_BIT */
+	void (*changed)(struct link_net *n, void *link);	/* or NULL */
+	struct lane *lane;		/* packets that wait: packet/lane.c */
+	uint64_t packets;		/* delivered */
 	uint64_t faulted;		/* last by the verb of this number */
 	uint64_t ended, ended_by;	/* connections that the faults of the
 					   verb of this number have reset */
@@ -93,6 +97,8 @@ struct link_net {
 	const char *changed_by;		/* and its name, or NULL */
 
 	struct loop loop;
+	struct hosts *hosts;		/* both NULL: the net is a proxy */
+	struct packets *packets;
 
 	struct node *nodes[NETCTL_NODES_MAX + 1];	/* [0] is "?" */
 	size_t nodes_cnt;		/* with "?" */

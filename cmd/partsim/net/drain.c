@@ -22,7 +22,7 @@ lift_all(struct link_net *n)
 	chaos_stop(n, NULL);
 	sched_free_all(n);
 	for (size_t i = 0; i < n->nodes_cnt; i++)
-		if (node_paused(n->nodes[i]))
+		if (node_paused(n, n->nodes[i]))
 			(void)node_signal(n, n->nodes[i], SIGCONT, &ignored);
 	for (size_t i = 0; i < n->nodes_cnt; i++)
 		for (size_t j = 0; j < n->nodes_cnt; j++) {

@@ -48,6 +48,8 @@ obey(struct link_net *n, const struct netctl *c, struct source *s,
 		answer_fail(a, EX_UNAVAILABLE, "the net is being taken down");
 		return;
 	}
+	if (hosts_refuse(n, c, a))
+		return;
 	/* What was scheduled before it and is due comes first. */
 	if (past && n->ctl->scheds_cnt > 0 && timers_due(&n->loop))
 		past = false;

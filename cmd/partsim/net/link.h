@@ -23,6 +23,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "cmd/partsim/host/host.h"
 #include "cmd/partsim/verb/state.h"
 #include "lib/buf.h"
 #include "lib/clock.h"
@@ -50,6 +51,13 @@ struct link_options {
 int	link_open(struct link_net **np, const char *dir,
 	    const struct link_options *o);
 void	link_close(struct link_net *n);		/* NULL is allowed */
+
+/*
+ * Before the first node: each node will be a host, and the net carries packets.
+ * private is that of hosts_open(); pcap gets the packets, unless it is NULL.
+ */
+int	link_hosts(struct link_net *n, const char *const *private, FILE *pcap,
+	    struct host_error *e);
 
 /*
  * Before link_close(): lift all faults, take no new callers, and deliver what

@@ -173,6 +173,19 @@ fail:
 	return -1;
 }
 
+int
+link_hosts(struct link_net *n, const char *const *private, FILE *pcap,
+    struct host_error *e)
+{
+	int taps[HOST_TAPS];
+
+	if (hosts_open(&n->hosts, private, taps, e) == -1)
+		return -1;
+	if (packets_open(n, taps, pcap) == -1)
+		return host_fail(e, "map the rings for packets");
+	return host_add(n->hosts, n->ctl->dir, n->nodes[LINK_UNKNOWN]->name, e);
+}
+
 static void
 close_nodes(struct link_net *n)
 {
@@ -203,6 +216,8 @@ link_close(struct link_net *n)
 
 	if (n == NULL)
 		return;
+	hosts_close(n->hosts);
+	packets_close(n);
 	conn_free_all(n);
 	sched_free_all(n);
 	while (n->ports != NULL)
@@ -320,6 +335,9 @@ link_step(struct link_net *n, struct mono deadline)
 void
 link_pause_again(struct link_net *n)
 {
+	for (unsigned int i = 0; n->hosts != NULL && i < n->nodes_cnt; i++)
+		if (host_paused(n->hosts, i))
+			(void)host_signal(n->hosts, i, SIGSTOP);
 	for (size_t i = 0; i < n->nodes_cnt; i++)
 		for (size_t k = 0; k < n->nodes[i]->procs_cnt; k++)
 			if (n->nodes[i]->procs[k].paused)

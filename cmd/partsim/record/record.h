@@ -43,7 +43,7 @@ struct seen {
 	char text[48];
 };
 
-/* Where traffic goes: a link, and the number of a connection on it. */
+/* Where traffic goes: a link, and the number of a connection on it, or 0. */
 struct route {
 	const struct link *link;
 	uint64_t ordinal;
@@ -84,6 +84,10 @@ void	log_decision(struct link_net *n, const struct decision *d);
 int	log_put(struct buf *b, const struct log_line *ll, bool json);
 int	json_text(struct buf *b, const char *text);	/* with its quotes */
 void	log_free(struct link_net *n);
+
+/* capture.c */
+void	capture_begin(FILE *to);
+void	capture_put(FILE *to, const void *frame, size_t len);
 
 /* trace.c */
 int	trace_open(struct link_net *n, FILE *file);

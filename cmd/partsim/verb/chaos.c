@@ -88,7 +88,7 @@ chaos_break(struct link_net *n)
 		break;
 	case NETCTL_CHAOS_PAUSE:
 		/* Who is paused already would go on when chaos ends it. */
-		if (node_processes(first) == 0 || node_paused(first)) {
+		if (node_processes(n, first) == 0 || node_paused(n, first)) {
 			log_note(n, "chaos", "%s: left as it is", a);
 			ctl->chaos_now = 0;
 			return;
@@ -102,7 +102,7 @@ chaos_break(struct link_net *n)
 	(void)ctl->obey(n, line, "chaos", 0);
 	/* The process may be another user's. */
 	first->chaos_paused = ctl->chaos_now == NETCTL_CHAOS_PAUSE &&
-	    node_paused(first);
+	    node_paused(n, first);
 	if (ctl->chaos_now != NETCTL_CHAOS_PAUSE || first->chaos_paused)
 		ctl->chaos_idle = false;
 }
@@ -182,6 +182,8 @@ chaos_start(struct link_net *n, const struct netctl *c, struct answer *a)
 	n->fault_ever[FAULT_CHAOS] = true;
 	n->fault_effects[FAULT_CHAOS] = 0;
 	ctl->chaos_faults = c->faults != 0 ? c->faults : CHAOS_DEFAULT;
+	if (n->hosts != NULL)
+		ctl->chaos_faults &= ~NETCTL_CHAOS_RESET;
 	ctl->chaos_min_ns = min;
 	ctl->chaos_max_ns = max > min ? max : min;
 	ctl->chaos = ctl->chaos_idle = true;
@@ -225,6 +227,6 @@ verb_chaos(struct link_net *n, const struct netctl *c, struct answer *a)
 		return;
 	/* None is no error yet: they may be registered in time. */
 	for (size_t i = 1; i < n->nodes_cnt; i++)
-		processes += node_processes(n->nodes[i]);
+		processes += node_processes(n, n->nodes[i]);
 	answer_result(a, "processes=%zu", processes);
 }

@@ -119,7 +119,7 @@ node_pids(struct link_net *n, struct node *b, const struct netctl *c,
 			close(procs[cnt].fd);
 		return;
 	}
-	if (node_paused(b))
+	if (node_paused(n, b))
 		fault_changed(n);
 	for (size_t i = 0; i < b->procs_cnt; i++)
 		process_close(&b->procs[i]);
@@ -287,6 +287,10 @@ verb_node(struct link_net *n, const struct netctl *c, struct answer *a)
 	struct node *b = node_find(n, c->a);
 	bool fresh = b == NULL;
 
+	if (n->hosts != NULL) {
+		(void)hosts_node(n, c->a, a);
+		return;
+	}
 	if (node_make(n, c->a, &b) == -1 ||
 	    (c->what == NETCTL_PLAIN && node_retry(n, b) == -1))
 		answer_fail(a, EX_CANTCREAT, "node %s: %s", c->a,

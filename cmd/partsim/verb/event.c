@@ -96,18 +96,22 @@ verb_end(struct link_net *n, const struct netctl *c, struct answer *a)
 }
 
 size_t
-node_processes(const struct node *b)
+node_processes(const struct link_net *n, const struct node *b)
 {
 	size_t cnt = 0;
 
+	if (n->hosts != NULL)
+		return (size_t)host_signal(n->hosts, b->index, 0);
 	for (size_t i = 0; i < b->procs_cnt; i++)
 		cnt += process_lives(&b->procs[i]);
 	return cnt;
 }
 
 bool
-node_paused(const struct node *b)
+node_paused(const struct link_net *n, const struct node *b)
 {
+	if (n->hosts != NULL)
+		return host_paused(n->hosts, b->index);
 	for (size_t i = 0; i < b->procs_cnt; i++)
 		if (b->procs[i].paused && process_lives(&b->procs[i]))
 			return true;
@@ -120,6 +124,12 @@ node_signal(struct link_net *n, struct node *b, int sig, struct answer *a)
 	int sent = 0;
 
 	b->chaos_paused = false;
+	if (n->hosts != NULL) {
+		bool changes = sig != SIGCONT || node_paused(n, b);
+
+		if ((sent = host_signal(n->hosts, b->index, sig)) > 0 && changes)
+			fault_changed(n);
+	}
 	for (size_t i = 0; i < b->procs_cnt; i++) {
 		if (!process_lives(&b->procs[i]))
 			continue;
@@ -155,15 +165,19 @@ verb_signal(struct link_net *n, const struct netctl *c, struct answer *a)
 			continue;
 		r = node_signal(n, n->nodes[i], sig, a);
 		sent += r;
-		if (r == 0 && named && a->status == 0)
+		if (r == 0 && named && n->hosts != NULL)
+			answer_fail(a, EX_UNAVAILABLE, "no process runs on %s",
+			    n->nodes[i]->name);
+		else if (r == 0 && named && a->status == 0)
 			answer_fail(a, EX_UNAVAILABLE, n->nodes[i]->procs_cnt ==
 			    0 ? "no process of %s is registered (node %s pid "
 			    "P)" : "no process of %s is left (node %s pid P)",
 			    n->nodes[i]->name, n->nodes[i]->name);
 	}
 	if (sent == 0 && a->status == 0)
-		answer_fail(a, EX_UNAVAILABLE, "no process is registered "
-		    "(node n1 pid P)");
+		answer_fail(a, EX_UNAVAILABLE, n->hosts != NULL ?
+		    "no process runs on any host" :
+		    "no process is registered (node n1 pid P)");
 	(void)snprintf(result, sizeof(result), "processes=%d", sent);
 	if (sent > 0)
 		log_aside(n, netctl_verb_name(c->verb), c->rest, result, a->by);

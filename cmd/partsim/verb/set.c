@@ -132,7 +132,7 @@ verb_fault(struct link_net *n, const struct netctl *c, struct answer *a)
 	    set_one;
 	char text[24];
 
-	if (FAULT_BIT(s.kind) & FAULT_FRAMED) {
+	if ((FAULT_BIT(s.kind) & FAULT_FRAMED) && n->hosts == NULL) {
 		if (pairs_each(n, c->a, b, both, a, framed_one, &s) == -1)
 			return;
 		if (s.unframed != NULL) {

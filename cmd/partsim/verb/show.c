@@ -14,6 +14,12 @@ seconds(const struct link_net *n, int64_t at_ns)
 	return (double)(at_ns - n->start_ns) / 1e9;
 }
 
+static const char *
+truth(bool is, bool json)
+{
+	return json ? is ? "true" : "false" : is ? "yes" : "no";
+}
+
 /* Of the faults in force that are shown as this kind, the strongest; or NULL. */
 static const struct fault *
 strongest(const struct link *l, enum fault_kind shown)
@@ -85,7 +91,7 @@ put_down(struct buf *b, const struct port *p, bool json)
 static uint64_t
 held_now(const struct link *l)
 {
-	uint64_t held = 0;
+	uint64_t held = l->faults & FAULT_BLOCKS ? packets_waiting(l) : 0;
 
 	for (const struct flow *d = l->flows; d != NULL; d = d->next)
 		if (flow_waits(d))
@@ -96,7 +102,7 @@ held_now(const struct link *l)
 static bool
 was_used(const struct link *l)
 {
-	return l->bitten ||
+	return l->bitten || l->packets > 0 ||
 	    l->opened + l->carried + l->held_ever + l->dropped > 0;
 }
 
@@ -131,6 +137,9 @@ status_link(struct link_net *n, struct link *l, struct answer *a, bool json)
 			rc = put_down(&b, p, json);
 	if (rc == 0 && json)
 		rc = buf_put_byte(&b, ']');
+	if (rc == 0 && n->hosts != NULL)
+		rc = buf_printf(&b, json ? ",\"packets\":%" PRIu64 :
+		    " packets=%" PRIu64, l->packets);
 	if (rc == 0 && l->vanished > 0)
 		rc = buf_printf(&b, json ? ",\"vanished\":%" PRIu64 :
 		    " vanished=%" PRIu64, l->vanished);
@@ -151,14 +160,21 @@ status_nodes(struct link_net *n, struct answer *a, bool json)
 	for (size_t i = 1; i < n->nodes_cnt; i++) {
 		const struct node *b = n->nodes[i];
 
+		if (n->hosts != NULL)
+			body_line(a, json ? "{\"node\":\"%s\",\"pid\":%d,"
+			    "\"paused\":%s,\"ended\":false,\"addr\":\"%s\"}" :
+			    "node %s pid=%d paused=%s addr=%s", b->name,
+			    (int)host_pid(n->hosts, b->index),
+			    truth(node_paused(n, b), json),
+			    host_address(b->index));
 		for (size_t k = 0; k < b->procs_cnt; k++) {
 			bool lives = process_lives(&b->procs[k]);
 
 			body_line(a, json ? "{\"node\":\"%s\",\"pid\":%d,"
 			    "\"paused\":%s,\"ended\":%s}" :
 			    "node %s pid=%d paused=%s%s", b->name,
-			    (int)b->procs[k].pid, lives && b->procs[k].paused ?
-			    json ? "true" : "yes" : json ? "false" : "no",
+			    (int)b->procs[k].pid,
+			    truth(lives && b->procs[k].paused, json),
 			    json ? lives ? "false" : "true" : lives ? "" :
 			    " ended=yes");
 		}
@@ -213,22 +229,25 @@ void
 show_status(struct link_net *n, const struct netctl *c, struct answer *a)
 {
 	struct showing s = { .a = a, .json = c->what == NETCTL_JSON };
+	char more[40] = "";
 
 	if (c->a != NULL) {
 		(void)pairs_each(n, c->a, c->b, true, a, status_one, &s);
 		return;
 	}
+	if (n->hosts != NULL)
+		(void)snprintf(more, sizeof(more), s.json ? ",\"overflow\":%"
+		    PRIu64 : " overflow=%" PRIu64, packets_overflow(n));
 	body_line(a, s.json ? "{\"net\":\"up\",\"t\":%.3f,\"seed\":%" PRIu64
 	    ",\"nodes\":%zu,\"conns\":%zu,\"buffered\":%" PRIu64
 	    ",\"scheduled\":%zu,\"chaos\":%s,\"changes\":%" PRIu64
-	    ",\"changed_by\":\"%s\"}" : "net up t=%.3f seed=%" PRIu64
+	    ",\"changed_by\":\"%s\"%s}" : "net up t=%.3f seed=%" PRIu64
 	    " nodes=%zu conns=%zu buffered=%" PRIu64 " scheduled=%zu chaos=%s"
-	    " changes=%" PRIu64 " changed-by=%s",
+	    " changes=%" PRIu64 " changed-by=%s%s",
 	    seconds(n, loop_now(&n->loop)), n->seed, n->nodes_cnt - 1,
 	    n->conns_cnt,
-	    n->buffered, n->ctl->scheds_cnt, n->ctl->chaos ? s.json ? "true" :
-	    "yes" : s.json ? "false" : "no", n->changes,
-	    n->changed_by != NULL ? n->changed_by : "none");
+	    n->buffered, n->ctl->scheds_cnt, truth(n->ctl->chaos, s.json),
+	    n->changes, n->changed_by != NULL ? n->changed_by : "none", more);
 	status_nodes(n, a, s.json);
 	status_shared(n, a, s.json);
 	for (size_t i = 0; i < n->nodes_cnt; i++)
@@ -250,6 +269,10 @@ show_peers(struct link_net *n, const struct netctl *c, struct answer *a)
 		for (size_t j = 1; in[i] && j < n->nodes_cnt; j++) {
 			if (n->links[i][j] == NULL)
 				continue;
+			if (n->hosts != NULL)
+				body_line(a, "%s %s %s host", n->nodes[i]->name,
+				    n->nodes[j]->name,
+				    host_address(n->nodes[j]->index));
 			for (const struct port *p = n->links[i][j]->ports;
 			    p != NULL; p = p->link_next) {
 				(void)address_format(&p->listen, text,

@@ -8,7 +8,7 @@
  * event.c    what happens once: resets, signals
  * show.c     status, lists, conditions; record.c the log; draw.c the diagram
  * answer.c   an answer being made; sets.c the nodes that a line names
- * sched.c    lines for later
+ * sched.c    lines for later; hosts.c what differs with --hosts
  *
  * A line can ask for other lines, later.  So that calls still go one way,
  * sched.c and chaos.c have them obeyed by the function in ctl->obey.
@@ -16,6 +16,7 @@
 #ifndef CMD_PARTSIM_VERB_VERB_H
 #define CMD_PARTSIM_VERB_VERB_H
 
+#include "cmd/partsim/packet/packet.h"
 #include "cmd/partsim/wire/wire.h"
 #include "state.h"
 
@@ -164,12 +165,18 @@ void	show_peers(struct link_net *n, const struct netctl *c,
 void	show_status(struct link_net *n, const struct netctl *c,
 	    struct answer *a);
 
+/* hosts.c */
+int	hosts_node(struct link_net *n, const char *name, struct answer *a);
+/* True, after answer_fail, if the net has hosts and the line needs streams. */
+bool	hosts_refuse(const struct link_net *n, const struct netctl *c,
+	    struct answer *a);
+
 /* part.c */
 int	put_modifiers(struct buf *b, const struct netctl *c);	/* as given */
 
 /* event.c */
-size_t	node_processes(const struct node *b);	/* that live */
-bool	node_paused(const struct node *b);
+size_t	node_processes(const struct link_net *n, const struct node *b);
+bool	node_paused(const struct link_net *n, const struct node *b);
 /* To all processes of the node that live: how many.  May answer_fail. */
 int	node_signal(struct link_net *n, struct node *b, int sig,
 	    struct answer *a);

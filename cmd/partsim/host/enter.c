@@ -1,0 +1,93 @@
+/* enter: a process of the user moves into a host. */
+
+#include <sys/stat.h>
+#include <sys/syscall.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/capability.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/exits.h"
+#include "lib/sock.h"
+#include "inside.h"
+
+#define NEEDED	(1U << CAP_SYS_ADMIN | 1U << CAP_SYS_CHROOT | \
+		    1U << CAP_NET_ADMIN | 1U << CAP_NET_RAW)
+
+bool
+host_privileged(void)
+{
+	struct __user_cap_header_struct head = {
+	    .version = _LINUX_CAPABILITY_VERSION_3 };
+	struct __user_cap_data_struct caps[2] = { { 0 } };
+
+	return syscall(SYS_capget, &head, caps) == 0 &&
+	    (caps[0].effective & NEEDED) == NEEDED;
+}
+
+uint64_t
+host_net_inode(void)
+{
+	struct stat st;
+
+	return stat("/proc/self/ns/net", &st) == 0 ? st.st_ino : 0;
+}
+
+static int
+refuse(struct host_error *e, int status, const char *text)
+{
+	e->status = status;
+	(void)strlcpy(e->text, text, sizeof(e->text));
+	return -1;
+}
+
+/*
+ * setns(2) moves to the root directory.  Return by the path, which may lead to
+ * a private directory; where it is hidden or forbidden, by the descriptor.
+ */
+static int
+join(int init, int namespaces, struct host_error *e)
+{
+	int here = open(".", O_PATH | O_CLOEXEC), rc = 0;
+	char *path = getcwd(NULL, 0);
+
+	if (setns(init, namespaces) == -1)
+		rc = errno == ESRCH ? refuse(e, EX_UNAVAILABLE,
+		    "the host has ended") : refuse(e, EX_NOPERM,
+		    "the host cannot be entered from another host or container");
+	else if ((path == NULL || chdir(path) == -1) && fchdir(here) == -1)
+		rc = refuse(e, EX_NOPERM, "cannot enter the working directory");
+	free(path);
+	if (here != -1)
+		close(here);
+	return rc;
+}
+
+int
+host_enter(const char *door, struct host_error *e)
+{
+	struct host_key key = { 0 };
+	int sock, init = -1, rc;
+
+	if ((sock = sock_connect(door)) == -1 && errno == ENOENT)
+		return refuse(e, EX_CONFIG, "the node has no host; start the "
+		    "net with --hosts");
+	if (sock == -1 || fcntl(sock, F_SETFL, 0) == -1 ||
+	    pass_receive(sock, &key, sizeof(key), &init, 1) == -1)
+		rc = refuse(e, EX_UNAVAILABLE, "the host does not answer");
+	else if (key.net == host_net_inode())
+		rc = 0;
+	else if ((rc = join(init, (int)key.namespaces |
+	    (host_privileged() ? 0 : CLONE_NEWUSER), e)) == 0)
+		rc = (key.namespaces & CLONE_NEWPID) != 0;
+	if (init != -1)
+		close(init);
+	if (sock != -1)
+		close(sock);
+	return rc;
+}

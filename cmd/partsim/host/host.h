@@ -1,0 +1,71 @@
+/*
+ * host: a network, a host name, mounts and processes of its own for each node.
+ *
+ * Source:  namespaces(7), user_namespaces(7), pid_namespaces(7), veth(4).
+ * Layout:  partsim stays in the namespaces of the machine.  The eth0 of each
+ *          host is one end of a veth pair.  The other ends are in the hub, a
+ *          network without addresses, where only partsim reads and writes.
+ *          Process 1 of a host is a fork of partsim that ends when partsim
+ *          does; the kernel then kills the rest.
+ *          Host 0 is the client's, whose processes are those of the machine.
+ * Users:   without privileges there are two nested user namespaces.  The outer
+ *          one owns the client's host and the inner one all others, because
+ *          only a process of a parent namespace may enter a host.  Root needs
+ *          neither, and so keeps its rights over the files of other users.
+ * Errors:  0, or -1 with errno or a struct host_error.
+ */
+#ifndef CMD_PARTSIM_HOST_HOST_H
+#define CMD_PARTSIM_HOST_HOST_H
+
+#include <sys/types.h>
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define HOST_CLIENT	0U		/* hosts have the indexes of their nodes */
+#define HOST_SUBNET	0x0a4d0000U	/* 10.77.0.0/24 */
+#define HOST_BROADCAST	(HOST_SUBNET + 255)
+#define HOST_ADDR(i)	(HOST_SUBNET + ((i) == HOST_CLIENT ? 100 : (i)))
+#define HOST_MAC(i)	{ 2, 0, 10, 77, 0, (unsigned char)HOST_ADDR(i) }
+#define HOST_PORT(i)	((int)(i) + 100)	/* its interface in the hub */
+#define HOST_PACKET_MAX	65280U		/* bytes that a host sends at once */
+#define HOST_TAPS	3		/* packet sockets in the hub */
+#define HOST_PRIVATE_MAX 16U
+#define HOST_DOOR	"%s/%s.host"	/* of the net's directory and a name */
+
+struct hosts;
+
+struct host_error {
+	int status;			/* to exit with */
+	char text[256];			/* the step that failed, and the remedy */
+};
+
+/* Describe errno as the failure of a step, such as "mount /proc": -1. */
+int	host_fail(struct host_error *e, const char *step);
+
+/*
+ * Make the hub.  Each host will have an empty directory at each of the
+ * absolute paths in private, which ends with NULL and stays the caller's.
+ * taps gets packet sockets that are not bound yet; they become the caller's.
+ */
+int	hosts_open(struct hosts **hp, const char *const *private,
+	    int taps[HOST_TAPS], struct host_error *e);
+void	hosts_close(struct hosts *h);	/* kills all processes; NULL is allowed */
+
+/* Make the next host, with its HOST_DOOR in dir. */
+int	host_add(struct hosts *h, const char *dir, const char *name,
+	    struct host_error *e);
+
+/* Signal all processes of a host (0: only count them): their number. */
+int	host_signal(struct hosts *h, unsigned int index, int sig);
+bool	host_paused(const struct hosts *h, unsigned int index);
+pid_t	host_pid(const struct hosts *h, unsigned int index);	/* of its init */
+const char *host_address(unsigned int index);	/* until the next call */
+
+/*
+ * Move this process into the host behind a door, in the same working directory.
+ * 1: only its children will be processes of the host; 0: it may exec itself.
+ */
+int	host_enter(const char *door, struct host_error *e);
+
+#endif /* CMD_PARTSIM_HOST_HOST_H */

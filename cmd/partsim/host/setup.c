@@ -1,0 +1,210 @@
+/*
+ * setup: namespaces and mounts are made in a helper, because a process cannot
+ * leave a user namespace.  A helper ends at its first failure and frees nothing.
+ */
+
+#include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "inside.h"
+
+#define PLAIN	(MS_NOSUID | MS_NODEV | MS_NOEXEC)
+#define SYSCTL	"/proc/sys/net/"
+
+/* What a sender has in flight must fit into the rings of packet/tap.c. */
+#define TCP_WMEM	"4096 16384 1048576"
+
+static int to_partsim;
+
+static void
+report(pid_t init, const int *fds, size_t cnt)
+{
+	struct host_report r = { .init = init };
+
+	(void)pass_send(to_partsim, &r, sizeof(r), fds, cnt);
+}
+
+static int
+must(int rc, const char *step)
+{
+	struct host_report r = { 0 };
+
+	if (rc != -1)
+		return rc;
+	(void)host_fail(&r.error, step);
+	(void)pass_send(to_partsim, &r, sizeof(r), NULL, 0);
+	_exit(1);
+}
+
+static int
+put(const char *path, const char *text)
+{
+	int fd = open(path, O_WRONLY);
+
+	return fd == -1 || write(fd, text, strlen(text)) == -1 ? -1 : close(fd);
+}
+
+static int
+keep(const char *namespace)
+{
+	return must(open(namespace, O_RDONLY), "open /proc/self/ns");
+}
+
+/* The user stays who it is, so that commands get no capabilities. */
+static void
+new_user(void)
+{
+	char uids[32], gids[32];
+
+	(void)snprintf(uids, sizeof(uids), "%u %u 1", geteuid(), geteuid());
+	(void)snprintf(gids, sizeof(gids), "%u %u 1", getegid(), getegid());
+	must(unshare(CLONE_NEWUSER), "make a user namespace");
+	must(put("/proc/self/setgroups", "deny"), "write /proc/self/setgroups");
+	must(put("/proc/self/uid_map", uids), "write /proc/self/uid_map");
+	must(put("/proc/self/gid_map", gids), "write /proc/self/gid_map");
+}
+
+static int
+new_network(void)
+{
+	must(unshare(CLONE_NEWNET), "make a network namespace");
+	/* Loopback keeps ::1.  A kernel without IPv6 has no such file. */
+	(void)put(SYSCTL "ipv6/conf/default/disable_ipv6", "1");
+	return keep("/proc/self/ns/net");
+}
+
+/* Cover /etc/hosts with a file in memory; /dev lends its place for a moment. */
+static int
+new_names(void)
+{
+	int fd;
+
+	must(unshare(CLONE_NEWNS), "make a mount namespace");
+	must(mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL),
+	    "keep new mounts from the machine");
+	must(mount("partsim", "/dev", "tmpfs", PLAIN, NULL), "mount a tmpfs");
+	umask(0);
+	fd = must(open("/dev/hosts", O_WRONLY | O_CREAT | O_APPEND, 0644),
+	    "make a file of host names");
+	must(mount("/dev/hosts", "/etc/hosts", NULL, MS_BIND, NULL),
+	    "mount /etc/hosts");
+	must(umount2("/dev", MNT_DETACH), "unmount a tmpfs");
+	/* Where nscd runs, it would answer from the machine's file. */
+	(void)mount("partsim", "/var/run/nscd", "tmpfs", PLAIN, NULL);
+	return fd;
+}
+
+void
+setup_hub(int sock)
+{
+	bool privileged = host_privileged();
+	int fds[HUB_FDS];
+
+	to_partsim = sock;
+	if (!privileged)
+		new_user();
+	fds[HUB_OUTER] = keep("/proc/self/ns/user");
+	fds[HUB_NAMES] = new_names();
+	fds[HUB_MOUNTS] = keep("/proc/self/ns/mnt");
+	if (!privileged)
+		new_user();
+	fds[HUB_INNER] = keep("/proc/self/ns/user");
+	fds[HUB_NET] = new_network();
+	for (int i = HUB_TAP; i < HUB_FDS; i++)
+		fds[i] = must(socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK, 0),
+		    "open a packet socket");
+	report(0, fds, HUB_FDS);
+	_exit(0);
+}
+
+static void
+connect_to_hub(const struct host_plan *plan)
+{
+	int net = new_network();
+	char group[32];
+
+	must(setns(plan->hub[HUB_NET], CLONE_NEWNET), "enter the hub");
+	must(netlink_cable(plan->index, net), "make a veth pair");
+	must(setns(net, CLONE_NEWNET), "leave the hub");
+	must(netlink_configure(plan->index), "configure eth0");
+	(void)snprintf(group, sizeof(group), "%u %u", getegid(), getegid());
+	must(put(SYSCTL "ipv4/ping_group_range", group), "allow ping");
+	must(put(SYSCTL "ipv4/ip_unprivileged_port_start", "0"),
+	    "allow low ports");
+	must(put(SYSCTL "ipv4/tcp_wmem", TCP_WMEM), "set tcp_wmem");
+}
+
+/*
+ * Show the host's interfaces in /sys, and keep the cgroups, from which runtimes
+ * read their limits.  Few programs look there, so a container may forbid this.
+ */
+static void
+mount_sys(void)
+{
+	int cgroups = open_tree(AT_FDCWD, "/sys/fs/cgroup",
+	    OPEN_TREE_CLONE | AT_RECURSIVE);
+
+	if (cgroups != -1 &&
+	    mount("sysfs", "/sys", "sysfs", PLAIN | MS_RDONLY, NULL) == 0)
+		(void)move_mount(cgroups, "", AT_FDCWD, "/sys/fs/cgroup",
+		    MOVE_MOUNT_F_EMPTY_PATH);
+}
+
+static void
+mount_private(const char *path, bool privileged)
+{
+	char options[64], step[96];
+	struct stat st = { 0 };
+
+	(void)snprintf(step, sizeof(step), "make %.64s private", path);
+	must(stat(path, &st), step);
+	(void)snprintf(options, sizeof(options), "mode=%o,uid=%u,gid=%u",
+	    (st.st_mode & ALLPERMS) | S_IRWXU, privileged ? st.st_uid :
+	    geteuid(), privileged ? st.st_gid : getegid());
+	must(mount("partsim", path, "tmpfs", MS_NOSUID | MS_NODEV, options),
+	    step);
+}
+
+void
+setup_host(int sock, const struct host_plan *plan)
+{
+	bool privileged = host_privileged(), client = plan->index == HOST_CLIENT;
+	pid_t init;
+
+	to_partsim = sock;
+	if (!privileged)
+		must(setns(plan->hub[HUB_OUTER], 0), "enter a user namespace");
+	must(setns(plan->hub[HUB_MOUNTS], 0), "enter a mount namespace");
+	if (!privileged && !client)
+		must(setns(plan->hub[HUB_INNER], 0), "enter a user namespace");
+	must(unshare(CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC),
+	    "make mount, UTS and IPC namespaces");
+	must(sethostname(plan->name, strlen(plan->name)), "set the host name");
+	connect_to_hub(plan);
+	mount_sys();
+	for (size_t i = 0; !client && plan->private[i] != NULL; i++)
+		mount_private(plan->private[i], privileged);
+	/* A fork whose parent is partsim. */
+	init = must((int)syscall(SYS_clone, CLONE_PARENT | CLONE_NEWPID |
+	    SIGCHLD, NULL, NULL, NULL, NULL), "make a pid namespace");
+	if (init != 0) {
+		report(init, NULL, 0);
+		_exit(0);
+	}
+	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (!client)
+		must(mount("proc", "/proc", "proc", PLAIN, NULL), "mount /proc");
+	report(0, NULL, 0);
+	init_serve(sock, plan->door, client);
+}

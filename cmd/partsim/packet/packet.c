@@ -1,0 +1,91 @@
+/* packet: each packet from the hub is put on its link; see packet.h. */
+
+#include "packet.h"
+
+#include <sys/epoll.h>
+
+#include <netinet/in.h>
+#include <stdlib.h>
+
+#include "cmd/partsim/record/record.h"
+#include "lib/num.h"
+#include "inside.h"
+
+#define TURN_NS		NUM_NS_PER_MS	/* then verbs and timers have a turn */
+
+static void
+forward(struct link_net *n, unsigned int from, const struct packet *p)
+{
+	bool to_all = IN_MULTICAST(p->to) || p->to == HOST_BROADCAST ||
+	    p->to == INADDR_BROADCAST;
+
+	for (unsigned int to = 0; to < n->nodes_cnt; to++)
+		if ((to_all || p->to == HOST_ADDR(to)) &&
+		    n->links[from][to] != NULL)
+			lane_take(n, n->links[from][to], p);
+}
+
+static void
+receive(struct link_net *n, struct watch *w, uint32_t events)
+{
+	int64_t until = n->loop.now_ns + TURN_NS;
+	struct tap *t = w->owner;
+	struct tap_frame f;
+	struct packet p;
+
+	(void)events;
+	while (n->loop.now_ns < until && tap_peek(t, &f)) {
+		loop_now(&n->loop);
+		if (f.from < n->nodes_cnt && packet_parse(&p, f.data, f.len))
+			forward(n, f.from, &p);
+		tap_done(t);
+	}
+}
+
+static void
+flush(struct link_net *n, void *pcap)
+{
+	(void)n;
+	fflush(pcap);
+}
+
+int
+packets_open(struct link_net *n, const int taps[HOST_TAPS], FILE *pcap)
+{
+	struct tap *t = tap_open(taps);
+
+	if (t == NULL || (n->packets = malloc(sizeof(*n->packets))) == NULL) {
+		tap_close(t);
+		return -1;
+	}
+	*n->packets = (struct packets){ .tap = t, .pcap = pcap,
+	    .watch = { .event = receive, .owner = t },
+	    .flush = { .run = flush, .arg = pcap } };
+	if (pcap != NULL)
+		capture_begin(pcap);
+	for (int i = 0; i < HOST_TAPS; i++)
+		if (loop_watch(n->loop.epoll, taps[i], &n->packets->watch,
+		    EPOLLIN) == -1)
+			return -1;
+	return 0;
+}
+
+void
+packets_close(struct link_net *n)
+{
+	if (n->packets == NULL)
+		return;
+	for (size_t i = 0; i < n->nodes_cnt; i++)
+		for (size_t j = 0; j < n->nodes_cnt; j++)
+			if (n->links[i][j] != NULL)
+				lane_free(n, n->links[i][j]);
+	later_drop(&n->loop, &n->packets->flush);
+	tap_close(n->packets->tap);
+	free(n->packets);
+}
+
+uint64_t
+packets_overflow(const struct link_net *n)
+{
+	return n->packets->overflow += tap_dropped(n->packets->tap);
+}
