@@ -128,4 +128,30 @@ ssize_t	child_below(pid_t root, pid_t **pids);
 /* After child_adopt(): is nothing left below us, dead ones waited for? */
 bool	child_none(void);
 
+/* --- ending a command with all that it started --------------------------- */
+
+/*
+ * The processes of a command: itself, its group, their descendants in any group,
+ * and those that have lost their parents.  A program with one command keeps such
+ * orphans by child_adopt().  A program with several knows them by a file that the
+ * command inherited, as mark or as standard error, and from earlier searches.
+ */
+struct child_tree {
+	pid_t command;		/* 0 once it has been waited for */
+	pid_t group;		/* the command's pid, in case it leads one; 0 */
+	bool adopted;		/* all below us belongs to it; or else */
+	int mark;		/* a descriptor of ours and of this command alone */
+	pid_t spared;		/* gets no signal; 0 */
+	struct process *seen;	/* by the last search; NULL at first */
+	size_t seen_cnt;
+};
+
+/*
+ * Send sig (0: none) once to each process, and continue those that are stopped.
+ * False: none is alive.  Each call reads all of /proc; where that is missing or
+ * hides processes, the command and its group are still reached.
+ */
+bool	child_tree_signal(struct child_tree *t, int sig);
+void	child_tree_release(struct child_tree *t);
+
 #endif /* LIB_CHILD_H */

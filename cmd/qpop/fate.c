@@ -9,7 +9,8 @@
  *
  * The status of a command that we stopped, by -T or by a signal, means nothing:
  * the command may have exited cleanly with its work half done.  A message whose
- * output was lost is not done either.
+ * output was lost is not done either.  A worker's answer stands for the status; its
+ * own exit status means nothing.
  *
  * A command with a batch that does not exit with 0 may have written the status of
  * single records to descriptor 3, as lines "record status".
@@ -233,7 +234,8 @@ counted(const struct run *r, const struct slot *s, const struct taken *t,
 		return;
 	}
 	f->kind = QUEUE_DIE;
-	f->reason = s->told ? "time limit" : "tries";
+	f->reason = s->late ? "time limit" : s->unanswered ? "no answer" :
+	    "tries";
 }
 
 /* These statuses ask us to take no more messages. */
@@ -255,7 +257,7 @@ static void
 decide(struct run *r, const struct slot *s, const struct taken *t, bool named,
     struct queue_fate *f)
 {
-	bool late = s->told && !named;
+	bool late = (s->late || s->unanswered) && !named;
 	bool back = s->lost || (s->put_back && !named);
 	bool done = f->status == 0 && !late && !back;
 
@@ -275,6 +277,8 @@ decide(struct run *r, const struct slot *s, const struct taken *t, bool named,
 	} else {
 		counted(r, s, t, f);
 	}
+	if (f->kind == QUEUE_DIE && s->worker.answer.reason[0] != '\0')
+		f->reason = s->worker.answer.reason;
 	if (!late && !back && !r->out_gone)
 		stop(r, f);
 }
@@ -342,6 +346,22 @@ settle(struct run *r, struct slot *s, struct queue_fate *fates,
 		take_failed(r->c, "a message will come again");
 }
 
+/* The end of stderr, then the worker's reason if a dead letter cuts it short. */
+static size_t
+last_words(const struct slot *s, unsigned char output[QUEUE_OUTPUT_MAX])
+{
+	const struct answer *a = &s->worker.answer;
+	size_t len = relay_tail(s, output), more, keep;
+
+	if (a->text == NULL || strcmp(a->text, a->reason) == 0)
+		return len;
+	more = strnlen(a->text, QUEUE_OUTPUT_MAX / 2);
+	keep = len + more > QUEUE_OUTPUT_MAX ? QUEUE_OUTPUT_MAX - more : len;
+	memmove(output, output + len - keep, keep);
+	memcpy(output + keep, a->text, more);
+	return keep + more;
+}
+
 void
 fate_settle(struct run *r, struct slot *s)
 {
@@ -355,7 +375,7 @@ fate_settle(struct run *r, struct slot *s)
 		err(EX_OSERR, NULL);
 	for (size_t i = 0; i < s->cnt; i++)
 		statuses[i] = UNSAID;
-	if (s->fate_fd != -1 && (status_of(s) != 0 || s->told ||
+	if (r->o->batch > 1 && (status_of(s) != 0 || s->late ||
 	    s->put_back) && read_statuses(r, s, statuses) == -1)
 		err(EX_OSERR, NULL);
 	/* It may have failed because nobody reads our output. */
@@ -371,7 +391,7 @@ fate_settle(struct run *r, struct slot *s)
 		decide(r, s, &s->taken[i], statuses[i] != UNSAID, f);
 		if (f->kind == QUEUE_DIE) {
 			if (!tailed)
-				output_len = relay_tail(s, output);
+				output_len = last_words(s, output);
 			tailed = true;
 			f->output = output;
 			f->output_len = output_len;
@@ -394,8 +414,9 @@ fate_refused(struct run *r, struct slot *s)
 	r->failed = true;
 	forget_failure(r, f.seq);
 	if (!r->o->quiet)
-		warnx("message %" PRIu64 ": cannot be an argument: %s (%s)",
-		    f.seq, r->o->once ? "lost" : "dead", f.reason);
+		warnx("message %" PRIu64 ": cannot be %s: %s (%s)", f.seq,
+		    r->o->worker ? "a record" : "an argument",
+		    r->o->once ? "lost" : "dead", f.reason);
 	settle(r, s, &f, 1);
 }
 

@@ -176,7 +176,7 @@ put_json(const struct form *f, struct buf *out, const char *receipt,
 		return -1;
 	}
 	/* A command that gets one message gets a line. */
-	return f->o->command != NULL && f->o->batch == 1 ?
+	return f->o->command != NULL && f->o->batch == 1 && !f->o->worker ?
 	    jsonline_write(out, object) :
 	    msgjson_frame(&f->o->frame, out, object);
 }

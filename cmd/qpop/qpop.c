@@ -17,6 +17,8 @@
 #define TRIES_MAX	UINT32_MAX
 #define LEAST_NS	(NUM_NS_PER_MS / 1000)	/* of what cannot be 0 */
 
+enum { OPT_RESULTS = 256, OPT_WORKER };
+
 static const struct opt options[] = {
 	{ '0', "null", NULL, "end each record with a NUL" },
 	{ 'a', "all", NULL, "take every message that is ready" },
@@ -39,11 +41,15 @@ static const struct opt options[] = {
 	{ 'q', "quiet", NULL, "do not report single messages" },
 	{ 'r', "tries", "tries", "run the command at most this often for a "
 	    "message; 0: no limit" },
+	{ OPT_RESULTS, "results", "dir", "keep the output and status of each "
+	    "command in this directory" },
 	{ 'T', "limit", "limit", "stop a command that runs longer" },
 	{ 'v', "verbose", NULL, "say why a message is tried again" },
 	{ 'W', "wait", "wait", "wait up to this long for a first message" },
 	{ 'w', "whole", NULL, "write messages as they are, with nothing between "
 	    "them" },
+	{ OPT_WORKER, "worker", NULL, "start the command once: it reads messages "
+	    "from standard input and writes a status for each to descriptor 3" },
 	{ 'x', "argument", NULL, "give the message as the last argument, or in "
 	    "place of {}" },
 	{ 0, NULL, NULL, NULL }
@@ -55,8 +61,8 @@ static const struct opt_set set = {
 	    "[-0afJLmqvw] [-d delim] [-n count] [-W wait] [-g group] [-p i/n] "
 	    "[-o format] [-l lease] queue",
 	    "[-0afJLmqvx] [-d delim] [-n count] [-W wait] [-P jobs] [-b batch] "
-	    "[-r tries] [-B backoff] [-T limit] [-g group] [-p i/n] queue "
-	    "command [arg ...]", NULL },
+	    "[-r tries] [-B backoff] [-T limit] [-g group] [-p i/n] "
+	    "[--results dir | --worker] queue command [arg ...]", NULL },
 	.about = "Take messages from a queue.  Write them to standard output, or "
 	    "run a command for each: the message is its standard input, and exit "
 	    "status 0 removes the message from the queue.",
@@ -65,7 +71,7 @@ static const struct opt_set set = {
 /* Which of the two ways of working each option given belongs to. */
 struct given {
 	int stream, command;		/* a letter of each, 0: none */
-	bool count;
+	bool count, batch;
 };
 
 /* -p i/n */
@@ -165,7 +171,14 @@ one_option(struct options *o, struct given *g, int ch)
 	case 'W':
 		o->wait_ns = opt_duration(0);
 		break;
+	case OPT_RESULTS:
+		o->results = optarg;
+		break;
+	case OPT_WORKER:
+		o->worker = true;
+		break;
 	default:
+		g->batch |= ch == 'b';
 		g->command = ch;
 		command_option(o, ch);
 	}
@@ -189,6 +202,15 @@ check_options(const struct options *o, const struct given *g)
 		errx(EX_USAGE, "-%c is not for commands", g->stream);
 	if (o->command == NULL && g->command != 0)
 		errx(EX_USAGE, "-%c is for commands", g->command);
+	if (o->command == NULL && (o->worker || o->results != NULL))
+		errx(EX_USAGE, "--%s needs a command", o->worker ? "worker" :
+		    "results");
+	if (o->worker && (o->argument || g->batch))
+		errx(EX_USAGE, "--worker and -%c exclude each other",
+		    g->batch ? 'b' : 'x');
+	if (o->results != NULL && (o->worker || o->batch > 1))
+		errx(EX_USAGE, "--results needs one command for each message: "
+		    "not --worker or -b");
 	if (o->lease_ns > 0 && o->once)
 		errx(EX_USAGE, "-l and -m exclude each other");
 	if (o->json && o->format != NULL)
@@ -244,7 +266,8 @@ int
 main(int argc, char *argv[])
 {
 	struct options o = { .group_name = "main", .frame = FRAME_LINES,
-	    .count = UINT64_MAX, .wait_ns = -1, .jobs = 1, .batch = 1 };
+	    .count = UINT64_MAX, .wait_ns = -1, .limit_ns = -1, .jobs = 1,
+	    .batch = 1 };
 	struct consumer c;
 	int rc;
 

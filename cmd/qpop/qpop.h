@@ -4,7 +4,9 @@
  * qpop.c reads the options.  stream.c hands messages to the standard output, in
  * the form that form.c gives them.  run.c gives them to commands: spawn.c starts
  * one, relay.c passes on what it prints, fate.c says what its end means for its
- * messages, and sync.c makes durable, beside all that, what was journaled.  Both
+ * messages, and sync.c makes durable, beside all that, what was journaled.
+ * worker.c talks to commands that stay, stop.c ends a command, results.c keeps its
+ * output, and slips.c warns of command lines that miss their message.  Both ways
  * get the messages from take.c, and empty.c says why there was none.
  */
 #ifndef CMD_QPOP_QPOP_H
@@ -43,11 +45,13 @@ struct options {
 	/* to commands */
 	char **command;			/* NULL: to the standard output */
 	bool argument;			/* -x */
+	bool worker;			/* the command stays for many messages */
+	const char *results;		/* a directory, or NULL */
 	unsigned int jobs, batch;
 	bool has_tries, has_backoff;
 	uint64_t tries;
 	int64_t backoff_ns;
-	int64_t limit_ns;		/* -T; 0: none */
+	int64_t limit_ns;		/* -T; -1: none */
 };
 
 /* --- take.c: the queue, and what -a, -f, -n and -W mean --------------- */

@@ -42,7 +42,7 @@ relay_init(struct run *r)
 {
 	for (unsigned int i = 0; i < r->o->jobs; i++)
 		r->slots[i].out_fd = r->slots[i].out_in = -1;
-	r->relayed = r->o->jobs > 1;
+	r->relayed = r->o->jobs > 1 && r->o->results == NULL;
 }
 
 /* The slot keeps its pipe: a process that outlives its command may still write. */
@@ -365,12 +365,14 @@ relay_err(struct run *r, struct slot *s)
 		return;
 	end = st.st_size;
 	if (end < s->err_at)		/* it was truncated */
-		s->err_at = s->err_kept = 0;
+		s->err_from = s->err_at = s->err_kept = 0;
 	if (end == s->err_at)
 		return;
 	if (r->o->jobs > 1 && s->state == SLOT_RUNS)
 		end = whole_lines(s, end);
 	copy_err(s, end);
+	if (r->o->results != NULL)
+		return;
 	end = s->err_at - KEEP;
 	if (end - s->err_kept > (off_t)KEEP && fallocate(s->err_fd,
 	    FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, s->err_kept,
@@ -387,8 +389,8 @@ relay_tail(const struct slot *s, unsigned char *buf)
 
 	if (s->err_fd == -1 || fstat(s->err_fd, &st) == -1)
 		return 0;
-	from = st.st_size > QUEUE_OUTPUT_MAX ? st.st_size - QUEUE_OUTPUT_MAX :
-	    0;
+	from = st.st_size - s->err_from > QUEUE_OUTPUT_MAX ?
+	    st.st_size - QUEUE_OUTPUT_MAX : s->err_from;
 	n = fsdur_pread_all(s->err_fd, buf, QUEUE_OUTPUT_MAX, from);
 	return n > 0 ? (size_t)n : 0;
 }

@@ -7,15 +7,12 @@
  * are settled.  While the command starts, another thread makes the claim durable,
  * so that the try counts even if it brings the machine down.
  *
- * After the first signal we wait for the running commands.  Each further signal
- * is passed on to them, and their messages are put back.  When the queue fails, we
- * wait for the running commands, too, and their messages are delivered again.
+ * When the queue fails, we wait for the running commands, and their messages are
+ * delivered again.
  */
 
 #include <sys/epoll.h>
-#include <sys/pidfd.h>
 #include <sys/resource.h>
-#include <sys/signalfd.h>
 #include <sys/wait.h>
 
 #include <err.h>
@@ -32,221 +29,166 @@
 #include "run.h"
 
 #define BATCH_BYTES	(16U << 20)	/* of messages in one command */
-#define KILL_NS		(5 * NUM_NS_PER_S)	/* between TERM and KILL */
+#define FINISH_NS	(10 * NUM_NS_PER_S)	/* for a worker, after end of file */
 #define LOOK_NS		(NUM_NS_PER_S / 10)
+#define IDLE_LOOK_NS	NUM_NS_PER_S	/* at the stderr of idle workers */
 #define SYNC_NS		NUM_NS_PER_S
 #define FILES_SPARE	64U
-#define FILES_SLOT	6U
+#define FILES_SLOT	8U
 #define EVENTS_MAX	64
+
+static bool
+aborting(const struct run *r)
+{
+	return r->sig != 0 || r->stop_status != 0 || r->c->status != 0 ||
+	    r->out_gone;
+}
 
 static bool
 stopping(const struct run *r)
 {
-	return r->c->taken >= r->o->count || r->sig != 0 || r->stop_status != 0 ||
-	    r->c->status != 0 || r->out_gone;
-}
-
-/* --- signals ------------------------------------------------------------- */
-
-/* They are read from a descriptor; ignored ones stay ignored. */
-static int
-take_signals(struct run *r)
-{
-	static const int sigs[] = { SIGINT, SIGTERM, SIGHUP, SIGTSTP };
-	struct epoll_event ev = { .events = EPOLLIN,
-	    .data.u32 = WATCH_SIGNALS };
-	struct sigaction old;
-	sigset_t set;
-
-	(void)sigemptyset(&set);
-	(void)sigaddset(&set, SIGCHLD);
-	for (size_t i = 0; i < sizeof(sigs) / sizeof(*sigs); i++)
-		if (sigaction(sigs[i], NULL, &old) == 0 &&
-		    old.sa_handler != SIG_IGN)
-			(void)sigaddset(&set, sigs[i]);
-	r->pipe_ignored = signal(SIGPIPE, SIG_IGN) == SIG_IGN;
-	(void)signal(SIGCHLD, SIG_DFL);		/* or there is no status */
-	(void)sigprocmask(SIG_BLOCK, &set, NULL);
-	r->sigfd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-	r->epfd = epoll_create1(EPOLL_CLOEXEC);
-	return r->sigfd == -1 || r->epfd == -1 ? -1 :
-	    epoll_ctl(r->epfd, EPOLL_CTL_ADD, r->sigfd, &ev);
-}
-
-/* False if the command has ended already: then it was not stopped by us. */
-static bool
-send_signal(const struct slot *s, int sig)
-{
-	siginfo_t si = { .si_pid = 0 };
-
-	if (s->state != SLOT_RUNS || (waitid(P_PID, (id_t)s->pid, &si,
-	    WEXITED | WNOHANG | WNOWAIT) == 0 && si.si_pid != 0))
-		return false;
-	if (sig != 0)
-		child_signal(s->pid, sig);
-	return true;
-}
-
-/* A command in the foreground gets the signals of the keyboard itself. */
-static void
-pass_on(struct run *r, const struct signalfd_siginfo *si)
-{
-	int sig = (int)si->ssi_signo;
-
-	for (unsigned int i = 0; i < r->o->jobs; i++) {
-		struct slot *s = &r->slots[i];
-
-		if (send_signal(s, s->foreground &&
-		    child_has_signal(sig, si->ssi_code) ? 0 : sig))
-			s->put_back = true;
-	}
-}
-
-/* The command that has the terminal, or NULL. */
-static const struct slot *
-in_foreground(const struct run *r)
-{
-	const struct slot *s = &r->slots[0];
-
-	return s->state == SLOT_RUNS && s->foreground ? s : NULL;
-}
-
-/* Stop only when no thread holds a lock of the queue. */
-static void
-suspend(struct run *r, void (*stop)(void))
-{
-	syncer_rest(r->syncer);
-	stop();
-	syncer_go_on(r->syncer);
-}
-
-static void
-stop_self(void)
-{
-	(void)kill(getpid(), SIGSTOP);
-}
-
-static void
-read_signals(struct run *r)
-{
-	struct signalfd_siginfo si;
-
-	while (read(r->sigfd, &si, sizeof(si)) == (ssize_t)sizeof(si)) {
-		int sig = (int)si.ssi_signo;
-
-		if (sig == SIGCHLD ||
-		    (sig == SIGTSTP && in_foreground(r) != NULL))
-			continue;	/* reap() handles it */
-		if (in_foreground(r) != NULL && child_has_signal(sig, si.ssi_code))
-			child_pass_key(r->slots[0].pid, sig);
-		if (sig == SIGTSTP)
-			suspend(r, stop_self);
-		else if (r->sig != 0)
-			pass_on(r, &si);
-		else {
-			r->sig = sig;
-			r->typed = si.ssi_code == SI_KERNEL;
-		}
-	}
+	return aborting(r) || r->finished || r->c->taken >= r->o->count;
 }
 
 /* --- commands ------------------------------------------------------------ */
 
-/*
- * A command in the foreground has no process group of its own.  Before it is
- * told to end, note the processes it has started: nobody can find them later.
- */
 static void
-note_rest(struct slot *s)
+earlier(struct mono *at, struct mono other)
 {
-	pid_t *pids = NULL;
-	ssize_t cnt = s->foreground ? child_below(s->pid, &pids) : 0;
-	int fd;
-
-	s->rest = cnt > 0 ? calloc((size_t)cnt, sizeof(*s->rest)) : NULL;
-	for (ssize_t i = 0; s->rest != NULL && i < cnt; i++)
-		if (getpgid(pids[i]) == getpgrp() &&
-		    (fd = pidfd_open(pids[i], 0)) != -1)
-			s->rest[s->rest_cnt++] = fd;
-	free(pids);
-}
-
-/* After -T, end what the command has left behind. */
-static void
-end_rest(struct slot *s)
-{
-	if (s->told && !s->foreground)
-		(void)kill(-s->pid, SIGKILL);
-	while (s->rest_cnt > 0) {
-		int fd = s->rest[--s->rest_cnt];
-
-		if (s->told)
-			(void)pidfd_send_signal(fd, SIGKILL, NULL, 0);
-		(void)close(fd);
-	}
-	free(s->rest);
-	s->rest = NULL;
+	if (other.ns < at->ns)
+		*at = other;
 }
 
 static void
-ended(struct run *r, pid_t pid)
+occupy(struct run *r, struct slot *s)
 {
-	int status;
-
-	for (unsigned int i = 0; i < r->o->jobs; i++) {
-		struct slot *s = &r->slots[i];
-
-		if (s->state != SLOT_RUNS || s->pid != pid)
-			continue;
-		end_rest(s);
-		if (waitpid(pid, &s->status, 0) != pid)
-			err(EX_OSERR, "waitpid");
-		/* ^C reached both of us, and the command did not finish. */
-		if (s->foreground)
-			read_signals(r);
-		if (s->foreground && r->typed && s->status != 0)
-			s->put_back = true;
-		s->state = SLOT_ENDED;
-		relay_ended(s);
-		return;
-	}
-	(void)waitpid(pid, &status, 0);		/* a child from before exec */
-}
-
-static void
-reap(struct run *r)
-{
-	const struct slot *s;
-	siginfo_t si;
-
-	for (;;) {
-		si.si_pid = 0;
-		if (waitid(P_ALL, 0, &si, WEXITED | WNOHANG | WNOWAIT) == -1 ||
-		    si.si_pid == 0)
-			break;
-		ended(r, si.si_pid);
-	}
-	s = in_foreground(r);
-	if (s != NULL && child_stopped(s->pid))
-		suspend(r, child_stop_job);
-	if (s == NULL && !r->told_terminal && child_wants_terminal(0)) {
-		warnx("%s: " CHILD_NO_TERMINAL, r->o->command[0]);
-		r->told_terminal = true;
-	}
+	s->state = SLOT_RUNS;
+	s->cnt = 0;
+	s->alarm = MONO_NEVER;
+	r->running++;
+	earlier(&r->look_at, mono_after(LOOK_NS));
 }
 
 /* Its messages are settled, or cannot be settled. */
 static void
 free_slot(struct run *r, struct slot *s)
 {
-	spawn_done(s);
+	if (s->pid == 0)
+		spawn_done(s);
 	queue_claim_release(s->claim);
 	s->state = SLOT_FREE;
+	s->late = s->put_back = s->lost = s->unanswered = false;
 	s->out_end = 0;
 	r->running--;
 	take_busy(r->c);
 	if (r->sync_at.ns == INT64_MAX)
 		r->sync_at = mono_after(SYNC_NS);
+}
+
+/*
+ * No command has seen these messages, for a reason as of spawn(), or EX_OK.  Finish
+ * damaged ones: they are not what was pushed, and no command may ever get them.
+ * Put the others back, even with -m.
+ */
+static void
+not_started(struct run *r, struct slot *s, int why)
+{
+	if (s->refused != NULL)
+		fate_refused(r, s);
+	else if (queue_settle(r->c->q, s->claim, why == EX_NO ? UINT64_MAX :
+	    0) == -1 && errno != ESTALE)
+		take_failed(r->c, NULL);
+	free_slot(r, s);
+	if (why == EX_NOTFOUND || why == EX_CANNOTRUN)
+		r->stop_status = why;
+	else if (why != EX_NO && s->refused == NULL && r->c->status == 0)
+		r->c->status = why;
+}
+
+static void
+start_in(struct run *r, struct slot *s)
+{
+	int rc;
+
+	occupy(r, s);
+	syncer_want(r->syncer);
+	r->sync_at = MONO_NEVER;
+	rc = spawn(r, s);
+	r->c->taken += s->cnt;
+	take_busy(r->c);
+	if (rc == EX_OK && r->o->worker)
+		rc = worker_send(r, s);
+	if (rc != EX_OK) {
+		not_started(r, s, rc);
+		return;
+	}
+	fate_put_back(r, s, s->spare, s->spare_cnt);
+	if (!r->o->worker || s->worker.reads)
+		s->alarm = mono_after(r->o->limit_ns);
+}
+
+/* The command is over.  A message that its worker never read goes to a new one. */
+static void
+over(struct run *r, struct slot *s)
+{
+	int rc = EX_OK;
+
+	s->state = SLOT_ENDED;
+	if (!r->o->worker || s->cnt == 0 || !worker_lost(r, s)) {
+		relay_ended(s);
+		return;
+	}
+	relay_err(r, s);
+	spawn_done(s);
+	s->state = SLOT_RUNS;
+	s->late = false;
+	if (aborting(r) || (rc = worker_send(r, s)) != EX_OK)
+		not_started(r, s, rc);
+}
+
+/* The process that we started has ended with this status of wait(2). */
+static void
+ended(struct run *r, struct slot *s, int status)
+{
+	s->tree.command = 0;
+	if (r->o->worker)
+		worker_serve(r, s);	/* it may have answered first */
+	s->pid = 0;
+	if (s->state == SLOT_ENDED) {
+		relay_ended(s);
+		return;
+	}
+	if (s->state == SLOT_FREE)
+		occupy(r, s);		/* until its last output is passed on */
+	s->status = status;
+	if (s->cnt == 0 && status != 0 && !r->o->quiet)
+		warnx("worker %u ended with status %d%s", s->no,
+		    child_shell_status(status), s->late ? "; it was stopped, "
+		    "because it did not exit at end of file" : "");
+	/* Its message comes again, so none of its processes may work on. */
+	if (s->put_back || (r->o->worker && s->cnt > 0))
+		stop_begin(s);
+	/* ^C reached both of us, and the command did not finish. */
+	if (s->foreground)
+		signals_read(r);
+	if (s->foreground && r->typed && status != 0)
+		s->put_back = true;
+	if (!s->ending || stop_over(s))
+		over(r, s);
+}
+
+static void
+reap(struct run *r)
+{
+	int status;
+	pid_t pid;
+
+	r->child_news = false;
+	while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
+		for (unsigned int i = 0; i < r->o->jobs; i++)
+			if (r->slots[i].pid == pid)
+				ended(r, &r->slots[i], status);
+	signals_follow_stops(r);
 }
 
 static void
@@ -258,74 +200,31 @@ settle_ended(struct run *r)
 		if (s->state != SLOT_ENDED || !relay_over(r, s))
 			continue;
 		relay_err(r, s);
-		fate_settle(r, s);
+		if (r->o->results != NULL && results_end(r, s) == -1)
+			s->lost = true;
+		if (s->cnt > 0)
+			fate_settle(r, s);
 		free_slot(r, s);
 	}
 }
 
-/* TERM when the time is up, KILL a while after. */
+/* End the idle workers that are faulty or no longer needed. */
 static void
-limit_commands(struct run *r)
+dismiss_workers(struct run *r)
 {
 	for (unsigned int i = 0; i < r->o->jobs; i++) {
 		struct slot *s = &r->slots[i];
 
-		if (s->state != SLOT_RUNS || !mono_passed(s->alarm))
+		if (s->state != SLOT_FREE || s->pid == 0 ||
+		    !(stopping(r) || s->worker.faulty))
 			continue;
-		if (s->told) {
-			s->alarm = MONO_NEVER;
-			(void)send_signal(s, SIGKILL);
-		} else {
-			s->alarm = mono_after(KILL_NS);
-			note_rest(s);
-			s->told = send_signal(s, SIGTERM);
-		}
+		occupy(r, s);
+		spawn_close(&s->worker.in_fd);
+		s->alarm = mono_after(r->o->limit_ns > FINISH_NS ?
+		    r->o->limit_ns : FINISH_NS);
+		if (s->worker.faulty)
+			stop_begin(s);
 	}
-}
-
-/*
- * No command has seen these messages.  Finish damaged ones: they are not what was
- * pushed, and no command may ever get them.  Put the others back, even with -m.
- */
-static void
-not_started(struct run *r, struct slot *s, bool damaged)
-{
-	if (queue_settle(r->c->q, s->claim, damaged ? UINT64_MAX : 0) == -1 &&
-	    errno != ESTALE)
-		take_failed(r->c, NULL);
-}
-
-static void
-start_in(struct run *r, struct slot *s)
-{
-	int rc;
-
-	s->told = s->put_back = s->lost = false;
-	s->alarm = MONO_NEVER;
-	s->state = SLOT_RUNS;
-	r->running++;
-	syncer_want(r->syncer);
-	r->sync_at = MONO_NEVER;
-	rc = spawn(r, s);
-	r->c->taken += s->cnt;
-	take_busy(r->c);
-	if (rc == EX_OK) {
-		fate_put_back(r, s, s->spare, s->spare_cnt);
-		s->alarm = r->o->limit_ns > 0 ? mono_after(r->o->limit_ns) :
-		    MONO_NEVER;
-		if (r->look_at.ns == INT64_MAX)
-			r->look_at = mono_after(LOOK_NS);
-		return;
-	}
-	if (rc == EX_DATAERR)
-		fate_refused(r, s);
-	else
-		not_started(r, s, rc == EX_NO);
-	free_slot(r, s);
-	if (rc == EX_NOTFOUND || rc == EX_CANNOTRUN)
-		r->stop_status = rc;
-	else if (rc != EX_NO && rc != EX_DATAERR && r->c->status == 0)
-		r->c->status = rc;
 }
 
 /* --- taking -------------------------------------------------------------- */
@@ -363,20 +262,11 @@ take(struct run *r)
 
 /* --- waiting ------------------------------------------------------------- */
 
-static void
-earlier(struct mono *at, struct mono other)
-{
-	if (other.ns < at->ns)
-		*at = other;
-}
-
 static struct mono
 next_step(const struct run *r)
 {
 	struct mono at = r->sync_at;
 
-	if (r->running == 0)
-		return at;
 	earlier(&at, r->look_at);
 	for (unsigned int i = 0; i < r->o->jobs; i++)
 		if (r->slots[i].state == SLOT_RUNS)
@@ -395,9 +285,11 @@ read_events(struct run *r, int timeout_ms)
 		uint32_t no = ev[i].data.u32;
 
 		if (no == WATCH_SIGNALS)
-			read_signals(r);
+			signals_read(r);
 		else if (no <= r->o->jobs)
 			r->slots[no - 1].readable = true;
+		else if (no > WATCH_WORKER)
+			worker_serve(r, &r->slots[no - WATCH_WORKER - 1]);
 	}
 }
 
@@ -409,11 +301,29 @@ static void
 look_at(struct run *r, struct slot *s)
 {
 	relay_err(r, s);
-	if (!queue_cancelled(r->c->q, s->claim) || !send_signal(s, 0))
+	if (s->state != SLOT_RUNS)
 		return;
-	s->put_back = true;
-	if (!s->told)
-		s->alarm = mono_now();
+	if (s->cnt > 0 && queue_cancelled(r->c->q, s->claim) &&
+	    (s->ending || stop_possible(s))) {
+		s->put_back = true;
+		stop_begin(s);
+	} else if (s->ending) {
+		if (stop_over(s))
+			over(r, s);
+	} else if (s->cnt > 0 && r->o->worker) {
+		worker_look(r, s);
+	}
+}
+
+static void
+time_is_up(struct run *r, struct slot *s)
+{
+	s->alarm = MONO_NEVER;
+	if (r->o->worker)
+		worker_serve(r, s);	/* its answer may be waiting for us */
+	s->late = stop_possible(s);
+	if (s->late)
+		stop_begin(s);
 }
 
 static void
@@ -421,10 +331,9 @@ timers(struct run *r)
 {
 	if (mono_passed(r->look_at)) {
 		for (unsigned int i = 0; i < r->o->jobs; i++)
-			if (r->slots[i].state == SLOT_RUNS)
-				look_at(r, &r->slots[i]);
+			look_at(r, &r->slots[i]);
 		r->look_at = r->running > 0 ? mono_after(LOOK_NS) :
-		    MONO_NEVER;
+		    r->o->worker ? mono_after(IDLE_LOOK_NS) : MONO_NEVER;
 	}
 	if (mono_passed(r->sync_at)) {
 		syncer_want(r->syncer);
@@ -434,7 +343,10 @@ timers(struct run *r)
 		errno = syncer_error(r->syncer);
 		take_failed(r->c, NULL);
 	}
-	limit_commands(r);
+	for (unsigned int i = 0; i < r->o->jobs; i++)
+		if (r->slots[i].state == SLOT_RUNS &&
+		    mono_passed(r->slots[i].alarm))
+			time_is_up(r, &r->slots[i]);
 }
 
 /* --- the loop ------------------------------------------------------------ */
@@ -443,10 +355,12 @@ static void
 loop(struct run *r)
 {
 	for (;;) {
-		reap(r);
+		if (r->child_news)
+			reap(r);
 		relay_out(r);
-		settle_ended(r);
 		timers(r);
+		settle_ended(r);
+		dismiss_workers(r);
 		if (stopping(r) && r->running == 0)
 			return;
 		if (stopping(r) || free_one(r) == NULL) {
@@ -455,9 +369,10 @@ loop(struct run *r)
 		}
 		if (!take(r)) {
 			if (r->running == 0 && !take_patient(r->c))
-				return;
-			(void)take_rest(r->c, r->running == 0, r->epfd,
-			    next_step(r));
+				r->finished = true;
+			else
+				(void)take_rest(r->c, r->running == 0, r->epfd,
+				    next_step(r));
 		}
 		read_events(r, 0);
 	}
@@ -504,7 +419,7 @@ run_main(struct consumer *c)
 {
 	const struct options *o = c->o;
 	struct run r = { .c = c, .o = o, .sync_at = MONO_NEVER,
-	    .look_at = MONO_NEVER };
+	    .look_at = MONO_NEVER, .results_fd = -1, .child_news = true };
 	int rc = spawn_init(&r);
 
 	if (rc != EX_OK) {
@@ -512,16 +427,19 @@ run_main(struct consumer *c)
 		return rc;
 	}
 	raise_files(&r);
+	if (o->results != NULL)
+		results_open(&r);
 	r.slots = calloc(o->jobs, sizeof(*r.slots));
-	if (r.slots == NULL || take_signals(&r) == -1 ||
+	if (r.slots == NULL || signals_take(&r) == -1 ||
 	    (r.syncer = syncer_start(queue_needs_sync(c->q) ? o->path : NULL)) ==
 	    NULL)
 		err(EX_OSERR, NULL);
 	for (unsigned int i = 0; i < o->jobs; i++) {
-		r.slots[i].no = i + 1;
+		r.slots[i] = (struct slot){ .no = i + 1, .err_fd = -1,
+		    .fate_fd = -1, .result_dir = -1, .result_out = -1,
+		    .worker.in_fd = -1 };
 		if ((r.slots[i].claim = queue_claim_open()) == NULL)
 			err(EX_OSERR, NULL);
-		r.slots[i].err_fd = r.slots[i].fate_fd = -1;
 	}
 	relay_init(&r);
 	loop(&r);
@@ -534,8 +452,12 @@ run_main(struct consumer *c)
 		queue_claim_close(r.slots[i].claim);
 		free(r.slots[i].taken);
 		free(r.slots[i].spare);
+		buf_release(&r.slots[i].worker.input);
+		buf_release(&r.slots[i].worker.heard);
+		buf_release(&r.slots[i].worker.line);
 	}
 	free(r.slots);
+	spawn_close(&r.results_fd);
 	(void)close(r.epfd);
 	(void)close(r.sigfd);
 	return rc;

@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <regex.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,27 +60,6 @@ cannot(int errnum, const char *name)
 	return child_status_of(errnum);
 }
 
-/*
- * A shell with "while read" in it: read(1) answers "no" to a last line without a
- * newline, so that the loop runs no round for a message.
- */
-static bool
-reads_lines(char *const *command)
-{
-	size_t len = strlen(command[0]);
-	bool found = false;
-	regex_t r;
-
-	if (len < 2 || strcmp(command[0] + len - 2, "sh") != 0 ||
-	    regcomp(&r, "while [^;|\n]*read[^;|\n]*[;\n]",
-	    REG_EXTENDED | REG_NOSUB) != 0)
-		return false;
-	for (size_t i = 1; command[i] != NULL && !found; i++)
-		found = regexec(&r, command[i], 0, NULL, 0) == 0;
-	regfree(&r);
-	return found;
-}
-
 int
 spawn_init(struct run *r)
 {
@@ -105,8 +83,7 @@ spawn_init(struct run *r)
 	for (size_t i = 0; i < n; i++)
 		if (!is_ours(environ[i]))
 			r->envp[r->env_cnt++] = environ[i];
-	r->reads_lines = r->o->batch == 1 && !r->o->argument && !r->o->json &&
-	    !r->o->quiet && reads_lines(r->o->command);
+	r->reads_lines = slips_check(r->o);
 	if (r->o->argument && (r->null_fd = open("/dev/null",
 	    O_RDONLY | O_CLOEXEC)) == -1)
 		err(EX_OSERR, "/dev/null");
@@ -168,6 +145,7 @@ env_message(struct run *r, const struct queue_message *m)
 	char text[QUEUE_ID_MAX > 40 ? QUEUE_ID_MAX : 40];
 	int rc;
 
+	r->id_at = r->env.len + strlen("Q_ID=");
 	if (m->id != NULL) {
 		rc = put_var(r, "Q_ID", m->id, m->id_len);
 	} else {
@@ -287,6 +265,21 @@ tell_no_newline(struct run *r, const struct queue_message *m)
 	    "newline; use qpop -x, and \"$1\" in the command");
 }
 
+static int
+put_input(const struct run *r, struct slot *s, const struct queue_message *m)
+{
+	struct buf *input = &s->worker.input;
+
+	input->len = 0;
+	if (form_put(&r->form, input, s->claim, m) == -1)
+		return -1;
+	if (r->o->frame.kind == FRAME_DELIM &&
+	    memchr(input->data, r->o->frame.delim, input->len - 1) != NULL)
+		s->refused = "contains the delimiter";
+	s->worker.sent = input->len;	/* nothing, until worker_send() */
+	return 0;
+}
+
 /* As a record, or alone as it is, with its environment. */
 static int
 write_message(struct run *r, struct slot *s, const struct queue_message *m,
@@ -295,6 +288,8 @@ write_message(struct run *r, struct slot *s, const struct queue_message *m,
 	const void *data = m->payload;
 	size_t len = m->payload_len;
 
+	if (r->o->worker)
+		return put_input(r, s, m);
 	if (r->o->batch == 1 && env_message(r, m) == -1)
 		return -1;
 	if (r->o->argument)
@@ -349,10 +344,11 @@ write_messages(struct run *r, struct slot *s, int in)
 
 /* As child_start(). */
 static pid_t
-start(struct run *r, struct slot *s, int in)
+start(struct run *r, struct slot *s, int in, int fates)
 {
-	struct child_fd fds[4 + QUEUE_CLAIM_FDS];
+	struct child_fd fds[5 + QUEUE_CLAIM_FDS];
 	int held[QUEUE_CLAIM_FDS];
+	int out = s->result_out != -1 ? s->result_out : s->out_in;
 	struct child_plan plan = { .argv = r->argv, .path = r->path,
 	    .env = r->envp, .fds = fds, .on_death = SIGTERM };
 
@@ -362,12 +358,13 @@ start(struct run *r, struct slot *s, int in)
 	/* In the foreground, stdin is the terminal. */
 	if (!s->foreground || !isatty(STDIN_FILENO))
 		fds[plan.fds_cnt++] = (struct child_fd){ in, STDIN_FILENO };
-	if (s->out_in != -1)
-		fds[plan.fds_cnt++] = (struct child_fd){ s->out_in,
-		    STDOUT_FILENO };
+	if (out != -1)
+		fds[plan.fds_cnt++] = (struct child_fd){ out, STDOUT_FILENO };
 	fds[plan.fds_cnt++] = (struct child_fd){ s->err_fd, STDERR_FILENO };
-	if (s->fate_fd != -1)
-		fds[plan.fds_cnt++] = (struct child_fd){ s->fate_fd, FATE_FD };
+	/* Once more, as the mark of s->tree: scripts redirect their stderr. */
+	fds[plan.fds_cnt++] = (struct child_fd){ s->err_fd, s->err_fd };
+	if (fates != -1)
+		fds[plan.fds_cnt++] = (struct child_fd){ fates, FATE_FD };
 	/* These keep its messages in flight. */
 	for (size_t i = queue_claim_fds(s->claim, held); i-- > 0;)
 		fds[plan.fds_cnt++] = (struct child_fd){ held[i], held[i] };
@@ -397,47 +394,79 @@ not_started(const struct run *r, struct slot *s, int errnum)
 	return EX_DATAERR;
 }
 
+/* Give the command its outputs and start it; returns as spawn(). */
+static int
+launch(struct run *r, struct slot *s, int in, int fates)
+{
+	pid_t pid = -1;
+
+	s->err_from = s->err_at = s->err_kept = 0;
+	if (r->o->results == NULL)
+		s->err_fd = log_file("stderr");
+	else if (results_begin(r, s, (char *)r->env.data + r->id_at) == -1)
+		return EX_IOERR;
+	if (s->err_fd != -1 && relay_slot(r, s) != -1)
+		pid = start(r, s, in, fates);
+	if (pid == 0)
+		return not_started(r, s, errno);
+	if (pid == -1) {
+		warn("%s: cannot start", r->o->command[0]);
+		return EX_OSERR;
+	}
+	s->pid = pid;
+	s->tree = (struct child_tree){ .command = pid, .group = pid,
+	    .mark = s->err_fd };
+	return EX_OK;
+}
+
 int
 spawn(struct run *r, struct slot *s)
 {
-	int in = r->o->argument ? r->null_fd : memory_file("message");
-	int n = -1, errnum;
+	const struct options *o = r->o;
+	int in = -1, n, rc = EX_OK;
 
-	s->err_fd = log_file("stderr");
-	s->fate_fd = r->o->batch > 1 ? log_file("fates") : -1;
-	s->err_at = s->err_kept = 0;
 	s->cnt = s->spare_cnt = 0;
 	s->refused = NULL;
-	s->pid = -1;
-	if (in != -1 && s->err_fd != -1 &&
-	    (r->o->batch == 1 || s->fate_fd != -1) && relay_slot(r, s) != -1)
-		n = write_messages(r, s, in);
-	if (n > 0 && s->refused == NULL)
-		s->pid = start(r, s, in);
-	errnum = errno;
-	if (in != -1 && in != r->null_fd)
-		(void)close(in);
-	if (s->refused != NULL)
-		return EX_DATAERR;
-	if (s->pid == 0)
-		return not_started(r, s, errnum);
-	if (s->pid > 0 || n == 0)
-		return n == 0 ? EX_NO : EX_OK;
-	/* The queue is in order when it was the command that did not start. */
-	if (n > 0) {
-		warnc(errnum, "%s: cannot start", r->o->command[0]);
-		return EX_OSERR;
-	}
-	errno = errnum;
-	return queue_warn(r->o->path, NULL);
+	if ((!o->argument && !o->worker &&
+	    (in = memory_file("message")) == -1) ||
+	    (o->batch > 1 && (s->fate_fd = log_file("fates")) == -1) ||
+	    (n = write_messages(r, s, in)) == -1)
+		rc = queue_warn(o->path, NULL);
+	else if (s->refused != NULL)
+		rc = EX_DATAERR;
+	else if (n == 0)
+		rc = EX_NO;
+	else if (!o->worker)
+		rc = launch(r, s, o->argument ? r->null_fd : in, s->fate_fd);
+	spawn_close(&in);
+	return rc;
+}
+
+int
+spawn_worker(struct run *r, struct slot *s, int in, int answers)
+{
+	if (env_common(r, s) == -1)
+		err(EX_OSERR, NULL);
+	env_finish(r);
+	return launch(r, s, in, answers);
+}
+
+void
+spawn_close(int *fd)
+{
+	if (*fd != -1)
+		(void)close(*fd);
+	*fd = -1;
 }
 
 void
 spawn_done(struct slot *s)
 {
-	if (s->err_fd != -1)
-		(void)close(s->err_fd);
-	if (s->fate_fd != -1)
-		(void)close(s->fate_fd);
-	s->err_fd = s->fate_fd = -1;
+	spawn_close(&s->err_fd);
+	spawn_close(&s->fate_fd);
+	spawn_close(&s->result_dir);
+	spawn_close(&s->result_out);
+	spawn_close(&s->worker.in_fd);
+	child_tree_release(&s->tree);
+	s->ending = false;
 }

@@ -129,7 +129,7 @@ take_patient(struct consumer *c)
 		return false;
 	if (!c->o->follow)
 		return waits_for_first(c) ? !mono_passed(c->deadline) :
-		    c->o->all && queue_paced(c->q);
+		    (c->o->all || c->o->count > 1) && queue_paced(c->q);
 	if (mono_passed(c->deadline))
 		return false;
 	if ((rc = drained(c->q, c->o)) == -1)

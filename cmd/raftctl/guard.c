@@ -118,26 +118,17 @@ in_use(const struct lease *l, pid_t command)
 	    (!atomic_load(&l->ended) || has_child(P_PGID, command));
 }
 
-/*
- * To all that is below us, but not to the guardian, and once to each.  The command and
- * its group do not depend on /proc, which may be missing or hide them (hidepid).
- */
+/* To all that is below us, except the guardian. */
 static void
 signal_below(const struct lease *l, int sig, pid_t guardian)
 {
-	pid_t *pids, command = atomic_load(&l->command);
-	ssize_t cnt = child_below(getpid(), &pids);
-	bool group = in_use(l, command) && kill(-command, sig) == 0;
-	bool reached = group || command <= 0 || atomic_load(&l->ended);
+	pid_t command = atomic_load(&l->command);
+	struct child_tree tree = { .adopted = true, .spared = guardian,
+	    .command = atomic_load(&l->ended) ? 0 : command,
+	    .group = in_use(l, command) ? command : 0 };
 
-	for (ssize_t i = 0; i < cnt; i++) {
-		reached = reached || pids[i] == command;
-		if (pids[i] != guardian && !(group && getpgid(pids[i]) == command))
-			(void)kill(pids[i], sig);
-	}
-	if (!reached)
-		child_signal(command, sig);
-	free(pids);
+	(void)child_tree_signal(&tree, sig);
+	child_tree_release(&tree);
 }
 
 /* Wait for ended children; has the command ended? */
@@ -181,7 +172,6 @@ sweep(struct lease *l)
 	if (kill_ns > atomic_load(&l->end_ns) - margin_ns(l))
 		kill_ns = atomic_load(&l->end_ns) - margin_ns(l);
 	signal_below(l, SIGTERM, 0);
-	signal_below(l, SIGCONT, 0);
 	while (!all_ended(l) && boot_now_ns() < kill_ns)
 		ctl_nap();
 	for (int i = 0; i < KILL_NAPS && !all_ended(l); i++) {
@@ -208,10 +198,8 @@ enforce(struct lease *l, pid_t guardian)
 		return NUM_NS_PER_S / 20;
 	}
 	if (now >= end - grace_ns(l)) {
-		if (!atomic_exchange(&l->termed, true)) {
+		if (!atomic_exchange(&l->termed, true))
 			signal_below(l, SIGTERM, guardian);
-			signal_below(l, SIGCONT, guardian);
-		}
 		return end - margin_ns(l) - now;
 	}
 	return end - grace_ns(l) - now;

@@ -1,0 +1,41 @@
+/* answer: see answer.h. */
+
+#include "answer.h"
+
+#include <string.h>
+
+#include "lib/num.h"
+#include "lib/utf8.h"
+
+static int
+number(char **rest, uint64_t min, uint64_t max, uint64_t *n)
+{
+	return *rest == NULL ? -1 : num_u64(strsep(rest, " "), min, max, n);
+}
+
+int
+answer_decode(struct answer *a, char *line, size_t len, const uint64_t *seq)
+{
+	size_t step;
+	uint64_t n;
+
+	line[--len] = '\0';
+	/* The reason becomes a column of listings, and a string in JSON. */
+	for (size_t i = 0; i < len; i += step == 0 ? 1 : step) {
+		step = utf8_next(line + i, len - i);
+		if (line[i] == '\t' || line[i] == '\r')
+			line[i] = ' ';
+		else if (step == 0 || (unsigned char)line[i] < ' ')
+			line[i] = '?';
+	}
+	if ((seq != NULL && number(&line, *seq, *seq, &n) == -1) ||
+	    number(&line, 0, UINT8_MAX, &n) == -1)
+		return -1;
+	*a = (struct answer){ .status = (int)n,
+	    .text = line == NULL ? "" : line };
+	len = strnlen(a->text, sizeof(a->reason) - 1);
+	while ((a->text[len] & 0xc0) == 0x80)
+		len--;			/* not in the middle of a character */
+	memcpy(a->reason, a->text, len);
+	return 0;
+}
