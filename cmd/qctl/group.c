@@ -13,7 +13,6 @@
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/qcli/due.h"
-#include "lib/qcli/msgjson.h"
 #include "lib/qcli/say.h"
 
 struct start {
@@ -21,7 +20,7 @@ struct start {
 	uint64_t value;
 };
 
-/* @SECONDS since the epoch, -DURATION ago, or UTC as 2026-11-23T10:00:00Z. */
+/* -DURATION ago, or a date. */
 static bool
 parse_time(const char *text, uint64_t *wall_ns)
 {
@@ -32,8 +31,7 @@ parse_time(const char *text, uint64_t *wall_ns)
 		rc = num_duration(text + 1, &ns);
 		ns = now - ns;
 	} else {
-		rc = text[0] == '@' ? due_parse(text, now, &ns) :
-		    msgjson_time_read(text, &ns);
+		rc = due_date(text, &ns);
 	}
 	*wall_ns = rc == -1 || ns < 0 ? 0 : (uint64_t)ns;
 	return rc == 0;

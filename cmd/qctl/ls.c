@@ -219,6 +219,7 @@ qctl_ls(const struct options *o, int argc, char *argv[])
 	uint64_t shown = 0, most;
 	struct queue_message m;
 	enum queue_state state;
+	struct queue_limits limits;
 	struct seqs seqs;
 	struct walk w;
 	int status;
@@ -234,6 +235,10 @@ qctl_ls(const struct options *o, int argc, char *argv[])
 		(o->json ? show_json : show)(&l, &m, state);
 	}
 	flush_output();
+	queue_limits(l.q, &limits);
+	if (limits.paused)
+		warnx("%s: the queue is paused; \"qctl set %s paused=no\" "
+		    "resumes it", l.path, l.path);
 	buf_release(&l.line);
 	status = walk_status(&w);
 	walk_release(&w);

@@ -1,4 +1,4 @@
-/* mend: wait, empty, shrink, check and mend. */
+/* mend: empty, shrink, check and mend. */
 
 #include "qctl.h"
 
@@ -8,47 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lib/clock.h"
 #include "lib/exits.h"
-
-/* --- wait ---------------------------------------------------------------- */
-
-/* Before it is 0, messages that are still being pushed are waited for. */
-static uint64_t
-depth(struct queue *q, uint32_t group, const char *path)
-{
-	uint64_t n;
-
-	if (queue_arm(q) == -1 || queue_depth(q, group, &n) == -1 ||
-	    (n == 0 && (queue_push_finish(q) == -1 ||
-	    queue_depth(q, group, &n) == -1)))
-		die(path, NULL);
-	return n;
-}
-
-int
-qctl_wait(const struct options *o, int argc, char *argv[])
-{
-	struct mono deadline = mono_after(o->wait_ns);
-	struct queue *q = open_queue(argv[0], QUEUE_READ);
-	uint32_t group = 0;		/* any */
-	uint64_t left;
-
-	(void)argc;
-	queue_patience(q, deadline);
-	if (o->group != NULL)
-		group = group_number(q, argv[0], o->group);
-	while ((left = depth(q, group, argv[0])) > 0) {
-		if (mono_passed(deadline))
-			errx(EX_TEMPFAIL, "%s: %" PRIu64 " left", argv[0],
-			    left);
-		if (queue_wait(q, 0, -1, deadline) == -1 &&
-		    errno != ETIMEDOUT && errno != EINTR)
-			die(argv[0], NULL);
-	}
-	queue_close(q);
-	return EX_OK;
-}
 
 /* --- purge --------------------------------------------------------------- */
 

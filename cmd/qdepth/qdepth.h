@@ -28,6 +28,8 @@ struct view {				/* a queue that is looked at */
 	uint32_t group;			/* of -g, or 0 */
 	uint64_t number;		/* what the plain form prints */
 	struct queue_stats st;		/* unless the number is enough */
+	bool paused;
+	bool old;			/* a message is older than -A allows */
 	bool bad;			/* could not be looked at */
 	bool partly;			/* and told so */
 };

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <math.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <json-c/json.h>
 
@@ -43,12 +44,30 @@ show_numbers(struct buf *out, const struct view *v, size_t cnt)
 
 /* --- a table ------------------------------------------------------------- */
 
+/* What a row means, for a person at a terminal. */
+static const char *const legend[][2] = {
+	{ "depth", "messages that are not finished" },
+	{ "in", "messages pushed, over the last minute" },
+	{ "out", "messages finished, over the last minute" },
+	{ "drain", "time until the queue is empty" },
+	{ "waiting", "producers that wait for room" },
+	{ "live", "bytes of messages that are still needed" },
+	{ "disk", "bytes on the disk" },
+	{ "blocked", "keys with messages behind an earlier one" },
+	{ "oldest", "age of the oldest unfinished message" },
+};
+
 static int
 row(struct buf *out, const char *what, const char *value, const char *group)
 {
-	if (group == NULL)
-		return buf_printf(out, "%-9s  %12s\n", what, value);
-	return buf_printf(out, "%-9s  %12s  %s\n", what, value, group);
+	int rc = buf_printf(out, "%-9s  %12s", what, value);
+
+	if (group != NULL)
+		rc |= buf_printf(out, "  %s", group);
+	for (size_t i = 0; i < sizeof(legend) / sizeof(legend[0]); i++)
+		if (strcmp(legend[i][0], what) == 0 && isatty(STDOUT_FILENO))
+			rc |= buf_printf(out, "  (%s)", legend[i][1]);
+	return rc | buf_put_byte(out, '\n');
 }
 
 static int
@@ -134,6 +153,8 @@ show_table(struct buf *out, const struct view *v, size_t cnt)
 		rc |= row_drain(out, st);
 		rc |= row_number(out, "consumers", st->consumers, NULL);
 		rc |= row_number(out, "waiting", st->producers_waiting, NULL);
+		if (v[i].paused)
+			rc |= row(out, "paused", "yes", NULL);
 		if (st->damaged > 0)
 			rc |= row_number(out, "damaged", st->damaged, NULL);
 		rc |= row_size(out, "live", st->live_bytes);

@@ -111,11 +111,48 @@ view_partly(struct view *v, const struct options *o)
 		queue_warn_partly(v->path);
 }
 
+/* Has an unfinished message been due for longer than age_ns?  1, 0, -1. */
+static int
+overdue(struct queue *q, uint32_t group, int64_t age_ns)
+{
+	struct queue_message m;
+	enum queue_state state;
+	uint64_t pos = 0;
+	int got;
+
+	while ((got = queue_browse(q, group, &pos, &m, &state)) == 1) {
+		if (state == QUEUE_FINISHED || state == QUEUE_DEAD)
+			continue;
+		if (view_age_ns(m.ts_ns) <= age_ns)
+			return 0;	/* the rest is younger */
+		if (m.due_ns == 0 || queue_due_left(q, m.due_ns) < -age_ns)
+			return 1;
+	}
+	return got;
+}
+
+static int
+view_age(struct view *v, const struct options *o)
+{
+	int got = 0;
+
+	for (size_t i = 0; i < v->st.groups_cnt && got == 0; i++) {
+		const struct queue_group_stats *g = &v->st.groups[i];
+
+		if (view_wants(v, g) && view_age_ns(g->oldest_ns) > o->age_ns)
+			got = o->state != QUEUE_READY ? 1 :
+			    overdue(v->q, g->group, o->age_ns);
+	}
+	v->old = got == 1;
+	return got;
+}
+
 int
 view_look(struct view *v, const struct options *o)
 {
 	bool enough = o->form == FORM_NUMBER && o->state == 0 &&
 	    o->age_ns < 0 && !(o->follow && isatty(STDOUT_FILENO));
+	struct queue_limits limits;
 
 	if (v->bad)
 		return EX_OK;		/* told already */
@@ -124,8 +161,11 @@ view_look(struct view *v, const struct options *o)
 		    view_bad(v) : EX_OK;
 	free(v->st.groups);
 	memset(&v->st, 0, sizeof(v->st));
-	if (queue_stats(v->q, &v->st) == -1)
+	if (queue_stats(v->q, &v->st) == -1 ||
+	    (o->age_ns >= 0 && view_age(v, o) == -1))
 		return view_bad(v);
+	queue_limits(v->q, &limits);
+	v->paused = limits.paused;
 	view_partly(v, o);
 	v->number = o->state == 0 ? view_depth(v) : view_state(v, o->state);
 	return EX_OK;
@@ -134,15 +174,5 @@ view_look(struct view *v, const struct options *o)
 bool
 view_above(const struct view *v, const struct options *o)
 {
-	if (v->bad)
-		return false;
-	if (o->has_max && v->number > o->max)
-		return true;
-	if (o->age_ns < 0)
-		return false;
-	for (size_t i = 0; i < v->st.groups_cnt; i++)
-		if (view_wants(v, &v->st.groups[i]) &&
-		    view_age_ns(v->st.groups[i].oldest_ns) > o->age_ns)
-			return true;
-	return false;
+	return !v->bad && (v->old || (o->has_max && v->number > o->max));
 }

@@ -120,6 +120,16 @@ waits_for_first(const struct consumer *c)
 	return c->o->wait_ns >= 0 && c->taken == 0;
 }
 
+/* -a waits for a message that the queue's rate holds back; -n does within -W. */
+static bool
+waits_for_rate(const struct consumer *c)
+{
+	const struct options *o = c->o;
+
+	return queue_paced(c->q) && (o->all || (o->count > 1 &&
+	    (o->wait_ns < 0 || c->again_ns - wall_now_ns() <= o->wait_ns)));
+}
+
 bool
 take_patient(struct consumer *c)
 {
@@ -129,7 +139,7 @@ take_patient(struct consumer *c)
 		return false;
 	if (!c->o->follow)
 		return waits_for_first(c) ? !mono_passed(c->deadline) :
-		    (c->o->all || c->o->count > 1) && queue_paced(c->q);
+		    waits_for_rate(c);
 	if (mono_passed(c->deadline))
 		return false;
 	if ((rc = drained(c->q, c->o)) == -1)

@@ -146,6 +146,8 @@ maker_add(struct maker *m, struct queue_batch *b, const void *data,
 {
 	bool empty = len == 0 || (len == 1 && *(const char *)data == '\r');
 
+	if (empty && m->lines && m->o->json)
+		return 0;
 	empty = empty && m->lines && (m->o->key_field.number != 0 ||
 	    m->o->id_field.number != 0);
 	if (!empty || len != m->held_len)

@@ -39,42 +39,67 @@ bad(void)
 }
 
 static int
-from_time(time_t t, int64_t *ns)
+from_time(time_t t, int64_t fraction_ns, int64_t *ns)
 {
-	if (t >= 0 && !__builtin_mul_overflow((int64_t)t, NUM_NS_PER_S, ns))
-		return 0;
-	return bad();
+	return __builtin_mul_overflow((int64_t)t, NUM_NS_PER_S, ns) ||
+	    __builtin_add_overflow(*ns, fraction_ns, ns) ? bad() : 0;
 }
 
-static bool
-read_as(const char *text, const char *format, struct tm *tm)
+/* Read "18:30", "18:30:05" or "18:30:05.25"; returns the rest, or NULL. */
+static const char *
+time_of_day(const char *p, struct tm *tm, int64_t *fraction_ns)
 {
-	const char *end = strptime(text, format, tm);
+	int64_t digit = NUM_NS_PER_S / 10;
 
-	return end != NULL && *end == '\0';
+	tm->tm_sec = 0;
+	*fraction_ns = 0;
+	if ((p = strptime(p, "%H:%M", tm)) == NULL || *p != ':' ||
+	    (p = strptime(p, ":%S", tm)) == NULL || (*p != '.' && *p != ','))
+		return p;
+	if (*++p < '0' || *p > '9')
+		return NULL;
+	for (; *p >= '0' && *p <= '9'; p++, digit /= 10)
+		*fraction_ns += (*p - '0') * digit;
+	return p;
+}
+
+int
+due_date(const char *text, int64_t *ns)
+{
+	struct tm tm = { 0 }, day, zone = { 0 };
+	int64_t fraction_ns;
+	const char *p;
+
+	if (text[0] == '@' && text[1 + strspn(text + 1, "0123456789.")] == '\0')
+		return num_duration(text + 1, ns);
+	p = strptime(text, "%Y-%m-%d", &tm);
+	day = tm;
+	(void)timegm(&day);		/* turns November 31 into December 1 */
+	if (p == NULL || day.tm_mday != tm.tm_mday || strspn(p, "Tt ") != 1 ||
+	    (p = time_of_day(p + 1, &tm, &fraction_ns)) == NULL)
+		return bad();
+	if (*p == '\0')
+		return from_time(local(&tm), fraction_ns, ns);
+	if (strcmp(p, "z") != 0 && (*p == ' ' ||
+	    (p = strptime(p, "%z", &zone)) == NULL || *p != '\0'))
+		return bad();
+	return from_time(timegm(&tm) - zone.tm_gmtoff, fraction_ns, ns);
 }
 
 int
 due_parse(const char *text, int64_t now_ns, int64_t *due_ns)
 {
-	time_t now = (time_t)(now_ns / NUM_NS_PER_S), t;
-	struct tm tm = { .tm_sec = 0 }, day;
+	time_t now = (time_t)(now_ns / NUM_NS_PER_S);
+	int64_t fraction_ns;
+	const char *end;
+	struct tm tm;
 
-	if (text[0] == '@' && text[1 + strspn(text + 1, "0123456789.")] == '\0')
-		return num_duration(text + 1, due_ns);
-	if (read_as(text, "%Y-%m-%dT%H:%M", &tm) ||
-	    read_as(text, "%Y-%m-%dT%H:%M:%S", &tm)) {
-		t = local(&tm);
-		/* Not the 31st of a month that has 30 days. */
-		return localtime_r(&t, &day) == NULL ||
-		    day.tm_mday != tm.tm_mday ? bad() : from_time(t, due_ns);
-	}
-	if (localtime_r(&now, &tm) == NULL || !read_as(text, "%H:%M", &tm))
+	if (due_date(text, due_ns) == 0)
+		return *due_ns < 0 ? bad() : 0;
+	if (localtime_r(&now, &tm) == NULL ||
+	    (end = time_of_day(text, &tm, &fraction_ns)) == NULL || *end != '\0')
 		return bad();
-	tm.tm_sec = 0;
-	if ((t = local(&tm)) <= now) {
+	if (local(&tm) <= now)
 		tm.tm_mday++;
-		t = local(&tm);
-	}
-	return from_time(t, due_ns);
+	return from_time(local(&tm), fraction_ns, due_ns);
 }

@@ -16,6 +16,7 @@
 
 #include <json-c/json.h>
 
+#include "due.h"
 #include "lib/jsonline.h"
 #include "lib/num.h"
 
@@ -117,38 +118,6 @@ wrong(const char **why, const char *text)
 	return -1;
 }
 
-int
-msgjson_time_read(const char *text, int64_t *ns)
-{
-	int64_t secs, frac = 0, digit = NUM_NS_PER_S / 10, east;
-	struct tm tm = { 0 }, day;
-	const char *p;
-
-	if ((p = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm)) == NULL)
-		return -1;
-	if (*p == '.') {
-		if (*++p < '0' || *p > '9')
-			return -1;
-		for (; *p >= '0' && *p <= '9'; p++, digit /= 10)
-			frac += (*p - '0') * digit;
-	}
-	/* "Z" or "+hh:mm", and nothing behind it. */
-	if (*p == ' ' || (p = strptime(p, "%z", &tm)) == NULL || *p != '\0')
-		return -1;
-	/* timegm() takes the 31st of any month, and forgets the offset. */
-	day = (struct tm){ .tm_year = tm.tm_year, .tm_mon = tm.tm_mon,
-	    .tm_mday = tm.tm_mday };
-	(void)timegm(&day);
-	if (day.tm_mday != tm.tm_mday)
-		return -1;
-	east = tm.tm_gmtoff;
-	secs = (int64_t)timegm(&tm) - east;
-	if (__builtin_mul_overflow(secs, NUM_NS_PER_S, ns) ||
-	    __builtin_add_overflow(*ns, frac, ns))
-		return -1;
-	return 0;
-}
-
 static int
 get_time(struct json_object *object, const char *name, int64_t *ns,
     const char **why)
@@ -159,7 +128,7 @@ get_time(struct json_object *object, const char *name, int64_t *ns,
 	if (value == NULL)
 		return 0;
 	if (!json_object_is_type(value, json_type_string) ||
-	    msgjson_time_read(json_object_get_string(value), ns) == -1)
+	    due_date(json_object_get_string(value), ns) == -1)
 		return wrong(why, "ts and due must be times of RFC 3339");
 	return 0;
 }

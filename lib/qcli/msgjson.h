@@ -40,8 +40,6 @@ struct json_object *msgjson_object(const struct queue *q,
 
 /* Wall clock nanoseconds as RFC 3339 with nine decimals; returns buf. */
 char	*msgjson_time(int64_t ns, char buf[MSGJSON_TIME_MAX]);
-/* And back, with any offset and decimals: 0, or -1 if it is no such time. */
-int	msgjson_time_read(const char *text, int64_t *ns);
 
 /* --- reading --------------------------------------------------------- */
 

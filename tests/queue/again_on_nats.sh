@@ -9,7 +9,7 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 tags=nats
 [ "${1-}" != all ] || tags='!no-nats'
-files=("$here"/{qpush,qpop,qpop_commands,qdepth,qctl}.bats)
+files=("$here"/{qpush,qpop,qpop_commands,workers,job_outcomes,qdepth,qctl}.bats)
 
 case ${DSUTILS_BIN-} in
 */tsan)

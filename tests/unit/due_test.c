@@ -29,7 +29,7 @@ main(void)
 {
 	static const char *const bad[] = { "", "soon", "5m", "25:00", "18:30x",
 	    "18", "@", "@x", "@1h", "2026-12-24", "2026-13-01T08:00",
-	    "2026-11-31T08:00", "2026-12-24T08:00Z", "1960-01-01T00:00" };
+	    "2026-11-31T08:00", "2026-12-24T08:00Zx", "1960-01-01T00:00" };
 
 	(void)setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
 	tzset();
@@ -39,6 +39,9 @@ main(void)
 	is_int(due("2026-12-24T08:00", NOW), 1798095600, "a day and a time");
 	is_int(due("2026-12-24T08:00:05", NOW), 1798095605, "with seconds");
 	is_int(due("2026-07-01T08:00", NOW), 1782885600, "in summer");
+	is_int(due("2026-12-24T07:00:00Z", NOW), 1798095600, "in UTC");
+	is_int(due("2026-12-24 09:00:00.5+02:00", NOW), 1798095600,
+	    "with a zone, as date --rfc-3339 prints it");
 	is_int(due("@1798095600", NOW), 1798095600, "since the epoch");
 	/* 2026-03-29: from 02:00 to 03:00; 2026-10-25: back from 03:00. */
 	is_int(due("2026-03-29T02:30", NOW), 1774747800,

@@ -1,0 +1,19 @@
+#!/usr/bin/env python3
+"""Push through one qpush: python3 producer.py queue message ..."""
+import json
+import sys
+from subprocess import PIPE, Popen
+
+
+def push(qpush: "Popen[str]", message: str) -> int:
+    """Return the message's number once it is on stable storage."""
+    print(json.dumps({"payload": message}), file=qpush.stdin, flush=True)
+    if not qpush.stdout or not (seq := qpush.stdout.readline()):
+        raise OSError(f"qpush exited with {qpush.wait()}")
+    return int(seq)
+
+
+command = ["qpush", "-J", "--print-seq", sys.argv[1]]
+with Popen(command, stdin=PIPE, stdout=PIPE, text=True) as process:
+    for argument in sys.argv[2:]:
+        print(push(process, argument))

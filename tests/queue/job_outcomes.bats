@@ -1,0 +1,118 @@
+#!/usr/bin/env bats
+# What became of a job: waiting for it, its results, and stopping all of it.
+# shellcheck disable=SC2016
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+
+setup() {
+	setup_test
+	mkfifo go never
+}
+
+# bats test_tags=nats
+@test "wait: single messages are pending, done, dead or unknown" {
+	good=$(qpush --print-seq q 0) bad=$(qpush --print-seq q 65)
+	qpush q other
+	run -75 qctl wait -W 0 q "$good"
+	run -66 qctl wait q "$good" $((bad + 2))
+	spawn qctl wait q "$good" "$bad"
+	run -123 qpop -n 2 -x q sh -c 'exit "$1"' sh
+	wait_status 1
+	assert_file "$spawn_err" \
+	    "qctl: q: message $bad is dead in group main: rejected (status 65)"
+	run -0 qctl wait q "$good"
+}
+
+@test "wait: for every group, and for the command of -m" {
+	qctl create q groups=a,b
+	qpush q job
+	qpop -g a q
+	run -0 qctl wait -g a q 0
+	run -75 qctl wait -W 0 q 0
+	run -0 qpop -m -g b q sh -c 'qctl wait -W 0 q 0; [ $? = 75 ]'
+	qctl compact q
+	run -0 qctl wait q 0
+}
+
+@test "results: output, status and id of the last try" {
+	qpush -I 1 q good bad
+	run -123 qpop -ax -P 2 -r 2 -B 0 --results r q sh -c '
+	    [ ! -e "r/$Q_SEQ/status" ] || exit 9
+	    echo "out $Q_ATTEMPT"; echo "err $Q_ATTEMPT" >&2; [ "$1" = good ]' sh
+	assert_eq "$output" ''
+	assert_eq "$(cat r/{0,1}/{id,stdout,stderr,status} | xargs)" \
+	    'good out 1 err 1 0 bad out 2 err 2 1'
+	assert_eq "$(qctl dead ls q | cut -f 7)" 'err 2'
+	qpush q long slow
+	qpop --results r q sh -c 'seq 500000 >&2' 2>passed
+	cmp passed r/2/stderr
+	run -123 qpop -T 10ms --results r q cat never
+	assert_file r/3/status '143 time limit'
+}
+
+@test "results: a directory serves one queue and group" {
+	qctl create q groups=main,b
+	qpush q a
+	qpush other a
+	qpop --results r q true
+	run -73 qpop --results r -g b q true
+	run -73 qpop --results r other true
+	run -73 qpop --results . other true
+	run -64 qpop --results s -b 2 other true
+	run -64 qpop --results s other
+}
+
+@test "results: synced before the acknowledgement, which a failure prevents" {
+	qpush q a b
+	strace -y -o trace -e trace=fsync,fdatasync,pwrite64,pwritev \
+	    qpop --results r q cat
+	assert_match "$(<trace)" \
+	    'r/0/stdout>.*r/0/stderr>.*r/0/\.tmp.*r/0>.*/r>.*pwrite[^>]*journal'
+	run -74 qpop --results r q mkdir r/1/status
+	assert_eq "$(qctl ls q | cut -f 1,2,4)" $'1\tready\t0'
+}
+
+@test "stop: the key is busy until every process has cleaned up" {
+	echo 'trap "touch told; cat go; exit" TERM; touch up; cat never & wait' >program
+	qpush -k k q first second
+	spawn qpop q sh -c 'sh program; true'
+	wait_until 10 test -e up
+	run -75 qctl cancel -W 0 q 0
+	wait_until 10 test -e told
+	run -1 qpop q
+	timeout 30 sh -c ': >go'
+	wait_status 0
+	run -0 qpop q
+}
+
+@test "stop: reaches other process groups and orphans, and no other job" {
+	echo 'echo $$ >>"pids.$Q_SEQ"; exec cat never' >program
+	qpush q a b
+	spawn qpop -a -P 2 q sh -c '(setsid sh program 2>/dev/null &)
+	    timeout 100 sh program; true'
+	four() { [ "$(cat pids.? | wc -l)" = 4 ]; }
+	wait_until 10 four
+	qctl cancel -W 60 q 0
+	for pid in $(<pids.0); do dead "$pid"; done
+	for pid in $(<pids.1); do alive "$pid"; done
+	qctl cancel -W 60 q 1
+	wait_status 0
+}
+
+@test "slips: a command that cannot see its message gets a warning" {
+	qctl create q
+	warns() { run -1 qpop "${@:2}" && assert_match "$stderr" "$1"; }
+	warns 'becomes .0' -x q sh -c 'echo "$1"'
+	warns 'becomes .0' -x q env bash -ec 'echo "$1"' {}
+	warns 'does not use' -x q sh -c 'cat' sh
+	warns '\{\} stands' q gzip {}
+	warns '\{\} stands' q sh -c 'gzip {}'
+	warns 'uses .1' q sh -c 'gzip "$1"' sh
+	warns '^$' -x q sh -c 'echo "$0"'
+	warns '^$' -x q sh -c 'echo "${1%.c}"' sh
+	warns '^$' -x q sh -c
+	warns '^$' q xargs -I {} gzip {}
+	warns '^$' q sh -c "awk '{ print \$1 }'"
+	warns '^$' q sh -c 'cat >"$1"' sh file
+}
