@@ -45,6 +45,10 @@ replay() {
 @test "examples: qpop(1)" { replay man/qpop.1; }
 @test "examples: qdepth(1)" { replay man/qdepth.1; }
 @test "examples: qctl(1)" { replay man/qctl.1; }
+@test "examples: qctl-create(1)" { replay man/qctl-create.1; }
+@test "examples: qctl-dead(1)" { replay man/qctl-dead.1; }
+@test "examples: qctl-group(1)" { replay man/qctl-group.1; }
+@test "examples: qpop-worker(1)" { replay man/qpop-worker.1; }
 @test "examples: dsqueue(5)" { replay man/dsqueue.5; }
 @test "examples: dsqueue-nats(7)" { replay man/dsqueue-nats.7; }
 @test "examples: partsim(1)" { replay man/partsim.1; }
