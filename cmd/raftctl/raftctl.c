@@ -6,14 +6,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/signals.h"
+#include "cmd/raftctl/client/client.h"
+#include "cmd/raftctl/cluster/verbs.h"
+#include "cmd/raftctl/data/data.h"
+#include "cmd/raftctl/lease/lock.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/opt.h"
 #include "lib/standard.h"
-#include "raftctl.h"
 
 #define WAIT_NS		(5 * NUM_NS_PER_S)
-#define TRY_NS		(2 * NUM_NS_PER_S)
 #define SURE_NS		(10 * NUM_NS_PER_S)
 #define STATUS_MAX	255
 
@@ -65,7 +69,7 @@ static const struct opt options[] = {
 
 static const struct verb {
 	const char *name, *about;
-	int (*fn)(struct ctl *, int, char *[]);
+	verb_fn *fn;
 	bool needs_nodes;
 	const char *forms[7];		/* how it is used */
 } verbs[] = {
@@ -150,84 +154,85 @@ use_verb(const struct verb *v)
 /* --- options ------------------------------------------------------------- */
 
 static void
-frame_how(struct ctl *c, int ch)
+frame_how(struct options *opt, int ch)
 {
-	if (frame_option(&c->how, ch, optarg) == -1)
+	if (frame_option(&opt->how, ch, optarg) == -1)
 		opt_refuse("not one byte");
 }
 
 /* recover names the voters that are missing, and asks for one more --lost. */
 static void
-add_lost(struct ctl *c)
+add_lost(struct options *opt)
 {
 	static struct buf all;
 
-	ctl_must(buf_printf(&all, "%s%s", c->lost == NULL ? "" : ",", optarg));
+	ctl_must(buf_printf(&all, "%s%s", opt->lost == NULL ? "" : ",",
+	    optarg));
 	ctl_must(buf_put_byte(&all, '\0'));
 	all.len--;
-	c->lost = (const char *)all.data;
+	opt->lost = (const char *)all.data;
 }
 
 static void
-verb_option(struct ctl *c, int ch)
+verb_option(struct options *opt, int ch)
 {
 	switch (ch) {
 	case '0':
 	case 'd':
 	case 'L':
 	case 'w':
-		frame_how(c, ch);
+		frame_how(opt, ch);
 		break;
 	case 'a':
-		c->absent = true;
+		opt->absent = true;
 		break;
 	case 'E':
-		c->busy_status = (int)opt_number(0, STATUS_MAX);
+		opt->busy_status = (int)opt_number(0, STATUS_MAX);
 		break;
 	case 'f':
-		c->follow = true;
+		opt->follow = true;
 		break;
 	case 'F':
-		if (c->fence != NULL)
+		if (opt->fence != NULL)
 			opt_refuse("one fence at a time");
-		c->fence = optarg;
+		opt->fence = optarg;
 		break;
 	case 'J':
-		c->json = true;
+		opt->json = true;
 		break;
 	case 'l':
-		c->longer = true;
+		opt->longer = true;
 		break;
 	case 'm':
-		c->value = optarg;
+		opt->value = optarg;
 		break;
 	case 'n':
-		c->count = opt_number(1, INT64_MAX);
+		opt->count = opt_number(1, INT64_MAX);
 		break;
 	case 'o':
-		c->old_value = optarg;
+		opt->old_value = optarg;
 		break;
 	case 'r':
-		c->rev = opt_number(0, INT64_MAX - 1);
-		c->has_rev = true;
+		opt->rev = opt_number(0, INT64_MAX - 1);
+		opt->has_rev = true;
 		break;
 	case 't':
-		c->ttl_ns = opt_duration(NUM_NS_PER_MS);
+		opt->ttl_ns = opt_duration(NUM_NS_PER_MS);
 		break;
 	case OPT_HOLD:
-		c->hold = true;
+		opt->hold = true;
 		break;
 	case OPT_LOST:
-		add_lost(c);
+		add_lost(opt);
 		break;
 	case 'y':
-		c->yes = true;
+		opt->yes = true;
 		break;
 	}
 }
 
 static void
-one_option(struct ctl *c, int ch)
+one_option(struct options *opt, int ch)
 {
 	switch (ch) {
 	case 'c':
@@ -235,30 +240,30 @@ one_option(struct ctl *c, int ch)
 		    strcmp(optarg, "leader") != 0 &&
 		    strcmp(optarg, "stale") != 0)
 			opt_refuse("not linear, leader or stale");
-		c->consistency = optarg;
+		opt->consistency = optarg;
 		break;
 	case 'C':
-		c->dir = optarg;
+		opt->dir = optarg;
 		break;
 	case 'i':
-		if (cluster_parse_id(optarg, &c->id) == -1)
+		if (cluster_parse_id(optarg, &opt->id) == -1)
 			opt_refuse("not a node");
 		break;
 	case OPT_PASSWORD:
-		c->password_file = optarg;
+		opt->password_file = optarg;
 		break;
 	case 'q':
-		c->quiet = true;
+		opt->quiet = true;
 		break;
 	case 'v':
-		c->verbose = true;
+		opt->verbose = true;
 		break;
 	case 'W':
-		c->wait_ns = opt_duration(0);
-		c->sure_ns = 0;
+		opt->wait_ns = opt_duration(0);
+		opt->sure_ns = 0;
 		break;
 	default:
-		verb_option(c, ch);
+		verb_option(opt, ch);
 	}
 }
 
@@ -332,12 +337,12 @@ check_operands(char *const operands[])
 int
 main(int argc, char *argv[])
 {
-	static struct ctl c = { .wait_ns = WAIT_NS, .try_ns = TRY_NS,
-	    .sure_ns = SURE_NS, .busy_status = EX_TEMPFAIL,
-	    .how = { FRAME_DELIM, '\n' } };
+	static struct options opt = { .wait_ns = WAIT_NS, .sure_ns = SURE_NS,
+	    .busy_status = EX_TEMPFAIL, .how = { FRAME_DELIM, '\n' } };
+	struct client *client = NULL;
 	const struct verb *verb;
 	const char *last_arg = NULL;	/* of an option: it may be "--" too */
-	int ch, rc;
+	int ch;
 
 	standard_streams();
 	if (signal(SIGPIPE, SIG_IGN) == SIG_ERR)
@@ -347,32 +352,31 @@ main(int argc, char *argv[])
 	if ((verb = take_verb(&argc, argv)) != NULL)
 		use_verb(verb);
 	while ((ch = opt_next(&set, argc, argv)) != -1) {
-		one_option(&c, ch);
+		one_option(&opt, ch);
 		last_arg = optarg;
 	}
 	if (verb == NULL)
 		ctl_usage();
 	if (verb->fn != ctl_put && verb->fn != ctl_cas && verb->fn != ctl_del) {
-		if (!c.quiet)
+		if (!opt.quiet)
 			opt_hint(&set, argv + optind);
 	} else if (argv[optind - 1] == last_arg ||
 	    strcmp(argv[optind - 1], "--") != 0) {
 		check_operands(argv + optind);
 	}
-	if (c.dir == NULL)
-		c.dir = getenv("RAFT_DIR");
-	if (c.dir == NULL || c.dir[0] == '\0')
+	if (opt.dir == NULL)
+		opt.dir = getenv("RAFT_DIR");
+	if (opt.dir == NULL || opt.dir[0] == '\0')
 		errx(EX_USAGE, "no cluster is given: use -C dir, or set "
 		    "RAFT_DIR");
-	if (c.password_file == NULL)
-		c.password_file = getenv("RAFT_PASSWORD_FILE");
-	if (c.password_file != NULL && c.password_file[0] == '\0')
-		c.password_file = NULL;
+	if (opt.password_file == NULL)
+		opt.password_file = getenv("RAFT_PASSWORD_FILE");
+	if (opt.password_file != NULL && opt.password_file[0] == '\0')
+		opt.password_file = NULL;
+	opt.away = strncmp(opt.dir, "tcp:", 4) == 0;
 	if (verb->needs_nodes)
-		ctl_find_doors(&c);
-	else if (ctl_is_away(&c))
+		client = client_open(&opt);
+	else if (opt.away)
 		errx(EX_USAGE, "%s needs a directory: -C dir", verb->name);
-	rc = verb->fn(&c, argc - optind, argv + optind);
-	ctl_drop(&c);
-	return rc;
+	return verb->fn(client, &opt, argc - optind, argv + optind);
 }

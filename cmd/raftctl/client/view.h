@@ -3,10 +3,11 @@
  * other machines are asked through a node that answers, so a silent one may be
  * down or cut off from that node.
  */
-#ifndef CMD_RAFTCTL_VIEW_H
-#define CMD_RAFTCTL_VIEW_H
+#ifndef CMD_RAFTCTL_CLIENT_VIEW_H
+#define CMD_RAFTCTL_CLIENT_VIEW_H
 
-#include "raftctl.h"
+#include "client.h"
+#include "local.h"
 
 #define HEARD_MS	200		/* what the leader has just heard of */
 #define SEEN_MAX	(CTL_NODES_MAX + CLUSTER_NODES_MAX)
@@ -23,14 +24,14 @@ struct view {
 };
 
 /* Ask the nodes here, the members that they name, and those that these name. */
-void	view_look(struct ctl *c, struct view *v);
+void	view_look(struct client *c, struct view *v);
 /* The leader may have heard a silent node just before that stopped. */
-void	view_look_again(struct ctl *c, struct view *v);
+void	view_look_again(struct client *c, struct view *v);
 /* Ask the i-th node; the caller has freed its last answer. */
-void	view_ask(struct ctl *c, struct view *v, size_t i);
+void	view_ask(struct client *c, struct view *v, size_t i);
 /* Does the leader know that this node is no member? */
 bool	view_is_outside(const struct view *v, uint64_t id);
 /* Warn of useless addresses in the list; exit if they are of two clusters. */
-void	view_check_addresses(struct ctl *c, const struct view *v);
+void	view_check_addresses(struct client *c, const struct view *v);
 
-#endif /* CMD_RAFTCTL_VIEW_H */
+#endif /* CMD_RAFTCTL_CLIENT_VIEW_H */

@@ -7,8 +7,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/signals.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "inside.h"
 
 #define LOOK_NS		(NUM_NS_PER_S / 2)
 
@@ -55,9 +58,9 @@ choose(struct view *v)
 }
 
 void
-view_ask(struct ctl *c, struct view *v, size_t i)
+view_ask(struct client *c, struct view *v, size_t i)
 {
-	redisReply *r = ctl_node(c, v->ids[i], LOOK_NS, "INFO", &v->why[i]);
+	redisReply *r = client_node(c, v->ids[i], LOOK_NS, "INFO", &v->why[i]);
 
 	if (r != NULL && r->type != REDIS_REPLY_STRING) {
 		v->why[i] = node_silent;
@@ -69,15 +72,15 @@ view_ask(struct ctl *c, struct view *v, size_t i)
 
 /* Is it silent, and was it asked through another node? */
 static bool
-is_unreached(const struct ctl *c, const struct view *v, size_t i)
+is_unreached(const struct client *c, const struct view *v, size_t i)
 {
 	return v->info[i] == NULL && v->why[i] == node_silent &&
-	    !ctl_is_here(c, v->ids[i]);
+	    !local_has(&c->here, v->ids[i]);
 }
 
 /* The node that asked the others for us may be the one that is cut off. */
 static void
-look_elsewhere(struct ctl *c, struct view *v)
+look_elsewhere(struct client *c, struct view *v)
 {
 	size_t first = c->next_door;
 
@@ -85,7 +88,7 @@ look_elsewhere(struct ctl *c, struct view *v)
 		for (size_t i = 0; door != first && i < v->cnt; i++) {
 			if (!is_unreached(c, v, i))
 				continue;
-			if (!ctl_connect(c, &c->doors[door], LOOK_NS))
+			if (!client_connect(c, &c->doors[door], LOOK_NS))
 				break;
 			c->next_door = door;
 			view_ask(c, v, i);
@@ -124,28 +127,28 @@ forget_former(struct view *v)
 }
 
 void
-view_look(struct ctl *c, struct view *v)
+view_look(struct client *c, struct view *v)
 {
 	size_t i = 0;
 
 	if (c->id != 0)
 		v->ids[v->cnt++] = c->id;
-	for (; c->id == 0 && v->cnt < c->nodes_cnt; v->cnt++)
-		v->ids[v->cnt] = c->nodes[v->cnt];
+	for (; c->id == 0 && v->cnt < c->here.cnt; v->cnt++)
+		v->ids[v->cnt] = c->here.ids[v->cnt];
 	do {
 		for (; i < v->cnt; i++)
 			view_ask(c, v, i);
 		choose(v);
 		look_elsewhere(c, v);
 		v->cnt = v->best != NULL ? info_members(v->best, v->ids,
-		    v->cnt, SEEN_MAX) : i == v->cnt ? ctl_members(c, v->ids,
+		    v->cnt, SEEN_MAX) : i == v->cnt ? client_members(c, v->ids,
 		    v->cnt, SEEN_MAX) : v->cnt;
 	} while (i < v->cnt);
 	forget_former(v);
 }
 
 size_t
-ctl_all_nodes(struct ctl *c, const uint64_t **ids)
+client_all_nodes(struct client *c, const uint64_t **ids)
 {
 	static struct view v;
 
@@ -159,7 +162,7 @@ ctl_all_nodes(struct ctl *c, const uint64_t **ids)
 }
 
 void
-view_look_again(struct ctl *c, struct view *v)
+view_look_again(struct client *c, struct view *v)
 {
 	struct mono later = mono_after(NUM_NS_PER_MS * HEARD_MS * 2);
 	size_t i, leader = v->cnt;
@@ -182,9 +185,9 @@ view_look_again(struct ctl *c, struct view *v)
 
 /* The number of the node behind a door, and its cluster; 0 and "" if it does not tell. */
 static uint64_t
-node_at(struct ctl *c, const struct door *d, char *name, size_t name_len)
+node_at(struct client *c, const struct door *d, char *name, size_t name_len)
 {
-	redisReply *r = ctl_connect(c, d, LOOK_NS) ?
+	redisReply *r = client_connect(c, d, LOOK_NS) ?
 	    redisCommand(c->ctx, "INFO") : NULL;
 	uint64_t id = 0;
 	char room[32];
@@ -203,7 +206,7 @@ node_at(struct ctl *c, const struct door *d, char *name, size_t name_len)
  * node does that too, but it serves no other request.
  */
 void
-view_check_addresses(struct ctl *c, const struct view *v)
+view_check_addresses(struct client *c, const struct view *v)
 {
 	char first[sizeof(c->home.name)] = "", name[sizeof(first)];
 	const char *known = NULL;
@@ -233,5 +236,5 @@ view_check_addresses(struct ctl *c, const struct view *v)
 		warnx("%.*s: not checked: no node answers there, or it refuses "
 		    "this client", (int)silent.len, (const char *)silent.data);
 	buf_release(&silent);
-	ctl_drop(c);
+	client_drop(c);
 }

@@ -11,9 +11,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/signals.h"
+#include "cmd/raftctl/client/client.h"
+#include "cmd/raftctl/client/local.h"
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "raftctl.h"
+#include "verbs.h"
 
 /* n1=tcp:HOST:PORT ... */
 static void
@@ -42,21 +46,22 @@ add_voter(struct cluster *cl, const char *text)
  * meant for them.
  */
 static void
-check_unused(struct ctl *c)
+check_unused(const struct options *opt)
 {
+	struct local here;
 	struct cluster cl;
 	size_t i;
 
-	ctl_find_directories(c);
-	for (i = 0; i < c->nodes_cnt; i++) {
-		if (cluster_read(c->dir, c->nodes[i], &cl) == 0 ||
+	local_find_all(&here, opt->dir);
+	for (i = 0; i < here.cnt; i++) {
+		if (cluster_read(opt->dir, here.ids[i], &cl) == 0 ||
 		    errno == EBADMSG)
 			errx(EX_CANTCREAT, "%s/n%" PRIu64 " belongs to a cluster "
 			    "already; to add or replace one of its nodes, use "
-			    "raftctl member", c->dir, c->nodes[i]);
+			    "raftctl member", opt->dir, here.ids[i]);
 		if (errno != ENOENT && errno != ENOTDIR)
-			err(exit_status_made(errno), "%s/n%" PRIu64, c->dir,
-			    c->nodes[i]);
+			err(exit_status_made(errno), "%s/n%" PRIu64, opt->dir,
+			    here.ids[i]);
 	}
 }
 
@@ -66,10 +71,10 @@ check_unused(struct ctl *c)
  * Whoever holds that lock for long makes no cluster: flock(1), around us.
  */
 static void
-one_at_a_time(const struct ctl *c)
+one_at_a_time(const struct options *opt)
 {
 	struct mono deadline = mono_after(NUM_NS_PER_S);
-	char *dir = strdup(c->dir);
+	char *dir = strdup(opt->dir);
 	int fd;
 
 	if (dir == NULL)
@@ -83,7 +88,7 @@ one_at_a_time(const struct ctl *c)
 
 /* All or none: half of a cluster would be in the way of the next. */
 static void
-create(const struct ctl *c, struct cluster *cl)
+create(const struct options *opt, struct cluster *cl)
 {
 	size_t i;
 	int errnum;
@@ -92,24 +97,26 @@ create(const struct ctl *c, struct cluster *cl)
 		cl->id = cl->voters[i];
 		(void)strlcpy(cl->address, cl->addresses[i],
 		    sizeof(cl->address));
-		if (cluster_create(c->dir, cl) == -1)
+		if (cluster_create(opt->dir, cl) == -1)
 			break;
 	}
 	if (i == cl->voters_cnt)
 		return;
 	errnum = errno;
 	while (i-- > 0)
-		cluster_delete(c->dir, cl->voters[i]);
-	errc(exit_status_made(errnum), errnum, "%s/n%" PRIu64, c->dir, cl->id);
+		cluster_delete(opt->dir, cl->voters[i]);
+	errc(exit_status_made(errnum), errnum, "%s/n%" PRIu64, opt->dir,
+	    cl->id);
 }
 
 int
-ctl_init(struct ctl *c, int argc, char *argv[])
+ctl_init(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	struct cluster cl = { .state = CLUSTER_NEW };
-	size_t cnt = argc > 0 ? (size_t)argc : c->count, i;
+	size_t cnt = argc > 0 ? (size_t)argc : opt->count, i;
 
-	if ((argc == 0) == (c->count == 0))
+	(void)c;
+	if ((argc == 0) == (opt->count == 0))
 		ctl_usage();
 	if (cnt > CLUSTER_NODES_MAX)
 		errx(EX_USAGE, "a cluster has at most %d nodes", CLUSTER_NODES_MAX);
@@ -121,14 +128,14 @@ ctl_init(struct ctl *c, int argc, char *argv[])
 		else
 			cl.voters[cl.voters_cnt++] = i + 1;
 	}
-	one_at_a_time(c);
-	check_unused(c);
+	one_at_a_time(opt);
+	check_unused(opt);
 	for (i = 0; i < cnt; i++) {
 		cl.id = cl.voters[i];
-		ctl_check_log(c->dir, &cl);
+		local_check_log(opt->dir, &cl);
 	}
-	create(c, &cl);
-	if (cnt % 2 == 0 && !c->quiet)
+	create(opt, &cl);
+	if (cnt % 2 == 0 && !opt->quiet)
 		warnx("%zu voters tolerate no more failures than %zu", cnt,
 		    cnt - 1);
 	return EX_OK;
@@ -136,14 +143,15 @@ ctl_init(struct ctl *c, int argc, char *argv[])
 
 /* Until a linear read is answered. */
 int
-ctl_wait(struct ctl *c, int argc, char *argv[])
+ctl_wait(struct client *c, const struct options *opt, int argc, char *argv[])
 {
+	(void)opt;
 	(void)argv;
 	if (argc != 0)
 		ctl_usage();
-	c->consistency = NULL;		/* one node may answer others */
-	c->quiet = true;		/* that it takes time is no news */
-	(void)ctl_number(c, "REVISION", 0);
+	client_set_linear(c);		/* one node may answer others */
+	client_set_quiet(c);		/* that it takes time is no news */
+	(void)client_number(c, "REVISION", 0);
 	return EX_OK;
 }
 
@@ -151,33 +159,34 @@ ctl_wait(struct ctl *c, int argc, char *argv[])
 
 /* Until it is written, or -W is over; released nodes answer before that. */
 static redisReply *
-ask_snapshot(struct ctl *c, uint64_t id, const char **why)
+ask_snapshot(struct client *c, const struct options *opt, uint64_t id,
+    const char **why)
 {
-	int64_t limit = c->sure_ns > 0 ? SNAPSHOT_NS : c->wait_ns > 0 ?
-	    c->wait_ns : c->try_ns;
-	redisReply *r = ctl_node(c, id, limit, "SNAPSHOT WAIT", why);
+	int64_t limit = opt->sure_ns > 0 ? SNAPSHOT_NS : opt->wait_ns > 0 ?
+	    opt->wait_ns : CLIENT_TRY_NS;
+	redisReply *r = client_node(c, id, limit, "SNAPSHOT WAIT", why);
 
-	if (r == NULL || !ctl_error_is(r, "ERR") ||
+	if (r == NULL || !reply_is(r, "ERR") ||
 	    strstr(r->str, "wrong number") == NULL)
 		return r;
 	freeReplyObject(r);
-	if (!c->quiet)
+	if (!opt->quiet)
 		warnx("n%" PRIu64 " runs an older release, which does not say "
 		    "when its snapshot is on disk", id);
-	return ctl_node(c, id, limit, "SNAPSHOT", why);
+	return client_node(c, id, limit, "SNAPSHOT", why);
 }
 
 static int
-one_snapshot(struct ctl *c, uint64_t id)
+one_snapshot(struct client *c, const struct options *opt, uint64_t id)
 {
 	const char *why;
 	redisReply *r;
 	int rc = EX_OK;
 
-	ctl_begin(c);
-	r = ask_snapshot(c, id, &why);
-	if (strncmp(c->error, "BUSY ", 5) == 0)
-		why = c->error;
+	client_begin(c);
+	r = ask_snapshot(c, opt, id, &why);
+	if (strncmp(client_error(c), "BUSY ", 5) == 0)
+		why = client_error(c);
 	if (r == NULL || r->type != REDIS_REPLY_STATUS) {
 		warnx("n%" PRIu64 ": %s", id, r != NULL &&
 		    r->type == REDIS_REPLY_ERROR ? r->str : why);
@@ -188,7 +197,8 @@ one_snapshot(struct ctl *c, uint64_t id)
 }
 
 int
-ctl_snapshot(struct ctl *c, int argc, char *argv[])
+ctl_snapshot(struct client *c, const struct options *opt, int argc,
+    char *argv[])
 {
 	const uint64_t *ids;
 	size_t cnt;
@@ -197,12 +207,12 @@ ctl_snapshot(struct ctl *c, int argc, char *argv[])
 	(void)argv;
 	if (argc != 0)
 		ctl_usage();
-	if (c->id != 0)
-		return one_snapshot(c, c->id);
-	if ((cnt = ctl_all_nodes(c, &ids)) == 0)
-		errx(EX_UNAVAILABLE, "%s", ctl_reason(c));
+	if (opt->id != 0)
+		return one_snapshot(c, opt, opt->id);
+	if ((cnt = client_all_nodes(c, &ids)) == 0)
+		errx(EX_UNAVAILABLE, "%s", client_reason(c));
 	for (size_t i = 0; i < cnt; i++)
-		rc |= one_snapshot(c, ids[i]);
-	ctl_drop(c);
+		rc |= one_snapshot(c, opt, ids[i]);
+	client_drop(c);
 	return rc;
 }

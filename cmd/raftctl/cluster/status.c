@@ -5,11 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/client/client.h"
+#include "cmd/raftctl/client/view.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/raft/limits.h"
-#include "raftctl.h"
-#include "view.h"
+#include "verbs.h"
 
 #define SILENT_MS	2000		/* the leader no longer hears a node */
 #define HANGS_MS	5000		/* a disk that has ended no write */
@@ -148,7 +150,7 @@ has_other_data(const struct view *v, size_t i)
 
 /* A node that was asked before the leader may only seem to differ. */
 static void
-look_at_laggards(struct ctl *c, struct view *v)
+look_at_laggards(struct client *c, struct view *v)
 {
 	for (size_t i = 0; i < v->cnt; i++) {
 		if (v->info[i] == NULL ||
@@ -376,20 +378,21 @@ quorum_words(const struct view *v, const struct votes *n)
 
 /* No node has described itself, but one may have answered with an error. */
 static void
-print_unseen(const struct ctl *c, const struct view *v)
+print_unseen(const struct client *c, const struct options *opt,
+    const struct view *v)
 {
 	const char *why = v->cnt > 0 && v->why[0] == node_unasked ?
-	    NOT_ASKED : c->error;
+	    NOT_ASKED : client_error(c);
 	struct json_object *o;
 
-	if (c->json && why[0] != '\0') {
+	if (opt->json && why[0] != '\0') {
 		o = ctl_json();
 		ctl_json_text(o, "unknown", why);
 		ctl_json_line(o);
 	} else if (why[0] != '\0') {
 		printf(NOT_KNOWN, why);
-	} else if (!c->json) {
-		printf("%s\n", ctl_nobody(c));
+	} else if (!opt->json) {
+		printf("%s\n", client_nobody(c));
 	}
 }
 
@@ -407,12 +410,12 @@ print_json(const struct view *v, size_t i)
 
 /* The rows in the order of numbers. */
 static void
-print_nodes(const struct ctl *c, const struct view *v)
+print_nodes(const struct options *opt, const struct view *v)
 {
 	uint64_t last = 0;
 	size_t done, i, next;
 
-	if (!c->json)
+	if (!opt->json)
 		printf(ROW, "node", "role", "term", "voted", "commit",
 		    "applied", "lag", "heard", "fsync", "digest");
 	for (done = 0; done < v->cnt; done++) {
@@ -421,7 +424,7 @@ print_nodes(const struct ctl *c, const struct view *v)
 			    v->ids[i] < v->ids[next]))
 				next = i;
 		last = v->ids[next];
-		if (c->json)
+		if (opt->json)
 			print_json(v, next);
 		else
 			node_row(v, next);
@@ -429,7 +432,7 @@ print_nodes(const struct ctl *c, const struct view *v)
 }
 
 int
-ctl_status(struct ctl *c, int argc, char *argv[])
+ctl_status(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	static struct view v;
 	struct votes n;
@@ -443,20 +446,20 @@ ctl_status(struct ctl *c, int argc, char *argv[])
 	view_look_again(c, &v);
 	look_at_laggards(c, &v);
 	if (v.best == NULL)
-		ctl_refused(c);
-	if (ctl_is_away(c))
+		client_refused(c);
+	if (opt->away)
 		view_check_addresses(c, &v);
-	print_nodes(c, &v);
+	print_nodes(opt, &v);
 	if (v.best != NULL) {
 		n = count(&v);
-		if (c->json)
+		if (opt->json)
 			quorum_json(&v, &n);
 		else
 			quorum_words(&v, &n);
 		if (v.led && n.up >= n.need)
 			rc = EX_OK;
 	} else {
-		print_unseen(c, &v);
+		print_unseen(c, opt, &v);
 	}
 	ctl_flush();
 	for (i = 0; i < v.cnt; i++)

@@ -10,23 +10,26 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/signals.h"
+#include "cmd/raftctl/client/client.h"
 #include "lib/buf.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/raft/limits.h"
-#include "raftctl.h"
+#include "data.h"
 
 #define DEL_MAX		500		/* keys in one request */
 
 /* [value, revision, created, ms to live or less than 0] */
 static void
-print_value(const struct ctl *c, const char *key, const redisReply *r)
+print_value(const struct options *opt, const char *key, const redisReply *r)
 {
 	const redisReply *value = r->element[0];
 	struct buf b = { 0 };
 	struct json_object *o;
 
-	if (c->json) {
+	if (opt->json) {
 		o = ctl_json();
 		ctl_json_text(o, "key", key);
 		ctl_json_bytes(o, "value", value);
@@ -34,18 +37,18 @@ print_value(const struct ctl *c, const char *key, const redisReply *r)
 		ctl_json_int(o, "created", r->element[2]->integer);
 		if (r->element[3]->integer >= 0)
 			ctl_json_int(o, "ttl_ms", r->element[3]->integer);
-		ctl_json_record(c, o);
+		ctl_json_record(opt, o);
 		return;
 	}
-	if (c->longer)
+	if (opt->longer)
 		ctl_must(buf_printf(&b, "%lld\t", r->element[1]->integer));
 	ctl_must(buf_put(&b, value->str, value->len));
-	ctl_record(c, &b);
+	ctl_record(opt, &b);
 	buf_release(&b);
 }
 
 int
-ctl_get(struct ctl *c, int argc, char *argv[])
+ctl_get(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	struct words w = { 0 };
 	redisReply *r;
@@ -55,9 +58,9 @@ ctl_get(struct ctl *c, int argc, char *argv[])
 		ctl_usage();
 	words_add(&w, "GETREV");
 	words_add(&w, argv[0]);
-	r = ctl_read(c, &w);
-	if ((there = ctl_some(r, REDIS_REPLY_ARRAY, 4)))
-		print_value(c, argv[0], r);
+	r = client_read(c, &w);
+	if ((there = reply_some(r, REDIS_REPLY_ARRAY, 4)))
+		print_value(opt, argv[0], r);
 	ctl_flush();
 	freeReplyObject(r);
 	return there ? EX_OK : EX_NO;
@@ -104,48 +107,49 @@ read_value(struct buf *b)
 }
 
 static void
-add_terms(const struct ctl *c, struct words *w, char room[3][32])
+add_terms(const struct options *opt, struct words *w, char room[3][32])
 {
-	if (c->absent)
+	if (opt->absent)
 		words_add(w, "NX");
-	if (c->has_rev) {
+	if (opt->has_rev) {
 		words_add(w, "IFREV");
-		words_add_int(w, room[0], 32, (int64_t)c->rev);
+		words_add_int(w, room[0], 32, (int64_t)opt->rev);
 	}
-	if (c->old_value != NULL) {
+	if (opt->old_value != NULL) {
 		words_add(w, "IFEQ");
-		words_add(w, c->old_value);
+		words_add(w, opt->old_value);
 	}
-	if (c->ttl_ns > 0) {
+	if (opt->ttl_ns > 0) {
 		words_add(w, "PX");
-		words_add_int(w, room[1], 32, c->ttl_ns / NUM_NS_PER_MS);
+		words_add_int(w, room[1], 32, opt->ttl_ns / NUM_NS_PER_MS);
 	}
-	if (c->fence != NULL) {
+	if (opt->fence != NULL) {
 		words_add(w, "FENCE");
-		words_add(w, c->fence);
+		words_add(w, opt->fence);
 	}
 }
 
 /*
  * $(raftctl get key) has lost the newline that echo had put there: should the
- * value not be the old one, it may be that with a newline.  False: that was
- * asked.
+ * value not be the old one, it may be that with a newline.  Returns the options
+ * for that second try.
  */
-static bool
-with_newline(struct ctl *c)
+static const struct options *
+with_newline(const struct options *opt)
 {
+	static struct options second;
 	static struct buf old;
 
-	if (c->old_value == NULL || old.len > 0)
-		return false;
-	ctl_must(buf_printf(&old, "%s\n", c->old_value));
+	ctl_must(buf_printf(&old, "%s\n", opt->old_value));
 	ctl_must(buf_put_byte(&old, '\0'));
-	c->old_value = (const char *)old.data;
-	return true;
+	second = *opt;
+	second.old_value = (const char *)old.data;
+	return &second;
 }
 
 static int
-set_value(struct ctl *c, const char *key, const char *value, size_t len)
+set_value(struct client *c, const struct options *opt, const char *key,
+    const char *value, size_t len)
 {
 	struct words w = { 0 };
 	char room[3][32];
@@ -155,15 +159,15 @@ set_value(struct ctl *c, const char *key, const char *value, size_t len)
 	words_add(&w, "SET");
 	words_add(&w, key);
 	words_add_bytes(&w, value, len);
-	add_terms(c, &w, room);
-	r = ctl_write(c, &w);
-	rc = ctl_some(r, REDIS_REPLY_STATUS, 0) ? EX_OK : EX_NO;
+	add_terms(opt, &w, room);
+	r = client_write(c, &w);
+	rc = reply_some(r, REDIS_REPLY_STATUS, 0) ? EX_OK : EX_NO;
 	freeReplyObject(r);
 	return rc;
 }
 
 static int
-set(struct ctl *c, int argc, char *argv[])
+set(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	struct buf value = { 0 };
 	const char *text;
@@ -172,39 +176,40 @@ set(struct ctl *c, int argc, char *argv[])
 
 	if (argc < 1 || argc > 2)
 		ctl_usage();
-	if (argc == 1 && !c->quiet)
+	if (argc == 1 && !opt->quiet)
 		warn_of_loop(argv[0]);
 	if (argc == 1)
 		read_value(&value);
 	text = argc == 2 ? argv[1] : value.data == NULL ? "" :
 	    (const char *)value.data;
 	len = argc == 2 ? strlen(argv[1]) : value.len;
-	rc = set_value(c, argv[0], text, len);
-	if (rc == EX_NO && with_newline(c))
-		rc = set_value(c, argv[0], text, len);
+	rc = set_value(c, opt, argv[0], text, len);
+	if (rc == EX_NO && opt->old_value != NULL)
+		rc = set_value(c, with_newline(opt), argv[0], text, len);
 	buf_release(&value);
 	return rc;
 }
 
 int
-ctl_put(struct ctl *c, int argc, char *argv[])
+ctl_put(struct client *c, const struct options *opt, int argc, char *argv[])
 {
-	if (c->has_rev || c->old_value != NULL || c->absent)
+	if (opt->has_rev || opt->old_value != NULL || opt->absent)
 		errx(EX_USAGE, "put takes no condition; use cas");
-	return set(c, argc, argv);
+	return set(c, opt, argc, argv);
 }
 
 int
-ctl_cas(struct ctl *c, int argc, char *argv[])
+ctl_cas(struct client *c, const struct options *opt, int argc, char *argv[])
 {
-	if (c->has_rev + (c->old_value != NULL) + c->absent != 1)
+	if (opt->has_rev + (opt->old_value != NULL) + opt->absent != 1)
 		errx(EX_USAGE, "cas needs one of -a, -o and -r");
-	return set(c, argc, argv);
+	return set(c, opt, argc, argv);
 }
 
 /* How many of them were there. */
 static int64_t
-del_some(struct ctl *c, int argc, char *argv[], bool terms)
+del_some(struct client *c, const struct options *opt, int argc, char *argv[],
+    bool terms)
 {
 	struct words w = { 0 };
 	char room[3][32];
@@ -215,14 +220,14 @@ del_some(struct ctl *c, int argc, char *argv[], bool terms)
 	words_add(&w, terms ? "DELIF" : "DEL");
 	for (i = 0; i < argc; i++)
 		words_add(&w, argv[i]);
-	add_terms(c, &w, room);
-	r = ctl_write(c, &w);
-	if (c->begun && r->type == REDIS_REPLY_ERROR) {
+	add_terms(opt, &w, room);
+	r = client_write(c, &w);
+	if (client_begun(c) && r->type == REDIS_REPLY_ERROR) {
 		warnx("%s", r->str);
 		freeReplyObject(r);
 		exit(EX_UNKNOWN);
 	}
-	ctl_expect(r, REDIS_REPLY_INTEGER, 0);
+	reply_expect(r, REDIS_REPLY_INTEGER, 0);
 	cnt = r->integer;
 	freeReplyObject(r);
 	return cnt;
@@ -240,9 +245,10 @@ tell_deleted(void)
 
 /* 0 if one at least was there.  More keys than fit into a request go in parts. */
 int
-ctl_del(struct ctl *c, int argc, char *argv[])
+ctl_del(struct client *c, const struct options *opt, int argc, char *argv[])
 {
-	bool terms = c->has_rev || c->old_value != NULL || c->fence != NULL;
+	bool terms = opt->has_rev || opt->old_value != NULL ||
+	    opt->fence != NULL;
 	int64_t cnt = 0;
 	int i, n;
 
@@ -252,43 +258,43 @@ ctl_del(struct ctl *c, int argc, char *argv[])
 		ctl_tell(tell_deleted);
 	for (i = 0; i < argc; i += n) {
 		n = argc - i < DEL_MAX ? argc - i : DEL_MAX;
-		cnt += del_some(c, n, argv + i, terms);
+		cnt += del_some(c, opt, n, argv + i, terms);
 		deleted = i + n < argc ? cnt : 0;
-		c->begun = deleted > 0;
+		client_set_begun(c, deleted > 0);
 	}
-	if (cnt == 0 && with_newline(c))
-		cnt = del_some(c, 1, argv, terms);
+	if (cnt == 0 && opt->old_value != NULL)
+		cnt = del_some(c, with_newline(opt), 1, argv, terms);
 	return cnt > 0 ? EX_OK : EX_NO;
 }
 
 /* [key, value, revision] */
 static void
-print_key(const struct ctl *c, const redisReply *e)
+print_key(const struct options *opt, const redisReply *e)
 {
 	static struct buf b;
 	struct json_object *o;
 
-	if (c->json) {
+	if (opt->json) {
 		o = ctl_json();
 		ctl_json_bytes(o, "key", e->element[0]);
 		ctl_json_bytes(o, "value", e->element[1]);
 		ctl_json_int(o, "rev", e->element[2]->integer);
-		ctl_json_record(c, o);
+		ctl_json_record(opt, o);
 		return;
 	}
 	b.len = 0;
-	ctl_column(c, &b, e->element[0], !c->longer);
-	if (c->longer) {
+	ctl_column(opt, &b, e->element[0], !opt->longer);
+	if (opt->longer) {
 		ctl_must(buf_printf(&b, "\t%lld\t", e->element[2]->integer));
-		ctl_column(c, &b, e->element[1], true);
+		ctl_column(opt, &b, e->element[1], true);
 	}
-	ctl_record(c, &b);
+	ctl_record(opt, &b);
 }
 
 /* One page of the list; false: that was the last. */
 static bool
-list_page(struct ctl *c, const char *prefix, char **after, size_t *after_len,
-    bool *any)
+list_page(struct client *c, const struct options *opt, const char *prefix,
+    char **after, size_t *after_len, bool *any)
 {
 	struct words w = { 0 };
 	const redisReply *e;
@@ -299,13 +305,13 @@ list_page(struct ctl *c, const char *prefix, char **after, size_t *after_len,
 	words_add(&w, "LIST");
 	words_add(&w, prefix);
 	words_add_bytes(&w, *after == NULL ? "" : *after, *after_len);
-	r = ctl_read(c, &w);
-	ctl_expect(r, REDIS_REPLY_ARRAY, 1);
+	r = client_read(c, &w);
+	reply_expect(r, REDIS_REPLY_ARRAY, 1);
 	for (i = 1; i < r->elements; i++) {
 		e = r->element[i];
-		ctl_expect(e, REDIS_REPLY_ARRAY, 3);
+		reply_expect(e, REDIS_REPLY_ARRAY, 3);
 		*any = true;
-		print_key(c, e);
+		print_key(opt, e);
 		*after_len = e->element[0]->len;
 		free(*after);
 		if ((*after = malloc(*after_len + 1)) == NULL)
@@ -318,7 +324,7 @@ list_page(struct ctl *c, const char *prefix, char **after, size_t *after_len,
 }
 
 int
-ctl_list(struct ctl *c, int argc, char *argv[])
+ctl_list(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	char *after = NULL;
 	size_t after_len = 0;
@@ -327,7 +333,7 @@ ctl_list(struct ctl *c, int argc, char *argv[])
 	if (argc > 1)
 		ctl_usage();
 	do
-		more = list_page(c, argc == 1 ? argv[0] : "", &after,
+		more = list_page(c, opt, argc == 1 ? argv[0] : "", &after,
 		    &after_len, &any);
 	while (more);
 	ctl_flush();

@@ -1,5 +1,7 @@
 /* lock: the verbs lock, unlock and elect. */
 
+#include "lock.h"
+
 #include <sys/random.h>
 
 #include <err.h>
@@ -11,9 +13,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/signals.h"
+#include "cmd/raftctl/client/client.h"
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "raftctl.h"
+#include "guard.h"
 
 #define SLICE_MS	300		/* one look at the line */
 #define WITHDRAW_NS	(2 * NUM_NS_PER_S)
@@ -22,7 +27,8 @@
 #define TTL_MIN_NS	(NUM_NS_PER_S / 2)
 
 struct claim {
-	struct ctl *ctl;
+	struct client *client;
+	const struct options *opt;
 	const char *name, *value;	/* value: an election's */
 	char owner[320];
 	int64_t ttl_ns;
@@ -64,7 +70,7 @@ claim_words(const struct claim *cl, struct words *w, char room[24])
 	words_add_int(w, room, 24, cl->ttl_ns / NUM_NS_PER_MS);
 	if (cl->value != NULL)
 		words_add(w, cl->value);
-	if (cl->ctl->wait_ns == 0)
+	if (cl->opt->wait_ns == 0)
 		words_add(w, "NOWAIT");
 }
 
@@ -75,7 +81,7 @@ claim_words(const struct claim *cl, struct words *w, char room[24])
 static bool
 withdraw(struct claim *cl)
 {
-	int64_t limit = cl->ctl->wait_ns < cl->ttl_ns ? cl->ctl->wait_ns :
+	int64_t limit = cl->opt->wait_ns < cl->ttl_ns ? cl->opt->wait_ns :
 	    cl->ttl_ns;
 	struct mono deadline = mono_after(limit > WITHDRAW_NS ? limit :
 	    WITHDRAW_NS);
@@ -87,14 +93,15 @@ withdraw(struct claim *cl)
 	words_add(&w, "UNLOCK");
 	words_add(&w, cl->name);
 	words_add(&w, cl->owner);
-	ctl_once(cl->ctl, &w, &once, seq);
-	ctl_begin(cl->ctl);
+	client_once(cl->client, &w, &once, seq);
+	client_begin(cl->client);
 	while (!done && !mono_passed(deadline)) {
-		r = ctl_try(cl->ctl, &once, deadline, NUM_NS_PER_S, &maybe);
+		r = client_try(cl->client, &once, deadline, NUM_NS_PER_S,
+		    &maybe);
 		done = r != NULL && r->type == REDIS_REPLY_INTEGER;
 		cl->gone = done && r->integer == 0;
 		if (r != NULL && !done)
-			ctl_rotate(cl->ctl);
+			client_rotate(cl->client);
 		freeReplyObject(r);
 		if (!done)
 			ctl_nap();
@@ -107,7 +114,7 @@ static void
 tell_held(const struct claim *cl)
 {
 	warnx("%s: %s; the lock may be held for another %" PRId64
-	    " s, by nobody", cl->name, ctl_reason(cl->ctl),
+	    " s, by nobody", cl->name, client_reason(cl->client),
 	    cl->ttl_ns / NUM_NS_PER_S + 1);
 }
 
@@ -136,14 +143,14 @@ give_up(struct claim *cl)
 static bool
 refused(const redisReply *r)
 {
-	return r->type == REDIS_REPLY_ERROR && !ctl_error_is(r, "UNKNOWN");
+	return r->type == REDIS_REPLY_ERROR && !reply_is(r, "UNKNOWN");
 }
 
 static bool
 passing(const redisReply *r)
 {
-	return ctl_error_is(r, "CLUSTERDOWN") || ctl_error_is(r, "BUSY") ||
-	    ctl_error_is(r, "UNKNOWN");
+	return reply_is(r, "CLUSTERDOWN") || reply_is(r, "BUSY") ||
+	    reply_is(r, "UNKNOWN");
 }
 
 /*
@@ -162,23 +169,23 @@ claim(struct claim *cl, struct mono deadline)
 	int rc = -1;
 
 	claim_words(cl, &w, room);
-	ctl_once(cl->ctl, &w, &once, seq);
+	client_once(cl->client, &w, &once, seq);
 	cl->sent_ns = boot_now_ns();
 	known = mono_after(BUSY_NS);	/* we may be stopped before we read it */
-	r = ctl_try(cl->ctl, &once, deadline, 2 * NUM_NS_PER_S, &maybe);
+	r = client_try(cl->client, &once, deadline, 2 * NUM_NS_PER_S, &maybe);
 	cl->asked = cl->asked || maybe || (r != NULL && !refused(r));
 	if (r != NULL && !passing(r)) {
 		if (refused(r))
 			give_up(cl);
 		rc = 2;
-		if (ctl_some(r, REDIS_REPLY_INTEGER, 0)) {
+		if (reply_some(r, REDIS_REPLY_INTEGER, 0)) {
 			cl->token = r->integer;
 			rc = cl->token > 0;
 		}
 		cl->busy = rc != 1;
 		cl->known = known;
 	} else if (r != NULL) {
-		ctl_rotate(cl->ctl);
+		client_rotate(cl->client);
 	}
 	freeReplyObject(r);
 	return rc;
@@ -199,10 +206,10 @@ tell_waiting(const struct claim *cl)
 
 	words_add(&w, "HOLDER");
 	words_add(&w, cl->name);
-	r = ctl_try(cl->ctl, &w, MONO_NEVER, NUM_NS_PER_S, &maybe);
+	r = client_try(cl->client, &w, MONO_NEVER, NUM_NS_PER_S, &maybe);
 	if (r != NULL && r->type == REDIS_REPLY_ARRAY && r->elements == 6) {
 		elected = r->element[3]->len > 0;
-		ctl_column(cl->ctl, &who, r->element[elected ? 3 : 1], false);
+		ctl_column(cl->opt, &who, r->element[elected ? 3 : 1], false);
 		end = elected ? NULL : memrchr(who.data, ':', who.len);
 		warnx("%s: held by %.*s; waiting", cl->name, end != NULL ?
 		    (int)(end - (const char *)who.data) : (int)who.len,
@@ -225,13 +232,14 @@ tell_delay(const struct claim *cl, struct delay *d, enum cause cause,
 	if (cause != d->cause)
 		d->due = mono_after(NUM_NS_PER_S);
 	d->cause = cause;
-	if (cl->ctl->quiet || cause == d->told || !mono_passed(d->due))
+	if (cl->opt->quiet || cause == d->told || !mono_passed(d->due))
 		return;
 	d->told = cause;
 	if (cause == CAUSE_LINE)
 		tell_waiting(cl);
 	else if (mono_left_ns(deadline) > CTL_SOON_NS)
-		warnx("%s: %s; trying again", cl->name, ctl_reason(cl->ctl));
+		warnx("%s: %s; trying again", cl->name,
+		    client_reason(cl->client));
 }
 
 /* Wait, for a short time, until our node sees a change. */
@@ -252,7 +260,7 @@ look(struct claim *cl, struct mono deadline)
 	words_add(&w, cl->name);
 	words_add(&w, cl->owner);
 	words_add_int(&w, room, sizeof(room), ms);
-	r = ctl_try(cl->ctl, &w, MONO_NEVER, (ms + 1000) * NUM_NS_PER_MS,
+	r = client_try(cl->client, &w, MONO_NEVER, (ms + 1000) * NUM_NS_PER_MS,
 	    &maybe);
 	/* A node that lags behind does not know us yet. */
 	if (r == NULL || r->type != REDIS_REPLY_INTEGER)
@@ -263,14 +271,15 @@ look(struct claim *cl, struct mono deadline)
 static void
 obtain(struct claim *cl)
 {
-	struct ctl *c = cl->ctl;
-	struct mono deadline = mono_after(c->wait_ns == 0 ?
-	    2 * NUM_NS_PER_S : c->wait_ns);
+	struct client *c = cl->client;
+	const struct options *opt = cl->opt;
+	struct mono deadline = mono_after(opt->wait_ns == 0 ?
+	    2 * NUM_NS_PER_S : opt->wait_ns);
 	struct delay delay = { 0 };
 	const char *why;
 	int rc;
 
-	ctl_begin(c);
+	client_begin(c);
 	do {
 		check_caught(cl);
 		rc = claim(cl, deadline);
@@ -279,14 +288,13 @@ obtain(struct claim *cl)
 		if (rc == 1 && boot_now_ns() < cl->sent_ns + cl->ttl_ns / 2)
 			return;
 		if (rc == 1)
-			(void)strlcpy(c->error, "the lock was granted, but the "
-			    "answer took half of its ttl (see -t)",
-			    sizeof(c->error));
+			client_set_error(c, "the lock was granted, but the "
+			    "answer took half of its ttl (see -t)");
 		if (rc != 2)
 			tell_delay(cl, &delay, rc == 0 ? CAUSE_LINE :
 			    CAUSE_CLUSTER, deadline);
 		if (rc == 0) {
-			ctl_begin(c);	/* earlier errors are over */
+			client_begin(c);	/* earlier errors are over */
 			look(cl, deadline);
 		} else if (rc == -1) {
 			ctl_nap();
@@ -295,20 +303,20 @@ obtain(struct claim *cl)
 	/* A refusal is final; a place in line may be out of date. */
 	cl->busy = cl->busy && (rc == 2 || !mono_passed(cl->known));
 	why = rc == 0 ? "raftctl was stopped or held up until -W was over" :
-	    ctl_reason(c);
+	    client_reason(c);
 	if (rc != 2)
 		give_up(cl);
 	if (!cl->busy)
 		errx(EX_UNAVAILABLE, "%s: %s", cl->name, why);
-	if (!c->quiet)
+	if (!opt->quiet)
 		warnx("%s: not obtained", cl->name);
-	exit(c->busy_status);
+	exit(opt->busy_status);
 }
 
 static void
 get(struct claim *cl)
 {
-	cl->ttl_ns = cl->ctl->ttl_ns > 0 ? cl->ctl->ttl_ns : TTL_NS;
+	cl->ttl_ns = cl->opt->ttl_ns > 0 ? cl->opt->ttl_ns : TTL_NS;
 	if (cl->ttl_ns < TTL_MIN_NS)
 		errx(EX_USAGE, "-t: at least 500ms");
 	make_owner(cl);
@@ -319,10 +327,11 @@ get(struct claim *cl)
 }
 
 static int
-run(struct ctl *c, const char *name, const char *value, char *argv[])
+run(struct client *c, const struct options *opt, const char *name,
+    const char *value, char *argv[])
 {
-	struct claim cl = { .ctl = c, .name = name, .value = value,
-	    .runs = true };
+	struct claim cl = { .client = c, .opt = opt, .name = name,
+	    .value = value, .runs = true };
 	struct lease *l = lease_new();
 	struct renewal renewal;
 	char token[24];
@@ -330,14 +339,15 @@ run(struct ctl *c, const char *name, const char *value, char *argv[])
 	int rc;
 
 	get(&cl);
-	renewal = (struct renewal){ .ctl = c, .name = name, .owner = cl.owner,
+	renewal = (struct renewal){ .client = c, .name = name,
+	    .owner = cl.owner,
 	    .token = cl.token, .ttl_ns = cl.ttl_ns, .sent_ns = cl.sent_ns };
 	(void)snprintf(token, sizeof(token), "%" PRId64, cl.token);
 	if (setenv("RAFT_LOCK_TOKEN", token, 1) == -1 ||
 	    setenv("RAFT_LOCK_NAME", name, 1) == -1)
 		err(EX_OSERR, "setenv");
-	ctl_drop(c);			/* two processes cannot share it */
-	rc = lease_run(l, argv, &renewal);
+	client_drop(c);			/* two processes cannot share it */
+	rc = lease_run(l, argv, &renewal, opt->quiet);
 	if (!lease_empty(l)) {
 		warnx("%s: the command left processes that cannot be ended; the "
 		    "lock is held until its time is over", name);
@@ -345,7 +355,7 @@ run(struct ctl *c, const char *name, const char *value, char *argv[])
 	}
 	given = withdraw(&cl);
 	lost = lease_lost(l) || cl.gone;
-	if (lost && !c->quiet)
+	if (lost && !opt->quiet)
 		warnx("%s: lost while the command ran", name);
 	if (!given)
 		tell_held(&cl);
@@ -359,11 +369,11 @@ run(struct ctl *c, const char *name, const char *value, char *argv[])
 
 /* Nobody could give back a lock whose token was not printed. */
 static int
-hold(struct ctl *c, const char *name)
+hold(struct client *c, const struct options *opt, const char *name)
 {
-	struct claim cl = { .ctl = c, .name = name };
+	struct claim cl = { .client = c, .opt = opt, .name = name };
 
-	if (c->ttl_ns == 0)
+	if (opt->ttl_ns == 0)
 		errx(EX_USAGE, "lock --hold: for how long at most? -t ttl");
 	get(&cl);
 	if (printf("%" PRId64 "\n", cl.token) < 0 || fflush(stdout) == EOF) {
@@ -380,15 +390,15 @@ hold(struct ctl *c, const char *name)
 
 /* NULL: nobody */
 static redisReply *
-holder(struct ctl *c, const char *name)
+holder(struct client *c, const char *name)
 {
 	struct words w = { 0 };
 	redisReply *r;
 
 	words_add(&w, "HOLDER");
 	words_add(&w, name);
-	r = ctl_read(c, &w);
-	if (ctl_some(r, REDIS_REPLY_ARRAY, 6))
+	r = client_read(c, &w);
+	if (reply_some(r, REDIS_REPLY_ARRAY, 6))
 		return r;
 	freeReplyObject(r);
 	return NULL;
@@ -406,7 +416,7 @@ is_run(const redisReply *owner)
 
 /* The token says which holder; only that one is made to leave. */
 int
-ctl_unlock(struct ctl *c, int argc, char *argv[])
+ctl_unlock(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	struct words w = { 0 };
 	redisReply *r, *done = NULL;
@@ -417,7 +427,7 @@ ctl_unlock(struct ctl *c, int argc, char *argv[])
 		ctl_usage();
 	if (num_u64(argv[1], 1, INT64_MAX, &token) == -1)
 		errx(EX_USAGE, "%s: not a token", argv[1]);
-	c->consistency = NULL;		/* an older holder would be told */
+	client_set_linear(c);		/* an older holder would be told */
 	r = holder(c, argv[0]);
 	if (r != NULL && r->element[2]->integer == (int64_t)token) {
 		if (is_run(r->element[1]))
@@ -426,13 +436,13 @@ ctl_unlock(struct ctl *c, int argc, char *argv[])
 		words_add(&w, "UNLOCK");
 		words_add(&w, argv[0]);
 		words_add_bytes(&w, r->element[1]->str, r->element[1]->len);
-		done = ctl_write(c, &w);
-		ctl_expect(done, REDIS_REPLY_INTEGER, 0);
+		done = client_write(c, &w);
+		reply_expect(done, REDIS_REPLY_INTEGER, 0);
 		rc = done->integer == 1 ? EX_OK : EX_NO;
 	}
 	freeReplyObject(done);
 	freeReplyObject(r);
-	if (rc == EX_NO && !c->quiet)
+	if (rc == EX_NO && !opt->quiet)
 		warnx("%s: not held with token %s; it may have been somebody "
 		    "else's since", argv[0], argv[1]);
 	return rc;
@@ -441,24 +451,24 @@ ctl_unlock(struct ctl *c, int argc, char *argv[])
 /* --- what is held -------------------------------------------------------- */
 
 static void
-print_lock(const struct ctl *c, const redisReply *e)
+print_lock(const struct options *opt, const redisReply *e)
 {
 	static struct buf b;
 
-	ctl_expect(e, REDIS_REPLY_ARRAY, 6);
+	reply_expect(e, REDIS_REPLY_ARRAY, 6);
 	b.len = 0;
-	ctl_column(c, &b, e->element[0], false);
+	ctl_column(opt, &b, e->element[0], false);
 	ctl_must(buf_put_byte(&b, '\t'));
-	ctl_column(c, &b, e->element[1], false);
+	ctl_column(opt, &b, e->element[1], false);
 	ctl_must(buf_printf(&b, "\t%lld\t", e->element[2]->integer));
-	ctl_column(c, &b, e->element[3], false);
+	ctl_column(opt, &b, e->element[3], false);
 	ctl_must(buf_printf(&b, "\t%lld", e->element[5]->integer));
-	ctl_record(c, &b);
+	ctl_record(opt, &b);
 }
 
 /* name, holder, token, value, how many wait */
 static int
-list_locks(struct ctl *c)
+list_locks(struct client *c, const struct options *opt)
 {
 	struct words w = { 0 };
 	redisReply *r;
@@ -466,10 +476,10 @@ list_locks(struct ctl *c)
 	int rc;
 
 	words_add(&w, "LOCKS");
-	r = ctl_read(c, &w);
-	ctl_expect(r, REDIS_REPLY_ARRAY, 0);
+	r = client_read(c, &w);
+	reply_expect(r, REDIS_REPLY_ARRAY, 0);
 	for (i = 0; i < r->elements; i++)
-		print_lock(c, r->element[i]);
+		print_lock(opt, r->element[i]);
 	if (fflush(stdout) == EOF)
 		ctl_stdout_failed();
 	rc = r->elements > 0 ? EX_OK : EX_NO;
@@ -478,7 +488,7 @@ list_locks(struct ctl *c)
 }
 
 static int
-show_elected(struct ctl *c, const char *name)
+show_elected(struct client *c, const char *name)
 {
 	redisReply *r = holder(c, name);
 	int rc = EX_NO;
@@ -507,36 +517,38 @@ command_of(char *argv[])
 
 /* Options of a command, and there is none: a variable of the shell was empty. */
 static bool
-wants_command(const struct ctl *c)
+wants_command(const struct options *opt)
 {
-	return c->ttl_ns != 0 || c->value != NULL ||
-	    c->busy_status != EX_TEMPFAIL;
+	return opt->ttl_ns != 0 || opt->value != NULL ||
+	    opt->busy_status != EX_TEMPFAIL;
 }
 
 int
-ctl_lock(struct ctl *c, int argc, char *argv[])
+ctl_lock(struct client *c, const struct options *opt, int argc, char *argv[])
 {
-	if (argc == 0 ? c->hold || wants_command(c) : (argc == 1) != c->hold)
+	if (argc == 0 ? opt->hold ||
+	    wants_command(opt) : (argc == 1) != opt->hold)
 		ctl_usage();
 	if (argc == 0)
-		return list_locks(c);
-	return c->hold ? hold(c, argv[0]) : run(c, argv[0], NULL, command_of(argv + 1));
+		return list_locks(c, opt);
+	return opt->hold ? hold(c, opt, argv[0]) :
+	    run(c, opt, argv[0], NULL, command_of(argv + 1));
 }
 
 int
-ctl_elect(struct ctl *c, int argc, char *argv[])
+ctl_elect(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	char self[320], host[256] = "";
 
-	if (argc == 0 || (argc == 1 && wants_command(c)))
+	if (argc == 0 || (argc == 1 && wants_command(opt)))
 		ctl_usage();
 	if (argc == 1)
 		return show_elected(c, argv[0]);
-	if (c->value != NULL && c->value[0] == '\0')
+	if (opt->value != NULL && opt->value[0] == '\0')
 		errx(EX_USAGE, "-m: an empty value elects nobody");
 	if (gethostname(host, sizeof(host) - 1) == -1)
 		err(EX_OSERR, "gethostname");
 	(void)snprintf(self, sizeof(self), "%s:%d", host, (int)getpid());
-	return run(c, argv[0], c->value != NULL ? c->value : self,
+	return run(c, opt, argv[0], opt->value != NULL ? opt->value : self,
 	    command_of(argv + 1));
 }

@@ -16,10 +16,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/client/client.h"
 #include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/fsdur.h"
-#include "raftctl.h"
+#include "data.h"
 
 #define PAGE		1000
 
@@ -127,7 +129,8 @@ static uint64_t runs;
 
 /* Its exit status. */
 static int
-run(const struct ctl *c, char *argv[], int64_t rev, const redisReply *value)
+run(const struct options *opt, char *argv[], int64_t rev,
+    const redisReply *value)
 {
 	struct child_fd in = { value_file(value), STDIN_FILENO };
 	/* At a terminal it may ask for a password, sudo(8) does. */
@@ -146,11 +149,12 @@ run(const struct ctl *c, char *argv[], int64_t rev, const redisReply *value)
 		err(pid == 0 ? child_status_of(errno) : EX_OSERR, "%s",
 		    argv[0]);
 	(void)close(in.ours);
-	rc = wait_command(pid, plan.foreground, &set, c->quiet ? NULL : argv[0]);
+	rc = wait_command(pid, plan.foreground, &set,
+	    opt->quiet ? NULL : argv[0]);
 	runs++;
-	if (rc != 0 && !c->quiet)
+	if (rc != 0 && !opt->quiet)
 		warnx("%s: exit status %d at revision %s%s", argv[0], rc, text,
-		    runs == c->count ? "" :
+		    runs == opt->count ? "" :
 		    "; it runs again after the next change");
 	(void)sigprocmask(SIG_UNBLOCK, &set, NULL);
 	return rc;
@@ -160,7 +164,8 @@ run(const struct ctl *c, char *argv[], int64_t rev, const redisReply *value)
 
 /* Run it unless this revision has had its turn; which one it is now. */
 static int64_t
-run_newest(struct ctl *c, const char *key, char *argv[], int64_t last, int *rc)
+run_newest(struct client *c, const struct options *opt, const char *key,
+    char *argv[], int64_t last, int *rc)
 {
 	struct words w = { 0 };
 	int64_t rev = 0;
@@ -168,11 +173,11 @@ run_newest(struct ctl *c, const char *key, char *argv[], int64_t last, int *rc)
 
 	words_add(&w, "GETREV");
 	words_add(&w, key);
-	r = ctl_read(c, &w);
-	if (ctl_some(r, REDIS_REPLY_ARRAY, 4))
+	r = client_read(c, &w);
+	if (reply_some(r, REDIS_REPLY_ARRAY, 4))
 		rev = r->element[1]->integer;
 	if (rev != last)
-		*rc = run(c, argv, rev, rev == 0 ? NULL : r->element[0]);
+		*rc = run(opt, argv, rev, rev == 0 ? NULL : r->element[0]);
 	freeReplyObject(r);
 	return rev;
 }
@@ -183,7 +188,7 @@ names_key(const redisReply *changes, const char *key)
 	for (size_t i = 1; i < changes->elements; i++) {
 		const redisReply *e = changes->element[i];
 
-		ctl_expect(e, REDIS_REPLY_ARRAY, 4);
+		reply_expect(e, REDIS_REPLY_ARRAY, 4);
 		if (e->element[2]->len == strlen(key) &&
 		    memcmp(e->element[2]->str, key, strlen(key)) == 0)
 			return true;
@@ -196,7 +201,7 @@ names_key(const redisReply *changes, const char *key)
  * means nothing any more.
  */
 static int64_t
-next_change(struct ctl *c, const char *key, int64_t from, int64_t *last)
+next_change(struct client *c, const char *key, int64_t from, int64_t *last)
 {
 	bool found = false;
 	redisReply *r;
@@ -205,11 +210,11 @@ next_change(struct ctl *c, const char *key, int64_t from, int64_t *last)
 		r = ctl_changes(c, key, from, PAGE);
 		if (r == NULL)
 			*last = -1;
-		if (r == NULL || ctl_error_is(r, "COMPACTED")) {
+		if (r == NULL || reply_is(r, "COMPACTED")) {
 			freeReplyObject(r);
-			return ctl_number(c, "REVISION", 0) + 1;
+			return client_number(c, "REVISION", 0) + 1;
 		}
-		ctl_expect(r, REDIS_REPLY_ARRAY, 1);
+		reply_expect(r, REDIS_REPLY_ARRAY, 1);
 		from = r->element[0]->integer;
 		found = names_key(r, key);
 		freeReplyObject(r);
@@ -218,26 +223,26 @@ next_change(struct ctl *c, const char *key, int64_t from, int64_t *last)
 }
 
 int
-ctl_follow(struct ctl *c, int argc, char *argv[])
+ctl_follow(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	char **command = argv + 1;
 	int64_t from, last = -1;
 	int rc = EX_OK;
 
 	if (argc < 2)
-		return ctl_watch(c, argc, argv);
-	if (c->json || c->has_rev || c->how.kind != FRAME_DELIM ||
-	    c->how.delim != '\n')
+		return ctl_watch(c, opt, argc, argv);
+	if (opt->json || opt->has_rev || opt->how.kind != FRAME_DELIM ||
+	    opt->how.delim != '\n')
 		errx(EX_USAGE, "watch with a command takes only -n");
 	if (strcmp(command[0], "--") == 0)
 		command++;
 	if (command[0] == NULL)
 		ctl_usage();
-	c->consistency = NULL;		/* an older value would be the last */
-	from = ctl_number(c, "REVISION", 0) + 1;
+	client_set_linear(c);		/* an older value would be the last */
+	from = client_number(c, "REVISION", 0) + 1;
 	for (;;) {
-		last = run_newest(c, argv[0], command, last, &rc);
-		if (c->count != 0 && runs >= c->count)
+		last = run_newest(c, opt, argv[0], command, last, &rc);
+		if (opt->count != 0 && runs >= opt->count)
 			return rc;
 		from = next_change(c, argv[0], from, &last);
 	}

@@ -1,16 +1,20 @@
 /*
- * signal: the first SIGINT, SIGTERM or SIGHUP lets what is in hand end.  Signals that
+ * signals: the first SIGINT, SIGTERM or SIGHUP lets what is in hand end.  Signals that
  * were ignored when we began stay ignored: nohup(1).
  */
+
+#include "signals.h"
 
 #include <err.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "lib/exits.h"
-#include "raftctl.h"
+
+#define NAP_NS		20000000
 
 static const int wanted[] = { SIGINT, SIGTERM, SIGHUP };
 static volatile sig_atomic_t caught;
@@ -102,4 +106,12 @@ ctl_await_input(int fd)
 		(void)ppoll(&in, 1, NULL, &before);
 	(void)sigprocmask(SIG_SETMASK, &before, NULL);
 	ctl_stop_if_caught();
+}
+
+void
+ctl_nap(void)
+{
+	struct timespec ts = { .tv_nsec = NAP_NS };
+
+	(void)nanosleep(&ts, NULL);
 }

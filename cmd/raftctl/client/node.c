@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "lib/num.h"
-#include "raftctl.h"
+#include "inside.h"
 
 #define DOOR_NS		NUM_NS_PER_S	/* for the node in between */
 #define RELAY_NS_MAX	(3600 * NUM_NS_PER_S)	/* that node refuses more */
@@ -20,7 +20,7 @@ const char node_unasked[] = "not known: older nodes cannot ask others";
  * The first node may be silent, crowded, or too old for that; another may not be.
  */
 static redisReply *
-through_others(struct ctl *c, uint64_t id, int64_t timeout_ns,
+through_others(struct client *c, uint64_t id, int64_t timeout_ns,
     const char *command, const char **why)
 {
 	char name[24], ms[24], copy[32], *rest = copy, *word;
@@ -40,49 +40,49 @@ through_others(struct ctl *c, uint64_t id, int64_t timeout_ns,
 		words_add(&w, word);
 	for (i = 0; i < c->doors_cnt; i++) {
 		maybe = false;
-		r = ctl_try(c, &w, mono_after(timeout_ns + DOOR_NS),
+		r = client_try(c, &w, mono_after(timeout_ns + DOOR_NS),
 		    timeout_ns + DOOR_NS, &maybe);
 		if (r == NULL && maybe)
 			continue;
-		if (r != NULL && ctl_error_is(r, "ERR") &&
+		if (r != NULL && reply_is(r, "ERR") &&
 		    strstr(r->str, "unknown command") != NULL)
 			*why = node_unasked;
-		else if (!ctl_is_crowded(r))
+		else if (!reply_is_crowded(r))
 			break;
 		freeReplyObject(r);
 		r = NULL;
-		ctl_rotate(c);
+		client_rotate(c);
 	}
 	return r;
 }
 
 redisReply *
-ctl_node(struct ctl *c, uint64_t id, int64_t timeout_ns, const char *command,
-    const char **why)
+client_node(struct client *c, uint64_t id, int64_t timeout_ns,
+    const char *command, const char **why)
 {
 	redisReply *r = NULL;
 
 	*why = node_silent;
-	if (ctl_is_here(c, id) && (c->id == 0 || c->id == id)) {
-		if (ctl_connect_here(c, id, timeout_ns)) {
-			r = ctl_heard(c, redisCommand(c->ctx, command));
-			ctl_refused(c);
+	if (local_has(&c->here, id) && (c->id == 0 || c->id == id)) {
+		if (client_connect_here(c, id, timeout_ns)) {
+			r = client_heard(c, redisCommand(c->ctx, command));
+			client_refused(c);
 		} else if (errno == ECONNREFUSED || errno == ENOENT ||
 		    errno == ENOTDIR) {
 			*why = node_down;
 		}
-		ctl_drop(c);
-		if (!ctl_is_crowded(r))
+		client_drop(c);
+		if (!reply_is_crowded(r))
 			return r;
 		/* It still takes calls from other nodes. */
 		*why = "too many connections";
 		freeReplyObject(r);
 	}
 	r = through_others(c, id, timeout_ns, command, why);
-	if (r != NULL && ctl_error_is(r, "NOANSWER")) {
+	if (r != NULL && reply_is(r, "NOANSWER")) {
 		freeReplyObject(r);
 		r = NULL;
-	} else if (r != NULL && ctl_error_is(r, "ERR") &&
+	} else if (r != NULL && reply_is(r, "ERR") &&
 	    strstr(r->str, "not a forwarded request") != NULL) {
 		*why = node_older;
 		freeReplyObject(r);
@@ -91,72 +91,9 @@ ctl_node(struct ctl *c, uint64_t id, int64_t timeout_ns, const char *command,
 	return r;
 }
 
-/* --- the text of INFO ---------------------------------------------------- */
-
-const char *
-info_field(const char *info, const char *name, char *room, size_t room_len)
-{
-	size_t len = strlen(name), n;
-	const char *p = info;
-
-	room[0] = '\0';
-	while (p != NULL && *p != '\0') {
-		if (strncmp(p, name, len) == 0 && p[len] == ':') {
-			p += len + 1;
-			n = strcspn(p, "\r\n");
-			if (n >= room_len)
-				n = room_len - 1;
-			memcpy(room, p, n);
-			room[n] = '\0';
-			return room;
-		}
-		if ((p = strchr(p, '\n')) != NULL)
-			p++;
-	}
-	return room;
-}
-
-uint64_t
-info_number(const char *info, const char *name)
-{
-	char room[32];
-	uint64_t n;
-
-	return num_u64(info_field(info, name, room, sizeof(room)), 0,
-	    UINT64_MAX, &n) == 0 ? n : 0;
-}
-
-bool
-info_is(const char *info, const char *name, const char *value)
-{
-	char room[128];
-
-	return strcmp(info_field(info, name, room, sizeof(room)), value) == 0;
-}
-
-size_t
-info_members(const char *info, uint64_t ids[], size_t cnt, size_t max)
-{
-	char list[1024], *rest = list, *one;
-	uint64_t id;
-	size_t i;
-
-	(void)info_field(info, "members", list, sizeof(list));
-	while ((one = strsep(&rest, ",")) != NULL) {
-		one[strcspn(one, "=")] = '\0';
-		if (cluster_parse_id(one, &id) == -1)
-			continue;
-		for (i = 0; i < cnt && ids[i] != id; i++)
-			;
-		if (i == cnt && cnt < max)
-			ids[cnt++] = id;
-	}
-	return cnt;
-}
-
 /* INFO of a node that knows the members, or NULL.  A new node knows none yet. */
 static redisReply *
-ask_for_members(struct ctl *c)
+ask_for_members(struct client *c)
 {
 	struct words w = { 0 };
 	redisReply *r;
@@ -165,19 +102,19 @@ ask_for_members(struct ctl *c)
 	for (size_t i = 0; i < c->doors_cnt; i++) {
 		bool maybe = false;
 
-		r = ctl_try(c, &w, mono_after(2 * DOOR_NS), DOOR_NS, &maybe);
+		r = client_try(c, &w, mono_after(2 * DOOR_NS), DOOR_NS, &maybe);
 		if (r == NULL || r->type != REDIS_REPLY_STRING ||
 		    !info_is(r->str, "members", ""))
 			return r;
 		freeReplyObject(r);
 		(void)strlcpy(c->error, CTL_NO_MEMBERS, sizeof(c->error));
-		ctl_rotate(c);
+		client_rotate(c);
 	}
 	return NULL;
 }
 
 size_t
-ctl_members(struct ctl *c, uint64_t ids[], size_t cnt, size_t max)
+client_members(struct client *c, uint64_t ids[], size_t cnt, size_t max)
 {
 	redisReply *r = ask_for_members(c);
 	size_t i, j;

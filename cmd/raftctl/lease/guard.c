@@ -15,6 +15,8 @@
  * not renewed when raftctl has been killed: nobody would give it back.
  */
 
+#include "guard.h"
+
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -30,10 +32,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cmd/raftctl/base/signals.h"
 #include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "raftctl.h"
 
 #define SWEEP_NS	NUM_NS_PER_S	/* TERM to KILL, after the command */
 #define KILL_NAPS	50	/* of 20 ms; then it cannot be ended */
@@ -456,7 +458,7 @@ take_signals(void)
 }
 
 int
-lease_run(struct lease *l, char *argv[], struct renewal *r)
+lease_run(struct lease *l, char *argv[], struct renewal *r, bool quiet)
 {
 	int alive, news, sfd = take_signals();
 	pid_t guardian;
@@ -471,7 +473,7 @@ lease_run(struct lease *l, char *argv[], struct renewal *r)
 		atomic_store(&l->empty, true);
 		return EX_OSERR;
 	}
-	follow(l, sfd, news, guardian, r->ctl->quiet ? NULL : argv[0]);
+	follow(l, sfd, news, guardian, quiet ? NULL : argv[0]);
 	(void)waitpid(guardian, NULL, 0);
 	if (!atomic_load(&l->empty)) {
 		atomic_store(&l->lost, true);

@@ -1,4 +1,6 @@
-/* out: records as the options of framing want them, or as JSON; the usage. */
+/* out: see out.h. */
+
+#include "out.h"
 
 #include <err.h>
 #include <errno.h>
@@ -12,7 +14,7 @@
 #include "lib/column.h"
 #include "lib/exits.h"
 #include "lib/jsonline.h"
-#include "raftctl.h"
+#include "signals.h"
 
 const struct opt_set *ctl_set;
 
@@ -58,13 +60,13 @@ put(const struct buf *b)
  * or not at all; during a longer record, signals wait.
  */
 void
-ctl_record(const struct ctl *c, const struct buf *record)
+ctl_record(const struct options *opt, const struct buf *record)
 {
 	static struct buf b;
 	sigset_t before;
 
 	b.len = 0;
-	if (frame_put(&c->how, &b, record->data, record->len) == -1)
+	if (frame_put(&opt->how, &b, record->data, record->len) == -1)
 		err(EX_OSERR, NULL);
 	if (__fpending(stdout) + b.len > PIPE_BUF)
 		ctl_flush();
@@ -79,10 +81,10 @@ ctl_record(const struct ctl *c, const struct buf *record)
 }
 
 void
-ctl_column(const struct ctl *c, struct buf *line, const redisReply *r,
+ctl_column(const struct options *opt, struct buf *line, const redisReply *r,
     bool last)
 {
-	bool lines = c->how.kind == FRAME_DELIM && c->how.delim == '\n';
+	bool lines = opt->how.kind == FRAME_DELIM && opt->how.delim == '\n';
 
 	ctl_must(lines ? column_put(line, r->str, r->len, last) :
 	    buf_put(line, r->str, r->len));
@@ -123,20 +125,20 @@ ctl_json_text(struct json_object *o, const char *name, const char *text)
 }
 
 void
-ctl_json_record(const struct ctl *c, struct json_object *o)
+ctl_json_record(const struct options *opt, struct json_object *o)
 {
 	static struct buf b;
 
 	b.len = 0;
 	ctl_must(jsonline_write(&b, o));
 	b.len--;			/* its newline */
-	ctl_record(c, &b);
+	ctl_record(opt, &b);
 }
 
 void
 ctl_json_line(struct json_object *o)
 {
-	static const struct ctl lines = { .how = { FRAME_DELIM, '\n' } };
+	static const struct options lines = { .how = { FRAME_DELIM, '\n' } };
 
 	ctl_json_record(&lines, o);
 }

@@ -17,55 +17,24 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "cmd/raftctl/base/signals.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/raft/hello.h"
 #include "lib/raft/password.h"
 #include "lib/sock.h"
-#include "raftctl.h"
+#include "inside.h"
 
-#define NAP_NS		INT64_C(20000000)
 #define FAIR_NS		(NUM_NS_PER_S / 2)
 #define GREET_NS	NUM_NS_PER_S	/* on other machines */
 #define REPEAT_NS	(NUM_NS_PER_S * 60 * 55)	/* a session lasts an hour */
 
-void
-words_add_bytes(struct words *w, const void *data, size_t len)
-{
-	if (w->cnt == CTL_ARGS_MAX)
-		errx(EX_USAGE, "too many operands");
-	w->v[w->cnt] = data;
-	w->len[w->cnt++] = len;
-}
-
-void
-words_add(struct words *w, const char *text)
-{
-	words_add_bytes(w, text, strlen(text));
-}
-
-void
-words_add_int(struct words *w, char *room, size_t room_len, int64_t v)
-{
-	(void)snprintf(room, room_len, "%" PRId64, v);
-	words_add(w, room);
-}
-
-void
-ctl_nap(void)
-{
-	struct timespec ts = { .tv_nsec = NAP_NS };
-
-	(void)nanosleep(&ts, NULL);
-}
-
 /* --- the connection ------------------------------------------------------ */
 
 void
-ctl_drop(struct ctl *c)
+client_drop(struct client *c)
 {
 	if (c->ctx != NULL)
 		redisFree(c->ctx);
@@ -73,9 +42,9 @@ ctl_drop(struct ctl *c)
 }
 
 void
-ctl_rotate(struct ctl *c)
+client_rotate(struct client *c)
 {
-	ctl_drop(c);
+	client_drop(c);
 	c->next_door = (c->next_door + 1) % c->doors_cnt;
 	c->doors_tried++;
 }
@@ -94,7 +63,7 @@ set_timeout(redisContext *ctx, int64_t ns)
 
 /* Another node may take us: with a new password they start one by one. */
 __attribute__((format(printf, 3, 4))) static void
-refuse(struct ctl *c, int status, const char *fmt, ...)
+refuse(struct client *c, int status, const char *fmt, ...)
 {
 	va_list args;
 
@@ -105,13 +74,13 @@ refuse(struct ctl *c, int status, const char *fmt, ...)
 }
 
 static void
-refuse_user(struct ctl *c)
+refuse_user(struct client *c)
 {
 	refuse(c, EX_NOPERM, "%s: these nodes belong to another user", c->dir);
 }
 
 void
-ctl_refused(const struct ctl *c)
+client_refused(const struct client *c)
 {
 	if (c->refused != 0)
 		errx(c->refused, "%s", c->refusal);
@@ -119,7 +88,7 @@ ctl_refused(const struct ctl *c)
 
 /* What hiredis has not read, because it could not write: an error, or NULL. */
 static redisReply *
-last_words(const struct ctl *c)
+last_words(const struct client *c)
 {
 	char said[64];
 	ssize_t len = recv(c->ctx->fd, said, sizeof(said), MSG_DONTWAIT);
@@ -134,42 +103,36 @@ last_words(const struct ctl *c)
 	return r;
 }
 
-bool
-ctl_is_crowded(const redisReply *r)
-{
-	return r != NULL && ctl_error_is(r, "BUSY too many connections");
-}
-
 /*
  * The answer to what has just been sent, or NULL.  A node that does not serve
  * us says so and hangs up, perhaps before we have written anything.
  */
 redisReply *
-ctl_heard(struct ctl *c, redisReply *r)
+client_heard(struct client *c, redisReply *r)
 {
 	redisReply *said = r != NULL ? r : last_words(c);
 
 	if (said == NULL)
 		return NULL;
-	if (ctl_error_is(said, "NOPERM"))
+	if (reply_is(said, "NOPERM"))
 		refuse_user(c);
-	if (ctl_is_crowded(said))	/* perhaps in answer to a greeting */
+	if (reply_is_crowded(said))	/* perhaps in answer to a greeting */
 		(void)strlcpy(c->error, said->str, sizeof(c->error));
-	if (said == r || ctl_is_crowded(said))
+	if (said == r || reply_is_crowded(said))
 		return said;
 	freeReplyObject(said);
 	return NULL;
 }
 
 static bool
-set_consistency(struct ctl *c)
+set_consistency(struct client *c)
 {
 	redisReply *r;
 	bool good;
 
 	if (c->consistency == NULL)
 		return true;
-	r = ctl_heard(c, redisCommand(c->ctx, "READCONSISTENCY %s",
+	r = client_heard(c, redisCommand(c->ctx, "READCONSISTENCY %s",
 	    c->consistency));
 	good = r != NULL && r->type == REDIS_REPLY_STATUS;
 	freeReplyObject(r);
@@ -190,7 +153,7 @@ is_regular(const char *path)
  * may wait for ever, and in a guardian /dev/fd/N may be a pipe of its own.
  */
 static bool
-authenticate(struct ctl *c, const struct door *d)
+authenticate(struct client *c, const struct door *d)
 {
 	static char password[PASSWORD_MAX];
 	char newest[PASSWORD_MAX];
@@ -205,8 +168,8 @@ authenticate(struct ctl *c, const struct door *d)
 		    "%s: %s", c->password_file, password_error(errno));
 		return false;
 	}
-	r = ctl_heard(c, redisCommand(c->ctx, "AUTH %s", password));
-	wrong = r != NULL && ctl_error_is(r, "WRONGPASS");
+	r = client_heard(c, redisCommand(c->ctx, "AUTH %s", password));
+	wrong = r != NULL && reply_is(r, "WRONGPASS");
 	if (wrong)
 		refuse(c, EX_NOPERM, "%s: the password in %s is wrong",
 		    d->address, c->password_file);
@@ -216,7 +179,7 @@ authenticate(struct ctl *c, const struct door *d)
 
 /* Say who calls, and make sure that somebody is there: TCP tells it late. */
 static bool
-greet(struct ctl *c, const struct door *d)
+greet(struct client *c, const struct door *d)
 {
 	struct hello h = { c->home.name, c->home.id, d->id, HELLO_CLIENT };
 	unsigned char hello[HELLO_LEN];
@@ -230,8 +193,8 @@ greet(struct ctl *c, const struct door *d)
 	}
 	if (!d->inner && c->password_file != NULL && !authenticate(c, d))
 		return false;
-	r = ctl_heard(c, redisCommand(c->ctx, "PING"));
-	if (r != NULL && ctl_error_is(r, "NOAUTH"))
+	r = client_heard(c, redisCommand(c->ctx, "PING"));
+	if (r != NULL && reply_is(r, "NOAUTH"))
 		refuse(c, EX_NOPERM, "%s: this node asks for a password; "
 		    "see --password-file", d->address);
 	good = r != NULL && r->type == REDIS_REPLY_STATUS;
@@ -241,7 +204,7 @@ greet(struct ctl *c, const struct door *d)
 
 /* Of a node that is known by its address only: is it the one of -i? */
 static bool
-is_asked(struct ctl *c, const struct door *d)
+is_asked(struct client *c, const struct door *d)
 {
 	char id[32];
 	redisReply *r;
@@ -258,13 +221,13 @@ is_asked(struct ctl *c, const struct door *d)
 }
 
 static int
-open_socket(const struct ctl *c, const struct door *d)
+open_socket(const struct client *c, const struct door *d)
 {
 	char path[PATH_MAX];
 
 	if (d->address[0] != '\0')
 		return sock_tcp_connect(d->address);
-	if (ctl_is_away(c)) {
+	if (c->away) {
 		errno = ENOENT;
 		return -1;
 	}
@@ -275,11 +238,11 @@ open_socket(const struct ctl *c, const struct door *d)
 }
 
 bool
-ctl_connect(struct ctl *c, const struct door *d, int64_t timeout_ns)
+client_connect(struct client *c, const struct door *d, int64_t timeout_ns)
 {
 	int fd, flags;
 
-	ctl_drop(c);
+	client_drop(c);
 	if ((fd = open_socket(c, d)) == -1) {
 		if (errno == EACCES)
 			refuse_user(c);
@@ -302,7 +265,7 @@ ctl_connect(struct ctl *c, const struct door *d, int64_t timeout_ns)
 		warnx("asking %s", c->at);
 	if ((d->address[0] != '\0' && !greet(c, d)) || !is_asked(c, d) ||
 	    !set_consistency(c)) {
-		ctl_drop(c);
+		client_drop(c);
 		return false;
 	}
 	set_timeout(c->ctx, timeout_ns);
@@ -312,18 +275,18 @@ ctl_connect(struct ctl *c, const struct door *d, int64_t timeout_ns)
 }
 
 bool
-ctl_connect_here(struct ctl *c, uint64_t id, int64_t timeout_ns)
+client_connect_here(struct client *c, uint64_t id, int64_t timeout_ns)
 {
 	struct door d = { .id = id };
 
 	c->consistency = NULL;		/* so only connect(2) can fail */
-	return ctl_connect(c, &d, timeout_ns);
+	return client_connect(c, &d, timeout_ns);
 }
 
 /* --- requests ------------------------------------------------------------ */
 
 const char *
-ctl_nobody(const struct ctl *c)
+client_nobody(const struct client *c)
 {
 	static char text[48] = "no node answers";
 
@@ -334,14 +297,14 @@ ctl_nobody(const struct ctl *c)
 }
 
 void
-ctl_begin(struct ctl *c)
+client_begin(struct client *c)
 {
 	c->doors_tried = 0;
 	c->error[0] = '\0';
 }
 
 const char *
-ctl_reason(const struct ctl *c)
+client_reason(const struct client *c)
 {
 	static char text[sizeof(c->refusal)];
 
@@ -350,7 +313,7 @@ ctl_reason(const struct ctl *c)
 	else if (c->refused != 0)
 		(void)strlcpy(text, c->refusal, sizeof(text));
 	else if (c->id != 0 || c->doors_tried >= c->doors_cnt)
-		return ctl_nobody(c);
+		return client_nobody(c);
 	else
 		(void)snprintf(text, sizeof(text), "%s does not answer, and not "
 		    "every node was asked (see -W)", c->at);
@@ -359,26 +322,17 @@ ctl_reason(const struct ctl *c)
 
 /* Not when the end, which says the same, is near. */
 void
-ctl_tell_retry(const struct ctl *c, struct mono *due, struct mono deadline)
+client_tell_retry(const struct client *c, struct mono *due,
+    struct mono deadline)
 {
 	if (mono_passed(*due) && mono_left_ns(deadline) > CTL_SOON_NS) {
-		warnx("%s; trying again", ctl_reason(c));
+		warnx("%s; trying again", client_reason(c));
 		*due = MONO_NEVER;
 	}
 }
 
-bool
-ctl_error_is(const redisReply *r, const char *code)
-{
-	size_t len = strlen(code);
-
-	return r->type == REDIS_REPLY_ERROR && r->len >= len &&
-	    strncmp(r->str, code, len) == 0 &&
-	    (r->str[len] == ' ' || r->str[len] == '\0');
-}
-
 redisReply *
-ctl_try(struct ctl *c, const struct words *w, struct mono deadline,
+client_try(struct client *c, const struct words *w, struct mono deadline,
     int64_t timeout_ns, bool *maybe)
 {
 	int64_t left = mono_left_ns(deadline);
@@ -394,34 +348,34 @@ ctl_try(struct ctl *c, const struct words *w, struct mono deadline,
 		timeout_ns = left;
 	c->refused = 0;
 	for (i = 0; c->ctx == NULL && i < c->doors_cnt; i++)
-		if (!ctl_connect(c, &c->doors[c->next_door], timeout_ns))
-			ctl_rotate(c);
+		if (!client_connect(c, &c->doors[c->next_door], timeout_ns))
+			client_rotate(c);
 	if (c->ctx != NULL) {
 		set_timeout(c->ctx, timeout_ns);
 		copy = *w;
-		r = ctl_heard(c, redisCommandArgv(c->ctx, copy.cnt, copy.v,
+		r = client_heard(c, redisCommandArgv(c->ctx, copy.cnt, copy.v,
 		    copy.len));
 	}
 	if (!*maybe && !c->begun)
-		ctl_refused(c);
+		client_refused(c);
 	if (r != NULL && r->type == REDIS_REPLY_ERROR && c->refused == 0)
 		(void)strlcpy(c->error, r->str, sizeof(c->error));
 	if (c->ctx == NULL || (r != NULL && c->refused == 0))
 		return r;
 	*maybe = *maybe || c->refused == 0;
 	freeReplyObject(r);
-	ctl_rotate(c);
+	client_rotate(c);
 	return NULL;
 }
 
 static _Noreturn void
-give_up(struct ctl *c, bool maybe)
+give_up(struct client *c, bool maybe)
 {
-	const char *why = ctl_reason(c);
+	const char *why = client_reason(c);
 
 	maybe = maybe || c->begun;
 	if (!maybe && c->undo != NULL)
-		c->undo(c);
+		c->undo();
 	if (maybe)
 		errx(EX_UNKNOWN, "%s; it may or may not have happened", why);
 	errx(EX_UNAVAILABLE, "%s", why);
@@ -431,15 +385,15 @@ give_up(struct ctl *c, bool maybe)
 static bool
 passing(const redisReply *r, bool maybe)
 {
-	return ctl_error_is(r, "CLUSTERDOWN") || ctl_error_is(r, "BUSY") ||
-	    ctl_error_is(r, "UNKNOWN") ||
+	return reply_is(r, "CLUSTERDOWN") || reply_is(r, "BUSY") ||
+	    reply_is(r, "UNKNOWN") ||
 	    /* There is no room to do it now, but it may be done. */
-	    (maybe && ctl_error_is(r, "NOSPACE"));
+	    (maybe && reply_is(r, "NOSPACE"));
 }
 
 /* longer_ns: for what may be done by then, and can be asked for again. */
 static redisReply *
-ask(struct ctl *c, const struct words *w, bool write, int64_t longer_ns)
+ask(struct client *c, const struct words *w, bool write, int64_t longer_ns)
 {
 	struct mono deadline = mono_after(c->wait_ns);
 	struct mono tell = c->quiet ? MONO_NEVER : mono_after(NUM_NS_PER_S);
@@ -448,7 +402,7 @@ ask(struct ctl *c, const struct words *w, bool write, int64_t longer_ns)
 	bool maybe = false;
 
 	ctl_stop_if_caught();
-	ctl_begin(c);
+	client_begin(c);
 	for (;;) {
 		int64_t limit = c->wait_ns == 0 ? c->try_ns : mono_left_ns(
 		    deadline);
@@ -457,18 +411,19 @@ ask(struct ctl *c, const struct words *w, bool write, int64_t longer_ns)
 			first_ns = boot_now_ns();
 		else if (boot_now_ns() - first_ns > REPEAT_NS)
 			give_up(c, maybe);
-		r = ctl_try(c, w, mono_after(limit), c->try_ns, &maybe);
+		r = client_try(c, w, mono_after(limit), c->try_ns, &maybe);
 		maybe = write && (maybe || (r != NULL &&
-		    ctl_error_is(r, "UNKNOWN")));
+		    reply_is(r, "UNKNOWN")));
 		if (r != NULL && !passing(r, maybe)) {
-			c->again = maybe;
+			if (write)
+				c->again = maybe;
 			return r;
 		}
 		if (r != NULL) {
 			if (c->verbose)
 				warnx("%s: %s", c->at, r->str);
 			freeReplyObject(r);
-			ctl_rotate(c);
+			client_rotate(c);
 		}
 		if (maybe && longer_ns > 0 && mono_passed(deadline)) {
 			deadline = mono_after(longer_ns);
@@ -476,26 +431,26 @@ ask(struct ctl *c, const struct words *w, bool write, int64_t longer_ns)
 		}
 		if (c->wait_ns == 0 || mono_passed(deadline) || ctl_caught() != 0)
 			give_up(c, maybe);
-		ctl_tell_retry(c, &tell, deadline);
+		client_tell_retry(c, &tell, deadline);
 		ctl_nap();
 	}
 }
 
 redisReply *
-ctl_read(struct ctl *c, const struct words *w)
+client_read(struct client *c, const struct words *w)
 {
 	return ask(c, w, false, 0);
 }
 
 /* A change that is not part of a session: sent again, it is another one. */
 redisReply *
-ctl_change(struct ctl *c, const struct words *w)
+client_change(struct client *c, const struct words *w)
 {
 	return ask(c, w, true, 0);
 }
 
 void
-ctl_once(struct ctl *c, const struct words *w, struct words *once,
+client_once(struct client *c, const struct words *w, struct words *once,
     char seq[24])
 {
 	uint64_t bytes;
@@ -515,50 +470,11 @@ ctl_once(struct ctl *c, const struct words *w, struct words *once,
 }
 
 redisReply *
-ctl_write(struct ctl *c, const struct words *w)
+client_write(struct client *c, const struct words *w)
 {
 	struct words once = { 0 };
 	char seq[24];
 
-	ctl_once(c, w, &once, seq);
+	client_once(c, w, &once, seq);
 	return ask(c, &once, true, c->sure_ns);
-}
-
-void
-ctl_check(const redisReply *r)
-{
-	static const struct {
-		const char *code;
-		int status;
-	} map[] = {
-		{ "NOSPACE", EX_TEMPFAIL }, { "TOOBIG", EX_DATAERR },
-		{ "FENCED", EX_NO }, { "COMPACTED", EX_NO },
-		{ "NOPERM", EX_NOPERM }, { "BUSY", EX_TEMPFAIL },
-		{ "CLUSTERDOWN", EX_UNAVAILABLE }, { "UNKNOWN", EX_UNKNOWN },
-	};
-	size_t i;
-
-	if (r->type != REDIS_REPLY_ERROR)
-		return;
-	for (i = 0; i < sizeof(map) / sizeof(map[0]); i++)
-		if (ctl_error_is(r, map[i].code))
-			errx(map[i].status, "%s", r->str);
-	errx(EX_DATAERR, "%s", r->str);
-}
-
-void
-ctl_expect(const redisReply *r, int type, size_t elements)
-{
-	ctl_check(r);
-	if (r->type != type || r->elements < elements)
-		errx(EX_SOFTWARE, "unexpected answer");
-}
-
-bool
-ctl_some(const redisReply *r, int type, size_t elements)
-{
-	if (r->type == REDIS_REPLY_NIL)
-		return false;
-	ctl_expect(r, type, elements);
-	return true;
 }

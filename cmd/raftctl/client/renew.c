@@ -6,24 +6,26 @@
  * confirmation counts, whichever request it answers.
  */
 
+#include "renew.h"
+
 #include <poll.h>
 
 #include "lib/num.h"
-#include "raftctl.h"
+#include "inside.h"
 
 /* Send the request to the next node that can be reached. */
 static void
 ask(struct renewal *r, int64_t within_ns)
 {
-	struct ctl *c = r->ctl;
+	struct client *c = r->client;
 	int64_t sent_ns = boot_now_ns();
 	int done = 0;
 
 	for (size_t i = 0; c->ctx == NULL; i++) {
 		if (i == c->doors_cnt || boot_now_ns() - sent_ns >= within_ns)
 			return;
-		if (!ctl_connect(c, &c->doors[c->next_door], within_ns))
-			ctl_rotate(c);
+		if (!client_connect(c, &c->doors[c->next_door], within_ns))
+			client_rotate(c);
 	}
 	if (redisAppendCommand(c->ctx, "KEEPALIVE %s %s", r->name,
 	    r->owner) == REDIS_OK) {
@@ -38,7 +40,7 @@ ask(struct renewal *r, int64_t within_ns)
 		    .door = c->next_door, .sent_ns = sent_ns };
 		c->ctx = NULL;
 	}
-	ctl_rotate(c);
+	client_rotate(c);
 }
 
 /* Take the request out of the open ones, and read its answer. */
@@ -64,8 +66,8 @@ read_answer(struct renewal *r, size_t i)
 	while (r->open_cnt > 0)
 		redisFree(r->open[--r->open_cnt].ctx);
 	r->sent_ns = q.sent_ns;
-	r->ctl->ctx = q.ctx;		/* this node is asked next time, too */
-	r->ctl->next_door = q.door;
+	r->client->ctx = q.ctx;		/* this node is asked next time, too */
+	r->client->next_door = q.door;
 	return result;
 }
 

@@ -17,12 +17,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/signals.h"
+#include "cmd/raftctl/client/client.h"
 #include "lib/buf.h"
 #include "lib/exits.h"
 #include "lib/jsonline.h"
 #include "lib/num.h"
 #include "lib/raft/limits.h"
-#include "raftctl.h"
+#include "data.h"
 
 #define PAGE		"1000"
 #define LOOK_MS		"1000"
@@ -126,15 +129,15 @@ settle(struct entries *all)
 
 /* The last fencing token, as far as the node that we ask knows. */
 static int64_t
-last_token(struct ctl *c)
+last_token(struct client *c)
 {
 	struct words w = { 0 };
 	redisReply *r;
 	int64_t token;
 
 	words_add(&w, "INFO");
-	r = ctl_read(c, &w);
-	ctl_expect(r, REDIS_REPLY_STRING, 0);
+	r = client_read(c, &w);
+	reply_expect(r, REDIS_REPLY_STRING, 0);
 	token = (int64_t)info_number(r->str, "token");
 	freeReplyObject(r);
 	return token;
@@ -144,7 +147,7 @@ last_token(struct ctl *c)
 
 /* A page of the keys; false: it was the last. */
 static bool
-read_page(struct ctl *c, struct entries *all)
+read_page(struct client *c, struct entries *all)
 {
 	const struct entry *last = all->cnt == 0 ? NULL :
 	    &all->v[all->cnt - 1];
@@ -159,16 +162,17 @@ read_page(struct ctl *c, struct entries *all)
 	    last == NULL ? 0 : last->key_len);
 	words_add(&w, PAGE);
 	words_add(&w, "TTL");
-	r = ctl_read(c, &w);
-	if (ctl_error_is(r, "ERR") && strstr(r->str, "wrong number") != NULL)
+	r = client_read(c, &w);
+	if (reply_is(r, "ERR") && strstr(r->str, "wrong number") != NULL)
 		errx(EX_CONFIG, "%s or the leader runs an older release, which "
-		    "cannot tell when keys end; see raftctl status", c->at);
-	ctl_expect(r, REDIS_REPLY_ARRAY, 1);
+		    "cannot tell when keys end; see raftctl status",
+		    client_at(c));
+	reply_expect(r, REDIS_REPLY_ARRAY, 1);
 	for (i = 1; i < r->elements; i++) {
 		redisReply *const *e = r->element[i]->element;
 		struct entry *new = add(all);
 
-		ctl_expect(r->element[i], REDIS_REPLY_ARRAY, 4);
+		reply_expect(r->element[i], REDIS_REPLY_ARRAY, 4);
 		new->key = copy(e[0]->str, e[0]->len);
 		new->key_len = e[0]->len;
 		new->value = copy(e[1]->str, e[1]->len);
@@ -203,9 +207,10 @@ too_many(void)
 
 /* What was changed between the two revisions. */
 static void
-read_changes(struct ctl *c, struct entries *all, int64_t from, int64_t to)
+read_changes(struct client *c, const struct options *opt, struct entries *all,
+    int64_t from, int64_t to)
 {
-	struct mono deadline = mono_after(c->wait_ns);
+	struct mono deadline = mono_after(opt->wait_ns);
 	int64_t next = from + 1;
 	redisReply *r;
 	size_t i;
@@ -218,18 +223,18 @@ read_changes(struct ctl *c, struct entries *all, int64_t from, int64_t to)
 		words_add(&w, "");
 		words_add_int(&w, room, sizeof(room), next);
 		words_add(&w, LOOK_MS);
-		r = ctl_read(c, &w);
-		if (ctl_error_is(r, "COMPACTED"))
+		r = client_read(c, &w);
+		if (reply_is(r, "COMPACTED"))
 			too_many();
-		ctl_expect(r, REDIS_REPLY_ARRAY, 1);
+		reply_expect(r, REDIS_REPLY_ARRAY, 1);
 		for (i = 1; i < r->elements; i++) {
-			ctl_expect(r->element[i], REDIS_REPLY_ARRAY, 4);
+			reply_expect(r->element[i], REDIS_REPLY_ARRAY, 4);
 			if (r->element[i]->element[0]->integer <= to)
 				add_change(all, r->element[i]->element);
 		}
 		if (r->element[0]->integer == next) {
 			/* This node is behind, or cut off. */
-			ctl_rotate(c);
+			client_rotate(c);
 			if (mono_passed(deadline))
 				errx(EX_UNAVAILABLE, "no node has revision %"
 				    PRId64, to);
@@ -244,7 +249,7 @@ read_changes(struct ctl *c, struct entries *all, int64_t from, int64_t to)
  * was written again meanwhile has the time that it has now.
  */
 static bool
-find_ttl(struct ctl *c, struct entry *e)
+find_ttl(struct client *c, struct entry *e)
 {
 	struct words w = { 0 };
 	redisReply *r;
@@ -252,8 +257,8 @@ find_ttl(struct ctl *c, struct entry *e)
 
 	words_add(&w, "GETREV");
 	words_add_bytes(&w, e->key, e->key_len);
-	r = ctl_read(c, &w);
-	if ((there = ctl_some(r, REDIS_REPLY_ARRAY, 4)))
+	r = client_read(c, &w);
+	if ((there = reply_some(r, REDIS_REPLY_ARRAY, 4)))
 		e->ttl_ms = r->element[3]->integer;
 	freeReplyObject(r);
 	return there;
@@ -264,7 +269,7 @@ find_ttl(struct ctl *c, struct entry *e)
  * came in its place is in the next changes.
  */
 static bool
-find_ttls(struct ctl *c, struct entries *all)
+find_ttls(struct client *c, struct entries *all)
 {
 	bool found = true;
 	size_t i;
@@ -293,7 +298,7 @@ print_entry(const struct entry *e)
 }
 
 int
-ctl_dump(struct ctl *c, int argc, char *argv[])
+ctl_dump(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	struct entries all = { 0 };
 	struct json_object *o;
@@ -303,25 +308,25 @@ ctl_dump(struct ctl *c, int argc, char *argv[])
 	(void)argv;
 	if (argc != 0)
 		ctl_usage();
-	c->consistency = NULL;		/* pages of several nodes differ */
+	client_set_linear(c);		/* pages of several nodes differ */
 	token = last_token(c);
-	from = ctl_number(c, "REVISION", 0);
+	from = client_number(c, "REVISION", 0);
 	while (read_page(c, &all))
 		;
 	do {
 		if (tries++ == TRIES)
 			too_many();
-		to = ctl_number(c, "REVISION", 0);
-		read_changes(c, &all, from, to);
+		to = client_number(c, "REVISION", 0);
+		read_changes(c, opt, &all, from, to);
 		settle(&all);
 		from = to;
 	} while (!find_ttls(c, &all));
-	if (!ctl_same_cluster(c))
+	if (!client_same_cluster(c))
 		errx(EX_TEMPFAIL, "these nodes are another cluster now; no dump "
 		    "was written");
-	if (c->fresh)
+	if (client_is_fresh(c))
 		errx(EX_TEMPFAIL, "%s did not say which cluster it belongs to; "
-		    "no dump was written", c->at);
+		    "no dump was written", client_at(c));
 	o = ctl_json();
 	ctl_json_int(o, "raft_dump", 1);
 	ctl_json_int(o, "rev", to);
@@ -461,7 +466,8 @@ read_dump(struct entries *all)
  * cluster went on after the dump.  rev is the revision now; returns the new one.
  */
 static int64_t
-jump_above(struct ctl *c, int64_t highest, int64_t rev)
+jump_above(struct client *c, const struct options *opt, int64_t highest,
+    int64_t rev)
 {
 	const int64_t jump = (int64_t)FSM_RECOVERED_JUMP;
 	int64_t token = last_token(c), short_by = highest - MIN(rev, token);
@@ -472,17 +478,17 @@ jump_above(struct ctl *c, int64_t highest, int64_t rev)
 		why = "rev or token in line 1 is too high";
 	words_add(&w, FSM_RECOVERED);
 	for (; why == NULL && short_by > -jump; short_by -= jump) {
-		redisReply *r = ctl_write(c, &w);
+		redisReply *r = client_write(c, &w);
 
-		if (ctl_error_is(r, "ERR unknown command")) {
+		if (reply_is(r, "ERR unknown command")) {
 			why = "a node runs an older release";
 		} else {
-			ctl_expect(r, REDIS_REPLY_INTEGER, 0);
+			reply_expect(r, REDIS_REPLY_INTEGER, 0);
 			rev += jump;
 		}
 		freeReplyObject(r);
 	}
-	if (why != NULL && !c->quiet)
+	if (why != NULL && !opt->quiet)
 		warnx("%s, so fencing tokens and revisions may repeat those of "
 		    "the dumped cluster; stop its former clients", why);
 	return rev;
@@ -497,21 +503,22 @@ static size_t loaded, unsure;	/* keys: confirmed; sent, and not answered */
  * each, others have replaced our values, or we have replaced theirs.
  */
 static void
-check_alone(struct ctl *c, int64_t cnt, int64_t from)
+check_alone(struct client *c, int64_t cnt, int64_t from)
 {
 	int64_t rev, left;
 
 	/* Both at one revision; we alone make no more than these. */
 	do {
-		rev = ctl_number(c, "REVISION", 0);
-		left = ctl_number(c, "DBSIZE", 0);
-	} while (rev - from <= 2 * cnt && ctl_number(c, "REVISION", 0) != rev);
-	if (rev - from < cnt || !ctl_same_cluster(c))
+		rev = client_number(c, "REVISION", 0);
+		left = client_number(c, "DBSIZE", 0);
+	} while (rev - from <= 2 * cnt &&
+	    client_number(c, "REVISION", 0) != rev);
+	if (rev - from < cnt || !client_same_cluster(c))
 		errx(EX_UNKNOWN, "the cluster was created again meanwhile, so keys "
 		    "may be missing; delete all keys and try again");
-	if (c->fresh)
+	if (client_is_fresh(c))
 		errx(EX_UNKNOWN, "%s did not say which cluster it belongs to; "
-		    "check that all keys are there", c->at);
+		    "check that all keys are there", client_at(c));
 	if (rev - from + left > 2 * cnt)
 		errx(EX_UNKNOWN, "other clients wrote meanwhile: some keys may "
 		    "have the wrong one of two values");
@@ -519,7 +526,7 @@ check_alone(struct ctl *c, int64_t cnt, int64_t from)
 
 /* Several keys that stay, or one that ends. */
 static size_t
-write_some(struct ctl *c, const struct entry *e, size_t cnt)
+write_some(struct client *c, const struct entry *e, size_t cnt)
 {
 	size_t n = 0, bytes = 0;
 	struct words w = { 0 };
@@ -544,17 +551,16 @@ write_some(struct ctl *c, const struct entry *e, size_t cnt)
 	}
 	ctl_stop_if_caught();
 	unsure = n;
-	r = ctl_write(c, &w);
+	r = client_write(c, &w);
 	unsure = 0;
-	ctl_expect(r, REDIS_REPLY_STATUS, 0);
+	reply_expect(r, REDIS_REPLY_STATUS, 0);
 	freeReplyObject(r);
 	return n;
 }
 
 static void
-not_written(struct ctl *c)
+not_written(void)
 {
-	(void)c;
 	unsure = 0;
 }
 
@@ -570,7 +576,7 @@ tell_loaded(void)
 }
 
 int
-ctl_load(struct ctl *c, int argc, char *argv[])
+ctl_load(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	struct entries all = { 0 };
 	int64_t from, highest;
@@ -580,19 +586,19 @@ ctl_load(struct ctl *c, int argc, char *argv[])
 		ctl_usage();
 	highest = read_dump(&all);
 	settle(&all);
-	c->consistency = NULL;		/* keys may be missing on one node */
-	from = ctl_number(c, "REVISION", 0);
-	c->fresh = false;		/* only a later connection can lead elsewhere */
-	if (ctl_number(c, "DBSIZE", 0) != 0)
+	client_set_linear(c);		/* keys may be missing on one node */
+	from = client_number(c, "REVISION", 0);
+	client_set_known(c);		/* only a later connection can lead elsewhere */
+	if (client_number(c, "DBSIZE", 0) != 0)
 		errx(EX_CANTCREAT, "there are keys in this cluster already; "
 		    "nothing was loaded");
 	if (highest >= 0)
-		from = jump_above(c, highest, from);
-	c->undo = not_written;
+		from = jump_above(c, opt, highest, from);
+	client_set_undo(c, not_written);
 	ctl_tell(tell_loaded);
 	while (loaded < all.cnt) {
 		loaded += write_some(c, &all.v[loaded], all.cnt - loaded);
-		c->begun = true;
+		client_set_begun(c, true);
 	}
 	ctl_stop_if_caught();
 	loaded = SIZE_MAX;

@@ -24,10 +24,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/client/local.h"
 #include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "raftctl.h"
+#include "verbs.h"
 
 #define VOTERS_LEN	(CLUSTER_NODES_MAX * (CLUSTER_ADDRESS_MAX + 16))
 
@@ -41,12 +43,14 @@ struct survivor {
 	char voters[VOTERS_LEN];	/* n1,n2=tcp:HOST:PORT,... by its log */
 };
 
+static struct local here;	/* the survivors have the same order */
+
 /* Run raftnode --last; its exit status, and what it says. */
 static int
-run_raftnode(const struct ctl *c, uint64_t id, char *out, size_t out_len)
+run_raftnode(const struct options *opt, uint64_t id, char *out, size_t out_len)
 {
 	char name[24], dir_opt[] = "-C", id_opt[] = "-i", last[] = "--last";
-	char prog[] = "raftnode", *dir = strdup(c->dir), more[] = "-v";
+	char prog[] = "raftnode", *dir = strdup(opt->dir), more[] = "-v";
 	char *argv[] = { prog, dir_opt, dir, id_opt, name, last, more, NULL };
 	struct child_fd fd = { .its = STDOUT_FILENO };
 	struct child_plan plan = { .argv = argv, .fds = &fd, .fds_cnt = 1,
@@ -77,13 +81,13 @@ run_raftnode(const struct ctl *c, uint64_t id, char *out, size_t out_len)
 
 /* raftnode keeps its log locked.  It also says "later" when the disk is full. */
 static bool
-runs(const struct ctl *c, uint64_t id)
+runs(const struct options *opt, uint64_t id)
 {
 	char path[PATH_MAX];
 	bool locked;
 	int fd;
 
-	(void)snprintf(path, sizeof(path), "%s/n%" PRIu64 "/data/log", c->dir,
+	(void)snprintf(path, sizeof(path), "%s/n%" PRIu64 "/data/log", opt->dir,
 	    id);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd == -1)
@@ -94,13 +98,13 @@ runs(const struct ctl *c, uint64_t id)
 }
 
 static void
-look(const struct ctl *c, uint64_t id, struct survivor *s)
+look(const struct options *opt, uint64_t id, struct survivor *s)
 {
 	char text[VOTERS_LEN + 64], *index, *voters;
 	int status;
 
 	s->found = UNREADABLE;
-	if (cluster_read(c->dir, id, &s->cluster) == -1) {
+	if (cluster_read(opt->dir, id, &s->cluster) == -1) {
 		if (errno != ENOENT)
 			s->found = FAILED;
 		warn("n%" PRIu64, id);
@@ -111,9 +115,9 @@ look(const struct ctl *c, uint64_t id, struct survivor *s)
 		s->found = RETIRED;
 		return;
 	}
-	switch (status = run_raftnode(c, id, text, sizeof(text))) {
+	switch (status = run_raftnode(opt, id, text, sizeof(text))) {
 	case EX_TEMPFAIL:
-		s->found = runs(c, id) ? RUNNING : FAILED;
+		s->found = runs(opt, id) ? RUNNING : FAILED;
 		return;
 	case EX_DATAERR:
 	case EX_CONFIG:
@@ -137,12 +141,12 @@ look(const struct ctl *c, uint64_t id, struct survivor *s)
 }
 
 static void
-show(const struct ctl *c, const struct survivor *all)
+show(const struct survivor *all)
 {
 	size_t i;
 
-	for (i = 0; i < c->nodes_cnt; i++) {
-		printf("n%" PRIu64 "\t", c->nodes[i]);
+	for (i = 0; i < here.cnt; i++) {
+		printf("n%" PRIu64 "\t", here.ids[i]);
 		if (all[i].found == USABLE)
 			printf("term %" PRIu64 "\tindex %" PRIu64 "\n",
 			    all[i].term, all[i].index);
@@ -162,23 +166,23 @@ ahead(const struct survivor *a, const struct survivor *b)
 
 /* The one that would win an election; of equals the one that is wanted, or the first. */
 static size_t
-choose(const struct ctl *c, const struct survivor *all, uint64_t want)
+choose(const struct options *opt, const struct survivor *all, uint64_t want)
 {
 	size_t i, best = SIZE_MAX;
 
-	for (i = 0; i < c->nodes_cnt; i++) {
+	for (i = 0; i < here.cnt; i++) {
 		if (all[i].found != USABLE)
 			continue;
 		if (best != SIZE_MAX && strcmp(all[i].cluster.name,
 		    all[best].cluster.name) != 0)
 			errx(EX_DATAERR, "n%" PRIu64 " and n%" PRIu64 " are of "
-			    "different clusters", c->nodes[best], c->nodes[i]);
+			    "different clusters", here.ids[best], here.ids[i]);
 		if (best == SIZE_MAX || ahead(&all[i], &all[best]) ||
-		    (c->nodes[i] == want && !ahead(&all[best], &all[i])))
+		    (here.ids[i] == want && !ahead(&all[best], &all[i])))
 			best = i;
 	}
 	if (best == SIZE_MAX)
-		errx(EX_NOINPUT, "%s: no node whose log can be read", c->dir);
+		errx(EX_NOINPUT, "%s: no node whose log can be read", opt->dir);
 	return best;
 }
 
@@ -203,9 +207,9 @@ listed(const char *list, uint64_t id)
 
 /* Is the end of its log known, and does a usable node have as much? */
 static bool
-covered(const struct ctl *c, const struct survivor *all, const struct survivor *s)
+covered(const struct survivor *all, const struct survivor *s)
 {
-	for (size_t i = 0; s->index > 0 && i < c->nodes_cnt; i++)
+	for (size_t i = 0; s->index > 0 && i < here.cnt; i++)
 		if (all[i].found == USABLE && !ahead(s, &all[i]) &&
 		    strcmp(s->cluster.name, all[i].cluster.name) == 0)
 			return true;
@@ -214,26 +218,26 @@ covered(const struct ctl *c, const struct survivor *all, const struct survivor *
 
 /* Where a node cannot be read, the user has to say that it is lost. */
 static void
-check_failed(const struct ctl *c, const struct survivor *all)
+check_failed(const struct options *opt, const struct survivor *all)
 {
 	size_t i;
 
-	for (i = 0; i < c->nodes_cnt; i++)
-		if (all[i].found == FAILED && !covered(c, all, &all[i]) &&
-		    !listed(c->lost, c->nodes[i]))
+	for (i = 0; i < here.cnt; i++)
+		if (all[i].found == FAILED && !covered(all, &all[i]) &&
+		    !listed(opt->lost, here.ids[i]))
 			errx(EX_NO, "nothing done: n%" PRIu64 " cannot be read, "
 			    "and it may have a newer log than the others.  "
 			    "Repair that; or, if the node is lost for ever, "
-			    "add it to --lost", c->nodes[i]);
+			    "add it to --lost", here.ids[i]);
 }
 
 static bool
-failed(const struct ctl *c, const struct survivor *all, uint64_t id)
+failed(const struct survivor *all, uint64_t id)
 {
 	size_t i;
 
-	for (i = 0; i < c->nodes_cnt; i++)
-		if (c->nodes[i] == id)
+	for (i = 0; i < here.cnt; i++)
+		if (here.ids[i] == id)
 			return all[i].found == FAILED;
 	return false;
 }
@@ -257,7 +261,7 @@ is_voter(const struct survivor *s, const struct cluster *cl, const char *address
 
 /* Name the voters that may go on elsewhere; false: there are some. */
 static bool
-all_here(const struct ctl *c, const struct survivor *all,
+all_here(const struct options *opt, const struct survivor *all,
     const struct survivor *s)
 {
 	char copy[sizeof(s->voters)], *rest = copy, *one;
@@ -273,15 +277,16 @@ all_here(const struct ctl *c, const struct survivor *all,
 	while ((one = strsep(&rest, ",")) != NULL) {
 		if (cluster_parse_id(strsep(&one, "="), &id) == -1)
 			continue;
-		ours = cluster_read(c->dir, id, &cl) == 0 && is_voter(s, &cl, one);
+		ours = cluster_read(opt->dir, id, &cl) == 0 &&
+		    is_voter(s, &cl, one);
 		/* check_failed() or an earlier run has dealt with it. */
-		if (ours && (failed(c, all, id) || cl.state == CLUSTER_RETIRED))
+		if (ours && (failed(all, id) || cl.state == CLUSTER_RETIRED))
 			continue;
-		if (ours && !ctl_is_left(c, &cl)) {
-			if (listed(c->lost, id))
+		if (ours && !local_is_left(opt->dir, &cl)) {
+			if (listed(opt->lost, id))
 				errx(EX_USAGE, "--lost %s: n%" PRIu64 " is "
-				    "here", c->lost, id);
-		} else if (!listed(c->lost, id) && buf_printf(&away, "%sn%"
+				    "here", opt->lost, id);
+		} else if (!listed(opt->lost, id) && buf_printf(&away, "%sn%"
 		    PRIu64, away.len == 0 ? "" : ",", id) == -1) {
 			err(EX_OSERR, NULL);
 		}
@@ -290,33 +295,34 @@ all_here(const struct ctl *c, const struct survivor *all,
 		return true;
 	warnx("%s: %.*s: voters without a directory here, or whose node "
 	    "never ran here.  If they run on another machine, there will be two "
-	    "clusters.  If they are gone for ever, add --lost %.*s", c->dir, (int)away.len,
+	    "clusters.  If they are gone for ever, add --lost %.*s", opt->dir,
+	    (int)away.len,
 	    (const char *)away.data, (int)away.len, (const char *)away.data);
 	buf_release(&away);
 	return false;
 }
 
 static void
-must_write(const struct ctl *c, const struct cluster *cl)
+must_write(const struct options *opt, const struct cluster *cl)
 {
-	if (cluster_write(c->dir, cl) == -1)
+	if (cluster_write(opt->dir, cl) == -1)
 		err(exit_status(errno), "n%" PRIu64, cl->id);
 }
 
 static void
-go_on_with(const struct ctl *c, struct survivor *all, size_t best)
+go_on_with(const struct options *opt, struct survivor *all, size_t best)
 {
 	struct cluster *cl = &all[best].cluster;
 	size_t i;
 
-	for (i = 0; i < c->nodes_cnt; i++) {
+	for (i = 0; i < here.cnt; i++) {
 		if (i == best || all[i].cluster.id == 0)
 			continue;
 		all[i].cluster.state = CLUSTER_RETIRED;
 		if (all[i].found != FAILED)
-			must_write(c, &all[i].cluster);
-		else if (cluster_write(c->dir, &all[i].cluster) == -1)
-			warn("n%" PRIu64 " is not retired", c->nodes[i]);
+			must_write(opt, &all[i].cluster);
+		else if (cluster_write(opt->dir, &all[i].cluster) == -1)
+			warn("n%" PRIu64 " is not retired", here.ids[i]);
 	}
 	if (cluster_name(cl->name) == -1)
 		err(EX_OSERR, "getrandom");
@@ -324,55 +330,56 @@ go_on_with(const struct ctl *c, struct survivor *all, size_t best)
 	cl->voters_cnt = 1;
 	cl->voters[0] = cl->id;
 	(void)strlcpy(cl->addresses[0], cl->address, sizeof(cl->address));
-	must_write(c, cl);
+	must_write(opt, cl);
 }
 
 int
-ctl_recover(struct ctl *c, int argc, char *argv[])
+ctl_recover(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	static struct survivor all[CTL_NODES_MAX];
 	uint64_t want = 0;
 	size_t i, best;
 	bool whole;
 
+	(void)c;
 	if (argc > 1)
 		ctl_usage();
 	if (argc == 1 && cluster_parse_id(argv[0], &want) == -1)
 		errx(EX_USAGE, "%s: not a node", argv[0]);
-	if (want != 0 && c->id != 0 && want != c->id)
+	if (want != 0 && opt->id != 0 && want != opt->id)
 		errx(EX_USAGE, "-i n%" PRIu64 " and n%" PRIu64 ": which one?",
-		    c->id, want);
+		    opt->id, want);
 	if (want == 0)
-		want = c->id;
-	ctl_find_nodes(c);
-	for (i = 0; i < c->nodes_cnt; i++)
-		look(c, c->nodes[i], &all[i]);
-	show(c, all);
+		want = opt->id;
+	local_find(&here, opt->dir);
+	for (i = 0; i < here.cnt; i++)
+		look(opt, here.ids[i], &all[i]);
+	show(all);
 	if (fflush(stdout) == EOF)
 		ctl_stdout_failed();
-	for (i = 0; i < c->nodes_cnt; i++)
+	for (i = 0; i < here.cnt; i++)
 		if (all[i].found == RUNNING)
 			errx(EX_TEMPFAIL, "n%" PRIu64 " is running: stop all "
-			    "nodes first", c->nodes[i]);
-	check_failed(c, all);
-	best = choose(c, all, want);
-	if (want != 0 && want != c->nodes[best])
+			    "nodes first", here.ids[i]);
+	check_failed(opt, all);
+	best = choose(opt, all, want);
+	if (want != 0 && want != here.ids[best])
 		errx(EX_DATAERR, "n%" PRIu64 " does not have the newest log; "
-		    "n%" PRIu64 " has", want, c->nodes[best]);
-	whole = all_here(c, all, &all[best]);
-	if (c->yes && !whole)
+		    "n%" PRIu64 " has", want, here.ids[best]);
+	whole = all_here(opt, all, &all[best]);
+	if (opt->yes && !whole)
 		errx(EX_NO, "nothing done");
-	if (!c->yes) {
+	if (!opt->yes) {
 		warnx("nothing done.  With -y, n%" PRIu64 " becomes the only "
 		    "voter of a new cluster, and the others never start again; "
 		    "entries that are not in its log are lost",
-		    c->nodes[best]);
+		    here.ids[best]);
 		return EX_NO;
 	}
-	go_on_with(c, all, best);
-	if (!c->quiet)
+	go_on_with(opt, all, best);
+	if (!opt->quiet)
 		warnx("n%" PRIu64 " is the only voter of cluster %s; start it, "
-		    "then member add new nodes", c->nodes[best],
+		    "then member add new nodes", here.ids[best],
 		    all[best].cluster.name);
 	return EX_OK;
 }

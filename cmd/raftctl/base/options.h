@@ -1,0 +1,34 @@
+/* options: what the command line asked for; see raftctl(1). */
+#ifndef CMD_RAFTCTL_BASE_OPTIONS_H
+#define CMD_RAFTCTL_BASE_OPTIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/frame.h"
+
+struct options {
+	const char *dir;	/* or tcp:HOST:PORT,... */
+	bool away;		/* dir is such a list of addresses */
+	uint64_t id;		/* -i: only this node; 0: any */
+	const char *consistency, *password_file;
+	int64_t wait_ns;
+	int64_t sure_ns;	/* longer, when a write may be done; 0 with -W */
+	bool quiet, verbose;
+
+	/* options of verbs */
+	const char *fence, *old_value, *value, *lost;
+	int64_t ttl_ns;		/* 0: none */
+	uint64_t rev, count;
+	int busy_status;
+	bool has_rev, absent, follow, longer, json, yes, hold;
+	struct frame how;	/* of records, read or written */
+};
+
+struct client;
+
+/* A verb: gets its operands, and returns the exit status. */
+typedef int verb_fn(struct client *c, const struct options *opt, int argc,
+    char *argv[]);
+
+#endif /* CMD_RAFTCTL_BASE_OPTIONS_H */

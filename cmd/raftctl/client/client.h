@@ -1,0 +1,121 @@
+/*
+ * client: requests to a cluster, through any node that answers.
+ *
+ * Errors:  unless a function says otherwise, it ends the program with the
+ *          status of raftctl(1).  Replies are the caller's.
+ */
+#ifndef CMD_RAFTCTL_CLIENT_CLIENT_H
+#define CMD_RAFTCTL_CLIENT_CLIENT_H
+
+#include "cmd/raftctl/base/options.h"
+#include "lib/clock.h"
+#include "lib/raft/cluster.h"
+#include "words.h"
+
+#define CLIENT_TRY_NS	INT64_C(2000000000)	/* for the answer of one node */
+#define CTL_SOON_NS	INT64_C(2000000000)	/* before the end: no warning */
+#define CTL_NO_MEMBERS	"no node that answers has the list of members yet"
+
+/* Find the nodes.  A process has one client, which lives until it exits. */
+struct client	*client_open(const struct options *opt);
+
+/*
+ * Until it is answered or -W is over; then the program ends with 69, or with 79
+ * when a write may have happened.  An error that is an answer is returned.
+ */
+redisReply	*client_read(struct client *c, const struct words *w);
+redisReply	*client_write(struct client *c, const struct words *w);
+redisReply	*client_change(struct client *c, const struct words *w);	/* members */
+
+/* Read linearly from the next connection on, whatever -c says. */
+void	client_set_linear(struct client *c);
+/* Do not report delays. */
+void	client_set_quiet(struct client *c);
+/* Give a single node all of -W for its answer. */
+void	client_set_patient(struct client *c);
+/* Call this, unless it is NULL, before giving up on what was not done. */
+void	client_set_undo(struct client *c, void (*undo)(void));
+/* Is a part of the verb's work done?  Then a failure is status 79. */
+bool	client_begun(const struct client *c);
+void	client_set_begun(struct client *c, bool begun);
+/* May the last write have arrived once before it was answered? */
+bool	client_repeated(const struct client *c);
+/* The last error that a node gave for this request, or "". */
+const char	*client_error(const struct client *c);
+void	client_set_error(struct client *c, const char *text);
+/* The node that is asked: its name for messages; a number for comparisons. */
+const char	*client_at(const struct client *c);
+size_t	client_door(const struct client *c);
+/* Is the connection new, so that it may lead to another cluster? */
+bool	client_is_fresh(const struct client *c);
+void	client_set_known(struct client *c);
+/* Is this node reached by its socket on this machine? */
+bool	client_is_here(const struct client *c, uint64_t id);
+
+/* --- for verbs that retry by themselves ------------------------------ */
+
+void	client_refused(const struct client *c);	/* exit if a node refused us */
+const char	*client_nobody(const struct client *c);	/* of all that may be asked */
+void	client_begin(struct client *c);	/* a request, before its first try */
+/* Why its tries have failed; the text is good until the next call. */
+const char	*client_reason(const struct client *c);
+void	client_drop(struct client *c);	/* close the connection */
+void	client_rotate(struct client *c);	/* and ask another node next */
+
+/*
+ * One try, on any node: a reply, or NULL: nobody answered, or not in time, and the
+ * next node's turn has come.
+ * *maybe is set when the request may have reached somebody.  If it is set before,
+ * or a part is done, the program does not end when all nodes refuse to talk to us.
+ */
+redisReply	*client_try(struct client *c, const struct words *w,
+		    struct mono deadline, int64_t timeout_ns, bool *maybe);
+
+/* The same request as one that is carried out once, however often it is sent. */
+void	client_once(struct client *c, const struct words *w, struct words *once,
+	    char seq[24]);
+
+/* --- streams --------------------------------------------------------- */
+
+/*
+ * Ask until there is an answer, from whichever node: the number to go on from
+ * is ours, so nothing is missed or told twice.  -W bounds how long nobody may
+ * answer, not how long nothing may happen.  NULL: this is another cluster.
+ */
+redisReply	*client_stream(struct client *c, const struct words *w);
+/*
+ * Nothing has come for a while, up to this number.  That is no answer from a node
+ * that knows no leader or cannot reach it, nor from one that has not got what the
+ * leader had at the last look.  Then another one is asked.
+ */
+void	client_stream_idle(struct client *c, const char *command, int64_t from);
+/* The number that a command answers, or that stands there in its array. */
+int64_t	client_number(struct client *c, const char *command, size_t element);
+/*
+ * Does the connection lead to the cluster that we know?  Asks only on a fresh one.
+ * Without an answer this is true, and the connection stays fresh.
+ */
+bool	client_same_cluster(struct client *c);
+
+/* --- single nodes ---------------------------------------------------- */
+
+/*
+ * What one node says to a command of INFO or SNAPSHOT: over its socket
+ * if it is here, else through a node that answers.  NULL, and *why is a word
+ * for it.
+ */
+redisReply	*client_node(struct client *c, uint64_t id, int64_t timeout_ns,
+		    const char *command, const char **why);
+
+extern const char	node_down[];	/* it is here, and refuses */
+extern const char	node_silent[];	/* down, hung or cut off */
+extern const char	node_older[];	/* it is too old to say more */
+extern const char	node_unasked[];	/* those that answer are too old to ask it */
+
+/*
+ * All nodes that answer or may be members; their number.  *ids stays
+ * valid.  Ends the program if those that answer know no members.
+ */
+size_t	client_all_nodes(struct client *c, const uint64_t **ids);
+
+#endif /* CMD_RAFTCTL_CLIENT_CLIENT_H */

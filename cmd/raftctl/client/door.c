@@ -1,0 +1,124 @@
+/*
+ * door: the ways into the cluster.
+ *
+ * Nodes that have a directory here are reached by their sockets.  Those on
+ * other machines come after them, at the addresses that they have for other
+ * nodes: the cluster file of a node names them all, so a machine can work while
+ * its own node is down.  Without any node here, -C names the addresses for
+ * clients.
+ */
+
+#include <sys/random.h>
+
+#include <err.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/exits.h"
+#include "lib/sock.h"
+#include "inside.h"
+
+static void
+add_door(struct client *c, uint64_t id, const char *address, bool inner)
+{
+	struct door *d;
+	size_t i;
+
+	if (c->id != 0 && id != 0 && id != c->id)
+		return;
+	for (i = 0; i < c->doors_cnt; i++)
+		if (id != 0 && c->doors[i].id == id)
+			return;
+	d = reallocarray(c->doors, c->doors_cnt + 1, sizeof(*d));
+	if (d == NULL)
+		err(EX_OSERR, NULL);
+	c->doors = d;
+	d += c->doors_cnt++;
+	*d = (struct door){ .id = id, .inner = inner };
+	if (strlcpy(d->address, address, sizeof(d->address)) >=
+	    sizeof(d->address))
+		errx(EX_USAGE, "%s: too long for an address", address);
+}
+
+/* tcp:HOST:PORT,... */
+static void
+listed_doors(struct client *c)
+{
+	char *list = strdup(c->dir), *rest = list, *one;
+
+	if (list == NULL)
+		err(EX_OSERR, NULL);
+	while ((one = strsep(&rest, ",")) != NULL) {
+		if (!sock_tcp_valid(one))
+			errx(EX_USAGE, "-C %s: not tcp:HOST:PORT, where HOST "
+			    "is an IP address", one);
+		add_door(c, 0, one, false);
+	}
+	free(list);
+}
+
+/*
+ * The members that the cluster files here name.  If these are of two clusters, a
+ * write would go to one of them, and a read to the other.
+ */
+static void
+distant_doors(struct client *c)
+{
+	struct cluster cl;
+	size_t i, j;
+
+	for (i = 0; i < c->here.cnt; i++) {
+		if (cluster_read(c->dir, c->here.ids[i], &cl) == -1)
+			continue;
+		if (c->home.id != 0 && strcmp(cl.name, c->home.name) != 0)
+			errx(EX_DATAERR, "%s: n%" PRIu64 " and n%" PRIu64
+			    " belong to different clusters; move one of them to "
+			    "another directory", c->dir, c->home.id, cl.id);
+		c->home = cl;
+		for (j = 0; j < cl.voters_cnt; j++)
+			if (cl.addresses[j][0] != '\0' &&
+			    !local_has(&c->here, cl.voters[j]))
+				add_door(c, cl.voters[j], cl.addresses[j],
+				    true);
+	}
+}
+
+static void
+forget_left(struct client *c)
+{
+	struct cluster cl;
+	size_t i, kept = 0;
+
+	for (i = 0; i < c->here.cnt; i++)
+		if (cluster_read(c->dir, c->here.ids[i], &cl) == -1 ||
+		    !local_is_left(c->dir, &cl))
+			c->here.ids[kept++] = c->here.ids[i];
+	if (kept > 0)			/* or a new cluster, all of it here */
+		c->here.cnt = kept;
+}
+
+void
+door_find_all(struct client *c)
+{
+	uint32_t first = 0;
+	size_t i, near;
+
+	if (c->away) {
+		listed_doors(c);
+		near = c->doors_cnt;
+	} else {
+		local_find(&c->here, c->dir);
+		forget_left(c);
+		for (i = 0; i < c->here.cnt; i++)
+			add_door(c, c->here.ids[i], "", false);
+		near = c->doors_cnt;
+		distant_doors(c);
+	}
+	if (c->doors_cnt == 0)
+		errx(EX_UNAVAILABLE, "n%" PRIu64 ": no such member, or its "
+		    "directory is not in %s", c->id, c->dir);
+	if (getrandom(&first, sizeof(first), 0) != sizeof(first))
+		err(EX_OSERR, "getrandom");
+	c->next_door = near == 0 ? 0 : first % near;
+}

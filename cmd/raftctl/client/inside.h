@@ -1,0 +1,63 @@
+/* inside: the state of the client, for the files of this folder. */
+#ifndef CMD_RAFTCTL_CLIENT_INSIDE_H
+#define CMD_RAFTCTL_CLIENT_INSIDE_H
+
+#include "client.h"
+#include "local.h"
+
+/* A way into the cluster. */
+struct door {
+	uint64_t id;		/* 0: not known */
+	char address[CLUSTER_ADDRESS_MAX];	/* "": its socket in dir */
+	bool inner;		/* the address is that for other nodes */
+};
+
+struct client {
+	const char *dir;	/* or tcp:HOST:PORT,... */
+	uint64_t id;		/* -i: only this node; 0: any */
+	const char *consistency, *password_file;
+	int64_t wait_ns, try_ns;	/* in all; for one answer */
+	int64_t sure_ns;	/* longer, when a write may be done; 0 with -W */
+	bool away, quiet, verbose;
+
+	/* the connection */
+	redisContext *ctx;
+	bool fresh;		/* it may go to another cluster than the last one */
+	char at[CLUSTER_ADDRESS_MAX];	/* where it goes, for messages */
+	int refused;		/* a node does not take us: the status; 0 */
+	char refusal[CLUSTER_ADDRESS_MAX + 512];	/* and why */
+	bool begun;		/* a part is done: a failure is 79 */
+	bool again;		/* what was answered had been sent before */
+	struct local here;
+	struct door *doors;	/* the near ones first */
+	size_t doors_cnt, next_door;
+	size_t doors_tried;	/* in vain, for this request */
+	char error[256];	/* the last one that a node answered to it */
+	struct cluster home;	/* of a node here */
+	void (*undo)(void);	/* before the end, if nothing was done */
+	char client[48];
+	uint64_t seq;
+
+	/* a stream */
+	int64_t leader_next;	/* what came next at the leader, at the last look */
+	size_t leaderless;	/* looks in a row that found no leader */
+};
+
+/* door.c */
+void	door_find_all(struct client *c);
+
+/* conn.c */
+bool	client_connect(struct client *c, const struct door *d,
+    int64_t timeout_ns);
+/* To the socket of a node that is here, whatever -c says; false: see errno. */
+bool	client_connect_here(struct client *c, uint64_t id, int64_t timeout_ns);
+redisReply	*client_heard(struct client *c, redisReply *r);	/* notes a refusal */
+/* Print client_reason() once, when it is due. */
+void	client_tell_retry(const struct client *c, struct mono *due,
+	    struct mono deadline);
+
+/* node.c: info_members() of the first node that knows them, or of our file. */
+size_t	client_members(struct client *c, uint64_t ids[], size_t cnt,
+    size_t max);
+
+#endif /* CMD_RAFTCTL_CLIENT_INSIDE_H */

@@ -1,0 +1,127 @@
+/* local: see local.h. */
+
+#include "local.h"
+
+#include <dirent.h>
+#include <err.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/exits.h"
+#include "lib/fsdur.h"
+#include "lib/sock.h"
+
+static int
+by_number(const void *a, const void *b)
+{
+	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+	return x < y ? -1 : x > y;
+}
+
+/* By recover. */
+static bool
+is_retired(const char *dir, uint64_t id)
+{
+	struct cluster cl;
+
+	return cluster_read(dir, id, &cl) == 0 &&
+	    cl.state == CLUSTER_RETIRED;
+}
+
+void
+local_find_all(struct local *here, const char *dir)
+{
+	struct dirent *e;
+	uint64_t id;
+	DIR *d;
+
+	here->cnt = 0;
+	if ((d = opendir(dir)) == NULL && errno == ENOENT)
+		return;
+	if (d == NULL)
+		err(exit_status(errno), "%s", dir);
+	while (errno = 0, (e = readdir(d)) != NULL) {
+		if (e->d_name[0] != 'n' ||
+		    cluster_parse_id(e->d_name, &id) == -1)
+			continue;
+		if (here->cnt == CTL_NODES_MAX)
+			errx(EX_DATAERR, "%s: more than %d nodes; delete the "
+			    "directories of former members", dir,
+			    CTL_NODES_MAX);
+		here->ids[here->cnt++] = id;
+	}
+	if (errno != 0)
+		err(exit_status(errno), "%s", dir);
+	(void)closedir(d);
+}
+
+void
+local_find(struct local *here, const char *dir)
+{
+	size_t i, kept = 0;
+
+	local_find_all(here, dir);
+	for (i = 0; i < here->cnt; i++)
+		if (!is_retired(dir, here->ids[i]))
+			here->ids[kept++] = here->ids[i];
+	here->cnt = kept;
+	if (here->cnt == 0)
+		errx(EX_NOINPUT, "%s: no node has its directory here; see "
+		    "raftctl init", dir);
+	qsort(here->ids, here->cnt, sizeof(here->ids[0]), by_number);
+}
+
+bool
+local_has(const struct local *here, uint64_t id)
+{
+	return here->cnt > 0 && bsearch(&id, here->ids, here->cnt,
+	    sizeof(here->ids[0]), by_number) != NULL;
+}
+
+void
+local_check_log(const char *dir, const struct cluster *cl)
+{
+	char path[PATH_MAX], want[CLUSTER_MARK_LEN], have[sizeof(want)] = "";
+	int fd;
+
+	if (snprintf(path, sizeof(path), "%s/n%" PRIu64 "/data/log/owner", dir,
+	    cl->id) >= (int)sizeof(path))
+		errc(EX_CANTCREAT, ENAMETOOLONG, "%s", dir);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd == -1 && (errno == ENOENT || errno == ENOTDIR)) {
+		if (cl->state == CLUSTER_STARTED)
+			errx(EX_CANTCREAT, "%s/n%" PRIu64 " has started before, "
+			    "and its log is gone; add a node with a new number",
+			    dir, cl->id);
+		return;
+	}
+	if (fd == -1 || fsdur_pread_all(fd, have, sizeof(have) - 1, 0) == -1)
+		err(exit_status_made(errno), "%s", path);
+	(void)close(fd);
+	(void)cluster_mark(cl, want);
+	if (strcmp(have, want) != 0)
+		errx(EX_CANTCREAT, "%s/n%" PRIu64 "/data/log is the log of "
+		    "another node or cluster; move it away first", dir, cl->id);
+}
+
+/*
+ * Then its node never ran here, and has an address.  The file of the socket proves
+ * nothing: a start that fails, as it does on the wrong machine, leaves it behind.
+ */
+bool
+local_is_left(const char *dir, const struct cluster *cl)
+{
+	char path[PATH_MAX];
+
+	return cl->address[0] != '\0' &&
+	    (cl->state == CLUSTER_NEW || cl->state == CLUSTER_JOINING) &&
+	    snprintf(path, sizeof(path), "%s/n%" PRIu64 "/client", dir,
+	    cl->id) < (int)sizeof(path) && sock_probe(path) != 1;
+}

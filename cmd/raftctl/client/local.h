@@ -1,0 +1,26 @@
+/* local: the nodes that have a directory on this machine. */
+#ifndef CMD_RAFTCTL_CLIENT_LOCAL_H
+#define CMD_RAFTCTL_CLIENT_LOCAL_H
+
+#include <stdbool.h>
+
+#include "lib/raft/cluster.h"
+
+#define CTL_NODES_MAX	1000	/* directories, also of former members */
+
+struct local {
+	uint64_t ids[CTL_NODES_MAX];
+	size_t cnt;
+};
+
+/* All dir/nK, whatever is in them. */
+void	local_find_all(struct local *here, const char *dir);
+/* Those that are not retired, sorted; exits if there are none. */
+void	local_find(struct local *here, const char *dir);
+bool	local_has(const struct local *here, uint64_t id);
+/* Was its directory copied to another machine, and left here too? */
+bool	local_is_left(const char *dir, const struct cluster *cl);
+/* Exit if raftnode would refuse the log in dir, given this cluster file. */
+void	local_check_log(const char *dir, const struct cluster *cl);
+
+#endif /* CMD_RAFTCTL_CLIENT_LOCAL_H */

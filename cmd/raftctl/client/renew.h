@@ -1,0 +1,27 @@
+/* renew: the renewal of a lock's lease. */
+#ifndef CMD_RAFTCTL_CLIENT_RENEW_H
+#define CMD_RAFTCTL_CLIENT_RENEW_H
+
+#include "client.h"
+
+#define RENEW_OPEN_MAX	4
+
+struct renewal {
+	struct client *client;
+	const char *name, *owner;
+	int64_t token, ttl_ns;
+	int64_t sent_ns;	/* when the last confirmed request was sent */
+	struct request {
+		redisContext *ctx;
+		size_t door;
+		int64_t sent_ns;
+	} open[RENEW_OPEN_MAX];	/* not answered yet, the oldest first */
+	size_t open_cnt;
+};
+
+enum renew_result { RENEW_DONE, RENEW_OPEN, RENEW_LOST };
+
+/* Ask one more node, and wait at most within_ns for any of those asked. */
+enum renew_result	renew_try(struct renewal *r, int64_t within_ns);
+
+#endif /* CMD_RAFTCTL_CLIENT_RENEW_H */

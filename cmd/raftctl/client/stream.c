@@ -1,0 +1,148 @@
+/* stream: follow revisions or records from node to node, within one cluster. */
+
+#include <err.h>
+#include <string.h>
+
+#include "cmd/raftctl/base/signals.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "inside.h"
+
+#define BLOCK_NS	INT64_C(3000000000)	/* until a node is given up */
+
+/*
+ * A cluster that was made again, for example to load a backup, counts by itself:
+ * our numbers mean something else there, or nothing yet.  Its nodes are new, and so
+ * is the connection.
+ */
+bool
+client_same_cluster(struct client *c)
+{
+	char name[sizeof(c->home.name)];
+	bool same = true;
+	redisReply *r;
+
+	if (!c->fresh)
+		return true;
+	r = client_heard(c, redisCommand(c->ctx, "INFO"));
+	if (r != NULL && r->type == REDIS_REPLY_STRING) {
+		c->fresh = false;
+		(void)info_field(r->str, "cluster", name, sizeof(name));
+		same = name[0] == '\0' || c->home.name[0] == '\0' ||
+		    strcmp(name, c->home.name) == 0;
+		(void)strlcpy(c->home.name, name, sizeof(c->home.name));
+	}
+	freeReplyObject(r);
+	if (!same)
+		c->leader_next = 0;
+	return same;
+}
+
+redisReply *
+client_stream(struct client *c, const struct words *w)
+{
+	struct mono deadline = mono_after(c->wait_ns);
+	struct mono tell = c->quiet ? MONO_NEVER : mono_after(NUM_NS_PER_S);
+	redisReply *r;
+
+	client_begin(c);
+	for (;;) {
+		bool maybe = false;
+
+		r = client_try(c, w, MONO_NEVER, BLOCK_NS, &maybe);
+		if (r != NULL && !client_same_cluster(c)) {
+			freeReplyObject(r);
+			return NULL;
+		}
+		if (r != NULL && r->type == REDIS_REPLY_ARRAY && r->elements > 1)
+			c->leaderless = 0;	/* a busy stream has no time for a look */
+		if (r != NULL && !c->fresh && !reply_is(r, "BUSY"))
+			return r;
+		if (r != NULL)
+			client_rotate(c);
+		freeReplyObject(r);
+		if (mono_passed(deadline))
+			errx(EX_UNAVAILABLE, "%s", client_reason(c));
+		if (c->doors_tried >= c->doors_cnt)
+			client_tell_retry(c, &tell, deadline);
+		ctl_nap();
+	}
+}
+
+/* The number that comes next, as the leader says; 0: it does not say it. */
+static int64_t
+next_number(struct client *c, const char *command)
+{
+	redisReply *r = c->ctx == NULL ? NULL :
+	    client_heard(c, redisCommand(c->ctx, command));
+	int64_t next = 0;
+
+	if (r != NULL && r->type == REDIS_REPLY_INTEGER)
+		next = r->integer + 1;
+	else if (r != NULL && r->type == REDIS_REPLY_ARRAY && r->elements == 2)
+		next = r->element[1]->integer;
+	freeReplyObject(r);
+	return next;
+}
+
+void
+client_stream_idle(struct client *c, const char *command, int64_t from)
+{
+	redisReply *r = c->ctx == NULL ? NULL :
+	    client_heard(c, redisCommand(c->ctx, "INFO"));
+	int64_t next = 0;
+
+	if (r != NULL && from >= c->leader_next &&
+	    (r->type != REDIS_REPLY_STRING ||
+	    strstr(r->str, "\nleader:n") != NULL))
+		next = next_number(c, command);
+	if (next != 0) {
+		c->leaderless = 0;
+		c->leader_next = next;
+	} else {
+		client_rotate(c);
+		if (++c->leaderless == c->doors_cnt && !c->quiet)
+			warnx("no node has a leader and all data; waiting for "
+			    "one");
+	}
+	freeReplyObject(r);
+}
+
+static int64_t
+read_number(struct client *c, const char *command, size_t element)
+{
+	struct words w = { 0 };
+	redisReply *r;
+	int64_t v;
+
+	words_add(&w, command);
+	r = client_read(c, &w);
+	if (r->type != REDIS_REPLY_INTEGER)
+		reply_expect(r, REDIS_REPLY_ARRAY, element + 1);
+	v = r->type == REDIS_REPLY_INTEGER ? r->integer :
+	    r->element[element]->integer;
+	freeReplyObject(r);
+	return v;
+}
+
+/* If no file here names the cluster that the number belongs to, the node must. */
+int64_t
+client_number(struct client *c, const char *command, size_t element)
+{
+	struct mono deadline = mono_after(c->wait_ns);
+
+	for (;;) {
+		int64_t v = read_number(c, command, element);
+
+		if (c->home.name[0] != '\0')
+			return v;
+		(void)client_same_cluster(c);
+		if (!c->fresh)
+			return v;
+		if (mono_passed(deadline))
+			errx(EX_UNAVAILABLE, "%s did not say which cluster it "
+			    "belongs to", c->at);
+		client_rotate(c);
+		ctl_nap();
+	}
+}

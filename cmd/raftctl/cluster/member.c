@@ -1,0 +1,436 @@
+/*
+ * member: who belongs to the cluster.  A change that was
+ * refused leaves nothing behind; one that is perhaps done goes on when it is
+ * asked for again.
+ */
+
+#include <err.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/signals.h"
+#include "cmd/raftctl/client/client.h"
+#include "cmd/raftctl/client/local.h"
+#include "lib/exits.h"
+#include "directory.h"
+#include "verbs.h"
+
+/* --- the list ------------------------------------------------------------ */
+
+/* [[id, role, address] ...] */
+static redisReply *
+ask_members(struct client *c)
+{
+	struct words w = { 0 };
+	redisReply *r;
+	size_t i;
+
+	words_add(&w, "MEMBER");
+	words_add(&w, "LIST");
+	r = client_read(c, &w);
+	reply_expect(r, REDIS_REPLY_ARRAY, 0);
+	for (i = 0; i < r->elements; i++)
+		reply_expect(r->element[i], REDIS_REPLY_ARRAY, 3);
+	return r;
+}
+
+/* "" for a node that is reached in the file system */
+static const char *
+address_of(const redisReply *member)
+{
+	const char *address = member->element[2]->str;
+
+	return strncmp(address, "tcp:", 4) == 0 ? address : "";
+}
+
+static const redisReply *
+find(const redisReply *members, uint64_t id)
+{
+	uint64_t one;
+	size_t i;
+
+	for (i = 0; i < members->elements; i++)
+		if (cluster_parse_id(members->element[i]->element[0]->str,
+		    &one) == 0 && one == id)
+			return members->element[i];
+	return NULL;
+}
+
+/* voter, learner, spare: to be a learner next; "": it is no member */
+static const char *
+role_of(const redisReply *members, uint64_t id)
+{
+	const redisReply *m = find(members, id);
+
+	return m == NULL ? "" : m->element[1]->str;
+}
+
+/* A member keeps its address, so a command that names another cannot succeed. */
+static void
+check_address(const redisReply *members, uint64_t id, const char *address)
+{
+	const redisReply *m = find(members, id);
+
+	if (m != NULL && address[0] != '\0' && strcmp(address_of(m), address) != 0)
+		errx(EX_DATAERR, "n%" PRIu64 " is a member already, with %s; "
+		    "for another address, add a node with a new number", id,
+		    address_of(m)[0] != '\0' ? address_of(m) : "no address");
+}
+
+void
+member_check(struct client *c, uint64_t id)
+{
+	redisReply *members = ask_members(c);
+
+	if (find(members, id) == NULL)
+		errx(EX_DATAERR, "n%" PRIu64 " is not a member", id);
+	freeReplyObject(members);
+}
+
+static int
+list(struct client *c)
+{
+	redisReply *r = ask_members(c);
+	const char *address;
+	size_t i;
+
+	for (i = 0; i < r->elements; i++) {
+		address = address_of(r->element[i]);
+		printf("%s\t%s%s%s\n", r->element[i]->element[0]->str,
+		    r->element[i]->element[1]->str,
+		    address[0] == '\0' ? "" : "\t", address);
+	}
+	ctl_flush();
+	freeReplyObject(r);
+	return EX_OK;
+}
+
+/* --- changes ------------------------------------------------------------- */
+
+/* A change gets all of -W for its answer, so it must not go to a node that hangs. */
+static void
+find_awake(struct client *c)
+{
+	struct words w = { 0 };
+
+	words_add(&w, "PING");
+	freeReplyObject(client_read(c, &w));
+}
+
+/* What the node is after the change. */
+static const char *
+role_after(const char *change)
+{
+	return strcmp(change, "REMOVE") == 0 ? "" :
+	    strcmp(change, "PROMOTE") == 0 ? "voter" : "learner";
+}
+
+/*
+ * The answer, which may be a refusal.  What is done already is refused: the answer to
+ * an earlier request was lost, or that was another raftctl, which ended with 79.  So it
+ * is when somebody else has added the node since add() looked: with our address, our
+ * directory is his.  That is no refusal, but the list of the members.
+ */
+static redisReply *
+ask_change(struct client *c, const char *change, uint64_t id,
+    const char *address)
+{
+	char member[CLUSTER_ADDRESS_MAX + 16];
+	redisReply *r, *members;
+	struct words w = { 0 };
+	bool before = client_begun(c), again;
+
+	(void)snprintf(member, sizeof(member), "n%" PRIu64 "%s%s", id,
+	    address[0] == '\0' ? "" : "=", address);
+	words_add(&w, "MEMBER");
+	words_add(&w, change);
+	words_add(&w, member);
+	client_set_patient(c);		/* catching up takes its time */
+	r = client_change(c, &w);
+	if (r->type != REDIS_REPLY_ERROR)
+		return r;
+	again = client_repeated(c);
+	client_set_begun(c, before || again);
+	members = ask_members(c);
+	client_set_begun(c, before);
+	/* Of a node that is no member, only its directory shows that it was one. */
+	if (strcmp(role_of(members, id), role_after(change)) != 0 ||
+	    (!again && strcmp(change, "REMOVE") == 0 &&
+	    !client_is_here(c, id)) || (strcmp(change, "ADD") == 0 &&
+	    strcmp(address_of(find(members, id)), address) != 0)) {
+		/* A request without an answer may still be on its way. */
+		client_set_begun(c, before || again);
+		freeReplyObject(members);
+		return r;
+	}
+	freeReplyObject(r);
+	return members;
+}
+
+/* A refusal is the end; it leaves something behind when a part is done: 79. */
+static void
+check_change(const struct client *c, const redisReply *r)
+{
+	if (client_begun(c) && r->type == REDIS_REPLY_ERROR)
+		errx(EX_UNKNOWN, "%s; a part may be done: run the same "
+		    "command again", r->str);
+	reply_check(r);
+}
+
+static int
+must_change(struct client *c, const struct options *opt, const char *change,
+    uint64_t id)
+{
+	redisReply *r = ask_change(c, change, id, "");
+	const char *role = role_after(change);
+
+	check_change(c, r);
+	if (r->type == REDIS_REPLY_ARRAY && !client_repeated(c) && !opt->quiet)
+		warnx("nothing to do: n%" PRIu64 " is %s%s", id,
+		    role[0] == '\0' ? "not a member" : "a ", role);
+	freeReplyObject(r);
+	return EX_OK;
+}
+
+/* INFO of the node that has just served a linear read, and so has the leader's term. */
+static redisReply *
+ask_fresh_info(struct client *c)
+{
+	struct words w = { 0 };
+
+	words_add(&w, "INFO");
+	for (;;) {
+		size_t door = client_door(c);
+		redisReply *r = client_read(c, &w);
+
+		if (client_door(c) == door)
+			return r;
+		freeReplyObject(r);
+		freeReplyObject(ask_members(c));
+	}
+}
+
+/*
+ * What the new node has to know: its cluster, and whom it may hear from.  Returns the
+ * term of the leader that has just listed the members.
+ */
+static uint64_t
+describe(struct client *c, const redisReply *members, uint64_t id,
+    const char *address, struct cluster *cl)
+{
+	redisReply *r = ask_fresh_info(c);
+	uint64_t term;
+	size_t i;
+
+	reply_expect(r, REDIS_REPLY_STRING, 0);
+	term = info_number(r->str, "term");
+	*cl = (struct cluster){ .id = id, .state = CLUSTER_JOINING };
+	if (strlen(info_field(r->str, "cluster", cl->name,
+	    sizeof(cl->name))) != CLUSTER_NAME_LEN)
+		errx(EX_SOFTWARE, "unexpected answer");
+	freeReplyObject(r);
+	(void)strlcpy(cl->address, address, sizeof(cl->address));
+	for (i = 0; i < members->elements && i < CLUSTER_NODES_MAX; i++) {
+		if (cluster_parse_id(members->element[i]->element[0]->str,
+		    &cl->voters[i]) == -1)
+			errx(EX_SOFTWARE, "unexpected answer");
+		(void)strlcpy(cl->addresses[i], address_of(members->element[i]),
+		    sizeof(cl->addresses[i]));
+		cl->voters_cnt++;
+	}
+	return term;
+}
+
+/*
+ * A node answers on a connection that it opens itself, so across machines both
+ * sides need an address.  This is no error, because on one machine it works.
+ */
+static void
+warn_of_addresses(const struct cluster *cl)
+{
+	bool none = cl->address[0] == '\0';
+	size_t i = 0;
+
+	while (i < cl->voters_cnt && (cl->addresses[i][0] == '\0') == none)
+		i++;
+	if (i == cl->voters_cnt)
+		return;
+	if (none)
+		warnx("n%" PRIu64 " gets no address, so members on other machines "
+		    "cannot reach it; if there are any, remove it and add "
+		    "another as nK=tcp:HOST:PORT", cl->id);
+	else
+		warnx("n%" PRIu64 " has no address, so n%" PRIu64 " cannot reach "
+		    "it from another machine; see raftctl-member(1)",
+		    cl->voters[i], cl->id);
+}
+
+/* If the first step of an addition is refused, its directory is removed. */
+static void
+add_step(struct client *c, const char *change, uint64_t id, const char *address)
+{
+	redisReply *r = ask_change(c, change, id, address);
+
+	if (r->type == REDIS_REPLY_ERROR && !client_begun(c))
+		directory_undo();
+	check_change(c, r);
+	freeReplyObject(r);
+	client_set_begun(c, true);
+}
+
+/*
+ * old: the node that it replaces, or 0.  True if that had to be removed first,
+ * because two members cannot share an address.
+ */
+static bool
+add(struct client *c, const struct options *opt, uint64_t id,
+    const char *address, uint64_t old)
+{
+	redisReply *members = ask_members(c);
+	const redisReply *former = find(members, old);
+	const char *role = role_of(members, id);
+	bool here, added, in_the_way = former != NULL && address[0] != '\0' &&
+	    strcmp(address_of(former), address) == 0;
+	struct cluster cl, have;
+	uint64_t term = describe(c, members, id, address, &cl);
+
+	here = directory_is_begun(opt, &cl, &have);
+	added = here && strcmp(role, "learner") == 0;
+	if (!added && role[0] != '\0' && strcmp(role, "spare") != 0)
+		errx(EX_DATAERR, "n%" PRIu64 " is a member already.  If it has "
+		    "lost its disk, another number must take its place: "
+		    "raftctl member replace", id);
+	check_address(members, id, address);
+	freeReplyObject(members);
+	local_check_log(directory_top(opt), here ? &have : &cl);
+	if (!added && !opt->quiet)
+		warn_of_addresses(&cl);
+	if (!here) {
+		directory_create(opt, &cl);
+		client_set_undo(c, directory_undo);
+	} else if (have.state == CLUSTER_NEW) {
+		directory_make_joining(opt, &cl, have.address);
+	}
+	if (!added)
+		directory_note_term(opt, id, term);
+	if (old != 0)
+		directory_note_replaced(opt, id, old);
+	if (in_the_way)
+		add_step(c, "REMOVE", old, "");
+	if (!added)
+		add_step(c, "ADD", id, address);
+	client_set_undo(c, NULL);
+	return in_the_way;
+}
+
+/* Until it has caught up; false: it does not answer.  It may just have been started. */
+static bool
+promote(struct client *c, const struct options *opt, uint64_t id)
+{
+	struct mono deadline = mono_after(opt->wait_ns);
+	redisReply *r;
+	bool silent;
+
+	do {
+		r = ask_change(c, "PROMOTE", id, "");
+		silent = reply_is(r, "ERR") &&
+		    strstr(r->str, "does not answer") != NULL;
+		if (!silent)
+			check_change(c, r);
+		freeReplyObject(r);
+		if (!silent)
+			return true;
+		ctl_nap();
+	} while (!mono_passed(deadline));
+	return false;
+}
+
+/* --- replacing ----------------------------------------------------------- */
+
+/*
+ * Every step is left out when it is done, so this can be asked for again.  A
+ * voter that did not come to replace the old node is needed beside it.
+ */
+static int
+replace(struct client *c, const struct options *opt, uint64_t old, uint64_t id,
+    const char *address)
+{
+	redisReply *members = ask_members(c);
+	bool voter = strcmp(role_of(members, id), "voter") == 0;
+	bool learner = strcmp(role_of(members, id), "learner") == 0;
+	bool there = role_of(members, old)[0] != '\0';
+	struct cluster cl;
+
+	if (old == id)
+		errx(EX_USAGE, "the new node must have another number");
+	check_address(members, id, address);
+	freeReplyObject(members);
+	if (!there && !voter && !directory_replaces(opt, id, old))
+		errx(EX_DATAERR, "n%" PRIu64 " is not a member%s", old,
+		    learner ? "; to make the new node a voter, use: raftctl "
+		    "member promote" : "");
+	if (voter && !directory_replaces(opt, id, old))
+		errx(EX_DATAERR, "n%" PRIu64 " is a voter already, and %s does "
+		    "not say that it replaces n%" PRIu64 ".  If it was added "
+		    "for that, finish with: raftctl member remove n%" PRIu64
+		    ".  Otherwise name a new node", id, directory_top(opt), old,
+		    old);
+	/* The directory of a learner may have moved to its machine. */
+	if (!voter && (!learner ||
+	    cluster_read(directory_top(opt), id, &cl) == 0 ||
+	    errno != ENOENT)) {
+		if (add(c, opt, id, address, old))
+			there = false;
+		client_set_begun(c, true);
+	}
+	if (!voter && !promote(c, opt, id))
+		errx(EX_TEMPFAIL, "n%" PRIu64 " is added, but does not run yet, "
+		    "or the leader cannot reach it.  Start it with %s/n%" PRIu64
+		    ", on its machine, then run this command again", id,
+		    directory_top(opt), id);
+	client_set_begun(c, client_begun(c) || !voter);
+	return there ? must_change(c, opt, "REMOVE", old) : EX_OK;
+}
+
+int
+ctl_member(struct client *c, const struct options *opt, int argc, char *argv[])
+{
+	static const char *const changes[][2] = {
+		{ "demote", "DEMOTE" }, { "remove", "REMOVE" },
+	};
+	char address[CLUSTER_ADDRESS_MAX];
+	uint64_t id, old = 0;
+	size_t i;
+
+	if (argc == 0 || (argc == 1 && strcmp(argv[0], "list") == 0))
+		return list(c);
+	client_set_linear(c);		/* by an old list, steps would be skipped */
+	if (argc != (strcmp(argv[0], "replace") == 0 ? 3 : 2))
+		ctl_usage();
+	if (argc == 3 && cluster_parse_id(argv[1], &old) == -1)
+		errx(EX_USAGE, "%s: not a node", argv[1]);
+	if (cluster_parse_member(argv[argc - 1], &id, address) == -1)
+		errx(EX_USAGE, "%s: not a node", argv[argc - 1]);
+	if (argc == 3)
+		return replace(c, opt, old, id, address);
+	if (strcmp(argv[0], "add") == 0) {
+		(void)add(c, opt, id, address, 0);
+		return EX_OK;
+	}
+	if (strcmp(argv[0], "promote") == 0 && address[0] == '\0') {
+		find_awake(c);
+		if (promote(c, opt, id))
+			return EX_OK;
+		errx(client_begun(c) ? EX_UNKNOWN : EX_DATAERR, "n%" PRIu64
+		    " does not answer", id);
+	}
+	for (i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
+		if (strcmp(argv[0], changes[i][0]) == 0 && address[0] == '\0') {
+			find_awake(c);
+			return must_change(c, opt, changes[i][1], id);
+		}
+	ctl_usage();
+}

@@ -1,0 +1,12 @@
+/* verbs: those that manage the cluster itself. */
+#ifndef CMD_RAFTCTL_CLUSTER_VERBS_H
+#define CMD_RAFTCTL_CLUSTER_VERBS_H
+
+#include "cmd/raftctl/base/options.h"
+
+verb_fn	ctl_status, ctl_wait, ctl_member, ctl_transfer, ctl_snapshot;
+verb_fn	ctl_init, ctl_recover;		/* on directories alone: no client */
+
+void	member_check(struct client *c, uint64_t id);	/* exit if it is none */
+
+#endif /* CMD_RAFTCTL_CLUSTER_VERBS_H */

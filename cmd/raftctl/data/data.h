@@ -1,0 +1,21 @@
+/* data: the verbs for keys, records and backups. */
+#ifndef CMD_RAFTCTL_DATA_DATA_H
+#define CMD_RAFTCTL_DATA_DATA_H
+
+#include "cmd/raftctl/client/client.h"
+
+verb_fn	ctl_get, ctl_put, ctl_cas, ctl_del, ctl_list;	/* kv.c */
+verb_fn	ctl_watch, ctl_propose, ctl_tail;		/* stream.c */
+verb_fn	ctl_follow;		/* follow.c; without a command, ctl_watch() */
+verb_fn	ctl_dump, ctl_load;				/* backup.c */
+
+/*
+ * stream.c: changes of keys that begin so, from a revision on: an array of the
+ * revision to go on from and the changes, none if a second brought none; or an
+ * error of the node, such as COMPACTED.  NULL: the cluster was made again, and this
+ * revision is another one.
+ */
+redisReply	*ctl_changes(struct client *c, const char *prefix, int64_t from,
+		    int64_t max);
+
+#endif /* CMD_RAFTCTL_DATA_DATA_H */

@@ -1,0 +1,311 @@
+/* stream: watch; propose and tail, a pipe that is everywhere. */
+
+#include <err.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/signals.h"
+#include "cmd/raftctl/client/client.h"
+#include "lib/buf.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/raft/limits.h"
+#include "data.h"
+
+#define BLOCK_MS	1000
+#define BATCH_CNT	500
+#define BATCH_BYTES	262144
+#define READ_SIZE	65536
+
+/* Or end the program. */
+static redisReply *
+checked(redisReply *r)
+{
+	if (r == NULL)
+		errx(EX_NO, "compacted: these nodes are another cluster now, and "
+		    "its numbers are others");
+	if (reply_is(r, "COMPACTED"))
+		errx(EX_NO, "compacted: %s", r->str + strlen("COMPACTED "));
+	reply_expect(r, REDIS_REPLY_ARRAY, 1);
+	return r;
+}
+
+/* A reader that has gone is noticed, although there may be nothing to say. */
+static void
+flush(void)
+{
+	struct pollfd out = { .fd = STDOUT_FILENO };
+
+	ctl_flush();
+	if (poll(&out, 1, 0) == 1 && (out.revents & POLLERR) != 0) {
+		errno = EPIPE;
+		ctl_stdout_failed();
+	}
+}
+
+static void
+print_event(const struct options *opt, const redisReply *e)
+{
+	static struct buf b;
+	struct json_object *o;
+
+	reply_expect(e, REDIS_REPLY_ARRAY, 4);
+	if (opt->json) {
+		o = ctl_json();
+		ctl_json_int(o, "rev", e->element[0]->integer);
+		ctl_json_text(o, "op", e->element[1]->str);
+		ctl_json_bytes(o, "key", e->element[2]);
+		if (e->element[3]->type == REDIS_REPLY_STRING)
+			ctl_json_bytes(o, "value", e->element[3]);
+		ctl_json_record(opt, o);
+		return;
+	}
+	b.len = 0;
+	ctl_must(buf_printf(&b, "%lld\t%s\t", e->element[0]->integer,
+	    e->element[1]->str));
+	ctl_column(opt, &b, e->element[2],
+	    e->element[3]->type != REDIS_REPLY_STRING);
+	if (e->element[3]->type == REDIS_REPLY_STRING) {
+		ctl_must(buf_put(&b, "\t", 1));
+		ctl_column(opt, &b, e->element[3], true);
+	}
+	ctl_record(opt, &b);
+}
+
+/* How many items one request may bring: -n bounds them in all. */
+static int64_t
+page(const struct options *opt, uint64_t done)
+{
+	uint64_t left = opt->count == 0 ? 1000 : opt->count - done;
+
+	return left < 1000 ? (int64_t)left : 1000;
+}
+
+redisReply *
+ctl_changes(struct client *c, const char *prefix, int64_t from, int64_t max)
+{
+	struct words w = { 0 };
+	char room[3][32];
+	redisReply *r;
+
+	words_add(&w, "RWATCH");
+	words_add(&w, prefix);
+	words_add_int(&w, room[0], 32, from);
+	words_add_int(&w, room[1], 32, BLOCK_MS);
+	words_add_int(&w, room[2], 32, max);
+	r = client_stream(c, &w);
+	if (r != NULL && r->type == REDIS_REPLY_ARRAY && r->elements == 1)
+		client_stream_idle(c, "REVISION", r->element[0]->integer);
+	return r;
+}
+
+int
+ctl_watch(struct client *c, const struct options *opt, int argc, char *argv[])
+{
+	int64_t from = opt->has_rev ? (int64_t)opt->rev : 0, next;
+	uint64_t done = 0;
+	redisReply *r;
+	size_t i;
+
+	if (argc > 1)
+		ctl_usage();
+	/* "Now" is what a majority agrees on, not what one node has seen. */
+	next = client_number(c, "REVISION", 0) + 1;
+	if (from > next)
+		errx(EX_NO, "revision %" PRId64 " does not exist yet; the last "
+		    "one is %" PRId64, from, next - 1);
+	if (from == 0)
+		from = next;
+	while (opt->count == 0 || done < opt->count) {
+		r = checked(ctl_changes(c, argc == 1 ? argv[0] : "", from,
+		    page(opt, done)));
+		for (i = 1; i < r->elements; i++, done++)
+			print_event(opt, r->element[i]);
+		from = r->element[0]->integer;
+		freeReplyObject(r);
+		flush();
+	}
+	return EX_OK;
+}
+
+int
+ctl_tail(struct client *c, const struct options *opt, int argc, char *argv[])
+{
+	int64_t from = opt->has_rev ? (int64_t)opt->rev : 0, end;
+	struct mono deadline;
+	static struct buf b;
+	uint64_t done = 0;
+	char room[3][32];
+	redisReply *r;
+	size_t i;
+
+	(void)argv;
+	if (argc != 0)
+		ctl_usage();
+	if (from == 0) {
+		from = client_number(c, "RECORDS", 0);
+		if (from > 1 && !opt->quiet)
+			warnx("records before %" PRId64 " are no longer kept",
+			    from);
+	}
+	end = client_number(c, "RECORDS", 1);
+	if (from > end)
+		errx(EX_NO, "record %" PRId64 " does not exist yet; the last one "
+		    "is %" PRId64, from, end - 1);
+	if (opt->follow)
+		end = INT64_MAX;
+	deadline = mono_after(opt->wait_ns);
+	while (from < end && (opt->count == 0 || done < opt->count)) {
+		struct words w = { 0 };
+
+		words_add(&w, "TAIL");
+		words_add_int(&w, room[0], 32, from);
+		words_add_int(&w, room[1], 32, BLOCK_MS);
+		words_add_int(&w, room[2], 32, page(opt, done));
+		r = checked(client_stream(c, &w));
+		for (i = 1; i < r->elements; i++, done++) {
+			const redisReply *e = r->element[i];
+
+			reply_expect(e, REDIS_REPLY_ARRAY, 2);
+			if (e->element[0]->integer >= end)
+				break;
+			b.len = 0;
+			if (opt->longer)
+				ctl_must(buf_printf(&b, "%lld\t",
+				    e->element[0]->integer));
+			ctl_must(buf_put(&b, e->element[1]->str,
+			    e->element[1]->len));
+			ctl_record(opt, &b);
+		}
+		from = r->element[0]->integer;
+		if (r->elements > 1)
+			deadline = mono_after(opt->wait_ns);
+		else if (!opt->follow && mono_passed(deadline))
+			errx(EX_UNAVAILABLE, "no node that answers has record %"
+			    PRId64, from);
+		else
+			client_stream_idle(c, "RECORDS", from);
+		freeReplyObject(r);
+		flush();
+	}
+	return EX_OK;
+}
+
+/* --- propose ------------------------------------------------------------- */
+
+struct proposal {
+	struct words w;
+	unsigned char *records[BATCH_CNT];
+	size_t bytes;
+};
+
+static uint64_t proposed;
+static bool proposing;
+
+static void
+tell_proposed(void)
+{
+	if (proposing)
+		fprintf(stderr, "%s: proposed %" PRIu64 "\n", getprogname(),
+		    proposed);
+}
+
+static void
+send_batch(struct client *c, struct proposal *p)
+{
+	redisReply *r;
+	int i;
+
+	if (p->w.cnt <= 1)
+		return;
+	r = client_write(c, &p->w);
+	reply_expect(r, REDIS_REPLY_INTEGER, 0);
+	freeReplyObject(r);
+	proposed += (uint64_t)p->w.cnt - 1;
+	client_set_begun(c, true);
+	for (i = 1; i < p->w.cnt; i++)
+		free(p->records[i - 1]);
+	p->w.cnt = 1;
+	p->bytes = 0;
+}
+
+static void
+add_record(struct client *c, struct proposal *p, const struct frame_record *rec)
+{
+	unsigned char *copy;
+
+	if (p->w.cnt > BATCH_CNT - 1 || p->bytes + rec->len > BATCH_BYTES)
+		send_batch(c, p);
+	if ((copy = malloc(rec->len + 1)) == NULL)
+		err(EX_OSERR, NULL);
+	memcpy(copy, rec->data, rec->len);
+	p->records[p->w.cnt - 1] = copy;
+	words_add_bytes(&p->w, copy, rec->len);
+	p->bytes += rec->len;
+}
+
+/* All records that are whole in the input that has come. */
+static void
+take_records(struct client *c, struct proposal *p, struct frame_reader *r,
+    struct buf *in, bool eof)
+{
+	struct frame_record rec;
+	size_t used = 0;
+	int rc;
+
+	while ((rc = frame_next(r, in->data + used, in->len - used, eof,
+	    &rec)) == 1) {
+		add_record(c, p, &rec);
+		used += rec.used;
+	}
+	if (rc == -1 && errno == EMSGSIZE)
+		errx(EX_DATAERR, "a record has at most %d bytes",
+		    FSM_VALUE_MAX);
+	if (rc == -1)
+		errx(EX_DATAERR, "the input ends within a record");
+	buf_drop(in, used);
+}
+
+int
+ctl_propose(struct client *c, const struct options *opt, int argc, char *argv[])
+{
+	static struct proposal p;
+	struct pollfd more = { .fd = STDIN_FILENO, .events = POLLIN };
+	struct frame_reader r;
+	struct buf in = { 0 };
+	ssize_t n;
+
+	(void)argv;
+	if (argc != 0)
+		ctl_usage();
+	proposing = true;
+	ctl_tell(tell_proposed);
+	words_add(&p.w, "PROPOSE");
+	frame_reader_init(&r, &opt->how, FSM_VALUE_MAX);
+	do {
+		if (buf_reserve(&in, READ_SIZE) == -1)
+			err(EX_OSERR, NULL);
+		ctl_await_input(STDIN_FILENO);
+		n = read(STDIN_FILENO, in.data + in.len, READ_SIZE);
+		if (n == -1 && errno == EINTR)
+			continue;
+		if (n == -1)
+			err(EX_IOERR, "stdin");
+		in.len += (size_t)n;
+		take_records(c, &p, &r, &in, n == 0);
+		/* A live stream: who writes it wants to see them arrive. */
+		if (poll(&more, 1, 0) == 0)
+			send_batch(c, &p);
+	} while (n != 0);
+	buf_release(&in);
+	send_batch(c, &p);
+	ctl_stop_if_caught();
+	proposing = false;
+	return EX_OK;
+}
