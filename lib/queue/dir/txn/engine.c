@@ -174,7 +174,8 @@ engine_open(struct engine **enginep, struct disk *disk)
 {
 	struct engine *engine = calloc(1, sizeof(*engine));
 
-	if ((*enginep = engine) == NULL)
+	*enginep = engine;
+	if (engine == NULL)
 		return -1;
 	engine->disk = disk;
 	if (txn_init(&engine->txn, disk, &engine->journal) == -1)
