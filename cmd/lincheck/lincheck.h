@@ -2,12 +2,37 @@
 #ifndef CMD_LINCHECK_LINCHECK_H
 #define CMD_LINCHECK_LINCHECK_H
 
+#include <err.h>
 #include <stdbool.h>
 #include <stdio.h>
 
 #include "cmd/lincheck/history/hist.h"
 #include "cmd/lincheck/history/op.h"
 #include "cmd/lincheck/judge/linz.h"
+#include "cmd/lincheck/rules/rules.h"
+#include "cmd/lincheck/txn/txn.h"
+#include "lib/exits.h"
+
+/* The models outside judge/; OBJECT stands for all those in it. */
+enum lincheck_model { MODEL_AUTO, MODEL_OBJECT, MODEL_LISTS, MODEL_IDS,
+	MODEL_BANK };
+
+/* What -c named. */
+enum lincheck_ask { ASK_DEFAULT, ASK_ALL, ASK_ORDER, ASK_ISOLATION,
+	ASK_EVENTUAL };
+
+struct options {
+	struct hist_conf hist;
+	struct linz_conf linz;
+	struct rules_bank bank;
+	enum lincheck_model model;
+	enum lincheck_ask ask;
+	enum txn_level isolation;	/* TXN_LEVELS: -c has no such meaning */
+	const char *level;		/* as given; NULL: none, or all */
+	const char *init, *svg, *faults;
+	int64_t wait_ns;
+	bool quiet, verbose, json, many;
+};
 
 struct lincheck_levels {		/* -c all: the verdict of each */
 	bool asked;
@@ -27,15 +52,67 @@ struct lincheck_faults {
 
 struct lincheck_report {
 	const char *file;		/* NULL: standard input alone */
-	const char *verdict;
+	char verdict[48];
+	const char *model, *reason;
+	uint64_t ops, keys;
+	int status;			/* for exit(3) */
 	const struct op_history *h;
 	const struct linz_result *r;
+	const struct finding *f;	/* counts instead of r, unless NULL */
+	const struct txn_levels *isolation;	/* of lists, else NULL */
+	enum finding_verdict converged;
+	struct buf advice;		/* lines after the explanation */
 	const struct hist_note *note;
 	const struct lincheck_levels *levels;
 	struct lincheck_faults faults;
 	enum linz_level level;
 	bool show_file;
 };
+
+/* End the program if a call found no memory. */
+static inline void
+need(int rc)
+{
+	if (rc == -1)
+		err(EX_OSERR, NULL);
+}
+
+/* The order that proves a yes, whichever judge found it. */
+static inline size_t
+report_order_cnt(const struct lincheck_report *p)
+{
+	return p->status != EX_OK ? 0 : p->f != NULL ? p->f->order_cnt :
+	    p->r->order_cnt;
+}
+
+static inline uint32_t
+report_order_op(const struct lincheck_report *p, size_t i)
+{
+	return p->f != NULL ? p->f->order[i] : p->r->order[i].op;
+}
+
+struct verdict {			/* a report, and what it points to */
+	struct lincheck_report report;
+	struct linz_result r;
+	struct lincheck_levels levels;
+	struct finding f;
+	struct txn_levels isolation;
+};
+
+/*
+ * Choose a judge and complete v->report, which has its note already: 0, or -1;
+ * EBADMSG: r or f names the operation that does not fit.
+ */
+int	verdict_find(struct verdict *v, struct op_history *h,
+	    const struct options *o, const struct linz_conf *conf);
+void	verdict_release(struct verdict *v);
+
+/* Append the names of the functions that were skipped. */
+void	verdict_skipped(const struct op_history *h,
+	    const struct hist_note *note, struct buf *out);
+
+/* Read, judge and report one file; returns the exit status. */
+int	check_file(const struct options *o, const char *name);
 
 /* Print what the verdict line leaves out; results to stdout. */
 void	report_text(const struct lincheck_report *p);
@@ -45,6 +122,11 @@ void	report_json(const struct lincheck_report *p);
 /* A space-time diagram of the window: 80 columns of text, an SVG image. */
 void	timeline_text(const struct lincheck_report *p);
 int	timeline_svg(const struct lincheck_report *p, const char *path);
+void	timeline_xml(FILE *f, const char *s);	/* as the text of an element */
+
+/* The same for the operations of a finding, and the cycle that they form. */
+void	cycle_text(const struct lincheck_report *p);
+int	cycle_svg(const struct lincheck_report *p, const char *path);
 
 /*
  * The faults of partsim's log at path, at the times of h; ends the program when

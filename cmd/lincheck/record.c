@@ -369,13 +369,6 @@ check_history(struct record *r)
 
 /* --- the line ------------------------------------------------------------ */
 
-static void
-need(int rc)
-{
-	if (rc == -1)
-		err(EX_OSERR, NULL);
-}
-
 /* From the command line: "-" alone is nil, "\-" a dash. */
 static void
 put_value(struct buf *line, const char *text, size_t len)

@@ -121,6 +121,23 @@ take_bars(struct diagram *d)
 	}
 }
 
+/* The operations of a finding, by their names. */
+static void
+take_named_bars(struct diagram *d)
+{
+	const struct finding *f = d->p->f;
+
+	for (size_t i = 0; i < f->shown_cnt && i < OPS_MAX; i++) {
+		const struct op *o = &d->p->h->ops[f->shown[i].op];
+		struct bar *b = &d->bars[d->bars_cnt++];
+
+		*b = (struct bar){ .op = f->shown[i].op, .call = o->call,
+		    .ret = o->ret, .open = o->ret == OP_NEVER };
+		(void)strlcpy(b->label, f->shown[i].name, sizeof(b->label));
+	}
+	d->left_out = f->shown_cnt - (size_t)d->bars_cnt;
+}
+
 /* The faults until the last operation that is drawn has ended. */
 static void
 take_faults(struct diagram *d)
@@ -350,7 +367,10 @@ lay_out(struct diagram *d, const struct lincheck_report *p, int columns,
     int *name_cols)
 {
 	*d = (struct diagram){ .p = p };
-	take_bars(d);
+	if (p->f != NULL)
+		take_named_bars(d);
+	else
+		take_bars(d);
 	take_faults(d);
 	set_rows(d);
 	set_points(d);
@@ -382,7 +402,10 @@ timeline_text(const struct lincheck_report *p)
 	}
 	if (d.left_out > 0)
 		printf("  (the diagram leaves out %zu of them)\n", d.left_out);
-	list(&d);
+	if (p->f != NULL)
+		list_faults(&d, d.bars[0].call);
+	else
+		list(&d);
 }
 
 /* --- SVG ----------------------------------------------------------------- */
@@ -393,8 +416,8 @@ timeline_text(const struct lincheck_report *p)
 #define SVG_COLUMNS	1000		/* room for every label */
 #define HEADING_MIN	560		/* pixels, for the longest name */
 
-static void
-put_xml(FILE *f, const char *s)
+void
+timeline_xml(FILE *f, const char *s)
 {
 	for (; *s != '\0'; s++) {
 		switch (*s) {
@@ -433,7 +456,7 @@ draw_svg(const struct diagram *d, const struct bar *b, FILE *f)
 	    d->p->h->ops[b->op].call_line);
 	fprintf(f, "<text x=\"%d\" y=\"%d\" text-anchor=\"middle\">",
 	    x + w / 2, y + 17);
-	put_xml(f, b->label);
+	timeline_xml(f, b->label);
 	fprintf(f, "</text>\n");
 }
 
@@ -448,7 +471,7 @@ draw_fault(const struct diagram *d, int i, FILE *f)
 	    "<text x=\"%d\" y=\"%d\" fill=\"#c0392b\">%c</text>\n"
 	    "<text x=\"10\" y=\"%d\" fill=\"#c0392b\">%c: ", x, x, end,
 	    x - 3, end + 12, 'A' + i, end + 30 + 16 * i, 'A' + i);
-	put_xml(f, d->faults[i].text);
+	timeline_xml(f, d->faults[i].text);
 	fprintf(f, "</text>\n");
 }
 
@@ -470,13 +493,13 @@ timeline_svg(const struct lincheck_report *p, const char *path)
 	    "<rect width=\"100%%\" height=\"100%%\" fill=\"white\"/>\n"
 	    "<text x=\"10\" y=\"22\">%s: ", width, 50 + d.rows * ROW +
 	    (d.faults_cnt > 0 ? 30 + 16 * d.faults_cnt : 0), p->verdict);
-	put_xml(f, linz_anomaly_name(p->r->anomaly));
+	timeline_xml(f, linz_anomaly_name(p->r->anomaly));
 	if (d.left_out > 0)
 		fprintf(f, " (%zu operations before these)", d.left_out);
 	fprintf(f, "</text>\n");
 	for (int r = 0; r < d.rows; r++) {
 		fprintf(f, "<text x=\"10\" y=\"%d\">", 57 + r * ROW);
-		put_xml(f, d.row[r].name);
+		timeline_xml(f, d.row[r].name);
 		fprintf(f, "</text>\n");
 	}
 	for (int i = 0; i < d.bars_cnt; i++)

@@ -88,6 +88,26 @@ for format in tsv edn json; do
 	figure "as ${format^^}" "<= $((n / 500))" "judge register.$format"
 done
 
+# --- transactions on lists --------------------------------------------------------
+
+lists() {	# count stale
+	awk -v n="$1" -v stale="$2" -v seed="$seed" \
+	    -f "$root/tests/bench/lincheck_lists.awk" >lists.edn
+}
+# A model that does not fit refuses the first operation, once all are read.
+only_read() { lincheck -m unique-ids lists.edn || [ $? = 65 ]; }
+
+columns 'list-append, 10 clients' ms MiB
+for size in "$((n / 10)) 1 with stale reads" "$((n / 10)) 0 transactions" \
+    "$n 0 transactions"; do
+	read -r count stale title <<<"$size"
+	lists "$count" "$stale"
+	row "$count $title" "$(value 'judge lists.edn')" "$(value 'mib lists.edn')"
+done
+compare "$n transactions, s" 'seconds lincheck lists.edn' \
+    'only reading them' '<= 1.5' 'seconds only_read'
+runs=1 figure MiB '<= 476' 'mib lists.edn'
+
 # --- what takes a search ----------------------------------------------------------
 
 n=$((n / 10))

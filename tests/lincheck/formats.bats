@@ -625,14 +625,7 @@ judged() {
 	judged 0 linearizable -m at-least-once
 }
 
-@test "lincheck: operations that no model knows give no verdict on a bank" {
-	events >h <<-END
-		0 invoke transfer :value {:from a, :to b, :amount 5}
-		0 ok transfer :value {:from a, :to b, :amount 5}
-		1 invoke read :value nil
-		1 ok read :value {a 5, b 15}
-	END
-	judged 2 unknown
+@test "lincheck: maps may be one register or several" {
 	# Written in part and read as a whole: one register or several?
 	events >h <<-END
 		0 invoke write :value {a 1}

@@ -66,6 +66,8 @@ replay() {
 @test "examples: raftctl-member(1)" { replay man/raftctl-member.1; }
 @test "examples: raft-dump(5)" { replay man/raft-dump.5; }
 @test "examples: lincheck(1)" { replay man/lincheck.1; }
+@test "examples: lincheck-record(1)" { replay man/lincheck-record.1; }
+@test "examples: lincheck-transactions(7)" { replay man/lincheck-transactions.7; }
 @test "examples: lincheck-history(5)" { replay man/lincheck-history.5; }
 
 @test "examples: no page is left out" {

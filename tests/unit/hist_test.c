@@ -235,9 +235,9 @@ refused(void)
 	    "json with a NUL byte: refused");
 	ok(strstr(note.text, "not JSON") != NULL,
 	    "json with a NUL byte: reason");
-	refuses("binary", "\x7f" "ELF\x02\x01\x01", 0, "not a history");
-	refuses("prose", "hello world\n", 0, "not a history");
-	refuses("xml", "<a>\n", 0, "not a history");
+	refuses("binary", "\x7f" "ELF\x02\x01\x01", 1, "not a history");
+	refuses("prose", "hello world\n", 1, "not a history");
+	refuses("xml", "<a>\n", 1, "not a history");
 	refuses("edn without process", "\n{:type :ok}", 2, ":process");
 	refuses("edn without type", "{:process 1 :f :read}", 1, ":type");
 	refuses("edn of another type", "{:process 1 :f :read :type :done}", 1,

@@ -276,12 +276,12 @@ hist_edn_value(struct hist_reader *r, const char **p, const char *e,
 	return 0;
 }
 
-enum field { F_TYPE, F_PROCESS, F_F, F_KEY, F_VALUE, F_TIME, F_INDEX,
-	F_OTHER };
+enum field { F_TYPE, F_PROCESS, F_F, F_KEY, F_VALUE, F_FINAL, F_TIME,
+	F_INDEX, F_OTHER };
 
 static const char *const fields[] = {
 	[F_TYPE] = "type", [F_PROCESS] = "process", [F_F] = "f",
-	[F_KEY] = "key", [F_VALUE] = "value",
+	[F_KEY] = "key", [F_VALUE] = "value", [F_FINAL] = "final?",
 	[F_TIME] = "time", [F_INDEX] = "index",
 };
 
@@ -352,6 +352,8 @@ map(struct edn *x, struct hist_event *e, unsigned int *seen)
 			e->key = id;
 		else if (what == F_VALUE)
 			e->value = id;
+		else if (what == F_FINAL)
+			e->final = op_is(x->r->v, id, "true");
 	}
 }
 
@@ -371,6 +373,9 @@ hist_edn_read(struct hist_reader *r)
 		e = (struct hist_event){ .line = line };
 		if (map(&x, &e, &seen) == -1)
 			return -1;
+		if ((seen & 1U << F_F) == 0 && (rc = hist_default_f(r, &e)) == -1)
+			return -1;
+		seen |= rc == 1 ? 1U << F_F : 0;
 		for (int i = F_TYPE; i <= F_F; i++)
 			if ((seen & 1U << i) == 0)
 				return hist_bad(r, line, "no :%s", fields[i]);

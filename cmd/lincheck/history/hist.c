@@ -135,7 +135,7 @@ read_all(struct hist_reader *r)
 	if (s->len >= 2 && (memcmp(s->data, "\xff\xfe", 2) == 0 ||
 	    memcmp(s->data, "\xfe\xff", 2) == 0 ||
 	    (s->data[0] == '\0') != (s->data[1] == '\0')))
-		return hist_bad(r, 0, "this is UTF-16; convert it to UTF-8 with "
+		return hist_bad(r, 1, "this is UTF-16; convert it to UTF-8 with "
 		    "iconv -f UTF-16 -t UTF-8");
 	if (s->len >= 3 && memcmp(s->data, "\xef\xbb\xbf", 3) == 0)
 		s->pos = 3;
@@ -145,9 +145,10 @@ read_all(struct hist_reader *r)
 		for (size_t i = s->pos; format == HIST_AUTO; i++) {
 			if (i == s->len)
 				return 0;	/* blank: no operations */
+			s->line += s->data[i] == '\n';
 			if (!is_space(s->data[i]))
-				return hist_bad(r, 0, "not a history in any "
-				    "known format%s", hist_text_cause(
+				return hist_bad(r, s->line, "not a history in "
+				    "any known format%s", hist_text_cause(
 				    s->data + i, s->len - i));
 		}
 	}

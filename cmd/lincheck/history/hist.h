@@ -21,6 +21,7 @@
 #include "op.h"
 
 #define HIST_RECORD_MAX	(64U << 20)	/* bytes */
+#define HIST_UNKNOWN_MAX 8		/* unknown functions that are named */
 
 enum hist_format {
 	HIST_AUTO,
@@ -42,13 +43,14 @@ struct hist_conf {
 
 struct hist_note {
 	enum hist_format format;	/* what it was read as */
-	uint64_t line;			/* of the error, 0: of no line */
+	uint64_t line;			/* of the error */
 	char text[240];			/* the error in words */
 	uint64_t dropped;	/* line of a last record cut off, or 0 */
 	bool lost_op;			/* that was a whole operation */
 	uint64_t nemesis;		/* records of it, skipped */
 	uint64_t unknown;		/* records of unknown functions, too */
-	char unknown_f[41];		/* the first of these */
+	uint32_t unknown_f[HIST_UNKNOWN_MAX];	/* their names, as values */
+	size_t unknown_cnt;
 	bool unknown_op;	/* one had a value */
 	uint64_t steps_back;	/* first line whose time was overruled */
 	uint64_t twice;			/* lines that repeat another, skipped */

@@ -48,6 +48,8 @@ struct hist_reader {
 	int64_t clock;			/* events so far */
 	uint32_t record;		/* the number of this one, from 1 */
 	bool sparse;			/* not every line had a record */
+	bool without_f;			/* an event was a txn by default */
+	bool in_error;			/* text.c: an error may go on */
 	bool classed;			/* an interval had its class in type */
 	uint64_t other_type;		/* line of one with another type, or 0 */
 	uint32_t other;			/* the first such type */
@@ -73,6 +75,7 @@ struct hist_event {
 	enum hist_type type;
 	uint32_t proc, f, key, value;
 	bool has_value;			/* nil is one */
+	bool final;
 	bool has_index;
 	int64_t index;
 	double time;			/* of any unit; 0: not known */
@@ -119,6 +122,20 @@ void	hist_clock_event(struct hist_reader *r, const struct hist_event *e,
 /* At the end: -1 with EBADMSG if files of events were merely concatenated. */
 int	hist_clock_check(struct hist_reader *r);
 
+/* --- skip.c ---------------------------------------------------------- */
+
+/*
+ * Count the record if no model judges it.  said: it has a value, which may be
+ * the one that no order explains.
+ */
+bool	hist_skip(struct hist_reader *r, uint32_t proc, uint32_t f, bool said);
+
+/* The same for an event that completes nothing. */
+bool	hist_skip_unpaired(struct hist_reader *r, const struct hist_event *e);
+
+/* At the end: remove functions that turned out to belong to no model. */
+void	hist_skip_strays(struct hist_reader *r);
+
 /* --- pair.c ---------------------------------------------------------- */
 
 int	hist_push(struct hist_reader *r, uint32_t id);	/* onto the stack */
@@ -127,6 +144,9 @@ int	hist_add(struct hist_reader *r, const struct op *op);
 /* An operation of an interval, or an event; the nemesis is skipped. */
 int	hist_interval(struct hist_reader *r, const struct op *op);
 int	hist_pair(struct hist_reader *r, const struct hist_event *e);
+
+/* Elle's transactions have no function.  1: e is one, and now has; 0; -1. */
+int	hist_default_f(struct hist_reader *r, struct hist_event *e);
 
 /* Once all is read: keys, order, lines that stand twice. */
 int	hist_finish(struct hist_reader *r);

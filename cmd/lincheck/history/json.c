@@ -131,7 +131,7 @@ name(struct hist_reader *r, uint32_t *id)
 
 /* The members of an operation that we know; NULL: it has none of the name. */
 enum member { M_PROCESS, M_TYPE, M_CLASS, M_F, M_KEY, M_VALUE, M_ARGUMENT,
-	M_RESULT, M_START, M_END, M_TIME, M_INDEX, M_CNT };
+	M_RESULT, M_START, M_END, M_TIME, M_INDEX, M_FINAL, M_CNT };
 
 struct members {
 	struct json_object *of[M_CNT];
@@ -140,7 +140,7 @@ struct members {
 
 static const char *const names[M_CNT] = { "process", "type", "class", "f",
     "key", "value", "argument", "result", "start", "end",
-    "time", "index" };
+    "time", "index", "final?" };
 
 static void
 collect(struct json_object *j, struct members *m)
@@ -220,6 +220,7 @@ interval(struct hist_reader *r, const struct members *m, uint64_t line)
 		return -1;
 	op.lacks = (m->has[M_ARGUMENT] ? 0 : OP_NO_ARG) |
 	    (m->has[M_RESULT] ? 0 : OP_NO_RESULT);
+	op.final = json_object_get_boolean(m->of[M_FINAL]);
 	/* A type that repeats the function is none of them. */
 	other &= called != op.f && op_fn(r->v, op.proc) != OP_NEMESIS;
 	if (other && r->other_type == 0) {
@@ -262,10 +263,11 @@ event(struct hist_reader *r, const struct members *m, uint64_t line)
 {
 	struct hist_event e = { .line = line };
 	const char *text;
+	int rc;
 
-	if (!m->has[M_PROCESS] || !m->has[M_TYPE] || !m->has[M_F])
+	if (!m->has[M_PROCESS] || !m->has[M_TYPE])
 		return hist_bad(r, line, "no \"%s\"", !m->has[M_PROCESS] ?
-		    "process" : !m->has[M_TYPE] ? "type" : "f");
+		    "process" : "type");
 	if (value(r, line, m->of[M_PROCESS], DEPTH_MAX, &e.proc) == -1)
 		return -1;
 	e.has_value = m->has[M_VALUE];
@@ -285,6 +287,9 @@ event(struct hist_reader *r, const struct members *m, uint64_t line)
 	    value(r, line, m->of[M_VALUE], DEPTH_MAX, &e.value) == -1 ||
 	    name(r, &e.f) == -1)
 		return -1;
+	if (!m->has[M_F] && (rc = hist_default_f(r, &e)) != 1)
+		return rc == -1 ? -1 : hist_bad(r, line, "no \"f\"");
+	e.final = json_object_get_boolean(m->of[M_FINAL]);
 	return hist_pair(r, &e);
 }
 

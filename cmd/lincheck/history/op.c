@@ -302,7 +302,8 @@ fn_named(const struct op_values *v, uint32_t id)
 		{ "pop", OP_POP },	{ "drain", OP_DRAIN },
 		{ "add", OP_ADD },	{ "remove", OP_REMOVE },
 		{ "txn", OP_TXN },	{ "nemesis", OP_NEMESIS },
-		{ ":nemesis", OP_NEMESIS },
+		{ ":nemesis", OP_NEMESIS }, { "broadcast", OP_ADD },
+		{ "generate", OP_GENERATE }, { "transfer", OP_TRANSFER },
 	};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)

@@ -31,7 +31,8 @@ enum op_class { OP_OK, OP_INFO, OP_FAIL };
  * nemesis is a process. */
 enum op_fn { OP_FN_OTHER, OP_READ, OP_GET, OP_WRITE, OP_PUT, OP_CAS, OP_APPEND,
 	OP_DEL, OP_ACQUIRE, OP_RELEASE, OP_ENQUEUE, OP_DEQUEUE, OP_PUSH, OP_POP,
-	OP_DRAIN, OP_ADD, OP_REMOVE, OP_TXN, OP_NEMESIS, OP_FN_CNT };
+	OP_DRAIN, OP_ADD, OP_REMOVE, OP_TXN, OP_GENERATE, OP_TRANSFER,
+	OP_NEMESIS, OP_FN_CNT };
 
 /* What an operation did not say; nil is said. */
 enum { OP_NO_ARG = 1, OP_NO_RESULT = 2 };
@@ -44,6 +45,7 @@ struct op {
 	uint32_t call_line, ret_line;	/* of the input; ret_line 0: none */
 	enum op_class class : 8;
 	unsigned int lacks : 8;		/* OP_NO_... */
+	bool final : 1;			/* marked as a read after the test */
 };
 
 struct op_values;

@@ -1,12 +1,10 @@
 /*
  * pair: make operations of records.  Each invocation is paired with its
- * completion.  Records of the nemesis, of unknown functions, and repeated lines
- * are skipped and counted.  Jepsen's independent values are split into key and
- * value.
+ * completion.  Repeated lines are skipped and counted.  Jepsen's independent
+ * values are split into key and value.
  */
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -56,36 +54,10 @@ seat(struct hist_reader *r, uint32_t proc)
 	return &r->seats[at];
 }
 
-/* --- what is skipped ----------------------------------------------------- */
-
-/*
- * Is this nothing that a client asked of the object?  said: it has a value,
- * which may be the one that no order explains.
- */
-static bool
-skip(struct hist_reader *r, uint32_t proc, uint32_t f, bool said)
-{
-	enum op_fn fn = op_fn(r->v, f);
-	struct hist_note *n = r->note;
-	size_t len;
-
-	if (op_fn(r->v, proc) == OP_NEMESIS) {
-		n->nemesis++;
-		return true;
-	}
-	if (fn != OP_FN_OTHER && fn != OP_NEMESIS)
-		return false;
-	if (n->unknown++ == 0)
-		(void)snprintf(n->unknown_f, sizeof(n->unknown_f), "%s",
-		    op_text(r->v, f, &len));
-	n->unknown_op |= said;
-	return true;
-}
-
 int
 hist_interval(struct hist_reader *r, const struct op *op)
 {
-	if (skip(r, op->proc, op->f, op->class != OP_FAIL &&
+	if (hist_skip(r, op->proc, op->f, op->class != OP_FAIL &&
 	    (op->arg != OP_NIL || op->result != OP_NIL)))
 		return 0;
 	return hist_add(r, op);
@@ -100,7 +72,7 @@ invoke(struct hist_reader *r, const struct hist_event *e, struct hist_seat *s)
 		.call = r->clock, .ret = OP_NEVER, .proc = e->proc, .f = e->f,
 		.key = e->key, .arg = e->value,
 		.call_line = hist_place(r, e->line), .class = OP_INFO,
-		.lacks = e->has_value ? 0 : OP_NO_ARG,
+		.lacks = e->has_value ? 0 : OP_NO_ARG, .final = e->final,
 	};
 	size_t len;
 
@@ -245,6 +217,15 @@ no_match(struct hist_reader *r, const struct hist_event *e,
 }
 
 int
+hist_default_f(struct hist_reader *r, struct hist_event *e)
+{
+	if (op_kind(r->v, e->value) != OP_LIST && !r->without_f)
+		return 0;
+	r->without_f = true;
+	return op_scalar(r->v, OP_KEYWORD, "txn", 3, &e->f) == -1 ? -1 : 1;
+}
+
+int
 hist_pair(struct hist_reader *r, const struct hist_event *e)
 {
 	struct hist_seat *s;
@@ -253,7 +234,7 @@ hist_pair(struct hist_reader *r, const struct hist_event *e)
 
 	if (e->line > UINT32_MAX)
 		return hist_bad(r, e->line, "too many lines");
-	if (skip(r, e->proc, e->f, (e->type == HIST_INVOKE ||
+	if (hist_skip(r, e->proc, e->f, (e->type == HIST_INVOKE ||
 	    e->type == HIST_OK) && e->value != OP_NIL))
 		return 0;
 	if (e->proc == OP_NIL)
@@ -268,6 +249,8 @@ hist_pair(struct hist_reader *r, const struct hist_event *e)
 	op = s->open == 0 ? NULL : &r->h->ops[s->open - 1];
 	if (op == NULL || !belongs(r, op, e)) {
 		late = left_behind(r, e);
+		if (late == NULL && hist_skip_unpaired(r, e))
+			return 0;
 		if (late == NULL && op != NULL)
 			return no_match(r, e, op);
 		if (late == NULL)
@@ -280,6 +263,7 @@ hist_pair(struct hist_reader *r, const struct hist_event *e)
 	}
 	op->ret_line = hist_place(r, e->line);
 	op->result = e->value;
+	op->final |= e->final;
 	if (!e->has_value)
 		op->lacks |= OP_NO_RESULT;
 	if (op->key == OP_NIL)
@@ -498,6 +482,7 @@ hist_finish(struct hist_reader *r)
 {
 	struct op_history *h = r->h;
 
+	hist_skip_strays(r);
 	if (hist_clock_check(r) == -1 || take_keys(r) == -1)
 		return -1;
 	if (h->cnt == 0 || (!h->timed && !r->conf->reuse))

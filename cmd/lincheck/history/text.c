@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <strings.h>
 
 #include "inside.h"
 
@@ -148,6 +149,15 @@ holds_cr(const char *p, const char *e)
 	return memchr(p, '\r', (size_t)(e - p)) != NULL;
 }
 
+/* A number and a keyword: a damaged event, not a further line of an error. */
+static bool
+begins_event(const char *p, const char *e)
+{
+	struct token process = next(&p, e), type = next(&p, e);
+
+	return is_number(process) && type.len > 0 && type.p[0] == ':';
+}
+
 static int
 text_line(struct hist_reader *r, const char *p, const char *e, uint64_t line,
     bool strict)
@@ -161,7 +171,7 @@ text_line(struct hist_reader *r, const char *p, const char *e, uint64_t line,
 	    (strict && process.p != from)) {
 		int rc = strict ? 0 : is_wide(r, from, e);
 
-		if (strict)
+		if (strict && (!r->in_error || begins_event(from, e)))
 			return hist_bad(r, line, "not \"process :type f value\""
 			    ", the type one of :invoke :ok :fail :info");
 		return rc == 1 ? hist_bad(r, line, "this is UTF-16, and what "
@@ -189,6 +199,7 @@ text_line(struct hist_reader *r, const char *p, const char *e, uint64_t line,
 		return hist_bad(r, line, "two records: the first is cut off, "
 		    "remove what there is of it");
 	ev.value = id;
+	r->in_error = ev.type >= HIST_FAIL && next(&p, e).len > 0;
 	return hist_pair(r, &ev);
 }
 
@@ -412,7 +423,8 @@ hist_tsv_read(struct hist_reader *r)
 	r->h->timed = r->h->texts = true;
 	while ((rc = hist_line(r, &text, &len, &line)) > 0) {
 		const char *p = text;
-		bool title = first && len > 6 && memcmp(text, "start\t", 6) == 0;
+		bool title = first && len > 6 &&
+		    strncasecmp(text, "start\t", 6) == 0;
 
 		if ((*text == '#' || title) && holds_cr(text, text + len))
 			return hist_bad(r, line, CR_WITHIN);

@@ -33,4 +33,11 @@ int	linz_judge(struct op_history *h, const struct linz_conf *conf,
 	    struct linz_result *r);
 void	linz_release(struct linz_result *r);
 
+/*
+ * After the no in r, try a few other initial values, for two seconds: 1 the
+ * level holds with *init, 0 none was found, -1.
+ */
+int	linz_other_start(struct op_history *h, const struct linz_conf *conf,
+	    const struct linz_result *r, uint32_t *init);
+
 #endif /* CMD_LINCHECK_JUDGE_LINZ_H */

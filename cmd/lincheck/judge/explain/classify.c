@@ -252,10 +252,29 @@ linz_holder(const struct linz_prob *p, const struct linz_op *given)
 	return NULL;
 }
 
+const struct linz_op *
+linz_surplus(const struct linz_prob *p, const struct linz_op *given,
+    size_t *acquires, size_t *releases)
+{
+	const struct linz_op *last = NULL;
+
+	*acquires = *releases = 0;
+	for (const struct linz_op *o = p->ops; o < p->ops + p->cnt; o++) {
+		*releases += o->a != 0 && o->call <= given->ret;
+		if (o->a != 0 || o->ret > given->ret)
+			continue;
+		++*acquires;
+		if (o->src != given->src && (last == NULL || o->ret > last->ret))
+			last = o;
+	}
+	return *acquires >= *releases + 2 ? last : NULL;
+}
+
 static int
 classify_lock(struct classify *c)
 {
 	const struct linz_op *bad = NULL, *other;
+	size_t acquires, releases;
 
 	for (size_t i = 0; i < c->cnt; i++)
 		if (c->w[i].src == c->r->culprit)
@@ -267,6 +286,12 @@ classify_lock(struct classify *c)
 		return say(c, bad, " released it, but cannot have held it "
 		    "then") == -1 ? -1 : 1;
 	other = linz_holder(c->p, bad);
+	if (other == NULL &&
+	    linz_surplus(c->p, bad, &acquires, &releases) != NULL)
+		return say(c, bad, " was given it") == -1 ||
+		    buf_printf(&c->r->words, "by then %zu acquires had ended, "
+		    "but only %zu releases had begun: the last two acquires "
+		    "are left over\n", acquires, releases) == -1 ? -1 : 1;
 	if (other == NULL)
 		return say(c, bad, " was given it, but there are too few "
 		    "releases before") == -1 ? -1 : 1;

@@ -591,6 +591,7 @@ two_holders(struct explain *x)
 {
 	const struct linz_op *given = NULL, *held;
 	bool cropped = x->cropped;
+	size_t acquires, releases;
 	int rc;
 
 	if (x->p->model != LINZ_LOCK && x->p->model != LINZ_MUTEX)
@@ -598,7 +599,8 @@ two_holders(struct explain *x)
 	for (size_t i = 0; i < x->cnt; i++)
 		if (x->w[i].src == x->r->culprit && x->w[i].a == 0)
 			given = &x->w[i];
-	if (given == NULL || (held = linz_holder(x->p, given)) == NULL)
+	if (given == NULL || ((held = linz_holder(x->p, given)) == NULL &&
+	    (held = linz_surplus(x->p, given, &acquires, &releases)) == NULL))
 		return 0;
 	x->try[0] = *held;
 	x->try[1] = *given;

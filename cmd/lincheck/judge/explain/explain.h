@@ -36,6 +36,13 @@ int	linz_classify(const struct linz_prob *p, const struct op_history *h,
 const struct linz_op *linz_holder(const struct linz_prob *p,
 	    const struct linz_op *given);
 
+/*
+ * The same by counting: when this acquire ended, two more acquires had ended
+ * than releases had begun.  The acquire that ended before it, or NULL.
+ */
+const struct linz_op *linz_surplus(const struct linz_prob *p,
+	    const struct linz_op *given, size_t *acquires, size_t *releases);
+
 /* --- why.c ----------------------------------------------------------- */
 
 /* Fill placed_ops and why of r for these ops, which have no order. */

@@ -1,4 +1,4 @@
-/* terms: the names of models and anomalies. */
+/* terms: the names of models, levels and anomalies. */
 
 #include "terms.h"
 
@@ -31,6 +31,15 @@ linz_model_parse(const char *text, enum linz_model *model)
 		}
 	errno = EINVAL;
 	return -1;
+}
+
+const char *
+linz_level_name(enum linz_level level)
+{
+	static const char *const names[] = { "linearizable", "sequential",
+	    "regular" };
+
+	return names[level];
 }
 
 static const char *const anomaly_names[] = {

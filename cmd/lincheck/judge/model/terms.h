@@ -61,6 +61,7 @@ enum linz_reason {
 	LINZ_CUT,			/* an operation is cut off */
 	LINZ_SKIPPED,		/* so were operations that may matter */
 	LINZ_STARTS,		/* there are too many ways to begin */
+	LINZ_WEAKER,		/* an isolation level of registers was asked for */
 };
 
 struct linz_progress {			/* of the key being searched */
@@ -123,6 +124,7 @@ struct linz_result {
 
 const char *linz_model_name(enum linz_model model);
 int	linz_model_parse(const char *name, enum linz_model *model);
+const char *linz_level_name(enum linz_level level);
 const char *linz_anomaly_name(enum linz_anomaly anomaly);
 
 #endif /* CMD_LINCHECK_JUDGE_MODEL_TERMS_H */

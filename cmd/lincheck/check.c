@@ -1,0 +1,231 @@
+/* check: read one file, have it judged, and print the outcome. */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/num.h"
+#include "lincheck.h"
+
+#define SHOW_NS		NUM_NS_PER_S	/* between two lines of progress */
+
+static int
+warn_note(const struct hist_note *note, const char *name)
+{
+	char text[sizeof(note->text)];
+
+	(void)strlcpy(text, note->text, sizeof(text));
+	for (char *p = text; *p != '\0'; p++)
+		if ((unsigned char)*p < ' ' || *p == 0x7f)
+			*p = '?';	/* quoted from a hostile file */
+	warnx("%s: line %ju: %s", name, (uintmax_t)note->line, text);
+	return EX_DATAERR;
+}
+
+/* What the verdict is not about. */
+static void
+warn_skipped(const struct op_history *h, const struct hist_note *note,
+    const char *name)
+{
+	struct buf f = { 0 };
+
+	if (note->dropped > 0)
+		warnx("%s: line %ju is cut off and does not count", name,
+		    (uintmax_t)note->dropped);
+	if (note->nemesis > 0)
+		warnx("%s: skipped %ju records of the nemesis", name,
+		    (uintmax_t)note->nemesis);
+	verdict_skipped(h, note, &f);
+	if (note->unknown > 0)
+		warnx("%s: skipped %ju records of functions that no model has, "
+		    "such as %.*s", name, (uintmax_t)note->unknown, (int)f.len,
+		    f.data);
+	if (note->steps_back > 0)
+		warnx("%s: line %ju: the time steps back; the order of the file "
+		    "counts", name, (uintmax_t)note->steps_back);
+	if (note->twice > 0)
+		warnx("%s: skipped %ju lines that repeat another, the first is "
+		    "line %ju", name, (uintmax_t)note->twice,
+		    (uintmax_t)note->twice_line);
+	buf_release(&f);
+}
+
+static int
+read_file(const struct options *o, const char *name, struct op_history *h,
+    struct hist_note *note)
+{
+	int fd = STDIN_FILENO, rc, saved;
+
+	if (strcmp(name, "-") != 0) {
+		fd = open(name, O_RDONLY | O_CLOEXEC);
+		if (fd == -1) {
+			warn("%s", name);
+			return exit_status(errno);
+		}
+	}
+	rc = hist_read(fd, &o->hist, h, note);
+	saved = errno;
+	if (fd != STDIN_FILENO)
+		(void)close(fd);
+	errno = saved;
+	if (rc == -1 && errno == EBADMSG)
+		return warn_note(note, name);
+	if (rc == -1) {
+		warn("%s", name);
+		return exit_status(errno);
+	}
+	if (!o->quiet)
+		warn_skipped(h, note, name);
+	return EX_OK;
+}
+
+static int
+warn_misfit(struct verdict *v, const char *name)
+{
+	const struct op_history *h = v->report.h;
+	bool found = v->report.f != NULL;
+	const struct op *op = &h->ops[found ? v->f.bad_op : v->r.bad_op];
+	struct buf f = { 0 };
+	size_t len;
+	const char *text = op_text(h->values, op->f, &len);
+
+	if (op_print_text(text, len, false, 40, &f) == -1 ||
+	    buf_put_byte(&f, 0) == -1)
+		err(EX_OSERR, NULL);
+	need(buf_put_byte(&v->r.words, 0));
+	warnx("%s: %s %u: %s: %s", name, h->crowded ? "record" : "line",
+	    op->call_line, f.data, found ? v->f.reason :
+	    (const char *)v->r.words.data);
+	buf_release(&f);
+	return EX_DATAERR;
+}
+
+/* --- progress, for people ------------------------------------------------- */
+
+struct show {
+	struct mono start, next;	/* when it began, is shown again */
+	int64_t wait_ns;
+	bool shown;
+};
+
+static void
+show_progress(void *arg, const struct linz_progress *now)
+{
+	struct show *s = arg;
+	int64_t ns;
+	char left[24];
+
+	if (!mono_passed(s->next))
+		return;
+	ns = mono_now().ns - s->start.ns;
+	s->next = mono_after(SHOW_NS);
+	s->shown = true;
+	fprintf(stderr, "\r%ju of %ju operations placed, %ju states, %ju/s, "
+	    "at most %s left\033[K", (uintmax_t)now->placed,
+	    (uintmax_t)now->to_place, (uintmax_t)now->states,
+	    (uintmax_t)((double)now->states * 1e9 / (double)ns),
+	    num_format_duration(ns > s->wait_ns ? 0 : (s->wait_ns - ns) /
+	    NUM_NS_PER_S * NUM_NS_PER_S, left, sizeof(left)));
+}
+
+/* A line that is redrawn, only where somebody sees it. */
+static void
+begin_show(struct show *s, const struct options *o, struct linz_conf *conf)
+{
+	*s = (struct show){ mono_now(), mono_after(SHOW_NS), o->wait_ns,
+	    false };
+	if (o->quiet || !isatty(STDOUT_FILENO) || !isatty(STDERR_FILENO))
+		return;
+	conf->progress = show_progress;
+	conf->progress_arg = s;
+}
+
+static void
+end_show(const struct show *s)
+{
+	if (s->shown)
+		fputs("\r\033[K", stderr);
+}
+
+/* --- the verdict ---------------------------------------------------------- */
+
+static void
+print_report(const struct options *o, const struct lincheck_report *p,
+    int64_t ns)
+{
+	char took[24];
+
+	if (o->verbose)
+		warnx("%s: format %s, model %s, %ju operations, %ju keys, "
+		    "%ju states explored, %s", p->file,
+		    hist_format_name(p->note->format),
+		    p->model, (uintmax_t)p->ops,
+		    (uintmax_t)p->keys, (uintmax_t)p->r->states,
+		    num_format_duration(ns, took, sizeof(took)));
+	if (o->quiet)
+		return;
+	if (o->json) {
+		report_json(p);
+		return;
+	}
+	if (p->show_file)
+		printf("%s\t%s\n", p->verdict, p->file);
+	else
+		printf("%s\n", p->verdict);
+	report_text(p);
+	if (o->verbose)
+		report_order(p);
+}
+
+static void
+draw(const struct options *o, const struct lincheck_report *p)
+{
+	int status;
+
+	if (o->svg == NULL || p->status != EX_NO ||
+	    (p->f != NULL ? cycle_svg : timeline_svg)(p, o->svg) == 0)
+		return;
+	status = exit_status_made(errno);
+	err(status == EX_TEMPFAIL ? EX_IOERR : status, "%s", o->svg);
+}
+
+int
+check_file(const struct options *o, const char *name)
+{
+	struct linz_conf conf = o->linz;
+	struct verdict v = { .report = { .file = name, .show_file = o->many } };
+	struct lincheck_report *p = &v.report;
+	struct op_history h = { 0 };
+	struct hist_note note = { 0 };
+	struct mono start = mono_now();
+	struct show show;
+	int rc = read_file(o, name, &h, &note), status;
+
+	if (rc != EX_OK)
+		return rc;
+	if (o->init != NULL &&
+	    hist_value(&h, note.format, o->init, &conf.init) == -1)
+		errx(EX_USAGE, "--init %s: not a value as the format %s writes "
+		    "it", o->init, hist_format_name(note.format));
+	conf.deadline = mono_after(o->wait_ns);
+	conf.want_order = o->verbose && !o->quiet;
+	conf.want_window = !o->quiet || o->svg != NULL;
+	begin_show(&show, o, &conf);
+	if (o->faults != NULL)
+		faults_read(o->faults, &h, &p->faults);
+	p->note = &note;
+	rc = verdict_find(&v, &h, o, &conf);
+	end_show(&show);
+	if (rc == -1 && errno != EBADMSG)
+		err(EX_OSERR, "%s", name);
+	status = rc == -1 ? warn_misfit(&v, name) : p->status;
+	if (rc == 0) {
+		print_report(o, p, mono_now().ns - start.ns);
+		draw(o, p);
+	}
+	faults_release(&p->faults);
+	verdict_release(&v);
+	op_history_release(&h);
+	return status;
+}
