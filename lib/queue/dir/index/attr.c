@@ -8,28 +8,27 @@
 #include <string.h>
 
 #include "lib/num.h"
-
-enum kind { COUNT, SIZE, DURATION, YESNO, RETAIN, RATE };
+#include "lib/queue/value.h"
 
 static const struct {
 	const char *name;
-	enum kind kind;
+	enum value_kind kind;
 	uint64_t start;
 } attrs[ATTR_ALL] = {
-	[ATTR_MAX_MESSAGES] = { "max-messages", COUNT, 0 },
-	[ATTR_MAX_BYTES] = { "max-bytes", SIZE, 0 },
-	[ATTR_MAX_MESSAGE] = { "max-message", SIZE, 16 << 20 },
-	[ATTR_MAX_PER_KEY] = { "max-per-key", COUNT, 0 },
-	[ATTR_DEDUP_COUNT] = { "dedup-count", COUNT, 100000 },
-	[ATTR_DEDUP_NS] = { "dedup-time", DURATION,
+	[ATTR_MAX_MESSAGES] = { "max-messages", VALUE_COUNT, 0 },
+	[ATTR_MAX_BYTES] = { "max-bytes", VALUE_SIZE, 0 },
+	[ATTR_MAX_MESSAGE] = { "max-message", VALUE_SIZE, 16 << 20 },
+	[ATTR_MAX_PER_KEY] = { "max-per-key", VALUE_COUNT, 0 },
+	[ATTR_DEDUP_COUNT] = { "dedup-count", VALUE_COUNT, 100000 },
+	[ATTR_DEDUP_NS] = { "dedup-time", VALUE_DURATION,
 	    UINT64_C(600000000000) },
-	[ATTR_RETAIN_NS] = { "retain", RETAIN, 0 },
-	[ATTR_RETAIN_BYTES] = { "retain-bytes", SIZE, 0 },
-	[ATTR_TRIES] = { "tries", COUNT, 5 },
-	[ATTR_BACKOFF_NS] = { "backoff", DURATION, 1000000000 },
-	[ATTR_CLOSED] = { "closed", YESNO, 0 },
-	[ATTR_PAUSED] = { "paused", YESNO, 0 },
-	[ATTR_RATE] = { "rate", RATE, 0 },
+	[ATTR_RETAIN_NS] = { "retain", VALUE_DURATION, 0 },
+	[ATTR_RETAIN_BYTES] = { "retain-bytes", VALUE_SIZE, 0 },
+	[ATTR_TRIES] = { "tries", VALUE_COUNT, 5 },
+	[ATTR_BACKOFF_NS] = { "backoff", VALUE_DURATION, 1000000000 },
+	[ATTR_CLOSED] = { "closed", VALUE_YESNO, 0 },
+	[ATTR_PAUSED] = { "paused", VALUE_YESNO, 0 },
+	[ATTR_RATE] = { "rate", VALUE_COUNT, 0 },	/* see parse_rate() */
 };
 
 /* A rate as a number: how many, and in the lowest two bits the unit. */
@@ -75,43 +74,19 @@ parse_rate(const char *value, uint64_t *out)
 static int
 parse(enum attr *which, const char *value, uint64_t *out)
 {
-	int64_t ns;
 	size_t len = strlen(value);
 
-	switch (attrs[*which].kind) {
-	case COUNT:
-		return num_u64(value, 0, UINT64_MAX >> 8, out);
-	case SIZE:
-		if (num_size(value, out) == -1)
-			return -1;
-		if (*which == ATTR_MAX_MESSAGE && (*out == 0 ||
-		    *out > QUEUE_MESSAGE_MAX)) {
-			errno = ERANGE;
-			return -1;
-		}
-		return 0;
-	case RETAIN:
-	case DURATION:
-		/* A size has one of its units, all else is a time. */
-		if (attrs[*which].kind == RETAIN && len > 0 &&
-		    strchr("kMG", value[len - 1]) != NULL) {
-			*which = ATTR_RETAIN_BYTES;
-			return num_size(value, out);
-		}
-		if (num_duration(value, &ns) == -1)
-			return -1;
-		*out = (uint64_t)ns;
-		return 0;
-	case RATE:
+	if (*which == ATTR_RATE)
 		return parse_rate(value, out);
-	default:
-		*out = strcmp(value, "yes") == 0;
-		if (*out == 0 && strcmp(value, "no") != 0) {
-			errno = EINVAL;
-			return -1;
-		}
-		return 0;
-	}
+	/* retain is a size if it has the unit of one, else a duration. */
+	if (*which == ATTR_RETAIN_NS && len > 0 &&
+	    strchr("kMG", value[len - 1]) != NULL)
+		*which = ATTR_RETAIN_BYTES;
+	if (value_parse(attrs[*which].kind, value, out) == -1)
+		return -1;
+	if (*which == ATTR_MAX_MESSAGE)
+		return *out == 0 || *out > QUEUE_MESSAGE_MAX ? -1 : 0;
+	return attrs[*which].kind == VALUE_COUNT && *out > UINT64_MAX >> 8 ? -1 : 0;
 }
 
 int
@@ -133,28 +108,11 @@ attr_parse(const char *name, const char *value, enum attr *which,
 const char *
 attr_text(enum attr which, uint64_t v, char *value, size_t value_len)
 {
-	char text[32];
-
-	switch (attrs[which].kind) {
-	case COUNT:
-		snprintf(text, sizeof(text), "%" PRIu64, v);
-		break;
-	case SIZE:
-		num_format_size(v, text, sizeof(text));
-		break;
-	case DURATION:
-	case RETAIN:
-		num_format_duration((int64_t)v, text, sizeof(text));
-		break;
-	case RATE:
-		snprintf(text, sizeof(text), v == 0 ? "0" : "%" PRIu64 "/%c",
-		    v >> 2, units[(v & 3) % 3].letter);
-		break;
-	default:
-		snprintf(text, sizeof(text), "%s", v != 0 ? "yes" : "no");
-		break;
-	}
-	snprintf(value, value_len, "%s", text);
+	if (which == ATTR_RATE && v != 0)
+		snprintf(value, value_len, "%" PRIu64 "/%c", v >> 2,
+		    units[(v & 3) % 3].letter);
+	else
+		value_format(attrs[which].kind, v, value, value_len);
 	return attrs[which].name;
 }
 
