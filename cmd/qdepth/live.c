@@ -132,7 +132,7 @@ line_spark(struct buf *out, const char *what, double now, const char *unit,
 static int
 line_states(struct buf *out, const struct view *v)
 {
-	char text[256], age[24];
+	char text[256], age[24], delayed[24] = "or";
 	int rc = 0;
 
 	for (size_t i = 0; i < v->st.groups_cnt; i++) {
@@ -140,9 +140,11 @@ line_states(struct buf *out, const struct view *v)
 
 		if (!view_wants(v, g))
 			continue;
+		if (!v->st.remote)
+			snprintf(delayed, sizeof(delayed), "%" PRIu64, g->delayed);
 		snprintf(text, sizeof(text), "  %s: %" PRIu64 " ready, %" PRIu64
-		    " in flight, %" PRIu64 " delayed, %" PRIu64 " dead, "
-		    "oldest %s", g->name, g->ready, g->in_flight, g->delayed,
+		    " in flight, %s delayed, %" PRIu64 " dead, "
+		    "oldest %s", g->name, g->ready, g->in_flight, delayed,
 		    g->dead, g->oldest_ns == 0 ? "-" :
 		    num_format_duration(view_age_ns(g->oldest_ns), age,
 		    sizeof(age)));
@@ -166,7 +168,7 @@ draw(struct buf *out, const struct view *v, const struct history *h)
 	snprintf(text, sizeof(text), "%s: drained in: %s, consumers: %u, "
 	    "waiting producers: %u", v->path, drain, v->st.consumers,
 	    v->st.producers_waiting);
-	rc = line_text(out, text);
+	rc = line_text(out, v->st.remote ? v->path : text);
 	rc |= line_spark(out, "depth", (double)v->number, "",
 	    h->sample[LINE_DEPTH]);
 	rc |= line_spark(out, "in", in, "/s", h->sample[LINE_IN]);

@@ -79,6 +79,15 @@ row_number(struct buf *out, const char *what, uint64_t n, const char *group)
 	return row(out, what, text, group);
 }
 
+/* A number that a server cannot give. */
+static int
+row_local(struct buf *out, const struct queue_stats *st, const char *what,
+    uint64_t n, const char *group)
+{
+	return st->remote ? row(out, what, "-", group) :
+	    row_number(out, what, n, group);
+}
+
 static int
 row_age(struct buf *out, const char *what, int64_t ts_ns, const char *group)
 {
@@ -90,12 +99,13 @@ row_age(struct buf *out, const char *what, int64_t ts_ns, const char *group)
 }
 
 static int
-row_rate(struct buf *out, const char *what, double rate)
+row_rate(struct buf *out, const struct queue_stats *st, const char *what,
+    double rate)
 {
 	char text[TEXT_MAX];
 
 	snprintf(text, sizeof(text), rate < 10 ? "%.1f/s" : "%.0f/s", rate);
-	return row(out, what, text, NULL);
+	return row(out, what, st->remote ? "-" : text, NULL);
 }
 
 static int
@@ -117,19 +127,20 @@ row_drain(struct buf *out, const struct queue_stats *st)
 		secs = 1e9;
 	if (secs >= 0)
 		num_format_duration((int64_t)(secs * 1e9), text, sizeof(text));
-	return row(out, "drain", text, NULL);
+	return row(out, "drain", st->remote ? "-" : text, NULL);
 }
 
 static int
-table_group(struct buf *out, const struct queue_group_stats *g)
+table_group(struct buf *out, const struct queue_stats *st,
+    const struct queue_group_stats *g)
 {
 	int rc = 0;
 
 	rc |= row_number(out, "ready", g->ready, g->name);
 	rc |= row_number(out, "in-flight", g->in_flight, g->name);
-	rc |= row_number(out, "delayed", g->delayed, g->name);
+	rc |= row_local(out, st, "delayed", g->delayed, g->name);
 	rc |= row_number(out, "dead", g->dead, g->name);
-	rc |= row_number(out, "blocked", g->blocked_keys, g->name);
+	rc |= row_local(out, st, "blocked", g->blocked_keys, g->name);
 	rc |= row_age(out, "oldest", g->oldest_ns, g->name);
 	return rc;
 }
@@ -148,11 +159,11 @@ show_table(struct buf *out, const struct view *v, size_t cnt)
 			rc |= buf_printf(out, "%-9s  ", "queue") |
 			    put_path(out, &v[i]);
 		rc |= row_number(out, "depth", view_depth(&v[i]), NULL);
-		rc |= row_rate(out, "in", st->push_rate);
-		rc |= row_rate(out, "out", st->finish_rate);
+		rc |= row_rate(out, st, "in", st->push_rate);
+		rc |= row_rate(out, st, "out", st->finish_rate);
 		rc |= row_drain(out, st);
-		rc |= row_number(out, "consumers", st->consumers, NULL);
-		rc |= row_number(out, "waiting", st->producers_waiting, NULL);
+		rc |= row_local(out, st, "consumers", st->consumers, NULL);
+		rc |= row_local(out, st, "waiting", st->producers_waiting, NULL);
 		if (v[i].paused)
 			rc |= row(out, "paused", "yes", NULL);
 		if (st->damaged > 0)
@@ -161,7 +172,7 @@ show_table(struct buf *out, const struct view *v, size_t cnt)
 		rc |= row_size(out, "disk", st->disk_bytes);
 		for (size_t j = 0; j < st->groups_cnt; j++)
 			if (view_wants(&v[i], &st->groups[j]))
-				rc |= table_group(out, &st->groups[j]);
+				rc |= table_group(out, st, &st->groups[j]);
 	}
 	return rc;
 }

@@ -67,6 +67,7 @@ struct queue_stats {
 	size_t groups_cnt;
 	int64_t oldest_ns;
 	bool durable;			/* false on a file system in memory */
+	bool remote;	/* rates, processes, delayed and blocked_keys are unknown: 0 */
 	const char *fs;
 };
 

@@ -2,7 +2,8 @@
 # again_on_nats.sh [all]: the tests of the queue's programs again, with every queue
 # on a real nats-server instead of in a directory; as TAP.  By default it runs the
 # tests with the tag "nats", which take a minute at most.  With "all" it runs every
-# test without the tag "no-nats".
+# test without the tag "no-nats".  NATS_BIN names the server; with NATS_CLUSTER
+# there are three.
 
 set -euo pipefail
 
@@ -22,33 +23,15 @@ if [[ $(qpush nats:// 2>&1 </dev/null) == *libnats* ]]; then
 	exit
 fi
 
-dir=$(mktemp -d)
-server=''
-finish() {
-	if [ -n "$server" ]; then
-		kill "$server" 2>/dev/null || :
-		wait "$server" 2>/dev/null || :
-	fi
-	rm -rf "$dir"
-}
-trap finish EXIT
-
-cat >"$dir/conf" <<END
-listen: "127.0.0.1:-1"
-ports_file_dir: "$dir"
-jetstream { store_dir: "$dir/store" }
-END
-"${NATS_BIN:-$("$here/../support/peers.sh" nats-server)/nats-server}" -c "$dir/conf" 2>"$dir/log" &
-server=$!
-url=''
-for ((i = 0; i < 1500 && ${#url} == 0; i++)); do
-	url=$(sed -n 's/.*"\(nats:[^"]*\)".*/\1/p' "$dir"/*.ports 2>/dev/null) ||
-	    sleep 0.02
-done
-if [ -z "$url" ]; then
-	cat "$dir/log" >&2
-	exit 1
-fi
+# shellcheck source=tests/support/helpers.bash
+. "$here/../support/helpers.bash"
+# shellcheck source=tests/support/nats.bash
+. "$here/../support/nats.bash"
+BATS_TEST_TMPDIR=$(mktemp -d) spawn_pids=() PARTSIM_NET=''
+trap 'stop "${spawn_pids[@]}"; rm -rf "$BATS_TEST_TMPDIR"' EXIT
+cd "$BATS_TEST_TMPDIR"
+nats_path
+start_server >/dev/null
 
 export QUEUES_AT=$url/
 # Also in the background of a shell, which ignores some.

@@ -318,12 +318,13 @@ C
 	start_server
 	qpush $url/q a b c d
 	qpop -q -r 1 $url/q false || :
+	wait_until 20 aside_has 1
 	change dsqaside-q '.max_msgs = 1'
 	receipt=$(qpop -l 1h $url/q | cut -f 1)
 	# Whoever gives it back later would be told that the lease is over.
 	run -75 qctl extend -l 2h $url/q "$receipt"
-	# It would count as a try.
-	run -75 qpop -q $url/q sh -c 'exit 75'
+	run -0 qpop $url/q true
+	assert_match "$stderr" 'tries are not counted: stream dsqaside-q is full'
 	run -75 qpop -q -r 1 $url/q false
 }
 
@@ -339,7 +340,7 @@ C
 }
 
 @test "nats: a dead letter that dies again is another one" {
-	start_server
+	start_single
 	qpush $url/q precious
 	qpop -q -r 1 $url/q false || :
 	qctl dead requeue -aq $url/q
@@ -376,7 +377,7 @@ C
 }
 
 @test "nats: limits that operators set are kept, and told" {
-	start_server 'accounts { A { jetstream { max_file: 300K }, users [
+	start_single 'accounts { A { jetstream { max_file: 300K }, users [
 	    { user: a, password: a } ] } }' 'no_auth_user: a'
 	sed -i 's/^jetstream {/&limits {max_request_batch:7,duplicate_window:"50s"},/' \
 	    n1.conf
@@ -401,7 +402,7 @@ C
 }
 
 @test "nats: what a user may not do is 77, and takes nothing from others" {
-	start_server 'accounts { A { jetstream: enabled, users: [
+	start_single 'accounts { A { jetstream: enabled, users: [
 	    { user: a, password: a }
 	    { user: b, password: a }
 	    { user: mute, password: a, permissions: { publish: { deny: ">" } } }
@@ -489,12 +490,11 @@ C
 	spawn qpop -n 1 $url/q sh -c 'touch began; exec sleep 60'
 	wait_until 10 test -e began
 	kill -KILL "$spawned"
-	# The server counts a delivery that a busy machine left unanswered, too.
 	run -0 qpop -W 20 $url/q sh -c 'echo "$(cat) $Q_ATTEMPT"'
-	assert_match "$output" '^two ([2-9]|[1-9][0-9]+)$'
+	assert_eq "$output" 'two 2'
 }
 
-no_notes() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = 0 ]; }
+aside_has() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = "$1" ]; }
 
 @test "nats: a receipt whose lease is over gives back nothing" {
 	local first second
@@ -536,7 +536,7 @@ no_notes() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = 0 ]; }
 	done
 	lease
 	qctl ack $url/q "$receipt"
-	wait_until 20 eval '[ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = 1 ]'
+	wait_until 20 aside_has 1
 	assert_eq "$(qctl dead peek $url/q)" dead
 
 	qpush $url/q b
@@ -552,19 +552,16 @@ no_notes() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = 0 ]; }
 	assert_eq "$output" 2
 }
 
-@test "nats: the tries of many messages take one question" {
-	local before
+@test "nats: each message of a claim has its own tries" {
 	start_server
 	seq 60 | qpush $url/q
 	qpop -n 60 -l 1h $url/q | cut -f 1 >receipts
 	head -n 20 receipts | xargs qctl nack -D 0 $url/q
 	tail -n 40 receipts | xargs qctl nack $url/q
-	before=$(api INFO | jq .api.total)
 	qpop -W 20 -n 60 -l 1h -o '%s %a\n' $url/q >out
-	[ "$(api INFO | jq .api.total)" -lt $((before + 60)) ]
 	cut -f 2 out | sort -n | cmp - <(seq -f '%g 2' 20; seq -f '%g 1' 21 60)
 	cut -f 1 out | xargs qctl ack $url/q
-	wait_until 20 no_notes
+	wait_until 20 aside_has 0
 }
 
 @test "nats: more bytes come again than one claim takes, each once" {
@@ -588,7 +585,7 @@ no_notes() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = 0 ]; }
 		qctl nack $url/q "$(qpop -W 20 -l 1h $url/q | cut -f 1)"
 	done
 	qctl ack $url/q "$(qpop -W 20 -l 1h $url/q | cut -f 1)"
-	wait_until 20 no_notes
+	wait_until 20 aside_has 0
 }
 
 @test "nats: put back uncounted is no try" {
@@ -681,7 +678,7 @@ no_notes() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = 0 ]; }
 		stop "$spawned"
 	done
 	# Nor does it speak in the clear with a server that does.
-	start_server
+	start_single
 	run -69 qpush "tls://${url#nats://}/q" clear
 	NATS_URL=$url run -69 qpush tls:///q clear
 	NATS_URL=${url#nats://} run -69 qpush tls:///q clear

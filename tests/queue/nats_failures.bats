@@ -19,7 +19,7 @@ setup() {
 # --- one server ---------------------------------------------------------------------
 
 @test "nats: a waiting qpop whose request was lost asks again" {
-	start_server
+	start_single
 	qctl create $url/q
 	spawn qpop -f $url/q
 	local follower=$spawned
@@ -45,7 +45,7 @@ again() {
 
 # A restart changes the time at which the server says that a stream was created.
 @test "nats: repair keeps dead letters" {
-	start_server
+	start_single
 	qpush $url/q a b c
 	run -123 qpop -qa -r 1 $url/q false
 	end_server
@@ -63,6 +63,7 @@ groups_survive() {
 	wait_until 30 qctl create $q groups=a,b partitions=3 ack-wait=2s
 	seq 90 | awk '{ print ($1 % 3 ? "k" $1 % 7 " " : "") $1 }' | qpush -K ' ' $q
 	qpop -f -n 90 -g a $q | sort -n | cmp - <(seq 90)
+	qctl wait -W 30 -g a $q 1 2 3 90
 	qpop -f -n 20 -g b $q >got
 	kill "-$2" "${server_pids[@]}"
 	for n in "${!server_pids[@]}"; do
@@ -76,7 +77,7 @@ groups_survive() {
 
 @test "nats: each group keeps its messages through a restart" {
 	newer_server
-	start_server
+	start_single
 	groups_survive $url INT
 	groups_survive $url KILL
 }
@@ -100,7 +101,7 @@ crash() {
 
 @test "nats: a number that is used again stands for another message" {
 	local stream=store1/jetstream/\$G/streams/dsqueue-q receipt
-	start_server
+	start_single
 	qctl create $url/q partitions=1
 	end_server
 	cp -a "$stream" before
@@ -119,7 +120,7 @@ crash() {
 
 @test "nats: a lease that a crash undid spoils no later one" {
 	local stream=store1/jetstream/\$G/streams/dsqueue-q
-	start_server
+	start_single
 	qctl create $url/q partitions=1
 	qpush $url/q a
 	end_server
@@ -131,8 +132,9 @@ crash() {
 }
 
 @test "nats: a consumer that a crash set back hides no message" {
-	start_server
+	start_single
 	qctl create $url/q partitions=1 ack-wait=1s
+	change_consumer main-1 '.description = "kept"'
 	qpush $url/q first
 	# While this one is there, the server does not look what is gone.  It saves
 	# leases in the background, and may stop before it has saved the last one.
@@ -154,23 +156,11 @@ crash() {
 	assert_eq "$(qdepth $url/q)" 2
 	assert_eq "$(qpop -a $url/q)" 3
 	assert_eq "$(qdepth $url/q)" 1
-}
-
-@test "nats: a consumer that gives out nothing is made again" {
-	start_server
-	seq 3 | qpush $url/q
-	# One that does not go on before the message it gave out is settled.
-	remove_consumer q main-0
-	api CONSUMER.DURABLE.CREATE.dsqueue-q.main-0 '{"stream_name":"dsqueue-q",
-	    "config":{"durable_name":"main-0","deliver_policy":"all",
-	    "ack_policy":"explicit","ack_wait":3600000000000,"max_ack_pending":1,
-	    "filter_subject":"dsqueue.q.free.>"}}' >/dev/null
-	api CONSUMER.MSG.NEXT.dsqueue-q.main-0 >/dev/null
-	assert_eq "$(qpop -a $url/q | sort)" $'1\n2\n3'
+	assert_eq "$(consumer main-1 .config.description)" '"kept"'
 }
 
 @test "nats: a consumer does not take a new queue for the one that was removed" {
-	start_server
+	start_single
 	qctl create $url/q partitions=1
 	qpush $url/q 1
 	spawn qpop -f $url/q
@@ -184,7 +174,7 @@ crash() {
 }
 
 @test "nats: a message that came too late for its consumer was not tried" {
-	start_server
+	start_single
 	mkfifo go
 	spawn qpop -f $url/q sh -c 'echo >>began; cat go'
 	wait_until 10 depth_is $url/q 0
@@ -202,7 +192,7 @@ crash() {
 # bats test_tags=slow
 @test "nats: -W does not end a push while the server answers" {
 	export PARTSIM_NET=$PWD/net
-	start_server
+	start_single
 	spawn_ready partsim up -n c,n1
 	partsim -q link c n1 listen tcp:127.0.0.1:$((base + 9)) \
 	    to tcp:127.0.0.1:$((base + 1))
@@ -213,7 +203,7 @@ crash() {
 }
 
 @test "nats: a push that ends with later messages stored: 79" {
-	start_server
+	start_single
 	qctl create $url/q max-per-key=1
 	spawn qpush -F 1:: $url/q a:1 a:2 b:1
 	wait_until 10 depth_is $url/q 2
@@ -224,7 +214,7 @@ crash() {
 
 @test "nats: a push whose answer was lost: 79" {
 	export PARTSIM_NET=$PWD/net DSQUEUE_TIMEOUT=1s
-	start_server
+	start_single
 	spawn_ready partsim up -n c,n1
 	partsim -q link c n1 listen tcp:127.0.0.1:$((base + 9)) \
 	    to tcp:127.0.0.1:$((base + 1))
@@ -242,7 +232,7 @@ crash() {
 }
 
 @test "nats: an answer that was lost is not taken for another one" {
-	start_server
+	start_single
 	seq 10 | qpush $url/q
 	relay stream_purge_response
 	run -0 qctl purge $relayed/q
@@ -266,7 +256,7 @@ crash() {
 }
 
 @test "nats: a creation or a removal that was interrupted" {
-	start_server
+	start_single
 	local config
 	qctl create $url/q tries=7
 	config=$(api STREAM.INFO.dsqueue-q | jq -c '.config |
@@ -306,7 +296,7 @@ crash() {
 @test "nats: no descriptor and no memory is 71, and no message waits for them" {
 	sanitized && skip 'the sanitizer wants both for itself'
 	local kib
-	start_server
+	start_single
 	qpush $url/q 1 2 3
 	run -71 sh -c 'exec 3>&-; ulimit -n 4; exec qdepth "$0"' $url/q
 	for ((kib = 40000; kib < 200000; kib += 4000)); do
@@ -319,7 +309,7 @@ crash() {
 }
 
 @test "nats: a full disk of the server is not a full queue" {
-	start_server
+	start_single
 	qctl create $url/q max-messages=1
 	qpush $url/q a
 	run -75 qpush -W 0 $url/q b
@@ -335,7 +325,7 @@ crash() {
 }
 
 @test "nats: a server that is killed and comes back: all is there once" {
-	start_server
+	start_single
 	seq 6000 | awk '{ print $1 % 30 ? $1 : "k" $1 % 7 " " $1 }' >lines
 	spawn qpush -K ' ' $url/q <lines
 	local producer=$spawned
@@ -353,7 +343,7 @@ crash() {
 
 @test "nats: a server that is gone for good: 69 or 79, and what is stored" {
 	export DSQUEUE_TIMEOUT=1s
-	start_server
+	start_single
 	mkfifo in
 	spawn sh -c 'exec qpush "$1" <in' - $url/q
 	exec 8>in
@@ -700,7 +690,7 @@ at_random() {
 # bats test_tags=slow
 @test "nats: at random: one server is paused, killed and restarted" {
 	torture
-	start_server
+	start_single
 	urls=$url
 	at_random 1
 }

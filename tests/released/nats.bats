@@ -20,7 +20,8 @@ release() {
 	old=$("$REPO/tests/support/release.sh" "$1" qpush qpop qdepth qctl)
 }
 
-# The programs in directory $1 write queue $3, and those in $2 read it.
+# The programs in directory $1 write queue $3, and those in $2 read it.  A message
+# that failed once comes with attempt $4: releases did not record their tries.
 hand_over() {
 	local q=$url/$3 long receipt
 	printf -v long %0200d 7
@@ -33,7 +34,7 @@ hand_over() {
 	run -123 "$1/qpop" $q false
 	run -123 "$1/qpop" -W 20 $q sh -c 'exit 75'
 	run -0 "$2/qpop" -W 20 $q sh -c 'echo "$(cat) $Q_ATTEMPT"'
-	assert_eq "$output" 'tried 2'
+	assert_eq "$output" "tried $4"
 	"$1/qpush" -k 'a b' -i invoice $q one
 	"$1/qpush" -k 'a b' -i "$long" $q two
 
@@ -57,8 +58,37 @@ hand_over() {
 both_ways() {
 	release "$1"
 	start_server
-	hand_over "$old" "$DSUTILS_BIN" up
-	hand_over "$DSUTILS_BIN" "$old" down
+	hand_over "$old" "$DSUTILS_BIN" up 1
+	hand_over "$DSUTILS_BIN" "$old" down 2
+}
+
+@test "nats: workers of both releases beside today's" {
+	local bin bins=("$DSUTILS_BIN") pids=()
+	release 034b959
+	bins+=("$old")
+	release 4c5dfa6
+	bins+=("$old")
+	start_server
+	qctl create $url/q partitions=4 backoff=0 tries=20 ack-wait=5s
+	seq 60 | awk '{ print "k" $1 % 9, $1 }' >lines
+	qpush -F 1 $url/q <lines
+	qpush $url/q poison
+	# Each worker holds its first message until all three have one.
+	mkfifo go
+	for bin in "${bins[@]}"; do
+		spawn "$bin/qpop" -qf $url/q sh -c 'read -r line; echo >>began
+		    [ -e all ] || read -r _ <>go
+		    [ "$line" != poison ] && ! mkdir "$Q_SEQ" 2>&- && echo "$line" >>log'
+		pids+=("$spawned")
+	done
+	wait_until 30 lines_in 3 began
+	touch all
+	exec 8<>go
+	printf '\n\n\n' >&8
+	qctl wait -W 200 $url/q
+	delivered lines log
+	assert_eq "$(qctl dead peek -a $url/q)" poison
+	stop "${pids[@]}"
 }
 
 @test "nats: queues pass to and from 034b959" {

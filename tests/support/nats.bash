@@ -2,12 +2,16 @@
 # nats: real nats-server processes for tests; loaded after helpers.
 #
 #	server_config N [line ...]	a file nN.conf of one server, with its store
-#	start_server		a single one; $url is nats://host:port
+#	start_single [line ...]	one server; $url is nats://host:port
+#	start_server [line ...]	the same, or with $NATS_CLUSTER one of a cluster
 #	start_cluster		three, n1 to n3, that replicate; $urls names all;
 #				with $PARTSIM_NET set, through partsim: between the
 #				servers, and (node c) between client and server
 #	api SUBJECT [JSON] [N]	ask the JetStream API of server N, 1 by default
 #	change STREAM JQ	change its configuration, as an administrator would
+#	publish SUBJECT TEXT [HEADER ...]	as another client would
+#	consumer NAME JQ	print a part of the state of a consumer of queue q
+#	change_consumer NAME JQ
 #	remove_consumer QUEUE NAME
 #	relay WORD [gone]	$relayed is server 1 behind a line that breaks once,
 #				instead of passing on an answer with this word; for
@@ -46,7 +50,7 @@ server_config() {
 	local n=$1
 	shift
 	printf '%s\n' "server_name: n$n" "listen: 127.0.0.1:$((base + n))" \
-	    "jetstream { store_dir: \"$PWD/store$n\" }" "$@" >"n$n.conf"
+	    "jetstream { store_dir: \"$PWD/store$n\", ${jetstream-} }" "$@" >"n$n.conf"
 }
 
 restart() {
@@ -57,6 +61,12 @@ restart() {
 answers() { api INFO '' "$1" >/dev/null; }
 
 start_server() {
+	[ -n "${NATS_CLUSTER-}" ] || { start_single "$@"; return; }
+	start_cluster "$@"
+	url=nats://127.0.0.1:$((base + 1))
+}
+
+start_single() {
 	nats_ports
 	server_pids=()
 	server_config 1 "$@"
@@ -87,7 +97,7 @@ start_cluster() {
 		server_config $n "client_advertise: \"127.0.0.1:$((base + n +
 		    (${#PARTSIM_NET} ? 12 : 0)))\"" \
 		    "cluster { name: test, listen: $listen," \
-		    "advertise: \"$advertise\", routes: [$routes] }"
+		    "advertise: \"$advertise\", routes: [$routes] }" "$@"
 		restart $n
 		[ -z "${PARTSIM_NET-}" ] || partsim -q node n$n pid "$spawned"
 	done
@@ -95,29 +105,40 @@ start_cluster() {
 		wait_until 20 answers $n
 	done
 	# Each answers before all of them know that three are there.
-	wait_until 20 api STREAM.CREATE.t '{"name":"t","num_replicas":3}' >/dev/null
+	wait_until 20 api STREAM.CREATE.t \
+	    '{"name":"t","num_replicas":3,"max_bytes":1000}' >/dev/null
 	api STREAM.DELETE.t >/dev/null || :
 }
 
-api() {
+api() { server=${3:-1} publish "\$JS.API.$1" "${2-}"; }
+
+publish() {
 	perl -MIO::Socket::INET -e '
-	    my ($port, $subject, $text) = @ARGV;
+	    my ($port, $subject, $text, @headers) = @ARGV;
+	    my $head = @headers ? join("\r\n", "NATS/1.0", @headers, "", "") : "";
 	    my $s = IO::Socket::INET->new(PeerAddr => "127.0.0.1",
 		PeerPort => $port, Timeout => 2) or exit 1;
 	    $SIG{ALRM} = sub { exit 1 };
-	    alarm 2;
+	    alarm($subject =~ /API.INFO|STREAM.INFO|CREATE.t/ ? 2 : 20);
 	    <$s>;
-	    printf $s "CONNECT {\"verbose\":false}\r\nSUB _INBOX.t 1\r\n" .
-		"PUB \$JS.API.%s _INBOX.t %d\r\n%s\r\n", $subject,
-		length($text), $text;
+	    printf $s "CONNECT {\"verbose\":false,\"headers\":true}\r\n" .
+		"SUB _INBOX.t$$ 1\r\nHPUB %s _INBOX.t$$ %d %d\r\n%s\r\n", $subject,
+		length($head), length($head . $text), $head . $text;
 	    while (<$s>) {
 		print($s "PONG\r\n"), next if /^PING/;
-		next unless /^MSG .* (\d+)/;
+		next unless /^H?MSG .* (\d+)/;
 		read($s, my $answer, $1);
 		print "$answer\n";
 		exit($answer =~ /"error"/ ? 1 : 0);
 	    }
-	    exit 1' $((base + ${3:-1})) "$1" "${2-}"
+	    exit 1' $((base + ${server:-1})) "$@"
+}
+
+consumer() { api "CONSUMER.INFO.dsqueue-q.$1" | jq -c "$2"; }
+
+change_consumer() {
+	api "CONSUMER.DURABLE.CREATE.dsqueue-q.$1" \
+	    "$(consumer "$1" "{ stream_name, config: (.config | $2) }")" >/dev/null
 }
 
 change() {

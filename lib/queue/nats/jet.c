@@ -9,8 +9,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* --- opening ------------------------------------------------------------- */
@@ -18,10 +16,7 @@
 static void
 jet_close(struct queue *queue)
 {
-	int saved = errno;
-
 	jet_disconnect(jet_of(queue));
-	errno = saved;
 }
 
 static int
@@ -29,17 +24,16 @@ jet_open(struct queue **qp, const char *path, enum queue_mode mode,
     queue_slow slow, const void *slow_arg)
 {
 	struct jet *q;
-	int saved;
 
 	if (jet_connect(&q, path) == -1)
 		return -1;
 	q->mode = mode;
 	q->warn = slow;			/* nothing here is locked by anybody */
 	q->warn_arg = slow_arg;
-	if (jet_read(q) == -1 || (mode != QUEUE_READ && jet_finish(q) == -1)) {
-		saved = errno;
+	if ((jet_read(q) == -1 && (errno != ENOTDIR || mode != QUEUE_MEND ||
+	    jet_mend_description(q) == -1)) ||
+	    (mode != QUEUE_READ && jet_finish(q) == -1)) {
 		jet_disconnect(q);
-		errno = saved;
 		return -1;
 	}
 	if (q->set.made == 0 && slow != NULL)
@@ -93,36 +87,10 @@ jet_waiting(struct queue *queue, bool on)
 		q->pause_ns = 0;
 }
 
-/*
- * Messages that no consumer knows of were acknowledged, and not removed when a
- * server crashed; or they were passed over.  Rather again than never.
- */
-static int
-jet_repair(struct queue *queue)
-{
-	struct jet *q = jet_of(queue);
-	uint64_t depth;
-
-	/* To count makes the consumers that are missing. */
-	if (jet_read(q) == -1 || jet_mend_settings(q) == -1 ||
-	    jet_make_aside(q) == -1 || jet_depth(queue, 0, &depth) == -1)
-		return -1;
-	if (depth >= q->messages)
-		return 0;
-	if (q->set.groups_cnt > 1)
-		return queue_fail(ENOTSUP, "with several groups this would "
-		    "lose messages");
-	for (unsigned int i = 0; i <= q->set.parts; i++)
-		if (jet_drop_consumer(q, 1, i) == -1)
-			return -1;
-	return jet_look_at_parts(q, 1);
-}
-
 static int
 jet_purge(struct queue *queue, uint32_t group, uint64_t *count)
 {
 	struct jet *q = jet_of(queue);
-	char text[48];
 
 	(void)group;
 	if (q->set.groups_cnt > 1)
@@ -131,9 +99,12 @@ jet_purge(struct queue *queue, uint32_t group, uint64_t *count)
 	if (jet_read(q) == -1)
 		return -1;
 	/* What is pushed while we ask again stays. */
-	snprintf(text, sizeof(text), "{\"seq\":%" PRIu64 "}", q->last_seq + 1);
 	*count = q->messages;
-	return jet_discard(q, q->stream, text, count);
+	if (jet_discard(q, q->stream, count, "{\"seq\":%" PRIu64 "}",
+	    q->last_seq + 1) == -1)
+		return -1;
+	(void)jet_sweep_notes(q);
+	return 0;
 }
 
 const struct queue_ops queue_jet_ops = {

@@ -16,6 +16,8 @@
 #include <time.h>
 
 #include "lib/num.h"
+#include "lib/queue/value.h"
+#include "lib/random.h"
 
 #define TEXT_MAX	4096U		/* of a description */
 #define FRESH_NS	NUM_NS_PER_S
@@ -24,41 +26,29 @@
 
 /* --- attributes: their names, and where they stand ----------------------- */
 
-enum kind { COUNT, SIZE, DURATION, YESNO };
-enum where { FIELD, DESCRIPTION };	/* in the configuration, or its text */
 enum { MAX_BYTES = 1 };			/* its place in attributes[] */
 
 static const struct attribute {
 	const char *name;
-	enum kind kind;
-	enum where where;
-	const char *field;		/* of the server; if set, it wins */
-	size_t offset;			/* DESCRIPTION: in struct jet_setting */
+	enum value_kind kind;
 	bool fixed;			/* once the queue is made */
+	const char *field;		/* of the server; NULL: in the description */
+	size_t offset;			/* then in struct jet_setting */
 } attributes[] = {
-	{ "max-messages", COUNT, FIELD, "max_msgs", 0, false },
-	[MAX_BYTES] = { "max-bytes", SIZE, DESCRIPTION, "max_bytes",
-	    offsetof(struct jet_setting, max_bytes), false },
-	{ "max-message", SIZE, DESCRIPTION, NULL,
-	    offsetof(struct jet_setting, max_message), false },
-	{ "max-per-key", COUNT, FIELD, "max_msgs_per_subject", 0, false },
-	{ "dedup-time", DURATION, FIELD, "duplicate_window", 0, false },
-	{ "tries", COUNT, DESCRIPTION, NULL,
-	    offsetof(struct jet_setting, tries), false },
-	{ "backoff", DURATION, DESCRIPTION, NULL,
-	    offsetof(struct jet_setting, backoff_ns), false },
-	{ "closed", YESNO, DESCRIPTION, NULL,
-	    offsetof(struct jet_setting, closed), false },
-	{ "paused", YESNO, DESCRIPTION, NULL,
-	    offsetof(struct jet_setting, paused), false },
-	{ "ack-wait", DURATION, DESCRIPTION, NULL,
-	    offsetof(struct jet_setting, ack_wait_ns), true },
-	{ "partitions", COUNT, DESCRIPTION, NULL,
-	    offsetof(struct jet_setting, parts), true },
-	{ "replicas", COUNT, FIELD, "num_replicas", 0, false },
-	/* Not for users: */
-	{ "made", YESNO, DESCRIPTION, NULL,
-	    offsetof(struct jet_setting, made), true },
+#define SETTING(member)	NULL, offsetof(struct jet_setting, member)
+	{ "max-messages", VALUE_COUNT, false, "max_msgs", 0 },
+	[MAX_BYTES] = { "max-bytes", VALUE_SIZE, false, SETTING(max_bytes) },
+	{ "max-message", VALUE_SIZE, false, SETTING(max_message) },
+	{ "max-per-key", VALUE_COUNT, false, "max_msgs_per_subject", 0 },
+	{ "dedup-time", VALUE_DURATION, false, "duplicate_window", 0 },
+	{ "tries", VALUE_COUNT, false, SETTING(tries) },
+	{ "backoff", VALUE_DURATION, false, SETTING(backoff_ns) },
+	{ "closed", VALUE_YESNO, false, SETTING(closed) },
+	{ "paused", VALUE_YESNO, false, SETTING(paused) },
+	{ "ack-wait", VALUE_DURATION, true, SETTING(ack_wait_ns) },
+	{ "partitions", VALUE_COUNT, true, SETTING(parts) },
+	{ "replicas", VALUE_COUNT, false, "num_replicas", 0 },
+	{ "made", VALUE_YESNO, true, SETTING(made) },	/* not for users */
 };
 
 #define ATTRIBUTES	(sizeof(attributes) / sizeof(attributes[0]))
@@ -70,35 +60,13 @@ place(const struct attribute *a, const struct jet_setting *s)
 	return (uint64_t *)(void *)((uintptr_t)s + a->offset);
 }
 
+/* The lower of our limit and the server's. */
 static uint64_t
-value_now(const struct jet *q, const struct attribute *a)
+max_bytes(const struct jet *q)
 {
-	uint64_t v = a->field == NULL ? 0 : json_u64(q->config, a->field);
+	uint64_t ours = q->set.max_bytes, its = json_u64(q->config, "max_bytes");
 
-	return v != 0 || a->where == FIELD ? v : *place(a, &q->set);
-}
-
-static int
-parse(const struct attribute *a, const char *text, uint64_t *out)
-{
-	int64_t ns;
-
-	*out = 0;
-	switch (a->kind) {
-	case COUNT:
-		return num_u64(text, 0, INT64_MAX, out);
-	case SIZE:
-		return num_size(text, out);
-	case DURATION:
-		if (num_duration(text, &ns) == -1)
-			return -1;
-		*out = (uint64_t)ns;
-		return 0;
-	case YESNO:
-		*out = strcmp(text, "yes") == 0;
-		break;
-	}
-	return *out == 1 || strcmp(text, "no") == 0 ? 0 : -1;
+	return ours == 0 || (its != 0 && its < ours) ? its : ours;
 }
 
 /* What nothing can be said of, or what would be half a promise. */
@@ -147,7 +115,7 @@ take_value(struct json_object *config, struct jet_setting *s,
 	    strcmp(name, "dedup-count") == 0 || strcmp(name, "rate") == 0))
 		return queue_fail(ENOTSUP, "%s= is not to be had from a "
 		    "server", name);
-	if (a == NULL || parse(a, text, &v) == -1 || !sane(a, v)) {
+	if (a == NULL || value_parse(a->kind, text, &v) == -1 || !sane(a, v)) {
 		errno = EINVAL;
 		return -1;
 	}
@@ -159,32 +127,43 @@ take_value(struct json_object *config, struct jet_setting *s,
 		return queue_fail(ENOTSUP, "%s= is fixed when a queue is made",
 		    name);
 	if (a->field != NULL)
-		put_field(config, a->field, a->where == FIELD ? v : 0);
-	if (a->where == DESCRIPTION)
+		put_field(config, a->field, v);
+	else
 		*place(a, s) = v;
 	return 0;
 }
 
 /* --- the description ----------------------------------------------------- */
 
-int
-jet_write_settings(struct json_object *config, const struct jet_setting *s)
+void
+jet_default_settings(struct jet_setting *s)
 {
+	*s = (struct jet_setting){ .parts = 16, .tries = 5,
+	    .backoff_ns = NUM_NS_PER_S, .ack_wait_ns = 30 * NUM_NS_PER_S };
+	snprintf(s->id, sizeof(s->id), "%016" PRIx64 "%016" PRIx64, random64(),
+	    random64());
+}
+
+int
+jet_write_settings(struct jet *q)
+{
+	const struct jet_setting *s = &q->set;
 	struct buf b = { 0 };
 	int rc = buf_printf(&b, "dsqueue 1 id=%s", s->id);
 
 	for (size_t i = 0; i < ATTRIBUTES && rc == 0; i++)
-		if (attributes[i].where == DESCRIPTION)
+		if (attributes[i].field == NULL)
 			rc = buf_printf(&b, " %s=%" PRIu64, attributes[i].name,
 			    *place(&attributes[i], s));
 	for (size_t i = 0; i < s->groups_cnt && rc == 0; i++)
 		rc = buf_printf(&b, " group=%s", s->groups[i]);
 	if (rc == 0 && (rc = buf_put_byte(&b, '\0')) == 0)
-		json_put(config, "description",
-		    json_object_new_string((char *)b.data));
-	/* That is what makes it closed. */
-	json_put(config, "max_msg_size", json_object_new_int64(s->closed != 0 ||
-	    s->made == 0 ? 1 : -1));
+		json_put_text(q->config, "description", (char *)b.data);
+	/* No message is small enough for a closed queue. */
+	if (s->closed != 0 || s->made == 0)
+		put_field(q->config, "max_msg_size", 1);
+	else if (json_u64(q->config, "max_msg_size") == 1)
+		put_field(q->config, "max_msg_size", 0);
 	buf_release(&b);
 	return rc;
 }
@@ -203,35 +182,31 @@ read_word(struct jet_setting *s, char *word)
 		(void)strlcpy(s->groups[s->groups_cnt++], value,
 		    sizeof(s->groups[0]));
 	for (size_t i = 0; i < ATTRIBUTES; i++)
-		if (attributes[i].where == DESCRIPTION &&
+		if (attributes[i].field == NULL &&
 		    strcmp(attributes[i].name, word) == 0)
 			*place(&attributes[i], s) = strtoull(value, NULL, 10);
 }
 
-static int
-read_description(struct jet *q)
+int
+jet_read_settings(struct jet *q, struct json_object *config)
 {
 	struct jet_setting s = { .parts = 0 };
 	char text[TEXT_MAX + 1], *rest = text, *word;
+	unsigned long format = 0;
 
-	(void)strlcpy(text, json_text(q->config, "description"), sizeof(text));
-	word = strsep(&rest, " ");
-	if (strcmp(word, "dsqueue") != 0 ||
-	    (word = strsep(&rest, " ")) == NULL) {
-		errno = ENOTDIR;
-		return -1;
-	}
-	if (strcmp(word, "1") != 0) {
+	(void)strlcpy(text, json_text(config, "description"), sizeof(text));
+	if (strncmp(text, "dsqueue ", 8) == 0)
+		format = strtoul(text + 8, NULL, 10);
+	if (format > 1) {
 		errno = EPROTONOSUPPORT;
 		return -1;
 	}
-	while ((word = strsep(&rest, " ")) != NULL)
+	while (format == 1 && (word = strsep(&rest, " ,;\n")) != NULL)
 		read_word(&s, word);
 	if (s.parts < 1 || s.parts > JET_PARTS_MAX || s.groups_cnt == 0 ||
-	    s.id[0] == '\0') {
-		errno = EBADMSG;
-		return -1;
-	}
+	    s.id[0] == '\0')
+		return queue_fail(ENOTDIR, "not a queue%s", q->consumers < 2 ? "" :
+		    "; if the stream's description was edited, run qctl repair");
 	/* What we know of consumers is about a queue that was removed. */
 	if (q->parts != NULL && (s.parts + 1 != q->parts_cnt ||
 	    strcmp(s.id, q->set.id) != 0)) {
@@ -269,7 +244,7 @@ jet_read(struct jet *q)
 	q->read_at = mono_now();
 	if ((a = jet_api(q, "STREAM.INFO", q->stream, "")) == NULL)
 		return -1;
-	state = json_object_object_get(a, "state");
+	state = json_get(a, "state");
 	q->messages = json_u64(state, "messages");
 	q->bytes = json_u64(state, "bytes");
 	q->first_seq = json_u64(state, "first_seq");
@@ -278,10 +253,13 @@ jet_read(struct jet *q)
 	q->first_ns = q->messages == 0 ? 0 :
 	    jet_parse_time(json_text(state, "first_ts"));
 	json_object_put(q->config);
-	q->config = json_object_get(json_object_object_get(a, "config"));
+	q->config = json_object_get(json_get(a, "config"));
 	q->replicas = (unsigned int)json_u64(q->config, "num_replicas");
 	json_object_put(a);
-	return read_description(q);
+	/* libnats does not report the version, but each has added fields. */
+	q->version = json_get(q->config, "compression") == NULL ? 9 :
+	    json_get(json_get(q->config, "metadata"), "_nats.ver") == NULL ? 10 : 11;
+	return jet_read_settings(q, q->config);
 }
 
 /* --- settings of somebody else ------------------------------------------- */
@@ -297,7 +275,7 @@ vital_settings(const struct jet *q)
 	snprintf(text, sizeof(text), "dsqueue.%s.>", q->name);
 	json_object_array_add(subjects, json_object_new_string(text));
 	json_put(o, "subjects", subjects);
-	json_put(o, "discard", json_object_new_string("new"));
+	json_put_text(o, "discard", "new");
 	json_put_u64(o, "max_age", 0);
 	json_put(o, "subject_transform", NULL);
 	json_put(o, "discard_new_per_subject", json_object_new_boolean(
@@ -312,7 +290,7 @@ jet_check_settings(const struct jet *q)
 	int rc = 0;
 
 	json_object_object_foreach(vital, name, want) {
-		have = json_object_object_get(q->config, name);
+		have = json_get(q->config, name);
 		/* What is false or 0 may be left out. */
 		if (json_object_equal(have, want) ||
 		    (have == NULL && !json_object_get_boolean(want)))
@@ -349,12 +327,6 @@ jet_refresh(struct jet *q)
 	    jet_read(q);
 }
 
-static uint64_t
-max_bytes(const struct jet *q)
-{
-	return value_now(q, &attributes[MAX_BYTES]);
-}
-
 uint64_t
 jet_bytes_left(const struct jet *q)
 {
@@ -363,14 +335,21 @@ jet_bytes_left(const struct jet *q)
 	return most == 0 ? UINT64_MAX : most > q->bytes ? most - q->bytes : 0;
 }
 
-int
-jet_room_for(const struct jet *q, const struct jet_out *out, uint64_t *room)
+uint64_t
+jet_size(const struct jet_letter *l)
 {
-	uint64_t size = RECORD_BYTES + strlen((char *)out->subject.data) +
-	    out->len;
+	uint64_t size = RECORD_BYTES + strlen(l->subject) + l->len;
 
-	for (const char *const *h = out->headers; *h != NULL; h++)
+	for (const char *const *h = l->headers; *h != NULL; h++)
 		size += strlen(*h) + 2;
+	return size;
+}
+
+int
+jet_room_for(const struct jet *q, const struct jet_letter *l, uint64_t *room)
+{
+	uint64_t size = jet_size(l);
+
 	if (size < *room) {
 		*room -= size;
 		return 0;
@@ -405,28 +384,14 @@ const char *
 jet_attribute(struct queue *queue, size_t i, char *value, size_t value_len)
 {
 	struct jet *q = jet_of(queue);
-	char text[32];
-	uint64_t v;
+	const struct attribute *a;
 
 	if (i >= SHOWN)
 		return NULL;
-	v = value_now(q, &attributes[i]);
-	switch (attributes[i].kind) {
-	case COUNT:
-		snprintf(text, sizeof(text), "%" PRIu64, v);
-		break;
-	case SIZE:
-		num_format_size(v, text, sizeof(text));
-		break;
-	case DURATION:
-		num_format_duration((int64_t)v, text, sizeof(text));
-		break;
-	case YESNO:
-		snprintf(text, sizeof(text), "%s", v != 0 ? "yes" : "no");
-		break;
-	}
-	snprintf(value, value_len, "%s", text);
-	return attributes[i].name;
+	a = &attributes[i];
+	value_format(a->kind, i == MAX_BYTES ? max_bytes(q) : a->field == NULL ?
+	    *place(a, &q->set) : json_u64(q->config, a->field), value, value_len);
+	return a->name;
 }
 
 /* --- setting ------------------------------------------------------------- */
@@ -463,9 +428,9 @@ fits(struct jet *q, const struct attribute *a, const char *value)
 {
 	uint64_t limit, now, pushed = q->last_seq;
 
-	if (a == NULL || a->where != FIELD ||
+	if (a == NULL || a->field == NULL ||
 	    strncmp(a->field, "max_", 4) != 0 ||
-	    parse(a, value, &limit) == -1 || limit == 0)
+	    value_parse(a->kind, value, &limit) == -1 || limit == 0)
 		return 0;
 	(void)line_wait(q->line, 1, -1, mono_after(NUM_NS_PER_S / LOOKS));
 	if (jet_read(q) == -1)
@@ -478,18 +443,52 @@ fits(struct jet *q, const struct attribute *a, const char *value)
 	    "drop the rest; take some first", a->name, limit, now);
 }
 
-/* Dead letters are kept as safely as messages. */
-static int
-copy_replicas(struct jet *q)
+/* Twice our limit, because version 2.9 drops old messages at its own. */
+int
+jet_reserve(struct jet *q)
 {
-	struct json_object *a = jet_api(q, "STREAM.INFO", q->aside, ""), *c;
+	struct json_object *a = jet_api(q, "INFO", "", "");
+	uint64_t most = q->set.max_bytes > q->bytes ? q->set.max_bytes : q->bytes;
+	const char *text = json_object_get_string(a);
 
-	if (a == NULL)
-		return -1;
-	c = json_object_get(json_object_object_get(a, "config"));
+	/* It is among the limits of the account, or of one of its tiers. */
+	if (text != NULL && strstr(text, "\"max_bytes_required\": true") == NULL)
+		put_field(q->config, "max_bytes", 0);
+	else if (q->set.max_bytes != 0)
+		put_field(q->config, "max_bytes", 2 * most);
 	json_object_put(a);
-	json_put_u64(c, "num_replicas", json_u64(q->config, "num_replicas"));
-	return jet_do(q, "STREAM.UPDATE", q->aside, c);
+	return text == NULL ? -1 : 0;
+}
+
+/*
+ * The stream aside keeps a copy of the description.  Its replicas follow only
+ * when the user sets them, and its max_bytes only grows.
+ */
+static int
+save(struct jet *q, bool replicas)
+{
+	struct json_object *a, *c;
+	uint64_t most = json_u64(q->config, "max_bytes");
+
+	if (jet_write_settings(q) == -1 || jet_do(q, "STREAM.UPDATE", q->stream,
+	    json_object_get(q->config)) == -1)
+		return -1;
+	if ((a = jet_api(q, "STREAM.INFO", q->aside, "")) == NULL)
+		return replicas ? -1 : 0;
+	c = json_object_get(json_get(a, "config"));
+	json_object_put(a);
+	json_put_text(c, "description", json_text(q->config, "description"));
+	if (replicas)
+		json_put_u64(c, "num_replicas", json_u64(q->config, "num_replicas"));
+	if (json_u64(c, "max_bytes") != 0 && json_u64(c, "max_bytes") < most)
+		json_put_u64(c, "max_bytes", most);
+	return jet_do(q, "STREAM.UPDATE", q->aside, c) == -1 && replicas ? -1 : 0;
+}
+
+int
+jet_save(struct jet *q)
+{
+	return save(q, false);
 }
 
 int
@@ -507,9 +506,7 @@ jet_set(struct queue *queue, const char *name, const char *value)
 	struct jet *q = jet_of(queue);
 
 	if (jet_check(queue, name, value) == -1 ||
-	    jet_write_settings(q->config, &q->set) == -1 ||
-	    jet_do(q, "STREAM.UPDATE", q->stream,
-	    json_object_get(q->config)) == -1)
+	    (strcmp(name, "max-bytes") == 0 && jet_reserve(q) == -1))
 		return -1;
-	return strcmp(name, "replicas") == 0 ? copy_replicas(q) : 0;
+	return save(q, strcmp(name, "replicas") == 0);
 }

@@ -34,13 +34,27 @@ set_name(struct jet *q, const char *name)
 	return rc;
 }
 
+static int
+set_api(struct jet *q)
+{
+	const char *domain = getenv("NATS_JS_DOMAIN");
+
+	if (domain == NULL)
+		domain = "";
+	if (strpbrk(domain, ".*> \t\r\n") != NULL || snprintf(q->api,
+	    sizeof(q->api), "$JS.%s%sAPI", domain, *domain == '\0' ? "" : ".") >=
+	    (int)sizeof(q->api))
+		return queue_fail(EINVAL, "NATS_JS_DOMAIN: not a domain's name");
+	return 0;
+}
+
 int
 jet_connect(struct jet **qp, const char *path)
 {
 	struct jet *q = calloc(1, sizeof(*q));
 	const char *silence = getenv("DSQUEUE_TIMEOUT");
 	char *servers = NULL, *name = NULL, subject[48];
-	int rc = -1, errnum;
+	int rc = -1;
 
 	if (q == NULL)
 		return -1;
@@ -54,24 +68,24 @@ jet_connect(struct jet **qp, const char *path)
 	    random64());
 	snprintf(subject, sizeof(subject), "%s>", q->inbox);
 	if (jet_address(path, &servers, &name) == 0 &&
-	    set_name(q, name) == 0 &&
+	    set_name(q, name) == 0 && set_api(q) == 0 &&
 	    line_open(&q->line, servers, jet_arrived, q) == 0 &&
 	    line_listen(q->line, subject) == 0)
 		rc = 0;
-	errnum = errno;
 	free(servers);
 	free(name);
 	if (rc == 0)
 		*qp = q;
 	else
 		jet_disconnect(q);
-	errno = errnum;
 	return rc;
 }
 
 void
 jet_disconnect(struct jet *q)
 {
+	int saved = errno;
+
 	if (q->line != NULL) {
 		jet_no_more(q);
 		jet_hold_end(q);
@@ -90,4 +104,5 @@ jet_disconnect(struct jet *q)
 	free(q->parts);
 	free(q->dead);
 	free(q);
+	errno = saved;
 }

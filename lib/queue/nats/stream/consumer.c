@@ -1,6 +1,7 @@
 /*
  * consumer: the server's consumers of a stream: one for each partition of each
- * group, so that what is in a partition is taken one by one.
+ * group, so that the messages of a partition are taken one by one.  An operator
+ * may change any setting that vital() does not need.
  */
 
 #include "stream.h"
@@ -9,22 +10,20 @@
 #include <stdio.h>
 #include <string.h>
 
-int
+/* Of the bytes that a group's name may have, only the dot needs encoding. */
+const char *
 jet_consumer(const struct jet *q, uint32_t group, unsigned int part,
-    char name[JET_NAME_MAX])
+    char path[JET_SUBJECT_MAX])
 {
-	struct buf b = { 0 };
-	const char *g = q->set.groups[group - 1];
-	int rc = jet_encode(&b, g, strlen(g), SIZE_MAX) == -1 ||
-	    buf_put_byte(&b, '\0') == -1 ? -1 : 0;
+	char *name = stpcpy(stpcpy(path, q->stream), "."), *p = name;
 
-	if (rc == 0)
-		snprintf(name, JET_NAME_MAX, "%s-%u", (char *)b.data, part);
-	buf_release(&b);
-	return rc;
+	for (const char *g = q->set.groups[group - 1]; *g != '\0'; g++)
+		p = *g == '.' ? stpcpy(p, "=2E") : mempcpy(p, g, 1);
+	snprintf(p, 16, "-%u", part);
+	return name;
 }
 
-static void
+static const char *
 filter_of(const struct jet *q, unsigned int part, char filter[JET_SUBJECT_MAX])
 {
 	if (part == 0)
@@ -32,27 +31,31 @@ filter_of(const struct jet *q, unsigned int part, char filter[JET_SUBJECT_MAX])
 	else
 		snprintf(filter, JET_SUBJECT_MAX, "dsqueue.%s.key.%u.>",
 		    q->name, part);
+	return filter;
 }
 
-/* One for each partition: what is in it is taken one by one. */
+/* Returns a request for a consumer with config, which it corrects and takes. */
 static struct json_object *
-consumer_config(const struct jet *q, const char *name, unsigned int part)
+vital(const struct jet *q, unsigned int part, struct json_object *config)
 {
-	struct json_object *o = json_object_new_object(),
-	    *c = json_object_new_object();
+	struct json_object *o = json_object_new_object();
 	char filter[JET_SUBJECT_MAX];
 
-	filter_of(q, part, filter);
-	json_put(c, "durable_name", json_object_new_string(name));
-	json_put(c, "deliver_policy", json_object_new_string("all"));
-	json_put(c, "ack_policy", json_object_new_string("explicit"));
-	json_put(c, "replay_policy", json_object_new_string("instant"));
-	json_put_u64(c, "ack_wait", q->set.ack_wait_ns);
-	json_put(c, "max_deliver", json_object_new_int64(-1));
-	json_put(c, "max_ack_pending", json_object_new_int64(part == 0 ? -1 : 1));
-	json_put(c, "filter_subject", json_object_new_string(filter));
-	json_put(o, "stream_name", json_object_new_string(q->stream));
-	json_put(o, "config", c);
+	json_put_text(config, "filter_subject", filter_of(q, part, filter));
+	json_put_text(config, "deliver_policy", "all");
+	json_put_text(config, "ack_policy", "explicit");
+	json_put(config, "max_deliver", json_object_new_int64(-1));
+	json_object_object_del(config, "filter_subjects");
+	json_object_object_del(config, "headers_only");
+	json_object_object_del(config, "deliver_subject");
+	if (json_u64(config, "ack_wait") < q->set.ack_wait_ns) {
+		json_put_u64(config, "ack_wait", q->set.ack_wait_ns);
+		json_object_object_del(config, "backoff");	/* overrides it */
+	}
+	if (part > 0)
+		json_put_u64(config, "max_ack_pending", 1);
+	json_put_text(o, "stream_name", q->stream);
+	json_put(o, "config", config);
 	return o;
 }
 
@@ -62,34 +65,59 @@ jet_consumer_serves(const struct jet *q, unsigned int part,
 {
 	char filter[JET_SUBJECT_MAX];
 
-	filter_of(q, part, filter);
-	return strcmp(json_text(config, "filter_subject"), filter) == 0 &&
+	return strcmp(json_text(config, "filter_subject"),
+	    filter_of(q, part, filter)) == 0 &&
 	    json_u64(config, "max_deliver") == 0 &&	/* -1: for ever */
-	    strcmp(json_text(config, "headers_only"), "true") != 0 &&
+	    json_u64(config, "headers_only") == 0 &&
 	    *json_text(config, "deliver_subject") == '\0' &&
 	    json_u64(config, "ack_wait") >= q->set.ack_wait_ns &&
 	    (part == 0 || json_u64(config, "max_ack_pending") == 1);
 }
 
-/* Question i is for the partition i mod (parts + 1) of a group. */
+static bool
+reached(struct json_object *info, const char *number, const char *limit)
+{
+	uint64_t most = json_u64(json_get(info, "config"), limit);
+
+	return most != 0 && json_u64(info, number) >= most;
+}
+
+const char *
+jet_consumer_halted(unsigned int part, struct json_object *info)
+{
+	if (json_u64(info, "paused") != 0)
+		return "is paused";
+	if (part == 0 && reached(info, "num_ack_pending", "max_ack_pending"))
+		return "is at its limit max_ack_pending";
+	return reached(info, "num_waiting", "max_waiting") ?
+	    "is at its limit max_waiting" : NULL;
+}
+
+int
+jet_stores_up_to(struct jet *q, unsigned int part, uint64_t last)
+{
+	char filter[JET_SUBJECT_MAX];
+	struct jet_form f;
+	int rc = jet_next(q, 1, filter_of(q, part, filter), &f);
+
+	return rc == 1 ? f.seq <= last : rc;
+}
+
 static int
 send_consumer(struct jet *q, void *arg, size_t i, const char *reply)
 {
-	unsigned int part = (unsigned int)(i % (q->set.parts + 1));
-	char name[JET_NAME_MAX], subject[JET_SUBJECT_MAX];
-	struct json_object *o;
-	const char *text;
+	const struct jet_parts *parts = arg;
+	struct json_object *o = json_object_new_object();
+	char path[JET_SUBJECT_MAX];
 	int rc;
 
-	(void)arg;
-	if (jet_consumer(q, (uint32_t)(i / (q->set.parts + 1)) + 1, part,
-	    name) == -1)
-		return -1;
-	snprintf(subject, sizeof(subject),
-	    "$JS.API.CONSUMER.DURABLE.CREATE.%s.%s", q->stream, name);
-	o = consumer_config(q, name, part);
-	text = json_object_to_json_string_ext(o, JSON_C_TO_STRING_PLAIN);
-	rc = line_send(q->line, subject, reply, NULL, text, strlen(text));
+	json_put_text(o, "durable_name",
+	    jet_consumer(q, parts->group, parts->part[i], path));
+	json_put(o, "max_ack_pending", json_object_new_int64(-1));
+	o = vital(q, parts->part[i], o);
+	json_put_text(o, "action", "create");	/* never an update */
+	rc = jet_send_api(q, "CONSUMER.DURABLE.CREATE", path,
+	    json_object_get_string(o), reply);
 	json_object_put(o);
 	return rc;
 }
@@ -97,32 +125,58 @@ send_consumer(struct jet *q, void *arg, size_t i, const char *reply)
 static int
 made_consumer(struct jet *q, void *arg, size_t i, struct line_msg *m)
 {
+	int rc = jet_answer(m, NULL);
+
+	(void)q;
 	(void)arg;
 	(void)i;
-	return jet_answer(q, m, NULL);
+	return rc == JET_FAIL && errno == EEXIST ? JET_DONE : rc;
 }
 
 /* In a cluster each takes an election: all at once. */
 int
-jet_make_consumers(struct jet *q)
+jet_make_consumers(struct jet *q, struct jet_parts *parts)
 {
-	struct jet_ask ask = { .send = send_consumer,
-	    .answer = made_consumer, .api = true,
-	    .cnt = q->set.groups_cnt * (q->set.parts + 1) };
+	struct jet_ask ask = { .arg = parts, .cnt = parts->cnt,
+	    .send = send_consumer, .answer = made_consumer, .api = true };
 
 	return jet_ask(q, &ask);
 }
 
-int
-jet_drop_consumer(struct jet *q, uint32_t group, unsigned int part)
+/* With several groups the stream would drop what only this consumer wanted. */
+static int
+must_stay(struct jet *q, unsigned int part, struct json_object *info)
 {
-	char name[JET_NAME_MAX], where[2 * JET_NAME_MAX + 20];
+	const struct jet_part *p = &q->parts[part];
 
-	if (jet_consumer(q, group, part, name) == -1)
-		return -1;
-	snprintf(where, sizeof(where), "%s.%s", q->stream, name);
-	/* EPROTO: version 2.9 cannot remove the files of one that somebody
-	 * makes again at this moment, but the old one is gone. */
-	return jet_do(q, "CONSUMER.DELETE", where, NULL) == -1 &&
-	    errno != ENOENT && errno != EPROTO ? -1 : 0;
+	if (q->set.groups_cnt > 1 || jet_consumer_halted(part, info) != NULL ||
+	    json_u64(json_get(info, "delivered"), "stream_seq") != p->last ||
+	    json_u64(info, "num_ack_pending") != p->out)
+		return 1;
+	return p->out == 0 ? 0 : jet_stores_up_to(q, part, p->last);
+}
+
+/*
+ * EPROTO: version 2.9 cannot remove or create the files of a consumer that
+ * another process creates at this moment.  The caller looks again.
+ */
+int
+jet_replace_consumer(struct jet *q, unsigned int part)
+{
+	struct json_object *info;
+	char path[JET_SUBJECT_MAX];
+	int stays, rc = 0;
+
+	(void)jet_consumer(q, q->group, part, path);
+	if ((info = jet_api(q, "CONSUMER.INFO", path, "")) == NULL)
+		return errno == ENOENT ? 0 : -1;
+	stays = must_stay(q, part, info);
+	if (stays == -1 || (stays == 0 && jet_do(q, "CONSUMER.DELETE", path,
+	    NULL) == -1 && errno != ENOENT && errno != EPROTO))
+		rc = -1;
+	else if (stays == 0 || q->parts[part].changed)
+		rc = jet_do(q, "CONSUMER.DURABLE.CREATE", path,
+		    vital(q, part, json_object_get(json_get(info, "config"))));
+	json_object_put(info);
+	return rc == -1 && errno != EPROTO ? -1 : stays == 0;
 }

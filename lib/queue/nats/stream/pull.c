@@ -49,7 +49,7 @@ jet_no_more(struct jet *q)
 
 		p->ours = false;
 		p->maybe = true;
-		(void)jet_note_untried(q, q->group, reply, NULL);
+		(void)jet_note_untried(q, &q->stash[i].r, NULL);
 		(void)jet_tell(q, reply, "-NAK");
 		line_free(q->stash[i].m);
 	}
@@ -58,28 +58,23 @@ jet_no_more(struct jet *q)
 
 /* --- asking for messages ------------------------------------------------- */
 
-static int
+static const char *
 subject_of_next(const struct jet *q, unsigned int part,
-    char subject[JET_SUBJECT_MAX])
+    char subject[2 * JET_SUBJECT_MAX])
 {
-	char name[JET_NAME_MAX];
-
-	if (jet_consumer(q, q->group, part, name) == -1)
-		return -1;
-	snprintf(subject, JET_SUBJECT_MAX, "$JS.API.CONSUMER.MSG.NEXT.%s.%s",
-	    q->stream, name);
-	return 0;
+	(void)jet_consumer(q, q->group, part,
+	    stpcpy(stpcpy(subject, q->api), ".CONSUMER.MSG.NEXT."));
+	return subject;
 }
 
 static int
 request(struct jet *q, unsigned int part, const char *reply, const char *text)
 {
-	char subject[JET_SUBJECT_MAX], inbox[64];
+	char subject[2 * JET_SUBJECT_MAX], inbox[64];
 
-	if (subject_of_next(q, part, subject) == -1)
-		return -1;
 	snprintf(inbox, sizeof(inbox), "%s%s", q->inbox, reply);
-	return line_send(q->line, subject, inbox, NULL, text, strlen(text));
+	return line_send(q->line, subject_of_next(q, part, subject), inbox, NULL,
+	    text, strlen(text));
 }
 
 /*
@@ -98,8 +93,8 @@ fitting(const struct jet *q, const struct queue_take *how)
 
 	if (p->large || (p->again && bytes < BYTES_MIN))
 		return 1;
-	if (bytes > q->bytes_max)
-		bytes = q->bytes_max;
+	if (bytes > p->bytes_max)
+		bytes = p->bytes_max;
 	if (size < p->size)
 		size = p->size;
 	size += size / 4 + 1;
@@ -110,14 +105,15 @@ fitting(const struct jet *q, const struct queue_take *how)
 static int
 request_many(struct jet *q, uint64_t cnt, const struct queue_take *how)
 {
+	struct jet_part *p = &q->parts[0];
 	uint64_t bytes = how->run || how->at_most_once ? how->max_bytes :
 	    BYTES_MAX;
 	char reply[32], text[96], limit[40] = "";
 
-	snprintf(reply, sizeof(reply), "p0.%lu", ++q->parts[0].round);
+	snprintf(reply, sizeof(reply), "p0.%lu", ++p->round);
 	if (cnt > 1)
 		snprintf(limit, sizeof(limit), ",\"max_bytes\":%" PRIu64,
-		    bytes < q->bytes_max ? bytes : q->bytes_max);
+		    bytes < p->bytes_max ? bytes : p->bytes_max);
 	snprintf(text, sizeof(text), "{\"batch\":%" PRIu64
 	    ",\"no_wait\":true%s}", cnt, limit);
 	return request(q, 0, reply, text);
@@ -133,17 +129,16 @@ static int
 request_next(struct jet *q, unsigned int part)
 {
 	struct jet_part *p = &q->parts[part];
-	char reply[32], text[64], subject[JET_SUBJECT_MAX];
+	char reply[32], text[64], subject[2 * JET_SUBJECT_MAX];
 
 	/* One that was refused seems to wait. */
 	if (atomic_exchange(&p->waits, true))
-		return subject_of_next(q, part, subject) == -1 ? -1 :
-		    line_permits(q->line, subject);
+		return line_permits(q->line, subject_of_next(q, part, subject));
 	q->waited = true;
-	p->waits_end = mono_after(q->wait_ns + LOST_NS);
+	p->waits_end = mono_after(p->wait_ns + LOST_NS);
 	snprintf(reply, sizeof(reply), "w%u.0", part);
 	snprintf(text, sizeof(text), "{\"batch\":1,\"expires\":%" PRId64 "}",
-	    q->wait_ns);
+	    p->wait_ns);
 	if (request(q, part, reply, text) == 0)
 		return 0;
 	atomic_store(&p->waits, false);
@@ -167,12 +162,8 @@ forget_lost_requests(struct jet *q)
 void
 jet_cancel_requests(struct jet *q)
 {
-	char subject[JET_SUBJECT_MAX];
-
 	line_drain(q->line);
-	snprintf(subject, sizeof(subject), "$JS.API.CONSUMER.LIST.%s",
-	    q->stream);
-	(void)line_send(q->line, subject, NULL, NULL, "", 0);
+	(void)jet_send_api(q, "CONSUMER.LIST", q->stream, "", NULL);
 }
 
 /* -p i/n: which partitions are ours; what has no key is everybody's. */
@@ -193,7 +184,7 @@ best(struct jet *q)
 
 		if (wanted(q, i) && !p->ours && !p->silent && p->asked == 0 &&
 		    !atomic_load(&p->waits) && (p->pending > 0 || p->maybe) &&
-		    (found == NULL || p->last < found->last))
+		    !p->paused && (found == NULL || p->last < found->last))
 			found = p;
 	}
 	return found;
@@ -216,8 +207,8 @@ ask_for(struct jet *q, uint64_t cnt, const struct queue_take *how)
 		/* No more than there are: else their end has to be told. */
 		if (p->pending > 0 && !p->maybe && n > p->pending)
 			n = p->pending;
-		if (n > q->batch_max)
-			n = q->batch_max;
+		if (n > p->batch_max)
+			n = p->batch_max;
 		if ((part > 0 ? request_next(q, part) :
 		    request_many(q, n, how)) == -1)
 			return errno == ENOTCONN ? 0 : -1;
@@ -262,7 +253,8 @@ end_overdue(struct jet *q)
 {
 	if (!mono_passed(first_end(q)))
 		return 0;
-	if (q->stash_cnt == 0 && jet_read(q) == -1)
+	if ((q->stash_cnt == 0 || (q->parts[0].asked > 0 &&
+	    mono_passed(q->parts[0].asked_end))) && jet_read(q) == -1)
 		return -1;
 	for (unsigned int i = 0; i <= q->set.parts; i++) {
 		struct jet_part *p = &q->parts[i];
@@ -306,7 +298,7 @@ must_give(const struct jet *q, unsigned int i)
 	struct jet_part *p = &q->parts[i];
 
 	return wanted(q, i) && !p->ours && p->pending > 0 &&
-	    (i == 0 || p->out == 0);
+	    p->halted == NULL && (i == 0 || p->out == 0);
 }
 
 /*
@@ -341,13 +333,13 @@ insist_on(struct jet *q, unsigned int i)
 
 /*
  * Empty is only what the server calls empty.  Some versions have consumers after
- * a crash that give out nothing any more, or do not answer: such a one is made
- * anew, and what it had given out comes again.  1: look again; 0: there is
- * nothing; -1.
+ * a crash that give out nothing any more, or do not answer: such a one is
+ * replaced if nobody loses by it.  1: look again; 0: there is nothing; -1.
  */
 static int
 insist(struct jet *q)
 {
+	char path[JET_SUBJECT_MAX];
 	int rc;
 
 	/* One that has given out all it may says so, too. */
@@ -356,6 +348,10 @@ insist(struct jet *q)
 	for (unsigned int i = 0; i <= q->set.parts; i++) {
 		struct jet_part *p = &q->parts[i];
 
+		if (p->halted != NULL && p->pending > 0 && wanted(q, i))
+			jet_warn(q, JET_WARN_HALTED, "the server's consumer %s %s",
+			    jet_consumer(q, q->group, i, path), p->halted);
+		p->silent = p->silent && p->halted == NULL;
 		if (!p->silent && !must_give(q, i))
 			continue;
 		if (!p->silent && (rc = insist_on(q, i)) != 0)
@@ -364,10 +360,11 @@ insist(struct jet *q)
 		p->silent = false;
 		if (p->silences == 1)
 			return 1;
-		if (p->silences > SILENCES_MAX || q->set.groups_cnt > 1)
-			return queue_fail(ECONNRESET, "the server does not give "
-			    "out what it has");
-		return jet_drop_consumer(q, q->group, i) == -1 ||
+		if (p->silences > SILENCES_MAX)
+			return queue_fail(ECONNRESET, "the server's consumer %s "
+			    "delivers nothing, with %" PRIu64 " in flight",
+			    jet_consumer(q, q->group, i, path), p->out);
+		return jet_replace_consumer(q, i) == -1 ||
 		    jet_look_at_parts(q, q->group) == -1 ? -1 : 1;
 	}
 	if (!mono_passed(q->correct_at))

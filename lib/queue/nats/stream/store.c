@@ -11,56 +11,47 @@
 #include <inttypes.h>
 #include <netinet/in.h>
 #include <resolv.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* --- putting -------------------------------------------------------------- */
 
-/* The subject may be that of another stream by now. */
-static bool
-names(const char *data, size_t len, const char *stream)
-{
-	size_t n = strlen(stream);
-	const char *p = memmem(data, len, stream, n);
-
-	return p > data && p + n < data + len && p[-1] == '"' && p[n] == '"';
-}
-
 int
 jet_stored(struct jet *q, const char *stream, struct line_msg *m,
-    uint64_t *seq, bool *duplicate)
+    struct jet_ahead *a)
 {
 	size_t len;
 	const char *data = line_data(m, &len), *p;
 	int rc;
 
-	if (memmem(data, len, "\"error\"", 7) != NULL &&
-	    (rc = jet_answer(q, m, NULL)) != 1) {
-		if (rc == -1 && errno == EAGAIN && stream == q->aside)
-			return queue_fail(EAGAIN, "stream %s is full", stream);
-		return rc == -1 && errno == EALREADY ? 2 : rc;
-	}
-	p = memmem(data, len, "\"seq\":", 6);
-	*seq = p == NULL ? 0 : strtoull(p + 6, NULL, 10);
-	*duplicate = memmem(data, len, "\"duplicate\":", 12) != NULL;
-	if (*seq == 0 && *duplicate)
-		return 2;
-	if (*seq != 0 && names(data, len, stream))
-		return 1;
-	*seq = 0;
-	return queue_fail(EPROTO, "not stored in stream %s: %.*s", stream,
-	    (int)len, data);
+	a->duplicate = strstr(data, "\"duplicate\":") != NULL;
+	if (strstr(data, "\"error\"") != NULL &&
+	    (rc = jet_answer(m, NULL)) != JET_DONE)
+		return errno == EAGAIN && stream == q->aside ?
+		    queue_fail(EAGAIN, "stream %s is full", stream) : rc;
+	p = strstr(data, "\"seq\":");
+	a->seq = p == NULL ? 0 : strtoull(p + 6, NULL, 10);
+	if (a->seq == 0 && a->duplicate)
+		return JET_UNKNOWN;
+	/* The subject may be that of another stream by now. */
+	p = strstr(data, stream);
+	if (a->seq != 0 && p != NULL && p > data && p[-1] == '"' &&
+	    p[strlen(stream)] == '"')
+		return JET_DONE;
+	a->seq = 0;
+	return queue_fail(EPROTO, "not stored in stream %s: %s", stream, data);
 }
 
 static int
 letter_stored(struct jet *q, void *arg, size_t i, struct line_msg *m)
 {
 	const struct jet_letter *l = arg;
-	uint64_t seq;
-	bool duplicate;
+	struct jet_ahead a;
 
 	(void)i;
-	return jet_stored(q, l->stream, m, &seq, &duplicate);
+	return jet_stored(q, l->stream, m, &a);
 }
 
 int
@@ -91,6 +82,46 @@ stored_header(void *from, const char *name)
 	return NULL;
 }
 
+/* Those named Nats-* were instructions to the server, for one publication. */
+const char **
+jet_keep_headers(struct jet_form *f, const char *const *ours)
+{
+	char *p = f->from, *next, *colon;
+	size_t cnt = 0, n = 0;
+	const char **h;
+
+	while (ours[cnt++] != NULL)
+		;
+	h = calloc(cnt + (size_t)((const char *)f->data - p), sizeof(*h));
+	if (h == NULL)
+		return NULL;
+	for (; *p != '\0'; p = next) {
+		next = p + strlen(p) + 2;
+		if ((colon = strchr(p + 1, ':')) == NULL ||
+		    strncmp(p, "Nats-", 5) == 0 || strncmp(p, "Dsq-", 4) == 0)
+			continue;
+		*colon++ = '\0';
+		h[n++] = p;
+		h[n++] = colon + (*colon == ' ');
+	}
+	memcpy(h + n, ours, cnt * sizeof(*h));
+	return h;
+}
+
+__attribute__((format(printf, 4, 0))) static struct json_object *
+call(struct jet *q, const char *what, const char *stream, const char *format,
+    va_list ap)
+{
+	struct json_object *a;
+	char *text;
+
+	if (vasprintf(&text, format, ap) == -1)
+		return NULL;
+	a = jet_api(q, what, stream, text);
+	free(text);
+	return a;
+}
+
 static int
 unpack(struct buf *b, const char *text, size_t *len)
 {
@@ -106,16 +137,20 @@ unpack(struct buf *b, const char *text, size_t *len)
 }
 
 int
-jet_get(struct jet *q, const char *stream, const char *text,
-    struct jet_form *f)
+jet_get(struct jet *q, const char *stream, struct jet_form *f,
+    const char *format, ...)
 {
-	struct json_object *a = jet_api(q, "STREAM.MSG.GET", stream, text), *m;
+	struct json_object *a, *m;
 	size_t headers_len, len, subject_len;
+	va_list ap;
 	char *p;
 
+	va_start(ap, format);
+	a = call(q, "STREAM.MSG.GET", stream, format, ap);
+	va_end(ap);
 	if (a == NULL)
 		return errno == ENOMSG ? 0 : -1;
-	m = json_object_object_get(a, "message");
+	m = json_get(a, "message");
 	subject_len = strlen(json_text(m, "subject")) + 1;
 	q->found.len = 0;
 	if (buf_put(&q->found, json_text(m, "subject"), subject_len) == -1 ||
@@ -139,14 +174,51 @@ failed:
 	return -1;
 }
 
+int
+jet_next(struct jet *q, uint64_t seq, const char *filter, struct jet_form *f)
+{
+	struct json_object *o = json_object_new_string(filter ? filter : ">");
+	int rc = jet_get(q, q->stream, f, "{\"seq\":%" PRIu64
+	    ",\"next_by_subj\":%s}", seq, json_object_to_json_string(o));
+
+	json_object_put(o);
+	return rc;
+}
+
+struct json_object *
+jet_subjects(struct jet *q, const char *stream, const char *filter,
+    uint64_t offset)
+{
+	char text[JET_SUBJECT_MAX + 64];
+
+	snprintf(text, sizeof(text), "{\"subjects_filter\":\"%s\",\"offset\":"
+	    "%" PRIu64 "}", filter, offset);
+	return jet_api(q, "STREAM.INFO", stream, text);
+}
+
+int
+jet_last_aside(struct jet *q, uint64_t *seq)
+{
+	struct json_object *a = jet_api(q, "STREAM.INFO", q->aside, "");
+
+	*seq = json_u64(json_get(a, "state"), "last_seq");
+	json_object_put(a);
+	return a == NULL ? -1 : 0;
+}
+
 /* --- removing ------------------------------------------------------------- */
 
 int
-jet_discard(struct jet *q, const char *stream, const char *text, uint64_t *cnt)
+jet_discard(struct jet *q, const char *stream, uint64_t *cnt,
+    const char *format, ...)
 {
-	struct json_object *a = jet_api(q, "STREAM.PURGE", stream, text);
+	struct json_object *a;
 	uint64_t n;
+	va_list ap;
 
+	va_start(ap, format);
+	a = call(q, "STREAM.PURGE", stream, format, ap);
+	va_end(ap);
 	if (a == NULL)
 		return -1;
 	n = json_u64(a, "purged");

@@ -12,8 +12,13 @@
 /* "name=value" again and again, of a queue that is being made. */
 int	jet_take_attributes(struct json_object *config, struct jet_setting *s,
 	    const char *const *given);
-int	jet_write_settings(struct json_object *config,
-	    const struct jet_setting *s);
+void	jet_default_settings(struct jet_setting *s);	/* a new id, no groups */
+/* Between q->set and the description in a stream's configuration. */
+int	jet_read_settings(struct jet *q, struct json_object *config);
+int	jet_write_settings(struct jet *q);
+int	jet_save(struct jet *q);	/* q->set and q->config, to the server */
+/* Set max_bytes in q->config for max-bytes, if the account demands it. */
+int	jet_reserve(struct jet *q);
 int	jet_read(struct jet *q);	/* the stream's state and settings */
 int	jet_refresh(struct jet *q);	/* the same, if what we know is old */
 /*
@@ -22,8 +27,9 @@ int	jet_refresh(struct jet *q);	/* the same, if what we know is old */
  * which begins as jet_bytes_left().  EAGAIN: it does not fit; EMSGSIZE: it never
  * will.
  */
-int	jet_room_for(const struct jet *q, const struct jet_out *out,
+int	jet_room_for(const struct jet *q, const struct jet_letter *l,
 	    uint64_t *room);
+uint64_t jet_size(const struct jet_letter *l);	/* as the server counts it */
 uint64_t jet_bytes_left(const struct jet *q);	/* UINT64_MAX: no limit */
 /* 0, or ENOTSUP: somebody changed the stream so that it loses messages. */
 int	jet_check_settings(const struct jet *q);
@@ -33,13 +39,9 @@ JET_OP(set); JET_OP(check); JET_OP(attribute); JET_OP(limits);
 
 /* --- store.c --------------------------------------------------------- */
 
-/*
- * For jet_ask.answer of what was sent to a subject of the stream: *seq is its
- * number there.
- */
+/* The verdict on a message that was sent to the stream; sets seq and duplicate. */
 int	jet_stored(struct jet *q, const char *stream, struct line_msg *m,
-	    uint64_t *seq, bool *duplicate);
-
+	    struct jet_ahead *a);
 /* change: see struct jet_ask. */
 int	jet_store(struct jet *q, struct jet_letter *l, bool change);
 
@@ -47,28 +49,53 @@ int	jet_store(struct jet *q, struct jet_letter *l, bool change);
  * Read the stored message that the JSON asks for: 1, 0 there is none.  f points
  * into q until the next call.
  */
-int	jet_get(struct jet *q, const char *stream, const char *text,
+int	jet_get(struct jet *q, const char *stream, struct jet_form *f,
+	    const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* The same for the queue's first message from seq on; filter may be NULL. */
+int	jet_next(struct jet *q, uint64_t seq, const char *filter,
 	    struct jet_form *f);
+/*
+ * The headers that another client gave such a message, then ours, for line_send();
+ * malloc'd.  f->header cannot find the former afterwards.
+ */
+const char **jet_keep_headers(struct jet_form *f, const char *const *ours);
+/* The state of a stream with its subjects that match, from offset on. */
+struct json_object *jet_subjects(struct jet *q, const char *stream,
+	    const char *filter, uint64_t offset);
+int	jet_last_aside(struct jet *q, uint64_t *seq);
 
 /*
  * Remove what the JSON describes.  *cnt is how many there were, and then how
  * many were removed.
  */
-int	jet_discard(struct jet *q, const char *stream, const char *text,
-	    uint64_t *cnt);
+int	jet_discard(struct jet *q, const char *stream, uint64_t *cnt,
+	    const char *format, ...) __attribute__((format(printf, 4, 5)));
 
 /* --- consumer.c ------------------------------------------------------ */
 
-/* "main-3": the consumer of a group for a partition. */
-int	jet_consumer(const struct jet *q, uint32_t group, unsigned int part,
-	    char name[JET_NAME_MAX]);
+struct jet_parts {			/* some consumers of a group */
+	uint32_t group;
+	unsigned int part[JET_PARTS_MAX + 1];
+	size_t cnt;
+};
+
+/* path becomes "STREAM.main-3"; returns the consumer's name in it. */
+const char *jet_consumer(const struct jet *q, uint32_t group, unsigned int part,
+	    char path[JET_SUBJECT_MAX]);
 /* Does it deliver all of its partition, whole and one by one? */
 bool	jet_consumer_serves(const struct jet *q, unsigned int part,
 	    struct json_object *config);
-/* Make the consumers that are missing. */
-int	jet_make_consumers(struct jet *q);
-/* What it had given out is delivered anew by the next one. */
-int	jet_drop_consumer(struct jet *q, uint32_t group, unsigned int part);
+/* Why an operator's setting keeps it from delivering ("is paused"), or NULL. */
+const char *jet_consumer_halted(unsigned int part, struct json_object *info);
+/* Has the partition a message with a number up to last?  1, 0, -1. */
+int	jet_stores_up_to(struct jet *q, unsigned int part, uint64_t last);
+int	jet_make_consumers(struct jet *q, struct jet_parts *parts);
+/*
+ * The only way in which a consumer is deleted.  1: it was created again with its
+ * settings.  0: it stays, because it is halted, has a message in flight or has
+ * moved since the last look; settings that hide messages are corrected even so.
+ */
+int	jet_replace_consumer(struct jet *q, unsigned int part);
 
 /* --- parts.c --------------------------------------------------------- */
 
@@ -80,6 +107,9 @@ int	jet_look_at_parts(struct jet *q, uint32_t group);
  * made again: then 1, else 0 or -1.
  */
 int	jet_correct_parts(struct jet *q);
+/* Call found for each subject that has messages, but that no consumer reads. */
+int	jet_each_stray(struct jet *q,
+	    int (*found)(struct jet *q, const char *subject));
 
 /* --- pull.c, hold.c -------------------------------------------------- */
 
@@ -88,7 +118,8 @@ struct jet_held {
 	struct jet_reply r;
 	size_t next;			/* free one */
 	uint32_t attempt;
-	bool noted;			/* there are notes of it aside */
+	bool noted;			/* its tries are noted aside */
+	bool started;			/* this one is among them */
 	bool settled;			/* all was said already: -m */
 	int64_t leased_ns;		/* until then, as the server was told */
 };
@@ -112,6 +143,6 @@ void	jet_hold_end(struct jet *q);	/* of all, for the queue is closed */
 /* --- connect.c ------------------------------------------------------- */
 
 int	jet_connect(struct jet **qp, const char *path);	/* no stream yet */
-void	jet_disconnect(struct jet *q);
+void	jet_disconnect(struct jet *q);			/* keeps errno */
 
 #endif /* LIB_QUEUE_NATS_STREAM_STREAM_H */

@@ -12,17 +12,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HEADERS_CNT	10U
+#define DEAD		"dsqaside.%s.dead.%" PRIu32 ".%" PRIu64
 #define REUSED		UINT64_C(1000000000000)	/* added to such a number */
 
 static int
 get_dead(struct jet *q, uint32_t group, uint64_t seq, struct jet_form *f)
 {
-	char text[JET_SUBJECT_MAX];
-
-	snprintf(text, sizeof(text), "{\"last_by_subj\":"
-	    "\"dsqaside.%s.dead.%u.%" PRIu64 "\"}", q->name, group, seq);
-	return jet_get(q, q->aside, text, f);
+	return jet_get(q, q->aside, f, "{\"last_by_subj\":\"" DEAD "\"}", q->name,
+	    group, seq);
 }
 
 /* --- dying --------------------------------------------------------------- */
@@ -40,75 +37,108 @@ number_of(struct jet *q, const struct jet_reply *r, uint64_t *no)
 	*no = r->seq;
 	while ((rc = get_dead(q, q->group, *no, &f)) == 1 && f.ts_ns < r->ts_ns)
 		*no += REUSED;
-	/* A stream that is missing is not a queue that was removed. */
-	return rc == -1 && errno != ENOENT ? -1 : 0;
+	return rc == -1 ? -1 : 0;
+}
+
+/* After a crash another message may have its number, but not its time. */
+int
+jet_original(struct jet *q, const struct jet_reply *r, struct jet_form *f)
+{
+	int rc = jet_get(q, q->stream, f, "{\"seq\":%" PRIu64 "}", r->seq);
+
+	if (rc == 1 && f->ts_ns == r->ts_ns)
+		return 0;
+	if (rc != -1)
+		errno = ESTALE;
+	return -1;
+}
+
+/* At max_bytes version 2.9 drops the oldest letters, so keep a quarter free. */
+static int
+store_letter(struct jet *q, struct jet_letter *l)
+{
+	struct json_object *a = jet_api(q, "STREAM.INFO", q->aside, "");
+	uint64_t most = json_u64(json_get(a, "config"), "max_bytes"),
+	    bytes = json_u64(json_get(a, "state"), "bytes");
+
+	if (a == NULL)
+		return -1;
+	json_object_put(a);
+	if (most != 0 && bytes + jet_size(l) > most - most / 4)
+		return queue_fail(EAGAIN, "stream %s is full; remove or requeue "
+		    "dead letters", q->aside);
+	return jet_store(q, l, false);
+}
+
+static const char **
+add_header(const char **h, const char *name, const char *value)
+{
+	if (value != NULL) {
+		*h++ = name;
+		*h++ = value;
+	}
+	*h = NULL;
+	return h;
 }
 
 int
-jet_die(struct jet *q, struct line_msg *m, uint32_t attempt,
+jet_bury(struct jet *q, const struct jet_reply *r, uint32_t tries,
     const struct queue_fate *fate)
 {
-	static const char *const kept[] = { "Nats-Msg-Id", "Dsq-Front",
-	    "Dsq-Time" };
-	static const char *const as[] = { "Dsq-Msg-Id", "Dsq-Front",
-	    "Dsq-Time" };
-	const char *headers[2 * HEADERS_CNT + 1];
-	char subject[JET_SUBJECT_MAX];
-	struct jet_letter l = { .stream = q->aside, .subject = subject,
-	    .headers = headers };
-	char tries[24], status[24];
-	const char **h = headers, *value;
+	char subject[JET_SUBJECT_MAX], count[24], status[24];
+	const char *ours[2 * 8 + 1], **h = ours;
+	size_t len = fate->output_len < QUEUE_OUTPUT_MAX ? fate->output_len :
+	    QUEUE_OUTPUT_MAX;
 	struct buf output = { 0 };
-	struct jet_reply r;
-	size_t len = fate->output_len;
+	struct jet_form f;
 	uint64_t no;
 	int rc;
 
-	if (jet_reply(line_reply(m), &r) == -1)
-		return 0;
-	if (number_of(q, &r, &no) == -1)
+	if (number_of(q, r, &no) == -1 || jet_original(q, r, &f) == -1)
 		return -1;
-	snprintf(subject, sizeof(subject), "dsqaside.%s.dead.%u.%" PRIu64,
-	    q->name, q->group, no);
-	snprintf(tries, sizeof(tries), "%" PRIu32, attempt);
+	snprintf(subject, sizeof(subject), DEAD, q->name, q->group, no);
+	snprintf(count, sizeof(count), "%" PRIu32, tries);
 	snprintf(status, sizeof(status), "%d", fate->status);
-	for (size_t i = 0; i < sizeof(kept) / sizeof(kept[0]); i++) {
-		value = line_header(m, kept[i]);
-		if (value != NULL && i == 0 && *value == 'r')
-			value = line_header(m, as[i]);
-		if (value != NULL) {
-			*h++ = as[i];
-			*h++ = value;
-		}
-	}
-	*h++ = "Dsq-Subject";
-	*h++ = line_subject(m);
-	*h++ = "Dsq-Tries";
-	*h++ = tries;
-	*h++ = "Dsq-Status";
-	*h++ = status;
-	*h++ = "Dsq-Reason";
-	*h++ = fate->reason == NULL ? "" : fate->reason;
-	if (len > QUEUE_OUTPUT_MAX)
-		len = QUEUE_OUTPUT_MAX;
+	h = add_header(h, "Dsq-Msg-Id", jet_form_id(&f));
+	h = add_header(h, "Dsq-Front", f.header(f.from, "Dsq-Front"));
+	h = add_header(h, "Dsq-Time", f.header(f.from, "Dsq-Time"));
+	h = add_header(h, "Dsq-Subject", f.subject);
+	h = add_header(h, "Dsq-Tries", count);
+	h = add_header(h, "Dsq-Status", status);
+	h = add_header(h, "Dsq-Reason", fate->reason);
+	/* The message matters more; q->found holds its subject and headers. */
 	if (len > 0 && jet_encode(&output, (const char *)fate->output +
 	    fate->output_len - len, len, SIZE_MAX) == 0 &&
-	    buf_put_byte(&output, '\0') == 0) {
-		*h++ = "Dsq-Stderr";
-		*h++ = (char *)output.data;
-	}
-	*h = NULL;
-	l.data = line_data(m, &l.len);
-	rc = jet_store(q, &l, false);
-	if (rc == -1 && errno == EMSGSIZE && output.len > 0) {
-		h[-2] = NULL;		/* the message itself matters more */
-		rc = jet_store(q, &l, false);
-	}
+	    buf_put_byte(&output, '\0') == 0 && q->found.len + f.len +
+	    output.len + QUEUE_WHY_MAX < line_payload_max(q->line))
+		(void)add_header(h, "Dsq-Stderr", (char *)output.data);
+	h = jet_keep_headers(&f, ours);
+	rc = h == NULL ? -1 : store_letter(q,
+	    &(struct jet_letter){ q->aside, subject, h, f.data, f.len });
+	free(h);
 	buf_release(&output);
-	return rc == -1 ? -1 : jet_tell(q, line_reply(m), "+ACK");
+	return rc == -1 && errno == EMSGSIZE ? queue_fail(EMSGSIZE, "message %"
+	    PRIu64 " is too large to become a dead letter", r->seq) : rc;
 }
 
 /* --- the list of them ---------------------------------------------------- */
+
+struct json_object *
+jet_list_dead(struct jet *q, uint32_t group, uint64_t offset)
+{
+	struct json_object *a;
+	char filter[JET_SUBJECT_MAX];
+	uint64_t replicas;
+
+	snprintf(filter, sizeof(filter), "dsqaside.%s.dead.%u.>", q->name, group);
+	a = jet_subjects(q, q->aside, filter, offset);
+	replicas = json_u64(json_get(a, "config"), "num_replicas");
+	if (a != NULL && replicas < q->replicas)
+		jet_warn(q, JET_WARN_REPLICAS, "dead letters have %" PRIu64
+		    " replicas, messages %u; run qctl set replicas=%u",
+		    replicas, q->replicas, q->replicas);
+	return a;
+}
 
 static int
 ascending(const void *a, const void *b)
@@ -139,18 +169,15 @@ static int
 list_dead(struct jet *q, uint32_t group)
 {
 	struct json_object *a, *subjects;
-	char filter[JET_SUBJECT_MAX];
 	size_t cnt;
 	int rc;
 
 	q->dead_cnt = 0;
 	q->dead_group = group;
-	snprintf(filter, sizeof(filter), "dsqaside.%s.dead.%u.>", q->name,
-	    group);
 	do {
-		if ((a = jet_read_aside(q, filter, q->dead_cnt)) == NULL)
+		if ((a = jet_list_dead(q, group, q->dead_cnt)) == NULL)
 			return -1;
-		subjects = json_object_object_get(json_object_object_get(a,
+		subjects = json_get(json_get(a,
 		    "state"), "subjects");
 		cnt = subjects == NULL ? 0 :
 		    (size_t)json_object_object_length(subjects);
@@ -170,16 +197,6 @@ or_empty(const char *text)
 	return text == NULL ? "" : text;
 }
 
-/* Its headers have other names than those of a living one. */
-static const char *
-living_header(void *from, const char *name)
-{
-	const struct jet_form *f = from;
-
-	return f->header(f->from, strcmp(name, "Nats-Msg-Id") == 0 ?
-	    "Dsq-Msg-Id" : name);
-}
-
 static int
 living(struct jet *q, struct jet_form *stored, uint64_t seq,
     struct queue_message *m)
@@ -187,8 +204,6 @@ living(struct jet *q, struct jet_form *stored, uint64_t seq,
 	struct jet_form f = *stored;
 
 	f.subject = or_empty(stored->header(stored->from, "Dsq-Subject"));
-	f.header = living_header;
-	f.from = stored;
 	f.seq = seq;
 	return jet_form_in(q, &f, m);
 }
@@ -229,6 +244,9 @@ jet_dead_next(struct queue *queue, uint32_t group, uint64_t *seq,
 	struct jet_form f;
 	int rc;
 
+	/* The list may be older than the letter that the caller asks for. */
+	if (*seq != 0 && (rc = get_dead(q, group, *seq, &f)) != 0)
+		return rc == -1 || fill(q, &f, *seq, d) == -1 ? -1 : 1;
 	if ((*seq == 0 || q->dead_group != group) && list_dead(q, group) == -1)
 		return -1;
 	for (size_t i = 0; i < q->dead_cnt; i++) {
@@ -246,49 +264,40 @@ static int
 remove_one(struct queue *queue, uint32_t group, uint64_t seq)
 {
 	struct jet *q = jet_of(queue);
-	char text[JET_SUBJECT_MAX];
 	uint64_t n = 1;
 
-	snprintf(text, sizeof(text), "{\"filter\":\"dsqaside.%s.dead.%u.%"
-	    PRIu64 "\"}", q->name, group, seq);
-	if (jet_discard(q, q->aside, text, &n) == -1)
+	if (jet_discard(q, q->aside, &n, "{\"filter\":\"" DEAD "\"}", q->name,
+	    group, seq) == -1)
 		return -1;
 	errno = ENOMSG;
 	return n > 0 ? 0 : -1;
 }
 
+/* The server may remember its old id, so the dead letter gives it another. */
 static int
-push_anew(struct jet *q, const struct queue_message *m, int64_t died_ns,
-    uint64_t no)
+push_anew(struct jet *q, const struct queue_message *m, struct jet_form *dead)
 {
-	struct jet_out out = { .len = 0 };
-	struct jet_letter l = { .stream = q->stream };
-	const char **h;
+	struct jet_out out = { .usual = false };
 	char id[48];
-	uint64_t room = jet_bytes_left(q);
-	int rc;
+	const char *ours[2 + 7] = { "Nats-Msg-Id", id }, **h = NULL;
+	uint64_t most = json_u64(q->config, "max_msgs"), room;
+	int rc = -1;
 
-	if (room != UINT64_MAX && jet_read(q) == -1)
+	if ((most != 0 || jet_bytes_left(q) != UINT64_MAX) && jet_read(q) == -1)
 		return -1;
+	if (most != 0 && q->messages >= most)	/* see answer_one() in push.c */
+		return queue_fail(EAGAIN, "the queue is full");
 	room = jet_bytes_left(q);
-	if ((rc = jet_form_out(q, m, 0, &out)) == 0) {
-		/* The one it had may have been seen not long ago.  Numbers
-		 * begin anew after some crashes, so the time tells, too. */
-		snprintf(id, sizeof(id), "r%" PRIu64 "-%" PRIx64, no,
-		    (uint64_t)died_ns);
-		out.headers[1] = id;
-		for (h = out.headers; *h != NULL; h += 2)
-			;
-		*h++ = "Dsq-Msg-Id";
-		*h++ = (char *)out.id.data;
-		*h = NULL;
-		l.subject = (char *)out.subject.data;
-		l.headers = out.headers;
-		l.data = out.data;
-		l.len = out.len;
-		rc = jet_room_for(q, &out, &room) == -1 ? -1 :
-		    jet_store(q, &l, true);
+	snprintf(id, sizeof(id), "r%" PRIu64 "-%" PRIx64, dead->seq,
+	    (uint64_t)dead->ts_ns);
+	if (jet_form_out(q, m, 0, &out) == 0) {
+		out.headers[0] = "Dsq-Msg-Id";
+		memcpy(ours + 2, out.headers, sizeof(out.headers));
+		out.letter.headers = h = jet_keep_headers(dead, ours);
 	}
+	if (h != NULL && jet_room_for(q, &out.letter, &room) == 0)
+		rc = jet_store(q, &out.letter, true);
+	free(h);
 	jet_out_release(&out);
 	return rc;
 }
@@ -322,7 +331,7 @@ requeue_one(struct queue *queue, uint32_t group, uint64_t seq)
 		m.id = id;
 		m.id_len = strlen(id);
 	}
-	if (push_anew(q, &m, f.ts_ns, f.seq) == -1)
+	if (push_anew(q, &m, &f) == -1)
 		return -1;
 	return remove_one(queue, group, seq);
 }

@@ -7,9 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
-
-#include "lib/num.h"
 
 /* --- numbers ------------------------------------------------------------- */
 
@@ -20,22 +17,18 @@
 static int
 count_group(struct jet *q, uint32_t group, struct queue_group_stats *g)
 {
-	bool correct = false;
-
 	*g = (struct queue_group_stats){ .group = group };
 	if (jet_look_at_parts(q, group) == -1)
 		return -1;
-	do {
-		if (correct && jet_correct_parts(q) == -1)
-			return -1;
-		g->ready = g->in_flight = 0;
-		for (unsigned int i = 0; i <= q->set.parts; i++) {
-			g->ready += q->parts[i].pending;
-			g->in_flight += q->parts[i].out;
-		}
-		g->depth = g->ready + g->in_flight;
-		correct = !correct;
-	} while (correct && g->in_flight > 0 && g->depth != q->messages);
+	for (unsigned int i = 0; i <= q->set.parts; i++)
+		g->depth += q->parts[i].pending + q->parts[i].out;
+	if (g->depth != q->messages && jet_correct_parts(q) == -1)
+		return -1;
+	for (unsigned int i = 0; i <= q->set.parts; i++) {
+		g->ready += q->parts[i].pending;
+		g->in_flight += q->parts[i].out;
+	}
+	g->depth = g->ready + g->in_flight;
 	return 0;
 }
 
@@ -61,68 +54,21 @@ jet_depth(struct queue *queue, uint32_t group, uint64_t *depth)
 	return 0;
 }
 
-struct json_object *
-jet_read_aside(struct jet *q, const char *filter, uint64_t offset)
-{
-	struct json_object *a;
-	char text[JET_SUBJECT_MAX + 64];
-	uint64_t replicas;
-
-	snprintf(text, sizeof(text), "{\"subjects_filter\":\"%s\",\"offset\":"
-	    "%" PRIu64 "}", filter, offset);
-	if ((a = jet_api(q, "STREAM.INFO", q->aside, text)) == NULL) {
-		if (errno == ENOENT)
-			(void)queue_fail(EBADMSG, "stream %s is missing; run "
-			    "qctl repair", q->aside);
-		return NULL;
-	}
-	replicas = json_u64(json_object_object_get(a, "config"),
-	    "num_replicas");
-	if (replicas < q->replicas && q->warn != NULL) {
-		snprintf(text, sizeof(text), "dead letters have %" PRIu64
-		    " replicas, messages %u; run qctl set replicas=%u",
-		    replicas, q->replicas, q->replicas);
-		q->warn(q->warn_arg, text, 0);
-		q->warn = NULL;
-	}
-	return a;
-}
-
-int
-jet_count_aside(struct jet *q, const char *filter, bool messages,
-    uint64_t *cnt)
-{
-	struct json_object *a, *subjects;
-
-	*cnt = 0;
-	if (q->set.made == 0)
-		return 0;		/* nobody can have died yet */
-	/* Far behind the last one: only how many there are. */
-	a = jet_read_aside(q, filter, messages ? 0 : 1000000000);
-	if (a == NULL)
-		return -1;
-	*cnt = json_u64(a, "total");
-	if (messages) {
-		subjects = json_object_object_get(json_object_object_get(a,
-		    "state"), "subjects");
-		*cnt = json_u64(subjects, filter);
-	}
-	json_object_put(a);
-	return 0;
-}
-
 static int
 group_stats(struct jet *q, uint32_t group, struct queue_group_stats *g)
 {
-	char filter[JET_SUBJECT_MAX];
+	struct json_object *a;
 
 	if (count_group(q, group, g) == -1)
 		return -1;
 	g->oldest_ns = g->depth == 0 ? 0 : q->first_ns;
 	snprintf(g->name, sizeof(g->name), "%s", q->set.groups[group - 1]);
-	snprintf(filter, sizeof(filter), "dsqaside.%s.dead.%u.>", q->name,
-	    group);
-	return jet_count_aside(q, filter, false, &g->dead);
+	if (q->set.made == 0)
+		return 0;		/* no message can have died yet */
+	a = jet_list_dead(q, group, INT32_MAX);		/* only their number */
+	g->dead = json_u64(a, "total");
+	json_object_put(a);
+	return a == NULL ? -1 : 0;
 }
 
 int
@@ -138,10 +84,8 @@ jet_stats(struct queue *queue, struct queue_stats *st)
 	*st = (struct queue_stats){ .depth = depth, .pushed = q->last_seq,
 	    .finished = q->last_seq - depth, .live_bytes = q->bytes,
 	    .disk_bytes = q->bytes, .oldest_ns = depth == 0 ? 0 : q->first_ns,
-	    .fs = q->fs,
-	    /* Version 2.9, which has no compression, loses messages of groups. */
-	    .durable = q->replicas >= 3 && (q->set.groups_cnt == 1 ||
-	    *json_text(q->config, "compression") != '\0') };
+	    .fs = q->fs, .remote = true, .durable = q->replicas >= 3 &&
+	    (q->set.groups_cnt == 1 || q->version > 9) };
 	st->groups = calloc(q->set.groups_cnt, sizeof(*st->groups));
 	if (st->groups == NULL)
 		return -1;
@@ -164,23 +108,21 @@ jet_browse(struct queue *queue, uint32_t group, uint64_t *pos,
     struct queue_message *m, enum queue_state *state)
 {
 	struct jet *q = jet_of(queue);
+	const struct jet_part *p;
 	struct jet_form f;
-	char text[JET_SUBJECT_MAX];
 	int rc;
 
 	if (*pos == 0 && jet_look_at_parts(q, group) == -1)
 		return -1;
-	snprintf(text, sizeof(text), "{\"seq\":%" PRIu64 ",\"next_by_subj\":"
-	    "\"dsqueue.%s.>\"}", *pos + 1, q->name);
-	if ((rc = jet_get(q, q->stream, text, &f)) != 1)
+	if ((rc = jet_next(q, *pos + 1, NULL, &f)) != 1)
 		return rc;
 	*pos = f.seq;
 	if (jet_form_in(q, &f, m) == -1)
 		return -1;
-	/* Given out, and still there: with a consumer, or to be tried again. */
-	*state = f.seq <= q->parts[m->key == NULL ? 0 :
-	    jet_part_of(q, m->key, m->key_len)].last ? QUEUE_IN_FLIGHT :
-	    QUEUE_READY;
+	/* A finished message stays until the other groups have finished it. */
+	p = &q->parts[jet_part_in(q, f.subject, NULL)];
+	*state = q->set.groups_cnt > 1 && f.seq <= p->floor ? QUEUE_FINISHED :
+	    f.seq <= p->last ? QUEUE_IN_FLIGHT : QUEUE_READY;
 	return 1;
 }
 

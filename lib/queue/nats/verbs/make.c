@@ -15,12 +15,7 @@
 #include <string.h>
 
 #include "lib/num.h"
-#include "lib/random.h"
 
-#define PARTS_DEFAULT	16U
-#define TRIES_DEFAULT	5U
-#define BACKOFF_DEFAULT	NUM_NS_PER_S
-#define ACK_WAIT_DEFAULT	(30 * NUM_NS_PER_S)
 #define REPLICAS_WANTED	3
 #define MAKING_NS	(5 * NUM_NS_PER_S)	/* others take no longer */
 
@@ -35,10 +30,10 @@ stream_config(const struct jet *q, const char *name, const char *subjects)
 
 	snprintf(text, sizeof(text), "%s.%s.>", subjects, q->name);
 	json_object_array_add(list, json_object_new_string(text));
-	json_put(c, "name", json_object_new_string(name));
+	json_put_text(c, "name", name);
 	json_put(c, "subjects", list);
-	json_put(c, "storage", json_object_new_string("file"));
-	json_put(c, "discard", json_object_new_string("new"));
+	json_put_text(c, "storage", "file");
+	json_put_text(c, "discard", "new");
 	return c;
 }
 
@@ -49,10 +44,11 @@ jet_make_aside(struct jet *q)
 
 	if (jet_do(q, "STREAM.INFO", q->aside, NULL) == 0)
 		return 0;
-	if (errno != ENOENT)
+	if (errno != EBADMSG)
 		return -1;
 	c = stream_config(q, q->aside, "dsqaside");
 	json_put_u64(c, "num_replicas", q->replicas);
+	json_put_u64(c, "max_bytes", json_u64(q->config, "max_bytes"));
 	return jet_do(q, "STREAM.CREATE", q->aside, c) == -1 &&
 	    errno != EEXIST ? -1 : 0;
 }
@@ -64,40 +60,41 @@ jet_make_aside(struct jet *q)
 static int
 discard_leftovers(struct jet *q)
 {
-	struct json_object *a = jet_api(q, "STREAM.INFO", q->aside, "");
-	uint64_t last;
-	char text[48];
+	struct json_object *a;
+	uint64_t last, cnt;
 	bool unmade;
 
-	if (a == NULL)
+	if (jet_last_aside(q, &last) == -1)
 		return -1;
-	last = json_u64(json_object_object_get(a, "state"), "last_seq");
-	json_object_put(a);
 	if (last == 0)
 		return 0;
 	if ((a = jet_api(q, "STREAM.INFO", q->stream, "")) == NULL)
 		return -1;
-	unmade = strstr(json_text(json_object_object_get(a, "config"),
+	unmade = strstr(json_text(json_get(a, "config"),
 	    "description"), " made=0") != NULL &&
-	    json_u64(json_object_object_get(a, "state"), "last_seq") == 0;
+	    json_u64(json_get(a, "state"), "last_seq") == 0;
 	json_object_put(a);
-	snprintf(text, sizeof(text), "{\"seq\":%" PRIu64 "}", last + 1);
-	return unmade ? jet_discard(q, q->aside, text, &last) : 0;
+	return !unmade ? 0 :
+	    jet_discard(q, q->aside, &cnt, "{\"seq\":%" PRIu64 "}", last + 1);
 }
 
 /* The dead letters' stream, the consumers, and then the gate is opened. */
 int
 jet_finish(struct jet *q)
 {
+	struct jet_parts all = { .cnt = 0 };
+
 	if (q->set.made != 0)
 		return 0;
-	if (jet_make_aside(q) == -1 || discard_leftovers(q) == -1 ||
-	    jet_make_consumers(q) == -1)
+	if (jet_make_aside(q) == -1 || discard_leftovers(q) == -1)
 		return -1;
+	for (unsigned int i = 0; i <= q->set.parts; i++)
+		all.part[all.cnt++] = i;
+	for (all.group = 1; all.group <= q->set.groups_cnt; all.group++)
+		if (jet_make_consumers(q, &all) == -1)
+			return -1;
 	q->set.made = 1;
-	if (jet_write_settings(q->config, &q->set) == -1)
-		return -1;
-	return jet_do(q, "STREAM.UPDATE", q->stream, json_object_get(q->config));
+	return jet_save(q);
 }
 
 /* Until somebody has made it to its end, or is too late for that. */
@@ -146,8 +143,7 @@ make_stream(struct jet *q, struct json_object *config, bool asked)
 		json_put_u64(config, "num_replicas", REPLICAS_WANTED);
 	if (jet_do(q, "STREAM.CREATE", q->stream, json_object_get(config)) == 0)
 		return 0;
-	if (asked || errno == EEXIST || errno == ENOTSUP ||
-	    errno == ECONNRESET || errno == EINPROGRESS)
+	if (asked || errno != JET_EREPLICAS)
 		return -1;
 	json_put_u64(config, "num_replicas", 1);
 	return jet_do(q, "STREAM.CREATE", q->stream, json_object_get(config));
@@ -180,7 +176,7 @@ static int
 check_groups(struct jet *q)
 {
 	struct json_object *a = jet_api(q, "INFO", "", "");
-	bool safe = json_object_object_get(a, "reserved_storage") != NULL;
+	bool safe = json_get(a, "reserved_storage") != NULL;
 
 	if (a == NULL)
 		return -1;
@@ -195,22 +191,19 @@ make(struct jet *q, const struct queue_create *how)
 	struct jet_setting *s = &q->set;
 	bool asked;
 
-	*s = (struct jet_setting){ .parts = PARTS_DEFAULT,
-	    .tries = TRIES_DEFAULT, .backoff_ns = BACKOFF_DEFAULT,
-	    .ack_wait_ns = ACK_WAIT_DEFAULT };
-	snprintf(s->id, sizeof(s->id), "%016" PRIx64 "%016" PRIx64, random64(),
-	    random64());
+	jet_default_settings(s);
 	q->config = stream_config(q, q->stream, "dsqueue");
 	if (take_groups(s, how == NULL || how->groups == NULL ? "main" :
 	    how->groups) == -1 || (how != NULL &&
 	    jet_take_attributes(q->config, s, how->attributes) == -1) ||
-	    jet_write_settings(q->config, s) == -1)
+	    jet_write_settings(q) == -1 ||
+	    (s->max_bytes != 0 && jet_reserve(q) == -1))
 		return -1;
 	if (s->groups_cnt > 1 && check_groups(q) == -1)
 		return -1;
 	json_put(q->config, "retention", json_object_new_string(
 	    s->groups_cnt == 1 ? "workqueue" : "interest"));
-	asked = json_object_object_get(q->config, "num_replicas") != NULL;
+	asked = json_get(q->config, "num_replicas") != NULL;
 	if (make_stream(q, q->config, asked) == -1)
 		return errno == EEXIST && take_over(q) == 0 ? jet_finish(q) :
 		    -1;
@@ -223,14 +216,12 @@ int
 jet_create(const char *path, const struct queue_create *how)
 {
 	struct jet *q;
-	int rc, errnum;
+	int rc;
 
 	if (jet_connect(&q, path) == -1)
 		return -1;
 	rc = make(q, how);
-	errnum = errno;
 	jet_disconnect(q);
-	errno = errnum;
 	return rc;
 }
 
@@ -239,7 +230,7 @@ jet_remove(const char *path)
 {
 	struct jet *q;
 	bool gone;
-	int rc, errnum;
+	int rc;
 
 	if (jet_connect(&q, path) == -1)
 		return -1;
@@ -250,11 +241,11 @@ jet_remove(const char *path)
 	gone = rc == -1 && errno == ENOENT;
 	if (rc == 0 || gone) {
 		rc = jet_do(q, "STREAM.DELETE", q->aside, NULL);
-		if (rc == -1 && errno == ENOENT && !gone)
-			rc = 0;
+		if (rc == -1 && errno == EBADMSG) {
+			errno = ENOENT;
+			rc = gone ? -1 : 0;
+		}
 	}
-	errnum = errno;
 	jet_disconnect(q);
-	errno = errnum;
 	return rc;
 }

@@ -12,15 +12,17 @@
 #include "verbs.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/crc.h"
 
 #define HEADERS_MAX	1024U		/* of a usual message, and its subject */
+#define PRODUCERS_MAX	UINT64_C(64)	/* that max_bytes has room for at once */
 
 struct pushing {
-	const struct queue_message *m;	/* of the batch */
+	struct queue_message *m;	/* of the batch */
 	const uint32_t *asked;		/* the message of each question */
 	struct jet_out out;
 };
@@ -70,29 +72,49 @@ static int
 form(struct jet *q, struct pushing *p, size_t i)
 {
 	i = p->asked[i];
-	return jet_form_out(q, &p->m[i], q->pushed + i, &p->out);
+	return jet_form_out(q, &p->m[i], q->pushed + i +
+	    ((uint64_t)q->ahead[i].renamed << 40), &p->out);
 }
 
 static int
 send_one(struct jet *q, void *arg, size_t i, const char *reply)
 {
 	struct pushing *p = arg;
+	const struct jet_letter *l = &p->out.letter;
 
-	if (form(q, p, i) == -1)
+	if (form(q, p, i) == -1 || line_send(q->line, l->subject, reply,
+	    l->headers, l->data, l->len) == -1)
 		return -1;
-	return line_send(q->line, (char *)p->out.subject.data, reply,
-	    p->out.headers, p->out.data, p->out.len);
+	q->ahead[p->asked[i]].unanswered++;
+	return 0;
 }
 
+/*
+ * A cluster of version 2.10 remembers the id of a message that it refused, and
+ * for dedup-time answers as if the message were on its way.  If every copy was
+ * answered, none is: we choose another id, or wait if the id is the user's.
+ */
 static int
 answer_one(struct jet *q, void *arg, size_t i, struct line_msg *m)
 {
 	struct pushing *p = arg;
 	struct jet_ahead *a = &q->ahead[p->asked[i]];
-	int rc = jet_stored(q, q->stream, m, &a->seq, &a->duplicate);
+	int rc = jet_stored(q, q->stream, m, a);
 
+	a->unanswered -= a->unanswered > 0;
+	if (rc == JET_UNKNOWN && a->duplicate && a->refused &&
+	    a->unanswered == 0) {
+		a->renamed++;
+		a->refused = p->m[p->asked[i]].id != NULL;
+		return a->refused ? queue_fail(EAGAIN, "the queue was full, and the "
+		    "server refuses that id until dedup-time is over") : JET_WAIT;
+	}
+	if (rc == JET_FAIL && errno == EAGAIN) {
+		a->refused = true;
+		a->unanswered = 0;	/* an earlier copy would have had the id */
+	}
 	/* What is refused for good may be so because the queue was closed. */
-	if (rc == -1 && errno == EMSGSIZE)
+	if (rc == JET_FAIL && errno == EMSGSIZE)
 		q->stale = true;
 	return rc;
 }
@@ -100,14 +122,15 @@ answer_one(struct jet *q, void *arg, size_t i, struct line_msg *m)
 /* --- the batch ----------------------------------------------------------- */
 
 static int
-check(const struct jet *q, const struct queue_message *m, int flags)
+check(const struct jet *q, const struct queue_message *m, int flags,
+    uint64_t no)
 {
 	if ((flags & (QUEUE_PUSH_MORE | QUEUE_PUSH_WHOLE)) != 0)
 		return queue_fail(ENOTSUP, "all or nothing (-A) is not to be "
 		    "had from a server");
 	if (m->due_ns != 0)
-		return queue_fail(ENOTSUP, "a delay (-D) is not to be had from "
-		    "a server");
+		return queue_fail(ENOTSUP, "record %" PRIu64 ": a server cannot "
+		    "delay a message (-D)", no);
 	if (m->payload_len + m->key_len + m->id_len + HEADERS_MAX >
 	    line_payload_max(q->line)) {
 		errno = EMSGSIZE;
@@ -116,49 +139,47 @@ check(const struct jet *q, const struct queue_message *m, int flags)
 	return 0;
 }
 
-/* The messages of b, as far as the server could take them. */
-static struct queue_message *
-unpack(struct jet *q, const struct queue_batch *b, int flags, size_t *cnt)
+/* How many messages of b the server could take; errno says why not the next. */
+static size_t
+unpack(struct jet *q, const struct queue_batch *b, int flags,
+    struct queue_message *m)
 {
-	struct queue_message *m = calloc(b->count, sizeof(*m));
-	size_t pos = 0;
-	int rc = 0;
+	size_t pos = 0, cnt = 0;
 
-	*cnt = 0;
-	if (m == NULL)
-		return NULL;
-	while (*cnt < b->count &&
-	    (rc = queue_batch_next(b, &pos, &m[*cnt])) == 1 &&
-	    (rc = check(q, &m[*cnt], flags)) == 0)
-		(*cnt)++;
-	if (rc != -1 || (*cnt > 0 && errno == EMSGSIZE))
-		return m;
-	free(m);
-	return NULL;
+	while (cnt < b->count && queue_batch_next(b, &pos, &m[cnt]) == 1 &&
+	    check(q, &m[cnt], flags, q->pushed + cnt + 1) == 0)
+		cnt++;
+	return cnt;
 }
 
 /*
  * So many of the next *cnt messages may be on their way at once.  In a queue
  * with limits that is half of what it has room for: if one were refused, and
- * room made before the next one came, they would change places.
+ * room made before the next one came, they would change places.  Below a
+ * max_bytes of the server it is little, so that many producers do not reach that.
  */
 static int
 worth_sending(struct jet *q, struct pushing *p, size_t *cnt)
 {
-	uint64_t most = json_u64(q->config, "max_msgs"), room, half;
+	uint64_t most = json_u64(q->config, "max_msgs"), room, half, share;
 	size_t n = 0;
 
 	if (most == 0 && jet_bytes_left(q) == UINT64_MAX)
 		return 0;
 	if (jet_read(q) == -1)
 		return -1;
+	if (most != 0 && q->messages >= most && q->version == 10 &&
+	    q->replicas > 1)		/* a refusal would spoil the id */
+		return queue_fail(EAGAIN, "the queue is full");
 	half = most > q->messages + 1 ? (most - q->messages) / 2 : 1;
 	if (most != 0 && half < *cnt)
 		*cnt = (size_t)half;
 	room = jet_bytes_left(q);
-	for (half = room / 2; n < *cnt && room >= half; n++)
+	share = json_u64(q->config, "max_bytes") / (2 * PRODUCERS_MAX);
+	half = share != 0 && share < room / 2 ? room - share : room / 2;
+	for (; n < *cnt && room >= half; n++)
 		if (form(q, p, n) == -1 ||
-		    jet_room_for(q, &p->out, &room) == -1)
+		    jet_room_for(q, &p->out.letter, &room) == -1)
 			break;
 	*cnt = n;
 	return n > 0 ? 0 : -1;
@@ -171,7 +192,7 @@ publish(struct jet *q, struct pushing *p, size_t cnt)
 	    .answer = answer_one, .change = true };
 	uint32_t *follows = calloc(cnt + 1, sizeof(*follows));
 	uint32_t *todo = calloc(cnt + 1, sizeof(*todo));
-	int rc = follows == NULL || todo == NULL ? -1 : 0, errnum;
+	int rc = follows == NULL || todo == NULL ? -1 : 0;
 	size_t left = 0;
 
 	for (uint32_t i = 0; rc == 0 && i < cnt; i++)
@@ -185,11 +206,9 @@ publish(struct jet *q, struct pushing *p, size_t cnt)
 		    chain(p, ask.cnt, follows) == -1 || jet_ask(q, &ask) == -1)
 			rc = -1;
 	}
-	errnum = errno;
 	free(todo);
 	free(follows);
-	q->full = rc == -1 && errnum == EAGAIN;
-	errno = errnum;
+	q->full = rc == -1 && errno == EAGAIN;
 	return rc;
 }
 
@@ -250,8 +269,8 @@ jet_push(struct queue *queue, struct queue_batch *b, int flags,
 {
 	struct jet *q = jet_of(queue);
 	struct pushing p = { 0 };
-	size_t cnt = 0;
-	int rc = -1, errnum;
+	size_t cnt;
+	int rc, errnum;
 
 	*out = (struct queue_pushed){ 0 };
 	if (b->count == 0)
@@ -264,18 +283,18 @@ jet_push(struct queue *queue, struct queue_batch *b, int flags,
 	}
 	if (jet_check_settings(q) == -1 || check_consumers(q) == -1)
 		return -1;
-	if (cover(q, b->count) == -1)
+	if (cover(q, b->count) == -1 ||
+	    (p.m = calloc(b->count, sizeof(*p.m))) == NULL)
 		return -1;
-	if ((p.m = unpack(q, b, flags, &cnt)) != NULL)
-		rc = publish(q, &p, cnt);
+	cnt = unpack(q, b, flags, p.m);
 	errnum = errno;
-	tell(q, &p, cnt, out, seqs);
-	if (rc == 0 && cnt < b->count) {
-		errnum = EMSGSIZE;
+	if ((rc = publish(q, &p, cnt)) == -1)
+		errnum = errno;
+	if (cnt < b->count)
 		rc = -1;
-	}
+	tell(q, &p, cnt, out, seqs);
 	jet_out_release(&p.out);
-	free((void *)(uintptr_t)p.m);
+	free(p.m);
 	/* Too large for a closed queue, where nothing is small enough. */
 	if (rc == -1 && errnum == EMSGSIZE && q->stale &&
 	    jet_refresh(q) == 0 && q->set.closed)

@@ -36,6 +36,7 @@ tell_later(struct jet *q, const char *reply, int64_t due_ns)
 struct words {
 	const struct queue_claim *c;
 	size_t from, to;
+	bool tried;
 	const char *verb;
 	unsigned int *parts;		/* each question is a partition */
 };
@@ -70,23 +71,18 @@ tell_all(struct jet *q, const struct queue_claim *c, size_t from, size_t to,
 {
 	struct words w = { .c = c, .from = from, .to = to, .verb = verb };
 	struct jet_ask ask = { .arg = &w, .send = send_words };
-	bool *seen = calloc(q->set.parts + 1, sizeof(*seen));
-	int rc = -1;
+	bool seen[JET_PARTS_MAX + 1] = { false };
+	unsigned int parts[JET_PARTS_MAX + 1];
 
-	w.parts = calloc(q->set.parts + 1, sizeof(*w.parts));
-	if (w.parts != NULL && seen != NULL) {
-		for (size_t i = from; i < to; i++) {
-			unsigned int part = part_of(q, c, i);
+	w.parts = parts;
+	for (size_t i = from; i < to; i++) {
+		unsigned int part = part_of(q, c, i);
 
-			if (!seen[part])
-				w.parts[ask.cnt++] = part;
-			seen[part] = true;
-		}
-		rc = jet_ask(q, &ask);
+		if (!seen[part])
+			parts[ask.cnt++] = part;
+		seen[part] = true;
 	}
-	free(w.parts);
-	free(seen);
-	return rc;
+	return jet_ask(q, &ask);
 }
 
 int
@@ -101,39 +97,22 @@ jet_ack(struct jet *q, const struct queue_claim *c, size_t from, size_t to)
 	return 0;
 }
 
-/* Notes are stored in the order in which they are sent, too. */
 static int
-send_notes(struct jet *q, void *arg, size_t no, const char *reply)
+send_note(struct jet *q, void *arg, size_t i, const char *reply)
 {
 	const struct words *w = arg;
 
-	(void)no;
-	for (size_t i = w->from; i < w->to; i++)
-		if (jet_note_untried(q, q->group, line_reply(
-		    q->held[w->c->extents[i].pos].m), i + 1 == w->to ? reply :
-		    NULL) == -1)
-			return -1;
-	return 0;
+	return jet_note(q, &q->held[w->c->extents[w->from + i].pos], w->tried,
+	    reply);
 }
 
-static int
-noted(struct jet *q, void *arg, size_t no, struct line_msg *m)
+int
+jet_count(struct jet *q, const struct queue_claim *c, size_t from, size_t to,
+    bool tried)
 {
-	uint64_t seq;
-	bool duplicate;
-
-	(void)arg;
-	(void)no;
-	return jet_stored(q, q->aside, m, &seq, &duplicate);
-}
-
-/* Before the messages go back: who gets them next looks for the notes. */
-static int
-note(struct jet *q, const struct queue_claim *c, size_t from, size_t to)
-{
-	struct words w = { .c = c, .from = from, .to = to };
-	struct jet_ask ask = { .arg = &w, .cnt = from < to,
-	    .send = send_notes, .answer = noted };
+	struct words w = { .c = c, .from = from, .tried = tried };
+	struct jet_ask ask = { .arg = &w, .cnt = to - from, .send = send_note,
+	    .answer = jet_noted };
 
 	return jet_ask(q, &ask);
 }
@@ -142,30 +121,11 @@ note(struct jet *q, const struct queue_claim *c, size_t from, size_t to)
 static int
 put_back(struct jet *q, const struct queue_claim *c, size_t from, size_t to)
 {
-	return note(q, c, from, to) == -1 ? -1 :
+	return jet_count(q, c, from, to, false) == -1 ? -1 :
 	    tell_all(q, c, from, to, "-NAK");
 }
 
 /* --- the claim ----------------------------------------------------------- */
-
-/*
- * They are of no use any more; if they stay, no harm.  Version 2.9 loads a whole
- * file of the stream for each purge, unless a read has just left it in memory.
- */
-static void
-forget_notes(struct jet *q, const char *notes)
-{
-	char subject[JET_SUBJECT_MAX], text[JET_SUBJECT_MAX + 24];
-
-	snprintf(subject, sizeof(subject), "$JS.API.STREAM.MSG.GET.%s",
-	    q->aside);
-	snprintf(text, sizeof(text), "{\"last_by_subj\":\"%s\"}", notes);
-	(void)line_send(q->line, subject, NULL, NULL, text, strlen(text));
-	snprintf(subject, sizeof(subject), "$JS.API.STREAM.PURGE.%s",
-	    q->aside);
-	snprintf(text, sizeof(text), "{\"filter\":\"%s\"}", notes);
-	(void)line_send(q->line, subject, NULL, NULL, text, strlen(text));
-}
 
 /* Whatever became of it, we have it no longer. */
 static void
@@ -176,12 +136,8 @@ drop(struct jet *q, struct queue_claim *c, size_t i, bool back)
 
 	q->parts[part].ours = false;
 	q->parts[part].maybe = back;
-	if (h->noted && !back) {
-		char notes[JET_SUBJECT_MAX];
-
-		jet_notes_of(q, q->group, c->extents[i].seq, notes);
-		forget_notes(q, notes);
-	}
+	if (!back)
+		jet_forget_tries(q, h);
 	jet_let_go(q, c->extents[i].pos);
 	c->extents[i].count = 0;
 }
@@ -240,14 +196,15 @@ settle_one(struct jet *q, struct queue_claim *c, size_t i,
 		return jet_tell(q, reply, "+ACK");
 	case QUEUE_BACK:
 	case QUEUE_RETRY_UNCOUNTED:
-		if (note(q, c, i, i + 1) == -1)
+		if (jet_count(q, c, i, i + 1, false) == -1)
 			return -1;
 		return tell_later(q, reply, f->kind == QUEUE_BACK ? 0 :
 		    f->due_ns);
 	case QUEUE_RETRY:
 		return tell_later(q, reply, f->due_ns);
 	case QUEUE_DIE:
-		return jet_die(q, h->m, h->attempt, f);
+		return jet_bury(q, &h->r, h->attempt, f) == -1 ? -1 :
+		    jet_tell(q, reply, "+ACK");
 	}
 	errno = EINVAL;
 	return -1;
@@ -283,13 +240,14 @@ jet_settle_each(struct queue *queue, struct queue_claim *c,
 	for (size_t f = 0; f < fates_cnt; f++) {
 		if ((i = find(c, fates[f].seq)) == c->extents_cnt)
 			continue;
-		if (rc == 0 && settle_one(q, c, i, &fates[f]) == -1) {
+		if ((rc == 0 || errnum == ESTALE) &&
+		    settle_one(q, c, i, &fates[f]) == -1) {
 			errnum = errno;
 			fates[f].stale = errnum == ESTALE;
 			rc = -1;
 		}
-		drop(q, c, i, fates[f].kind != QUEUE_ACK &&
-		    fates[f].kind != QUEUE_DIE);
+		drop(q, c, i, (rc == -1 && errnum != ESTALE) ||
+		    (fates[f].kind != QUEUE_ACK && fates[f].kind != QUEUE_DIE));
 	}
 	errno = errnum;
 	return rc;
@@ -363,8 +321,8 @@ struct lease {				/* what a receipt stands for */
 	char notes[JET_SUBJECT_MAX];	/* where another end of it is noted */
 	/* A note is the end in milliseconds, then this: a space and the receipt. */
 	char name[QUEUE_RECEIPT_MAX + 1];
-	struct jet_reply r;
-	uint32_t group;
+	struct jet_held h;
+	bool tried;
 	int64_t ends_ms;
 };
 
@@ -378,18 +336,18 @@ lease_notes(const struct jet *q, const struct lease *l, uint64_t delivery,
 	if (delivery > 0)
 		snprintf(word, sizeof(word), "%" PRIu64, delivery);
 	snprintf(subject, JET_SUBJECT_MAX, "dsqaside.%s.lease.%" PRIu32 ".%"
-	    PRIu64 ".%s", q->name, l->group, l->r.seq, word);
+	    PRIu64 ".%s", q->name, q->group, l->h.r.seq, word);
 }
 
-/* Whose consumer does the word name?  0: nobody's. */
+/* Set q->group to the group whose consumer the word begins with. */
 static int
-group_in(const struct jet *q, const char *word, struct lease *l)
+group_in(struct jet *q, const char *word, const struct lease *l)
 {
-	char name[JET_NAME_MAX];
+	char path[JET_SUBJECT_MAX];
 
-	for (l->group = (uint32_t)q->set.groups_cnt; l->group > 0; l->group--) {
-		if (jet_consumer(q, l->group, l->r.part, name) == -1)
-			return -1;
+	for (q->group = (uint32_t)q->set.groups_cnt; q->group > 0; q->group--) {
+		const char *name = jet_consumer(q, q->group, l->h.r.part, path);
+
 		if (strncmp(word, name, strlen(name)) == 0 &&
 		    word[strlen(name)] == '.')
 			return 0;
@@ -398,17 +356,12 @@ group_in(const struct jet *q, const char *word, struct lease *l)
 	return -1;
 }
 
-/*
- * The message must be there: an acknowledgement is never refused.  After a crash
- * another message may have its number, but not its time.
- */
+/* The message must be there: the server refuses no acknowledgement. */
 static int
 lease_of(struct jet *q, const char *receipt, struct lease *l)
 {
 	const char *end = strrchr(receipt, '.');
 	struct jet_form f;
-	char text[48];
-	int rc;
 
 	if (strncmp(receipt, q->set.id, 8) != 0 || receipt[8] != '.') {
 		errno = EINVAL;
@@ -417,25 +370,19 @@ lease_of(struct jet *q, const char *receipt, struct lease *l)
 	snprintf(l->reply, sizeof(l->reply), "$JS.ACK.%s.%s", q->stream,
 	    receipt + 9);
 	if (strpbrk(receipt, " *>\t\r\n") != NULL ||
-	    jet_reply(l->reply, &l->r) == -1 || l->r.seq == 0 ||
-	    l->r.delivered == 0) {
+	    jet_reply(l->reply, &l->h.r) == -1 || l->h.r.seq == 0 ||
+	    l->h.r.delivered == 0) {
 		errno = EINVAL;
 		return -1;
 	}
 	if (group_in(q, receipt + 9, l) == -1)
 		return -1;
-	lease_notes(q, l, l->r.delivered, l->notes);
+	lease_notes(q, l, l->h.r.delivered, l->notes);
 	snprintf(l->name, sizeof(l->name), " %s", receipt);
 	/* Receipts of released versions end in a number that is no time. */
 	if ((l->ends_ms = strtoll(end + 1, NULL, 10)) < TIMES_MS)
 		l->ends_ms = INT64_MAX;
-	snprintf(text, sizeof(text), "{\"seq\":%" PRIu64 "}", l->r.seq);
-	rc = jet_get(q, q->stream, text, &f);
-	if (rc == 1 && f.ts_ns == l->r.ts_ns)
-		return 0;
-	if (rc != -1)
-		errno = ESTALE;
-	return -1;
+	return jet_original(q, &l->h.r, &f) == -1 ? -1 : jet_read_tries(q, &l->h);
 }
 
 /*
@@ -445,14 +392,13 @@ lease_of(struct jet *q, const char *receipt, struct lease *l)
 static int
 check_lease(struct jet *q, const struct lease *l)
 {
-	char text[JET_SUBJECT_MAX + 24];
 	struct jet_form f;
 	char *name = NULL;
 	int64_t ends_ms;
 	int rc;
 
-	snprintf(text, sizeof(text), "{\"last_by_subj\":\"%s\"}", l->notes);
-	if ((rc = jet_get(q, q->aside, text, &f)) == -1)
+	rc = jet_get(q, q->aside, &f, "{\"last_by_subj\":\"%s\"}", l->notes);
+	if (rc == -1)
 		return -1;
 	ends_ms = rc == 1 ? strtoll(f.data, &name, 10) : 0;
 	if (name == NULL || strcmp(name, l->name) != 0)
@@ -476,29 +422,26 @@ note_end(struct jet *q, const struct lease *l, int64_t ends_ns)
 }
 
 static int
-send_untried(struct jet *q, void *arg, size_t no, const char *answer)
+send_lease_note(struct jet *q, void *arg, size_t no, const char *answer)
 {
-	const struct lease *l = arg;
+	struct lease *l = arg;
 
 	(void)no;
-	return jet_note_untried(q, l->group, l->reply, answer);
+	return jet_note(q, &l->h, l->tried, answer);
 }
 
 static int
 ack_lease(struct jet *q, const struct lease *l)
 {
 	char notes[JET_SUBJECT_MAX];
-	uint64_t delivery = l->r.delivered > FEW_LEASES ? 0 : l->r.delivered;
+	uint64_t delivery = l->h.r.delivered > FEW_LEASES ? 0 : l->h.r.delivered;
 
 	/* Those of its earlier leases, too.  A wildcard visits every subject. */
 	do {
 		lease_notes(q, l, delivery, notes);
-		forget_notes(q, notes);
+		jet_forget(q, notes);
 	} while (delivery-- > 1);
-	if (l->r.delivered > 1) {
-		jet_notes_of(q, l->group, l->r.seq, notes);
-		forget_notes(q, notes);
-	}
+	jet_forget_tries(q, &l->h);
 	return jet_tell(q, l->reply, "+ACK");
 }
 
@@ -506,9 +449,9 @@ static int
 one_receipt(struct jet *q, const char *receipt, const struct queue_fate *fate,
     int64_t lease_ns)
 {
-	struct lease l;
-	struct jet_ask untried = { .arg = &l, .cnt = 1, .send = send_untried,
-	    .answer = noted };
+	struct lease l = { .tried = fate != NULL && fate->kind == QUEUE_RETRY };
+	struct jet_ask note = { .arg = &l, .cnt = 1, .send = send_lease_note,
+	    .answer = jet_noted };
 	int64_t ends_ns = lease_end(lease_ns);
 
 	if (lease_of(q, receipt, &l) == -1)
@@ -521,9 +464,9 @@ one_receipt(struct jet *q, const char *receipt, const struct queue_fate *fate,
 		return note_end(q, &l, ends_ns) == -1 ? -1 :
 		    tell_later(q, l.reply, ends_ns);
 	if (fate->kind == QUEUE_DIE)
-		return queue_fail(ENOTSUP, "a message at a server cannot be "
-		    "made dead by its receipt");
-	if ((fate->kind == QUEUE_BACK && jet_ask(q, &untried) == -1) ||
+		return jet_bury(q, &l.h.r, l.h.attempt, fate) == -1 ? -1 :
+		    ack_lease(q, &l);
+	if (jet_ask(q, &note) == -1 ||
 	    tell_later(q, l.reply, fate->due_ns) == -1)
 		return -1;
 	(void)note_end(q, &l, 0);	/* the message is back in any case */
@@ -534,10 +477,15 @@ int
 jet_receipts(struct queue *queue, char *const *receipts, int *errnums,
     size_t cnt, const struct queue_fate *fate, int64_t lease_ns)
 {
+	struct jet *q = jet_of(queue);
+	uint32_t group = q->group;
+
 	for (size_t i = 0; i < cnt; i++) {
+		int rc = one_receipt(q, receipts[i], fate, lease_ns);
+
+		q->group = group;
 		errnums[i] = 0;
-		if (one_receipt(jet_of(queue), receipts[i], fate, lease_ns) ==
-		    0)
+		if (rc == 0)
 			continue;
 		if (errno != EINVAL && errno != ESTALE)
 			return -1;

@@ -4,11 +4,8 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define MANY	16U	/* messages whose notes are worth one list of all */
 
 /* --- a claim ------------------------------------------------------------- */
 
@@ -30,68 +27,13 @@ sort(struct jet_got *got, size_t cnt)
 		}
 }
 
-static bool
-may_have_notes(const struct queue_take *how, const struct jet_got *got)
-{
-	return (how->run || how->lease_ns > 0) && got->r.delivered > 1;
-}
-
-/*
- * The server goes through all subjects aside to count the notes of one message,
- * so ask once for the first cnt of the stash.  *list is the caller's; it stays
- * NULL if the messages are few, or if the answer does not hold all subjects.
- */
-static int
-list_notes(struct jet *q, const struct queue_take *how, size_t cnt,
-    struct json_object **list)
-{
-	struct json_object *a, *subjects;
-	char filter[JET_SUBJECT_MAX];
-	size_t again = 0;
-
-	for (size_t i = 0; i < cnt; i++)
-		again += may_have_notes(how, &q->stash[i]);
-	if (again < MANY)
-		return 0;
-	snprintf(filter, sizeof(filter), "dsqaside.%s.back.>", q->name);
-	if ((a = jet_read_aside(q, filter, 0)) == NULL)
-		return -1;
-	subjects = json_object_object_get(json_object_object_get(a, "state"),
-	    "subjects");
-	if (subjects == NULL)
-		*list = json_object_new_object();
-	else if (json_u64(a, "total") ==
-	    (uint64_t)json_object_object_length(subjects))
-		*list = json_object_get(subjects);
-	json_object_put(a);
-	return 0;
-}
-
-/* How often it was tried: deliveries without those noted aside. */
-static int
-tries_before(struct jet *q, struct jet_held *h, struct json_object *list)
-{
-	char filter[JET_SUBJECT_MAX];
-	uint64_t cnt;
-
-	jet_notes_of(q, q->group, h->r.seq, filter);
-	if (list != NULL)
-		cnt = json_u64(list, filter);
-	else if (jet_count_aside(q, filter, true, &cnt) == -1)
-		return -1;
-	h->noted = cnt > 0;
-	if (cnt < h->r.delivered)
-		h->attempt = (uint32_t)(h->r.delivered - cnt);
-	return 0;
-}
-
 /*
  * The message becomes one of the claim, or dead if it has been tried too often;
  * it is held in any case but that of -1 with ENOMEM.
  */
 static int
 claim_one(struct jet *q, const struct queue_take *how, struct queue_claim *c,
-    const struct jet_got *got, struct json_object *list)
+    const struct jet_got *got)
 {
 	const struct queue_fate dead = { .kind = QUEUE_DIE,
 	    .reason = "tries" };
@@ -107,12 +49,16 @@ claim_one(struct jet *q, const struct queue_take *how, struct queue_claim *c,
 		return -1;
 	}
 	h = &q->held[at];
-	if (may_have_notes(how, got) && tries_before(q, h, list) == -1)
+	if ((how->run || how->lease_ns > 0) && jet_read_tries(q, h) == -1)
 		return -1;
 	if (how->run && how->tries != 0 && h->attempt > how->tries) {
-		if (jet_die(q, h->m, h->attempt - 1, &dead) == -1)
+		int rc = jet_bury(q, &h->r, h->attempt - 1, &dead);
+
+		if (rc == -1 ? errno != ESTALE :
+		    jet_tell(q, line_reply(h->m), "+ACK") == -1)
 			return -1;
-		if (how->died != NULL)
+		jet_forget_tries(q, h);
+		if (rc == 0 && how->died != NULL)
 			how->died(how->arg, got->r.seq, h->attempt - 1);
 		q->parts[got->r.part].ours = false;
 		jet_let_go(q, at);
@@ -127,9 +73,8 @@ claim_one(struct jet *q, const struct queue_take *how, struct queue_claim *c,
 static int
 claim_all(struct jet *q, const struct queue_take *how, struct queue_claim *c)
 {
-	struct json_object *list = NULL;
 	size_t cnt = q->stash_cnt, i = 0;
-	int rc;
+	int rc = 0;
 
 	sort(q->stash, cnt);
 	if (cnt > how->max_messages)
@@ -137,14 +82,12 @@ claim_all(struct jet *q, const struct queue_take *how, struct queue_claim *c)
 	if ((c->extents = calloc(cnt + 1, sizeof(*c->extents))) == NULL)
 		return -1;
 	c->extents_cap = cnt;
-	rc = list_notes(q, how, cnt, &list);
 	while (i < cnt && rc == 0) {
 		/* A message that comes during a question may move the stash. */
 		struct jet_got got = q->stash[i++];
 
-		rc = claim_one(q, how, c, &got, list);
+		rc = claim_one(q, how, c, &got);
 	}
-	json_object_put(list);
 	q->stash_cnt -= i;
 	memmove(q->stash, q->stash + i, q->stash_cnt * sizeof(*q->stash));
 	return rc;
@@ -158,13 +101,10 @@ static int
 find_oldest(struct jet *q)
 {
 	struct jet_form f;
-	char text[JET_SUBJECT_MAX];
 	unsigned int part;
 	int rc;
 
-	snprintf(text, sizeof(text), "{\"seq\":%" PRIu64 ",\"next_by_subj\":"
-	    "\"dsqueue.%s.>\"}", q->first_seq, q->name);
-	if ((rc = jet_get(q, q->stream, text, &f)) != 1)
+	if ((rc = jet_next(q, q->first_seq, NULL, &f)) != 1)
 		return rc;
 	part = jet_part_in(q, f.subject, NULL);
 	for (unsigned int i = 0; i <= q->set.parts; i++)
@@ -228,6 +168,8 @@ jet_take(struct queue *queue, uint32_t group, const struct queue_take *how,
 	jet_no_more(q);
 	if (rc == 0 && how->at_most_once)
 		rc = jet_ack(q, c, 0, c->extents_cnt);
+	else if (rc == 0 && how->run)
+		rc = jet_count(q, c, 0, c->extents_cnt, true);
 	if (rc == 0 && how->lease_ns > 0)
 		rc = jet_lease(q, c, how->lease_ns);
 	return rc == 0 ? 1 : -1;

@@ -4,7 +4,7 @@
 
 #include "lib/queue/nats/stream/stream.h"
 
-JET_OP(create); JET_OP(remove);
+JET_OP(create); JET_OP(remove); JET_OP(repair);
 JET_OP(push);
 JET_OP(take); JET_OP(claim_next);
 JET_OP(settle); JET_OP(settle_each);
@@ -12,28 +12,42 @@ JET_OP(receipt); JET_OP(receipts);
 JET_OP(depth); JET_OP(stats); JET_OP(browse); JET_OP(find);
 JET_OP(dead_next); JET_OP(dead_many);
 
-/* --- make.c ---------------------------------------------------------- */
+/* --- make.c, repair.c ------------------------------------------------ */
 
 int	jet_finish(struct jet *q);	/* making it, if nobody did */
 int	jet_make_aside(struct jet *q);	/* if it is missing */
+int	jet_mend_description(struct jet *q);
 
 /* --- settle.c -------------------------------------------------------- */
 
 /* Acknowledge messages of the claim, and know that it was heard. */
 int	jet_ack(struct jet *q, const struct queue_claim *c, size_t from,
 	    size_t to);
+/* Store whether the delivery of these messages counts as a try. */
+int	jet_count(struct jet *q, const struct queue_claim *c, size_t from,
+	    size_t to, bool tried);
 /* All of the claim comes again then, unless it is settled. */
 int	jet_lease(struct jet *q, const struct queue_claim *c, int64_t lease_ns);
 
-/* --- look.c, dead.c -------------------------------------------------- */
+/* --- notes.c --------------------------------------------------------- */
 
-/* What the server says of the stream aside, with subjects from offset on. */
-struct json_object *jet_read_aside(struct jet *q, const char *filter,
-	    uint64_t offset);
-/* How many subjects of the stream aside match, or messages of one. */
-int	jet_count_aside(struct jet *q, const char *filter, bool messages,
-	    uint64_t *cnt);
-int	jet_die(struct jet *q, struct line_msg *m, uint32_t attempt,
+int	jet_read_tries(struct jet *q, struct jet_held *h);	/* h->attempt */
+/* For jet_ask.send: this delivery is a try, or none; and for jet_ask.answer. */
+int	jet_note(struct jet *q, struct jet_held *h, bool tried,
+	    const char *answer);
+int	jet_noted(struct jet *q, void *arg, size_t i, struct line_msg *m);
+/* Remove notes without waiting; one that stays does no harm. */
+void	jet_forget(struct jet *q, const char *subject);
+void	jet_forget_tries(struct jet *q, const struct jet_held *h);
+int	jet_sweep_notes(struct jet *q);	/* all, if the queue is empty */
+
+/* --- dead.c ---------------------------------------------------------- */
+
+/* As jet_subjects(), of the group's dead letters. */
+struct json_object *jet_list_dead(struct jet *q, uint32_t group, uint64_t offset);
+/* Read a message, or copy it to the dead letters.  ESTALE: it is gone. */
+int	jet_original(struct jet *q, const struct jet_reply *r, struct jet_form *f);
+int	jet_bury(struct jet *q, const struct jet_reply *r, uint32_t tries,
 	    const struct queue_fate *fate);
 
 #endif /* LIB_QUEUE_NATS_VERBS_VERBS_H */

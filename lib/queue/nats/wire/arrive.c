@@ -13,37 +13,32 @@
 #include "lib/num.h"
 
 void
-jet_notes_of(const struct jet *q, uint32_t group, uint64_t seq,
-    char subject[JET_SUBJECT_MAX])
+jet_notes_of(const struct jet *q, uint64_t seq, char subject[JET_SUBJECT_MAX])
 {
 	snprintf(subject, JET_SUBJECT_MAX, "dsqaside.%s.back.%" PRIu32 ".%"
-	    PRIu64, q->name, group, seq);
+	    PRIu64, q->name, q->group, seq);
 }
 
 int
-jet_note_untried(struct jet *q, uint32_t group, const char *reply,
-    const char *answer)
+jet_note_untried(struct jet *q, const struct jet_reply *r, const char *answer)
 {
 	char subject[JET_SUBJECT_MAX], id[64];
 	const char *headers[] = { "Nats-Msg-Id", id, NULL };
-	struct jet_reply r;
 
-	if (jet_reply(reply, &r) == -1)
-		return 0;
-	jet_notes_of(q, group, r.seq, subject);
-	snprintf(id, sizeof(id), "%" PRIu32 "-%" PRIu64 "-%" PRIu64, group,
-	    r.seq, r.delivered);
+	jet_notes_of(q, r->seq, subject);
+	snprintf(id, sizeof(id), "%" PRIu32 "-%" PRIu64 "-%" PRIu64, q->group,
+	    r->seq, r->delivered);
 	return line_send(q->line, subject, answer, headers, "", 0);
 }
 
 void
 jet_bounce(struct jet *q, struct line_msg *m)
 {
-	static const char verb[] = "-NAK";
-	const char *reply = line_reply(m);
+	struct jet_reply r;
 
-	(void)jet_note_untried(q, q->group, reply, NULL);
-	(void)line_send(q->line, reply, NULL, NULL, verb, sizeof(verb) - 1);
+	if (jet_reply(line_reply(m), &r) == 0)
+		(void)jet_note_untried(q, &r, NULL);
+	(void)line_send(q->line, line_reply(m), NULL, NULL, "-NAK", 4);
 }
 
 bool

@@ -5,14 +5,15 @@
  * of the call, '.', the number of the question, in hexadecimal.  All may be on
  * their way at once, but for those that must follow another.  An answer that
  * does not come is asked for again: at once when the connection had to be made
- * anew, else after a while.  Whoever asks sees to it that this does nothing
- * twice.
+ * anew, else a while after the question has reached the server.  The caller sees
+ * to it that this does nothing twice.
  */
 
 #include "wire.h"
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,14 +21,13 @@
 #include "lib/num.h"
 
 #define WINDOW_MAX	4096U		/* questions on their way */
-#define AGAIN_NS	(2 * NUM_NS_PER_S)	/* without any answer */
+#define AGAIN_NS	NUM_NS_PER_S	/* without an answer: ping, then resend */
 #define LATER_NS	(50 * NUM_NS_PER_MS)	/* nobody was there; doubles */
 #define LATER_MAX_NS	NUM_NS_PER_S
 #define NOBODY_NS	(2 * NUM_NS_PER_S)	/* at the API: it is off */
 #define GONE_NS		(NUM_NS_PER_S / 5)	/* elsewhere: is the queue gone? */
 #define PATIENCE_NS	(5 * NUM_NS_PER_S)	/* at least, for an answer */
 #define REPLY_MAX	80U
-#define SUBJECT_MAX	512U
 
 enum { BLOCKED, READY, SENT, REFUSED, DONE };
 
@@ -39,6 +39,8 @@ struct asking {
 	size_t head, ready;
 	size_t out, done;
 	struct mono again_at;		/* then all without an answer */
+	bool crossed;			/* the server has read all that was sent */
+	struct mono retry_at;		/* then all that were refused */
 	int64_t later_ns;
 	unsigned int losses;		/* of the line, when all was asked */
 	int errnum;			/* ends it once none is out */
@@ -55,13 +57,13 @@ make_ready(struct asking *w, size_t i)
 	w->state[i] = READY;
 }
 
-/* Ask all anew that were asked and not answered. */
+/* Make the questions in this state ready again. */
 static void
-again(struct asking *w, struct jet *q)
+again(struct asking *w, struct jet *q, int state)
 {
 	q->repeated = true;
 	for (size_t i = 0; i < w->ask->cnt && w->out > 0; i++)
-		if (w->state[i] == SENT || w->state[i] == REFUSED) {
+		if (w->state[i] == state) {
 			make_ready(w, i);
 			w->out--;
 		}
@@ -72,7 +74,7 @@ start(struct asking *w, struct jet *q, const struct jet_ask *ask)
 {
 	*w = (struct asking){ .ask = ask, .losses = line_losses(q->line),
 	    .again_at = mono_after(AGAIN_NS), .later_ns = LATER_NS,
-	    .nobody_end = MONO_NEVER };
+	    .retry_at = MONO_NEVER, .nobody_end = MONO_NEVER };
 	w->state = calloc(ask->cnt, 2);
 	w->queue = calloc(ask->cnt, sizeof(*w->queue));
 	if (w->state == NULL || w->queue == NULL)
@@ -115,12 +117,13 @@ send_ready(struct asking *w, struct jet *q)
 
 	snprintf(reply, sizeof(reply), "%sa%" PRIx32 ".", q->inbox, q->asked);
 	end = reply + strlen(reply);
-	while (w->ready > 0 && w->out < WINDOW_MAX) {
+	while (w->ready > 0 && w->out < WINDOW_MAX >> q->slowed) {
 		i = w->queue[w->head];
 		(void)jet_hex(end, i);
 		if (may_send(w, i)) {
 			if (send_one(w->ask, q, i, reply) == 0) {
 				w->state[i] = SENT;
+				w->crossed = false;
 				if (w->sent[i] < UINT8_MAX)
 					w->sent[i]++;
 				w->out++;
@@ -152,29 +155,33 @@ static void
 answered(struct asking *w, struct jet *q, size_t i, struct line_msg *m)
 {
 	bool alone = nobody_there(m);
-	int rc = alone ? 0 : w->ask->answer == NULL ? 1 :
+	int rc = alone ? JET_WAIT : w->ask->answer == NULL ? JET_DONE :
 	    w->ask->answer(q, w->ask->arg, i, m);
 	uint32_t next = w->ask->follows == NULL ? UINT32_MAX :
 	    w->ask->follows[i];
 
 	if (alone && w->nobody_end.ns == INT64_MAX)
 		w->nobody_end = mono_after(w->ask->api ? NOBODY_NS : GONE_NS);
-	if (rc == 0 || rc == 2) {
-		if (w->state[i] == SENT &&
-		    w->again_at.ns > mono_after(w->later_ns).ns) {
-			w->again_at = mono_after(w->later_ns);
+	if (rc == JET_WAIT || rc == JET_UNKNOWN) {
+		if (w->retry_at.ns == INT64_MAX) {
+			w->retry_at = mono_after(w->later_ns);
 			w->later_ns = w->later_ns < LATER_MAX_NS / 2 ?
 			    2 * w->later_ns : LATER_MAX_NS;
+			q->slowed += w->out > 1 && WINDOW_MAX >> q->slowed > 16;
 		}
 		w->state[i] = REFUSED;
-		if (rc == 0 && w->sent[i] < UINT8_MAX)
+		if (rc == JET_WAIT && w->sent[i] > 0 && w->sent[i] < UINT8_MAX)
 			w->sent[i]--;
 		return;
 	}
 	w->out--;
 	w->done++;
 	w->state[i] = DONE;
-	if (rc == -1) {
+	if (rc == JET_FAIL) {
+		/* A cluster checks these before it looks for an earlier copy. */
+		if (w->ask->change && w->sent[i] > 1 &&
+		    (errno == ENOSPC || errno == EMSGSIZE))
+			w->errnum = EINPROGRESS;
 		w->errnum = w->errnum == 0 ? errno : w->errnum;
 		return;
 	}
@@ -215,12 +222,12 @@ give_up(const struct asking *w, const struct jet *q)
 		unsure |= w->state[i] != DONE && w->sent[i] > 0;
 		refused |= w->state[i] == REFUSED;
 	}
-	if (unsure && w->ask->change)
+	if ((unsure && w->ask->change) || w->errnum == EINPROGRESS)
 		return queue_fail(EINPROGRESS, "no answer from the server: "
 		    "it may or may not have been done");
 	if (refused)
-		return queue_fail(ECONNRESET, "the servers have no leader for "
-		    "%s, or a part of it, now", q->stream);
+		return queue_fail(ECONNRESET, "a server that %s needs is down or "
+		    "busy, or there is no leader", q->stream);
 	return queue_fail(ECONNRESET, "the server does not answer");
 }
 
@@ -228,16 +235,14 @@ give_up(const struct asking *w, const struct jet *q)
 static int
 nobody(struct asking *w, struct jet *q)
 {
-	struct json_object *a;
-
 	if (w->ask->api)
 		return queue_fail(ENOTSUP, "JetStream is not enabled there");
-	a = jet_api(q, "STREAM.INFO", q->stream, "");
-	if (a == NULL && errno == ENOENT)
-		return -1;
-	json_object_put(a);
+	if ((jet_do(q, "STREAM.INFO", q->stream, NULL) == -1 ||
+	    jet_do(q, "STREAM.INFO", q->aside, NULL) == -1) &&
+	    (errno == ENOENT || errno == EBADMSG))
+		return errno == EBADMSG && w->ask->change ? give_up(w, q) : -1;
 	w->nobody_end = MONO_NEVER;
-	again(w, q);		/* answers of before were not for that call */
+	again(w, q, SENT);	/* those calls have dropped our answers */
 	return 0;
 }
 
@@ -249,6 +254,8 @@ pause(struct asking *w, struct jet *q, bool connected, struct mono end)
 
 	if (end.ns < until.ns)
 		until = end;
+	if (w->retry_at.ns < until.ns)
+		until = w->retry_at;
 	if (w->nobody_end.ns < until.ns)
 		until = w->nobody_end;
 	if (!connected && mono_after(LATER_NS).ns < until.ns)
@@ -257,10 +264,19 @@ pause(struct asking *w, struct jet *q, bool connected, struct mono end)
 	if (line_wait(q->line, w->out / 2, -1, until) == -1 &&
 	    errno != ETIMEDOUT && errno != EINTR)
 		return -1;
-	if (line_losses(q->line) != w->losses || mono_passed(w->again_at)) {
+	if (mono_passed(w->retry_at)) {
+		w->retry_at = MONO_NEVER;
+		again(w, q, REFUSED);
+	}
+	if (line_losses(q->line) != w->losses ||
+	    (w->crossed && mono_passed(w->again_at))) {
 		w->losses = line_losses(q->line);
 		w->again_at = mono_after(AGAIN_NS);
-		again(w, q);
+		again(w, q, SENT);
+	} else if (mono_passed(w->again_at)) {
+		w->crossed = line_ping(q->line);
+		w->again_at = mono_after(AGAIN_NS);
+		return 0;	/* answers may have come meanwhile */
 	}
 	if (mono_passed(w->nobody_end) && nobody(w, q) == -1)
 		return -1;
@@ -288,7 +304,7 @@ jet_ask(struct jet *q, const struct jet_ask *ask)
 	struct mono end = silence_end(q);
 	struct line_msg *m;
 	bool connected;
-	int rc, errnum;
+	int rc;
 
 	if (ask->cnt == 0)
 		return 0;
@@ -311,113 +327,54 @@ jet_ask(struct jet *q, const struct jet_ask *ask)
 				end = silence_end(q);
 		} while ((m = line_next(q->line)) != NULL);
 	}
-	errnum = errno;
+	if (!q->repeated && q->slowed > 0 && ask->cnt > WINDOW_MAX >> q->slowed)
+		q->slowed--;
 	if (rc == 0 && w.errnum != 0) {
-		errnum = w.errnum;
-		rc = -1;
+		errno = w.errnum;
+		rc = errno == EINPROGRESS ? give_up(&w, q) : -1;
 	}
 	free(w.state);
 	free(w.queue);
-	errno = errnum;
 	return rc;
 }
 
 /* --- the server's API ----------------------------------------------------- */
 
-/* What programs have words for, and what only the server can say. */
-static const struct {
-	unsigned int code;		/* of the server */
-	int errnum;
-	bool said;
-} codes[] = {
-	{ 10059, ENOENT, true },		/* stream not found */
-	{ 10014, ENOENT, true },		/* consumer not found */
-	{ 10037, ENOMSG, true },		/* no message found */
-	{ 10043, ENOMSG, true },		/* message delete: not found */
-	{ 10057, ENOMSG, true },
-	{ 10058, EEXIST, true },		/* there is a stream of this name */
-	{ 10065, EEXIST, true },		/* or with these subjects */
-	{ 10077, EAGAIN, true },		/* maximum messages or bytes */
-	{ 10002, ENOSPC, false },		/* of the account */
-	{ 10047, ENOSPC, false },		/* insufficient storage */
-	{ 10023, ENOSPC, false },		/* insufficient resources */
-	{ 10028, ENOSPC, false },
-	{ 10054, EMSGSIZE, true },
-	{ 10052, ENOTSUP, false },		/* a setting it does not take */
-	{ 10039, ENOTSUP, false },		/* not enabled for the account */
-	{ 10076, ENOTSUP, false },		/* not enabled */
-	{ 10008, EBUSY, false },		/* temporarily unavailable */
-	{ 10009, EBUSY, false },		/* no leader: asked again */
-	{ 10003, EBUSY, false },
-	{ 10118, EBUSY, false },		/* the stream's servers are gone */
-	{ 10158, EALREADY, true },		/* the id is on its way */
-};
-
 int
-jet_error(struct json_object *answer)
+jet_send_api(struct jet *q, const char *what, const char *name, const char *text,
+    const char *reply)
 {
-	struct json_object *e = json_object_object_get(answer, "error");
-	const char *text;
-	uint64_t code;
-	int errnum = EPROTO;
+	char subject[2 * JET_SUBJECT_MAX];
 
-	if (e == NULL)
-		return 0;
-	code = json_u64(e, "err_code");
-	text = json_text(e, "description");
-	/* A disk that is full, or fails, has the code of a full queue. */
-	if (code == 10077 && strncmp(text, "maximum ", 8) != 0) {
-		errnum = strstr(text, "no space") != NULL ? ENOSPC : EIO;
-		code = 0;
-	}
-	for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++) {
-		if (codes[i].code != code)
-			continue;
-		errnum = codes[i].errnum;
-		if (codes[i].said) {
-			queue_say_nothing();
-			return errnum;
-		}
-	}
-	(void)queue_fail(errnum, "%sthe server: %s", strstr(text,
-	    "duplicates window") == NULL ? "" : "dedup-time: ", text);
-	return errnum;
-}
-
-int
-jet_answer(struct jet *q, struct line_msg *m, struct json_object **o)
-{
-	struct json_tokener *tok = json_tokener_new();
-	struct json_object *answer;
-	size_t len;
-	const char *data = line_data(m, &len);
-	int errnum;
-
-	(void)q;
-	if (tok == NULL) {
+	if (text == NULL) {
 		errno = ENOMEM;
 		return -1;
 	}
-	answer = json_tokener_parse_ex(tok, data, (int)len);
-	json_tokener_free(tok);
-	if (!json_object_is_type(answer, json_type_object)) {
-		json_object_put(answer);
-		return queue_fail(EPROTO, "an answer that is no JSON");
-	}
-	errnum = jet_error(answer);
-	if (errnum == 0 && o != NULL)
-		*o = answer;
-	else
-		json_object_put(answer);
-	errno = errnum;
-	return errnum == 0 ? 1 : errnum == EBUSY ? 0 : -1;
+	snprintf(subject, sizeof(subject), "%s.%s%s%s", q->api, what,
+	    *name == '\0' ? "" : ".", name);
+	return line_send(q->line, subject, reply, NULL, text, strlen(text));
+}
+
+struct call {
+	const char *what, *name, *text;
+	struct json_object *answer;
+};
+
+static int
+send_call(struct jet *q, void *arg, size_t i, const char *reply)
+{
+	const struct call *c = arg;
+
+	(void)i;
+	return jet_send_api(q, c->what, c->name, c->text, reply);
 }
 
 static int
 answer_call(struct jet *q, void *arg, size_t i, struct line_msg *m)
 {
 	(void)i;
-	return jet_answer(q, m, arg);
+	(void)q;
+	return jet_answer(m, &((struct call *)arg)->answer);
 }
 
 /* Consumers are made again when they are missed. */
@@ -432,40 +389,26 @@ changes(const char *what)
 struct json_object *
 jet_api(struct jet *q, const char *what, const char *name, const char *text)
 {
-	char subject[SUBJECT_MAX];
-	struct json_object *answer = NULL;
-	struct jet_letter l = { .subject = subject, .data = text,
-	    .len = strlen(text) };
-	struct jet_ask ask = { .arg = &answer, .cnt = 1, .letter = &l,
+	struct call c = { what, name, text, NULL };
+	struct jet_ask ask = { .arg = &c, .cnt = 1, .send = send_call,
 	    .answer = answer_call, .change = changes(what), .api = true };
 
-	if (snprintf(subject, sizeof(subject), "$JS.API.%s%s%s", what,
-	    *name == '\0' ? "" : ".", name) >= (int)sizeof(subject)) {
-		errno = ENAMETOOLONG;
-		return NULL;
-	}
-	return jet_ask(q, &ask) == -1 ? NULL : answer;
+	if (jet_ask(q, &ask) == -1 && errno == ENOENT && name == q->aside)
+		(void)queue_fail(EBADMSG, "stream %s is missing; run qctl repair",
+		    name);
+	return c.answer;
 }
 
 int
 jet_do(struct jet *q, const char *what, const char *name, struct json_object *o)
 {
-	struct json_object *answer = NULL;
-	const char *text = o == NULL ? "" :
-	    json_object_to_json_string_ext(o, JSON_C_TO_STRING_PLAIN);
-	int errnum = ENOMEM;
+	struct json_object *answer = jet_api(q, what, name,
+	    o == NULL ? "" : json_object_get_string(o));
 
-	if (text != NULL) {
-		answer = jet_api(q, what, name, text);
-		errnum = errno;
-	}
 	json_object_put(o);
 	json_object_put(answer);
-	errno = errnum;
 	return answer == NULL ? -1 : 0;
 }
-
-/* --- what becomes of a message -------------------------------------------- */
 
 int
 jet_tell(struct jet *q, const char *reply, const char *verb)
@@ -475,4 +418,18 @@ jet_tell(struct jet *q, const char *reply, const char *verb)
 	struct jet_ask ask = { .cnt = 1, .letter = &l };
 
 	return jet_ask(q, &ask);
+}
+
+void
+jet_warn(struct jet *q, enum jet_warning kind, const char *format, ...)
+{
+	char text[2 * JET_SUBJECT_MAX];
+	va_list ap;
+
+	va_start(ap, format);
+	vsnprintf(text, sizeof(text), format, ap);
+	va_end(ap);
+	if (q->warn != NULL && (q->warned & kind) == 0)
+		q->warn(q->warn_arg, text, QUEUE_WARNING);
+	q->warned |= kind;
 }

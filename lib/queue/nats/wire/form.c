@@ -5,7 +5,7 @@
  * ("i" before it) or ours ("n", with the time of the push).  What is too long
  * for that stands there as a hash, and as it is before the payload, as the
  * server takes only 64 KiB of headers: "Dsq-Front" says how long key and id are
- * there.
+ * there.  Any other id is that of another client, and is shown as it is.
  */
 
 #include "wire.h"
@@ -94,8 +94,8 @@ put_front(const struct queue_message *m, bool key, bool id,
 	    (id && buf_put(&out->body, m->id, id_len) == -1) ||
 	    buf_put(&out->body, m->payload, m->payload_len) == -1)
 		return -1;
-	out->data = out->body.data;
-	out->len = out->body.len;
+	out->letter.data = out->body.data;
+	out->letter.len = out->body.len;
 	return 0;
 }
 
@@ -108,8 +108,8 @@ jet_form_out(struct jet *q, const struct queue_message *m, uint64_t no,
 
 	if (put_id(q, m, no, out) == -1 || put_subject(q, m, out) == -1)
 		return -1;
-	out->data = m->payload;
-	out->len = m->payload_len;
+	out->letter = (struct jet_letter){ q->stream, (char *)out->subject.data,
+	    h, m->payload, m->payload_len };
 	*h++ = "Nats-Msg-Id";
 	*h++ = (char *)out->id.data;
 	(void)jet_part_in(q, (char *)out->subject.data, &word);
@@ -184,7 +184,7 @@ get_word(const char *word, struct buf *out)
 
 /* Milliseconds in hexadecimal; what a stranger sent has the server's time. */
 static void
-get_time(const struct jet_form *f, const char *text, struct queue_message *m)
+get_time(const char *text, struct queue_message *m)
 {
 	char *end;
 	unsigned long long ms;
@@ -195,8 +195,6 @@ get_time(const struct jet_form *f, const char *text, struct queue_message *m)
 	if (end != text && *end == '\0' &&
 	    ms < (unsigned long long)(INT64_MAX / NUM_NS_PER_MS))
 		m->ts_ns = (int64_t)ms * NUM_NS_PER_MS;
-	else
-		m->ts_ns = f->ts_ns;
 }
 
 /* Key and id that were too long for their places. */
@@ -239,17 +237,31 @@ jet_part_in(const struct jet *q, const char *subject, const char **key)
 	if (strlen(subject) <= len || strncmp(subject + len, ".key.", 5) != 0)
 		return 0;
 	part = strtoul(subject + len + 5, &end, 10);
-	if (*end != '.' || part > q->set.parts)
+	if (*end != '.' || part > q->set.parts || subject[len + 5] < '1')
 		return 0;
 	if (key != NULL)
 		*key = end + 1;
 	return (unsigned int)part;
 }
 
+/* The time in an id that put_id() made up, "nNONCE-NUMBER-TIME"; else NULL. */
+static const char *
+time_in(const char *id)
+{
+	static const char hex[] = "0123456789abcdef";
+	size_t len = *id == 'n' ? strspn(++id, hex) : 0;
+
+	if (len < 9 || len > 16 || id[len] != '-')
+		return NULL;
+	id += len + 1;
+	id += strspn(id, hex);
+	return *id == '-' && id[1 + strspn(id + 1, hex)] == '\0' ? id + 1 : NULL;
+}
+
 int
 jet_form_in(struct jet *q, const struct jet_form *f, struct queue_message *m)
 {
-	const char *key, *id, *dash;
+	const char *key, *id, *time;
 
 	*m = (struct queue_message){ .payload = f->data,
 	    .payload_len = f->len, .seq = f->seq, .ts_ns = f->ts_ns,
@@ -261,21 +273,31 @@ jet_form_in(struct jet *q, const struct jet_form *f, struct queue_message *m)
 		m->key = q->key.data;
 		m->key_len = q->key.len;
 	}
-	id = f->header(f->from, "Nats-Msg-Id");
-	if (id != NULL && *id == 'r')	/* it was dead, and is pushed anew */
-		id = f->header(f->from, "Dsq-Msg-Id");
-	if (id != NULL && *id == 'i') {
+	if ((id = jet_form_id(f)) == NULL)
+		return 0;
+	time = *id == 'i' ? f->header(f->from, "Dsq-Time") : time_in(id);
+	get_time(time, m);
+	if (time == NULL) {
+		m->id = id;
+		m->id_len = strlen(id);
+	} else if (*id == 'i') {
 		if (get_word(id + 1, &q->id) == -1)
 			return -1;
 		m->id = q->id.data;
 		m->id_len = q->id.len;
-		get_time(f, f->header(f->from, "Dsq-Time"), m);
-	} else if (id != NULL && *id == 'n' &&
-	    (dash = strrchr(id, '-')) != NULL) {
-		get_time(f, dash + 1, m);
 	}
 	if ((key != NULL && strncmp(key, "==", 2) == 0) ||
-	    (id != NULL && strncmp(id, "i==", 3) == 0))
+	    strncmp(id, "i==", 3) == 0)
 		get_front(f, m);
 	return 0;
+}
+
+const char *
+jet_form_id(const struct jet_form *f)
+{
+	const char *id = f->header(f->from, "Nats-Msg-Id"), *old = NULL;
+
+	if (id == NULL || *id == 'r')
+		old = f->header(f->from, "Dsq-Msg-Id");
+	return old != NULL ? old : id;
 }

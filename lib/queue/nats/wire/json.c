@@ -2,6 +2,12 @@
 
 #include "wire.h"
 
+struct json_object *
+json_get(struct json_object *o, const char *name)
+{
+	return json_object_object_get(o, name);
+}
+
 size_t
 json_length(struct json_object *o)
 {
@@ -12,7 +18,7 @@ json_length(struct json_object *o)
 uint64_t
 json_u64(struct json_object *o, const char *name)
 {
-	struct json_object *v = json_object_object_get(o, name);
+	struct json_object *v = json_get(o, name);
 	int64_t n = v == NULL ? 0 : json_object_get_int64(v);
 
 	return n < 0 ? 0 : (uint64_t)n;
@@ -21,7 +27,7 @@ json_u64(struct json_object *o, const char *name)
 const char *
 json_text(struct json_object *o, const char *name)
 {
-	struct json_object *v = json_object_object_get(o, name);
+	struct json_object *v = json_get(o, name);
 	const char *text = v == NULL ? NULL : json_object_get_string(v);
 
 	return text == NULL ? "" : text;
@@ -38,4 +44,10 @@ void
 json_put_u64(struct json_object *o, const char *name, uint64_t v)
 {
 	json_put(o, name, json_object_new_int64((int64_t)v));
+}
+
+void
+json_put_text(struct json_object *o, const char *name, const char *text)
+{
+	json_put(o, name, json_object_new_string(text));
 }

@@ -38,6 +38,7 @@
 #define CONNECT_MS	2000
 #define RECONNECT_MS	50		/* between two attempts, and as much */
 #define PING_MS		5000		/* a silent server is noticed after two */
+#define PING_BYTES	(256U << 10)
 #define FLUSH_MS	1000
 #define MOMENT_MS	2		/* for a few, and one for each hundred */
 #define FEW		64U		/* messages that are not worth a wait */
@@ -53,6 +54,7 @@
 	F(natsOptions_SetUserInfo)			\
 	F(natsOptions_SetToken)				\
 	F(natsOptions_SetUserCredentialsFromFiles)	\
+	F(natsOptions_SetNKeyFromSeed)			\
 	F(natsOptions_SetSecure)			\
 	F(natsOptions_LoadCATrustedCertificates)	\
 	F(natsOptions_LoadCertificatesChain)		\
@@ -86,7 +88,7 @@
 	F(natsMsg_GetReply)				\
 	F(natsMsg_GetData)				\
 	F(natsMsg_GetDataLength)			\
-	F(natsMsgHeader_Set)				\
+	F(natsMsgHeader_Add)				\
 	F(natsMsgHeader_Get)				\
 	F(nats_GetLastError)
 
@@ -95,6 +97,7 @@
 static struct {
 	FUNCTIONS(MEMBER)
 } nats;
+static void *handle;
 
 #define LISTENS_MAX	4
 #define REFUSALS	8U		/* that are remembered */
@@ -111,6 +114,9 @@ struct line {
 	atomic_uint refusals;		/* so far */
 	unsigned int seen;		/* number when last waited for */
 	atomic_uint fresh;		/* messages sent since then */
+	atomic_size_t unpinged;		/* bytes sent since the last such ping */
+	char nkey[LINE_NKEY_LEN + 1];	/* or "" */
+	bool decode;			/* %XX in users and passwords */
 	int *strangers;			/* sockets that were open before */
 	size_t strangers_cnt;
 	/* what came, under the lock */
@@ -130,7 +136,6 @@ struct line {
 static int
 load(void)
 {
-	static void *handle;
 	static const char soname[] = SONAME(NATS_VERSION_MAJOR,
 	    NATS_VERSION_MINOR);
 	int (*init_crypto)(uint64_t options, const void *settings);
@@ -420,27 +425,60 @@ line_wait(struct line *l, size_t expected, int fd, struct mono deadline)
 
 /* --- connecting ---------------------------------------------------------- */
 
+static const char *
+variable(const char *name)
+{
+	const char *value = getenv(name);
+
+	return value == NULL || *value == '\0' ? NULL : value;
+}
+
 /* What nats(1) takes from the environment. */
 static natsStatus
-set_login(natsOptions *opts)
+set_login(const struct line *l, natsOptions *opts)
 {
-	const char *creds = getenv("NATS_CREDS"), *user = getenv("NATS_USER"),
-	    *password = getenv("NATS_PASSWORD"), *ca = getenv("NATS_CA"),
-	    *cert = getenv("NATS_CERT"), *key = getenv("NATS_KEY");
+	const char *creds = variable("NATS_CREDS"), *user = variable("NATS_USER"),
+	    *password = getenv("NATS_PASSWORD"), *ca = variable("NATS_CA"),
+	    *cert = variable("NATS_CERT"), *key = variable("NATS_KEY"),
+	    *token = user != NULL ? user : variable("NATS_TOKEN");
 	natsStatus s = NATS_OK;
 
-	if (creds != NULL && *creds != '\0')
+	if (creds != NULL)
 		s = nats.natsOptions_SetUserCredentialsFromFiles(opts, creds,
 		    NULL);
-	if (s == NATS_OK && user != NULL && *user != '\0')
-		s = password == NULL ? nats.natsOptions_SetToken(opts, user) :
-		    nats.natsOptions_SetUserInfo(opts, user, password);
-	if (s == NATS_OK && ca != NULL && *ca != '\0')
+	else if (*l->nkey != '\0')
+		s = nats.natsOptions_SetNKeyFromSeed(opts, l->nkey,
+		    variable("NATS_NKEY"));
+	if (s == NATS_OK && user != NULL && password != NULL)
+		s = nats.natsOptions_SetUserInfo(opts, user, password);
+	else if (s == NATS_OK && token != NULL)
+		s = nats.natsOptions_SetToken(opts, token);
+	if (s == NATS_OK && ca != NULL)
 		s = nats.natsOptions_LoadCATrustedCertificates(opts, ca);
-	if (s == NATS_OK && cert != NULL && *cert != '\0')
+	if (s == NATS_OK && cert != NULL)
 		s = nats.natsOptions_LoadCertificatesChain(opts, cert,
 		    key == NULL ? cert : key);
 	return s;
+}
+
+/* In place.  The library puts the result into JSON without escaping it. */
+static void
+decode_login(char *url)
+{
+	const char *p = url, *end = strrchr(url, '@');
+
+	for (; end != NULL && p < end; p++) {
+		char c = *p;
+
+		if (c == '%' && strspn(p + 1, "0123456789abcdefABCDEF") >= 2) {
+			c = (char)strtol((char[]){ p[1], p[2], 0 }, NULL, 16);
+			p += 2;
+			if (c == '"' || c == '\\')
+				*url++ = '\\';
+		}
+		*url++ = c == '\0' ? '?' : c;	/* a NUL would cut off the host */
+	}
+	memmove(url, p, strlen(p) + 1);
 }
 
 /* Scheme and login of the first server are those of all that have none. */
@@ -459,7 +497,7 @@ spread(const char *first, const char *one, char **url)
 }
 
 static natsStatus
-set_servers(natsOptions *opts, const char *servers)
+set_servers(const struct line *l, natsOptions *opts, const char *servers)
 {
 	char *copy = strdup(servers), *rest = copy, *one, *urls[SERVERS_MAX];
 	natsStatus s = copy == NULL ? NATS_NO_MEMORY : NATS_OK;
@@ -469,6 +507,8 @@ set_servers(natsOptions *opts, const char *servers)
 	    (one = strsep(&rest, ",")) != NULL) {
 		if (*one != '\0' && spread(copy, one, &urls[cnt++]) == -1)
 			s = NATS_NO_MEMORY;
+		else if (*one != '\0' && l->decode)
+			decode_login(urls[cnt - 1]);
 	}
 	if (s == NATS_OK)
 		s = nats.natsOptions_SetServers(opts,
@@ -484,10 +524,10 @@ set_servers(natsOptions *opts, const char *servers)
 static natsStatus
 set_options(struct line *l, natsOptions *opts, const char *servers)
 {
-	natsStatus s = set_servers(opts, servers);
+	natsStatus s = set_servers(l, opts, servers);
 
 	if (s == NATS_OK)
-		s = set_login(opts);
+		s = set_login(l, opts);
 	if (s == NATS_OK)
 		s = nats.natsOptions_SetName(opts, getprogname());
 	if (s == NATS_OK)
@@ -578,6 +618,21 @@ connect_to(struct line *l, const char *servers)
 	return rc;
 }
 
+/* A password with a percent sign is tried as it is written, then decoded. */
+static int
+log_in(struct line *l, const char *servers)
+{
+	const char *seed = variable("NATS_NKEY");
+
+	if (seed != NULL && variable("NATS_CREDS") == NULL &&
+	    variable("NATS_USER") == NULL && line_nkey(handle, seed, l->nkey) == -1)
+		return -1;
+	if (connect_to(l, servers) == 0)
+		return 0;
+	l->decode = strchr(servers, '%') != NULL;
+	return l->decode ? connect_to(l, servers) : -1;
+}
+
 int
 line_open(struct line **lp, const char *servers, line_arrived arrived,
     void *arg)
@@ -593,7 +648,7 @@ line_open(struct line **lp, const char *servers, line_arrived arrived,
 	l->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (l->event_fd != -1) {
 		each_socket(l, note_stranger);
-		if (connect_to(l, servers) == 0) {
+		if (log_in(l, servers) == 0) {
 			each_socket(l, keep_private);
 			*lp = l;
 			return 0;
@@ -704,12 +759,27 @@ line_send(struct line *l, const char *subject, const char *reply,
 	} else {
 		s = nats.natsMsg_Create(&m, subject, reply, data, (int)len);
 		for (; s == NATS_OK && headers[0] != NULL; headers += 2)
-			s = nats.natsMsgHeader_Set(m, headers[0], headers[1]);
+			s = nats.natsMsgHeader_Add(m, headers[0], headers[1]);
 		if (s == NATS_OK)
 			s = nats.natsConnection_PublishMsg(l->nc, m);
 		nats.natsMsg_Destroy(m);
 	}
+	/* Without answers to pings the library takes a slow line for a dead one. */
+	if (atomic_fetch_add(&l->unpinged, len) + len > PING_BYTES &&
+	    reply != NULL) {
+		atomic_store(&l->unpinged, 0);
+		(void)nats.natsConnection_FlushTimeout(l->nc, 1);
+	}
 	return s == NATS_OK ? 0 : send_failed(l, s);
+}
+
+bool
+line_ping(struct line *l)
+{
+	natsStatus s = nats.natsConnection_FlushTimeout(l->nc, CONNECT_MS);
+
+	/* If the connection is closed, the next send reports why. */
+	return s == NATS_OK || s == NATS_CONNECTION_CLOSED;
 }
 
 unsigned int

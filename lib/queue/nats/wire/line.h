@@ -29,6 +29,8 @@ void	line_close(struct line *l);	/* what was sent is sent first */
  */
 int	line_send(struct line *l, const char *subject, const char *reply,
 	    const char *const *headers, const void *data, size_t len);
+/* Has the server read all that was sent?  Waits two seconds at most. */
+bool	line_ping(struct line *l);
 int	line_listen(struct line *l, const char *subject);
 /* 0, or EACCES: something was sent to this subject, and refused. */
 int	line_permits(struct line *l, const char *subject);
@@ -49,10 +51,15 @@ size_t	line_payload_max(struct line *l);
 
 const char *line_subject(const struct line_msg *m);
 const char *line_reply(const struct line_msg *m);	/* "" if it has none */
-const void *line_data(const struct line_msg *m, size_t *len);
+const void *line_data(const struct line_msg *m, size_t *len);	/* then a NUL */
 const char *line_header(struct line_msg *m, const char *name);	/* NULL: none */
 void	line_free(struct line_msg *m);
 /* Listen no more; what was on its way still arrives, before line_close(). */
 void	line_drain(struct line *l);
+
+#define LINE_NKEY_LEN	56U
+
+/* nkey.c: the public key of the seed in a file; lib: libnats.  EACCES. */
+int	line_nkey(void *lib, const char *path, char key[LINE_NKEY_LEN + 1]);
 
 #endif /* LIB_QUEUE_NATS_WIRE_LINE_H */

@@ -131,7 +131,7 @@ jet_address(const char *path, char **servers, char **name)
 {
 	const char *at = getenv("DSQUEUE_AT");
 	char *whole;
-	int rc, errnum;
+	int rc;
 
 	if (strstr(path, "://") != NULL)
 		return split(path, servers, name);
@@ -140,8 +140,6 @@ jet_address(const char *path, char **servers, char **name)
 		return -1;
 	}
 	rc = split(whole, servers, name);
-	errnum = errno;
 	free(whole);
-	errno = errnum;
 	return rc;
 }

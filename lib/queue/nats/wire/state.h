@@ -40,6 +40,7 @@ struct jet_part {			/* what is known of a consumer */
 	uint64_t pending;		/* not delivered to anybody yet */
 	uint64_t out;			/* delivered, and not settled */
 	uint64_t last;			/* number it delivered last */
+	uint64_t floor;			/* all up to it are acknowledged */
 	bool maybe;			/* one may have come back to it */
 	bool again;			/* the next one may be a redelivery */
 	uint64_t size;			/* running mean of its payloads */
@@ -54,6 +55,10 @@ struct jet_part {			/* what is known of a consumer */
 	bool silent;			/* a request was not answered */
 	unsigned int silences;		/* since it gave or answered something */
 	bool changed;			/* by somebody: it hides messages */
+	bool paused;			/* by an operator */
+	const char *halted;		/* see jet_consumer_halted() */
+	uint64_t batch_max, bytes_max;	/* of a request */
+	int64_t wait_ns;
 	unsigned long round;		/* number of the request */
 	atomic_bool waits;		/* a request of ours waits there */
 };
@@ -72,6 +77,9 @@ struct jet_got {			/* a message that came */
 struct jet_ahead {			/* what came of a message that was pushed */
 	uint64_t seq;			/* 0: not stored */
 	bool duplicate;
+	bool refused;			/* under this id: the queue was full */
+	uint32_t unanswered;		/* copies that were sent */
+	uint32_t renamed;		/* how often it got another id of ours */
 };
 
 struct jet_held;
@@ -84,12 +92,15 @@ struct jet {
 	char name[JET_NAME_MAX];	/* encoded */
 	char stream[JET_NAME_MAX + 16];
 	char aside[JET_NAME_MAX + 16];	/* the stream of the dead and of notes */
+	char api[80];			/* "$JS.API", or that of a domain */
+	unsigned int warned;		/* bits of enum jet_warning */
 	queue_slow warn;
 	const void *warn_arg;
 	struct mono patience;		/* of the caller */
 	int64_t silence_ns;		/* how long a server may be gone */
 	uint32_t asked;			/* number of the last question */
 	bool repeated;			/* it was asked again */
+	unsigned int slowed;		/* how often the window was halved */
 
 	/* The stream, as it was at read_at. */
 	struct mono read_at;
@@ -99,6 +110,7 @@ struct jet {
 	uint64_t messages, bytes, first_seq, last_seq, consumers;
 	int64_t first_ns;
 	unsigned int replicas;
+	unsigned int version;		/* 9: 2.9, 10: 2.10, 11: later */
 	char fs[48];			/* "nats-file-3" */
 
 	/* pushing */
@@ -118,8 +130,6 @@ struct jet {
 	bool listens;			/* to what the server tells of the stream */
 	struct mono correct_at;		/* the next jet_correct_parts() */
 	bool waited;			/* requests may still wait there */
-	uint64_t batch_max, bytes_max;	/* of a request */
-	int64_t wait_ns;
 	unsigned int waits_number;	/* of the connection that waits */
 	int64_t pause_ns;		/* between looks for room */
 	struct jet_got *stash;		/* came, and not claimed yet */

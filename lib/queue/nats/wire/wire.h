@@ -32,15 +32,25 @@ int	jet_address(const char *path, char **servers, char **name);
 
 /* --- json.c ---------------------------------------------------------- */
 
+struct json_object *json_get(struct json_object *o, const char *name);
 size_t	json_length(struct json_object *o);	/* of an array; else 0 */
 /* value becomes o's. */
 void	json_put(struct json_object *o, const char *name,
 	    struct json_object *value);
 void	json_put_u64(struct json_object *o, const char *name, uint64_t v);
+void	json_put_text(struct json_object *o, const char *name, const char *text);
 uint64_t json_u64(struct json_object *o, const char *name);
 const char *json_text(struct json_object *o, const char *name);	/* or "" */
 
 /* --- form.c: messages ------------------------------------------------ */
+
+struct jet_letter {			/* one message */
+	const char *stream;		/* that stores it, for jet_store() */
+	const char *subject;
+	const char *const *headers;	/* or NULL */
+	const void *data;
+	size_t len;
+};
 
 struct jet_form {			/* a message on the server */
 	const char *subject;
@@ -68,14 +78,15 @@ unsigned int jet_part_of(const struct jet *q, const void *key, size_t len);
 struct jet_out {
 	struct buf subject, id, body;
 	char ts[24], front[48];
-	const char *headers[9];	/* a requeued one has a pair more */
-	const void *data;
-	size_t len;
+	const char *headers[7];
+	struct jet_letter letter;
 	bool usual;			/* subject is that of no key */
 };
 int	jet_form_out(struct jet *q, const struct queue_message *m, uint64_t no,
 	    struct jet_out *out);
 void	jet_out_release(struct jet_out *out);
+/* The header with the id that it had before it died, if it did; or NULL. */
+const char *jet_form_id(const struct jet_form *f);
 /* m points into f's data and q's buffers.  ENOMEM. */
 int	jet_form_in(struct jet *q, const struct jet_form *f,
 	    struct queue_message *m);
@@ -89,24 +100,29 @@ void	jet_receive(struct jet *q, struct line_msg *m);
 /* Back to the queue at once, as if never delivered; not freed.  Any thread. */
 void	jet_bounce(struct jet *q, struct line_msg *m);
 /*
- * A delivery that no command saw, or that does not count, is no try: a note
- * aside says so.  answer: where the server tells that it is stored, or NULL.
+ * Version 0.1 takes each delivery for a try, unless a note aside says that it was
+ * none.  answer: where the server confirms the note, or NULL.
  */
-int	jet_note_untried(struct jet *q, uint32_t group, const char *reply,
+int	jet_note_untried(struct jet *q, const struct jet_reply *r,
 	    const char *answer);
-/* The subject of a message's notes. */
-void	jet_notes_of(const struct jet *q, uint32_t group, uint64_t seq,
+void	jet_notes_of(const struct jet *q, uint64_t seq,
 	    char subject[JET_SUBJECT_MAX]);
 
-/* --- ask.c: questions ------------------------------------------------ */
+/* --- answer.c -------------------------------------------------------- */
 
-struct jet_letter {			/* one message */
-	const char *stream;		/* that stores it, for jet_store() */
-	const char *subject;
-	const char *const *headers;	/* or NULL */
-	const void *data;
-	size_t len;
+enum jet_verdict {
+	JET_FAIL = -1,			/* not done, see errno */
+	JET_WAIT,			/* not done: ask again */
+	JET_DONE,
+	JET_UNKNOWN,			/* may be done: ask again to know */
 };
+
+#define JET_EREPLICAS	EHOSTUNREACH	/* there cannot be so many replicas */
+
+/* The verdict on an answer of the API.  JET_DONE sets *o, unless o is NULL. */
+int	jet_answer(struct line_msg *m, struct json_object **o);
+
+/* --- ask.c: questions ------------------------------------------------ */
 
 /*
  * Ask cnt questions, many at a time, until all are answered.  One that gets no
@@ -119,8 +135,7 @@ struct jet_ask {
 	size_t cnt;
 	const struct jet_letter *letter;	/* the only question, or NULL */
 	int	(*send)(struct jet *q, void *arg, size_t i, const char *reply);
-	/* 1 that is the answer, 0 ask again: nothing was done, 2 ask again:
-	 * it may be done, -1 ask no more: errno.  NULL: any answer will do. */
+	/* Returns a verdict.  NULL: any answer will do. */
 	int	(*answer)(struct jet *q, void *arg, size_t i,
 		    struct line_msg *m);
 	const uint32_t *follows;
@@ -136,19 +151,27 @@ int	jet_ask(struct jet *q, const struct jet_ask *ask);
 
 /*
  * One question to the server's API; what: "STREAM.INFO"; text: JSON or "".
- * The answer is the caller's; NULL with errno and queue_why().
+ * The answer is the caller's; NULL with errno and queue_why().  ENOENT: the queue
+ * or the consumer is missing; EBADMSG: the stream aside is.
  */
 struct json_object *jet_api(struct jet *q, const char *what, const char *name,
 	    const char *text);
-/* For jet_ask.answer: an answer of the API; *o, if o is not NULL, is it. */
-int	jet_answer(struct jet *q, struct line_msg *m, struct json_object **o);
-/* The errno for {"error":...} in an answer, 0 if there is none. */
-int	jet_error(struct json_object *answer);
-
 /* The same with an object, which is freed, where only success matters. */
 int	jet_do(struct jet *q, const char *what, const char *name,
 	    struct json_object *o);
+/* The same without waiting; reply may be NULL. */
+int	jet_send_api(struct jet *q, const char *what, const char *name,
+	    const char *text, const char *reply);
 /* Tell the server what becomes of a message; verb: "+ACK", "-NAK" ... */
 int	jet_tell(struct jet *q, const char *reply, const char *verb);
+
+enum jet_warning {
+	JET_WARN_HALTED = 1, JET_WARN_REPLICAS = 2, JET_WARN_SETTINGS = 4,
+	JET_WARN_STRAY = 8, JET_WARN_TRIES = 16,
+};
+
+/* Warn the user, once of each kind. */
+void	jet_warn(struct jet *q, enum jet_warning kind, const char *format, ...)
+	    __attribute__((format(printf, 3, 4)));
 
 #endif /* LIB_QUEUE_NATS_WIRE_WIRE_H */
