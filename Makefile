@@ -89,7 +89,7 @@ DOCS = NEWS.md $(shell find examples -type f 2>/dev/null)
 .DELETE_ON_ERROR:
 .SECONDARY:
 .PHONY: all deps demo check recheck unit bats asan tsan lint bench torture fuzz \
-	html install uninstall clean
+	nats-matrix html install uninstall clean
 
 all: $(PROGS:%=$(BIN)/%)
 	@$(if $(RAFT),:,echo 'raftnode is left out: it needs libraft 0.22.1' >&2)
@@ -184,6 +184,13 @@ bench torture: deps
 	@tools/deps.sh test $@
 	+@$(AGAIN) all
 	@$(WITH_BIN) tests/$@.sh $(TESTS)
+
+# The tests of queues on NATS with three versions of the server; TESTS names Debian
+# suites.
+nats-matrix: deps
+	@tools/deps.sh test
+	+@$(AGAIN) all
+	@$(WITH_BIN) tests/queue/nats_matrix.sh $(TESTS)
 
 # Hostile bytes, with TIME (seconds for all) and SEED; TESTS names some:
 # make fuzz TESTS='hist queue'
