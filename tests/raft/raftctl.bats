@@ -70,6 +70,20 @@ kill_all() {
 	assert_match "$output" '  recover +Go on'
 }
 
+@test "status: says when nodes wait for a partsim that does not run" {
+	raftctl init -n 3
+	node_start 1
+	run -69 raftctl status
+	assert_eq "$stderr" ''
+	node_kill KILL 1
+	node_start 2 --links
+	run -69 raftctl status
+	assert_match "$stderr" 'n2 was started with --links, but no partsim runs'
+	spawn_ready partsim -C raft up -n 3
+	run -69 raftctl status
+	assert_eq "$stderr" ''
+}
+
 @test "raftctl: init makes a cluster once" {
 	run -0 raftctl init -n 3
 	assert_eq "$output$stderr" ''

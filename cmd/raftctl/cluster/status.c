@@ -1,6 +1,8 @@
 /* status: every member in a line, and what the votes allow. */
 
+#include <err.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +13,7 @@
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/raft/limits.h"
+#include "lib/sock.h"
 #include "verbs.h"
 
 #define SILENT_MS	2000		/* the leader no longer hears a node */
@@ -431,6 +434,43 @@ print_nodes(const struct options *opt, const struct view *v)
 	}
 }
 
+/* Was the raftnode with this INFO, on this machine, started with --links? */
+static bool
+uses_links(const char *info)
+{
+	char path[64], *arg = NULL;
+	bool links = false;
+	size_t cap = 0;
+	FILE *f;
+
+	(void)snprintf(path, sizeof(path), "/proc/%" PRIu64 "/cmdline",
+	    info_number(info, "process_id"));
+	if ((f = fopen(path, "re")) == NULL)
+		return false;
+	if (getdelim(&arg, &cap, '\0', f) > 0 && strstr(arg, "raftnode") != NULL)
+		while (!links && getdelim(&arg, &cap, '\0', f) > 0)
+			links = strncmp(arg, "--lin", 5) == 0 || (arg[0] == '-' &&
+			    arg[1 + strspn(arg + 1, "qv")] == 'l');
+	free(arg);
+	(void)fclose(f);
+	return links;
+}
+
+static void
+warn_of_links(const struct client *c, const char *dir, const struct view *v)
+{
+	char control[PATH_MAX];
+
+	(void)snprintf(control, sizeof(control), "%s/control", dir);
+	for (size_t i = 0; i < v->cnt; i++)
+		if (v->info[i] != NULL && client_is_here(c, v->ids[i]) &&
+		    uses_links(v->info[i]->str) && sock_probe(control) == 0) {
+			warnx("n%" PRIu64 " was started with --links, but no "
+			    "partsim runs in %s; see partsim up", v->ids[i], dir);
+			return;
+		}
+}
+
 int
 ctl_status(struct client *c, const struct options *opt, int argc, char *argv[])
 {
@@ -462,6 +502,8 @@ ctl_status(struct client *c, const struct options *opt, int argc, char *argv[])
 		print_unseen(c, opt, &v);
 	}
 	ctl_flush();
+	if (rc != EX_OK && !opt->quiet)
+		warn_of_links(c, opt->dir, &v);
 	for (i = 0; i < v.cnt; i++)
 		freeReplyObject(v.info[i]);
 	return rc;
