@@ -75,6 +75,14 @@ redisReply	*client_try(struct client *c, const struct words *w,
 void	client_once(struct client *c, const struct words *w, struct words *once,
 	    char seq[24]);
 
+/*
+ * Between two requests of a long wait: every 2 s, ask which members there are on
+ * other machines.  A failure only ends the connection.
+ */
+void	client_learn(struct client *c, int64_t timeout_ns);
+/* Use the members that a child process, which has ended, learnt that way. */
+void	client_use_learnt(struct client *c);
+
 /* --- streams --------------------------------------------------------- */
 
 /*

@@ -29,6 +29,7 @@
 
 #define FAIR_NS		(NUM_NS_PER_S / 2)
 #define GREET_NS	NUM_NS_PER_S	/* on other machines */
+#define LEARN_NS	(2 * NUM_NS_PER_S)
 #define REPEAT_NS	(NUM_NS_PER_S * 60 * 55)	/* a session lasts an hour */
 
 /* --- the connection ------------------------------------------------------ */
@@ -45,6 +46,7 @@ void
 client_rotate(struct client *c)
 {
 	client_drop(c);
+	door_rescan(c);
 	c->next_door = (c->next_door + 1) % c->doors_cnt;
 	c->doors_tried++;
 }
@@ -281,6 +283,22 @@ client_connect_here(struct client *c, uint64_t id, int64_t timeout_ns)
 
 	c->consistency = NULL;		/* so only connect(2) can fail */
 	return client_connect(c, &d, timeout_ns);
+}
+
+void
+client_learn(struct client *c, int64_t timeout_ns)
+{
+	redisReply *r;
+
+	if (!c->spread || c->ctx == NULL || !mono_passed(c->learn))
+		return;
+	c->learn = mono_after(LEARN_NS);
+	set_timeout(c->ctx, timeout_ns);
+	if ((r = redisCommand(c->ctx, "MEMBER LIST")) == NULL)
+		client_rotate(c);
+	else if (r->type == REDIS_REPLY_ARRAY && r->elements > 0)
+		door_set_members(c, r);
+	freeReplyObject(r);
 }
 
 /* --- requests ------------------------------------------------------------ */

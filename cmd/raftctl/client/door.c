@@ -6,8 +6,12 @@
  * nodes: the cluster file of a node names them all, so a machine can work while
  * its own node is down.  Without any node here, -C names the addresses for
  * clients.
+ *
+ * A lock or a watch may outlive every node that it started with, so the doors
+ * follow the directory and the list of members.
  */
 
+#include <sys/mman.h>
 #include <sys/random.h>
 
 #include <err.h>
@@ -16,8 +20,11 @@
 #include <string.h>
 
 #include "lib/exits.h"
+#include "lib/num.h"
 #include "lib/sock.h"
 #include "inside.h"
+
+#define RESCAN_NS	(NUM_NS_PER_S / 10)
 
 static void
 add_door(struct client *c, uint64_t id, const char *address, bool inner)
@@ -76,6 +83,7 @@ distant_doors(struct client *c)
 			    " belong to different clusters; move one of them to "
 			    "another directory", c->dir, c->home.id, cl.id);
 		c->home = cl;
+		c->spread |= cl.address[0] != '\0';
 		for (j = 0; j < cl.voters_cnt; j++)
 			if (cl.addresses[j][0] != '\0' &&
 			    !local_has(&c->here, cl.voters[j]))
@@ -121,4 +129,76 @@ door_find_all(struct client *c)
 	if (getrandom(&first, sizeof(first), 0) != sizeof(first))
 		err(EX_OSERR, "getrandom");
 	c->next_door = near == 0 ? 0 : first % near;
+	c->learnt = mmap(NULL, sizeof(*c->learnt), PROT_READ | PROT_WRITE,
+	    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (c->learnt == MAP_FAILED)
+		err(EX_OSERR, "mmap");
+	c->rescan = mono_after(RESCAN_NS);
+}
+
+/* Does a node of our cluster run from this directory? */
+static bool
+is_ours(const struct client *c, uint64_t id, struct cluster *cl)
+{
+	return cluster_read(c->dir, id, cl) == 0 &&
+	    cl->state == CLUSTER_STARTED && strcmp(cl->name, c->home.name) == 0;
+}
+
+void
+door_rescan(struct client *c)
+{
+	struct local found;
+	struct cluster cl;
+
+	if (c->away || !mono_passed(c->rescan))
+		return;
+	c->rescan = mono_after(RESCAN_NS);
+	(void)local_scan(&found, c->dir);	/* the known doors may still do */
+	for (size_t i = 0; i < found.cnt; i++) {
+		if (!is_ours(c, found.ids[i], &cl))
+			continue;
+		add_door(c, cl.id, "", false);
+		c->spread |= cl.address[0] != '\0';
+	}
+}
+
+void
+client_use_learnt(struct client *c)
+{
+	size_t i, kept = 0, in_use = c->next_door;
+	struct cluster cl;
+
+	if (c->learnt->voters_cnt == 0)
+		return;
+	/* The address of a machine that is gone costs a timeout in each round. */
+	for (i = 0; i < c->doors_cnt; i++) {
+		if (i == in_use)
+			c->next_door = kept;
+		else if (c->doors[i].inner || !is_ours(c, c->doors[i].id, &cl))
+			continue;
+		c->doors[kept++] = c->doors[i];
+	}
+	c->doors_cnt = kept;
+	door_rescan(c);
+	for (i = 0; i < c->learnt->voters_cnt; i++)
+		add_door(c, c->learnt->voters[i], c->learnt->addresses[i], true);
+}
+
+void
+door_set_members(struct client *c, const redisReply *members)
+{
+	struct cluster *cl = c->learnt;
+	size_t cnt = 0;
+
+	for (size_t i = 0; i < members->elements && i < CLUSTER_NODES_MAX; i++) {
+		redisReply *const *m = members->element[i]->element;
+
+		if (members->element[i]->elements >= 3 && m[0]->len > 0 &&
+		    cluster_parse_id(m[0]->str, &cl->voters[cnt]) == 0 &&
+		    m[2]->len > 0 && strncmp(m[2]->str, "tcp:", 4) == 0)
+			(void)strlcpy(cl->addresses[cnt++], m[2]->str,
+			    CLUSTER_ADDRESS_MAX);
+	}
+	cl->voters_cnt = cnt;
+	client_use_learnt(c);
 }

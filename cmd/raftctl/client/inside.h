@@ -31,6 +31,9 @@ struct client {
 	struct local here;
 	struct door *doors;	/* the near ones first */
 	size_t doors_cnt, next_door;
+	bool spread;		/* members may be on other machines */
+	struct cluster *learnt;	/* their addresses; shared with a lock's guardian */
+	struct mono rescan, learn;	/* when to look for new ones again */
 	size_t doors_tried;	/* in vain, for this request */
 	char error[256];	/* the last one that a node answered to it */
 	struct cluster home;	/* of a node here */
@@ -45,6 +48,10 @@ struct client {
 
 /* door.c */
 void	door_find_all(struct client *c);
+/* Add the nodes that are new in the directory; the others keep their places. */
+void	door_rescan(struct client *c);
+/* Follow this reply to MEMBER LIST.  Only the door in use is certain to stay. */
+void	door_set_members(struct client *c, const redisReply *members);
 
 /* conn.c */
 bool	client_connect(struct client *c, const struct door *d,

@@ -35,31 +35,42 @@ is_retired(const char *dir, uint64_t id)
 	    cl.state == CLUSTER_RETIRED;
 }
 
-void
-local_find_all(struct local *here, const char *dir)
+int
+local_scan(struct local *here, const char *dir)
 {
 	struct dirent *e;
 	uint64_t id;
+	int saved;
 	DIR *d;
 
 	here->cnt = 0;
-	if ((d = opendir(dir)) == NULL && errno == ENOENT)
-		return;
-	if (d == NULL)
-		err(exit_status(errno), "%s", dir);
+	if ((d = opendir(dir)) == NULL)
+		return errno == ENOENT ? 0 : -1;
 	while (errno = 0, (e = readdir(d)) != NULL) {
 		if (e->d_name[0] != 'n' ||
 		    cluster_parse_id(e->d_name, &id) == -1)
 			continue;
-		if (here->cnt == CTL_NODES_MAX)
-			errx(EX_DATAERR, "%s: more than %d nodes; delete the "
-			    "directories of former members", dir,
-			    CTL_NODES_MAX);
+		if (here->cnt == CTL_NODES_MAX) {
+			errno = E2BIG;
+			break;
+		}
 		here->ids[here->cnt++] = id;
 	}
-	if (errno != 0)
-		err(exit_status(errno), "%s", dir);
+	saved = errno;
 	(void)closedir(d);
+	errno = saved;
+	return saved == 0 ? 0 : -1;
+}
+
+void
+local_find_all(struct local *here, const char *dir)
+{
+	if (local_scan(here, dir) == 0)
+		return;
+	if (errno == E2BIG)
+		errx(EX_DATAERR, "%s: more than %d nodes; delete the directories "
+		    "of former members", dir, CTL_NODES_MAX);
+	err(exit_status(errno), "%s", dir);
 }
 
 void

@@ -13,7 +13,9 @@ struct local {
 	size_t cnt;
 };
 
-/* All dir/nK, whatever is in them. */
+/* All dir/nK, whatever is in them.  0, or -1 with errno; E2BIG: too many. */
+int	local_scan(struct local *here, const char *dir);
+/* The same, or exit. */
 void	local_find_all(struct local *here, const char *dir);
 /* Those that are not retired, sorted; exits if there are none. */
 void	local_find(struct local *here, const char *dir);

@@ -92,10 +92,15 @@ hear(struct renewal *r, int64_t within_ns)
 enum renew_result
 renew_try(struct renewal *r, int64_t within_ns)
 {
+	int64_t half_ns = r->sent_ns + r->ttl_ns / 2;
 	enum renew_result result = hear(r, 0);
 
 	if (result != RENEW_OPEN)
 		return result;
 	ask(r, within_ns);
-	return hear(r, within_ns);
+	result = hear(r, within_ns);
+	/* Until we return, the caller still counts on the old lease. */
+	if (result == RENEW_DONE && boot_now_ns() < half_ns)
+		client_learn(r->client, within_ns);
+	return result;
 }

@@ -41,10 +41,12 @@ client_same_cluster(struct client *c)
 redisReply *
 client_stream(struct client *c, const struct words *w)
 {
-	struct mono deadline = mono_after(c->wait_ns);
+	struct mono deadline;
 	struct mono tell = c->quiet ? MONO_NEVER : mono_after(NUM_NS_PER_S);
 	redisReply *r;
 
+	client_learn(c, BLOCK_NS);
+	deadline = mono_after(c->wait_ns);
 	client_begin(c);
 	for (;;) {
 		bool maybe = false;

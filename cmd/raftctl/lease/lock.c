@@ -256,6 +256,7 @@ look(struct claim *cl, struct mono deadline)
 		ms = SLICE_MS;
 	if (mono_left_ns(deadline) / NUM_NS_PER_MS < ms)
 		ms = mono_left_ns(deadline) / NUM_NS_PER_MS;
+	client_learn(cl->client, SLICE_MS * NUM_NS_PER_MS);
 	words_add(&w, "LOCKWAIT");
 	words_add(&w, cl->name);
 	words_add(&w, cl->owner);
@@ -353,6 +354,7 @@ run(struct client *c, const struct options *opt, const char *name,
 		    "lock is held until its time is over", name);
 		return EX_UNKNOWN;
 	}
+	client_use_learnt(c);
 	given = withdraw(&cl);
 	lost = lease_lost(l) || cl.gone;
 	if (lost && !opt->quiet)
