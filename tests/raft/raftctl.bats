@@ -411,7 +411,7 @@ newline!'
 	node_start 2
 	raftctl -W 30 member remove n2
 	node_kill KILL 2
-	rm raft/n2/data/cluster
+	rm raft/n2/data/{cluster,term}
 	mkdir -p other/n2
 	cp -a raft/n2/data other/n2
 	run -73 raftctl -C other init -n 3
