@@ -70,7 +70,7 @@ clients_go_on() {
 	raftctl -W 30 member add n2=tcp:127.0.0.1:$((port + 1))
 	mkdir far
 	mv raft/n2 far
-	RAFT_DIR=$PWD/far
+	export RAFT_DIR=$PWD/far
 	node_start 2
 	renewals 2
 	lose_n1

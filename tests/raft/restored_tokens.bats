@@ -19,7 +19,7 @@ hold() { raftctl -W 30 lock --hold -t 1h "$1"; }
 	for next in second third; do
 		raftctl -W 30 dump >backup
 		assert_eq "$(jq -s '.[0].token' backup)" "$token"
-		RAFT_DIR=$BATS_TEST_TMPDIR/$next
+		export RAFT_DIR=$BATS_TEST_TMPDIR/$next
 		cluster 1
 		raftctl -W 30 load <backup
 		former=$token token=$(hold db)

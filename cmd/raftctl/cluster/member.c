@@ -37,11 +37,11 @@ ask_members(struct client *c)
 	return r;
 }
 
-/* "" for a node that is reached in the file system */
+/* "" for a node that is reached in the file system, or is no member */
 static const char *
 address_of(const redisReply *member)
 {
-	const char *address = member->element[2]->str;
+	const char *address = member == NULL ? "" : member->element[2]->str;
 
 	return strncmp(address, "tcp:", 4) == 0 ? address : "";
 }
