@@ -168,6 +168,17 @@ refuses_three_puts(struct rec *c)
 	refuse_if(c, c->put && is_cut_off(c) && c->start >= HEAL - 300 * MS);
 }
 
+/* Only the puts of both nodes together show that these refusals are unusual. */
+static void
+n1_gets_few_puts(struct rec *c)
+{
+	if (c->put && is_cut_off(c) && c->start >= HEAL - 200 * MS)
+		c->outcome = ABD_REFUSED;
+	else if (c->put && round_of(c) > 0 &&
+	    (c->phase == BEFORE || c->start >= HEAL - 600 * MS))
+		c->node = 2;
+}
+
 static void
 always_unsteady(struct rec *c)
 {
@@ -284,6 +295,7 @@ stores(void)
 	expect(EVENTUAL(refuses_late), WRONG, BEHAVED_NEITHER, 0, "n1 and n2");
 	expect(EVENTUAL(refuses_three_puts), WRONG, INCONCLUSIVE, 2,
 	    "fewer were");
+	expect(EVENTUAL(n1_gets_few_puts), WRONG, INCONCLUSIVE, 2, "fewer were");
 	expect(EVENTUAL(always_unsteady), WRONG, BEHAVED_AP, 0,
 	    "on every side");
 	expect(STRONG(n1_slows_down), RIGHT, INCONCLUSIVE, 2, NO_EFFECT);
