@@ -192,16 +192,14 @@ find_holders(struct held *h, const char *path)
 	errno = ENAMETOOLONG;
 	if (snprintf(fifo, sizeof(fifo), "%s/%s", path, h->hold.holder) >=
 	    (int)sizeof(fifo) || statx(AT_FDCWD, fifo, 0, STATX_INO |
-	    STATX_BTIME | STATX_CTIME, &st) == -1) {
+	    STATX_MTIME, &st) == -1) {
 		if (errno == ENOENT)
 			return;		/* the last one has gone just now */
 		die(path, "its consumers");
 	}
 	dev = makedev(st.stx_dev_major, st.stx_dev_minor);
-	if ((st.stx_mask & STATX_BTIME) == 0)
-		st.stx_btime = st.stx_ctime;
-	h->since_ns = st.stx_btime.tv_sec * NUM_NS_PER_S +
-	    st.stx_btime.tv_nsec;
+	h->since_ns = st.stx_mtime.tv_sec * NUM_NS_PER_S +
+	    st.stx_mtime.tv_nsec;
 	if (!scan.done)
 		scan_all(dev);
 	pick(h, st.stx_ino);

@@ -138,7 +138,7 @@ put_consumer(struct listing *l, const struct queue_message *m,
     enum queue_state state, const struct held *h)
 {
 	const struct holder *who = h == NULL ? NULL : at_work(h);
-	int64_t left = queue_due_left(l->q, m->due_ns);
+	int64_t left = queue_due_left(l->q, m->ready_ns);
 	char text[24];
 	struct buf b = { 0 };
 
@@ -151,8 +151,6 @@ put_consumer(struct listing *l, const struct queue_message *m,
 	if (state == QUEUE_DELAYED && left > 0)
 		check(buf_printf(&b, "due in %s", num_format_duration(
 		    left / NUM_NS_PER_S * NUM_NS_PER_S, text, sizeof(text))));
-	else if (state == QUEUE_DELAYED)
-		check(buf_put_str(&b, "to be retried"));
 	if (b.len == 0)
 		check(buf_put_byte(&b, state == QUEUE_IN_FLIGHT ? '?' : '-'));
 	put(l, b.data, b.len);
@@ -191,6 +189,8 @@ show_json(struct listing *l, const struct queue_message *m,
 	struct held held;
 
 	add_text(j, "state", state_name(state));
+	if (state == QUEUE_DELAYED)
+		add_time(j, "ready_at", m->ready_ns);
 	if (state == QUEUE_IN_FLIGHT &&
 	    held_look(l->q, l->path, l->group, m->seq, &held))
 		held_json(j, &held);

@@ -43,7 +43,7 @@ describe(const struct queue *q, const struct queue_message *m,
     enum queue_state state, const struct held *held)
 {
 	char text[24];
-	int64_t left = queue_due_left(q, m->due_ns);
+	int64_t left = queue_due_left(q, m->ready_ns);
 
 	fprintf(stderr, "%s: seq %" PRIu64 ", %s, attempt %" PRIu32 ", %zu bytes",
 	    getprogname(), m->seq, state_name(state), m->attempt,

@@ -43,6 +43,8 @@ static const struct verb verbs[] = {
 	{ { "cancel [-q] [-g group] [-W wait] queue seq ..." }, 2, -1,
 	    qctl_cancel, "Discard messages, and end the commands that work "
 	    "on them." },
+	{ { "kick [-q] [-g group] queue seq ..." }, 2, -1, qctl_kick,
+	    "Make delayed or retrying messages ready now." },
 	{ { "ack queue receipt ..." }, 2, -1, qctl_ack,
 	    "Acknowledge messages taken with a lease." },
 	{ { "nack [--dead | -D delay] queue receipt ...",

@@ -138,8 +138,11 @@ int	form_put(const struct form *f, struct buf *out,
 
 struct syncer;
 
-/* NULL with errno.  Without a path, the queue needs no syncs. */
-struct syncer *syncer_start(const char *path);
+/*
+ * gap_ns, under a second, passes between two syncs.  Without a path, the queue
+ * needs none.  NULL with errno.
+ */
+struct syncer *syncer_start(const char *path, int64_t gap_ns);
 /* Make durable what has been journaled until now; do not wait for it. */
 void	syncer_want(struct syncer *s);
 /* Wait for the current sync, and start no other before syncer_go_on(). */

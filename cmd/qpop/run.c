@@ -33,6 +33,8 @@
 #define LOOK_NS		(NUM_NS_PER_S / 10)
 #define IDLE_LOOK_NS	NUM_NS_PER_S	/* at the stderr of idle workers */
 #define SYNC_NS		NUM_NS_PER_S
+/* Workers are faster than the disk, and each sync competes for the journal. */
+#define SYNC_GAP_NS	(20 * NUM_NS_PER_MS)
 #define FILES_SPARE	64U
 #define FILES_SLOT	8U
 #define EVENTS_MAX	64
@@ -244,7 +246,7 @@ take(struct run *r)
 {
 	struct queue_take how = { .max_bytes = BATCH_BYTES,
 	    .max_messages = r->o->batch, .single = true, .run = true,
-	    .died = fate_died, .arg = r };
+	    .keep = r->o->worker, .died = fate_died, .arg = r };
 	struct slot *s;
 
 	queue_limits(r->c->q, &r->limits);
@@ -431,8 +433,8 @@ run_main(struct consumer *c)
 		results_open(&r);
 	r.slots = calloc(o->jobs, sizeof(*r.slots));
 	if (r.slots == NULL || signals_take(&r) == -1 ||
-	    (r.syncer = syncer_start(queue_needs_sync(c->q) ? o->path : NULL)) ==
-	    NULL)
+	    (r.syncer = syncer_start(queue_needs_sync(c->q) ? o->path : NULL,
+	    o->worker ? SYNC_GAP_NS : 0)) == NULL)
 		err(EX_OSERR, NULL);
 	for (unsigned int i = 0; i < o->jobs; i++) {
 		r.slots[i] = (struct slot){ .no = i + 1, .err_fd = -1,
@@ -444,6 +446,8 @@ run_main(struct consumer *c)
 	relay_init(&r);
 	loop(&r);
 	syncer_stop(r.syncer);
+	for (unsigned int i = 0; i < o->jobs; i++)
+		queue_let_go(c->q, r.slots[i].claim);
 	rc = verdict(&r);
 	relay_release(&r);
 	spawn_release(&r);

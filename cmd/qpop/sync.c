@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "qpop.h"
 
@@ -17,6 +18,7 @@ struct syncer {
 	pthread_cond_t rests;		/* the thread does not sync now */
 	const char *path;
 	struct queue *q;		/* the thread's own */
+	struct timespec gap;
 	bool wanted, busy, quit;
 	int errnum;
 };
@@ -53,6 +55,11 @@ work(void *arg)
 			s->errnum = errnum;
 			break;
 		}
+		if (s->gap.tv_nsec > 0) {
+			(void)pthread_mutex_unlock(&s->mutex);
+			(void)nanosleep(&s->gap, NULL);
+			(void)pthread_mutex_lock(&s->mutex);
+		}
 	}
 	(void)pthread_mutex_unlock(&s->mutex);
 	queue_close(s->q);
@@ -60,7 +67,7 @@ work(void *arg)
 }
 
 struct syncer *
-syncer_start(const char *path)
+syncer_start(const char *path, int64_t gap_ns)
 {
 	struct syncer *s = calloc(1, sizeof(*s));
 	sigset_t all, saved;
@@ -69,6 +76,7 @@ syncer_start(const char *path)
 	if (s == NULL)
 		return NULL;
 	s->path = path;
+	s->gap.tv_nsec = gap_ns;
 	(void)pthread_mutex_init(&s->mutex, NULL);
 	(void)pthread_cond_init(&s->cond, NULL);
 	(void)pthread_cond_init(&s->rests, NULL);

@@ -92,6 +92,7 @@ take_messages(struct consumer *c, struct queue_take *how,
 
 	how->part = o->part;
 	how->parts = o->parts;
+	how->fair = how->single;	/* a plain stream never fails a message */
 	how->at_most_once = o->once;
 	if (how->max_messages > o->count - c->taken)
 		how->max_messages = o->count - c->taken;

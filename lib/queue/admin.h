@@ -169,6 +169,13 @@ int	queue_nack(struct queue *q, uint32_t group, bool force,
 int	queue_cancel(struct queue *q, uint32_t group, const uint64_t *seqs,
 	    int *errnums, size_t cnt);
 
+/*
+ * End the delay or backoff of messages; their tries stay.  errnums gets for each
+ * 0; EALREADY: it was ready; ENOMSG: it is in flight, finished or unknown.
+ */
+int	queue_kick(struct queue *q, uint32_t group, const uint64_t *seqs,
+	    int *errnums, size_t cnt);
+
 int	queue_purge(struct queue *q, uint32_t group, uint64_t *count);
 int	queue_compact(struct queue *q, uint64_t *freed_bytes);
 

@@ -17,6 +17,7 @@ struct queue_claim {
 	uint32_t flags;
 	uint64_t holder;
 	int holder_fd, lock_fd;		/* inherit both to keep the claim; or -1 */
+	bool kept;			/* the holder outlasts its messages */
 	struct queue_extent *extents;	/* ascending; owned by the claim */
 	size_t extents_cnt, extents_cap;
 	uint64_t messages;

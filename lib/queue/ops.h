@@ -48,6 +48,7 @@ struct queue_ops {
 	OP(skipped);
 	OP(settle);
 	OP(settle_each);
+	OP(let_go);
 	OP(sync);
 	OP(receipt);
 	OP(receipts);
@@ -71,6 +72,7 @@ struct queue_ops {
 	OP(nack);
 	OP(cancel);
 	OP(cancelled);
+	OP(kick);
 	OP(purge);
 	OP(compact);
 	OP(repair);
@@ -100,6 +102,9 @@ extern const struct queue_ops queue_jet_ops __attribute__((weak));
 /* Set errno, and better words for queue_why(); returns -1. */
 int	queue_fail(int errnum, const char *format, ...)
 	    __attribute__((format(printf, 2, 3)));
+/* EINVAL: name the attributes if there is no such one; else blame the value. */
+int	queue_fail_attribute(struct queue *q, const char *name,
+	    const char *value, __typeof__(queue_attribute) *attribute);
 void	queue_say_nothing(void);	/* the errno that follows is enough */
 
 #endif /* LIB_QUEUE_OPS_H */

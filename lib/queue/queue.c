@@ -116,23 +116,22 @@ queue_remove(const char *path)
 
 /* What set or check has said of an attribute. */
 static int
-answer(int rc, const char *name, const char *value)
+answer(struct queue *q, int rc, const char *name, const char *value)
 {
 	return rc == -1 && errno == EINVAL ?
-	    queue_fail(EINVAL, "%s=%s: no such attribute, or no such value of "
-	    "it", name, value) : rc;
+	    queue_fail_attribute(q, name, value, queue_attribute) : rc;
 }
 
 int
 queue_set(struct queue *q, const char *name, const char *value)
 {
-	return answer(ops_of(q)->set(q, name, value), name, value);
+	return answer(q, ops_of(q)->set(q, name, value), name, value);
 }
 
 int
 queue_check(struct queue *q, const char *name, const char *value)
 {
-	return answer(ops_of(q)->check(q, name, value), name, value);
+	return answer(q, ops_of(q)->check(q, name, value), name, value);
 }
 
 const char *
@@ -251,6 +250,13 @@ queue_put_back(struct queue *q, struct queue_claim *c, uint64_t from)
 	rc = queue_settle_each(q, c, fates, cnt);
 	free(fates);
 	return rc;
+}
+
+void
+queue_let_go(struct queue *q, struct queue_claim *c)
+{
+	if (c->kept)
+		ops_of(q)->let_go(q, c);
 }
 
 int
@@ -398,6 +404,15 @@ bool
 queue_cancelled(struct queue *q, const struct queue_claim *c)
 {
 	return ops_of(q)->cancelled != NULL && ops_of(q)->cancelled(q, c);
+}
+
+int
+queue_kick(struct queue *q, uint32_t group, const uint64_t *seqs, int *errnums,
+    size_t cnt)
+{
+	if (ops_of(q)->kick == NULL)
+		return refused("a server cannot shorten the wait of a message");
+	return ops_of(q)->kick(q, group, seqs, errnums, cnt);
 }
 
 int

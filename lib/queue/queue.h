@@ -125,6 +125,7 @@ struct queue_message {
 	int64_t due_ns;			/* not before; 0: at once */
 	/* Only when read: */
 	int64_t stored_ns;		/* ts_ns, or later if it was imported */
+	int64_t ready_ns;		/* browsing: due_ns, or that of its retry */
 	uint64_t seq;
 	uint32_t epoch;
 	uint32_t attempt;		/* 1 for the first time */
@@ -240,6 +241,8 @@ struct queue_take {
 	unsigned int part, parts;	/* -p part/parts, from 1; 0: all */
 	bool single;			/* at most one of a key */
 	bool run;			/* counts an attempt; own holder FIFO */
+	bool keep;			/* run: reuse the holder; see queue_let_go() */
+	bool fair;			/* retries and untried ones take turns */
 	bool at_most_once;		/* acknowledged, durably, on return */
 	uint64_t tries;			/* run: beyond it dead, not taken; 0 none */
 	/* Told of each of these, after so many tries; or NULL. */
@@ -269,6 +272,12 @@ bool	queue_paced(const struct queue *q);
 
 /* Empty the claim; unsettled messages stay taken while a holder lives. */
 void	queue_claim_release(struct queue_claim *c);
+
+/*
+ * With keep, a claim has the same descriptors for all its takes, so that one process
+ * can inherit them for many messages.  Call this after the last.
+ */
+void	queue_let_go(struct queue *q, struct queue_claim *c);
 
 /*
  * Read the claim's next message: 1, 0 after the last, -1.  m points into q

@@ -988,7 +988,7 @@ ${pair%:*}: taking no more messages\$"
 	seq 5 | qpush q
 	run -123 qpop -n 3 -b 3 -B 0 q false
 	run -0 qpop -a -b 10 q sh -c 'echo "$Q_COUNT: $(paste -sd " ")"'
-	assert_eq "$output" $'1: 1\n1: 2\n1: 3\n2: 4 5'
+	assert_eq "$output" $'1: 1\n2: 4 5\n1: 2\n1: 3'
 }
 
 @test "qpop: -b: with -m what was tried before is not lost" {

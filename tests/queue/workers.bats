@@ -162,6 +162,30 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	assert_eq "$(qctl ls q | cut -f 1,2,4)" $'1\tready\t0'
 }
 
+@test "worker: one that outlives qpop holds its later messages, too" {
+	worker '[ "$m" = a ] || { trap "" TERM; touch up; cat go; }; echo 0 >&3'
+	qpush -k k q a b c
+	spawn qpop -a --worker q ./worker
+	wait_until 10 test -e up
+	kill -KILL "$spawned"
+	wait_status 137
+	run -1 qpop q
+	: >go
+	run -0 qpop -W 60 -o '%s %a' q
+	assert_eq "$output" 'b 2'
+}
+
+@test "worker: a cancel that comes too late spares the next message" {
+	worker 'for fifo in q/holders/*; do printf c >"$fifo"; done
+	    echo seen >&2; cat go; echo 0 >&3'
+	qpush q a
+	spawn qpop --worker q ./worker
+	wait_until 10 grep -q seen "$spawn_err"
+	timeout 30 sh -c ': >go'
+	wait_status 0
+	assert_eq "$(ls q/holders)" ''
+}
+
 # bats test_tags=slow
 @test "worker: silence is reported once, and one that never exits is stopped" {
 	qpush q a

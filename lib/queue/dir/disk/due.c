@@ -35,3 +35,14 @@ due_passed(const struct now *now, uint64_t due_ns)
 
 	return due_ns <= (lasts ? now->steady : now->wall);
 }
+
+int64_t
+due_by_now(const struct disk *disk, int64_t due_ns)
+{
+	struct now now;
+
+	if (due_ns == 0)
+		return 0;
+	now = due_now(disk);
+	return due_passed(&now, (uint64_t)due_ns) ? due_ns : (int64_t)now.wall;
+}

@@ -11,5 +11,7 @@ struct now {
 
 struct now due_now(const struct disk *disk);
 bool	due_passed(const struct now *now, uint64_t due_ns);
+/* due_ns, or now if that is earlier: for a message that was kicked. */
+int64_t	due_by_now(const struct disk *disk, int64_t due_ns);
 
 #endif /* LIB_QUEUE_DIR_DISK_DUE_H */

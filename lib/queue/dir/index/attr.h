@@ -18,9 +18,15 @@ int64_t	attr_rate_ns(uint64_t rate);
 
 /* --- pace.c ---------------------------------------------------------- */
 
-/* *every_ns is 0 without a rate; *next_ns is the boot time of the next take. */
-int	pace_look(struct txn *tx, uint32_t group, int64_t *every_ns,
-	    int64_t *next_ns);
-int	pace_taken(struct txn *tx, uint32_t group, int64_t every_ns);
+/* What the last take of a group means for the next. */
+struct pace {
+	int64_t every_ns;		/* of the attribute rate; 0: none */
+	int64_t next_ns;		/* nothing before this boot_now_ns() */
+	uint64_t retry_from;		/* the number after the last retry; 0 */
+	bool untried_first;		/* the last take was a retry */
+};
+
+int	pace_get(struct txn *tx, uint32_t group, struct pace *p);
+int	pace_put(struct txn *tx, uint32_t group, const struct pace *p);
 
 #endif /* LIB_QUEUE_DIR_INDEX_ATTR_H */

@@ -1,9 +1,8 @@
 /*
- * pace: no more messages than the attribute `rate` allows, evenly spaced.
+ * pace: when a group may take its next message, and whose turn it is.
  *
- * The index says for each group when the next message may be taken.  That is not
- * journaled: a new index allows one at once.  Released programs know nothing of
- * it, and take what they find.
+ * The row is a hint and is not journaled: a new index allows the earliest message
+ * at once.  Released programs know at most its first word.
  */
 
 #include "attr.h"
@@ -16,35 +15,38 @@ pace_key(struct ikey *k, uint32_t group)
 }
 
 int
-pace_look(struct txn *tx, uint32_t group, int64_t *every_ns, int64_t *next_ns)
+pace_get(struct txn *tx, uint32_t group, struct pace *p)
 {
 	struct ikey k;
 	struct ival v;
 	uint64_t rate;
 	int got;
 
-	*every_ns = *next_ns = 0;
 	if (attr_get(tx, ATTR_RATE, &rate) == -1)
 		return -1;
-	if (rate == 0)
-		return 0;
-	*every_ns = attr_rate_ns(rate);
+	*p = (struct pace){ .every_ns = rate == 0 ? 0 : attr_rate_ns(rate) };
 	pace_key(&k, group);
-	if ((got = index_get(tx->index, &k, &v)) == 1)
-		*next_ns = (int64_t)v.w[0];
-	/* After a slower rate the next one is not far off. */
-	if (*next_ns > boot_now_ns() + *every_ns)
-		*next_ns = boot_now_ns() + *every_ns;
-	return got == -1 ? -1 : 0;
+	if ((got = index_get(tx->index, &k, &v)) != 1)
+		return got;
+	p->next_ns = rate == 0 ? 0 : (int64_t)v.w[0];
+	if (v.n >= 3) {
+		p->retry_from = v.w[1];
+		p->untried_first = v.w[2] != 0;
+	}
+	if (p->next_ns <= boot_now_ns() + p->every_ns)
+		return 0;
+	/* The rate was raised: wait for one new interval, from now. */
+	p->next_ns = boot_now_ns() + p->every_ns;
+	return pace_put(tx, group, p);
 }
 
 int
-pace_taken(struct txn *tx, uint32_t group, int64_t every_ns)
+pace_put(struct txn *tx, uint32_t group, const struct pace *p)
 {
-	struct ival v = { .n = 1, .tail_len = 0 };
+	struct ival v = { .n = 3, .w = { (uint64_t)p->next_ns, p->retry_from,
+		p->untried_first } };
 	struct ikey k;
 
 	pace_key(&k, group);
-	v.w[0] = (uint64_t)(boot_now_ns() + every_ns);
 	return index_put(tx->index, &k, &v);
 }

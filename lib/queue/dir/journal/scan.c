@@ -156,9 +156,9 @@ scan_next(struct txn *tx, struct group *g, struct scanned *s)
 		s->e.kh = msg_key_hash(m.key, m.key_len);
 	s->tries = 0;
 	if (noted) {
-		if (note_get(tx, g, h.seq, &s->tries, &due) == -1)
+		if ((got = note_get(tx, g, h.seq, &s->tries, &due)) == -1)
 			return -1;
-		if (due > s->e.due_ns)
+		if (got == 1)	/* tried or kicked: its first delay is over */
 			s->e.due_ns = due;
 	}
 	return 1;

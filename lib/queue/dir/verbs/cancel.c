@@ -1,5 +1,5 @@
 /*
- * cancel: end messages or claims early: cancel, nack, purge.
+ * cancel: end messages, delays or claims early: cancel, kick, nack, purge.
  *
  * A cancel uses records that every version knows.  A message that waits is
  * claimed and acknowledged in one batch.  One that a command works on is marked
@@ -21,7 +21,9 @@
 
 #define STEP	256U			/* messages in a transaction */
 
-struct cancel {
+struct cancel {				/* or a kick */
+	int (*one)(struct txn *tx, struct cancel *a, const struct group *g,
+	    uint64_t seq);
 	uint32_t group;
 	const uint64_t *seqs;
 	int *errnums;
@@ -73,21 +75,28 @@ ack(struct txn *tx, uint32_t group, uint64_t no, uint64_t seq, uint64_t end)
 		.group = group, .claim_no = no, .rows = &row, .rows_cnt = 1 });
 }
 
+/* Claim a waiting message, so that the next record can settle it. */
 static int
-cancel_waiting(struct txn *tx, struct cancel *a, uint64_t seq,
-    const struct entry *e)
+seize(struct txn *tx, const struct cancel *a, uint64_t no,
+    const struct entry *e, uint64_t tries)
 {
-	uint64_t no = tx->root->next_claim + a->claims++;
-	struct claimed row = { .start = seq, .count = 1, .pos = e->pos,
-		.end = e->end, .kh = e->kh, .due_ns = e->due_ns };
+	struct claimed row = { .start = e->seq, .count = 1, .pos = e->pos,
+		.end = e->end, .kh = e->kh, .due_ns = e->due_ns, .tries = tries };
 	/* A lease that has run out already needs no holder. */
 	struct record claim = { .type = J_CLAIM, .group = a->group,
 		.claim = { .flags = CLAIM_LEASE, .no = no, .deadline_ns = 1 },
 		.rows = &row, .rows_cnt = 1 };
 
-	if (journal_add(tx, &claim) == -1)
-		return -1;
-	return ack(tx, a->group, no, seq, e->end);
+	return journal_add(tx, &claim);
+}
+
+static int
+cancel_waiting(struct txn *tx, struct cancel *a, const struct entry *e)
+{
+	uint64_t no = tx->root->next_claim + a->claims++;
+
+	return seize(tx, a, no, e, 0) == -1 ? -1 :
+	    ack(tx, a->group, no, e->seq, e->end);
 }
 
 /* Its command is to end; until then it keeps the key. */
@@ -131,9 +140,35 @@ cancel_one(struct txn *tx, struct cancel *a, const struct group *g,
 			return got == -1 ? -1 : ENOMSG;
 		if ((got = find_entry(tx, g, seq, &e)) != 1)
 			return got == -1 ? -1 : ENOMSG;
-		got = cancel_waiting(tx, a, seq, &e);
+		got = cancel_waiting(tx, a, &e);
 	}
 	return got == -1 || forget_id(tx, a->group, seq) == -1 ? -1 : errnum;
+}
+
+/* As cancel_one().  The message is claimed and put back, due now. */
+static int
+kick_one(struct txn *tx, struct cancel *a, const struct group *g, uint64_t seq)
+{
+	struct now now = due_now(tx->disk);
+	uint64_t no, tries, due;
+	struct entry pushed, e;
+	struct claim_row c;
+	struct range r;
+	int got;
+
+	if ((got = claim_covers(tx, a->group, seq, &c)) != 0 ||
+	    (got = done_find(tx, a->group, seq, &r)) != 0 ||
+	    (got = msg_entry(tx->disk, seq, &pushed)) != 1 ||
+	    (got = find_entry(tx, g, seq, &e)) != 1)
+		return got == -1 ? -1 : ENOMSG;
+	if ((got = note_get(tx, g, seq, &tries, &due)) == -1)
+		return -1;
+	if (due_passed(&now, got == 1 ? due : pushed.due_ns) &&
+	    due_passed(&now, e.due_ns))
+		return EALREADY;
+	no = tx->root->next_claim + a->claims++;
+	return seize(tx, a, no, &e, tries) == -1 ? -1 :
+	    journal_add_back(tx, a->group, no, true, now.wall, seq);
 }
 
 static int
@@ -151,7 +186,7 @@ cancel_fn(struct txn *tx, void *arg)
 	a->claims = 0;
 	a->told.len = 0;
 	for (size_t i = 0; i < a->cnt; i++)
-		if ((a->errnums[i] = cancel_one(tx, a, g, a->seqs[i])) == -1)
+		if ((a->errnums[i] = a->one(tx, a, g, a->seqs[i])) == -1)
 			return -1;
 	return journal_commit(tx);
 }
@@ -167,11 +202,10 @@ tell(struct disk *disk, const struct buf *holders)
 	}
 }
 
-int
-dir_cancel(struct queue *q, uint32_t group, const uint64_t *seqs,
-    int *errnums, size_t cnt)
+static int
+in_steps(struct queue *q, struct cancel a, const uint64_t *seqs, int *errnums,
+    size_t cnt)
 {
-	struct cancel a = { .group = group };
 	int r = 0;
 
 	for (size_t i = 0; i < cnt && r != -1; i += a.cnt) {
@@ -189,13 +223,33 @@ dir_cancel(struct queue *q, uint32_t group, const uint64_t *seqs,
 	return 0;
 }
 
+int
+dir_cancel(struct queue *q, uint32_t group, const uint64_t *seqs,
+    int *errnums, size_t cnt)
+{
+	return in_steps(q, (struct cancel){ .one = cancel_one, .group = group },
+	    seqs, errnums, cnt);
+}
+
+int
+dir_kick(struct queue *q, uint32_t group, const uint64_t *seqs,
+    int *errnums, size_t cnt)
+{
+	return in_steps(q, (struct cancel){ .one = kick_one, .group = group },
+	    seqs, errnums, cnt);
+}
+
 bool
 dir_cancelled(struct queue *q, const struct queue_claim *c)
 {
+	struct queue_hold h;
 	char word;
 
-	(void)q;
-	return c->holder_fd != -1 && read(c->holder_fd, &word, 1) == 1;
+	if (c->holder_fd == -1 || read(c->holder_fd, &word, 1) != 1)
+		return false;
+	/* In a kept holder, the byte may be meant for an earlier message. */
+	return !c->kept || dir_hold(q, c->group, c->extents[0].seq, &h) != 1 ||
+	    h.fenced;
 }
 
 /* --- nack ---------------------------------------------------------------- */

@@ -142,6 +142,7 @@ delayed_ahead(struct txn *tx, const struct group *g, uint64_t *cnt,
 	struct wal_batch b;
 	struct msg_head h;
 	struct range r;
+	uint64_t tries, due;
 	int got, done;
 
 	*cnt = 0;
@@ -168,7 +169,9 @@ delayed_ahead(struct txn *tx, const struct group *g, uint64_t *cnt,
 			/* Purged, or before the group's beginning? */
 			if ((done = done_find(tx, g->no, h.seq, &r)) == -1)
 				return -1;
-			*cnt += done == 0;
+			if ((got = note_get(tx, g, h.seq, &tries, &due)) == -1)
+				return -1;
+			*cnt += done == 0 && (got == 0 || !due_passed(&now, due));
 		}
 	}
 	return 0;
@@ -295,7 +298,7 @@ dir_stats(struct queue *q, struct queue_stats *st)
 struct state {
 	uint32_t group;
 	uint64_t seq;
-	int64_t due_ns;		/* as pushed */
+	int64_t due_ns;		/* as pushed, until a try or a kick replaces it */
 	uint32_t tries;
 	enum queue_state state;
 	const struct queue_message *m;	/* for its id, or NULL */
@@ -331,14 +334,12 @@ find_silence(struct txn *tx, const struct group *g, struct state *s)
 	return 0;
 }
 
-/* As pushed, and as its last try left it. */
 static enum queue_state
-waiting(const struct disk *disk, int64_t due_ns, uint64_t again_ns)
+waiting(const struct disk *disk, int64_t due_ns)
 {
 	struct now now = due_now(disk);
 
-	return due_passed(&now, (uint64_t)due_ns) &&
-	    due_passed(&now, again_ns) ? QUEUE_READY : QUEUE_DELAYED;
+	return due_passed(&now, (uint64_t)due_ns) ? QUEUE_READY : QUEUE_DELAYED;
 }
 
 static int
@@ -389,7 +390,9 @@ state_fn(struct txn *tx, void *arg)
 	    (got == 0 && find_silence(tx, g, s) == -1))
 		return -1;
 	s->tries = (uint32_t)tries;
-	s->state = waiting(tx->disk, s->due_ns, due);
+	if (got == 1)
+		s->due_ns = (int64_t)due;
+	s->state = waiting(tx->disk, s->due_ns);
 	return 0;
 }
 
@@ -403,7 +406,7 @@ look_up(struct queue *q, struct state *s)
 	if (s->m->id == NULL && said->group == s->group &&
 	    said->tail == tail && s->seq >= said->start && s->seq < said->end) {
 		s->state = said->finished ? QUEUE_FINISHED :
-		    waiting(&q->disk, s->due_ns, 0);
+		    waiting(&q->disk, s->due_ns);
 		return 0;
 	}
 	if (txn_run(q->engine, state_fn, s) == -1)
@@ -451,6 +454,9 @@ dir_browse(struct queue *q, uint32_t group, uint64_t *pos,
 	s.m = m;
 	if (look_up(q, &s) == -1)
 		return -1;
+	m->ready_ns = s.due_ns;
+	if (s.due_ns != m->due_ns || s.state == QUEUE_IN_FLIGHT)
+		m->due_ns = due_by_now(&q->disk, m->due_ns);
 	m->attempt = s.tries + 1;
 	m->id_passed_on = s.id_passed_on;
 	*state = s.state;

@@ -230,12 +230,13 @@ set_all(const char *path, const char *const *a)
 		return -1;
 	for (; r == 0 && *a != NULL; a++) {
 		size_t len = strcspn(*a, "=");
+		const char *value = *a + len + ((*a)[len] == '=');
 
 		(void)snprintf(name, sizeof(name), "%.*s", (int)len, *a);
-		r = dir_set(q, name, (*a)[len] == '=' ? *a + len + 1 : "");
+		r = dir_set(q, name, value);
 		if (r == -1 && errno == EINVAL)
-			(void)queue_fail(EINVAL, "%s: no such attribute, or no "
-			    "such value of it", *a);
+			(void)queue_fail_attribute(q, name, value,
+			    dir_attribute);
 	}
 	saved = errno;
 	dir_close(q);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/queue/dir/index/attr.h"
 #include "lib/queue/dir/journal/journal.h"
 #include "settle.h"
 
@@ -93,6 +94,9 @@ extend_record(struct txn *tx, const struct receipt *r, int64_t lease_ns)
 static int
 one_receipt(struct txn *tx, const struct receipts *a, const char *text)
 {
+	static const struct queue_fate spent = { .kind = QUEUE_DIE,
+		.reason = "tries" };
+	uint64_t tries = attr_now(tx->disk, ATTR_TRIES);
 	struct claim_row row;
 	struct receipt r;
 	int got;
@@ -104,8 +108,10 @@ one_receipt(struct txn *tx, const struct receipts *a, const char *text)
 	if (got != 1 || (row.flags & CLAIM_LEASE) == 0 ||
 	    row.deadline_ns <= (uint64_t)boot_now_ns())
 		return ESTALE;
-	return a->fate != NULL ? settle_fate(tx, r.group, &row, a->fate) :
-	    extend_record(tx, &r, a->lease_ns);
+	if (a->fate == NULL)
+		return extend_record(tx, &r, a->lease_ns);
+	return settle_fate(tx, r.group, &row, a->fate->kind == QUEUE_RETRY &&
+	    tries != 0 && row.tries + 1 >= tries ? &spent : a->fate);
 }
 
 /* Settled by this very transaction, which the index does not know yet? */

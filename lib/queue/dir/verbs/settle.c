@@ -199,12 +199,22 @@ out:
 
 /* Nothing of the claim is left: its holder is not needed for it. */
 static void
-let_go(struct queue *q, const struct queue_claim *c)
+let_go(struct queue *q, struct queue_claim *c)
 {
-	if (c->flags & CLAIM_RUN)
+	c->messages = 0;
+	if ((c->flags & CLAIM_RUN) != 0 && !c->kept)
 		holder_end(&q->disk, c->holder, -1);
 	else if (c->holder == q->disk.holder && q->taker.open_claims > 0)
 		q->taker.open_claims--;
+}
+
+/* With unsettled messages the FIFO stays: a sweep finds it without a reader. */
+void
+dir_let_go(struct queue *q, struct queue_claim *c)
+{
+	if (c->messages == 0)
+		holder_end(&q->disk, c->holder, -1);
+	c->kept = false;
 }
 
 void

@@ -8,6 +8,8 @@
  * nobody is kept waiting by a long row of blocked ones.
  */
 
+#include <sys/stat.h>
+
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -23,6 +25,7 @@
 #include "verbs.h"
 
 #define SCAN_STEP	500
+#define SKIP_MAX	100		/* retries, in search of an untried message */
 #define HEADS_MAX	(LANES + 1)
 #define EXTENTS_MAX	20000U		/* in one claim */
 
@@ -51,7 +54,8 @@ struct taking {
 	size_t heads_cnt;
 	bool more;
 	bool first;			/* of this process: look at all holders */
-	int64_t every_ns, next_ns;	/* of the queue's rate; 0: none */
+	struct pace pace;
+	uint64_t retry_end;		/* after the first retry taken; 0: none */
 	bool early;			/* nothing may be taken yet */
 	bool held_back;			/* and something could be */
 };
@@ -238,7 +242,7 @@ load_head(struct txn *tx, struct taking *t, struct head *h, uint64_t seq)
 }
 
 static int
-load_heads(struct txn *tx, struct taking *t)
+load_heads(struct txn *tx, struct taking *t, uint64_t from)
 {
 	struct head *h = t->heads;
 	unsigned int lane = 0;
@@ -247,9 +251,11 @@ load_heads(struct txn *tx, struct taking *t)
 
 	t->heads_cnt = 0;
 	while (t->g->ready > 0 && lane <= LANES &&
-	    (got = view_ready(tx, t->g, &lane, 0, &e)) != 0) {
+	    (got = view_ready(tx, t->g, &lane, from, &e)) != 0) {
 		if (got == -1)
 			return -1;
+		if (e.seq < from)
+			continue;	/* the beginning of a later lane */
 		if (lane_ok(t->how, lane)) {
 			h->e = e;
 			h->lane = lane;
@@ -280,15 +286,15 @@ take_run(struct txn *tx, struct taking *t, uint64_t kh, uint64_t seq)
 }
 
 static int
-take_ready(struct txn *tx, struct taking *t)
+take_ready(struct txn *tx, struct taking *t, uint64_t from, bool untried_only)
 {
 	uint64_t tries, due;
 	struct head *h;
 	struct entry e;
-	size_t i, at;
-	int got;
+	size_t i, at, skipped = 0;
+	int got, tried;
 
-	if (load_heads(tx, t) == -1)
+	if (load_heads(tx, t, from) == -1)
 		return -1;
 	while (t->heads_cnt > 0 && t->left > 0) {
 		for (i = 1, at = 0; i < t->heads_cnt; i++)
@@ -301,12 +307,18 @@ take_ready(struct txn *tx, struct taking *t)
 		if (full(t, &e))
 			break;
 		tries = 0;
-		if (e.count == 1 &&
-		    note_get(tx, t->g, e.seq, &tries, &due) == -1)
+		tried = e.count > 1 ? 0 : note_get(tx, t->g, e.seq, &tries, &due);
+		if (tried == -1)
 			return -1;
-		if (pick(tx, t, &e, tries) == -1 ||
-		    (e.kh != 0 && take_run(tx, t, e.kh, e.seq + 1) == -1))
+		if (tried == 1 && untried_only) {
+			if (++skipped == SKIP_MAX)
+				break;
+		} else if (pick(tx, t, &e, tries) == -1 ||
+		    (e.kh != 0 && take_run(tx, t, e.kh, e.seq + 1) == -1)) {
 			return -1;
+		} else if (tried == 1 && t->retry_end == 0) {
+			t->retry_end = e.seq + 1;
+		}
 		got = load_head(tx, t, h, e.seq + e.count);
 		if (got == -1)
 			return -1;
@@ -358,6 +370,40 @@ take_scanning(struct txn *tx, struct taking *t)
 		scan_pass(t->g, &s);
 	}
 	return 0;
+}
+
+/* --- whose turn ---------------------------------------------------------- */
+
+/*
+ * Strictly earliest first, a few messages that keep failing would occupy every
+ * consumer.  So an untried message follows each retry, and the search for the next
+ * retry begins after the last one.  Only the first message of a key is ever ready,
+ * so no choice here can break the order of a key.
+ */
+static int
+choose(struct txn *tx, struct taking *t)
+{
+	struct pace *p = &t->pace;
+	bool turns = t->how->fair && p->retry_from != 0;
+
+	t->retry_end = 0;
+	if (turns && p->untried_first && (take_ready(tx, t, 0, true) == -1 ||
+	    take_scanning(tx, t) == -1))
+		return -1;
+	if (t->rows_cnt == 0) {
+		if (turns && take_ready(tx, t, p->retry_from, false) == -1)
+			return -1;
+		if (t->rows_cnt == 0 && (take_ready(tx, t, 0, false) == -1 ||
+		    take_scanning(tx, t) == -1))
+			return -1;
+		p->retry_from = t->retry_end;
+	}
+	p->untried_first = t->retry_end != 0;
+	if (t->c->messages == 0 ||
+	    (p->every_ns == 0 && !turns && !p->untried_first))
+		return 0;
+	p->next_ns = boot_now_ns() + p->every_ns;
+	return pace_put(tx, t->group, p);
 }
 
 /* --- the record ---------------------------------------------------------- */
@@ -468,24 +514,21 @@ take_fn(struct txn *tx, void *arg)
 	t->taker->paced = t->held_back = false;
 	if (attr_now(tx->disk, ATTR_PAUSED) != 0)
 		return 0;
-	if (pace_look(tx, t->group, &t->every_ns, &t->next_ns) == -1)
+	if (pace_get(tx, t->group, &t->pace) == -1)
 		return -1;
-	t->early = t->next_ns > boot_now_ns();
-	if (t->every_ns > 0)
+	t->early = t->pace.next_ns > boot_now_ns();
+	if (t->pace.every_ns > 0)
 		t->left = 1;
 	if (view_ripen(tx, t->g, &t->now, SCAN_STEP, &t->more) == -1)
 		return -1;
 	if (t->more)
 		return 2;
-	if (take_ready(tx, t) == -1 || take_scanning(tx, t) == -1)
+	if (choose(tx, t) == -1)
 		return -1;
 	if (t->rows_cnt > 0) {
 		if (t->c->extents_cnt > 1)
 			qsort(t->c->extents, t->c->extents_cnt,
 			    sizeof(*t->c->extents), compare_extents);
-		if (t->every_ns > 0 && t->c->extents_cnt > 0 &&
-		    pace_taken(tx, t->group, t->every_ns) == -1)
-			return -1;
 		if (claim_record(tx, t) == -1)
 			return -1;
 		return t->c->extents_cnt > 0 ? 1 : 2;
@@ -500,7 +543,7 @@ take_fn(struct txn *tx, void *arg)
 	*t->again = 0;
 	if (t->held_back) {
 		t->taker->paced = true;
-		*t->again = wall_now_ns() + t->next_ns - boot_now_ns();
+		*t->again = wall_now_ns() + t->pace.next_ns - boot_now_ns();
 		return 0;
 	}
 	if (t->g->waiting > 0) {
@@ -522,9 +565,13 @@ need_holder(struct disk *disk, const struct queue_take *how,
 		disk->holder = 0;
 		return -1;
 	}
-	if (how->run)
-		return holder_make(disk, HOLDER_RUN, &c->holder, &c->holder_fd,
-		    &c->lock_fd);
+	if (how->run) {
+		if (!c->kept && holder_make(disk, HOLDER_RUN, &c->holder,
+		    &c->holder_fd, &c->lock_fd) == -1)
+			return -1;
+		c->kept = how->keep;
+		return 0;
+	}
 	if (how->lease_ns <= 0)
 		c->holder = disk->holder;
 	return 0;
@@ -561,9 +608,9 @@ dir_take(struct queue *q, uint32_t group, const struct queue_take *how,
 	int r, saved;
 	bool claimed;
 
-	memset(claim, 0, sizeof(*claim));
+	if (!how->keep || !claim->kept)
+		*claim = (struct queue_claim){ .holder_fd = -1, .lock_fd = -1 };
 	claim->group = group;
-	claim->holder_fd = claim->lock_fd = -1;
 	*again_ns = 0;
 	if ((t = calloc(1, sizeof(*t))) == NULL)
 		return -1;
@@ -598,13 +645,16 @@ dir_take(struct queue *q, uint32_t group, const struct queue_take *how,
 	free(t);
 	q->taker.open_claims += claimed && claim->holder == q->disk.holder;
 	if (r == 1) {
+		if (claim->kept)	/* its time says since when it has these */
+			(void)futimens(claim->holder_fd, NULL);
+		claim->at = 0;
 		claim->at_pos = claim->extents[0].pos;
 		claim->at_seq = claim->extents[0].seq;
 		return 1;
 	}
 	/* A claim that stands keeps its FIFO: closed, it frees the key; gone,
 	 * it would count as held. */
-	if (how->run && !claimed)
+	if (how->run && !claimed && !claim->kept)
 		holder_end(&q->disk, claim->holder, -1);
 	queue_claim_release(claim);
 	errno = saved;
@@ -653,6 +703,7 @@ dir_claim_next(struct queue *q, struct queue_claim *c,
 			msg_skipped(&q->disk, c->at_seq, h.seq);
 			c->at_seq = h.seq + 1;
 			m->attempt = x->attempt;
+			m->due_ns = due_by_now(&q->disk, m->due_ns);
 			return 1;
 		}
 	}

@@ -55,7 +55,7 @@ OP(set); OP(check); OP(limits); OP(attribute);		/* set.c */
 OP(push); OP(push_abandon); OP(push_commit);		/* push.c */
 OP(push_finish); OP(room); OP(waiting);
 OP(take); OP(paced); OP(claim_next); OP(skipped);	/* take.c */
-OP(settle); OP(settle_each); OP(sync);			/* settle.c */
+OP(settle); OP(settle_each); OP(let_go); OP(sync);	/* settle.c */
 OP(receipt); OP(receipts);				/* receipt.c */
 OP(arm); OP(wait);					/* wait.c */
 OP(group); OP(depth); OP(stats);			/* look.c */
@@ -63,6 +63,7 @@ OP(browse); OP(find); OP(expect); OP(hold);
 OP(dead_next); OP(dead_many);				/* dead.c */
 OP(group_add); OP(group_reset); OP(group_remove);	/* groups.c */
 OP(cancel); OP(cancelled); OP(nack); OP(purge);		/* cancel.c */
+OP(kick);
 OP(verify); OP(repair); OP(compact);			/* verify.c */
 OP(salvage);						/* salvage.c */
 
