@@ -39,15 +39,23 @@ packages() {
 	test	socat		socat
 	test	gnuplot		gnuplot-nox
 	test	systemd-analyze	systemd
+	test	node		nodejs
+	test	-		python3
 	test	zsh		zsh
 	test	xz		xz-utils
 	lint	clang		clang
 	lint	clang-tidy	clang-tidy
 	lint	cppcheck	cppcheck
+	lint	-		eslint
+	lint	-		mypy
+	lint	pyflakes3	pyflakes3
 	lint	mandoc		mandoc
 	lint	shellcheck	shellcheck
 	bench	go		golang-go
 	bench	-		golang-etcd-server-dev
+	bench	-		python3-celery
+	bench	-		python3-hiredis
+	bench	-		python3-rq
 	bench	curl		curl
 	fuzz	clang		clang
 	fuzz	-		libclang-rt-dev

@@ -17,7 +17,7 @@ mapfile -t headers < <(find lib cmd tests/unit tests/fuzz -name '*.h')
 pages=(man/*.[1-8])
 bats=(tests/*/*.bats)
 scripts=(tools/*.sh tests/*.sh tests/{support,queue,bench,torture,fuzz}/*.{sh,bash}
-    .ci/run)
+    examples/*.sh .ci/run)
 
 flags=(-std=c11 -D_GNU_SOURCE '-DVERSION="0"' -I.)
 read -ra bsd < <(pkg-config --cflags libbsd-overlay)
@@ -268,6 +268,21 @@ gate_shellcheck() {
 	    shellcheck -S warning -e SC2154 &&
 	    largest "${scripts[@]}" | xargs -P "$cpus" -n 2 \
 		shellcheck -x -S warning
+}
+
+# The libraries of peers are not installed for this, and count as untyped.
+gate_python() {
+	local files
+	mapfile -t files < <(find examples tests -name '*.py')
+	pyflakes3 "${files[@]}" && /usr/bin/mypy --strict --no-site-packages \
+	    --disable-error-code import --cache-dir "$out/mypy" "${files[@]}"
+}
+
+# A node from elsewhere does not know where Debian keeps its modules.
+gate_javascript() {
+	echo '{ "extends": "eslint:recommended" }' >"$out/eslint.json"
+	NODE_PATH=/usr/share/nodejs /usr/bin/eslint -f unix --no-eslintrc \
+	    -c "$out/eslint.json" --env node,es2020 examples
 }
 
 # A test waits for something, with a limit; see wait_until in helpers.bash.

@@ -101,11 +101,12 @@ wait_for_one(const struct waiter *w, const struct queue_group_stats *g,
 static int
 wait_for_some(const struct waiter *w, const struct seqs *seqs)
 {
-	uint64_t first = queue_needs_sync(w->q) ? 0 : 1;	/* on a server */
+	uint64_t first;
 	struct queue_stats st;
 	int status = EX_OK, rc;
 
 	check(w, queue_stats(w->q, &st));
+	first = st.remote ? 1 : 0;
 	for (size_t i = 0; i < seqs->cnt; i++)
 		if (seqs->seq[i] < first || seqs->seq[i] - first >= st.pushed) {
 			warnx("%s: message %" PRIu64 " was never pushed",

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # What became of a job: waiting for it, its results, and stopping all of it.
+# The tests with no-nats need the numbers, states or verbs of a directory.
 # shellcheck disable=SC2016
 
 bats_require_minimum_version 1.8.0
@@ -24,6 +25,7 @@ setup() {
 	run -0 qctl wait q "$good"
 }
 
+# bats test_tags=no-nats
 @test "wait: for every group, and for the command of -m" {
 	qctl create q groups=a,b
 	qpush q job
@@ -35,6 +37,7 @@ setup() {
 	run -0 qctl wait q 0
 }
 
+# bats test_tags=no-nats
 @test "results: output, status and id of the last try" {
 	qpush -I 1 q good bad
 	run -123 qpop -ax -P 2 -r 2 -B 0 --results r q sh -c '
@@ -51,6 +54,7 @@ setup() {
 	assert_file r/3/status '143 time limit'
 }
 
+# bats test_tags=no-nats
 @test "results: a directory serves one queue and group" {
 	qctl create q groups=main,b
 	qpush q a
@@ -63,6 +67,7 @@ setup() {
 	run -64 qpop --results s other
 }
 
+# bats test_tags=no-nats
 @test "results: synced before the acknowledgement, which a failure prevents" {
 	qpush q a b
 	strace -y -o trace -e trace=fsync,fdatasync,pwrite64,pwritev \
@@ -73,6 +78,7 @@ setup() {
 	assert_eq "$(qctl ls q | cut -f 1,2,4)" $'1\tready\t0'
 }
 
+# bats test_tags=no-nats
 @test "stop: the key is busy until every process has cleaned up" {
 	echo 'trap "touch told; cat go; exit" TERM; touch up; cat never & wait' >program
 	qpush -k k q first second
@@ -86,6 +92,7 @@ setup() {
 	run -0 qpop q
 }
 
+# bats test_tags=no-nats
 @test "stop: reaches other process groups and orphans, and no other job" {
 	echo 'echo $$ >>"pids.$Q_SEQ"; exec cat never' >program
 	qpush q a b

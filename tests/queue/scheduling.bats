@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Which message comes when: retries, delays, rates and leases, in combination.
+# The tests with no-nats need the numbers, states or verbs of a directory.
 # shellcheck disable=SC2016
 
 bats_require_minimum_version 1.8.0
@@ -9,6 +10,7 @@ load ../support/terminal
 # Messages that begin with "down" are never done.
 job=(sh -c 'echo "$1"; case $1 in down*) exit 75; esac' sh)
 
+# bats test_tags=no-nats
 @test "turns: retries starve neither untried messages nor each other" {
 	local want='down1 down1 down2 down2 a1 down1 a2 down2 b down1 down2 down1'
 	for queue in q r; do
@@ -20,6 +22,7 @@ job=(sh -c 'echo "$1"; case $1 in down*) exit 75; esac' sh)
 	    xargs)" "$want" 'one qpop for each message'
 }
 
+# bats test_tags=no-nats
 @test "turns: in batches, with leases, and for a message that was delayed" {
 	qpush q down1 down2 good
 	run -123 qpop -n 6 -b 2 -B 0 q sh -c 'cat; exit 75'
@@ -30,6 +33,7 @@ job=(sh -c 'echo "$1"; case $1 in down*) exit 75; esac' sh)
 	assert_eq "$(qpop -l 1h r | cut -f 2)" good
 }
 
+# bats test_tags=no-nats
 @test "kick: ends a delay and a backoff, keeps tries and order, and lasts" {
 	qpush q retry
 	qpush -D 1d -k k q first second
@@ -57,6 +61,7 @@ job=(sh -c 'echo "$1"; case $1 in down*) exit 75; esac' sh)
 	run -1 qctl kick q 0 99
 }
 
+# bats test_tags=no-nats
 @test "rate: a new one holds at once, for -n, -b and workers too" {
 	qctl create q rate=1/h
 	seq 7 | qpush q
@@ -71,6 +76,7 @@ job=(sh -c 'echo "$1"; case $1 in down*) exit 75; esac' sh)
 	assert_eq "$(qdepth q)" 0
 }
 
+# bats test_tags=nats
 @test "lease: nack -D uses up the tries, and a plain nack does not" {
 	qctl create q tries=2
 	qpush q bad
@@ -80,6 +86,7 @@ job=(sh -c 'echo "$1"; case $1 in down*) exit 75; esac' sh)
 	assert_eq "$(qctl dead ls q | cut -f 3,4)" $'2\ttries'
 }
 
+# bats test_tags=no-nats
 @test "age: with -S ready, a scheduled message is not late" {
 	old='{"payload":"a","ts":"2020-01-01T00:00:00Z"'
 	printf '\n%s\n\r\n\n' "$old"',"due":"2200-01-01T00:00:00Z"}' | qpush -J q
@@ -89,12 +96,14 @@ job=(sh -c 'echo "$1"; case $1 in down*) exit 75; esac' sh)
 	run -1 qdepth -S ready -A 1h q
 }
 
+# bats test_tags=no-nats
 @test "delay: a time with a zone survives a dump" {
 	qpush -D 2137-01-02T08:00:00+02:00 q a
 	qctl dump q | qpush -J r
 	assert_eq "$(qctl ls -J r | jq -r .due)" 2137-01-02T06:00:00.000000000Z
 }
 
+# bats test_tags=no-nats
 @test "listings say that a queue is paused, and what their rows mean" {
 	qctl create q paused=yes
 	qpush q a
@@ -106,6 +115,7 @@ job=(sh -c 'echo "$1"; case $1 in down*) exit 75; esac' sh)
 	sees 'waiting +0  .producers that wait.*live +[0-9]+  .bytes'
 }
 
+# bats test_tags=no-nats
 @test "an unknown attribute gets the list of attributes" {
 	run -64 qctl create q retries=3
 	assert_match "$stderr" 'no such attribute.* max-messages .* tries .* rate$'

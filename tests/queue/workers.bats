@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # qpop --worker: commands that stay for many messages; see qpop-worker(1).
+# The tests with no-nats need the numbers, states or verbs of a directory.
 # shellcheck disable=SC2016
 
 bats_require_minimum_version 1.8.0
@@ -34,6 +35,7 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	assert_eq "$(qdepth q)" 0
 }
 
+# bats test_tags=no-nats
 @test "worker: an answer means what an exit status means" {
 	worker 'echo "on $m" >&2; echo "$m" >&3'
 	qpush q 0 1 65 $'100 no\tuser' "2 $(seq -s + 30)"
@@ -75,6 +77,7 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	assert_eq "$(sort -n <<<"$output")" "$(seq 20)"
 }
 
+# bats test_tags=no-nats
 @test "worker: a broken one stops qpop and spares the queue" {
 	seq 9 | qpush q
 	for option in -r1 -m; do
@@ -88,6 +91,7 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	assert_eq "$(qdepth q)" 6
 }
 
+# bats test_tags=no-nats
 @test "worker: a malformed or early answer acknowledges nothing" {
 	worker 'printf "$m\n" >&3'
 	qpush q ok 0 '' 0 256 0 '0\n0' 0 '0 %70000s' 0
@@ -113,6 +117,7 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	assert_started 2
 }
 
+# bats test_tags=no-nats
 @test "worker: with -J the answer names its message" {
 	worker 'printf "%s\n" "$m" | jq -r .payload >&3'
 	qpush q '0 0' '0 0' '2 0' 0
@@ -120,6 +125,7 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	assert_eq "$(dead_letters 1 | xargs)" '1 3'
 }
 
+# bats test_tags=no-nats
 @test "worker: records of every framing and size" {
 	worker 'echo 0 >&3'
 	qpush q $'a\nb' ''
@@ -133,6 +139,7 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	cmp want got
 }
 
+# bats test_tags=no-nats
 @test "worker: -T and cancel end the worker, and the next one goes on" {
 	worker '[ "$m" = ok ] || { touch up; cat go; }; echo 0 >&3'
 	qpush q hangs ok
@@ -146,6 +153,7 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	assert_eq "$(dead_letters 1,4)" $'2\ttime limit'
 }
 
+# bats test_tags=no-nats
 @test "worker: a first signal waits for the answer, a second puts back" {
 	worker 'touch "$m"; cat go; echo 0 >&3'
 	qpush q a b
@@ -162,6 +170,7 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	assert_eq "$(qctl ls q | cut -f 1,2,4)" $'1\tready\t0'
 }
 
+# bats test_tags=no-nats
 @test "worker: one that outlives qpop holds its later messages, too" {
 	worker '[ "$m" = a ] || { trap "" TERM; touch up; cat go; }; echo 0 >&3'
 	qpush -k k q a b c
@@ -175,6 +184,7 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	assert_eq "$output" 'b 2'
 }
 
+# bats test_tags=no-nats
 @test "worker: a cancel that comes too late spares the next message" {
 	worker 'for fifo in q/holders/*; do printf c >"$fifo"; done
 	    echo seen >&2; cat go; echo 0 >&3'
@@ -200,6 +210,7 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	    'qpop: waiting for worker 1 to answer with a line such as "0" on descriptor 3'
 }
 
+# bats test_tags=no-nats
 @test "worker: the examples" {
 	local name=$' a\r\xc3\xa4\\' example
 	echo 1234 >"$name"

@@ -4,7 +4,7 @@
  * A duration that was asked for must not grow when the wall clock is set back.
  * So it is counted on a clock that goes on as the wall clock went when the
  * control page was made, or is ahead of that.  A time of day follows the wall
- * clock.  The mark in due_ns tells them apart (queue_due_after); released
+ * clock.  The mark in due_ns tells them apart (queue_due); released
  * versions leave none, and their times follow the wall clock, too.
  */
 

@@ -449,6 +449,8 @@ static int
 one_receipt(struct jet *q, const char *receipt, const struct queue_fate *fate,
     int64_t lease_ns)
 {
+	static const struct queue_fate spent = { .kind = QUEUE_DIE,
+	    .reason = "tries" };
 	struct lease l = { .tried = fate != NULL && fate->kind == QUEUE_RETRY };
 	struct jet_ask note = { .arg = &l, .cnt = 1, .send = send_lease_note,
 	    .answer = jet_noted };
@@ -463,6 +465,8 @@ one_receipt(struct jet *q, const char *receipt, const struct queue_fate *fate,
 	if (fate == NULL)
 		return note_end(q, &l, ends_ns) == -1 ? -1 :
 		    tell_later(q, l.reply, ends_ns);
+	if (l.tried && q->set.tries != 0 && l.h.attempt >= q->set.tries)
+		fate = &spent;
 	if (fate->kind == QUEUE_DIE)
 		return jet_bury(q, &l.h.r, l.h.attempt, fate) == -1 ? -1 :
 		    ack_lease(q, &l);
