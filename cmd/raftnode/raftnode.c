@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/raftnode/serve/serve.h"
 #include "lib/exits.h"
 #include "lib/log.h"
 #include "lib/num.h"
@@ -19,11 +20,12 @@
 #include "lib/ready.h"
 #include "lib/sock.h"
 #include "lib/standard.h"
-#include "raftnode.h"
 
 #define ELECTION_MIN_MS	10
 #define ELECTION_MAX_MS	60000
 #define SNAPSHOT_ENTRIES	8192
+#define LEAVE_MS	2000		/* from the signal, to hand over */
+#define LISTENERS	4
 
 /* Options without a letter. */
 enum { OPT_LAST = 256, OPT_PASSWORD, OPT_READY_FD, OPT_SNAPSHOT };
@@ -61,6 +63,13 @@ static const struct opt_set set = {
 };
 
 static struct node node;
+static struct listener {
+	int fd;			/* or -1 */
+	bool peers, tcp;
+	uv_poll_t poll;
+} listeners[LISTENERS];
+static uv_timer_t stop_timer;
+static int caught;		/* the signal */
 
 static int64_t
 milliseconds(void)
@@ -159,98 +168,55 @@ read_password(struct node *n)
 /* --- the loop ------------------------------------------------------------ */
 
 static void
-turn(struct node *n)
+stop(uv_timer_t *t)
 {
-	node_raft_watch(n);
-	if (n->applied_something) {
-		n->applied_something = false;
-		/* Before anybody is told; see last.c. */
-		last_stored(0, node_commit(n));
-		park_look(n);
-	}
-	round_due(n);
-	do {
-		round_submit(n);
-		forward_flush(n);
-		conn_flush_all(n);
-	} while (conn_resume_all(n));
+	(void)uv_timer_stop(t);
+	for (int i = 0; i < LISTENERS; i++)
+		if (listeners[i].fd != -1)
+			(void)uv_poll_stop(&listeners[i].poll);
+	serve_stop(&node);
 }
 
 static void
 on_check(uv_check_t *h)
 {
-	turn(h->data);
+	(void)h;
+	serve_turn(&node);
 }
 
 static void
 on_prepare(uv_prepare_t *h)
 {
-	turn(h->data);
-	node_waits(h->data);
-}
-
-static void
-on_client(uv_poll_t *h, int status, int events)
-{
-	struct node *n = h->data;
-
-	(void)events;
-	if (status == 0)
-		conn_accept(n, h == &n->client_poll ? n->client_fd :
-		    n->client_tcp_fd);
-}
-
-static void
-on_peer(uv_poll_t *h, int status, int events)
-{
-	struct node *n = h->data;
-
-	(void)events;
-	if (status == 0)
-		peer_accept(n, h == &n->peer_poll ? n->peer_fd :
-		    n->peer_tcp_fd);
-}
-
-static void
-on_sweep(uv_timer_t *t)
-{
-	struct node *n = t->data;
-
-	node_disk_check(n);
-	data_keep(n);
-	node_note_members(n);
-	peer_sweep(n);
-	conn_sweep(n);
-	forward_sweep(n);
-	fetch_sweep();
-	survey_sweep(n);
-	member_sweep(n);
-	compare_sweep(n);
-	announce_sweep(n);
+	(void)h;
+	serve_turn(&node);
+	if (node.leaving && !node.closing && !serve_needed(&node))
+		(void)uv_timer_start(&stop_timer, stop, 0, 0);
+	node_waits(&node);
 }
 
 static void
 on_signal(uv_signal_t *h, int sig)
 {
-	struct node *n = h->data;
-
-	if (n->closing)
+	(void)h;
+	if (node.leaving)
 		_exit(128 + sig);
 	log_info("closing signal=%d", sig);
 	ready_notify("STOPPING=1");
-	n->signal = sig;
-	n->closing = true;
-	n->serving = false;
-	(void)uv_poll_stop(&n->client_poll);
-	(void)uv_poll_stop(&n->peer_poll);
-	if (n->client_tcp_fd != -1)
-		(void)uv_poll_stop(&n->client_tcp_poll);
-	if (n->peer_tcp_fd != -1)
-		(void)uv_poll_stop(&n->peer_tcp_poll);
-	round_lost(n);
-	forward_close(n, "closing");
-	peer_stop(n);
-	node_raft_close(n);
+	caught = sig;
+	serve_leave(&node);
+	(void)uv_timer_start(&stop_timer, stop, LEAVE_MS, 0);
+}
+
+static void
+on_listener(uv_poll_t *h, int status, int events)
+{
+	const struct listener *l = h->data;
+
+	(void)events;
+	if (status == 0 && l->peers)
+		peer_accept(&node.peers, l->fd, l->tcp);
+	else if (status == 0)
+		conn_accept(&node, l->fd, l->tcp);
 }
 
 static int
@@ -284,48 +250,37 @@ open_tcp(const char *address)
 static void
 open_sockets(struct node *n)
 {
-	n->client_fd = open_socket(n, "client");
-	n->peer_fd = open_socket(n, "raft");
-	n->client_tcp_fd = open_tcp(n->o.listen);
-	n->peer_tcp_fd = open_tcp(n->cluster.address);
+	listeners[0] = (struct listener){ .fd = open_socket(n, "client") };
+	listeners[1] = (struct listener){ .fd = open_socket(n, "raft"), .peers = true };
+	listeners[2] = (struct listener){ .fd = open_tcp(n->o.listen), .tcp = true };
+	listeners[3] = (struct listener){ .fd = open_tcp(n->disk.cluster.address),
+	    .peers = true, .tcp = true };
+	for (struct listener *l = listeners; l < listeners + LISTENERS; l++) {
+		l->poll.data = l;
+		if (l->fd != -1 && (uv_poll_init(n->loop, &l->poll, l->fd) != 0 ||
+		    uv_poll_start(&l->poll, UV_READABLE, on_listener) != 0))
+			errx(EX_OSERR, "event loop");
+	}
 }
 
+/* libuv runs the handle that was started last first, and libraft's must precede ours. */
 static void
-poll_accept(struct node *n, uv_poll_t *h, int fd, uv_poll_cb cb)
+start_loop(uv_loop_t *l)
 {
-	if (fd == -1)
-		return;
-	h->data = n;
-	if (uv_poll_init(n->loop, h, fd) != 0 ||
-	    uv_poll_start(h, UV_READABLE, cb) != 0)
-		errx(EX_OSERR, "event loop");
-}
+	static uv_signal_t sigint, sigterm;
+	static uv_prepare_t prepare;
+	static uv_check_t check;
 
-static void
-start_loop(struct node *n)
-{
-	uv_loop_t *l = n->loop;
-
-	/* libuv runs the one started last first: libraft's must come before
-	 * ours, so ours are started before it. */
-	(void)uv_check_init(l, &n->check);
-	(void)uv_prepare_init(l, &n->prepare);
-	(void)uv_timer_init(l, &n->sweep_timer);
-	(void)uv_timer_init(l, &n->due_timer);
-	(void)uv_signal_init(l, &n->sigint);
-	(void)uv_signal_init(l, &n->sigterm);
-	n->check.data = n->prepare.data = n->sweep_timer.data = n;
-	n->due_timer.data = n->sigint.data = n->sigterm.data = n;
-	if (uv_check_start(&n->check, on_check) != 0 ||
-	    uv_prepare_start(&n->prepare, on_prepare) != 0 ||
-	    uv_timer_start(&n->sweep_timer, on_sweep, 0, NODE_SWEEP_MS) != 0 ||
-	    uv_signal_start(&n->sigint, on_signal, SIGINT) != 0 ||
-	    uv_signal_start(&n->sigterm, on_signal, SIGTERM) != 0)
+	(void)uv_check_init(l, &check);
+	(void)uv_prepare_init(l, &prepare);
+	(void)uv_timer_init(l, &stop_timer);
+	(void)uv_signal_init(l, &sigint);
+	(void)uv_signal_init(l, &sigterm);
+	if (uv_check_start(&check, on_check) != 0 ||
+	    uv_prepare_start(&prepare, on_prepare) != 0 ||
+	    uv_signal_start(&sigint, on_signal, SIGINT) != 0 ||
+	    uv_signal_start(&sigterm, on_signal, SIGTERM) != 0)
 		errx(EX_OSERR, "event loop");
-	poll_accept(n, &n->client_poll, n->client_fd, on_client);
-	poll_accept(n, &n->peer_poll, n->peer_fd, on_peer);
-	poll_accept(n, &n->client_tcp_poll, n->client_tcp_fd, on_client);
-	poll_accept(n, &n->peer_tcp_poll, n->peer_tcp_fd, on_peer);
 }
 
 /* Clients must not use up what peers and disk need. */
@@ -366,32 +321,18 @@ main(int argc, char *argv[])
 	/* Two writers to one disk are enough; each thread has a stack. */
 	(void)setenv("UV_THREADPOOL_SIZE", "2", 0);
 
-	data_open(n);
-	n->command = command;
-	n->read = command_read;
-	LIST_INIT(&n->conns);
-	LIST_INIT(&n->parks);
-	TAILQ_INIT(&n->dirty);
-	TAILQ_INIT(&n->stopped);
-	n->due_at = INT64_MAX;
-	n->loop = uv_default_loop();
-	if (n->loop == NULL || fsm_open(&n->fsm, NULL) == -1)
-		err(EX_OSERR, NULL);
-	round_init(n);
-	forward_init(n);
-	confirm_init(n);
+	serve_open(n);
 	read_password(n);
 	if (n->o.last)
-		node_raft_last(n);
+		disk_inspect(&n->disk);
 	open_sockets(n);
-	start_loop(n);
-	node_raft_init(n);
-	node_raft_start(n);
+	start_loop(n->loop);
+	serve_start(n);
 	ready_say(false, n->o.ready_fd);	/* -q is about the log */
 	(void)uv_run(n->loop, UV_RUN_DEFAULT);
 
-	fsm_close(n->fsm);
-	if (n->signal == SIGINT)
+	consensus_close(n->consensus);
+	if (caught == SIGINT)
 		exit_by_signal(SIGINT);
 	return EX_OK;
 }

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/raftnode/message.h"
+#include "cmd/raftnode/peer/message.h"
 #include "fuzz.h"
 
 static volatile unsigned int sum;

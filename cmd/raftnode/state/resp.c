@@ -5,6 +5,9 @@
 #include <errno.h>
 #include <stdbool.h>
 #include <string.h>
+#include <strings.h>
+
+#include "lib/num.h"
 
 #define LINE_MAX_	32		/* of a *N or $N line */
 
@@ -321,4 +324,23 @@ int
 resp_nil(struct buf *b)
 {
 	return buf_put(b, "$-1\r\n", 5);
+}
+
+bool
+resp_is(const struct resp_arg *arg, const char *text)
+{
+	return strlen(text) == arg->len &&
+	    strncasecmp((const char *)arg->data, text, arg->len) == 0;
+}
+
+bool
+resp_number(const struct resp_arg *arg, uint64_t max, uint64_t *v)
+{
+	char text[24];
+
+	if (arg->len >= sizeof(text))
+		return false;
+	memcpy(text, arg->data, arg->len);
+	text[arg->len] = '\0';
+	return num_u64(text, 0, max, v) == 0;
 }

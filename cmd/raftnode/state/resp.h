@@ -14,6 +14,7 @@
 #ifndef CMD_RAFTNODE_STATE_RESP_H
 #define CMD_RAFTNODE_STATE_RESP_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -45,6 +46,10 @@ int	resp_read(unsigned char *data, size_t len, size_t arg_max,
 
 /* How many bytes the first reply in data takes: *used, when 1 is returned. */
 int	resp_frame(const unsigned char *data, size_t len, size_t *used);
+
+/* Is the argument this word, in any case?  Is it a decimal number up to max? */
+bool	resp_is(const struct resp_arg *arg, const char *text);
+bool	resp_number(const struct resp_arg *arg, uint64_t max, uint64_t *v);
 
 /* Append to a reply or a request: 0, or -1 with ENOMEM. */
 int	resp_int(struct buf *b, int64_t v);

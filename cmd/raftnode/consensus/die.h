@@ -1,0 +1,17 @@
+/* die: how a node ends that must not go on.  It leaves what a crash would. */
+#ifndef CMD_RAFTNODE_CONSENSUS_DIE_H
+#define CMD_RAFTNODE_CONSENSUS_DIE_H
+
+#include <unistd.h>
+
+#include "lib/exits.h"
+#include "lib/log.h"
+
+static inline _Noreturn void
+node_die(int status, const char *why)
+{
+	log_error("stopped why=\"%s\"", why);
+	_exit(status);
+}
+
+#endif /* CMD_RAFTNODE_CONSENSUS_DIE_H */

@@ -1,0 +1,109 @@
+/*
+ * workaround: the faults of libraft 0.22.1, and of nodes that ran it unguarded.  The cure
+ * for each is where cures() is called with its name.  The simulation switches them off one
+ * by one, to show that it notices: tests/unit/raft_sim_test.c.
+ */
+#ifndef CMD_RAFTNODE_CONSENSUS_WORKAROUND_H
+#define CMD_RAFTNODE_CONSENSUS_WORKAROUND_H
+
+enum workaround {
+	/* --- members --- */
+
+	/* A new node starts in term 0, and follows a deposed leader that takes it for
+	 * a former voter with its number. */
+	FAULT_REUSED_NUMBER,
+	/* A new node acts on old lists of members in which its number votes. */
+	FAULT_PAST_VOTER,
+	/* A follower notes a change under the index of the first new entry of its
+	 * message, and remembers only one, so the change never counts as committed. */
+	FAULT_CHANGE_INDEX,
+	/* A change that a follower leaves out for that reason is sent again only after
+	 * two heartbeats. */
+	FAULT_CHANGE_RESENT,
+	/* If a majority has no room when a new voter has caught up, libraft makes no
+	 * entry and never says so. */
+	FAULT_CHANGE_DROPPED,
+	/* A lone voter leads again in its old term after a start, and its learners take
+	 * new entries for those that it had sent but not stored. */
+	FAULT_LONE_RESTART,
+	/* A follower that becomes the lone voter leads in the term of its leader. */
+	FAULT_LONE_HEIR,
+	/* If only the demoted one of two voters has stored its demotion, it neither
+	 * stands for election nor votes for the shorter log. */
+	FAULT_LONE_DEMOTION,
+
+	/* --- elections --- */
+
+	/* A learner never votes, so no leader can bring it the promotion that it missed
+	 * (Ongaro, 4.1). */
+	FAULT_LEARNER_VOTE,
+	/* A node that is no candidate can adopt the term of a late pre-vote, and unseat
+	 * the leader. */
+	FAULT_LATE_VOTE,
+	/* A pre-vote is refused with the candidate's own term, so a candidate with the
+	 * longest log never learns the present one. */
+	FAULT_REFUSAL_TERM,
+	/* Only the first attempt has a pre-vote, so a candidate that hears no answers
+	 * raises the term for ever. */
+	FAULT_ONE_PRE_VOTE,
+	/* A leader whose demotion is not committed counts itself toward the majority,
+	 * and never steps down. */
+	FAULT_DEMOTED_LEADER,
+	/* A leader that finds no room for its first entry does not note that it leads,
+	 * and never ends its requests when it steps down. */
+	FAULT_ELECTED_FULL,
+	/* A successor is told to take over before it has all entries, ignores that, and
+	 * is not told again. */
+	FAULT_EARLY_TRANSFER,
+
+	/* --- entries --- */
+
+	/* A follower refuses entries whose predecessor it has compacted, down to the
+	 * first, and then stores what it was never sent. */
+	FAULT_COMPACTED,
+	/* While the disk is busy, a request to take entries back can be lost, and an
+	 * entry that returns before its first write has ended cannot be stored. */
+	FAULT_BUSY_CUT,
+	/* An entry that leaves the log while it is being sent is freed twice, or cannot
+	 * be stored when a later leader brings it back. */
+	FAULT_LENT_ENTRIES,
+	/* A message of an old term is answered in the present term, with a last index
+	 * that was never set. */
+	FAULT_OUTDATED,
+	/* A late rejection sets a leader back to entries that the follower has
+	 * acknowledged since, and then it never sends that follower any again. */
+	FAULT_LATE_REJECTION,
+	/* An idle leader takes a follower for unreachable after a tick in which it sent
+	 * nothing, and the next entry waits for a heartbeat. */
+	FAULT_IDLE_PROBE,
+	/* A message that contradicts the last committed entry is freed twice. */
+	FAULT_CONFLICT,
+	/* After a start without room, libraft looks again only when it gets entries, and
+	 * gets none while a majority reports no room. */
+	FAULT_STARTED_FULL,
+
+	/* --- snapshots --- */
+
+	/* The newest snapshot on the disk is sent with the term of the one in memory. */
+	FAULT_SNAPSHOT_TERM,
+	/* A snapshot is sent to a freed address if the members change while it is read. */
+	FAULT_SNAPSHOT_ADDRESS,
+	/* A snapshot gets the members that count as committed, which can be older or
+	 * newer than its last entry. */
+	FAULT_SNAPSHOT_MEMBERS,
+	/* A snapshot that arrives while another is being taken crashes the node. */
+	FAULT_TWO_SNAPSHOTS,
+	/* Each refused heartbeat makes the leader offer its snapshot again. */
+	FAULT_OFFERED_AGAIN,
+
+	/* --- nodes of the first release, which lack these cures --- */
+
+	FAULT_OLD_CHANGE_INDEX,
+	FAULT_OLD_OUTDATED,
+	FAULT_OLD_SNAPSHOT_TERM,
+	FAULT_OLD_SNAPSHOT_MEMBERS,
+
+	FAULTS
+};
+
+#endif /* CMD_RAFTNODE_CONSENSUS_WORKAROUND_H */

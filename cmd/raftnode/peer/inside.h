@@ -1,0 +1,34 @@
+/* inside: what the files of peer/ share.  An arg is the struct peers. */
+#ifndef CMD_RAFTNODE_PEER_INSIDE_H
+#define CMD_RAFTNODE_PEER_INSIDE_H
+
+#include "cmd/raftnode/consensus/die.h"
+#include "peer.h"
+
+/*
+ * A pipe from malloc(3) that is connected, or will be, with the hello in its queue;
+ * NULL: it is known at once that the node cannot be reached.
+ */
+uv_pipe_t	*call_connect(struct peers *p, uint64_t to, enum hello_kind kind);
+uint64_t	call_callee(const uv_stream_t *pipe);	/* of such a pipe */
+/* Where a node says that it listens; this node's log may be too old to know. */
+void	call_learn(const struct peers *p, uint64_t id, const char *address);
+
+void	transport_wrap(struct raft_io *io);
+
+void	announce_sweep(struct peers *p);
+/* member: "n4=tcp:HOST:PORT" */
+bool	announce_hear(const struct peers *p, const struct resp_arg *member);
+
+void	copy_begin(void *arg, uint64_t from, const struct state_record *r);
+/* 0, or -1 with ENOMEM. */
+int	copy_serve(struct peers *p, uint64_t index, uint64_t at, struct buf *out);
+void	copy_sweep(void);
+
+bool	ask_peer(void *arg, uint64_t to, const struct consensus_question *q);
+void	ask_hang_up(void *arg, enum consensus_topic topic);
+
+void	receive_new(struct peers *p, uint64_t id, uv_pipe_t *pipe);	/* takes it */
+void	receive_stop(void);
+
+#endif /* CMD_RAFTNODE_PEER_INSIDE_H */

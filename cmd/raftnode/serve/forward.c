@@ -1,0 +1,393 @@
+/*
+ * forward: requests that only the leader can answer.  Another node passes them on over its
+ * uplink, each as "FWD CONSISTENCY CLIENT SEQ COMMAND..."; answers come back in order, and
+ * the receiver never passes them on again.
+ *
+ * While leadership moves, requests are held.  So are those that the last leader returns
+ * undone.  They keep their order: none leaves for the next leader until the last one has
+ * answered all, or is given up.  Only a write that was sent and not answered is perhaps
+ * done.
+ */
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "serve.h"
+
+#define WAITING_MAX	8192		/* unanswered requests */
+#define BYTES_MAX	(UINT64_C(16) << 20)	/* held, and again unwritten */
+#define COPIES_MAX	(UINT64_C(64) << 20)	/* sent and unanswered */
+#define RETRY_MS	10
+#define HOLD_ELECTIONS	4		/* timeouts: enough for a split vote */
+/* A client that uses REQ tries again by itself, perhaps at a node that is better off. */
+#define HOLD_REQ_NS	INT64_C(100000000)
+
+struct forward {
+	STAILQ_ENTRY(forward) entry;
+	struct slot *slot;
+	bool write;
+	int64_t until_ns;	/* it is held no longer */
+	int64_t sent_ns;
+	struct buf request;
+};
+
+struct forwards {
+	STAILQ_HEAD(forward_list, forward) list;
+	size_t cnt, bytes;
+};
+
+static struct forwards returned, sent, held;	/* in the order of their arrival */
+static struct call uplink;
+static int64_t called_ns;	/* the uplink was begun, or has ended */
+static int64_t unsettled_ns;	/* since when leadership moves; 0: it does not */
+static bool stalled;		/* the last turn found no way to a leader */
+static uv_timer_t timer;
+
+static void
+push(struct forwards *l, struct forward *f)
+{
+	STAILQ_INSERT_TAIL(&l->list, f, entry);
+	l->cnt++;
+	l->bytes += f->request.len;
+}
+
+static struct forward *
+pop(struct forwards *l)
+{
+	struct forward *f = STAILQ_FIRST(&l->list);
+
+	STAILQ_REMOVE_HEAD(&l->list, entry);
+	l->cnt--;
+	l->bytes -= f->request.len;
+	return f;
+}
+
+static void
+move(struct forwards *to, struct forwards *from)
+{
+	while (from->cnt > 0)
+		push(to, pop(from));
+}
+
+/* With error NULL, the slot is no longer ours. */
+static void
+end(struct forward *f, const char *error)
+{
+	if (error != NULL)
+		slot_error(f->slot, error);
+	buf_release(&f->request);
+	free(f);
+}
+
+static void
+refuse_all(struct forwards *l, const char *error)
+{
+	while (l->cnt > 0)
+		end(pop(l), error);
+}
+
+/* --- the uplink ---------------------------------------------------------- */
+
+/* What is known to be undone is held again, unless a later write may be done. */
+static void
+on_ended(struct call *c, const char *why)
+{
+	log_debug("forward_closed to=n%" PRIu64 " why=\"%s\" unanswered=%zu", c->to,
+	    why, sent.cnt);
+	while (sent.cnt > 0) {
+		struct forward *f = pop(&sent);
+
+		if (f->write) {
+			refuse_all(&returned, "CLUSTERDOWN the leader went away");
+			end(f, FORWARD_UNKNOWN);
+		} else {
+			push(&returned, f);
+		}
+	}
+	move(&returned, &held);
+	move(&held, &returned);
+	called_ns = mono_now().ns;
+	stalled = true;
+}
+
+static void
+hang_up(const char *why)
+{
+	call_end(&uplink);
+	on_ended(&uplink, why);
+}
+
+bool
+forward_not_leader(const unsigned char *answer, size_t len)
+{
+	return len > 11 && memcmp(answer, "-NOTLEADER ", 11) == 0;
+}
+
+static void
+on_answer(struct call *c, const unsigned char *data, size_t len)
+{
+	struct forward *f;
+
+	(void)c;
+	if (sent.cnt == 0) {
+		hang_up("protocol");
+		return;
+	}
+	f = pop(&sent);
+	if (forward_not_leader(data, len)) {
+		push(&returned, f);
+		return;
+	}
+	refuse_all(&returned, FORWARD_CHANGED);	/* this one has overtaken them */
+	slot_reply(f->slot, data, len);
+	end(f, NULL);
+}
+
+/* A leader that has handed over still answers; one that has failed is silent. */
+static void
+check_uplink(const struct node *n, uint64_t leader, int64_t now)
+{
+	int64_t since = now - FORWARD_PATIENCE_NS;
+
+	if (sent.cnt == 0 ? uplink.to != leader || returned.cnt > 0 :
+	    uplink.to != leader &&
+	    consensus_silence_ms(n->consensus, uplink.to) >= n->o.election_ms)
+		hang_up("leader_changed");
+	else if (sent.cnt == 0 ? !call_connected(&uplink) && called_ns < since :
+	    STAILQ_FIRST(&sent.list)->sent_ns < since && uplink.heard_ns < since)
+		hang_up("timeout");
+}
+
+/* False: there is no way to that node now. */
+static bool
+send_held(struct node *n, uint64_t leader, int64_t now)
+{
+	struct buf out = { 0 };
+
+	if (uplink.pipe == NULL && (uplink.to != leader ||
+	    now - called_ns >= RETRY_MS * INT64_C(1000000))) {
+		uplink.to = leader;
+		called_ns = now;
+		(void)call_begin(&uplink, &n->peers, leader);
+	}
+	if (uplink.pipe == NULL || uplink.to != leader || returned.cnt > 0)
+		return false;
+	if (!call_connected(&uplink) || call_unsent(&uplink) > BYTES_MAX ||
+	    sent.bytes > COPIES_MAX)
+		return true;
+	while (held.cnt > 0) {
+		struct forward *f = pop(&held);
+
+		if (buf_put(&out, f->request.data, f->request.len) == -1)
+			node_die(EX_OSERR, "out of memory");
+		f->sent_ns = now;
+		push(&sent, f);
+	}
+	if (!call_send(&uplink, &out))
+		hang_up("write");
+	buf_release(&out);
+	return uplink.pipe != NULL;
+}
+
+/* --- this node leads ----------------------------------------------------- */
+
+static void
+take(struct node *n, const struct request *q, bool write)
+{
+	if (write && n->disk.full && fsm_grows(n->fsm, q->argv) &&
+	    !fsm_answered(n->fsm, q->client, q->client_len, q->seq))
+		slot_error(q->slot, survey_seeking(n) ?
+		    "BUSY the leader's disk is full; looking for another" :
+		    "NOSPACE the leader's disk is full");
+	else
+		round_add(n, q, write);
+}
+
+/* False: the last leader has not answered the earlier requests yet. */
+static bool
+take_held(struct node *n)
+{
+	static struct resp_request r;
+
+	while (uplink.pipe == NULL && held.cnt > 0 && !n->entry_full) {
+		struct forward *f = pop(&held);
+		struct request q = { .slot = f->slot, .argv = r.argv + 4 };
+
+		if (resp_read(f->request.data, f->request.len, f->request.len, &r) != 1 ||
+		    !resp_number(&r.argv[3], UINT64_MAX, &q.seq))
+			node_die(EX_SOFTWARE, "a held request is not readable");
+		q.argc = r.argc - 4;
+		q.client = r.argv[2].data;
+		q.client_len = r.argv[2].len;
+		take(n, &q, f->write);
+		end(f, NULL);
+	}
+	return uplink.pipe == NULL;
+}
+
+/* --- holding ------------------------------------------------------------- */
+
+static int64_t
+hold_ns(const struct node *n)
+{
+	int64_t ns = HOLD_ELECTIONS * n->o.election_ms * 1000000;
+
+	return ns < FORWARD_PATIENCE_NS ? ns : FORWARD_PATIENCE_NS;
+}
+
+/* The node that takes requests, or 0.  A transfer that drags on stops no reads. */
+static uint64_t
+destination(const struct node *n)
+{
+	uint64_t leader = consensus_leader(n->consensus);
+
+	if (leader != 0 && (leader != n->o.id || !consensus_transferring(n->consensus))) {
+		unsettled_ns = 0;
+		return leader;
+	}
+	if (unsettled_ns == 0)
+		unsettled_ns = mono_now().ns;
+	return mono_now().ns - unsettled_ns < hold_ns(n) / 2 ? 0 : leader;
+}
+
+bool
+forward_forbidden(const struct node *n, struct slot *s)
+{
+	uint64_t leader;
+	char path[600], text[640];
+
+	if (s->conn == NULL || !(s->conn->peer || s->conn->no_forward) ||
+	    (leader = consensus_leader(n->consensus)) == n->o.id)
+		return false;
+	if (s->conn->peer || leader == 0) {
+		slot_error(s, s->conn->peer ? "NOTLEADER this node does not lead" :
+		    FORWARD_NO_LEADER);
+		return true;
+	}
+	(void)snprintf(path, sizeof(path), "%s/n%" PRIu64 "/client", n->o.dir, leader);
+	if (access(path, F_OK) == 0)
+		(void)snprintf(text, sizeof(text), "MOVED 0 unix:%s", path);
+	else	/* on another machine, where this node does not know its address */
+		(void)snprintf(text, sizeof(text), "MOVED 0 n%" PRIu64, leader);
+	slot_error(s, text);
+	return true;
+}
+
+/* Answer the held requests that cannot go on. */
+static void
+sift(const struct node *n, uint64_t leader, int64_t now)
+{
+	for (size_t cnt = held.cnt; cnt > 0; cnt--) {
+		struct forward *f = pop(&held);
+
+		if (forward_forbidden(n, f->slot))
+			end(f, NULL);
+		else if (stalled && (now >= f->until_ns || f->slot->conn == NULL))
+			end(f, leader == 0 ? FORWARD_NO_LEADER : FORWARD_UNREACHABLE);
+		else
+			push(&held, f);
+	}
+}
+
+static void
+on_timer(uv_timer_t *t)
+{
+	(void)t;		/* a turn follows */
+}
+
+void
+forward_turn(struct node *n)
+{
+	uint64_t leader = destination(n);
+	int64_t now;
+
+	if (uplink.pipe == NULL && held.cnt == 0)
+		return;
+	now = mono_now().ns;
+	if (uplink.pipe != NULL)
+		check_uplink(n, leader, now);
+	stalled = stalled || leader == 0;
+	sift(n, leader, now);
+	stalled = held.cnt > 0 && (leader == 0 ||
+	    !(leader == n->o.id ? take_held(n) : send_held(n, leader, now)));
+	if (held.cnt > 0)
+		(void)uv_timer_start(&timer, on_timer, RETRY_MS, 0);
+}
+
+void
+forward_encode(const struct request *q, struct buf *b)
+{
+	static const char *const words[] = { "linear", "leader", "stale" };
+	const char *word = words[q->consistency];
+	char seq[24];
+	int len = snprintf(seq, sizeof(seq), "%" PRIu64, q->seq);
+	int rc = resp_array(b, q->argc + 4);
+
+	rc |= resp_bulk(b, "FWD", 3);
+	rc |= resp_bulk(b, word, strlen(word));
+	rc |= resp_bulk(b, q->client, q->client_len);
+	rc |= resp_bulk(b, seq, (size_t)len);
+	for (size_t i = 0; i < q->argc; i++)
+		rc |= resp_bulk(b, q->argv[i].data, q->argv[i].len);
+	if (rc != 0)
+		node_die(EX_OSERR, "out of memory");
+}
+
+/* A node that has been without a leader for the whole time refuses at once. */
+static void
+hold(const struct node *n, const struct request *q, bool write)
+{
+	struct forward *f = calloc(1, sizeof(*f));
+	int64_t now = mono_now().ns;
+
+	if (f == NULL)
+		node_die(EX_OSERR, "out of memory");
+	f->slot = q->slot;
+	f->write = write;
+	f->until_ns = (unsettled_ns != 0 ? unsettled_ns : now) + hold_ns(n);
+	if (q->client_len > 0 && f->until_ns > now + HOLD_REQ_NS)
+		f->until_ns = now + HOLD_REQ_NS;
+	forward_encode(q, &f->request);
+	stalled = stalled && held.cnt > 0;
+	push(&held, f);
+}
+
+void
+forward_request(struct node *n, const struct request *q, bool write)
+{
+	size_t waiting = returned.cnt + sent.cnt + held.cnt;
+	struct request mine = *q;
+
+	mine.slot = slot_new(q->conn);
+	if (destination(n) == n->o.id && waiting == 0)
+		take(n, &mine, write);
+	else if (waiting >= WAITING_MAX || held.bytes > BYTES_MAX)
+		slot_error(mine.slot, "BUSY too many requests are waiting");
+	else
+		hold(n, &mine, write);
+}
+
+bool
+forward_holds(void)
+{
+	return held.cnt > 0;
+}
+
+void
+forward_init(struct node *n)
+{
+	STAILQ_INIT(&returned.list);
+	STAILQ_INIT(&sent.list);
+	STAILQ_INIT(&held.list);
+	uplink.answer = on_answer;
+	uplink.ended = on_ended;
+	(void)uv_timer_init(n->loop, &timer);
+}
+
+void
+forward_close(void)
+{
+	hang_up("closing");
+	refuse_all(&held, "CLUSTERDOWN this node is stopping");
+}

@@ -1,0 +1,154 @@
+/*
+ * member: the command MEMBER, except for LIST.  The rules are in consensus/.
+ *
+ * A change may take seconds, so it goes to the leader on a connection of its own.  It has
+ * no time limit and no session.  It leaves only after the leader has answered a question
+ * there, so that it does not wait in a link that is cut, and happen when that is healed.
+ */
+
+#include <string.h>
+
+#include "serve.h"
+
+#define ERRANDS_MAX	16
+#define KNOCK_MS	2000
+
+static const char *const verbs[CONSENSUS_VERBS] = { "ADD", "PROMOTE", "DEMOTE",
+    "REMOVE", "TRANSFER" };
+
+static struct errand {
+	struct call call;	/* must be first */
+	struct slot *slot;	/* NULL: free */
+	struct buf request;	/* empty once it has left */
+	struct mono until;
+} errands[ERRANDS_MAX];
+
+/* With error NULL, the slot has its answer. */
+static void
+end(struct errand *e, const char *error)
+{
+	if (error != NULL)
+		slot_error(e->slot, error);
+	e->slot = NULL;
+	call_end(&e->call);
+	buf_release(&e->request);
+}
+
+static void
+on_ended(struct call *c, const char *why)
+{
+	struct errand *e = (struct errand *)c;
+
+	(void)why;
+	end(e, e->request.len > 0 ? FORWARD_UNREACHABLE : FORWARD_UNKNOWN);
+}
+
+/* To the question any answer will do: an older node does not know it. */
+static void
+on_answer(struct call *c, const unsigned char *data, size_t len)
+{
+	struct errand *e = (struct errand *)c;
+
+	if (e->request.len > 0) {
+		if (!call_send(c, &e->request))
+			end(e, FORWARD_UNREACHABLE);
+		e->request.len = 0;
+		e->until = mono_after(FORWARD_PATIENCE_NS);
+	} else if (forward_not_leader(data, len)) {
+		end(e, FORWARD_CHANGED);
+	} else {
+		slot_reply(e->slot, data, len);
+		end(e, NULL);
+	}
+}
+
+static void
+pass_on(struct node *n, const struct request *q)
+{
+	/* A new connection takes two round trips, and one may take an election timeout. */
+	int64_t ms = 2 * n->o.election_ms > KNOCK_MS ? 2 * n->o.election_ms : KNOCK_MS;
+	uint64_t leader = consensus_leader(n->consensus);
+	struct slot *s = slot_new(q->conn);
+	struct errand *e = errands;
+
+	if (forward_forbidden(n, s))
+		return;
+	while (e < errands + ERRANDS_MAX && e->slot != NULL)
+		e++;
+	if (leader == 0 || e == errands + ERRANDS_MAX) {
+		slot_error(s, leader == 0 ? FORWARD_NO_LEADER :
+		    "BUSY too many requests are waiting");
+		return;
+	}
+	*e = (struct errand){ .call = { .answer = on_answer, .ended = on_ended },
+	    .slot = s, .until = mono_after(ms * 1000000) };
+	forward_encode(q, &e->request);
+	if (!call_begin(&e->call, &n->peers, leader) ||
+	    !call_ask(&e->call, "LEVEL", FSM_LEVEL, 0))
+		end(e, FORWARD_UNREACHABLE);
+}
+
+/* The last leader still has some time to say how a change ended, above all a transfer. */
+void
+member_turn(struct node *n)
+{
+	for (struct errand *e = errands; e < errands + ERRANDS_MAX; e++) {
+		if (e->slot == NULL)
+			continue;
+		if (e->request.len == 0 && e->call.to == consensus_leader(n->consensus))
+			e->until = mono_after(FORWARD_PATIENCE_NS);
+		if (n->closing || mono_passed(e->until))
+			on_ended(&e->call, "timeout");
+	}
+}
+
+void
+member_changed(void *arg, void *ticket, const char *error)
+{
+	(void)arg;
+	if (error == NULL)
+		slot_reply(ticket, "+OK\r\n", 5);
+	else
+		slot_error(ticket, error);
+}
+
+/* MEMBER ADD n[=tcp:HOST:PORT] | PROMOTE n | DEMOTE n | REMOVE n | TRANSFER [n] */
+static bool
+parse(const struct request *q, struct consensus_change *change)
+{
+	char text[CLUSTER_ADDRESS_MAX + 16] = "";
+
+	if (q->argc < 2 || q->argc > 3)
+		return false;
+	while (change->verb < CONSENSUS_VERBS &&
+	    !resp_is(&q->argv[1], verbs[change->verb]))
+		change->verb++;
+	if (q->argc == 2)
+		return change->verb == CONSENSUS_TRANSFER;
+	if (q->argv[2].len >= sizeof(text))
+		return false;
+	memcpy(text, q->argv[2].data, q->argv[2].len);
+	return cluster_parse_member(text, &change->id, change->address) == 0 &&
+	    (change->address[0] == '\0' || change->verb == CONSENSUS_ADD);
+}
+
+void
+member_command(struct node *n, const struct request *q)
+{
+	struct consensus_change change = { .hung = node_hung(n),
+	    .fresh = mono_now().ns / 1000000 - n->hearing_ms < CONSENSUS_NEW_MS };
+
+	if (!parse(q, &change)) {
+		conn_error(q->conn, "ERR MEMBER LIST, ADD n, PROMOTE n, "
+		    "DEMOTE n, REMOVE n or TRANSFER [n]");
+	} else if (change.verb == CONSENSUS_VERBS) {
+		conn_error(q->conn, "ERR unknown subcommand of MEMBER");
+	} else if (!consensus_leads(n->consensus)) {
+		pass_on(n, q);
+	} else if (!consensus_serves(n->consensus)) {
+		conn_error(q->conn, CONSENSUS_TOO_NEW);
+	} else {
+		change.ticket = slot_new(q->conn);
+		consensus_change(n->consensus, &change);
+	}
+}

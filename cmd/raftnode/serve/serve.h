@@ -1,0 +1,295 @@
+/*
+ * serve: clients and their requests.  One loop, one thread, one struct node.  Files call
+ * only those that are declared above them here.
+ *
+ * A SET of a client, from file to file:
+ *   conn.c       reads it and keeps a slot for its answer, in order
+ *   cmd.c        sees that it is a write
+ *   forward.c    passes it on to the leader, or holds it until there is one
+ *   round.c      at the leader, puts it into the next entry; serve_turn() submits that
+ *                once the one before is committed
+ *   consensus/   stores and sends the entry, and hears of its commit
+ *   state/       applies it; round.c fills the slot
+ * A GET waits in the same round, which needs only a confirmation if it has no writes.
+ * A request that waits for a change or a lock is parked: park.c.
+ */
+#ifndef CMD_RAFTNODE_SERVE_SERVE_H
+#define CMD_RAFTNODE_SERVE_SERVE_H
+
+#include <sys/queue.h>
+
+#include <uv.h>
+
+#include "cmd/raftnode/consensus/die.h"
+#include "cmd/raftnode/peer/peer.h"
+#include "cmd/raftnode/state/fsm.h"
+#include "lib/raft/password.h"
+
+#define NODE_CONNS_MAX		1024	/* client connections */
+#define NODE_FILES		256U	/* descriptors that clients leave alone */
+#define NODE_WAITS_MAX		1024	/* RWATCH, TAIL, LOCKWAIT in progress */
+#define NODE_SLOTS_MAX		1024	/* unanswered requests a connection */
+#define NODE_OUT_MAX		(UINT64_C(32) << 20)	/* replies asked for at once */
+#define NODE_OUT_ALL		(UINT64_C(256) << 20)	/* and all unread ones */
+#define NODE_ENTRY_BYTES	(UINT64_C(512) << 10)	/* a batch is full */
+#define NODE_ENTRY_CNT		8192
+#define NODE_REQUEST_MAX	(UINT64_C(32) << 20)	/* one that writes */
+#define NODE_ARGS_MAX		(RESP_ARGS_MAX - 8)	/* a client's request */
+
+enum consistency { READ_LINEAR, READ_LEADER, READ_STALE };
+
+struct node;
+struct conn;
+
+/* The place of a reply in its connection's order. */
+struct slot {
+	STAILQ_ENTRY(slot) entry;
+	struct conn *conn;	/* NULL: it is gone */
+	bool soon, done;
+	bool in_line;		/* its request only keeps a place; see round.c */
+	struct buf reply;
+	void (*abandon)(struct slot *s);	/* see slot_waits() */
+	void *waits;
+};
+
+STAILQ_HEAD(slot_list, slot);
+
+struct conn {
+	LIST_ENTRY(conn) entry;
+	TAILQ_ENTRY(conn) dirty_entry, stopped_entry;
+	struct node *node;
+	uv_pipe_t *pipe;
+	struct buf in, out, writing;
+	uv_write_t write;
+	struct slot_list slots;
+	size_t slots_cnt, soon_cnt;	/* unanswered; no matter what happens */
+	size_t held;		/* bytes of answers behind an open slot */
+	size_t answer_len;	/* expected, from the last ones */
+	size_t unread;		/* since took_ns; for conn_sweep() */
+	int64_t took_ns;
+	int64_t stopped_ms;	/* a request has been unread since then */
+	enum consistency consistency;
+	uint64_t id;
+	bool peer;		/* another node forwards */
+	bool uplink;		/* and has done so */
+	bool no_forward;
+	bool stranger;		/* has to give the password first */
+	bool dirty, reading, stopped, ending, closing, write_busy;
+	bool in_multi;		/* everything is refused until EXEC */
+	char name[64];
+};
+
+/* A command with all that travels with it; client "": not part of a session. */
+struct request {
+	struct conn *conn;
+	struct slot *slot;	/* for round_add(); NULL: nobody waits */
+	const struct resp_arg *argv;
+	size_t argc;
+	enum consistency consistency;
+	const unsigned char *client;
+	size_t client_len;
+	uint64_t seq;
+};
+
+/* A read that waits for a round, behind so many of its writes. */
+struct waiting_read {
+	struct slot *slot;
+	size_t after;
+	size_t at, argc;	/* in round.args */
+};
+
+/* What goes through the log together; see round.c. */
+struct round {
+	struct fsm_batch batch;
+	struct slot **writes;
+	size_t writes_cnt, writes_cap, answered;
+	struct waiting_read *reads;
+	size_t reads_cnt, reads_cap, read_next;
+	struct buf args;
+	uint64_t origin;	/* 0: no entry, but a confirmation */
+	int64_t clock;		/* of its entry */
+};
+
+struct options {
+	const char *dir;
+	uint64_t id;
+	bool links;
+	int64_t election_ms, heartbeat_ms;
+	uint64_t reserve;
+	unsigned int snapshot_entries;
+	int ready_fd;
+	const char *listen;	/* clients by TCP, or NULL */
+	const char *password_file;
+	bool last, verbose, quiet;
+};
+
+struct node {
+	struct options o;
+	char password[PASSWORD_MAX];	/* of clients over TCP; "": none */
+	uv_loop_t *loop;
+	struct disk disk;
+	struct peers peers;
+	struct consensus *consensus;
+	struct fsm *fsm;	/* its state */
+	bool leaving;		/* no more requests of clients are read */
+	bool closing;		/* nor those of other nodes */
+	int64_t hearing_ms;	/* of others since then, by mono_now() */
+	int64_t clock_base, boot_base;	/* the cluster clock, and when */
+	uv_timer_t sweep_timer;
+
+	/* rounds */
+	struct round rounds[2];
+	struct round *next, *flying;
+	bool entry_full;	/* next takes no more */
+	uint64_t origin;
+	bool tick_wanted;
+	int64_t read_until_ms;	/* look for clients in line who were silent
+				   until then; 0: no look is due */
+	uv_timer_t due_timer;
+	int64_t due_at;
+
+	/* clients */
+	void (*command)(struct conn *c, const struct resp_arg *argv,
+	    size_t argc);	/* a request has come */
+	void (*read)(struct node *n, const struct resp_arg *argv, size_t argc,
+	    struct buf *out);	/* it may be answered now */
+	LIST_HEAD(conn_set, conn) conns;
+	TAILQ_HEAD(conn_list, conn) dirty, stopped;
+	LIST_HEAD(park_set, park) parks;
+	size_t conns_cnt, conns_max, parks_cnt;
+	uint64_t out_bytes, next_conn, commands;
+	int64_t wake_ns, hung_ns;	/* the loop wants to go on; it was late */
+	int64_t polling_ms;	/* the last wait for events began then */
+	int64_t polled_ms;	/* later requests may not have been seen yet */
+	bool applied_something;
+};
+
+/* --- time.c -------------------------------------------------------------- */
+
+/* Did this process stand still for long, until now or a moment ago? */
+bool	node_hung(const struct node *n);
+void	node_waits(struct node *n);		/* its loop is about to */
+
+/*
+ * The cluster clock, as far as this node knows: never ahead of the leader's.  It
+ * goes on from the last entry that was applied here, with or without a leader.
+ */
+int64_t	node_clock(const struct node *n);
+void	node_clock_set(struct node *n);		/* the state has another time */
+
+/* --- conn.c: clients, and other nodes that ask --------------------------- */
+
+struct conn	*conn_new(struct node *n, uv_pipe_t *pipe, bool peer);
+void	conn_accept(struct node *n, int listener, bool tcp);
+bool	conn_admit(const struct node *n, int fd);	/* or tell it -BUSY */
+void	conn_close(struct conn *c);
+void	conn_flush_all(struct node *n);
+bool	conn_resume_all(struct node *n);	/* were there any? */
+void	conn_sweep(struct node *n);
+/* Since when may a request have waited for this node to read it? */
+int64_t	conn_unread_since_ms(const struct node *n);
+struct slot	*slot_new(struct conn *c);
+
+/*
+ * It may take long.  abandon, unless NULL, is called once if whoever asked has
+ * gone, and must still reply; waits is for it.
+ */
+void	slot_waits(struct slot *s, void (*abandon)(struct slot *), void *waits);
+void	slot_reply(struct slot *s, const void *data, size_t len);	/* or NULL */
+void	slot_error(struct slot *s, const char *text);
+void	conn_reply(struct conn *c, const void *data, size_t len);
+void	conn_text(struct conn *c, const char *text);	/* a whole reply */
+void	conn_bulk(struct conn *c, const void *data, size_t len);
+void	conn_error(struct conn *c, const char *text);
+
+/* --- round.c ------------------------------------------------------------- */
+
+void	round_init(struct node *n, struct consensus_user *user);
+void	round_add(struct node *n, const struct request *q, bool write);
+/* A write that nobody but this node has asked for. */
+void	round_propose(struct node *n, const struct resp_arg *argv, size_t argc);
+void	round_submit(struct node *n);
+void	round_due(struct node *n);
+
+/* --- park.c -------------------------------------------------------------- */
+
+void	park_add(struct node *n, const struct request *q);
+void	park_look(struct node *n);	/* something was applied */
+
+/* --- relay.c: what other nodes say, for a client ------------------------- */
+
+void	relay_add(struct node *n, struct conn *c, uint64_t to, uint64_t ms,
+	    const struct buf *command);
+
+/* --- survey.c: what a leader has to know of the others ------------------- */
+
+void	survey_sweep(struct node *n);
+
+/* Is another member with room to lead soon, because this disk is full? */
+bool	survey_seeking(const struct node *n);
+
+/* --- forward.c: requests for the leader, whichever node that is ---------- */
+
+#define FORWARD_UNREACHABLE	"CLUSTERDOWN the leader cannot be reached"
+#define FORWARD_NO_LEADER	"CLUSTERDOWN there is no leader"
+#define FORWARD_CHANGED		"CLUSTERDOWN the leader has changed"
+#define FORWARD_UNKNOWN		"UNKNOWN the leader went away; perhaps done"
+#define FORWARD_PATIENCE_NS	INT64_C(5000000000)
+
+void	forward_init(struct node *n);
+void	forward_request(struct node *n, const struct request *q, bool write);
+void	forward_turn(struct node *n);
+bool	forward_holds(void);		/* any request? */
+void	forward_close(void);
+void	forward_encode(const struct request *q, struct buf *b);
+/* If the request must not be passed on to another node, answer it and return true. */
+bool	forward_forbidden(const struct node *n, struct slot *s);
+bool	forward_not_leader(const unsigned char *answer, size_t len);
+
+/* --- member.c ------------------------------------------------------------ */
+
+void	member_command(struct node *n, const struct request *q);
+void	member_changed(void *arg, void *ticket, const char *error);
+void	member_turn(struct node *n);
+
+/* --- compact.c: SNAPSHOT ------------------------------------------------- */
+
+void	compact_ask(struct node *n, struct slot *s, bool wait);
+void	compact_stored(void *arg, uint64_t applied);
+void	compact_failed(int errnum, bool attempt);
+const char	*compact_error(void);	/* why the last attempt failed, or "" */
+
+/* --- info.c -------------------------------------------------------------- */
+
+void	info_text(struct node *n, struct buf *out);
+void	info_members(struct node *n, struct buf *out);
+
+/* --- redis.c: commands about the connection, as Redis has them ----------- */
+
+struct verb {
+	const char *name;	/* NULL ends a table */
+	size_t min, max;	/* arguments, with the name */
+	void (*fn)(struct conn *c, const struct resp_arg *argv, size_t argc);
+};
+
+extern const struct verb redis_verbs[];
+
+/* Answer a request that the connection may not make now, and return true. */
+bool	redis_refuses(struct conn *c, const struct resp_arg *argv, size_t argc);
+
+/* --- cmd.c --------------------------------------------------------------- */
+
+void	command(struct conn *c, const struct resp_arg *argv, size_t argc);
+void	command_read(struct node *n, const struct resp_arg *argv, size_t argc,
+	    struct buf *out);
+
+/* --- serve.c ------------------------------------------------------------- */
+
+void	serve_open(struct node *n);	/* n->o is set; the log is not read yet */
+void	serve_start(struct node *n);
+void	serve_turn(struct node *n);	/* before and after each wait for events */
+void	serve_leave(struct node *n);	/* hand over, and finish what was taken */
+bool	serve_needed(const struct node *n);	/* is that still going on? */
+void	serve_stop(struct node *n);	/* the loop ends soon */
+
+#endif /* CMD_RAFTNODE_SERVE_SERVE_H */

@@ -1,0 +1,156 @@
+/* sim_check: what must hold of all nodes together, at any time. */
+
+#include "lib/crc.h"
+#include "sim.h"
+
+static uint64_t leaders[INDEX_MAX];	/* by term */
+
+static struct {
+	uint64_t term, hash;	/* 0: no node has stored it as committed yet */
+	uint64_t digest;	/* of the state after it; 0: not seen */
+	bool change;
+} history[INDEX_MAX];
+
+static void
+check_leader(const struct node *n, const struct raft *r)
+{
+	uint64_t term = r->current_term;
+	unsigned int voters = 0;
+
+	if (leaders[term] == 0) {
+		sim.counts->leaders++;
+		leaders[term] = n->id;
+	}
+	if (leaders[term] != n->id)
+		fail("n%d and n%d both lead term %d", (int)leaders[term], (int)n->id,
+		    (int)term);
+	for (unsigned int i = 0; i < r->configuration.n; i++)
+		if (r->configuration.servers[i].role == RAFT_VOTER)
+			voters |= 1U << r->configuration.servers[i].id;
+	if (__builtin_popcount(voters) <= 2)
+		sim.needed |= voters;
+}
+
+static void
+check_committed(const struct node *n, uint64_t index)
+{
+	const struct raft_entry *e = disk_entry(n, index);
+	uint64_t hash;
+
+	if (e == NULL)		/* in a snapshot */
+		return;
+	/* libraft does not set the bytes of a barrier. */
+	hash = hash64(e->buf.base, e->type == RAFT_BARRIER ? 0 : e->buf.len, 0);
+	if (history[index].term == 0) {
+		history[index].term = e->term;
+		history[index].hash = hash;
+		history[index].change = e->type == RAFT_CHANGE;
+	}
+	if (history[index].term != e->term || history[index].hash != hash)
+		fail("n%d has another committed entry %d", (int)n->id, (int)index);
+}
+
+static void
+check_state(const struct node *n)
+{
+	struct consensus_status s;
+	struct fsm_info info;
+
+	consensus_status(n->p.c, &s);
+	fsm_info(consensus_state(n->p.c), &info);
+	if (history[s.applied].digest == 0)
+		history[s.applied].digest = info.digest | 1;
+	if (history[s.applied].digest != (info.digest | 1))
+		fail("n%d has another state after entry %d", (int)n->id, (int)s.applied);
+}
+
+void
+check_node(struct node *n)
+{
+	const struct raft *r = raft_of(n);
+	uint64_t end = r->commit_index < r->last_stored ? r->commit_index : r->last_stored;
+
+	if (r->current_term >= INDEX_MAX || n->p.next >= INDEX_MAX)
+		fail("n%d has run away", (int)n->id);
+	if (r->state == RAFT_LEADER)
+		check_leader(n, r);
+	if (n->p.checked >= end)
+		return;
+	while (n->p.checked < end)
+		check_committed(n, ++n->p.checked);
+	check_state(n);
+}
+
+static void
+check_summary(const struct node *n, uint64_t index, uint64_t term, uint64_t members)
+{
+	if (n->misled)
+		return;
+	if (history[index].term != 0 && history[index].term != term)
+		fail("snapshot %d of n%d has a wrong term", (int)index, (int)n->id);
+	if (members > index)
+		fail("snapshot %d of n%d has later members", (int)index, (int)n->id);
+	while (++members <= index)
+		if (history[members].change)
+			fail("snapshot %d of n%d has old members", (int)index, (int)n->id);
+}
+
+void
+check_snapshot(const struct node *n, const struct raft_snapshot *s)
+{
+	check_summary(n, s->index, s->term, s->configuration_index);
+}
+
+/* By the pointer: an address that was freed must not be read. */
+static void
+check_address(const struct node *n, const struct raft_message *m)
+{
+	const struct raft_configuration *conf = &raft_of(n)->configuration;
+
+	for (unsigned int i = 0; i < conf->n; i++)
+		if (conf->servers[i].id == m->server_id &&
+		    conf->servers[i].address != m->server_address)
+			fail("n%d sends to an address that was freed", (int)n->id);
+}
+
+void
+check_message(const struct node *n, const struct raft_message *m)
+{
+	const struct raft_append_entries_result *r = &m->append_entries_result;
+	const struct raft_install_snapshot *s = &m->install_snapshot;
+
+	if (m->type == RAFT_INSTALL_SNAPSHOT) {
+		check_summary(n, s->last_index, s->last_term, s->conf_index);
+		check_address(n, m);
+	}
+	if (m->type == RAFT_APPEND_ENTRIES_RESULT && r->rejected == 0 &&
+	    r->last_log_index > n->d.base + n->d.cnt)
+		fail("n%d acknowledges entries that it has not stored", (int)n->id);
+}
+
+bool
+check_agreed(void)
+{
+	const struct node *l = leader();
+	struct consensus_members all, own;
+
+	if (l == NULL)
+		return false;
+	consensus_members(l->p.c, false, &all);
+	for (size_t i = 0; i < all.cnt; i++) {
+		const struct node *n = &sim.nodes[all.list[i].id];
+		struct consensus_status s;
+
+		if (n->p.c == NULL || all.list[i].role == CONSENSUS_SPARE)
+			continue;
+		consensus_members(n->p.c, true, &own);
+		consensus_status(n->p.c, &s);
+		if (n->p.checked != raft_last_index(raft_of(l)) ||
+		    s.applied != n->p.checked || s.joining || own.index != all.index)
+			return false;
+	}
+	EACH(n)
+		if (n->p.origin != 0 || n->p.reading || n->p.tickets != 0)
+			return false;
+	return true;
+}

@@ -1,0 +1,522 @@
+/*
+ * sim_story: written schedules, for faults that chance seldom meets, or that only cost
+ * time or an election.  The seed still decides the timing.
+ */
+
+#include "sim.h"
+
+#define EXPECT(cond)	do { \
+	if (!(cond)) \
+		fail("not true: %s", #cond); \
+} while (0)
+#define UNTIL(cond)	for (int64_t end = sim.now + 30000 * MS; !(cond); run_ms(1)) \
+	if (sim.now > end) \
+		fail("never true: %s", #cond)
+
+static struct node *const n1 = &sim.nodes[1], *const n2 = &sim.nodes[2],
+    *const n3 = &sim.nodes[3], *const n4 = &sim.nodes[4];
+static unsigned int offers;	/* of snapshots */
+
+static bool
+change(enum consensus_verb verb, const struct node *n)
+{
+	struct node *l;
+
+	UNTIL((l = leader()) != NULL);
+	client_change(l, verb, n->id);
+	UNTIL(l->p.tickets == 0);
+	return sim.changed;
+}
+
+static void
+write_some(int cnt)
+{
+	while (cnt-- > 0) {
+		struct node *l;
+
+		UNTIL((l = leader()) != NULL);
+		node_enter(l, client_write, NULL);
+		UNTIL(l->p.origin == 0);
+	}
+}
+
+static void
+make_leader(const struct node *n)
+{
+	UNTIL(change(CONSENSUS_TRANSFER, n) && leader() == n);
+}
+
+static void
+begin(unsigned int voters)
+{
+	cluster_begin(voters);
+	make_leader(n1);
+	client_expect_service();
+}
+
+static void
+add(struct node *n)
+{
+	node_wipe(n, leader()->d.term);
+	EXPECT(change(CONSENSUS_ADD, n));
+}
+
+static void
+restart(struct node *n)
+{
+	node_crash(n, true);
+	node_start(n);
+}
+
+static void
+on_forged(struct node *n, void *m)
+{
+	consensus_receive(n->p.c, m);
+}
+
+/* A message of n2 that has been on its way for long. */
+static void
+deliver(struct node *n, struct raft_message *m)
+{
+	m->server_id = 2;
+	m->server_address = "n2";
+	node_enter(n, on_forged, m);
+	run_ms(10);
+}
+
+/* --- members ------------------------------------------------------------- */
+
+/* n1 sleeps while n3 gets a new disk, and meets the new n3 before n2 does. */
+static void
+reused_number(void)
+{
+	cluster_begin(3);
+	if (below(2) == 0)
+		node_crash(n3, false);
+	make_leader(n1);
+	write_some(2);
+	node_pause(n1);
+	net_isolate(n1, LINK_DROPS);
+	node_start(n3);
+	make_leader(n2);
+	write_some(2);
+	EXPECT(change(CONSENSUS_REMOVE, n1) && change(CONSENSUS_REMOVE, n3));
+	add(n3);
+	net_isolate(n1, LINK_OPEN);
+	net_isolate(n2, LINK_DROPS);
+	node_start(n3);
+	resume(n1);
+	sim.client_us = 20 * MS;
+	run_ms(1000);
+	expect_recovery();
+}
+
+static bool
+keep_n1_in_the_past(const struct node *from, struct raft_message *m)
+{
+	(void)from;
+	return m->type != RAFT_APPEND_ENTRIES || m->append_entries.n_entries == 0 ||
+	    m->append_entries.prev_log_index == 0;
+}
+
+/* The new n1 gets only the part of the log in which the former one voted alone. */
+static void
+replayed_past(void)
+{
+	begin(1);
+	add(n2);
+	node_start(n2);
+	UNTIL(change(CONSENSUS_PROMOTE, n2));
+	make_leader(n2);
+	EXPECT(change(CONSENSUS_REMOVE, n1));
+	sim.filter = keep_n1_in_the_past;
+	add(n1);
+	node_start(n1);
+	run_ms(500);
+	net_isolate(n1, LINK_DROPS);
+	run_ms(1000);
+	expect_recovery();
+}
+
+static void
+quick_addition(void)
+{
+	int64_t since;
+
+	begin(2);
+	write_some(1);
+	since = sim.now;
+	add(n3);
+	EXPECT(sim.now - since < sim.heartbeat_ms * MS);
+}
+
+static void
+promotion_without_room(void)
+{
+	begin(1);
+	add(n2);
+	node_start(n2);
+	client_expect_service();
+	n2->hangs = true;
+	write_some(1);
+	client_change(n1, CONSENSUS_PROMOTE, 2);
+	run_ms(10);
+	n1->full = true;
+	run_ms(100);
+	n2->hangs = false;
+	run_ms(100);
+	expect_recovery();
+}
+
+static void
+unstored_demotion(void)
+{
+	begin(2);
+	n1->hangs = true;
+	client_change(n1, CONSENSUS_DEMOTE, 2);
+	run_ms(100);
+	node_crash(n1, true);
+	expect_recovery();
+}
+
+/* --- elections ----------------------------------------------------------- */
+
+static void
+late_vote(void)
+{
+	uint64_t term;
+
+	begin(3);
+	term = n1->d.term;
+	deliver(n1, &(struct raft_message){ .type = RAFT_REQUEST_VOTE_RESULT,
+	    .request_vote_result = { .version = 2, .term = term + 1, .pre_vote = true } });
+	EXPECT(n1->d.term == term);
+}
+
+static void
+later_term_shorter_log(void)
+{
+	begin(3);
+	node_crash(n2, false);
+	write_some(1);
+	node_crash(n3, false);
+	restart(n1);
+	n2->d.term += 3;	/* it has lost some elections */
+	node_start(n2);
+	client_expect_service();
+}
+
+static void
+deaf_candidate(void)
+{
+	uint64_t term;
+
+	begin(3);
+	term = n1->d.term;
+	client_change(n1, CONSENSUS_TRANSFER, 2);
+	net_link(n1, n2, LINK_DROPS);
+	net_link(n3, n2, LINK_DROPS);
+	run_ms(5000);
+	EXPECT(n2->d.term <= term + 1);
+}
+
+static void
+demoted_without_majority(void)
+{
+	begin(3);
+	node_crash(n3, false);
+	client_change(n1, CONSENSUS_DEMOTE, 1);
+	UNTIL(!consensus_leads(n1->p.c));
+	expect_recovery();
+}
+
+static void
+elected_without_room(void)
+{
+	struct node *l;
+
+	begin(2);
+	restart(n1);
+	restart(n2);
+	n2->full = true;
+	UNTIL(consensus_leads(n1->p.c) || consensus_leads(n2->p.c));
+	n2->full = false;
+	UNTIL((l = leader()) != NULL);
+	net_isolate(l, LINK_DROPS);
+	node_enter(l, client_write, NULL);
+	UNTIL(l->p.origin == 0);
+}
+
+static void
+lagging_successor(void)
+{
+	begin(3);
+	n2->hangs = true;
+	write_some(5);
+	n2->hangs = false;
+	EXPECT(change(CONSENSUS_TRANSFER, n2));
+}
+
+/* --- entries ------------------------------------------------------------- */
+
+/* Later leaders replace the last entry of n1, and bring it back. */
+static void
+replace_and_return(void)
+{
+	uint64_t term = n1->d.term, index = n1->p.next - 1, data = 0;
+
+	for (uint64_t i = 1; i <= 3; i++) {
+		struct raft_entry e = { .term = i == 1 ? term + 1 : term,
+		    .type = RAFT_BARRIER, .buf = { &data, sizeof(data) } };
+
+		deliver(n1, &(struct raft_message){ .type = RAFT_APPEND_ENTRIES,
+		    .append_entries = { .term = term + i, .prev_log_index = index - 1,
+		    .prev_log_term = term, .entries = copy_entries(&e, 1), .n_entries = 1 } });
+		n1->hangs = n1->hangs && i < 2;
+		run_ms(40);
+	}
+	EXPECT(disk_entry(n1, index) != NULL && disk_entry(n1, index)->term == term);
+}
+
+static void
+cut_while_written(void)
+{
+	begin(3);
+	net_isolate(n1, LINK_DROPS);
+	n1->hangs = true;
+	node_enter(n1, client_write, NULL);
+	replace_and_return();
+}
+
+static void
+cut_while_sent(void)
+{
+	begin(3);
+	net_isolate(n1, LINK_HOLDS);
+	node_enter(n1, client_write, NULL);
+	run_ms(10);
+	replace_and_return();
+}
+
+static bool
+claims_nothing(const struct node *from, struct raft_message *m)
+{
+	const struct raft_append_entries_result *r = &m->append_entries_result;
+
+	EXPECT(from != n3 || m->server_id != 2 || r->rejected + r->last_log_index == 0);
+	return true;
+}
+
+static void
+old_heartbeat(void)
+{
+	begin(3);
+	sim.filter = claims_nothing;
+	deliver(n3, &(struct raft_message){ .type = RAFT_APPEND_ENTRIES,
+	    .append_entries = { .term = 1, .prev_log_index = 1, .prev_log_term = 1 } });
+}
+
+static void
+old_rejection(void)
+{
+	begin(2);
+	write_some(1);
+	net_link(n1, n2, LINK_DROPS);
+	run_ms(3 * sim.heartbeat_ms);
+	deliver(n1, &(struct raft_message){ .type = RAFT_APPEND_ENTRIES_RESULT,
+	    .append_entries_result = { .term = n1->d.term, .rejected = n1->p.next - 1 } });
+	expect_recovery();
+}
+
+static void
+write_after_rest(void)
+{
+	begin(3);
+	for (int i = 0; i < 10; i++) {
+		int64_t since;
+
+		run_ms(100 + up_to(100));
+		since = sim.now;
+		write_some(1);
+		EXPECT(sim.now - since < 10 * MS);
+	}
+}
+
+static void
+start_without_room(void)
+{
+	begin(2);
+	n1->full = n2->full = true;
+	restart(n1);
+	restart(n2);
+	expect_recovery();
+}
+
+/* --- snapshots ----------------------------------------------------------- */
+
+/* n3 needs a snapshot, and is still cut off. */
+static void
+begin_far_behind(void)
+{
+	sim.snapshot_entries = 16;
+	begin(3);
+	net_isolate(n3, LINK_DROPS);
+	write_some(50);
+}
+
+static bool
+count_offers(const struct node *from, struct raft_message *m)
+{
+	(void)from;
+	offers += m->type == RAFT_INSTALL_SNAPSHOT;
+	return true;
+}
+
+static void
+slow_fetch(void)
+{
+	begin_far_behind();
+	heal(NULL);
+	sim.fetch_us = 3000 * MS;
+	sim.filter = count_offers;
+	client_expect_service();
+	EXPECT(offers <= 3);
+}
+
+static void
+change_while_snapshot_is_read(void)
+{
+	begin_far_behind();
+	heal(NULL);
+	n1->disk_us = 1000 * MS;
+	run_ms(3 * sim.heartbeat_ms);
+	add(n4);
+	expect_recovery();
+}
+
+static void
+offer_while_snapshot_is_stored(void)
+{
+	begin_far_behind();
+	make_leader(n2);
+	write_some(1);
+	sim.save_us = 1000 * MS;
+	(void)consensus_snapshot(n2->p.c);
+	UNTIL(n2->d.snapshot->term == n2->d.term);
+	expect_recovery();
+}
+
+static void
+fetch_while_saving(void)
+{
+	begin_far_behind();
+	sim.save_us = 3000 * MS;
+	(void)consensus_snapshot(n3->p.c);
+	run_ms(100);
+	expect_recovery();
+}
+
+/* --- nodes of the first release ------------------------------------------ */
+
+static void
+missed_change(void)
+{
+	begin(3);
+	net_isolate(n3, LINK_DROPS);
+	write_some(2);
+	add(n4);
+	expect_recovery();
+}
+
+static void
+old_node_misses_change(void)
+{
+	n3->without = 1U << FAULT_CHANGE_INDEX | 1U << FAULT_CHANGE_RESENT;
+	missed_change();
+}
+
+static void
+old_node_sends_change(void)
+{
+	n1->without = UINT64_C(1) << FAULT_OLD_CHANGE_INDEX;
+	missed_change();
+}
+
+static void
+old_node_claims_too_much(void)
+{
+	begin(3);
+	net_isolate(n1, LINK_DROPS);
+	node_enter(n1, client_write, NULL);
+	deliver(n1, &(struct raft_message){ .type = RAFT_APPEND_ENTRIES_RESULT,
+	    .append_entries_result = { .term = n1->d.term, .last_log_index = 1U << 30 } });
+	run_ms(3000);
+	expect_recovery();
+}
+
+static bool
+spoil_term(const struct node *from, struct raft_message *m)
+{
+	(void)from;
+	if (m->type == RAFT_INSTALL_SNAPSHOT)
+		m->install_snapshot.last_term--;
+	return true;
+}
+
+static void
+old_node_sends_wrong_term(void)
+{
+	begin_far_behind();
+	heal(NULL);
+	sim.filter = spoil_term;
+	n3->misled = true;
+	client_expect_service();
+}
+
+static void
+old_node_left_wrong_members(void)
+{
+	struct raft_configuration first;
+
+	begin(1);
+	first = copy_members(&raft_of(n1)->configuration);
+	write_some(20);
+	add(n2);
+	(void)consensus_snapshot(n1->p.c);
+	UNTIL(n1->d.snapshot != NULL);
+	n1->d.snapshot->configuration = first;
+	n1->d.snapshot->configuration_index = 1;
+	restart(n1);
+	expect_recovery();
+}
+
+#define STORY(name)	{ #name, name }
+const struct story stories[] = {
+	STORY(reused_number),
+	STORY(replayed_past),
+	STORY(quick_addition),
+	STORY(promotion_without_room),
+	STORY(unstored_demotion),
+	STORY(late_vote),
+	STORY(later_term_shorter_log),
+	STORY(deaf_candidate),
+	STORY(demoted_without_majority),
+	STORY(elected_without_room),
+	STORY(lagging_successor),
+	STORY(cut_while_written),
+	STORY(cut_while_sent),
+	STORY(old_heartbeat),
+	STORY(old_rejection),
+	STORY(write_after_rest),
+	STORY(start_without_room),
+	STORY(slow_fetch),
+	STORY(change_while_snapshot_is_read),
+	STORY(offer_while_snapshot_is_stored),
+	STORY(fetch_while_saving),
+	STORY(old_node_sends_change),
+	STORY(old_node_misses_change),
+	STORY(old_node_claims_too_much),
+	STORY(old_node_sends_wrong_term),
+	STORY(old_node_left_wrong_members),
+	{ NULL, NULL }
+};
