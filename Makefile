@@ -62,7 +62,6 @@ SHARED_isa-l/crc.h = -lisal
 SHARED_libmnl/libmnl.h = -lmnl
 SHARED_math.h = -lm
 SHARED_raft.h = -lraft
-SHARED_raft/fixture.h = -lraft
 SHARED_uv.h = -luv
 SHARED_hiredis/hiredis.h = -lhiredis
 # The archive of each -lNAME, or the shared library where the system has no archive.

@@ -42,7 +42,7 @@ gcc_programs() {
 
 gate_gcc() {
 	local tests
-	tests=(tests/unit/*.c tests/fuzz/*.c)
+	tests=(tests/unit/*.c tests/unit/*/*.c tests/fuzz/*.c)
 	tests=("${tests[@]/#/$gcc_objects/}")
 	gcc_programs &&
 	    "${gcc_make[@]}" "${tests[@]/%.c/.o}" CFLAGS="$gcc_cflags"
@@ -183,6 +183,14 @@ gate_words_in_log() {
 gate_raft_in_raftnode() {
 	! grep -rnE '^#include <(raft|raft/.*|uv)\.h>' lib cmd |
 	    grep -v '^cmd/raftnode/'
+}
+
+# serve/ knows nothing of libraft, and consensus/ nothing of the world: it is simulated.
+gate_consensus_apart() {
+	! grep -rn '^#include <raft[./]' cmd/raftnode/{*.c,serve,state} \
+	    cmd/raftnode/*/{consensus,host,disk,peer}.[h] &&
+	    ! grep -rnE 'uv\.h>|fsdur|sock\.h|random\.h|(mono|boot|wall)_(now|after|passed)' \
+		cmd/raftnode/consensus
 }
 
 # --- manual pages ------------------------------------------------------------

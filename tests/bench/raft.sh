@@ -91,8 +91,8 @@ clusters 3
 heading 'three nodes, puts/s'
 versus '1 client; etcd' '>= 3' 'ours set 1' 'etcd_ put 1'
 versus '16 clients' - 'ours set 16' 'etcd_ put 16'
-versus '64 clients' '>= 4' 'ours set 64' 'etcd_ put 64'
-versus '256 clients' '>= 6' 'ours set 256' 'etcd_ put 256'
+versus '64 clients' '>= 6' 'ours set 64' 'etcd_ put 64'
+versus '256 clients' '>= 8' 'ours set 256' 'etcd_ put 256'
 heading 'linearizable gets/s'
 versus '1 client; etcd' - 'ours get 1' 'etcd_ get 1'
 versus '64 clients' '>= 6' 'ours get 64' 'etcd_ get 64'
@@ -143,6 +143,29 @@ failover() {
 	done
 	sort -n failovers | sed -n "$((times * 19 / 20))p"
 }
+
+# SIGTERM and a new start of each node while it leads; an error ends the writers.
+restarts() {
+	local i writers said
+	for i in 1 2 3; do
+		raftctl -W 10 transfer $i
+		start 'grep -qsx ready "$log"' "$root/tests/support/raft_writers.pl" \
+		    "$RAFT_DIR"/n[!$i]/client
+		writers=$started said=$log
+		kill "${node_pid[i]}"
+		wait "${node_pid[i]}"
+		start_node $i
+		until [ "$(raftctl status | grep -c follower)" -eq 2 ]; do
+			sleep 0.05
+		done
+		kill "$writers"
+		wait "$writers"
+		tail -n 1 "$said" >>pauses
+	done
+}
+longest() { sort -n pauses | tail -n 1; }
+restarts
+figure 'pause in restarts, ms' '<= 200' longest
 disown "${node_pid[@]}"		# their end is no news
 figure 'no leader, 19 of 20, ms' '<= 1000' failover
 runs=$(full 3 1)

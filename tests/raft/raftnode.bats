@@ -738,36 +738,6 @@ elect_n1() {
 	[ "$(info 1 term)" -lt 1000 ]
 }
 
-# n1 has seen elections that nobody won, and n2 has missed them.
-@test "raftnode: a node with a later term and one with a longer log elect" {
-	cluster 3
-	node_kill KILL 1
-	raftctl -W 30 put a 1
-	wait_until 30 raftctl -q transfer n2
-	node_kill KILL 2
-	node_kill KILL 3
-	node_start 1
-	peer_says 'message(3, q64(1000, 2, 1, 1, 0))'
-	assert_eq "$(info 1 term)" 1000
-	node_kill KILL 1	# with its answer for n2
-	node_start 1
-	node_start 2
-	assert_eq "$(raftctl -W 20 get a)" 1
-}
-
-# n2 hands leadership over, and then n1 hears nobody.
-@test "raftnode: a candidate that hears no answers raises the term only once" {
-	local tried
-	tries() { grep -c 'stay candidate' "${node_err[1]}" || :; }
-	tried_again() { (($(tries) > tried + 2)); }
-	raftctl -q init -n 3
-	node_start 1 -b 20ms -e 40ms
-	peer_says 'message(1, q64(2, 1, 1, 1, 0, 0)) . message(6, q64(2, 1, 1))'
-	tried=$(tries)
-	wait_until 30 tried_again
-	assert_eq "$(info 1 term)" 3
-}
-
 # n1 stands still while a vote, a request and news of a later leader arrive.  It
 # was asleep with nothing to read, so epoll(7) reports the three in that order.
 @test "raftnode: a request to a leader of one moment is answered" {
@@ -887,54 +857,6 @@ elect_n1() {
 	node_kill KILL 1
 	run -0 raftnode -C raft -i 1 --last
 	assert_eq "$output" '6 5'
-}
-
-# The sender may lead the present term by now, and would count what the answer says.
-@test "raftnode: the answer to a message of an old term acknowledges nothing" {
-	local what n=0
-	raftctl -q init -n 3
-	spawn_ready perl -MIO::Socket::UNIX -e '
-	    my $l = IO::Socket::UNIX->new(Local => "raft/n2/raft", Listen => 9) or die;
-	    open(my $out, ">", "answers") or die;
-	    $out->autoflush; $| = 1; print "ready\n";
-	    while (my $c = $l->accept) {
-		read $c, my $hello, 48;
-		next if unpack("x12V", $hello) != 1;
-		while (read($c, my $m, 48) == 48) {
-			print $out join(" ", unpack "x16Q<3", $m), "\n";
-		}
-	    }'
-	node_start 1 -e 1m
-	# A heartbeat of term 5; then of term 4: heartbeats, and a first entry
-	for what in 'q64(5, 0, 0, 0, 0, 0))' 'q64(4, 0, 0, 0, 0, 0))' \
-	    'q64(4, 1, 1, 1, 0, 0))' 'q64(4, 0, 0, 0, 1, 1, 2 | 8 << 32, 0)) . q64(0)'; do
-		peer_says "message(1, $what"
-		n=$((n + 1))
-		wait_until 30 eval "[ \$(wc -l <answers) -eq $n ]"
-	done
-	# The term, the rejected entry, the last entry
-	assert_eq "$(sed 1d answers | sort -u)" '5 0 0'
-}
-
-# n2 is a node of release 0.1 that answers such a message with a number never set.
-@test "raftnode: a leader counts no answer that goes beyond its log" {
-	raftctl -q init -n 3
-	node_start 1 -e 1m
-	elect_n1 2 1 1
-	stored() { [ "$(info 1 last) $(info 1 disk_wait_ms)" = '2 0' ]; }
-	wait_until 30 stored
-	peer_says 'message(2, q64(3, 0, 0x70000, 0))'
-	assert_eq "$(info 1 commit)" 1
-	peer_says 'message(2, q64(3, 0, 2, 0))'
-	[ "$(info 1 commit)" -ge 2 ]
-}
-
-# n1 had asked before its start.  The answer names the term that it had asked for.
-@test "raftnode: a late answer to a pre-vote does not raise the term" {
-	raftctl -q init -n 3
-	node_start 1 -e 1m
-	peer_says 'message(4, q64(2, 0, 1))'
-	assert_eq "$(info 1 term)" 1
 }
 
 # Until it commits, n1 cannot know that no other leader has begun another change.

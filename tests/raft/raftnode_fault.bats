@@ -8,7 +8,7 @@ load ../support/helpers
 load ../support/raft
 load ../support/raftnode
 
-# How soon is told by unit/raft_fixture_test, in virtual time, and the bench.
+# How soon is told by unit/raft_sim_test, in virtual time, and the bench.
 write_soon() { raftctl -W 30 put soon "$RANDOM"; }
 
 @test "raftnode: the leader is killed, writes go on" {
@@ -165,17 +165,6 @@ other_than() {
 		    talk 1 | grep -q '^-BUSY leadership'
 	}
 	wait_until 30 busy
-}
-
-# n3 has just answered, so the change is accepted.  It needs n3 to be committed.
-# bats test_tags=slow
-@test "raftnode: a leader that is being demoted steps down without a majority" {
-	cluster 3 -e 2s
-	wait_until 30 raftctl -q transfer 1
-	wait_until 30 agreed
-	node_kill KILL 3
-	run -0 timeout 30 "$peers/redis-cli" -s raft/n1/client MEMBER DEMOTE n1
-	assert_match "$output" '^(UNKNOWN|CLUSTERDOWN|ERR) '
 }
 
 # n1 stops leading when its removal is committed, and nobody tells it who is next.
@@ -909,37 +898,6 @@ full_disk() {	# leader
 	mounted=
 }
 
-# An addition is two changes.  n1 sends its next heartbeat after 30 seconds.
-@test "raftnode: a change of members after another waits for no heartbeat" {
-	raftctl -q init -n 2
-	node_start 1 -b 30s -e 1m
-	node_start 2
-	wait_until 30 raftctl -q transfer n1
-	run -0 raftctl -i n1 -W 25 member add n3
-}
-
-@test "raftnode: one that was down during a change of members keeps the new ones" {
-	cluster 3
-	node_kill KILL 3
-	raftctl -W 30 put a 1
-	raftctl -W 30 member add n4
-	node_start 3
-	has_member_for_good 3 n4=learner
-}
-
-@test "raftnode: a snapshot that is due while the log is replayed has all members" {
-	local i
-	cluster 1
-	raftctl -W 30 member add n2
-	for i in {1..20}; do raftctl -W 30 put a "$i"; done
-	stop "${node_pid[1]}"
-	node_start 1 --snapshot-entries 16
-	wait_until 30 compgen -G 'raft/n1/data/log/snapshot-*.meta'
-	stop "${node_pid[1]}"
-	node_start 1
-	has_member_for_good 1 n2=learner
-}
-
 # After a start, n1 knows no later commit than its snapshot, which lies before the
 # addition.  So n2 stops there for a moment, and its own snapshot is due.
 @test "raftnode: a snapshot has no members from later entries" {
@@ -958,22 +916,6 @@ full_disk() {	# leader
 	node_start 3
 	wait_until 30 agreed
 	run -1 grep not_a_message "${node_err[3]}"
-}
-
-@test "raftnode: a lone voter never leads in a term that had a leader before" {
-	local term old new
-	cluster 2
-	old=$(leader | tr -d n) new=$((3 - old))
-	term=$(info "$old" term)
-	raftctl -W 30 member demote "$old"
-	raftctl -W 30 put a 1
-	[ "$(info "$new" term)" -gt "$term" ]
-	term=$(info "$new" term)
-	node_kill KILL "$new"
-	node_start "$new"
-	raftctl -W 30 put a 2
-	[ "$(info "$new" term)" -gt "$term" ]
-	wait_until 30 agreed
 }
 
 # n1 is added again, and has no more than the part of the log in which the former
@@ -1144,48 +1086,6 @@ missed() {
 	run ! raftctl -i n1 -W 1 put a lost
 	node_start 3
 	wait_until 30 raftctl -q member promote n1
-}
-
-# The link breaks while the entry that makes n2 a voter is on its way.
-# bats test_tags=slow
-@test "raftnode: a learner that missed its promotion can vote" {
-	cluster_links 1
-	partsim -q node n2
-	raftctl -W 30 member add n2
-	node_start 2
-	wait_until 30 agreed
-	partsim -q delay n1 n2 700ms oneway
-	spawn raftctl -q -i n1 -W 60 member promote n2
-	promoted() { [[ $(info 1 members) = *n2=voter* ]]; }
-	wait_until 30 promoted
-	partsim -q cut n1 n2 mode reset
-	deposed() { [ "$(info 1 role)" != leader ]; }
-	wait_until 30 deposed
-	partsim -q clear
-	partsim -q heal
-	raftctl -W 20 put a 1
-}
-
-# If n2 alone had the entry, it would neither stand for election nor vote for n1.
-# bats test_tags=slow
-@test "raftnode: the leader of two dies before it has stored a demotion" {
-	build_hang
-	raftctl -q init -n 1
-	LD_PRELOAD=$PWD/hang.so node_start 1 -e 60s
-	raftctl -W 30 member add n2
-	node_start 2 -e 60s
-	wait_until 30 raftctl -q member promote n2
-	wait_until 30 agreed
-	: >hang
-	spawn raftctl -q -i n1 -W 60 member demote n2
-	demoted() { [[ $(info 1 members) = *n2=learner* ]]; }
-	wait_until 30 demoted
-	nap_ms 300
-	node_kill KILL 1
-	node_kill KILL 2
-	node_start 1
-	node_start 2
-	raftctl -W 20 put a 1
 }
 
 @test "raftnode: a change of members that takes long holds up nobody else" {

@@ -253,48 +253,6 @@ gets_snapshot_only() {
 	wait_until 30 agreed
 }
 
-# Figure 8 of the Raft paper, while n1 is still sending the entry to n3 and n4.
-# On a busy machine the entry of n5 may get further; then less is tested.
-# bats test_tags=slow
-@test "raftnode: an entry that is cut while it is being sent can come back" {
-	local i
-	export PARTSIM_NET=$RAFT_DIR
-	spawn_ready partsim up -b 64k -n 5
-	cluster 5 --links -e 1s
-	wait_until 30 raftctl -q transfer 1
-	raftctl -W 30 put a 1
-	wait_until 30 agreed
-	for i in 3 4 5; do
-		partsim -q hold n1 "n$i"
-		partsim -q hold n2 "n$i"
-	done
-	for i in 3 4; do
-		partsim -q delay n5 "n$i" 300ms oneway
-		node_kill KILL "$i"
-		node_start "$i" -e 60s
-	done
-	printf %900000s x | cli n1 -x SET big >/dev/null || :
-	partsim -q hold n1 n2
-	leads() { [ "$(info "$1" role)" = leader ]; }
-	wait_until 60 leads 5
-	for i in 3 4; do partsim -q hold n5 "n$i"; done
-	partsim -q release n1 n5
-	# It steps down without a majority; n1 has its entry by then.
-	wait_until 60 eval '! leads 5'
-	partsim -q hold n1 n5
-	for i in 3 4; do partsim -q release n2 "n$i"; done
-	partsim -q release n1 n2
-	raftctl -W 10 put a 2 || :
-	partsim -q clear
-	partsim -q heal
-	for i in 3 4; do
-		node_kill KILL "$i"
-		node_start "$i"
-	done
-	raftctl -W 60 put a 3
-	wait_until 30 agreed
-}
-
 # Each copy of the value gets new pages.  The wakeups of the leader are the clock.
 # bats test_tags=slow
 @test "raftnode: entries are not copied again and again for a node that is down" {

@@ -132,6 +132,23 @@ level() { [ "$(info "$1" level)" = "$2" ]; }
 	assert_eq "$(raftctl get after)" return
 }
 
+# bats test_tags=slow
+@test "upgrade: node by node from the second release, and back" {
+	local i
+	old=$("$REPO/tests/support/release.sh" 4c5dfa6 raftnode raftctl)
+	"$old/raftctl" -q init -n 3
+	for i in 1 2 3; do begin $i old; done
+	raftctl -W 30 wait
+	load_start 1000
+	watch_digests
+	wait_until 30 compared 1
+	for i in 1 2 3; do step $i new; done
+	step 3 old
+	kill "$load_pid" "$watcher"
+	load_judge 1000
+	wait_until 30 agreed
+}
+
 waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 
 # bats test_tags=slow

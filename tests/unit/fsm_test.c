@@ -535,7 +535,7 @@ big(const char *command, const char *name)
 	return reply;
 }
 
-/* What raftnode(8) promises to keep. */
+/* What raft-commands(7) promises to keep. */
 static void
 test_limits(void)
 {

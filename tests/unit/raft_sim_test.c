@@ -21,7 +21,7 @@
 
 #define SEEDS		1200
 #define STORY_SEEDS	8
-#define SEARCH_SEEDS	1000
+#define SEARCH_SEEDS	20000
 #define TRACE_LINES	"60"
 
 static const struct story at_random = { "", random_schedule };
@@ -41,17 +41,17 @@ static const struct proof {
 	PROOF(CHANGE_INDEX, "old_node_sends_change", 1),
 	PROOF(CHANGE_RESENT, "quick_addition", 1),
 	PROOF(CHANGE_DROPPED, "promotion_without_room", 1),
-	PROOF(LONE_RESTART, "", 1),
+	PROOF(LONE_RESTART, "", 3),
 	PROOF(LONE_HEIR, "", 1),
 	PROOF(LONE_DEMOTION, "unstored_demotion", 1),
-	PROOF(LEARNER_VOTE, "", 1),
+	PROOF(LEARNER_VOTE, "", 799),
 	PROOF(LATE_VOTE, "late_vote", 1),
 	PROOF(REFUSAL_TERM, "later_term_shorter_log", 1),
 	PROOF(ONE_PRE_VOTE, "deaf_candidate", 1),
 	PROOF(DEMOTED_LEADER, "demoted_without_majority", 1),
 	PROOF(ELECTED_FULL, "elected_without_room", 1),
 	PROOF(EARLY_TRANSFER, "lagging_successor", 1),
-	PROOF(COMPACTED, "", 1),
+	PROOF(COMPACTED, "", 52),
 	PROOF(BUSY_CUT, "cut_while_written", 1),
 	PROOF(LENT_ENTRIES, "cut_while_sent", 1),
 	PROOF(OUTDATED, "old_heartbeat", 1),
@@ -61,7 +61,7 @@ static const struct proof {
 	PROOF(STARTED_FULL, "start_without_room", 1),
 	PROOF(SNAPSHOT_TERM, "offer_while_snapshot_is_stored", 1),
 	PROOF(SNAPSHOT_ADDRESS, "change_while_snapshot_is_read", 1),
-	PROOF(SNAPSHOT_MEMBERS, "", 1),
+	PROOF(SNAPSHOT_MEMBERS, "", 3),
 	PROOF(TWO_SNAPSHOTS, "fetch_while_saving", 1),
 	PROOF(OFFERED_AGAIN, "slow_fetch", 1),
 	PROOF(OLD_CHANGE_INDEX, "old_node_misses_change", 1),

@@ -110,7 +110,7 @@ struct consensus_user {
 	void (*confirmed)(void *arg);
 	void (*overdue)(void *arg);
 	bool (*busy)(void *arg);	/* would a transfer break off requests? */
-	/* error is NULL, or begins with a word of raftnode(8), "Errors". */
+	/* error is NULL, or begins with a word of raft-commands(7), "Errors". */
 	void (*changed)(void *arg, void *ticket, const char *error);
 	void (*stopped)(void *arg);
 };

@@ -182,6 +182,18 @@ unstored_demotion(void)
 /* --- elections ----------------------------------------------------------- */
 
 static void
+quick_failover(void)
+{
+	int64_t since;
+
+	begin(3 + 2 * (unsigned int)below(2));
+	since = sim.now;
+	node_crash(n1, false);
+	write_some(1);
+	EXPECT(sim.now - since < MS * 5 * ELECTION_MS);	/* with one split vote */
+}
+
+static void
 late_vote(void)
 {
 	uint64_t term;
@@ -497,6 +509,7 @@ const struct story stories[] = {
 	STORY(quick_addition),
 	STORY(promotion_without_room),
 	STORY(unstored_demotion),
+	STORY(quick_failover),
 	STORY(late_vote),
 	STORY(later_term_shorter_log),
 	STORY(deaf_candidate),
