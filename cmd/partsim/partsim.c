@@ -10,7 +10,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cmd/partsim/control/netctl.h"
 #include "lib/exits.h"
 #include "lib/opt.h"
 #include "lib/standard.h"
@@ -18,7 +17,6 @@
 
 #define BUFFER_MIN	4096U
 #define BUFFER_MAX	(UINT64_C(1) << 30)
-#define WIDTH		80
 
 enum { READY_FD = 256, HOSTS, PCAP, PRIVATE, OPTION_IDS };
 
@@ -55,38 +53,9 @@ static const char *const synopses[] = {
 	NULL
 };
 
-/* Two columns in, and so much further in the lines that follow. */
-static void
-wrapped(const char *text)
-{
-	size_t at = 2, len;
-
-	putchar(' ');
-	for (; *text != '\0'; text += len + (text[len] == ' ' ? 1 : 0)) {
-		len = strcspn(text, " ");
-		if (at + len >= WIDTH) {
-			fputs("\n     ", stdout);
-			at = 6;
-		}
-		printf(" %.*s", (int)len, text);
-		at += len + 1;
-	}
-	putchar('\n');
-}
-
-static void
-verbs(void)
-{
-	const char *verb;
-
-	puts("\nVerbs, described in partsim-control(5):");
-	for (size_t i = 0; (verb = netctl_usage(i)) != NULL; i++)
-		wrapped(verb);
-}
-
 static const struct opt_set set = { options, synopses,
     "Stand between the nodes of a distributed system, and break links.",
-    verbs };
+    help_verbs };
 
 static void
 add_private(struct options *o, const char *dir)
@@ -95,10 +64,10 @@ add_private(struct options *o, const char *dir)
 	struct stat st;
 	size_t i = 0;
 
+	if (o->private[HOST_PRIVATE_MAX - 1] != NULL)
+		opt_refuse("more than %u directories", HOST_PRIVATE_MAX);
 	while (o->private[i] != NULL)
 		i++;
-	if (i == HOST_PRIVATE_MAX)
-		opt_refuse("more than %u directories", HOST_PRIVATE_MAX);
 	if (realpath(dir, paths[i]) == NULL || stat(paths[i], &st) == -1)
 		err(exit_status(errno), "--private %s", dir);
 	if (!S_ISDIR(st.st_mode) || strcmp(paths[i], "/") == 0)
@@ -196,6 +165,9 @@ main(int argc, char *argv[])
 	argc -= optind;
 	argv += optind;
 	job = argc > 0 ? argv[0] : "";
+	if (argc == 2 && (strcmp(argv[1], "-h") == 0 ||
+	    strcmp(argv[1], "--help") == 0) && help_verb(job))
+		return EX_OK;
 	if (strcmp(job, "up") == 0 || strcmp(job, "run") == 0 ||
 	    strcmp(job, "exec") == 0) {
 		/* Their own options follow the word. */

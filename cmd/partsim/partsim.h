@@ -1,4 +1,14 @@
-/* partsim: what the parts of the program share. */
+/*
+ * partsim: what the parts of the program share.  Each folder uses only those
+ * on later lines:
+ *
+ * net/              the life of a net, and the sources of its lines
+ * verb/             what each verb does
+ * wire/, packet/    traffic: the streams of the proxy, the packets of hosts
+ * record/, host/    log, trace and capture; namespaces
+ * model/            nodes, links and faults
+ * loop/, control/   events and timers; the grammar of lines
+ */
 #ifndef CMD_PARTSIM_PARTSIM_H
 #define CMD_PARTSIM_PARTSIM_H
 
@@ -26,6 +36,9 @@ struct options {
  */
 FILE	*output_open(int fd);
 bool	outputs_wait(void);		/* try again; is there more to write? */
+
+void	help_verbs(void);
+bool	help_verb(const char *verb);	/* false: there is no such verb */
 
 /* A directory for this run alone, which is removed at its end. */
 const char *partsim_own_net(void);

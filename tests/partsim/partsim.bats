@@ -17,6 +17,17 @@ load ../support/terminal
 	assert_match "$output" '^partsim [0-9]'
 }
 
+@test "partsim VERB -h: explains each verb, without a net" {
+	local verbs verb
+	verbs=$(partsim --h | sed -n 's/^  \([a-z][a-z-]*\).*/\1/p')
+	assert_match "$verbs" '^node.*quit$'
+	for verb in $verbs at every repeat exec; do
+		run -0 partsim "$verb" -h
+		assert_match "$output" "^usage: partsim $verb.*[.].See (partsim-[a-z]*)\((.)"
+		grep -qE "(Ic|Cm|,) $verb\b" "$REPO/man/${BASH_REMATCH[1]}.${BASH_REMATCH[2]}"
+	done
+}
+
 @test "partsim: usage errors are 64" {
 	run -64 partsim --nonsense
 	run -64 partsim up operand

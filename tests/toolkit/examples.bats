@@ -52,6 +52,7 @@ replay() {
 @test "examples: dsqueue(5)" { replay man/dsqueue.5; }
 @test "examples: dsqueue-nats(7)" { replay man/dsqueue-nats.7; }
 @test "examples: partsim(1)" { replay man/partsim.1; }
+@test "examples: partsim-proxy(7)" { replay man/partsim-proxy.7; }
 @test "examples: partsim-exec(1)" { need_hosts; replay man/partsim-exec.1; }
 # bats test_tags=slow
 @test "examples: partsim-ci(7)" {

@@ -53,7 +53,8 @@ run_helper(const struct host_plan *plan, struct host_error *e)
 	if ((pid = fork()) == 0) {
 		if (plan == NULL)
 			setup_hub(pair[1]);
-		setup_host(pair[1], plan);
+		else
+			setup_host(pair[1], plan);
 	}
 	if (pid == -1) {
 		(void)host_fail(e, "start a process");
@@ -138,7 +139,7 @@ hosts_close(struct hosts *h)
 static int
 start(struct host *b, const struct host_plan *plan, struct host_error *e)
 {
-	struct host_report r;
+	struct host_report r = { 0 };
 	pid_t init = 0;
 
 	if ((b->sock = run_helper(plan, e)) == -1)

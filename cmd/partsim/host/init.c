@@ -74,7 +74,7 @@ init_serve(int sock, int door, bool client)
 	struct host_key key = { CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWUTS |
 	    (client ? 0 : CLONE_NEWIPC | CLONE_NEWPID), host_net_inode() };
 	struct pollfd p[] = { { sock, POLLIN, 0 }, { door, POLLIN, 0 } };
-	int self, caller, sig;
+	int self, caller, sig = 0;
 
 	/* Anywhere else, kill(-1) would reach all processes of the user. */
 	assert(getpid() == 1);

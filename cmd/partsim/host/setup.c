@@ -143,6 +143,11 @@ connect_to_hub(const struct host_plan *plan)
 	must(put(SYSCTL "ipv4/ip_unprivileged_port_start", "0"),
 	    "allow low ports");
 	must(put(SYSCTL "ipv4/tcp_wmem", TCP_WMEM), "set tcp_wmem");
+	must(put(SYSCTL "ipv4/tcp_ecn", "1"), "set tcp_ecn");
+	/* BBR ignores ECN.  Only Reno is allowed on every machine. */
+	if (put(SYSCTL "ipv4/tcp_congestion_control", "cubic") == -1)
+		must(put(SYSCTL "ipv4/tcp_congestion_control", "reno"),
+		    "set tcp_congestion_control");
 }
 
 /*

@@ -75,6 +75,7 @@ struct link {
 	uint64_t opened, deferred, refused, resets;
 	uint64_t vanished;		/* unknown callers; see who_vanished() */
 	uint64_t carried, held_ever, dropped;
+	unsigned int direct;		/* connections past the proxy */
 	bool bitten;			/* by any fault, ever */
 	struct timer flap;
 	int64_t flap_up_ns, flap_down_ns;
@@ -107,6 +108,7 @@ struct link_net {
 	size_t ports_cnt, clients_cnt, files_max;
 	struct conn *conns, *dead;
 	size_t conns_cnt;
+	size_t cut_short;		/* streams, by the end of the net */
 	unsigned char *buf;		/* LINK_READ_MAX */
 	int pipe[2];			/* for large reads; -1: there is none */
 	uint64_t buffered, holders;	/* of all links */

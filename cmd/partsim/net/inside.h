@@ -29,6 +29,7 @@ struct source {
 	size_t in_off, out_off;
 	int64_t base_ns;		/* what "at" counts from */
 	bool waiting, at_eof, closing;
+	bool quits;			/* `out` ends with the ok of a quit */
 	uint32_t events;		/* what epoll watches for */
 	struct netctl *wait;		/* what for */
 	struct timer timer, within;

@@ -88,6 +88,8 @@ obey(struct link_net *n, const struct netctl *c, struct source *s,
 	if (a->status == 0) {
 		(void)verb_obey(n, c, a);
 		log_answer(n, c, a, a->by);
+		if (s != NULL)
+			s->quits = c->verb == NETCTL_QUIT;
 	}
 }
 

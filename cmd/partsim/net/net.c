@@ -219,6 +219,9 @@ link_close(struct link_net *n)
 	hosts_close(n->hosts);
 	packets_close(n);
 	conn_free_all(n);
+	if (n->cut_short > 0)
+		log_note(n, "down", "unfinished streams: cut-short=%zu",
+		    n->cut_short);
 	sched_free_all(n);
 	while (n->ports != NULL)
 		port_free(n, n->ports);

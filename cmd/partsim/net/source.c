@@ -131,9 +131,16 @@ source_rerun(struct source *s)
 void
 source_free_all(struct link_net *n)
 {
-	while (n->ctl->sources != NULL) {
-		if (n->ctl->sources->fd != -1)
-			(void)source_flush(n->ctl->sources);
-		source_free(n, n->ctl->sources);
+	struct source *s;
+
+	while ((s = n->ctl->sources) != NULL) {
+		if (s->quits && s->out.len > 0 && n->cut_short > 0) {
+			s->out.len--;		/* the newline */
+			(void)buf_printf(&s->out, " cut-short=%zu\n",
+			    n->cut_short);
+		}
+		if (s->fd != -1)
+			(void)source_flush(s);
+		source_free(n, s);
 	}
 }

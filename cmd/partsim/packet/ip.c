@@ -60,6 +60,28 @@ sum_of(size_t sum, const unsigned char *data, size_t len)
 	return htons((uint16_t)sum);
 }
 
+/* With a new checksum, which covers the options that follow it. */
+static void
+put_header(unsigned char *to, struct iphdr ip)
+{
+	ip.check = 0;
+	memcpy(to, &ip, sizeof(ip));
+	ip.check = (uint16_t)~sum_of(0, to, (size_t)4 * ip.ihl);
+	memcpy(to, &ip, sizeof(ip));
+}
+
+void
+packet_mark(const struct packet *p)
+{
+	struct iphdr ip;
+
+	memcpy(&ip, p->data + PACKET_IP_AT, sizeof(ip));
+	if (!p->tcp || IPTOS_ECN(ip.tos) == IPTOS_ECN_NOT_ECT)
+		return;
+	ip.tos |= IPTOS_ECN_CE;
+	put_header(p->data + PACKET_IP_AT, ip);
+}
+
 bool
 packet_segment(const struct packet *p, size_t i, struct packet *segment,
     unsigned char data[PACKET_SEGMENT_MAX])
@@ -81,10 +103,7 @@ packet_segment(const struct packet *p, size_t i, struct packet *segment,
 	tcp_at = PACKET_IP_AT + 4U * ip.ihl;
 	ip.tot_len = htons((uint16_t)(head + len - PACKET_IP_AT));
 	ip.id = htons((uint16_t)(ntohs(ip.id) + i));
-	ip.check = 0;
-	memcpy(ip_bytes, &ip, sizeof(ip));
-	ip.check = (uint16_t)~sum_of(0, ip_bytes, tcp_at - PACKET_IP_AT);
-	memcpy(ip_bytes, &ip, sizeof(ip));
+	put_header(ip_bytes, ip);
 
 	memcpy(&tcp, data + tcp_at, sizeof(tcp));
 	tcp.seq = htonl(ntohl(tcp.seq) + (uint32_t)from);

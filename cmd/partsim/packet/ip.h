@@ -31,6 +31,9 @@ struct packet {
 /* False: it is no whole IPv4 packet.  data stays the caller's. */
 bool	packet_parse(struct packet *p, unsigned char *data, size_t len);
 
+/* Ask a TCP sender to slow down, if it understands ECN (RFC 3168). */
+void	packet_mark(const struct packet *p);
+
 /* Cut segment i, from 0, of a packet with an mss; false after the last one. */
 bool	packet_segment(const struct packet *p, size_t i, struct packet *segment,
 	    unsigned char data[PACKET_SEGMENT_MAX]);

@@ -19,6 +19,9 @@ forward(struct link_net *n, unsigned int from, const struct packet *p)
 	bool to_all = IN_MULTICAST(p->to) || p->to == HOST_BROADCAST ||
 	    p->to == INADDR_BROADCAST;
 
+	/* Otherwise TCP sends ever more, until the rings lose packets. */
+	if (tap_crowded(n->packets->tap))
+		packet_mark(p);
 	for (unsigned int to = 0; to < n->nodes_cnt; to++)
 		if ((to_all || p->to == HOST_ADDR(to)) &&
 		    n->links[from][to] != NULL)

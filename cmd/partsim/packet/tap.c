@@ -196,7 +196,7 @@ bool
 tap_crowded(const struct tap *t)
 {
 	for (int i = 0; i < HOST_TAPS; i++)
-		if (is_filled(slot(&t->rings[i], t->rings[i].cnt / 4)))
+		if (is_filled(slot(&t->rings[i], t->rings[i].cnt / 8)))
 			return true;
 	return false;
 }

@@ -91,7 +91,7 @@ put_down(struct buf *b, const struct port *p, bool json)
 static uint64_t
 held_now(const struct link *l)
 {
-	uint64_t held = l->faults & FAULT_BLOCKS ? packets_waiting(l) : 0;
+	uint64_t held = (l->faults & FAULT_BLOCKS) ? packets_waiting(l) : 0;
 
 	for (const struct flow *d = l->flows; d != NULL; d = d->next)
 		if (flow_waits(d))
@@ -140,6 +140,9 @@ status_link(struct link_net *n, struct link *l, struct answer *a, bool json)
 	if (rc == 0 && n->hosts != NULL)
 		rc = buf_printf(&b, json ? ",\"packets\":%" PRIu64 :
 		    " packets=%" PRIu64, l->packets);
+	if (rc == 0 && l->direct > 0)
+		rc = buf_printf(&b, json ? ",\"direct\":%u" : " direct=%u",
+		    l->direct);
 	if (rc == 0 && l->vanished > 0)
 		rc = buf_printf(&b, json ? ",\"vanished\":%" PRIu64 :
 		    " vanished=%" PRIu64, l->vanished);

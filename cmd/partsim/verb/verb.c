@@ -116,12 +116,30 @@ static const struct {
 	[NETCTL_QUIT] = { verb_quit, true },
 };
 
+/* Would a connection past the proxy make its answer misleading? */
+static bool
+minds_direct(enum netctl_verb verb)
+{
+	switch (verb) {
+	case NETCTL_PARTITION: case NETCTL_CUT: case NETCTL_ONEWAY:
+	case NETCTL_ISOLATE: case NETCTL_HOLD: case NETCTL_HEAL:
+	case NETCTL_ASSERT: case NETCTL_STATUS:
+		return true;
+	default:
+		return false;
+	}
+}
+
 int
 verb_obey(struct link_net *n, const struct netctl *c, struct answer *a)
 {
+	unsigned int direct = minds_direct(c->verb) ? direct_look(n) : 0;
+
 	n->verbs++;
 	n->verb = netctl_verb_name(c->verb);
 	a->logged = verbs[c->verb].silent;
 	verbs[c->verb].obey(n, c, a);
+	if (direct > 0 && !c->shows)
+		answer_result(a, "direct=%u", direct);
 	return a->status == 0 ? 0 : -1;
 }

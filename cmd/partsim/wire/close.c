@@ -89,9 +89,18 @@ conn_linger(struct conn *c)
 	timer_arm(&c->net->loop, &c->redial, c->net->loop.now_ns + LINGER_NS);
 }
 
+/* Has the stream begun, and would its reader still take more of it? */
+static bool
+is_unfinished(const struct flow *d)
+{
+	return d->in > 0 && !d->end_sent && !d->conn->end[!d->side].dead;
+}
+
 void
 conn_leave(struct conn *c)
 {
+	c->net->cut_short += is_unfinished(&c->flow[0]) +
+	    is_unfinished(&c->flow[1]);
 	for (unsigned int s = 0; s < 2; s++)
 		if (c->flow[!s].end_sent)
 			end_finish(c->net, &c->end[s]);

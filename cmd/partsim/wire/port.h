@@ -5,6 +5,7 @@
 #include "cmd/partsim/model/model.h"
 
 #define LINK_PORTS_MAX	16384U
+#define WHO_CHILDREN_MAX 256		/* of one thread */
 
 struct address {
 	bool tcp;
@@ -75,5 +76,13 @@ bool	who_vanished(int fd, bool local);
 bool	who_is_there(int fd);
 /* Has a peer on this machine ended its stream, and its kernel still sends it? */
 bool	who_is_ending(int fd, bool local);
+/* The node that this very process is registered for, or LINK_UNKNOWN. */
+unsigned int who_registered(const struct link_net *n, pid_t pid);
+/* The children of a thread in /proc/PID/task; -1: the kernel does not tell. */
+int	who_children(int dirfd, const char *tid, pid_t *pids, int max);
+
+/* direct.c */
+/* Count the connections that bypass each link, and log new ones: their sum. */
+unsigned int direct_look(struct link_net *n);
 
 #endif /* CMD_PARTSIM_WIRE_PORT_H */

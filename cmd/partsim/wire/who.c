@@ -42,7 +42,6 @@ looked(bool ok)
 static _Thread_local pid_t hidden;
 
 #define DEPTH_MAX	64		/* generations below a registered pid */
-#define CHILDREN_MAX	256		/* of one thread */
 #define STATE_ALL	0xffffffffU
 #define CLOSED		UINT64_MAX	/* as an inode: no process has the socket */
 
@@ -71,9 +70,8 @@ parent_of(pid_t pid)
 	return ppid > 0 ? (pid_t)ppid : 0;
 }
 
-/* The node that this very process is registered for. */
-static unsigned int
-registered_for(const struct link_net *n, pid_t pid)
+unsigned int
+who_registered(const struct link_net *n, pid_t pid)
 {
 	for (size_t i = 1; i < n->nodes_cnt; i++)
 		for (size_t k = 0; k < n->nodes[i]->procs_cnt; k++)
@@ -90,7 +88,7 @@ node_of_pid(const struct link_net *n, pid_t pid)
 	unsigned int node;
 
 	for (int depth = 0; pid > 0 && depth < DEPTH_MAX; depth++) {
-		if ((node = registered_for(n, pid)) != LINK_UNKNOWN)
+		if ((node = who_registered(n, pid)) != LINK_UNKNOWN)
 			return node;
 		pid = parent_of(pid);
 	}
@@ -280,9 +278,8 @@ process_has(pid_t pid, uint64_t inode, int *last)
 	return found;
 }
 
-/* The children of one thread; -1: the kernel does not tell them. */
-static int
-thread_children(int dirfd, const char *tid, pid_t *pids, int max)
+int
+who_children(int dirfd, const char *tid, pid_t *pids, int max)
 {
 	char path[32], text[8192], *at = text, *end;
 	ssize_t len;
@@ -311,7 +308,7 @@ static int
 descendant_has(const struct link_net *n, pid_t pid, uint64_t inode, int *last,
     int depth)
 {
-	pid_t pids[CHILDREN_MAX];
+	pid_t pids[WHO_CHILDREN_MAX];
 	const struct dirent *de;
 	int cnt, rc = 0;
 	char path[32];
@@ -323,13 +320,13 @@ descendant_has(const struct link_net *n, pid_t pid, uint64_t inode, int *last,
 	while (d != NULL && rc == 0 && (de = readdir(d)) != NULL) {
 		if (de->d_name[0] == '.')
 			continue;
-		if ((cnt = thread_children(dirfd(d), de->d_name, pids,
-		    CHILDREN_MAX)) == -1)
+		if ((cnt = who_children(dirfd(d), de->d_name, pids,
+		    WHO_CHILDREN_MAX)) == -1)
 			rc = -1;
-		if (cnt == CHILDREN_MAX)
+		if (cnt == WHO_CHILDREN_MAX)
 			rc = -1;	/* more than we care to hold */
 		for (int i = 0; rc == 0 && i < cnt; i++) {
-			if (registered_for(n, pids[i]) != LINK_UNKNOWN)
+			if (who_registered(n, pids[i]) != LINK_UNKNOWN)
 				continue;
 			rc = process_has(pids[i], inode, last) ? 1 :
 			    depth == 0 ? 0 :

@@ -3,6 +3,7 @@
  *
  * address.c, port.c   listening sockets; links.c those of a link
  * who.c      which node a caller of a shared listener is
+ * direct.c   connections between nodes that go past the proxy
  * conn.c     callers are accepted; dial.c calls their destination; end.c reads
  *            and writes a socket; close.c ends a connection
  * pump.c     bytes through a connection; queue.c what waits in the net;

@@ -1,0 +1,44 @@
+#!/usr/bin/env bats
+# The proxy says what it has missed: direct connections, and unfinished streams.
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+load ../support/partsim
+
+direct() { [ "$(partsim -J status n1 n2 | jq .direct | xargs)" = "$1 $1" ]; }
+
+@test "partsim: a connection past the net is in answers, status and log" {
+	local at
+	mkfifo go
+	for at in "tcp:127.0.0.1:$port" "unix:$PWD/server"; do
+		up 3
+		spawn_ready "$peer" deaf "${at#unix:}"
+		partsim node n1 pid "$spawned"
+		partsim link n2 n1 listen unix:front to "$at"
+		spawn socat -u "$at" -		# a client, which is no node
+		spawn sh -c "socat -u unix:front - & : <go; socat -u $at -; wait"
+		partsim node n2 pid "$spawned"
+		partsim wait conns n2 n1 1 within 30s
+		direct null
+		: >go
+		wait_until 5 direct 1
+		run -0 partsim isolate n1
+		assert_eq "$output" 'ok links=4 conns=1 direct=1'
+		assert_eq "$(partsim status | count direct=1)" 2
+		assert_eq "$(partsim log | count 'n1 n2 direct=1: .*bypass')" 1
+		partsim kill n1
+		wait_until 5 direct null
+		partsim quit
+	done
+}
+
+@test "partsim quit: counts the streams that it cuts short" {
+	up 2 -l log
+	spawn_ready "$peer" deaf net/n2/raft
+	socat -u - unix:net/n1/to/n2 <<<finished
+	spawn "$peer" source net/n1/to/n2 3000000
+	partsim wait carried n1 n2 10k within 30s
+	run -0 partsim quit
+	assert_eq "$output" 'ok cut-short=1'
+	grep cut-short=1 log
+}
