@@ -20,7 +20,7 @@ linked() { partsim -q link n1 n2 listen "$1" to "$2"; }
 
 # --- one hop ----------------------------------------------------------------------
 
-ports 10
+ports 11
 tcp() { printf 'tcp:127.0.0.1:%d' $((port + $1)); }
 socats() {	# name port [option ...]: to all four ends
 	local path
@@ -37,6 +37,7 @@ socats() {	# name port [option ...]: to all four ends
 }
 
 ready partsim up -n 2
+net=$started
 ready "$peer" echo "$work/echo"
 ready "$peer" echo "$(tcp 1)"
 for end in sink echo; do
@@ -48,6 +49,7 @@ socats socat 4
 socats large 6 -b 262144
 ready "$work/relay" "$work/relay.sink" "$work/sink" \
     "$work/relay.echo" "$work/echo" "$(tcp 8)" "$(tcp 0)" "$(tcp 9)" "$(tcp 1)"
+relay=$started
 
 # MB/s from one end to the other: via to
 bulk() {
@@ -61,14 +63,29 @@ on_tcp() { bulk "$(tcp "$1")" "$(tcp 0)"; }
 
 cpu=''
 trip() { $cpu "$peer" rtt "$1" "$trips" "${2:-1}" | cut -d ' ' -f 1; }
-# Whole trips are compared, not what a hop adds to one without: on two processors
-# a trip through partsim can be the shorter of the two.
+# Most of a trip on several processors is the time to wake an idle one.  partsim
+# polls for 50 us after each event, so its processor never becomes idle: it
+# buys short trips with processor time, which is shown beside them.  For the same
+# reason "no hop" is always measured on one processor, where it is fastest.
+no_hop() {	# address
+	local cpu='taskset -c 0'
+	ready $cpu "$peer" echo "$1"
+	trip "$1"
+}
+spent() {	# pid address: its processor time for each trip, in us
+	local before
+	read -r before _ <"/proc/$1/schedstat"
+	trip "$2" >/dev/null
+	awk -v b="$before" -v n="$trips" '{ print ($1 - b) / n / 1000 }' "/proc/$1/schedstat"
+}
 round_trips() {	# where
 	local many
 	compare "Unix trip, us, $1" "trip '$work/partsim.echo'" \
 	    'the smallest relay' '<= 1' "trip '$work/relay.echo'" \
 	    'socat' - "trip '$work/socat.echo'" \
-	    'no hop' - "trip '$work/echo'"
+	    'no hop, on 1 CPU' - "no_hop '$work/near'"
+	versus 'the relay: processor time' - "spent $net '$work/partsim.echo'" \
+	    "spent $relay '$work/relay.echo'"
 	for many in 100 "$conns"; do
 		versus "the relay, $many open" '<= 1' \
 		    "trip '$work/partsim.echo' $many" "trip '$work/relay.echo' $many"
@@ -76,7 +93,8 @@ round_trips() {	# where
 	compare "TCP trip, us, $1" "trip $(tcp 3)" \
 	    'the smallest relay' '<= 1' "trip $(tcp 9)" \
 	    'socat' - "trip $(tcp 5)" \
-	    'no hop' - "trip $(tcp 1)"
+	    'no hop, on 1 CPU' - "no_hop $(tcp 10)"
+	versus 'the relay: processor time' - "spent $net $(tcp 3)" "spent $relay $(tcp 9)"
 	for many in 100 "$conns"; do
 		versus "the relay, $many open" '<= 1' "trip $(tcp 3) $many" \
 		    "trip $(tcp 9) $many"
