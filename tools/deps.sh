@@ -33,6 +33,7 @@ packages() {
 	test	bats		bats
 	test	prove		perl
 	test	pkill		procps
+	test	ping		iputils-ping
 	test	strace		strace
 	test	jq		jq
 	test	less		less
@@ -57,6 +58,7 @@ packages() {
 	bench	-		python3-hiredis
 	bench	-		python3-rq
 	bench	curl		curl
+	bench	ip		iproute2
 	fuzz	clang		clang
 	fuzz	-		libclang-rt-dev
 	END
