@@ -171,6 +171,22 @@ arrived() { wait_status 0 "$drain"; grep "^$size bytes" "$drained"; }
 	assert_eq "$(overflow)" 0
 }
 
+@test "packets: TCP is told to slow down while partsim is behind" {
+	hosts
+	spawn_ready partsim exec n2 "$peer" sink tcp:0.0.0.0:9
+	spawn_ready partsim exec n1 bash -c 'exec 5>/dev/tcp/n2/9 6>/dev/udp/n2/53
+	    mkfifo go; echo ready; : <go; echo >&5; for _ in {1..1000}; do echo; done >&6'
+	kill -STOP "$net"
+	: >go
+	wait_status 0
+	kill -CONT "$net"
+	settle
+	run -0 partsim exec n2 awk '/^IpExt/ { if (at) print $at
+	    else while ($++at != "InCEPkts"); }' /proc/net/netstat
+	[ "$output" -gt 0 ]
+	partsim exec n1 grep -Ex 'cubic|reno' /proc/sys/net/ipv4/tcp_congestion_control
+}
+
 @test "packets: status counts what found no room, in a link or before it" {
 	hosts -b 4k
 	partsim delay n1 n2 1h
