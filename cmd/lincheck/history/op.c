@@ -24,7 +24,7 @@ struct node {
 struct op_values {
 	struct node *nodes;
 	size_t cnt, cap;
-	uint32_t *slots;		/* id + 1, 0: free; 2^n of them */
+	uint32_t *slots;		/* tag() + id, 0: free; 2^n of them */
 	size_t slots_cnt;
 	struct buf text;
 	uint32_t *items;
@@ -64,6 +64,22 @@ op_values_close(struct op_values *v)
 	free(v);
 }
 
+/*
+ * Ids are smaller than the table, so a slot has room for the upper bits of the
+ * hash.  They spare most probes a cache miss on the node.
+ */
+static uint32_t
+tag(uint32_t bits, size_t slots_cnt)
+{
+	return bits & ~(uint32_t)(slots_cnt - 1);
+}
+
+static uint32_t
+id_at(const struct op_values *v, size_t at)
+{
+	return v->slots[at] & (uint32_t)(v->slots_cnt - 1);
+}
+
 static int
 grow(struct op_values *v)
 {
@@ -87,7 +103,7 @@ grow(struct op_values *v)
 
 		while (slots[at] != 0)
 			at = (at + 1) & (cnt - 1);
-		slots[at] = (uint32_t)id + 1;
+		slots[at] = tag(v->nodes[id].hash, cnt) + (uint32_t)id;
 	}
 	free(v->slots);
 	v->slots = slots;
@@ -104,7 +120,7 @@ content(const struct op_values *v, const struct node *n)
 	return v->text.data + n->off;	/* has its NUL at least */
 }
 
-/* The slot of this content: its id + 1, or 0 and where to put it. */
+/* The slot of this content, or the free one where it belongs. */
 static size_t
 lookup(const struct op_values *v, enum op_kind kind, const void *data,
     size_t len, size_t bytes, uint32_t hash)
@@ -113,7 +129,9 @@ lookup(const struct op_values *v, enum op_kind kind, const void *data,
 	const struct node *n;
 
 	for (; v->slots[at] != 0; at = (at + 1) & (v->slots_cnt - 1)) {
-		n = &v->nodes[v->slots[at] - 1];
+		if (tag(v->slots[at] ^ hash, v->slots_cnt) != 0)
+			continue;
+		n = &v->nodes[id_at(v, at)];
 		if (n->hash == hash && n->kind == (uint64_t)kind && n->len == len &&
 		    (bytes == 0 || memcmp(content(v, n), data, bytes) == 0))
 			break;
@@ -128,7 +146,7 @@ enter(struct op_values *v, size_t at, size_t off, size_t len, uint32_t hash,
 	*id = (uint32_t)v->cnt;
 	v->nodes[v->cnt++] = (struct node){ .off = off & OFF_MAX, .kind = kind,
 	    .fn = OP_FN_CNT, .len = (uint32_t)len, .hash = hash };
-	v->slots[at] = *id + 1;
+	v->slots[at] = tag(hash, v->slots_cnt) + *id;
 }
 
 int
@@ -144,7 +162,7 @@ op_scalar(struct op_values *v, enum op_kind kind, const char *text, size_t len,
 	}
 	at = lookup(v, kind, text, len, len, hash);
 	if (v->slots[at] != 0) {
-		*id = v->slots[at] - 1;
+		*id = id_at(v, at);
 		return 0;
 	}
 	if (grow(v) == -1 || buf_reserve(&v->text, len + 1) == -1)
@@ -175,7 +193,7 @@ op_compound(struct op_values *v, enum op_kind kind, uint32_t *items,
 	hash = (uint32_t)XXH3_64bits_withSeed(items, bytes, kind);
 	at = lookup(v, kind, items, cnt, bytes, hash);
 	if (v->slots[at] != 0) {
-		*id = v->slots[at] - 1;
+		*id = id_at(v, at);
 		return 0;
 	}
 	if (cnt > v->items_cap - v->items_cnt) {
