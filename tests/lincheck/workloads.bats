@@ -122,9 +122,11 @@ says() {
 }
 
 @test "reading: headers in capitals, errors of several lines, lines of refusals" {
-	printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n' START End Process F Key Argument \
+	printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n' ' START ' End Process F Key Argument \
 	    Result Class 1 2 a write k 1 - ok 3 4 b read k - 1 ok >h
 	says 0 '^linearizable$'
+	run -65 lincheck <(sed '2s/1/x/' h)
+	assert_match "$stderr" 'line 2: start is "x"'
 	printf '%b\n' '0\t:invoke\t:write\t1' '0\t:info\t:write\t1\tno such answer:' \
 	    '' '{:type :ok}' '2 keys lack' '1\t:invoke\t:read\tnil' '1\t:ok\t:read\t1' >h
 	says 0 '^linearizable$'

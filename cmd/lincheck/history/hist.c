@@ -91,6 +91,7 @@ looks_tag(const char *p, const char *e)
 static enum hist_format
 detect(const char *p, const char *e)
 {
+	bool header = hist_tsv_title(p, (size_t)(e - p));
 	bool txt = true, title = false;
 
 	while (p < e) {
@@ -119,7 +120,7 @@ detect(const char *p, const char *e)
 		title = txt;
 		txt = false;
 	}
-	return HIST_AUTO;
+	return header ? HIST_TSV : HIST_AUTO;
 }
 
 /* --- all of it ----------------------------------------------------------- */

@@ -169,6 +169,9 @@ int	hist_json_read(struct hist_reader *r);
 int	hist_text_read(struct hist_reader *r, bool strict);	/* log, txt */
 int	hist_tsv_read(struct hist_reader *r);
 
+/* Does the text begin with the names of the fields of interval lines? */
+bool	hist_tsv_title(const char *text, size_t len);
+
 /* Text as one value, as the format spells it: 0, -1. */
 int	hist_json_value(struct hist_reader *r, const char *text, size_t len,
 	    uint32_t *id);

@@ -411,6 +411,18 @@ tsv_line(struct hist_reader *r, char *text, size_t len, uint64_t line)
 	return hist_interval(r, &op);
 }
 
+bool
+hist_tsv_title(const char *text, size_t len)
+{
+	const char *e = text + len;
+	struct token t = next(&text, e);
+
+	while (text < e && *text == ' ')
+		text++;
+	return t.len == 5 && strncasecmp(t.p, "start", 5) == 0 && text < e &&
+	    *text == '\t';
+}
+
 int
 hist_tsv_read(struct hist_reader *r)
 {
@@ -423,8 +435,7 @@ hist_tsv_read(struct hist_reader *r)
 	r->h->timed = r->h->texts = true;
 	while ((rc = hist_line(r, &text, &len, &line)) > 0) {
 		const char *p = text;
-		bool title = first && len > 6 &&
-		    strncasecmp(text, "start\t", 6) == 0;
+		bool title = first && hist_tsv_title(text, len);
 
 		if ((*text == '#' || title) && holds_cr(text, text + len))
 			return hist_bad(r, line, CR_WITHIN);

@@ -82,7 +82,7 @@ txn_level_name(enum txn_level level)
 static bool
 implies(int strong, int weak)
 {
-	for (int i = weak; i < strong; i++)
+	for (int i = 0; i < TXN_LEVELS; i++)
 		if ((levels[strong].implies & BIT(i)) != 0 && implies(i, weak))
 			return true;
 	return strong == weak;
@@ -295,10 +295,11 @@ txn_judge(struct op_history *h, const struct txn_conf *conf,
     struct txn_levels *all, struct finding *f)
 {
 	struct txn_conf own = *conf;
-	struct judging j = { .l = { .h = h, .conf = &own }, .of = all->of };
+	struct judging j = { .l = { .h = h, .conf = &own } };
 	int rc;
 
 	*all = (struct txn_levels){ 0 };
+	j.of = all->of;
 	*f = (struct finding){ .h = h, .model = "list-append" };
 	rc = judge(&j, &own, f);
 	for (int i = 0; i < TXN_LEVELS; i++) {
