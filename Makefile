@@ -201,7 +201,8 @@ fuzz: deps
 html:
 	@command -v mandoc >/dev/null || { echo 'make html needs mandoc' >&2; exit 1; }
 	@perl man/web.pl build/html $(PAGES)
-	@perl man/web.pl -m man/markdown $(wildcard man/dsutils*.7)
+	@rm -rf man/markdown
+	@perl man/web.pl -m man/markdown $(PAGES)
 	@echo build/html/index.html
 
 install: all

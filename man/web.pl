@@ -41,12 +41,13 @@ sub translated {
 	my ($tmp, $name) = tempfile(UNLINK => 1);
 	print $tmp $text;
 	close($tmp) or die "$name: $!\n";
-	my @how = $markdown ? ('-T', 'markdown') :
-	    ('-T', 'html', '-O', 'style=style.css,toc');
+	my @how = ('-T', 'html', '-O', $markdown ? 'fragment' : 'style=style.css,toc');
 	open(my $mandoc, '-|', 'mandoc', '-I', 'os=dsutils', @how, $name)
 	    or die "mandoc: $!\n";
 	my $got = do { local $/; <$mandoc> };
 	close($mandoc) or die "$path: mandoc failed\n";
+	$got =~ s{<a class="Xr">(.*?)</a>}{
+	    my $to = $page{$1}; $to ? "<a class=\"Xr\" href=\"$to\">$1</a>" : $1}ge;
 	return $got;
 }
 
@@ -62,41 +63,34 @@ sub html {
 	    title($1) . '"></span>'}ge;
 	# A short word such as "--" does not break at its hyphens.
 	$text =~ s{<code class="Li">(?=[^< ]{1,24}<)}{<code class="Li word">}g;
-	$text =~ s{<a class="Xr">(.*?)</a>}{
-	    my $to = $page{$1}; $to ? "<a class=\"Xr\" href=\"$to\">$1</a>" : $1}ge;
 	$text =~ s{(<body>)}{$1\n<nav><a href="index.html">dsutils</a></nav>};
 	return $text;
 }
 
-# mandoc(1) writes a list of columns as plain text.  Its first line is bold.
-sub table {
-	my ($text) = @_;
-	my ($head, @rows) = map { s/^\t//r } split(/ *\n/, $text);
-	my @head = $head =~ /\*\*(.*?)\*\*/g;
-	@rows = map { [split(/ {2,}/)] } @rows;
-	return $text if grep { @$_ != @head } @rows;
-	return join('', map { '| ' . join(' | ', @$_) . " |\n" }
-	    \@head, [('---') x @head], @rows);
-}
+# The fragment that a repository's web view gives to a heading.
+sub anchor { return lc($_[0]) =~ s/<.*?>|&.*?;|[^\w\s-]//gr =~ s/\s+/-/gr }
 
-# The name is the title; the lines of name and date around the page go.
+# Only the headings become Markdown.  The rest stays HTML, which Markdown passes on
+# up to the next empty line: mandoc's own Markdown loses tables and nested examples.
 sub md {
-	my ($text) = @_;
-	$text =~ s/\A.*?# NAME\n\n\*\*(.*?)\*\* - (.*?)\n\n(# DESCRIPTION\n\n)?/# $1\n\n*$2*\n\n/s;
-	$text =~ s/\n\n[^\n]*\n*\z/\n/;
-	$text =~ s{FIGURE\((\w+)\)}{'![' . title($1) . "](../figures/$1.svg)"}ge;
-	$text =~ s{^(\t(?:\*\*[^*\n]+\*\* *){2,}\n(?:\t.+\n)+)}{table($1)}gme;
-	$text =~ s{^([^\t\n].*)$}{
-	    my $line = $1;
-	    $line =~ s/([a-z][a-z-]*\(\d\))/$page{$1} ? "[$1]($page{$1})" : $1/ge;
-	    $line}gme;
-	return $text;
+	(local $_, my $source) = @_;
+	s{<table class="(?:head|foot)">.*?</table>}{}gs;
+	s{<a class="permalink".*?>(.*?)</a>}{$1}gs;
+	s{<a class="Sx".*?>(.*?)</a>}{my $to = $1; '<a href="#' . anchor($to) . "\">$to</a>"}gse;
+	s{</?(?:section|span)\b.*?>}{}gs;
+	s{<(\w+)(?:\s+(?:class|id|style)="[^"]*")+}{<$1}g;
+	s{FIGURE\((\w+)\)}{"<img src=\"../figures/$1.svg\" alt=\"" . title($1) . '">'}ge;
+	s{\A.*?NAME</h1>\s*<p><code>(.*?)</code>\s+&#x2014;\s+(.*?)</p>}{<h0>$1</h0>\n<p><i>$2</i></p>}s;
+	s{</div>\s*\z}{};
+	s{(<pre>.*?</pre>)|\s*\n\s*}{defined $1 ? $1 =~ s/\n(?=[ \t]*\n)/&#10;/gr : "\n"}gse;
+	s{\s*<h(\d)>(.*?)</h\d>\s*}{"\n\n" . '#' x ($1 + 1) . ' ' . $2 =~ tr/\n/ /r . "\n\n"}gse;
+	return "<!-- Generated from $source by `make html`. Do not edit. -->$_";
 }
 
 make_path($out);
 for (@pages) {
 	my ($name, $section) = basename($_) =~ /^(.+)\.(\d)$/;
-	spew($page{"$name($section)"}, $markdown ? md(translated($_)) :
+	spew($page{"$name($section)"}, $markdown ? md(translated($_), $_) :
 	    html(translated($_)));
 }
 exit if $markdown;

@@ -50,6 +50,7 @@ packages() {
 	lint	-		eslint
 	lint	-		mypy
 	lint	pyflakes3	pyflakes3
+	lint	cmark-gfm	cmark-gfm
 	lint	mandoc		mandoc
 	lint	shellcheck	shellcheck
 	bench	go		golang-go

@@ -299,11 +299,24 @@ gate_no_bare_sleep() {
 	    "${bats[@]}" tests/support/*.bash
 }
 
-# What README.md links to is made from the pages: by `make html`.
+# `make html` was run after the last change, and README.md links to every page.
 gate_markdown() {
 	rm -rf "$out/markdown"
-	perl man/web.pl -m "$out/markdown" man/dsutils*.7 &&
-	    diff -r man/markdown "$out/markdown"
+	perl man/web.pl -m "$out/markdown" "${pages[@]}" &&
+	    diff -rq man/markdown "$out/markdown" &&
+	    diff <(ls man/markdown/*) \
+		<(grep -o 'man/markdown/[a-z-]*\.md' README.md | sort -u)
+}
+
+# As a web view renders them, the pages have the words of their HTML source: no
+# part was taken for Markdown.
+gate_rendered() {
+	local file rc=0
+	for file in man/markdown/*; do
+		diff <(cmark-gfm --unsafe "$file" | grep -v '^<h[1-3]>') \
+		    <(perl -00pe 's/\A#.*//s; s/\n+\z/\n/' "$file") || rc=1
+	done
+	return "$rc"
 }
 
 # The targets of the Makefile are those CONTRIBUTING.md tells of.

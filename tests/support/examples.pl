@@ -26,7 +26,7 @@
 #	.\" ports: 23		from here on, 127.0.0.1:2379 is another port
 #				that ends in 79 and is free
 #
-# README.md has its session between <!-- session: begin --> and end.
+# README.md has its sessions between <!-- session: begin --> and end.
 #
 # What still runs at the end is ended.  What a shell on a terminal tells of its
 # jobs is left out, and so is "trying again", which raftctl says on a busy machine.

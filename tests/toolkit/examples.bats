@@ -35,7 +35,7 @@ replay() {
 	    "$REPO/$1"
 }
 
-@test "examples: README.md" { replay README.md; }
+@test "examples: README.md" { need_hosts; replay README.md; }
 @test "examples: dsutils(7)" { replay man/dsutils.7; }
 @test "examples: dsutils-queues(7)" { replay man/dsutils-queues.7; }
 @test "examples: dsutils-partitions(7)" { replay man/dsutils-partitions.7; }
