@@ -36,7 +36,7 @@ static const struct proof {
 	const char *story;	/* "": a random schedule; NULL: a test in tests/raft */
 	uint64_t seed;
 } proofs[FAULTS] = {
-	PROOF(REUSED_NUMBER, "reused_number", 1),
+	PROOF(REUSED_NUMBER, "", 8751),
 	PROOF(PAST_VOTER, "replayed_past", 1),
 	PROOF(CHANGE_INDEX, "old_node_sends_change", 1),
 	PROOF(CHANGE_RESENT, "quick_addition", 1),

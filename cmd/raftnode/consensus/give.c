@@ -36,6 +36,16 @@ outdated(const struct raft *r, const struct raft_message *message)
 	    message->install_snapshot.term < raft_current_term(r);
 }
 
+static bool
+routine(const struct raft *r, const struct raft_message *m)
+{
+	if (m->type == RAFT_APPEND_ENTRIES)
+		return r->state == RAFT_FOLLOWER &&
+		    m->append_entries.term == r->current_term;
+	return m->type == RAFT_APPEND_ENTRIES_RESULT &&
+	    m->append_entries_result.term == r->current_term;
+}
+
 static void
 give(struct consensus *c, struct raft_message *message)
 {
@@ -46,7 +56,9 @@ give(struct consensus *c, struct raft_message *message)
 	join_hear(c, message);
 	guard_entries(c, message);
 	c->give.outdated = outdated(&c->raft, message);
+	hush(c, routine(&c->raft, message));
 	guard_give(c, message);
+	hush(c, false);
 	c->give.outdated = false;
 }
 

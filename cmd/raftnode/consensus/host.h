@@ -40,6 +40,7 @@ struct consensus_disk {
 	uint64_t added_term;		/* see cluster_term_read() */
 	struct raft_io *io;		/* also ticks and sends; wrapped in place */
 	struct raft_tracer *tracer;	/* or NULL */
+	bool trace_all;			/* the routine of each entry, too */
 
 	/* The length that was read; -1: there is no such note. */
 	ssize_t (*note_read)(void *arg, enum consensus_note note, void *data,

@@ -166,6 +166,14 @@ consensus_of(const struct raft_io *io)
 	return ((struct raft *)io->data)->data;
 }
 
+/* libraft would format some twenty lines for each entry.  A change of members is news. */
+static inline void
+hush(struct consensus *c, bool routine)
+{
+	c->raft.tracer = routine && !c->host.disk.trace_all &&
+	    c->raft.configuration_uncommitted_index == 0 ? NULL : c->host.disk.tracer;
+}
+
 /* heap.c: raft_malloc() and its like succeed, or the node ends. */
 void	heap_init(void);
 

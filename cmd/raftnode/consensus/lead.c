@@ -76,7 +76,9 @@ submit(struct consensus *c, struct raft_apply *req, struct buf *entry,
 	if (cures(c, FAULT_IDLE_PROBE) &&
 	    now - c->lead.submitted_ns >= c->host.heartbeat_ms * 1000000)
 		raft_set_heartbeat_timeout(&c->raft, 0);
+	hush(c, true);
 	rv = raft_apply(&c->raft, req, &b, 1, cb);
+	hush(c, false);
 	raft_set_heartbeat_timeout(&c->raft, (unsigned int)c->host.heartbeat_ms);
 	c->lead.submitted_ns = now;
 	if (rv == 0)

@@ -165,7 +165,9 @@ on_appended(struct raft_io_append *mine, int status)
 		c->store.slow_told_ns = now;
 		log_warn("slow_disk ms=%lld", (long long)took / 1000000);
 	}
+	hush(c, true);
 	a->cb(a->req, status);
+	hush(c, false);
 	if (status == 0)
 		last_stored(c, c->raft.last_stored);
 	raft_free(a);

@@ -152,6 +152,8 @@ trace_emit(struct raft_tracer *t, int type, const void *info)
 	text = i->diagnostic.message;
 	while (*text == ' ' || *text == '>')
 		text++;
+	if (!d->verbose && begins(text, "connection available"))	/* each message */
+		return;
 	watch_segments(text);
 	watch_snapshots(d, text);
 	if (begins(text, "retry creating segment") ||

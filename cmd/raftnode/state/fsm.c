@@ -94,7 +94,7 @@ find(const struct resp_arg *name)
 	size_t i;
 
 	for (i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
-		if (fsm_word(name, commands[i].name))
+		if (resp_is(name, commands[i].name))
 			return &commands[i];
 	return NULL;
 }
@@ -246,7 +246,7 @@ int64_t
 fsm_wait_ms(const struct resp_arg *argv, size_t argc)
 {
 	int64_t ms;
-	size_t at = fsm_word(&argv[0], "TAIL") ? 2 : 3;
+	size_t at = resp_is(&argv[0], "TAIL") ? 2 : 3;
 
 	if (argc <= at || !fsm_number(&argv[at], 0, FSM_TTL_MAX, &ms))
 		return 0;

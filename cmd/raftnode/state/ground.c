@@ -106,13 +106,6 @@ due_left(const struct fsm *f, const struct due *d)
 /* --- arguments and replies ----------------------------------------------- */
 
 bool
-fsm_word(const struct resp_arg *arg, const char *word)
-{
-	return strlen(word) == arg->len &&
-	    strncasecmp((const char *)arg->data, word, arg->len) == 0;
-}
-
-bool
 fsm_number(const struct resp_arg *arg, int64_t min, int64_t max, int64_t *v)
 {
 	size_t i = 0;

@@ -50,7 +50,6 @@ struct due	*due_first(struct fsm *f);	/* NULL: nothing expires */
 int64_t	due_left(const struct fsm *f, const struct due *d);	/* or -1 */
 
 void	*fsm_alloc(struct fsm *f, size_t size);	/* zeros */
-bool	fsm_word(const struct resp_arg *arg, const char *word);
 bool	fsm_number(const struct resp_arg *arg, int64_t min, int64_t max,
 	    int64_t *v);
 
@@ -128,6 +127,7 @@ struct lead {
 struct fsm {
 	struct fsm_limits limits;
 	struct key_tree keys;
+	struct key **found;	/* lately, by the hash of their names; or NULL */
 	struct lock_tree locks;
 	struct due_tree dues;
 	struct session_tree sessions;

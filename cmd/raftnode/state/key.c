@@ -4,7 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/crc.h"
 #include "inside.h"
+
+#define FOUND_CNT	65536
+#define FOUND_FROM	8	/* keys; fewer are found quickly enough */
 
 static int
 key_cmp(const struct key *a, const struct key *b)
@@ -26,15 +30,29 @@ name_cmp(const struct resp_arg *a, const struct blob *b)
 	return a->len < b->len ? -1 : a->len > b->len;
 }
 
+/* A shortcut past the walk down the tree, which has two cache misses a level. */
+static struct key **
+found_at(const struct fsm *f, const void *name, size_t len)
+{
+	return f->found == NULL ? NULL : &f->found[hash64(name, len, 0) % FOUND_CNT];
+}
+
 struct key *
 key_find(struct fsm *f, const struct resp_arg *name)
 {
-	struct key *k = RB_ROOT(&f->keys);
+	struct key *k = RB_ROOT(&f->keys), **found;
 	int c;
 
 	assert(name != NULL);
+	if (f->found == NULL && f->key_cnt >= FOUND_FROM)
+		f->found = calloc(FOUND_CNT, sizeof(struct key *));
+	found = found_at(f, name->data, name->len);
+	if (found != NULL && *found != NULL && name_cmp(name, (*found)->name) == 0)
+		return *found;
 	while (k != NULL && (c = name_cmp(name, k->name)) != 0)
 		k = c < 0 ? RB_LEFT(k, node) : RB_RIGHT(k, node);
+	if (found != NULL && k != NULL)
+		*found = k;
 	return k;
 }
 
@@ -117,6 +135,10 @@ remember(struct fsm *f, char kind, struct key *k)
 static void
 drop(struct fsm *f, struct key *k, char kind)
 {
+	struct key **found = found_at(f, k->name->data, k->name->len);
+
+	if (found != NULL)
+		*found = NULL;
 	f->rev++;
 	remember(f, kind, k);
 	due_set(f, &k->due, 0);
@@ -139,6 +161,8 @@ key_free_all(struct fsm *f)
 {
 	struct key *k;
 
+	free(f->found);
+	f->found = NULL;
 	while ((k = RB_ROOT(&f->keys)) != NULL) {
 		if (k->due.at != 0)
 			due_set(f, &k->due, 0);
@@ -211,26 +235,26 @@ read_terms(struct fsm *f, const struct resp_arg *argv, size_t argc,
 	for (i = 0; i < argc; i++) {
 		bool more = i + 1 < argc;
 
-		if (fsm_word(&argv[i], "NX")) {
+		if (resp_is(&argv[i], "NX")) {
 			t->absent = true;
-		} else if (fsm_word(&argv[i], "XX")) {
+		} else if (resp_is(&argv[i], "XX")) {
 			t->present = true;
-		} else if (fsm_word(&argv[i], "KEEPTTL")) {
+		} else if (resp_is(&argv[i], "KEEPTTL")) {
 			t->keep_ttl = true;
-		} else if (more && fsm_word(&argv[i], "IFEQ")) {
+		} else if (more && resp_is(&argv[i], "IFEQ")) {
 			t->if_value = &argv[++i];
-		} else if (more && fsm_word(&argv[i], "FENCE")) {
+		} else if (more && resp_is(&argv[i], "FENCE")) {
 			t->fence = &argv[++i];
-		} else if (more && fsm_word(&argv[i], "IFREV")) {
+		} else if (more && resp_is(&argv[i], "IFREV")) {
 			t->if_rev = &argv[++i];
 			if (!fsm_number(t->if_rev, 0, INT64_MAX, &n))
 				goto bad;
 			t->rev = (uint64_t)n;
-		} else if (more && (fsm_word(&argv[i], "EX") ||
-		    fsm_word(&argv[i], "PX"))) {
+		} else if (more && (resp_is(&argv[i], "EX") ||
+		    resp_is(&argv[i], "PX"))) {
 			why = "ERR invalid expire time in 'set' command";
 			if (!read_ttl_arg(&argv[i + 1],
-			    fsm_word(&argv[i], "EX") ? 1000 : 1, &t->ttl))
+			    resp_is(&argv[i], "EX") ? 1000 : 1, &t->ttl))
 				goto bad;
 			why = "ERR syntax error";
 			i++;
@@ -255,14 +279,14 @@ fsm_repeats(const struct resp_arg *argv, size_t argc)
 {
 	static const char *const words[] = { "IFEQ", "IFREV", "FENCE", "EX",
 	    "PX" };
-	bool set = fsm_word(&argv[0], "SET"), seen[4] = { false };
+	bool set = resp_is(&argv[0], "SET"), seen[4] = { false };
 	size_t i, word;
 
-	if (!set && !fsm_word(&argv[0], "DELIF"))
+	if (!set && !resp_is(&argv[0], "DELIF"))
 		return false;
 	for (i = set ? 3 : 2; i + 1 < argc; i++) {
 		for (word = 0; word < 5; word++)
-			if (fsm_word(&argv[i], words[word]))
+			if (resp_is(&argv[i], words[word]))
 				break;
 		if (word == 5)
 			continue;
@@ -399,7 +423,7 @@ void
 key_incr(struct fsm *f, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	bool down = fsm_word(&argv[0], "DECR") || fsm_word(&argv[0], "DECRBY");
+	bool down = resp_is(&argv[0], "DECR") || resp_is(&argv[0], "DECRBY");
 	struct resp_arg value;
 	struct key *k;
 	int64_t n = 0, by = 1;
@@ -435,7 +459,7 @@ void
 key_expire(struct fsm *f, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	int64_t unit = fsm_word(&argv[0], "EXPIRE") ? 1000 : 1, n;
+	int64_t unit = resp_is(&argv[0], "EXPIRE") ? 1000 : 1, n;
 	struct key *k;
 
 	(void)argc;

@@ -290,9 +290,9 @@ lock_lock(struct fsm *f, const struct resp_arg *argv, size_t argc,
 	size_t i;
 
 	for (i = 4; i < argc; i++) {
-		if (fsm_word(&argv[i], "NOWAIT")) {
+		if (resp_is(&argv[i], "NOWAIT")) {
 			wait = false;
-		} else if (fsm_word(&argv[i], "VALUE") && i + 1 < argc) {
+		} else if (resp_is(&argv[i], "VALUE") && i + 1 < argc) {
 			value = argv[++i];
 		} else {
 			fsm_error(f, out, "ERR syntax error");
@@ -307,7 +307,7 @@ void
 lock_elect(struct fsm *f, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
-	if (argc == 6 && !fsm_word(&argv[5], "NOWAIT")) {
+	if (argc == 6 && !resp_is(&argv[5], "NOWAIT")) {
 		fsm_error(f, out, "ERR syntax error");
 		return;
 	}
@@ -445,13 +445,13 @@ bool
 fsm_waits(struct fsm *f, const struct resp_arg *argv, size_t argc,
     int64_t now_ms)
 {
-	bool asks = argc > 3 && (fsm_word(&argv[0], "LOCK") ||
-	    fsm_word(&argv[0], "ELECT"));
+	bool asks = argc > 3 && (resp_is(&argv[0], "LOCK") ||
+	    resp_is(&argv[0], "ELECT"));
 	struct member *m;
 	int64_t ttl;
 
 	if (f->level == 0 ||
-	    (!asks && (argc != 3 || !fsm_word(&argv[0], "KEEPALIVE"))))
+	    (!asks && (argc != 3 || !resp_is(&argv[0], "KEEPALIVE"))))
 		return false;
 	m = lock_member(f, &argv[1], &argv[2]);
 	if (m == NULL || m->token != 0)

@@ -81,7 +81,7 @@ read_ttl(struct fsm *f, const struct resp_arg *argv, size_t argc,
 	(void)argc;
 	if (k != NULL)
 		left = due_left(f, &k->due);
-	if (left > 0 && fsm_word(&argv[0], "TTL"))
+	if (left > 0 && resp_is(&argv[0], "TTL"))
 		left = (left + 999) / 1000;
 	(void)fsm_put(f, resp_int(out, left));
 }
@@ -246,11 +246,11 @@ read_scan(struct fsm *f, const struct resp_arg *argv, size_t argc,
 		return;
 	}
 	for (j = 2; j + 1 < argc; j += 2) {
-		if (fsm_word(&argv[j], "MATCH"))
+		if (resp_is(&argv[j], "MATCH"))
 			match = &argv[j + 1];
-		else if (fsm_word(&argv[j], "TYPE"))
-			strings = fsm_word(&argv[j + 1], "STRING");
-		else if (!fsm_word(&argv[j], "COUNT") ||
+		else if (resp_is(&argv[j], "TYPE"))
+			strings = resp_is(&argv[j + 1], "STRING");
+		else if (!resp_is(&argv[j], "COUNT") ||
 		    !fsm_number(&argv[j + 1], 1, 1000000, &count))
 			break;
 	}
@@ -296,7 +296,7 @@ read_list(struct fsm *f, const struct resp_arg *argv, size_t argc,
 		fsm_error(f, out, "ERR count is 1 to 1000");
 		return;
 	}
-	if (ttl && !fsm_word(&argv[4], "TTL")) {
+	if (ttl && !resp_is(&argv[4], "TTL")) {
 		fsm_error(f, out, "ERR syntax error");
 		return;
 	}

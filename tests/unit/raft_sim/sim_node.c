@@ -170,6 +170,7 @@ boot(struct node *n, void *arg)
 	client_attach(n, &host.user);
 	host.disk.failed = on_failed;
 	host.disk.tracer = sim.tracing ? &n->p.tracer : NULL;
+	host.disk.trace_all = true;
 	n->p.c = consensus_open(&host);
 	consensus_start(n->p.c);
 }
