@@ -199,17 +199,37 @@ guard_commit_first(struct raft *r, const struct raft_message *message)
 	    term_of(&r->trail, a->prev_log_index) == a->prev_log_term;
 }
 
-/* Our own place in the list, if we are in this state without a vote. */
+static bool
+votes_in(const struct raft_configuration *conf, raft_id id)
+{
+	const struct raft_server *s = members_find(conf, id);
+
+	return s != NULL && s->role == RAFT_VOTER;
+}
+
+/* Our own place in the list, if it has no vote. */
 static struct raft_server *
-as_learner(const struct raft *r, unsigned short state)
+as_learner(const struct raft *r)
 {
 	for (unsigned int i = 0; i < r->configuration.n; i++) {
 		struct raft_server *s = &r->configuration.servers[i];
 
-		if (s->id == r->id && s->role != RAFT_VOTER && r->state == state)
+		if (s->id == r->id && s->role != RAFT_VOTER)
 			return s;
 	}
 	return NULL;
+}
+
+/* Has this node lost its vote by a change that may not be committed? */
+static bool
+leaving(const struct consensus *c)
+{
+	const struct raft *r = &c->raft;
+
+	return cures(c, FAULT_LEAVING_VOTER) &&
+	    r->configuration_uncommitted_index > c->last.committed &&
+	    votes_in(&r->configuration_committed, r->id) &&
+	    !votes_in(&r->configuration, r->id);
 }
 
 static bool
@@ -228,33 +248,34 @@ knows_more(struct raft *r, const struct raft_request_vote *v)
  * leader through the learner, and unseat it.
  */
 static void
-vote_as_learner(struct consensus *c, struct raft_server *self,
-    struct raft_message *message)
+vote_as_learner(struct consensus *c, struct raft_message *message)
 {
-	int role = self->role;
+	struct raft *r = &c->raft;
 
-	if (!knows_more(&c->raft, &message->request_vote))
+	if (!knows_more(r, &message->request_vote))
 		return;
-	self->role = RAFT_VOTER;
+	/* libraft uses the number only to look up whether it may vote. */
+	for (unsigned int i = 0; i < r->configuration.n; i++)
+		if (r->configuration.servers[i].role == RAFT_VOTER)
+			r->id = r->configuration.servers[i].id;
 	/* A learner never gives up its last leader. */
 	message->request_vote.disrupt_leader = true;
-	c->give.recv(c->raft.io, message);	/* leaves the list in place */
-	self->role = role;
+	c->give.recv(r->io, message);
+	r->id = c->id;
 }
 
 void
 guard_give(struct consensus *c, struct raft_message *message)
 {
 	struct raft *r = &c->raft;
-	struct raft_server *self;
 	raft_index match;
 
 	if (cures(c, FAULT_LATE_VOTE) &&
 	    message->type == RAFT_REQUEST_VOTE_RESULT && r->state != RAFT_CANDIDATE)
 		return;
 	if (cures(c, FAULT_LEARNER_VOTE) && message->type == RAFT_REQUEST_VOTE &&
-	    (self = as_learner(r, RAFT_FOLLOWER)) != NULL)
-		vote_as_learner(c, self, message);
+	    r->state != RAFT_LEADER && (as_learner(r) != NULL || leaving(c)))
+		vote_as_learner(c, message);
 	else
 		c->give.recv(r->io, message);
 	if (cures(c, FAULT_ELECTED_FULL) && r->state == RAFT_LEADER)
@@ -265,12 +286,32 @@ guard_give(struct consensus *c, struct raft_message *message)
 		r->leader_state.transferring = false;
 }
 
+/*
+ * Become a candidate when a voter would.  libraft then counts only the votes of the new
+ * list, and steps down once the change is committed.  With one voter left it would commit
+ * without that voter; the cures for lone voters make this needless there.
+ */
+static void
+stand_without_vote(struct raft *r)
+{
+	unsigned int voters = members_voters(&r->configuration);
+
+	if (voters < 2 || r->io->time(r->io) < raft_timeout(r) ||
+	    r->snapshot.installing || r->last_stored < raft_last_index(r))
+		return;
+	raft_free(r->follower_state.current_leader.address);
+	r->state = r->legacy.prev_state = RAFT_CANDIDATE;
+	r->candidate_state.votes = raft_calloc(voters, sizeof(*r->candidate_state.votes));
+	r->candidate_state.in_pre_vote = true;
+	r->candidate_state.disrupt_leader = false;
+}
+
 void
 guard_tick(struct raft_io *io)
 {
 	struct consensus *c = consensus_of(io);
 	struct raft *r = &c->raft;
-	struct raft_server *self = as_learner(r, RAFT_LEADER);
+	struct raft_server *self = r->state == RAFT_LEADER ? as_learner(r) : NULL;
 
 	if (cures(c, FAULT_DEMOTED_LEADER) && self != NULL) {
 		struct raft_server real = *self;
@@ -282,6 +323,8 @@ guard_tick(struct raft_io *io)
 		*self = real;
 		return;
 	}
+	if (r->state == RAFT_FOLLOWER && leaving(c))
+		stand_without_vote(r);
 	if (cures(c, FAULT_ONE_PRE_VOTE) && r->state == RAFT_CANDIDATE &&
 	    r->io->time(r->io) >= r->election_timer_start +
 	    r->candidate_state.randomized_election_timeout) {

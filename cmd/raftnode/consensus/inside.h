@@ -1,5 +1,5 @@
 /*
- * inside: struct consensus.  Each of its parts is written only by the file of its name.
+ * inside: struct consensus.  Each of its parts belongs to the file of its name.
  * Files call only those that are declared above them here; consensus.c calls all.
  */
 #ifndef CMD_RAFTNODE_CONSENSUS_INSIDE_H

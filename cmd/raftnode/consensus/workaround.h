@@ -37,6 +37,9 @@ enum workaround {
 	/* A learner never votes, so no leader can bring it the promotion that it missed
 	 * (Ongaro, 4.1). */
 	FAULT_LEARNER_VOTE,
+	/* A voter takes no part in elections from the moment it has stored its demotion
+	 * or removal, though the others may lack that entry and need it (Ongaro, 4.2.2). */
+	FAULT_LEAVING_VOTER,
 	/* A node that is no candidate can adopt the term of a late pre-vote, and unseat
 	 * the leader. */
 	FAULT_LATE_VOTE,

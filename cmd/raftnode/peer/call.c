@@ -148,14 +148,16 @@ call_connect(struct peers *p, uint64_t to, enum hello_kind kind)
 	    to % CLUSTER_ID_MAX + 1 : p->disk->id, to, kind };
 	unsigned char hello[HELLO_LEN];
 	int fd = connect_to(p, to);
+	struct line *line;
 	uv_pipe_t *pipe;
 
 	if (fd == -1)
 		return NULL;
-	if ((pipe = calloc(1, sizeof(struct line))) == NULL ||
-	    uv_pipe_init(p->loop, pipe, 0) != 0)
+	if ((line = calloc(1, sizeof(*line))) == NULL ||
+	    uv_pipe_init(p->loop, &line->pipe, 0) != 0)
 		node_die(EX_OSERR, "out of memory");
-	((struct line *)pipe)->to = to;
+	line->to = to;
+	pipe = &line->pipe;
 	hello_write(&h, hello);
 	if (uv_pipe_open(pipe, fd) != 0)
 		(void)close(fd);

@@ -27,11 +27,7 @@ check_leader(const struct node *n, const struct raft *r)
 	for (unsigned int i = 0; i < r->configuration.n; i++)
 		if (r->configuration.servers[i].role == RAFT_VOTER)
 			voters |= 1U << r->configuration.servers[i].id;
-	/*
-	 * A known limit: a leader that alone has stored the loss of its vote neither
-	 * votes nor stands again (against Ongaro, 4.2.2).  Of four, the rest must all run.
-	 */
-	if (__builtin_popcount(voters) <= ((voters >> n->id & 1) != 0 ? 2 : 3))
+	if (__builtin_popcount(voters) <= 2)
 		sim.needed |= voters;
 }
 

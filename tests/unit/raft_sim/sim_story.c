@@ -193,6 +193,19 @@ quick_failover(void)
 	EXPECT(sim.now - since < MS * 5 * ELECTION_MS);	/* with one split vote */
 }
 
+/* Only n1 has the change, and the others are no majority without it. */
+static void
+leader_leaves_alone(void)
+{
+	begin(4);
+	net_isolate(n1, LINK_DROPS);
+	client_change(n1, below(2) == 0 ? CONSENSUS_REMOVE : CONSENSUS_DEMOTE, 1);
+	node_crash(n4, false);
+	UNTIL(!consensus_leads(n1->p.c));
+	heal(n4);
+	client_expect_service();
+}
+
 static void
 late_vote(void)
 {
@@ -510,6 +523,7 @@ const struct story stories[] = {
 	STORY(promotion_without_room),
 	STORY(unstored_demotion),
 	STORY(quick_failover),
+	STORY(leader_leaves_alone),
 	STORY(late_vote),
 	STORY(later_term_shorter_log),
 	STORY(deaf_candidate),
