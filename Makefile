@@ -71,8 +71,9 @@ libs = $(sort $(foreach header,$(USES_$(2)),$($(1)_$(header))))
 objs = $(patsubst %.c,$(B)/%.o,$(sort $(filter-out $(if $(NATS),,\
 	lib/queue/nats/%),$(SRCS_$(1)))))
 
+ALL_PROGS = $(notdir $(wildcard cmd/*))
 # raftnode needs a new libraft.
-PROGS = $(filter-out $(if $(RAFT),,raftnode),$(notdir $(wildcard cmd/*)))
+PROGS = $(filter-out $(if $(RAFT),,raftnode),$(ALL_PROGS))
 UNITS = $(patsubst tests/%.c,$(BIN)/%,$(filter-out $(if $(RAFT),,\
 	tests/unit/raft_%),$(wildcard tests/unit/*_test.c)))
 FUZZERS = $(patsubst tests/%.c,$(BIN)/%,$(filter-out tests/fuzz/fuzz_%.c \
@@ -232,7 +233,7 @@ install: all
 
 # Directories of others stay, even if we made them.
 uninstall:
-	for prog in $(PROGS); do rm -f "$(DESTDIR)$(PREFIX)/bin/$$prog"; done
+	for prog in $(ALL_PROGS); do rm -f "$(DESTDIR)$(PREFIX)/bin/$$prog"; done
 	for page in $(PAGES); do \
 		rm -f "$(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}"; \
 	done

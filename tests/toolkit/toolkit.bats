@@ -96,7 +96,8 @@ plain_make() {
 		grep -q '^ExecStart=/opt/ds/bin/' \
 		    "$at/lib/systemd/system/${file##*/}"
 	done
-	run -0 plain_make uninstall V="$(basename "$DSUTILS_BIN")" \
+	# RAFT=: libraft was removed or upgraded meanwhile.
+	run -0 plain_make uninstall RAFT= V="$(basename "$DSUTILS_BIN")" \
 	    DESTDIR="$root" PREFIX=/opt/ds
 	run -0 find "root dir" ! -type d -o -name '*dsutils*'
 	assert_eq "$output" '' 'left over'
