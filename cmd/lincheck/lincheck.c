@@ -143,6 +143,7 @@ set_model(struct options *o, const char *text)
 		opt_refuse("not a model; -h lists them");
 	else
 		o->model = o->linz.model == LINZ_AUTO ? MODEL_AUTO : MODEL_OBJECT;
+	o->hist.bank = o->model == MODEL_BANK;
 }
 
 static void

@@ -28,6 +28,8 @@ static const char *const reasons[] = {
 	[LINZ_STARTS] = "too much may have been there at the start: "
 	    "--init-unknown is not for this model and level",
 	[LINZ_WEAKER] = "not strict-serializable; " ONLY_LISTS,
+	[LINZ_NO_REGISTER] = "single values are written and lists are read, "
+	    "which no model does: -m register judges it anyway",
 };
 
 void
@@ -84,7 +86,7 @@ judge_all(struct op_history *h, const struct linz_conf *conf,
 		levels->of[level] = r->verdict;
 	if (r->verdict == LINZ_YES || r->reason == LINZ_EMPTY ||
 	    r->reason == LINZ_AMBIGUOUS || r->reason == LINZ_CUT ||
-	    r->reason == LINZ_SKIPPED)
+	    r->reason == LINZ_SKIPPED || r->reason == LINZ_NO_REGISTER)
 		return 0;
 	c.want_order = c.want_window = false;
 	for (int level = LINZ_SEQUENTIAL; level <= LINZ_REGULAR; level++) {
@@ -152,6 +154,29 @@ advise(struct verdict *v, struct op_history *h, const struct linz_conf *conf)
 	need(buf_put_str(out, ": see --init\n"));
 }
 
+/* Do writes insert and reads list, as in Jepsen's comments workload? */
+static bool
+writes_insert(const struct op_history *h)
+{
+	bool written = false, listed = false;
+
+	for (size_t i = 0; i < h->cnt; i++) {
+		const struct op *o = &h->ops[i];
+		enum op_fn fn = op_fn(h->values, o->f);
+
+		if (fn == OP_WRITE && op_kind(h->values, o->arg) < OP_LIST) {
+			written = true;
+		} else if (fn != OP_READ) {
+			return false;
+		} else if (o->class == OP_OK) {
+			if (op_kind(h->values, o->result) < OP_LIST)
+				return false;
+			listed = true;
+		}
+	}
+	return written && listed;
+}
+
 static int
 judge_object(struct verdict *v, struct op_history *h, const struct options *o,
     const struct linz_conf *conf)
@@ -166,6 +191,9 @@ judge_object(struct verdict *v, struct op_history *h, const struct options *o,
 	if (why == LINZ_DECIDED && r->verdict == LINZ_NO &&
 	    o->ask == ASK_ISOLATION && o->isolation != TXN_STRICT)
 		why = LINZ_WEAKER;
+	if (r->verdict == LINZ_NO && o->model == MODEL_AUTO &&
+	    o->init == NULL && writes_insert(h))
+		why = LINZ_NO_REGISTER;
 	if (why != LINZ_DECIDED && r->reason != LINZ_EMPTY) {
 		r->verdict = LINZ_UNKNOWN;
 		r->reason = why;

@@ -279,6 +279,22 @@ judged() {
 	done
 }
 
+@test "lincheck: buffered blocks of events are refused, late appends are not" {
+	printf '%s %s %s :value %s, :time %s\n' \
+	    0 invoke write 1 10 0 ok write 1 20 0 invoke write 2 50 0 ok write 2 60 \
+	    1 invoke read nil 30 1 ok read 1 40 0 invoke read nil 70 | events >blocks
+	run -65 lincheck blocks
+	assert_match "$stderr" 'line 5: by its time this comes before line 3'
+	sort -k10n blocks >h
+	judged 0 linearizable
+	# Only the invocation was appended late; then only the completion.
+	sed 's/time 40/time 65/' blocks >h
+	judged 1 not-linearizable
+	sed -n '1,2p; 5p' blocks >h
+	sed -n '3,4p; 6,7p' blocks >>h
+	judged 0 linearizable
+}
+
 @test "lincheck: concatenated files of events are refused" {
 	printf '{"process":%s,"type":"%s","f":"%s","value":%s,"time":%s}\n' \
 	    0 invoke write 1 1.5 0 ok write 1 2.5 0 invoke write 2 10 0 ok write 2 11 >a

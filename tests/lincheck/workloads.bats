@@ -46,6 +46,34 @@ says() {
 	says 2 'nothing to check'
 }
 
+@test "workloads: maps that change by themselves are no valid bank" {
+	ops '0 read {x_1_y_2}' '0 read {x_2_y_1}'
+	says 1 '^not-linearizable'
+	says 0 '^valid$' -m bank
+	ops '0 read {x_1_y_2}' '0 read {x_4_y_-1}'
+	says 1 'negative balance'
+}
+
+@test "workloads: -m bank needs no argument of a transfer" {
+	ops '0 read [5_5]' '0 transfer nil' '0 read [4_5]'
+	says 1 'wrong total' -m bank
+}
+
+@test "workloads: one account is not taken for a whole bank" {
+	ops '0 read 5_:key_a' '0 transfer [a_b_1]' '0 read 4_:key_a'
+	run -65 lincheck h
+	assert_match "$stderr" 'line 1: read: a key names a whole bank'
+}
+
+@test "workloads: writes that reads list are not guessed to be a register" {
+	ops '0 write 1' '0 write 2' '0 read [1_2]'
+	says 2 'lists are read'
+	says 2 'sequential: unknown' -c all
+	says 1 '^not-linearizable' -m register
+	ops '0 write 1' '0 read 1' '0 read [1]'
+	says 1 '^not-linearizable'
+}
+
 @test "workloads: a transfer beside a register is still skipped" {
 	ops '0 write 1' '1 transfer nil' '0 read 1'
 	echo '{:process 2 :type :info :f :transfer :value n2}' >>h

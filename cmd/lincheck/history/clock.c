@@ -3,10 +3,11 @@
  *
  * Threads read the clock before they append an event, so times step back a
  * little in ordinary histories.  They also step back where the files of several
- * clients were concatenated, and there the order of the file is wrong.  Two
- * signs give a concatenation away: no process has events on both sides of the
- * step, or the time of one process steps back.  An index that rises through the
- * file overrules both.
+ * clients were concatenated, whole or buffer by buffer, and there the order of
+ * the file is wrong.  Three signs give that away: no process has events on both
+ * sides of the step; the time of one process steps back; or the file and the
+ * times put two whole operations in opposite orders, which no delay between
+ * clock and append can do.  An index that rises through the file overrules all.
  */
 
 #include "inside.h"
@@ -25,8 +26,11 @@ hist_clock_event(struct hist_reader *r, const struct hist_event *e,
 	c->index = e->index;
 	if (back && c->first.line == 0)
 		c->first = step;
-	if (back && e->time < s->call && c->own.line == 0)
-		c->own = step;
+	if (back && e->time < s->call && c->seam.line == 0)
+		c->seam = step;
+	if (back && e->type == HIST_OK && e->time < s->follows &&
+	    c->seam.line == 0)
+		c->seam = s->invoked;
 	if (back && s->first == 0)
 		s->step = step;
 	if (s->first == 0)
@@ -34,6 +38,8 @@ hist_clock_event(struct hist_reader *r, const struct hist_event *e,
 	s->last = r->clock;
 	if (e->type == HIST_INVOKE) {
 		s->call = e->time;
+		s->follows = c->latest;
+		s->invoked = step;
 	} else if (s->open != 0 && s->call > c->latest) {
 		c->latest = s->call;
 		c->latest_line = r->h->ops[s->open - 1].call_line;
@@ -43,7 +49,7 @@ hist_clock_event(struct hist_reader *r, const struct hist_event *e,
 int
 hist_clock_check(struct hist_reader *r)
 {
-	struct hist_step seam = r->times.own;
+	struct hist_step seam = r->times.seam;
 	int64_t last = 0;		/* event of the processes so far */
 
 	if (!r->times.unindexed)
@@ -58,7 +64,7 @@ hist_clock_check(struct hist_reader *r)
 	if (seam.line == 0)
 		return 0;
 	return hist_bad(r, seam.line, "by its time this comes before %s %u: "
-	    "sort the events of concatenated files by time, or remove the "
-	    "times if the order is right", r->h->crowded ? "record" : "line",
-	    seam.before);
+	    "sort the events of concatenated or buffered files by time, or "
+	    "remove the times if the order is right",
+	    r->h->crowded ? "record" : "line", seam.before);
 }

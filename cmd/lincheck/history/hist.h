@@ -39,6 +39,7 @@ struct hist_conf {
 	enum hist_choice independent;	/* values are [key value] */
 	bool reuse;		/* an open operation whose process goes on is
 				 * indeterminate; else EBADMSG */
+	bool bank;		/* even a transfer without values moves money */
 };
 
 struct hist_note {

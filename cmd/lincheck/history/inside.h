@@ -30,7 +30,7 @@ struct hist_clock {			/* belongs to clock.c */
 	double latest;			/* call of all that has ended */
 	uint32_t latest_line;
 	struct hist_step first;
-	struct hist_step own;		/* the first within one process */
+	struct hist_step seam;		/* the first that no delay explains */
 	int64_t index;			/* of the last event */
 	bool unindexed;			/* an index is missing, or falls */
 };
@@ -65,6 +65,8 @@ struct hist_reader {
 struct hist_seat {			/* of a process that sent events */
 	uint32_t open;			/* index + 1 into ops */
 	double call;			/* by the time of the event */
+	double follows;			/* the clock's latest at that call */
+	struct hist_step invoked;	/* the lines of those two */
 	int64_t first, last;		/* numbers of its events */
 	struct hist_step step;		/* of its first event */
 };

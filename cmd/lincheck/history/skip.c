@@ -64,7 +64,7 @@ void
 hist_skip_strays(struct hist_reader *r)
 {
 	struct op_history *h = r->h;
-	bool any = false, others = false, said = false;
+	bool any = false, others = false, said = r->conf->bank;
 	size_t cnt = 0;
 
 	for (size_t i = 0; i < h->cnt; i++) {

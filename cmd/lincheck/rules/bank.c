@@ -23,7 +23,8 @@ struct bank {
 bool
 rules_only_balances(const struct op_history *h)
 {
-	bool any = false;
+	bool any = false, changed = false, negative = false;
+	uint32_t last = OP_NIL;
 	int64_t n;
 
 	for (size_t i = 0; i < h->cnt; i++) {
@@ -37,12 +38,16 @@ rules_only_balances(const struct op_history *h)
 			continue;
 		if (op_kind(h->values, o->result) != OP_MAP)
 			return false;
-		for (size_t j = 1; j < cnt; j += 2)
+		for (size_t j = 1; j < cnt; j += 2) {
 			if (linz_whole(h->values, items[j], &n) == -1)
 				return false;
+			negative |= n < 0;
+		}
 		any |= cnt > 2;
+		changed |= last != OP_NIL && last != o->result;
+		last = o->result;
 	}
-	return any;
+	return any && (!changed || negative);
 }
 
 /* A read is a map from accounts to balances, or a list of balances. */
@@ -56,6 +61,10 @@ add_up(struct bank *x, struct audit *a)
 		return finding_refuse(x->f, a->op, "no result");
 	if (linz_items(x->h, &x->b, o->result, false) == -1)
 		return -1;
+	if (o->key != OP_NIL && x->b.list_cnt == 1 &&
+	    op_kind(x->h->values, o->result) < OP_LIST)
+		return finding_refuse(x->f, a->op, "a key names a whole bank: "
+		    "read all its balances at once");
 	a->blank = x->b.list_cnt == 0;
 	for (size_t i = stride - 1; i < x->b.list_cnt; i += stride) {
 		int64_t n = 0;

@@ -25,7 +25,10 @@ struct rules_bank {
 int	rules_bank(struct op_history *h, const struct rules_bank *conf,
 	    struct finding *f);
 
-/* Is it nothing but reads of maps of numbers, which no register can return? */
+/*
+ * Is it nothing but reads of maps of numbers, which no register can return?
+ * Maps that change without a transfer must not pass as a valid bank.
+ */
 bool	rules_only_balances(const struct op_history *h);
 
 /* The final reads of a set or a counter show all that was acknowledged. */

@@ -62,6 +62,7 @@ enum linz_reason {
 	LINZ_SKIPPED,		/* so were operations that may matter */
 	LINZ_STARTS,		/* there are too many ways to begin */
 	LINZ_WEAKER,		/* an isolation level of registers was asked for */
+	LINZ_NO_REGISTER,	/* the values speak against the guess */
 };
 
 struct linz_progress {			/* of the key being searched */
