@@ -33,7 +33,7 @@ static const struct story at_random = { "", random_schedule };
 #define PROOF(fault, ...)	[FAULT_##fault] = { #fault, __VA_ARGS__ }
 static const struct proof {
 	const char *name;
-	const char *story;	/* "": a random schedule; NULL: a test in tests/raft */
+	const char *story;	/* "": a random schedule */
 	uint64_t seed;
 } proofs[FAULTS] = {
 	PROOF(REUSED_NUMBER, "", 8751),
@@ -58,7 +58,7 @@ static const struct proof {
 	PROOF(OUTDATED, "old_heartbeat", 1),
 	PROOF(LATE_REJECTION, "old_rejection", 1),
 	PROOF(IDLE_PROBE, "write_after_rest", 1),
-	PROOF(CONFLICT, NULL, 0),
+	PROOF(CONFLICT, "other_history", 1),
 	PROOF(STARTED_FULL, "start_without_room", 1),
 	PROOF(SNAPSHOT_TERM, "offer_while_snapshot_is_stored", 1),
 	PROOF(SNAPSHOT_ADDRESS, "change_while_snapshot_is_read", 1),
@@ -202,11 +202,11 @@ test_all(void)
 	ok(shared->counts.name > 0, "%s: %" PRIu64, #name, shared->counts.name);
 	COUNTS(HAPPENED)
 	for (r.story = stories; r.story->name != NULL; r.story++)
-		test_seeds(r, tap_trials(STORY_SEEDS), -1);
+		test_seeds(r, STORY_SEEDS, -1);
 	for (int i = 0; i < FAULTS; i++)
 		if (proofs[i].name == NULL)
 			ok(false, "fault %d has a proof", i);
-		else if (proofs[i].story != NULL)
+		else
 			test_proof(&proofs[i]);
 }
 

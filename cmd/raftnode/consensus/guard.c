@@ -291,19 +291,20 @@ guard_give(struct consensus *c, struct raft_message *message)
  * list, and steps down once the change is committed.  With one voter left it would commit
  * without that voter; the cures for lone voters make this needless there.
  */
-static void
+static bool
 stand_without_vote(struct raft *r)
 {
 	unsigned int voters = members_voters(&r->configuration);
 
 	if (voters < 2 || r->io->time(r->io) < raft_timeout(r) ||
 	    r->snapshot.installing || r->last_stored < raft_last_index(r))
-		return;
+		return false;
 	raft_free(r->follower_state.current_leader.address);
 	r->state = r->legacy.prev_state = RAFT_CANDIDATE;
 	r->candidate_state.votes = raft_calloc(voters, sizeof(*r->candidate_state.votes));
 	r->candidate_state.in_pre_vote = true;
 	r->candidate_state.disrupt_leader = false;
+	return true;
 }
 
 void
@@ -323,8 +324,13 @@ guard_tick(struct raft_io *io)
 		*self = real;
 		return;
 	}
-	if (r->state == RAFT_FOLLOWER && leaving(c))
-		stand_without_vote(r);
+	if (r->state == RAFT_FOLLOWER && leaving(c) && !stand_without_vote(r)) {
+		raft_time since = r->election_timer_start;
+
+		c->give.tick(io);	/* would restart the timer of a removed node */
+		r->election_timer_start = since;
+		return;
+	}
 	if (cures(c, FAULT_ONE_PRE_VOTE) && r->state == RAFT_CANDIDATE &&
 	    r->io->time(r->io) >= r->election_timer_start +
 	    r->candidate_state.randomized_election_timeout) {

@@ -3,6 +3,11 @@
  * time or an election.  The seed still decides the timing.
  */
 
+#include <sys/wait.h>
+
+#include <sysexits.h>
+#include <unistd.h>
+
 #include "sim.h"
 
 #define EXPECT(cond)	do { \
@@ -353,6 +358,24 @@ old_rejection(void)
 	expect_recovery();
 }
 
+/* A leader from a restored copy.  n3 must stop, which takes a process of its own. */
+static void
+other_history(void)
+{
+	uint64_t term;
+	int status;
+
+	begin(3);
+	term = n3->d.term + 1;
+	if (fork() == 0) {
+		deliver(n3, &(struct raft_message){ .type = RAFT_APPEND_ENTRIES,
+		    .append_entries = { .term = term, .prev_log_index = n3->p.checked,
+		    .prev_log_term = term } });
+		_exit(0);
+	}
+	EXPECT(wait(&status) != -1 && WEXITSTATUS(status) == EX_DATAERR);
+}
+
 static void
 write_after_rest(void)
 {
@@ -534,6 +557,7 @@ const struct story stories[] = {
 	STORY(cut_while_sent),
 	STORY(old_heartbeat),
 	STORY(old_rejection),
+	STORY(other_history),
 	STORY(write_after_rest),
 	STORY(start_without_room),
 	STORY(slow_fetch),
