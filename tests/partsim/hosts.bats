@@ -169,3 +169,11 @@ daemon() { partsim exec "$1" setsid -f tail -f /dev/null >/dev/null 2>&1 3>&-; }
 	partsim exec n64 ping -c 1 -W 30 n1
 	run -73 partsim node n65
 }
+
+@test "partsim --hosts: cap-demo probe takes no client for an unknown caller" {
+	run -2 script 'cap-demo probe -J -s 1 -W 2s -r 10 --timeout 30s -p n1 \
+	    --node n1=n1 --node n2=n2 --put "sh -c \"echo {value} >>{key}\"" \
+	    --get "sh -c \"ping -c 1 {addr} >/dev/null && tail -n 1 {key}\""' -l log
+	grep ' partition ' log
+	assert_eq "$(jq 'select(.type == "run").unknown_bytes' <<<"$output")" 0
+}

@@ -123,6 +123,7 @@ add_proof(struct net *n, struct json_object *o)
 static void
 note_process(struct net *n, struct json_object *o)
 {
+	n->facts->hosts |= text(o, "addr")[0] != '\0';
 	if (member(o, "pid") != 0 && member(o, "ended") == 0)
 		for (size_t i = 0; i < n->facts->proofs_cnt; i++)
 			n->facts->proofs[i].registered |= strcmp(text(o,

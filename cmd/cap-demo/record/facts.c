@@ -23,6 +23,8 @@ facts_unknown_bytes(const struct facts *n)
 {
 	uint64_t sum = 0;
 
+	if (n->hosts)
+		return 0;
 	for (size_t i = 0; n->old != NULL && i < n->proofs_cnt; i++)
 		if (strcmp(n->proofs[i].from_name, "?") == 0 ||
 		    strcmp(n->proofs[i].to_name, "?") == 0)
