@@ -220,6 +220,7 @@ install: all
 	done
 	perl completions/zsh.pl $(PAGES) >build/_dsutils
 	install -D -m 644 build/_dsutils "$(DESTDIR)$(ZSHDIR)/_dsutils"
+	rm build/_dsutils
 	for file in $(SERVICES); do \
 		sed 's|/usr/local/bin/|$(PREFIX)/bin/|' "$$file" | \
 		    install -D -m 644 /dev/stdin \
