@@ -10,7 +10,7 @@ import rq
 SOCKET = os.path.abspath("sock")
 app = celery.Celery(broker=f"redis+socket://{SOCKET}")
 app.conf.update(task_acks_late=True, task_ignore_result=True,
-                worker_prefetch_multiplier=0,
+                worker_prefetch_multiplier=100,
                 worker_enable_remote_control=False)
 server = redis.Redis(unix_socket_path=SOCKET)
 
@@ -41,14 +41,14 @@ def waiting() -> int:
 
 
 def rate(jobs: int) -> float:
-    """Jobs a second, from the first one to the last, or for 15 seconds."""
+    """Jobs a second, from the first one to the last, or for 10 seconds."""
     limit = time.monotonic() + 60
     while (before := waiting()) == jobs:
         if time.monotonic() > limit:
             sys.exit("no worker has started")
         time.sleep(0.01)
     begin = time.monotonic()
-    while (left := waiting()) > 0 and time.monotonic() < begin + 15:
+    while (left := waiting()) > 0 and time.monotonic() < begin + 10:
         time.sleep(0.05)
     return (before - left) / (time.monotonic() - begin)
 

@@ -51,13 +51,14 @@ peer() {
 	start true "$python" "${@:2}"
 	start true "$python" "${@:2}"
 	"$python" workers.py rate "$n"
+	! grep -E 'ERROR|Traceback' "$log" >&2 || exit
 	pids=("${pids[@]:1}")		# the workers need Redis in order to end
 	stop
 	pids=("$server")
 }
 
 celery() {
-	peer celery -m celery -q -A workers worker -P solo -l error \
+	peer celery -m celery -q -A workers worker -P "$1" -c 1 -l error \
 	    --without-gossip --without-mingle --without-heartbeat
 }
 
@@ -66,7 +67,8 @@ rq() {
 }
 
 compare 'empty Python jobs a second' ours \
-    'Celery, solo, late ack' '>= 10' celery \
+    'Celery, solo, late ack' '>= 10' 'celery solo' \
+    'Celery, prefork, late ack' '>= 10' 'celery prefork' \
     'RQ, SimpleWorker' '>= 10' rq
 figure 'with 100 keys, -J and -T' - keyed
 figure 'memory of qpop, MiB' '<= 16' 'cat peak'

@@ -8,7 +8,7 @@ load ../support/helpers
 
 setup() {
 	setup_test
-	mkfifo go never
+	mkfifo never
 }
 
 # bats test_tags=nats
@@ -80,14 +80,13 @@ setup() {
 
 # bats test_tags=no-nats
 @test "stop: the key is busy until every process has cleaned up" {
-	echo 'trap "touch told; cat go; exit" TERM; touch up; cat never & wait' >program
+	echo 'trap "qpop -W 0.3 q; echo \$? >during; exit" TERM
+	    cat never & touch up; wait' >program
 	qpush -k k q first second
 	spawn qpop q sh -c 'sh program; true'
 	wait_until 10 test -e up
-	run -75 qctl cancel -W 0 q 0
-	wait_until 10 test -e told
-	run -1 qpop q
-	timeout 30 sh -c ': >go'
+	qctl cancel -W 60 q 0
+	assert_file during 1
 	wait_status 0
 	run -0 qpop q
 }

@@ -25,7 +25,12 @@ seq "$jobs" | awk '{ print $1 % 50 }' | qpush -F 1 q
 qctl close q
 consumer 0
 consumer 1
-while qctl wait -W "$((100 + RANDOM % 600))ms" q; [ $? = 75 ]; do
+# Kills follow the progress, so that a busy machine gets as many as an idle one.
+next=$jobs
+while left=$(qdepth q); [ "$left" -gt 0 ]; do
+	sleep 0.2
+	[ "$left" -lt "$next" ] || [ -z "$(jobs -rp)" ] || continue
+	next=$((left - RANDOM % 3000))
 	victim=$((RANDOM % 2)) kills=$((kills + 1))
 	kill -KILL "${pids[victim]}" || :
 	wait "${pids[victim]}" || :
