@@ -43,7 +43,9 @@ warn_skipped(const struct op_history *h, const struct hist_note *note,
 		    f.data);
 	if (note->steps_back > 0)
 		warnx("%s: line %ju: the time steps back; the order of the file "
-		    "counts", name, (uintmax_t)note->steps_back);
+		    "counts%s", name, (uintmax_t)note->steps_back,
+		    h->by_time == NULL ? "" : ", but a violation is judged "
+		    "again by the times");
 	if (note->twice > 0)
 		warnx("%s: skipped %ju lines that repeat another, the first is "
 		    "line %ju", name, (uintmax_t)note->twice,

@@ -97,6 +97,7 @@ struct verdict {			/* a report, and what it points to */
 	struct lincheck_levels levels;
 	struct finding f;
 	struct txn_levels isolation;
+	bool by_time;			/* the order of the file has failed */
 };
 
 /*

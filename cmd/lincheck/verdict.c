@@ -1,5 +1,6 @@
 /* verdict: choose the judge of a history, and put its answer into words. */
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "lincheck.h"
@@ -30,6 +31,9 @@ static const char *const reasons[] = {
 	[LINZ_WEAKER] = "not strict-serializable; " ONLY_LISTS,
 	[LINZ_NO_REGISTER] = "single values are written and lists are read, "
 	    "which no model does: -m register judges it anyway",
+	[LINZ_TWO_ORDERS] = "the order of the file shows a violation that the "
+	    "times do not confirm: sort buffered events by time, or remove the "
+	    "times if the clocks differ",
 };
 
 void
@@ -50,8 +54,12 @@ verdict_skipped(const struct op_history *h, const struct hist_note *note,
  * Returns why the verdict does not count, or LINZ_DECIDED.
  */
 static enum linz_reason
-doubt(const struct hist_note *note, bool violated)
+doubt(const struct verdict *v, bool violated)
 {
+	const struct hist_note *note = v->report.note;
+
+	if (v->by_time && !violated)
+		return LINZ_TWO_ORDERS;
 	if (note->lost_op)
 		return LINZ_CUT;
 	return note->unknown_op || (note->unknown > 0 && violated) ?
@@ -86,7 +94,8 @@ judge_all(struct op_history *h, const struct linz_conf *conf,
 		levels->of[level] = r->verdict;
 	if (r->verdict == LINZ_YES || r->reason == LINZ_EMPTY ||
 	    r->reason == LINZ_AMBIGUOUS || r->reason == LINZ_CUT ||
-	    r->reason == LINZ_SKIPPED || r->reason == LINZ_NO_REGISTER)
+	    r->reason == LINZ_SKIPPED || r->reason == LINZ_NO_REGISTER ||
+	    r->reason == LINZ_TWO_ORDERS)
 		return 0;
 	c.want_order = c.want_window = false;
 	for (int level = LINZ_SEQUENTIAL; level <= LINZ_REGULAR; level++) {
@@ -187,7 +196,7 @@ judge_object(struct verdict *v, struct op_history *h, const struct options *o,
 
 	if (linz_judge(h, conf, r) == -1)
 		return -1;
-	why = doubt(p->note, r->verdict == LINZ_NO);
+	why = doubt(v, r->verdict == LINZ_NO);
 	if (why == LINZ_DECIDED && r->verdict == LINZ_NO &&
 	    o->ask == ASK_ISOLATION && o->isolation != TXN_STRICT)
 		why = LINZ_WEAKER;
@@ -222,7 +231,7 @@ static void
 take_finding(struct verdict *v, const char *level, const char *misfit)
 {
 	struct lincheck_report *p = &v->report;
-	enum linz_reason why = doubt(p->note, v->f.verdict == FINDING_NO);
+	enum linz_reason why = doubt(v, v->f.verdict == FINDING_NO);
 
 	if (misfit != NULL || why != LINZ_DECIDED) {
 		v->f.verdict = FINDING_UNKNOWN;
@@ -288,8 +297,8 @@ guess(const struct op_history *h, const struct options *o)
 	    rules_only_balances(h) ? MODEL_BANK : MODEL_OBJECT;
 }
 
-int
-verdict_find(struct verdict *v, struct op_history *h, const struct options *o,
+static int
+judge(struct verdict *v, struct op_history *h, const struct options *o,
     const struct linz_conf *conf)
 {
 	enum lincheck_model model = o->model == MODEL_AUTO ? guess(h, o) :
@@ -317,6 +326,26 @@ verdict_find(struct verdict *v, struct op_history *h, const struct options *o,
 		verdict_skipped(h, p->note, &p->advice);
 	}
 	return rc;
+}
+
+/* Where the times contradict the file, a violation must show in both orders. */
+int
+verdict_find(struct verdict *v, struct op_history *h, const struct options *o,
+    const struct linz_conf *conf)
+{
+	struct verdict again = { .report = v->report, .by_time = true };
+	size_t cnt = h->cnt;		/* a judge may add operations */
+	int rc = judge(v, h, o, conf);
+
+	if (rc == -1 || v->report.status != EX_NO || h->by_time == NULL)
+		return rc;
+	verdict_release(v);
+	*v = again;
+	free(h->ops);
+	h->ops = h->by_time;
+	h->cnt = h->cap = cnt;
+	h->by_time = NULL;
+	return judge(v, h, o, conf);
 }
 
 void

@@ -279,12 +279,30 @@ judged() {
 	done
 }
 
-@test "lincheck: buffered blocks of events are refused, late appends are not" {
+@test "lincheck: times that contradict the file must confirm a violation" {
 	printf '%s %s %s :value %s, :time %s\n' \
 	    0 invoke write 1 10 0 ok write 1 20 0 invoke write 2 50 0 ok write 2 60 \
 	    1 invoke read nil 30 1 ok read 1 40 0 invoke read nil 70 | events >blocks
-	run -65 lincheck blocks
-	assert_match "$stderr" 'line 5: by its time this comes before line 3'
+	run -2 lincheck blocks
+	assert_match "$output" 'the times do not confirm'
+	run -2 lincheck -c all blocks
+	# A slow clock: the order of the file explains the read.
+	sed '6s/value 1/value 2/' blocks >h
+	judged 0 linearizable
+	# Stale in both orders, unless equal times make it concurrent.
+	sed '6s/value 1/value nil/' blocks >h
+	judged 1 not-linearizable
+	sed -i 's/time 30/time 20/' h
+	judged 2 unknown
+	awk '{ sub(/}/, ", :index " NR "}") } 1' blocks >h
+	judged 1 not-linearizable
+	sed -E 's/write,? :value (.)/txn :value [[:append x \1]]/
+	    s/read,? :value 1/txn :value [[:r x [1]]]/
+	    s/read,? :value nil/txn :value [[:r x nil]]/' blocks >h
+	judged 2 unknown
+	assert_match "$output" 'the times do not confirm'
+	sed -i 's/x \[1]/x []/' h
+	judged 1 not-strict-serializable
 	sort -k10n blocks >h
 	judged 0 linearizable
 	# Only the invocation was appended late; then only the completion.

@@ -197,6 +197,7 @@ hist_read(int fd, const struct hist_conf *conf, struct op_history *h,
 	free(r.src.data);
 	op_numbers_release(&r.procs);
 	free(r.seats);
+	free(r.times.at);
 	free(r.stack);
 	buf_release(&r.scratch);
 	if (rc == -1)

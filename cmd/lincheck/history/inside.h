@@ -30,7 +30,10 @@ struct hist_clock {			/* belongs to clock.c */
 	double latest;			/* call of all that has ended */
 	uint32_t latest_line;
 	struct hist_step first;
-	struct hist_step seam;		/* the first that no delay explains */
+	struct hist_step seam;		/* the first within one process */
+	double *at;			/* the time of each event */
+	size_t cnt, cap;
+	bool opposed;			/* the times swap two operations */
 	int64_t index;			/* of the last event */
 	bool unindexed;			/* an index is missing, or falls */
 };
@@ -66,7 +69,6 @@ struct hist_seat {			/* of a process that sent events */
 	uint32_t open;			/* index + 1 into ops */
 	double call;			/* by the time of the event */
 	double follows;			/* the clock's latest at that call */
-	struct hist_step invoked;	/* the lines of those two */
 	int64_t first, last;		/* numbers of its events */
 	struct hist_step step;		/* of its first event */
 };
@@ -118,11 +120,14 @@ int	hist_type_parse(const char *text, size_t len, enum hist_type *type);
 /* --- clock.c --------------------------------------------------------- */
 
 /* Note the time and index of an event, before it is paired. */
-void	hist_clock_event(struct hist_reader *r, const struct hist_event *e,
+int	hist_clock_event(struct hist_reader *r, const struct hist_event *e,
 	    struct hist_seat *s);
 
 /* At the end: -1 with EBADMSG if files of events were merely concatenated. */
 int	hist_clock_check(struct hist_reader *r);
+
+/* Fill the history's by_time, unsorted, if the times contradict the file. */
+int	hist_clock_second(struct hist_reader *r);
 
 /* --- skip.c ---------------------------------------------------------- */
 

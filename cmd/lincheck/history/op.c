@@ -465,6 +465,7 @@ void
 op_history_release(struct op_history *h)
 {
 	free(h->ops);
+	free(h->by_time);
 	op_values_close(h->values);
 	*h = (struct op_history){ 0 };
 }

@@ -53,6 +53,8 @@ struct op_values;
 struct op_history {
 	struct op *ops;			/* by call */
 	size_t cnt, cap;
+	struct op *by_time;	/* NULL, or the operations that were read, as
+				 * times that contradict the file order them */
 	struct op_values *values;
 	bool timed;			/* nanoseconds, else ordinals */
 	bool texts;			/* all values are text: lists, too */

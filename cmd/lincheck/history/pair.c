@@ -243,7 +243,8 @@ hist_pair(struct hist_reader *r, const struct hist_event *e)
 	if (s == NULL)
 		return -1;
 	r->clock++;
-	hist_clock_event(r, e, s);
+	if (hist_clock_event(r, e, s) == -1)
+		return -1;
 	if (e->type == HIST_INVOKE)
 		return invoke(r, e, s);
 	op = s->open == 0 ? NULL : &r->h->ops[s->open - 1];
@@ -391,30 +392,30 @@ by_call(const void *a, const void *b, void *ops)
 
 /* Moves each operation once: sorting them as they are takes twice the memory. */
 static int
-sort_ops(struct op_history *h)
+sort_ops(struct op *ops, size_t cnt)
 {
-	struct place *p = calloc(h->cnt, sizeof(*p));
+	struct place *p = calloc(cnt, sizeof(*p));
 
 	if (p == NULL)
 		return -1;
-	for (uint32_t i = 0; i < h->cnt; i++)
-		p[i] = (struct place){ h->ops[i].call, i };
-	qsort_r(p, h->cnt, sizeof(*p), by_call, h->ops);
-	for (uint32_t i = 0; i < h->cnt; i++) {
+	for (uint32_t i = 0; i < cnt; i++)
+		p[i] = (struct place){ ops[i].call, i };
+	qsort_r(p, cnt, sizeof(*p), by_call, ops);
+	for (uint32_t i = 0; i < cnt; i++) {
 		struct op first;
 		uint32_t to = i;
 
 		if (p[i].at == i)
 			continue;
-		first = h->ops[i];
+		first = ops[i];
 		while (p[to].at != i) {
 			uint32_t from = p[to].at;
 
-			h->ops[to] = h->ops[from];
+			ops[to] = ops[from];
 			p[to].at = to;
 			to = from;
 		}
-		h->ops[to] = first;
+		ops[to] = first;
 		p[to].at = to;
 	}
 	free(p);
@@ -483,11 +484,13 @@ hist_finish(struct hist_reader *r)
 	struct op_history *h = r->h;
 
 	hist_skip_strays(r);
-	if (hist_clock_check(r) == -1 || take_keys(r) == -1)
+	if (hist_clock_check(r) == -1 || take_keys(r) == -1 ||
+	    hist_clock_second(r) == -1 ||
+	    (h->by_time != NULL && sort_ops(h->by_time, h->cnt) == -1))
 		return -1;
 	if (h->cnt == 0 || (!h->timed && !r->conf->reuse))
 		return 0;
-	if (sort_ops(h) == -1)
+	if (sort_ops(h->ops, h->cnt) == -1)
 		return -1;
 	if (h->timed)
 		drop_twins(r);

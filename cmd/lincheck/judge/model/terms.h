@@ -63,6 +63,7 @@ enum linz_reason {
 	LINZ_STARTS,		/* there are too many ways to begin */
 	LINZ_WEAKER,		/* an isolation level of registers was asked for */
 	LINZ_NO_REGISTER,	/* the values speak against the guess */
+	LINZ_TWO_ORDERS,	/* the times do not confirm a violation */
 };
 
 struct linz_progress {			/* of the key being searched */
