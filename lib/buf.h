@@ -9,8 +9,10 @@
 #ifndef LIB_BUF_H
 #define LIB_BUF_H
 
+#include <endian.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 struct buf {
 	unsigned char *data;
@@ -28,11 +30,53 @@ int	buf_printf(struct buf *b, const char *format, ...)
 void	buf_drop(struct buf *b, size_t len);	/* remove the first len bytes */
 
 /* Fixed-width little-endian integers, for disk and wire. */
-void		le_put16(void *p, uint16_t v);
-void		le_put32(void *p, uint32_t v);
-void		le_put64(void *p, uint64_t v);
-uint16_t	le_get16(const void *p);
-uint32_t	le_get32(const void *p);
-uint64_t	le_get64(const void *p);
+
+static inline void
+le_put16(void *p, uint16_t v)
+{
+	v = htole16(v);
+	memcpy(p, &v, sizeof(v));
+}
+
+static inline void
+le_put32(void *p, uint32_t v)
+{
+	v = htole32(v);
+	memcpy(p, &v, sizeof(v));
+}
+
+static inline void
+le_put64(void *p, uint64_t v)
+{
+	v = htole64(v);
+	memcpy(p, &v, sizeof(v));
+}
+
+static inline uint16_t
+le_get16(const void *p)
+{
+	uint16_t v;
+
+	memcpy(&v, p, sizeof(v));
+	return le16toh(v);
+}
+
+static inline uint32_t
+le_get32(const void *p)
+{
+	uint32_t v;
+
+	memcpy(&v, p, sizeof(v));
+	return le32toh(v);
+}
+
+static inline uint64_t
+le_get64(const void *p)
+{
+	uint64_t v;
+
+	memcpy(&v, p, sizeof(v));
+	return le64toh(v);
+}
 
 #endif /* LIB_BUF_H */

@@ -102,7 +102,9 @@ string(const char *p, const char *end)
 		if (*p == '\\') {
 			if ((p = escape(p, end)) == NULL)
 				return NULL;
-		} else if ((unsigned char)*p < ' ' ||
+		} else if (*p >= ' ' && *p <= '~')
+			p++;
+		else if ((unsigned char)*p < ' ' ||
 		    (size = utf8_next(p, (size_t)(end - p))) == 0)
 			return NULL;
 		else
@@ -312,7 +314,8 @@ jsonline_get_bytes(struct json_object *object, const char *name,
 	struct json_object *plain, *b64;
 	int n;
 
-	snprintf(b64_name, sizeof(b64_name), "%s_b64", name);
+	strlcpy(b64_name, name, sizeof(b64_name));
+	strlcat(b64_name, "_b64", sizeof(b64_name));
 	plain = json_object_object_get(object, name);
 	b64 = json_object_object_get(object, b64_name);
 	if (plain == NULL && b64 == NULL)

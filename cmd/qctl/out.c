@@ -19,6 +19,7 @@
 #define OUT_FULL	262144		/* bytes gathered before a write */
 
 static struct buf out;
+static struct buf message;	/* from json_of(), until its object is put */
 
 static void
 full(int rc)
@@ -75,7 +76,8 @@ there(struct json_object *object)
 struct json_object *
 json_of(const struct queue *q, const struct queue_message *m)
 {
-	return there(msgjson_object(q, m));
+	return there(msgjson_begin(&message, q, m) == -1 ? NULL :
+	    json_object_new_object());
 }
 
 struct json_object *
@@ -148,11 +150,11 @@ add_time(struct json_object *object, const char *name, int64_t ns)
 void
 put_json(struct json_object *object)
 {
-	full(jsonline_write(&out, object));
+	full(msgjson_end(&FRAME_LINES, &out, &message, object));
 }
 
 void
 put_json_record(const struct options *o, struct json_object *object)
 {
-	full(msgjson_frame(&o->frame, &out, object));
+	full(msgjson_end(&o->frame, &out, &message, object));
 }

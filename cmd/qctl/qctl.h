@@ -160,6 +160,7 @@ void	put_column(const void *data, size_t len, bool last);
 void	put_record(const struct options *o, const struct queue_message *m);
 
 /* A message's object, to which members are added, and its line. */
+/* For members after those of m; it must be the next object that is put. */
 struct json_object *json_of(const struct queue *q,
 	    const struct queue_message *m);
 struct json_object *json_new(void);

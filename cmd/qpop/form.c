@@ -10,9 +10,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include <json-c/json.h>
-
-#include "lib/jsonline.h"
 #include "lib/num.h"
 #include "lib/qcli/msgjson.h"
 #include "qpop.h"
@@ -167,18 +164,18 @@ static int
 put_json(const struct form *f, struct buf *out, const char *receipt,
     const struct queue_message *m)
 {
-	struct json_object *object = msgjson_object(f->q, m);
-
-	if (object != NULL && receipt[0] != '\0' &&
-	    jsonline_add_bytes(object, "receipt", receipt,
-	    strlen(receipt)) == -1) {
-		json_object_put(object);
-		return -1;
-	}
 	/* A command that gets one message gets a line. */
-	return f->o->command != NULL && f->o->batch == 1 && !f->o->worker ?
-	    jsonline_write(out, object) :
-	    msgjson_frame(&f->o->frame, out, object);
+	bool one = f->o->command != NULL && f->o->batch == 1 && !f->o->worker;
+	struct buf line = { 0 };
+	int rc = msgjson_begin(&line, f->q, m);
+
+	if (rc == 0 && receipt[0] != '\0')
+		rc = msgjson_add(&line, "receipt", receipt, strlen(receipt));
+	if (rc == 0)
+		rc = msgjson_end(one ? &FRAME_LINES : &f->o->frame, out, &line,
+		    NULL);
+	buf_release(&line);
+	return rc;
 }
 
 /*

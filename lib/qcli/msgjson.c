@@ -1,6 +1,7 @@
 /*
- * msgjson: messages to JSON and back.  json-c escapes and parses, resolv.h
- * knows base64; what is ours is only which bytes are text.
+ * msgjson: messages to JSON and back.  json-c parses.  The members of a message
+ * are written here, byte for byte as json-c would: to build its tree takes several
+ * times as long as all the rest of a pop.
  */
 
 #include "msgjson.h"
@@ -19,9 +20,16 @@
 #include "due.h"
 #include "lib/jsonline.h"
 #include "lib/num.h"
+#include "lib/utf8.h"
 
-#define NAME_MAX_LEN	64U
 #define GIVEN		"id_given"
+#define USUAL_REST	256U		/* bytes of an object beside the payload */
+
+/* The messages of a batch have the same time: it is converted once. */
+struct known_time {
+	int64_t ns;
+	char text[MSGJSON_TIME_MAX];
+};
 
 char *
 msgjson_time(int64_t ns, char buf[MSGJSON_TIME_MAX])
@@ -45,56 +53,124 @@ msgjson_time(int64_t ns, char buf[MSGJSON_TIME_MAX])
 /* --- writing ------------------------------------------------------------- */
 
 static int
-add_time(struct json_object *object, const char *name, int64_t ns)
+put_number(struct buf *line, const char *before, uint64_t n)
 {
-	char text[MSGJSON_TIME_MAX];
+	char text[20], *end = text + sizeof(text), *p = end;
 
-	return jsonline_add(object, name,
-	    json_object_new_string(msgjson_time(ns, text)));
+	do
+		*--p = (char)('0' + n % 10);
+	while ((n /= 10) > 0);
+	return buf_put_str(line, before) == -1 ? -1 :
+	    buf_put(line, p, (size_t)(end - p));
 }
 
 static int
-fill(struct json_object *object, const struct queue *q,
-    const struct queue_message *m)
+put_escaped(struct buf *line, const unsigned char *p, size_t len)
+{
+	static const char letters[] = { ['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n',
+		['\f'] = 'f', ['\r'] = 'r', ['"'] = '"', ['\\'] = '\\' };
+	size_t from = 0;
+
+	for (size_t i = 0; i < len; i++) {
+		if (p[i] >= ' ' && p[i] != '"' && p[i] != '\\')
+			continue;
+		if (buf_put(line, p + from, i - from) == -1 ||
+		    (letters[p[i]] == '\0' ? buf_printf(line, "\\u%04x", p[i]) :
+		    buf_put(line, (char[]){ '\\', letters[p[i]] }, 2)) == -1)
+			return -1;
+		from = i + 1;
+	}
+	return from == len ? 0 : buf_put(line, p + from, len - from);
+}
+
+static int
+put_base64(struct buf *line, const unsigned char *p, size_t len)
+{
+	size_t size = (len + 2) / 3 * 4;
+
+	if (buf_reserve(line, size + 1) == -1)
+		return -1;
+	(void)b64_ntop(p, len, (char *)line->data + line->len, size + 1);
+	line->len += size;
+	return 0;
+}
+
+int
+msgjson_add(struct buf *line, const char *name, const void *data, size_t len)
+{
+	bool text = len == 0 || utf8_text(data, len);
+
+	if (buf_put(line, ",\"", 2) == -1 || buf_put_str(line, name) == -1 ||
+	    buf_put_str(line, text ? "\":\"" : "_b64\":\"") == -1 ||
+	    (text ? put_escaped : put_base64)(line, data, len) == -1)
+		return -1;
+	return buf_put_byte(line, '"');
+}
+
+static int
+put_time(struct buf *line, const char *name, int64_t ns)
+{
+	static _Thread_local struct known_time last;
+
+	if (last.text[0] == '\0' || last.ns != ns) {
+		last.ns = ns;
+		msgjson_time(ns, last.text);
+	}
+	return msgjson_add(line, name, last.text, strlen(last.text));
+}
+
+static int
+put_id(struct buf *line, const struct queue *q, const struct queue_message *m)
 {
 	char id[QUEUE_ID_MAX];
 
-	if (jsonline_add(object, "seq", json_object_new_uint64(m->seq)) == -1 ||
-	    add_time(object, "ts", m->ts_ns) == -1)
-		return -1;
-	if (m->due_ns != 0 && add_time(object, "due", m->due_ns) == -1)
-		return -1;
-	if (m->key != NULL &&
-	    jsonline_add_bytes(object, "key", m->key, m->key_len) == -1)
-		return -1;
-	if (m->id != NULL) {
-		if (jsonline_add_bytes(object, "id", m->id, m->id_len) == -1 ||
-		    ((m->id_passed_on || queue_is_default_id(m->id, m->id_len,
-		    m->seq)) && jsonline_add(object, GIVEN,
-		    json_object_new_boolean(!m->id_passed_on)) == -1))
-			return -1;
-	} else {
+	if (m->id == NULL) {
 		queue_default_id(q, m, id);
-		if (jsonline_add(object, "id", json_object_new_string(id)) == -1)
-			return -1;
+		return msgjson_add(line, "id", id, strlen(id));
 	}
-	if (jsonline_add(object, "attempt",
-	    json_object_new_uint64(m->attempt)) == -1)
+	if (msgjson_add(line, "id", m->id, m->id_len) == -1)
 		return -1;
-	return jsonline_add_bytes(object, "payload", m->payload, m->payload_len);
+	if (m->id_passed_on)
+		return buf_put_str(line, ",\"" GIVEN "\":false");
+	return !queue_is_default_id(m->id, m->id_len, m->seq) ? 0 :
+	    buf_put_str(line, ",\"" GIVEN "\":true");
 }
 
-struct json_object *
-msgjson_object(const struct queue *q, const struct queue_message *m)
+int
+msgjson_begin(struct buf *line, const struct queue *q,
+    const struct queue_message *m)
 {
-	struct json_object *object = json_object_new_object();
+	line->len = 0;
+	if (buf_reserve(line, m->payload_len + USUAL_REST) == -1 ||
+	    put_number(line, "{\"seq\":", m->seq) == -1 ||
+	    put_time(line, "ts", m->ts_ns) == -1 ||
+	    (m->due_ns != 0 && put_time(line, "due", m->due_ns) == -1) ||
+	    (m->key != NULL &&
+	    msgjson_add(line, "key", m->key, m->key_len) == -1) ||
+	    put_id(line, q, m) == -1 ||
+	    put_number(line, ",\"attempt\":", m->attempt) == -1)
+		return -1;
+	return msgjson_add(line, "payload", m->payload, m->payload_len);
+}
 
-	if (object == NULL || fill(object, q, m) == -1) {
-		json_object_put(object);
-		errno = ENOMEM;
-		return NULL;
+int
+msgjson_end(const struct frame *how, struct buf *out, struct buf *line,
+    struct json_object *more)
+{
+	size_t begun = line->len;
+	int rc;
+
+	if (more == NULL || (begun > 0 && json_object_object_length(more) == 0)) {
+		json_object_put(more);
+		rc = buf_put(line, "}\n", 2);
+	} else if ((rc = jsonline_write(line, more)) == 0 && begun > 0) {
+		line->data[begun] = ',';	/* in place of its brace */
 	}
-	return object;
+	if (rc == 0)
+		rc = frame_put(how, out, line->data,
+		    line->len - (how->kind != FRAME_WHOLE));
+	line->len = 0;
+	return rc;
 }
 
 /* --- reading ------------------------------------------------------------- */
@@ -122,14 +198,19 @@ static int
 get_time(struct json_object *object, const char *name, int64_t *ns,
     const char **why)
 {
+	static _Thread_local struct known_time last;
 	struct json_object *value = json_object_object_get(object, name);
+	const char *text = json_object_is_type(value, json_type_string) ?
+	    json_object_get_string(value) : "";
 
-	*ns = 0;
-	if (value == NULL)
+	*ns = value == NULL ? 0 : last.ns;
+	if (value == NULL || (text[0] != '\0' && strcmp(text, last.text) == 0))
 		return 0;
-	if (!json_object_is_type(value, json_type_string) ||
-	    due_date(json_object_get_string(value), ns) == -1)
+	if (due_date(text, ns) == -1)
 		return wrong(why, "ts and due must be times of RFC 3339");
+	last.ns = *ns;
+	if (strlcpy(last.text, text, sizeof(last.text)) >= sizeof(last.text))
+		last.text[0] = '\0';
 	return 0;
 }
 
@@ -177,21 +258,4 @@ msgjson_get(struct msgjson *j, const void *text, size_t len,
 	    get_time(j->object, "ts", &m->ts_ns, why) == -1)
 		return -1;
 	return get_time(j->object, "due", &m->due_ns, why);
-}
-
-int
-msgjson_frame(const struct frame *how, struct buf *out,
-    struct json_object *object)
-{
-	struct buf line = { 0 };
-	int rc;
-
-	if (how->kind == FRAME_WHOLE ||
-	    (how->kind == FRAME_DELIM && how->delim == '\n'))
-		return jsonline_write(out, object);
-	rc = jsonline_write(&line, object);
-	if (rc == 0)
-		rc = frame_put(how, out, line.data, line.len - 1);
-	buf_release(&line);
-	return rc;
 }

@@ -34,9 +34,20 @@ struct json_tokener;
 
 #define MSGJSON_TIME_MAX	40U	/* a time, with its NUL */
 
-/* m as an object, the caller's, for msgjson_frame().  NULL: ENOMEM. */
-struct json_object *msgjson_object(const struct queue *q,
+/* Set line to the object of m, without its end.  ENOMEM. */
+int	msgjson_begin(struct buf *line, const struct queue *q,
 	    const struct queue_message *m);
+/* Add bytes to it as NAME, or as NAME_b64 if they are not UTF-8.  ENOMEM. */
+int	msgjson_add(struct buf *line, const char *name, const void *data,
+	    size_t len);
+/*
+ * Append a record to out: one object with the members in line, unless that is empty,
+ * and those of more, unless that is NULL.  FRAME_WHOLE ends it with a newline.  line
+ * is emptied and more is freed, even on failure.
+ * ENOMEM; EMSGSIZE: too long for its frame.
+ */
+int	msgjson_end(const struct frame *how, struct buf *out, struct buf *line,
+	    struct json_object *more);
 
 /* Wall clock nanoseconds as RFC 3339 with nine decimals; returns buf. */
 char	*msgjson_time(int64_t ns, char buf[MSGJSON_TIME_MAX]);
@@ -59,12 +70,5 @@ void	msgjson_release(struct msgjson *j);
  */
 int	msgjson_get(struct msgjson *j, const void *text, size_t len,
 	    struct queue_message *m, const char **why);
-
-/*
- * Append object as a record, and free it, also on failure; NULL is refused.
- * FRAME_WHOLE ends it with a newline.  ENOMEM; EMSGSIZE: too long for its frame.
- */
-int	msgjson_frame(const struct frame *how, struct buf *out,
-	    struct json_object *object);
 
 #endif /* LIB_QCLI_MSGJSON_H */

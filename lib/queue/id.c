@@ -29,8 +29,11 @@ queue_is_default_id(const void *id, size_t len, uint64_t seq)
 	const size_t head = sizeof(form) - 1;
 	const char *p = id;
 	char number[24];
-	int n = snprintf(number, sizeof(number), "%" PRIu64, seq);
+	int n;
 
+	if (len <= head || p[head - 1] != '-')
+		return false;
+	n = snprintf(number, sizeof(number), "%" PRIu64, seq);
 	if (len != head + (size_t)n || memcmp(p + head, number, (size_t)n) != 0)
 		return false;
 	for (size_t i = 0; i < head; i++)

@@ -1,6 +1,7 @@
 /*
  * msgjson: bytes as a message in JSON, as qpush -J reads it.  A message that
- * is taken is the same when it is written and read again.
+ * is taken is the same when it is written and read again, and json-c would
+ * write it with the same bytes.
  *
  * Words:   lib/qcli/msgjson.c
  */
@@ -8,6 +9,9 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include <json-c/json.h>
+
+#include "lib/jsonline.h"
 #include "lib/qcli/msgjson.h"
 #include "fuzz.h"
 
@@ -24,7 +28,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct msgjson j = { 0 }, again = { 0 };
 	struct queue_message m, n;
-	struct buf line = { 0 };
+	struct buf begun = { 0 }, line = { 0 };
 	const char *why = NULL;
 
 	if (msgjson_get(&j, data, size, &m, &why) == -1) {
@@ -36,15 +40,18 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		m.id = "";
 		m.id_len = 0;
 	}
-	must(msgjson_frame(&FRAME_LINES, &line,
-	    msgjson_object(NULL, &m)) == 0 && memchr(line.data, '\n',
-	    line.len) == line.data + line.len - 1);
+	must(msgjson_begin(&begun, NULL, &m) == 0 &&
+	    msgjson_end(&FRAME_LINES, &line, &begun, NULL) == 0);
+	must(memchr(line.data, '\n', line.len) == line.data + line.len - 1);
 	must(msgjson_get(&again, line.data, line.len - 1, &n, &why) == 0);
 	same(m.payload, m.payload_len, n.payload, n.payload_len);
 	same(m.key, m.key_len, n.key, n.key_len);
 	same(m.id, m.id_len, n.id, n.id_len);
 	must(m.ts_ns == n.ts_ns && m.due_ns == n.due_ns);
+	must(jsonline_write(&begun, json_object_get(again.object)) == 0);
+	same(line.data, line.len, begun.data, begun.len);
 out:
+	buf_release(&begun);
 	buf_release(&line);
 	msgjson_release(&j);
 	msgjson_release(&again);

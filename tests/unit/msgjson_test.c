@@ -8,6 +8,17 @@
 
 #define ROUNDS	2000
 
+static int
+write_line(struct buf *out, const struct queue_message *m)
+{
+	struct buf line = { 0 };
+	int rc = msgjson_begin(&line, NULL, m) == -1 ? -1 :
+	    msgjson_end(&FRAME_LINES, out, &line, NULL);
+
+	buf_release(&line);
+	return rc;
+}
+
 static bool
 same(const void *a, size_t a_len, const void *b, size_t b_len)
 {
@@ -24,8 +35,7 @@ round_trip(struct msgjson *j, const struct queue_message *m)
 	const char *why = "";
 	bool good;
 
-	if (msgjson_frame(&FRAME_LINES, &line,
-	    msgjson_object(NULL, m)) == -1)
+	if (write_line(&line, m) == -1)
 		return false;
 	good = line.data[line.len - 1] == '\n' &&
 	    memchr(line.data, '\n', line.len) == line.data + line.len - 1 &&
@@ -100,8 +110,7 @@ test_form(void)
 	    "\"id_b64\":\"/w==\",\"attempt\":2,"
 	    "\"payload\":\"a\\\"/\\\\\\n\\u0000\\u0001z\"}\n";
 
-	ok(msgjson_frame(&FRAME_LINES, &line,
-	    msgjson_object(NULL, &m)) == 0, "form: written");
+	ok(write_line(&line, &m) == 0, "form: written");
 	is_mem(line.data, line.len, want, sizeof(want) - 1,
 	    "form: members, order and escapes");
 	line.len = 0;
