@@ -23,6 +23,7 @@ struct queue_claim {
 	uint64_t messages;
 	/* reading */
 	size_t at;			/* extent */
+	size_t near;			/* the last one that is read with it */
 	uint64_t at_seq, at_pos;
 };
 

@@ -129,6 +129,11 @@ good() {
 	good kill 30 basic
 }
 
+@test "queue: kills and power cuts lose nothing: keyed streams" {
+	good kill 20 keys
+	good cut 30 keys
+}
+
 @test "queue: kill -9 at any call loses nothing: segments" {
 	good kill 20 segments
 }

@@ -422,11 +422,11 @@ static const struct {
 	unsigned int weight;
 	void (*op)(void);
 } ops[] = {
-	{ 26, op_push }, { 28, op_take }, { 24, op_settle }, { 6, op_receipt },
+	{ 26, op_push }, { 20, op_take }, { 24, op_settle }, { 6, op_receipt },
 	{ 3, op_command_dies }, { 2, op_process_dies }, { 1, op_boot },
 	{ 4, op_dead }, { 2, op_nack }, { 3, op_cancel }, { 3, op_find }, { 2, op_group }, { 1, op_purge },
 	{ 3, op_set }, { 2, op_compact }, { 1, op_repair },
-	{ 1, op_index_gone },
+	{ 1, op_index_gone }, { 14, op_take_and_settle },
 };
 
 /* Make one random step once no due time is near. */

@@ -468,6 +468,17 @@ settle_stream(int n)
 	drop_claim(n);
 }
 
+/* With no look at the queue in between, the claim need not reach the index. */
+static void
+op_take_and_settle(void)
+{
+	int n = free_claim();
+
+	op_take();
+	if (n != -1 && tw->claim[n].kind == STREAM)
+		settle_stream(n);
+}
+
 static void
 some_fate(struct queue_fate *f, uint64_t seq)
 {

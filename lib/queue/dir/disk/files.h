@@ -63,6 +63,8 @@ int	text_locked(const struct files *files, off_t at);
 int	fs_look(struct files *files, int fd, bool make, bool force);
 /* Might overwriting a block need a free one, as with copy on write? */
 bool	fs_moves(const struct files *files);
+/* Are fewer bytes free than these; hardly any? */
+bool	fs_has_less(const struct files *files, uint64_t bytes);
 bool	fs_full(const struct files *files);
 
 /* --- ours.c: which files belong to the queue ------------------------- */

@@ -86,7 +86,7 @@ fs_look(struct files *files, int fd, bool make, bool force)
 }
 
 bool
-fs_full(const struct files *files)
+fs_has_less(const struct files *files, uint64_t bytes)
 {
 	struct statvfs fs;
 	uint64_t blocks;
@@ -94,7 +94,13 @@ fs_full(const struct files *files)
 	if (fstatvfs(files->dirfd, &fs) == -1)
 		return false;
 	blocks = geteuid() == 0 ? fs.f_bfree : fs.f_bavail;
-	return blocks * fs.f_frsize < FULL;
+	return blocks * fs.f_frsize < bytes;
+}
+
+bool
+fs_full(const struct files *files)
+{
+	return fs_has_less(files, FULL);
 }
 
 bool

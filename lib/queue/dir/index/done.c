@@ -145,14 +145,33 @@ finished_by_all(struct txn *tx, const struct group *g, uint64_t start,
 	return 0;
 }
 
-/* The part of [start, end) that no range covers becomes one with its
- * neighbours; there may be ranges within. */
+/* Count [start, end), which may be empty, as newly finished. */
+static int
+count_new(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
+    uint64_t bytes)
+{
+	if (start >= end)
+		return 0;
+	g->finished += end - start;
+	return finished_by_all(tx, g, start, end, bytes, true);
+}
+
+static void
+extend(struct range *r, const struct range *by)
+{
+	if (by->end > r->end || (by->end == r->end && by->end_pos > r->end_pos)) {
+		r->end = by->end;
+		r->end_pos = by->end_pos;
+	}
+}
+
+/* [start, end) becomes one with all ranges that it overlaps or touches. */
 int
 done_add(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
     uint64_t end_pos, uint64_t bytes)
 {
 	struct range r = { start, end, end_pos }, o;
-	uint64_t at = start;
+	uint64_t counted = start;
 	int got;
 
 	if (start >= end)
@@ -161,44 +180,24 @@ done_add(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
 		tx->root->touched = end;
 	group_unquiet(g, start);
 	g->dirty = true;
-	/* What was not finished yet, counted piece by piece. */
-	while (at < end) {
-		if ((got = done_find(tx, g->no, at, &o)) == -1)
-			return -1;
-		if (got == 1) {
-			at = o.end;
-			continue;
-		}
-		if ((got = done_next(tx, g->no, at, &o)) == -1)
-			return -1;
-		if (got == 0 || o.start > end)
-			o.start = end;
-		g->finished += o.start - at;
-		if (finished_by_all(tx, g, at, o.start, bytes, true) == -1)
-			return -1;
-		at = o.start;
-	}
 	if ((got = range_before(tx, g->no, start, &o)) == -1)
 		return -1;
 	if (got == 1 && o.end >= start) {
 		r.start = o.start;
-		if (o.end > r.end || (o.end == r.end && o.end_pos >
-		    r.end_pos)) {
-			r.end = o.end;
-			r.end_pos = o.end_pos;
-		}
+		extend(&r, &o);
+		counted = o.end;
 	}
-	while ((got = done_next(tx, g->no, r.start, &o)) == 1 &&
-	    o.start <= r.end) {
-		if (o.end > r.end || (o.end == r.end && o.end_pos >
-		    r.end_pos)) {
-			r.end = o.end;
-			r.end_pos = o.end_pos;
-		}
-		if (range_del(tx, g->no, o.start) == -1)
+	while (counted <= end &&
+	    (got = done_next(tx, g->no, counted, &o)) == 1 && o.start <= end) {
+		if (count_new(tx, g, counted, o.start, bytes) == -1 ||
+		    range_del(tx, g->no, o.start) == -1)
 			return -1;
+		extend(&r, &o);
+		counted = o.end;
 	}
-	return got == -1 ? -1 : range_put(tx, g->no, &r);
+	if (got == -1 || count_new(tx, g, counted, end, bytes) == -1)
+		return -1;
+	return range_put(tx, g->no, &r);
 }
 
 int

@@ -6,6 +6,10 @@
  * is in it is what was appended, also after a crash between the two.  It is
  * consulted under INDEX and APPEND.
  *
+ * So the table may lag behind the log, and a stream of pushes lets it: the
+ * producer finds the ids after root->ids_pos with recent.h.  The next process that
+ * needs the table enters only those that are still in the window by then.
+ *
  * A message that was given up gives its id back, so that it can be pushed
  * again.  While it is dead, that follows from the dead letter; an id whose
  * message was purged or removed is deleted from the table.
@@ -18,9 +22,14 @@
 
 #include "lib/queue/dir/disk/due.h"
 #include "lib/queue/dir/disk/msg.h"
+#include "attr.h"
+#include "recent.h"
 #include "rows.h"
 
 #define EXPIRE_STEP	64
+#define WINDOW_MAX	(RECENT_MAX / 2)	/* with a larger one, no lag */
+#define LAG_MAX		(UINT64_C(128) << 20)	/* bytes that others must read */
+#define LAG_ROOM	(UINT64_C(128) << 20)	/* free, for catching up later */
 
 static void
 id_key(struct ikey *k, const void *sum)
@@ -111,52 +120,6 @@ add(struct txn *tx, const struct queue_message *m, uint64_t end)
 	return index_put(tx->index, &k, &v);
 }
 
-int
-ids_catch_up(struct txn *tx)
-{
-	uint64_t tail = wal_tail(&tx->disk->log), end = 0;
-	uint64_t pos = tx->root->ids_pos;
-	struct queue_message m;
-	struct wal_batch b;
-	struct msg_head h;
-	int got;
-
-	if (pos >= word_get(&tx->disk->page.ctl->ids_end))
-		return 0;
-	while (pos < tail) {
-		got = msg_item(&tx->disk->log_rd, &pos, tail, &b, &h, &m);
-		if (got == -1)
-			return -1;
-		if (got == ITEM_NONE)
-			break;
-		if (got == ITEM_BATCH) {
-			end = pos + WAL_BATCH_SIZE + b.body_len;
-			pos = b.flags & MSG_IDS ? pos + WAL_BATCH_SIZE : end;
-		} else if (got == ITEM_MESSAGE) {
-			pos += h.size;
-			if (m.id != NULL &&
-			    add(tx, &m, end > pos ? end : pos) == -1)
-				return -1;
-		}
-	}
-	tx->root->ids_pos = tail;
-	return 0;
-}
-
-int
-ids_all(struct txn *tx)
-{
-	int r;
-
-	if (tx->root->ids_pos >= word_get(&tx->disk->page.ctl->ids_end))
-		return 0;
-	if (disk_lock(tx->disk, LOCK_APPEND) == -1)
-		return -1;
-	r = ids_catch_up(tx);
-	disk_unlock(tx->disk, LOCK_APPEND);
-	return r;
-}
-
 /*
  * Is the id of a message that was stored then too old?  A time that is still to
  * come is of before the wall clock was set back.
@@ -171,11 +134,11 @@ expired(const struct txn *tx, uint64_t stored_ns)
 	    stored_ns - then) > attr_now(tx->disk, ATTR_DEDUP_NS);
 }
 
-int
-ids_expire(struct txn *tx)
+/* Delete some ids that are too old, or not among the last `most`. */
+static int
+expire(struct txn *tx, uint64_t most)
 {
 	struct root *root = tx->root;
-	uint64_t most = attr_now(tx->disk, ATTR_DEDUP_COUNT);
 	struct ikey k, id;
 	struct ival v;
 	int got;
@@ -201,6 +164,130 @@ ids_expire(struct txn *tx)
 		root->ids_first++;
 	}
 	return 0;
+}
+
+/* --- following the log --------------------------------------------------- */
+
+/* Bytes of the log whose ids are not in the table yet. */
+static uint64_t
+lag(const struct txn *tx)
+{
+	uint64_t end = word_get(&tx->disk->page.ctl->ids_end);
+
+	if (end > wal_tail(&tx->disk->log))	/* its append failed */
+		end = wal_tail(&tx->disk->log);
+	return end > tx->root->ids_pos ? end - tx->root->ids_pos : 0;
+}
+
+/*
+ * How many ids the table must keep.  A power cut takes away the ones that are not
+ * durable, which brings older ones back into the window.  While the journal is
+ * replayed, the size of the window is not known yet.
+ */
+static int
+to_keep(struct txn *tx, uint64_t *keep)
+{
+	const struct wal *log = &tx->disk->log;
+	uint64_t unsure = wal_tail_seq(log) - wal_durable(log).seq;
+
+	*keep = UINT64_MAX;
+	if (tx->root->applied != wal_tail(&tx->disk->journal))
+		return 0;
+	if (attr_get(tx, ATTR_DEDUP_COUNT, keep) == -1)
+		return -1;
+	*keep += unsure < WINDOW_MAX ? unsure : WINDOW_MAX;
+	return 0;
+}
+
+static int
+follow(struct txn *tx)
+{
+	if (tx->recent == NULL && (tx->recent = recent_open(tx->disk)) == NULL)
+		return -1;
+	return recent_follow(tx->recent, tx->root->ids_pos);
+}
+
+static int
+empty_table(struct txn *tx, unsigned char table)
+{
+	struct ikey k;
+	int got;
+
+	ikey_init(&k, table);
+	while ((got = index_seek(tx->index, &k, 1, NULL)) == 1)
+		if (index_del(tx->index, &k) == -1)
+			return -1;
+	return got;
+}
+
+/* If more than `keep` ids are new, begin again with the last of them, at *at. */
+static int
+skip_ahead(struct txn *tx, uint64_t keep, struct id_place *at)
+{
+	if (keep >= RECENT_MAX || lag(tx) / MSG_HEAD_SIZE <= keep)
+		return 0;
+	if (follow(tx) == -1)
+		return -1;
+	if (recent_count(tx->recent) <= keep)
+		return 0;
+	*at = recent_place(tx->recent, keep + 1);	/* keep may be 0 */
+	tx->root->ids_first = tx->root->ids_next;
+	return empty_table(tx, T_ID) == -1 ? -1 : empty_table(tx, T_ID_ORDER);
+}
+
+/* Under APPEND: bring the table up to the log's tail. */
+static int
+catch_up(struct txn *tx)
+{
+	struct id_place at = { tx->root->ids_pos, 0 };
+	struct queue_message m;
+	uint64_t keep;
+	size_t size;
+	int got;
+
+	if (lag(tx) == 0)
+		return 0;
+	if (to_keep(tx, &keep) == -1 || skip_ahead(tx, keep, &at) == -1)
+		return -1;
+	for (; (got = id_next(tx->disk, &at, &m, &size)) == 1; at.pos += size) {
+		if (add(tx, &m, at.batch_end) == -1)
+			return -1;
+		/* Two for one, so that a table that is too large shrinks. */
+		for (int i = 0; i < 2; i++)
+			if (tx->root->ids_next - tx->root->ids_first > keep &&
+			    drop(tx, tx->root->ids_first++) == -1)
+				return -1;
+	}
+	tx->root->ids_pos = wal_tail(&tx->disk->log);
+	return got;
+}
+
+int
+ids_all(struct txn *tx)
+{
+	int r;
+
+	if (lag(tx) == 0)
+		return 0;
+	if (disk_lock(tx->disk, LOCK_APPEND) == -1)
+		return -1;
+	r = catch_up(tx);
+	disk_unlock(tx->disk, LOCK_APPEND);
+	return r;
+}
+
+int
+ids_prepare(struct txn *tx, bool stream)
+{
+	uint64_t keep;
+
+	if (stream && lag(tx) > 0 && lag(tx) < LAG_MAX &&
+	    attr_now(tx->disk, ATTR_DEDUP_COUNT) < WINDOW_MAX &&
+	    !fs_has_less(&tx->disk->files, LAG_ROOM))
+		return follow(tx);
+	if (catch_up(tx) == -1 || to_keep(tx, &keep) == -1)
+		return -1;
+	return expire(tx, keep);
 }
 
 /* --- whose id it is ------------------------------------------------------ */
@@ -262,15 +349,28 @@ int
 ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead, bool moved,
     uint64_t *seq, uint64_t *end)
 {
-	const struct root *root = tx->root;
+	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
+	struct queue_message m;
 	struct ival v;
 	int got;
 
+	if (ahead < window && lag(tx) > 0) {
+		got = recent_find(tx->recent, id, len, window - ahead, &m, end);
+		if (got == -1)
+			return -1;
+		if (got == 1) {
+			*seq = m.seq;
+			return expired(tx, (uint64_t)m.stored_ns) ? 0 :
+			    keeps_id(tx, *seq, moved);
+		}
+		ahead += recent_count(tx->recent);
+	}
+	if (ahead >= window)
+		return 0;
 	if ((got = find(tx, id, len, &v)) != 1)
 		return got;
 	/* Expiry goes in steps: what should have gone does not count. */
-	if (root->ids_next + ahead - v.w[2] > attr_now(tx->disk,
-	    ATTR_DEDUP_COUNT) || expired(tx, v.w[3]))
+	if (tx->root->ids_next + ahead - v.w[2] > window || expired(tx, v.w[3]))
 		return 0;
 	*seq = v.w[0];
 	*end = v.w[1];

@@ -4,12 +4,13 @@
 
 #include "txn.h"
 
-/* Under APPEND: enter the ids of all that was appended. */
-int	ids_catch_up(struct txn *tx);
-/* The same, but takes APPEND itself. */
+/* Enter the ids of all that was appended; takes APPEND. */
 int	ids_all(struct txn *tx);
-/* Delete some of the ids that have left the window. */
-int	ids_expire(struct txn *tx);
+/*
+ * Call before ids_find(), within one hold of APPEND.  stream: more pushes are
+ * likely to follow, so the index may go on lagging.
+ */
+int	ids_prepare(struct txn *tx, bool stream);
 /*
  * 1: the id belongs to message *seq, whose batch ends at *end, so a push of it
  * is a duplicate.  ahead: the ids before it in the batch being pushed.  moved:

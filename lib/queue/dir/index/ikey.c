@@ -3,6 +3,7 @@
  * that the order of bytes is the order of numbers.
  */
 
+#include <endian.h>
 #include <string.h>
 
 #include "index.h"
@@ -17,8 +18,9 @@ ikey_init(struct ikey *k, unsigned char table)
 static void
 key_be(struct ikey *k, uint64_t v, unsigned int bytes)
 {
-	while (bytes-- > 0)
-		k->b[k->len++] = (unsigned char)(v >> (8 * bytes));
+	v = htobe64(v << (64 - 8 * bytes));
+	memcpy(k->b + k->len, &v, bytes);
+	k->len += bytes;
 }
 
 static uint64_t

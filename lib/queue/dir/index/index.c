@@ -15,6 +15,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -170,12 +171,57 @@ decode(struct index *ix, const MDB_val *key, const MDB_val *val, struct ival *v)
 		return 1;
 	v->n = le_get32(p);
 	v->tail_len = le_get32(p + 4);
-	for (size_t i = 0; i < v->n; i++)
-		v->w[i] = le_get64(p + 8 + 8 * i);
-	for (size_t i = v->n; i < IVAL_WORDS; i++)
-		v->w[i] = 0;
-	memcpy(v->tail, p + 8 + 8 * v->n, v->tail_len);
+	for (size_t i = 0; i < IVAL_WORDS; i++)
+		v->w[i] = i < v->n ? le_get64(p + 8 + 8 * i) : 0;
+	if (v->tail_len > 0)
+		memcpy(v->tail, p + 8 + 8 * v->n, v->tail_len);
 	return 1;
+}
+
+/* --- entries -------------------------------------------------------------- */
+
+static uint64_t
+be_get64(const unsigned char *p)
+{
+	uint64_t v;
+
+	memcpy(&v, p, sizeof(v));
+	return be64toh(v);
+}
+
+/* LMDB's own order, that of the bytes, but faster for keys as short as ours. */
+static int
+compare_keys(const MDB_val *a, const MDB_val *b)
+{
+	size_t len = a->mv_size < b->mv_size ? a->mv_size : b->mv_size;
+	const unsigned char *p = a->mv_data, *q = b->mv_data;
+	uint64_t x = 0, y = 0;
+
+	for (size_t i = 0; len < 8 && i < len && x == y; i++) {
+		x = p[i];
+		y = q[i];
+	}
+	for (size_t i = 0; len >= 8 && i < len && x == y; i += 8) {
+		size_t at = i < len - 8 ? i : len - 8;	/* the last overlaps */
+
+		x = be_get64(p + at);
+		y = be_get64(q + at);
+	}
+	if (x == y) {
+		x = a->mv_size;
+		y = b->mv_size;
+	}
+	return (x > y) - (x < y);
+}
+
+/* All calls use one cursor: a key on its page is found without a descent. */
+static int
+move(struct index *ix, MDB_val *key, MDB_val *val, MDB_cursor_op op)
+{
+	int rc;
+
+	GUARDED(rc, mdb_cursor_get(ix->cur, key, val, op));
+	return rc;
 }
 
 int
@@ -183,49 +229,53 @@ index_get(struct index *ix, const struct ikey *k, struct ival *v)
 {
 	struct ikey copy = *k;
 	MDB_val key = { copy.len, copy.b }, val;
-	int rc;
+	int rc = move(ix, &key, &val, MDB_SET);
 
-	GUARDED(rc, mdb_get(ix->txn, ix->dbi, &key, &val));
-	if (rc == MDB_NOTFOUND)
-		return 0;
 	if (rc != 0)
-		return fail(ix, rc);
+		return rc == MDB_NOTFOUND ? 0 : fail(ix, rc);
 	return decode(ix, &key, &val, v);
 }
 
-/* Take the present entry's tag off the sum. */
-static int
-forget_tag(struct index *ix, MDB_val *key)
+static uint64_t
+tag_in(const MDB_val *val)
 {
-	MDB_val val;
+	return le_get64((unsigned char *)val->mv_data + val->mv_size - TAG);
+}
+
+/* A state entry is about to be replaced or deleted: take it off the sum. */
+static int
+forget_tag(struct index *ix, const MDB_val *key, const MDB_val *val)
+{
+	if (decode(ix, key, val, NULL) == -1)
+		return -1;
+	ix->root.sum -= tag_in(val);
+	return 0;
+}
+
+static int
+insert(struct index *ix, MDB_val *key, MDB_val *val, unsigned int flags)
+{
 	int rc;
 
-	GUARDED(rc, mdb_get(ix->txn, ix->dbi, key, &val));
-	if (rc == MDB_NOTFOUND)
-		return 0;
-	if (rc != 0)
-		return fail(ix, rc);
-	if (decode(ix, key, &val, NULL) == -1)
-		return -1;
-	ix->root.sum -=
-	    le_get64((unsigned char *)val.mv_data + val.mv_size - TAG);
-	return 0;
+	ix->written = true;
+	GUARDED(rc, mdb_cursor_put(ix->cur, key, val, flags));
+	return rc;
 }
 
 static int
 store(struct index *ix, MDB_val *key, MDB_val *val)
 {
+	MDB_val old = *val;
 	int rc;
 
 	if (is_state(key->mv_data)) {
-		if (forget_tag(ix, key) == -1)
+		ix->root.sum += tag_in(val);
+		if ((rc = insert(ix, key, &old, MDB_NOOVERWRITE)) != MDB_KEYEXIST)
+			return rc == 0 ? 0 : fail(ix, rc);
+		if (forget_tag(ix, key, &old) == -1)
 			return -1;
-		ix->root.sum += le_get64((unsigned char *)val->mv_data +
-		    val->mv_size - TAG);
 	}
-	ix->written = true;
-	GUARDED(rc, mdb_put(ix->txn, ix->dbi, key, val, 0));
-	return rc == 0 ? 0 : fail(ix, rc);
+	return (rc = insert(ix, key, val, 0)) == 0 ? 0 : fail(ix, rc);
 }
 
 int
@@ -268,27 +318,16 @@ int
 index_del(struct index *ix, const struct ikey *k)
 {
 	struct ikey copy = *k;
-	MDB_val key = { copy.len, copy.b };
-	int rc;
+	MDB_val key = { copy.len, copy.b }, val;
+	int rc = move(ix, &key, &val, MDB_SET);
 
-	if (is_state(k->b) && forget_tag(ix, &key) == -1)
+	if (rc != 0)
+		return rc == MDB_NOTFOUND ? 0 : fail(ix, rc);
+	if (is_state(k->b) && forget_tag(ix, &key, &val) == -1)
 		return -1;
 	ix->written = true;
-	GUARDED(rc, mdb_del(ix->txn, ix->dbi, &key, NULL));
-	if (rc == MDB_NOTFOUND)
-		return 0;
+	GUARDED(rc, mdb_cursor_del(ix->cur, 0));
 	return rc == 0 ? 1 : fail(ix, rc);
-}
-
-static int
-cursor(struct index *ix)
-{
-	int rc;
-
-	if (ix->cur != NULL)
-		return 0;
-	GUARDED(rc, mdb_cursor_open(ix->txn, ix->dbi, &ix->cur));
-	return rc == 0 ? 0 : fail(ix, rc);
 }
 
 /* What the cursor found, if it still begins with the prefix. */
@@ -306,15 +345,6 @@ found(struct index *ix, struct ikey *k, size_t prefix, MDB_val *key,
 	return 1;
 }
 
-static int
-move(struct index *ix, MDB_val *key, MDB_val *val, MDB_cursor_op op)
-{
-	int rc;
-
-	GUARDED(rc, mdb_cursor_get(ix->cur, key, val, op));
-	return rc;
-}
-
 int
 index_seek(struct index *ix, struct ikey *k, size_t prefix, struct ival *v)
 {
@@ -322,8 +352,6 @@ index_seek(struct index *ix, struct ikey *k, size_t prefix, struct ival *v)
 	MDB_val key = { copy.len, copy.b }, val;
 	int rc;
 
-	if (cursor(ix) == -1)
-		return -1;
 	rc = move(ix, &key, &val, MDB_SET_RANGE);
 	if (rc == MDB_NOTFOUND)
 		return 0;
@@ -339,8 +367,6 @@ index_seek_back(struct index *ix, struct ikey *k, size_t prefix, struct ival *v)
 	MDB_val key = { copy.len, copy.b }, val;
 	int rc;
 
-	if (cursor(ix) == -1)
-		return -1;
 	rc = move(ix, &key, &val, MDB_SET_RANGE);
 	if (rc == 0 && key.mv_size == k->len &&
 	    memcmp(key.mv_data, k->b, k->len) == 0)
@@ -368,9 +394,10 @@ static int
 root_load(struct index *ix)
 {
 	struct ikey k;
-	struct ival v = { .n = 0 };
+	struct ival v;
 	int got;
 
+	v.n = 0;
 	root_key(&k);
 	got = index_get(ix, &k, &v);
 	if (got == -1)
@@ -427,8 +454,6 @@ index_dump(struct index *ix, int (*put)(void *arg, const void *key,
 	uint64_t sum = 0;
 	int rc;
 
-	if (cursor(ix) == -1)
-		return -1;
 	rc = move(ix, &key, &val, MDB_FIRST);
 	while (rc == 0) {
 		if (key.mv_size == 0 || key.mv_size > sizeof(struct ikey) ||
@@ -437,8 +462,7 @@ index_dump(struct index *ix, int (*put)(void *arg, const void *key,
 			return -1;
 		}
 		if (is_state(key.mv_data)) {
-			sum += le_get64((unsigned char *)val.mv_data +
-			    val.mv_size - TAG);
+			sum += tag_in(&val);
 			if (put != NULL && put(arg, key.mv_data, key.mv_size,
 			    val.mv_data, val.mv_size) == -1)
 				return -1;
@@ -528,6 +552,8 @@ env_open(struct index *ix, uint64_t gen, int file)
 	if (rc == 0)
 		GUARDED(rc, mdb_dbi_open(txn, NULL, 0, &ix->dbi));
 	if (rc == 0)
+		rc = mdb_set_compare(txn, ix->dbi, compare_keys);
+	if (rc == 0)
 		GUARDED(rc, mdb_txn_commit(txn));
 	else if (txn != NULL && rc != MDB_PANIC)
 		mdb_txn_abort(txn);
@@ -582,7 +608,8 @@ begin_only(struct index *ix)
 		ix->txn = NULL;
 		return fail(ix, rc);
 	}
-	return 0;
+	GUARDED(rc, mdb_cursor_open(ix->txn, ix->dbi, &ix->cur));
+	return rc == 0 ? 0 : fail(ix, rc);
 }
 
 int

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "attr.h"
+#include "recent.h"
 
 int
 txn_init(struct txn *tx, struct disk *disk, struct journal *journal)
@@ -13,6 +14,7 @@ txn_init(struct txn *tx, struct disk *disk, struct journal *journal)
 	if ((tx->index = index_new(disk)) == NULL)
 		return -1;
 	tx->root = index_root(tx->index);
+	tx->keys.index = tx->index;
 	return 0;
 }
 
@@ -21,18 +23,31 @@ txn_release(struct txn *tx)
 {
 	index_free(tx->index);
 	free(tx->groups);
+	keys_release(&tx->keys);
+	recent_close(tx->recent);
+}
+
+void
+txn_forget(struct txn *tx)
+{
+	keys_discard(&tx->keys);
+	recent_close(tx->recent);
+	tx->recent = NULL;
 }
 
 int
 txn_begin(struct txn *tx)
 {
+	keys_discard(&tx->keys);
 	return index_begin(tx->index) == -1 ? -1 : groups_load(tx);
 }
 
 int
 txn_commit(struct txn *tx)
 {
-	return groups_save(tx) == -1 ? -1 : index_commit(tx->index);
+	if (keys_save(&tx->keys) == -1 || groups_save(tx) == -1)
+		return -1;
+	return index_commit(tx->index);
 }
 
 int

@@ -8,6 +8,7 @@
 #define LIB_QUEUE_DIR_INDEX_TXN_H
 
 #include "index.h"
+#include "keys.h"
 
 struct group {
 	uint32_t no;
@@ -24,6 +25,7 @@ struct group {
 };
 
 struct journal;
+struct recent;
 
 struct txn {
 	struct disk *disk;
@@ -32,15 +34,19 @@ struct txn {
 	struct group *groups;		/* adding or removing one moves others */
 	size_t groups_cnt;
 	size_t leaving_cnt;		/* after those: see group_leave() */
+	struct keys keys;
+	struct recent *recent;		/* of ids.c; NULL until it is needed */
 	bool attrs_changed;		/* the page's mirror lacks a change */
 	struct journal *journal;	/* pending records; NULL: replay only */
 };
 
 int	txn_init(struct txn *tx, struct disk *disk, struct journal *journal);
 void	txn_release(struct txn *tx);
-/* As index_begin() and index_commit(), with the groups. */
+/* As index_begin() and index_commit(), with the groups and the keys. */
 int	txn_begin(struct txn *tx);
 int	txn_commit(struct txn *tx);
+/* The index is another file now: forget what was cached beside the old one. */
+void	txn_forget(struct txn *tx);
 /* Copy totals and changed attributes to the control page. */
 int	txn_mirror(struct txn *tx);
 

@@ -9,8 +9,6 @@
 
 #include "view.h"
 
-#include <string.h>
-
 #include "rows.h"
 
 #define VIEW_PREFIX	5U	/* table, view */
@@ -21,8 +19,10 @@
 static int
 entry_put(struct txn *tx, const struct ikey *k, const struct entry *e)
 {
-	struct ival v = { .n = 5, .tail_len = 0 };
+	struct ival v;		/* too large to be zeroed for each message */
 
+	v.n = 5;
+	v.tail_len = 0;
 	v.w[0] = e->count;
 	v.w[1] = e->pos;
 	v.w[2] = e->end;
@@ -112,51 +112,29 @@ displace(struct txn *tx, struct group *g, uint64_t kh, uint64_t due,
 
 /* --- keys ---------------------------------------------------------------- */
 
-static void
-key_key(struct ikey *k, const struct group *g, uint64_t kh)
-{
-	ikey_init(k, T_KEY);
-	ikey_u32(k, g->view);
-	ikey_u64(k, kh);
-}
-
 int
 key_get(struct txn *tx, const struct group *g, uint64_t kh, struct key_row *row)
 {
-	struct ikey k;
-	struct ival v;
-	int got;
+	const struct key_row *cached = keys_row(&tx->keys, g->view, kh);
 
-	memset(row, 0, sizeof(*row));
-	key_key(&k, g, kh);
-	got = index_get(tx->index, &k, &v);
-	if (got == 1) {
-		row->claimed = v.w[0];
-		row->leader = v.w[1];
-		row->leader_due = v.w[2];
-		row->parked = v.w[3];
-	}
-	return got;
+	if (cached == NULL)
+		return -1;
+	*row = *cached;
+	return key_in_use(row);
 }
 
 static int
-key_put(struct txn *tx, struct group *g, uint64_t kh, const struct key_row *row,
-    uint64_t parked_before)
+key_put(struct txn *tx, struct group *g, uint64_t kh, const struct key_row *row)
 {
-	struct ikey k;
-	struct ival v = { .n = 4, .tail_len = 0 };
+	struct key_row *cached = keys_row(&tx->keys, g->view, kh);
 
-	g->blocked += (row->parked > 0) - (parked_before > 0);
-	g->parked += row->parked - parked_before;
+	if (cached == NULL)
+		return -1;
+	g->blocked += (row->parked > 0) - (cached->parked > 0);
+	g->parked += row->parked - cached->parked;
 	g->dirty = true;
-	key_key(&k, g, kh);
-	if (row->claimed == 0 && row->leader == 0 && row->parked == 0)
-		return index_del(tx->index, &k) == -1 ? -1 : 0;
-	v.w[0] = row->claimed;
-	v.w[1] = row->leader;
-	v.w[2] = row->leader_due;
-	v.w[3] = row->parked;
-	return index_put(tx->index, &k, &v);
+	*cached = *row;
+	return 0;
 }
 
 /* Let the earliest message of a key that nobody has taken lead. */
@@ -284,7 +262,7 @@ view_ripen(struct txn *tx, struct group *g, const struct now *now,
 		if (key_get(tx, g, e.kh, &row) == -1)
 			return -1;
 		row.leader_due = 0;
-		if (key_put(tx, g, e.kh, &row, row.parked) == -1)
+		if (key_put(tx, g, e.kh, &row) == -1)
 			return -1;
 	}
 	return 0;
@@ -297,14 +275,12 @@ view_add(struct txn *tx, struct group *g, const struct entry *e)
 {
 	struct key_row row;
 	struct ikey k;
-	uint64_t before;
 
 	if (e->kh == 0)
 		return place(tx, g, e);
 	if (key_get(tx, g, e->kh, &row) == -1)
 		return -1;
-	before = row.parked;
-	if (row.claimed == 0 && row.leader == 0 && row.parked == 0) {
+	if (!key_in_use(&row)) {
 		row.leader = e->seq + 1;
 		row.leader_due = e->due_ns;
 		if (place(tx, g, e) == -1)
@@ -314,10 +290,11 @@ view_add(struct txn *tx, struct group *g, const struct entry *e)
 		if (entry_put(tx, &k, e) == -1)
 			return -1;
 		row.parked++;
-		if (elect(tx, g, e->kh, &row) == -1)
+		if ((row.leader == 0 || e->seq < row.leader) &&
+		    elect(tx, g, e->kh, &row) == -1)
 			return -1;
 	}
-	return key_put(tx, g, e->kh, &row, before);
+	return key_put(tx, g, e->kh, &row);
 }
 
 /* A run of plain messages, out of whichever runs hold them. */
@@ -384,14 +361,12 @@ remove_entry(struct txn *tx, struct group *g, const struct entry *e)
 	struct key_row row;
 	struct entry old;
 	struct ikey k;
-	uint64_t before;
 	int got;
 
 	if (e->kh == 0)
 		return remove_plain(tx, g, e);
 	if ((got = key_get(tx, g, e->kh, &row)) != 1)
 		return got;
-	before = row.parked;
 	if (row.leader == e->seq + 1) {
 		if (displace(tx, g, e->kh, row.leader_due, e->seq, &old) == -1)
 			return -1;
@@ -402,7 +377,7 @@ remove_entry(struct txn *tx, struct group *g, const struct entry *e)
 			return got;
 		row.parked--;
 	}
-	return key_put(tx, g, e->kh, &row, before);
+	return key_put(tx, g, e->kh, &row);
 }
 
 int
@@ -417,13 +392,11 @@ int
 view_claimed(struct txn *tx, struct group *g, uint64_t kh, int change)
 {
 	struct key_row row;
-	uint64_t before;
 
 	if (kh == 0)
 		return 0;
 	if (key_get(tx, g, kh, &row) == -1)
 		return -1;
-	before = row.parked;
 	if (change > 0)
 		row.claimed += (uint64_t)change;
 	else
@@ -431,7 +404,7 @@ view_claimed(struct txn *tx, struct group *g, uint64_t kh, int change)
 		    row.claimed : (uint64_t)-change;
 	if (elect(tx, g, kh, &row) == -1)
 		return -1;
-	return key_put(tx, g, kh, &row, before);
+	return key_put(tx, g, kh, &row);
 }
 
 /* --- forgetting all ------------------------------------------------------ */

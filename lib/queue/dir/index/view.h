@@ -9,13 +9,6 @@
 #include "lib/queue/dir/disk/msg.h"
 #include "txn.h"
 
-struct key_row {
-	uint64_t claimed;	/* messages of the key in claims */
-	uint64_t leader;	/* 1 + number of the one that may be taken, or 0 */
-	uint64_t leader_due;	/* where it is: T_READY, or T_WAIT at that time */
-	uint64_t parked;	/* how many wait behind it */
-};
-
 /* The cursor has passed e, or e was given back. */
 int	view_add(struct txn *tx, struct group *g, const struct entry *e);
 /* The messages of e were taken. */

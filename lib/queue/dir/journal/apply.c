@@ -122,32 +122,45 @@ apply_claim(struct txn *tx, struct group *g, const struct record *r,
 
 /* --- what becomes of them ------------------------------------------------ */
 
+int
+apply_finished(struct txn *tx, struct group *g, const struct range *r,
+    uint64_t bytes)
+{
+	if (done_add(tx, g, r->start, r->end, r->end_pos, bytes) == -1)
+		return -1;
+	return notes_del(tx, g, r->start, r->end);
+}
+
 /* Finished: [start, end), of which a claim may hold parts. */
 static int
 finish(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
     uint64_t end_pos)
 {
+	struct range done = { start, start, 0 };	/* rows not yet added */
 	struct claim_row c;
-	uint64_t upto;
-	int got;
+	uint64_t bytes = 0;
+	int got = 0;
 
-	while (start < end) {
-		if ((got = claim_covers(tx, g->no, start, &c)) == -1)
+	while (start < end && (got = claim_covers(tx, g->no, start, &c)) == 1 &&
+	    c.start == start) {
+		if (cut(tx, g, &c, end, end_pos) == -1 ||
+		    view_claimed(tx, g, c.kh, -(int)c.count) == -1)
 			return -1;
-		if (got == 0 || c.start != start)
-			return done_add(tx, g, start, end, end_pos, 0);
-		upto = c.start + c.count < end ? c.start + c.count : end;
-		if (cut(tx, g, &c, upto, end_pos) == -1)
+		start += c.count;
+		if (!(c.flags & CLAIM_ACKED)) {
+			done.end = start;
+			done.end_pos = c.end;
+			bytes += c.end - c.pos;
+			continue;
+		}
+		if (apply_finished(tx, g, &done, bytes) == -1)
 			return -1;
-		if (!(c.flags & CLAIM_ACKED) && (done_add(tx, g, c.start, upto,
-		    c.end, c.end - c.pos) == -1 ||
-		    notes_del(tx, g, c.start, upto) == -1))
-			return -1;
-		if (view_claimed(tx, g, c.kh, -(int)c.count) == -1)
-			return -1;
-		start = upto;
+		done.start = done.end = start;
+		bytes = 0;
 	}
-	return 0;
+	if (got == -1 || apply_finished(tx, g, &done, bytes) == -1)
+		return -1;
+	return done_add(tx, g, start, end, end_pos, 0);
 }
 
 static int

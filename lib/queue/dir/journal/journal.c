@@ -64,20 +64,16 @@ apply_batch(struct txn *tx, const unsigned char *p, size_t len, bool viewed)
 	return 0;
 }
 
-static int
-commit(struct txn *tx, bool viewed)
+int
+journal_append(struct txn *tx)
 {
-	unsigned char *batch = tx->journal->batch.data;
+	struct buf *batch = &tx->journal->batch;
 	struct wal_place at;
-	size_t len;
 	int r;
 
 	assert(tx->disk->page.lock.depth[LOCK_INDEX] > 0);
-	if (!journal_pending(tx))
-		return 0;
-	len = tx->journal->batch.len - WAL_BATCH_SIZE;
-	r = wal_append(&tx->disk->journal, batch, len, tx->journal->batch_cnt,
-	    0, &at);
+	r = wal_append(&tx->disk->journal, batch->data,
+	    batch->len - WAL_BATCH_SIZE, tx->journal->batch_cnt, 0, &at);
 	journal_discard(tx);
 	if (r == -1)
 		return -1;
@@ -85,10 +81,23 @@ commit(struct txn *tx, bool viewed)
 	if (tx->journal->unsynced.end != 0)
 		at.lost_gen = tx->journal->unsynced.lost_gen;
 	tx->journal->unsynced = at;
-	/* The change stands even if the index cannot follow. */
-	if (apply_batch(tx, batch + WAL_BATCH_SIZE, len, viewed) == -1)
-		index_broken(tx->index);
 	tx->root->applied = at.end;
+	return 0;
+}
+
+static int
+commit(struct txn *tx, bool viewed)
+{
+	const struct buf batch = tx->journal->batch;
+
+	if (!journal_pending(tx))
+		return 0;
+	if (journal_append(tx) == -1)
+		return -1;
+	/* The change stands even if the index cannot follow. */
+	if (apply_batch(tx, batch.data + WAL_BATCH_SIZE,
+	    batch.len - WAL_BATCH_SIZE, viewed) == -1)
+		index_broken(tx->index);
 	return 0;
 }
 

@@ -10,10 +10,20 @@
 
 #include "record.h"
 
+struct deferred {			/* a claim that the index lacks */
+	uint64_t no;			/* 0: there is none */
+	uint32_t group;
+	struct range range;		/* its messages */
+	uint64_t bytes;
+	uint64_t applied, end;		/* the journal's tail before and after it */
+	uint64_t losses;		/* the journal's, at that time */
+};
+
 struct journal {
 	struct buf batch;		/* records added but not committed */
 	uint32_t batch_cnt;
 	struct wal_place unsynced;	/* our latest batch; end 0: all synced */
+	struct deferred deferred;
 };
 
 /* Add a record to the batch.  The index does not show it before the commit. */
@@ -31,6 +41,8 @@ void	journal_discard(struct txn *tx);
 int	journal_commit(struct txn *tx);
 /* The same, when view_take() was already called for the batch's claim. */
 int	journal_commit_taken(struct txn *tx);
+/* Append the batch, and count it as applied: the caller sees to its effect. */
+int	journal_append(struct txn *tx);
 /* Add one record and commit. */
 int	journal_write(struct txn *tx, const struct record *r);
 
@@ -40,7 +52,21 @@ int	journal_redo(struct txn *tx);
 int	journal_next(struct disk *disk, uint64_t *pos, uint64_t tail,
 	    const unsigned char **body, struct wal_batch *b);
 
+/*
+ * defer.c.  Try this before journal_commit_taken(), with the batch's J_CLAIM.  1: it
+ * was appended but not applied, and the transaction must be aborted.
+ */
+int	defer_claim(struct txn *tx, const struct record *claim);
+/*
+ * Call before journal_redo().  1: claim acked_no was still deferred, and all its
+ * messages are acknowledged now.  0: nothing was done.
+ */
+int	defer_end(struct txn *tx, uint64_t acked_no);
+
 /* apply.c; viewed: as for journal_commit_taken(). */
 int	apply_record(struct txn *tx, const struct record *r, bool viewed);
+/* All that remains of a claim and its acknowledgement. */
+int	apply_finished(struct txn *tx, struct group *g, const struct range *r,
+	    uint64_t bytes);
 
 #endif /* LIB_QUEUE_DIR_JOURNAL_JOURNAL_H */

@@ -19,6 +19,14 @@
 
 #define RUN_TRIES	3
 
+struct change {
+	txn_fn fn;
+	void *arg;
+	uint64_t acks;		/* the claim that fn would acknowledge, or 0 */
+	bool acked;		/* defer_end() has done that */
+	int result;
+};
+
 /* The disk lost appended messages: what was said of them is void. */
 static int
 note_loss(struct txn *tx)
@@ -57,17 +65,22 @@ note_forgotten(struct txn *tx)
 
 /* Open the current index, begin a transaction, and bring it up to date. */
 static int
-prepare(struct txn *tx)
+prepare(struct txn *tx, struct change *c)
 {
 	bool bad = word_get(&tx->disk->page.ctl->index_bad) != 0;
+	int got;
 
 	journal_discard(tx);	/* left by an attempt that failed */
 	if (bad || !index_is_current(tx->index)) {
 		index_close(tx->index);
+		txn_forget(tx);
 		if ((bad ? rebuild_shared(tx) : index_open(tx->index)) == -1)
 			return -1;
 	}
-	if (txn_begin(tx) == -1 || journal_redo(tx) == -1)
+	if (txn_begin(tx) == -1 || (got = defer_end(tx, c->acks)) == -1)
+		return -1;
+	c->acked |= got == 1;
+	if (journal_redo(tx) == -1)
 		return -1;
 	return note_loss(tx) == -1 ? -1 : note_forgotten(tx);
 }
@@ -87,10 +100,14 @@ condemn_index(struct txn *tx)
 static int
 finish(struct txn *tx)
 {
-	if (view_trash(tx) == -1 || fsdur_fault_point("mirror") == -1 ||
-	    txn_mirror(tx) == -1 || groups_save(tx) == -1)
+	bool deferred = tx->journal->deferred.no != 0;
+
+	if (!deferred && (keys_save(&tx->keys) == -1 || view_trash(tx) == -1 ||
+	    groups_save(tx) == -1))
 		return -1;
-	if (!index_changed(tx->index)) {	/* most calls only look */
+	if (fsdur_fault_point("mirror") == -1 || txn_mirror(tx) == -1)
+		return -1;
+	if (deferred || !index_changed(tx->index)) {	/* most calls only look */
 		index_abort(tx->index);
 		return 0;
 	}
@@ -101,28 +118,28 @@ finish(struct txn *tx)
 }
 
 enum outcome {
-	DONE,			/* *result is the callback's */
+	DONE,			/* the result is the callback's */
 	FAILED,			/* errno says why */
 	PAGE_GONE,		/* removed, or recovered by another process */
 	INDEX_DAMAGED,		/* the next attempt rebuilds it */
 };
 
 static enum outcome
-attempt_locked(struct txn *tx, txn_fn fn, void *arg, int *result)
+attempt_locked(struct txn *tx, struct change *c)
 {
-	int r = prepare(tx), saved;
+	int r = prepare(tx, c), saved;
 	uint64_t tail;
 	bool journaled;
 
 	if (r == -1 && index_is_broken(tx->index)) {
 		condemn_index(tx);
-		r = prepare(tx);
+		r = prepare(tx, c);
 	}
 	tail = wal_tail(&tx->disk->journal);
-	if (r != -1)
-		r = fn(tx, arg);
+	if (r != -1 && !c->acked)
+		r = c->fn(tx, c->arg);
 	saved = errno;
-	*result = r;
+	c->result = r;
 	journaled = r != -1 && wal_tail(&tx->disk->journal) != tail;
 	/* A refused commit is no failure: the journal has the change. */
 	if (r == -1 || index_is_broken(tx->index) || finish(tx) == -1)
@@ -138,7 +155,7 @@ attempt_locked(struct txn *tx, txn_fn fn, void *arg, int *result)
 }
 
 static enum outcome
-attempt(struct txn *tx, txn_fn fn, void *arg, int *result)
+attempt(struct txn *tx, struct change *c)
 {
 	enum outcome outcome = PAGE_GONE;
 	int saved;
@@ -147,7 +164,7 @@ attempt(struct txn *tx, txn_fn fn, void *arg, int *result)
 		return errno == ENOENT ? PAGE_GONE : FAILED;
 	if (word_get(&tx->disk->page.ctl->stamp) == tx->disk->page.stamp &&
 	    disk_guard(tx->disk, LOCK_SH) == 0)
-		outcome = attempt_locked(tx, fn, arg, result);
+		outcome = attempt_locked(tx, c);
 	saved = errno;
 	(void)disk_guard(tx->disk, LOCK_UN);
 	disk_unlock(tx->disk, LOCK_INDEX);
@@ -156,10 +173,11 @@ attempt(struct txn *tx, txn_fn fn, void *arg, int *result)
 }
 
 int
-txn_run(struct engine *engine, txn_fn fn, void *arg)
+txn_run_ack(struct engine *engine, uint64_t claim_no, txn_fn fn, void *arg)
 {
 	const struct page *page = &engine->disk->page;
-	int result = -1, tries = 0;
+	struct change c = { .fn = fn, .arg = arg, .acks = claim_no };
+	int tries = 0;
 
 	if (page->readonly) {
 		errno = EACCES;
@@ -168,9 +186,9 @@ txn_run(struct engine *engine, txn_fn fn, void *arg)
 	while (tries < RUN_TRIES) {
 		if (!page->snapshot && engine_fresh(engine) == -1)
 			return disk_failed(engine->disk);
-		switch (attempt(&engine->txn, fn, arg, &result)) {
+		switch (attempt(&engine->txn, &c)) {
 		case DONE:
-			return result;
+			return c.result;
 		case FAILED:
 			return disk_failed(engine->disk);
 		case PAGE_GONE:
@@ -183,6 +201,12 @@ txn_run(struct engine *engine, txn_fn fn, void *arg)
 	}
 	errno = EBADMSG;
 	return -1;
+}
+
+int
+txn_run(struct engine *engine, txn_fn fn, void *arg)
+{
+	return txn_run_ack(engine, 0, fn, arg);
 }
 
 static int

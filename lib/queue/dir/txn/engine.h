@@ -1,6 +1,18 @@
 /*
  * engine: keep page, index and journal in step, across crashes and boots.  This
  * is how the verbs reach the index.
+ *
+ * killed in		leaves				cleaned up by the next
+ * an append		bytes after the tail		append
+ * moving the tail	too high a next number		holder of APPEND
+ * waiting to sync	messages that are not visible	push or waiting consumer
+ * a sync		a sync whose lock is free	open or push
+ * a new segment	log/.BASE, or an unused file	append or boot
+ * a change		records that the index lacks	transaction
+ * a checkpoint		state/.tmp-*			checkpoint
+ * a compaction		log/.cBASE			compaction or boot
+ * unlinking segments	too large a disk size		compaction or full push
+ * rebuild or verify	a file in index/		rebuild or verify
  */
 #ifndef LIB_QUEUE_DIR_TXN_ENGINE_H
 #define LIB_QUEUE_DIR_TXN_ENGINE_H
@@ -35,6 +47,12 @@ typedef int (*txn_fn)(struct txn *tx, void *arg);
  * twice has to be fn's last act.
  */
 int	txn_run(struct engine *engine, txn_fn fn, void *arg);
+/*
+ * The same for an fn that acknowledges all of a claim.  If that claim is still
+ * deferred (journal/defer.c), it is acknowledged without fn, and the result is 0.
+ */
+int	txn_run_ack(struct engine *engine, uint64_t claim_no, txn_fn fn,
+	    void *arg);
 /* Apply the records that killed processes left. */
 int	engine_catch_up(struct engine *engine);
 /*

@@ -54,6 +54,7 @@ fill(struct txn *tx)
 int
 rebuild_into(struct txn *tx, uint64_t gen)
 {
+	txn_forget(tx);
 	if (index_create(tx->index, gen) == -1 || fill(tx) == -1 ||
 	    txn_commit(tx) == -1 || txn_begin(tx) == -1)
 		return -1;

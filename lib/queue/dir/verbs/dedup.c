@@ -22,6 +22,7 @@ struct seen {			/* ids or keys within the batch */
 struct dedup {
 	struct queue_batch *b;
 	int flags;		/* QUEUE_PUSH_... */
+	bool stream;
 	uint64_t *seqs;		/* the caller's */
 	uint64_t *keep;		/* each message's place among the kept ones */
 	bool *inside;		/* it repeats an id of this batch */
@@ -174,11 +175,12 @@ int
 dedup_decide(struct txn *tx, struct dedup *d, uint32_t *kept, uint64_t *end)
 {
 	memset(d->ids, 0, d->size * sizeof(*d->ids));
-	memset(d->keys, 0, d->size * sizeof(*d->keys));
+	if (attr_now(tx->disk, ATTR_MAX_PER_KEY) != 0)
+		memset(d->keys, 0, d->size * sizeof(*d->keys));
 	d->cnt = d->b->count;
 	d->kept = 0;
 	d->ids_cnt = d->end = 0;
-	if (ids_catch_up(tx) == -1 || ids_expire(tx) == -1 ||
+	if (ids_prepare(tx, d->stream) == -1 ||
 	    (attr_now(tx->disk, ATTR_MAX_PER_KEY) != 0 && scan_all(tx) == -1) ||
 	    decide(tx, d) == -1)
 		return -1;
@@ -219,13 +221,14 @@ dedup_number(struct dedup *d, uint64_t first)
 }
 
 struct dedup *
-dedup_open(struct queue_batch *b, int flags, uint64_t *seqs)
+dedup_open(struct queue_batch *b, int flags, bool stream, uint64_t *seqs)
 {
 	struct dedup *d = malloc(sizeof(*d));
 
 	if (d == NULL)
 		return NULL;
-	*d = (struct dedup){ .b = b, .flags = flags, .seqs = seqs, .size = 16 };
+	*d = (struct dedup){ .b = b, .flags = flags, .stream = stream,
+		.seqs = seqs, .size = 16 };
 	while (d->size < 2 * (size_t)b->count)
 		d->size *= 2;
 	d->ids = calloc(d->size, sizeof(*d->ids));

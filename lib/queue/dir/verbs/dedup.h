@@ -6,8 +6,12 @@
 
 struct dedup;
 
-/* b and seqs (one for each message) stay the caller's.  NULL with ENOMEM. */
-struct dedup *dedup_open(struct queue_batch *b, int flags, uint64_t *seqs);
+/*
+ * b and seqs (one for each message) stay the caller's.  stream: as for
+ * ids_prepare().  NULL with ENOMEM.
+ */
+struct dedup *dedup_open(struct queue_batch *b, int flags, bool stream,
+	    uint64_t *seqs);
 void	dedup_close(struct dedup *d);
 /*
  * Under APPEND: *kept messages are new, and the originals of the others are

@@ -63,6 +63,7 @@ dir_close(struct queue *q)
 		return;
 	dir_push_abandon(q);
 	dir_waiting(q, false);
+	producer_leave(q);
 	engine_close(q->engine);
 	/* What is still taken waits again once the FIFO has no reader. */
 	if (q->taker.open_claims == 0)

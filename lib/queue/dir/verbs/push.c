@@ -14,10 +14,13 @@
 #include "lib/fsdur.h"
 #include "lib/queue/batch.h"
 #include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/index/ids.h"
 #include "dedup.h"
 #include "verbs.h"
 
 #define RESERVE_LOOK_NS	UINT64_C(1000000000)
+#define IDS_LEFT_MAX	1000U		/* for the next producer to enter */
+#define LEAVE_WAIT_NS	INT64_C(500000000)
 
 /* --- limits -------------------------------------------------------------- */
 
@@ -316,7 +319,9 @@ push_indexed(struct queue *q, struct queue_batch *b, int flags,
 
 	if (seqs == NULL)
 		seqs = own = calloc(b->count, sizeof(*own));
-	if (seqs != NULL && (p.dedup = dedup_open(b, flags, seqs)) != NULL) {
+	if (seqs != NULL && (p.dedup = dedup_open(b, flags,
+	    q->producer.indexed_cnt > 0, seqs)) != NULL) {
+		q->producer.indexed_cnt += b->count;
 		while ((r = txn_run(q->engine, push_fn, &p)) != -1 &&
 		    p.unsynced)
 			if ((loss_open(&q->disk) ? loss_close(q) :
@@ -328,6 +333,23 @@ push_indexed(struct queue *q, struct queue_batch *b, int flags,
 	dedup_close(p.dedup);
 	free(own);
 	return r;
+}
+
+static int
+enter_ids(struct txn *tx, void *arg)
+{
+	(void)arg;
+	return ids_all(tx);
+}
+
+/* This only spares the next process some work, so it may fail. */
+void
+producer_leave(struct queue *q)
+{
+	if (q->producer.indexed_cnt <= IDS_LEFT_MAX)
+		return;
+	q->disk.patience = mono_after(LEAVE_WAIT_NS);
+	(void)txn_run(q->engine, enter_ids, NULL);
 }
 
 /*

@@ -231,8 +231,9 @@ int
 dir_settle(struct queue *q, struct queue_claim *c, uint64_t end)
 {
 	struct settling s = { .c = c, .end = end };
+	bool all = end == UINT64_MAX && c->at == c->extents_cnt;
 
-	if (txn_run(q->engine, settle_fn, &s) == -1)
+	if (txn_run_ack(q->engine, all ? c->no : 0, settle_fn, &s) == -1)
 		return -1;
 	c->extents_cnt = 0;
 	let_go(q, c);

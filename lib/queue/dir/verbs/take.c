@@ -430,6 +430,7 @@ claim_record(struct txn *tx, struct taking *t)
 		.claim = { .holder = c->holder },
 		.rows = t->rows, .rows_cnt = t->rows_cnt };
 	struct queue_extent x;
+	int got;
 
 	c->no = tx->root->next_claim;
 	c->flags = (how->run ? CLAIM_RUN : 0) |
@@ -448,6 +449,8 @@ claim_record(struct txn *tx, struct taking *t)
 		if (dead_record(tx, t, &x) == -1)
 			return -1;
 	}
+	if ((got = defer_claim(tx, &r)) != 0)
+		return got == -1 ? -1 : 0;
 	return journal_commit_taken(tx);
 }
 
@@ -483,6 +486,18 @@ compare_extents(const void *a, const void *b)
 	const struct queue_extent *x = a, *y = b;
 
 	return x->seq < y->seq ? -1 : x->seq > y->seq;
+}
+
+static void
+sort_extents(struct queue_claim *c)
+{
+	size_t i = 1;
+
+	while (i < c->extents_cnt && c->extents[i - 1].seq < c->extents[i].seq)
+		i++;
+	if (i < c->extents_cnt)
+		qsort(c->extents, c->extents_cnt, sizeof(*c->extents),
+		    compare_extents);
 }
 
 /* 1 taken; 0 nothing; 2 go on in another transaction. */
@@ -526,9 +541,7 @@ take_fn(struct txn *tx, void *arg)
 	if (choose(tx, t) == -1)
 		return -1;
 	if (t->rows_cnt > 0) {
-		if (t->c->extents_cnt > 1)
-			qsort(t->c->extents, t->c->extents_cnt,
-			    sizeof(*t->c->extents), compare_extents);
+		sort_extents(t->c);
 		if (claim_record(tx, t) == -1)
 			return -1;
 		return t->c->extents_cnt > 0 ? 1 : 2;
@@ -647,7 +660,7 @@ dir_take(struct queue *q, uint32_t group, const struct queue_take *how,
 	if (r == 1) {
 		if (claim->kept)	/* its time says since when it has these */
 			(void)futimens(claim->holder_fd, NULL);
-		claim->at = 0;
+		claim->at = claim->near = 0;
 		claim->at_pos = claim->extents[0].pos;
 		claim->at_seq = claim->extents[0].seq;
 		return 1;
@@ -665,57 +678,4 @@ bool
 dir_paced(const struct queue *q)
 {
 	return q->taker.paced;
-}
-
-/* --- reading what was taken ---------------------------------------------- */
-
-int
-dir_claim_next(struct queue *q, struct queue_claim *c,
-    struct queue_message *m)
-{
-	const struct queue_extent *x;
-	struct wal_batch b;
-	struct msg_head h;
-	int got;
-
-	while (c->at < c->extents_cnt) {
-		x = &c->extents[c->at];
-		if (c->at_seq < x->seq) {
-			c->at_seq = x->seq;
-			c->at_pos = x->pos;
-		}
-		got = c->at_pos >= x->end ? ITEM_NONE :
-		    msg_item(&q->disk.data_rd, &c->at_pos, x->end, &b, &h, m);
-		if (got == -1)
-			return -1;
-		if (got == ITEM_NONE || (got == ITEM_MESSAGE &&
-		    h.seq >= x->seq + x->count)) {
-			msg_skipped(&q->disk, c->at_seq, x->seq + x->count);
-			c->at_seq = x->seq + x->count;
-			c->at_pos = x->end;
-			c->at++;
-		} else if (got == ITEM_BATCH) {
-			c->at_pos += WAL_BATCH_SIZE;
-		} else if (got == ITEM_MESSAGE) {
-			c->at_pos += h.size;
-			if (h.seq < c->at_seq)
-				continue;
-			msg_skipped(&q->disk, c->at_seq, h.seq);
-			c->at_seq = h.seq + 1;
-			m->attempt = x->attempt;
-			m->due_ns = due_by_now(&q->disk, m->due_ns);
-			return 1;
-		}
-	}
-	return 0;
-}
-
-uint64_t
-dir_skipped(struct queue *q, uint64_t *first)
-{
-	uint64_t cnt = q->disk.skipped;
-
-	*first = q->disk.skipped_first;
-	q->disk.skipped = 0;
-	return cnt;
 }

@@ -11,6 +11,7 @@ struct producer {			/* push.c */
 	uint64_t waiting_id;		/* our holder while we wait for room */
 	int waiting_fd;
 	struct reclaim_seen seen;
+	uint64_t indexed_cnt;		/* messages that were checked for ids */
 };
 
 struct taker {				/* take.c */
@@ -46,6 +47,9 @@ struct queue {
 int	dir_open_as(struct queue **qp, const char *path, const char *text,
 	    enum queue_mode mode, queue_slow slow, const void *slow_arg);
 
+/* Before closing: let the index catch up with the ids that were pushed. */
+void	producer_leave(struct queue *q);
+
 /* dir_NAME does what is documented for queue_NAME. */
 #define OP(name)	__typeof__(queue_##name) dir_##name
 
@@ -54,7 +58,8 @@ OP(open); OP(close);					/* open.c */
 OP(set); OP(check); OP(limits); OP(attribute);		/* set.c */
 OP(push); OP(push_abandon); OP(push_commit);		/* push.c */
 OP(push_finish); OP(room); OP(waiting);
-OP(take); OP(paced); OP(claim_next); OP(skipped);	/* take.c */
+OP(take); OP(paced);					/* take.c */
+OP(claim_next); OP(skipped);				/* deliver.c */
 OP(settle); OP(settle_each); OP(let_go); OP(sync);	/* settle.c */
 OP(receipt); OP(receipts);				/* receipt.c */
 OP(arm); OP(wait);					/* wait.c */

@@ -1,0 +1,114 @@
+/* keys: see keys.h.  A full cache is saved, and begins again. */
+
+#include "keys.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/array.h"
+
+#define SLOTS		65536U
+#define CACHED_MAX	(SLOTS / 2)	/* more than one claim has */
+
+struct cached_key {
+	uint64_t kh;
+	uint32_t view, slot;
+	struct key_row now, stored;
+};
+
+static void
+entry_key(struct ikey *k, const struct cached_key *c)
+{
+	ikey_init(k, T_KEY);
+	ikey_u32(k, c->view);
+	ikey_u64(k, c->kh);
+}
+
+bool
+key_in_use(const struct key_row *row)
+{
+	return row->claimed != 0 || row->leader != 0 || row->parked != 0;
+}
+
+static struct key_row *
+load(struct keys *keys, uint32_t view, uint64_t kh, uint32_t slot)
+{
+	struct cached_key c = { .kh = kh, .view = view, .slot = slot };
+	struct ikey k;
+	struct ival v;
+	int got;
+
+	entry_key(&k, &c);
+	if (array_room(&keys->rows, keys->cnt, &keys->cap, sizeof(c)) == -1 ||
+	    (got = index_get(keys->index, &k, &v)) == -1)
+		return NULL;
+	if (got == 1)
+		c.now = c.stored =
+		    (struct key_row){ v.w[0], v.w[1], v.w[2], v.w[3] };
+	keys->rows[keys->cnt++] = c;
+	keys->slots[slot] = (uint32_t)keys->cnt;
+	return &keys->rows[keys->cnt - 1].now;
+}
+
+struct key_row *
+keys_row(struct keys *keys, uint32_t view, uint64_t kh)
+{
+	uint32_t slot = (uint32_t)(kh >> 32) % SLOTS;	/* not the lane's bits */
+	struct cached_key *c;
+
+	if (keys->slots == NULL &&
+	    (keys->slots = calloc(SLOTS, sizeof(*keys->slots))) == NULL)
+		return NULL;
+	if (keys->cnt == CACHED_MAX && keys_save(keys) == -1)
+		return NULL;
+	for (; keys->slots[slot] != 0; slot = (slot + 1) % SLOTS) {
+		c = &keys->rows[keys->slots[slot] - 1];
+		if (c->kh == kh && c->view == view)
+			return &c->now;
+	}
+	return load(keys, view, kh, slot);
+}
+
+static int
+save(struct index *ix, const struct cached_key *c)
+{
+	struct ikey k;
+	struct ival v;
+
+	if (memcmp(&c->now, &c->stored, sizeof(c->now)) == 0)
+		return 0;
+	entry_key(&k, c);
+	if (!key_in_use(&c->now))
+		return index_del(ix, &k);
+	v.n = 4;
+	v.tail_len = 0;
+	v.w[0] = c->now.claimed;
+	v.w[1] = c->now.leader;
+	v.w[2] = c->now.leader_due;
+	v.w[3] = c->now.parked;
+	return index_put(ix, &k, &v);
+}
+
+int
+keys_save(struct keys *keys)
+{
+	for (size_t i = 0; i < keys->cnt; i++)
+		if (save(keys->index, &keys->rows[i]) == -1)
+			return -1;
+	keys_discard(keys);
+	return 0;
+}
+
+void
+keys_discard(struct keys *keys)
+{
+	while (keys->cnt > 0)
+		keys->slots[keys->rows[--keys->cnt].slot] = 0;
+}
+
+void
+keys_release(struct keys *keys)
+{
+	free(keys->rows);
+	free(keys->slots);
+}

@@ -1,0 +1,45 @@
+/*
+ * recent: where the latest messages with an id are in the log.  It is private to
+ * one process, and lets a stream of pushes find duplicates without the index.
+ *
+ * Memory:  10 MiB at most.
+ */
+#ifndef LIB_QUEUE_DIR_INDEX_RECENT_H
+#define LIB_QUEUE_DIR_INDEX_RECENT_H
+
+#include "lib/queue/dir/disk/msg.h"
+
+#define RECENT_MAX	(UINT64_C(1) << 18)	/* older ids are only counted */
+
+struct id_place {
+	uint64_t pos;		/* of the message */
+	uint64_t batch_end;
+};
+
+struct recent;
+
+/* NULL with ENOMEM. */
+struct recent *recent_open(struct disk *disk);
+void	recent_close(struct recent *r);
+
+/*
+ * Under APPEND: cover the log from position `from` to its tail.  With the same
+ * `from` as before, only the new messages are read.
+ */
+int	recent_follow(struct recent *r, uint64_t from);
+/* How many ids that part of the log has. */
+uint64_t recent_count(const struct recent *r);
+/* The nth id from the end: 1 up to recent_count(), and RECENT_MAX at most. */
+struct id_place recent_place(const struct recent *r, uint64_t nth);
+/* The latest message with this id, among the last `within` ids: 1, 0, -1. */
+int	recent_find(struct recent *r, const void *id, size_t len,
+	    uint64_t within, struct queue_message *m, uint64_t *batch_end);
+
+/*
+ * Under APPEND: move *at to the first message with an id from there on, whose
+ * record has *size bytes: 1, 0, -1.
+ */
+int	id_next(struct disk *disk, struct id_place *at, struct queue_message *m,
+	    size_t *size);
+
+#endif /* LIB_QUEUE_DIR_INDEX_RECENT_H */

@@ -1,0 +1,73 @@
+/* deliver: read the messages of a claim from the log, with no lock held. */
+
+#include "lib/queue/dir/disk/due.h"
+#include "lib/queue/dir/disk/msg.h"
+#include "verbs.h"
+
+#define GAP_MAX		4096U	/* bytes that cost less than a read of their own */
+
+/* How far to read at once: to the end of the extents that lie close together. */
+static uint64_t
+read_limit(struct queue_claim *c)
+{
+	const struct queue_extent *x = c->extents;
+
+	if (c->near < c->at)
+		c->near = c->at;
+	while (c->near + 1 < c->extents_cnt &&
+	    x[c->near + 1].pos - x[c->near].end <= GAP_MAX)
+		c->near++;
+	return x[c->near].end;
+}
+
+int
+dir_claim_next(struct queue *q, struct queue_claim *c,
+    struct queue_message *m)
+{
+	const struct queue_extent *x;
+	struct wal_batch b;
+	struct msg_head h;
+	int got;
+
+	while (c->at < c->extents_cnt) {
+		x = &c->extents[c->at];
+		if (c->at_seq < x->seq) {
+			c->at_seq = x->seq;
+			c->at_pos = x->pos;
+		}
+		got = c->at_pos >= x->end ? ITEM_NONE :
+		    msg_item(&q->disk.data_rd, &c->at_pos, read_limit(c), &b,
+		    &h, m);
+		if (got == -1)
+			return -1;
+		if (got == ITEM_NONE || (got == ITEM_MESSAGE &&
+		    h.seq >= x->seq + x->count)) {
+			msg_skipped(&q->disk, c->at_seq, x->seq + x->count);
+			c->at_seq = x->seq + x->count;
+			c->at_pos = x->end;
+			c->at++;
+		} else if (got == ITEM_BATCH) {
+			c->at_pos += WAL_BATCH_SIZE;
+		} else if (got == ITEM_MESSAGE) {
+			c->at_pos += h.size;
+			if (h.seq < c->at_seq)
+				continue;
+			msg_skipped(&q->disk, c->at_seq, h.seq);
+			c->at_seq = h.seq + 1;
+			m->attempt = x->attempt;
+			m->due_ns = due_by_now(&q->disk, m->due_ns);
+			return 1;
+		}
+	}
+	return 0;
+}
+
+uint64_t
+dir_skipped(struct queue *q, uint64_t *first)
+{
+	uint64_t cnt = q->disk.skipped;
+
+	*first = q->disk.skipped_first;
+	q->disk.skipped = 0;
+	return cnt;
+}

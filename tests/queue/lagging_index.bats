@@ -1,0 +1,154 @@
+#!/usr/bin/env bats
+# Streams leave claims and ids out of the index.  No other process may notice, whether
+# it is today's or a release's.
+# shellcheck disable=SC2016
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+
+# Lines "KEY NUMBER" from $1 to $2, with $3 keys in turn.
+keyed() { seq "$1" "$2" | awk -v keys="$3" '{ print $1 % keys, $1 }'; }
+
+# $other is the directory with the programs of this release.
+release() {
+	git -C "$REPO" cat-file -e "$1" 2>/dev/null || skip 'no history'
+	other=$("$REPO/tests/support/release.sh" "$1" qpush qpop qdepth qctl)
+}
+
+# A consumer takes all of a new q, and blocks while it writes to descriptor $from.
+hold() {
+	rm -rf q pipe
+	keyed 1 400 4 | qpush -F 1 q
+	mkfifo pipe
+	spawn sh -c 'exec qpop -n 400 -o "%s $1\n" q >pipe' sh "$(printf %03000d 0)"
+	exec {from}<pipe
+	read -r _ <&"$from"
+}
+
+claim_is_respected() {
+	hold
+	printf '%s\n' '1 later' 'free key' | qpush -F 1 q
+	run -0 "$other/qpop" -a q
+	assert_eq "$output" 'free key'
+	assert_eq "$(wc -l <&"$from")" 399
+	wait_status 0
+	run -0 "$other/qpop" -a q
+	assert_eq "$output" '1 later'
+	run -0 "$other/qctl" verify q
+
+	hold
+	kill -KILL "$spawned"
+	wait_status 137
+	"$other/qpop" -a q | cmp - <(keyed 1 400 4)
+
+	hold
+	"$other/qctl" group reset q main from=oldest
+	cat <&"$from" >/dev/null
+	wait_status 123
+	qpop -a q | cmp - <(keyed 1 400 4)
+	run -0 qctl verify q
+}
+
+depth_is() { [ "$(qdepth q)" -eq "$1" ]; }
+
+# Give the producer on descriptor $to the ids $1 to $2; then the depth is $3.
+feed() {
+	seq "$1" "$2" >&"$to"
+	wait_until 10 depth_is "$3"
+}
+
+ids_are_respected() {
+	rm -rf q pipe
+	qctl create q dedup-count=100
+	mkfifo pipe
+	spawn sh -c 'exec qpush -I 1 q <pipe'
+	exec {to}>pipe
+	feed 1 150 150
+	feed 51 500 500
+	feed 401 900 900
+	seq 801 910 | "$other/qpush" -I 1 q
+	depth_is 910
+	feed 811 1200 1200
+	feed 1101 1500 1500
+	kill -KILL "$spawned"
+	wait_status 137
+	# The oldest id in the window, and the one before it.
+	"$other/qpush" -I 1 q 1401 1400
+	qpop -a q | cmp - <(seq 1500; echo 1400)
+}
+
+# Two producers push the same messages, while two consumers append them to one file.
+work_together() {
+	local bin pid producers=() consumers=()
+	rm -rf q
+	qctl create q
+	keyed 1 30000 3000 >input
+	for bin in "$DSUTILS_BIN" "$other"; do
+		spawn sh -c 'exec "$1/qpop" -f q >>got' sh "$bin"
+		consumers+=("$spawned")
+		spawn sh -c 'split -l 1500 --filter=cat input |
+		    "$1/qpush" -F 1 -I 2 q' sh "$bin"
+		producers+=("$spawned")
+	done
+	for pid in "${producers[@]}"; do wait_status 0 "$pid"; done
+	qctl close q
+	for pid in "${consumers[@]}"; do wait_status 0 "$pid"; done
+	cmp <(sort -s -k 1,1 got) <(sort -s -k 1,1 input)
+	run -0 qctl verify q
+	run -0 "$other/qctl" verify q
+}
+
+share() {
+	claim_is_respected
+	ids_are_respected
+	work_together
+}
+
+@test "lag: keys and ids hold between today's programs" {
+	other=$DSUTILS_BIN
+	share
+}
+
+# bats test_tags=slow
+@test "lag: keys and ids hold beside 034b959" {
+	release 034b959
+	share
+}
+
+# bats test_tags=slow
+@test "lag: keys and ids hold beside 4c5dfa6" {
+	release 4c5dfa6
+	share
+}
+
+@test "lag: a lone stream consumer writes no rows for its keys" {
+	keyed 1 30000 30000 | tee input | qpush -F 1 q
+	qpop -a q >got
+	cmp got input
+	[ "$(cat q/index/* | wc -c)" -lt 100000 ]
+	run -0 qctl verify q
+}
+
+@test "lag: the index keeps a window of ids, not all that were pushed" {
+	local i
+	qctl create q dedup-count=1000
+	seq 50000 | qpush -I 1 q
+	for i in {100..119}; do
+		seq $((i * 500 + 1)) $((i * 500 + 500)) | qpush -I 1 q
+	done
+	qctl compact q
+	[ -z "$(find q/state -name '0*' -size +200k)" ]
+	DSUTILS_BOOT_ID=next qpush -I 1 q 59001 59000
+	assert_eq "$(DSUTILS_BOOT_ID=next qdepth q)" 60001
+}
+
+@test "lag: a replay keeps the ids of a window that was enlarged" {
+	qctl create q dedup-count=2
+	qpush q first
+	qctl cancel q 0
+	qctl set q dedup-count=100
+	seq 50 | qpush -I 1 q
+	rm q/state/0* q/index/*
+	seq 51 | qpush -I 1 q
+	qpop -a q | cmp - <(seq 51)
+}
