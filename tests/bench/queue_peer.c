@@ -3,8 +3,9 @@
  * over a Unix socket, each with the best pipelining its protocol allows.
  *
  *	queue_peer redis-push socket file	XADD every line
+ *	queue_peer redis-push-once socket file	unless its first word was seen
  *	queue_peer redis-pop socket n batch	XREADGROUP COUNT batch, XACK
- *	queue_peer redis-wake socket n		from XADD's answer to delivery
+ *	queue_peer redis-wake socket n		from sending XADD to delivery
  *	queue_peer bst-push socket file		put every line
  *	queue_peer bst-pop socket n window	reserve, delete
  *
@@ -375,6 +376,36 @@ redis_group(int fd)
 	redis_call(fd, words, 6);
 }
 
+/* An idempotent push as Redis users write it, with the queue's dedup-time. */
+static void
+redis_once_load(int fd)
+{
+	const char *const words[] = { "FUNCTION", "LOAD", "#!lua name=queue\n"
+	    "redis.register_function('once', function(keys, args) "
+	    "if redis.call('SET', keys[2], '1', 'NX', 'EX', '600') then "
+	    "return redis.call('XADD', keys[1], '*', 'm', args[1]) end end)" };
+
+	redis_call(fd, words, 3);
+}
+
+static void
+redis_once_ask(struct client *c)
+{
+	const char *line;
+	size_t len = next_line(c, &line);
+	int id_len = (int)strcspn(line, " \n");
+	char text[256];
+
+	put_str(&c->out, "*6\r\n$5\r\nFCALL\r\n$4\r\nonce\r\n$1\r\n2\r\n"
+	    "$1\r\ns\r\n");
+	snprintf(text, sizeof(text), "$%d\r\n%.*s\r\n$%zu\r\n", id_len, id_len,
+	    line, len);
+	put_str(&c->out, text);
+	put(&c->out, line, len);
+	put(&c->out, "\r\n", 2);
+	c->asked++;
+}
+
 static int
 by_value(const void *a, const void *b)
 {
@@ -383,7 +414,7 @@ by_value(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
-/* One connection waits, another adds: how long after the answer it came. */
+/* One connection waits, another adds: from its write to the delivery. */
 static void
 redis_wake(const char *path, size_t n)
 {
@@ -391,7 +422,7 @@ redis_wake(const char *path, size_t n)
 	    "BLOCK", "0", "COUNT", "1", "STREAMS", "s", ">" };
 	const char *const add_words[] = { "XADD", "s", "*", "m", "hello" };
 	int reader = dial(path), adder = dial(path);
-	double *took = calloc(n, sizeof(*took)), added = 0, came = 0;
+	double *took = calloc(n, sizeof(*took)), sent, added, came;
 	struct pollfd p[2] = { { reader, POLLIN, 0 }, { adder, POLLIN, 0 } };
 	struct bytes out = { 0 };
 	char in[4096];
@@ -407,6 +438,7 @@ redis_wake(const char *path, size_t n)
 		usleep(2000);
 		out.len = 0;
 		redis_put(&out, add_words, 5);
+		sent = now();
 		if (write(adder, out.data, out.len) != (ssize_t)out.len)
 			err(1, "redis");
 		for (added = came = 0; added == 0 || came == 0;) {
@@ -417,8 +449,7 @@ redis_wake(const char *path, size_t n)
 			if (p[0].revents != 0 && read(reader, in, sizeof(in)) > 0)
 				came = now();
 		}
-		/* It may come before the answer: no time at all, but a figure. */
-		took[i] = came > added ? (came - added) * 1e6 : 1;
+		took[i] = (came - sent) * 1e6;
 	}
 	qsort(took, n, sizeof(*took), by_value);
 	fprintf(stderr, "%.0f\n", took[n / 2]);
@@ -511,6 +542,10 @@ main(int argc, char *argv[])
 		c.wanted = (uint64_t)atol(argv[3]);
 	if (strcmp(verb, "redis-push") == 0) {
 		c.ask = redis_push_ask;
+		c.answer = redis_push_answer;
+	} else if (strcmp(verb, "redis-push-once") == 0) {
+		redis_once_load(c.fd);
+		c.ask = redis_once_ask;
 		c.answer = redis_push_answer;
 	} else if (strcmp(verb, "redis-pop") == 0) {
 		redis_group(c.fd);

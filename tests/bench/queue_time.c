@@ -6,9 +6,8 @@
  *	queue_time crowd n jobs command ...
  *					n runs, jobs at once: how many a second
  *	queue_time memory command ...	its private memory, at most, in KiB
- *	queue_time wake n queue		a waiting qpop: median microseconds from
- *					qpush's word that a message is stored to
- *					its delivery
+ *	queue_time wake n queue [-S]	median microseconds from a write to qpush
+ *					to the read from a waiting qpop
  *
  * The figure goes to stderr; the commands' output is passed on.
  */
@@ -154,6 +153,8 @@ memory(char *argv[])
 		}
 		usleep(2000);
 	}
+	if (status != 0)
+		errx(1, "%s: status %#x", argv[0], (unsigned int)status);
 	fprintf(stderr, "%ld\n", most);
 }
 
@@ -170,12 +171,12 @@ line_came(int fd)
 }
 
 static void
-wake(size_t n, char *queue)
+wake(size_t n, char *queue, bool sync)
 {
-	char *push[] = { "qpush", "--print-seq", queue, NULL };
+	char *push[] = { "qpush", "--print-seq", sync ? "--" : "-S", queue, NULL };
 	char *pop[] = { "qpop", "-f", queue, NULL };
 	int in[2], seqs[2], got[2];
-	double *took = calloc(n, sizeof(*took)), stored, came;
+	double *took = calloc(n, sizeof(*took)), sent, stored, came;
 	struct pollfd p[2];
 	pid_t pushing, popping;
 
@@ -188,6 +189,7 @@ wake(size_t n, char *queue)
 	p[1] = (struct pollfd){ got[0], POLLIN, 0 };
 	for (size_t i = 0; i < n; i++) {
 		usleep(2000);		/* both are asleep again */
+		sent = now_us();
 		if (write(in[1], "hello\n", 6) != 6)
 			err(74, "qpush");
 		for (stored = came = 0; stored == 0 || came == 0;) {
@@ -198,7 +200,7 @@ wake(size_t n, char *queue)
 			if (p[1].revents != 0)
 				came = line_came(got[0]);
 		}
-		took[i] = came - stored;
+		took[i] = came - sent;
 	}
 	close(in[1]);
 	wait_for(pushing, "qpush");
@@ -222,7 +224,7 @@ main(int argc, char *argv[])
 	else if (strcmp(verb, "memory") == 0)
 		memory(argv + 2);
 	else if (strcmp(verb, "wake") == 0 && argc > 3)
-		wake(count(argv[2]), argv[3]);
+		wake(count(argv[2]), argv[3], argc == 4);
 	else
 		errx(64, "usage: queue_time verb ...; see the source");
 	return 0;

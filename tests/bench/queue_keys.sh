@@ -1,0 +1,51 @@
+#!/usr/bin/env bash
+# queue_keys.sh: the queue with keys, ids and JSON, beside Redis ("everysec", which
+# keeps no order for each key) and beside itself without them.  N (1000000) messages
+# of 100 bytes, a tenth of it for what is slow; DEEP (10000000) for the longest run.
+
+set -euo pipefail
+
+# shellcheck source=tests/bench/bench.bash
+. "$(dirname "$0")/bench.bash"
+bench 'qpush qpop qdepth qctl' redis-server redis-tools
+# shellcheck source=tests/bench/queue_common.bash
+. "$root/tests/bench/queue_common.bash"
+n=${N:-$(full 1000000 100000)} deep=${DEEP:-$(full 10000000 100000)}
+runs=$((runs < 3 ? runs : 3))
+
+take_part() { qpop -a -p "$1/4" q || [ $? -eq 1 ]; }
+once_redis() { redis everysec; client ./peer redis-push-once sock some; }
+pop_json() { filled many -F 1; rate "$n" qpop -a -J q; }
+pop_null() { filled many; rate "$n" qpop -a q; }
+
+for keys in 10 10000 "$n"; do
+	lines "$n" "$keys" >many
+	head -n $((n / 10)) many >some
+	compare "pop, $keys keys, acked/s" 'pop many -F 1' \
+	    'Redis XREADGROUP, XACK' '>= 4' 'pop_redis everysec some 1000' \
+	    'ours without keys' '>= 0.33' 'pop many'
+	versus '4 with -p; 4 on Redis' '>= 4' 'pop_four take_part some -F 1' \
+	    'pop_redis_four some'
+done
+
+compare 'push with ids, messages/s' 'push many -I 1' \
+    'Redis SET NX, XADD script' '>= 4' once_redis \
+    'ours without ids' '>= 0.1' 'push many'
+
+heading 'JSON, messages/s'
+filled many -I 1
+qpop -a -J q >json
+versus 'qpop -J, keys; plain' - pop_json pop_null
+versus 'qpush -J, ids; plain' - 'push json -J' 'push many'
+
+# Each message has a key and an id of its own.
+peak() { memory "$@" >mib; }
+columns 'keys and ids, by count' push/s 'push MiB' pop/s 'pop MiB'
+for ((count = n / 10; count <= deep; count *= 10)); do
+	lines "$count" >many
+	fresh
+	pushed=$(rate "$count" peak qpush -F 1 -I 1 q <many) mib=$(<mib)
+	popped=$(rate "$count" peak qpop -a q)
+	[ "$(qdepth q)" -eq 0 ]
+	row "$count messages" "$pushed" "$mib" "$popped" "$(<mib)"
+done
