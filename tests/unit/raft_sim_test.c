@@ -45,7 +45,7 @@ static const struct proof {
 	PROOF(LONE_HEIR, "", 1),
 	PROOF(LONE_DEMOTION, "unstored_demotion", 1),
 	PROOF(LEARNER_VOTE, "", 799),
-	PROOF(LEAVING_VOTER, "", 19825),
+	PROOF(LEAVING_VOTER, "leader_leaves_alone", 1),
 	PROOF(LATE_VOTE, "late_vote", 1),
 	PROOF(REFUSAL_TERM, "later_term_shorter_log", 1),
 	PROOF(ONE_PRE_VOTE, "deaf_candidate", 1),

@@ -14,8 +14,9 @@
 #include "die.h"
 #include "workaround.h"
 
-#if RAFT_VERSION_NUMBER != 2201 && !defined(ANY_LIBRAFT)
-#error "raftnode uses private fields of libraft 0.22.1; make ANY_LIBRAFT=1 overrides this"
+#ifndef ANY_LIBRAFT
+_Static_assert(RAFT_VERSION_NUMBER == 2201,
+    "raftnode uses private fields of libraft 0.22.1; make ANY_LIBRAFT=1 overrides this");
 #endif
 
 #define LATENCIES	1024		/* of the last writes */

@@ -22,6 +22,7 @@
 #define INDEX_MAX	16384		/* of entries, and of terms, in a run */
 #define MS		INT64_C(1000)
 #define ELECTION_MS	300
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): it declares n */
 #define EACH(n)		for (struct node *n = &sim.nodes[1]; n <= &sim.nodes[NODES]; n++)
 
 #define COUNTS(X) \

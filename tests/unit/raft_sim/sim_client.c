@@ -68,7 +68,7 @@ begin(struct node *n)
 void
 client_write(struct node *n, void *arg)
 {
-	static uint64_t origins[NODES + 1];
+	static uint64_t origins[NODES + 1] = { 0 };
 	struct fsm_batch batch = { .level = FSM_LEVEL };
 
 	(void)arg;
