@@ -167,6 +167,16 @@ start_feed() {
 	assert_match "$output" 'talked past the partition; .* the pid of n1[.]'
 }
 
+@test "cap-demo probe: no verdict when two nodes have a direct connection" {
+	start_net 2
+	partsim -q node n2 pid "${node[2]}"
+	spawn socat -u unix:d/n2/client -
+	partsim -q node n1 pid "$spawned"
+	wait_until 5 sh -c 'partsim status | grep direct='
+	run -2 probe_files strong '[ $node = n2 ] || ! is_cut || exit 1'
+	assert_match "$output" 'bypasses the partition'
+}
+
 # bats test_tags=slow
 @test "cap-demo probe: unknown_bytes are those of the partition alone" {
 	start_feed

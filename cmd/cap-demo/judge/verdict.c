@@ -48,7 +48,8 @@ judge_verdict(const struct recording *r, const struct results *res,
 	    facts_leak(&r->net) != NULL || facts_slipped(&r->net) ||
 	    facts_lifted(&r->net) || r->net.left_out[0] != '\0' ||
 	    kept_apart(r, level) || r->net.changed[0] != '\0' ||
-	    r->net.partly || (answered && (a->dropped || a->unasked != 0)))
+	    r->net.partly || r->net.bypassed ||
+	    (answered && (a->dropped || a->unasked != 0)))
 		return INCONCLUSIVE;
 	if (c->status == 0 && !answered)
 		return BEHAVED_CP;
@@ -229,6 +230,9 @@ add_reason(struct buf *b, const struct recording *r, const struct results *res,
 	} else if (r->net.partly) {
 		add(b, "the partition need not block every connection; give it "
 		    "no p or count");
+	} else if (r->net.bypassed) {
+		add(b, "a direct connection between nodes bypasses the "
+		    "partition (see partsim log); use partsim --hosts");
 	} else if (facts_lifted(&r->net)) {
 		add(b, "another user of the net ended or changed the partition");
 	} else if (facts_slipped(&r->net)) {

@@ -111,6 +111,7 @@ add_proof(struct net *n, struct json_object *o)
 	p->blocked = strcmp(text(o, "state"), "blocked") == 0;
 	if (is_partly_cut(o))
 		n->facts->partly = p->blocked = true;
+	n->facts->bypassed |= n->cut && p->blocked && member(o, "direct") > 0;
 	p->carried = member(o, "carried");
 	p->held = member(o, "held_ever");
 	p->dropped = member(o, "dropped");

@@ -33,6 +33,7 @@ struct facts {
 	struct link_proof *old;		/* and before we cut anything */
 	size_t old_cnt;
 	char groups[NET_NODES_MAX * 40];	/* "n3/n1,n2", or the shape */
+	bool bypassed;			/* by a direct connection */
 	bool hosts;			/* so "?" is the host of the clients */
 	bool partly;			/* it lets some connections pass */
 	enum side side[DVV_NODES_MAX + 1];
