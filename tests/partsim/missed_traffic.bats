@@ -32,6 +32,28 @@ direct() { [ "$(partsim -J status n1 n2 | jq .direct | xargs)" = "$1 $1" ]; }
 	done
 }
 
+@test "partsim assert: a cut that was bypassed fails, until the next cut" {
+	spawn_ready sh -c 'exec partsim up -n 3 2>warned'
+	spawn_ready "$peer" deaf net/n1/raft
+	partsim node n1 pid "$spawned"
+	spawn socat -u unix:net/n1/raft -
+	partsim node n2 pid "$spawned"
+	wait_until 5 direct 1
+	partsim isolate n1
+	socat -u - unix:net/n3/to/n1 <<<held
+	partsim wait bit within 30s
+	partsim assert bit n1 n3
+	run -1 partsim assert blocked n1 n2
+	partsim kill n2
+	wait_until 5 direct null
+	partsim heal
+	run -1 partsim -q assert bit
+	assert_match "$stderr" 'bypassed the cut'
+	assert_eq "$(count bypass <warned)" 1
+	partsim isolate n1
+	partsim assert blocked n1 n2
+}
+
 @test "partsim quit: counts the streams that it cuts short" {
 	up 2 -l log
 	spawn_ready "$peer" deaf net/n2/raft

@@ -76,6 +76,7 @@ struct link {
 	uint64_t vanished;		/* unknown callers; see who_vanished() */
 	uint64_t carried, held_ever, dropped;
 	unsigned int direct;		/* connections past the proxy */
+	bool bypassed;			/* one was seen while it was blocked */
 	bool bitten;			/* by any fault, ever */
 	struct timer flap;
 	int64_t flap_up_ns, flap_down_ns;
@@ -90,6 +91,7 @@ struct link_net {
 	struct control *ctl;		/* who gives orders: verb/verb.h */
 	int64_t start_ns;
 	bool running;			/* it is set up, and carries bytes */
+	bool warned_direct;		/* of connections past the proxy */
 	uint64_t seed;
 	uint64_t verbs;			/* obeyed so far */
 	const char *verb;		/* the last of them; static */

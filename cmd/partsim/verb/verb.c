@@ -32,12 +32,27 @@ verb_seed(struct link_net *n, const struct netctl *c, struct answer *a)
 }
 
 static void
+fail_if_bypassed(struct link_net *n, struct link *l, void *answer)
+{
+	(void)n;
+	if (l->bypassed)
+		answer_fail(answer, EX_NO, "a direct connection between %s and "
+		    "%s bypassed the cut; use --hosts", l->from->name,
+		    l->to->name);
+}
+
+static void
 verb_assert(struct link_net *n, const struct netctl *c, struct answer *a)
 {
 	char why[NETCTL_ERR_MAX];
 
 	if (condition(n, c, a, why, sizeof(why)) == 0)
 		answer_fail(a, EX_NO, "%s", why);
+	if (a->status == 0 && n->warned_direct &&
+	    (c->what == NETCTL_EFFECT || c->what == NETCTL_BLOCKED))
+		(void)pairs_each(n, c->a != NULL ? c->a : "all",
+		    c->a != NULL ? c->b : "all", c->what == NETCTL_EFFECT, a,
+		    fail_if_bypassed, a);
 	log_note(n, "assert", "%s %s", c->rest, a->status == 0 ? "holds" :
 	    a->err);
 }
@@ -116,18 +131,39 @@ static const struct {
 	[NETCTL_QUIT] = { verb_quit, true },
 };
 
+static bool
+is_cut(enum netctl_verb verb)
+{
+	return verb == NETCTL_PARTITION || verb == NETCTL_CUT ||
+	    verb == NETCTL_ONEWAY || verb == NETCTL_ISOLATE ||
+	    verb == NETCTL_HOLD;
+}
+
 /* Would a connection past the proxy make its answer misleading? */
 static bool
 minds_direct(enum netctl_verb verb)
 {
-	switch (verb) {
-	case NETCTL_PARTITION: case NETCTL_CUT: case NETCTL_ONEWAY:
-	case NETCTL_ISOLATE: case NETCTL_HOLD: case NETCTL_HEAL:
-	case NETCTL_ASSERT: case NETCTL_STATUS:
-		return true;
-	default:
-		return false;
-	}
+	return is_cut(verb) || verb == NETCTL_HEAL || verb == NETCTL_ASSERT ||
+	    verb == NETCTL_STATUS;
+}
+
+/* Like the bites of a cut, its bypass counts after healing, until the next cut. */
+static void
+note_bypasses(struct link_net *n, enum netctl_verb verb)
+{
+	struct link *l;
+
+	if (!n->warned_direct || !minds_direct(verb))
+		return;
+	for (size_t i = 1; i < n->nodes_cnt; i++)
+		for (size_t j = 1; j < n->nodes_cnt; j++) {
+			if ((l = n->links[i][j]) == NULL)
+				continue;
+			if (l->faults & FAULT_BLOCKS)
+				l->bypassed |= l->direct > 0;
+			else if (is_cut(verb))
+				l->bypassed = false;
+		}
 }
 
 int
@@ -138,7 +174,9 @@ verb_obey(struct link_net *n, const struct netctl *c, struct answer *a)
 	n->verbs++;
 	n->verb = netctl_verb_name(c->verb);
 	a->logged = verbs[c->verb].silent;
+	note_bypasses(n, c->verb);
 	verbs[c->verb].obey(n, c, a);
+	note_bypasses(n, c->verb);
 	if (direct > 0 && !c->shows)
 		answer_result(a, "direct=%u", direct);
 	return a->status == 0 ? 0 : -1;

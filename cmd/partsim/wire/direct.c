@@ -5,6 +5,7 @@
  */
 
 #include <dirent.h>
+#include <err.h>
 #include <libmnl/libmnl.h>
 #include <linux/inet_diag.h>
 #include <linux/sock_diag.h>
@@ -217,5 +218,11 @@ direct_look(struct link_net *n)
 			l->direct = found[i][j];
 			ends += l->direct;
 		}
+	/* Nobody reads the answers to a scenario, or with -q. */
+	if (ends > 0 && !n->warned_direct) {
+		warnx("direct connections between nodes bypass the net and its "
+		    "faults; use --hosts");
+		n->warned_direct = true;
+	}
 	return ends / 2;
 }
