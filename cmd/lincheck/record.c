@@ -545,13 +545,24 @@ take_signals(struct record *r)
 		child_look_for_stops();
 }
 
+/* Hosts of partsim repeat process numbers, and a parent outside is number 0. */
+static const char *
+parent_name(void)
+{
+	static char name[96];
+	const char *caller = getenv("PARTSIM_CALLER");
+
+	(void)snprintf(name, sizeof(name), "%.64s%s%jd", caller != NULL ?
+	    caller : "", caller != NULL ? "." : "", (intmax_t)getppid());
+	return name;
+}
+
 int
 record_main(int argc, char *argv[])
 {
 	struct record r = { .wait_ns = -1 };
 	struct buf line = { 0 };
 	enum op_class class;
-	char parent[24];
 	int errnum, rc;
 
 	parse(&r, argc, argv);
@@ -561,9 +572,8 @@ record_main(int argc, char *argv[])
 		r.command++;
 	if (r.command[0] == NULL)
 		opt_usage(&set);
-	(void)snprintf(parent, sizeof(parent), "%jd", (intmax_t)getppid());
 	if (r.process == NULL)
-		r.process = parent;
+		r.process = parent_name();
 	r.fd = open(r.history, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
 	if (r.fd == -1)
 		err(exit_status_made(errno), "%s", r.history);

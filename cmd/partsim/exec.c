@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -81,6 +82,17 @@ stand_in(char *argv[])
 	exit_by_signal(WTERMSIG(status));
 }
 
+/* The command cannot see who started it; lincheck record names clients by that. */
+static void
+export_caller(const char *node)
+{
+	char name[NETCTL_NAME_MAX + 16];
+
+	(void)snprintf(name, sizeof(name), "%s.%d", node, (int)getppid());
+	if (setenv("PARTSIM_CALLER", name, 1) == -1)
+		err(EX_OSERR, NULL);
+}
+
 int
 partsim_exec(const struct options *o, const char *node, char *argv[])
 {
@@ -98,8 +110,10 @@ partsim_exec(const struct options *o, const char *node, char *argv[])
 	free(door);
 	if (rc == -1)
 		errx(e.status, "%s: %s", node, e.text);
-	if (rc == 1)
+	if (rc == 1) {
+		export_caller(node);
 		stand_in(argv);
+	}
 	standard_streams_command();
 	(void)execvp(argv[0], argv);
 	err(child_status_of(errno), "%s", argv[0]);

@@ -124,6 +124,31 @@ daemon() { partsim exec "$1" setsid -f tail -f /dev/null >/dev/null 2>&1 3>&-; }
 	done
 }
 
+@test "partsim --hosts: kill -9 ends the clients too" {
+	spawn_ready partsim up --hosts -n 1
+	net=$spawned
+	spawn_ready partsim exec '?' sh -c 'echo ready; exec tail -f /dev/null'
+	kill -KILL "$net"
+	wait_until 5 dead "$spawned"
+	wait_status 143
+}
+
+@test "partsim run --hosts: the command outlives quit; what it leaves is ended" {
+	run -7 script 'trap "" TERM; tail -f /dev/null >/dev/null 2>&1 3>&- &
+	    echo $!; partsim -q quit; exit 7'
+	wait_until 30 dead "$output"
+}
+
+@test "partsim exec: lincheck record has one name for each client" {
+	script 'op="lincheck record -o h read k - true"
+	    for n in n1 n2; do
+		partsim exec $n sh -c "$op; $op; :"
+		(partsim exec $n $op; partsim exec $n $op; :)
+		partsim exec $n $op; partsim exec $n $op
+	    done'
+	assert_eq "$(cut -f 3 h | sort | uniq -c | awk '{ print $1 }' | xargs)" '2 2 2 2 2 2'
+}
+
 @test "partsim --private: each host has an empty directory of its own" {
 	mkdir a b; touch a/machine
 	run -0 script 'partsim exec n1 touch a/one b/one; partsim exec n2 touch a/two
@@ -136,7 +161,7 @@ daemon() { partsim exec "$1" setsid -f tail -f /dev/null >/dev/null 2>&1 3>&-; }
 	# The limits and the mount are those of a namespace that the test makes.
 	for kind in user net pid; do
 		run -77 unshare -Ur sh -ec "echo 1 >/proc/sys/user/max_${kind}_namespaces
-		    exec unshare --map-user=1 --map-group=1 partsim run --hosts -n 1 touch ran"
+		    exec unshare --map-user=1 --map-group=1 partsim run --hosts -n 2 touch ran"
 		assert_match "$stderr" "cannot make a $kind.* namespace: .*sysctl"
 	done
 	run -77 unshare -Urm sh -ec 'mount --bind /dev/null /proc/uptime

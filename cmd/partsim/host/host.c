@@ -126,7 +126,12 @@ hosts_close(struct hosts *h)
 
 	if (h == NULL)
 		return;
-	for (unsigned int i = 0; i < h->cnt; i++)
+	/* A client may go on after quit, so its init waits for our exit. */
+	if (h->cnt > 0) {
+		process_close(&h->all[HOST_CLIENT].init);
+		h->all[HOST_CLIENT].init.fd = h->all[HOST_CLIENT].sock = -1;
+	}
+	for (unsigned int i = HOST_CLIENT + 1; i < h->cnt; i++)
 		(void)process_signal(&h->all[i].init, SIGKILL);
 	for (unsigned int i = 0; i < h->cnt; i++)
 		release(&h->all[i], deadline);

@@ -8,6 +8,7 @@
  *          Process 1 of a host is a fork of partsim that ends when partsim
  *          does; the kernel then kills the rest.
  *          Host 0 is the client's, whose processes are those of the machine.
+ *          Its init is no process 1, so it ends them itself after partsim.
  * Users:   without privileges there are two nested user namespaces.  The outer
  *          one owns the client's host and the inner one all others, because
  *          only a process of a parent namespace may enter a host.  Root needs
@@ -50,7 +51,7 @@ int	host_fail(struct host_error *e, const char *step);
  */
 int	hosts_open(struct hosts **hp, const char *const *private,
 	    int taps[HOST_TAPS], struct host_error *e);
-void	hosts_close(struct hosts *h);	/* kills all processes; NULL is allowed */
+void	hosts_close(struct hosts *h);	/* kills the nodes; NULL is allowed */
 
 /* Make the next host, with its HOST_DOOR in dir. */
 int	host_add(struct hosts *h, const char *dir, const char *name,

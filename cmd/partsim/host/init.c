@@ -2,9 +2,11 @@
 
 #include <sys/pidfd.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 
 #include <assert.h>
 #include <dirent.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
@@ -16,6 +18,12 @@
 #include "inside.h"
 
 #define DYING_MS	2000	/* that a killed process is waited for */
+
+/* The end of the clients, in ticks after that of partsim. */
+#define TICK_MS		100
+#define TERM_TICK	10	/* a filter such as tee(1) has finished by then */
+#define KILL_TICK	40
+#define LAST_TICK	60
 
 /* Count the living processes; see that a SIGSTOP or SIGKILL takes effect. */
 static int
@@ -48,6 +56,8 @@ signal_all(int sock, int sig)
 {
 	int cnt = visit(0);
 
+	/* Anywhere else, kill(-1) would reach all processes of the user. */
+	assert(getpid() == 1);
 	(void)kill(-1, sig);		/* no fork escapes this */
 	if (sig == SIGSTOP)
 		(void)visit(sig);
@@ -55,6 +65,44 @@ signal_all(int sock, int sig)
 	/* The net goes on, but the next command waits for ports and locks. */
 	if (sig == SIGKILL)
 		(void)visit(sig);
+}
+
+/* Signal the other processes in this network namespace: are there any? */
+static bool
+signal_clients(uint64_t net, int sig)
+{
+	const struct dirent *de;
+	struct stat st;
+	DIR *d = opendir("/proc");
+	bool any = false;
+	uint64_t pid;
+	int fd;
+
+	if (d == NULL)
+		return false;
+	while ((de = readdir(d)) != NULL) {
+		if (num_u64(de->d_name, 2, INT32_MAX, &pid) == -1 ||
+		    (pid_t)pid == getpid() ||
+		    (fd = openat(dirfd(d), de->d_name, O_RDONLY)) == -1)
+			continue;
+		/* Unlike its number, the directory never means another process. */
+		if (fstatat(fd, "ns/net", &st, 0) == 0 && st.st_ino == net)
+			any |= pidfd_send_signal(fd, sig, NULL, 0) == 0;
+		close(fd);
+	}
+	closedir(d);
+	return any;
+}
+
+static void
+end_clients(uint64_t net)
+{
+	for (int tick = 0; tick < LAST_TICK; tick++) {
+		if (!signal_clients(net, tick >= KILL_TICK ? SIGKILL :
+		    tick == TERM_TICK ? SIGTERM : 0))
+			return;
+		(void)poll(NULL, 0, TICK_MS);
+	}
 }
 
 /* A descriptor of partsim that stayed open here would hide its end. */
@@ -76,18 +124,15 @@ init_serve(int sock, int door, bool client)
 	struct pollfd p[] = { { sock, POLLIN, 0 }, { door, POLLIN, 0 } };
 	int self, caller, sig = 0;
 
-	/* Anywhere else, kill(-1) would reach all processes of the user. */
-	assert(getpid() == 1);
 	(void)prctl(PR_SET_NAME, "partsim-init");
 	(void)signal(SIGCHLD, SIG_IGN);	/* orphans leave no zombies */
 	(void)setsid();
 	close_others(sock, door);
-	self = pidfd_open(1, 0);
+	self = pidfd_open(getpid(), 0);
 	while (poll(p, 2, -1) > 0) {
 		if (p[0].revents != 0) {
 			if (pass_receive(sock, &sig, sizeof(sig), NULL, 0) == -1)
 				break;
-			assert(!client);	/* its /proc is the machine's */
 			signal_all(sock, sig);
 		} else if ((caller = sock_accept(door)) != -1) {
 			/* setns(2) checks whether the caller may enter. */
@@ -95,5 +140,7 @@ init_serve(int sock, int door, bool client)
 			close(caller);
 		}
 	}
+	if (client)
+		end_clients(key.net);
 	_exit(0);
 }

@@ -201,15 +201,17 @@ setup_host(int sock, const struct host_plan *plan)
 	for (size_t i = 0; !client && plan->private[i] != NULL; i++)
 		mount_private(plan->private[i], privileged);
 	/* A fork whose parent is partsim. */
-	init = must((int)syscall(SYS_clone, CLONE_PARENT | CLONE_NEWPID |
-	    SIGCHLD, NULL, NULL, NULL, NULL), "make a pid namespace");
+	init = must((int)syscall(SYS_clone, CLONE_PARENT | SIGCHLD |
+	    (client ? 0 : CLONE_NEWPID), NULL, NULL, NULL, NULL),
+	    client ? "start a process" : "make a pid namespace");
 	if (init != 0) {
 		report(init, NULL, 0);
 		_exit(0);
 	}
-	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (!client)
+	if (!client) {
+		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 		must(mount("proc", "/proc", "proc", PLAIN, NULL), "mount /proc");
+	}
 	report(0, NULL, 0);
 	init_serve(sock, plan->door, client);
 }
