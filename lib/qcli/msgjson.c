@@ -1,7 +1,7 @@
 /*
- * msgjson: messages to JSON and back.  json-c parses.  The members of a message
- * are written here, byte for byte as json-c would: to build its tree takes several
- * times as long as all the rest of a pop.
+ * msgjson: messages to JSON and back.  To build json-c's tree takes several times as
+ * long as all the rest of a push or pop.  So messages are written here, and read by
+ * usual.c where it can; tests/fuzz/msgjson.c compares both with json-c.
  */
 
 #include "msgjson.h"
@@ -21,6 +21,7 @@
 #include "lib/jsonline.h"
 #include "lib/num.h"
 #include "lib/utf8.h"
+#include "usual.h"
 
 #define GIVEN		"id_given"
 #define USUAL_REST	256U		/* bytes of an object beside the payload */
@@ -194,17 +195,14 @@ wrong(const char **why, const char *text)
 	return -1;
 }
 
+/* text NULL: there is no time. */
 static int
-get_time(struct json_object *object, const char *name, int64_t *ns,
-    const char **why)
+parse_time(const char *text, int64_t *ns, const char **why)
 {
 	static _Thread_local struct known_time last;
-	struct json_object *value = json_object_object_get(object, name);
-	const char *text = json_object_is_type(value, json_type_string) ?
-	    json_object_get_string(value) : "";
 
-	*ns = value == NULL ? 0 : last.ns;
-	if (value == NULL || (text[0] != '\0' && strcmp(text, last.text) == 0))
+	*ns = text == NULL ? 0 : last.ns;
+	if (text == NULL || (text[0] != '\0' && strcmp(text, last.text) == 0))
 		return 0;
 	if (due_date(text, ns) == -1)
 		return wrong(why, "ts and due must be times of RFC 3339");
@@ -212,6 +210,17 @@ get_time(struct json_object *object, const char *name, int64_t *ns,
 	if (strlcpy(last.text, text, sizeof(last.text)) >= sizeof(last.text))
 		last.text[0] = '\0';
 	return 0;
+}
+
+static int
+get_time(struct json_object *object, const char *name, int64_t *ns,
+    const char **why)
+{
+	struct json_object *value = json_object_object_get(object, name);
+
+	if (value != NULL && !json_object_is_type(value, json_type_string))
+		return parse_time("", ns, why);
+	return parse_time(json_object_get_string(value), ns, why);
 }
 
 /*
@@ -235,14 +244,33 @@ get_id(struct msgjson *j, struct queue_message *m, const char **why)
 	return rc;
 }
 
+static int
+from_usual(const struct usual *u, struct queue_message *m, const char **why)
+{
+	m->payload = u->payload;
+	m->payload_len = strlen(u->payload);
+	m->key = u->key;
+	m->key_len = u->key == NULL ? 0 : strlen(u->key);
+	if (u->id != NULL && !(u->has_seq &&
+	    queue_is_default_id(u->id, strlen(u->id), u->seq))) {
+		m->id = u->id;
+		m->id_len = strlen(u->id);
+	}
+	return parse_time(u->ts, &m->ts_ns, why) == -1 ? -1 :
+	    parse_time(u->due, &m->due_ns, why);
+}
+
 int
 msgjson_get(struct msgjson *j, const void *text, size_t len,
     struct queue_message *m, const char **why)
 {
+	struct usual u;
 	int rc;
 
 	*m = (struct queue_message){ 0 };
 	*why = "out of memory";
+	if (usual_read(&u, &j->decoded[0], text, len) && u.payload != NULL)
+		return from_usual(&u, m, why);
 	json_object_put(j->object);
 	j->object = jsonline_read(&j->tok, text, len, why);
 	if (j->object == NULL)
