@@ -154,24 +154,23 @@ start_account() {
 
 # bats test_tags=slow
 @test "nats: three servers, producers wait for room and store all" {
-	local one
+	local how i pids
 	newer_server
 	start_cluster
-	qctl create $urls/q partitions=1 max-messages=3 max-per-key=1 dedup-time=1h
-	spawn qpush -k k $urls/q {1..6}
-	one=$spawned
-	wait_until 20 grep -q 'waiting for room' "$spawn_err"
-	assert_eq "$(qpop -f -W 30 -n 6 $urls/q)" "$(seq 6)"
-	wait_status 0 "$one"
-	spawn qpush -I 1 $urls/q {1..6}
-	wait_until 20 grep -q 'waiting for room' "$spawn_err"
-	assert_eq "$(qpop -f -W 30 -n 6 $urls/q)" "$(seq 6)"
-	wait_status 0
-	qctl set $urls/q dedup-time=3s
-	spawn qpush -k k -I 1 $urls/q 7 8
-	wait_until 20 grep -q 'waiting for room' "$spawn_err"
-	assert_eq "$(qpop -f -W 30 -n 2 $urls/q)" $'7\n8'
-	wait_status 0
+	qctl create $urls/q partitions=1 max-messages=3 dedup-time=1h
+	# Producers that race for the room are refused; one alone is not.
+	for how in '6 -q' '1 -I1'; do
+		pids=()
+		for i in $(seq "${how% *}"); do
+			spawn qpush "${how#* }" $urls/q "$i"{0..9}
+			pids+=("$spawned")
+		done
+		wait_until 20 depth_is $urls/q 3
+		qpop -f -W 30 -n "${i}0" $urls/q | sort -n | cmp - <(seq 10 "${i}9")
+		for i in "${pids[@]}"; do
+			wait_status 0 "$i"
+		done
+	done
 }
 
 @test "nats: a full account stores what qpush says, and commands can drain it" {

@@ -250,7 +250,8 @@ jet_look_at_parts(struct jet *q, uint32_t group)
 		if ((wrong = mend(q, &l, may)) == -1)
 			return -1;
 		if (wrong > 0 && (!may || n == LOOKS_MAX))
-			return queue_fail(EBADMSG, "a consumer of stream %s is "
+			return jet_read(q) == -1 ? -1 :	/* was it removed? */
+			    queue_fail(EBADMSG, "a consumer of stream %s is "
 			    "missing or was changed; %s", q->stream, may ?
 			    "it cannot be corrected now" : "run qctl repair");
 		if (wrong == 0 && (rc = behind(q, &part)) != 1)

@@ -28,6 +28,7 @@
 #define INSIST_TIMES	4		/* so often */
 #define LOOK_NS		(10 * NUM_NS_PER_S)	/* without being told */
 #define SILENT_NS	NUM_NS_PER_S	/* where there is always an answer */
+#define TURN_TRIPS	100		/* round trips at one partition */
 #define SILENCES_MAX	3
 #define LOST_NS		(5 * NUM_NS_PER_S)	/* of an answer without one */
 
@@ -173,7 +174,11 @@ wanted(const struct jet *q, unsigned int part)
 	return q->of == 0 || part == 0 || part % q->of == q->part % q->of;
 }
 
-/* The partition that was served least recently of those that have something. */
+/*
+ * The partition that was served least recently of those that have something.  A
+ * request at a busy partition ends in a bounce, so beside other workers keep to
+ * one partition for a while: it is free after our acknowledgement.
+ */
 static struct jet_part *
 best(struct jet *q)
 {
@@ -182,11 +187,19 @@ best(struct jet *q)
 	for (unsigned int i = 0; i <= q->set.parts; i++) {
 		struct jet_part *p = &q->parts[i];
 
-		if (wanted(q, i) && !p->ours && !p->silent && p->asked == 0 &&
-		    !atomic_load(&p->waits) && (p->pending > 0 || p->maybe) &&
-		    !p->paused && (found == NULL || p->last < found->last))
+		if (!wanted(q, i) || p->ours || p->silent || p->paused ||
+		    p->asked > 0 || atomic_load(&p->waits) ||
+		    (p->pending == 0 && !p->maybe))
+			continue;
+		if (p == q->turn && q->shared && !mono_passed(q->turn_end)) {
+			p->counted = !p->maybe;
+			return p;
+		}
+		if (found == NULL || p->last < found->last)
 			found = p;
 	}
+	q->turn = found;
+	q->turn_end = mono_after(TURN_TRIPS * q->trip_ns);
 	return found;
 }
 
@@ -215,7 +228,7 @@ ask_for(struct jet *q, uint64_t cnt, const struct queue_take *how)
 		p->maybe = p->large = p->met = false;
 		p->asked = n;
 		p->asked_end = mono_after(part == 0 ? SILENT_NS : p->counted ?
-		    COUNTED_NS : SOON_NS);
+		    COUNTED_NS + 4 * q->trip_ns : SOON_NS + q->trip_ns);
 		p->counted = false;
 		asked += n;
 	}
@@ -262,6 +275,7 @@ end_overdue(struct jet *q)
 		if (p->asked == 0 || !mono_passed(p->asked_end))
 			continue;
 		p->silent = i == 0;
+		q->shared = true;
 		p->asked = 0;
 	}
 	return 0;
@@ -315,6 +329,9 @@ insist_on(struct jet *q, unsigned int i)
 	for (int n = 0; n < INSIST_TIMES; n++) {
 		p->asked = 1;
 		p->asked_end = mono_after(INSIST_NS);
+		/* The request may be lost, and a new one wakes the consumer. */
+		if (n > 0)
+			atomic_store(&p->waits, false);
 		if (request_next(q, i) == -1)
 			return errno == ENOTCONN ? 1 : -1;
 		if (collect(q) == -1)

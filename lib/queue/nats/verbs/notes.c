@@ -15,15 +15,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TRIES	"dsqaside.%s.try.%" PRIu32 ".%" PRIu64 "-%" PRId64
+#include "lib/random.h"
+
+#define TRIES	"dsqaside.%s.try.%" PRIu32 ".%u.%" PRIu64 "-%" PRId64
+#define BUNCH	64U		/* notes of a partition that one purge removes */
 
 int
 jet_read_tries(struct jet *q, struct jet_held *h)
 {
 	struct jet_form f;
 	int rc = h->r.delivered == 1 ? 0 : jet_get(q, q->aside, &f,
-	    "{\"last_by_subj\":\"" TRIES "\"}", q->name, q->group, h->r.seq,
-	    h->r.ts_ns);
+	    "{\"last_by_subj\":\"" TRIES "\"}", q->name, q->group, h->r.part,
+	    h->r.seq, h->r.ts_ns);
 
 	h->attempt = 1 + (rc == 1 ? (uint32_t)strtoul(f.data, NULL, 10) : 0);
 	h->noted = rc == 1;
@@ -40,8 +43,8 @@ jet_note(struct jet *q, struct jet_held *h, bool tried, const char *answer)
 	if (!tried && !h->started)
 		return 0;
 	h->started = h->noted = true;
-	snprintf(subject, sizeof(subject), TRIES, q->name, q->group, h->r.seq,
-	    h->r.ts_ns);
+	snprintf(subject, sizeof(subject), TRIES, q->name, q->group, h->r.part,
+	    h->r.seq, h->r.ts_ns);
 	snprintf(text, sizeof(text), "%" PRIu32, h->attempt - !tried);
 	return line_send(q->line, subject, answer, NULL, text, strlen(text));
 }
@@ -82,9 +85,19 @@ jet_forget_tries(struct jet *q, const struct jet_held *h)
 {
 	char subject[JET_SUBJECT_MAX];
 
-	if (h->noted) {
+	/*
+	 * A purge costs the server more than a message.  Within a partition the
+	 * earlier messages are finished, too, so where room is no concern, purge
+	 * now and then all but the last note, which may be the next message's.
+	 */
+	if (h->noted && h->r.part > 0 && json_u64(q->config, "max_bytes") == 0) {
+		snprintf(subject, sizeof(subject), "{\"filter\":\"dsqaside.%s.try.%"
+		    PRIu32 ".%u.*\",\"keep\":1}", q->name, q->group, h->r.part);
+		if (random64() % BUNCH == 0)
+			(void)jet_send_api(q, "STREAM.PURGE", q->aside, subject, NULL);
+	} else if (h->noted) {
 		snprintf(subject, sizeof(subject), TRIES, q->name, q->group,
-		    h->r.seq, h->r.ts_ns);
+		    h->r.part, h->r.seq, h->r.ts_ns);
 		jet_forget(q, subject);
 	}
 	if (h->r.delivered > h->attempt) {

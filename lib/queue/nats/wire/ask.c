@@ -301,7 +301,7 @@ int
 jet_ask(struct jet *q, const struct jet_ask *ask)
 {
 	struct asking w;
-	struct mono end = silence_end(q);
+	struct mono end = silence_end(q), begin = mono_now();
 	struct line_msg *m;
 	bool connected;
 	int rc;
@@ -327,6 +327,8 @@ jet_ask(struct jet *q, const struct jet_ask *ask)
 				end = silence_end(q);
 		} while ((m = line_next(q->line)) != NULL);
 	}
+	if (!q->repeated && ask->cnt == 1 && rc == 0)
+		q->trip_ns = (7 * q->trip_ns + mono_now().ns - begin.ns) / 8;
 	if (!q->repeated && q->slowed > 0 && ask->cnt > WINDOW_MAX >> q->slowed)
 		q->slowed--;
 	if (rc == 0 && w.errnum != 0) {

@@ -100,6 +100,7 @@ struct jet {
 	int64_t silence_ns;		/* how long a server may be gone */
 	uint32_t asked;			/* number of the last question */
 	bool repeated;			/* it was asked again */
+	int64_t trip_ns;		/* running mean of a question and its answer */
 	unsigned int slowed;		/* how often the window was halved */
 
 	/* The stream, as it was at read_at. */
@@ -129,6 +130,9 @@ struct jet {
 	bool wants;			/* messages, rather than room */
 	bool listens;			/* to what the server tells of the stream */
 	struct mono correct_at;		/* the next jet_correct_parts() */
+	bool shared;			/* a partition was busy with another worker */
+	struct jet_part *turn;		/* that we keep to, */
+	struct mono turn_end;		/* until then */
 	bool waited;			/* requests may still wait there */
 	unsigned int waits_number;	/* of the connection that waits */
 	int64_t pause_ns;		/* between looks for room */
