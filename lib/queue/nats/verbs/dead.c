@@ -87,8 +87,7 @@ jet_bury(struct jet *q, const struct jet_reply *r, uint32_t tries,
 {
 	char subject[JET_SUBJECT_MAX], count[24], status[24];
 	const char *ours[2 * 8 + 1], **h = ours;
-	size_t len = fate->output_len < QUEUE_OUTPUT_MAX ? fate->output_len :
-	    QUEUE_OUTPUT_MAX;
+	size_t len = fate->output_len;
 	struct buf output = { 0 };
 	struct jet_form f;
 	uint64_t no;
@@ -106,6 +105,8 @@ jet_bury(struct jet *q, const struct jet_reply *r, uint32_t tries,
 	h = add_header(h, "Dsq-Tries", count);
 	h = add_header(h, "Dsq-Status", status);
 	h = add_header(h, "Dsq-Reason", fate->reason);
+	if (len > QUEUE_OUTPUT_MAX)
+		len = QUEUE_OUTPUT_MAX;
 	/* The message matters more; q->found holds its subject and headers. */
 	if (len > 0 && jet_encode(&output, (const char *)fate->output +
 	    fate->output_len - len, len, SIZE_MAX) == 0 &&

@@ -476,7 +476,8 @@ decode_login(char *url)
 			if (c == '"' || c == '\\')
 				*url++ = '\\';
 		}
-		*url++ = c == '\0' ? '?' : c;	/* a NUL would cut off the host */
+		if (c != '\0')		/* it would cut off the host */
+			*url++ = c;
 	}
 	memmove(url, p, strlen(p) + 1);
 }
