@@ -144,6 +144,22 @@ setup() {
 	run -66 qdepth $urls/q
 }
 
+# A limit on deliveries leaves the state that a change of leaders can leave.
+# bats test_tags=slow
+@test "nats: three servers, a message that a consumer skipped comes first" {
+	! server_from 11 || skip 'this server skips none'
+	newer_server
+	start_cluster
+	qctl create $urls/q partitions=1 ack-wait=2s
+	qpush -k k $urls/q a b
+	change_consumer main-1 '.max_deliver = 1'
+	assert_eq "$(api CONSUMER.MSG.NEXT.dsqueue-q.main-1 | tail -n 1)" a
+	assert_eq "$(api CONSUMER.MSG.NEXT.dsqueue-q.main-1 | tail -n 1)" b
+	change_consumer main-1 '.max_deliver = -1'
+	qpush -k k $urls/q c
+	assert_eq "$(qpop -f -W 60 -n 3 $urls/q)" $'a\nb\nc'
+}
+
 # --- refusals -----------------------------------------------------------------------
 
 # One account with these limits of JetStream.

@@ -94,11 +94,11 @@ jet_consumer_halted(unsigned int part, struct json_object *info)
 }
 
 int
-jet_stores_up_to(struct jet *q, unsigned int part, uint64_t last)
+jet_stores(struct jet *q, unsigned int part, uint64_t first, uint64_t last)
 {
 	char filter[JET_SUBJECT_MAX];
 	struct jet_form f;
-	int rc = jet_next(q, 1, filter_of(q, part, filter), &f);
+	int rc = jet_next(q, first, filter_of(q, part, filter), &f);
 
 	return rc == 1 ? f.seq <= last : rc;
 }
@@ -153,7 +153,7 @@ must_stay(struct jet *q, unsigned int part, struct json_object *info)
 	    json_u64(json_get(info, "delivered"), "stream_seq") != p->last ||
 	    json_u64(info, "num_ack_pending") != p->out)
 		return 1;
-	return p->out == 0 ? 0 : jet_stores_up_to(q, part, p->last);
+	return p->out <= p->overtook ? 0 : jet_stores(q, part, 1, p->last);
 }
 
 /*

@@ -310,7 +310,7 @@ jet_correct_parts(struct jet *q)
 	for (unsigned int i = 0; i <= q->set.parts; i++) {
 		struct jet_part *p = &q->parts[i];
 
-		rc = p->out == 0 || p->ours ? 1 : jet_stores_up_to(q, i, p->last);
+		rc = p->out == 0 || p->ours ? 1 : jet_stores(q, i, 1, p->last);
 		if (rc == 1)
 			continue;
 		if (rc == -1 || (q->mode != QUEUE_READ &&
@@ -320,4 +320,32 @@ jet_correct_parts(struct jet *q)
 		p->out = 0;
 	}
 	return replaced && jet_look_at_parts(q, q->group) == -1 ? -1 : replaced;
+}
+
+int
+jet_overtook(struct jet *q, const struct jet_reply *r)
+{
+	struct jet_part *p = &q->parts[r->part];
+	int64_t nap_ns = NUM_NS_PER_MS;
+	struct mono end;
+	int rc;
+
+	if (q->version > 10 || q->replicas < 2 || q->set.groups_cnt > 1 ||
+	    r->part == 0)
+		return 0;
+	/* An acknowledged message takes a moment to leave the stream. */
+	end = mono_after(LOOKS_MAX * BETWEEN_NS + LOOKS_MAX * q->trip_ns);
+	while ((rc = jet_stores(q, r->part, p->finished + 1, r->seq - 1)) == 1 &&
+	    !mono_passed(end)) {
+		(void)line_wait(q->line, 1, -1, mono_after(nap_ns));
+		nap_ns += nap_ns < BETWEEN_NS ? nap_ns : 0;
+	}
+	if (rc != 1)
+		return rc;
+	if (jet_look_at_parts(q, q->group) == -1)
+		return -1;
+	p->overtook = p->last >= r->seq;	/* else another has replaced it */
+	rc = p->overtook ? jet_replace_consumer(q, r->part) : 0;
+	p->overtook = false;
+	return rc == -1 ? -1 : 1;
 }

@@ -87,13 +87,14 @@ bool	jet_consumer_serves(const struct jet *q, unsigned int part,
 	    struct json_object *config);
 /* Why an operator's setting keeps it from delivering ("is paused"), or NULL. */
 const char *jet_consumer_halted(unsigned int part, struct json_object *info);
-/* Has the partition a message with a number up to last?  1, 0, -1. */
-int	jet_stores_up_to(struct jet *q, unsigned int part, uint64_t last);
+/* Has the partition a message with a number from first to last?  1, 0, -1. */
+int	jet_stores(struct jet *q, unsigned int part, uint64_t first,
+	    uint64_t last);
 int	jet_make_consumers(struct jet *q, struct jet_parts *parts);
 /*
  * The only way in which a consumer is deleted.  1: it was created again with its
- * settings.  0: it stays, because it is halted, has a message in flight or has
- * moved since the last look; settings that hide messages are corrected even so.
+ * settings.  0: it stays, because it is halted, has another's message in flight or
+ * has moved since the last look; settings that hide messages are corrected anyway.
  */
 int	jet_replace_consumer(struct jet *q, unsigned int part);
 
@@ -107,6 +108,12 @@ int	jet_look_at_parts(struct jet *q, uint32_t group);
  * made again: then 1, else 0 or -1.
  */
 int	jet_correct_parts(struct jet *q);
+/*
+ * Before 2.11 a consumer in a cluster can skip a message when its leader changes,
+ * and the next acknowledgement removes that message.  1: this delivery has
+ * overtaken one and must not be used; the consumer was replaced if possible.
+ */
+int	jet_overtook(struct jet *q, const struct jet_reply *r);
 /* Call found for each subject that has messages, but that no consumer reads. */
 int	jet_each_stray(struct jet *q,
 	    int (*found)(struct jet *q, const char *subject));

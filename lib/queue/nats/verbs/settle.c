@@ -136,8 +136,10 @@ drop(struct jet *q, struct queue_claim *c, size_t i, bool back)
 
 	q->parts[part].ours = false;
 	q->parts[part].maybe = back;
-	if (!back)
+	if (!back) {
+		q->parts[part].finished = h->r.seq;
 		jet_forget_tries(q, h);
+	}
 	jet_let_go(q, c->extents[i].pos);
 	c->extents[i].count = 0;
 }

@@ -39,6 +39,7 @@ claim_one(struct jet *q, const struct queue_take *how, struct queue_claim *c,
 	    .reason = "tries" };
 	struct jet_held *h;
 	size_t at;
+	int rc;
 
 	if (jet_hold(q, got, &at) == -1) {
 		int errnum = errno;
@@ -49,11 +50,17 @@ claim_one(struct jet *q, const struct queue_take *how, struct queue_claim *c,
 		return -1;
 	}
 	h = &q->held[at];
+	if ((rc = how->at_most_once ? 0 : jet_overtook(q, &h->r)) == -1)
+		return -1;
+	if (rc == 1) {
+		q->parts[got->r.part].ours = false;
+		jet_let_go(q, at);
+		return 0;
+	}
 	if ((how->run || how->lease_ns > 0) && jet_read_tries(q, h) == -1)
 		return -1;
 	if (how->run && how->tries != 0 && h->attempt > how->tries) {
-		int rc = jet_bury(q, &h->r, h->attempt - 1, &dead);
-
+		rc = jet_bury(q, &h->r, h->attempt - 1, &dead);
 		if (rc == -1 ? errno != ESTALE :
 		    jet_tell(q, line_reply(h->m), "+ACK") == -1)
 			return -1;

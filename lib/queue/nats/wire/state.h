@@ -41,6 +41,7 @@ struct jet_part {			/* what is known of a consumer */
 	uint64_t out;			/* delivered, and not settled */
 	uint64_t last;			/* number it delivered last */
 	uint64_t floor;			/* all up to it are acknowledged */
+	uint64_t finished;		/* number that we acknowledged last */
 	bool maybe;			/* one may have come back to it */
 	bool again;			/* the next one may be a redelivery */
 	uint64_t size;			/* running mean of its payloads */
@@ -55,6 +56,7 @@ struct jet_part {			/* what is known of a consumer */
 	bool silent;			/* a request was not answered */
 	unsigned int silences;		/* since it gave or answered something */
 	bool changed;			/* by somebody: it hides messages */
+	bool overtook;			/* we hold its message, and will not use it */
 	bool paused;			/* by an operator */
 	const char *halted;		/* see jet_consumer_halted() */
 	uint64_t batch_max, bytes_max;	/* of a request */
