@@ -7,6 +7,7 @@
  *	queue_nats push URL STREAM SUBJECT <lines
  *	queue_nats once URL STREAM SUBJECT	one message, as short as can be
  *	queue_nats pop URL STREAM SUBJECT COUNT >lines
+ *	queue_nats each URL STREAM SUBJECT COUNT >lines	batches of one
  */
 
 #include <stdio.h>
@@ -84,7 +85,8 @@ once(natsConnection *nc, const char *subject)
 }
 
 static void
-pop(natsConnection *nc, const char *stream, const char *subject, long count)
+pop(natsConnection *nc, const char *stream, const char *subject, long count,
+    int batch)
 {
 	natsSubscription *sub;
 	natsMsgList list;
@@ -99,7 +101,7 @@ pop(natsConnection *nc, const char *stream, const char *subject, long count)
 	check(js_PullSubscribe(&sub, js, subject, NULL, NULL, &so, &code),
 	    "subscribe");
 	while (count > 0) {
-		check(natsSubscription_Fetch(&list, sub, BATCH, 5000, &code),
+		check(natsSubscription_Fetch(&list, sub, batch, 5000, &code),
 		    "fetch");
 		for (int i = 0; i < list.Count; i++) {
 			fwrite(natsMsg_GetData(list.Msgs[i]), 1,
@@ -133,7 +135,8 @@ main(int argc, char *argv[])
 	else if (strcmp(argv[1], "once") == 0)
 		once(nc, argv[4]);
 	else
-		pop(nc, argv[3], argv[4], atol(argv[5]));
+		pop(nc, argv[3], argv[4], atol(argv[5]),
+		    strcmp(argv[1], "each") == 0 ? 1 : BATCH);
 	natsConnection_Destroy(nc);
 	nats_Close();
 	return failed;

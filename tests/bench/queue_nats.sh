@@ -45,7 +45,22 @@ plain_pop() {
 	fill && rate "$n" sh -c './peer pop "$1" dsqueue-q "dsqueue.q.free.>" "$2" |
 	    cat >got' - "$url" "$n"
 }
-local_pop() { qpush q <lines && rate "$n" sh -c 'qpop -a q | cat >got'; }
+local_pop() {
+	rm -rf q && qpush q <lines && rate "$n" sh -c 'qpop -a q | cat >got'
+}
 compare 'pop from a server, lines/s' pop \
     'plain libnats' '>= 0.9' plain_pop 'a directory' - local_pop
 cmp got lines
+
+# One message at a time.  Only qpop stores a try before the work, and has a worker.
+few=$((n / 50))
+work() {
+	head -n "$few" lines | qpush "$1" && rate "$few" qpop -a --worker "$1" \
+	    sh -c 'while read -r line; do echo 0 >&3; done'
+}
+plain_work() {
+	head -n "$few" lines | qpush "$url/q" && rate "$few" sh -c './peer each "$1" \
+	    dsqueue-q "dsqueue.q.free.>" "$2" >got' - "$url" "$few"
+}
+compare 'qpop --worker, jobs/s' 'work "$url/q"' \
+    'plain libnats, one by one' - plain_work 'a directory' - 'work jobs'
