@@ -121,16 +121,6 @@ waits_for_first(const struct consumer *c)
 	return c->o->wait_ns >= 0 && c->taken == 0;
 }
 
-/* -a waits for a message that the queue's rate holds back; -n does within -W. */
-static bool
-waits_for_rate(const struct consumer *c)
-{
-	const struct options *o = c->o;
-
-	return queue_paced(c->q) && (o->all || (o->count > 1 &&
-	    (o->wait_ns < 0 || c->again_ns - wall_now_ns() <= o->wait_ns)));
-}
-
 bool
 take_patient(struct consumer *c)
 {
@@ -140,7 +130,7 @@ take_patient(struct consumer *c)
 		return false;
 	if (!c->o->follow)
 		return waits_for_first(c) ? !mono_passed(c->deadline) :
-		    waits_for_rate(c);
+		    c->o->all && queue_paced(c->q);
 	if (mono_passed(c->deadline))
 		return false;
 	if ((rc = drained(c->q, c->o)) == -1)

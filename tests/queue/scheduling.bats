@@ -13,24 +13,24 @@ job=(sh -c 'echo "$1"; case $1 in down*) exit 75; esac' sh)
 # bats test_tags=no-nats
 @test "turns: retries starve neither untried messages nor each other" {
 	local want='down1 down1 down2 down2 a1 down1 a2 down2 b down1 down2 down1'
-	for queue in q r; do
-		qpush -K : "$queue" d:down1 d:blocked down2 a:a1 a:a2 b
-	done
+	qpush -K : q d:down1 d:blocked down2 a:a1 a:a2 b
 	run -123 qpop -n 12 -B 0 -x q "${job[@]}"
 	assert_eq "${lines[*]}" "$want"
-	assert_eq "$(for _ in {1..12}; do qpop -B 0 -x r "${job[@]}" || :; done |
-	    xargs)" "$want" 'one qpop for each message'
+	# The index, which released programs share, stores no turn.
+	run -123 qpop -x q "${job[@]}"
+	assert_eq "$output" down1
 }
 
 # bats test_tags=no-nats
-@test "turns: in batches, with leases, and for a message that was delayed" {
+@test "turns: in batches, and for a message that was delayed" {
 	qpush q down1 down2 good
 	run -123 qpop -n 6 -b 2 -B 0 q sh -c 'cat; exit 75'
 	assert_match "$output" good
-	qpush r down
+	qpush r down1 down2
 	qpush -D 1us r good
-	for _ in 1 2; do qctl nack -D 0 r "$(qpop -l 1h r | cut -f 1)"; done
-	assert_eq "$(qpop -l 1h r | cut -f 2)" good
+	run -123 qpop -n 3 -B 0 -x r sh -c 'echo "$1"; exit 75' sh
+	run -123 qpop -n 2 -B 0 -x r "${job[@]}"
+	assert_eq "${lines[*]}" 'down1 good'
 }
 
 # bats test_tags=no-nats
@@ -62,15 +62,31 @@ job=(sh -c 'echo "$1"; case $1 in down*) exit 75; esac' sh)
 }
 
 # bats test_tags=no-nats
+@test "kick: outlasts a nack, the end of a lease, and a requeue" {
+	for how in nack lease requeue; do
+		qpush -D 1d -k k "$how" job
+		qctl kick "$how" 0
+	done
+	qctl nack nack "$(qpop -l 1h nack | cut -f 1)"
+	qpop -l 1us lease
+	qctl nack --dead requeue "$(qpop -l 1h requeue | cut -f 1)"
+	qctl dead requeue requeue 0
+	for how in nack lease requeue; do
+		qctl verify "$how"
+		qctl repair "$how"
+		assert_eq "$(qpop -W 10 -o %s:%a "$how")" job:1 "$how"
+	done
+}
+
 @test "rate: a new one holds at once, for -n, -b and workers too" {
 	qctl create q rate=1/h
 	seq 7 | qpush q
-	run -0 qpop -n 3 -W 0 q
+	run -0 timeout 60 qpop -n 3 q	# only -a waits
 	assert_eq "$output" 1
 	qctl set q rate=50/s
-	run -0 qpop -n 2 q
+	run -0 qpop -a -n 2 q
 	assert_eq "${lines[*]}" '2 3'
-	run -0 qpop -n 2 -b 2 q xargs
+	run -0 qpop -a -n 2 -b 2 q xargs
 	assert_eq "$output" $'4\n5'
 	run -0 qpop -a --worker q sh -c 'while read -r m; do echo 0 >&3; done'
 	assert_eq "$(qdepth q)" 0

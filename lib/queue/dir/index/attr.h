@@ -22,8 +22,6 @@ int64_t	attr_rate_ns(uint64_t rate);
 struct pace {
 	int64_t every_ns;		/* of the attribute rate; 0: none */
 	int64_t next_ns;		/* nothing before this boot_now_ns() */
-	uint64_t retry_from;		/* the number after the last retry; 0 */
-	bool untried_first;		/* the last take was a retry */
 };
 
 int	pace_get(struct txn *tx, uint32_t group, struct pace *p);

@@ -32,7 +32,7 @@
 #define T_WAIT		'w'	/* view, due, seq -> struct entry */
 #define T_KEY		'k'	/* view, kh -> struct key_row */
 #define T_TRASH		't'	/* view -> nothing: to be deleted */
-#define T_PACE		'q'	/* group -> struct pace */
+#define T_PACE		'q'	/* group -> when it may take again */
 
 #define LANES		256U	/* of keyed messages: lane 1 + kh % LANES */
 

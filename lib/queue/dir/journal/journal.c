@@ -32,6 +32,21 @@ int
 journal_add_back(struct txn *tx, uint32_t group, uint64_t no, bool uncounted,
     uint64_t due_ns, uint64_t start)
 {
+	const struct group *g = group_find(tx, group);
+	struct claim_row c;
+	uint64_t tries;
+	int got = 0;
+
+	if (due_ns == 0 && g != NULL && g->notes > 0 &&
+	    (got = claim_covers(tx, group, start, &c)) == -1)
+		return -1;
+	/* Without tries or a time its note would go, and with it a kick. */
+	if (got == 1 && c.count == 1 && c.tries == 0 &&
+	    (uncounted || (c.flags & CLAIM_RUN) == 0)) {
+		if (note_get(tx, g, start, &tries, &due_ns) == -1)
+			return -1;
+		uncounted = true;
+	}
 	struct record back = { .type = J_BACK, .group = group,
 		.back = { no, uncounted, due_ns },
 		.rows = &start, .rows_cnt = 1 };

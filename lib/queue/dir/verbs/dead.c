@@ -1,8 +1,10 @@
 /* dead: list dead letters, requeue them, remove them. */
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "lib/queue/dir/disk/due.h"
 #include "lib/queue/dir/disk/msg.h"
 #include "lib/queue/dir/index/ids.h"
 #include "lib/queue/dir/journal/journal.h"
@@ -69,11 +71,14 @@ dir_dead_next(struct queue *q, uint32_t group, uint64_t *seq,
 
 /* Was the message's id pushed again since?  Then it is not done twice. */
 static int
-replaced(struct txn *tx, uint64_t seq, uint64_t pos)
+replaced(struct txn *tx, uint64_t seq, uint64_t pos, bool *early)
 {
+	struct now now = due_now(tx->disk);
 	struct queue_message m;
 	int got = msg_at(tx->disk, pos, seq, &m);
 
+	if (got == 1 && !due_passed(&now, (uint64_t)m.due_ns))
+		*early = true;
 	if (got != 1 || m.seq != seq || m.id == NULL)
 		return got == -1 ? -1 : 0;
 	return ids_pushed_after(tx, m.id, m.id_len, seq);
@@ -87,18 +92,19 @@ struct many_dead {
 	const uint64_t *seqs;
 	int *errnums;
 	size_t cnt;
+	bool early;			/* one is requeued before it is due */
 };
 
 /* 0, or the errno why it stays as it is; -1: the queue failed. */
 static int
-one_of_many(struct txn *tx, const struct many_dead *a, uint64_t seq)
+one_of_many(struct txn *tx, struct many_dead *a, uint64_t seq)
 {
 	uint64_t found = seq;
 	struct dead_row row;
 	int got = dead_get(tx, a->group, &found, &row, NULL);
 
 	if (got == -1 || (got == 1 && found == seq && a->type == J_REQUEUE &&
-	    (got = 1 + replaced(tx, seq, row.pos)) == 0))
+	    (got = 1 + replaced(tx, seq, row.pos, &a->early)) == 0))
 		return -1;
 	if (got == 0 || found != seq)
 		return ENOMSG;
@@ -111,7 +117,7 @@ one_of_many(struct txn *tx, const struct many_dead *a, uint64_t seq)
 static int
 many_fn(struct txn *tx, void *arg)
 {
-	const struct many_dead *a = arg;
+	struct many_dead *a = arg;
 
 	if (group_find(tx, a->group) == NULL)
 		return -1;
@@ -121,6 +127,26 @@ many_fn(struct txn *tx, void *arg)
 			return -1;
 	}
 	return journal_commit(tx);
+}
+
+/* A message that died before it was due had been kicked, and stays so. */
+static int
+kick_again(struct queue *q, const struct many_dead *a)
+{
+	int *errnums = calloc(a->cnt, sizeof(*errnums));
+	uint64_t *seqs = calloc(a->cnt, sizeof(*seqs));
+	size_t cnt = 0;
+	int rc = -1;
+
+	if (errnums != NULL && seqs != NULL) {
+		for (size_t i = 0; i < a->cnt; i++)
+			if (a->errnums[i] == 0)
+				seqs[cnt++] = a->seqs[i];
+		rc = dir_kick(q, a->group, seqs, errnums, cnt);
+	}
+	free(errnums);
+	free(seqs);
+	return rc;
 }
 
 int
@@ -134,7 +160,8 @@ dir_dead_many(struct queue *q, uint32_t group, bool back,
 		a.seqs = seqs + i;
 		a.errnums = errnums + i;
 		a.cnt = cnt - i < DEAD_STEP ? cnt - i : DEAD_STEP;
-		if (txn_run(q->engine, many_fn, &a) == -1)
+		if (txn_run(q->engine, many_fn, &a) == -1 ||
+		    (a.early && kick_again(q, &a) == -1))
 			return -1;
 	}
 	return engine_publish(q->engine, false);

@@ -383,27 +383,29 @@ take_scanning(struct txn *tx, struct taking *t)
 static int
 choose(struct txn *tx, struct taking *t)
 {
-	struct pace *p = &t->pace;
-	bool turns = t->how->fair && p->retry_from != 0;
+	struct turn turn = t->taker->turn;
+	bool turns = t->how->fair && turn.retry_from != 0;
 
 	t->retry_end = 0;
-	if (turns && p->untried_first && (take_ready(tx, t, 0, true) == -1 ||
+	if (turns && turn.untried_first && (take_ready(tx, t, 0, true) == -1 ||
 	    take_scanning(tx, t) == -1))
 		return -1;
 	if (t->rows_cnt == 0) {
-		if (turns && take_ready(tx, t, p->retry_from, false) == -1)
+		if (turns && take_ready(tx, t, turn.retry_from, false) == -1)
 			return -1;
 		if (t->rows_cnt == 0 && (take_ready(tx, t, 0, false) == -1 ||
 		    take_scanning(tx, t) == -1))
 			return -1;
-		p->retry_from = t->retry_end;
+		turn.retry_from = t->retry_end;
 	}
-	p->untried_first = t->retry_end != 0;
-	if (t->c->messages == 0 ||
-	    (p->every_ns == 0 && !turns && !p->untried_first))
+	turn.untried_first = t->retry_end != 0;
+	if (t->c->messages == 0)
 		return 0;
-	p->next_ns = boot_now_ns() + p->every_ns;
-	return pace_put(tx, t->group, p);
+	t->taker->turn = turn;
+	if (t->pace.every_ns == 0)
+		return 0;
+	t->pace.next_ns = boot_now_ns() + t->pace.every_ns;
+	return pace_put(tx, t->group, &t->pace);
 }
 
 /* --- the record ---------------------------------------------------------- */

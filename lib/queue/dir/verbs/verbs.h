@@ -14,7 +14,13 @@ struct producer {			/* push.c */
 	uint64_t indexed_cnt;		/* messages that were checked for ids */
 };
 
+struct turn {				/* take.c */
+	uint64_t retry_from;		/* the number after the last retry; 0 */
+	bool untried_first;		/* the last take was a retry */
+};
+
 struct taker {				/* take.c */
+	struct turn turn;
 	bool took;			/* dir_take() was called before */
 	bool paced;			/* only the rate held a message back */
 	bool doubted;			/* an index was rebuilt on suspicion */
