@@ -140,8 +140,10 @@ setup() {
 	}
 	wait_until 60 offline
 	DSQUEUE_TIMEOUT=2s run qctl create $urls/q
-	assert_match "$status" '^(69|79)$'
-	run -66 qdepth $urls/q
+	assert_match "$status" '^(0|69|79)$'
+	# Newer servers place a replica on the one that is down.
+	run qctl info $urls/q
+	[ "$status" = 66 ] || assert_match "$output" $'replicas\t3'
 }
 
 # A limit on deliveries leaves the state that a change of leaders can leave.
