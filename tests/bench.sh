@@ -37,7 +37,7 @@ machine() {
 	local cpu
 	cpu=$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | sort -u | paste -sd ,)
 	cat <<-END
-	# Measured on $(date -u +%Y-%m-%d)${QUICK:+, a quick look}
+	## Measured on $(date -u +%Y-%m-%d)${QUICK:+, a quick look}
 
 	- $(nproc) processors${cpu:+ ($cpu)}, $(awk '/^MemTotal/ {
 	    printf "%.0f", $2 / 1048576 }' /proc/meminfo) GiB of memory
@@ -47,7 +47,19 @@ machine() {
 
 	Ours and the peer's figures are medians of turns taken in alternation; the
 	ratio is ours to the peer's in one turn: median (lowest-highest).
+	\`make bench${RUNS:+ RUNS=$RUNS}\` repeats this.  Each section is a script in tests/bench,
+	whose first lines give its method.
 	END
+}
+
+headlines() {
+	printf '# Speed\n\nwork; peer | ours | peer | ratio\n---|---:|---:|---\n'
+	awk -F ' *[|] *' '
+	    NR == FNR && $2 == "ours" { table = $1 }
+	    NR == FNR { row[table, $1] = $2 " | " $3 " | " $4; next }
+	    !/^#/ { print $3, "|", (($1, $2) in row ? row[$1, $2] : "not measured") }
+	    ' "$out/tables" tests/bench/headlines
+	echo
 }
 
 missed() {
@@ -72,7 +84,7 @@ done > >(tee "$out/tables")
 wait $!
 missed | tee "$out/missed.md"
 if [ -n "$results" ]; then
-	cat "$out/machine" "$out/missed.md" "$out/tables" >"$results"
+	headlines | cat - "$out/machine" "$out/missed.md" "$out/tables" >"$results"
 	echo "kept in $results" >&2
 fi
 exit "$failed"
