@@ -152,3 +152,35 @@ share() {
 	seq 51 | qpush -I 1 q
 	qpop -a q | cmp - <(seq 51)
 }
+
+@test "lag: freeing space forgets no id, even if the index finds no room" {
+	local fault
+	for fault in 1000 1 1+; do
+		rm -rf q pipe
+		qctl create q
+		mkfifo pipe
+		spawn sh -c 'exec qpush -I 1 q <pipe'
+		exec {to}>pipe
+		feed 1 200 200
+		feed 201 400 400
+		qpop -a q >/dev/null
+		DSUTILS_FAULT=index:$fault:ENOSPC run qctl compact q
+		if [ "$fault" = 1+ ]; then
+			assert_eq "$status" 75
+		else
+			[ "$output" -gt 10000 ]
+		fi
+		seq 401 >&"$to"
+		exec {to}>&-
+		wait_status 0
+		qpop -a q | cmp - <(echo 401)
+	done
+}
+
+# bats test_tags=slow
+@test "lag: a window too large for a stream's memory is exact, too" {
+	qctl create q dedup-count=270000
+	{ seq 270010; echo 11; echo 10; } >input
+	qpush -I 1 q <input
+	qpop -a q | cmp - <(seq 270010; echo 10)
+}

@@ -276,6 +276,12 @@ ids_all(struct txn *tx)
 	return r;
 }
 
+bool
+ids_lacking(const struct txn *tx, uint64_t pos)
+{
+	return tx->root->ids_pos < pos && lag(tx) > 0;
+}
+
 int
 ids_prepare(struct txn *tx, bool stream)
 {

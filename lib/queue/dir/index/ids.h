@@ -6,6 +6,8 @@
 
 /* Enter the ids of all that was appended; takes APPEND. */
 int	ids_all(struct txn *tx);
+/* May the table lack ids that the log has before this position? */
+bool	ids_lacking(const struct txn *tx, uint64_t pos);
 /*
  * Call before ids_find(), within one hold of APPEND.  stream: more pushes are
  * likely to follow, so the index may go on lagging.

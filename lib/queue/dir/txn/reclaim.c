@@ -23,6 +23,7 @@
 #include "lib/fsdur.h"
 #include "lib/num.h"
 #include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/index/ids.h"
 #include "lib/queue/dir/journal/gone.h"
 #include "lib/share.h"
 #include "inside.h"
@@ -78,6 +79,29 @@ judge_fn(struct txn *tx, void *arg)
 		return -1;
 	j->done = true;
 	return 0;
+}
+
+/* 1: the index lacked ids before the position. */
+static int
+ids_fn(struct txn *tx, void *pos)
+{
+	if (!ids_lacking(tx, *(uint64_t *)pos))
+		return 0;
+	return ids_all(tx) == -1 ? -1 : 1;
+}
+
+/*
+ * The index reads ids from the log, so it must have them before their segment goes.
+ * A full disk refuses a commit silently: only the next transaction can tell.
+ */
+static int
+save_ids(struct engine *engine, uint64_t end)
+{
+	int got = txn_run(engine, ids_fn, &end);
+
+	if (got == 1 && (got = txn_run(engine, ids_fn, &end)) == 1)
+		errno = ENOSPC;
+	return got == 0 ? 0 : -1;
 }
 
 /* --- writing a sparse segment -------------------------------------------- */
@@ -430,6 +454,8 @@ reclaim_segment(struct engine *engine, const struct segment *list, size_t i,
 	if (j.removable == 0 || part != (j.removable < all) ||
 	    (part && !force && j.removable * 2 < all))
 		return 0;
+	if (save_ids(engine, s->end) == -1)
+		return -1;
 	if (part)
 		return rewrite(engine, s, freed);
 	/* What this rests on is on disk first. */
