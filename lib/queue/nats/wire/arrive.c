@@ -90,6 +90,19 @@ stash(struct jet *q, struct line_msg *m, const struct jet_reply *r)
 }
 
 /*
+ * From version 2.11 a cluster sends messages only after it has replicated their
+ * delivery, so the end of a request may overtake them.  It says how many it lacks.
+ */
+static uint64_t
+on_their_way(const struct jet *q, const struct jet_part *p, struct line_msg *end)
+{
+	const char *text = line_header(end, "Nats-Pending-Messages");
+	uint64_t lacks = text == NULL ? p->asked : strtoull(text, NULL, 10);
+
+	return q->version > 10 && lacks < p->asked ? p->asked - lacks : 0;
+}
+
+/*
  * The end of a request: "w3.0", or "p0" and its round, behind our inbox.  409
  * with "Exceeded": too many wait there already, and we try again later.
  */
@@ -116,6 +129,9 @@ request_ended(struct jet *q, const char *word, struct line_msg *m)
 		}
 		atomic_store(&p->waits, false);
 	} else if (round == p->round) {
+		uint64_t coming = on_their_way(q, p, m);
+
+		p->met = p->met || coming > 0;
 		p->none = strcmp(status, "404") == 0 ||
 		    strcmp(status, "408") == 0;
 		if (p->none)
@@ -124,7 +140,7 @@ request_ended(struct jet *q, const char *word, struct line_msg *m)
 			p->silent = true;
 		else if (!p->met)	/* it is larger than all we wanted */
 			p->large = true;
-		p->asked = 0;
+		p->asked = coming;
 	}
 	/* A consumer that is not there: was the queue removed? */
 	if (strcmp(status, "503") == 0 || (*word == 'w' && refused))
