@@ -77,6 +77,7 @@ PROGS = $(filter-out $(if $(RAFT),,raftnode),$(ALL_PROGS))
 UNITS = $(patsubst tests/%.c,$(BIN)/%,$(filter-out $(if $(RAFT),,\
 	tests/unit/raft_%),$(wildcard tests/unit/*_test.c)))
 FUZZERS = $(patsubst tests/%.c,$(BIN)/%,$(filter-out tests/fuzz/fuzz_%.c \
+	$(if $(NATS),,tests/fuzz/nats_%) \
 	$(if $(RAFT),,tests/fuzz/raftnode_%),$(wildcard tests/fuzz/*.c)))
 BATS = $(wildcard tests/*/*.bats)
 # The queue's tests once more, at a server.

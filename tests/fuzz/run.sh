@@ -34,6 +34,7 @@ fuzzers() {
 		name=$(basename "$file" .c)
 		case $name in
 		fuzz_*) ;;
+		nats_*) ! pkg-config --exists libnats || echo "$name" ;;
 		raftnode_*) ! pkg-config --exact-version=0.22.1 raft ||
 		    echo "$name" ;;
 		*) echo "$name" ;;

@@ -568,7 +568,7 @@ aside_has() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = "$1" ]; }
 	local how
 	start_server
 	qctl create $url/q partitions=1
-	{ seq 20; seq -f %0100000g 8; seq 20; } >in
+	{ seq 20; seq -f %0100000g 21 28; seq 29 48; } >in
 	for how in '-l 1h' -m ''; do
 		qpush $url/q <in
 		qpop -n 28 -l 1h $url/q | cut -f 1 | xargs qctl nack $url/q
@@ -669,8 +669,12 @@ aside_has() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = "$1" ]; }
 		export NATS_CA=$PWD/$name
 		if [ $name = localhost ]; then
 			run -0 qpush $url/q trusted
-			run -0 qpop $url/q
+			NATS_URL=${url/tls/TLS} run -0 qpop nats:///q
 			assert_eq "$output" trusted
+			NATS_CA=gone run -69 qpop $url/q
+			assert_match "$stderr" 'NATS_CA: gone: No such file'
+			NATS_CERT=$name NATS_KEY=gone run -69 qpop $url/q
+			assert_match "$stderr" 'NATS_KEY: gone: No such file'
 		else
 			run -69 qpush $url/q 'not who it should be'
 		fi
@@ -681,6 +685,9 @@ aside_has() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = "$1" ]; }
 	start_single
 	run -69 qpush "tls://${url#nats://}/q" clear
 	NATS_URL=$url run -69 qpush tls:///q clear
+	NATS_URL=${url^^} run -69 qpush tls:///q clear
+	NATS_URL=${url/nats/TLS} run -69 qpush nats:///q clear
+	NATS_URL=127.0.0.1:$base,${url/nats/TLS} run -69 qpush nats:///q clear
 	NATS_URL=${url#nats://} run -69 qpush tls:///q clear
 	run -69 qpush "nats://127.0.0.1:$base,tls://${url#nats://}/q" clear
 	depth_is $url/q 0
@@ -690,5 +697,7 @@ aside_has() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = "$1" ]; }
 	start_server
 	NATS_URL=${url#nats://} qpush nats:///q a
 	NATS_URL=127.0.0.1:$base,$url qpush nats:///q b
-	assert_eq "$(qpop -a $url/q)" $'a\nb'
+	NATS_URL=${url^^} qpush nats:///q c
+	NATS_URL="127.0.0.1:$base, ${url#nats://}" qpush nats:///q d
+	assert_eq "$(qpop -a $url/q)" $'a\nb\nc\nd'
 }

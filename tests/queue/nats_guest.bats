@@ -52,6 +52,16 @@ setup() {
 	sort -n ran | cmp - <(seq -f '%g 1' 200)
 }
 
+@test "nats: three servers, messages without a key keep their order" {
+	server_from 11 || skip 'this server ends a request after its messages'
+	start_cluster
+	qctl create $urls/q partitions=1
+	for _ in {1..10}; do
+		seq 2000 | qpush $urls/q
+		qpop -f -W 30 -n 2000 $urls/q | cmp - <(seq 2000)
+	done
+}
+
 @test "nats: nack --dead" {
 	local receipt
 	start_server
@@ -277,6 +287,20 @@ start_account() {
 	done
 	assert_eq "$(api STREAM.MSG.GET.dsqueue-q '{"seq":15}' |
 	    jq -r '.message.hdrs | @base64d' | grep Trace)" $'Trace: a: b\r\nTrace: c\r'
+}
+
+@test "nats: an empty header does not hide the id" {
+	start_server
+	qctl create $url/q partitions=1
+	publish dsqueue.q.free.a x 'tracestate: ' 'Nats-Msg-Id: a'
+	publish dsqueue.q.free.a x 'Nats-Msg-Id: b' 'tracestate: '
+	publish dsqueue.q.free.a x 'Nats-Msg-Id: c' 'e: ' 'f: 1'
+	for _ in 1 2; do
+		run -123 qpop -a $url/q sh -c 'echo "$Q_ID"; exit 65'
+		assert_eq "${lines[*]}" 'a b c'
+		qctl dead requeue -a $url/q
+	done
+	assert_eq "$(qpop -a -o %i%s $url/q)" axbxcx
 }
 
 @test "nats: a message on a subject that no consumer reads is reported" {

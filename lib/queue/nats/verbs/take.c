@@ -190,6 +190,22 @@ header_of(void *from, const char *name)
 	return line_header(from, name);
 }
 
+/* Beside those of another client, read the headers as the stream has them. */
+static int
+find_headers(struct jet *q, const struct jet_held *h, struct jet_form *f)
+{
+	const char *id = line_header(h->m, "Nats-Msg-Id");
+	struct jet_form stored;
+
+	if (h->settled || (id != NULL && *id != 'r') || !line_headers_hidden(h->m))
+		return 0;
+	if (jet_original(q, &h->r, &stored) == -1)
+		return errno == ESTALE ? 0 : -1;
+	f->header = stored.header;
+	f->from = stored.from;
+	return 0;
+}
+
 int
 jet_claim_next(struct queue *queue, struct queue_claim *c,
     struct queue_message *m)
@@ -205,7 +221,7 @@ jet_claim_next(struct queue *queue, struct queue_claim *c,
 	    .header = header_of, .from = h->m, .seq = h->r.seq,
 	    .ts_ns = h->r.ts_ns, .attempt = h->attempt };
 	f.data = line_data(h->m, &f.len);
-	if (jet_form_in(q, &f, m) == -1)
+	if (find_headers(q, h, &f) == -1 || jet_form_in(q, &f, m) == -1)
 		return -1;
 	c->at++;			/* what was not read is not done */
 	return 1;

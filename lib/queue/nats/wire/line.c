@@ -90,6 +90,7 @@
 	F(natsMsg_GetDataLength)			\
 	F(natsMsgHeader_Add)				\
 	F(natsMsgHeader_Get)				\
+	F(natsMsgHeader_Keys)				\
 	F(nats_GetLastError)
 
 /* nats.natsMsg_Destroy(m) is libnats' function of that name. */
@@ -461,27 +462,6 @@ set_login(const struct line *l, natsOptions *opts)
 	return s;
 }
 
-/* In place.  The library puts the result into JSON without escaping it. */
-static void
-decode_login(char *url)
-{
-	const char *p = url, *end = strrchr(url, '@');
-
-	for (; end != NULL && p < end; p++) {
-		char c = *p;
-
-		if (c == '%' && strspn(p + 1, "0123456789abcdefABCDEF") >= 2) {
-			c = (char)strtol((char[]){ p[1], p[2], 0 }, NULL, 16);
-			p += 2;
-			if (c == '"' || c == '\\')
-				*url++ = '\\';
-		}
-		if (c != '\0')		/* it would cut off the host */
-			*url++ = c;
-	}
-	memmove(url, p, strlen(p) + 1);
-}
-
 /* Scheme and login of the first server are those of all that have none. */
 static int
 spread(const char *first, const char *one, char **url)
@@ -506,15 +486,18 @@ set_servers(const struct line *l, natsOptions *opts, const char *servers)
 
 	while (s == NATS_OK && cnt < SERVERS_MAX &&
 	    (one = strsep(&rest, ",")) != NULL) {
-		if (*one != '\0' && spread(copy, one, &urls[cnt++]) == -1)
+		one += strspn(one, " ");
+		if (*one == '\0')
+			continue;
+		if (spread(copy, one, &urls[cnt++]) == -1)
 			s = NATS_NO_MEMORY;
-		else if (*one != '\0' && l->decode)
-			decode_login(urls[cnt - 1]);
+		else if (l->decode)
+			line_decode_login(urls[cnt - 1]);
 	}
 	if (s == NATS_OK)
 		s = nats.natsOptions_SetServers(opts,
 		    (const char **)(uintptr_t)urls, cnt);
-	if (s == NATS_OK && strstr(servers, "tls://") != NULL)
+	if (s == NATS_OK && strcasestr(servers, "tls://") != NULL)
 		s = nats.natsOptions_SetSecure(opts, true);
 	while (cnt > 0)
 		free(urls[--cnt]);
@@ -556,6 +539,7 @@ set_options(struct line *l, natsOptions *opts, const char *servers)
 static int
 connect_failed(natsStatus s)
 {
+	static const char *const files[] = { "NATS_CA", "NATS_CERT", "NATS_KEY" };
 	const char *text = nats.nats_GetLastError(NULL), *p;
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
@@ -567,6 +551,11 @@ connect_failed(natsStatus s)
 		errno = ENOMEM;
 		return -1;
 	}
+	/* Nor why it cannot open a file. */
+	for (size_t i = 0; s == NATS_SSL_ERROR && i < 3; i++)
+		if ((p = variable(files[i])) != NULL && access(p, R_OK) == -1)
+			return queue_fail(ECONNREFUSED, "%s: %s: %s", files[i], p,
+			    strerror(errno));
 	if (s == NATS_NO_SERVER || s == NATS_TIMEOUT || text == NULL ||
 	    *text == '\0' || status_errno(s) == ENOTCONN)
 		return queue_fail(ECONNREFUSED, "no server answers");
@@ -589,7 +578,7 @@ restore_pipe(const struct sigaction *was, const char *servers)
 {
 	struct sigaction sa = *was;
 
-	if (sa.sa_handler == SIG_DFL && strstr(servers, "tls://") != NULL)
+	if (sa.sa_handler == SIG_DFL && strcasestr(servers, "tls://") != NULL)
 		sa.sa_handler = on_pipe;
 	(void)sigaction(SIGPIPE, &sa, NULL);
 }
@@ -839,6 +828,22 @@ line_header(struct line_msg *m, const char *name)
 
 	return nats.natsMsgHeader_Get(nats_of(m), name, &value) == NATS_OK ?
 	    value : NULL;
+}
+
+/* libnats 3.4 takes the next line for an empty value, and fails if there is none. */
+bool
+line_headers_hidden(struct line_msg *m)
+{
+	const char **names = NULL, *value;
+	int cnt = 0;
+	natsStatus s = nats.natsMsgHeader_Keys(nats_of(m), &names, &cnt);
+	bool hidden = s != NATS_OK && s != NATS_NOT_FOUND;
+
+	for (int i = 0; i < cnt && !hidden; i++)
+		hidden = (value = line_header(m, names[i])) == NULL ||
+		    strncmp(value, "Nats-", 5) == 0 || strncmp(value, "Dsq-", 4) == 0;
+	free(names);
+	return hidden;
 }
 
 void

@@ -53,13 +53,17 @@ const char *line_subject(const struct line_msg *m);
 const char *line_reply(const struct line_msg *m);	/* "" if it has none */
 const void *line_data(const struct line_msg *m, size_t *len);	/* then a NUL */
 const char *line_header(struct line_msg *m, const char *name);	/* NULL: none */
+/* May line_header() miss a header Nats-* or Dsq-* that the message has? */
+bool	line_headers_hidden(struct line_msg *m);
 void	line_free(struct line_msg *m);
 /* Listen no more; what was on its way still arrives, before line_close(). */
 void	line_drain(struct line *l);
 
 #define LINE_NKEY_LEN	56U
 
-/* nkey.c: the public key of the seed in a file; lib: libnats.  EACCES. */
+/* login.c: the public key of the seed in a file; lib: libnats.  EACCES. */
 int	line_nkey(void *lib, const char *path, char key[LINE_NKEY_LEN + 1]);
+/* Decode %XX before the last "@", in place. */
+void	line_decode_login(char *url);
 
 #endif /* LIB_QUEUE_NATS_WIRE_LINE_H */

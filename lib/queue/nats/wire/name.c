@@ -100,21 +100,23 @@ split(const char *path, char **servers, char **name)
 {
 	const char *host = strstr(path, "://") + strlen("://");
 	const char *slash = end_of_servers(host), *usual = getenv("NATS_URL");
+	const char *rest;
 
 	if (slash == NULL || slash[1] == '\0')
 		return queue_fail(EINVAL, "the name is missing: "
 		    "nats://host/name");
 	if (usual == NULL || *usual == '\0')
 		usual = "localhost:4222";
+	usual += strspn(usual, ", ");
 	/* The scheme of the address stays first: tls:// holds for all servers. */
-	if (strncmp(usual, "nats://", 7) == 0)
-		usual += 7;
+	rest = usual + strcspn(usual, ":,");
+	rest = strncmp(rest, "://", 3) == 0 ? rest + 3 : usual;
 	if (slash != host)
 		*servers = strndup(path, (size_t)(slash - path));
-	else if (strncmp(usual, "tls://", 6) == 0)
+	else if (strncasecmp(usual, "tls://", 6) == 0)
 		*servers = strdup(usual);
 	else if (asprintf(servers, "%.*s%s", (int)(host - path), path,
-	    usual) == -1)
+	    rest) == -1)
 		*servers = NULL;
 	*name = strdup(slash + 1);
 	if (*servers != NULL && *name != NULL)

@@ -1,7 +1,9 @@
 /*
- * nkey: the public key of a user's seed.  libnats signs with the seed, but wants
- * to be told this key.  Both are base 32 of a prefix (two bytes in a seed, one in
- * a key), 32 bytes of Ed25519 and a CRC-16/XMODEM.
+ * login: decode what libnats does not: %XX in a password, and a user's NKey.
+ *
+ * libnats signs with the seed, but wants to be told the public key.  Both are base
+ * 32 of a prefix (two bytes in a seed, one in a key), 32 bytes of Ed25519 and a
+ * CRC-16/XMODEM.
  */
 
 #include "line.h"
@@ -9,6 +11,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/buf.h"
@@ -68,4 +71,25 @@ line_nkey(void *lib, const char *path, char key[LINE_NKEY_LEN + 1])
 		    (11 - bit % 8) & 31];
 	key[LINE_NKEY_LEN] = '\0';
 	return 0;
+}
+
+/* The library puts the result into JSON without escaping it. */
+void
+line_decode_login(char *url)
+{
+	const char *p = url, *end = strrchr(url, '@');
+
+	for (; end != NULL && p < end; p++) {
+		char c = *p;
+
+		if (c == '%' && strspn(p + 1, "0123456789abcdefABCDEF") >= 2) {
+			c = (char)strtol((char[]){ p[1], p[2], 0 }, NULL, 16);
+			p += 2;
+			if (c == '"' || c == '\\')
+				*url++ = '\\';
+		}
+		if (c != '\0')		/* it would cut off the host */
+			*url++ = c;
+	}
+	memmove(url, p, strlen(p) + 1);
 }

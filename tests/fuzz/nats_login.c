@@ -1,0 +1,76 @@
+/*
+ * nats_login: bytes as a server's URL, as a password, and as a file with a seed.
+ * Decoding never changes the host, and undoes encoding.  Nothing connects.
+ *
+ * Words:   lib/queue/nats/wire/login.c
+ */
+
+#include <dlfcn.h>
+#include <errno.h>
+#include <string.h>
+
+#include "fuzz.h"
+#include "lib/buf.h"
+#include "lib/queue/nats/wire/line.h"
+
+static void
+as_url(const char *text)
+{
+	const char *host = strrchr(text, '@'), *after;
+	char *url = strdup(text);
+
+	must(url != NULL);
+	line_decode_login(url);
+	after = host == NULL ? url : strrchr(url, '@');
+	must(after != NULL && strcmp(after, host == NULL ? text : host) == 0);
+	free(url);
+}
+
+static void
+as_password(const char *text)
+{
+	struct buf url = { 0 };
+	const char *got;
+
+	for (const char *p = text; *p != '\0'; p++)
+		must(buf_printf(&url, "%%%02x", (unsigned char)*p) == 0);
+	must(buf_put(&url, "@h", sizeof("@h")) == 0);
+	line_decode_login((char *)url.data);
+	for (got = (char *)url.data; *text != '\0'; text++) {
+		if (*text == '"' || *text == '\\')
+			must(*got++ == '\\');
+		must(*got++ == *text);
+	}
+	must(strcmp(got, "@h") == 0);
+	buf_release(&url);
+}
+
+static void
+as_seed(const uint8_t *data, size_t size)
+{
+	static void *lib;
+	char key[LINE_NKEY_LEN + 1];
+	FILE *f = fopen("seed", "we");
+
+	must(f != NULL && fwrite(data, 1, size, f) == size);
+	must(fclose(f) == 0);
+	must(lib != NULL || (lib = dlopen("libnats.so", RTLD_LAZY)) != NULL);
+	if (line_nkey(lib, "seed", key) == 0)
+		must(key[0] == 'U' && strlen(key) == LINE_NKEY_LEN);
+	else
+		must(errno == EACCES);
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	char *text = calloc(1, size + 1);
+
+	must(text != NULL);
+	memcpy(text, data, size);
+	as_url(text);
+	as_password(text);
+	as_seed(data, size);
+	free(text);
+	return 0;
+}
