@@ -19,7 +19,8 @@ take_result(struct consensus *c, uint64_t id, struct raft_append_entries_result 
 	(void)raft_match_index(&c->raft, id, &match);
 	p->forgot = (p->forgot || r->rejected != 0) && r->last_log_index < match;
 	p->full = (r->features & FEATURE_FULL) != 0;
-	if (cures(c, FAULT_LATE_REJECTION) && r->rejected != 0 && p->forgot) {
+	if (cures(c, FAULT_LATE_REJECTION) && r->rejected != 0 &&
+	    (p->forgot || r->rejected <= match)) {
 		r->last_log_index = match;
 		if (r->rejected <= match)
 			r->rejected = 0;

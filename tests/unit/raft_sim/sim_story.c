@@ -350,12 +350,17 @@ static void
 old_rejection(void)
 {
 	begin(2);
-	write_some(1);
-	net_link(n1, n2, LINK_DROPS);
-	run_ms(3 * sim.heartbeat_ms);
-	deliver(n1, &(struct raft_message){ .type = RAFT_APPEND_ENTRIES_RESULT,
-	    .append_entries_result = { .term = n1->d.term, .rejected = n1->p.next - 1 } });
-	expect_recovery();
+	/* n2 lacked the entry, or had another in its place. */
+	for (int other = 0; other < 2; other++) {
+		write_some(1);
+		net_link(n1, n2, LINK_DROPS);
+		run_ms(3 * sim.heartbeat_ms);
+		deliver(n1, &(struct raft_message){ .type = RAFT_APPEND_ENTRIES_RESULT,
+		    .append_entries_result = { .term = n1->d.term,
+		    .rejected = n1->p.next - 1,
+		    .last_log_index = other ? n1->p.next - 1 : 0 } });
+		expect_recovery();
+	}
 }
 
 /* A leader from a restored copy.  n3 must stop, which takes a process of its own. */
