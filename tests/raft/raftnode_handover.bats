@@ -66,6 +66,18 @@ restart_all() {
 	writers_content
 }
 
+@test "raftnode: no request fails when the leader is demoted or removed" {
+	raftctl -q init -n 4
+	node_options=(-e 1250ms)	# requests are held for the longest time
+	for i in 1 2 3 4; do node_start $i; done
+	wait_until 30 raftctl -q transfer n4
+	writers 1 2 4
+	raftctl -W 30 member demote n4
+	wait_until 30 raftctl -q transfer n3
+	raftctl -W 30 member remove n3
+	writers_content
+}
+
 @test "raftnode: the first vote for a node that was restarted is not lost" {
 	patient_cluster -n 3
 	for i in 1 3 2; do raftctl -W 30 transfer $i; done

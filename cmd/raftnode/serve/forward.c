@@ -144,14 +144,14 @@ on_answer(struct call *c, const unsigned char *data, size_t len)
 	end(f, NULL);
 }
 
-/* A leader that has handed over still answers; one that has failed is silent. */
+/* A leader that has stepped down still answers; one that has failed is silent. */
 static void
 check_uplink(const struct node *n, uint64_t leader, int64_t now)
 {
 	int64_t since = now - FORWARD_PATIENCE_NS;
 
 	if (sent.cnt == 0 ? uplink.to != leader || returned.cnt > 0 :
-	    uplink.to != leader &&
+	    uplink.to != leader && now - uplink.heard_ns >= n->o.election_ms * 1000000 &&
 	    consensus_silence_ms(n->consensus, uplink.to) >= n->o.election_ms)
 		hang_up("leader_changed");
 	else if (sent.cnt == 0 ? !call_connected(&uplink) && called_ns < since :
@@ -241,8 +241,9 @@ static uint64_t
 destination(const struct node *n)
 {
 	uint64_t leader = consensus_leader(n->consensus);
+	bool yields = n->resigning != NULL || consensus_transferring(n->consensus);
 
-	if (leader != 0 && (leader != n->o.id || !consensus_transferring(n->consensus))) {
+	if (leader != 0 && (leader != n->o.id || !yields)) {
 		unsettled_ns = 0;
 		return leader;
 	}

@@ -23,6 +23,13 @@ static struct errand {
 	struct mono until;
 } errands[ERRANDS_MAX];
 
+/*
+ * A leader that loses its vote steps down, and could not say what became of later
+ * entries.  So it first finishes the requests that it has taken; new ones are held.
+ */
+static struct consensus_change resignation;	/* ticket NULL: none waits */
+static struct mono resign_by;
+
 /* With error NULL, the slot has its answer. */
 static void
 end(struct errand *e, const char *error)
@@ -88,10 +95,26 @@ pass_on(struct node *n, const struct request *q)
 		end(e, FORWARD_UNREACHABLE);
 }
 
+static void
+resign(struct node *n)
+{
+	struct consensus_change change = resignation;
+
+	if (change.ticket == NULL)
+		return;
+	resignation.ticket = NULL;
+	if (consensus_serves(n->consensus))
+		consensus_change(n->consensus, &change);
+	else
+		member_changed(n, change.ticket, FORWARD_CHANGED);
+}
+
 /* The last leader still has some time to say how a change ended, above all a transfer. */
 void
 member_turn(struct node *n)
 {
+	if (n->resigning != NULL && (!round_busy(n) || mono_passed(resign_by)))
+		resign(n);
 	for (struct errand *e = errands; e < errands + ERRANDS_MAX; e++) {
 		if (e->slot == NULL)
 			continue;
@@ -105,7 +128,10 @@ member_turn(struct node *n)
 void
 member_changed(void *arg, void *ticket, const char *error)
 {
-	(void)arg;
+	struct node *n = arg;
+
+	if (ticket == n->resigning)
+		n->resigning = NULL;
 	if (error == NULL)
 		slot_reply(ticket, "+OK\r\n", 5);
 	else
@@ -138,6 +164,7 @@ member_command(struct node *n, const struct request *q)
 	struct consensus_change change = { .hung = node_hung(n),
 	    .fresh = mono_now().ns / 1000000 - n->hearing_ms < CONSENSUS_NEW_MS };
 
+	resign(n);		/* changes keep their order */
 	if (!parse(q, &change)) {
 		conn_error(q->conn, "ERR MEMBER LIST, ADD n, PROMOTE n, "
 		    "DEMOTE n, REMOVE n or TRANSFER [n]");
@@ -147,6 +174,11 @@ member_command(struct node *n, const struct request *q)
 		pass_on(n, q);
 	} else if (!consensus_serves(n->consensus)) {
 		conn_error(q->conn, CONSENSUS_TOO_NEW);
+	} else if (change.id == n->o.id && n->resigning == NULL &&
+	    (change.verb == CONSENSUS_DEMOTE || change.verb == CONSENSUS_REMOVE)) {
+		change.ticket = n->resigning = slot_new(q->conn);
+		resignation = change;
+		resign_by = mono_after(n->o.election_ms * 1000000);
 	} else {
 		change.ticket = slot_new(q->conn);
 		consensus_change(n->consensus, &change);

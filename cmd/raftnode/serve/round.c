@@ -367,12 +367,16 @@ round_due(struct node *n)
 
 /* --- for consensus ------------------------------------------------------- */
 
+bool
+round_busy(const struct node *n)
+{
+	return n->flying != NULL || n->next->writes_cnt + n->next->reads_cnt > 0;
+}
+
 static bool
 busy(void *arg)
 {
-	const struct node *n = arg;
-
-	return n->flying != NULL || n->next->writes_cnt + n->next->reads_cnt > 0;
+	return round_busy(arg);
 }
 
 void

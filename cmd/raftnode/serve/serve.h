@@ -131,6 +131,7 @@ struct node {
 	struct peers peers;
 	struct consensus *consensus;
 	struct fsm *fsm;	/* its state */
+	struct slot *resigning;	/* has asked this leader to give up its vote */
 	bool leaving;		/* no more requests of clients are read */
 	bool closing;		/* nor those of other nodes */
 	int64_t hearing_ms;	/* of others since then, by mono_now() */
@@ -208,6 +209,7 @@ void	round_init(struct node *n, struct consensus_user *user);
 void	round_add(struct node *n, const struct request *q, bool write);
 /* A write that nobody but this node has asked for. */
 void	round_propose(struct node *n, const struct resp_arg *argv, size_t argc);
+bool	round_busy(const struct node *n);	/* is any request unanswered? */
 void	round_submit(struct node *n);
 void	round_due(struct node *n);
 
