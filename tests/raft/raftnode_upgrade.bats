@@ -149,6 +149,15 @@ level() { [ "$(info "$1" level)" = "$2" ]; }
 	wait_until 30 agreed
 }
 
+@test "status: names a node of the second release, and no new one" {
+	old=$("$REPO/tests/support/release.sh" 4c5dfa6 raftnode raftctl)
+	raftctl -q init -n 2
+	begin 1 old
+	begin 2 new
+	named() { [ "$(raftctl status | grep '^n.:')" = 'n1: it runs an older release' ]; }
+	wait_until 30 named
+}
+
 waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 
 # bats test_tags=slow
@@ -330,7 +339,7 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	raftctl -q init -n 2
 	begin 1 old
 	begin 2 new
-	run -0 raftctl -W 30 -i 1 load <backup
+	run -0 raftctl -q -W 30 -i 1 load <backup
 	assert_match "$stderr" 'older release, so fencing tokens'
 	# A busy machine may elect n1 again.
 	jumped() {

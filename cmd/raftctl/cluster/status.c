@@ -241,8 +241,10 @@ warning(const char *info)
 	if (number(info, "bytes") > FSM_STATE_MAX / 10 * 9)
 		return "its data fills over 90% of the quota; at 100%, new keys "
 		    "and locks are refused";
-	return info_is(info, "level", "") ?
-	    "it runs an older release; new features wait for it" : NULL;
+	if (info_is(info, "level", ""))
+		return "it runs an older release; new features wait for it";
+	return strverscmp(info_field(info, "version", why, sizeof(why)), VERSION) < 0 ?
+	    "it runs an older release" : NULL;
 }
 
 /* Why a node cannot be relied on, or is although it is silent; NULL: all well. */

@@ -466,8 +466,7 @@ read_dump(struct entries *all)
  * cluster went on after the dump.  rev is the revision now; returns the new one.
  */
 static int64_t
-jump_above(struct client *c, const struct options *opt, int64_t highest,
-    int64_t rev)
+jump_above(struct client *c, int64_t highest, int64_t rev)
 {
 	const int64_t jump = (int64_t)FSM_RECOVERED_JUMP;
 	int64_t token = last_token(c), short_by = highest - MIN(rev, token);
@@ -488,7 +487,7 @@ jump_above(struct client *c, const struct options *opt, int64_t highest,
 		}
 		freeReplyObject(r);
 	}
-	if (why != NULL && !opt->quiet)
+	if (why != NULL)	/* even with -q: nothing else shows it */
 		warnx("%s, so fencing tokens and revisions may repeat those of "
 		    "the dumped cluster; stop its former clients", why);
 	return rev;
@@ -581,6 +580,7 @@ ctl_load(struct client *c, const struct options *opt, int argc, char *argv[])
 	struct entries all = { 0 };
 	int64_t from, highest;
 
+	(void)opt;
 	(void)argv;
 	if (argc != 0)
 		ctl_usage();
@@ -593,7 +593,7 @@ ctl_load(struct client *c, const struct options *opt, int argc, char *argv[])
 		errx(EX_CANTCREAT, "there are keys in this cluster already; "
 		    "nothing was loaded");
 	if (highest >= 0)
-		from = jump_above(c, opt, highest, from);
+		from = jump_above(c, highest, from);
 	client_set_undo(c, not_written);
 	ctl_tell(tell_loaded);
 	while (loaded < all.cnt) {
