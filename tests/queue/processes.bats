@@ -474,6 +474,29 @@ SCRIPT
 	assert_eq "$stderr" ''
 }
 
+@test "queue: a full disk is freed of messages with ids, and no id is forgotten" {
+	need_unshare -m
+	mkdir disk
+	cat >script <<'SCRIPT'
+mount -t tmpfs -o size=40m tmpfs disk || exit 99
+cd disk
+seq -f "%g	$(printf %600s x)" 100000 2>/dev/null | qpush -I 1 q 2>/dev/null
+echo "push $?"
+cat /dev/zero >filler 2>/dev/null
+n=$(qpop -a q | wc -l)
+[ "$n" -gt 15000 ] && echo many
+qctl compact -q q
+export DSUTILS_BOOT_ID=another
+{ seq "$n"; echo new; } | qpush -I 1 q
+qpop -a q
+qctl verify q
+SCRIPT
+	run "${space[@]}" sh script
+	[ "$status" -ne 99 ] || skip 'cannot mount here'
+	assert_eq "$output" $'push 75\nmany\nnew'
+	assert_eq "$stderr" ''
+}
+
 @test "queue: on a full disk consumers go on after every reboot, and make room" {
 	need_unshare -m
 	mkdir disk

@@ -11,20 +11,24 @@
  * system cannot set blocks aside there is no such promise.
  */
 
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
+#include "lib/buf.h"
 #include "lib/fsdur.h"
 #include "lib/share.h"
 #include "disk.h"
 
 #define BEHIND		(INT64_C(1) << 20)	/* an end: at least so much */
 #define FILL_MIN	(INT64_C(16) << 10)
+#define ID_BYTES	150U		/* its two entries in a checkpoint */
 #define ROOM		".room"
 
 /* On a full disk as much as there is, but -1 all the same. */
@@ -68,24 +72,61 @@ fill(int fd, int64_t least, int64_t most)
 	return r;
 }
 
-/* For some checkpoints like the newest, and a segment of the journal. */
-static int64_t
-room_size(const struct disk *disk)
+struct weight {			/* bytes of a checkpoint */
+	int64_t ids, rest;
+};
+
+static struct weight
+weigh(const struct disk *disk, uint64_t checkpoint)
 {
+	struct weight w = { 0, 0 };
+	unsigned char raw[16];
 	struct stat st;
 	char name[17];
+	int fd;
 
-	wal_name(word_get(&disk->page.ctl->checkpointed), name);
-	if (fstatat(disk->files.state_fd, name, &st, 0) == -1)
-		st.st_size = 0;
+	wal_name(checkpoint, name);
+	fd = openat(disk->files.state_fd, name, O_RDONLY | FSDUR_INSIDE);
+	if (fd == -1)
+		return w;
+	if (fstat(fd, &st) == 0 && pread(fd, raw, sizeof(raw),
+	    CHECKPOINT_IDS_AT) == (ssize_t)sizeof(raw)) {
+		uint64_t cnt = le_get64(raw + 8) - le_get64(raw);
+
+		w.ids = (int64_t)MIN(cnt * ID_BYTES, (uint64_t)st.st_size);
+		w.rest = st.st_size - w.ids;
+	}
+	close(fd);
+	return w;
+}
+
+/*
+ * For some checkpoints like the newest, and a segment of the journal.  Consumers
+ * add no ids, so those need no margin: they are in the two checkpoints that are
+ * kept, and in the one that is being written.
+ */
+static int64_t
+room_size(const struct disk *disk, uint64_t ids_cnt)
+{
+	struct weight kept[2] = { { 0, 0 }, { 0, 0 } };
+	uint64_t *points = NULL;
+	size_t cnt = 0;
+	int64_t ids;
+
+	if (wal_list(disk->files.state_fd, &points, &cnt) == 0) {
+		for (size_t i = 0; i < 2 && i < cnt; i++)
+			kept[i] = weigh(disk, points[cnt - 1 - i]);
+		free(points);
+	}
+	ids = MAX((int64_t)(ids_cnt * ID_BYTES), kept[0].ids);
 	return (int64_t)(JOURNAL_SEGMENT + JOURNAL_SPARE) + (64 << 10) +
-	    4 * st.st_size;
+	    4 * kept[0].rest + MAX(ids, 3 * ids - kept[0].ids - kept[1].ids);
 }
 
 int
-reserve_fill(struct disk *disk)
+reserve_for_ids(struct disk *disk, uint64_t ids_cnt)
 {
-	int64_t room = room_size(disk);
+	int64_t room = room_size(disk, ids_cnt);
 	char name[24];
 	int r;
 
@@ -103,6 +144,12 @@ reserve_fill(struct disk *disk)
 		    disk->files.file_mode, disk->files.gid), room, room);
 	word_put(&disk->page.ctl->no_space, r == -1);
 	return r;
+}
+
+int
+reserve_fill(struct disk *disk)
+{
+	return reserve_for_ids(disk, 0);
 }
 
 int

@@ -27,6 +27,7 @@
 #include "rows.h"
 
 #define EXPIRE_STEP	64
+#define RESERVE_STEP	256U		/* ids between two looks at the reserve */
 #define WINDOW_MAX	(RECENT_MAX / 2)	/* with a larger one, no lag */
 #define LAG_MAX		(UINT64_C(128) << 20)	/* bytes that others must read */
 #define LAG_ROOM	(UINT64_C(128) << 20)	/* free, for catching up later */
@@ -294,6 +295,19 @@ ids_prepare(struct txn *tx, bool stream)
 	if (catch_up(tx) == -1 || to_keep(tx, &keep) == -1)
 		return -1;
 	return expire(tx, keep);
+}
+
+int
+ids_reserve(struct txn *tx, uint64_t more)
+{
+	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
+	uint64_t cnt = tx->root->ids_next - tx->root->ids_first +
+	    (lag(tx) > 0 ? recent_count(tx->recent) : 0);
+	uint64_t then = cnt + more < window ? cnt + more : window;
+
+	if (then / RESERVE_STEP <= cnt / RESERVE_STEP)
+		return 0;
+	return reserve_for_ids(tx->disk, then);
 }
 
 /* --- whose id it is ------------------------------------------------------ */

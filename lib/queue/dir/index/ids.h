@@ -13,6 +13,8 @@ bool	ids_lacking(const struct txn *tx, uint64_t pos);
  * likely to follow, so the index may go on lagging.
  */
 int	ids_prepare(struct txn *tx, bool stream);
+/* After ids_prepare(): set aside what checkpoints need for so many more ids. */
+int	ids_reserve(struct txn *tx, uint64_t more);
 /*
  * 1: the id belongs to message *seq, whose batch ends at *end, so a push of it
  * is a duplicate.  ahead: the ids before it in the batch being pushed.  moved:

@@ -182,7 +182,7 @@ dedup_decide(struct txn *tx, struct dedup *d, uint32_t *kept, uint64_t *end)
 	d->ids_cnt = d->end = 0;
 	if (ids_prepare(tx, d->stream) == -1 ||
 	    (attr_now(tx->disk, ATTR_MAX_PER_KEY) != 0 && scan_all(tx) == -1) ||
-	    decide(tx, d) == -1)
+	    decide(tx, d) == -1 || ids_reserve(tx, d->ids_cnt) == -1)
 		return -1;
 	*kept = d->kept;
 	*end = d->end;
