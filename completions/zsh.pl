@@ -102,9 +102,9 @@ sub item {
 }
 
 for my $page (@ARGV) {
-	my ($prog) = $page =~ m{([^/]+)\.[158]$} or next;
+	my ($prog) = $page =~ m{([^/]+)\.[18]$} or next;
 	# The page of a verb, such as raftctl-lock(1), adds to its program.
-	$prog =~ s/^(cap-demo|[a-z]+).*/$1/ if $page !~ /5$/;
+	$prog =~ s/^(cap-demo|[a-z]+).*/$1/;
 	my ($section, $before) = ("", "");
 	open(my $f, "<", $page) or die "$page: $!\n";
 	chomp(my @lines = <$f>);
@@ -115,14 +115,16 @@ for my $page (@ARGV) {
 		    $line =~ /^\.(?:Op )?Cm (.*)/;
 		verb($prog, $1) if $prog =~ /^(?:qctl|raftctl)$/ &&
 		    $line =~ /^\.It Cm ((?!\S+ Ns ).*)/;
-		if ($prog eq "partsim-control" && $line =~ /^\.It Ic (?!count)/) {
-			verb("partsim", $_) for $line =~ /(?:It Ic|, Ic|,) ([a-z-]+)/g;
-		}
 		item($prog, $1, @lines) if $section eq "DESCRIPTION" &&
-		    $page !~ /5$/ && $line =~ /^\.It (.*)/;
+		    $line =~ /^\.It (.*)/;
 		$before = $line;
 	}
 }
+
+# The verbs of a net are spread over several pages; bash's completion lists them.
+open(my $bash, "<", $0 =~ s/zsh\.pl$/partsim/r) or die "partsim: $!\n";
+join("", <$bash>) =~ /'(up run [^']*)'/ or die "partsim: no list of verbs\n";
+verb("partsim", $_) for split(" ", "$1");
 
 my @progs = sort keys %options;
 my $second = join("", map { "\t$_:2) compadd @{[sort keys %{$second{$_}}]} ;;\n" }

@@ -124,7 +124,7 @@ zsh_completions() {
 	local verbs
 	spawn_ready partsim -C net up -n 2
 	verbs=$(partsim -C net help | grep -oE '^[a-z-]+( |$)' |
-	    xargs printf '%s\n' up run every repeat | sort | xargs)
+	    xargs printf '%s\n' up run exec every repeat | sort | xargs)
 	assert_eq "$(offers partsim '')" "$verbs"
 	assert_eq "$(offers partsim -C net cut '')" 'n1 n2'
 	assert_eq "$(PARTSIM_NET=net offers partsim kill '')" 'n1 n2'
