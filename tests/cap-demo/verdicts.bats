@@ -114,15 +114,6 @@ setup() {
 	figures h out
 }
 
-# bats test_tags=slow
-@test "cap-demo probe: operations that were left out were not answered, 2" {
-	start_net 2
-	# Strong commands hang under the cut, and leave no room for eventual ones.
-	run -2 probe_files strong '! is_cut || partsim -q wait 4s' -W 8s -r 70 \
-	    --eventual-get 'head -n 1 {key}' --eventual-put "$file_put"
-	assert_match "$output" 'their availability: too little was asked'
-}
-
 @test "cap-demo probe: puts that start just before healing, after ^Z, show nothing" {
 	start_net 2
 	# The puts hang from the stop until healing, and n2 reads old values.

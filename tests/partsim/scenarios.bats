@@ -898,6 +898,7 @@ lost 90 x
 	partsim -q dup n1 n2 1
 	perls <<-'EOF'
 		my $l = l("net/n2/raft", 1); my $c = c("net/n1/to/n2");
+		alarm 280;	# a million events take a busy machine over a minute
 		if (!fork) {	# three events a line, and some after the million
 			all($c, "\n" x 334000);
 			system("partsim -q wait carried n1 n2 668000");

@@ -122,7 +122,7 @@ recipe() {
 	qctl create jobs groups=main,mail
 	qpush jobs one
 	run -123 qpop -g mail jobs sh -c 'exit 65'
-	run -1 sh -c "$(recipe '^. qdepth .*-A 10m' | head -n 1)"
+	run -1 sh -c "$(recipe '^. qdepth .*-A 10m' | head -n 2)"
 }
 
 @test "recipes: a backup that fails says so, and spares the last one" {

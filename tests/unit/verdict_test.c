@@ -240,6 +240,15 @@ n1_always_slow(struct rec *c)
 }
 
 static void
+asked_only_at_first(struct rec *c)
+{
+	if (c->phase == DURING) {
+		c->start = CUT + (c->start - CUT) / 2;
+		c->end = c->start + MS;
+	}
+}
+
+static void
 n2_is_read_only(struct rec *c)
 {
 	refuse_if(c, c->node == 2 && c->put);
@@ -378,6 +387,15 @@ nodes_that_differ(void)
 	expect("kept apart", WRONG, INCONCLUSIVE, 2, "another fault pauses n3");
 }
 
+/* Strong commands that hang can leave no room to start eventual ones. */
+static void
+operations_left_out(void)
+{
+	expect(EVENTUAL(asked_only_at_first), WRONG, BEHAVED_AP, 0, "every side");
+	r.skipped = 80;
+	expect("left out", WRONG, INCONCLUSIVE, 2, "too little was asked");
+}
+
 /* Our own replicas promise more: eventual operations never stop. */
 static void
 own_replicas(void)
@@ -400,6 +418,7 @@ main(void)
 	late_answers();
 	doubtful_nets();
 	nodes_that_differ();
+	operations_left_out();
 	own_replicas();
 	free(r.recs);
 	return tap_end();
