@@ -326,7 +326,8 @@ other_than() {
 	# Whoever is to lead writes its term down first.
 	raftctl -W 5 transfer "n$f" || :
 	wait_status 74 "${node_pid[f]}"
-	grep -q 'disk_error' "${node_err[f]}"
+	# The periodic look at the directory may come before that write.
+	grep -qE 'disk_error|the log was deleted' "${node_err[f]}"
 	run -0 raftctl -W 30 put a 1
 }
 
