@@ -5,31 +5,43 @@
  */
 
 #include <err.h>
-#include <regex.h>
+#include <fnmatch.h>
 #include <string.h>
 
 #include "run.h"
 
-static bool
-matches(const char *text, const char *pattern)
-{
-	regex_t r;
-	bool found;
+/* Shell patterns: glibc's regcomp(3) can crash when it runs out of memory. */
+#define ANY(...)	((const char *const []){ __VA_ARGS__, NULL })
 
-	if (regcomp(&r, pattern, REG_EXTENDED | REG_NOSUB) != 0)
-		return false;
-	found = regexec(&r, text, 0, NULL, 0) == 0;
-	regfree(&r);
-	return found;
+static bool
+matches(const char *text, const char *const *patterns)
+{
+	while (*patterns != NULL && fnmatch(*patterns, text, FNM_EXTMATCH) != 0)
+		patterns++;
+	return *patterns != NULL;
 }
 
 static char *const *
-find_word(char *const *words, const char *pattern)
+find_word(char *const *words, const char *const *patterns)
 {
 	for (; words != NULL && *words != NULL; words++)
-		if (matches(*words, pattern))
+		if (matches(*words, patterns))
 			return words;
 	return NULL;
+}
+
+/* Is there a "while read" that has no "||" for a last line without a newline? */
+static bool
+reads_whole_lines(const char *script)
+{
+	for (const char *p = script; (p = strstr(p, "while ")) != NULL; p++) {
+		size_t len = strcspn(p, ";|\n");
+
+		if (p[len] != '|' && p[len] != '\0' &&
+		    memmem(p, len, "read", 4) != NULL)
+			return true;
+	}
+	return false;
 }
 
 /* The script of "sh -c", followed by its $0, $1 and so on; or NULL. */
@@ -37,7 +49,8 @@ static char *const *
 find_script(char *const *command)
 {
 	char *const *word = find_word(find_word(command,
-	    "(^|/)(a|ba|da|k|mk|z)?sh$"), "^-[a-z]*c[a-z]*$");
+	    ANY("?(a|ba|da|k|mk|z)sh", "*/?(a|ba|da|k|mk|z)sh")),
+	    ANY("-*([a-z])c*([a-z])"));
 
 	return word == NULL || word[1] == NULL || strcmp(word[1], "{}") == 0 ?
 	    NULL : word + 1;
@@ -48,10 +61,11 @@ check_argument(char *const *script)
 {
 	if (script[1] == NULL || (strcmp(script[1], "{}") == 0 &&
 	    script[2] == NULL)) {
-		if (!matches(*script, "\\$\\{?0"))
+		if (!matches(*script, ANY("*$0*", "*${0*")))
 			warnx("the message becomes $0 of the script, not $1; "
 			    "put the word sh after the script");
-	} else if (!matches(*script, "\\$[{#!]*[0-9@*Q]|for |\\. |source ")) {
+	} else if (!matches(*script, ANY("*$[0-9@*Q]*", "*${[0-9@*Q]*",
+	    "*${[#!][0-9@*Q]*", "*for *", "*. *", "*source *"))) {
 		warnx("the script does not use its message; -x passes it as "
 		    "\"$1\"");
 	}
@@ -67,17 +81,17 @@ slips_check(const struct options *o)
 	if (o->argument || o->quiet || o->worker)
 		return false;
 	/* Some programs have a {} or a $1 of their own. */
-	if (find_word(o->command, "(^|[ \"'])\\{\\}($|[ \"';])") != NULL &&
-	    find_word(o->command, "xargs|find|parallel|jq|python|node|perl") ==
-	    NULL)
+	if (find_word(o->command, ANY("{}", "{}[ \"';]*", "*[ \"']{}",
+	    "*[ \"']{}[ \"';]*")) != NULL &&
+	    find_word(o->command, ANY("*xargs*", "*find*", "*parallel*", "*jq*",
+	    "*python*", "*node*", "*perl*")) == NULL)
 		warnx("{} stands for the message only with -x");
 	if (script == NULL)
 		return false;
 	if ((script[1] == NULL || script[2] == NULL) &&
-	    matches(*script, "\\$\\{?[1@*]") &&
-	    !matches(*script, "awk|perl|sh -c|set (--|\\$)|\\(\\)"))
+	    matches(*script, ANY("*$[1@*]*", "*${[1@*]*")) &&
+	    !matches(*script, ANY("*awk*", "*perl*", "*sh -c*", "*set --*",
+	    "*set $*", "*[(])*")))
 		warnx("the script uses $1, which is the message only with -x");
-	/* read(1) fails on a last line without a newline. */
-	return o->batch == 1 && !o->json &&
-	    matches(*script, "while [^;|\n]*read[^;|\n]*[;\n]");
+	return o->batch == 1 && !o->json && reads_whole_lines(*script);
 }
