@@ -153,7 +153,7 @@ memory(char *argv[])
 		}
 		usleep(2000);
 	}
-	if (status != 0)
+	if (!WIFEXITED(status) || WEXITSTATUS(status) > 1)	/* 1 is a "no" */
 		errx(1, "%s: status %#x", argv[0], (unsigned int)status);
 	fprintf(stderr, "%ld\n", most);
 }
