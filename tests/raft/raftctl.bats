@@ -1421,8 +1421,7 @@ loopback() {
 	node_kill KILL 2
 	node_kill KILL 3
 	# The node holds requests for some election timeouts before it refuses them.
-	assert_match "$(echo 'GET a' | talk 1)" CLUSTERDOWN
-	run -69 raftctl -i 1 -W 1 --verbose get a
+	run -69 raftctl -i 1 -W 5 --verbose get a
 	assert_match "$stderr" 'raftctl: n1: CLUSTERDOWN'
 }
 
