@@ -105,7 +105,8 @@ other() {
 agreed() {
 	raftctl status >status.txt || return
 	! grep -q down status.txt || return
-	[ "$(awk '/^n[0-9]/ { print $NF }' status.txt | sort -u | wc -l)" -eq 1 ]
+	[ "$(awk '/^n[0-9]/ && !/older release$/ { print $NF }' status.txt |
+	    sort -u | wc -l)" -eq 1 ]
 }
 
 build_load() {
