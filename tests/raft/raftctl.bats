@@ -863,7 +863,7 @@ with_stranger() {
 @test "lock: waiting in line writes nothing to the log, whoever leads" {
 	local before asked l
 	cluster 3
-	wait_level() { [ "$(info 1 level)" = 1 ]; }
+	wait_level() { [ "$(info 1 level)" = 2 ]; }
 	wait_until 30 wait_level
 	spawn raftctl lock -t 600s l sleep 600
 	held() { [ "$(raftctl lock | cut -f 5)" = "$1" ]; }

@@ -867,7 +867,7 @@ elect_n1() {
 	node_start 2
 	raftctl -W 30 member add n3
 	node_start 3
-	decided() { [ "$(info 1 level)" = 1 ]; }
+	decided() { [ "$(info 1 level)" = 2 ]; }
 	wait_until 30 decided
 	wait_until 30 raftctl -q transfer 1
 	raftctl -W 30 put a 1

@@ -70,7 +70,7 @@ write_alone() {
 }
 
 # The node has applied the entry that turns the new features on.
-decided() { [ "$(info "$1" level)" = 1 ]; }
+decided() { [ "$(info "$1" level)" = 2 ]; }
 
 failing_start() {	# node, then settings of the shim
 	mkdir -p "raft/n$1/data/log"

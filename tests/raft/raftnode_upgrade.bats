@@ -112,7 +112,7 @@ level() { [ "$(info "$1" level)" = "$2" ]; }
 	step 2 new
 	assert_eq "$(info 1 level)$(info 2 level)" 00
 	step 3 new
-	for i in 1 2 3; do wait_until 30 level $i 1; done
+	for i in 1 2 3; do wait_until 30 level $i 2; done
 	wait_until 30 compared $(($(cat same) + 50))
 	[ ! -s "$watcher_err" ]
 	kill "$load_pid"
@@ -142,8 +142,12 @@ level() { [ "$(info "$1" level)" = "$2" ]; }
 	load_start 1000
 	watch_digests
 	wait_until 30 compared 1
-	for i in 1 2 3; do step $i new; done
-	step 3 old
+	for i in 1 2; do step $i new; done
+	step 2 old
+	step 2 new
+	assert_eq "$(info 1 level)$(info 2 level)" 11
+	step 3 new
+	for i in 1 2 3; do wait_until 30 level $i 2; done
 	kill "$load_pid" "$watcher"
 	load_judge 1000
 	wait_until 30 agreed
@@ -158,6 +162,17 @@ level() { [ "$(info "$1" level)" = "$2" ]; }
 	wait_until 30 named
 }
 
+@test "upgrade: a new leader raises the level as far as all members understand" {
+	old=$("$REPO/tests/support/release.sh" 4c5dfa6 raftnode raftctl)
+	raftctl -q init -n 3
+	for i in 1 2; do begin $i new; done
+	raftctl -W 30 wait
+	begin 3 old
+	wait_until 30 level 3 1
+	replace 3 new
+	wait_until 30 level 3 2
+}
+
 waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 
 # bats test_tags=slow
@@ -166,7 +181,7 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	raftctl -q init -n 3
 	for i in 1 2 3; do begin $i new; done
 	raftctl -W 30 wait
-	wait_until 30 level "$(leader | tr -d n)" 1
+	wait_until 30 level "$(leader | tr -d n)" 2
 	run -75 raftctl -W 2 member replace n3 n4
 	spawn "$old/raftnode" -C "$RAFT_DIR" -i 4
 	run ! raftctl -W 3 member replace n3 n4

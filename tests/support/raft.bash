@@ -57,7 +57,7 @@ node_kill() {
 info() { raftctl_info "$1" | tr -d '\r' | sed -n "s/^$2://p"; }
 
 # Does n1 use the features that came after release 0.1?
-leveled() { [ "$(info 1 level)" = 1 ]; }
+leveled() { [ "$(info 1 level)" = 2 ]; }
 
 # INFO without redis-cli: an inline command, closed by QUIT.
 raftctl_info() {

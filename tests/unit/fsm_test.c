@@ -264,7 +264,7 @@ test_level(void)
 	DO("LOCK l B 1000", ":0\r\n");
 	argc = split("LOCK l B 1000", copy, argv);
 	ok(!fsm_waits(f, argv, argc, 1), "level 0: waiting needs entries");
-	DO(FSM_RAISE " 2", ":0\r\n");
+	DO(FSM_RAISE " 3", ":0\r\n");
 	DO(FSM_RAISE " 1", ":1\r\n");
 	fsm_info(f, &info);
 	is_uint(info.level, 1, "level 1: as all have agreed");
@@ -306,9 +306,9 @@ test_level(void)
 	ok(memcmp(b.b.data, "RFB2", 4) == 0, "level 1: entries bear its mark");
 	is_int(fsm_apply(f, b.b.data, b.b.len, NULL, NULL), 0,
 	    "level 1: they are applied");
-	b.b.data[3] = '3';
+	b.b.data[3] = '4';
 	is_int(fsm_apply(f, b.b.data, b.b.len, NULL, NULL), -1,
-	    "level 2: they are refused, not misunderstood");
+	    "level 3: they are refused, not misunderstood");
 	buf_release(&b.b);
 }
 

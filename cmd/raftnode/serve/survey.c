@@ -33,25 +33,29 @@ static struct member members[CLUSTER_NODES_MAX];
 static size_t members_cnt;	/* without this node */
 static unsigned int rounds;	/* in which nobody with room was found */
 
-/* If all have said since they were asked last that they understand it. */
+/* To the highest level that all have said they understand since they were asked last. */
 static void
 raise_level(struct node *n)
 {
 	struct resp_arg argv[2] = {
 	    { (const unsigned char *)FSM_RAISE, strlen(FSM_RAISE) } };
+	struct fsm_info info;
+	uint64_t level = FSM_LEVEL;
 	char text[16];
 	size_t i;
 
 	for (i = 0; i < members_cnt; i++)
-		if (members[i].answer[LEVEL] < FSM_LEVEL)
-			return;
-	if (!consensus_serves(n->consensus) || n->entry_full)
+		if (members[i].answer[LEVEL] < level)
+			level = members[i].answer[LEVEL];
+	fsm_info(n->fsm, &info);
+	if (level <= info.level || !consensus_serves(n->consensus) || n->entry_full)
 		return;
-	argv[1].len = (size_t)snprintf(text, sizeof(text), "%d", FSM_LEVEL);
+	argv[1].len = (size_t)snprintf(text, sizeof(text), "%d", (int)level);
 	argv[1].data = (const unsigned char *)text;
 	round_propose(n, argv, 2);
 	/* An older node must stop at this entry: there may never be a next. */
-	n->next->batch.level = FSM_LEVEL;
+	if (n->next->batch.level < level)
+		n->next->batch.level = level;
 }
 
 static void

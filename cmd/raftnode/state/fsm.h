@@ -33,8 +33,9 @@
  * 0	release 0.1
  * 1	who waits for a lock has no lease: waiting needs no entries; the state
  *	knows who made the entries
+ * 2	transactions; host names in the addresses of members
  */
-#define FSM_LEVEL	1		/* the highest that is understood here */
+#define FSM_LEVEL	2		/* the highest that is understood here */
 #define FSM_RAISE	"LEVEL"		/* n */
 
 struct fsm;
