@@ -153,17 +153,23 @@ start_redis() {
 	proves 4 16 0 $'\nstrong: behaved CP in this run\n' -- --timeout 3s
 }
 
-# The script of dsutils-recipes(7), with the ports of this test and short probes.
+# examples/etcd-probe.sh, with the ports of this test and probes of 2 (or $1) seconds.
 save_trial() {
-	sed -n '/^[.]\\" file: trial/,/^[.]Ed/p' \
-	    "$REPO/man/dsutils-recipes.7" |
-	    base=$base perl -pe '$_ = "" if /^[.]/; s/\\e/\\/g; s/-W .*?\)s/-W 2s/;
-		s/:23([789])(\$i|\d)/:\$(($ENV{base} + ($1 - 7) * 3 + $2))/g' >trial
+	base=$base seconds=${1-2} perl -pe 's/-W .*?\)s/-W $ENV{seconds}s/;
+	    s/:23([789])(\$i|\d)/:\$(($ENV{base} + ($1 - 7) * 3 + $2))/g' \
+	    "$REPO/examples/etcd-probe.sh" >trial
 	chmod +x trial
 	mkdir bin
 }
 
 trial() { PATH=$PWD/bin:$PATH partsim run -n 3 ./trial 2>log | lincheck; }
+
+# bats test_tags=slow
+@test "recipes: a trial finds etcd linearizable" {
+	save_trial '$((12 * slow))'
+	run -0 trial
+	assert_eq "$output" linearizable
+}
 
 # bats test_tags=slow
 @test "recipes: a trial that cut nothing off is not called linearizable" {

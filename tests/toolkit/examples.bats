@@ -9,8 +9,8 @@ load ../support/hosts
 
 # What pages take for granted to be there.
 setup_file() {
-	PEERS=$("$REPO/tests/support/peers.sh" curl etcd-server \
-	    etcd-client nats-server redis-server redis-tools socat)
+	PEERS=$("$REPO/tests/support/peers.sh" curl nats-server \
+	    redis-server redis-tools socat)
 	export PEERS
 }
 
