@@ -28,6 +28,8 @@ packages() {
 	build	-		libxxhash-dev
 	build	-		libjson-c-dev
 	build	-		libnats-dev
+	raft	-		liblua5.1-0-dev
+	raft	-		libseccomp-dev
 	raft	-		libuv1-dev
 	raft	-		libhiredis-dev
 	test	bats		bats
@@ -42,6 +44,9 @@ packages() {
 	test	systemd-analyze	systemd
 	test	node		nodejs
 	test	-		python3
+	test	-		python3-redis
+	test	-		ruby
+	test	-		ruby-redis
 	test	zsh		zsh
 	test	xz		xz-utils
 	lint	clang		clang
@@ -60,6 +65,7 @@ packages() {
 	bench	-		python3-rq
 	bench	curl		curl
 	bench	ip		iproute2
+	npm	npm		npm
 	fuzz	clang		clang
 	fuzz	-		libclang-rt-dev
 	END

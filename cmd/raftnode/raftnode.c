@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/raftnode/script/script.h"
 #include "cmd/raftnode/serve/serve.h"
 #include "lib/exits.h"
 #include "lib/log.h"
@@ -40,6 +41,8 @@ static const struct opt options[] = {
 	{ OPT_LAST, "last", NULL, "print where the log ends, and exit" },
 	{ 'l', "links", NULL, "reach other nodes only through the links of "
 	    "partsim(1)" },
+	{ 'm', "master-name", "name", "answer as Redis Sentinel does for a master "
+	    "of this name" },
 	{ OPT_PASSWORD, "password-file", "file", "ask clients over TCP for the "
 	    "password in this file" },
 	{ 'q', "quiet", NULL, "log only warnings and errors" },
@@ -56,7 +59,7 @@ static const struct opt options[] = {
 static const struct opt_set set = {
 	.options = options,
 	.synopses = (const char *const[]){ "-C dir -i id [-lqv] [-a addr] "
-	    "[-b heartbeat] [-e election] [-r reserve] [--password-file file] "
+	    "[-b heartbeat] [-e election] [-m name] [-r reserve] [--password-file file] "
 	    "[--ready-fd fd] [--snapshot-entries count]",
 	    "-C dir -i id --last", NULL },
 	.about = "Run one node of a cluster.",
@@ -109,6 +112,9 @@ one_option(struct options *o, int ch)
 	case 'l':
 		o->links = true;
 		break;
+	case 'm':
+		o->master_name = optarg;
+		break;
 	case OPT_LAST:
 		o->last = true;
 		break;
@@ -146,6 +152,8 @@ parse(struct options *o, int argc, char *argv[])
 	    o->heartbeat_ms * 2 > o->election_ms)
 		errx(EX_USAGE, "the heartbeat must be at most half of the "
 		    "election timeout, and that at least 10ms");
+	if (o->master_name != NULL && o->listen == NULL)
+		errx(EX_USAGE, "--master-name needs --listen");
 }
 
 /* Whoever reaches an address that is not this machine's own may do everything. */
@@ -307,6 +315,8 @@ main(int argc, char *argv[])
 	struct node *n = &node;
 	char id[32];
 
+	if (argc == 1 && strcmp(argv[0], SCRIPT_PROCESS) == 0)
+		script_main();
 	standard_streams();
 	n->o = (struct options){ .election_ms = 300, .heartbeat_ms = 50,
 	    .reserve = UINT64_C(64) << 20, .ready_fd = -1,

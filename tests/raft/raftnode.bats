@@ -458,7 +458,7 @@ vote_twice() {
 	assert_eq "$(cli n1 ECHO hello)" hello
 	assert_eq "$(cli n1 SELECT 0)" OK
 	assert_match "$(cli n1 SELECT 1)" '^ERR'
-	assert_match "$(cli n1 HELLO 3)" '^NOPROTO'
+	assert_match "$(cli n1 HELLO 4)" '^NOPROTO'
 	assert_match "$(cli n1 HELLO 2)" raftnode
 	assert_eq "$(cli n1 SET t 1 PX 60000)" OK
 	assert_match "$(cli n3 TTL t)" '^(59|60)$'
@@ -489,7 +489,7 @@ vote_twice() {
 	assert_eq "$(says 'SCAN 0 MATCH a COUNT 9 TYPE string')" '*2 $1 0 *1 $1 a'
 	assert_eq "$(says 'SCAN 0 TYPE list')" '*2 $1 0 *0'
 	assert_eq "$(says 'KEYS [x-]')" '*1 $1 -'
-	assert_match "$(says 'EXPIRE a 9 NX' 'EXPIRE a 1000000001' 'TTL a')" \
+	assert_match "$(says 'EXPIRE a 9 NX NX' 'EXPIRE a 1000000001' 'TTL a')" \
 	    '^-ERR .* -ERR .* :-1$'
 }
 
@@ -566,13 +566,6 @@ vote_twice() {
 	    "x" x 600000, "\r\n", "KEEPALIVE l a\r\n" x 3000' | talk 1 >answers
 	assert_eq "$(grep -c '^:0' answers)" 3000
 	[ "$(info 1 last)" -le $((before + 2)) ]
-}
-
-@test "raftnode: nothing of a transaction is done, as there are none" {
-	cluster 1
-	run cli n1 <<<$'MULTI\nSET a 1\nSET b 1\nEXEC\nSET c 1'
-	assert_eq "$(grep -c '^ERR .*MULTI' <<<"$output")" 4
-	assert_eq "$(raftctl list)" c
 }
 
 # Programs like nc(1) close their side when their input ends.

@@ -133,8 +133,7 @@ test_keys(void)
 	ASK("KEYS p/[13]", "*2\r\n$3\r\np/1\r\n$3\r\np/3\r\n");
 	ASK("KEYS *2*", "*1\r\n$3\r\np/2\r\n");
 	ASK("KEYS [^a-z]*", "*0\r\n");
-	ASK("SCAN 0 COUNT 2", "*2\r\n$1\r\n2\r\n*2\r\n$1\r\na\r\n$1\r\nc\r\n");
-	ASK("SCAN 2 COUNT 100 MATCH p*", "*2\r\n$1\r\n0\r\n*3\r\n$3\r\np/1\r\n"
+	ASK("SCAN 0 COUNT 100 MATCH p*", "*2\r\n$1\r\n0\r\n*3\r\n$3\r\np/1\r\n"
 	    "$3\r\np/2\r\n$3\r\np/3\r\n");
 	ASK("EXISTS a a zz", ":2\r\n");
 	DO("DEL a zz b", ":1\r\n");

@@ -72,26 +72,25 @@ do_read(struct node *n, const struct request *q)
 		forward_request(n, q, false);
 }
 
-/* Nodes of release 0.1 refuse messages, and so entries, of 256 MiB. */
-static bool
-too_big(const struct request *q)
+static void
+on_setnx(struct slot *s, struct resp_arg *reply)
 {
-	uint64_t len = 0;
-	size_t i;
-
-	for (i = 0; i < q->argc; i++)
-		len += q->argv[i].len;
-	return len > NODE_REQUEST_MAX;
+	(void)s;
+	if (reply->data[0] != '-')
+		*reply = resp_word(reply->data[0] == '+' ? ":1\r\n" : ":0\r\n");
 }
 
+/* Sessions keep their answers outside the quota.  SETNX needs no level 2 as SET NX. */
 static void
-do_write(struct node *n, const struct request *q)
+do_write(struct node *n, const struct request *q, unsigned int traits)
 {
-	if (too_big(q))
-		conn_error(q->conn, "TOOBIG a request has at most 32 MiB");
-	else if (fsm_repeats(q->argv, q->argc))
-		conn_error(q->conn, "ERR syntax error: a condition or a time "
-		    "is given twice");
+	if (fsm_repeats(q->argv, q->argc))
+		conn_error(q->conn, FSM_REPEATS);
+	else if (q->client_len > 0 && (traits & FSM_VALUES) != 0)
+		conn_error(q->conn, "ERR REQ takes no write that answers with a value");
+	else if (q->client_len == 0 && resp_is(q->argv, "SETNX"))
+		forward_for(q->conn, (struct resp_arg[]){ resp_word("SET"), q->argv[1],
+		    q->argv[2], resp_word("NX") }, 4, true, on_setnx);
 	else
 		forward_request(n, q, true);
 }
@@ -125,12 +124,15 @@ unknown(const struct request *q)
 static void
 run(struct node *n, const struct request *q)
 {
-	switch (fsm_kind(q->argv, q->argc)) {
+	unsigned int traits = fsm_traits(q->argv, q->argc);
+	bool hidden = (traits & FSM_OF_NODES) != 0 && !q->conn->peer;
+
+	switch (hidden ? FSM_INNER : fsm_kind(q->argv, q->argc)) {
 	case FSM_READ:
 		do_read(n, q);
 		break;
 	case FSM_WRITE:
-		do_write(n, q);
+		do_write(n, q, traits);
 		break;
 	case FSM_WAIT:
 		park_add(n, q);
@@ -161,6 +163,7 @@ do_info(struct conn *c, const struct resp_arg *argv, size_t argc)
 	(void)argv;
 	(void)argc;
 	info_text(c->node, &b);
+	sentinel_info(c->node, &b);
 	conn_bulk(c, b.data, b.len);
 	buf_release(&b);
 }
@@ -191,7 +194,6 @@ do_node(struct conn *c, const struct resp_arg *argv, size_t argc)
 	struct buf b = { 0 };
 	char name[16] = "";
 	uint64_t id, ms;
-	size_t i;
 
 	memcpy(name, argv[1].data, argv[1].len < sizeof(name) ? argv[1].len : 0);
 	if (cluster_parse_id(name, &id) == -1 ||
@@ -200,25 +202,31 @@ do_node(struct conn *c, const struct resp_arg *argv, size_t argc)
 		conn_error(c, "ERR NODE n ms INFO or SNAPSHOT [WAIT]");
 		return;
 	}
-	if (resp_array(&b, argc - 3) == -1)
-		node_die(EX_OSERR, "out of memory");
-	for (i = 3; i < argc; i++)
-		if (resp_bulk(&b, argv[i].data, argv[i].len) == -1)
-			node_die(EX_OSERR, "out of memory");
+	node_must(resp_command(&b, argv + 3, argc - 3));
 	relay_add(c->node, c, id, ms, &b);
 	buf_release(&b);
+}
+
+/* Valid until the next call. */
+static struct request
+request_of(struct conn *c, const struct resp_arg *argv, size_t argc)
+{
+	static struct fsm_spelling room;
+
+	argv = fsm_spell(argv, &argc, 0, &room);
+	return (struct request){ .conn = c, .argv = argv, .argc = argc,
+	    .consistency = c->multi.watching ? READ_LINEAR : c->consistency,
+	    .client = (const unsigned char *)"" };
 }
 
 /* REQ client seq command... */
 static void
 do_req(struct conn *c, const struct resp_arg *argv, size_t argc)
 {
-	struct request q = { .conn = c, .consistency = c->consistency };
+	struct request q = request_of(c, argv + 3, argc - 3);
 
 	q.client = argv[1].data;
 	q.client_len = argv[1].len;
-	q.argv = argv + 3;
-	q.argc = argc - 3;
 	if (q.client_len == 0 || q.client_len > FSM_CLIENT_MAX ||
 	    !resp_number(&argv[2], UINT64_MAX, &q.seq)) {
 		conn_error(c, "ERR REQ client seq command...");
@@ -264,6 +272,8 @@ do_forwarded(struct conn *c, const struct resp_arg *argv, size_t argc)
 	q.argc = argc - 4;
 	if (fsm_kind(q.argv, q.argc) == FSM_WAIT)
 		conn_error(c, "ERR not a forwarded request");
+	else if (resp_is(q.argv, "EVAL"))
+		forward_request(c->node, &q, true);
 	else
 		run(c->node, &q);
 }
@@ -295,15 +305,18 @@ run_verb(const struct verb *v, const struct request *q)
 void
 command(struct conn *c, const struct resp_arg *argv, size_t argc)
 {
-	struct request q = { .conn = c, .argv = argv, .argc = argc,
-	    .consistency = c->consistency,
-	    .client = (const unsigned char *)"" };
+	struct request q;
 
-	if (c->peer)
+	if (c->peer) {
 		do_forwarded(c, argv, argc);
-	else if (redis_refuses(c, argv, argc))
 		return;
-	else if (fsm_kind(argv, argc) != FSM_NOTMINE ||	/* the usual ones first */
-	    !(run_verb(verbs, &q) || run_verb(redis_verbs, &q)))
+	}
+	q = request_of(c, argv, argc);
+	if (redis_refuses(c, argv) || multi_queues(c, q.argv, q.argc))
+		return;
+	if (fsm_kind(q.argv, q.argc) != FSM_NOTMINE ||	/* the usual ones first */
+	    !(run_verb(verbs, &q) || run_verb(eval_verbs, &q) ||
+	    run_verb(multi_verbs, &q) || run_verb(redis_verbs, &q) ||
+	    (c->node->o.master_name != NULL && run_verb(sentinel_verbs, &q))))
 		run(c->node, &q);
 }

@@ -37,6 +37,7 @@ slot_new(struct conn *c)
 		node_die(EX_OSERR, "out of memory");
 	s->conn = c;
 	s->soon = true;
+	s->resp3 = c->resp3;
 	STAILQ_INSERT_TAIL(&c->slots, s, entry);
 	c->slots_cnt++;
 	c->soon_cnt++;
@@ -76,9 +77,11 @@ put(struct buf *b, const void *data, size_t len)
 
 /* An answer of this connection, if there is room for it. */
 static void
-put_answer(struct conn *c, struct buf *b, const void *data, size_t len)
+put_answer(const struct slot *s, struct buf *b, const void *data, size_t len)
 {
 	static const char full[] = "-BUSY too many answers are unread\r\n";
+	struct conn *c = s->conn;
+	size_t at = b->len;
 
 	c->answer_len -= c->answer_len / 4;
 	if (len > c->answer_len)
@@ -88,7 +91,9 @@ put_answer(struct conn *c, struct buf *b, const void *data, size_t len)
 		len = sizeof(full) - 1;
 	}
 	put(b, data, len);
-	c->node->out_bytes += len;
+	if (s->resp3)
+		b->len = at + resp_upgrade(b->data + at, len);
+	c->node->out_bytes += b->len - at;
 }
 
 /* What is answered at the head of the line leaves. */
@@ -111,10 +116,13 @@ advance(struct conn *c)
 void
 slot_reply(struct slot *s, const void *data, size_t len)
 {
+	struct resp_arg reply = { data, len };
 	struct conn *c;
 
 	if (s == NULL)
 		return;
+	if (s->answered != NULL)
+		s->answered(s, &reply);
 	if ((c = s->conn) == NULL) {
 		free(s);
 		return;
@@ -123,13 +131,13 @@ slot_reply(struct slot *s, const void *data, size_t len)
 	if (s == STAILQ_FIRST(&c->slots)) {
 		STAILQ_REMOVE_HEAD(&c->slots, entry);
 		c->slots_cnt--;
+		put_answer(s, &c->out, reply.data, reply.len);
 		free(s);
-		put_answer(c, &c->out, data, len);
 		advance(c);
 		return;
 	}
 	s->done = true;
-	put_answer(c, &s->reply, data, len);
+	put_answer(s, &s->reply, reply.data, reply.len);
 	c->held += s->reply.len;
 }
 
@@ -170,6 +178,7 @@ conn_bulk(struct conn *c, const void *data, size_t len)
 void
 conn_error(struct conn *c, const char *text)
 {
+	c->multi.spoiled |= c->multi.open;
 	slot_error(slot_new(c), text);
 }
 
@@ -279,7 +288,7 @@ at_limit(const struct conn *c)
 static bool
 must_stop(const struct conn *c)
 {
-	return at_limit(c) || c->node->entry_full || c->node->closing ||
+	return at_limit(c) || c->paused || c->node->entry_full || c->node->closing ||
 	    (c->node->leaving && !c->peer);
 }
 
@@ -517,6 +526,7 @@ conn_accept(struct node *n, int listener, bool tcp)
 {
 	struct sock_peer who = { 0 };
 	uv_pipe_t *pipe;
+	struct conn *c;
 	int fd, i;
 
 	for (i = 0; i < 64 && (fd = sock_accept(listener)) != -1; i++) {
@@ -541,8 +551,11 @@ conn_accept(struct node *n, int listener, bool tcp)
 			(void)close(fd);
 			continue;
 		}
-		conn_new(n, pipe, false)->stranger = tcp &&
-		    n->password[0] != '\0';
+		c = conn_new(n, pipe, false);
+		c->stranger = tcp && n->password[0] != '\0';
+		if (tcp)
+			(void)getsockname(fd, (struct sockaddr *)&c->called,
+			    &(socklen_t){ sizeof(c->called) });
 	}
 }
 
@@ -566,6 +579,7 @@ conn_close(struct conn *c)
 	if (c->closing)
 		return;
 	c->closing = true;
+	buf_release(&c->multi.txn.body);
 	if (c->dirty) {
 		c->dirty = false;
 		TAILQ_REMOVE(&c->node->dirty, c, dirty_entry);

@@ -195,13 +195,10 @@ send_held(struct node *n, uint64_t leader, int64_t now)
 static void
 take(struct node *n, const struct request *q, bool write)
 {
-	if (write && n->disk.full && fsm_grows(n->fsm, q->argv) &&
-	    !fsm_answered(n->fsm, q->client, q->client_len, q->seq))
-		slot_error(q->slot, survey_seeking(n) ?
-		    "BUSY the leader's disk is full; looking for another" :
-		    "NOSPACE the leader's disk is full");
+	if (resp_is(q->argv, "EVAL"))
+		job_add(n, q);
 	else
-		round_add(n, q, write);
+		admit(n, q, write);
 }
 
 /* False: the last leader has not answered the earlier requests yet. */
@@ -354,19 +351,55 @@ hold(const struct node *n, const struct request *q, bool write)
 	push(&held, f);
 }
 
+/* Nodes of release 0.1 refuse messages, and so entries, of 256 MiB. */
+static bool
+too_big(const struct request *q)
+{
+	uint64_t len = 0;
+	size_t i;
+
+	for (i = 0; i < q->argc; i++)
+		len += q->argv[i].len;
+	return len > NODE_REQUEST_MAX;
+}
+
 void
 forward_request(struct node *n, const struct request *q, bool write)
 {
 	size_t waiting = returned.cnt + sent.cnt + held.cnt;
 	struct request mine = *q;
 
-	mine.slot = slot_new(q->conn);
-	if (destination(n) == n->o.id && waiting == 0)
+	if (mine.slot == NULL)
+		mine.slot = slot_new(q->conn);
+	if (write && too_big(q))
+		slot_error(mine.slot, "TOOBIG a request has at most 32 MiB");
+	else if (destination(n) == n->o.id && waiting == 0)
 		take(n, &mine, write);
 	else if (waiting >= WAITING_MAX || held.bytes > BYTES_MAX)
 		slot_error(mine.slot, "BUSY too many requests are waiting");
 	else
 		hold(n, &mine, write);
+}
+
+void
+forward_for(struct conn *c, const struct resp_arg *argv, size_t argc, bool write,
+    slot_fn *answered)
+{
+	struct request q = { .conn = c, .slot = slot_new(c), .argv = argv, .argc = argc,
+	    .client = (const unsigned char *)"" };
+
+	q.slot->answered = answered;
+	forward_request(c->node, &q, write);
+}
+
+void
+forward_explain(struct slot *s, struct resp_arg *reply)
+{
+	static const char unknown[] = "-ERR unknown command";
+
+	(void)s;
+	if (reply->len > strlen(unknown) && memcmp(reply->data, unknown, strlen(unknown)) == 0)
+		*reply = resp_word("-" ADMIT_TOO_OLD "\r\n");
 }
 
 bool

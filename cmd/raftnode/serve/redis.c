@@ -79,15 +79,22 @@ set_name(struct conn *c, const struct resp_arg *name)
 	return true;
 }
 
-/* HELLO [2 [AUTH user password] [SETNAME name]] */
+void
+redis_map(const struct conn *c, struct buf *b, size_t pairs)
+{
+	node_must(c->resp3 ? buf_printf(b, "%%%zu\r\n", pairs) : resp_array(b, 2 * pairs));
+}
+
+/* HELLO [2|3 [AUTH user password] [SETNAME name]] */
 static void
 do_hello(struct conn *c, const struct resp_arg *argv, size_t argc)
 {
 	struct buf b = { 0 };
-	const char *role = consensus_leads(c->node->consensus) ? "master" : "replica";
+	const char *role = consensus_leads(c->node->consensus) ||
+	    c->node->o.master_name != NULL ? "master" : "replica";
 	const struct resp_arg *name = NULL;
 
-	if (argc > 1 && !resp_is(&argv[1], "2")) {
+	if (argc > 1 && !resp_is(&argv[1], "2") && !resp_is(&argv[1], "3")) {
 		conn_error(c, "NOPROTO unsupported protocol version");
 		return;
 	}
@@ -107,15 +114,20 @@ do_hello(struct conn *c, const struct resp_arg *argv, size_t argc)
 	}
 	if (name != NULL)
 		(void)set_name(c, name);
-	if (resp_array(&b, 10) == -1 || resp_bulk(&b, "server", 6) == -1 ||
+	if (argc > 1)
+		c->resp3 = resp_is(&argv[1], "3");
+	redis_map(c, &b, 7);
+	if (resp_bulk(&b, "server", 6) == -1 ||
 	    resp_bulk(&b, "raftnode", 8) == -1 ||
 	    resp_bulk(&b, "version", 7) == -1 ||
 	    resp_bulk(&b, VERSION, strlen(VERSION)) == -1 ||
-	    resp_bulk(&b, "proto", 5) == -1 || resp_int(&b, 2) == -1 ||
+	    resp_bulk(&b, "proto", 5) == -1 || resp_int(&b, 2 + c->resp3) == -1 ||
 	    resp_bulk(&b, "id", 2) == -1 ||
 	    resp_int(&b, (int64_t)c->id) == -1 ||
 	    resp_bulk(&b, "role", 4) == -1 ||
-	    resp_bulk(&b, role, strlen(role)) == -1)
+	    resp_bulk(&b, role, strlen(role)) == -1 ||
+	    resp_bulk(&b, "mode", 4) == -1 || resp_bulk(&b, "standalone", 10) == -1 ||
+	    resp_bulk(&b, "modules", 7) == -1 || resp_array(&b, 0) == -1)
 		node_die(EX_OSERR, "out of memory");
 	conn_reply(c, b.data, b.len);
 	buf_release(&b);
@@ -184,7 +196,7 @@ static void
 do_config(struct conn *c, const struct resp_arg *argv, size_t argc)
 {
 	bool save = false, appendonly = false;
-	char text[64];
+	struct buf b = { 0 };
 
 	if (argc < 3 || !resp_is(&argv[1], "GET")) {
 		conn_error(c, "ERR only CONFIG GET");
@@ -194,10 +206,12 @@ do_config(struct conn *c, const struct resp_arg *argv, size_t argc)
 		save |= resp_is(&argv[i], "save");
 		appendonly |= resp_is(&argv[i], "appendonly");
 	}
-	(void)snprintf(text, sizeof(text), "*%d\r\n%s%s", 2 * (save + appendonly),
+	redis_map(c, &b, save + appendonly);
+	node_must(buf_printf(&b, "%s%s",
 	    appendonly ? "$10\r\nappendonly\r\n$3\r\nyes\r\n" : "",
-	    save ? "$4\r\nsave\r\n$0\r\n\r\n" : "");
-	conn_text(c, text);
+	    save ? "$4\r\nsave\r\n$0\r\n\r\n" : ""));
+	conn_reply(c, b.data, b.len);
+	buf_release(&b);
 }
 
 /* A web page that posts here from a browser: nothing behind this is run. */
@@ -210,17 +224,19 @@ do_http(struct conn *c, const struct resp_arg *argv, size_t argc)
 	conn_close(c);
 }
 
-/*
- * MULTI and all of its transaction.  To hang up instead would not do: clients
- * connect again, and send the rest.
- */
 static void
-do_multi(struct conn *c, const struct resp_arg *argv, size_t argc)
+do_time(struct conn *c, const struct resp_arg *argv, size_t argc)
 {
+	int64_t us = wall_now_ns() / 1000;
+	char seconds[24], rest[24];
+	struct buf b = { 0 };
+
+	(void)argv;
 	(void)argc;
-	conn_error(c, "ERR there is no MULTI here: nothing up to EXEC or "
-	    "DISCARD is done");
-	c->in_multi = !resp_is(argv, "EXEC") && !resp_is(argv, "DISCARD");
+	node_must(resp_command(&b, (struct resp_arg[]){ resp_decimal(seconds, us / 1000000),
+	    resp_decimal(rest, us % 1000000) }, 2));
+	conn_reply(c, b.data, b.len);
+	buf_release(&b);
 }
 
 const struct verb redis_verbs[] = {
@@ -233,20 +249,17 @@ const struct verb redis_verbs[] = {
 	{ "COMMAND", 1, RESP_ARGS_MAX, do_command },
 	{ "CLIENT", 2, RESP_ARGS_MAX, do_client },
 	{ "CONFIG", 2, RESP_ARGS_MAX, do_config },
-	{ "MULTI", 1, RESP_ARGS_MAX, do_multi },
+	{ "TIME", 1, 1, do_time },
 	{ "POST", 1, RESP_ARGS_MAX, do_http },
 	{ "Host:", 1, RESP_ARGS_MAX, do_http },
 	{ NULL, 0, 0, NULL }
 };
 
 bool
-redis_refuses(struct conn *c, const struct resp_arg *argv, size_t argc)
+redis_refuses(struct conn *c, const struct resp_arg *argv)
 {
-	if (c->stranger && !for_strangers(argv))
-		conn_error(c, "NOAUTH Authentication required.");
-	else if (c->in_multi && !resp_is(argv, "QUIT"))
-		do_multi(c, argv, argc);
-	else
+	if (!c->stranger || for_strangers(argv))
 		return false;
+	conn_error(c, "NOAUTH Authentication required.");
 	return true;
 }

@@ -370,7 +370,7 @@ round_due(struct node *n)
 bool
 round_busy(const struct node *n)
 {
-	return n->flying != NULL || n->next->writes_cnt + n->next->reads_cnt > 0;
+	return n->flying != NULL || n->next->writes_cnt + n->next->reads_cnt + n->jobs_cnt > 0;
 }
 
 static bool

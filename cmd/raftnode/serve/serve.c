@@ -75,6 +75,7 @@ serve_open(struct node *n)
 	disk_open(&n->disk, peer_transport(&n->peers), &host.disk);
 	peer_host(&n->peers, &host);
 	round_init(n, &host.user);
+	job_init(n);
 	forward_init(n);
 	n->consensus = n->peers.consensus = consensus_open(&host);
 	on_restored(n);
@@ -90,6 +91,7 @@ on_sweep(uv_timer_t *t)
 	peer_sweep(&n->peers);
 	conn_sweep(n);
 	survey_sweep(n);
+	job_sweep();
 	consensus_sweep(n->consensus);
 	/* A client is not silent while its requests are not read, or held. */
 	n->read_until_ms = forward_holds() ? 0 : conn_unread_since_ms(n);
@@ -117,9 +119,12 @@ serve_turn(struct node *n)
 	round_due(n);
 	do {
 		forward_turn(n);
+		job_turn(n);
 		round_submit(n);
+		job_turn(n);	/* before clients fill the next entry */
 		conn_flush_all(n);
 	} while (conn_resume_all(n));
+	sentinel_turn(n);
 }
 
 /* Of fewer than three voters, the rest is no majority. */
@@ -153,6 +158,7 @@ serve_stop(struct node *n)
 	n->closing = true;
 	(void)uv_timer_stop(&n->sweep_timer);
 	forward_close();
+	job_close();
 	peer_stop(&n->peers);
 	disk_stop();
 	consensus_stop(n->consensus);

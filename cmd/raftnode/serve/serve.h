@@ -12,11 +12,16 @@
  *   state/       applies it; round.c fills the slot
  * A GET waits in the same round, which needs only a confirmation if it has no writes.
  * A request that waits for a change or a lock is parked: park.c.
+ * A transaction is collected by multi.c, and then takes the way of a SET.  A script takes
+ * it from eval.c as far as the leader, where job.c makes a transaction of it.
  */
 #ifndef CMD_RAFTNODE_SERVE_SERVE_H
 #define CMD_RAFTNODE_SERVE_SERVE_H
 
 #include <sys/queue.h>
+
+#include <netinet/in.h>
+#include <stdlib.h>
 
 #include <uv.h>
 
@@ -40,6 +45,27 @@ enum consistency { READ_LINEAR, READ_LEADER, READ_STALE };
 
 struct node;
 struct conn;
+struct slot;
+
+static inline void
+node_must(int rc)
+{
+	if (rc != 0)
+		node_die(EX_OSERR, "out of memory");
+}
+
+static inline void *
+node_alloc(size_t size)
+{
+	void *p = calloc(1, size);
+
+	if (p == NULL)
+		node_die(EX_OSERR, "out of memory");
+	return p;
+}
+
+/* Sees the reply before the client, even one that has gone, and may replace it. */
+typedef void slot_fn(struct slot *s, struct resp_arg *reply);
 
 /* The place of a reply in its connection's order. */
 struct slot {
@@ -47,12 +73,23 @@ struct slot {
 	struct conn *conn;	/* NULL: it is gone */
 	bool soon, done;
 	bool in_line;		/* its request only keeps a place; see round.c */
+	bool resp3;		/* its reply comes in version 2, and leaves in 3 */
 	struct buf reply;
+	slot_fn *answered;	/* or NULL */
 	void (*abandon)(struct slot *s);	/* see slot_waits() */
 	void *waits;
 };
 
 STAILQ_HEAD(slot_list, slot);
+
+/* The transaction of a connection. */
+struct multi {
+	struct fsm_txn txn;
+	size_t asked_cnt;	/* keys of the last WATCH */
+	bool watching, open;
+	bool unguarded;		/* a WATCH has failed */
+	bool spoiled;		/* a command was refused after MULTI */
+};
 
 struct conn {
 	LIST_ENTRY(conn) entry;
@@ -75,7 +112,10 @@ struct conn {
 	bool no_forward;
 	bool stranger;		/* has to give the password first */
 	bool dirty, reading, stopped, ending, closing, write_busy;
-	bool in_multi;		/* everything is refused until EXEC */
+	bool paused;		/* its next request has to wait for an answer */
+	bool resp3;
+	struct multi multi;
+	struct sockaddr_in6 called;	/* by a client of --listen; otherwise zeros */
 	char name[64];
 };
 
@@ -117,6 +157,7 @@ struct options {
 	int64_t election_ms, heartbeat_ms;
 	uint64_t reserve;
 	unsigned int snapshot_entries;
+	const char *master_name;	/* for Sentinel's clients, or NULL */
 	int ready_fd;
 	const char *listen;	/* clients by TCP, or NULL */
 	const char *password_file;
@@ -143,6 +184,7 @@ struct node {
 	struct round *next, *flying;
 	bool entry_full;	/* next takes no more */
 	uint64_t origin;
+	size_t jobs_cnt;	/* scripts on their way into a round */
 	bool tick_wanted;
 	int64_t read_until_ms;	/* look for clients in line who were silent
 				   until then; 0: no look is due */
@@ -230,6 +272,40 @@ void	survey_sweep(struct node *n);
 /* Is another member with room to lead soon, because this disk is full? */
 bool	survey_seeking(const struct node *n);
 
+/* --- admit.c ------------------------------------------------------------- */
+
+#define ADMIT_TOO_OLD	"ERR this command needs level 2: every member must have been " \
+			"started with raftnode 0.2.0 or later"
+
+void	admit(struct node *n, const struct request *q, bool write);
+
+/* --- runner.c: the process for scripts ----------------------------------- */
+
+struct runner {
+	struct node *node;
+	void (*said)(struct runner *r, const struct resp_arg *argv, size_t argc);
+	void (*ended)(struct runner *r, const char *error);
+	struct buf out;		/* append to it while the process is there */
+	struct buf in;
+	size_t sent;		/* of out */
+	bool blocked;
+	uv_poll_t *poll;	/* NULL: there is no process */
+	pid_t pid;
+	int fd;
+};
+
+int	runner_start(struct runner *r);		/* unless it is there; -1 with errno */
+void	runner_flush(struct runner *r);
+void	runner_stop(struct runner *r);		/* if it is there; calls ended */
+
+/* --- job.c: scripts at the leader ---------------------------------------- */
+
+void	job_init(struct node *n);
+void	job_add(struct node *n, const struct request *q);	/* EVAL */
+void	job_turn(struct node *n);
+void	job_sweep(void);
+void	job_close(void);
+
 /* --- forward.c: requests for the leader, whichever node that is ---------- */
 
 #define FORWARD_UNREACHABLE	"CLUSTERDOWN the leader cannot be reached"
@@ -240,6 +316,10 @@ bool	survey_seeking(const struct node *n);
 
 void	forward_init(struct node *n);
 void	forward_request(struct node *n, const struct request *q, bool write);
+/* A request that this node makes in place of the client's.  A read is linear. */
+void	forward_for(struct conn *c, const struct resp_arg *argv, size_t argc, bool write,
+	    slot_fn *answered);
+slot_fn	forward_explain;	/* why an older leader does not know such a request */
 void	forward_turn(struct node *n);
 bool	forward_holds(void);		/* any request? */
 void	forward_close(void);
@@ -277,7 +357,17 @@ struct verb {
 extern const struct verb redis_verbs[];
 
 /* Answer a request that the connection may not make now, and return true. */
-bool	redis_refuses(struct conn *c, const struct resp_arg *argv, size_t argc);
+bool	redis_refuses(struct conn *c, const struct resp_arg *argv);
+void	redis_map(const struct conn *c, struct buf *b, size_t pairs);	/* its head */
+
+/* --- multi.c, eval.c, sentinel.c ----------------------------------------- */
+
+extern const struct verb multi_verbs[], eval_verbs[], sentinel_verbs[];
+
+/* Is the request part of a transaction?  Then it is answered. */
+bool	multi_queues(struct conn *c, const struct resp_arg *argv, size_t argc);
+void	sentinel_info(const struct node *n, struct buf *out);
+void	sentinel_turn(struct node *n);
 
 /* --- cmd.c --------------------------------------------------------------- */
 

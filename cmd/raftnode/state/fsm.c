@@ -1,6 +1,6 @@
 /*
- * fsm: the state as a whole: the table of commands, what expires, and log
- * entries applied.  What all its parts use is below them, in ground.c.
+ * fsm: the state as a whole: what expires, and log entries applied.
+ * What all its parts use is below them, in ground.c.
  */
 
 #include "fsm.h"
@@ -19,105 +19,6 @@ static const struct fsm_limits defaults = {
 	.session_cnt = 10000,
 	.session_ms = INT64_C(3600000),
 };
-
-struct command {
-	const char *name;
-	enum fsm_kind kind;
-	bool grows;
-	size_t min, max;	/* arguments with the name */
-	fsm_fn *fn;
-	fsm_wait_fn *wait;
-};
-
-/* LEVEL n: the cluster's level is n, or more already */
-static void
-raise_level(struct fsm *f, const struct resp_arg *argv, size_t argc,
-    struct buf *out)
-{
-	int64_t n;
-
-	(void)argc;
-	if (fsm_number(&argv[1], 1, FSM_LEVEL, &n) &&
-	    (uint64_t)n > f->level) {
-		f->level = (uint64_t)n;
-		lock_no_leases(f);
-	}
-	(void)fsm_put(f, resp_int(out, (int64_t)f->level));
-}
-
-/* The most usual ones first: the table is searched in order. */
-static const struct command commands[] = {
-	{ "GET", FSM_READ, false, 2, 2, read_get, NULL },
-	{ "SET", FSM_WRITE, true, 3, 16, key_set, NULL },
-	{ "INCR", FSM_WRITE, true, 2, 2, key_incr, NULL },
-	{ "DEL", FSM_WRITE, false, 2, RESP_ARGS_MAX, key_del, NULL },
-	{ "MGET", FSM_READ, false, 2, RESP_ARGS_MAX, read_mget, NULL },
-	{ "MSET", FSM_WRITE, true, 3, RESP_ARGS_MAX, key_mset, NULL },
-	{ "KEEPALIVE", FSM_WRITE, false, 3, 3, lock_keepalive, NULL },
-	{ "LOCK", FSM_WRITE, true, 4, 7, lock_lock, NULL },
-	{ "UNLOCK", FSM_WRITE, false, 3, 3, lock_unlock, NULL },
-	{ "LOCKWAIT", FSM_WAIT, false, 4, 4, NULL, lock_wait },
-	{ "ELECT", FSM_WRITE, true, 5, 6, lock_elect, NULL },
-	{ "RESIGN", FSM_WRITE, false, 3, 3, lock_unlock, NULL },
-	{ "HOLDER", FSM_READ, false, 2, 2, lock_holder, NULL },
-	{ "LOCKS", FSM_READ, false, 1, 1, lock_list, NULL },
-	{ "PROPOSE", FSM_WRITE, true, 2, RESP_ARGS_MAX, ring_propose, NULL },
-	{ "RWATCH", FSM_WAIT, false, 4, 5, NULL, ring_watch },
-	{ "TAIL", FSM_WAIT, false, 3, 4, NULL, ring_tail },
-	{ "DELIF", FSM_WRITE, false, 2, 8, key_delif, NULL },
-	{ "INCRBY", FSM_WRITE, true, 3, 3, key_incr, NULL },
-	{ "DECR", FSM_WRITE, true, 2, 2, key_incr, NULL },
-	{ "DECRBY", FSM_WRITE, true, 3, 3, key_incr, NULL },
-	{ "EXPIRE", FSM_WRITE, false, 3, 3, key_expire, NULL },
-	{ "PEXPIRE", FSM_WRITE, false, 3, 3, key_expire, NULL },
-	{ "PERSIST", FSM_WRITE, false, 2, 2, key_persist, NULL },
-	{ "GETREV", FSM_READ, false, 2, 2, read_getrev, NULL },
-	{ "EXISTS", FSM_READ, false, 2, RESP_ARGS_MAX, read_exists, NULL },
-	{ "STRLEN", FSM_READ, false, 2, 2, read_strlen, NULL },
-	{ "TYPE", FSM_READ, false, 2, 2, read_type, NULL },
-	{ "TTL", FSM_READ, false, 2, 2, read_ttl, NULL },
-	{ "PTTL", FSM_READ, false, 2, 2, read_ttl, NULL },
-	{ "KEYS", FSM_READ, false, 2, 2, read_keys, NULL },
-	{ "SCAN", FSM_READ, false, 2, 8, read_scan, NULL },
-	{ "LIST", FSM_READ, false, 2, 5, read_list, NULL },
-	{ "DBSIZE", FSM_READ, false, 1, 1, read_dbsize, NULL },
-	{ "REVISION", FSM_READ, false, 1, 1, read_revision, NULL },
-	{ "RECORDS", FSM_READ, false, 1, 1, read_records, NULL },
-	{ FSM_RECOVERED, FSM_WRITE, false, 1, 1, ring_recovered, NULL },
-	{ "GONE", FSM_INNER, false, 3, 3, lock_gone, NULL },
-	{ FSM_RAISE, FSM_INNER, false, 2, 2, raise_level, NULL },
-};
-
-static const struct command *
-find(const struct resp_arg *name)
-{
-	size_t i;
-
-	for (i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
-		if (resp_is(name, commands[i].name))
-			return &commands[i];
-	return NULL;
-}
-
-enum fsm_kind
-fsm_kind(const struct resp_arg *argv, size_t argc)
-{
-	const struct command *c;
-
-	if (argc == 0 || (c = find(&argv[0])) == NULL || c->kind == FSM_INNER)
-		return FSM_NOTMINE;
-	return argc < c->min || argc > c->max ? FSM_MISUSED : c->kind;
-}
-
-bool
-fsm_grows(struct fsm *f, const struct resp_arg *argv)
-{
-	const struct command *c = find(&argv[0]);
-
-	if (c != NULL && (c->fn == lock_lock || c->fn == lock_elect))
-		return lock_member(f, &argv[1], &argv[2]) == NULL;
-	return c != NULL && c->grows;
-}
 
 /* --- what expires -------------------------------------------------------- */
 
@@ -174,6 +75,7 @@ fsm_close(struct fsm *f)
 {
 	if (f == NULL)
 		return;
+	read_forget_cursors(f);
 	key_free_all(f);
 	lock_free_all(f);
 	session_free_all(f);
@@ -216,14 +118,22 @@ int
 fsm_read(struct fsm *f, const struct resp_arg *argv, size_t argc,
     int64_t clock_ms, struct buf *out)
 {
-	const struct command *c = find(&argv[0]);
+	const struct command *c = command_find(&argv[0]);
 
 	if (c == NULL || c->kind != FSM_READ) {
 		errno = EINVAL;
 		return -1;
 	}
 	f->now = clock_ms > f->clock ? clock_ms : f->clock;
-	c->fn(f, argv, argc, out);
+	(c->fn != NULL ? c->fn : txn_run)(f, argv, argc, out);
+	return failed(f);
+}
+
+int
+fsm_try(struct fsm *f, const struct resp_arg *argv, size_t argc, struct buf *out)
+{
+	f->level = FSM_LEVEL;
+	command_find(argv)->fn(f, argv, argc, out);
 	return failed(f);
 }
 
@@ -231,7 +141,7 @@ int
 fsm_wait(struct fsm *f, const struct resp_arg *argv, size_t argc,
     uint64_t *cursor, bool last, struct buf *out)
 {
-	const struct command *c = find(&argv[0]);
+	const struct command *c = command_find(&argv[0]);
 	int rc;
 
 	if (c == NULL || c->kind != FSM_WAIT) {
@@ -258,13 +168,15 @@ fsm_wait_ms(const struct resp_arg *argv, size_t argc)
 static void
 run(struct fsm *f, const struct resp_arg *argv, size_t argc, struct buf *out)
 {
-	const struct command *c = argc > 0 ? find(&argv[0]) : NULL;
+	const struct command *c = argc > 0 ? command_find(&argv[0]) : NULL;
 
+	f->now = f->clock;
 	if (c == NULL || (c->kind != FSM_WRITE && c->kind != FSM_INNER) ||
-	    argc < c->min || argc > c->max)
+	    argc < c->min || argc > c->max ||
+	    (f->level < 2 && (c->traits & FSM_LEVEL_2) != 0))
 		fsm_error(f, out, "ERR not a command of the log");
 	else
-		c->fn(f, argv, argc, out);
+		(c->fn != NULL ? c->fn : txn_run)(f, argv, argc, out);
 }
 
 /* One command of an entry, once even if it comes twice. */

@@ -33,7 +33,7 @@
  * 0	release 0.1
  * 1	who waits for a lock has no lease: waiting needs no entries; the state
  *	knows who made the entries
- * 2	transactions; host names in the addresses of members
+ * 2	transactions, more commands on strings; host names in the addresses of members
  */
 #define FSM_LEVEL	2		/* the highest that is understood here */
 #define FSM_RAISE	"LEVEL"		/* n */
@@ -84,8 +84,34 @@ enum fsm_kind {
 
 enum fsm_kind	fsm_kind(const struct resp_arg *argv, size_t argc);
 
+enum fsm_trait {
+	FSM_GROWS = 1,		/* may add bytes */
+	FSM_VALUES = 2,		/* answers with values, so at length */
+	FSM_LEVEL_2 = 4,	/* must not enter the log before that level */
+	FSM_OF_NODES = 8,	/* a node sends it on behalf of its client */
+	FSM_IN_TXN = 16,
+	FSM_IN_SCRIPT = 32,	/* needs only value and TTL of the key argv[1], */
+	FSM_ALL_KEYS = 64,	/* or of all its arguments, */
+	FSM_PAIRS = 128,	/* or of every other one */
+};
+
+unsigned int	fsm_traits(const struct resp_arg *argv, size_t argc); /* 0 if misused */
+
+/*
+ * Some commands of Redis are other spellings of ours: SETEX is SET with EX, and a date is
+ * a TTL from unix_ms (0: now).  Returns argv, or the same request in room with a new *argc.
+ */
+struct fsm_spelling {
+	struct resp_arg argv[RESP_ARGS_MAX];
+	char number[24];
+};
+
+const struct resp_arg	*fsm_spell(const struct resp_arg *argv, size_t *argc,
+			    int64_t unix_ms, struct fsm_spelling *room);
+
 /* Has it a condition or a time twice?  Then it must not enter the log. */
 bool	fsm_repeats(const struct resp_arg *argv, size_t argc);
+#define FSM_REPEATS	"ERR syntax error: a condition or a time is given twice"
 
 /*
  * A command against the quota: may it add bytes?  Deletions, unlocks and
@@ -130,6 +156,48 @@ int	fsm_read(struct fsm *f, const struct resp_arg *argv, size_t argc,
 int	fsm_wait(struct fsm *f, const struct resp_arg *argv, size_t argc,
 	    uint64_t *cursor, bool last, struct buf *out);
 int64_t	fsm_wait_ms(const struct resp_arg *argv, size_t argc);
+
+/* --- transactions ---------------------------------------------------- */
+
+#define FSM_TXN_BYTES	((size_t)16 << 20)	/* and again of its answer */
+#define FSM_TXN_CNT	10000			/* commands and watched keys */
+#define FSM_TXN_TOOBIG	"TOOBIG a transaction has at most 10000 commands and " \
+			"watched keys, and 16 MiB"
+#define FSM_TXN_CHANGED	"*-1\r\n"		/* the answer if a watched key did */
+#define FSM_STAMP	"STAMP"			/* key ...: a read, for fsm_txn_watch() */
+
+/* One that is being put together, watches first.  Begins as zeros; release body. */
+struct fsm_txn {
+	struct buf body;
+	size_t cnt;
+	uint64_t grows;		/* the state, by at most so many bytes */
+	bool writes;
+};
+
+struct fsm_txn_request {
+	struct resp_arg argv[2 + FSM_TXN_BYTES / FSM_VALUE_MAX];
+	size_t argc;
+	char number[24];
+};
+
+/*
+ * Add the answer to FSM_STAMP of cnt keys, or a command.  Returns NULL, or the error
+ * for the client; after that, the transaction must not be sent.
+ */
+const char	*fsm_txn_watch(struct fsm_txn *t, const struct resp_arg *stamps,
+		    size_t cnt);
+const char	*fsm_txn_add(struct fsm_txn *t, const struct resp_arg *argv, size_t argc);
+/* All of it as one command, a write if t->writes.  It points into t. */
+void	fsm_txn_request(const struct fsm_txn *t, struct fsm_txn_request *r);
+
+/*
+ * A script works on a draft: a state of its own with copies of some keys.  fsm_copy()
+ * appends the request that makes the copy, a SET or a DEL; clock_ms is as for fsm_read().
+ * fsm_try() runs a command with FSM_IN_SCRIPT on a draft, without an entry.
+ */
+int	fsm_copy(struct fsm *f, const struct resp_arg *key, int64_t clock_ms,
+	    struct buf *out);
+int	fsm_try(struct fsm *f, const struct resp_arg *argv, size_t argc, struct buf *out);
 
 /* --- log entries ----------------------------------------------------- */
 

@@ -57,6 +57,10 @@ bool	fsm_number(const struct resp_arg *arg, int64_t min, int64_t max,
 bool	fsm_put(struct fsm *f, int rc);
 void	fsm_error(struct fsm *f, struct buf *out, const char *text);
 
+#define NOT_A_NUMBER	"ERR value is not an integer or out of range"
+#define VALUE_TOOBIG	"TOOBIG a value has at most 1048576 bytes"
+#define ANSWER_TOOBIG	"TOOBIG the answer of a transaction has at most 16 MiB"
+
 /* Would more bytes exceed the quota?  Then out says so. */
 bool	fsm_full(struct fsm *f, uint64_t more, struct buf *out);
 
@@ -141,6 +145,8 @@ struct fsm {
 	struct lead leads[LEADS_MAX];	/* the last ones, from level 1 on */
 	size_t lead_cnt;
 	int64_t now;		/* of the present read; not part of the state */
+	struct blob **cursors;	/* of SCAN, or NULL; not part of the state */
+	bool in_txn;		/* so the answer has a limit */
 	struct buf reply;	/* of the command being applied */
 	bool failed;		/* out of memory: the state is not to be used */
 };
@@ -179,8 +185,14 @@ bool	entry_next(struct entry *e, struct entry_command *c);
 void	lead_applied(struct fsm *f, uint64_t origin);
 
 /* key.c */
-fsm_fn	key_set, key_mset, key_del, key_delif, key_incr, key_expire,
-	key_persist;
+fsm_fn	key_set, key_mset, key_del, key_delif, key_incr;
+/* Change the value and keep the TTL; false: out has the error. */
+bool	key_store(struct fsm *f, const struct resp_arg *name,
+	    const struct resp_arg *value, struct buf *out);
+void	key_drop(struct fsm *f, struct key *k, char kind);	/* of struct item */
+void	key_reply(struct fsm *f, const struct key *k, struct buf *out);	/* NULL: nil */
+/* The place of this option in SET, DELIF or GETEX, or 0. */
+size_t	key_option(const struct resp_arg *argv, size_t argc, const char *word);
 struct key	*key_find(struct fsm *f, const struct resp_arg *name);
 struct key	*key_load(struct fsm *f, const struct resp_arg *name,
 		    const struct resp_arg *value);
@@ -193,6 +205,16 @@ struct key	*key_next(struct key *k);
 /* read.c */
 fsm_fn	read_get, read_getrev, read_mget, read_exists, read_ttl, read_keys,
 	read_scan, read_list, read_dbsize, read_type, read_strlen, read_revision, read_records;
+void	read_forget_cursors(struct fsm *f);
+
+/* string.c, expire.c */
+fsm_fn	string_getdel, string_append, string_setrange, string_getrange, string_msetnx;
+fsm_fn	expire_set, expire_persist, expire_getex;
+
+/* watch.c */
+fsm_fn	watch_stamp;
+/* Take the conditions from the front of a transaction: do all of them hold? */
+bool	watch_holds(struct fsm *f, struct resp_arg *body, struct resp_request *room);
 
 /* lock.c */
 fsm_fn	lock_lock, lock_unlock, lock_keepalive, lock_elect, lock_holder,
@@ -227,5 +249,23 @@ void	session_reply(struct fsm *f, struct session *s, uint64_t seq,
 void	session_expire(struct fsm *f);
 void	session_free_all(struct fsm *f);
 void	session_moved(struct fsm *f);	/* *f was copied from elsewhere */
+
+/* command.c */
+#define TXN_WRITE	"TXN"
+#define TXN_READ	"TXNREAD"
+
+struct command {
+	const char *name;
+	enum fsm_kind kind;
+	unsigned int traits;
+	size_t min, max;	/* arguments with the name */
+	fsm_fn *fn;		/* with neither, it is a transaction */
+	fsm_wait_fn *wait;
+};
+
+const struct command	*command_find(const struct resp_arg *name);
+
+/* txn.c */
+fsm_fn	txn_run;
 
 #endif /* CMD_RAFTNODE_STATE_INSIDE_H */

@@ -132,8 +132,8 @@ remember(struct fsm *f, char kind, struct key *k)
 	ring_trim(&f->history, f->limits.watch_cnt, f->limits.watch_bytes);
 }
 
-static void
-drop(struct fsm *f, struct key *k, char kind)
+void
+key_drop(struct fsm *f, struct key *k, char kind)
 {
 	struct key **found = found_at(f, k->name->data, k->name->len);
 
@@ -152,7 +152,7 @@ void
 key_expired(struct fsm *f, struct due *d)
 {
 	/* due is a member of key */
-	drop(f, (struct key *)(void *)((char *)d - offsetof(struct key, due)),
+	key_drop(f, (struct key *)(void *)((char *)d - offsetof(struct key, due)),
 	    'e');
 }
 
@@ -178,7 +178,7 @@ too_big(struct fsm *f, const struct resp_arg *name,
 	if (name->len > FSM_KEY_MAX)
 		fsm_error(f, out, "TOOBIG a key has at most 65536 bytes");
 	else if (value != NULL && value->len > FSM_VALUE_MAX)
-		fsm_error(f, out, "TOOBIG a value has at most 1048576 bytes");
+		fsm_error(f, out, VALUE_TOOBIG);
 	else
 		return false;
 	return true;
@@ -208,9 +208,45 @@ put(struct fsm *f, const struct resp_arg *name, const struct resp_arg *value)
 	return k;
 }
 
+/* Smaller than before is always allowed. */
+static bool
+no_room(struct fsm *f, const struct key *k, const struct resp_arg *name,
+    const struct resp_arg *value, struct buf *out)
+{
+	if (k == NULL)
+		return fsm_full(f, KEY_COST + name->len + value->len, out);
+	return value->len > k->value->len && fsm_full(f, value->len - k->value->len, out);
+}
+
+bool
+key_store(struct fsm *f, const struct resp_arg *name, const struct resp_arg *value,
+    struct buf *out)
+{
+	return !too_big(f, name, value, out) &&
+	    !no_room(f, key_find(f, name), name, value, out) && put(f, name, value) != NULL;
+}
+
+void
+key_reply(struct fsm *f, const struct key *k, struct buf *out)
+{
+	(void)fsm_put(f, k == NULL ? resp_nil(out) :
+	    resp_bulk(out, k->value->data, k->value->len));
+}
+
+size_t
+key_option(const struct resp_arg *argv, size_t argc, const char *word)
+{
+	for (size_t i = resp_is(argv, "SET") ? 3 : 2; i < argc; i++) {
+		if (resp_is(&argv[i], word))
+			return i;
+		i += resp_is(&argv[i], "IFEQ");	/* only its value can be any word */
+	}
+	return 0;
+}
+
 /* What a change may ask for. */
 struct terms {
-	bool absent, present, keep_ttl;
+	bool absent, present, keep_ttl, get;
 	const struct resp_arg *if_value, *if_rev, *fence;
 	uint64_t rev;
 	int64_t ttl;
@@ -241,6 +277,8 @@ read_terms(struct fsm *f, const struct resp_arg *argv, size_t argc,
 			t->present = true;
 		} else if (resp_is(&argv[i], "KEEPTTL")) {
 			t->keep_ttl = true;
+		} else if (f->level >= 2 && resp_is(&argv[i], "GET")) {
+			t->get = true;
 		} else if (more && resp_is(&argv[i], "IFEQ")) {
 			t->if_value = &argv[++i];
 		} else if (more && resp_is(&argv[i], "FENCE")) {
@@ -315,7 +353,7 @@ holds(const struct terms *t, const struct key *k)
 	return true;
 }
 
-/* SET key value [NX|XX] [EX s|PX ms|KEEPTTL] [IFEQ v] [IFREV n] [FENCE l:t] */
+/* SET key value [NX|XX] [GET] [EX s|PX ms|KEEPTTL] [IFEQ v] [IFREV n] [FENCE l:t] */
 void
 key_set(struct fsm *f, const struct resp_arg *argv, size_t argc,
     struct buf *out)
@@ -331,21 +369,21 @@ key_set(struct fsm *f, const struct resp_arg *argv, size_t argc,
 		return;
 	k = key_find(f, name);
 	if (!holds(&t, k)) {
-		(void)fsm_put(f, resp_nil(out));
+		key_reply(f, t.get ? k : NULL, out);
 		return;
 	}
-	/* Smaller than before is always allowed. */
-	if ((k == NULL || value->len > k->value->len) && fsm_full(f,
-	    k == NULL ? KEY_COST + name->len + value->len :
-	    value->len - k->value->len, out))
+	if (no_room(f, k, name, value, out))
 		return;
+	if (t.get)
+		key_reply(f, k, out);
+	else
+		(void)fsm_put(f, buf_put(out, "+OK\r\n", 5));
 	if ((k = put(f, name, value)) == NULL)
 		return;
 	if (t.ttl != 0)
 		due_set(f, &k->due, f->clock + t.ttl);
 	else if (!t.keep_ttl)
 		due_set(f, &k->due, 0);
-	(void)fsm_put(f, buf_put(out, "+OK\r\n", 5));
 }
 
 void
@@ -387,7 +425,7 @@ key_del(struct fsm *f, const struct resp_arg *argv, size_t argc,
 	for (i = 1; i < argc; i++) {
 		if ((k = key_find(f, &argv[i])) == NULL)
 			continue;
-		drop(f, k, 'd');
+		key_drop(f, k, 'd');
 		n++;
 	}
 	(void)fsm_put(f, resp_int(out, n));
@@ -403,7 +441,7 @@ key_delif(struct fsm *f, const struct resp_arg *argv, size_t argc,
 
 	if (!read_terms(f, argv + 2, argc - 2, &t, out))
 		return;
-	if (t.absent || t.present || t.keep_ttl || t.ttl != 0) {
+	if (t.absent || t.present || t.keep_ttl || t.get || t.ttl != 0) {
 		fsm_error(f, out, "ERR syntax error");
 		return;
 	}
@@ -414,7 +452,7 @@ key_delif(struct fsm *f, const struct resp_arg *argv, size_t argc,
 		(void)fsm_put(f, resp_int(out, 0));
 		return;
 	}
-	drop(f, k, 'd');
+	key_drop(f, k, 'd');
 	(void)fsm_put(f, resp_int(out, 1));
 }
 
@@ -451,43 +489,5 @@ key_incr(struct fsm *f, const struct resp_arg *argv, size_t argc,
 		(void)fsm_put(f, resp_int(out, n));
 	return;
 bad:
-	fsm_error(f, out, "ERR value is not an integer or out of range");
-}
-
-/* EXPIRE key s, PEXPIRE key ms; a time that is over deletes. */
-void
-key_expire(struct fsm *f, const struct resp_arg *argv, size_t argc,
-    struct buf *out)
-{
-	int64_t unit = resp_is(&argv[0], "EXPIRE") ? 1000 : 1, n;
-	struct key *k;
-
-	(void)argc;
-	if (!fsm_number(&argv[2], -FSM_TTL_MAX, FSM_TTL_MAX / unit, &n)) {
-		fsm_error(f, out,
-		    "ERR value is not an integer or out of range");
-		return;
-	}
-	if ((k = key_find(f, &argv[1])) == NULL) {
-		(void)fsm_put(f, resp_int(out, 0));
-		return;
-	}
-	if (n <= 0)
-		drop(f, k, 'e');
-	else
-		due_set(f, &k->due, f->clock + n * unit);
-	(void)fsm_put(f, resp_int(out, 1));
-}
-
-void
-key_persist(struct fsm *f, const struct resp_arg *argv, size_t argc,
-    struct buf *out)
-{
-	struct key *k = key_find(f, &argv[1]);
-	bool had = k != NULL && k->due.at != 0;
-
-	(void)argc;
-	if (had)
-		due_set(f, &k->due, 0);
-	(void)fsm_put(f, resp_int(out, had));
+	fsm_error(f, out, NOT_A_NUMBER);
 }

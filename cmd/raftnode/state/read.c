@@ -1,23 +1,24 @@
 /* read: what can be asked about keys. */
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "lib/crc.h"
 #include "inside.h"
 
 #define LIST_MAX	1000		/* keys in one reply of LIST */
 #define LIST_BYTES	(UINT64_C(4) << 20)
+#define CURSORS		1024
+#define CURSOR_STEP	10000
 
 static void
 value_of(struct fsm *f, const struct resp_arg *name, struct buf *out)
 {
-	struct key *k = key_find(f, name);
-
-	if (k == NULL)
-		(void)fsm_put(f, resp_nil(out));
+	if (f->in_txn && out->len > FSM_TXN_BYTES)
+		fsm_error(f, out, ANSWER_TOOBIG);
 	else
-		(void)fsm_put(f, resp_bulk(out, k->value->data,
-		    k->value->len));
+		key_reply(f, key_find(f, name), out);
 }
 
 void
@@ -225,23 +226,71 @@ read_keys(struct fsm *f, const struct resp_arg *argv, size_t argc,
 }
 
 /*
- * SCAN cursor [MATCH glob] [COUNT n] [TYPE t].  The cursor is a number that counts
- * keys in order, so a key that stays is seen unless keys before it go away
- * between two calls; LIST, which resumes from a name, has no such gap.
+ * A cursor is a hash of the next key's name.  It is so large that an older node refuses
+ * it rather than count keys with it, and has 15 digits and zeros: some clients keep it
+ * in a double.
  */
+static int64_t
+cursor_of(const struct blob *name)
+{
+	return (int64_t)(UINT64_C(470000000000000) + hash64(name->data, name->len, 0) %
+	    UINT64_C(450000000000000)) * CURSOR_STEP;
+}
+
+/* The name is kept for a while, because the key may be deleted. */
+static int64_t
+give_cursor(struct fsm *f, const struct key *k)
+{
+	int64_t cursor = cursor_of(k->name);
+
+	if (f->cursors == NULL)
+		f->cursors = calloc(CURSORS, sizeof(struct blob *));
+	if (f->cursors != NULL) {
+		struct blob **kept = &f->cursors[cursor / CURSOR_STEP % CURSORS];
+
+		blob_drop(*kept);
+		*kept = blob_ref(k->name);
+	}
+	return cursor;
+}
+
+/* If neither the name nor the key is here, the scan starts over. */
+static struct key *
+follow_cursor(struct fsm *f, int64_t cursor)
+{
+	const struct blob *name = f->cursors == NULL ? NULL :
+	    f->cursors[cursor / CURSOR_STEP % CURSORS];
+
+	if (name != NULL && cursor_of(name) == cursor)
+		return key_from(f, &(struct resp_arg){ name->data, name->len });
+	for (struct key *k = key_first(f); cursor != 0 && k != NULL; k = key_next(k))
+		if (cursor_of(k->name) == cursor)
+			return k;
+	return key_first(f);
+}
+
+void
+read_forget_cursors(struct fsm *f)
+{
+	for (size_t i = 0; f->cursors != NULL && i < CURSORS; i++)
+		blob_drop(f->cursors[i]);
+	free(f->cursors);
+}
+
+/* SCAN cursor [MATCH glob] [COUNT n] [TYPE t] */
 void
 read_scan(struct fsm *f, const struct resp_arg *argv, size_t argc,
     struct buf *out)
 {
 	const struct resp_arg *match = NULL;
-	int64_t cursor, count = 10, i = 0, end;
+	int64_t cursor, count = 10;
 	struct buf found = { 0 };
 	struct key *k;
 	size_t n = 0, j;
 	char next[24];
 	bool strings = true;
 
-	if (!fsm_number(&argv[1], 0, INT64_MAX / 2, &cursor)) {
+	if (!fsm_number(&argv[1], 0, INT64_MAX, &cursor)) {
 		fsm_error(f, out, "ERR invalid cursor");
 		return;
 	}
@@ -258,10 +307,8 @@ read_scan(struct fsm *f, const struct resp_arg *argv, size_t argc,
 		fsm_error(f, out, "ERR syntax error");
 		return;
 	}
-	end = cursor + count;
-	for (k = key_first(f); k != NULL && i < end; k = key_next(k), i++) {
-		if (i < cursor || !strings ||
-		    (match != NULL && !glob(match, k->name)))
+	for (k = follow_cursor(f, cursor); k != NULL && count-- > 0; k = key_next(k)) {
+		if (!strings || (match != NULL && !glob(match, k->name)))
 			continue;
 		if (!fsm_put(f, resp_bulk(&found, k->name->data,
 		    k->name->len)))
@@ -269,7 +316,7 @@ read_scan(struct fsm *f, const struct resp_arg *argv, size_t argc,
 		n++;
 	}
 	(void)snprintf(next, sizeof(next), "%lld",
-	    (long long)(k == NULL ? 0 : end));
+	    (long long)(k == NULL ? 0 : give_cursor(f, k)));
 	if (fsm_put(f, resp_array(out, 2)) &&
 	    fsm_put(f, resp_bulk(out, next, strlen(next))) &&
 	    fsm_put(f, resp_array(out, n)))

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -217,6 +218,60 @@ resp_read(unsigned char *data, size_t len, size_t arg_max,
 	return read_inline(data, len, arg_max, r);
 }
 
+bool
+resp_next(struct resp_arg *rest, struct resp_request *r)
+{
+	if (rest->len == 0 || rest->data[0] != '*' ||
+	    read_array(rest->data, rest->len, RESP_REPLY_MAX, r) != 1 || r->argc == 0)
+		return false;
+	rest->data += r->used;
+	rest->len -= r->used;
+	return true;
+}
+
+int
+resp_part(struct resp_arg *rest, int64_t *number, struct resp_arg *text)
+{
+	const unsigned char *p = rest->data, *nl;
+	size_t used;
+
+	*number = 0;
+	*text = (struct resp_arg){ p, 0 };
+	if (rest->len < 3 || (nl = memchr(p + 2, '\n', rest->len - 2)) == NULL)
+		return 0;
+	used = (size_t)(nl - p) + 1;
+	if (*p == '+' || *p == '-')
+		*text = (struct resp_arg){ p + 1, used - 3 };
+	else if (read_number(p, rest->len, 0, number, &used) != 1)
+		return 0;
+	if (*p == '$' && *number >= 0) {
+		if ((uint64_t)*number + 2 > rest->len - used)
+			return 0;
+		*text = (struct resp_arg){ p + used, (size_t)*number };
+		used += text->len + 2;
+	}
+	*rest = (struct resp_arg){ p + used, rest->len - used };
+	return *p;
+}
+
+size_t
+resp_upgrade(unsigned char *data, size_t len)
+{
+	struct resp_arg rest = { data, len }, part = rest, text;
+	size_t done = 0;
+	int64_t number;
+	int type;
+
+	for (; (type = resp_part(&rest, &number, &text)) != 0; part = rest) {
+		part.len -= rest.len;
+		if (type != ':' && number < 0)
+			part = resp_word("_\r\n");
+		memmove(data + done, part.data, part.len);
+		done += part.len;
+	}
+	return done;
+}
+
 int
 resp_frame(const unsigned char *data, size_t len, size_t *used)
 {
@@ -324,6 +379,29 @@ int
 resp_nil(struct buf *b)
 {
 	return buf_put(b, "$-1\r\n", 5);
+}
+
+int
+resp_command(struct buf *b, const struct resp_arg *argv, size_t argc)
+{
+	int rc = resp_array(b, argc);
+
+	for (size_t i = 0; i < argc; i++)
+		rc |= resp_bulk(b, argv[i].data, argv[i].len);
+	return rc;
+}
+
+struct resp_arg
+resp_word(const char *text)
+{
+	return (struct resp_arg){ (const unsigned char *)text, strlen(text) };
+}
+
+struct resp_arg
+resp_decimal(char room[24], int64_t v)
+{
+	(void)snprintf(room, 24, "%lld", (long long)v);
+	return resp_word(room);
 }
 
 bool

@@ -44,6 +44,18 @@ struct resp_request {
 int	resp_read(unsigned char *data, size_t len, size_t arg_max,
 	    struct resp_request *r);
 
+/* Take a request in the form of an array from the front of *rest; false: there is none. */
+bool	resp_next(struct resp_arg *rest, struct resp_request *r);
+
+/*
+ * Take the next part from the front of a reply, and return its first byte, or 0 at the
+ * end.  *number is that of : $ and *, whose elements follow; *text is that of + - and $.
+ */
+int	resp_part(struct resp_arg *rest, int64_t *number, struct resp_arg *text);
+
+/* Turn a whole reply into version 3, where nil is shorter.  Returns the new length. */
+size_t	resp_upgrade(unsigned char *data, size_t len);
+
 /* How many bytes the first reply in data takes: *used, when 1 is returned. */
 int	resp_frame(const unsigned char *data, size_t len, size_t *used);
 
@@ -56,5 +68,10 @@ int	resp_int(struct buf *b, int64_t v);
 int	resp_bulk(struct buf *b, const void *data, size_t len);
 int	resp_array(struct buf *b, size_t count);
 int	resp_nil(struct buf *b);
+int	resp_command(struct buf *b, const struct resp_arg *argv, size_t argc);
+
+/* Arguments from a string, and from a number that is written into room. */
+struct resp_arg	resp_word(const char *text);
+struct resp_arg	resp_decimal(char room[24], int64_t v);
 
 #endif /* CMD_RAFTNODE_STATE_RESP_H */

@@ -1,0 +1,165 @@
+/*
+ * sentinel: how clients of Redis find a node that works.  They take the nodes for
+ * Sentinels, and ask one after the other for the master.  Any node that has a leader can
+ * serve them, so it names itself, and no node needs the client address of another.
+ */
+
+#include <sys/socket.h>
+
+#include <netdb.h>
+#include <string.h>
+
+#include "serve.h"
+
+#define LONELY_ELECTIONS	4	/* timeouts without a leader */
+
+struct address {
+	char host[NI_MAXHOST], port[NI_MAXSERV];
+};
+
+static bool
+is_master(const struct node *n)
+{
+	return consensus_leader(n->consensus) != 0;
+}
+
+/* That of --listen, "tcp:HOST:PORT"; for a wildcard, the one that the client has called. */
+static void
+own_address(const struct conn *c, struct address *a)
+{
+	const char *host = c->node->o.listen + strlen("tcp:"), *colon = strrchr(host, ':');
+	int brackets = host[0] == '[';
+
+	(void)snprintf(a->host, sizeof(a->host), "%.*s", (int)(colon - host) - 2 * brackets,
+	    host + brackets);
+	(void)strlcpy(a->port, colon + 1, sizeof(a->port));
+	if (c->called.sin6_family != 0 && a->host[strspn(a->host, "0.:")] == '\0')
+		(void)getnameinfo((const struct sockaddr *)&c->called, sizeof(c->called),
+		    a->host, sizeof(a->host), NULL, 0, NI_NUMERICHOST);
+}
+
+static void
+put_master(const struct conn *c, const struct address *a, struct buf *b)
+{
+	char others[24];
+	const char *words[] = { "name", c->node->o.master_name, "ip", a->host, "port", a->port,
+	    "flags", "master", "num-slaves", "0", "num-other-sentinels", others,
+	    "config-epoch", "0" };
+	size_t cnt = sizeof(words) / sizeof(words[0]);
+	struct consensus_status s;
+
+	consensus_status(c->node->consensus, &s);
+	(void)resp_decimal(others, (int64_t)s.members_cnt - 1);
+	redis_map(c, b, cnt / 2);
+	for (size_t i = 0; i < cnt; i++)
+		node_must(resp_bulk(b, words[i], strlen(words[i])));
+}
+
+static void
+do_sentinel(struct conn *c, const struct resp_arg *argv, size_t argc)
+{
+	bool known = argc == 3 && resp_is(&argv[2], c->node->o.master_name);
+	bool master = is_master(c->node);
+	const char *text = "";
+	struct buf b = { 0 };
+	struct address a;
+
+	own_address(c, &a);
+	if (resp_is(&argv[1], "MASTERS")) {
+		node_must(resp_array(&b, master));
+		if (master)
+			put_master(c, &a, &b);
+	} else if (resp_is(&argv[1], "GET-MASTER-ADDR-BY-NAME")) {
+		if (known && master)
+			node_must(resp_command(&b,
+			    (struct resp_arg[]){ resp_word(a.host), resp_word(a.port) }, 2));
+		else
+			text = "*-1\r\n";
+	} else if (argc == 3 && !known) {
+		text = "-ERR No such master with that name\r\n";
+	} else if (known && resp_is(&argv[1], "MASTER")) {
+		if (master)
+			put_master(c, &a, &b);
+		else
+			text = "-" FORWARD_NO_LEADER "\r\n";
+	} else if (resp_is(&argv[1], "SENTINELS") || resp_is(&argv[1], "REPLICAS") ||
+	    resp_is(&argv[1], "SLAVES")) {
+		text = "*0\r\n";
+	} else {
+		text = "-ERR unknown subcommand of SENTINEL\r\n";
+	}
+	node_must(buf_put_str(&b, text));
+	conn_reply(c, b.data, b.len);
+	buf_release(&b);
+}
+
+static void
+do_role(struct conn *c, const struct resp_arg *argv, size_t argc)
+{
+	(void)argv;
+	(void)argc;
+	conn_text(c, is_master(c->node) ? "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n" :
+	    "*5\r\n$5\r\nslave\r\n$1\r\n?\r\n:0\r\n$7\r\nconnect\r\n:-1\r\n");
+}
+
+/* Clients listen for news of a failover.  The only news here is that the node hangs up. */
+static void
+do_subscribe(struct conn *c, const struct resp_arg *argv, size_t argc)
+{
+	const char *word = resp_is(argv, "SUBSCRIBE") ? "subscribe" : "psubscribe";
+	struct buf b = { 0 };
+
+	for (size_t i = 1; i < argc; i++) {
+		node_must(buf_put_str(&b, c->resp3 ? ">3\r\n" : "*3\r\n"));
+		node_must(resp_bulk(&b, word, strlen(word)));
+		node_must(resp_bulk(&b, argv[i].data, argv[i].len));
+		node_must(resp_int(&b, (int64_t)i));
+	}
+	conn_reply(c, b.data, b.len);
+	buf_release(&b);
+}
+
+const struct verb sentinel_verbs[] = {
+	{ "SENTINEL", 2, 3, do_sentinel },
+	{ "ROLE", 1, 1, do_role },
+	{ "SUBSCRIBE", 2, RESP_ARGS_MAX, do_subscribe },
+	{ "PSUBSCRIBE", 2, RESP_ARGS_MAX, do_subscribe },
+	{ NULL, 0, 0, NULL }
+};
+
+/* Of two fields with one name, raftctl reads the first, and Redis's clients the last. */
+void
+sentinel_info(const struct node *n, struct buf *out)
+{
+	if (n->o.master_name != NULL)
+		node_must(buf_printf(out, "\r\n# Replication\r\nrole:%s\r\n",
+		    is_master(n) ? "master" : "slave"));
+}
+
+/*
+ * Clients ask again only when their connection ends.  Those that connect after the node
+ * has stopped naming itself know what they do, and may stay.
+ */
+void
+sentinel_turn(struct node *n)
+{
+	static struct mono patience;
+	static uint64_t last_id;
+	static bool lonely;
+
+	if (n->o.master_name == NULL || is_master(n)) {
+		lonely = false;
+	} else if (!lonely) {
+		lonely = true;
+		patience = mono_after(LONELY_ELECTIONS * n->o.election_ms * 1000000);
+		last_id = UINT64_MAX;
+	} else if (mono_passed(patience)) {
+		if (last_id == UINT64_MAX)
+			last_id = n->next_conn;
+		for (struct conn *c = LIST_FIRST(&n->conns), *next; c != NULL; c = next) {
+			next = LIST_NEXT(c, entry);
+			if (c->called.sin6_family != 0 && c->id <= last_id && c->soon_cnt == 0)
+				conn_close(c);
+		}
+	}
+}
