@@ -92,7 +92,7 @@ DOCS = NEWS.md $(shell find examples -type f 2>/dev/null)
 .DELETE_ON_ERROR:
 .SECONDARY:
 .PHONY: all deps demo check recheck unit bats asan tsan lint bench torture fuzz \
-	nats-matrix html install uninstall clean
+	nats-matrix npm-clients html install uninstall clean
 
 all: $(PROGS:%=$(BIN)/%)
 	@$(if $(RAFT),:,echo 'raftnode is left out: it needs libraft 0.22.1' >&2)
@@ -194,6 +194,14 @@ nats-matrix: deps
 	@tools/deps.sh test
 	+@$(AGAIN) all
 	@$(WITH_BIN) tests/queue/nats_matrix.sh $(TESTS)
+
+# The Redis libraries that Debian lacks.
+npm-clients:
+	@tools/deps.sh npm
+	npm install --silent --ignore-scripts --prefix build/npm redis@6.4.0 \
+	    ioredis@6.2.0 redlock@4.2.0 redis-semaphore@5.8.0
+	+@NPM_CLIENTS=1 NODE_PATH='$(CURDIR)/build/npm/node_modules' BATS_FILTER=npm \
+	    $(AGAIN) check TESTS=tests/raft/redis_clients.bats
 
 # Hostile bytes, with TIME (seconds for all) and SEED; TESTS names some:
 # make fuzz TESTS='hist queue'

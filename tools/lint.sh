@@ -290,7 +290,7 @@ gate_python() {
 gate_javascript() {
 	echo '{ "extends": "eslint:recommended" }' >"$out/eslint.json"
 	NODE_PATH=/usr/share/nodejs /usr/bin/eslint -f unix --no-eslintrc \
-	    -c "$out/eslint.json" --env node,es2020 examples
+	    -c "$out/eslint.json" --env node,es2020 examples tests
 }
 
 # A test waits for something, with a limit; see wait_until in helpers.bash.

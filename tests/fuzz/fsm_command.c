@@ -3,6 +3,7 @@
  * state; the first byte says how many go into a log entry, the second how much
  * time passes in between.  One of them becomes a snapshot and is read again
  * behind every entry: both give the same answers and have the same digest.
+ * LEVEL is taken too; STAMP and QUEUE build a transaction, and EXEC sends it.
  *
  * Words:   cmd/raftnode/state
  */
@@ -71,20 +72,47 @@ look(const struct resp_request *r, enum fsm_kind kind)
 	buf_release(&y);
 }
 
+/* What a node does to a request before it sends it on. */
+static void
+prepare(struct resp_request *r, struct fsm_txn *txn)
+{
+	static struct fsm_spelling room;
+	static struct fsm_txn_request exec;
+	const struct resp_arg *argv = fsm_spell(r->argv, &r->argc, 5000, &room);
+	struct buf stamps = { 0 };
+
+	if (r->argc > 1 && resp_is(argv, FSM_STAMP)) {
+		must(fsm_read(a, argv, r->argc, 0, &stamps) == 0);
+		(void)fsm_txn_watch(txn, &(struct resp_arg){ stamps.data, stamps.len }, 1);
+		buf_release(&stamps);
+	} else if (r->argc > 1 && resp_is(argv, "QUEUE")) {
+		(void)fsm_txn_add(txn, argv + 1, r->argc - 1);
+	} else if (resp_is(argv, "EXEC")) {
+		fsm_txn_request(txn, &exec);
+		*txn = (struct fsm_txn){ .body = { txn->body.data, 0, txn->body.cap } };
+		argv = exec.argv;
+		r->argc = exec.argc;
+	}
+	memmove(r->argv, argv, r->argc * sizeof(*argv));
+}
+
 static void
 obey(unsigned char *data, size_t size, uint32_t most, int64_t step_ms)
 {
 	static const char clients[] = "-cd";	/* the first: no session */
 	static struct resp_request r;
 	struct fsm_batch batch = { 0 };
+	struct fsm_txn txn = { 0 };
 	enum fsm_kind kind;
 	int64_t clock_ms = 1000;
 	uint64_t n = 0;
 
 	while (size > 0 && resp_read(data, size, 4096, &r) == 1) {
+		if (r.argc > 0)
+			prepare(&r, &txn);
 		kind = fsm_kind(r.argv, r.argc);
 		n++;
-		if (kind == FSM_WRITE)
+		if (kind == FSM_WRITE || (r.argc > 0 && resp_is(r.argv, FSM_RAISE)))
 			/* Some are repeated, some late. */
 			must(fsm_batch_add(&batch, clients + r.used % 3,
 			    r.used % 3 != 0, n - r.used % 2, r.argv, r.argc)
@@ -97,6 +125,7 @@ obey(unsigned char *data, size_t size, uint32_t most, int64_t step_ms)
 		size -= r.used;
 	}
 	apply(&batch, clock_ms + step_ms);
+	buf_release(&txn.body);
 }
 
 int

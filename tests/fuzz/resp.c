@@ -4,7 +4,7 @@
  * request never passes for another one; a request written again as an array
  * is the same request; a reply ends where it ends, whatever follows.
  *
- * Words:   cmd/raftnode/state/fsm.c cmd/raftnode/state/read.c
+ * Words:   cmd/raftnode/state/command.c cmd/raftnode/state/read.c
  */
 
 #include <stdlib.h>
@@ -81,11 +81,26 @@ requests(const uint8_t *data, size_t size, size_t cut)
 	}
 }
 
+/* Version 3 is never longer, and the same where there is no nil. */
+static void
+upgrade(const uint8_t *data, size_t size)
+{
+	unsigned char *copy = malloc(size);
+	size_t len;
+
+	must(copy != NULL);
+	memcpy(copy, data, size);
+	must((len = resp_upgrade(copy, size)) <= size);
+	must(memchr(data, '-', size) != NULL || memcmp(copy, data, len) == 0);
+	free(copy);
+}
+
 static void
 replies(const uint8_t *data, size_t size)
 {
 	size_t used, again;
 
+	upgrade(data, size);
 	while (size > 0 && resp_frame(data, size, &used) == 1) {
 		must(used > 0 && used <= size);
 		must(resp_frame(data, used, &again) == 1 && again == used);

@@ -534,6 +534,48 @@ big(const char *command, const char *name)
 	return reply;
 }
 
+/* The answer to a transaction that counts n, and then does this. */
+static const char *
+transact(const char *stamps, const char *line)
+{
+	struct resp_arg argv[64], watched = resp_word(stamps);
+	struct fsm_txn t = { 0 };
+	struct fsm_txn_request r;
+	char copy[4096];
+
+	if (fsm_txn_watch(&t, &watched, 1) != NULL ||
+	    fsm_txn_add(&t, argv, split("INCR n", copy, argv)) != NULL ||
+	    fsm_txn_add(&t, argv, split(line, copy, argv)) != NULL)
+		tap_bail("transaction %s", line);
+	fsm_txn_request(&t, &r);
+	(void)snprintf(copy, sizeof(copy), "TXN %s %.*s", r.number, (int)r.argv[2].len,
+	    (const char *)r.argv[2].data);
+	buf_release(&t.body);
+	return doit("", 0, copy);
+}
+
+static void
+test_transactions(void)
+{
+	char stamps[128];
+
+	open_new(&(struct fsm_limits){ 1000, 4096, 4096, 2, 2, 1000 });
+	(void)strlcpy(stamps, ask("STAMP absent"), sizeof(stamps));
+	/* As in the releases, whose logs may have such requests. */
+	DO("SET a 1 GET", "-ERR syntax error\r\n");
+	is_str(transact(stamps, "PING"), "-ERR not a command of the log\r\n", "level 0");
+	DO("LEVEL 2", ":2\r\n");
+	ok(strncmp(transact(stamps, "SETRANGE a 900 x"), "-NOSPACE", 8) == 0,
+	    "the quota refuses a transaction");
+	is_str(transact(stamps, "SET a 1 PX 50"), "*2\r\n:1\r\n+OK\r\n", "as a whole");
+	now_ms += 10;
+	is_str(transact(stamps, "PTTL a"), "*2\r\n:2\r\n:40\r\n", "time is the entry's");
+	is_str(transact(stamps, "PING"), FSM_TXN_CHANGED, "without history it aborts");
+	(void)strlcpy(stamps, ask("STAMP a"), sizeof(stamps));
+	now_ms += 40;
+	is_str(transact(stamps, "PING"), FSM_TXN_CHANGED, "an expiry aborts it");
+}
+
 /* What raft-commands(7) promises to keep. */
 static void
 test_limits(void)
@@ -721,6 +763,7 @@ main(void)
 	test_retries();
 	test_streams();
 	test_quota();
+	test_transactions();
 	test_digest();
 	test_limits();
 	test_file();

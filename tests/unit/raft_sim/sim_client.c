@@ -78,7 +78,10 @@ client_write(struct node *n, void *arg)
 	add(&batch, "LOCK l me 1000");
 	add(&batch, "UNLOCK l me");
 	if (counter == 0)
-		add(&batch, FSM_RAISE " 1");
+		add(&batch, FSM_RAISE " 2");
+	/* It counts only while the history is whole, after snapshots too. */
+	add(&batch, "TXN 0 *3\r\n$2\r\nIF\r\n$1\r\nx\r\n$1\r\n0\r\n "
+	    "*2\r\n$4\r\nINCR\r\n$1\r\nt\r\n");
 	n->p.origin = n->id << 32 | ++origins[n->id];
 	if (fsm_batch_end(&batch, sim.now / MS, n->p.origin) == -1 ||
 	    consensus_submit(n->p.c, &batch.b) == -1)

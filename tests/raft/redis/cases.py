@@ -1,0 +1,79 @@
+"""cases.py NAME: cases that need several connections or large requests, on $RAFT_DIR."""
+
+import os
+import subprocess
+import sys
+
+from wire import Wire
+
+MIB = "x" * 2**20
+
+
+def node(number: int = 1) -> Wire:
+    return Wire(f"{os.environ['RAFT_DIR']}/n{number}/client")
+
+
+def transfer(number: int) -> None:
+    subprocess.run(["raftctl", "-q", "-W", "30", "transfer", str(number)], check=True)
+
+
+def transact(wire: Wire, commands: list[list[str]]) -> list[str]:
+    for words in [["MULTI"]] + commands:
+        wire(*words)
+    return wire("EXEC")
+
+
+def limits() -> None:
+    wire = node(2)
+    assert transact(wire, [["INCR", "n"]] * 10000)[-1] == ":10000"
+    assert transact(wire, [["SET", "big", MIB]] * 15) == ["*15"] + ["+OK"] * 15
+    for more in [["PING"]] * 10000, [["SET", "a", MIB]] * 16, [["DEL"] * 1020]:
+        assert transact(wire, [["INCR", "n"]] + more)[0].startswith("-EXECABORT")
+    got = transact(wire, [["MGET"] + ["big"] * 17, ["GETDEL", "n"], ["INCR", "n"]])
+    assert [part[:7] for part in got[-4:]] == ["$xxxxxx", "-TOOBIG", "-TOOBIG", ":10001"]
+    assert wire("APPEND", "big", "x")[0].startswith("-TOOBIG")
+    assert wire("EVAL", "return ARGV[1]==redis.call('get','big')", 0, MIB) == [":1"]
+    assert wire("EVAL", "return 1", 17, *["big"] * 17)[0].startswith("-TOOBIG")
+    assert wire("EVAL", " " * 65537, 0)[0].startswith("-TOOBIG")
+    shas = [wire("SCRIPT", "LOAD", f"return {i}")[0][1:] for i in range(513)]
+    assert wire("SCRIPT", "EXISTS", *shas[:2]) == ["*2", ":0", ":1"]
+    assert wire("EVALSHA", shas[7].upper(), 0) == [":7"]
+    assert wire("SCRIPT", "FLUSH") == ["+OK"]
+    assert wire("EVALSHA", shas[7], 0)[0].startswith("-NOSCRIPT")
+
+
+def counter() -> None:
+    """Scripts at all nodes, and plain writes between them, count on one key."""
+    script = "local n = (redis.call('get','n') or 0) + 1 redis.call('set','n',n) return n"
+    wires = [node(i % 3 + 1) for i in range(120)]
+    for i, wire in enumerate(wires):
+        wire.send("EVAL", script, i % 2, "n")
+        wire.send("INCR", "n")
+    got = [[int(wire.read()[0][1:]) for _ in range(2)] for wire in wires]
+    assert all(first < second for first, second in got)
+    assert sorted(n for pair in got for n in pair) == list(range(1, 241))
+
+
+def new_leader() -> None:
+    """Watches and scans go on, also if the key at the cursor is gone."""
+    calm, stirred, wire = node(), node(), node()
+    names = [f"k{i:02}" for i in range(40)]
+    wire("MSET", *[word for name in names for word in (name, 1)])
+    calm("WATCH", "k39", "absent")
+    stirred("WATCH", "k10")
+    first = wire("SCAN", 0)[1][1:]
+    assert float(first) > 2**62 and len(first.rstrip("0")) <= 15
+    wire("DEL", *names[:11])
+    _, second, _, *keys = wire("SCAN", first)
+    assert keys == ["$" + name for name in names[11:21]]
+    wire("SET", "a", 1)
+    assert wire("SCAN", first)[3] == "$k11"
+    transfer(2)
+    assert wire("SCAN", second[1:])[3] == "$k21"
+    assert wire("SCAN", first)[3] == "$a"
+    assert transact(calm, [["INCR", "a"]]) == ["*1", ":2"]
+    assert transact(stirred, [["INCR", "a"]]) == ["*-1"]
+
+
+transfer(1)
+globals()[sys.argv[1]]()
