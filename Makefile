@@ -65,6 +65,7 @@ SHARED_seccomp.h = -lseccomp
 SHARED_math.h = -lm
 SHARED_raft.h = -lraft
 SHARED_uv.h = -luv
+SHARED_openssl/ssl.h = -lssl -lcrypto
 SHARED_hiredis/hiredis.h = -lhiredis
 # The archive of each -lNAME, or the shared library where the system has no archive.
 static = $(foreach lib,$(1),$(or $(filter /%,$(shell \

@@ -56,7 +56,7 @@ names(const char *synopsis, const struct opt *o)
 static bool
 taken(const struct opt_set *set, const struct opt *o)
 {
-	for (size_t i = 0; set->synopses[i] != NULL; i++)
+	for (size_t i = 0; o->help != NULL && set->synopses[i] != NULL; i++)
 		if (names(set->synopses[i], o))
 			return true;
 	return false;
@@ -217,9 +217,12 @@ opt_next(const struct opt_set *set, int argc, char *argv[])
 	const struct opt *o;
 	int id;
 
-	for (o = set->options; o->name != NULL; o++)
-		if (taken(set, o))
+	for (o = set->options; o->name != NULL; o++) {
+		const struct opt *full = o->help != NULL ? o : find(set->options, o->id);
+
+		if (full != NULL && taken(set, full))
 			add(&t, o);
+	}
 	for (o = standard; o->name != NULL; o++)
 		add(&t, o);
 	/* An option that begins with h does not take --h from --help. */

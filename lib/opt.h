@@ -14,6 +14,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/*
+ * A second entry with the same id and no help keeps an abbreviation working that a newer
+ * option would make ambiguous.
+ */
 struct opt {
 	int id;			/* the letter, or above 255 if it has none */
 	const char *name;	/* after "--" */

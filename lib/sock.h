@@ -16,8 +16,10 @@
 #ifndef LIB_SOCK_H
 #define LIB_SOCK_H
 
-#include <stdbool.h>
+#include <sys/socket.h>
 #include <sys/types.h>
+
+#include <stdbool.h>
 
 /* "/proc/self/fd/" and ten digits and "/" before it, a NUL after it. */
 #define SOCK_NAME_MAX	82
@@ -69,24 +71,45 @@ int	sock_check(int fd, bool widened, struct sock_peer *peer);
 
 /* --- TCP ------------------------------------------------------------- */
 
-/*
- * An address is "tcp:HOST:PORT"; HOST is a number, 127.0.0.1 or [::1]: asking
- * for a name could take for ever.  Whoever reaches the port may connect: TCP
- * does not tell who it is.
- */
+#define SOCK_ADDRESS_MAX	80	/* with its NUL */
+#define SOCK_PLACES_MAX		8
+#define SOCK_TCP_FORM		"tcp:HOST:PORT, in at most 79 bytes"
+
+/* An address is "tcp:HOST:PORT"; HOST is a name, 127.0.0.1 or [::1]. */
 bool	sock_tcp_valid(const char *address);
+bool	sock_tcp_named(const char *address);	/* valid, and HOST is a name */
+/* Copy HOST, without brackets; returns PORT, or NULL if the address is not valid. */
+const char	*sock_tcp_split(const char *address, char host[SOCK_ADDRESS_MAX]);
 
-/* EINVAL: no such address; EADDRINUSE and the like as listen(2), bind(2). */
-int	sock_tcp_listen(const char *address);
+/* What an address stands for at the moment. */
+struct sock_places {
+	struct sockaddr_storage list[SOCK_PLACES_MAX];
+	size_t cnt, tried;
+	int error;		/* of getaddrinfo(3) */
+};
 
 /*
- * Begin to connect; what is written waits until the connection is there, or
- * fails with it, after some seconds at most.  The same end comes to one over
- * which nothing is acknowledged for so long.
+ * Begin to look an address up.  Returns a descriptor, which is readable when that has
+ * ended and may be closed at any time.
  */
-int	sock_tcp_connect(const char *address);
+int	sock_tcp_lookup(const char *address);
+/* Wait for the result: NULL, or why there are no places. */
+const char	*sock_tcp_found(int fd, struct sock_places *p);
+
+/* At the first place where that is possible; errors as bind(2). */
+int	sock_tcp_listen(struct sock_places *p);
+bool	sock_tcp_loopback(int fd);	/* can only this machine reach it? */
+
+/*
+ * Begin to connect to the next place; -1 if none is left.  After some seconds at most
+ * the socket is writable, and sock_tcp_connected() has the outcome.  A connection over
+ * which nothing is acknowledged for that long ends, too.
+ */
+int	sock_tcp_connect(struct sock_places *p);
+bool	sock_tcp_connected(int fd);
 
 /* What sock_tcp_connect() sets, for a connection that was accepted. */
 int	sock_tcp_accepted(int fd);
+void	sock_tcp_caller(int fd, char ip[SOCK_ADDRESS_MAX]);	/* "" if it has gone */
 
 #endif /* LIB_SOCK_H */

@@ -32,6 +32,7 @@ packages() {
 	raft	-		libseccomp-dev
 	raft	-		libuv1-dev
 	raft	-		libhiredis-dev
+	raft	-		libssl-dev
 	test	bats		bats
 	test	prove		perl
 	test	pkill		procps
@@ -40,6 +41,7 @@ packages() {
 	test	jq		jq
 	test	less		less
 	test	socat		socat
+	test	openssl		openssl
 	test	gnuplot		gnuplot-nox
 	test	systemd-analyze	systemd
 	test	node		nodejs

@@ -22,13 +22,14 @@
 #define STATUS_MAX	255
 
 /* Options without a letter. */
-enum { OPT_HOLD = 256, OPT_LOST, OPT_PASSWORD };
+enum { OPT_HOLD = 256, OPT_LOST, OPT_METRICS, OPT_PASSWORD, OPT_PLAIN,
+    OPT_TLS_CA, OPT_TLS_CERT, OPT_TLS_KEY };
 
 static const struct opt options[] = {
 	{ '0', "null", NULL, "end records with NUL, not with a newline" },
 	{ 'a', "absent", NULL, "write only if the key does not exist" },
 	{ 'C', "dir", "dir", "use the cluster in this directory, or at these "
-	    "addresses: tcp:HOST:PORT,..." },
+	    "addresses: tcp:HOST:PORT,... or tls:HOST:PORT,..." },
 	{ 'c', "consistency", "consistency", "read linear (the default), "
 	    "leader or stale" },
 	{ 'd', "delimiter", "delim", "end records with this byte" },
@@ -46,26 +47,34 @@ static const struct opt options[] = {
 	    "list" },
 	{ OPT_LOST, "lost", "node,...", "take these voters for lost for ever" },
 	{ 'm', "value", "value", "publish this value while elected (host:pid)" },
+	{ OPT_METRICS, "metrics", NULL, "print metrics for Prometheus" },
 	{ 'n', "count", "count", "print at most count entries; for init, the "
 	    "number of nodes" },
 	{ 'o', "old", "old", "write only if the key has this value" },
 	{ OPT_PASSWORD, "password-file", "file", "give the nodes the password "
 	    "in this file" },
+	{ OPT_PLAIN, "plain", NULL, "write no key, for nodes of release 0.1" },
 	{ 'q', "quiet", NULL, "print no warnings" },
 	{ 'r', "rev", "rev", "write only at this revision; start at this "
 	    "revision or record" },
 	{ 't', "ttl", "ttl", "delete the key after this time; free the lock "
 	    "this long after its holder died (10s)" },
+	{ OPT_TLS_CA, "tls-ca", "file", "trust these authorities, not the system's" },
+	{ OPT_TLS_CERT, "tls-cert", "file", "show the nodes this certificate" },
+	{ OPT_TLS_KEY, "tls-key", "file", "read its private key from this file" },
 	{ 'v', "verbose", NULL, "report which node is asked" },
 	{ 'W', "wait", "wait", "try each request, or wait for a lock, this long "
 	    "(5s)" },
 	{ 'w', "whole", NULL, "print the value without a newline" },
 	{ 'y', "yes", NULL, "carry out the recovery" },
+	{ OPT_PASSWORD, "p", "file", NULL },
+	{ 't', "t", "ttl", NULL },
 	{ 0, NULL, NULL, NULL }
 };
 
 #define ANY_VERB	"[-qv] [-C dir] [-c consistency] [-i id] [-W wait] " \
-	"[--password-file file] verb [arg ...]"
+	"[--password-file file] [--tls-ca file] [--tls-cert file] [--tls-key file] " \
+	"verb [arg ...]"
 
 static const struct verb {
 	const char *name, *about;
@@ -105,11 +114,11 @@ static const struct verb {
 	{ "load", "Put the keys of a dump into an empty cluster.", ctl_load,
 	    true, { "load" } },
 	{ "status", "Print the state of every node.", ctl_status, true,
-	    { "status [-J]" } },
+	    { "status [-J | --metrics]" } },
 	{ "wait", "Wait until the cluster answers.", ctl_wait, true,
 	    { "wait" } },
 	{ "init", "Write the directories of a new cluster.", ctl_init, false,
-	    { "init -n voters", "init nK=tcp:HOST:PORT ..." } },
+	    { "init [--plain] -n voters", "init [--plain] nK=tcp:HOST:PORT ..." } },
 	{ "member", "List or change the members.", ctl_member, true,
 	    { "member [list]", "member add node[=tcp:HOST:PORT]",
 	    "member replace node node[=tcp:HOST:PORT]", "member promote node",
@@ -225,6 +234,12 @@ verb_option(struct options *opt, int ch)
 	case OPT_LOST:
 		add_lost(opt);
 		break;
+	case OPT_METRICS:
+		opt->metrics = true;
+		break;
+	case OPT_PLAIN:
+		opt->plain = true;
+		break;
 	case 'y':
 		opt->yes = true;
 		break;
@@ -254,6 +269,15 @@ one_option(struct options *opt, int ch)
 		break;
 	case 'q':
 		opt->quiet = true;
+		break;
+	case OPT_TLS_CA:
+		opt->tls.ca = optarg;
+		break;
+	case OPT_TLS_CERT:
+		opt->tls.cert = optarg;
+		break;
+	case OPT_TLS_KEY:
+		opt->tls.key = optarg;
 		break;
 	case 'v':
 		opt->verbose = true;
@@ -334,6 +358,16 @@ check_operands(char *const operands[])
 			    "before the operands", *operands);
 }
 
+/* A file that an option names, or else the environment; "" is none. */
+static void
+default_file(const char **file, const char *variable)
+{
+	if (*file == NULL)
+		*file = getenv(variable);
+	if (*file != NULL && **file == '\0')
+		*file = NULL;
+}
+
 int
 main(int argc, char *argv[])
 {
@@ -369,11 +403,11 @@ main(int argc, char *argv[])
 	if (opt.dir == NULL || opt.dir[0] == '\0')
 		errx(EX_USAGE, "no cluster is given: use -C dir, or set "
 		    "RAFT_DIR");
-	if (opt.password_file == NULL)
-		opt.password_file = getenv("RAFT_PASSWORD_FILE");
-	if (opt.password_file != NULL && opt.password_file[0] == '\0')
-		opt.password_file = NULL;
-	opt.away = strncmp(opt.dir, "tcp:", 4) == 0;
+	default_file(&opt.password_file, "RAFT_PASSWORD_FILE");
+	default_file(&opt.tls.ca, "RAFT_TLS_CA");
+	default_file(&opt.tls.cert, "RAFT_TLS_CERT");
+	default_file(&opt.tls.key, "RAFT_TLS_KEY");
+	opt.away = strncmp(opt.dir, "tcp:", 4) == 0 || strncmp(opt.dir, "tls:", 4) == 0;
 	if (verb->needs_nodes)
 		client = client_open(&opt);
 	else if (opt.away)

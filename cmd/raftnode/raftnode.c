@@ -29,11 +29,14 @@
 #define LISTENERS	4
 
 /* Options without a letter. */
-enum { OPT_LAST = 256, OPT_PASSWORD, OPT_READY_FD, OPT_SNAPSHOT };
+enum { OPT_LAST = 256, OPT_PASSWORD, OPT_READY_FD, OPT_SNAPSHOT, OPT_BIND,
+    OPT_TLS_CA, OPT_TLS_CERT, OPT_TLS_KEY };
 
 static const struct opt options[] = {
 	{ 'a', "listen", "addr", "listen for clients at tcp:HOST:PORT too" },
 	{ 'b', "heartbeat", "heartbeat", "send a heartbeat this often (50ms)" },
+	{ OPT_BIND, "bind", "addr", "listen for other nodes here, not at the "
+	    "address that they call" },
 	{ 'C', "dir", "dir", "use the cluster in this directory" },
 	{ 'e', "election", "election", "wait this long for the leader before "
 	    "an election (300ms)" },
@@ -52,16 +55,21 @@ static const struct opt options[] = {
 	    "on the disk (64M)" },
 	{ OPT_SNAPSHOT, "snapshot-entries", "count", "take a snapshot after "
 	    "this many log entries (8192)" },
+	{ OPT_TLS_CA, "tls-ca", "file", "ask clients for a certificate from these "
+	    "authorities" },
+	{ OPT_TLS_CERT, "tls-cert", "file", "use TLS for -a, with this certificate" },
+	{ OPT_TLS_KEY, "tls-key", "file", "read its private key from this file" },
 	{ 'v', "verbose", NULL, "log everything that libraft tells" },
 	{ 0, NULL, NULL, NULL }
 };
 
 static const struct opt_set set = {
 	.options = options,
-	.synopses = (const char *const[]){ "-C dir -i id [-lqv] [-a addr] "
-	    "[-b heartbeat] [-e election] [-m name] [-r reserve] [--password-file file] "
-	    "[--ready-fd fd] [--snapshot-entries count]",
-	    "-C dir -i id --last", NULL },
+	.synopses = (const char *const[]){ "[-C dir] -i id [-lqv] [-a addr] "
+	    "[-b heartbeat] [-e election] [-m name] [-r reserve] [--bind addr] "
+	    "[--password-file file] [--ready-fd fd] [--snapshot-entries count] "
+	    "[--tls-ca file] [--tls-cert file] [--tls-key file]",
+	    "[-C dir] -i id --last", NULL },
 	.about = "Run one node of a cluster.",
 };
 
@@ -90,7 +98,7 @@ one_option(struct options *o, int ch)
 	switch (ch) {
 	case 'a':
 		if (!sock_tcp_valid(optarg))
-			opt_refuse("not tcp:HOST:PORT, where HOST is a number");
+			opt_refuse("not " SOCK_TCP_FORM);
 		if (o->listen != NULL && strcmp(o->listen, optarg) != 0)
 			warnx("%s is ignored: only the last -a counts",
 			    o->listen);
@@ -98,6 +106,11 @@ one_option(struct options *o, int ch)
 		break;
 	case 'b':
 		o->heartbeat_ms = milliseconds();
+		break;
+	case OPT_BIND:
+		if (!sock_tcp_valid(optarg))
+			opt_refuse("not " SOCK_TCP_FORM);
+		o->bind = optarg;
 		break;
 	case 'C':
 		o->dir = optarg;
@@ -133,6 +146,15 @@ one_option(struct options *o, int ch)
 	case OPT_SNAPSHOT:
 		o->snapshot_entries = (unsigned int)opt_number(16, 1000000);
 		break;
+	case OPT_TLS_CA:
+		o->tls.ca = optarg;
+		break;
+	case OPT_TLS_CERT:
+		o->tls.cert = optarg;
+		break;
+	case OPT_TLS_KEY:
+		o->tls.key = optarg;
+		break;
 	case 'v':
 		o->verbose = true;
 		break;
@@ -142,12 +164,18 @@ one_option(struct options *o, int ch)
 static void
 parse(struct options *o, int argc, char *argv[])
 {
+	const char *dir = getenv("RAFT_DIR");
 	int ch;
 
+	if (dir != NULL && dir[0] != '\0')
+		o->dir = dir;
 	while ((ch = opt_next(&set, argc, argv)) != -1)
 		one_option(o, ch);
 	if (argc != optind || o->dir == NULL || o->id == 0)
 		opt_usage(&set);
+	if (o->tls.cert != NULL ? o->listen == NULL :
+	    o->tls.key != NULL || o->tls.ca != NULL)
+		errx(EX_USAGE, "TLS for clients needs both --listen and --tls-cert");
 	if (o->election_ms < ELECTION_MIN_MS ||
 	    o->heartbeat_ms * 2 > o->election_ms)
 		errx(EX_USAGE, "the heartbeat must be at most half of the "
@@ -156,21 +184,13 @@ parse(struct options *o, int argc, char *argv[])
 		errx(EX_USAGE, "--master-name needs --listen");
 }
 
-/* Whoever reaches an address that is not this machine's own may do everything. */
 static void
 read_password(struct node *n)
 {
-	const char *listen = n->o.listen;
-
 	if (n->o.password_file != NULL &&
 	    password_read(n->o.password_file, n->password) == -1)
 		errx(errno == EBADMSG ? EX_DATAERR : exit_status(errno),
 		    "%s: %s", n->o.password_file, password_error(errno));
-	if (listen != NULL && n->password[0] == '\0' &&
-	    strncmp(listen, "tcp:127.", 8) != 0 &&
-	    strncmp(listen, "tcp:[::1]:", 10) != 0)
-		log_warn("no_password address=%s advice=\"anybody who reaches "
-		    "it may do everything; see --password-file\"", listen);
 }
 
 /* --- the loop ------------------------------------------------------------ */
@@ -216,6 +236,16 @@ on_signal(uv_signal_t *h, int sig)
 }
 
 static void
+on_hangup(uv_signal_t *h, int sig)
+{
+	(void)h;
+	(void)sig;
+	trust_load(node.o.dir, node.o.id, &node.o.tls);
+	stream_end_withdrawn();
+	log_info("reloaded peer_keys=%s", keys_names(trust_keys()));
+}
+
+static void
 on_listener(uv_poll_t *h, int status, int events)
 {
 	const struct listener *l = h->data;
@@ -245,24 +275,54 @@ open_socket(struct node *n, const char *name)
 static int
 open_tcp(const char *address)
 {
-	int fd = -1;
+	struct sock_places places;
+	const char *why;
+	int fd;
 
-	if (address != NULL && address[0] != '\0' &&
-	    (fd = sock_tcp_listen(address)) == -1)
+	if (address == NULL || address[0] == '\0')
+		return -1;
+	if ((fd = sock_tcp_lookup(address)) == -1)
+		err(EX_OSERR, "%s", address);
+	if ((why = sock_tcp_found(fd, &places)) != NULL)
+		errx(EX_TEMPFAIL, "%s: %s", address, why);
+	(void)close(fd);
+	if ((fd = sock_tcp_listen(&places)) == -1)
 		err(errno == EADDRINUSE ? EX_TEMPFAIL : exit_status(errno),
 		    "%s", address);
+	/* Debian's /etc/hosts gives the machine's own name the address 127.0.1.1. */
+	if (sock_tcp_named(address) && sock_tcp_loopback(fd) &&
+	    strstr(address, "localhost") == NULL)
+		log_warn("loopback_name address=%s advice=\"other machines cannot reach "
+		    "it; give 0.0.0.0 to --bind or --listen\"", address);
 	return fd;
+}
+
+static void
+warn_of_open_ports(const struct node *n, int clients, int peers)
+{
+	if (clients != -1 && !sock_tcp_loopback(clients) && n->password[0] == '\0' &&
+	    n->o.tls.ca == NULL)
+		log_warn("no_password address=%s advice=\"anybody who reaches "
+		    "it may do everything; see --password-file\"", n->o.listen);
+	if (peers != -1 && !sock_tcp_loopback(peers) && trust_plain_peers())
+		log_warn("plain_peers address=%s advice=\"callers need no key; see "
+		    "raft-machines(7)\"", n->disk.cluster.address);
 }
 
 /* The sockets in the file system are always there, those of TCP if told. */
 static void
 open_sockets(struct node *n)
 {
+	const char *own = n->disk.cluster.address;
+
+	if (n->o.bind != NULL && own[0] == '\0')
+		errx(EX_USAGE, "--bind: n%" PRIu64 " has no TCP address", n->o.id);
 	listeners[0] = (struct listener){ .fd = open_socket(n, "client") };
 	listeners[1] = (struct listener){ .fd = open_socket(n, "raft"), .peers = true };
 	listeners[2] = (struct listener){ .fd = open_tcp(n->o.listen), .tcp = true };
-	listeners[3] = (struct listener){ .fd = open_tcp(n->disk.cluster.address),
-	    .peers = true, .tcp = true };
+	listeners[3] = (struct listener){ .peers = true, .tcp = true,
+	    .fd = open_tcp(n->o.bind != NULL ? n->o.bind : own) };
+	warn_of_open_ports(n, listeners[2].fd, listeners[3].fd);
 	for (struct listener *l = listeners; l < listeners + LISTENERS; l++) {
 		l->poll.data = l;
 		if (l->fd != -1 && (uv_poll_init(n->loop, &l->poll, l->fd) != 0 ||
@@ -275,17 +335,19 @@ open_sockets(struct node *n)
 static void
 start_loop(uv_loop_t *l)
 {
-	static uv_signal_t sigint, sigterm;
+	static uv_signal_t sighup, sigint, sigterm;
 	static uv_prepare_t prepare;
 	static uv_check_t check;
 
 	(void)uv_check_init(l, &check);
 	(void)uv_prepare_init(l, &prepare);
 	(void)uv_timer_init(l, &stop_timer);
+	(void)uv_signal_init(l, &sighup);
 	(void)uv_signal_init(l, &sigint);
 	(void)uv_signal_init(l, &sigterm);
 	if (uv_check_start(&check, on_check) != 0 ||
 	    uv_prepare_start(&prepare, on_prepare) != 0 ||
+	    uv_signal_start(&sighup, on_hangup, SIGHUP) != 0 ||
 	    uv_signal_start(&sigint, on_signal, SIGINT) != 0 ||
 	    uv_signal_start(&sigterm, on_signal, SIGTERM) != 0)
 		errx(EX_OSERR, "event loop");
@@ -335,6 +397,7 @@ main(int argc, char *argv[])
 	read_password(n);
 	if (n->o.last)
 		disk_inspect(&n->disk);
+	trust_load(n->o.dir, n->o.id, &n->o.tls);
 	open_sockets(n);
 	start_loop(n->loop);
 	serve_start(n);

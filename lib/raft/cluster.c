@@ -22,7 +22,6 @@
 #include "lib/sock.h"
 
 #define FILE_NAME	"cluster"
-#define FILE_MAX	8192
 #define TERM_NAME	"term"
 #define TERM_MAX	(UINT64_C(1) << 55)	/* far below what peers refuse */
 
@@ -184,34 +183,36 @@ bad:
 	return -1;
 }
 
-static int
-read_text(const char *dir, uint64_t id, const char *name, char text[FILE_MAX])
+int
+cluster_file_read(const char *dir, uint64_t id, const char *name,
+    char text[CLUSTER_FILE_MAX])
 {
 	int dirfd = open_data(dir, id), fd, len;
 
 	if (dirfd == -1 ||
 	    (fd = closing(dirfd, openat(dirfd, name, O_RDONLY | FSDUR_INSIDE))) == -1 ||
-	    (len = closing(fd, (int)fsdur_pread_all(fd, text, FILE_MAX - 1, 0))) == -1)
+	    (len = closing(fd, (int)fsdur_pread_all(fd, text,
+	    CLUSTER_FILE_MAX - 1, 0))) == -1)
 		return -1;
 	text[len] = '\0';
-	return 0;
+	return len;
 }
 
 int
 cluster_read(const char *dir, uint64_t id, struct cluster *c)
 {
-	char text[FILE_MAX];
+	char text[CLUSTER_FILE_MAX];
 
-	return read_text(dir, id, FILE_NAME, text) == -1 ? -1 : parse(text, id, c);
+	return cluster_file_read(dir, id, FILE_NAME, text) == -1 ? -1 : parse(text, id, c);
 }
 
 int
 cluster_term_read(const char *dir, uint64_t id, uint64_t *term)
 {
-	char text[FILE_MAX], *rest = text;
+	char text[CLUSTER_FILE_MAX], *rest = text;
 
 	*term = 0;
-	if (read_text(dir, id, TERM_NAME, text) == -1)
+	if (cluster_file_read(dir, id, TERM_NAME, text) == -1)
 		return errno == ENOENT ? 0 : -1;
 	if (num_u64(strsep(&rest, "\n"), 0, TERM_MAX, term) == 0 && rest != NULL)
 		return 0;
@@ -264,14 +265,38 @@ cluster_write(const char *dir, const struct cluster *c)
 }
 
 int
+cluster_file_write(const char *dir, uint64_t id, const char *name, const char *text)
+{
+	int dirfd = open_data(dir, id);
+
+	return dirfd == -1 ? -1 : closing(dirfd, share_write(dirfd, name,
+	    text, strlen(text), 0600, (gid_t)-1));
+}
+
+int
 cluster_term_write(const char *dir, uint64_t id, uint64_t term)
 {
 	char text[24];
-	int len = snprintf(text, sizeof(text), "%" PRIu64 "\n", term);
-	int dirfd = open_data(dir, id);
 
-	return dirfd == -1 ? -1 : closing(dirfd, share_write(dirfd, TERM_NAME,
-	    text, (size_t)len, 0600, (gid_t)-1));
+	(void)snprintf(text, sizeof(text), "%" PRIu64 "\n", term);
+	return cluster_file_write(dir, id, TERM_NAME, text);
+}
+
+static int
+write_keys(const char *dir, uint64_t id, const char *keys)
+{
+	if (cluster_file_write(dir, id, CLUSTER_KEYED, "") == -1)
+		return -1;
+	return keys[0] == '\0' ? 0 : cluster_file_write(dir, id, CLUSTER_KEYS, keys);
+}
+
+static void
+unlink_files(int dirfd)
+{
+	(void)unlinkat(dirfd, FILE_NAME, 0);
+	(void)unlinkat(dirfd, TERM_NAME, 0);
+	(void)unlinkat(dirfd, CLUSTER_KEYS, 0);
+	(void)unlinkat(dirfd, CLUSTER_KEYED, 0);
 }
 
 /* Make name in dirfd if it is not there; open it.  It is there to stay. */
@@ -313,7 +338,7 @@ open_top(const char *dir)
 }
 
 int
-cluster_create(const char *dir, const struct cluster *c)
+cluster_create(const char *dir, const struct cluster *c, const char *keys)
 {
 	char name[32];
 	int top, node = -1, data = -1, rc = -1, saved;
@@ -328,13 +353,14 @@ cluster_create(const char *dir, const struct cluster *c)
 	if (faccessat(data, FILE_NAME, F_OK, 0) == 0)
 		errno = EEXIST;
 	ours = errno == ENOENT;
-	if (ours)
+	/* Keys come first: a crash must not leave a node that starts without them. */
+	if (ours && (keys == NULL || write_keys(dir, c->id, keys) == 0))
 		rc = write_at(data, c);
 out:
 	saved = errno;
 	/* The file has its name already when the last sync fails. */
 	if (rc == -1 && ours)
-		(void)unlinkat(data, FILE_NAME, 0);
+		unlink_files(data);
 	/* An empty directory would pass for a node that is down. */
 	if (rc == -1 && node != -1)
 		(void)unlinkat(node, "data", AT_REMOVEDIR);
@@ -357,8 +383,7 @@ cluster_delete(const char *dir, uint64_t id)
 
 	if (data_path(dir, id, path) == -1 || (dirfd = open_data(dir, id)) == -1)
 		return;
-	(void)unlinkat(dirfd, FILE_NAME, 0);
-	(void)unlinkat(dirfd, TERM_NAME, 0);
+	unlink_files(dirfd);
 	(void)close(dirfd);
 	(void)rmdir(path);
 	(void)rmdir(dirname(path));

@@ -17,6 +17,9 @@
 #define CLUSTER_ID_MAX		UINT64_C(1000000)
 #define CLUSTER_NAME_LEN	32	/* hexadecimal digits of a cluster's id */
 #define CLUSTER_ADDRESS_MAX	80	/* of an address, with its NUL */
+#define CLUSTER_FILE_MAX	8192
+#define CLUSTER_KEYS		"peer-keys"	/* files beside it; see keys.h */
+#define CLUSTER_KEYED		"keyed"
 
 enum cluster_state {
 	CLUSTER_NEW,		/* made by init, never started */
@@ -41,7 +44,7 @@ struct cluster {
 /* "3" or "n3": 0, or -1 with EINVAL. */
 int	cluster_parse_id(const char *text, uint64_t *id);
 
-/* "n3" or "n3=tcp:HOST:PORT"; HOST is numeric.  0, or -1 with EINVAL. */
+/* "n3" or "n3=tcp:HOST:PORT".  0, or -1 with EINVAL. */
 int	cluster_parse_member(const char *text, uint64_t *id,
 	    char address[CLUSTER_ADDRESS_MAX]);
 
@@ -56,8 +59,11 @@ int	cluster_name(char name[CLUSTER_NAME_LEN + 1]);
 /* dir is the cluster's directory; c->id names the node. */
 int	cluster_read(const char *dir, uint64_t id, struct cluster *c);
 
-/* Make DIR/nK and DIR/nK/data as needed and a new file: EEXIST. */
-int	cluster_create(const char *dir, const struct cluster *c);
+/*
+ * Make DIR/nK and DIR/nK/data as needed and a new file: EEXIST.  keys is the text of
+ * the key file; "": the node needs one, but the user must bring it; NULL: it needs none.
+ */
+int	cluster_create(const char *dir, const struct cluster *c, const char *keys);
 
 /* Remove the files, and the directories if nothing else is in them. */
 void	cluster_delete(const char *dir, uint64_t id);
@@ -72,5 +78,11 @@ int	cluster_write(const char *dir, const struct cluster *c);
  */
 int	cluster_term_read(const char *dir, uint64_t id, uint64_t *term);
 int	cluster_term_write(const char *dir, uint64_t id, uint64_t term);
+
+/* Any small text file in DIR/nK/data.  Reading returns the length. */
+int	cluster_file_read(const char *dir, uint64_t id, const char *name,
+	    char text[CLUSTER_FILE_MAX]);
+int	cluster_file_write(const char *dir, uint64_t id, const char *name,
+	    const char *text);
 
 #endif /* LIB_RAFT_CLUSTER_H */

@@ -2,10 +2,13 @@
 // its answer, as redis-benchmark does for raftnode.
 //
 //	raft_etcd ENDPOINTS put|get|sget CLIENTS REQUESTS
+//
+// For https, SSL_CERT_FILE names the authority.
 package main
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"os"
 	"sort"
@@ -25,11 +28,16 @@ func main() {
 	each := requests / clients
 	value := strings.Repeat("x", 100)
 
+	var secure *tls.Config
+	if strings.HasPrefix(endpoints[0], "https:") {
+		secure = &tls.Config{}
+	}
 	conns := make([]*clientv3.Client, clients)
 	for i := range conns {
 		c, err := clientv3.New(clientv3.Config{
 			Endpoints:   endpoints[i%len(endpoints) : i%len(endpoints)+1],
 			DialTimeout: 5 * time.Second,
+			TLS:         secure,
 		})
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)

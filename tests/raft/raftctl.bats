@@ -411,7 +411,7 @@ newline!'
 	node_start 2
 	raftctl -W 30 member remove n2
 	node_kill KILL 2
-	rm raft/n2/data/{cluster,term}
+	rm raft/n2/data/{cluster,keyed,peer-keys,term}
 	mkdir -p other/n2
 	cp -a raft/n2/data other/n2
 	run -73 raftctl -C other init -n 3
@@ -1235,7 +1235,7 @@ free_port() {
 @test "raftctl: init with addresses; nodes talk over TCP" {
 	local i ports
 	mapfile -t ports < <(free_port 5)
-	run -64 raftctl init n1=tcp:localhost:1
+	run -64 raftctl init n1=tcp:127.0.0.256:1
 	run -64 raftctl init n1=tcp:127.0.0.1:0
 	run -64 raftctl init n1=udp:127.0.0.1:1
 	run -64 raftctl init n1=tcp:127.0.0.1:1 n1=tcp:127.0.0.1:2
@@ -1268,7 +1268,7 @@ free_port() {
 	assert_eq "$(raftctl -i 4 get b)" 2
 	# What is not a node is turned away.
 	printf '%048d' 0 >"/dev/tcp/127.0.0.1/${ports[3]}"
-	wait_until 30 grep -q 'peer_refused why=not_a_node' "${node_err[4]}"
+	wait_until 30 grep -q 'peer_refused .*needs a key' "${node_err[4]}"
 	run -75 timeout 10 raftnode -C "$RAFT_DIR" -i 1 -a tcp:127.0.0.1:"${ports[3]}"
 }
 
@@ -1320,7 +1320,7 @@ loopback() {
 	local port
 	port=$(free_port 1)
 	run -64 raftnode -C x -i 1 -a 127.0.0.1:1
-	run -64 raftnode -C x -i 1 --listen tcp:here:1
+	run -64 raftnode -C x -i 1 --listen tcp:here
 	cluster 1
 	[ -z "$(tcp_of "${node_pid[1]}")" ]
 	node_kill TERM 1

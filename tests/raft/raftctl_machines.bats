@@ -137,11 +137,14 @@ every_verb() {
 	assert_eq "$(raftctl -C "$here" -i n2 -c stale -W 20 list)" ''
 	run -69 raftctl -C "$here" -i n3 -W 0.2 get a
 	run -64 raftctl -C "$here" recover
-	run -64 raftctl -C tcp:localhost:1 get a
+	run -64 raftctl -C tcp:localhost get a
 	# A node joins: its directory is made where we are.
-	raftctl -C "$here" member add n4=tcp:127.0.0.1:$((port + 6))
+	run -0 raftctl -C "$here" member add n4=tcp:127.0.0.1:$((port + 6))
+	assert_match "$stderr" 'copy data/peer-keys of a member'
 	mkdir m4
 	mv n4 m4
+	run -78 raftnode -C m4 -i 4
+	cp m2/n2/data/peer-keys m4/n4/data
 	machine_start 4
 	wait_until 30 raftctl -q -C "$here" member promote n4
 }

@@ -14,7 +14,8 @@ static void
 names(void)
 {
 	static const char *const bad[] = { "", "n", "0", "n0", "n1=", "n1=x",
-	    "n1=tcp:", "n1=tcp:1", "n1=tcp::1", "n1=tcp:localhost:1",
+	    "n1=tcp:", "n1=tcp:1", "n1=tcp::1", "n1=tcp:[localhost]:1",
+	    "n1=tcp:10.0.0.256:1", "n1=tcp:a b:1", "n1=tcp:a,b:1", "n1=tcp:[]:1",
 	    "n1=tcp:127.0.0.1:0", "n1=tcp:127.0.0.1:65536",
 	    "n1=tcp:127.0.0.1:+1", "n1=tcp:[::1:1", "n1=tcp:[::1]x:1",
 	    "n1=tcp:127.0.0.1:1 ", "1000001", "n1=tcp:127.0.0.1:1=2" };
@@ -44,8 +45,8 @@ file(void)
 		tap_bail("set up");
 	(void)strlcpy(c.address, "tcp:127.0.0.1:5", sizeof(c.address));
 	(void)strlcpy(c.addresses[0], c.address, sizeof(c.address));
-	is_int(cluster_create(dir, &c), 0, "create");
-	is_err(cluster_create(dir, &c), EEXIST, "only once");
+	is_int(cluster_create(dir, &c, NULL), 0, "create");
+	is_err(cluster_create(dir, &c, NULL), EEXIST, "only once");
 	is_int(cluster_read(dir, 2, &d), 0, "read");
 	is_str(d.address, c.address, "address");
 	is_str(d.addresses[0], c.address, "of a voter");

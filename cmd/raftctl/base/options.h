@@ -6,12 +6,14 @@
 #include <stdint.h>
 
 #include "lib/frame.h"
+#include "lib/raft/tls.h"
 
 struct options {
 	const char *dir;	/* or tcp:HOST:PORT,... */
 	bool away;		/* dir is such a list of addresses */
 	uint64_t id;		/* -i: only this node; 0: any */
 	const char *consistency, *password_file;
+	struct tls_files tls;
 	int64_t wait_ns;
 	int64_t sure_ns;	/* longer, when a write may be done; 0 with -W */
 	bool quiet, verbose;
@@ -21,7 +23,7 @@ struct options {
 	int64_t ttl_ns;		/* 0: none */
 	uint64_t rev, count;
 	int busy_status;
-	bool has_rev, absent, follow, longer, json, yes, hold;
+	bool has_rev, absent, follow, longer, json, yes, hold, metrics, plain;
 	struct frame how;	/* of records, read or written */
 };
 

@@ -13,7 +13,7 @@ client_open(const struct options *opt)
 
 	c = (struct client){ .dir = opt->dir, .away = opt->away, .id = opt->id,
 	    .consistency = opt->consistency,
-	    .password_file = opt->password_file,
+	    .password_file = opt->password_file, .tls = opt->tls,
 	    .wait_ns = opt->wait_ns, .try_ns = CLIENT_TRY_NS,
 	    .sure_ns = opt->sure_ns, .quiet = opt->quiet,
 	    .verbose = opt->verbose };
@@ -98,6 +98,12 @@ void
 client_set_known(struct client *c)
 {
 	c->fresh = false;
+}
+
+bool
+client_is_spread(const struct client *c)
+{
+	return c->spread || c->away;
 }
 
 bool

@@ -49,6 +49,8 @@ size_t	client_door(const struct client *c);
 /* Is the connection new, so that it may lead to another cluster? */
 bool	client_is_fresh(const struct client *c);
 void	client_set_known(struct client *c);
+/* May nodes be on other machines? */
+bool	client_is_spread(const struct client *c);
 /* Is this node reached by its socket on this machine? */
 bool	client_is_here(const struct client *c, uint64_t id);
 

@@ -5,12 +5,10 @@
  */
 
 #include <sys/random.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 
 #include <err.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdarg.h>
@@ -37,9 +35,8 @@
 void
 client_drop(struct client *c)
 {
-	if (c->ctx != NULL)
-		redisFree(c->ctx);
-	c->ctx = NULL;
+	link_close(c->link);
+	c->link = NULL;
 }
 
 void
@@ -49,18 +46,6 @@ client_rotate(struct client *c)
 	door_rescan(c);
 	c->next_door = (c->next_door + 1) % c->doors_cnt;
 	c->doors_tried++;
-}
-
-static void
-set_timeout(redisContext *ctx, int64_t ns)
-{
-	struct timeval tv;
-
-	if (ns < NUM_NS_PER_MS)
-		ns = NUM_NS_PER_MS;
-	tv.tv_sec = ns / NUM_NS_PER_S;
-	tv.tv_usec = (ns % NUM_NS_PER_S) / 1000;
-	(void)redisSetTimeout(ctx, tv);
 }
 
 /* Another node may take us: with a new password they start one by one. */
@@ -88,23 +73,6 @@ client_refused(const struct client *c)
 		errx(c->refused, "%s", c->refusal);
 }
 
-/* What hiredis has not read, because it could not write: an error, or NULL. */
-static redisReply *
-last_words(const struct client *c)
-{
-	char said[64];
-	ssize_t len = recv(c->ctx->fd, said, sizeof(said), MSG_DONTWAIT);
-	redisReader *reader;
-	void *r = NULL;
-
-	if (len <= 0 || said[0] != '-' || (reader = redisReaderCreate()) == NULL)
-		return NULL;
-	if (redisReaderFeed(reader, said, (size_t)len) == REDIS_OK)
-		(void)redisReaderGetReply(reader, &r);
-	redisReaderFree(reader);
-	return r;
-}
-
 /*
  * The answer to what has just been sent, or NULL.  A node that does not serve
  * us says so and hangs up, perhaps before we have written anything.
@@ -112,12 +80,14 @@ last_words(const struct client *c)
 redisReply *
 client_heard(struct client *c, redisReply *r)
 {
-	redisReply *said = r != NULL ? r : last_words(c);
+	redisReply *said = r != NULL ? r : link_last_words(c->link);
 
 	if (said == NULL)
 		return NULL;
 	if (reply_is(said, "NOPERM"))
 		refuse_user(c);
+	if (reply_is(said, "DENIED"))
+		refuse(c, EX_NOPERM, "%s: %s; use tls:HOST:PORT", c->at, said->str);
 	if (reply_is_crowded(said))	/* perhaps in answer to a greeting */
 		(void)strlcpy(c->error, said->str, sizeof(c->error));
 	if (said == r || reply_is_crowded(said))
@@ -134,7 +104,7 @@ set_consistency(struct client *c)
 
 	if (c->consistency == NULL)
 		return true;
-	r = client_heard(c, redisCommand(c->ctx, "READCONSISTENCY %s",
+	r = client_heard(c, link_ask(c->link, "READCONSISTENCY %s",
 	    c->consistency));
 	good = r != NULL && r->type == REDIS_REPLY_STATUS;
 	freeReplyObject(r);
@@ -170,7 +140,7 @@ authenticate(struct client *c, const struct door *d)
 		    "%s: %s", c->password_file, password_error(errno));
 		return false;
 	}
-	r = client_heard(c, redisCommand(c->ctx, "AUTH %s", password));
+	r = client_heard(c, link_ask(c->link, "AUTH %s", password));
 	wrong = r != NULL && reply_is(r, "WRONGPASS");
 	if (wrong)
 		refuse(c, EX_NOPERM, "%s: the password in %s is wrong",
@@ -190,12 +160,12 @@ greet(struct client *c, const struct door *d)
 
 	if (d->inner) {
 		hello_write(&h, hello);
-		if (write(c->ctx->fd, hello, sizeof(hello)) != sizeof(hello))
+		if (!link_write(c->link, hello, sizeof(hello)))
 			return false;
 	}
 	if (!d->inner && c->password_file != NULL && !authenticate(c, d))
 		return false;
-	r = client_heard(c, redisCommand(c->ctx, "PING"));
+	r = client_heard(c, link_ask(c->link, "PING"));
 	if (r != NULL && reply_is(r, "NOAUTH"))
 		refuse(c, EX_NOPERM, "%s: this node asks for a password; "
 		    "see --password-file", d->address);
@@ -215,11 +185,60 @@ is_asked(struct client *c, const struct door *d)
 	if (c->id == 0 || d->id != 0)
 		return true;
 	(void)snprintf(id, sizeof(id), "\nid:n%" PRIu64 "\r", c->id);
-	r = redisCommand(c->ctx, "INFO");
+	r = link_ask(c->link, "INFO");
 	is = r != NULL && r->type == REDIS_REPLY_STRING &&
 	    strstr(r->str, id) != NULL;
 	freeReplyObject(r);
 	return is;
+}
+
+/* A client's certificate may be renewed while we run; see authenticate(). */
+static bool
+load_certificates(struct client *c)
+{
+	const struct tls_files *f = &c->tls;
+	static bool loaded;
+
+	if (!loaded || (f->cert != NULL && is_regular(f->cert) &&
+	    (f->key == NULL || is_regular(f->key)) && (f->ca == NULL || is_regular(f->ca))))
+		loaded = tls_load(f, false) == 0 || loaded;
+	if (!loaded)
+		refuse(c, EX_CONFIG, "%s", tls_error());
+	return loaded;
+}
+
+static bool
+open_tcp(struct client *c, const struct door *d, int64_t timeout_ns)
+{
+	char address[CLUSTER_ADDRESS_MAX], host[SOCK_ADDRESS_MAX];
+	bool tls = door_tcp(d->address, address);
+	const char *why;
+
+	if (tls && !load_certificates(c))
+		return false;
+	if (d->inner && !door_read_keys(c)) {
+		refuse(c, errno == EACCES ? EX_NOPERM : EX_CONFIG, "%s/n%" PRIu64 "/data/"
+		    CLUSTER_KEYS ": %s", c->dir, c->home.id, keys_error(errno));
+		return false;
+	}
+	if ((c->link = link_dial(address, timeout_ns, &why)) != NULL) {
+		link_set_timeout(c->link, timeout_ns);
+		(void)sock_tcp_split(address, host);
+		if (tls)
+			link_secure(c->link, tls_call_host(host));
+		else if (d->inner && keys_first(&c->keys) != NULL)
+			link_secure(c->link, tls_call_peer(keys_first(&c->keys)));
+		if (greet(c, d))
+			return true;
+		if (c->link->state == LINK_BAD_TLS)
+			refuse(c, EX_NOPERM, "%s: %s", d->address, tls_error());
+		if (c->link->state == LINK_CLOSED && d->inner)
+			why = "it hangs up; only one side may have a key, or it is of "
+			    "another cluster";
+	}
+	if (why != NULL)
+		(void)snprintf(c->hint, sizeof(c->hint), " (%s: %s)", d->address, why);
+	return false;
 }
 
 static int
@@ -227,8 +246,6 @@ open_socket(const struct client *c, const struct door *d)
 {
 	char path[PATH_MAX];
 
-	if (d->address[0] != '\0')
-		return sock_tcp_connect(d->address);
 	if (c->away) {
 		errno = ENOENT;
 		return -1;
@@ -242,35 +259,28 @@ open_socket(const struct client *c, const struct door *d)
 bool
 client_connect(struct client *c, const struct door *d, int64_t timeout_ns)
 {
-	int fd, flags;
+	bool tcp = d->address[0] != '\0';
 
 	client_drop(c);
-	if ((fd = open_socket(c, d)) == -1) {
+	if (!tcp && (c->link = link_open(open_socket(c, d))) == NULL) {
 		if (errno == EACCES)
 			refuse_user(c);
 		return false;
 	}
-	/* hiredis waits by itself. */
-	if ((flags = fcntl(fd, F_GETFL)) == -1 ||
-	    fcntl(fd, F_SETFL, flags & ~O_NONBLOCK) == -1 ||
-	    (c->ctx = redisConnectFd(fd)) == NULL) {
-		(void)close(fd);
-		return false;
-	}
-	set_timeout(c->ctx, d->address[0] != '\0' && timeout_ns > GREET_NS ?
-	    GREET_NS : timeout_ns);
-	if (d->address[0] != '\0')
+	if (!tcp)
+		link_set_timeout(c->link, timeout_ns);
+	if (tcp)
 		(void)strlcpy(c->at, d->address, sizeof(c->at));
 	else
 		(void)snprintf(c->at, sizeof(c->at), "n%" PRIu64, d->id);
 	if (c->verbose)
 		warnx("asking %s", c->at);
-	if ((d->address[0] != '\0' && !greet(c, d)) || !is_asked(c, d) ||
-	    !set_consistency(c)) {
+	if ((tcp && !open_tcp(c, d, timeout_ns < GREET_NS ? timeout_ns : GREET_NS)) ||
+	    !is_asked(c, d) || !set_consistency(c)) {
 		client_drop(c);
 		return false;
 	}
-	set_timeout(c->ctx, timeout_ns);
+	link_set_timeout(c->link, timeout_ns);
 	c->refused = 0;
 	c->fresh = true;
 	return true;
@@ -290,11 +300,11 @@ client_learn(struct client *c, int64_t timeout_ns)
 {
 	redisReply *r;
 
-	if (!c->spread || c->ctx == NULL || !mono_passed(c->learn))
+	if (!c->spread || c->link == NULL || !mono_passed(c->learn))
 		return;
 	c->learn = mono_after(LEARN_NS);
-	set_timeout(c->ctx, timeout_ns);
-	if ((r = redisCommand(c->ctx, "MEMBER LIST")) == NULL)
+	link_set_timeout(c->link, timeout_ns);
+	if ((r = link_ask(c->link, "MEMBER LIST")) == NULL)
 		client_rotate(c);
 	else if (r->type == REDIS_REPLY_ARRAY && r->elements > 0)
 		door_set_members(c, r);
@@ -306,11 +316,13 @@ client_learn(struct client *c, int64_t timeout_ns)
 const char *
 client_nobody(const struct client *c)
 {
-	static char text[48] = "no node answers";
+	static char text[48 + sizeof(c->hint)];
 
 	if (c->id != 0)
 		(void)snprintf(text, sizeof(text), "n%" PRIu64
-		    " does not answer", c->id);
+		    " does not answer%s", c->id, c->hint);
+	else
+		(void)snprintf(text, sizeof(text), "no node answers%s", c->hint);
 	return text;
 }
 
@@ -318,7 +330,7 @@ void
 client_begin(struct client *c)
 {
 	c->doors_tried = 0;
-	c->error[0] = '\0';
+	c->error[0] = c->hint[0] = '\0';
 }
 
 const char *
@@ -355,7 +367,6 @@ client_try(struct client *c, const struct words *w, struct mono deadline,
 {
 	int64_t left = mono_left_ns(deadline);
 	int64_t fair = c->wait_ns < FAIR_NS ? c->wait_ns : FAIR_NS;
-	struct words copy;
 	redisReply *r = NULL;
 	size_t i;
 
@@ -365,20 +376,18 @@ client_try(struct client *c, const struct words *w, struct mono deadline,
 	if (left < timeout_ns)
 		timeout_ns = left;
 	c->refused = 0;
-	for (i = 0; c->ctx == NULL && i < c->doors_cnt; i++)
+	for (i = 0; c->link == NULL && i < c->doors_cnt; i++)
 		if (!client_connect(c, &c->doors[c->next_door], timeout_ns))
 			client_rotate(c);
-	if (c->ctx != NULL) {
-		set_timeout(c->ctx, timeout_ns);
-		copy = *w;
-		r = client_heard(c, redisCommandArgv(c->ctx, copy.cnt, copy.v,
-		    copy.len));
+	if (c->link != NULL) {
+		link_set_timeout(c->link, timeout_ns);
+		r = client_heard(c, link_send(c->link, w) ? link_reply(c->link) : NULL);
 	}
 	if (!*maybe && !c->begun)
 		client_refused(c);
 	if (r != NULL && r->type == REDIS_REPLY_ERROR && c->refused == 0)
 		(void)strlcpy(c->error, r->str, sizeof(c->error));
-	if (c->ctx == NULL || (r != NULL && c->refused == 0))
+	if (c->link == NULL || (r != NULL && c->refused == 0))
 		return r;
 	*maybe = *maybe || c->refused == 0;
 	freeReplyObject(r);

@@ -16,6 +16,7 @@
 
 #include <err.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -48,18 +49,40 @@ add_door(struct client *c, uint64_t id, const char *address, bool inner)
 		errx(EX_USAGE, "%s: too long for an address", address);
 }
 
+bool
+door_tcp(const char *address, char tcp[CLUSTER_ADDRESS_MAX])
+{
+	bool tls = strncmp(address, "tls:", 4) == 0;
+
+	(void)snprintf(tcp, CLUSTER_ADDRESS_MAX, "%s%s", tls ? "tcp" : "",
+	    tls ? address + 3 : address);
+	return tls;
+}
+
+/* The first node here may have been replaced and deleted by now. */
+bool
+door_read_keys(struct client *c)
+{
+	int rc = keys_read(c->dir, c->home.id, &c->keys);
+
+	for (size_t i = 0; rc == -1 && c->keys.filed && i < c->doors_cnt; i++)
+		if (!c->doors[i].inner)
+			rc = keys_read(c->dir, c->doors[i].id, &c->keys);
+	return c->keys.cnt > 0;
+}
+
 /* tcp:HOST:PORT,... */
 static void
 listed_doors(struct client *c)
 {
-	char *list = strdup(c->dir), *rest = list, *one;
+	char *list = strdup(c->dir), *rest = list, *one, tcp[CLUSTER_ADDRESS_MAX];
 
 	if (list == NULL)
 		err(EX_OSERR, NULL);
 	while ((one = strsep(&rest, ",")) != NULL) {
-		if (!sock_tcp_valid(one))
-			errx(EX_USAGE, "-C %s: not tcp:HOST:PORT, where HOST "
-			    "is an IP address", one);
+		(void)door_tcp(one, tcp);
+		if (!sock_tcp_valid(tcp))
+			errx(EX_USAGE, "-C %s: not tls:HOST:PORT or " SOCK_TCP_FORM, one);
 		add_door(c, 0, one, false);
 	}
 	free(list);
@@ -122,6 +145,7 @@ door_find_all(struct client *c)
 			add_door(c, c->here.ids[i], "", false);
 		near = c->doors_cnt;
 		distant_doors(c);
+		(void)door_read_keys(c);
 	}
 	if (c->doors_cnt == 0)
 		errx(EX_UNAVAILABLE, "n%" PRIu64 ": no such member, or its "

@@ -3,6 +3,7 @@
 #define CMD_RAFTCTL_CLIENT_INSIDE_H
 
 #include "client.h"
+#include "link.h"
 #include "local.h"
 
 /* A way into the cluster. */
@@ -16,12 +17,13 @@ struct client {
 	const char *dir;	/* or tcp:HOST:PORT,... */
 	uint64_t id;		/* -i: only this node; 0: any */
 	const char *consistency, *password_file;
+	struct tls_files tls;
 	int64_t wait_ns, try_ns;	/* in all; for one answer */
 	int64_t sure_ns;	/* longer, when a write may be done; 0 with -W */
 	bool away, quiet, verbose;
 
 	/* the connection */
-	redisContext *ctx;
+	struct link *link;
 	bool fresh;		/* it may go to another cluster than the last one */
 	char at[CLUSTER_ADDRESS_MAX];	/* where it goes, for messages */
 	int refused;		/* a node does not take us: the status; 0 */
@@ -37,6 +39,8 @@ struct client {
 	size_t doors_tried;	/* in vain, for this request */
 	char error[256];	/* the last one that a node answered to it */
 	struct cluster home;	/* of a node here */
+	struct keys keys;	/* of the same; none: they could not be read */
+	char hint[CLUSTER_ADDRESS_MAX + 128];	/* why a node may not have answered */
 	void (*undo)(void);	/* before the end, if nothing was done */
 	char client[48];
 	uint64_t seq;
@@ -48,6 +52,10 @@ struct client {
 
 /* door.c */
 void	door_find_all(struct client *c);
+/* Read c->keys again, if possible; false with errno if there are none. */
+bool	door_read_keys(struct client *c);
+/* The same address with tcp: for tls:; true if that has changed it. */
+bool	door_tcp(const char *address, char tcp[CLUSTER_ADDRESS_MAX]);
 /* Add the nodes that are new in the directory; the others keep their places. */
 void	door_rescan(struct client *c);
 /* Follow this reply to MEMBER LIST.  Only the door in use is certain to stay. */

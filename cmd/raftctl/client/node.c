@@ -65,7 +65,7 @@ client_node(struct client *c, uint64_t id, int64_t timeout_ns,
 	*why = node_silent;
 	if (local_has(&c->here, id) && (c->id == 0 || c->id == id)) {
 		if (client_connect_here(c, id, timeout_ns)) {
-			r = client_heard(c, redisCommand(c->ctx, command));
+			r = client_heard(c, link_ask(c->link, command));
 			client_refused(c);
 		} else if (errno == ECONNREFUSED || errno == ENOENT ||
 		    errno == ENOTDIR) {

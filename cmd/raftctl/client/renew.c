@@ -19,26 +19,24 @@ ask(struct renewal *r, int64_t within_ns)
 {
 	struct client *c = r->client;
 	int64_t sent_ns = boot_now_ns();
-	int done = 0;
+	struct words w = { 0 };
 
-	for (size_t i = 0; c->ctx == NULL; i++) {
+	for (size_t i = 0; c->link == NULL; i++) {
 		if (i == c->doors_cnt || boot_now_ns() - sent_ns >= within_ns)
 			return;
 		if (!client_connect(c, &c->doors[c->next_door], within_ns))
 			client_rotate(c);
 	}
-	if (redisAppendCommand(c->ctx, "KEEPALIVE %s %s", r->name,
-	    r->owner) == REDIS_OK) {
-		while (!done && redisBufferWrite(c->ctx, &done) == REDIS_OK)
-			;
-	}
-	if (done) {
+	words_add(&w, "KEEPALIVE");
+	words_add(&w, r->name);
+	words_add(&w, r->owner);
+	if (link_send(c->link, &w)) {
 		/* A slow cluster answers the oldest ones first. */
 		if (r->open_cnt == RENEW_OPEN_MAX)
-			redisFree(r->open[--r->open_cnt].ctx);
-		r->open[r->open_cnt++] = (struct request){ .ctx = c->ctx,
+			link_close(r->open[--r->open_cnt].link);
+		r->open[r->open_cnt++] = (struct request){ .link = c->link,
 		    .door = c->next_door, .sent_ns = sent_ns };
-		c->ctx = NULL;
+		c->link = NULL;
 	}
 	client_rotate(c);
 }
@@ -49,24 +47,22 @@ read_answer(struct renewal *r, size_t i)
 {
 	struct request q = r->open[i];
 	enum renew_result result = RENEW_OPEN;
-	void *answer = NULL;
-	const redisReply *reply;
+	redisReply *reply;
 
 	for (r->open_cnt--; i < r->open_cnt; i++)
 		r->open[i] = r->open[i + 1];
-	(void)redisGetReply(q.ctx, &answer);
-	if ((reply = answer) != NULL && reply->type != REDIS_REPLY_ERROR)
+	if ((reply = link_reply(q.link)) != NULL && reply->type != REDIS_REPLY_ERROR)
 		result = reply->type == REDIS_REPLY_INTEGER &&
 		    reply->integer == r->token ? RENEW_DONE : RENEW_LOST;
-	freeReplyObject(answer);
+	freeReplyObject(reply);
 	if (result != RENEW_DONE) {
-		redisFree(q.ctx);
+		link_close(q.link);
 		return result;
 	}
 	while (r->open_cnt > 0)
-		redisFree(r->open[--r->open_cnt].ctx);
+		link_close(r->open[--r->open_cnt].link);
 	r->sent_ns = q.sent_ns;
-	r->client->ctx = q.ctx;		/* this node is asked next time, too */
+	r->client->link = q.link;		/* this node is asked next time, too */
 	r->client->next_door = q.door;
 	return result;
 }
@@ -79,7 +75,7 @@ hear(struct renewal *r, int64_t within_ns)
 	size_t i, cnt = r->open_cnt;
 
 	for (i = 0; i < cnt; i++)
-		p[i] = (struct pollfd){ .fd = r->open[i].ctx->fd,
+		p[i] = (struct pollfd){ .fd = r->open[i].link->fd,
 		    .events = POLLIN };
 	if (cnt == 0 || poll(p, cnt, (int)(within_ns / NUM_NS_PER_MS)) <= 0)
 		return result;

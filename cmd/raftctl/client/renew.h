@@ -12,7 +12,7 @@ struct renewal {
 	int64_t token, ttl_ns;
 	int64_t sent_ns;	/* when the last confirmed request was sent */
 	struct request {
-		redisContext *ctx;
+		struct link *link;
 		size_t door;
 		int64_t sent_ns;
 	} open[RENEW_OPEN_MAX];	/* not answered yet, the oldest first */

@@ -24,7 +24,7 @@ client_same_cluster(struct client *c)
 
 	if (!c->fresh)
 		return true;
-	r = client_heard(c, redisCommand(c->ctx, "INFO"));
+	r = client_heard(c, link_ask(c->link, "INFO"));
 	if (r != NULL && r->type == REDIS_REPLY_STRING) {
 		c->fresh = false;
 		(void)info_field(r->str, "cluster", name, sizeof(name));
@@ -75,8 +75,8 @@ client_stream(struct client *c, const struct words *w)
 static int64_t
 next_number(struct client *c, const char *command)
 {
-	redisReply *r = c->ctx == NULL ? NULL :
-	    client_heard(c, redisCommand(c->ctx, command));
+	redisReply *r = c->link == NULL ? NULL :
+	    client_heard(c, link_ask(c->link, command));
 	int64_t next = 0;
 
 	if (r != NULL && r->type == REDIS_REPLY_INTEGER)
@@ -90,8 +90,8 @@ next_number(struct client *c, const char *command)
 void
 client_stream_idle(struct client *c, const char *command, int64_t from)
 {
-	redisReply *r = c->ctx == NULL ? NULL :
-	    client_heard(c, redisCommand(c->ctx, "INFO"));
+	redisReply *r = c->link == NULL ? NULL :
+	    client_heard(c, link_ask(c->link, "INFO"));
 	int64_t next = 0;
 
 	if (r != NULL && from >= c->leader_next &&

@@ -99,6 +99,20 @@ look_elsewhere(struct client *c, struct view *v)
 	}
 }
 
+const char *
+view_peer(const struct view *v, uint64_t id, const char *field,
+    char room[128])
+{
+	char name[32];
+	const char *p;
+
+	if (v->leader == NULL)
+		return NULL;
+	(void)snprintf(name, sizeof(name), "peer_n%" PRIu64, id);
+	p = strstr(info_field(v->leader, name, room, 128), field);
+	return p == NULL ? NULL : p + strlen(field);
+}
+
 bool
 view_is_outside(const struct view *v, uint64_t id)
 {
@@ -188,7 +202,7 @@ static uint64_t
 node_at(struct client *c, const struct door *d, char *name, size_t name_len)
 {
 	redisReply *r = client_connect(c, d, LOOK_NS) ?
-	    redisCommand(c->ctx, "INFO") : NULL;
+	    link_ask(c->link, "INFO") : NULL;
 	uint64_t id = 0;
 	char room[32];
 

@@ -29,6 +29,9 @@ void	view_look(struct client *c, struct view *v);
 void	view_look_again(struct client *c, struct view *v);
 /* Ask the i-th node; the caller has freed its last answer. */
 void	view_ask(struct client *c, struct view *v, size_t i);
+/* What the leader says of a node after "lag=" or "heard_ms="; NULL: nothing. */
+const char	*view_peer(const struct view *v, uint64_t id, const char *field,
+		    char room[128]);
 /* Does the leader know that this node is no member? */
 bool	view_is_outside(const struct view *v, uint64_t id);
 /* Warn of useless addresses in the list; exit if they are of two clusters. */

@@ -17,6 +17,7 @@
 #include "cmd/raftctl/client/local.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/sock.h"
 #include "verbs.h"
 
 /* n1=tcp:HOST:PORT ... */
@@ -29,8 +30,7 @@ add_voter(struct cluster *cl, const char *text)
 
 	if (cluster_parse_member(text, &id, address) == -1 ||
 	    address[0] == '\0')
-		errx(EX_USAGE, "%s: not nK=tcp:HOST:PORT, where HOST is an "
-		    "IP address", text);
+		errx(EX_USAGE, "%s: not nK=" SOCK_TCP_FORM, text);
 	for (i = 0; i < cl->voters_cnt; i++) {
 		if (cl->voters[i] == id)
 			errx(EX_USAGE, "%s: n%" PRIu64 " is listed twice", text, id);
@@ -90,14 +90,17 @@ one_at_a_time(const struct options *opt)
 static void
 create(const struct options *opt, struct cluster *cl)
 {
+	struct keys keys;
 	size_t i;
 	int errnum;
 
+	if (keys_make(&keys) == -1)
+		err(EX_OSERR, "getrandom");
 	for (i = 0; i < cl->voters_cnt; i++) {
 		cl->id = cl->voters[i];
 		(void)strlcpy(cl->address, cl->addresses[i],
 		    sizeof(cl->address));
-		if (cluster_create(opt->dir, cl) == -1)
+		if (cluster_create(opt->dir, cl, opt->plain ? NULL : keys_text(&keys)) == -1)
 			break;
 	}
 	if (i == cl->voters_cnt)

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/raftctl/client/local.h"
 #include "lib/exits.h"
 #include "lib/fsdur.h"
 #include "lib/share.h"
@@ -77,10 +78,35 @@ static struct {
 	uint64_t id;		/* 0: none */
 } made;				/* by us, for a node that may be refused */
 
-void
-directory_create(const struct options *opt, const struct cluster *cl)
+/*
+ * No node gives a key away, so they come from a directory here.  That of a former member
+ * may have older ones.  Returns what cluster_create() takes.
+ */
+static const char *
+find_keys(const struct options *opt, uint64_t id, const char *in_use)
 {
-	if (cluster_create(directory_top(opt), cl) == -1)
+	const char *top = directory_top(opt);
+	struct local here;
+
+	if (in_use[0] == '\0' || strcmp(in_use, KEYS_PLAIN) == 0)
+		return NULL;
+	(void)local_scan(&here, top);
+	for (size_t i = 0; i < here.cnt; i++) {
+		struct keys k = { 0 };
+
+		if (keys_read(top, here.ids[i], &k) == 0 &&
+		    strcmp(keys_names(&k), in_use) == 0)
+			return keys_text(&k);
+	}
+	warnx("the keys in use are not here: copy data/" CLUSTER_KEYS " of a member "
+	    "to %s/n%" PRIu64 "/data before the new node starts", top, id);
+	return "";
+}
+
+void
+directory_create(const struct options *opt, const struct cluster *cl, const char *in_use)
+{
+	if (cluster_create(directory_top(opt), cl, find_keys(opt, cl->id, in_use)) == -1)
 		err(exit_status_made(errno), "%s/n%" PRIu64, directory_top(opt),
 		    cl->id);
 	made.opt = opt;

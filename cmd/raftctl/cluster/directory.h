@@ -10,7 +10,9 @@ const char	*directory_top(const struct options *opt);
 /* Is it there already, made for this cluster?  Then an addition goes on. */
 bool	directory_is_begun(const struct options *opt, const struct cluster *cl,
     struct cluster *have);
-void	directory_create(const struct options *opt, const struct cluster *cl);
+/* in_use: the names of the keys of a running node, as in INFO. */
+void	directory_create(const struct options *opt, const struct cluster *cl,
+    const char *in_use);
 void	directory_undo(void);		/* remove it, if we created it */
 /* With the directory that init wrote, it would start as one of the first voters. */
 void	directory_make_joining(const struct options *opt, struct cluster *cl,

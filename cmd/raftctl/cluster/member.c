@@ -15,6 +15,7 @@
 #include "cmd/raftctl/client/client.h"
 #include "cmd/raftctl/client/local.h"
 #include "lib/exits.h"
+#include "lib/sock.h"
 #include "directory.h"
 #include "verbs.h"
 
@@ -180,6 +181,14 @@ check_change(const struct client *c, const redisReply *r)
 	reply_check(r);
 }
 
+static void
+advise_new_key(const struct client *c, const struct options *opt, uint64_t removed)
+{
+	if (client_is_spread(c) && !opt->quiet)
+		warnx("the machine of n%" PRIu64 " keeps its access until you change the "
+		    "key; see raft-machines(7)", removed);
+}
+
 static int
 must_change(struct client *c, const struct options *opt, const char *change,
     uint64_t id)
@@ -191,6 +200,8 @@ must_change(struct client *c, const struct options *opt, const char *change,
 	if (r->type == REDIS_REPLY_ARRAY && !client_repeated(c) && !opt->quiet)
 		warnx("nothing to do: n%" PRIu64 " is %s%s", id,
 		    role[0] == '\0' ? "not a member" : "a ", role);
+	else if (role[0] == '\0')
+		advise_new_key(c, opt, id);
 	freeReplyObject(r);
 	return EX_OK;
 }
@@ -219,7 +230,7 @@ ask_fresh_info(struct client *c)
  */
 static uint64_t
 describe(struct client *c, const redisReply *members, uint64_t id,
-    const char *address, struct cluster *cl)
+    const char *address, struct cluster *cl, char keys[KEYS_NAMES_SIZE])
 {
 	redisReply *r = ask_fresh_info(c);
 	uint64_t term;
@@ -227,6 +238,7 @@ describe(struct client *c, const redisReply *members, uint64_t id,
 
 	reply_expect(r, REDIS_REPLY_STRING, 0);
 	term = info_number(r->str, "term");
+	(void)info_field(r->str, "peer_keys", keys, KEYS_NAMES_SIZE);
 	*cl = (struct cluster){ .id = id, .state = CLUSTER_JOINING };
 	if (strlen(info_field(r->str, "cluster", cl->name,
 	    sizeof(cl->name))) != CLUSTER_NAME_LEN)
@@ -295,7 +307,8 @@ add(struct client *c, const struct options *opt, uint64_t id,
 	bool here, added, in_the_way = former != NULL && address[0] != '\0' &&
 	    strcmp(address_of(former), address) == 0;
 	struct cluster cl, have;
-	uint64_t term = describe(c, members, id, address, &cl);
+	char keys[KEYS_NAMES_SIZE];
+	uint64_t term = describe(c, members, id, address, &cl, keys);
 
 	here = directory_is_begun(opt, &cl, &have);
 	added = here && strcmp(role, "learner") == 0;
@@ -309,7 +322,7 @@ add(struct client *c, const struct options *opt, uint64_t id,
 	if (!added && !opt->quiet)
 		warn_of_addresses(&cl);
 	if (!here) {
-		directory_create(opt, &cl);
+		directory_create(opt, &cl, keys);
 		client_set_undo(c, directory_undo);
 	} else if (have.state == CLUSTER_NEW) {
 		directory_make_joining(opt, &cl, have.address);
@@ -413,7 +426,7 @@ ctl_member(struct client *c, const struct options *opt, int argc, char *argv[])
 	if (argc == 3 && cluster_parse_id(argv[1], &old) == -1)
 		errx(EX_USAGE, "%s: not a node", argv[1]);
 	if (cluster_parse_member(argv[argc - 1], &id, address) == -1)
-		errx(EX_USAGE, "%s: not a node", argv[argc - 1]);
+		errx(EX_USAGE, "%s: not a node, or nK=" SOCK_TCP_FORM, argv[argc - 1]);
 	if (argc == 3)
 		return replace(c, opt, old, id, address);
 	if (strcmp(argv[0], "add") == 0) {

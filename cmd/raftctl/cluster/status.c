@@ -14,6 +14,7 @@
 #include "lib/num.h"
 #include "lib/raft/limits.h"
 #include "lib/sock.h"
+#include "metrics.h"
 #include "verbs.h"
 
 #define SILENT_MS	2000		/* the leader no longer hears a node */
@@ -28,21 +29,6 @@
 
 /* --- a node in a line ---------------------------------------------------- */
 
-/* What the leader says of it: "lag=" or "heard_ms="; NULL: nothing. */
-static const char *
-peer_field(const struct view *v, uint64_t id, const char *field,
-    char room[128])
-{
-	char name[32];
-	const char *p;
-
-	if (v->leader == NULL)
-		return NULL;
-	(void)snprintf(name, sizeof(name), "peer_n%" PRIu64, id);
-	p = strstr(info_field(v->leader, name, room, 128), field);
-	return p == NULL ? NULL : p + strlen(field);
-}
-
 static struct json_object *
 node_json(const struct view *v, size_t i)
 {
@@ -50,7 +36,7 @@ node_json(const struct view *v, size_t i)
 	    "applied", "last", "fsync_p99_us" };
 	const char *info = v->info[i] == NULL ? NULL : v->info[i]->str, *p;
 	struct json_object *o = ctl_json();
-	char room[128], id[32];
+	char room[128], id[32], keys[KEYS_NAMES_SIZE];
 	uint64_t n;
 	size_t j;
 
@@ -65,15 +51,17 @@ node_json(const struct view *v, size_t i)
 		if (num_u64(info_field(info, numbers[j], room, sizeof(room)),
 		    0, INT64_MAX, &n) == 0)
 			ctl_json_int(o, numbers[j], (int64_t)n);
-	if ((p = peer_field(v, v->ids[i], "lag=", room)) != NULL)
+	if ((p = view_peer(v, v->ids[i], "lag=", room)) != NULL)
 		ctl_json_int(o, "lag", strtoll(p, NULL, 10));
-	if ((p = peer_field(v, v->ids[i], "heard_ms=", room)) != NULL)
+	if ((p = view_peer(v, v->ids[i], "heard_ms=", room)) != NULL)
 		ctl_json_int(o, "heard_ms", strtoll(p, NULL, 10));
 	if (num_u64(info_field(info, "revision", room, sizeof(room)), 0,
 	    INT64_MAX, &n) == 0)
 		ctl_json_int(o, "rev", (int64_t)n);
 	ctl_json_text(o, "digest", info_field(info, "digest", room,
 	    sizeof(room)));
+	if (info_field(info, "peer_keys", keys, sizeof(keys))[0] != '\0')
+		ctl_json_text(o, "peer_keys", keys);
 	return o;
 }
 
@@ -90,10 +78,10 @@ node_row(const struct view *v, size_t i)
 		printf("%-5s %s\n", id, v->why[i]);
 		return;
 	}
-	if ((p = peer_field(v, v->ids[i], "lag=", room)) != NULL)
+	if ((p = view_peer(v, v->ids[i], "lag=", room)) != NULL)
 		(void)snprintf(lag, sizeof(lag), "%.*s", (int)strcspn(p, ","),
 		    p);
-	if ((p = peer_field(v, v->ids[i], "heard_ms=", room)) != NULL)
+	if ((p = view_peer(v, v->ids[i], "heard_ms=", room)) != NULL)
 		(void)snprintf(heard, sizeof(heard), "%.28sms", p);
 	(void)info_field(info, "fsync_p99_us", fsync, sizeof(fsync) - 2);
 	(void)strlcat(fsync, "us", sizeof(fsync));
@@ -122,7 +110,7 @@ static bool
 has_forgotten(const struct view *v, size_t i)
 {
 	char room[128];
-	const char *match = peer_field(v, v->ids[i], "match=", room);
+	const char *match = view_peer(v, v->ids[i], "match=", room);
 	int64_t last = number(v->info[i]->str, "last");
 
 	return match != NULL && last >= 0 && last < strtoll(match, NULL, 10) &&
@@ -188,7 +176,7 @@ static const char *
 useless(const struct view *v, size_t i)
 {
 	char room[128];
-	const char *p = peer_field(v, v->ids[i], "heard_ms=", room);
+	const char *p = view_peer(v, v->ids[i], "heard_ms=", room);
 	int64_t limit, last;
 
 	if (p == NULL)
@@ -200,13 +188,13 @@ useless(const struct view *v, size_t i)
 	if (*p == '-' || (limit >= 0 && strtoll(p, NULL, 10) > limit))
 		return "the leader does not hear it";
 	if (v->info[i] == NULL) {
-		p = peer_field(v, v->ids[i], "match=", room);
+		p = view_peer(v, v->ids[i], "match=", room);
 		return is_stuck(v, i) || (p != NULL && strtoll(p, NULL, 10) +
 		    BEHIND < number(v->leader, "commit")) ? behind(v, i) : NULL;
 	}
 	/* A new leader does not know yet how far the others are. */
 	last = number(v->info[i]->str, "last");
-	p = peer_field(v, v->ids[i], "lag=", room);
+	p = view_peer(v, v->ids[i], "lag=", room);
 	if (p != NULL && strtoll(p, NULL, 10) > BEHIND && last >= 0 &&
 	    last + BEHIND < number(v->leader, "commit"))
 		return behind(v, i);
@@ -258,7 +246,7 @@ remark(const struct view *v, size_t i, bool *fit)
 	if (v->info[i] == NULL) {
 		bool older = v->why[i] == node_older;
 
-		p = peer_field(v, v->ids[i], "heard_ms=", room);
+		p = view_peer(v, v->ids[i], "heard_ms=", room);
 		if (!older && (v->why[i] == node_down || p == NULL ||
 		    *p == '-' || strtoll(p, NULL, 10) > HEARD_MS))
 			return NULL;
@@ -355,9 +343,13 @@ quorum_words(const struct view *v, const struct votes *n)
 	size_t i;
 	bool fit;
 
-	for (i = 0; i < v->cnt; i++)
+	for (i = 0; i < v->cnt; i++) {
 		if ((why = remark(v, i, &fit)) != NULL)
 			printf("n%" PRIu64 ": %s\n", v->ids[i], why);
+		if (v->info[i] != NULL && info_is(v->info[i]->str, "peer_plain", "1"))
+			printf("warning: n%" PRIu64 " accepts plain TCP from other "
+			    "nodes; see raft-machines(7)\n", v->ids[i]);
+	}
 	if ((why = doubt(v, n)) != NULL) {
 		printf(NOT_KNOWN, why);
 		return;
@@ -477,12 +469,12 @@ int
 ctl_status(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	static struct view v;
-	struct votes n;
-	int rc = EX_UNAVAILABLE;
+	struct votes n = { .need = 1 };
+	int rc;
 	size_t i;
 
 	(void)argv;
-	if (argc != 0)
+	if (argc != 0 || (opt->json && opt->metrics))
 		ctl_usage();
 	view_look(c, &v);
 	view_look_again(c, &v);
@@ -491,17 +483,19 @@ ctl_status(struct client *c, const struct options *opt, int argc, char *argv[])
 		client_refused(c);
 	if (opt->away)
 		view_check_addresses(c, &v);
-	print_nodes(opt, &v);
-	if (v.best != NULL) {
+	if (v.best != NULL)
 		n = count(&v);
-		if (opt->json)
+	rc = v.led && n.up >= n.need ? EX_OK : EX_UNAVAILABLE;
+	if (opt->metrics) {
+		metrics_print(&v, n.all, n.up);
+	} else {
+		print_nodes(opt, &v);
+		if (v.best == NULL)
+			print_unseen(c, opt, &v);
+		else if (opt->json)
 			quorum_json(&v, &n);
 		else
 			quorum_words(&v, &n);
-		if (v.led && n.up >= n.need)
-			rc = EX_OK;
-	} else {
-		print_unseen(c, opt, &v);
 	}
 	ctl_flush();
 	if (rc != EX_OK && !opt->quiet)

@@ -47,8 +47,7 @@ announce(struct peers *p, struct call *c, uint64_t to)
 	if (resp_array(&b, 2) == -1 || resp_bulk(&b, "ADDRESS", 7) == -1 ||
 	    resp_bulk(&b, text, strlen(text)) == -1)
 		node_die(EX_OSERR, "out of memory");
-	if (!call_send(c, &b))
-		call_end(c);
+	call_send(c, &b);
 	buf_release(&b);
 }
 
@@ -71,7 +70,7 @@ announce_sweep(struct peers *p)
 		uint64_t id = m.list[i].id;
 		int64_t silence = consensus_silence_ms(p->consensus, id);
 
-		if (id != p->disk->id && calls[i].pipe == NULL &&
+		if (id != p->disk->id && calls[i].stream == NULL &&
 		    (silence == -1 || silence > SILENT_MS))
 			announce(p, &calls[i], id);
 	}

@@ -55,11 +55,12 @@ ask_peer(void *arg, uint64_t to, const struct consensus_question *q)
 	struct asking *a = find(q->topic, to);
 
 	a->used = ++questions;
-	if (a->call.pipe == NULL && !call_begin(&a->call, arg, to))
+	if (a->call.stream == NULL && !call_begin(&a->call, arg, to))
 		return false;
-	if (call_unsent(&a->call) <= UNSENT_MAX &&
-	    call_ask(&a->call, words[q->topic], q->first, q->second))
+	if (stream_unsent(a->call.stream) <= UNSENT_MAX) {
+		call_ask(&a->call, words[q->topic], q->first, q->second);
 		return true;
+	}
 	call_end(&a->call);	/* a node that does not read is called again */
 	return false;
 }

@@ -6,9 +6,7 @@
  * tells who calls and what for: the hello of raft-wire(5).
  *
  * With --links a node is reached through DIR/nME/to/nK; else at its address of
- * TCP, if it has one, or through DIR/nK/raft.  A socket of TCP is treated as
- * one that is connected from the beginning: what is written waits for that, and
- * libuv's pipes are as good for it as its TCP handles.
+ * TCP, if it has one, or through DIR/nK/raft.
  */
 
 #include <inttypes.h>
@@ -21,14 +19,7 @@
 #include "lib/sock.h"
 #include "inside.h"
 
-#define READ_SIZE	65536
 #define ANSWER_MAX	(UINT64_C(256) << 20)
-
-struct line {
-	uv_pipe_t pipe;		/* must be first */
-	uint64_t to;
-	bool connected;		/* the hello has left */
-};
 
 /* --- connecting ---------------------------------------------------------- */
 
@@ -87,105 +78,53 @@ address_of(const struct peers *p, const struct consensus_members *m, uint64_t id
 	return filed != NULL ? filed : said;
 }
 
-static int
-connect_to(const struct peers *p, uint64_t to)
+/* Over TCP the result is a stream; otherwise it is NULL, and *fd is a socket or -1. */
+static struct stream *
+connect_to(const struct peers *p, uint64_t to, enum hello_kind kind, int *fd)
 {
+	/* A node that asks itself, for a client, is somebody else. */
+	struct hello h = { p->disk->cluster.name, p->disk->id == to ?
+	    to % CLUSTER_ID_MAX + 1 : p->disk->id, to, kind };
+	unsigned char hello[HELLO_LEN];
 	struct consensus_members m;
 	const char *address;
 	char path[PATH_MAX];
+	struct stream *s;
 	int len;
 
+	*fd = -1;
+	hello_write(&h, hello);
 	consensus_members(p->consensus, false, &m);
 	address = address_of(p, &m, to);
-	if (!p->links && strncmp(address, "tcp:", 4) == 0)
-		return sock_tcp_connect(address);
+	if (!p->links && strncmp(address, "tcp:", 4) == 0) {
+		if ((s = stream_dial(address)) != NULL)
+			(void)stream_write(s, hello, sizeof(hello));
+		return s;
+	}
 	if (p->links && to != p->disk->id)
 		len = snprintf(path, sizeof(path), "%s/n%" PRIu64 "/to/n%"
 		    PRIu64, p->disk->dir, p->disk->id, to);
 	else
 		len = snprintf(path, sizeof(path), "%s/n%" PRIu64 "/raft",
 		    p->disk->dir, to);
-	return len >= (int)sizeof(path) ? -1 : sock_connect(path);
-}
-
-struct parcel {
-	uv_write_t write;
-	unsigned char data[];
-};
-
-static void
-on_parcel(uv_write_t *w, int status)
-{
-	/* After a failure the next one fails, too, or the reader. */
-	if (status == 0)
-		((struct line *)w->handle)->connected = true;
-	free(w->data);
-}
-
-/* Queue a copy. */
-static bool
-post(uv_pipe_t *pipe, const void *data, size_t len)
-{
-	struct parcel *p = malloc(sizeof(*p) + len);
-	uv_buf_t b;
-
-	if (p == NULL)
-		node_die(EX_OSERR, "out of memory");
-	memcpy(p->data, data, len);
-	p->write.data = p;
-	b = uv_buf_init((char *)p->data, (unsigned int)len);
-	if (uv_write(&p->write, (uv_stream_t *)pipe, &b, 1, on_parcel) == 0)
-		return true;
-	free(p);
-	return false;
-}
-
-uv_pipe_t *
-call_connect(struct peers *p, uint64_t to, enum hello_kind kind)
-{
-	/* A node that asks itself, for a client, is somebody else. */
-	struct hello h = { p->disk->cluster.name, p->disk->id == to ?
-	    to % CLUSTER_ID_MAX + 1 : p->disk->id, to, kind };
-	unsigned char hello[HELLO_LEN];
-	int fd = connect_to(p, to);
-	struct line *line;
-	uv_pipe_t *pipe;
-
-	if (fd == -1)
-		return NULL;
-	if ((line = calloc(1, sizeof(*line))) == NULL ||
-	    uv_pipe_init(p->loop, &line->pipe, 0) != 0)
-		node_die(EX_OSERR, "out of memory");
-	line->to = to;
-	pipe = &line->pipe;
-	hello_write(&h, hello);
-	if (uv_pipe_open(pipe, fd) != 0)
-		(void)close(fd);
-	else if (post(pipe, hello, sizeof(hello)))
-		return pipe;
-	uv_close((uv_handle_t *)pipe, (uv_close_cb)free);
+	if (len < (int)sizeof(path) && (*fd = sock_connect(path)) != -1 &&
+	    write(*fd, hello, sizeof(hello)) != sizeof(hello)) {
+		(void)close(*fd);
+		*fd = -1;
+	}
 	return NULL;
 }
 
-uint64_t
-call_callee(const uv_stream_t *pipe)
+int
+call_raft(const struct peers *p, uint64_t to)
 {
-	return ((const struct line *)pipe)->to;
+	int fd;
+	struct stream *s = connect_to(p, to, HELLO_RAFT, &fd);
+
+	return s != NULL ? bridge_open(s, to) : fd;
 }
 
 /* --- asking -------------------------------------------------------------- */
-
-static void
-on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *b)
-{
-	struct call *c = h->data;
-
-	(void)suggested;
-	if (buf_reserve(&c->in, READ_SIZE) == -1)
-		*b = uv_buf_init(NULL, 0);
-	else
-		*b = uv_buf_init((char *)c->in.data + c->in.len, READ_SIZE);
-}
 
 static void
 broken(struct call *c, const char *why)
@@ -195,25 +134,29 @@ broken(struct call *c, const char *why)
 }
 
 static void
-on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *b)
+on_ended(void *arg, bool half)
 {
-	struct call *c = stream->data;
+	(void)half;
+	broken(arg, "the connection is lost");
+}
+
+static void
+on_read(void *arg, const unsigned char *data, size_t len)
+{
+	struct call *c = arg;
+	const struct stream *stream = c->stream;
 	size_t used = 0, one;
 	int rc;
 
-	(void)b;
-	if (nread == 0)
-		return;
-	if (nread < 0) {
-		broken(c, "the connection is lost");
+	if (buf_put(&c->in, data, len) == -1) {
+		broken(c, "out of memory");
 		return;
 	}
-	c->in.len += (size_t)nread;
 	c->heard_ns = mono_now().ns;
 	while ((rc = resp_frame(c->in.data + used, c->in.len - used,
 	    &one)) == 1) {
 		c->answer(c, c->in.data + used, one);
-		if ((uv_stream_t *)c->pipe != stream)
+		if (c->stream != stream)
 			return;		/* it was the last one */
 		used += one;
 	}
@@ -225,21 +168,18 @@ on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *b)
 bool
 call_begin(struct call *c, struct peers *p, uint64_t to)
 {
-	if ((c->pipe = call_connect(p, to, HELLO_ASK)) == NULL)
+	static const struct stream_owner owner = { on_read, on_ended, NULL };
+	int fd;
+
+	c->stream = connect_to(p, to, HELLO_ASK, &fd);
+	if (fd != -1)
+		c->stream = stream_open(fd, STREAM_CALL, false, false);
+	if (c->stream == NULL)
 		return false;
 	c->peers = p;
 	c->to = to;
-	c->pipe->data = c;
-	if (uv_read_start((uv_stream_t *)c->pipe, on_alloc, on_read) == 0)
-		return true;
-	call_end(c);
-	return false;
-}
-
-bool
-call_connected(const struct call *c)
-{
-	return ((const struct line *)c->pipe)->connected;
+	stream_own(c->stream, &owner, c);
+	return true;
 }
 
 int64_t
@@ -253,24 +193,18 @@ call_number(const unsigned char *data, size_t len)
 	return strtoll(text, NULL, 10);
 }
 
-size_t
-call_unsent(const struct call *c)
-{
-	return uv_stream_get_write_queue_size((uv_stream_t *)c->pipe);
-}
-
-bool
+/* After a failure, the answers that have come are still read. */
+void
 call_send(struct call *c, const struct buf *questions)
 {
-	return post(c->pipe, questions->data, questions->len);
+	(void)stream_write(c->stream, questions->data, questions->len);
 }
 
-bool
+void
 call_ask(struct call *c, const char *word, uint64_t first, uint64_t second)
 {
 	struct buf b = { 0 };
 	char text[2][24];
-	bool sent;
 
 	(void)snprintf(text[0], sizeof(text[0]), "%" PRIu64, first);
 	(void)snprintf(text[1], sizeof(text[1]), "%" PRIu64, second);
@@ -278,16 +212,15 @@ call_ask(struct call *c, const char *word, uint64_t first, uint64_t second)
 	    resp_bulk(&b, text[0], strlen(text[0])) == -1 ||
 	    resp_bulk(&b, text[1], strlen(text[1])) == -1)
 		node_die(EX_OSERR, "out of memory");
-	sent = call_send(c, &b);
+	call_send(c, &b);
 	buf_release(&b);
-	return sent;
 }
 
 void
 call_end(struct call *c)
 {
-	if (c->pipe != NULL)
-		uv_close((uv_handle_t *)c->pipe, (uv_close_cb)free);
-	c->pipe = NULL;
+	if (c->stream != NULL)
+		stream_close(c->stream);
+	c->stream = NULL;
 	buf_release(&c->in);
 }

@@ -134,8 +134,7 @@ static void	go_on(void);
 static void
 ask(void)
 {
-	if (!call_ask(&fetch.call, "STATE", fetch.record.index, fetch.got))
-		give_up("the connection is lost");
+	call_ask(&fetch.call, "STATE", fetch.record.index, fetch.got);
 }
 
 static void

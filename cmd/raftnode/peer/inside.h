@@ -5,12 +5,12 @@
 #include "cmd/raftnode/consensus/die.h"
 #include "peer.h"
 
-/*
- * A pipe from malloc(3) that is connected, or will be, with the hello in its queue;
- * NULL: it is known at once that the node cannot be reached.
- */
-uv_pipe_t	*call_connect(struct peers *p, uint64_t to, enum hello_kind kind);
-uint64_t	call_callee(const uv_stream_t *pipe);	/* of such a pipe */
+/* Takes far, and returns a socket that leads there, or -1. */
+int	bridge_open(struct stream *far, uint64_t to);
+void	bridge_hurry(uint64_t to);	/* something was written to that socket */
+
+/* A socket for libraft's messages; -1: the node cannot be reached. */
+int	call_raft(const struct peers *p, uint64_t to);
 /* Where a node says that it listens; this node's log may be too old to know. */
 void	call_learn(const struct peers *p, uint64_t id, const char *address);
 
@@ -28,7 +28,7 @@ void	copy_sweep(void);
 bool	ask_peer(void *arg, uint64_t to, const struct consensus_question *q);
 void	ask_hang_up(void *arg, enum consensus_topic topic);
 
-void	receive_new(struct peers *p, uint64_t id, uv_pipe_t *pipe);	/* takes it */
+void	receive_new(struct peers *p, uint64_t id, struct stream *stream);
 void	receive_stop(void);
 
 #endif /* CMD_RAFTNODE_PEER_INSIDE_H */

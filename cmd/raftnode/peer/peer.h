@@ -1,6 +1,6 @@
 /*
  * peer: connections between nodes, as the network of a struct consensus.  Each begins in
- * call_connect() or peer_accept().
+ * call.c or peer_accept().
  *
  * Layout:  raft-wire(5).
  * Threads: one struct peers in a process, on the thread of its loop.
@@ -12,6 +12,7 @@
 
 #include "cmd/raftnode/consensus/consensus.h"
 #include "cmd/raftnode/disk/disk.h"
+#include "cmd/raftnode/net/stream.h"
 #include "cmd/raftnode/state/resp.h"
 #include "lib/raft/hello.h"
 
@@ -22,8 +23,8 @@ struct peers {
 	struct consensus *consensus;
 	bool links;
 	int64_t heartbeat_ms;
-	/* A caller will speak Redis's protocol.  Takes the pipe, from malloc(3). */
-	void (*guest)(void *arg, uv_pipe_t *pipe, enum hello_kind kind);
+	/* A caller will speak Redis's protocol.  Takes the stream. */
+	void (*guest)(void *arg, struct stream *s, enum hello_kind kind);
 	void *arg;
 };
 
@@ -42,23 +43,21 @@ bool	peer_answer(struct peers *p, const struct resp_arg *argv, size_t argc,
 struct call {
 	struct peers *peers;
 	uint64_t to;
-	uv_pipe_t *pipe;	/* NULL: there is none */
+	struct stream *stream;	/* NULL: there is none */
 	int64_t heard_ns;
 	struct buf in;
 	void (*answer)(struct call *c, const unsigned char *data, size_t len);
 	void (*ended)(struct call *c, const char *why);	/* by the other side */
 };
 
-/* answer and ended are set, pipe is NULL.  False: the node cannot be reached. */
+/* answer and ended are set, stream is NULL.  False: the node cannot be reached. */
 bool	call_begin(struct call *c, struct peers *p, uint64_t to);
 void	call_end(struct call *c);	/* also if there is none */
 
-/* Queue a copy: false if that is not possible. */
-bool	call_send(struct call *c, const struct buf *questions);
-bool	call_ask(struct call *c, const char *word, uint64_t first,
+/* Queue a copy.  If it cannot be sent, ended is called later. */
+void	call_send(struct call *c, const struct buf *questions);
+void	call_ask(struct call *c, const char *word, uint64_t first,
 	    uint64_t second);
-size_t	call_unsent(const struct call *c);	/* bytes in the queue */
-bool	call_connected(const struct call *c);	/* until then, nothing can arrive */
 /* The number in an answer; ANSWER_UNKNOWN if it is anything else. */
 int64_t	call_number(const unsigned char *data, size_t len);
 

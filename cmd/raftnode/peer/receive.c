@@ -3,9 +3,6 @@
  * message is read in its parts, preamble, header and payload, into memory of
  * just that size, checked, and given to libraft.  What is no such message ends
  * the connection: the sender makes a new one.
- *
- * Small parts are read together, by way of a buffer; long ones where they
- * belong.
  */
 
 #include <sys/queue.h>
@@ -25,7 +22,7 @@ enum part { PREAMBLE, HEADER, PAYLOAD };
 struct sender {
 	LIST_ENTRY(sender) entry;
 	struct peers *peers;
-	uv_pipe_t *pipe;
+	struct stream *stream;
 	uint64_t id;
 	char address[CLUSTER_ADDRESS_MAX];
 	enum part part;
@@ -36,7 +33,6 @@ struct sender {
 	size_t left;
 	int64_t heard_ns;	/* the message began then, or had a sign of life */
 	struct raft_message message;
-	unsigned char buffer[4096];
 };
 
 static LIST_HEAD(sender_set, sender) senders = LIST_HEAD_INITIALIZER(senders);
@@ -54,15 +50,6 @@ begin(struct sender *s)
 }
 
 static void
-on_closed(uv_handle_t *h)
-{
-	struct sender *s = h->data;
-
-	free(s->pipe);
-	free(s);
-}
-
-static void
 leave(struct sender *s)
 {
 	if (s->part == PAYLOAD) {
@@ -72,7 +59,8 @@ leave(struct sender *s)
 	raft_free(s->header);
 	LIST_REMOVE(s, entry);
 	senders_cnt--;
-	uv_close((uv_handle_t *)s->pipe, on_closed);
+	stream_close(s->stream);
+	free(s);
 }
 
 /* --- parts --------------------------------------------------------------- */
@@ -164,87 +152,54 @@ part_done(struct sender *s)
 }
 
 static void
-on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *b)
+on_read(void *arg, const unsigned char *data, size_t len)
 {
-	struct sender *s = h->data;
-	size_t len = s->left < (1U << 30) ? s->left : 1U << 30;
+	struct sender *s = arg;
 
-	(void)suggested;
-	if (len < sizeof(s->buffer))
-		*b = uv_buf_init((char *)s->buffer, sizeof(s->buffer));
-	else
-		*b = uv_buf_init((char *)s->at, (unsigned int)len);
-}
-
-/* So much of the part has come: false when it is no message. */
-static bool
-came(struct sender *s, size_t len)
-{
-	s->at += len;
-	s->left -= len;
-	return s->left > 0 || part_done(s) == 0;
-}
-
-static bool
-take(struct sender *s, size_t len)
-{
-	size_t at, n;
-
-	for (at = 0; at < len; at += n) {
+	for (size_t at = 0, n; at < len; at += n) {
 		n = len - at < s->left ? len - at : s->left;
-		memcpy(s->at, s->buffer + at, n);
-		if (!came(s, n))
-			return false;
+		s->at = mempcpy(s->at, data + at, n);
+		s->left -= n;
+		if (s->left == 0 && part_done(s) == -1) {
+			log_warn("peer_refused why=not_a_message id=%s", s->address);
+			leave(s);
+			return;
+		}
 	}
-	return true;
+	sign_of_life(s);
 }
 
 static void
-on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *b)
+on_ended(void *arg, bool half)
 {
-	struct sender *s = stream->data;
-
-	if (nread == 0)
-		return;
-	if (nread < 0) {
-		leave(s);
-		return;
-	}
-	if (b->base == (char *)s->buffer ? take(s, (size_t)nread) :
-	    came(s, (size_t)nread)) {
-		sign_of_life(s);
-		return;
-	}
-	log_warn("peer_refused why=not_a_message id=n%llu",
-	    (unsigned long long)s->id);
-	leave(s);
+	(void)half;
+	leave(arg);
 }
 
 /* --- beginning and end --------------------------------------------------- */
 
 void
-receive_new(struct peers *p, uint64_t id, uv_pipe_t *pipe)
+receive_new(struct peers *p, uint64_t id, struct stream *stream)
 {
+	static const struct stream_owner owner = { on_read, on_ended, NULL };
 	struct sender *s;
 
 	if (senders_cnt >= SENDERS_MAX) {
 		log_warn("peer_refused why=too_many");
-		uv_close((uv_handle_t *)pipe, (uv_close_cb)free);
+		stream_close(stream);
 		return;
 	}
 	if ((s = calloc(1, sizeof(*s))) == NULL)
 		node_die(EX_OSERR, "out of memory");
 	s->peers = p;
-	s->pipe = pipe;
+	s->stream = stream;
 	s->id = id;
 	(void)snprintf(s->address, sizeof(s->address), "n%llu",
 	    (unsigned long long)id);
-	pipe->data = s;
 	LIST_INSERT_HEAD(&senders, s, entry);
 	senders_cnt++;
 	begin(s);
-	if (uv_read_start((uv_stream_t *)pipe, on_alloc, on_read) != 0)
-		leave(s);
+	stream_own(stream, &owner, s);
 }
 
 void

@@ -19,6 +19,11 @@
 #define RETRY_MS	50
 #define ENDS		251	/* nodes that share a counter only reconnect too often */
 
+struct line {
+	uv_pipe_t pipe;		/* must be first: libraft frees it */
+	uint64_t to;
+};
+
 /* A connect request of libraft, answered on the next turn of the loop. */
 struct attempt {
 	uv_timer_t timer;
@@ -48,13 +53,14 @@ static void
 on_read(uv_stream_t *stream, ssize_t nread, const uv_buf_t *b)
 {
 	const struct peers *p = transport.impl;
+	uint64_t to = ((struct line *)stream)->to;
 
 	(void)b;
 	if (nread >= 0)
 		return;
 	(void)uv_read_stop(stream);
-	ends[call_callee(stream) % ENDS]++;
-	consensus_hung_up(p->consensus, call_callee(stream));
+	ends[to % ENDS]++;
+	consensus_hung_up(p->consensus, to);
 }
 
 static int
@@ -63,11 +69,14 @@ io_send(struct raft_io *io, struct raft_io_send *req,
 {
 	char address[CLUSTER_ADDRESS_MAX + 16];
 	struct raft_message m = *message;
+	int rv;
 
 	(void)snprintf(address, sizeof(address), "%s %u", m.server_address,
 	    ends[m.server_id % ENDS]);
 	m.server_address = address;
-	return real.send(io, req, &m, cb);
+	rv = real.send(io, req, &m, cb);
+	bridge_hurry(m.server_id);
+	return rv;
 }
 
 void
@@ -108,6 +117,21 @@ on_attempt(uv_timer_t *t)
 	attempt_end(a, a->pipe == NULL ? RAFT_NOCONNECTION : 0);
 }
 
+static uv_pipe_t *
+open_line(const struct peers *p, uint64_t to)
+{
+	int fd = call_raft(p, to);
+	struct line *line;
+
+	if (fd == -1)
+		return NULL;
+	if ((line = calloc(1, sizeof(*line))) == NULL ||
+	    uv_pipe_init(p->loop, &line->pipe, 0) != 0 || uv_pipe_open(&line->pipe, fd) != 0)
+		node_die(EX_OSERR, "out of memory");
+	line->to = to;
+	return &line->pipe;
+}
+
 static int
 transport_connect(struct raft_uv_transport *t, struct raft_uv_connect *req,
     raft_id id, const char *address, raft_uv_connect_cb cb)
@@ -120,7 +144,7 @@ transport_connect(struct raft_uv_transport *t, struct raft_uv_connect *req,
 		return RAFT_NOMEM;
 	a->req = req;
 	a->cb = cb;
-	a->pipe = call_connect(p, id, HELLO_RAFT);
+	a->pipe = open_line(p, id);
 	LIST_INSERT_HEAD(&attempts, a, entry);
 	(void)uv_timer_init(p->loop, &a->timer);
 	a->timer.data = a;

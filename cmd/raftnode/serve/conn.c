@@ -8,7 +8,6 @@
 
 #include <sys/socket.h>
 
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -18,13 +17,10 @@
 #include "lib/sock.h"
 #include "serve.h"
 
-#define READ_SIZE	65536
 #define KEEP_SIZE	((size_t)262144)	/* an empty buffer of more is freed */
 #define OUT_SLOW	(UINT64_C(1) << 20)	/* unwritten: read no more */
 #define OUT_SHORT	1024U		/* always has room: what became of a write */
 #define STALLED_NS	INT64_C(10000000000)
-
-static void	read_on(struct conn *c);
 
 /* --- slots --------------------------------------------------------------- */
 
@@ -185,70 +181,56 @@ conn_error(struct conn *c, const char *text)
 /* --- writing ------------------------------------------------------------- */
 
 static void
-on_written(uv_write_t *w, int status)
+on_drained(void *arg)
 {
-	struct conn *c = w->data;
+	struct conn *c = arg;
 
-	c->write_busy = false;
-	c->node->out_bytes -= c->writing.len;
-	c->writing.len = 0;
-	if (status != 0)
-		conn_close(c);
-	else
-		mark_dirty(c);
+	c->node->out_bytes -= c->writing;
+	c->writing = 0;
+	mark_dirty(c);
 }
 
 static void
 flush(struct conn *c)
 {
-	uv_buf_t b;
-	struct buf swap;
-	int n;
-
 	c->dirty = false;
 	TAILQ_REMOVE(&c->node->dirty, c, dirty_entry);
-	if (c->closing || c->write_busy)
+	if (c->closing || c->writing > 0)
 		return;
-	if (c->out.len > 0) {
-		b = uv_buf_init((char *)c->out.data, (unsigned int)c->out.len);
-		n = uv_try_write((uv_stream_t *)c->pipe, &b, 1);
-		if (n < 0 && n != UV_EAGAIN) {
-			conn_close(c);
-			return;
-		}
-		if (n > 0) {
-			buf_drop(&c->out, (size_t)n);
-			c->node->out_bytes -= (size_t)n;
-		}
-	}
-	if (c->out.len > 0) {
-		swap = c->writing;
-		c->writing = c->out;
-		c->out = swap;
-		b = uv_buf_init((char *)c->writing.data,
-		    (unsigned int)c->writing.len);
-		c->write.data = c;
-		c->write_busy = true;
-		if (uv_write(&c->write, (uv_stream_t *)c->pipe, &b, 1,
-		    on_written) != 0) {
-			c->write_busy = false;
-			conn_close(c);
-		}
+	if (!stream_write(c->stream, c->out.data, c->out.len)) {
+		conn_close(c);
 		return;
 	}
+	c->writing = stream_unsent(c->stream);
+	c->node->out_bytes = c->node->out_bytes - c->out.len + c->writing;
+	c->out.len = 0;
 	if (c->out.cap > KEEP_SIZE)
 		buf_release(&c->out);
-	if (c->ending && c->slots_cnt == 0)
+	if (c->ending && c->slots_cnt == 0 && c->writing == 0)
 		conn_close(c);
+}
+
+static void
+conn_free(struct conn *c)
+{
+	buf_release(&c->in);
+	buf_release(&c->out);
+	free(c);
 }
 
 void
 conn_flush_all(struct node *n)
 {
-	struct conn *c;
+	struct conn *c, *next;
 
 	while ((c = TAILQ_FIRST(&n->dirty)) != NULL)
 		flush(c);
+	/* Here no caller uses them any more. */
+	for (c = TAILQ_FIRST(&n->closed); c != NULL; c = next) {
+		next = TAILQ_NEXT(c, dirty_entry);
+		conn_free(c);
+	}
+	TAILQ_INIT(&n->closed);
 }
 
 /* Clients that have taken nothing for long, when others need the room. */
@@ -261,8 +243,7 @@ conn_sweep(struct node *n)
 
 	for (c = LIST_FIRST(&n->conns); c != NULL; c = next) {
 		next = LIST_NEXT(c, entry);
-		unread = c->out.len +
-		    uv_stream_get_write_queue_size((uv_stream_t *)c->pipe);
+		unread = c->out.len + stream_unsent(c->stream);
 		if (unread != c->unread || unread <= OUT_SLOW || c->peer) {
 			c->unread = unread;
 			c->took_ns = now;
@@ -282,7 +263,7 @@ at_limit(const struct conn *c)
 {
 	return c->slots_cnt >= NODE_SLOTS_MAX ||
 	    c->held + c->soon_cnt * c->answer_len >= NODE_OUT_MAX ||
-	    c->out.len + c->writing.len > OUT_SLOW;
+	    c->out.len + c->writing > OUT_SLOW;
 }
 
 static bool
@@ -300,9 +281,7 @@ stop(struct conn *c)
 	c->stopped = true;
 	c->stopped_ms = c->node->polled_ms;
 	TAILQ_INSERT_TAIL(&c->node->stopped, c, stopped_entry);
-	if (c->reading)
-		(void)uv_read_stop((uv_stream_t *)c->pipe);
-	c->reading = false;
+	stream_pause(c->stream, true);
 }
 
 /*
@@ -357,6 +336,8 @@ consume(struct conn *c)
 	}
 	if (c->closing)
 		return;
+	if (!c->stranger)
+		stream_trust(c->stream);
 	buf_drop(&c->in, used);
 	if (c->in.len == 0 && c->in.cap > KEEP_SIZE)
 		buf_release(&c->in);
@@ -380,86 +361,36 @@ abandon_all(struct conn *c)
 	}
 }
 
+/* Half closed: answers may still be on their way out. */
 static void
-on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *b)
+on_ended(void *arg, bool half)
 {
-	struct conn *c = h->data;
+	struct conn *c = arg;
 
-	(void)suggested;
-	if (buf_reserve(&c->in, READ_SIZE) == -1) {
-		*b = uv_buf_init(NULL, 0);
-		return;
-	}
-	*b = uv_buf_init((char *)c->in.data + c->in.len, READ_SIZE);
-}
-
-/*
- * This process hung, and whoever sent this did not wait for it: he may have asked
- * another node, and by now even the opposite.  Over TCP, a client that has gone
- * looks like one that only says no more.
- */
-static bool
-too_late(const struct conn *c)
-{
-	struct sockaddr_storage own = { 0 };
-	socklen_t len = sizeof(own);
-	struct pollfd p = { .events = POLLRDHUP };
-
-	if (!node_hung(c->node) ||
-	    uv_fileno((uv_handle_t *)c->pipe, &p.fd) != 0 ||
-	    getsockname(p.fd, (struct sockaddr *)&own, &len) == -1 ||
-	    poll(&p, 1, 0) != 1)
-		return false;
-	return own.ss_family != AF_UNIX || (p.revents & POLLHUP) != 0;
-}
-
-static void
-on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
-{
-	struct conn *c = stream->data;
-
-	(void)b;
-	if (n == 0)
-		return;
-	if (n < 0) {
-		/* Half closed: answers may still be on their way out. */
-		if (n == UV_EOF && c->slots_cnt > 0) {
-			(void)uv_read_stop(stream);
-			c->reading = false;
-			c->ending = true;
-			abandon_all(c);
-			mark_dirty(c);
-			return;
-		}
-		if (n == UV_EOF && c->out.len + c->writing.len > 0) {
-			(void)uv_read_stop(stream);
-			c->reading = false;
-			c->ending = true;
-			mark_dirty(c);
-			return;
-		}
+	if (!half) {
 		conn_close(c);
 		return;
 	}
-	if (too_late(c)) {
+	c->ending = true;
+	abandon_all(c);
+	mark_dirty(c);
+}
+
+static void
+on_read(void *arg, const unsigned char *data, size_t len)
+{
+	struct conn *c = arg;
+
+	/* The client may have asked another node by now, even for the opposite. */
+	if (node_hung(c->node) && stream_abandoned(c->stream)) {
 		log_warn("client_closed id=%llu why=too_late",
 		    (unsigned long long)c->id);
 		conn_close(c);
-		return;
-	}
-	c->in.len += (size_t)n;
-	consume(c);
-}
-
-static void
-read_on(struct conn *c)
-{
-	if (c->reading || c->closing || c->ending)
-		return;
-	if (uv_read_start((uv_stream_t *)c->pipe, on_alloc, on_read) != 0)
+	} else if (buf_put(&c->in, data, len) == -1) {
 		conn_close(c);
-	else
-		c->reading = true;
+	} else {
+		consume(c);
+	}
 }
 
 bool
@@ -475,8 +406,8 @@ conn_resume_all(struct node *n)
 		TAILQ_REMOVE(&n->stopped, c, stopped_entry);
 		c->stopped = false;
 		consume(c);
-		if (!c->stopped)
-			read_on(c);
+		if (!c->stopped && !c->closing && !c->ending)
+			stream_pause(c->stream, false);
 		any = true;
 	}
 	return any;
@@ -485,39 +416,40 @@ conn_resume_all(struct node *n)
 /* --- beginning and end --------------------------------------------------- */
 
 struct conn *
-conn_new(struct node *n, uv_pipe_t *pipe, bool peer)
+conn_new(struct node *n, struct stream *s, bool peer)
 {
+	static const struct stream_owner owner = { on_read, on_ended, on_drained };
 	struct conn *c = calloc(1, sizeof(*c));
 
 	if (c == NULL)
 		node_die(EX_OSERR, "out of memory");
 	c->node = n;
-	c->pipe = pipe;
+	c->stream = s;
 	c->peer = peer;
 	c->id = ++n->next_conn;
 	c->answer_len = FSM_VALUE_MAX;	/* until it is known */
-	pipe->data = c;
 	STAILQ_INIT(&c->slots);
 	LIST_INSERT_HEAD(&n->conns, c, entry);
 	n->conns_cnt++;
-	read_on(c);
+	stream_own(s, &owner, c);
 	return c;
 }
 
 static void
-refuse(int fd, const char *text)
+refuse(struct stream *s, const char *text)
 {
-	/* A fresh socket takes this much at once. */
-	(void)!write(fd, text, strlen(text));
+	/* A fresh socket takes this much at once; TLS is not ready for it. */
+	(void)stream_write(s, text, strlen(text));
+	stream_close(s);
 }
 
 /* Not logged: refused clients try again many times a second. */
 bool
-conn_admit(const struct node *n, int fd)
+conn_admit(const struct node *n, struct stream *s)
 {
-	if (n->conns_cnt < n->conns_max)
+	if (n->conns_cnt < n->conns_max || stream_evict(STREAM_CLIENT, "too_many"))
 		return true;
-	refuse(fd, "-BUSY too many connections\r\n");
+	refuse(s, "-BUSY too many connections\r\n");
 	return false;
 }
 
@@ -525,50 +457,26 @@ void
 conn_accept(struct node *n, int listener, bool tcp)
 {
 	struct sock_peer who = { 0 };
-	uv_pipe_t *pipe;
-	struct conn *c;
+	bool stranger = tcp && n->password[0] != '\0';
 	int fd, i;
 
 	for (i = 0; i < 64 && (fd = sock_accept(listener)) != -1; i++) {
-		/* Over TCP, who has been told to listen lets in anybody. */
+		struct stream *s = stream_open(fd, STREAM_CLIENT, tcp, stranger);
+
 		if (tcp ? sock_tcp_accepted(fd) == -1 :
 		    sock_check(fd, false, &who) == -1) {
 			log_warn("client_refused uid=%ju",
 			    (uintmax_t)who.uid);
-			refuse(fd, "-NOPERM this node serves its own user\r\n");
-			(void)close(fd);
-			continue;
+			refuse(s, "-NOPERM this node serves its own user\r\n");
+		} else if (conn_admit(n, s)) {
+			struct conn *c = conn_new(n, s, false);
+
+			c->stranger = stranger;
+			if (tcp)
+				(void)getsockname(fd, (struct sockaddr *)&c->called,
+				    &(socklen_t){ sizeof(c->called) });
 		}
-		if (!conn_admit(n, fd)) {
-			(void)close(fd);
-			continue;
-		}
-		if ((pipe = malloc(sizeof(*pipe))) == NULL ||
-		    uv_pipe_init(n->loop, pipe, 0) != 0)
-			node_die(EX_OSERR, "out of memory");
-		if (uv_pipe_open(pipe, fd) != 0) {
-			uv_close((uv_handle_t *)pipe, (uv_close_cb)free);
-			(void)close(fd);
-			continue;
-		}
-		c = conn_new(n, pipe, false);
-		c->stranger = tcp && n->password[0] != '\0';
-		if (tcp)
-			(void)getsockname(fd, (struct sockaddr *)&c->called,
-			    &(socklen_t){ sizeof(c->called) });
 	}
-}
-
-static void
-on_closed(uv_handle_t *h)
-{
-	struct conn *c = h->data;
-
-	buf_release(&c->in);
-	buf_release(&c->out);
-	buf_release(&c->writing);
-	free(c->pipe);
-	free(c);
 }
 
 void
@@ -590,7 +498,7 @@ conn_close(struct conn *c)
 	}
 	LIST_REMOVE(c, entry);
 	c->node->conns_cnt--;
-	c->node->out_bytes -= c->out.len;
+	c->node->out_bytes -= c->out.len + c->writing;
 	/* Whoever has an open slot will answer it, and it frees itself then. */
 	while ((s = STAILQ_FIRST(&c->slots)) != NULL) {
 		STAILQ_REMOVE_HEAD(&c->slots, entry);
@@ -604,5 +512,6 @@ conn_close(struct conn *c)
 		if (s->abandon != NULL)
 			s->abandon(s);
 	}
-	uv_close((uv_handle_t *)c->pipe, on_closed);
+	stream_close(c->stream);
+	TAILQ_INSERT_TAIL(&c->node->closed, c, dirty_entry);
 }

@@ -154,9 +154,11 @@ check_uplink(const struct node *n, uint64_t leader, int64_t now)
 	    uplink.to != leader && now - uplink.heard_ns >= n->o.election_ms * 1000000 &&
 	    consensus_silence_ms(n->consensus, uplink.to) >= n->o.election_ms)
 		hang_up("leader_changed");
-	else if (sent.cnt == 0 ? !call_connected(&uplink) && called_ns < since :
+	else if (sent.cnt == 0 ? !stream_connected(uplink.stream) && called_ns < since :
 	    STAILQ_FIRST(&sent.list)->sent_ns < since && uplink.heard_ns < since)
 		hang_up("timeout");
+	else if (sent.cnt == 0 && stream_outdated(uplink.stream))
+		hang_up("new_key");	/* before the old one is withdrawn under a write */
 }
 
 /* False: there is no way to that node now. */
@@ -165,16 +167,16 @@ send_held(struct node *n, uint64_t leader, int64_t now)
 {
 	struct buf out = { 0 };
 
-	if (uplink.pipe == NULL && (uplink.to != leader ||
+	if (uplink.stream == NULL && (uplink.to != leader ||
 	    now - called_ns >= RETRY_MS * INT64_C(1000000))) {
 		uplink.to = leader;
 		called_ns = now;
 		(void)call_begin(&uplink, &n->peers, leader);
 	}
-	if (uplink.pipe == NULL || uplink.to != leader || returned.cnt > 0)
+	if (uplink.stream == NULL || uplink.to != leader || returned.cnt > 0)
 		return false;
-	if (!call_connected(&uplink) || call_unsent(&uplink) > BYTES_MAX ||
-	    sent.bytes > COPIES_MAX)
+	if (!stream_connected(uplink.stream) || stream_outdated(uplink.stream) ||
+	    stream_unsent(uplink.stream) > BYTES_MAX || sent.bytes > COPIES_MAX)
 		return true;
 	while (held.cnt > 0) {
 		struct forward *f = pop(&held);
@@ -184,10 +186,9 @@ send_held(struct node *n, uint64_t leader, int64_t now)
 		f->sent_ns = now;
 		push(&sent, f);
 	}
-	if (!call_send(&uplink, &out))
-		hang_up("write");
+	call_send(&uplink, &out);
 	buf_release(&out);
-	return uplink.pipe != NULL;
+	return true;
 }
 
 /* --- this node leads ----------------------------------------------------- */
@@ -207,7 +208,7 @@ take_held(struct node *n)
 {
 	static struct resp_request r;
 
-	while (uplink.pipe == NULL && held.cnt > 0 && !n->entry_full) {
+	while (uplink.stream == NULL && held.cnt > 0 && !n->entry_full) {
 		struct forward *f = pop(&held);
 		struct request q = { .slot = f->slot, .argv = r.argv + 4 };
 
@@ -220,7 +221,7 @@ take_held(struct node *n)
 		take(n, &q, f->write);
 		end(f, NULL);
 	}
-	return uplink.pipe == NULL;
+	return uplink.stream == NULL;
 }
 
 /* --- holding ------------------------------------------------------------- */
@@ -300,10 +301,10 @@ forward_turn(struct node *n)
 	uint64_t leader = destination(n);
 	int64_t now;
 
-	if (uplink.pipe == NULL && held.cnt == 0)
+	if (uplink.stream == NULL && held.cnt == 0)
 		return;
 	now = mono_now().ns;
-	if (uplink.pipe != NULL)
+	if (uplink.stream != NULL)
 		check_uplink(n, leader, now);
 	stalled = stalled || leader == 0;
 	sift(n, leader, now);

@@ -59,6 +59,8 @@ put_raft(struct node *n, struct buf *out)
 	    "election_ms:%" PRId64 "\r\ndisk_wait_ms:%" PRId64
 	    "\r\nsnapshot_error:%s\r\n", consensus_sync_p99_ns(n->consensus) / 1000,
 	    !n->disk.no_snapshots, n->o.election_ms, s.disk_wait_ms, compact_error());
+	(void)buf_printf(out, "peer_keys:%s\r\npeer_plain:%d\r\n", keys_names(trust_keys()),
+	    n->disk.cluster.address[0] != '\0' && trust_plain_peers());
 	for (size_t i = 0; i < m.cnt; i++)
 		put_peer(n, m.list[i].id, s.last, out);
 }

@@ -8,10 +8,12 @@
 
 #include <string.h>
 
+#include "lib/sock.h"
 #include "serve.h"
 
 #define ERRANDS_MAX	16
 #define KNOCK_MS	2000
+#define NAMES_LEVEL	2
 
 static const char *const verbs[CONSENSUS_VERBS] = { "ADD", "PROMOTE", "DEMOTE",
     "REMOVE", "TRANSFER" };
@@ -57,8 +59,7 @@ on_answer(struct call *c, const unsigned char *data, size_t len)
 	struct errand *e = (struct errand *)c;
 
 	if (e->request.len > 0) {
-		if (!call_send(c, &e->request))
-			end(e, FORWARD_UNREACHABLE);
+		call_send(c, &e->request);
 		e->request.len = 0;
 		e->until = mono_after(FORWARD_PATIENCE_NS);
 	} else if (forward_not_leader(data, len)) {
@@ -90,8 +91,9 @@ pass_on(struct node *n, const struct request *q)
 	*e = (struct errand){ .call = { .answer = on_answer, .ended = on_ended },
 	    .slot = s, .until = mono_after(ms * 1000000) };
 	forward_encode(q, &e->request);
-	if (!call_begin(&e->call, &n->peers, leader) ||
-	    !call_ask(&e->call, "LEVEL", FSM_LEVEL, 0))
+	if (call_begin(&e->call, &n->peers, leader))
+		call_ask(&e->call, "LEVEL", FSM_LEVEL, 0);
+	else
 		end(e, FORWARD_UNREACHABLE);
 }
 
@@ -158,6 +160,21 @@ parse(const struct request *q, struct consensus_change *change)
 	    (change->address[0] == '\0' || change->verb == CONSENSUS_ADD);
 }
 
+/* An older node could neither call a name nor read its cluster file again. */
+static bool
+takes_names(const struct node *n)
+{
+	struct consensus_members m;
+	struct fsm_info info;
+
+	consensus_members(n->consensus, false, &m);
+	for (size_t i = 0; i < m.cnt; i++)
+		if (sock_tcp_named(m.list[i].address))
+			return true;
+	fsm_info(n->fsm, &info);
+	return info.level >= NAMES_LEVEL;
+}
+
 void
 member_command(struct node *n, const struct request *q)
 {
@@ -174,6 +191,9 @@ member_command(struct node *n, const struct request *q)
 		pass_on(n, q);
 	} else if (!consensus_serves(n->consensus)) {
 		conn_error(q->conn, CONSENSUS_TOO_NEW);
+	} else if (sock_tcp_named(change.address) && !takes_names(n)) {
+		conn_error(q->conn, "ERR host names wait until every member has run "
+		    "release 0.2 or later; use an IP address");
 	} else if (change.id == n->o.id && n->resigning == NULL &&
 	    (change.verb == CONSENSUS_DEMOTE || change.verb == CONSENSUS_REMOVE)) {
 		change.ticket = n->resigning = slot_new(q->conn);

@@ -45,8 +45,7 @@ authenticate(struct conn *c, const struct resp_arg *argv, size_t argc)
 		c->stranger = false;
 		return true;
 	}
-	log_warn("client_refused id=%llu why=password",
-	    (unsigned long long)c->id);
+	trust_warn("client_refused", "password", "");
 	conn_error(c, "WRONGPASS invalid username-password pair or user is "
 	    "disabled.");
 	return false;

@@ -81,8 +81,10 @@ relay_add(struct node *n, struct conn *c, uint64_t to, uint64_t ms,
 	r->call.ended = on_ended;
 	(void)uv_timer_init(n->loop, &r->timer);
 	r->timer.data = r;
-	if (!call_begin(&r->call, &n->peers, to) || !call_send(&r->call, command))
+	if (!call_begin(&r->call, &n->peers, to)) {
 		on_ended(&r->call, "no connection");
-	else
-		(void)uv_timer_start(&r->timer, on_timer, ms, 0);
+		return;
+	}
+	call_send(&r->call, command);
+	(void)uv_timer_start(&r->timer, on_timer, ms, 0);
 }

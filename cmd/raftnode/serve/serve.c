@@ -35,15 +35,10 @@ on_stopped(void *arg)
 }
 
 static void
-on_guest(void *arg, uv_pipe_t *pipe, enum hello_kind kind)
+on_guest(void *arg, struct stream *s, enum hello_kind kind)
 {
-	int fd = -1;
-
-	(void)uv_fileno((uv_handle_t *)pipe, &fd);
-	if (kind == HELLO_ASK || conn_admit(arg, fd))
-		(void)conn_new(arg, pipe, kind == HELLO_ASK);
-	else
-		uv_close((uv_handle_t *)pipe, (uv_close_cb)free);
+	if (kind == HELLO_ASK || conn_admit(arg, s))
+		(void)conn_new(arg, s, kind == HELLO_ASK);
 }
 
 void
@@ -72,6 +67,7 @@ serve_open(struct node *n)
 	n->read = command_read;
 	TAILQ_INIT(&n->dirty);
 	TAILQ_INIT(&n->stopped);
+	TAILQ_INIT(&n->closed);
 	disk_open(&n->disk, peer_transport(&n->peers), &host.disk);
 	peer_host(&n->peers, &host);
 	round_init(n, &host.user);
@@ -88,6 +84,7 @@ on_sweep(uv_timer_t *t)
 	struct node *n = t->data;
 
 	disk_sweep(&n->disk);
+	stream_sweep();
 	peer_sweep(&n->peers);
 	conn_sweep(n);
 	survey_sweep(n);

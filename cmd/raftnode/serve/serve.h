@@ -26,6 +26,7 @@
 #include <uv.h>
 
 #include "cmd/raftnode/consensus/die.h"
+#include "cmd/raftnode/net/trust.h"
 #include "cmd/raftnode/peer/peer.h"
 #include "cmd/raftnode/state/fsm.h"
 #include "lib/raft/password.h"
@@ -95,9 +96,9 @@ struct conn {
 	LIST_ENTRY(conn) entry;
 	TAILQ_ENTRY(conn) dirty_entry, stopped_entry;
 	struct node *node;
-	uv_pipe_t *pipe;
-	struct buf in, out, writing;
-	uv_write_t write;
+	struct stream *stream;
+	struct buf in, out;
+	size_t writing;		/* bytes in the stream, until all have left */
 	struct slot_list slots;
 	size_t slots_cnt, soon_cnt;	/* unanswered; no matter what happens */
 	size_t held;		/* bytes of answers behind an open slot */
@@ -111,7 +112,7 @@ struct conn {
 	bool uplink;		/* and has done so */
 	bool no_forward;
 	bool stranger;		/* has to give the password first */
-	bool dirty, reading, stopped, ending, closing, write_busy;
+	bool dirty, stopped, ending, closing;
 	bool paused;		/* its next request has to wait for an answer */
 	bool resp3;
 	struct multi multi;
@@ -161,6 +162,8 @@ struct options {
 	int ready_fd;
 	const char *listen;	/* clients by TCP, or NULL */
 	const char *password_file;
+	const char *bind;	/* for other nodes; NULL: where they call */
+	struct tls_files tls;
 	bool last, verbose, quiet;
 };
 
@@ -197,7 +200,7 @@ struct node {
 	void (*read)(struct node *n, const struct resp_arg *argv, size_t argc,
 	    struct buf *out);	/* it may be answered now */
 	LIST_HEAD(conn_set, conn) conns;
-	TAILQ_HEAD(conn_list, conn) dirty, stopped;
+	TAILQ_HEAD(conn_list, conn) dirty, stopped, closed;
 	LIST_HEAD(park_set, park) parks;
 	size_t conns_cnt, conns_max, parks_cnt;
 	uint64_t out_bytes, next_conn, commands;
@@ -222,9 +225,9 @@ void	node_clock_set(struct node *n);		/* the state has another time */
 
 /* --- conn.c: clients, and other nodes that ask --------------------------- */
 
-struct conn	*conn_new(struct node *n, uv_pipe_t *pipe, bool peer);
+struct conn	*conn_new(struct node *n, struct stream *s, bool peer);
 void	conn_accept(struct node *n, int listener, bool tcp);
-bool	conn_admit(const struct node *n, int fd);	/* or tell it -BUSY */
+bool	conn_admit(const struct node *n, struct stream *s);	/* or close it */
 void	conn_close(struct conn *c);
 void	conn_flush_all(struct node *n);
 bool	conn_resume_all(struct node *n);	/* were there any? */

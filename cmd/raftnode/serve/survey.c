@@ -95,12 +95,10 @@ ask(struct node *n, struct member *m, enum topic topic)
 {
 	m->answer[topic] = 0;
 	if (m->open == TOPICS ||
-	    (m->call.pipe == NULL && !call_begin(&m->call, &n->peers, m->id)))
+	    (m->call.stream == NULL && !call_begin(&m->call, &n->peers, m->id)))
 		return;
-	if (call_ask(&m->call, words[topic], FSM_LEVEL, 0))
-		m->asked[m->open++] = topic;
-	else
-		forget(m);
+	call_ask(&m->call, words[topic], FSM_LEVEL, 0);
+	m->asked[m->open++] = topic;
 }
 
 /* Those that are members now have a place each, in the order of the log. */

@@ -1,0 +1,75 @@
+/* metrics: all are gauges.  A figure that is not known has no sample. */
+
+#include "metrics.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "lib/raft/limits.h"
+
+static const struct field {
+	const char *name, *help, *in_info;
+	double per_unit;
+} fields[] = {
+	{ "is_leader", "Whether the node leads and serves", "serving", 1 },
+	{ "term", "The term of the node", "term", 1 },
+	{ "commit_index", "The last committed entry", "commit", 1 },
+	{ "applied_index", "The last applied entry", "applied", 1 },
+	{ "fsync_p99_seconds", "The time of 99 in 100 disk writes", "fsync_p99_us", 1e6 },
+	{ "disk_full", "Whether free space is below the reserve", "disk_full", 1 },
+	{ "keys", "The keys that are stored", "keys", 1 },
+	{ "data_bytes", "The data that counts for the quota", "bytes", 1 },
+	{ "connections", "The connections that can ask", "connected_clients", 1 },
+	{ "accepts_plain", "Whether the peer port needs no key", "peer_plain", 1 },
+};
+
+static void
+describe(const char *name, const char *help)
+{
+	printf("# HELP raft_%s %s.\n# TYPE raft_%s gauge\n", name, help, name);
+}
+
+static void
+of_cluster(const char *name, const char *help, int64_t value)
+{
+	describe(name, help);
+	printf("raft_%s %" PRId64 "\n", name, value);
+}
+
+static void
+of_node(const char *name, uint64_t id, const char *number, double per_unit)
+{
+	if (number != NULL && number[0] != '\0')
+		printf("raft_%s{node=\"n%" PRIu64 "\"} %.15g\n", name, id,
+		    strtod(number, NULL) / per_unit);
+}
+
+void
+metrics_print(const struct view *v, unsigned int voters, unsigned int healthy)
+{
+	char room[128];
+
+	of_cluster("has_leader", "Whether a leader serves", v->led);
+	of_cluster("quota_bytes", "The limit of the data", FSM_STATE_MAX);
+	of_cluster("healthy_voters", "The voters that count for a majority", healthy);
+	if (voters > 0) {
+		of_cluster("voters", "The members with a vote", voters);
+		of_cluster("quorum", "The voters that are a majority", voters / 2 + 1);
+	}
+	describe("up", "Whether the node answers");
+	for (size_t i = 0; i < v->cnt; i++)
+		of_node("up", v->ids[i],
+		    v->info[i] != NULL || v->why[i] == node_older ? "1" : "0", 1);
+	describe("lag_entries", "How far the node is behind the leader");
+	for (size_t i = 0; i < v->cnt; i++)
+		of_node("lag_entries", v->ids[i], view_peer(v, v->ids[i], "lag=", room), 1);
+	for (size_t f = 0; f < sizeof(fields) / sizeof(fields[0]); f++) {
+		describe(fields[f].name, fields[f].help);
+		for (size_t i = 0; i < v->cnt; i++)
+			if (v->info[i] != NULL)
+				of_node(fields[f].name, v->ids[i],
+				    info_field(v->info[i]->str, fields[f].in_info, room,
+				    sizeof(room)), fields[f].per_unit);
+	}
+}

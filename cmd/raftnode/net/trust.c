@@ -1,0 +1,96 @@
+/* trust: see trust.h. */
+
+#include "trust.h"
+
+#include <err.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+
+#include "lib/clock.h"
+#include "lib/exits.h"
+#include "lib/log.h"
+#include "lib/raft/cluster.h"
+
+#define QUIET_NS	INT64_C(10000000000)
+#define CAUSES_MAX	32	/* that are logged in that time */
+
+static struct keys keys;
+static bool certified;
+
+static void
+load_failed(bool first, int status, const char *why)
+{
+	char quoted[1024];
+
+	if (first)
+		errx(status, "%s", why);
+	log_error("reload_failed why=%s", log_quote(why, quoted, sizeof(quoted)));
+}
+
+void
+trust_load(const char *dir, uint64_t id, const struct tls_files *files)
+{
+	bool first = keys.cnt == 0;
+	char why[PATH_MAX];
+
+	if (keys_read(dir, id, &keys) == -1 ||
+	    (keys.filed && keys_require(dir, id) == -1)) {
+		int status = errno == ENOKEY || errno == EBADMSG ? EX_CONFIG :
+		    exit_status(errno);
+
+		(void)snprintf(why, sizeof(why), "%s/n%" PRIu64 "/data/" CLUSTER_KEYS
+		    ": %s", dir, id, keys_error(errno));
+		load_failed(first, status, why);
+	}
+	certified = files->cert != NULL;
+	if (certified && tls_load(files, true) == -1)
+		load_failed(first, EX_CONFIG, tls_error());
+	/* The other nodes still need this one's vote. */
+	if (certified && tls_expired())
+		log_warn("certificate_expired file=%s",
+		    log_quote(files->cert, why, sizeof(why)));
+}
+
+const struct keys *
+trust_keys(void)
+{
+	return &keys;
+}
+
+bool
+trust_plain_peers(void)
+{
+	return keys_find(&keys, KEYS_PLAIN) != NULL;
+}
+
+bool
+trust_plain_clients(void)
+{
+	return !certified;
+}
+
+void
+trust_warn(const char *event, const char *why, const char *address)
+{
+	static struct cause {
+		char text[256];
+		struct mono until;
+	} causes[CAUSES_MAX];
+	struct cause now = { .until = mono_after(QUIET_NS) }, *spare = NULL;
+	char quoted[200];
+
+	(void)snprintf(now.text, sizeof(now.text), "%s why=%s", event,
+	    log_quote(why, quoted, sizeof(quoted)));
+	for (struct cause *c = causes; c < causes + CAUSES_MAX; c++) {
+		if (mono_passed(c->until))
+			spare = c;
+		else if (strcmp(c->text, now.text) == 0)
+			return;
+	}
+	if (spare == NULL)
+		return;
+	*spare = now;
+	log_warn("%s%s%s", now.text, address[0] != '\0' ? " address=" : "", address);
+}

@@ -1,0 +1,20 @@
+/* trust: the keys and the certificate of this node, and its log of refusals. */
+#ifndef CMD_RAFTNODE_NET_TRUST_H
+#define CMD_RAFTNODE_NET_TRUST_H
+
+#include "lib/raft/tls.h"
+
+/*
+ * Read the files.  The first call ends the process if it fails; a later one logs
+ * the error and keeps what was read before.
+ */
+void	trust_load(const char *dir, uint64_t id, const struct tls_files *files);
+
+const struct keys	*trust_keys(void);
+bool	trust_plain_peers(void);		/* are they accepted? */
+bool	trust_plain_clients(void);
+
+/* Warn, unless the same event had the same cause a moment ago.  address may be "". */
+void	trust_warn(const char *event, const char *why, const char *address);
+
+#endif /* CMD_RAFTNODE_NET_TRUST_H */

@@ -1,0 +1,103 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154,SC2034	# bats sets status, output, stderr
+# The port for clients: certificates, and limits for those who have not authenticated.
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+load ../support/raft
+load ../support/tls
+
+setup() {
+	setup_raft
+	PATH=$PATH:$("$REPO/tests/support/peers.sh" redis-tools)
+	free_ports 1
+	certificate node
+	tls=(-a "tcp:127.0.0.1:$port" --tls-cert node.crt --tls-key node.key)
+}
+
+ctl() { raftctl -W 30 -C "tls:localhost:$port" --tls-ca ca.crt "$@"; }
+
+@test "tls: redis-cli, rediss:// and raftctl work" {
+	echo secret >password
+	cluster 1 "${tls[@]}" --password-file password
+	export RAFT_PASSWORD_FILE=password
+	head -c 1048576 /dev/urandom >value
+	redis-cli --tls --cacert ca.crt -h 127.0.0.1 -p "$port" -a secret -x SET k <value
+	ctl get -w k | cmp - value
+	ctl put k v
+	run -0 redis-cli --cacert ca.crt -u "rediss://default:secret@localhost:$port" GET k
+	assert_eq "$output" v
+	run -0 ctl lock l echo held
+	assert_eq "$output" held
+	# A client that says goodbye at once still gets all its answers.
+	{ echo AUTH secret; yes INCR n | head -n 20000; } |
+	    socat -t 60 - "OPENSSL:localhost:$port,cafile=ca.crt" >answers
+	assert_eq "$(tail -n 1 answers)" $':20000\r'
+}
+
+@test "tls: raftctl checks chain, name and date, and SIGHUP brings a new certificate" {
+	cluster 1 "${tls[@]}"
+	run -77 ctl --tls-ca '' wait
+	assert_match "$stderr" 'bad certificate: unable to get local issuer'
+	run -77 ctl -C "tls:127.0.0.1:$port" wait
+	assert_match "$stderr" 'IP address mismatch'
+	certificate node DNS:other,IP:127.0.0.1
+	reload 1
+	run -77 ctl wait
+	assert_match "$stderr" 'hostname mismatch'
+	echo junk >node.crt
+	reload 1
+	logged 1 'reload_failed .*node.crt: not a certificate'
+	ctl -C "tls:127.0.0.1:$port" wait
+	certificate node DNS:localhost 0
+	expired() { reload 1 && grep certificate_expired "${node_err[1]}"; }
+	wait_until 30 expired
+	run -77 ctl wait
+	assert_match "$stderr" 'certificate has expired'
+}
+
+@test "tls: with --tls-ca, a client needs a certificate of that authority" {
+	cluster 1 "${tls[@]}" --tls-ca ca.crt
+	certificate ann
+	mkdir other
+	(cd other && certificate bob)
+	run -77 ctl put k v
+	assert_match "$stderr" 'certificate required'
+	run -77 ctl --tls-cert other/bob.crt --tls-key other/bob.key put k v
+	logged 1 'client_refused why="bad certificate'
+	RAFT_TLS_CERT=ann.crt RAFT_TLS_KEY=ann.key run -1 ctl get k
+}
+
+@test "tls: plain against TLS, and bad files, are named" {
+	cluster 1 -a "tcp:127.0.0.1:$port"
+	run -77 ctl wait
+	assert_match "$stderr" 'TLS: the other side does not use it'
+	stop "${node_pid[1]}"
+	run -64 raftnode -i 1 -a "tcp:127.0.0.1:$port" --tls-ca ca.crt
+	run -78 raftnode -i 1 "${tls[@]}" --tls-key ca.key
+	assert_match "$stderr" 'ca.key: not the private key of the certificate'
+	run -78 ctl --tls-ca none wait
+	assert_match "$stderr" 'none: No such file'
+	node_start 1 "${tls[@]}"
+	run -77 ctl -C "tcp:127.0.0.1:$port" wait
+	assert_match "$stderr" 'this port needs TLS'
+}
+
+# bats test_tags=slow
+@test "strangers: without the password they are bounded in number, bytes and time" {
+	local known answer
+	echo secret >password
+	cluster 1 -a "tcp:127.0.0.1:$port" --password-file password
+	exec {known}<>"/dev/tcp/127.0.0.1/$port"
+	echo AUTH secret >&$known
+	read -ru $known answer
+	run redis-cli -h 127.0.0.1 -p "$port" -x AUTH < <(head -c 1000000 /dev/zero)
+	logged 1 'too many bytes before authentication'
+	idlers "$port" 1100
+	run -0 redis-cli -h 127.0.0.1 -p "$port" -a secret PING
+	assert_eq "$output" PONG
+	wait_status 0
+	echo PING >&$known
+	read -ru $known answer
+	assert_eq "$answer" $'+PONG\r'
+}
