@@ -301,6 +301,26 @@ start_account() {
 		qctl dead requeue -a $url/q
 	done
 	assert_eq "$(qpop -a -o %i%s $url/q)" axbxcx
+	# With -m the stream has them no longer when they are read.
+	publish dsqueue.q.free.a x 'e: ' 'Nats-Msg-Id: d'
+	publish dsqueue.q.free.a x 'e:' 'Nats-Msg-Id: e' 'f:'
+	publish dsqueue.q.free.a x 'e: ' 'f: ' 'g: 1 ' 'Nats-Msg-Id: f' 'h: '
+	assert_eq "$(qpop -am -o %i%s $url/q)" dxexfx
+}
+
+@test "nats: a message that is too large for a dead letter is reported and stays" {
+	local text
+	start_server 'max_payload: 65536'
+	qctl create $url/q partitions=1 ack-wait=1s
+	text=$(printf %065530d 0)
+	publish dsqueue.q.free.a "$text"
+	# After its last try, and when the next consumer meets it.
+	for _ in 1 2; do
+		run -65 qpop -W 30 -r 1 $url/q sh -c 'echo >>ran; exit 1'
+		assert_match "$stderr" 'message 1 is too large.*without a command'
+	done
+	assert_eq "$(wc -l <ran) $(qdepth $url/q) $(qdepth -S dead $url/q)" '1 1 0'
+	[ "$(qpop -W 30 $url/q)" = "$text" ]
 }
 
 @test "nats: a message on a subject that no consumer reads is reported" {

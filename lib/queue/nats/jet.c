@@ -8,7 +8,6 @@
 #include "lib/queue/nats/verbs/verbs.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <string.h>
 
 /* --- opening ------------------------------------------------------------- */
@@ -23,9 +22,9 @@ static int
 jet_open(struct queue **qp, const char *path, enum queue_mode mode,
     queue_slow slow, const void *slow_arg)
 {
-	struct jet *q;
+	struct jet *q = jet_connect(path);
 
-	if (jet_connect(&q, path) == -1)
+	if (q == NULL)
 		return -1;
 	q->mode = mode;
 	q->warn = slow;			/* nothing here is locked by anybody */
@@ -65,8 +64,7 @@ jet_group(struct queue *queue, const char *name, uint32_t *group)
 			*group = (uint32_t)i + 1;
 			return 0;
 		}
-	errno = ESRCH;
-	return -1;
+	return fail_with(ESRCH);
 }
 
 /* --- little there is to do ----------------------------------------------- */
@@ -100,8 +98,7 @@ jet_purge(struct queue *queue, uint32_t group, uint64_t *count)
 		return -1;
 	/* What is pushed while we ask again stays. */
 	*count = q->messages;
-	if (jet_discard(q, q->stream, count, "{\"seq\":%" PRIu64 "}",
-	    q->last_seq + 1) == -1)
+	if (jet_discard(q, q->stream, "", q->last_seq + 1, count) == -1)
 		return -1;
 	(void)jet_sweep_notes(q);
 	return 0;

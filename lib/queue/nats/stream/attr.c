@@ -7,6 +7,8 @@
 
 #include "stream.h"
 
+#include <sys/param.h>
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stddef.h>
@@ -34,20 +36,23 @@ static const struct attribute {
 	bool fixed;			/* once the queue is made */
 	const char *field;		/* of the server; NULL: in the description */
 	size_t offset;			/* then in struct jet_setting */
+	uint64_t least, most;		/* most 0: any */
 } attributes[] = {
-#define SETTING(member)	NULL, offsetof(struct jet_setting, member)
-	{ "max-messages", VALUE_COUNT, false, "max_msgs", 0 },
+#define SETTING(member)	.offset = offsetof(struct jet_setting, member)
+	{ "max-messages", VALUE_COUNT, false, .field = "max_msgs" },
 	[MAX_BYTES] = { "max-bytes", VALUE_SIZE, false, SETTING(max_bytes) },
 	{ "max-message", VALUE_SIZE, false, SETTING(max_message) },
-	{ "max-per-key", VALUE_COUNT, false, "max_msgs_per_subject", 0 },
-	{ "dedup-time", VALUE_DURATION, false, "duplicate_window", 0 },
+	{ "max-per-key", VALUE_COUNT, false, .field = "max_msgs_per_subject" },
+	{ "dedup-time", VALUE_DURATION, false, .field = "duplicate_window" },
 	{ "tries", VALUE_COUNT, false, SETTING(tries) },
 	{ "backoff", VALUE_DURATION, false, SETTING(backoff_ns) },
 	{ "closed", VALUE_YESNO, false, SETTING(closed) },
 	{ "paused", VALUE_YESNO, false, SETTING(paused) },
-	{ "ack-wait", VALUE_DURATION, true, SETTING(ack_wait_ns) },
-	{ "partitions", VALUE_COUNT, true, SETTING(parts) },
-	{ "replicas", VALUE_COUNT, false, "num_replicas", 0 },
+	{ "ack-wait", VALUE_DURATION, true, SETTING(ack_wait_ns),
+	    .least = 100 * NUM_NS_PER_MS },
+	{ "partitions", VALUE_COUNT, true, SETTING(parts),
+	    .least = 1, .most = JET_PARTS_MAX },
+	{ "replicas", VALUE_COUNT, false, "num_replicas", .least = 1, .most = 5 },
 	{ "made", VALUE_YESNO, true, SETTING(made) },	/* not for users */
 };
 
@@ -67,19 +72,6 @@ max_bytes(const struct jet *q)
 	uint64_t ours = q->set.max_bytes, its = json_u64(q->config, "max_bytes");
 
 	return ours == 0 || (its != 0 && its < ours) ? its : ours;
-}
-
-/* What nothing can be said of, or what would be half a promise. */
-static bool
-sane(const struct attribute *a, uint64_t v)
-{
-	if (strcmp(a->name, "partitions") == 0)
-		return v >= 1 && v <= JET_PARTS_MAX;
-	if (strcmp(a->name, "replicas") == 0)
-		return v >= 1 && v <= 5;
-	if (strcmp(a->name, "ack-wait") == 0)
-		return v >= (uint64_t)(100 * NUM_NS_PER_MS);
-	return true;
 }
 
 static const struct attribute *
@@ -105,8 +97,7 @@ put_field(struct json_object *config, const char *field, uint64_t v)
 }
 
 static int
-take_value(struct json_object *config, struct jet_setting *s,
-    const char *name, const char *text, bool making)
+take_value(struct jet *q, const char *name, const char *text, bool making)
 {
 	const struct attribute *a = find(name);
 	uint64_t v;
@@ -115,10 +106,9 @@ take_value(struct json_object *config, struct jet_setting *s,
 	    strcmp(name, "dedup-count") == 0 || strcmp(name, "rate") == 0))
 		return queue_fail(ENOTSUP, "%s= is not to be had from a "
 		    "server", name);
-	if (a == NULL || value_parse(a->kind, text, &v) == -1 || !sane(a, v)) {
-		errno = EINVAL;
-		return -1;
-	}
+	if (a == NULL || value_parse(a->kind, text, &v) == -1 || v < a->least ||
+	    (a->most != 0 && v > a->most))
+		return fail_with(EINVAL);
 	/* It would take its default of two minutes for that. */
 	if (v == 0 && strcmp(name, "dedup-time") == 0)
 		return queue_fail(ENOTSUP, "dedup-time=0: a server always "
@@ -127,9 +117,9 @@ take_value(struct json_object *config, struct jet_setting *s,
 		return queue_fail(ENOTSUP, "%s= is fixed when a queue is made",
 		    name);
 	if (a->field != NULL)
-		put_field(config, a->field, v);
+		put_field(q->config, a->field, v);
 	else
-		*place(a, s) = v;
+		*place(a, &q->set) = v;
 	return 0;
 }
 
@@ -157,7 +147,7 @@ jet_write_settings(struct jet *q)
 			    *place(&attributes[i], s));
 	for (size_t i = 0; i < s->groups_cnt && rc == 0; i++)
 		rc = buf_printf(&b, " group=%s", s->groups[i]);
-	if (rc == 0 && (rc = buf_put_byte(&b, '\0')) == 0)
+	if (rc == 0)
 		json_put_text(q->config, "description", (char *)b.data);
 	/* No message is small enough for a closed queue. */
 	if (s->closed != 0 || s->made == 0)
@@ -197,10 +187,8 @@ jet_read_settings(struct jet *q, struct json_object *config)
 	(void)strlcpy(text, json_text(config, "description"), sizeof(text));
 	if (strncmp(text, "dsqueue ", 8) == 0)
 		format = strtoul(text + 8, NULL, 10);
-	if (format > 1) {
-		errno = EPROTONOSUPPORT;
-		return -1;
-	}
+	if (format > 1)
+		return fail_with(EPROTONOSUPPORT);
 	while (format == 1 && (word = strsep(&rest, " ,;\n")) != NULL)
 		read_word(&s, word);
 	if (s.parts < 1 || s.parts > JET_PARTS_MAX || s.groups_cnt == 0 ||
@@ -209,10 +197,8 @@ jet_read_settings(struct jet *q, struct json_object *config)
 		    "; if the stream's description was edited, run qctl repair");
 	/* What we know of consumers is about a queue that was removed. */
 	if (q->parts != NULL && (s.parts + 1 != q->parts_cnt ||
-	    strcmp(s.id, q->set.id) != 0)) {
-		errno = ENOENT;
-		return -1;
-	}
+	    strcmp(s.id, q->set.id) != 0))
+		return fail_with(ENOENT);
 	q->set = s;
 	return 0;
 }
@@ -238,13 +224,13 @@ jet_parse_time(const char *text)
 int
 jet_read(struct jet *q)
 {
-	struct json_object *a, *state;
+	struct json_object *state;
 
 	q->stale = false;
 	q->read_at = mono_now();
-	if ((a = jet_api(q, "STREAM.INFO", q->stream, "")) == NULL)
+	if (jet_info(q, q->stream) == -1)
 		return -1;
-	state = json_get(a, "state");
+	state = json_get(q->answer, "state");
 	q->messages = json_u64(state, "messages");
 	q->bytes = json_u64(state, "bytes");
 	q->first_seq = json_u64(state, "first_seq");
@@ -253,9 +239,9 @@ jet_read(struct jet *q)
 	q->first_ns = q->messages == 0 ? 0 :
 	    jet_parse_time(json_text(state, "first_ts"));
 	json_object_put(q->config);
-	q->config = json_object_get(json_get(a, "config"));
+	q->config = json_object_get(json_get(q->answer, "config"));
 	q->replicas = (unsigned int)json_u64(q->config, "num_replicas");
-	json_object_put(a);
+	q->per_key = json_u64(q->config, "max_msgs_per_subject") != 0;
 	/* libnats does not report the version, but each has added fields. */
 	q->version = json_get(q->config, "compression") == NULL ? 9 :
 	    json_get(json_get(q->config, "metadata"), "_nats.ver") == NULL ? 10 : 11;
@@ -265,59 +251,33 @@ jet_read(struct jet *q)
 /* --- settings of somebody else ------------------------------------------- */
 
 /* With any other value messages are dropped, or stored where nobody looks. */
-static struct json_object *
-vital_settings(const struct jet *q)
-{
-	struct json_object *o = json_object_new_object(),
-	    *subjects = json_object_new_array();
-	char text[JET_SUBJECT_MAX];
-
-	snprintf(text, sizeof(text), "dsqueue.%s.>", q->name);
-	json_object_array_add(subjects, json_object_new_string(text));
-	json_put(o, "subjects", subjects);
-	json_put_text(o, "discard", "new");
-	json_put_u64(o, "max_age", 0);
-	json_put(o, "subject_transform", NULL);
-	json_put(o, "discard_new_per_subject", json_object_new_boolean(
-	    json_u64(q->config, "max_msgs_per_subject") != 0));
-	return o;
-}
-
 int
-jet_check_settings(const struct jet *q)
+jet_check_settings(struct jet *q, bool mend)
 {
-	struct json_object *vital = vital_settings(q), *have;
-	int rc = 0;
+	char subjects[JET_SUBJECT_MAX];
+	const char *const vital[][2] = { { "subjects", subjects },
+	    { "discard", "\"new\"" }, { "max_age", "0" },
+	    { "subject_transform", "null" },
+	    { "discard_new_per_subject", q->per_key ? "true" : "false" } };
+	int wrong = 0;
 
-	json_object_object_foreach(vital, name, want) {
-		have = json_get(q->config, name);
+	snprintf(subjects, sizeof(subjects), "[\"dsqueue.%s.>\"]", q->name);
+	for (size_t i = 0; i < sizeof(vital) / sizeof(vital[0]); i++) {
+		struct json_object *have = json_get(q->config, vital[i][0]),
+		    *want = json_tokener_parse(vital[i][1]);
+
 		/* What is false or 0 may be left out. */
-		if (json_object_equal(have, want) ||
-		    (have == NULL && !json_object_get_boolean(want)))
-			continue;
-		rc = queue_fail(ENOTSUP, "stream %s has %s=%s and would lose "
-		    "messages; qctl repair sets it back", q->stream, name,
-		    have == NULL ? "false" : json_object_get_string(have));
-		break;
+		if (!json_object_equal(have, want) &&
+		    (have != NULL || json_object_get_boolean(want)) && wrong++ == 0)
+			(void)queue_fail(ENOTSUP, "stream %s has %s=%s and would lose "
+			    "messages; qctl repair sets it back", q->stream, vital[i][0],
+			    have == NULL ? "false" : json_object_get_string(have));
+		if (mend)
+			json_put(q->config, vital[i][0], json_object_get(want));
+		json_object_put(want);
 	}
-	json_object_put(vital);
-	return rc;
-}
-
-int
-jet_mend_settings(struct jet *q)
-{
-	struct json_object *vital;
-
-	if (jet_check_settings(q) == 0)
-		return 0;
-	vital = vital_settings(q);
-	json_object_object_foreach(vital, name, want) {
-		json_put(q->config, name, json_object_get(want));
-	}
-	json_object_put(vital);
-	return jet_do(q, "STREAM.UPDATE", q->stream,
-	    json_object_get(q->config));
+	return wrong == 0 ? 0 : !mend ? fail_with(ENOTSUP) :
+	    jet_do(q, "STREAM.UPDATE", q->stream, q->config);
 }
 
 int
@@ -350,12 +310,10 @@ jet_room_for(const struct jet *q, const struct jet_letter *l, uint64_t *room)
 {
 	uint64_t size = jet_size(l);
 
-	if (size < *room) {
-		*room -= size;
-		return 0;
-	}
-	errno = size < max_bytes(q) ? EAGAIN : EMSGSIZE;
-	return -1;
+	if (size >= *room)
+		return fail_with(size < max_bytes(q) ? EAGAIN : EMSGSIZE);
+	*room -= size;
+	return 0;
 }
 
 void
@@ -397,8 +355,7 @@ jet_attribute(struct queue *queue, size_t i, char *value, size_t value_len)
 /* --- setting ------------------------------------------------------------- */
 
 int
-jet_take_attributes(struct json_object *config, struct jet_setting *s,
-    const char *const *given)
+jet_take_attributes(struct jet *q, const char *const *given)
 {
 	char name[64];
 
@@ -408,12 +365,10 @@ jet_take_attributes(struct json_object *config, struct jet_setting *s,
 		if (len >= sizeof(name) || (*given)[len] == '\0')
 			return queue_fail(EINVAL, "%s: no such attribute",
 			    *given);
-		memcpy(name, *given, len);
-		name[len] = '\0';
-		if (take_value(config, s, name, *given + len + 1, true) == 0)
-			continue;
-		return errno != EINVAL ? -1 : queue_fail(EINVAL, "%s: no such "
-		    "attribute, or no such value of it", *given);
+		(void)strlcpy(name, *given, len + 1);
+		if (take_value(q, name, *given + len + 1, true) == -1)
+			return errno != EINVAL ? -1 : queue_fail(EINVAL, "%s: no such "
+			    "attribute, or no such value of it", *given);
 	}
 	return 0;
 }
@@ -447,36 +402,35 @@ fits(struct jet *q, const struct attribute *a, const char *value)
 int
 jet_reserve(struct jet *q)
 {
-	struct json_object *a = jet_api(q, "INFO", "", "");
-	uint64_t most = q->set.max_bytes > q->bytes ? q->set.max_bytes : q->bytes;
-	const char *text = json_object_get_string(a);
+	const char *text;
 
+	if (jet_api(q, "INFO", "", "{}") == -1 ||
+	    (text = json_object_get_string(q->answer)) == NULL)
+		return -1;
 	/* It is among the limits of the account, or of one of its tiers. */
-	if (text != NULL && strstr(text, "\"max_bytes_required\": true") == NULL)
+	if (strstr(text, "\"max_bytes_required\": true") == NULL)
 		put_field(q->config, "max_bytes", 0);
 	else if (q->set.max_bytes != 0)
-		put_field(q->config, "max_bytes", 2 * most);
-	json_object_put(a);
-	return text == NULL ? -1 : 0;
+		put_field(q->config, "max_bytes", 2 * MAX(q->set.max_bytes, q->bytes));
+	return 0;
 }
 
 /*
  * The stream aside keeps a copy of the description.  Its replicas follow only
  * when the user sets them, and its max_bytes only grows.
  */
-static int
-save(struct jet *q, bool replicas)
+int
+jet_save(struct jet *q, bool replicas)
 {
-	struct json_object *a, *c;
+	struct json_object *c;
 	uint64_t most = json_u64(q->config, "max_bytes");
 
-	if (jet_write_settings(q) == -1 || jet_do(q, "STREAM.UPDATE", q->stream,
-	    json_object_get(q->config)) == -1)
+	if (jet_write_settings(q) == -1 ||
+	    jet_do(q, "STREAM.UPDATE", q->stream, q->config) == -1)
 		return -1;
-	if ((a = jet_api(q, "STREAM.INFO", q->aside, "")) == NULL)
+	if (jet_info(q, q->aside) == -1)
 		return replicas ? -1 : 0;
-	c = json_object_get(json_get(a, "config"));
-	json_object_put(a);
+	c = json_get(q->answer, "config");
 	json_put_text(c, "description", json_text(q->config, "description"));
 	if (replicas)
 		json_put_u64(c, "num_replicas", json_u64(q->config, "num_replicas"));
@@ -486,18 +440,12 @@ save(struct jet *q, bool replicas)
 }
 
 int
-jet_save(struct jet *q)
-{
-	return save(q, false);
-}
-
-int
 jet_check(struct queue *queue, const char *name, const char *value)
 {
 	struct jet *q = jet_of(queue);
 
 	return jet_read(q) == -1 || fits(q, find(name), value) == -1 ? -1 :
-	    take_value(q->config, &q->set, name, value, false);
+	    take_value(q, name, value, false);
 }
 
 int
@@ -508,5 +456,5 @@ jet_set(struct queue *queue, const char *name, const char *value)
 	if (jet_check(queue, name, value) == -1 ||
 	    (strcmp(name, "max-bytes") == 0 && jet_reserve(q) == -1))
 		return -1;
-	return save(q, strcmp(name, "replicas") == 0);
+	return jet_save(q, strcmp(name, "replicas") == 0);
 }

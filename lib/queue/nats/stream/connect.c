@@ -14,31 +14,14 @@
 #define SILENCE_DEFAULT	(30 * NUM_NS_PER_S)
 
 static int
-set_name(struct jet *q, const char *name)
-{
-	struct buf b = { 0 };
-	int rc = -1;
-
-	if (jet_encode(&b, name, strlen(name), SIZE_MAX) == 0 &&
-	    buf_put_byte(&b, '\0') == 0) {
-		rc = 0;
-		if (strlcpy(q->name, (char *)b.data, sizeof(q->name)) >=
-		    sizeof(q->name)) {
-			errno = ENAMETOOLONG;
-			rc = -1;
-		}
-	}
-	buf_release(&b);
-	snprintf(q->stream, sizeof(q->stream), "dsqueue-%s", q->name);
-	snprintf(q->aside, sizeof(q->aside), "dsqaside-%s", q->name);
-	return rc;
-}
-
-static int
-set_api(struct jet *q)
+set_names(struct jet *q, const char *name)
 {
 	const char *domain = getenv("NATS_JS_DOMAIN");
 
+	if (!jet_encode(q->name, sizeof(q->name) - 1, name, strlen(name)))
+		return fail_with(ENAMETOOLONG);
+	snprintf(q->stream, sizeof(q->stream), "dsqueue-%s", q->name);
+	snprintf(q->aside, sizeof(q->aside), "dsqaside-%s", q->name);
 	if (domain == NULL)
 		domain = "";
 	if (strpbrk(domain, ".*> \t\r\n") != NULL || snprintf(q->api,
@@ -48,37 +31,35 @@ set_api(struct jet *q)
 	return 0;
 }
 
-int
-jet_connect(struct jet **qp, const char *path)
+struct jet *
+jet_connect(const char *path)
 {
-	struct jet *q = calloc(1, sizeof(*q));
-	const char *silence = getenv("DSQUEUE_TIMEOUT");
-	char *servers = NULL, *name = NULL, subject[48];
-	int rc = -1;
+	struct jet *q = malloc(sizeof(*q));
+	const char *silence = getenv("DSQUEUE_TIMEOUT"), *name;
+	const char *at = strstr(path, "://") != NULL ? "" : getenv("DSQUEUE_AT");
+	struct buf address = { 0 }, servers = { 0 };
+	char subject[48];
 
 	if (q == NULL)
-		return -1;
-	(void)pthread_mutex_init(&q->lock, NULL);
-	(void)pthread_cond_init(&q->wake, NULL);
-	q->patience = MONO_NEVER;
+		return NULL;
+	*q = (struct jet){ .lock = PTHREAD_MUTEX_INITIALIZER,
+	    .patience = MONO_NEVER, .nonce = random64() };
 	if (silence == NULL || num_duration(silence, &q->silence_ns) == -1)
 		q->silence_ns = SILENCE_DEFAULT;
-	q->nonce = random64();
 	snprintf(q->inbox, sizeof(q->inbox), "_INBOX.dsq%016" PRIx64 ".",
 	    random64());
 	snprintf(subject, sizeof(subject), "%s>", q->inbox);
-	if (jet_address(path, &servers, &name) == 0 &&
-	    set_name(q, name) == 0 && set_api(q) == 0 &&
-	    line_open(&q->line, servers, jet_arrived, q) == 0 &&
-	    line_listen(q->line, subject) == 0)
-		rc = 0;
-	free(servers);
-	free(name);
-	if (rc == 0)
-		*qp = q;
-	else
+	if (buf_printf(&address, "%s%s", at, path) == -1 ||
+	    jet_address((char *)address.data, &servers, &name) == -1 ||
+	    set_names(q, name) == -1 ||
+	    line_open(&q->line, (char *)servers.data, jet_arrived, q) == -1 ||
+	    line_listen(q->line, subject) == -1) {
 		jet_disconnect(q);
-	return rc;
+		q = NULL;
+	}
+	buf_release(&address);
+	buf_release(&servers);
+	return q;
 }
 
 void
@@ -95,10 +76,9 @@ jet_disconnect(struct jet *q)
 	}
 	json_object_put(q->config);
 	(void)pthread_mutex_destroy(&q->lock);
-	(void)pthread_cond_destroy(&q->wake);
-	buf_release(&q->key);
-	buf_release(&q->id);
-	buf_release(&q->found);
+	json_object_put(q->answer);
+	buf_release(&q->body);
+	free(q->found);
 	free(q->ahead);
 	free(q->stash);
 	free(q->parts);

@@ -98,39 +98,28 @@ jet_stores(struct jet *q, unsigned int part, uint64_t first, uint64_t last)
 {
 	char filter[JET_SUBJECT_MAX];
 	struct jet_form f;
-	int rc = jet_next(q, first, filter_of(q, part, filter), &f);
+	int rc = jet_get(q, first, filter_of(q, part, filter), &f);
 
 	return rc == 1 ? f.seq <= last : rc;
 }
 
 static int
-send_consumer(struct jet *q, void *arg, size_t i, const char *reply)
+send_consumer(struct jet_ask *ask, const char *reply)
 {
-	const struct jet_parts *parts = arg;
+	const struct jet_parts *parts = ask->arg;
 	struct json_object *o = json_object_new_object();
 	char path[JET_SUBJECT_MAX];
 	int rc;
 
 	json_put_text(o, "durable_name",
-	    jet_consumer(q, parts->group, parts->part[i], path));
+	    jet_consumer(ask->q, parts->group, parts->part[ask->i], path));
 	json_put(o, "max_ack_pending", json_object_new_int64(-1));
-	o = vital(q, parts->part[i], o);
+	o = vital(ask->q, parts->part[ask->i], o);
 	json_put_text(o, "action", "create");	/* never an update */
-	rc = jet_send_api(q, "CONSUMER.DURABLE.CREATE", path,
+	rc = jet_send_api(ask->q, "CONSUMER.DURABLE.CREATE", path,
 	    json_object_get_string(o), reply);
 	json_object_put(o);
 	return rc;
-}
-
-static int
-made_consumer(struct jet *q, void *arg, size_t i, struct line_msg *m)
-{
-	int rc = jet_answer(m, NULL);
-
-	(void)q;
-	(void)arg;
-	(void)i;
-	return rc == JET_FAIL && errno == EEXIST ? JET_DONE : rc;
 }
 
 /* In a cluster each takes an election: all at once. */
@@ -138,7 +127,7 @@ int
 jet_make_consumers(struct jet *q, struct jet_parts *parts)
 {
 	struct jet_ask ask = { .arg = parts, .cnt = parts->cnt,
-	    .send = send_consumer, .answer = made_consumer, .api = true };
+	    .send = send_consumer, .harmless = EEXIST, .api = true };
 
 	return jet_ask(q, &ask);
 }
@@ -163,20 +152,21 @@ must_stay(struct jet *q, unsigned int part, struct json_object *info)
 int
 jet_replace_consumer(struct jet *q, unsigned int part)
 {
-	struct json_object *info;
+	struct json_object *o;
 	char path[JET_SUBJECT_MAX];
 	int stays, rc = 0;
 
 	(void)jet_consumer(q, q->group, part, path);
-	if ((info = jet_api(q, "CONSUMER.INFO", path, "")) == NULL)
+	if (jet_api(q, "CONSUMER.INFO", path, "{}") == -1)
 		return errno == ENOENT ? 0 : -1;
-	stays = must_stay(q, part, info);
-	if (stays == -1 || (stays == 0 && jet_do(q, "CONSUMER.DELETE", path,
-	    NULL) == -1 && errno != ENOENT && errno != EPROTO))
+	o = json_object_get(json_get(q->answer, "config"));
+	stays = must_stay(q, part, q->answer);
+	o = vital(q, part, o);
+	if (stays == -1 || (stays == 0 && jet_api(q, "CONSUMER.DELETE", path,
+	    "{}") == -1 && errno != ENOENT && errno != EPROTO))
 		rc = -1;
 	else if (stays == 0 || q->parts[part].changed)
-		rc = jet_do(q, "CONSUMER.DURABLE.CREATE", path,
-		    vital(q, part, json_object_get(json_get(info, "config"))));
-	json_object_put(info);
+		rc = jet_do(q, "CONSUMER.DURABLE.CREATE", path, o);
+	json_object_put(o);
 	return rc == -1 && errno != EPROTO ? -1 : stays == 0;
 }

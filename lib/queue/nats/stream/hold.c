@@ -18,122 +18,78 @@
 
 #define SHARE	3			/* signs of life within ack-wait */
 
-static void
-say_all(struct jet *q)
-{
-	static const char verb[] = "+WPI";
-
-	for (size_t i = 0; i < q->held_cap; i++)
-		if (q->held[i].m != NULL && !q->held[i].settled &&
-		    q->held[i].leased_ns == 0)
-			(void)line_send(q->line, line_reply(q->held[i].m),
-			    NULL, NULL, verb, sizeof(verb) - 1);
-}
-
 static void *
 keep(void *arg)
 {
 	struct jet *q = arg;
-	struct timespec ts;
-	struct mono at;
+	const struct jet_held *h;
 
-	(void)pthread_mutex_lock(&q->lock);
-	while (!q->quit) {
-		at = mono_after(q->keep_ns);
-		ts.tv_sec = at.ns / NUM_NS_PER_S;
-		ts.tv_nsec = at.ns % NUM_NS_PER_S;
-		if (pthread_cond_clockwait(&q->wake, &q->lock,
-		    CLOCK_MONOTONIC, &ts) == ETIMEDOUT)
-			say_all(q);
+	for (;;) {
+		int64_t at = mono_after(q->keep_ns).ns;
+		struct timespec ts = { at / NUM_NS_PER_S, at % NUM_NS_PER_S };
+
+		if (sem_clockwait(&q->quit, CLOCK_MONOTONIC, &ts) == 0)
+			return NULL;
+		(void)pthread_mutex_lock(&q->lock);
+		LIST_FOREACH(h, &q->held, link)
+			if (!h->settled && h->leased_ns == 0)
+				(void)line_say(q->line, h->r.subject, NULL, "+WPI");
+		(void)pthread_mutex_unlock(&q->lock);
 	}
-	(void)pthread_mutex_unlock(&q->lock);
-	return NULL;
 }
 
 static int
 start_keeper(struct jet *q)
 {
 	sigset_t all, saved;
-	int rc;
 
-	q->keep_ns = (int64_t)q->set.ack_wait_ns / SHARE;
+	q->keep_ns = (int64_t)q->set.ack_wait_ns / SHARE + 1;
+	(void)sem_init(&q->quit, 0, 0);
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);
-	rc = pthread_create(&q->keeper, NULL, keep, q);
+	if (pthread_create(&q->keeper, NULL, keep, q) != 0)
+		q->keep_ns = 0;
 	(void)pthread_sigmask(SIG_SETMASK, &saved, NULL);
-	q->keeps = rc == 0;
-	errno = rc == EAGAIN ? ENOMEM : rc;	/* the queue is not full */
-	return rc == 0 ? 0 : -1;
+	return q->keep_ns != 0 ? 0 : fail_with(ENOMEM);
 }
 
-/* Under the lock. */
-static int
-more_room(struct jet *q)
+struct jet_held *
+jet_hold(struct jet *q, const struct jet_got *got)
 {
-	size_t cap = q->held_cap == 0 ? 64 : 2 * q->held_cap;
-	struct jet_held *more = reallocarray(q->held, cap, sizeof(*more));
+	struct jet_held *h;
 
-	if (more == NULL)
-		return -1;
-	for (size_t i = q->held_cap; i < cap; i++)
-		more[i] = (struct jet_held){ .next = i + 1 };
-	q->held = more;
-	q->held_free = q->held_cap;
-	q->held_cap = cap;
-	return 0;
-}
-
-int
-jet_hold(struct jet *q, const struct jet_got *got, size_t *at)
-{
-	int rc = 0;
-
-	if (!q->keeps && start_keeper(q) == -1)
-		return -1;
+	if ((q->keep_ns == 0 && start_keeper(q) == -1) ||
+	    (h = malloc(sizeof(*h))) == NULL)
+		return NULL;
+	*h = (struct jet_held){ .m = got->m, .r = got->r,
+	    .attempt = (uint32_t)got->r.delivered };
 	(void)pthread_mutex_lock(&q->lock);
-	if (q->held_free == q->held_cap)
-		rc = more_room(q);
-	if (rc == 0) {
-		*at = q->held_free;
-		q->held_free = q->held[*at].next;
-		q->held[*at] = (struct jet_held){ .m = got->m,
-		    .r = got->r, .attempt = (uint32_t)got->r.delivered };
-	}
+	LIST_INSERT_HEAD(&q->held, h, link);
 	(void)pthread_mutex_unlock(&q->lock);
-	return rc;
+	return h;
 }
 
 void
-jet_let_go(struct jet *q, size_t at)
+jet_let_go(struct jet *q, struct jet_held *h)
 {
-	struct line_msg *m;
-
 	(void)pthread_mutex_lock(&q->lock);
-	m = q->held[at].m;
-	q->held[at] = (struct jet_held){ .next = q->held_free };
-	q->held_free = at;
+	LIST_REMOVE(h, link);
 	(void)pthread_mutex_unlock(&q->lock);
-	line_free(m);
+	q->parts[h->r.part].ours = false;
+	line_free(h->m);
+	free(h);
 }
 
 void
 jet_hold_end(struct jet *q)
 {
-	if (q->keeps) {
-		(void)pthread_mutex_lock(&q->lock);
-		q->quit = true;
-		(void)pthread_cond_signal(&q->wake);
-		(void)pthread_mutex_unlock(&q->lock);
+	struct jet_held *h, *next;
+
+	if (q->keep_ns != 0 && sem_post(&q->quit) == 0)
 		(void)pthread_join(q->keeper, NULL);
-		q->keeps = false;
+	LIST_FOREACH_SAFE(h, &q->held, link, next) {
+		if (!h->settled && h->leased_ns == 0)
+			jet_bounce(q, &h->r);
+		jet_let_go(q, h);
 	}
-	for (size_t i = 0; i < q->held_cap; i++)
-		if (q->held[i].m != NULL) {
-			if (!q->held[i].settled && q->held[i].leased_ns == 0)
-				jet_bounce(q, q->held[i].m);
-			line_free(q->held[i].m);
-		}
-	free(q->held);
-	q->held = NULL;
-	q->held_cap = q->held_free = 0;
 }

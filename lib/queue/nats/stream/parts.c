@@ -5,7 +5,6 @@
 #include "stream.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +15,12 @@
 #define WAIT_NS		(30 * NUM_NS_PER_S)	/* of a request that waits */
 #define BETWEEN_NS	(50 * NUM_NS_PER_MS)	/* two looks at consumers that */
 #define LOOKS_MAX	40			/* are not right yet */
+
+struct looking {
+	char prefix[JET_NAME_MAX + 16];	/* of the names of the group's consumers */
+	bool seen[JET_PARTS_MAX + 1];
+	struct jet_parts missing;
+};
 
 /* The partition of the consumer of that name; -1: it is none of the group's. */
 static int
@@ -32,24 +37,18 @@ part_named(const struct jet *q, const char *prefix, const char *name)
 }
 
 /* What operators allow to a request. */
-static void
-note_limits(struct jet_part *p, struct json_object *config)
+static uint64_t
+allowed(struct json_object *config, const char *name, uint64_t ours)
 {
-	uint64_t batch = json_u64(config, "max_batch"),
-	    bytes = json_u64(config, "max_bytes"),
-	    wait_ns = json_u64(config, "max_expires");
+	uint64_t limit = json_u64(config, name);
 
-	p->batch_max = batch == 0 || batch > PULL_MAX ? PULL_MAX : batch;
-	p->bytes_max = bytes == 0 ? UINT64_MAX : bytes;
-	p->wait_ns = wait_ns == 0 || wait_ns > WAIT_NS ? WAIT_NS :
-	    (int64_t)wait_ns;
+	return limit == 0 || limit > ours ? ours : limit;
 }
 
 static void
-note_part(struct jet *q, const char *prefix, struct json_object *info,
-    bool *seen)
+note_part(struct jet *q, struct looking *l, struct json_object *info)
 {
-	int part = part_named(q, prefix, json_text(info, "name"));
+	int part = part_named(q, l->prefix, json_text(info, "name"));
 	struct json_object *config = json_get(info, "config");
 	struct jet_part *p;
 
@@ -59,7 +58,7 @@ note_part(struct jet *q, const char *prefix, struct json_object *info,
 	p->changed = !jet_consumer_serves(q, (unsigned int)part, config);
 	p->halted = jet_consumer_halted((unsigned int)part, info);
 	p->paused = json_u64(info, "paused") != 0;
-	seen[part] = true;
+	l->seen[part] = true;
 	p->pending = json_u64(info, "num_pending");
 	p->out = json_u64(info, "num_ack_pending");
 	p->maybe = p->again = p->out > 0;
@@ -72,67 +71,45 @@ note_part(struct jet *q, const char *prefix, struct json_object *info,
 	/* A request that it does not know was lost. */
 	if (json_u64(info, "num_waiting") == 0)
 		atomic_store(&p->waits, false);
-	note_limits(p, config);
+	p->batch_max = allowed(config, "max_batch", PULL_MAX);
+	p->bytes_max = allowed(config, "max_bytes", UINT64_MAX);
+	p->wait_ns = (int64_t)allowed(config, "max_expires", WAIT_NS);
 }
 
-struct looking {
-	char prefix[JET_NAME_MAX + 16];	/* of the names of the group's consumers */
-	bool seen[JET_PARTS_MAX + 1];
-	struct jet_parts missing;
-};
-
 static int
-ask_for_one(struct jet *q, void *arg, size_t i, const char *reply)
+ask_for_one(struct jet_ask *ask, const char *reply)
 {
-	const struct looking *l = arg;
+	const struct looking *l = ask->arg;
 	char path[JET_SUBJECT_MAX];
 
-	(void)jet_consumer(q, q->group, l->missing.part[i], path);
-	return jet_send_api(q, "CONSUMER.INFO", path, "", reply);
-}
-
-static int
-told_of_one(struct jet *q, void *arg, size_t i, struct line_msg *m)
-{
-	struct looking *l = arg;
-	struct json_object *a;
-	int rc = jet_answer(m, &a);
-
-	(void)i;
-	if (rc == JET_DONE) {
-		note_part(q, l->prefix, a, l->seen);
-		json_object_put(a);
-	}
-	return rc == JET_FAIL && errno == ENOENT ? JET_DONE : rc;
+	(void)jet_consumer(ask->q, ask->q->group, l->missing.part[ask->i], path);
+	return jet_send_api(ask->q, "CONSUMER.INFO", path, "", reply);
 }
 
 /*
- * The list names as "missing" those that the server cannot ask now: while a
- * server is away we ask again.
+ * One consumer, or a list.  That names as "missing" those that the server cannot
+ * ask now: while a server is away we ask again.
  */
 static int
-told_of_list(struct jet *q, void *arg, size_t no, struct line_msg *m)
+told(struct jet_ask *ask, struct line_msg *m)
 {
-	struct looking *l = arg;
-	struct json_object *a, *list;
-	int rc = jet_answer(m, &a), part;
+	struct jet *q = ask->q;
+	struct looking *l = ask->arg;
+	struct json_object *list = json_get(q->answer, "consumers");
 
-	(void)no;
-	if (rc != JET_DONE)
-		return rc;
-	list = json_get(a, "consumers");
+	(void)m;
+	note_part(q, l, q->answer);
 	for (size_t i = 0; i < json_length(list); i++)
-		note_part(q, l->prefix, json_object_array_get_idx(list, i),
-		    l->seen);
-	list = json_get(a, "missing");
+		note_part(q, l, json_object_array_get_idx(list, i));
+	list = json_get(q->answer, "missing");
 	for (size_t i = 0; i < json_length(list); i++) {
-		part = part_named(q, l->prefix, json_object_get_string(
+		int part = part_named(q, l->prefix, json_object_get_string(
 		    json_object_array_get_idx(list, i)));
+
 		if (part != -1 && !l->seen[part])
-			rc = JET_WAIT;
+			return JET_WAIT;
 	}
-	json_object_put(a);
-	return rc;
+	return JET_DONE;
 }
 
 static void
@@ -154,9 +131,9 @@ look(struct jet *q, uint32_t group, struct looking *l)
 	char subject[JET_SUBJECT_MAX];
 	struct jet_letter letter = { .subject = subject, .data = "" };
 	struct jet_ask list = { .arg = l, .cnt = 1, .letter = &letter,
-	    .answer = told_of_list, .api = true };
+	    .answer = told, .api = true };
 	struct jet_ask ask = { .arg = l, .send = ask_for_one,
-	    .answer = told_of_one, .api = true };
+	    .answer = told, .harmless = ENOENT, .api = true };
 
 	if (q->parts == NULL &&
 	    (q->parts = calloc(q->set.parts + 1, sizeof(*q->parts))) == NULL)
@@ -193,8 +170,8 @@ mend(struct jet *q, struct looking *l, bool may)
 	    errno != EPROTO ? -1 : cnt;
 }
 
-static uint64_t
-known(const struct jet *q)
+uint64_t
+jet_known(const struct jet *q)
 {
 	uint64_t cnt = 0;
 
@@ -203,8 +180,8 @@ known(const struct jet *q)
 	return cnt;
 }
 
-static bool
-is_stray(const struct jet *q, const char *subject)
+bool
+jet_is_stray(const struct jet *q, const char *subject)
 {
 	char plain[JET_SUBJECT_MAX];
 	int len = snprintf(plain, sizeof(plain), "dsqueue.%s.free.", q->name);
@@ -224,15 +201,14 @@ behind(struct jet *q, unsigned int *part)
 	struct jet_form f;
 	int rc;
 
-	if (q->replicas < 2 || known(q) >= q->messages)
+	if (q->replicas < 2 || jet_known(q) >= q->messages)
 		return 0;
-	rc = jet_get(q, q->stream, &f, "{\"seq\":%" PRIu64 "}", q->last_seq);
-	if (rc != 1)
+	if ((rc = jet_get(q, q->last_seq, "", &f)) != 1)
 		return rc;
 	*part = jet_part_in(q, f.subject, NULL);
 	p = &q->parts[*part];
 	return p->pending + p->out == 0 && p->last < f.seq &&
-	    !is_stray(q, f.subject);
+	    !jet_is_stray(q, f.subject);
 }
 
 /* Look until the consumers can be trusted: too low a count would be a lie. */
@@ -269,29 +245,12 @@ jet_look_at_parts(struct jet *q, uint32_t group)
 
 /* --- where the stream and its consumers disagree -------------------------- */
 
-int
-jet_each_stray(struct jet *q, int (*found)(struct jet *q, const char *subject))
-{
-	struct json_object *a = jet_subjects(q, q->stream, ">", 0);
-	struct json_object *subjects = json_get(json_get(a, "state"), "subjects");
-	int rc = a == NULL ? -1 : 0;
-
-	if (subjects != NULL) {
-		json_object_object_foreach(subjects, name, value) {
-			(void)value;
-			if (rc == 0 && is_stray(q, name))
-				rc = found(q, name);
-		}
-	}
-	json_object_put(a);
-	return rc;
-}
-
 static int
 report_stray(struct jet *q, const char *subject)
 {
-	jet_warn(q, JET_WARN_STRAY, "no consumer reads the messages on subject %s; "
-	    "qctl repair makes them dead letters", subject);
+	if (jet_is_stray(q, subject))
+		jet_warn(q, JET_WARN_STRAY, "no consumer reads the messages on subject "
+		    "%s; qctl repair makes them dead letters", subject);
 	return 0;
 }
 
@@ -302,10 +261,10 @@ jet_correct_parts(struct jet *q)
 	int replaced = 0, rc;
 
 	/* The list of subjects is dear: not if messages merely came or went. */
-	if (known(q) < q->messages && q->set.groups_cnt == 1 &&
+	if (jet_known(q) < q->messages && q->set.groups_cnt == 1 &&
 	    (q->warned & JET_WARN_STRAY) == 0 && (jet_read(q) == -1 ||
-	    (known(q) + (q->last_seq - last_seq) < q->messages &&
-	    jet_each_stray(q, report_stray) == -1)))
+	    (jet_known(q) + (q->last_seq - last_seq) < q->messages &&
+	    jet_subjects(q, q->stream, ">", report_stray) == -1)))
 		return -1;
 	for (unsigned int i = 0; i <= q->set.parts; i++) {
 		struct jet_part *p = &q->parts[i];

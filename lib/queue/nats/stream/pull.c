@@ -12,10 +12,11 @@
 
 #include "stream.h"
 
+#include <sys/param.h>
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/num.h"
@@ -34,25 +35,30 @@
 
 /* --- what does not belong to a claim ------------------------------------- */
 
-void
-jet_no_more(struct jet *q)
+static void
+receive_all(struct jet *q)
 {
 	struct line_msg *m;
 
-	/* Who saw it true has put its message into the line by then. */
-	atomic_store(&q->hungry, false);
 	while ((m = line_next(q->line)) != NULL)
 		jet_receive(q, m);
-	for (size_t i = 0; i < q->stash_cnt; i++) {
-		/* Heard, so that who asks next finds it. */
-		const char *reply = line_reply(q->stash[i].m);
-		struct jet_part *p = &q->parts[q->stash[i].r.part];
+}
 
-		p->ours = false;
-		p->maybe = true;
-		(void)jet_note_untried(q, &q->stash[i].r, NULL);
-		(void)jet_tell(q, reply, "-NAK");
-		line_free(q->stash[i].m);
+void
+jet_no_more(struct jet *q)
+{
+	/* Who saw it true has put its message into the line by then. */
+	atomic_store(&q->hungry, false);
+	receive_all(q);
+	for (size_t i = 0; i < q->stash_cnt; i++) {
+		struct jet_got got = q->stash[i];
+
+		q->parts[got.r.part].ours = false;
+		q->parts[got.r.part].maybe = true;
+		(void)jet_note_untried(q, &got.r, NULL);
+		/* Heard, so that who asks next finds it. */
+		(void)jet_tell(q, got.r.subject, "-NAK");
+		line_free(got.m);
 	}
 	q->stash_cnt = 0;
 }
@@ -66,16 +72,6 @@ subject_of_next(const struct jet *q, unsigned int part,
 	(void)jet_consumer(q, q->group, part,
 	    stpcpy(stpcpy(subject, q->api), ".CONSUMER.MSG.NEXT."));
 	return subject;
-}
-
-static int
-request(struct jet *q, unsigned int part, const char *reply, const char *text)
-{
-	char subject[2 * JET_SUBJECT_MAX], inbox[64];
-
-	snprintf(inbox, sizeof(inbox), "%s%s", q->inbox, reply);
-	return line_send(q->line, subject_of_next(q, part, subject), inbox, NULL,
-	    text, strlen(text));
 }
 
 /*
@@ -94,12 +90,9 @@ fitting(const struct jet *q, const struct queue_take *how)
 
 	if (p->large || (p->again && bytes < BYTES_MIN))
 		return 1;
-	if (bytes > p->bytes_max)
-		bytes = p->bytes_max;
-	if (size < p->size)
-		size = p->size;
-	size += size / 4 + 1;
-	return bytes < size ? 1 : bytes / size;
+	bytes = MIN(bytes, p->bytes_max);
+	size = MAX(size, p->size);
+	return MAX(1, bytes / (size + size / 4 + 1));
 }
 
 /* The limit on bytes is a promise only to a command and with -m. */
@@ -109,15 +102,12 @@ request_many(struct jet *q, uint64_t cnt, const struct queue_take *how)
 	struct jet_part *p = &q->parts[0];
 	uint64_t bytes = how->run || how->at_most_once ? how->max_bytes :
 	    BYTES_MAX;
-	char reply[32], text[96], limit[40] = "";
+	char reply[64], text[96], subject[2 * JET_SUBJECT_MAX];
 
-	snprintf(reply, sizeof(reply), "p0.%lu", ++p->round);
-	if (cnt > 1)
-		snprintf(limit, sizeof(limit), ",\"max_bytes\":%" PRIu64,
-		    bytes < p->bytes_max ? bytes : p->bytes_max);
-	snprintf(text, sizeof(text), "{\"batch\":%" PRIu64
-	    ",\"no_wait\":true%s}", cnt, limit);
-	return request(q, 0, reply, text);
+	snprintf(reply, sizeof(reply), "%sp0.%lu", q->inbox, ++p->round);
+	snprintf(text, sizeof(text), "{\"batch\":%" PRIu64 ",\"no_wait\":true,"
+	    "\"max_bytes\":%" PRIu64 "}", cnt, cnt > 1 ? MIN(bytes, p->bytes_max) : 0);
+	return line_say(q->line, subject_of_next(q, 0, subject), reply, text);
 }
 
 /*
@@ -130,17 +120,17 @@ static int
 request_next(struct jet *q, unsigned int part)
 {
 	struct jet_part *p = &q->parts[part];
-	char reply[32], text[64], subject[2 * JET_SUBJECT_MAX];
+	char reply[64], text[64], subject[2 * JET_SUBJECT_MAX];
 
 	/* One that was refused seems to wait. */
 	if (atomic_exchange(&p->waits, true))
 		return line_permits(q->line, subject_of_next(q, part, subject));
 	q->waited = true;
 	p->waits_end = mono_after(p->wait_ns + LOST_NS);
-	snprintf(reply, sizeof(reply), "w%u.0", part);
+	snprintf(reply, sizeof(reply), "%sw%u.0", q->inbox, part);
 	snprintf(text, sizeof(text), "{\"batch\":1,\"expires\":%" PRId64 "}",
 	    p->wait_ns);
-	if (request(q, part, reply, text) == 0)
+	if (line_say(q->line, subject_of_next(q, part, subject), reply, text) == 0)
 		return 0;
 	atomic_store(&p->waits, false);
 	return -1;
@@ -215,13 +205,10 @@ ask_for(struct jet *q, uint64_t cnt, const struct queue_take *how)
 		unsigned int part = (unsigned int)(p - q->parts);
 
 		n = part > 0 ? 1 : fitting(q, how);
-		if (n > cnt - asked)
-			n = cnt - asked;
+		n = MIN(n, MIN(cnt - asked, p->batch_max));
 		/* No more than there are: else their end has to be told. */
 		if (p->pending > 0 && !p->maybe && n > p->pending)
 			n = p->pending;
-		if (n > p->batch_max)
-			n = p->batch_max;
 		if ((part > 0 ? request_next(q, part) :
 		    request_many(q, n, how)) == -1)
 			return errno == ENOTCONN ? 0 : -1;
@@ -235,25 +222,19 @@ ask_for(struct jet *q, uint64_t cnt, const struct queue_take *how)
 	return (int64_t)asked;
 }
 
+/* How many messages are expected; *end: when the first request is overdue. */
 static uint64_t
-still_asked(const struct jet *q)
+still_asked(const struct jet *q, struct mono *end)
 {
 	uint64_t cnt = 0;
 
-	for (unsigned int i = 0; i <= q->set.parts; i++)
+	*end = MONO_NEVER;
+	for (unsigned int i = 0; i <= q->set.parts; i++) {
 		cnt += q->parts[i].asked;
+		if (q->parts[i].asked > 0)
+			*end = sooner(*end, q->parts[i].asked_end);
+	}
 	return cnt;
-}
-
-static struct mono
-first_end(const struct jet *q)
-{
-	struct mono end = MONO_NEVER;
-
-	for (unsigned int i = 0; i <= q->set.parts; i++)
-		if (q->parts[i].asked > 0 && q->parts[i].asked_end.ns < end.ns)
-			end = q->parts[i].asked_end;
-	return end;
 }
 
 /*
@@ -264,8 +245,6 @@ first_end(const struct jet *q)
 static int
 end_overdue(struct jet *q)
 {
-	if (!mono_passed(first_end(q)))
-		return 0;
 	if ((q->stash_cnt == 0 || (q->parts[0].asked > 0 &&
 	    mono_passed(q->parts[0].asked_end))) && jet_read(q) == -1)
 		return -1;
@@ -286,20 +265,17 @@ static int
 collect(struct jet *q)
 {
 	unsigned int number = line_number(q->line);
-	struct line_msg *m;
+	struct mono end;
+	uint64_t cnt;
 
-	while (still_asked(q) > 0) {
-		while ((m = line_next(q->line)) != NULL)
-			jet_receive(q, m);
-		if (still_asked(q) == 0)
-			break;
-		if (line_wait(q->line, still_asked(q), -1,
-		    first_end(q)) == -1 && errno != EINTR && errno != ETIMEDOUT)
+	for (receive_all(q); (cnt = still_asked(q, &end)) > 0; receive_all(q)) {
+		if (line_wait(q->line, cnt, -1, end) == -1 && errno != EINTR &&
+		    errno != ETIMEDOUT)
 			return -1;
 		if (line_number(q->line) != number)
 			for (unsigned int i = 0; i <= q->set.parts; i++)
 				q->parts[i].asked = 0;
-		else if (end_overdue(q) == -1)
+		else if (mono_passed(end) && end_overdue(q) == -1)
 			return -1;
 	}
 	return 0;
@@ -393,13 +369,11 @@ insist(struct jet *q)
 int
 jet_gather(struct jet *q, const struct queue_take *how)
 {
-	struct line_msg *m;
 	bool looked = false;
 	int64_t asked;
 	int rc;
 
-	while ((m = line_next(q->line)) != NULL)
-		jet_receive(q, m);
+	receive_all(q);
 	while (q->stash_cnt < how->max_messages) {
 		asked = ask_for(q, how->max_messages - q->stash_cnt, how);
 		if (asked == -1 || (asked > 0 && collect(q) == -1))
@@ -435,8 +409,7 @@ have_requests(struct jet *q, struct mono *until)
 			continue;
 		if (request_next(q, i) == -1 && errno != ENOTCONN)
 			return -1;
-		if (p->waits_end.ns < until->ns)
-			*until = p->waits_end;
+		*until = sooner(*until, p->waits_end);
 	}
 	return 0;
 }
@@ -460,28 +433,21 @@ jet_wait(struct queue *queue, int64_t due_ns, int fd, struct mono deadline)
 {
 	struct jet *q = jet_of(queue);
 	struct mono until = mono_after(q->set.closed ? CLOSED_NS : LOOK_NS);
-	struct line_msg *m;
 	int rc;
 
 	(void)due_ns;
 	if (!q->wants || q->group == 0) {
 		/* Nobody tells of room, or that the last message is gone. */
-		q->pause_ns = q->pause_ns == 0 ? ROOM_FIRST_NS :
-		    q->pause_ns < ROOM_MAX_NS ? 2 * q->pause_ns : ROOM_MAX_NS;
+		q->pause_ns = MAX(ROOM_FIRST_NS, MIN(2 * q->pause_ns, ROOM_MAX_NS));
 		until = mono_after(q->pause_ns);
 	} else if (listen_to_changes(q) == -1 ||
 	    (!q->set.paused && have_requests(q, &until) == -1)) {
 		return -1;
 	}
-	if (deadline.ns < until.ns)
-		until = deadline;
 	do {
-		rc = line_wait(q->line, 1, fd, until);
-		while (rc == 0 && (m = line_next(q->line)) != NULL)
-			jet_receive(q, m);
+		if ((rc = line_wait(q->line, 1, fd, sooner(until, deadline))) == 0)
+			receive_all(q);
 	} while (rc == 0 && q->stash_cnt == 0 && !q->stale &&
 	    line_number(q->line) == q->waits_number);
-	if (rc == -1 && errno == ETIMEDOUT && !mono_passed(deadline))
-		return 0;
-	return rc;
+	return rc == -1 && errno == ETIMEDOUT && !mono_passed(deadline) ? 0 : rc;
 }

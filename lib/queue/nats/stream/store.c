@@ -11,8 +11,6 @@
 #include <inttypes.h>
 #include <netinet/in.h>
 #include <resolv.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,7 +26,7 @@ jet_stored(struct jet *q, const char *stream, struct line_msg *m,
 
 	a->duplicate = strstr(data, "\"duplicate\":") != NULL;
 	if (strstr(data, "\"error\"") != NULL &&
-	    (rc = jet_answer(m, NULL)) != JET_DONE)
+	    (rc = jet_answer(q, m)) != JET_DONE)
 		return errno == EAGAIN && stream == q->aside ?
 		    queue_fail(EAGAIN, "stream %s is full", stream) : rc;
 	p = strstr(data, "\"seq\":");
@@ -45,19 +43,15 @@ jet_stored(struct jet *q, const char *stream, struct line_msg *m,
 }
 
 static int
-letter_stored(struct jet *q, void *arg, size_t i, struct line_msg *m)
+letter_stored(struct jet_ask *ask, struct line_msg *m)
 {
-	const struct jet_letter *l = arg;
-	struct jet_ahead a;
-
-	(void)i;
-	return jet_stored(q, l->stream, m, &a);
+	return jet_stored(ask->q, ask->letter->stream, m, &(struct jet_ahead){ 0 });
 }
 
 int
 jet_store(struct jet *q, struct jet_letter *l, bool change)
 {
-	struct jet_ask ask = { .arg = l, .cnt = 1, .letter = l,
+	struct jet_ask ask = { .cnt = 1, .letter = l,
 	    .answer = letter_stored, .change = change };
 
 	return jet_ask(q, &ask);
@@ -65,28 +59,11 @@ jet_store(struct jet *q, struct jet_letter *l, bool change)
 
 /* --- reading -------------------------------------------------------------- */
 
-/* "NATS/1.0\r\nName: value\r\n...\r\n\r\n", and a NUL for each end of line. */
-static const char *
-stored_header(void *from, const char *name)
-{
-	const char *p = from;
-	size_t len = strlen(name);
-
-	while (*p != '\0') {
-		if (strncmp(p, name, len) == 0 && p[len] == ':') {
-			p += len + 1;
-			return p + (*p == ' ');
-		}
-		p += strlen(p) + 2;
-	}
-	return NULL;
-}
-
 /* Those named Nats-* were instructions to the server, for one publication. */
 const char **
 jet_keep_headers(struct jet_form *f, const char *const *ours)
 {
-	char *p = f->from, *next, *colon;
+	char *p = f->headers, *next, *colon;
 	size_t cnt = 0, n = 0;
 	const char **h;
 
@@ -108,122 +85,102 @@ jet_keep_headers(struct jet_form *f, const char *const *ours)
 	return h;
 }
 
-__attribute__((format(printf, 4, 0))) static struct json_object *
-call(struct jet *q, const char *what, const char *stream, const char *format,
-    va_list ap)
+/* Decode into zeroed memory that is as long as the text. */
+static size_t
+unpack(char *to, const char *text)
 {
-	struct json_object *a;
-	char *text;
+	int n = b64_pton(text, (unsigned char *)to, strlen(text));
 
-	if (vasprintf(&text, format, ap) == -1)
-		return NULL;
-	a = jet_api(q, what, stream, text);
-	free(text);
-	return a;
+	return n < 0 ? 0 : (size_t)n;
 }
 
+/* The message in q->answer; rc is that of the question. */
 static int
-unpack(struct buf *b, const char *text, size_t *len)
+found(struct jet *q, struct jet_form *f, int rc)
 {
-	size_t room = strlen(text) / 4 * 3 + 8;
-	int n;
-
-	if (buf_reserve(b, room) == -1)
-		return -1;
-	n = b64_pton(text, b->data + b->len, room - 4);
-	*len = n < 0 ? 0 : (size_t)n;
-	memset(b->data + b->len + *len, 0, 4);
-	return 0;
-}
-
-int
-jet_get(struct jet *q, const char *stream, struct jet_form *f,
-    const char *format, ...)
-{
-	struct json_object *a, *m;
-	size_t headers_len, len, subject_len;
-	va_list ap;
+	struct json_object *m = json_get(q->answer, "message");
+	const char *subject = json_text(m, "subject"), *headers = json_text(m, "hdrs"),
+	    *data = json_text(m, "data");
 	char *p;
 
-	va_start(ap, format);
-	a = call(q, "STREAM.MSG.GET", stream, format, ap);
-	va_end(ap);
-	if (a == NULL)
+	if (rc == -1)
 		return errno == ENOMSG ? 0 : -1;
-	m = json_get(a, "message");
-	subject_len = strlen(json_text(m, "subject")) + 1;
-	q->found.len = 0;
-	if (buf_put(&q->found, json_text(m, "subject"), subject_len) == -1 ||
-	    unpack(&q->found, json_text(m, "hdrs"), &headers_len) == -1)
-		goto failed;
-	q->found.len += headers_len + 4;
-	if (unpack(&q->found, json_text(m, "data"), &len) == -1)
-		goto failed;
-	p = (char *)q->found.data + subject_len;
-	for (size_t i = 0; i < headers_len; i++)
-		if (p[i] == '\r')
-			p[i] = '\0';
-	*f = (struct jet_form){ .subject = (char *)q->found.data,
-	    .header = stored_header, .from = p, .data = p + headers_len + 4,
-	    .len = len, .seq = json_u64(m, "seq"), .attempt = 1,
+	free(q->found);
+	q->found = p = calloc(strlen(subject) + strlen(headers) + strlen(data) + 8, 1);
+	if (p == NULL)
+		return -1;
+	*f = (struct jet_form){ .subject = p, .seq = json_u64(m, "seq"), .attempt = 1,
 	    .ts_ns = jet_parse_time(json_text(m, "time")) };
-	json_object_put(a);
+	f->headers = p = stpcpy(p, subject) + 1;
+	for (const char *end = p + unpack(p, headers); p < end; p++)
+		if (*p == '\r')
+			*p = '\0';
+	f->data = p + 4;
+	f->len = unpack(p + 4, data);
 	return 1;
-failed:
-	json_object_put(a);
-	return -1;
 }
 
 int
-jet_next(struct jet *q, uint64_t seq, const char *filter, struct jet_form *f)
+jet_get(struct jet *q, uint64_t seq, const char *filter, struct jet_form *f)
 {
-	struct json_object *o = json_object_new_string(filter ? filter : ">");
-	int rc = jet_get(q, q->stream, f, "{\"seq\":%" PRIu64
-	    ",\"next_by_subj\":%s}", seq, json_object_to_json_string(o));
+	struct json_object *o = json_object_new_string(filter);
+	int rc = o == NULL ? -1 : jet_api(q, "STREAM.MSG.GET", q->stream, "{\"seq\":%"
+	    PRIu64 ",\"next_by_subj\":%s}", seq, json_object_to_json_string(o));
 
 	json_object_put(o);
-	return rc;
+	return found(q, f, rc);
 }
 
-struct json_object *
-jet_subjects(struct jet *q, const char *stream, const char *filter,
-    uint64_t offset)
+int
+jet_get_aside(struct jet *q, const char *subject, struct jet_form *f)
 {
-	char text[JET_SUBJECT_MAX + 64];
+	return found(q, f, jet_api(q, "STREAM.MSG.GET", q->aside,
+	    "{\"last_by_subj\":\"%s\"}", subject));
+}
 
-	snprintf(text, sizeof(text), "{\"subjects_filter\":\"%s\",\"offset\":"
-	    "%" PRIu64 "}", filter, offset);
-	return jet_api(q, "STREAM.INFO", stream, text);
+int
+jet_subjects(struct jet *q, const char *stream, const char *filter,
+    int (*each)(struct jet *q, const char *subject))
+{
+	uint64_t at = each == NULL ? INT32_MAX : 0, total;
+	struct json_object *page;
+	struct json_object_iter it;
+	int rc;
+
+	do {
+		rc = jet_api(q, "STREAM.INFO", stream, "{\"subjects_filter\":\"%s\","
+		    "\"offset\":%" PRIu64 "}", filter, at);
+		page = json_get(json_get(q->answer, "state"), "subjects");
+		if (rc == -1 || each == NULL || json_object_get(page) == NULL)
+			break;
+		total = json_u64(q->answer, "total");
+		at += (uint64_t)json_object_object_length(page);
+		json_object_object_foreachC(page, it)
+			rc = rc == -1 ? -1 : each(q, it.key);
+		json_object_put(page);
+	} while (rc == 0 && at < total);
+	return rc;
 }
 
 int
 jet_last_aside(struct jet *q, uint64_t *seq)
 {
-	struct json_object *a = jet_api(q, "STREAM.INFO", q->aside, "");
+	int rc = jet_info(q, q->aside);
 
-	*seq = json_u64(json_get(a, "state"), "last_seq");
-	json_object_put(a);
-	return a == NULL ? -1 : 0;
+	*seq = json_u64(json_get(q->answer, "state"), "last_seq");
+	return rc;
 }
 
 /* --- removing ------------------------------------------------------------- */
 
 int
-jet_discard(struct jet *q, const char *stream, uint64_t *cnt,
-    const char *format, ...)
+jet_discard(struct jet *q, const char *stream, const char *filter, uint64_t end,
+    uint64_t *cnt)
 {
-	struct json_object *a;
-	uint64_t n;
-	va_list ap;
-
-	va_start(ap, format);
-	a = call(q, "STREAM.PURGE", stream, format, ap);
-	va_end(ap);
-	if (a == NULL)
+	if (jet_api(q, "STREAM.PURGE", stream, "{\"filter\":\"%s\",\"seq\":%" PRIu64
+	    "}", filter, end) == -1)
 		return -1;
-	n = json_u64(a, "purged");
-	if (n > 0 || !q->repeated)	/* else the number was lost */
-		*cnt = n;
-	json_object_put(a);
+	if (json_u64(q->answer, "purged") > 0 || !q->repeated)	/* else it was lost */
+		*cnt = json_u64(q->answer, "purged");
 	return 0;
 }

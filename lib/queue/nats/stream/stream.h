@@ -10,13 +10,12 @@
 /* --- attr.c: attributes ---------------------------------------------- */
 
 /* "name=value" again and again, of a queue that is being made. */
-int	jet_take_attributes(struct json_object *config, struct jet_setting *s,
-	    const char *const *given);
+int	jet_take_attributes(struct jet *q, const char *const *given);
 void	jet_default_settings(struct jet_setting *s);	/* a new id, no groups */
 /* Between q->set and the description in a stream's configuration. */
 int	jet_read_settings(struct jet *q, struct json_object *config);
 int	jet_write_settings(struct jet *q);
-int	jet_save(struct jet *q);	/* q->set and q->config, to the server */
+int	jet_save(struct jet *q, bool replicas);	/* q->set and q->config */
 /* Set max_bytes in q->config for max-bytes, if the account demands it. */
 int	jet_reserve(struct jet *q);
 int	jet_read(struct jet *q);	/* the stream's state and settings */
@@ -32,8 +31,7 @@ int	jet_room_for(const struct jet *q, const struct jet_letter *l,
 uint64_t jet_size(const struct jet_letter *l);	/* as the server counts it */
 uint64_t jet_bytes_left(const struct jet *q);	/* UINT64_MAX: no limit */
 /* 0, or ENOTSUP: somebody changed the stream so that it loses messages. */
-int	jet_check_settings(const struct jet *q);
-int	jet_mend_settings(struct jet *q);
+int	jet_check_settings(struct jet *q, bool mend);
 int64_t	jet_parse_time(const char *text);	/* of the server; 0: none */
 JET_OP(set); JET_OP(check); JET_OP(attribute); JET_OP(limits);
 
@@ -46,30 +44,28 @@ int	jet_stored(struct jet *q, const char *stream, struct line_msg *m,
 int	jet_store(struct jet *q, struct jet_letter *l, bool change);
 
 /*
- * Read the stored message that the JSON asks for: 1, 0 there is none.  f points
- * into q until the next call.
+ * Read the queue's first message from seq on whose subject matches, or with "" that
+ * very one: 1, 0 there is none.  f points into q until the next call.
  */
-int	jet_get(struct jet *q, const char *stream, struct jet_form *f,
-	    const char *format, ...) __attribute__((format(printf, 4, 5)));
-/* The same for the queue's first message from seq on; filter may be NULL. */
-int	jet_next(struct jet *q, uint64_t seq, const char *filter,
-	    struct jet_form *f);
+int	jet_get(struct jet *q, uint64_t seq, const char *filter, struct jet_form *f);
+/* The same for the last message of a subject aside. */
+int	jet_get_aside(struct jet *q, const char *subject, struct jet_form *f);
 /*
  * The headers that another client gave such a message, then ours, for line_send();
- * malloc'd.  f->header cannot find the former afterwards.
+ * malloc'd.  jet_header() cannot find the former afterwards.
  */
 const char **jet_keep_headers(struct jet_form *f, const char *const *ours);
-/* The state of a stream with its subjects that match, from offset on. */
-struct json_object *jet_subjects(struct jet *q, const char *stream,
-	    const char *filter, uint64_t offset);
+/* Call each, unless NULL, for the subjects that match; q->answer has their total. */
+int	jet_subjects(struct jet *q, const char *stream, const char *filter,
+	    int (*each)(struct jet *q, const char *subject));
 int	jet_last_aside(struct jet *q, uint64_t *seq);
 
 /*
- * Remove what the JSON describes.  *cnt is how many there were, and then how
- * many were removed.
+ * Remove the messages that match ("": all) below the number end (0: all).  *cnt is
+ * how many there were, and then how many were removed.
  */
-int	jet_discard(struct jet *q, const char *stream, uint64_t *cnt,
-	    const char *format, ...) __attribute__((format(printf, 4, 5)));
+int	jet_discard(struct jet *q, const char *stream, const char *filter,
+	    uint64_t end, uint64_t *cnt);
 
 /* --- consumer.c ------------------------------------------------------ */
 
@@ -114,20 +110,19 @@ int	jet_correct_parts(struct jet *q);
  * overtaken one and must not be used; the consumer was replaced if possible.
  */
 int	jet_overtook(struct jet *q, const struct jet_reply *r);
-/* Call found for each subject that has messages, but that no consumer reads. */
-int	jet_each_stray(struct jet *q,
-	    int (*found)(struct jet *q, const char *subject));
+bool	jet_is_stray(const struct jet *q, const char *subject);	/* nobody reads it */
+uint64_t jet_known(const struct jet *q);	/* messages that the consumers count */
 
 /* --- pull.c, hold.c -------------------------------------------------- */
 
 struct jet_held {
-	struct line_msg *m;		/* NULL: free */
+	struct line_msg *m;
 	struct jet_reply r;
-	size_t next;			/* free one */
+	LIST_ENTRY(jet_held) link;
 	uint32_t attempt;
 	bool noted;			/* its tries are noted aside */
-	bool started;			/* this one is among them */
-	bool settled;			/* all was said already: -m */
+	bool started, tried;		/* this one was among them; still is */
+	atomic_bool settled;		/* all was said already: -m */
 	int64_t leased_ns;		/* until then, as the server was told */
 };
 
@@ -143,13 +138,13 @@ void	jet_no_more(struct jet *q);
 void	jet_cancel_requests(struct jet *q);
 JET_OP(wait);
 
-int	jet_hold(struct jet *q, const struct jet_got *got, size_t *at);
-void	jet_let_go(struct jet *q, size_t at);
+struct jet_held *jet_hold(struct jet *q, const struct jet_got *got);	/* ENOMEM */
+void	jet_let_go(struct jet *q, struct jet_held *h);
 void	jet_hold_end(struct jet *q);	/* of all, for the queue is closed */
 
 /* --- connect.c ------------------------------------------------------- */
 
-int	jet_connect(struct jet **qp, const char *path);	/* no stream yet */
+struct jet *jet_connect(const char *path);	/* no stream yet */
 void	jet_disconnect(struct jet *q);			/* keeps errno */
 
 #endif /* LIB_QUEUE_NATS_STREAM_STREAM_H */

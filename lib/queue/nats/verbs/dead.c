@@ -6,11 +6,15 @@
 
 #include "verbs.h"
 
+#include <sys/param.h>
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "lib/array.h"
 
 #define DEAD		"dsqaside.%s.dead.%" PRIu32 ".%" PRIu64
 #define REUSED		UINT64_C(1000000000000)	/* added to such a number */
@@ -18,67 +22,35 @@
 static int
 get_dead(struct jet *q, uint32_t group, uint64_t seq, struct jet_form *f)
 {
-	return jet_get(q, q->aside, f, "{\"last_by_subj\":\"" DEAD "\"}", q->name,
-	    group, seq);
+	char subject[JET_SUBJECT_MAX];
+
+	snprintf(subject, sizeof(subject), DEAD, q->name, group, seq);
+	return jet_get_aside(q, subject, f);
 }
 
 /* --- dying --------------------------------------------------------------- */
-
-/*
- * After a crash a server may use a number again.  A letter that is older than
- * the message is that of another one, and would be hidden by ours.
- */
-static int
-number_of(struct jet *q, const struct jet_reply *r, uint64_t *no)
-{
-	struct jet_form f;
-	int rc;
-
-	*no = r->seq;
-	while ((rc = get_dead(q, q->group, *no, &f)) == 1 && f.ts_ns < r->ts_ns)
-		*no += REUSED;
-	return rc == -1 ? -1 : 0;
-}
 
 /* After a crash another message may have its number, but not its time. */
 int
 jet_original(struct jet *q, const struct jet_reply *r, struct jet_form *f)
 {
-	int rc = jet_get(q, q->stream, f, "{\"seq\":%" PRIu64 "}", r->seq);
+	int rc = jet_get(q, r->seq, "", f);
 
-	if (rc == 1 && f->ts_ns == r->ts_ns)
-		return 0;
-	if (rc != -1)
-		errno = ESTALE;
-	return -1;
+	return rc == -1 ? -1 : rc == 1 && f->ts_ns == r->ts_ns ? 0 : fail_with(ESTALE);
 }
 
 /* At max_bytes version 2.9 drops the oldest letters, so keep a quarter free. */
 static int
 store_letter(struct jet *q, struct jet_letter *l)
 {
-	struct json_object *a = jet_api(q, "STREAM.INFO", q->aside, "");
-	uint64_t most = json_u64(json_get(a, "config"), "max_bytes"),
-	    bytes = json_u64(json_get(a, "state"), "bytes");
+	int rc = jet_info(q, q->aside);
+	uint64_t most = json_u64(json_get(q->answer, "config"), "max_bytes"),
+	    bytes = json_u64(json_get(q->answer, "state"), "bytes");
 
-	if (a == NULL)
-		return -1;
-	json_object_put(a);
-	if (most != 0 && bytes + jet_size(l) > most - most / 4)
+	if (rc == 0 && most != 0 && bytes + jet_size(l) > most - most / 4)
 		return queue_fail(EAGAIN, "stream %s is full; remove or requeue "
 		    "dead letters", q->aside);
-	return jet_store(q, l, false);
-}
-
-static const char **
-add_header(const char **h, const char *name, const char *value)
-{
-	if (value != NULL) {
-		*h++ = name;
-		*h++ = value;
-	}
-	*h = NULL;
-	return h;
+	return rc == -1 ? -1 : jet_store(q, l, false);
 }
 
 int
@@ -87,59 +59,46 @@ jet_bury(struct jet *q, const struct jet_reply *r, uint32_t tries,
 {
 	char subject[JET_SUBJECT_MAX], count[24], status[24];
 	const char *ours[2 * 8 + 1], **h = ours;
-	size_t len = fate->output_len;
-	struct buf output = { 0 };
+	size_t len = MIN(fate->output_len, QUEUE_OUTPUT_MAX);
+	char output[3 * QUEUE_OUTPUT_MAX + 1];
 	struct jet_form f;
-	uint64_t no;
+	uint64_t no = r->seq;
 	int rc;
 
-	if (number_of(q, r, &no) == -1 || jet_original(q, r, &f) == -1)
+	/*
+	 * After a crash a server may use a number again.  A letter that is older than
+	 * the message is that of another one, and would be hidden by ours.
+	 */
+	while ((rc = get_dead(q, q->group, no, &f)) == 1 && f.ts_ns < r->ts_ns)
+		no += REUSED;
+	if (rc == -1 || jet_original(q, r, &f) == -1)
 		return -1;
 	snprintf(subject, sizeof(subject), DEAD, q->name, q->group, no);
 	snprintf(count, sizeof(count), "%" PRIu32, tries);
 	snprintf(status, sizeof(status), "%d", fate->status);
-	h = add_header(h, "Dsq-Msg-Id", jet_form_id(&f));
-	h = add_header(h, "Dsq-Front", f.header(f.from, "Dsq-Front"));
-	h = add_header(h, "Dsq-Time", f.header(f.from, "Dsq-Time"));
-	h = add_header(h, "Dsq-Subject", f.subject);
-	h = add_header(h, "Dsq-Tries", count);
-	h = add_header(h, "Dsq-Status", status);
-	h = add_header(h, "Dsq-Reason", fate->reason);
-	if (len > QUEUE_OUTPUT_MAX)
-		len = QUEUE_OUTPUT_MAX;
-	/* The message matters more; q->found holds its subject and headers. */
-	if (len > 0 && jet_encode(&output, (const char *)fate->output +
-	    fate->output_len - len, len, SIZE_MAX) == 0 &&
-	    buf_put_byte(&output, '\0') == 0 && q->found.len + f.len +
-	    output.len + QUEUE_WHY_MAX < line_payload_max(q->line))
-		(void)add_header(h, "Dsq-Stderr", (char *)output.data);
+	h = jet_add_header(h, "Dsq-Msg-Id", jet_form_id(&f));
+	h = jet_add_header(h, "Dsq-Front", jet_header(&f, "Dsq-Front", NULL));
+	h = jet_add_header(h, "Dsq-Time", jet_header(&f, "Dsq-Time", NULL));
+	h = jet_add_header(h, "Dsq-Subject", f.subject);
+	h = jet_add_header(h, "Dsq-Tries", count);
+	h = jet_add_header(h, "Dsq-Status", status);
+	h = jet_add_header(h, "Dsq-Reason", fate->reason);
+	/* The message matters more; its subject and headers precede f.data. */
+	if (len > 0 && jet_encode(output, sizeof(output) - 1,
+	    (const char *)fate->output + fate->output_len - len, len) &&
+	    (size_t)((const char *)f.data - f.subject) + f.len + strlen(output) +
+	    QUEUE_WHY_MAX < line_payload_max(q->line))
+		(void)jet_add_header(h, "Dsq-Stderr", output);
 	h = jet_keep_headers(&f, ours);
 	rc = h == NULL ? -1 : store_letter(q,
 	    &(struct jet_letter){ q->aside, subject, h, f.data, f.len });
 	free(h);
-	buf_release(&output);
 	return rc == -1 && errno == EMSGSIZE ? queue_fail(EMSGSIZE, "message %"
-	    PRIu64 " is too large to become a dead letter", r->seq) : rc;
+	    PRIu64 " is too large to become a dead letter; take it with "
+	    "qpop without a command", r->seq) : rc;
 }
 
 /* --- the list of them ---------------------------------------------------- */
-
-struct json_object *
-jet_list_dead(struct jet *q, uint32_t group, uint64_t offset)
-{
-	struct json_object *a;
-	char filter[JET_SUBJECT_MAX];
-	uint64_t replicas;
-
-	snprintf(filter, sizeof(filter), "dsqaside.%s.dead.%u.>", q->name, group);
-	a = jet_subjects(q, q->aside, filter, offset);
-	replicas = json_u64(json_get(a, "config"), "num_replicas");
-	if (a != NULL && replicas < q->replicas)
-		jet_warn(q, JET_WARN_REPLICAS, "dead letters have %" PRIu64
-		    " replicas, messages %u; run qctl set replicas=%u",
-		    replicas, q->replicas, q->replicas);
-	return a;
-}
 
 static int
 ascending(const void *a, const void *b)
@@ -150,91 +109,60 @@ ascending(const void *a, const void *b)
 }
 
 static int
-add_numbers(struct jet *q, struct json_object *subjects, size_t cnt)
+add_number(struct jet *q, const char *subject)
 {
-	uint64_t *more = reallocarray(q->dead, q->dead_cnt + cnt + 1,
-	    sizeof(*more));
-
-	if (more == NULL)
+	if (array_room(&q->dead, q->dead_cnt, &q->dead_cap, sizeof(*q->dead)) == -1)
 		return -1;
-	q->dead = more;
-	json_object_object_foreach(subjects, name, value) {
-		(void)value;
-		q->dead[q->dead_cnt++] = strtoull(strrchr(name, '.') + 1, NULL,
-		    10);
-	}
+	q->dead[q->dead_cnt++] = strtoull(strrchr(subject, '.') + 1, NULL, 10);
 	return 0;
 }
 
-static int
-list_dead(struct jet *q, uint32_t group)
+int
+jet_count_dead(struct jet *q, uint32_t group, uint64_t *cnt)
 {
-	struct json_object *a, *subjects;
-	size_t cnt;
-	int rc;
+	char filter[JET_SUBJECT_MAX];
+	uint64_t replicas;
 
-	q->dead_cnt = 0;
-	q->dead_group = group;
-	do {
-		if ((a = jet_list_dead(q, group, q->dead_cnt)) == NULL)
-			return -1;
-		subjects = json_get(json_get(a,
-		    "state"), "subjects");
-		cnt = subjects == NULL ? 0 :
-		    (size_t)json_object_object_length(subjects);
-		rc = cnt == 0 ? 0 : add_numbers(q, subjects, cnt);
-		json_object_put(a);
-	} while (rc == 0 && cnt > 0);
+	q->dead_cnt = q->dead_group = 0;
+	snprintf(filter, sizeof(filter), "dsqaside.%s.dead.%u.>", q->name, group);
+	if (jet_subjects(q, q->aside, filter, cnt == NULL ? add_number : NULL) == -1)
+		return -1;
+	if (cnt != NULL)
+		*cnt = json_u64(q->answer, "total");
+	else
+		q->dead_group = group;
 	if (q->dead_cnt > 0)
 		qsort(q->dead, q->dead_cnt, sizeof(*q->dead), ascending);
-	return rc;
+	replicas = json_u64(json_get(q->answer, "config"), "num_replicas");
+	if (replicas < q->replicas)
+		jet_warn(q, JET_WARN_REPLICAS, "dead letters have %" PRIu64
+		    " replicas, messages %u; run qctl set replicas=%u",
+		    replicas, q->replicas, q->replicas);
+	return 0;
 }
 
 /* --- one of them --------------------------------------------------------- */
 
-static const char *
-or_empty(const char *text)
-{
-	return text == NULL ? "" : text;
-}
-
+/* As get_dead(), and what the letter says. */
 static int
-living(struct jet *q, struct jet_form *stored, uint64_t seq,
-    struct queue_message *m)
-{
-	struct jet_form f = *stored;
-
-	f.subject = or_empty(stored->header(stored->from, "Dsq-Subject"));
-	f.seq = seq;
-	return jet_form_in(q, &f, m);
-}
-
-static int
-fill(struct jet *q, struct jet_form *stored, uint64_t seq,
+read_dead(struct jet *q, uint32_t group, uint64_t seq, struct jet_form *f,
     struct queue_dead *d)
 {
-	struct buf output = { 0 };
-	const char *text;
-	int rc;
+	int rc = get_dead(q, group, seq, f);
 
-	if (living(q, stored, seq, &d->m) == -1)
-		return -1;
-	d->died_ns = stored->ts_ns;
-	d->tries = strtoull(or_empty(stored->header(stored->from,
-	    "Dsq-Tries")), NULL, 10);
-	d->status = (int)strtol(or_empty(stored->header(stored->from,
-	    "Dsq-Status")), NULL, 10);
-	(void)strlcpy(d->reason, or_empty(stored->header(stored->from,
-	    "Dsq-Reason")), sizeof(d->reason));
-	d->output_len = 0;
-	text = stored->header(stored->from, "Dsq-Stderr");
-	rc = text == NULL ? 0 : jet_decode(&output, text, strlen(text));
-	if (rc == 1 && output.len <= sizeof(d->output)) {
-		memcpy(d->output, output.data, output.len);
-		d->output_len = output.len;
-	}
-	buf_release(&output);
-	return rc == -1 ? -1 : 0;
+	if (rc != 1)
+		return rc;
+	f->subject = jet_header(f, "Dsq-Subject", "");
+	jet_form_in(q, f, &d->m);
+	d->m.seq = seq;
+	d->died_ns = f->ts_ns;
+	d->tries = strtoull(jet_header(f, "Dsq-Tries", ""), NULL, 10);
+	d->status = (int)strtol(jet_header(f, "Dsq-Status", ""), NULL, 10);
+	(void)strlcpy(d->reason, jet_header(f, "Dsq-Reason", ""), sizeof(d->reason));
+	if (jet_decode((char *)d->output, sizeof(d->output),
+	    jet_header(f, "Dsq-Stderr", ""), &d->output_len) != (char *)d->output)
+		d->output_len = 0;
+	return 1;
 }
 
 int
@@ -246,109 +174,81 @@ jet_dead_next(struct queue *queue, uint32_t group, uint64_t *seq,
 	int rc;
 
 	/* The list may be older than the letter that the caller asks for. */
-	if (*seq != 0 && (rc = get_dead(q, group, *seq, &f)) != 0)
-		return rc == -1 || fill(q, &f, *seq, d) == -1 ? -1 : 1;
-	if ((*seq == 0 || q->dead_group != group) && list_dead(q, group) == -1)
+	if (*seq != 0 && (rc = read_dead(q, group, *seq, &f, d)) != 0)
+		return rc;
+	if ((*seq == 0 || q->dead_group != group) && jet_count_dead(q, group, NULL) == -1)
 		return -1;
-	for (size_t i = 0; i < q->dead_cnt; i++) {
-		if (q->dead[i] < *seq)
-			continue;
-		if ((rc = get_dead(q, group, q->dead[i], &f)) == 0)
-			continue;	/* gone meanwhile */
-		*seq = q->dead[i];
-		return rc == -1 || fill(q, &f, *seq, d) == -1 ? -1 : 1;
-	}
+	for (size_t i = 0; i < q->dead_cnt; i++)
+		if (q->dead[i] >= *seq &&	/* and not gone meanwhile */
+		    (rc = read_dead(q, group, q->dead[i], &f, d)) != 0) {
+			*seq = q->dead[i];
+			return rc;
+		}
 	return 0;
 }
 
+/*
+ * At the end, with its key and the id it had, also if that was the default.  The
+ * server may remember that id, so the dead letter gives it another.
+ */
 static int
-remove_one(struct queue *queue, uint32_t group, uint64_t seq)
+requeue(struct queue *queue, uint32_t group, uint64_t seq)
 {
 	struct jet *q = jet_of(queue);
-	uint64_t n = 1;
-
-	if (jet_discard(q, q->aside, &n, "{\"filter\":\"" DEAD "\"}", q->name,
-	    group, seq) == -1)
-		return -1;
-	errno = ENOMSG;
-	return n > 0 ? 0 : -1;
-}
-
-/* The server may remember its old id, so the dead letter gives it another. */
-static int
-push_anew(struct jet *q, const struct queue_message *m, struct jet_form *dead)
-{
-	struct jet_out out = { .usual = false };
-	char id[48];
-	const char *ours[2 + 7] = { "Nats-Msg-Id", id }, **h = NULL;
-	uint64_t most = json_u64(q->config, "max_msgs"), room;
-	int rc = -1;
-
-	if ((most != 0 || jet_bytes_left(q) != UINT64_MAX) && jet_read(q) == -1)
-		return -1;
-	if (most != 0 && q->messages >= most)	/* see answer_one() in push.c */
-		return queue_fail(EAGAIN, "the queue is full");
-	room = jet_bytes_left(q);
-	snprintf(id, sizeof(id), "r%" PRIu64 "-%" PRIx64, dead->seq,
-	    (uint64_t)dead->ts_ns);
-	if (jet_form_out(q, m, 0, &out) == 0) {
-		out.headers[0] = "Dsq-Msg-Id";
-		memcpy(ours + 2, out.headers, sizeof(out.headers));
-		out.letter.headers = h = jet_keep_headers(dead, ours);
-	}
-	if (h != NULL && jet_room_for(q, &out.letter, &room) == 0)
-		rc = jet_store(q, &out.letter, true);
-	free(h);
-	jet_out_release(&out);
-	return rc;
-}
-
-/* At the end, with its key and the id it had, also if that was the default. */
-static int
-requeue_one(struct queue *queue, uint32_t group, uint64_t seq)
-{
-	struct jet *q = jet_of(queue);
-	struct queue_message m;
+	struct queue_dead d;
 	struct jet_form f;
-	char id[QUEUE_ID_MAX];
+	struct jet_out out;
+	char id[48], old_id[QUEUE_ID_MAX];
+	const char *ours[2 + 7] = { "Nats-Msg-Id", id }, **h;
+	uint64_t most = json_u64(q->config, "max_msgs"), room;
 	int rc;
 
 	if (q->set.groups_cnt > 1)
 		return queue_fail(ENOTSUP, "a dead letter of one group would "
 		    "come to all of them");
-	if ((rc = get_dead(q, group, seq, &f)) != 1) {
-		if (rc == 0)
-			errno = ENOMSG;
-		return -1;
+	if ((rc = read_dead(q, group, seq, &f, &d)) != 1)
+		return rc == 0 ? fail_with(ENOMSG) : -1;
+	if (q->set.closed)
+		return fail_with(ESHUTDOWN);
+	if (d.m.id == NULL) {
+		queue_default_id(queue, &d.m, old_id);
+		d.m.id = old_id;
+		d.m.id_len = strlen(old_id);
 	}
-	if (q->set.closed) {
-		errno = ESHUTDOWN;
+	if (((most != 0 || jet_bytes_left(q) != UINT64_MAX) && jet_read(q) == -1) ||
+	    jet_form_out(q, &d.m, 0, &out) == -1)
 		return -1;
-	}
-	if (living(q, &f, seq, &m) == -1)
-		return -1;
-	if (m.id == NULL) {
-		queue_default_id(queue, &m, id);
-		m.id = id;
-		m.id_len = strlen(id);
-	}
-	if (push_anew(q, &m, &f) == -1)
-		return -1;
-	return remove_one(queue, group, seq);
+	if (most != 0 && q->messages >= most)	/* see answer_one() in push.c */
+		return queue_fail(EAGAIN, "the queue is full");
+	room = jet_bytes_left(q);
+	snprintf(id, sizeof(id), "r%" PRIu64 "-%" PRIx64, f.seq, (uint64_t)f.ts_ns);
+	out.headers[0] = "Dsq-Msg-Id";
+	memcpy(ours + 2, out.headers, sizeof(out.headers));
+	out.letter.headers = h = jet_keep_headers(&f, ours);
+	rc = h == NULL || jet_room_for(q, &out.letter, &room) == -1 ? -1 :
+	    jet_store(q, &out.letter, true);
+	free(h);
+	return rc;
 }
 
 int
 jet_dead_many(struct queue *queue, uint32_t group, bool back,
     const uint64_t *seqs, int *errnums, size_t cnt)
 {
+	struct jet *q = jet_of(queue);
+	char subject[JET_SUBJECT_MAX];
+
 	for (size_t i = 0; i < cnt; i++) {
+		uint64_t n = 1;
+		int rc = back ? requeue(queue, group, seqs[i]) : 0;
+
 		errnums[i] = 0;
-		if ((back ? requeue_one(queue, group, seqs[i]) :
-		    remove_one(queue, group, seqs[i])) == 0)
-			continue;
-		if (errno != ENOMSG && errno != EEXIST)
+		snprintf(subject, sizeof(subject), DEAD, q->name, group, seqs[i]);
+		if (rc == -1 ? errno != ENOMSG :
+		    jet_discard(q, q->aside, subject, 0, &n) == -1)
 			return -1;
-		errnums[i] = errno;
+		if (rc == -1 || n == 0)
+			errnums[i] = ENOMSG;
 	}
 	return 0;
 }

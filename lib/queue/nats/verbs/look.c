@@ -2,8 +2,6 @@
 
 #include "verbs.h"
 
-#include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,15 +18,15 @@ count_group(struct jet *q, uint32_t group, struct queue_group_stats *g)
 	*g = (struct queue_group_stats){ .group = group };
 	if (jet_look_at_parts(q, group) == -1)
 		return -1;
-	for (unsigned int i = 0; i <= q->set.parts; i++)
-		g->depth += q->parts[i].pending + q->parts[i].out;
-	if (g->depth != q->messages && jet_correct_parts(q) == -1)
+	if (jet_known(q) != q->messages && jet_correct_parts(q) == -1)
 		return -1;
 	for (unsigned int i = 0; i <= q->set.parts; i++) {
 		g->ready += q->parts[i].pending;
 		g->in_flight += q->parts[i].out;
 	}
 	g->depth = g->ready + g->in_flight;
+	g->oldest_ns = g->depth == 0 ? 0 : q->first_ns;
+	(void)strlcpy(g->name, q->set.groups[group - 1], sizeof(g->name));
 	return 0;
 }
 
@@ -54,23 +52,6 @@ jet_depth(struct queue *queue, uint32_t group, uint64_t *depth)
 	return 0;
 }
 
-static int
-group_stats(struct jet *q, uint32_t group, struct queue_group_stats *g)
-{
-	struct json_object *a;
-
-	if (count_group(q, group, g) == -1)
-		return -1;
-	g->oldest_ns = g->depth == 0 ? 0 : q->first_ns;
-	snprintf(g->name, sizeof(g->name), "%s", q->set.groups[group - 1]);
-	if (q->set.made == 0)
-		return 0;		/* no message can have died yet */
-	a = jet_list_dead(q, group, INT32_MAX);		/* only their number */
-	g->dead = json_u64(a, "total");
-	json_object_put(a);
-	return a == NULL ? -1 : 0;
-}
-
 int
 jet_stats(struct queue *queue, struct queue_stats *st)
 {
@@ -91,7 +72,9 @@ jet_stats(struct queue *queue, struct queue_stats *st)
 		return -1;
 	st->groups_cnt = q->set.groups_cnt;
 	for (uint32_t g = 1; g <= q->set.groups_cnt; g++) {
-		if (group_stats(q, g, &st->groups[g - 1]) == -1) {
+		/* Until the queue is made, no message can have died. */
+		if (count_group(q, g, &st->groups[g - 1]) == -1 || (q->set.made != 0 &&
+		    jet_count_dead(q, g, &st->groups[g - 1].dead) == -1)) {
 			free(st->groups);
 			st->groups = NULL;
 			return -1;
@@ -114,11 +97,10 @@ jet_browse(struct queue *queue, uint32_t group, uint64_t *pos,
 
 	if (*pos == 0 && jet_look_at_parts(q, group) == -1)
 		return -1;
-	if ((rc = jet_next(q, *pos + 1, NULL, &f)) != 1)
+	if ((rc = jet_get(q, *pos + 1, ">", &f)) != 1)
 		return rc;
 	*pos = f.seq;
-	if (jet_form_in(q, &f, m) == -1)
-		return -1;
+	jet_form_in(q, &f, m);
 	/* A finished message stays until the other groups have finished it. */
 	p = &q->parts[jet_part_in(q, f.subject, NULL)];
 	*state = q->set.groups_cnt > 1 && f.seq <= p->floor ? QUEUE_FINISHED :

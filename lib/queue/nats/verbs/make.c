@@ -11,46 +11,28 @@
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/num.h"
 
 #define REPLICAS_WANTED	3
 #define MAKING_NS	(5 * NUM_NS_PER_S)	/* others take no longer */
+/* Settings of both streams; arguments: its name, the first two words of subjects. */
+#define STREAM		"\"name\":\"%s\",\"subjects\":[\"%s.%s.>\"],"	\
+			"\"storage\":\"file\",\"discard\":\"new\""
 
 /* --- making -------------------------------------------------------------- */
-
-static struct json_object *
-stream_config(const struct jet *q, const char *name, const char *subjects)
-{
-	struct json_object *c = json_object_new_object(),
-	    *list = json_object_new_array();
-	char text[JET_SUBJECT_MAX];
-
-	snprintf(text, sizeof(text), "%s.%s.>", subjects, q->name);
-	json_object_array_add(list, json_object_new_string(text));
-	json_put_text(c, "name", name);
-	json_put(c, "subjects", list);
-	json_put_text(c, "storage", "file");
-	json_put_text(c, "discard", "new");
-	return c;
-}
 
 int
 jet_make_aside(struct jet *q)
 {
-	struct json_object *c;
+	int rc = jet_info(q, q->aside);
 
-	if (jet_do(q, "STREAM.INFO", q->aside, NULL) == 0)
-		return 0;
-	if (errno != EBADMSG)
-		return -1;
-	c = stream_config(q, q->aside, "dsqaside");
-	json_put_u64(c, "num_replicas", q->replicas);
-	json_put_u64(c, "max_bytes", json_u64(q->config, "max_bytes"));
-	return jet_do(q, "STREAM.CREATE", q->aside, c) == -1 &&
-	    errno != EEXIST ? -1 : 0;
+	if (rc == -1 && errno == EBADMSG)
+		rc = jet_api(q, "STREAM.CREATE", q->aside, "{" STREAM ",\"num_replicas\":"
+		    "%u,\"max_bytes\":%" PRIu64 "}", q->aside, "dsqaside", q->name,
+		    q->replicas, json_u64(q->config, "max_bytes"));
+	return rc == -1 && errno != EEXIST ? -1 : 0;
 }
 
 /*
@@ -60,22 +42,15 @@ jet_make_aside(struct jet *q)
 static int
 discard_leftovers(struct jet *q)
 {
-	struct json_object *a;
 	uint64_t last, cnt;
-	bool unmade;
 
-	if (jet_last_aside(q, &last) == -1)
+	if (jet_last_aside(q, &last) == -1 || (last > 0 && jet_info(q, q->stream) == -1))
 		return -1;
-	if (last == 0)
+	if (last == 0 || json_u64(json_get(q->answer, "state"), "last_seq") != 0 ||
+	    strstr(json_text(json_get(q->answer, "config"), "description"),
+	    " made=0") == NULL)
 		return 0;
-	if ((a = jet_api(q, "STREAM.INFO", q->stream, "")) == NULL)
-		return -1;
-	unmade = strstr(json_text(json_get(a, "config"),
-	    "description"), " made=0") != NULL &&
-	    json_u64(json_get(a, "state"), "last_seq") == 0;
-	json_object_put(a);
-	return !unmade ? 0 :
-	    jet_discard(q, q->aside, &cnt, "{\"seq\":%" PRIu64 "}", last + 1);
+	return jet_discard(q, q->aside, "", last + 1, &cnt);
 }
 
 /* The dead letters' stream, the consumers, and then the gate is opened. */
@@ -94,19 +69,7 @@ jet_finish(struct jet *q)
 		if (jet_make_consumers(q, &all) == -1)
 			return -1;
 	q->set.made = 1;
-	return jet_save(q);
-}
-
-/* Until somebody has made it to its end, or is too late for that. */
-static int
-wait_for_maker(struct jet *q)
-{
-	struct mono end = mono_after(MAKING_NS);
-	int rc;
-
-	while ((rc = jet_read(q)) == 0 && q->set.made == 0 && !mono_passed(end))
-		(void)line_wait(q->line, 1, -1, mono_after(MAKING_NS / 100));
-	return rc;
+	return jet_save(q, false);
 }
 
 /*
@@ -118,35 +81,34 @@ take_over(struct jet *q)
 {
 	struct jet_setting s = q->set;
 	struct json_object *config = json_object_get(q->config);
-	int rc = wait_for_maker(q);
+	struct mono end = mono_after(MAKING_NS);
+	int rc;
 
-	if (rc == 0 && (q->set.made != 0 || memcmp(&s.parts, &q->set.parts,
-	    offsetof(struct jet_setting, groups) -
-	    offsetof(struct jet_setting, parts)) != 0)) {
-		errno = EEXIST;
-		rc = -1;
-	}
-	if (rc == 0) {
-		json_put_u64(config, "num_replicas", q->replicas);
-		json_object_put(q->config);
-		q->config = json_object_get(config);
-	}
-	json_object_put(config);
-	return rc;
+	while ((rc = jet_read(q)) == 0 && q->set.made == 0 && !mono_passed(end))
+		(void)line_wait(q->line, 1, -1, mono_after(MAKING_NS / 100));
+	json_object_put(q->config);
+	q->config = config;
+	if (rc == -1)
+		return -1;
+	json_put_u64(config, "num_replicas", q->replicas);
+	return memcmp(&s.parts, &q->set.parts, offsetof(struct jet_setting, groups) -
+	    offsetof(struct jet_setting, parts)) == 0 ? 0 : fail_with(EEXIST);
 }
 
 /* As many replicas as asked for; else three where there are three servers. */
 static int
-make_stream(struct jet *q, struct json_object *config, bool asked)
+make_stream(struct jet *q, struct json_object *config)
 {
+	bool asked = json_get(config, "num_replicas") != NULL;
+
 	if (!asked)
 		json_put_u64(config, "num_replicas", REPLICAS_WANTED);
-	if (jet_do(q, "STREAM.CREATE", q->stream, json_object_get(config)) == 0)
+	if (jet_do(q, "STREAM.CREATE", q->stream, config) == 0)
 		return 0;
 	if (asked || errno != JET_EREPLICAS)
 		return -1;
 	json_put_u64(config, "num_replicas", 1);
-	return jet_do(q, "STREAM.CREATE", q->stream, json_object_get(config));
+	return jet_do(q, "STREAM.CREATE", q->stream, config);
 }
 
 static int
@@ -161,8 +123,7 @@ take_groups(struct jet_setting *s, const char *list)
 		    strspn(list, "abcdefghijklmnopqrstuvwxyz"
 		    "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") < len)
 			return queue_fail(EINVAL, "groups=: no such value");
-		memcpy(s->groups[s->groups_cnt], list, len);
-		s->groups[s->groups_cnt++][len] = '\0';
+		(void)strlcpy(s->groups[s->groups_cnt++], list, len + 1);
 		if (list[len] == '\0')
 			return 0;
 	}
@@ -175,38 +136,33 @@ take_groups(struct jet_setting *s, const char *list)
 static int
 check_groups(struct jet *q)
 {
-	struct json_object *a = jet_api(q, "INFO", "", "");
-	bool safe = json_get(a, "reserved_storage") != NULL;
-
-	if (a == NULL)
+	if (jet_api(q, "INFO", "", "{}") == -1)
 		return -1;
-	json_object_put(a);
-	return safe ? 0 : queue_fail(ENOTSUP, "this server would lose messages "
-	    "of several groups; use version 2.10.27 or later");
+	return json_get(q->answer, "reserved_storage") != NULL ? 0 :
+	    queue_fail(ENOTSUP, "this server would lose messages of several groups; "
+	    "use version 2.10.27 or later");
 }
 
 static int
 make(struct jet *q, const struct queue_create *how)
 {
 	struct jet_setting *s = &q->set;
-	bool asked;
+	char text[2 * JET_SUBJECT_MAX];
 
 	jet_default_settings(s);
-	q->config = stream_config(q, q->stream, "dsqueue");
-	if (take_groups(s, how == NULL || how->groups == NULL ? "main" :
-	    how->groups) == -1 || (how != NULL &&
-	    jet_take_attributes(q->config, s, how->attributes) == -1) ||
+	if (take_groups(s, how->groups == NULL ? "main" : how->groups) == -1)
+		return -1;
+	snprintf(text, sizeof(text), "{" STREAM ",\"retention\":\"%s\"}", q->stream,
+	    "dsqueue", q->name, s->groups_cnt == 1 ? "workqueue" : "interest");
+	if ((q->config = json_tokener_parse(text)) == NULL)
+		return fail_with(ENOMEM);
+	if (jet_take_attributes(q, how->attributes) == -1 ||
 	    jet_write_settings(q) == -1 ||
-	    (s->max_bytes != 0 && jet_reserve(q) == -1))
+	    (s->max_bytes != 0 && jet_reserve(q) == -1) ||
+	    (s->groups_cnt > 1 && check_groups(q) == -1))
 		return -1;
-	if (s->groups_cnt > 1 && check_groups(q) == -1)
-		return -1;
-	json_put(q->config, "retention", json_object_new_string(
-	    s->groups_cnt == 1 ? "workqueue" : "interest"));
-	asked = json_get(q->config, "num_replicas") != NULL;
-	if (make_stream(q, q->config, asked) == -1)
-		return errno == EEXIST && take_over(q) == 0 ? jet_finish(q) :
-		    -1;
+	if (make_stream(q, q->config) == -1)
+		return errno == EEXIST && take_over(q) == 0 ? jet_finish(q) : -1;
 	return jet_read(q) == -1 ? -1 : jet_finish(q);
 }
 
@@ -218,9 +174,9 @@ jet_create(const char *path, const struct queue_create *how)
 	struct jet *q;
 	int rc;
 
-	if (jet_connect(&q, path) == -1)
+	if ((q = jet_connect(path)) == NULL)
 		return -1;
-	rc = make(q, how);
+	rc = make(q, how != NULL ? how : &(struct queue_create){ 0 });
 	jet_disconnect(q);
 	return rc;
 }
@@ -232,20 +188,17 @@ jet_remove(const char *path)
 	bool gone;
 	int rc;
 
-	if (jet_connect(&q, path) == -1)
+	if ((q = jet_connect(path)) == NULL)
 		return -1;
 	rc = jet_read(q);
 	if (rc == 0 || errno == EPROTONOSUPPORT)
-		rc = jet_do(q, "STREAM.DELETE", q->stream, NULL);
+		rc = jet_api(q, "STREAM.DELETE", q->stream, "{}");
 	/* Only dead letters are left of a removal that was interrupted. */
 	gone = rc == -1 && errno == ENOENT;
-	if (rc == 0 || gone) {
-		rc = jet_do(q, "STREAM.DELETE", q->aside, NULL);
-		if (rc == -1 && errno == EBADMSG) {
-			errno = ENOENT;
-			rc = gone ? -1 : 0;
-		}
-	}
+	if (rc == 0 || gone)
+		rc = jet_api(q, "STREAM.DELETE", q->aside, "{}");
+	if (rc == -1 && errno == EBADMSG)
+		rc = gone ? fail_with(ENOENT) : 0;
 	jet_disconnect(q);
 	return rc;
 }

@@ -13,55 +13,70 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "lib/random.h"
 
-#define TRIES	"dsqaside.%s.try.%" PRIu32 ".%u.%" PRIu64 "-%" PRId64
 #define BUNCH	64U		/* notes of a partition that one purge removes */
+
+static const char *
+tries_of(const struct jet *q, const struct jet_reply *r, char subject[JET_SUBJECT_MAX])
+{
+	snprintf(subject, JET_SUBJECT_MAX, "dsqaside.%s.try.%" PRIu32 ".%u.%" PRIu64
+	    "-%" PRId64, q->name, q->group, r->part, r->seq, r->ts_ns);
+	return subject;
+}
 
 int
 jet_read_tries(struct jet *q, struct jet_held *h)
 {
 	struct jet_form f;
-	int rc = h->r.delivered == 1 ? 0 : jet_get(q, q->aside, &f,
-	    "{\"last_by_subj\":\"" TRIES "\"}", q->name, q->group, h->r.part,
-	    h->r.seq, h->r.ts_ns);
+	char subject[JET_SUBJECT_MAX];
+	int rc = h->r.delivered == 1 ? 0 :
+	    jet_get_aside(q, tries_of(q, &h->r, subject), &f);
 
 	h->attempt = 1 + (rc == 1 ? (uint32_t)strtoul(f.data, NULL, 10) : 0);
 	h->noted = rc == 1;
 	return rc == -1 ? -1 : 0;
 }
 
-int
-jet_note(struct jet *q, struct jet_held *h, bool tried, const char *answer)
+static int
+send_note(struct jet_ask *ask, const char *answer)
 {
+	struct jet *q = ask->q;
+	struct jet_held *h = held_of((struct queue_extent *)ask->arg + ask->i);
 	char subject[JET_SUBJECT_MAX], text[16];
 
-	if (!tried && jet_note_untried(q, &h->r, h->started ? NULL : answer) == -1)
+	if (!h->started)
+		return jet_note_untried(q, &h->r, answer);
+	if (!h->tried && jet_note_untried(q, &h->r, NULL) == -1)
 		return -1;
-	if (!tried && !h->started)
-		return 0;
-	h->started = h->noted = true;
-	snprintf(subject, sizeof(subject), TRIES, q->name, q->group, h->r.part,
-	    h->r.seq, h->r.ts_ns);
-	snprintf(text, sizeof(text), "%" PRIu32, h->attempt - !tried);
-	return line_send(q->line, subject, answer, NULL, text, strlen(text));
+	h->noted = true;
+	snprintf(text, sizeof(text), "%" PRIu32, h->attempt - !h->tried);
+	return line_say(q->line, tries_of(q, &h->r, subject), answer, text);
 }
 
 /* A full account gets room only from its consumers, so they go on. */
-int
-jet_noted(struct jet *q, void *arg, size_t i, struct line_msg *m)
+static int
+noted(struct jet_ask *ask, struct line_msg *m)
 {
-	struct jet_ahead a;
-	int rc = jet_stored(q, q->aside, m, &a);
+	int rc = jet_stored(ask->q, ask->q->aside, m, &(struct jet_ahead){ 0 });
 
-	(void)arg;
-	(void)i;
 	if (rc != JET_FAIL || (errno != EAGAIN && errno != ENOSPC))
 		return rc;
-	jet_warn(q, JET_WARN_TRIES, "tries are not counted: %s", queue_why(errno));
+	jet_warn(ask->q, JET_WARN_TRIES, "tries are not counted: %s", queue_why(errno));
 	return JET_DONE;
+}
+
+int
+jet_count(struct jet *q, struct queue_extent *e, size_t cnt, bool tried)
+{
+	struct jet_ask ask = { .arg = e, .cnt = cnt, .send = send_note, .answer = noted };
+
+	for (size_t i = 0; i < cnt; i++) {
+		held_of(e + i)->tried = tried;
+		held_of(e + i)->started |= tried;
+	}
+	return jet_ask(q, &ask);
 }
 
 /*
@@ -96,9 +111,7 @@ jet_forget_tries(struct jet *q, const struct jet_held *h)
 		if (random64() % BUNCH == 0)
 			(void)jet_send_api(q, "STREAM.PURGE", q->aside, subject, NULL);
 	} else if (h->noted) {
-		snprintf(subject, sizeof(subject), TRIES, q->name, q->group,
-		    h->r.part, h->r.seq, h->r.ts_ns);
-		jet_forget(q, subject);
+		jet_forget(q, tries_of(q, &h->r, subject));
 	}
 	if (h->r.delivered > h->attempt) {
 		jet_notes_of(q, h->r.seq, subject);
@@ -111,13 +124,15 @@ int
 jet_sweep_notes(struct jet *q)
 {
 	static const char *const kinds[] = { "try", "back", "lease" };
+	char filter[JET_SUBJECT_MAX];
 	uint64_t last, cnt;
 
 	if (jet_last_aside(q, &last) == -1 || jet_read(q) == -1)
 		return -1;
-	for (size_t i = 0; i < 3 && last > 0 && q->messages == 0; i++)
-		if (jet_discard(q, q->aside, &cnt, "{\"filter\":\"dsqaside.%s.%s.>\","
-		    "\"seq\":%" PRIu64 "}", q->name, kinds[i], last + 1) == -1)
+	for (size_t i = 0; i < 3 && last > 0 && q->messages == 0; i++) {
+		snprintf(filter, sizeof(filter), "dsqaside.%s.%s.>", q->name, kinds[i]);
+		if (jet_discard(q, q->aside, filter, last + 1, &cnt) == -1)
 			return -1;
+	}
 	return 0;
 }

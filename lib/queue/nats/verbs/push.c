@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/array.h"
 #include "lib/crc.h"
 
 #define HEADERS_MAX	1024U		/* of a usual message, and its subject */
@@ -29,41 +30,27 @@ struct pushing {
 
 /* --- one by one within a key --------------------------------------------- */
 
-/* follows[i]: the next message of the same key. */
-static int
+/* follows[i]: the next message of the same key.  It has room for 3 * cnt. */
+static void
 chain(const struct pushing *p, size_t cnt, uint32_t *follows)
 {
-	size_t size = 16, at;
-	uint64_t *hashes;
-	uint32_t *last;
-	int rc = -1;
+	uint32_t *next = follows + cnt;		/* a hash table of the keys */
 
-	while (size < 2 * cnt)
-		size *= 2;
-	hashes = calloc(size, sizeof(*hashes));
-	last = calloc(size, sizeof(*last));
-	if (hashes == NULL || last == NULL)
-		goto out;
-	for (size_t i = 0; i < cnt; i++) {
-		const struct queue_message *m = &p->m[p->asked[i]];
-		uint64_t h;
+	memset(follows, 0, 3 * cnt * sizeof(*follows));
+	for (size_t i = cnt, at; i-- > 0;) {
+		const struct queue_message *m = &p->m[p->asked[i]], *o;
 
-		follows[i] = UINT32_MAX;
 		if (m->key == NULL)
 			continue;
-		h = hash64(m->key, m->key_len, 0) | 1;	/* 0: free */
-		for (at = h & (size - 1); hashes[at] != 0 && hashes[at] != h;)
-			at = (at + 1) & (size - 1);
-		if (hashes[at] == h)
-			follows[last[at]] = (uint32_t)i;
-		hashes[at] = h;
-		last[at] = (uint32_t)i;
+		for (at = hash64(m->key, m->key_len, 0); next[at %= 2 * cnt] != 0; at++) {
+			o = &p->m[p->asked[next[at]]];
+			if (o->key_len == m->key_len &&
+			    memcmp(o->key, m->key, m->key_len) == 0)
+				break;
+		}
+		follows[i] = next[at];
+		next[at] = (uint32_t)i;
 	}
-	rc = 0;
-out:
-	free(hashes);
-	free(last);
-	return rc;
 }
 
 /* --- the server's part --------------------------------------------------- */
@@ -77,15 +64,15 @@ form(struct jet *q, struct pushing *p, size_t i)
 }
 
 static int
-send_one(struct jet *q, void *arg, size_t i, const char *reply)
+send_one(struct jet_ask *ask, const char *reply)
 {
-	struct pushing *p = arg;
+	struct pushing *p = ask->arg;
 	const struct jet_letter *l = &p->out.letter;
 
-	if (form(q, p, i) == -1 || line_send(q->line, l->subject, reply,
+	if (form(ask->q, p, ask->i) == -1 || line_send(ask->q->line, l->subject, reply,
 	    l->headers, l->data, l->len) == -1)
 		return -1;
-	q->ahead[p->asked[i]].unanswered++;
+	ask->q->ahead[p->asked[ask->i]].unanswered++;
 	return 0;
 }
 
@@ -95,17 +82,17 @@ send_one(struct jet *q, void *arg, size_t i, const char *reply)
  * answered, none is: we choose another id, or wait if the id is the user's.
  */
 static int
-answer_one(struct jet *q, void *arg, size_t i, struct line_msg *m)
+answer_one(struct jet_ask *ask, struct line_msg *m)
 {
-	struct pushing *p = arg;
-	struct jet_ahead *a = &q->ahead[p->asked[i]];
-	int rc = jet_stored(q, q->stream, m, a);
+	struct pushing *p = ask->arg;
+	struct jet_ahead *a = &ask->q->ahead[p->asked[ask->i]];
+	int rc = jet_stored(ask->q, ask->q->stream, m, a);
 
 	a->unanswered -= a->unanswered > 0;
 	if (rc == JET_UNKNOWN && a->duplicate && a->refused &&
 	    a->unanswered == 0) {
 		a->renamed++;
-		a->refused = p->m[p->asked[i]].id != NULL;
+		a->refused = p->m[p->asked[ask->i]].id != NULL;
 		return a->refused ? queue_fail(EAGAIN, "the queue was full, and the "
 		    "server refuses that id until dedup-time is over") : JET_WAIT;
 	}
@@ -115,7 +102,7 @@ answer_one(struct jet *q, void *arg, size_t i, struct line_msg *m)
 	}
 	/* What is refused for good may be so because the queue was closed. */
 	if (rc == JET_FAIL && errno == EMSGSIZE)
-		q->stale = true;
+		ask->q->stale = true;
 	return rc;
 }
 
@@ -132,24 +119,9 @@ check(const struct jet *q, const struct queue_message *m, int flags,
 		return queue_fail(ENOTSUP, "record %" PRIu64 ": a server cannot "
 		    "delay a message (-D)", no);
 	if (m->payload_len + m->key_len + m->id_len + HEADERS_MAX >
-	    line_payload_max(q->line)) {
-		errno = EMSGSIZE;
-		return -1;
-	}
+	    line_payload_max(q->line))
+		return fail_with(EMSGSIZE);
 	return 0;
-}
-
-/* How many messages of b the server could take; errno says why not the next. */
-static size_t
-unpack(struct jet *q, const struct queue_batch *b, int flags,
-    struct queue_message *m)
-{
-	size_t pos = 0, cnt = 0;
-
-	while (cnt < b->count && queue_batch_next(b, &pos, &m[cnt]) == 1 &&
-	    check(q, &m[cnt], flags, q->pushed + cnt + 1) == 0)
-		cnt++;
-	return cnt;
 }
 
 /*
@@ -190,41 +162,27 @@ publish(struct jet *q, struct pushing *p, size_t cnt)
 {
 	struct jet_ask ask = { .arg = p, .send = send_one,
 	    .answer = answer_one, .change = true };
-	uint32_t *follows = calloc(cnt + 1, sizeof(*follows));
-	uint32_t *todo = calloc(cnt + 1, sizeof(*todo));
-	int rc = follows == NULL || todo == NULL ? -1 : 0;
+	uint32_t *todo = calloc(4 * cnt + 1, sizeof(*todo));
 	size_t left = 0;
+	int rc = 0;
 
-	for (uint32_t i = 0; rc == 0 && i < cnt; i++)
+	if (todo == NULL)
+		return -1;
+	for (uint32_t i = 0; i < cnt; i++)
 		if (q->ahead[i].seq == 0)
 			todo[left++] = i;
-	ask.follows = follows;
+	ask.follows = todo + cnt;
 	for (size_t at = 0; rc == 0 && at < left; at += ask.cnt) {
 		p->asked = todo + at;
 		ask.cnt = left - at;
-		if (worth_sending(q, p, &ask.cnt) == -1 ||
-		    chain(p, ask.cnt, follows) == -1 || jet_ask(q, &ask) == -1)
-			rc = -1;
+		if ((rc = worth_sending(q, p, &ask.cnt)) == -1)
+			break;
+		chain(p, ask.cnt, todo + cnt);
+		rc = jet_ask(q, &ask);
 	}
 	free(todo);
-	free(follows);
 	q->full = rc == -1 && errno == EAGAIN;
 	return rc;
-}
-
-static int
-cover(struct jet *q, size_t cnt)
-{
-	struct jet_ahead *more;
-
-	if (cnt <= q->ahead_cnt)
-		return 0;
-	if ((more = reallocarray(q->ahead, cnt, sizeof(*more))) == NULL)
-		return -1;
-	memset(more + q->ahead_cnt, 0, (cnt - q->ahead_cnt) * sizeof(*more));
-	q->ahead = more;
-	q->ahead_cnt = cnt;
-	return 0;
 }
 
 /* What came of the batch, and what the caller is to know of it. */
@@ -249,56 +207,49 @@ tell(struct jet *q, const struct pushing *p, size_t cnt,
 	q->pushed += out->done;
 }
 
-/*
- * With several groups the server keeps only what some consumer still wants:
- * for a missing one it would drop the message.
- */
-static int
-check_consumers(const struct jet *q)
-{
-	if (q->set.groups_cnt == 1 || q->set.made == 0 ||
-	    q->consumers >= q->set.groups_cnt * (q->set.parts + 1))
-		return 0;
-	return queue_fail(EBADMSG, "consumers of stream %s are missing; run "
-	    "qctl repair", q->stream);
-}
-
 int
 jet_push(struct queue *queue, struct queue_batch *b, int flags,
     struct queue_pushed *out, uint64_t *seqs)
 {
 	struct jet *q = jet_of(queue);
 	struct pushing p = { 0 };
-	size_t cnt;
-	int rc, errnum;
+	size_t cnt = 0, pos = 0;
+	int errnum;
 
 	*out = (struct queue_pushed){ 0 };
 	if (b->count == 0)
 		return 0;
 	if (jet_refresh(q) == -1)
 		return -1;
-	if (q->set.closed) {
-		errno = ESHUTDOWN;
+	if (q->set.closed)
+		return fail_with(ESHUTDOWN);
+	if (jet_check_settings(q, false) == -1)
 		return -1;
-	}
-	if (jet_check_settings(q) == -1 || check_consumers(q) == -1)
+	/*
+	 * With several groups the server keeps only what some consumer still wants:
+	 * for a missing one it would drop the message.
+	 */
+	if (q->set.groups_cnt > 1 && q->set.made != 0 &&
+	    q->consumers < q->set.groups_cnt * (q->set.parts + 1))
+		return queue_fail(EBADMSG, "consumers of stream %s are missing; run "
+		    "qctl repair", q->stream);
+	while (q->ahead_cnt < b->count &&
+	    array_room(&q->ahead, q->ahead_cnt, &q->ahead_cap, sizeof(*q->ahead)) == 0)
+		q->ahead[q->ahead_cnt++] = (struct jet_ahead){ 0 };
+	if (q->ahead_cnt < b->count || (p.m = calloc(b->count, sizeof(*p.m))) == NULL)
 		return -1;
-	if (cover(q, b->count) == -1 ||
-	    (p.m = calloc(b->count, sizeof(*p.m))) == NULL)
-		return -1;
-	cnt = unpack(q, b, flags, p.m);
+	/* As many as the server could take; errno says why not the next. */
+	while (cnt < b->count && queue_batch_next(b, &pos, &p.m[cnt]) == 1 &&
+	    check(q, &p.m[cnt], flags, q->pushed + cnt + 1) == 0)
+		cnt++;
 	errnum = errno;
-	if ((rc = publish(q, &p, cnt)) == -1)
+	if (publish(q, &p, cnt) == -1)
 		errnum = errno;
-	if (cnt < b->count)
-		rc = -1;
 	tell(q, &p, cnt, out, seqs);
-	jet_out_release(&p.out);
 	free(p.m);
+	if (out->done == b->count)
+		return 0;
 	/* Too large for a closed queue, where nothing is small enough. */
-	if (rc == -1 && errnum == EMSGSIZE && q->stale &&
-	    jet_refresh(q) == 0 && q->set.closed)
-		errnum = ESHUTDOWN;
-	errno = errnum;
-	return rc;
+	return fail_with(errnum == EMSGSIZE && q->stale && jet_refresh(q) == 0 &&
+	    q->set.closed ? ESHUTDOWN : errnum);
 }

@@ -12,11 +12,12 @@
 static int
 settings_from_consumers(struct jet *q)
 {
-	struct json_object *a = jet_api(q, "CONSUMER.LIST", q->stream, "");
-	struct json_object *list = json_get(a, "consumers"), *c;
+	int rc = jet_api(q, "CONSUMER.LIST", q->stream, "{}");
+	struct json_object *list = json_get(q->answer, "consumers"), *c;
 	struct jet_setting *s = &q->set;
+	size_t len;
 
-	if (a == NULL)
+	if (rc == -1)
 		return -1;
 	jet_default_settings(s);
 	s->parts = 0;
@@ -30,13 +31,12 @@ settings_from_consumers(struct jet *q)
 		if (s->parts < strtoul(dash + 1, NULL, 10))
 			s->parts = strtoul(dash + 1, NULL, 10);
 		if (strcmp(dash, "-0") != 0 || s->groups_cnt == JET_GROUPS_MAX ||
-		    jet_decode(&q->key, name, (size_t)(dash - name)) != 1)
+		    jet_decode(q->key, sizeof(q->key), name, &len) == name)
 			continue;
 		snprintf(s->groups[s->groups_cnt++], sizeof(s->groups[0]), "%.*s",
-		    (int)q->key.len, (char *)q->key.data);
+		    (int)len - 2, q->key);
 		s->ack_wait_ns = json_u64(c, "ack_wait");
 	}
-	json_object_put(a);
 	if (s->parts == 0 || s->groups_cnt * (s->parts + 1) != q->consumers)
 		return queue_fail(ENOTDIR, "the description of stream %s is lost, "
 		    "and its consumers are not those of a queue", q->stream);
@@ -51,32 +51,25 @@ settings_from_consumers(struct jet *q)
 int
 jet_mend_description(struct jet *q)
 {
-	struct json_object *a = jet_api(q, "STREAM.INFO", q->aside, "");
-	int rc;
-
-	if (a == NULL)
+	if (jet_info(q, q->aside) == -1)
 		return errno == EBADMSG ? queue_fail(ENOTDIR, "not a queue") : -1;
-	rc = jet_read_settings(q, json_get(a, "config"));
-	json_object_put(a);
-	return rc == -1 && settings_from_consumers(q) == -1 ? -1 : jet_save(q);
+	return jet_read_settings(q, json_get(q->answer, "config")) == -1 &&
+	    settings_from_consumers(q) == -1 ? -1 : jet_save(q, false);
 }
 
 /* As dead letters they can be read, and requeued under a subject of ours. */
 static int
 bury_strays(struct jet *q, const char *subject)
 {
-	const struct queue_fate fate = { .kind = QUEUE_DIE, .reason = "subject" };
 	struct jet_reply r = { .seq = 0 };
 	struct jet_form f;
-	char text[64];
-	int rc;
+	int rc = jet_is_stray(q, subject);
 
-	while ((rc = jet_next(q, r.seq + 1, subject, &f)) == 1) {
+	while (rc == 1 && (rc = jet_get(q, r.seq + 1, subject, &f)) == 1) {
 		r = (struct jet_reply){ .seq = f.seq, .ts_ns = f.ts_ns };
-		snprintf(text, sizeof(text), "{\"seq\":%" PRIu64
-		    ",\"no_erase\":true}", r.seq);
-		if (jet_bury(q, &r, 0, &fate) == -1 || jet_do(q, "STREAM.MSG.DELETE",
-		    q->stream, json_tokener_parse(text)) == -1)
+		if (jet_bury(q, &r, 0, FATE(QUEUE_DIE, "subject")) == -1 ||
+		    jet_api(q, "STREAM.MSG.DELETE", q->stream,
+		    "{\"seq\":%" PRIu64 ",\"no_erase\":true}", r.seq) == -1)
 			return -1;
 	}
 	return rc;
@@ -94,11 +87,11 @@ jet_repair(struct queue *queue)
 
 	q->warned |= JET_WARN_STRAY;
 	/* Counting creates the consumers that are missing. */
-	if (jet_read(q) == -1 || jet_mend_settings(q) == -1 ||
+	if (jet_read(q) == -1 || jet_check_settings(q, true) == -1 ||
 	    jet_make_aside(q) == -1 || jet_sweep_notes(q) == -1 ||
 	    jet_depth(queue, 0, &depth) == -1)
 		return -1;
-	if (depth < q->messages && (jet_each_stray(q, bury_strays) == -1 ||
+	if (depth < q->messages && (jet_subjects(q, q->stream, ">", bury_strays) == -1 ||
 	    jet_depth(queue, 0, &depth) == -1))
 		return -1;
 	if (depth >= q->messages)

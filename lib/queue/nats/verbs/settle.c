@@ -8,6 +8,8 @@
 
 #include "verbs.h"
 
+#include <sys/param.h>
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,132 +18,89 @@
 
 #include "lib/num.h"
 
-/* --- one message --------------------------------------------------------- */
-
-/* Again at due_ns (wall clock), at once if that has passed. */
-static int
-tell_later(struct jet *q, const char *reply, int64_t due_ns)
-{
-	int64_t ns = due_ns == 0 ? 0 : due_ns - wall_now_ns();
-	char verb[64] = "-NAK";
-
-	if (ns > 0)
-		snprintf(verb, sizeof(verb), "-NAK {\"delay\": %" PRId64 "}",
-		    ns);
-	return jet_tell(q, reply, verb);
-}
-
 /* --- the same of many ---------------------------------------------------- */
 
 struct words {
-	const struct queue_claim *c;
-	size_t from, to;
-	bool tried;
+	const struct queue_extent *e;
 	const char *verb;
-	unsigned int *parts;		/* each question is a partition */
+	size_t last[JET_PARTS_MAX + 1];	/* of a partition; each is a question */
 };
 
-static unsigned int
-part_of(const struct jet *q, const struct queue_claim *c, size_t i)
-{
-	return q->held[c->extents[i].pos].r.part;
-}
-
 static int
-send_words(struct jet *q, void *arg, size_t i, const char *reply)
+send_words(struct jet_ask *ask, const char *reply)
 {
-	const struct words *w = arg;
-	const char *last = NULL;
+	const struct words *w = ask->arg;
+	const struct queue_extent *last = w->e + w->last[ask->i];
 
-	for (size_t j = w->from; j < w->to; j++) {
-		if (part_of(q, w->c, j) != w->parts[i])
-			continue;
-		if (last != NULL && line_send(q->line, last, NULL, NULL,
-		    w->verb, strlen(w->verb)) == -1)
+	for (const struct queue_extent *e = w->e; e <= last; e++)
+		if (held_of(e)->r.part == held_of(last)->r.part &&
+		    line_say(ask->q->line, held_of(e)->r.subject,
+		    e == last ? reply : NULL, w->verb) == -1)
 			return -1;
-		last = line_reply(q->held[w->c->extents[j].pos].m);
-	}
-	return line_send(q->line, last, reply, NULL, w->verb,
-	    strlen(w->verb));
-}
-
-static int
-tell_all(struct jet *q, const struct queue_claim *c, size_t from, size_t to,
-    const char *verb)
-{
-	struct words w = { .c = c, .from = from, .to = to, .verb = verb };
-	struct jet_ask ask = { .arg = &w, .send = send_words };
-	bool seen[JET_PARTS_MAX + 1] = { false };
-	unsigned int parts[JET_PARTS_MAX + 1];
-
-	w.parts = parts;
-	for (size_t i = from; i < to; i++) {
-		unsigned int part = part_of(q, c, i);
-
-		if (!seen[part])
-			parts[ask.cnt++] = part;
-		seen[part] = true;
-	}
-	return jet_ask(q, &ask);
-}
-
-int
-jet_ack(struct jet *q, const struct queue_claim *c, size_t from, size_t to)
-{
-	if (tell_all(q, c, from, to, "+ACK") == -1)
-		return -1;
-	(void)pthread_mutex_lock(&q->lock);
-	for (size_t i = from; i < to; i++)
-		q->held[c->extents[i].pos].settled = true;
-	(void)pthread_mutex_unlock(&q->lock);
 	return 0;
 }
 
 static int
-send_note(struct jet *q, void *arg, size_t i, const char *reply)
+tell_all(struct jet *q, const struct queue_extent *e, size_t cnt, const char *verb)
 {
-	const struct words *w = arg;
+	struct words w = { .e = e, .verb = verb };
+	struct jet_ask ask = { .arg = &w, .send = send_words };
+	bool seen[JET_PARTS_MAX + 1] = { false };
 
-	return jet_note(q, &q->held[w->c->extents[w->from + i].pos], w->tried,
-	    reply);
-}
-
-int
-jet_count(struct jet *q, const struct queue_claim *c, size_t from, size_t to,
-    bool tried)
-{
-	struct words w = { .c = c, .from = from, .tried = tried };
-	struct jet_ask ask = { .arg = &w, .cnt = to - from, .send = send_note,
-	    .answer = jet_noted };
-
+	while (cnt-- > 0) {
+		if (!seen[held_of(e + cnt)->r.part])
+			w.last[ask.cnt++] = cnt;
+		seen[held_of(e + cnt)->r.part] = true;
+	}
 	return jet_ask(q, &ask);
 }
 
-/* Back, as never delivered; others find them in their old order. */
+/* Again at due_ns (wall clock), at once if that has passed. */
 static int
-put_back(struct jet *q, const struct queue_claim *c, size_t from, size_t to)
+tell_later(struct jet *q, const struct queue_extent *e, size_t cnt, int64_t due_ns)
 {
-	return jet_count(q, c, from, to, false) == -1 ? -1 :
-	    tell_all(q, c, from, to, "-NAK");
+	int64_t ns = due_ns - wall_now_ns();
+	char verb[64];
+
+	snprintf(verb, sizeof(verb), "-NAK {\"delay\": %" PRId64 "}", ns);
+	return tell_all(q, e, cnt, ns > 0 ? verb : "-NAK");
+}
+
+int
+jet_decide(struct jet *q, struct queue_extent *e, size_t cnt,
+    const struct queue_fate *f)
+{
+	if (cnt == 0 || held_of(e)->settled)
+		return 0;		/* -m: whatever came of it */
+	if (f->kind == QUEUE_RETRY)
+		return tell_later(q, e, cnt, f->due_ns);
+	if (f->kind != QUEUE_ACK && f->kind != QUEUE_DIE)
+		return jet_count(q, e, cnt, false) == -1 ? -1 :
+		    tell_later(q, e, cnt, f->kind == QUEUE_BACK ? 0 : f->due_ns);
+	if ((f->kind == QUEUE_DIE && jet_bury(q, &held_of(e)->r, e->attempt, f) == -1) ||
+	    tell_all(q, e, cnt, "+ACK") == -1)
+		return -1;
+	while (cnt-- > 0)
+		held_of(e + cnt)->settled = true;
+	return 0;
 }
 
 /* --- the claim ----------------------------------------------------------- */
 
 /* Whatever became of it, we have it no longer. */
 static void
-drop(struct jet *q, struct queue_claim *c, size_t i, bool back)
+drop(struct jet *q, struct queue_extent *e, bool gone)
 {
-	struct jet_held *h = &q->held[c->extents[i].pos];
-	unsigned int part = part_of(q, c, i);
+	struct jet_held *h = held_of(e);
+	struct jet_part *p = &q->parts[h->r.part];
 
-	q->parts[part].ours = false;
-	q->parts[part].maybe = back;
-	if (!back) {
-		q->parts[part].finished = h->r.seq;
+	p->maybe = !gone && !h->settled;
+	if (!p->maybe) {
+		p->finished = h->r.seq;
 		jet_forget_tries(q, h);
 	}
-	jet_let_go(q, c->extents[i].pos);
-	c->extents[i].count = 0;
+	jet_let_go(q, h);
+	e->count = 0;
 }
 
 int
@@ -149,25 +108,22 @@ jet_settle(struct queue *queue, struct queue_claim *c, uint64_t end)
 {
 	struct jet *q = jet_of(queue);
 	size_t done = 0;
-	bool settled = c->extents_cnt > 0 &&
-	    q->held[c->extents[0].pos].settled;
-	int rc = 0, errnum;
+	int errnum = 0;
 
 	while (done < c->at && c->extents[done].seq < end)
 		done++;
 	atomic_store(&q->hungry, true);		/* the next ones may come */
-	if (!settled)
-		rc = jet_ack(q, c, 0, done);
-	if (!settled && rc == 0)
-		rc = put_back(q, c, done, c->extents_cnt);
-	errnum = errno;
+	if (jet_decide(q, c->extents, done, FATE(QUEUE_ACK, NULL)) == -1 ||
+	    jet_decide(q, c->extents + done, c->extents_cnt - done,
+	    FATE(QUEUE_BACK, NULL)) == -1)
+		errnum = errno;
 	for (size_t i = 0; i < c->extents_cnt; i++)
-		drop(q, c, i, i >= done && !settled);
-	errno = errnum;
-	return rc;
+		drop(q, &c->extents[i], false);
+	return errnum == 0 ? 0 : fail_with(errnum);
 }
 
-static size_t
+/* The message of that number if it is still in the claim, or NULL. */
+static struct queue_extent *
 find(const struct queue_claim *c, uint64_t seq)
 {
 	size_t low = 0, high = c->extents_cnt;
@@ -181,49 +137,7 @@ find(const struct queue_claim *c, uint64_t seq)
 			high = mid;
 	}
 	return low < c->extents_cnt && c->extents[low].seq == seq &&
-	    c->extents[low].count > 0 ? low : c->extents_cnt;
-}
-
-static int
-settle_one(struct jet *q, struct queue_claim *c, size_t i,
-    const struct queue_fate *f)
-{
-	struct jet_held *h = &q->held[c->extents[i].pos];
-	const char *reply = line_reply(h->m);
-
-	if (h->settled)
-		return 0;		/* -m: whatever came of it */
-	switch (f->kind) {
-	case QUEUE_ACK:
-		return jet_tell(q, reply, "+ACK");
-	case QUEUE_BACK:
-	case QUEUE_RETRY_UNCOUNTED:
-		if (jet_count(q, c, i, i + 1, false) == -1)
-			return -1;
-		return tell_later(q, reply, f->kind == QUEUE_BACK ? 0 :
-		    f->due_ns);
-	case QUEUE_RETRY:
-		return tell_later(q, reply, f->due_ns);
-	case QUEUE_DIE:
-		return jet_bury(q, &h->r, h->attempt, f) == -1 ? -1 :
-		    jet_tell(q, reply, "+ACK");
-	}
-	errno = EINVAL;
-	return -1;
-}
-
-/* All acknowledged, as most claims are: nothing to tell one by one. */
-static bool
-all_ack(const struct queue_claim *c, const struct queue_fate *fates,
-    size_t fates_cnt)
-{
-	for (size_t i = 0; i < fates_cnt; i++)
-		if (fates[i].kind != QUEUE_ACK)
-			return false;
-	for (size_t i = 0; i < c->extents_cnt; i++)
-		if (c->extents[i].count == 0)
-			return false;
-	return fates_cnt == c->extents_cnt;
+	    c->extents[low].count > 0 ? &c->extents[low] : NULL;
 }
 
 int
@@ -231,28 +145,24 @@ jet_settle_each(struct queue *queue, struct queue_claim *c,
     struct queue_fate *fates, size_t fates_cnt)
 {
 	struct jet *q = jet_of(queue);
-	int rc = 0, errnum = 0;
-	size_t i;
+	struct queue_extent *e;
+	bool all = fates_cnt == c->extents_cnt && c->at == fates_cnt;
+	int errnum = 0;
 
+	/* All acknowledged, as most claims are: nothing to tell one by one. */
+	for (size_t i = 0; all && i < fates_cnt; i++)
+		all = fates[i].kind == QUEUE_ACK && c->extents[i].count > 0;
+	if (all)
+		return jet_settle(queue, c, UINT64_MAX);
 	atomic_store(&q->hungry, true);
-	if (fates_cnt > 1 && all_ack(c, fates, fates_cnt)) {
-		rc = jet_ack(q, c, 0, c->extents_cnt);
-		errnum = errno;
-	}
-	for (size_t f = 0; f < fates_cnt; f++) {
-		if ((i = find(c, fates[f].seq)) == c->extents_cnt)
+	for (struct queue_fate *f = fates; f < fates + fates_cnt; f++) {
+		if ((e = find(c, f->seq)) == NULL)
 			continue;
-		if ((rc == 0 || errnum == ESTALE) &&
-		    settle_one(q, c, i, &fates[f]) == -1) {
-			errnum = errno;
-			fates[f].stale = errnum == ESTALE;
-			rc = -1;
-		}
-		drop(q, c, i, (rc == -1 && errnum != ESTALE) ||
-		    (fates[f].kind != QUEUE_ACK && fates[f].kind != QUEUE_DIE));
+		if ((errnum == 0 || errnum == ESTALE) && jet_decide(q, e, 1, f) == -1)
+			f->stale = (errnum = errno) == ESTALE;
+		drop(q, e, f->stale);
 	}
-	errno = errnum;
-	return rc;
+	return errnum == 0 ? 0 : fail_with(errnum);
 }
 
 /* --- leases and receipts ------------------------------------------------- */
@@ -260,29 +170,17 @@ jet_settle_each(struct queue *queue, struct queue_claim *c,
 /* Nanoseconds since the epoch end in 2262, here and in the server. */
 #define LEASE_MAX_NS	(NUM_NS_PER_S * 86400 * 36500)
 
-static int64_t
-lease_end(int64_t lease_ns)
-{
-	return wall_now_ns() + (lease_ns < LEASE_MAX_NS ? lease_ns :
-	    LEASE_MAX_NS);
-}
-
 int
 jet_lease(struct jet *q, const struct queue_claim *c, int64_t lease_ns)
 {
-	int64_t due = lease_end(lease_ns);
+	int64_t due = wall_now_ns() + MIN(lease_ns, LEASE_MAX_NS);
 
-	for (size_t i = 0; i < c->extents_cnt; i++) {
-		struct jet_held *h = &q->held[c->extents[i].pos];
-
-		/* Before, or a sign of life of ours might end it early. */
-		(void)pthread_mutex_lock(&q->lock);
-		h->leased_ns = due;
-		(void)pthread_mutex_unlock(&q->lock);
-		if (tell_later(q, line_reply(h->m), due) == -1)
-			return -1;
-	}
-	return 0;
+	/* Before, or a sign of life of ours might end it early. */
+	(void)pthread_mutex_lock(&q->lock);
+	for (size_t i = 0; i < c->extents_cnt; i++)
+		held_of(c->extents + i)->leased_ns = due;
+	(void)pthread_mutex_unlock(&q->lock);
+	return tell_later(q, c->extents, c->extents_cnt, due);
 }
 
 #define RECEIPT_WORDS	5
@@ -299,23 +197,19 @@ jet_receipt(const struct queue *queue, const struct queue_claim *c,
     const struct queue_message *m, char buf[QUEUE_RECEIPT_MAX])
 {
 	const struct jet *q = (const struct jet *)(const void *)queue;
-	size_t i = find(c, m->seq);
-	const struct jet_held *h;
+	const struct queue_extent *e = find(c, m->seq);
 	const char *p, *end;
 
 	buf[0] = '\0';
-	if (i == c->extents_cnt)
-		return;
-	h = &q->held[c->extents[i].pos];
-	if ((p = strstr(line_reply(h->m), q->stream)) == NULL)
+	if (e == NULL || (p = strstr(held_of(e)->r.subject, q->stream)) == NULL)
 		return;
 	end = p += strlen(q->stream) + 1;
 	for (int n = 0; n < RECEIPT_WORDS && end != NULL; n++)
 		end = strchr(end + 1, '.');
 	if (end != NULL)
 		snprintf(buf, QUEUE_RECEIPT_MAX, "%.8s.%.*s.%" PRId64,
-		    q->set.id, (int)(end - p), p, h->leased_ns /
-		    NUM_NS_PER_MS);
+		    q->set.id, (int)(end - p), p,
+		    held_of(e)->leased_ns / NUM_NS_PER_MS);
 }
 
 struct lease {				/* what a receipt stands for */
@@ -324,7 +218,6 @@ struct lease {				/* what a receipt stands for */
 	/* A note is the end in milliseconds, then this: a space and the receipt. */
 	char name[QUEUE_RECEIPT_MAX + 1];
 	struct jet_held h;
-	bool tried;
 	int64_t ends_ms;
 };
 
@@ -341,44 +234,32 @@ lease_notes(const struct jet *q, const struct lease *l, uint64_t delivery,
 	    PRIu64 ".%s", q->name, q->group, l->h.r.seq, word);
 }
 
-/* Set q->group to the group whose consumer the word begins with. */
-static int
-group_in(struct jet *q, const char *word, const struct lease *l)
-{
-	char path[JET_SUBJECT_MAX];
-
-	for (q->group = (uint32_t)q->set.groups_cnt; q->group > 0; q->group--) {
-		const char *name = jet_consumer(q, q->group, l->h.r.part, path);
-
-		if (strncmp(word, name, strlen(name)) == 0 &&
-		    word[strlen(name)] == '.')
-			return 0;
-	}
-	errno = EINVAL;
-	return -1;
-}
-
 /* The message must be there: the server refuses no acknowledgement. */
 static int
 lease_of(struct jet *q, const char *receipt, struct lease *l)
 {
 	const char *end = strrchr(receipt, '.');
+	char path[JET_SUBJECT_MAX];
 	struct jet_form f;
 
-	if (strncmp(receipt, q->set.id, 8) != 0 || receipt[8] != '.') {
-		errno = EINVAL;
-		return -1;
-	}
+	if (strncmp(receipt, q->set.id, 8) != 0 || receipt[8] != '.')
+		return fail_with(EINVAL);
 	snprintf(l->reply, sizeof(l->reply), "$JS.ACK.%s.%s", q->stream,
 	    receipt + 9);
 	if (strpbrk(receipt, " *>\t\r\n") != NULL ||
 	    jet_reply(l->reply, &l->h.r) == -1 || l->h.r.seq == 0 ||
-	    l->h.r.delivered == 0) {
-		errno = EINVAL;
-		return -1;
+	    l->h.r.delivered == 0)
+		return fail_with(EINVAL);
+	/* The group whose consumer it names. */
+	for (q->group = (uint32_t)q->set.groups_cnt; q->group > 0; q->group--) {
+		const char *name = jet_consumer(q, q->group, l->h.r.part, path);
+
+		(void)strlcat(path, ".", sizeof(path));
+		if (strncmp(receipt + 9, name, strlen(name)) == 0)
+			break;
 	}
-	if (group_in(q, receipt + 9, l) == -1)
-		return -1;
+	if (q->group == 0 || l->h.r.part > q->set.parts)
+		return fail_with(EINVAL);
 	lease_notes(q, l, l->h.r.delivered, l->notes);
 	snprintf(l->name, sizeof(l->name), " %s", receipt);
 	/* Receipts of released versions end in a number that is no time. */
@@ -396,19 +277,14 @@ check_lease(struct jet *q, const struct lease *l)
 {
 	struct jet_form f;
 	char *name = NULL;
-	int64_t ends_ms;
-	int rc;
+	int rc = jet_get_aside(q, l->notes, &f);
+	int64_t ends_ms = rc == 1 ? strtoll(f.data, &name, 10) : 0;
 
-	rc = jet_get(q, q->aside, &f, "{\"last_by_subj\":\"%s\"}", l->notes);
 	if (rc == -1)
 		return -1;
-	ends_ms = rc == 1 ? strtoll(f.data, &name, 10) : 0;
 	if (name == NULL || strcmp(name, l->name) != 0)
 		ends_ms = l->ends_ms;
-	if (wall_now_ns() / NUM_NS_PER_MS < ends_ms)
-		return 0;
-	errno = ESTALE;
-	return -1;
+	return wall_now_ns() / NUM_NS_PER_MS < ends_ms ? 0 : fail_with(ESTALE);
 }
 
 static int
@@ -421,15 +297,6 @@ note_end(struct jet *q, const struct lease *l, int64_t ends_ns)
 	letter.len = (size_t)snprintf(ends, sizeof(ends), "%" PRId64 "%s",
 	    ends_ns / NUM_NS_PER_MS, l->name);
 	return jet_store(q, &letter, false);
-}
-
-static int
-send_lease_note(struct jet *q, void *arg, size_t no, const char *answer)
-{
-	struct lease *l = arg;
-
-	(void)no;
-	return jet_note(q, &l->h, l->tried, answer);
 }
 
 static int
@@ -451,12 +318,10 @@ static int
 one_receipt(struct jet *q, const char *receipt, const struct queue_fate *fate,
     int64_t lease_ns)
 {
-	static const struct queue_fate spent = { .kind = QUEUE_DIE,
-	    .reason = "tries" };
-	struct lease l = { .tried = fate != NULL && fate->kind == QUEUE_RETRY };
-	struct jet_ask note = { .arg = &l, .cnt = 1, .send = send_lease_note,
-	    .answer = jet_noted };
-	int64_t ends_ns = lease_end(lease_ns);
+	const struct queue_fate *spent = FATE(QUEUE_DIE, "tries");
+	struct lease l = { .ends_ms = 0 };
+	struct queue_extent e = { .pos = (uintptr_t)&l.h };
+	int64_t ends_ns = wall_now_ns() + MIN(lease_ns, LEASE_MAX_NS);
 
 	if (lease_of(q, receipt, &l) == -1)
 		return -1;
@@ -466,14 +331,14 @@ one_receipt(struct jet *q, const char *receipt, const struct queue_fate *fate,
 		return -1;
 	if (fate == NULL)
 		return note_end(q, &l, ends_ns) == -1 ? -1 :
-		    tell_later(q, l.reply, ends_ns);
-	if (l.tried && q->set.tries != 0 && l.h.attempt >= q->set.tries)
-		fate = &spent;
+		    tell_later(q, &e, 1, ends_ns);
+	if (fate->kind == QUEUE_RETRY && q->set.tries != 0 && l.h.attempt >= q->set.tries)
+		fate = spent;
 	if (fate->kind == QUEUE_DIE)
 		return jet_bury(q, &l.h.r, l.h.attempt, fate) == -1 ? -1 :
 		    ack_lease(q, &l);
-	if (jet_ask(q, &note) == -1 ||
-	    tell_later(q, l.reply, fate->due_ns) == -1)
+	if (jet_count(q, &e, 1, fate->kind == QUEUE_RETRY) == -1 ||
+	    tell_later(q, &e, 1, fate->due_ns) == -1)
 		return -1;
 	(void)note_end(q, &l, 0);	/* the message is back in any case */
 	return 0;
@@ -490,12 +355,9 @@ jet_receipts(struct queue *queue, char *const *receipts, int *errnums,
 		int rc = one_receipt(q, receipts[i], fate, lease_ns);
 
 		q->group = group;
-		errnums[i] = 0;
-		if (rc == 0)
-			continue;
-		if (errno != EINVAL && errno != ESTALE)
+		if (rc == -1 && errno != EINVAL && errno != ESTALE)
 			return -1;
-		errnums[i] = errno;
+		errnums[i] = rc == 0 ? 0 : errno;
 	}
 	return 0;
 }

@@ -20,22 +20,26 @@ int	jet_mend_description(struct jet *q);
 
 /* --- settle.c -------------------------------------------------------- */
 
-/* Acknowledge messages of the claim, and know that it was heard. */
-int	jet_ack(struct jet *q, const struct queue_claim *c, size_t from,
-	    size_t to);
-/* Store whether the delivery of these messages counts as a try. */
-int	jet_count(struct jet *q, const struct queue_claim *c, size_t from,
-	    size_t to, bool tried);
+#define FATE(what, why)	(&(const struct queue_fate){ .kind = (what), .reason = (why) })
+
+/* An extent of a claim is one message, until it is settled. */
+static inline struct jet_held *
+held_of(const struct queue_extent *e)
+{
+	return (struct jet_held *)(uintptr_t)e->pos;
+}
+
+/* Tell the fate of messages, and know that it was heard; they die one by one. */
+int	jet_decide(struct jet *q, struct queue_extent *e, size_t cnt,
+	    const struct queue_fate *f);
 /* All of the claim comes again then, unless it is settled. */
 int	jet_lease(struct jet *q, const struct queue_claim *c, int64_t lease_ns);
 
 /* --- notes.c --------------------------------------------------------- */
 
 int	jet_read_tries(struct jet *q, struct jet_held *h);	/* h->attempt */
-/* For jet_ask.send: this delivery is a try, or none; and for jet_ask.answer. */
-int	jet_note(struct jet *q, struct jet_held *h, bool tried,
-	    const char *answer);
-int	jet_noted(struct jet *q, void *arg, size_t i, struct line_msg *m);
+/* Store whether the delivery of these messages counts as a try. */
+int	jet_count(struct jet *q, struct queue_extent *e, size_t cnt, bool tried);
 /* Remove notes without waiting; one that stays does no harm. */
 void	jet_forget(struct jet *q, const char *subject);
 void	jet_forget_tries(struct jet *q, const struct jet_held *h);
@@ -43,8 +47,8 @@ int	jet_sweep_notes(struct jet *q);	/* all, if the queue is empty */
 
 /* --- dead.c ---------------------------------------------------------- */
 
-/* As jet_subjects(), of the group's dead letters. */
-struct json_object *jet_list_dead(struct jet *q, uint32_t group, uint64_t offset);
+/* If cnt is NULL, list their numbers in q->dead. */
+int	jet_count_dead(struct jet *q, uint32_t group, uint64_t *cnt);
 /* Read a message, or copy it to the dead letters.  ESTALE: it is gone. */
 int	jet_original(struct jet *q, const struct jet_reply *r, struct jet_form *f);
 int	jet_bury(struct jet *q, const struct jet_reply *r, uint32_t tries,

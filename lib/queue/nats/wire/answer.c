@@ -81,19 +81,14 @@ judge(struct json_object *error)
 }
 
 int
-jet_answer(struct line_msg *m, struct json_object **o)
+jet_answer(struct jet *q, struct line_msg *m)
 {
+	struct json_object *error;
 	size_t len;
-	struct json_object *a = json_tokener_parse(line_data(m, &len));
-	int rc = JET_DONE;
 
-	if (!json_object_is_type(a, json_type_object))
-		rc = queue_fail(EPROTO, "an answer that is no JSON");
-	else if (json_get(a, "error") != NULL)
-		rc = judge(json_get(a, "error"));
-	if (rc == JET_DONE && o != NULL)
-		*o = a;
-	else
-		json_object_put(a);
-	return rc;
+	json_object_put(q->answer);
+	q->answer = json_tokener_parse(line_data(m, &len));
+	if (!json_object_is_type(q->answer, json_type_object))
+		return queue_fail(EPROTO, "an answer that is no JSON");
+	return (error = json_get(q->answer, "error")) != NULL ? judge(error) : JET_DONE;
 }

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/array.h"
 #include "lib/num.h"
 
 void
@@ -32,13 +33,10 @@ jet_note_untried(struct jet *q, const struct jet_reply *r, const char *answer)
 }
 
 void
-jet_bounce(struct jet *q, struct line_msg *m)
+jet_bounce(struct jet *q, const struct jet_reply *r)
 {
-	struct jet_reply r;
-
-	if (jet_reply(line_reply(m), &r) == 0)
-		(void)jet_note_untried(q, &r, NULL);
-	(void)line_send(q->line, line_reply(m), NULL, NULL, "-NAK", 4);
+	(void)jet_note_untried(q, r, NULL);
+	(void)line_say(q->line, r->subject, NULL, "-NAK");
 }
 
 bool
@@ -54,7 +52,7 @@ jet_arrived(void *arg, struct line_msg *m)
 	atomic_store(&q->parts[r.part].waits, false);
 	if (atomic_load(&q->hungry))
 		return true;
-	jet_bounce(q, m);
+	jet_bounce(q, &r);
 	return false;
 }
 
@@ -63,18 +61,11 @@ jet_arrived(void *arg, struct line_msg *m)
 static int
 stash(struct jet *q, struct line_msg *m, const struct jet_reply *r)
 {
-	size_t cap = q->stash_cap == 0 ? 64 : 2 * q->stash_cap;
 	struct jet_part *p = &q->parts[r->part];
-	struct jet_got *more;
 	size_t len;
 
-	if (q->stash_cnt == q->stash_cap) {
-		more = reallocarray(q->stash, cap, sizeof(*more));
-		if (more == NULL)
-			return -1;
-		q->stash = more;
-		q->stash_cap = cap;
-	}
+	if (array_room(&q->stash, q->stash_cnt, &q->stash_cap, sizeof(*q->stash)) == -1)
+		return -1;
 	q->stash[q->stash_cnt++] = (struct jet_got){ m, *r };
 	p->pending = r->pending;
 	p->last = r->seq;

@@ -2,7 +2,7 @@
  * ask: questions to the server, and their answers.
  *
  * Each question has a reply subject of its own below our inbox: 'a', the number
- * of the call, '.', the number of the question, in hexadecimal.  All may be on
+ * of the call, '-', the number of the question, in hexadecimal.  All may be on
  * their way at once, but for those that must follow another.  An answer that
  * does not come is asked for again: at once when the connection had to be made
  * anew, else a while after the question has reached the server.  The caller sees
@@ -11,8 +11,9 @@
 
 #include "wire.h"
 
+#include <sys/param.h>
+
 #include <errno.h>
-#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,10 +30,10 @@
 #define PATIENCE_NS	(5 * NUM_NS_PER_S)	/* at least, for an answer */
 #define REPLY_MAX	80U
 
-enum { BLOCKED, READY, SENT, REFUSED, DONE };
+enum { READY, BLOCKED, SENT, REFUSED, DONE };
 
 struct asking {
-	const struct jet_ask *ask;
+	struct jet_ask *ask;
 	unsigned char *state;
 	unsigned char *sent;		/* how often, and not refused */
 	uint32_t *queue;		/* ready ones, a ring of ask->cnt */
@@ -50,10 +51,7 @@ struct asking {
 static void
 make_ready(struct asking *w, size_t i)
 {
-	size_t at = w->head + w->ready;
-
-	w->queue[at < w->ask->cnt ? at : at - w->ask->cnt] = (uint32_t)i;
-	w->ready++;
+	w->queue[(w->head + w->ready++) % w->ask->cnt] = (uint32_t)i;
 	w->state[i] = READY;
 }
 
@@ -70,7 +68,7 @@ again(struct asking *w, struct jet *q, int state)
 }
 
 static int
-start(struct asking *w, struct jet *q, const struct jet_ask *ask)
+start(struct asking *w, struct jet *q, struct jet_ask *ask)
 {
 	*w = (struct asking){ .ask = ask, .losses = line_losses(q->line),
 	    .again_at = mono_after(AGAIN_NS), .later_ns = LATER_NS,
@@ -80,62 +78,42 @@ start(struct asking *w, struct jet *q, const struct jet_ask *ask)
 	if (w->state == NULL || w->queue == NULL)
 		return -1;
 	w->sent = w->state + ask->cnt;
-	for (size_t i = 0; ask->follows != NULL && i < ask->cnt; i++)
-		if (ask->follows[i] != UINT32_MAX)
-			w->state[ask->follows[i]] = REFUSED;
 	for (size_t i = 0; i < ask->cnt; i++) {
-		if (w->state[i] == BLOCKED)
+		if (w->state[i] != BLOCKED)
 			make_ready(w, i);
-		else
-			w->state[i] = BLOCKED;
+		if (ask->follows != NULL && ask->follows[i] != 0)
+			w->state[ask->follows[i]] = BLOCKED;
 	}
 	return 0;
-}
-
-/* After an error only what may have been done is asked again, to know it. */
-static bool
-may_send(const struct asking *w, size_t i)
-{
-	return w->errnum == 0 || (w->sent[i] > 0 && w->ask->change);
-}
-
-static int
-send_one(const struct jet_ask *ask, struct jet *q, size_t i, const char *reply)
-{
-	const struct jet_letter *l = ask->letter;
-
-	return l == NULL ? ask->send(q, ask->arg, i, reply) :
-	    line_send(q->line, l->subject, reply, l->headers, l->data, l->len);
 }
 
 /* Send what may be sent; false if there is no connection now. */
 static bool
 send_ready(struct asking *w, struct jet *q)
 {
-	char reply[REPLY_MAX], *end;
-	size_t i;
+	const struct jet_letter *l = w->ask->letter;
+	char reply[REPLY_MAX], *end = stpcpy(stpcpy(reply, q->inbox), "a");
 
-	snprintf(reply, sizeof(reply), "%sa%" PRIx32 ".", q->inbox, q->asked);
-	end = reply + strlen(reply);
-	while (w->ready > 0 && w->out < WINDOW_MAX >> q->slowed) {
-		i = w->queue[w->head];
+	end = stpcpy(jet_hex(end, q->asked), "-");
+	for (; w->ready > 0 && w->out < WINDOW_MAX >> q->slowed; w->ready--, w->head++) {
+		size_t i = w->ask->i = w->queue[w->head % w->ask->cnt];
+
+		/* After an error ask again only what may have been done, to know. */
+		if (w->errnum != 0 && (w->sent[i] == 0 || !w->ask->change))
+			continue;
 		(void)jet_hex(end, i);
-		if (may_send(w, i)) {
-			if (send_one(w->ask, q, i, reply) == 0) {
-				w->state[i] = SENT;
-				w->crossed = false;
-				if (w->sent[i] < UINT8_MAX)
-					w->sent[i]++;
-				w->out++;
-			} else if (errno == ENOTCONN) {
-				return false;
-			} else if (w->errnum == 0) {
-				w->errnum = errno;
-			}
+		if ((l == NULL ? w->ask->send(w->ask, reply) : line_send(q->line,
+		    l->subject, reply, l->headers, l->data, l->len)) == 0) {
+			w->state[i] = SENT;
+			w->crossed = false;
+			if (w->sent[i] < UINT8_MAX)
+				w->sent[i]++;
+			w->out++;
+		} else if (errno == ENOTCONN) {
+			return false;
+		} else if (w->errnum == 0) {
+			w->errnum = errno;
 		}
-		w->ready--;
-		if (++w->head == w->ask->cnt)
-			w->head = 0;
 	}
 	return true;
 }
@@ -155,18 +133,18 @@ static void
 answered(struct asking *w, struct jet *q, size_t i, struct line_msg *m)
 {
 	bool alone = nobody_there(m);
-	int rc = alone ? JET_WAIT : w->ask->answer == NULL ? JET_DONE :
-	    w->ask->answer(q, w->ask->arg, i, m);
-	uint32_t next = w->ask->follows == NULL ? UINT32_MAX :
-	    w->ask->follows[i];
+	int rc = alone ? JET_WAIT : w->ask->api ? jet_answer(q, m) : JET_DONE;
 
+	if (rc == JET_DONE && w->ask->answer != NULL)
+		rc = w->ask->answer(w->ask, m);
+	else if (rc == JET_FAIL && errno == w->ask->harmless)
+		rc = JET_DONE;
 	if (alone && w->nobody_end.ns == INT64_MAX)
 		w->nobody_end = mono_after(w->ask->api ? NOBODY_NS : GONE_NS);
 	if (rc == JET_WAIT || rc == JET_UNKNOWN) {
 		if (w->retry_at.ns == INT64_MAX) {
 			w->retry_at = mono_after(w->later_ns);
-			w->later_ns = w->later_ns < LATER_MAX_NS / 2 ?
-			    2 * w->later_ns : LATER_MAX_NS;
+			w->later_ns = MIN(2 * w->later_ns, LATER_MAX_NS);
 			q->slowed += w->out > 1 && WINDOW_MAX >> q->slowed > 16;
 		}
 		w->state[i] = REFUSED;
@@ -185,10 +163,9 @@ answered(struct asking *w, struct jet *q, size_t i, struct line_msg *m)
 		w->errnum = w->errnum == 0 ? errno : w->errnum;
 		return;
 	}
-	w->again_at = mono_after(AGAIN_NS);
 	w->later_ns = LATER_NS;
-	if (next != UINT32_MAX)
-		make_ready(w, next);
+	if (w->ask->follows != NULL && w->ask->follows[i] != 0)
+		make_ready(w, w->ask->follows[i]);
 }
 
 /* Whose answer is it?  Those of earlier calls came too late. */
@@ -205,7 +182,7 @@ receive(struct asking *w, struct jet *q, struct line_msg *m)
 		return;
 	}
 	call = strtoul(p + len + 1, &end, 16);
-	i = *end == '.' ? strtoul(end + 1, NULL, 16) : 0;
+	w->ask->i = i = *end == '-' ? strtoul(end + 1, NULL, 16) : 0;
 	if (call == q->asked && i < w->ask->cnt &&
 	    (w->state[i] == SENT || w->state[i] == REFUSED))
 		answered(w, q, i, m);
@@ -237,8 +214,7 @@ nobody(struct asking *w, struct jet *q)
 {
 	if (w->ask->api)
 		return queue_fail(ENOTSUP, "JetStream is not enabled there");
-	if ((jet_do(q, "STREAM.INFO", q->stream, NULL) == -1 ||
-	    jet_do(q, "STREAM.INFO", q->aside, NULL) == -1) &&
+	if ((jet_info(q, q->stream) == -1 || jet_info(q, q->aside) == -1) &&
 	    (errno == ENOENT || errno == EBADMSG))
 		return errno == EBADMSG && w->ask->change ? give_up(w, q) : -1;
 	w->nobody_end = MONO_NEVER;
@@ -248,18 +224,13 @@ nobody(struct asking *w, struct jet *q)
 
 /* Nothing to read: wait, and ask again when it is time. */
 static int
-pause(struct asking *w, struct jet *q, bool connected, struct mono end)
+await(struct asking *w, struct jet *q, bool connected, struct mono end)
 {
-	struct mono until = w->again_at;
+	struct mono until = sooner(sooner(end, w->again_at),
+	    sooner(w->retry_at, w->nobody_end));
 
-	if (end.ns < until.ns)
-		until = end;
-	if (w->retry_at.ns < until.ns)
-		until = w->retry_at;
-	if (w->nobody_end.ns < until.ns)
-		until = w->nobody_end;
-	if (!connected && mono_after(LATER_NS).ns < until.ns)
-		until = mono_after(LATER_NS);
+	if (!connected)
+		until = sooner(until, mono_after(LATER_NS));
 	/* A signal is seen by whoever asked, once the answers are there. */
 	if (line_wait(q->line, w->out / 2, -1, until) == -1 &&
 	    errno != ETIMEDOUT && errno != EINTR)
@@ -280,61 +251,52 @@ pause(struct asking *w, struct jet *q, bool connected, struct mono end)
 	}
 	if (mono_passed(w->nobody_end) && nobody(w, q) == -1)
 		return -1;
-	if (mono_passed(end))
-		return give_up(w, q);
-	return 0;
+	return mono_passed(end) ? give_up(w, q) : 0;
 }
 
 /* A caller that does not want to wait for others still waits for the server. */
 static struct mono
 silence_end(const struct jet *q)
 {
-	struct mono end = mono_after(q->silence_ns),
-	    least = mono_after(PATIENCE_NS);
+	int64_t ns = mono_left_ns(q->patience);
 
-	if (least.ns < q->patience.ns)
-		least = q->patience;
-	return least.ns < end.ns ? least : end;
+	return mono_after(MIN(q->silence_ns, MAX(ns, PATIENCE_NS)));
 }
 
 int
-jet_ask(struct jet *q, const struct jet_ask *ask)
+jet_ask(struct jet *q, struct jet_ask *ask)
 {
 	struct asking w;
 	struct mono end = silence_end(q), begin = mono_now();
 	struct line_msg *m;
-	bool connected;
 	int rc;
 
 	if (ask->cnt == 0)
 		return 0;
+	ask->q = q;
 	q->asked++;
 	q->repeated = false;
 	rc = start(&w, q, ask);
 	while (rc == 0 && w.done < ask->cnt && (w.errnum == 0 || w.out > 0 ||
 	    w.ready > 0)) {
-		connected = send_ready(&w, q);
-		if ((m = line_next(q->line)) == NULL) {
-			if (w.errnum == 0 || w.out > 0 || !connected)
-				rc = pause(&w, q, connected, end);
-			continue;
-		}
-		do {
-			size_t done = w.done;
+		bool connected = send_ready(&w, q), idle = true;
+		size_t done = w.done;
 
+		for (; (m = line_next(q->line)) != NULL; idle = false)
 			receive(&w, q, m);
-			if (w.done > done)
-				end = silence_end(q);
-		} while ((m = line_next(q->line)) != NULL);
+		if (w.done > done) {
+			w.again_at = mono_after(AGAIN_NS);
+			end = silence_end(q);
+		}
+		if (idle && (w.errnum == 0 || w.out > 0 || !connected))
+			rc = await(&w, q, connected, end);
 	}
 	if (!q->repeated && ask->cnt == 1 && rc == 0)
 		q->trip_ns = (7 * q->trip_ns + mono_now().ns - begin.ns) / 8;
 	if (!q->repeated && q->slowed > 0 && ask->cnt > WINDOW_MAX >> q->slowed)
 		q->slowed--;
-	if (rc == 0 && w.errnum != 0) {
-		errno = w.errnum;
-		rc = errno == EINPROGRESS ? give_up(&w, q) : -1;
-	}
+	if (rc == 0 && w.errnum != 0)
+		rc = w.errnum == EINPROGRESS ? give_up(&w, q) : fail_with(w.errnum);
 	free(w.state);
 	free(w.queue);
 	return rc;
@@ -348,35 +310,10 @@ jet_send_api(struct jet *q, const char *what, const char *name, const char *text
 {
 	char subject[2 * JET_SUBJECT_MAX];
 
-	if (text == NULL) {
-		errno = ENOMEM;
-		return -1;
-	}
-	snprintf(subject, sizeof(subject), "%s.%s%s%s", q->api, what,
-	    *name == '\0' ? "" : ".", name);
-	return line_send(q->line, subject, reply, NULL, text, strlen(text));
-}
-
-struct call {
-	const char *what, *name, *text;
-	struct json_object *answer;
-};
-
-static int
-send_call(struct jet *q, void *arg, size_t i, const char *reply)
-{
-	const struct call *c = arg;
-
-	(void)i;
-	return jet_send_api(q, c->what, c->name, c->text, reply);
-}
-
-static int
-answer_call(struct jet *q, void *arg, size_t i, struct line_msg *m)
-{
-	(void)i;
-	(void)q;
-	return jet_answer(m, &((struct call *)arg)->answer);
+	if (text == NULL)
+		return fail_with(ENOMEM);
+	snprintf(subject, sizeof(subject), "%s.%s.%s", q->api, what, name);
+	return line_say(q->line, subject, reply, text);
 }
 
 /* Consumers are made again when they are missed. */
@@ -388,28 +325,39 @@ changes(const char *what)
 	    strcmp(what, "STREAM.MSG.GET") != 0;
 }
 
-struct json_object *
-jet_api(struct jet *q, const char *what, const char *name, const char *text)
+int
+jet_api(struct jet *q, const char *what, const char *name, const char *format, ...)
 {
-	struct call c = { what, name, text, NULL };
-	struct jet_ask ask = { .arg = &c, .cnt = 1, .send = send_call,
-	    .answer = answer_call, .change = changes(what), .api = true };
+	char subject[2 * JET_SUBJECT_MAX], *text;
+	va_list ap;
+	int rc;
 
-	if (jet_ask(q, &ask) == -1 && errno == ENOENT && name == q->aside)
-		(void)queue_fail(EBADMSG, "stream %s is missing; run qctl repair",
-		    name);
-	return c.answer;
+	va_start(ap, format);
+	rc = vasprintf(&text, format, ap);
+	va_end(ap);
+	if (rc == -1)
+		return -1;
+	snprintf(subject, sizeof(subject), "%s.%s%s%s", q->api, what,
+	    *name == '\0' ? "" : ".", name);
+	rc = jet_ask(q, &(struct jet_ask){ .cnt = 1, .api = true, .change = changes(what),
+	    .letter = &(struct jet_letter){ NULL, subject, NULL, text, (size_t)rc } });
+	free(text);
+	return rc == -1 && errno == ENOENT && name == q->aside ?
+	    queue_fail(EBADMSG, "stream %s is missing; run qctl repair", name) : rc;
+}
+
+int
+jet_info(struct jet *q, const char *stream)
+{
+	return jet_api(q, "STREAM.INFO", stream, "{}");
 }
 
 int
 jet_do(struct jet *q, const char *what, const char *name, struct json_object *o)
 {
-	struct json_object *answer = jet_api(q, what, name,
-	    o == NULL ? "" : json_object_get_string(o));
+	const char *text = json_object_get_string(o);
 
-	json_object_put(o);
-	json_object_put(answer);
-	return answer == NULL ? -1 : 0;
+	return text == NULL ? fail_with(ENOMEM) : jet_api(q, what, name, "%s", text);
 }
 
 int

@@ -10,7 +10,6 @@
 
 #include "wire.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,123 +19,76 @@
 #include "lib/num.h"
 
 #define PART_SEED	445135U		/* a to p fall into sixteen partitions */
-#define OWN_ID_MAX	64U
-#define WORD_MAX	128U		/* of a key or an id, encoded */
-
-unsigned int
-jet_part_of(const struct jet *q, const void *key, size_t len)
-{
-	return 1 + (unsigned int)(hash64(key, len, PART_SEED) %
-	    q->set.parts);
-}
 
 /* --- out ----------------------------------------------------------------- */
 
-static int
-end_text(struct buf *b)
+const char **
+jet_add_header(const char **h, const char *name, const char *value)
 {
-	return buf_put_byte(b, '\0');
-}
-
-static int
-put_subject(struct jet *q, const struct queue_message *m, struct jet_out *out)
-{
-	struct buf *b = &out->subject;
-	bool limited;
-
-	if (m->key == NULL && out->usual)
-		return 0;
-	b->len = 0;
-	out->usual = false;
-	if (m->key != NULL)
-		return buf_printf(b, "dsqueue.%s.key.%u.", q->name,
-		    jet_part_of(q, m->key, m->key_len)) == -1 ||
-		    jet_encode(b, m->key, m->key_len, WORD_MAX) == -1 ||
-		    end_text(b) == -1 ? -1 : 0;
-	/* A subject of its own: max-per-key is none of its business. */
-	limited = json_u64(q->config, "max_msgs_per_subject") != 0;
-	out->usual = !limited;
-	return buf_printf(b, "dsqueue.%s.free.%s", q->name, limited ?
-	    (char *)out->id.data : "=") == -1 || end_text(b) == -1 ? -1 : 0;
-}
-
-static int
-put_id(struct jet *q, const struct queue_message *m, uint64_t no,
-    struct jet_out *out)
-{
-	char text[OWN_ID_MAX], *p = text;
-
-	out->id.len = 0;
-	if (m->id == NULL) {
-		*p++ = 'n';
-		p = jet_hex(p, q->nonce);
-		*p++ = '-';
-		p = jet_hex(p, no);
-		*p++ = '-';
-		p = jet_hex(p, (uint64_t)(m->ts_ns / NUM_NS_PER_MS));
-		return buf_put(&out->id, text, (size_t)(p + 1 - text));
+	if (value != NULL) {
+		*h++ = name;
+		*h++ = value;
 	}
-	return buf_put_byte(&out->id, 'i') == -1 ||
-	    jet_encode(&out->id, m->id, m->id_len, WORD_MAX) == -1 ||
-	    end_text(&out->id) == -1 ? -1 : 0;
+	*h = NULL;
+	return h;
 }
 
-/* What is only a hash elsewhere goes before the payload, as it is. */
-static int
-put_front(const struct queue_message *m, bool key, bool id,
+/* These two return the length of what is only a hash there, else 0. */
+static size_t
+put_id(const struct jet *q, const struct queue_message *m, uint64_t no,
     struct jet_out *out)
 {
-	size_t key_len = key ? m->key_len : 0, id_len = id ? m->id_len : 0;
+	char *p = stpcpy(out->id, m->id != NULL ? "i" : "n");
 
-	snprintf(out->front, sizeof(out->front), "%zu %zu", key_len, id_len);
-	out->body.len = 0;
-	if ((key && buf_put(&out->body, m->key, key_len) == -1) ||
-	    (id && buf_put(&out->body, m->id, id_len) == -1) ||
-	    buf_put(&out->body, m->payload, m->payload_len) == -1)
-		return -1;
-	out->letter.data = out->body.data;
-	out->letter.len = out->body.len;
+	if (m->id != NULL)
+		return jet_encode(p, JET_WORD_MAX, m->id, m->id_len) ? 0 : m->id_len;
+	p = stpcpy(jet_hex(p, q->nonce), "-");
+	p = stpcpy(jet_hex(p, no), "-");
+	(void)stpcpy(p, out->ts);
 	return 0;
+}
+
+static size_t
+put_subject(const struct jet *q, const struct queue_message *m, struct jet_out *out)
+{
+	char *p = stpcpy(stpcpy(out->subject, "dsqueue."), q->name);
+
+	if (m->key == NULL) {
+		/* A subject of its own: max-per-key is none of its business. */
+		(void)stpcpy(stpcpy(p, ".free."), q->per_key ? out->id : "=");
+		return 0;
+	}
+	p += snprintf(p, 32, ".key.%" PRIu64 ".",
+	    1 + hash64(m->key, m->key_len, PART_SEED) % q->set.parts);
+	return jet_encode(p, JET_WORD_MAX, m->key, m->key_len) ? 0 : m->key_len;
 }
 
 int
 jet_form_out(struct jet *q, const struct queue_message *m, uint64_t no,
     struct jet_out *out)
 {
-	const char **h = out->headers, *word;
-	bool key, id;
+	const char **h = jet_add_header(out->headers, "Nats-Msg-Id", out->id);
+	size_t key_len, id_len;
 
-	if (put_id(q, m, no, out) == -1 || put_subject(q, m, out) == -1)
+	(void)jet_hex(out->ts, (uint64_t)(m->ts_ns / NUM_NS_PER_MS));
+	id_len = put_id(q, m, no, out);
+	key_len = put_subject(q, m, out);
+	h = jet_add_header(h, "Dsq-Time", m->id != NULL ? out->ts : NULL);
+	out->letter = (struct jet_letter){ q->stream, out->subject, out->headers,
+	    m->payload, m->payload_len };
+	if (key_len + id_len == 0)
+		return 0;
+	/* What is only a hash elsewhere goes before the payload, as it is. */
+	snprintf(out->front, sizeof(out->front), "%zu %zu", key_len, id_len);
+	(void)jet_add_header(h, "Dsq-Front", out->front);
+	q->body.len = 0;
+	if (buf_put(&q->body, m->key, key_len) == -1 ||
+	    buf_put(&q->body, m->id, id_len) == -1 ||
+	    buf_put(&q->body, m->payload, m->payload_len) == -1)
 		return -1;
-	out->letter = (struct jet_letter){ q->stream, (char *)out->subject.data,
-	    h, m->payload, m->payload_len };
-	*h++ = "Nats-Msg-Id";
-	*h++ = (char *)out->id.data;
-	(void)jet_part_in(q, (char *)out->subject.data, &word);
-	key = m->key != NULL && word != NULL && strncmp(word, "==", 2) == 0;
-	id = m->id != NULL && strncmp((char *)out->id.data, "i==", 3) == 0;
-	if (key || id) {
-		if (put_front(m, key, id, out) == -1)
-			return -1;
-		*h++ = "Dsq-Front";
-		*h++ = out->front;
-	}
-	if (m->id != NULL) {
-		snprintf(out->ts, sizeof(out->ts), "%" PRIx64,
-		    (uint64_t)(m->ts_ns / NUM_NS_PER_MS));
-		*h++ = "Dsq-Time";
-		*h++ = out->ts;
-	}
-	*h = NULL;
+	out->letter.data = q->body.data;
+	out->letter.len = q->body.len;
 	return 0;
-}
-
-void
-jet_out_release(struct jet_out *out)
-{
-	buf_release(&out->subject);
-	buf_release(&out->id);
-	buf_release(&out->body);
 }
 
 /* --- in ------------------------------------------------------------------ */
@@ -157,13 +109,11 @@ jet_reply(const char *reply, struct jet_reply *r)
 	}
 	if (cnt != 9 && cnt < 11)
 		return -1;
-	p = words[cnt == 9 ? 3 : 5];
-	if ((dash = strchr(p, '.')) == NULL)
-		return -1;
-	while (dash > p && *dash != '-')
-		dash--;
-	r->part = (unsigned int)strtoul(dash + 1, NULL, 10);
 	cnt = cnt == 9 ? 4 : 6;
+	if ((dash = memrchr(reply, '-', (size_t)(words[cnt] - reply))) == NULL)
+		return -1;
+	r->subject = reply;
+	r->part = (unsigned int)strtoul(dash + 1, NULL, 10);
 	r->delivered = strtoull(words[cnt], NULL, 10);
 	r->seq = strtoull(words[cnt + 1], NULL, 10);
 	r->ts_ns = strtoll(words[cnt + 3], NULL, 10);
@@ -171,15 +121,19 @@ jet_reply(const char *reply, struct jet_reply *r)
 	return 0;
 }
 
-static int
-get_word(const char *word, struct buf *out)
+/* A stream has "NATS/1.0\r\nName: value\r\n...\r\n\r\n"; each \r is a NUL here. */
+const char *
+jet_header(const struct jet_form *f, const char *name, const char *otherwise)
 {
-	int got = jet_decode(out, word, strlen(word));
+	const char *p = f->headers;
+	size_t len = strlen(name);
 
-	if (got != 0)
-		return got == 1 ? 0 : -1;
-	out->len = 0;			/* not ours: as it is */
-	return buf_put_str(out, word);
+	if (p == NULL)
+		return (p = line_header(f->m, name)) != NULL ? p : otherwise;
+	for (; *p != '\0'; p += strlen(p) + 2)
+		if (strncmp(p, name, len) == 0 && p[len] == ':')
+			return p + len + 1 + (p[len + 1] == ' ');
+	return otherwise;
 }
 
 /* Milliseconds in hexadecimal; what a stranger sent has the server's time. */
@@ -187,11 +141,8 @@ static void
 get_time(const char *text, struct queue_message *m)
 {
 	char *end;
-	unsigned long long ms;
+	unsigned long long ms = strtoull(text, &end, 16);
 
-	if (text == NULL)
-		return;
-	ms = strtoull(text, &end, 16);
 	if (end != text && *end == '\0' &&
 	    ms < (unsigned long long)(INT64_MAX / NUM_NS_PER_MS))
 		m->ts_ns = (int64_t)ms * NUM_NS_PER_MS;
@@ -201,15 +152,11 @@ get_time(const char *text, struct queue_message *m)
 static void
 get_front(const struct jet_form *f, struct queue_message *m)
 {
-	const char *text = f->header(f->from, "Dsq-Front");
 	const unsigned char *p = f->data;
-	unsigned long key_len, id_len;
 	char *end;
+	unsigned long key_len = strtoul(jet_header(f, "Dsq-Front", ""), &end, 10);
+	unsigned long id_len = strtoul(end, NULL, 10);
 
-	if (text == NULL)
-		return;
-	key_len = strtoul(text, &end, 10);
-	id_len = strtoul(end, &end, 10);
 	if (key_len > f->len || id_len > f->len - key_len)
 		return;
 	if (key_len > 0) {
@@ -258,7 +205,7 @@ time_in(const char *id)
 	return *id == '-' && id[1 + strspn(id + 1, hex)] == '\0' ? id + 1 : NULL;
 }
 
-int
+void
 jet_form_in(struct jet *q, const struct jet_form *f, struct queue_message *m)
 {
 	const char *key, *id, *time;
@@ -267,37 +214,27 @@ jet_form_in(struct jet *q, const struct jet_form *f, struct queue_message *m)
 	    .payload_len = f->len, .seq = f->seq, .ts_ns = f->ts_ns,
 	    .attempt = f->attempt };
 	(void)jet_part_in(q, f->subject, &key);
-	if (key != NULL) {
-		if (get_word(key, &q->key) == -1)
-			return -1;
-		m->key = q->key.data;
-		m->key_len = q->key.len;
-	}
+	if (key != NULL)
+		m->key = jet_decode(q->key, sizeof(q->key), key, &m->key_len);
 	if ((id = jet_form_id(f)) == NULL)
-		return 0;
-	time = *id == 'i' ? f->header(f->from, "Dsq-Time") : time_in(id);
-	get_time(time, m);
+		return;
+	time = *id == 'i' ? jet_header(f, "Dsq-Time", NULL) : time_in(id);
+	get_time(time != NULL ? time : "", m);
 	if (time == NULL) {
 		m->id = id;
 		m->id_len = strlen(id);
 	} else if (*id == 'i') {
-		if (get_word(id + 1, &q->id) == -1)
-			return -1;
-		m->id = q->id.data;
-		m->id_len = q->id.len;
+		m->id = jet_decode(q->id, sizeof(q->id), id + 1, &m->id_len);
 	}
 	if ((key != NULL && strncmp(key, "==", 2) == 0) ||
 	    strncmp(id, "i==", 3) == 0)
 		get_front(f, m);
-	return 0;
 }
 
 const char *
 jet_form_id(const struct jet_form *f)
 {
-	const char *id = f->header(f->from, "Nats-Msg-Id"), *old = NULL;
+	const char *id = jet_header(f, "Nats-Msg-Id", NULL);
 
-	if (id == NULL || *id == 'r')
-		old = f->header(f->from, "Dsq-Msg-Id");
-	return old != NULL ? old : id;
+	return id == NULL || *id == 'r' ? jet_header(f, "Dsq-Msg-Id", id) : id;
 }

@@ -18,8 +18,7 @@ json_length(struct json_object *o)
 uint64_t
 json_u64(struct json_object *o, const char *name)
 {
-	struct json_object *v = json_get(o, name);
-	int64_t n = v == NULL ? 0 : json_object_get_int64(v);
+	int64_t n = json_object_get_int64(json_get(o, name));
 
 	return n < 0 ? 0 : (uint64_t)n;
 }
@@ -27,8 +26,7 @@ json_u64(struct json_object *o, const char *name)
 const char *
 json_text(struct json_object *o, const char *name)
 {
-	struct json_object *v = json_get(o, name);
-	const char *text = v == NULL ? NULL : json_object_get_string(v);
+	const char *text = json_object_get_string(json_get(o, name));
 
 	return text == NULL ? "" : text;
 }

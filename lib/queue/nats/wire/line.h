@@ -1,7 +1,8 @@
-/* line: a connection to NATS servers.  Only line.c knows libnats. */
+/* line: a connection to NATS servers.  Its users do not know libnats. */
 #ifndef LIB_QUEUE_NATS_WIRE_LINE_H
 #define LIB_QUEUE_NATS_WIRE_LINE_H
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -15,7 +16,8 @@ typedef bool (*line_arrived)(void *arg, struct line_msg *m);
 
 /*
  * Connect to nats://... or tls://... (up to the path).  ENOTSUP: there is no
- * libnats; ECONNREFUSED: no server; EACCES: it does not want us.
+ * libnats; ECONNREFUSED: no server; EACCES: it does not want us.  If *lp was set,
+ * close it even after an error.
  */
 int	line_open(struct line **lp, const char *servers, line_arrived arrived,
 	    void *arg);
@@ -29,6 +31,8 @@ void	line_close(struct line *l);	/* what was sent is sent first */
  */
 int	line_send(struct line *l, const char *subject, const char *reply,
 	    const char *const *headers, const void *data, size_t len);
+int	line_say(struct line *l, const char *subject, const char *reply,
+	    const char *text);		/* the same without headers */
 /* Has the server read all that was sent?  Waits two seconds at most. */
 bool	line_ping(struct line *l);
 int	line_listen(struct line *l, const char *subject);
@@ -49,12 +53,10 @@ unsigned int line_number(struct line *l);	/* of connections, so far */
 unsigned int line_losses(struct line *l);
 size_t	line_payload_max(struct line *l);
 
-const char *line_subject(const struct line_msg *m);
-const char *line_reply(const struct line_msg *m);	/* "" if it has none */
-const void *line_data(const struct line_msg *m, size_t *len);	/* then a NUL */
+const char *line_subject(struct line_msg *m);
+const char *line_reply(struct line_msg *m);	/* "" if it has none */
+const void *line_data(struct line_msg *m, size_t *len);	/* then a NUL */
 const char *line_header(struct line_msg *m, const char *name);	/* NULL: none */
-/* May line_header() miss a header Nats-* or Dsq-* that the message has? */
-bool	line_headers_hidden(struct line_msg *m);
 void	line_free(struct line_msg *m);
 /* Listen no more; what was on its way still arrives, before line_close(). */
 void	line_drain(struct line *l);
@@ -65,5 +67,12 @@ void	line_drain(struct line *l);
 int	line_nkey(void *lib, const char *path, char key[LINE_NKEY_LEN + 1]);
 /* Decode %XX before the last "@", in place. */
 void	line_decode_login(char *url);
+
+static inline int
+fail_with(int errnum)
+{
+	errno = errnum;
+	return -1;
+}
 
 #endif /* LIB_QUEUE_NATS_WIRE_LINE_H */

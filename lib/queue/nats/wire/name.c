@@ -17,60 +17,39 @@ plain(unsigned char c)
 	    (c >= '0' && c <= '9') || c == '-' || c == '_';
 }
 
-static int
-digit(char c)
+bool
+jet_encode(char *out, size_t max, const void *data, size_t len)
 {
-	static const char digits[] = "0123456789ABCDEF";
-	const char *p = c == '\0' ? NULL : strchr(digits, c);
-
-	return p == NULL ? -1 : (int)(p - digits);
-}
-
-int
-jet_encode(struct buf *out, const void *data, size_t len, size_t max)
-{
-	static const char digits[] = "0123456789ABCDEF";
 	const unsigned char *p = data;
-	size_t begin = out->len;
-	unsigned char code[3] = "=";
-	int rc = len == 0 ? buf_put_byte(out, '=') : 0;
+	size_t n = 0, i = 0;
 
-	for (size_t i = 0; i < len && rc == 0 && out->len - begin <= max;
-	    i++) {
-		code[1] = (unsigned char)digits[p[i] >> 4];
-		code[2] = (unsigned char)digits[p[i] & 15];
-		rc = plain(p[i]) ? buf_put_byte(out, p[i]) :
-		    buf_put(out, code, sizeof(code));
+	for (; i < len && n + (plain(p[i]) ? 1 : 3) <= max; i++) {
+		if (plain(p[i]))
+			out[n++] = (char)p[i];
+		else
+			n += (size_t)snprintf(out + n, 4, "=%02X", p[i]);
 	}
-	if (rc == -1 || out->len - begin <= max)
-		return rc;
-	out->len = begin;
-	return buf_printf(out, "==%016" PRIx64 "%016" PRIx64,
-	    hash64(data, len, 1), hash64(data, len, 2));
+	(void)stpcpy(out + n, len == 0 ? "=" : "");
+	if (i < len)
+		snprintf(out, max + 1, "==%016" PRIx64 "%016" PRIx64,
+		    hash64(data, len, 1), hash64(data, len, 2));
+	return i == len;
 }
 
-int
-jet_decode(struct buf *out, const char *word, size_t len)
+const char *
+jet_decode(char *out, size_t max, const char *word, size_t *len)
 {
-	int high, low;
+	const char *p = strcmp(word, "=") == 0 ? "" : word;
+	size_t n = 0;
 
-	out->len = 0;
-	if (buf_reserve(out, len + 1) == -1)
-		return -1;
-	if (len == 1 && word[0] == '=')
-		return 1;
-	for (size_t i = 0; i < len; i++) {
-		if (word[i] != '=') {
-			out->data[out->len++] = (unsigned char)word[i];
-			continue;
-		}
-		if (len - i < 3 || (high = digit(word[i + 1])) == -1 ||
-		    (low = digit(word[i + 2])) == -1)
-			return 0;
-		out->data[out->len++] = (unsigned char)(high << 4 | low);
-		i += 2;
+	for (; *p != '\0' && n < max; p += *p == '=' ? 3 : 1) {
+		if (*p == '=' && strspn(p + 1, "0123456789ABCDEF") < 2)
+			break;
+		out[n++] = (char)(*p != '=' ? *p :
+		    strtol((char[]){ p[1], p[2], 0 }, NULL, 16));
 	}
-	return 1;
+	*len = *p == '\0' ? n : strlen(word);
+	return *p == '\0' ? out : word;
 }
 
 /* printf(3) would take a tenth of the time of a push. */
@@ -95,8 +74,8 @@ end_of_servers(const char *p)
 	return p;
 }
 
-static int
-split(const char *path, char **servers, char **name)
+int
+jet_address(const char *path, struct buf *servers, const char **name)
 {
 	const char *host = strstr(path, "://") + strlen("://");
 	const char *slash = end_of_servers(host), *usual = getenv("NATS_URL");
@@ -111,37 +90,10 @@ split(const char *path, char **servers, char **name)
 	/* The scheme of the address stays first: tls:// holds for all servers. */
 	rest = usual + strcspn(usual, ":,");
 	rest = strncmp(rest, "://", 3) == 0 ? rest + 3 : usual;
+	*name = slash + 1;
 	if (slash != host)
-		*servers = strndup(path, (size_t)(slash - path));
-	else if (strncasecmp(usual, "tls://", 6) == 0)
-		*servers = strdup(usual);
-	else if (asprintf(servers, "%.*s%s", (int)(host - path), path,
-	    rest) == -1)
-		*servers = NULL;
-	*name = strdup(slash + 1);
-	if (*servers != NULL && *name != NULL)
-		return 0;
-	free(*servers);
-	free(*name);
-	*servers = *name = NULL;
-	errno = ENOMEM;
-	return -1;
-}
-
-int
-jet_address(const char *path, char **servers, char **name)
-{
-	const char *at = getenv("DSQUEUE_AT");
-	char *whole;
-	int rc;
-
-	if (strstr(path, "://") != NULL)
-		return split(path, servers, name);
-	if (at == NULL || asprintf(&whole, "%s%s", at, path) == -1) {
-		errno = ENOMEM;
-		return -1;
-	}
-	rc = split(whole, servers, name);
-	free(whole);
-	return rc;
+		return buf_printf(servers, "%.*s", (int)(slash - path), path);
+	if (strncasecmp(usual, "tls://", 6) == 0)
+		return buf_printf(servers, "%s", usual);
+	return buf_printf(servers, "%.*s%s", (int)(host - path), path, rest);
 }

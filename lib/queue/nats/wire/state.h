@@ -8,7 +8,10 @@
 #ifndef LIB_QUEUE_NATS_WIRE_STATE_H
 #define LIB_QUEUE_NATS_WIRE_STATE_H
 
+#include <sys/queue.h>
+
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 
 #include "lib/buf.h"
@@ -19,6 +22,7 @@
 #define JET_GROUPS_MAX	16U
 #define JET_NAME_MAX	200U		/* a stream's name, encoded, with its NUL */
 #define JET_SUBJECT_MAX	512U
+#define JET_WORD_MAX	128U		/* of a key or an id, encoded */
 
 struct json_object;
 
@@ -66,6 +70,7 @@ struct jet_part {			/* what is known of a consumer */
 };
 
 struct jet_reply {			/* what a message's reply subject says */
+	const char *subject;
 	uint64_t delivered, seq, pending;
 	int64_t ts_ns;
 	unsigned int part;
@@ -84,8 +89,6 @@ struct jet_ahead {			/* what came of a message that was pushed */
 	uint32_t renamed;		/* how often it got another id of ours */
 };
 
-struct jet_held;
-
 struct jet {
 	struct queue_kind kind;
 	enum queue_mode mode;
@@ -101,6 +104,7 @@ struct jet {
 	struct mono patience;		/* of the caller */
 	int64_t silence_ns;		/* how long a server may be gone */
 	uint32_t asked;			/* number of the last question */
+	struct json_object *answer;	/* the last one of the API */
 	bool repeated;			/* it was asked again */
 	int64_t trip_ns;		/* running mean of a question and its answer */
 	unsigned int slowed;		/* how often the window was halved */
@@ -113,6 +117,7 @@ struct jet {
 	uint64_t messages, bytes, first_seq, last_seq, consumers;
 	int64_t first_ns;
 	unsigned int replicas;
+	bool per_key;			/* there is a max-per-key */
 	unsigned int version;		/* 9: 2.9, 10: 2.10, 11: later */
 	char fs[48];			/* "nats-file-3" */
 
@@ -120,7 +125,8 @@ struct jet {
 	uint64_t nonce;			/* makes our ids ours */
 	uint64_t pushed;		/* messages, the last id */
 	struct jet_ahead *ahead;	/* of the messages after these */
-	size_t ahead_cnt;
+	size_t ahead_cnt, ahead_cap;
+	struct buf body;		/* of a struct jet_out */
 	bool full;			/* the last one was refused */
 
 	/* taking */
@@ -140,21 +146,18 @@ struct jet {
 	int64_t pause_ns;		/* between looks for room */
 	struct jet_got *stash;		/* came, and not claimed yet */
 	size_t stash_cnt, stash_cap;
-	struct buf key, id;		/* of the message given out last */
+	char key[JET_SUBJECT_MAX], id[JET_SUBJECT_MAX];	/* given out last */
 
 	/* held, under the lock */
 	pthread_mutex_t lock;
-	pthread_cond_t wake;
+	sem_t quit;
 	pthread_t keeper;
-	int64_t keep_ns;		/* between its signs of life */
-	bool keeps, quit;
-	struct jet_held *held;
-	size_t held_cap;
-	size_t held_free;		/* the first free one, or held_cap */
+	int64_t keep_ns;		/* between its signs of life; 0: no keeper */
+	LIST_HEAD(, jet_held) held;
 
-	struct buf found;		/* of a message that was looked at */
+	char *found;			/* of a message that was looked at */
 	uint64_t *dead;			/* numbers, ascending */
-	size_t dead_cnt;
+	size_t dead_cnt, dead_cap;
 	uint32_t dead_group;
 };
 
@@ -162,6 +165,12 @@ static inline struct jet *
 jet_of(struct queue *q)
 {
 	return (struct jet *)(void *)q;
+}
+
+static inline struct mono
+sooner(struct mono a, struct mono b)
+{
+	return a.ns < b.ns ? a : b;
 }
 
 #endif /* LIB_QUEUE_NATS_WIRE_STATE_H */

@@ -13,22 +13,19 @@
 /* --- name.c: names --------------------------------------------------- */
 
 /*
- * Append bytes as a word that is allowed in names of streams and subjects:
+ * Write bytes as a word that is allowed in names of streams and subjects:
  * letters, digits, - and _ as they are, others as =XX; "=" alone if empty.
- * What gets longer than max becomes "==" and a hash.  ENOMEM.
+ * false: it would be longer than max, and is "==" and a hash.  A NUL follows.
  */
-int	jet_encode(struct buf *out, const void *data, size_t len, size_t max);
-/* The reverse: 1; 0 if it was hashed, or never encoded by us; -1: ENOMEM. */
-int	jet_decode(struct buf *out, const char *word, size_t len);
+bool	jet_encode(char *out, size_t max, const void *data, size_t len);
+/* The reverse: returns out, or word if it was hashed or never encoded by us. */
+const char *jet_decode(char *out, size_t max, const char *word, size_t *len);
 
 /* Hexadecimal digits at p, which has room for 17; returns their end, a NUL. */
 char	*jet_hex(char *p, uint64_t v);
 
-/*
- * nats://SERVERS/NAME, or a name for $DSQUEUE_AT: both malloc'd, the name as it
- * is.  EINVAL.
- */
-int	jet_address(const char *path, char **servers, char **name);
+/* Split nats://SERVERS/NAME; a NUL follows the servers.  EINVAL. */
+int	jet_address(const char *path, struct buf *servers, const char **name);
 
 /* --- json.c ---------------------------------------------------------- */
 
@@ -54,8 +51,8 @@ struct jet_letter {			/* one message */
 
 struct jet_form {			/* a message on the server */
 	const char *subject;
-	const char *(*header)(void *from, const char *name);
-	void *from;
+	char *headers;			/* as a stream has them, or NULL: */
+	struct line_msg *m;		/* they are in this delivery */
 	const void *data;
 	size_t len;
 	uint64_t seq;
@@ -72,23 +69,22 @@ int	jet_reply(const char *reply, struct jet_reply *r);
  */
 unsigned int jet_part_in(const struct jet *q, const char *subject,
 	    const char **key);
-/* The partition of a key, from 1. */
-unsigned int jet_part_of(const struct jet *q, const void *key, size_t len);
 /* Headers and subject for a message on its way; the buffers keep the text. */
 struct jet_out {
-	struct buf subject, id, body;
-	char ts[24], front[48];
+	char subject[JET_SUBJECT_MAX], id[JET_WORD_MAX + 2], ts[24], front[48];
 	const char *headers[7];
 	struct jet_letter letter;
-	bool usual;			/* subject is that of no key */
 };
 int	jet_form_out(struct jet *q, const struct queue_message *m, uint64_t no,
 	    struct jet_out *out);
-void	jet_out_release(struct jet_out *out);
+/* Append a header, unless value is NULL, and a NULL; returns the place of that. */
+const char **jet_add_header(const char **h, const char *name, const char *value);
+const char *jet_header(const struct jet_form *f, const char *name,
+	    const char *otherwise);
 /* The header with the id that it had before it died, if it did; or NULL. */
 const char *jet_form_id(const struct jet_form *f);
-/* m points into f's data and q's buffers.  ENOMEM. */
-int	jet_form_in(struct jet *q, const struct jet_form *f,
+/* m points into f's data and q's buffers. */
+void	jet_form_in(struct jet *q, const struct jet_form *f,
 	    struct queue_message *m);
 
 /* --- arrive.c: what comes without a question ------------------------- */
@@ -97,8 +93,8 @@ int	jet_form_in(struct jet *q, const struct jet_form *f,
 bool	jet_arrived(void *arg, struct line_msg *m);
 /* In ours: a message that answers no question. */
 void	jet_receive(struct jet *q, struct line_msg *m);
-/* Back to the queue at once, as if never delivered; not freed.  Any thread. */
-void	jet_bounce(struct jet *q, struct line_msg *m);
+/* Back to the queue at once, as if never delivered.  Any thread. */
+void	jet_bounce(struct jet *q, const struct jet_reply *r);
 /*
  * Version 0.1 takes each delivery for a try, unless a note aside says that it was
  * none.  answer: where the server confirms the note, or NULL.
@@ -119,25 +115,27 @@ enum jet_verdict {
 
 #define JET_EREPLICAS	EHOSTUNREACH	/* there cannot be so many replicas */
 
-/* The verdict on an answer of the API.  JET_DONE sets *o, unless o is NULL. */
-int	jet_answer(struct line_msg *m, struct json_object **o);
+/* The verdict on an answer of the API, which is q->answer until the next. */
+int	jet_answer(struct jet *q, struct line_msg *m);
 
 /* --- ask.c: questions ------------------------------------------------ */
 
 /*
  * Ask cnt questions, many at a time, until all are answered.  One that gets no
  * answer, or only that nobody is there now, is asked again: asking twice must
- * be as good as once.  follows[i], if not NULL, is the question that must wait
- * for the answer to i (UINT32_MAX: none).
+ * be as good as once.  follows[i], if not NULL, is a later question that must wait
+ * for the answer to i (0: none).
  */
 struct jet_ask {
 	void *arg;
 	size_t cnt;
 	const struct jet_letter *letter;	/* the only question, or NULL */
-	int	(*send)(struct jet *q, void *arg, size_t i, const char *reply);
-	/* Returns a verdict.  NULL: any answer will do. */
-	int	(*answer)(struct jet *q, void *arg, size_t i,
-		    struct line_msg *m);
+	int	(*send)(struct jet_ask *ask, const char *reply);
+	/* Returns a verdict; sees no refusal of the API.  NULL: any will do. */
+	int	(*answer)(struct jet_ask *ask, struct line_msg *m);
+	struct jet *q;			/* set for these two, */
+	size_t i;			/* with the number of the question */
+	int harmless;			/* a refusal of the API that counts as done */
 	const uint32_t *follows;
 	bool change;			/* EINPROGRESS if it may have been done */
 	bool api;			/* where nobody listens nobody ever will */
@@ -147,16 +145,16 @@ struct jet_ask {
  * Errors of send and answer; ECONNRESET: the server is gone or silent, nothing
  * was done; EINPROGRESS: the same, but something may have been done.
  */
-int	jet_ask(struct jet *q, const struct jet_ask *ask);
+int	jet_ask(struct jet *q, struct jet_ask *ask);
 
 /*
- * One question to the server's API; what: "STREAM.INFO"; text: JSON or "".
- * The answer is the caller's; NULL with errno and queue_why().  ENOENT: the queue
- * or the consumer is missing; EBADMSG: the stream aside is.
+ * One question in JSON to the server's API; what: "STREAM.INFO".  Sets q->answer.
+ * ENOENT: the queue or the consumer is missing; EBADMSG: the stream aside is.
  */
-struct json_object *jet_api(struct jet *q, const char *what, const char *name,
-	    const char *text);
-/* The same with an object, which is freed, where only success matters. */
+int	jet_api(struct jet *q, const char *what, const char *name,
+	    const char *format, ...) __attribute__((format(printf, 4, 5)));
+int	jet_info(struct jet *q, const char *stream);	/* that very question */
+/* The same with an object, which may be a part of q->answer. */
 int	jet_do(struct jet *q, const char *what, const char *name,
 	    struct json_object *o);
 /* The same without waiting; reply may be NULL. */

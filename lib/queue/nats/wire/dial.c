@@ -1,0 +1,183 @@
+/* dial: connect to the servers of an address, with the user's login. */
+
+#include "libnats.h"
+
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/queue/ops.h"
+#include "line.h"
+
+#define CONNECT_MS	2000
+#define RECONNECT_MS	50		/* between two attempts, and as much */
+#define PING_MS		5000		/* a silent server is noticed after two */
+#define SERVERS_MAX	64
+
+static const char *
+variable(const char *name)
+{
+	const char *value = getenv(name);
+
+	return value == NULL || *value == '\0' ? NULL : value;
+}
+
+/* What nats(1) takes from the environment. */
+static natsStatus
+set_login(natsOptions *opts, const char *nkey)
+{
+	const char *creds = variable("NATS_CREDS"), *user = variable("NATS_USER"),
+	    *password = getenv("NATS_PASSWORD"), *ca = variable("NATS_CA"),
+	    *cert = variable("NATS_CERT"), *key = variable("NATS_KEY"),
+	    *token = user != NULL ? user : variable("NATS_TOKEN");
+	natsStatus s = NATS_OK;
+
+	if (creds != NULL)
+		s = nats.natsOptions_SetUserCredentialsFromFiles(opts, creds,
+		    NULL);
+	else if (*nkey != '\0')
+		s = nats.natsOptions_SetNKeyFromSeed(opts, nkey,
+		    variable("NATS_NKEY"));
+	if (s == NATS_OK && user != NULL && password != NULL)
+		s = nats.natsOptions_SetUserInfo(opts, user, password);
+	else if (s == NATS_OK && token != NULL)
+		s = nats.natsOptions_SetToken(opts, token);
+	if (s == NATS_OK && ca != NULL)
+		s = nats.natsOptions_LoadCATrustedCertificates(opts, ca);
+	if (s == NATS_OK && cert != NULL)
+		s = nats.natsOptions_LoadCertificatesChain(opts, cert,
+		    key == NULL ? cert : key);
+	return s;
+}
+
+/* Scheme and login of the first server are those of all that have none. */
+static int
+spread(const char *first, const char *one, char **url)
+{
+	const char *host = strstr(first, "://") + strlen("://");
+	const char *at = strrchr(host, '@');
+
+	if (strstr(one, "://") != NULL)
+		host = first;
+	else if (at != NULL && strchr(one, '@') == NULL)
+		host = at + 1;
+	return asprintf(url, "%.*s%s", (int)(host - first), first, one);
+}
+
+static natsStatus
+connect_to(natsConnection **nc, natsOptions *opts, const char *servers, bool decode)
+{
+	char *copy = strdup(servers), *rest = copy, *one, *urls[SERVERS_MAX];
+	natsStatus s = copy == NULL ? NATS_NO_MEMORY : NATS_OK;
+	int cnt = 0;
+
+	while (s == NATS_OK && cnt < SERVERS_MAX &&
+	    (one = strsep(&rest, ",")) != NULL) {
+		one += strspn(one, " ");
+		if (*one == '\0')
+			continue;
+		if (spread(copy, one, &one) == -1)
+			s = NATS_NO_MEMORY;
+		else
+			urls[cnt++] = one;
+		if (s == NATS_OK && decode)
+			line_decode_login(one);
+	}
+	if (s == NATS_OK)
+		s = nats.natsOptions_SetServers(opts,
+		    (const char **)(uintptr_t)urls, cnt);
+	if (s == NATS_OK && strcasestr(servers, "tls://") != NULL)
+		s = nats.natsOptions_SetSecure(opts, true);
+	while (cnt > 0)
+		free(urls[--cnt]);
+	free(copy);
+	return s == NATS_OK ? nats.natsConnection_Connect(nc, opts) : s;
+}
+
+/* "(file.c:123): words": the words. */
+static int
+connect_failed(natsStatus s)
+{
+	static const char *const files[] = { "NATS_CA", "NATS_CERT", "NATS_KEY" };
+	const char *text = nats.nats_GetLastError(NULL), *p;
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	/* The library does not say that it got none. */
+	if (fd == -1)
+		return -1;
+	(void)close(fd);
+	if (libnats_errno(s) == ENOMEM)
+		return fail_with(ENOMEM);
+	/* Nor why it cannot open a file. */
+	for (size_t i = 0; s == NATS_SSL_ERROR && i < 3; i++)
+		if ((p = variable(files[i])) != NULL && access(p, R_OK) == -1)
+			return queue_fail(ECONNREFUSED, "%s: %s: %s", files[i], p,
+			    strerror(errno));
+	if (s == NATS_NO_SERVER || s == NATS_TIMEOUT || text == NULL ||
+	    *text == '\0' || libnats_errno(s) == ENOTCONN)
+		return queue_fail(ECONNREFUSED, "no server answers");
+	p = *text == '(' ? strstr(text, "): ") : NULL;
+	return queue_fail(libnats_errno(s), "%s", p == NULL ? text : p + 3);
+}
+
+static void
+on_pipe(int sig)
+{
+	(void)sig;
+}
+
+int
+libnats_dial(natsConnection **nc, const char *servers,
+    natsConnectionHandler reconnected, natsErrHandler failed, void *arg)
+{
+	const char *seed = variable("NATS_NKEY");
+	char nkey[LINE_NKEY_LEN + 1] = "";
+	natsOptions *opts = NULL;
+	struct sigaction pipe_action;
+	sigset_t all, saved;
+	natsStatus s;
+	int rc;
+
+	if (seed != NULL && variable("NATS_CREDS") == NULL &&
+	    variable("NATS_USER") == NULL && line_nkey(nats.handle, seed, nkey) == -1)
+		return -1;
+	(void)sigfillset(&all);
+	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);
+	(void)sigaction(SIGPIPE, NULL, &pipe_action);
+	if ((s = nats.natsOptions_Create(&opts)) == NATS_OK &&
+	    (s = nats.natsOptions_SetName(opts, getprogname())) == NATS_OK &&
+	    (s = set_login(opts, nkey)) == NATS_OK) {
+		/* These fail only on invalid arguments. */
+		(void)nats.natsOptions_SetTimeout(opts, CONNECT_MS);
+		(void)nats.natsOptions_SetPingInterval(opts, PING_MS);
+		(void)nats.natsOptions_SetMaxReconnect(opts, INT_MAX);
+		(void)nats.natsOptions_SetReconnectWait(opts, RECONNECT_MS);
+		(void)nats.natsOptions_SetReconnectJitter(opts, RECONNECT_MS,
+		    RECONNECT_MS);
+		(void)nats.natsOptions_SetReconnectedCB(opts, reconnected, arg);
+		(void)nats.natsOptions_SetErrorHandler(opts, failed, arg);
+		/* What cannot be sent now is not kept, but asked again. */
+		(void)nats.natsOptions_SetReconnectBufSize(opts, 1);
+		/* A password is tried as it is written, then with %XX decoded. */
+		s = connect_to(nc, opts, servers, false);
+		if (s != NATS_OK && strchr(servers, '%') != NULL)
+			s = connect_to(nc, opts, servers, true);
+	}
+	rc = s == NATS_OK ? 0 : connect_failed(s);
+	nats.natsOptions_Destroy(opts);
+	/*
+	 * The library ignores SIGPIPE for good.  It needs that only to write through
+	 * TLS, and there a handler does as well, which commands do not inherit.
+	 */
+	if (pipe_action.sa_handler == SIG_DFL && strcasestr(servers, "tls://") != NULL)
+		pipe_action.sa_handler = on_pipe;
+	(void)sigaction(SIGPIPE, &pipe_action, NULL);
+	(void)pthread_sigmask(SIG_SETMASK, &saved, NULL);
+	return rc;
+}
