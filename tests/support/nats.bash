@@ -76,7 +76,10 @@ start_single() {
 }
 
 start_cluster() {
-	local n routes='' listen advertise
+	local n routes='' listen advertise pool=''
+	# With its pool of routes, a busy 2.10 can start so that the leader never hears
+	# one of the servers, and then has no place for a third replica.
+	[[ $("$NATS_BIN" -v) != *v2.10.* ]] || pool='pool_size: -1,'
 	nats_ports
 	server_pids=()
 	urls=nats://
@@ -96,7 +99,7 @@ start_cluster() {
 		advertise=127.0.0.1:$((base + n + (${#PARTSIM_NET} ? 8 : 4)))
 		server_config $n "client_advertise: \"127.0.0.1:$((base + n +
 		    (${#PARTSIM_NET} ? 12 : 0)))\"" \
-		    "cluster { name: test, listen: $listen," \
+		    "cluster { name: test, listen: $listen, $pool" \
 		    "advertise: \"$advertise\", routes: [$routes] }" "$@"
 		restart $n
 		[ -z "${PARTSIM_NET-}" ] || partsim -q node n$n pid "$spawned"
@@ -106,7 +109,8 @@ start_cluster() {
 	done
 	# Each answers before all of them know that three are there.
 	wait_until 20 api STREAM.CREATE.t \
-	    '{"name":"t","num_replicas":3,"max_bytes":1000}' >/dev/null
+	    '{"name":"t","num_replicas":3,"max_bytes":1000}' >first-stream ||
+	    { tail -n 2 first-stream; return 1; }
 	api STREAM.DELETE.t >/dev/null || :
 }
 
