@@ -62,6 +62,22 @@ setup() {
 	done
 }
 
+@test "nats: retries do not starve untried messages" {
+	local q
+	start_server
+	qpush $url/free down1 down2 good
+	qpush -K : $url/keyed a:down1 b:down2 a:blocked b:blocked c:good
+	for q in free keyed; do
+		spawn qpop -qf -B 0 -x $url/$q sh -c \
+		    'case $1 in down*) sleep 0.1; exit 75; esac; echo "$1"' sh
+		wait_until 30 grep -q good "$spawn_out"
+		qpush -k d $url/$q late
+		wait_until 30 grep -q late "$spawn_out"
+		stop "$spawned"
+		assert_file "$spawn_out" $'good\nlate'
+	done
+}
+
 @test "nats: nack --dead" {
 	local receipt
 	start_server
@@ -203,6 +219,8 @@ start_account() {
 
 @test "nats: a full account stores what qpush says, and commands can drain it" {
 	local stored more=0
+	[ -z "${NATS_CLUSTER-}" ] || server_from 10 ||
+	    skip 'each replica decides by itself what the account has room for'
 	start_account 'max_file: 60K'
 	qctl create $url/q partitions=1
 	seq -f %0100.0f 5000 >in

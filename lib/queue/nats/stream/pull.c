@@ -30,6 +30,8 @@
 #define LOOK_NS		(10 * NUM_NS_PER_S)	/* without being told */
 #define SILENT_NS	NUM_NS_PER_S	/* where there is always an answer */
 #define TURN_TRIPS	100		/* round trips at one partition */
+#define SEEK_NS		NUM_NS_PER_S	/* between turns of untried messages */
+#define SEEK_MAX	256U		/* retries that such a turn passes */
 #define SILENCES_MAX	3
 #define LOST_NS		(5 * NUM_NS_PER_S)	/* of an answer without one */
 
@@ -44,23 +46,28 @@ receive_all(struct jet *q)
 		jet_receive(q, m);
 }
 
+/* The first message of the stash goes back: heard, so that who asks next finds it. */
+static void
+give_back(struct jet *q)
+{
+	struct jet_got got = q->stash[0];
+
+	memmove(q->stash, q->stash + 1, --q->stash_cnt * sizeof(got));
+	q->parts[got.r.part].ours = false;
+	q->parts[got.r.part].maybe = true;
+	(void)jet_note_untried(q, &got.r, NULL);
+	(void)jet_tell(q, got.r.subject, "-NAK");
+	line_free(got.m);
+}
+
 void
 jet_no_more(struct jet *q)
 {
 	/* Who saw it true has put its message into the line by then. */
 	atomic_store(&q->hungry, false);
 	receive_all(q);
-	for (size_t i = 0; i < q->stash_cnt; i++) {
-		struct jet_got got = q->stash[i];
-
-		q->parts[got.r.part].ours = false;
-		q->parts[got.r.part].maybe = true;
-		(void)jet_note_untried(q, &got.r, NULL);
-		/* Heard, so that who asks next finds it. */
-		(void)jet_tell(q, got.r.subject, "-NAK");
-		line_free(got.m);
-	}
-	q->stash_cnt = 0;
+	while (q->stash_cnt > 0)
+		give_back(q);
 }
 
 /* --- asking for messages ------------------------------------------------- */
@@ -170,7 +177,7 @@ wanted(const struct jet *q, unsigned int part)
  * one partition for a while: it is free after our acknowledgement.
  */
 static struct jet_part *
-best(struct jet *q)
+best(struct jet *q, bool untried)
 {
 	struct jet_part *found = NULL;
 
@@ -180,6 +187,8 @@ best(struct jet *q)
 		if (!wanted(q, i) || p->ours || p->silent || p->paused ||
 		    p->asked > 0 || atomic_load(&p->waits) ||
 		    (p->pending == 0 && !p->maybe))
+			continue;
+		if (untried && p->failed && (i > 0 || p->pending == 0))
 			continue;
 		if (p == q->turn && q->shared && !mono_passed(q->turn_end)) {
 			p->counted = !p->maybe;
@@ -195,13 +204,13 @@ best(struct jet *q)
 
 /* Ask for up to cnt messages, where there may be some: how many, or -1. */
 static int64_t
-ask_for(struct jet *q, uint64_t cnt, const struct queue_take *how)
+ask_for(struct jet *q, uint64_t cnt, const struct queue_take *how, bool untried)
 {
 	struct jet_part *p;
 	uint64_t asked = 0, n;
 
 	forget_lost_requests(q);
-	while (asked < cnt && (p = best(q)) != NULL) {
+	while (asked < cnt && (p = best(q, untried)) != NULL) {
 		unsigned int part = (unsigned int)(p - q->parts);
 
 		n = part > 0 ? 1 : fitting(q, how);
@@ -366,6 +375,38 @@ insist(struct jet *q)
 	return jet_correct_parts(q);
 }
 
+/*
+ * A consumer delivers the retries that are due before all else, so slow ones would
+ * keep untried messages from ever starting.  Hold them until such a message comes.
+ */
+static int
+seek_untried(struct jet *q, const struct queue_take *how)
+{
+	size_t at = q->stash_cnt;
+	int64_t asked;
+
+	if (jet_look_at_parts(q, q->group) == -1)
+		return -1;
+	while (at < SEEK_MAX) {
+		const struct jet_reply *r = at < q->stash_cnt ? &q->stash[at].r : NULL;
+
+		if (r == NULL) {
+			if ((asked = ask_for(q, 1, how, true)) <= 0)
+				return (int)asked;
+			if (collect(q) == -1)
+				return -1;
+		} else if (r->delivered > 1 && (r->part == 0 ? r->pending > 0 :
+		    q->parts[r->part].failed)) {
+			at++;
+		} else {
+			while (at-- > 0)
+				give_back(q);
+			break;
+		}
+	}
+	return 0;
+}
+
 int
 jet_gather(struct jet *q, const struct queue_take *how)
 {
@@ -374,8 +415,14 @@ jet_gather(struct jet *q, const struct queue_take *how)
 	int rc;
 
 	receive_all(q);
+	if (how->fair && q->failed && mono_passed(q->seek_at)) {
+		if (seek_untried(q, how) == -1)
+			return -1;
+		q->failed = false;
+		q->seek_at = mono_after(SEEK_NS);
+	}
 	while (q->stash_cnt < how->max_messages) {
-		asked = ask_for(q, how->max_messages - q->stash_cnt, how);
+		asked = ask_for(q, how->max_messages - q->stash_cnt, how, false);
 		if (asked == -1 || (asked > 0 && collect(q) == -1))
 			return -1;
 		if (q->stash_cnt > 0)

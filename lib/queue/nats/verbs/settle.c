@@ -89,12 +89,14 @@ jet_decide(struct jet *q, struct queue_extent *e, size_t cnt,
 
 /* Whatever became of it, we have it no longer. */
 static void
-drop(struct jet *q, struct queue_extent *e, bool gone)
+drop(struct jet *q, struct queue_extent *e, const struct queue_fate *f)
 {
 	struct jet_held *h = held_of(e);
 	struct jet_part *p = &q->parts[h->r.part];
 
-	p->maybe = !gone && !h->settled;
+	p->maybe = !f->stale && !h->settled;
+	p->failed = p->maybe && f->kind != QUEUE_BACK;
+	q->failed |= p->failed && h->r.delivered > 1;
 	if (!p->maybe) {
 		p->finished = h->r.seq;
 		jet_forget_tries(q, h);
@@ -118,7 +120,7 @@ jet_settle(struct queue *queue, struct queue_claim *c, uint64_t end)
 	    FATE(QUEUE_BACK, NULL)) == -1)
 		errnum = errno;
 	for (size_t i = 0; i < c->extents_cnt; i++)
-		drop(q, &c->extents[i], false);
+		drop(q, &c->extents[i], FATE(QUEUE_BACK, NULL));
 	return errnum == 0 ? 0 : fail_with(errnum);
 }
 
@@ -160,7 +162,7 @@ jet_settle_each(struct queue *queue, struct queue_claim *c,
 			continue;
 		if ((errnum == 0 || errnum == ESTALE) && jet_decide(q, e, 1, f) == -1)
 			f->stale = (errnum = errno) == ESTALE;
-		drop(q, e, f->stale);
+		drop(q, e, f);
 	}
 	return errnum == 0 ? 0 : fail_with(errnum);
 }

@@ -61,6 +61,7 @@ struct jet_part {			/* what is known of a consumer */
 	unsigned int silences;		/* since it gave or answered something */
 	bool changed;			/* by somebody: it hides messages */
 	bool overtook;			/* we hold its message, and will not use it */
+	bool failed;			/* we put back its last message for a retry */
 	bool paused;			/* by an operator */
 	const char *halted;		/* see jet_consumer_halted() */
 	uint64_t batch_max, bytes_max;	/* of a request */
@@ -141,6 +142,8 @@ struct jet {
 	bool shared;			/* a partition was busy with another worker */
 	struct jet_part *turn;		/* that we keep to, */
 	struct mono turn_end;		/* until then */
+	bool failed;			/* a retry has, since seek_untried() */
+	struct mono seek_at;		/* the next one, at the earliest */
 	bool waited;			/* requests may still wait there */
 	unsigned int waits_number;	/* of the connection that waits */
 	int64_t pause_ns;		/* between looks for room */
