@@ -30,6 +30,11 @@ held_script() {
 	wait_until 30 agreed
 }
 
+@test "EVAL: plain writes to its key do not starve a script" {
+	calm_cluster 1
+	run -0 "${python[@]}" "$clients/cases.py" busy_key
+}
+
 @test "EVAL: a script that only reads runs again if its key has changed" {
 	calm_cluster 1
 	raftctl put a old

@@ -270,7 +270,7 @@ static bool
 must_stop(const struct conn *c)
 {
 	return at_limit(c) || c->paused || c->node->entry_full || c->node->closing ||
-	    (c->node->leaving && !c->peer);
+	    c->node->job_starves || (c->node->leaving && !c->peer);
 }
 
 static void

@@ -4,7 +4,8 @@
  * none of them has changed; otherwise the script runs again.  So the copies may be old,
  * and Lua has no part in applying the log.
  *
- * Scripts that share a key take turns: they would only spoil each other's runs.
+ * Scripts that share a key take turns: they would only spoil each other's runs.  When plain
+ * writes keep doing that, the leader reads no requests until the script is through.
  */
 
 #include <errno.h>
@@ -19,6 +20,7 @@
 #define ACTIVE_MAX	64		/* running, or waiting for room in an entry */
 #define UNSENT_MAX	((size_t)1 << 20)
 #define RUNS_MAX	100
+#define STARVING	4		/* conflicts */
 #define SILENT_SWEEPS	10
 #define BUCKETS		16384
 
@@ -34,7 +36,7 @@ struct job {
 	struct buf request, names;
 	struct job_key *keys;
 	size_t keys_cnt, keys_cap;
-	unsigned int runs;
+	unsigned int runs, conflicts;
 
 	/* of the last run */
 	size_t copied;		/* keys */
@@ -183,6 +185,7 @@ on_decided(struct slot *s, struct resp_arg *reply)
 	struct job *j = s->waits;
 
 	if (resp_is(reply, FSM_TXN_CHANGED)) {
+		j->conflicts++;
 		j->state = WAITING;
 		return;
 	}
@@ -252,9 +255,11 @@ job_turn(struct node *n)
 	runner_flush(&runner);
 	do {			/* a job that has ended may have held up others */
 		before = n->jobs_cnt;
+		n->job_starves = false;
 		pass++;
 		for (struct job *j = TAILQ_FIRST(&jobs), *next; j != NULL; j = next) {
 			next = TAILQ_NEXT(j, entry);
+			n->job_starves |= j->conflicts >= STARVING;
 			advance(n, j, claim(j, pass));
 		}
 	} while (n->jobs_cnt < before);

@@ -188,6 +188,7 @@ struct node {
 	bool entry_full;	/* next takes no more */
 	uint64_t origin;
 	size_t jobs_cnt;	/* scripts on their way into a round */
+	bool job_starves;	/* so no more requests are read for now */
 	bool tick_wanted;
 	int64_t read_until_ms;	/* look for clients in line who were silent
 				   until then; 0: no look is due */

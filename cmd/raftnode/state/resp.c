@@ -6,7 +6,6 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #include "lib/num.h"
 
@@ -402,13 +401,6 @@ resp_decimal(char room[24], int64_t v)
 {
 	(void)snprintf(room, 24, "%lld", (long long)v);
 	return resp_word(room);
-}
-
-bool
-resp_is(const struct resp_arg *arg, const char *text)
-{
-	return strlen(text) == arg->len &&
-	    strncasecmp((const char *)arg->data, text, arg->len) == 0;
 }
 
 bool

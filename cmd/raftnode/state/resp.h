@@ -17,6 +17,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
+#include <strings.h>
 
 #include "lib/buf.h"
 
@@ -59,8 +61,16 @@ size_t	resp_upgrade(unsigned char *data, size_t len);
 /* How many bytes the first reply in data takes: *used, when 1 is returned. */
 int	resp_frame(const unsigned char *data, size_t len, size_t *used);
 
-/* Is the argument this word, in any case?  Is it a decimal number up to max? */
-bool	resp_is(const struct resp_arg *arg, const char *text);
+/* Is the argument this word, in any case?  Each request is compared with many. */
+static inline bool
+resp_is(const struct resp_arg *arg, const char *text)
+{
+	return (arg->len == 0 || (arg->data[0] | ' ') == (text[0] | ' ')) &&
+	    strlen(text) == arg->len &&
+	    strncasecmp((const char *)arg->data, text, arg->len) == 0;
+}
+
+/* Is it a decimal number up to max? */
 bool	resp_number(const struct resp_arg *arg, uint64_t max, uint64_t *v);
 
 /* Append to a reply or a request: 0, or -1 with ENOMEM. */

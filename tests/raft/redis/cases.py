@@ -1,6 +1,7 @@
 """cases.py NAME: cases that need several connections or large requests, on $RAFT_DIR."""
 
 import os
+import select
 import subprocess
 import sys
 
@@ -52,6 +53,18 @@ def counter() -> None:
     got = [[int(wire.read()[0][1:]) for _ in range(2)] for wire in wires]
     assert all(first < second for first, second in got)
     assert sorted(n for pair in got for n in pair) == list(range(1, 241))
+
+
+def busy_key() -> None:
+    """Every entry changes the key for as long as the script waits."""
+    writer, wire = node(), node()
+    for _ in range(20):
+        writer.send("INCR", "n")
+    wire.send("EVAL", "for i = 1, 3e6 do end return redis.call('incr','n')", 1, "n")
+    while not select.select([wire.socket], [], [], 0)[0]:
+        writer.read()
+        writer.send("INCR", "n")
+    assert wire.read()[0].startswith(":")
 
 
 def new_leader() -> None:
