@@ -152,10 +152,10 @@ gate_rooms_apart() {
 	    END { exit bad }'
 }
 
-# Only index.c guards its calls of LMDB against a damaged file.
+# Only these files guard their calls of LMDB against a damaged file.
 gate_lmdb_in_index() {
 	! grep -rnE '<lmdb\.h>|\b(mdb|MDB)_' lib cmd |
-	    grep -v '^lib/queue/dir/index/index\.c:'
+	    grep -vE '^lib/queue/dir/index/((index|entry|fault)\.c|inside\.h):'
 }
 
 # A layer of a directory queue includes only lower layers.  So all but verbs/

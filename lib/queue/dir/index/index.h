@@ -79,7 +79,7 @@ struct root {
 };
 #define ROOT_WORDS	(sizeof(struct root) / sizeof(uint64_t))
 
-struct index;			/* opaque: only index.c knows LMDB */
+struct index;			/* opaque: see inside.h */
 
 /* A handle with no file open; NULL with ENOMEM. */
 struct index *index_new(const struct disk *disk);

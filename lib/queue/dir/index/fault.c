@@ -1,0 +1,68 @@
+/* fault: LMDB trusts its pages, so a crash inside it means a damaged index. */
+
+#include <errno.h>
+
+#include "inside.h"
+
+_Thread_local sigjmp_buf index_jump;
+_Thread_local volatile sig_atomic_t index_armed;
+
+static void
+on_fault(int sig)
+{
+	if (index_armed) {
+		index_armed = 0;
+		siglongjmp(index_jump, 1);
+	}
+	signal(sig, SIG_DFL);	/* not ours: the instruction faults again */
+}
+
+static void
+on_assert(MDB_env *env, const char *msg)
+{
+	(void)env;
+	(void)msg;
+	if (index_armed) {
+		index_armed = 0;
+		siglongjmp(index_jump, 1);
+	}
+}
+
+void
+index_guard(MDB_env *env)
+{
+	static bool done;
+	struct sigaction sa = { .sa_handler = on_fault,
+		.sa_flags = SA_NODEFER };
+
+	mdb_env_set_assert(env, on_assert);
+	if (done)
+		return;
+	done = true;
+	sigaction(SIGSEGV, &sa, NULL);
+	sigaction(SIGBUS, &sa, NULL);
+}
+
+void
+index_broken(struct index *ix)
+{
+	ix->broken = true;
+	errno = EBADMSG;
+}
+
+/* A code that only damage explains counts as damage. */
+int
+index_fail(struct index *ix, int rc)
+{
+	ix->faulted |= rc == MDB_PANIC;
+	/* Its word for a write that the disk took in part. */
+	if (rc == EIO && fs_full(&ix->disk->files))
+		rc = ENOSPC;
+	if (rc > 0)
+		errno = rc;
+	else if (rc == MDB_MAP_FULL || rc == MDB_TXN_FULL)
+		errno = ENOSPC;
+	else
+		index_broken(ix);
+	return -1;
+}

@@ -1,0 +1,44 @@
+/* inside: what the files that call LMDB share: index.c, entry.c and fault.c. */
+#ifndef LIB_QUEUE_DIR_INDEX_INSIDE_H
+#define LIB_QUEUE_DIR_INDEX_INSIDE_H
+
+#include <lmdb.h>
+#include <setjmp.h>
+#include <signal.h>
+
+#include "index.h"
+
+struct index {
+	const struct disk *disk;
+	MDB_env *env;		/* NULL: no file is open */
+	MDB_dbi dbi;
+	MDB_txn *txn;
+	MDB_cursor *cur;
+	uint64_t gen;		/* the open file's number */
+	bool broken;		/* damage was met: rebuild */
+	bool faulted;		/* LMDB itself crashed: never call it again */
+	bool written;		/* this transaction has changed an entry */
+	struct root root, begun;	/* now, and at index_begin() */
+};
+
+extern _Thread_local sigjmp_buf index_jump;
+extern _Thread_local volatile sig_atomic_t index_armed;
+
+/* x, an LMDB call, or MDB_PANIC if it faulted. */
+#define GUARDED(rc, x) do {						\
+	if (sigsetjmp(index_jump, 0) != 0) {				\
+		(rc) = MDB_PANIC;					\
+	} else {							\
+		index_armed = 1;					\
+		(rc) = (x);						\
+		index_armed = 0;					\
+	}								\
+} while (0)
+
+/* Install the handlers that GUARDED needs. */
+void	index_guard(MDB_env *env);
+/* Set errno for an LMDB code, and return -1. */
+int	index_fail(struct index *ix, int rc);
+int	index_compare(const MDB_val *a, const MDB_val *b);
+
+#endif /* LIB_QUEUE_DIR_INDEX_INSIDE_H */
