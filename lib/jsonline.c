@@ -10,6 +10,7 @@
 #include <limits.h>
 #include <resolv.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -258,6 +259,25 @@ jsonline_read(struct json_tokener **tok, const char *text, size_t len,
 }
 
 /* --- writing --------------------------------------------------------------- */
+
+size_t
+jsonline_plain(const void *data, size_t len)
+{
+	const uint64_t each = UINT64_MAX / 0xff;	/* 1 in each byte */
+	const unsigned char *p = data;
+	size_t n = 0;
+
+	/* Eight at once: a subtraction sets a clear top bit only if it borrows. */
+	for (uint64_t w; len - n >= sizeof(w); n += sizeof(w)) {
+		memcpy(&w, p + n, sizeof(w));
+		if (((w - each * ' ') | ((w ^ each * '"') - each) |
+		    ((w ^ each * '\\') - each)) & ~w & each * 0x80)
+			break;
+	}
+	while (n < len && p[n] >= ' ' && p[n] != '"' && p[n] != '\\')
+		n++;
+	return n;
+}
 
 int
 jsonline_add(struct json_object *object, const char *name,

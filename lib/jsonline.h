@@ -30,6 +30,9 @@ struct json_tokener;
 struct json_object *jsonline_read(struct json_tokener **tok, const char *text,
 	    size_t len, const char **why);
 
+/* How many bytes at the start of data need no escape in a string. */
+size_t	jsonline_plain(const void *data, size_t len);
+
 /* Add value, which is taken also on failure; NULL is refused.  ENOMEM. */
 int	jsonline_add(struct json_object *object, const char *name,
 	    struct json_object *value);

@@ -210,3 +210,16 @@ num_format_size(uint64_t bytes, char *buf, size_t buf_len)
 			    size_units[i].name, buf, buf_len);
 	return format(bytes, 1, "", buf, buf_len);
 }
+
+size_t
+num_format_u64(uint64_t n, char *buf)
+{
+	size_t len = 1;
+
+	for (uint64_t rest = n; rest >= 10; rest /= 10)
+		len++;
+	buf[len] = '\0';
+	for (size_t i = len; i-- > 0; n /= 10)
+		buf[i] = (char)('0' + n % 10);
+	return len;
+}

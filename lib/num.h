@@ -30,6 +30,9 @@ int	num_size(const char *text, uint64_t *bytes);
  */
 int	num_delim(const char *text, unsigned char *out);
 
+/* In decimal, faster than printf; buf holds 21 bytes; returns the length. */
+size_t	num_format_u64(uint64_t n, char *buf);
+
 /* "1.5s", "320ms", "2d"; buf holds at least 24 bytes; returns buf. */
 char	*num_format_duration(int64_t ns, char *buf, size_t buf_len);
 

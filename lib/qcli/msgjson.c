@@ -56,13 +56,10 @@ msgjson_time(int64_t ns, char buf[MSGJSON_TIME_MAX])
 static int
 put_number(struct buf *line, const char *before, uint64_t n)
 {
-	char text[20], *end = text + sizeof(text), *p = end;
+	char text[24];
 
-	do
-		*--p = (char)('0' + n % 10);
-	while ((n /= 10) > 0);
 	return buf_put_str(line, before) == -1 ? -1 :
-	    buf_put(line, p, (size_t)(end - p));
+	    buf_put(line, text, num_format_u64(n, text));
 }
 
 static int
@@ -70,11 +67,10 @@ put_escaped(struct buf *line, const unsigned char *p, size_t len)
 {
 	static const char letters[] = { ['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n',
 		['\f'] = 'f', ['\r'] = 'r', ['"'] = '"', ['\\'] = '\\' };
-	size_t from = 0;
+	size_t from = 0, i;
 
-	for (size_t i = 0; i < len; i++) {
-		if (p[i] >= ' ' && p[i] != '"' && p[i] != '\\')
-			continue;
+	while (from < len &&
+	    (i = from + jsonline_plain(p + from, len - from)) < len) {
 		if (buf_put(line, p + from, i - from) == -1 ||
 		    (letters[p[i]] == '\0' ? buf_printf(line, "\\u%04x", p[i]) :
 		    buf_put(line, (char[]){ '\\', letters[p[i]] }, 2)) == -1)

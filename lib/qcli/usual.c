@@ -7,20 +7,23 @@
 
 #include <string.h>
 
+#include "lib/jsonline.h"
 #include "lib/utf8.h"
 
 #define USUAL_MAX	65536U		/* beyond it, the tree costs little */
 
 static char *
-string(char *p, const char **value)
+string(char *p, const char *end, const char **value)
 {
 	static const char letters[] = "\"\\/bfnrt", bytes[] = "\"\\/\b\f\n\r\t";
 	const char *letter;
-	char *to = p + 1;
+	char *to;
 
 	if (*p++ != '"')
 		return NULL;
-	for (*value = p; *p != '"'; p++) {
+	*value = p;
+	p += jsonline_plain(p, (size_t)(end - p));
+	for (to = p; *p != '"'; p++) {
 		if ((unsigned char)*p < ' ')
 			return NULL;
 		if (*p != '\\')
@@ -45,24 +48,24 @@ number(char *p, uint64_t *value)
 }
 
 static char *
-member(char *p, struct usual *u)
+member(char *p, const char *end, struct usual *u)
 {
 	const char *name;
 	uint64_t attempt;
 
-	if ((p = string(p, &name)) == NULL || *p++ != ':')
+	if ((p = string(p, end, &name)) == NULL || *p++ != ':')
 		return NULL;
 	p += *p == ' ';
 	if (strcmp(name, "payload") == 0)
-		return string(p, &u->payload);
+		return string(p, end, &u->payload);
 	if (strcmp(name, "id") == 0)
-		return string(p, &u->id);
+		return string(p, end, &u->id);
 	if (strcmp(name, "key") == 0)
-		return string(p, &u->key);
+		return string(p, end, &u->key);
 	if (strcmp(name, "ts") == 0)
-		return string(p, &u->ts);
+		return string(p, end, &u->ts);
 	if (strcmp(name, "due") == 0)
-		return string(p, &u->due);
+		return string(p, end, &u->due);
 	if (strcmp(name, "attempt") == 0)
 		return number(p, &attempt);
 	u->has_seq = strcmp(name, "seq") == 0;
@@ -72,6 +75,7 @@ member(char *p, struct usual *u)
 bool
 usual_read(struct usual *u, struct buf *room, const char *text, size_t len)
 {
+	const char *end;
 	char *p;
 
 	*u = (struct usual){ .has_seq = false };
@@ -80,7 +84,8 @@ usual_read(struct usual *u, struct buf *room, const char *text, size_t len)
 	    buf_put(room, text, len) == -1 || buf_put_byte(room, '\0') == -1)
 		return false;
 	p = (char *)room->data + 1;
-	while ((p = member(p, u)) != NULL && *p == ',')
+	end = (char *)room->data + len;
+	while ((p = member(p, end, u)) != NULL && *p == ',')
 		p += 1 + (p[1] == ' ');
-	return p != NULL && *p == '}' && p + 1 == (char *)room->data + len;
+	return p != NULL && *p == '}' && p + 1 == end;
 }

@@ -2,10 +2,9 @@
 
 #include "queue.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
+#include "lib/num.h"
 #include "ops.h"
 
 const char *
@@ -18,8 +17,14 @@ void
 queue_default_id(const struct queue *q, const struct queue_message *m,
     char buf[QUEUE_ID_MAX])
 {
-	snprintf(buf, QUEUE_ID_MAX, "%.16s-%08x-%" PRIu64, queue_id(q),
-	    m->epoch, m->seq);
+	const char *id = queue_id(q);
+	char *p = mempcpy(buf, id, strnlen(id, 16));
+
+	*p++ = '-';
+	for (int shift = 28; shift >= 0; shift -= 4)
+		*p++ = "0123456789abcdef"[m->epoch >> shift & 0xf];
+	*p++ = '-';
+	(void)num_format_u64(m->seq, p);
 }
 
 bool
@@ -29,12 +34,12 @@ queue_is_default_id(const void *id, size_t len, uint64_t seq)
 	const size_t head = sizeof(form) - 1;
 	const char *p = id;
 	char number[24];
-	int n;
+	size_t n;
 
 	if (len <= head || p[head - 1] != '-')
 		return false;
-	n = snprintf(number, sizeof(number), "%" PRIu64, seq);
-	if (len != head + (size_t)n || memcmp(p + head, number, (size_t)n) != 0)
+	n = num_format_u64(seq, number);
+	if (len != head + n || memcmp(p + head, number, n) != 0)
 		return false;
 	for (size_t i = 0; i < head; i++)
 		if (form[i] == '-' ? p[i] != '-' :
