@@ -94,6 +94,18 @@ disk_close(struct disk *disk)
 
 /* --- the page ------------------------------------------------------------ */
 
+/* If errno says that the disk is full, free the reserve; true if it did. */
+static bool
+reserve_drop(struct disk *disk)
+{
+	int saved = errno;
+	bool dropped = (saved == ENOSPC || saved == EDQUOT) &&
+	    unlinkat(disk->files.state_fd, RESERVE_FILE, 0) == 0;
+
+	errno = saved;
+	return dropped;
+}
+
 int
 disk_open_page(struct disk *disk)
 {

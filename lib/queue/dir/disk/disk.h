@@ -10,7 +10,7 @@
 #include "files.h"
 #include "page.h"
 
-#define CHECKPOINT_IDS_AT	152	/* offset of ids_first and ids_next */
+#define RESERVE_FILE		".room"	/* in state/; see txn/reserve.c */
 #define JOURNAL_SEGMENT		(UINT64_C(1) << 20)
 #define JOURNAL_SPARE		(UINT64_C(1) << 20)
 
@@ -57,16 +57,5 @@ int	disk_count_freed(struct disk *disk);
  * "the claim has ended": replace such an errno if it has another cause.
  */
 int	disk_failed(const struct disk *disk);
-
-/* --- reserve.c: blocks set aside for a full disk --------------------- */
-
-/* Fails if not all of them could be allocated. */
-int	reserve_fill(struct disk *disk);
-/* The same, if the next checkpoint will hold so many ids. */
-int	reserve_for_ids(struct disk *disk, uint64_t ids_cnt);
-/* Turn the reserve into the file state/name. */
-int	reserve_take(struct disk *disk, const char *name);
-/* If errno says that the disk is full, free the reserve; true if it did. */
-bool	reserve_drop(struct disk *disk);
 
 #endif /* LIB_QUEUE_DIR_DISK_DISK_H */

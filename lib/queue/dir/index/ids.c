@@ -9,6 +9,8 @@
  * So the table may lag behind the log, and a stream of pushes lets it: the
  * producer finds the ids after root->ids_pos with recent.h.  The next process that
  * needs the table enters only those that are still in the window by then.
+ * LMDB keeps the pages that this changes in private memory, so a producer's memory
+ * depends on the size of the window, not on how much it pushes.
  *
  * A message that was given up gives its id back, so that it can be pushed
  * again.  While it is dead, that follows from the dead letter; an id whose
@@ -297,17 +299,18 @@ ids_prepare(struct txn *tx, bool stream)
 	return expire(tx, keep);
 }
 
-int
-ids_reserve(struct txn *tx, uint64_t more)
+/* Even with a full window: a copy or a killed checkpoint loses the reserve. */
+uint64_t
+ids_to_reserve(const struct txn *tx, uint64_t more)
 {
 	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
-	uint64_t cnt = tx->root->ids_next - tx->root->ids_first +
+	uint64_t next = tx->root->ids_next +
 	    (lag(tx) > 0 ? recent_count(tx->recent) : 0);
-	uint64_t then = cnt + more < window ? cnt + more : window;
+	uint64_t then = next + more - tx->root->ids_first;
 
-	if (then / RESERVE_STEP <= cnt / RESERVE_STEP)
+	if (next % RESERVE_STEP + more < RESERVE_STEP)
 		return 0;
-	return reserve_for_ids(tx->disk, then);
+	return then < window ? then : window;
 }
 
 /* --- whose id it is ------------------------------------------------------ */

@@ -13,8 +13,11 @@ bool	ids_lacking(const struct txn *tx, uint64_t pos);
  * likely to follow, so the index may go on lagging.
  */
 int	ids_prepare(struct txn *tx, bool stream);
-/* After ids_prepare(): set aside what checkpoints need for so many more ids. */
-int	ids_reserve(struct txn *tx, uint64_t more);
+/*
+ * After ids_prepare(): how many ids a checkpoint will hold once `more` are pushed,
+ * or 0 if it is not yet time for another look at the reserve.
+ */
+uint64_t ids_to_reserve(const struct txn *tx, uint64_t more);
 /*
  * 1: the id belongs to message *seq, whose batch ends at *end, so a push of it
  * is a duplicate.  ahead: the ids before it in the batch being pushed.  moved:

@@ -13,7 +13,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,9 +27,6 @@
 
 #define KEPT		2U
 #define DUE_BYTES	(UINT64_C(16) << 20)
-
-_Static_assert(BLOCK_HEAD + 40 + offsetof(struct root, ids_first) ==
-    CHECKPOINT_IDS_AT, "reserve.c reads it there");
 
 /* --- writing -------------------------------------------------------------- */
 

@@ -84,6 +84,13 @@ void	reclaim_waiting(struct engine *engine, struct reclaim_seen *seen);
 /* Replace segments with unreadable blocks, once their loss is journaled. */
 int	reclaim_lost(struct engine *engine);
 
+/* --- reserve.c: blocks set aside for a full disk --------------------- */
+
+/* Fails if not all of them could be allocated. */
+int	reserve_fill(struct disk *disk);
+/* The same, if the next checkpoint will hold so many ids. */
+int	reserve_for_ids(struct disk *disk, uint64_t ids_cnt);
+
 /* --- for verifying --------------------------------------------------- */
 
 /* Read a checkpoint through.  EBADMSG: it is damaged. */

@@ -22,6 +22,11 @@ int	snapshot_build(struct txn *tx);
 int	rebuild_shared(struct txn *tx);
 /* Load the newest valid checkpoint into an empty index: 1, 0 none, -1. */
 int	checkpoint_load(struct txn *tx, uint64_t *applied);
+/* Read only its root. */
+int	checkpoint_root(const struct disk *disk, uint64_t applied,
+	    struct root *root);
+/* Turn the reserve into the file state/name. */
+int	reserve_take(struct disk *disk, const char *name);
 int	checkpoint_if_due(struct engine *engine);
 /* Begin a new journal segment if a full disk has delayed that. */
 int	journal_renew(struct engine *engine);

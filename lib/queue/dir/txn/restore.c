@@ -98,10 +98,10 @@ check_all(struct in *in)
 }
 
 static int
-load_head(struct txn *tx, struct in *in, uint64_t applied)
+read_head(const struct disk *disk, struct in *in, uint64_t applied,
+    struct root *r)
 {
-	struct root *r = tx->root;
-	uint64_t words[ROOT_WORDS], stamp = r->stamp;
+	uint64_t words[ROOT_WORDS];
 	const unsigned char *p;
 	int got;
 
@@ -109,7 +109,7 @@ load_head(struct txn *tx, struct in *in, uint64_t applied)
 		return got == -1 ? -1 : bad();
 	p = in->buf.data;
 	if (memcmp(p, CHECKPOINT_MAGIC, 8) != 0 || memcmp(p + 16,
-	    tx->disk->files.id, 16) != 0 || le_get64(p + 32) != applied)
+	    disk->files.id, 16) != 0 || le_get64(p + 32) != applied)
 		return bad();
 	if (le_get64(p + 8) != 1) {
 		errno = EPROTONOSUPPORT;
@@ -118,8 +118,6 @@ load_head(struct txn *tx, struct in *in, uint64_t applied)
 	for (size_t i = 0; i < ROOT_WORDS; i++)
 		words[i] = le_get64(p + 40 + 8 * i);
 	memcpy(r, words, sizeof(words));
-	r->stamp = stamp;
-	r->sum = 0;		/* grows again with the entries */
 	in->at = HEAD_SIZE;
 	return 0;
 }
@@ -150,44 +148,63 @@ load_entries(struct txn *tx, struct in *in)
 	return got;
 }
 
+static int
+open_in(struct in *in, const struct disk *disk, uint64_t applied)
+{
+	char name[17];
+
+	wal_name(applied, name);
+	*in = (struct in){ .journal = &disk->journal,
+		.fd = openat(disk->files.state_fd, name, O_RDONLY | FSDUR_INSIDE) };
+	return in->fd == -1 ? -1 : 0;
+}
+
+/* Returns result, and keeps errno. */
+static int
+close_in(struct in *in, int result)
+{
+	int saved = errno;
+
+	close(in->fd);
+	buf_release(&in->buf);
+	errno = saved;
+	return result;
+}
+
 int
 checkpoint_whole(struct disk *disk, uint64_t applied)
 {
-	struct in in = { .journal = &disk->journal };
-	char name[17];
-	int r, saved;
+	struct in in;
 
-	wal_name(applied, name);
-	in.fd = openat(disk->files.state_fd, name, O_RDONLY | FSDUR_INSIDE);
-	if (in.fd == -1)
+	if (open_in(&in, disk, applied) == -1)
 		return -1;
-	r = check_all(&in);
-	saved = errno;
-	close(in.fd);
-	buf_release(&in.buf);
-	errno = saved;
-	return r;
+	return close_in(&in, check_all(&in));
+}
+
+int
+checkpoint_root(const struct disk *disk, uint64_t applied, struct root *root)
+{
+	struct in in;
+
+	if (open_in(&in, disk, applied) == -1)
+		return -1;
+	return close_in(&in, read_head(disk, &in, applied, root));
 }
 
 static int
 load(struct txn *tx, uint64_t applied)
 {
-	struct in in = { .journal = &tx->disk->journal };
-	char name[17];
-	int r = -1, saved;
+	uint64_t stamp = tx->root->stamp;
+	struct in in;
 
-	wal_name(applied, name);
-	in.fd = openat(tx->disk->files.state_fd, name, O_RDONLY | FSDUR_INSIDE);
-	if (in.fd == -1)
+	if (open_in(&in, tx->disk, applied) == -1)
 		return -1;
-	if (check_all(&in) == 0 && load_head(tx, &in, applied) == 0 &&
-	    load_entries(tx, &in) == 0)
-		r = 0;
-	saved = errno;
-	close(in.fd);
-	buf_release(&in.buf);
-	errno = saved;
-	return r;
+	if (check_all(&in) == -1 ||
+	    read_head(tx->disk, &in, applied, tx->root) == -1)
+		return close_in(&in, -1);
+	tx->root->stamp = stamp;
+	tx->root->sum = 0;		/* grows again with the entries */
+	return close_in(&in, load_entries(tx, &in));
 }
 
 int

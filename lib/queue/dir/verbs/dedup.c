@@ -10,6 +10,7 @@
 #include "lib/queue/dir/index/ids.h"
 #include "lib/queue/dir/index/view.h"
 #include "lib/queue/dir/journal/scan.h"
+#include "lib/queue/dir/txn/engine.h"
 
 struct seen {			/* ids or keys within the batch */
 	uint64_t hash;
@@ -174,6 +175,8 @@ decide(struct txn *tx, struct dedup *d)
 int
 dedup_decide(struct txn *tx, struct dedup *d, uint32_t *kept, uint64_t *end)
 {
+	uint64_t ids_cnt;
+
 	memset(d->ids, 0, d->size * sizeof(*d->ids));
 	if (attr_now(tx->disk, ATTR_MAX_PER_KEY) != 0)
 		memset(d->keys, 0, d->size * sizeof(*d->keys));
@@ -182,7 +185,10 @@ dedup_decide(struct txn *tx, struct dedup *d, uint32_t *kept, uint64_t *end)
 	d->ids_cnt = d->end = 0;
 	if (ids_prepare(tx, d->stream) == -1 ||
 	    (attr_now(tx->disk, ATTR_MAX_PER_KEY) != 0 && scan_all(tx) == -1) ||
-	    decide(tx, d) == -1 || ids_reserve(tx, d->ids_cnt) == -1)
+	    decide(tx, d) == -1)
+		return -1;
+	if ((ids_cnt = ids_to_reserve(tx, d->ids_cnt)) > 0 &&
+	    reserve_for_ids(tx->disk, ids_cnt) == -1)
 		return -1;
 	*kept = d->kept;
 	*end = d->end;

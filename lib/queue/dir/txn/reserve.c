@@ -21,15 +21,13 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/buf.h"
 #include "lib/fsdur.h"
 #include "lib/share.h"
-#include "disk.h"
+#include "inside.h"
 
 #define BEHIND		(INT64_C(1) << 20)	/* an end: at least so much */
 #define FILL_MIN	(INT64_C(16) << 10)
 #define ID_BYTES	150U		/* its two entries in a checkpoint */
-#define ROOM		".room"
 
 /* On a full disk as much as there is, but -1 all the same. */
 static int
@@ -80,23 +78,18 @@ static struct weight
 weigh(const struct disk *disk, uint64_t checkpoint)
 {
 	struct weight w = { 0, 0 };
-	unsigned char raw[16];
+	struct root root;
 	struct stat st;
 	char name[17];
-	int fd;
 
 	wal_name(checkpoint, name);
-	fd = openat(disk->files.state_fd, name, O_RDONLY | FSDUR_INSIDE);
-	if (fd == -1)
+	if (fstatat(disk->files.state_fd, name, &st, 0) == -1)
 		return w;
-	if (fstat(fd, &st) == 0 && pread(fd, raw, sizeof(raw),
-	    CHECKPOINT_IDS_AT) == (ssize_t)sizeof(raw)) {
-		uint64_t cnt = le_get64(raw + 8) - le_get64(raw);
-
-		w.ids = (int64_t)MIN(cnt * ID_BYTES, (uint64_t)st.st_size);
-		w.rest = st.st_size - w.ids;
-	}
-	close(fd);
+	/* An unreadable one counts as all rest, which reserves more. */
+	if (checkpoint_root(disk, checkpoint, &root) == 0)
+		w.ids = (int64_t)MIN((root.ids_next - root.ids_first) * ID_BYTES,
+		    (uint64_t)st.st_size);
+	w.rest = st.st_size - w.ids;
 	return w;
 }
 
@@ -140,7 +133,7 @@ reserve_for_ids(struct disk *disk, uint64_t ids_cnt)
 		    O_RDWR | FSDUR_INSIDE), BEHIND, 2 * BEHIND);
 	}
 	if (r == 0)
-		r = fill(share_open(disk->files.state_fd, ROOM,
+		r = fill(share_open(disk->files.state_fd, RESERVE_FILE,
 		    disk->files.file_mode, disk->files.gid), room, room);
 	word_put(&disk->page.ctl->no_space, r == -1);
 	return r;
@@ -156,16 +149,6 @@ int
 reserve_take(struct disk *disk, const char *name)
 {
 	word_put(&disk->page.ctl->reserve_ns, 0);	/* refill it soon */
-	return renameat(disk->files.state_fd, ROOM, disk->files.state_fd, name);
-}
-
-bool
-reserve_drop(struct disk *disk)
-{
-	int saved = errno;
-	bool dropped = (saved == ENOSPC || saved == EDQUOT) &&
-	    unlinkat(disk->files.state_fd, ROOM, 0) == 0;
-
-	errno = saved;
-	return dropped;
+	return renameat(disk->files.state_fd, RESERVE_FILE,
+	    disk->files.state_fd, name);
 }
