@@ -22,7 +22,8 @@
 #include "lib/fsdur.h"
 
 #define WINDOW_MIN	(64U << 10)
-#define WINDOW_MAX	(1U << 20)
+#define WINDOW_MAX	(128U << 10)	/* stays in the processor's cache */
+#define KEPT_MAX	(2U << 20)	/* of a window for a larger record */
 #define RUN_SIZE	24U		/* bytes of a run in the table */
 #define TRAILER_SIZE	16U
 #define TRAILER_MAGIC	0x534e5552U	/* "RUNS" */
@@ -347,7 +348,7 @@ fill(struct wal_reader *r, uint64_t pos, uint64_t off, uint64_t len,
 		size = WINDOW_MAX;
 	if (size < want)
 		size = want;
-	if (r->win_cap < size || r->win_cap > 2 * (size_t)WINDOW_MAX) {
+	if (r->win_cap < size || r->win_cap > KEPT_MAX) {
 		free(r->win);		/* nothing of it is wanted */
 		r->win_len = r->win_cap = 0;
 		if ((r->win = malloc(size)) == NULL)

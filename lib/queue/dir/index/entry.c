@@ -105,7 +105,21 @@ index_compare(const MDB_val *a, const MDB_val *b)
 	return (x > y) - (x < y);
 }
 
-/* All calls use one cursor: a key on its page is found without a descent. */
+/* Each table has a cursor: a key on its page is found without a descent. */
+static int
+use_table(struct index *ix, unsigned char table)
+{
+	MDB_cursor **cur = &ix->cursors[table % CURSORS];
+	int rc = 0;
+
+	if (ix->txn == NULL)
+		return EINVAL;
+	if (*cur == NULL)
+		rc = mdb_cursor_open(ix->txn, ix->dbi, cur);
+	ix->cur = *cur;
+	return rc;
+}
+
 static int
 move(struct index *ix, MDB_val *key, MDB_val *val, MDB_cursor_op op)
 {
@@ -115,12 +129,20 @@ move(struct index *ix, MDB_val *key, MDB_val *val, MDB_cursor_op op)
 	return rc;
 }
 
+static int
+find(struct index *ix, MDB_val *key, MDB_val *val, MDB_cursor_op op)
+{
+	int rc = use_table(ix, *(unsigned char *)key->mv_data);
+
+	return rc != 0 ? rc : move(ix, key, val, op);
+}
+
 int
 index_get(struct index *ix, const struct ikey *k, struct ival *v)
 {
 	struct ikey copy = *k;
 	MDB_val key = { copy.len, copy.b }, val;
-	int rc = move(ix, &key, &val, MDB_SET);
+	int rc = find(ix, &key, &val, MDB_SET);
 
 	if (rc != 0)
 		return rc == MDB_NOTFOUND ? 0 : index_fail(ix, rc);
@@ -157,8 +179,10 @@ static int
 store(struct index *ix, MDB_val *key, MDB_val *val)
 {
 	MDB_val old = *val;
-	int rc;
+	int rc = use_table(ix, *(unsigned char *)key->mv_data);
 
+	if (rc != 0)
+		return index_fail(ix, rc);
 	if (is_state(key->mv_data)) {
 		ix->root.sum += tag_in(val);
 		if ((rc = insert(ix, key, &old, MDB_NOOVERWRITE)) != MDB_KEYEXIST)
@@ -210,7 +234,7 @@ index_del(struct index *ix, const struct ikey *k)
 {
 	struct ikey copy = *k;
 	MDB_val key = { copy.len, copy.b }, val;
-	int rc = move(ix, &key, &val, MDB_SET);
+	int rc = find(ix, &key, &val, MDB_SET);
 
 	if (rc != 0)
 		return rc == MDB_NOTFOUND ? 0 : index_fail(ix, rc);
@@ -243,7 +267,7 @@ index_seek(struct index *ix, struct ikey *k, size_t prefix, struct ival *v)
 	MDB_val key = { copy.len, copy.b }, val;
 	int rc;
 
-	rc = move(ix, &key, &val, MDB_SET_RANGE);
+	rc = find(ix, &key, &val, MDB_SET_RANGE);
 	if (rc == MDB_NOTFOUND)
 		return 0;
 	if (rc != 0)
@@ -258,7 +282,7 @@ index_seek_back(struct index *ix, struct ikey *k, size_t prefix, struct ival *v)
 	MDB_val key = { copy.len, copy.b }, val;
 	int rc;
 
-	rc = move(ix, &key, &val, MDB_SET_RANGE);
+	rc = find(ix, &key, &val, MDB_SET_RANGE);
 	if (rc == 0 && key.mv_size == k->len &&
 	    memcmp(key.mv_data, k->b, k->len) == 0)
 		return found(ix, k, prefix, &key, &val, v);
@@ -284,7 +308,8 @@ index_dump(struct index *ix, int (*put)(void *arg, const void *key,
 	uint64_t sum = 0;
 	int rc;
 
-	rc = move(ix, &key, &val, MDB_FIRST);
+	if ((rc = use_table(ix, 0)) == 0)
+		rc = move(ix, &key, &val, MDB_FIRST);
 	while (rc == 0) {
 		if (key.mv_size == 0 || key.mv_size > sizeof(struct ikey) ||
 		    decode(ix, &key, &val, NULL) == -1) {

@@ -99,7 +99,6 @@ index_abort(struct index *ix)
 		GUARDED(rc, (mdb_txn_abort(ix->txn), 0));
 	ix->faulted |= rc == MDB_PANIC;
 	ix->txn = NULL;
-	ix->cur = NULL;
 }
 
 /* Where LMDB faulted it is left alone: closing it might fault too.  It is kept
@@ -202,14 +201,12 @@ begin_only(struct index *ix)
 {
 	int rc;
 
-	ix->cur = NULL;
+	memset(ix->cursors, 0, sizeof(ix->cursors));
 	GUARDED(rc, mdb_txn_begin(ix->env, NULL, 0, &ix->txn));
-	if (rc != 0) {
-		ix->txn = NULL;
-		return index_fail(ix, rc);
-	}
-	GUARDED(rc, mdb_cursor_open(ix->txn, ix->dbi, &ix->cur));
-	return rc == 0 ? 0 : index_fail(ix, rc);
+	if (rc == 0)
+		return 0;
+	ix->txn = NULL;
+	return index_fail(ix, rc);
 }
 
 int
@@ -256,7 +253,6 @@ index_commit(struct index *ix)
 		return -1;
 	GUARDED(rc, mdb_txn_commit(ix->txn));
 	ix->txn = NULL;
-	ix->cur = NULL;
 	return rc == 0 ? 0 : index_fail(ix, rc);
 }
 

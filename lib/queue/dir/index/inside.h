@@ -8,12 +8,15 @@
 
 #include "index.h"
 
+#define CURSORS		32U
+
 struct index {
 	const struct disk *disk;
 	MDB_env *env;		/* NULL: no file is open */
 	MDB_dbi dbi;
 	MDB_txn *txn;
-	MDB_cursor *cur;
+	MDB_cursor *cursors[CURSORS];	/* by table; opened when needed */
+	MDB_cursor *cur;	/* the one that was used last */
 	uint64_t gen;		/* the open file's number */
 	bool broken;		/* damage was met: rebuild */
 	bool faulted;		/* LMDB itself crashed: never call it again */

@@ -31,6 +31,7 @@
 #define RUN_SIZE	24U		/* in the table */
 #define TRAILER_MAGIC	0x534e5552U	/* "RUNS" */
 #define WORTH		4096		/* bytes a rewrite must win */
+#define ANSWERS		2048U		/* ranges a transaction: -p leaves many */
 #define STEP_FULL	(UINT64_C(1) << 20)	/* finished, on a full disk */
 
 struct segment {
@@ -173,32 +174,43 @@ keep_at(struct copy *c, uint64_t pos, size_t len)
 	return keep(c, pos, p, len);
 }
 
-/* Are the messages from seq up to *up_to wanted no more?  One transaction. */
+/* Are the messages from seq up to up_to wanted no more? */
 struct wanting {
 	uint64_t seq, end, up_to;
 	bool gone;
+	struct { uint64_t up_to; bool gone; } later[ANSWERS];
+	size_t at, cnt;
 };
 
 static int
 want_fn(struct txn *tx, void *arg)
 {
 	struct wanting *w = arg;
-	int got = done_removable(tx, w->seq, w->end, &w->up_to);
+	uint64_t seq = w->seq;
+	int got;
 
-	if (got == -1)
-		return -1;
-	w->gone = got == 1;
+	w->at = w->cnt = 0;
+	do {
+		if ((got = done_removable(tx, seq, w->end, &seq)) == -1)
+			return -1;
+		w->later[w->cnt].up_to = seq;
+		w->later[w->cnt++].gone = got == 1;
+	} while (w->cnt < ANSWERS && seq < w->end);
 	return 0;
 }
 
 static int
 ask(struct copy *c, struct wanting *w, uint64_t seq)
 {
-	if (seq >= w->seq && seq < w->up_to)
-		return 0;
+	while (w->at < w->cnt && (seq < w->seq || seq >= w->later[w->at].up_to))
+		w->at++;
 	w->seq = seq;
 	w->end = c->s->end_seq;
-	return txn_run(c->engine, want_fn, w);
+	if (w->at == w->cnt && txn_run(c->engine, want_fn, w) == -1)
+		return -1;
+	w->up_to = w->later[w->at].up_to;
+	w->gone = w->later[w->at].gone;
+	return 0;
 }
 
 /*
