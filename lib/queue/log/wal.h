@@ -15,6 +15,8 @@
  *          published in the shared words; what a killed writer left behind the
  *          published tail is cut off by the next.  Durable means fdatasync
  *          returned 0 on a descriptor that would have seen its failure.
+ *          After a failed or interrupted sync the kernel may have dropped the
+ *          unsynced bytes, so they are checked and copied to a new segment.
  * Errors:  0, or -1 with errno.  ENOSPC, EDQUOT, EFBIG: nothing was appended.
  *          EIO: the disk failed; see wal_commit().  ENOENT, ETIMEDOUT: of the
  *          lock.  EBADMSG: a file is not what it must be.  All others are of

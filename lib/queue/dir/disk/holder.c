@@ -7,9 +7,9 @@
  * POLLERR at that instant.  Names are random and never used again.
  *
  * Somebody may delete the FIFO.  So the consumer, or the command, also has a
- * lock on a byte of the file `queue`, inherited in the same way; it is asked
- * when there is no FIFO.  Released versions have no such lock: then nobody can
- * tell, and the messages stay taken.
+ * shared lock on byte 2^62 + id / 4 of the file `queue`, inherited in the same way;
+ * it is asked when there is no FIFO.  The first release has no such lock: then nobody
+ * can tell, and the messages stay taken.
  */
 
 #include "holder.h"

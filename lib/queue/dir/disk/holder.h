@@ -21,7 +21,7 @@ void	holder_name(uint64_t id, char name[24]);
 int	holder_alive(struct disk *disk, uint64_t id, int *fd);
 /* Count the living holders of a kind. */
 int	holder_count(struct disk *disk, unsigned int kind, unsigned int *cnt);
-/* Make queue_cancelled() true for the holder, if it is still there. */
+/* Write a byte to the FIFO, if it is still there: queue_cancelled() sees it. */
 void	holder_tell(const struct disk *disk, uint64_t id);
 
 /* If the FIFO was deleted, a lock still shows life; old versions take none. */

@@ -3,8 +3,11 @@
  * files say, and carries the locks.
  *
  * Layout:  shared with released programs; ../layout.c pins it.
- * Locks:   INDEX before APPEND.  The commit locks are only ever tried, except
- *          by recovery, which takes all four.
+ * Locks:   bytes 0 to 3, exclusive, by open file description.  INDEX also covers
+ *          the journal's tail, and comes before APPEND.  The commit locks are only
+ *          ever tried, except by recovery, which waits for them first.  flock(2)
+ *          locks the directory during its creation, state/ while space is freed,
+ *          and an incomplete checkpoint.
  */
 #ifndef LIB_QUEUE_DIR_DISK_PAGE_H
 #define LIB_QUEUE_DIR_DISK_PAGE_H

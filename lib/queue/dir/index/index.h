@@ -13,7 +13,9 @@
 /*
  * Tables.  A key is the letter, then big-endian fields; a value is 64-bit
  * little-endian words, then perhaps bytes, then an 8-byte tag over key and
- * value.  Capital letters are state: what a checkpoint holds.
+ * value.  Capital letters are state: what a checkpoint holds.  Groups and views
+ * have 32 bits, lanes and attributes 16, other fields 64.  Released programs share
+ * all of this.  A message below a cursor is finished, taken, or in r, p or w.
  */
 #define T_GROUP		'G'	/* group -> struct group */
 #define T_DONE		'D'	/* group, start -> end, end_pos: finished */
@@ -24,7 +26,7 @@
 #define T_DEAD		'X'	/* group, seq -> struct dead_row */
 #define T_ID		'I'	/* SHA-256 of id -> seq, end, number, ts */
 #define T_ID_ORDER	'O'	/* number -> SHA-256 */
-#define T_ATTR		'A'	/* name -> text */
+#define T_ATTR		'A'	/* attribute -> value */
 /* What follows from the log below a cursor; `view` is the group's number for
  * them, so that all can be forgotten at once. */
 #define T_READY		'r'	/* view, lane, seq -> struct entry */
@@ -32,9 +34,10 @@
 #define T_WAIT		'w'	/* view, due, seq -> struct entry */
 #define T_KEY		'k'	/* view, kh -> struct key_row */
 #define T_TRASH		't'	/* view -> nothing: to be deleted */
-#define T_PACE		'q'	/* group -> when it may take again */
+#define T_PACE		'q'	/* group -> next take (CLOCK_BOOTTIME); optional:
+				 * seq after the last retry, 1 if untried is next */
 
-#define LANES		256U	/* of keyed messages: lane 1 + kh % LANES */
+#define LANES		256U	/* lane 1 + kh % LANES; without a key, lane 0 */
 
 struct ikey {
 	unsigned char b[48];

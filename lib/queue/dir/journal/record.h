@@ -6,7 +6,9 @@
  *          little-endian words; then rows or text.  The order of members below
  *          is therefore the format of dsqueue(5).
  * Limits:  released programs share the journal and skip unknown types, so a
- *          new feature must be expressed with these.
+ *          new feature must be expressed with these.  A kick is a CLAIM and a
+ *          BACK, whose time replaces that of the push.  A cancel is CLAIM, ACK and
+ *          BURIED; during a command FENCE, GONE and BURIED, which keep the key busy.
  */
 #ifndef LIB_QUEUE_DIR_JOURNAL_RECORD_H
 #define LIB_QUEUE_DIR_JOURNAL_RECORD_H

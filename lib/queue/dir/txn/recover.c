@@ -5,7 +5,8 @@
  * After a boot the logs are read to where they end, new segments begin there,
  * and the journal says so before anything else: a BOOT record, on disk before
  * the queue is used, voids every claim and all that is said of messages that
- * did not survive.  It may be killed anywhere and is then done again.
+ * did not survive.  If messages were lost without a boot, the record is a CUT.
+ * No existing segment changes, so it may be killed anywhere and is then done again.
  */
 
 #include <sys/file.h>
