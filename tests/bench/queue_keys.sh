@@ -14,6 +14,18 @@ n=${N:-$(full 1000000 100000)} deep=${DEEP:-$(full 10000000 100000)}
 runs=$((runs < 3 ? runs : 3))
 
 take_part() { qpop -a -p "$1/4" q || [ $? -eq 1 ]; }
+take_own() { qpop -a "q$1"; }
+
+# A queue for each consumer: what -p would reach if parts shared no index.
+pop_apart() {
+	local i
+	for i in 1 2 3 4; do
+		rm -rf "q$i"
+		awk -v i="$i" '$1 % 4 == i - 1' some | qpush -F 1 "q$i"
+	done
+	rate $((n / 10)) four take_own
+}
+
 once_redis() { redis everysec; client ./peer redis-push-once sock some; }
 pop_json() { filled many -F 1; rate "$n" qpop -a -J q; }
 pop_null() { filled many; rate "$n" qpop -a q; }
@@ -27,6 +39,7 @@ for keys in 10 10000 "$n"; do
 	versus '4 with -p; 4 on Redis' '>= 4' 'pop_four take_part some -F 1' \
 	    'pop_redis_four some'
 done
+versus '4 queues; 4 on Redis' - pop_apart 'pop_redis_four some'
 
 compare 'push with ids, messages/s' 'push many -I 1' \
     'Redis SET NX, XADD script' '>= 4' once_redis \

@@ -80,7 +80,7 @@ ids_are_respected() {
 # Two producers push the same messages, while two consumers append them to one file.
 work_together() {
 	local bin pid producers=() consumers=()
-	rm -rf q
+	rm -rf q got
 	qctl create q
 	keyed 1 30000 3000 >input
 	for bin in "$DSUTILS_BIN" "$other"; do
@@ -98,7 +98,28 @@ work_together() {
 	run -0 "$other/qctl" verify q
 }
 
+# A consumer with -p is killed far ahead of the group's cursor, with a claim in hand.
+parts_are_respected() {
+	rm -rf q pipe
+	keyed 1 20000 300 | tee input | qpush -F 1 q
+	mkfifo pipe
+	spawn sh -c 'exec qpop -a -p 1/2 -o "%s $1\n" q >pipe' sh "$(printf %0100d 0)"
+	exec {from}<pipe
+	dd bs=300k count=1 iflag=fullblock status=none <&"$from" >victim
+	qpop -n 3000 -p 2/2 q >got
+	"$other/qpop" -n 3000 -p 2/2 q >>got
+	kill -KILL "$spawned"
+	wait_status 137
+	cat victim - <&"$from" | awk 'NF == 3 { print $1, $2 }' >>got
+	run -0 "$other/qctl" verify q
+	"$other/qpop" -n 500 q >>got
+	qpop -a -p 1/2 q >>got
+	"$other/qpop" -a q >>got
+	cmp <(awk '!seen[$0]++' got | sort -s -k 1,1) <(sort -s -k 1,1 input)
+}
+
 share() {
+	parts_are_respected
 	claim_is_respected
 	ids_are_respected
 	work_together
@@ -127,6 +148,22 @@ share() {
 	cmp got input
 	[ "$(cat q/index/* | wc -c)" -lt 100000 ]
 	run -0 qctl verify q
+}
+
+@test "lag: a stream with -p writes no rows for the other parts" {
+	keyed 1 30000 30000 | qpush -F 1 q
+	qpop -a -p 1/16 q >got
+	[ "$(cat q/index/* | wc -c)" -lt 2000000 ]
+	qpop -a q | sort -n -k 2 - got | cmp - <(keyed 1 30000 30000)
+}
+
+@test "lag: a lost reserve is renewed, even when the window of ids is full" {
+	qctl create q dedup-count=10000
+	seq 10000 | qpush -I 1 q
+	[ "$(du -k q/state/.room | cut -f 1)" -gt 5000 ] || skip 'no reserve here'
+	rm q/state/.room
+	seq 10001 10300 | qpush -I 1 q
+	[ "$(du -k q/state/.room | cut -f 1)" -gt 5000 ]
 }
 
 @test "lag: the index keeps a window of ids, not all that were pushed" {

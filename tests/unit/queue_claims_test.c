@@ -253,9 +253,44 @@ test_lost(const char *name, unsigned int parts)
 	ok(mapped() <= 0, "%s: no index stays mapped", name);
 }
 
+/* Take for part 1 of 2, and settle all below end; returns how many were taken. */
+static uint64_t
+take_part(struct queue *q, uint64_t most, uint64_t end)
+{
+	struct queue_take how = { .max_messages = most, .max_bytes = UINT64_MAX,
+		.part = 1, .parts = 2 };
+	struct queue_message m;
+	struct queue_claim c;
+	uint64_t cnt = 0;
+	int64_t due;
+
+	if (queue_take(q, 1, &how, &c, &due) != 1)
+		return 0;
+	while (queue_claim_next(q, &c, &m) == 1)
+		cnt++;
+	if (queue_settle(q, &c, end) == -1)
+		tap_bail("settle");
+	queue_claim_release(&c);
+	return cnt;
+}
+
+/* Messages are put back before, across and after the group's cursor. */
+static void
+test_back_behind_part(void)
+{
+	struct queue *q = fresh("behind");
+
+	push(q, NULL, 10);
+	is_uint(take_part(q, 1, 0), 1, "behind: the group's cursor passes one");
+	is_uint(take_part(q, 5, 0), 5, "behind: our own passes four more");
+	is_uint(take_part(q, 99, UINT64_MAX), 10, "behind: each comes again, once");
+	queue_close(q);
+}
+
 int
 main(void)
 {
+	test_back_behind_part();
 	test_lost("lost", 0);
 	test_lost("lost-part", 2);
 	test_left_unsynced();

@@ -345,6 +345,10 @@ how_to_take(struct queue_take *how, struct twin_claim *k)
 	if (chance(20)) {
 		how->parts = 1 + (unsigned int)rnd(3);
 		how->part = 1 + (unsigned int)rnd(how->parts);
+	} else if (!how->single && chance(60)) {
+		/* A stream that keeps its part has a cursor of its own. */
+		how->parts = 2;
+		how->part = 1 + (unsigned int)k->handle % 2;
 	}
 }
 
@@ -391,9 +395,9 @@ op_take(void)
 
 	if (n == -1)
 		return;
-	how_to_take(&how, k);
 	k->group = g;
 	k->handle = h;
+	how_to_take(&how, k);
 	k->acked = how.at_most_once;
 	step("take %s%s from %d by %d: at most %" PRIu64 "%s%s%s, tries %"
 	    PRIu64 ", part %u/%u", k->kind == STREAM ? "stream" :
@@ -422,7 +426,9 @@ op_take(void)
 		step("want %" PRIu64, want[i]);
 	if (wrong != NULL)
 		differs("taken: %s", wrong);
-	if (cnt < how.max_messages && how.max_bytes != 1 && !tw->paused)
+	/* A stream for one part need not look at the keys of the others. */
+	if (cnt < how.max_messages && how.max_bytes != 1 && !tw->paused &&
+	    (how.single || how.parts < 2))
 		tw->group[g].scanned = true;
 	if (got == 0) {
 		k->kind = NO_CLAIM;

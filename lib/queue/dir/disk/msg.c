@@ -340,10 +340,7 @@ msg_entry(struct disk *disk, uint64_t seq, struct entry *e)
 	got = msg_item(&disk->data_rd, &pos, limit, &b, &h, &m);
 	if (got != ITEM_MESSAGE)
 		return got == -1 ? -1 : 0;
-	*e = (struct entry){ .seq = seq, .count = 1, .pos = pos,
-		.end = pos + h.size, .due_ns = (uint64_t)m.due_ns };
-	if (m.key != NULL)
-		e->kh = msg_key_hash(m.key, m.key_len);
+	*e = msg_as_entry(pos, &h, &m);
 	return 1;
 }
 

@@ -24,6 +24,15 @@ int	jrn_verify(const struct wal *w, const unsigned char *body,
 /* Never 0. */
 uint64_t msg_key_hash(const void *key, size_t len);
 
+static inline struct entry
+msg_as_entry(uint64_t pos, const struct msg_head *h,
+    const struct queue_message *m)
+{
+	return (struct entry){ h->seq, 1, pos, pos + h->size,
+		m->key == NULL ? 0 : msg_key_hash(m->key, m->key_len),
+		(uint64_t)m->due_ns };
+}
+
 enum item { ITEM_NONE, ITEM_BATCH, ITEM_MESSAGE, ITEM_DAMAGE };
 
 /*

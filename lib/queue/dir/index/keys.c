@@ -9,6 +9,7 @@
 
 #define SLOTS		65536U
 #define CACHED_MAX	(SLOTS / 2)	/* more than one claim has */
+#define SORTED_MIN	256U		/* keys that pay for a walk over all slots */
 
 struct cached_key {
 	uint64_t kh;
@@ -33,27 +34,32 @@ key_in_use(const struct key_row *row)
 static struct key_row *
 load(struct keys *keys, uint32_t view, uint64_t kh, uint32_t slot)
 {
-	struct cached_key c = { .kh = kh, .view = view, .slot = slot };
+	struct cached_key *c;
 	struct ikey k;
 	struct ival v;
 	int got;
 
-	entry_key(&k, &c);
-	if (array_room(&keys->rows, keys->cnt, &keys->cap, sizeof(c)) == -1 ||
-	    (got = index_get(keys->index, &k, &v)) == -1)
+	if (array_room(&keys->rows, keys->cnt, &keys->cap, sizeof(*c)) == -1)
 		return NULL;
-	if (got == 1)
-		c.now = c.stored =
-		    (struct key_row){ v.w[0], v.w[1], v.w[2], v.w[3] };
-	keys->rows[keys->cnt++] = c;
-	keys->slots[slot] = (uint32_t)keys->cnt;
-	return &keys->rows[keys->cnt - 1].now;
+	c = &keys->rows[keys->cnt];
+	c->kh = kh;
+	c->view = view;
+	c->slot = slot;
+	entry_key(&k, c);
+	if ((got = index_get(keys->index, &k, &v)) == -1)
+		return NULL;
+	if (got == 0)
+		v.w[0] = v.w[1] = v.w[2] = v.w[3] = 0;
+	c->now = c->stored =
+	    (struct key_row){ v.w[0], v.w[1], v.w[2], v.w[3], false };
+	keys->slots[slot] = (uint16_t)++keys->cnt;
+	return &c->now;
 }
 
 struct key_row *
 keys_row(struct keys *keys, uint32_t view, uint64_t kh)
 {
-	uint32_t slot = (uint32_t)(kh >> 32) % SLOTS;	/* not the lane's bits */
+	uint32_t slot = (uint32_t)(kh >> 48);	/* in the order of the index */
 	struct cached_key *c;
 
 	if (keys->slots == NULL &&
@@ -69,13 +75,24 @@ keys_row(struct keys *keys, uint32_t view, uint64_t kh)
 	return load(keys, view, kh, slot);
 }
 
+int
+keys_mark(struct keys *keys, uint32_t view, uint64_t kh)
+{
+	struct key_row *row = keys_row(keys, view, kh);
+
+	if (row == NULL)
+		return -1;
+	row->marked = true;
+	return 0;
+}
+
 static int
 save(struct index *ix, const struct cached_key *c)
 {
 	struct ikey k;
 	struct ival v;
 
-	if (memcmp(&c->now, &c->stored, sizeof(c->now)) == 0)
+	if (memcmp(&c->now, &c->stored, offsetof(struct key_row, marked)) == 0)
 		return 0;
 	entry_key(&k, c);
 	if (!key_in_use(&c->now))
@@ -92,9 +109,14 @@ save(struct index *ix, const struct cached_key *c)
 int
 keys_save(struct keys *keys)
 {
-	for (size_t i = 0; i < keys->cnt; i++)
-		if (save(keys->index, &keys->rows[i]) == -1)
+	bool sorted = keys->cnt >= SORTED_MIN;
+
+	for (size_t i = 0; i < (sorted ? SLOTS : keys->cnt); i++) {
+		size_t nth = sorted ? keys->slots[i] : i + 1;
+
+		if (nth != 0 && save(keys->index, &keys->rows[nth - 1]) == -1)
 			return -1;
+	}
 	keys_discard(keys);
 	return 0;
 }

@@ -33,6 +33,7 @@ txn_forget(struct txn *tx)
 	keys_discard(&tx->keys);
 	recent_close(tx->recent);
 	tx->recent = NULL;
+	tx->reopened++;
 }
 
 int

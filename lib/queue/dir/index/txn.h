@@ -36,6 +36,7 @@ struct txn {
 	size_t leaving_cnt;		/* after those: see group_leave() */
 	struct keys keys;
 	struct recent *recent;		/* of ids.c; NULL until it is needed */
+	uint64_t reopened;		/* calls of txn_forget() */
 	bool attrs_changed;		/* the page's mirror lacks a change */
 	struct journal *journal;	/* pending records; NULL: replay only */
 };

@@ -36,6 +36,17 @@ jump(struct group *g, uint64_t seq, uint64_t pos)
 	g->dirty = true;
 }
 
+int
+scan_skip_finished(struct txn *tx, struct group *g)
+{
+	struct range r;
+	int got = done_find(tx, g->no, g->cursor_seq, &r);
+
+	if (got == 1)
+		jump(g, r.end, r.end_pos);
+	return got;
+}
+
 /* Get past finished and taken messages; find how far nothing more is known. */
 static int
 settle(struct txn *tx, struct group *g, bool *noted)
@@ -47,12 +58,10 @@ settle(struct txn *tx, struct group *g, bool *noted)
 	int got;
 
 	for (;;) {
-		if ((got = done_find(tx, g->no, g->cursor_seq, &r)) == -1)
+		if ((got = scan_skip_finished(tx, g)) == -1)
 			return -1;
-		if (got == 1) {
-			jump(g, r.end, r.end_pos);
+		if (got == 1)
 			continue;
-		}
 		if ((got = claim_covers(tx, g->no, g->cursor_seq, &c)) == -1)
 			return -1;
 		if (got == 0)
@@ -116,7 +125,6 @@ scan_next(struct txn *tx, struct group *g, struct scanned *s)
 	struct queue_message m;
 	struct wal_batch b;
 	struct msg_head h;
-	uint64_t due;
 	bool noted = false;
 	int got;
 
@@ -150,18 +158,19 @@ scan_next(struct txn *tx, struct group *g, struct scanned *s)
 			break;
 		g->cursor_pos = pos + h.size;
 	}
-	s->e = (struct entry){ .seq = h.seq, .count = 1, .pos = pos,
-		.end = pos + h.size, .due_ns = (uint64_t)m.due_ns };
-	if (m.key != NULL)
-		s->e.kh = msg_key_hash(m.key, m.key_len);
-	s->tries = 0;
-	if (noted) {
-		if ((got = note_get(tx, g, h.seq, &s->tries, &due)) == -1)
-			return -1;
-		if (got == 1)	/* tried or kicked: its first delay is over */
-			s->e.due_ns = due;
-	}
-	return 1;
+	*s = (struct scanned){ .e = msg_as_entry(pos, &h, &m) };
+	return noted ? scan_note(tx, g, s) : 1;
+}
+
+int
+scan_note(struct txn *tx, const struct group *g, struct scanned *s)
+{
+	uint64_t due;
+	int got = note_get(tx, g, s->e.seq, &s->tries, &due);
+
+	if (got == 1)		/* tried or kicked: its first delay is over */
+		s->e.due_ns = due;
+	return got == -1 ? -1 : 1;
 }
 
 void

@@ -22,6 +22,10 @@ struct scanned {
  */
 int	scan_next(struct txn *tx, struct group *g, struct scanned *s);
 void	scan_pass(struct group *g, const struct scanned *s);
+/* Move the cursor past the finished range that it is in: 1, 0, -1. */
+int	scan_skip_finished(struct txn *tx, struct group *g);
+/* Add the tries and the time from the message's note, if it has one: 1, -1. */
+int	scan_note(struct txn *tx, const struct group *g, struct scanned *s);
 /*
  * Find the *end of *count messages from (seq, pos) on.  If they exceed `bytes`,
  * lower *count, but not below 1.

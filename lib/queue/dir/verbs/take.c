@@ -42,13 +42,13 @@ struct taking {
 	int64_t *again;
 	/* of one transaction */
 	struct group *g;
+	uint64_t cursor_seq;		/* the group's, at the beginning */
 	struct now now;
 	uint64_t left, bytes_left;
 	struct claimed *rows;		/* of the CLAIM record */
 	size_t rows_cnt, rows_cap;
 	struct buf doomed;		/* struct queue_extent: no tries left */
-	uint64_t *keys;			/* taken by this claim, a hash table */
-	size_t keys_cnt, keys_size;
+	struct ahead ahead;
 	unsigned int passed;
 	struct head heads[HEADS_MAX];
 	size_t heads_cnt;
@@ -59,58 +59,6 @@ struct taking {
 	bool early;			/* nothing may be taken yet */
 	bool held_back;			/* and something could be */
 };
-
-/* --- keys of the claim --------------------------------------------------- */
-
-static uint64_t *
-key_place(struct taking *t, uint64_t kh)
-{
-	size_t i = (size_t)kh & (t->keys_size - 1);
-
-	while (t->keys[i] != 0 && t->keys[i] != kh)
-		i = (i + 1) & (t->keys_size - 1);
-	return &t->keys[i];
-}
-
-static bool
-key_ours(struct taking *t, uint64_t kh)
-{
-	return t->keys_cnt > 0 && *key_place(t, kh) == kh;
-}
-
-static int
-key_add(struct taking *t, uint64_t kh)
-{
-	uint64_t *old = t->keys, *p;
-	size_t size = t->keys_size;
-
-	if (t->keys_cnt * 2 >= size) {
-		t->keys_size = size == 0 ? 64 : size * 2;
-		t->keys = calloc(t->keys_size, sizeof(*t->keys));
-		if (t->keys == NULL) {
-			t->keys = old;
-			t->keys_size = size;
-			return -1;
-		}
-		for (size_t i = 0; i < size; i++)
-			if (old[i] != 0)
-				*key_place(t, old[i]) = old[i];
-		free(old);
-	}
-	p = key_place(t, kh);
-	if (*p == 0) {
-		*p = kh;
-		t->keys_cnt++;
-	}
-	return 0;
-}
-
-static bool
-part_ok(const struct queue_take *how, uint64_t kh)
-{
-	return how->parts == 0 || kh == 0 ||
-	    (kh % LANES) % how->parts == how->part - 1;
-}
 
 static bool
 lane_ok(const struct queue_take *how, unsigned int lane)
@@ -165,7 +113,9 @@ add_row(struct taking *t, const struct entry *e, uint64_t tries)
 		.due_ns = e->due_ns, .tries = tries };
 	struct claimed *last;
 
-	if (!one_by_one(t) && t->rows_cnt > 0 && is_plain(&row)) {
+	/* The cursor may stay where it was, and must not be inside a row. */
+	if (!one_by_one(t) && t->rows_cnt > 0 && is_plain(&row) &&
+	    row.start != t->cursor_seq) {
 		last = &t->rows[t->rows_cnt - 1];
 		if (is_plain(last) && last->start + last->count == row.start &&
 		    last->end <= row.pos) {
@@ -190,7 +140,7 @@ pick(struct txn *tx, struct taking *t, const struct entry *e, uint64_t tries)
 	    tries >= t->how->tries;
 
 	if (view_take(tx, t->g, e) == -1 || add_row(t, e, tries) == -1 ||
-	    (e->kh != 0 && key_add(t, e->kh) == -1))
+	    (e->kh != 0 && keys_mark(&tx->keys, t->g->view, e->kh) == -1))
 		return -1;
 	if (doomed)
 		return buf_put(&t->doomed, &x, sizeof(x));
@@ -337,23 +287,57 @@ takeable(struct txn *tx, struct taking *t, const struct scanned *s)
 	struct key_row row;
 	int got;
 
-	if (!due_passed(&t->now, s->e.due_ns) || !part_ok(t->how, s->e.kh))
+	if (!due_passed(&t->now, s->e.due_ns) ||
+	    !part_has(t->how->part, t->how->parts, s->e.kh))
 		return 0;
 	if (s->e.kh == 0)
 		return 1;
 	if ((got = key_get(tx, t->g, s->e.kh, &row)) != 1)
 		return got == 0;
 	return !t->how->single && row.parked == 0 && row.leader == 0 &&
-	    key_ours(t, s->e.kh);
+	    row.marked;
+}
+
+/* 1: the group's cursor has to go on; we have picked all ours below *end. */
+static int
+take_ahead(struct txn *tx, struct taking *t, uint64_t *end)
+{
+	struct scanned s;
+	int got;
+
+	/* Not in a first take, or each new process would read the same again. */
+	got = t->taker->took ? ahead_begin(tx, t->g, &t->ahead, t->how) : 0;
+	if (got != 1)
+		return got == -1 ? -1 : 1;
+	while (t->left > 0 && (got = ahead_next(tx, t->g, &t->ahead, &s)) == 1) {
+		if ((got = takeable(tx, t, &s)) == 0)
+			got = ahead_stop(&t->ahead);
+		if (got != 1 || full(t, &s.e))
+			break;
+		if (pick(tx, t, &s.e, s.tries) == -1)
+			return -1;
+		ahead_pass(&t->ahead, &s);
+		*end = s.e.seq + 1;
+	}
+	t->more = got == AHEAD_AGAIN;
+	return got == -1 ? -1 : got == AHEAD_STOPPED;
 }
 
 static int
 take_scanning(struct txn *tx, struct taking *t)
 {
 	struct scanned s;
+	uint64_t picked_end = 0;
 	int got, can;
 
+	if ((got = take_ahead(tx, t, &picked_end)) != 1)
+		return got;
 	while (t->left > 0 && (got = scan_next(tx, t->g, &s)) != 0) {
+		if (got == 1 && s.e.seq < picked_end &&
+		    part_has(t->how->part, t->how->parts, s.e.kh)) {
+			scan_pass(t->g, &s);
+			continue;
+		}
 		if (got == -1 || (can = takeable(tx, t, &s)) == -1)
 			return -1;
 		if (can == 1 && full(t, &s.e))
@@ -515,9 +499,7 @@ take_fn(struct txn *tx, void *arg)
 	t->c->messages = 0;
 	t->doomed.len = 0;
 	t->rows_cnt = 0;
-	t->keys_cnt = 0;
-	if (t->keys_size > 0)
-		memset(t->keys, 0, t->keys_size * sizeof(*t->keys));
+	t->ahead = t->taker->ahead;
 	t->passed = 0;
 	t->more = false;
 	t->now = due_now(tx->disk);
@@ -528,6 +510,7 @@ take_fn(struct txn *tx, void *arg)
 	t->first = false;
 	if ((t->g = group_find(tx, t->group)) == NULL)
 		return -1;
+	t->cursor_seq = t->g->cursor_seq;
 	t->taker->paced = t->held_back = false;
 	if (attr_now(tx->disk, ATTR_PAUSED) != 0)
 		return 0;
@@ -639,12 +622,14 @@ dir_take(struct queue *q, uint32_t group, const struct queue_take *how,
 	t->c = claim;
 	t->again = again_ns;
 	t->first = !q->taker.took;
-	q->taker.took = true;
 	do {
 		r = txn_run(q->engine, take_fn, t);
-		if (r != -1)
+		if (r != -1) {
+			q->taker.ahead = t->ahead;
 			tell_dead(t);
+		}
 	} while (r == 2);
+	q->taker.took = true;
 	claimed = r == 1;
 	if (claimed && how->at_most_once && engine_sync(q->engine) == -1) {
 		saved = errno;
@@ -656,7 +641,6 @@ dir_take(struct queue *q, uint32_t group, const struct queue_take *how,
 	saved = errno;
 	free(t->rows);
 	buf_release(&t->doomed);
-	free(t->keys);
 	free(t);
 	q->taker.open_claims += claimed && claim->holder == q->disk.holder;
 	if (r == 1) {

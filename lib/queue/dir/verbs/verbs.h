@@ -3,6 +3,7 @@
 #define LIB_QUEUE_DIR_VERBS_VERBS_H
 
 #include "lib/queue/dir/index/rows.h"
+#include "lib/queue/dir/journal/ahead.h"
 #include "lib/queue/dir/txn/engine.h"
 #include "lib/queue/ops.h"
 
@@ -21,6 +22,7 @@ struct turn {				/* take.c */
 
 struct taker {				/* take.c */
 	struct turn turn;
+	struct ahead ahead;
 	bool took;			/* dir_take() was called before */
 	bool paced;			/* only the rate held a message back */
 	bool doubted;			/* an index was rebuilt on suspicion */
