@@ -11,6 +11,7 @@
  * to come after the reads without it.
  */
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -173,6 +174,7 @@ level_read(struct slots *x, size_t i, size_t *before)
 	for (size_t j = 0; j < cnt && cnt > *before; j++) {
 		struct elem *e = find(x, list[j], &at);
 
+		assert(e != NULL);	/* the loop above has found it */
 		if (e->level == 0)
 			/* In a log each item has a place of its own. */
 			e->level = p->model == LINZ_LOG ? (uint32_t)j + 1 :
@@ -258,6 +260,7 @@ seat_free(struct slots *x, const int64_t *latest)
 		if (is_read(o) || o->optional)
 			continue;
 		e = find(x, o->a, &at);
+		assert(e != NULL);	/* every add has an element */
 		if (e->add == i)
 			continue;
 		for (lo = 0, hi = fixed; lo < hi;) {
