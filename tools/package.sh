@@ -121,10 +121,11 @@ look() {
 	as_user builder sh -c 'lintian --fail-on error,warning -i /src/*.changes'
 }
 
+# The user dsutils stays, since it may own data; adding it makes /etc/shadow- and such.
 names() {
 	find "$work/bare" -xdev \( -path '*/var/cache' -o -path '*/var/log' \
-	    -o -path '*/var/lib/apt' -o -path '*/src' -o -path '*/tmp' \) \
-	    -prune -o -printf '%P\n' | sort
+	    -o -path '*/var/lib/apt' -o -path '*/src' -o -path '*/tmp' \
+	    -o -path '*/etc/*-' \) -prune -o -printf '%P\n' | sort
 }
 
 installed() {
