@@ -11,7 +11,7 @@
 
 #define RECORD_LEN	SSL3_RT_MAX_PLAIN_LENGTH
 /* Peers stay connected for months, and AES-GCM is good for 2^24 records a key. */
-#define REKEY_RECORDS	65536
+#define REKEY_RECORDS	1024
 #define PEER_SUITE	"TLS_AES_128_GCM_SHA256"
 #define PEER_SUITE_ID	((const unsigned char *)"\x13\x01")
 

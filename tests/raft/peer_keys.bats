@@ -168,10 +168,12 @@ cert=server.crt,key=server.key" STDOUT
 	mv m1/n2 m2
 	start 2
 	logged 2 snapshot_fetched
-	raftctl -C m2 -i 1 -W 30 put late <value
+	# More than 1024 records, after which a connection renews its session key.
+	for i in {1..17} late; do raftctl -C m2 -i 1 -W 30 put "$i" <value; done
 	has() { raftctl -C m2 -i 2 -c stale get -w "$1" | cmp - value; }
 	wait_until 30 has late
 	has early
+	run -1 grep 'why="TLS' "${node_err[@]}"
 }
 
 @test "names: each connection looks one up, and a lookup that hangs stops nothing" {

@@ -6,6 +6,7 @@ bats_require_minimum_version 1.8.0
 load ../support/helpers
 load ../support/raft
 load ../support/raftnode
+load ../support/tls
 
 # n2 leads, and no election begins by itself: one that is needed makes requests fail.
 patient_cluster() {	# arguments of raftctl init
@@ -57,6 +58,23 @@ restart_all() {
 	patient_cluster "n1=tcp:127.0.0.1:$port" "n2=tcp:127.0.0.1:$((port + 1))" \
 	    "n3=tcp:127.0.0.1:$((port + 2))"
 	restart_all
+}
+
+@test "raftnode: no client notices a change of the key" {
+	local old new keys
+	free_ports 3
+	patient_cluster "n1=tcp:127.0.0.1:$port" "n2=tcp:127.0.0.1:$((port + 1))" \
+	    "n3=tcp:127.0.0.1:$((port + 2))"
+	old=$(<raft/n1/data/peer-keys) new=$(openssl rand -hex 32)
+	writers 1 2 3
+	for keys in "$old $new" "$new $old" "$new"; do
+		for i in 1 2 3; do
+			tr ' ' '\n' <<<"$keys" >raft/n$i/data/peer-keys
+			reload $i
+			raftctl -i $i -W 30 put round "$i"
+		done
+	done
+	writers_content
 }
 
 @test "raftnode: no client notices a transfer, not even the leader's" {

@@ -64,6 +64,7 @@ child(const struct disk *d, struct fsm *f, struct result *r, int out, pid_t pare
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 	(void)signal(SIGTERM, SIG_DFL);
 	(void)signal(SIGINT, SIG_DFL);
+	(void)signal(SIGHUP, SIG_IGN);
 	if (out > 3)
 		(void)close_range(3, (unsigned int)out - 1, 0);
 	(void)close_range((unsigned int)out + 1, ~0U, 0);

@@ -396,7 +396,7 @@ stream_evict(enum stream_role role, const char *why)
 {
 	struct stream *s, *victim = NULL;
 
-	TAILQ_FOREACH(s, &streams, entry)
+	for (s = TAILQ_FIRST(&streams); s != NULL; s = TAILQ_NEXT(s, entry))
 		if (s->role == role && s->owner != NULL && is_unproven(s) &&
 		    (victim == NULL ||
 		    (key_name(victim)[0] != '\0' && key_name(s)[0] == '\0')))
@@ -443,9 +443,7 @@ is_late(const struct stream *s)
 void
 stream_sweep(void)
 {
-	struct stream *s;
-
-	TAILQ_FOREACH(s, &streams, entry)
+	for (struct stream *s = TAILQ_FIRST(&streams); s != NULL; s = TAILQ_NEXT(s, entry))
 		s->sweeps += is_unproven(s);
 	refuse_all(is_late, "silent");
 }

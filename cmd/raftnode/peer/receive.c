@@ -205,8 +205,8 @@ receive_new(struct peers *p, uint64_t id, struct stream *stream)
 void
 receive_stop(void)
 {
-	struct sender *s;
-
-	while ((s = LIST_FIRST(&senders)) != NULL)
+	for (struct sender *s = LIST_FIRST(&senders), *next; s != NULL; s = next) {
+		next = LIST_NEXT(s, entry);
 		leave(s);
+	}
 }

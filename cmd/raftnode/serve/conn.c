@@ -470,11 +470,11 @@ conn_accept(struct node *n, int listener, bool tcp)
 			refuse(s, "-NOPERM this node serves its own user\r\n");
 		} else if (conn_admit(n, s)) {
 			struct conn *c = conn_new(n, s, false);
+			socklen_t len = sizeof(c->called);
 
 			c->stranger = stranger;
 			if (tcp)
-				(void)getsockname(fd, (struct sockaddr *)&c->called,
-				    &(socklen_t){ sizeof(c->called) });
+				(void)getsockname(fd, (struct sockaddr *)&c->called, &len);
 		}
 	}
 }
