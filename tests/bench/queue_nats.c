@@ -5,6 +5,7 @@
  * acknowledged, and the last acknowledgement of each batch is waited for.
  *
  *	queue_nats push URL STREAM SUBJECT <lines
+ *	queue_nats same URL STREAM SUBJECT <lines	with ids as long as qpush's
  *	queue_nats once URL STREAM SUBJECT	one message, as short as can be
  *	queue_nats pop URL STREAM SUBJECT COUNT >lines
  *	queue_nats each URL STREAM SUBJECT COUNT >lines	batches of one
@@ -41,7 +42,7 @@ on_error(jsCtx *js, jsPubAckErr *e, void *arg)
 }
 
 static void
-push(natsConnection *nc, const char *subject)
+push(natsConnection *nc, const char *subject, const char *id_format)
 {
 	char *line = NULL, id[64];
 	size_t cap = 0;
@@ -59,7 +60,7 @@ push(natsConnection *nc, const char *subject)
 	for (long n = 0; (len = getline(&line, &cap, stdin)) > 0; n++) {
 		if (line[len - 1] == '\n')
 			len--;
-		snprintf(id, sizeof(id), "%d-%ld", (int)getpid(), n);
+		snprintf(id, sizeof(id), id_format, (int)getpid(), n);
 		po.MsgId = id;
 		check(js_PublishAsync(js, subject, line, (int)len, &po),
 		    "publish");
@@ -131,7 +132,9 @@ main(int argc, char *argv[])
 		return 64;
 	check(natsConnection_ConnectTo(&nc, argv[2]), "connect");
 	if (strcmp(argv[1], "push") == 0)
-		push(nc, argv[4]);
+		push(nc, argv[4], "%d-%ld");
+	else if (strcmp(argv[1], "same") == 0)
+		push(nc, argv[4], "n%012x-%lx-00000000000");
 	else if (strcmp(argv[1], "once") == 0)
 		once(nc, argv[4]);
 	else

@@ -23,16 +23,18 @@ start 'url >/dev/null' nats-server -c conf
 url=$(url)
 qctl create "$url/q"
 
-empty() { qctl purge -q "$url/q"; }
+# A purge would leave the ids, whose table grows during some runs and not others.
+empty() { qctl rm "$url/q" && qctl create "$url/q"; }
 fill() { empty && qpush -q "$url/q" <lines; }
 
 push() { empty && rate "$n" qpush "$url/q" <lines; }
 plain_push() {
-	empty && rate "$n" ./peer push "$url" dsqueue-q dsqueue.q.free.= <lines
+	empty && rate "$n" ./peer "$1" "$url" dsqueue-q dsqueue.q.free.= <lines
 }
 local_push() { rm -rf q && rate "$n" qpush q <lines; }
 compare 'push to a server, lines/s' push \
-    'plain libnats' '>= 0.95' plain_push 'a directory' - local_push
+    'plain libnats' '>= 0.95' 'plain_push push' \
+    'libnats, ids as long' - 'plain_push same' 'a directory' - local_push
 
 twenty() { for _ in {1..20}; do "$@"; done; }
 once() { seconds twenty qpush "$url/q" x; }

@@ -13,6 +13,13 @@
 
 #define SILENCE_DEFAULT	(30 * NUM_NS_PER_S)
 
+/* Twelve hexadecimal digits: the server hashes and copies them for each message. */
+static uint64_t
+random_word(void)
+{
+	return random64() >> 16 | UINT64_C(1) << 47;
+}
+
 static int
 set_names(struct jet *q, const char *name)
 {
@@ -43,11 +50,10 @@ jet_connect(const char *path)
 	if (q == NULL)
 		return NULL;
 	*q = (struct jet){ .lock = PTHREAD_MUTEX_INITIALIZER,
-	    .patience = MONO_NEVER, .nonce = random64() };
+	    .patience = MONO_NEVER, .nonce = random_word() };
 	if (silence == NULL || num_duration(silence, &q->silence_ns) == -1)
 		q->silence_ns = SILENCE_DEFAULT;
-	snprintf(q->inbox, sizeof(q->inbox), "_INBOX.dsq%016" PRIx64 ".",
-	    random64());
+	snprintf(q->inbox, sizeof(q->inbox), "_INBOX.%" PRIx64 ".", random_word());
 	snprintf(subject, sizeof(subject), "%s>", q->inbox);
 	if (buf_printf(&address, "%s%s", at, path) == -1 ||
 	    jet_address((char *)address.data, &servers, &name) == -1 ||
