@@ -51,6 +51,7 @@ jet_connect(const char *path)
 		return NULL;
 	*q = (struct jet){ .lock = PTHREAD_MUTEX_INITIALIZER,
 	    .patience = MONO_NEVER, .nonce = random_word() };
+	TAILQ_INIT(&q->held);
 	if (silence == NULL || num_duration(silence, &q->silence_ns) == -1)
 		q->silence_ns = SILENCE_DEFAULT;
 	snprintf(q->inbox, sizeof(q->inbox), "_INBOX.%" PRIx64 ".", random_word());

@@ -31,7 +31,7 @@ keep(void *arg)
 		if (sem_clockwait(&q->quit, CLOCK_MONOTONIC, &ts) == 0)
 			return NULL;
 		(void)pthread_mutex_lock(&q->lock);
-		LIST_FOREACH(h, &q->held, link)
+		TAILQ_FOREACH(h, &q->held, link)
 			if (!h->settled && h->leased_ns == 0)
 				(void)line_say(q->line, h->r.subject, NULL, "+WPI");
 		(void)pthread_mutex_unlock(&q->lock);
@@ -64,7 +64,7 @@ jet_hold(struct jet *q, const struct jet_got *got)
 	*h = (struct jet_held){ .m = got->m, .r = got->r,
 	    .attempt = (uint32_t)got->r.delivered };
 	(void)pthread_mutex_lock(&q->lock);
-	LIST_INSERT_HEAD(&q->held, h, link);
+	TAILQ_INSERT_TAIL(&q->held, h, link);
 	(void)pthread_mutex_unlock(&q->lock);
 	return h;
 }
@@ -73,7 +73,7 @@ void
 jet_let_go(struct jet *q, struct jet_held *h)
 {
 	(void)pthread_mutex_lock(&q->lock);
-	LIST_REMOVE(h, link);
+	TAILQ_REMOVE(&q->held, h, link);
 	(void)pthread_mutex_unlock(&q->lock);
 	q->parts[h->r.part].ours = false;
 	line_free(h->m);
@@ -87,7 +87,7 @@ jet_hold_end(struct jet *q)
 
 	if (q->keep_ns != 0 && sem_post(&q->quit) == 0)
 		(void)pthread_join(q->keeper, NULL);
-	LIST_FOREACH_SAFE(h, &q->held, link, next) {
+	TAILQ_FOREACH_SAFE(h, &q->held, link, next) {
 		if (!h->settled && h->leased_ns == 0)
 			jet_bounce(q, &h->r);
 		jet_let_go(q, h);

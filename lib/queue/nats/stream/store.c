@@ -155,8 +155,10 @@ jet_subjects(struct jet *q, const char *stream, const char *filter,
 			break;
 		total = json_u64(q->answer, "total");
 		at += (uint64_t)json_object_object_length(page);
-		json_object_object_foreachC(page, it)
-			rc = rc == -1 ? -1 : each(q, it.key);
+		json_object_object_foreachC(page, it) {
+			if ((rc = each(q, it.key)) == -1)
+				break;
+		}
 		json_object_put(page);
 	} while (rc == 0 && at < total);
 	return rc;

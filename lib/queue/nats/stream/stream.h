@@ -118,7 +118,7 @@ uint64_t jet_known(const struct jet *q);	/* messages that the consumers count */
 struct jet_held {
 	struct line_msg *m;
 	struct jet_reply r;
-	LIST_ENTRY(jet_held) link;
+	TAILQ_ENTRY(jet_held) link;
 	uint32_t attempt;
 	bool noted;			/* its tries are noted aside */
 	bool started, tried;		/* this one was among them; still is */

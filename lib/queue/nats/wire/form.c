@@ -67,12 +67,14 @@ int
 jet_form_out(struct jet *q, const struct queue_message *m, uint64_t no,
     struct jet_out *out)
 {
-	const char **h = jet_add_header(out->headers, "Nats-Msg-Id", out->id);
+	const char **h = out->headers;
 	size_t key_len, id_len;
 
 	(void)jet_hex(out->ts, (uint64_t)(m->ts_ns / NUM_NS_PER_MS));
 	id_len = put_id(q, m, no, out);
 	key_len = put_subject(q, m, out);
+	*h++ = "Nats-Msg-Id";
+	*h++ = out->id;
 	h = jet_add_header(h, "Dsq-Time", m->id != NULL ? out->ts : NULL);
 	out->letter = (struct jet_letter){ q->stream, out->subject, out->headers,
 	    m->payload, m->payload_len };

@@ -18,8 +18,10 @@ json_length(struct json_object *o)
 uint64_t
 json_u64(struct json_object *o, const char *name)
 {
+	int saved = errno;
 	int64_t n = json_object_get_int64(json_get(o, name));
 
+	errno = saved;			/* of a question that failed */
 	return n < 0 ? 0 : (uint64_t)n;
 }
 

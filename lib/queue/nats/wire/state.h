@@ -156,7 +156,7 @@ struct jet {
 	sem_t quit;
 	pthread_t keeper;
 	int64_t keep_ns;		/* between its signs of life; 0: no keeper */
-	LIST_HEAD(, jet_held) held;
+	TAILQ_HEAD(jet_holding, jet_held) held;
 
 	char *found;			/* of a message that was looked at */
 	uint64_t *dead;			/* numbers, ascending */
