@@ -53,7 +53,11 @@ server_config() {
 	    "jetstream { store_dir: \"$PWD/store$n\", ${jetstream-} }" "$@" >"n$n.conf"
 }
 
+# Version 2.10.27 starts its sender of Raft messages before it has stored that
+# sender's account (setSystemAccount).  If a second thread runs the sender at once,
+# the other servers never hear this one.
 restart() {
+	[[ $("$NATS_BIN" -v) != *v2.10.* ]] || local -x GOMAXPROCS=1
 	spawn "$NATS_BIN" -c "n$1.conf"
 	server_pids[$1]=$spawned
 }
@@ -76,10 +80,7 @@ start_single() {
 }
 
 start_cluster() {
-	local n routes='' listen advertise pool=''
-	# With its pool of routes, a busy 2.10 can start so that the leader never hears
-	# one of the servers, and then has no place for a third replica.
-	[[ $("$NATS_BIN" -v) != *v2.10.* ]] || pool='pool_size: -1,'
+	local n routes='' listen advertise
 	nats_ports
 	server_pids=()
 	urls=nats://
@@ -99,7 +100,7 @@ start_cluster() {
 		advertise=127.0.0.1:$((base + n + (${#PARTSIM_NET} ? 8 : 4)))
 		server_config $n "client_advertise: \"127.0.0.1:$((base + n +
 		    (${#PARTSIM_NET} ? 12 : 0)))\"" \
-		    "cluster { name: test, listen: $listen, $pool" \
+		    "cluster { name: test, listen: $listen," \
 		    "advertise: \"$advertise\", routes: [$routes] }" "$@"
 		restart $n
 		[ -z "${PARTSIM_NET-}" ] || partsim -q node n$n pid "$spawned"
