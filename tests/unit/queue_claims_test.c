@@ -261,13 +261,14 @@ take_part(struct queue *q, uint64_t most, uint64_t end)
 		.part = 1, .parts = 2 };
 	struct queue_message m;
 	struct queue_claim c;
-	uint64_t cnt = 0;
+	uint64_t cnt;
 	int64_t due;
 
 	if (queue_take(q, 1, &how, &c, &due) != 1)
 		return 0;
+	cnt = c.messages;
 	while (queue_claim_next(q, &c, &m) == 1)
-		cnt++;
+		;
 	if (queue_settle(q, &c, end) == -1)
 		tap_bail("settle");
 	queue_claim_release(&c);

@@ -54,6 +54,7 @@ judge_push(struct twin_message *add, size_t cnt, bool moved, size_t *kept,
     uint64_t *seqs)
 {
 	uint64_t per_key[TWIN_KEYS], own[TWIN_KEYS] = { 0 }, ids[TWIN_IDS];
+	uint64_t new_ids = 0;		/* they push older ones out of the window */
 	bool full = tw->max_messages != 0 && used() + cnt > tw->max_messages;
 
 	if (tw->closed)
@@ -71,7 +72,7 @@ judge_push(struct twin_message *add, size_t cnt, bool moved, size_t *kept,
 		int id = add[i].id, key = add[i].key;
 
 		if (id >= 0 && tw->dedup_count > 0) {
-			if (tw->id_no[id] != 0 && tw->ids + 1 -
+			if (tw->id_no[id] != 0 && tw->ids + new_ids + 1 -
 			    tw->id_no[id] <= tw->dedup_count &&
 			    twin_keeps_id(tw, tw->id_seq[id], moved)) {
 				seqs[i] = tw->id_seq[id];
@@ -82,6 +83,7 @@ judge_push(struct twin_message *add, size_t cnt, bool moved, size_t *kept,
 				continue;
 			}
 			ids[id] = tw->cnt + *kept;
+			new_ids++;
 		}
 		if (tw->max_per_key != 0 && key >= 0 &&
 		    own[key]++ >= tw->max_per_key)
