@@ -84,8 +84,9 @@ value_reply(lua_State *lua, struct buf *out)	/* NOLINT(misc-no-recursion) */
 		script_must(resp_bulk(out, lua_tostring(lua, -1), lua_objlen(lua, -1)));
 	} else if (type == LUA_TNUMBER) {
 		lua_Number n = lua_tonumber(lua, -1);
+		bool fits = n > (lua_Number)INT64_MIN && n < (lua_Number)INT64_MAX;
 
-		script_must(resp_int(out, n > -0x1p63 && n < 0x1p63 ? (int64_t)n : INT64_MIN));
+		script_must(resp_int(out, fits ? (int64_t)n : INT64_MIN));
 	} else if (type != LUA_TTABLE) {
 		script_must(type == LUA_TBOOLEAN && lua_toboolean(lua, -1) ?
 		    resp_int(out, 1) : resp_nil(out));

@@ -26,7 +26,7 @@ runner_stop(struct runner *r)
 	(void)close(r->fd);
 	(void)kill(r->pid, SIGKILL);
 	while (waitpid(r->pid, &status, 0) == -1 && errno == EINTR)
-		continue;
+		;
 	buf_release(&r->in);
 	buf_release(&r->out);
 	r->sent = 0;

@@ -62,7 +62,7 @@ do_sentinel(struct conn *c, const struct resp_arg *argv, size_t argc)
 	bool master = is_master(c->node);
 	const char *text = "";
 	struct buf b = { 0 };
-	struct address a;
+	struct address a = { 0 };
 
 	own_address(c, &a);
 	if (resp_is(&argv[1], "MASTERS")) {
