@@ -203,7 +203,7 @@ read_ended(struct stream *s, bool half)
 {
 	stream_pause(s, true);
 	if (s->role == STREAM_CALL && s->step == SHAKING)
-		stream_refuse(s, "closed in the TLS handshake, as an older release does");
+		stream_refuse(s, "closed in the TLS handshake: stopped, or release 0.1");
 	else
 		s->owner->ended(s->arg, half && s->step == OPEN);
 }
