@@ -34,8 +34,7 @@
 #define T_WAIT		'w'	/* view, due, seq -> struct entry */
 #define T_KEY		'k'	/* view, kh -> struct key_row */
 #define T_TRASH		't'	/* view -> nothing: to be deleted */
-#define T_PACE		'q'	/* group -> next take (CLOCK_BOOTTIME); optional:
-				 * seq after the last retry, 1 if untried is next */
+#define T_PACE		'q'	/* group -> next take (CLOCK_BOOTTIME) */
 
 #define LANES		256U	/* lane 1 + kh % LANES; without a key, lane 0 */
 
