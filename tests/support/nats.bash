@@ -53,11 +53,7 @@ server_config() {
 	    "jetstream { store_dir: \"$PWD/store$n\", ${jetstream-} }" "$@" >"n$n.conf"
 }
 
-# Version 2.10.27 starts its sender of Raft messages before it has stored that
-# sender's account (setSystemAccount).  If a second thread runs the sender at once,
-# the other servers never hear this one.
 restart() {
-	[[ $("$NATS_BIN" -v) != *v2.10.* ]] || local -x GOMAXPROCS=1
 	spawn "$NATS_BIN" -c "n$1.conf"
 	server_pids[$1]=$spawned
 }
@@ -79,8 +75,26 @@ start_single() {
 	wait_until 30 answers 1
 }
 
+# On a busy machine a server of 2.10.27 sometimes hears its leader but is never heard,
+# and stays out of the list of peers.  Probably setSystemAccount() has started the
+# sender of Raft messages before it stored the account.  Start that server again.
+first_stream() {
+	local n ids=('' fjFyEjc1 44jzkV9D BXScrY9i)	# its hashes of n1 to n3
+	api STREAM.CREATE.t '{"name":"t","num_replicas":3,"max_bytes":1000}' \
+	    >first-stream && return
+	((SECONDS - since > 8)) && grep -q 'for placement"' first-stream || return
+	for n in 1 2 3; do
+		grep -qa "${ids[n]}" store$n/jetstream/*/_js_/_meta_/peers.idx && continue
+		stop "${server_pids[n]}"
+		restart $n
+		[ -z "${PARTSIM_NET-}" ] || partsim -q node n$n pid "$spawned"
+	done
+	since=$SECONDS
+	return 1
+}
+
 start_cluster() {
-	local n routes='' listen advertise
+	local n routes='' listen advertise since
 	nats_ports
 	server_pids=()
 	urls=nats://
@@ -109,9 +123,8 @@ start_cluster() {
 		wait_until 20 answers $n
 	done
 	# Each answers before all of them know that three are there.
-	wait_until 20 api STREAM.CREATE.t \
-	    '{"name":"t","num_replicas":3,"max_bytes":1000}' >first-stream ||
-	    { tail -n 2 first-stream; return 1; }
+	since=$SECONDS
+	wait_until 60 first_stream || { cat first-stream; return 1; }
 	api STREAM.DELETE.t >/dev/null || :
 }
 

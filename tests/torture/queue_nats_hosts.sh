@@ -21,8 +21,6 @@ fi
 count=${COUNT:-$((30 * ${TIME:-600}))} q=nats://n1,n2,n3/q workers=() faults=0
 RANDOM=${SEED:-1}
 export DSQUEUE_TIMEOUT=300s
-# See restart in tests/support/nats.bash.
-[[ $("$NATS_BIN" -v) != *v2.10.* ]] || export GOMAXPROCS=1
 trap 'jobs -p | xargs -r kill -KILL 2>/dev/null || :' EXIT
 
 serve() {
