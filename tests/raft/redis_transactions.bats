@@ -46,6 +46,7 @@ load ../support/redis
 	    'EVAL return 0' 'IF a 1' 'TXN 0' 'SET a 1 EX 1 EX 2'; do
 		assert_match "$(says 1 MULTI 'INCR n' "$command" EXEC)" '-ERR .* -EXECABORT'
 	done
+	assert_match "$(says 1 MULTI 'EVALSHA 0 0')" 'use a pipeline without MULTI'
 	assert_match "$(after 'SET c 1' 'DEL c' 'WATCH c')" '\*1 :1$'
 	assert_match "$(says 1 'TXN 0' 'REQ me 1 GETDEL n')" '^-ERR unknown.* -ERR REQ'
 }

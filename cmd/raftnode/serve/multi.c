@@ -108,7 +108,10 @@ multi_queues(struct conn *c, const struct resp_arg *argv, size_t argc)
 	if (!c->multi.open || resp_is(argv, "EXEC") || resp_is(argv, "DISCARD") ||
 	    resp_is(argv, "MULTI") || resp_is(argv, "WATCH") || resp_is(argv, "QUIT"))
 		return false;
-	if ((error = fsm_txn_add(&c->multi.txn, argv, argc)) != NULL)
+	if (resp_is(argv, "EVAL") || resp_is(argv, "EVALSHA"))
+		conn_error(c, "ERR a transaction cannot contain scripts; use a pipeline "
+		    "without MULTI");
+	else if ((error = fsm_txn_add(&c->multi.txn, argv, argc)) != NULL)
 		conn_error(c, error);
 	else
 		conn_text(c, "+QUEUED\r\n");
