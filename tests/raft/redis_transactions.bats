@@ -73,6 +73,12 @@ load ../support/redis
 	run -0 "${python[@]}" "$clients/cases.py" limits
 }
 
+# bats test_tags=slow
+@test "EXEC: does not seem refused when only its answer has no room" {
+	calm_cluster 1
+	run -0 "${python[@]}" "$clients/cases.py" no_room
+}
+
 @test "WATCH and SCAN: go on under a new leader" {
 	calm_cluster 2
 	run -0 "${python[@]}" "$clients/cases.py" new_leader

@@ -19,7 +19,7 @@
 
 #define KEEP_SIZE	((size_t)262144)	/* an empty buffer of more is freed */
 #define OUT_SLOW	(UINT64_C(1) << 20)	/* unwritten: read no more */
-#define OUT_SHORT	1024U		/* always has room: what became of a write */
+#define OUT_SHORT	1024U		/* an answer this short always has room */
 #define STALLED_NS	INT64_C(10000000000)
 
 /* --- slots --------------------------------------------------------------- */
@@ -75,7 +75,6 @@ put(struct buf *b, const void *data, size_t len)
 static void
 put_answer(const struct slot *s, struct buf *b, const void *data, size_t len)
 {
-	static const char full[] = "-BUSY too many answers are unread\r\n";
 	struct conn *c = s->conn;
 	size_t at = b->len;
 
@@ -83,8 +82,9 @@ put_answer(const struct slot *s, struct buf *b, const void *data, size_t len)
 	if (len > c->answer_len)
 		c->answer_len = len;
 	if (len > OUT_SHORT && c->node->out_bytes + len > NODE_OUT_ALL) {
-		data = full;
-		len = sizeof(full) - 1;
+		data = s->write ? "-UNKNOWN too many answers are unread; perhaps done\r\n" :
+		    "-BUSY too many answers are unread\r\n";
+		len = strlen(data);
 	}
 	put(b, data, len);
 	if (s->resp3)

@@ -372,6 +372,7 @@ forward_request(struct node *n, const struct request *q, bool write)
 
 	if (mine.slot == NULL)
 		mine.slot = slot_new(q->conn);
+	mine.slot->write = write;
 	if (write && too_big(q))
 		slot_error(mine.slot, "TOOBIG a request has at most 32 MiB");
 	else if (destination(n) == n->o.id && waiting == 0)

@@ -73,6 +73,7 @@ struct slot {
 	STAILQ_ENTRY(slot) entry;
 	struct conn *conn;	/* NULL: it is gone */
 	bool soon, done;
+	bool write;		/* its request may change the state */
 	bool in_line;		/* its request only keeps a place; see round.c */
 	bool resp3;		/* its reply comes in version 2, and leaves in 3 */
 	struct buf reply;

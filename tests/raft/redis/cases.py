@@ -43,6 +43,16 @@ def limits() -> None:
     assert wire("EVALSHA", shas[7], 0)[0].startswith("-NOSCRIPT")
 
 
+def no_room() -> None:
+    """Another client's unread answer takes the room."""
+    idle, wire = node(), node()
+    wire("SET", "big", MIB)
+    idle.send("MGET", *["big"] * 255)
+    assert idle.socket.recv(1) == b"*"
+    assert transact(wire, [["INCR", "n"], ["MGET"] + ["big"] * 8])[0][:8] == "-UNKNOWN"
+    assert wire("GET", "n") == ["$1"]
+
+
 def counter() -> None:
     """Scripts at all nodes, and plain writes between them, count on one key."""
     script = "local n = (redis.call('get','n') or 0) + 1 redis.call('set','n',n) return n"
