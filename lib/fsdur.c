@@ -7,6 +7,8 @@
 
 #include "fsdur.h"
 
+#include <sys/stat.h>
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -87,6 +89,18 @@ synced(int rc)
 	if (rc == -1 && errno == EINVAL)
 		errno = EIO;
 	return rc;
+}
+
+int
+fsdur_stat(int fd, struct stat *st)
+{
+	struct statx x;
+
+	if (statx(fd, "", AT_EMPTY_PATH, STATX_SIZE | STATX_NLINK, &x) == -1)
+		return -1;
+	*st = (struct stat){ .st_size = (off_t)x.stx_size,
+	    .st_nlink = x.stx_nlink };
+	return 0;
 }
 
 int

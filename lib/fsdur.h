@@ -34,6 +34,13 @@ ssize_t	fsdur_pwrite_all(int fd, const void *buf, size_t len, off_t off);
 /* Read until len bytes or the end of the file: how many came, or -1. */
 ssize_t	fsdur_pread_all(int fd, void *buf, size_t len, off_t off);
 
+/*
+ * fstat(2) for st_size and st_nlink only.  Since Linux 6.13, asking for a file's
+ * times makes its next write update the inode, which is slow for a busy file.
+ */
+struct stat;
+int	fsdur_stat(int fd, struct stat *st);
+
 int	fsdur_sync(int fd);		/* data and size of the file */
 int	fsdur_sync_dir(int dirfd);	/* names in the directory */
 int	fsdur_truncate(int fd, off_t len);	/* not synced */

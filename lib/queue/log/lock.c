@@ -17,6 +17,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/fsdur.h"
+
 #define STEP_NS_MIN	20000
 #define STEP_NS_MAX	1000000
 #define SLOW_NS		NS_PER_S
@@ -73,7 +75,7 @@ entered(struct lock *l, unsigned int which)
 	if (l->owner != NULL)
 		atomic_store_explicit(&l->owner[which], (uint64_t)getpid(),
 		    memory_order_relaxed);
-	if (fstat(l->fd, &st) == 0) {
+	if (fsdur_stat(l->fd, &st) == 0) {
 		if (st.st_nlink > 0 || l->nameless)
 			return 0;
 		errno = ENOENT;

@@ -341,7 +341,7 @@ wal_find_current(struct wal *w, struct stat *st)
 	uint64_t tail = pair_get(&s->tail);
 
 	if (wal_open_current(w) == 0) {
-		if (fstat(w->fd, st) == -1)
+		if (fsdur_stat(w->fd, st) == -1)
 			return -1;
 		if (st->st_size >= (off_t)(WAL_HEAD_SIZE + tail - w->fd_base))
 			return 0;
@@ -355,5 +355,5 @@ wal_find_current(struct wal *w, struct stat *st)
 		pair_put(&s->lost_gen, pair_get(&s->lost_gen) + 1);
 	publish_segment(w, tail, (uint32_t)pair_get(&s->epoch));
 	wal_publish(w, tail, pair_get(&s->tail_seq));
-	return fstat(w->fd, st);
+	return fsdur_stat(w->fd, st);
 }

@@ -13,6 +13,8 @@
 #include <stddef.h>
 #include <unistd.h>
 
+#include "lib/fsdur.h"
+
 #define MIRROR_CNT	(sizeof(struct mirror) / sizeof(uint64_t))
 
 static void
@@ -66,7 +68,8 @@ page_gone(const struct page *page)
 {
 	struct stat st;
 
-	return !page->snapshot && fstat(page->fd, &st) == 0 && st.st_nlink == 0;
+	return !page->snapshot && fsdur_stat(page->fd, &st) == 0 &&
+	    st.st_nlink == 0;
 }
 
 void
