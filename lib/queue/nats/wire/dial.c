@@ -70,6 +70,25 @@ spread(const char *first, const char *one, char **url)
 	return asprintf(url, "%.*s%s", (int)(host - first), first, one);
 }
 
+/* From 3.9 on the library decodes the login itself, so write each % there as %25. */
+static natsStatus
+protect_login(char **url)
+{
+	const char *at = strrchr(*url, '@'), *p;
+	char *copy, *end;
+
+	if (at == NULL || nats.nats_GetVersionNumber() < 0x030900)
+		return NATS_OK;
+	if ((copy = end = malloc(3 * strlen(*url) + 1)) == NULL)
+		return NATS_NO_MEMORY;
+	for (p = *url; (*end++ = *p) != '\0'; p++)
+		if (*p == '%' && p < at)
+			end = stpcpy(end, "25");
+	free(*url);
+	*url = copy;
+	return NATS_OK;
+}
+
 static natsStatus
 connect_to(natsConnection **nc, natsOptions *opts, const char *servers, bool decode)
 {
@@ -88,6 +107,8 @@ connect_to(natsConnection **nc, natsOptions *opts, const char *servers, bool dec
 			urls[cnt++] = one;
 		if (s == NATS_OK && decode)
 			line_decode_login(one);
+		if (s == NATS_OK)
+			s = protect_login(&urls[cnt - 1]);
 	}
 	if (s == NATS_OK)
 		s = nats.natsOptions_SetServers(opts,

@@ -5,6 +5,7 @@
 #include <nats/nats.h>
 
 #define FUNCTIONS(F)					\
+	F(nats_GetVersionNumber)			\
 	F(natsOptions_Create)				\
 	F(natsOptions_Destroy)				\
 	F(natsOptions_SetServers)			\
