@@ -104,7 +104,7 @@ take_value(struct jet *q, const char *name, const char *text, bool making)
 
 	if (a == NULL && (strcmp(name, "retain") == 0 ||
 	    strcmp(name, "dedup-count") == 0 || strcmp(name, "rate") == 0))
-		return queue_fail(ENOTSUP, "%s= is not to be had from a "
+		return queue_fail(ENOTSUP, "%s= is not supported on a "
 		    "server", name);
 	if (a == NULL || value_parse(a->kind, text, &v) == -1 || v < a->least ||
 	    (a->most != 0 && v > a->most))
