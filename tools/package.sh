@@ -56,15 +56,22 @@ step() {
 	current=''
 }
 
-# Run a command in a root, with nothing but its own processes.
+# Run a command in a root, with nothing but its own processes.  After a chroot(2),
+# partsim could make no hosts.
 inside() {
 	local root=$work/$1
 	shift
 	# shellcheck disable=SC2016
-	ROOT=$root unshare --mount --pid --kill-child --mount-proc="$root/proc" sh -c '
-	    mount -t devpts -o newinstance,ptmxmode=666 devpts "$ROOT/dev/pts"
-	    mount -t tmpfs tmpfs "$ROOT/dev/shm"
-	    exec chroot "$ROOT" env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin \
+	ROOT=$root unshare --mount --pid --kill-child sh -ec '
+	    mount --bind "$ROOT" "$ROOT"
+	    cd "$ROOT"
+	    mount -t proc proc proc
+	    mount -t sysfs -o ro sysfs sys
+	    mount -t devpts -o newinstance,ptmxmode=666 devpts dev/pts
+	    mount -t tmpfs tmpfs dev/shm
+	    pivot_root . mnt
+	    umount -n -l /mnt
+	    exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin \
 		HOME=/root LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive "$@"' \
 	    sh "$@"
 }
