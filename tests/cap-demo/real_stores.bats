@@ -239,7 +239,7 @@ trial() { PATH=$PWD/bin:$PATH partsim run -n 3 ./trial 2>log | lincheck; }
 	    --initial-advertise-peer-urls http://127.0.0.1:$((base + 5)) \
 	    --listen-client-urls http://127.0.0.1:$((base + 2)) \
 	    --advertise-client-urls http://127.0.0.1:$((base + 2))
-	wait_until 60 grep -q 'starting server' "$spawn_err"
+	wait_until 60 grep -q 'starting .*server' "$spawn_err"
 	run -2 trial
 	grep 'an etcd has ended' log
 }

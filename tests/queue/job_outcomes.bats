@@ -120,7 +120,8 @@ setup() {
 	warns '^$' -x q sh -c
 	warns 'uses .1' q /bin/dash -c 'gzip "${1}"'
 	warns '^$' q sh -c 'f() { cat >"$1"; }; f file'
-	warns '^$' q ssh -c 'gzip "$1"'
+	ln -s /bin/true ssh
+	warns '^$' q ./ssh -c 'gzip "$1"'
 	warns '^$' q xargs -I {} gzip {}
 	warns '^$' q sh -c "awk '{ print \$1 }'"
 	warns '^$' q sh -c 'cat >"$1"' sh file

@@ -1361,7 +1361,7 @@ loopback() {
 	assert_eq "$(sed -n 4p <<<"$output")" '{"rev":4,"op":"del","key":"a"}'
 	run -0 raftctl status -J
 	assert_match "$output" '^\{"node":"n1","role":"leader","term":[0-9]+,'
-	assert_match "$output" '"rev":4,"digest":"[0-9a-f]{16}"}'
+	assert_match "$output" '"rev":4,"digest":"[0-9a-f]{16}","peer_keys":"[0-9a-f]{16}"}'
 	assert_eq "$(tail -n 1 <<<"$output")" \
 	    '{"voters":1,"majority":1,"answer":1,"leaders":1}'
 	run -1 raftctl get -J nothing

@@ -63,6 +63,7 @@ setup_test() {
 teardown_test() {
 	local pid file ends=() failed=0
 
+	[ -n "${san_log-}" ] || return 0	# skipped before setup_test
 	for pid in "${spawn_pids[@]}"; do
 		! ours "$pid" || ends+=("$pid")
 	done

@@ -15,7 +15,7 @@ def uses(node)
 end
 
 def follow(*nodes)
-  r = Redis.new(host: "main", sentinels: nodes, password: "sesame")
+  r = Redis.new(url: "redis://main", sentinels: nodes, password: "sesame")
   loop do
     sleep 0.1
     r.incr("a")
