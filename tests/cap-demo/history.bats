@@ -38,6 +38,7 @@ load ../support/cap-demo
 	assert_eq "${lines[0]}" unknown
 }
 
+# bats test_tags=slow
 @test "cap-demo run: its figures are those of its history" {
 	local options
 	for options in '' '-c strong --delay 20ms --timeout 60ms' \

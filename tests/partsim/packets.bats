@@ -203,6 +203,7 @@ arrived() { wait_status 0 "$drain"; grep "^$size bytes" "$drained"; }
 	[ "$(overflow)" -gt 900 ]
 }
 
+# bats test_tags=slow
 @test "packets: tcpdump reads what crossed; the trace and the diagram have it" {
 	PATH=$("$REPO/tests/support/peers.sh" tcpdump):$PATH
 	hosts --pcap packets -t trace

@@ -480,6 +480,7 @@ partsim: partition touched nothing'
 	assert_eq "$output" 'ok seed=9'
 }
 
+# bats test_tags=slow
 @test "partsim: the log replays, however many nodes there are" {
 	local shape
 	up 64
@@ -510,6 +511,7 @@ partsim: partition touched nothing'
 	run -0 partsim assert open n3 all
 }
 
+# bats test_tags=slow
 @test "partsim: the log replays, however long the requests were" {
 	local long list='' pairs i
 	printf -v long 'x%.0s' {1..20}

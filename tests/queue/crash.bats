@@ -54,6 +54,7 @@ good() {
 	torture "$1" "$trials" "${@:4}"
 }
 
+# bats test_tags=slow
 @test "torture: a sound toy stands every cut, kill and failure" {
 	good cut 200 basic
 	good cut 100 reuse -K 13
@@ -129,15 +130,18 @@ good() {
 	good kill 30 basic
 }
 
+# bats test_tags=slow
 @test "queue: kills and power cuts lose nothing: keyed streams" {
 	good kill 20 keys
 	good cut 30 keys
 }
 
+# bats test_tags=slow
 @test "queue: kill -9 at any call loses nothing: segments" {
 	good kill 20 segments
 }
 
+# bats test_tags=slow
 @test "queue: kill -9 at any call loses nothing: commands" {
 	good kill 20 commands
 	good kill 15 once

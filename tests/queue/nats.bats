@@ -235,6 +235,7 @@ C
 	assert_eq "$(api STREAM.INFO.dsqueue-earlier | jq .config.max_bytes)" -1
 }
 
+# bats test_tags=slow
 @test "nats: a limit that is set while messages come drops none" {
 	local i times=12
 	[ -n "${SLOW-}" ] || times=3

@@ -31,6 +31,7 @@ alerts() {
 	promtool test rules test.yml
 }
 
+# bats test_tags=slow
 @test "metrics: they follow the cluster, and raise the alerts of the recipe" {
 	cluster 3
 	raftctl -W 30 put a 1

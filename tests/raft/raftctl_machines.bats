@@ -68,6 +68,7 @@ every_verb() {
 	assert_match "$output" '3 voters, a majority is 2'
 }
 
+# bats test_tags=slow
 @test "machines: every verb works on each, with each node down in turn" {
 	local here down
 	machines

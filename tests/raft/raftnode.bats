@@ -277,6 +277,7 @@ vote_twice() {
 }
 
 # The others' last snapshot may be older than what was committed on n2.
+# bats test_tags=slow
 @test "raftnode: nor when the others have had another leader since" {
 	go_on() {
 		local end=${last#* }

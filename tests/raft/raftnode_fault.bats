@@ -860,6 +860,7 @@ build_late() {
 	assert_match "$output" '^(UNKNOWN|CLUSTERDOWN) '
 }
 
+# bats test_tags=slow
 @test "raftnode: a full disk loses nothing that was acknowledged" {
 	full_disk n1
 }

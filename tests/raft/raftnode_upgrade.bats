@@ -153,6 +153,7 @@ level() { [ "$(info "$1" level)" = "$2" ]; }
 	wait_until 30 agreed
 }
 
+# bats test_tags=slow
 @test "status: names a node of the second release, and no new one" {
 	old=$("$REPO/tests/support/release.sh" 4c5dfa6 raftnode raftctl)
 	raftctl -q init -n 2
@@ -162,6 +163,7 @@ level() { [ "$(info "$1" level)" = "$2" ]; }
 	wait_until 30 named
 }
 
+# bats test_tags=slow
 @test "upgrade: a new leader raises the level as far as all members understand" {
 	old=$("$REPO/tests/support/release.sh" 4c5dfa6 raftnode raftctl)
 	raftctl -q init -n 3

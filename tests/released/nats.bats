@@ -62,6 +62,7 @@ both_ways() {
 	hand_over "$DSUTILS_BIN" "$old" down 2
 }
 
+# bats test_tags=slow
 @test "nats: workers of both releases beside today's" {
 	local bin bins=("$DSUTILS_BIN") pids=()
 	release 034b959
@@ -91,6 +92,7 @@ both_ways() {
 	stop "${pids[@]}"
 }
 
+# bats test_tags=slow
 @test "nats: queues pass to and from 034b959" {
 	both_ways 034b959
 	"$old/qctl" create $url/g groups=a,b
@@ -99,6 +101,7 @@ both_ways() {
 	assert_eq "$(qpop -a -g a $url/g; qpop -a -g b $url/g)" "$(seq 3; seq 3)"
 }
 
+# bats test_tags=slow
 @test "nats: queues pass to and from 4c5dfa6" {
 	both_ways 4c5dfa6
 }

@@ -36,6 +36,7 @@ offers() {
 	done
 }
 
+# bats test_tags=slow
 @test "completions: an option is offered where raftctl takes it" {
 	local verb option
 	mkdir raft raft/n1
