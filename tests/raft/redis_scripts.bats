@@ -68,6 +68,17 @@ held_script() {
 	assert_eq "$(lua "return redis.call('exists','a')")" :0
 }
 
+@test "EVAL: does not report a write that its transaction would skip" {
+	after_mib() {
+		lua "for i = 1, $1 do redis.call('getex','big') end $2" '2 a big'
+	}
+	calm_cluster 1
+	assert_eq "$(says 1 'SETRANGE big 1048575 x' 'SET a 1')" ':1048576 +OK'
+	assert_match "$(after_mib 16 "return redis.call('getdel','a')")" '^-TOOBIG'
+	assert_eq "$(after_mib 15 "return redis.call('getdel','a')")" '$1 1'
+	assert_eq "$(after_mib 15 "return redis.call('exists','a')")" :0
+}
+
 @test "EVAL: a script has only what is allowed, and leaves nothing to the next" {
 	local word
 	calm_cluster 1

@@ -10,11 +10,13 @@
 #include "inside.h"
 
 #define CHUNK		65536
+#define ARRAY_HEAD_MAX	16	/* bytes of "*COUNT\r\n" */
 #define KNOWN		"known"	/* in the registry: the keys that were copied or asked for */
 
 static struct fsm *draft;
 static uint64_t unix_us;
 static struct buf to_node, answer;
+static size_t txn_answer_len;	/* of the writes of this run */
 
 static void
 flush(void)
@@ -35,6 +37,16 @@ tell(const struct resp_arg *argv, size_t argc)
 	script_must(resp_command(&to_node, argv, argc));
 	if (to_node.len > CHUNK)
 		flush();
+}
+
+/* Once its answer is too long, a transaction skips writes that the script saw succeed. */
+static void
+tell_write(const struct resp_arg *argv, size_t argc)
+{
+	txn_answer_len += answer.len;
+	if (ARRAY_HEAD_MAX + txn_answer_len > FSM_TXN_BYTES)
+		_exit(SCRIPT_LONG_REPLY);
+	tell(argv, argc);
 }
 
 /* True the first time. */
@@ -81,7 +93,7 @@ try_command(lua_State *lua, const struct resp_arg *argv, size_t argc)
 			tell((struct resp_arg[]){ resp_word("NEED"), argv[i] }, 2);
 	script_must(fsm_try(draft, argv, argc, &answer));
 	if (fsm_kind(argv, argc) == FSM_WRITE && answer.data[0] != '-')
-		tell(argv, argc);
+		tell_write(argv, argc);
 	return NULL;
 }
 
@@ -126,6 +138,7 @@ command(lua_State *lua)
 static void
 new_draft(lua_State *lua)
 {
+	txn_answer_len = 0;
 	fsm_close(draft);
 	script_must(fsm_open(&draft, &(struct fsm_limits){ .state_bytes = SCRIPT_MEMORY }));
 	lua_newtable(lua);

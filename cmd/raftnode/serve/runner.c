@@ -36,7 +36,8 @@ runner_stop(struct runner *r)
 	else if (code == SCRIPT_NO_MEMORY)
 		error = "TOOBIG a script has at most 64 MiB of memory; nothing was written";
 	else if (code == SCRIPT_LONG_REPLY)
-		error = "TOOBIG a script returns at most 16 MiB; nothing was written";
+		error = "TOOBIG a script or its writes may return at most 16 MiB; "
+		    "nothing was written";
 	else if (code == SCRIPT_UNCONFINED)
 		error = "ERR the leader runs no scripts: it cannot confine them with seccomp";
 	r->ended(r, error);
