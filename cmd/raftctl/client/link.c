@@ -9,11 +9,15 @@
 #include <poll.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "lib/clock.h"
 #include "lib/num.h"
 #include "lib/sock.h"
+
+#define PENDING_MAX	16			/* lookups that outlast a try */
+#define PENDING_NS	(60 * NUM_NS_PER_S)	/* then the result is too old */
 
 struct link *
 link_open(int fd)
@@ -43,19 +47,56 @@ await(int fd, short events, struct mono deadline)
 	return rc == 1;
 }
 
+/* NULL, or why there are no places. */
+static const char *
+resolve(const char *address, int64_t timeout_ns, struct sock_places *places)
+{
+	static struct pending {
+		char address[SOCK_ADDRESS_MAX];
+		pid_t owner;	/* free unless ours: the guardian closes what it inherits */
+		int fd;
+		struct mono until;
+	} all[PENDING_MAX];
+	struct pending *spare = NULL;
+	const char *why = "the name was not resolved in time";
+	pid_t self = getpid();
+	int fd = -1;
+
+	for (struct pending *p = all; p < all + PENDING_MAX; p++) {
+		if (p->owner == self) {
+			if (mono_passed(p->until))
+				(void)close(p->fd);
+			else if (strcmp(p->address, address) == 0)
+				fd = p->fd;
+			else
+				continue;
+		}
+		p->owner = 0;
+		spare = p;
+	}
+	if (fd == -1 && (fd = sock_tcp_lookup(address)) == -1)
+		return strerror(errno);
+	if (await(fd, POLLIN, mono_after(timeout_ns))) {
+		why = sock_tcp_found(fd, places);
+	} else if (spare != NULL) {
+		*spare = (struct pending){ .owner = self, .fd = fd,
+		    .until = mono_after(PENDING_NS) };
+		(void)strlcpy(spare->address, address, sizeof(spare->address));
+		return why;
+	}
+	(void)close(fd);
+	return why;
+}
+
 struct link *
 link_dial(const char *address, int64_t timeout_ns, const char **why)
 {
 	struct mono deadline = mono_after(timeout_ns);
 	struct sock_places places = { 0 };
-	int fd = sock_tcp_lookup(address);
+	int fd;
 
-	*why = NULL;
-	if (fd == -1)
-		return NULL;
-	*why = await(fd, POLLIN, deadline) ? sock_tcp_found(fd, &places) :
-	    "the name was not resolved in time";
-	(void)close(fd);
+	/* A result that left no time to connect would be wasted. */
+	*why = resolve(address, timeout_ns / 4 * 3, &places);
 	while ((fd = sock_tcp_connect(&places)) != -1) {
 		int64_t shares = (int64_t)(places.cnt - places.tried) + 1;
 

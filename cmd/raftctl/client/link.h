@@ -21,7 +21,10 @@ struct link {
 };
 
 struct link	*link_open(int fd);	/* takes fd, which may be -1 */
-/* To tcp:HOST:PORT.  *why is set if the name was not found, and NULL otherwise. */
+/*
+ * To tcp:HOST:PORT.  *why is set if the name was not found, and NULL otherwise.
+ * A lookup that takes too long goes on, and the next call for that address uses it.
+ */
 struct link	*link_dial(const char *address, int64_t timeout_ns, const char **why);
 void	link_close(struct link *l);	/* NULL is allowed */
 void	link_set_timeout(struct link *l, int64_t ns);	/* of each wait */
