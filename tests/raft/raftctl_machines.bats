@@ -231,6 +231,20 @@ every_verb() {
 	assert_eq "$(raftctl -C m1 member | cut -f 1 | xargs)" 'n1 n2 n4'
 }
 
+@test "machines: the advice of a replacement at the same address holds after a move" {
+	machines
+	node_kill KILL 3
+	wait_until 30 raftctl -C m1 put k v
+	run -75 raftctl -C m1 -W 3 member replace n3 n4=tcp:127.0.0.1:$((port + 2))
+	assert_match "$stderr" 'n3 keeps its access.*then run raftctl member promote n4$'
+	mkdir m4
+	mv m1/n4 m4
+	machine_start 4
+	raftctl -C m1 -W 30 member promote n4
+	assert_eq "$(raftctl -C m1 -W 30 member | cut -f 1,2 | xargs)" \
+	    'n1 voter n2 voter n4 voter'
+}
+
 @test "machines: snapshot at a removed node does not skip later members" {
 	machines
 	wait_until 30 raftctl -q -C m1 transfer n1

@@ -331,8 +331,10 @@ add(struct client *c, const struct options *opt, uint64_t id,
 		directory_note_term(opt, id, term);
 	if (old != 0)
 		directory_note_replaced(opt, id, old);
-	if (in_the_way)
+	if (in_the_way) {
 		add_step(c, "REMOVE", old, "");
+		advise_new_key(c, opt, old);
+	}
 	if (!added)
 		add_step(c, "ADD", id, address);
 	client_set_undo(c, NULL);
@@ -375,6 +377,7 @@ replace(struct client *c, const struct options *opt, uint64_t old, uint64_t id,
 	bool voter = strcmp(role_of(members, id), "voter") == 0;
 	bool learner = strcmp(role_of(members, id), "learner") == 0;
 	bool there = role_of(members, old)[0] != '\0';
+	char next[64] = "this command again";
 	struct cluster cl;
 
 	if (old == id)
@@ -399,11 +402,13 @@ replace(struct client *c, const struct options *opt, uint64_t old, uint64_t id,
 			there = false;
 		client_set_begun(c, true);
 	}
+	/* Once the directory has moved, a removed node looks like a mistyped one. */
+	if (!there)
+		(void)snprintf(next, sizeof(next), "raftctl member promote n%" PRIu64, id);
 	if (!voter && !promote(c, opt, id))
 		errx(EX_TEMPFAIL, "n%" PRIu64 " is added, but does not run yet, "
 		    "or the leader cannot reach it.  Start it with %s/n%" PRIu64
-		    ", on its machine, then run this command again", id,
-		    directory_top(opt), id);
+		    ", on its machine, then run %s", id, directory_top(opt), id, next);
 	client_set_begun(c, client_begun(c) || !voter);
 	return there ? must_change(c, opt, "REMOVE", old) : EX_OK;
 }
