@@ -238,11 +238,13 @@ on_signal(uv_signal_t *h, int sig)
 static void
 on_hangup(uv_signal_t *h, int sig)
 {
+	bool good = trust_load(node.o.dir, node.o.id, &node.o.tls);
+
 	(void)h;
 	(void)sig;
-	trust_load(node.o.dir, node.o.id, &node.o.tls);
 	stream_end_withdrawn();
-	log_info("reloaded peer_keys=%s", keys_names(trust_keys()));
+	if (good)
+		log_info("reloaded peer_keys=%s", keys_names(trust_keys()));
 }
 
 static void
@@ -397,7 +399,7 @@ main(int argc, char *argv[])
 	read_password(n);
 	if (n->o.last)
 		disk_inspect(&n->disk);
-	trust_load(n->o.dir, n->o.id, &n->o.tls);
+	(void)trust_load(n->o.dir, n->o.id, &n->o.tls);
 	open_sockets(n);
 	start_loop(n->loop);
 	serve_start(n);

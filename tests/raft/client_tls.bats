@@ -49,6 +49,7 @@ ctl() { raftctl -W 30 -C "tls:localhost:$port" --tls-ca ca.crt "$@"; }
 	reload 1
 	logged 1 'reload_failed .*node.crt: not a certificate'
 	ctl -C "tls:127.0.0.1:$port" wait
+	assert_eq "$(grep -c ' reloaded ' "${node_err[1]}")" 1
 	certificate node DNS:localhost 0
 	expired() { reload 1 && grep certificate_expired "${node_err[1]}"; }
 	wait_until 30 expired

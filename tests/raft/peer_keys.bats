@@ -110,6 +110,7 @@ cert=server.crt,key=server.key" STDOUT
 	logged 1 'reload_failed .*missing'
 	run -1 ask_first
 	stop "${node_pid[1]}"
+	assert_eq "$(grep -c ' reloaded ' "${node_err[1]}")" 1
 	run -78 raftnode -C m1 -i 1
 	assert_match "$stderr" 'peer-keys: the key file is missing'
 	for bad in '' "${key:1}" "${key}0" "plain\0$key" "$(yes "$key" | head -n 9)"; do
@@ -154,6 +155,14 @@ cert=server.crt,key=server.key" STDOUT
 	logged 1 'peer_refused why=too_many'
 	[ "$(find "/proc/${node_pid[1]}/fd" | wc -l)" -lt 128 ]
 	wait_status 0 "$idle"
+}
+
+@test "keys: a node that stops does not warn of callers in their handshake" {
+	pair
+	idlers "$port" 1
+	run -1 ask_first	# accepted after the idle one
+	stop "${node_pid[1]}"
+	run -1 grep 'peer_refused why=closing' "${node_err[1]}"
 }
 
 @test "keys: large values and a copy of the state arrive whole" {
@@ -207,6 +216,22 @@ cert=server.crt,key=server.key" STDOUT
 		raftctl -C m1 -W 30 put k $ip
 		stop "${node_pid[2]}"
 	done
+}
+
+@test "names: raftctl waits for a lookup that takes longer than one try" {
+	preload slow <<-'EOF'
+		#include <netdb.h>
+		int getaddrinfo(const char *host, const char *port,
+		    const struct addrinfo *hints, struct addrinfo **out) {
+			typeof(getaddrinfo) *real = dlsym(RTLD_NEXT, "getaddrinfo");
+			if (!(hints->ai_flags & AI_NUMERICHOST)) usleep(2500000);
+			return real(host, port, hints, out);
+		}
+	EOF
+	cluster 1 -a "tcp:127.0.0.1:$port"
+	LD_PRELOAD=$PWD/slow.so raftctl -W 30 \
+	    -C "tcp:localhost:$((port + 1)),tcp:localhost:$port" put k v
+	assert_eq "$(raftctl -W 30 get k)" v
 }
 
 @test "names: an address has at most 79 bytes, and short options keep their meaning" {

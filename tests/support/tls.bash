@@ -15,7 +15,7 @@ logged() { wait_until 30 grep -E "$2" "${node_err[$1]}"; }
 # SIGHUP for node N, until it has read its files.
 reload() {
 	local before
-	reloads() { grep -c ' reloaded ' "${node_err[$1]}" || :; }
+	reloads() { grep -Ec ' reload(ed|_failed) ' "${node_err[$1]}" || :; }
 	reloaded() { [ "$(reloads "$1")" -gt "$before" ]; }
 	before=$(reloads "$1")
 	node_kill HUP "$1"

@@ -84,7 +84,8 @@ stream_refuse(struct stream *s, const char *why)
 	static const char *const events[] = { "client_refused", "peer_refused",
 	    "call_failed" };
 
-	trust_warn(events[s->role], why, s->address);
+	if (why != NULL)
+		trust_warn(events[s->role], why, s->address);
 	s->owner->ended(s->arg, false);
 }
 

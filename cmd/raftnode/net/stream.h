@@ -50,7 +50,10 @@ bool	stream_outdated(const struct stream *s);	/* a call would use another key */
 /* Over TCP, a caller that has gone looks like one that only says no more. */
 bool	stream_abandoned(const struct stream *s);
 
-/* End the oldest stream that has not authenticated; false: there is none. */
+/*
+ * End the oldest stream that has not authenticated; false: there is none.
+ * If why is NULL, nothing is logged.
+ */
 bool	stream_evict(enum stream_role role, const char *why);
 void	stream_end_withdrawn(void);	/* those whose key is no longer accepted */
 void	stream_sweep(void);		/* once a second */

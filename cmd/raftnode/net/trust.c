@@ -29,10 +29,10 @@ load_failed(bool first, int status, const char *why)
 	log_error("reload_failed why=%s", log_quote(why, quoted, sizeof(quoted)));
 }
 
-void
+bool
 trust_load(const char *dir, uint64_t id, const struct tls_files *files)
 {
-	bool first = keys.cnt == 0;
+	bool first = keys.cnt == 0, good = true;
 	char why[PATH_MAX];
 
 	if (keys_read(dir, id, &keys) == -1 ||
@@ -43,14 +43,18 @@ trust_load(const char *dir, uint64_t id, const struct tls_files *files)
 		(void)snprintf(why, sizeof(why), "%s/n%" PRIu64 "/data/" CLUSTER_KEYS
 		    ": %s", dir, id, keys_error(errno));
 		load_failed(first, status, why);
+		good = false;
 	}
 	certified = files->cert != NULL;
-	if (certified && tls_load(files, true) == -1)
+	if (certified && tls_load(files, true) == -1) {
 		load_failed(first, EX_CONFIG, tls_error());
+		good = false;
+	}
 	/* The other nodes still need this one's vote. */
 	if (certified && tls_expired())
 		log_warn("certificate_expired file=%s",
 		    log_quote(files->cert, why, sizeof(why)));
+	return good;
 }
 
 const struct keys *

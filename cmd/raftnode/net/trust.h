@@ -6,9 +6,9 @@
 
 /*
  * Read the files.  The first call ends the process if it fails; a later one logs
- * the error and keeps what was read before.
+ * the error, keeps what was read from that file before, and returns false.
  */
-void	trust_load(const char *dir, uint64_t id, const struct tls_files *files);
+bool	trust_load(const char *dir, uint64_t id, const struct tls_files *files);
 
 const struct keys	*trust_keys(void);
 bool	trust_plain_peers(void);		/* are they accepted? */

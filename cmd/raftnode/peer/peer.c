@@ -109,7 +109,7 @@ peer_sweep(struct peers *p)
 void
 peer_stop(struct peers *p)
 {
-	while (stream_evict(STREAM_GUEST, "closing"))
+	while (stream_evict(STREAM_GUEST, NULL))
 		;
 	receive_stop();
 	for (enum consensus_topic t = 0; t < ASK_TOPICS; t++)
