@@ -80,7 +80,8 @@ ctl() { raftctl -W 30 -C "tls:localhost:$port" --tls-ca ca.crt "$@"; }
 	run -78 ctl --tls-ca none wait
 	assert_match "$stderr" 'none: No such file'
 	node_start 1 "${tls[@]}"
-	run -77 ctl -C "tcp:127.0.0.1:$port" wait
+	run -64 raftctl -C "tcp:127.0.0.1:$port" --tls-ca ca.crt wait
+	run -77 raftctl -C "tcp:127.0.0.1:$port" -W 30 wait
 	assert_match "$stderr" 'this port needs TLS'
 }
 

@@ -80,9 +80,13 @@ listed_doors(struct client *c)
 	if (list == NULL)
 		err(EX_OSERR, NULL);
 	while ((one = strsep(&rest, ",")) != NULL) {
-		(void)door_tcp(one, tcp);
+		bool tls = door_tcp(one, tcp);
+
 		if (!sock_tcp_valid(tcp))
 			errx(EX_USAGE, "-C %s: not tls:HOST:PORT or " SOCK_TCP_FORM, one);
+		if (!tls && (c->tls.ca != NULL || c->tls.cert != NULL))
+			errx(EX_USAGE, "-C %s: not encrypted, but a certificate is given "
+			    "by --tls-* or RAFT_TLS_*; write tls: for tcp:", one);
 		add_door(c, 0, one, false);
 	}
 	free(list);
