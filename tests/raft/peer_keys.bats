@@ -132,7 +132,7 @@ cert=server.crt,key=server.key" STDOUT
 	watcher=$spawned
 	wait_until 30 test -s "$spawn_out"
 	run -0 raftctl -C m1 -W 30 member remove n2
-	assert_match "$stderr" 'n2 keeps its access until you change the key'
+	assert_match "$stderr" 'n2 keeps its access until you change the key, and any password'
 	openssl rand -hex 32 | tee new >m1/n1/data/peer-keys
 	reload 1
 	wait_status 77 "$watcher"

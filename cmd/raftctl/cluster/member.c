@@ -186,7 +186,7 @@ advise_new_key(const struct client *c, const struct options *opt, uint64_t remov
 {
 	if (client_is_spread(c) && !opt->quiet)
 		warnx("the machine of n%" PRIu64 " keeps its access until you change the "
-		    "key; see raft-machines(7)", removed);
+		    "key, and any password for clients; see raft-machines(7)", removed);
 }
 
 static int
