@@ -134,6 +134,11 @@ PROVE = $(WITH_BIN) CPU_LOG='$(CURDIR)/$(B)/cpu' prove --timer --failures \
 LONG = $(shell grep -l 'bats file_tags=long' $(BATS)) $(AGAINS)
 LONG_FIRST = $(filter $(LONG),$(1)) $(filter-out $(LONG),$(1))
 
+# Left to SLOW=1 and the sanitizers.
+HEAVY = $(if $(SLOW)$(filter-out bin,$(V)),,\
+	$(shell grep -l 'bats file_tags=.*heavy' $(BATS)) $(AGAINS))
+USUAL = $(filter-out $(HEAVY),$(BATS) $(AGAINS) $(UNITS) $(FUZZERS))
+
 NEEDS = build raft
 deps:
 	@tools/deps.sh $(NEEDS)
@@ -151,7 +156,7 @@ check: deps
 	@mkdir -p $(B)/cpu
 	+@$(AGAIN) all $(if $(TESTS),$(filter $(BIN)/%,$(TESTS)),$(UNITS) $(FUZZERS))
 	@$(PROVE) --state=save -j$$((5 * $(JOBS))) $(call LONG_FIRST,\
-	    $(or $(TESTS),$(BATS) $(AGAINS) $(UNITS) $(FUZZERS))) || rc=$$?; \
+	    $(or $(TESTS),$(USUAL))) || rc=$$?; \
 	    cat $(B)/cpu/*.file | awk '{ t = $$1 + $$2; all += t; \
 		sub(".*/", "", $$3); if (t >= 1) printf "%.0f %s,\n", t, $$3 } \
 		END { printf "%.0f processor seconds:\n", all }' | sort -rn | \
