@@ -2,6 +2,8 @@
 # workers.sh: empty Python jobs and two workers: qpop --worker beside Celery and RQ.
 # The peers acknowledge after the work, fork for no job, keep no result, and use a
 # Redis without persistence on a Unix socket.  Their start is not timed; ours is.
+# Our cost is two transactions a job, claim and acknowledgement, each of which locks
+# the queue, writes the journal and commits the index.
 
 set -euo pipefail
 : "${RUNS:=${QUICK:+1}}" "${RUNS:=3}"
