@@ -95,6 +95,7 @@ bare() {
 		debootstrap --variant=minbase "$suite" "$work/bare" "$mirror" \
 		    >"$work/log" 2>&1 || { tail "$work/log"; return 1; }
 	fi
+	echo 127.0.0.1 localhost >>"$work/bare/etc/hosts"	# as an installer does
 	echo force-unsafe-io >"$work/bare/etc/dpkg/dpkg.cfg.d/quick"
 	inside bare apt-get -q update >"$work/log"
 	mkdir "$work/bare/src"
