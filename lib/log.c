@@ -11,6 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "quote.h"
+
 #define LINE_MAX_LEN	2048
 #define ID_MAX		64
 
@@ -47,9 +49,11 @@ log_event(enum log_level level, const char *format, ...)
 	len += n < 0 ? 0 : (size_t)n;
 	if (len > sizeof(line) - 1)
 		len = sizeof(line) - 1;
-	for (size_t i = 0; i < len; i++)
-		if ((unsigned char)line[i] < ' ' || line[i] == 0x7f)
-			line[i] = '?';
+	for (size_t at = 0; at < len; at++) {
+		at += quote_count_harmless(line + at, len - at);
+		if (at < len)
+			line[at] = '?';
+	}
 	line[len++] = '\n';
 	while (write(STDERR_FILENO, line, len) == -1 && errno == EINTR)
 		;

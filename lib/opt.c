@@ -409,6 +409,15 @@ opt_descriptor(void)
 	return fd;
 }
 
+const char *
+opt_output_path(void)
+{
+	if (strcmp(optarg, "-") == 0)
+		warnx("--%s -: this is a file named -, not standard output; "
+		    "write ./- if you mean that", current->name);
+	return optarg;
+}
+
 uint64_t
 opt_size(uint64_t min, uint64_t max)
 {

@@ -82,6 +82,9 @@ uint64_t	opt_size(uint64_t min, uint64_t max);
 int64_t		opt_duration(int64_t min_ns);
 int		opt_descriptor(void);	/* one that is open */
 
+/* The name of a file or directory to create.  It warns of the name "-". */
+const char	*opt_output_path(void);
+
 /* Say what is wrong with that argument: "-n 0: " and this. */
 _Noreturn void	opt_refuse(const char *fmt, ...)
 		    __attribute__((format(printf, 1, 2)));

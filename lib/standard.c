@@ -3,6 +3,7 @@
 #include "standard.h"
 
 #include <err.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,8 @@
 
 #include "crash.h"
 #include "exits.h"
+#include "progress.h"
+#include "quote.h"
 
 /* Any other status says already that something went wrong, or was a no. */
 static void
@@ -28,12 +31,59 @@ check_output(int status, void *arg)
 	_exit(EX_IOERR);
 }
 
+/* Newline and tab are the only control characters that diagnostics need. */
+static size_t
+count_bytes_to_pass(const char *text, size_t len)
+{
+	size_t cnt = quote_count_harmless(text, len);
+
+	while (cnt < len && (text[cnt] == '\n' || text[cnt] == '\t')) {
+		cnt++;
+		cnt += quote_count_harmless(text + cnt, len - cnt);
+	}
+	return cnt;
+}
+
+static ssize_t
+write_diagnostic(void *cookie, const char *text, size_t len)
+{
+	int errnum = errno;
+
+	(void)cookie;
+	progress_make_way(text, len);
+	for (size_t at = 0; at < len; at++) {
+		size_t cnt = count_bytes_to_pass(text + at, len - at);
+
+		(void)!write(STDERR_FILENO, text + at, cnt);
+		at += cnt;
+		if (at < len)
+			(void)dprintf(STDERR_FILENO, "\\x%02x",
+			    (unsigned char)text[at]);
+	}
+	errno = errnum;
+	return (ssize_t)len;
+}
+
+static void
+filter_diagnostics(void)
+{
+	const cookie_io_functions_t functions = { .write = write_diagnostic };
+	FILE *stream = fopencookie(NULL, "w", functions);
+
+	if (stream == NULL)
+		err(EX_OSERR, "standard streams");
+	(void)setvbuf(stream, NULL, _IOLBF, 0);
+	stderr = stream;	/* The manual of glibc allows this. */
+}
+
 void
 standard_streams(void)
 {
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
 		if (fcntl(fd, F_GETFD) == -1 && open("/", O_PATH) != fd)
 			err(EX_OSERR, "standard streams");
+	if (isatty(STDERR_FILENO))
+		filter_diagnostics();
 	(void)on_exit(check_output, NULL);
 	crash_log_init();
 }

@@ -17,6 +17,10 @@
  *
  * From then on exit(EX_OK) becomes EX_IOERR, with a message, when something
  * that was printed did not reach stdout.
+ *
+ * At a terminal, stdio's stderr then erases the progress line before it writes,
+ * and shows control characters other than newline and tab as "\x1b".  So any
+ * diagnostic may quote users' text as it is.  That stream has no fileno(3).
  */
 void	standard_streams(void);
 

@@ -102,7 +102,7 @@ experiment_end(struct run *r)
 	/* Only now are all answers in that waited for healing. */
 	if (r->seen.healed_ns != -1) {
 		judge_late(&r->seen);
-		progress_draw(r, r->seen.end_ns);
+		timeline_draw(r, r->seen.end_ns);
 	}
 	/* If the net has ended, the store is not to blame for what followed. */
 	net_tell(&r->net, NULL, "status");

@@ -23,9 +23,10 @@
 #include "cargo.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/progress.h"
 #include "lib/qcli/say.h"
 
-#define QUIET_NS	NUM_NS_PER_S	/* shorter work and waits get no word */
+#define QUIET_NS	NUM_NS_PER_S	/* A shorter wait is not reported. */
 #define REDRAW_NS	(NUM_NS_PER_S / 5)
 
 struct end {				/* one of the two queues */
@@ -46,8 +47,7 @@ struct move {
 	void *unsure_keys;		/* one in the cargo may have to stay */
 	uint64_t moved, total;
 	int status;			/* of the first error, or 0 */
-	struct mono began_at, draw_at;
-	bool drawn;			/* a progress line is on the terminal */
+	struct mono began_at;
 	bool said_full;
 };
 
@@ -79,31 +79,19 @@ may_go_on(const struct move *move)
 /* --- telling the user ---------------------------------------------------- */
 
 static void
-draw_progress(struct move *move)
+draw_progress(const struct move *move)
 {
 	double seconds = (double)(mono_now().ns - move->began_at.ns) / 1e9;
 
-	if (!mono_passed(move->draw_at))
+	if (!progress_is_due())
 		return;
-	move->draw_at = mono_after(REDRAW_NS);
-	move->drawn = true;
-	fprintf(stderr, "\rqctl: %" PRIu64 " of %" PRIu64
-	    " moved, %.0f/s\033[K", move->moved, move->total,
-	    (double)move->moved / seconds);
-}
-
-static void
-erase_progress(struct move *move)
-{
-	if (move->drawn)
-		fputs("\r\033[K", stderr);
-	move->drawn = false;
+	progress_show("qctl: %" PRIu64 " of %" PRIu64 " moved, %.0f/s",
+	    move->moved, move->total, (double)move->moved / seconds);
 }
 
 static void
 fail_move(struct move *move, const struct end *end)
 {
-	erase_progress(move);
 	if (move->status == 0)
 		move->status = queue_warn(end->path, NULL);
 }
@@ -143,7 +131,6 @@ static void
 leave_message(struct move *move, uint64_t seq, uint64_t key_hash,
     const char *why)
 {
-	erase_progress(move);
 	warnx("%s: message %" PRIu64 " stays: %s", move->from.path, seq, why);
 	add_key(&move->blocked_keys, key_hash);
 }
@@ -183,7 +170,6 @@ finish_in_old_queue(struct move *move, const uint64_t *seqs, size_t cnt)
 	for (size_t i = 0; i < cnt; i++) {
 		if (errnums[i] == 0)
 			continue;
-		erase_progress(move);
 		warnx("%s: message %" PRIu64 " was taken while it moved, and "
 		    "may be done twice", move->from.path, seqs[i]);
 	}
@@ -219,7 +205,6 @@ wait_for_room(struct move *move, struct mono since, struct mono deadline)
 	if (!move->said_full && !move->o->quiet &&
 	    mono_now().ns - since.ns >= QUIET_NS) {
 		move->said_full = true;
-		erase_progress(move);
 		warnx("%s: the queue is full; waiting for room", move->to.path);
 	}
 	if (mono_passed(deadline)) {
@@ -426,9 +411,8 @@ begin_move(struct move *move, const char *from, const char *to)
 	move->cargo.group = move->to.stats.groups[0].group;
 	queue_batch_init(&move->cargo.batch);
 	move->began_at = mono_now();
-	move->draw_at = MONO_NEVER;
-	if (!move->o->quiet && isatty(STDERR_FILENO))
-		move->draw_at = mono_after(QUIET_NS);
+	if (!move->o->quiet)
+		progress_enable(REDRAW_NS);
 	catch_signal(SIGINT);
 	catch_signal(SIGTERM);
 }
@@ -445,7 +429,7 @@ qctl_move(const struct options *o, int argc, char *argv[])
 		move_from_server(&move);
 	else
 		move_from_directory(&move);
-	erase_progress(&move);
+	progress_erase();
 	if (may_go_on(&move))
 		move.status = report_rest(&move.from);
 	queue_batch_release(&move.cargo.batch);

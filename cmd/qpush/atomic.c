@@ -132,7 +132,7 @@ collect(struct spool *sp, const struct store *s, struct source *src,
 		    max_bytes)
 			return fail(f, EX_DATAERR, "%s: more than max-bytes",
 			    s->o->path);
-		progress_show(0, src->bytes);
+		meter_show(0, src->bytes);
 	} while (!src->eof);
 	if (src->interrupted)
 		return fail(f, EX_TEMPFAIL, "interrupted");

@@ -12,6 +12,7 @@
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/opt.h"
+#include "lib/progress.h"
 #include "lib/qcli/due.h"
 #include "lib/standard.h"
 #include "qpush.h"
@@ -259,7 +260,7 @@ push_input(struct store *s, struct failure *f)
 		rc = store_batch(s, &b, more, f);
 		queue_batch_clear(&b);
 		in.max_message = s->limits.max_message;
-		progress_show(s->stored, in.source.bytes);
+		meter_show(s->stored, in.source.bytes);
 	}
 	input_stop(&in);
 	if (rc == 0 && in.failure.status != 0) {
@@ -291,15 +292,15 @@ push_messages(struct options *o, int argc, char *argv[], struct failure *f)
 	if (store_open(&s, o, f) == -1)
 		return 0;
 	o->q = s.q;
-	/* In a pipe, the terminal belongs to the output of qpop. */
-	progress_init(o->quiet || o->nameless || argc > 0, STDIN_FILENO);
+	if (!o->quiet && argc == 0)
+		meter_start(STDIN_FILENO);
 	if (argc > 0)
 		push_operands(&s, argc, argv, f);
 	else if (o->atomic)
 		atomic_run(&s, STDIN_FILENO, f);
 	else
 		push_input(&s, f);
-	progress_clear();
+	progress_erase();
 	stored = s.stored;
 	tell_duplicates(o, s.duplicates, stored);
 	store_close(&s);

@@ -319,10 +319,9 @@ void	surprise_check_ids(const struct store *s);
 /* All of standard input, or nothing. */
 int	atomic_run(struct store *s, int fd, struct failure *f);
 
-/* --- progress.c: on a terminal --------------------------------------- */
+/* --- meter.c: the text of the progress line -------------------------- */
 
-void	progress_init(bool quiet, int fd);
-void	progress_show(uint64_t stored, uint64_t bytes);
-void	progress_clear(void);
+void	meter_start(int input_fd);
+void	meter_show(uint64_t stored, uint64_t bytes_read);
 
 #endif /* CMD_QPUSH_QPUSH_H */

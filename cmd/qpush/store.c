@@ -12,20 +12,14 @@
 
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/progress.h"
 #include "lib/qcli/say.h"
 #include "lib/qpipe/presence.h"
 #include "qpush.h"
 
-/* Locks are waited for so long at least, whatever -W: see warn_slow(). */
+/* qpush waits at least this long for a lock, whatever -W is. */
 #define PATIENCE_NS	(2 * NUM_NS_PER_S)
 #define SAY_NS		NUM_NS_PER_S	/* a shorter wait needs no word */
-
-static void
-warn_slow(const void *path, const char *what, pid_t pid)
-{
-	progress_clear();
-	queue_warn_slow(path, what, pid);
-}
 
 static int
 fail_queue(const struct store *s, int errnum, struct failure *f)
@@ -65,7 +59,7 @@ store_open(struct store *s, const struct options *o, struct failure *f)
 	*s = (struct store){ .o = o };
 	show_state(s, PRESENCE_OPENING);
 	if (queue_open(&s->q, o->path, QUEUE_MAKE, o->quiet ?
-	    queue_warn_once : warn_slow, o->path) == -1)
+	    queue_warn_once : queue_warn_slow, o->path) == -1)
 		return fail_queue(s, errno, f);
 	show_state(s, PRESENCE_PUSHING);
 	queue_limits(s->q, &s->limits);
@@ -117,7 +111,6 @@ say_full(struct store *s)
 	if (!mono_passed(s->say_at))
 		return;
 	s->say_at = MONO_NEVER;
-	progress_clear();
 	if (most != 0 && room < most)
 		warnx("%s: the queue is full (%" PRIu64 " of %" PRIu64
 		    " messages); waiting for room", s->o->path, most - room,
@@ -219,7 +212,7 @@ count_stored(struct store *s, const struct queue_pushed *pushed,
 	surprise_check_ids(s);
 	if (!s->o->print_seq)
 		return 0;
-	progress_clear();
+	progress_erase();
 	for (uint64_t i = 0; i < count; i++)
 		printf("%" PRIu64 "\n", s->seqs == NULL ? pushed->seq + i :
 		    s->seqs[i]);

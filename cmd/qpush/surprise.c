@@ -92,7 +92,6 @@ surprise_check_ids(const struct store *s)
 		return;
 	if (!warned_of_key && s->duplicates > 0 && is_key_the_id(o)) {
 		warned_of_key = true;
-		progress_clear();
 		warnx("-I counts the key of -K as field 1, so later messages "
 		    "of a key are discarded; the message begins at field 2");
 	}
@@ -101,7 +100,6 @@ surprise_check_ids(const struct store *s)
 		return;
 	if (s->stored - s->duplicates > window) {
 		warned_of_window = true;
-		progress_clear();
 		warnx("%s: the input has more ids than the queue remembers (%"
 		    PRIu64 "), so pushing it again would store it twice; raise "
 		    "dedup-count with qctl set", o->path, window);

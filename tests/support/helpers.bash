@@ -38,7 +38,7 @@ setup_test() {
 	trap 'bats_error_trap; failed_in' ERR
 
 	export DSUTILS_BIN=${DSUTILS_BIN:-$REPO/build/bin}
-	export PATH=$DSUTILS_BIN:$PATH LC_ALL=C SHELL=/bin/sh
+	export PATH=$DSUTILS_BIN:$PATH LC_ALL=C SHELL=/bin/sh TERM=vt100
 	unset DSUTILS_FAULT PARTSIM_NET NOTIFY_SOCKET
 
 	cd "$BATS_TEST_TMPDIR" || return

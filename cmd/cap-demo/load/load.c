@@ -17,6 +17,7 @@
 
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/progress.h"
 #include "lib/random.h"
 
 #define PROGRESS_NS	(250 * NUM_NS_PER_MS)
@@ -102,6 +103,8 @@ load_begin(struct run *r, const struct driver *driver)
 	r->driver = driver;
 	r->zero = mono_now();
 	r->next_due = r->next_progress = 0;
+	if (!r->o->quiet)
+		progress_enable(PROGRESS_NS);
 }
 
 int64_t
@@ -128,7 +131,7 @@ turn(struct run *r, int64_t until)
 	int64_t now = run_now(r);
 
 	if (now >= r->next_progress) {
-		progress_draw(r, now);
+		timeline_draw(r, now);
 		r->next_progress = now + PROGRESS_NS;
 	}
 	r->driver->turn(r, until);

@@ -73,8 +73,8 @@ void	clients_end(void);
 
 void	commands_begin(struct run *r);	/* time begins */
 
-/* --- progress.c ------------------------------------------------------ */
+/* --- timeline.c ------------------------------------------------------ */
 
-void	progress_draw(const struct run *r, int64_t now);
+void	timeline_draw(const struct run *r, int64_t now);
 
 #endif /* CMD_CAP_DEMO_LOAD_LOAD_H */

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "lib/fsdur.h"
-#include "progress.h"
+#include "lib/progress.h"
 
 #define CHUNK_SIZE	((off_t)16 << 10)
 #define KEPT_SIZE	((off_t)1 << 20)

@@ -19,10 +19,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "events.h"
 #include "lib/buf.h"
 #include "lib/exits.h"
-#include "events.h"
-#include "progress.h"
+#include "lib/progress.h"
 
 #define READ_SIZE	(64U << 10)
 #define KEPT_LINE_MAX	(256U << 10)

@@ -3,15 +3,14 @@
 #include "report.h"
 
 #include <sys/param.h>
-#include <sys/stat.h>
-
 #include <err.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/qpop/io/progress.h"
+#include "cmd/qpop/io/meter.h"
+#include "lib/progress.h"
 #include "lib/qcli/say.h"
 #include "lib/queue/admin.h"
 #include "spawn.h"
@@ -20,28 +19,22 @@
 static bool
 output_may_bypass_us(const struct options *options)
 {
-	struct stat st;
-
 	if (spawn_shares_terminal(options))
 		return true;
 	if (options->results != NULL)
 		return false;
-	if (isatty(STDOUT_FILENO))
-		return options->jobs == 1;
-	/* The reader of a pipe, such as tee or less, may use the terminal. */
-	return fstat(STDOUT_FILENO, &st) == -1 || S_ISFIFO(st.st_mode) ||
-	    S_ISSOCK(st.st_mode);
+	return isatty(STDOUT_FILENO) && options->jobs == 1;
 }
 
 void
 report_begin(const struct options *options)
 {
 	if (!options->quiet && !output_may_bypass_us(options))
-		progress_enable();
+		meter_start();
 }
 
 static void
-add_counts(struct progress_counts *counts, const struct source *source)
+add_counts(struct meter_counts *counts, const struct source *source)
 {
 	const struct consumer *consumer = source->consumer;
 	const struct tally *tally = &source->tally;
@@ -62,14 +55,14 @@ void
 report_progress(const struct supply *supply)
 {
 	const struct consumer *operand = supply->operand;
-	struct progress_counts counts = { 0 };
+	struct meter_counts counts = { 0 };
 
-	if (mono_passed(progress_deadline())) {
+	if (progress_is_due()) {
 		for (size_t i = 0; i < supply->sources_cnt; i++)
 			add_counts(&counts, &supply->sources[i]);
 		counts.left = MIN(counts.left,
 		    operand->o->count - operand->taken);
-		progress_draw(&counts);
+		meter_show(&counts);
 	}
 	progress_restore();
 }

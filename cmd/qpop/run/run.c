@@ -15,9 +15,9 @@
 #include <stdlib.h>
 
 #include "cmd/qpop/io/events.h"
-#include "cmd/qpop/io/progress.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/progress.h"
 #include "report.h"
 #include "slot.h"
 

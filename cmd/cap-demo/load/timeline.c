@@ -1,0 +1,87 @@
+/* timeline: the chart that a terminal shows while the load runs. */
+
+#include <sys/param.h>
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/num.h"
+#include "lib/progress.h"
+#include "load.h"
+
+#define SLOTS_MAX	56U
+#define LABELS_WIDTH	20U	/* A row has this much beside its slots. */
+#define CHART_MAX	((SIDES * LEVELS + 2) * PROGRESS_TEXT_MAX)
+
+/* The next slot: # all answered, + some, . none, blank nothing asked. */
+static char
+slot_mark(const struct run *r, size_t *at, enum side side, unsigned int level,
+    int64_t to)
+{
+	unsigned int asked = 0, ok = 0;
+
+	for (; *at < r->seen.recs_cnt && r->seen.recs[*at].start < to;
+	    (*at)++) {
+		const struct rec *c = &r->seen.recs[*at];
+
+		if (!c->done || c->level != level ||
+		    r->seen.net.side[c->node] != side)
+			continue;
+		asked++;
+		ok += rec_in_time(c);
+	}
+	if (asked == 0)
+		return ' ';
+	if (ok == 0)
+		return '.';
+	return ok == asked ? '#' : '+';
+}
+
+/* A side and level that has had no operation gets no row. */
+static void
+append_row(char chart[CHART_MAX], const struct run *r, enum side side,
+    unsigned int level, int64_t now)
+{
+	size_t room = MAX(progress_width(), LABELS_WIDTH + 1) - LABELS_WIDTH;
+	size_t slots = MIN(room, SLOTS_MAX), at = 0, len = 0;
+	int64_t slot_ns = r->seen.end_ns / (int64_t)slots + 1;
+	char marks[SLOTS_MAX + 1] = "", row[PROGRESS_TEXT_MAX];
+
+	for (int64_t from = 0; from < now && len < slots; from += slot_ns)
+		marks[len++] = slot_mark(r, &at, side, level, from + slot_ns);
+	if (strspn(marks, " ") == len)
+		return;
+	(void)snprintf(row, sizeof(row), "%-8s %-8s |%-*s|\n", side_names[side],
+	    level_names[level], (int)slots, marks);
+	(void)strlcat(chart, row, CHART_MAX);
+}
+
+static const char *
+name_phase(const struct run *r)
+{
+	if (r->phase == BEFORE)
+		return "before the partition";
+	if (r->phase == AFTER)
+		return "healed";
+	return "partition";
+}
+
+void
+timeline_draw(const struct run *r, int64_t now)
+{
+	char chart[CHART_MAX] = "side     level     "
+	    "operations answered over time: # all, + some, . none\n";
+	char footer[PROGRESS_TEXT_MAX];
+
+	if (!progress_is_enabled() || r->seen.end_ns == 0)
+		return;
+	for (int side = 0; side < SIDES; side++)
+		for (unsigned int level = 0; level < LEVELS; level++)
+			append_row(chart, r, (enum side)side, level, now);
+	(void)snprintf(footer, sizeof(footer),
+	    "%.1f s of %.1f, %s, %zu operations, %zu open\n", (double)now / 1e9,
+	    (double)r->seen.end_ns / 1e9, name_phase(r), r->seen.recs_cnt,
+	    r->open);
+	(void)strlcat(chart, footer, sizeof(chart));
+	progress_show_chart(chart);
+}
