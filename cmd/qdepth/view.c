@@ -164,7 +164,7 @@ view_look(struct view *v, const struct options *o)
 	if (queue_stats(v->q, &v->st) == -1 ||
 	    (o->age_ns >= 0 && view_age(v, o) == -1))
 		return view_bad(v);
-	if (o->form != FORM_NUMBER && queue_count_blocked(v->q, &v->st) == -1)
+	if (o->form != FORM_NUMBER && queue_complete_stats(v->q, &v->st) == -1)
 		return view_bad(v);
 	queue_limits(v->q, &limits);
 	v->paused = limits.paused;

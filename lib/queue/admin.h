@@ -53,6 +53,13 @@ struct queue_group_stats {
 	uint64_t depth, ready, in_flight, delayed, dead, blocked_keys;
 	int64_t oldest_ns;		/* ts of the oldest unfinished; 0 none */
 	bool partly;	/* some delayed messages may be counted as ready */
+	/*
+	 * Since when the oldest ready message has been ready: the time of its
+	 * push, or the end of its delay or backoff.  It is 0 if no message is
+	 * ready, and also if the bounded search has given up.
+	 */
+	int64_t ready_since_ns;
+	bool ready_since_known;		/* The search has come to an end. */
 };
 
 struct queue_stats {
@@ -60,6 +67,7 @@ struct queue_stats {
 	uint64_t pushed, finished;	/* since the queue was made */
 	uint64_t live_bytes, disk_bytes;
 	double push_rate, finish_rate;	/* a second, over the last minute */
+	double drain_rate;		/* How fast the depth falls, or 0. */
 	unsigned int consumers, producers_waiting;
 	struct queue_group_stats *groups;	/* the caller's, free() */
 	size_t groups_cnt;
@@ -70,8 +78,11 @@ struct queue_stats {
 };
 
 int	queue_stats(struct queue *q, struct queue_stats *st);
-/* Complete blocked_keys in those statistics.  This may read many messages. */
-int	queue_count_blocked(struct queue *q, struct queue_stats *st);
+/*
+ * Add the figures that need a search to those statistics: blocked_keys and
+ * ready_since_ns.  This may read many messages, but their number is bounded.
+ */
+int	queue_complete_stats(struct queue *q, struct queue_stats *st);
 
 enum queue_state {
 	QUEUE_READY = 1, QUEUE_IN_FLIGHT = 2, QUEUE_DELAYED = 4,

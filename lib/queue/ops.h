@@ -69,7 +69,7 @@ struct queue_ops {
 
 	OP(depth);
 	OP(stats);
-	OP(count_blocked);
+	OP(complete_stats);
 	OP(browse);
 	OP(find);
 	OP(expect);

@@ -418,11 +418,11 @@ queue_stats(struct queue *q, struct queue_stats *st)
 }
 
 int
-queue_count_blocked(struct queue *q, struct queue_stats *st)
+queue_complete_stats(struct queue *q, struct queue_stats *st)
 {
-	if (ops_of(q)->count_blocked == NULL)
+	if (ops_of(q)->complete_stats == NULL)
 		return 0;
-	return ops_of(q)->count_blocked(q, st);
+	return ops_of(q)->complete_stats(q, st);
 }
 
 int

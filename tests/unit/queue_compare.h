@@ -359,7 +359,7 @@ compare_stats(struct queue *q, int64_t now)
 	size_t groups = 0;
 
 	want_rc("stats", queue_stats(q, &st), 0);
-	want_rc("count blocked", queue_count_blocked(q, &st), 0);
+	want_rc("count blocked", queue_complete_stats(q, &st), 0);
 	for (uint64_t i = 0; i < tw->cnt; i++) {
 		depth += twin_unfinished(tw, i);
 		for (int g = 0; g < TWIN_GROUPS; g++)

@@ -63,7 +63,7 @@ count_in_group(struct txn *tx, void *arg)
 }
 
 int
-dir_count_blocked(struct queue *q, struct queue_stats *st)
+dir_complete_stats(struct queue *q, struct queue_stats *st)
 {
 	for (size_t i = 0; i < st->groups_cnt; i++)
 		if (txn_run(q->engine, count_in_group, &st->groups[i]) == -1)

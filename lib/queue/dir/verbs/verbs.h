@@ -94,7 +94,7 @@ OP(claim_next); OP(skipped);				/* deliver.c */
 OP(settle); OP(settle_each); OP(sync);			/* settle.c */
 OP(receipt); OP(receipts);				/* receipt.c */
 OP(arm); OP(wait); OP(wait_fd);				/* wait.c */
-OP(count_blocked);					/* blocked.c */
+OP(complete_stats);					/* blocked.c */
 OP(group); OP(depth); OP(stats);			/* look.c */
 OP(browse); OP(find); OP(expect); OP(hold);
 OP(dead_next); OP(dead_many);				/* dead.c */
