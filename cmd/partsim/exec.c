@@ -16,10 +16,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/partsim/control/netctl.h"
 #include "cmd/partsim/host/host.h"
 #include "lib/child.h"
 #include "lib/exits.h"
+#include "lib/netctl/netctl.h"
 #include "lib/standard.h"
 #include "partsim.h"
 

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "cmd/partsim/control/netctl.h"
+#include "lib/netctl/netctl.h"
 #include "partsim.h"
 
 #define WIDTH	80

@@ -8,7 +8,9 @@
  * wire/, packet/    traffic: the streams of the proxy, the packets of hosts
  * record/, host/    log, trace and capture; namespaces
  * model/, disk/     nodes, links and faults; the writes that a power cut undoes
- * loop/, control/   events and timers; the grammar of lines
+ * loop/             events and timers
+ *
+ * The grammar of lines is in lib/netctl/.
  */
 #ifndef CMD_PARTSIM_PARTSIM_H
 #define CMD_PARTSIM_PARTSIM_H

@@ -1,162 +1,114 @@
 /* send: verbs to a net that is up, one by one, and its answers. */
 
-#include <sys/socket.h>
-
 #include <err.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/partsim/control/netctl.h"
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/exits.h"
+#include "lib/netctl/client.h"
+#include "lib/netctl/netctl.h"
 #include "lib/num.h"
-#include "lib/sock.h"
 #include "partsim.h"
 
 #define START_NS	(2 * NUM_NS_PER_S)	/* a net may need to come up */
 
 struct session {
 	const struct options *o;
-	FILE *in;			/* the net's answers */
-	int fd;
+	struct netctl_client client;
 	unsigned long line_no;		/* of standard input, or 0 */
 	bool mute;			/* print only errors */
 	int status;
 };
 
-static int
-open_control(const char *net, bool quiet)
+static void
+open_session(struct session *s)
 {
 	struct mono limit = mono_after(START_NS);
-	struct buf path = { 0 };
-	bool told = quiet;
-	int fd, flags;
+	const char *net = s->o->net;
+	bool told = s->o->quiet;
 
-	if (buf_printf(&path, "%s/control", net) == -1 ||
-	    buf_put_byte(&path, '\0') == -1)
-		err(EX_OSERR, NULL);
-	/* It may be on its way: "partsim up & partsim cut n1 n2". */
-	while ((fd = sock_connect((char *)path.data)) == -1 &&
-	    (errno == ENOENT || errno == ECONNREFUSED || errno == EAGAIN) &&
-	    !mono_passed(limit)) {
+	while (netctl_connect(&s->client, net) == -1) {
+		/* It may be on its way: "partsim up & partsim cut n1 n2". */
+		bool may_come = errno == ENOENT || errno == ECONNREFUSED ||
+		    errno == EAGAIN;
+
+		if (errno == EACCES || errno == EPERM)
+			err(EX_NOPERM, "%s/control", net);
+		if (errno == ENAMETOOLONG)
+			err(EX_CANTCREAT, "%s/control", net);
+		if (!may_come || mono_passed(limit))
+			errx(EX_UNAVAILABLE, "%s: no net is up there (%s); "
+			    "start one with: partsim -C %s up", net,
+			    strerror(errno), net);
 		if (!told && mono_left_ns(limit) < START_NS / 2) {
 			warnx("%s: no net is up there; waiting for one", net);
 			told = true;
 		}
 		(void)usleep(10000);
 	}
-	if (fd == -1) {
-		if (errno == EACCES || errno == EPERM)
-			err(EX_NOPERM, "%s", path.data);
-		if (errno == ENAMETOOLONG)
-			err(EX_CANTCREAT, "%s", path.data);
-		errx(EX_UNAVAILABLE, "%s: no net is up there (%s); "
-		    "start one with: partsim -C %s up", net, strerror(errno),
-		    net);
-	}
-	flags = fcntl(fd, F_GETFL);
-	if (flags == -1 || fcntl(fd, F_SETFL, flags & ~O_NONBLOCK) == -1)
-		err(EX_OSERR, NULL);
-	buf_release(&path);
-	return fd;
 }
 
-/* A net that has closed already may have said why: the answer tells. */
+/* Print the lines of a reply, and its ok line unless that only counts them. */
 static void
-send_all(int fd, const char *data, size_t len)
+print_reply(struct session *s, const struct netctl_reply *reply)
 {
-	ssize_t w;
-
-	while (len > 0) {
-		w = send(fd, data, len, MSG_NOSIGNAL);
-		if (w == -1 && errno == EINTR)
-			continue;
-		if (w == -1)
-			return;
-		data += w;
-		len -= (size_t)w;
+	if (!s->mute)
+		fputs(reply->body, stdout);
+	if (reply->status != EX_OK) {
+		if (s->line_no > 0)
+			warnx("stdin:%lu: %s", s->line_no, reply->text);
+		else
+			warnx("%s", reply->text);
+		s->status = reply->status;
+	} else if (reply->body[0] == '\0' && !s->o->quiet && !s->mute) {
+		printf("ok%s%s\n", reply->text[0] != '\0' ? " " : "",
+		    reply->text);
 	}
-}
-
-/*
- * Print one answer: its lines, and the ok line unless it only counts them.
- * -1: the net is gone.
- */
-static int
-take_answer(struct session *s)
-{
-	char *line = NULL, *text;
-	bool body = false;
-	size_t cap = 0;
-	ssize_t len;
-	long status;
-	int rc = -1;
-
-	while ((len = getline(&line, &cap, s->in)) != -1) {
-		if (line[0] == ' ') {
-			body = true;
-			if (!s->mute)
-				fputs(line + 1, stdout);
-			continue;
-		}
-		rc = 0;
-		if (len > 0 && line[len - 1] == '\n')
-			line[len - 1] = '\0';
-		if (strncmp(line, "err ", 4) == 0) {
-			status = strtol(line + 4, &text, 10);
-			text += strspn(text, " ");
-			if (s->line_no > 0)
-				warnx("stdin:%lu: %s", s->line_no, text);
-			else
-				warnx("%s", text);
-			s->status = status > 0 && status < 126 ? (int)status :
-			    EX_PROTOCOL;
-		} else if (!body && !s->o->quiet && !s->mute) {
-			puts(line);
-		}
-		break;
-	}
-	free(line);
-	if (fflush(stdout) == EOF)
+	if (fflush(stdout) == EOF || ferror(stdout))
 		err(EX_IOERR, "stdout");
-	return rc;
 }
 
 /* Send a line and print its answer; false: the line asks for nothing. */
 static bool
 ask(struct session *s, const char *line)
 {
-	char err[NETCTL_ERR_MAX];
-	const char *end = "\n";
+	char why[NETCTL_ERR_MAX], *request;
+	const char *end = "";
+	struct netctl_reply reply;
 	struct netctl c;
 	size_t len;
 	int rc;
 
-	if ((rc = netctl_parse(&c, line, err)) == 0)
+	if ((rc = netctl_parse(&c, line, why)) == 0)
 		return false;
 	if (rc == 1 && s->o->json && c.what != NETCTL_JSON &&
 	    (c.verb == NETCTL_STATUS || c.verb == NETCTL_LOG)) {
 		line = c.text;
-		end = " json\n";
+		end = " json";
 	}
 	len = strcspn(line, "\n");
 	/* The net would end the connection, and not hear the lines after it. */
-	if (s->line_no > 0 && len + strlen(end) > NETCTL_LINE_MAX) {
+	if (s->line_no > 0 && len + strlen(end) >= NETCTL_LINE_MAX) {
 		warnx("stdin:%lu: a line of more than %d bytes", s->line_no,
 		    NETCTL_LINE_MAX - 1);
 		s->status = EX_DATAERR;
 		return true;
 	}
-	send_all(s->fd, line, len);
-	send_all(s->fd, end, strlen(end));
-	if (take_answer(s) == -1)
+	if (asprintf(&request, "%.*s%s", (int)len, line, end) == -1)
+		err(EX_OSERR, NULL);
+	rc = netctl_ask(&s->client, request, &reply, MONO_NEVER);
+	free(request);
+	if (rc == -1 && errno == ENOMEM)
+		err(EX_OSERR, NULL);
+	if (rc == -1)
 		errx(EX_UNAVAILABLE, "no answer: the net went down, or has too "
 		    "many clients");
+	print_reply(s, &reply);
 	return true;
 }
 
@@ -178,14 +130,6 @@ from_stdin(struct session *s)
 	free(line);
 }
 
-static void
-begin(struct session *s)
-{
-	s->fd = open_control(s->o->net, s->o->quiet);
-	if ((s->in = fdopen(s->fd, "r")) == NULL)
-		err(EX_OSERR, NULL);
-}
-
 int
 partsim_find(const struct options *o, const char *node)
 {
@@ -193,9 +137,9 @@ partsim_find(const struct options *o, const char *node)
 	char line[NETCTL_NAME_MAX + 8];
 
 	(void)snprintf(line, sizeof(line), "peers %s", node);
-	begin(&s);
+	open_session(&s);
 	(void)ask(&s, line);
-	fclose(s.in);
+	netctl_close(&s.client);
 	return s.status;
 }
 
@@ -205,10 +149,10 @@ partsim_send(const struct options *o, int argc, char *argv[])
 	struct session s = { .o = o };
 	struct buf line = { 0 };
 
-	begin(&s);
+	open_session(&s);
 	if (argc == 0) {
 		from_stdin(&s);
-		fclose(s.in);
+		netctl_close(&s.client);
 		return s.status;
 	}
 	for (int i = 0; i < argc; i++) {
@@ -229,6 +173,6 @@ partsim_send(const struct options *o, int argc, char *argv[])
 	if (!ask(&s, (char *)line.data))
 		errx(EX_USAGE, "no verb");
 	buf_release(&line);
-	fclose(s.in);
+	netctl_close(&s.client);
 	return s.status;
 }

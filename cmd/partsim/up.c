@@ -15,12 +15,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/partsim/control/netctl.h"
 #include "cmd/partsim/net/net.h"
 #include "lib/buf.h"
 #include "lib/exits.h"
 #include "lib/fsdur.h"
 #include "lib/job.h"
+#include "lib/netctl/netctl.h"
 #include "lib/num.h"
 #include "lib/ready.h"
 #include "partsim.h"

@@ -15,8 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/partsim/control/netctl.h"
 #include "cmd/partsim/net/net.h"
+#include "lib/netctl/netctl.h"
 #include "lib/sock.h"
 #include "fuzz.h"
 

@@ -4,7 +4,7 @@
  * numbers are those of strtoull(3); a duration or a size that is printed is
  * read again as the same, but for the decimals that were not printed.
  *
- * Words:   lib/num.c cmd/partsim/control/word.c lib/sock_tcp.c
+ * Words:   lib/num.c lib/netctl/word.c lib/sock_tcp.c
  */
 
 #include <ctype.h>
@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/partsim/control/netctl.h"
 #include "lib/frame.h"
+#include "lib/netctl/netctl.h"
 #include "lib/num.h"
 #include "lib/raft/cluster.h"
 #include "lib/sock.h"

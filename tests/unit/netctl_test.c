@@ -1,7 +1,8 @@
 /* netctl: lines that are understood, and lines that are not. */
 
-#include "cmd/partsim/control/netctl.h"
+#include "lib/netctl/netctl.h"
 
+#include "lib/netctl/change.h"
 #include "tap.h"
 
 static struct netctl c;
@@ -156,6 +157,38 @@ test_names(void)
 	ok(netctl_usage(NETCTL_VERBS) == NULL, "no more");
 }
 
+static void
+changes_n1_to_n2(const char *line, unsigned int begins, unsigned int ends)
+{
+	struct netctl_change change;
+
+	(void)netctl_parse(&c, line, why);
+	change = netctl_link_change(&c, "n1", "n2");
+	is_uint(change.begins, begins, "what '%s' begins", line);
+	is_uint(change.ends, ends, "what '%s' ends", line);
+}
+
+static void
+test_changes(void)
+{
+	unsigned int partition = FAULT_BIT(FAULT_PARTITION);
+
+	changes_n1_to_n2("cut n2 n3,n1", FAULT_BIT(FAULT_CUT), 0);
+	changes_n1_to_n2("cut n2 n10", 0, 0);
+	changes_n1_to_n2("oneway n2 n1", 0, 0);
+	changes_n1_to_n2("isolate n2", FAULT_BIT(FAULT_ISOLATE_TO), 0);
+	changes_n1_to_n2("partition n1", partition, partition);
+	changes_n1_to_n2("partition n3", 0, partition);
+	changes_n1_to_n2("partition pairs n2/n1", 0, partition);
+	changes_n1_to_n2("heal chaos", 0, FAULT_OF_CHAOS);
+	changes_n1_to_n2("flap n1 n2 up", 0, FAULT_BIT(FAULT_FLAP));
+	changes_n1_to_n2("liveness n1,n3", 0, 0);
+	changes_n1_to_n2("kill n1", 0, 0);
+	is_uint(netctl_node_change(&c, "n1").begins, NETCTL_NODE_DOWN,
+	    "kill takes its node down");
+	is_uint(netctl_node_change(&c, "n2").begins, 0, "and no other");
+}
+
 int
 main(void)
 {
@@ -164,5 +197,6 @@ main(void)
 	test_partitions();
 	test_prefixes();
 	test_names();
+	test_changes();
 	return tap_end();
 }

@@ -18,7 +18,7 @@
 
 #include <limits.h>
 
-#include "cmd/partsim/control/netctl.h"
+#include "lib/netctl/netctl.h"
 
 #define KEEPER_SOCKET		"hosts.setup"	/* in the net's directory */
 #define KEEPER_OUTPUT_LEN	128

@@ -8,24 +8,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cmd/partsim/control/netctl.h"
+#include "lib/netctl/netctl.h"
 
 struct fault_hits;
 struct link;
 struct net;
-
-#define FAULT_BIT(k)	(1U << (k))
-#define FAULT_BLOCKS	(FAULT_BIT(FAULT_CONNECT + 1) - 1)
-#define FAULT_SHAPES	((FAULT_BIT(FAULT_RESET) - 1) & ~FAULT_BLOCKS)
-#define FAULT_DELAYS	(FAULT_BIT(FAULT_DELAY) | FAULT_BIT(FAULT_CHAOS_DELAY))
-#define FAULT_RATES	(FAULT_BIT(FAULT_RATE) | FAULT_BIT(FAULT_CHAOS_RATE))
-#define FAULT_OF_CHAOS	(FAULT_BIT(FAULT_CHAOS) | \
-			    FAULT_BIT(FAULT_CHAOS_DELAY) | \
-			    FAULT_BIT(FAULT_CHAOS_RATE) | \
-			    FAULT_BIT(FAULT_CHAOS_RESET))
-#define FAULT_FRAMED	(FAULT_BIT(FAULT_LOSS) | FAULT_BIT(FAULT_DUP) | \
-			    FAULT_BIT(FAULT_REORDER) | \
-			    FAULT_BIT(FAULT_CORRUPT))
 
 struct fault {
 	bool on;

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cmd/partsim/control/netctl.h"
+#include "lib/netctl/netctl.h"
 
 struct link_rand {
 	uint64_t state;

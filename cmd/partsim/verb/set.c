@@ -4,43 +4,35 @@
 #include <signal.h>
 
 #include "lib/exits.h"
+#include "lib/netctl/change.h"
 #include "lib/num.h"
 #include "verb.h"
 
 struct setting {
-	enum fault_kind kind;
 	unsigned int kinds;		/* to lift */
 	const struct netctl *c;
 	struct fault_hits hits;
 	int64_t rtt_ns;
 	const struct link *unframed;
-	bool named[NETCTL_NODES_MAX + 1];	/* by the first operand */
 };
 
 static void
 set_one(struct net *n, struct link *l, void *arg)
 {
 	struct setting *s = arg;
-
-	if (!fault_is(n, &l->fault[s->kind], s->c))
-		fault_begin(n, l, s->kind);
-	l->faulted = n->verbs;
-	fault_set(n, l, s->kind, s->c, &s->hits);
-}
-
-/* Each end has a fault of its own, which leaves that of the other as it is. */
-static void
-isolate_one(struct net *n, struct link *l, void *arg)
-{
-	struct setting *s = arg;
+	struct netctl_change change = netctl_link_change(s->c, l->from->name,
+	    l->to->name);
 	uint64_t links = s->hits.links;
 
-	s->kind = FAULT_ISOLATE_FROM;
-	if (s->named[l->from->index])
-		set_one(n, l, s);
-	s->kind = FAULT_ISOLATE_TO;
-	if (s->named[l->to->index])
-		set_one(n, l, s);
+	for (enum fault_kind kind = 0; kind < FAULT_KINDS; kind++) {
+		if (!(change.begins & FAULT_BIT(kind)))
+			continue;
+		if (!fault_is(n, &l->fault[kind], s->c))
+			fault_begin(n, l, kind);
+		l->faulted = n->verbs;
+		fault_set(n, l, kind, s->c, &s->hits);
+	}
+	/* A link between two isolated nodes has two faults, but counts once. */
 	s->hits.links = links + 1;
 }
 
@@ -90,33 +82,16 @@ framed_one(struct net *n, struct link *l, void *arg)
 		s->unframed = l;
 }
 
-static enum fault_kind
-kind_of(const struct netctl *c)
-{
-	enum fault_kind kind = netctl_table[c->verb].fault;
-
-	if (c->chaos && kind == FAULT_DELAY)
-		return FAULT_CHAOS_DELAY;
-	if (c->chaos && kind == FAULT_RATE)
-		return FAULT_CHAOS_RATE;
-	if (c->chaos)
-		return FAULT_CHAOS;
-	if (c->connect)
-		return FAULT_CONNECT;
-	return kind;
-}
-
 void
 verb_fault(struct net *n, const struct netctl *c, struct answer *a)
 {
-	struct setting s = { .kind = kind_of(c), .c = c };
+	struct setting s = { .c = c };
+	unsigned int kinds = netctl_change(c).begins;
 	bool both = c->verb != NETCTL_ONEWAY && !c->oneway;
 	const char *b = c->verb == NETCTL_ISOLATE ? "all" : c->b;
-	pair_fn set = c->verb == NETCTL_ISOLATE && !c->chaos ? isolate_one :
-	    set_one;
 	char text[24];
 
-	if ((FAULT_BIT(s.kind) & FAULT_FRAMED) && n->traffic->needs_framing) {
+	if ((kinds & FAULT_FRAMED) && n->traffic->needs_framing) {
 		if (pairs_each(n, c->a, b, both, a, framed_one, &s) == -1)
 			return;
 		if (s.unframed != NULL) {
@@ -128,15 +103,14 @@ verb_fault(struct net *n, const struct netctl *c, struct answer *a)
 			return;
 		}
 	}
-	if (set_nodes(n, c->a, s.named, a) == -1 ||
-	    pairs_each(n, c->a, b, both, a, set, &s) == -1)
+	if (pairs_each(n, c->a, b, both, a, set_one, &s) == -1)
 		return;
 	answer_hits(a, &s.hits);
-	if (FAULT_BIT(s.kind) & FAULT_DELAYS) {
+	if (kinds & FAULT_DELAYS) {
 		(void)pairs_each(n, c->a, b, both, a, rtt_one, &s);
 		answer_result(a, "rtt=%s", num_format_duration(s.rtt_ns, text,
 		    sizeof(text)));
-	} else if (FAULT_BIT(s.kind) & FAULT_RATES) {
+	} else if (kinds & FAULT_RATES) {
 		answer_result(a, "rate=%" PRIu64 "B/s", c->number);
 	}
 }
@@ -144,9 +118,7 @@ verb_fault(struct net *n, const struct netctl *c, struct answer *a)
 void
 verb_lift(struct net *n, const struct netctl *c, struct answer *a)
 {
-	struct setting s = { .kinds = c->verb == NETCTL_CLEAR ? FAULT_SHAPES :
-	    c->verb == NETCTL_RELEASE ? FAULT_BIT(FAULT_HOLD) :
-	    c->chaos ? FAULT_OF_CHAOS : FAULT_BLOCKS };
+	struct setting s = { .kinds = netctl_change(c).ends };
 
 	if (c->a == NULL) {
 		if (s.kinds == FAULT_BLOCKS)
@@ -164,7 +136,7 @@ verb_lift(struct net *n, const struct netctl *c, struct answer *a)
 void
 verb_liveness(struct net *n, const struct netctl *c, struct answer *a)
 {
-	struct setting s = { .kinds = FAULT_BIT(FAULT_KINDS) - 1 };
+	struct setting s = { .kinds = netctl_change(c).ends };
 	bool in[NETCTL_NODES_MAX + 1];
 	struct answer ignored = { 0 };
 

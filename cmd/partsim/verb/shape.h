@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "cmd/partsim/control/netctl.h"
 #include "cmd/partsim/model/rand.h"
+#include "lib/netctl/netctl.h"
 
 /*
  * group[i] is the group of node i.  Fill cut[] so that groups are apart.

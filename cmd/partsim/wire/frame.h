@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "cmd/partsim/control/netctl.h"
+#include "lib/netctl/netctl.h"
 
 #define LINK_FRAME_MAX		1048576U	/* bytes of one message */
 #define LINK_FRAME_DEPTH_MAX	32U		/* aggregates in each other */

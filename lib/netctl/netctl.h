@@ -7,8 +7,8 @@
  * Errors:  0 or 1, or -1 with EINVAL and a message in err[].
  * Threads: safe; no state.
  */
-#ifndef CMD_PARTSIM_CONTROL_NETCTL_H
-#define CMD_PARTSIM_CONTROL_NETCTL_H
+#ifndef LIB_NETCTL_NETCTL_H
+#define LIB_NETCTL_NETCTL_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -35,7 +35,7 @@ enum netctl_verb {
 	NETCTL_VERBS
 };
 
-/* The faults that verbs set; model/fault.h has their state. */
+/* The faults of a link. */
 enum fault_kind {
 	FAULT_PARTITION, FAULT_CUT,
 	FAULT_ISOLATE_FROM, FAULT_ISOLATE_TO,	/* by the isolated end */
@@ -48,6 +48,29 @@ enum fault_kind {
 	FAULT_RESET, FAULT_CHAOS_RESET,	/* events: only evidence */
 	FAULT_HALFCLOSE, FAULT_POWERCUT,
 	FAULT_KINDS
+};
+
+#define FAULT_BIT(k)	(1U << (k))
+#define FAULT_BLOCKS	(FAULT_BIT(FAULT_CONNECT + 1) - 1)
+#define FAULT_SHAPES	((FAULT_BIT(FAULT_RESET) - 1) & ~FAULT_BLOCKS)
+#define FAULT_EVENTS	(FAULT_BIT(FAULT_KINDS) - FAULT_BIT(FAULT_RESET))
+#define FAULT_DELAYS	(FAULT_BIT(FAULT_DELAY) | FAULT_BIT(FAULT_CHAOS_DELAY))
+#define FAULT_RATES	(FAULT_BIT(FAULT_RATE) | FAULT_BIT(FAULT_CHAOS_RATE))
+#define FAULT_OF_CHAOS	(FAULT_BIT(FAULT_CHAOS) | \
+			    FAULT_BIT(FAULT_CHAOS_DELAY) | \
+			    FAULT_BIT(FAULT_CHAOS_RATE) | \
+			    FAULT_BIT(FAULT_CHAOS_RESET))
+#define FAULT_FRAMED	(FAULT_BIT(FAULT_LOSS) | FAULT_BIT(FAULT_DUP) | \
+			    FAULT_BIT(FAULT_REORDER) | \
+			    FAULT_BIT(FAULT_CORRUPT))
+
+/* The faults of a node. */
+#define NETCTL_NODE_PAUSED	0x01U
+#define NETCTL_NODE_DOWN	0x02U
+
+/* Two sets of faults.  The ends come first; see change.h. */
+struct netctl_change {
+	unsigned int begins, ends;
 };
 
 /* The forms of operands; operands.c has a function for each. */
@@ -67,6 +90,7 @@ enum netctl_operands {
 #define NETCTL_SHOWS		0x04U	/* Its answer has lines before "ok". */
 #define NETCTL_NO_REPLAY	0x08U	/* The log has at most a comment. */
 #define NETCTL_NEEDS_HOSTS	0x10U	/* The proxy refuses it. */
+#define NETCTL_DIRECTED		0x20U	/* It leaves the link from B to A. */
 
 struct netctl_row {
 	const char *name;
@@ -75,7 +99,8 @@ struct netctl_row {
 	const char *page;		/* The manual page for the verb. */
 	enum netctl_operands operands;
 	unsigned int options;		/* OPT_* of inside.h. */
-	enum fault_kind fault;		/* Only verb_fault() reads this. */
+	struct netctl_change links;	/* Sets of FAULT_BIT. */
+	struct netctl_change nodes;	/* Sets of NETCTL_NODE_*. */
 	unsigned int flags;
 };
 
@@ -184,4 +209,4 @@ int	netctl_probability(const char *text, double *p);
 /* One line of usage per verb; NULL after the last. */
 const char *netctl_usage(size_t n);
 
-#endif /* CMD_PARTSIM_CONTROL_NETCTL_H */
+#endif /* LIB_NETCTL_NETCTL_H */

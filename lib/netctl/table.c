@@ -64,6 +64,8 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = CONTROL,
 		.operands = OPERANDS_PARTITION,
 		.options = OPT_BLOCK | OPT_CHAOS,
+		.links.begins = FAULT_BIT(FAULT_PARTITION),
+		.links.ends = FAULT_BIT(FAULT_PARTITION),
 		.flags = NETCTL_CUTS,
 	},
 	[NETCTL_CUT] = {
@@ -73,7 +75,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = CONTROL,
 		.operands = OPERANDS_PAIR,
 		.options = OPT_BLOCK | OPT_CHAOS,
-		.fault = FAULT_CUT,
+		.links.begins = FAULT_BIT(FAULT_CUT),
 		.flags = NETCTL_CUTS,
 	},
 	[NETCTL_ONEWAY] = {
@@ -83,8 +85,8 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = CONTROL,
 		.operands = OPERANDS_PAIR,
 		.options = OPT_BLOCK | OPT_CONNECT | OPT_CHAOS,
-		.fault = FAULT_ONEWAY,
-		.flags = NETCTL_CUTS,
+		.links.begins = FAULT_BIT(FAULT_ONEWAY),
+		.flags = NETCTL_CUTS | NETCTL_DIRECTED,
 	},
 	[NETCTL_ISOLATE] = {
 		.name = "isolate",
@@ -93,7 +95,8 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = CONTROL,
 		.operands = OPERANDS_NODES,
 		.options = OPT_BLOCK,
-		.fault = FAULT_CUT,
+		.links.begins = FAULT_BIT(FAULT_ISOLATE_FROM) |
+		    FAULT_BIT(FAULT_ISOLATE_TO),
 		.flags = NETCTL_CUTS,
 	},
 	[NETCTL_HOLD] = {
@@ -103,7 +106,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = CONTROL,
 		.operands = OPERANDS_PAIR,
 		.options = OPT_BLOCK,
-		.fault = FAULT_HOLD,
+		.links.begins = FAULT_BIT(FAULT_HOLD),
 		.flags = NETCTL_CUTS,
 	},
 	[NETCTL_RELEASE] = {
@@ -112,6 +115,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.help = "End a hold, and no other fault.",
 		.page = CONTROL,
 		.operands = OPERANDS_PAIR,
+		.links.ends = FAULT_BIT(FAULT_HOLD),
 	},
 	[NETCTL_FLAP] = {
 		.name = "flap",
@@ -121,6 +125,8 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = CONTROL,
 		.operands = OPERANDS_FLAP,
 		.options = OPT_BLOCK,
+		.links.begins = FAULT_BIT(FAULT_FLAP),
+		.links.ends = FAULT_BIT(FAULT_FLAP),
 	},
 	[NETCTL_HEAL] = {
 		.name = "heal",
@@ -129,6 +135,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = CONTROL,
 		.operands = OPERANDS_OPTIONAL_PAIR,
 		.options = OPT_CHAOS,
+		.links.ends = FAULT_BLOCKS,
 	},
 	[NETCTL_DELAY] = {
 		.name = "delay",
@@ -139,7 +146,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = CONTROL,
 		.operands = OPERANDS_PAIR_AND_TIME,
 		.options = OPT_SHAPE | OPT_JITTER | OPT_DIST | OPT_CHAOS,
-		.fault = FAULT_DELAY,
+		.links.begins = FAULT_BIT(FAULT_DELAY),
 	},
 	[NETCTL_RATE] = {
 		.name = "rate",
@@ -149,7 +156,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = CONTROL,
 		.operands = OPERANDS_PAIR_AND_RATE,
 		.options = OPT_SHAPE | OPT_CHAOS,
-		.fault = FAULT_RATE,
+		.links.begins = FAULT_BIT(FAULT_RATE),
 	},
 	[NETCTL_SLICE] = {
 		.name = "slice",
@@ -158,7 +165,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = PROXY,
 		.operands = OPERANDS_PAIR_AND_SIZE,
 		.options = OPT_SHAPE | OPT_GAP,
-		.fault = FAULT_SLICE,
+		.links.begins = FAULT_BIT(FAULT_SLICE),
 		.flags = NETCTL_NEEDS_PROXY,
 	},
 	[NETCTL_LIMIT] = {
@@ -169,7 +176,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = PROXY,
 		.operands = OPERANDS_PAIR_AND_SIZE,
 		.options = OPT_SHAPE | OPT_MODE,
-		.fault = FAULT_LIMIT,
+		.links.begins = FAULT_BIT(FAULT_LIMIT),
 		.flags = NETCTL_NEEDS_PROXY,
 	},
 	[NETCTL_LOSS] = {
@@ -179,7 +186,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = CONTROL,
 		.operands = OPERANDS_PAIR_AND_PROBABILITY,
 		.options = OPT_ONEWAY | OPT_COUNT,
-		.fault = FAULT_LOSS,
+		.links.begins = FAULT_BIT(FAULT_LOSS),
 	},
 	[NETCTL_DUP] = {
 		.name = "dup",
@@ -188,7 +195,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = CONTROL,
 		.operands = OPERANDS_PAIR_AND_PROBABILITY,
 		.options = OPT_ONEWAY | OPT_COUNT,
-		.fault = FAULT_DUP,
+		.links.begins = FAULT_BIT(FAULT_DUP),
 	},
 	[NETCTL_REORDER] = {
 		.name = "reorder",
@@ -198,7 +205,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = CONTROL,
 		.operands = OPERANDS_PAIR_AND_PROBABILITY,
 		.options = OPT_ONEWAY | OPT_COUNT,
-		.fault = FAULT_REORDER,
+		.links.begins = FAULT_BIT(FAULT_REORDER),
 	},
 	[NETCTL_CORRUPT] = {
 		.name = "corrupt",
@@ -207,7 +214,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = PROXY,
 		.operands = OPERANDS_PAIR_AND_PROBABILITY,
 		.options = OPT_ONEWAY | OPT_COUNT,
-		.fault = FAULT_CORRUPT,
+		.links.begins = FAULT_BIT(FAULT_CORRUPT),
 		.flags = NETCTL_NEEDS_PROXY,
 	},
 	[NETCTL_CLEAR] = {
@@ -217,6 +224,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		    "do not block; see also heal.",
 		.page = CONTROL,
 		.operands = OPERANDS_OPTIONAL_PAIR,
+		.links.ends = FAULT_SHAPES,
 	},
 	[NETCTL_RESET] = {
 		.name = "reset",
@@ -225,6 +233,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = PROXY,
 		.operands = OPERANDS_PAIR,
 		.options = OPT_P | OPT_COUNT | OPT_CHAOS,
+		.links.begins = FAULT_BIT(FAULT_RESET),
 		.flags = NETCTL_NEEDS_PROXY,
 	},
 	[NETCTL_HALFCLOSE] = {
@@ -234,7 +243,8 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = PROXY,
 		.operands = OPERANDS_PAIR,
 		.options = OPT_P | OPT_COUNT,
-		.flags = NETCTL_NEEDS_PROXY,
+		.links.begins = FAULT_BIT(FAULT_HALFCLOSE),
+		.flags = NETCTL_NEEDS_PROXY | NETCTL_DIRECTED,
 	},
 	[NETCTL_PAUSE] = {
 		.name = "pause",
@@ -242,6 +252,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.help = "Send SIGSTOP to the node's processes.",
 		.page = CONTROL,
 		.operands = OPERANDS_NODES,
+		.nodes.begins = NETCTL_NODE_PAUSED,
 		.flags = NETCTL_NO_REPLAY,
 	},
 	[NETCTL_RESUME] = {
@@ -250,6 +261,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.help = "Send SIGCONT to the node's processes.",
 		.page = CONTROL,
 		.operands = OPERANDS_NODES,
+		.nodes.ends = NETCTL_NODE_PAUSED,
 		.flags = NETCTL_NO_REPLAY,
 	},
 	[NETCTL_KILL] = {
@@ -258,6 +270,8 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.help = "Send SIGKILL to the node's processes.",
 		.page = CONTROL,
 		.operands = OPERANDS_NODES,
+		.nodes.begins = NETCTL_NODE_DOWN,
+		.nodes.ends = NETCTL_NODE_PAUSED,
 		.flags = NETCTL_NO_REPLAY,
 	},
 	[NETCTL_CHAOS] = {
@@ -279,6 +293,8 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		    "which must then make progress.",
 		.page = CONTROL,
 		.operands = OPERANDS_NODES,
+		.links.ends = FAULT_BLOCKS | FAULT_SHAPES,
+		.nodes.ends = NETCTL_NODE_PAUSED,
 	},
 	[NETCTL_STOP] = {
 		.name = "stop",
@@ -370,6 +386,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		    "partsim start again.",
 		.page = START,
 		.operands = OPERANDS_NODES,
+		.nodes.ends = NETCTL_NODE_PAUSED | NETCTL_NODE_DOWN,
 		.flags = NETCTL_NEEDS_HOSTS | NETCTL_NO_REPLAY,
 	},
 	[NETCTL_POWERCUT] = {
@@ -379,6 +396,8 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		    "writes to the directory of partsim disk.",
 		.page = START,
 		.operands = OPERANDS_NODES,
+		.nodes.begins = NETCTL_NODE_DOWN,
+		.nodes.ends = NETCTL_NODE_PAUSED,
 		.flags = NETCTL_NEEDS_HOSTS | NETCTL_NO_REPLAY,
 	},
 	[NETCTL_SYNC] = {

@@ -7,8 +7,8 @@
  * name.c      which words are verbs, and which can be names
  * table.c     one row for each verb
  */
-#ifndef CMD_PARTSIM_CONTROL_INSIDE_H
-#define CMD_PARTSIM_CONTROL_INSIDE_H
+#ifndef LIB_NETCTL_INSIDE_H
+#define LIB_NETCTL_INSIDE_H
 
 #include "lib/num.h"
 #include "netctl.h"
@@ -72,4 +72,4 @@ int	word_name(struct parser *p, const char **name);
 int	word_p(struct parser *p);
 bool	word_set_ok(const char *set);
 
-#endif /* CMD_PARTSIM_CONTROL_INSIDE_H */
+#endif /* LIB_NETCTL_INSIDE_H */
