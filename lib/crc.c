@@ -9,9 +9,15 @@
 uint32_t
 crc32c(const void *data, size_t len)
 {
+	return crc32c_extend(0, data, len);
+}
+
+uint32_t
+crc32c_extend(uint32_t before, const void *data, size_t len)
+{
 	/* The library takes a non-const pointer and an int length. */
 	union { const void *c; unsigned char *p; } u = { .c = data };
-	unsigned int crc = 0xffffffffU;
+	unsigned int crc = before ^ 0xffffffffU;
 
 	while (len > 0) {
 		int n = len > INT_MAX / 2 ? INT_MAX / 2 : (int)len;

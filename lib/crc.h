@@ -13,6 +13,8 @@
 #include <stdint.h>
 
 uint32_t	crc32c(const void *data, size_t len);
+/* The CRC of the bytes that gave `before`, followed by these. */
+uint32_t	crc32c_extend(uint32_t before, const void *data, size_t len);
 uint32_t	crc_place(uint64_t seed, uint64_t pos, uint64_t seq);
 
 /* XXH3 64 bit (https://xxhash.com), for hash tables and entry tags. */

@@ -51,6 +51,7 @@ struct queue_ops {
 	int (*finish)(struct queue *q);
 	OP(take);
 	OP(paced);
+	OP(try_again);
 	OP(claim_next);
 	OP(skipped);
 	OP(settle);

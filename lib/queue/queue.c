@@ -249,6 +249,13 @@ queue_grip(struct queue *q, const struct queue_claim *c, uint64_t seq)
 	return ops_of(q)->grip(q, c, seq);
 }
 
+int
+queue_try_again(struct queue *q, const struct queue_claim *c, uint64_t seq,
+    uint32_t tries, int64_t *wait_ns)
+{
+	return ops_of(q)->try_again(q, c, seq, tries, wait_ns);
+}
+
 bool
 queue_paced(const struct queue *q)
 {

@@ -271,6 +271,7 @@ struct queue_take {
 	bool run;			/* counts an attempt; own holder FIFO */
 	struct queue_holder *holder;	/* run: use this holder; or NULL */
 	bool fair;			/* retries and untried ones take turns */
+	bool in_order;			/* See queue_try_again(). */
 	bool may_give_way;		/* The caller waits if queue_paced(). */
 	bool strict_hold;		/* the caller obeys queue_grip() */
 	bool at_most_once;		/* acknowledged, durably, on return */
@@ -300,6 +301,21 @@ int	queue_take(struct queue *q, uint32_t group,
  * may_give_way, a fast stream that has the keys.  Try again at *again_ns.
  */
 bool	queue_paced(const struct queue *q);
+
+/*
+ * A take with in_order serves a consumer that keeps the order of the queue.
+ * In a directory it ends before the first message whose key the consumer holds.
+ * It is paced while the commands of a dead consumer of this kind hold messages.
+ * With run it needs one holder for all claims, and an attempt counts only when
+ * the consumer reports its failure: by a fate, or by this function.
+ *
+ * Begin another attempt at a message that stays in its claim, after this many
+ * counted tries.  If *wait_ns is not 0, the queue is paused or has a rate: call
+ * again after that time.  ESTALE: an administrator has ended the claim.
+ * A server learns of the tries only when the message is settled.
+ */
+int	queue_try_again(struct queue *q, const struct queue_claim *c,
+	    uint64_t seq, uint32_t tries, int64_t *wait_ns);
 
 /* Empty the claim; unsettled messages stay taken while a holder lives. */
 void	queue_claim_release(struct queue_claim *c);

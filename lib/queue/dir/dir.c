@@ -40,6 +40,7 @@ const struct queue_ops queue_dir_ops = {
 	.take = dir_take,
 	.settle_and_take = dir_settle_and_take,
 	.paced = dir_paced,
+	.try_again = dir_try_again,
 	.claim_next = dir_claim_next,
 	.skipped = dir_skipped,
 	.settle = dir_settle,

@@ -184,6 +184,7 @@ const struct queue_ops queue_jet_ops = {
 	.want = jet_want,
 	.pending = jet_pending,
 	.grip = jet_grip,
+	.try_again = jet_try_again,
 	.finish = jet_finish_work,
 	.take = jet_take,
 	.claim_next = jet_claim_next,

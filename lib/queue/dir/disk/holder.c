@@ -156,6 +156,31 @@ holder_alive(struct disk *disk, uint64_t id, int *fd)
 	return 1;
 }
 
+bool
+holder_is_for_commands(uint64_t id)
+{
+	return KIND(id) == HOLDER_RUN;
+}
+
+/* The byte of a second lock, which commands do not inherit. */
+static off_t
+attendance_at(uint64_t id)
+{
+	return (off_t)(UINT64_C(1) << 61 | id >> 3);
+}
+
+int
+holder_attend(const struct disk *disk, uint64_t id, bool on)
+{
+	return text_lock(disk->files.text_fd, attendance_at(id), on);
+}
+
+int
+holder_is_attended(const struct disk *disk, uint64_t id)
+{
+	return text_locked(&disk->files, attendance_at(id));
+}
+
 /* --- the directory ------------------------------------------------------- */
 
 bool

@@ -24,6 +24,12 @@ int	holder_count(struct disk *disk, unsigned int kind, unsigned int *cnt);
 /* Write a byte to the FIFO, if it is still there: queue_cancelled() sees it. */
 void	holder_tell(const struct disk *disk, uint64_t id);
 
+bool	holder_is_for_commands(uint64_t id);
+/* Show, or stop showing, that the maker of a holder for commands is alive. */
+int	holder_attend(const struct disk *disk, uint64_t id, bool on);
+/* Returns 1 if another process shows that, 0, or -1. */
+int	holder_is_attended(const struct disk *disk, uint64_t id);
+
 /* If the FIFO was deleted, a lock still shows life; old versions take none. */
 bool	holder_fifo_gone(const struct disk *disk, uint64_t id);
 bool	holder_has_lock(uint64_t id);

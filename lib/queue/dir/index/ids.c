@@ -341,7 +341,7 @@ wants(struct txn *tx, const struct group *g, uint64_t seq)
 		return got == -1 ? -1 : 0;
 	if ((got = claim_covers(tx, g->no, seq, &c)) != 1)
 		return got == -1 ? -1 : 1;
-	return (c.flags & (CLAIM_RUN | CLAIM_LEASE)) != 0;
+	return claim_has_command(&c) || (c.flags & CLAIM_LEASE) != 0;
 }
 
 /* Dead in any group, the message has given its id back. */

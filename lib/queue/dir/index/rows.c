@@ -7,6 +7,8 @@
 
 #include <string.h>
 
+#include "lib/queue/dir/disk/holder.h"
+
 void
 row_key(struct ikey *k, unsigned char table, uint32_t group, uint64_t seq)
 {
@@ -57,6 +59,12 @@ claim_next(struct txn *tx, uint32_t group, uint64_t seq, struct claim_row *c)
 	row_key(&k, T_CLAIM, group, seq);
 	got = index_seek(tx->index, &k, GROUP_PREFIX, &v);
 	return got == 1 ? claim_from(tx, &k, &v, c) : got;
+}
+
+bool
+claim_has_command(const struct claim_row *c)
+{
+	return (c->flags & CLAIM_RUN) != 0 || holder_is_for_commands(c->holder);
 }
 
 int

@@ -24,6 +24,9 @@ struct claim_row {
 #define CLAIM_ACKED	4U	/* finished already (-m); keeps its key */
 #define CLAIM_FENCED	8U	/* ended by an administrator; keeps its key */
 
+/* Is it for a command?  One that was taken in order lacks CLAIM_RUN. */
+bool	claim_has_command(const struct claim_row *c);
+
 /* The claim that covers seq; the first that begins at or after it. */
 int	claim_covers(struct txn *tx, uint32_t group, uint64_t seq,
 	    struct claim_row *c);

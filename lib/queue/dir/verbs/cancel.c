@@ -130,7 +130,7 @@ cancel_one(struct txn *tx, struct cancel *a, const struct group *g,
 		return -1;
 	if (got == 1 && (c.flags & CLAIM_LEASE) != 0) {
 		got = ack(tx, a->group, c.no, seq, c.end);
-	} else if (got == 1 && (c.flags & CLAIM_RUN) != 0) {
+	} else if (got == 1 && claim_has_command(&c)) {
 		got = cancel_running(tx, a, &c);
 		errnum = EINPROGRESS;
 	} else if (got == 1) {

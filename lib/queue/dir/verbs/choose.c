@@ -108,6 +108,9 @@ pick(struct txn *tx, struct taking *t, const struct entry *e, uint64_t tries)
 	if (view_take(tx, t->g, e) == -1 || add_row(t, e, tries) == -1 ||
 	    (e->kh != 0 && keys_mark(&tx->keys, t->g->view, e->kh) == -1))
 		return -1;
+	if (t->how->in_order && t->how->single && e->kh != 0 &&
+	    own_keys_add(tx, &t->own_keys, e->kh) == -1)
+		return -1;
 	if (doomed)
 		return buf_put(&t->doomed, &x, sizeof(x));
 	t->left -= e->count;
@@ -183,6 +186,30 @@ load_heads(struct txn *tx, struct taking *t, uint64_t from)
 	return 0;
 }
 
+/* Returns NULL if no lane has a ready message. */
+static struct head *
+find_earliest_head(struct taking *t)
+{
+	struct head *earliest = NULL;
+
+	for (size_t i = 0; i < t->heads_cnt; i++)
+		if (earliest == NULL || t->heads[i].e.seq < earliest->e.seq)
+			earliest = &t->heads[i];
+	return earliest;
+}
+
+/* Move the head of a lane past e. */
+static int
+advance_head(struct txn *tx, struct taking *t, struct head *h,
+    const struct entry *e)
+{
+	int got = load_head(tx, t, h, e->seq + e->count);
+
+	if (got == 0)
+		*h = t->heads[--t->heads_cnt];
+	return got == -1 ? -1 : 0;
+}
+
 /* A stream goes on with what is parked behind the key's first message. */
 static int
 take_run(struct txn *tx, struct taking *t, uint64_t kh, uint64_t seq)
@@ -207,16 +234,12 @@ take_ready(struct txn *tx, struct taking *t, uint64_t from, bool untried_only)
 	uint64_t tries, due;
 	struct head *h;
 	struct entry e;
-	size_t i, at, skipped = 0;
-	int got, tried;
+	size_t skipped = 0;
+	int tried;
 
 	if (load_heads(tx, t, from) == -1)
 		return -1;
-	while (t->heads_cnt > 0 && t->left > 0) {
-		for (i = 1, at = 0; i < t->heads_cnt; i++)
-			if (t->heads[i].e.seq < t->heads[at].e.seq)
-				at = i;
-		h = &t->heads[at];
+	while (t->left > 0 && (h = find_earliest_head(t)) != NULL) {
 		e = h->e;
 		if (e.count > 1 && shorten(tx->disk, t, &e) == -1)
 			return -1;
@@ -237,11 +260,8 @@ take_ready(struct txn *tx, struct taking *t, uint64_t from, bool untried_only)
 		} else if (tried == 1 && t->retry_end == 0) {
 			t->retry_end = e.seq + 1;
 		}
-		got = load_head(tx, t, h, e.seq + e.count);
-		if (got == -1)
+		if (advance_head(tx, t, h, &e) == -1)
 			return -1;
-		if (got == 0)
-			*h = t->heads[--t->heads_cnt];
 	}
 	return 0;
 }
@@ -269,7 +289,7 @@ measure_view_room(const struct txn *tx, const struct taking *t)
 	uint64_t backlog = end.seq - g->cursor_seq;
 	uint64_t in_flight = g->in_flight + defer_count_messages(tx, g->no);
 
-	if (end.pos - g->cursor_pos > backlog * LARGE_BYTES)
+	if (t->how->in_order || end.pos - g->cursor_pos > backlog * LARGE_BYTES)
 		return UINT64_MAX;
 	/*
 	 * Through the view, slow streams share a few keys among themselves.
@@ -292,6 +312,9 @@ take_at_cursor(struct txn *tx, struct taking *t)
 	while (t->left > 0 && (got = scan_next(tx, t->g, &s)) != 0) {
 		if (got == -1 || (in_line = is_next_in_line(tx, t, &s.e)) == -1)
 			return -1;
+		if (!in_line && t->how->in_order &&
+		    (got = own_keys_has(tx, &t->own_keys, s.e.kh)) != 0)
+			return got;
 		if (in_line && due_passed(&t->now, s.e.due_ns)) {
 			if (full(t, &s.e))
 				return 0;
@@ -480,6 +503,74 @@ choose_undo(struct txn *tx, struct taking *t)
 	return true;
 }
 
+/* --- in the order of the queue ------------------------------------------- */
+
+/* Pick an entry of the view.  For a stream, note the next one of its key. */
+static int
+pick_in_order(struct txn *tx, struct taking *t, const struct entry *e)
+{
+	uint64_t tries = 0, due;
+	struct entry next;
+	int got;
+
+	if (e->count == 1 && note_get(tx, t->g, e->seq, &tries, &due) == -1)
+		return -1;
+	if (pick(tx, t, e, tries) == -1)
+		return -1;
+	if (e->kh == 0 || t->how->single)
+		return 0;
+	got = view_parked(tx, t->g, e->kh, e->seq + 1, &next);
+	if (got == 1 && due_passed(&t->now, next.due_ns))
+		return successors_add(&t->successors, &next);
+	return got == -1 ? -1 : 0;
+}
+
+/* Returns 1 if the take may go on at the cursor, 0 if it ends here, or -1. */
+static int
+take_view_in_order(struct txn *tx, struct taking *t)
+{
+	if (load_heads(tx, t, 0) == -1)
+		return -1;
+	for (;;) {
+		struct head *head = find_earliest_head(t);
+		struct entry e = { .seq = UINT64_MAX };
+
+		if (head != NULL)
+			e = head->e;
+		if (successors_pop(&t->successors, e.seq, &e))
+			head = NULL;
+		if (e.seq > t->own_keys.first_blocked)
+			return 0;
+		if (e.seq == UINT64_MAX)
+			return 1;
+		if (e.count > 1 && shorten(tx->disk, t, &e) == -1)
+			return -1;
+		if (full(t, &e))
+			return 0;
+		if (pick_in_order(tx, t, &e) == -1)
+			return -1;
+		if (head != NULL && advance_head(tx, t, head, &e) == -1)
+			return -1;
+	}
+}
+
+static int
+take_in_order(struct txn *tx, struct taking *t)
+{
+	int got = in_order_awaits_orphans(tx, t->taker, t->group, t->c->holder);
+
+	t->awaits_orphans = got == 1;
+	if (got != 0)
+		return got == -1 ? -1 : 0;
+	successors_release(&t->successors);
+	if (own_keys_begin(tx, &t->own_keys, t->g, t->c->holder) == -1)
+		return -1;
+	got = take_view_in_order(tx, t);
+	if (got == 1)
+		got = take_at_cursor(tx, t);
+	return got == -1 ? -1 : 0;
+}
+
 /* --- whose turn ---------------------------------------------------------- */
 
 /*
@@ -488,18 +579,12 @@ choose_undo(struct txn *tx, struct taking *t)
  * next retry begins after the last one.  Only the first message of a key is
  * ever ready, so no choice here can break the order of a key.
  */
-int
-choose_messages(struct txn *tx, struct taking *t)
+static int
+take_by_turns(struct txn *tx, struct taking *t)
 {
 	struct turn turn = t->taker->turn;
 	bool turns = t->how->fair && turn.retry_from != 0;
 
-	if (t->how->may_give_way && decide_to_give_way(tx, t) == -1)
-		return -1;
-	if (t->gave_way)
-		return 0;
-	if (begin_choosing(tx, t) == -1)
-		return -1;
 	if (turns && turn.untried_first && (take_ready(tx, t, 0, true) == -1 ||
 	    take_from_log(tx, t, true) == -1))
 		return -1;
@@ -512,11 +597,28 @@ choose_messages(struct txn *tx, struct taking *t)
 		turn.retry_from = t->retry_end;
 	}
 	turn.untried_first = t->retry_end != 0;
-	if (t->c->messages == 0)
+	if (t->c->messages > 0)
+		t->taker->turn = turn;
+	return 0;
+}
+
+int
+choose_messages(struct txn *tx, struct taking *t)
+{
+	int rc;
+
+	if (t->how->may_give_way && decide_to_give_way(tx, t) == -1)
+		return -1;
+	if (t->gave_way)
 		return 0;
-	t->taker->turn = turn;
-	if (t->pace.every_ns == 0)
-		return 0;
+	if (begin_choosing(tx, t) == -1)
+		return -1;
+	if (t->how->in_order)
+		rc = take_in_order(tx, t);
+	else
+		rc = take_by_turns(tx, t);
+	if (rc == -1 || t->c->messages == 0 || t->pace.every_ns == 0)
+		return rc;
 	t->pace.next_ns = boot_now_ns() + t->pace.every_ns;
 	return pace_put(tx, t->group, &t->pace);
 }

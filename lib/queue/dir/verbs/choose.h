@@ -5,6 +5,7 @@
 #include "lib/num.h"
 #include "lib/queue/dir/index/attr.h"
 #include "lib/queue/dir/journal/record.h"
+#include "in_order.h"
 #include "verbs.h"
 
 /* One transaction enters or moves at most this many messages in the view. */
@@ -41,6 +42,7 @@ struct taking {
 	bool more;			/* Another transaction may find more. */
 	bool held_back;			/* Only `early` kept a message back. */
 	bool gave_way;			/* A fast stream has the keys. */
+	bool awaits_orphans;		/* See in_order_awaits_orphans(). */
 	bool looked_ahead;		/* taker->ahead has results, too. */
 
 	/* Private to choose.c: */
@@ -53,6 +55,8 @@ struct taking {
 	uint64_t retry_end;		/* After the first retry taken; or 0. */
 	struct head heads[LANES + 1];
 	size_t heads_cnt;
+	struct own_keys own_keys;	/* These two are for in_order. */
+	struct successors successors;
 };
 
 /* Fill t->rows and the claim's extents, and call view_take() for them. */

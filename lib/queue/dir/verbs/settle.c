@@ -57,8 +57,8 @@ dead_record(struct txn *tx, uint32_t group, const struct claim_row *c,
 	const char *why = f->reason != NULL ? f->reason : "";
 	const unsigned char *out = f->output;
 	/* A lease is a try, too, when its holder gives up. */
-	uint64_t tries = c->tries + ((c->flags & (CLAIM_RUN | CLAIM_LEASE)) !=
-	    0);
+	bool tried = claim_has_command(c) || (c->flags & CLAIM_LEASE) != 0;
+	uint64_t tries = c->tries + tried;
 	struct dead_row row = { .pos = c->pos, .end = c->end, .kh = c->kh,
 		.tries = tries, .died_ns = (uint64_t)wall_now_ns(),
 		.status = (uint64_t)(int64_t)f->status };
@@ -243,8 +243,12 @@ let_go(struct queue *q, struct queue_claim *c)
 int
 dir_holder_init(struct queue *q, struct queue_holder *holder)
 {
-	return holder_make(&q->disk, HOLDER_RUN, &holder->id, &holder->fifo_fd,
-	    &holder->lock_fd);
+	if (holder_make(&q->disk, HOLDER_RUN, &holder->id, &holder->fifo_fd,
+	    &holder->lock_fd) == -1)
+		return -1;
+	/* Without this lock, others that keep the order only wait longer. */
+	(void)holder_attend(&q->disk, holder->id, true);
+	return 0;
 }
 
 /* With unsettled messages the FIFO stays: a sweep finds it without a reader. */
@@ -253,6 +257,7 @@ dir_holder_release(struct queue *q, struct queue_holder *holder)
 {
 	if (holder->claims_cnt == 0)
 		holder_end(&q->disk, holder->id, -1);
+	(void)holder_attend(&q->disk, holder->id, false);
 	(void)close(holder->fifo_fd);
 	(void)close(holder->lock_fd);
 }

@@ -50,7 +50,7 @@ claim_record(struct txn *tx, struct taking *t)
 	if (how->max_bytes >= BULK_BYTES)
 		expected_by = mono_after(BULK_NS);
 	c->no = tx->root->next_claim;
-	c->flags = (how->run ? CLAIM_RUN : 0) |
+	c->flags = (how->run && !how->in_order ? CLAIM_RUN : 0) |
 	    (how->at_most_once ? CLAIM_ACKED : 0);
 	if (how->lease_ns > 0) {
 		c->flags |= CLAIM_LEASE;
@@ -66,7 +66,7 @@ claim_record(struct txn *tx, struct taking *t)
 		if (dead_record(tx, t, &x) == -1)
 			return -1;
 	}
-	if (defer_is_possible(tx, &r) && choose_undo(tx, t))
+	if (!how->run && defer_is_possible(tx, &r) && choose_undo(tx, t))
 		return defer_claim(tx, &r, expected_by);
 	return journal_commit_taken(tx);
 }
@@ -155,7 +155,7 @@ find_next_time(struct txn *tx, struct taking *t)
 		*t->again = wall_now_ns() + t->pace.next_ns - boot_now_ns();
 		return 0;
 	}
-	if (t->gave_way) {
+	if (t->gave_way || t->awaits_orphans) {
 		t->taker->paced = true;
 		*t->again = wall_now_ns() + GIVE_WAY_NS;
 		return 0;
@@ -357,6 +357,8 @@ take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
 	}
 	saved = errno;
 	free(t->rows);
+	own_keys_release(&t->own_keys);
+	successors_release(&t->successors);
 	buf_release(&t->doomed);
 	free(t);
 	q->taker.open_claims += claimed && claim->holder == q->disk.holder;

@@ -42,6 +42,8 @@ struct taker {				/* take.c */
 	struct mono give_way_until;	/* See decide_to_give_way(). */
 	uint64_t stalled_at;		/* See wait_for_others(). */
 	struct mono stalled_until;
+	struct mono tell_orphans_at;	/* See in_order_awaits_orphans(). */
+	bool orphans_ended;
 	bool took;			/* dir_take() was called before */
 	bool paced;			/* only the rate held a message back */
 	bool doubted;			/* an index was rebuilt on suspicion */
@@ -90,6 +92,7 @@ int	dir_set(struct queue *q, struct attr_setting setting);
 OP(push); OP(push_abandon); OP(push_commit);		/* push.c */
 OP(push_finish); OP(room); OP(waiting);
 OP(take); OP(settle_and_take); OP(paced);		/* take.c */
+OP(try_again);						/* in_order.c */
 OP(claim_next); OP(skipped);				/* deliver.c */
 OP(settle); OP(settle_each); OP(sync);			/* settle.c */
 OP(receipt); OP(receipts);				/* receipt.c */

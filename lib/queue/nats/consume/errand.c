@@ -104,7 +104,7 @@ count_tries(struct errand *errand)
 {
 	const struct queue_take *how = errand->how;
 
-	if (!how->run || how->at_most_once)
+	if (!how->run || how->at_most_once || how->in_order)
 		return (struct jet_ask){ .cnt = 0 };
 	for (size_t i = 0; i < errand->cnt; i++) {
 		struct jet_held *h = errand->held[i];
@@ -127,6 +127,9 @@ withdraw_tries(struct errand *errand)
 
 		if (h->fate == QUEUE_BACK || h->fate == QUEUE_RETRY_UNCOUNTED) {
 			notes_withdraw(errand->q, h);
+			cnt = i + 1;
+		} else if (h->fate == QUEUE_RETRY && errand->how->in_order) {
+			h->try = TRY_COUNTED;	/* count_tries() has not. */
 			cnt = i + 1;
 		}
 	}

@@ -159,6 +159,24 @@ jet_grip(struct queue *queue, const struct queue_claim *c, uint64_t seq)
 	return taker_grip(jet_of(queue)->taker, h);
 }
 
+int
+jet_try_again(struct queue *queue, const struct queue_claim *c, uint64_t seq,
+    uint32_t tries, int64_t *wait_ns)
+{
+	struct jet_held *h = jet_find_held(c, seq);
+	struct queue_limits limits;
+
+	if (h == NULL)
+		return fail_with(ESTALE);
+	taker_limits(jet_of(queue)->taker, &limits);
+	*wait_ns = limits.paused ? NUM_NS_PER_S : 0;
+	if (!limits.paused) {
+		h->attempt = tries + 1;
+		h->try = TRY_COUNTED;
+	}
+	return 0;
+}
+
 /* --- settling ------------------------------------------------------------ */
 
 /* Returns one block that holds the fate, its output and its reason. */

@@ -9,7 +9,7 @@
 
 JET_OP(create); JET_OP(remove); JET_OP(repair);
 JET_OP(push); JET_OP(room);
-JET_OP(take); JET_OP(claim_next); JET_OP(grip);
+JET_OP(take); JET_OP(claim_next); JET_OP(grip); JET_OP(try_again);
 JET_OP(settle); JET_OP(settle_each);
 JET_OP(receipt); JET_OP(receipts);
 JET_OP(depth); JET_OP(stats); JET_OP(browse); JET_OP(find);

@@ -1,0 +1,250 @@
+/* in_order: see in_order.h. */
+
+#include "in_order.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "lib/array.h"
+#include "lib/num.h"
+#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/index/attr.h"
+#include "lib/queue/dir/index/view.h"
+#include "lib/queue/dir/journal/journal.h"
+#include "settle.h"
+
+#define PAUSE_POLL_NS	(100 * NUM_NS_PER_MS)
+
+/* --- the consumer's own keys --------------------------------------------- */
+
+int
+own_keys_add(struct txn *tx, struct own_keys *keys, uint64_t kh)
+{
+	struct entry parked;
+	int got;
+
+	if (array_room(&keys->hashes, keys->hashes_cnt, &keys->hashes_cap,
+	    sizeof(kh)) == -1)
+		return -1;
+	keys->hashes[keys->hashes_cnt++] = kh;
+	if (keys->group->parked == 0)
+		return 0;
+	got = view_parked(tx, keys->group, kh, 0, &parked);
+	if (got == 1 && parked.seq < keys->first_blocked)
+		keys->first_blocked = parked.seq;
+	return got == -1 ? -1 : 0;
+}
+
+/* This reads all claims of the group, so it is put off until a key blocks. */
+static int
+add_earlier_claims(struct txn *tx, struct own_keys *keys)
+{
+	struct claim_row row;
+	uint64_t seq = 0;
+	int got;
+
+	if (keys->has_earlier_claims)
+		return 0;
+	keys->has_earlier_claims = true;
+	while ((got = claim_next(tx, keys->group->no, seq, &row)) == 1) {
+		if (row.holder == keys->holder && row.kh != 0 &&
+		    own_keys_add(tx, keys, row.kh) == -1)
+			return -1;
+		seq = row.start + 1;
+	}
+	return got;
+}
+
+int
+own_keys_begin(struct txn *tx, struct own_keys *keys,
+    const struct group *group, uint64_t holder)
+{
+	keys->group = group;
+	keys->holder = holder;
+	keys->has_earlier_claims = false;
+	keys->hashes_cnt = 0;
+	keys->first_blocked = UINT64_MAX;
+	if (group->parked == 0)
+		return 0;
+	return add_earlier_claims(tx, keys);
+}
+
+int
+own_keys_has(struct txn *tx, struct own_keys *keys, uint64_t kh)
+{
+	if (add_earlier_claims(tx, keys) == -1)
+		return -1;
+	for (size_t i = 0; i < keys->hashes_cnt; i++)
+		if (keys->hashes[i] == kh)
+			return 1;
+	return 0;
+}
+
+void
+own_keys_release(struct own_keys *keys)
+{
+	free(keys->hashes);
+}
+
+/* --- the successors in a stream ------------------------------------------ */
+
+int
+successors_add(struct successors *list, const struct entry *e)
+{
+	size_t at = list->end;
+
+	if (array_room(&list->entries, list->end, &list->cap, sizeof(*e)) == -1)
+		return -1;
+	for (; at > list->first && list->entries[at - 1].seq > e->seq; at--)
+		list->entries[at] = list->entries[at - 1];
+	list->entries[at] = *e;
+	list->end++;
+	return 0;
+}
+
+bool
+successors_pop(struct successors *list, uint64_t end, struct entry *e)
+{
+	if (list->first == list->end || list->entries[list->first].seq >= end)
+		return false;
+	*e = list->entries[list->first++];
+	return true;
+}
+
+void
+successors_release(struct successors *list)
+{
+	free(list->entries);
+	*list = (struct successors){ .entries = NULL };
+}
+
+/* --- the commands of a dead consumer ------------------------------------- */
+
+static void
+report_long_wait(struct txn *tx, struct taker *taker, uint64_t seq)
+{
+	if (taker->tell_orphans_at.ns == 0)
+		taker->tell_orphans_at = mono_after(NUM_NS_PER_S);
+	if (!mono_passed(taker->tell_orphans_at))
+		return;
+	taker->tell_orphans_at = MONO_NEVER;
+	files_notice(&tx->disk->files, QUEUE_WARNING, "waiting for message %"
+	    PRIu64 ", which a command of a dead consumer still holds; see "
+	    "qctl ls", seq);
+}
+
+int
+in_order_awaits_orphans(struct txn *tx, struct taker *taker, uint32_t group,
+    uint64_t own_holder)
+{
+	uint64_t seq = 0, last_checked = own_holder;
+	struct claim_row row;
+	int got;
+
+	if (taker->orphans_ended)
+		return 0;
+	while ((got = claim_next(tx, group, seq, &row)) == 1) {
+		seq = row.start + 1;
+		if (row.holder == last_checked || !claim_has_command(&row) ||
+		    (row.flags & (CLAIM_RUN | CLAIM_ACKED)) != 0)
+			continue;
+		last_checked = row.holder;
+		got = holder_is_attended(tx->disk, row.holder);
+		if (got == -1)
+			return -1;
+		if (got == 0) {
+			report_long_wait(tx, taker, row.start);
+			return 1;
+		}
+	}
+	taker->orphans_ended = got == 0;
+	return got;
+}
+
+/* --- another try within a claim ------------------------------------------ */
+
+struct retrying {
+	const struct queue_claim *claim;
+	uint64_t seq;
+	uint32_t tries;
+	int64_t *wait_ns;
+};
+
+/* The records of all releases can say this: put it back, and claim it again. */
+static int
+record_tries(struct txn *tx, const struct group *group,
+    const struct claim_row *row, uint64_t tries)
+{
+	struct claimed again = { .start = row->start, .count = 1,
+	    .pos = row->pos, .end = row->end, .kh = row->kh,
+	    .due_ns = due_now(tx->disk).wall, .tries = tries };
+	struct record claim = { .type = J_CLAIM, .group = group->no,
+	    .claim = { .no = row->no, .holder = row->holder },
+	    .rows = &again, .rows_cnt = 1 };
+	struct entry parked;
+	int got = view_parked(tx, group, row->kh, 0, &parked);
+
+	if (got == -1)
+		return -1;
+	/* An earlier dead letter, now requeued, would get the key meanwhile. */
+	if (got == 1 && parked.seq < row->start)
+		return 0;
+	if (journal_add_back(tx, group->no, row->no, false, again.due_ns,
+	    row->start) == -1)
+		return -1;
+	return journal_write(tx, &claim);
+}
+
+static int
+obey_pause_and_rate(struct txn *tx, uint32_t group, int64_t *wait_ns)
+{
+	int64_t now_ns = boot_now_ns();
+	struct pace pace;
+
+	*wait_ns = 0;
+	if (pace_get(tx, group, &pace) == -1)
+		return -1;
+	if (attr_now(tx->disk, ATTR_PAUSED) != 0)
+		*wait_ns = PAUSE_POLL_NS;
+	else if (pace.next_ns > now_ns)
+		*wait_ns = pace.next_ns - now_ns;
+	if (*wait_ns > 0 || pace.every_ns == 0)
+		return 0;
+	pace.next_ns = now_ns + pace.every_ns;
+	return pace_put(tx, group, &pace);
+}
+
+static int
+try_again_fn(struct txn *tx, void *arg)
+{
+	const struct retrying *retry = arg;
+	const struct group *group = group_find(tx, retry->claim->group);
+	struct claim_row row;
+	int got;
+
+	if (group == NULL ||
+	    obey_pause_and_rate(tx, group->no, retry->wait_ns) == -1)
+		return -1;
+	got = settle_row(tx, group->no, retry->claim->no, retry->seq, &row);
+	if (got == -1)
+		return -1;
+	if (got != 1)
+		return 0;
+	if (*retry->wait_ns == 0 && row.tries != retry->tries &&
+	    record_tries(tx, group, &row, retry->tries) == -1)
+		return -1;
+	return 1;
+}
+
+int
+dir_try_again(struct queue *q, const struct queue_claim *c, uint64_t seq,
+    uint32_t tries, int64_t *wait_ns)
+{
+	struct retrying retry = { c, seq, tries, wait_ns };
+	int got = txn_run(q->engine, try_again_fn, &retry);
+
+	if (got == 0)
+		errno = ESTALE;
+	return got == 1 ? 0 : -1;
+}
