@@ -2,6 +2,8 @@
 
 #include "opt.h"
 
+#include <sys/param.h>
+
 #include <err.h>
 #include <fcntl.h>
 #include <getopt.h>
@@ -61,14 +63,26 @@ is_heading(const struct opt *o)
 }
 
 static bool
-taken(const struct opt_set *set, const struct opt *o)
+is_named_by(const char *const *synopses, const struct opt *o)
 {
-	if (is_heading(o))
+	if (synopses == NULL || is_heading(o) || o->help == NULL)
 		return false;
-	for (size_t i = 0; o->help != NULL && set->synopses[i] != NULL; i++)
-		if (names(set->synopses[i], o))
+	for (size_t i = 0; synopses[i] != NULL; i++)
+		if (names(synopses[i], o))
 			return true;
 	return false;
+}
+
+static bool
+is_listed(const struct opt_set *set, const struct opt *o)
+{
+	return is_named_by(set->synopses, o);
+}
+
+static bool
+taken(const struct opt_set *set, const struct opt *o)
+{
+	return is_listed(set, o) || is_named_by(set->unlisted, o);
 }
 
 /* --- what is printed -------------------------------------------------------- */
@@ -144,8 +158,21 @@ option_width(const struct opt *o)
 	    (o->arg == NULL ? 0 : 1 + strlen(o->arg)));
 }
 
+static const char *
+find_help(const struct opt_set *set, const struct opt *o)
+{
+	const struct opt_meaning *row = set->meanings;
+
+	if (row == NULL || set->verb == NULL)
+		return o->help;
+	for (; row->verb != NULL; row++)
+		if (row->id == o->id && strcmp(row->verb, set->verb) == 0)
+			return row->help;
+	return o->help;
+}
+
 static void
-help_line(const struct opt *o, int column)
+help_line(const struct opt_set *set, const struct opt *o, int column)
 {
 	int at = print_option(stdout, o);
 
@@ -154,7 +181,7 @@ help_line(const struct opt *o, int column)
 		at = 0;
 	}
 	printf("%*s", column - at, "");
-	wrapped(stdout, o->help, column, column, plain_len);
+	wrapped(stdout, find_help(set, o), column, column, plain_len);
 }
 
 /* Return the column in which the explanations of the options begin. */
@@ -166,8 +193,8 @@ find_help_column(const struct opt_set *set)
 	for (const struct opt *o = set->options; o->name != NULL; o++) {
 		int needed = option_width(o) + 2;
 
-		if (taken(set, o) && needed > column && needed <= HELP_AT_MAX)
-			column = needed;
+		if (is_listed(set, o) && needed <= HELP_AT_MAX)
+			column = MAX(column, needed);
 	}
 	return column;
 }
@@ -178,7 +205,7 @@ count_options(const struct opt_set *set)
 	size_t cnt = 0;
 
 	for (const struct opt *o = set->options; o->name != NULL; o++)
-		if (taken(set, o))
+		if (is_listed(set, o))
 			cnt++;
 	return cnt;
 }
@@ -206,14 +233,14 @@ print_options(const struct opt_set *set)
 	for (const struct opt *o = set->options; o->name != NULL; o++) {
 		if (grouped && is_heading(o))
 			heading = o->help;
-		if (taken(set, o)) {
+		if (is_listed(set, o)) {
 			print_new_heading(heading, &last);
-			help_line(o, column);
+			help_line(set, o, column);
 		}
 	}
 	print_new_heading(grouped ? others.help : heading, &last);
 	for (const struct opt *o = standard; o->name != NULL; o++)
-		help_line(o, column);
+		help_line(set, o, column);
 }
 
 static _Noreturn void

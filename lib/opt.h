@@ -35,6 +35,13 @@ struct opt {
 #define OPT_HEADING(text)	{ 0, "", NULL, text }
 #define OPT_OTHERS		OPT_HEADING("Other options")
 
+/* The help of an option for one verb, where it differs from the table's. */
+struct opt_meaning {
+	const char *verb;
+	int id;
+	const char *help;
+};
+
 /*
  * A synopsis holds what the manual page shows after the program's name, as in
  * "[-aJ] [-n count] [--force] queue ...".  The options that it names are those
@@ -48,6 +55,9 @@ struct opt_set {
 	const char *verb;		/* The verb that it is for, or NULL. */
 	const char *examples[2];	/* Commands that -h shows, or NULL. */
 	const char *page;		/* The manual page, as in "qpop(1)". */
+	/* These two may be NULL.  Each ends with an entry that is NULL. */
+	const struct opt_meaning *meanings;
+	const char *const *unlisted;	/* Synopses that -h does not show. */
 };
 
 /*

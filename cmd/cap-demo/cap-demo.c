@@ -28,10 +28,8 @@ static const struct opt options[] = {
 	OPT_HEADING("The experiment"),
 	{ 'n', "replicas", "replicas", "count on this many replicas (3)" },
 	{ 'p', "partition", "shape", "cut the network like this (majority)" },
-	{ 'c', "consistency", "level", "use this level: strong or eventual; "
-	    "run: or mix" },
-	{ 'W', "wait", "duration", "run the load this long; get, put: wait at "
-	    "most this long" },
+	{ 'c', "consistency", "level", "use this level: strong or eventual" },
+	{ 'W', "wait", "duration", "run the load this long" },
 	{ 'r', "rate", "rate", "start this many operations a second" },
 	{ 's', "seed", "seed", "choose load and partition with this seed" },
 	{ TIMEOUT, "timeout", "time", "wait at most this long for an "
@@ -65,15 +63,14 @@ static const struct opt options[] = {
 	    "majority" },
 	{ NO_WRITE_BACK, "no-write-back", NULL, "let strong reads return "
 	    "without storing what they saw" },
-	{ SKEW, "skew", "time", "set the clock wrong; run: of one replica, "
-	    "as in n2=+5s" },
+	{ SKEW, "skew", "time", "set the clock of one replica wrong, as in "
+	    "n2=+5s" },
 	{ WEAK_WRITER, "weak-writer", NULL, "let some clients write strong "
 	    "keys with eventual writes" },
 
 	OPT_HEADING("Replicas"),
-	{ 'C', "dir", "dir", "keep the replicas in this directory, or use the "
-	    "net that is there" },
-	{ 'i', "id", "id", "run or ask this replica, such as n2" },
+	{ 'C', "dir", "dir", "keep the replicas in this directory" },
+	{ 'i', "id", "id", "ask this replica, such as n2" },
 	{ SIBLINGS, "siblings", NULL, "keep concurrent writes side by side" },
 	{ MAX_SKEW, "max-skew", "time", "refuse entries whose clock is further "
 	    "ahead (1s)" },
@@ -82,10 +79,26 @@ static const struct opt options[] = {
 	    "can be used" },
 
 	OPT_OTHERS,
-	{ 'q', "quiet", NULL, "run, pacelc, probe: print nothing, only exit "
-	    "with the result; node: do not print \"ready\"" },
+	{ 'q', "quiet", NULL, "print nothing, only exit with the result" },
 	{ 'v', "verbose", NULL, "report more on standard error" },
 	{ 0, NULL, NULL, NULL }
+};
+
+static const struct opt_meaning meanings[] = {
+	{ "run", 'c', "use this level: strong, eventual or mix" },
+	{ "pacelc", 's', "choose the load with this seed" },
+	{ "pacelc", 'W', "run the load this long for each delay" },
+	{ "probe", 'C', "use the net in this directory" },
+	{ "node", 'i', "run this replica, such as n2" },
+	{ "node", 'q', "do not print \"ready\"" },
+	{ "node", SKEW, "set the clock wrong by this much" },
+	{ "get", 'C', "use the replicas in this directory" },
+	{ "get", 'q', "print no warnings" },
+	{ "get", 'W', "wait at most this long" },
+	{ "put", 'C', "use the replicas in this directory" },
+	{ "put", 'q', "print no warnings" },
+	{ "put", 'W', "wait at most this long" },
+	{ NULL, 0, NULL }
 };
 
 struct verb {
@@ -333,7 +346,8 @@ main(int argc, char *argv[])
 		},
 		.page = "cap-demo(1)",
 	};
-	struct opt_set set = { .options = options, .synopses = one };
+	struct opt_set set = { .options = options, .synopses = one,
+	    .meanings = meanings };
 	struct options o = { .replicas = 3, .ready_fd = -1, .wait_ns = -1,
 	    .max_skew_ms = 1000, .timeout_ns = NUM_NS_PER_S };
 	const struct verb *v = &verbs[0];

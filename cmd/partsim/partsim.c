@@ -51,6 +51,8 @@ static const struct opt options[] = {
 	{ 0, NULL, NULL, NULL }
 };
 
+enum { SYNOPSIS_UP, SYNOPSIS_RUN };
+
 static const char *const synopses[] = {
 	"[-C net] up [-Jqv] [-b size] [-f file] [-l log] [-n nodes] [-s seed] "
 	    "[-t trace] [--hosts] [--pcap file] [--private dir] [--ready-fd fd]",
@@ -64,7 +66,7 @@ static const char *const synopses[] = {
 	NULL
 };
 
-static const struct opt_set set = {
+static struct opt_set set = {
 	.options = options,
 	.synopses = synopses,
 	.about = "Stand between the nodes of a distributed system, and break"
@@ -76,6 +78,18 @@ static const struct opt_set set = {
 	},
 	.page = "partsim(1)",
 };
+
+/* From now on, -h and usage errors show only this verb's synopsis. */
+static void
+narrow_help(const char *verb, const char *synopsis, const char *about)
+{
+	static const char *shown[2];
+
+	shown[0] = synopsis;
+	set = (struct opt_set){ .options = options, .synopses = shown,
+	    .about = about, .verb = verb, .page = set.page,
+	    .unlisted = synopses };
+}
 
 static void
 add_private(struct options *o, const char *dir)
@@ -198,6 +212,12 @@ main(int argc, char *argv[])
 	if (argc == 2 && (strcmp(argv[1], "-h") == 0 ||
 	    strcmp(argv[1], "--help") == 0) && help_verb(job))
 		return EX_OK;
+	if (strcmp(job, "up") == 0)
+		narrow_help(job, synopses[SYNOPSIS_UP],
+		    "Run a net until it is told to quit.");
+	if (strcmp(job, "run") == 0)
+		narrow_help(job, synopses[SYNOPSIS_RUN],
+		    "Run a net for as long as the command runs.");
 	if (strcmp(job, "up") == 0 || strcmp(job, "run") == 0 ||
 	    strcmp(job, "exec") == 0 || strcmp(job, "start") == 0 ||
 	    strcmp(job, "disk") == 0) {

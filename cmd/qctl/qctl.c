@@ -288,6 +288,33 @@ named(const struct verb *v, char *words[])
 	    0;
 }
 
+/* "qctl dead -h" and "qctl group -h" show the verbs that begin that way. */
+static void
+answer_family_help(int argc, char *argv[])
+{
+	const char *synopses[VERBS_CNT + 1] = { NULL };
+	struct opt_set set = { .options = options, .synopses = synopses };
+	size_t cnt = 0;
+
+	if (argc != 2 ||
+	    (strcmp(argv[1], "-h") != 0 && strcmp(argv[1], "--help") != 0))
+		return;
+	if (strcmp(argv[0], "dead") == 0)
+		set.page = "qctl-dead(1)";
+	else if (strcmp(argv[0], "group") == 0)
+		set.page = "qctl-group(1)";
+	else
+		return;
+	for (size_t i = 0; i < VERBS_CNT; i++) {
+		const char *synopsis = verbs[i].synopses[0];
+
+		if (strncmp(synopsis, argv[0], strlen(argv[0])) == 0)
+			synopses[cnt++] = synopsis;
+	}
+	optind = 0;
+	(void)opt_next(&set, argc, argv);
+}
+
 static const struct verb *
 find(char *words[], int *cnt)
 {
@@ -338,6 +365,7 @@ main(int argc, char *argv[])
 	argv += optind;
 	if (argc == 0)
 		opt_usage_because(&top, "name a verb, as in: qctl ls jobs");
+	answer_family_help(argc, argv);
 	v = find(argv, &cnt);
 	(void)snprintf(words, sizeof(words), "%s%s%s", argv[0], cnt == 1 ? "" :
 	    " ", cnt == 1 ? "" : argv[1]);

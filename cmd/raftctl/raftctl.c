@@ -33,23 +33,19 @@ static const struct opt options[] = {
 	OPT_HEADING("The cluster"),
 	{ 'C', "dir", "dir", "use the cluster in this directory, or at these "
 	    "addresses: tcp:HOST:PORT,... or tls:HOST:PORT,..." },
-	{ 'W', "wait", "wait",
-	    "try each request, or wait for a lock, this long (5s)" },
+	{ 'W', "wait", "wait", "try each request this long (5s)" },
 	{ 'c', "consistency", "consistency", "read linear (the default), "
 	    "leader or stale" },
 	{ 'i', "id", "id", "ask only this node" },
 
 	OPT_HEADING("Conditions and limits"),
-	{ 't', "ttl", "ttl", "delete the key after this time; free the lock "
-	    "this long after its holder died (10s)" },
+	{ 't', "ttl", "ttl", "delete the key after this time" },
 	{ 'a', "absent", NULL, "write only if the key does not exist" },
 	{ 'o', "old", "old", "write only if the key has this value" },
-	{ 'r', "rev", "rev", "write only at this revision; start at this "
-	    "revision or record" },
+	{ 'r', "rev", "rev", "write only at this revision" },
 	{ 'F', "fence", "fence", "write only while the lock NAME is held with "
 	    "TOKEN: NAME:TOKEN" },
-	{ 'n', "count", "count", "print at most count entries; for init, the "
-	    "number of nodes" },
+	{ 'n', "count", "count", "print at most count entries" },
 	{ 'f', "follow", NULL, "keep running and print new records" },
 
 	OPT_HEADING("Locks"),
@@ -61,8 +57,7 @@ static const struct opt options[] = {
 
 	OPT_HEADING("Output and input"),
 	{ 'J', "json", NULL, "print JSON, one object a line" },
-	{ 'l', "long", NULL, "print revisions or numbers too, and values in a "
-	    "list" },
+	{ 'l', "long", NULL, "print the revision too" },
 	{ '0', "null", NULL, "end records with NUL, not with a newline" },
 	{ 'd', "delimiter", "delim", "end records with this byte" },
 	{ 'L', "length", NULL, "put the length before each record, as 32 bits, "
@@ -96,6 +91,28 @@ static const struct opt options[] = {
 	{ 0, NULL, NULL, NULL }
 };
 
+#define LEASE_HELP	"free the lock this long after its holder died (10s)"
+
+static const struct opt_meaning meanings[] = {
+	{ "del", 'o', "delete only if the key has this value" },
+	{ "del", 'r', "delete only at this revision" },
+	{ "list", 'l', "print revisions and values too" },
+	{ "watch", 'n', "exit after this many changes or runs" },
+	{ "watch", 'r', "start at this revision" },
+	{ "lock", 't', LEASE_HELP },
+	{ "lock", 'W', "wait this long for the lock (5s)" },
+	{ "elect", 't', LEASE_HELP },
+	{ "elect", 'W', "wait this long to be elected (5s)" },
+	{ "tail", 'l', "print the number of each record too" },
+	{ "tail", 'r', "start at this record" },
+	{ "init", 'C', "create the cluster in this directory" },
+	{ "init", 'n', "create this many nodes" },
+	{ "recover", 'C', "use the cluster in this directory" },
+	{ NULL, 0, NULL }
+};
+
+/* Every verb accepts ANY_VERB.  One that asks no node needs only LOCAL_VERB. */
+#define LOCAL_VERB	"[-q] [-C dir] verb [arg ...]"
 #define ANY_VERB	"[-qv] [-C dir] [-c consistency] [-i id] [-W wait] " \
 	"[--password-file file] [--tls-ca file] [--tls-cert file] [--tls-key file] " \
 	"[--user name] verb [arg ...]"
@@ -179,6 +196,8 @@ static struct opt_set set = {
 		"raftctl -C cluster lock backup tar -cf backup.tar data",
 	},
 	.page = "raftctl(1)",
+	.meanings = meanings,
+	.unlisted = (const char *const[]){ ANY_VERB, NULL },
 };
 
 static void
@@ -188,14 +207,16 @@ use_verb(const struct verb *v)
 
 	for (i = 0; v->forms[i] != NULL; i++)
 		synopses[i] = v->forms[i];
-	synopses[i] = ANY_VERB;
+	synopses[i] = v->needs_nodes ? ANY_VERB : LOCAL_VERB;
 	set.about = v->about;
 	set.more = NULL;
 	set.verb = v->name;
 	memset(set.examples, 0, sizeof(set.examples));
 	if (v->fn == ctl_lock || v->fn == ctl_unlock || v->fn == ctl_elect)
 		set.page = "raftctl-lock(1)";
-	else if (v->fn == ctl_member)
+	else if (v->fn == ctl_init || v->fn == ctl_member ||
+	    v->fn == ctl_transfer || v->fn == ctl_snapshot ||
+	    v->fn == ctl_recover)
 		set.page = "raftctl-member(1)";
 }
 

@@ -11,7 +11,7 @@
 
 #define SLOTS_MAX	56U
 #define LABELS_WIDTH	20U	/* A row has this much beside its slots. */
-#define CHART_MAX	((SIDES * LEVELS + 2) * PROGRESS_TEXT_MAX)
+#define CHART_MAX	((size_t)(SIDES * LEVELS + 2) * PROGRESS_TEXT_MAX)
 
 /* The next slot: # all answered, + some, . none, blank nothing asked. */
 static char
