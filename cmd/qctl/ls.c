@@ -21,6 +21,7 @@
 #include "lib/column.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/quote.h"
 #include "lib/utf8.h"
 
 #define BEGINNING	80U		/* bytes of a message, at least */
@@ -238,7 +239,7 @@ qctl_ls(const struct options *o, int argc, char *argv[])
 	queue_limits(l.q, &limits);
 	if (limits.paused)
 		warnx("%s: the queue is paused; \"qctl set %s paused=no\" "
-		    "resumes it", l.path, l.path);
+		    "resumes it", l.path, quote_path(l.path));
 	buf_release(&l.line);
 	status = walk_status(&w);
 	walk_release(&w);

@@ -25,6 +25,7 @@
 #include "lib/num.h"
 #include "lib/progress.h"
 #include "lib/qcli/say.h"
+#include "lib/quote.h"
 
 #define QUIET_NS	NUM_NS_PER_S	/* A shorter wait is not reported. */
 #define REDRAW_NS	(NUM_NS_PER_S / 5)
@@ -351,8 +352,9 @@ report_rest(const struct end *from)
 			    from->path, group->name, group->depth);
 		if (group->dead > 0)
 			warnx("%s: dead letters that stay in group %s: %" PRIu64
-			    "; qctl dead ls lists them", from->path,
-			    group->name, group->dead);
+			    "; see \"qctl dead ls -g %s %s\"", from->path,
+			    group->name, group->dead, group->name,
+			    quote_path(from->path));
 		if (group->depth + group->dead > 0)
 			status = EX_NO;
 	}

@@ -12,6 +12,7 @@
 
 #include "lib/num.h"
 #include "lib/queue/admin.h"
+#include "lib/quote.h"
 #include "qpop.h"
 
 #define LOOK_MAX	1000U		/* messages, for one that is delayed */
@@ -88,7 +89,7 @@ empty_tell(struct queue *q, const struct options *o, int64_t again_ns)
 	queue_limits(q, &limits);
 	if (limits.paused) {
 		warnx("%s: nothing to take: it is paused; \"qctl set %s "
-		    "paused=no\" goes on", o->path, o->path);
+		    "paused=no\" goes on", o->path, quote_path(o->path));
 		return;
 	}
 	if (queue_stats(q, &st) == -1)

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/queue/queue.h"
+#include "lib/quote.h"
 
 int
 queue_warn(const char *path, const char *what)
@@ -59,5 +60,5 @@ queue_warn_dead(const char *path, const char *group, uint64_t cnt)
 	if (strcmp(group, "main") != 0)
 		(void)snprintf(option, sizeof(option), "-g %s ", group);
 	warnx("%s: %" PRIu64 " %s; see \"qctl dead ls %s%s\"", path, cnt, noun,
-	    option, path);
+	    option, quote_path(path));
 }
