@@ -43,28 +43,47 @@ is_option(const struct opt_set *set, const char *word)
 	return true;
 }
 
+/* Returns NULL if there is none. */
+static const char *
+find_option(const struct opt_set *set, char *const words[])
+{
+	for (; *words != NULL; words++)
+		if (is_option(set, *words))
+			return *words;
+	return NULL;
+}
+
+static void
+check_ignored_input(const struct opt_set *set, char *const messages[])
+{
+	const char *option = find_option(set, messages);
+
+	if (option != NULL)
+		warnx("%s is not read as an option but stored as a message, "
+		    "and standard input is ignored; options go first", option);
+	else if (strcmp(messages[0], "-") == 0 && isatty(STDERR_FILENO))
+		warnx("- is stored as a message; leave it out to read standard "
+		    "input");
+}
+
 void
 surprise_check_operands(const struct opt_set *set, char *const operands[])
 {
-	char *const *before = operands - 1;
+	char *const *before = operands - 1, *const *messages = operands + 1;
+	const char *option;
 
-	if (operands[1] == NULL || strcmp(*before, "--") == 0)
+	if (messages[0] == NULL || strcmp(*before, "--") == 0)
 		return;
-	if (!is_input_redirected()) {
-		opt_hint(set, operands);
-		return;
-	}
-	for (size_t i = 1; operands[i] != NULL; i++) {
-		if (!is_option(set, operands[i]))
-			continue;
-		warnx("%s is not read as an option but stored as a message, "
-		    "and standard input is ignored; options go first",
-		    operands[i]);
+	if (is_input_redirected()) {
+		check_ignored_input(set, messages);
 		return;
 	}
-	if (strcmp(operands[1], "-") == 0 && isatty(STDERR_FILENO))
-		warnx("- is stored as a message; leave it out to read standard "
-		    "input");
+	/* A script's "$message" may be anything: only a terminal is told. */
+	opt_hint(set, operands);
+	option = find_option(set, messages + 1);
+	if (option != NULL && strcmp(messages[0], "--") != 0)
+		warnx("%s is not read as an option but stored as a message; "
+		    "options go first", option);
 }
 
 static bool

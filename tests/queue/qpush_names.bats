@@ -137,3 +137,14 @@ refuses() {
 	qctl purge -q q
 	refuses 'more ids than the queue remembers \(2\)' 3 'x 1\nx 2\nx 3\nx' -I 2
 }
+
+@test "warnings: an option after a message is reported in a script too" {
+	run -0 qpush jobs hello -D 10m </dev/null
+	assert_match "$stderr" '^qpush: -D is not read as an option.*first$'
+	assert_eq "$(qpop -a jobs | xargs)" 'hello -D 10m'
+	for words in '-q q a -D' '-- q a -D' 'q -- a -D' 'q a -0.5'; do
+		# shellcheck disable=SC2086
+		run -0 qpush $words </dev/null
+		assert_eq "$stderr" ''
+	done
+}
