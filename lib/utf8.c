@@ -2,9 +2,6 @@
 
 #include "utf8.h"
 
-#include <stdint.h>
-#include <string.h>
-
 size_t
 utf8_next(const void *data, size_t len)
 {
@@ -31,21 +28,4 @@ utf8_next(const void *data, size_t len)
 		if (p[i] < low || p[i] > high)
 			return 0;
 	return size;
-}
-
-bool
-utf8_text(const void *data, size_t len)
-{
-	const unsigned char *p = data, *end = p + len;
-	size_t n = 1;
-
-	for (; p < end && n > 0; p += n) {
-		uint64_t eight = UINT64_MAX;
-
-		if (end - p >= 8)
-			memcpy(&eight, p, 8);
-		n = (eight & UINT64_C(0x8080808080808080)) == 0 ? 8 :
-		    utf8_next(p, (size_t)(end - p));
-	}
-	return n > 0;
 }

@@ -7,13 +7,9 @@
 #ifndef LIB_UTF8_H
 #define LIB_UTF8_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Bytes of the character at data, of which there is one; 0: it is none. */
 size_t	utf8_next(const void *data, size_t len);
-
-/* Is there nothing but whole characters?  A NUL is one, too. */
-bool	utf8_text(const void *data, size_t len);
 
 #endif /* LIB_UTF8_H */

@@ -17,6 +17,16 @@
 #include "lib/utf8.h"
 #include "fuzz.h"
 
+static bool
+is_utf8(const void *data, size_t len)
+{
+	size_t size = 1;
+
+	for (size_t at = 0; at < len && size > 0; at += size)
+		size = utf8_next((const char *)data + at, len - at);
+	return size > 0;
+}
+
 #define COMPACT	(JSON_C_TO_STRING_PLAIN | JSON_C_TO_STRING_NOSLASHESCAPE)
 
 static void compare_value(const struct json_value *ours,
@@ -139,7 +149,7 @@ read_output_of_json_c(struct json_object *theirs)
 	if (json_parse(text, strlen(text), &ours, &why) == 0)
 		compare_value(&ours, theirs);
 	else
-		must(!utf8_text(text, strlen(text)) ||
+		must(!is_utf8(text, strlen(text)) ||
 		    strstr(why, "too deep") != NULL);
 	free(text);
 }
@@ -157,7 +167,7 @@ compare_readers(const char *text, size_t len)
 	theirs = json_tokener_parse_ex(tokener, terminated, -1);
 	if (json_parse(text, len, &ours, &why) == 0) {
 		must(json_tokener_get_error(tokener) == json_tokener_success);
-		must(utf8_text(text, len));
+		must(is_utf8(text, len));
 		compare_value(&ours, theirs);
 	} else {
 		must(why != NULL);
@@ -189,7 +199,7 @@ compare_writers(const char *data, size_t len)
 	    names, pair, 2, &why) == 0);
 	must(json_pair_to_bytes(pair, &scratch, &back, &back_len, &why) == 0);
 	compare_bytes(back, back_len, data, len);
-	if (utf8_text(data, len))
+	if (is_utf8(data, len))
 		compare_bytes(pair[0].text, pair[0].len, quoted + 1,
 		    strlen(quoted) - 2);
 	json_object_put(theirs);

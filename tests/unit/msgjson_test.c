@@ -150,7 +150,7 @@ test_default_id(void)
 static void
 test_utf8(void)
 {
-	static const char *const good[] = { "", "a", "\xc2\x80", "\xdf\xbf",
+	static const char *const good[] = { "a", "\xc2\x80", "\xdf\xbf",
 	    "\xe0\xa0\x80", "\xed\x9f\xbf", "\xee\x80\x80", "\xef\xbf\xbf",
 	    "\xf0\x90\x80\x80", "\xf4\x8f\xbf\xbf" };
 	static const char *const bad[] = { "\x80", "\xc0\x80", "\xc1\xbf",
@@ -159,10 +159,11 @@ test_utf8(void)
 	    "\xf5\x80\x80\x80", "\xff" };
 
 	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
-		ok(utf8_text(good[i], strlen(good[i])), "utf8: good %zu", i);
+		ok(utf8_next(good[i], strlen(good[i])) == strlen(good[i]),
+		    "utf8: good %zu", i);
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-		ok(!utf8_text(bad[i], strlen(bad[i])), "utf8: bad %zu", i);
-	ok(utf8_text("\0", 1), "utf8: a NUL is text");
+		ok(utf8_next(bad[i], strlen(bad[i])) == 0, "utf8: bad %zu", i);
+	ok(utf8_next("\0", 1) == 1, "utf8: a NUL is text");
 }
 
 static void
