@@ -28,3 +28,10 @@ setup() {
 	TMPDIR=$PWD run -0 "$REPO/tests/released/check-a312f99.sh" "$DSUTILS_BIN"
 	assert_match "$output" '[0-9]{3} checks, 0 failed'
 }
+
+@test "released: what 1f7ee99 added still holds" {
+	with_nats || skip 'built without libnats'
+	PATH=$PATH:$("$REPO/tests/support/peers.sh" nats-server)
+	TMPDIR=$PWD run -0 "$REPO/tests/released/check-1f7ee99.sh" "$DSUTILS_BIN"
+	assert_match "$output" '[0-9]{3} checks, 0 failed'
+}
