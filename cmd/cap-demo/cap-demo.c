@@ -93,10 +93,10 @@ static const struct opt_meaning meanings[] = {
 	{ "node", 'q', "do not print \"ready\"" },
 	{ "node", SKEW, "set the clock wrong by this much" },
 	{ "get", 'C', "use the replicas in this directory" },
-	{ "get", 'q', "print no warnings" },
+	{ "get", 'q', "change nothing; every verb accepts it" },
 	{ "get", 'W', "wait at most this long" },
 	{ "put", 'C', "use the replicas in this directory" },
-	{ "put", 'q', "print no warnings" },
+	{ "put", 'q', "change nothing; every verb accepts it" },
 	{ "put", 'W', "wait at most this long" },
 	{ NULL, 0, NULL }
 };

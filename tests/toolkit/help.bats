@@ -36,6 +36,42 @@ refused() {
 	[[ $output != *'Breaking an assumption:'* ]]
 }
 
+# Print "PROG VERB" for the verbs of all programs.  partsim.bats has those that
+# a running net obeys.
+list_verbs() {
+	local prog
+	for prog in qctl raftctl cap-demo lincheck; do
+		"$prog" -h | sed -En "/^Verbs/,/^\$/ \
+		    s/^  ([a-z]+( [a-z]+)?) +[A-Z].*/$prog \\1/p"
+	done
+	printf '%s\n' 'partsim '{up,run,start,exec,disk} 'qctl '{dead,group}
+}
+
+@test "-h: a verb shows its own usage, its options, and the page that has it" {
+	need_programs qctl raftctl cap-demo lincheck partsim
+	local prog verb page option
+	list_verbs >verbs
+	assert_eq "$(cut -d ' ' -f 1 verbs | sort -u | wc -l)" 5
+	while read -r prog verb; do
+		# shellcheck disable=SC2086
+		"$prog" $verb -h >help
+		assert_eq "$(grep -E "^(usage:| {6}) $prog " help |
+		    grep -vE "[ []$verb\b|^ +raftctl \[-q")" '' "$prog $verb"
+		page=$(sed -En 's/^See ([a-z-]+)\((.)\)\.$/\1.\2/p' help)
+		grep -qE "\b(Cm|Ic|Nm $prog) $verb\b" "$REPO/man/$page" ||
+		    assert_eq "$page" "a page with $prog $verb"
+	done <verbs
+	run -0 raftctl init -h
+	assert_match "$output" '--count count +create this many nodes'
+	for option in --user --tls-ca --consistency; do
+		[[ $output != *$option* ]]
+	done
+	run -0 partsim run -h
+	[[ $output != *--output* && $output != *--ready-fd* ]]
+	# An option that is not shown is accepted all the same.
+	raftctl -C cluster --user ann -W 1s init -n 1
+}
+
 @test "-h: the examples of the queue's programs work as printed" {
 	{ examples_of qctl; examples_of qpush; examples_of qdepth; } >examples
 	examples_of qpop | head -n 1 >>examples
