@@ -317,6 +317,13 @@ gate_no_bare_sleep() {
 	    "${bats[@]}" tests/support/*.bash
 }
 
+# A test goes on if the first half of "[ a ] && [ b ]" fails, as with set -e.
+gate_assertions_can_fail() {
+	local check='(\[\[?|test|grep|cmp|diff|assert_[a-z]+) '
+	! grep -nE "^[[:space:]]*$check.* && $check" "${bats[@]}" |
+	    grep -vE '\|\||; (then|do)|&&$'
+}
+
 # Print the titles of a file's tests that are not slow.
 titles_not_slow() {
 	sed -n '/^# bats file_tags=.*slow/q; /^# bats test_tags=.*slow/,/^@test/d

@@ -238,7 +238,8 @@ load ../support/terminal
 @test "cap-demo run -C: the directory is kept, -v tells what happens" {
 	run cap-demo -q -v -C kept -s 16 -W 1s
 	assert_match "$status" '^[02]$'		# a short run may show too little
-	[ -s kept/n1/data/log ] && [ -s kept/n3/data/log ]
+	[ -s kept/n1/data/log ]
+	[ -s kept/n3/data/log ]
 	assert_match "$stderr" 'partition majority'
 	[ ! -e kept/control ]
 }

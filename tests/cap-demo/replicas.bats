@@ -15,7 +15,8 @@ was_reset() { [[ $(partsim status n1 n2) == *limit-bytes:12288\([1-9]* ]]; }
 refused_at_once() {
 	local rc=0
 	put -W 300ms k v >/dev/null 2>err || rc=$?
-	[ $rc -eq 69 ] && grep -q 'no majority in sight' err
+	[ $rc -eq 69 ] || return
+	grep -q 'no majority in sight' err
 }
 
 @test "cap-demo node: what one replica took, all tell" {
@@ -273,7 +274,8 @@ refused_at_once() {
 	assert_eq "$(cat "$spawn_out")" '' 'stdout with -q'
 	kill -TERM "$spawned"
 	wait_status 0
-	[ ! -e d/n1/client ] && [ ! -e d/n1/store ]
+	[ ! -e d/n1/client ]
+	[ ! -e d/n1/store ]
 	spawn_ready cap-demo node -C d -i 1 -n 1
 	# bats has INT ignored in the background, and that is inherited.
 	kill -HUP "$spawned"

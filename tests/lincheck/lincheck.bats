@@ -432,7 +432,8 @@ tangled() {
 	assert_eq "${lines[0]}" not-linearizable
 	n=$(sed -nE 's/^([0-9]+) of 20012 operations show it, whatever the value was before:/\1/p' \
 	    <<<"$output")
-	[ "$n" -gt 1 ] && [ "$n" -lt 40 ]
+	[ "$n" -gt 1 ]
+	[ "$n" -lt 40 ]
 	assert_match "$output" 'the longest order places [0-9]+ of them, after a write of [0-4]: '
 	# These few alone have none, whatever was written before.
 	sed -nE 's/^  line ([0-9]+): .*\[.*\]( .*)?$/\1/p' <<<"$output" |

@@ -684,7 +684,8 @@ at_random() {
 	sort told | comm -23 - came >lost
 	sort refused | comm -12 - came >stored
 	head lost stored
-	[ ! -s lost ] && [ ! -s stored ]
+	[ ! -s lost ]
+	[ ! -s stored ]
 }
 
 # bats test_tags=slow

@@ -682,7 +682,8 @@ C
 	seq 100000 >lines
 	run -0 syncs sh -c 'cat lines | qpush q'
 	# 100,000 lines in batches of a megabyte or so: a handful.
-	[ "$output" -ge 1 ] && [ "$output" -le 40 ]
+	[ "$output" -ge 1 ]
+	[ "$output" -le 40 ]
 }
 
 # Not on NATS: the disk is the server's.
@@ -721,7 +722,8 @@ C
 	calls=$(awk '$NF ~ /^f(data)?sync$/ { n += $4 } END { print n + 0 }' \
 	    counts)
 	echo "flushes of 128 pushes: $calls"
-	[ "$calls" -ge 1 ] && [ "$calls" -lt 110 ]
+	[ "$calls" -ge 1 ]
+	[ "$calls" -lt 110 ]
 }
 
 # Not on NATS: a million messages, or nearly, take a server too long.

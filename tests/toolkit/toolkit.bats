@@ -335,7 +335,8 @@ plain_prove() {
 	# Commands get one that works in its place.
 	run -0 sh -c 'qpop q sh -c "cat; echo x && touch ran" >&- 2>&-'
 	run -0 sh -c 'partsim -C net run -n 2 sh -c "cat; echo x && touch ran2" <&- >&-'
-	[ -e ran ] && [ -e ran2 ]
+	[ -e ran ]
+	[ -e ran2 ]
 }
 
 # Else the next file that is opened gets its number: a log, or a lock.
