@@ -6,39 +6,28 @@
 #include "lib/json.h"
 #include "qpush.h"
 
-/* Return why the value can be no key or id, or NULL. */
-static const char *
-describe_misfit(enum json_kind kind)
-{
-	switch (kind) {
-	case JSON_ABSENT:
-		return "is missing";
-	case JSON_NULL:
-		return "is null";
-	case JSON_STRING: case JSON_INTEGER: case JSON_REAL:
-		return NULL;
-	default:
-		return "is neither a string nor a number";
-	}
-}
-
 /* value is the member that the first name of the path selects. */
 static int
 follow_path(const struct maker *m, const struct field *field,
-    struct json_value *value, struct part *part, struct failure *f)
+    const struct json_value *value, struct field_value *part, struct failure *f)
 {
 	const char *misfit;
 
-	for (size_t i = 1; i < field->depth; i++)
-		*value = json_find_member(value, field->path[i]);
-	misfit = describe_misfit(value->kind);
-	if (misfit != NULL)
-		return fail_record(f, m, "the member %s %s", field->typed,
-		    misfit);
-	part->at = (const void *)json_to_bytes(value, &part->text, &part->len);
-	if (part->at == NULL)
-		return fail_errno(f, "JSON", errno);
-	return 0;
+	switch (field_pick_member(field, value, part)) {
+	case FIELD_FOUND:
+		return 0;
+	case FIELD_NO_MEMORY:
+		return fail_errno(f, "JSON", ENOMEM);
+	case FIELD_MISSING:
+		misfit = "is missing";
+		break;
+	case FIELD_NULL:
+		misfit = "is null";
+		break;
+	default:
+		misfit = "is neither a string nor a number";
+	}
+	return fail_record(f, m, "the member %s %s", field->typed, misfit);
 }
 
 static const char *
@@ -72,12 +61,9 @@ member_take(struct maker *m, const char *text, size_t len, struct failure *f)
 	if (json_parse_object(text, len, names, values, count, &why) == -1)
 		return fail_record(f, m, "bad JSON: %s%s", why,
 		    suggest_conversion(text, len));
-	if (id->kind == FIELD_MEMBER) {
-		struct json_value value = values[count - 1];
-
-		if (follow_path(m, id, &value, &m->id, f) == -1)
-			return -1;
-	}
+	if (id->kind == FIELD_MEMBER &&
+	    follow_path(m, id, &values[count - 1], &m->id, f) == -1)
+		return -1;
 	if (key->kind == FIELD_MEMBER)
 		return follow_path(m, key, &values[0], &m->key, f);
 	return 0;

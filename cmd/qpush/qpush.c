@@ -113,6 +113,15 @@ name_option(int letter)
 }
 
 static void
+field_option(struct field *field)
+{
+	const char *problem = field_parse(field, optarg);
+
+	if (problem != NULL)
+		opt_refuse("%s", problem);
+}
+
+static void
 delay_option(struct options *o)
 {
 	if (num_duration(optarg, &o->delay_ns) == 0)
@@ -137,13 +146,13 @@ one_option(struct options *o, int ch)
 		delay_option(o);
 		break;
 	case 'F':
-		selector_parse(&o->key_field, optarg);
+		field_option(&o->key_field);
 		break;
 	case 'i':
 		o->id = name_option(ch);
 		break;
 	case 'I':
-		selector_parse(&o->id_field, optarg);
+		field_option(&o->id_field);
 		break;
 	case 'J':
 		o->json = true;

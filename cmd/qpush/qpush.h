@@ -20,6 +20,7 @@
 
 #include "cmd/qpush/table/table.h"
 #include "lib/buf.h"
+#include "lib/field/field.h"
 #include "lib/frame.h"
 #include "lib/opt.h"
 #include "lib/qcli/msgjson.h"
@@ -27,23 +28,6 @@
 
 #define BATCH_BYTES	(UINT32_C(1) << 20)	/* of a batch, more or less */
 #define BATCHES_MAX	8		/* that gather while the disk is busy */
-
-#define SELECTOR_MAX	1024
-#define MEMBER_DEPTH_MAX 32
-
-enum field_kind { FIELD_NONE, FIELD_NUMBER, FIELD_COLUMN, FIELD_MEMBER };
-
-/* The part of a record that -F or -I selects. */
-struct field {
-	enum field_kind kind;
-	const char *typed;		/* The argument of the option. */
-	uint64_t number;		/* It counts from 1; 0 for a name. */
-	bool blanks;			/* Runs of blanks separate fields. */
-	unsigned char sep;		/* For a column, 0 means any. */
-	char name[SELECTOR_MAX];	/* The column, or the bytes of path. */
-	const char *path[MEMBER_DEPTH_MAX];
-	size_t depth;
-};
 
 struct options {
 	struct frame how;
@@ -80,11 +64,6 @@ reads_lines(const struct options *o)
 	return o->how.kind == FRAME_DELIM && o->how.delim == '\n';
 }
 
-/* --- selector.c ------------------------------------------------------ */
-
-/* Read the argument of -F or -I, or end the program. */
-void	selector_parse(struct field *field, const char *text);
-
 /* --- fail.c ---------------------------------------------------------- */
 
 /* Why it ends early; status 0: it does not. */
@@ -119,12 +98,6 @@ int	qpush_end_by_sigpipe(void);
 
 /* --- record.c: from a record to a message ---------------------------- */
 
-struct part {				/* of a record: its key or its id */
-	const unsigned char *at;
-	size_t len;
-	struct buf text;		/* of one that had quotes in it */
-};
-
 /* These are the places of -F and -I among the names of a table. */
 enum { COLUMN_OF_KEY, COLUMN_OF_ID };
 
@@ -135,7 +108,7 @@ struct maker {
 	struct table table;
 	bool told_header_again;
 	uint64_t line;			/* The record at hand begins in it. */
-	struct part key, id;		/* of the last record */
+	struct field_value key, id;	/* of the last record */
 	uint64_t held;			/* empty lines; perhaps the last ones */
 	size_t held_len;		/* 0, or 1 for a carriage return */
 	uint64_t records;		/* made so far */
@@ -163,15 +136,15 @@ void	maker_release(struct maker *m);
 
 /* The field of a record; -1: there is none, or its quotes do not close. */
 int	field_take(const struct maker *m, const struct field *field,
-	    const void *data, size_t len, struct part *part,
+	    const void *data, size_t len, struct field_value *part,
 	    struct failure *f);
 /* Use the text of a cell as the key or id. */
-int	field_from_cell(struct cell *cell, struct part *part,
+int	field_from_cell(struct cell *cell, struct field_value *part,
 	    struct failure *f);
 /* The key before the delimiter of -K: 1, and *rest is where the payload begins; 0
  * there is no key; -1. */
 int	field_split(const struct maker *m, const void *data, size_t len,
-	    struct part *part, size_t *rest, struct failure *f);
+	    struct field_value *part, size_t *rest, struct failure *f);
 
 /* --- member.c: keys and ids in JSON ---------------------------------- */
 

@@ -86,7 +86,7 @@ take_field(struct maker *m, int which, const void *data, size_t len,
 {
 	const struct field *field = &m->o->key_field;
 	struct cell *cell = &m->table.cells[which];
-	struct part *part = &m->key;
+	struct field_value *part = &m->key;
 
 	if (which == COLUMN_OF_ID) {
 		field = &m->o->id_field;

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <wctype.h>
 
+#include "lib/field/cell.h"
 #include "lib/utf8.h"
-#include "cell.h"
 
 enum likeness { DIFFERENT, SAME_BUT_CASE, SAME };
 

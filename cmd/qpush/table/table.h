@@ -1,7 +1,7 @@
 /*
  * table: the rows of a table with a header, as spreadsheets save it.
  *
- * Source:  qpush(1), "Tables"; cell.h for quotes.
+ * Source:  qpush(1), "Tables"; lib/field/cell.h for quotes.
  * Memory:  Rows and cells point into the caller's data.
  */
 #ifndef CMD_QPUSH_TABLE_TABLE_H
@@ -12,8 +12,8 @@
 #include <stdint.h>
 
 #include "lib/buf.h"
+#include "lib/field/cell.h"
 #include "lib/frame.h"
-#include "cell.h"
 #include "header.h"
 
 #define TABLE_LEADING_MAX	30	/* The header is among so many rows. */

@@ -1,15 +1,15 @@
-/* selector: the argument of -F and -I: a number, a column or a member. */
+/* selector: how a user names a field: by number, column or member. */
 
 #include <ctype.h>
 #include <string.h>
 
 #include "lib/num.h"
-#include "qpush.h"
+#include "field.h"
 
 #define FIELD_MAX	65535U
 
 /* Split a path such as .event."trace.id" into its names. */
-static void
+static const char *
 parse_member(struct field *field)
 {
 	char *at = field->name;
@@ -23,20 +23,21 @@ parse_member(struct field *field)
 			name++;
 			at = strchr(name, '"');
 			if (at == NULL)
-				opt_refuse("a quote is not closed");
+				return "a quote is not closed";
 			*at++ = '\0';
 		} else {
 			at = name + strcspn(name, ".");
 		}
 		if (at == name || (*at != '.' && *at != '\0'))
-			opt_refuse("not a member, such as .id or .user.name");
+			return "not a member, such as .id or .user.name";
 		if (field->depth == MEMBER_DEPTH_MAX)
-			opt_refuse("more than %d names", MEMBER_DEPTH_MAX);
+			return "more than 32 names";
 		field->path[field->depth++] = name;
 	}
+	return NULL;
 }
 
-static void
+static const char *
 parse_number(struct field *field)
 {
 	char *separator = field->name;
@@ -46,12 +47,13 @@ parse_number(struct field *field)
 	field->blanks = separator == NULL;
 	if (num_u64(number, 1, FIELD_MAX, &field->number) == -1 ||
 	    (separator != NULL && num_delim(separator, &field->sep) == -1))
-		opt_refuse("not a field's number from 1, perhaps with "
-		    ":separator");
+		return "not a field's number from 1, perhaps with "
+		    ":separator";
+	return NULL;
 }
 
 /* A colon is part of the name, as in "dc:title", unless a separator follows. */
-static void
+static const char *
 parse_column(struct field *field)
 {
 	field->kind = FIELD_COLUMN;
@@ -61,24 +63,23 @@ parse_column(struct field *field)
 		if (num_delim(at + 1, &byte) == -1 || isalnum(byte))
 			continue;
 		if (byte == '\0' || strchr("\"\r\n", byte) != NULL)
-			opt_refuse("this byte cannot separate columns");
+			return "this byte cannot separate columns";
 		field->sep = byte;
 		*at = '\0';
-		return;
+		break;
 	}
+	return NULL;
 }
 
-void
-selector_parse(struct field *field, const char *text)
+const char *
+field_parse(struct field *field, const char *text)
 {
 	*field = (struct field){ .typed = text };
 	if (strlcpy(field->name, text, SELECTOR_MAX) >= SELECTOR_MAX)
-		opt_refuse("longer than %d bytes", SELECTOR_MAX - 1);
+		return "longer than 1023 bytes";
 	if (text[0] == '.')
-		parse_member(field);
-	else if (text[0] == '-' ||
-	    strspn(text, "0123456789") == strcspn(text, ":"))
-		parse_number(field);
-	else
-		parse_column(field);
+		return parse_member(field);
+	if (text[0] == '-' || strspn(text, "0123456789") == strcspn(text, ":"))
+		return parse_number(field);
+	return parse_column(field);
 }

@@ -6,8 +6,8 @@
  *          quotes are part of the cell.  libcsv does not tell where in the
  *          input a row lies, and qpush stores rows unchanged.
  */
-#ifndef CMD_QPUSH_TABLE_CELL_H
-#define CMD_QPUSH_TABLE_CELL_H
+#ifndef LIB_FIELD_CELL_H
+#define LIB_FIELD_CELL_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -38,4 +38,4 @@ int	cell_unquote(struct cell *cell, struct buf *scratch);
 /* Leave out the blanks around the text. */
 void	cell_trim(struct cell *cell);
 
-#endif /* CMD_QPUSH_TABLE_CELL_H */
+#endif /* LIB_FIELD_CELL_H */

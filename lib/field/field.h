@@ -1,0 +1,81 @@
+/*
+ * field: the part of a record that a user selects, as in "qpush -F 2:," and
+ * "qpop -e ... {.user.id}".
+ *
+ * Source:  qpush(1), -F and "Tables"; awk(1) for fields between blanks.
+ * Layout:  selector.c reads what the user typed, pick.c finds that field in a
+ *          record, and cell.c knows the quotes of tables.
+ * Memory:  A picked field points into the record, or into its own buffer.
+ */
+#ifndef LIB_FIELD_FIELD_H
+#define LIB_FIELD_FIELD_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/buf.h"
+#include "lib/json.h"
+
+#define SELECTOR_MAX	1024
+#define MEMBER_DEPTH_MAX 32
+
+enum field_kind { FIELD_NONE, FIELD_NUMBER, FIELD_COLUMN, FIELD_MEMBER };
+
+/* path points into name, so a field cannot be copied. */
+struct field {
+	enum field_kind kind;
+	const char *typed;		/* The text that was parsed. */
+	uint64_t number;		/* It counts from 1; 0 for a name. */
+	bool blanks;			/* Runs of blanks separate fields. */
+	unsigned char sep;		/* For a column, 0 means any. */
+	char name[SELECTOR_MAX];	/* The column, or the bytes of path. */
+	const char *path[MEMBER_DEPTH_MAX];
+	size_t depth;
+};
+
+/* Read a selector.  Returns NULL, or what is wrong with the text. */
+const char	*field_parse(struct field *field, const char *text);
+
+/* It starts zeroed, and its owner releases the buffer. */
+struct field_value {
+	const unsigned char *at;
+	size_t len;
+	struct buf text;	/* It holds a value with quotes or escapes. */
+};
+
+enum field_result {
+	FIELD_FOUND,
+	FIELD_OTHER_JSON,	/* The value is a boolean, array or object. */
+	FIELD_MISSING,
+	FIELD_NULL,
+	FIELD_OPEN_QUOTE,	/* The value is the text from that quote on. */
+	FIELD_NO_MEMORY,
+};
+
+/* May a field be quoted?  Spreadsheets do it with these separators. */
+static inline bool
+field_is_quotable(unsigned char separator)
+{
+	return separator == ',' || separator == ';' || separator == '\t';
+}
+
+/* Pick the field that begins at start.  *stop is its separator, or end. */
+enum field_result	field_pick_first(unsigned char separator,
+			    const unsigned char *start,
+			    const unsigned char *end,
+			    const unsigned char **stop,
+			    struct field_value *value);
+
+/* Pick a FIELD_NUMBER from a record without byte order mark and line end. */
+enum field_result	field_pick_number(const struct field *field,
+			    const unsigned char *start,
+			    const unsigned char *end,
+			    struct field_value *value);
+
+/* Pick a FIELD_MEMBER.  outermost is the record's member field->path[0]. */
+enum field_result	field_pick_member(const struct field *field,
+			    const struct json_value *outermost,
+			    struct field_value *value);
+
+#endif /* LIB_FIELD_FIELD_H */
