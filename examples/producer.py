@@ -2,6 +2,7 @@
 """Push through one qpush: python3 producer.py queue message ..."""
 import json
 import sys
+from collections import Counter
 from subprocess import PIPE, Popen
 
 
@@ -18,6 +19,10 @@ def push(qpush: "Popen[str]", job_id: str, message: str) -> int:
 
 
 command = ["qpush", "-J", "-I", ".id", "--print-seq", sys.argv[1]]
+seen: Counter[str] = Counter()
 with Popen(command, stdin=PIPE, stdout=PIPE, text=True) as process:
     for argument in sys.argv[2:]:
-        print(push(process, f"job-{argument}", argument))
+        # An argument that is given twice is two jobs, with two ids.
+        kind = f"repeat{seen[argument]}" if seen[argument] else "job"
+        seen[argument] += 1
+        print(push(process, f"{kind}-{argument}", argument))
