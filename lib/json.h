@@ -62,6 +62,15 @@ int	json_parse_object(const char *text, size_t len,
 	    const char *const names[], struct json_value values[], size_t cnt,
 	    const char **why);
 
+/*
+ * Like json_parse_object(), for a user's record that is passed on unchanged.
+ * It may have half a surrogate pair, as JavaScript writes for a cut emoji.
+ * The half decodes to three bytes that equal no character of UTF-8.
+ */
+int	json_parse_record(const char *text, size_t len,
+	    const char *const names[], struct json_value values[], size_t cnt,
+	    const char **why);
+
 /* The result is JSON_ABSENT also if object is a value of another kind. */
 struct json_value json_find_member(const struct json_value *object,
 	    const char *name);

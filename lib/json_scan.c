@@ -17,6 +17,7 @@ struct scanner {
 	const char *end;	/* The first byte after the text. */
 	const char *why;	/* What is wrong with the text, or NULL. */
 	int depth;		/* The number of open objects and arrays. */
+	bool allows_half_pairs;
 };
 
 /* The members of an object that the caller has asked for. */
@@ -96,6 +97,12 @@ scan_number(struct scanner *scanner, const char *p, enum json_kind *kind)
 	return scan_digits(scanner, p);
 }
 
+static inline bool
+is_surrogate(uint32_t character)
+{
+	return character >= 0xd800 && character <= 0xdfff;
+}
+
 /* Find the closing quote of a string that is not all plain ASCII. */
 static __attribute__((noinline)) const char *
 scan_rest_of_string(struct scanner *scanner, const char *p, bool *has_escapes)
@@ -109,8 +116,9 @@ scan_rest_of_string(struct scanner *scanner, const char *p, bool *has_escapes)
 			break;
 		*has_escapes = true;
 		p = json_read_escape(p, end, &character);
-		if (p == NULL)
-			return refuse_text(scanner, p,
+		if (p == NULL ||
+		    (is_surrogate(character) && !scanner->allows_half_pairs))
+			return refuse_text(scanner, NULL,
 			    "a string has an invalid escape");
 	}
 	if (peek_byte(scanner, p) != '"')
@@ -291,20 +299,39 @@ json_parse(const char *text, size_t len, struct json_value *value,
 	return finish_scan(&scanner, p, why);
 }
 
+static inline int
+scan_whole_object(struct scanner *scanner, const char *text,
+    const struct wanted *wanted, const char **why)
+{
+	const char *p = skip_space(scanner, text);
+
+	memset(wanted->values, 0, wanted->cnt * sizeof(*wanted->values));
+	if (peek_byte(scanner, p) == '{')
+		p = scan_container(scanner, p, wanted);
+	else
+		p = refuse_text(scanner, p, "it is not an object");
+	return finish_scan(scanner, p, why);
+}
+
 int
 json_parse_object(const char *text, size_t len, const char *const names[],
     struct json_value values[], size_t cnt, const char **why)
 {
 	struct wanted wanted = { .names = names, .values = values, .cnt = cnt };
 	struct scanner scanner = { .end = text + len };
-	const char *p = skip_space(&scanner, text);
 
-	memset(values, 0, cnt * sizeof(*values));
-	if (peek_byte(&scanner, p) == '{')
-		p = scan_container(&scanner, p, &wanted);
-	else
-		p = refuse_text(&scanner, p, "it is not an object");
-	return finish_scan(&scanner, p, why);
+	return scan_whole_object(&scanner, text, &wanted, why);
+}
+
+int
+json_parse_record(const char *text, size_t len, const char *const names[],
+    struct json_value values[], size_t cnt, const char **why)
+{
+	struct wanted wanted = { .names = names, .values = values, .cnt = cnt };
+	struct scanner scanner = { .end = text + len,
+	    .allows_half_pairs = true };
+
+	return scan_whole_object(&scanner, text, &wanted, why);
 }
 
 /* --- values that have been checked --------------------------------------- */
@@ -316,7 +343,7 @@ json_find_member(const struct json_value *object, const char *name)
 	const char *why;
 
 	if (object->kind == JSON_OBJECT)
-		(void)json_parse_object(object->text, object->len, &name,
+		(void)json_parse_record(object->text, object->len, &name,
 		    &member, 1, &why);
 	return member;
 }
@@ -339,7 +366,8 @@ bool
 json_next(struct json_cursor *cursor, struct json_value *name,
     struct json_value *value)
 {
-	struct scanner scanner = { .end = cursor->end };
+	struct scanner scanner = { .end = cursor->end,
+	    .allows_half_pairs = true };
 	struct json_value found_name = { .kind = JSON_ABSENT };
 	const char *p = skip_space(&scanner, cursor->next);
 

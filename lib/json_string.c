@@ -35,16 +35,15 @@ json_read_unicode_escape(const char *p, const char *end, uint32_t *character)
 {
 	int first = read_utf16_unit(p, end), second;
 
-	if (first == -1 || (first & SURROGATE_MASK) == LOW_SURROGATE)
+	if (first == -1)
 		return NULL;
 	p += UNIT_LEN;
-	if ((first & SURROGATE_MASK) != HIGH_SURROGATE) {
-		*character = first;
+	*character = first;
+	if ((first & SURROGATE_MASK) != HIGH_SURROGATE)
 		return p;
-	}
 	second = read_utf16_unit(p, end);
 	if (second == -1 || (second & SURROGATE_MASK) != LOW_SURROGATE)
-		return NULL;
+		return p;
 	*character = 0x10000 + (first - HIGH_SURROGATE) * 0x400 +
 	    (second - LOW_SURROGATE);
 	return p + UNIT_LEN;

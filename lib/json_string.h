@@ -56,7 +56,7 @@ const char *json_read_unicode_escape(const char *p, const char *end,
 
 /*
  * Decode the escape whose backslash is at p.  Return the end of the escape, or
- * NULL if it is invalid.
+ * NULL if it is invalid.  Half a surrogate pair is decoded as its own number.
  */
 static inline const char *
 json_read_escape(const char *p, const char *end, uint32_t *character)

@@ -58,7 +58,7 @@ member_take(struct maker *m, const char *text, size_t len, struct failure *f)
 		names[count++] = id->path[0];
 	text += mark;
 	len -= mark;
-	if (json_parse_object(text, len, names, values, count, &why) == -1)
+	if (json_parse_record(text, len, names, values, count, &why) == -1)
 		return fail_record(f, m, "bad JSON: %s%s", why,
 		    suggest_conversion(text, len));
 	if (id->kind == FIELD_MEMBER &&

@@ -4,7 +4,7 @@
  * arrives.  Pieces give the same rows, cells and error as the whole does, every
  * cell lies in its row, and a good table is read to its end.
  *
- * Words: cmd/qpush/table
+ * Words: cmd/qpush/table lib/field/cell.c
  */
 
 #include <inttypes.h>

@@ -38,6 +38,12 @@ refuses() {
 	gives '' '' -F who
 }
 
+@test "columns: a quote that is not closed swallows no rows" {
+	refuses 'line 3: a quote is not closed' 1 \
+	    'id,note\n0,a\n1,"cut off\n2,plain\n3,"quoted"\n4,last\n' -F id
+	gives '1|2|3|' 'id,note\n1,"Big" nail\n2,"a\nb" \n3,"a\n""b"""\n' -F id
+}
+
 @test "columns: a row is stored unchanged, and once for each id" {
 	printf 'id,who,note\n1,ann,"two\nlines"\n1,bob,\n' | qpush -F who -I id q
 	assert_eq "$(qpop -a -o '%i %k %s' q)" $'1 ann 1,ann,"two\nlines"'
@@ -95,6 +101,21 @@ refuses() {
 		run -64 qpush $words q </dev/null
 	done
 	run -64 qpush -F '."a' q </dev/null
+}
+
+@test "members: half a surrogate pair is stored unchanged" {
+	printf '%s\n' '{"u":{"id":"a","text":"cut \ud83d"},"\udc00":1}' \
+	    '{"u":{"id":"\ud83d"}}' '{"u":{"id":"\ud83e"}}' >input
+	cat input input | qpush -I .u.id q
+	qpop -a q | cmp - input
+}
+
+@test "members: producer.py stores an argument as often as it is given" {
+	for _ in first repeated; do
+		run -0 python3 "$REPO/examples/producer.py" q a a a-2
+		assert_eq "$output" $'0\n1\n2'
+	done
+	assert_eq "$(qpop -a q)" $'a\na\na-2'
 }
 
 @test "members: -J -I .id remembers the id of a finished job" {

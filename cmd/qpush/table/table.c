@@ -237,6 +237,23 @@ refuse_misfit(struct table *table, const char *cause)
 	    table->header_text.len));
 }
 
+/*
+ * A quote that was never closed reaches to the opening quote of a later row,
+ * and so the text of that row's field follows it.
+ */
+static bool
+has_swallowed_rows(const struct table *table, struct cell cell)
+{
+	const unsigned char *end;
+
+	if (cell.quoted || cell.len == 0 || cell.text[0] != '"')
+		return false;
+	cell_trim(&cell);
+	end = cell.text + cell.len;
+	return find_byte(cell.text, end, table->newline) < end &&
+	    cell_find_closing(cell.text, end) != end - 1;
+}
+
 /* Fill table->cells, and check that the row fits the header. */
 static enum table_result
 pick_cells(struct table *table, struct span row, unsigned char separator)
@@ -246,7 +263,8 @@ pick_cells(struct table *table, struct span row, unsigned char separator)
 	struct cell cell;
 
 	for (;; row.start = cell.stop + 1) {
-		if (!cell_read(&cell, row.start, row.end, separator))
+		if (!cell_read(&cell, row.start, row.end, separator) ||
+		    has_swallowed_rows(table, cell))
 			return refuse_row(table, "a quote is not closed");
 		width++;
 		if (!cell.quoted)
