@@ -257,6 +257,8 @@ enum errand_progress
 errand_advance(struct errand *errand)
 {
 	while (errand->ask.open == NULL) {
+		if (errand->ask.repeated)
+			errand->repeated = true;
 		if (errand->ask.errnum != 0 || errand->step == STEP_END)
 			return ERRAND_ENDED;
 		if (must_block(errand))

@@ -347,6 +347,8 @@ receive_delivery(struct pull *pull, struct line_msg *m,
 		line_free(m);
 		return;
 	}
+	if (pull->how->run && !pull->how->at_most_once)
+		holds_send_first_renewal(pull->holds, h);
 	(void)line_data(m, &len);
 	partition_delivered(p, r, len);
 	h->after = p->finished;
