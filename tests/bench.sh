@@ -4,7 +4,7 @@
 # the end the targets that were missed.
 #
 # Environment: QUICK=1 a look of two minutes, not the half hour; RESULTS=1 (or a
-# file) keep it without the targets, in tests/bench/RESULTS.md;
+# file) keep the tables that bench/kept names in tests/bench/RESULTS.md;
 # RUNS, WORK as in bench/bench.bash.
 # Exit status: 0 all were measured, targets met or not; 1 one of them failed.
 
@@ -35,7 +35,8 @@ sync_us() {
 }
 
 machine() {
-	local cpu
+	local cpu turns=${RUNS:-${QUICK:+1}}
+	: "${turns:=5}"
 	cpu=$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | sort -u | paste -sd ,)
 	cat <<-END
 	## Measured on $(date -u +%Y-%m-%d)${QUICK:+, a quick look}
@@ -46,25 +47,11 @@ machine() {
 	- $(df --output=fstype "$WORK" | tail -n 1); 4 KiB written and synced in $(sync_us) us
 	- load at the start: $(cut -d ' ' -f 1-3 /proc/loadavg)
 
-	Ours and the peer's figures are medians of turns taken in alternation; the
-	ratio is ours to the peer's in one turn: median (lowest-highest).
-	\`make bench${RUNS:+ RUNS=$RUNS}\` repeats this.  Each section is a script in tests/bench,
-	whose first lines give its method.
+	Ours and the peer's figures are medians of $turns turns, taken in alternation.
+	The ratio is ours divided by the peer's, with the lowest and the highest ratio
+	of a single turn.  Each section is a script in tests/bench, whose first lines
+	give its method.  \`make bench${RUNS:+ RUNS=$RUNS}\` repeats this, and prints more tables.
 	END
-}
-
-headlines() {
-	printf '# Speed\n\nwork; peer | ours | peer | ratio\n---|---:|---:|---\n'
-	awk -F ' *[|] *' '
-	    NR == FNR && $2 == "ours" { table = $1 }
-	    NR == FNR { row[table, $1] = $2 " | " $3 " | " $4; next }
-	    !/^#/ { print $3, "|", (($1, $2) in row ? row[$1, $2] : "not measured") }
-	    ' "$out/tables" tests/bench/headlines
-	echo
-}
-
-tables_without_targets() {
-	sed -E '/\| target$/,/^$/ { s/ *\|[^|]*$//; s/\|$/| -/ }' "$out/tables"
 }
 
 missed() {
@@ -89,7 +76,11 @@ done > >(tee "$out/tables")
 wait $!
 missed
 if [ -n "$results" ]; then
-	{ headlines; cat "$out/machine"; tables_without_targets; } >"$results"
+	{
+		printf '# Speed\n\n'
+		cat "$out/machine"
+		awk -f tests/bench/keep.awk tests/bench/kept "$out/tables"
+	} >"$results" || failed=1
 	echo "kept in $results" >&2
 fi
 exit "$failed"

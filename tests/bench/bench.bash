@@ -18,8 +18,8 @@
 #	    'frobd, not synced' - theirs
 #
 # Ours and every peer are measured in turns, RUNS times (5; quick 1), so that
-# what disturbs one disturbs all of them.  A row tells the medians, the median
-# of the turns' ratios with the lowest and the highest, and the target of that
+# what disturbs one disturbs all of them.  A row has the two medians, their
+# ratio with the lowest and the highest of a single turn, and the target of that
 # ratio; one that is missed says so.  Tables are Markdown.  A title has at most 48
 # characters, and makes sense to a reader who has not seen the script.
 # make bench adds the machine and keeps them when asked (tests/bench.sh).
@@ -30,6 +30,9 @@
 #					on the disk to be measured (WORK, build/),
 #					with the programs of both in PATH; ends
 #					here when one of ours was not built
+#	peer_version NAME VERSION	name a peer; one that is in PATH already
+#					is preferred to Debian's package
+#	version_of cmd ...		prints the first version in its output
 #	full FULL QUICK			prints one of them
 #	compile OUT SOURCE [flag ...]	a client in C, from this directory
 #
@@ -82,6 +85,10 @@ bench() {
 	trap 'stop; rm -rf "$work"' EXIT
 	cd "$work"
 }
+
+peer_version() { printf '\nPeer: %s %s\n' "$1" "$2"; }
+
+version_of() { "$@" 2>&1 | grep -oE '[0-9]+(\.[0-9]+)+|20[0-9]{6}' | sed -n 1p; }
 
 full() { if [ -z "${QUICK-}" ]; then echo "$1"; else echo "$2"; fi; }
 
@@ -179,7 +186,13 @@ short='function short(x,  unit) {
 	unit = x >= 999500 ? "M" : x >= 9999.5 ? "k" : ""
 	x /= unit == "M" ? 1000000 : unit == "k" ? 1000 : 1
 	return sprintf(x >= 99.95 || x == int(x) && unit == "" ? "%.0f%s" : \
-	    x >= 9.995 ? "%.1f%s" : "%.2f%s", x, unit)
+	    x >= 9.995 ? "%.1f%s" : x >= 0.001 ? "%#.3g%s" : "%.2f%s", x, unit)
+    }'
+
+# Turns differ by far more than a third digit of their ratio: 154.3 is 150.
+two_digits='function two_digits(x) {
+	x = sprintf("%.1e", x) + 0
+	return sprintf(x >= 10 ? "%.0f" : "%#.2g", x)
     }'
 
 about() { printf '\n%s\n' "$*" | fmt -w 88; }
@@ -199,18 +212,18 @@ tell() {
 		ratio=$(spread .ratios)
 	fi
 	missed=$(awk -v title="$title" -v want="${target#-}" -v peer="$peer" \
-	    -v ours="$(spread "$3")" -v ratio="${ratio-}" "$short"'
+	    -v ours="$(spread "$3")" -v ratio="${ratio-}" "$short$two_digits"'
 	BEGIN {
 		split(ours, o, " ")
 		split(ratio, r, " ")
 		split(want, w, " ")
-		is = peer == "" ? o[1] : r[1]
+		is = peer == "" ? o[1] : o[1] / peer
 		met = w[1] == ">=" ? is >= w[2] + 0 : is <= w[2] + 0
 		if (peer == "")
 			low = o[2] < o[3] ? "(" short(o[2]) "-" short(o[3]) ")" : ""
 		else
-			low = short(r[1]) (r[2] < r[3] ? \
-			    " (" short(r[2]) "-" short(r[3]) ")" : "")
+			low = two_digits(is) (r[2] < r[3] ? \
+			    " (" two_digits(r[2]) "-" two_digits(r[3]) ")" : "")
 		line = sprintf("%-48s | %6s | %6s | %-16s | %s", title,
 		    short(o[1]), short(peer), low,
 		    want == "" || met ? want : want " MISSED")

@@ -8,6 +8,7 @@ set -euo pipefail
 # shellcheck source=tests/bench/bench.bash
 . "$(dirname "$0")/bench.bash"
 bench partsim socat
+peer_version socat "$(version_of socat -V)"
 size=${SIZE:-$(full 1073741824 134217728)} conns=$(full 2000 500)
 trips=${TRIPS:-$(full 20000 3000)}
 export PARTSIM_NET=$work/net

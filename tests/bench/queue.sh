@@ -14,6 +14,9 @@ bench 'qpush qpop qdepth qctl' redis-server redis-tools beanstalkd
 . "$root/tests/bench/queue_common.bash"
 n=${N:-$(full 1000000 100000)} deep=${DEEP:-$(full 10000000 100000)}
 few=$((n / 50)) times=$((n / 4000))
+peer_version Redis "$(version_of redis-server --version)"
+peer_version beanstalkd "$(version_of beanstalkd -v)"
+peer_version xargs "$(version_of xargs --version)"
 
 make -s -C "$root" build/bin/bench/queue_take >&2
 ln -s "$root/build/bin/bench/queue_take" take
@@ -39,6 +42,18 @@ pop_to_null() { filled "$1"; rate "$(qdepth q)" qpop -a q; }
 piped() { seconds sh -c '"$@" | cat' sh "$@" | awk '{ print $1 * 1000 }'; }
 take() { filled few; client ./take q "$few"; }
 
+# Processor ns for each message: of all of qpush, and of Redis without its client.
+cost_of_push() {
+	local TIMEFORMAT='%U %S'
+	fresh
+	{ time qpush q <many; } 2>&1 | awk -v n="$n" '{ print ($1 + $2) * 1e9 / n }'
+}
+cost_of_redis_push() {
+	push_redis always some >/dev/null
+	redis-cli -s sock info cpu | awk -F : -v n="$(wc -l <some)" '
+	    /^used_cpu_(sys|user):/ { sum += $2 } END { print sum * 1e9 / n }'
+}
+
 us() { client ./timer each "$times" "$@"; }
 crowd() { client ./timer crowd "$times" 16 "$@"; }
 
@@ -49,11 +64,15 @@ run() { filled slow; rate $((few / 10)) qpop -a -P 2 q true; }
 run_xargs() { rate $((few / 10)) xargs -d '\n' -P 2 -n 1 true <slow; }
 
 about 'One qpush stores and syncs messages of 100 bytes.  Redis syncs before' \
-    'each answer (always), or once a second (everysec).'
+    'each answer (always), or once a second (everysec).  Its client sends' \
+    'ahead over a Unix socket, but Redis answers every message, while qpush' \
+    'answers once, by its exit status, and so needs fewer syncs.'
 compare 'stream push, messages/s' 'push many' \
     'Redis XADD, always' '>= 10' 'push_redis always some' \
     'Redis XADD, everysec' '>= 5' 'push_redis everysec some' \
     beanstalkd - 'push_bst few'
+versus 'processor ns each; the Redis server, always' - cost_of_push \
+    cost_of_redis_push
 versus '100 KiB each; Redis, everysec' - 'push large' \
     'push_redis everysec large'
 

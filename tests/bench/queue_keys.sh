@@ -11,7 +11,7 @@ bench 'qpush qpop qdepth qctl' redis-server redis-tools
 # shellcheck source=tests/bench/queue_common.bash
 . "$root/tests/bench/queue_common.bash"
 n=${N:-$(full 1000000 100000)} deep=${DEEP:-$(full 10000000 100000)}
-runs=$((runs < 3 ? runs : 3))
+peer_version Redis "$(version_of redis-server --version)"
 
 take_part() { qpop -a -p "$1/4" q || [ $? -eq 1 ]; }
 take_own() { qpop -a "q$1"; }

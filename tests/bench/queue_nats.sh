@@ -10,6 +10,8 @@ set -euo pipefail
 bench 'qpush qpop qctl partsim' nats-server
 n=${N:-$(full 200000 20000)}
 pkg-config --exists libnats || { echo 'no libnats: skipped'; exit 0; }
+peer_version nats-server "$(version_of nats-server --version)"
+peer_version libnats "$(pkg-config --modversion libnats)"
 compile peer queue_nats.c -lnats
 seq -f '%099.0f' "$n" >lines
 

@@ -6,13 +6,15 @@
 # locks the queue, writes the journal and commits the index.
 
 set -euo pipefail
-: "${RUNS:=${QUICK:+1}}" "${RUNS:=3}"
 # shellcheck source=tests/bench/bench.bash
 . "$(dirname "$0")/bench.bash"
 bench 'qpush qpop qctl' redis-server redis-tools
 n=${N:-$(full 20000 2000)}
 python=/usr/bin/python3		# the one that has Debian's packages
 cp "$root/tests/bench/workers.py" .
+peer_version Celery "$(version_of "$python" -m celery --version)"
+peer_version RQ "$(version_of "$python" /usr/bin/rq --version)"
+peer_version Redis "$(version_of redis-server --version)"
 
 cat >plain.py <<'END'
 import os, sys
@@ -99,7 +101,9 @@ rq() {
 
 about 'Two Python workers do jobs that take no time, one at a time.' \
     'Celery and RQ use a Redis without persistence; solo is the fastest' \
-    'mode of Celery, and "late ack" acknowledges after the job, as qpop does.'
+    'mode of Celery, and "late ack" acknowledges after the job, as qpop does.' \
+    'They also decode each job and find its function; our worker only reads' \
+    'a line and answers.'
 compare 'empty Python jobs a second' ours \
     'Celery, solo, late ack' '>= 8' 'celery solo' \
     'Celery, prefork, late ack' '>= 10' 'celery prefork' \
