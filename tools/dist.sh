@@ -29,7 +29,19 @@ install_programs() {
 	    DESTDIR="$stage" PREFIX=/usr/local \
 	    LDFLAGS="-s '-Wl,-rpath,\$\$ORIGIN/../lib/dsutils'" >/dev/null
 	mv "$stage/usr/local" "$top"
-	install -m 644 README.md LICENSE "$top/share/doc/dsutils"
+}
+
+# README.md, and the files that its links lead to, at the same relative paths.
+install_readme() {
+	local file
+	for file in README.md LICENSE CONTRIBUTING.md tests/bench/RESULTS.md \
+	    man/markdown/*.md man/figures/*.svg; do
+		install -D -m 644 "$file" "$top/share/doc/dsutils/$file"
+	done
+	while read -r file; do
+		[ -e "$top/share/doc/dsutils/$file" ] ||
+		    fail "README.md links to $file, which the tarball lacks"
+	done < <(grep -oP '\]\(\K(?!http)[^)#]+' README.md)
 }
 
 # zsh's completion calls those of bash, and must find them in any directory.
@@ -92,6 +104,7 @@ check_glibc() {
 
 command -v dpkg-query >/dev/null || fail 'dpkg is missing; build on Debian 12'
 install_programs
+install_readme
 relocate_zsh_completion
 shared=$(shared_libraries)
 # shellcheck disable=SC2046,SC2086	# lists of paths
