@@ -95,12 +95,25 @@ def work_off(options: argparse.Namespace) -> None:
         sys.exit(f"qpop exited with {result.returncode}: {result.stderr}")
 
 
+def postpone_retries(queue: str) -> None:
+    """A backoff ends within minutes, but the delay of a nack can be longer."""
+    script = """
+        qctl ls -a -m ^retry "$0" | cut -f 1 | xargs -r qctl kick -q "$0" &&
+        qpop -q -a -l 1h "$0" | cut -f 1 | xargs -r qctl nack -D 1d "$0"
+    """
+    subprocess.run(["sh", "-c", script, queue], check=True)
+
+
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--backlog", type=int, help="default: SIZE")
-    parser.add_argument("--backoff", default="1d", help="as for qpop -B")
+    parser.add_argument("--backoff", default="10m", help="as for qpop -B")
+    parser.add_argument("--postpone", action="store_true",
+                        help="let the retries wait for a day; not on NATS")
+    parser.add_argument("--stuck", type=int, default=0,
+                        help="begin with this many more stuck messages")
     parser.add_argument("--bytes", type=int, default=0,
                         help="pad each message with spaces to this length")
     parser.add_argument("--without", action="append", default=[],
@@ -118,12 +131,16 @@ def parse_options() -> argparse.Namespace:
 def main() -> None:
     options = parse_options()
     dice = random.Random(options.seed)
-    history = range(1, options.size + 1)
+    stuck = range(1, options.stuck + 1)
+    history = range(stuck.stop, stuck.stop + options.size)
     backlog = range(history.stop, history.stop + options.backlog)
     if "stuck" not in options.without:
         push(dice, options, iter([Message("retry", "stuck", 0)]))
+        push(dice, options, (Message("stuck", "stuck", n) for n in stuck))
     push(dice, options, draw_messages(dice, HISTORY, options.without, history))
     work_off(options)
+    if options.postpone:
+        postpone_retries(options.queue)
     push(dice, options, draw_messages(dice, BACKLOG, options.without, backlog))
 
 
