@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/lincheck/show/show.h"
 #include "lib/fsdur.h"
 #include "lib/num.h"
 #include "lincheck.h"
@@ -37,7 +38,7 @@ warn_skipped(const struct op_history *h, const struct hist_note *note,
 	if (note->nemesis > 0)
 		warnx("%s: skipped %ju records of the nemesis", name,
 		    (uintmax_t)note->nemesis);
-	verdict_skipped(h, note, &f);
+	question_list_skipped(h, note, &f);
 	if (note->unknown > 0)
 		warnx("%s: skipped %ju records of functions that no model has, "
 		    "such as %.*s", name, (uintmax_t)note->unknown, (int)f.len,
@@ -84,11 +85,10 @@ read_file(const struct options *o, const char *name, struct op_history *h,
 }
 
 static int
-warn_misfit(struct verdict *v, const char *name)
+warn_misfit(const struct report *p)
 {
-	const struct op_history *h = v->report.h;
-	bool found = v->report.f != NULL;
-	const struct op *op = &h->ops[found ? v->f.bad_op : v->r.bad_op];
+	const struct op_history *h = p->h;
+	const struct op *op = &h->ops[p->verdict->misfit];
 	struct buf f = { 0 };
 	size_t len;
 	const char *text = op_text(h->values, op->f, &len);
@@ -96,10 +96,8 @@ warn_misfit(struct verdict *v, const char *name)
 	if (op_print_text(text, len, false, 40, &f) == -1 ||
 	    buf_put_byte(&f, 0) == -1)
 		err(EX_OSERR, NULL);
-	need(buf_put_byte(&v->r.words, 0));
-	warnx("%s: %s %u: %s: %s", name, h->crowded ? "record" : "line",
-	    op->call_line, f.data, found ? v->f.reason :
-	    (const char *)v->r.words.data);
+	warnx("%s: %s %u: %s: %s", p->file, h->crowded ? "record" : "line",
+	    op->call_line, f.data, p->verdict->reason);
 	buf_release(&f);
 	return EX_DATAERR;
 }
@@ -155,54 +153,53 @@ end_show(const struct show *s)
 
 /* Scripts compare the whole output of a yes, so its doubts go to stderr. */
 static void
-warn_of_weak_yes(const struct lincheck_report *p)
+warn_of_weak_yes(const struct report *p)
 {
-	if (p->no_evidence != NULL)
+	if (p->verdict->no_evidence != NULL)
 		warnx("%s: the verdict proves nothing: %s", p->file,
-		    p->no_evidence);
-	if (p->items != NULL && p->items->lost > 0)
+		    p->verdict->no_evidence);
+	if (p->verdict->items != NULL && p->verdict->items->lost > 0)
 		warnx("%s: the level holds, but %ju of %ju acknowledged items "
 		    "are lost; see -c eventual", p->file,
-		    (uintmax_t)p->items->lost,
-		    (uintmax_t)p->items->acknowledged);
+		    (uintmax_t)p->verdict->items->lost,
+		    (uintmax_t)p->verdict->items->acknowledged);
 }
 
 static void
-print_report(const struct options *o, const struct lincheck_report *p,
+print_report(const struct options *o, const struct report *p,
     int64_t ns)
 {
 	char took[24];
 
 	if (o->verbose)
 		warnx("%s: format %s, model %s, %ju operations, %ju keys, "
-		    "%ju states explored, %s", p->file,
-		    hist_format_name(p->note->format),
-		    p->model, (uintmax_t)p->ops,
-		    (uintmax_t)p->keys, (uintmax_t)p->r->states,
+		    "%ju states explored, %s", p->file, p->format,
+		    p->verdict->model, (uintmax_t)p->verdict->ops,
+		    (uintmax_t)p->verdict->keys, (uintmax_t)p->verdict->states,
 		    num_format_duration(ns, took, sizeof(took)));
 	if (o->quiet)
 		return;
-	if (p->status == EX_OK)
+	if (p->verdict->answer == VERDICT_YES)
 		warn_of_weak_yes(p);
 	if (o->json) {
-		report_json(p, o->of_run);
+		report_json(p, stdout);
 		return;
 	}
 	if (o->of_run) {
 		summary_print(p, stdout);
 		return;
 	}
-	if (p->show_file)
-		printf("%s\t%s\n", p->verdict, p->file);
+	if (o->many)
+		printf("%s\t%s\n", verdict_word(p->verdict).text, p->file);
 	else
-		printf("%s\n", p->verdict);
+		printf("%s\n", verdict_word(p->verdict).text);
 	report_text(p, stdout);
 	if (o->verbose)
 		report_order(p, stdout);
 }
 
 static void
-write_file(const struct lincheck_report *p, report_writer *writer,
+write_file(const struct report *p, report_writer *writer,
     const char *path)
 {
 	FILE *out = fsdur_output(path);
@@ -220,45 +217,64 @@ write_file(const struct lincheck_report *p, report_writer *writer,
 	err(status == EX_TEMPFAIL ? EX_IOERR : status, "%s", path);
 }
 
+static struct question
+prepare_question(const struct options *o, struct op_history *h,
+    enum hist_format format)
+{
+	struct question question = o->question;
+	struct linz_conf *conf = &question.linz;
+
+	question.has_init = o->init != NULL;
+	if (o->init != NULL &&
+	    hist_value(h, format, o->init, &conf->init) == -1)
+		errx(EX_USAGE, "--init %s: not a value as the format %s writes "
+		    "it", o->init, hist_format_name(format));
+	question.wants_items = o->json || o->of_run || o->report != NULL;
+	conf->deadline = mono_after(o->wait_ns);
+	conf->want_order = o->verbose && !o->quiet;
+	conf->want_window = !o->quiet || o->svg != NULL || o->report != NULL;
+	return question;
+}
+
 int
 check_file(const struct options *o, const char *name)
 {
-	struct linz_conf conf = o->linz;
-	struct verdict v = { .report = { .file = name, .show_file = o->many } };
-	struct lincheck_report *p = &v.report;
 	struct op_history h = { 0 };
 	struct hist_note note = { 0 };
+	struct faults faults = { 0 };
+	struct question question;
+	struct verdict verdict;
+	struct report report = { .file = name, .h = &h, .verdict = &verdict,
+	    .faults = &faults, .of_run = o->of_run };
 	struct mono start = mono_now();
 	struct show show;
-	int rc = read_file(o, name, &h, &note), status;
+	int status = read_file(o, name, &h, &note), rc;
 
-	if (rc != EX_OK)
-		return rc;
-	if (o->init != NULL &&
-	    hist_value(&h, note.format, o->init, &conf.init) == -1)
-		errx(EX_USAGE, "--init %s: not a value as the format %s writes "
-		    "it", o->init, hist_format_name(note.format));
-	conf.deadline = mono_after(o->wait_ns);
-	conf.want_order = o->verbose && !o->quiet;
-	conf.want_window = !o->quiet || o->svg != NULL || o->report != NULL;
-	begin_show(&show, o, &conf);
+	if (status != EX_OK)
+		return status;
+	report.format = hist_format_name(note.format);
+	question = prepare_question(o, &h, note.format);
 	if (o->faults != NULL)
-		faults_read(o->faults, &h, &p->faults);
-	p->note = &note;
-	rc = verdict_find(&v, &h, o, &conf);
-	end_show(&show);
+		faults_read(o->faults, &h, &faults);
+	begin_show(&show, o, &question.linz);
+	rc = question_answer(&question, &h, &note, &verdict);
 	if (rc == -1 && errno != EBADMSG)
 		err(EX_OSERR, "%s", name);
-	status = rc == -1 ? warn_misfit(&v, name) : p->status;
-	if (rc == 0) {
-		print_report(o, p, mono_now().ns - start.ns);
-		if (o->svg != NULL && p->status == EX_NO)
-			write_file(p, page_proof_svg, o->svg);
+	end_show(&show);
+	if (rc == -1) {
+		status = warn_misfit(&report);
+	} else {
+		if (o->of_run)
+			verdict_demand_evidence(&verdict, &o->doubts);
+		status = verdict_status(&verdict);
+		print_report(o, &report, mono_now().ns - start.ns);
+		if (o->svg != NULL && verdict.answer == VERDICT_NO)
+			write_file(&report, page_proof_svg, o->svg);
 		if (o->report != NULL)
-			write_file(p, page_html, o->report);
+			write_file(&report, page_html, o->report);
 	}
-	faults_release(&p->faults);
-	verdict_release(&v);
+	faults_release(&faults);
+	verdict_release(&verdict);
 	op_history_release(&h);
 	return status;
 }

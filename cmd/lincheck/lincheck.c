@@ -122,6 +122,7 @@ worse(int a, int b)
 static void
 parse(struct options *o, int argc, char *argv[])
 {
+	struct question *q = &o->question;
 	int id;
 
 	while ((id = opt_next(&set, argc, argv)) != -1) {
@@ -158,22 +159,22 @@ parse(struct options *o, int argc, char *argv[])
 			o->init = optarg;
 			break;
 		case INIT_UNKNOWN:
-			o->linz.init_unknown = true;
+			q->linz.init_unknown = true;
 			break;
 		case LOG_BASE:
-			o->linz.log_base = opt_number(0, INT64_MAX);
+			q->linz.log_base = opt_number(0, INT64_MAX);
 			break;
 		case MEMORY:
-			o->linz.memory_max = opt_size(MEMORY_MIN, SIZE_MAX / 2);
+			q->linz.memory_max = opt_size(MEMORY_MIN, SIZE_MAX / 2);
 			break;
 		case NIL:
-			o->linz.nil_any = strcmp(optarg, "any") == 0;
-			if (!o->linz.nil_any && strcmp(optarg, "absent") != 0)
+			q->linz.nil_any = strcmp(optarg, "any") == 0;
+			if (!q->linz.nil_any && strcmp(optarg, "absent") != 0)
 				opt_refuse("not absent or any");
-			o->bank.nil_any = o->linz.nil_any;
+			q->bank.nil_any = q->linz.nil_any;
 			break;
 		case OVERDRAFT:
-			o->bank.overdraft = true;
+			q->bank.overdraft = true;
 			break;
 		case REPORT:
 			o->report = optarg;
@@ -182,14 +183,14 @@ parse(struct options *o, int argc, char *argv[])
 			o->hist.reuse = true;
 			break;
 		case STATES:
-			o->linz.states_max = opt_number(1, UINT64_MAX);
+			q->linz.states_max = opt_number(1, UINT64_MAX);
 			break;
 		case SVG:
 			o->svg = optarg;
 			break;
 		case TOTAL:
-			o->bank.has_total = true;
-			o->bank.total = (int64_t)opt_number(0, INT64_MAX);
+			q->bank.has_total = true;
+			q->bank.total = (int64_t)opt_number(0, INT64_MAX);
 			break;
 		}
 	}
@@ -221,7 +222,7 @@ main(int argc, char *argv[])
 		errx(EX_USAGE, "--report takes one file");
 	if (o.report != NULL)
 		options_check_report(&o, argc == 0 ? "/dev/stdin" : argv[0]);
-	if (o.init != NULL && o.linz.init_unknown)
+	if (o.init != NULL && o.question.linz.init_unknown)
 		errx(EX_USAGE, "--init and --init-unknown exclude each other");
 	if (argc == 0)
 		status = check_file(&o, "-");

@@ -14,8 +14,9 @@
 void
 options_init(struct options *o)
 {
-	*o = (struct options){ .wait_ns = WAIT_DEFAULT, .isolation = TXN_STRICT,
-	    .linz = { .memory_max = MEMORY_DEFAULT } };
+	*o = (struct options){ .wait_ns = WAIT_DEFAULT };
+	o->question.isolation = TXN_STRICT;
+	o->question.linz.memory_max = MEMORY_DEFAULT;
 }
 
 void
@@ -25,48 +26,51 @@ options_set_level(struct options *o, const char *text)
 	static const enum txn_level same[] = { [LINZ_LINEARIZABLE] = TXN_STRICT,
 	    [LINZ_SEQUENTIAL] = TXN_SESSION_SERIAL,
 	    [LINZ_REGULAR] = TXN_LEVELS };
+	struct question *q = &o->question;
 
-	o->ask = strcmp(text, "all") == 0 ? ASK_ALL :
+	q->ask = strcmp(text, "all") == 0 ? ASK_ALL :
 	    strcmp(text, "eventual") == 0 ? ASK_EVENTUAL : ASK_DEFAULT;
-	o->level = o->ask == ASK_ALL ? NULL : text;
-	o->isolation = o->ask == ASK_ALL ? TXN_STRICT : TXN_LEVELS;
-	o->linz.level = LINZ_LINEARIZABLE;
+	q->level = q->ask == ASK_ALL ? NULL : text;
+	q->isolation = q->ask == ASK_ALL ? TXN_STRICT : TXN_LEVELS;
+	q->linz.level = LINZ_LINEARIZABLE;
 	for (enum linz_level i = 0; i <= LINZ_REGULAR; i++)
 		if (strcmp(text, linz_level_name(i)) == 0) {
-			o->ask = ASK_ORDER;
-			o->linz.level = i;
-			o->isolation = same[i];
+			q->ask = ASK_ORDER;
+			q->linz.level = i;
+			q->isolation = same[i];
 		}
 	for (enum txn_level i = 0; i < TXN_LEVELS; i++)
 		if (strcmp(text, txn_level_name(i)) == 0) {
-			o->ask = ASK_ISOLATION;
-			o->isolation = i;
+			q->ask = ASK_ISOLATION;
+			q->isolation = i;
 		}
 	if (strcmp(text, "repeatable-read") == 0)
 		opt_refuse("databases differ in what that means; PostgreSQL's "
 		    "is snapshot-isolation");
-	if (o->ask == ASK_DEFAULT)
+	if (q->ask == ASK_DEFAULT)
 		opt_refuse("not a level; lincheck -h lists them");
 }
 
 void
 options_set_model(struct options *o, const char *text)
 {
-	o->linz.model = LINZ_AUTO;
+	struct question *q = &o->question;
+
+	q->linz.model = LINZ_AUTO;
 	if (strcmp(text, "list-append") == 0)
-		o->model = MODEL_LISTS;
+		q->model = MODEL_LISTS;
 	else if (strcmp(text, "unique-ids") == 0)
-		o->model = MODEL_IDS;
+		q->model = MODEL_IDS;
 	else if (strcmp(text, "bank") == 0)
-		o->model = MODEL_BANK;
+		q->model = MODEL_BANK;
 	else if (linz_model_parse(strcmp(text, "broadcast") == 0 ? "set" : text,
-	    &o->linz.model) == -1)
+	    &q->linz.model) == -1)
 		opt_refuse("not a model; lincheck -h lists them");
-	else if (o->linz.model == LINZ_AUTO)
-		o->model = MODEL_AUTO;
+	else if (q->linz.model == LINZ_AUTO)
+		q->model = MODEL_AUTO;
 	else
-		o->model = MODEL_OBJECT;
-	o->hist.bank = o->model == MODEL_BANK;
+		q->model = MODEL_OBJECT;
+	o->hist.bank = q->model == MODEL_BANK;
 }
 
 void

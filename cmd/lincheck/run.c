@@ -268,12 +268,12 @@ static bool
 is_level_defined(const struct options *judging, enum workload_kind workload)
 {
 	if (workload == WORKLOAD_LISTS)
-		return judging->isolation != TXN_LEVELS;
-	if (judging->ask == ASK_EVENTUAL)
+		return judging->question.isolation != TXN_LEVELS;
+	if (judging->question.ask == ASK_EVENTUAL)
 		return workload == WORKLOAD_SET || workload == WORKLOAD_QUEUE;
-	if (judging->linz.level == LINZ_REGULAR)
+	if (judging->question.linz.level == LINZ_REGULAR)
 		return workload == WORKLOAD_REGISTER;
-	return judging->ask != ASK_ISOLATION;
+	return judging->question.ask != ASK_ISOLATION;
 }
 
 /* A wrong level or model is refused now, and not after a long run. */
@@ -290,7 +290,8 @@ choose_judge(struct run *run)
 	options_set_model(judging, run->model);
 	options_set_level(judging, run->level);
 	if (strcmp(run->model, workloads[kind].model) != 0 &&
-	    (kind != WORKLOAD_QUEUE || !linz_is_queue(judging->linz.model)))
+	    (kind != WORKLOAD_QUEUE ||
+	    !linz_is_queue(judging->question.linz.model)))
 		errx(EX_USAGE, "-m %s: not a model for the workload %s",
 		    run->model, workloads[kind].name);
 	if (!is_level_defined(judging, kind))
@@ -409,7 +410,7 @@ run_main(int argc, char *argv[])
 	faults = save_faults(recorder.history_path);
 	run.judging.faults = faults;
 	if (result.doubt[0] != '\0')
-		run.judging.doubt = result.doubt;
+		run.judging.doubts.unread = result.doubt;
 	if (result.signal != 0 && !run.plan.quiet) {
 		warnx("interrupted; an item that seems lost may only be late");
 		warnx("this command judges the history so far:");

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "lincheck.h"
+#include "inside.h"
 
 #define VERBS_MAX	32		/* There are fewer kinds of fault. */
 
@@ -45,7 +45,7 @@ print_operations(const struct op_history *h, const struct summary *summary,
 
 /* "faults: 2 partition, 1 kill" */
 static void
-print_faults(const struct lincheck_faults *faults,
+print_faults(const struct faults *faults,
     const struct summary *summary, FILE *out)
 {
 	struct { const char *verb; size_t cnt; } kinds[VERBS_MAX] = { { 0 } };
@@ -78,28 +78,27 @@ print_faults(const struct lincheck_faults *faults,
 }
 
 static void
-print_verdict(const struct lincheck_report *p, FILE *out)
+print_verdict(const struct report *p, FILE *out)
 {
-	fprintf(out, "verdict: %s", p->verdict);
-	if (p->status == EX_NOVERDICT)
-		fprintf(out, " (%s)", p->reason);
-	else if (p->status == EX_NO && p->f != NULL)
-		fprintf(out, " (%s)", p->f->anomaly);
-	else if (p->status == EX_NO)
-		fprintf(out, " (%s)", linz_anomaly_name(p->r->anomaly));
-	else if (p->no_evidence != NULL)
-		fprintf(out, " (this proves nothing: %s)", p->no_evidence);
+	fprintf(out, "verdict: %s", verdict_word(p->verdict).text);
+	if (p->verdict->answer == VERDICT_UNKNOWN)
+		fprintf(out, " (%s)", p->verdict->reason);
+	else if (p->verdict->answer == VERDICT_NO)
+		fprintf(out, " (%s)", p->verdict->anomaly);
+	else if (p->verdict->no_evidence != NULL)
+		fprintf(out, " (this proves nothing: %s)",
+		    p->verdict->no_evidence);
 	fputc('\n', out);
 }
 
 void
-summary_print(const struct lincheck_report *p, FILE *out)
+summary_print(const struct report *p, FILE *out)
 {
 	struct summary summary = summary_of(p->h);
 
 	print_operations(p->h, &summary, out);
-	print_faults(&p->faults, &summary, out);
+	print_faults(p->faults, &summary, out);
 	print_verdict(p, out);
-	if (p->items != NULL)
-		report_items(p->items, out);
+	if (p->verdict->items != NULL)
+		report_items(p->verdict->items, out);
 }

@@ -10,9 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
-#include "lib/utf8.h"
-#include "lincheck.h"
+#include "inside.h"
 
 #define COLUMNS		80
 #define NAME_MAX_COLS	10
@@ -35,13 +33,13 @@ struct bar {
 };
 
 struct diagram {
-	const struct lincheck_report *p;
+	const struct report *p;
 	struct bar bars[OPS_MAX];
 	int bars_cnt, rows;
 	size_t left_out;
 	struct { char name[NAME_MAX_COLS + 1]; uint32_t proc; int last; }
 	    row[OPS_MAX];
-	const struct lincheck_fault *faults;	/* the last of them */
+	const struct fault_event *faults;	/* the last of them */
 	int faults_cnt, fault_at[FAULTS_MAX];	/* points */
 	int points;
 	int column[POINTS_MAX + 1];	/* of each point */
@@ -125,23 +123,23 @@ set_label(struct diagram *d, struct bar *b)
 static void
 take_bars(struct diagram *d)
 {
-	const struct linz_result *r = d->p->r;
-	size_t from = r->window_cnt > OPS_MAX ? r->window_cnt - OPS_MAX : 0;
-	size_t culprit = r->window_cnt;
+	const struct window *w = &d->p->verdict->window;
+	size_t from = w->cnt > OPS_MAX ? w->cnt - OPS_MAX : 0;
+	size_t culprit = w->cnt;
 
 	d->left_out = from;
 	for (size_t i = 0; i < from; i++)
-		if (r->window[i].op == r->culprit)
+		if (w->steps[i].op == w->culprit)
 			culprit = i;
-	for (size_t i = from; i < r->window_cnt; i++) {
+	for (size_t i = from; i < w->cnt; i++) {
 		struct bar *b = &d->bars[d->bars_cnt++];
-		uint32_t op = r->window[i == from && culprit < from ? culprit :
+		uint32_t op = w->steps[i == from && culprit < from ? culprit :
 		    i].op;
 		const struct op *o = &d->p->h->ops[op];
 
 		*b = (struct bar){ .op = op, .call = o->call,
 		    .ret = o->ret, .open = o->ret == OP_NEVER,
-		    .culprit = op == r->culprit };
+		    .culprit = op == w->culprit };
 		set_label(d, b);
 	}
 }
@@ -150,17 +148,17 @@ take_bars(struct diagram *d)
 static void
 take_named_bars(struct diagram *d)
 {
-	const struct finding *f = d->p->f;
+	const struct cycle *c = &d->p->verdict->cycle;
 
-	for (size_t i = 0; i < f->shown_cnt && i < OPS_MAX; i++) {
-		const struct op *o = &d->p->h->ops[f->shown[i].op];
+	for (size_t i = 0; i < c->shown_cnt && i < OPS_MAX; i++) {
+		const struct op *o = &d->p->h->ops[c->shown[i].op];
 		struct bar *b = &d->bars[d->bars_cnt++];
 
-		*b = (struct bar){ .op = f->shown[i].op, .call = o->call,
+		*b = (struct bar){ .op = c->shown[i].op, .call = o->call,
 		    .ret = o->ret, .open = o->ret == OP_NEVER };
-		(void)strlcpy(b->label, f->shown[i].name, sizeof(b->label));
+		(void)strlcpy(b->label, c->shown[i].name, sizeof(b->label));
 	}
-	d->left_out = f->shown_cnt - (size_t)d->bars_cnt;
+	d->left_out = c->shown_cnt - (size_t)d->bars_cnt;
 }
 
 /*
@@ -170,7 +168,7 @@ take_named_bars(struct diagram *d)
 static void
 take_faults(struct diagram *d)
 {
-	const struct lincheck_faults *f = &d->p->faults;
+	const struct faults *f = d->p->faults;
 	int64_t begin = INT64_MAX, end = INT64_MIN;
 	size_t cnt = 0;
 
@@ -339,7 +337,7 @@ list_faults(const struct diagram *d, int64_t first, FILE *out)
 	struct buf t = { 0 };
 
 	for (int i = 0; i < d->faults_cnt; i++) {
-		const struct lincheck_fault *f = &d->faults[i];
+		const struct fault_event *f = &d->faults[i];
 
 		t.len = 0;
 		if (op_print_text(f->text, strlen(f->text), false, 200, &t) ==
@@ -367,17 +365,17 @@ print_times(const struct op *o, int64_t first, FILE *out)
 static void
 list(const struct diagram *d, FILE *out)
 {
-	const struct lincheck_report *p = d->p;
-	const struct linz_result *r = p->r;
-	size_t from = r->window_cnt > LIST_MAX ? r->window_cnt - LIST_MAX : 0;
-	int64_t first = p->h->ops[r->window[from].op].call;
+	const struct report *p = d->p;
+	const struct window *w = &p->verdict->window;
+	size_t from = w->cnt > LIST_MAX ? w->cnt - LIST_MAX : 0;
+	int64_t first = p->h->ops[w->steps[from].op].call;
 	struct buf t = { 0 };
 
 	list_faults(d, first, out);
 	if (from > 0)
 		fprintf(out, "  (%zu before these)\n", from);
-	for (size_t i = from; i < r->window_cnt; i++) {
-		uint32_t op = r->window[i].op;
+	for (size_t i = from; i < w->cnt; i++) {
+		uint32_t op = w->steps[i].op;
 		const struct op *o = &p->h->ops[op];
 
 		t.len = 0;
@@ -389,18 +387,18 @@ list(const struct diagram *d, FILE *out)
 		if (p->h->timed)
 			print_times(o, first, out);
 		fprintf(out, "%s%s\n", o->ret == OP_NEVER ? " indeterminate" :
-		    r->window[i].optional ? " (may be left out)" : "",
-		    op == r->culprit ? " <- no order from here on" : "");
+		    w->steps[i].optional ? " (may be left out)" : "",
+		    op == w->culprit ? " <- no order from here on" : "");
 	}
 	buf_release(&t);
 }
 
 static void
-lay_out(struct diagram *d, const struct lincheck_report *p, int columns,
+lay_out(struct diagram *d, const struct report *p, int columns,
     int *name_cols)
 {
 	*d = (struct diagram){ .p = p };
-	if (p->f != NULL)
+	if (p->verdict->proof == PROOF_CYCLE)
 		take_named_bars(d);
 	else
 		take_bars(d);
@@ -415,7 +413,7 @@ lay_out(struct diagram *d, const struct lincheck_report *p, int columns,
 }
 
 void
-timeline_text(const struct lincheck_report *p, FILE *out)
+timeline_text(const struct report *p, FILE *out)
 {
 	char line[COLUMNS + POINTS_MAX + 2];
 	struct diagram d;
@@ -437,7 +435,7 @@ timeline_text(const struct lincheck_report *p, FILE *out)
 	if (d.left_out > 0)
 		fprintf(out, "  (the diagram leaves out %zu of them)\n",
 		    d.left_out);
-	if (p->f != NULL)
+	if (p->verdict->proof == PROOF_CYCLE)
 		list_faults(&d, d.bars[0].call, out);
 	else
 		list(&d, out);
@@ -450,48 +448,6 @@ timeline_text(const struct lincheck_report *p, FILE *out)
 #define LEFT		100
 #define SVG_COLUMNS	1000		/* room for every label */
 #define HEADING_MIN	560		/* pixels, for the longest name */
-
-/* XML has no control characters, and neither U+FFFE nor U+FFFF. */
-static bool
-is_xml_char(const char *s, size_t len)
-{
-	if (len == 1)
-		return *s >= ' ' || *s == '\n' || *s == '\t';
-	return len > 0 && strncmp(s, "\xef\xbf\xbe", 3) != 0 &&
-	    strncmp(s, "\xef\xbf\xbf", 3) != 0;
-}
-
-void
-timeline_xml(FILE *f, const char *s)
-{
-	const char *end = s + strlen(s);
-
-	while (s < end) {
-		size_t len = utf8_next(s, (size_t)(end - s));
-
-		switch (*s) {
-		case '<':
-			fputs("&lt;", f);
-			break;
-		case '>':		/* "]]>" is no text either */
-			fputs("&gt;", f);
-			break;
-		case '&':
-			fputs("&amp;", f);
-			break;
-		case '"':
-			fputs("&quot;", f);
-			break;
-		default:
-			if (is_xml_char(s, len))
-				fwrite(s, 1, len, f);
-			else
-				fputc('?', f);
-			break;
-		}
-		s += len > 0 ? len : 1;
-	}
-}
 
 static void
 draw_svg(const struct diagram *d, const struct bar *b, FILE *f)
@@ -506,7 +462,7 @@ draw_svg(const struct diagram *d, const struct bar *b, FILE *f)
 	    d->p->h->ops[b->op].call_line);
 	fprintf(f, "<text x=\"%d\" y=\"%d\" text-anchor=\"middle\">",
 	    x + w / 2, y + 17);
-	timeline_xml(f, b->label);
+	xml_write_text(f, b->label);
 	fprintf(f, "</text>\n");
 }
 
@@ -521,12 +477,12 @@ draw_fault(const struct diagram *d, int i, FILE *f)
 	    "<text x=\"%d\" y=\"%d\" fill=\"#c0392b\">%c</text>\n"
 	    "<text x=\"10\" y=\"%d\" fill=\"#c0392b\">%c: ", x, x, end,
 	    x - 3, end + 12, 'A' + i, end + 30 + 16 * i, 'A' + i);
-	timeline_xml(f, d->faults[i].text);
+	xml_write_text(f, d->faults[i].text);
 	fprintf(f, "</text>\n");
 }
 
 void
-timeline_svg(const struct lincheck_report *p, FILE *out)
+timeline_svg(const struct report *p, FILE *out)
 {
 	struct diagram d;
 	int name_cols, width;
@@ -539,14 +495,15 @@ timeline_svg(const struct lincheck_report *p, FILE *out)
 	    "height=\"%d\" font-family=\"monospace\" font-size=\"12\">\n"
 	    "<rect width=\"100%%\" height=\"100%%\" fill=\"white\"/>\n"
 	    "<text x=\"10\" y=\"22\">%s: ", width, 50 + d.rows * ROW +
-	    (d.faults_cnt > 0 ? 30 + 16 * d.faults_cnt : 0), p->verdict);
-	timeline_xml(out, linz_anomaly_name(p->r->anomaly));
+	    (d.faults_cnt > 0 ? 30 + 16 * d.faults_cnt : 0),
+	    verdict_word(p->verdict).text);
+	xml_write_text(out, p->verdict->anomaly);
 	if (d.left_out > 0)
 		fprintf(out, " (%zu operations before these)", d.left_out);
 	fprintf(out, "</text>\n");
 	for (int r = 0; r < d.rows; r++) {
 		fprintf(out, "<text x=\"10\" y=\"%d\">", 57 + r * ROW);
-		timeline_xml(out, d.row[r].name);
+		xml_write_text(out, d.row[r].name);
 		fprintf(out, "</text>\n");
 	}
 	for (int i = 0; i < d.bars_cnt; i++)

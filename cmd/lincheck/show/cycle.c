@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lincheck.h"
+#include "inside.h"
 
 #define UNIT		8		/* pixels a character, at most */
 #define LEFT		44		/* of the boxes */
@@ -14,17 +14,17 @@
 
 /* "read skew (G-single); read-atomic is the strongest level that holds" */
 static void
-put_heading(const struct lincheck_report *p, FILE *out)
+put_heading(const struct report *p, FILE *out)
 {
-	const struct txn_levels *t = p->isolation;
+	const struct verdict_levels *t = &p->verdict->levels;
 
-	fputs(p->f->anomaly, out);
-	if (p->f->term[0] != '\0')
-		fprintf(out, " (%s)", p->f->term);
-	if (t != NULL && t->strongest == NULL)
+	fputs(p->verdict->anomaly, out);
+	if (p->verdict->cycle.term[0] != '\0')
+		fprintf(out, " (%s)", p->verdict->cycle.term);
+	if (t->cnt > 0 && t->strongest == NULL)
 		fprintf(out, "; no level %s", t->open ? "is known to hold" :
 		    "holds");
-	else if (t != NULL)
+	else if (t->cnt > 0)
 		fprintf(out, "; %s is the strongest level %s", t->strongest,
 		    t->open ? "known to hold" : "that holds");
 }
@@ -45,22 +45,23 @@ title(const struct op_history *h, const struct finding_op *o, struct buf *b)
 }
 
 void
-cycle_text(const struct lincheck_report *p, FILE *out)
+cycle_text(const struct report *p, FILE *out)
 {
-	const struct finding *f = p->f;
+	const struct cycle *c = &p->verdict->cycle;
+	const struct buf *words = p->verdict->words;
 	struct buf b = { 0 };
 
 	put_heading(p, out);
 	fprintf(out, "\n");
-	for (size_t i = 0; i < f->shown_cnt; i++)
-		fprintf(out, "  %s: %.*s\n", title(p->h, &f->shown[i], &b),
-		    (int)f->shown[i].text.len, f->shown[i].text.data);
-	for (size_t i = 0; i < f->shown_cnt && f->shown[i].edge != NULL; i++)
-		fprintf(out, "%s -> %s  %s\n", f->shown[i].name,
-		    f->shown[(i + 1) % f->shown_cnt].name, f->shown[i].why);
-	if (f->words.len > 0)
-		fwrite(f->words.data, 1, f->words.len, out);
-	if (f->by_time || p->faults.cnt > 0)
+	for (size_t i = 0; i < c->shown_cnt; i++)
+		fprintf(out, "  %s: %.*s\n", title(p->h, &c->shown[i], &b),
+		    (int)c->shown[i].text.len, c->shown[i].text.data);
+	for (size_t i = 0; i < c->shown_cnt && c->shown[i].edge != NULL; i++)
+		fprintf(out, "%s -> %s  %s\n", c->shown[i].name,
+		    c->shown[(i + 1) % c->shown_cnt].name, c->shown[i].why);
+	if (words->len > 0)
+		fwrite(words->data, 1, words->len, out);
+	if (c->by_time || p->faults->cnt > 0)
 		timeline_text(p, out);
 	buf_release(&b);
 }
@@ -71,20 +72,20 @@ static void
 put_text(FILE *out, size_t x, size_t y, const char *style, const char *text)
 {
 	fprintf(out, "<text x=\"%zu\" y=\"%zu\"%s>", x, y, style);
-	timeline_xml(out, text);
+	xml_write_text(out, text);
 	fputs("</text>\n", out);
 }
 
 static void
-draw_edge(const struct finding *f, size_t i, FILE *out)
+draw_edge(const struct cycle *c, size_t i, FILE *out)
 {
-	const struct finding_op *o = &f->shown[i];
+	const struct finding_op *o = &c->shown[i];
 	const char *colour = strcmp(o->edge, "rw") == 0 ? "#c0392b" : "#333";
 	size_t y = TOP + i * ROW + BOX;
 
 	fprintf(out, "<g stroke=\"%s\" stroke-width=\"1.5\" fill=\"%s\">"
 	    "<path fill=\"none\" d=\"M%d %zu ", colour, colour, LEFT + 24, y);
-	if (i + 1 < f->shown_cnt)
+	if (i + 1 < c->shown_cnt)
 		fprintf(out, "v%d\"/><path d=\"M%d %zu l-4 -9 h8 z\"/></g>\n",
 		    ROW - BOX - 2, LEFT + 24, y + ROW - BOX - 2);
 	else
@@ -92,7 +93,7 @@ draw_edge(const struct finding *f, size_t i, FILE *out)
 		    "</g>\n", TOP + BOX / 2, LEFT - 2, LEFT - 2, TOP + BOX / 2);
 	fprintf(out, "<text x=\"%d\" y=\"%zu\" fill=\"%s\">%s: ", LEFT + 36,
 	    y + 26, colour, o->edge);
-	timeline_xml(out, o->why);
+	xml_write_text(out, o->why);
 	fputs("</text>\n", out);
 }
 
@@ -112,45 +113,46 @@ larger(size_t a, size_t b)
 }
 
 void
-cycle_svg(const struct lincheck_report *p, FILE *out)
+cycle_svg(const struct report *p, FILE *out)
 {
-	const struct finding *f = p->f;
+	const struct cycle *c = &p->verdict->cycle;
 	size_t box = 0, columns = 96, y = TOP, lines = 0, width, height;
 	struct buf b = { 0 };
 	char *rest, *line;
 
-	for (size_t i = 0; i < f->shown_cnt; i++) {
-		const struct finding_op *o = &f->shown[i];
+	for (size_t i = 0; i < c->shown_cnt; i++) {
+		const struct finding_op *o = &c->shown[i];
 
 		box = larger(box, larger(strlen(title(p->h, o, &b)), o->text.len));
 		columns = larger(columns, larger(box, strlen(o->why) + 10));
 	}
-	rest = as_string(&f->words, &b);
+	rest = as_string(p->verdict->words, &b);
 	for (; (line = strsep(&rest, "\n")) != NULL; lines++)
 		columns = larger(columns, strlen(line));
 	width = LEFT + (columns + 4) * UNIT;
-	height = TOP + f->shown_cnt * ROW + lines * LINE;
+	height = TOP + c->shown_cnt * ROW + lines * LINE;
 	fprintf(out, "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%zu\" "
 	    "height=\"%zu\" viewBox=\"0 0 %zu %zu\" "
 	    "font-family=\"monospace\" font-size=\"12\">\n"
 	    "<rect width=\"100%%\" height=\"100%%\" fill=\"white\"/>\n",
 	    width, height, width, height);
-	put_text(out, 14, 26, " font-weight=\"bold\"", p->verdict);
+	put_text(out, 14, 26, " font-weight=\"bold\"",
+	    verdict_word(p->verdict).text);
 	fputs("<text x=\"14\" y=\"46\">", out);
 	put_heading(p, out);
 	fputs("</text>\n", out);
-	for (size_t i = 0; i < f->shown_cnt; i++, y += ROW) {
+	for (size_t i = 0; i < c->shown_cnt; i++, y += ROW) {
 		fprintf(out, "<rect x=\"%d\" y=\"%zu\" width=\"%zu\" "
 		    "height=\"%d\" rx=\"3\" fill=\"#cfe3f5\" stroke=\"#333\"/>\n",
 		    LEFT, y, (box + 2) * UNIT, BOX);
 		put_text(out, LEFT + UNIT, y + 17, " font-weight=\"bold\"",
-		    title(p->h, &f->shown[i], &b));
+		    title(p->h, &c->shown[i], &b));
 		put_text(out, LEFT + UNIT, y + 35, "",
-		    as_string(&f->shown[i].text, &b));
-		if (f->shown[i].edge != NULL)
-			draw_edge(f, i, out);
+		    as_string(&c->shown[i].text, &b));
+		if (c->shown[i].edge != NULL)
+			draw_edge(c, i, out);
 	}
-	rest = as_string(&f->words, &b);
+	rest = as_string(p->verdict->words, &b);
 	for (; (line = strsep(&rest, "\n")) != NULL && *line != '\0'; y += LINE)
 		put_text(out, 14, y + 12, "", line);
 	fputs("</svg>\n", out);

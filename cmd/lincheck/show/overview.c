@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lincheck.h"
+#include "inside.h"
 
 /* All lengths are pixels. */
 #define CELL		2
@@ -59,7 +59,7 @@ struct lane {
 };
 
 struct overview {
-	const struct lincheck_report *report;
+	const struct report *report;
 	FILE *out;
 	struct summary summary;
 	struct lane lanes[LANES_MAX];
@@ -233,12 +233,13 @@ y_of_row(int lane, int row)
 }
 
 static enum mark
-mark_of_op(const struct lincheck_report *report, size_t op)
+mark_of_op(const struct report *report, size_t op)
 {
 	static const enum mark by_class[] = { [OP_OK] = MARK_OK,
 	    [OP_FAIL] = MARK_FAILED, [OP_INFO] = MARK_OPEN };
+	const struct finding_items *items = report->verdict->items;
 
-	if (report->items != NULL && report->items->is_lost[op])
+	if (items != NULL && items->is_lost[op])
 		return MARK_LOST;
 	return by_class[report->h->ops[op].class];
 }
@@ -266,7 +267,7 @@ static void
 draw_text(FILE *out, int x, int y, const char *style, const char *text)
 {
 	fprintf(out, "<text x=\"%d\" y=\"%d\" %s>", x, y, style);
-	timeline_xml(out, text);
+	xml_write_text(out, text);
 	fputs("</text>\n", out);
 }
 
@@ -285,18 +286,18 @@ draw_legend(const struct overview *view)
 	int x = LEFT + 4;
 
 	for (enum mark mark = MARK_OK; mark < MARKS; mark++) {
-		if (mark == MARK_LOST && view->report->items == NULL)
+		if (mark == MARK_LOST && view->report->verdict->items == NULL)
 			continue;
 		fprintf(out, "<circle cx=\"%d\" cy=\"%d\" r=\"4\" "
 		    "fill=\"%s\"/>", x, LEGEND_Y, marks[mark].colour);
 		x = draw_legend_name(out, x, marks[mark].name);
 	}
-	if (view->report->status == EX_NO) {
+	if (view->report->verdict->answer == VERDICT_NO) {
 		fprintf(out, "<circle cx=\"%d\" cy=\"%d\" " RING_STYLE "/>", x,
 		    LEGEND_Y);
 		x = draw_legend_name(out, x, "in the proof");
 	}
-	if (view->report->faults.known) {
+	if (view->report->faults->known) {
 		fprintf(out, "<rect x=\"%d\" y=\"%d\" width=\"12\" "
 		    "height=\"12\" " SHADE_STYLE "/>", x - 6, LEGEND_Y - 6);
 		(void)draw_legend_name(out, x, "fault");
@@ -323,7 +324,7 @@ draw_fault_name(FILE *out, int x, const char *name, int free_from[LABEL_ROWS])
 static void
 draw_faults(const struct overview *view)
 {
-	const struct spans *spans = &view->report->faults.spans;
+	const struct spans *spans = &view->report->faults->spans;
 	int free_from[LABEL_ROWS] = { 0 }, drawn_cnt = 0, drawn_until = 0;
 	struct buf name = { 0 };
 
@@ -346,7 +347,7 @@ draw_faults(const struct overview *view)
 		fprintf(view->out, "<rect class=\"fault\" x=\"%d\" y=\"%d\" "
 		    "width=\"%d\" height=\"%d\" " SHADE_STYLE "><title>", from,
 		    TOP, to - from, top_of_lane(view->lanes_cnt) - TOP);
-		timeline_xml(view->out, (char *)name.data);
+		xml_write_text(view->out, (char *)name.data);
 		fputs("</title></rect>\n", view->out);
 		draw_fault_name(view->out, from, (char *)name.data, free_from);
 	}
@@ -481,19 +482,14 @@ draw_ring(struct overview *view, uint32_t index)
 static void
 draw_proof_rings(struct overview *view)
 {
-	const struct finding *f = view->report->f;
-	const struct linz_result *r = view->report->r;
+	const struct verdict *verdict = view->report->verdict;
 
-	for (size_t i = 0; i < RINGS_MAX; i++) {
-		if (f != NULL && i < f->shown_cnt)
-			draw_ring(view, f->shown[i].op);
-		else if (f == NULL && i < r->window_cnt)
-			draw_ring(view, r->window[r->window_cnt - 1 - i].op);
-	}
+	for (size_t i = 0; i < MIN(verdict_proof_cnt(verdict), RINGS_MAX); i++)
+		draw_ring(view, verdict_proof_op(verdict, i));
 }
 
 void
-overview_svg(const struct lincheck_report *p, FILE *out)
+overview_svg(const struct report *p, FILE *out)
 {
 	struct overview *view = calloc(1, sizeof(*view));
 	uint8_t *lanes = calloc(op_values_count(p->h->values), sizeof(*lanes));
@@ -519,8 +515,7 @@ overview_svg(const struct lincheck_report *p, FILE *out)
 	for (int lane = 0; lane < view->lanes_cnt; lane++)
 		draw_lane(view, lane);
 	draw_time_axis(view);
-	if (p->status == EX_NO)
-		draw_proof_rings(view);
+	draw_proof_rings(view);
 	fputs("</svg>\n", out);
 	free(lanes);
 	free(view);

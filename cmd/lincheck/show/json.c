@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "lib/json.h"
-#include "lincheck.h"
+#include "inside.h"
 
 /* What is not UTF-8 (a file's name) must not end up in JSON. */
 static void
@@ -86,22 +86,25 @@ put_lines(struct json_writer *j, const char *name, const struct buf *text)
 }
 
 static void
-put_levels(struct json_writer *j, const struct lincheck_levels *levels)
+put_verdict(struct json_writer *to, const char *name, enum verdict_answer v)
+{
+	if (v == VERDICT_UNKNOWN)
+		json_add_null(to, name);
+	else
+		json_add_bool(to, name, v == VERDICT_YES);
+}
+
+static void
+put_levels(struct json_writer *j, const struct verdict_levels *levels)
 {
 	json_open_object(j, "levels");
-	for (int i = 0; i < 3; i++) {
-		const char *name = linz_level_name((enum linz_level)i);
-
-		if (levels->of[i] == LINZ_UNKNOWN)
-			json_add_null(j, name);
-		else
-			json_add_bool(j, name, levels->of[i] == LINZ_YES);
-	}
+	for (size_t i = 0; i < levels->cnt; i++)
+		put_verdict(j, levels->list[i].name, levels->list[i].answer);
 	json_close_object(j);
 }
 
 static void
-put_faults(struct json_writer *j, const struct lincheck_faults *faults)
+put_faults(struct json_writer *j, const struct faults *faults)
 {
 	json_open_array(j, "faults");
 	for (size_t i = 0; i < faults->cnt; i++) {
@@ -114,96 +117,78 @@ put_faults(struct json_writer *j, const struct lincheck_faults *faults)
 }
 
 static void
-put_failure(struct json_writer *j, const struct lincheck_report *p)
+put_failure(struct json_writer *j, const struct report *p)
 {
-	const struct linz_result *r = p->r;
+	const struct window *w = &p->verdict->window;
 
-	put_text(j, "anomaly", linz_anomaly_name(r->anomaly));
-	put_lines(j, "words", &r->words);
+	put_text(j, "anomaly", p->verdict->anomaly);
+	put_lines(j, "words", p->verdict->words);
 	json_open_array(j, "window");
-	for (size_t i = 0; i < r->window_cnt; i++) {
+	for (size_t i = 0; i < w->cnt; i++) {
 		json_open_object(j, NULL);
-		put_op_members(j, p->h, r->window[i].op);
-		json_add_bool(j, "culprit", r->window[i].op == r->culprit);
-		json_add_bool(j, "needed", !r->window[i].optional);
+		put_op_members(j, p->h, w->steps[i].op);
+		json_add_bool(j, "culprit", w->steps[i].op == w->culprit);
+		json_add_bool(j, "needed", !w->steps[i].optional);
 		json_close_object(j);
 	}
 	json_close_array(j);
-	json_add_bool(j, "least", r->window_least);
-	json_add_bool(j, "whatever_before", r->cropped);
+	json_add_bool(j, "least", w->is_least);
+	json_add_bool(j, "whatever_before", w->cropped);
 	json_open_array(j, "placed");
-	for (size_t i = 0; i < r->placed_cnt; i++)
-		json_add_uint(j, NULL, p->h->ops[r->placed_ops[i]].call_line);
+	for (size_t i = 0; i < w->longest_cnt; i++)
+		json_add_uint(j, NULL, p->h->ops[w->longest[i]].call_line);
 	json_close_array(j);
-	put_lines(j, "why", &r->why);
-	if (p->faults.cnt > 0)
-		put_faults(j, &p->faults);
+	put_lines(j, "why", w->why);
+	if (p->faults->cnt > 0)
+		put_faults(j, p->faults);
 }
 
 static void
-put_result(struct json_writer *j, const struct lincheck_report *p)
+put_result(struct json_writer *j, const struct report *p)
 {
-	const struct linz_result *r = p->r;
+	const struct window *w = &p->verdict->window;
 
-	if (p->levels->asked)
-		put_levels(j, p->levels);
-	if (r->keyed && r->verdict != LINZ_YES)
-		put_value(j, "key", p->h->values, r->key);
-	if (r->verdict == LINZ_UNKNOWN) {
-		put_text(j, "reason", p->reason);
-		json_add_uint(j, "placed", r->placed);
-		json_add_uint(j, "to_place", r->to_place);
-		if (r->reason == LINZ_AMBIGUOUS)
-			put_text(j, "other_model", linz_model_name(r->other));
-	} else if (r->verdict == LINZ_NO) {
+	if (p->verdict->levels.cnt > 0)
+		put_levels(j, &p->verdict->levels);
+	if (w->keyed && p->verdict->answer != VERDICT_YES)
+		put_value(j, "key", p->h->values, w->key);
+	if (p->verdict->answer == VERDICT_UNKNOWN) {
+		put_text(j, "reason", p->verdict->reason);
+		json_add_uint(j, "placed", w->placed);
+		json_add_uint(j, "to_place", w->to_place);
+		if (w->other_model != NULL)
+			put_text(j, "other_model", w->other_model);
+	} else if (p->verdict->answer == VERDICT_NO) {
 		put_failure(j, p);
 	}
 }
 
 static void
-put_verdict(struct json_writer *to, const char *name, enum finding_verdict v)
-{
-	if (v == FINDING_UNKNOWN)
-		json_add_null(to, name);
-	else
-		json_add_bool(to, name, v == FINDING_YES);
-}
-
-static void
-put_isolation(struct json_writer *j, const struct txn_levels *t)
-{
-	json_open_object(j, "levels");
-	for (enum txn_level i = 0; i < TXN_LEVELS; i++)
-		put_verdict(j, txn_level_name(i), t->of[i]);
-	json_close_object(j);
-	json_add_text(j, "strongest", t->strongest);
-}
-
-static void
-put_window(struct json_writer *j, const struct finding *f)
+put_window(struct json_writer *j, const struct op_history *h,
+    const struct cycle *c)
 {
 	json_open_array(j, "window");
-	for (size_t i = 0; i < f->shown_cnt; i++) {
+	for (size_t i = 0; i < c->shown_cnt; i++) {
 		json_open_object(j, NULL);
-		put_op_members(j, f->h, f->shown[i].op);
-		put_text(j, "name", f->shown[i].name);
+		put_op_members(j, h, c->shown[i].op);
+		put_text(j, "name", c->shown[i].name);
 		json_close_object(j);
 	}
 	json_close_array(j);
 }
 
 static void
-put_cycle(struct json_writer *j, const struct finding *f)
+put_cycle(struct json_writer *j, const struct cycle *c)
 {
 	json_open_array(j, "cycle");
-	for (size_t i = 0; i < f->shown_cnt; i++) {
-		const struct finding_op *o = &f->shown[i];
+	for (size_t i = 0; i < c->shown_cnt; i++) {
+		const struct finding_op *o = &c->shown[i];
 
 		if (o->edge == NULL)
 			continue;
 		json_open_object(j, NULL);
 		put_text(j, "from", o->name);
-		put_text(j, "to", f->shown[(i + 1) % f->shown_cnt].name);
+		put_text(j, "to", c->shown[(i + 1) % c->shown_cnt].name);
 		put_text(j, "edge", o->edge);
 		put_text(j, "why", o->why);
 		json_close_object(j);
@@ -212,25 +197,28 @@ put_cycle(struct json_writer *j, const struct finding *f)
 }
 
 static void
-put_finding(struct json_writer *j, const struct lincheck_report *p)
+put_finding(struct json_writer *j, const struct report *p)
 {
-	const struct finding *f = p->f;
+	const struct cycle *c = &p->verdict->cycle;
+	const struct verdict_levels *levels = &p->verdict->levels;
 
-	if (f->verdict == FINDING_UNKNOWN)
-		put_text(j, "reason", p->reason);
-	else if (p->isolation != NULL &&
-	    (p->levels->asked || f->verdict == FINDING_NO))
-		put_isolation(j, p->isolation);
-	if (f->verdict != FINDING_NO)
+	if (p->verdict->answer == VERDICT_UNKNOWN) {
+		put_text(j, "reason", p->verdict->reason);
+	} else if (levels->cnt > 0 &&
+	    (levels->asked || p->verdict->answer == VERDICT_NO)) {
+		put_levels(j, levels);
+		json_add_text(j, "strongest", levels->strongest);
+	}
+	if (p->verdict->answer != VERDICT_NO)
 		return;
-	put_text(j, "anomaly", f->anomaly);
-	if (f->term[0] != '\0')
-		put_text(j, "term", f->term);
-	put_lines(j, "words", &f->words);
-	put_window(j, f);
-	put_cycle(j, f);
-	if (p->faults.cnt > 0)
-		put_faults(j, &p->faults);
+	put_text(j, "anomaly", p->verdict->anomaly);
+	if (c->term[0] != '\0')
+		put_text(j, "term", c->term);
+	put_lines(j, "words", p->verdict->words);
+	put_window(j, p->h, c);
+	put_cycle(j, c);
+	if (p->faults->cnt > 0)
+		put_faults(j, p->faults);
 }
 
 static void
@@ -247,7 +235,7 @@ put_items(struct json_writer *j, const struct finding_items *items)
 }
 
 static void
-put_run(struct json_writer *j, const struct lincheck_report *p)
+put_run(struct json_writer *j, const struct report *p)
 {
 	struct summary summary = summary_of(p->h);
 	uint64_t faults_cnt = 0;
@@ -255,10 +243,10 @@ put_run(struct json_writer *j, const struct lincheck_report *p)
 	json_open_object(j, "run");
 	for (enum op_class class = OP_OK; class <= OP_FAIL; class++)
 		json_add_uint(j, op_class_name(class), summary.outcomes[class]);
-	for (size_t i = 0; i < p->faults.spans.cnt; i++)
-		if (summary_meets_span(&summary, &p->faults.spans.list[i]))
+	for (size_t i = 0; i < p->faults->spans.cnt; i++)
+		if (summary_meets_span(&summary, &p->faults->spans.list[i]))
 			faults_cnt++;
-	if (p->faults.known)
+	if (p->faults->known)
 		json_add_uint(j, "faults", faults_cnt);
 	else
 		json_add_null(j, "faults");
@@ -266,41 +254,41 @@ put_run(struct json_writer *j, const struct lincheck_report *p)
 }
 
 void
-report_json(const struct lincheck_report *p, bool of_run)
+report_json(const struct report *p, FILE *out)
 {
 	struct json_writer writer = { 0 }, *j = &writer;
 
 	json_start(j);
 	put_text(j, "file", p->file);
-	put_text(j, "verdict", p->verdict);
-	put_text(j, "format", hist_format_name(p->note->format));
-	put_text(j, "model", p->model);
-	json_add_uint(j, "operations", p->ops);
-	json_add_uint(j, "keys", p->keys);
-	json_add_uint(j, "states", p->r->states);
-	if (p->f != NULL)
+	put_text(j, "verdict", verdict_word(p->verdict).text);
+	put_text(j, "format", p->format);
+	put_text(j, "model", p->verdict->model);
+	json_add_uint(j, "operations", p->verdict->ops);
+	json_add_uint(j, "keys", p->verdict->keys);
+	json_add_uint(j, "states", p->verdict->states);
+	if (p->verdict->proof == PROOF_CYCLE)
 		put_finding(j, p);
 	else
 		put_result(j, p);
-	if (report_order_cnt(p) > 0) {
+	if (p->verdict->order_cnt > 0) {
 		json_open_array(j, "order");
-		for (size_t i = 0; i < report_order_cnt(p); i++)
+		for (size_t i = 0; i < p->verdict->order_cnt; i++)
 			json_add_uint(j, NULL,
-			    p->h->ops[report_order_op(p, i)].call_line);
+			    p->h->ops[p->verdict->order[i]].call_line);
 		json_close_array(j);
 	}
-	if (p->converged != FINDING_UNKNOWN)
-		put_verdict(j, "converged", p->converged);
-	if (p->advice.len > 0)
-		put_lines(j, "advice", &p->advice);
-	if (p->items != NULL)
-		put_items(j, p->items);
-	if (p->no_evidence != NULL)
-		put_text(j, "no_evidence", p->no_evidence);
-	if (of_run)
+	if (p->verdict->converged != VERDICT_UNKNOWN)
+		put_verdict(j, "converged", p->verdict->converged);
+	if (p->verdict->advice.len > 0)
+		put_lines(j, "advice", &p->verdict->advice);
+	if (p->verdict->items != NULL)
+		put_items(j, p->verdict->items);
+	if (p->verdict->no_evidence != NULL)
+		put_text(j, "no_evidence", p->verdict->no_evidence);
+	if (p->of_run)
 		put_run(j, p);
 	need(json_finish(j));
-	(void)fwrite(writer.text.data, 1, writer.text.len, stdout);
-	putchar('\n');
+	(void)fwrite(writer.text.data, 1, writer.text.len, out);
+	fputc('\n', out);
 	json_release(j);
 }

@@ -13,10 +13,10 @@
 
 #include "lib/exits.h"
 #include "lib/json.h"
-#include "lincheck.h"
+#include "faults.h"
 
 struct log {
-	struct lincheck_faults *faults;
+	struct faults *faults;
 	size_t cap;
 	int64_t clock, wall;		/* when the net began; -1: not said */
 };
@@ -36,7 +36,7 @@ time_after(const char *text, const char *word)
 static void
 take(struct log *l, int64_t at, const char *text)
 {
-	struct lincheck_faults *f = l->faults;
+	struct faults *f = l->faults;
 
 	if (strncmp(text, "partsim ", 8) == 0) {
 		l->clock = time_after(text, "clock=");
@@ -50,7 +50,7 @@ take(struct log *l, int64_t at, const char *text)
 		if (f->f == NULL)
 			err(EX_OSERR, NULL);
 	}
-	f->f[f->cnt] = (struct lincheck_fault){ at, strdup(text) };
+	f->f[f->cnt] = (struct fault_event){ at, strdup(text) };
 	if (f->f[f->cnt++].text == NULL)
 		err(EX_OSERR, NULL);
 }
@@ -112,7 +112,7 @@ distance(int64_t a, int64_t b)
 
 void
 faults_read(const char *path, const struct op_history *h,
-    struct lincheck_faults *faults)
+    struct faults *faults)
 {
 	struct log l = { .faults = faults, .clock = -1,
 	    .wall = -1 };
@@ -154,11 +154,11 @@ faults_read(const char *path, const struct op_history *h,
 }
 
 void
-faults_release(struct lincheck_faults *faults)
+faults_release(struct faults *faults)
 {
 	for (size_t i = 0; i < faults->cnt; i++)
 		free(faults->f[i].text);
 	free(faults->f);
 	spans_release(&faults->spans);
-	*faults = (struct lincheck_faults){ 0 };
+	*faults = (struct faults){ 0 };
 }

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lincheck.h"
+#include "inside.h"
 
 #define TEXT_MAX	65536		/* bytes of a proof that are shown */
 #define BOXES_MAX	50		/* A longer cycle is not drawn. */
@@ -29,7 +29,7 @@ static const char head[] =
 
 /* Show as text what this function prints. */
 static void
-write_block(const struct lincheck_report *p, report_writer *print, FILE *out)
+write_block(const struct report *p, report_writer *print, FILE *out)
 {
 	char *text = NULL;
 	size_t len = 0;
@@ -43,7 +43,7 @@ write_block(const struct lincheck_report *p, report_writer *print, FILE *out)
 	if (len > TEXT_MAX)
 		text[TEXT_MAX] = '\0';
 	fputs("<pre>", out);
-	timeline_xml(out, text);
+	xml_write_text(out, text);
 	if (len > TEXT_MAX)
 		fputs("...\n(lincheck prints the rest)", out);
 	fputs("</pre>\n", out);
@@ -51,27 +51,27 @@ write_block(const struct lincheck_report *p, report_writer *print, FILE *out)
 }
 
 static void
-write_title(const struct lincheck_report *p, const char *element, FILE *out)
+write_title(const struct report *p, const char *element, FILE *out)
 {
 	fprintf(out, "<%s>", element);
 	if (strcmp(p->file, "-") != 0) {
-		timeline_xml(out, p->file);
+		xml_write_text(out, p->file);
 		fputs(": ", out);
 	}
-	fprintf(out, "%s</%s>\n", p->verdict, element);
+	fprintf(out, "%s</%s>\n", verdict_word(p->verdict).text, element);
 }
 
 void
-page_proof_svg(const struct lincheck_report *p, FILE *out)
+page_proof_svg(const struct report *p, FILE *out)
 {
-	if (p->f != NULL)
+	if (p->verdict->proof == PROOF_CYCLE)
 		cycle_svg(p, out);
 	else
 		timeline_svg(p, out);
 }
 
 void
-page_html(const struct lincheck_report *p, FILE *out)
+page_html(const struct report *p, FILE *out)
 {
 	fputs(head, out);
 	write_title(p, "title", out);
@@ -82,9 +82,10 @@ page_html(const struct lincheck_report *p, FILE *out)
 		overview_svg(p, out);
 		fputs("</figure>\n", out);
 	}
-	if (p->status == EX_NO) {
+	if (p->verdict->answer == VERDICT_NO) {
 		fputs("<h2>The proof</h2>\n<figure>\n", out);
-		if (p->f == NULL || p->f->shown_cnt <= BOXES_MAX)
+		if (p->verdict->proof == PROOF_WINDOW ||
+		    p->verdict->cycle.shown_cnt <= BOXES_MAX)
 			page_proof_svg(p, out);
 		fputs("</figure>\n", out);
 		write_block(p, report_text, out);

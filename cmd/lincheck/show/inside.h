@@ -1,0 +1,33 @@
+/* inside: the parts that several printers use. */
+#ifndef CMD_LINCHECK_SHOW_INSIDE_H
+#define CMD_LINCHECK_SHOW_INSIDE_H
+
+#include "cmd/lincheck/common/need.h"
+#include "show.h"
+
+/* Write a string as the text of an element. */
+void	xml_write_text(FILE *f, const char *s);
+
+void	report_items(const struct finding_items *items, FILE *out);
+
+/* A space-time diagram of the window: 80 columns of text, an SVG image. */
+void	timeline_text(const struct report *p, FILE *out);
+void	timeline_svg(const struct report *p, FILE *out);
+
+/* The same for the operations of a finding, and the cycle that they form. */
+void	cycle_text(const struct report *p, FILE *out);
+void	cycle_svg(const struct report *p, FILE *out);
+
+struct summary {
+	int64_t from, until;		/* The first start and the last end. */
+	uint64_t outcomes[OP_FAIL + 1];
+};
+
+struct summary summary_of(const struct op_history *h);
+bool	summary_meets_span(const struct summary *summary,
+	    const struct span *span);
+
+/* Draw all operations and faults; the history must not be empty. */
+void	overview_svg(const struct report *p, FILE *out);
+
+#endif /* CMD_LINCHECK_SHOW_INSIDE_H */

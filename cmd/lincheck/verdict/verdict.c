@@ -1,0 +1,112 @@
+/* verdict: see verdict.h. */
+
+#include "verdict.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "judges.h"
+#include "lib/exits.h"
+
+int
+verdict_status(const struct verdict *verdict)
+{
+	static const int statuses[] = { [VERDICT_UNKNOWN] = EX_NOVERDICT,
+	    [VERDICT_YES] = EX_OK, [VERDICT_NO] = EX_NO };
+
+	return statuses[verdict->answer];
+}
+
+struct verdict_word
+verdict_word(const struct verdict *verdict)
+{
+	const char *prefix = "", *name = verdict->level;
+	struct verdict_word word;
+
+	if (verdict->answer == VERDICT_UNKNOWN)
+		name = "unknown";
+	else if (verdict->answer == VERDICT_NO && verdict->word_for_no != NULL)
+		name = verdict->word_for_no;
+	else if (verdict->answer == VERDICT_NO)
+		prefix = "not-";
+	(void)snprintf(word.text, sizeof(word.text), "%s%s", prefix, name);
+	return word;
+}
+
+size_t
+verdict_proof_cnt(const struct verdict *verdict)
+{
+	if (verdict->answer != VERDICT_NO)
+		return 0;
+	if (verdict->proof == PROOF_CYCLE)
+		return verdict->cycle.shown_cnt;
+	return verdict->window.cnt;
+}
+
+uint32_t
+verdict_proof_op(const struct verdict *verdict, size_t i)
+{
+	if (verdict->proof == PROOF_CYCLE)
+		return verdict->cycle.shown[i].op;
+	return verdict->window.steps[verdict->window.cnt - 1 - i].op;
+}
+
+void
+verdict_withdraw(struct verdict *verdict, const char *reason)
+{
+	verdict->answer = VERDICT_UNKNOWN;
+	verdict->reason = reason;
+	verdict->items = NULL;
+	verdict->order_cnt = 0;
+	verdict->levels.cnt = 0;
+	if (verdict->proof == PROOF_WINDOW) {
+		verdict->window.hit_limit = false;
+		verdict->window.other_model = NULL;
+	}
+}
+
+/* Is a missing item all that speaks against the level eventual? */
+static bool
+is_blamed_only_for_loss(const struct verdict *verdict)
+{
+	if (verdict->proof != PROOF_CYCLE || verdict->items == NULL ||
+	    verdict->items->invented > 0)
+		return false;
+	return strcmp(verdict->anomaly, linz_anomaly_name(LINZ_LOST_ITEM)) == 0;
+}
+
+/* Return the doubt that outweighs the answer, or NULL. */
+static const char *
+choose_doubt(const struct verdict *verdict, const struct verdict_doubts *doubts)
+{
+	if (verdict->answer == VERDICT_NO && !is_blamed_only_for_loss(verdict))
+		return NULL;
+	if (doubts->unread != NULL)
+		return doubts->unread;
+	return verdict->no_evidence;
+}
+
+void
+verdict_demand_evidence(struct verdict *verdict,
+    const struct verdict_doubts *doubts)
+{
+	verdict->no_evidence = choose_doubt(verdict, doubts);
+	if (verdict->no_evidence != NULL)
+		verdict_withdraw(verdict, verdict->no_evidence);
+	/* Another violation stands, but the count of lost items does not. */
+	if (doubts->unread != NULL)
+		verdict->items = NULL;
+}
+
+void
+verdict_release(struct verdict *verdict)
+{
+	if (verdict->proof == PROOF_WINDOW)
+		free(verdict->window.steps);
+	free(verdict->order);
+	buf_release(&verdict->advice);
+	linz_release(&verdict->judges->search);
+	finding_release(&verdict->judges->finding);
+	free(verdict->judges);
+}
