@@ -18,7 +18,7 @@
 #define TRIES_MAX	UINT32_MAX
 #define LEAST_NS	(NUM_NS_PER_MS / 1000)	/* of what cannot be 0 */
 
-enum { OPT_FIRST = 256, OPT_RESULTS, OPT_STRICT_HOLD, OPT_WORKER };
+enum { OPT_FIRST = 256, OPT_OK, OPT_RESULTS, OPT_STRICT_HOLD, OPT_WORKER };
 
 static const struct opt options[] = {
 	OPT_HEADING("Which messages to take"),
@@ -34,6 +34,8 @@ static const struct opt options[] = {
 	{ 'P', "jobs", "jobs", "run up to this many commands at once" },
 	{ 'x', "argument", NULL, "give the message as the last argument, or in "
 	    "place of {}" },
+	{ 'e', "expand", NULL, "do as -x does, and replace {} {.} {/} {//} "
+	    "{/.} {#} {%} and fields such as {2} or {.id}, inside words too" },
 	{ 'b', "batch", "batch", "give each command or worker up to this many "
 	    "messages" },
 	{ OPT_WORKER, "worker", NULL,
@@ -43,6 +45,7 @@ static const struct opt options[] = {
 	    "command in this directory" },
 
 	OPT_HEADING("Failures"),
+	{ OPT_OK, "ok", "list", "count these exit statuses as success, too" },
 	{ 'r', "tries", "tries", "run the command at most this often for a "
 	    "message; 0: no limit" },
 	{ 'B', "backoff", "backoff",
@@ -53,6 +56,7 @@ static const struct opt options[] = {
 	    "server gives its message to another consumer" },
 	{ 'm', "once", NULL,
 	    "acknowledge each message before it is delivered: at most once" },
+	{ 'm', "o", NULL, NULL },
 	{ 'l', "lease", "lease",
 	    "print a receipt with each message, and take the message back "
 	    "if it is not acknowledged in time" },
@@ -77,7 +81,8 @@ static const struct opt_set set = {
 	.synopses = (const char *const[]){
 	    "[-0afJLmqvw] [-d delim] [-n count] [-W wait] [-g group] [-p i/n] "
 	    "[-o format] [-l lease] [queue]",
-	    "[-0afJLmqvx] [-d delim] [-n count] [-W wait] [-P jobs] [-b batch] "
+	    "[-0aefJLmqvx] [-d delim] [-n count] [-W wait] [-P jobs] "
+	    "[-b batch] [--ok list] "
 	    "[-r tries] [-B backoff] [-T limit] [-g group] [-p i/n] "
 	    "[--first queue] [--results dir | --worker] [--strict-hold] "
 	    "queue command [arg ...]", NULL },
@@ -96,7 +101,7 @@ static const struct opt_set set = {
 struct given {
 	int stream, command;		/* a letter of each, 0: none */
 	int needs_name;			/* a letter, or 0 */
-	bool count, batch;
+	bool count, batch, ok;
 };
 
 /* -p i/n */
@@ -119,6 +124,24 @@ set_part(struct options *o)
 	o->parts = (unsigned int)n;
 }
 
+/* --ok 1,2 */
+static void
+add_ok_statuses(struct options *o)
+{
+	char *list = strdup(optarg), *rest = list;
+	uint64_t status;
+
+	if (list == NULL)
+		err(EX_OSERR, NULL);
+	while (rest != NULL) {
+		if (num_u64(strsep(&rest, ","), 0, UINT8_MAX, &status) == -1)
+			opt_refuse("not a list of exit statuses from 0 to 255, "
+			    "such as 1,2");
+		o->is_ok[status] = true;
+	}
+	free(list);
+}
+
 /* Options that only commands know. */
 static void
 command_option(struct options *o, int ch)
@@ -130,6 +153,10 @@ command_option(struct options *o, int ch)
 		break;
 	case 'b':
 		o->batch = (unsigned int)opt_number(1, QPOP_BATCH_MAX);
+		break;
+	case 'e':
+		o->argument = true;
+		o->expand = true;
 		break;
 	case 'P':
 		o->jobs = (unsigned int)opt_number(1, QPOP_JOBS_MAX);
@@ -204,6 +231,10 @@ one_option(struct options *o, struct given *g, int ch)
 			opt_refuse("more than %u queues", QPOP_FIRST_MAX);
 		o->first[o->first_cnt++] = optarg;
 		break;
+	case OPT_OK:
+		add_ok_statuses(o);
+		g->ok = true;
+		break;
 	case OPT_STRICT_HOLD:
 		o->strict_hold = true;
 		break;
@@ -220,20 +251,19 @@ one_option(struct options *o, struct given *g, int ch)
 	}
 }
 
-/* The message is a word of its own: nobody shall mistake it for a script. */
-static void
-check_places(char *const *command)
+static bool
+expects_command(const struct options *o, const struct given *g)
 {
-	for (size_t i = 0; command[i] != NULL; i++)
-		if (strstr(command[i], "{}") != NULL &&
-		    strcmp(command[i], "{}") != 0)
-			errx(EX_USAGE, "-x: %s: {} must be a word of its own; in a "
-			    "script of sh -c, use \"$1\"", command[i]);
+	return g->command != 0 || g->ok || o->worker || o->results != NULL;
 }
 
 static void
 check_options(const struct options *o, const struct given *g)
 {
+	int passing = o->expand ? 'e' : 'x';
+
+	if (o->command == NULL && expects_command(o, g))
+		misuse_check_dash(o, EX_USAGE);
 	if (o->command != NULL && g->stream != 0)
 		errx(EX_USAGE, "-%c is not for commands", g->stream);
 	if (o->command == NULL && g->command != 0)
@@ -244,7 +274,7 @@ check_options(const struct options *o, const struct given *g)
 	if (o->command == NULL && o->strict_hold)
 		errx(EX_USAGE, "--strict-hold needs a command");
 	if (o->worker && o->argument)
-		errx(EX_USAGE, "--worker and -x exclude each other");
+		errx(EX_USAGE, "--worker and -%c exclude each other", passing);
 	if (o->tagged && !o->json)
 		errx(EX_USAGE, "--worker with -b needs -J, because each answer "
 		    "begins with the tag of its record");
@@ -264,11 +294,12 @@ check_options(const struct options *o, const struct given *g)
 		errx(EX_USAGE, "-l and -m exclude each other");
 	if (o->json && o->format != NULL)
 		errx(EX_USAGE, "-J and -o exclude each other");
-	if (o->argument && (o->json || o->batch > 1))
-		errx(EX_USAGE, "-x and -%c exclude each other", o->json ? 'J' :
-		    'b');
-	if (o->argument)
-		check_places(o->command);
+	if (o->argument && o->json)
+		errx(EX_USAGE, "-%c and -J exclude each other", passing);
+	if (g->ok && (o->command == NULL || o->worker))
+		errx(EX_USAGE, "--ok needs a command that exits after each "
+		    "job");
+	misuse_check_placeholders(o);
 }
 
 static void
@@ -278,13 +309,16 @@ parse(struct options *o, struct given *g, int argc, char *argv[])
 
 	while ((ch = opt_next(&set, argc, argv)) != -1)
 		one_option(o, g, ch);
+	o->arguments = argv + 1;
 	argc -= optind;
 	argv += optind;
+	o->operands = argv;
+	o->path = argv[0];
 	/* No command looks like an option, so scripts get this hint, too. */
-	if (argc > 1 && opt_looks_taken(&set, argv[1]))
+	if (argc > 1 && opt_looks_taken(&set, argv[1]) &&
+	    !(expects_command(o, g) && misuse_lacks_dash(o)))
 		warnx("%s is not read as an option, because it comes after %s; "
 		    "options go first", argv[1], argv[0]);
-	o->path = argv[0];
 	if (argc > 1) {
 		o->command = argv + 1;
 		if (strcmp(o->command[0], "--") == 0)
@@ -294,6 +328,7 @@ parse(struct options *o, struct given *g, int argc, char *argv[])
 			    "a command is missing after --");
 	}
 	o->tagged = o->worker && g->batch;
+	o->fills_batches = o->argument;
 	check_options(o, g);
 }
 

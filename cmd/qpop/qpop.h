@@ -6,6 +6,7 @@
  * handles what these print.  sync.c makes the journal durable meanwhile, and
  * slips.c warns of command lines that miss their message.  Both ways get the
  * messages from take.c, and empty.c says why there was none.
+ * words/ makes the arguments of -x and -e, and misuse.c refuses unsafe ones.
  * feed/ watches a qpush that writes to standard input.
  */
 #ifndef CMD_QPOP_QPOP_H
@@ -29,6 +30,8 @@
 #define QPOP_FD_MIN	10
 
 struct options {
+	char *const *arguments;		/* All words that were typed, */
+	char *const *operands;		/* and where the operands begin. */
 	const char *path, *group_name;
 	bool nameless;			/* qpush has made the queue for us. */
 	uint32_t group;
@@ -47,7 +50,10 @@ struct options {
 	int64_t lease_ns;		/* 0: no lease */
 	/* to commands */
 	char **command;			/* NULL: to the standard output */
-	bool argument;			/* -x */
+	bool argument;			/* -x or -e */
+	bool expand;			/* -e */
+	bool fills_batches;		/* See run/gather.h. */
+	bool is_ok[UINT8_MAX + 1];	/* The exit statuses of --ok. */
 	bool worker;			/* the command stays for many messages */
 	bool tagged;			/* The worker has -b. */
 	const char *first[QPOP_FIRST_MAX];	/* The queues of --first. */
@@ -132,6 +138,17 @@ int	take_verdict(const struct consumer *c);
 
 int	stream_main(struct consumer *c);
 int	run_main(struct consumer *c);
+
+/* --- misuse.c --------------------------------------------------------- */
+
+/* Is the queue's name probably the command of "qpush | qpop - command"? */
+bool	misuse_lacks_dash(const struct options *o);
+
+/* If so, show the corrected line, and end the program with this status. */
+void	misuse_check_dash(const struct options *o, int status);
+
+/* End the program if -x or -e cannot pass messages safely to the command. */
+void	misuse_check_placeholders(const struct options *o);
 
 /* --- slips.c ---------------------------------------------------------- */
 

@@ -6,9 +6,9 @@
 
 #include <err.h>
 #include <fnmatch.h>
-#include <stdio.h>
 #include <string.h>
 
+#include "cmd/qpop/words/shell.h"
 #include "qpop.h"
 
 /* Shell patterns: glibc's regcomp(3) can crash when it runs out of memory. */
@@ -49,61 +49,88 @@ reads_whole_lines(const char *script)
 static char *const *
 find_script(char *const *command)
 {
-	char *const *word = find_word(find_word(command,
-	    ANY("?(a|ba|da|k|mk|z)sh", "*/?(a|ba|da|k|mk|z)sh")),
-	    ANY("-*([a-z])c*([a-z])"));
+	char *const *script = shell_find_script(command);
 
-	return word == NULL || word[1] == NULL || strcmp(word[1], "{}") == 0 ?
-	    NULL : word + 1;
+	if (script == NULL || strcmp(*script, "{}") == 0)
+		return NULL;
+	return script;
+}
+
+/* Does the word after a script, which becomes its $0, hold the message? */
+static bool
+passes_message_as_name(const struct options *o, char *const *script)
+{
+	if (script[1] == NULL)
+		return true;
+	if (o->expand)
+		return matches(script[1], ANY("*{*}*"));
+	return strcmp(script[1], "{}") == 0 && script[2] == NULL;
 }
 
 static void
-check_argument(char *const *script)
+check_argument(const struct options *o, char *const *script)
 {
-	if (script[1] == NULL || (strcmp(script[1], "{}") == 0 &&
-	    script[2] == NULL)) {
+	if (passes_message_as_name(o, script)) {
 		if (!matches(*script, ANY("*$0*", "*${0*")))
 			warnx("the message becomes $0 of the script, not $1; "
 			    "put the word sh after the script");
 	} else if (!matches(*script, ANY("*$[0-9@*Q]*", "*${[0-9@*Q]*",
-	    "*${[#!][0-9@*Q]*", "*for *", "*. *", "*source *"))) {
-		warnx("the script does not use its message; -x passes it as "
-		    "\"$1\"");
+	    "*${[#!][0-9@*Q]*", "*for *", "*. *", "*source *", "*$#*"))) {
+		warnx("the script does not use its message; -x and -e pass it "
+		    "as \"$1\"");
+	} else if (o->batch > 1 && !matches(*script, ANY("*$?({)[2-9@*#]*",
+	    "*for *", "*shift*", "*. *", "*source *"))) {
+		warnx("the script uses only the first message of a batch; all "
+		    "of them are in \"$@\"");
 	}
 }
 
-/* GNU parallel and fd replace these words, but qpop passes them on. */
+/* GNU parallel and fd replace these words, but qpop does so only with -e. */
 static void
-check_foreign_placeholders(char *const *command)
+check_unexpanded_placeholders(char *const *command)
 {
-	static const char *const hints[][2] = {
-		{ "{.}", "${1%.*}" },
-		{ "{/}", "${1##*/}" },
-		{ "{//}", "$(dirname \"$1\")" },
-		{ "{/.}", "$(basename \"${1%.*}\")" },
-		{ "{#}", "$Q_SEQ" },
-		{ "{%}", "$Q_SLOT" },
-	};
+	/* ${#} belongs to the shell. */
+	char *const *word = find_word(command,
+	    ANY("?(*[!$]){@(.|/|//|/.|#|%)}*", "{[1-9]?(.|/|//|/.|:?)}",
+	    "{.+([a-zA-Z_.])}"));
 
-	if (find_word(command,
+	if (word != NULL)
+		warnx("%s is passed on as it is; -e replaces placeholders",
+		    *word);
+}
+
+/* These look like placeholders, but -e does not know them. */
+static void
+check_unknown_placeholders(char *const *command)
+{
+	/* ${HOME}, %{http_code}, @{u} and awk's {print} are no such words. */
+	char *const *word = find_word(command,
+	    ANY("?(*[!$%@^{\\\\]){[a-zA-Z_]*([-a-zA-Z0-9_])}*"));
+
+	if (word != NULL && find_word(command, ANY("*awk*", "*jq*")) == NULL)
+		warnx("%s is passed on as it is; write {.name} for a member of "
+		    "JSON, and see qpop-xargs(7) for the columns of a table",
+		    *word);
+	word = find_word(command, ANY("?(*[!$]){[1-9]@(.|/|//|/.)}*",
+	    "*{@(-[1-9]|..|/..|+.|+/|=*=)}*", "*{.[a-zA-Z_]*\\[*\\]*}*"));
+	if (word != NULL)
+		warnx("%s is passed on as it is; qpop-xargs(7) lists the "
+		    "placeholders of -e", *word);
+}
+
+static void
+check_foreign_placeholders(const struct options *o)
+{
+	if (find_word(o->command,
 	    ANY("?(*[ /|;])@(parallel|fd|fdfind)?( *)")) != NULL)
 		return;
-	if (find_word(command, ANY(":::?(:)?(+)")) != NULL)
+	if (find_word(o->command, ANY(":::?(:)?(+)")) != NULL)
 		warnx("::: is passed on as it is; put the arguments into the "
 		    "queue with qpush");
-	for (size_t i = 0; i < sizeof(hints) / sizeof(*hints); i++) {
-		char pattern[24];
-
-		/* ${#} belongs to the shell. */
-		(void)snprintf(pattern, sizeof(pattern), "?(*[!$])%s*",
-		    hints[i][0]);
-		if (find_word(command, ANY(pattern)) != NULL)
-			warnx("%s is passed on as it is; use -x and "
-			    "sh -c '... \"%s\"' sh", hints[i][0], hints[i][1]);
-	}
-	if (find_word(command, ANY("{[1-9]?(.|/|//|/.)}")) != NULL)
-		warnx("{1} and its like are passed on as they are; with -x, {} "
-		    "is the whole message");
+	if (o->expand)
+		check_unknown_placeholders(o->command);
+	else
+		check_unexpanded_placeholders(o->command);
 }
 
 bool
@@ -112,9 +139,9 @@ slips_check(const struct options *o)
 	char *const *script = o->quiet ? NULL : find_script(o->command);
 
 	if (!o->quiet)
-		check_foreign_placeholders(o->command);
+		check_foreign_placeholders(o);
 	if (o->argument && script != NULL)
-		check_argument(script);
+		check_argument(o, script);
 	if (o->argument || o->quiet || o->worker)
 		return false;
 	/* Some programs have a {} or a $1 of their own. */
@@ -122,13 +149,14 @@ slips_check(const struct options *o)
 	    "*[ \"']{}[ \"';]*")) != NULL &&
 	    find_word(o->command, ANY("*xargs*", "*find*", "*parallel*", "*jq*",
 	    "*python*", "*node*", "*perl*")) == NULL)
-		warnx("{} stands for the message only with -x");
+		warnx("{} stands for the message only with -x or -e");
 	if (script == NULL)
 		return false;
 	if ((script[1] == NULL || script[2] == NULL) &&
 	    matches(*script, ANY("*$[1@*]*", "*${[1@*]*")) &&
 	    !matches(*script, ANY("*awk*", "*perl*", "*sh -c*", "*set --*",
 	    "*set $*", "*[(])*")))
-		warnx("the script uses $1, which is the message only with -x");
+		warnx("the script uses $1, which is the message only with -x "
+		    "or -e");
 	return o->batch == 1 && !o->json && reads_whole_lines(*script);
 }

@@ -55,6 +55,8 @@ take_open(struct consumer *c, struct options *o)
 	if (q == NULL && (errno == ENOENT || errno == ESRCH ||
 	    errno == ENOTDIR) && named_await_queue(mono_after(o->wait_ns)))
 		q = open_queue(o);
+	if (q == NULL && (errno == ENOENT || errno == ENOTDIR))
+		misuse_check_dash(o, queue_status(errno));
 	if (q == NULL)
 		exit(queue_warn(o->path, NULL));
 	queue_patience(q, MONO_NEVER);

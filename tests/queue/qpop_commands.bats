@@ -440,7 +440,6 @@ ${pair%:*}: taking no more messages\$"
 	qpush q a
 	run -64 qpop -x q sh -c 'echo {}'
 	assert_match "$stderr" 'use "\$1"'
-	run -64 qpop -x -b 2 q echo
 	run -64 qpop -xJ q echo
 	run -64 qpop -x q
 	assert_depth 1

@@ -2,6 +2,8 @@
 
 #include "delivery.h"
 
+#include <sys/param.h>
+
 #include <err.h>
 #include <stdlib.h>
 #include <string.h>
@@ -44,6 +46,9 @@ delivery_keep_bytes(struct delivery *delivery)
 void
 delivery_drop_bytes(struct delivery *delivery)
 {
+	if (delivery->message.payload != NULL)
+		memcpy(delivery->sample, delivery->message.payload,
+		    MIN(delivery->message.payload_len, DELIVERY_SAMPLE_MAX));
 	free(delivery->bytes);
 	delivery->bytes = NULL;
 	delivery->message.payload = NULL;

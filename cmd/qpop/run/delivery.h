@@ -11,6 +11,8 @@
 
 #include "lib/queue/queue.h"
 
+#define DELIVERY_SAMPLE_MAX	48U
+
 /* Why the work of a command, or its work on one message, has ended. */
 enum end_reason {
 	END_BY_ITSELF,		/* The command has exited, or has answered. */
@@ -30,6 +32,7 @@ struct delivery {
 	struct batch *batch;	/* The messages that were taken with it. */
 	struct queue_message message;
 	void *bytes;		/* Our copy of payload, key and id, or NULL. */
+	char sample[DELIVERY_SAMPLE_MAX];	/* A dropped payload's start. */
 	bool suspect;		/* It may crash a worker, so it runs alone. */
 	bool told_unheld;	/* We have reported its unrenewed hold. */
 	off_t stderr_from;	/* The worker's stderr had this size before. */

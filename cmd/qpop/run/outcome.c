@@ -4,17 +4,20 @@
 
 #include <sys/param.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 
 #include <err.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/exits.h"
 #include "lib/fsdur.h"
 #include "lib/num.h"
 #include "lib/random.h"
+#include "lib/utf8.h"
 #include "source.h"
 
 #define QMAIL_LATER	111
@@ -27,6 +30,16 @@
 #define UNREPORTED	(-1)
 
 /* --- the fate ------------------------------------------------------------ */
+
+int
+outcome_read_status(const struct options *options, int wait_status)
+{
+	if (WIFSIGNALED(wait_status))
+		return -WTERMSIG(wait_status);
+	if (options->is_ok[WEXITSTATUS(wait_status)])
+		return 0;
+	return WEXITSTATUS(wait_status);
+}
 
 /* The wait doubles with each attempt, and is cut at random by up to half. */
 static int64_t
@@ -118,6 +131,31 @@ describe_status(int status, char text[STATUS_TEXT_MAX])
 	(void)snprintf(text, STATUS_TEXT_MAX, "killed by SIG%s", name);
 }
 
+/* Return ": " and the start of the message for a terminal; logs get "". */
+static const char *
+show_message(const struct delivery *delivery)
+{
+	static char text[DELIVERY_SAMPLE_MAX + sizeof(": ...")];
+	const char *start = delivery->message.payload;
+	size_t whole = delivery->message.payload_len, len = 0;
+	size_t most = MIN(whole, DELIVERY_SAMPLE_MAX);
+
+	if (whole == 0 || !isatty(STDERR_FILENO))
+		return "";
+	if (start == NULL)
+		start = delivery->sample;
+	while (len < most && start[len] != '\n' && start[len] != '\0') {
+		size_t size = utf8_next(start + len, most - len);
+
+		if (size == 0)
+			break;
+		len += size;
+	}
+	(void)snprintf(text, sizeof(text), ": %.*s%s", (int)len, start,
+	    len < whole ? "..." : "");
+	return text;
+}
+
 static void
 report_unusable_message(const struct delivery *delivery)
 {
@@ -127,7 +165,8 @@ report_unusable_message(const struct delivery *delivery)
 
 	if (!options->quiet)
 		source_warn(delivery->source, delivery->message.seq,
-		    "cannot be %s: %s (%s)", form, fate, delivery->reason);
+		    "cannot be %s: %s (%s)%s", form, fate, delivery->reason,
+		    show_message(delivery));
 }
 
 static void
@@ -144,7 +183,8 @@ report_failure(const struct delivery *delivery)
 	if (fate->kind == QUEUE_DIE) {
 		if (!options->quiet)
 			source_warn(source, seq, "%s in try %" PRIu32
-			    ": dead (%s)", status, attempt, fate->reason);
+			    ": dead (%s)%s", status, attempt, fate->reason,
+			    show_message(delivery));
 	} else if (options->verbose && fate->kind == QUEUE_BACK) {
 		source_warn(source, seq, "%s: put back", status);
 	} else if (options->verbose) {
@@ -171,7 +211,8 @@ outcome_decide(struct delivery *delivery, const struct errlog *errlog)
 	}
 	if (fate->kind == QUEUE_DIE) {
 		fate->reason = name_cause_of_death(delivery);
-		attach_last_output(delivery, errlog);
+		if (delivery->end != END_REFUSED)
+			attach_last_output(delivery, errlog);
 	}
 	if (delivery->end == END_REFUSED)
 		report_unusable_message(delivery);
@@ -271,6 +312,8 @@ outcome_read_reports(struct deliveries *batch, int fd, bool quiet)
 
 		if (status == UNREPORTED)
 			continue;
+		if (delivery->source->consumer->o->is_ok[status])
+			status = 0;
 		delivery->status = status;
 		/* An interruption may be the cause of a reported failure. */
 		if (status == 0 || !end_spares_message(delivery->end))

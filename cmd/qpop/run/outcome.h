@@ -1,7 +1,7 @@
 /*
  * outcome: what the end of a command means for one of its messages.
  *
- *	0		acknowledged
+ *	0, or --ok	acknowledged
  *	75, 111		retried later; the try does not count
  *	65, 100		dead at once
  *	126, 127, 255	as any other status, but qpop takes no more messages
@@ -14,7 +14,11 @@
 #define CMD_QPOP_RUN_OUTCOME_H
 
 #include "cmd/qpop/io/errlog.h"
+#include "cmd/qpop/qpop.h"
 #include "delivery.h"
+
+/* Convert a status of wait(2) to a delivery's.  One of --ok becomes 0. */
+int	outcome_read_status(const struct options *options, int wait_status);
 
 /* Set the delivery's fate from its end and status, and report it. */
 void	outcome_decide(struct delivery *delivery, const struct errlog *errlog);

@@ -113,6 +113,18 @@ report_waiting_jobs(const struct source *source)
 		    "one message by default; add -a to take all");
 }
 
+/* Users of xargs take -n for the size of a batch. */
+static void
+explain_count(const struct consumer *consumer)
+{
+	const struct options *options = consumer->o;
+
+	if (consumer->taken == options->count && options->batch == 1 &&
+	    read_group_stats(consumer).depth > 0)
+		warnx("-n ends qpop after %" PRIu64 " of the messages; to give "
+		    "each command that many, use -b", options->count);
+}
+
 void
 report_summary(const struct supply *supply, bool halted)
 {
@@ -126,8 +138,10 @@ report_summary(const struct supply *supply, bool halted)
 		uint64_t depth;
 
 		/* feed/ reports on the queue of "qpush | qpop". */
-		if (options->nameless && !options->urgent)
+		if (options->nameless && !options->urgent) {
+			explain_count(source->consumer);
 			continue;
+		}
 		queue_warn_dead(options->path, options->group_name,
 		    source->tally.dead);
 		report_jobs(options, source->tally.lost, "failed, and -m "

@@ -10,7 +10,6 @@
 #include "slot.h"
 
 #include <sys/param.h>
-#include <sys/wait.h>
 
 #include <err.h>
 #include <signal.h>
@@ -245,7 +244,8 @@ on_failed_start(struct slot *slot, int status)
 	const struct delivery *first = TAILQ_FIRST(&slot->running);
 
 	release_process(slot);
-	if (first != NULL && first->end == END_REFUSED) {
+	if (status == EX_DATAERR && first != NULL &&
+	    first->end == END_REFUSED) {
 		decide_fates(slot, &slot->running);
 		return;
 	}
@@ -258,6 +258,19 @@ on_failed_start(struct slot *slot, int status)
 		slot->pool->error_status = status;
 }
 
+/* The command runs without the messages that cannot be its arguments. */
+static void
+give_up_refused(struct slot *slot)
+{
+	struct deliveries refused = TAILQ_HEAD_INITIALIZER(refused);
+	struct delivery *delivery, *next = NULL;
+
+	TAILQ_FOREACH_SAFE(delivery, &slot->running, link, next)
+		if (delivery->end == END_REFUSED)
+			delivery_move(delivery, &slot->running, &refused);
+	decide_fates(slot, &refused);
+}
+
 static void
 start_process(struct slot *slot)
 {
@@ -268,10 +281,13 @@ start_process(struct slot *slot)
 		status = launch_worker(slot, &plan);
 	else if (status == EX_OK)
 		status = launch_command(slot, &plan);
-	if (status == EX_OK)
-		slot->state = SLOT_RUNNING;
-	else
+	if (status != EX_OK) {
 		on_failed_start(slot, status);
+		return;
+	}
+	slot->state = SLOT_RUNNING;
+	if (slot->pool->options->argument)
+		give_up_refused(slot);
 }
 
 /* Send the worker its waiting messages, and start it if need be. */
@@ -334,6 +350,7 @@ slot_fill(struct slot *slot, uint64_t total_room)
 
 	if (slot->worker != NULL && open_holders(slot) == -1)
 		return false;
+	spawn_limit_demand(slot->pool->spawner, &demand);
 	if (!supply_take(slot->pool->supply, &demand, total_room, &taken))
 		return false;
 	TAILQ_FOREACH(delivery, &taken, link) {
@@ -465,8 +482,9 @@ static void
 on_job_ended(struct slot *slot)
 {
 	int wait_status = job_wait_status(slot->job);
-	bool succeeded = wait_status == 0 && slot->end == END_BY_ITSELF;
+	int status = outcome_read_status(slot->pool->options, wait_status);
 	struct delivery *delivery;
+	bool succeeded;
 
 	/* The command's last words come before our own report. */
 	errlog_copy(&slot->errlog, false);
@@ -474,16 +492,14 @@ on_job_ended(struct slot *slot)
 	if (job_in_foreground(slot->job) && wait_status != 0 &&
 	    slot->pool->signal.from_terminal)
 		slot->end = END_INTERRUPTED;
+	succeeded = status == 0 && slot->end == END_BY_ITSELF;
 	if (slot->worker != NULL)
 		recall_from_worker(slot);
 	if (slot->result != NULL)
 		commit_result(slot);
 	TAILQ_FOREACH(delivery, &slot->running, link) {
 		delivery->end = slot->end;
-		if (WIFSIGNALED(wait_status))
-			delivery->status = -WTERMSIG(wait_status);
-		else
-			delivery->status = WEXITSTATUS(wait_status);
+		delivery->status = status;
 	}
 	if (slot->report_fd != -1 && !succeeded)
 		outcome_read_reports(&slot->running, slot->report_fd,

@@ -8,6 +8,7 @@
 #include "spawn.h"
 
 #include <sys/mman.h>
+#include <sys/param.h>
 
 #include <err.h>
 #include <errno.h>
@@ -19,6 +20,7 @@
 #include <unistd.h>
 
 #include "cmd/qpop/io/events.h"
+#include "cmd/qpop/words/template.h"
 #include "lib/exits.h"
 #include "lib/fsdur.h"
 #include "lib/num.h"
@@ -29,11 +31,11 @@
 #endif
 
 #define REPORT_FILENO	3
-#define PLACEHOLDER	"{}"
 #define GRACE_NS	(5 * NUM_NS_PER_S)
-/* These are the limits of execve(2) for one argument, and for all. */
-#define ARGUMENT_MAX	131072U
+/* execve(2) accepts no more than this, however large the stack may be. */
 #define ARGUMENTS_MAX	(6U << 20)
+/* This is left for our variables, and for what a script adds to "$@". */
+#define ARGUMENTS_SPARE	16384U
 
 /* Commands get these variables from us, never from an outer qpop. */
 static const char *const own_variables[] = { "Q_QUEUE", "Q_GROUP", "Q_SLOT",
@@ -44,8 +46,9 @@ static const char *const own_variables[] = { "Q_QUEUE", "Q_GROUP", "Q_SLOT",
 struct spawner {
 	const struct options *options;
 	char *path;		/* The command's file. */
-	char **argv;		/* It has room for the argument of -x. */
-	struct buf argument;	/* The message, as the string for -x. */
+	char **argv;		/* The command as typed, or the template's. */
+	struct template *template;	/* It is NULL without -x and -e. */
+	size_t argv_room;	/* The arguments may have this many bytes. */
 	char **envp;
 	size_t inherited_cnt;	/* How many variables of envp we inherited. */
 	struct buf variables;	/* Each Q_ variable, as "NAME=value" and NUL. */
@@ -74,10 +77,30 @@ count_words(char *const *words)
 	return cnt;
 }
 
+/* Count the bytes of the words as execve(2) does. */
+static size_t
+measure_words(char *const *words)
+{
+	size_t len = 0;
+
+	for (; *words != NULL; words++)
+		len += strlen(*words) + 1 + sizeof(char *);
+	return len;
+}
+
+static size_t
+measure_argv_room(const struct spawner *spawner)
+{
+	size_t limit = MIN((size_t)sysconf(_SC_ARG_MAX), ARGUMENTS_MAX);
+	size_t used = measure_words(spawner->envp) + strlen(spawner->path) +
+	    ARGUMENTS_SPARE;
+
+	return limit - MIN(limit, used);
+}
+
 int
 spawner_open(struct spawner **spawnerp, const struct options *options)
 {
-	size_t argc = count_words(options->command);
 	size_t environ_cnt = count_words(environ);
 	char *path = child_find(options->command[0]);
 	struct spawner *spawner;
@@ -93,15 +116,18 @@ spawner_open(struct spawner **spawnerp, const struct options *options)
 		err(EX_OSERR, NULL);
 	spawner->options = options;
 	spawner->path = path;
-	spawner->argv = calloc(argc + 2, sizeof(char *));
+	spawner->argv = options->command;
 	spawner->envp = calloc(environ_cnt + OWN_VARIABLES_CNT + 1,
 	    sizeof(char *));
-	if (spawner->argv == NULL || spawner->envp == NULL)
+	if (spawner->envp == NULL)
 		err(EX_OSERR, NULL);
-	memcpy(spawner->argv, options->command, argc * sizeof(char *));
 	for (size_t i = 0; i < environ_cnt; i++)
 		if (!is_own_variable(environ[i]))
 			spawner->envp[spawner->inherited_cnt++] = environ[i];
+	if (options->argument)
+		spawner->template = template_open(options->command,
+		    options->expand);
+	spawner->argv_room = measure_argv_room(spawner);
 	spawner->expects_newline = slips_check(options);
 	*spawnerp = spawner;
 	return EX_OK;
@@ -111,11 +137,18 @@ void
 spawner_close(struct spawner *spawner)
 {
 	free(spawner->path);
-	free(spawner->argv);
 	free(spawner->envp);
-	buf_release(&spawner->argument);
+	template_close(spawner->template);
 	buf_release(&spawner->variables);
 	free(spawner);
+}
+
+void
+spawn_limit_demand(const struct spawner *spawner, struct demand *demand)
+{
+	if (spawner->template != NULL && demand->messages > 1)
+		template_limit_batch(spawner->template, spawner->argv_room,
+		    &demand->messages, &demand->bytes);
 }
 
 /* --- the environment ----------------------------------------------------- */
@@ -249,6 +282,10 @@ make_input(struct spawner *spawner, const struct deliveries *messages)
 	const struct options *options = spawner->options;
 	int fd;
 
+	/* After "qpush |", our own standard input is not the terminal. */
+	if (options->expand && spawn_shares_terminal(options) &&
+	    child_foreground())
+		return open("/dev/tty", O_RDWR | O_CLOEXEC);
 	if (options->argument)
 		return open("/dev/null", O_RDONLY | O_CLOEXEC);
 	fd = make_memory_file("message");
@@ -265,35 +302,38 @@ make_input(struct spawner *spawner, const struct deliveries *messages)
 	return fd;
 }
 
-/*
- * Put the message in place of each {}, or after the last argument.
- * Returns NULL, or the reason why it cannot be an argument.
- */
-static const char *
-place_argument(struct spawner *spawner, const struct queue_message *message)
-{
-	char *const *command = spawner->options->command;
-	struct buf *argument = &spawner->argument;
-	bool placed = false;
-	size_t i;
+/* --- the arguments ------------------------------------------------------- */
 
-	if (memchr(message->payload, '\0', message->payload_len) != NULL)
-		return "holds a NUL";
-	if (message->payload_len >= ARGUMENT_MAX)
-		return "too long";
-	argument->len = 0;
-	if (buf_put(argument, message->payload, message->payload_len) == -1 ||
-	    buf_put_byte(argument, '\0') == -1)
-		err(EX_OSERR, NULL);
-	for (i = 1; command[i] != NULL; i++) {
-		if (strcmp(command[i], PLACEHOLDER) == 0) {
-			spawner->argv[i] = (char *)argument->data;
-			placed = true;
-		}
+/* {#} counts from 1, as a server does; a directory numbers from 0. */
+static uint64_t
+number_job(const struct delivery *first)
+{
+	if (queue_needs_sync(first->source->consumer->q))
+		return first->message.seq + 1;
+	return first->message.seq;
+}
+
+/* Set argv, and refuse the unfit messages.  Returns how many are passed. */
+static size_t
+make_arguments(struct spawner *spawner, struct deliveries *messages,
+    unsigned int slot_number)
+{
+	struct template *template = spawner->template;
+	struct delivery *delivery = TAILQ_FIRST(messages);
+	size_t passed_cnt = 0;
+
+	template_begin_job(template, number_job(delivery), slot_number);
+	TAILQ_FOREACH(delivery, messages, link) {
+		const char *problem = template_add_message(template,
+		    delivery->message.payload, delivery->message.payload_len);
+
+		if (problem == NULL)
+			passed_cnt++;
+		else
+			delivery_refuse(delivery, problem);
 	}
-	if (!placed)
-		spawner->argv[i] = (char *)argument->data;
-	return NULL;
+	spawner->argv = template_finish_job(template);
+	return passed_cnt;
 }
 
 /* --- the process --------------------------------------------------------- */
@@ -309,20 +349,6 @@ spawn_report_errno(const struct spawner *spawner)
 {
 	warn("%s: cannot start", spawner->options->command[0]);
 	return EX_OSERR;
-}
-
-/* Would the system have accepted the command with a short argument for -x? */
-static bool
-fits_without_message(const struct spawner *spawner)
-{
-	char *const *command = spawner->options->command;
-	size_t len = strlen(spawner->path) + ARGUMENT_MAX / 8;
-
-	for (size_t i = 0; command[i] != NULL; i++)
-		len += strlen(command[i]) + 1 + sizeof(char *);
-	for (size_t i = 0; spawner->envp[i] != NULL; i++)
-		len += strlen(spawner->envp[i]) + 1 + sizeof(char *);
-	return len < ARGUMENTS_MAX && (long)len < sysconf(_SC_ARG_MAX);
 }
 
 /* Fill fds with the descriptors that the command gets; returns their number. */
@@ -373,7 +399,7 @@ start_job(struct spawner *spawner, const struct spawn_plan *plan,
 	if (status == EX_OSERR)
 		return spawn_report_errno(spawner);
 	if (errno == E2BIG && options->argument &&
-	    fits_without_message(spawner))
+	    measure_words(options->command) < spawner->argv_room)
 		return EX_DATAERR;
 	warn("%s", options->command[0]);
 	return status;
@@ -385,26 +411,28 @@ spawn_command(struct spawner *spawner, struct spawn_plan *plan,
 {
 	struct delivery *first = TAILQ_FIRST(messages);
 	const char *queue_path = first->source->consumer->o->path;
+	size_t passed_cnt;
 	int status;
 
-	if (spawner->options->argument) {
-		const char *problem = place_argument(spawner, &first->message);
-
-		if (problem != NULL) {
-			delivery_refuse(first, problem);
-			return EX_DATAERR;
-		}
-	}
+	if (spawner->template == NULL)
+		passed_cnt = deliveries_count(messages);
+	else
+		passed_cnt = make_arguments(spawner, messages,
+		    plan->slot_number);
+	if (passed_cnt == 0)
+		return EX_DATAERR;
 	begin_environment(spawner, queue_path, plan->slot_number);
 	if (spawner->options->batch == 1)
 		export_message(spawner, first);
 	else
-		export_number(spawner, "Q_COUNT", deliveries_count(messages));
+		export_number(spawner, "Q_COUNT", passed_cnt);
 	plan->stdin_fd = make_input(spawner, messages);
 	if (plan->stdin_fd == -1)
 		return queue_warn(queue_path, NULL);
 	status = start_job(spawner, plan, jobp);
 	close_if_open(&plan->stdin_fd);
+	if (status == EX_DATAERR && TAILQ_NEXT(first, link) != NULL)
+		return spawn_report_errno(spawner);
 	if (status == EX_DATAERR)
 		delivery_refuse(first, "too long");
 	return status;

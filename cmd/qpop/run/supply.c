@@ -112,6 +112,7 @@ supply_take(struct supply *supply, const struct demand *demand,
     uint64_t total_room, struct deliveries *taken)
 {
 	uint64_t allowed = supply->operand->o->count - supply->operand->taken;
+	uint64_t wanted = MIN(demand->messages, allowed);
 
 	supply->awaited = NULL;
 	record_collected_fates(supply);
@@ -119,11 +120,20 @@ supply_take(struct supply *supply, const struct demand *demand,
 		struct source *source = &supply->sources[i];
 		struct queue_take how = { .max_messages = demand->messages,
 		    .max_bytes = demand->bytes, .holder = demand->holders[i] };
+		bool is_operand = source->consumer == supply->operand;
 
+		if (is_operand &&
+		    gather_puts_off(&supply->gather, source, wanted))
+			break;
 		queue_want(source->consumer->q, MIN(total_room, allowed));
 		if (source_take(source, &how, taken)) {
+			size_t cnt = deliveries_count(taken);
+
 			want_nothing_from(supply, i + 1);
-			record_work(supply, deliveries_count(taken));
+			record_work(supply, cnt);
+			if (is_operand)
+				gather_count_take(&supply->gather, source,
+				    wanted, cnt);
 			return true;
 		}
 		if (queue_pending(source->consumer->q))
@@ -154,7 +164,7 @@ supply_expects_more(struct supply *supply)
 {
 	bool expects = false;
 
-	if (supply->awaited != NULL)
+	if (supply->awaited != NULL || supply->gather.waiting)
 		return true;
 	for (size_t i = 0; i < supply->sources_cnt; i++)
 		if (take_patient(supply->sources[i].consumer))
@@ -193,6 +203,10 @@ supply_wait(struct supply *supply, bool idle, struct mono deadline)
 
 	if (supply->awaited != NULL) {
 		(void)take_rest(supply->awaited, false, events_fd(), deadline);
+		return;
+	}
+	if (supply->gather.waiting) {
+		events_wait(mono_earlier(deadline, mono_after(GATHER_LOOK_NS)));
 		return;
 	}
 	for (size_t i = 0; i < first_cnt; i++) {

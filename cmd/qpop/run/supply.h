@@ -7,6 +7,7 @@
 #ifndef CMD_QPOP_RUN_SUPPLY_H
 #define CMD_QPOP_RUN_SUPPLY_H
 
+#include "gather.h"
 #include "source.h"
 
 #define SUPPLY_SOURCES_MAX	(QPOP_FIRST_MAX + 1)
@@ -21,6 +22,7 @@ struct supply {
 	} first[QPOP_FIRST_MAX];
 	/* The consumer whose server has yet to answer a take, or NULL. */
 	struct consumer *awaited;
+	struct gather gather;	/* It concerns only the operand. */
 	bool woken;		/* A queue of --first has ended a sleep. */
 };
 

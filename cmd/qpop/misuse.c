@@ -1,0 +1,117 @@
+/* misuse: refuse a command that cannot work, and show what to type instead. */
+
+#include <sys/stat.h>
+
+#include <err.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cmd/qpop/words/shell.h"
+#include "cmd/qpop/words/template.h"
+#include "lib/child.h"
+#include "lib/exits.h"
+#include "lib/quote.h"
+#include "qpop.h"
+
+/* --- "qpush | qpop command", without the "-" ----------------------------- */
+
+bool
+misuse_lacks_dash(const struct options *o)
+{
+	int saved_errno = errno;
+	char *program = NULL;
+	struct stat st;
+	bool found;
+
+	if (o->path != NULL && o->path == o->operands[0] &&
+	    fstat(STDIN_FILENO, &st) == 0 && S_ISFIFO(st.st_mode) &&
+	    (stat(o->path, &st) == -1 || !S_ISDIR(st.st_mode)))
+		program = child_find(o->path);
+	found = program != NULL;
+	free(program);
+	errno = saved_errno;
+	return found;
+}
+
+void
+misuse_check_dash(const struct options *o, int status)
+{
+	static struct buf line;
+
+	if (!misuse_lacks_dash(o))
+		return;
+	for (char *const *word = o->arguments; *word != NULL; word++) {
+		const char *gap = word == o->operands ? " - " : " ";
+
+		if (buf_put_str(&line, gap) == -1 ||
+		    quote_shell(&line, *word) == -1)
+			err(EX_OSERR, NULL);
+	}
+	errx(status, "%s: no such queue; to run this command after "
+	    "\"qpush |\", type: qpop%.*s", o->path, (int)line.len,
+	    (const char *)line.data);
+}
+
+/* --- placeholders -------------------------------------------------------- */
+
+/* The message is a word of its own: nobody shall mistake it for a script. */
+static void
+check_whole_words(const struct options *o)
+{
+	char *const *script = shell_find_script(o->command);
+
+	for (char *const *word = o->command; *word != NULL; word++) {
+		if (strstr(*word, "{}") == NULL)
+			continue;
+		if (strcmp(*word, "{}") != 0)
+			errx(EX_USAGE, "-x: %s: {} must be a word of its own; "
+			    "-e replaces it inside words, but in a script of "
+			    "sh -c, use \"$1\"", *word);
+		if (word == script && o->batch > 1)
+			errx(EX_USAGE, "-b: the shell would run only the first "
+			    "message of each batch as its script");
+	}
+}
+
+static _Noreturn void
+refuse_script(const char *script, const char *name)
+{
+	if (strcmp(script, "{}") == 0)
+		errx(EX_USAGE, "-e puts no message into the script of a shell; "
+		    "if the messages are commands, use -x");
+	errx(EX_USAGE, "-e: {%s} is in the script of a shell, which would run "
+	    "the message as code; write sh -c '... \"$1\" ...' sh '{%s}', or "
+	    "\\{%s} for the braces themselves", name, name, name);
+}
+
+static void
+check_expanded_words(const struct options *o)
+{
+	struct template *template = template_open(o->command, true);
+	char *const *script = o->command;
+
+	if (template_first_placeholder(template, 0) != NULL) {
+		misuse_check_dash(o, EX_USAGE);
+		errx(EX_USAGE, "-e: %s: the name of the command cannot have a "
+		    "placeholder; put env before it", o->command[0]);
+	}
+	while ((script = shell_find_script(script)) != NULL) {
+		const char *name = template_first_placeholder(template,
+		    (size_t)(script - o->command));
+
+		if (name != NULL)
+			refuse_script(*script, name);
+	}
+	template_close(template);
+}
+
+void
+misuse_check_placeholders(const struct options *o)
+{
+	if (o->expand)
+		check_expanded_words(o);
+	else if (o->argument)
+		check_whole_words(o);
+}

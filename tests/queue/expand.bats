@@ -1,0 +1,202 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154,SC2016,SC1083	# bats sets stderr; braces are qpop's
+# Messages as arguments: qpop -e, -x with -b, and --ok.
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+load ../support/queue
+load ../support/terminal
+
+setup() {
+	setup_test
+	export TMPDIR=$PWD
+}
+
+# expands MESSAGE ARGUMENTS WORD ...: each argument is followed by "|".
+expands() {
+	qpush -- q "$1"
+	run -0 qpop -e q printf '%s|' "${@:3}"
+	assert_eq "$output" "$2"
+	assert_eq "$stderr" ''
+}
+
+has_lines() { [ "$(wc -l <"$2")" -ge "$1" ]; }
+
+@test "expand: parts of a path, inside words too" {
+	expands 'a.b/c d.tar.gz' 'a.b/c d.tar|c d.tar.gz|a.b|out/c d.tar.1|1|' \
+	    {.} {/} {//} out/{/.}.{#} {%}
+	expands a.b/c 'a.b/c|2|' {.} {#}
+	expands '' '|.|x|' {} {//} x{/.}
+	expands '$(id) {/} *' '<$(id) {/} *>|' '<{}>'
+	expands last 'first|last|' first
+}
+
+@test "expand: fields are those of qpush -F" {
+	expands $' a \t b' 'b-a|' {2}-{1}
+	expands $'\xef\xbb\xbfa,"b, ""c""",,d\r' 'a|b, "c"||d|' \
+	    '{1:,}' '{2:,}' '{3:,}' '{4:,}'
+	expands $'a b\tc' 'c|' '{2:\t}'
+	expands '{"a":{"b":"x\ty"},"n":1.50,"c d":true,"l":[1],"z":"\ud83d"}' \
+	    $'x\ty|{"n":1.50}|true|[1]|' {.a.b} '{"n":{.n}}' '{."c d"}' {.l}
+}
+
+@test "expand: other braces stay, and a backslash keeps a placeholder" {
+	expands m '[0-9]{2}|{}|\m|a\{2\}|' '[0-9]\{2}' '\{}' '\\{}' 'a\{2\}'
+	expands m '{{.Id}}|%{url}|{1,2}|{0}|{.c,.h}|{|m|' \
+	    '{{.Id}}' '%{url}' '{1,2}' {0} '{.c,.h}' {
+	for word in {name} out/{name}.png {1/} '{.a[0]}'; do
+		qpush q m
+		run -0 qpop -e q echo "$word"
+		assert_eq "$output" "$word m"
+		assert_match "$stderr" 'passed on as it is.*qpop-xargs'
+	done
+	run -1 qpop -x q echo {/}
+	assert_match "$stderr" '-e replaces'
+}
+
+@test "expand: a message without the field is dead, and its batch runs" {
+	for batch in 1 9; do
+		qpush "q$batch" '{}' '{"a":1}' '{"a":null}' text \
+		    '{"a":"\u0000"}' '{"a":2}'
+		run -123 qpop -a -b "$batch" -e "q$batch" printf '%s|' {.a}
+		assert_eq "$output" '1|2|'
+		assert_eq "$(qctl dead ls "q$batch" | cut -f 4 | paste -sd ,)" \
+		    'no field .a,null in .a,bad JSON for .a,holds a NUL'
+	done
+	qpush q a 'b,"c'
+	run -123 qpop -a -b 2 -e q touch ran '{2:,}'
+	assert_match "$stderr" 'no field 2:,.*open quote for 2:,'
+	[ ! -e ran ]
+}
+
+@test "expand: a placeholder in the script of a shell is refused" {
+	qpush q 'a; touch ran'
+	for shell in 'sh -c' '/bin/bash -o pipefail -ec' 'env A=1 dash -c --' \
+	    'timeout 9 bash --norc -c -e' 'nice sh -Cc'; do
+		# shellcheck disable=SC2086
+		run -64 qpop -q -e q $shell 'echo {/}'
+		assert_match "$stderr" "\"[$]1\" ...' sh '[{]/[}]'"
+	done
+	run -64 qpop -e q sh -c {}
+	run -64 qpop -x -b 2 q sh -c {}
+	run -64 qpop -e q ./{}
+	run -0 qpop -e q sh -c 'echo "${1} ${#} \{}"' sh {/}
+	assert_eq "$output" 'a; touch ran 1 {}'
+	echo 'echo "$2"' >script
+	qpush q b
+	run -0 qpop -e q sh script -c {}
+	assert_eq "$output" b
+}
+
+@test "expand: a command in a pipe can read the terminal" {
+	touch file
+	terminal
+	keys 'echo file | qpush | qpop -e - rm -i; echo "status $?"\r'
+	sees 'remove.*file'
+	keys 'y\r'
+	sees 'status 0'
+	[ ! -e file ]
+}
+
+@test "batches: each word with the message is repeated" {
+	seq 9 | qpush q
+	run -0 qpop -n 3 -x -b 2 q echo
+	assert_eq "$output" $'1 2\n3'
+	run -0 qpop -n 2 -x -b 2 q echo {} end
+	assert_eq "$output" '4 5 end'
+	run -0 qpop -a -e -b 3 q echo part{#} a{} b{}
+	assert_eq "$output" $'part6 a6 a7 a8 b6 b7 b8\npart9 a9 b9'
+	run -1 qpop -x -b 2 q sh -c 'gzip "$1"' sh
+	assert_match "$stderr" 'only the first message'
+}
+
+@test "batches: the arguments stay within the system's limit" {
+	seq -f %0500g 3000 >input
+	for once in -a -am; do
+		qpush q <input
+		(ulimit -s 2048
+		    qpop "$once" -e -b 65536 q printf '%s\n' {}{} >printed)
+		sed 's/.*/&&/' input | cmp - printed
+	done
+}
+
+@test "batches: after a failure, each message runs alone" {
+	touch a c
+	qpush q a b c
+	run -123 qpop -a -B 0 -r 2 -x -b 3 q ls
+	assert_eq "$(qctl dead ls q | cut -f 1)" 1
+	assert_eq "$(qdepth q)" 0
+}
+
+@test "batches: a batch waits to fill while qpush runs, but not for ever" {
+	mkfifo input
+	for line in 'qpush | qpop -x -b 3 -' 'qpush q | qpop -a -e -b 3 q'; do
+		spawn bash -c "<input $line echo"
+		exec 8>input
+		seq 3 >&8
+		wait_until 20 has_lines 1 "$spawn_out"
+		began=$(now_us)
+		echo 4 >&8
+		wait_until 20 has_lines 2 "$spawn_out"
+		[ $(($(now_us) - began)) -ge 490000 ]
+		seq 5 6 >&8
+		exec 8>&-
+		wait_status 0
+		assert_file "$spawn_out" $'1 2 3\n4\n5 6'
+	done
+}
+
+@test "ok: the listed exit statuses mean success" {
+	qpush q 0 1 2 65 255 143
+	run -123 qpop -a -r 1 --ok 1,65 --ok 255,143,15 --results out -x q \
+	    sh -c '[ "$1" = 143 ] && kill $$; exit "$1"' sh
+	assert_eq "$(qctl dead ls q | cut -f 1)" $'2\n5'
+	assert_eq "$(qdepth q)" 0
+	assert_eq "$(cat out/*/status | grep -cx 65)" 1
+	qpush slow a
+	run -123 qpop -T 10ms --ok 1 slow \
+	    sh -c 'trap "exit 1" TERM; tail -f /dev/null & wait'
+	for list in '' '1,' 256 x; do
+		run -64 qpop --ok "$list" q true
+	done
+	run -64 qpop --ok 1 q
+	run -64 qpop --ok 1 --worker q cat
+}
+
+@test "ok: --o still means --once" {
+	qpush q a
+	run -123 qpop --o q false
+	assert_eq "$(qdepth q)" 0
+}
+
+# corrects STATUS OPTIONS COMMAND: qpop prints one line, which has the "-".
+corrects() {
+	run "-$1" bash -c "seq 3 | qpush 2>/dev/null | qpop $2 $3"
+	assert_eq "${stderr#*type: }" "qpop $2 - $3"
+	assert_eq "$(wc -l <<<"$stderr")" 1
+}
+
+@test "mistakes: without the dash, qpop shows the corrected line" {
+	printf '#!/bin/sh\n' >job
+	chmod +x job
+	corrects 64 -x echo
+	corrects 64 -e "cp '{}' '{}.old'"
+	corrects 66 '-P 2 -x' 'wc -l'
+	corrects 65 -x "./job 'a b'"
+	run -0 bash -c 'seq 2 | qpush sort | qpop -a -x sort echo'
+	assert_eq "$output" $'1\n2'
+}
+
+@test "mistakes: a terminal sees the dead message, and what -n means" {
+	qpush q secret photo.jpg "$(seq -s ' ' 99)"
+	run -123 qpop -r 1 q false
+	assert_match "$stderr" 'dead .tries.$'
+	terminal
+	keys 'qpop -a -r 1 q false\r'
+	sees 'dead .tries.: photo.jpg'
+	sees 'dead .tries.: 1 2 3 [0-9 ]+\.\.\.'
+	sees '% '
+	keys 'seq 3 | qpush | qpop -n 1 -x - true; echo "status $?"\r'
+	sees 'use -b'
+	sees 'status 0'
+}
