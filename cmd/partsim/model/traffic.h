@@ -14,6 +14,7 @@
 #include "fault.h"
 
 struct answer;
+struct fields;
 struct node;
 
 typedef void verb_handler(struct net *n, const struct netctl *c,
@@ -65,8 +66,8 @@ struct traffic {
 	/* These add fields, or for nodes whole lines, to the status. */
 	struct link_health (*examine_link)(const struct net *n,
 	    const struct link *l);
-	int (*describe_link)(const struct link *l, struct buf *line, bool json);
-	void (*describe_nodes)(struct net *n, struct answer *a, bool json);
+	void (*describe_link)(const struct link *l, struct fields *line);
+	void (*describe_nodes)(struct net *n, struct fields *line);
 
 	/* The following operations may be NULL. */
 

@@ -13,7 +13,7 @@
 #include "lib/num.h"
 #include "record.h"
 
-int
+static int
 json_text(struct buf *b, const char *text)
 {
 	struct json_writer writer = { 0 };

@@ -82,7 +82,6 @@ void	log_note(struct net *n, const char *ev, const char *fmt, ...)
 	    __attribute__((format(printf, 3, 4)));
 void	log_decision(struct net *n, const struct decision *d);
 int	log_put(struct buf *b, const struct log_line *ll, bool json);
-int	json_text(struct buf *b, const char *text);	/* with its quotes */
 void	log_free(struct net *n);
 
 /* capture.c */

@@ -107,14 +107,6 @@ net_fail(struct net *n, int status, uint64_t line_no, const char *why)
 	n->loop.news = true;
 }
 
-const char *
-answer_truth(bool is, bool json)
-{
-	if (json)
-		return is ? "true" : "false";
-	return is ? "yes" : "no";
-}
-
 void
 answer_log_aside(struct net *n, const struct netctl *c, const struct answer *a)
 {

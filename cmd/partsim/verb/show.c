@@ -5,6 +5,8 @@
 #include "lib/num.h"
 #include "verb.h"
 
+#define PARAMETER_LEN	32
+
 static double
 seconds(const struct net *n, int64_t at_ns)
 {
@@ -26,44 +28,60 @@ strongest(const struct link *l, enum fault_kind shown)
 	return best;
 }
 
-/* "cut hold bites=3 first=1.203", with the fault's own parameter. */
-static int
-put_fault(struct net *n, struct buf *b, const struct link *l,
-    enum fault_kind k, bool json)
+/* Write the mode, time, size or probability of a fault. */
+static void
+format_parameter(const struct fault *f, enum fault_kind k,
+    char text[PARAMETER_LEN])
 {
-	const struct fault *f = strongest(l, k);
-	char param[48] = "", jitter[48] = "", time[24];
+	if (FAULT_BIT(k) & FAULT_BLOCKS)
+		(void)strlcpy(text, netctl_mode_name(f->mode), PARAMETER_LEN);
+	else if (FAULT_BIT(k) & FAULT_DELAYS)
+		(void)num_format_duration(f->time_ns, text, PARAMETER_LEN);
+	else if (FAULT_BIT(k) & FAULT_FRAMED)
+		(void)snprintf(text, PARAMETER_LEN, "%g", f->p);
+	else
+		(void)snprintf(text, PARAMETER_LEN, "%" PRIu64, f->number);
+}
 
-	if (f == NULL)
-		return 0;
-	if (k <= FAULT_CONNECT) {
-		(void)snprintf(param, sizeof(param), ":%s",
-		    netctl_mode_name(f->mode));
-	} else if (FAULT_BIT(k) & FAULT_DELAYS) {
-		(void)snprintf(param, sizeof(param), ":%s",
-		    num_format_duration(f->time_ns, time, sizeof(time)));
-		if (f->dist != NETCTL_CONSTANT)
-			(void)snprintf(jitter, sizeof(jitter), json ?
-			    ",\"jitter\":\"%s\"" : " jitter=%s",
-			    num_format_duration(f->time2_ns, time,
-			    sizeof(time)));
-	} else if ((FAULT_BIT(k) & FAULT_RATES) || k == FAULT_SLICE ||
-	    k == FAULT_LIMIT) {
-		(void)snprintf(param, sizeof(param), ":%" PRIu64, f->number);
-	} else if (FAULT_BIT(k) & FAULT_FRAMED) {
-		(void)snprintf(param, sizeof(param), ":%g", f->p);
+/* In the text, a fault is one word: "cut:hold(3@1.203)". */
+static void
+add_fault(const struct net *n, struct fields *line, const struct fault *f,
+    enum fault_kind k)
+{
+	double first = f->effects > 0 ? seconds(n, f->first_ns) : 0;
+	char parameter[PARAMETER_LEN];
+
+	format_parameter(f, k, parameter);
+	if (line->json) {
+		json_open_object(&line->writer, NULL);
+		fields_add_text(line, "fault", fault_names[k]);
+		fields_add_text(line, "with", parameter);
+		fields_add_number(line, "bites", f->effects);
+		fields_add_seconds(line, "first", first);
+	} else if (f->effects == 0) {
+		fields_add_remark(line, "%s:%s(0)", fault_names[k], parameter);
+	} else {
+		fields_add_remark(line, "%s:%s(%" PRIu64 "@%.3f)",
+		    fault_names[k], parameter, f->effects, first);
 	}
-	if (json)
-		return buf_printf(b, "%s{\"fault\":\"%s\",\"with\":\"%s\","
-		    "\"bites\":%" PRIu64 ",\"first\":%.3f%s}",
-		    b->data[b->len - 1] == '[' ? "" : ",", fault_names[k],
-		    param[0] != '\0' ? param + 1 : "", f->effects,
-		    f->effects > 0 ? seconds(n, f->first_ns) : 0.0, jitter);
-	if (f->effects == 0)
-		return buf_printf(b, " %s%s(0)%s", fault_names[k], param,
-		    jitter);
-	return buf_printf(b, " %s%s(%" PRIu64 "@%.3f)%s", fault_names[k], param,
-	    f->effects, seconds(n, f->first_ns), jitter);
+	if (f->dist != NETCTL_CONSTANT)
+		fields_add_text(line, "jitter", num_format_duration(f->time2_ns,
+		    parameter, sizeof(parameter)));
+	if (line->json)
+		json_close_object(&line->writer);
+}
+
+static void
+add_faults(const struct net *n, struct fields *line, const struct link *l)
+{
+	fields_open_list(line, "faults");
+	for (enum fault_kind k = 0; k < FAULT_RESET; k++) {
+		const struct fault *f = strongest(l, k);
+
+		if (f != NULL)
+			add_fault(n, line, f, k);
+	}
+	fields_close_list(line);
 }
 
 static bool
@@ -74,61 +92,59 @@ was_used(const struct link *l)
 }
 
 static void
-status_link(struct net *n, struct link *l, struct answer *a, bool json)
+show_link(struct net *n, struct link *l, void *fields)
 {
-	struct buf b = { 0 };
 	struct link_health health = n->traffic->examine_link(n, l);
-	const char *state = link_blocked(n, l) ? "blocked" :
-	    health.open ? "open" : "partly";
-	size_t missing = health.missing;
-	int rc;
+	struct fields *line = fields;
+	const char *state = "blocked";
 
-	rc = buf_printf(&b, json ? "{\"from\":\"%s\",\"to\":\"%s\","
-	    "\"state\":\"%s\",\"conns\":%" PRIu64 ",\"carried\":%" PRIu64
-	    ",\"held\":%" PRIu64 ",\"held_ever\":%" PRIu64 ",\"dropped\":%"
-	    PRIu64 ",\"opened\":%" PRIu64 ",\"deferred\":%" PRIu64
-	    ",\"refused\":%" PRIu64 ",\"reset\":%" PRIu64 ",\"frame\":\"%s\","
-	    "\"faults\":[" : "%s %s %s conns=%" PRIu64 " carried=%" PRIu64
-	    " held=%" PRIu64 " held-ever=%" PRIu64 " dropped=%" PRIu64
-	    " opened=%" PRIu64 " deferred=%" PRIu64 " refused=%" PRIu64
-	    " reset=%" PRIu64 " frame=%s", l->from->name, l->to->name, state,
-	    l->conns, l->carried, health.held, l->held_ever, l->dropped,
-	    l->opened, l->deferred, l->refused, l->resets,
-	    netctl_frame_name(l->frame));
-	for (int k = 0; rc == 0 && k < FAULT_RESET; k++)
-		rc = put_fault(n, &b, l, (enum fault_kind)k, json);
-	if (rc == 0 && json)
-		rc = buf_put_byte(&b, ']');
-	if (rc == 0)
-		rc = n->traffic->describe_link(l, &b, json);
-	if (rc == 0 && l->direct > 0)
-		rc = buf_printf(&b, json ? ",\"direct\":%u" : " direct=%u",
-		    l->direct);
-	if (rc == 0 && l->vanished > 0)
-		rc = buf_printf(&b, json ? ",\"vanished\":%" PRIu64 :
-		    " vanished=%" PRIu64, l->vanished);
-	if (rc == 0 && missing > 0)
-		rc = buf_printf(&b, json ? ",\"missing\":%zu" : " missing=%zu",
-		    missing);
-	if (rc == 0 && json)
-		rc = buf_put_byte(&b, '}');
-	else if (rc == 0 && l->conns == 0 && !was_used(l))
-		rc = buf_put_str(&b, " never-used");
-	body_buf(a, rc, &b);
-	buf_release(&b);
+	if (!link_blocked(n, l))
+		state = health.open ? "open" : "partly";
+	fields_begin(line);
+	fields_add_word(line, "from", l->from->name);
+	fields_add_word(line, "to", l->to->name);
+	fields_add_word(line, "state", state);
+	fields_add_number(line, "conns", l->conns);
+	fields_add_number(line, "carried", l->carried);
+	fields_add_number(line, "held", health.held);
+	fields_add_number(line, "held_ever", l->held_ever);
+	fields_add_number(line, "dropped", l->dropped);
+	fields_add_number(line, "opened", l->opened);
+	fields_add_number(line, "deferred", l->deferred);
+	fields_add_number(line, "refused", l->refused);
+	fields_add_number(line, "reset", l->resets);
+	fields_add_text(line, "frame", netctl_frame_name(l->frame));
+	add_faults(n, line, l);
+	n->traffic->describe_link(l, line);
+	if (l->direct > 0)
+		fields_add_number(line, "direct", l->direct);
+	if (l->vanished > 0)
+		fields_add_number(line, "vanished", l->vanished);
+	if (health.missing > 0)
+		fields_add_number(line, "missing", health.missing);
+	if (l->conns == 0 && !was_used(l))
+		fields_add_remark(line, "never-used");
+	fields_end(line);
 }
 
-struct showing {
-	struct answer *a;
-	bool json;
-};
-
 static void
-status_one(struct net *n, struct link *l, void *arg)
+show_net(struct net *n, struct fields *line)
 {
-	struct showing *s = arg;
-
-	status_link(n, l, s->a, s->json);
+	fields_begin_about(line, "net", "up");
+	fields_add_seconds(line, "t", seconds(n, loop_now(&n->loop)));
+	fields_add_number(line, "seed", n->seed);
+	fields_add_number(line, "nodes", n->nodes_cnt - 1);
+	fields_add_number(line, "conns", n->conns_cnt);
+	fields_add_number(line, "buffered", n->buffered);
+	fields_add_number(line, "scheduled", n->ctl->scheds_cnt);
+	fields_add_truth(line, "chaos", n->ctl->chaos.running);
+	fields_add_number(line, "changes", n->changes);
+	fields_add_text(line, "changed_by",
+	    n->changed_by != NULL ? n->changed_by : "none");
+	if (n->traffic->count_overflow != NULL)
+		fields_add_number(line, "overflow",
+		    n->traffic->count_overflow(n));
+	fields_end(line);
 }
 
 /* The links of unknown callers are left out until there is something to tell. */
@@ -143,34 +159,19 @@ is_listed(const struct net *n, const struct link *l)
 void
 show_status(struct net *n, const struct netctl *c, struct answer *a)
 {
-	struct showing s = { .a = a, .json = c->what == NETCTL_JSON };
-	char more[40] = "";
+	struct fields line = { .answer = a, .json = c->what == NETCTL_JSON };
 
 	if (c->a != NULL) {
-		(void)pairs_each(n, c->a, c->b, true, a, status_one, &s);
+		(void)pairs_each(n, c->a, c->b, true, a, show_link, &line);
 		return;
 	}
-	if (n->traffic->count_overflow != NULL)
-		(void)snprintf(more, sizeof(more), s.json ? ",\"overflow\":%"
-		    PRIu64 : " overflow=%" PRIu64,
-		    n->traffic->count_overflow(n));
-	body_line(a, s.json ? "{\"net\":\"up\",\"t\":%.3f,\"seed\":%" PRIu64
-	    ",\"nodes\":%zu,\"conns\":%zu,\"buffered\":%" PRIu64
-	    ",\"scheduled\":%zu,\"chaos\":%s,\"changes\":%" PRIu64
-	    ",\"changed_by\":\"%s\"%s}" : "net up t=%.3f seed=%" PRIu64
-	    " nodes=%zu conns=%zu buffered=%" PRIu64 " scheduled=%zu chaos=%s"
-	    " changes=%" PRIu64 " changed-by=%s%s",
-	    seconds(n, loop_now(&n->loop)), n->seed, n->nodes_cnt - 1,
-	    n->conns_cnt,
-	    n->buffered, n->ctl->scheds_cnt,
-	    answer_truth(n->ctl->chaos.running, s.json),
-	    n->changes, n->changed_by != NULL ? n->changed_by : "none", more);
-	n->traffic->describe_nodes(n, a, s.json);
+	show_net(n, &line);
+	n->traffic->describe_nodes(n, &line);
 	for (size_t i = 0; i < n->nodes_cnt; i++)
 		for (size_t j = 0; j < n->nodes_cnt; j++)
 			if (n->links[i][j] != NULL &&
 			    is_listed(n, n->links[i][j]))
-				status_link(n, n->links[i][j], a, s.json);
+				show_link(n, n->links[i][j], &line);
 }
 
 void

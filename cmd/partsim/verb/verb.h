@@ -6,6 +6,7 @@
  *            shapes; flap.c links that flap; chaos.c faults at random
  * signal.c   pause, resume, kill
  * show.c     status and help; record.c the log; draw.c the diagram
+ * fields.c   a line of the status, as text or JSON
  * answer.c   an answer being made; sets.c the nodes that a line names
  * sched.c    lines for later; condition.c what assert and wait ask for
  *
@@ -19,6 +20,7 @@
 #define CMD_PARTSIM_VERB_VERB_H
 
 #include "cmd/partsim/record/record.h"
+#include "fields.h"
 #include "state.h"
 
 #define SCHED_MAX	65536U		/* lines for later */
@@ -103,7 +105,6 @@ void	answer_hits(struct answer *a, const struct fault_hits *h);
 /* Log the line and its result as a comment: a replay has other processes. */
 void	answer_log_aside(struct net *n, const struct netctl *c,
 	    const struct answer *a);
-const char *answer_truth(bool is, bool json);
 void	body_line(struct answer *a, const char *fmt, ...)
 	    __attribute__((format(printf, 2, 3)));
 /* The line made in b, unless rc says that it was not. */

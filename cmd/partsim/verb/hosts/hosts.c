@@ -3,7 +3,6 @@
 #include "hosts.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -174,25 +173,25 @@ examine_link(const struct net *n, const struct link *l)
 	return health;
 }
 
-static int
-describe_link(const struct link *l, struct buf *line, bool json)
+static void
+describe_link(const struct link *l, struct fields *line)
 {
-	if (json)
-		return buf_printf(line, ",\"down\":[],\"packets\":%" PRIu64,
-		    l->packets);
-	return buf_printf(line, " packets=%" PRIu64, l->packets);
+	fields_open_list(line, "down");
+	fields_close_list(line);
+	fields_add_number(line, "packets", l->packets);
 }
 
 static void
-describe_nodes(struct net *n, struct answer *a, bool json)
+describe_nodes(struct net *n, struct fields *line)
 {
-	for (unsigned int i = 1; i < n->nodes_cnt; i++)
-		body_line(a, json ? "{\"node\":\"%s\",\"pid\":%d,"
-		    "\"paused\":%s,\"ended\":false,\"addr\":\"%s\"}" :
-		    "node %s pid=%d paused=%s addr=%s", n->nodes[i]->name,
-		    (int)host_pid(n->hosts, i),
-		    answer_truth(host_paused(n->hosts, i), json),
-		    host_address(i));
+	for (unsigned int i = 1; i < n->nodes_cnt; i++) {
+		fields_begin_about(line, "node", n->nodes[i]->name);
+		fields_add_number(line, "pid", host_pid(n->hosts, i));
+		fields_add_truth(line, "paused", host_paused(n->hosts, i));
+		fields_add_flag(line, "ended", false);
+		fields_add_text(line, "addr", host_address(i));
+		fields_end(line);
+	}
 }
 
 static void

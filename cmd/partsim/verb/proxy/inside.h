@@ -32,8 +32,8 @@ int	net_socket(struct net *n, const char *name);
 /* These are operations of struct traffic. */
 struct link_health proxy_examine_link(const struct net *n,
 	    const struct link *l);
-int	proxy_describe_link(const struct link *l, struct buf *line, bool json);
-void	proxy_describe_nodes(struct net *n, struct answer *a, bool json);
+void	proxy_describe_link(const struct link *l, struct fields *line);
+void	proxy_describe_nodes(struct net *n, struct fields *line);
 void	proxy_drain(struct net *n, net_stepper *step, struct mono deadline);
 
 #endif /* CMD_PARTSIM_VERB_PROXY_INSIDE_H */

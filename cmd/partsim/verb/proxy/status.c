@@ -15,75 +15,61 @@ proxy_examine_link(const struct net *n, const struct link *l)
 }
 
 /* A destination that did not answer the last call. */
-static int
-put_down(struct buf *b, const struct port *p, bool json)
+static void
+add_down(struct fields *line, const struct port *port)
 {
 	char text[NETCTL_LINE_MAX];	/* no address is longer */
 
-	(void)address_format(&p->to, text, sizeof(text));
-	if (!json)
-		return buf_printf(b, " down=%s", text);
-	return b->data[b->len - 1] != '[' && buf_put_byte(b, ',') == -1 ? -1 :
-	    json_text(b, text);
+	(void)address_format(&port->to, text, sizeof(text));
+	fields_add_item(line, text);
 }
 
-int
-proxy_describe_link(const struct link *l, struct buf *line, bool json)
+void
+proxy_describe_link(const struct link *l, struct fields *line)
 {
 	const struct port *port;
 
-	if (json && buf_put_str(line, ",\"down\":[") == -1)
-		return -1;
+	fields_open_list(line, "down");
 	for (port = l->proxy->ports; port != NULL; port = port->link_next)
-		if (port->down != 0 && put_down(line, port, json) == -1)
-			return -1;
-	if (json)
-		return buf_put_byte(line, ']');
-	return 0;
+		if (port->down != 0)
+			add_down(line, port);
+	fields_close_list(line);
 }
 
 /* Shared listeners are on no single link. */
 static void
-status_shared(struct net *n, struct answer *a, bool json)
+describe_shared(const struct net *n, struct fields *line)
 {
-	struct buf b = { 0 };
-	int rc;
-
 	for (const struct port *p = n->proxy->ports; p != NULL; p = p->next) {
 		if (p->link != NULL || p->down == 0)
 			continue;
-		b.len = 0;
-		rc = buf_printf(&b, json ? "{\"node\":\"%s\",\"down\":[" :
-		    "node %s", p->node->name);
-		if (rc == 0)
-			rc = put_down(&b, p, json);
-		if (rc == 0 && json)
-			rc = buf_put_str(&b, "]}");
-		body_buf(a, rc, &b);
+		fields_begin_about(line, "node", p->node->name);
+		fields_open_list(line, "down");
+		add_down(line, p);
+		fields_close_list(line);
+		fields_end(line);
 	}
-	buf_release(&b);
 }
 
 void
-proxy_describe_nodes(struct net *n, struct answer *a, bool json)
+proxy_describe_nodes(struct net *n, struct fields *line)
 {
 	for (size_t i = 1; i < n->nodes_cnt; i++) {
-		const struct node *b = n->nodes[i];
+		const struct node *node = n->nodes[i];
 
-		for (size_t k = 0; k < b->proxy->procs_cnt; k++) {
-			bool lives = process_lives(&b->proxy->procs[k]);
-			bool paused = lives && b->proxy->procs[k].paused;
+		for (size_t k = 0; k < node->proxy->procs_cnt; k++) {
+			const struct process *process = &node->proxy->procs[k];
+			bool lives = process_lives(process);
 
-			body_line(a, json ? "{\"node\":\"%s\",\"pid\":%d,"
-			    "\"paused\":%s,\"ended\":%s}" :
-			    "node %s pid=%d paused=%s%s", b->name,
-			    (int)b->proxy->procs[k].pid,
-			    answer_truth(paused, json),
-			    json ? lives ? "false" : "true" : lives ? "" :
-			    " ended=yes");
+			fields_begin_about(line, "node", node->name);
+			fields_add_number(line, "pid", process->pid);
+			fields_add_truth(line, "paused",
+			    lives && process->paused);
+			fields_add_flag(line, "ended", !lives);
+			fields_end(line);
 		}
 	}
-	status_shared(n, a, json);
+	describe_shared(n, line);
 }
 
 void
