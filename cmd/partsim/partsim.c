@@ -142,7 +142,7 @@ parse(struct options *o, bool given[OPTION_IDS], int argc, char *argv[])
 			o->nodes = optarg;
 			break;
 		case 'o':
-			o->output = optarg;
+			o->output = opt_output_path();
 			break;
 		case PCAP:
 			o->pcap = optarg;

@@ -13,6 +13,7 @@
 #include "lib/netctl/client.h"
 #include "lib/netctl/netctl.h"
 #include "lib/num.h"
+#include "lib/quote.h"
 #include "partsim.h"
 
 #define START_NS	(2 * NUM_NS_PER_S)	/* a net may need to come up */
@@ -44,7 +45,7 @@ open_session(struct session *s)
 		if (!may_come || mono_passed(limit))
 			errx(EX_UNAVAILABLE, "%s: no net is up there (%s); "
 			    "start one with: partsim -C %s up", net,
-			    strerror(errno), net);
+			    strerror(errno), quote_word(net));
 		if (!told && mono_left_ns(limit) < START_NS / 2) {
 			warnx("%s: no net is up there; waiting for one", net);
 			told = true;

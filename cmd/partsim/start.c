@@ -6,6 +6,7 @@
  */
 
 #include <sys/prctl.h>
+#include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
@@ -24,8 +25,10 @@
 #include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/sock.h"
-#include "lib/syscalls.h"
 #include "partsim.h"
+
+#define DYING_POLL_MS	10
+#define DYING_POLLS	1000
 
 struct keeper {
 	int net;		/* The connection to the net. */
@@ -33,7 +36,8 @@ struct keeper {
 	int output;		/* The file for both its output streams. */
 	char **argv;
 	pid_t command;		/* 0 unless it is still to be waited for. */
-	int command_fd;		/* Its pidfd, or -1. */
+	int exits;		/* A signalfd for SIGCHLD. */
+	bool has_host;		/* Otherwise the net is a proxy. */
 };
 
 static _Noreturn void
@@ -46,9 +50,21 @@ exit_with_error(int status, const char *object, const char *reason)
 /* --- talking to the net -------------------------------------------------- */
 
 static int
-connect_to_net(const struct options *o, const char *node)
+connect_in(const char *net, const char *socket_name)
 {
 	char *path;
+	int sock;
+
+	if (asprintf(&path, "%s/%s", net, socket_name) == -1)
+		err(EX_OSERR, NULL);
+	sock = sock_connect(path);
+	free(path);
+	return sock;
+}
+
+static int
+connect_to_net(const struct options *o, const char *node, bool *has_host)
+{
 	int sock, status;
 
 	if (!netctl_name_ok(node))
@@ -56,10 +72,10 @@ connect_to_net(const struct options *o, const char *node)
 	status = partsim_find(o, node);
 	if (status != EX_OK)
 		exit(status);
-	if (asprintf(&path, "%s/%s", o->net, KEEPER_SOCKET) == -1)
-		err(EX_OSERR, NULL);
-	sock = sock_connect(path);
-	free(path);
+	sock = connect_in(o->net, KEEPER_PROXY_SOCKET);
+	*has_host = sock == -1;
+	if (*has_host)
+		sock = connect_in(o->net, KEEPER_HOSTS_SOCKET);
 	if (sock == -1 && errno == ENOENT)
 		errx(EX_CONFIG, "%s: the node has no host; start the net with "
 		    "--hosts", node);
@@ -108,55 +124,95 @@ run_command(struct keeper *keeper, struct keeper_message *report)
 	*report = (struct keeper_message){ .kind = KEEPER_RAN };
 	if (pid > 0) {
 		keeper->command = pid;
-		keeper->command_fd = sys_pidfd_open(pid);
-	}
-	if (keeper->command_fd != -1)
 		return;
+	}
 	report->status = pid == 0 ? child_status_of(errno) : EX_OSERR;
 	(void)snprintf(report->text, sizeof(report->text), "%s: %s",
 	    keeper->argv[0], strerror(errno));
 }
 
-/* Wait for a command that has ended or was killed, and tell the net. */
-static void
-reap_command(struct keeper *keeper)
+/* Reap one child as waitpid(2) does; tell the net if it was the command. */
+static bool
+reap_child(struct keeper *keeper, pid_t which, int options)
 {
 	struct keeper_message report = { .kind = KEEPER_EXITED };
-	int status = 0;
+	int status;
+	pid_t pid = waitpid(which, &status, options);
 
-	if (keeper->command == 0)
-		return;
-	(void)waitpid(keeper->command, &status, 0);
-	close(keeper->command_fd);
-	keeper->command = 0;
-	keeper->command_fd = -1;
-	report.status = child_shell_status(status);
-	(void)keeper_send(keeper->net, &report);
+	if (pid <= 0)
+		return false;
+	if (pid == keeper->command) {
+		keeper->command = 0;
+		report.status = child_shell_status(status);
+		(void)keeper_send(keeper->net, &report);
+	}
+	return true;
 }
 
-static _Noreturn void
+static void
+reap_exited(struct keeper *keeper)
+{
+	struct signalfd_siginfo ignored;
+
+	while (read(keeper->exits, &ignored, sizeof(ignored)) > 0)
+		;
+	while (reap_child(keeper, -1, WNOHANG))
+		;
+}
+
+/* On a host, the kernel does this when the net ends. */
+static void
+kill_descendants(struct keeper *keeper)
+{
+	struct pollfd exits = { .fd = keeper->exits, .events = POLLIN };
+	struct child_tree tree = { .adopted = true };
+
+	for (int i = 0; i < DYING_POLLS && !child_none(); i++) {
+		(void)child_tree_signal(&tree, SIGKILL);
+		(void)poll(&exits, 1, DYING_POLL_MS);
+		reap_exited(keeper);
+	}
+	child_tree_release(&tree);
+}
+
+/* Return when the net has closed the connection. */
+static void
 serve_net(struct keeper *keeper)
 {
+	struct pollfd events[] = {
+		{ .fd = keeper->exits, .events = POLLIN },
+		{ .fd = keeper->net, .events = POLLIN },
+	};
 	struct keeper_message message;
 
-	for (;;) {
-		struct pollfd events[] = {
-			{ .fd = keeper->command_fd, .events = POLLIN },
-			{ .fd = keeper->net, .events = POLLIN },
-		};
-
-		if (poll(events, 2, -1) == -1)
-			_exit(EX_OSERR);
-		if (events[0].revents != 0) {
-			reap_command(keeper);
+	while (poll(events, 2, -1) != -1) {
+		reap_exited(keeper);
+		if (events[1].revents == 0)
 			continue;
-		}
 		if (keeper_receive(keeper->net, &message, -1) == -1)
-			_exit(EX_OK);
-		reap_command(keeper);
+			return;
+		/* The net has killed the previous command. */
+		if (keeper->command != 0)
+			(void)reap_child(keeper, keeper->command, 0);
 		run_command(keeper, &message);
 		(void)keeper_send(keeper->net, &message);
 	}
+}
+
+static void
+watch_children(struct keeper *keeper)
+{
+	sigset_t signals;
+
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGCHLD);
+	(void)signal(SIGCHLD, SIG_DFL);
+	(void)sigprocmask(SIG_BLOCK, &signals, NULL);
+	keeper->exits = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+	if (keeper->exits == -1)
+		err(EX_OSERR, "signalfd");
+	if (!keeper->has_host && child_adopt() == -1)
+		err(EX_OSERR, "prctl");
 }
 
 static void
@@ -186,10 +242,10 @@ static _Noreturn void
 become_keeper(const struct options *o, const char *node, char *argv[],
     int ready_fd)
 {
-	struct keeper keeper = { .argv = argv, .command_fd = -1 };
+	struct keeper keeper = { .argv = argv };
 	struct keeper_message message = { .kind = KEEPER_START };
 
-	keeper.net = connect_to_net(o, node);
+	keeper.net = connect_to_net(o, node, &keeper.has_host);
 	if (o->output != NULL) {
 		(void)strlcpy(message.output, o->output, KEEPER_OUTPUT_LEN);
 		open_streams(&keeper, o->output);
@@ -199,7 +255,9 @@ become_keeper(const struct options *o, const char *node, char *argv[],
 		open_streams(&keeper, message.output);
 	}
 	close_inherited(&keeper, ready_fd);
-	enter_from_outside(o, node);
+	watch_children(&keeper);
+	if (keeper.has_host)
+		enter_from_outside(o, node);
 	(void)setsid();
 	(void)prctl(PR_SET_NAME, "partsim-keeper");
 
@@ -218,6 +276,9 @@ become_keeper(const struct options *o, const char *node, char *argv[],
 		_exit(EX_OSERR);
 	close(ready_fd);
 	serve_net(&keeper);
+	if (!keeper.has_host)
+		kill_descendants(&keeper);
+	_exit(EX_OK);
 }
 
 int
@@ -284,7 +345,8 @@ void
 partsim_disk(const struct options *o, const char *node, char *path)
 {
 	struct keeper_message message = { .kind = KEEPER_DISK };
-	int net = connect_to_net(o, node);
+	bool has_host;
+	int net = connect_to_net(o, node, &has_host);
 
 	/* With --private, the path means another directory on each host. */
 	enter_from_outside(o, node);

@@ -387,7 +387,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.page = START,
 		.operands = OPERANDS_NODES,
 		.nodes.ends = NETCTL_NODE_PAUSED | NETCTL_NODE_DOWN,
-		.flags = NETCTL_NEEDS_HOSTS | NETCTL_NO_REPLAY,
+		.flags = NETCTL_NO_REPLAY,
 	},
 	[NETCTL_POWERCUT] = {
 		.name = "powercut",

@@ -121,8 +121,8 @@ events() { grep -oE '(start|restart|kill|exit) (n[0-9]|all)' log | paste -sd ,; 
 		done
 	EOF
 	assert_eq "${lines[*]}" '64 64 66 127 126 73 64 69 69 69 64'
-	for words in 'start n1 true' 'disk n1 d' 'restart n1' 'powercut n1' \
-	    'wait port n1 80' 'chaos 1s faults kill'; do
+	for words in 'disk n1 d' 'powercut n1' 'wait port n1 80' \
+	    'chaos 1s faults powercut'; do
 		run -78 partsim run -n 2 sh -c "partsim $words"
 		assert_match "$stderr" 'start the net with --hosts'
 	done

@@ -5,7 +5,8 @@
  * environment.  "start" leaves a process behind, the keeper, which still has
  * these and runs the command whenever the net asks.  The keeper is in all
  * namespaces of the host except that of its processes, so no kill reaches it.
- * It ends when the net closes the connection.
+ * It ends when the net closes the connection.  A proxy net has no hosts: there
+ * the keeper adopts the command's orphans, and kills them all before it ends.
  *
  *	start:	START ->, <- RUN, RAN ->, <- DONE
  *		then in any order:  EXITED ->  and  <- RUN, RAN ->
@@ -20,7 +21,10 @@
 
 #include "lib/netctl/netctl.h"
 
-#define KEEPER_SOCKET		"hosts.setup"	/* in the net's directory */
+/* A net listens on one of these in its directory. */
+#define KEEPER_HOSTS_SOCKET	"hosts.setup"
+#define KEEPER_PROXY_SOCKET	".proxy.setup"
+
 #define KEEPER_OUTPUT_LEN	128
 
 enum keeper_kind {

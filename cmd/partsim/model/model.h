@@ -30,6 +30,7 @@ struct process {
 	int fd;				/* pidfd */
 	int last_fd, child_fd;		/* that it, or a child, called with */
 	bool paused;
+	bool is_keeper;			/* It stands for its descendants. */
 };
 
 struct node {
@@ -107,13 +108,13 @@ struct net {
 	uint64_t link_buffer;		/* The most bytes in one link. */
 	uint64_t net_buffer;		/* The most bytes in all links. */
 
-	/* The state of the traffic is either proxy, or the other three. */
+	/* The state of the traffic is either proxy, or the other two. */
 	const struct traffic *traffic;
 	struct proxy *proxy;
 	struct hosts *hosts;
 	struct packets *packets;
-	struct servers *servers;
 
+	struct servers *servers;	/* See verb/servers.h. */
 	struct control *ctl;		/* See verb/verb.h. */
 	struct log *log;		/* See record/record.h. */
 	struct trace *trace;

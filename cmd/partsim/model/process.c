@@ -29,6 +29,7 @@ process_open(pid_t pid, struct process *pr)
 {
 	pr->pid = pid;
 	pr->paused = false;
+	pr->is_keeper = false;
 	pr->last_fd = pr->child_fd = -1;
 	/* A descriptor means this process for ever, a number does not. */
 	pr->fd = sys_pidfd_open(pid);

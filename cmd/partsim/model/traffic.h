@@ -9,7 +9,8 @@
 #ifndef CMD_PARTSIM_MODEL_TRAFFIC_H
 #define CMD_PARTSIM_MODEL_TRAFFIC_H
 
-#include "lib/buf.h"
+#include <sys/types.h>
+
 #include "lib/clock.h"
 #include "fault.h"
 
@@ -62,6 +63,9 @@ struct traffic {
 	void (*pause_again)(struct net *n, const struct node *node);
 	/* Fail the answer for a node without processes; NULL means all. */
 	void (*fail_no_process)(const struct node *node, struct answer *a);
+	/* Obey "partsim disk". */
+	void (*add_disk)(struct net *n, struct node *node,
+	    const char *directory, struct answer *a);
 
 	/* These add fields, or for nodes whole lines, to the status. */
 	struct link_health (*examine_link)(const struct net *n,
@@ -77,6 +81,10 @@ struct traffic {
 	void (*end_turn)(struct net *n);
 	/* Deliver the bytes under way, by calling step until the deadline. */
 	void (*drain)(struct net *n, net_stepper *step, struct mono deadline);
+	/* Count the descendants of a keeper among the node's processes. */
+	void (*add_keeper)(struct node *node, pid_t keeper, struct answer *a);
+	/* Wait until a node that got SIGKILL has no processes. */
+	int (*await_kill)(struct net *n, const struct node *node);
 	/* Does the node listen on a TCP port?  -1 means that it never will. */
 	int (*find_port)(struct net *n, const struct node *node, int port,
 	    struct answer *a);

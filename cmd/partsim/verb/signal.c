@@ -1,16 +1,19 @@
-/* signal: the verbs pause, resume and kill. */
+/* signal: the verbs pause, resume, kill and restart. */
 
 #include <signal.h>
 #include <string.h>
 
-#include "verb.h"
+#include "lib/exits.h"
+#include "servers.h"
 
 int
 node_signal(struct net *n, struct node *node, int sig, struct answer *a)
 {
 	node->chaos_paused = false;
-	if (sig == SIGKILL)
+	if (sig == SIGKILL) {
 		node->chaos_killed = false;
+		servers_expect_kill(n, node);
+	}
 	return n->traffic->signal_node(n, node, sig, a);
 }
 
@@ -38,4 +41,51 @@ verb_signal(struct net *n, const struct netctl *c, struct answer *a)
 	answer_result(a, "processes=%d", sent);
 	if (sent > 0)
 		answer_log_aside(n, c, a);
+}
+
+/* Find the nodes to restart.  "all" leaves out those without a server. */
+static int
+select_nodes(struct net *n, const struct netctl *c, bool *named,
+    struct answer *a)
+{
+	const char *lacking = "any node";
+
+	if (set_nodes(n, c->a, named, a) == -1)
+		return -1;
+	for (size_t i = 0; i < n->nodes_cnt; i++) {
+		if (!named[i])
+			continue;
+		if (n->nodes[i]->servers_cnt > 0) {
+			lacking = NULL;
+		} else if (strcmp(c->a, "all") == 0) {
+			named[i] = false;
+		} else {
+			lacking = n->nodes[i]->name;
+			break;
+		}
+	}
+	if (lacking == NULL)
+		return 0;
+	answer_fail(a, EX_UNAVAILABLE, "no server was started on %s; use: "
+	    "partsim start NODE COMMAND", lacking);
+	return -1;
+}
+
+void
+verb_restart(struct net *n, const struct netctl *c, struct answer *a)
+{
+	bool named[NETCTL_NODES_MAX + 1];
+	int killed = 0, started = 0;
+
+	if (select_nodes(n, c, named, a) == -1)
+		return;
+	for (size_t i = 0; i < n->nodes_cnt; i++)
+		if (named[i])
+			killed += node_signal(n, n->nodes[i], SIGKILL, a);
+	for (size_t i = 0; i < n->nodes_cnt; i++)
+		if (named[i])
+			started += servers_run(n, n->nodes[i], a);
+	fault_changed(n);
+	answer_result(a, "processes=%d servers=%d", killed, started);
+	answer_log_aside(n, c, a);
 }

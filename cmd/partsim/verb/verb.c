@@ -109,6 +109,7 @@ static verb_handler *const handlers[NETCTL_VERBS] = {
 	[NETCTL_HELP] = show_help,
 	[NETCTL_VERSION] = verb_version,
 	[NETCTL_QUIT] = verb_quit,
+	[NETCTL_RESTART] = verb_restart,
 };
 
 static bool

@@ -4,7 +4,7 @@
  * verb.c     the table of verbs, and the small ones
  * set.c      faults are set and lifted; part.c partitions; shape.c their
  *            shapes; flap.c links that flap; chaos.c faults at random
- * signal.c   pause, resume, kill
+ * signal.c   pause, resume, kill, restart; servers.c what "partsim start" runs
  * show.c     status and help; record.c the log; draw.c the diagram
  * fields.c   a line of the status, as text or JSON
  * answer.c   an answer being made; sets.c the nodes that a line names
@@ -131,7 +131,7 @@ verb_handler verb_chaos, verb_flap, verb_liveness, verb_partition, verb_stop;
 verb_handler verb_fault;		/* cut, delay, ... */
 verb_handler verb_lift;			/* heal, clear, release */
 verb_handler verb_signal;		/* pause, resume, kill */
-verb_handler draw, log_show, show_help, show_status;
+verb_handler draw, log_show, show_help, show_status, verb_restart;
 
 /* part.c */
 int	put_modifiers(struct buf *b, const struct netctl *c);	/* as given */

@@ -29,7 +29,8 @@ files_left(const struct net *n)
 	size_t used = n->proxy->ports_cnt + n->clients_cnt + OTHER_FILES;
 
 	for (size_t i = 0; i < n->nodes_cnt; i++)
-		used += n->nodes[i]->proxy->procs_cnt;
+		used += n->nodes[i]->proxy->procs_cnt +
+		    n->nodes[i]->servers_cnt;
 	return n->conns_cnt == 0 ||
 	    used + CONN_FILES * (n->conns_cnt + 1) <= n->proxy->files_max;
 }

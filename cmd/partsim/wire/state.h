@@ -8,12 +8,13 @@
 #include "cmd/partsim/model/model.h"
 
 #define LINK_PIDS_MAX	16U		/* Registered processes of one node. */
+#define PROXY_KEEPERS_MAX 16U		/* Started servers of one node. */
 #define PROXY_NAMES_MAX	64U		/* Names that "socket" can declare. */
 
 struct proxy_node {
 	struct made dir, to;		/* DIR/NODE and DIR/NODE/to. */
 	int watch;			/* The inotify watch of dir, or -1. */
-	struct process procs[LINK_PIDS_MAX];
+	struct process procs[LINK_PIDS_MAX + PROXY_KEEPERS_MAX];
 	size_t procs_cnt;
 	bool has_addr;
 	struct sockaddr_storage addr;	/* The source address of its calls. */

@@ -7,7 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/partsim/host/keeper.h"
 #include "cmd/partsim/packet/packet.h"
+#include "cmd/partsim/verb/servers.h"
 #include "lib/exits.h"
 #include "inside.h"
 
@@ -148,12 +150,34 @@ signal_node(struct net *n, struct node *node, int sig, struct answer *a)
 	int sent;
 
 	(void)a;
-	if (sig == SIGKILL)
-		servers_expect_kill(n, node);
 	sent = host_signal(n->hosts, node->index, sig);
 	if (sent > 0 && changes)
 		fault_changed(n);
 	return sent;
+}
+
+static int
+await_kill(struct net *n, const struct node *node)
+{
+	return host_await_kill(n->hosts, node->index);
+}
+
+static int
+find_port(struct net *n, const struct node *node, int port, struct answer *a)
+{
+	int found = host_find_listener(n->hosts, node->index, port);
+	const char *output;
+
+	if (found == -1)
+		answer_fail(a, EX_OSERR, "%s: %s", node->name, strerror(errno));
+	if (found != 0)
+		return found;
+	output = servers_find_exited(n, node);
+	if (output == NULL)
+		return 0;
+	answer_fail(a, EX_UNAVAILABLE, "%s will not listen on port %d: its "
+	    "server has exited; see %s", node->name, port, output);
+	return -1;
 }
 
 static void
@@ -190,6 +214,7 @@ describe_nodes(struct net *n, struct fields *line)
 		fields_add_truth(line, "paused", host_paused(n->hosts, i));
 		fields_add_flag(line, "ended", false);
 		fields_add_text(line, "addr", host_address(i));
+		servers_describe(n, n->nodes[i], line);
 		fields_end(line);
 	}
 }
@@ -206,7 +231,6 @@ static const struct traffic operations = {
 	.handlers = {
 		[NETCTL_NODE] = declare_node,
 		[NETCTL_PEERS] = list_peers,
-		[NETCTL_RESTART] = verb_restart,
 		[NETCTL_POWERCUT] = verb_powercut,
 		[NETCTL_SYNC] = verb_sync,
 	},
@@ -223,7 +247,9 @@ static const struct traffic operations = {
 	.examine_link = examine_link,
 	.describe_link = describe_link,
 	.describe_nodes = describe_nodes,
-	.find_port = servers_find_port,
+	.add_disk = power_add_disk,
+	.await_kill = await_kill,
+	.find_port = find_port,
 	.count_overflow = packets_overflow,
 };
 
@@ -240,7 +266,7 @@ hosts_attach(struct net *n, const char *const *private, FILE *pcap,
 		return host_fail(error, "map the rings for packets");
 	if (add_node(n, "?", error) == NULL)
 		return -1;
-	if (servers_open(n) == -1)
+	if (servers_open(n, KEEPER_HOSTS_SOCKET) == -1)
 		return host_fail(error, "make the socket for partsim start");
 	return 0;
 }

@@ -121,10 +121,7 @@ node_pids(struct net *n, struct node *b, const struct netctl *c,
 	}
 	if (n->traffic->is_paused(n, b))
 		fault_changed(n);
-	for (size_t i = 0; i < b->proxy->procs_cnt; i++)
-		process_close(&b->proxy->procs[i]);
-	memcpy(b->proxy->procs, procs, cnt * sizeof(procs[0]));
-	b->proxy->procs_cnt = cnt;
+	proxy_register(b->proxy, procs, cnt);
 	answer_result(a, "pids=%zu", cnt);
 	if ((unexamined = recognise(n, b, a)) > 0)
 		answer_fail(a, EX_OSERR, "node %s: out of descriptors or "

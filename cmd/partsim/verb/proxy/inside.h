@@ -1,7 +1,7 @@
 /*
  * inside: what the files of proxy/ share.
  *
- * proxy.c    the table of operations, and signals for registered processes
+ * proxy.c    the table of operations; processes.c signals for nodes
  * declare.c  the verbs node, link, socket and frame
  * event.c    the verbs reset and half-close
  * node.c     the directories and sockets of a node
@@ -29,7 +29,21 @@ int	node_retry(struct net *n, const struct node *b);
 void	node_remove(struct net *n, struct node *b);	/* its files */
 int	net_socket(struct net *n, const char *name);
 
+/* processes.c */
+/* Replace the registered processes by at most LINK_PIDS_MAX, and take these. */
+void	proxy_register(struct proxy_node *node, const struct process *processes,
+	    size_t cnt);
+/* Count the processes for which a registered process or a keeper stands. */
+size_t	proxy_count_living(const struct process *entry);
+
 /* These are operations of struct traffic. */
+void	proxy_add_keeper(struct node *node, pid_t pid, struct answer *a);
+size_t	proxy_count_processes(const struct net *n, const struct node *node);
+bool	proxy_is_paused(const struct net *n, const struct node *node);
+void	proxy_pause_again(struct net *n, const struct node *node);
+int	proxy_signal_node(struct net *n, struct node *node, int sig,
+	    struct answer *a);
+void	proxy_fail_no_process(const struct node *node, struct answer *a);
 struct link_health proxy_examine_link(const struct net *n,
 	    const struct link *l);
 void	proxy_describe_link(const struct link *l, struct fields *line);

@@ -4,13 +4,12 @@
 
 #include <sys/resource.h>
 
-#include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
+#include "cmd/partsim/host/keeper.h"
+#include "cmd/partsim/verb/servers.h"
 #include "lib/exits.h"
 #include "inside.h"
 
@@ -26,8 +25,6 @@ check_line(const struct netctl *c, struct answer *a)
 		word = netctl_verb_name(c->verb);
 	else if (c->what == NETCTL_PORT)
 		word = "port";
-	else if (c->faults & NETCTL_CHAOS_KILL)
-		word = "faults kill";
 	else if (c->faults & NETCTL_CHAOS_POWERCUT)
 		word = "faults powercut";
 	if (word != NULL)
@@ -35,75 +32,13 @@ check_line(const struct netctl *c, struct answer *a)
 		    "with --hosts", word);
 }
 
-static size_t
-count_processes(const struct net *n, const struct node *node)
-{
-	size_t living = 0;
-
-	(void)n;
-	for (size_t i = 0; i < node->proxy->procs_cnt; i++)
-		if (process_lives(&node->proxy->procs[i]))
-			living++;
-	return living;
-}
-
-static bool
-is_paused(const struct net *n, const struct node *node)
-{
-	const struct process *processes = node->proxy->procs;
-
-	(void)n;
-	for (size_t i = 0; i < node->proxy->procs_cnt; i++)
-		if (processes[i].paused && process_lives(&processes[i]))
-			return true;
-	return false;
-}
-
 static void
-pause_again(struct net *n, const struct node *node)
+refuse_disk(struct net *n, struct node *node, const char *directory,
+    struct answer *a)
 {
 	(void)n;
-	for (size_t i = 0; i < node->proxy->procs_cnt; i++)
-		if (node->proxy->procs[i].paused)
-			(void)process_signal(&node->proxy->procs[i], SIGSTOP);
-}
-
-static int
-signal_node(struct net *n, struct node *node, int sig, struct answer *a)
-{
-	int sent = 0;
-
-	for (size_t i = 0; i < node->proxy->procs_cnt; i++) {
-		struct process *process = &node->proxy->procs[i];
-
-		if (!process_lives(process))
-			continue;
-		if (process_signal(process, sig) == 0) {
-			if (sig != SIGCONT || process->paused)
-				fault_changed(n);
-			process->paused = sig == SIGSTOP;
-			sent++;
-		} else if (errno != ESRCH) {
-			answer_fail(a, errno == EPERM ? EX_NOPERM : EX_OSERR,
-			    "process %d of %s: %s", (int)process->pid,
-			    node->name, strerror(errno));
-		}
-	}
-	return sent;
-}
-
-static void
-fail_no_process(const struct node *node, struct answer *a)
-{
-	if (node == NULL)
-		answer_fail(a, EX_UNAVAILABLE,
-		    "no process is registered (node n1 pid P)");
-	else if (node->proxy->procs_cnt == 0)
-		answer_fail(a, EX_UNAVAILABLE, "no process of %s is registered "
-		    "(node %s pid P)", node->name, node->name);
-	else
-		answer_fail(a, EX_UNAVAILABLE, "no process of %s is left "
-		    "(node %s pid P)", node->name, node->name);
+	(void)directory;
+	answer_fail(a, EX_CONFIG, "%s: a disk needs hosts", node->name);
 }
 
 static int
@@ -143,6 +78,7 @@ close_proxy(struct net *n)
 {
 	struct proxy *proxy = n->proxy;
 
+	servers_close(n);
 	conn_free_all(n);
 	if (n->cut_short > 0)
 		log_note(n, "down", "unfinished streams: cut-short=%zu",
@@ -177,11 +113,13 @@ static const struct traffic operations = {
 	.close = close_proxy,
 	.set_fault = wire_set_fault,
 	.lift_faults = wire_lift_faults,
-	.signal_node = signal_node,
-	.count_processes = count_processes,
-	.is_paused = is_paused,
-	.pause_again = pause_again,
-	.fail_no_process = fail_no_process,
+	.signal_node = proxy_signal_node,
+	.count_processes = proxy_count_processes,
+	.is_paused = proxy_is_paused,
+	.pause_again = proxy_pause_again,
+	.fail_no_process = proxy_fail_no_process,
+	.add_disk = refuse_disk,
+	.add_keeper = proxy_add_keeper,
 	.examine_link = proxy_examine_link,
 	.describe_link = proxy_describe_link,
 	.describe_nodes = proxy_describe_nodes,
@@ -210,7 +148,7 @@ proxy_attach(struct net *n)
 	else
 		proxy->pipe[0] = proxy->pipe[1] = -1;
 	proxy->buf = malloc(LINK_READ_MAX);
-	if (proxy->buf == NULL)
+	if (proxy->buf == NULL || servers_open(n, KEEPER_PROXY_SOCKET) == -1)
 		return -1;
 	return nodes_open(n);
 }

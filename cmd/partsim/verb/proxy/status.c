@@ -1,5 +1,6 @@
 /* status: the proxy's part of the verb status, and the verb peers. */
 
+#include "cmd/partsim/verb/servers.h"
 #include "inside.h"
 
 struct link_health
@@ -59,13 +60,14 @@ proxy_describe_nodes(struct net *n, struct fields *line)
 
 		for (size_t k = 0; k < node->proxy->procs_cnt; k++) {
 			const struct process *process = &node->proxy->procs[k];
-			bool lives = process_lives(process);
+			bool lives = proxy_count_living(process) > 0;
 
 			fields_begin_about(line, "node", node->name);
 			fields_add_number(line, "pid", process->pid);
 			fields_add_truth(line, "paused",
 			    lives && process->paused);
 			fields_add_flag(line, "ended", !lives);
+			servers_describe(n, node, line);
 			fields_end(line);
 		}
 	}

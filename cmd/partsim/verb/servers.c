@@ -1,7 +1,6 @@
-/*
- * servers: the net's side of host/keeper.h.  A server is a command that the
- * net can run again, by way of its keeper.
- */
+/* servers: see servers.h. */
+
+#include "servers.h"
 
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -17,7 +16,6 @@
 #include "cmd/partsim/host/keeper.h"
 #include "lib/exits.h"
 #include "lib/sock.h"
-#include "inside.h"
 
 #define ANSWER_MS	30000	/* A keeper that takes longer is given up. */
 #define END_MS		2000	/* The net's end waits so long for a keeper. */
@@ -25,13 +23,14 @@
 
 enum server_state {
 	SERVER_RUNNING,
-	SERVER_KILLED,		/* A verb has killed all of its host. */
+	SERVER_KILLED,		/* A verb has killed all of its node. */
 	SERVER_EXITED		/* It ended by itself, or became a daemon. */
 };
 
 struct server {
 	struct server *next;
 	int sock;		/* The connection to its keeper. */
+	pid_t keeper;
 	struct watch watch;
 	struct node *node;	/* NULL before its start and once forgotten. */
 	enum server_state state;
@@ -171,7 +170,7 @@ servers_expect_kill(struct net *n, struct node *node)
 			server->state = SERVER_KILLED;
 }
 
-/* A command that has exited with 0 may have left a daemon on its host. */
+/* A command that has exited with 0 may have left a daemon. */
 static bool
 may_be_running(const struct server *server)
 {
@@ -185,16 +184,20 @@ static void
 start_server(struct net *n, struct server *server, struct node *node,
     struct answer *a)
 {
-	bool host_is_idle = n->traffic->count_processes(n, node) == 0;
+	bool node_is_idle = n->traffic->count_processes(n, node) == 0;
 	struct server *old;
 
+	if (n->traffic->add_keeper != NULL)
+		n->traffic->add_keeper(node, server->keeper, a);
+	if (a->status != EX_OK)
+		return;
 	server->node = node;
 	node->servers_cnt++;
 	if (!run_server(n, server, a))
 		return;
 	for (old = n->servers->first; old != NULL; old = old->next)
 		if (old != server && old->node == node &&
-		    (host_is_idle || !may_be_running(old)))
+		    (node_is_idle || !may_be_running(old)))
 			forget_server(old);
 	node->crashed = false;
 	node->chaos_killed = false;
@@ -213,12 +216,12 @@ answer_request(struct net *n, struct server *server,
 
 	replace_control_characters(request->output);
 	(void)strlcpy(server->output, request->output, sizeof(server->output));
-	if (node == NULL || node->index == HOST_CLIENT) {
+	if (node == NULL || node->index == LINK_UNKNOWN) {
 		forget_server(server);
 		return;
 	}
 	if (is_disk)
-		power_add_disk(n, node, request->text, &a);
+		n->traffic->add_disk(n, node, request->text, &a);
 	else
 		start_server(n, server, node, &a);
 	reply.status = a.status;
@@ -253,18 +256,20 @@ on_connection(struct net *n, struct watch *watch, uint32_t events)
 {
 	int sock = sock_accept(n->servers->listener);
 	struct server *server = NULL;
+	struct sock_peer peer;
 
 	(void)watch;
 	(void)events;
 	if (sock == -1)
 		return;
-	if (sock_check(sock, false, NULL) == 0)
+	if (sock_check(sock, false, &peer) == 0)
 		server = calloc(1, sizeof(*server));
 	if (server == NULL) {
 		close(sock);
 		return;
 	}
 	server->sock = sock;
+	server->keeper = peer.pid;
 	server->watch = (struct watch){ .event = on_message, .owner = server };
 	*find_pointer_to(n->servers, NULL) = server;
 	if (loop_watch(n->loop.epoll, sock, &server->watch, EPOLLIN) == -1)
@@ -272,7 +277,7 @@ on_connection(struct net *n, struct watch *watch, uint32_t events)
 }
 
 int
-servers_open(struct net *n)
+servers_open(struct net *n, const char *socket_name)
 {
 	struct servers *servers = calloc(1, sizeof(*servers));
 
@@ -280,7 +285,7 @@ servers_open(struct net *n)
 		return -1;
 	n->servers = servers;
 	servers->listener = -1;
-	servers->path = net_path(n->ctl->dir, KEEPER_SOCKET, NULL, NULL, NULL);
+	servers->path = net_path(n->ctl->dir, socket_name, NULL, NULL, NULL);
 	if (servers->path == NULL)
 		return -1;
 	servers->listener = sock_listen(servers->path, 0600);
@@ -301,10 +306,11 @@ servers_close(struct net *n)
 
 	if (servers == NULL)
 		return;
+	for (server = servers->first; server != NULL; server = server->next)
+		forget_server(server);
 	/* Wait for the keepers, so that no process outlives the net. */
 	for (server = servers->first; server != NULL; server = next) {
 		next = server->next;
-		forget_server(server);
 		while (keeper_receive(server->sock, &ignored, END_MS) == 0)
 			;
 		free_server(n, server);
@@ -318,43 +324,15 @@ servers_close(struct net *n)
 
 /* --- verbs --------------------------------------------------------------- */
 
-/* Find the nodes to restart.  "all" leaves out those without a server. */
-static int
-select_nodes(struct net *n, const struct netctl *c, bool *named,
-    struct answer *a)
-{
-	const char *lacking = "any node";
-
-	if (set_nodes(n, c->a, named, a) == -1)
-		return -1;
-	for (size_t i = 0; i < n->nodes_cnt; i++) {
-		if (!named[i])
-			continue;
-		if (n->nodes[i]->servers_cnt > 0) {
-			lacking = NULL;
-		} else if (strcmp(c->a, "all") == 0) {
-			named[i] = false;
-		} else {
-			lacking = n->nodes[i]->name;
-			break;
-		}
-	}
-	if (lacking == NULL)
-		return 0;
-	answer_fail(a, EX_UNAVAILABLE, "no server was started on %s; use: "
-	    "partsim start NODE COMMAND", lacking);
-	return -1;
-}
-
-/* Run the servers of a node that was killed, and return their number. */
-static int
-run_servers(struct net *n, const struct node *node, struct answer *a)
+int
+servers_run(struct net *n, const struct node *node, struct answer *a)
 {
 	struct server *server;
 	int started = 0;
 
 	/* The old processes hold ports and locks until they have ended. */
-	if (host_await_kill(n->hosts, node->index) == -1) {
+	if (n->traffic->await_kill != NULL &&
+	    n->traffic->await_kill(n, node) == -1) {
 		answer_fail(a, EX_TEMPFAIL, "%s: its processes do not end: %s",
 		    node->name, strerror(errno));
 		return 0;
@@ -365,45 +343,28 @@ run_servers(struct net *n, const struct node *node, struct answer *a)
 	return started;
 }
 
-void
-verb_restart(struct net *n, const struct netctl *c, struct answer *a)
+const char *
+servers_find_exited(const struct net *n, const struct node *node)
 {
-	bool named[NETCTL_NODES_MAX + 1];
-	int killed = 0, started = 0;
-
-	if (select_nodes(n, c, named, a) == -1)
-		return;
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		if (named[i])
-			killed += node_signal(n, n->nodes[i], SIGKILL, a);
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		if (named[i])
-			started += run_servers(n, n->nodes[i], a);
-	fault_changed(n);
-	answer_result(a, "processes=%d servers=%d", killed, started);
-	answer_log_aside(n, c, a);
-}
-
-int
-servers_find_port(struct net *n, const struct node *node, int port,
-    struct answer *a)
-{
-	int found = host_find_listener(n->hosts, node->index, port);
 	const struct server *server;
 
-	if (found == -1)
-		answer_fail(a, EX_OSERR, "%s: %s", node->name, strerror(errno));
-	if (found != 0)
-		return found;
-	for (server = n->servers->first; server != NULL;
-	    server = server->next) {
-		if (server->node != node || server->state != SERVER_EXITED ||
-		    n->traffic->count_processes(n, node) > 0)
-			continue;
-		answer_fail(a, EX_UNAVAILABLE, "%s will not listen on port %d: "
-		    "its server has exited; see %s", node->name, port,
-		    server->output);
-		return -1;
+	for (server = n->servers->first; server != NULL; server = server->next)
+		if (server->node == node && server->state == SERVER_EXITED &&
+		    n->traffic->count_processes(n, node) == 0)
+			return server->output;
+	return NULL;
+}
+
+void
+servers_describe(const struct net *n, const struct node *node,
+    struct fields *line)
+{
+	if (line->json || node->servers_cnt > 0) {
+		fields_add_number(line, "processes",
+		    n->traffic->count_processes(n, node));
+		fields_add_number(line, "servers", node->servers_cnt);
 	}
-	return 0;
+	fields_add_flag(line, "crashed",
+	    node->crashed || servers_find_exited(n, node) != NULL);
+	fields_add_flag(line, "disk", node->has_disk);
 }

@@ -1,0 +1,198 @@
+/*
+ * processes: the processes of a node in a proxy net.  They are those that the
+ * user has registered, and the descendants of the keepers of "partsim start".
+ */
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/child.h"
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "inside.h"
+
+#define DYING_NS	(2 * NUM_NS_PER_S)	/* The wait after a SIGKILL. */
+#define DYING_POLL_MS	2
+
+/* Return how many descendants of a keeper got the signal, or -1. */
+static int
+signal_descendants(const struct process *keeper, int sig)
+{
+	struct process process;
+	pid_t *pids;
+	ssize_t cnt = child_below(keeper->pid, &pids);
+	int sent = 0;
+
+	if (cnt == -1)
+		return -1;
+	for (ssize_t i = 0; i < cnt; i++) {
+		if (process_open(pids[i], &process) == -1)
+			continue;
+		if (process_signal(&process, sig) == 0)
+			sent++;
+		process_close(&process);
+	}
+	free(pids);
+	return sent;
+}
+
+/* Signal the processes for which one entry stands: their number, or -1. */
+static int
+signal_entry(const struct process *entry, int sig)
+{
+	struct mono deadline = mono_after(DYING_NS);
+	int sent;
+
+	if (!process_lives(entry))
+		return 0;
+	if (!entry->is_keeper)
+		return process_signal(entry, sig) == 0 ? 1 : -1;
+	sent = signal_descendants(entry, sig);
+	/* A process may have forked between the search and the signal. */
+	if (sig == SIGSTOP)
+		(void)signal_descendants(entry, sig);
+	/* The next server needs the ports and locks of these processes. */
+	while (sig == SIGKILL && signal_descendants(entry, sig) > 0 &&
+	    !mono_passed(deadline))
+		(void)poll(NULL, 0, DYING_POLL_MS);
+	return sent;
+}
+
+size_t
+proxy_count_living(const struct process *entry)
+{
+	int cnt;
+
+	if (!entry->is_keeper)
+		return process_lives(entry) ? 1 : 0;
+	cnt = signal_entry(entry, 0);
+	/* A failed search must not pass for the end of a server. */
+	return cnt == -1 ? 1 : (size_t)cnt;
+}
+
+size_t
+proxy_count_processes(const struct net *n, const struct node *node)
+{
+	size_t living = 0;
+
+	(void)n;
+	for (size_t i = 0; i < node->proxy->procs_cnt; i++)
+		living += proxy_count_living(&node->proxy->procs[i]);
+	return living;
+}
+
+bool
+proxy_is_paused(const struct net *n, const struct node *node)
+{
+	const struct process *entries = node->proxy->procs;
+
+	(void)n;
+	for (size_t i = 0; i < node->proxy->procs_cnt; i++)
+		if (entries[i].paused && process_lives(&entries[i]))
+			return true;
+	return false;
+}
+
+void
+proxy_pause_again(struct net *n, const struct node *node)
+{
+	(void)n;
+	for (size_t i = 0; i < node->proxy->procs_cnt; i++)
+		if (node->proxy->procs[i].paused)
+			(void)signal_entry(&node->proxy->procs[i], SIGSTOP);
+}
+
+int
+proxy_signal_node(struct net *n, struct node *node, int sig, struct answer *a)
+{
+	int total = 0;
+
+	for (size_t i = 0; i < node->proxy->procs_cnt; i++) {
+		struct process *entry = &node->proxy->procs[i];
+		int sent = signal_entry(entry, sig);
+
+		if (sent != -1) {
+			if (sent > 0 && (sig != SIGCONT || entry->paused))
+				fault_changed(n);
+			entry->paused = sent > 0 && sig == SIGSTOP;
+			total += sent;
+		} else if (errno != ESRCH) {
+			answer_fail(a, errno == EPERM ? EX_NOPERM : EX_OSERR,
+			    "process %d of %s: %s", (int)entry->pid,
+			    node->name, strerror(errno));
+		}
+	}
+	return total;
+}
+
+void
+proxy_fail_no_process(const struct node *node, struct answer *a)
+{
+	if (node == NULL)
+		answer_fail(a, EX_UNAVAILABLE,
+		    "no process is registered (node n1 pid P)");
+	else if (node->servers_cnt > 0)
+		answer_fail(a, EX_UNAVAILABLE, "no process runs on %s",
+		    node->name);
+	else if (node->proxy->procs_cnt == 0)
+		answer_fail(a, EX_UNAVAILABLE, "no process of %s is registered "
+		    "(node %s pid P)", node->name, node->name);
+	else
+		answer_fail(a, EX_UNAVAILABLE, "no process of %s is left "
+		    "(node %s pid P)", node->name, node->name);
+}
+
+static bool
+is_living_keeper(const struct process *entry)
+{
+	return entry->is_keeper && process_lives(entry);
+}
+
+static void
+keep_entries(struct proxy_node *node, bool (*is_kept)(const struct process *))
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < node->procs_cnt; i++) {
+		if (is_kept(&node->procs[i]))
+			node->procs[kept++] = node->procs[i];
+		else
+			process_close(&node->procs[i]);
+	}
+	node->procs_cnt = kept;
+}
+
+void
+proxy_register(struct proxy_node *node, const struct process *processes,
+    size_t cnt)
+{
+	keep_entries(node, is_living_keeper);
+	for (size_t i = 0; i < cnt; i++)
+		node->procs[node->procs_cnt++] = processes[i];
+}
+
+void
+proxy_add_keeper(struct node *node, pid_t pid, struct answer *a)
+{
+	struct proxy_node *proxy = node->proxy;
+	struct process keeper;
+	size_t keepers_cnt = 0;
+
+	keep_entries(proxy, process_lives);
+	for (size_t i = 0; i < proxy->procs_cnt; i++)
+		if (proxy->procs[i].is_keeper)
+			keepers_cnt++;
+	if (keepers_cnt == PROXY_KEEPERS_MAX) {
+		answer_fail(a, EX_CANTCREAT, "%s has %u servers already",
+		    node->name, PROXY_KEEPERS_MAX);
+	} else if (process_open(pid, &keeper) == -1) {
+		answer_fail(a, EX_OSERR, "%s: the net cannot watch the "
+		    "server's processes: %s", node->name, strerror(errno));
+	} else {
+		keeper.is_keeper = true;
+		proxy->procs[proxy->procs_cnt++] = keeper;
+	}
+}

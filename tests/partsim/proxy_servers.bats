@@ -1,0 +1,88 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2016	# the shell of a server expands these
+# partsim start and restart in a net without hosts.
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+
+setup() {
+	setup_test
+	export PARTSIM_NET=net
+	spawn_ready partsim up -n 2 -s 1 -l log
+	net=$spawned
+	# The server leaves a daemon.  Both hold a lock, and note their pids.
+	cat >server <<-'EOF'
+		#!/bin/sh
+		exec 9>lock
+		flock -n 9 || exit 9
+		setsid -f sh -c 'echo $$ >>pids; exec tail -f /dev/null'
+		echo $$ >>pids
+		exec tail -f /dev/null
+	EOF
+	chmod +x server
+	: >pids
+}
+
+has_pids() { [ "$(wc -l <pids)" -eq "$1" ]; }
+all_stopped() { ! ps -o state= -p "$(paste -sd , pids)" | grep -v T; }
+status_has() { partsim status | grep "$1"; }
+
+start_server() {
+	partsim start n1 ./server
+	wait_until 30 has_pids 2
+}
+
+@test "partsim start: in a proxy net, verbs reach a server and its daemon" {
+	start_server
+	assert_eq "$(partsim pause n1)" 'ok processes=2'
+	wait_until 30 all_stopped
+	assert_eq "$(partsim restart all)" 'ok processes=2 servers=1'
+	wait_until 30 has_pids 4
+	status_has '^node n1 pid=[0-9]* paused=no processes=2 servers=1$'
+	assert_eq "$(partsim kill n1)" 'ok processes=2'
+	flock -n lock true
+	status_has 'ended=yes processes=0 servers=1$'
+	run -69 partsim kill n1
+	assert_eq "$(partsim restart n1)" 'ok processes=0 servers=1'
+	wait_until 30 has_pids 6
+	partsim quit
+	flock -n lock true
+}
+
+@test "partsim start: no process outlives a proxy net that is killed" {
+	start_server
+	partsim pause n1
+	kill -KILL "$net"
+	flock lock true
+}
+
+@test "partsim start: a server stays when processes are registered" {
+	start_server
+	spawn tail -f /dev/null
+	partsim node n1 pid "$spawned"
+	assert_eq "$(partsim kill n1)" 'ok processes=3'
+}
+
+@test "partsim start: the proxy knows the calls of a started server" {
+	partsim node n2 listen unix:front to unix:back
+	partsim cut n1 n2
+	partsim start n1 socat -u UNIX:front /dev/null
+	partsim wait bit n1 n2
+}
+
+@test "partsim status: shows a server that has ended by itself" {
+	partsim start n1 sh -c 'mkdir once || exec tail -f /dev/null'
+	partsim start n2 sh -c 'tail -f /dev/null & exit 3'
+	wait_until 30 status_has '^node n1 .* processes=0 servers=1 crashed=yes'
+	wait_until 30 status_has '^node n2 .* processes=1 servers=1 crashed=yes'
+	partsim restart n1
+	partsim status json | grep '"node":"n1".*"crashed":false'
+}
+
+@test "partsim chaos: kills and restarts the servers of a proxy net" {
+	partsim start n1 tail -f /dev/null
+	partsim chaos 200ms faults kill min 10ms max 20ms
+	partsim wait idle
+	grep 'restart n1 .* by chaos' log
+	status_has 'processes=1 servers=1$'
+}
