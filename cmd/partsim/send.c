@@ -72,6 +72,8 @@ print_reply(struct session *s, const struct netctl_reply *reply)
 	}
 	if (fflush(stdout) == EOF || ferror(stdout))
 		err(EX_IOERR, "stdout");
+	if (reply->warning[0] != '\0' && !s->o->quiet)
+		warnx("%s", reply->warning);
 }
 
 /* Send a line and print its answer; false: the line asks for nothing. */

@@ -152,7 +152,14 @@ parse_last_line(char *line, struct netctl_reply *reply)
 	long status = EX_OK;
 	char *text;
 
+	reply->warning = "";
 	if (strncmp(line, "ok", 2) == 0) {
+		char *comment = strstr(line, " # ");
+
+		if (comment != NULL) {
+			*comment = '\0';
+			reply->warning = comment + strlen(" # ");
+		}
 		text = line + 2;
 	} else if (strncmp(line, "err ", 4) == 0) {
 		status = strtol(line + 4, &text, 10);

@@ -25,6 +25,7 @@ struct netctl_client {
 struct netctl_reply {
 	int status;		/* 0 for "ok"; otherwise an exit status. */
 	const char *text;	/* The words after "ok", or the error message. */
+	const char *warning;	/* What follows these words and "#", or "". */
 	const char *body;	/* The lines before, each with its newline. */
 };
 

@@ -174,6 +174,8 @@ struct held_call {
 	pid_t thread;
 	int fd;
 	char link[PROC_PATH_LEN];	/* The name of fd in /proc. */
+	bool stall_syncs;
+	bool stalled;			/* The call must never run. */
 };
 
 /* An argument that the call does not have is 0. */
@@ -261,8 +263,19 @@ find_length(const struct held_call *held, uint64_t *len)
 	return 0;
 }
 
+/* The call makes a write durable, at a time that we do not see. */
+static void
+note_durable_write(struct held_call *held, struct undo *undo,
+    struct undo_file *file, enum undo_reason reason)
+{
+	if (held->stall_syncs)
+		held->stalled = true;
+	else
+		undo_exempt(undo, file, reason);
+}
+
 static int
-note_write(const struct held_call *held, struct undo *undo)
+note_write(struct held_call *held, struct undo *undo)
 {
 	uint64_t call_flags = get_argument(held, held->call->flags);
 	uint64_t open_flags, offset, len;
@@ -274,13 +287,15 @@ note_write(const struct held_call *held, struct undo *undo)
 	if (read_fdinfo(held, &offset, &open_flags) == -1)
 		return -1;
 	/*
-	 * Such a write becomes durable at a time that we do not see.  A copy
-	 * that is made for another thread's write could be older than that.
-	 * O_SYNC includes the bit of O_DSYNC.
+	 * A copy that is made for another thread's write could be older than
+	 * such a write.  O_SYNC includes the bit of O_DSYNC.
 	 */
-	if ((open_flags & (O_DSYNC | O_DIRECT)) ||
-	    (call_flags & (RWF_DSYNC | RWF_SYNC))) {
-		undo_exempt(undo, file);
+	if ((open_flags & O_DSYNC) || (call_flags & (RWF_DSYNC | RWF_SYNC))) {
+		note_durable_write(held, undo, file, UNDO_SYNCHRONOUS);
+		return 0;
+	}
+	if (open_flags & O_DIRECT) {
+		note_durable_write(held, undo, file, UNDO_DIRECT);
 		return 0;
 	}
 	if ((open_flags & O_APPEND) || (call_flags & RWF_APPEND))
@@ -291,14 +306,14 @@ note_write(const struct held_call *held, struct undo *undo)
 }
 
 static int
-exempt_file(const struct held_call *held, struct undo *undo)
+exempt_file(struct held_call *held, struct undo *undo, enum undo_reason reason)
 {
 	struct undo_file *file;
 	int tracked = undo_track(undo, held->link, &file);
 
 	if (tracked != 1)
 		return tracked;
-	undo_exempt(undo, file);
+	note_durable_write(held, undo, file, reason);
 	return 0;
 }
 
@@ -328,7 +343,7 @@ note_aio(struct held_call *held, struct undo *undo)
 		    request.aio_lio_opcode == IOCB_CMD_PREADV)
 			continue;
 		select_descriptor(held, (int)request.aio_fildes);
-		if (exempt_file(held, undo) == -1)
+		if (exempt_file(held, undo, UNDO_AIO) == -1)
 			return -1;
 	}
 	return 0;
@@ -337,12 +352,19 @@ note_aio(struct held_call *held, struct undo *undo)
 static int
 note_call(struct held_call *held, struct undo *undo)
 {
+	enum effect effect = held->call->effect;
+
+	if (held->stall_syncs &&
+	    (effect == SYNCS_FILE || effect == SYNCS_ALL)) {
+		held->stalled = true;
+		return 0;
+	}
 	select_descriptor(held, (int)get_argument(held, held->call->fd));
-	switch (held->call->effect) {
+	switch (effect) {
 	case WRITES_FILE:
 		return note_write(held, undo);
 	case MAPS_FILE:
-		return exempt_file(held, undo);
+		return exempt_file(held, undo, UNDO_MAPPED);
 	case SUBMITS_AIO:
 		return note_aio(held, undo);
 	case SYNCS_FILE:
@@ -374,13 +396,14 @@ is_futile(int listener, uint64_t id, int errnum)
 }
 
 void
-intercept_serve(int listener, struct undo *undo)
+intercept_serve(int listener, struct undo *undo, bool stall_syncs)
 {
 	struct seccomp_notif request = { 0 };
 	struct seccomp_notif_resp response = {
 		.flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE
 	};
-	struct held_call held = { .data = &request.data };
+	struct held_call held = { .data = &request.data,
+	    .stall_syncs = stall_syncs };
 
 	/* A signal may have ended the call in the meantime. */
 	if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &request) == -1)
@@ -389,7 +412,9 @@ intercept_serve(int listener, struct undo *undo)
 	held.thread = (pid_t)request.pid;
 	if (held.call != NULL && note_call(&held, undo) == -1 &&
 	    !is_futile(listener, request.id, errno))
-		undo_miss(undo);
+		undo_miss(undo, errno);
+	if (held.stalled)
+		return;
 	response.id = request.id;
 	(void)ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &response);
 }

@@ -7,7 +7,8 @@
  *          often forbidden.  ptrace(2) would lock out debuggers, strace(1) and
  *          the leak checkers of sanitizers.
  * Timing:  a call is seen before it runs, and its end is never seen.  So a sync
- *          counts from its start, even if it fails or is cut short.
+ *          counts from its start, even if it fails or is cut short.  A power
+ *          cut falls before a sync only if that sync is kept from starting.
  * Errors:  -1 with errno; never prints, never exits.
  */
 #ifndef CMD_PARTSIM_DISK_INTERCEPT_H
@@ -23,7 +24,10 @@
  */
 int	intercept_install(void);
 
-/* Note one call from a listener that is readable, and let the call go on. */
-void	intercept_serve(int listener, struct undo *undo);
+/*
+ * Note one call from a listener that is readable, and let the call go on.  With
+ * stall_syncs, a call that would make data durable waits until it is killed.
+ */
+void	intercept_serve(int listener, struct undo *undo, bool stall_syncs);
 
 #endif /* CMD_PARTSIM_DISK_INTERCEPT_H */

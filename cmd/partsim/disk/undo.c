@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fts.h>
 #include <limits.h>
 #include <search.h>
 #include <stdbool.h>
@@ -34,6 +35,8 @@ struct undo_file {
 	ino_t inode;
 	int fd;			/* Read-only, so the file can be executed. */
 	bool exempt;
+	enum undo_reason reason;	/* This is valid if it is exempt. */
+	nlink_t names_inside;		/* The power cut counts them. */
 	off_t synced_size;
 	struct block *blocks;
 	void *blocks_by_offset;	/* A tree of tsearch(3), which owns them. */
@@ -47,6 +50,7 @@ struct undo {
 	size_t files_max;	/* Half of the limit of open descriptors. */
 	size_t sweep_at;	/* Deleted files are closed at this count. */
 	size_t blocks_cnt;
+	bool was_written;
 	struct undo_report report;
 };
 
@@ -119,18 +123,25 @@ drop_if_deleted(struct undo *undo, struct undo_file *file)
 		drop_file(undo, file);
 }
 
+static bool
+is_inside(const struct undo *undo, const char *path)
+{
+	size_t prefix_len = strlen(undo->directory);
+
+	return strncmp(path, undo->directory, prefix_len) == 0 &&
+	    path[prefix_len] == '/';
+}
+
 /* Read a link into path: 1 if it leads below the directory, else 0 or -1. */
 static int
 resolve_link(const struct undo *undo, const char *link, char path[PATH_MAX])
 {
-	size_t prefix_len = strlen(undo->directory);
 	ssize_t len = readlink(link, path, PATH_MAX - 1);
 
 	if (len == -1)
 		return -1;
 	path[len] = '\0';
-	return strncmp(path, undo->directory, prefix_len) == 0 &&
-	    path[prefix_len] == '/';
+	return is_inside(undo, path);
 }
 
 static struct undo_file *
@@ -218,6 +229,7 @@ undo_track(struct undo *undo, const char *link, struct undo_file **filep)
 		drop_blocks(undo, file);
 		file->synced_size = st.st_size;
 	}
+	undo->was_written = true;
 	undo->report.writes++;
 	*filep = file;
 	return 1;
@@ -284,10 +296,17 @@ undo_save(struct undo *undo, struct undo_file *file, uint64_t offset,
 }
 
 void
-undo_exempt(struct undo *undo, struct undo_file *file)
+undo_exempt(struct undo *undo, struct undo_file *file, enum undo_reason reason)
 {
 	drop_blocks(undo, file);
 	file->exempt = true;
+	file->reason = reason;
+}
+
+bool
+undo_was_written(const struct undo *undo)
+{
+	return undo->was_written;
 }
 
 int
@@ -311,24 +330,28 @@ undo_sync_all(struct undo *undo)
 }
 
 void
-undo_miss(struct undo *undo)
+undo_miss(struct undo *undo, int errnum)
 {
+	undo->report.missed_errnum = errnum;
 	undo->report.missed++;
 	undo_sync_all(undo);
 }
 
 /* --- the power cut ------------------------------------------------------- */
 
-/* Is the only name of the file below the directory?  If so, *st is set. */
-static bool
-is_still_inside(const struct undo *undo, const struct undo_file *file,
-    const char *link, struct stat *st)
+static void
+report_spared(struct undo *undo, enum undo_reason reason, const char *path,
+    off_t size)
 {
-	char path[PATH_MAX];
+	struct undo_spared *spared = &undo->report.spared[reason];
 
-	return resolve_link(undo, link, path) == 1 && lstat(path, st) == 0 &&
-	    st->st_dev == file->device && st->st_ino == file->inode &&
-	    st->st_nlink == 1;
+	if (is_inside(undo, path))
+		path += strlen(undo->directory) + 1;
+	if (spared->files == 0 || size > spared->size) {
+		(void)strlcpy(spared->name, path, sizeof(spared->name));
+		spared->size = size;
+	}
+	spared->files++;
 }
 
 static int
@@ -354,23 +377,21 @@ restore_block(int fd, const struct block *block, uint64_t *bytes_changed)
 
 /* Return 0, or the errno of the step that failed. */
 static int
-restore_file(struct undo *undo, const struct undo_file *file)
+restore_file(struct undo *undo, const struct undo_file *file, off_t size)
 {
 	const struct block *block;
 	char link[LINK_LEN];
 	uint64_t bytes = 0;
-	struct stat st;
 	int fd, errnum = 0;
 
 	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", file->fd);
-	if (file->exempt || !is_still_inside(undo, file, link, &st) ||
-	    st.st_size < file->synced_size)
+	if (size < file->synced_size)
 		return 0;
 	fd = open(link, O_RDWR | O_CLOEXEC);
 	if (fd == -1)
 		return errno;
 	if (ftruncate(fd, file->synced_size) == 0)
-		bytes = (uint64_t)(st.st_size - file->synced_size);
+		bytes = (uint64_t)(size - file->synced_size);
 	else
 		errnum = errno;
 	for (block = file->blocks; block != NULL; block = block->next)
@@ -383,22 +404,74 @@ restore_file(struct undo *undo, const struct undo_file *file)
 	return errnum;
 }
 
+/* Deal with a file once all its names have been found: 0, or an errno. */
+static int
+visit_name(struct undo *undo, const char *path, const struct stat *st)
+{
+	struct undo_file *file = find_file(undo, st);
+	int errnum = 0;
+
+	if (file == NULL)
+		return 0;
+	file->names_inside++;
+	if (file->names_inside < st->st_nlink)
+		return 0;
+	if (file->exempt)
+		report_spared(undo, file->reason, path, st->st_size);
+	else
+		errnum = restore_file(undo, file, st->st_size);
+	drop_file(undo, file);
+	return errnum;
+}
+
+/*
+ * A descriptor knows only the name by which it was opened, and that is gone
+ * after link(2) and unlink(2).  So search the directory.  0, or an errno.
+ */
+static int
+restore_directory(struct undo *undo)
+{
+	char *const roots[] = { undo->directory, NULL };
+	FTS *walk = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+	const FTSENT *entry;
+	int first_errnum = 0;
+
+	if (walk == NULL)
+		return errno;
+	while (undo->files_cnt > 0 && (entry = fts_read(walk)) != NULL) {
+		int errnum;
+
+		if (entry->fts_info != FTS_F)
+			continue;
+		errnum = visit_name(undo, entry->fts_path, entry->fts_statp);
+		if (first_errnum == 0)
+			first_errnum = errnum;
+	}
+	(void)fts_close(walk);
+	return first_errnum;
+}
+
+static void
+spare_outsider(struct undo *undo, struct undo_file *file)
+{
+	char link[LINK_LEN], path[PATH_MAX] = "?";
+	struct stat st = { 0 };
+
+	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", file->fd);
+	(void)resolve_link(undo, link, path);
+	(void)fstat(file->fd, &st);
+	report_spared(undo, UNDO_OUTSIDE, path, st.st_size);
+	drop_file(undo, file);
+}
+
 int
 undo_apply(struct undo *undo, struct undo_report *report)
 {
-	const struct undo_file *file;
-	int first_errnum = 0;
+	int first_errnum;
 
-	for (size_t i = 0; i < BUCKETS; i++) {
-		file = LIST_FIRST(&undo->buckets[i]);
-		for (; file != NULL; file = LIST_NEXT(file, entry)) {
-			int errnum = restore_file(undo, file);
-
-			if (first_errnum == 0)
-				first_errnum = errnum;
-		}
-	}
-	visit_files(undo, drop_file);
+	visit_files(undo, drop_if_deleted);
+	first_errnum = restore_directory(undo);
+	visit_files(undo, spare_outsider);
 	*report = undo->report;
 	undo->report = (struct undo_report){ 0 };
 	errno = first_errnum;

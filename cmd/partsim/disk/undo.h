@@ -16,12 +16,30 @@
 #ifndef CMD_PARTSIM_DISK_UNDO_H
 #define CMD_PARTSIM_DISK_UNDO_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define UNDO_BYTES_MAX	(256U << 20)
+#define UNDO_NAME_LEN	128
 
 struct undo;
 struct undo_file;
+
+/* Why the writes to a file cannot be undone. */
+enum undo_reason {
+	UNDO_SYNCHRONOUS,	/* It was written with O_SYNC or O_DSYNC. */
+	UNDO_DIRECT,
+	UNDO_AIO,
+	UNDO_MAPPED,
+	UNDO_OUTSIDE,		/* It has a name outside the directory. */
+	UNDO_REASONS
+};
+
+struct undo_spared {
+	uint64_t files;
+	char name[UNDO_NAME_LEN];	/* That of the largest, or its start. */
+	int64_t size;			/* The size of that file. */
+};
 
 /* The counts since the previous power cut. */
 struct undo_report {
@@ -29,6 +47,8 @@ struct undo_report {
 	uint64_t missed;	/* Times when all had to count as synced. */
 	uint64_t files;		/* Files that the cut has changed. */
 	uint64_t bytes;		/* Bytes that it has cut off or changed back. */
+	int missed_errnum;	/* The cause of the last miss. */
+	struct undo_spared spared[UNDO_REASONS];
 };
 
 /* directory is a result of realpath(3), and is copied.  NULL: no memory. */
@@ -45,18 +65,21 @@ int	undo_track(struct undo *undo, const char *link,
 int	undo_save(struct undo *undo, struct undo_file *file, uint64_t offset,
 	    uint64_t len);
 /* Let all writes to the file survive the next power cut, later ones too. */
-void	undo_exempt(struct undo *undo, struct undo_file *file);
+void	undo_exempt(struct undo *undo, struct undo_file *file,
+	    enum undo_reason reason);
+/* Has any file below the directory been written since undo_open()? */
+bool	undo_was_written(const struct undo *undo);
 
 /* Let the writes so far survive, to one file or to all. */
 int	undo_sync(struct undo *undo, const char *link);
 void	undo_sync_all(struct undo *undo);
 /* A system call could not be followed, and may have been a sync of any file. */
-void	undo_miss(struct undo *undo);
+void	undo_miss(struct undo *undo, int errnum);
 
 /*
  * Undo the writes, and begin again.  No writer may be alive.  A file that has
- * left the directory, or has a second name, is not touched.  If one file fails,
- * the others are still undone, and *report is still set.
+ * a name outside the directory is not touched.  If one file fails, the others
+ * are still undone, and *report is still set.
  */
 int	undo_apply(struct undo *undo, struct undo_report *report);
 

@@ -266,6 +266,18 @@ host_sync_disk(struct hosts *h, unsigned int index)
 	return run_task(&h->all[index], INIT_SYNC_DISK, 0);
 }
 
+bool
+host_was_written(struct hosts *h, unsigned int index)
+{
+	return run_task(&h->all[index], INIT_WAS_WRITTEN, 0) == 1;
+}
+
+void
+host_stall_syncs(struct hosts *h, unsigned int index)
+{
+	(void)run_task(&h->all[index], INIT_STALL_SYNCS, 0);
+}
+
 int
 host_undo_writes(struct hosts *h, unsigned int index,
     struct undo_report *report)

@@ -72,11 +72,14 @@ int	host_find_listener(struct hosts *h, unsigned int index, int port);
 
 /*
  * From now on, the init notes what new commands of the host write below the
- * directory; see disk/undo.h.  Call this once, and before the other two.
+ * directory; see disk/undo.h.  Call this once, and before the following.
  */
 int	host_add_disk(struct hosts *h, unsigned int index,
 	    const char *directory);
 int	host_sync_disk(struct hosts *h, unsigned int index);
+bool	host_was_written(struct hosts *h, unsigned int index);
+/* Leave new syncs unanswered; host_undo_writes() must follow. */
+void	host_stall_syncs(struct hosts *h, unsigned int index);
 /* This begins with host_await_kill().  *report is set even on failure. */
 int	host_undo_writes(struct hosts *h, unsigned int index,
 	    struct undo_report *report);

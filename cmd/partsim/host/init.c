@@ -39,6 +39,7 @@ struct init {
 	struct host_key key;
 	int key_fds[KEY_FDS];
 	struct undo *undo;	/* NULL unless the host has a disk. */
+	bool stall_syncs;	/* Its power is about to be cut. */
 	struct pollfd *polled;
 	size_t polled_cnt, polled_cap;
 };
@@ -203,7 +204,13 @@ do_task(struct init *init, const struct init_request *request,
 	case INIT_SYNC_DISK:
 		undo_sync_all(init->undo);
 		break;
+	case INIT_WAS_WRITTEN:
+		return init->undo != NULL && undo_was_written(init->undo);
+	case INIT_STALL_SYNCS:
+		init->stall_syncs = true;
+		break;
 	case INIT_UNDO_WRITES:
+		init->stall_syncs = false;
 		if (await_kill() == -1)
 			return -1;
 		return undo_apply(init->undo, report);
@@ -260,7 +267,8 @@ serve_listeners(struct init *init)
 		struct pollfd *listener = &init->polled[i];
 
 		if (listener->revents & POLLIN) {
-			intercept_serve(listener->fd, init->undo);
+			intercept_serve(listener->fd, init->undo,
+			    init->stall_syncs);
 		} else if (listener->revents & POLLHUP) {
 			close(listener->fd);
 			init->polled_cnt--;

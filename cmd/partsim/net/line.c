@@ -94,6 +94,15 @@ obey(struct net *n, const struct netctl *c, struct source *s,
 	}
 }
 
+static bool
+makes_faults(enum netctl_verb verb)
+{
+	const struct netctl_row *row = &netctl_table[verb];
+
+	return row->links.begins != 0 || row->nodes.begins != 0 ||
+	    verb == NETCTL_RESTART || verb == NETCTL_CHAOS;
+}
+
 /* 1 obeyed, 0 the line asks for nothing, -1 failed, and a says why. */
 static int
 obey_line(struct net *n, const char *line, struct source *s,
@@ -108,6 +117,10 @@ obey_line(struct net *n, const char *line, struct source *s,
 		a->status = EX_USAGE;
 	else if (r == 1)
 		obey(n, c, s, a);
+	/* A script may ignore the reply; the log must still show the gap. */
+	if (r == 1 && a->status != 0 && s != NULL && s->fd != -1 &&
+	    makes_faults(c->verb))
+		log_note(n, "failed", "failed: %s: %s", c->rest, a->err);
 	free(c);
 	return a->status != 0 ? -1 : r;
 }
@@ -124,6 +137,8 @@ net_line(struct net *n, const char *line, struct source *s,
 	if (a.status == 0 && a.lines > 0)
 		(void)buf_printf(&a.result, "%slines=%zu",
 		    a.result.len > 0 ? " " : "", a.lines);
+	if (a.warning[0] != '\0')
+		answer_result(&a, "# %s", a.warning);
 	if (a.status != 0) {
 		reply->len = start;
 		said = buf_printf(reply, "err %d %s\n", a.status, a.err);
@@ -165,10 +180,12 @@ obey_later(struct net *n, const char *line, const char *by,
 	struct answer a = { .body = &body, .by = by, .line_no = line_no };
 	int rc = obey_line(n, line, NULL, &a);
 
-	if (rc == -1 && line_no > 0)
+	if (rc == -1 && line_no > 0) {
 		net_fail(n, a.status, line_no, a.err);
-	else if (rc == -1)
+	} else if (rc == -1) {
 		log_note(n, "failed", "failed: %s: %s", line, a.err);
+		net_warn_late(n, line, a.err);
+	}
 	buf_release(&a.result);
 	buf_release(&body);
 	return rc;

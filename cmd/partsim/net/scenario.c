@@ -3,6 +3,7 @@
  * it is a source whose answers nobody takes, and its first failure is the end.
  */
 
+#include <err.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -73,6 +74,15 @@ slurp(const struct net *n, int fd, struct buf *b)
 	}
 }
 
+/* Is the line a log's comment on a pause, kill, restart or power cut? */
+static bool
+is_logged_signal(const char *line)
+{
+	return strncmp(line, "# at ", strlen("# at ")) == 0 &&
+	    strstr(line, " # processes=") != NULL &&
+	    strstr(line, " resume ") == NULL;
+}
+
 /*
  * Parse every line of text, so that a mistake shows before anything is done.  A
  * seed that is not to count becomes a comment.
@@ -83,7 +93,7 @@ check(const struct net *n, struct buf *text, const char *name, char *err,
 {
 	char line[NETCTL_LINE_MAX], why[NETCTL_ERR_MAX];
 	struct netctl *c = malloc(sizeof(*c));
-	uint64_t no = 0;
+	uint64_t no = 0, first_signal = 0;
 	size_t at = 0, len;
 	int rc = 0;
 
@@ -111,11 +121,18 @@ check(const struct net *n, struct buf *text, const char *name, char *err,
 			} else if (n->ctl->has_seed && c->has_number &&
 			    c->verb == NETCTL_SEED) {
 				text->data[at] = '#';
+			} else if (first_signal == 0 &&
+			    is_logged_signal(line)) {
+				first_signal = no;
 			}
 		}
 		at += len + 1;
 	}
 	free(c);
+	if (rc == 0 && first_signal > 0)
+		warnx("%s:%" PRIu64 ": pauses, kills, power cuts and restarts "
+		    "are comments in a log; to repeat them, remove the first "
+		    "\"#\" of their lines", name, first_signal);
 	if (rc == -1)
 		errno = EBADMSG;
 	return rc;

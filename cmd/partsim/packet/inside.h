@@ -31,6 +31,7 @@ int	tap_send(const struct tap *t, unsigned int to, const struct packet *p);
 
 /* lane.c */
 void	lane_take(struct net *n, struct link *l, const struct packet *p);
+void	lane_deliver_due(struct net *n, struct link *l);
 void	lane_free(struct net *n, struct link *l);
 
 #endif /* CMD_PARTSIM_PACKET_INSIDE_H */

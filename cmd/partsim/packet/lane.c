@@ -215,6 +215,13 @@ swap_ran_out(struct net *n, void *link)
 	run(n, link);
 }
 
+void
+lane_deliver_due(struct net *n, struct link *l)
+{
+	if (l->lane != NULL)
+		run(n, l);
+}
+
 /* The faults have changed: apply the new ones to the packets that wait. */
 static void
 refresh(struct net *n, struct link *l)

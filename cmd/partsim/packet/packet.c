@@ -6,12 +6,14 @@
 
 #include <netinet/in.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "cmd/partsim/record/record.h"
 #include "lib/num.h"
 #include "inside.h"
 
 #define TURN_NS		NUM_NS_PER_MS	/* then verbs and timers have a turn */
+#define REST_US		200		/* between turns outside the loop */
 
 static void
 forward(struct net *n, unsigned int from, const struct packet *p)
@@ -43,6 +45,20 @@ receive(struct net *n, struct watch *w, uint32_t events)
 			forward(n, f.from, &p);
 		tap_done(t);
 	}
+}
+
+void
+packets_carry_until(struct net *n, struct mono deadline)
+{
+	do {
+		(void)usleep(REST_US);
+		loop_now(&n->loop);
+		receive(n, &n->packets->watch, EPOLLIN);
+		for (size_t i = 0; i < n->nodes_cnt; i++)
+			for (size_t j = 0; j < n->nodes_cnt; j++)
+				if (n->links[i][j] != NULL)
+					lane_deliver_due(n, n->links[i][j]);
+	} while (n->loop.now_ns < deadline.ns);
 }
 
 static void

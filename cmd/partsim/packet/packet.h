@@ -23,6 +23,9 @@
 int	packets_open(struct net *n, const int taps[HOST_TAPS], FILE *pcap);
 void	packets_close(struct net *n);	/* before its links are freed */
 
+/* Carry packets for a while, but obey no verb.  A verb itself may call this. */
+void	packets_carry_until(struct net *n, struct mono deadline);
+
 /* These are operations of struct traffic. */
 void	packets_set_fault(struct net *n, struct link *l, enum fault_kind kind,
 	    const struct netctl *c, struct fault_hits *hits);

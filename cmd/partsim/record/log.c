@@ -4,6 +4,7 @@
  * others are comments.
  */
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -147,6 +148,25 @@ log_aside(struct net *n, const char *ev, const char *text,
 {
 	add(n, true, ev, text, result, by);
 	trace_verb(n, text);
+}
+
+void
+log_blank_controls(char *text)
+{
+	for (; *text != '\0'; text++)
+		if (iscntrl((unsigned char)*text))
+			*text = ' ';
+}
+
+void
+log_about(struct net *n, const char *event, const struct node *node,
+    char *detail)
+{
+	char text[2 * NETCTL_NAME_MAX];
+
+	log_blank_controls(detail);
+	(void)snprintf(text, sizeof(text), "%s %s", event, node->name);
+	log_aside(n, event, text, detail, NULL);
 }
 
 void

@@ -78,6 +78,11 @@ void	log_verb(struct net *n, const char *ev, const char *text,
 /* The same for what another run cannot repeat: a comment. */
 void	log_aside(struct net *n, const char *ev, const char *text,
 	    const char *result, const char *by);
+/* The user's words must not break a line of the log or of an answer. */
+void	log_blank_controls(char *text);
+/* A comment "EVENT NODE # DETAIL".  It calls log_blank_controls(detail). */
+void	log_about(struct net *n, const char *event, const struct node *node,
+	    char *detail);
 void	log_note(struct net *n, const char *ev, const char *fmt, ...)
 	    __attribute__((format(printf, 3, 4)));
 void	log_decision(struct net *n, const struct decision *d);

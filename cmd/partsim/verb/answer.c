@@ -1,5 +1,6 @@
 /* answer: an answer being made, and a scenario that failed. */
 
+#include <err.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
@@ -8,6 +9,8 @@
 
 #include "lib/exits.h"
 #include "verb.h"
+
+#define LATE_WARNINGS_MAX	10	/* "every" could repeat one for ever. */
 
 void
 answer_fail(struct answer *a, int status, const char *fmt, ...)
@@ -37,6 +40,23 @@ answer_result(struct answer *a, const char *fmt, ...)
 	}
 	if (rc == -1)
 		answer_fail(a, EX_OSERR, "out of memory");
+}
+
+void
+answer_warn(struct answer *a, const char *fmt, ...)
+{
+	static const char cut_short[] = "...; see partsim log";
+	char text[WARNING_MAX];
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	if (a->warning[0] != '\0')
+		(void)strlcat(a->warning, "; ", WARNING_MAX);
+	if (strlcat(a->warning, text, WARNING_MAX) >= WARNING_MAX)
+		memcpy(a->warning + WARNING_MAX - sizeof(cut_short), cut_short,
+		    sizeof(cut_short));
 }
 
 void
@@ -105,6 +125,17 @@ net_fail(struct net *n, int status, uint64_t line_no, const char *why)
 	if (ctl->state != NET_QUIT)
 		ctl->state = NET_FAILED;
 	n->loop.news = true;
+}
+
+void
+net_warn_late(struct net *n, const char *line, const char *why)
+{
+	if (n->ctl->draining || n->ctl->late_failures == LATE_WARNINGS_MAX)
+		return;
+	warnx("\"%s\" has failed: %s", line, why);
+	n->ctl->late_failures++;
+	if (n->ctl->late_failures == LATE_WARNINGS_MAX)
+		warnx("further failures are only in the log");
 }
 
 void

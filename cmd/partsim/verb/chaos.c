@@ -191,6 +191,20 @@ chaos_explain_failure(const struct chaos *chaos)
 }
 
 static void
+report_failure(struct net *n)
+{
+	const struct chaos *chaos = &n->ctl->chaos;
+	const char *why = chaos_explain_failure(chaos);
+
+	if (chaos->line_no > 0) {
+		net_fail(n, EX_UNAVAILABLE, chaos->line_no, why);
+		return;
+	}
+	log_note(n, "failed", "failed: %s", why);
+	net_warn_late(n, "chaos", why);
+}
+
+static void
 chaos_fire(struct net *n, void *arg)
 {
 	struct control *ctl = n->ctl;
@@ -201,12 +215,8 @@ chaos_fire(struct net *n, void *arg)
 	if (ctl->chaos.timer.at_ns >= ctl->chaos.end_ns) {
 		chaos_stop(n, "chaos ended");
 		ctl->chaos.failed = ctl->chaos.idle;
-		if (ctl->chaos.failed && ctl->chaos.line_no > 0)
-			net_fail(n, EX_UNAVAILABLE, ctl->chaos.line_no,
-			    chaos_explain_failure(&ctl->chaos));
-		else if (ctl->chaos.failed)
-			log_note(n, "failed", "failed: %s",
-			    chaos_explain_failure(&ctl->chaos));
+		if (ctl->chaos.failed)
+			report_failure(n);
 		return;
 	}
 	ctl->chaos_step++;

@@ -5,7 +5,6 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-#include <ctype.h>
 #include <err.h>
 #include <errno.h>
 #include <signal.h>
@@ -57,26 +56,6 @@ find_pointer_to(struct servers *servers, const struct server *server)
 	return pointer;
 }
 
-/* The user's words must not break a line of the log or of an answer. */
-static void
-replace_control_characters(char *text)
-{
-	for (; *text != '\0'; text++)
-		if (iscntrl((unsigned char)*text))
-			*text = ' ';
-}
-
-static void
-log_event(struct net *n, const char *event, const struct node *node,
-    char *detail)
-{
-	char text[2 * NETCTL_NAME_MAX];
-
-	replace_control_characters(detail);
-	(void)snprintf(text, sizeof(text), "%s %s", event, node->name);
-	log_aside(n, event, text, detail, NULL);
-}
-
 /* --- the life of a server ------------------------------------------------ */
 
 /*
@@ -111,7 +90,7 @@ note_exit(struct net *n, struct server *server, int status)
 	    (server->state == SERVER_KILLED && status == STATUS_KILLED))
 		return;
 	(void)snprintf(detail, sizeof(detail), "status=%d", status);
-	log_event(n, "exit", server->node, detail);
+	log_about(n, "exit", server->node, detail);
 	if (status != 0)
 		warnx("%s: a server has exited with status %d; see %s",
 		    server->node->name, status, server->output);
@@ -151,7 +130,7 @@ run_server(struct net *n, struct server *server, struct answer *a)
 		return false;
 	}
 	if (report.status != EX_OK) {
-		replace_control_characters(report.text);
+		log_blank_controls(report.text);
 		answer_fail(a, report.status, "%s: %s", name, report.text);
 		return false;
 	}
@@ -214,7 +193,7 @@ answer_request(struct net *n, struct server *server,
 	bool is_disk = request->kind == KEEPER_DISK;
 	struct answer a = { 0 };
 
-	replace_control_characters(request->output);
+	log_blank_controls(request->output);
 	(void)strlcpy(server->output, request->output, sizeof(server->output));
 	if (node == NULL || node->index == LINK_UNKNOWN) {
 		forget_server(server);
@@ -228,7 +207,7 @@ answer_request(struct net *n, struct server *server,
 	(void)strlcpy(reply.text, a.err, sizeof(reply.text));
 	(void)keeper_send(server->sock, &reply);
 	if (a.status == EX_OK)
-		log_event(n, is_disk ? "disk" : "start", node, request->text);
+		log_about(n, is_disk ? "disk" : "start", node, request->text);
 	else
 		forget_server(server);
 }

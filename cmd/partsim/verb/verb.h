@@ -24,6 +24,7 @@
 #include "state.h"
 
 #define SCHED_MAX	65536U		/* lines for later */
+#define WARNING_MAX	1024
 #define REPEAT_NOW_MAX	1000U		/* without an interval */
 
 /* A line for later. */
@@ -75,6 +76,7 @@ struct control {
 	bool draining;			/* nothing is broken any more */
 	char failure[NETCTL_ERR_MAX + 64];
 	int failure_status;
+	unsigned int late_failures;	/* of lines that nobody waited for */
 	uint64_t late_line_no;		/* a wait that ended after quit, or 0 */
 
 	uint64_t shapes;		/* random ones chosen so far */
@@ -89,6 +91,7 @@ struct answer {
 	struct buf result;		/* after ok */
 	int status;			/* 0: ok */
 	char err[NETCTL_ERR_MAX];
+	char warning[WARNING_MAX];	/* It follows the result, after "#". */
 	const char *by;			/* who asked, for the log */
 	uint64_t line_no;		/* of the scenario, or 0 */
 	bool deferred;			/* a wait */
@@ -101,6 +104,8 @@ void	answer_fail(struct answer *a, int status, const char *fmt, ...)
 	    __attribute__((format(printf, 3, 4)));
 void	answer_result(struct answer *a, const char *fmt, ...)
 	    __attribute__((format(printf, 2, 3)));
+void	answer_warn(struct answer *a, const char *fmt, ...)
+	    __attribute__((format(printf, 2, 3)));
 void	answer_hits(struct answer *a, const struct fault_hits *h);
 /* Log the line and its result as a comment: a replay has other processes. */
 void	answer_log_aside(struct net *n, const struct netctl *c,
@@ -111,6 +116,8 @@ void	body_line(struct answer *a, const char *fmt, ...)
 void	body_buf(struct answer *a, int rc, const struct buf *b);
 void	net_fail(struct net *n, int status, uint64_t line_no,
 	    const char *why);		/* the scenario has failed */
+/* Report on standard error the failure of a line that nobody waits for. */
+void	net_warn_late(struct net *n, const char *line, const char *why);
 
 /* sets.c */
 int	set_nodes(struct net *n, const char *set, bool *in,

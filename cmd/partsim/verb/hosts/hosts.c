@@ -215,6 +215,7 @@ describe_nodes(struct net *n, struct fields *line)
 		fields_add_flag(line, "ended", false);
 		fields_add_text(line, "addr", host_address(i));
 		servers_describe(n, n->nodes[i], line);
+		fields_add_flag(line, "written", host_was_written(n->hosts, i));
 		fields_end(line);
 	}
 }

@@ -5,8 +5,21 @@
 #include <signal.h>
 #include <string.h>
 
+#include "cmd/partsim/packet/packet.h"
 #include "lib/exits.h"
+#include "lib/num.h"
 #include "inside.h"
+
+#define STALL_NS	(100 * NUM_NS_PER_MS)
+#define DETAIL_LEN	(UNDO_NAME_LEN + 128)
+
+static const char *const reasons[UNDO_REASONS] = {
+	[UNDO_SYNCHRONOUS] = "written with O_SYNC or O_DSYNC",
+	[UNDO_DIRECT] = "written with O_DIRECT",
+	[UNDO_AIO] = "written with Linux AIO",
+	[UNDO_MAPPED] = "mapped into memory for writing",
+	[UNDO_OUTSIDE] = "linked or moved outside the disk",
+};
 
 void
 power_add_disk(struct net *n, struct node *node, const char *directory,
@@ -47,37 +60,103 @@ select_disks(struct net *n, const struct netctl *c, bool *named,
 	return 0;
 }
 
+/*
+ * A server that answers before it syncs is at risk only for microseconds.  Make
+ * that moment last, so that the answer arrives and the sync never happens.
+ */
 static void
-undo_writes(struct net *n, const struct node *node, struct undo_report *sum,
-    struct answer *a)
+stall_syncs(struct net *n, const bool *named)
 {
-	struct undo_report report;
+	size_t processes = 0;
 
-	if (host_undo_writes(n->hosts, node->index, &report) == -1)
-		answer_fail(a, EX_IOERR, "%s: not all writes were undone: %s",
-		    node->name, strerror(errno));
-	sum->writes += report.writes;
-	sum->missed += report.missed;
-	sum->files += report.files;
-	sum->bytes += report.bytes;
+	for (unsigned int i = 0; i < n->nodes_cnt; i++) {
+		if (!named[i])
+			continue;
+		host_stall_syncs(n->hosts, i);
+		processes += n->traffic->count_processes(n, n->nodes[i]);
+	}
+	if (processes > 0)
+		packets_carry_until(n, mono_after(STALL_NS));
+}
+
+static void
+add_counts(struct undo_report *sum, const struct undo_report *report)
+{
+	sum->writes += report->writes;
+	sum->missed += report->missed;
+	sum->files += report->files;
+	sum->bytes += report->bytes;
+}
+
+static const char *
+explain_miss(int errnum)
+{
+	if (errnum == ENOMEM)
+		return "too much was overwritten without a sync";
+	if (errnum == EMFILE)
+		return "too many files were written without a sync";
+	return "a process could not be inspected";
+}
+
+static void
+warn_spared(struct net *n, const struct node *node,
+    const struct undo_spared *spared, const char *reason, struct answer *a)
+{
+	char detail[DETAIL_LEN];
+
+	if (spared->files > 1)
+		(void)snprintf(detail, sizeof(detail), "%s and %" PRIu64
+		    " more: %s", spared->name, spared->files - 1, reason);
+	else
+		(void)snprintf(detail, sizeof(detail), "%s: %s", spared->name,
+		    reason);
+	log_about(n, "spared", node, detail);
+	answer_warn(a, "%s: not undone: %s", node->name, detail);
+}
+
+/* Say where the cut of a node has tested less than the user may think. */
+static void
+warn_of_gaps(struct net *n, const struct node *node,
+    const struct undo_report *report, struct answer *a)
+{
+	static const struct undo_spared missed = { .name = "earlier writes" };
+	char unused[] = "never wrote to its disk";
+
+	for (size_t i = 0; i < UNDO_REASONS; i++)
+		if (report->spared[i].files > 0)
+			warn_spared(n, node, &report->spared[i], reasons[i], a);
+	if (report->missed > 0)
+		warn_spared(n, node, &missed,
+		    explain_miss(report->missed_errnum), a);
+	if (!host_was_written(n->hosts, node->index)) {
+		log_about(n, "unused", node, unused);
+		answer_warn(a, "%s: %s", node->name, unused);
+	}
 }
 
 void
 verb_powercut(struct net *n, const struct netctl *c, struct answer *a)
 {
-	bool named[NETCTL_NODES_MAX + 1];
+	struct undo_report reports[NETCTL_NODES_MAX + 1] = { { 0 } };
 	struct undo_report sum = { 0 };
+	bool named[NETCTL_NODES_MAX + 1];
 	int killed = 0;
 
 	if (select_disks(n, c, named, a) == -1)
 		return;
+	stall_syncs(n, named);
 	/* All nodes fail at once, and none syncs while another is undone. */
 	for (size_t i = 0; i < n->nodes_cnt; i++)
 		if (named[i])
 			killed += node_signal(n, n->nodes[i], SIGKILL, a);
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		if (named[i])
-			undo_writes(n, n->nodes[i], &sum, a);
+	for (unsigned int i = 0; i < n->nodes_cnt; i++) {
+		if (!named[i])
+			continue;
+		if (host_undo_writes(n->hosts, i, &reports[i]) == -1)
+			answer_fail(a, EX_IOERR, "%s: not all writes were "
+			    "undone: %s", n->nodes[i]->name, strerror(errno));
+		add_counts(&sum, &reports[i]);
+	}
 
 	/* A careful server leaves nothing to undo, and was still tested. */
 	fault_hit_node(n, FAULT_POWERCUT, sum.writes);
@@ -86,6 +165,9 @@ verb_powercut(struct net *n, const struct netctl *c, struct answer *a)
 	if (sum.missed > 0)
 		answer_result(a, "missed=%" PRIu64, sum.missed);
 	answer_log_aside(n, c, a);
+	for (size_t i = 0; i < n->nodes_cnt; i++)
+		if (named[i])
+			warn_of_gaps(n, n->nodes[i], &reports[i], a);
 }
 
 void
