@@ -243,6 +243,7 @@ void
 consensus_receive_header(struct consensus *c, const struct raft_message *m)
 {
 	heard(c, m->server_id);
+	members_peer(c, m->server_id)->arriving_ns = now_ns(c);
 	give_header(c, m);
 }
 

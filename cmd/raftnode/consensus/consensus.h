@@ -78,6 +78,8 @@ bool	consensus_progress(const struct consensus *c, uint64_t id,
 	    struct consensus_progress *p);	/* false: not known */
 /* Since the last message of that node; -1: none has come. */
 int64_t	consensus_silence_ms(const struct consensus *c, uint64_t id);
+/* Is a long message of that node arriving, part by part? */
+bool	consensus_receives_entries(const struct consensus *c, uint64_t id);
 int64_t	consensus_sync_p99_ns(const struct consensus *c);
 
 /* The end of a stored log, damaged or not. */

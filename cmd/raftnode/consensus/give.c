@@ -18,6 +18,7 @@ take_result(struct consensus *c, uint64_t id, struct raft_append_entries_result 
 	 */
 	(void)raft_match_index(&c->raft, id, &match);
 	p->forgot = (p->forgot || r->rejected != 0) && r->last_log_index < match;
+	flight_answered(&p->flight, r->rejected != 0);
 	p->full = (r->features & FEATURE_FULL) != 0;
 	if (cures(c, FAULT_LATE_REJECTION) && r->rejected != 0 &&
 	    (p->forgot || r->rejected <= match)) {
@@ -61,6 +62,7 @@ give(struct consensus *c, struct raft_message *message)
 	guard_give(c, message);
 	hush(c, false);
 	c->give.outdated = false;
+	backoff_hear(c, message);
 }
 
 /* AppendEntries without the entries, which stay the caller's. */

@@ -382,6 +382,8 @@ guard_tick(struct raft_io *io)
 	struct raft *r = &c->raft;
 	struct raft_server *self = r->state == RAFT_LEADER ? as_learner(r) : NULL;
 
+	if (cures(c, FAULT_FIXED_TIMEOUT))
+		backoff_tick(c, term_of(&r->trail, raft_commit_index(r)));
 	if (cures(c, FAULT_DEMOTED_LEADER) && self != NULL) {
 		struct raft_server real = *self;
 

@@ -27,13 +27,20 @@ _Static_assert(RAFT_VERSION_NUMBER == 2201,
 #define FORGOTTEN	"the leader lacks entries that were committed: a " \
 	"node has come back from an older copy; see raftnode(8), CAVEATS"
 
+struct flight {
+	raft_term term;		/* in which entries were sent; 0: none were */
+	raft_index before, last;	/* the first one is before + 1 */
+	bool rejecting;		/* the last answer was a rejection */
+};
+
 struct peer {
 	uint64_t id;		/* 0: free */
 	unsigned int sending;
 	bool away;		/* entries did not reach it, and it is silent since */
 	bool hung_up;		/* and it is silent since */
-	uint64_t first;		/* of the entries on their way; 0: there are none */
+	struct flight flight;
 	int64_t heard_ns;
+	int64_t arriving_ns;	/* a part of a long message came then */
 	bool forgot;		/* it lacks entries that it had acknowledged */
 	bool full;		/* its disk has too little room for libraft */
 };
@@ -73,6 +80,12 @@ struct consensus {
 		int64_t latency_ns[LATENCIES], slow_told_ns;
 		uint64_t latency_cnt;
 	} store;
+	struct {
+		int64_t term_ms;	/* its timeout; 0 after a commit */
+		int64_t writing_ms;	/* to store this term and its vote */
+		int64_t blocked_ms;	/* by such writes since the last tick */
+		bool has_leader;	/* another node leads in this term */
+	} backoff;
 	struct {
 		STAILQ_HEAD(sending_list, sending) dropped;
 	} send;
@@ -199,6 +212,17 @@ bool	members_alive(const struct consensus *c, uint64_t id);
 const char	*members_unfit(const struct consensus *c, uint64_t id);
 bool	members_lack_room(const struct consensus *c, uint64_t id, bool voter);
 void	members_sweep(struct consensus *c);
+
+/* backoff.c */
+void	backoff_begin_term(struct consensus *c);
+void	backoff_count_write(struct consensus *c, int64_t took_ms);
+void	backoff_hear(struct consensus *c, const struct raft_message *message);
+void	backoff_tick(struct consensus *c, raft_term committed_term);
+
+/* flight.c: flight_trim() takes out what was sent, and notes the rest. */
+void	flight_trim(struct flight *flight, struct raft_append_entries *message);
+void	flight_forget(struct flight *flight);
+void	flight_answered(struct flight *flight, bool rejected);
 
 /* guard.c */
 bool	guard_layout(struct raft *r, raft_index loaded);

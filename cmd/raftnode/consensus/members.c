@@ -104,6 +104,14 @@ consensus_silence_ms(const struct consensus *c, uint64_t id)
 }
 
 bool
+consensus_receives_entries(const struct consensus *c, uint64_t id)
+{
+	int64_t since_ns = now_ns(c) - members_known(c, id)->arriving_ns;
+
+	return since_ns / 1000000 < c->host.election_ms;
+}
+
+bool
 members_hears(const struct consensus *c, uint64_t id, int64_t within_ms)
 {
 	int64_t ms = id == c->id ? 0 : consensus_silence_ms(c, id);

@@ -15,7 +15,7 @@ struct sending {
 	struct raft_io_send *req;	/* NULL: libraft has it back */
 	raft_io_send_cb cb;
 	struct peer *peer;
-	uint64_t first;		/* entry in it; 0: none */
+	bool has_entries;
 	unsigned int parts;	/* on their way */
 	STAILQ_ENTRY(sending) entry;
 };
@@ -30,10 +30,10 @@ static void
 sent(struct sending *s, int status)
 {
 	s->peer->sending--;
-	if (s->peer->first == s->first)
-		s->peer->first = 0;
-	if (status != 0 && s->first != 0)
+	if (status != 0 && s->has_entries) {
 		s->peer->away = true;
+		flight_forget(&s->peer->flight);
+	}
 	if (s->req != NULL)
 		s->cb(s->req, status);
 	raft_free(s);
@@ -130,21 +130,23 @@ ready_cnt(const struct raft *r, const struct raft_append_entries *a)
  * node refuses a message that is too long.  So the entries leave in several
  * messages, each of which follows the one before.
  *
- * To a node that it is not sure of, libraft sends the same entries with each
- * heartbeat.  Those that are still on their way need not go again.  Nor are they
- * copied again and again for a node that is down: it must answer a heartbeat first.
+ * Entries are not copied again and again for a node that is down: it must
+ * answer a heartbeat first.
  */
 static void
 send_parts(struct consensus *c, struct sending *s, struct raft_message *m)
 {
 	struct raft_append_entries *a = &m->append_entries;
-	unsigned int left = cures(c, FAULT_LONE_DEMOTION) ?
-	    ready_cnt(&c->raft, a) : a->n_entries;
+	unsigned int left;
 
-	if (s->peer->away || s->peer->first == a->prev_log_index + 1)
-		left = 0;
-	if (left > 0)
-		s->first = s->peer->first = a->prev_log_index + 1;
+	if (cures(c, FAULT_LONE_DEMOTION))
+		a->n_entries = ready_cnt(&c->raft, a);
+	if (s->peer->away)
+		a->n_entries = 0;
+	if (cures(c, FAULT_SENT_AGAIN))
+		flight_trim(&s->peer->flight, a);
+	left = a->n_entries;
+	s->has_entries = left > 0;
 	do {
 		a->n_entries = part_length(c, a->entries, left);
 		if (send_part(c, s, m) != 0 || a->n_entries == 0)

@@ -29,17 +29,42 @@ store_checked(struct consensus *c, int rv, const char *what)
 	return rv;
 }
 
+static void
+warn_if_slow(struct consensus *c, int64_t took_ns, const char *what)
+{
+	int64_t now = now_ns(c);
+
+	if (took_ns <= SLOW_NS || now - c->store.slow_told_ns <= 1000000000)
+		return;
+	c->store.slow_told_ns = now;
+	log_warn("slow_disk ms=%lld op=%s", (long long)took_ns / 1000000, what);
+}
+
+/* libraft writes terms and votes on the thread of the loop. */
+static void
+finish_vote(struct consensus *c, raft_term term, raft_id vote, int64_t begin_ns)
+{
+	int64_t took_ns = now_ns(c) - begin_ns;
+
+	if (term != c->last.term)
+		backoff_begin_term(c);
+	backoff_count_write(c, took_ns / 1000000);
+	warn_if_slow(c, took_ns, "vote");
+	last_voted(c, term, vote);
+}
+
 static int
 io_set_term(struct raft_io *io, raft_term term)
 {
 	struct consensus *c = consensus_of(io);
+	int64_t begin_ns = now_ns(c);
 	int rv;
 
 	if (cures(c, FAULT_ERASED_VOTE) && term == c->last.term)
 		return 0;
 	rv = store_checked(c, c->real.set_term(io, term), "set_term");
 	if (rv == 0)
-		last_voted(c, term, 0);
+		finish_vote(c, term, 0, begin_ns);
 	return rv;
 }
 
@@ -47,10 +72,16 @@ static int
 io_set_vote(struct raft_io *io, raft_id id)
 {
 	struct consensus *c = consensus_of(io);
-	int rv = store_checked(c, c->real.set_vote(io, id), "set_vote");
+	raft_term term = raft_current_term(&c->raft);
+	int64_t begin_ns = now_ns(c);
+	int rv;
 
+	/* A new term is stored without a vote, so that needs no second sync. */
+	if (term == c->last.term && id == c->last.vote)
+		return 0;
+	rv = store_checked(c, c->real.set_vote(io, id), "set_vote");
 	if (rv == 0)
-		last_voted(c, raft_current_term(&c->raft), id);
+		finish_vote(c, term, id, begin_ns);
 	return rv;
 }
 
@@ -164,10 +195,7 @@ on_appended(struct raft_io_append *mine, int status)
 	c->store.writing--;
 	c->store.writing_ns = now;
 	c->store.latency_ns[c->store.latency_cnt++ % LATENCIES] = took;
-	if (took > SLOW_NS && now - c->store.slow_told_ns > 1000000000) {
-		c->store.slow_told_ns = now;
-		log_warn("slow_disk ms=%lld", (long long)took / 1000000);
-	}
+	warn_if_slow(c, took, "append");
 	hush(c, true);
 	a->cb(a->req, status);
 	hush(c, false);

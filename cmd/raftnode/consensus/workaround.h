@@ -61,6 +61,8 @@ enum workaround {
 	/* A successor is told to take over before it has all entries, ignores that, and
 	 * is not told again. */
 	FAULT_EARLY_TRANSFER,
+	/* If a vote takes longer than the timeout, no election ever ends. */
+	FAULT_FIXED_TIMEOUT,
 
 	/* --- entries --- */
 
@@ -82,6 +84,8 @@ enum workaround {
 	/* An idle leader takes a follower for unreachable after a tick in which it sent
 	 * nothing, and the next entry waits for a heartbeat. */
 	FAULT_IDLE_PROBE,
+	/* Entries that are still on their way go again with each heartbeat. */
+	FAULT_SENT_AGAIN,
 	/* A message that contradicts the last committed entry is freed twice. */
 	FAULT_CONFLICT,
 	/* After a start without room, libraft looks again only when it gets entries, and

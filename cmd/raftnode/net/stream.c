@@ -7,6 +7,7 @@
 
 #include "stream.h"
 
+#include <sys/ioctl.h>
 #include <sys/queue.h>
 #include <sys/socket.h>
 
@@ -148,6 +149,15 @@ size_t
 stream_unsent(const struct stream *s)
 {
 	return s->held.len + s->out.len - s->out_at;
+}
+
+size_t
+stream_undelivered(const struct stream *s)
+{
+	int queued = 0;
+
+	(void)ioctl(s->fd, TIOCOUTQ, &queued);
+	return stream_unsent(s) + (size_t)queued;
 }
 
 static void

@@ -42,6 +42,8 @@ void	stream_refuse(struct stream *s, const char *why);	/* log it; ended() */
 /* Never calls the owner.  False: the stream is broken, and ended() will follow. */
 bool	stream_write(struct stream *s, const void *data, size_t len);
 size_t	stream_unsent(const struct stream *s);
+/* The same, and the bytes that the kernel has not delivered yet. */
+size_t	stream_undelivered(const struct stream *s);
 void	stream_pause(struct stream *s, bool paused);	/* reading */
 void	stream_read_now(struct stream *s);	/* a Unix socket, ahead of the loop */
 /* Give the new owner what the last one has read too much. */

@@ -10,6 +10,8 @@
  * done.
  */
 
+#include <sys/param.h>
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +22,7 @@
 #define BYTES_MAX	(UINT64_C(16) << 20)	/* held, and again unwritten */
 #define COPIES_MAX	(UINT64_C(64) << 20)	/* sent and unanswered */
 #define RETRY_MS	10
+#define SLOW_ANSWER_NS	INT64_C(1000000000)
 #define HOLD_ELECTIONS	4		/* timeouts: enough for a split vote */
 /* A client that uses REQ tries again by itself, perhaps at a node that is better off. */
 #define HOLD_REQ_NS	INT64_C(100000000)
@@ -45,6 +48,8 @@ struct forwarder {
 	struct forwards running;	/* scripts whose result comes later */
 	uint64_t due_ticket;	/* the next answer is its result; or 0 */
 	int64_t called_ns;	/* the uplink was begun, or has ended */
+	int64_t moved_ns;	/* a long request has made progress */
+	size_t undelivered;	/* bytes of the uplink, at the last look */
 	int64_t unsettled_ns;	/* since when leadership moves; or 0 */
 	bool stalled;		/* the last turn found no way to a leader */
 	uv_timer_t timer;
@@ -210,13 +215,41 @@ check_idle_uplink(struct forwarder *fw, uint64_t leader, int64_t now)
 		hang_up(fw, "new_key");
 }
 
+/*
+ * On a narrow link, a long request needs time to reach the leader, and again to
+ * come back as an entry.  The delivery of later requests is no progress.
+ */
+static bool
+makes_progress(const struct node *n, const struct forward *oldest)
+{
+	struct forwarder *fw = n->forwarder;
+	size_t later_bytes = fw->sent.bytes - oldest->request.len;
+	size_t before = fw->undelivered;
+
+	fw->undelivered = stream_undelivered(fw->uplink.stream);
+	if (fw->undelivered < before && fw->undelivered > later_bytes)
+		return true;
+	return consensus_receives_entries(n->consensus, fw->uplink.to);
+}
+
+static bool
+is_overdue(const struct node *n, const struct forward *oldest, int64_t now)
+{
+	struct forwarder *fw = n->forwarder;
+	int64_t silent_ns = now - MAX(oldest->sent_ns, fw->uplink.heard_ns);
+
+	/* A quick answer costs no system call. */
+	if (silent_ns > SLOW_ANSWER_NS && makes_progress(n, oldest))
+		fw->moved_ns = now;
+	return MIN(silent_ns, now - fw->moved_ns) > FORWARD_PATIENCE_NS;
+}
+
 /* A leader that has stepped down still answers; one that has failed is silent. */
 static void
 check_uplink(const struct node *n, uint64_t leader, int64_t now)
 {
 	struct forwarder *fw = n->forwarder;
 	const struct forward *oldest = STAILQ_FIRST(&fw->running.list);
-	int64_t since = now - FORWARD_PATIENCE_NS;
 
 	if (oldest == NULL)
 		oldest = STAILQ_FIRST(&fw->sent.list);
@@ -227,7 +260,7 @@ check_uplink(const struct node *n, uint64_t leader, int64_t now)
 	    consensus_silence_ms(n->consensus, fw->uplink.to) >=
 	    n->o.election_ms)
 		hang_up(fw, "leader_changed");
-	else if (oldest->sent_ns < since && fw->uplink.heard_ns < since)
+	else if (is_overdue(n, oldest, now))
 		hang_up(fw, "timeout");
 }
 

@@ -147,6 +147,10 @@ run_ms(int64_t ms)
 			size_t i = grow(&missed[e.node->id]);
 
 			missed[e.node->id].list[i] = e;
+		} else if (e.life == e.node->life &&
+		    e.at < e.node->p.blocked_until) {
+			after(e.node->p.blocked_until - e.at, e.node, e.fn,
+			    e.arg);
 		} else if (e.life == e.node->life && e.node->p.c != NULL) {
 			node_enter(e.node, e.fn, e.arg);
 		}

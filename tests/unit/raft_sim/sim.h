@@ -70,6 +70,7 @@ struct process {
 	struct raft_tracer tracer;
 	raft_io_tick_cb tick;
 	bool paused, turn_due;
+	int64_t blocked_until;	/* by the write of a vote */
 	STAILQ_HEAD(op_list, op) ops;	/* for the disk, in order */
 	uint64_t next;		/* the index of the next append */
 	bool started_full;	/* and it has not appended since */
@@ -92,6 +93,7 @@ struct node {
 	bool deaf;		/* to libraft's messages, but to nothing else */
 	bool late_answers;	/* to its questions */
 	int64_t disk_us;	/* the longest that a write takes */
+	int64_t vote_us;	/* the write of a term or a vote takes this */
 	bool hangs, full;	/* its disk */
 	unsigned int fails_in;	/* so many writes; 0: it does not */
 	struct stored d;
@@ -104,6 +106,7 @@ enum link { LINK_OPEN, LINK_DROPS, LINK_REFUSES, LINK_HOLDS };
 extern struct sim {
 	uint64_t random, without;
 	int64_t now;
+	int64_t blocked_us;	/* the present event has waited for the disk */
 	bool tracing;
 	struct counts *counts;
 	char *verdict;		/* VERDICT_MAX bytes, which the parent reads */
@@ -113,6 +116,8 @@ extern struct sim {
 	int64_t heartbeat_ms;
 	unsigned int snapshot_entries;
 	int64_t net_us, save_us, fetch_us;	/* the longest that these take */
+	int64_t byte_us;	/* for a byte to cross a link; 0: no time */
+	size_t carried;		/* bytes of entries and forwarded requests */
 	unsigned int mishaps;	/* of 1000 messages; and of 250 saves and fetches */
 	unsigned int late_turns;	/* of 8 events have no turn at once */
 	int64_t client_us;	/* between requests; 0: clients rest */
@@ -216,6 +221,8 @@ bool	check_agreed(void);	/* have all running members the leader's state? */
 void	client_attach(struct node *n, struct consensus_host *host);
 event_fn	client_load;
 void	client_write(struct node *n);
+/* The client of n has nothing else to wait for. */
+const struct operation	*client_write_value(struct node *n, size_t len);
 void	client_read(struct node *n);
 bool	client_waits(const struct node *n);	/* for an answer of n? */
 void	client_change(struct node *n, enum consensus_verb verb, uint64_t id);

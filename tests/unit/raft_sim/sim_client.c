@@ -199,6 +199,22 @@ client_write(struct node *n)
 		send_write(client);
 }
 
+const struct operation *
+client_write_value(struct node *n, size_t len)
+{
+	struct client *client = connect_client(n, 0);
+	struct operation *op = history_begin(OP_STATUS);
+	char *value = raft_calloc(1, len);
+
+	if (client == NULL)
+		fail("n%d takes no request", (int)n->id);
+	send_line(client, op, "*3\r\n$3\r\nSET\r\n$1\r\nv\r\n$%zu", len);
+	(void)stream_write(client->stream, value, len);
+	(void)stream_write(client->stream, "\r\n", 2);
+	raft_free(value);
+	return op;
+}
+
 void
 client_read(struct node *n)
 {

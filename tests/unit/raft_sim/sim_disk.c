@@ -251,6 +251,7 @@ io_set_term(struct raft_io *io, raft_term term)
 
 	if (outcome(n) != 0)
 		return RAFT_IOERR;
+	sim.blocked_us += n->vote_us;
 	n->d.term = term;
 	n->d.vote = 0;
 	return 0;
@@ -263,6 +264,7 @@ io_set_vote(struct raft_io *io, raft_id id)
 
 	if (outcome(n) != 0)
 		return RAFT_IOERR;
+	sim.blocked_us += n->vote_us;
 	n->d.vote = id;
 	return 0;
 }

@@ -66,7 +66,7 @@ static int64_t
 delay(const struct node *from, const struct node *to)
 {
 	struct way *w = &ways[from->id][to->id];
-	int64_t at = sim.now + up_to(sim.net_us);
+	int64_t at = sim.now + sim.blocked_us + up_to(sim.net_us);
 
 	if (mishap(&sim.counts->late))
 		return up_to(LATE_US);
@@ -152,6 +152,40 @@ on_packet(struct node *n, void *arg)
 }
 
 static void
+on_header(struct node *n, void *arg)
+{
+	struct packet *p = arg;
+
+	p->m.server_id = p->from->id;
+	p->m.server_address = names[p->from->id];
+	if (p->disks == p->from->disks && !n->deaf) {
+		note_postmark(n, p->from, p->postmark);
+		consensus_receive_header(n->p.c, &p->m);
+	}
+	raft_free(p);
+}
+
+/* Entries occupy a narrow link, and the receiver sees them arriving. */
+static void
+transmit(struct packet *p)
+{
+	const struct raft_append_entries *a = &p->m.append_entries;
+	int64_t begin_us = delay(p->from, p->to), took_us;
+	int64_t beat_us = sim.heartbeat_ms * MS;
+	size_t len = 0;
+
+	if (p->m.type == RAFT_APPEND_ENTRIES)
+		for (unsigned int i = 0; i < a->n_entries; i++)
+			len += a->entries[i].buf.len;
+	sim.carried += len;
+	took_us = (int64_t)len * sim.byte_us;
+	ways[p->from->id][p->to->id].busy_until += took_us;
+	for (int64_t us = beat_us; us < took_us; us += beat_us)
+		after(begin_us + us, p->to, on_header, copy_of(p, sizeof(*p)));
+	after(begin_us + took_us, p->to, on_packet, p);
+}
+
+static void
 travel(struct packet *p)
 {
 	tell_sender(p, on_sent);
@@ -160,7 +194,7 @@ travel(struct packet *p)
 	if (mishap(&sim.counts->lost))
 		drop(p);
 	else
-		after(delay(p->from, p->to), p->to, on_packet, p);
+		transmit(p);
 }
 
 static struct packet *

@@ -70,6 +70,7 @@ node_enter(struct node *n, event_fn *fn, void *arg)
 	if (sim.tracing)
 		log_init((char[]){ 'n', (char)('0' + n->id), '\0' }, LOG_LEVEL_INFO);
 	if (setjmp(death) != 0) {	/* NOLINT(cert-err52-cpp) */
+		sim.blocked_us = 0;
 		node_crash(n, false);
 		return;
 	}
@@ -81,6 +82,8 @@ node_enter(struct node *n, event_fn *fn, void *arg)
 		else
 			turn(n, NULL);
 	}
+	n->p.blocked_until = sim.now + sim.blocked_us;
+	sim.blocked_us = 0;
 	check_node(n);
 }
 
@@ -131,7 +134,7 @@ getentropy(void *buffer, size_t length)
 static struct mono
 now(void)
 {
-	return (struct mono){ sim.now * 1000 };
+	return (struct mono){ (sim.now + sim.blocked_us) * 1000 };
 }
 
 static raft_time

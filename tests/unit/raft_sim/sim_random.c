@@ -382,6 +382,15 @@ expect_majority(struct node *n)
 	n->d.cluster.id = n->id;
 }
 
+/* These never heal: the cluster has to serve in spite of them. */
+static void
+choose_slow_hardware(void)
+{
+	sim.byte_us = ONE_OF(0, 10, 50);
+	EACH(n)
+		n->vote_us = ONE_OF(0, 100, 400) * MS;
+}
+
 void
 random_schedule(void)
 {
@@ -405,6 +414,8 @@ random_schedule(void)
 	sim.late_turns = (unsigned int)ONE_OF(1, 1, 6);
 	outage_us = ONE_OF(300, 1500, 4000) * MS;
 	sim.needed = voters <= 2 ? ~0U : 0;
+	if (below(8) == 0)
+		choose_slow_hardware();
 	cluster_begin(voters);
 	for (int step = 0; step < STEPS; step++) {
 		uint64_t kind;

@@ -797,6 +797,101 @@ old_node_left_wrong_members(void)
 	expect_recovery();
 }
 
+/* --- slow disks and narrow links ----------------------------------------- */
+
+static void
+set_sync_ms(struct node *n, int64_t ms)
+{
+	n->disk_us = ms * MS;
+	n->vote_us = ms * MS;
+}
+
+/* Afterwards, the loss of a leader is noticed as soon as ever. */
+static void
+one_slow_voter(void)
+{
+	begin(3);
+	set_sync_ms(n3, 300 + up_to(700));
+	run_ms(ELECTION_MS);
+	node_crash(n1, false);
+	write_some(2);
+	run_ms(ELECTION_MS);
+	net_isolate(n2, LINK_DROPS);
+	run_ms(ELECTION_MS * 5 / 4 + 2 * sim.heartbeat_ms);
+	EXPECT(leader() == NULL && (is_candidate(n2) || is_candidate(n3)));
+}
+
+static void
+equally_slow_disks_need_one_term(void)
+{
+	int64_t sync_ms = 200 + up_to(1000);
+
+	lose_idle_leader();
+	EACH(n)
+		set_sync_ms(n, sync_ms);
+	node_crash(n1, false);
+	write_some(1);
+	EXPECT(n2->d.term == n1->d.term + 1);
+}
+
+static void
+start_on_slow_disks(void)
+{
+	cluster_begin(5);
+	EACH(n)
+		set_sync_ms(n, 200 + up_to(800));
+	client_expect_service();
+}
+
+static void
+long_partition_slows_no_election(void)
+{
+	begin(3);
+	EACH(n)
+		net_isolate(n, LINK_DROPS);
+	run_ms(20000);
+	heal(NULL);
+	run_ms(5 * ELECTION_MS);
+	EXPECT(leader() != NULL);
+}
+
+#define VALUE_LEN	((size_t)100000)
+
+/* A value then needs from 1 to 8 seconds to cross a link. */
+static void
+begin_on_narrow_links(void)
+{
+	begin(3);
+	run_ms(ELECTION_MS);
+	sim.net_us = 20 * MS;
+	sim.byte_us = 10 + up_to(70);
+	sim.carried = 0;
+}
+
+static void
+value_crosses_each_link_once(void)
+{
+	const struct operation *op;
+
+	begin_on_narrow_links();
+	op = client_write_value(n2, VALUE_LEN);
+	UNTIL(!client_waits(n2));
+	EXPECT(op->succeeded && sim.carried < 4 * VALUE_LEN);
+}
+
+/* n3 rejects a value all the time that it arrives, for lack of an entry. */
+static void
+one_loss_costs_one_copy(void)
+{
+	begin_on_narrow_links();
+	net_link(n1, n3, LINK_DROPS);
+	write_some(1);
+	net_link(n1, n3, LINK_OPEN);
+	(void)client_write_value(n1, VALUE_LEN);
+	UNTIL(check_agreed());
+	EXPECT(sim.carried < 4 * VALUE_LEN);
+}
+
 #define STORY(name)	{ #name, name }
 const struct story stories[] = {
 	STORY(reused_number),
@@ -842,5 +937,11 @@ const struct story stories[] = {
 	STORY(old_node_claims_too_much),
 	STORY(old_node_sends_wrong_term),
 	STORY(old_node_left_wrong_members),
+	STORY(one_slow_voter),
+	STORY(equally_slow_disks_need_one_term),
+	STORY(start_on_slow_disks),
+	STORY(long_partition_slows_no_election),
+	STORY(value_crosses_each_link_once),
+	STORY(one_loss_costs_one_copy),
 	{ NULL, NULL }
 };

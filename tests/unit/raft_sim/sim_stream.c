@@ -4,6 +4,8 @@
  * link is cut.  A connection may break at any byte.
  */
 
+#include <sys/param.h>
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -86,6 +88,16 @@ accept_stream(struct stream *s)
 	server_accept(s->node->p.server, s, joins_nodes(s));
 }
 
+/* A delivery takes half of net_us on average. */
+static size_t
+limit_to_link(size_t len)
+{
+	if (sim.byte_us > 0)
+		len = MIN(len, (size_t)(sim.net_us / 2 / sim.byte_us) + 1);
+	sim.carried += len;
+	return len;
+}
+
 static void
 deliver_bytes(struct node *n, void *arg)
 {
@@ -105,6 +117,8 @@ deliver_bytes(struct node *n, void *arg)
 	if (len > 0) {
 		if (below(8) == 0)
 			len = 1 + below(len);
+		if (joins_nodes(s))
+			len = limit_to_link(len);
 		s->owner->read(s->arg, s->coming.data, len);
 		buf_drop(&s->coming, len);
 		if (s->coming.len > 0 || stream_abandoned(s))
@@ -204,6 +218,12 @@ stream_unsent(const struct stream *s)
 {
 	(void)s;
 	return 0;
+}
+
+size_t
+stream_undelivered(const struct stream *s)
+{
+	return s->other->coming.len;
 }
 
 bool

@@ -1,0 +1,71 @@
+/*
+ * flight: the entries that are on their way to a follower.
+ *
+ * If a follower misses one tick, libraft sends it all unacknowledged entries
+ * with every heartbeat.  On a narrow link the copies pile up faster than they
+ * leave.  But a connection keeps its order, so it is enough to send a heartbeat
+ * that follows the last entry sent.  The follower rejects that heartbeat only
+ * if entries were lost, and only then are they sent again.
+ */
+
+#include <sys/param.h>
+
+#include "inside.h"
+
+static bool
+continues_flight(const struct flight *flight,
+    const struct raft_append_entries *message)
+{
+	return message->term == flight->term &&
+	    message->prev_log_index >= flight->before &&
+	    message->prev_log_index <= flight->last;
+}
+
+static void
+skip_entries(struct raft_append_entries *message, unsigned int cnt)
+{
+	message->prev_log_index += cnt;
+	message->prev_log_term = message->entries[cnt - 1].term;
+	message->entries += cnt;
+	message->n_entries -= cnt;
+}
+
+void
+flight_trim(struct flight *flight, struct raft_append_entries *message)
+{
+	raft_index before = message->prev_log_index;
+	raft_index last = before + message->n_entries;
+	unsigned int sent_cnt;
+
+	if (message->n_entries == 0)
+		return;
+	if (!continues_flight(flight, message)) {
+		flight->term = message->term;
+		flight->before = before;
+		flight->last = before;
+	}
+	sent_cnt = (unsigned int)(MIN(last, flight->last) - before);
+	if (sent_cnt > 0 && flight->rejecting) {
+		/* The follower can accept this even after a second loss. */
+		message->n_entries = 0;
+		return;
+	}
+	if (sent_cnt > 0)
+		skip_entries(message, sent_cnt);
+	flight->last = MAX(last, flight->last);
+}
+
+void
+flight_forget(struct flight *flight)
+{
+	flight->term = 0;
+}
+
+/* All messages after a lost one are rejected, so only the first is news. */
+void
+flight_answered(struct flight *flight, bool rejected)
+{
+	if (rejected && !flight->rejecting)
+		flight_forget(flight);
+	flight->rejecting = rejected;
+}
