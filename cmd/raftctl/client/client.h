@@ -54,7 +54,7 @@ bool	client_is_spread(const struct client *c);
 /* Is this node reached by its socket on this machine? */
 bool	client_is_here(const struct client *c, uint64_t id);
 
-/* --- for verbs that retry by themselves ------------------------------ */
+/* --- single tries; retry.h has the policy for more ------------------- */
 
 void	client_refused(const struct client *c);	/* exit if a node refused us */
 const char	*client_nobody(const struct client *c);	/* of all that may be asked */

@@ -1,10 +1,5 @@
-/*
- * conn: one connection at a time, to any node that answers.  A write carries
- * the client's name and a number, so that trying again is safe; what is not
- * known at the end is told by the exit status.
- */
+/* conn: one connection at a time, to any node that answers. */
 
-#include <sys/random.h>
 #include <sys/stat.h>
 
 #include <err.h>
@@ -17,7 +12,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/raftctl/base/signals.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/raft/hello.h"
@@ -25,12 +19,8 @@
 #include "lib/sock.h"
 #include "inside.h"
 
-#define FAIR_NS		(NUM_NS_PER_S / 2)
 #define GREET_NS	NUM_NS_PER_S	/* on other machines */
 #define LEARN_NS	(2 * NUM_NS_PER_S)
-#define REPEAT_NS	(NUM_NS_PER_S * 60 * 55)	/* a session lasts an hour */
-
-/* --- the connection ------------------------------------------------------ */
 
 void
 client_drop(struct client *c)
@@ -338,197 +328,19 @@ client_learn(struct client *c, int64_t timeout_ns)
 	freeReplyObject(r);
 }
 
-/* --- requests ------------------------------------------------------------ */
-
-const char *
-client_nobody(const struct client *c)
+bool
+client_node_is_alive(const struct client *c, int64_t timeout_ns)
 {
-	static char text[48 + sizeof(c->hint)];
-
-	if (c->id != 0)
-		(void)snprintf(text, sizeof(text), "n%" PRIu64
-		    " does not answer%s", c->id, c->hint);
-	else
-		(void)snprintf(text, sizeof(text), "no node answers%s", c->hint);
-	return text;
-}
-
-void
-client_begin(struct client *c)
-{
-	c->doors_tried = 0;
-	c->error[0] = c->hint[0] = '\0';
-}
-
-const char *
-client_reason(const struct client *c)
-{
-	static char text[sizeof(c->refusal)];
-
-	if (c->error[0] != '\0')
-		(void)strlcpy(text, c->error, sizeof(text));
-	else if (c->refused != 0)
-		(void)strlcpy(text, c->refusal, sizeof(text));
-	else if (c->id != 0 || c->doors_tried >= c->doors_cnt)
-		return client_nobody(c);
-	else
-		(void)snprintf(text, sizeof(text), "%s does not answer, and not "
-		    "every node was asked (see -W)", c->at);
-	return text;
-}
-
-/* Not when the end, which says the same, is near. */
-void
-client_tell_retry(const struct client *c, struct mono *due,
-    struct mono deadline)
-{
-	if (mono_passed(*due) && mono_left_ns(deadline) > CTL_SOON_NS) {
-		warnx("%s; trying again", client_reason(c));
-		*due = MONO_NEVER;
-	}
-}
-
-redisReply *
-client_try(struct client *c, const struct words *w, struct mono deadline,
-    int64_t timeout_ns, bool *maybe)
-{
-	int64_t left = mono_left_ns(deadline);
-	int64_t fair = c->wait_ns < FAIR_NS ? c->wait_ns : FAIR_NS;
+	struct client second = *c;
 	redisReply *r = NULL;
-	size_t i;
+	bool alive;
 
-	/* A last try without time for its answer would turn "no" into "perhaps". */
-	if (!*maybe && left < fair)
-		left = fair;
-	if (left < timeout_ns)
-		timeout_ns = left;
-	c->refused = 0;
-	for (i = 0; c->link == NULL && i < c->doors_cnt; i++)
-		if (!client_connect(c, &c->doors[c->next_door], timeout_ns))
-			client_rotate(c);
-	if (c->link != NULL) {
-		link_set_timeout(c->link, timeout_ns);
-		r = client_heard(c, link_send(c->link, w) ? link_reply(c->link) : NULL);
-	}
-	if (!*maybe && !c->begun)
-		client_refused(c);
-	if (r != NULL && r->type == REDIS_REPLY_ERROR && c->refused == 0)
-		(void)strlcpy(c->error, r->str, sizeof(c->error));
-	if (c->link == NULL || (r != NULL && c->refused == 0))
-		return r;
-	*maybe = *maybe || c->refused == 0;
+	second.link = NULL;
+	second.verbose = false;
+	if (client_connect(&second, &c->doors[c->next_door], timeout_ns))
+		r = link_ask(second.link, "PING");
+	alive = r != NULL;
 	freeReplyObject(r);
-	client_rotate(c);
-	return NULL;
-}
-
-static _Noreturn void
-give_up(struct client *c, bool maybe)
-{
-	const char *why = client_reason(c);
-
-	maybe = maybe || c->begun;
-	if (!maybe && c->undo != NULL)
-		c->undo();
-	if (maybe)
-		errx(EX_UNKNOWN, "%s; it may or may not have happened", why);
-	errx(EX_UNAVAILABLE, "%s", why);
-}
-
-/* Is this not the last word? */
-static bool
-passing(const redisReply *r, bool maybe)
-{
-	return reply_is(r, "CLUSTERDOWN") || reply_is(r, "BUSY") ||
-	    reply_is(r, "UNKNOWN") ||
-	    /* There is no room to do it now, but it may be done. */
-	    (maybe && reply_is(r, "NOSPACE"));
-}
-
-/* longer_ns: for what may be done by then, and can be asked for again. */
-static redisReply *
-ask(struct client *c, const struct words *w, bool write, int64_t longer_ns)
-{
-	struct mono deadline = mono_after(c->wait_ns);
-	struct mono tell = c->quiet ? MONO_NEVER : mono_after(NUM_NS_PER_S);
-	redisReply *r;
-	int64_t first_ns = 0;		/* the first try that may have arrived */
-	bool maybe = false;
-
-	ctl_stop_if_caught();
-	client_begin(c);
-	for (;;) {
-		int64_t limit = c->wait_ns == 0 ? c->try_ns : mono_left_ns(
-		    deadline);
-
-		if (!maybe)
-			first_ns = boot_now_ns();
-		else if (boot_now_ns() - first_ns > REPEAT_NS)
-			give_up(c, maybe);
-		r = client_try(c, w, mono_after(limit), c->try_ns, &maybe);
-		maybe = write && (maybe || (r != NULL &&
-		    reply_is(r, "UNKNOWN")));
-		if (r != NULL && !passing(r, maybe)) {
-			if (write)
-				c->again = maybe;
-			return r;
-		}
-		if (r != NULL) {
-			if (c->verbose)
-				warnx("%s: %s", c->at, r->str);
-			freeReplyObject(r);
-			client_rotate(c);
-		}
-		if (maybe && longer_ns > 0 && mono_passed(deadline)) {
-			deadline = mono_after(longer_ns);
-			longer_ns = 0;
-		}
-		if (c->wait_ns == 0 || mono_passed(deadline) || ctl_caught() != 0)
-			give_up(c, maybe);
-		client_tell_retry(c, &tell, deadline);
-		ctl_nap();
-	}
-}
-
-redisReply *
-client_read(struct client *c, const struct words *w)
-{
-	return ask(c, w, false, 0);
-}
-
-/* A change that is not part of a session: sent again, it is another one. */
-redisReply *
-client_change(struct client *c, const struct words *w)
-{
-	return ask(c, w, true, 0);
-}
-
-void
-client_once(struct client *c, const struct words *w, struct words *once,
-    char seq[24])
-{
-	uint64_t bytes;
-	int i;
-
-	if (c->client[0] == '\0') {
-		if (getrandom(&bytes, sizeof(bytes), 0) != sizeof(bytes))
-			err(EX_OSERR, "getrandom");
-		(void)snprintf(c->client, sizeof(c->client),
-		    "raftctl-%016" PRIx64, bytes);
-	}
-	words_add(once, "REQ");
-	words_add(once, c->client);
-	words_add_int(once, seq, 24, (int64_t)++c->seq);
-	for (i = 0; i < w->cnt; i++)
-		words_add_bytes(once, w->v[i], w->len[i]);
-}
-
-redisReply *
-client_write(struct client *c, const struct words *w)
-{
-	struct words once = { 0 };
-	char seq[24];
-
-	client_once(c, w, &once, seq);
-	return ask(c, &once, true, c->sure_ns);
+	client_drop(&second);
+	return alive;
 }

@@ -73,9 +73,8 @@ bool	client_connect(struct client *c, const struct door *d,
 /* To the socket of a node that is here, whatever -c says; false: see errno. */
 bool	client_connect_here(struct client *c, uint64_t id, int64_t timeout_ns);
 redisReply	*client_heard(struct client *c, redisReply *r);	/* notes a refusal */
-/* Print client_reason() once, when it is due. */
-void	client_tell_retry(const struct client *c, struct mono *due,
-	    struct mono deadline);
+/* Does the node in use answer on a second connection? */
+bool	client_node_is_alive(const struct client *c, int64_t timeout_ns);
 
 /* node.c: info_members() of the first node that knows them, or of our file. */
 size_t	client_members(struct client *c, uint64_t ids[], size_t cnt,

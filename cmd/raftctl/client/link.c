@@ -2,6 +2,7 @@
 
 #include "link.h"
 
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <errno.h>
@@ -189,6 +190,21 @@ link_send(struct link *l, const struct words *w)
 	int len = (int)redisFormatCommandArgv(&request, copy.cnt, copy.v, copy.len);
 
 	return send_formatted(l, request, len);
+}
+
+size_t
+link_undelivered(const struct link *l)
+{
+	int queued = 0;
+
+	(void)ioctl(l->fd, TIOCOUTQ, &queued);
+	return (size_t)queued;
+}
+
+bool
+link_await(const struct link *l, int64_t ns)
+{
+	return await(l->fd, POLLIN, mono_after(ns));
 }
 
 redisReply *

@@ -35,6 +35,8 @@ void	link_secure(struct link *l, struct tls *tls);	/* takes tls, or NULL */
 
 bool	link_write(struct link *l, const void *data, size_t len);
 bool	link_send(struct link *l, const struct words *w);
+size_t	link_undelivered(const struct link *l);	/* of the bytes sent */
+bool	link_await(const struct link *l, int64_t ns);	/* something to read */
 redisReply	*link_reply(struct link *l);
 redisReply	*link_ask(struct link *l, const char *format, ...);	/* redisCommand() */
 /* After a failure: what the node has said before it hung up. */

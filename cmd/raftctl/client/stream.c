@@ -7,6 +7,7 @@
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "inside.h"
+#include "retry.h"
 
 #define BLOCK_NS	INT64_C(3000000000)	/* until a node is given up */
 
@@ -41,13 +42,14 @@ client_same_cluster(struct client *c)
 redisReply *
 client_stream(struct client *c, const struct words *w)
 {
-	struct mono deadline;
-	struct mono tell = c->quiet ? MONO_NEVER : mono_after(NUM_NS_PER_S);
+	struct retry retry;
+	struct mono tell;
 	redisReply *r;
 
 	client_learn(c, BLOCK_NS);
-	deadline = mono_after(c->wait_ns);
-	client_begin(c);
+	retry = retry_begin(c, c->wait_ns);
+	tell = retry.tell;
+	retry.tell = MONO_NEVER;
 	for (;;) {
 		bool maybe = false;
 
@@ -61,13 +63,14 @@ client_stream(struct client *c, const struct words *w)
 		if (r != NULL && !c->fresh && !reply_is(r, "BUSY"))
 			return r;
 		if (r != NULL)
-			client_rotate(c);
-		freeReplyObject(r);
-		if (mono_passed(deadline))
+			retry_reject(&retry, r);
+		/* One silent node is no news. */
+		if (c->doors_tried >= c->doors_cnt && mono_passed(tell)) {
+			retry.tell = tell;
+			tell = MONO_NEVER;
+		}
+		if (!retry_pause(&retry))
 			errx(EX_UNAVAILABLE, "%s", client_reason(c));
-		if (c->doors_tried >= c->doors_cnt)
-			client_tell_retry(c, &tell, deadline);
-		ctl_nap();
 	}
 }
 

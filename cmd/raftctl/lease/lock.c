@@ -2,6 +2,7 @@
 
 #include "lock.h"
 
+#include <sys/param.h>
 #include <sys/random.h>
 
 #include <err.h>
@@ -15,7 +16,7 @@
 
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/base/signals.h"
-#include "cmd/raftctl/client/client.h"
+#include "cmd/raftctl/client/retry.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "guard.h"
@@ -39,6 +40,14 @@ struct claim {
 	bool asked;		/* a request may have arrived: it may be ours */
 	bool gone;		/* it had none when it gave it back */
 	bool runs;		/* a command will run under it */
+};
+
+enum claim_outcome {
+	CLAIM_GRANTED,
+	CLAIM_LATE,		/* granted, but the lease may be over */
+	CLAIM_IN_LINE,
+	CLAIM_NOT_FREE,		/* and -W 0 has asked for no place in line */
+	CLAIM_UNANSWERED,
 };
 
 /* Before the random part of an owner: they tell unlock if a command runs. */
@@ -74,6 +83,18 @@ claim_words(const struct claim *cl, struct words *w, char room[24])
 		words_add(w, "NOWAIT");
 }
 
+/* tell_delay() and tell_held() report delays, with the name of the lock. */
+static struct retry
+begin_tries(const struct claim *cl, int64_t wait_ns)
+{
+	struct retry retry = retry_begin(cl->client, wait_ns);
+
+	retry.write = true;
+	retry.maybe = cl->asked;
+	retry.tell = MONO_NEVER;
+	return retry;
+}
+
 /*
  * Leave the line, or release the lock; false if no node confirms it.  After its
  * time the lock is free without us.
@@ -81,12 +102,9 @@ claim_words(const struct claim *cl, struct words *w, char room[24])
 static bool
 withdraw(struct claim *cl)
 {
-	int64_t limit = cl->opt->wait_ns < cl->ttl_ns ? cl->opt->wait_ns :
-	    cl->ttl_ns;
-	struct mono deadline = mono_after(limit > WITHDRAW_NS ? limit :
-	    WITHDRAW_NS);
+	int64_t limit_ns = MIN(cl->opt->wait_ns, cl->ttl_ns);
+	struct retry retry = begin_tries(cl, MAX(limit_ns, WITHDRAW_NS));
 	struct words w = { 0 }, once = { 0 };
-	bool maybe = true, done = false;
 	redisReply *r;
 	char seq[24];
 
@@ -94,19 +112,18 @@ withdraw(struct claim *cl)
 	words_add(&w, cl->name);
 	words_add(&w, cl->owner);
 	client_once(cl->client, &w, &once, seq);
-	client_begin(cl->client);
-	while (!done && !mono_passed(deadline)) {
-		r = client_try(cl->client, &once, deadline, NUM_NS_PER_S,
-		    &maybe);
-		done = r != NULL && r->type == REDIS_REPLY_INTEGER;
-		cl->gone = done && r->integer == 0;
-		if (r != NULL && !done)
-			client_rotate(cl->client);
-		freeReplyObject(r);
-		if (!done)
-			ctl_nap();
-	}
-	return done;
+	retry.try_ns = NUM_NS_PER_S;
+	do {
+		if (retry_send(&retry, &once, &r) != RETRY_ANSWERED)
+			continue;
+		if (r->type == REDIS_REPLY_INTEGER) {
+			cl->gone = r->integer == 0;
+			freeReplyObject(r);
+			return true;
+		}
+		retry_reject(&retry, r);
+	} while (retry_pause(&retry));
+	return false;
 }
 
 /* Say how long others may have to wait. */
@@ -140,55 +157,52 @@ give_up(struct claim *cl)
 	exit(EX_UNKNOWN);
 }
 
-static bool
-refused(const redisReply *r)
+/* An error ends the program. */
+static enum claim_outcome
+read_claim(struct claim *cl, const redisReply *r)
 {
-	return r->type == REDIS_REPLY_ERROR && !reply_is(r, "UNKNOWN");
-}
-
-static bool
-passing(const redisReply *r)
-{
-	return reply_is(r, "CLUSTERDOWN") || reply_is(r, "BUSY") ||
-	    reply_is(r, "UNKNOWN");
+	if (r->type == REDIS_REPLY_ERROR)
+		give_up(cl);
+	cl->asked = true;
+	if (!reply_some(r, REDIS_REPLY_INTEGER, 0))
+		return CLAIM_NOT_FREE;
+	cl->token = r->integer;
+	if (cl->token <= 0)
+		return CLAIM_IN_LINE;
+	/* The answer was slow, or this machine was suspended. */
+	if (boot_now_ns() >= cl->sent_ns + cl->ttl_ns / 2)
+		return CLAIM_LATE;
+	return CLAIM_GRANTED;
 }
 
 /*
- * 1 the lock is ours, 0 we wait in line, -1 nobody answered, 2 it is not free.
  * A node that slept may pass the request on when we have long left: withdraw()
  * has a higher number, and so it does nothing then.
  */
-static int
-claim(struct claim *cl, struct mono deadline)
+static enum claim_outcome
+send_claim(struct claim *cl, struct retry *retry)
 {
 	struct words w = { 0 }, once = { 0 };
+	enum claim_outcome outcome;
+	enum retry_outcome tried;
 	char room[24], seq[24];
-	bool maybe = cl->asked;
 	struct mono known;
 	redisReply *r;
-	int rc = -1;
 
 	claim_words(cl, &w, room);
 	client_once(cl->client, &w, &once, seq);
 	cl->sent_ns = boot_now_ns();
 	known = mono_after(BUSY_NS);	/* we may be stopped before we read it */
-	r = client_try(cl->client, &once, deadline, 2 * NUM_NS_PER_S, &maybe);
-	cl->asked = cl->asked || maybe || (r != NULL && !refused(r));
-	if (r != NULL && !passing(r)) {
-		if (refused(r))
-			give_up(cl);
-		rc = 2;
-		if (reply_some(r, REDIS_REPLY_INTEGER, 0)) {
-			cl->token = r->integer;
-			rc = cl->token > 0;
-		}
-		cl->busy = rc != 1;
-		cl->known = known;
-	} else if (r != NULL) {
-		client_rotate(cl->client);
-	}
+	retry->maybe = cl->asked;
+	tried = retry_send(retry, &once, &r);
+	cl->asked = retry->maybe;
+	if (tried != RETRY_ANSWERED)
+		return CLAIM_UNANSWERED;
+	outcome = read_claim(cl, r);
 	freeReplyObject(r);
-	return rc;
+	cl->busy = outcome == CLAIM_IN_LINE || outcome == CLAIM_NOT_FREE;
+	cl->known = known;
+	return outcome;
 }
 
 /*
@@ -269,49 +283,64 @@ look(struct claim *cl, struct mono deadline)
 	freeReplyObject(r);
 }
 
+static _Noreturn void
+exit_busy(const struct claim *cl)
+{
+	if (!cl->opt->quiet)
+		warnx("%s: not obtained", cl->name);
+	exit(cl->opt->busy_status);
+}
+
+/* -W is over.  A place in line shows that the lock is busy, unless it is old. */
+static _Noreturn void
+exit_out_of_time(struct claim *cl, enum claim_outcome last)
+{
+	bool busy = cl->busy && !mono_passed(cl->known);
+	const char *why = client_reason(cl->client);
+
+	if (last == CLAIM_IN_LINE)
+		why = "raftctl was stopped or held up until -W was over";
+	give_up(cl);
+	if (busy)
+		exit_busy(cl);
+	errx(EX_UNAVAILABLE, "%s: %s", cl->name, why);
+}
+
 static void
 obtain(struct claim *cl)
 {
-	struct client *c = cl->client;
-	const struct options *opt = cl->opt;
-	struct mono deadline = mono_after(opt->wait_ns == 0 ?
-	    2 * NUM_NS_PER_S : opt->wait_ns);
+	int64_t wait_ns = cl->opt->wait_ns;
 	struct delay delay = { 0 };
-	const char *why;
-	int rc;
+	enum claim_outcome outcome;
+	struct retry retry;
 
-	client_begin(c);
+	retry = begin_tries(cl, wait_ns == 0 ? CLIENT_TRY_NS : wait_ns);
 	do {
 		check_caught(cl);
-		rc = claim(cl, deadline);
+		outcome = send_claim(cl, &retry);
 		check_caught(cl);
-		/* After a late answer or a suspend, the lease may be over. */
-		if (rc == 1 && boot_now_ns() < cl->sent_ns + cl->ttl_ns / 2)
+		switch (outcome) {
+		case CLAIM_GRANTED:
 			return;
-		if (rc == 1)
-			client_set_error(c, "the lock was granted, but the "
-			    "answer took half of its ttl (see -t)");
-		if (rc != 2)
-			tell_delay(cl, &delay, rc == 0 ? CAUSE_LINE :
-			    CAUSE_CLUSTER, deadline);
-		if (rc == 0) {
-			client_begin(c);	/* earlier errors are over */
-			look(cl, deadline);
-		} else if (rc == -1) {
-			ctl_nap();
+		case CLAIM_NOT_FREE:
+			exit_busy(cl);
+		case CLAIM_IN_LINE:
+			tell_delay(cl, &delay, CAUSE_LINE, retry.deadline);
+			client_begin(cl->client);	/* errors are over */
+			look(cl, retry.deadline);
+			break;
+		case CLAIM_LATE:
+			client_set_error(cl->client, "the lock was granted, "
+			    "but the answer took half of its ttl (see -t)");
+			tell_delay(cl, &delay, CAUSE_CLUSTER, retry.deadline);
+			break;
+		case CLAIM_UNANSWERED:
+			tell_delay(cl, &delay, CAUSE_CLUSTER, retry.deadline);
+			(void)retry_pause(&retry);
+			break;
 		}
-	} while (rc != 2 && !mono_passed(deadline));
-	/* A refusal is final; a place in line may be out of date. */
-	cl->busy = cl->busy && (rc == 2 || !mono_passed(cl->known));
-	why = rc == 0 ? "raftctl was stopped or held up until -W was over" :
-	    client_reason(c);
-	if (rc != 2)
-		give_up(cl);
-	if (!cl->busy)
-		errx(EX_UNAVAILABLE, "%s: %s", cl->name, why);
-	if (!opt->quiet)
-		warnx("%s: not obtained", cl->name);
-	exit(opt->busy_status);
+	} while (!mono_passed(retry.deadline));
+	exit_out_of_time(cl, outcome);
 }
 
 static void
