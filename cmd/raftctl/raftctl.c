@@ -99,6 +99,7 @@ static const struct opt_meaning meanings[] = {
 	{ "list", 'l', "print revisions and values too" },
 	{ "watch", 'n', "exit after this many changes or runs" },
 	{ "watch", 'r', "start at this revision" },
+	{ "status", 'f', "keep running and show each change" },
 	{ "lock", 't', LEASE_HELP },
 	{ "lock", 'W', "wait this long for the lock (5s)" },
 	{ "elect", 't', LEASE_HELP },
@@ -155,7 +156,7 @@ static const struct verb {
 	{ "load", "Put the keys of a dump into an empty cluster.", ctl_load,
 	    true, { "load" } },
 	{ "status", "Print the state of every node.", ctl_status, true,
-	    { "status [-J | --metrics] [--check]" } },
+	    { "status [-J | --metrics] [--check]", "status -f [-J]" } },
 	{ "wait", "Wait until the cluster answers.", ctl_wait, true,
 	    { "wait" } },
 	{ "init", "Write the directories of a new cluster.", ctl_init, false,
@@ -214,6 +215,8 @@ use_verb(const struct verb *v)
 	memset(set.examples, 0, sizeof(set.examples));
 	if (v->fn == ctl_lock || v->fn == ctl_unlock || v->fn == ctl_elect)
 		set.page = "raftctl-lock(1)";
+	else if (v->fn == ctl_status)
+		set.page = "raftctl-status(1)";
 	else if (v->fn == ctl_init || v->fn == ctl_member ||
 	    v->fn == ctl_transfer || v->fn == ctl_snapshot ||
 	    v->fn == ctl_recover)

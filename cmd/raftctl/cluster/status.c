@@ -11,6 +11,7 @@
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/client/client.h"
 #include "cmd/raftctl/client/view.h"
+#include "cmd/raftctl/monitor/monitor.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/raft/limits.h"
@@ -519,6 +520,10 @@ ctl_status(struct client *c, const struct options *opt, int argc, char *argv[])
 	ctl_check_operands(argc, argv, 0, 0);
 	if (opt->json && opt->metrics)
 		ctl_usage("-J and --metrics exclude each other");
+	if (opt->follow && (opt->metrics || opt->check))
+		ctl_usage("-f excludes --metrics and --check");
+	if (opt->follow)
+		monitor_run(c, opt);
 	view_look(c, &v);
 	view_look_again(c, &v);
 	look_at_laggards(c, &v);

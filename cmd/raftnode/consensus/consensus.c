@@ -288,6 +288,9 @@ consensus_status(struct consensus *c, struct consensus_status *s)
 	*s = (struct consensus_status){
 		.voter = raft_role(r) == RAFT_VOTER,
 		.candidate = raft_state(r) == RAFT_CANDIDATE,
+		.pre_vote = raft_state(r) == RAFT_CANDIDATE &&
+		    r->candidate_state.in_pre_vote,
+		.term_is_led = consensus_leads(c) || c->backoff.has_leader,
 		.joining = c->join.pending,
 		.members_cnt = r->configuration.n,
 		.voters_cnt = members_voters(&r->configuration),

@@ -50,6 +50,8 @@ struct consensus_members {
 
 struct consensus_status {
 	bool voter, candidate;
+	bool pre_vote;			/* the candidate has begun no term */
+	bool term_is_led;		/* as far as this node has heard */
 	bool joining;			/* its members are those of the past */
 	unsigned int members_cnt, voters_cnt;
 	uint64_t term, voted_for;

@@ -62,6 +62,8 @@ put_raft(struct node *n, struct buf *out)
 	    "election_ms:%" PRId64 "\r\ndisk_wait_ms:%" PRId64
 	    "\r\nsnapshot_error:%s\r\n", consensus_sync_p99_ns(n->consensus) / 1000,
 	    !n->disk.no_snapshots, n->o.election_ms, s.disk_wait_ms, compact_error());
+	(void)buf_printf(out, "pre_vote:%d\r\nterm_is_led:%d\r\n",
+	    s.pre_vote, s.term_is_led);
 	(void)buf_printf(out, "peer_keys:%s\r\npeer_plain:%d\r\n", keys_names(trust_keys()),
 	    n->disk.cluster.address[0] != '\0' && trust_plain_peers());
 	if (!trust_plain_clients())

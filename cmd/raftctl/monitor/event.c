@@ -1,0 +1,303 @@
+/*
+ * event: only what a node has said is reported.  A role that begins and ends
+ * between two samples is missed, but a vote stays visible for its whole term.
+ */
+
+#include "event.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "cmd/raftctl/base/out.h"
+#include "lib/num.h"
+
+#define COMMIT_GAP_NS	NUM_NS_PER_S	/* between reports of one node's log */
+
+enum event_kind { EVENT_ROLE, EVENT_VOTE, EVENT_COMMIT, EVENT_SPLIT,
+    EVENT_QUORUM };
+
+struct event {
+	enum event_kind kind;
+	int64_t wall_ns;
+	const struct sample *node;	/* or NULL */
+	const struct quorum *quorum;	/* or NULL */
+	uint64_t split_term;		/* or 0 */
+	char text[EVENT_TEXT_MAX - 32];	/* A line also has the time. */
+};
+
+__attribute__((format(printf, 2, 3))) static void
+add_words(struct event *event, const char *format, ...)
+{
+	size_t len = strlen(event->text);
+	va_list args;
+
+	va_start(args, format);
+	(void)vsnprintf(event->text + len, sizeof(event->text) - len, format,
+	    args);
+	va_end(args);
+}
+
+/* --- output -------------------------------------------------------------- */
+
+static void
+add_node_name(struct json_writer *object, const char *member, uint64_t id)
+{
+	char name[32];
+
+	(void)snprintf(name, sizeof(name), "n%" PRIu64, id);
+	json_add_text(object, member, id == 0 ? NULL : name);
+}
+
+static void
+add_node(struct json_writer *object, const struct sample *node)
+{
+	add_node_name(object, "node", node->id);
+	json_add_text(object, "role", sample_role_name(node));
+	if (!sample_answers(node))
+		return;
+	json_add_uint(object, "term", node->term);
+	json_add_uint(object, "voted_for", node->vote);
+	add_node_name(object, "leader", node->leader);
+	json_add_uint(object, "commit", node->commit);
+	json_add_uint(object, "last", node->last);
+}
+
+static void
+print_json(const struct event *event)
+{
+	static const char *const kinds[] = { "role", "vote", "commit", "split",
+	    "quorum" };
+	struct json_writer *object = ctl_json();
+
+	json_add_int(object, "time_ms", event->wall_ns / NUM_NS_PER_MS);
+	json_add_text(object, "event", kinds[event->kind]);
+	if (event->node != NULL)
+		add_node(object, event->node);
+	if (event->split_term != 0)
+		json_add_uint(object, "term", event->split_term);
+	if (event->quorum != NULL) {
+		json_add_uint(object, "voters", event->quorum->voters);
+		json_add_uint(object, "majority", event->quorum->majority);
+		json_add_uint(object, "answer", event->quorum->answering);
+		add_node_name(object, "leader", event->quorum->leader);
+	}
+	json_add_text(object, "text", event->text);
+	ctl_json_line(object);
+}
+
+static void
+report_event(struct events *events, const struct event *event)
+{
+	time_t seconds = event->wall_ns / NUM_NS_PER_S;
+	int ms = (int)(event->wall_ns / NUM_NS_PER_MS % 1000);
+	char clock[16] = "", line[EVENT_TEXT_MAX];
+	struct tm tm;
+
+	if (localtime_r(&seconds, &tm) != NULL)
+		(void)strftime(clock, sizeof(clock), "%T", &tm);
+	(void)snprintf(line, sizeof(line), "%s.%03d %s", clock, ms,
+	    event->text);
+	if (events->output == EVENTS_AS_JSON)
+		print_json(event);
+	else if (events->output == EVENTS_AS_LINES)
+		printf("%s\n", line);
+	/* These two have places of their own on the screen. */
+	if (event->kind == EVENT_COMMIT || event->kind == EVENT_QUORUM)
+		return;
+	(void)strlcpy(events->kept[events->cnt % EVENTS_KEPT], line,
+	    EVENT_TEXT_MAX);
+	events->cnt++;
+}
+
+/* --- the cluster --------------------------------------------------------- */
+
+static unsigned int
+count_votes(const struct board *board, uint64_t term, uint64_t candidate)
+{
+	unsigned int cnt = 0;
+
+	for (size_t i = 0; i < board->cnt; i++) {
+		const struct sample *node = &board->lanes[i].now;
+
+		if (node->term == term && node->vote == candidate &&
+		    board_is_voter(board, node->id))
+			cnt++;
+	}
+	return cnt;
+}
+
+/* Until a candidate gives up, a voter that has not voted may still decide. */
+static void
+report_split(struct events *events, const struct board *board, uint64_t term,
+    int64_t wall_ns, bool given_up)
+{
+	struct event event = { .kind = EVENT_SPLIT, .wall_ns = wall_ns,
+	    .split_term = term };
+	struct quorum quorum = board_count_quorum(board);
+	unsigned int rivals = 0, undecided = 0;
+
+	if (term == events->split_term)
+		return;
+	add_words(&event, "split vote in term %" PRIu64 ":", term);
+	for (size_t i = 0; i < board->cnt; i++) {
+		const struct sample *node = &board->lanes[i].now;
+		bool has_voted = node->term == term && node->vote != 0;
+		unsigned int votes = count_votes(board, term, node->id);
+
+		if (votes >= quorum.majority)
+			return;
+		if (!has_voted && node->role != ROLE_DOWN &&
+		    board_is_voter(board, node->id))
+			undecided++;
+		if (votes == 0)
+			continue;
+		if (node->role != ROLE_CANDIDATE)
+			return;
+		add_words(&event, "%s n%" PRIu64 " has %u",
+		    rivals > 0 ? "," : "", node->id, votes);
+		rivals++;
+	}
+	if (rivals < 2 || (undecided > 0 && !given_up))
+		return;
+	add_words(&event, "; %u needed", quorum.majority);
+	events->split_term = term;
+	report_event(events, &event);
+}
+
+static void
+describe_quorum(struct event *event, const struct quorum *quorum)
+{
+	if (quorum->voters == 0) {
+		add_words(event, "no node has named the members yet");
+		return;
+	}
+	add_words(event, "%u voter%s, a majority is %u, %u answer: ",
+	    quorum->voters, quorum->voters == 1 ? "" : "s", quorum->majority,
+	    quorum->answering);
+	if (quorum->leader != 0 && quorum->led >= quorum->majority)
+		add_words(event, "n%" PRIu64 " leads, %u more may fail",
+		    quorum->leader, quorum->led - quorum->majority);
+	else if (quorum->answering < quorum->majority)
+		add_words(event, "too few to decide anything");
+	else if (quorum->leader != 0)
+		add_words(event, "no majority follows n%" PRIu64,
+		    quorum->leader);
+	else
+		add_words(event, "none of them leads");
+}
+
+void
+events_review(struct events *events, const struct board *board,
+    const struct sample *sample)
+{
+	struct quorum quorum = board_count_quorum(board);
+	struct event event = { .kind = EVENT_QUORUM, .wall_ns = sample->wall_ns,
+	    .quorum = &quorum };
+
+	if (!board_has_seen_all(board))
+		return;
+	if (sample->role == ROLE_CANDIDATE)
+		report_split(events, board, sample->term, event.wall_ns, false);
+	describe_quorum(&event, &quorum);
+	if (strcmp(event.text, events->quorum) == 0)
+		return;
+	(void)strlcpy(events->quorum, event.text, sizeof(events->quorum));
+	report_event(events, &event);
+}
+
+/* --- one node ------------------------------------------------------------ */
+
+static struct event
+begin_event(enum event_kind kind, const struct sample *node)
+{
+	struct event event = { .kind = kind, .wall_ns = node->wall_ns,
+	    .node = node };
+
+	add_words(&event, "n%" PRIu64 " ", node->id);
+	return event;
+}
+
+static void
+report_role(struct events *events, const struct sample *before,
+    const struct sample *now)
+{
+	struct event event = begin_event(EVENT_ROLE, now);
+
+	if (now->role == ROLE_DOWN)
+		add_words(&event, "is down");
+	else if (now->role == ROLE_SILENT)
+		add_words(&event, "does not answer");
+	else if (now->role == ROLE_LEADER)
+		add_words(&event, "leads");
+	else if (now->role == ROLE_PRE_CANDIDATE)
+		add_words(&event, "times out and asks for pre-votes");
+	else if (now->role == ROLE_CANDIDATE)
+		add_words(&event, "stands for election");
+	else if (now->leader != 0 && now->role == ROLE_LEARNER)
+		add_words(&event, "learns from n%" PRIu64, now->leader);
+	else if (now->leader != 0)
+		add_words(&event, "follows n%" PRIu64, now->leader);
+	else if (before->role == ROLE_LEADER)
+		add_words(&event, "steps down");
+	else
+		add_words(&event, "knows no leader");
+	if (sample_answers(now))
+		add_words(&event, " in term %" PRIu64, now->term);
+	report_event(events, &event);
+}
+
+/* A vote in the first answer of a node may be of any age. */
+static bool
+has_just_voted(const struct sample *before, const struct sample *now)
+{
+	if (!sample_answers(before) || now->vote == 0 || now->vote == now->id)
+		return false;
+	return now->term != before->term || now->vote != before->vote;
+}
+
+static void
+report_commit(struct events *events, struct lane *lane,
+    const struct sample *now)
+{
+	struct event event;
+
+	if (!sample_answers(now) || !mono_passed(lane->told.quiet_until))
+		return;
+	if (now->commit == lane->told.commit && now->last == lane->told.last)
+		return;
+	lane->told.commit = now->commit;
+	lane->told.last = now->last;
+	lane->told.quiet_until = mono_after(COMMIT_GAP_NS);
+	event = begin_event(EVENT_COMMIT, now);
+	add_words(&event, "has committed %" PRIu64 " of %" PRIu64 " entries",
+	    now->commit, now->last);
+	report_event(events, &event);
+}
+
+void
+events_compare(struct events *events, const struct board *board,
+    struct lane *lane, const struct sample *sample)
+{
+	const struct sample *old = &lane->now;
+	bool changed = sample->role != old->role || sample->term != old->term ||
+	    sample->leader != old->leader;
+
+	if (old->role == ROLE_CANDIDATE && sample->role == ROLE_PRE_CANDIDATE)
+		report_split(events, board, old->term, sample->wall_ns, true);
+	if (has_just_voted(old, sample)) {
+		struct event event = begin_event(EVENT_VOTE, sample);
+
+		add_words(&event, "votes for n%" PRIu64 " in term %" PRIu64,
+		    sample->vote, sample->term);
+		report_event(events, &event);
+		/* It goes without saying that a voter has no leader yet. */
+		if (sample->role == ROLE_FOLLOWER && sample->leader == 0)
+			changed = false;
+	}
+	if (changed)
+		report_role(events, old, sample);
+	report_commit(events, lane, sample);
+}

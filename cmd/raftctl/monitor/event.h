@@ -1,0 +1,29 @@
+/* event: the changes on a board, in words or as JSON. */
+#ifndef CMD_RAFTCTL_MONITOR_EVENT_H
+#define CMD_RAFTCTL_MONITOR_EVENT_H
+
+#include "board.h"
+
+#define EVENTS_KEPT	64
+#define EVENT_TEXT_MAX	512
+
+enum event_output { EVENTS_DRAWN, EVENTS_AS_LINES, EVENTS_AS_JSON };
+
+struct events {
+	enum event_output output;
+	/* Lines for the screen; number n is at n % EVENTS_KEPT. */
+	char kept[EVENTS_KEPT][EVENT_TEXT_MAX];
+	size_t cnt;
+	char quorum[EVENT_TEXT_MAX];	/* as it was last reported */
+	uint64_t split_term;		/* of the last split vote */
+};
+
+/* Report how the sample differs from its lane, before board_update(). */
+void	events_compare(struct events *events, const struct board *board,
+	    struct lane *lane, const struct sample *sample);
+
+/* Report what has changed for the cluster as a whole, after board_update(). */
+void	events_review(struct events *events, const struct board *board,
+	    const struct sample *sample);
+
+#endif /* CMD_RAFTCTL_MONITOR_EVENT_H */

@@ -1,0 +1,15 @@
+/*
+ * screen: the lanes, the quorum and the last events, on the terminal of
+ * standard output.  No mode is set, so any signal may end the program, and the
+ * last picture stays.
+ */
+#ifndef CMD_RAFTCTL_MONITOR_SCREEN_H
+#define CMD_RAFTCTL_MONITOR_SCREEN_H
+
+#include "event.h"
+
+/* Scroll earlier output out of the way. */
+void	screen_make_room(void);
+void	screen_draw(const struct board *board, const struct events *events);
+
+#endif /* CMD_RAFTCTL_MONITOR_SCREEN_H */
