@@ -23,7 +23,7 @@
 
 /* Options without a letter. */
 enum { OPT_HOLD = 256, OPT_LOST, OPT_METRICS, OPT_PASSWORD, OPT_PLAIN,
-    OPT_TLS_CA, OPT_TLS_CERT, OPT_TLS_KEY, OPT_CHECK, OPT_USER };
+    OPT_TLS_CA, OPT_TLS_CERT, OPT_TLS_KEY, OPT_CHECK, OPT_PREFIX, OPT_USER };
 
 /*
  * Before the verb, the first row that matches an abbreviation decides whether
@@ -74,6 +74,10 @@ static const struct opt options[] = {
 	{ OPT_TLS_CERT, "tls-cert", "file", "show the nodes this certificate" },
 	{ OPT_TLS_KEY, "tls-key", "file",
 	    "read its private key from this file" },
+
+	OPT_HEADING("Configuration"),
+	{ OPT_PREFIX, "prefix", NULL, "run the command after a change of any "
+	    "key with this prefix" },
 
 	OPT_HEADING("Administration"),
 	{ OPT_CHECK, "check", NULL, "exit with 1 if a node is missing or "
@@ -137,7 +141,8 @@ static const struct verb {
 	{ "watch", "Print changes as they are committed, or run a command.",
 	    ctl_follow, true,
 	    { "watch [-J] [-0 | -L | -d delim] [-n count] [-r rev] "
-	    "[prefix]", "watch [-n count] key command ..." } },
+	    "[prefix]", "watch [-n count] key command ...",
+	    "watch --prefix [-n count] prefix command ..." } },
 	{ "lock", "Run a command while holding a lock.", ctl_lock, true,
 	    { "lock [-t ttl] [-E status] name command ...",
 	    "lock --hold -t ttl [-E status] name", "lock" } },
@@ -305,6 +310,9 @@ verb_option(struct options *opt, int ch)
 		break;
 	case OPT_PLAIN:
 		opt->plain = true;
+		break;
+	case OPT_PREFIX:
+		opt->prefix = true;
 		break;
 	case 'y':
 		opt->yes = true;

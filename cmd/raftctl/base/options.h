@@ -25,7 +25,7 @@ struct options {
 	uint64_t rev, count;
 	int busy_status;
 	bool has_rev, absent, follow, longer, json, yes, hold, metrics, plain;
-	bool check;
+	bool check, prefix;
 	struct frame how;	/* of records, read or written */
 };
 

@@ -1,7 +1,7 @@
 /*
- * follow: run a command with the value of a key, at the start and after each
- * change.  Only the newest value counts: what changed while the command ran is read
- * once, and a gap in the history does no harm.
+ * follow: run a command at the start, and after each change of a key or below a
+ * prefix.  Only the newest state counts: what changed while the command ran is
+ * read once, and a gap in the history does no harm.
  */
 
 #include <sys/mman.h>
@@ -22,6 +22,7 @@
 #include "lib/exits.h"
 #include "lib/fsdur.h"
 #include "lib/job.h"
+#include "lib/quote.h"
 #include "data.h"
 
 #define PAGE		1000
@@ -178,12 +179,63 @@ next_change(struct client *c, const char *key, int64_t from, int64_t *last)
 	return from;
 }
 
+static int
+follow_key(struct client *c, const struct options *opt, const char *key,
+    char *command[])
+{
+	size_t len = strlen(key);
+	int64_t from, last = -1;
+	int rc = EX_OK;
+
+	if (len > 0 && key[len - 1] == '/' && !opt->quiet)
+		warnx("%s: watching only this one key; for the keys below it, "
+		    "use watch --prefix %s", key, quote_word(key));
+	from = client_number(c, "REVISION", 0) + 1;
+	for (;;) {
+		last = run_newest(c, opt, key, command, last, &rc);
+		if (opt->count != 0 && runs >= opt->count)
+			return rc;
+		from = next_change(c, key, from, &last);
+	}
+}
+
+/* --- the prefix ---------------------------------------------------------- */
+
+/* A gap in the history, or another cluster, counts as a change. */
+static void
+await_change_below(struct client *c, const char *prefix, int64_t from)
+{
+	redisReply *r;
+
+	while ((r = ctl_changes(c, prefix, from, 1)) != NULL &&
+	    !reply_is(r, "COMPACTED")) {
+		reply_expect(r, REDIS_REPLY_ARRAY, 1);
+		if (r->elements > 1)
+			break;
+		from = r->element[0]->integer;
+		freeReplyObject(r);
+	}
+	freeReplyObject(r);
+}
+
+static int
+follow_prefix(struct client *c, const struct options *opt, const char *prefix,
+    char *command[])
+{
+	for (;;) {
+		int64_t rev = client_number(c, "REVISION", 0);
+		int rc = run(opt, command, rev, NULL);
+
+		if (runs == opt->count)
+			return rc;
+		await_change_below(c, prefix, rev + 1);
+	}
+}
+
 int
 ctl_follow(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	char **command = argv + 1;
-	int64_t from, last = -1;
-	int rc = EX_OK;
 
 	if (argc < 2)
 		return ctl_watch(c, opt, argc, argv);
@@ -195,11 +247,7 @@ ctl_follow(struct client *c, const struct options *opt, int argc, char *argv[])
 	if (command[0] == NULL)
 		ctl_usage("a command is missing after --");
 	client_set_linear(c);		/* an older value would be the last */
-	from = client_number(c, "REVISION", 0) + 1;
-	for (;;) {
-		last = run_newest(c, opt, argv[0], command, last, &rc);
-		if (opt->count != 0 && runs >= opt->count)
-			return rc;
-		from = next_change(c, argv[0], from, &last);
-	}
+	if (opt->prefix)
+		return follow_prefix(c, opt, argv[0], command);
+	return follow_key(c, opt, argv[0], command);
 }
