@@ -10,6 +10,7 @@
 
 #include <sys/ioctl.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 
 #include <err.h>
 #include <errno.h>
@@ -48,6 +49,7 @@ struct relay {
 	uint64_t written;	/* Bytes written to stdout so far. */
 	/* The channel whose long line is partly outgoing, or NULL. */
 	const struct relay_channel *in_mid_line;
+	size_t write_max;	/* A writable stdout takes this at once. */
 	bool watches_stdout;
 	bool stdout_writable;
 	bool stdout_is_terminal;
@@ -60,12 +62,16 @@ struct relay *
 relay_open(size_t channels_cnt)
 {
 	struct relay *relay;
+	struct stat st;
 
 	relay = calloc(1, sizeof(*relay) +
 	    channels_cnt * sizeof(*relay->channels));
 	if (relay == NULL)
 		return NULL;
 	relay->stdout_is_terminal = isatty(STDOUT_FILENO);
+	relay->write_max = PIPE_BUF;
+	if (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode))
+		relay->write_max = SSIZE_MAX;
 	relay->channels_cnt = channels_cnt;
 	for (size_t i = 0; i < channels_cnt; i++)
 		relay->channels[i] = (struct relay_channel){ .relay = relay,
@@ -156,10 +162,8 @@ give_up_output(struct relay *relay, int errnum)
 
 /* Ask to be woken by a writable stdout only while output waits for it. */
 static void
-update_stdout_watch(struct relay *relay)
+update_stdout_watch(struct relay *relay, bool waiting)
 {
-	bool waiting = relay->outgoing.len > 0;
-
 	if (waiting && !relay->watches_stdout)
 		(void)events_watch(STDOUT_FILENO, EPOLLOUT,
 		    &relay->stdout_writable);
@@ -168,32 +172,45 @@ update_stdout_watch(struct relay *relay)
 	relay->watches_stdout = waiting;
 }
 
-/* Returns whether anything was written. */
-static bool
-write_some_outgoing(struct relay *relay)
+size_t
+relay_write(struct relay *relay, const void *data, size_t len)
 {
 	struct pollfd out = { .fd = STDOUT_FILENO, .events = POLLOUT };
-	struct buf *outgoing = &relay->outgoing;
-	uint64_t written_before = relay->written;
+	size_t done = 0;
 
-	while (outgoing->len > 0 && poll(&out, 1, 0) != 0) {
-		/* A writable pipe takes this much without blocking. */
-		size_t len = MIN(outgoing->len, PIPE_BUF);
+	while (done < len && relay->errnum == 0 && poll(&out, 1, 0) != 0) {
+		const char *piece = (const char *)data + done;
+		size_t piece_len = MIN(len - done, relay->write_max);
 		ssize_t n;
 
 		if (relay->stdout_is_terminal)
-			progress_make_way(outgoing->data, len);
-		n = write(STDOUT_FILENO, outgoing->data, len);
+			progress_make_way(piece, piece_len);
+		n = write(STDOUT_FILENO, piece, piece_len);
 		if (n == -1) {
 			if (errno != EINTR && errno != EAGAIN)
 				give_up_output(relay, errno);
 			break;
 		}
-		buf_drop(outgoing, (size_t)n);
+		done += (size_t)n;
 		relay->written += (uint64_t)n;
 	}
-	update_stdout_watch(relay);
-	return relay->written > written_before;
+	update_stdout_watch(relay, done < len && relay->errnum == 0);
+	return done;
+}
+
+/* Returns whether anything was written. */
+static bool
+write_some_outgoing(struct relay *relay)
+{
+	struct buf *outgoing = &relay->outgoing;
+	size_t done;
+
+	if (outgoing->len == 0)
+		return false;
+	done = relay_write(relay, outgoing->data, outgoing->len);
+	if (relay->errnum == 0)
+		buf_drop(outgoing, done);
+	return done > 0;
 }
 
 void

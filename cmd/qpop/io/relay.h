@@ -29,6 +29,12 @@ int	relay_connect(struct relay_channel *channel);
 bool	relay_copy(struct relay *relay);
 
 /*
+ * For a caller that uses no channel: write as much as stdout takes now, and
+ * return the number of bytes.  If some are left, an event says when to go on.
+ */
+size_t	relay_write(struct relay *relay, const void *data, size_t len);
+
+/*
  * Ask that the lines printed so far be written out.  With last_line, this
  * includes a last line that has no newline.
  */
