@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/qpop/into/into.h"
 #include "cmd/qpop/io/copier.h"
 #include "lib/exits.h"
 #include "lib/num.h"
@@ -18,7 +19,10 @@
 #define TRIES_MAX	UINT32_MAX
 #define LEAST_NS	(NUM_NS_PER_MS / 1000)	/* of what cannot be 0 */
 
-enum { OPT_FIRST = 256, OPT_OK, OPT_RESULTS, OPT_STRICT_HOLD, OPT_WORKER };
+enum {
+	OPT_FIRST = 256, OPT_INTO, OPT_OK, OPT_RESULTS, OPT_STRICT_HOLD,
+	OPT_WORKER
+};
 
 static const struct opt options[] = {
 	OPT_HEADING("Which messages to take"),
@@ -43,6 +47,12 @@ static const struct opt options[] = {
 	    "and writes a status for each to descriptor 3" },
 	{ OPT_RESULTS, "results", "dir", "keep the output and status of each "
 	    "command in this directory" },
+
+	OPT_HEADING("Output in order"),
+	{ 'k', "keep-order", NULL, "print the output of each successful job "
+	    "whole, in the order of the queue" },
+	{ OPT_INTO, "into", "file", "as -k, but append to this file exactly "
+	    "once, even through crashes" },
 
 	OPT_HEADING("Failures"),
 	{ OPT_OK, "ok", "list", "count these exit statuses as success, too" },
@@ -79,13 +89,13 @@ static const struct opt options[] = {
 static const struct opt_set set = {
 	.options = options,
 	.synopses = (const char *const[]){
-	    "[-0afJLmqvw] [-d delim] [-n count] [-W wait] [-g group] [-p i/n] "
-	    "[-o format] [-l lease] [queue]",
-	    "[-0aefJLmqvx] [-d delim] [-n count] [-W wait] [-P jobs] "
+	    "[-0afJkLmqvw] [-d delim] [-n count] [-W wait] [-g group] [-p i/n] "
+	    "[-o format] [-l lease] [--into file] [queue]",
+	    "[-0aefJkLmqvx] [-d delim] [-n count] [-W wait] [-P jobs] "
 	    "[-b batch] [--ok list] "
 	    "[-r tries] [-B backoff] [-T limit] [-g group] [-p i/n] "
-	    "[--first queue] [--results dir | --worker] [--strict-hold] "
-	    "queue command [arg ...]", NULL },
+	    "[--first queue] [--into file | --results dir | --worker] "
+	    "[--strict-hold] queue command [arg ...]", NULL },
 	.about = "Take messages from a queue.  Write them to standard output, or "
 	    "run a command for each: the message is its standard input, and exit "
 	    "status 0 removes the message from the queue.  After "
@@ -197,6 +207,9 @@ one_option(struct options *o, struct given *g, int ch)
 	case 'J':
 		o->json = true;
 		break;
+	case 'k':
+		o->keep_order = true;
+		break;
 	case 'l':
 		o->lease_ns = opt_duration(LEAST_NS);
 		g->needs_name = ch;
@@ -235,11 +248,15 @@ one_option(struct options *o, struct given *g, int ch)
 		add_ok_statuses(o);
 		g->ok = true;
 		break;
+	case OPT_INTO:
+		o->into = opt_output_path();
+		o->keep_order = true;
+		break;
 	case OPT_STRICT_HOLD:
 		o->strict_hold = true;
 		break;
 	case OPT_RESULTS:
-		o->results = optarg;
+		o->results = opt_output_path();
 		break;
 	case OPT_WORKER:
 		o->worker = true;
@@ -255,6 +272,40 @@ static bool
 expects_command(const struct options *o, const struct given *g)
 {
 	return g->command != 0 || g->ok || o->worker || o->results != NULL;
+}
+
+/* Return the option that cannot keep the order, with the reason; or NULL. */
+static const char *
+find_obstacle_to_order(const struct options *o)
+{
+	if (o->worker)
+		return "--worker, because a worker's output has no end for "
+		    "each message";
+	if (o->first_cnt > 0)
+		return "--first, because several queues have no common order";
+	if (o->results != NULL)
+		return "--results, because that keeps the output elsewhere";
+	if (o->once)
+		return "-m, because that acknowledges before the output";
+	if (o->lease_ns > 0)
+		return "-l, because a message returns when its lease ends";
+	return NULL;
+}
+
+static void
+check_order(const struct options *o)
+{
+	const char *obstacle = find_obstacle_to_order(o);
+
+	if (obstacle != NULL)
+		errx(EX_USAGE, "%s excludes %s",
+		    o->into != NULL ? "--into" : "-k", obstacle);
+	if (o->into != NULL && (o->path == NULL || strcmp(o->path, "-") == 0))
+		errx(EX_USAGE, "--into needs a named queue, because the next "
+		    "run must find it: qpush --resume jobs | qpop --into file "
+		    "jobs");
+	if (o->into != NULL && o->command == NULL)
+		errx(EX_USAGE, "--into needs a command");
 }
 
 static void
@@ -328,8 +379,12 @@ parse(struct options *o, struct given *g, int argc, char *argv[])
 			    "a command is missing after --");
 	}
 	o->tagged = o->worker && g->batch;
-	o->fills_batches = o->argument;
+	o->fills_batches = o->argument || o->keep_order;
+	if (o->keep_order)
+		check_order(o);
 	check_options(o, g);
+	if (o->keep_order && !o->follow && !g->count)
+		o->all = true;
 }
 
 /* In "qpush | qpop", take all messages from the queue that qpush makes. */
@@ -365,6 +420,24 @@ low_descriptors(void)
 	(void)close(fd);
 }
 
+/* Returns the exit status. */
+static int
+consume_messages(struct consumer *consumer)
+{
+	int status = EX_OK, into_status;
+
+	if (consumer->o->into != NULL)
+		status = into_open(consumer);
+	if (status != EX_OK)
+		return status;
+	if (consumer->o->command == NULL)
+		status = stream_main(consumer);
+	else
+		status = run_main(consumer);
+	into_status = into_close(consumer->into);
+	return into_status != EX_OK ? into_status : status;
+}
+
 int
 main(int argc, char *argv[])
 {
@@ -380,7 +453,8 @@ main(int argc, char *argv[])
 	if (o.command != NULL) {
 		standard_streams_command();
 		low_descriptors();
-	} else if ((fcntl(STDOUT_FILENO, F_GETFL) & O_ACCMODE) == O_RDONLY) {
+	} else if (o.into == NULL &&
+	    (fcntl(STDOUT_FILENO, F_GETFL) & O_ACCMODE) == O_RDONLY) {
 		errc(EX_IOERR, EBADF, "stdout");	/* before any is taken */
 	}
 	/* A limit on the size of files is an error like a full disk. */
@@ -389,7 +463,7 @@ main(int argc, char *argv[])
 		err(EX_OSERR, NULL);
 	choose_queue(&o, &g, argv);
 	take_open(&c, &o);
-	rc = o.command == NULL ? stream_main(&c) : run_main(&c);
+	rc = consume_messages(&c);
 	take_tell_skipped(&c);
 	queue_close(c.q);
 	copier_stop_factory();

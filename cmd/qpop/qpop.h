@@ -7,6 +7,7 @@
  * slips.c warns of command lines that miss their message.  Both ways get the
  * messages from take.c, and empty.c says why there was none.
  * words/ makes the arguments of -x and -e, and misuse.c refuses unsafe ones.
+ * into/ keeps the file of --into.
  * feed/ watches a qpush that writes to standard input.
  */
 #ifndef CMD_QPOP_QPOP_H
@@ -40,6 +41,8 @@ struct options {
 	bool one_by_default;		/* None of -a, -f and -n was given. */
 	bool all;			/* -a */
 	bool follow;			/* -f */
+	bool keep_order;		/* -k, or --into */
+	const char *into;		/* a file, or NULL */
 	bool once;			/* -m */
 	bool quiet, verbose;
 	int64_t wait_ns;		/* -W; -1: not given */
@@ -73,6 +76,7 @@ struct options {
 struct consumer {
 	struct queue *q;
 	const struct options *o;
+	struct into *into;		/* The file of --into, or NULL. */
 	uint64_t taken;			/* messages, for -n */
 	struct mono deadline;		/* of -W */
 	int64_t again_ns;		/* as of queue_take() */

@@ -115,7 +115,9 @@ take_after_settling(struct consumer *c, struct queue_settlement *settlements,
 
 	how->part = o->part;
 	how->parts = o->parts;
-	how->fair = how->single;	/* a plain stream never fails a message */
+	how->in_order = o->keep_order;
+	/* A plain stream never fails a message. */
+	how->fair = how->single && !how->in_order;
 	how->at_most_once = o->once;
 	if (how->max_messages > o->count - c->taken)
 		how->max_messages = o->count - c->taken;
@@ -168,7 +170,7 @@ expects_message(struct consumer *c)
 {
 	if (waits_for_first(c))
 		return !mono_passed(c->deadline);
-	if (c->o->all && queue_paced(c->q))
+	if ((c->o->all || c->o->keep_order) && queue_paced(c->q))
 		return true;
 	if (c->o->urgent)
 		return false;
@@ -242,7 +244,7 @@ take_end_by_signal(struct consumer *c, int sig)
 int
 take_verdict(const struct consumer *c)
 {
-	if (c->taken > 0 || c->drained)
+	if (c->taken > 0 || c->drained || c->into != NULL)
 		return EX_OK;
 	empty_tell(c->q, c->o, c->again_ns);
 	return EX_NO;

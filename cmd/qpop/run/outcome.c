@@ -295,6 +295,23 @@ read_statuses(int fd, int *statuses, size_t cnt, bool quiet)
 	free(text);
 }
 
+/*
+ * Under -k, the good records of a failed command run again for their output.
+ * If no record took the blame, that would never end.
+ */
+static bool
+would_repeat_for_ever(const struct deliveries *batch, const int *statuses,
+    size_t cnt)
+{
+	const struct options *options = TAILQ_FIRST(batch)->source->consumer->o;
+
+	for (size_t i = 0; i < cnt; i++)
+		if (statuses[i] == UNREPORTED ||
+		    (statuses[i] != 0 && !options->is_ok[statuses[i]]))
+			return false;
+	return options->keep_order;
+}
+
 void
 outcome_read_reports(struct deliveries *batch, int fd, bool quiet)
 {
@@ -307,6 +324,10 @@ outcome_read_reports(struct deliveries *batch, int fd, bool quiet)
 	for (size_t i = 0; i < cnt; i++)
 		statuses[i] = UNREPORTED;
 	read_statuses(fd, statuses, cnt, quiet);
+	if (would_repeat_for_ever(batch, statuses, cnt)) {
+		free(statuses);
+		return;
+	}
 	TAILQ_FOREACH(delivery, batch, link) {
 		int status = statuses[index++];
 

@@ -21,9 +21,9 @@ output_may_bypass_us(const struct options *options)
 {
 	if (spawn_shares_terminal(options))
 		return true;
-	if (options->results != NULL)
+	if (options->results != NULL || options->into != NULL)
 		return false;
-	return isatty(STDOUT_FILENO) && options->jobs == 1;
+	return isatty(STDOUT_FILENO) && options->jobs == 1 && !options->keep_order;
 }
 
 void
@@ -52,7 +52,7 @@ add_counts(struct meter_counts *counts, const struct source *source)
 }
 
 void
-report_progress(const struct supply *supply)
+report_progress(const struct supply *supply, const struct order *order)
 {
 	const struct consumer *operand = supply->operand;
 	struct meter_counts counts = { 0 };
@@ -60,6 +60,8 @@ report_progress(const struct supply *supply)
 	if (progress_is_due()) {
 		for (size_t i = 0; i < supply->sources_cnt; i++)
 			add_counts(&counts, &supply->sources[i]);
+		if (order != NULL)
+			order_count(order, &counts);
 		counts.left = MIN(counts.left,
 		    operand->o->count - operand->taken);
 		meter_show(&counts);

@@ -2,13 +2,14 @@
 #ifndef CMD_QPOP_RUN_REPORT_H
 #define CMD_QPOP_RUN_REPORT_H
 
+#include "order.h"
 #include "supply.h"
 
 /* Enable the progress line, unless the jobs' output could mix with it. */
 void	report_begin(const struct options *options);
 
 /* Bring the progress line up to date, if that is due. */
-void	report_progress(const struct supply *supply);
+void	report_progress(const struct supply *supply, const struct order *order);
 
 /* Say what is left to do and what to type for it, after source_finish(). */
 void	report_summary(const struct supply *supply, bool halted);

@@ -34,6 +34,7 @@ struct run {
 	bool signals_readable;
 	bool sigpipe_was_ignored;
 	bool exhausted;		/* No further message is to be expected. */
+	bool starved;		/* A free slot has found no job under -k. */
 	struct mono inspected_at;
 };
 
@@ -98,6 +99,8 @@ handle_signals(struct run *run)
 		}
 		for (size_t i = 0; i < run->slots_cnt; i++)
 			slot_interrupt(run->slots[i], &received);
+		if (run->pool.order != NULL)
+			order_interrupt(run->pool.order);
 	}
 }
 
@@ -111,12 +114,12 @@ may_take_more(const struct run *run)
 }
 
 static bool
-all_slots_idle(const struct run *run)
+is_idle(const struct run *run)
 {
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		if (!slot_is_idle(run->slots[i]))
 			return false;
-	return true;
+	return run->pool.order == NULL || order_is_empty(run->pool.order);
 }
 
 static struct mono
@@ -124,7 +127,7 @@ next_inspection(const struct run *run)
 {
 	struct mono at = run->inspected_at;
 
-	if (!all_slots_idle(run))
+	if (!is_idle(run))
 		at.ns += INSPECT_GAP_NS;
 	else if (run->pool.options->worker)
 		at.ns += IDLE_INSPECT_GAP_NS;
@@ -142,6 +145,8 @@ serve_slots(struct run *run)
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		slot_step(run->slots[i]);
 	if (mono_passed(next_inspection(run))) {
+		if (run->pool.order != NULL)
+			order_inspect(run->pool.order);
 		for (size_t i = 0; i < run->slots_cnt; i++)
 			slot_inspect(run->slots[i]);
 		run->inspected_at = mono_now();
@@ -149,6 +154,8 @@ serve_slots(struct run *run)
 	more_output = relay_copy(run->pool.relay);
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		slot_settle(run->slots[i]);
+	if (run->pool.order != NULL)
+		more_output = order_step(run->pool.order);
 	return more_output;
 }
 
@@ -197,6 +204,29 @@ fill_slots(struct run *run)
 	return FILL_NO_ROOM;
 }
 
+/* Under -k, the jobs that wait in the line come before new messages. */
+static enum fill_result
+fill_slots_in_order(struct run *run)
+{
+	struct order *order = run->pool.order;
+	uint64_t total_room;
+	struct slot *slot = find_roomiest_slot(run, &total_room);
+	enum fill_result filled = FILL_NO_ROOM;
+
+	if (slot != NULL && !pool_is_halting(&run->pool) &&
+	    slot_fill_from_order(slot))
+		filled = FILL_UNFINISHED;
+	else if (order_has_room(order))
+		filled = fill_slots(run);
+	else
+		supply_want_nothing(&run->supply);
+	if (pool_is_halting(&run->pool))
+		order_halt(order);
+	run->starved = filled != FILL_UNFINISHED &&
+	    find_roomiest_slot(run, &total_room) != NULL;
+	return filled;
+}
+
 /* --- the loop ------------------------------------------------------------ */
 
 static struct mono
@@ -207,6 +237,9 @@ next_deadline(const struct run *run)
 
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		at = mono_earlier(at, slot_deadline(run->slots[i]));
+	if (run->pool.order != NULL)
+		at = mono_earlier(at,
+		    order_deadline(run->pool.order, run->starved));
 	return at;
 }
 
@@ -220,24 +253,28 @@ run_one_turn(struct run *run)
 
 	handle_signals(run);
 	more_output = serve_slots(run);
-	filled = fill_slots(run);
+	if (run->pool.order != NULL)
+		filled = fill_slots_in_order(run);
+	else
+		filled = fill_slots(run);
 	deadline = supply_flush(&run->supply);
-	if (filled == FILL_NO_MESSAGE && all_slots_idle(run))
+	if (filled == FILL_NO_MESSAGE && is_idle(run))
 		run->exhausted = !supply_expects_more(&run->supply);
 	if (!may_take_more(run)) {
 		supply_want_nothing(&run->supply);
-		filled = FILL_NO_ROOM;
+		if (filled == FILL_NO_MESSAGE)
+			filled = FILL_NO_ROOM;
 		for (size_t i = 0; i < run->slots_cnt; i++)
 			slot_dismiss_worker(run->slots[i]);
-		if (all_slots_idle(run))
+		if (is_idle(run))
 			return false;
 	}
-	report_progress(&run->supply);
+	report_progress(&run->supply, run->pool.order);
 	deadline = mono_earlier(deadline, next_deadline(run));
 	if (more_output || filled == FILL_UNFINISHED) {
 		events_wait(mono_now());
 	} else if (filled == FILL_NO_MESSAGE) {
-		supply_wait(&run->supply, all_slots_idle(run), deadline);
+		supply_wait(&run->supply, is_idle(run), deadline);
 		events_wait(mono_now());
 	} else {
 		events_wait(deadline);
@@ -254,6 +291,8 @@ raise_file_limit(const struct options *options)
 	rlim_t needed = FILES_PER_SOURCE * sources + per_slot * options->jobs;
 	struct rlimit files;
 
+	if (options->keep_order)
+		needed += ORDER_FILES_WANTED;
 	if (getrlimit(RLIMIT_NOFILE, &files) == -1 || files.rlim_cur >= needed)
 		return;
 	files.rlim_cur = MIN(needed, files.rlim_max);
@@ -271,6 +310,8 @@ choose_exit_status(struct run *run)
 		return supply_error(&run->supply);
 	if (pool->error_status != 0)
 		return pool->error_status;
+	if (pool->order != NULL && order_error(pool->order) != 0)
+		return order_error(pool->order);
 	if (output_errno != 0 && output_errno != EPIPE)
 		return EX_IOERR;
 	if (pool->signal.number == SIGTERM && pool->options->follow)
@@ -299,6 +340,8 @@ run_commands(struct run *run, struct consumer *consumer)
 	pool->relay = relay_open(options->jobs);
 	if (pool->relay == NULL || events_open() == -1)
 		err(EX_OSERR, NULL);
+	if (options->keep_order)
+		pool->order = order_open(&run->supply.sources[0], pool->relay);
 	for (unsigned int number = 1; number <= options->jobs; number++)
 		run->slots[run->slots_cnt++] = slot_open(pool, number);
 	watch_signals(run);
@@ -314,6 +357,7 @@ run_commands(struct run *run, struct consumer *consumer)
 		slot_close(run->slots[i]);
 	report_summary(&run->supply, pool_is_halting(pool));
 	status = choose_exit_status(run);
+	order_close(pool->order);
 	relay_close(pool->relay, options->quiet || pool->signal.number != 0);
 	supply_release(&run->supply);
 	events_close();

@@ -50,6 +50,7 @@ struct slot {
 	struct relay_channel *channel;
 	struct errlog errlog;
 	struct result *result;	/* It is NULL without --results. */
+	struct place *place;	/* It is NULL without -k. */
 	int report_fd;		/* Descriptor 3 of a command with -b, or -1. */
 
 	struct worker *worker;	/* It is NULL without --worker. */
@@ -60,6 +61,8 @@ struct slot {
 bool
 pool_is_halting(const struct pool *pool)
 {
+	if (pool->order != NULL && order_error(pool->order) != 0)
+		return true;
 	return pool->signal.number != 0 || pool->error_status != 0 ||
 	    pool->stop_status != 0 || relay_error(pool->relay) != 0 ||
 	    supply_error(pool->supply) != 0;
@@ -113,6 +116,17 @@ is_working(const struct slot *slot)
 /* --- giving messages up -------------------------------------------------- */
 
 static void
+add_to_held(struct slot *slot, const struct deliveries *list)
+{
+	const struct delivery *delivery;
+
+	TAILQ_FOREACH(delivery, list, link) {
+		slot->held_cnt++;
+		slot->held_bytes += delivery->message.payload_len;
+	}
+}
+
+static void
 subtract_from_held(struct slot *slot, const struct deliveries *list)
 {
 	const struct delivery *delivery;
@@ -133,7 +147,10 @@ decide_fates(struct slot *slot, struct deliveries *list)
 		if (slot->pool->stop_status == 0)
 			slot->pool->stop_status = outcome_check_stop(delivery);
 		outcome_decide(delivery, &slot->errlog);
-		source_collect(delivery, list);
+		if (slot->place != NULL)
+			place_collect(slot->place, delivery, list);
+		else
+			source_collect(delivery, list);
 	}
 }
 
@@ -144,7 +161,18 @@ return_unstarted(struct slot *slot)
 	if (slot->worker != NULL)
 		worker_withdraw(slot->worker, &slot->running);
 	subtract_from_held(slot, &slot->running);
-	source_return_unseen(&slot->running);
+	if (slot->place != NULL)
+		place_put_off(slot->place, &slot->running);
+	else
+		source_return_unseen(&slot->running);
+}
+
+static void
+leave_place(struct slot *slot)
+{
+	if (slot->place != NULL)
+		place_leave(slot->place);
+	slot->place = NULL;
 }
 
 /* --- starting ------------------------------------------------------------ */
@@ -172,11 +200,14 @@ open_outputs(struct slot *slot, struct spawn_plan *plan)
 		return spawn_report_errno(pool->spawner);
 	slot->errlog.fd = plan->stderr_fd;
 	slot->errlog.temporary = true;
-	if (pool->options->jobs > 1) {
+	if (slot->place != NULL)
+		plan->stdout_fd = place_connect(slot->place);
+	else if (pool->options->jobs > 1)
 		plan->stdout_fd = relay_connect(slot->channel);
-		if (plan->stdout_fd == -1)
-			return spawn_report_errno(pool->spawner);
-	}
+	else
+		return EX_OK;
+	if (plan->stdout_fd == -1)
+		return spawn_report_errno(pool->spawner);
 	return EX_OK;
 }
 
@@ -209,11 +240,17 @@ launch_command(struct slot *slot, struct spawn_plan *plan)
 			return spawn_report_errno(pool->spawner);
 	}
 	plan->report_fd = slot->report_fd;
-	plan->held_fds_cnt = queue_claim_fds(source_claim_of(delivery),
-	    plan->held_fds);
+	if (pool->order != NULL)
+		plan->held_fds_cnt = queue_holder_fds(order_holder(pool->order),
+		    plan->held_fds);
+	else
+		plan->held_fds_cnt = queue_claim_fds(source_claim_of(delivery),
+		    plan->held_fds);
 	status = spawn_command(pool->spawner, plan, &slot->running, &slot->job);
-	TAILQ_FOREACH(delivery, &slot->running, link)
-		delivery_drop_bytes(delivery);
+	/* Under -k, a retry does not read the messages again. */
+	if (slot->place == NULL)
+		TAILQ_FOREACH(delivery, &slot->running, link)
+			delivery_drop_bytes(delivery);
 	slot->time_limit = mono_after(pool->options->limit_ns);
 	return status;
 }
@@ -281,6 +318,8 @@ start_process(struct slot *slot)
 		status = launch_worker(slot, &plan);
 	else if (status == EX_OK)
 		status = launch_command(slot, &plan);
+	if (slot->place != NULL)
+		close_if_open(&plan.stdout_fd);
 	if (status != EX_OK) {
 		on_failed_start(slot, status);
 		return;
@@ -340,23 +379,43 @@ open_holders(struct slot *slot)
 }
 
 bool
+slot_fill_from_order(struct slot *slot)
+{
+	slot->place = order_start_job(slot->pool->order, &slot->running);
+	if (slot->place == NULL)
+		return false;
+	add_to_held(slot, &slot->running);
+	start_process(slot);
+	if (slot->state == SLOT_EMPTY)
+		leave_place(slot);
+	return true;
+}
+
+bool
 slot_fill(struct slot *slot, uint64_t total_room)
 {
 	struct deliveries taken = TAILQ_HEAD_INITIALIZER(taken);
 	struct demand demand = { .messages = slot_room(slot),
 	    .bytes = HELD_BYTES_MAX - slot->held_bytes,
 	    .holders = slot->holders };
-	const struct delivery *delivery;
+	struct order *order = slot->pool->order;
+	struct queue_holder *shared_holder;
 
+	if (order != NULL) {
+		shared_holder = order_holder(order);
+		demand.holders = &shared_holder;
+	}
 	if (slot->worker != NULL && open_holders(slot) == -1)
 		return false;
 	spawn_limit_demand(slot->pool->spawner, &demand);
 	if (!supply_take(slot->pool->supply, &demand, total_room, &taken))
 		return false;
-	TAILQ_FOREACH(delivery, &taken, link) {
-		slot->held_cnt++;
-		slot->held_bytes += delivery->message.payload_len;
+	if (order != NULL) {
+		order_add(order, &taken);
+		(void)slot_fill_from_order(slot);
+		return true;
 	}
+	add_to_held(slot, &taken);
 	if (slot->worker != NULL) {
 		worker_add(slot->worker, &taken);
 		feed_worker(slot);
@@ -497,6 +556,9 @@ on_job_ended(struct slot *slot)
 		recall_from_worker(slot);
 	if (slot->result != NULL)
 		commit_result(slot);
+	if (slot->place != NULL &&
+	    place_end_output(slot->place, succeeded) == -1)
+		slot->end = END_OUTPUT_LOST;
 	TAILQ_FOREACH(delivery, &slot->running, link) {
 		delivery->end = slot->end;
 		delivery->status = status;
@@ -577,7 +639,7 @@ check_output_arrived(const struct slot *slot, struct delivery *delivery)
 	bool failed = delivery->status != 0 || delivery->end != END_BY_ITSELF;
 	struct relay *relay = slot->pool->relay;
 
-	if (failed)
+	if (failed && slot->pool->options->into == NULL)
 		relay_probe_reader(relay);
 	if (relay_error(relay) != 0 &&
 	    (failed || relay_lost_output(slot->channel)))
@@ -596,8 +658,10 @@ slot_settle(struct slot *slot)
 			check_output_arrived(slot, delivery);
 		decide_fates(slot, &slot->ended);
 	}
-	if (flushed && slot->state == SLOT_ENDED)
+	if (flushed && slot->state == SLOT_ENDED) {
 		release_process(slot);
+		leave_place(slot);
+	}
 	if (slot->worker != NULL)
 		feed_worker(slot);
 }
@@ -610,6 +674,9 @@ has_cancelled_message(struct slot *slot)
 	const struct delivery *first = TAILQ_FIRST(&slot->running);
 	bool notified = false;
 
+	if (slot->place != NULL)
+		return place_was_notified(slot->place) &&
+		    source_any_revoked(&slot->running);
 	if (first != NULL)
 		return queue_cancelled(first->source->consumer->q,
 		    source_claim_of(first));

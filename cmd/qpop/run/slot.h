@@ -3,7 +3,8 @@
  *
  * A slot keeps its messages, and so their keys, until the work on them has
  * ended and their output has been passed on.  If qpop stopped the command, that
- * includes the end of all its processes.
+ * includes the end of all its processes.  Under -k, order.h has the output, and
+ * takes the messages over when the command has ended.
  */
 #ifndef CMD_QPOP_RUN_SLOT_H
 #define CMD_QPOP_RUN_SLOT_H
@@ -11,6 +12,7 @@
 #include "cmd/qpop/io/relay.h"
 #include "cmd/qpop/io/results.h"
 #include "health.h"
+#include "order.h"
 #include "spawn.h"
 #include "supply.h"
 
@@ -21,6 +23,7 @@ struct pool {
 	struct spawner *spawner;
 	struct relay *relay;
 	struct results *results;	/* It is NULL without --results. */
+	struct order *order;		/* It is NULL without -k. */
 	struct health health;
 	bool told_no_terminal;	/* The user knows that a command wants one. */
 
@@ -47,6 +50,9 @@ uint64_t slot_room(const struct slot *slot);
 
 /* Take messages and start them.  The rest is as for supply_take(). */
 bool	slot_fill(struct slot *slot, uint64_t total_room);
+
+/* Under -k, start a job that waits in the line.  False: none may start now. */
+bool	slot_fill_from_order(struct slot *slot);
 
 /* Act on answers, on the exit of the command, and on time limits. */
 void	slot_step(struct slot *slot);

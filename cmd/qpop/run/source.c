@@ -146,18 +146,23 @@ source_claim_of(const struct delivery *delivery)
 }
 
 bool
+source_is_revoked(const struct delivery *delivery)
+{
+	const struct consumer *consumer = delivery->source->consumer;
+	struct queue_hold hold;
+
+	return queue_hold(consumer->q, consumer->o->group,
+	    delivery->message.seq, &hold) == 1 && hold.fenced;
+}
+
+bool
 source_any_revoked(const struct deliveries *list)
 {
 	const struct delivery *delivery;
 
-	TAILQ_FOREACH(delivery, list, link) {
-		const struct consumer *consumer = delivery->source->consumer;
-		struct queue_hold hold;
-
-		if (queue_hold(consumer->q, consumer->o->group,
-		    delivery->message.seq, &hold) == 1 && hold.fenced)
+	TAILQ_FOREACH(delivery, list, link)
+		if (source_is_revoked(delivery))
 			return true;
-	}
 	return false;
 }
 
@@ -458,7 +463,8 @@ read_batch(struct source *source, struct batch *batch, struct deliveries *taken)
 		TAILQ_INSERT_TAIL(taken, delivery, link);
 		batch->deliveries_cnt++;
 		source->in_hand++;
-		if (options->batch == 1 && !options->worker)
+		if (options->batch == 1 && !options->worker &&
+		    !options->keep_order)
 			return 0;
 		delivery_keep_bytes(delivery);
 	}
@@ -508,7 +514,9 @@ source_take(struct source *source, struct queue_take *how,
 		close_batch(source, batch);
 		return false;
 	}
-	start_sync(source);
+	/* Under -k, a crash counts no try. */
+	if (!consumer->o->keep_order)
+		start_sync(source);
 	if (read_batch(source, batch, taken) == -1) {
 		take_failed(consumer, NULL);
 		return_whole_batch(source, batch, taken);
@@ -518,7 +526,8 @@ source_take(struct source *source, struct queue_take *how,
 	    batch->deliveries_cnt < queue_claim_size(batch->claim);
 	if (batch->deliveries_cnt == 0)
 		close_batch(source, batch);
-	else if (!consumer->o->worker && !consumer->o->once)
+	else if (!consumer->o->worker && !consumer->o->once &&
+	    !consumer->o->keep_order)
 		separate_retries(taken);
 	return true;
 }

@@ -35,7 +35,8 @@ void	source_release(struct source *source);
  * Write the collected fates, and take messages into the empty list.  The caller
  * sets max_messages, max_bytes and holder in how.  Returns false if the queue
  * has nothing now; after true, the list is empty if all messages were damaged.
- * The bytes of a command's single message last until the queue is next used.
+ * The bytes of a command's single message last until the queue is next used,
+ * except under -k.
  */
 bool	source_take(struct source *source, struct queue_take *how,
 	    struct deliveries *taken);
@@ -49,7 +50,8 @@ void	source_return_unseen(struct deliveries *list);
 /* Write the collected fates, and start a sync if one is due. */
 void	source_flush(struct source *source);
 
-/* Has an administrator ended our claim on any of these messages? */
+/* Has an administrator ended our claim on this message, or any of these? */
+bool	source_is_revoked(const struct delivery *delivery);
 bool	source_any_revoked(const struct deliveries *list);
 
 /* The weakest grip on these messages.  Each weak one is reported once. */

@@ -1,0 +1,247 @@
+/* into: see into.h. */
+
+#include "into.h"
+
+#include <err.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/crc.h"
+#include "lib/exits.h"
+#include "lib/fsdur.h"
+#include "lib/num.h"
+#include "lib/queue/admin.h"
+#include "target.h"
+
+/* To forget messages costs a sync of the queue, so not every commit does it. */
+#define FORGET_GAP_NS	NUM_NS_PER_S
+#define RANGES_KEPT_MAX	64U
+#define WRITEBACK_SIZE	(1U << 20)
+
+struct into {
+	struct consumer *consumer;
+	struct target target;
+	struct ledger ledger;	/* The next commit records this. */
+	bool has_news;		/* The ledger differs from the record. */
+	uint64_t committed_length;
+	uint64_t writeback_from;	/* The disk has the bytes before this. */
+	/* The bytes after committed_length may be recorded, or not be ours. */
+	bool keeps_tail;
+	struct mono forget_at;
+	int status;
+};
+
+static void
+free_into(struct into *into)
+{
+	target_release(&into->target);
+	ledger_release(&into->ledger);
+	free(into);
+}
+
+/* Returns an exit status. */
+static int
+replace_record(struct into *into)
+{
+	struct ledger *ledger = &into->ledger;
+	int status;
+
+	status = target_check(&into->target, ledger->length,
+	    &ledger->modified_ns);
+	if (status != EX_OK) {
+		into->keeps_tail = true;
+		return status;
+	}
+	status = target_draft_record(&into->target, ledger);
+	if (status != EX_OK)
+		return status;
+	status = target_publish_record(&into->target);
+	if (status != EX_OK) {
+		into->keeps_tail = true;
+		return status;
+	}
+	into->committed_length = ledger->length;
+	into->writeback_from = ledger->length;
+	into->has_news = false;
+	return EX_OK;
+}
+
+int
+into_open(struct consumer *consumer)
+{
+	const struct options *options = consumer->o;
+	struct ledger *ledger;
+	struct into *into;
+	int status;
+
+	if (!queue_needs_sync(consumer->q)) {
+		warnx("--into needs a queue in a directory, because a server "
+		    "may lose an acknowledgement; use -k");
+		return EX_USAGE;
+	}
+	into = calloc(1, sizeof(*into));
+	if (into == NULL)
+		err(EX_OSERR, NULL);
+	into->consumer = consumer;
+	into->forget_at = mono_after(FORGET_GAP_NS);
+	ledger = &into->ledger;
+	(void)strlcpy(ledger->queue_id, queue_id(consumer->q), QUEUE_ID_MAX);
+	(void)strlcpy(ledger->group, options->group_name,
+	    sizeof(ledger->group));
+	status = target_open(&into->target, options->into, ledger);
+	ledger->closed = false;
+	if (status == EX_OK)
+		status = replace_record(into);
+	if (status == EX_OK)
+		consumer->into = into;
+	else
+		free_into(into);
+	return status;
+}
+
+bool
+into_has(const struct into *into, const struct queue_message *message)
+{
+	return ledger_has(&into->ledger, message->epoch, message->seq);
+}
+
+void
+into_add(struct into *into, const struct queue_message *message)
+{
+	if (ledger_add(&into->ledger, message->epoch, message->seq) == -1)
+		err(EX_OSERR, NULL);
+	into->has_news = true;
+}
+
+/* A full disk needs the room at once, to record that the messages return. */
+static void
+remove_uncommitted(struct into *into)
+{
+	if (!into->keeps_tail)
+		(void)fsdur_truncate(into->target.fd,
+		    (off_t)into->committed_length);
+}
+
+/* Let the disk work while we write on, so that the commit waits less. */
+static void
+start_writeback(struct into *into)
+{
+	uint64_t end = into->ledger.length / WRITEBACK_SIZE * WRITEBACK_SIZE;
+
+	if (end <= into->writeback_from)
+		return;
+	(void)sync_file_range(into->target.fd, (off_t)into->writeback_from,
+	    (off_t)(end - into->writeback_from), SYNC_FILE_RANGE_WRITE);
+	into->writeback_from = end;
+}
+
+int
+into_write(struct into *into, const void *data, size_t len)
+{
+	struct ledger *ledger = &into->ledger;
+
+	if (into->status != EX_OK)
+		return -1;
+	into->has_news = true;
+	if (fsdur_pwrite_all(into->target.fd, data, len,
+	    (off_t)ledger->length) == -1) {
+		into->status = target_report(into->target.path);
+		remove_uncommitted(into);
+		return -1;
+	}
+	ledger->length += len;
+	ledger->content_crc = crc32c_extend(ledger->content_crc, data, len);
+	start_writeback(into);
+	return 0;
+}
+
+static int
+report_queue_failure(const struct into *into)
+{
+	take_failed(into->consumer, NULL);
+	return into->consumer->status;
+}
+
+/* Drop the messages that cannot come again.  Returns an exit status. */
+static int
+forget_acknowledged(struct into *into)
+{
+	const struct consumer *consumer = into->consumer;
+	struct ledger *ledger = &into->ledger;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < ledger->ranges_cnt; i++) {
+		struct ledger_range range = ledger->ranges[i];
+		enum queue_state state;
+		int unfinished = queue_expect(consumer->q, consumer->o->group,
+		    &range.first, range.last + 1, &state);
+
+		if (unfinished == -1)
+			return report_queue_failure(into);
+		if (unfinished == 1)
+			ledger->ranges[kept++] = range;
+	}
+	ledger->ranges_cnt = kept;
+	into->forget_at = mono_after(FORGET_GAP_NS);
+	if (queue_sync(consumer->q) == -1)
+		return report_queue_failure(into);
+	return EX_OK;
+}
+
+/* Returns an exit status. */
+static int
+commit_news(struct into *into)
+{
+	int status = EX_OK;
+
+	/*
+	 * Messages of qpush -S are visible before they are durable.  If a power
+	 * cut took one that is in the file, it would be pushed again as new.
+	 */
+	if (queue_push_finish(into->consumer->q) == -1)
+		return report_queue_failure(into);
+	if (mono_passed(into->forget_at) ||
+	    into->ledger.ranges_cnt > RANGES_KEPT_MAX)
+		status = forget_acknowledged(into);
+	if (status == EX_OK)
+		status = replace_record(into);
+	return status;
+}
+
+int
+into_commit(struct into *into)
+{
+	if (into->status == EX_OK && into->has_news) {
+		into->status = commit_news(into);
+		if (into->status != EX_OK)
+			remove_uncommitted(into);
+	}
+	return into->status == EX_OK ? 0 : -1;
+}
+
+int
+into_error(const struct into *into)
+{
+	return into->status;
+}
+
+/* After a failure the record stays as it is, as after a crash. */
+int
+into_close(struct into *into)
+{
+	int status;
+
+	if (into == NULL)
+		return EX_OK;
+	status = into->status;
+	if (status == EX_OK && into->has_news) {
+		remove_uncommitted(into);
+	} else if (status == EX_OK && into->consumer->status == 0) {
+		into->ledger.closed = true;
+		status = forget_acknowledged(into);
+		if (status == EX_OK)
+			status = replace_record(into);
+	}
+	free_into(into);
+	return status;
+}

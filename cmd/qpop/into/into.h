@@ -1,0 +1,38 @@
+/*
+ * into: append the output of each message to a file exactly once.
+ *
+ * The caller writes output, names its messages, commits, and only then
+ * acknowledges them.  A commit syncs the file and replaces the record beside
+ * it.  After a crash before that, the next qpop cuts the output off.  After a
+ * crash later on, into_has() tells it to acknowledge without writing.
+ *
+ * Layout:  qpop-into(5).
+ * Errors:  0, or -1 after a message to the user.  Once a write or a commit has
+ *          failed, all later ones fail, and into_error() has the exit status.
+ */
+#ifndef CMD_QPOP_INTO_INTO_H
+#define CMD_QPOP_INTO_INTO_H
+
+#include "cmd/qpop/qpop.h"
+
+/* Returns an exit status, and with EX_OK sets consumer->into. */
+int	into_open(struct consumer *consumer);
+
+/*
+ * Remove output that was not committed, and free.  Call this after the last
+ * acknowledgement.  Returns an exit status; NULL is allowed.
+ */
+int	into_close(struct into *into);
+
+/* Is the message's output in the file, at the latest after the next commit? */
+bool	into_has(const struct into *into, const struct queue_message *message);
+
+int	into_write(struct into *into, const void *data, size_t len);
+
+/* All of the message's output will have been written by the next commit. */
+void	into_add(struct into *into, const struct queue_message *message);
+
+int	into_commit(struct into *into);
+int	into_error(const struct into *into);
+
+#endif /* CMD_QPOP_INTO_INTO_H */

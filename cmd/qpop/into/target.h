@@ -1,0 +1,47 @@
+/*
+ * target: the file of --into, and the files beside it.
+ *
+ * Layout:  qpop-into(5).
+ * Errors:  functions return an exit status, and have reported a failure.
+ */
+#ifndef CMD_QPOP_INTO_TARGET_H
+#define CMD_QPOP_INTO_TARGET_H
+
+#include "ledger.h"
+
+struct target {
+	char *path;		/* A symbolic link has been followed. */
+	char *record_path, *draft_path, *cut_path;
+	int fd;			/* It is locked, and open for appending. */
+	int directory_fd;
+	mode_t mode;		/* The files beside it get these two. */
+	gid_t gid;
+};
+
+/*
+ * Lock the file, check it against its record, and undo what a crash has left.
+ * On entry the ledger names only queue and group; on success it describes the
+ * whole file.  Release both even after a failure.
+ */
+int	target_open(struct target *target, const char *path,
+	    struct ledger *ledger);
+void	target_release(struct target *target);
+
+/*
+ * Check that the file still has its name and this length, and read its time.
+ * A failure means that another program has interfered.
+ */
+int	target_check(const struct target *target, uint64_t length,
+	    uint64_t *modified_ns);
+
+/* Sync the file, and write the next record under another name. */
+int	target_draft_record(const struct target *target,
+	    const struct ledger *ledger);
+
+/* Make the draft the record.  After a failure, either of them may be it. */
+int	target_publish_record(const struct target *target);
+
+/* Report errno for this file, and return the exit status for it. */
+int	target_report(const char *path);
+
+#endif /* CMD_QPOP_INTO_TARGET_H */

@@ -1,0 +1,216 @@
+#!/usr/bin/env bats
+# qpop -k: output in the order of the queue; see qpop-output(7).
+# The tests with no-nats need the order, states or verbs of a directory.
+# shellcheck disable=SC2016,SC2154
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+load ../support/nats
+
+in_flight_is() { [ "$(qdepth -S in-flight q)" = "$1" ]; }
+
+# bats test_tags=nats
+@test "-k: the first job ends last, and is printed first, byte for byte" {
+	mkfifo gate
+	head -c 300000 /dev/urandom >noise
+	qpush q 'cat gate' 'cat noise' : 'printf a; printf "b\0" >/dev/stdout' \
+	    'printf first >gate'
+	qpop -k -P 2 q sh | cat >out
+	{ printf first; cat noise; printf 'ab\0'; } | cmp - out
+	run -1 qpop -k q sh
+}
+
+# bats test_tags=nats
+@test "-k: only the successful try is printed, and a dead letter is skipped" {
+	qpush q 3 9 1 2
+	run -123 qpop -k -x -P 3 -r 3 -B 10ms q sh -c '
+	    echo "$1 in $Q_ATTEMPT"; [ "$1" = "$Q_ATTEMPT" ]' sh
+	assert_eq "$output" $'3 in 3\n1 in 1\n2 in 2'
+	assert_match "$stderr" '^qpop: message .: exit status 1 in try 3: dead'
+	assert_eq "$(qctl dead ls q | cut -f 3)" 3
+}
+
+@test "-k: a retry does not count for -n, and -T discards what was printed" {
+	qpush q 'echo "try $Q_ATTEMPT"; [ $Q_ATTEMPT = 2 ] || exec tail -f /dev/null' \
+	    'echo two' 'echo three'
+	run -0 qpop -k -n 2 -B 0 -T 2s q sh
+	assert_eq "$output" $'try 2\ntwo'
+}
+
+@test "-k: the batches of a pipe make a valid gzip file" {
+	seq 30000 >log
+	qpush <log | qpop -k -P 4 -b 4000 - gzip >log.gz
+	zcat log.gz | cmp - log
+}
+
+# bats test_tags=no-nats
+@test "-k: a batch is consecutive, and ends before a repeated key" {
+	printf '%s\n' a:1 b:2 a:3 c:4 c:5 d:6 e:7 f:8 | qpush -K : q
+	run -0 qpop -k -b 3 q xargs
+	assert_eq "$output" $'1 2\n3 4\n5 6 7\n8'
+}
+
+# bats test_tags=no-nats
+@test "-k: keys keep the queue's order, even where a consumer has looked ahead" {
+	local form
+	for form in '-k -P 4 -x q echo' '-k -P 2 -b 5 q cat' '-k -n 7 q'; do
+		awk 'BEGIN { srand(1); for (i = 1; i <= 40; i++)
+		    print int(rand() * 5) ":" i }' | qpush -K : q
+		qpop -n 20 -l 1h q | cut -f 1 | xargs qctl nack q
+		# shellcheck disable=SC2086
+		while qpop $form; do :; done >out
+		seq 40 | cmp - out
+	done
+}
+
+# bats test_tags=no-nats
+@test "-k passes delayed messages, and the keys of other consumers" {
+	mkfifo gate
+	qpush -k held q 1 2
+	qpush -k late -D 1h q 3
+	qpush -k late q 4
+	qpush q 5 6
+	spawn qpop -k -n 1 q cat gate
+	wait_until 10 in_flight_is 1
+	run -0 qpop -k -x -P 2 q echo
+	assert_eq "$output" $'5\n6'
+	echo >gate
+	wait_status 0
+}
+
+# bats test_tags=no-nats
+@test "-k: a failed batch falls into single jobs, which keep their place" {
+	seq 6 | qpush q
+	run -123 qpop -k -P 2 -b 3 -r 2 -B 0 q sh -c 'w=$(xargs); echo "$w"
+	    case $w in *2*) exit 1; esac'
+	assert_eq "$output" $'1\n3\n4 5 6'
+}
+
+# bats test_tags=no-nats
+@test "-k: the good records of a failed batch run again, but not for ever" {
+	seq 3 | qpush q
+	run -123 qpop -k -b 3 -r 1 q sh -c 'xargs; [ $Q_COUNT = 2 ] && exit
+	    printf "1 0\n3 0\n" >&3; exit 65'
+	assert_eq "$output" '1 3'
+	qpush q 4
+	run -123 qpop -k -b 3 -r 2 -B 0 q sh -c 'echo 1 0 >&3; exit 1'
+}
+
+# bats test_tags=no-nats
+@test "-k: a new qpop waits for the commands of a dead one, and no try counts" {
+	mkfifo gate
+	seq 6 | qpush q
+	spawn qpop -k -r 1 -b 2 q sh -c 'trap "" TERM; : >begun; read _ <gate'
+	wait_until 10 test -e begun
+	kill -KILL "$spawned"
+	wait_status 137
+	spawn qpop -k -r 1 -b 2 -P 2 q xargs
+	wait_until 10 grep -q 'waiting for message 0, which' "$spawn_err"
+	echo >gate
+	wait_status 0
+	assert_file "$spawn_out" $'1 2\n3 4\n5 6'
+}
+
+# bats test_tags=no-nats
+@test "-k: failed tries outlast a reboot, and the interrupted one does not count" {
+	qpush q x
+	run -137 qpop -k -B 0 q sh -c '[ $Q_ATTEMPT = 3 ] && kill -9 $PPID; false'
+	DSUTILS_BOOT_ID=next run -0 qpop -k q printenv Q_ATTEMPT
+	assert_eq "$output" 3
+	run -0 qctl verify q
+}
+
+# bats test_tags=no-nats
+@test "-k: on a server, qpop's death counts no try" {
+	with_nats || skip 'built without libnats'
+	nats_path
+	start_single
+	qctl create "$url/q" ack-wait=1s
+	qpush "$url/q" x
+	run -137 qpop -k "$url/q" sh -c 'kill -9 $PPID'
+	run -0 qpop -k -W 30 -r 1 "$url/q" printenv Q_ATTEMPT
+	assert_eq "$output" 1
+}
+
+# bats test_tags=nats
+@test "-k: after a signal nothing follows a missing job, and its tries stay" {
+	qpush q 1 2 3
+	run -143 qpop -k -x -B 1h q sh -c 'echo "$1"
+	    case $1 in 2) exit 1 ;; 3) kill $PPID ;; esac' sh
+	assert_eq "$output" 1
+	run -0 qpop -k -x q sh -c 'echo "$1 in $Q_ATTEMPT"' sh
+	assert_eq "$(sort <<<"$output")" $'2 in 2\n3 in 1'
+}
+
+@test "-k: a message stays until its output is written" {
+	qpush q 1000000 1
+	run -74 sh -c 'qpop -k -P 2 -x q seq >/dev/full'
+	qpop -k -P 2 -x q seq | head -n 1
+	TMPDIR=missing run -73 qpop -k -x -n 2 q seq 900000
+	assert_match "$stderr" 'missing: cannot keep the output of a job'
+	run -0 qpop -k q printenv Q_ATTEMPT
+	assert_eq "$output" $'1\n1'
+}
+
+@test "-k: a second signal ends the wait for a reader that does not read" {
+	mkfifo out
+	exec 8<>out
+	qpush q 100000
+	spawn sh -c 'exec qpop -k -x q seq >out'
+	read -r _ <&8
+	signal_ends() { ! kill "$spawned" || dead "$spawned"; }
+	wait_until 10 signal_ends
+	wait_status 143
+	depth_is q 1
+}
+
+# bats test_tags=no-nats
+@test "-k: qctl cancel ends a job that runs, waits for a retry, or is done" {
+	qpush q 'exec tail -f /dev/null' false 'echo 2' 'echo 3; : >done'
+	spawn qpop -k -P 2 -B 1h q sh
+	wait_until 10 test -e 'done'
+	qctl cancel q 2
+	qctl cancel q 1 0
+	wait_status 0
+	assert_file "$spawn_out" 3
+}
+
+# bats test_tags=no-nats
+@test "-k: a retry obeys the queue's rate" {
+	qctl create q rate=5/s
+	qpush q x
+	local began
+	began=$(now_us)
+	run -123 qpop -k -r 3 -B 0 q false
+	[ $(($(now_us) - began)) -ge 400000 ]
+}
+
+# bats test_tags=no-nats
+@test "-k: the backlog is limited, but the first job can still be retried" {
+	mkfifo gate
+	seq 1010 | qpush q
+	spawn qpop -k -x -P 2 -B 0 q sh -c 'echo "$1"; echo >>ran
+	    [ "$1.$Q_ATTEMPT" != 1.1 ] || read _ <gate' sh
+	wait_until 60 lines_in 1001 ran
+	nap_ms 200
+	in_flight_is 1001
+	: >gate
+	wait_status 0
+	seq 1010 | cmp - "$spawn_out"
+}
+
+@test "-k: a long output waits on disk, not in memory" {
+	! sanitized || skip 'the sanitizer needs memory of its own'
+	qpush q 'head -c 50M /dev/zero; grep VmHWM /proc/$PPID/status >peak'
+	assert_eq "$(qpop -k q sh | wc -c)" $((50 << 20))
+	[ "$(tr -dc 0-9 <peak)" -lt 32768 ]
+}
+
+@test "-k refuses what cannot keep the order, with the reason" {
+	local option
+	for option in --worker --first=u --results=r -m; do
+		run -64 qpop -k "$option" q cat
+		assert_match "$stderr" "^qpop: -k excludes ${option%=*}, because"
+	done
+	run -64 qpop -k -l 1s q
+}
