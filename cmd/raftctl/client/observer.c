@@ -101,15 +101,22 @@ call_node(struct observer *observer)
 	}
 }
 
-/* The connection stays only if the reply is the text of INFO. */
-static redisReply *
-ask_directly(struct client *direct)
+/*
+ * False if there is no connection, or the node has closed it.  The connection
+ * stays only if *reply is the text of INFO.
+ */
+static bool
+ask_directly(struct client *direct, redisReply **reply)
 {
-	redisReply *r = client_heard(direct, link_ask(direct->link, "INFO"));
+	bool closed;
 
-	if (r == NULL || r->type != REDIS_REPLY_STRING)
+	if (direct->link == NULL)
+		return false;
+	*reply = client_heard(direct, link_ask(direct->link, "INFO"));
+	closed = *reply == NULL && direct->link->state == LINK_CLOSED;
+	if (*reply == NULL || (*reply)->type != REDIS_REPLY_STRING)
 		client_drop(direct);
-	return r;
+	return !closed;
 }
 
 static redisReply *
@@ -121,13 +128,12 @@ ask_node(struct observer *observer)
 	redisReply *r;
 
 	observer->is_down = false;
-	/* Between two looks, only the end of the connection can be read. */
-	if (direct->link != NULL && link_await(direct->link, 0))
-		client_drop(direct);
-	if (direct->link == NULL && may_call && mono_passed(observer->relayed))
+	if (ask_directly(direct, &r))
+		return r;
+	if (may_call && mono_passed(observer->relayed))
 		call_node(observer);
-	if (direct->link != NULL)
-		return ask_directly(direct);
+	if (ask_directly(direct, &r))
+		return r;
 	if (observer->is_here)
 		return NULL;
 	r = client_node(c, direct->id, ANSWER_NS, "INFO", &why);

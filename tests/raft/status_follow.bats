@@ -1,0 +1,108 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154,SC2034,SC2016	# bats sets status, output, stderr
+# raftctl status -f.  tests/unit/raftctl_event_test.c has the split votes.
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+load ../support/raft
+load ../support/terminal
+
+setup() { setup_raft; }
+
+follow() {
+	spawn raftctl -W 60 "$@" status -f
+	follower=$spawned events=$spawn_out
+}
+
+reports() {
+	watch=$follower wait_until 30 grep -E "^[0-9:]{8}\.[0-9]{3} $1" "$events"
+}
+
+@test "status -f: a pipe gets the election after the leader's death" {
+	cluster 3 -e 1s
+	wait_until 30 raftctl -q transfer n1
+	follow
+	reports '3 voters, a majority is 2, 3 answer: n. leads, 1 more may fail'
+	node_kill KILL 1
+	reports 'n1 is down$'
+	reports 'n[23] votes for n[23] in term [0-9]+$'
+	reports '.* 2 answer: n[23] leads, 0 more may fail'
+	node_kill KILL 2
+	reports 'n3 times out and asks for pre-votes'
+	reports '.* 1 answer: too few to decide anything'
+}
+
+@test "status -f: a silent node holds up no other, and is seen to return" {
+	cluster 3
+	node_kill STOP 1
+	follow
+	reports 'n1 does not answer$'
+	assert_match "$(head -n 1 "$events")" ' n[23] '
+	node_kill CONT 1
+	reports 'n1 (follows|leads)'
+}
+
+@test "status -f: it waits for a cluster, and finds a new member" {
+	raftctl init -n 1
+	follow
+	reports 'n1 is down'
+	node_start 1
+	raftctl -W 30 member add n2
+	node_start 2
+	reports 'n2 learns from n1'
+}
+
+@test "status -f: one address shows all nodes; a wrong password gives 77" {
+	local i
+	free_ports 1
+	echo right >right
+	echo wrong >wrong
+	raftctl init -n 3
+	node_start 1 -a "tcp:127.0.0.1:$port" --password-file right
+	for i in 2 3; do node_start $i; done
+	follow -C "tcp:127.0.0.1:$port" --password-file right
+	reports '.* 3 answer: n. leads'
+	node_kill KILL 3
+	reports 'n3 does not answer'
+	run -77 raftctl -C "tcp:127.0.0.1:$port" --password-file wrong status -f
+	node_kill KILL 1
+	run -69 raftctl -C "tcp:127.0.0.1:$port" -W 0 status -f
+}
+
+@test "status -f: -J prints objects, and it ends with its reader" {
+	cluster 1
+	run -0 sh -c 'raftctl status -fJ | grep -m 1 "n1 leads in"'
+	assert_eq "$(jq -c '[.event, .node, .role, .term, .leader,
+	    (now - .time_ms / 1000 | fabs < 600)]' <<<"$output")" \
+	    '["role","n1","leader",1,"n1",true]'
+	run -64 raftctl status -f --check
+}
+
+@test "status -f: kill -9 leaves no process" {
+	local child
+	cluster 1
+	follow
+	reports 'n1 leads'
+	child=$(pgrep -P "$follower")
+	kill -KILL "$follower"
+	has_ended() { ! grep -s '^State:.[^Z]' "/proc/$child/status"; }
+	wait_until 30 has_ended
+}
+
+@test "status -f: a terminal gets lanes that fit its size" {
+	cluster 3
+	terminal
+	keys 'stty rows 24 cols 80; raftctl status -f\r'
+	sees 'node -21s {35}now role +term vote commit/log'
+	sees '## leader +[0-9]+ +n. +[0-9]+/[0-9]+'
+	node_kill KILL 3
+	sees 'xx down'
+	sees '2 answer: n. leads'
+	sees '[0-9] n3 is down'
+	keys '\003'
+	sees '% '
+	keys 'stty rows 7 cols 20; raftctl status -f\r'
+	sees $'and 2 more nodes[^#]*# leader  - followe\e'
+	keys '\003'
+	sees '% '
+}
