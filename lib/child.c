@@ -17,6 +17,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -247,6 +248,20 @@ child_find(const char *name)
 	free(copy);
 	errno = errnum;
 	return path;
+}
+
+char *
+child_find_sibling(const char *name)
+{
+	char path[PATH_MAX];
+
+	if (realpath("/proc/self/exe", path) != NULL) {
+		strrchr(path, '/')[1] = '\0';
+		if (strlcat(path, name, sizeof(path)) < sizeof(path) &&
+		    executable(path) == 0)
+			return strdup(path);
+	}
+	return child_find(name);
 }
 
 int

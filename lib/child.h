@@ -51,6 +51,9 @@ pid_t	child_start(const struct child_plan *plan);
 /* The command's file by PATH, as execvp(3) looks; malloc'd.  NULL with errno. */
 char	*child_find(const char *name);
 
+/* The same for a program of dsutils, which is first sought beside our own. */
+char	*child_find_sibling(const char *name);
+
 /* EX_NOTFOUND or EX_CANNOTRUN, for the errno of a command that did not start. */
 int	child_status_of(int errnum);
 

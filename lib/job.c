@@ -245,6 +245,12 @@ job_wait_status(const struct job *job)
 
 /* --- the terminal -------------------------------------------------------- */
 
+pid_t
+job_pid(const struct job *job)
+{
+	return job->pid;
+}
+
 bool
 job_in_foreground(const struct job *job)
 {

@@ -138,6 +138,9 @@ bool	job_has_exited(const struct job *job);
 /* The status of the command once the job has ended, in the form of wait(2). */
 int	job_wait_status(const struct job *job);
 
+/* The process of the command, or 0 once it has been reaped. */
+pid_t	job_pid(const struct job *job);
+
 bool	job_in_foreground(const struct job *job);
 
 /*
