@@ -9,8 +9,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
+#include "num.h"
 #include "quote.h"
 
 #define LINE_MAX_LEN	2048
@@ -18,6 +20,7 @@
 
 static char name[ID_MAX + 2];		/* "[id]" */
 static _Atomic int level_max = LOG_LEVEL_INFO;
+static bool shows_times;
 
 void
 log_init(const char *id, enum log_level level)
@@ -27,6 +30,27 @@ log_init(const char *id, enum log_level level)
 	else
 		(void)snprintf(name, sizeof(name), "[%.*s]", ID_MAX - 2, id);
 	atomic_store(&level_max, (int)level);
+}
+
+void
+log_show_times(void)
+{
+	tzset();
+	shows_times = true;
+}
+
+/* Write "14:03:59.120 ", and return its length. */
+static size_t
+format_time(char line[LINE_MAX_LEN])
+{
+	struct timespec now;
+	struct tm local = { 0 };
+
+	(void)clock_gettime(CLOCK_REALTIME, &now);
+	(void)localtime_r(&now.tv_sec, &local);
+	return (size_t)snprintf(line, LINE_MAX_LEN, "%02d:%02d:%02d.%03d ",
+	    local.tm_hour, local.tm_min, local.tm_sec,
+	    (int)(now.tv_nsec / NUM_NS_PER_MS));
 }
 
 void
@@ -40,9 +64,10 @@ log_event(enum log_level level, const char *format, ...)
 
 	if ((int)level > atomic_load_explicit(&level_max, memory_order_relaxed))
 		return;
-	n = snprintf(line, sizeof(line), "%.64s%s %s ", getprogname(), name,
-	    words[level]);
-	len = n < 0 ? 0 : (size_t)n;
+	len = shows_times ? format_time(line) : 0;
+	n = snprintf(line + len, sizeof(line) - len, "%.64s%s %s ",
+	    getprogname(), name, words[level]);
+	len += n < 0 ? 0 : (size_t)n;
 	va_start(ap, format);
 	n = vsnprintf(line + len, sizeof(line) - len, format, ap);
 	va_end(ap);

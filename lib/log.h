@@ -19,6 +19,9 @@ enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARN, LOG_LEVEL_INFO,
  */
 void	log_init(const char *id, enum log_level level);
 
+/* Begin each line with the local time.  Call this before any thread starts. */
+void	log_show_times(void);
+
 /*
  * One event: "EVENT KEY=VALUE ...".  Control characters in the result become
  * '?'; values that come from outside go through log_quote().

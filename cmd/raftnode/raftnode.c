@@ -30,7 +30,7 @@
 
 /* Options without a letter. */
 enum { OPT_LAST = 256, OPT_PASSWORD, OPT_READY_FD, OPT_SNAPSHOT, OPT_BIND,
-    OPT_TLS_CA, OPT_TLS_CERT, OPT_TLS_KEY, OPT_USERS };
+    OPT_TIMES, OPT_TLS_CA, OPT_TLS_CERT, OPT_TLS_KEY, OPT_USERS };
 
 static const struct opt options[] = {
 	OPT_HEADING("Which node"),
@@ -72,6 +72,8 @@ static const struct opt options[] = {
 	{ 'q', "quiet", NULL, "log only warnings and errors" },
 	{ OPT_READY_FD, "ready-fd", "fd", "write a newline to this descriptor "
 	    "once ready" },
+	{ OPT_TIMES, "times", NULL, "begin each line of the log with the "
+	    "time" },
 	{ 'v', "verbose", NULL, "log everything that libraft tells" },
 	{ 0, NULL, NULL, NULL }
 };
@@ -81,7 +83,7 @@ static const struct opt_set set = {
 	.synopses = (const char *const[]){ "[-C dir] -i id [-lqv] [-a addr] "
 	    "[-b heartbeat] [-e election] [-m name] [-r reserve] [--bind addr] "
 	    "[--password-file file] [--ready-fd fd] [--snapshot-entries count] "
-	    "[--tls-ca file] [--tls-cert file] [--tls-key file] "
+	    "[--times] [--tls-ca file] [--tls-cert file] [--tls-key file] "
 	    "[--users file]",
 	    "[-C dir] -i id --last", NULL },
 	.about = "Run one node of a cluster that raftctl init has created.",
@@ -164,6 +166,10 @@ one_option(struct options *o, int ch)
 		break;
 	case OPT_SNAPSHOT:
 		o->snapshot_entries = (unsigned int)opt_number(16, 1000000);
+		break;
+	case OPT_TIMES:
+		o->times = true;
+		log_show_times();
 		break;
 	case OPT_TLS_CA:
 		o->tls.ca = optarg;
@@ -430,7 +436,9 @@ main(int argc, char *argv[])
 	open_sockets(n);
 	start_loop(n->loop);
 	serve_start(n);
-	ready_say(false, n->o.ready_fd);	/* -q is about the log */
+	if (n->o.times)
+		log_info("ready");
+	ready_say(n->o.times, n->o.ready_fd);	/* -q is about the log */
 	(void)uv_run(n->loop, UV_RUN_DEFAULT);
 
 	consensus_close(n->consensus);

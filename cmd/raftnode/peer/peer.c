@@ -3,6 +3,8 @@
  * then belongs to receive.c, for questions it becomes a connection like a client's.
  */
 
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -101,9 +103,27 @@ peer_accept(struct peers *p, int listener, bool tcp)
 	}
 }
 
+/* A node with a TCP address may be behind partsim in other ways. */
+static void
+warn_if_net_is_bypassed(const struct peers *p)
+{
+	static bool warned;
+	char control[PATH_MAX];
+
+	if (warned || p->links || p->disk->cluster.address[0] != '\0')
+		return;
+	(void)snprintf(control, sizeof(control), "%s/control", p->disk->dir);
+	if (sock_probe(control) != 1)
+		return;
+	log_warn("net_bypassed advice=\"partsim runs in this directory, but "
+	    "cannot cut this node off; start it with --links\"");
+	warned = true;
+}
+
 void
 peer_sweep(struct peers *p)
 {
+	warn_if_net_is_bypassed(p);
 	copy_sweep();
 	announce_sweep(p);
 	call_sweep(p);

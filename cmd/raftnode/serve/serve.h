@@ -200,6 +200,7 @@ struct options {
 	const char *dir;
 	uint64_t id;
 	bool links;
+	bool times;
 	int64_t election_ms, heartbeat_ms;
 	uint64_t reserve;
 	unsigned int snapshot_entries;
