@@ -19,7 +19,7 @@
 
 #define DELIM_MAX	64U		/* bytes of -K */
 
-enum { OPT_PRINT_SEQ = 256 };
+enum { OPT_PRINT_SEQ = 256, OPT_RESUME };
 
 static const struct opt options[] = {
 	OPT_HEADING("Keys, whose messages are handled in order"),
@@ -32,6 +32,8 @@ static const struct opt options[] = {
 	{ 'i', "id", "id", "store the message only once under this id" },
 	{ 'I', "id-field", "field", "take the id from this field of each "
 	    "message" },
+	{ OPT_RESUME, "resume", NULL, "skip what an earlier --resume has "
+	    "stored, and requeue dead letters" },
 
 	OPT_HEADING("Storing"),
 	{ 'D', "delay", "delay",
@@ -59,7 +61,8 @@ static const struct opt_set set = {
 	.options = options,
 	.synopses = (const char *const[]){ "[-0AJLqSvw] [-d delim] "
 	    "[-k key | -K delim | -F field[:sep]] [-i id | -I field[:sep]] "
-	    "[-D delay] [-W wait] [--print-seq] [queue [message ...]]", NULL },
+	    "[-D delay] [-W wait] [--print-seq] [--resume] "
+	    "[queue [message ...]]", NULL },
 	.about = "Append messages, or the lines of standard input, to a queue."
 	    "  In \"qpush | qpop\" the queue needs no name.",
 	.examples = {
@@ -168,6 +171,9 @@ one_option(struct options *o, int ch)
 		break;
 	case 'q':
 		o->quiet = true;
+		break;
+	case OPT_RESUME:
+		o->resume = true;
 		break;
 	case 'S':
 		o->nosync = true;
@@ -283,8 +289,12 @@ push_input(struct store *s, struct failure *f)
 static void
 tell_duplicates(const struct options *o, uint64_t duplicates, uint64_t stored)
 {
-	if (duplicates > 0 && (o->verbose || (!o->quiet &&
-	    isatty(STDERR_FILENO))))
+	if (duplicates == 0 || !reports_counts(o))
+		return;
+	if (o->resume)
+		warnx("%s: skipped %" PRIu64 " of %" PRIu64 " messages, which "
+		    "were stored before", o->path, duplicates, stored);
+	else
 		warnx("%s: %" PRIu64 " of %" PRIu64 " messages were duplicates "
 		    "and were not stored again", o->path, duplicates, stored);
 }
@@ -300,6 +310,10 @@ push_messages(struct options *o, int argc, char *argv[], struct failure *f)
 		return 0;
 	if (store_open(&s, o, f) == -1)
 		return 0;
+	if (o->resume && resume_prepare(&s, f) == -1) {
+		store_close(&s);
+		return 0;
+	}
 	o->q = s.q;
 	if (!o->quiet && argc == 0)
 		meter_start(STDIN_FILENO);
@@ -339,6 +353,8 @@ main(int argc, char *argv[])
 		argv++;
 	}
 	check_options(&o, argc);
+	if (o.resume)
+		resume_check_options(&o, argc == 0);
 	if (o.nameless)
 		nameless_meet(&set);
 

@@ -17,6 +17,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <unistd.h>
 
 #include "cmd/qpush/table/table.h"
 #include "lib/buf.h"
@@ -25,6 +26,7 @@
 #include "lib/opt.h"
 #include "lib/qcli/msgjson.h"
 #include "lib/queue/queue.h"
+#include "census.h"
 
 #define BATCH_BYTES	(UINT32_C(1) << 20)	/* of a batch, more or less */
 #define BATCHES_MAX	8		/* that gather while the disk is busy */
@@ -32,6 +34,8 @@
 struct options {
 	struct frame how;
 	bool json, atomic, nosync, quiet, verbose, print_seq;
+	bool resume;
+	bool needs_last_delimiter;	/* The producer may have been killed. */
 	const char *key;		/* -k */
 	const char *key_delim;		/* -K */
 	size_t key_delim_len;
@@ -48,7 +52,15 @@ struct options {
 static inline bool
 may_have_ids(const struct options *o)
 {
-	return o->json || o->id != NULL || o->id_field.kind != FIELD_NONE;
+	return o->json || o->resume || o->id != NULL ||
+	    o->id_field.kind != FIELD_NONE;
+}
+
+/* Is the user told how many messages were skipped or requeued? */
+static inline bool
+reports_counts(const struct options *o)
+{
+	return o->verbose || (!o->quiet && isatty(STDERR_FILENO));
 }
 
 /* Is the argument of -F or -I of this kind? */
@@ -106,6 +118,7 @@ struct maker {
 	bool lines;			/* the records are lines of a file */
 	struct msgjson json;
 	struct table table;
+	struct census census;
 	bool told_header_again;
 	uint64_t line;			/* The record at hand begins in it. */
 	struct field_value key, id;	/* of the last record */
@@ -279,6 +292,14 @@ int	nameless_make_room(struct store *s);
  * the queue, and return true.
  */
 bool	nameless_leave(struct failure *f);
+
+/* --- resume.c: --resume ---------------------------------------------- */
+
+/* Set o->needs_last_delimiter, or end the program if --resume cannot work. */
+void	resume_check_options(struct options *o, bool reads_input);
+
+/* Make sure that the queue forgets no id, and requeue its dead letters. */
+int	resume_prepare(struct store *s, struct failure *f);
 
 /* --- surprise.c: warnings -------------------------------------------- */
 

@@ -168,6 +168,10 @@ add(struct maker *m, struct queue_batch *b, const void *data, size_t len,
 	if (msg.payload_len > m->max_message)
 		return fail_record(f, m, "longer than max-message (%s)",
 		    num_format_size(m->max_message, size, sizeof(size)));
+	/* A key of -F is a part of the payload. */
+	if (m->o->resume && msg.id == NULL && census_give_id(&m->census, &msg,
+	    m->o->key_field.kind == FIELD_NONE) == -1)
+		return fail_errno(f, "ids", errno);
 	if (queue_batch_add(b, &msg) == -1)
 		return fail_errno(f, "batch", errno);
 	m->records++;
@@ -192,6 +196,9 @@ maker_add(struct maker *m, struct queue_batch *b, const void *data,
 {
 	bool empty = len == 0 || (len == 1 && *(const char *)data == '\r');
 
+	if (m->unended && m->o->needs_last_delimiter)
+		return fail_record(f, m, "no delimiter ends it, so it may have "
+		    "been cut short; --resume accepts that only from a file");
 	if (empty && m->lines && m->o->json)
 		return 0;
 	if (selects_by(m->o, FIELD_MEMBER) && m->lines && is_blank(data, len))
@@ -212,6 +219,7 @@ void
 maker_release(struct maker *m)
 {
 	msgjson_release(&m->json);
+	census_release(&m->census);
 	table_release(&m->table);
 	buf_release(&m->key.text);
 	buf_release(&m->id.text);

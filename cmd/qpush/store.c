@@ -154,7 +154,9 @@ store_push(struct store *s, struct queue_batch *b, int flags, bool first,
 	*pushed = (struct queue_pushed){ 0 };
 	if (s->o->nosync)
 		flags |= QUEUE_PUSH_NOSYNC;
-	if (s->o->json && s->o->id_field.kind == FIELD_NONE)
+	if (s->o->resume)
+		flags |= QUEUE_PUSH_RESUME;
+	else if (s->o->json && s->o->id_field.kind == FIELD_NONE)
 		flags |= QUEUE_PUSH_MOVED;
 	if (wait_ns >= 0)
 		queue_patience(s->q, mono_after(wait_ns > PATIENCE_NS ?

@@ -36,6 +36,12 @@ ops_for(const char *path)
 	return &queue_jet_ops;
 }
 
+bool
+queue_is_directory(const char *path)
+{
+	return ops_for(path) == &queue_dir_ops;
+}
+
 /* One kind has no such entry: it cannot do it. */
 static int
 refused(const char *why)

@@ -80,6 +80,9 @@ int	queue_open(struct queue **qp, const char *path, enum queue_mode mode,
 	    queue_slow slow, const void *slow_arg);
 void	queue_close(struct queue *q);		/* NULL is allowed */
 
+/* Does this name stand for a directory, and not for a queue on a server? */
+bool	queue_is_directory(const char *path);
+
 /*
  * At the deadline give up on a lock, with ETIMEDOUT, or on a server that has
  * been silent for some seconds.  The deadline is MONO_NEVER at first.
@@ -184,6 +187,7 @@ enum {
 	QUEUE_PUSH_NOSYNC = 2,		/* visible before it is durable (-S) */
 	QUEUE_PUSH_WHOLE = 4,		/* all of the batch, or nothing of it */
 	QUEUE_PUSH_MOVED = 8,		/* from a queue, perhaps from this one */
+	QUEUE_PUSH_RESUME = 16,		/* no id is given up; see below */
 };
 
 struct queue_pushed {
@@ -204,6 +208,8 @@ struct queue_pushed {
  * numbers: of the original for a duplicate.  An id is taken within the window
  * of the message it was pushed with, until that is dead, purged or removed in
  * some group; with QUEUE_PUSH_MOVED, also only until every group is done.
+ * With QUEUE_PUSH_RESUME, which is for directories, a dead letter keeps its id,
+ * and a batch that would push an id out of the window fails with EMSGSIZE.
  * After a QUEUE_PUSH_MORE the queue stays locked for other producers until the
  * last batch, an error, or queue_push_abandon(); limits are checked batch by
  * batch, and ids and max-per-key are refused there with EOPNOTSUPP.

@@ -299,13 +299,20 @@ ids_prepare(struct txn *tx, bool stream)
 	return expire(tx, keep);
 }
 
+uint64_t
+ids_count(const struct txn *tx)
+{
+	uint64_t cnt = tx->root->ids_next - tx->root->ids_first;
+
+	return lag(tx) > 0 ? cnt + recent_count(tx->recent) : cnt;
+}
+
 /* Even with a full window: a copy or a killed checkpoint loses the reserve. */
 uint64_t
 ids_to_reserve(const struct txn *tx, uint64_t more)
 {
 	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
-	uint64_t next = tx->root->ids_next +
-	    (lag(tx) > 0 ? recent_count(tx->recent) : 0);
+	uint64_t next = tx->root->ids_first + ids_count(tx);
 	uint64_t then = next + more - tx->root->ids_first;
 
 	if (next % RESERVE_STEP + more < RESERVE_STEP)
@@ -346,13 +353,15 @@ wants(struct txn *tx, const struct group *g, uint64_t seq)
 
 /* Dead in any group, the message has given its id back. */
 static int
-keeps_id(struct txn *tx, uint64_t seq, bool moved)
+keeps_id(struct txn *tx, uint64_t seq, int flags)
 {
 	uint64_t first = seq;
-	bool wanted = !moved;
+	bool wanted = (flags & QUEUE_PUSH_MOVED) == 0;
 	struct dead_row d;
 	int got;
 
+	if ((flags & QUEUE_PUSH_RESUME) != 0)
+		return 1;
 	for (size_t i = 0; i < tx->groups_cnt; i++) {
 		const struct group *g = &tx->groups[i];
 
@@ -369,7 +378,7 @@ keeps_id(struct txn *tx, uint64_t seq, bool moved)
 }
 
 int
-ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead, bool moved,
+ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead, int flags,
     uint64_t *seq, uint64_t *end)
 {
 	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
@@ -384,7 +393,7 @@ ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead, bool moved,
 		if (got == 1) {
 			*seq = m.seq;
 			return expired(tx, (uint64_t)m.stored_ns) ? 0 :
-			    keeps_id(tx, *seq, moved);
+			    keeps_id(tx, *seq, flags);
 		}
 		ahead += recent_count(tx->recent);
 	}
@@ -397,7 +406,7 @@ ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead, bool moved,
 		return 0;
 	*seq = v.w[0];
 	*end = v.w[1];
-	return keeps_id(tx, *seq, moved);
+	return keeps_id(tx, *seq, flags);
 }
 
 int

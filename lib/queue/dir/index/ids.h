@@ -18,13 +18,15 @@ int	ids_prepare(struct txn *tx, bool stream);
  * or 0 if it is not yet time for another look at the reserve.
  */
 uint64_t ids_to_reserve(const struct txn *tx, uint64_t more);
+/* After ids_prepare(): the number of ids from the oldest known one on. */
+uint64_t ids_count(const struct txn *tx);
 /*
  * 1: the id belongs to message *seq, whose batch ends at *end, so a push of it
- * is a duplicate.  ahead: the ids before it in the batch being pushed.  moved:
- * a message that every group is done with does not count.
+ * is a duplicate.  ahead: the ids before it in the batch being pushed.  flags
+ * are those of queue_push(), and say which messages have given up their ids.
  */
 int	ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead,
-	    bool moved, uint64_t *seq, uint64_t *end);
+	    int flags, uint64_t *seq, uint64_t *end);
 /* 1 if the id now belongs to a later message than seq. */
 int	ids_pushed_after(struct txn *tx, const void *id, size_t len,
 	    uint64_t seq);

@@ -3,6 +3,7 @@
 #include "dedup.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +12,7 @@
 #include "lib/queue/dir/index/view.h"
 #include "lib/queue/dir/journal/scan.h"
 #include "lib/queue/dir/txn/engine.h"
+#include "lib/queue/ops.h"
 
 struct seen {			/* ids or keys within the batch */
 	uint64_t hash;
@@ -85,6 +87,18 @@ scan_all(struct txn *tx)
 	return 0;
 }
 
+/* Fail if one more id would make the queue forget its oldest one. */
+static int
+check_window(const struct txn *tx, const struct dedup *d)
+{
+	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
+
+	if (ids_count(tx) + d->ids_cnt < window)
+		return 0;
+	return queue_fail(EMSGSIZE, "the queue remembers at most %" PRIu64
+	    " ids; raise dedup-count with qctl set", window);
+}
+
 /* 1: a duplicate, of *seq. */
 static int
 duplicate(struct txn *tx, struct dedup *d, const struct queue_message *m,
@@ -98,8 +112,8 @@ duplicate(struct txn *tx, struct dedup *d, const struct queue_message *m,
 	if (m->id == NULL || attr_now(tx->disk, ATTR_DEDUP_COUNT) == 0 ||
 	    attr_now(tx->disk, ATTR_DEDUP_NS) == 0)
 		return 0;
-	if ((got = ids_find(tx, m->id, m->id_len, d->ids_cnt,
-	    (d->flags & QUEUE_PUSH_MOVED) != 0, seq, &end)) != 0) {
+	if ((got = ids_find(tx, m->id, m->id_len, d->ids_cnt, d->flags, seq,
+	    &end)) != 0) {
 		if (got == 1 && d->end < end)
 			d->end = end;
 		return got;
@@ -111,6 +125,8 @@ duplicate(struct txn *tx, struct dedup *d, const struct queue_message *m,
 		*seq = s->n;
 		return 1;
 	}
+	if ((d->flags & QUEUE_PUSH_RESUME) != 0 && check_window(tx, d) == -1)
+		return -1;
 	s->p = m->id;
 	s->n = n;
 	s->own = d->ids_cnt++;
