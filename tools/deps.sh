@@ -34,6 +34,8 @@ packages() {
 	test	strace		strace
 	test	jq		jq
 	test	less		less
+	test	mlr		miller
+	test	parallel	parallel
 	test	socat		socat
 	test	openssl		openssl
 	test	gnuplot		gnuplot-nox
