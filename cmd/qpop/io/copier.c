@@ -1,8 +1,12 @@
 /*
  * copier: see copier.h.
  *
- * qpop sends the factory the descriptors for a new copier.  One of them is a
- * socket, on which the copier answers each request to flush with an errno.
+ * qpop sends the factory a socket for each new copier.  On that socket, a
+ * request with descriptors begins a command.  A request without any asks for a
+ * flush, and is answered with an errno.
+ *
+ * A fork costs as much as a short job, so a copier serves one command after
+ * another.  It forks only if a process of the last command can still print.
  */
 
 #include "copier.h"
@@ -16,6 +20,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "lib/exits.h"
@@ -24,18 +29,27 @@
 
 #define CHUNK_SIZE	(64U << 10)
 #define SOCKET_TYPE	(SOCK_SEQPACKET | SOCK_CLOEXEC)
+#define IDLE_MAX	16U
 
 /*
- * The descriptors of a copier, which arrive with the numbers 1 to 5.  The pipes
+ * The descriptors for one command, which arrive with low numbers.  The pipes
  * are last, because -T ends any process that has the command's stderr as 2.
  */
 enum {
 	FIRST_FILE,
-	SOCKET = FIRST_FILE + COPIER_STREAMS,
-	FIRST_PIPE,
+	FIRST_PIPE = FIRST_FILE + COPIER_STREAMS,
 	FDS_CNT = FIRST_PIPE + COPIER_STREAMS,
 };
 
+/* The state of a copier's process.  A closed descriptor is -1. */
+struct copying {
+	int socket;
+	int fds[FDS_CNT];
+	int errnum;
+};
+
+static int idle_sockets[IDLE_MAX];
+static size_t idle_cnt;
 static int factory_socket = -1;
 static pid_t factory_pid;
 
@@ -87,30 +101,68 @@ answer_flush(int sock, int errnum)
 		(void)pass_send(sock, &errnum, sizeof(errnum), NULL, 0);
 }
 
-static _Noreturn void
-run_copier(const int fds[FDS_CNT])
+static bool
+has_writers(const struct copying *copying)
 {
-	/* The socket comes first, and then the pipes. */
-	struct pollfd inputs[1 + COPIER_STREAMS];
-	const int inputs_cnt = 1 + COPIER_STREAMS;
-	int open_cnt = inputs_cnt, errnum = 0;
+	for (int i = 0; i < COPIER_STREAMS; i++)
+		if (copying->fds[FIRST_PIPE + i] != -1)
+			return true;
+	return false;
+}
 
-	for (int i = 0; i < inputs_cnt; i++)
-		inputs[i] = (struct pollfd){ fds[SOCKET + i], POLLIN, 0 };
-	while (open_cnt > 0) {
-		if (poll(inputs, inputs_cnt, -1) == -1)
+static void
+close_all(int fds[FDS_CNT])
+{
+	for (int i = 0; i < FDS_CNT; i++)
+		close_if_open(&fds[i]);
+}
+
+static void
+serve_request(struct copying *copying)
+{
+	int fds[FDS_CNT];
+	char request;
+
+	if (pass_receive(copying->socket, &request, 1, fds, FDS_CNT) == -1) {
+		close_if_open(&copying->socket);
+	} else if (fds[FIRST_FILE] == -1) {
+		(void)pass_send(copying->socket, &copying->errnum,
+		    sizeof(copying->errnum), NULL, 0);
+	} else if (has_writers(copying) && fork() == 0) {
+		close_if_open(&copying->socket);
+		close_all(fds);
+	} else {
+		close_all(copying->fds);
+		memcpy(copying->fds, fds, sizeof(fds));
+		copying->errnum = 0;
+	}
+}
+
+static _Noreturn void
+run_copier(int sock)
+{
+	struct copying copying = { sock, { -1, -1, -1, -1 }, 0 };
+	int *pipes = &copying.fds[FIRST_PIPE], *files = &copying.fds[FIRST_FILE];
+
+	while (copying.socket != -1 || has_writers(&copying)) {
+		struct pollfd inputs[1 + COPIER_STREAMS] = {
+			{ .fd = copying.socket, .events = POLLIN },
+			{ .fd = pipes[0], .events = POLLIN },
+			{ .fd = pipes[1], .events = POLLIN },
+		};
+
+		if (poll(inputs, 1 + COPIER_STREAMS, -1) == -1)
 			_exit(EX_OSERR);
-		for (int i = 0; i < COPIER_STREAMS; i++)
-			drain_pipe(fds[FIRST_PIPE + i], fds[FIRST_FILE + i],
-			    &errnum);
-		if ((inputs[0].revents & POLLIN) != 0)
-			answer_flush(fds[SOCKET], errnum);
-		for (int i = 0; i < inputs_cnt; i++) {
-			if ((inputs[i].revents & POLLHUP) != 0) {
-				inputs[i].fd = -1;
-				open_cnt--;
+		for (int i = 0; i < COPIER_STREAMS; i++) {
+			if (pipes[i] != -1)
+				drain_pipe(pipes[i], files[i], &copying.errnum);
+			if ((inputs[1 + i].revents & POLLHUP) != 0) {
+				close_if_open(&pipes[i]);
+				close_if_open(&files[i]);
 			}
 		}
+		if (inputs[0].revents != 0)
+			serve_request(&copying);
 	}
 	_exit(EX_OK);
 }
@@ -135,22 +187,22 @@ detach_from_qpop(int sock)
 static _Noreturn void
 run_factory(int sock)
 {
-	int fds[FDS_CNT];
+	int copier_socket;
 	char request;
 
 	detach_from_qpop(sock);
 	(void)signal(SIGCHLD, SIG_IGN);		/* Copiers leave no zombies. */
-	while (pass_receive(STDIN_FILENO, &request, 1, fds, FDS_CNT) == 0) {
+	while (pass_receive(STDIN_FILENO, &request, 1, &copier_socket,
+	    1) == 0) {
 		pid_t pid = fork();
 
 		if (pid == 0) {
 			(void)close(STDIN_FILENO);
-			run_copier(fds);
+			run_copier(copier_socket);
 		}
 		if (pid == -1)
-			answer_flush(fds[SOCKET], errno);
-		for (int i = 0; i < FDS_CNT; i++)
-			close_if_open(&fds[i]);
+			answer_flush(copier_socket, errno);
+		close_if_open(&copier_socket);
 	}
 	_exit(EX_OK);
 }
@@ -175,21 +227,53 @@ copier_start_factory(void)
 void
 copier_stop_factory(void)
 {
+	while (idle_cnt > 0)
+		close_if_open(&idle_sockets[--idle_cnt]);
 	close_if_open(&factory_socket);
 	if (factory_pid > 0)
 		(void)waitpid(factory_pid, NULL, 0);
 }
 
-/* Make the socket and the pipes.  The ends for the copier go into fds. */
 static int
-make_connections(struct copier *copier, int fds[FDS_CNT])
+order_from_factory(struct copier *copier)
 {
-	int ends[2];
+	char request = 0;
+	int ends[2], rc;
 
 	if (socketpair(AF_UNIX, SOCKET_TYPE, 0, ends) == -1)
 		return -1;
-	fds[SOCKET] = ends[0];
 	copier->socket = ends[1];
+	rc = pass_send(factory_socket, &request, 1, &ends[0], 1);
+	(void)close(ends[0]);
+	if (rc == -1)
+		return -1;
+	/* The first answer shows whether the fork has succeeded. */
+	return copier_flush(copier);
+}
+
+/* Send the descriptors to an idle copier, or else to a new one. */
+static int
+hand_over(struct copier *copier, const int fds[FDS_CNT])
+{
+	char request = 0;
+
+	while (idle_cnt > 0) {
+		copier->socket = idle_sockets[--idle_cnt];
+		if (pass_send(copier->socket, &request, 1, fds, FDS_CNT) == 0)
+			return 0;
+		close_if_open(&copier->socket);
+	}
+	if (order_from_factory(copier) == -1)
+		return -1;
+	return pass_send(copier->socket, &request, 1, fds, FDS_CNT);
+}
+
+/* The ends for the copier go into fds. */
+static int
+make_pipes(struct copier *copier, int fds[FDS_CNT])
+{
+	int ends[2];
+
 	for (int i = 0; i < COPIER_STREAMS; i++) {
 		if (pipe2(ends, O_CLOEXEC) == -1)
 			return -1;
@@ -202,20 +286,16 @@ make_connections(struct copier *copier, int fds[FDS_CNT])
 int
 copier_start(struct copier *copier, const int file_fds[COPIER_STREAMS])
 {
-	int fds[FDS_CNT] = { file_fds[0], file_fds[1], -1, -1, -1 };
-	char request = 0;
+	int fds[FDS_CNT] = { file_fds[0], file_fds[1], -1, -1 };
 	int rc;
 
 	*copier = COPIER_NONE;
-	rc = make_connections(copier, fds);
+	rc = make_pipes(copier, fds);
 	if (rc == 0)
-		rc = pass_send(factory_socket, &request, 1, fds, FDS_CNT);
-	for (int i = SOCKET; i < FDS_CNT; i++)
+		rc = hand_over(copier, fds);
+	for (int i = FIRST_PIPE; i < FDS_CNT; i++)
 		close_if_open(&fds[i]);
-	if (rc == -1)
-		return -1;
-	/* The first answer shows whether the fork has succeeded. */
-	return copier_flush(copier);
+	return rc;
 }
 
 int
@@ -234,6 +314,10 @@ copier_flush(const struct copier *copier)
 void
 copier_release(struct copier *copier)
 {
+	if (copier->socket != -1 && idle_cnt < IDLE_MAX) {
+		idle_sockets[idle_cnt++] = copier->socket;
+		copier->socket = -1;
+	}
 	close_if_open(&copier->socket);
 	for (int i = 0; i < COPIER_STREAMS; i++)
 		close_if_open(&copier->pipe_fds[i]);

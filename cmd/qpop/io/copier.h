@@ -34,7 +34,7 @@ int	copier_start(struct copier *copier, const int file_fds[COPIER_STREAMS]);
 /* Wait until all output so far is in the files; fail if any of it was lost. */
 int	copier_flush(const struct copier *copier);
 
-/* Close our descriptors.  The process ends by itself. */
+/* Close the pipes.  The process serves another command, or ends by itself. */
 void	copier_release(struct copier *copier);
 
 #endif /* CMD_QPOP_IO_COPIER_H */
