@@ -20,8 +20,8 @@
 #define LEAST_NS	(NUM_NS_PER_MS / 1000)	/* of what cannot be 0 */
 
 enum {
-	OPT_FIRST = 256, OPT_INTO, OPT_OK, OPT_RESULTS, OPT_STRICT_HOLD,
-	OPT_WORKER
+	OPT_DIRECT = 256, OPT_FIRST, OPT_INTO, OPT_OK, OPT_RESULTS,
+	OPT_STRICT_HOLD, OPT_WORKER
 };
 
 static const struct opt options[] = {
@@ -47,6 +47,8 @@ static const struct opt options[] = {
 	    "and writes a status for each to descriptor 3" },
 	{ OPT_RESULTS, "results", "dir", "keep the output and status of each "
 	    "command in this directory" },
+	{ OPT_DIRECT, "direct", NULL, "with --results, let commands write to "
+	    "the files instead of pipes" },
 
 	OPT_HEADING("Output in order"),
 	{ 'k', "keep-order", NULL, "print the output of each successful job "
@@ -76,6 +78,7 @@ static const struct opt options[] = {
 	{ 'o', "format", "format", "write each message in this format" },
 	{ '0', "null", NULL, "end each record with a NUL" },
 	{ 'd', "delimiter", "delim", "end each record with this byte" },
+	{ 'd', "d", "delim", NULL },
 	{ 'L', "length", NULL, "put a length of 32 bits before each record" },
 	{ 'w', "whole", NULL,
 	    "write messages as they are, with nothing between them" },
@@ -95,7 +98,7 @@ static const struct opt_set set = {
 	    "[-b batch] [--ok list] "
 	    "[-r tries] [-B backoff] [-T limit] [-g group] [-p i/n] "
 	    "[--first queue] [--into file | --results dir | --worker] "
-	    "[--strict-hold] queue command [arg ...]", NULL },
+	    "[--direct] [--strict-hold] queue command [arg ...]", NULL },
 	.about = "Take messages from a queue.  Write them to standard output, or "
 	    "run a command for each: the message is its standard input, and exit "
 	    "status 0 removes the message from the queue.  After "
@@ -248,6 +251,9 @@ one_option(struct options *o, struct given *g, int ch)
 		add_ok_statuses(o);
 		g->ok = true;
 		break;
+	case OPT_DIRECT:
+		o->direct = true;
+		break;
 	case OPT_INTO:
 		o->into = opt_output_path();
 		o->keep_order = true;
@@ -341,6 +347,8 @@ check_options(const struct options *o, const struct given *g)
 	if (o->results != NULL && (o->worker || o->batch > 1))
 		errx(EX_USAGE, "--results needs one command for each message: "
 		    "not --worker or -b");
+	if (o->direct && o->results == NULL)
+		errx(EX_USAGE, "--direct needs --results");
 	if (o->lease_ns > 0 && o->once)
 		errx(EX_USAGE, "-l and -m exclude each other");
 	if (o->json && o->format != NULL)
@@ -459,7 +467,7 @@ main(int argc, char *argv[])
 	}
 	/* A limit on the size of files is an error like a full disk. */
 	(void)signal(SIGXFSZ, SIG_IGN);
-	if (o.results != NULL && copier_start_factory() == -1)
+	if (o.results != NULL && !o.direct && copier_start_factory() == -1)
 		err(EX_OSERR, NULL);
 	choose_queue(&o, &g, argv);
 	take_open(&c, &o);

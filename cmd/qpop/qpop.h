@@ -64,6 +64,7 @@ struct options {
 	bool urgent;			/* path is one of those queues. */
 	bool strict_hold;
 	const char *results;		/* a directory, or NULL */
+	bool direct;			/* Commands get its files, not pipes. */
 	unsigned int jobs, batch;
 	bool has_tries, has_backoff;
 	uint64_t tries;

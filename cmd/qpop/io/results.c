@@ -43,6 +43,7 @@ struct results {
 	const char *path;
 	const struct queue *queue;
 	char owner[OWNER_MAX];	/* OWNER_FILE must hold this text. */
+	bool direct;
 	int fd;
 	mode_t directory_mode, file_mode;
 };
@@ -52,6 +53,10 @@ struct result {
 	char name[24];		/* The message's number, in decimal. */
 	int fds[FILES_CNT];
 	struct copier copier;
+	/* These are set for result_sync(), which must not look at results. */
+	int directory_fd, parent_fd;
+	mode_t file_mode;
+	bool superseded;	/* The files in the directory are not ours. */
 };
 
 /* --- the directory ------------------------------------------------------- */
@@ -191,14 +196,14 @@ claim_directory(struct results *results)
 
 struct results *
 results_open(const char *path, const struct queue *queue,
-    const char *group_name)
+    const char *group_name, bool direct)
 {
 	struct results *results = malloc(sizeof(*results));
 
 	if (results == NULL)
 		err(EX_OSERR, NULL);
 	*results = (struct results){ .path = path, .queue = queue, .fd = -1,
-	    .directory_mode = S_IRWXU };
+	    .direct = direct, .directory_mode = S_IRWXU };
 	(void)snprintf(results->owner, sizeof(results->owner), "%s %s\n",
 	    queue_id(queue), group_name);
 	if (claim_directory(results) == -1) {
@@ -258,24 +263,21 @@ create_files(struct result *result, int directory_fd)
 	return 0;
 }
 
+/* Put back the files that a clean-up has removed since. */
 static int
-complete_files(struct result *result, int directory_fd, const char *status)
+restore_files(struct result *result, int directory_fd)
 {
 	/* After qctl nack --force, a later try may have replaced our files. */
-	if (was_removed(result->fds[FILE_STDOUT]) &&
-	    faccessat(directory_fd, file_names[FILE_STDOUT], F_OK, 0) == 0)
-		return 0;
-	for (int i = 0; i < FILES_CNT; i++) {
+	result->superseded = was_removed(result->fds[FILE_STDOUT]) &&
+	    faccessat(directory_fd, file_names[FILE_STDOUT], F_OK, 0) == 0;
+	for (int i = 0; i < FILES_CNT && !result->superseded; i++)
 		if (was_removed(result->fds[i]) &&
 		    replace_file(result, directory_fd, i) == -1)
 			return -1;
-		if (fsdur_sync(result->fds[i]) == -1)
-			return -1;
-	}
-	if (share_write(directory_fd, STATUS_FILE, status, strlen(status),
-	    result->results->file_mode, SAME_GROUP) == -1)
-		return -1;
-	return fsdur_sync_dir(result->results->fd);
+	close_if_open(&result->parent_fd);
+	result->parent_fd = fcntl(result->results->fd, F_DUPFD_CLOEXEC, 0);
+	result->file_mode = result->results->file_mode;
+	return result->parent_fd == -1 ? -1 : 0;
 }
 
 static int
@@ -286,32 +288,25 @@ report_failure(const struct result *result, int errnum)
 }
 
 /*
- * Create the result's files or, given a status, complete them.  Start again if
+ * Open the result's directory, and create or restore its files.  Start again if
  * a clean-up removes the directory in the middle of that.
  */
 static int
-store_files(struct result *result, const char *status)
+store_files(struct result *result, int (*store)(struct result *, int))
 {
 	struct results *results = result->results;
 	int errnum = ENOENT;
 
 	for (int i = 0; i < STORE_TRIES && errnum == ENOENT; i++) {
-		int fd, rc;
-
 		if (claim_directory(results) == -1)
 			return -1;
-		fd = share_dir(results->fd, result->name,
+		close_if_open(&result->directory_fd);
+		result->directory_fd = share_dir(results->fd, result->name,
 		    results->directory_mode, SAME_GROUP);
-		if (fd == -1)
-			rc = -1;
-		else if (status == NULL)
-			rc = create_files(result, fd);
-		else
-			rc = complete_files(result, fd, status);
-		errnum = errno;
-		close_if_open(&fd);
-		if (rc == 0)
+		if (result->directory_fd != -1 &&
+		    store(result, result->directory_fd) == 0)
 			return 0;
+		errnum = errno;
 	}
 	return report_failure(result, errnum);
 }
@@ -352,12 +347,15 @@ result_open(struct results *results, const struct queue_message *message)
 	for (int i = 0; i < FILES_CNT; i++)
 		result->fds[i] = -1;
 	result->copier = COPIER_NONE;
-	if (store_files(result, NULL) == -1) {
+	result->directory_fd = -1;
+	result->parent_fd = -1;
+	if (store_files(result, create_files) == -1) {
 		result_close(result);
 		return NULL;
 	}
-	if (write_id_and_message(result, message) == -1 ||
-	    copier_start(&result->copier, result->fds) == -1) {
+	close_if_open(&result->directory_fd);
+	if (write_id_and_message(result, message) == -1 || (!results->direct &&
+	    copier_start(&result->copier, result->fds) == -1)) {
 		(void)report_failure(result, errno);
 		result_close(result);
 		return NULL;
@@ -368,14 +366,18 @@ result_open(struct results *results, const struct queue_message *message)
 /* --- the output ---------------------------------------------------------- */
 
 int
-result_stdout_pipe(const struct result *result)
+result_stdout(const struct result *result)
 {
+	if (result->results->direct)
+		return result->fds[FILE_STDOUT];
 	return result->copier.pipe_fds[FILE_STDOUT];
 }
 
 int
-result_stderr_pipe(const struct result *result)
+result_stderr(const struct result *result)
 {
+	if (result->results->direct)
+		return result->fds[FILE_STDERR];
 	return result->copier.pipe_fds[FILE_STDERR];
 }
 
@@ -385,12 +387,63 @@ result_stderr_file(const struct result *result)
 	return result->fds[FILE_STDERR];
 }
 
+/* --- completing ---------------------------------------------------------- */
+
 int
-result_commit(struct result *result, const char *status)
+result_end_output(struct result *result)
 {
-	if (copier_flush(&result->copier) == -1)
+	if (!result->results->direct && copier_flush(&result->copier) == -1)
 		return report_failure(result, errno);
-	return store_files(result, status);
+	copier_release(&result->copier);
+	return store_files(result, restore_files);
+}
+
+/* All writes begin first, so that one sync does most of the others' work. */
+static int
+sync_files(const struct result *result, int status_fd)
+{
+	for (int i = 0; i < FILES_CNT; i++)
+		(void)sync_file_range(result->fds[i], 0, 0,
+		    SYNC_FILE_RANGE_WRITE);
+	(void)sync_file_range(status_fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+	for (int i = 0; i < FILES_CNT; i++)
+		if (fsdur_sync(result->fds[i]) == -1)
+			return -1;
+	return fsdur_sync(status_fd);
+}
+
+int
+result_sync(const struct result *result, const char *status)
+{
+	char draft[SHARE_TMP_SIZE];
+	int fd, errnum = 0;
+
+	if (result->superseded)
+		return 0;
+	fd = share_create(result->directory_fd, result->file_mode, SAME_GROUP,
+	    draft);
+	if (fd == -1)
+		return errno;
+	if (fsdur_pwrite_all(fd, status, strlen(status), 0) == -1 ||
+	    sync_files(result, fd) == -1 ||
+	    fsdur_rename(result->directory_fd, draft, STATUS_FILE) == -1 ||
+	    fsdur_sync_dir(result->parent_fd) == -1) {
+		errnum = errno;
+		(void)unlinkat(result->directory_fd, draft, 0);
+	}
+	(void)close(fd);
+	return errnum;
+}
+
+int
+result_finish(struct result *result, const char *status, int errnum)
+{
+	for (int i = 0; i < STORE_TRIES && errnum == ENOENT; i++) {
+		if (store_files(result, restore_files) == -1)
+			return -1;
+		errnum = result_sync(result, status);
+	}
+	return errnum == 0 ? 0 : report_failure(result, errnum);
 }
 
 void
@@ -401,5 +454,7 @@ result_close(struct result *result)
 	copier_release(&result->copier);
 	for (int i = 0; i < FILES_CNT; i++)
 		close_if_open(&result->fds[i]);
+	close_if_open(&result->directory_fd);
+	close_if_open(&result->parent_fd);
 	free(result);
 }

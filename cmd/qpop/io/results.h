@@ -13,12 +13,14 @@
 
 #include "lib/queue/queue.h"
 
+#define RESULT_STATUS_MAX	32U
+
 struct results;		/* the directory */
 struct result;		/* one try of one message */
 
-/* copier_start_factory() must have been called. */
+/* Unless direct, copier_start_factory() must have been called. */
 struct results *results_open(const char *path, const struct queue *queue,
-	    const char *group_name);
+	    const char *group_name, bool direct);
 void	results_close(struct results *results);	/* NULL is allowed. */
 
 /* Replace the result of the message's earlier try with an incomplete one. */
@@ -26,14 +28,20 @@ struct result *result_open(struct results *results,
 	    const struct queue_message *message);
 void	result_close(struct result *result);	/* NULL is allowed. */
 
-/* The command writes to these pipes, which stay the result's. */
-int	result_stdout_pipe(const struct result *result);
-int	result_stderr_pipe(const struct result *result);
+/* The command writes to these pipes or files, which stay the result's. */
+int	result_stdout(const struct result *result);
+int	result_stderr(const struct result *result);
 
 /* The file into which the command's stderr is copied. */
 int	result_stderr_file(const struct result *result);
 
-/* Make the result complete and durable; status is one line of text. */
-int	result_commit(struct result *result, const char *status);
+/*
+ * These three steps make the result complete and durable; status is one line
+ * of text.  The second waits for the disk, and may run in any thread.  It prints
+ * nothing, and returns 0 or an errno, which the third needs.
+ */
+int	result_end_output(struct result *result);
+int	result_sync(const struct result *result, const char *status);
+int	result_finish(struct result *result, const char *status, int errnum);
 
 #endif /* CMD_QPOP_IO_RESULTS_H */

@@ -119,6 +119,8 @@ is_idle(const struct run *run)
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		if (!slot_is_idle(run->slots[i]))
 			return false;
+	if (!finisher_is_idle(run->pool.finisher))
+		return false;
 	return run->pool.order == NULL || order_is_empty(run->pool.order);
 }
 
@@ -142,6 +144,8 @@ serve_slots(struct run *run)
 {
 	bool more_output;
 
+	if (finisher_step(run->pool.finisher) == -1)
+		run->pool.error_status = EX_IOERR;
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		slot_step(run->slots[i]);
 	if (mono_passed(next_inspection(run))) {
@@ -293,6 +297,8 @@ raise_file_limit(const struct options *options)
 
 	if (options->keep_order)
 		needed += ORDER_FILES_WANTED;
+	if (options->results != NULL)
+		needed += per_slot * FINISHER_RESULTS_MAX;
 	if (getrlimit(RLIMIT_NOFILE, &files) == -1 || files.rlim_cur >= needed)
 		return;
 	files.rlim_cur = MIN(needed, files.rlim_max);
@@ -342,6 +348,9 @@ run_commands(struct run *run, struct consumer *consumer)
 		err(EX_OSERR, NULL);
 	if (options->keep_order)
 		pool->order = order_open(&run->supply.sources[0], pool->relay);
+	/* Without -P, a job finds the results of all earlier ones complete. */
+	if (pool->results != NULL && options->jobs > 1 && !options->once)
+		pool->finisher = finisher_open();
 	for (unsigned int number = 1; number <= options->jobs; number++)
 		run->slots[run->slots_cnt++] = slot_open(pool, number);
 	watch_signals(run);
@@ -357,6 +366,7 @@ run_commands(struct run *run, struct consumer *consumer)
 		slot_close(run->slots[i]);
 	report_summary(&run->supply, pool_is_halting(pool));
 	status = choose_exit_status(run);
+	finisher_close(pool->finisher);
 	order_close(pool->order);
 	relay_close(pool->relay, options->quiet || pool->signal.number != 0);
 	supply_release(&run->supply);
@@ -375,7 +385,7 @@ run_main(struct consumer *consumer)
 		return status;
 	if (options->results != NULL) {
 		run.pool.results = results_open(options->results, consumer->q,
-		    options->group_name);
+		    options->group_name, options->direct);
 		if (run.pool.results == NULL)
 			status = EX_CANTCREAT;
 	}

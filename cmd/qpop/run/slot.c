@@ -191,8 +191,8 @@ open_outputs(struct slot *slot, struct spawn_plan *plan)
 		if (slot->result == NULL)
 			return EX_IOERR;
 		slot->errlog.fd = result_stderr_file(slot->result);
-		plan->stdout_fd = result_stdout_pipe(slot->result);
-		plan->stderr_fd = result_stderr_pipe(slot->result);
+		plan->stdout_fd = result_stdout(slot->result);
+		plan->stderr_fd = result_stderr(slot->result);
 		return EX_OK;
 	}
 	plan->stderr_fd = spawn_make_log_file("stderr");
@@ -519,19 +519,38 @@ recall_from_worker(struct slot *slot)
 	}
 }
 
+/* Returns 0, or -1 if the result is incomplete. */
+static int
+complete_result(struct slot *slot, const char *status, bool succeeded)
+{
+	struct result *result = slot->result;
+
+	if (result_end_output(result) == -1)
+		return -1;
+	errlog_copy(&slot->errlog, false);
+	if (!succeeded || !finisher_accept(slot->pool->finisher, result, status,
+	    &slot->running))
+		return result_finish(result, status, result_sync(result, status));
+	slot->result = NULL;
+	slot->errlog.fd = -1;
+	slot->held_cnt = 0;
+	slot->held_bytes = 0;
+	return 0;
+}
+
 static void
-commit_result(struct slot *slot)
+commit_result(struct slot *slot, bool succeeded)
 {
 	int status = child_shell_status(job_wait_status(slot->job));
 	const char *remark = "";
-	char line[32];
+	char line[RESULT_STATUS_MAX];
 
 	if (slot->end == END_TIME_LIMIT)
 		remark = " time limit";
 	else if (slot->end != END_BY_ITSELF)
 		remark = " stopped";
 	(void)snprintf(line, sizeof(line), "%d%s\n", status, remark);
-	if (result_commit(slot->result, line) == -1) {
+	if (complete_result(slot, line, succeeded) == -1) {
 		slot->pool->error_status = EX_IOERR;
 		slot->end = END_OUTPUT_LOST;
 	}
@@ -555,7 +574,7 @@ on_job_ended(struct slot *slot)
 	if (slot->worker != NULL)
 		recall_from_worker(slot);
 	if (slot->result != NULL)
-		commit_result(slot);
+		commit_result(slot, succeeded);
 	if (slot->place != NULL &&
 	    place_end_output(slot->place, succeeded) == -1)
 		slot->end = END_OUTPUT_LOST;

@@ -11,6 +11,7 @@
 
 #include "cmd/qpop/io/relay.h"
 #include "cmd/qpop/io/results.h"
+#include "finisher.h"
 #include "health.h"
 #include "order.h"
 #include "spawn.h"
@@ -23,6 +24,7 @@ struct pool {
 	struct spawner *spawner;
 	struct relay *relay;
 	struct results *results;	/* It is NULL without --results. */
+	struct finisher *finisher;	/* It serves --results with -P. */
 	struct order *order;		/* It is NULL without -k. */
 	struct health health;
 	bool told_no_terminal;	/* The user knows that a command wants one. */

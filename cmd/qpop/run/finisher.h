@@ -1,0 +1,39 @@
+/*
+ * finisher: threads that make results durable while the next jobs run.
+ *
+ * A result needs several syncs, which take longer than a short job.  The kernel
+ * lets syncs that run at the same time share commits and flushes of the disk.
+ */
+#ifndef CMD_QPOP_RUN_FINISHER_H
+#define CMD_QPOP_RUN_FINISHER_H
+
+#include "cmd/qpop/io/results.h"
+#include "source.h"
+
+#define FINISHER_RESULTS_MAX	8U
+
+struct finisher;
+
+/* Failures end the program. */
+struct finisher *finisher_open(void);
+
+/* The finisher must be idle.  NULL is allowed, here and below. */
+void	finisher_close(struct finisher *finisher);
+
+/*
+ * After result_end_output(), take over the result of a successful job and the
+ * list of its one message.
+ * Returns false if the caller must complete the result itself.
+ */
+bool	finisher_accept(struct finisher *finisher, struct result *result,
+	    const char *status, struct deliveries *message);
+
+/*
+ * Acknowledge the messages whose results are durable by now.  Returns -1 if a
+ * result has failed; its message returns to the queue.
+ */
+int	finisher_step(struct finisher *finisher);
+
+bool	finisher_is_idle(const struct finisher *finisher);
+
+#endif /* CMD_QPOP_RUN_FINISHER_H */
