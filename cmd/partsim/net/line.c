@@ -35,6 +35,15 @@ pending(const struct net *n)
 	return sum;
 }
 
+static bool
+makes_faults(enum netctl_verb verb)
+{
+	const struct netctl_row *row = &netctl_table[verb];
+
+	return row->links.begins != 0 || row->nodes.begins != 0 ||
+	    verb == NETCTL_RESTART || verb == NETCTL_CHAOS;
+}
+
 static void
 obey(struct net *n, const struct netctl *c, struct source *s,
     struct answer *a)
@@ -92,15 +101,9 @@ obey(struct net *n, const struct netctl *c, struct source *s,
 		if (s != NULL)
 			s->quits = c->verb == NETCTL_QUIT;
 	}
-}
-
-static bool
-makes_faults(enum netctl_verb verb)
-{
-	const struct netctl_row *row = &netctl_table[verb];
-
-	return row->links.begins != 0 || row->nodes.begins != 0 ||
-	    verb == NETCTL_RESTART || verb == NETCTL_CHAOS;
+	/* A script may ignore the reply; the log must still show the gap. */
+	if (a->status != 0 && s != NULL && s->fd != -1 && makes_faults(c->verb))
+		log_note(n, "failed", "failed: %s: %s", c->rest, a->err);
 }
 
 /* 1 obeyed, 0 the line asks for nothing, -1 failed, and a says why. */
@@ -117,10 +120,6 @@ obey_line(struct net *n, const char *line, struct source *s,
 		a->status = EX_USAGE;
 	else if (r == 1)
 		obey(n, c, s, a);
-	/* A script may ignore the reply; the log must still show the gap. */
-	if (r == 1 && a->status != 0 && s != NULL && s->fd != -1 &&
-	    makes_faults(c->verb))
-		log_note(n, "failed", "failed: %s: %s", c->rest, a->err);
 	free(c);
 	return a->status != 0 ? -1 : r;
 }
