@@ -12,6 +12,7 @@
 #include "cmd/raftctl/cluster/verbs.h"
 #include "cmd/raftctl/data/data.h"
 #include "cmd/raftctl/lease/lock.h"
+#include "cmd/raftctl/run/run.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/opt.h"
@@ -19,6 +20,8 @@
 
 #define WAIT_NS		(5 * NUM_NS_PER_S)
 #define SURE_NS		(10 * NUM_NS_PER_S)
+#define ELECTION_MIN_NS	(10 * NUM_NS_PER_MS)
+#define ELECTION_MAX_NS	(60 * NUM_NS_PER_S)
 #define STATUS_MAX	255
 
 /* Options without a letter. */
@@ -82,6 +85,8 @@ static const struct opt options[] = {
 	OPT_HEADING("Administration"),
 	{ OPT_CHECK, "check", NULL, "exit with 1 if a node is missing or "
 	    "unwell, or no further one may fail" },
+	{ 'e', "election", "election", "give the nodes this election timeout "
+	    "(300ms)" },
 	{ OPT_PLAIN, "plain", NULL, "write no key, for nodes of release 0.1" },
 	{ OPT_LOST, "lost", "node,...", "take these voters for lost for ever" },
 	{ 'y', "yes", NULL, "carry out the recovery" },
@@ -110,6 +115,9 @@ static const struct opt_meaning meanings[] = {
 	{ "elect", 'W', "wait this long to be elected (5s)" },
 	{ "tail", 'l', "print the number of each record too" },
 	{ "tail", 'r', "start at this record" },
+	{ "run", 'C', "keep the cluster in this directory, or run it again" },
+	{ "run", 'n', "create this many nodes (3)" },
+	{ "run", 'W', "wait this long for a leader (1m and 10 elections)" },
 	{ "init", 'C', "create the cluster in this directory" },
 	{ "init", 'n', "create this many nodes" },
 	{ "recover", 'C', "use the cluster in this directory" },
@@ -164,6 +172,11 @@ static const struct verb {
 	    { "status [-J | --metrics] [--check]", "status -f [-J]" } },
 	{ "wait", "Wait until the cluster answers.", ctl_wait, true,
 	    { "wait" } },
+	{ "leader", "Print the leader that a majority confirms.", ctl_leader,
+	    true, { "leader" } },
+	{ "run", "Run a command, or a shell, with a cluster to try and break.",
+	    ctl_run, false,
+	    { "run [-e election] [-n nodes] [-W wait] [command ...]" } },
 	{ "init", "Write the directories of a new cluster.", ctl_init, false,
 	    { "init [--plain] -n voters", "init [--plain] nK=tcp:HOST:PORT ..." } },
 	{ "member", "List or change the members.", ctl_member, true,
@@ -222,6 +235,8 @@ use_verb(const struct verb *v)
 		set.page = "raftctl-lock(1)";
 	else if (v->fn == ctl_status)
 		set.page = "raftctl-status(1)";
+	else if (v->fn == ctl_run)
+		set.page = "raftctl-run(1)";
 	else if (v->fn == ctl_init || v->fn == ctl_member ||
 	    v->fn == ctl_transfer || v->fn == ctl_snapshot ||
 	    v->fn == ctl_recover)
@@ -262,6 +277,11 @@ verb_option(struct options *opt, int ch)
 		break;
 	case 'a':
 		opt->absent = true;
+		break;
+	case 'e':
+		opt->election_ns = opt_duration(ELECTION_MIN_NS);
+		if (opt->election_ns > ELECTION_MAX_NS)
+			opt_refuse("at most 1m");
 		break;
 	case 'E':
 		opt->busy_status = (int)opt_number(0, STATUS_MAX);
@@ -470,12 +490,15 @@ main(int argc, char *argv[])
 	if (verb == NULL)
 		ctl_usage("name a verb, as in: raftctl -C cluster status");
 	if (verb->fn != ctl_put && verb->fn != ctl_cas && verb->fn != ctl_del) {
-		if (!opt.quiet)
+		if (!opt.quiet && verb->fn != ctl_run)
 			opt_hint(&set, argv + optind);
 	} else if (argv[optind - 1] == last_arg ||
 	    strcmp(argv[optind - 1], "--") != 0) {
 		check_operands(argv + optind);
 	}
+	/* RAFT_DIR may name a cluster that is in real use. */
+	if (opt.dir == NULL && verb->fn == ctl_run)
+		return ctl_run(NULL, &opt, argc - optind, argv + optind);
 	if (opt.dir == NULL)
 		opt.dir = getenv("RAFT_DIR");
 	if (opt.dir == NULL || opt.dir[0] == '\0')

@@ -22,6 +22,7 @@ struct options {
 	/* options of verbs */
 	const char *fence, *old_value, *value, *lost;
 	int64_t ttl_ns;		/* 0: none */
+	int64_t election_ns;	/* 0: the default */
 	uint64_t rev, count;
 	int busy_status;
 	bool has_rev, absent, follow, longer, json, yes, hold, metrics, plain;

@@ -5,6 +5,7 @@
 #include "cmd/raftctl/base/options.h"
 
 verb_fn	ctl_status, ctl_wait, ctl_member, ctl_transfer, ctl_snapshot;
+verb_fn	ctl_leader;
 verb_fn	ctl_init, ctl_recover;		/* on directories alone: no client */
 
 void	member_check(struct client *c, uint64_t id);	/* exit if it is none */

@@ -1,0 +1,72 @@
+/*
+ * leader: print the leader that a majority confirms.
+ *
+ * A node's own opinion may be stale.  But a linear read is answered only after
+ * a majority has confirmed the leader.  So an opinion counts if the same node
+ * holds it, for the same term, before and after such a read.
+ */
+
+#include <err.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/client/client.h"
+#include "lib/exits.h"
+#include "verbs.h"
+
+#define NAME_LEN	32
+#define TRIES_MIN	3	/* A read may outlast -W, and still succeed. */
+
+struct opinion {
+	size_t door;		/* The node that was asked. */
+	uint64_t term;
+	char leader[NAME_LEN];	/* "" if the node knows none. */
+};
+
+static struct opinion
+ask_opinion(struct client *c)
+{
+	struct words request = { 0 };
+	struct opinion opinion = { 0 };
+	redisReply *info;
+
+	words_add(&request, "INFO");
+	info = client_read(c, &request);
+	reply_expect(info, REDIS_REPLY_STRING, 0);
+	opinion.door = client_door(c);
+	opinion.term = info_number(info->str, "term");
+	(void)info_field(info->str, "leader", opinion.leader, NAME_LEN);
+	freeReplyObject(info);
+	return opinion;
+}
+
+static bool
+is_unchanged(const struct opinion *before, const struct opinion *after)
+{
+	return before->door == after->door && before->term == after->term &&
+	    strcmp(before->leader, after->leader) == 0;
+}
+
+int
+ctl_leader(struct client *c, const struct options *opt, int argc, char *argv[])
+{
+	struct mono deadline = mono_after(opt->wait_ns);
+	struct opinion before, after;
+
+	ctl_check_operands(argc, argv, 0, 0);
+	client_set_linear(c);
+	after = ask_opinion(c);
+	for (int tries = 0; tries < TRIES_MIN || !mono_passed(deadline);
+	    tries++) {
+		before = after;
+		(void)client_number(c, "REVISION", 0);
+		after = ask_opinion(c);
+		if (after.leader[0] != '\0' && is_unchanged(&before, &after)) {
+			puts(after.leader);
+			ctl_flush();
+			return EX_OK;
+		}
+	}
+	errx(EX_UNAVAILABLE, "the leader keeps changing; see raftctl status");
+}

@@ -1,0 +1,105 @@
+/*
+ * cleaner: a process in a session of its own, which waits for the end of
+ * raftctl.  If raftctl was killed, the cleaner kills the command with all that
+ * it started.  Then it removes a temporary directory.  The net needs no help:
+ * partsim gets SIGTERM from the kernel, and ends the nodes.
+ */
+
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#include <err.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include "cmd/raftctl/base/signals.h"
+#include "lib/child.h"
+#include "lib/exits.h"
+#include "inside.h"
+
+#define MARK_FD_MIN	10	/* Scripts redirect the lower descriptors. */
+#define KILL_ROUNDS	250
+#define COMMAND_ENDED	((pid_t)-1)
+
+static pid_t cleaner;
+static int lifeline;	/* It carries the command's pid, then COMMAND_ENDED. */
+static int mark;	/* The processes of the command inherit this file. */
+
+static void
+kill_command(pid_t command)
+{
+	struct child_tree tree = { .command = command, .group = command,
+	    .mark = mark };
+
+	for (int round = 0; round < KILL_ROUNDS; round++) {
+		if (!child_tree_signal(&tree, SIGKILL))
+			break;
+		tree.command = 0;	/* Another process may get its pid. */
+		ctl_nap();
+	}
+	child_tree_release(&tree);
+}
+
+static _Noreturn void
+clean_up_later(int sock, const struct home *home)
+{
+	pid_t command = 0, received;
+
+	(void)setsid();
+	(void)prctl(PR_SET_NAME, "raft-cleaner");
+	(void)signal(SIGTERM, SIG_IGN);
+	while (command != COMMAND_ENDED &&
+	    read(sock, &received, sizeof(received)) == sizeof(received))
+		command = received;
+	if (command != COMMAND_ENDED)
+		kill_command(command);
+	if (home->is_temporary)
+		home_remove(home);
+	_exit(EX_OK);
+}
+
+void
+cleaner_start(const struct home *home)
+{
+	int file = memfd_create("raftctl-run", MFD_CLOEXEC);
+	int ends[2];
+
+	if (file == -1)
+		err(EX_OSERR, "memfd_create");
+	mark = fcntl(file, F_DUPFD_CLOEXEC, MARK_FD_MIN);
+	if (mark == -1 ||
+	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == -1)
+		err(EX_OSERR, NULL);
+	(void)close(file);
+	cleaner = fork();
+	if (cleaner == -1)
+		err(EX_OSERR, "fork");
+	if (cleaner == 0) {
+		(void)close(ends[0]);
+		clean_up_later(ends[1], home);
+	}
+	(void)close(ends[1]);
+	lifeline = ends[0];
+}
+
+void
+cleaner_mark_children(void)
+{
+	(void)fcntl(mark, F_SETFD, 0);
+}
+
+void
+cleaner_watch_command(pid_t command)
+{
+	(void)send(lifeline, &command, sizeof(command), MSG_NOSIGNAL);
+}
+
+void
+cleaner_finish(void)
+{
+	cleaner_watch_command(COMMAND_ENDED);
+	(void)waitpid(cleaner, NULL, 0);
+}

@@ -1,0 +1,124 @@
+/* run: see run.h. */
+
+#include "run.h"
+
+#include <sys/wait.h>
+
+#include <err.h>
+#include <paths.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "lib/exits.h"
+#include "lib/job.h"
+#include "lib/num.h"
+#include "lib/raft/cluster.h"
+#include "inside.h"
+
+#define GRACE_NS	(5 * NUM_NS_PER_S)
+
+/* Returns the signal that has asked us to end, or 0. */
+static int
+wait_for_job(struct job *job, int signals_fd)
+{
+	struct pollfd signals = { .fd = signals_fd, .events = POLLIN };
+	struct job_signal received;
+	int caught = 0;
+
+	while (job_step(job) != JOB_ENDED) {
+		(void)poll(&signals, 1, mono_left_ms(job_deadline(job)));
+		while (job_signals_next(&received)) {
+			/* The command decides what a key means. */
+			if (received.from_terminal && job_in_foreground(job))
+				continue;
+			caught = received.number;
+			job_stop(job, &received);
+		}
+		if (job_wants_terminal(job))
+			warnx("the command has " CHILD_NO_TERMINAL);
+	}
+	return caught;
+}
+
+/* Returns the command's status; *caught is the signal to die of, or 0. */
+static int
+run_command(char *const argv[], int *caught)
+{
+	struct job_plan plan = {
+		.command = { .argv = argv, .foreground = child_foreground() },
+		.scope = JOB_ADOPTED_TREE,
+		.grace_ns = GRACE_NS,
+	};
+	int signals_fd = job_signals_open(NULL);
+	struct job *job;
+	int status;
+
+	if (signals_fd == -1)
+		err(EX_OSERR, "signalfd");
+	cleaner_mark_children();
+	status = job_start(&job, &plan);
+	if (status != EX_OK)
+		err(status, "%s", argv[0]);
+	cleaner_watch_command(job_pid(job));
+	*caught = wait_for_job(job, signals_fd);
+
+	/* Clients in the background can still give their locks back. */
+	cleaner_watch_command(0);
+	job_stop(job, NULL);
+	(void)wait_for_job(job, signals_fd);
+	status = job_wait_status(job);
+	job_close(job);
+	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGINT)
+		*caught = SIGINT;
+	return child_shell_status(status);
+}
+
+static int
+run_shell(const struct home *home, bool quiet, int *caught)
+{
+	static char default_shell[] = _PATH_BSHELL;
+	char *argv[] = { getenv("SHELL"), NULL };
+
+	if (argv[0] == NULL || argv[0][0] == '\0')
+		argv[0] = default_shell;
+	if (!quiet && isatty(STDIN_FILENO))
+		warnx("a cluster runs in %s until you exit this shell",
+		    home->dir);
+	return run_command(argv, caught);
+}
+
+static void
+end_cluster(void)
+{
+	nodes_stop();
+	cleaner_finish();
+}
+
+int
+ctl_run(struct client *c, const struct options *opt, int argc, char *argv[])
+{
+	static struct home home;
+	int status, caught;
+
+	(void)c;
+	if (opt->count > CLUSTER_NODES_MAX)
+		errx(EX_USAGE, "a cluster has at most %d nodes",
+		    CLUSTER_NODES_MAX);
+	(void)signal(SIGCHLD, SIG_DFL);
+	home_open(&home, opt->dir);
+	cleaner_start(&home);
+	if (atexit(end_cluster) != 0 || setenv("RAFT_DIR", home.dir, 1) == -1 ||
+	    setenv("PARTSIM_NET", home.dir, 1) == -1)
+		err(EX_OSERR, NULL);
+	nodes_start(&home, opt);
+	if (argc > 0)
+		status = run_command(argv, &caught);
+	else
+		status = run_shell(&home, opt->quiet, &caught);
+	if (caught != 0) {
+		end_cluster();
+		exit_by_signal(caught);
+	}
+	return status;
+}

@@ -1,0 +1,19 @@
+/*
+ * run: a cluster behind partsim(1), for the time of one command; see
+ * raftctl-run(1).
+ *
+ * run.c      the steps in their order, and the command
+ * home.c     the cluster's directory
+ * nodes.c    the net and the nodes, by way of partsim and raftnode
+ * cleaner.c  a process that cleans up, even after kill -9
+ *
+ * Errors:  all functions of this folder end the program with a message.
+ */
+#ifndef CMD_RAFTCTL_RUN_RUN_H
+#define CMD_RAFTCTL_RUN_RUN_H
+
+#include "cmd/raftctl/base/options.h"
+
+verb_fn	ctl_run;	/* It needs no client, and opt->dir may be NULL. */
+
+#endif /* CMD_RAFTCTL_RUN_RUN_H */
