@@ -310,8 +310,9 @@ check_order(const struct options *o)
 		errx(EX_USAGE, "--into needs a named queue, because the next "
 		    "run must find it: qpush --resume jobs | qpop --into file "
 		    "jobs");
-	if (o->into != NULL && o->command == NULL)
-		errx(EX_USAGE, "--into needs a command");
+	if (o->into != NULL && !queue_is_directory(o->path))
+		errx(EX_USAGE, "--into needs a queue in a directory, because a "
+		    "server may lose an acknowledgement; use -k");
 }
 
 static void

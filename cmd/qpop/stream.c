@@ -25,6 +25,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/qpop/into/append.h"
 #include "lib/array.h"
 #include "lib/exits.h"
 #include "lib/num.h"
@@ -441,7 +442,10 @@ stream_main(struct consumer *c)
 	} else {
 		s.watch = watch_reader();
 	}
-	loop(&s);
+	if (c->into != NULL)
+		append_messages(c, &s.form, &caught);
+	else
+		loop(&s);
 	if (s.sync_at.ns != INT64_MAX)
 		sync_acks(&s);
 	if (s.watch != -1)

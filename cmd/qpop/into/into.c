@@ -74,11 +74,6 @@ into_open(struct consumer *consumer)
 	struct into *into;
 	int status;
 
-	if (!queue_needs_sync(consumer->q)) {
-		warnx("--into needs a queue in a directory, because a server "
-		    "may lose an acknowledgement; use -k");
-		return EX_USAGE;
-	}
 	into = calloc(1, sizeof(*into));
 	if (into == NULL)
 		err(EX_OSERR, NULL);
