@@ -46,6 +46,7 @@ replay() {
 @test "examples: qctl-dead(1)" { replay man/qctl-dead.1; }
 @test "examples: qctl-group(1)" { replay man/qctl-group.1; }
 @test "examples: qpop-jobs(7)" { replay man/qpop-jobs.7; }
+@test "examples: qpop-output(7)" { replay man/qpop-output.7; }
 @test "examples: qpop-xargs(7)" { replay man/qpop-xargs.7; }
 @test "examples: qctl-move(1)" { replay man/qctl-move.1; }
 @test "examples: qpop-worker(1)" { replay man/qpop-worker.1; }
