@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# queue_output.sh: qpop -k and --into beside GNU parallel, and --into and
+# --results beside release 0.3.0.  JOBS and N are the numbers of jobs and of
+# lines, BYTES is the output of one long job, and OLD_BIN has that release.
+
+set -euo pipefail
+# shellcheck source=tests/bench/bench.bash
+. "$(dirname "$0")/bench.bash"
+bench 'qpush qpop qctl qdepth' parallel
+# shellcheck source=tests/bench/queue_common.bash
+. "$root/tests/bench/queue_common.bash"
+export TMPDIR=$work PARALLEL_HOME=$work
+job_count=${JOBS:-$(full 2000 200)} line_count=${N:-$(full 1000000 200000)}
+bytes=${BYTES:-$(full 1000000000 100000000)}
+peer_version parallel "$(version_of parallel --version)"
+seq "$job_count" >numbers
+lines "$line_count" >input
+
+# Time a command line that copies the numbers to "got", one echo for each.
+echo_jobs() {
+	rm -rf q got* joblog
+	rate "$job_count" sh -c "$1" <numbers
+	cmp got numbers
+}
+
+ordered() { echo_jobs 'qpush | qpop -k -P 2 -x - echo >got'; }
+ordered_peer() { echo_jobs 'parallel -k -j 2 echo >got'; }
+resumable() { echo_jobs 'qpush --resume q | qpop -P 2 -x --into got q echo'; }
+resumable_peer() { echo_jobs 'parallel -k -j 2 --joblog joblog echo >got'; }
+
+about "$job_count jobs of one echo each run two at a time; qpush is included."
+heading 'jobs a second, with output in order'
+versus '-k, beside parallel -k' '>= 3' ordered ordered_peer
+versus '--into, beside parallel -k --joblog' '>= 2.5' resumable resumable_peer
+
+memory_for() {	# file argument ...
+	filled "$1"
+	rm -f got*
+	memory qpop "${@:2}"
+	rm -f got*
+}
+
+echo "$bytes" >size
+long_job='-x q head /dev/zero -c'
+about "The long job prints $bytes bytes."
+heading 'memory of qpop, MiB'
+figure '-k, one long job' '<= 32' "memory_for size -k $long_job"
+figure '--into, one long job' '<= 32' "memory_for size --into got $long_job"
+figure '--into, short jobs' '<= 32' 'memory_for numbers --into got -P 2 q cat'
+figure '--into, a stream' '<= 32' 'memory_for input --into got q'
+
+old=${OLD_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" 1f7ee995 qpop)} ||
+	exit 0
+
+stream_to_file() {
+	filled input
+	rm -f got*
+	sync -f .
+	rate "$line_count" sh -c "$1"
+	cmp got input
+}
+
+# Old results stay, because ext4 is slow to reuse inodes that were just freed.
+keep_results() {	# qpop option ...
+	local directory
+	directory=$(mktemp -d)
+	filled numbers
+	sync -f .
+	rate "$job_count" "$@" -a -x --results "$directory" q echo
+	cat "$directory"/*/stdout | sort -n | cmp - numbers
+}
+
+stream() { stream_to_file 'qpop --into got q'; }
+old_stream() { stream_to_file "'$old/qpop' -a q >got"; }
+old_results() { keep_results "$old/qpop" "$@"; }
+
+about 'The peer is release 0.3.0.  Lines have 100 bytes; a job is one echo.'
+heading 'messages a second'
+versus '--into, a stream, beside qpop -a >file' '>= 0.7' stream old_stream
+versus '--results, two jobs at a time' '>= 2' \
+    'keep_results qpop -P 2' 'old_results -P 2'
+versus '--results, one job at a time' - 'keep_results qpop' old_results
