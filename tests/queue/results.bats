@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# qpop --results with --direct and with -P; see qpop-output(7).
+# qpop --results with --direct and with -P; see qpop-jobs(7).
 # shellcheck disable=SC2016,SC2154
 
 bats_require_minimum_version 1.8.0
