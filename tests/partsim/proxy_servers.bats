@@ -38,10 +38,10 @@ start_server() {
 	wait_until 30 all_stopped
 	assert_eq "$(partsim restart all)" 'ok processes=2 servers=1'
 	wait_until 30 has_pids 4
-	status_has '^node n1 pid=[0-9]* processes=2 servers=1 paused=no$'
+	status_has '^node n1 pid=[0-9]* paused=no processes=2 servers=1$'
 	assert_eq "$(partsim kill n1)" 'ok processes=2'
 	flock -n lock true
-	status_has 'processes=0 servers=1 paused=no ended=yes$'
+	status_has 'ended=yes processes=0 servers=1$'
 	run -69 partsim kill n1
 	assert_eq "$(partsim restart n1)" 'ok processes=0 servers=1'
 	wait_until 30 has_pids 6
@@ -84,5 +84,5 @@ start_server() {
 	partsim chaos 200ms faults kill min 10ms max 20ms
 	partsim wait idle
 	grep 'restart n1 .* by chaos' log
-	status_has 'processes=1 servers=1 paused=no$'
+	status_has 'processes=1 servers=1$'
 }

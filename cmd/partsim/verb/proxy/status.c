@@ -64,10 +64,11 @@ proxy_describe_nodes(struct net *n, struct fields *line)
 
 			fields_begin_about(line, "node", node->name);
 			fields_add_number(line, "pid", process->pid);
-			servers_describe(n, node, line);
 			fields_add_truth(line, "paused",
 			    lives && process->paused);
 			fields_add_flag(line, "ended", !lives);
+			if (node->servers_cnt > 0)
+				servers_describe(n, node, line);
 			fields_end(line);
 		}
 	}
