@@ -70,8 +70,13 @@ show_pipe() {
 	echo "# stored, synced and delivered in $(seconds_since "$begin")"
 	show 'cksum <names'
 
-	say 'The same pipe runs a command for each line, four at a time:'
-	show 'ls man/q*.1 | qpush | qpop -P 4 -x - wc -w'
+	say 'The same pipe runs four commands at a time; -k keeps their order:'
+	mkdir pages
+	show 'ls man/q*.1 | qpush | qpop -k -P 4 -e - cp -v {} pages/{/.}.mdoc'
+	say 'Batches of 5,000 lines are compressed in parallel, into one file:'
+	show 'qpush <names | qpop -k -P 4 -b 5000 - gzip >names.gz'
+	show 'zcat names.gz | cksum'
+	zcat names.gz | cmp - names
 }
 
 write_jobs() {
