@@ -88,6 +88,36 @@ has_lines() { [ "$(wc -l <"$2")" -ge "$1" ]; }
 	assert_eq "$output" b
 }
 
+# Parallel's {/} and {.} are Perl expressions that stop at a newline.  So the
+# names have newlines only in their last part.
+random_names() {
+	perl -e 'srand shift;
+	    my @bits = (qw(a b . . .. - -- * $x; \\ {} {.} ä "), " ", "\t", "\x27");
+	    sub part { join "", map { $_[rand @_] } 0 .. rand 4 }
+	    for (1 .. shift) {
+		print "/" if rand() < .2;
+		print part(@bits), "/" x (1 + rand 1.2) for 1 .. rand 3;
+		print part(@bits, "\n", "\n") if rand() < .9;
+		print "\0";
+	    }' "$@"
+}
+
+@test "expand: -k and -e print what GNU parallel prints" {
+	local words=('<%s>' {} {.} {/} {//} 'x {/.}.y')
+	export PARALLEL_HOME=$PWD
+	random_names "${SEED:-1}" "${NAMES:-100}" >names
+	parallel -0 -q -k -j 4 printf "${words[@]}" {#} <names >theirs
+	qpush -0 <names | qpop -k -P 4 -e - printf "${words[@]}" {#} >ours
+	diff theirs ours
+	[ "$(wc -c <ours)" -gt "$(wc -c <names)" ]
+
+	words=('<%s>' {} + 'x{/.}.y')
+	parallel -0 -q -k -j 1 -X -n 10 printf "${words[@]}" <names >theirs
+	qpush -0 q <names
+	qpop -k -P 4 -b 10 -e q printf "${words[@]}" >ours
+	diff theirs ours
+}
+
 @test "expand: a command in a pipe can read the terminal" {
 	touch file
 	terminal
