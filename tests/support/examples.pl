@@ -26,6 +26,9 @@
 #	.\" ports: 23		from here on, 127.0.0.1:2379 is another port
 #				that ends in 79 and is free
 #
+# "$ raftctl run" without a command opens a shell, in which the next lines are
+# typed, up to "$ exit".
+#
 # $EXAMPLES_VARY is such a REGEX for the whole page.
 # README.md has its sessions between <!-- session: begin --> and end.
 #
@@ -174,20 +177,39 @@ sub save {
 	close $out or die "$file: $!\n";
 }
 
-my $script = "set -m; cd '$dir/here' || exit\n";	# jobs, as on a terminal
-for my $i (0 .. $#steps) {
-	my $s = $steps[$i];
-	my $text = $s->{text} // $s->{command} // $s->{until};
-	save("$dir/log/$i", moved($text, %ports));
-	my $do = "eval \"\$(cat '$dir/log/$i')\" >'$dir/log/$i.out' 2>&1";
-	$script .= defined $s->{file} ? "cp '$dir/log/$i' '$s->{file}'\n" :
-	    defined $s->{until} ? "until $do; do sleep 0.05; done\n" : "$do\n";
+sub opens_shell {
+	return (shift->{command} // '') =~ /^raftctl run( -\w \S+)*$/;
 }
-save("$dir/log/script", $script);
+
+# Write a script with the steps of one shell, and take them from the list.
+sub save_shell {
+	my ($file, $todo) = @_;
+	# Jobs are as on a terminal, but what the shell says of them is not kept.
+	my $script = "#!/bin/bash\nset -m; exec 2>>'$dir/log/rest'\n";
+	while (defined(my $i = shift @$todo)) {
+		my $s = $steps[$i];
+		my $text = $s->{text} // $s->{command} // $s->{until};
+		if (opens_shell($s)) {
+			save_shell("$dir/log/$i.script", $todo);
+			$text = "SHELL='$dir/log/$i.script' $text";
+		}
+		save("$dir/log/$i", moved($text, %ports));
+		my $do = "eval \"\$(cat '$dir/log/$i')\" >'$dir/log/$i.out' 2>&1";
+		$script .= defined $s->{file} ? "cp '$dir/log/$i' '$s->{file}'\n" :
+		    defined $s->{until} ? "until $do; do sleep 0.05; done\n" : "$do\n";
+		last if $text eq 'exit';
+	}
+	# What jobs print when they are ended goes to files that have no name.
+	$script .= "sed -i '' '$dir'/log/*.out\n";
+	save($file, $script);
+	chmod 0700, $file or die "$file: $!\n";
+}
+save_shell("$dir/log/script", [0 .. $#steps]);
 
 my $pid = fork // die "fork: $!\n";
 if ($pid == 0) {
 	setsid;
+	chdir "$dir/here" or die "$dir/here: $!\n";
 	open(STDIN, '<', '/dev/null');
 	open(STDOUT, '>', "$dir/log/rest");
 	open(STDERR, '>&', \*STDOUT);

@@ -16,7 +16,7 @@ setup_file() {
 
 replay() {
 	[ -x "$DSUTILS_BIN/raftnode" ] ||
-	    ! grep -q '^\$ .*raftnode' "$REPO/$1" ||
+	    ! grep -qE '^ *\$ .*(raftnode|raftctl.* run)' "$REPO/$1" ||
 	    skip 'no libraft'
 	with_nats || ! grep -q '^\$ .*nats' "$REPO/$1" ||
 	    skip 'built without libnats'
@@ -65,6 +65,7 @@ replay() {
 @test "examples: cap-demo(1)" { replay man/cap-demo.1; }
 @test "examples: raftnode(8)" { replay man/raftnode.8; }
 @test "examples: raftctl(1)" { replay man/raftctl.1; }
+@test "examples: raftctl-run(1)" { replay man/raftctl-run.1; }
 @test "examples: raftctl-lock(1)" { replay man/raftctl-lock.1; }
 @test "examples: raftctl-member(1)" { replay man/raftctl-member.1; }
 @test "examples: raft-dump(5)" { replay man/raft-dump.5; }
