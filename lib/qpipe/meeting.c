@@ -3,65 +3,21 @@
 #include "meeting.h"
 
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 
 #include <errno.h>
 #include <poll.h>
 #include <stdbool.h>
-#include <stdint.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "lib/clock.h"
 #include "lib/num.h"
+#include "endpoint.h"
 #include "partner.h"
 #include "presence.h"
 
 #define PATIENCE_NS	(3 * NUM_NS_PER_S)
 #define PAUSE_MAX_MS	100
-#define SOCKET_FLAGS	(SOCK_CLOEXEC | SOCK_NONBLOCK)
-#define BACKLOG		8
-
-/* Close fd after a failure, and return -1 with this errno. */
-static int
-close_and_fail(int fd, int errnum)
-{
-	(void)close(fd);
-	errno = errnum;
-	return -1;
-}
-
-/* Return a new socket, and the address that belongs to the pipe. */
-static int
-open_socket(int pipe_fd, struct sockaddr_un *address)
-{
-	struct stat st;
-
-	if (fstat(pipe_fd, &st) == -1)
-		return -1;
-	if (!S_ISFIFO(st.st_mode)) {
-		errno = ESPIPE;
-		return -1;
-	}
-	*address = (struct sockaddr_un){ .sun_family = AF_UNIX };
-	(void)snprintf(address->sun_path + 1, sizeof(address->sun_path) - 1,
-	    "dsqueue-pipe-1/%ju/%ju", (uintmax_t)st.st_dev,
-	    (uintmax_t)st.st_ino);
-	return socket(AF_UNIX, SOCK_SEQPACKET | SOCKET_FLAGS, 0);
-}
-
-/* Root is no exception: the queue is private to the user who makes it. */
-static bool
-is_same_user(int fd)
-{
-	struct ucred peer;
-	socklen_t len = sizeof(peer);
-
-	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) == -1)
-		return false;
-	return peer.uid == geteuid();
-}
+#define PROTOCOL	"dsqueue-pipe-1"
 
 int
 meeting_send(int fd, const void *packet, size_t len)
@@ -122,10 +78,9 @@ accept_same_user(int listener)
 			break;
 		if (fds[0].revents == 0)
 			continue;
-		fd = accept4(listener, NULL, NULL, SOCKET_FLAGS);
-		if (fd == -1 || is_same_user(fd))
+		fd = endpoint_accept(listener);
+		if (fd != -1 || errno != EACCES)
 			return fd;
-		(void)close(fd);
 		reason = EACCES;
 	}
 	errno = reason;
@@ -135,22 +90,20 @@ accept_same_user(int listener)
 int
 meeting_await_qpop(struct resume_words *resume)
 {
-	struct sockaddr_un address;
-	int listener = open_socket(STDOUT_FILENO, &address);
-	int fd;
+	char name[ENDPOINT_NAME_MAX];
+	int listener, fd;
 
+	if (endpoint_name(name, PROTOCOL, STDOUT_FILENO) == -1)
+		return -1;
+	listener = endpoint_listen(name);
 	if (listener == -1)
 		return -1;
-	if (bind(listener, (struct sockaddr *)&address, sizeof(address)) == -1)
-		return close_and_fail(listener, errno);
-	if (listen(listener, BACKLOG) == -1)
-		return close_and_fail(listener, errno);
 	fd = accept_same_user(listener);
 	if (fd == -1)
-		return close_and_fail(listener, errno);
+		return endpoint_abandon(listener, errno);
 	(void)close(listener);
 	if (meeting_receive(fd, resume, sizeof(*resume)) == -1)
-		return close_and_fail(fd, ESRCH);
+		return endpoint_abandon(fd, ESRCH);
 	resume->options[sizeof(resume->options) - 1] = '\0';
 	resume->command[sizeof(resume->command) - 1] = '\0';
 	return fd;
@@ -160,24 +113,22 @@ int
 meeting_find_qpush(void)
 {
 	struct mono since = mono_now();
-	struct sockaddr_un name;
-	int fd = open_socket(STDIN_FILENO, &name);
-	int pause_ms = 0;
+	char name[ENDPOINT_NAME_MAX];
 	bool last = false;
 
-	if (fd == -1)
+	if (endpoint_name(name, PROTOCOL, STDIN_FILENO) == -1)
 		return -1;
-	while (connect(fd, (struct sockaddr *)&name, sizeof(name)) == -1) {
-		if (errno != ECONNREFUSED && errno != EAGAIN)
-			return close_and_fail(fd, errno);
-		if (pause_ms < PAUSE_MAX_MS)
-			pause_ms++;
+	for (;;) {
+		int fd = endpoint_connect(name);
+
+		if (fd != -1 || (errno != ECONNREFUSED && errno != EAGAIN))
+			return fd;
 		if (last || presence_look(NULL) != PRESENCE_NONE ||
-		    presence_await_hangup(pause_ms))
-			return close_and_fail(fd, ESRCH);
+		    presence_await_hangup(0))
+			break;
+		partner_pause(since);
 		last = is_last_attempt(STDIN_FILENO, since);
 	}
-	if (!is_same_user(fd))
-		return close_and_fail(fd, EACCES);
-	return fd;
+	errno = ESRCH;
+	return -1;
 }

@@ -8,12 +8,14 @@
 
 #include "partner.h"
 
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "lib/num.h"
@@ -22,12 +24,16 @@
 #define PROCESSES_MAX	1024
 #define START_CPU_MS	500	/* An interpreter starts in less. */
 #define START_MAX_NS	(60 * NUM_NS_PER_S)	/* A disk may never answer. */
+#define FORK_MAX_NS	(2 * NUM_NS_PER_S)	/* A shell forks in less. */
+#define PAUSE_MAX_NS	(100 * NUM_NS_PER_MS)
+#define PF_EXITING	4	/* This is a bit of STAT_FLAGS. */
 #define DESCRIPTORS_MAX	64	/* A shell has fewer. */
 #define PROC_PATH_MAX	320
 
 /* The fields of /proc/PID/stat, as proc(5) numbers them. */
 enum {
-	STAT_PARENT = 4, STAT_FAULTS = 10, STAT_CHILD_FAULTS = 11,
+	STAT_PARENT = 4, STAT_FLAGS = 9,
+	STAT_FAULTS = 10, STAT_CHILD_FAULTS = 11,
 	STAT_USER_TIME = 14, STAT_CHILD_SYSTEM_TIME = 17,
 };
 
@@ -51,6 +57,7 @@ struct survey {
 	struct end ours, theirs;
 	pid_t pids[PROCESSES_MAX];
 	size_t count;
+	bool may_be_unborn;	/* The shell may have yet to fork them. */
 	bool runnable;		/* A young process is not asleep. */
 	long long progress;	/* This sum changes as young processes work. */
 };
@@ -77,6 +84,22 @@ read_process(pid_t pid, struct process *process)
 	for (int i = STAT_PARENT; i <= STAT_CHILD_SYSTEM_TIME; i++)
 		process->field[i] = strtoll(at, &at, 10);
 	return true;
+}
+
+static bool
+is_runnable(const struct process *process)
+{
+	return process->state == 'R' || process->state == 'D';
+}
+
+/* A process that exits hides its descriptors before it closes them. */
+static bool
+is_exiting(pid_t pid)
+{
+	struct process process;
+
+	return read_process(pid, &process) && is_runnable(&process) &&
+	    (process.field[STAT_FLAGS] & PF_EXITING) != 0;
 }
 
 static bool
@@ -123,7 +146,8 @@ holds_their_end(const struct survey *survey, pid_t pid)
 static bool
 is_partner(const struct survey *survey, pid_t pid)
 {
-	return holds_their_end(survey, pid) ||
+	return is_pipe_end(survey, pid, survey->theirs) ||
+	    holds_their_end(survey, pid) ||
 	    is_pipe_end(survey, pid, survey->theirs);
 }
 
@@ -145,7 +169,8 @@ add_children(struct survey *survey, pid_t parent, bool only_partners)
 
 		if (child == getpid())
 			continue;
-		if (!only_partners || is_partner(survey, child))
+		if (!only_partners || is_partner(survey, child) ||
+		    is_exiting(child))
 			survey->pids[survey->count++] = child;
 	}
 	(void)fclose(file);
@@ -155,12 +180,15 @@ static void
 find_partners(struct survey *survey)
 {
 	struct process process;
-	pid_t pid = getpid();
+	pid_t pid = getppid();
 
-	for (int i = 0; i < WRAPPERS_MAX; i++) {
+	add_children(survey, getpid(), true);
+	for (int i = 0; i < WRAPPERS_MAX && read_process(pid, &process); i++) {
+		if (survey->may_be_unborn && is_runnable(&process) &&
+		    is_partner(survey, pid))
+			survey->runnable = true;
 		add_children(survey, pid, true);
-		if (!is_pipe_end(survey, pid, survey->ours) ||
-		    !read_process(pid, &process))
+		if (!is_pipe_end(survey, pid, survey->ours))
 			return;
 		pid = (pid_t)process.field[STAT_PARENT];
 	}
@@ -185,7 +213,7 @@ examine_process(struct survey *survey, pid_t pid)
 	survey->progress += pid;
 	if (!read_process(pid, &process) || !is_young(&process))
 		return;
-	if (process.state == 'R' || process.state == 'D')
+	if (is_runnable(&process))
 		survey->runnable = true;
 	survey->progress += process.field[STAT_FAULTS];
 	survey->progress += process.field[STAT_CHILD_FAULTS];
@@ -193,7 +221,7 @@ examine_process(struct survey *survey, pid_t pid)
 }
 
 static void
-take_survey(struct survey *survey, int fd)
+take_survey(struct survey *survey, int fd, int64_t waited_ns)
 {
 	char path[PROC_PATH_MAX];
 
@@ -201,6 +229,7 @@ take_survey(struct survey *survey, int fd)
 	if (fd == STDOUT_FILENO) {
 		survey->ours = writing_end;
 		survey->theirs = reading_end;
+		survey->may_be_unborn = waited_ns < FORK_MAX_NS;
 	}
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	if (readlink(path, survey->pipe, PROC_PATH_MAX - 1) == -1)
@@ -217,13 +246,23 @@ take_survey(struct survey *survey, int fd)
 bool
 partner_is_starting(int fd, struct mono since)
 {
+	int64_t waited_ns = mono_now().ns - since.ns;
 	struct survey first, second;
 
-	if (mono_now().ns - since.ns > START_MAX_NS)
+	if (waited_ns > START_MAX_NS)
 		return false;
-	take_survey(&first, fd);
+	take_survey(&first, fd, waited_ns);
 	if (first.runnable)
 		return true;
-	take_survey(&second, fd);
+	take_survey(&second, fd, waited_ns);
 	return second.runnable || second.progress != first.progress;
+}
+
+void
+partner_pause(struct mono since)
+{
+	int64_t pause_ns = (mono_now().ns - since.ns) / 4;
+	struct timespec pause = { .tv_nsec = MIN(pause_ns, PAUSE_MAX_NS) };
+
+	(void)nanosleep(&pause, NULL);
 }

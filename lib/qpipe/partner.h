@@ -23,4 +23,7 @@
  */
 bool	partner_is_starting(int fd, struct mono since);
 
+/* Sleep before the next look: for a quarter of the wait so far, or less. */
+void	partner_pause(struct mono since);
+
 #endif /* LIB_QPIPE_PARTNER_H */
