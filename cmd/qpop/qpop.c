@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/qpop/chain/chain.h"
 #include "cmd/qpop/into/into.h"
 #include "cmd/qpop/io/copier.h"
 #include "lib/exits.h"
@@ -429,6 +430,14 @@ low_descriptors(void)
 	(void)close(fd);
 }
 
+/* Does an acknowledgement rely on what goes to standard output? */
+static bool
+relies_on_stdout(const struct options *o)
+{
+	return !o->once && o->lease_ns == 0 && o->results == NULL &&
+	    o->into == NULL;
+}
+
 /* Returns the exit status. */
 static int
 consume_messages(struct consumer *consumer)
@@ -439,10 +448,13 @@ consume_messages(struct consumer *consumer)
 		status = into_open(consumer);
 	if (status != EX_OK)
 		return status;
+	if (relies_on_stdout(consumer->o))
+		chain_open(consumer->o->quiet);
 	if (consumer->o->command == NULL)
 		status = stream_main(consumer);
 	else
 		status = run_main(consumer);
+	chain_close();
 	into_status = into_close(consumer->into);
 	return into_status != EX_OK ? into_status : status;
 }

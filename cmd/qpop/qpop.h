@@ -9,6 +9,7 @@
  * words/ makes the arguments of -x and -e, and misuse.c refuses unsafe ones.
  * into/ keeps the file of --into.
  * feed/ watches a qpush that writes to standard input.
+ * chain/ waits for a qpush that reads standard output.
  */
 #ifndef CMD_QPOP_QPOP_H
 #define CMD_QPOP_QPOP_H

@@ -1,11 +1,11 @@
 /*
  * stream: hand messages to the standard output.
  *
- * We take some messages, put them into one buffer, write it, and acknowledge the
- * messages that write(2) has taken; a regular file is synced first.  When the
- * reader goes away, the rest returns to the queue.  We take only as much at once as
- * the reader reads in a few hundredths of a second, so that a slow reader leaves
- * the other messages to other consumers.
+ * We take some messages, put them into one buffer, and write it; a regular file
+ * is synced, too.  window.c then acknowledges the messages that have arrived,
+ * and returns the rest to the queue.  We take only as much at once as the reader
+ * reads in a few hundredths of a second, so that a slow reader leaves the other
+ * messages to other consumers.
  *
  * A signal interrupts write(2) and the wait.  A signal just before such a call would
  * go unnoticed until the call returns, so the handler sets an alarm, which repeats
@@ -18,7 +18,6 @@
 #include <endian.h>
 #include <err.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -29,7 +28,7 @@
 #include "lib/array.h"
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "qpop.h"
+#include "window.h"
 
 #define CLAIM_MIN	(4U << 10)	/* bytes claimed at once */
 #define CLAIM_FIRST	(64U << 10)
@@ -37,14 +36,9 @@
 #define CLAIM_MAX_FILE	(4U << 20)	/* one sync pays for it */
 #define CLAIM_MESSAGES	65536U
 #define DIRECT_MIN	(64U << 10)	/* a payload that is not copied */
+#define CHAIN_PIECE	(128U << 10)	/* qpush parses while we format */
 #define QUICK_NS	(5 * NUM_NS_PER_MS)
 #define SLOW_NS		(50 * NUM_NS_PER_MS)
-#define SYNC_NS		NUM_NS_PER_S
-
-struct printed {			/* a message of the claim in hand */
-	uint64_t seq;
-	uint64_t end;			/* where it ends among the claim's bytes */
-};
 
 struct stream {
 	struct consumer *c;
@@ -55,14 +49,11 @@ struct stream {
 	int watch;			/* readable once the reader is gone; -1 */
 	bool was_ignored;		/* SIGPIPE, when we were started */
 	bool gone;			/* the reader */
-	bool in_vain;			/* what was printed was taken away */
-	struct mono sync_at;		/* acknowledgements wait for a sync */
-	/* the claim in hand */
+	struct window window;
+	struct printout *printout;	/* the claim in hand */
 	struct buf out;
+	size_t out_max;			/* more is written at once */
 	uint64_t start;			/* where out begins among its bytes */
-	uint64_t written;
-	struct printed *msgs;
-	size_t cnt, cap;
 };
 
 static volatile sig_atomic_t caught, caught_cnt;
@@ -111,23 +102,6 @@ watch_reader(void)
 
 /* --- writing ------------------------------------------------------------- */
 
-/* How many messages have been written completely. */
-static size_t
-complete(const struct stream *s)
-{
-	size_t low = 0, high = s->cnt;
-
-	while (low < high) {
-		size_t mid = low + (high - low) / 2;
-
-		if (s->msgs[mid].end <= s->written)
-			low = mid + 1;
-		else
-			high = mid;
-	}
-	return low;
-}
-
 /* After a signal, finish the message that is half written, and no other. */
 static size_t
 allowed(const struct stream *s, size_t len)
@@ -137,11 +111,11 @@ allowed(const struct stream *s, size_t len)
 
 	if (caught_cnt == 0)
 		return len;
-	done = complete(s);
-	if (caught_cnt > 1 || done == s->cnt ||
-	    s->written == (done == 0 ? 0 : s->msgs[done - 1].end))
+	done = printout_count_complete(s->printout);
+	if (caught_cnt > 1 || done == s->printout->cnt ||
+	    s->printout->written == printout_measure(s->printout, done))
 		return 0;
-	end = s->msgs[done].end - s->written;
+	end = s->printout->messages[done].end - s->printout->written;
 	return end < len ? (size_t)end : len;
 }
 
@@ -171,7 +145,7 @@ write_some(struct stream *s, const unsigned char *data, size_t len)
 		if (n > 0) {
 			data += n;
 			len -= (size_t)n;
-			s->written += (uint64_t)n;
+			s->printout->written += (uint64_t)n;
 		}
 	}
 	return 0;
@@ -191,22 +165,28 @@ flush(struct stream *s)
 static int
 room(struct stream *s)
 {
-	if (s->cnt < s->cap)
+	struct printout *p = s->printout;
+
+	if (p->cnt < p->cap)
 		return 0;
-	return array_room(&s->msgs, s->cnt, &s->cap, sizeof(*s->msgs));
+	return array_room(&p->messages, p->cnt, &p->cap, sizeof(*p->messages));
 }
 
 static void
-note(struct stream *s, uint64_t seq)
+note(struct stream *s, const struct queue_message *m)
 {
+	struct printout *p = s->printout;
+
 	/* Nothing of it is written yet. */
-	s->msgs[s->cnt++] = (struct printed){ .seq = seq, .end = UINT64_MAX };
+	p->messages[p->cnt++] = (struct printed){ m->seq, UINT64_MAX };
+	if (m->key != NULL)
+		p->has_keys = true;
 }
 
 static void
 note_end(struct stream *s, uint64_t end)
 {
-	s->msgs[s->cnt - 1].end = end;
+	s->printout->messages[s->printout->cnt - 1].end = end;
 }
 
 /* Write a large payload without copying it. */
@@ -248,8 +228,7 @@ put(struct stream *s, const struct queue_claim *c,
 		return -1;
 	}
 	note_end(s, s->start + s->out.len);
-	/* A format may print a payload more than once. */
-	return s->out.len > 2 * (size_t)CLAIM_MAX_FILE ? flush(s) : 0;
+	return s->out.len > s->out_max ? flush(s) : 0;
 }
 
 /* --- a claim ------------------------------------------------------------- */
@@ -276,79 +255,39 @@ output_failed(struct stream *s)
 	    EX_OSERR : EX_IOERR);
 }
 
-/*
- * An administrator ended the claim.  Of the messages that were printed, those
- * that he purged are done, and all others come again.
- */
-static void
-taken_away(struct stream *s, size_t done)
-{
-	for (size_t i = 0; i < done; i++) {
-		if (!take_waits(s->c, s->msgs[i].seq))
-			continue;
-		if (!s->o->quiet)
-			warnx("%s: messages from %" PRIu64 " on were taken away "
-			    "while they were printed, and come again",
-			    s->o->path, s->msgs[i].seq);
-		s->in_vain = true;
-		return;
-	}
-}
-
-/* whole: all of the claim was read. */
-static void
-settle(struct stream *s, struct queue_claim *c, bool whole)
-{
-	size_t done = complete(s);
-	uint64_t end;
-	int rc;
-
-	/* At most once: a message that is partly written is not repeated. */
-	if (s->o->once && done < s->cnt &&
-	    s->written > (done == 0 ? 0 : s->msgs[done - 1].end))
-		done++;
-	end = done < s->cnt ? s->msgs[done].seq : whole ? UINT64_MAX :
-	    done == 0 ? 0 : s->msgs[done - 1].seq + 1;
-	/* Leased messages stay taken if their receipts were printed. */
-	rc = s->o->lease_ns > 0 ? queue_put_back(s->c->q, c, end) :
-	    queue_settle(s->c->q, c, end);
-	if (rc == -1 && errno != ESTALE)
-		take_failed(s->c, "what was printed may come again");
-	else if (rc == -1 && s->o->lease_ns == 0)
-		taken_away(s, done);
-	if (s->sync_at.ns == INT64_MAX)
-		s->sync_at = mono_after(SYNC_NS);
-	s->c->taken += done;
-	take_busy(s->c);
-}
-
 /* Claim less for a slow reader, more for a quick one. */
 static void
 adapt(struct stream *s, int64_t took_ns)
 {
-	if (took_ns < QUICK_NS && s->chunk < s->chunk_max)
+	/* qpush reads far ahead, and pays for each claim with a sync. */
+	if (chain_is_joined())
+		s->chunk = s->printout->has_keys ? CLAIM_MAX_FILE : CLAIM_MAX;
+	else if (took_ns < QUICK_NS && s->chunk < s->chunk_max)
 		s->chunk *= 2;
 	else if (took_ns > SLOW_NS && s->chunk > CLAIM_MIN && !s->to_file)
 		s->chunk /= 2;
 }
 
 static void
-deliver(struct stream *s, struct queue_claim *c)
+deliver(struct stream *s)
 {
+	struct queue_claim *c = s->printout->claim;
 	struct mono began = mono_now();
 	struct queue_message m;
-	bool whole;
 	int rc;
 
-	s->cnt = s->out.len = 0;
-	s->start = s->written = 0;
+	chain_retry();
+	/* A format may print a payload more than once. */
+	s->out_max = chain_is_joined() ? CHAIN_PIECE : 2 * CLAIM_MAX_FILE;
+	s->out.len = 0;
+	s->start = 0;
 	while ((rc = room(s)) == 0 && (rc = queue_claim_next(s->c->q, c, &m)) ==
 	    1) {
-		note(s, m.seq);
+		note(s, &m);
 		if (put(s, c, &m) == -1)
 			break;
 	}
-	whole = rc == 0;
+	s->printout->is_whole = rc == 0;
 	if (rc == -1)
 		take_failed(s->c, NULL);
 	if (rc == 1)
@@ -357,25 +296,56 @@ deliver(struct stream *s, struct queue_claim *c)
 	if (flush(s) == -1)
 		output_failed(s);
 	/* If the disk fails, count nothing as written. */
-	if (s->to_file && s->written > 0 && fdatasync(STDOUT_FILENO) == -1) {
+	if (s->to_file && s->printout->written > 0 &&
+	    fdatasync(STDOUT_FILENO) == -1) {
 		warn("stdout");
 		failed(s, EX_IOERR);
 		if (!s->o->once)
-			s->written = 0;
+			s->printout->written = 0;
 	}
 	adapt(s, mono_now().ns - began.ns);
-	settle(s, c, whole);
-	queue_claim_release(c);
+	window_add(&s->window, s->printout);
 }
 
 /* --- the loop ------------------------------------------------------------ */
 
+/* Wait until at most so many claims are unconfirmed. */
 static void
-sync_acks(struct stream *s)
+await_confirmations(struct stream *s, size_t claims_left)
 {
-	s->sync_at = MONO_NEVER;
-	if (queue_sync(s->c->q) == -1)
-		take_failed(s->c, "what was printed may come again after a crash");
+	while (s->window.cnt > claims_left) {
+		if (caught != 0)
+			chain_interrupt();
+		window_wait(&s->window);
+	}
+}
+
+static bool
+may_take_more(const struct stream *s)
+{
+	return s->c->taken < s->o->count && s->c->status == 0 && !s->gone &&
+	    caught == 0 && !chain_has_failed();
+}
+
+/*
+ * Nothing can be taken now.  Wait until that may have changed, or return false.
+ * The queue counts as empty before the last confirmation, because after it a
+ * ring of queues could bring our own messages back for ever.
+ */
+static bool
+await_messages(struct stream *s)
+{
+	struct window *window = &s->window;
+
+	if (window->cnt > 0 && (s->o->follow || !window_holds_all(window))) {
+		await_confirmations(s, window->cnt - 1);
+		return true;
+	}
+	await_confirmations(s, 0);
+	if (chain_has_failed() || !take_patient(s->c))
+		return false;
+	s->gone = take_rest(s->c, true, s->watch, window->sync_at);
+	return true;
 }
 
 /* With -m, take little at once: a crash would lose it. */
@@ -384,25 +354,20 @@ loop(struct stream *s)
 {
 	struct queue_take how = { .max_messages = CLAIM_MESSAGES,
 	    .single = s->o->lease_ns > 0, .lease_ns = s->o->lease_ns };
-	struct queue_claim *claim = queue_claim_open();
 
-	if (claim == NULL)
-		err(EX_OSERR, NULL);
 	how.may_give_way = (s->o->all || s->o->follow) && s->o->wait_ns < 0;
-	while (s->c->taken < s->o->count && s->c->status == 0 && !s->gone &&
-	    caught == 0) {
-		if (mono_passed(s->sync_at))
-			sync_acks(s);
+	while (may_take_more(s)) {
 		how.max_bytes = s->o->once && s->chunk > CLAIM_FIRST ?
 		    CLAIM_FIRST : s->chunk;
-		if (take_messages(s->c, &how, claim))
-			deliver(s, claim);
-		else if (take_patient(s->c))
-			s->gone = take_rest(s->c, true, s->watch, s->sync_at);
-		else
+		s->printout = window_prepare(&s->window);
+		if (s->printout != NULL &&
+		    take_messages(s->c, &how, s->printout->claim))
+			deliver(s);
+		else if (!await_messages(s))
 			break;
+		window_settle(&s->window);
 	}
-	queue_claim_close(claim);
+	await_confirmations(s, 0);
 }
 
 static int
@@ -412,13 +377,15 @@ verdict(struct stream *s)
 		return s->c->status;
 	if (caught != 0 && !(caught == SIGTERM && s->o->follow))
 		return take_end_by_signal(s->c, (int)caught);
+	if (chain_has_failed() && caught == 0)
+		return EX_IOERR;
 	if (s->gone) {
 		if (!s->was_ignored)
 			return take_end_by_signal(s->c, SIGPIPE);
 		warnx("stdout: the reader is gone");
 		return EX_IOERR;
 	}
-	if (s->in_vain && caught == 0)
+	if (s->window.in_vain && caught == 0)
 		return EX_SOMEFAILED;
 	return caught != 0 ? EX_OK : take_verdict(s->c);
 }
@@ -428,8 +395,7 @@ stream_main(struct consumer *c)
 {
 	const struct options *o = c->o;
 	struct stream s = { .c = c, .o = o, .watch = -1,
-	    .chunk = CLAIM_FIRST, .chunk_max = CLAIM_MAX,
-	    .sync_at = MONO_NEVER };
+	    .chunk = CLAIM_FIRST, .chunk_max = CLAIM_MAX };
 	struct stat st;
 	const char *why;
 
@@ -442,16 +408,15 @@ stream_main(struct consumer *c)
 	} else {
 		s.watch = watch_reader();
 	}
+	window_init(&s.window, c);
 	if (c->into != NULL)
 		append_messages(c, &s.form, &caught);
 	else
 		loop(&s);
-	if (s.sync_at.ns != INT64_MAX)
-		sync_acks(&s);
+	window_finish(&s.window);
 	if (s.watch != -1)
 		(void)close(s.watch);
 	form_release(&s.form);
 	buf_release(&s.out);
-	free(s.msgs);
 	return verdict(&s);
 }

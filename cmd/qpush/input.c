@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "lib/exits.h"
+#include "confirm.h"
 #include "qpush.h"
 
 #define PIPE_BYTES	(1 << 20)
@@ -69,6 +70,25 @@ source_room(struct source *s, struct failure *f)
 	return 0;
 }
 
+/* The position in the input at which the next record begins. */
+static uint64_t
+locate_next_record(const struct source *s)
+{
+	return s->bytes - (s->to - s->from);
+}
+
+/* ^C ends the producer too, perhaps in the middle of a record. */
+static bool
+is_cut_short(const struct source *s)
+{
+	if (qpush_signal_sent())
+		return true;
+	if (s->from == s->to || !confirm_is_torn(locate_next_record(s)))
+		return false;
+	warnx("qpop ended in the middle of a record, which is not stored");
+	return true;
+}
+
 int
 source_fill(struct source *s, struct failure *f)
 {
@@ -90,7 +110,7 @@ source_fill(struct source *s, struct failure *f)
 		s->eof = s->interrupted = true;
 		return 0;
 	}
-	n = read(s->fd, s->data + s->to, s->cap - s->to);
+	n = confirm_read(s->fd, s->data + s->to, s->cap - s->to);
 	if (n == -1) {
 		if (errno == EINTR || errno == EAGAIN)
 			return 0;
@@ -99,8 +119,7 @@ source_fill(struct source *s, struct failure *f)
 	}
 	if (n == 0) {
 		s->eof = true;
-		/* ^C ends the producer too, perhaps in the middle of a record. */
-		s->interrupted = qpush_signal_sent();
+		s->interrupted = is_cut_short(s);
 	}
 	s->to += (size_t)n;
 	s->bytes += (uint64_t)n;
@@ -179,6 +198,7 @@ park(struct input *in, bool full)
 {
 	bool stop;
 
+	confirm_submit_milestones();
 	pthread_mutex_lock(&in->lock);
 	if (full) {
 		in->full++;
@@ -205,11 +225,20 @@ unpark(struct input *in)
 	in->source.frames.max = maker_record_max(&in->maker);
 }
 
+static int
+add_milestone(struct input *in, uint64_t position)
+{
+	if (confirm_add_milestone(in->maker.records, position) == -1)
+		return fail_errno(&in->failure, "input", errno);
+	return 0;
+}
+
 /* Add all records that are there: 0, 1 stopped, -1. */
 static int
 add_records(struct input *in)
 {
 	struct source *s = &in->source;
+	bool confirms_each = confirm_is_wanted();
 	struct frame_record rec;
 	int rc;
 
@@ -218,13 +247,19 @@ add_records(struct input *in)
 		if (maker_add(&in->maker, &in->batches[in->filling], rec.data,
 		    rec.len, &in->failure) == -1)
 			return -1;
+		if (confirms_each &&
+		    add_milestone(in, locate_next_record(s)) == -1)
+			return -1;
 		if (in->batches[in->filling].len < BATCH_BYTES)
 			continue;
 		if (!park(in, true))
 			return 1;
 		unpark(in);
 	}
-	return rc;
+	if (rc == -1)
+		return -1;
+	/* Output without a final delimiter must not keep its qpop waiting. */
+	return add_milestone(in, s->bytes);
 }
 
 static void *
@@ -242,6 +277,7 @@ input_main(void *arg)
 			rc = add_records(in);
 	} while (rc == 0 && !in->source.eof);
 
+	confirm_submit_milestones();
 	pthread_mutex_lock(&in->lock);
 	in->state = INPUT_ENDED;
 	pthread_cond_broadcast(&in->changed);

@@ -15,6 +15,7 @@
 #include "lib/progress.h"
 #include "lib/qcli/due.h"
 #include "lib/standard.h"
+#include "confirm.h"
 #include "qpush.h"
 
 #define DELIM_MAX	64U		/* bytes of -K */
@@ -279,6 +280,8 @@ push_input(struct store *s, struct failure *f)
 	}
 	input_stop(&in);
 	if (rc == 0 && in.failure.status != 0) {
+		if (in.failure.status == EX_DATAERR)
+			confirm_show_refusal();
 		*f = in.failure;
 		rc = -1;
 	}
@@ -355,6 +358,9 @@ main(int argc, char *argv[])
 	check_options(&o, argc);
 	if (o.resume)
 		resume_check_options(&o, argc == 0);
+	/* -A and -w store nothing before qpop has ended. */
+	if (argc == 0 && !o.atomic && o.how.kind != FRAME_WHOLE)
+		confirm_start();
 	if (o.nameless)
 		nameless_meet(&set);
 

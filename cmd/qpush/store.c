@@ -15,6 +15,7 @@
 #include "lib/progress.h"
 #include "lib/qcli/say.h"
 #include "lib/qpipe/presence.h"
+#include "confirm.h"
 #include "qpush.h"
 
 /* qpush waits at least this long for a lock, whatever -W is. */
@@ -46,6 +47,7 @@ show_state(const struct store *s, enum presence state)
 static void
 show_refusal(struct store *s)
 {
+	confirm_show_full(true);
 	s->refusals++;
 	if (s->refusals % 2 == 0)
 		show_state(s, PRESENCE_FULL);
@@ -62,6 +64,7 @@ store_open(struct store *s, const struct options *o, struct failure *f)
 	    queue_warn_once : queue_warn_slow, o->path) == -1)
 		return fail_queue(s, errno, f);
 	show_state(s, PRESENCE_PUSHING);
+	confirm_show_queue(s->q, o->path);
 	queue_limits(s->q, &s->limits);
 	return 0;
 }
@@ -96,8 +99,10 @@ say_waiting(struct store *s, bool on)
 	s->waiting = on;
 	s->compacted = false;
 	queue_waiting(s->q, on);
-	if (!on)
+	if (!on) {
 		show_state(s, PRESENCE_PUSHING);
+		confirm_show_full(false);
+	}
 	s->deadline = on ? mono_after(s->o->wait_ns) : MONO_NEVER;
 	s->say_at = on && !s->o->quiet ? mono_after(SAY_NS) : MONO_NEVER;
 }
@@ -208,6 +213,7 @@ count_stored(struct store *s, const struct queue_pushed *pushed,
     uint64_t count, struct failure *f)
 {
 	s->stored += count;
+	confirm_show_stored(s->stored);
 	/* Of an atomic push in parts the last one speaks for itself only. */
 	if (s->need == 0)
 		s->duplicates += count - pushed->stored;

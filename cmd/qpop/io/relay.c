@@ -341,6 +341,20 @@ relay_is_flushed(const struct relay_channel *channel)
 	    channel->relay->written >= channel->flush_end;
 }
 
+uint64_t
+relay_count_since_flush(const struct relay_channel *channel)
+{
+	uint64_t written = channel->relay->written;
+
+	/* The output has taken another way, or there was none. */
+	if (channel->queued_end == 0)
+		return 0;
+	/* A broken stdout leaves the flush incomplete. */
+	if (channel->flush_requested)
+		return written - MIN(written, channel->queued_end);
+	return written - MIN(written, channel->flush_end);
+}
+
 bool
 relay_lost_output(const struct relay_channel *channel)
 {

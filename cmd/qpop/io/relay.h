@@ -11,6 +11,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct relay;
 struct relay_channel;
@@ -40,6 +41,9 @@ size_t	relay_write(struct relay *relay, const void *data, size_t len);
  */
 void	relay_request_flush(struct relay_channel *channel, bool last_line);
 bool	relay_is_flushed(const struct relay_channel *channel);
+
+/* The bytes that were written after those of the completed flush. */
+uint64_t relay_count_since_flush(const struct relay_channel *channel);
 
 /* Was output of this channel discarded because our stdout broke? */
 bool	relay_lost_output(const struct relay_channel *channel);

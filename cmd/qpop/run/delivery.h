@@ -53,6 +53,8 @@ struct delivery {
 	char *long_reason;	/* All of a reason that is longer, or NULL. */
 	unsigned char *output;	/* The stderr for a dead letter, or NULL. */
 	struct queue_fate fate;
+	uint64_t printed_since;	/* Bytes that followed its output on stdout. */
+	uint64_t mark;		/* See chain_mark(). */
 };
 
 TAILQ_HEAD(deliveries, delivery);

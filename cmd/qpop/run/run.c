@@ -23,7 +23,7 @@
 
 #define INSPECT_GAP_NS		(NUM_NS_PER_S / 10)
 #define IDLE_INSPECT_GAP_NS	NUM_NS_PER_S
-#define FILES_PER_SOURCE	64U
+#define FILES_PER_SOURCE	(64U + GATE_COMMANDS_MAX * QUEUE_CLAIM_FDS)
 #define FILES_PER_SLOT		10U
 
 struct run {
@@ -95,6 +95,7 @@ handle_signals(struct run *run)
 		if (run->pool.signal.number == 0) {
 			run->pool.signal = received;
 			queue_interrupt();
+			chain_interrupt();
 			continue;
 		}
 		for (size_t i = 0; i < run->slots_cnt; i++)
@@ -119,7 +120,8 @@ is_idle(const struct run *run)
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		if (!slot_is_idle(run->slots[i]))
 			return false;
-	if (!finisher_is_idle(run->pool.finisher))
+	if (!finisher_is_idle(run->pool.finisher) ||
+	    supply_awaits_confirmation(&run->supply))
 		return false;
 	return run->pool.order == NULL || order_is_empty(run->pool.order);
 }
@@ -192,7 +194,7 @@ fill_slots(struct run *run)
 {
 	size_t takes_left = run->pool.options->worker ? run->slots_cnt : 1;
 
-	while (may_take_more(run)) {
+	while (may_take_more(run) && !supply_is_crowded(&run->supply)) {
 		uint64_t total_room;
 		struct slot *slot = find_roomiest_slot(run, &total_room);
 
@@ -257,6 +259,7 @@ run_one_turn(struct run *run)
 
 	handle_signals(run);
 	more_output = serve_slots(run);
+	supply_open_gates(&run->supply);
 	if (run->pool.order != NULL)
 		filled = fill_slots_in_order(run);
 	else
@@ -324,6 +327,8 @@ choose_exit_status(struct run *run)
 		return EX_OK;
 	if (pool->signal.number != 0)
 		return take_end_by_signal(consumer, pool->signal.number);
+	if (chain_has_failed())
+		return EX_IOERR;
 	if (output_errno == EPIPE && !run->sigpipe_was_ignored)
 		return take_end_by_signal(consumer, SIGPIPE);
 	if (output_errno == EPIPE)

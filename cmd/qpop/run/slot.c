@@ -65,7 +65,7 @@ pool_is_halting(const struct pool *pool)
 		return true;
 	return pool->signal.number != 0 || pool->error_status != 0 ||
 	    pool->stop_status != 0 || relay_error(pool->relay) != 0 ||
-	    supply_error(pool->supply) != 0;
+	    supply_error(pool->supply) != 0 || chain_has_failed();
 }
 
 struct slot *
@@ -658,6 +658,7 @@ check_output_arrived(const struct slot *slot, struct delivery *delivery)
 	bool failed = delivery->status != 0 || delivery->end != END_BY_ITSELF;
 	struct relay *relay = slot->pool->relay;
 
+	delivery->printed_since = relay_count_since_flush(slot->channel);
 	if (failed && slot->pool->options->into == NULL)
 		relay_probe_reader(relay);
 	if (relay_error(relay) != 0 &&

@@ -54,6 +54,7 @@ source_init(struct source *source, struct consumer *consumer)
 	*source = (struct source){ .consumer = consumer,
 	    .sync_at = MONO_NEVER };
 	TAILQ_INIT(&source->decided);
+	gate_init(&source->gate, consumer);
 	if (queue_needs_sync(consumer->q))
 		path = consumer->o->path;
 	if (consumer->o->worker)
@@ -82,6 +83,7 @@ source_finish(struct source *source)
 void
 source_release(struct source *source)
 {
+	gate_release(&source->gate);
 	tally_release(&source->tally);
 	json_release(&source->json);
 }
@@ -250,7 +252,8 @@ source_collect(struct delivery *delivery, struct deliveries *list)
 {
 	delivery->fate.seq = delivery->message.seq;
 	delivery->source->in_hand--;
-	delivery_move(delivery, list, &delivery->source->decided);
+	if (!gate_admit(&delivery->source->gate, delivery, list))
+		delivery_move(delivery, list, &delivery->source->decided);
 }
 
 static void

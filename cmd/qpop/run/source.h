@@ -13,12 +13,14 @@
 #include "cmd/qpop/qpop.h"
 #include "lib/json.h"
 #include "delivery.h"
+#include "gate.h"
 #include "tally.h"
 
 struct source {
 	struct consumer *consumer;
 	struct tally tally;
 	uint64_t in_hand;	/* Messages that are taken and have no fate. */
+	struct gate gate;
 	struct deliveries decided;	/* Their fates are yet to be written. */
 	struct syncer *syncer;
 	struct mono sync_at;	/* When written fates must become durable. */

@@ -153,8 +153,41 @@ supply_flush(struct supply *supply)
 	for (size_t i = 0; i < supply->sources_cnt; i++) {
 		source_flush(&supply->sources[i]);
 		again = mono_earlier(again, supply->sources[i].sync_at);
+		again = mono_earlier(again,
+		    gate_deadline(&supply->sources[i].gate));
 	}
 	return again;
+}
+
+/* --- confirmations ------------------------------------------------------- */
+
+void
+supply_open_gates(struct supply *supply)
+{
+	chain_retry();
+	for (size_t i = 0; i < supply->sources_cnt; i++) {
+		struct source *source = &supply->sources[i];
+
+		gate_let_pass(&source->gate, &source->decided);
+	}
+}
+
+bool
+supply_awaits_confirmation(const struct supply *supply)
+{
+	for (size_t i = 0; i < supply->sources_cnt; i++)
+		if (!gate_is_empty(&supply->sources[i].gate))
+			return true;
+	return false;
+}
+
+bool
+supply_is_crowded(const struct supply *supply)
+{
+	for (size_t i = 0; i < supply->sources_cnt; i++)
+		if (gate_is_crowded(&supply->sources[i].gate))
+			return true;
+	return false;
 }
 
 /* --- waiting ------------------------------------------------------------- */

@@ -48,6 +48,11 @@ bool	supply_take(struct supply *supply, const struct demand *demand,
 /* Tell the servers that no slot can start a message now. */
 void	supply_want_nothing(struct supply *supply);
 
+/* Collect the fates that have waited for a qpush; see gate.h. */
+void	supply_open_gates(struct supply *supply);
+bool	supply_awaits_confirmation(const struct supply *supply);
+bool	supply_is_crowded(const struct supply *supply);
+
 /* Call source_flush() for each source; it is due again at the returned time. */
 struct mono supply_flush(struct supply *supply);
 

@@ -1,0 +1,310 @@
+/* chain: see chain.h. */
+
+#include "chain.h"
+
+#include <sys/ioctl.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+
+#include <err.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "lib/exits.h"
+#include "lib/num.h"
+#include "lib/pass.h"
+#include "lib/qpipe/endpoint.h"
+#include "lib/qpipe/ledger.h"
+#include "lib/qpipe/partner.h"
+#include "ring.h"
+
+#define RETRY_NS	(50 * NUM_NS_PER_MS)
+#define READ_NS		NUM_NS_PER_S	/* A longer read means a stopped qpush. */
+#define READ_SPINS	20
+#define STALL_NS	NUM_NS_PER_S	/* Then a ring is suspected. */
+#define GRACE_NS	(3 * NUM_NS_PER_S)
+
+static char endpoint[ENDPOINT_NAME_MAX];
+static bool may_join, is_quiet;
+static struct mono retry_at;
+
+static int qpush_fd = -1;
+static struct ledger empty_ledger;	/* It serves if qpush sends none. */
+static struct ledger *ledger = &empty_ledger;
+static bool qpush_has_ended;
+static uint64_t last_mark;
+static uint64_t stopped_read_limit;	/* We gave up waiting for this read. */
+
+static bool is_interrupted;
+static struct mono give_up_at;
+static bool has_failed;
+
+/* --- positions ----------------------------------------------------------- */
+
+static void
+drain_socket(void)
+{
+	char byte;
+	ssize_t got;
+
+	do
+		got = recv(qpush_fd, &byte, 1, 0);
+	while (got == 1);
+	if (got == 0 || errno == ECONNRESET)
+		qpush_has_ended = true;
+}
+
+static bool
+has_hung_up(void)
+{
+	struct pollfd hangup = { .fd = qpush_fd };
+
+	return poll(&hangup, 1, 0) == 1;
+}
+
+/*
+ * Find where the content of the pipe ends.  While qpush reads, bytes are neither
+ * in the pipe nor counted; then *end is too high, and the result is false.
+ */
+static bool
+estimate_end(uint64_t *end)
+{
+	uint64_t read_before = ledger->read, read_limit;
+	int unread;
+
+	if (ioctl(STDOUT_FILENO, FIONREAD, &unread) == -1)
+		err(EX_IOERR, "stdout");
+	read_limit = ledger->read_limit;
+	*end = read_limit + (uint64_t)unread;
+	return read_limit == read_before;
+}
+
+/* A result that is too high only delays an acknowledgement. */
+static uint64_t
+measure_end(void)
+{
+	struct mono since = mono_now();
+	uint64_t end;
+
+	for (int tries = 0; !estimate_end(&end); tries++) {
+		if (mono_now().ns - since.ns > READ_NS || has_hung_up())
+			stopped_read_limit = ledger->read_limit;
+		if (stopped_read_limit == ledger->read_limit)
+			break;
+		if (tries >= READ_SPINS)
+			partner_pause(since);
+	}
+	return end;
+}
+
+uint64_t
+chain_mark(uint64_t len, uint64_t printed_since)
+{
+	uint64_t mark, relied_on;
+
+	if (!chain_is_joined())
+		return 0;
+	mark = measure_end();
+	mark -= MIN(mark, printed_since);
+	/* After the end of qpush, another reader may have emptied the pipe. */
+	if (len > 0 && mark < last_mark + len && has_hung_up())
+		mark = last_mark + len;
+	last_mark = mark;
+	relied_on = ledger->relied_on;
+	while (relied_on < mark &&
+	    !atomic_compare_exchange_weak(&ledger->relied_on, &relied_on, mark))
+		;
+	if (is_interrupted)
+		give_up_at = mono_after(GRACE_NS);
+	return mark;
+}
+
+/* --- joining ------------------------------------------------------------- */
+
+static void
+receive_ledger(void)
+{
+	struct pollfd greeted = { .fd = qpush_fd, .events = POLLIN };
+	char greeting;
+	int fd;
+
+	while (poll(&greeted, 1, -1) == -1 && errno == EINTR)
+		;
+	if (pass_receive(qpush_fd, &greeting, 1, &fd, 1) == -1) {
+		if (errno != EPIPE && errno != ECONNRESET)
+			err(EX_OSERR, "cannot join qpush");
+		qpush_has_ended = true;
+		return;
+	}
+	ledger = ledger_map(fd);
+	if (ledger == NULL)
+		err(EX_OSERR, "cannot join qpush");
+	(void)close(fd);
+	ledger->writers++;
+	last_mark = measure_end();
+}
+
+static void
+try_to_join(void)
+{
+	retry_at = mono_after(RETRY_NS);
+	qpush_fd = endpoint_connect(endpoint);
+	if (qpush_fd != -1) {
+		may_join = false;
+		receive_ledger();
+	} else if (errno == EACCES) {
+		may_join = false;
+		if (!is_quiet)
+			warnx("qpush runs as another user and cannot confirm; "
+			    "messages are lost if it fails");
+	}
+}
+
+/* The last try follows the last survey, or a qpush could arrive in between. */
+void
+chain_open(bool quiet)
+{
+	struct mono since = mono_now();
+	bool is_starting = true;
+
+	if (endpoint_name(endpoint, LEDGER_PROTOCOL, STDOUT_FILENO) == -1)
+		return;
+	is_quiet = quiet;
+	may_join = true;
+	try_to_join();
+	while (may_join && is_starting) {
+		is_starting = partner_is_starting(STDOUT_FILENO, since);
+		if (is_starting)
+			partner_pause(since);
+		try_to_join();
+	}
+}
+
+void
+chain_retry(void)
+{
+	if (may_join && mono_passed(retry_at))
+		try_to_join();
+}
+
+/* After a failure, the last record in the pipe may be incomplete. */
+void
+chain_close(void)
+{
+	if (chain_is_joined() && !has_failed)
+		ledger->writers--;
+}
+
+bool
+chain_is_joined(void)
+{
+	return qpush_fd != -1;
+}
+
+int
+chain_fd(void)
+{
+	return qpush_fd;
+}
+
+/* --- confirmations ------------------------------------------------------- */
+
+void
+chain_link_init(struct chain_link *link, const struct queue *queue,
+    const char *path)
+{
+	*link = (struct chain_link){ .path = path, .waiting_fd = -1,
+	    .fingerprint = ledger_fingerprint(queue, path),
+	    .search_at = MONO_NEVER };
+}
+
+void
+chain_link_release(struct chain_link *link)
+{
+	if (link->waiting_fd != -1)
+		(void)close(link->waiting_fd);
+	link->waiting_fd = -1;
+	link->search_at = MONO_NEVER;
+}
+
+/* Does qpush wait for room that only our acknowledgements can make? */
+static bool
+is_deadlocked(struct chain_link *link, uint64_t stored)
+{
+	bool is_full = ledger->is_full && stored < last_mark;
+
+	if (!is_full || stored != link->stalled_at)
+		chain_link_release(link);
+	link->stalled_at = stored;
+	if (!is_full || link->is_in_ring)
+		return is_full;
+	link->search_at = mono_earlier(link->search_at, mono_after(STALL_NS));
+	if (!mono_passed(link->search_at))
+		return false;
+	chain_link_release(link);
+	link->waiting_fd = ring_announce(link->fingerprint, ledger->queue);
+	if (!ring_has_path(ledger->queue, link->fingerprint))
+		return false;
+	warnx("%s: full queues wait for each other; acknowledging messages "
+	    "before qpush has stored them", link->path);
+	chain_link_release(link);
+	link->is_in_ring = true;
+	return true;
+}
+
+struct chain_news
+chain_look(struct chain_link *link)
+{
+	const struct chain_news all_safe = { .safe = UINT64_MAX };
+	struct chain_news news;
+	uint64_t end;
+	bool is_exact;
+
+	if (!chain_is_joined())
+		return all_safe;
+	/* Only a qpush that lives after the estimate has emptied the pipe. */
+	is_exact = estimate_end(&end);
+	drain_socket();
+	news = (struct chain_news){ ledger->stored, qpush_has_ended };
+	if (ledger->queue == link->fingerprint)
+		return all_safe;
+	if (news.is_final) {
+		chain_link_release(link);
+		return news;
+	}
+	if (is_deadlocked(link, news.safe) || (is_exact && end <= news.safe))
+		return all_safe;
+	news.is_final = is_interrupted && mono_passed(give_up_at);
+	return news;
+}
+
+void
+chain_interrupt(void)
+{
+	if (!is_interrupted)
+		give_up_at = mono_after(GRACE_NS);
+	is_interrupted = true;
+}
+
+void
+chain_report_return(const struct chain_link *link, uint64_t seq)
+{
+	if (has_failed)
+		return;
+	has_failed = true;
+	if (ledger->has_refused)
+		warnx("%s: qpush stopped at message %" PRIu64 ", which stays "
+		    "in the queue with the later ones; see qctl peek and "
+		    "qctl cancel", link->path, seq);
+	else
+		warnx("%s: qpush has not confirmed message %" PRIu64 ", which "
+		    "stays in the queue with the later ones", link->path, seq);
+}
+
+bool
+chain_has_failed(void)
+{
+	return has_failed;
+}

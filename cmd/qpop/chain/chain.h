@@ -1,0 +1,73 @@
+/*
+ * chain: the qpush that reads qpop's standard output; see dsqueue-pipe(7).
+ *
+ * After the output of a message is written, its caller takes a mark.  The
+ * message may be acknowledged once chain_look() calls that mark safe.  Without
+ * a qpush, every mark is safe at once.
+ *
+ * Source:  lib/qpipe/ledger.h.
+ * Threads: A process has one standard output, so the state is static.
+ */
+#ifndef CMD_QPOP_CHAIN_CHAIN_H
+#define CMD_QPOP_CHAIN_CHAIN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/clock.h"
+#include "lib/queue/queue.h"
+
+/* While a mark is not safe, call chain_look() at least this often. */
+#define CHAIN_LOOK_NS	INT64_C(250000000)
+
+/* One queue from which this qpop feeds the chain. */
+struct chain_link {
+	const char *path;
+	uint64_t fingerprint;
+	int waiting_fd;		/* See ring_announce(); or -1. */
+	uint64_t stalled_at;	/* qpush had stored this much at the last look. */
+	struct mono search_at;	/* The next search for a ring. */
+	bool is_in_ring;	/* Full queues have waited for each other. */
+};
+
+struct chain_news {
+	uint64_t safe;		/* The marks so far are safe up to this one. */
+	bool is_final;		/* No further mark will become safe. */
+};
+
+/* Join a qpush at standard output.  This waits while the reader starts. */
+void	chain_open(bool quiet);
+
+/* Look for a qpush that has started late, if that is due. */
+void	chain_retry(void);
+
+/* Tell qpush that our output is complete. */
+void	chain_close(void);
+
+bool	chain_is_joined(void);
+
+/* This descriptor gets an event with each news.  It is -1 without a qpush. */
+int	chain_fd(void);
+
+void	chain_link_init(struct chain_link *link, const struct queue *queue,
+	    const char *path);
+void	chain_link_release(struct chain_link *link);
+
+/*
+ * Return the mark for output that is written.  len is the least number of its
+ * bytes; printed_since counts those that have been written after it.  An
+ * earlier byte of the output has the mark less the distance between them.
+ */
+uint64_t chain_mark(uint64_t len, uint64_t printed_since);
+
+/* Find out how far qpush has come.  This does not wait. */
+struct chain_news chain_look(struct chain_link *link);
+
+/* qpop was told to stop: soon give up on a qpush that does not confirm. */
+void	chain_interrupt(void);
+
+/* This message returns to its queue unconfirmed.  The first is reported. */
+void	chain_report_return(const struct chain_link *link, uint64_t seq);
+bool	chain_has_failed(void);
+
+#endif /* CMD_QPOP_CHAIN_CHAIN_H */

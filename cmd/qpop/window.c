@@ -1,0 +1,253 @@
+/* window: see window.h. */
+
+#include "window.h"
+
+#include <sys/param.h>
+
+#include <err.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+
+#include "lib/exits.h"
+#include "lib/num.h"
+
+#define SYNC_NS		NUM_NS_PER_S
+
+size_t
+printout_count_complete(const struct printout *printout)
+{
+	size_t low = 0, high = printout->cnt;
+
+	while (low < high) {
+		size_t mid = low + (high - low) / 2;
+
+		if (printout->messages[mid].end <= printout->written)
+			low = mid + 1;
+		else
+			high = mid;
+	}
+	return low;
+}
+
+uint64_t
+printout_measure(const struct printout *printout, size_t cnt)
+{
+	return cnt == 0 ? 0 : printout->messages[cnt - 1].end;
+}
+
+void
+window_init(struct window *window, struct consumer *consumer)
+{
+	*window = (struct window){ .consumer = consumer,
+	    .sync_at = MONO_NEVER };
+	chain_link_init(&window->link, consumer->q, consumer->o->path);
+}
+
+static void
+sync_acknowledgements(struct window *window)
+{
+	window->sync_at = MONO_NEVER;
+	if (queue_sync(window->consumer->q) == -1)
+		take_failed(window->consumer,
+		    "what was printed may come again after a crash");
+}
+
+void
+window_finish(struct window *window)
+{
+	if (window->sync_at.ns != MONO_NEVER.ns)
+		sync_acknowledgements(window);
+	for (size_t i = 0; i < WINDOW_CLAIMS; i++) {
+		queue_claim_close(window->printouts[i].claim);
+		free(window->printouts[i].messages);
+	}
+	chain_link_release(&window->link);
+}
+
+/* --- adding -------------------------------------------------------------- */
+
+static size_t
+find_place(const struct window *window, size_t age)
+{
+	return (window->first + age) % WINDOW_CLAIMS;
+}
+
+/*
+ * A claim blocks its keys, so a further take would search the queue in vain.
+ * In a ring of full queues, a further write could block for ever.
+ */
+static bool
+has_room(const struct window *window)
+{
+	if (window->cnt == 0)
+		return true;
+	if (window->cnt == WINDOW_CLAIMS || window->link.is_in_ring)
+		return false;
+	return !window->printouts[find_place(window, window->cnt - 1)].has_keys;
+}
+
+struct printout *
+window_prepare(struct window *window)
+{
+	struct printout *printout;
+
+	if (!has_room(window))
+		return NULL;
+	/* A stream that never waits needs the memory of one printout only. */
+	if (window->cnt == 0)
+		window->first = 0;
+	printout = &window->printouts[find_place(window, window->cnt)];
+	if (printout->claim == NULL)
+		printout->claim = queue_claim_open();
+	if (printout->claim == NULL)
+		err(EX_OSERR, NULL);
+	printout->cnt = 0;
+	printout->written = 0;
+	printout->has_keys = false;
+	return printout;
+}
+
+/* Under -m, a message that is partly written is not repeated. */
+static size_t
+count_delivered(const struct window *window, const struct printout *printout)
+{
+	size_t cnt = printout_count_complete(printout);
+
+	if (window->consumer->o->once && cnt < printout->cnt &&
+	    printout->written > printout_measure(printout, cnt))
+		cnt++;
+	return cnt;
+}
+
+static uint64_t
+measure_complete(const struct printout *printout)
+{
+	return printout_measure(printout, printout_count_complete(printout));
+}
+
+void
+window_add(struct window *window, struct printout *printout)
+{
+	uint64_t len = measure_complete(printout);
+
+	printout->mark = chain_mark(len, printout->written - len);
+	window->consumer->taken += count_delivered(window, printout);
+	window->cnt++;
+}
+
+/* --- settling ------------------------------------------------------------ */
+
+/*
+ * An administrator has ended the claim.  Of the printed messages, the purged
+ * ones are done, and all others come again.
+ */
+static void
+report_taken_away(struct window *window, const struct printout *printout,
+    size_t done)
+{
+	const struct options *options = window->consumer->o;
+
+	for (size_t i = 0; i < done; i++) {
+		uint64_t seq = printout->messages[i].seq;
+
+		if (!take_waits(window->consumer, seq))
+			continue;
+		if (!options->quiet)
+			warnx("%s: messages from %" PRIu64 " on were taken "
+			    "away while they were printed, and come again",
+			    options->path, seq);
+		window->in_vain = true;
+		return;
+	}
+}
+
+/* The number from which the claim's messages return to the queue. */
+static uint64_t
+find_first_undone(const struct printout *printout, size_t done)
+{
+	if (done < printout->cnt)
+		return printout->messages[done].seq;
+	if (printout->is_whole)
+		return UINT64_MAX;
+	return done == 0 ? 0 : printout->messages[done - 1].seq + 1;
+}
+
+static void
+settle_printout(struct window *window, struct printout *printout)
+{
+	struct consumer *consumer = window->consumer;
+	size_t done = count_delivered(window, printout);
+	uint64_t end = find_first_undone(printout, done);
+	bool is_leased = consumer->o->lease_ns > 0;
+	int rc;
+
+	/* Leased messages stay taken if their receipts were printed. */
+	if (is_leased)
+		rc = queue_put_back(consumer->q, printout->claim, end);
+	else
+		rc = queue_settle(consumer->q, printout->claim, end);
+	if (rc == -1 && errno != ESTALE)
+		take_failed(consumer, "what was printed may come again");
+	else if (rc == -1 && !is_leased)
+		report_taken_away(window, printout, done);
+	queue_claim_release(printout->claim);
+	window->sync_at = mono_earlier(window->sync_at, mono_after(SYNC_NS));
+	take_busy(consumer);
+}
+
+/* Count only the bytes that qpush has stored as written. */
+static void
+discount_unconfirmed(const struct window *window, struct printout *printout,
+    uint64_t safe)
+{
+	uint64_t len = measure_complete(printout);
+	size_t done;
+
+	if (printout->mark > safe)
+		printout->written = len - MIN(len, printout->mark - safe);
+	done = printout_count_complete(printout);
+	if (done < printout->cnt)
+		chain_report_return(&window->link,
+		    printout->messages[done].seq);
+}
+
+void
+window_settle(struct window *window)
+{
+	while (window->cnt > 0) {
+		struct printout *oldest = &window->printouts[window->first];
+		struct chain_news news = chain_look(&window->link);
+
+		if (news.is_final)
+			discount_unconfirmed(window, oldest, news.safe);
+		else if (oldest->mark > news.safe)
+			break;
+		settle_printout(window, oldest);
+		window->first = find_place(window, 1);
+		window->cnt--;
+	}
+	if (mono_passed(window->sync_at))
+		sync_acknowledgements(window);
+}
+
+void
+window_wait(struct window *window)
+{
+	struct pollfd news = { .fd = chain_fd(), .events = POLLIN };
+
+	(void)poll(&news, 1, (int)(CHAIN_LOOK_NS / NUM_NS_PER_MS));
+	window_settle(window);
+}
+
+bool
+window_holds_all(const struct window *window)
+{
+	const struct consumer *consumer = window->consumer;
+	uint64_t depth, held = 0;
+
+	for (size_t i = 0; i < window->cnt; i++)
+		held += window->printouts[find_place(window, i)].cnt;
+	return queue_depth(consumer->q, 0, &depth) == 0 && depth <= held;
+}

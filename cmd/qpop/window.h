@@ -1,0 +1,68 @@
+/*
+ * window: the claims that a stream has printed and not yet settled.
+ *
+ * A claim usually leaves as soon as it is written.  If a qpush reads our output,
+ * the claim waits for its confirmation, while the next ones are printed.
+ *
+ * Errors:  A failure of the queue is printed, and sets consumer->status.
+ */
+#ifndef CMD_QPOP_WINDOW_H
+#define CMD_QPOP_WINDOW_H
+
+#include "cmd/qpop/chain/chain.h"
+#include "qpop.h"
+
+/* qpush reads more than this ahead, so a full queue blocks no write of ours. */
+#define WINDOW_CLAIMS	6U
+
+struct printed {
+	uint64_t seq;
+	uint64_t end;		/* Where it ends among the claim's bytes. */
+};
+
+/* One claim, and how far its messages have been written. */
+struct printout {
+	struct queue_claim *claim;
+	struct printed *messages;
+	size_t cnt, cap;
+	uint64_t written;	/* Bytes that the output has taken. */
+	bool is_whole;		/* All messages of the claim have been read. */
+	bool has_keys;
+	uint64_t mark;		/* See chain_mark(). */
+};
+
+struct window {
+	struct consumer *consumer;
+	struct chain_link link;
+	struct printout printouts[WINDOW_CLAIMS];	/* This is a ring. */
+	size_t first, cnt;
+	struct mono sync_at;	/* When acknowledgements must become durable. */
+	bool in_vain;		/* Printed messages were taken away from us. */
+};
+
+/* The number of messages that have been written completely. */
+size_t	printout_count_complete(const struct printout *printout);
+
+/* The bytes of the first cnt messages. */
+uint64_t printout_measure(const struct printout *printout, size_t cnt);
+
+void	window_init(struct window *window, struct consumer *consumer);
+/* The window must be empty.  This makes the acknowledgements durable. */
+void	window_finish(struct window *window);
+
+/* Return an empty printout; or NULL if a claim must be settled first. */
+struct printout *window_prepare(struct window *window);
+
+/* That printout has been written, as far as it will be. */
+void	window_add(struct window *window, struct printout *printout);
+
+/* Settle the claims whose fate is known, and sync them if that is due. */
+void	window_settle(struct window *window);
+
+/* Wait a moment for a confirmation or a signal, and then window_settle(). */
+void	window_wait(struct window *window);
+
+/* Does the queue have no other messages than those in the window? */
+bool	window_holds_all(const struct window *window);
+
+#endif /* CMD_QPOP_WINDOW_H */

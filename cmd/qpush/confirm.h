@@ -1,0 +1,52 @@
+/*
+ * confirm: tell each qpop that writes to standard input how much of that input
+ * is stored; see lib/qpipe/ledger.h.
+ *
+ * Threads: A thread of its own admits the qpops, so that none has to wait while
+ *          qpush opens its queue or waits for room.  The state is static.
+ * Errors:  0, or -1 with ENOMEM.  Without confirm_start(), or if standard input
+ *          is no pipe, nobody is told anything.
+ */
+#ifndef CMD_QPUSH_CONFIRM_H
+#define CMD_QPUSH_CONFIRM_H
+
+#include <sys/types.h>
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/queue/queue.h"
+
+/* Call this before qpush first sleeps: qpop waits only until then. */
+void	confirm_start(void);
+
+/* Has any qpop joined? */
+bool	confirm_is_wanted(void);
+
+/* --- for the thread that reads ------------------------------------------- */
+
+/* This is read(2), with the bytes counted. */
+ssize_t	confirm_read(int fd, void *data, size_t len);
+
+/* Once so many messages are stored, the input is safe up to the position. */
+int	confirm_add_milestone(uint64_t messages, uint64_t position);
+
+/* Put the milestones into effect, before their messages can be stored. */
+void	confirm_submit_milestones(void);
+
+/*
+ * The input has ended within a record that begins at the position.  Is that the
+ * fragment of a killed qpop, which still has the message in its queue?
+ */
+bool	confirm_is_torn(uint64_t position);
+
+/* --- for the thread that stores ------------------------------------------ */
+
+void	confirm_show_queue(const struct queue *queue, const char *path);
+void	confirm_show_stored(uint64_t messages);
+void	confirm_show_full(bool is_full);
+
+/* qpush ends because the first record that is not stored is bad. */
+void	confirm_show_refusal(void);
+
+#endif /* CMD_QPUSH_CONFIRM_H */
