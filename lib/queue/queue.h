@@ -188,6 +188,7 @@ enum {
 	QUEUE_PUSH_WHOLE = 4,		/* all of the batch, or nothing of it */
 	QUEUE_PUSH_MOVED = 8,		/* from a queue, perhaps from this one */
 	QUEUE_PUSH_RESUME = 16,		/* no id is given up; see below */
+	QUEUE_PUSH_CHAINED = 32,	/* moved, and confirmed to a consumer */
 };
 
 struct queue_pushed {
@@ -210,6 +211,8 @@ struct queue_pushed {
  * some group; with QUEUE_PUSH_MOVED, also only until every group is done.
  * With QUEUE_PUSH_RESUME, which is for directories, a dead letter keeps its id,
  * and a batch that would push an id out of the window fails with EMSGSIZE.
+ * With QUEUE_PUSH_CHAINED, a message in flight counts as done: in a ring of
+ * queues, it may be the very one that is pushed, and about to be acknowledged.
  * After a QUEUE_PUSH_MORE the queue stays locked for other producers until the
  * last batch, an error, or queue_push_abandon(); limits are checked batch by
  * batch, and ids and max-per-key are refused there with EOPNOTSUPP.

@@ -338,7 +338,7 @@ find(struct txn *tx, const void *id, size_t len, struct ival *v)
  * stream consumer has in hand is on its way out: it may be what is pushed.
  */
 static int
-wants(struct txn *tx, const struct group *g, uint64_t seq)
+wants(struct txn *tx, const struct group *g, uint64_t seq, int flags)
 {
 	struct claim_row c;
 	struct range r;
@@ -348,6 +348,8 @@ wants(struct txn *tx, const struct group *g, uint64_t seq)
 		return got == -1 ? -1 : 0;
 	if ((got = claim_covers(tx, g->no, seq, &c)) != 1)
 		return got == -1 ? -1 : 1;
+	if ((flags & QUEUE_PUSH_CHAINED) != 0)
+		return 0;
 	return claim_has_command(&c) || (c.flags & CLAIM_LEASE) != 0;
 }
 
@@ -369,7 +371,8 @@ keeps_id(struct txn *tx, uint64_t seq, int flags)
 		if (got == 1 && first == seq)
 			return 0;
 		first = seq;
-		if (got != -1 && !wanted && (got = wants(tx, g, seq)) == 1)
+		if (got != -1 && !wanted &&
+		    (got = wants(tx, g, seq, flags)) == 1)
 			wanted = true;
 		if (got == -1)
 			return -1;

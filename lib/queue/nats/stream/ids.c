@@ -27,6 +27,16 @@ struct jet_freed {
 	size_t cnt, cap;
 };
 
+static int
+append_range(struct jet_freed *freed, struct range range)
+{
+	if (array_room(&freed->ranges, freed->cnt, &freed->cap,
+	    sizeof(range)) == -1)
+		return -1;
+	freed->ranges[freed->cnt++] = range;
+	return 0;
+}
+
 /* The subject ends in a number, or in two with a dash between them. */
 static int
 add_range(void *arg, const char *subject)
@@ -39,11 +49,7 @@ add_range(void *arg, const char *subject)
 	range.last = range.first;
 	if (*end == '-')
 		range.last = strtoull(end + 1, NULL, 10);
-	if (array_room(&freed->ranges, freed->cnt, &freed->cap,
-	    sizeof(range)) == -1)
-		return -1;
-	freed->ranges[freed->cnt++] = range;
-	return 0;
+	return append_range(freed, range);
 }
 
 static int
@@ -94,6 +100,26 @@ jet_freed_open(struct jet *q)
 	if (freed->cnt > 0)
 		merge_ranges(freed);
 	return freed;
+}
+
+int
+jet_freed_add_in_flight(struct jet *q, struct jet_freed *freed)
+{
+	for (uint32_t group = 1; group <= q->set.groups_cnt; group++) {
+		if (jet_look_at_parts(q, group) == -1)
+			return -1;
+		for (unsigned int i = 0; i < q->parts_cnt; i++) {
+			const struct jet_part *part = &q->parts[i];
+			struct range range = { part->floor + 1, part->last };
+
+			if (part->floor < part->last &&
+			    append_range(freed, range) == -1)
+				return -1;
+		}
+	}
+	if (freed->cnt > 0)
+		merge_ranges(freed);
+	return 0;
 }
 
 void

@@ -50,6 +50,7 @@ struct pushing {
 	const uint32_t *asked;		/* the message of each question */
 	struct jet_out out;
 	bool moved;			/* QUEUE_PUSH_MOVED was given */
+	bool chained;			/* QUEUE_PUSH_CHAINED was given */
 	struct jet_freed *freed;	/* NULL until a duplicate is met */
 	uint64_t *replaced;		/* finished messages whose ids we use */
 	size_t replaced_cnt, replaced_cap;
@@ -306,6 +307,15 @@ publish_rest(struct jet *q, struct pushing *p, size_t cnt)
 }
 
 static int
+find_free_ids(struct jet *q, struct pushing *p)
+{
+	p->freed = jet_freed_open(q);
+	if (p->freed == NULL)
+		return -1;
+	return p->chained ? jet_freed_add_in_flight(q, p->freed) : 0;
+}
+
+static int
 publish(struct jet *q, struct pushing *p, size_t cnt)
 {
 	struct sending *next = q->producer->next;
@@ -315,8 +325,7 @@ publish(struct jet *q, struct pushing *p, size_t cnt)
 		return -1;
 	rc = publish_rest(q, p, cnt);
 	if (rc == -1 && errno == ENEED_FREED) {
-		p->freed = jet_freed_open(q);
-		if (p->freed != NULL)
+		if (find_free_ids(q, p) == 0)
 			rc = publish_rest(q, p, cnt);
 		jet_freed_close(p->freed);
 	}
@@ -397,7 +406,8 @@ jet_push(struct queue *queue, struct queue_batch *b, int flags,
     struct queue_pushed *out, uint64_t *seqs)
 {
 	struct jet *q = jet_of(queue);
-	struct pushing p = { .moved = (flags & QUEUE_PUSH_MOVED) != 0 };
+	struct pushing p = { .moved = (flags & QUEUE_PUSH_MOVED) != 0,
+	    .chained = (flags & QUEUE_PUSH_CHAINED) != 0 };
 	size_t cnt = 0, pos = 0;
 	int errnum;
 
