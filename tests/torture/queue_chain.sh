@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# queue_chain.sh: a chain of three stages with keys is typed again after each
+# kill -9 of one of its programs, and after each power cut.  No message may be
+# missing, and the first deliveries of each key must be in order.
+#
+# Environment: DSUTILS_BIN, SEED, KILLS (1000), CUTS (100), and TIME, the
+# seconds after which it stops even if faults are left (3600).
+
+set -euo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+PATH=$(cd "${DSUTILS_BIN:-$here/../../build/bin}" && pwd):$PATH
+seed=${SEED:-$RANDOM} seconds=$((${TIME:-3600} / 2))
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+echo "again: SEED=$seed $0"
+
+kills=$(python3 "$here/queue_chain.py" kill "$seed" "${KILLS:-1000}" "$seconds")
+rm -r disk
+cuts='no power cuts without namespaces'
+if partsim run --hosts -n 1 true; then
+	cuts=$(partsim -q run --hosts -n 1 python3 "$here/queue_chain.py" \
+	    powercut "$seed" "${CUTS:-100}" "$seconds")
+fi
+echo "$kills; $cuts"
