@@ -183,6 +183,7 @@ push_bad_sixth() {
 	assert_eq "$(qpop -a a | tail -n 1)" cut
 }
 
+# bats test_tags=no-nats
 @test "chain: lines that cannot be confirmed work as they did" {
 	while IFS='#' read -r line want; do
 		seq 3 | qpush a
