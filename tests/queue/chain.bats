@@ -14,7 +14,7 @@ setup() {
 }
 
 # Each of these prints the messages of the queue a as lines, in their order.
-forms=('a' '-x a echo' '--worker a sh worker')
+forms=('a' '-x a echo' '--worker a sh worker' '-k -P 3 -x a echo')
 
 # Run a pipeline, and keep the statuses of its commands in the file "statuses".
 pipeline() {

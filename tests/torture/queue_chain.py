@@ -24,6 +24,7 @@ STAGES = [
     "qpop -a {} | qpush -F 1 {}",
     "qpop -a -x {} echo | qpush -F 1 {}",
     "qpop -a -P 3 -b 4 {} cat | qpush -F 1 {}",
+    "qpop -k -P 3 -x {} echo | qpush -F 1 {}",
     "qpop -a -P 2 --worker {} " + WORKER + " | qpush -F 1 {}",
 ]
 
