@@ -15,6 +15,7 @@ set -euo pipefail
 # program needs those with the header "all.*".  The module has several names where
 # systems disagree.  The small libraries are linked statically, because one push
 # would spend more time on loading them than on the disk (1.1 against 0.5 ms).
+# So is libraft, because raftnode uses its private fields; only it needs liblz4.
 # libnats is loaded only when a queue is on a server.
 #
 # header, modules of pkg-config, way of linking, Debian package
@@ -28,9 +29,10 @@ table() {
 	lauxlib.h	lua-5.1,lua5.1,lua51	shared	liblua5.1-0-dev
 	libmnl/libmnl.h	libmnl			shared	libmnl-dev
 	lmdb.h		lmdb			static	liblmdb-dev
+	lz4.h		liblz4			shared	liblz4-dev
 	nats/nats.h	libnats			loaded	libnats-dev
 	openssl/ssl.h	openssl			shared	libssl-dev
-	raft.h		raft			shared	libraft-dev
+	raft.h		raft			static	libraft-dev
 	seccomp.h	libseccomp		shared	libseccomp-dev
 	uv.h		libuv			shared	libuv1-dev
 	xxhash.h	libxxhash		static	libxxhash-dev
@@ -84,6 +86,18 @@ print_link_options() {
 	done
 }
 
+# raft.pc does not name what libraft's archive needs.  If that is missing, the
+# shared library is used.
+print_raft_options() {
+	local needed
+	if needed=$(pkg_config --libs liblz4 libuv); then
+		print_link_options "$@"
+		print_link_options shared "$needed"
+	else
+		print_link_options shared "$2"
+	fi
+}
+
 # With -isystem, our warnings do not apply to the libraries' headers.
 print_cflags() {
 	local options
@@ -104,7 +118,11 @@ while read -r header modules linking package; do
 		found+=("$module")
 		[ "$1" = make ] || continue
 		printf 'LIBS_%s =' "$header"
-		print_link_options "$linking" "$libs"
+		if [ "$module" = raft ]; then
+			print_raft_options "$linking" "$libs"
+		else
+			print_link_options "$linking" "$libs"
+		fi
 		printf '|'
 	elif [ "$1" = make ]; then
 		printf 'LACKS_%s = %s|' "$header" "$package"

@@ -330,6 +330,7 @@ failing_start() {	# node, then settings of the shim
 			return __libc_calloc(cnt, len);
 		}
 	EOF
+	use_shared_libraft
 	failed() {
 		add_entries 3 || :
 		[ ! -e fail ]

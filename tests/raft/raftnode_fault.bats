@@ -1005,13 +1005,6 @@ sleeps_through_reuse() {	# is the former n3 up or down while n1 leads?
 	assert_match "$stderr" n2/data/term
 }
 
-@test "raftnode: a libraft whose fields are elsewhere is refused, 78" {
-	preload other <<<'long long raft_last_index(void *r) { return 77; }'
-	raftctl -q init -n 3
-	LD_PRELOAD=$PWD/other.so run -78 raftnode -C raft -i 1
-	assert_match "$stderr" 'install libraft 0.22.1'
-}
-
 @test "raftnode: one that has not caught up can be recovered from" {
 	returns_halfway
 	stop "${node_pid[@]}"

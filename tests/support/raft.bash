@@ -180,6 +180,16 @@ preload() {
 	${CC:-cc} -D_GNU_SOURCE -shared -fPIC -o "$1.so" "$1.c" -ldl
 }
 
+# From here on raftnode uses the shared libraft, in which preload can replace
+# functions.  The objects of the build are only linked again.
+use_shared_libraft() {
+	local libs
+	libs="$(pkg-config --libs raft) -Wl,-rpath,$(pkg-config --variable=libdir raft)"
+	env -u MAKEFLAGS make -s -C "$REPO" V="${DSUTILS_BIN##*/}" \
+	    BIN="$PWD/shared" LIBS_raft.h="$libs" "$PWD/shared/raftnode"
+	PATH=$PWD/shared:$PATH
+}
+
 # before_writes NAME STATEMENT: NAME.so runs this C before each write of libraft.
 before_writes() {
 	preload "$1" <<-EOF

@@ -46,10 +46,6 @@ make_root() {
 	mirror=$(apt-get indextargets --format '$(SITE)' 'Label: Debian' | sed -n 1p)
 	sources=("deb $mirror $suite main")
 	packages=$(dpkg-deb -f "$DEB" Depends | sed -E 's/ [(|][^,]*//g')
-	if [ "$suite" = bookworm ]; then
-		sources+=("deb $mirror $suite-backports main")
-		packages=${packages//libraft0/libraft0/$suite-backports}
-	fi
 	rm -rf root.new
 	mmdebstrap --variant=apt --include="$packages" \
 	    --include=linux-image-cloud-amd64,systemd-sysv,dbus,udev,iproute2,zstd \
