@@ -13,6 +13,7 @@
 
 #include "cmd/raftnode/state/fsm.h"
 #include "cmd/raftnode/state/resp.h"
+#include "tests/unit/fsm_bytes.h"
 #include "fuzz.h"
 
 static struct fsm *a, *b;

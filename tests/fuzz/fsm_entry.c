@@ -11,6 +11,7 @@
 
 #include "cmd/raftnode/state/fsm.h"
 #include "lib/crc.h"
+#include "tests/unit/fsm_bytes.h"
 #include "fuzz.h"
 
 #define HEAD	32U

@@ -209,10 +209,8 @@ int	fsm_apply(struct fsm *f, const void *entry, size_t len,
 
 /* --- snapshots ------------------------------------------------------- */
 
-int	fsm_save(struct fsm *f, struct buf *out);
-
 /*
- * The same bytes into an empty file open for reading and writing; not synced,
+ * Write all state to an empty file open for reading and writing; not synced,
  * but most of it on the disk already.  Changes nothing and allocates nothing,
  * so a child of a process with threads may call it; one call at a time.
  */

@@ -19,9 +19,8 @@
 #define BLOCK		(UINT64_C(1) << 20)	/* written at once */
 #define BEHIND		(UINT64_C(8) << 20)	/* given to the disk at once */
 
-/* Where a snapshot goes: into memory, or block by block into a file. */
+/* The file that a snapshot goes into, block by block. */
 struct sink {
-	struct buf *buf;	/* NULL: the file */
 	int fd;
 	off_t at;
 	off_t synced;
@@ -29,7 +28,7 @@ struct sink {
 	bool failed;
 };
 
-static unsigned char block[BLOCK];	/* touched by savers to files only */
+static unsigned char block[BLOCK];
 
 /* The disk gets it bit by bit: a sync of all at once would hold up others. */
 static void
@@ -59,10 +58,6 @@ put(struct sink *to, const void *data, size_t len)
 	const unsigned char *p = data;
 	size_t n;
 
-	if (to->buf != NULL) {
-		to->failed |= buf_put(to->buf, data, len) == -1;
-		return;
-	}
 	while (len > 0 && !to->failed) {
 		n = len < BLOCK - to->used ? len : BLOCK - to->used;
 		memcpy(block + to->used, p, n);
@@ -209,22 +204,6 @@ finish(unsigned char *p, size_t len, unsigned char head[SNAP_HEAD])
 	le_put64(head + 8, len);
 	memcpy(p, head, SNAP_HEAD);
 	le_put32(p + 4, (uint32_t)(hash64(p + 8, len - 8, 0) >> 32));
-}
-
-int
-fsm_save(struct fsm *f, struct buf *out)
-{
-	struct sink to = { .buf = out };
-	unsigned char head[SNAP_HEAD];
-	size_t at = out->len;
-
-	save(f, &to, head);
-	if (to.failed) {
-		errno = ENOMEM;
-		return -1;
-	}
-	finish(out->data + at, out->len - at, head);
-	return 0;
 }
 
 int

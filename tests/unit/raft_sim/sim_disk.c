@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/array.h"
+#include "tests/unit/fsm_bytes.h"
 #include "sim.h"
 
 struct op {
