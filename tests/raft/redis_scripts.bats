@@ -55,15 +55,23 @@ held_script() {
 	assert_eq "$(raftctl -W 30 get n)" 1
 }
 
+# The node is stopped meanwhile, or on a busy machine it would give up first.
 @test "EVAL: an endless script ends after a processor second" {
-	local answer ticks
+	local stat
 	calm_cluster 1
-	answer=$(lua "redis.call('set','a',1) \
-	    while 1 do pcall(function() while 1 do end end) end" '1 a')
-	assert_match "$answer" '^-ERR .*nothing was written'
-	# On a busy machine the node may give up before the second is used.
-	ticks=$(awk '{ print $16 + $17 }' "/proc/${node_pid[1]}/stat")
-	[[ $answer == *'1 second'* ]] || ((ticks < 2 * $(getconf CLK_TCK)))
+	assert_eq "$(lua 'return 1')" :1
+	stat=/proc/$(runner)/stat
+	spawn lua "redis.call('set','a',1) \
+	    while 1 do pcall(function() while 1 do end end) end" '1 a'
+	has_ended() { ! grep -s ') [^Z] ' "$stat"; }
+	has_begun() { has_ended || awk '{ exit $14 < 5 }' "$stat"; }
+	wait_until 30 has_begun
+	node_kill STOP 1
+	wait_until 120 has_ended
+	node_kill CONT 1
+	wait_status 0
+	assert_file "$spawn_out" \
+	    '-ERR the script ran for more than 1 second; nothing was written'
 	assert_eq "$(lua "return redis.call('exists','a')")" :0
 }
 
