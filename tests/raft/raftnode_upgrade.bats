@@ -133,6 +133,32 @@ level() { [ "$(info "$1" level)" = "$2" ]; }
 }
 
 # bats test_tags=slow
+@test "upgrade: node by node from release 0.3, and back" {
+	local i
+	old=$("$REPO/tests/support/release.sh" 1f7ee995 raftnode raftctl)
+	"$old/raftctl" -q init -n 3
+	for i in 1 2 3; do begin $i old; done
+	raftctl -W 30 wait
+	head -c 1000000 /dev/urandom >value
+	load_start 1000
+	watch_digests
+	wait_until 30 compared 1
+	for i in 1 2 3; do
+		step $i new
+		raftctl -i 3 -W 30 put "long$i" <value
+		"$old/raftctl" -i 1 -W 30 get -w "long$i" | cmp - value
+	done
+	step 2 old
+	# An old and a new node elect a leader together.
+	node_kill KILL 3
+	"$old/raftctl" -W 30 put after failover
+	begin 3 new
+	kill "$load_pid" "$watcher"
+	load_judge 1000
+	wait_until 30 agreed
+}
+
+# bats test_tags=slow
 @test "upgrade: node by node from the second release, and back" {
 	local i
 	old=$("$REPO/tests/support/release.sh" 4c5dfa6 raftnode raftctl)
