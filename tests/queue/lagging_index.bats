@@ -118,7 +118,46 @@ parts_are_respected() {
 	cmp <(awk '!seen[$0]++' got | sort -s -k 1,1) <(sort -s -k 1,1 input)
 }
 
+# Two commands hold 200 messages each of a new q, until descriptor $gate closes.
+hold_batches() {
+	rm -rf q pipe began.*
+	seq 0 499 | qpush q
+	mkfifo pipe
+	spawn qpop -n 400 -P 2 -b 200 q \
+	    sh -c 'exec <pipe; : >"began.$Q_SLOT"; exec cat'
+	exec {gate}<>pipe
+	wait_until 20 test -e began.1 -a -e began.2
+}
+
+holders_are_gone() { "$other/qpop" -a -o '%s %a\n' q >>got; [ "$(qdepth q)" = 0 ]; }
+
+batches_are_respected() {
+	hold_batches
+	"$other/qpop" -n 50 q | cmp - <(seq 400 449)
+	qpop -a -b 200 q cat | cmp - <(seq 450 499)
+	exec {gate}>&-
+	wait_status 0
+	assert_eq "$("$other/qdepth" q)" 0
+	run -0 "$other/qctl" verify q
+
+	hold_batches
+	kill -KILL "$spawned"
+	wait_status 137
+	exec {gate}>&-
+	: >got
+	wait_until 20 holders_are_gone
+	sort -n got | cmp - <(seq -f '%g 2' 0 399; seq -f '%g 1' 400 499)
+
+	hold_batches
+	"$other/qctl" group reset q main from=oldest
+	exec {gate}>&-
+	wait_status 123
+	qpop -a -b 200 q cat | cmp - <(seq 0 499)
+	run -0 qctl verify q
+}
+
 share() {
+	batches_are_respected
 	parts_are_respected
 	claim_is_respected
 	ids_are_respected
@@ -140,6 +179,47 @@ share() {
 @test "lag: keys and ids hold beside 4c5dfa6" {
 	release 4c5dfa6
 	share
+}
+
+# bats test_tags=slow
+@test "lag: large batches hold beside 1f7ee995" {
+	release 1f7ee995
+	batches_are_respected
+}
+
+@test "lag: large batches that succeed write no rows" {
+	seq 30000 | qpush q
+	qpop -a -P 3 -b 4000 q cat | sort -n | cmp - <(seq 30000)
+	[ "$(cat q/index/* | wc -c)" -lt 100000 ]
+	run -0 qctl verify q
+}
+
+@test "lag: one message of a large batch can be cancelled" {
+	hold_batches
+	qctl cancel q 7
+	exec {gate}>&-
+	wait "$spawned" || :
+	qpop -a -b 200 q cat | cmp - <(seq 0 6; seq 8 199; seq 400 499)
+}
+
+@test "lag: large batches meet keys, delays, failures and other consumers" {
+	seq 3000 | qpush q
+	qpush -k key q 3001 3002
+	qpush -D 20ms q 3003
+	seq 3004 9000 | qpush q
+	qctl close q
+	cat >job <<-'END'
+	{ print NR, ($0 == 5000 ? 65 : 0) >"/dev/fd/3"; print }
+	$0 == 5000 { status = 1 }
+	END { exit status }
+	END
+	qpop -f -P 2 -b 150 q awk -f job >got.1 3>&- &
+	qpop -n 300 q >got.2 || :
+	qpop -f -P 3 -b 400 q awk -f job >got.3 || :
+	wait $! || :
+	sort -n got.* | cmp - <(seq 9000)
+	grep -qx 5000 got.2 || assert_eq "$(qctl dead ls q | cut -f 1)" 4999
+	run -0 qctl verify q
 }
 
 @test "lag: a lone stream consumer writes no rows for its keys" {

@@ -5,6 +5,7 @@
  * stream deletes them a few milliseconds later.  So streams only journal their
  * claims, and list them in the entry T_DEFERRED.  Other streams read the busy
  * keys from the journal.  Any other transaction first applies the claims.
+ * Large batches of commands are deferred, too; see verbs/bulk.h.
  *
  * Released programs do not know the list.  For them, the stored root->applied
  * stays at the oldest deferred claim, as if its writer had been killed.  They
@@ -69,8 +70,8 @@ defer_is_possible(const struct txn *tx, const struct record *claim)
 	/* One row is cheap, unless it brings the other claims with it. */
 	if (claim->rows_cnt < 2 && tx->deferred_cnt == 0)
 		return false;
-	return claim->claim.flags == 0 && tx->journal->batch_cnt == 1 &&
-	    tx->deferred_cnt < DEFERRED_MAX;
+	return (claim->claim.flags & ~(uint64_t)CLAIM_RUN) == 0 &&
+	    tx->journal->batch_cnt == 1 && tx->deferred_cnt < DEFERRED_MAX;
 }
 
 int

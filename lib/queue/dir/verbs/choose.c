@@ -18,7 +18,6 @@
 #include "lib/queue/dir/journal/journal.h"
 
 #define SKIP_MAX	100	/* retries, in search of an untried message */
-#define ROWS_MAX	20000U	/* in one claim */
 #define ROWS_MAX_FULL	1000U	/* These fit in the reserve of a full disk. */
 #define LARGE_BYTES	8192U	/* An entry is cheaper than a second read. */
 #define CROWD		1024U	/* Passed keys that are slow to check. */
@@ -483,7 +482,7 @@ begin_choosing(struct txn *tx, struct taking *t)
 	t->view_changed = false;
 	t->entered = 0;
 	t->retry_end = 0;
-	t->rows_max = ROWS_MAX;
+	t->rows_max = CLAIM_ROWS_MAX;
 	if (t->left > ROWS_MAX_FULL && (index_is_in_memory(tx->index) ||
 	    fs_nearly_full(&tx->disk->files)))
 		t->rows_max = ROWS_MAX_FULL;

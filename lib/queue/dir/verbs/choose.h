@@ -10,6 +10,7 @@
 
 /* One transaction enters or moves at most this many messages in the view. */
 #define SCAN_STEP	500
+#define CLAIM_ROWS_MAX	20000U
 #define BULK_BYTES	(512U << 10)	/* Only a fast stream claims this. */
 #define GIVE_WAY_NS	(50 * NUM_NS_PER_MS)
 

@@ -398,6 +398,48 @@ settlements_finish(struct queue *q, struct settlements *all)
 	return 0;
 }
 
+static bool
+acknowledges_all(const struct queue_settlement *s)
+{
+	for (size_t i = 0; i < s->fates_cnt; i++)
+		if (s->fates[i].kind != QUEUE_ACK)
+			return false;
+	return s->fates_cnt == s->claim->messages;
+}
+
+static int
+commit_lazily(struct txn *tx, void *arg)
+{
+	struct queue_settlement *s = arg;
+
+	if (!acknowledges_all(s) && journal_apply_deferred(tx) == -1)
+		return -1;
+	if (!defer_forget(tx, s->claim->no))
+		return add_settlement(tx, s) == -1 ? -1 : journal_commit(tx);
+	/* An administrator would have entered the claim before ending it. */
+	s->errnum = 0;
+	for (size_t i = 0; i < s->fates_cnt; i++)
+		s->fates[i].stale = false;
+	return ack_deferred(tx, s->claim);
+}
+
+int
+settlements_finish_lazily(struct queue *q, struct settlements *all)
+{
+	struct settlements done = { .list = all->list, .written = true };
+
+	while (done.cnt < all->cnt &&
+	    txn_run_lazy(q->engine, commit_lazily, &all->list[done.cnt]) == 0)
+		done.cnt++;
+	for (size_t i = done.cnt; i < all->cnt; i++)
+		all->list[i].errnum = errno;
+	(void)settlements_finish(q, &done);
+	if (done.cnt == all->cnt)
+		return 0;
+	errno = all->list[done.cnt].errnum;
+	return -1;
+}
+
 int
 dir_settle_each(struct queue *q, struct queue_claim *c,
     struct queue_fate *fates, size_t fates_cnt)

@@ -21,6 +21,8 @@ struct settlements {
 int	settlements_stage(struct txn *tx, struct settlements *all);
 /* Outside INDEX: write them if that is still needed, and set each errnum. */
 int	settlements_finish(struct queue *q, struct settlements *all);
+/* The same for unwritten ones, each alone, while claims may stay deferred. */
+int	settlements_finish_lazily(struct queue *q, struct settlements *all);
 
 /* Afterwards: wake waiters and give back space.  Keeps errno. */
 void	settle_announce(struct queue *q);

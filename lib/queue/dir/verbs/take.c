@@ -13,6 +13,7 @@
 #include "lib/queue/dir/index/view.h"
 #include "lib/queue/dir/journal/journal.h"
 #include "lib/queue/dir/journal/sweep.h"
+#include "bulk.h"
 #include "choose.h"
 #include "settle.h"
 
@@ -47,7 +48,7 @@ claim_record(struct txn *tx, struct taking *t)
 	struct mono expected_by = { 0 };
 	struct queue_extent x;
 
-	if (how->max_bytes >= BULK_BYTES)
+	if (!how->run && how->max_bytes >= BULK_BYTES)
 		expected_by = mono_after(BULK_NS);
 	c->no = tx->root->next_claim;
 	c->flags = (how->run && !how->in_order ? CLAIM_RUN : 0) |
@@ -66,6 +67,8 @@ claim_record(struct txn *tx, struct taking *t)
 		if (dead_record(tx, t, &x) == -1)
 			return -1;
 	}
+	if (c->bulk && defer_is_possible(tx, &r))
+		return defer_claim(tx, &r, expected_by);
 	if (!how->run && defer_is_possible(tx, &r) && choose_undo(tx, t))
 		return defer_claim(tx, &r, expected_by);
 	return journal_commit_taken(tx);
@@ -171,6 +174,21 @@ find_next_time(struct txn *tx, struct taking *t)
 	return doubt(tx, t);
 }
 
+static int
+choose_for_claim(struct txn *tx, struct taking *t)
+{
+	if (bulk_is_wanted(t->how)) {
+		int got = bulk_choose(tx, t);
+
+		t->c->bulk = got == 1;
+		if (got == 1)
+			return 0;
+		if (got == -1 || journal_apply_deferred(tx) == -1)
+			return -1;
+	}
+	return choose_messages(tx, t);
+}
+
 /* 1 taken; 0 nothing; 2 go on in another transaction. */
 static int
 take_fn(struct txn *tx, void *arg)
@@ -209,7 +227,7 @@ take_fn(struct txn *tx, void *arg)
 		t->left = 1;
 	if (view_ripen(tx, t->g, &t->now, SCAN_STEP, &t->more) == -1)
 		return -1;
-	if (!t->more && choose_messages(tx, t) == -1)
+	if (!t->more && choose_for_claim(tx, t) == -1)
 		return -1;
 	if (t->rows_cnt > 0) {
 		sort_extents(t->c);
@@ -295,8 +313,8 @@ run_takes(struct queue *q, struct taking *t)
 {
 	const struct queue_take *how = t->how;
 	struct ahead *ahead = &q->taker.ahead;
-	bool lazy = !how->run && how->lease_ns <= 0 && !how->at_most_once &&
-	    t->settlements->cnt == 0;
+	bool stream = !how->run && how->lease_ns <= 0 && !how->at_most_once;
+	bool lazy = (stream || bulk_is_wanted(how)) && t->settlements->cnt == 0;
 	int result, refusals = 0;
 
 	while (refusals < REFUSALS_MAX) {
@@ -379,6 +397,15 @@ take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
 	return r;
 }
 
+static bool
+involves_bulk(const struct settlements *all, const struct queue_take *how)
+{
+	for (size_t i = 0; i < all->cnt; i++)
+		if (all->list[i].claim->bulk)
+			return true;
+	return how != NULL && bulk_is_wanted(how);
+}
+
 int
 dir_settle_and_take(struct queue *q, struct queue_settlement *settlements,
     size_t settlements_cnt, uint32_t group, const struct queue_take *how,
@@ -388,7 +415,14 @@ dir_settle_and_take(struct queue *q, struct queue_settlement *settlements,
 	struct mono patience = q->disk.patience;
 	int taken = 0, saved;
 
-	if (how != NULL)
+	/* A joint transaction would enter all deferred claims in the index. */
+	if (involves_bulk(&all, how)) {
+		q->disk.patience = MONO_NEVER;
+		taken = settlements_finish_lazily(q, &all);
+		q->disk.patience = patience;
+		all.cnt = 0;
+	}
+	if (how != NULL && taken == 0)
 		taken = take_claim(q, &all, group, how, claim, again_ns);
 	saved = errno;
 	/* Finished work is recorded however long the lock takes. */
