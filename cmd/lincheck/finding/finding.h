@@ -51,6 +51,8 @@ struct finding {			/* begins zeroed, except for h */
 	uint32_t *order;		/* of a yes, when wanted */
 	size_t order_cnt;
 	struct finding_items items;
+	const char *no_evidence;	/* why a yes proves nothing, or NULL */
+	uint64_t missing_appends;	/* that the last reads of a yes lack */
 
 	/* Of a no. */
 	const char *anomaly;		/* in plain words */

@@ -269,6 +269,18 @@ serial_order(struct judging *j, struct finding *f)
 	return 0;
 }
 
+/* A level without real time holds even if the store drops whole commits. */
+static int
+weigh_evidence(const struct judging *j, const struct txn_conf *conf,
+    struct finding *f)
+{
+	if (!lists_were_written(&j->l))
+		f->no_evidence = "no append was acknowledged or seen";
+	if ((levels[conf->level].edges & TIME) != 0 || !conf->want_proof)
+		return 0;
+	return lists_count_missing(&j->l, &f->missing_appends);
+}
+
 static int
 judge(struct judging *j, struct txn_conf *conf, struct finding *f)
 {
@@ -283,6 +295,8 @@ judge(struct judging *j, struct txn_conf *conf, struct finding *f)
 		return -1;
 	f->verdict = j->of[conf->level];
 	f->reason = j->reason;
+	if (f->verdict == FINDING_YES && weigh_evidence(j, conf, f) == -1)
+		return -1;
 	if (f->verdict == FINDING_YES && conf->want_order &&
 	    levels[conf->level].rw == RW_ALWAYS)
 		return serial_order(j, f);

@@ -95,6 +95,13 @@ words_flaw(const struct lists *l, enum flaw_kind kind, struct finding *f)
 		    "start, use --init-unknown.\n");
 }
 
+/* Return the transaction that has read the most of this step's list. */
+static uint32_t
+find_longest_reader(const struct lists *l, const struct step *step)
+{
+	return l->steps[l->keys[step->key].longest].txn;
+}
+
 static void
 say_edge(const struct lists *l, const struct edge *e, struct finding_op *o,
     const char *b, struct finding *f)
@@ -123,10 +130,15 @@ say_edge(const struct lists *l, const struct edge *e, struct finding_op *o,
 	else if (from->at == UNREAD)
 		(void)snprintf(o->why, max, "suppose %s's %s came into %s after "
 		    "%s's %s", b, its.s, key.s, a, mine.s);
+	else if (to->at == UNREAD)
+		(void)snprintf(o->why, max, "the read at %s has %s's %s in %s, "
+		    "but lacks %s's %s: that was lost, or came later",
+		    finding_place(f, find_longest_reader(l, from)).s, a, mine.s,
+		    key.s, b, its.s);
 	else
 		(void)snprintf(o->why, max, "%s's %s came into %s after %s's %s "
-		    "(read at %s)", b, its.s, key.s, a, mine.s, finding_place(f,
-		    l->steps[l->keys[from->key].longest].txn).s);
+		    "(read at %s)", b, its.s, key.s, a, mine.s,
+		    finding_place(f, find_longest_reader(l, from)).s);
 }
 
 static void
