@@ -8,6 +8,7 @@
 #include "cmd/lincheck/show/show.h"
 #include "lib/fsdur.h"
 #include "lib/num.h"
+#include "lib/progress.h"
 #include "lincheck.h"
 
 #define SHOW_NS		NUM_NS_PER_S	/* between two lines of progress */
@@ -104,71 +105,55 @@ warn_misfit(const struct report *p)
 
 /* --- progress, for people ------------------------------------------------- */
 
-struct show {
-	struct mono start, next;	/* when it began, is shown again */
-	int64_t wait_ns;
-	bool shown;
+struct search_time {
+	struct mono start, deadline;
 };
 
 static void
 show_progress(void *arg, const struct linz_progress *now)
 {
-	struct show *s = arg;
-	int64_t ns;
+	const struct search_time *time = arg;
+	int64_t spent_ns, left_s;
 	char left[24];
 
-	if (!mono_passed(s->next))
+	if (!progress_is_due())
 		return;
-	ns = mono_now().ns - s->start.ns;
-	s->next = mono_after(SHOW_NS);
-	s->shown = true;
-	fprintf(stderr, "\r%ju of %ju operations placed, %ju states, %ju/s, "
-	    "at most %s left\033[K", (uintmax_t)now->placed,
+	spent_ns = mono_now().ns - time->start.ns;
+	left_s = mono_left_ns(time->deadline) / NUM_NS_PER_S;
+	progress_show("%ju of %ju operations placed, %ju states, %ju/s, "
+	    "at most %s left", (uintmax_t)now->placed,
 	    (uintmax_t)now->to_place, (uintmax_t)now->states,
-	    (uintmax_t)((double)now->states * 1e9 / (double)ns),
-	    num_format_duration(ns > s->wait_ns ? 0 : (s->wait_ns - ns) /
-	    NUM_NS_PER_S * NUM_NS_PER_S, left, sizeof(left)));
+	    (uintmax_t)((double)now->states * 1e9 / (double)spent_ns),
+	    num_format_duration(left_s * NUM_NS_PER_S, left, sizeof(left)));
 }
 
-/* A line that is redrawn, only where somebody sees it. */
 static void
-begin_show(struct show *s, const struct options *o, struct linz_conf *conf)
+begin_progress(struct search_time *time, struct linz_conf *conf)
 {
-	*s = (struct show){ mono_now(), mono_after(SHOW_NS), o->wait_ns,
-	    false };
-	if (o->quiet || !isatty(STDOUT_FILENO) || !isatty(STDERR_FILENO))
+	*time = (struct search_time){ mono_now(), conf->deadline };
+	progress_enable(SHOW_NS);
+	if (!progress_is_enabled())
 		return;
 	conf->progress = show_progress;
-	conf->progress_arg = s;
-}
-
-static void
-end_show(const struct show *s)
-{
-	if (s->shown)
-		fputs("\r\033[K", stderr);
+	conf->progress_arg = time;
 }
 
 /* --- the verdict ---------------------------------------------------------- */
 
 /* Scripts compare the whole output of a yes, so its doubts go to stderr. */
 static void
-warn_of_weak_yes(const struct report *p)
+print_warning(const char *text, void *arg)
 {
-	if (p->verdict->no_evidence != NULL)
-		warnx("%s: the verdict proves nothing: %s", p->file,
-		    p->verdict->no_evidence);
-	if (p->verdict->items != NULL && p->verdict->items->lost > 0)
-		warnx("%s: the level holds, but %ju of %ju acknowledged items "
-		    "are lost; see -c eventual", p->file,
-		    (uintmax_t)p->verdict->items->lost,
-		    (uintmax_t)p->verdict->items->acknowledged);
+	const char *const *file = arg;
+
+	warnx("%s: %s", *file, text);
 }
 
 static void
 print_report(const struct options *o, const struct report *p,
     int64_t ns)
 {
+	const char *file = p->file;
 	char took[24];
 
 	if (o->verbose)
@@ -179,13 +164,13 @@ print_report(const struct options *o, const struct report *p,
 		    num_format_duration(ns, took, sizeof(took)));
 	if (o->quiet)
 		return;
-	if (p->verdict->answer == VERDICT_YES)
-		warn_of_weak_yes(p);
+	warnings_each(p, print_warning, &file);
 	if (o->json) {
 		report_json(p, stdout);
 		return;
 	}
-	if (o->of_run) {
+	if (o->experiment != NULL) {
+		strikes_print(p, stdout);
 		summary_print(p, stdout);
 		return;
 	}
@@ -217,6 +202,20 @@ write_file(const struct report *p, report_writer *writer,
 	err(status == EX_TEMPFAIL ? EX_IOERR : status, "%s", path);
 }
 
+/* Weigh the verdict of a run against what else is known of it. */
+static void
+review_run(const struct options *o, const struct faults *faults,
+    struct verdict *verdict)
+{
+	struct verdict_doubts doubts = o->doubts;
+
+	experiment_review(o->experiment, faults);
+	if (experiment_ended_apart(o->experiment, faults))
+		doubts.apart = "a replica lacks items, but a fault was still "
+		    "in force during the final reads";
+	verdict_demand_evidence(verdict, &doubts);
+}
+
 static struct question
 prepare_question(const struct options *o, struct op_history *h,
     enum hist_format format)
@@ -229,7 +228,8 @@ prepare_question(const struct options *o, struct op_history *h,
 	    hist_value(h, format, o->init, &conf->init) == -1)
 		errx(EX_USAGE, "--init %s: not a value as the format %s writes "
 		    "it", o->init, hist_format_name(format));
-	question.wants_items = o->json || o->of_run || o->report != NULL;
+	question.wants_items = o->json || o->experiment != NULL ||
+	    o->report != NULL;
 	conf->deadline = mono_after(o->wait_ns);
 	conf->want_order = o->verbose && !o->quiet;
 	conf->want_window = !o->quiet || o->svg != NULL || o->report != NULL;
@@ -245,9 +245,9 @@ check_file(const struct options *o, const char *name)
 	struct question question;
 	struct verdict verdict;
 	struct report report = { .file = name, .h = &h, .verdict = &verdict,
-	    .faults = &faults, .of_run = o->of_run };
+	    .faults = &faults, .experiment = o->experiment };
 	struct mono start = mono_now();
-	struct show show;
+	struct search_time search_time;
 	int status = read_file(o, name, &h, &note), rc;
 
 	if (status != EX_OK)
@@ -256,16 +256,17 @@ check_file(const struct options *o, const char *name)
 	question = prepare_question(o, &h, note.format);
 	if (o->faults != NULL)
 		faults_read(o->faults, &h, &faults);
-	begin_show(&show, o, &question.linz);
+	if (!o->quiet)
+		begin_progress(&search_time, &question.linz);
 	rc = question_answer(&question, &h, &note, &verdict);
 	if (rc == -1 && errno != EBADMSG)
 		err(EX_OSERR, "%s", name);
-	end_show(&show);
+	progress_erase();
 	if (rc == -1) {
 		status = warn_misfit(&report);
 	} else {
-		if (o->of_run)
-			verdict_demand_evidence(&verdict, &o->doubts);
+		if (o->experiment != NULL)
+			review_run(o, &faults, &verdict);
 		status = verdict_status(&verdict);
 		print_report(o, &report, mono_now().ns - start.ns);
 		if (o->svg != NULL && verdict.answer == VERDICT_NO)

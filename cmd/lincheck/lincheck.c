@@ -177,7 +177,7 @@ parse(struct options *o, int argc, char *argv[])
 			q->bank.overdraft = true;
 			break;
 		case REPORT:
-			o->report = optarg;
+			o->report = opt_output_path();
 			break;
 		case REUSE:
 			o->hist.reuse = true;
@@ -186,7 +186,7 @@ parse(struct options *o, int argc, char *argv[])
 			q->linz.states_max = opt_number(1, UINT64_MAX);
 			break;
 		case SVG:
-			o->svg = optarg;
+			o->svg = opt_output_path();
 			break;
 		case TOTAL:
 			q->bank.has_total = true;

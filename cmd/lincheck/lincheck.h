@@ -3,6 +3,7 @@
 #define CMD_LINCHECK_LINCHECK_H
 
 #include "cmd/lincheck/common/need.h"
+#include "cmd/lincheck/faults/experiment.h"
 #include "cmd/lincheck/verdict/question.h"
 
 struct options {
@@ -11,8 +12,8 @@ struct options {
 	const char *init, *svg, *report, *faults;
 	int64_t wait_ns;
 	bool quiet, verbose, json, many;
-	/* For lincheck run: print a summary; a yes needs evidence. */
-	bool of_run;
+	/* Only lincheck run has these.  Its yes needs evidence. */
+	struct experiment *experiment;
 	struct verdict_doubts doubts;
 };
 

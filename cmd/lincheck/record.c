@@ -127,7 +127,7 @@ parse(struct record *r, int argc, char *argv[])
 	while ((id = opt_next(&set, argc, argv)) != -1) {
 		switch (id) {
 		case 'o':
-			r->history = optarg;
+			r->history = opt_output_path();
 			break;
 		case 'p':
 			r->process = optarg;

@@ -1,21 +1,18 @@
-/* run: put a store under load, and judge it; see lincheck-run(1). */
+/* run: the command line of lincheck run; see lincheck-run(1). */
 
 #include <sys/stat.h>
 
-#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/lincheck/run/drive.h"
-#include "cmd/lincheck/run/netlog.h"
-#include "lib/fsdur.h"
+#include "conduct.h"
 #include "lib/num.h"
 #include "lib/opt.h"
+#include "lib/quote.h"
 #include "lib/random.h"
-#include "lincheck.h"
 
 #define WORKLOAD_NAMES	"register, set, list-append, queue or lock"
 #define RATE_DEFAULT	200
@@ -24,6 +21,7 @@
 #define LOAD_DEFAULT	(10 * NUM_NS_PER_S)
 #define TIMEOUT_DEFAULT	(5 * NUM_NS_PER_S)
 #define SETTLE_DEFAULT	(30 * NUM_NS_PER_S)
+#define FAULT_DEFAULT	(60 * NUM_NS_PER_S)
 
 /* The default model and level of each workload. */
 static const struct {
@@ -37,15 +35,7 @@ static const struct {
 	[WORKLOAD_LOCK] = { "lock", "lock", "linearizable" },
 };
 
-struct run {
-	struct drive_plan plan;
-	struct options judging;
-	const char *model, *level;
-	const char *history;		/* of -o, or NULL */
-	char *node_list;		/* The plan's nodes point into it. */
-};
-
-enum { READY_FD = 256, REPORT, SETTLE, TIME };
+enum { FAULT_LIMIT_OPTION = 256, NEMESIS, READY_FD, REPORT, SETTLE, TIME };
 
 static const struct opt options[] = {
 	OPT_HEADING("The load"),
@@ -58,9 +48,15 @@ static const struct opt options[] = {
 	    "limit (200)" },
 	{ 'T', "timeout", "limit", "replace a client that has not answered "
 	    "after limit (5s)" },
-	{ SETTLE, "settle", "limit", "repeat the final reads for this long "
+	{ SETTLE, "settle", "limit", "give the store this long to recover "
 	    "(30s)" },
 	{ 's', "seed", "seed", "seed the choice of operations (random)" },
+
+	OPT_HEADING("The faults"),
+	{ NEMESIS, "nemesis", "list", "make these faults through partsim, "
+	    "once or for --time: " NEMESIS_NAMES },
+	{ FAULT_LIMIT_OPTION, "fault-limit", "limit", "end a fault after limit "
+	    "even if no other node takes over (1m)" },
 
 	OPT_HEADING("What to judge"),
 	{ 'c', "consistency", "level", "judge this level (eventual for set "
@@ -80,12 +76,14 @@ static const struct opt options[] = {
 	OPT_OTHERS,
 	{ READY_FD, "ready-fd", "fd", "write a newline to fd after the first "
 	    "successful operation" },
+	{ 'n', "n", "nodes", NULL },
 	{ 0, NULL, NULL, NULL }
 };
 
 static const char *const synopses[] = {
 	"run workload [-Jq] [-c level] [-m model] [-n nodes] [-o history] "
 	    "[-P count] [-r rate] [-s seed] [-T limit] [-W limit] "
+	    "[--fault-limit limit] [--nemesis list] "
 	    "[--ready-fd fd] [--report file] [--settle limit] "
 	    "[--time duration] command [arg ...]",
 	NULL
@@ -113,7 +111,7 @@ static const struct opt_set set = {
 	.verb = "run",
 	.examples = {
 		"lincheck run register ./client",
-		"lincheck run set -n n1,n2,n3 --report run.html "
+		"lincheck run set -n n1,n2,n3 --nemesis all --report run.html "
 		    "./client {node}",
 	},
 	.page = "lincheck-run(1)",
@@ -199,18 +197,27 @@ parse_options(struct run *run, int argc, char *argv[])
 		case 'W':
 			run->judging.wait_ns = opt_duration(0);
 			break;
+		case FAULT_LIMIT_OPTION:
+			run->nemesis.limit_ns = opt_duration(NUM_NS_PER_MS);
+			break;
+		case NEMESIS:
+			if (!nemesis_parse(&run->nemesis, optarg))
+				opt_refuse("not a list of " NEMESIS_NAMES);
+			run->has_nemesis = true;
+			break;
 		case READY_FD:
 			plan->ready_fd = opt_descriptor();
 			(void)fcntl(plan->ready_fd, F_SETFD, FD_CLOEXEC);
 			break;
 		case REPORT:
-			run->judging.report = optarg;
+			run->judging.report = opt_output_path();
 			break;
 		case SETTLE:
 			plan->settle_ns = opt_duration(NUM_NS_PER_MS);
 			break;
 		case TIME:
 			plan->load_ns = opt_duration(NUM_NS_PER_MS);
+			run->nemesis.repeat_ns = plan->load_ns;
 			break;
 		}
 	}
@@ -232,15 +239,29 @@ parse_command_line(struct run *run, int argc, char *argv[])
 	parse_options(run, argc, argv);
 	if (optind == argc)
 		opt_usage_because(&set, "name a workload: " WORKLOAD_NAMES);
-	run->plan.workload = parse_workload(argv[optind]);
+	run->workload = argv[optind];
+	run->plan.workload = parse_workload(run->workload);
 	argv[optind] = argv[0];
 	argc -= optind;
 	argv += optind;
 	optind = 0;
 	parse_options(run, argc, argv);
+	argv[0] = run->workload;
 	if (optind == argc)
 		opt_usage_because(&set, "name the command that runs a client");
 	run->plan.command = argv + optind;
+}
+
+static void
+check_nemesis(struct run *run)
+{
+	if (!run->has_nemesis && run->nemesis.limit_ns != 0)
+		errx(EX_USAGE, "--fault-limit needs --nemesis");
+	if (run->has_nemesis && run->plan.nodes_cnt == 0)
+		errx(EX_USAGE, "--nemesis: name the nodes to strike with -n");
+	if (run->nemesis.limit_ns == 0)
+		run->nemesis.limit_ns = FAULT_DEFAULT;
+	run->plan.has_spares = run->has_nemesis;
 }
 
 static void
@@ -298,87 +319,22 @@ choose_judge(struct run *run)
 		errx(EX_USAGE, "-c %s: not a level for the workload %s",
 		    run->level, workloads[kind].name);
 	judging->hist.format = HIST_TSV;
-	judging->of_run = true;
+	judging->experiment = &run->experiment;
 }
 
-/* This also keeps the report of an earlier run from passing for this one's. */
-static void
-check_report_path(const char *path)
-{
-	FILE *report = fsdur_output(path);
-
-	if (report == NULL)
-		err(exit_status_made(errno), "%s", path);
-	(void)fclose(report);
-}
-
-/* --- after the run ------------------------------------------------------- */
-
-/* Returns the malloc'd name of the copy of partsim's log, or NULL. */
+/* Return the command line with its seed, as a malloc'd string for a shell. */
 static char *
-save_faults(const char *history)
+spell_command(char *const *words, uint64_t seed)
 {
-	const char *net = getenv("PARTSIM_NET");
-	char *path;
+	struct buf line = { 0 };
 
-	if (net == NULL || *net == '\0')
-		return NULL;
-	need(asprintf(&path, "%s.faults", history));
-	if (netlog_save(net, path) == 0)
-		return path;
-	warn("cannot copy the faults of the net %s to %s", net, path);
-	free(path);
-	return NULL;
-}
-
-static void
-print_shell_word(FILE *out, const char *word)
-{
-	static const char plain[] = "abcdefghijklmnopqrstuvwxyz"
-	    "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+./";
-
-	if (word[strspn(word, plain)] == '\0') {
-		fprintf(out, " %s", word);
-		return;
+	need(buf_printf(&line, "lincheck run -s %" PRIu64, seed));
+	for (; *words != NULL; words++) {
+		need(buf_put_byte(&line, ' '));
+		need(quote_shell(&line, *words));
 	}
-	fputs(" '", out);
-	for (; *word != '\0'; word++) {
-		if (*word == '\'')
-			fputs("'\\''", out);
-		else
-			fputc(*word, out);
-	}
-	fputc('\'', out);
-}
-
-static void
-print_judge_command(FILE *out, const struct run *run, const char *history)
-{
-	fprintf(out, "lincheck -m %s -c %s", run->model, run->level);
-	if (run->judging.faults != NULL) {
-		fputs(" --faults", out);
-		print_shell_word(out, run->judging.faults);
-	}
-	print_shell_word(out, history);
-	fputc('\n', out);
-}
-
-static int
-judge_run(const struct run *run, const struct recorder *recorder)
-{
-	int status = check_file(&run->judging, recorder->history_path);
-
-	if (run->judging.quiet || run->judging.json)
-		return status;
-	if (status == EX_NO) {
-		fputs("proof: ", stdout);
-		print_judge_command(stdout, run, recorder->history_path);
-	} else {
-		printf("history: %s\n", recorder->history_path);
-	}
-	if (status == EX_NOVERDICT)
-		printf("output of the clients: %s\n", recorder->log_path);
-	return status;
+	need(buf_put_byte(&line, '\0'));
+	return (char *)line.data;
 }
 
 int
@@ -387,43 +343,19 @@ run_main(int argc, char *argv[])
 	struct run run = { .plan = { .rate = RATE_DEFAULT, .ready_fd = -1,
 	    .load_ns = LOAD_DEFAULT, .timeout_ns = TIMEOUT_DEFAULT,
 	    .settle_ns = SETTLE_DEFAULT, .seed = (uint32_t)random64() } };
-	struct recorder recorder;
-	struct drive_result result;
-	const char *workload;
-	char *faults;
+	int status;
 
 	options_init(&run.judging);
 	parse_command_line(&run, argc, argv);
+	check_nemesis(&run);
 	choose_clients(&run.plan);
 	choose_judge(&run);
-	workload = workloads[run.plan.workload].name;
-	recorder_init(&recorder, run.history, workload);
-	if (run.judging.report != NULL) {
-		options_check_report(&run.judging, recorder.history_path);
-		check_report_path(run.judging.report);
-	}
-	fprintf(recorder.history, "# lincheck run %s -s %" PRIu64 "\n",
-	    workload, run.plan.seed);
-
-	drive_run(&run.plan, &recorder, &result);
-
-	faults = save_faults(recorder.history_path);
-	run.judging.faults = faults;
-	if (result.doubt[0] != '\0')
-		run.judging.doubts.unread = result.doubt;
-	if (result.signal != 0 && !run.plan.quiet) {
-		warnx("interrupted; an item that seems lost may only be late");
-		warnx("this command judges the history so far:");
-		print_judge_command(stderr, &run, recorder.history_path);
-	}
-	if (result.signal != 0)
-		exit_by_signal(result.signal);
-	if (result.status == EX_OK)
-		result.status = judge_run(&run, &recorder);
+	run.experiment.seed = run.plan.seed;
+	run.experiment.command = spell_command(argv + 1, run.plan.seed);
+	status = conduct_run(&run);
 	if (fflush(stdout) == EOF || ferror(stdout))
 		err(EX_IOERR, "stdout");
-	free(faults);
+	experiment_release(&run.experiment);
 	free(run.node_list);
-	recorder_release(&recorder);
-	return result.status;
+	return status;
 }

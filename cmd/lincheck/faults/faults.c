@@ -6,20 +6,32 @@
  * clock and since the epoch.  The history uses the one that is nearer.
  */
 
-#include <err.h>
+#include "faults.h"
+
 #include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
+#include "cmd/lincheck/common/need.h"
+#include "lib/array.h"
 #include "lib/json.h"
-#include "faults.h"
+#include "lib/netctl/client.h"
+
+/* The sum of two times of a log must not overflow. */
+#define TIME_MAX	(INT64_MAX / 2)
 
 struct log {
 	struct faults *faults;
-	size_t cap;
 	int64_t clock, wall;		/* when the net began; -1: not said */
 };
+
+static bool
+parse_time(const char *text, size_t len, int64_t *ns)
+{
+	return hist_time(text, len, ns) == 0 && *ns < TIME_MAX;
+}
 
 static int64_t
 time_after(const char *text, const char *word)
@@ -30,36 +42,115 @@ time_after(const char *text, const char *word)
 	if (p == NULL)
 		return -1;
 	p += strlen(word);
-	return hist_time(p, strcspn(p, " "), &ns) == -1 ? -1 : ns;
+	return parse_time(p, strcspn(p, " "), &ns) ? ns : -1;
+}
+
+static void __attribute__((format(printf, 3, 4)))
+add_event(struct fault_events *events, int64_t at, const char *format, ...)
+{
+	struct fault_event event = { .at = at };
+	va_list args;
+
+	va_start(args, format);
+	need(vasprintf(&event.text, format, args));
+	va_end(args);
+	need(array_room(&events->list, events->cnt, &events->cap,
+	    sizeof(event)));
+	events->list[events->cnt++] = event;
+}
+
+static bool
+begins_with(const char *text, const char *prefix)
+{
+	return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
 static void
-take(struct log *l, int64_t at, const char *text)
+take_verb(struct faults *faults, int64_t at, const struct netctl *verb,
+    const char *result)
 {
-	struct faults *f = l->faults;
+	uint64_t missed;
 
-	if (strncmp(text, "partsim ", 8) == 0) {
+	/* A scheduled line is logged again when it is obeyed. */
+	if (verb->has_at || verb->every_ns > 0 || verb->repeat > 0)
+		return;
+	if (verb->verb == NETCTL_SEED && !faults->has_seed) {
+		faults->has_seed = verb->has_number;
+		faults->seed = verb->number;
+	}
+	if (spans_add_verb(&faults->spans, at, verb))
+		add_event(&faults->verbs, at, "%s", verb->text);
+	if (netctl_find_number(result, "missed", &missed))
+		add_event(&faults->mishaps, at, "%s: partsim could not undo "
+		    "all writes; see partsim-start(1)", verb->text);
+}
+
+/* These events are no verbs.  A daemon exits with 0 whenever it starts. */
+static void
+take_mishap(struct fault_events *mishaps, int64_t at, const char *text,
+    const char *result)
+{
+	const char *rest = strchr(text, ' ');
+	uint64_t status = 0;
+
+	if (rest == NULL)
+		return;
+	rest++;
+	(void)netctl_find_number(result, "status", &status);
+	if (begins_with(text, "exit ") && status != 0)
+		add_event(mishaps, at, "a server of %s exited by itself with "
+		    "status %ju", rest, (uintmax_t)status);
+	else if (begins_with(text, "failed: "))
+		add_event(mishaps, at, "a fault could not be made: %s", rest);
+	else if (begins_with(text, "unused "))
+		add_event(mishaps, at, "the power cut of %s undid nothing: the "
+		    "node never wrote to its disk", rest);
+	else if (begins_with(text, "spared "))
+		add_event(mishaps, at, "the power cut of %s could not undo %s",
+		    rest, result);
+	else if (strcmp(rest, "left as it is") == 0)
+		add_event(mishaps, at, "chaos skipped a fault of %.*s",
+		    (int)strcspn(text, ":"), text);
+}
+
+static void
+take_event(struct log *l, int64_t at, const char *text, const char *result)
+{
+	struct faults *faults = l->faults;
+	char error[NETCTL_ERR_MAX];
+	struct netctl verb;
+
+	if (begins_with(text, "partsim ")) {
 		l->clock = time_after(text, "clock=");
 		l->wall = time_after(text, "wall=");
+	} else if (begins_with(text, "start ")) {
+		const char *node = text + strlen("start ");
+
+		if (spans_add_start(&faults->spans, at, node))
+			add_event(&faults->verbs, at, "%s", text);
+	} else if (netctl_parse(&verb, text, error) == 1) {
+		take_verb(faults, at, &verb, result);
+	} else {
+		take_mishap(&faults->mishaps, at, text, result);
 	}
-	if (!spans_add_verb(&f->spans, at, text))
-		return;
-	if (f->cnt == l->cap) {
-		l->cap = l->cap * 2 + 16;
-		f->f = reallocarray(f->f, l->cap, sizeof(*f->f));
-		if (f->f == NULL)
-			err(EX_OSERR, NULL);
-	}
-	f->f[f->cnt] = (struct fault_event){ at, strdup(text) };
-	if (f->f[f->cnt++].text == NULL)
+}
+
+/* A member that is not set counts as empty. */
+static const char *
+decode_member(const struct json_value *member, struct buf *decoded)
+{
+	if (!json_is_set(member))
+		return "";
+	if (json_to_text(member, decoded) == NULL)
 		err(EX_OSERR, NULL);
+	return (const char *)decoded->data;
 }
 
 static bool
 read_json_line(struct log *l, const char *line)
 {
-	struct json_value event, time, text;
-	struct buf decoded = { 0 };
+	struct json_value event, time, text, result;
+	struct buf decoded_text = { 0 }, decoded_result = { 0 };
 	const char *why;
 	int64_t at;
 
@@ -68,12 +159,13 @@ read_json_line(struct log *l, const char *line)
 	time = json_find_member(&event, "t");
 	text = json_find_member(&event, "text");
 	if (!json_is_set(&time) || !json_is_set(&text) ||
-	    hist_time(time.text, time.len, &at) == -1)
+	    !parse_time(time.text, time.len, &at))
 		return false;
-	if (json_to_text(&text, &decoded) == NULL)
-		err(EX_OSERR, NULL);
-	take(l, at, (const char *)decoded.data);
-	buf_release(&decoded);
+	result = json_find_member(&event, "result");
+	take_event(l, at, decode_member(&text, &decoded_text),
+	    decode_member(&result, &decoded_result));
+	buf_release(&decoded_text);
+	buf_release(&decoded_result);
 	return true;
 }
 
@@ -83,6 +175,7 @@ read_line(struct log *l, char *line)
 {
 	int64_t at;
 	size_t len;
+	const char *result;
 	bool comment;
 
 	if (*line == '{')
@@ -94,13 +187,15 @@ read_line(struct log *l, char *line)
 		return comment || *line == '\0';
 	line += 3;
 	len = strcspn(line, " ");
-	if (hist_time(line, len, &at) == -1 || line[len] == '\0')
+	if (!parse_time(line, len, &at) || line[len] == '\0')
 		return false;
 	line += len + 1;
+	result = strchrnul(line, '#');
+	result += strspn(result, "# ");
 	line[strcspn(line, "#")] = '\0';
 	for (len = strlen(line); len > 0 && line[len - 1] == ' '; len--)
 		line[len - 1] = '\0';
-	take(l, at, line);
+	take_event(l, at, line, result);
 	return true;
 }
 
@@ -147,18 +242,29 @@ faults_read(const char *path, const struct op_history *h,
 	if (start < 0)
 		errx(EX_DATAERR, "%s: does not say when the net began: no "
 		    "\"clock=\" in its first line", path);
-	for (size_t i = 0; i < faults->cnt; i++)
-		faults->f[i].at += start;
+	for (size_t i = 0; i < faults->verbs.cnt; i++)
+		faults->verbs.list[i].at += start;
+	for (size_t i = 0; i < faults->mishaps.cnt; i++)
+		faults->mishaps.list[i].at += start;
+	faults->has_wall = l.wall >= 0;
+	faults->to_wall_ns = l.wall - start;
 	spans_finish(&faults->spans, start);
 	faults->known = true;
+}
+
+static void
+release_events(struct fault_events *events)
+{
+	for (size_t i = 0; i < events->cnt; i++)
+		free(events->list[i].text);
+	free(events->list);
 }
 
 void
 faults_release(struct faults *faults)
 {
-	for (size_t i = 0; i < faults->cnt; i++)
-		free(faults->f[i].text);
-	free(faults->f);
+	release_events(&faults->verbs);
+	release_events(&faults->mishaps);
 	spans_release(&faults->spans);
 	*faults = (struct faults){ 0 };
 }

@@ -5,21 +5,30 @@
 #include "cmd/lincheck/history/hist.h"
 #include "spans.h"
 
-struct fault_event {			/* of a log of partsim */
+struct fault_event {
 	int64_t at;			/* on the history's clock */
 	char *text;
 };
 
-struct faults {
-	struct fault_event *f;	/* by time */
-	size_t cnt;
-	struct spans spans;
+struct fault_events {
+	struct fault_event *list;	/* by time */
+	size_t cnt, cap;
+};
+
+struct faults {				/* It begins zeroed. */
 	bool known;			/* A log was read. */
+	struct fault_events verbs;	/* They begin or end faults. */
+	struct fault_events mishaps;	/* Crashes and flawed faults. */
+	struct spans spans;
+	bool has_seed;
+	uint64_t seed;			/* The first one of the net. */
+	bool has_wall;
+	int64_t to_wall_ns;		/* Add it for the time of day. */
 };
 
 /*
- * The faults of partsim's log at path, at the times of h; ends the program when
- * they cannot be read or have no place in it.
+ * Read partsim's log at path.  Ends the program if it cannot be read, or has no
+ * place in h.
  */
 void	faults_read(const char *path, const struct op_history *h,
 	    struct faults *faults);

@@ -1,218 +1,207 @@
-/* spans: see spans.h, and partsim-control(5) for the verbs. */
+/* spans: see spans.h. */
 
 #include "spans.h"
 
-#include <err.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "cmd/lincheck/common/need.h"
 #include "lib/array.h"
-#include "lib/exits.h"
+#include "lib/netctl/change.h"
 
-#define EVERY_NODE	UINT64_MAX
+#define NODES_MAX	(NETCTL_NODES_MAX + 1)	/* One of them is "?". */
+#define CHAOS_SUFFIX	" chaos"
 
-/* The kinds of fault. */
-enum {
-	CUT = 1 << 0,
-	PARTITION = 1 << 1,
-	HOLD = 1 << 2,
-	FLAP = 1 << 3,
-	SHAPE = 1 << 4,
-	PAUSE = 1 << 5,
-	DOWN = 1 << 6,
-	INSTANT = 1 << 7,
-	OF_CHAOS = 1 << 8,
-	BLOCKING = CUT | PARTITION | HOLD | FLAP,
+/* A link or a node.  For each kind of fault, it has a span's index + 1. */
+struct place {
+	uint32_t owner[FAULT_KINDS];
 };
 
-static const struct verb {
-	const char *name;
-	unsigned int begins, ends;
-	int node_words;			/* operands that limit its effect */
-} verbs[] = {
-	{ "partition", PARTITION, PARTITION, 0 },
-	{ "isolate", CUT, 0, 0 },
-	{ "cut", CUT, 0, 2 },
-	{ "oneway", CUT, 0, 2 },
-	{ "hold", HOLD, 0, 2 },
-	{ "flap", FLAP, FLAP, 2 },
-	{ "release", 0, HOLD, 2 },
-	{ "heal", 0, BLOCKING | OF_CHAOS, 2 },
-	{ "delay", SHAPE, 0, 2 },
-	{ "rate", SHAPE, 0, 2 },
-	{ "slice", SHAPE, 0, 2 },
-	{ "limit", SHAPE, 0, 2 },
-	{ "limit-bytes", SHAPE, 0, 2 },
-	{ "loss", SHAPE, 0, 2 },
-	{ "dup", SHAPE, 0, 2 },
-	{ "reorder", SHAPE, 0, 2 },
-	{ "corrupt", SHAPE, 0, 2 },
-	{ "clear", 0, SHAPE, 2 },
-	{ "liveness", 0, BLOCKING | SHAPE | PAUSE, 1 },
-	{ "reset", INSTANT, 0, 2 },
-	{ "half", INSTANT, 0, 2 },
-	{ "half-close", INSTANT, 0, 2 },
-	{ "pause", PAUSE, 0, 1 },
-	{ "resume", 0, PAUSE, 1 },
-	{ "kill", DOWN, PAUSE, 1 },
-	{ "powercut", DOWN, PAUSE, 1 },
-	{ "restart", INSTANT, PAUSE | DOWN, 1 },
-	{ "start", 0, DOWN, 1 },
+struct known_node {
+	char name[NETCTL_NAME_MAX + 1];
+	bool has_server;
+	struct place itself, link_to[NODES_MAX];
 };
 
-/* Does the text begin with this word?  Commas separate words, too. */
-static bool
-begins_with_word(const char *text, const char *word)
-{
-	size_t len = strcspn(text, " ,");
+struct owners {
+	struct known_node nodes[NODES_MAX];
+	size_t nodes_cnt;
+};
 
-	return strlen(word) == len && memcmp(text, word, len) == 0;
+static struct owners *
+get_owners(struct spans *spans)
+{
+	if (spans->owners == NULL)
+		spans->owners = need_memory(calloc(1, sizeof(*spans->owners)));
+	return spans->owners;
 }
 
-static bool
-ends_with_word(const char *text, const char *word)
+/* Find or add a node.  Returns NULL if no net can have it. */
+static struct known_node *
+learn_node(struct owners *owners, const char *name, size_t len)
 {
-	const char *blank = strrchr(text, ' ');
+	struct known_node *node = owners->nodes;
 
-	return blank != NULL && strcmp(blank + 1, word) == 0;
-}
-
-static const struct verb *
-find_verb(const char *text)
-{
-	for (size_t i = 0; i < sizeof(verbs) / sizeof(*verbs); i++)
-		if (begins_with_word(text, verbs[i].name))
-			return &verbs[i];
-	return NULL;
-}
-
-/* Return the bit of the node whose name begins the text; a new one is added. */
-static uint64_t
-node_bit(struct spans *spans, const char *text)
-{
-	size_t i;
-
-	if (begins_with_word(text, "all") || begins_with_word(text, "chaos"))
-		return EVERY_NODE;
-	for (i = 0; i < spans->nodes_cnt; i++)
-		if (begins_with_word(text, spans->nodes[i]))
-			return UINT64_C(1) << i;
-	if (i == SPANS_NODES_MAX)
-		return 0;
-	spans->nodes[i] = strndup(text, strcspn(text, " ,"));
-	if (spans->nodes[i] == NULL)
-		err(EX_OSERR, NULL);
-	spans->nodes_cnt++;
-	return UINT64_C(1) << i;
-}
-
-/* Return the nodes in the first operands, or all nodes if there are none. */
-static uint64_t
-parse_nodes(struct spans *spans, const char *text, int words_cnt)
-{
-	uint64_t nodes = 0;
-
-	while ((text = strpbrk(text, " ,")) != NULL) {
-		if (*text == ' ')
-			words_cnt--;
-		if (words_cnt < 0)
-			break;
-		text++;
-		nodes |= node_bit(spans, text);
-	}
-	return nodes == 0 ? EVERY_NODE : nodes;
-}
-
-static uint64_t
-known_nodes(const struct spans *spans)
-{
-	if (spans->nodes_cnt == 0 || spans->nodes_cnt == SPANS_NODES_MAX)
-		return EVERY_NODE;
-	return (UINT64_C(1) << spans->nodes_cnt) - 1;
-}
-
-/* Returns true if any fault of these kinds concerned one of these nodes. */
-static bool
-end_spans(struct spans *spans, int64_t at, unsigned int kinds, uint64_t nodes)
-{
-	bool any = false;
-
-	while (spans->first_open < spans->cnt &&
-	    spans->list[spans->first_open].until != SPAN_OPEN)
-		spans->first_open++;
-	for (size_t i = spans->first_open; kinds != 0 && i < spans->cnt; i++) {
-		struct span *span = &spans->list[i];
-
-		if (span->until != SPAN_OPEN || (span->kinds & kinds) == 0 ||
-		    (span->nodes & nodes) == 0)
-			continue;
-		any = true;
-		span->nodes &= ~nodes;
-		if ((span->nodes & known_nodes(spans)) == 0)
-			span->until = at;
-	}
-	return any;
+	for (; node < owners->nodes + owners->nodes_cnt; node++)
+		if (strlen(node->name) == len &&
+		    memcmp(node->name, name, len) == 0)
+			return node;
+	if (owners->nodes_cnt == NODES_MAX || len > NETCTL_NAME_MAX)
+		return NULL;
+	memcpy(node->name, name, len);
+	owners->nodes_cnt++;
+	return node;
 }
 
 static void
-begin_span(struct spans *spans, int64_t at, const struct verb *verb,
-    const char *text)
+learn_nodes(struct owners *owners, const char *set)
 {
-	struct span span = { .from = at, .until = SPAN_OPEN, .verb = verb->name,
-	    .kinds = verb->begins };
-	size_t len = strlen(text);
+	if (set == NULL || strcmp(set, "all") == 0)
+		return;
+	while (*set != '\0') {
+		size_t len = strcspn(set, ",/");
 
-	span.nodes = parse_nodes(spans, text, verb->node_words);
-	if (verb->begins == INSTANT)
-		span.until = at;
-	if (ends_with_word(text, "chaos")) {
-		span.kinds = OF_CHAOS;
-		len -= strlen(" chaos");
+		(void)learn_node(owners, set, len);
+		set += len;
+		set += strspn(set, ",/");
 	}
-	span.text = strndup(text, len);
-	if (span.text == NULL || array_room(&spans->list, spans->cnt,
-	    &spans->cap, sizeof(span)) == -1)
-		err(EX_OSERR, NULL);
+}
+
+/* Returns true if the place had a fault of one of these kinds. */
+static bool
+end_faults(struct spans *spans, struct place *place, unsigned int kinds,
+    int64_t at)
+{
+	bool had_fault = false;
+
+	for (unsigned int kind = 0; kind < FAULT_KINDS; kind++) {
+		struct span *span;
+
+		if (!(kinds & FAULT_BIT(kind)) || place->owner[kind] == 0)
+			continue;
+		span = &spans->list[place->owner[kind] - 1];
+		place->owner[kind] = 0;
+		span->owned_cnt--;
+		if (span->owned_cnt == 0)
+			span->until = at;
+		had_fault = true;
+	}
+	return had_fault;
+}
+
+/* The faults that begin go to the newest span.  Returns true if any ended. */
+static bool
+change_place(struct spans *spans, struct place *place,
+    struct netctl_change change, int64_t at)
+{
+	bool ended = end_faults(spans, place, change.begins | change.ends, at);
+
+	for (unsigned int kind = 0; kind < FAULT_KINDS; kind++) {
+		if (!(change.begins & ~FAULT_EVENTS & FAULT_BIT(kind)))
+			continue;
+		place->owner[kind] = (uint32_t)spans->cnt;
+		spans->list[spans->cnt - 1].owned_cnt++;
+		spans->list[spans->cnt - 1].until = SPAN_OPEN;
+	}
+	return ended;
+}
+
+/* Returns true if the fault of a node has ended. */
+static bool
+change_all_places(struct spans *spans, int64_t at, const struct netctl *c)
+{
+	struct owners *owners = spans->owners;
+	bool ended = false;
+
+	for (size_t i = 0; i < owners->nodes_cnt; i++) {
+		struct known_node *from = &owners->nodes[i];
+
+		/* Most lines of a large net concern few of its nodes. */
+		if (c->b != NULL && !netctl_set_has(c->a, from->name) &&
+		    !netctl_set_has(c->b, from->name))
+			continue;
+		ended |= change_place(spans, &from->itself,
+		    netctl_node_change(c, from->name), at);
+		for (size_t j = 0; j < owners->nodes_cnt; j++) {
+			const char *to = owners->nodes[j].name;
+
+			(void)change_place(spans, &from->link_to[j],
+			    netctl_link_change(c, from->name, to), at);
+		}
+	}
+	return ended;
+}
+
+/* The new span is an instant until it owns a place. */
+static void
+begin_span(struct spans *spans, int64_t at, const struct netctl *c)
+{
+	struct span span = { .from = at, .until = at, .verb = c->verb };
+	char *last_word;
+
+	span.separates = (netctl_change(c).begins & FAULT_BLOCKS) != 0 ||
+	    netctl_table[c->verb].nodes.begins != 0;
+	span.text = need_memory(strdup(c->text));
+	last_word = strrchr(span.text, ' ');
+	if (last_word != NULL && strcmp(last_word, CHAOS_SUFFIX) == 0)
+		*last_word = '\0';
+	need(array_room(&spans->list, spans->cnt, &spans->cap, sizeof(span)));
 	spans->list[spans->cnt++] = span;
 }
 
 bool
-spans_add_verb(struct spans *spans, int64_t at, const char *text)
+spans_add_verb(struct spans *spans, int64_t at, const struct netctl *c)
 {
-	const struct verb *verb = find_verb(text);
-	unsigned int ends;
-	bool ended_any;
+	struct owners *owners = get_owners(spans);
+	struct netctl_change links = netctl_change(c);
+	struct netctl_change nodes = netctl_table[c->verb].nodes;
+	bool begins = links.begins != 0 || nodes.begins != 0;
+	bool revived;
 
-	if (begins_with_word(text, "node"))
-		(void)parse_nodes(spans, text, 1);
-	if (verb == NULL)
+	learn_nodes(owners, c->a);
+	learn_nodes(owners, c->b);
+	if (!begins && links.ends == 0 && nodes.ends == 0)
 		return false;
-	/* Chaos lifts only its own faults. */
-	ends = verb->ends;
-	if (ends_with_word(text, "chaos"))
-		ends &= OF_CHAOS;
-	ended_any = end_spans(spans, at, ends,
-	    parse_nodes(spans, text, verb->node_words));
-	if (strcmp(verb->name, "start") == 0)
-		return ended_any;
+	for (size_t i = 0; i < c->list_cnt; i++)
+		learn_nodes(owners, c->list[i]);
+	if (begins)
+		begin_span(spans, at, c);
+	revived = change_all_places(spans, at, c);
 	/* A restart is a fault of its own only if the node was running. */
-	if (strcmp(verb->name, "restart") == 0 && ended_any)
-		return true;
-	if (verb->begins == FLAP && !ends_with_word(text, "down"))
-		return true;
-	if (verb->begins != 0)
-		begin_span(spans, at, verb, text);
+	if (c->verb == NETCTL_RESTART && !revived)
+		begin_span(spans, at, c);
 	return true;
+}
+
+bool
+spans_add_start(struct spans *spans, int64_t at, const char *name)
+{
+	struct known_node *node = learn_node(get_owners(spans), name,
+	    strlen(name));
+
+	if (node == NULL)
+		return false;
+	node->has_server = true;
+	return end_faults(spans, &node->itself, NETCTL_NODE_DOWN, at);
 }
 
 void
 spans_finish(struct spans *spans, int64_t offset)
 {
+	struct owners *owners = get_owners(spans);
+
+	/*
+	 * The log does not show a restart by "partsim exec".  So the kill of a
+	 * node that never had a server is only an instant.
+	 */
+	for (size_t i = 0; i < owners->nodes_cnt; i++)
+		if (!owners->nodes[i].has_server)
+			(void)end_faults(spans, &owners->nodes[i].itself,
+			    NETCTL_NODE_DOWN, 0);
 	for (size_t i = 0; i < spans->cnt; i++) {
 		struct span *span = &spans->list[i];
 
-		/* The log does not show a restart by "partsim exec". */
-		if (span->until == SPAN_OPEN && span->kinds == DOWN)
+		if (span->until < span->from)
 			span->until = span->from;
 		span->from += offset;
 		if (span->until != SPAN_OPEN)
@@ -225,8 +214,7 @@ spans_release(struct spans *spans)
 {
 	for (size_t i = 0; i < spans->cnt; i++)
 		free(spans->list[i].text);
-	for (size_t i = 0; i < spans->nodes_cnt; i++)
-		free(spans->nodes[i]);
 	free(spans->list);
+	free(spans->owners);
 	*spans = (struct spans){ 0 };
 }

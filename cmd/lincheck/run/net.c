@@ -1,84 +1,157 @@
-/* netlog: see netlog.h, and partsim-control(5) for the form of a reply. */
+/* net: see net.h, and partsim-log(5) for the status. */
 
-#include "netlog.h"
-
-#include <sys/time.h>
+#include "net.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
+#include "cmd/lincheck/common/need.h"
 #include "lib/fsdur.h"
-#include "lib/sock.h"
+#include "lib/json.h"
 
-#define REPLY_WAIT_S	10
+#define QUERY_NS	(10 * NUM_NS_PER_S)
 
-/* Returns the stream of the reply, or NULL. */
-static FILE *
-request_log(const char *net)
+const char *
+net_directory(void)
 {
-	static const char verb[] = "log\n";
-	const struct timeval wait = { .tv_sec = REPLY_WAIT_S };
-	FILE *reply = NULL;
-	char *path;
-	int fd;
+	const char *directory = getenv("PARTSIM_NET");
 
-	if (asprintf(&path, "%s/control", net) == -1)
+	if (directory == NULL || *directory == '\0')
 		return NULL;
-	fd = sock_connect(path);
-	free(path);
-	if (fd == -1)
-		return NULL;
-	if (fcntl(fd, F_SETFL, 0) == 0 &&
-	    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait)) == 0 &&
-	    send(fd, verb, strlen(verb), MSG_NOSIGNAL) != -1)
-		reply = fdopen(fd, "r");
-	if (reply == NULL)
-		(void)close(fd);
-	return reply;
+	return directory;
 }
 
-/* Returns 0 or an errno. */
-static int
-copy_lines(FILE *reply, FILE *out)
+static size_t
+find_place(const struct net_status *status, const char *word)
 {
-	char *line = NULL;
-	size_t cap = 0;
-	int error = EPROTO;
+	size_t i = 0;
 
-	while (getline(&line, &cap, reply) != -1) {
-		if (strncmp(line, "ok", 2) == 0)
-			error = 0;
-		if (line[0] != ' ')
-			break;
-		fputs(line + 1, out);
+	while (i < status->nodes_cnt &&
+	    strcmp(status->nodes[i].name, word) != 0 &&
+	    strcmp(status->nodes[i].address, word) != 0)
+		i++;
+	return i;
+}
+
+const struct net_node *
+net_find_node(const struct net_status *status, const char *word)
+{
+	size_t place = find_place(status, word);
+
+	return place < status->nodes_cnt ? &status->nodes[place] : NULL;
+}
+
+/* Returns false if the line has no such string. */
+static bool
+copy_member(const struct json_value *line, const char *name, char *to,
+    size_t size)
+{
+	struct json_value value = json_find_member(line, name);
+	struct buf text = { 0 };
+
+	if (value.kind != JSON_STRING)
+		return false;
+	if (json_to_text(&value, &text) == NULL)
+		err(EX_OSERR, NULL);
+	(void)strlcpy(to, (const char *)text.data, size);
+	buf_release(&text);
+	return true;
+}
+
+static bool
+is_member_true(const struct json_value *line, const char *name)
+{
+	struct json_value value = json_find_member(line, name);
+
+	return json_is_truthy(&value);
+}
+
+/* A node of the proxy without a process appears only in its links. */
+static void
+take_status_line(struct net_status *status, const struct json_value *line)
+{
+	char name[NETCTL_NAME_MAX + 1];
+	bool of_node = copy_member(line, "node", name, sizeof(name));
+	struct net_node *node;
+	size_t place;
+
+	if (!of_node && !copy_member(line, "from", name, sizeof(name)))
+		return;
+	place = find_place(status, name);
+	if (place == NETCTL_NODES_MAX || !netctl_name_ok(name))
+		return;
+	node = &status->nodes[place];
+	if (place == status->nodes_cnt) {
+		(void)strlcpy(node->name, name, sizeof(node->name));
+		status->nodes_cnt++;
 	}
-	if (ferror(reply) || ferror(out))
-		error = errno;
-	free(line);
-	return error;
+	if (!of_node)
+		return;
+	(void)copy_member(line, "addr", node->address, sizeof(node->address));
+	node->has_processes = is_member_true(line, "processes");
+	node->has_servers = is_member_true(line, "servers");
+	node->has_disk = is_member_true(line, "disk");
+	node->has_written = is_member_true(line, "written");
+	node->has_crashed = is_member_true(line, "crashed");
+}
+
+void
+net_parse_status(struct net_status *status, const char *body)
+{
+	while (*body != '\0') {
+		size_t len = strcspn(body, "\n");
+		struct json_value line;
+		const char *why;
+
+		if (json_parse(body, len, &line, &why) == 0)
+			take_status_line(status, &line);
+		body += len;
+		body += strspn(body, "\n");
+	}
+}
+
+/* Returns the lines of the reply, or NULL with errno. */
+static const char *
+ask_for_lines(struct netctl_client *net, const char *verb)
+{
+	struct netctl_reply reply;
+
+	if (netctl_ask(net, verb, &reply, mono_after(QUERY_NS)) == -1)
+		return NULL;
+	if (reply.status != 0) {
+		errno = EPROTO;
+		return NULL;
+	}
+	return reply.body;
 }
 
 int
-netlog_save(const char *net, const char *path)
+net_read_status(struct netctl_client *net, struct net_status *status)
 {
-	FILE *reply = request_log(net), *out;
-	int error;
+	const char *lines = ask_for_lines(net, NET_STATUS_VERB);
 
-	if (reply == NULL)
+	if (lines == NULL)
+		return -1;
+	net_parse_status(status, lines);
+	return 0;
+}
+
+int
+net_save_log(struct netctl_client *net, const char *path)
+{
+	const char *lines = ask_for_lines(net, "log");
+	bool failed;
+	FILE *out;
+
+	if (lines == NULL)
 		return -1;
 	out = fsdur_output(path);
-	if (out == NULL) {
-		error = errno;
-	} else {
-		error = copy_lines(reply, out);
-		if (fclose(out) == EOF)
-			error = errno;
-	}
-	(void)fclose(reply);
-	errno = error;
-	return error == 0 ? 0 : -1;
+	if (out == NULL)
+		return -1;
+	failed = fputs(lines, out) == EOF;
+	if (fclose(out) == EOF || failed)
+		return -1;
+	return 0;
 }

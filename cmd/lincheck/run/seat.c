@@ -55,6 +55,8 @@ record_outcome(struct seat *seat, const struct answer *answer)
 {
 	recorder_add(seat->recorder, seat->name, seat->sent, &seat->request,
 	    answer);
+	tally_add(seat->tally, seat->node_index, seat->sent, answer->outcome,
+	    workload_is_write(seat->workload, &seat->request));
 	if (answer->outcome == OP_OK)
 		workload_observe(seat->workload, &seat->actor, &seat->request,
 		    answer->result);
@@ -240,6 +242,12 @@ seat_deadline(const struct seat *seat)
 	if (seat->state == SEAT_STOPPING)
 		return job_deadline(seat->client.job);
 	return seat->deadline;
+}
+
+bool
+seat_is_hanging(const struct seat *seat, int64_t patience_ns)
+{
+	return seat->unrecorded && mono_now().ns - seat->sent.ns >= patience_ns;
 }
 
 void

@@ -7,6 +7,7 @@
 
 #include "client.h"
 #include "recorder.h"
+#include "tally.h"
 
 #define SEAT_NODE_MAX	255		/* bytes in the name of a node */
 
@@ -20,11 +21,13 @@ enum seat_state {
 struct seat {
 	/* The caller sets these, and zeroes the rest. */
 	const char *node;
+	size_t node_index;
 	unsigned int number;
 	struct client client;
 	struct actor actor;
 	struct workload *workload;
 	struct recorder *recorder;
+	struct tally *tally;
 	int64_t timeout_ns;
 	bool keeps_name;		/* A restart does not rename it. */
 
@@ -53,6 +56,9 @@ int	seat_send(struct seat *seat, const struct request *request);
 int	seat_poll_fd(const struct seat *seat);
 struct mono seat_deadline(const struct seat *seat);
 void	seat_step(struct seat *seat, bool readable, struct mono now);
+
+/* Has the client owed its answer for this long? */
+bool	seat_is_hanging(const struct seat *seat, int64_t patience_ns);
 
 /* Begin to end the client; an open operation becomes indeterminate. */
 void	seat_dismiss(struct seat *seat);

@@ -22,6 +22,8 @@
 #define TXNS_PER_LIST	16	/* Then a new list replaces the oldest one. */
 #define STEPS_MAX	4	/* in a transaction */
 #define ENQUEUE_SHARE	0.6	/* A backlog gives faults something to lose. */
+#define WRITE_ODDS	2	/* One in so many operations is a write, */
+#define UNREAD_ODDS	16	/* or in so many, until the register is read. */
 #define BLANKS		" \t"
 
 struct workload {
@@ -34,6 +36,7 @@ struct workload {
 	struct buf acknowledged;	/* A bit for each item. */
 	struct buf received;		/* by a dequeue, or by the last read */
 	struct buf first_read;		/* of the set in this round */
+	bool is_unread[ACTIVE_KEYS];	/* A register, since the last fault. */
 	bool has_first_read, reads_differ;
 	bool lock_is_held;		/* No release has been sent yet. */
 	bool lock_was_contended;
@@ -111,7 +114,7 @@ make_read(struct workload *workload, const char *function, uint64_t key,
     struct request *request)
 {
 	*request = (struct request){ .function = function, .argument = "-",
-	    .reads_cnt = 1 };
+	    .key_index = key, .reads_cnt = 1 };
 	use_key(workload, key, request->key);
 }
 
@@ -180,19 +183,40 @@ choose_lock_step(struct workload *workload, const struct actor *actor,
 	}
 }
 
+static void
+choose_register_step(struct workload *workload, struct actor *actor,
+    struct request *request)
+{
+	uint64_t key = random_below(actor, ACTIVE_KEYS);
+	unsigned int odds = workload->is_unread[key] ? UNREAD_ODDS : WRITE_ODDS;
+
+	if (actor->only_reads || random_below(actor, odds) != 1)
+		make_read(workload, "read", key, request);
+	else
+		make_write(workload, "write", key, request);
+}
+
+void
+workload_prefer_reads(struct workload *workload)
+{
+	for (size_t key = 0; key < ACTIVE_KEYS; key++)
+		workload->is_unread[key] = true;
+}
+
+bool
+workload_is_write(const struct workload *workload,
+    const struct request *request)
+{
+	return request->item != 0 || workload->kind == WORKLOAD_LOCK;
+}
+
 void
 workload_choose(struct workload *workload, struct actor *actor,
     struct request *request)
 {
-	uint64_t key;
-
 	switch (workload->kind) {
 	case WORKLOAD_REGISTER:
-		key = random_below(actor, ACTIVE_KEYS);
-		if (actor->only_reads || random_below(actor, 2) == 0)
-			make_read(workload, "read", key, request);
-		else
-			make_write(workload, "write", key, request);
+		choose_register_step(workload, actor, request);
 		break;
 	case WORKLOAD_SET:
 		make_write(workload, "add", 0, request);
@@ -236,12 +260,21 @@ receive_items(struct workload *workload, const char *result)
 }
 
 static void
-observe_set_read(struct workload *workload, const char *result)
+observe_set_read(struct workload *workload, struct actor *actor,
+    const char *result)
 {
 	struct buf *read = &workload->received, *first = &workload->first_read;
+	uint64_t items_cnt;
 
 	read->len = 0;
-	(void)receive_items(workload, result);
+	items_cnt = receive_items(workload, result);
+	/* A replica gets more time for as long as it is catching up. */
+	if (items_cnt > actor->most_items) {
+		actor->most_items = items_cnt;
+		if (actor->has_read_set)
+			workload->progress++;
+	}
+	actor->has_read_set = true;
 	if (!workload->has_first_read) {
 		workload->has_first_read = true;
 		first->len = 0;
@@ -284,11 +317,13 @@ workload_observe(struct workload *workload, struct actor *actor,
 		if (request->is_final && *result == '\0')
 			actor->keys_read++;
 	} else if (workload->kind == WORKLOAD_SET) {
-		observe_set_read(workload, result);
+		observe_set_read(workload, actor, result);
 		actor->keys_read++;
 	} else if (request->is_final) {
 		actor->keys_read += request->reads_cnt;
 		workload->progress++;
+	} else if (workload->kind == WORKLOAD_REGISTER) {
+		workload->is_unread[request->key_index] = false;
 	}
 }
 

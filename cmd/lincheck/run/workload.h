@@ -28,6 +28,7 @@ struct request {
 	char key[WORKLOAD_KEY_MAX];		/* "-" if it has none */
 	char argument[WORKLOAD_ARGUMENT_MAX];	/* likewise */
 	uint64_t item;			/* The last value it writes, or 0. */
+	uint64_t key_index;		/* of a single read */
 	size_t reads_cnt;		/* How many results the answer has. */
 	bool is_final;
 	bool meets_holder;		/* It asks for a lock that is held. */
@@ -39,6 +40,8 @@ struct actor {
 	bool only_reads;		/* It never writes a register. */
 	bool holds_lock;
 	uint64_t keys_read;		/* How far its final reads have come. */
+	bool has_read_set;
+	uint64_t most_items;		/* in one of its reads of the set */
 };
 
 struct workload;
@@ -49,6 +52,16 @@ void	workload_close(struct workload *workload);
 /* Choose the client's next operation of the load. */
 void	workload_choose(struct workload *workload, struct actor *actor,
 	    struct request *request);
+
+/* Does the request change the store?  Both steps of a lock do. */
+bool	workload_is_write(const struct workload *workload,
+	    const struct request *request);
+
+/*
+ * Rarely write a register until it has been read again.  A new write would hide
+ * that a fault has lost the one before it.
+ */
+void	workload_prefer_reads(struct workload *workload);
 
 /* Take note of an operation that succeeded, with its result. */
 void	workload_observe(struct workload *workload, struct actor *actor,
@@ -75,7 +88,7 @@ void	workload_choose_final(struct workload *workload,
 /* After a complete round: do the nodes agree, and is no item missing? */
 bool	workload_has_settled(const struct workload *workload);
 
-/* This number grows when a final read covers a new key or drains a new item. */
+/* This number grows when a final read covers a new key or finds a new item. */
 uint64_t workload_progress(const struct workload *workload);
 
 #endif /* CMD_LINCHECK_RUN_WORKLOAD_H */

@@ -61,7 +61,7 @@ cycle_text(const struct report *p, FILE *out)
 		    c->shown[(i + 1) % c->shown_cnt].name, c->shown[i].why);
 	if (words->len > 0)
 		fwrite(words->data, 1, words->len, out);
-	if (c->by_time || p->faults->cnt > 0)
+	if (c->by_time || p->faults->verbs.cnt > 0)
 		timeline_text(p, out);
 	buf_release(&b);
 }

@@ -8,6 +8,17 @@
 /* Write a string as the text of an element. */
 void	xml_write_text(FILE *f, const char *s);
 
+struct time_text {			/* It lasts until its statement ends. */
+	char text[56];
+};
+
+/* Return the local time for a time of the history, or "" if it is unknown. */
+struct time_text time_of_day(const struct report *p, int64_t at,
+	    bool with_date);
+
+/* Estimate when the store went wrong.  The verdict must be a no. */
+int64_t	timeline_find_violation(const struct report *p);
+
 void	report_items(const struct finding_items *items, FILE *out);
 
 /* A space-time diagram of the window: 80 columns of text, an SVG image. */

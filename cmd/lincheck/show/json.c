@@ -107,10 +107,10 @@ static void
 put_faults(struct json_writer *j, const struct faults *faults)
 {
 	json_open_array(j, "faults");
-	for (size_t i = 0; i < faults->cnt; i++) {
+	for (size_t i = 0; i < faults->verbs.cnt; i++) {
 		json_open_object(j, NULL);
-		json_add_int(j, "at", faults->f[i].at);
-		put_text(j, "text", faults->f[i].text);
+		json_add_int(j, "at", faults->verbs.list[i].at);
+		put_text(j, "text", faults->verbs.list[i].text);
 		json_close_object(j);
 	}
 	json_close_array(j);
@@ -139,7 +139,7 @@ put_failure(struct json_writer *j, const struct report *p)
 		json_add_uint(j, NULL, p->h->ops[w->longest[i]].call_line);
 	json_close_array(j);
 	put_lines(j, "why", w->why);
-	if (p->faults->cnt > 0)
+	if (p->faults->verbs.cnt > 0)
 		put_faults(j, p->faults);
 }
 
@@ -217,7 +217,7 @@ put_finding(struct json_writer *j, const struct report *p)
 	put_lines(j, "words", p->verdict->words);
 	put_window(j, p->h, c);
 	put_cycle(j, c);
-	if (p->faults->cnt > 0)
+	if (p->faults->verbs.cnt > 0)
 		put_faults(j, p->faults);
 }
 
@@ -232,6 +232,61 @@ put_items(struct json_writer *j, const struct finding_items *items)
 	json_add_uint(j, "diverged", items->diverged);
 	json_add_uint(j, "excused", items->excused);
 	json_close_object(j);
+}
+
+static void
+put_strike(struct json_writer *j, const struct report *p,
+    const struct strike *strike)
+{
+	json_open_object(j, NULL);
+	json_add_text(j, "time", time_of_day(p, strike->at, true).text);
+	json_add_int(j, "at", strike->at);
+	json_add_text(j, "fault", strike->fault);
+	json_open_array(j, "victims");
+	for (const char *name = strike->victims; *name != '\0';) {
+		size_t len = strcspn(name, ",");
+
+		json_add_text_len(j, NULL, name, len);
+		name += len;
+		name += strspn(name, ",");
+	}
+	json_close_array(j);
+	json_add_real(j, "lasted", (double)strike->lasted_ns / 1e9, 3);
+	json_add_uint(j, "victim_writes", strike->victim_writes);
+	json_add_uint(j, "other_writes", strike->other_writes);
+	if (strike->recovery_ns == STRIKE_NOT_RECOVERED)
+		json_add_null(j, "recovery");
+	else
+		json_add_real(j, "recovery", (double)strike->recovery_ns / 1e9,
+		    3);
+	json_close_object(j);
+}
+
+static void
+put_warning(const char *text, void *writer)
+{
+	put_text(writer, NULL, text);
+}
+
+static void
+put_experiment(struct json_writer *j, const struct report *p)
+{
+	const struct experiment *experiment = p->experiment;
+
+	json_add_uint(j, "seed", experiment->seed);
+	if (p->faults->has_seed)
+		json_add_uint(j, "partsim_seed", p->faults->seed);
+	json_add_text(j, "command", experiment->command);
+	if (p->verdict->answer == VERDICT_NO)
+		json_add_text(j, "violation_time",
+		    time_of_day(p, timeline_find_violation(p), true).text);
+	json_open_array(j, "warnings");
+	warnings_each(p, put_warning, j);
+	json_close_array(j);
+	json_open_array(j, "nemesis");
+	for (size_t i = 0; i < experiment->strikes_cnt; i++)
+		put_strike(j, p, &experiment->strikes[i]);
+	json_close_array(j);
 }
 
 static void
@@ -250,6 +305,7 @@ put_run(struct json_writer *j, const struct report *p)
 		json_add_uint(j, "faults", faults_cnt);
 	else
 		json_add_null(j, "faults");
+	put_experiment(j, p);
 	json_close_object(j);
 }
 
@@ -285,7 +341,10 @@ report_json(const struct report *p, FILE *out)
 		put_items(j, p->verdict->items);
 	if (p->verdict->no_evidence != NULL)
 		put_text(j, "no_evidence", p->verdict->no_evidence);
-	if (p->of_run)
+	if (p->verdict->missing_appends > 0)
+		json_add_uint(j, "missing_appends",
+		    p->verdict->missing_appends);
+	if (p->experiment != NULL)
 		put_run(j, p);
 	need(json_finish(j));
 	(void)fwrite(writer.text.data, 1, writer.text.len, out);

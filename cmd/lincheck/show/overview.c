@@ -38,14 +38,16 @@
 #define RINGS_MAX	16
 
 /* Of the operations in one cell, the one with the highest mark shows. */
-enum mark { MARK_NONE, MARK_OK, MARK_FAILED, MARK_OPEN, MARK_LOST, MARKS };
+enum mark { MARK_NONE, MARK_FAILED, MARK_READ, MARK_WRITE, MARK_OPEN,
+	MARK_LOST, MARKS };
 
 static const struct {
 	const char *name, *colour;
 	int size;
 } marks[MARKS] = {
-	[MARK_OK] = { "ok", "#2b7bba", 2 },
 	[MARK_FAILED] = { "failed", "#999", 2 },
+	[MARK_READ] = { "read", "#6cc0f0", 2 },
+	[MARK_WRITE] = { "write", "#14427a", 2 },
 	[MARK_OPEN] = { "indeterminate", "#e69500", 5 },
 	[MARK_LOST] = { "acknowledged, then lost", "#d7191c", 3 },
 };
@@ -232,16 +234,51 @@ y_of_row(int lane, int row)
 	return top_of_lane(lane) + LANE_HEAD + row * CELL;
 }
 
-static enum mark
-mark_of_op(const struct report *report, size_t op)
+/* A transaction is a list of steps, or a text such as "r x;append y 1". */
+static bool
+has_only_reads(const struct op_values *values, uint32_t txn)
 {
-	static const enum mark by_class[] = { [OP_OK] = MARK_OK,
-	    [OP_FAIL] = MARK_FAILED, [OP_INFO] = MARK_OPEN };
-	const struct finding_items *items = report->verdict->items;
+	size_t steps_cnt, len;
+	const uint32_t *steps = op_items(values, txn, &steps_cnt);
+	const char *text = op_text(values, txn, &len);
 
-	if (items != NULL && items->is_lost[op])
+	for (size_t i = 0; i < steps_cnt; i++) {
+		const uint32_t *words = op_items(values, steps[i], &len);
+
+		if (len > 0 && *op_text(values, words[0], &len) != 'r')
+			return false;
+	}
+	for (;; text += strcspn(text, ";")) {
+		text += strspn(text, "; ");
+		if (*text != 'r')
+			return *text == '\0';
+	}
+}
+
+static bool
+is_read(const struct op_history *h, const struct op *op)
+{
+	enum op_fn fn = op_fn(h->values, op->f);
+
+	if (fn == OP_TXN)
+		return has_only_reads(h->values, op->arg);
+	return fn == OP_READ || fn == OP_GET || fn == OP_DEQUEUE ||
+	    fn == OP_POP || fn == OP_DRAIN;
+}
+
+static enum mark
+mark_of_op(const struct report *report, size_t index)
+{
+	const struct finding_items *items = report->verdict->items;
+	const struct op *op = &report->h->ops[index];
+
+	if (items != NULL && items->is_lost[index])
 		return MARK_LOST;
-	return by_class[report->h->ops[op].class];
+	if (op->class == OP_FAIL)
+		return MARK_FAILED;
+	if (op->class == OP_INFO)
+		return MARK_OPEN;
+	return is_read(report->h, op) ? MARK_READ : MARK_WRITE;
 }
 
 static void
@@ -285,7 +322,7 @@ draw_legend(const struct overview *view)
 	FILE *out = view->out;
 	int x = LEFT + 4;
 
-	for (enum mark mark = MARK_OK; mark < MARKS; mark++) {
+	for (enum mark mark = MARK_NONE + 1; mark < MARKS; mark++) {
 		if (mark == MARK_LOST && view->report->verdict->items == NULL)
 			continue;
 		fprintf(out, "<circle cx=\"%d\" cy=\"%d\" r=\"4\" "
@@ -424,7 +461,7 @@ draw_lane(const struct overview *view, int lane)
 		draw_grid_line(view->out,
 		    y_of_row(lane, row_of_latency(view, decade)), label);
 	}
-	for (enum mark mark = MARK_OK; mark < MARKS; mark++)
+	for (enum mark mark = MARK_NONE + 1; mark < MARKS; mark++)
 		draw_dots(view, lane, mark);
 }
 

@@ -23,6 +23,8 @@ static const char head[] =
     "h2 { font-size: 1.15em }\n"
     "pre { background: #f5f5f5; padding: 0.8em; white-space: pre-wrap;\n"
     "  overflow-wrap: anywhere }\n"
+    ".warning { background: #fff4dc; border-left: 4px solid #e69500;\n"
+    "  margin: 0.3em 0; padding: 0.4em 0.8em; overflow-wrap: anywhere }\n"
     "figure { margin: 0; overflow-x: auto }\n"
     "svg[viewBox] { max-width: 100%; min-width: 600px; height: auto }\n"
     "</style>\n";
@@ -61,6 +63,40 @@ write_title(const struct report *p, const char *element, FILE *out)
 	fprintf(out, "%s</%s>\n", verdict_word(p->verdict).text, element);
 }
 
+static void
+write_warning(const char *text, void *out)
+{
+	fputs("<p class=\"warning\">Warning: ", out);
+	xml_write_text(out, text);
+	fputs("</p>\n", out);
+}
+
+static void
+write_proof_time(const struct report *p, FILE *out)
+{
+	struct time_text time = time_of_day(p, timeline_find_violation(p),
+	    true);
+
+	if (time.text[0] != '\0')
+		fprintf(out, "<p>In the logs of the servers, look around "
+		    "<time>%s</time>.</p>\n", time.text);
+}
+
+static void
+write_experiment(const struct report *p, FILE *out)
+{
+	if (p->experiment->strikes_cnt > 0) {
+		fputs("<h2>The faults</h2>\n", out);
+		write_block(p, strikes_print, out);
+	}
+	fputs("<h2>To repeat the run</h2>\n<pre>", out);
+	xml_write_text(out, p->experiment->command);
+	fputs("</pre>\n", out);
+	if (p->faults->has_seed)
+		fprintf(out, "<p>Start partsim with <code>-s %ju</code>.</p>\n",
+		    (uintmax_t)p->faults->seed);
+}
+
 void
 page_proof_svg(const struct report *p, FILE *out)
 {
@@ -77,18 +113,23 @@ page_html(const struct report *p, FILE *out)
 	write_title(p, "title", out);
 	write_title(p, "h1", out);
 	write_block(p, summary_print, out);
+	warnings_each(p, write_warning, out);
 	if (p->h->cnt > 0) {
 		fputs("<h2>The whole run</h2>\n<figure>\n", out);
 		overview_svg(p, out);
 		fputs("</figure>\n", out);
 	}
 	if (p->verdict->answer == VERDICT_NO) {
-		fputs("<h2>The proof</h2>\n<figure>\n", out);
+		fputs("<h2>The proof</h2>\n", out);
+		write_proof_time(p, out);
+		fputs("<figure>\n", out);
 		if (p->verdict->proof == PROOF_WINDOW ||
 		    p->verdict->cycle.shown_cnt <= BOXES_MAX)
 			page_proof_svg(p, out);
 		fputs("</figure>\n", out);
 		write_block(p, report_text, out);
 	}
+	if (p->experiment != NULL)
+		write_experiment(p, out);
 	fputs("</html>\n", out);
 }

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "cmd/lincheck/faults/faults.h"
+#include "cmd/lincheck/faults/experiment.h"
 #include "cmd/lincheck/verdict/verdict.h"
 
 struct report {
@@ -12,7 +12,7 @@ struct report {
 	const struct op_history *h;
 	const struct verdict *verdict;
 	const struct faults *faults;
-	bool of_run;
+	const struct experiment *experiment;	/* NULL unless it is a run. */
 };
 
 /* The form of all functions that write a report or a part of it. */
@@ -25,6 +25,13 @@ void	report_json(const struct report *p, FILE *out);
 
 /* Print a line each for the operations, the faults, the verdict, the items. */
 void	summary_print(const struct report *p, FILE *out);
+
+/* Print a row for each fault of a run's nemesis. */
+void	strikes_print(const struct report *p, FILE *out);
+
+/* Pass on a sentence for each thing that weakens the verdict. */
+typedef void warning_taker(const char *text, void *arg);
+void	warnings_each(const struct report *p, warning_taker *take, void *arg);
 
 /* The files of --svg and --report. */
 void	page_proof_svg(const struct report *p, FILE *out);

@@ -4,8 +4,6 @@
 
 #include "inside.h"
 
-#define VERBS_MAX	32		/* There are fewer kinds of fault. */
-
 struct summary
 summary_of(const struct op_history *h)
 {
@@ -39,8 +37,17 @@ print_operations(const struct op_history *h, const struct summary *summary,
 		fprintf(out, " in %.1fs",
 		    ((double)summary->until - (double)summary->from) / 1e9);
 	fprintf(out, ": %" PRIu64 " ok, %" PRIu64 " failed, %" PRIu64
-	    " indeterminate\n", summary->outcomes[OP_OK],
+	    " indeterminate", summary->outcomes[OP_OK],
 	    summary->outcomes[OP_FAIL], summary->outcomes[OP_INFO]);
+}
+
+static void
+print_seeds(const struct report *p, FILE *out)
+{
+	fprintf(out, " (seed %" PRIu64, p->experiment->seed);
+	if (p->faults->has_seed)
+		fprintf(out, ", partsim %" PRIu64, p->faults->seed);
+	fputc(')', out);
 }
 
 /* "faults: 2 partition, 1 kill" */
@@ -48,30 +55,29 @@ static void
 print_faults(const struct faults *faults,
     const struct summary *summary, FILE *out)
 {
-	struct { const char *verb; size_t cnt; } kinds[VERBS_MAX] = { { 0 } };
-	size_t lasting_cnt = 0;
+	enum netctl_verb verbs[NETCTL_VERBS];	/* as they first appear */
+	size_t counts[NETCTL_VERBS] = { 0 };
+	size_t verbs_cnt = 0, lasting_cnt = 0;
 
 	for (size_t i = 0; i < faults->spans.cnt; i++) {
 		const struct span *span = &faults->spans.list[i];
-		size_t k = 0;
 
 		if (!summary_meets_span(summary, span))
 			continue;
-		while (kinds[k].verb != NULL && kinds[k].verb != span->verb)
-			k++;
-		kinds[k].verb = span->verb;
-		kinds[k].cnt++;
+		if (counts[span->verb] == 0)
+			verbs[verbs_cnt++] = span->verb;
+		counts[span->verb]++;
 		if (span->until > summary->until)
 			lasting_cnt++;
 	}
 	fputs("faults:", out);
 	if (!faults->known)
 		fputs(" none known (no log of partsim)", out);
-	else if (kinds[0].verb == NULL)
+	else if (verbs_cnt == 0)
 		fputs(" none", out);
-	for (size_t k = 0; kinds[k].verb != NULL; k++)
-		fprintf(out, "%s %zu %s", k > 0 ? "," : "", kinds[k].cnt,
-		    kinds[k].verb);
+	for (size_t k = 0; k < verbs_cnt; k++)
+		fprintf(out, "%s %zu %s", k > 0 ? "," : "", counts[verbs[k]],
+		    netctl_verb_name(verbs[k]));
 	if (lasting_cnt > 0)
 		fprintf(out, "; %zu still in force at the end", lasting_cnt);
 	fputc('\n', out);
@@ -97,6 +103,9 @@ summary_print(const struct report *p, FILE *out)
 	struct summary summary = summary_of(p->h);
 
 	print_operations(p->h, &summary, out);
+	if (p->experiment != NULL)
+		print_seeds(p, out);
+	fputc('\n', out);
 	print_faults(p->faults, &summary, out);
 	print_verdict(p, out);
 	if (p->verdict->items != NULL)

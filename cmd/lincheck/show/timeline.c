@@ -5,6 +5,8 @@
  * overlap exactly when the operations were concurrent.
  */
 
+#include <sys/param.h>
+
 #include <err.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -161,31 +163,69 @@ take_named_bars(struct diagram *d)
 	d->left_out = c->shown_cnt - (size_t)d->bars_cnt;
 }
 
+/* Return when the last item of the first series of lost items was added. */
+static int64_t
+find_end_of_loss(const struct op_history *h, const bool *is_lost)
+{
+	const struct op *last = NULL;
+
+	for (size_t i = 0; i < h->cnt; i++) {
+		const struct op *op = &h->ops[i];
+
+		if (is_lost[i])
+			last = op;
+		else if (last != NULL && op->f == last->f && op->class == OP_OK)
+			break;
+	}
+	return last != NULL ? last->call : OP_NEVER;
+}
+
 /*
- * Take the last faults before the end of the diagram.  If there are too many,
- * begin with the last one before its first operation, the likely cause.
+ * Most violations show at once, in the last operation of their proof.  But a
+ * missing item shows only in a final read, which may come many faults later.
  */
+int64_t
+timeline_find_violation(const struct report *p)
+{
+	const struct finding_items *items = p->verdict->items;
+	int64_t first = INT64_MAX, last = INT64_MIN;
+
+	for (size_t i = 0; i < verdict_proof_cnt(p->verdict); i++) {
+		int64_t call = p->h->ops[verdict_proof_op(p->verdict, i)].call;
+
+		first = MIN(first, call);
+		last = MAX(last, call);
+	}
+	if (items != NULL && items->lost > 0)
+		return MIN(last, find_end_of_loss(p->h, items->is_lost));
+	if (items != NULL && items->diverged > 0)
+		return first;
+	return last;
+}
+
+/* Of the faults before the diagram ends, take those around the violation. */
 static void
 take_faults(struct diagram *d)
 {
-	const struct faults *f = d->p->faults;
-	int64_t begin = INT64_MAX, end = INT64_MIN;
+	const struct fault_events *verbs = &d->p->faults->verbs;
+	int64_t violation, end = INT64_MIN;
 	size_t cnt = 0;
 
 	for (int i = 0; i < d->bars_cnt; i++) {
 		const struct bar *b = &d->bars[i];
 
-		if (b->call < begin)
-			begin = b->call;
-		if ((b->open ? b->call : b->ret) > end)
-			end = b->open ? b->call : b->ret;
+		end = MAX(end, b->open ? b->call : b->ret);
 	}
-	while (cnt < f->cnt && f->f[cnt].at <= end)
+	while (cnt < verbs->cnt && verbs->list[cnt].at <= end)
 		cnt++;
-	while (cnt > FAULTS_MAX && f->f[cnt - FAULTS_MAX].at > begin)
+	if (cnt == 0)
+		return;
+	violation = timeline_find_violation(d->p);
+	while (cnt > FAULTS_MAX &&
+	    verbs->list[cnt - 1 - FAULTS_MAX / 2].at > violation)
 		cnt--;
-	d->faults_cnt = cnt > FAULTS_MAX ? FAULTS_MAX : (int)cnt;
-	d->faults = cnt == 0 ? NULL : f->f + cnt - d->faults_cnt;
+	d->faults_cnt = (int)MIN(cnt, FAULTS_MAX);
+	d->faults = verbs->list + cnt - d->faults_cnt;
 }
 
 /* A row for each process; another one when it overlaps itself. */

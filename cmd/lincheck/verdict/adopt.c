@@ -149,6 +149,8 @@ adopt_finding(struct verdict *verdict)
 	adopt_items(verdict);
 	if (verdict->answer != VERDICT_YES)
 		return;
+	verdict->no_evidence = finding->no_evidence;
+	verdict->missing_appends = finding->missing_appends;
 	verdict->order_cnt = finding->order_cnt;
 	verdict->order = finding->order;
 	finding->order = NULL;

@@ -80,8 +80,16 @@ is_blamed_only_for_loss(const struct verdict *verdict)
 static const char *
 choose_doubt(const struct verdict *verdict, const struct verdict_doubts *doubts)
 {
-	if (verdict->answer == VERDICT_NO && !is_blamed_only_for_loss(verdict))
-		return NULL;
+	if (verdict->answer == VERDICT_NO) {
+		if (!is_blamed_only_for_loss(verdict))
+			return NULL;
+		/* Unless an item is lost, only some replicas lack it. */
+		if (doubts->unread == NULL && verdict->items->lost == 0)
+			return doubts->apart;
+		return doubts->unread;
+	}
+	if (doubts->untested != NULL)
+		return doubts->untested;
 	if (doubts->unread != NULL)
 		return doubts->unread;
 	return verdict->no_evidence;

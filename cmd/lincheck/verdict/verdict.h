@@ -81,6 +81,7 @@ struct verdict {
 	uint32_t *order;		/* Indexes into the history. */
 	size_t order_cnt;
 	const char *no_evidence;	/* Why it proves nothing, or NULL. */
+	uint64_t missing_appends;	/* The last reads lack so many. */
 
 	/* Of a no. */
 	const char *word_for_no;	/* NULL stands for "not-LEVEL". */
@@ -116,6 +117,8 @@ void	verdict_withdraw(struct verdict *verdict, const char *reason);
 /* What a run knows that its history does not show: a reason, or NULL. */
 struct verdict_doubts {
 	const char *unread;		/* Missing items may still exist. */
+	const char *apart;		/* A replica could not catch up. */
+	const char *untested;		/* The faults did not do their job. */
 };
 
 /* Withdraw a yes that proves nothing, and a no that a doubt may explain. */

@@ -1,0 +1,172 @@
+/* conduct: see conduct.h. */
+
+#include "conduct.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "cmd/lincheck/run/net.h"
+#include "lib/fsdur.h"
+#include "lib/quote.h"
+
+/* The report of an earlier run must not pass for this one's. */
+static void
+create_files(const struct run *run, struct recorder *recorder)
+{
+	const char *report_path = run->judging.report;
+
+	recorder_init(recorder, run->history, run->workload);
+	if (report_path != NULL) {
+		FILE *report;
+
+		options_check_report(&run->judging, recorder->history_path);
+		report = fsdur_output(report_path);
+		if (report == NULL)
+			err(exit_status_made(errno), "%s", report_path);
+		(void)fclose(report);
+	}
+	fprintf(recorder->history, "# lincheck run %s -s %" PRIu64 "\n",
+	    run->workload, run->plan.seed);
+}
+
+/* nemesis may be NULL. */
+static struct drive_result
+load_and_read(struct run *run, struct nemesis *nemesis,
+    struct recorder *recorder, struct final_result *reads)
+{
+	struct experiment *experiment = &run->experiment;
+	struct drive *drive = drive_open(&run->plan, recorder);
+	struct final_plan final_plan = { 0 };
+
+	experiment->from = mono_now().ns;
+	experiment->to_wall_ns = wall_now_ns() - experiment->from;
+	if (nemesis != NULL)
+		final_plan = nemesis_attack(nemesis, drive);
+	drive_finish_phase(drive);
+	if (!drive_is_aborted(drive))
+		final_read_all(drive, &final_plan, reads);
+	experiment->until = mono_now().ns;
+	experiment->settled_from = reads->settled_from.ns;
+	experiment->last_attempt = drive->tally.last_attempt.ns;
+	experiment->last_write = drive->tally.last_write.ns;
+	return drive_close(drive);
+}
+
+/* The server may have exited before the run, or with status 0. */
+static void
+warn_of_dead_servers(struct netctl_client *net, struct experiment *experiment)
+{
+	struct net_status status = { 0 };
+
+	if (net_read_status(net, &status) == -1)
+		return;
+	for (size_t i = 0; i < status.nodes_cnt; i++)
+		if (status.nodes[i].has_crashed)
+			experiment_warn(experiment, "a server of %s was not "
+			    "running at the end", status.nodes[i].name);
+}
+
+/* Returns the malloc'd name of the copy of partsim's log, or NULL. */
+static char *
+save_faults(const char *history, struct experiment *experiment)
+{
+	const char *directory = net_directory();
+	struct netctl_client net;
+	char *path;
+
+	if (directory == NULL)
+		return NULL;
+	need(asprintf(&path, "%s.faults", history));
+	if (netctl_connect(&net, directory) == 0 &&
+	    net_save_log(&net, path) == 0) {
+		warn_of_dead_servers(&net, experiment);
+	} else {
+		warn("cannot copy the faults of the net %s to %s", directory,
+		    path);
+		free(path);
+		path = NULL;
+	}
+	netctl_close(&net);
+	return path;
+}
+
+static void
+print_judge_command(FILE *out, const struct run *run, const char *history)
+{
+	fprintf(out, "lincheck -m %s -c %s", run->model, run->level);
+	if (run->judging.faults != NULL)
+		fprintf(out, " --faults %s", quote_path(run->judging.faults));
+	fprintf(out, " %s\n", quote_path(history));
+}
+
+static void
+warn_of_unjudged_order(struct run *run)
+{
+	const struct question *question = &run->judging.question;
+	enum linz_model model = question->linz.model;
+
+	if (question->ask == ASK_EVENTUAL &&
+	    (model == LINZ_FIFO || model == LINZ_STACK))
+		experiment_warn(&run->experiment, "the order of the items was "
+		    "not judged; add -c linearizable");
+}
+
+static int
+judge_run(struct run *run, const struct recorder *recorder,
+    const struct verdict_doubts *doubts)
+{
+	struct options judging = run->judging;
+	int status;
+
+	warn_of_unjudged_order(run);
+	judging.doubts = *doubts;
+	status = check_file(&judging, recorder->history_path);
+	if (judging.quiet || judging.json)
+		return status;
+	if (status == EX_NO) {
+		fputs("proof: ", stdout);
+		print_judge_command(stdout, run, recorder->history_path);
+	} else {
+		printf("history: %s\n", recorder->history_path);
+	}
+	if (status == EX_NOVERDICT)
+		printf("output of the clients: %s\n", recorder->log_path);
+	return status;
+}
+
+int
+conduct_run(struct run *run)
+{
+	struct nemesis *nemesis = NULL;
+	struct verdict_doubts doubts = { 0 };
+	struct final_result reads = { 0 };
+	struct drive_result result;
+	struct recorder recorder;
+	char *faults;
+
+	if (run->has_nemesis)
+		nemesis = nemesis_open(&run->nemesis, &run->plan,
+		    &run->experiment);
+	create_files(run, &recorder);
+	result = load_and_read(run, nemesis, &recorder, &reads);
+	faults = save_faults(recorder.history_path, &run->experiment);
+	run->judging.faults = faults;
+	if (result.signal != 0 && !run->plan.quiet) {
+		warnx("interrupted; an item that seems lost may only be late");
+		warnx("this command judges the history so far:");
+		print_judge_command(stderr, run, recorder.history_path);
+	}
+	if (result.signal != 0)
+		exit_by_signal(result.signal);
+	if (reads.doubt[0] != '\0')
+		doubts.unread = reads.doubt;
+	if (nemesis != NULL)
+		doubts.untested = nemesis_doubt(nemesis);
+	if (result.status == EX_OK)
+		result.status = judge_run(run, &recorder, &doubts);
+	free(faults);
+	nemesis_close(nemesis);
+	recorder_release(&recorder);
+	return result.status;
+}

@@ -1,0 +1,23 @@
+/* conduct: carry out a run from its load to its verdict. */
+#ifndef CMD_LINCHECK_CONDUCT_H
+#define CMD_LINCHECK_CONDUCT_H
+
+#include "cmd/lincheck/nemesis/nemesis.h"
+#include "lincheck.h"
+
+struct run {
+	struct drive_plan plan;
+	bool has_nemesis;
+	struct nemesis_plan nemesis;
+	struct options judging;
+	struct experiment experiment;
+	char *workload;
+	const char *model, *level;
+	const char *history;		/* of -o, or NULL */
+	char *node_list;		/* The plan's nodes point into it. */
+};
+
+/* Returns the exit status.  After a signal, the program dies of it. */
+int	conduct_run(struct run *run);
+
+#endif /* CMD_LINCHECK_CONDUCT_H */

@@ -1,0 +1,56 @@
+/* tally: see tally.h. */
+
+#include "tally.h"
+
+#include <sys/param.h>
+
+void
+tally_restart(struct tally *tally)
+{
+	*tally = (struct tally){
+		.since = mono_now(),
+		.last_attempt = tally->last_attempt,
+		.last_write = tally->last_write,
+	};
+}
+
+static void
+join_set(struct tally *tally, uint64_t *set, size_t node)
+{
+	if (!(*set & NODE_BIT(node)))
+		tally->last_joined = mono_now();
+	*set |= NODE_BIT(node);
+}
+
+void
+tally_add(struct tally *tally, size_t node, struct mono sent,
+    enum op_class outcome, bool is_write)
+{
+	bool has_written = is_write && outcome == OP_OK;
+
+	if (is_write)
+		tally->last_attempt.ns = MAX(tally->last_attempt.ns, sent.ns);
+	if (has_written)
+		tally->last_write.ns = MAX(tally->last_write.ns, sent.ns);
+	if (sent.ns < tally->since.ns)
+		return;
+	if (outcome != OP_INFO)
+		join_set(tally, &tally->answering, node);
+	if (has_written) {
+		join_set(tally, &tally->writing, node);
+		tally->writes[node]++;
+	} else if (is_write) {
+		tally->vain_writes[node]++;
+	}
+}
+
+uint64_t
+tally_count_writes(const struct tally *tally, uint64_t nodes)
+{
+	uint64_t sum = 0;
+
+	for (size_t node = 0; node < TALLY_NODES_MAX; node++)
+		if (nodes & NODE_BIT(node))
+			sum += tally->writes[node];
+	return sum;
+}

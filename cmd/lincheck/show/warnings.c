@@ -1,0 +1,63 @@
+/* warnings: what weakens a verdict, in the same words for every printer. */
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "inside.h"
+
+static void __attribute__((format(printf, 3, 4)))
+say_warning(warning_taker *take, void *arg, const char *format, ...)
+{
+	va_list args;
+	char *text;
+
+	va_start(args, format);
+	need(vasprintf(&text, format, args));
+	va_end(args);
+	take(text, arg);
+	free(text);
+}
+
+static void
+warn_of_weak_yes(const struct verdict *verdict, warning_taker *take, void *arg)
+{
+	const struct finding_items *items = verdict->items;
+
+	if (verdict->no_evidence != NULL)
+		say_warning(take, arg, "the verdict proves nothing: %s",
+		    verdict->no_evidence);
+	if (items != NULL && items->lost > 0)
+		say_warning(take, arg, "the level holds, but %ju of %ju "
+		    "acknowledged items are lost; see -c eventual",
+		    (uintmax_t)items->lost, (uintmax_t)items->acknowledged);
+	if (verdict->missing_appends > 0)
+		say_warning(take, arg, "the level holds, but the last reads "
+		    "lack %ju of the acknowledged appends; see "
+		    "-c strict-serializable",
+		    (uintmax_t)verdict->missing_appends);
+}
+
+void
+warnings_each(const struct report *p, warning_taker *take, void *arg)
+{
+	const struct verdict *verdict = p->verdict;
+
+	if (verdict->answer == VERDICT_YES)
+		warn_of_weak_yes(verdict, take, arg);
+	if (p->experiment == NULL)
+		return;
+	for (size_t i = 0; i < p->experiment->warnings_cnt; i++) {
+		const struct warning *warning = &p->experiment->warnings[i];
+
+		/* The verdict itself gives its reason. */
+		if (verdict->answer == VERDICT_UNKNOWN &&
+		    strcmp(warning->text, verdict->reason) == 0)
+			continue;
+		if (warning->times == 1)
+			take(warning->text, arg);
+		else
+			say_warning(take, arg, "%s (%zu times)", warning->text,
+			    warning->times);
+	}
+}
