@@ -16,10 +16,4 @@ partsim -q wait port all 4222
 # Create a stream with three replicas, as soon as the cluster has a leader.
 until "$client" n1 3 2>create.log; do ((SECONDS < 90)) || exit 2; sleep 0.5; done
 partsim -q sync all	# Otherwise even the definition of the stream would be lost.
-
-cause_faults() {
-	read -r		# The first operation has succeeded.
-	printf '%s\n' 'wait 3s' "$fault all" 'restart all' | partsim -q
-}
-lincheck run set -n n1,n2,n3 -P 3 --time 12s -r 100 --report run.html \
-    --ready-fd 4 "$client" '{node}' 4> >(cause_faults)
+lincheck run set -n n1,n2,n3 --nemesis "$fault" -P 3 -r 60 --report run.html "$client" '{node}'

@@ -14,11 +14,5 @@ postgres --single -D data postgres <<<'create table items (item int)' &>>initdb.
 # Unlike files in /dev/shm, the shared memory of System V ends with the host.
 partsim start n1 postgres -D data -h n1 -k '' \
     -c dynamic_shared_memory_type=sysv -c "synchronous_commit=${1-on}"
-partsim -q wait port n1 5432
-
-cause_faults() {
-	read -r		# The first operation has succeeded.
-	partsim -q chaos 14s faults powercut min 2s max 3s
-}
-lincheck run set -n n1 --time 15s --settle 20s --report run.html \
-    --ready-fd 4 "${0%/*}/postgresql-client.sh" '{node}' 4> >(cause_faults)
+lincheck run set -n n1 --nemesis powercut --time 10s --settle 20s --report run.html \
+    "${0%/*}/postgresql-client.sh" '{node}'

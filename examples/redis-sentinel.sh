@@ -17,9 +17,4 @@ for n in n1 n2 n3; do
 done
 partsim -q wait port all 26379
 for n in n1 n2 n3; do await slaves=2,sentinels=3 $n -p 26379 info; done
-
-# Cut n1 off until the others have chosen a new primary.
-partsim -q at +4s isolate n1
-{ await 'address=10.77.0.[23]' n2 -p 26379 info; partsim -q at +4s heal; } &
-lincheck run set -n n1,n2,n3 --time 30s --settle 10s --report run.html \
-    "${0%/*}/redis-client.sh" '{node}'
+lincheck run set -n n1,n2,n3 --nemesis isolate --report run.html "${0%/*}/redis-client.sh" '{node}'
