@@ -12,6 +12,7 @@
 
 #define FIRST_SURVEY_NS	NUM_NS_PER_S		/* at least */
 #define SURVEY_NS	(500 * NUM_NS_PER_MS)	/* likewise */
+#define GRACE_NS	(2 * NUM_NS_PER_S)	/* for one that began late */
 #define VAIN_WRITES_MIN	3		/* Then a node takes no writes. */
 #define STEADY_NS	NUM_NS_PER_S	/* of writes, to end a fault */
 #define STALL_MIN_NS	(200 * NUM_NS_PER_MS)
@@ -108,7 +109,7 @@ find_silent_nodes(const struct cluster *cluster)
 
 /*
  * Find the nodes that take writes.  Returns the longest pause between writes,
- * or -1 with a complaint.  The deadline does not cut least_ns short.
+ * or -1 with a complaint.
  */
 static int64_t
 survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
@@ -121,7 +122,7 @@ survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
 	uint64_t culprits = cluster->all;
 	const char *problem;
 
-	deadline.ns = MAX(deadline.ns, earliest_end.ns);
+	deadline.ns = MAX(deadline.ns, earliest_end.ns + GRACE_NS);
 	tally_restart(tally);
 	cluster->crashed = 0;
 	while (cluster_step(cluster, culprits == 0 ? earliest_end : deadline)) {

@@ -1,0 +1,193 @@
+#!/usr/bin/env bats
+# lincheck run --nemesis: the plan, what ends a fault, and what keeps a run from
+# passing.  The stores here are scripted; examples.bats has real ones.
+
+# bats file_tags=long
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+load ../support/hosts
+
+CLIENT=$BATS_TEST_DIRNAME/scripted_client.pl
+
+# Only the first node without a fault takes writes.
+ONE_LEADER='my ($leader) = grep { !$fault{$_} } qw(n1 n2 n3);
+    return "fail" if $node ne ($leader // "")'
+
+# net count [disk]: start servers that write to ./NODE and send to each other.
+net() {
+	need_hosts
+	export PARTSIM_NET=net
+	spawn_ready partsim up --hosts -n "$1"
+	nodes=$(seq -s , -f n%.0f "$1")
+	for n in ${nodes//,/ }; do
+		mkdir "$n"
+		[ $# = 1 ] || partsim disk "$n" "$n/$2"
+		partsim start "$n" perl -MSocket -e '
+		    open(FILE, ">", "$ARGV[0]/data/file") and syswrite(FILE, 1);
+		    socket(UDP, PF_INET, SOCK_DGRAM, 0);
+		    until (unlink("$ARGV[0].crash")) {
+			send(UDP, 1, 0, sockaddr_in(9, inet_aton("10.77.0.$_")))
+			    for -e "mute" ? () : 1 .. $ARGV[1];
+			select(undef, undef, undef, 0.1);
+		    }
+		    exit 113' "$n" "$1"
+	done
+}
+
+# attack status faults code [option ...]
+attack() {
+	run "-$1" lincheck run "${workload-set}" -J -n "$nodes" -r 40 -o h \
+	    --nemesis "$2" "${@:4}" "$CLIENT" '{node}' "$3"
+}
+
+field() { jq -r "$1" <<<"$output"; }
+rows() { field '[.run.nemesis[] | "\(.fault):\(.victims | add)"] | join(" ")'; }
+
+verbs() {
+	partsim log | grep -oP 'at \S+ \K(isolate|heal|pause|resume|kill|restart) \S+' |
+	    paste -sd ';'
+}
+
+@test "nemesis: kill strikes each node, a majority, and all" {
+	net 3
+	attack 0 kill "$ONE_LEADER" --report page
+	assert_eq "$(rows)" 'kill:n1 kill:n2 kill:n3 kill:n1n2 kill:n1n2n3'
+	assert_eq "$(field '.run.nemesis | all(.lasted >= 1 and .recovery >= 0 and
+	    .victim_writes == 0) and all(.[:3][]; .other_writes > 1)')" true
+	assert_eq "$stderr" ''
+	time=$(field '.run.nemesis[3].time')
+	grep -E "^${time:11:12}  kill +n1,n2 " page
+	[ "$(date -d "$time" +%s)" -le "$EPOCHSECONDS" ]
+	[ "$(date -d "$time" +%s)" -ge "$(stat -c %Y n1)" ]
+}
+
+@test "nemesis: stale brings the isolated node back before the rest" {
+	net 3
+	# While n3 is isolated, it acknowledges writes and drops them.
+	attack 1 stale 'return "ok" if $writes && ($fault{$node} // "") eq "isolate"
+	    && $node eq "n3"' --settle 1
+	assert_match "$(verbs)" \
+	    '^isolate n1;kill n2,n3;heal n1;restart n2;restart n3;isolate n2;'
+	assert_eq "$(rows)" 'stale:n1 stale:n2 stale:n3'
+	# The others have four clients, and each may have a write under way.
+	assert_eq "$(field '.run.nemesis | .[2].victim_writes > 0 and
+	    all(.lasted >= 3 and .other_writes >= 1 and .other_writes <= 8)')" true
+}
+
+@test "nemesis: a fault lasts until the others write, or up to its limit" {
+	net 3
+	attack 0 pause 'our $since //= time if $fault{n1};
+	    return "fail" if $fault{n2} || ($fault{n1} && time < $since + 2)' \
+	    --fault-limit 5
+	assert_eq "$(rows)" 'pause:n1 pause:n2 pause:n3'
+	assert_eq "$(field '.run.nemesis | .[0].lasted >= 2 and .[1].lasted >= 5 and
+	    .[1].other_writes == 0')" true
+	assert_match "$stderr" 'pause n2: a majority took no write within --fault-limit'
+}
+
+@test "nemesis: a round that stalls no writes is repeated twice" {
+	net 3
+	# A fault of a millisecond is too short for a stall.
+	attack 0 pause '' --fault-limit 1ms
+	assert_eq "$(field '.run.nemesis | length')" 9
+}
+
+@test "nemesis: a second primary is no recovery, and ends the plan" {
+	net 2
+	attack 2 isolate 'return "fail" if $node eq "n2" && $log !~ /isolate/' --settle 1
+	assert_match "$(field .reason)" \
+	    'not recover from isolate n1 .*on 2 of the nodes, instead of 1'
+	assert_eq "$(verbs) $(field '.run.nemesis[0].recovery')" 'isolate n1;heal n1 null'
+}
+
+@test "nemesis: a store that never writes again does not pass" {
+	net 1
+	attack 2 kill 'return "fail" if $writes && $log =~ /kill/' --settle 1
+	assert_match "$(field .reason)" 'not recover from kill n1 .*no write succeeds'
+}
+
+@test "nemesis: a violation counts even if the store does not recover" {
+	net 1
+	workload=register attack 1 kill \
+	    'return $writes ? "fail" : "ok" if $log =~ /restart/' --settle 1 --report page
+	grep -F "<time>$(field .run.violation_time)</time>" page
+}
+
+@test "nemesis: no fault is made before every node answers" {
+	net 2
+	attack 2 isolate 'exit if $node eq "n2"' --settle 1 --fault-limit 1
+	assert_match "$(field .reason)" 'never ready .*neither ok nor fail from .*n2'
+	assert_eq "$(verbs)" ''
+}
+
+@test "nemesis: spare clients carry on while the others hang" {
+	net 1
+	spawn lincheck run set -n n1 -P 1 -T 1h --settle 1h --nemesis pause -o h \
+	    "$CLIENT" '{node}' 'sleep if mkdir("first") || mkdir("second")'
+	wait_until 20 grep -qsP '\tn1\.3\.1\t.*ok$' h
+}
+
+@test "nemesis: all is what the net can do, and --time repeats it" {
+	net 1 data
+	spawn lincheck run set -n 10.77.0.1 -r 20 --nemesis all --time 1h "$CLIENT" n1
+	has_repeated() { [[ $(partsim log) = *pause*kill*powercut*pause* ]]; }
+	wait_until 30 has_repeated
+	[[ $(verbs) != *isolate* ]]
+}
+
+@test "nemesis: a fault that cannot be made keeps a run from passing" {
+	net 1
+	attack 2 powercut ''
+	assert_match "$(field .reason)" 'powercut could not be made: n1 has no disk'
+	attack 2 isolate ''
+	assert_eq "$(field .reason)" 'no fault could be made'
+	attack 0 all '' --fault-limit 1ms --time 1ms
+	assert_eq "$(rows)" 'pause:n1 kill:n1'
+	assert_match "$stderr" 'powercut was left out: n1 has no disk'
+	partsim kill n1
+	attack 2 pause 'delete $fault{n1}'
+	assert_match "$(field .reason)" '"pause n1" failed: '
+}
+
+@test "nemesis: faults that miss the store's disk and traffic do not count" {
+	: >mute
+	net 2 elsewhere
+	attack 2 isolate,powercut '' --fault-limit 1ms
+	assert_match "$(field .reason)" 'no node wrote to the disk whose power was cut'
+	assert_match "$stderr" 'no isolation touched any traffic'
+}
+
+@test "nemesis: a server that exits is reported and started again" {
+	net 1 data
+	attack 0 powercut 'open(my $file, ">", "n1.crash") if mkdir("once");
+	    return "fail" if $log !~ /restart/'
+	assert_match "$(field '.run.warnings[]')" 'n1 was restarted.*status 113'
+}
+
+@test "nemesis: an interrupt leaves the net healed" {
+	net 3
+	for pair in 'isolate n1;heal n1' 'pause n1;resume n1' 'kill n1;restart n1'; do
+		spawn env --default-signal lincheck run set -n $nodes -r 40 \
+		    --nemesis "${pair%% *}" "$CLIENT" '{node}' 'return "fail" if %fault'
+		has_struck() { [[ $(verbs) = *"${pair%;*}" ]]; }
+		wait_until 20 has_struck
+		kill -INT "$spawned"
+		wait_status 130
+		assert_match "$(verbs)" "$pair\$"
+	done
+}
+
+@test "nemesis: mistakes are refused before any file is made" {
+	run -64 lincheck run set -n n1 --nemesis all x
+	assert_match "$stderr" 'needs a net'
+	export PARTSIM_NET=net
+	run -69 lincheck run set -n n1 --nemesis all x
+	spawn_ready partsim up -n 2
+	for words in '--nemesis all' '-n n1 --nemesis kill,' '-n n1 --nemesis cut' \
+	    '-n n1,n1 --nemesis all' '--fault-limit 1'; do
+		run -64 lincheck run set $words x
+	done
+	run -66 lincheck run set --n n1,n3 --nemesis all x
+	assert_match "$stderr" 'n3: the net has no such node'
+	[ ! -e set-1.tsv ]
+}
