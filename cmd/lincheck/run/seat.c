@@ -244,10 +244,13 @@ seat_deadline(const struct seat *seat)
 	return seat->deadline;
 }
 
+/* A client that is slow to start does not hang; more would slow it further. */
 bool
 seat_is_hanging(const struct seat *seat, int64_t patience_ns)
 {
-	return seat->unrecorded && mono_now().ns - seat->sent.ns >= patience_ns;
+	if (!seat->unrecorded || seat->starting)
+		return false;
+	return mono_now().ns - seat->sent.ns >= patience_ns;
 }
 
 void
