@@ -9,6 +9,9 @@ load ../support/hosts
 
 CLIENT=$BATS_TEST_DIRNAME/scripted_client.pl
 
+# For a store that will not recover.
+HASTY=(--settle 1 --fault-limit 3)
+
 # Only the first node without a fault takes writes.
 ONE_LEADER='my ($leader) = grep { !$fault{$_} } qw(n1 n2 n3);
     return "fail" if $node ne ($leader // "")'
@@ -94,7 +97,7 @@ verbs() {
 
 @test "nemesis: a second primary is no recovery, and ends the plan" {
 	net 2
-	attack 2 isolate 'return "fail" if $node eq "n2" && $log !~ /isolate/' --settle 1
+	attack 2 isolate 'return "fail" if $node eq "n2" && $log !~ /isolate/' "${HASTY[@]}"
 	assert_match "$(field .reason)" \
 	    'not recover from isolate n1 .*on 2 of the nodes, instead of 1'
 	assert_eq "$(verbs) $(field '.run.nemesis[0].recovery')" 'isolate n1;heal n1 null'
@@ -102,20 +105,20 @@ verbs() {
 
 @test "nemesis: a store that never writes again does not pass" {
 	net 1
-	attack 2 kill 'return "fail" if $writes && $log =~ /kill/' --settle 1
+	attack 2 kill 'return "fail" if $writes && $log =~ /kill/' "${HASTY[@]}"
 	assert_match "$(field .reason)" 'not recover from kill n1 .*no write succeeds'
 }
 
 @test "nemesis: a violation counts even if the store does not recover" {
 	net 1
 	workload=register attack 1 kill \
-	    'return $writes ? "fail" : "ok" if $log =~ /restart/' --settle 1 --report page
+	    'return $writes ? "fail" : "ok" if $log =~ /restart/' "${HASTY[@]}" --report page
 	grep -F "<time>$(field .run.violation_time)</time>" page
 }
 
 @test "nemesis: no fault is made before every node answers" {
 	net 2
-	attack 2 isolate 'exit if $node eq "n2"' --settle 1 --fault-limit 1
+	attack 2 isolate 'exit if $node eq "n2"' "${HASTY[@]}"
 	assert_match "$(field .reason)" 'never ready .*neither ok nor fail from .*n2'
 	assert_eq "$(verbs)" ''
 }
@@ -175,6 +178,16 @@ verbs() {
 		wait_status 130
 		assert_match "$(verbs)" "$pair\$"
 	done
+}
+
+@test "nemesis: the proxy pauses a registered process, but does not kill it" {
+	export PARTSIM_NET=net
+	spawn_ready partsim up -n 1
+	spawn sleep 1000
+	partsim node n1 pid "$spawned"
+	nodes=n1 attack 0 all ''
+	assert_eq "$(rows)" pause:n1
+	assert_match "$stderr" 'kill was left out: n1 has no server'
 }
 
 @test "nemesis: mistakes are refused before any file is made" {

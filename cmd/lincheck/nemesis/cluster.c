@@ -185,6 +185,9 @@ cluster_break(struct cluster *cluster, enum netctl_verb verb, uint64_t nodes)
 		cluster->paused |= nodes;
 	else
 		cluster->down |= nodes;
+	/* Only a write can be acknowledged while its sync is left waiting. */
+	if (verb == NETCTL_POWERCUT)
+		workload_only_write(cluster->drive->workload);
 	send_verb(cluster, verb, nodes);
 	workload_prefer_reads(cluster->drive->workload);
 }

@@ -39,6 +39,7 @@ struct nemesis {
 	struct watch watch;
 	unsigned int chosen;		/* A bit for each kind that is made. */
 	size_t passes_cnt;		/* The plan was completed so often. */
+	int64_t recovery_ns;		/* for the store to start or recover */
 	struct mono repeat_until;
 };
 
@@ -76,6 +77,8 @@ nemesis_open(const struct nemesis_plan *plan, const struct drive_plan *load,
 	struct nemesis *nemesis = need_memory(calloc(1, sizeof(*nemesis)));
 
 	nemesis->plan = plan;
+	/* Retries that back off may pause as long as a fault has lasted. */
+	nemesis->recovery_ns = MAX(plan->limit_ns, load->settle_ns);
 	nemesis->cluster.experiment = experiment;
 	nemesis->watch.cluster = &nemesis->cluster;
 	cluster_connect(&nemesis->cluster, load);
@@ -239,20 +242,21 @@ end_strike(struct nemesis *nemesis, struct strike *strike)
 {
 	struct cluster *cluster = &nemesis->cluster;
 	struct drive *drive = cluster->drive;
-	struct mono ended = mono_now(), deadline, recovered;
+	struct mono ended = mono_now(), recovered;
+	char limit[24];
 
 	strike->lasted_ns = ended.ns - strike->at;
 	cluster_repair(cluster, cluster->all);
 	(void)strlcat(drive->activity, ", recovering", sizeof(drive->activity));
-	/* Retries that back off may pause as long as the fault has lasted. */
-	deadline = mono_after(MAX(drive->plan->settle_ns,
-	    2 * strike->lasted_ns));
-	recovered = watch_recovery(&nemesis->watch, deadline);
+	recovered = watch_recovery(&nemesis->watch,
+	    mono_after(nemesis->recovery_ns));
 	if (recovered.ns != MONO_NEVER.ns) {
 		strike->recovery_ns = recovered.ns - ended.ns;
 	} else if (!cluster_is_halted(cluster)) {
+		(void)num_format_duration(nemesis->recovery_ns, limit,
+		    sizeof(limit));
 		cluster_doubt(cluster, "the store did not recover from %s %s "
-		    "within --settle: %s", strike->fault, strike->victims,
+		    "within %s: %s", strike->fault, strike->victims, limit,
 		    nemesis->watch.complaint);
 		cluster->is_halted = true;
 	}
@@ -303,7 +307,11 @@ strike_stale(struct nemesis *nemesis, size_t node)
 	drive->resting = 0;
 	(void)watch_one_write(&nemesis->watch, others, mono_after(limit_ns));
 	drive->resting = others;
-	cluster_break(cluster, NETCTL_KILL, others);
+	/* Only a follower may come back, so it must have synced the write. */
+	if (nemesis->chosen & KIND_BIT(POWERCUT))
+		cluster_break(cluster, NETCTL_POWERCUT, others);
+	else
+		cluster_break(cluster, NETCTL_KILL, others);
 	count_writes(cluster, strike, victim);
 
 	cluster_repair(cluster, choose_majority(cluster, node));
@@ -380,10 +388,8 @@ static void
 carry_out_plan(struct nemesis *nemesis)
 {
 	struct cluster *cluster = &nemesis->cluster;
-	int64_t start_ns = MAX(nemesis->plan->limit_ns,
-	    cluster->drive->plan->settle_ns);
 
-	if (!watch_start(&nemesis->watch, mono_after(start_ns))) {
+	if (!watch_start(&nemesis->watch, mono_after(nemesis->recovery_ns))) {
 		cluster_doubt(cluster, "the store was never ready for a fault: "
 		    "%s", nemesis->watch.complaint);
 		return;

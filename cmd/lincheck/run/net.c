@@ -68,6 +68,15 @@ is_member_true(const struct json_value *line, const char *name)
 	return json_is_truthy(&value);
 }
 
+/* The proxy has a line for each registered process, without a count. */
+static bool
+tells_of_process(const struct json_value *line)
+{
+	if (json_find_member(line, "processes").kind != JSON_ABSENT)
+		return is_member_true(line, "processes");
+	return json_find_member(line, "ended").kind == JSON_FALSE;
+}
+
 /* A node of the proxy without a process appears only in its links. */
 static void
 take_status_line(struct net_status *status, const struct json_value *line)
@@ -90,7 +99,7 @@ take_status_line(struct net_status *status, const struct json_value *line)
 	if (!of_node)
 		return;
 	(void)copy_member(line, "addr", node->address, sizeof(node->address));
-	node->has_processes = is_member_true(line, "processes");
+	node->has_processes |= tells_of_process(line);
 	node->has_servers = is_member_true(line, "servers");
 	node->has_disk = is_member_true(line, "disk");
 	node->has_written = is_member_true(line, "written");
@@ -100,6 +109,8 @@ take_status_line(struct net_status *status, const struct json_value *line)
 void
 net_parse_status(struct net_status *status, const char *body)
 {
+	for (size_t i = 0; i < status->nodes_cnt; i++)
+		status->nodes[i].has_processes = false;
 	while (*body != '\0') {
 		size_t len = strcspn(body, "\n");
 		struct json_value line;

@@ -37,6 +37,7 @@ struct workload {
 	struct buf received;		/* by a dequeue, or by the last read */
 	struct buf first_read;		/* of the set in this round */
 	bool is_unread[ACTIVE_KEYS];	/* A register, since the last fault. */
+	bool only_writes;
 	bool has_first_read, reads_differ;
 	bool lock_is_held;		/* No release has been sent yet. */
 	bool lock_was_contended;
@@ -189,8 +190,9 @@ choose_register_step(struct workload *workload, struct actor *actor,
 {
 	uint64_t key = random_below(actor, ACTIVE_KEYS);
 	unsigned int odds = workload->is_unread[key] ? UNREAD_ODDS : WRITE_ODDS;
+	bool reads = actor->only_reads || random_below(actor, odds) != 1;
 
-	if (actor->only_reads || random_below(actor, odds) != 1)
+	if (reads && !workload->only_writes)
 		make_read(workload, "read", key, request);
 	else
 		make_write(workload, "write", key, request);
@@ -201,6 +203,13 @@ workload_prefer_reads(struct workload *workload)
 {
 	for (size_t key = 0; key < ACTIVE_KEYS; key++)
 		workload->is_unread[key] = true;
+	workload->only_writes = false;
+}
+
+void
+workload_only_write(struct workload *workload)
+{
+	workload->only_writes = true;
 }
 
 bool

@@ -63,6 +63,9 @@ bool	workload_is_write(const struct workload *workload,
  */
 void	workload_prefer_reads(struct workload *workload);
 
+/* Let all clients write the registers, until workload_prefer_reads(). */
+void	workload_only_write(struct workload *workload);
+
 /* Take note of an operation that succeeded, with its result. */
 void	workload_observe(struct workload *workload, struct actor *actor,
 	    const struct request *request, const char *result);
