@@ -17,4 +17,5 @@ for n in n1 n2 n3; do
 done
 partsim -q wait port all 26379
 for n in n1 n2 n3; do await slaves=2,sentinels=3 $n -p 26379 info; done
-lincheck run set -n n1,n2,n3 --nemesis isolate --report run.html "${0%/*}/redis-client.sh" '{node}'
+lincheck run set -n n1,n2,n3 --nemesis isolate --settle 10s --report run.html \
+    "${0%/*}/redis-client.sh" '{node}'

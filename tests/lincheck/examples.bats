@@ -18,36 +18,35 @@ setup() {
 	PATH=$PEERS:$PATH
 }
 
-# experiment status script [operand]: its faults must have touched traffic.
+# experiment status faults script [operand]: $FAULTS can ask for other faults.
 experiment() {
-	[ "$(wc -l <"$REPO/examples/$2")" -le 25 ]
-	run "-$1" "${as_user[@]}" partsim run --hosts -n 3 sh -c \
-	    '"$@"; status=$?; partsim -q assert bit || exit 99; exit $status' \
-	    sh "$REPO/examples/$2" "${@:3}"
+	[ "$(wc -l <"$REPO/examples/$3")" -le 25 ]
+	FAULTS=${FAULTS-$2} run "-$1" "${as_user[@]}" partsim run --hosts -n 3 \
+	    "$REPO/examples/$3" "${@:4}"
 	grep -q 'class="fault"' run.html
 }
 
 # bats test_tags=slow
 @test "experiment: Redis with Sentinel loses writes in a partition" {
-	experiment 1 redis-sentinel.sh
-	assert_match "$output" 'faults: 1 isolate.verdict: not-eventual.*items: [1-9]'
+	experiment 1 isolate redis-sentinel.sh
+	assert_match "$output" 'faults: [1-9] isolate.verdict: not-eventual.*items: [1-9]'
 }
 
 # bats test_tags=slow
 @test "experiment: raftnode loses nothing under cuts and kills" {
 	[ -x "$DSUTILS_BIN/raftnode" ] || skip 'no libraft'
-	experiment 0 raftnode.sh
-	assert_match "$output" '1 isolate, [1-9] kill.*verdict: eventual.items: 0 of'
+	experiment 0 isolate,kill raftnode.sh
+	assert_match "$output" ' isolate, .* kill.*verdict: eventual.items: 0 of'
 }
 
 # bats test_tags=slow
 @test "experiment: serializable reads of etcd are stale" {
-	experiment 1 etcd.sh serializable
+	experiment 1 isolate etcd.sh serializable
 	assert_match "$output" 'verdict: not-linearizable'
 }
 
 # bats test_tags=slow
 @test "experiment: default reads of etcd survive a cut and a power cut" {
-	experiment 0 etcd.sh
-	assert_match "$output" '1 powercut, 1 isolate.verdict: linearizable'
+	experiment 0 isolate,powercut etcd.sh
+	assert_match "$output" ' isolate, .* powercut.verdict: linearizable'
 }

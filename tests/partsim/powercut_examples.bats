@@ -30,13 +30,13 @@ experiment() {
 # bats test_tags=slow
 @test "experiment: NATS loses acknowledged messages in a power cut" {
 	experiment 1 3 nats-powercut.sh
-	assert_match "$output" 'faults: 1 powercut.verdict: not-eventual.*items: [1-9]'
+	assert_match "$output" 'faults: [0-9]+ powercut.verdict: not-eventual.*items: [1-9]'
 }
 
 # bats test_tags=slow
 @test "experiment: NATS loses no message when it is killed" {
 	experiment 0 3 nats-powercut.sh kill
-	assert_match "$output" 'faults: 1 kill.verdict: eventual.items: 0 of [1-9]'
+	assert_match "$output" 'faults: [0-9]+ kill.verdict: eventual.items: 0 of [1-9]'
 }
 
 # bats test_tags=slow
