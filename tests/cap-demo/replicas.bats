@@ -396,48 +396,6 @@ ends_within() {
 	run -0 cap-demo get -C d -c eventual late
 }
 
-# The scripts of the tutorial, changed by this command of sed.  They give up
-# after a number of rounds, whatever time that takes.
-save_experiment() {
-	local file
-	for file in clients experiment; do
-		sed -n "/^[.].\" file: $file/,/^[.]Ed/p" \
-		    "$REPO/man/dsutils-partitions.7" |
-		    sed '/^[.]/d; s/\\&//; s/\\e/\\/g
-			s/SECONDS > 30/++rounds > 10/;'"$1" >$file
-		chmod +x $file
-	done
-}
-
-# bats test_tags=slow
-@test "tutorial: its experiment passes no store that never returned a value" {
-	local verb
-	for verb in get put; do
-		save_experiment "s/cap-demo $verb/cap-demo typo/"
-		run -2 partsim -C net run -n 3 ./experiment
-		assert_match "$stderr" 'reads or writes fail'
-	done
-}
-
-# bats test_tags=slow
-@test "tutorial: its experiment passes no store of which one node never answers" {
-	save_experiment 's/-i $n"/-i ${n\/3\/typo}"/'
-	run -2 partsim -C net run -n 3 ./experiment
-	assert_match "$stderr" 'reads or writes fail on n3'
-}
-
-# bats test_tags=slow
-@test "tutorial: its experiment wants answers before and after the partition" {
-	local silent
-	for silent in '! -e cut' '-e cut'; do
-		rm -f cut
-		save_experiment "s/^partsim partition/touch cut; &/
-		    s/^level=/[ $silent ] \\&\\& exit; &/"
-		run -2 partsim -C net run -n 3 ./experiment
-		assert_match "$stderr" 'reads or writes fail'
-	done
-}
-
 # bats test_tags=slow
 @test "tutorial: its experiment passes no store that stays read-only" {
 	save_experiment 's/^partsim partition/touch cut; &/

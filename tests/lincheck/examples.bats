@@ -50,3 +50,16 @@ experiment() {
 	experiment 0 isolate,powercut etcd.sh
 	assert_match "$output" ' isolate, .* powercut.verdict: linearizable'
 }
+
+# bats test_tags=slow
+@test "tutorial: a mistake in the client of dsutils-partitions(7) is no pass" {
+	export PARTSIM_NET=net
+	spawn_ready partsim up -n 3
+	for i in 1 2 3; do spawn_ready cap-demo node -C net -i $i --links; done
+	for mistake in s/get/typo/ s/put/typo/ 's/^at=/[ $1 = n3 ] || &/'; do
+		sed -n '/^[.]." file: client/,/^[.]Ed/p' "$REPO/man/dsutils-partitions.7" |
+		    sed "/^[.]/d; $mistake" >client
+		run -2 lincheck run register -n n1,n2,n3 -r 30 --nemesis isolate \
+		    --fault-limit 0.1 --settle 2 sh client '{node}' strong
+	done
+}

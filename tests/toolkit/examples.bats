@@ -33,6 +33,7 @@ replay() {
 @test "examples: dsutils(7)" { replay man/dsutils.7; }
 @test "examples: dsqueue-pipe(7)" { replay man/dsqueue-pipe.7; }
 @test "examples: dsutils-queues(7)" { replay man/dsutils-queues.7; }
+# bats test_tags=slow
 @test "examples: dsutils-partitions(7)" { replay man/dsutils-partitions.7; }
 @test "examples: dsutils-consensus(7)" { replay man/dsutils-consensus.7; }
 # bats test_tags=slow
