@@ -15,16 +15,16 @@
 #include "lib/clock.h"
 
 struct netctl_client {
-	int fd;			/* It can be polled for a reply; -1 if closed. */
+	int fd;			/* For poll(2); -1 if it is closed. */
 	struct buf input;	/* Bytes that were received. */
-	size_t scanned;		/* So many of them are whole lines of a body. */
-	size_t taken;		/* So many of them belong to the last reply. */
+	size_t scanned;		/* The length of the whole lines of a body. */
+	size_t taken;		/* The length of the last reply. */
 };
 
 /* The strings last until the client receives again, or is closed. */
 struct netctl_reply {
 	int status;		/* 0 for "ok"; otherwise an exit status. */
-	const char *text;	/* The words after "ok", or the error message. */
+	const char *text;	/* The words after "ok", or the error. */
 	const char *warning;	/* What follows these words and "#", or "". */
 	const char *body;	/* The lines before, each with its newline. */
 };

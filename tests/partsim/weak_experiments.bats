@@ -16,7 +16,7 @@ experiment() {
 	    '"$(cat)"
 }
 
-# ./cut KIND cuts the power of two servers under load, and prints how many of
+# ./strike KIND cuts the power of two servers under load, and prints how many of
 # them have lost a line that they had acknowledged.
 write_store() {
 	cat >server.pl <<-'EOF'
@@ -34,7 +34,7 @@ write_store() {
 			syswrite $client, $line if $kind eq "careful";
 		}
 	EOF
-	cat >cut <<-'EOF'
+	cat >strike <<-'EOF'
 		#!/bin/bash -e
 		load() {
 			exec <>"/dev/tcp/$1/80"
@@ -53,7 +53,7 @@ write_store() {
 			[ $(wc -l <$n.acks) -le $(wc -l <$n/log) ] || echo $n
 		done | wc -l
 	EOF
-	chmod +x cut
+	chmod +x strike
 }
 
 # On a busy machine, a server may not get a processor during a cut.
@@ -63,12 +63,12 @@ write_store() {
 		partsim -q delay '?' all 10ms
 		for kind in fsync dsync; do
 			for _ in $(seq 8); do
-				lost=$(./cut $kind)
+				lost=$(./strike $kind)
 				[ $lost != 2 ] || break
 			done
 			echo $lost
 		done
-		./cut careful
+		./strike careful
 	EOF
 	assert_eq "${lines[*]}" '2 2 0'
 }

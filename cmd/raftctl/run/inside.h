@@ -16,7 +16,7 @@ struct home {
 };
 
 /* home.c */
-/* Make the directory, or check that run made it.  NULL means a temporary one. */
+/* Make the directory, or check that run made it.  NULL: a temporary one. */
 void	home_open(struct home *home, const char *dir);
 /* Wait until the net has ended, and remove all.  This only warns of errors. */
 void	home_remove(const struct home *home);
