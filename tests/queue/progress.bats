@@ -40,6 +40,18 @@ at_terminal() { TERM=vt100 script -qec "$1" /dev/null </dev/null | tr -d '\r'; }
 	assert_eq "$(qdepth q)$(<seen)" 0
 }
 
+@test "progress: the first ^C says that qpop waits for its commands" {
+	mkfifo one two
+	qpush q one two
+	terminal
+	keys 'qpop -ax -P 2 q cat\r'
+	exec 7>one 8>two
+	keys '\003'
+	sees 'waiting for 2 commands; interrupt again'
+	keys '\003'
+	sees '% '
+}
+
 @test "summary: a terminal learns what is left and what to type" {
 	qpush q true false false 'exit 65'
 	qpush -D 1h q true

@@ -69,6 +69,20 @@ report_progress(const struct supply *supply, const struct order *order)
 	progress_restore();
 }
 
+void
+report_interrupt(const struct options *options, size_t busy_cnt)
+{
+	/* A command that has the terminal gets the ^C itself. */
+	if (busy_cnt == 0 || options->quiet || !isatty(STDERR_FILENO) ||
+	    spawn_shares_terminal(options))
+		return;
+	if (busy_cnt == 1)
+		warnx("waiting for 1 command; interrupt again to stop it");
+	else
+		warnx("waiting for %zu commands; interrupt again to stop them",
+		    busy_cnt);
+}
+
 /* --- the summary --------------------------------------------------------- */
 
 /* All figures are 0 if the queue cannot be read. */

@@ -82,6 +82,17 @@ watch_signals(struct run *run)
 	run->sigpipe_was_ignored = signal(SIGPIPE, SIG_IGN) == SIG_IGN;
 }
 
+static size_t
+count_busy_slots(const struct run *run)
+{
+	size_t cnt = 0;
+
+	for (size_t i = 0; i < run->slots_cnt; i++)
+		if (!slot_is_idle(run->slots[i]))
+			cnt++;
+	return cnt;
+}
+
 /* The first signal lets the commands finish.  Further ones reach them. */
 static void
 handle_signals(struct run *run)
@@ -96,6 +107,8 @@ handle_signals(struct run *run)
 			run->pool.signal = received;
 			queue_interrupt();
 			chain_interrupt();
+			report_interrupt(run->pool.options,
+			    count_busy_slots(run));
 			continue;
 		}
 		for (size_t i = 0; i < run->slots_cnt; i++)
