@@ -21,7 +21,7 @@
 #define LEAST_NS	(NUM_NS_PER_MS / 1000)	/* of what cannot be 0 */
 
 enum {
-	OPT_DIRECT = 256, OPT_FIRST, OPT_INTO, OPT_OK, OPT_RESULTS,
+	OPT_DIRECT = 256, OPT_FIRST, OPT_INTO, OPT_KEPT, OPT_OK, OPT_RESULTS,
 	OPT_STRICT_HOLD, OPT_WORKER
 };
 
@@ -34,6 +34,8 @@ static const struct opt options[] = {
 	{ 'g', "group", "group", "take messages for this group of consumers" },
 	{ 'p', "part", "i/n", "take only keys of part i of n" },
 	{ OPT_FIRST, "first", "queue", "prefer the messages of this queue" },
+	{ OPT_KEPT, "kept", "input", "resume \"qpush | qpop\", whose input was "
+	    "whole or partial" },
 
 	OPT_HEADING("Running a command"),
 	{ 'P', "jobs", "jobs", "run up to this many commands at once" },
@@ -94,12 +96,13 @@ static const struct opt_set set = {
 	.options = options,
 	.synopses = (const char *const[]){
 	    "[-0afJkLmqvw] [-d delim] [-n count] [-W wait] [-g group] [-p i/n] "
-	    "[-o format] [-l lease] [--into file] [queue]",
+	    "[-o format] [-l lease] [--into file] [--kept input] [queue]",
 	    "[-0aefJkLmqvx] [-d delim] [-n count] [-W wait] [-P jobs] "
 	    "[-b batch] [--ok list] "
 	    "[-r tries] [-B backoff] [-T limit] [-g group] [-p i/n] "
 	    "[--first queue] [--into file | --results dir | --worker] "
-	    "[--direct] [--strict-hold] queue command [arg ...]", NULL },
+	    "[--direct] [--kept input] [--strict-hold] queue command [arg ...]",
+	    NULL },
 	.about = "Take messages from a queue.  Write them to standard output, or "
 	    "run a command for each: the message is its standard input, and exit "
 	    "status 0 removes the message from the queue.  After "
@@ -114,7 +117,7 @@ static const struct opt_set set = {
 /* Which of the two ways of working each option given belongs to. */
 struct given {
 	int stream, command;		/* a letter of each, 0: none */
-	int needs_name;			/* a letter, or 0 */
+	const char *needs_name;		/* an option, or NULL */
 	bool count, batch, ok;
 };
 
@@ -206,7 +209,7 @@ one_option(struct options *o, struct given *g, int ch)
 		break;
 	case 'g':
 		o->group_name = optarg;
-		g->needs_name = ch;
+		g->needs_name = "-g";
 		break;
 	case 'J':
 		o->json = true;
@@ -216,7 +219,7 @@ one_option(struct options *o, struct given *g, int ch)
 		break;
 	case 'l':
 		o->lease_ns = opt_duration(LEAST_NS);
-		g->needs_name = ch;
+		g->needs_name = "-l";
 		g->stream = ch;
 		break;
 	case 'm':
@@ -232,7 +235,7 @@ one_option(struct options *o, struct given *g, int ch)
 		break;
 	case 'p':
 		set_part(o);
-		g->needs_name = ch;
+		g->needs_name = "-p";
 		break;
 	case 'q':
 		o->quiet = true;
@@ -258,6 +261,14 @@ one_option(struct options *o, struct given *g, int ch)
 	case OPT_INTO:
 		o->into = opt_output_path();
 		o->keep_order = true;
+		break;
+	case OPT_KEPT:
+		o->kept = true;
+		o->all = true;
+		o->partial = strcmp(optarg, "partial") == 0;
+		if (!o->partial && strcmp(optarg, "whole") != 0)
+			opt_refuse("neither whole nor partial");
+		g->needs_name = "--kept";
 		break;
 	case OPT_STRICT_HOLD:
 		o->strict_hold = true;
@@ -404,7 +415,7 @@ choose_queue(struct options *o, const struct given *g, char *argv[])
 	struct nameless_request request = { .usage = &set, .options = argv + 1,
 	    .options_cnt = (size_t)optind - 1, .queue = o->path,
 	    .command = o->command, .needs_name = g->needs_name,
-	    .quiet = o->quiet };
+	    .results = o->results, .quiet = o->quiet };
 	const char *path = nameless_join(&request);
 
 	if (path != NULL) {
@@ -489,6 +500,11 @@ main(int argc, char *argv[])
 	queue_close(c.q);
 	copier_stop_factory();
 	input_status = nameless_leave();
+	if (o.partial) {
+		warnx("the input was cut short: the pipe ended before qpush "
+		    "had stored all of it");
+		input_status = EX_IOERR;
+	}
 	if (c.fatal_signal != 0)
 		exit_by_signal(c.fatal_signal);
 	if (rc == EX_OK)

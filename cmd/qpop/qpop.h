@@ -26,7 +26,7 @@
 
 #define QPOP_JOBS_MAX	1024U
 #define QPOP_BATCH_MAX	65536U
-#define QPOP_FIRST_MAX	15U
+#define QPOP_FIRST_MAX	(NAMED_QUEUES_MAX - 1)
 
 /* Our own descriptors have higher numbers than those of commands. */
 #define QPOP_FD_MIN	10
@@ -36,6 +36,8 @@ struct options {
 	char *const *operands;		/* and where the operands begin. */
 	const char *path, *group_name;
 	bool nameless;			/* qpush has made the queue for us. */
+	bool kept;			/* Such a queue is resumed. */
+	bool partial;			/* --kept=partial */
 	uint32_t group;
 	struct frame frame;
 	uint64_t count;			/* UINT64_MAX: no limit */

@@ -61,6 +61,7 @@ take_open(struct consumer *c, struct options *o)
 		exit(queue_warn(o->path, NULL));
 	queue_patience(q, MONO_NEVER);
 	*c = (struct consumer){ .q = q, .o = o };
+	named_add_queue(q, &c->again_ns);
 	take_busy(c);
 }
 
@@ -72,7 +73,7 @@ drained(struct queue *q, const struct options *o)
 	uint64_t depth;
 
 	queue_limits(q, &l);
-	if (!nameless_has_ended() && !l.closed)
+	if (!o->kept && !nameless_has_ended() && !l.closed)
 		return 0;
 	/* A push that began before that may still wait for the disk. */
 	if (queue_push_finish(q) == -1 ||
@@ -172,9 +173,10 @@ expects_message(struct consumer *c)
 		return !mono_passed(c->deadline);
 	if ((c->o->all || c->o->keep_order) && queue_paced(c->q))
 		return true;
+	/* The last consumer asks for all queues. */
 	if (c->o->urgent)
 		return false;
-	c->advice = named_advise(c->q, c->taken, c->again_ns != 0, c->deadline);
+	c->advice = named_advise(c->taken, c->deadline);
 	return c->advice != NAMED_GIVE_UP;
 }
 
@@ -185,7 +187,7 @@ take_patient(struct consumer *c)
 
 	if (c->status != 0)
 		return false;
-	if (!c->o->follow && !c->o->nameless)
+	if (!c->o->follow && !c->o->nameless && !c->o->kept)
 		return expects_message(c);
 	if (has_deadline(c) && mono_passed(c->deadline))
 		return false;

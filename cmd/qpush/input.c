@@ -106,7 +106,9 @@ source_fill(struct source *s, struct failure *f)
 			return 0;
 		return fail_errno(f, "poll", errno);
 	}
-	if (fds[1].revents != 0 || fds[2].revents != 0) {
+	/* Even without qpop, an input that has ended is not cut short. */
+	if (fds[1].revents != 0 ||
+	    (fds[2].revents != 0 && fds[0].revents != POLLHUP)) {
 		s->eof = s->interrupted = true;
 		return 0;
 	}
@@ -120,6 +122,8 @@ source_fill(struct source *s, struct failure *f)
 	if (n == 0) {
 		s->eof = true;
 		s->interrupted = is_cut_short(s);
+		if (!s->interrupted)
+			nameless_note_end_of_input();
 	}
 	s->to += (size_t)n;
 	s->bytes += (uint64_t)n;

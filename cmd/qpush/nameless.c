@@ -16,6 +16,7 @@ static int qpop_fd = -1;
 static struct resume_words resume;
 static struct meeting_news created;
 static struct failure clogged;	/* Set once dead letters fill the queue. */
+static bool has_read_all;
 
 void
 nameless_meet(const struct opt_set *set)
@@ -23,6 +24,13 @@ nameless_meet(const struct opt_set *set)
 	qpop_fd = meeting_await_qpop(&resume);
 	if (qpop_fd != -1)
 		return;
+	/* The reader has said what is wrong, which a usage would bury. */
+	if (errno == EPIPE)
+		errx(EX_USAGE, "no queue is named, and the reader has left; no "
+		    "input was read");
+	if (errno == EPROTOTYPE)
+		opt_usage_because(set, "no queue is named; standard output "
+		    MEETING_SOCKET);
 	if (errno == ESPIPE)
 		opt_usage_because(set, "no queue is named, and standard output "
 		    "is not a pipe to qpop");
@@ -56,6 +64,12 @@ int
 nameless_fd(void)
 {
 	return qpop_fd;
+}
+
+void
+nameless_note_end_of_input(void)
+{
+	has_read_all = true;
 }
 
 static bool
@@ -133,6 +147,7 @@ nameless_leave(struct failure *f)
 	if (meeting_send(qpop_fd, &end, sizeof(end)) == 0)
 		return false;
 	if (created.path[0] != '\0')
-		tempqueue_finish(created.path, &resume);
+		tempqueue_finish(created.path, &resume,
+		    has_read_all && end.status == 0);
 	return true;
 }

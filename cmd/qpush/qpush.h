@@ -281,6 +281,9 @@ int	nameless_create(struct options *o, struct failure *f);
 /* Return a descriptor that is readable once qpop has ended; -1 without qpop. */
 int	nameless_fd(void);
 
+/* All input has been read; the command that resumes the pipe will say so. */
+void	nameless_note_end_of_input(void);
+
 /*
  * The queue is full.  If nobody is going to make room, end the input and lift
  * the bound.  Returns 1 to push again, 0 to wait, or -1 with errno.

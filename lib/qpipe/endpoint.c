@@ -30,7 +30,7 @@ endpoint_name(char name[ENDPOINT_NAME_MAX], const char *protocol, int pipe_fd)
 	if (fstat(pipe_fd, &st) == -1)
 		return -1;
 	if (!S_ISFIFO(st.st_mode)) {
-		errno = ESPIPE;
+		errno = S_ISSOCK(st.st_mode) ? EPROTOTYPE : ESPIPE;
 		return -1;
 	}
 	(void)snprintf(name, ENDPOINT_NAME_MAX, "%s/%ju/%ju", protocol,

@@ -5,7 +5,8 @@
  * other without writing to it.  Any user can reach such a socket.
  *
  * Source:  unix(7).  The sockets keep packets apart, and do not block.
- * Errors:  -1 with errno.  ESPIPE: the descriptor is no pipe.
+ * Errors:  -1 with errno.  ESPIPE: the descriptor is no pipe; EPROTOTYPE: it is
+ *          a socket, whose two ends have different inodes.
  */
 #ifndef LIB_QPIPE_ENDPOINT_H
 #define LIB_QPIPE_ENDPOINT_H

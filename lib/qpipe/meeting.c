@@ -51,10 +51,11 @@ meeting_receive(int fd, void *packet, size_t len)
  * between is no longer starting, and would be missed.
  */
 static bool
-is_last_attempt(int pipe_fd, struct mono since)
+is_last_attempt(int pipe_fd, struct mono since, bool is_patient)
 {
-	return mono_now().ns - since.ns >= PATIENCE_NS &&
-	    !partner_is_starting(pipe_fd, since);
+	if (is_patient && mono_now().ns - since.ns < PATIENCE_NS)
+		return false;
+	return !partner_is_starting(pipe_fd, since);
 }
 
 /* Any user can connect to an abstract socket, so a stranger ends no wait. */
@@ -71,11 +72,14 @@ accept_same_user(int listener)
 		    { .fd = STDOUT_FILENO } };
 		int fd;
 
-		last = is_last_attempt(STDOUT_FILENO, since);
+		last = is_last_attempt(STDOUT_FILENO, since, true);
 		if (poll(fds, 2, PAUSE_MAX_MS) == -1)
 			return -1;
-		if (fds[0].revents == 0 && fds[1].revents != 0)
+		if (fds[0].revents == 0 && fds[1].revents != 0) {
+			if (reason != EACCES)
+				reason = EPIPE;
 			break;
+		}
 		if (fds[0].revents == 0)
 			continue;
 		fd = endpoint_accept(listener);
@@ -103,14 +107,14 @@ meeting_await_qpop(struct resume_words *resume)
 		return endpoint_abandon(listener, errno);
 	(void)close(listener);
 	if (meeting_receive(fd, resume, sizeof(*resume)) == -1)
-		return endpoint_abandon(fd, ESRCH);
+		return endpoint_abandon(fd, errno);
 	resume->options[sizeof(resume->options) - 1] = '\0';
 	resume->command[sizeof(resume->command) - 1] = '\0';
 	return fd;
 }
 
 int
-meeting_find_qpush(void)
+meeting_find_qpush(bool is_patient)
 {
 	struct mono since = mono_now();
 	char name[ENDPOINT_NAME_MAX];
@@ -127,7 +131,7 @@ meeting_find_qpush(void)
 		    presence_await_hangup(0))
 			break;
 		partner_pause(since);
-		last = is_last_attempt(STDIN_FILENO, since);
+		last = is_last_attempt(STDIN_FILENO, since, is_patient);
 	}
 	errno = ESRCH;
 	return -1;

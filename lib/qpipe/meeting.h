@@ -1,7 +1,7 @@
 /*
  * meeting: how qpush and qpop find each other in "qpush | qpop".
  *
- * Source:  dsqueue-pipe(7); unix(7) for abstract sockets.
+ * Source:  dsqueue-handshake(5).
  * Layout:  Both programs know the inode of the pipe between them, and meet at
  *          an abstract socket that is named after it.  Nothing is written to
  *          the pipe itself.  They exchange three packets:
@@ -15,13 +15,14 @@
  * Ending:  The program that ends last calls tempqueue_finish().  qpop shuts the
  *          socket down before it reads for the last time, so either qpop gets
  *          the exit status and is last, or qpush fails to send it and is last.
- * Errors:  -1 with errno.  ESPIPE: the standard stream is no pipe; ESRCH: the
- *          other program did not come; EACCES: it belongs to another user.
+ * Errors:  Those of endpoint.h.  ESRCH: the other program did not come; EPIPE:
+ *          it has ended.
  */
 #ifndef LIB_QPIPE_MEETING_H
 #define LIB_QPIPE_MEETING_H
 
 #include <limits.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "tempqueue.h"
@@ -30,7 +31,13 @@
 #define MEETING_FORMS \
 	"; name a queue on both sides of a pipe, or on neither:\n" \
 	"    producer | qpush jobs | qpop -a jobs [command]\n" \
-	"    producer | qpush | qpop [- command]"
+	"    producer | qpush | qpop [- command]\n" \
+	"Across network namespaces, only the first form works."
+
+/* The end of the message for EPROTOTYPE. */
+#define MEETING_SOCKET \
+	"is a socket, as ksh93 and Node make them, and qpush and qpop meet " \
+	"only at a pipe; type: bash -c '... | qpush | qpop ...'"
 
 struct meeting_news {
 	unsigned char status;	/* The exit status of qpush, once it ends. */
@@ -43,8 +50,11 @@ struct meeting_news {
  */
 int	meeting_await_qpop(struct resume_words *resume);
 
-/* Look a few seconds for the qpush at standard input.  Returns the socket. */
-int	meeting_find_qpush(void);
+/*
+ * Look for the qpush at standard input while it may be starting, and if
+ * is_patient, for a few seconds in any case.  Returns the socket.
+ */
+int	meeting_find_qpush(bool is_patient);
 
 /* These two fail with EPIPE if the other program has ended. */
 int	meeting_send(int fd, const void *packet, size_t len);

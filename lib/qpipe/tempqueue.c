@@ -14,10 +14,9 @@
 
 #include "lib/num.h"
 #include "lib/queue/admin.h"
+#include "lib/quote.h"
 
 #define BOUND_MAX	(UINT64_C(1) << 30)
-#define PLAIN_BYTES	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz" \
-			"0123456789_-+.,/:@%"
 
 const char *
 tempqueue_parent(void)
@@ -70,33 +69,15 @@ tempqueue_create(char path[PATH_MAX])
 	return -1;
 }
 
-/* Append a blank and the word, as far as they fit. */
-static void
-append_quoted(char text[RESUME_TEXT_MAX], const char *word)
-{
-	(void)strlcat(text, " ", RESUME_TEXT_MAX);
-	if (*word != '\0' && word[strspn(word, PLAIN_BYTES)] == '\0') {
-		(void)strlcat(text, word, RESUME_TEXT_MAX);
-		return;
-	}
-	(void)strlcat(text, "'", RESUME_TEXT_MAX);
-	for (; *word != '\0'; word++) {
-		const char byte[] = { *word, '\0' };
-
-		if (*word == '\'')
-			(void)strlcat(text, "'\\'", RESUME_TEXT_MAX);
-		(void)strlcat(text, byte, RESUME_TEXT_MAX);
-	}
-	(void)strlcat(text, "'", RESUME_TEXT_MAX);
-}
-
 void
 tempqueue_quote(char text[RESUME_TEXT_MAX], const char *const *words,
     size_t count)
 {
 	text[0] = '\0';
-	for (size_t i = 0; i < count; i++)
-		append_quoted(text, words[i]);
+	for (size_t i = 0; i < count; i++) {
+		(void)strlcat(text, " ", RESUME_TEXT_MAX);
+		(void)strlcat(text, quote_word(words[i]), RESUME_TEXT_MAX);
+	}
 	if (strlen(text) == RESUME_TEXT_MAX - 1)
 		(void)strlcpy(text, " ...", RESUME_TEXT_MAX);
 }
@@ -123,7 +104,7 @@ count_messages(const char *path, struct queue_stats *stats)
 
 static void
 report_kept(const char *path, const struct queue_stats *stats,
-    const struct resume_words *resume)
+    const struct resume_words *resume, bool is_whole)
 {
 	char name[RESUME_TEXT_MAX], size[24];
 
@@ -135,19 +116,20 @@ report_kept(const char *path, const struct queue_stats *stats,
 		warnx("to list dead letters: qctl dead ls%s", name);
 		warnx("to put them back: qctl dead requeue -a%s", name);
 	}
-	warnx("to resume: qpop -a%s%s%s", resume->options, name,
-	    resume->command);
+	warnx("to resume: qpop --kept=%s%s%s%s", is_whole ? "whole" : "partial",
+	    resume->options, name, resume->command);
 	warnx("to remove: qctl rm%s", name);
 }
 
 void
-tempqueue_finish(const char *path, const struct resume_words *resume)
+tempqueue_finish(const char *path, const struct resume_words *resume,
+    bool is_whole)
 {
 	struct queue_stats stats;
 	int rc = count_messages(path, &stats);
 
 	if (rc == 0 && stats.depth + stats.dead + stats.damaged > 0)
-		report_kept(path, &stats, resume);
+		report_kept(path, &stats, resume, is_whole);
 	else if (rc == 0)
 		rc = queue_remove(path);
 	if (rc == -1 && errno != ENOENT)

@@ -8,6 +8,7 @@
 #define LIB_QPIPE_TEMPQUEUE_H
 
 #include <limits.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 #define RESUME_TEXT_MAX	4096
@@ -26,9 +27,11 @@ int	tempqueue_create(char path[PATH_MAX]);
 
 /*
  * Remove the queue if every message is done.  Otherwise tell the user what it
- * holds, and how to resume or remove it.
+ * holds, and how to resume or remove it.  is_whole says that qpush has stored
+ * all of its input.
  */
-void	tempqueue_finish(const char *path, const struct resume_words *resume);
+void	tempqueue_finish(const char *path, const struct resume_words *resume,
+	    bool is_whole);
 
 /*
  * Quote count words for a shell, each after a blank.  If they do not fit, the

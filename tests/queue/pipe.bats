@@ -256,3 +256,75 @@ follow_advice() { eval "$(sed -n "s/^[a-z]*: to $1: //p" <<<"$stderr")"; }
 	assert_file statuses '77 77'
 	assert_removed
 }
+
+@test "pipe: the resumed queue waits for retries, and takes new messages" {
+	cat >job <<-'END'
+		[ "$1" != 1 ] || ! mkdir stopped 2>/dev/null || exit 255
+		[ "$1$Q_ATTEMPT" != 21 ] || exit 1
+		[ "$1" != 2 ] || qpush "$Q_QUEUE" 3
+		echo "$1"
+	END
+	run -0 pipeline 'seq 2 | qpush -A | qpop -B 100ms -x - sh job'
+	follow_advice resume >got 2>&1
+	assert_eq "$(sort got)" "$(seq 3)"
+}
+
+@test "pipe: the resumed queue fails if some input was never read" {
+	start_both -n 2
+	seq 3 >&8
+	wait_status 141 "$qpush"
+	run -74 sh -c "$(sed -n 's/^qpush: to resume: //p' "$qpush_err")"
+	assert_eq "$output" 3
+	assert_match "$stderr" 'the input was cut short'
+	run -64 qpop --kept=some tmp/qpipe.*
+	run -0 pipeline 'qpush </dev/null | qpop --kept=whole'
+	assert_file statuses '64 64'
+}
+
+@test "pipe: a waiting qpush wins over a queue with the name -" {
+	qpush - old
+	for words in '-x - echo' -; do
+		run -0 pipeline "seq 2 | qpush | qpop $words"
+		assert_eq "$output$stderr" "$(seq 2)"
+	done
+	run -0 pipeline 'qpush - new | qpop -a -x - echo'
+	assert_eq "$output$stderr" $'old\nnew'
+}
+
+@test "pipe: used results are refused before any input is read" {
+	seq 3 >input
+	line='{ qpush; cat >unread; } <input | qpop --results out -x - echo'
+	run -0 pipeline "$line"
+	run -0 pipeline "$line"
+	assert_file statuses '0 73'
+	cmp input unread
+	assert_removed
+}
+
+@test "pipe: after a mistake of qpop, qpush adds one line" {
+	for words in '-x echo' '-Z' '-g main - cat'; do
+		run -0 pipeline "qpush <<<a 2>said | qpop $words"
+		assert_file statuses '64 64'
+		assert_eq "$(wc -l <said)" 1
+	done
+}
+
+@test "pipe: over a socket, each program says what to type" {
+	for program in qpush qpop 'qpop - cat'; do
+		run ! perl -MSocket -e '
+		    socketpair(A, B, AF_UNIX, SOCK_STREAM, 0);
+		    open(STDIN, "<&A");
+		    open(STDOUT, ">&B");
+		    exec @ARGV' "$program"
+		assert_match "$stderr" 'is a socket.*type: bash -c'
+	done
+}
+
+# bats test_tags=slow
+@test "pipe: across network namespaces, the advised form works" {
+	unshare -rn true || skip 'needs a network namespace'
+	run -0 pipeline 'qpush <<<a | unshare -rn qpop'
+	assert_match "$stderr" 'Across network namespaces'
+	run -0 pipeline 'qpush q <<<a | unshare -rn qpop -a q'
+	assert_eq "$output" a
+}

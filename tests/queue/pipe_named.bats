@@ -44,6 +44,19 @@ assert_ends_with() {
 	assert_ends_with 0
 }
 
+# bats test_tags=nats
+@test "named pipe: qpop waits for a qpush that fills a queue of --first" {
+	qctl create q
+	start_pipeline 'qpush urgent' 'qpop -a --first urgent -x q echo'
+	for n in 1 2 3; do
+		echo "$n" >&8
+		wait_until 10 grep -qx "$n" "$spawn_out"
+		qctl wait urgent
+	done
+	exec 8>&-
+	assert_ends_with 0
+}
+
 @test "named pipe: wrappers and other spellings of the name do not matter" {
 	printf '#!/bin/sh\nhere=$(dirname "$0")\n"$@"\nexit\n' >wrap
 	chmod +x wrap

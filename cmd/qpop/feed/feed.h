@@ -22,7 +22,8 @@ struct nameless_request {
 	size_t options_cnt;
 	const char *queue;	/* The operand, or NULL. */
 	char *const *command;	/* NULL if messages are printed. */
-	int needs_name;		/* An option that needs a named queue, or 0. */
+	const char *results;	/* The directory of --results, or NULL. */
+	const char *needs_name;	/* An option that needs a name, or NULL. */
 	bool quiet;
 };
 
@@ -63,12 +64,19 @@ void	named_init(void);
  */
 bool	named_await_queue(struct mono deadline);
 
+#define NAMED_QUEUES_MAX	16U
+
+/*
+ * qpop reads this queue, so it waits for a qpush that fills it.  *again_ns is
+ * the latest result of queue_take().
+ */
+void	named_add_queue(struct queue *queue, const int64_t *again_ns);
+
 /*
  * Advise a consumer that has nothing in hand and found nothing to take.  It has
- * taken so many messages; has_delayed says that it can take another one later.
+ * taken so many messages.
  */
-enum named_advice	named_advise(struct queue *queue, uint64_t taken,
-			    bool has_delayed, struct mono deadline);
+enum named_advice	named_advise(uint64_t taken, struct mono deadline);
 
 /* --- wait.c -------------------------------------------------------------- */
 

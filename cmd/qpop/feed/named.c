@@ -18,7 +18,6 @@
 #include "feed.h"
 
 #define PAUSE_MS	2
-#define PAUSE_MAX_MS	100
 
 /*
  * qpush must fail this often, and for this long, before qpop believes that
@@ -30,7 +29,14 @@
 #define FREE_TRIES	4
 #define FREE_BYTES_NS	(4 * NUM_NS_PER_S)
 
+struct watched {
+	struct queue *queue;
+	const int64_t *again_ns;
+};
+
 static bool may_have_qpush;
+static struct watched queues[NAMED_QUEUES_MAX];
+static size_t queues_cnt;
 
 /* The present wait of qpush for room, in which qpop has taken nothing. */
 static struct {
@@ -50,24 +56,28 @@ named_init(void)
 	    S_ISFIFO(st.st_mode) && !presence_await_hangup(0);
 }
 
+void
+named_add_queue(struct queue *queue, const int64_t *again_ns)
+{
+	queues[queues_cnt++] = (struct watched){ queue, again_ns };
+}
+
+/* Wait while a qpush may be starting, and return what presence_look() sees. */
 static enum presence
-find_qpush(const struct queue *queue, struct mono deadline)
+find_qpush(struct mono deadline)
 {
 	struct mono since = mono_now();
-	int pause_ms = PAUSE_MS;
 
 	while (!mono_passed(deadline)) {
-		enum presence state = presence_look(queue);
+		enum presence state = presence_look(NULL);
 
 		if (state != PRESENCE_NONE || presence_await_hangup(0))
 			return state;
 		if (!partner_is_starting(STDIN_FILENO, since))
 			break;
-		(void)presence_await_hangup(pause_ms);
-		if (pause_ms < PAUSE_MAX_MS)
-			pause_ms++;
+		partner_pause(since);
 	}
-	return presence_look(queue);
+	return presence_look(NULL);
 }
 
 bool
@@ -75,7 +85,7 @@ named_await_queue(struct mono deadline)
 {
 	if (!may_have_qpush)
 		return false;
-	while (find_qpush(NULL, deadline) == PRESENCE_OPENING &&
+	while (find_qpush(deadline) == PRESENCE_OPENING &&
 	    !mono_passed(deadline))
 		(void)presence_await_hangup(PAUSE_MS);
 	return true;
@@ -125,21 +135,29 @@ is_stalled(struct queue *queue, uint64_t taken, enum presence state)
 }
 
 static bool
-expects_messages(struct queue *queue, uint64_t taken, bool has_delayed,
-    struct mono deadline)
+expects_messages(uint64_t taken, struct mono deadline)
 {
-	enum presence state = find_qpush(queue, deadline);
-	bool full = state == PRESENCE_FULL || state == PRESENCE_STILL_FULL;
+	bool has_qpush = find_qpush(deadline) != PRESENCE_NONE;
 
-	if (full && !has_delayed)
-		return !is_stalled(queue, taken, state);
+	for (size_t i = 0; has_qpush && i < queues_cnt; i++) {
+		enum presence state = presence_look(queues[i].queue);
+		bool has_delayed = *queues[i].again_ns != 0;
+
+		/* A qpush that has just ended may have a successor. */
+		if (state == PRESENCE_UNRELATED)
+			continue;
+		if ((state == PRESENCE_FULL || state == PRESENCE_STILL_FULL) &&
+		    !has_delayed)
+			return !is_stalled(queues[i].queue, taken, state);
+		stall.begun = false;
+		return true;
+	}
 	stall.begun = false;
-	return state != PRESENCE_NONE && state != PRESENCE_UNRELATED;
+	return false;
 }
 
 enum named_advice
-named_advise(struct queue *queue, uint64_t taken, bool has_delayed,
-    struct mono deadline)
+named_advise(uint64_t taken, struct mono deadline)
 {
 	static bool looked_again;
 	static uint64_t taken_before_look;
@@ -148,7 +166,7 @@ named_advise(struct queue *queue, uint64_t taken, bool has_delayed,
 		return NAMED_GIVE_UP;
 	if (looked_again && taken == taken_before_look)
 		return NAMED_GIVE_UP;
-	if (expects_messages(queue, taken, has_delayed, deadline))
+	if (expects_messages(taken, deadline))
 		return NAMED_WAIT;
 	looked_again = true;
 	taken_before_look = taken;

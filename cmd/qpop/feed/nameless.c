@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/qpop/io/results.h"
 #include "lib/exits.h"
 #include "lib/qpipe/meeting.h"
 #include "feed.h"
@@ -20,24 +21,21 @@ static int qpush_status = NO_STATUS;
 static struct resume_words resume;
 static struct meeting_news created;
 
+/* Without a qpush that waits for us, does the operand "-" make sense? */
 static bool
-asks_for_pipe(const struct nameless_request *request)
+may_be_name(const struct nameless_request *request)
 {
 	if (request->queue == NULL)
-		return true;
-	return strcmp(request->queue, "-") == 0 && request->command != NULL &&
-	    access("./-/queue", F_OK) == -1;
+		return false;
+	return request->command == NULL || access("./-/queue", F_OK) == 0;
 }
 
 static void
 refuse_options(const struct nameless_request *request)
 {
-	char reason[] = "-? needs a queue with a name";
-
-	if (request->needs_name == 0)
-		return;
-	reason[1] = (char)request->needs_name;
-	opt_usage_because(request->usage, "%s", reason);
+	if (request->needs_name != NULL)
+		opt_usage_because(request->usage,
+		    "%s needs a queue with a name", request->needs_name);
 }
 
 /* Explain the errno of the meeting.  This returns if "-" can be a name. */
@@ -48,11 +46,17 @@ report_no_qpush(const struct nameless_request *request)
 		errx(EX_NOPERM, "qpush runs as another user; name a queue that "
 		    "both users may use");
 	if (request->queue != NULL) {
-		if (errno != ESPIPE && !request->quiet)
-			warnx("no qpush has joined, so - is taken as the name "
-			    "of a queue");
+		if (errno == ESPIPE || request->quiet)
+			return;
+		if (errno == EPROTOTYPE)
+			warnx("standard input " MEETING_SOCKET);
+		warnx("no qpush has joined, so - is taken as the name of a "
+		    "queue");
 		return;
 	}
+	if (errno == EPROTOTYPE)
+		opt_usage_because(request->usage, "no queue is named; standard "
+		    "input " MEETING_SOCKET);
 	if (errno == ESPIPE)
 		opt_usage_because(request->usage, "no queue is named, and "
 		    "standard input is not a pipe from qpush");
@@ -85,17 +89,25 @@ leave_at_exit(void)
 const char *
 nameless_join(const struct nameless_request *request)
 {
-	if (!asks_for_pipe(request))
+	bool needs_qpush;
+
+	if (request->queue != NULL && strcmp(request->queue, "-") != 0)
 		return NULL;
+	needs_qpush = !may_be_name(request);
 	if (request->queue == NULL)
 		refuse_options(request);
-	qpush_fd = meeting_find_qpush();
+	qpush_fd = meeting_find_qpush(needs_qpush);
 	if (qpush_fd == -1) {
-		report_no_qpush(request);
+		if (needs_qpush)
+			report_no_qpush(request);
 		return NULL;
 	}
 	/* Only now is it certain that "-" is not a name. */
 	refuse_options(request);
+	/* Until it hears from us, qpush reads nothing and makes no queue. */
+	if (request->results != NULL &&
+	    results_check_unused(request->results) == -1)
+		exit(EX_CANTCREAT);
 	note_command_line(request);
 	if (meeting_send(qpush_fd, &resume, sizeof(resume)) == -1 ||
 	    meeting_receive(qpush_fd, &created, sizeof(created)) == -1)
@@ -152,6 +164,6 @@ nameless_leave(void)
 		return EX_OK;
 	if (qpush_status != EX_OK)
 		warnx("the input was cut short: qpush failed or was killed");
-	tempqueue_finish(created.path, &resume);
+	tempqueue_finish(created.path, &resume, qpush_status == EX_OK);
 	return qpush_status;
 }

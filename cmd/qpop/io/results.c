@@ -213,6 +213,24 @@ results_open(const char *path, const struct queue *queue,
 	return results;
 }
 
+int
+results_check_unused(const char *path)
+{
+	struct results results = { .path = path, .fd = -1,
+	    .directory_mode = S_IRWXU };
+	int rc = create_or_open_directory(&results);
+
+	if (rc == -1) {
+		warn("%s", path);
+	} else if (!has_only(results.fd, ".", is_result)) {
+		warnx("%s: holds the results of another queue, or other files; "
+		    "name a new or empty directory", path);
+		rc = -1;
+	}
+	close_if_open(&results.fd);
+	return rc;
+}
+
 void
 results_close(struct results *results)
 {

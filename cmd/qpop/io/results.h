@@ -23,6 +23,9 @@ struct results *results_open(const char *path, const struct queue *queue,
 	    const char *group_name, bool direct);
 void	results_close(struct results *results);	/* NULL is allowed. */
 
+/* Make sure that the directory exists, and could serve a new queue. */
+int	results_check_unused(const char *path);
+
 /* Replace the result of the message's earlier try with an incomplete one. */
 struct result *result_open(struct results *results,
 	    const struct queue_message *message);
