@@ -10,6 +10,34 @@
 
 #include "lib/exits.h"
 
+/*
+ * Freed deliveries are used again, in the same order.  With large batches,
+ * malloc(3) and scattered addresses would cost a third of qpop's time.
+ */
+static struct deliveries spares = TAILQ_HEAD_INITIALIZER(spares);
+
+/* The sanitizer must see each free(3). */
+#ifdef __SANITIZE_ADDRESS__
+static const bool keeps_spares = false;
+#else
+static const bool keeps_spares = true;
+#endif
+
+struct delivery *
+delivery_make(void)
+{
+	struct delivery *delivery = TAILQ_FIRST(&spares);
+
+	if (delivery != NULL)
+		TAILQ_REMOVE(&spares, delivery, link);
+	else
+		delivery = malloc(sizeof(*delivery));
+	if (delivery == NULL)
+		err(EX_OSERR, NULL);
+	memset(delivery, 0, sizeof(*delivery));
+	return delivery;
+}
+
 bool
 end_spares_message(enum end_reason end)
 {
@@ -33,11 +61,15 @@ void
 delivery_keep_bytes(struct delivery *delivery)
 {
 	struct queue_message *m = &delivery->message;
-	void *room = malloc(m->payload_len + m->key_len + m->id_len + 1);
+	size_t len = m->payload_len + m->key_len + m->id_len;
+	void *room = delivery->small;
 
-	if (room == NULL)
-		err(EX_OSERR, NULL);
-	delivery->bytes = room;
+	if (len > sizeof(delivery->small)) {
+		room = malloc(len);
+		if (room == NULL)
+			err(EX_OSERR, NULL);
+		delivery->bytes = room;
+	}
 	room = relocate_part(&m->payload, m->payload_len, room);
 	room = relocate_part(&m->key, m->key_len, room);
 	(void)relocate_part(&m->id, m->id_len, room);
@@ -46,9 +78,11 @@ delivery_keep_bytes(struct delivery *delivery)
 void
 delivery_drop_bytes(struct delivery *delivery)
 {
-	if (delivery->message.payload != NULL)
-		memcpy(delivery->sample, delivery->message.payload,
-		    MIN(delivery->message.payload_len, DELIVERY_SAMPLE_MAX));
+	const void *payload = delivery->message.payload;
+
+	if (payload != NULL && payload != delivery->small)
+		memcpy(delivery->small, payload,
+		    MIN(delivery->message.payload_len, DELIVERY_SMALL_MAX));
 	free(delivery->bytes);
 	delivery->bytes = NULL;
 	delivery->message.payload = NULL;
@@ -78,7 +112,10 @@ delivery_free(struct delivery *delivery)
 	free(delivery->bytes);
 	free(delivery->long_reason);
 	free(delivery->output);
-	free(delivery);
+	if (keeps_spares)
+		TAILQ_INSERT_TAIL(&spares, delivery, link);
+	else
+		free(delivery);
 }
 
 size_t

@@ -11,7 +11,7 @@
 
 #include "lib/queue/queue.h"
 
-#define DELIVERY_SAMPLE_MAX	48U
+#define DELIVERY_SMALL_MAX	128U
 
 /* Why the work of a command, or its work on one message, has ended. */
 enum end_reason {
@@ -31,8 +31,7 @@ struct delivery {
 	struct source *source;
 	struct batch *batch;	/* The messages that were taken with it. */
 	struct queue_message message;
-	void *bytes;		/* Our copy of payload, key and id, or NULL. */
-	char sample[DELIVERY_SAMPLE_MAX];	/* A dropped payload's start. */
+	void *bytes;		/* Our copy of a large message, or NULL. */
 	bool suspect;		/* It may crash a worker, so it runs alone. */
 	bool told_unheld;	/* We have reported its unrenewed hold. */
 	off_t stderr_from;	/* The worker's stderr had this size before. */
@@ -55,12 +54,18 @@ struct delivery {
 	struct queue_fate fate;
 	uint64_t printed_since;	/* Bytes that followed its output on stdout. */
 	uint64_t mark;		/* See chain_mark(). */
+
+	/* Our copy of a small message, or the start of a dropped payload. */
+	char small[DELIVERY_SMALL_MAX];
 };
 
 TAILQ_HEAD(deliveries, delivery);
 
 /* Does the message return to the queue without a counted try? */
 bool	end_spares_message(enum end_reason end);
+
+/* Return a zeroed delivery. */
+struct delivery *delivery_make(void);
 
 /* Copy the message's bytes, which belong to the queue until then. */
 void	delivery_keep_bytes(struct delivery *delivery);

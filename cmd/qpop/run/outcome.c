@@ -27,6 +27,7 @@
 #define REPORTS_MAX	(4U << 20)	/* bytes read from descriptor 3 */
 #define REPORT_LINE_MAX	40U
 #define STATUS_TEXT_MAX	40U
+#define SHOWN_MAX	48U		/* bytes of a dead letter */
 #define UNREPORTED	(-1)
 
 /* --- the fate ------------------------------------------------------------ */
@@ -135,15 +136,15 @@ describe_status(int status, char text[STATUS_TEXT_MAX])
 static const char *
 show_message(const struct delivery *delivery)
 {
-	static char text[DELIVERY_SAMPLE_MAX + sizeof(": ...")];
+	static char text[SHOWN_MAX + sizeof(": ...")];
 	const char *start = delivery->message.payload;
 	size_t whole = delivery->message.payload_len, len = 0;
-	size_t most = MIN(whole, DELIVERY_SAMPLE_MAX);
+	size_t most = MIN(whole, SHOWN_MAX);
 
 	if (whole == 0 || !isatty(STDERR_FILENO))
 		return "";
 	if (start == NULL)
-		start = delivery->sample;
+		start = delivery->small;
 	while (len < most && start[len] != '\n' && start[len] != '\0') {
 		size_t size = utf8_next(start + len, most - len);
 

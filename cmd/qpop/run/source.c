@@ -287,6 +287,16 @@ compare_by_batch_and_seq(const void *a, const void *b)
 	return (x->fate.seq > y->fate.seq) - (x->fate.seq < y->fate.seq);
 }
 
+static bool
+is_one_ordered_batch(struct delivery *const *deliveries, size_t cnt)
+{
+	for (size_t i = 1; i < cnt; i++)
+		if (deliveries[i]->batch != deliveries[0]->batch ||
+		    deliveries[i]->fate.seq < deliveries[i - 1]->fate.seq)
+			return false;
+	return true;
+}
+
 static void
 begin_settling(struct source *source, struct settling *settling)
 {
@@ -303,8 +313,9 @@ begin_settling(struct source *source, struct settling *settling)
 	TAILQ_FOREACH(delivery, &source->decided, link)
 		settling->deliveries[settling->deliveries_cnt++] = delivery;
 	TAILQ_INIT(&source->decided);
-	qsort(settling->deliveries, cnt, sizeof(struct delivery *),
-	    compare_by_batch_and_seq);
+	if (!is_one_ordered_batch(settling->deliveries, cnt))
+		qsort(settling->deliveries, cnt, sizeof(struct delivery *),
+		    compare_by_batch_and_seq);
 	for (size_t i = 0; i < cnt; i++) {
 		delivery = settling->deliveries[i];
 		settling->fates[i] = delivery->fate;
@@ -457,7 +468,7 @@ read_batch(struct source *source, struct batch *batch, struct deliveries *taken)
 		    &message);
 		if (got != 1)
 			return got;
-		delivery = allocate_zeroed(1, sizeof(*delivery));
+		delivery = delivery_make();
 		delivery->source = source;
 		delivery->batch = batch;
 		delivery->message = message;

@@ -31,6 +31,7 @@
 #endif
 
 #define REPORT_FILENO	3
+#define WRITE_BYTES	60000U	/* Such a buffer stays in the cache. */
 #define GRACE_NS	(5 * NUM_NS_PER_S)
 /* execve(2) accepts no more than this, however large the stack may be. */
 #define ARGUMENTS_MAX	(6U << 20)
@@ -263,13 +264,23 @@ write_records(int fd, const struct deliveries *messages)
 {
 	const struct delivery *delivery;
 	struct buf records = { 0 };
+	off_t offset = 0;
 	int rc = 0;
 
-	TAILQ_FOREACH(delivery, messages, link)
-		if (rc == 0)
-			rc = source_format_record(delivery, &records);
-	if (rc == 0 && fsdur_pwrite_all(fd, records.data, records.len, 0) == -1)
-		rc = -1;
+	TAILQ_FOREACH(delivery, messages, link) {
+		bool is_last = TAILQ_NEXT(delivery, link) == NULL;
+
+		rc = source_format_record(delivery, &records);
+		if (rc == 0 && (records.len >= WRITE_BYTES || is_last)) {
+			if (fsdur_pwrite_all(fd, records.data, records.len,
+			    offset) == -1)
+				rc = -1;
+			offset += (off_t)records.len;
+			records.len = 0;
+		}
+		if (rc == -1)
+			break;
+	}
 	buf_release(&records);
 	return rc;
 }
