@@ -19,6 +19,8 @@
 #include "lib/random.h"
 
 #define BUNCH	64U		/* notes of a partition that one purge removes */
+#define TRIM_EVERY	8U	/* One in so many retries removes old notes. */
+#define BACK_MAX	128U	/* Later deliveries get no note "back". */
 
 static const char *
 tries_of(const struct jet *q, const struct jet_reply *r, char subject[JET_SUBJECT_MAX])
@@ -87,6 +89,19 @@ notes_read_tries(struct jet_held **held, size_t cnt)
 	    .send = ask_for_tries, .answer = take_tries };
 }
 
+/* Only the last note counts, and a job may be retried for ever. */
+static void
+trim_tries(struct jet *q, const struct jet_held *h)
+{
+	char subject[JET_SUBJECT_MAX], text[JET_SUBJECT_MAX + 32];
+
+	if (h->r.delivered < TRIM_EVERY || random64() % TRIM_EVERY != 0)
+		return;
+	snprintf(text, sizeof(text), "{\"filter\":\"%s\",\"keep\":1}",
+	    tries_of(q, &h->r, subject));
+	(void)jet_send_api(q, "STREAM.PURGE", q->aside, text, NULL);
+}
+
 static int
 send_tries(struct jet *q, struct jet_held *h, const char *reply)
 {
@@ -94,6 +109,8 @@ send_tries(struct jet *q, struct jet_held *h, const char *reply)
 
 	if (h->try == TRY_UNSTARTED)
 		return JET_SKIP;
+	if (h->try == TRY_COUNTED)
+		trim_tries(q, h);
 	h->noted = true;
 	snprintf(text, sizeof(text), "%" PRIu32,
 	    h->try == TRY_COUNTED ? h->attempt : h->attempt - 1);
@@ -106,7 +123,10 @@ send_note(struct jet_ask *ask, const char *reply)
 	return send_tries(ask->q, get_asked(ask), reply);
 }
 
-/* Version 0.1 takes each delivery for a try, unless it finds such a note. */
+/*
+ * Version 0.1 takes each delivery for a try, unless it finds a note "back" for
+ * it.  It counts these notes, so they cannot be merged, only limited.
+ */
 void
 notes_withdraw(struct jet *q, struct jet_held *h)
 {
@@ -115,6 +135,8 @@ notes_withdraw(struct jet *q, struct jet_held *h)
 
 	if (h->try == TRY_COUNTED)
 		h->try = TRY_WITHDRAWN;
+	if (h->r.delivered > BACK_MAX)
+		return;
 	snprintf(id, sizeof(id), "%" PRIu32 "-%" PRIu64 "-%" PRIu64, q->group,
 	    h->r.seq, h->r.delivered);
 	(void)line_send(q->line, untried_of(q, h->r.seq, subject), NULL,
