@@ -353,10 +353,12 @@ accept_arrivals(struct jet_engine *e)
 	uint64_t room = subtract(count_usable(e), e->ready + e->preparing);
 	size_t cnt;
 
+	/* Only the engine's own thread can be relied on to end a turn later. */
+	if (room == 0 && e->mode != ENGINE_BACKGROUND)
+		turns_end(&e->pull.turns, arrived);
+	turns_end_if_due(&e->pull.turns, room > 0, arrived);
 	if (e->mode == ENGINE_BETWEEN_TAKES && e->wanted == 0)
 		return;
-	if (room == 0)
-		pull_stop_seeking(&e->pull);
 	held_list_init(&surplus);
 	cut_surplus(arrived, room, &surplus);
 	return_messages(e, &surplus);

@@ -22,8 +22,6 @@
 #define BATCH_NS	NUM_NS_PER_S		/* for the answer to a batch */
 #define LOST_NS		(5 * NUM_NS_PER_S)	/* for the end of a request */
 #define TURN_TRIPS	100		/* round trips at one partition */
-#define SEEK_NS		NUM_NS_PER_S	/* between turns of untried messages */
-#define SEEK_MAX	256U		/* retries that such a turn passes */
 
 void
 pull_init(struct pull *pull, struct jet *q, struct holds *holds,
@@ -33,7 +31,7 @@ pull_init(struct pull *pull, struct jet *q, struct holds *holds,
 	    .parts_cnt = (unsigned int)q->set.parts + 1,
 	    .connection = line_losses(q->line) };
 	held_list_init(&pull->arrived);
-	held_list_init(&pull->passed);
+	turns_init(&pull->turns);
 	for (unsigned int i = 0; i < pull->parts_cnt; i++)
 		pull->parts[i] = (struct partition){ .keyed = i > 0 };
 }
@@ -74,7 +72,7 @@ count_offers(const struct pull *pull, unsigned int part)
 	bool only_retries = p->keyed ? p->head == HEAD_FAILED : p->pending == 0;
 
 	if (!pull_covers(pull, part) || pull->returning[part] > 0 ||
-	    (pull->seek == SEEK_NOW && only_retries))
+	    (turns_prefer_untried(&pull->turns) && only_retries))
 		return 0;
 	return partition_offers(p);
 }
@@ -85,7 +83,7 @@ pull_has_offers(const struct pull *pull)
 	for (unsigned int i = 0; i < pull->parts_cnt; i++)
 		if (count_offers(pull, i) > 0)
 			return true;
-	return pull->seek == SEEK_NOW;
+	return turns_prefer_untried(&pull->turns);
 }
 
 uint64_t
@@ -245,16 +243,6 @@ request_keyed(struct pull *pull, unsigned int part)
 	return pull_request_next(pull, part, expect_ns) == -1 ? -1 : 1;
 }
 
-void
-pull_stop_seeking(struct pull *pull)
-{
-	if (pull->seek != SEEK_NOW)
-		return;
-	held_list_move(&pull->arrived, &pull->passed, SIZE_MAX);
-	pull->seek = SEEK_NO;
-	pull->seek_at = mono_after(SEEK_NS);
-}
-
 static bool
 is_returning(const struct pull *pull)
 {
@@ -271,12 +259,11 @@ pull_request(struct pull *pull, uint64_t cnt)
 	unsigned int lowest = 0;
 	int part;
 
-	if (pull->seek == SEEK_DUE && mono_passed(pull->seek_at))
-		pull->seek = SEEK_NOW;
-	if (pull->seek == SEEK_NOW && choose_part(pull, 0) == -1 &&
+	turns_begin_if_due(&pull->turns);
+	if (turns_prefer_untried(&pull->turns) && choose_part(pull, 0) == -1 &&
 	    pull_expected(pull) == 0 && !is_returning(pull)) {
-		cnt -= MIN(cnt, pull->passed.cnt);
-		pull_stop_seeking(pull);
+		cnt -= MIN(cnt, pull->turns.passed.cnt);
+		turns_end(&pull->turns, &pull->arrived);
 	}
 	while (cnt > 0 && (part = choose_part(pull, lowest)) != -1) {
 		if (part == 0) {
@@ -296,22 +283,13 @@ pull_request(struct pull *pull, uint64_t cnt)
 
 /* --- what comes ---------------------------------------------------------- */
 
-/*
- * A consumer delivers the retries that are due before all else, so slow ones
- * would keep untried messages from ever starting.  Once a second, after a retry
- * has failed, we set retries aside until an untried message comes.
- */
+/* Is this delivery a retry that may keep untried messages waiting? */
 static bool
-pass_retry(struct pull *pull, struct jet_held *h)
+hides_untried(const struct partition *p, const struct jet_reply *r)
 {
-	const struct partition *p = &pull->parts[h->r.part];
-	bool hides_others = p->keyed ? p->head == HEAD_FAILED : p->pending > 0;
-
-	if (pull->seek != SEEK_NOW || h->r.delivered == 1 || !hides_others ||
-	    pull->passed.cnt == SEEK_MAX)
+	if (r->delivered == 1)
 		return false;
-	held_list_push(&pull->passed, h);
-	return true;
+	return p->keyed ? p->head == HEAD_FAILED : p->pending > 0;
 }
 
 /* Returns NULL if the message is left to come again after ack-wait. */
@@ -352,10 +330,7 @@ receive_delivery(struct pull *pull, struct line_msg *m,
 	(void)line_data(m, &len);
 	partition_delivered(p, r, len);
 	h->after = p->finished;
-	if (pass_retry(pull, h))
-		return;
-	held_list_push(&pull->arrived, h);
-	pull_stop_seeking(pull);
+	turns_receive(&pull->turns, h, hides_untried(p, r), &pull->arrived);
 }
 
 static enum partition_end
@@ -466,7 +441,7 @@ pull_run_timers(struct pull *pull)
 struct mono
 pull_next_timer(const struct pull *pull)
 {
-	struct mono at = MONO_NEVER;
+	struct mono at = turns_next_timer(&pull->turns);
 
 	for (unsigned int i = 0; i < pull->parts_cnt; i++) {
 		const struct partition *p = &pull->parts[i];
@@ -500,9 +475,8 @@ pull_settling(struct pull *pull, const struct jet_held *h)
 	partition_settled(&pull->parts[h->r.part], h->r.seq, outcome);
 	if (h->fate != QUEUE_ACK)
 		pull->returning[h->r.part]++;
-	if (failed && h->r.delivered > 1 &&
-	    pull->how->fair && pull->seek == SEEK_NO)
-		pull->seek = SEEK_DUE;
+	if (failed && h->r.delivered > 1 && pull->how->fair)
+		turns_count_failed_retry(&pull->turns);
 	pull->events++;
 }
 

@@ -10,12 +10,14 @@
 
 #include "hold.h"
 #include "partition.h"
+#include "turns.h"
 
 struct pull {
 	struct jet *q;
 	const struct queue_take *how;
 	struct holds *holds;
 	struct held_list arrived;	/* messages for the caller to remove */
+	struct turns turns;		/* keeps some retries out of arrived */
 	uint64_t events;		/* counts deliveries and outcomes */
 	unsigned int parts_cnt;
 	struct partition parts[JET_PARTS_MAX + 1];
@@ -28,9 +30,6 @@ struct pull {
 	atomic_bool bounced[JET_PARTS_MAX + 1];
 	struct mono turn_end[JET_PARTS_MAX + 1];	/* see choose_part() */
 	uint64_t returning[JET_PARTS_MAX + 1];	/* unconfirmed, see below */
-	enum { SEEK_NO, SEEK_DUE, SEEK_NOW } seek;	/* see pass_retry() */
-	struct mono seek_at;
-	struct held_list passed;
 };
 
 void	pull_init(struct pull *pull, struct jet *q, struct holds *holds,
@@ -53,8 +52,6 @@ int	pull_request_next(struct pull *pull, unsigned int part,
 	    int64_t expect_ns);
 /* Have a request wait at every partition. */
 int	pull_request_all(struct pull *pull);
-/* Nothing is wanted now: add retries that were passed over to arrived. */
-void	pull_stop_seeking(struct pull *pull);
 
 /* Handle a delivery or the end of a request; m is taken. */
 void	pull_receive(struct pull *pull, struct line_msg *m);
