@@ -197,6 +197,7 @@ const struct queue_ops queue_jet_ops = {
 	.wait_fd = jet_wait_fd,
 	.depth = jet_depth,
 	.stats = jet_stats,
+	.complete_stats = jet_complete_stats,
 	.browse = jet_browse,
 	.find = jet_find,
 	/* .hold: the server does not tell */

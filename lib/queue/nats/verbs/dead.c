@@ -61,11 +61,13 @@ ask_for_letters(struct jet *q, uint32_t group, struct jet_letters *list)
 }
 
 int
-jet_count_dead(struct jet *q, uint32_t group, uint64_t *cnt)
+jet_count_dead(struct jet *q, uint32_t group, uint64_t *cnt,
+    uint64_t *aside_bytes)
 {
 	if (ask_for_letters(q, group, NULL) == -1)
 		return -1;
 	*cnt = json_u64(q->answer, "total");
+	*aside_bytes = json_u64(json_get(q->answer, "state"), "bytes");
 	return 0;
 }
 

@@ -25,7 +25,6 @@ count_group(struct jet *q, uint32_t group, struct queue_group_stats *g)
 		g->in_flight += q->parts[i].out;
 	}
 	g->depth = g->ready + g->in_flight;
-	g->oldest_ns = g->depth == 0 ? 0 : q->first_ns;
 	(void)strlcpy(g->name, q->set.groups[group - 1], sizeof(g->name));
 	return 0;
 }
@@ -56,6 +55,26 @@ jet_depth(struct queue *queue, uint32_t group, uint64_t *depth)
 	return 0;
 }
 
+static int
+add_group(struct jet *q, uint32_t number, struct queue_stats *stats)
+{
+	struct queue_group_stats *group = &stats->groups[number - 1];
+	uint64_t aside_bytes;
+
+	if (count_group(q, number, group) == -1)
+		return -1;
+	if (jet_find_oldest(q, &group->oldest_ns) == -1)
+		return -1;
+	/* Until the queue is made, it may have no stream aside. */
+	if (q->set.made == 0)
+		return 0;
+	if (jet_count_dead(q, number, &group->dead, &aside_bytes) == -1)
+		return -1;
+	stats->dead += group->dead;
+	stats->disk_bytes = stats->live_bytes + aside_bytes;
+	return 0;
+}
+
 int
 jet_stats(struct queue *queue, struct queue_stats *st)
 {
@@ -76,14 +95,11 @@ jet_stats(struct queue *queue, struct queue_stats *st)
 		return -1;
 	st->groups_cnt = q->set.groups_cnt;
 	for (uint32_t g = 1; g <= q->set.groups_cnt; g++) {
-		/* Until the queue is made, no message can have died. */
-		if (count_group(q, g, &st->groups[g - 1]) == -1 || (q->set.made != 0 &&
-		    jet_count_dead(q, g, &st->groups[g - 1].dead) == -1)) {
+		if (add_group(q, g, st) == -1) {
 			free(st->groups);
 			st->groups = NULL;
 			return -1;
 		}
-		st->dead += st->groups[g - 1].dead;
 	}
 	return 0;
 }

@@ -12,7 +12,8 @@ JET_OP(push); JET_OP(room);
 JET_OP(take); JET_OP(claim_next); JET_OP(grip); JET_OP(try_again);
 JET_OP(settle); JET_OP(settle_each);
 JET_OP(receipt); JET_OP(receipts);
-JET_OP(depth); JET_OP(stats); JET_OP(browse); JET_OP(find);
+JET_OP(depth); JET_OP(stats); JET_OP(complete_stats);
+JET_OP(browse); JET_OP(find);
 JET_OP(dead_next); JET_OP(dead_many);
 JET_OP(purge); JET_OP(cancel);
 
@@ -34,9 +35,16 @@ int	jet_mend_description(struct jet *q);
 /* The claim's message of that number, unless it is settled; or NULL. */
 struct jet_held *jet_find_held(const struct queue_claim *c, uint64_t seq);
 
+/* --- age.c ----------------------------------------------------------- */
+
+/* The time of the oldest unfinished message of q->group, or 0. */
+int	jet_find_oldest(struct jet *q, int64_t *oldest_ns);
+
 /* --- dead.c ---------------------------------------------------------- */
 
-int	jet_count_dead(struct jet *q, uint32_t group, uint64_t *cnt);
+/* The same answer gives the size of the whole stream aside. */
+int	jet_count_dead(struct jet *q, uint32_t group, uint64_t *cnt,
+	    uint64_t *aside_bytes);
 /*
  * *seq becomes the first number of a dead letter from there on: 1, 0 none, -1.
  * The list is read when *seq is 0, and kept.
