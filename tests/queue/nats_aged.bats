@@ -51,19 +51,66 @@ is_older() {
 	[ "$(consumer main-1 .delivered.consumer_seq)" -ge 2 ]
 }
 
-renewals_reach() { [ "$(grep -c 'PAYLOAD.*+WPI' trace)" -ge "$1" ]; }
-
-@test "nats: --strict-hold soon repeats the first renewal of an old message" {
+# Behind the relay, messages seem to be from 2001.
+start_with_old_job() {
 	start_single 'trace: true' 'log_file: trace'
-	qctl create $url/q partitions=1 ack-wait=1h
-	qpush $url/q young old
-	qpop --strict-hold $url/q true
-	run -1 renewals_reach 1
-	# Behind this relay, messages seem to be from 2001.
-	relay ".2.${EPOCHSECONDS:0:3}" .2.100
+	qctl create $url/q partitions=1 ack-wait=1h backoff=0
+	qpush $url/q pay
+	relay ".${EPOCHSECONDS:0:3}" .100
 	mkfifo go
-	spawn qpop --strict-hold $relayed/q cat go
-	wait_until 20 renewals_reach 2
+}
+
+# The job runs until a line comes from the FIFO.
+spawn_strict_worker() {
+	spawn qpop -f --strict-hold $relayed/q sh -c 'echo >>began; cat go'
+}
+
+# Make the first message due, as a new leader does with a backdated hold.
+redeliver() { publish '$JS.ACK.dsqueue-q.main-0.1.1.1.1.0' -NAK; }
+
+# A second worker gets the running job from the server, and leaves it alone.
+assert_guarded_after() {
+	start_with_old_job
+	spawn_strict_worker
+	wait_until 20 test -e began
+	"$@"
+	spawn_strict_worker
+	wait_until 20 eval 'grep -q "dsqaside.q.back" trace || lines_in 2 began'
+	assert_eq "$(wc -l <began)" 1
 	echo >go
-	wait_status 0
+	wait_until 20 depth_is $url/q 0
+}
+
+@test "nats: --strict-hold guards an old job that is redelivered early" {
+	assert_guarded_after redeliver
+}
+
+@test "nats: --strict-hold guards an old job whose delivery the server forgot" {
+	assert_guarded_after remove_consumer q main-0
+}
+
+@test "nats: the guard of a try does not delay the next try" {
+	start_with_old_job
+	run qpop -f -n 4 --strict-hold $relayed/q \
+	    sh -c 'echo $Q_ATTEMPT; mkdir once && exit 75; exit 1'
+	assert_eq "${lines[*]}" '1 1 2 3'
+	grep -q '3 held' trace
+}
+
+# bats test_tags=slow
+@test "nats: a strict renewal cancels the early redelivery of an old job" {
+	start_single 'trace: true' 'log_file: trace'
+	qctl create $url/q partitions=1 ack-wait=24s
+	qpush $url/q pay
+	wait_until 20 is_older 2s
+	mkfifo go
+	relayed=$url spawn_strict_worker
+	wait_until 20 test -e began
+	redeliver
+	: >trace
+	wait_until 20 grep -qa 'NAK.*delay' trace
+	# The server answers this after it has obeyed the worker.
+	publish '$JS.ACK.dsqueue-q.main-0.1.1.1.1.0' +WPI
+	run -1 qpop $url/q
+	echo >go
 }

@@ -50,7 +50,7 @@ while (my $line = <STDIN>) {
 END
 workers=()
 for _ in 1 2 3 4; do
-	spawn qpop -f --strict-hold -P 6 --worker "$q" perl worker
+	spawn qpop -f --strict-hold -P 6 --worker "$q" perl worker >/dev/null
 	workers+=("$spawned")
 done
 
@@ -65,7 +65,7 @@ while sleep $((4 + RANDOM % 4)); now=$(sort -u finished | wc -l)
 	kill -"${SIGNAL:-TERM}" "${server_pids[n]}"
 	wait "${server_pids[n]}" || :
 	rm stopping
-	restart $n
+	restart $n >/dev/null
 	wait_until 120 answers $n
 	wait_until 120 qdepth "$q" >/dev/null
 done

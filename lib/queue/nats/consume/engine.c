@@ -169,9 +169,6 @@ static void
 end_preparing(struct jet_engine *e, const struct errand *errand)
 {
 	e->preparing -= errand->cnt;
-	for (size_t i = 0; e->how.strict_hold && i < errand->cnt; i++)
-		holds_check_first_renewal(e->holds, errand->held[i],
-		    errand->repeated);
 	if (jet_ask_result(&errand->ask) == 0) {
 		offer_prepared(e, errand);
 		return;
@@ -291,14 +288,6 @@ choose_patience(const struct jet_engine *e)
 }
 
 static void
-begin_strict_holds(struct jet_engine *e)
-{
-	/* No fate is sent in a hold's last third, or arrives after it. */
-	line_limit_delay(e->q->line, (int64_t)e->q->set.ack_wait_ns / 3);
-	holds_make_strict(e->holds);
-}
-
-static void
 read_desk(struct jet_engine *e)
 {
 	struct desk *desk = e->desk;
@@ -319,8 +308,10 @@ read_desk(struct jet_engine *e)
 	cut_surplus(&desk->ready, count_usable(e), &surplus);
 	e->ready = desk->ready.cnt;
 	desk_unlock(desk);
+	/* No fate is sent in a hold's last third, or arrives after it. */
 	if (e->how.strict_hold && !was_strict)
-		begin_strict_holds(e);
+		line_limit_delay(e->q->line,
+		    (int64_t)e->q->set.ack_wait_ns / 3);
 	if (e->how.strict_hold && e->q->replicas > 1)
 		holds_need_majority(e->holds);
 	settle_messages(e, &settled);

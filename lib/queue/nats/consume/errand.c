@@ -104,18 +104,29 @@ count_tries(struct errand *errand)
 {
 	const struct queue_take *how = errand->how;
 
-	if (!how->run || how->at_most_once || how->in_order)
+	if (!how->run || how->at_most_once)
 		return (struct jet_ask){ .cnt = 0 };
 	for (size_t i = 0; i < errand->cnt; i++) {
 		struct jet_held *h = errand->held[i];
 
-		if (!h->doubted && !errand_is_spent(how, h))
+		if (h->doubted || h->lost || errand_is_spent(how, h))
+			continue;
+		if (!how->in_order)
 			h->try = TRY_COUNTED;
+		else if (h->guarded)
+			h->try = TRY_RESERVED;
 	}
 	return notes_write_tries(errand->held, errand->cnt);
 }
 
 /* --- after it was used --------------------------------------------------- */
+
+/* A failure needs a note if it is not counted yet, or to end a guard. */
+static bool
+must_note_failure(const struct errand *errand, const struct jet_held *h)
+{
+	return h->fate == QUEUE_RETRY && (errand->how->in_order || h->guarded);
+}
 
 static struct jet_ask
 withdraw_tries(struct errand *errand)
@@ -128,8 +139,8 @@ withdraw_tries(struct errand *errand)
 		if (h->fate == QUEUE_BACK || h->fate == QUEUE_RETRY_UNCOUNTED) {
 			notes_withdraw(errand->q, h);
 			cnt = i + 1;
-		} else if (h->fate == QUEUE_RETRY && errand->how->in_order) {
-			h->try = TRY_COUNTED;	/* count_tries() has not. */
+		} else if (must_note_failure(errand, h)) {
+			h->try = TRY_FAILED;
 			cnt = i + 1;
 		}
 	}
@@ -257,8 +268,6 @@ enum errand_progress
 errand_advance(struct errand *errand)
 {
 	while (errand->ask.open == NULL) {
-		if (errand->ask.repeated)
-			errand->repeated = true;
 		if (errand->ask.errnum != 0 || errand->step == STEP_END)
 			return ERRAND_ENDED;
 		if (must_block(errand))

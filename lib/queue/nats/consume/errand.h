@@ -33,7 +33,6 @@ struct errand {
 	struct holds *holds;
 	const struct queue_take *how;
 	struct jet_ask ask;		/* the step that is under way */
-	bool repeated;			/* a step had to ask a second time */
 	uint16_t parts[JET_PARTS_MAX + 1];	/* the questions of STEP_TELL */
 	size_t cnt;
 	struct jet_held *held[];

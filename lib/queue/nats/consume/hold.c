@@ -4,10 +4,6 @@
  *
  * A leader that is cut off from its cluster answers renewals for many seconds
  * more.  So a strict hold also needs a note that a majority has stored.
- *
- * A leader may also fail before it has replicated the first renewal of a
- * backdated hold.  Its successor waits at least half a second before it
- * redelivers, so a strict hold is renewed more often than that at first.
  */
 
 #include "hold.h"
@@ -18,11 +14,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lib/num.h"
 #include "lib/queue/nats/wire/thread.h"
 
 #define RENEWALS	6		/* within ack-wait */
-#define HURRY_NS	(200 * NUM_NS_PER_MS)	/* between the first renewals */
 #define MAJORITY	(JET_PARTS_MAX + 1)	/* that note's "partition" */
 
 struct renewals {			/* a series without a gap of ack-wait */
@@ -34,7 +28,6 @@ struct holds {
 	struct jet *q;
 	int64_t ack_wait_ns;
 	struct jet_ticker ticker;
-	struct mono due_at;		/* the latest time for the next round */
 	pthread_mutex_t lock;		/* guards the list, and renewing */
 	TAILQ_HEAD(all_held, jet_held) all;
 	struct renewals confirmed[MAJORITY + 1];
@@ -85,7 +78,7 @@ held_list_move(struct held_list *to, struct held_list *from, size_t cnt)
 static bool
 is_young(const struct holds *holds, const struct jet_held *h, int64_t at_ns)
 {
-	return at_ns - h->listed_at.ns < holds->ticker.every_ns / 4;
+	return at_ns - h->listed_at.ns < holds->ack_wait_ns / RENEWALS / 4;
 }
 
 /* Each note replaces the one before. */
@@ -108,69 +101,50 @@ holds_need_majority(struct holds *holds)
 	holds->needs_majority = true;
 }
 
-void
-holds_make_strict(struct holds *holds)
+/*
+ * A new leader may have queued a backdated message for redelivery.  A renewal
+ * leaves it in that queue, but a NAK with a delay takes it out.
+ */
+static void
+cancel_redelivery(const struct holds *holds, const struct jet_held *h)
 {
-	if (holds->ticker.every_ns > HURRY_NS)
-		jet_ticker_set_interval(&holds->ticker, HURRY_NS);
-}
+	char verb[64];
 
-/* Does a backdated hold still lack the answer to a later renewal? */
-static bool
-must_hurry(const struct holds *holds, int64_t now_ns)
-{
-	const struct jet_held *h;
-
-	TAILQ_FOREACH(h, &holds->all, link) {
-		int64_t confirmed_ns = holds->confirmed[h->r.part].last_ns;
-
-		if (!h->backdated || !h->renewing || is_young(holds, h, now_ns))
-			continue;
-		if (confirmed_ns - h->listed_at.ns < HURRY_NS)
-			return true;
-	}
-	return false;
+	snprintf(verb, sizeof(verb), "-NAK {\"delay\": %" PRId64 "}",
+	    holds->ack_wait_ns);
+	(void)line_say(holds->q->line, h->r.subject, NULL, verb);
 }
 
 static void
-renew_holds(struct holds *holds, int64_t now_ns)
+renew_holds(void *arg)
 {
+	struct holds *holds = arg;
 	const struct jet_held *last[JET_PARTS_MAX + 1] = { NULL }, *h;
+	int64_t now_ns = mono_now().ns;
 	char reply[96];
 
+	(void)pthread_mutex_lock(&holds->lock);
 	TAILQ_FOREACH(h, &holds->all, link)
 		if (h->renewing && !is_young(holds, h, now_ns))
 			last[h->r.part] = h;
 	TAILQ_FOREACH(h, &holds->all, link) {
 		if (!h->renewing || is_young(holds, h, now_ns))
 			continue;
+		if (h->guarded && now_ns - h->listed_at.ns < holds->ack_wait_ns)
+			cancel_redelivery(holds, h);
 		snprintf(reply, sizeof(reply), "%sh%u.%" PRId64,
 		    holds->q->inbox, h->r.part, now_ns);
 		if (line_say(holds->q->line, h->r.subject,
 		    h == last[h->r.part] ? reply : NULL, "+WPI") == -1)
 			break;
 	}
-}
-
-static void
-on_tick(void *arg)
-{
-	struct holds *holds = arg;
-	int64_t now_ns = mono_now().ns;
-	bool due = now_ns + holds->ticker.every_ns >= holds->due_at.ns;
-
-	if (due)
-		holds->due_at.ns = now_ns + holds->ack_wait_ns / RENEWALS;
-	(void)pthread_mutex_lock(&holds->lock);
-	if (due || must_hurry(holds, now_ns))
-		renew_holds(holds, now_ns);
-	if (due && holds->needs_majority && !TAILQ_EMPTY(&holds->all))
+	if (holds->needs_majority && !TAILQ_EMPTY(&holds->all))
 		ask_majority(holds->q, now_ns);
 	(void)pthread_mutex_unlock(&holds->lock);
 }
 
 void
-holds_send_first_renewal(struct holds *holds, struct jet_held *h)
+holds_send_first_renewal(struct holds *holds, struct jet_held *h, bool strict)
 {
 	/* A time in the future shows that the clocks disagree. */
 	int64_t age_ns = llabs(wall_now_ns() - h->r.ts_ns);
@@ -179,18 +153,9 @@ holds_send_first_renewal(struct holds *holds, struct jet_held *h)
 	if (age_ns < holds->ack_wait_ns / RENEWALS / 2)
 		return;
 	(void)pthread_mutex_lock(&holds->lock);
-	h->backdated = true;
+	h->guarded = strict;
 	(void)pthread_mutex_unlock(&holds->lock);
-	h->connection = line_losses(holds->q->line);
 	(void)line_say(holds->q->line, h->r.subject, NULL, "+WPI");
-}
-
-void
-holds_check_first_renewal(struct holds *holds, struct jet_held *h,
-    bool repeated)
-{
-	if (repeated || h->connection != line_losses(holds->q->line))
-		h->lost = h->backdated;
 }
 
 void
@@ -255,7 +220,7 @@ holds_open(struct jet *q)
 	holds->ack_wait_ns = (int64_t)q->set.ack_wait_ns;
 	(void)pthread_mutex_init(&holds->lock, NULL);
 	TAILQ_INIT(&holds->all);
-	holds->ticker = (struct jet_ticker){ .tick = on_tick, .arg = holds,
+	holds->ticker = (struct jet_ticker){ .tick = renew_holds, .arg = holds,
 	    .every_ns = holds->ack_wait_ns / RENEWALS + 1 };
 	if (jet_ticker_start(&holds->ticker) == 0)
 		return holds;

@@ -8,7 +8,8 @@
  * The server stores a delivery with the time of the message, and only a renewal
  * with the present time.  After a restart or an election it therefore finds the
  * hold on an old message expired, unless that hold was renewed.  We call such a
- * hold backdated.
+ * hold backdated.  No answer tells that a renewal is stored, so a strict hold
+ * that is backdated is also guarded by the note of its try; see notes.c.
  */
 #ifndef LIB_QUEUE_NATS_CONSUME_HOLD_H
 #define LIB_QUEUE_NATS_CONSUME_HOLD_H
@@ -17,7 +18,9 @@
 
 enum held_try {				/* what the server knows of this try */
 	TRY_UNSTARTED,
+	TRY_RESERVED,			/* a note only guards it */
 	TRY_COUNTED,			/* a note counts it */
+	TRY_FAILED,			/* a note counts it, and is no guard */
 	TRY_WITHDRAWN,			/* a second note has taken that back */
 };
 
@@ -34,6 +37,9 @@ struct jet_held {
 	enum held_try try;
 	uint32_t attempt;		/* the number of this try, from 1 */
 	bool noted;			/* the server has a note of its tries */
+	uint64_t note_seq;		/* of the note that we read, or 0 */
+	bool guarded;			/* that note keeps other workers off */
+	bool lost;			/* another worker may be running it */
 	uint64_t after;			/* we had finished this one before it */
 	bool doubted;			/* it may have overtaken a message */
 	int64_t leased_ns;		/* by the wall clock; 0: no lease */
@@ -48,9 +54,6 @@ struct jet_held {
 	/* These belong to hold.c. */
 	TAILQ_ENTRY(jet_held) link;
 	bool renewing;
-	bool backdated;			/* the message was old on arrival */
-	bool lost;			/* see holds_check_first_renewal() */
-	unsigned int connection;	/* line_losses() on arrival */
 	struct mono sent_at;		/* the server's wait began no earlier */
 	struct mono listed_at;		/* when holds_add() got it */
 };
@@ -72,23 +75,15 @@ struct holds;
 struct holds *holds_open(struct jet *q);	/* NULL: ENOMEM */
 void	holds_stop(struct holds *holds);	/* before the line is closed */
 void	holds_close(struct holds *holds);
-/* Renew backdated holds more often.  Call this before the first holds_add(). */
-void	holds_make_strict(struct holds *holds);
 /* From now on a renewal counts only if we reach a majority of servers. */
 void	holds_need_majority(struct holds *holds);
 
 /* m is taken on success.  MONO_NEVER for sent_at means now.  NULL: ENOMEM. */
 struct jet_held *holds_add(struct holds *holds, struct line_msg *m,
 	    const struct jet_reply *r, struct mono sent_at);
-/* Renew a new hold at once if it is backdated; this wants no answer. */
-void	holds_send_first_renewal(struct holds *holds, struct jet_held *h);
-/*
- * The server has answered a later question, so it has had the first renewal.
- * But if the question was repeated or the connection is new, the renewal may
- * have come too late, and a backdated hold counts as lost.
- */
-void	holds_check_first_renewal(struct holds *holds, struct jet_held *h,
-	    bool repeated);
+/* If the new hold is backdated, renew it at once, and guard it if strict. */
+void	holds_send_first_renewal(struct holds *holds, struct jet_held *h,
+	    bool strict);
 /* Call this before a NAK, because a renewal would undo its delay. */
 void	holds_stop_renewing(struct holds *holds, struct jet_held *h);
 void	holds_remove(struct holds *holds, struct jet_held *h);	/* frees it */

@@ -5,6 +5,12 @@
  * of tries is stored before a command starts, and stored again, one lower, if the
  * try does not count.  The last note holds, so one may be sent twice.  Its subject
  * has the message's time, because a server reuses numbers after a crash.
+ *
+ * A backdated hold (see hold.h) can let two workers receive one message.  With
+ * --strict-hold their notes decide which of them runs it.  Such a note is a
+ * guard: it ends in GUARD, and the server stores it only if no other note has
+ * come since the worker read the last one.  A worker that reads a recent guard,
+ * or cannot store its own, leaves the message alone.
  */
 
 #include "notes.h"
@@ -15,11 +21,13 @@
 #include <resolv.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "lib/random.h"
 
+#define GUARD	" held"
 #define BUNCH	64U		/* notes of a partition that one purge removes */
-#define TRIM_EVERY	8U	/* One in so many retries removes old notes. */
+#define TRIM_EVERY	16U	/* One in so many notes removes the older. */
 #define BACK_MAX	128U	/* Later deliveries get no note "back". */
 
 static const char *
@@ -61,12 +69,24 @@ ask_for_tries(struct jet_ask *ask, const char *reply)
 	return jet_send_api(q, "STREAM.MSG.GET", q->aside, text, reply);
 }
 
+/* A guard lasts until its worker must have renewed or killed its command. */
+static bool
+is_recent(const struct jet *q, struct json_object *note)
+{
+	int64_t stored_ns = jet_parse_time(json_text(note, "time"));
+	int64_t guard_ns = (int64_t)q->set.ack_wait_ns / 6 * 5;
+
+	return llabs(wall_now_ns() - stored_ns) < guard_ns;
+}
+
 static int
 take_tries(struct jet_ask *ask, struct line_msg *m)
 {
 	struct jet *q = ask->q;
 	struct jet_held *h = get_asked(ask);
+	struct json_object *note;
 	unsigned char text[16] = "";
+	char *rest;
 	int verdict = jet_answer(q, m);
 
 	if (verdict == JET_FAIL && errno == ENOMSG)
@@ -75,9 +95,12 @@ take_tries(struct jet_ask *ask, struct line_msg *m)
 		return queue_fail(EBADMSG, JET_MISSING_FORMAT, q->aside);
 	if (verdict != JET_DONE)
 		return verdict;
-	(void)b64_pton(json_text(json_get(q->answer, "message"), "data"), text,
-	    sizeof(text) - 1);
-	h->attempt = 1 + (uint32_t)strtoul((char *)text, NULL, 10);
+	note = json_get(q->answer, "message");
+	(void)b64_pton(json_text(note, "data"), text, sizeof(text) - 1);
+	h->attempt = 1 + (uint32_t)strtoul((char *)text, &rest, 10);
+	h->note_seq = json_u64(note, "seq");
+	if (h->guarded && strcmp(rest, GUARD) == 0 && is_recent(q, note))
+		h->lost = true;
 	h->noted = true;
 	return JET_DONE;
 }
@@ -102,6 +125,33 @@ trim_tries(struct jet *q, const struct jet_held *h)
 	(void)jet_send_api(q, "STREAM.PURGE", q->aside, text, NULL);
 }
 
+static uint32_t
+get_counted_tries(const struct jet_held *h)
+{
+	if (h->try == TRY_RESERVED || h->try == TRY_WITHDRAWN)
+		return h->attempt - 1;
+	return h->attempt;
+}
+
+static bool
+needs_guard(const struct jet_held *h)
+{
+	return h->guarded && (h->try == TRY_RESERVED || h->try == TRY_COUNTED);
+}
+
+static int
+send_guard(struct jet *q, const struct jet_held *h, const char *reply)
+{
+	char subject[JET_SUBJECT_MAX], text[16], expected[24];
+	const char *headers[] = { "Nats-Expected-Last-Subject-Sequence",
+	    expected, NULL };
+
+	snprintf(expected, sizeof(expected), "%" PRIu64, h->note_seq);
+	snprintf(text, sizeof(text), "%" PRIu32 GUARD, get_counted_tries(h));
+	return line_send(q->line, tries_of(q, &h->r, subject), reply, headers,
+	    text, strlen(text));
+}
+
 static int
 send_tries(struct jet *q, struct jet_held *h, const char *reply)
 {
@@ -109,11 +159,11 @@ send_tries(struct jet *q, struct jet_held *h, const char *reply)
 
 	if (h->try == TRY_UNSTARTED)
 		return JET_SKIP;
-	if (h->try == TRY_COUNTED)
-		trim_tries(q, h);
+	trim_tries(q, h);
 	h->noted = true;
-	snprintf(text, sizeof(text), "%" PRIu32,
-	    h->try == TRY_COUNTED ? h->attempt : h->attempt - 1);
+	if (needs_guard(h))
+		return send_guard(q, h, reply);
+	snprintf(text, sizeof(text), "%" PRIu32, get_counted_tries(h));
 	return line_say(q->line, tries_of(q, &h->r, subject), reply, text);
 }
 
@@ -133,7 +183,7 @@ notes_withdraw(struct jet *q, struct jet_held *h)
 	char subject[JET_SUBJECT_MAX], id[64];
 	const char *headers[] = { "Nats-Msg-Id", id, NULL };
 
-	if (h->try == TRY_COUNTED)
+	if (h->try != TRY_UNSTARTED)
 		h->try = TRY_WITHDRAWN;
 	if (h->r.delivered > BACK_MAX)
 		return;
@@ -151,12 +201,35 @@ notes_bounce(struct jet *q, struct jet_held *h)
 	(void)line_say(q->line, h->r.subject, NULL, "-NAK");
 }
 
-/* A full account gets room only from its consumers, so they go on. */
+static bool
+is_conflict(struct line_msg *answer)
+{
+	size_t len;
+
+	return strstr(line_data(answer, &len), "wrong last sequence") != NULL;
+}
+
 static int
 noted(struct jet_ask *ask, struct line_msg *m)
 {
-	int rc = jet_stored(ask->q, ask->q->aside, m, &(struct jet_place){ 0 });
+	struct jet_held *h = get_asked(ask);
+	int rc;
 
+	/*
+	 * A guard that was sent again proves nothing.  It may conflict with its
+	 * own copy, or come after another worker has finished the whole job.
+	 */
+	if (needs_guard(h) && ask->repeated) {
+		h->lost = true;
+		return JET_DONE;
+	}
+	if (needs_guard(h) && is_conflict(m)) {
+		h->lost = true;
+		h->try = TRY_UNSTARTED;
+		return JET_DONE;
+	}
+	rc = jet_stored(ask->q, ask->q->aside, m, &(struct jet_place){ 0 });
+	/* A full account gets room only from its consumers, so they go on. */
 	if (rc != JET_FAIL || (errno != EAGAIN && errno != ENOSPC))
 		return rc;
 	jet_warn(ask->q, JET_WARN_TRIES, "tries are not counted: %s", queue_why(errno));

@@ -326,7 +326,8 @@ receive_delivery(struct pull *pull, struct line_msg *m,
 		return;
 	}
 	if (pull->how->run && !pull->how->at_most_once)
-		holds_send_first_renewal(pull->holds, h);
+		holds_send_first_renewal(pull->holds, h,
+		    pull->how->strict_hold);
 	(void)line_data(m, &len);
 	partition_delivered(p, r, len);
 	h->after = p->finished;

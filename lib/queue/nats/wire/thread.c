@@ -30,34 +30,27 @@ run_ticker(void *arg)
 {
 	struct jet_ticker *ticker = arg;
 
-	while (ticker->every_ns > 0) {
+	for (;;) {
 		int64_t at = mono_after(ticker->every_ns).ns;
 		struct timespec ts = { at / NUM_NS_PER_S, at % NUM_NS_PER_S };
 
-		if (sem_clockwait(&ticker->changed, CLOCK_MONOTONIC, &ts) == -1)
-			ticker->tick(ticker->arg);
+		if (sem_clockwait(&ticker->quit, CLOCK_MONOTONIC, &ts) == 0)
+			return NULL;
+		ticker->tick(ticker->arg);
 	}
-	return NULL;
 }
 
 int
 jet_ticker_start(struct jet_ticker *ticker)
 {
-	(void)sem_init(&ticker->changed, 0, 0);
+	(void)sem_init(&ticker->quit, 0, 0);
 	return jet_thread_start(&ticker->thread, run_ticker, ticker);
-}
-
-void
-jet_ticker_set_interval(struct jet_ticker *ticker, int64_t every_ns)
-{
-	ticker->every_ns = every_ns;
-	(void)sem_post(&ticker->changed);
 }
 
 void
 jet_ticker_stop(struct jet_ticker *ticker)
 {
-	jet_ticker_set_interval(ticker, 0);
+	(void)sem_post(&ticker->quit);
 	(void)pthread_join(ticker->thread, NULL);
-	(void)sem_destroy(&ticker->changed);
+	(void)sem_destroy(&ticker->quit);
 }

@@ -12,13 +12,12 @@ int	jet_thread_start(pthread_t *thread, void *(*run)(void *arg), void *arg);
 struct jet_ticker {
 	void	(*tick)(void *arg);	/* the caller sets these three */
 	void *arg;
-	_Atomic int64_t every_ns;
+	int64_t every_ns;
 	pthread_t thread;
-	sem_t changed;			/* every_ns is new; 0 ends the thread */
+	sem_t quit;
 };
 
 int	jet_ticker_start(struct jet_ticker *ticker);	/* ENOMEM */
-void	jet_ticker_set_interval(struct jet_ticker *ticker, int64_t every_ns);
 void	jet_ticker_stop(struct jet_ticker *ticker);
 
 #endif /* LIB_QUEUE_NATS_WIRE_THREAD_H */
