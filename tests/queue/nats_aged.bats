@@ -114,3 +114,74 @@ assert_guarded_after() {
 	run -1 qpop $url/q
 	echo >go
 }
+
+# --- retries ------------------------------------------------------------------
+
+count_notes() {
+	api STREAM.INFO.dsqaside-q "{\"subjects_filter\":\"dsqaside.q.$1.>\"}" |
+	    jq '[0, .state.subjects[]?] | add'
+}
+
+@test "nats: untried jobs get about as many turns as retries" {
+	start_server
+	qctl create $url/q partitions=1
+	{ yes 75 | head -n 10; yes 0 | head -n 200; } | qpush $url/q
+	run qpop -qf -n 120 -B 0 --worker $url/q sh -c 'while read -r status
+	    do echo $status; sleep 0.03; echo $status >&3; done'
+	[ "$(grep -cx 0 <<<"$output")" -ge 15 ]
+	[ "$(grep -cx 75 <<<"$output")" -ge 30 ]
+}
+
+@test "nats: a long job does not keep retries from other workers" {
+	start_server
+	qctl create $url/q partitions=1 ack-wait=1h
+	qpush $url/q down1 down2 long last
+	mkfifo go
+	spawn qpop -qfx -B 0 $url/q sh -c \
+	    '[ $0 = long ] || { sleep 0.1; exit 75; }; echo began; cat go'
+	wait_until 30 test -s "$spawn_out"
+	run -0 qpop -f -n 3 $url/q
+	assert_eq "$(sort <<<"$output" | xargs)" 'down1 down2 last'
+	echo >go
+}
+
+@test "nats: the notes of a job do not grow with its retries" {
+	start_server
+	qctl create $url/q partitions=1
+	qpush $url/q job
+	run -123 qpop -q -B 0 $url/q false
+	run qpop -qf -n 400 -B 0 --worker $url/q \
+	    sh -c 'while read -r _; do echo 75 >&3; done'
+	[ "$(count_notes try)" -lt 300 ]
+	assert_eq "$(count_notes back)" 127
+	qdepth -J $url/q | jq -e '.disk_bytes > .live_bytes + 5000'
+	assert_eq "$(qpop -W 20 $url/q sh -c 'echo $Q_ATTEMPT')" 2
+}
+
+# --- waits and ages -----------------------------------------------------------
+
+fail_and_requeue() {
+	run -123 qpop -q -W 20 -r 1 $url/q false
+	run -1 qctl wait -W 20 $url/q "$1"
+	qctl dead requeue -a $url/q
+	run -75 qctl wait -W 0 $url/q "$1"
+}
+
+@test "nats: qctl wait follows a message through requeues" {
+	local id seq
+	start_server
+	qctl create $url/q partitions=1
+	for id in -q -iorder; do
+		seq=$(qpush --print-seq $id $url/q job)
+		for _ in 1 2 3; do
+			fail_and_requeue "$seq"
+		done
+		# Those of the first message have gone by the second round.
+		assert_eq "$(count_notes requeued)" 3
+		spawn qctl wait $url/q "$seq"
+		qpop -W 20 $url/q
+		wait_status 0
+	done
+	qctl repair $url/q
+	assert_eq "$(count_notes requeued)" 0
+}
