@@ -2,14 +2,19 @@
 """same_on_nats.py URL SEED ...: the directory is the specification.
 
 Each seed plays one random sequence of commands on a queue in a directory and
-on a queue on the server at URL, and compares what a user can observe.  Times,
-message numbers and the order between keys are not compared.  Each comment that
-begins with "Listed" names a difference that dsqueue-nats(7) lists.
+on a queue on the server at URL, and compares what a user can observe.  Message
+numbers and the order between keys are not compared.  Two ages are the same if
+they began in the same step.  Each comment that begins with "Listed" names a
+difference that dsqueue-nats(7) lists.
+
+Every third seed starts from an aged queue.  Its retries and its stuck key stay
+until a purge, and its payloads are the only ones with spaces.
 
 A payload is "NAME-KEY-STATUS-STATUS ...", with the exit status of each try.
 Set OLD_SERVER=1 for version 2.9, which has no groups and cannot cancel.
 """
 
+import bisect
 import json
 import os
 import random
@@ -30,6 +35,9 @@ LIMIT_S = 90
 OLD_SERVER = "OLD_SERVER" in os.environ
 # Listed: a failing message delays its partition.  These keys have one each.
 KEYS = ["", "", "a", "b", "c"]
+# With so many partitions, the stuck key of an aged queue also has its own.
+PARTITIONS = 14
+AGED = str(Path(__file__).resolve().parent.parent / "support" / "aged.py")
 PLANS = ["0", "0", "0", "1-0", "1-1-0", "65", "1-65", "1-1-1", "75-0"]
 
 # Sets $status for the try $2 of payload $1.  Status 75 is given only once.
@@ -62,13 +70,21 @@ class Difference(Exception):
     """The two queues have not done the same."""
 
 
+def is_aged(payload: str) -> bool:
+    return not payload.startswith("m")
+
+
 def get_key(payload: str) -> str:
+    if is_aged(payload):
+        return payload.split()[1].strip("-")
     return payload.split("-")[1]
 
 
 def sort_by_key(lines: Iterable[str]) -> list[str]:
     """Keep the order within each key, and of the tries of each message."""
-    return sorted(lines, key=lambda line: get_key(line) or line.split()[0])
+    def get_place(line: str) -> str:
+        return get_key(line) or line.split()[2 if is_aged(line) else 0]
+    return sorted(lines, key=get_place)
 
 
 def wait_until(condition: Callable[[], bool], limit_s: int = LIMIT_S) -> bool:
@@ -87,6 +103,7 @@ class Side:
         self.queue = queue
         self.home = home
         self.log = log
+        self.first_numbers: dict[str, str] = {}  # for each payload
         home.mkdir()
         os.mkfifo(home / "gate")
         (home / "ran").touch()
@@ -139,6 +156,12 @@ class Play:
         self.remote = Side(f"{url}/q{seed}", home / "remote", self.log)
         most = 1 if OLD_SERVER else 2
         self.groups = ["main", "audit"][:self.random.choice([1, 1, 1, most])]
+        self.seed = seed
+        self.is_stuck = seed % 3 == 0
+        if self.is_stuck:
+            self.groups = ["main"]
+        self.step_times: list[float] = []
+        self.stored_again: set[str] = set()
         self.group = "-gmain"
         self.names = 0
         self.ids: list[str] = []
@@ -161,7 +184,15 @@ class Play:
             self.compare(look)
 
     def list_waiting(self) -> list[str]:
-        return list(self.local.find_numbers(self.group, "ready,delayed"))
+        jobs = self.local.find_numbers(self.group, "ready,delayed")
+        return [job for job in jobs if not is_aged(job)]
+
+    def age(self) -> None:
+        self.compare_command(AGED, f"--seed={self.seed}", "--without=delayed",
+                             "Q", "100")
+        self.check_contents()
+        self.compare(lambda side: sort_by_key(
+            side.run("qpop", "-aP3", "-b9", "Q", "cat")[1]))
 
     def make_records(self, with_ids: bool) -> str:
         text = ""
@@ -223,6 +254,23 @@ class Play:
             return status, side.run("qctl", "open", "Q"), side.take_ran()
         self.compare(act)
 
+    def follow_paused(self) -> None:
+        """A closed queue keeps its consumer until it is resumed and empty."""
+        words, text = self.choose_consumer(), self.make_records(False)
+
+        def act(side: Side) -> object:
+            side.run("qctl", "set", "Q", "paused=yes")
+            side.run("qpush", "-J", "Q", text=text)
+            with side.start("qpop", "-f", *words) as qpop, \
+                    side.start("qctl", "wait", self.group, "Q") as waiter:
+                side.run("qctl", "close", "Q")
+                seen = [side.run("qctl", "wait", "-W0.3", self.group, "Q"),
+                        side.read_ran(), qpop.poll(), waiter.poll()]
+                side.run("qctl", "set", "Q", "paused=no")
+                seen += [qpop.wait(LIMIT_S), waiter.wait(LIMIT_S)]
+            return seen, side.run("qctl", "open", "Q"), side.take_ran()
+        self.compare(act)
+
     def stop_worker(self) -> None:
         """All that can run at once does.  More comes while the worker stops."""
         running = len({get_key(job) or job for job in self.list_waiting()})
@@ -253,9 +301,10 @@ class Play:
 
         def act(side: Side) -> object:
             lines = side.run("qpop", "-al1h", "-o%s\t%a\\n", self.group, "Q")[1]
-            seen: list[object] = [side.run("qdepth", self.group, "-S", state,
-                                           "Q")
-                                  for state in ("ready", "in-flight")]
+            figures = self.read_figures(side)
+            # Listed: a message that waits for a retry counts as in flight.
+            seen: list[object] = [figures["ready"],
+                                  figures["in_flight"] + figures["delayed"]]
             for attempt, job, receipt in sorted(
                     line.split("\t")[::-1] for line in lines):
                 if attempt != "1":
@@ -281,10 +330,12 @@ class Play:
         waiting = self.local.read_json("qctl", "dump", "Q")
         self.ids = [m["id"] for m in waiting if m["id"] in self.ids]
         self.compare_command("qctl", "purge", "Q")
+        self.is_stuck = False
 
     def edit(self) -> None:
         dumps = {side: "\n".join(side.run("qctl", "dump", "Q")[1])
                  for side in (self.local, self.remote)}
+        self.stored_again.update(self.list_waiting())
         self.purge()
         self.compare(lambda side: side.run("qpush", "-J", "Q",
                                            text=dumps[side]))
@@ -296,12 +347,26 @@ class Play:
         job = self.random.choice(jobs)
         # Listed: a requeued message is the last of its key.
         alone = get_key(job) not in set(map(get_key, self.list_waiting())) - {""}
-        verb = "requeue" if alone and len(self.groups) == 1 else "rm"
+        verb = "rm"
+        if alone and len(self.groups) == 1 and not is_aged(job):
+            verb = "requeue"
+            self.stored_again.add(job)
         self.compare_command("qctl", "dead", verb, self.group, "-m",
                              f"^{job}$", "Q")
+        self.wait_for(job)
+
+    def wait_for(self, job: str) -> None:
+        self.compare_look(lambda side: side.run(
+            "qctl", "wait", "-W0", self.group, "Q", side.first_numbers[job]))
+
+    def wait_for_some(self) -> None:
+        jobs = sorted(self.local.first_numbers)
+        for job in self.random.sample(jobs, min(3, len(jobs))):
+            self.wait_for(job)
 
     def move_and_return(self) -> None:
         remote = self.random.random() < 0.5
+        self.stored_again.update(self.list_waiting())
 
         def act(side: Side) -> object:
             other = side.queue + "-other" if remote else "./other"
@@ -314,9 +379,13 @@ class Play:
         self.compare(act)
 
     def refuse_work(self) -> None:
-        self.compare_command("qctl", "set", "Q", "paused=yes", "closed=yes")
-        self.push_operand()
-        self.drain()
+        self.compare_command("qctl", "set", "Q", *self.random.choice([
+            ["paused=yes"], ["closed=yes"], ["paused=yes", "closed=yes"]]))
+        for step in self.random.sample([
+                self.push_operand, self.drain, self.lease, self.treat_dead,
+                self.inspect], 3):
+            step()
+            self.check_contents()
         self.compare_command("qctl", "set", "Q", "paused=no", "closed=no",
                              f"tries={self.random.randint(2, 4)}")
 
@@ -350,29 +419,81 @@ class Play:
     def check_contents(self) -> None:
         def look(side: Side) -> object:
             figures = side.read_json("qdepth", "-J", "Q")[0]
-            return figures["depth"], figures["dead"], sort_by_key(
+            counts = [figures[name] for name in ("depth", "dead", "paused")]
+            return counts, sort_by_key(
                 f"{m['payload']} {m.get('key')} " +
                 (m["id"] if m["id"].startswith("id") else "")
                 for m in side.read_json("qctl", "dump", "Q"))
         self.compare_look(look)
+        for side in self.local, self.remote:
+            numbers = side.find_numbers(self.group,
+                                        "ready,in-flight,delayed,dead")
+            side.first_numbers = numbers | side.first_numbers
+
+    def read_figures(self, side: Side) -> dict[str, Any]:
+        return dict(side.read_json("qdepth", "-J", self.group,
+                                   "Q")[0]["groups"][0])
+
+    def find_steps(self, side: Side, name: str) -> set[int]:
+        """In which steps may this age have begun?  -1 stands for no age."""
+        earliest = time.time() - 0.002
+        age = self.read_figures(side)[name]
+        latest = time.time() + 0.002
+        if not age:
+            return {-1}
+        return set(range(bisect.bisect(self.step_times, earliest - age),
+                         bisect.bisect(self.step_times, latest - age) + 1))
+
+    def check_ages(self) -> None:
+        # Listed: the age of a message begins when the server stores it.
+        if self.stored_again.intersection(self.list_waiting()):
+            return
+        names = ["oldest_seconds"]
+        # Listed: a message that was put back counts as in flight.
+        if (self.read_figures(self.local)["ready"] ==
+                self.read_figures(self.remote)["ready"]):
+            names.append("oldest_ready_seconds")
+        for name in names:
+            want = self.find_steps(self.local, name)
+            got = self.find_steps(self.remote, name)
+            if want.isdisjoint(got):
+                raise Difference(f"{name} began in step {want} in the "
+                                 f"directory, and in {got} on the server")
+
+    def choose_step(self) -> Callable[[], None]:
+        steps = [self.push_records] * 4 + [
+            self.drain, self.lease, self.push_operand, self.treat_dead,
+            self.refuse_work] * 2 + [
+            self.stop_worker, self.maintain, self.inspect, self.wait_for_some]
+        if not self.is_stuck:
+            steps += [self.follow, self.follow_paused]
+        # Listed: with several groups nothing can be discarded.
+        if len(self.groups) == 1:
+            steps += [self.cancel, self.purge]
+        if len(self.groups) == 1 and not self.is_stuck:
+            steps += [self.edit, self.move_and_return]
+        return self.random.choice(steps)
+
+    def take_step(self, step: Callable[[], None]) -> None:
+        self.group = "-g" + self.random.choice(self.groups)
+        self.step_times.append(time.time())
+        self.log.append(f"--- {len(self.step_times)}: {step.__name__}")
+        step()
+        self.check_contents()
+        self.check_ages()
 
     def play(self) -> None:
         create = ["qctl", "create", "Q", "tries=3", "backoff=0",
                   "dedup-time=1h", "groups=" + ",".join(self.groups)]
-        self.compare_command(*create)
-        steps = [self.push_records] * 4 + [self.drain, self.lease] * 2 + [
-            self.push_operand, self.push_operand, self.follow, self.stop_worker,
-            self.treat_dead, self.treat_dead, self.refuse_work, self.maintain,
-            self.inspect]
-        # Listed: with several groups nothing can be discarded.
-        if len(self.groups) == 1:
-            steps += [self.cancel, self.purge, self.edit, self.move_and_return]
-        for step in [self.push_records, *self.random.choices(steps, k=STEPS),
-                     self.drain, self.inspect]:
-            self.group = "-g" + self.random.choice(self.groups)
-            self.log.append(f"--- {step.__name__}")
-            step()
-            self.check_contents()
+        self.local.run(*create)
+        self.remote.run(*create, f"partitions={PARTITIONS}")
+        if self.is_stuck:
+            self.take_step(self.age)
+        self.take_step(self.push_records)
+        for _ in range(STEPS):
+            self.take_step(self.choose_step())
+        for step in self.drain, self.inspect, self.wait_for_some:
+            self.take_step(step)
 
 
 def main() -> int:
