@@ -96,7 +96,7 @@ pending(const struct waiter *w, uint32_t group, uint64_t seq)
 }
 
 static int
-wait_for_one(const struct waiter *w, const struct queue_group_stats *g,
+wait_for_number(const struct waiter *w, const struct queue_group_stats *g,
     uint64_t seq)
 {
 	struct queue_dead d;
@@ -115,6 +115,18 @@ wait_for_one(const struct waiter *w, const struct queue_group_stats *g,
 	    seq, g->name, d.reason, d.status < 0 ? "signal" : "status",
 	    abs(d.status));
 	return EX_NO;
+}
+
+static int
+wait_for_one(const struct waiter *w, const struct queue_group_stats *g,
+    uint64_t seq)
+{
+	int status;
+
+	do {
+		status = wait_for_number(w, g, seq);
+	} while (status == EX_OK && check(w, queue_renumbered(w->q, &seq)));
+	return status;
 }
 
 static int

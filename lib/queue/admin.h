@@ -149,6 +149,12 @@ int	queue_dead_next(struct queue *q, uint32_t group, uint64_t *seq,
 int	queue_dead_many(struct queue *q, uint32_t group, bool back,
 	    const uint64_t *seqs, int *errnums, size_t cnt);
 
+/*
+ * On a server a requeued message has a new number.  Replace *seq by it: 1, 0 if
+ * the message has no other number, or -1.
+ */
+int	queue_renumbered(struct queue *q, uint64_t *seq);
+
 /* --- administration -------------------------------------------------- */
 
 enum queue_from { QUEUE_OLDEST, QUEUE_NEW, QUEUE_SEQ, QUEUE_TIME };

@@ -78,6 +78,7 @@ struct queue_ops {
 
 	OP(dead_next);
 	OP(dead_many);
+	OP(renumbered);
 
 	OP(group_add);
 	OP(group_reset);

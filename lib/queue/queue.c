@@ -482,6 +482,14 @@ queue_dead_many(struct queue *q, uint32_t group, bool back,
 }
 
 int
+queue_renumbered(struct queue *q, uint64_t *seq)
+{
+	if (ops_of(q)->renumbered == NULL)
+		return 0;
+	return ops_of(q)->renumbered(q, seq);
+}
+
+int
 queue_group_add(struct queue *q, const char *name, enum queue_from from,
     uint64_t value, uint64_t *first)
 {

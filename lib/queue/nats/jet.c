@@ -203,6 +203,7 @@ const struct queue_ops queue_jet_ops = {
 	/* .hold: the server does not tell */
 	.dead_next = jet_dead_next,
 	.dead_many = jet_dead_many,
+	.renumbered = jet_renumbered,
 	.cancel = jet_cancel,
 	.purge = jet_purge,
 	.repair = jet_repair,

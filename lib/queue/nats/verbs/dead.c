@@ -12,6 +12,8 @@
 #include "lib/crc.h"
 #include "lib/num.h"
 
+#define SWEEP_EXTRA	16U
+
 /* --- the list of them ---------------------------------------------------- */
 
 struct jet_letters {			/* the dead letters of one group */
@@ -243,12 +245,13 @@ requeue_as(struct queue *queue, uint32_t group, uint64_t seq, uint64_t *alias)
 	if (store_again(q, &f, &out, &place) == -1)
 		return -1;
 	if (d.m.id == old_id)
-		return 0;
+		return requeued_note(q, seq, place.seq);
 	*alias = place.seq;
 	rc = place.duplicate ? judge_successor(q, place.seq, &d.m) : 0;
-	if (rc == 0)
-		jet_free_ids(q, seq, seq);
-	return rc;
+	if (rc != 0)
+		return rc;
+	jet_free_ids(q, seq, seq);
+	return requeued_note(q, seq, place.seq);
 }
 
 static int
@@ -264,6 +267,12 @@ requeue(struct queue *queue, uint32_t group, uint64_t seq)
 		rc = requeue_as(queue, group, seq, &alias);
 	} while (rc == 1 && alias > seq);
 	return rc == 1 ? fail_with(EEXIST) : rc;
+}
+
+int
+jet_renumbered(struct queue *queue, uint64_t *seq)
+{
+	return requeued_follow(jet_of(queue), seq);
 }
 
 /* The id of a dead letter is free, and stays free when it is removed. */
@@ -286,6 +295,9 @@ jet_dead_many(struct queue *queue, uint32_t group, bool back,
 	struct jet *q = jet_of(queue);
 	char subject[JET_SUBJECT_MAX];
 
+	/* Look at more old notes than we add, so that they do not pile up. */
+	if (back && requeued_sweep(q, cnt + SWEEP_EXTRA) == -1)
+		return -1;
 	for (size_t i = 0; i < cnt; i++) {
 		uint64_t n = 1;
 		int rc;

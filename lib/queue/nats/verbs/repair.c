@@ -90,6 +90,7 @@ jet_repair(struct queue *queue)
 	/* Counting creates the consumers that are missing. */
 	if (jet_read(q) == -1 || jet_check_settings(q, true) == -1 ||
 	    jet_make_aside(q) == -1 || jet_sweep_notes(q) == -1 ||
+	    requeued_sweep(q, SIZE_MAX) == -1 ||
 	    jet_depth(queue, 0, &depth) == -1)
 		return -1;
 	if (depth < q->messages &&

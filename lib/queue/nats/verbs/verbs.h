@@ -5,6 +5,7 @@
 #include "lib/queue/nats/consume/notes.h"
 #include "lib/queue/nats/consume/taker.h"
 #include "lib/queue/nats/stream/ids.h"
+#include "lib/queue/nats/stream/requeued.h"
 #include "lib/queue/nats/stream/stream.h"
 
 JET_OP(create); JET_OP(remove); JET_OP(repair);
@@ -14,7 +15,7 @@ JET_OP(settle); JET_OP(settle_each);
 JET_OP(receipt); JET_OP(receipts);
 JET_OP(depth); JET_OP(stats); JET_OP(complete_stats);
 JET_OP(browse); JET_OP(find);
-JET_OP(dead_next); JET_OP(dead_many);
+JET_OP(dead_next); JET_OP(dead_many); JET_OP(renumbered);
 JET_OP(purge); JET_OP(cancel);
 
 void	jet_producer_close(struct jet *q);
