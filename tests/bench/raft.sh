@@ -1,24 +1,30 @@
 #!/usr/bin/env bash
-# raft.sh: puts and linearizable gets of raftnode beside etcd-server, clusters
-# of the same size on one machine: 100-byte values, clients that wait for each
-# answer and talk to the leader.  Then what a cluster needs when idle, and how
-# long it is without a leader.  EACH (2) is the seconds a measurement takes.
+# raft.sh: puts and linearizable gets of raftnode beside etcd, clusters of the
+# same size on one machine, with plain TCP for clients and between nodes.
+# Clients send 100-byte values to the leader, and wait for each answer.  They
+# are redis-benchmark and etcd's Go library, and share the processors with the
+# servers, so the servers' own time is compared too.  Then what a cluster needs
+# when idle, and how long it is without a leader.  EACH (2) is the seconds a
+# measurement takes.
 
 set -euo pipefail
 
 # shellcheck source=tests/bench/bench.bash
 . "$(dirname "$0")/bench.bash"
-bench 'raftnode raftctl' redis-tools etcd-server
+# shellcheck source=tests/bench/raft.bash
+. "$root/tests/bench/raft.bash"
+bench 'raftnode raftctl' redis-tools
+use_etcd
 each=${EACH:-$(full 2 0.3)}
 export RAFT_DIR=$work/raft
 
-GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE=$root/build/gocache \
-    go build -o etcd_load "$root/tests/bench/raft_etcd.go"
+build_go etcd_load raft_etcd.go
 
 # --- clusters ---------------------------------------------------------------------
 
 start_node() {
-	start 'grep -qsx ready "$log"' raftnode -q -C "$RAFT_DIR" -i "$1"
+	start 'grep -qsx ready "$log"' raftnode -q -C "$RAFT_DIR" -i "$1" \
+	    -a "tcp:127.0.0.1:$((base + $1))"
 	node_pid[$1]=$started
 }
 
@@ -37,6 +43,7 @@ etcds() {	# how many
 		    --listen-client-urls "http://127.0.0.1:$((port + 2 * i - 1))" \
 		    --advertise-client-urls "http://127.0.0.1:$((port + 2 * i - 1))" \
 		    --initial-cluster "$peers"
+		etcd_pid[i]=$started
 	done
 	until etcd_leader "$1"; do sleep 0.1; done
 }
@@ -45,17 +52,23 @@ etcd_leader() {	# sets $end
 	local i
 	for ((i = 1; i <= $1; i++)); do
 		end=http://127.0.0.1:$((port + 2 * i - 1))
-		curl -s "$end/metrics" | grep -qx 'etcd_server_is_leader 1' &&
-		    return
+		[[ $(curl -s "$end/metrics") != *'server_is_leader 1'* ]] ||
+		    return 0
 	done
 	return 1
 }
 
 clusters() {	# how many nodes each
-	local i
+	local i members=()
 	stop
 	rm -rf raft etcd ./.n.*
-	raftctl -q init -n "$1"
+	node_pid=() etcd_pid=()
+	ports $((2 * $1 + 1))
+	base=$port	# node K serves clients at this port + K
+	for ((i = 1; i <= $1; i++)); do
+		members+=("n$i=tcp:127.0.0.1:$((base + $1 + i))")
+	done
+	raftctl -q init --plain "${members[@]}"
 	for ((i = 1; i <= $1; i++)); do start_node "$i"; done
 	raftctl -W 10 wait
 	etcds "$1"
@@ -65,9 +78,12 @@ clusters() {	# how many nodes each
 
 # Both tell rate, p50 and p99; the next turn lasts as long as it should.
 load() {	# name clients command ...: with the number of requests at its end
-	local name=$1.$2 n rate p50 p99
+	local name=$1.$2 n rate p50 p99 before servers=("${node_pid[@]}")
+	[[ $name != etcd.* ]] || servers=("${etcd_pid[@]}")
 	n=$(cat ".n.$name" 2>/dev/null) || n=$(($2 * 50 + 200))
+	before=$(cpu_us "${servers[@]}")
 	read -r rate p50 p99 < <("${@:3}" "$n")
+	note_cpu ".cpu.$name" "$before" "$n" "${servers[@]}"
 	awk -v r="$rate" -v s="$each" -v c="$2" \
 	    'BEGIN { n = int(r * s); print (n > c ? n : c) }' >".n.$name"
 	echo "$p50" >>".p50.$name"
@@ -76,7 +92,9 @@ load() {	# name clients command ...: with the number of requests at its end
 }
 
 benchmark() {	# set|get clients pipeline requests
-	redis-benchmark -s "$RAFT_DIR/$(leader)/client" -t "$1" -d 100 \
+	local node
+	node=$(leader)
+	redis-benchmark -h 127.0.0.1 -p $((base + ${node#n})) -t "$1" -d 100 \
 	    -r 10000 -c "$2" -P "$3" -n "$4" --csv | tail -n 1 | tr -d '"' |
 	    cut -d , -f 2,5,7 | tr , ' '
 }
@@ -89,7 +107,8 @@ etcd_() { load "etcd.$1" "$2" ./etcd_load "$end" "$1" "$2"; }
 
 clusters 3
 about 'Clients write 100-byte values to the leader of three nodes on one' \
-    'machine, and each waits for its answer. The peer is etcd.'
+    'machine, and each waits for its answer. Both stores use TCP and sync each' \
+    "write. Our client is in C; etcd's is in Go, and takes more processor time."
 heading 'three nodes, puts/s'
 versus '1 client; etcd' '>= 3' 'ours set 1' 'etcd_ put 1'
 versus '16 clients' - 'ours set 16' 'etcd_ put 16'
@@ -100,6 +119,14 @@ heading 'linearizable gets/s'
 versus '1 client; etcd' - 'ours get 1' 'etcd_ get 1'
 versus '64 clients' '>= 6' 'ours get 64' 'etcd_ get 64'
 versus '256 clients' '>= 6' 'ours get 256' 'etcd_ get 256'
+
+about 'The processor time of all three servers for a request above, without' \
+    'that of the clients. The peer is etcd.'
+heading "servers' processor time, us a request"
+for clients in 1 64; do
+	tell "put, clients: $clients; etcd" - .cpu.{ours.set,etcd.put}.$clients
+	tell "get, clients: $clients; etcd" - .cpu.{ours,etcd}.get.$clients
+done
 
 about 'The median and the 99th percentile of the requests above.'
 columns 'how long one takes, ms' 'p50' 'p99' 'etcd p50' 'etcd p99'
@@ -119,7 +146,7 @@ heading 'a node of three'
 memory() { awk '/^VmRSS/ { print $2 / 1024 }' "/proc/${node_pid[1]}/status"; }
 runs=1 figure 'memory after the requests above, MiB' '<= 32' memory
 figure 'puts/s, 64 clients with pipelines of 32' - 'piped set 64 32'
-runs=1
+turns=$runs runs=1
 written() { cat "${node_pid[@]/%//io}" | awk '/^write_bytes/ { n += $2 } END { print n }'; }
 idle() {
 	local before
@@ -173,7 +200,7 @@ restarts
 figure 'longest pause in a rolling restart, ms' '<= 200' longest
 disown "${node_pid[@]}"		# their end is no news
 figure 'kill -9 of the leader to next put, p95, ms' '<= 1000' failover
-runs=$(full 3 1)
+runs=$turns
 
 about 'The rate of writes in clusters of different sizes, beside etcd.'
 heading 'puts/s of 64 clients'

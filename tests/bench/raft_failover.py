@@ -4,8 +4,11 @@ It runs on the host "?" of raft_failover.sh, cuts the leader off, and writes
 through one of the other nodes.  A request to the lost leader may hang, so a
 new one begins every 25 ms, and the first acknowledgement counts.  The client
 uses no TLS, because its handshakes would take the processor from the nodes.
+With --put it cuts nothing, and times one long write through a follower.
 """
 
+import argparse
+import base64
 import contextlib
 import json
 import random
@@ -25,7 +28,7 @@ REST = 0.5  # The last write has so many seconds to reach every node.
 
 def ask(node: int, request: str) -> str:
     """Return all that the node answers before it hangs up."""
-    with socket.create_connection((f"10.77.0.{node}", 6379), 5) as link:
+    with socket.create_connection((f"10.77.0.{node}", 6379), LIMIT) as link:
         link.sendall(request.encode())
         return link.makefile().read()
 
@@ -34,8 +37,9 @@ class Raftnode:
     def leads(self, node: int) -> bool:
         return "\nserving:1" in ask(node, "INFO\r\nQUIT\r\n")
 
-    def write(self, node: int) -> bool:
-        return ask(node, "SET k v\r\nQUIT\r\n").startswith("+OK")
+    def write(self, node: int, value: str = "v") -> bool:
+        head = f"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n${len(value)}"
+        return ask(node, f"{head}\r\n{value}\r\nQUIT\r\n").startswith("+OK")
 
 
 class Etcd:
@@ -48,8 +52,9 @@ class Etcd:
         own = re.search(r'"member_id":("\d+")', status)
         return own is not None and f'"leader":{own[1]}' in status
 
-    def write(self, node: int) -> bool:
-        body = json.dumps({"key": "aw==", "value": "dg=="})
+    def write(self, node: int, value: str = "v") -> bool:
+        encoded = base64.b64encode(value.encode()).decode()
+        body = json.dumps({"key": "aw==", "value": encoded})
         return '"revision"' in self.post(node, "kv/put", body)
 
 
@@ -85,12 +90,29 @@ def time_next_write(store: Raftnode | Etcd, node: int) -> float:
     return time.monotonic() - begin
 
 
+def time_long_write(store: Raftnode | Etcd, node: int, size: int) -> float:
+    value = random.randbytes(size // 2).hex()
+    begin = time.monotonic()
+    while time.monotonic() - begin < LIMIT:
+        with contextlib.suppress(OSError):
+            if store.write(node, value):
+                break
+    return min(time.monotonic() - begin, LIMIT)
+
+
 def main() -> None:
-    """Further arguments are verbs of partsim, obeyed before the cut."""
-    store: Raftnode | Etcd = Etcd() if sys.argv[1] == "etcd" else Raftnode()
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--put", type=int, metavar="BYTES")
+    parser.add_argument("store", choices=["raftnode", "etcd"])
+    parser.add_argument("verbs", nargs="*", help="for partsim, before the cut")
+    args = parser.parse_args()
+    store: Raftnode | Etcd = Etcd() if args.store == "etcd" else Raftnode()
     leader = find_steady_leader(store)
     follower = random.choice([node for node in NODES if node != leader])
-    for verb in [*sys.argv[2:], f"isolate n{leader} mode drop"]:
+    if args.put is not None:
+        print(f"{time_long_write(store, follower, args.put):.3f}")
+        return
+    for verb in [*args.verbs, f"isolate n{leader} mode drop"]:
         subprocess.run(["partsim", "-q", *verb.split()], check=True)
     print(f"{time_next_write(store, follower):.3f}")
 

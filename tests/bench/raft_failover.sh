@@ -11,11 +11,14 @@ set -euo pipefail
 
 # shellcheck source=tests/bench/bench.bash
 . "$(dirname "$0")/bench.bash"
+# shellcheck source=tests/bench/raft.bash
+. "$root/tests/bench/raft.bash"
 # shellcheck source=tests/support/dns.bash
 . "$root/tests/support/dns.bash"
 # shellcheck source=tests/support/tls.bash
 . "$root/tests/support/tls.bash"
-bench 'raftnode raftctl partsim' etcd-server dnsmasq-base
+bench 'raftnode raftctl partsim' dnsmasq-base
+use_etcd
 runs=${TRIALS:-$(full 10 1)}
 read -ra trips <<<"${TRIPS:-1 50 150}"
 faults=('no other fault' '1% loss' 'silent DNS')

@@ -1,6 +1,7 @@
-// raft_locks: clients take and release a lock each, and wait for every answer.  It prints
-// the pairs a second.  With redis, the requests are those of redis-py's Lock.  With etcd
-// it is the Mutex of etcd's client, whose lease is granted beforehand.
+// raft_locks: clients take and release a lock each, and wait for every answer.
+// It prints the pairs a second, and in all.  With redis, the requests are those
+// of redis-py's Lock.  With etcd it is the Mutex of etcd's client, whose lease
+// is granted beforehand.
 //
 //	raft_locks redis|etcd HOST:PORT CLIENTS DURATION
 package main
@@ -90,5 +91,5 @@ func main() {
 	for range pairs {
 		all += <-counts
 	}
-	fmt.Printf("%.0f\n", float64(all)/time.Since(begin).Seconds())
+	fmt.Printf("%.0f %d\n", float64(all)/time.Since(begin).Seconds(), all)
 }

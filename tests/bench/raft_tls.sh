@@ -1,18 +1,21 @@
 #!/usr/bin/env bash
 # raft_tls.sh: what TLS costs.  Three nodes talk over TCP on this machine; clients wait
 # for each answer of the leader, with 100-byte values.  Connecting is part of our
-# figures, but not of etcd's.
+# figures, but not of etcd's.  Our client is in C and etcd's in Go, so the
+# servers' own processor time is compared too.
 
 set -euo pipefail
 
 # shellcheck source=tests/bench/bench.bash
 . "$(dirname "$0")/bench.bash"
+# shellcheck source=tests/bench/raft.bash
+. "$root/tests/bench/raft.bash"
 # shellcheck source=tests/support/tls.bash
 . "$root/tests/support/tls.bash"
-bench 'raftnode raftctl' redis-tools etcd-server
+bench 'raftnode raftctl' redis-tools
+use_etcd
 
-GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE=$root/build/gocache \
-    go build -o etcd_load "$root/tests/bench/raft_etcd.go"
+build_go etcd_load raft_etcd.go
 certificate node IP:127.0.0.1
 declare -A base		# node K of a cluster serves clients at this port + K
 
@@ -25,6 +28,7 @@ cluster() {	# name, an option of init, options of raftnode
 	for i in 1 2 3; do
 		start 'grep -qsx ready "$log"' raftnode -q -C "$1" -i $i -e 1s \
 		    -a $at:$((port + i)) "${@:3}"
+		[ "$1" != all ] || node_pids+=("$started")
 	done
 	raftctl -C "$1" -W 30 wait
 }
@@ -39,6 +43,7 @@ etcds() {	# sets $end, the leader
 		    --{,peer-}cert-file=node.crt --{,peer-}key-file=node.key \
 		    --peer-trusted-ca-file ca.crt --peer-client-cert-auth --initial-cluster \
 		    "e1=$at:$((port + 4)),e2=$at:$((port + 5)),e3=$at:$((port + 6))"
+		etcd_pids+=("$started")
 	done
 	for ((i = 0; i < 600; i++)); do
 		end=$at:$((port + 1 + i % 3))
@@ -58,9 +63,18 @@ ours() {	# cluster, clients, options of redis-benchmark
 	    -r 10000 -c "$2" -n "$(requests "$2")" --csv | tail -n 1 | cut -d '"' -f 4
 }
 
+ours_with_tls() {
+	local before
+	before=$(cpu_us "${node_pids[@]}")
+	ours all "$1" --tls --cacert ca.crt
+	note_cpu ".cpu.ours.$1" "$before" "$(requests "$1")" "${node_pids[@]}"
+}
+
 theirs() {
-	SSL_CERT_FILE=ca.crt ./etcd_load "$end" put "$1" $(($(requests "$1") / 10)) |
-	    cut -d ' ' -f 1
+	local before count=$(($(requests "$1") / 4))
+	before=$(cpu_us "${etcd_pids[@]}")
+	SSL_CERT_FILE=ca.crt ./etcd_load "$end" put "$1" $count | cut -d ' ' -f 1
+	note_cpu ".cpu.etcd.$1" "$before" $count "${etcd_pids[@]}"
 }
 
 cluster plain --plain
@@ -70,8 +84,9 @@ etcds
 for n in 1 64; do
 	about "Three nodes use TLS with each other and with their clients ($n)," \
 	    'who write 100-byte values to the leader and wait for each answer.'
-	compare "puts/s with TLS, clients: $n" "ours all $n --tls --cacert ca.crt" \
+	compare "puts/s with TLS, clients: $n" "ours_with_tls $n" \
 	    'raftnode, plain TCP' '>= 0.8' "ours plain $n" \
 	    'etcd with TLS' '>= 1' "theirs $n"
 	versus 'TLS only between nodes; raftnode, plain TCP' '>= 0.8' "ours keyed $n" "ours plain $n"
+	tell "servers' processor time, us a put; etcd" - .cpu.{ours,etcd}.$n
 done
