@@ -1,0 +1,57 @@
+#!/usr/bin/env bash
+# queue_batches.sh: "qpush | qpop" with a command, beside GNU parallel and xargs.
+# N is the number of lines for the batches.
+
+set -euo pipefail
+# shellcheck source=tests/bench/bench.bash
+. "$(dirname "$0")/bench.bash"
+bench 'qpush qpop qctl qdepth' parallel
+# shellcheck source=tests/bench/queue_common.bash
+. "$root/tests/bench/queue_common.bash"
+export TMPDIR=$work PARALLEL_HOME=$work
+peer_version parallel "$(version_of parallel --version)"
+peer_version xargs "$(version_of xargs --version)"
+count=${N:-$(full 1000000 200000)}
+jobs=$((count / 200))
+lines "$count" >long
+seq "$count" >short
+seq "$jobs" >few
+
+count_lines() {
+	rate "$count" sh -c "<long $1 wc -l >counts"
+	[ "$(awk '{ sum += $1 } END { print sum }' counts)" -eq "$count" ]
+}
+our_blocks() { count_lines 'qpush | qpop -P 2 -b 10000 -'; }
+their_blocks() { count_lines 'parallel --pipe -j 2'; }
+
+about "Two \`wc -l\` at a time count $count lines of 100 bytes, in batches" \
+    'of a megabyte.  Only qpush syncs them to the disk.'
+compare 'batches on standard input, lines/s' our_blocks \
+    'parallel --pipe' '>= 1.5' their_blocks
+
+our_arguments() { seconds sh -c "qpush <$1 | qpop -x -b 20000 - true"; }
+their_arguments() { seconds xargs -d '\n' -n 20000 -s 2000000 true <"$1"; }
+
+about "\`true\` gets $count lines as arguments, up to 20,000 at a time."
+heading 'batches of arguments, seconds'
+versus 'short lines, beside xargs' '<= 3' \
+    'our_arguments short' 'their_arguments short'
+versus 'lines of 100 bytes, beside xargs' '<= 3' \
+    'our_arguments long' 'their_arguments long'
+
+batch_memory() {
+	fresh
+	qpush q <long
+	memory qpop -a -P 2 -b 10000 q true
+}
+figure 'memory of qpop -P 2 -b 10000, MiB' '<= 34' batch_memory
+
+our_jobs() { rate "$jobs" sh -c "qpush <few | qpop -P $1 -x - true"; }
+their_jobs() { rate "$jobs" xargs -d '\n' -P "$1" -n 1 true <few; }
+
+about "\`true\` runs once for each of $jobs lines."
+heading 'a command for each line, commands/s'
+for slots in 2 16; do
+	versus "-P $slots, beside xargs" '>= 1' \
+	    "our_jobs $slots" "their_jobs $slots"
+done
