@@ -4,7 +4,7 @@
 
 bats_require_minimum_version 1.8.0
 load ../support/helpers
-load ../support/queue
+load ../support/nats
 load ../support/terminal
 
 setup() {
@@ -19,8 +19,6 @@ expands() {
 	assert_eq "$output" "$2"
 	assert_eq "$stderr" ''
 }
-
-has_lines() { [ "$(wc -l <"$2")" -ge "$1" ]; }
 
 @test "expand: parts of a path, inside words too" {
 	expands 'a.b/c d.tar.gz' 'a.b/c d.tar|c d.tar.gz|a.b|out/c d.tar.1|1|' \
@@ -55,10 +53,10 @@ has_lines() { [ "$(wc -l <"$2")" -ge "$1" ]; }
 }
 
 @test "expand: a message without the field is dead, and its batch runs" {
-	for batch in 1 9; do
+	for batch in -b1 -b200 -kb1 -kb9; do
 		qpush "q$batch" '{}' '{"a":1}' '{"a":null}' text \
 		    '{"a":"\u0000"}' '{"a":2}'
-		run -123 qpop -a -b "$batch" -e "q$batch" printf '%s|' {.a}
+		run -123 qpop -a "$batch" -e "q$batch" printf '%s|' {.a}
 		assert_eq "$output" '1|2|'
 		assert_eq "$(qctl dead ls "q$batch" | cut -f 4 | paste -sd ,)" \
 		    'no field .a,null in .a,bad JSON for .a,holds a NUL'
@@ -142,10 +140,10 @@ random_names() {
 
 @test "batches: the arguments stay within the system's limit" {
 	seq -f %0500g 3000 >input
-	for once in -a -am; do
+	for mode in -a -am -k; do
 		qpush q <input
 		(ulimit -s 2048
-		    qpop "$once" -e -b 65536 q printf '%s\n' {}{} >printed)
+		    qpop "$mode" -e -b 65536 q printf '%s\n' {}{} >printed)
 		sed 's/.*/&&/' input | cmp - printed
 	done
 }
@@ -160,20 +158,42 @@ random_names() {
 
 @test "batches: a batch waits to fill while qpush runs, but not for ever" {
 	mkfifo input
-	for line in 'qpush | qpop -x -b 3 -' 'qpush q | qpop -a -e -b 3 q'; do
+	for line in 'qpush | qpop -x -b 3 -' 'qpush q | qpop -a -e -b 3 q' \
+	    'qpush | qpop -k -b 3 - xargs'; do
 		spawn bash -c "<input $line echo"
 		exec 8>input
 		seq 3 >&8
-		wait_until 20 has_lines 1 "$spawn_out"
+		wait_until 20 lines_in 1 "$spawn_out"
 		began=$(now_us)
 		echo 4 >&8
-		wait_until 20 has_lines 2 "$spawn_out"
+		wait_until 20 lines_in 2 "$spawn_out"
 		[ $(($(now_us) - began)) -ge 490000 ]
 		seq 5 6 >&8
 		exec 8>&-
 		wait_status 0
 		assert_file "$spawn_out" $'1 2 3\n4\n5 6'
 	done
+}
+
+@test "batches: placeholders and batches work on a server" {
+	with_nats || skip 'built without libnats'
+	[[ $DSUTILS_BIN != */tsan ]] || skip 'libnats is not instrumented'
+	nats_path
+	start_server
+	qpush "$url/q" 'a 1' b 'c 3'
+	run -123 qpop -k -b 3 -e "$url/q" printf '%s|' {2}
+	assert_eq "$output" '1|3|'
+	qpush "$url/new" a
+	assert_eq "$(qpop -e "$url/new" echo {#})" 1
+
+	mkfifo input
+	spawn bash -c "qpush $url/q <input | qpop -a -x -b 3 $url/q printf '%s\n'"
+	exec 8>input
+	seq 7 >&8
+	wait_until 20 lines_in 7 "$spawn_out"
+	exec 8>&-
+	wait_status 0
+	sort "$spawn_out" | cmp - <(seq 7)
 }
 
 @test "ok: the listed exit statuses mean success" {
