@@ -121,6 +121,18 @@ in_flight_is() { [ "$(qdepth -S in-flight q)" = "$1" ]; }
 }
 
 # bats test_tags=no-nats
+@test "-k: a released qpop takes over from a dead one, with the right tries" {
+	local old
+	old=$("$REPO/tests/support/release.sh" a312f990 qpop qctl) ||
+	    skip 'the sources have no history'
+	qpush -k key q a b
+	run -137 qpop -k -B 0 q sh -c '[ $Q_ATTEMPT = 2 ] && kill -9 $PPID; false'
+	run -0 "$old/qctl" repair q
+	run -0 "$old/qpop" -a -W 30 q printenv Q_ATTEMPT
+	assert_eq "$output" $'2\n1'
+}
+
+# bats test_tags=no-nats
 @test "-k: on a server, qpop's death counts no try" {
 	with_nats || skip 'built without libnats'
 	nats_path
@@ -143,10 +155,10 @@ in_flight_is() { [ "$(qdepth -S in-flight q)" = "$1" ]; }
 }
 
 @test "-k: a message stays until its output is written" {
-	qpush q 1000000 1
+	qpush q 100000 100000
 	run -74 sh -c 'qpop -k -P 2 -x q seq >/dev/full'
 	qpop -k -P 2 -x q seq | head -n 1
-	TMPDIR=missing run -73 qpop -k -x -n 2 q seq 900000
+	TMPDIR=missing run -73 qpop -k -x q seq
 	assert_match "$stderr" 'missing: cannot keep the output of a job'
 	run -0 qpop -k q printenv Q_ATTEMPT
 	assert_eq "$output" $'1\n1'
