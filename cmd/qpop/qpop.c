@@ -453,20 +453,23 @@ relies_on_stdout(const struct options *o)
 static int
 consume_messages(struct consumer *consumer)
 {
+	const struct options *o = consumer->o;
+	const struct into_origin origin = { .queue = consumer->q,
+	    .path = o->path, .group_name = o->group_name, .group = o->group };
 	int status = EX_OK, into_status;
 
-	if (consumer->o->into != NULL)
-		status = into_open(consumer);
+	if (o->into != NULL)
+		status = into_open(&consumer->into, o->into, &origin);
 	if (status != EX_OK)
 		return status;
 	if (relies_on_stdout(consumer->o))
 		chain_open(consumer->o->quiet);
-	if (consumer->o->command == NULL)
+	if (o->command == NULL)
 		status = stream_main(consumer);
 	else
 		status = run_main(consumer);
 	chain_close();
-	into_status = into_close(consumer->into);
+	into_status = into_close(consumer->into, consumer->status != 0);
 	return into_status != EX_OK ? into_status : status;
 }
 

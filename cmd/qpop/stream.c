@@ -24,10 +24,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/qpop/into/append.h"
 #include "lib/array.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "append.h"
 #include "window.h"
 
 #define CLAIM_MIN	(4U << 10)	/* bytes claimed at once */

@@ -10,6 +10,7 @@
 #include "lib/exits.h"
 #include "lib/fsdur.h"
 #include "lib/num.h"
+#include "lib/qcli/say.h"
 #include "lib/queue/admin.h"
 #include "target.h"
 
@@ -19,12 +20,12 @@
 #define WRITEBACK_SIZE	(1U << 20)
 
 struct into {
-	struct consumer *consumer;
+	struct into_origin origin;
 	struct target target;
 	struct ledger ledger;	/* The next commit records this. */
 	bool has_news;		/* The ledger differs from the record. */
 	uint64_t committed_length;
-	uint64_t writeback_from;	/* The disk has the bytes before this. */
+	uint64_t writeback_from;	/* See start_writeback(). */
 	/* The bytes after committed_length may be recorded, or not be ours. */
 	bool keeps_tail;
 	struct mono forget_at;
@@ -67,9 +68,9 @@ replace_record(struct into *into)
 }
 
 int
-into_open(struct consumer *consumer)
+into_open(struct into **intop, const char *path,
+    const struct into_origin *origin)
 {
-	const struct options *options = consumer->o;
 	struct ledger *ledger;
 	struct into *into;
 	int status;
@@ -77,18 +78,17 @@ into_open(struct consumer *consumer)
 	into = calloc(1, sizeof(*into));
 	if (into == NULL)
 		err(EX_OSERR, NULL);
-	into->consumer = consumer;
+	into->origin = *origin;
 	into->forget_at = mono_after(FORGET_GAP_NS);
 	ledger = &into->ledger;
-	(void)strlcpy(ledger->queue_id, queue_id(consumer->q), QUEUE_ID_MAX);
-	(void)strlcpy(ledger->group, options->group_name,
-	    sizeof(ledger->group));
-	status = target_open(&into->target, options->into, ledger);
+	(void)strlcpy(ledger->queue_id, queue_id(origin->queue), QUEUE_ID_MAX);
+	(void)strlcpy(ledger->group, origin->group_name, sizeof(ledger->group));
+	status = target_open(&into->target, path, ledger);
 	ledger->closed = false;
 	if (status == EX_OK)
 		status = replace_record(into);
 	if (status == EX_OK)
-		consumer->into = into;
+		*intop = into;
 	else
 		free_into(into);
 	return status;
@@ -150,36 +150,29 @@ into_write(struct into *into, const void *data, size_t len)
 	return 0;
 }
 
-static int
-report_queue_failure(const struct into *into)
-{
-	take_failed(into->consumer, NULL);
-	return into->consumer->status;
-}
-
 /* Drop the messages that cannot come again.  Returns an exit status. */
 static int
 forget_acknowledged(struct into *into)
 {
-	const struct consumer *consumer = into->consumer;
+	const struct into_origin *origin = &into->origin;
 	struct ledger *ledger = &into->ledger;
 	size_t kept = 0;
 
 	for (size_t i = 0; i < ledger->ranges_cnt; i++) {
 		struct ledger_range range = ledger->ranges[i];
 		enum queue_state state;
-		int unfinished = queue_expect(consumer->q, consumer->o->group,
+		int unfinished = queue_expect(origin->queue, origin->group,
 		    &range.first, range.last + 1, &state);
 
 		if (unfinished == -1)
-			return report_queue_failure(into);
+			return queue_warn(into->origin.path, NULL);
 		if (unfinished == 1)
 			ledger->ranges[kept++] = range;
 	}
 	ledger->ranges_cnt = kept;
 	into->forget_at = mono_after(FORGET_GAP_NS);
-	if (queue_sync(consumer->q) == -1)
-		return report_queue_failure(into);
+	if (queue_sync(origin->queue) == -1)
+		return queue_warn(into->origin.path, NULL);
 	return EX_OK;
 }
 
@@ -193,8 +186,8 @@ commit_news(struct into *into)
 	 * Messages of qpush -S are visible before they are durable.  If a power
 	 * cut took one that is in the file, it would be pushed again as new.
 	 */
-	if (queue_push_finish(into->consumer->q) == -1)
-		return report_queue_failure(into);
+	if (queue_push_finish(into->origin.queue) == -1)
+		return queue_warn(into->origin.path, NULL);
 	if (mono_passed(into->forget_at) ||
 	    into->ledger.ranges_cnt > RANGES_KEPT_MAX)
 		status = forget_acknowledged(into);
@@ -222,7 +215,7 @@ into_error(const struct into *into)
 
 /* After a failure the record stays as it is, as after a crash. */
 int
-into_close(struct into *into)
+into_close(struct into *into, bool queue_failed)
 {
 	int status;
 
@@ -231,7 +224,7 @@ into_close(struct into *into)
 	status = into->status;
 	if (status == EX_OK && into->has_news) {
 		remove_uncommitted(into);
-	} else if (status == EX_OK && into->consumer->status == 0) {
+	} else if (status == EX_OK && !queue_failed) {
 		into->ledger.closed = true;
 		status = forget_acknowledged(into);
 		if (status == EX_OK)

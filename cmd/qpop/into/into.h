@@ -13,16 +13,26 @@
 #ifndef CMD_QPOP_INTO_INTO_H
 #define CMD_QPOP_INTO_INTO_H
 
-#include "cmd/qpop/qpop.h"
+#include "lib/queue/queue.h"
 
-/* Returns an exit status, and with EX_OK sets consumer->into. */
-int	into_open(struct consumer *consumer);
+struct into;
+
+/* Where the messages come from.  All of it stays the caller's. */
+struct into_origin {
+	struct queue *queue;
+	const char *path, *group_name;
+	uint32_t group;
+};
+
+/* Returns an exit status.  *intop is set only with EX_OK. */
+int	into_open(struct into **intop, const char *path,
+	    const struct into_origin *origin);
 
 /*
  * Remove output that was not committed, and free.  Call this after the last
  * acknowledgement.  Returns an exit status; NULL is allowed.
  */
-int	into_close(struct into *into);
+int	into_close(struct into *into, bool queue_failed);
 
 /* Is the message's output in the file, at the latest after the next commit? */
 bool	into_has(const struct into *into, const struct queue_message *message);

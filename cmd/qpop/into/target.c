@@ -244,7 +244,7 @@ copy_part(const struct target *target, uint64_t at, uint64_t end, int to_fd)
 	return fsdur_sync_dir(target->directory_fd);
 }
 
-/* Somebody else may have added these bytes since the crash, so they are kept. */
+/* The bytes are kept, because another program may have added them since. */
 static int
 move_tail_aside(const struct target *target, uint64_t length, uint64_t size)
 {

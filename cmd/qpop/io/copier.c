@@ -142,7 +142,8 @@ static _Noreturn void
 run_copier(int sock)
 {
 	struct copying copying = { sock, { -1, -1, -1, -1 }, 0 };
-	int *pipes = &copying.fds[FIRST_PIPE], *files = &copying.fds[FIRST_FILE];
+	int *pipes = &copying.fds[FIRST_PIPE];
+	int *files = &copying.fds[FIRST_FILE];
 
 	while (copying.socket != -1 || has_writers(&copying)) {
 		struct pollfd inputs[1 + COPIER_STREAMS] = {

@@ -40,8 +40,8 @@ int	result_stderr_file(const struct result *result);
 
 /*
  * These three steps make the result complete and durable; status is one line
- * of text.  The second waits for the disk, and may run in any thread.  It prints
- * nothing, and returns 0 or an errno, which the third needs.
+ * of text.  The second waits for the disk, and may run in any thread.  It
+ * prints nothing, and returns 0 or an errno, which the third needs.
  */
 int	result_end_output(struct result *result);
 int	result_sync(const struct result *result, const char *status);

@@ -37,6 +37,8 @@ struct place {
 	bool slot_knows;	/* place_was_notified() has said so. */
 };
 
+TAILQ_HEAD(places, place);
+
 /* What the places that do not run hold together. */
 struct backlog {
 	uint64_t places;
@@ -49,7 +51,7 @@ struct order {
 	struct source *source;
 	struct queue *queue;
 	struct queue_holder *holder;
-	TAILQ_HEAD(, place) line;
+	struct places line;
 	struct backlog backlog;
 	uint64_t files_max;
 	struct outlet outlet;
@@ -504,8 +506,8 @@ write_done_places(struct order *order)
 bool
 order_step(struct order *order)
 {
-	bool more = write_done_places(order);
 	struct place *place;
+	bool more = false;
 
 	TAILQ_FOREACH(place, &order->line, link) {
 		if (place->output.readable && spool_fill(&place->output) == -1)
@@ -513,6 +515,8 @@ order_step(struct order *order)
 		if (place->output.readable)
 			more = true;
 	}
+	if (write_done_places(order))
+		more = true;
 	outlet_step(&order->outlet);
 	return more;
 }

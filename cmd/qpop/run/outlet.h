@@ -14,7 +14,7 @@
 struct outlet {
 	struct relay *relay;
 	struct into *into;	/* It is NULL for standard output. */
-	uint64_t written;	/* These bytes of the current job are written. */
+	uint64_t written;	/* The offset in the current job's output. */
 	struct deliveries uncommitted;
 	size_t uncommitted_cnt;
 	struct mono commit_at;

@@ -530,7 +530,8 @@ complete_result(struct slot *slot, const char *status, bool succeeded)
 	errlog_copy(&slot->errlog, false);
 	if (!succeeded || !finisher_accept(slot->pool->finisher, result, status,
 	    &slot->running))
-		return result_finish(result, status, result_sync(result, status));
+		return result_finish(result, status,
+		    result_sync(result, status));
 	slot->result = NULL;
 	slot->errlog.fd = -1;
 	slot->held_cnt = 0;

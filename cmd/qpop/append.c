@@ -5,9 +5,9 @@
 #include <err.h>
 #include <errno.h>
 
+#include "cmd/qpop/into/into.h"
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "into.h"
 
 /* A commit costs three syncs, so claims are large. */
 #define CLAIM_BYTES	(6U << 20)
