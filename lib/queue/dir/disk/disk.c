@@ -232,6 +232,27 @@ disk_count_freed(struct disk *disk)
 	return 0;
 }
 
+int
+disk_roll_log(struct disk *disk)
+{
+	int r;
+
+	if (disk_lock(disk, LOCK_APPEND) == -1)
+		return -1;
+	r = wal_roll(&disk->log);
+	disk_unlock(disk, LOCK_APPEND);
+	return r;
+}
+
+void
+disk_announce_segments(struct disk *disk)
+{
+	if (disk_lock(disk, LOCK_APPEND) == -1)
+		return;
+	wal_bump(&disk->log);
+	disk_unlock(disk, LOCK_APPEND);
+}
+
 uint64_t
 attr_now(const struct disk *disk, enum attr which)
 {

@@ -41,6 +41,10 @@ int	disk_map(struct disk *disk, int prot, bool snapshot);
 /* Close the page, and forget all that was read through it. */
 void	disk_unmap(struct disk *disk);
 
+/* End the newest segment of the log, and begin another. */
+int	disk_roll_log(struct disk *disk);
+/* Tell all readers of the log that segments were removed or replaced. */
+void	disk_announce_segments(struct disk *disk);
 /* Close segments that may have been removed: they keep their blocks. */
 void	disk_close_stale(struct disk *disk);
 

@@ -35,9 +35,10 @@
 #define T_KEY		'k'	/* view, kh -> struct key_row */
 #define T_TRASH		't'	/* view -> nothing: to be deleted */
 #define T_PACE		'q'	/* group -> next take (CLOCK_BOOTTIME) */
-/* Released programs ignore these two, so their readers check them. */
+/* Released programs may ignore these, so their readers check them. */
 #define T_DEFERRED	'f'	/* See journal/defer.c. */
-#define T_AHEAD		's'	/* See journal/ahead.h. */
+#define T_AHEAD		's'	/* See ahead/ahead.h. */
+#define T_COPIED	'c'	/* segment -> messages; see txn/segments.c. */
 
 #define LANES		256U	/* lane 1 + kh % LANES; without a key, lane 0 */
 

@@ -62,7 +62,7 @@ int	engine_catch_up(struct engine *engine);
  */
 int	loss_check(const struct txn *tx, uint64_t lost_gen);
 
-/* --- space.c, reclaim.c; no lock may be held ------------------------- */
+/* --- space.c, reclaim.c, lost.c; no lock may be held ----------------- */
 
 int	checkpoint_make(struct engine *engine);
 /*
