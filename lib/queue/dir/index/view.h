@@ -9,6 +9,9 @@
 #include "lib/queue/dir/disk/msg.h"
 #include "txn.h"
 
+/* A message and its key take at most this many bytes of the index. */
+#define VIEW_BYTES	300U
+
 /* The cursor has passed e, or e was given back. */
 int	view_add(struct txn *tx, struct group *g, const struct entry *e);
 /* The messages of e were taken. */

@@ -195,6 +195,34 @@ scan_pass(struct group *g, const struct scanned *s)
 }
 
 int
+scan_read(struct disk *disk, struct wal_mark from, struct scanned *s)
+{
+	uint64_t limit = wal_visible(&disk->log).pos, pos = from.pos;
+	struct queue_message m;
+	struct wal_batch b;
+	struct msg_head h;
+
+	while (pos < limit) {
+		int got = msg_item(&disk->log_rd, &pos, limit, &b, &h, &m);
+
+		if (got == ITEM_MESSAGE && h.seq >= from.seq) {
+			s->e = msg_as_entry(pos, &h, &m);
+			s->record = h.record;
+			return got;
+		}
+		if (got == ITEM_MESSAGE)
+			pos += h.size;
+		else if (got == ITEM_BATCH)
+			pos += WAL_BATCH_SIZE;
+		else if (got == -1)
+			return -1;
+		else if (got == ITEM_NONE)
+			break;
+	}
+	return ITEM_NONE;
+}
+
+int
 scan_to(struct disk *disk, uint64_t seq, uint64_t pos, uint64_t *count,
     uint64_t bytes, uint64_t *end)
 {

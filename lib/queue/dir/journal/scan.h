@@ -31,6 +31,8 @@ void	scan_pass(struct group *g, const struct scanned *s);
 int	scan_skip_finished(struct txn *tx, struct group *g);
 /* Add the tries and the time from the message's note, if it has one: 1, -1. */
 int	scan_note(struct txn *tx, const struct group *g, struct scanned *s);
+/* Read the first message from `from` on: ITEM_MESSAGE, ITEM_NONE or -1. */
+int	scan_read(struct disk *disk, struct wal_mark from, struct scanned *s);
 /*
  * Find the *end of *count messages from (seq, pos) on.  If they exceed `bytes`,
  * lower *count, but not below 1.

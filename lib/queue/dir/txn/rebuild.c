@@ -17,7 +17,6 @@
 
 #define OLD_FILES	16	/* earlier index files that may still exist */
 #define RETURN_ROOM	(UINT64_C(4) << 20)	/* free, beyond the index */
-#define VIEW_BYTES	300U	/* for a message and its key, at most */
 #define RETURN_PAUSE_NS	(10 * NUM_NS_PER_S)	/* between two tries */
 
 static int

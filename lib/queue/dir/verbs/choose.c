@@ -3,24 +3,25 @@
  *
  * They come from three places, in this order: the view, which has the messages
  * below the group's cursor; the log at that cursor; and the log further on,
- * through the consumer's own cursor (journal/ahead.h).
+ * through the consumer's own cursor (ahead/ahead.h).
  *
  * The group's cursor can only pass a message by entering it in the view.  That
  * makes the message quick to find for all consumers, but costs disk space and
  * time under the lock.  So the view gets delayed messages, and only a window of
- * those that are blocked by their key or belong to another part.
+ * those that are blocked by their key or belong to another part.  It gets
+ * more of them when looking past them has become too costly (ahead/reach.h).
  */
 
 #include "choose.h"
 
 #include "lib/array.h"
+#include "lib/queue/dir/ahead/reach.h"
 #include "lib/queue/dir/index/view.h"
 #include "lib/queue/dir/journal/journal.h"
 
 #define SKIP_MAX	100	/* retries, in search of an untried message */
 #define ROWS_MAX_FULL	1000U	/* These fit in the reserve of a full disk. */
 #define LARGE_BYTES	8192U	/* An entry is cheaper than a second read. */
-#define CROWD		1024U	/* Passed keys that are slow to check. */
 #define ENTRIES_MAX_FULL 16384U	/* Their checkpoints fit in the reserve. */
 #define LEAD_MAX_FULL	4096U	/* Messages after the group's cursor. */
 
@@ -298,7 +299,32 @@ measure_view_room(const struct txn *tx, const struct taking *t)
 	if (!t->how->single && backlog > window && (t->how->parts > 1 ||
 	    t->how->max_bytes >= BULK_BYTES || in_flight > window))
 		return 0;
+	window += BLOCKED_PER_DELAYED * g->waiting;
 	return used < window ? window - used : 0;
+}
+
+static bool
+may_enter_blocked(const struct taking *t, const struct entry *e)
+{
+	return t->entered < t->view_room || e->seq < t->taker->enter_until;
+}
+
+/*
+ * Is the group's cursor still held up by the same message?  1, 0, -1.  Reading
+ * that again would move the reader to and fro between two parts of the log.
+ */
+static int
+is_still_stopped(struct txn *tx, const struct taking *t)
+{
+	const struct taker *taker = t->taker;
+	int in_line;
+
+	if (taker->stopped_view != t->g->view ||
+	    taker->stopped_at.seq != t->g->cursor_seq || t->left == 0 ||
+	    may_enter_blocked(t, &taker->stopped_at))
+		return 0;
+	in_line = is_next_in_line(tx, t, &taker->stopped_at);
+	return in_line == -1 ? -1 : !in_line;
 }
 
 /* 1: the group's cursor has stopped at a blocked message; 0; -1. */
@@ -306,8 +332,10 @@ static int
 take_at_cursor(struct txn *tx, struct taking *t)
 {
 	struct scanned s;
-	int got, in_line;
+	int got = is_still_stopped(tx, t), in_line;
 
+	if (got != 0)
+		return got;
 	while (t->left > 0 && (got = scan_next(tx, t->g, &s)) != 0) {
 		if (got == -1 || (in_line = is_next_in_line(tx, t, &s.e)) == -1)
 			return -1;
@@ -322,8 +350,9 @@ take_at_cursor(struct txn *tx, struct taking *t)
 				    t->bytes_left);
 			copies_add(&t->taker->copies, &s);
 			got = pick(tx, t, &s.e, s.tries);
-		} else if (!in_line && t->entered >= t->view_room &&
-		    s.e.seq >= t->taker->enter_until) {
+		} else if (!in_line && !may_enter_blocked(t, &s.e)) {
+			t->taker->stopped_at = s.e;
+			t->taker->stopped_view = t->g->view;
 			return 1;
 		} else if (++t->entered > SCAN_STEP) {
 			t->more = true;
@@ -388,8 +417,18 @@ take_ahead(struct txn *tx, struct taking *t, bool untried_only)
 {
 	struct ahead *ahead = &t->taker->ahead;
 	struct scanned s;
+	struct reach reach;
 	int got;
 
+	if (reach_load(tx, t->g, &reach) == -1)
+		return -1;
+	if (reach_is_too_costly(tx, t->g, &reach)) {
+		t->taker->enter_until = reach.seq;
+		if (t->rows_cnt == 0) {
+			t->more = true;
+			return 0;
+		}
+	}
 	if (ahead_begin(tx, t->g, ahead, t->how, limit_lead(tx, t->g)) == -1)
 		return -1;
 	do {
@@ -398,15 +437,14 @@ take_ahead(struct txn *tx, struct taking *t, bool untried_only)
 	} while (got == 1);
 	if (got == -1 || ahead_end(tx, t->g, ahead) == -1)
 		return -1;
+	if (reach_add_take(tx, t->g, &reach, ahead, t->c->messages) == -1)
+		return -1;
 	t->looked_ahead = true;
 	t->more = ahead->stop == AHEAD_PAUSED || ahead->stop == AHEAD_GAVE_UP;
 	if (ahead->stop == AHEAD_GAVE_UP && t->rows_cnt == 0) {
 		t->taker->enter_until = ahead->at.seq + 1;
 		ahead_reset(ahead);
 	}
-	/* The view is cheaper than checking a crowd of keys for each job. */
-	if (t->how->single && t->rows_cnt > 0 && ahead->passed.cnt > CROWD)
-		t->taker->enter_until = t->g->cursor_seq + SCAN_STEP;
 	return 0;
 }
 

@@ -3,8 +3,8 @@
 #define LIB_QUEUE_DIR_VERBS_VERBS_H
 
 #include "lib/buf.h"
+#include "lib/queue/dir/ahead/ahead.h"
 #include "lib/queue/dir/index/rows.h"
-#include "lib/queue/dir/journal/ahead.h"
 #include "lib/queue/dir/txn/engine.h"
 #include "lib/queue/ops.h"
 
@@ -39,6 +39,8 @@ struct taker {				/* take.c */
 	struct copies copies;
 	uint64_t window;		/* VIEW_WINDOW, except in tests */
 	uint64_t enter_until;		/* The view gets all below this seq. */
+	struct entry stopped_at;	/* See is_still_stopped(). */
+	uint32_t stopped_view;
 	struct mono give_way_until;	/* See decide_to_give_way(). */
 	uint64_t stalled_at;		/* See wait_for_others(). */
 	struct mono stalled_until;

@@ -2,8 +2,8 @@
  * passed: a set of keys, each with the part of the log in which its unfinished
  * messages lie.  A message without a key counts as a key of its own.
  */
-#ifndef LIB_QUEUE_DIR_JOURNAL_PASSED_H
-#define LIB_QUEUE_DIR_JOURNAL_PASSED_H
+#ifndef LIB_QUEUE_DIR_AHEAD_PASSED_H
+#define LIB_QUEUE_DIR_AHEAD_PASSED_H
 
 #include "lib/queue/dir/index/index.h"
 
@@ -37,4 +37,4 @@ int	passed_save(const struct passed *set, struct index *ix,
 int	passed_load(struct passed *set, struct index *ix,
 	    const struct ikey *name, size_t cnt);
 
-#endif /* LIB_QUEUE_DIR_JOURNAL_PASSED_H */
+#endif /* LIB_QUEUE_DIR_AHEAD_PASSED_H */

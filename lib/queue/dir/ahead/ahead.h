@@ -14,13 +14,13 @@
  * A take calls ahead_begin(), then ahead_next() and ahead_pass() in turn, and
  * ahead_end().  If the transaction fails, it calls ahead_reset().
  */
-#ifndef LIB_QUEUE_DIR_JOURNAL_AHEAD_H
-#define LIB_QUEUE_DIR_JOURNAL_AHEAD_H
+#ifndef LIB_QUEUE_DIR_AHEAD_AHEAD_H
+#define LIB_QUEUE_DIR_AHEAD_AHEAD_H
 
 #include "lib/queue/dir/disk/due.h"
 #include "lib/queue/dir/index/rows.h"
+#include "lib/queue/dir/journal/scan.h"
 #include "passed.h"
-#include "scan.h"
 
 /* What has been read.  A copy in T_AHEAD spares new processes the reading. */
 struct ahead_mark {
@@ -55,6 +55,7 @@ struct ahead {				/* All zero when it is new. */
 	struct claim_row next_claim;	/* the last message looked up. */
 	enum ahead_stop stop;
 	uint64_t next_due_ns;		/* The earliest time waited for. */
+	size_t delayed_cnt;		/* These many keys wait for a time. */
 };
 
 /* Is a message with this hash of its key for that part?  parts 0: all are. */
@@ -102,4 +103,4 @@ int	ahead_skim(struct disk *disk, struct ahead *a);
 /* All of the claim was acknowledged, so it need not be read again. */
 void	ahead_forget_claim(struct ahead *a, uint64_t claim_no);
 
-#endif /* LIB_QUEUE_DIR_JOURNAL_AHEAD_H */
+#endif /* LIB_QUEUE_DIR_AHEAD_AHEAD_H */

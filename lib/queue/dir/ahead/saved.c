@@ -1,0 +1,94 @@
+/*
+ * saved: decide whether what a cursor has read still holds, and keep a copy of
+ * it in the index, so that a new process need not read the same messages.
+ */
+
+#include <string.h>
+
+#include "lib/crc.h"
+#include "inside.h"
+
+/* A copy in the index has to spare this much reading, and more for each key. */
+#define SAVE_BYTES	(UINT64_C(128) << 10)
+#define SAVE_KEY_BYTES	4096U
+#define SAVE_KEYS_MAX	4096U
+
+void
+ahead_reset(struct ahead *a)
+{
+	a->mark.era = 0;
+	a->acked_claim = 0;
+	passed_clear(&a->passed);
+}
+
+/* A value other than 0 that changes when what was read may have become void. */
+static uint64_t
+current_era(const struct txn *tx, const struct group *g, const struct ahead *a)
+{
+	uint64_t words[] = { g->view, a->part, a->parts,
+		word_get(&tx->disk->page.ctl->wanted_again),
+		wal_losses(&tx->disk->journal), wal_losses(&tx->disk->log) };
+
+	return hash64(words, sizeof(words), 0) | 1;
+}
+
+static bool
+mark_is_useful(const struct ahead_mark *mark, const struct group *g,
+    uint64_t era)
+{
+	return mark->era == era && mark->from_seq <= g->cursor_seq &&
+	    mark->end.seq > g->cursor_seq;
+}
+
+static void
+name_copy(struct ikey *k, const struct group *g, const struct ahead *a)
+{
+	ikey_init(k, T_AHEAD);
+	ikey_u32(k, g->no);
+	ikey_u16(k, a->parts);
+	ikey_u16(k, a->part);
+}
+
+int
+saved_update_copy(struct txn *tx, const struct group *g, struct ahead *a)
+{
+	struct ikey k;
+	struct ival v;
+
+	if (a->passed.cnt > SAVE_KEYS_MAX ||
+	    a->unsaved_bytes < SAVE_BYTES + SAVE_KEY_BYTES * a->passed.cnt)
+		return 0;
+	a->unsaved_bytes = 0;
+	name_copy(&k, g, a);
+	v.n = 1;
+	v.w[0] = a->passed.cnt;
+	v.tail_len = sizeof(a->mark);
+	memcpy(v.tail, &a->mark, sizeof(a->mark));
+	if (index_put(tx->index, &k, &v) == -1)
+		return -1;
+	return passed_save(&a->passed, tx->index, &k);
+}
+
+int
+saved_find_mark(struct txn *tx, const struct group *g, struct ahead *a)
+{
+	uint64_t era = current_era(tx, g, a);
+	struct ikey k;
+	struct ival v;
+	int got;
+
+	if (a->reopened == tx->reopened && mark_is_useful(&a->mark, g, era))
+		return 0;
+	ahead_reset(a);
+	a->reopened = tx->reopened;
+	name_copy(&k, g, a);
+	if ((got = index_get(tx->index, &k, &v)) == -1)
+		return -1;
+	if (got == 1 && v.tail_len == sizeof(a->mark))
+		memcpy(&a->mark, v.tail, sizeof(a->mark));
+	if (got == 1 && mark_is_useful(&a->mark, g, era))
+		return passed_load(&a->passed, tx->index, &k, v.w[0]);
+	a->mark.era = era;
+	a->mark.end = (struct wal_mark){ g->cursor_pos, g->cursor_seq };
+	return 0;
+}
