@@ -125,6 +125,7 @@ move(struct index *ix, MDB_val *key, MDB_val *val, MDB_cursor_op op)
 {
 	int rc;
 
+	ix->lookups++;
 	GUARDED(rc, mdb_cursor_get(ix->cur, key, val, op));
 	return rc;
 }

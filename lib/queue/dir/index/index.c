@@ -311,11 +311,25 @@ index_new(const struct disk *disk)
 	return ix;
 }
 
+static void
+log_lookups(const struct index *ix)
+{
+	const char *path = secure_getenv("DSUTILS_LOOKUP_LOG");
+	FILE *log;
+
+	if (path == NULL || (log = fopen(path, "ae")) == NULL)
+		return;
+	fprintf(log, "%" PRIu64 "\n", ix->lookups);
+	fclose(log);
+}
+
 void
 index_free(struct index *ix)
 {
-	if (ix != NULL)
-		index_close(ix);
+	if (ix == NULL)
+		return;
+	log_lookups(ix);
+	index_close(ix);
 	free(ix);
 }
 

@@ -25,6 +25,7 @@ struct index {
 	size_t used_bytes;	/* Of the file, when the transaction began. */
 	size_t headroom;	/* Bytes that are mapped beyond those. */
 	bool written;		/* this transaction has changed an entry */
+	uint64_t lookups;	/* Tests measure work by this count. */
 	struct root root, begun;	/* now, and at index_begin() */
 };
 
