@@ -16,7 +16,6 @@
 
 #include "lib/crc.h"
 #include "lib/queue/dir/disk/msg.h"
-#include "lib/queue/dir/journal/gone.h"
 #include "lib/queue/dir/journal/journal.h"
 #include "lib/queue/dir/journal/sweep.h"
 #include "verbs.h"
@@ -357,17 +356,4 @@ dir_repair(struct queue *q)
 		return -1;
 	page_ring(&q->disk.page);
 	return 0;
-}
-
-/* Wait for a process that is reclaiming: it may give back less than we would. */
-int
-dir_compact(struct queue *q, uint64_t *freed_bytes)
-{
-	int r;
-
-	if (reclaim_lock(&q->disk) == -1)
-		return -1;
-	r = reclaim_all(q->engine, freed_bytes);
-	reclaim_unlock(&q->disk);
-	return r == -1 ? disk_failed(&q->disk) : r;
 }

@@ -1,0 +1,70 @@
+/* compact: give back all the space that the log and the index can spare. */
+
+#include "lib/queue/dir/index/view.h"
+#include "lib/queue/dir/journal/gone.h"
+#include "verbs.h"
+
+#define GAIN_MIN	(UINT64_C(4) << 20)	/* This is worth a rebuild. */
+
+/*
+ * Have the next transaction rebuild an index that is mostly empty: 1, or 0 if
+ * it stays.  LMDB never shrinks its file, and other processes have it mapped.
+ */
+static int
+condemn_empty_index(struct txn *tx, void *bytes)
+{
+	struct control *ctl = tx->disk->page.ctl;
+	uint64_t needed = 2 * word_get(&ctl->checkpoint_bytes);
+
+	for (size_t i = 0; i < tx->groups_cnt; i++) {
+		const struct group *g = &tx->groups[i];
+
+		needed += (g->ready + g->parked + g->waiting) * VIEW_BYTES;
+	}
+	if (index_is_in_memory(tx->index) ||
+	    index_bytes(tx->index) < 2 * needed + GAIN_MIN)
+		return 0;
+	*(uint64_t *)bytes = index_bytes(tx->index);
+	word_put(&ctl->index_bad, 1);
+	return 1;
+}
+
+static int
+measure_index(struct txn *tx, void *bytes)
+{
+	*(uint64_t *)bytes = index_bytes(tx->index);
+	return 0;
+}
+
+static int
+shrink_index(struct queue *q, uint64_t *freed_bytes)
+{
+	uint64_t before = 0, after = 0;
+	int got = txn_run(q->engine, condemn_empty_index, &before);
+
+	if (got != 1)
+		return got;
+	if (txn_run(q->engine, measure_index, &after) == -1)
+		return -1;
+	if (after < before)
+		*freed_bytes += before - after;
+	/* Waiting consumers keep the old file open until they wake. */
+	page_ring(&q->disk.page);
+	(void)reserve_fill(&q->disk);
+	return 0;
+}
+
+/* Wait for a process that is reclaiming: it may free less than we would. */
+int
+dir_compact(struct queue *q, uint64_t *freed_bytes)
+{
+	int rc;
+
+	if (reclaim_lock(&q->disk) == -1)
+		return -1;
+	rc = reclaim_all(q->engine, freed_bytes);
+	reclaim_unlock(&q->disk);
+	if (rc == -1)
+		return disk_failed(&q->disk);
+	return shrink_index(q, freed_bytes);
+}
