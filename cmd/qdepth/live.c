@@ -48,6 +48,13 @@ width(void)
 	return ws.ws_col;
 }
 
+/* A count falls after a requeue, or when the queue was created again. */
+static double
+count_rise(uint64_t before, uint64_t after)
+{
+	return after > before ? (double)(after - before) : 0;
+}
+
 static void
 add_sample(struct history *h, const struct view *v)
 {
@@ -56,11 +63,8 @@ add_sample(struct history *h, const struct view *v)
 	double in = v->st.push_rate, out = v->st.finish_rate;
 
 	if (h->begun && secs > 0) {
-		in = (double)(v->st.pushed - h->pushed) / secs;
-		out = (double)(v->st.finished - h->finished) / secs;
-		/* A queue made anew under the same name. */
-		if (v->st.pushed < h->pushed || v->st.finished < h->finished)
-			in = out = 0;
+		in = count_rise(h->pushed, v->st.pushed) / secs;
+		out = count_rise(h->finished, v->st.finished) / secs;
 	}
 	for (size_t i = 0; i < LINES; i++)
 		memmove(&h->sample[i][0], &h->sample[i][1],
@@ -158,7 +162,7 @@ draw(struct buf *out, const struct view *v, const struct history *h)
 {
 	double in = h->sample[LINE_IN][SAMPLES - 1],
 	    done = h->sample[LINE_OUT][SAMPLES - 1],
-	    secs = view_drain(v->number, v->st.push_rate, v->st.finish_rate);
+	    secs = view_drain(&v->st);
 	char text[256], drain[24] = "never";
 	int rc;
 

@@ -122,25 +122,6 @@ print(const struct buf *out)
 		err(EX_IOERR, "stdout");
 }
 
-/*
- * Open them anew for each look: a queue that was removed, or made anew under
- * the same name, is noticed so.
- */
-static int
-open_all(struct view *v, size_t cnt, const struct options *o, char *paths[])
-{
-	int status = EX_OK, rc;
-
-	for (size_t i = 0; i < cnt; i++) {
-		queue_close(v[i].q);
-		v[i].q = NULL;
-		if ((rc = view_open(&v[i], o, paths[i])) != EX_OK &&
-		    status == EX_OK)
-			status = rc;
-	}
-	return status;
-}
-
 /* Look at all of them and show it; returns the exit status. */
 static int
 look(struct view *v, size_t cnt, const struct options *o)
@@ -153,6 +134,8 @@ look(struct view *v, size_t cnt, const struct options *o)
 	for (size_t i = 0; i < cnt; i++)
 		if ((rc = view_look(&v[i], o)) != EX_OK && status == EX_OK)
 			status = rc;
+	if (o->follow && status != EX_OK)
+		return status;
 	if ((live ? live_draw(&out, v, cnt) : show(&out, o, v, cnt)) == -1)
 		err(EX_OSERR, NULL);
 	print(&out);
@@ -170,7 +153,7 @@ main(int argc, char *argv[])
 	struct options o = { .age_ns = -1 };
 	struct view *v;
 	size_t cnt;
-	int ch, rc, status = EX_OK;
+	int ch, status;
 
 	standard_streams();
 	while ((ch = opt_next(&set, argc, argv)) != -1)
@@ -183,21 +166,17 @@ main(int argc, char *argv[])
 	cnt = (size_t)argc;
 	if ((v = calloc(cnt, sizeof(*v))) == NULL)
 		err(EX_OSERR, NULL);
+	for (size_t i = 0; i < cnt; i++)
+		v[i].path = argv[i];
 	/* Following ends with the first thing that is not as it should be. */
 	for (;;) {
-		status = open_all(v, cnt, &o, argv);
-		if (o.follow && status != EX_OK)
-			break;
-		if ((rc = look(v, cnt, &o)) != EX_OK && status == EX_OK)
-			status = rc;
+		status = look(v, cnt, &o);
 		if (!o.follow || status != EX_OK)
 			break;
 		nanosleep(&second, NULL);
 	}
-	for (size_t i = 0; i < cnt; i++) {
-		queue_close(v[i].q);
+	for (size_t i = 0; i < cnt; i++)
 		free(v[i].st.groups);
-	}
 	free(v);
 	live_release();
 	return status;

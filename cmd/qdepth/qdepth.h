@@ -24,7 +24,7 @@ struct options {
 
 struct view {				/* a queue that is looked at */
 	const char *path;
-	struct queue *q;
+	struct queue *q;		/* It is open only during a look. */
 	uint32_t group;			/* of -g, or 0 */
 	uint64_t number;		/* what the plain form prints */
 	struct queue_stats st;		/* unless the number is enough */
@@ -36,8 +36,10 @@ struct view {				/* a queue that is looked at */
 
 /* --- view.c ---------------------------------------------------------- */
 
-/* Open it, or look: the exit status.  Why it is bad is said once. */
-int	view_open(struct view *v, const struct options *o, const char *path);
+/*
+ * Open the queue, read its figures and close it; returns the exit status.  So
+ * each look notices a queue that was removed, or created again.
+ */
 int	view_look(struct view *v, const struct options *o);
 /* Is it above what -x and -A allow? */
 bool	view_above(const struct view *v, const struct options *o);
@@ -45,8 +47,11 @@ bool	view_above(const struct view *v, const struct options *o);
 /* Age in nanoseconds of a message pushed then; 0: there is none. */
 int64_t	view_age_ns(int64_t ts_ns);
 
-/* Seconds until the depth is 0 at these rates; -1: never. */
-double	view_drain(uint64_t depth, double in, double out);
+/* Seconds until the queue is empty; -1: never. */
+double	view_drain(const struct queue_stats *st);
+
+/* Seconds for which the oldest ready message has waited; 0 none, -1 unknown. */
+double	view_ready_age(const struct queue_group_stats *g);
 
 /* Of all groups, or the one asked for. */
 uint64_t view_depth(const struct view *v);
@@ -54,11 +59,14 @@ uint64_t view_depth(const struct view *v);
 /* Is this one of the groups asked for? */
 bool	view_wants(const struct view *v, const struct queue_group_stats *g);
 
-/* --- show.c, live.c -------------------------------------------------- */
+/* --- show.c, metrics.c, live.c --------------------------------------- */
 
 /* All views in one of the forms; -1: errno. */
 int	show(struct buf *out, const struct options *o, const struct view *v,
 	    size_t cnt);
+
+/* The form of Prometheus; not 0 if there was no memory. */
+int	metrics_show(struct buf *out, const struct view *v, size_t cnt);
 
 /* One more sample of them; the picture replaces the last. */
 int	live_draw(struct buf *out, const struct view *v, size_t cnt);

@@ -1,8 +1,7 @@
-/* show: numbers, a table, JSON or Prometheus text; see qdepth(1). */
+/* show: print the figures as numbers, a table or JSON; see qdepth(1). */
 
 #include <errno.h>
 #include <inttypes.h>
-#include <math.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -11,7 +10,6 @@
 #include "lib/frame.h"
 #include "lib/json.h"
 #include "lib/num.h"
-#include "lib/utf8.h"
 #include "qdepth.h"
 
 #define TEXT_MAX	32
@@ -120,7 +118,7 @@ row_size(struct buf *out, const char *what, uint64_t bytes)
 static int
 row_drain(struct buf *out, const struct queue_stats *st)
 {
-	double secs = view_drain(st->depth, st->push_rate, st->finish_rate);
+	double secs = view_drain(st);
 	char text[TEXT_MAX] = "never";
 
 	if (secs > 1e9)
@@ -207,7 +205,25 @@ add_group(struct json_writer *writer, const struct queue_group_stats *g)
 	json_add_uint(writer, "dead", g->dead);
 	json_add_uint(writer, "blocked_keys", g->blocked_keys);
 	add_measure(writer, "oldest_seconds", age_secs(g->oldest_ns));
+	add_measure(writer, "oldest_ready_seconds",
+	    age_secs(g->ready_since_ns));
 	json_close_object(writer);
+}
+
+/* The greatest age of a ready message in the chosen groups, or -1. */
+static double
+find_oldest_ready(const struct view *v)
+{
+	double oldest = -1;
+
+	for (size_t i = 0; i < v->st.groups_cnt; i++) {
+		const struct queue_group_stats *g = &v->st.groups[i];
+		double age = age_secs(g->ready_since_ns);
+
+		if (view_wants(v, g) && age > oldest)
+			oldest = age;
+	}
+	return oldest;
 }
 
 static void
@@ -224,13 +240,14 @@ add_queue_members(struct json_writer *writer, const struct view *v)
 	add_measure(writer, "oldest_seconds", age_secs(st->oldest_ns));
 	add_measure(writer, "in_rate", st->push_rate);
 	add_measure(writer, "out_rate", st->finish_rate);
-	add_measure(writer, "drain_seconds",
-	    view_drain(st->depth, st->push_rate, st->finish_rate));
+	add_measure(writer, "drain_seconds", view_drain(st));
 	json_add_uint(writer, "consumers", st->consumers);
 	json_add_uint(writer, "producers_waiting", st->producers_waiting);
 	json_add_uint(writer, "live_bytes", st->live_bytes);
 	json_add_uint(writer, "disk_bytes", st->disk_bytes);
 	json_add_bool(writer, "durable", st->durable);
+	json_add_bool(writer, "paused", v->paused);
+	add_measure(writer, "oldest_ready_seconds", find_oldest_ready(v));
 	json_open_array(writer, "groups");
 	for (size_t i = 0; i < st->groups_cnt; i++)
 		if (view_wants(v, &st->groups[i]))
@@ -258,152 +275,6 @@ show_json(struct buf *out, const struct view *v, size_t cnt)
 	return rc;
 }
 
-/* --- Prometheus ---------------------------------------------------------- */
-
-/* A metric of a queue, or of its groups in one state. */
-struct metric {
-	const char *name, *type, *help;
-	double (*of_queue)(const struct queue_stats *st);
-	double (*of_group)(const struct queue_group_stats *g);
-	const char *label;		/* e.g. state="ready" */
-};
-
-#define OF_QUEUE(name, expr)						\
-	static double							\
-	name(const struct queue_stats *st)				\
-	{								\
-		return (double)(expr);					\
-	}
-#define OF_GROUP(name, expr)						\
-	static double							\
-	name(const struct queue_group_stats *g)				\
-	{								\
-		return (double)(expr);					\
-	}
-
-OF_QUEUE(q_depth, st->depth)
-OF_QUEUE(q_damaged, st->damaged)
-OF_QUEUE(q_pushed, st->pushed)
-OF_QUEUE(q_finished, st->finished)
-OF_QUEUE(q_consumers, st->consumers)
-OF_QUEUE(q_waiting, st->producers_waiting)
-OF_QUEUE(q_live, st->live_bytes)
-OF_QUEUE(q_disk, st->disk_bytes)
-OF_QUEUE(q_drain, view_drain(st->depth, st->push_rate, st->finish_rate))
-OF_GROUP(g_ready, g->ready)
-OF_GROUP(g_in_flight, g->in_flight)
-OF_GROUP(g_delayed, g->delayed)
-OF_GROUP(g_dead, g->dead)
-OF_GROUP(g_blocked, g->blocked_keys)
-OF_GROUP(g_oldest, g->oldest_ns == 0 ? 0.0 : age_secs(g->oldest_ns))
-
-#define MESSAGES	"queue_messages", "gauge", \
-	"Messages by group and state."
-#define BYTES		"queue_bytes", "gauge", \
-	"Bytes of unfinished messages, and on disk."
-
-static const struct metric metrics[] = {
-	{ "queue_depth", "gauge", "Messages some group has not finished.",
-	    q_depth, NULL, NULL },
-	{ MESSAGES, NULL, g_ready, "state=\"ready\"" },
-	{ MESSAGES, NULL, g_in_flight, "state=\"in_flight\"" },
-	{ MESSAGES, NULL, g_delayed, "state=\"delayed\"" },
-	{ MESSAGES, NULL, g_dead, "state=\"dead\"" },
-	{ "queue_blocked_keys", "gauge", "Keys with messages behind another.",
-	    NULL, g_blocked, NULL },
-	{ "queue_oldest_message_age_seconds", "gauge",
-	    "Age of the oldest unfinished message.", NULL, g_oldest, NULL },
-	{ "queue_pushed_total", "counter", "Messages pushed.", q_pushed,
-	    NULL, NULL },
-	{ "queue_finished_total", "counter",
-	    "Messages finished in every group.", q_finished, NULL, NULL },
-	{ "queue_drain_seconds", "gauge",
-	    "Time to drain at the rates of the last minute, -1 for never.",
-	    q_drain, NULL, NULL },
-	{ "queue_damaged_messages", "gauge",
-	    "Messages that no longer match their checksum.", q_damaged, NULL,
-	    NULL },
-	{ "queue_consumers", "gauge", "Processes that take or hold messages.",
-	    q_consumers, NULL, NULL },
-	{ "queue_producers_waiting", "gauge", "Producers waiting for room.",
-	    q_waiting, NULL, NULL },
-	{ BYTES, q_live, NULL, "kind=\"live\"" },
-	{ BYTES, q_disk, NULL, "kind=\"disk\"" },
-};
-
-/* For a byte that is no UTF-8, Prometheus would refuse the whole text. */
-static int
-prom_label(struct buf *out, const char *name, const char *value)
-{
-	size_t left = strlen(value), len;
-	int rc = buf_printf(out, "%s=\"", name);
-
-	for (; left > 0; value += len, left -= len) {
-		if ((len = utf8_next(value, left)) == 0) {
-			len = 1;
-			rc |= buf_printf(out, "\\\\x%02x",
-			    (unsigned char)*value);
-		} else if (*value == '\n') {
-			rc |= buf_put_str(out, "\\n");
-		} else {
-			if (*value == '\\' || *value == '"')
-				rc |= buf_put_byte(out, '\\');
-			rc |= buf_put(out, value, len);
-		}
-	}
-	return rc | buf_put_byte(out, '"');
-}
-
-static int
-prom_sample(struct buf *out, const struct metric *m, const char *path,
-    const char *group, double value)
-{
-	int rc = buf_printf(out, "%s{", m->name);
-
-	rc |= prom_label(out, "queue", path);
-	if (group != NULL) {
-		rc |= buf_put_byte(out, ',');
-		rc |= prom_label(out, "group", group);
-	}
-	if (m->label != NULL)
-		rc |= buf_printf(out, ",%s", m->label);
-	/* Whole numbers as such, times to the millisecond. */
-	return rc | buf_printf(out, "} %.*f\n", value == trunc(value) ? 0 : 3,
-	    value);
-}
-
-static int
-show_prom(struct buf *out, const struct view *v, size_t cnt)
-{
-	const char *last = "";
-	int rc = 0;
-
-	for (size_t i = 0; i < sizeof(metrics) / sizeof(metrics[0]); i++) {
-		const struct metric *m = &metrics[i];
-
-		if (strcmp(m->name, last) != 0)
-			rc |= buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n",
-			    m->name, m->help, m->name, m->type);
-		last = m->name;
-		for (size_t j = 0; j < cnt; j++) {
-			const struct queue_stats *st = &v[j].st;
-
-			if (v[j].bad)
-				continue;
-			if (m->of_queue != NULL)
-				rc |= prom_sample(out, m, v[j].path, NULL,
-				    m->of_queue(st));
-			for (size_t k = 0; m->of_group != NULL &&
-			    k < st->groups_cnt; k++)
-				if (view_wants(&v[j], &st->groups[k]))
-					rc |= prom_sample(out, m, v[j].path,
-					    st->groups[k].name,
-					    m->of_group(&st->groups[k]));
-		}
-	}
-	return rc;
-}
-
 /* ------------------------------------------------------------------------- */
 
 int
@@ -423,7 +294,7 @@ show(struct buf *out, const struct options *o, const struct view *v,
 		rc = show_json(out, v, cnt);
 		break;
 	case FORM_PROM:
-		rc = show_prom(out, v, cnt);
+		rc = metrics_show(out, v, cnt);
 		break;
 	}
 	if (rc != 0)

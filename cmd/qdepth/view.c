@@ -22,11 +22,19 @@ view_age_ns(int64_t ts_ns)
 }
 
 double
-view_drain(uint64_t depth, double in, double out)
+view_drain(const struct queue_stats *st)
 {
-	if (depth == 0)
+	if (st->depth == 0)
 		return 0;
-	return out > in ? (double)depth / (out - in) : -1;
+	return st->drain_rate > 0 ? (double)st->depth / st->drain_rate : -1;
+}
+
+double
+view_ready_age(const struct queue_group_stats *g)
+{
+	if (!g->ready_since_known)
+		return -1;
+	return (double)view_age_ns(g->ready_since_ns) / 1e9;
 }
 
 bool
@@ -50,30 +58,6 @@ in_state(const struct queue_group_stats *g, enum queue_state state)
 	default:
 		return 0;
 	}
-}
-
-/* Say why, once, and look at this queue no more; returns the exit status. */
-static int
-view_bad(struct view *v)
-{
-	int status = queue_warn(v->path, NULL);
-
-	v->bad = true;
-	queue_close(v->q);
-	v->q = NULL;
-	return status;
-}
-
-int
-view_open(struct view *v, const struct options *o, const char *path)
-{
-	v->path = path;
-	if (queue_open(&v->q, path, QUEUE_READ, o->quiet ?
-	    queue_warn_once : queue_warn_slow, path) == -1)
-		return view_bad(v);
-	if (o->group != NULL && queue_group(v->q, o->group, &v->group) == -1)
-		return view_bad(v);
-	return EX_OK;
 }
 
 uint64_t
@@ -147,30 +131,45 @@ view_age(struct view *v, const struct options *o)
 	return got;
 }
 
-int
-view_look(struct view *v, const struct options *o)
+static int
+read_figures(struct view *v, const struct options *o)
 {
 	bool enough = o->form == FORM_NUMBER && o->state == 0 &&
 	    o->age_ns < 0 && !(o->follow && isatty(STDOUT_FILENO));
 	struct queue_limits limits;
 
-	if (v->bad)
-		return EX_OK;		/* told already */
+	if (o->group != NULL && queue_group(v->q, o->group, &v->group) == -1)
+		return -1;
 	if (enough)
-		return queue_depth(v->q, v->group, &v->number) == -1 ?
-		    view_bad(v) : EX_OK;
+		return queue_depth(v->q, v->group, &v->number);
 	free(v->st.groups);
 	memset(&v->st, 0, sizeof(v->st));
 	if (queue_stats(v->q, &v->st) == -1 ||
 	    (o->age_ns >= 0 && view_age(v, o) == -1))
-		return view_bad(v);
+		return -1;
 	if (o->form != FORM_NUMBER && queue_complete_stats(v->q, &v->st) == -1)
-		return view_bad(v);
+		return -1;
 	queue_limits(v->q, &limits);
 	v->paused = limits.paused;
 	view_partly(v, o);
 	v->number = o->state == 0 ? view_depth(v) : view_state(v, o->state);
-	return EX_OK;
+	return 0;
+}
+
+int
+view_look(struct view *v, const struct options *o)
+{
+	queue_slow warn_slow = o->quiet ? queue_warn_once : queue_warn_slow;
+	int status = EX_OK;
+
+	if (queue_open(&v->q, v->path, QUEUE_READ, warn_slow, v->path) == -1 ||
+	    read_figures(v, o) == -1) {
+		status = queue_warn(v->path, NULL);
+		v->bad = true;
+	}
+	queue_close(v->q);
+	v->q = NULL;
+	return status;
 }
 
 bool

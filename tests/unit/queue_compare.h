@@ -8,6 +8,8 @@
 #ifndef TESTS_QUEUE_COMPARE_H
 #define TESTS_QUEUE_COMPARE_H
 
+#include <sys/param.h>
+
 #include <setjmp.h>
 
 #include "lib/clock.h"
@@ -304,6 +306,30 @@ leads(int g, uint64_t i)
 }
 
 static void
+compare_ready_age(int g, const struct queue_group_stats *s, int64_t now)
+{
+	int64_t earliest = 0, latest = 0;
+
+	for (uint64_t i = 0; i < tw->cnt; i++) {
+		int64_t pushed = tw->m[i].ts;
+		int64_t since = MAX(pushed, twin_due(tw, g, i));
+
+		if (tw->m[i].cell[g].state != WAIT || twin_due(tw, g, i) > now)
+			continue;
+		if (latest == 0 || since < latest)
+			latest = since;
+		/* One that was put back may have forgotten its first delay. */
+		since = MAX(pushed, tw->m[i].cell[g].due);
+		if (earliest == 0 || since < earliest)
+			earliest = since;
+	}
+	if (!s->ready_since_known || s->ready_since_ns < earliest ||
+	    s->ready_since_ns > latest)
+		differs("group %d: ready since %" PRId64 " (%" PRId64 " to %"
+		    PRId64 ")", g, s->ready_since_ns, earliest, latest);
+}
+
+static void
 compare_stats_of(int g, const struct queue_group_stats *s, int64_t now)
 {
 	uint64_t depth = 0, flying = 0, dead = 0, late = 0, due = 0, sure = 0;
@@ -349,6 +375,7 @@ compare_stats_of(int g, const struct queue_group_stats *s, int64_t now)
 	want_u("ready", s->ready, depth - flying - s->delayed);
 	if (s->oldest_ns != oldest)
 		differs("group %d: the oldest is not", g);
+	compare_ready_age(g, s, now);
 }
 
 static void
@@ -383,6 +410,8 @@ compare_stats(struct queue *q, int64_t now)
 	want_u("groups", st.groups_cnt, groups);
 	want_u("pushed", st.pushed, tw->cnt);
 	want_u("depth", st.depth, depth);
+	want_u("finished", st.finished, tw->cnt - depth);
+	want_u("are there live bytes", st.live_bytes > 0, depth > 0);
 	want_u("dead", st.dead, dead);
 	want_u("damaged", st.damaged, 0);
 	want_rc("depth", queue_depth(q, 0, &one), 0);

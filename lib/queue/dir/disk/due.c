@@ -37,6 +37,14 @@ due_passed(const struct now *now, uint64_t due_ns)
 }
 
 int64_t
+due_as_past(const struct now *now, int64_t time_ns)
+{
+	if (time_ns <= (int64_t)now->wall)
+		return time_ns;
+	return time_ns - (int64_t)(now->steady - now->wall);
+}
+
+int64_t
 due_by_now(const struct disk *disk, int64_t due_ns)
 {
 	struct now now;

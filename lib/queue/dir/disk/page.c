@@ -37,7 +37,6 @@ page_mirror(struct page *page, const struct totals *t, const uint64_t *values)
 	for (int i = 0; values != NULL && i < ATTR_CACHED; i++)
 		mirror_put(&now->attr[i], values[i]);
 	word_put(&page->ctl->applied, t->applied);
-	page_count(page->ctl->finished_rate, t->finished);
 }
 
 bool
@@ -81,40 +80,4 @@ page_close(struct page *page)
 	if (page->fd != -1)
 		close(page->fd);
 	page->fd = -1;
-}
-
-/* --- rates ---------------------------------------------------------------- */
-
-#define COUNT_MASK	((UINT64_C(1) << 40) - 1)
-
-static uint64_t
-now_s(void)
-{
-	return (uint64_t)(mono_now().ns / 1000000000) & 0xffffff;
-}
-
-void
-page_count(_Atomic uint64_t *slots, uint64_t count)
-{
-	uint64_t s = now_s();
-	_Atomic uint64_t *slot = &slots[s % RATE_SLOTS];
-
-	if (word_get(slot) >> 40 != s)
-		word_put(slot, s << 40 | (count & COUNT_MASK));
-}
-
-double
-page_rate(const _Atomic uint64_t *slots, uint64_t count)
-{
-	uint64_t s = now_s(), oldest = 0, from = count & COUNT_MASK;
-
-	for (int i = 0; i < RATE_SLOTS; i++) {
-		uint64_t v = word_get(&slots[i]), age = s - (v >> 40);
-
-		if (v != 0 && age < 60 && age >= oldest) {
-			oldest = age;
-			from = v & COUNT_MASK;
-		}
-	}
-	return (double)((count - from) & COUNT_MASK) / (double)(oldest + 1);
 }

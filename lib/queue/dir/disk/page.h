@@ -107,8 +107,5 @@ void	page_ring(struct page *page);
 /* Under INDEX: publish totals, and ATTR_CACHED attribute values unless NULL. */
 void	page_mirror(struct page *page, const struct totals *t,
 	    const uint64_t *values);
-/* Sample a counter into RATE_SLOTS slots; its growth a second, over a minute. */
-void	page_count(_Atomic uint64_t *slots, uint64_t count);
-double	page_rate(const _Atomic uint64_t *slots, uint64_t count);
 
 #endif /* LIB_QUEUE_DIR_DISK_PAGE_H */

@@ -5,6 +5,8 @@
 
 #include "rows.h"
 
+#include <sys/param.h>
+
 /* 1, or -1 for an empty range, on which a walk would never end. */
 static int
 range_from(struct txn *tx, const struct ikey *k, const struct ival *v,
@@ -67,6 +69,12 @@ done_next(struct txn *tx, uint32_t group, uint64_t seq, struct range *r)
 	row_key(&k, T_DONE, group, seq);
 	got = index_seek(tx->index, &k, GROUP_PREFIX, &v);
 	return got == 1 ? range_from(tx, &k, &v, r) : got;
+}
+
+int
+done_last(struct txn *tx, uint32_t group, struct range *r)
+{
+	return range_before(tx, group, UINT64_MAX, r);
 }
 
 int
@@ -140,7 +148,8 @@ finished_by_all(struct txn *tx, const struct group *g, uint64_t start,
 		r->finished += cnt;
 		r->finished_bytes += part;
 	} else {
-		r->finished -= cnt < r->finished ? cnt : r->finished;
+		r->finished -= MIN(cnt, r->finished);
+		r->finished_bytes -= MIN(part, r->finished_bytes);
 	}
 	return 0;
 }
@@ -222,7 +231,8 @@ done_remove(struct txn *tx, struct group *g, const struct range *out,
 	group_unquiet(g, out->start);
 	g->dirty = true;
 	g->finished -= out->end - out->start;
-	return finished_by_all(tx, g, out->start, out->end, 0, false);
+	return finished_by_all(tx, g, out->start, out->end, out->end_pos - pos,
+	    false);
 }
 
 int
@@ -255,8 +265,7 @@ done_cut(struct txn *tx, struct group *g, uint64_t end, uint64_t end_pos)
 	struct range r;
 	int got;
 
-	while ((got = range_before(tx, g->no, UINT64_MAX, &r)) == 1 &&
-	    r.end > end) {
+	while ((got = done_last(tx, g->no, &r)) == 1 && r.end > end) {
 		if (range_del(tx, g->no, r.start) == -1)
 			return -1;
 		g->finished -= r.end - (r.start > end ? r.start : end);

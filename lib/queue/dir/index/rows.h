@@ -68,6 +68,8 @@ int	done_find(struct txn *tx, uint32_t group, uint64_t seq,
 	    struct range *r);
 int	done_next(struct txn *tx, uint32_t group, uint64_t seq,
 	    struct range *r);
+/* The last range; without one, *r is all zero. */
+int	done_last(struct txn *tx, uint32_t group, struct range *r);
 int	done_add(struct txn *tx, struct group *g, uint64_t start, uint64_t end,
 	    uint64_t end_pos, uint64_t bytes);
 /* Make the messages of `out`, which begin at pos, unfinished again. */

@@ -227,6 +227,19 @@ view_parked(struct txn *tx, const struct group *g, uint64_t kh, uint64_t seq,
 }
 
 int
+view_next_parked(struct txn *tx, const struct group *g, struct entry *e)
+{
+	struct ikey k;
+	struct ival v;
+	int got;
+
+	parked_key(&k, g, e->kh, e->seq);
+	if ((got = index_seek(tx->index, &k, VIEW_PREFIX, &v)) == 1)
+		entry_from(&k, &v, e);
+	return got;
+}
+
+int
 view_ripen(struct txn *tx, struct group *g, const struct now *now,
     unsigned int most, bool *more)
 {

@@ -35,5 +35,8 @@ int	view_waiting(struct txn *tx, const struct group *g, uint64_t due,
 	    uint64_t seq, struct entry *e);
 int	view_parked(struct txn *tx, const struct group *g, uint64_t kh,
 	    uint64_t seq, struct entry *e);
+/* The first parked entry from (e->kh, e->seq) on, perhaps of a later key. */
+int	view_next_parked(struct txn *tx, const struct group *g,
+	    struct entry *e);
 
 #endif /* LIB_QUEUE_DIR_INDEX_VIEW_H */

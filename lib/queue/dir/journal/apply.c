@@ -266,6 +266,7 @@ apply_requeue(struct txn *tx, struct group *g, const struct record *r)
 	if ((got = dead_get(tx, g->no, &found, &d, NULL)) != 1 || found != seq)
 		return got == -1 ? -1 : 0;
 	e = (struct entry){ seq, 1, d.pos, d.end, d.kh, 0 };
+	out.end_pos = d.end;
 	wanted_again(tx->disk);
 	if (dead_del(tx, g, seq) == -1 || done_remove(tx, g, &out,
 	    d.pos) == -1 || note_put(tx, g, seq, 0, 0) == -1)

@@ -12,6 +12,7 @@
 #include <errno.h>
 
 #include "lib/fsdur.h"
+#include "lib/queue/dir/disk/rates.h"
 #include "lib/queue/dir/index/view.h"
 #include "lib/queue/dir/journal/sweep.h"
 #include "lib/queue/ops.h"
@@ -75,6 +76,8 @@ prepare(struct txn *tx, const struct change *c)
 		return -1;
 	if (!c->lazy && journal_apply_deferred(tx) == -1)
 		return -1;
+	rates_sample(tx->disk->page.ctl->finished_rate, mono_now(),
+	    tx->root->finished);
 	return note_loss(tx) == -1 ? -1 : note_forgotten(tx);
 }
 

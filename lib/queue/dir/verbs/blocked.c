@@ -41,16 +41,13 @@ is_blocked_ahead(struct txn *tx, const struct group *g,
 	return is_waiting(tx, g, key->last_seq);
 }
 
-static int
-count_in_group(struct txn *tx, void *arg)
+int
+blocked_count_keys(struct txn *tx, const struct group *g,
+    struct queue_group_stats *stats)
 {
-	struct queue_group_stats *stats = arg;
-	const struct group *g = group_find(tx, stats->group);
 	struct ahead ahead = { .parts = 0 };
 	int got;
 
-	if (g == NULL)			/* It was removed meanwhile. */
-		return 0;
 	stats->blocked_keys = g->blocked;
 	got = ahead_survey(tx, g, &ahead);
 	for (size_t i = 0; got != -1 && i < ahead.passed.cnt; i++) {
@@ -60,13 +57,4 @@ count_in_group(struct txn *tx, void *arg)
 	}
 	ahead_release(&ahead);
 	return got;
-}
-
-int
-dir_complete_stats(struct queue *q, struct queue_stats *st)
-{
-	for (size_t i = 0; i < st->groups_cnt; i++)
-		if (txn_run(q->engine, count_in_group, &st->groups[i]) == -1)
-			return -1;
-	return 0;
 }

@@ -14,6 +14,7 @@
 #include "lib/fsdur.h"
 #include "lib/queue/batch.h"
 #include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/disk/rates.h"
 #include "lib/queue/dir/index/ids.h"
 #include "dedup.h"
 #include "verbs.h"
@@ -162,7 +163,8 @@ append(struct disk *disk, struct queue_batch *b, int flags,
 	uint64_t at = wal_next(&disk->log).pos;
 	struct wal_place place;
 
-	page_count(disk->page.ctl->pushed_rate, wal_tail_seq(&disk->log));
+	rates_sample(disk->page.ctl->pushed_rate, mono_now(),
+	    wal_tail_seq(&disk->log));
 	/* Raise it first: after a kill, too high a value is harmless. */
 	if ((b->flags & MSG_IDS) != 0 &&
 	    word_get(&disk->page.ctl->ids_end) < at + b->len)

@@ -84,6 +84,12 @@ void	producer_leave(struct queue *q);
 /* Keep a message that is being taken, if there is room for it. */
 void	copies_add(struct copies *copies, const struct scanned *s);
 
+/* These two fill in the figures of queue_complete_stats(). */
+int	blocked_count_keys(struct txn *tx, const struct group *g,
+	    struct queue_group_stats *stats);
+int	ready_find_oldest(struct txn *tx, const struct group *g,
+	    struct queue_group_stats *stats);
+
 /* dir_NAME does what is documented for queue_NAME. */
 #define OP(name)	__typeof__(queue_##name) dir_##name
 
@@ -99,14 +105,15 @@ OP(claim_next); OP(skipped);				/* deliver.c */
 OP(settle); OP(settle_each); OP(sync);			/* settle.c */
 OP(receipt); OP(receipts);				/* receipt.c */
 OP(arm); OP(wait); OP(wait_fd);				/* wait.c */
-OP(complete_stats);					/* blocked.c */
-OP(group); OP(depth); OP(stats);			/* look.c */
+OP(stats); OP(complete_stats);				/* stats.c */
+OP(group); OP(depth);					/* look.c */
 OP(browse); OP(find); OP(expect); OP(hold);
 OP(dead_next); OP(dead_many);				/* dead.c */
 OP(group_add); OP(group_reset); OP(group_remove);	/* groups.c */
 OP(cancel); OP(cancelled); OP(nack); OP(purge);		/* cancel.c */
 OP(kick);
-OP(verify); OP(repair); OP(compact);			/* verify.c */
+OP(verify); OP(repair);					/* verify.c */
+OP(compact);						/* compact.c */
 OP(salvage);						/* salvage.c */
 
 #undef OP

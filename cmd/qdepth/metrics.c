@@ -1,0 +1,158 @@
+/* metrics: print the figures in the text format of Prometheus. */
+
+#include <math.h>
+#include <string.h>
+
+#include "lib/utf8.h"
+#include "qdepth.h"
+
+/* A metric of a queue, or of its groups in one state. */
+struct metric {
+	const char *name, *type, *help;
+	double (*of_queue)(const struct view *v);
+	double (*of_group)(const struct queue_group_stats *g);
+	const char *label;		/* e.g. state="ready" */
+};
+
+#define OF_QUEUE(name, expr)						\
+	static double							\
+	name(const struct view *v)					\
+	{								\
+		return (double)(expr);					\
+	}
+#define OF_GROUP(name, expr)						\
+	static double							\
+	name(const struct queue_group_stats *g)				\
+	{								\
+		return (double)(expr);					\
+	}
+
+OF_QUEUE(q_depth, v->st.depth)
+OF_QUEUE(q_damaged, v->st.damaged)
+OF_QUEUE(q_pushed, v->st.pushed)
+OF_QUEUE(q_finished, v->st.finished)
+OF_QUEUE(q_consumers, v->st.consumers)
+OF_QUEUE(q_waiting, v->st.producers_waiting)
+OF_QUEUE(q_live, v->st.live_bytes)
+OF_QUEUE(q_disk, v->st.disk_bytes)
+OF_QUEUE(q_drain, view_drain(&v->st))
+OF_QUEUE(q_paused, v->paused)
+OF_GROUP(g_ready, g->ready)
+OF_GROUP(g_in_flight, g->in_flight)
+OF_GROUP(g_delayed, g->delayed)
+OF_GROUP(g_dead, g->dead)
+OF_GROUP(g_blocked, g->blocked_keys)
+OF_GROUP(g_oldest, (double)view_age_ns(g->oldest_ns) / 1e9)
+
+#define MESSAGES	"queue_messages", "gauge", \
+	"Messages by group and state."
+#define BYTES		"queue_bytes", "gauge", \
+	"Bytes of unfinished messages, and on disk."
+
+static const struct metric metrics[] = {
+	{ "queue_depth", "gauge", "Messages some group has not finished.",
+	    q_depth, NULL, NULL },
+	{ MESSAGES, NULL, g_ready, "state=\"ready\"" },
+	{ MESSAGES, NULL, g_in_flight, "state=\"in_flight\"" },
+	{ MESSAGES, NULL, g_delayed, "state=\"delayed\"" },
+	{ MESSAGES, NULL, g_dead, "state=\"dead\"" },
+	{ "queue_blocked_keys", "gauge", "Keys with messages behind another.",
+	    NULL, g_blocked, NULL },
+	{ "queue_oldest_message_age_seconds", "gauge",
+	    "Age of the oldest unfinished message.", NULL, g_oldest, NULL },
+	{ "queue_oldest_ready_age_seconds", "gauge",
+	    "Longest time for which a message has been ready, -1 if unknown.",
+	    NULL, view_ready_age, NULL },
+	{ "queue_paused", "gauge", "1 if the queue is paused.", q_paused,
+	    NULL, NULL },
+	{ "queue_pushed_total", "counter", "Messages pushed.", q_pushed,
+	    NULL, NULL },
+	/* It falls when messages are requeued, or a group is reset. */
+	{ "queue_finished_total", "gauge",
+	    "Messages finished in every group.", q_finished, NULL, NULL },
+	{ "queue_drain_seconds", "gauge",
+	    "Time to drain at the rates of the last minute, -1 for never.",
+	    q_drain, NULL, NULL },
+	{ "queue_damaged_messages", "gauge",
+	    "Messages that no longer match their checksum.", q_damaged, NULL,
+	    NULL },
+	{ "queue_consumers", "gauge", "Processes that take or hold messages.",
+	    q_consumers, NULL, NULL },
+	{ "queue_producers_waiting", "gauge", "Producers waiting for room.",
+	    q_waiting, NULL, NULL },
+	{ BYTES, q_live, NULL, "kind=\"live\"" },
+	{ BYTES, q_disk, NULL, "kind=\"disk\"" },
+};
+
+/* For a byte that is no UTF-8, Prometheus would refuse the whole text. */
+static int
+prom_label(struct buf *out, const char *name, const char *value)
+{
+	size_t left = strlen(value), len;
+	int rc = buf_printf(out, "%s=\"", name);
+
+	for (; left > 0; value += len, left -= len) {
+		if ((len = utf8_next(value, left)) == 0) {
+			len = 1;
+			rc |= buf_printf(out, "\\\\x%02x",
+			    (unsigned char)*value);
+		} else if (*value == '\n') {
+			rc |= buf_put_str(out, "\\n");
+		} else {
+			if (*value == '\\' || *value == '"')
+				rc |= buf_put_byte(out, '\\');
+			rc |= buf_put(out, value, len);
+		}
+	}
+	return rc | buf_put_byte(out, '"');
+}
+
+static int
+prom_sample(struct buf *out, const struct metric *m, const char *path,
+    const char *group, double value)
+{
+	int rc = buf_printf(out, "%s{", m->name);
+
+	rc |= prom_label(out, "queue", path);
+	if (group != NULL) {
+		rc |= buf_put_byte(out, ',');
+		rc |= prom_label(out, "group", group);
+	}
+	if (m->label != NULL)
+		rc |= buf_printf(out, ",%s", m->label);
+	/* Whole numbers as such, times to the millisecond. */
+	return rc | buf_printf(out, "} %.*f\n", value == trunc(value) ? 0 : 3,
+	    value);
+}
+
+int
+metrics_show(struct buf *out, const struct view *v, size_t cnt)
+{
+	const char *last = "";
+	int rc = 0;
+
+	for (size_t i = 0; i < sizeof(metrics) / sizeof(metrics[0]); i++) {
+		const struct metric *m = &metrics[i];
+
+		if (strcmp(m->name, last) != 0)
+			rc |= buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n",
+			    m->name, m->help, m->name, m->type);
+		last = m->name;
+		for (size_t j = 0; j < cnt; j++) {
+			const struct queue_stats *st = &v[j].st;
+
+			if (v[j].bad)
+				continue;
+			if (m->of_queue != NULL)
+				rc |= prom_sample(out, m, v[j].path, NULL,
+				    m->of_queue(&v[j]));
+			for (size_t k = 0; m->of_group != NULL &&
+			    k < st->groups_cnt; k++)
+				if (view_wants(&v[j], &st->groups[k]))
+					rc |= prom_sample(out, m, v[j].path,
+					    st->groups[k].name,
+					    m->of_group(&st->groups[k]));
+		}
+	}
+	return rc;
+}
