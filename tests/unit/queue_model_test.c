@@ -34,6 +34,8 @@ open_handle(int h)
 	    0);
 	if (tw->small_window)
 		handles[h]->taker.window = rnd(2) * 3;
+	if (seed % 2 == 0)
+		handles[h]->taker.alone_min = 1;
 }
 
 static void

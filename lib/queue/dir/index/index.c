@@ -27,6 +27,7 @@
 
 #define HEADROOM	((size_t)16 << 20)	/* of the map, at first */
 #define SMALL		(UINT64_C(256) << 10)	/* walked when opened */
+#define SUSPEND_LOOKUPS	4096U	/* This is the work of 100 to 200 jobs. */
 
 /* --- the root ------------------------------------------------------------- */
 
@@ -100,6 +101,7 @@ index_abort(struct index *ix)
 		GUARDED(rc, (mdb_txn_abort(ix->txn), 0));
 	ix->faulted |= rc == MDB_PANIC;
 	ix->txn = NULL;
+	ix->suspended = false;
 }
 
 /* Where LMDB faulted it is left alone: closing it might fault too.  It is kept
@@ -268,9 +270,47 @@ index_create(struct index *ix, uint64_t gen)
 	return r == -1 ? -1 : begin_only(ix);
 }
 
+/* Has the journal gained or lost records since index_suspend()? */
+static bool
+journal_has_moved(const struct index *ix)
+{
+	return wal_tail(&ix->disk->journal) != ix->root.applied ||
+	    wal_losses(&ix->disk->journal) != ix->journal_losses;
+}
+
+/* Drop a suspended transaction if another process has changed the queue. */
+static int
+notice_other_writers(struct index *ix)
+{
+	MDB_envinfo info;
+	int rc;
+
+	GUARDED(rc, mdb_env_info(ix->env, &info));
+	if (rc != 0) {
+		index_abort(ix);
+		return index_fail(ix, rc);
+	}
+	ix->alone_cnt++;
+	if (info.me_last_txnid != ix->last_commit ||
+	    (ix->suspended && journal_has_moved(ix))) {
+		ix->last_commit = info.me_last_txnid;
+		ix->alone_cnt = 0;
+		index_abort(ix);
+	}
+	return 0;
+}
+
 int
 index_begin(struct index *ix)
 {
+	if (notice_other_writers(ix) == -1)
+		return -1;
+	if (ix->suspended) {
+		ix->suspended = false;
+		return 0;
+	}
+	ix->lookups_begun = ix->lookups;
+	ix->journal_losses = wal_losses(&ix->disk->journal);
 	if (begin_only(ix) == -1 || root_load(ix) == -1)
 		return -1;
 	ix->begun = ix->root;
@@ -294,7 +334,28 @@ index_commit(struct index *ix)
 		return -1;
 	GUARDED(rc, mdb_txn_commit(ix->txn));
 	ix->txn = NULL;
-	return rc == 0 ? 0 : index_fail(ix, rc);
+	if (rc != 0)
+		return index_fail(ix, rc);
+	ix->last_commit++;
+	return 0;
+}
+
+/*
+ * LMDB keeps changed pages in private memory until the commit.  It writes some
+ * earlier only if there are over 100,000, far more than these lookups can find.
+ */
+bool
+index_suspend(struct index *ix, unsigned int alone_min)
+{
+	ix->suspended = ix->alone_cnt >= alone_min &&
+	    ix->lookups - ix->lookups_begun < SUSPEND_LOOKUPS;
+	return ix->suspended;
+}
+
+bool
+index_is_suspended(const struct index *ix)
+{
+	return ix->suspended;
 }
 
 /* --- the handle ----------------------------------------------------------- */

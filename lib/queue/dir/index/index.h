@@ -114,6 +114,17 @@ int	index_begin(struct index *ix);
 bool	index_changed(const struct index *ix);
 int	index_commit(struct index *ix);
 void	index_abort(struct index *ix);
+/*
+ * Instead of a commit, try to keep the transaction in memory while INDEX is
+ * unlocked.  The next index_begin() continues it, unless another process has
+ * changed the queue.  Then it is dropped, as if we had been killed before the
+ * commit; so all that matters in it must be in the journal.
+ *
+ * Returns false if other processes have committed during our last alone_min
+ * transactions, or if this one has become too long for them to repeat.
+ */
+bool	index_suspend(struct index *ix, unsigned int alone_min);
+bool	index_is_suspended(const struct index *ix);
 /* Report damage: set EBADMSG, and remember it until index_close(). */
 void	index_broken(struct index *ix);
 bool	index_is_broken(const struct index *ix);

@@ -25,7 +25,11 @@ struct index {
 	size_t used_bytes;	/* Of the file, when the transaction began. */
 	size_t headroom;	/* Bytes that are mapped beyond those. */
 	bool written;		/* this transaction has changed an entry */
-	uint64_t lookups;	/* Tests measure work by this count. */
+	bool suspended;		/* See index_suspend(). */
+	uint64_t lookups, lookups_begun;	/* Now, and when txn began. */
+	uint64_t journal_losses;	/* wal_losses(), when txn began. */
+	size_t last_commit;	/* The id of the newest commit that we know. */
+	uint64_t alone_cnt;	/* Our transactions since a foreign commit. */
 	struct root root, begun;	/* now, and at index_begin() */
 };
 

@@ -41,6 +41,7 @@ txn_begin(struct txn *tx)
 {
 	keys_discard(&tx->keys);
 	tx->deferred_cnt = 0;
+	tx->suspend_after = 0;
 	return index_begin(tx->index) == -1 ? -1 : groups_load(tx);
 }
 

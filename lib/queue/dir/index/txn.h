@@ -52,6 +52,8 @@ struct txn {
 	uint64_t files_seen;
 	struct mono stay_in_memory;
 	bool attrs_changed;		/* the page's mirror lacks a change */
+	/* A callback sets this to allow index_suspend(); 0 means commit. */
+	unsigned int suspend_after;
 	struct journal *journal;	/* pending records; NULL: replay only */
 };
 

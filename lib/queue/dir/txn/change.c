@@ -107,6 +107,9 @@ finish(struct txn *tx)
 		index_abort(tx->index);
 		return 0;
 	}
+	if (tx->suspend_after > 0 &&
+	    index_suspend(tx->index, tx->suspend_after))
+		return 0;
 	if (fsdur_fault_point("index") == -1 || index_commit(tx->index) == -1)
 		return -1;
 	tx->attrs_changed = false;
@@ -142,7 +145,8 @@ attempt_locked(struct txn *tx, struct change *c)
 	c->commit_error = 0;
 	if (r != -1 && !index_is_broken(tx->index) && finish(tx) == -1)
 		c->commit_error = errno;
-	index_abort(tx->index);
+	if (!index_is_suspended(tx->index))
+		index_abort(tx->index);
 	if (index_lacks_room(tx->index)) {
 		evict_index(tx);
 		return r == -1 ? INDEX_TOO_SMALL : DONE;

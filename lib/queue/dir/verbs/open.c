@@ -42,6 +42,7 @@ dir_open_as(struct queue **qp, const char *path, const char *text,
 		return -1;
 	q->producer.waiting_fd = -1;
 	q->taker.window = VIEW_WINDOW;
+	q->taker.alone_min = ALONE_MIN;
 	q->disk.files.mode = mode;
 	q->browser.seen = UINT64_MAX;
 	q->disk.files.slow = slow;

@@ -189,6 +189,20 @@ choose_for_claim(struct txn *tx, struct taking *t)
 	return choose_messages(tx, t);
 }
 
+/*
+ * A commit writes a path of pages for each table that has changed, and in a
+ * large index that is most of the cost of a job.  So a consumer that has the
+ * queue to itself commits once for many jobs.  It commits at once when it runs
+ * short of messages, and when it has a pace, which is not in the journal.
+ */
+static void
+allow_index_to_lag(struct txn *tx, const struct taking *t)
+{
+	if (t->how->run && t->left == 0 && t->pace.every_ns == 0 &&
+	    tx->deferred_cnt == 0)
+		tx->suspend_after = t->taker->alone_min;
+}
+
 /* 1 taken; 0 nothing; 2 go on in another transaction. */
 static int
 take_fn(struct txn *tx, void *arg)
@@ -235,6 +249,7 @@ take_fn(struct txn *tx, void *arg)
 			return -1;
 		if (copies->cnt == t->c->messages && t->doomed.len == 0)
 			copies->extents = t->c->extents;
+		allow_index_to_lag(tx, t);
 		return t->c->extents_cnt > 0 ? 1 : 2;
 	}
 	if (journal_commit(tx) == -1)

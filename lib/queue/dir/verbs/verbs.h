@@ -32,12 +32,15 @@ struct copies {
 
 /* The view gets about this many blocked messages; see choose.c. */
 #define VIEW_WINDOW	2048U
+/* After this many transactions in a row, a consumer has the queue to itself. */
+#define ALONE_MIN	16U
 
 struct taker {				/* take.c */
 	struct turn turn;
 	struct ahead ahead;
 	struct copies copies;
 	uint64_t window;		/* VIEW_WINDOW, except in tests */
+	unsigned int alone_min;		/* ALONE_MIN, except in tests */
 	uint64_t enter_until;		/* The view gets all below this seq. */
 	struct entry stopped_at;	/* See is_still_stopped(). */
 	uint32_t stopped_view;
