@@ -390,7 +390,7 @@ msg_find_time(struct disk *disk, uint64_t ts_ns, uint64_t *found, uint64_t *pos)
 
 	if (wal_list(disk->files.log_fd, &bases, &cnt) == -1)
 		return -1;
-	/* The last segment that was begun before. */
+	/* Find the last segment that was begun in an earlier millisecond. */
 	for (size_t i = 0; i < cnt; i++) {
 		if (wal_head_read(&disk->log, bases[i], &h) == -1) {
 			if (errno == EBADMSG || errno == ENOENT)
@@ -398,7 +398,7 @@ msg_find_time(struct disk *disk, uint64_t ts_ns, uint64_t *found, uint64_t *pos)
 			free(bases);
 			return -1;
 		}
-		if (i == 0 || h.created_ms <= ts_ns / (uint64_t)NUM_NS_PER_MS)
+		if (i == 0 || h.created_ms < ts_ns / (uint64_t)NUM_NS_PER_MS)
 			base = bases[i];
 	}
 	free(bases);
