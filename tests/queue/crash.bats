@@ -106,6 +106,11 @@ good() {
 	good cut 50 atomic
 }
 
+# bats test_tags=slow
+@test "queue: power cuts lose nothing: the remains of old segments" {
+	good cut 30 remains
+}
+
 @test "queue: power cuts lose nothing: commands, at most once, purge" {
 	good cut 50 commands
 	good cut 50 once
