@@ -10,7 +10,7 @@ bench 'qpush qpop qctl'
 # shellcheck source=tests/bench/queue_common.bash
 . "$root/tests/bench/queue_common.bash"
 n=${N:-$(full 1000000 50000)}
-jobs=$((n / 10 / runs))
+turn=$((n / 10 / runs))
 
 # The history leaves 28% of its messages behind, so that n are in the queue.
 "$root/tests/support/aged.py" --postpone --bytes 100 \
@@ -26,10 +26,10 @@ for line in sys.stdin:
     os.write(3, b"%d 0\n" % json.loads(line)[sys.argv[1]])
 END
 
-single() { rate "$jobs" qpop -J -n "$jobs" --worker "$1" python3 worker.py seq; }
+single() { rate "$turn" qpop -J -n "$turn" --worker "$1" python3 worker.py seq; }
 
 many() {
-	rate $((3 * jobs)) qpop -J -n $((3 * jobs)) -b 64 --worker "$1" \
+	rate $((3 * turn)) qpop -J -n $((3 * turn)) -b 64 --worker "$1" \
 	    python3 worker.py tag
 }
 
@@ -40,4 +40,4 @@ heading 'jobs a second on an aged queue'
 versus 'one job at a time; a new queue' '>= 0.7' 'single aged' 'single new'
 versus '64 jobs in hand; a new queue' '>= 0.7' 'many aged' 'many new'
 figure 'qpop with 64 in hand, private MiB' '<= 32' \
-    "memory qpop -J -n $jobs -b 64 --worker aged python3 worker.py tag"
+    "memory qpop -J -n $turn -b 64 --worker aged python3 worker.py tag"

@@ -15,8 +15,8 @@
 
 /* The step is the number of bytes that are finished between two passes. */
 #define STEP_FULL	(UINT64_C(1) << 20)	/* The disk is full. */
-#define STEP_MAX	(UINT64_C(1) << 30)	/* Unless segments are larger. */
-#define STEP_SEGMENT	(UINT64_C(16) << 10)	/* For each one that is kept. */
+#define STEP_MAX	(UINT64_C(1) << 30)	/* Or a larger segment. */
+#define STEP_SEGMENT	(UINT64_C(16) << 10)	/* For each that is kept. */
 #define STEP_CHECKPOINTS 4U
 
 static uint64_t

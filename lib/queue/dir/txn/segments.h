@@ -19,7 +19,7 @@ struct segment {
 
 struct harvest {
 	uint64_t freed_bytes;
-	uint64_t kept_cnt;		/* Segments that will be judged again. */
+	uint64_t kept_cnt;		/* The next pass judges these again. */
 };
 
 /*
