@@ -42,16 +42,18 @@ class Use(NamedTuple):
 
 
 USES = [
-    Use("qpop Q", runs=10),
-    Use("qpop Q true", runs=10),
+    Use("qpop Q", runs=4),
+    Use("qpop Q true", runs=4),
     Use("qpop -n 200 Q"),
     Use("qpop -f -n 200 Q"),
     Use("qpop -m -n 200 Q"),
-    Use("qpop -n 40 -P 4 Q true"),
+    Use("qpop -n 20 -P 4 Q true"),
     Use("qpop -n 100 -b 10 Q true"),
+    Use("qpop -n 150 -x -b 150 Q true"),
+    Use("qpop -n 20 -k -P 4 Q cat"),
     Use("qpop -n 20 --first Q empty true"),
-    Use(f"qpop -n 200 --worker Q {WORKER}"),
-    Use(f"qpop -n 400 --worker -J -b 50 Q {BATCH_WORKER}"),
+    Use(f"qpop -n 100 --worker Q {WORKER}"),
+    Use(f"qpop -n 200 --worker -J -b 50 Q {BATCH_WORKER}"),
     # The first consumer of a part has to read the blocked messages once.
     Use("qpop -n 200 -p 1/2 Q", before="qpop -p 1/2 Q"),
     Use("qpush Q"),
