@@ -80,7 +80,7 @@ kill_once() {
 # partsim holds the syncs back for a moment, in which the line may still end.
 cut_once() {
 	local reply
-	type_line partsim exec n1 &
+	type_line partsim exec n1 2>>log &
 	typed=$!
 	wait_at_random
 	reply=$(partsim powercut n1 2>>log) || fail "powercut: $reply"

@@ -23,7 +23,8 @@ output_may_bypass_us(const struct options *options)
 		return true;
 	if (options->results != NULL || options->into != NULL)
 		return false;
-	return isatty(STDOUT_FILENO) && options->jobs == 1 && !options->keep_order;
+	return isatty(STDOUT_FILENO) && options->jobs == 1 &&
+	    !options->keep_order;
 }
 
 void
