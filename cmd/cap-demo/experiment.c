@@ -105,7 +105,7 @@ experiment_end(struct run *r)
 		timeline_draw(r, r->seen.end_ns);
 	}
 	/* If the net has ended, the store is not to blame for what followed. */
-	net_tell(&r->net, NULL, "status");
+	(void)net_tell(&r->net, "status");
 	kept = keep_histories(r);
 	lincheck_ask(&r->seen, &res);
 	judge(&r->seen, &res);

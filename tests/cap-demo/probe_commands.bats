@@ -171,12 +171,12 @@ probe_signalled() {
 
 @test "cap-demo probe: heals even if it is interrupted during a long answer" {
 	spawn_ready partsim -C idle up -n 40
-	# A verb takes two writes; the eighth verb follows the partition.
-	run -143 strace -o trace -e trace=write \
-	    -e inject=write:signal=TERM:when=16 \
+	# The eighth verb follows the partition.
+	run -143 strace -o trace -e trace=sendto \
+	    -e inject=sendto:signal=TERM:when=8 \
 	    cap-demo probe -C idle -W 0 -p n1 --node n1=a --node n2=b \
 	    --timeout 20s --get "$file_get" --put "$file_put"
-	assert_match "$(cat trace)" '"partition n1".*"status json".*SIGTERM'
+	assert_match "$(cat trace)" '"partition n1.n".*"status json.n".*SIGTERM'
 	[[ $stderr == *'may remain'* ]] || partsim -C idle assert open n1 n2
 }
 
@@ -203,12 +203,12 @@ probe_signalled() {
 		echo "$2" >>"$1"
 		[ "${2#v}" -le 4 ] || flock -s lock sleep 60
 	END
-	# A verb takes two writes; the eighth verb precedes the healing.
-	run -143 strace -o trace -e trace=write \
-	    -e inject=write:signal=TERM:when=16 \
+	# The eighth verb precedes the healing.
+	run -143 strace -o trace -e trace=sendto \
+	    -e inject=sendto:signal=TERM:when=8 \
 	    cap-demo probe -C idle -s 1 -W 2s -p n1 --node n1=a --node n2=b \
 	    --timeout 60s --get "$file_get" --put 'sh store {key} {value}'
-	assert_match "$(cat trace)" '"partition n1".*"status json".*SIGTERM'
+	assert_match "$(cat trace)" '"partition n1.n".*"status json.n".*SIGTERM'
 	wait_until 10 flock -n lock true
 }
 

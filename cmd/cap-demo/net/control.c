@@ -6,18 +6,14 @@
 
 #include <err.h>
 #include <errno.h>
-#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "cmd/cap-demo/base/signals.h"
 #include "lib/clock.h"
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "lib/sock.h"
 
 #define TELL_NS		(10 * NUM_NS_PER_S)
 #define HEAL_NS		NUM_NS_PER_S
@@ -31,127 +27,87 @@
 void
 control_open(struct net *n)
 {
-	char *path;
-
-	if (asprintf(&path, "%s/control", n->dir) == -1)
-		err(EX_OSERR, NULL);
-	if ((n->control = sock_connect(path)) == -1)
-		err(EX_UNAVAILABLE, "%s: no net is up there; "
-		    "start one with partsim up", path);
-	free(path);
+	if (netctl_connect(&n->control, n->dir) == -1)
+		err(EX_UNAVAILABLE, "%s/control: no net is up there; "
+		    "start one with partsim up", n->dir);
 }
 
-static _Noreturn void
-net_gone(void)
-{
-	errx(EX_UNAVAILABLE, "the net stopped answering; partsim says why");
-}
-
-static void
-wait_control(struct net *n, short events, struct mono deadline)
-{
-	struct pollfd p = { .fd = n->control, .events = events };
-	int rc = poll(&p, 1, mono_left_ms(deadline));
-
-	signals_check();
-	if (rc == 0)
-		net_gone();
-}
-
-/* The start of the last line if it is the answer's last, else NULL. */
-static char *
-last_line(struct buf *b)
-{
-	char *p;
-
-	if (b->len == 0 || b->data[b->len - 1] != '\n')
-		return NULL;
-	if (buf_reserve(b, 1) == -1)
-		err(EX_OSERR, NULL);
-	b->data[b->len - 1] = '\0';
-	p = strrchr((char *)b->data, '\n');
-	p = p == NULL ? (char *)b->data : p + 1;
-	if (strncmp(p, "ok", 2) == 0 || strncmp(p, "err ", 4) == 0)
-		return p;
-	b->data[b->len - 1] = '\n';
-	return NULL;
-}
-
-void
-net_tell(struct net *n, struct buf *out, const char *format, ...)
+/* Unlike netctl_ask(), this lets a signal end the program. */
+static int
+ask_net(struct net *n, const char *line, struct netctl_reply *reply)
 {
 	struct mono deadline = mono_after(TELL_NS);
-	struct buf answer = { 0 };
-	char *line, *last;
+	int rc;
+
+	if (netctl_send(&n->control, line, deadline) == -1)
+		return -1;
+	do {
+		signals_check();
+		rc = netctl_receive(&n->control, reply, deadline);
+	} while (rc == -1 && errno == EINTR);
+	return rc;
+}
+
+struct netctl_reply
+net_tell(struct net *n, const char *format, ...)
+{
+	struct netctl_reply reply;
+	char *line;
 	va_list ap;
-	int len;
-	ssize_t r;
 
 	va_start(ap, format);
-	len = vasprintf(&line, format, ap);
-	va_end(ap);
-	if (len == -1)
+	if (vasprintf(&line, format, ap) == -1)
 		err(EX_OSERR, NULL);
-	if (write(n->control, line, (size_t)len) != len ||
-	    write(n->control, "\n", 1) != 1)
-		net_gone();
-	while ((last = last_line(&answer)) == NULL) {
-		wait_control(n, POLLIN, deadline);
-		if (buf_reserve(&answer, 65536) == -1)
+	va_end(ap);
+	if (ask_net(n, line, &reply) == -1) {
+		if (errno == ENOMEM)
 			err(EX_OSERR, NULL);
-		r = read(n->control, answer.data + answer.len, 65536);
-		if (r == 0 || (r == -1 && errno != EAGAIN && errno != EINTR))
-			net_gone();
-		answer.len += r > 0 ? (size_t)r : 0;
+		errx(EX_UNAVAILABLE,
+		    "the net stopped answering; partsim says why");
 	}
-	if (last[0] == 'e') {
-		char *why;
-		long status = strtol(last + 4, &why, 10);
-
-		errx((int)status, "%s:%s", line, why);
-	}
-	if (out != NULL) {
-		buf_release(out);
-		*out = answer;
-	} else {
-		buf_release(&answer);
-	}
+	if (reply.status != EX_OK)
+		errx(reply.status, "%s: %s", line, reply.text);
 	free(line);
+	return reply;
 }
 
 void
 net_heal(struct net *n)
 {
-	net_tell(n, NULL, LIFT, n->facts->names[1], n->facts->names[1]);
+	(void)net_tell(n, LIFT, n->facts->names[1], n->facts->names[1]);
 	n->cut = false;
 	n->changes++;
 }
 
-/* Read to the end of the control connection; false: it did not come in time. */
+/*
+ * The answer to an earlier verb may be under way, and the net obeys only after
+ * it was read.  So read until the net closes the connection.
+ */
 static bool
-read_answers(const struct net *n)
+send_last_verb(struct netctl_client *control, const char *line)
 {
-	struct pollfd p = { .fd = n->control, .events = POLLIN };
 	struct mono deadline = mono_after(HEAL_NS);
-	char answer[4096];
+	struct netctl_reply reply;
 
-	(void)shutdown(n->control, SHUT_WR);
-	while (poll(&p, 1, mono_left_ms(deadline)) == 1)
-		if (read(n->control, answer, sizeof(answer)) <= 0)
-			return true;
-	return false;
+	if (netctl_send(control, line, deadline) == -1)
+		return false;
+	(void)shutdown(control->fd, SHUT_WR);
+	while (netctl_receive(control, &reply, deadline) == 0)
+		;
+	return errno == EPIPE;
 }
 
-/*
- * A net of the user goes on when we end, without our partition.  The answer to
- * an earlier verb may be under way, and the net obeys only after it was read.
- */
+/* A net of the user goes on when we end, without our partition. */
 void
 control_lift(struct net *n)
 {
-	if (n->cut && n->partsim.pid == 0 && n->control != -1 &&
-	    dprintf(n->control, LIFT "\n", n->facts->names[1],
-	    n->facts->names[1]) > 0 && !read_answers(n))
+	char line[sizeof(LIFT) + 2 * sizeof(n->facts->names[1])];
+
+	if (!n->cut || n->partsim.pid != 0)
+		return;
+	(void)snprintf(line, sizeof(line), LIFT, n->facts->names[1],
+	    n->facts->names[1]);
+	if (!send_last_verb(&n->control, line))
 		warnx("%s: the net does not answer, so the partition may "
 		    "remain; end it with partsim heal", n->dir);
 	n->cut = false;

@@ -4,39 +4,16 @@
  */
 
 #include <err.h>
-#include <json-c/json.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/exits.h"
-#include "lib/num.h"
 #include "net.h"
-
-#define LONG_DELAY_NS	NUM_NS_PER_S
-
-typedef void (*note_fn)(struct net *n, struct json_object *o);
+#include "status.h"
 
 /* --- what the net tells -------------------------------------------------- */
-
-static uint64_t
-member(struct json_object *o, const char *name)
-{
-	struct json_object *v;
-
-	return json_object_object_get_ex(o, name, &v) ?
-	    json_object_get_uint64(v) : 0;
-}
-
-static const char *
-text(struct json_object *o, const char *name)
-{
-	struct json_object *v;
-
-	return json_object_object_get_ex(o, name, &v) ?
-	    json_object_get_string(v) : "";
-}
 
 /* Its number with us, 0 for a node that is none of ours. */
 static unsigned int
@@ -72,112 +49,81 @@ since_cut(struct net *n, struct link_proof *p)
 	}
 }
 
-/* Does a partition block only some connections of this link? */
-static bool
-is_partly_cut(struct json_object *link)
+static void
+add_proof(struct net *n, const struct link_status *link)
 {
-	struct json_object *faults;
+	struct link_proof *proof = &n->facts->proofs[n->facts->proofs_cnt++];
 
-	if (strcmp(text(link, "state"), "partly") != 0 ||
-	    !json_object_object_get_ex(link, "faults", &faults))
-		return false;
-	for (size_t i = 0; i < json_object_array_length(faults); i++)
-		if (strcmp(text(json_object_array_get_idx(faults, i), "fault"),
-		    "partition") == 0)
-			return true;
-	return false;
+	*proof = (struct link_proof){
+		.from = node_id(n, link->from),
+		.to = node_id(n, link->to),
+		.blocked = link->blocked || link->partly_cut,
+		.carried = link->carried,
+		.held = link->held,
+		.dropped = link->dropped,
+		.deferred = link->deferred,
+		.vanished = link->vanished,
+	};
+	(void)strlcpy(proof->from_name, link->from, sizeof(proof->from_name));
+	(void)strlcpy(proof->to_name, link->to, sizeof(proof->to_name));
+	if (link->partly_cut)
+		n->facts->partly = true;
+	if (n->cut && proof->blocked && link->bypassed)
+		n->facts->bypassed = true;
+	since_cut(n, proof);
 }
 
 static void
-add_proof(struct net *n, struct json_object *o)
+note_node(struct facts *facts, const struct node_status *node)
 {
-	struct link_proof *p;
-
-	if (text(o, "from")[0] == '\0')
-		return;
-	p = reallocarray(n->facts->proofs, n->facts->proofs_cnt + 1,
-	    sizeof(*p));
-	if (p == NULL)
-		err(EX_OSERR, NULL);
-	n->facts->proofs = p;
-	p += n->facts->proofs_cnt++;
-	memset(p, 0, sizeof(*p));
-	(void)snprintf(p->from_name, sizeof(p->from_name), "%s",
-	    text(o, "from"));
-	(void)snprintf(p->to_name, sizeof(p->to_name), "%s",
-	    text(o, "to"));
-	p->from = node_id(n, p->from_name);
-	p->to = node_id(n, p->to_name);
-	p->blocked = strcmp(text(o, "state"), "blocked") == 0;
-	if (is_partly_cut(o))
-		n->facts->partly = p->blocked = true;
-	n->facts->bypassed |= n->cut && p->blocked && member(o, "direct") > 0;
-	p->carried = member(o, "carried");
-	p->held = member(o, "held_ever");
-	p->dropped = member(o, "dropped");
-	p->deferred = member(o, "deferred") + member(o, "refused") +
-	    member(o, "reset");
-	p->vanished = member(o, "vanished");
-	since_cut(n, p);
-}
-
-static void
-note_process(struct net *n, struct json_object *o)
-{
-	n->facts->hosts |= text(o, "addr")[0] != '\0';
-	if (member(o, "pid") != 0 && member(o, "ended") == 0)
-		for (size_t i = 0; i < n->facts->proofs_cnt; i++)
-			n->facts->proofs[i].registered |= strcmp(text(o,
-			    "node"), n->facts->proofs[i].from_name) == 0;
+	if (node->is_host)
+		facts->hosts = true;
+	for (size_t i = 0; node->has_process && i < facts->proofs_cnt; i++)
+		if (strcmp(node->name, facts->proofs[i].from_name) == 0)
+			facts->proofs[i].registered = true;
 }
 
 /* The net counts the verbs that changed a fault: are there more than ours? */
-static void
-note_changes(struct net *n, struct json_object *o)
+static struct net_status
+read_status(struct net *n)
 {
-	if (text(o, "net")[0] == '\0')
-		return;
+	struct netctl_reply reply = net_tell(n, "status json");
+	struct net_status status = net_status_decode(reply.body);
+
 	if (n->watched && n->facts->changed[0] == '\0' &&
-	    member(o, "changes") > n->changes)
-		(void)strlcpy(n->facts->changed, text(o, "changed_by"),
+	    status.changes > n->changes)
+		(void)strlcpy(n->facts->changed, status.changed_by,
 		    sizeof(n->facts->changed));
-	n->changes = member(o, "changes");
-}
-
-/* Pass all lines of one status to each of the notes, which end with NULL. */
-static void
-read_status(struct net *n, const note_fn *notes)
-{
-	struct buf answer = { 0 };
-	struct json_object *o;
-
-	net_tell(n, &answer, "status json");
-	for (; *notes != NULL; notes++)
-		for (const char *line = (char *)answer.data; line[0] == ' ';
-		    line = strchr(line, '\n') + 1) {
-			o = json_tokener_parse(line);
-			(*notes)(n, o);
-			json_object_put(o);
-		}
-	buf_release(&answer);
+	n->changes = status.changes;
+	return status;
 }
 
 void
 net_look(struct net *n, bool sides)
 {
-	n->facts->proofs_cnt = 0;
-	n->facts->partly = false;
-	read_status(n, (note_fn[]){ note_changes, add_proof, note_process,
-	    NULL });
+	struct net_status status = read_status(n);
+	struct facts *facts = n->facts;
+
+	free(facts->proofs);
+	facts->proofs = calloc(status.links_cnt + 1, sizeof(*facts->proofs));
+	if (facts->proofs == NULL)
+		err(EX_OSERR, NULL);
+	facts->proofs_cnt = 0;
+	facts->partly = false;
+	for (size_t i = 0; i < status.links_cnt; i++)
+		add_proof(n, &status.links[i]);
+	for (size_t i = 0; i < status.nodes_cnt; i++)
+		note_node(facts, &status.nodes[i]);
+	net_status_release(&status);
 	if (sides)
-		facts_find_sides(n->facts);
+		facts_find_sides(facts);
 }
 
 /* The groups are in the answer: "ok links=4 conns=4 groups=n3/n1,n2". */
 void
 net_cut(struct net *n, const char *words)
 {
-	struct buf answer = { 0 };
+	struct netctl_reply reply;
 	const char *groups;
 
 	net_look(n, false);
@@ -187,8 +133,8 @@ net_cut(struct net *n, const char *words)
 	n->facts->proofs_cnt = 0;
 	n->cut = true;
 	n->changes++;
-	net_tell(n, &answer, "partition %s", words);
-	groups = strstr((char *)answer.data, "groups=");
+	reply = net_tell(n, "partition %s", words);
+	groups = strstr(reply.text, "groups=");
 	if (groups != NULL) {
 		groups += strlen("groups=");
 		(void)snprintf(n->facts->groups, sizeof(n->facts->groups),
@@ -197,7 +143,6 @@ net_cut(struct net *n, const char *words)
 		(void)snprintf(n->facts->groups, sizeof(n->facts->groups), "%s",
 		    words);
 	}
-	buf_release(&answer);
 	net_look(n, true);
 }
 
@@ -228,50 +173,32 @@ net_note_load(struct net *n)
 	n->watched = true;
 }
 
-/* A short delay leaves the nodes enough time to agree. */
-static bool
-hinders(struct json_object *fault)
-{
-	int64_t ns, jitter_ns;
-
-	if (num_duration(text(fault, "jitter"), &jitter_ns) == -1)
-		jitter_ns = 0;
-	if (strstr(text(fault, "fault"), "delay") != NULL &&
-	    num_duration(text(fault, "with"), &ns) == 0 &&
-	    ns + jitter_ns < LONG_DELAY_NS)
-		return false;
-	/* A socket that refuses its callers cannot count them. */
-	return member(fault, "bites") > 0 ||
-	    (strcmp(text(fault, "fault"), "connect") == 0 &&
-	    strcmp(text(fault, "with"), "refuse") == 0);
-}
-
+/* Describe a fault that keeps the nodes apart, if there is one. */
 static void
-note_kept(struct net *n, struct json_object *o)
+note_kept(struct facts *facts, const struct net_status *status)
 {
-	struct json_object *faults;
-	bool blocked = strcmp(text(o, "state"), "blocked") == 0;
-	bool any = blocked || member(o, "missing") > 0;
+	for (size_t i = 0; i < status->nodes_cnt; i++)
+		if (status->nodes[i].paused)
+			(void)snprintf(facts->kept, sizeof(facts->kept),
+			    "pauses %s (see partsim status)",
+			    status->nodes[i].name);
+	for (size_t i = 0; i < status->links_cnt; i++) {
+		const struct link_status *link = &status->links[i];
 
-	if (member(o, "paused") != 0)
-		(void)snprintf(n->facts->kept, sizeof(n->facts->kept),
-		    "pauses %s (see " "partsim status)", text(o, "node"));
-	if (n->facts->kept[0] != '\0' ||
-	    !json_object_object_get_ex(o, "faults", &faults))
-		return;
-	for (size_t i = 0; i < json_object_array_length(faults); i++)
-		any |= hinders(json_object_array_get_idx(faults, i));
-	if (any)
-		(void)snprintf(n->facts->kept, sizeof(n->facts->kept),
-		    "%s the link %s>%s "
-		    "(see partsim status)", blocked ? "blocks" : "hinders",
-		    text(o, "from"), text(o, "to"));
+		if (facts->kept[0] == '\0' && (link->blocked || link->hindered))
+			(void)snprintf(facts->kept, sizeof(facts->kept),
+			    "%s the link %s>%s (see partsim status)",
+			    link->blocked ? "blocks" : "hinders", link->from,
+			    link->to);
+	}
 }
 
 void
 net_look_changes(struct net *n)
 {
-	read_status(n, (note_fn[]){ note_changes, NULL });
+	struct net_status status = read_status(n);
+
+	net_status_release(&status);
 }
 
 /* Look on both sides: a verb that changes nothing must not cover for another. */
@@ -287,7 +214,7 @@ net_set_fault(struct net *n, const char *format, ...)
 	va_end(ap);
 	net_look_changes(n);
 	n->changes++;
-	net_tell(n, NULL, "%s", verb);
+	(void)net_tell(n, "%s", verb);
 	net_look_changes(n);
 	free(verb);
 }
@@ -295,7 +222,10 @@ net_set_fault(struct net *n, const char *format, ...)
 void
 net_look_others(struct net *n)
 {
-	read_status(n, (note_fn[]){ note_changes, note_kept, NULL });
+	struct net_status status = read_status(n);
+
+	note_kept(n->facts, &status);
+	net_status_release(&status);
 	/* What a loss or a kill has destroyed is missing after it, too. */
 	if (n->facts->kept[0] == '\0' && n->facts->changed[0] != '\0')
 		(void)snprintf(n->facts->kept, sizeof(n->facts->kept),

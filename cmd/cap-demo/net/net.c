@@ -161,7 +161,7 @@ net_start(struct net *n, const struct options *o)
 	running = n;
 	n->facts->cnt = o->replicas;
 	n->watched = true;
-	n->control = -1;
+	n->control.fd = -1;
 	n->dir = dir_of(o, &n->own_dir);
 	for (unsigned int i = 0; i <= DVV_NODES_MAX; i++) {
 		n->conns[i].fd = -1;
@@ -196,7 +196,7 @@ net_attach(struct net *n, const struct options *o)
 		(void)snprintf(n->facts->names[i], sizeof(n->facts->names[i]),
 		    "%s", o->nodes[i - 1].name);
 	n->dir = copy(o->dir);
-	n->control = -1;
+	n->control.fd = -1;
 	control_open(n);
 }
 
@@ -209,12 +209,11 @@ net_stop(struct net *n)
 		conn_close(&n->conns[i]);
 	}
 	process_stop(&n->partsim, SIGTERM);
-	if (n->control != -1)
-		(void)close(n->control);
+	netctl_close(&n->control);
 	if (n->own_dir && n->dir != NULL)
 		(void)nftw(n->dir, remove_one, 16, FTW_DEPTH | FTW_PHYS);
 	free(n->dir);
 	memset(n, 0, sizeof(*n));
-	n->control = -1;
+	n->control.fd = -1;
 	running = NULL;
 }

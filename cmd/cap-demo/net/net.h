@@ -5,13 +5,14 @@
 #include "cmd/cap-demo/base/options.h"
 #include "cmd/cap-demo/record/facts.h"
 #include "cmd/cap-demo/store/conn.h"
+#include "lib/netctl/client.h"
 #include "process.h"
 
 struct net {
 	struct facts *facts;		/* set by the caller, filled here */
 	char *dir;			/* of the net and the replicas */
 	bool own_dir;			/* made by us, to be removed */
-	int control;
+	struct netctl_client control;
 	struct process partsim, nodes[DVV_NODES_MAX + 1];
 	struct conn conns[DVV_NODES_MAX + 1];
 	bool cut;			/* our partition is in force */
@@ -22,10 +23,9 @@ struct net {
 void	net_start(struct net *n, const struct options *o);
 void	net_attach(struct net *n, const struct options *o);	/* probe */
 void	net_stop(struct net *n);
-/* One verb; the answer's lines without the last, which must be ok, in out
- * (may be NULL).  Exits when the net refuses. */
-void	net_tell(struct net *n, struct buf *out, const char *format, ...)
-	    __attribute__((format(printf, 3, 4)));
+/* Send one verb, and exit if it is refused.  The reply lasts until the next. */
+struct netctl_reply net_tell(struct net *n, const char *format, ...)
+	    __attribute__((format(printf, 2, 3)));
 void	net_heal(struct net *n);
 void	net_kill_node(struct net *n, unsigned int id);
 void	net_start_node(struct net *n, const struct options *o, unsigned int id);

@@ -1,0 +1,44 @@
+/* status: what partsim's "status json" says, as far as we need it. */
+#ifndef CMD_CAP_DEMO_NET_STATUS_H
+#define CMD_CAP_DEMO_NET_STATUS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define STATUS_NAME_MAX	40U
+#define STATUS_VERB_MAX	256U
+
+struct node_status {
+	char name[STATUS_NAME_MAX];
+	bool is_host;
+	bool has_process;	/* A registered process is running. */
+	bool paused;
+};
+
+struct link_status {
+	char from[STATUS_NAME_MAX], to[STATUS_NAME_MAX];
+	bool blocked;
+	bool partly_cut;	/* A partition blocks only some connections. */
+	bool hindered;		/* A fault may keep the nodes from agreeing. */
+	bool bypassed;		/* Some connections avoid the net. */
+
+	/* The net counts these from its start. */
+	uint64_t carried, held, dropped, vanished;
+	uint64_t deferred;	/* It includes refused and reset connections. */
+};
+
+struct net_status {
+	uint64_t changes;	/* So many verbs have changed a fault. */
+	char changed_by[STATUS_VERB_MAX];	/* This was the last one. */
+	struct node_status *nodes;
+	size_t nodes_cnt, nodes_cap;
+	struct link_status *links;
+	size_t links_cnt, links_cap;
+};
+
+/* body has one JSON object a line; otherwise this exits. */
+struct net_status net_status_decode(const char *body);
+void	net_status_release(struct net_status *status);
+
+#endif /* CMD_CAP_DEMO_NET_STATUS_H */
