@@ -10,6 +10,7 @@
 
 #include <err.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "cmd/cap-demo/base/signals.h"
 #include "cmd/cap-demo/record/history.h"
@@ -122,9 +123,9 @@ experiment_end(struct run *r)
 		show_json_end(&r->seen, &res);
 	net_stop(&r->net);
 	recording_release(&r->seen);
-	buf_release(&res.judged[REGWIRE_STRONG].text);
-	buf_release(&res.judged[REGWIRE_EVENTUAL].text);
-	buf_release(&res.plain.text);
+	free(res.judged[REGWIRE_STRONG].proof);
+	free(res.judged[REGWIRE_EVENTUAL].proof);
+	free(res.plain.proof);
 	if (fflush(stdout) == EOF)
 		err(EX_IOERR, "stdout");
 	return res.status;

@@ -12,90 +12,199 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/cap-demo/base/member.h"
 #include "cmd/cap-demo/base/signals.h"
-#include "cmd/cap-demo/net/process.h"
 #include "cmd/cap-demo/record/history.h"
 #include "lib/child.h"
 #include "lib/exits.h"
 
-#define TEXT_MAX	65536
-#define CITED		"\n  line "	/* how lincheck names an operation */
+#define READ_LEN	4096U
+#define CITED_MAX	100U	/* Only so many last operations are listed. */
 
-/*
- * Lines 2 and on, up to the diagram: what happened, in words.  If the words cite
- * no operation, the list below the diagram is kept, too.
- */
-static void
-take_words(struct judged *j)
+/* --- reading the verdict ------------------------------------------------- */
+
+static double
+get_seconds(const struct json_value *op, const char *name, uint64_t origin_ns)
 {
-	char *text = (char *)j->text.data, *line, *end, *list;
-	size_t len = 0;
+	return ((double)member_to_number(op, name) - (double)origin_ns) / 1e9;
+}
 
-	(void)snprintf(j->verdict, sizeof(j->verdict), "%.*s",
-	    (int)strcspn(text, "\n"), text);
-	if ((line = strchr(text, '\n')) == NULL)
+static void
+print_call(FILE *out, const struct json_value *op)
+{
+	char key[32], value[32] = "nil";
+
+	member_copy_text(op, "key", key, sizeof(key));
+	if (member_equals(op, "f", "write")) {
+		member_copy_text(op, "argument", value, sizeof(value));
+		fprintf(out, "write %s %s", key, value);
 		return;
-	line++;
-	(void)snprintf(j->anomaly, sizeof(j->anomaly), "%.*s",
-	    (int)strcspn(line, "\n"), line);
-	if ((end = strstr(line, " operations show it")) == NULL)
-		return;
-	while (*end != '\n')
-		end--;
-	list = strstr(line, CITED);
-	j->unnamed = list != NULL && list > end;
-	if (j->unnamed) {
-		while (strncmp(list + len, CITED, strlen(CITED)) == 0)
-			len += 1 + strcspn(list + len + 1, "\n");
-		memmove(end, list, len);
 	}
-	end[len] = '\0';
+	if (member_is_set(op, "result"))
+		member_copy_text(op, "result", value, sizeof(value));
+	fprintf(out, "read %s -> %s", key, value);
+}
+
+static void
+cite_operation(FILE *out, const struct json_value *op, uint64_t origin_ns)
+{
+	struct json_cursor lines = member_iterate(op, "lines");
+	struct json_value line;
+
+	if (json_next(&lines, NULL, &line))
+		fprintf(out, "  line %.*s: ", (int)line.len, line.text);
+	print_call(out, op);
+	fprintf(out, " [%.6f, ", get_seconds(op, "start", origin_ns));
+	if (member_is_set(op, "end")) {
+		fprintf(out, "%.6f]", get_seconds(op, "end", origin_ns));
+		if (!member_is_true(op, "needed"))
+			fputs(" (may be left out)", out);
+	} else {
+		fputs("?] indeterminate", out);
+	}
+	if (member_is_true(op, "culprit"))
+		fputs(" <- no order from here on", out);
+	putc('\n', out);
+}
+
+static void
+cite_window(FILE *out, const struct json_value *result)
+{
+	struct json_cursor window = member_iterate(result, "window");
+	struct json_cursor counter = window;
+	struct json_value op;
+	uint64_t origin_ns;
+
+	for (size_t i = 0; json_next(&counter, NULL, &op); i++)
+		if (i >= CITED_MAX)
+			(void)json_next(&window, NULL, &op);
+	if (!json_next(&window, NULL, &op))
+		return;
+	origin_ns = member_to_number(&op, "start");
+	do {
+		cite_operation(out, &op, origin_ns);
+	} while (json_next(&window, NULL, &op));
+}
+
+static void
+print_words(FILE *out, const struct json_value *result)
+{
+	struct json_cursor words = member_iterate(result, "words");
+	struct json_value line;
+	struct buf scratch = { 0 };
+
+	while (json_next(&words, NULL, &line)) {
+		const char *text = json_to_text(&line, &scratch);
+
+		if (text == NULL)
+			err(EX_OSERR, NULL);
+		fprintf(out, "  %s\n", text);
+	}
+	buf_release(&scratch);
+}
+
+static void
+explain_violation(struct judged *judged, const struct json_value *result)
+{
+	char key[32], anomaly[96];
+	size_t len;
+	FILE *out = open_memstream(&judged->proof, &len);
+
+	if (out == NULL)
+		err(EX_OSERR, NULL);
+	member_copy_text(result, "key", key, sizeof(key));
+	member_copy_text(result, "anomaly", anomaly, sizeof(anomaly));
+	(void)snprintf(judged->anomaly, sizeof(judged->anomaly), "key %s: %s",
+	    key, anomaly);
+	fprintf(out, "%s\n", judged->anomaly);
+	print_words(out, result);
+	/* The words of all other anomalies cite their operations. */
+	judged->unnamed = strcmp(anomaly, "no known anomaly") == 0;
+	if (judged->unnamed)
+		cite_window(out, result);
+	if (fclose(out) == EOF)
+		err(EX_OSERR, NULL);
+}
+
+static void
+read_verdict(struct judged *judged, const struct buf *output)
+{
+	struct json_value result;
+	const char *text = (const char *)output->data, *why;
+
+	if (json_parse(text, output->len, &result, &why) == -1)
+		errx(EX_SOFTWARE, "lincheck's result cannot be read: %s", why);
+	member_copy_text(&result, "verdict", judged->verdict,
+	    sizeof(judged->verdict));
+	if (judged->status == EX_NO)
+		explain_violation(judged, &result);
+}
+
+/* --- running lincheck ---------------------------------------------------- */
+
+static void
+read_to_end(int fd, struct buf *output)
+{
+	ssize_t len;
+
+	do {
+		signals_check();
+		if (buf_reserve(output, READ_LEN) == -1)
+			err(EX_OSERR, NULL);
+		len = read(fd, output->data + output->len, READ_LEN);
+		if (len > 0)
+			output->len += (size_t)len;
+	} while (len > 0 || (len == -1 && errno == EINTR));
+}
+
+/* Returns its exit status. */
+static int
+run_lincheck(int history_fd, struct buf *output)
+{
+	char *path = child_find_sibling("lincheck"), option[] = "-J";
+	char *argv[] = { path, option, NULL };
+	struct child_fd streams[2] = { { history_fd, STDIN_FILENO } };
+	struct child_plan plan = { .argv = argv, .fds = streams, .fds_cnt = 2,
+	    .on_death = SIGTERM };
+	int ends[2], status;
+	pid_t pid;
+
+	if (path == NULL)
+		err(EX_SOFTWARE, "lincheck");
+	if (pipe2(ends, O_CLOEXEC) == -1)
+		err(EX_OSERR, "pipe");
+	streams[1] = (struct child_fd){ ends[1], STDOUT_FILENO };
+	pid = child_start(&plan);
+	if (pid <= 0)
+		err(EX_SOFTWARE, "%s", path);
+	free(path);
+	(void)close(ends[1]);
+	read_to_end(ends[0], output);
+	(void)close(ends[0]);
+	while (waitpid(pid, &status, 0) == -1 && errno == EINTR)
+		;
+	return child_shell_status(status);
 }
 
 /* Let lincheck judge that history, whatever becomes of the user's copy. */
 static void
 check_one(const struct recording *r, enum history which, struct judged *j)
 {
-	char *path = process_path("lincheck");
-	char *argv[] = { path, NULL };
-	struct child_fd streams[2] = { { .its = STDIN_FILENO },
-	    { .its = STDOUT_FILENO } };
-	struct child_plan plan = { .argv = argv, .fds = streams, .fds_cnt = 2,
-	    .on_death = SIGTERM };
-	int fds[2], in = memfd_create("history", MFD_CLOEXEC), status;
-	FILE *f = in == -1 ? NULL : fdopen(in, "w");
-	ssize_t got;
-	pid_t pid;
+	int fd = memfd_create("history", MFD_CLOEXEC);
+	FILE *f = fd == -1 ? NULL : fdopen(fd, "w");
+	struct buf output = { 0 };
 
-	if (f == NULL || pipe2(fds, O_CLOEXEC) == -1)
+	if (f == NULL)
 		err(EX_OSERR, "the history");
 	j->ops = history_print(r, f, which);
-	if (fflush(f) == EOF || ferror(f) || lseek(in, 0, SEEK_SET) == -1)
+	if (fflush(f) == EOF || ferror(f) || lseek(fd, 0, SEEK_SET) == -1)
 		err(EX_OSERR, "the history");
-	streams[0].ours = in;
-	streams[1].ours = fds[1];
-	if ((pid = child_start(&plan)) <= 0)
-		err(EX_SOFTWARE, "%s", path);
-	(void)close(fds[1]);
-	do {
-		signals_check();
-		if (buf_reserve(&j->text, 4096) == -1)
-			err(EX_OSERR, NULL);
-		got = read(fds[0], j->text.data + j->text.len, 4096);
-		if (got > 0 && j->text.len < TEXT_MAX)
-			j->text.len += (size_t)got;
-	} while (got > 0 || (got == -1 && errno == EINTR));
-	(void)close(fds[0]);
-	while (waitpid(pid, &status, 0) == -1 && errno == EINTR)
-		;
+	j->status = run_lincheck(fd, &output);
 	(void)fclose(f);	/* not earlier: it may move the offset */
-	if (buf_put_byte(&j->text, '\0') == -1)
-		err(EX_OSERR, NULL);
-	take_words(j);
-	j->status = child_shell_status(status);
-	if (j->status > 2)
+	if (j->status > EX_NOVERDICT)
 		errx(EX_SOFTWARE, "lincheck failed with status %d", j->status);
-	free(path);
+	read_verdict(j, &output);
+	buf_release(&output);
 }
 
 void

@@ -4,7 +4,7 @@
 
 #include "cmd/cap-demo/judge/judge.h"
 
-/* Fills res->judged and res->plain; their texts are the caller's. */
+/* Fills res->judged and res->plain; their proofs are the caller's. */
 void	lincheck_ask(const struct recording *r, struct results *res);
 
 #endif /* CMD_CAP_DEMO_LINCHECK_H */

@@ -176,7 +176,7 @@ stop_for() {	# time pid
 	assert_match "$output" 'no known anomaly'
 	mkdir bin
 	cp "$DSUTILS_BIN/cap-demo" bin
-	printf '#!/bin/sh\nexec lincheck unnamed\n' >bin/lincheck
+	printf '#!/bin/sh\nexec lincheck "$@" unnamed\n' >bin/lincheck
 	chmod +x bin/lincheck
 	# It cites the lines of a history only if it keeps that history.
 	run -1 bin/cap-demo -s 1 -W 400ms -c strong

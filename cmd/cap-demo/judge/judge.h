@@ -34,7 +34,7 @@ struct judged {				/* one history, by lincheck */
 	unsigned int ops;
 	char verdict[32], anomaly[160];
 	bool unnamed;			/* it is "no known anomaly" */
-	struct buf text;		/* all lincheck said */
+	char *proof;			/* lines on the anomaly, or NULL */
 };
 
 struct rmw {				/* sets and counters at a level */

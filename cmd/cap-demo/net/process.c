@@ -21,36 +21,17 @@
 
 #define READY_NS	(20 * NUM_NS_PER_S)
 
-char *
-process_path(const char *name)
-{
-	char self[4096], *path, *slash;
-	ssize_t len = readlink("/proc/self/exe", self, sizeof(self) - 1);
-
-	if (len > 0) {
-		self[len] = '\0';
-		if ((slash = strrchr(self, '/')) != NULL)
-			*slash = '\0';
-		if (asprintf(&path, "%s/%s", self, name) == -1)
-			err(EX_OSERR, NULL);
-		if (access(path, X_OK) == 0)
-			return path;
-		free(path);
-	}
-	if ((path = strdup(name)) == NULL)
-		err(EX_OSERR, NULL);
-	return path;
-}
-
 void
 process_start(struct process *c, const char *program, char *args[], size_t cnt)
 {
-	char number[16], *path = process_path(program);
+	char number[16], *path = child_find_sibling(program);
 	int ends[2];
 	struct child_fd fd;
 	struct child_plan plan = { .argv = args, .fds = &fd, .fds_cnt = 1,
 	    .on_death = SIGTERM };
 
+	if (path == NULL)
+		err(EX_UNAVAILABLE, "%s", program);
 	if (pipe2(ends, O_CLOEXEC) == -1)
 		err(EX_OSERR, "pipe");
 	fd.ours = fd.its = ends[1];
@@ -58,13 +39,12 @@ process_start(struct process *c, const char *program, char *args[], size_t cnt)
 	args[cnt] = (char *)(uintptr_t)"--ready-fd";
 	args[cnt + 1] = number;
 	args[cnt + 2] = NULL;
-	plan.path = child_find(path);
-	c->pid = plan.path == NULL ? 0 : child_start(&plan);
+	plan.path = path;
+	c->pid = child_start(&plan);
 	if (c->pid <= 0) {
 		c->pid = 0;
 		err(EX_UNAVAILABLE, "%s", path);
 	}
-	free((char *)(uintptr_t)plan.path);
 	(void)close(ends[1]);
 	c->ready = ends[0];
 	free(path);

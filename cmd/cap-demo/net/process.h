@@ -9,8 +9,6 @@ struct process {
 	int ready;			/* read end of its ready descriptor */
 };
 
-/* The path of the program beside this one, else just its name; the caller's. */
-char	*process_path(const char *name);
 /*
  * Start it with --ready-fd, out of reach of the terminal's ^C; it dies when we
  * do.  args holds cnt words and has room for three more.

@@ -58,15 +58,13 @@ show_sentences(const struct recording *r, const struct results *res)
 static void
 show_counterexample(FILE *f, const struct options *o, const struct judged *j)
 {
-	const char *line = (const char *)j->text.data;
 	size_t len;
 
-	if (line == NULL)
+	if (j->proof == NULL)
 		return;
-	for (line += strcspn(line, "\n"); *line == '\n'; line += len) {
+	for (const char *line = j->proof; *line != '\0'; line += len + 1) {
 		int cited = 0;
 
-		line++;
 		if (o->history == NULL)
 			(void)sscanf(line, "%*[ ]line %*[0-9]: %n", &cited);
 		line += cited;
