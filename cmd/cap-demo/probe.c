@@ -307,6 +307,7 @@ probe_main(struct options *o, char *operands[])
 	} else {
 		r.seen.cut_ns = r.seen.heal_ns = r.seen.end_ns = run_now(&r);
 	}
+	commands_end();
 	free(cut);
 	return experiment_end(&r);
 }

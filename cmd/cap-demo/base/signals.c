@@ -40,6 +40,19 @@ signals_catch(void)
 }
 
 void
+signals_unblock(void)
+{
+	sigset_t set;
+
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, SIGHUP);
+	(void)sigaddset(&set, SIGINT);
+	(void)sigaddset(&set, SIGTERM);
+	(void)sigaddset(&set, SIGTSTP);
+	(void)sigprocmask(SIG_UNBLOCK, &set, NULL);
+}
+
+void
 signals_check(void)
 {
 	if (signal_caught != 0)

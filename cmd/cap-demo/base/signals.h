@@ -7,6 +7,8 @@
 extern volatile sig_atomic_t signal_caught;	/* the last one; 0: none */
 
 void	signals_catch(void);
+/* After job_signals_open(), let them and ^Z interrupt any wait again. */
+void	signals_unblock(void);
 /* Exit if one was caught.  The exit handler of net_signals() dies of it. */
 void	signals_check(void);
 

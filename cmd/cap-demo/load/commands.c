@@ -6,6 +6,7 @@
  * its status is one of --fail-status; a get that fails returned nothing.
  */
 
+#include <sys/param.h>
 #include <sys/wait.h>
 
 #include <ctype.h>
@@ -19,24 +20,25 @@
 #include <unistd.h>
 
 #include "cmd/cap-demo/base/signals.h"
-#include "lib/child.h"
+#include "lib/array.h"
 #include "lib/crc.h"
 #include "lib/exits.h"
+#include "lib/job.h"
 #include "lib/num.h"
-#include "lib/syscalls.h"
 #include "load.h"
 
 #define RUNNING_MAX	64
 #define ARGS_MAX	64
 #define OUTPUT_MAX	65536
+#define DYING_NS	(5 * NUM_NS_PER_S)
 
 /* load_every() asks every node for every key at once. */
 _Static_assert(PROBE_NODES_MAX * LEVELS * PROBE_KEYS <= RUNNING_MAX, "nodes");
 
 struct command {			/* one that runs */
 	size_t rec;
-	pid_t pid;
-	int pidfd, out;
+	struct job *job;		/* NULL if it has none at present */
+	int out;
 	bool out_ended;			/* poll(2) would report it for ever */
 	struct buf text;
 	struct mono deadline;
@@ -51,6 +53,11 @@ static struct ack acks[LEVELS][PROBE_NODES_MAX + 1];
 static struct command commands[RUNNING_MAX];
 static size_t commands_cnt;
 static uint32_t processes;
+static int children_fd = -1;		/* see job_signals_open() */
+
+/* The operations of these jobs are over, but some processes may still live. */
+static struct job **killed;
+static size_t killed_cnt, killed_cap;
 
 /* --- templates ----------------------------------------------------------- */
 
@@ -130,6 +137,79 @@ fill(const struct run *r, const struct rec *c, const char *word,
 	return (char *)b.data;
 }
 
+/* --- ending commands ----------------------------------------------------- */
+
+static const struct job_signal no_grace = { .number = SIGKILL };
+
+/* The load must not wait until all processes of the job have died. */
+static void
+kill_job(struct job *job)
+{
+	job_stop(job, &no_grace);
+	if (array_room(&killed, killed_cnt, &killed_cap, sizeof(void *)) == -1)
+		err(EX_OSERR, NULL);
+	killed[killed_cnt++] = job;
+}
+
+/* Forget those that have ended.  Returns when to call this again. */
+static struct mono
+step_killed_jobs(void)
+{
+	struct mono next = MONO_NEVER;
+
+	for (size_t i = killed_cnt; i-- > 0;) {
+		if (job_step(killed[i]) == JOB_ENDED) {
+			job_close(killed[i]);
+			killed[i] = killed[--killed_cnt];
+		} else {
+			next.ns = MIN(next.ns, job_deadline(killed[i]).ns);
+		}
+	}
+	return next;
+}
+
+static void
+reap_commands(void)
+{
+	struct job_signal received;
+
+	while (job_signals_next(&received))
+		signal_caught = received.number;
+}
+
+/* A process of another user, as under sudo(8), may never obey. */
+static void
+await_and_close(struct job *job, struct mono deadline)
+{
+	struct pollfd children = { .fd = children_fd, .events = POLLIN };
+
+	while (job_step(job) != JOB_ENDED && !mono_passed(deadline)) {
+		(void)poll(&children, 1, mono_left_ms(job_deadline(job)));
+		reap_commands();
+	}
+	job_close(job);
+}
+
+void
+commands_end(void)
+{
+	struct mono deadline = mono_after(DYING_NS);
+
+	if (children_fd == -1)
+		return;
+	for (size_t i = 0; i < commands_cnt; i++)
+		if (commands[i].job != NULL)
+			job_stop(commands[i].job, &no_grace);
+	for (size_t i = 0; i < commands_cnt; i++)
+		if (commands[i].job != NULL)
+			await_and_close(commands[i].job, deadline);
+	for (size_t i = 0; i < killed_cnt; i++)
+		await_and_close(killed[i], deadline);
+	free(killed);
+	job_signals_close();
+	children_fd = -1;
+}
+
 /* --- one operation ------------------------------------------------------- */
 
 static const char *
@@ -164,9 +244,12 @@ begin(struct run *r, struct rec *c)
 	struct command *k = &commands[commands_cnt++];
 	struct child_fd fds[3];
 	char *args[ARGS_MAX];
-	struct child_plan plan = { .argv = args, .fds = fds,
-	    .fds_cnt = r->o->verbose ? 2 : 3, .on_death = SIGKILL };
-	int ends[2], null = open("/dev/null", O_RDWR | O_CLOEXEC);
+	struct job_plan plan = {
+		.command = { .argv = args, .fds = fds,
+		    .fds_cnt = r->o->verbose ? 2 : 3, .on_death = SIGKILL },
+		.scope = JOB_MARKED_TREE,
+	};
+	int status, ends[2], null = open("/dev/null", O_RDWR | O_CLOEXEC);
 
 	memset(k, 0, sizeof(*k));
 	c->process = processes++;
@@ -179,11 +262,10 @@ begin(struct run *r, struct rec *c)
 	fds[1] = (struct child_fd){ ends[1], STDOUT_FILENO };
 	fds[2] = (struct child_fd){ null, STDERR_FILENO };
 	c->start = run_now(r);
-	k->pid = child_start(&plan);
-	if (k->pid == 0)
-		err(child_status_of(errno), "%s", args[0]);
-	if (k->pid == -1 || (k->pidfd = sys_pidfd_open(k->pid)) == -1 ||
-	    fcntl(ends[0], F_SETFL, O_NONBLOCK) == -1)
+	status = job_start(&k->job, &plan);
+	if (status != EX_OK)
+		err(status, "%s", args[0]);
+	if (fcntl(ends[0], F_SETFL, O_NONBLOCK) == -1)
 		err(EX_OSERR, "%s", args[0]);
 	for (size_t i = 0; args[i] != NULL; i++)
 		free(args[i]);
@@ -306,17 +388,20 @@ static void
 finish(struct run *r, struct command *k, bool late)
 {
 	struct rec *c = &r->seen.recs[k->rec];
-	int status, rc;
+	int rc = -1;
 
-	if (late) {
-		child_signal(k->pid, SIGKILL);
-		c->reason = REGWIRE_TIMEOUT;
-	}
-	while (waitpid(k->pid, &status, 0) == -1 && errno == EINTR)
-		;
-	k->pid = 0;
 	load_done(r, c);
-	rc = WIFEXITED(status) && !late ? WEXITSTATUS(status) : -1;
+	if (late) {
+		kill_job(k->job);
+		c->reason = REGWIRE_TIMEOUT;
+	} else {
+		int status = job_wait_status(k->job);
+
+		if (WIFEXITED(status))
+			rc = WEXITSTATUS(status);
+		job_close(k->job);
+	}
+	k->job = NULL;
 	if (rc == EX_NOTFOUND || rc == EX_CANNOTRUN)
 		errx(rc, "%s: the command, or one in it, %s",
 		    template(r->o, c), rc == EX_NOTFOUND ? "was not found" :
@@ -339,7 +424,6 @@ finish(struct run *r, struct command *k, bool late)
 			r->seen.recs[c->value - 1].current = true;
 	}
 	(void)close(k->out);
-	(void)close(k->pidfd);
 	buf_release(&k->text);
 	r->open--;
 	*k = commands[--commands_cnt];
@@ -349,29 +433,33 @@ finish(struct run *r, struct command *k, bool late)
 static void
 turn(struct run *r, int64_t until)
 {
-	struct pollfd p[2 * RUNNING_MAX];
-	int64_t left = until - run_now(r);
+	struct pollfd watches[RUNNING_MAX + 1];
+	struct mono next = step_killed_jobs();
 	size_t cnt = commands_cnt;
-	struct mono next = mono_after(left < 0 ? 0 : left);
 
+	next.ns = MIN(next.ns, mono_after(MAX(0, until - run_now(r))).ns);
 	for (size_t i = 0; i < cnt; i++) {
-		p[2 * i] = (struct pollfd){ .fd = commands[i].pidfd,
-		    .events = POLLIN };
-		p[2 * i + 1] = (struct pollfd){ .events = POLLIN,
+		watches[i] = (struct pollfd){ .events = POLLIN,
 		    .fd = commands[i].out_ended ? -1 : commands[i].out };
-		if (commands[i].deadline.ns < next.ns)
-			next = commands[i].deadline;
+		next.ns = MIN(next.ns, commands[i].deadline.ns);
 	}
-	if (poll(p, 2 * cnt, mono_left_ms(next)) == -1 && errno != EINTR)
+	watches[cnt] = (struct pollfd){ .fd = children_fd, .events = POLLIN };
+	if (poll(watches, cnt + 1, mono_left_ms(next)) == -1 && errno != EINTR)
 		err(EX_OSERR, "poll");
+	reap_commands();
 	signals_check();
 	for (size_t i = cnt; i-- > 0;) {
-		if (p[2 * i + 1].revents != 0)
+		if (watches[i].revents != 0)
 			read_output(&commands[i]);
-		if (p[2 * i].revents != 0)
+		if (job_step(commands[i].job) == JOB_ENDED)
 			finish(r, &commands[i], false);
-		else if (mono_passed(commands[i].deadline))
+	}
+	/* A kill searches /proc, so answers get a turn between two kills. */
+	for (size_t i = 0; i < commands_cnt; i++) {
+		if (mono_passed(commands[i].deadline)) {
 			finish(r, &commands[i], true);
+			break;
+		}
 	}
 }
 
@@ -392,24 +480,18 @@ choose(struct run *r, struct rec *c)
 		c->key++;
 }
 
-/* Our death would kill only the commands, and not what they have started. */
-static void
-kill_all(void)
-{
-	for (size_t i = 0; i < commands_cnt; i++)
-		if (commands[i].pid > 0) {
-			child_signal(commands[i].pid, SIGKILL);
-			(void)waitpid(commands[i].pid, NULL, 0);
-		}
-}
-
 void
 commands_begin(struct run *r)
 {
 	static const struct driver driver = { RUNNING_MAX, choose, begin,
 	    turn };
 
-	if (atexit(kill_all) != 0)
-		errx(EX_OSERR, "atexit");
 	load_begin(r, &driver);
+	children_fd = job_signals_open(NULL);
+	if (children_fd == -1)
+		err(EX_OSERR, "signalfd");
+	signals_unblock();
+	/* Our death would kill only the commands, not what they started. */
+	if (atexit(commands_end) != 0)
+		errx(EX_OSERR, "atexit");
 }

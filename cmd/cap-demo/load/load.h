@@ -72,6 +72,8 @@ void	clients_end(void);
 /* --- commands.c: operations at a store that is not ours -------------- */
 
 void	commands_begin(struct run *r);	/* time begins */
+/* End all commands.  Until then, we must start no other child. */
+void	commands_end(void);
 
 /* --- timeline.c ------------------------------------------------------ */
 
