@@ -42,8 +42,8 @@ static const struct opt options[] = {
 	{ 'l', "long", NULL, "print all tables at a terminal, not only the "
 	    "summary" },
 	{ REPORT, "report", "file", "write a page with plots" },
-	{ HISTORY, "history", "file", "keep the histories that lincheck "
-	    "judged" },
+	{ HISTORY, "history", "file", "keep the histories; - prints the "
+	    "strong one" },
 	{ 'J', "json", NULL, "print one JSON object a line" },
 
 	OPT_HEADING("Your own store"),
@@ -283,7 +283,10 @@ long_option(struct options *o, int id)
 	case EVENTUAL_PUT: o->eventual_put = optarg; break;
 	case FAIL_STATUS: each_word(o, take_fail_status); break;
 	case GET: o->get = optarg; break;
-	case HISTORY: o->history = optarg; break;
+	case HISTORY:
+		o->prints_history = strcmp(optarg, "-") == 0;
+		o->history = o->prints_history ? NULL : optarg;
+		break;
 	case KEEP_EMPTY: o->keep_empty = true; break;
 	case LINKS: o->links = true; break;
 	case MAX_SKEW:
@@ -297,7 +300,7 @@ long_option(struct options *o, int id)
 	case READY_FD:
 		o->ready_fd = opt_descriptor();
 		break;
-	case REPORT: o->report = optarg; break;
+	case REPORT: o->report = opt_output_path(); break;
 	case SIBLINGS: o->siblings = true; break;
 	case SKEW: set_skew(o, optarg); break;
 	case TIMEOUT:

@@ -88,6 +88,8 @@ keep_histories(const struct run *r)
 {
 	int worst = EX_OK, status;
 
+	if (r->o->prints_history)
+		return history_to_stdout(&r->seen);
 	for (int i = 0; r->o->history != NULL && i <= OF_ALL; i++)
 		if ((status = history_keep(&r->seen, (enum history)i)) != EX_OK)
 			worst = status;

@@ -124,6 +124,8 @@ pacelc_main(struct options *o, char *operands[])
 	/* A level that has no line has not been measured. */
 	for (int row = 0; row < ROWS; row++)
 		failed += isnan(s.fits[row].b) && row != READ_TWICE;
+	if (o->prints_history)
+		status = history_to_stdout(&r.seen);
 	if (o->json)
 		pacelc_json(o, &s);
 	else if (!o->quiet)

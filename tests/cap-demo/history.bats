@@ -181,3 +181,17 @@ load ../support/cap-demo
 	[ "$output" -gt 0 ]
 	assert_eq "$(json type=writes keys=mixed lost_unread <out | sort -u)" 0
 }
+
+@test "cap-demo --history -: prints the strong history, and the rest on stderr" {
+	local run=(cap-demo -s 1 -W 400ms --timeout 9s --history -)
+	"${run[@]}" -J >history 2>result || [ $? -eq 2 ]
+	run -0 lincheck history
+	assert_eq "$(grep -c 'ok$' history)" \
+	    "$(json type=verdict level=strong operations <result)"
+	run cap-demo pacelc -W 200ms --delays 0,1ms --timeout 9s --history -
+	assert_match "$stderr" 'no partition'
+	lincheck <<<"$output"
+	run -74 sh -c '"$@" >/dev/full' sh "${run[@]}"
+	assert_match "$stderr" 'stdout: not all.*cut links'
+	assert_eq "$(find . -name '-*')" ''
+}

@@ -26,6 +26,7 @@ struct options {
 	bool json, quiet, verbose;
 	bool details;			/* A terminal gets all tables too. */
 	const char *history, *report;
+	bool prints_history;		/* "--history -"; history is NULL */
 	int64_t delay_ns;		/* on all links, one way */
 	int64_t timeout_ns;		/* of one operation */
 	bool has_timeout;

@@ -4,8 +4,10 @@
 
 #include <err.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "lib/exits.h"
 #include "lib/fsdur.h"
@@ -158,4 +160,23 @@ history_keep(const struct recording *r, enum history which)
 	}
 	free(path);
 	return status;
+}
+
+int
+history_to_stdout(const struct recording *r)
+{
+	/* It stays open, so that a reader prints its verdict after ours. */
+	static FILE *out;
+	int fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
+
+	if (fd == -1 || dup2(STDERR_FILENO, STDOUT_FILENO) == -1)
+		err(EX_OSERR, "stdout");
+	out = fdopen(fd, "w");
+	if (out != NULL) {
+		(void)history_print(r, out, OF_STRONG);
+		if (fflush(out) == 0 && !ferror(out))
+			return EX_OK;
+	}
+	warn("stdout: not all of the history could be written");
+	return EX_IOERR;
 }

@@ -24,6 +24,12 @@ char	*history_path(const struct options *o, enum history which);
 int	history_keep(const struct recording *r, enum history which);
 int	history_close(FILE *f, const char *path);
 
+/*
+ * For "--history -": print the strong history, and send all later output to
+ * standard error.  Returns as history_keep().
+ */
+int	history_to_stdout(const struct recording *r);
+
 /* Print one for lincheck; returns how many operations certainly took effect. */
 unsigned int	history_print(const struct recording *r, FILE *f,
     enum history which);
