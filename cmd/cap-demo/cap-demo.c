@@ -115,7 +115,7 @@ static const struct verb verbs[] = {
 	    "[--max-skew time] [--skew node=time] [--amnesia] "
 	    "[--no-write-back] [--weak-writer]", 0, 0, run_main,
 	    "Partition replicas under load, and count what it cost." },
-	{ "pacelc", "pacelc [-Jqv] [-C dir] [-n replicas] [-r rate] [-s seed] "
+	{ "pacelc", "pacelc [-Jlqv] [-C dir] [-n replicas] [-r rate] [-s seed] "
 	    "[-W duration] [--delays list] [--history file] [--report file] "
 	    "[--timeout time]", 0, 0, pacelc_main,
 	    "Measure latency and staleness without a partition." },

@@ -8,13 +8,13 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cmd/cap-demo/load/load.h"
 #include "cmd/cap-demo/record/history.h"
 #include "cmd/cap-demo/show/show.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/progress.h"
 #include "cap-demo.h"
 
 #define RATE		100.0
@@ -49,9 +49,9 @@ sweep_all(struct run *r, struct sweep *s)
 
 	clients_begin(r);
 	for (size_t d = 0; d < o->delays_cnt; d++) {
-		if (isatty(STDERR_FILENO) && !o->quiet)
-			warnx("delay %s", num_format_duration(o->delays_ns[d],
-			    buf, sizeof(buf)));
+		(void)num_format_duration(o->delays_ns[d], buf, sizeof(buf));
+		progress_show("cap-demo: measuring with delay %s, %zu of %zu",
+		    buf, d + 1, o->delays_cnt);
 		net_set_fault(&r->net, "delay all all %jdus",
 		    (intmax_t)(o->delays_ns[d] / NUM_NS_PER_US));
 		s->first[d] = r->seen.recs_cnt;
@@ -61,6 +61,7 @@ sweep_all(struct run *r, struct sweep *s)
 		load_drain(r, o->timeout_ns + NUM_NS_PER_S);
 		s->first[d + 1] = r->seen.recs_cnt;
 	}
+	progress_erase();
 }
 
 static void __attribute__((format(printf, 2, 3)))

@@ -295,6 +295,22 @@ load ../support/terminal
 	assert_match "$(last_paragraph)" '[Ss]trong .*wait.*[Ee]ventual .*wait'
 }
 
+@test "cap-demo pacelc: a terminal gets a chart that fits 80 by 24" {
+	command -v script >/dev/null || skip 'no script(1)'
+	local pacelc='cap-demo pacelc -s 1 -W 200ms -r 400 --timeout 30s'
+	run script -qec "$pacelc --delays 200ms,0,1ms,2ms,3ms,4ms,5ms" log
+	perl -pe 's/\r$//; s/.*\r//; s/\e\[K//g' <<<"$output" >screen
+	cat screen
+	[ "$(wc -l <screen)" -le 23 ]
+	[ "$(wc -L <screen)" -le 80 ]
+	assert_eq "$(grep -o '[0-9]*ms |' screen | tr -d 'ms|' | xargs)" \
+	    '0 1 2 3 4 200 0 1 2 3 4 200'
+	grep -E '\|[#=]{38} ' screen
+	grep -E '^strong .* 0\.0%$' screen
+	run script -qec "$pacelc -l --delays 0,1ms" log
+	assert_match "$output" 'fastest tenth'
+}
+
 @test "cap-demo run: a terminal gets a summary that fits 80 by 24" {
 	command -v script >/dev/null || skip 'no script(1)'
 	local refused

@@ -358,11 +358,19 @@ pacelc_text(const struct options *o, const struct sweep *s)
 {
 	bool terminal = isatty(STDOUT_FILENO);
 
-	if (!terminal)
+	if (!terminal) {
 		pacelc_answer(stdout, o, s, "", "\n");
-	printf("\ncap-demo: %u replicas, no partition, %g operations/s, "
+		putchar('\n');
+	}
+	printf("cap-demo: %u replicas, no partition, %g operations/s, "
 	    "seed %ju\n\n", o->replicas, o->rate, (uintmax_t)o->seed);
-	pacelc_tables(stdout, o, s);
+	if (terminal && !o->details) {
+		bars_print(o, s);
+		puts("Run with -l for all figures, and for how long reads stay "
+		    "stale.");
+	} else {
+		pacelc_tables(stdout, o, s);
+	}
 	if (terminal) {
 		putchar('\n');
 		pacelc_answer(stdout, o, s, "", "\n");

@@ -31,6 +31,11 @@ void	report_write(const struct recording *r, struct results *res);
 FILE	*report_begin(const struct options *o, const char *title, int *status);
 void	report_end(const struct options *o, FILE *f, int *status);
 
+/* --- bars.c ---------------------------------------------------------- */
+
+/* Print latency and stale reads against delay, in at most 14 lines. */
+void	bars_print(const struct options *options, const struct sweep *sweep);
+
 /* --- costs.c --------------------------------------------------------- */
 
 /* Print a table of what each level refused, served stale and lost. */
