@@ -105,7 +105,7 @@ struct verb {
 	const char *name, *synopsis;
 	int args_min, args_max;
 	int (*run)(struct options *o, char *operands[]);
-	const char *about;
+	const char *about, *page;
 };
 
 static const struct verb verbs[] = {
@@ -114,24 +114,27 @@ static const struct verb verbs[] = {
 	    "[--report file] [--siblings] [--delay time] [--timeout time] "
 	    "[--max-skew time] [--skew node=time] [--amnesia] "
 	    "[--no-write-back] [--weak-writer]", 0, 0, run_main,
-	    "Partition replicas under load, and count what it cost." },
+	    "Partition replicas under load, and count what it cost.",
+	    "cap-demo(1)" },
 	{ "pacelc", "pacelc [-Jlqv] [-C dir] [-n replicas] [-r rate] [-s seed] "
 	    "[-W duration] [--delays list] [--history file] [--report file] "
 	    "[--timeout time]", 0, 0, pacelc_main,
-	    "Measure latency and staleness without a partition." },
+	    "Measure latency and staleness without a partition.",
+	    "cap-demo(1)" },
 	{ "probe", "probe [-Jlqv] [-C net] [-p shape] [-r rate] [-s seed] "
 	    "[-W duration] [--history file] [--report file] [--timeout time] "
 	    "[--fail-status list] [--keep-empty] --node name=addr ... "
 	    "[--get command --put command] [--eventual-get command] "
 	    "[--eventual-put command]", 0, 0, probe_main,
-	    "Partition a store of your own." },
+	    "Partition a store of your own.", "cap-demo-probe(1)" },
 	{ "node", "node [-qv] -C dir -i id [-n replicas] [--links] "
 	    "[--siblings] [--max-skew time] [--skew time] [--no-write-back] "
-	    "[--ready-fd fd]", 0, 0, node_main, "Run one replica." },
+	    "[--ready-fd fd]", 0, 0, node_main, "Run one replica.",
+	    "cap-demo-node(1)" },
 	{ "get", "get [-qv] -C dir [-c level] [-i id] [-W wait] key", 1, 1,
-	    get_main, "Read a key." },
+	    get_main, "Read a key.", "cap-demo-node(1)" },
 	{ "put", "put [-qv] -C dir [-c level] [-i id] [-W wait] key [value]",
-	    1, 2, put_main, "Write a key." },
+	    1, 2, put_main, "Write a key.", "cap-demo-node(1)" },
 };
 
 #define VERBS_CNT	(sizeof(verbs) / sizeof(*verbs))
@@ -377,7 +380,7 @@ main(int argc, char *argv[])
 	one[0] = v->synopsis;
 	set.about = v->about;
 	set.verb = v->name;
-	set.page = v->run == probe_main ? "cap-demo-probe(1)" : top.page;
+	set.page = v->page;
 	while ((id = opt_next(&set, argc, argv)) != -1)
 		one_option(&o, id);
 	argc -= optind;
