@@ -185,3 +185,64 @@ fail_and_requeue() {
 	qctl repair $url/q
 	assert_eq "$(count_notes requeued)" 0
 }
+
+# Print whether a group's oldest message, and its oldest ready one, came before
+# the time $between.
+came_before() {
+	local began=$EPOCHREALTIME
+	qdepth -J -g "$1" $url/q | jq -c "[.groups[0] |
+	    .oldest_seconds, .oldest_ready_seconds |
+	    if . == null then null
+	    elif now - . < $between then true
+	    elif $began - . > $between then false
+	    else \"unclear\" end]"
+}
+
+ages_are() { [ "$(came_before "$1")" = "$2" ]; }
+
+@test "nats: each group has its own ages" {
+	newer_server
+	start_server
+	qctl create $url/q partitions=2 groups=slow,busy,fast
+	qpush -k ann $url/q old
+	wait_until 20 is_older 0.7s
+	between=$EPOCHREALTIME
+	qpop -g fast $url/q
+	qpop -g busy -l 1h $url/q
+	run -1 qpop -W 0.7 -g fast $url/q
+	wait_until 20 ages_are busy '[true,null]'
+	qpush $url/q new
+	wait_until 20 ages_are slow '[true,true]'
+	wait_until 20 ages_are busy '[true,false]'
+	wait_until 20 ages_are fast '[false,false]'
+}
+
+# --- faults -------------------------------------------------------------------
+
+# With 14 partitions, the stuck key holds up no other key.
+# bats test_tags=slow
+@test "nats: an aged queue loses nothing through restarts under load" {
+	local n=1 signal
+	start_server
+	qctl create $url/q partitions=14 ack-wait=6s tries=0
+	"$REPO/tests/support/aged.py" $url/q 300 >aged
+	mkfifo tickets
+	exec 8<>tickets
+	DSQUEUE_TIMEOUT=5m spawn qpop -f --strict-hold -P 4 --worker $url/q \
+	    sh -c 'while read -r job; do
+	        read -r _ <tickets; echo "$job" >>ran; echo 0 >&3; done'
+	for signal in TERM KILL; do
+		printf '\n%.0s' {1..80} >&8
+		wait_until 90 lines_in $((60 * n++)) ran
+		kill -$signal "${server_pids[1]}"
+		wait_until 20 dead "${server_pids[1]}"
+		restart 1
+		wait_until 60 answers 1
+	done
+	printf '\n%.0s' {1..2000} >&8
+	wait_until 120 depth_is $url/q "$(grep -cE '^(retry|stuck)' aged)"
+	sort -u ran | cmp - <(grep ^ready aged | sort)
+	delivered <(sed -n 's/^ready deep//p' aged) \
+	    <(sed -n 's/^ready deep//p' ran)
+	qctl dead peek -a $url/q | sort | cmp - <(grep ^dead aged | sort)
+}

@@ -369,9 +369,20 @@ goes_on() {
 	wait_until 60 depth_of $urls/q
 }
 
+# Give the queue a history, of which dead letters and notes remain.
+age_queue() {
+	"$REPO/tests/support/aged.py" --without stuck --without retry \
+	    --backlog 0 $urls/q 300 >aged
+}
+
+has_all_dead_letters() {
+	qctl dead peek -a $urls/q | sort | cmp - <(grep ^dead aged | sort)
+}
+
 # Push and pop while the function $1 does its worst; both must get on with it.
 under_load() {
 	qctl create $urls/q ack-wait=2s replicas=3
+	age_queue
 	seq 800 | awk '{ print "k" $1 % 50, $1 }' >lines
 	: >log
 	spawn qpush -F 1 $urls/q <lines
@@ -410,6 +421,7 @@ under_load() {
 		[ "$(qctl info $urls/q | sed -n 's/^live-bytes.//p')" = 0 ]
 	}
 	wait_until 60 nothing_left
+	has_all_dead_letters
 }
 
 # bats test_tags=slow
@@ -656,6 +668,7 @@ at_random() {
 	export DSQUEUE_TIMEOUT=60s
 	qctl create nothing
 	qctl create $urls/q ack-wait=5s
+	age_queue
 	touch told refused unsure statuses
 	spawn produce 1 "$count"
 	local producer=$spawned
@@ -683,6 +696,7 @@ at_random() {
 	cat out.? | sed 's/^ //' | sort -u >came
 	sort told | comm -23 - came >lost
 	sort refused | comm -12 - came >stored
+	has_all_dead_letters
 	head lost stored
 	[ ! -s lost ]
 	[ ! -s stored ]
