@@ -122,6 +122,16 @@ ends_all_processes() {
 	ends_all_processes lincheck run register -P 1 -T 2s --time 1s --settle 1s
 }
 
+@test "jobs: cap-demo probe --timeout ends all processes of a command" {
+	probe() {
+		cap-demo probe -C net --timeout 2s --node n1=a --node n2=b \
+		    --get "$* {key}" --put "$* {key} {value}"
+	}
+	spawn_ready partsim -C net up -n 2
+	ends_all_processes probe
+	assert_eq "$status" 2
+}
+
 # stays_in_charge PROGRAM: its command is in the background and gets no keys, but
 # ^Z and fg work, and repeated ^C ends both.
 stays_in_charge() {
