@@ -126,8 +126,9 @@ count_notes() {
 	start_server
 	qctl create $url/q partitions=1
 	{ yes 75 | head -n 10; yes 0 | head -n 200; } | qpush $url/q
+	# Each job takes so long that another retry is due by its end.
 	run qpop -qf -n 120 -B 0 --worker $url/q sh -c 'while read -r status
-	    do echo $status; sleep 0.03; echo $status >&3; done'
+	    do echo $status; sleep "$0"; echo $status >&3; done' 0.03
 	[ "$(grep -cx 0 <<<"$output")" -ge 15 ]
 	[ "$(grep -cx 75 <<<"$output")" -ge 30 ]
 }
