@@ -17,6 +17,8 @@
 
 #include "fault.h"
 
+static _Thread_local bool omits_syncs;
+
 int
 fsdur_fault_point(const char *op)
 {
@@ -103,12 +105,20 @@ fsdur_stat(int fd, struct stat *st)
 	return 0;
 }
 
+void
+fsdur_omit_syncs(bool omit)
+{
+	omits_syncs = omit;
+}
+
 int
 fsdur_sync(int fd)
 {
 	enum inject what;
 	int rc;
 
+	if (omits_syncs)
+		return 0;
 	do {
 		what = fault_before("sync");
 		rc = what == INJECT_ERROR ? -1 : synced(fdatasync(fd));
@@ -122,6 +132,8 @@ fsdur_sync_dir(int dirfd)
 	enum inject what;
 	int rc;
 
+	if (omits_syncs)
+		return 0;
 	do {
 		what = fault_before("sync");
 		rc = what == INJECT_ERROR ? -1 : synced(fsync(dirfd));

@@ -15,6 +15,7 @@
 #define LIB_FSDUR_H
 
 #include <fcntl.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <sys/types.h>
@@ -65,5 +66,11 @@ FILE	*fsdur_output(const char *path);
  * call had failed; kills the process for kill, killafter and torn.
  */
 int	fsdur_fault_point(const char *op);
+
+/*
+ * While this is on, the syncs of the calling thread do nothing.  It is for new
+ * files that nobody relies on yet, and that the caller syncs once afterwards.
+ */
+void	fsdur_omit_syncs(bool omit);
 
 #endif /* LIB_FSDUR_H */

@@ -46,7 +46,7 @@ nameless_meet(const struct opt_set *set)
 int
 nameless_create(struct options *o, struct failure *f)
 {
-	if (tempqueue_create(created.path) == -1) {
+	if (tempqueue_create(created.path, !o->nosync) == -1) {
 		created.path[0] = '\0';
 		return fail(f, exit_status_made(errno), "cannot create a queue "
 		    "in %s: %s; set TMPDIR to another directory",

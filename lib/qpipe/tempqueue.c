@@ -44,11 +44,12 @@ choose_bound(const char *path)
 }
 
 int
-tempqueue_create(char path[PATH_MAX])
+tempqueue_create(char path[PATH_MAX], bool will_sync)
 {
 	char bound[40];
 	struct queue_create how = { .mode = 0600, .gid = (gid_t)-1,
-	    .attributes = (const char *const[]){ bound, NULL } };
+	    .attributes = (const char *const[]){ bound, NULL },
+	    .temporary = will_sync };
 	int saved;
 
 	if (realpath(tempqueue_parent(), path) == NULL)
@@ -64,7 +65,8 @@ tempqueue_create(char path[PATH_MAX])
 	if (queue_create(path, &how) == 0)
 		return 0;
 	saved = errno;
-	(void)rmdir(path);
+	if (queue_remove(path) == -1)
+		(void)rmdir(path);
 	errno = saved;
 	return -1;
 }

@@ -22,8 +22,11 @@ struct resume_words {
 /* Return the directory for temporary data: TMPDIR, or /var/tmp. */
 const char	*tempqueue_parent(void);
 
-/* Create a queue, and store its absolute path. */
-int	tempqueue_create(char path[PATH_MAX]);
+/*
+ * Create a queue, and store its absolute path.  If the caller will sync its
+ * pushes, the first of them makes the queue durable.
+ */
+int	tempqueue_create(char path[PATH_MAX], bool will_sync);
 
 /*
  * Remove the queue if every message is done.  Otherwise tell the user what it

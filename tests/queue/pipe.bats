@@ -328,3 +328,14 @@ follow_advice() { eval "$(sed -n "s/^[a-z]*: to $1: //p" <<<"$stderr")"; }
 	run -0 pipeline 'qpush q <<<a | unshare -rn qpop -a q'
 	assert_eq "$output" a
 }
+
+@test "pipe: each file of the queue is synced once, after its last change" {
+	traced -y -o trace -e fsync,fdatasync,pwrite64,renameat,renameat2 \
+	    qpush <<<message | qpop
+	assert_eq "$(grep -c 'sync(' trace)" 7
+	for name in /queue /log '/log/0+' /journal '/journal/0+' ''; do
+		assert_match "$(grep -E "/qpipe\.\w+$name>" trace | tail -n 1)" \
+		    '^f(data)?sync' "the last call for $name"
+	done
+	grep 'fsync(.*/tmp>' trace
+}

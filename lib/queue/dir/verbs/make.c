@@ -218,8 +218,9 @@ find_top(struct files *files, const char *path, const struct name *n,
 
 /* "name=value", one after the other, while nobody else knows the queue. */
 static int
-set_all(const char *path, const char *const *a)
+set_all(const char *path, const struct queue_create *how)
 {
+	const char *const *a = how->attributes;
 	struct attr_setting setting;
 	struct queue *q;
 	int r = 0, saved;
@@ -231,8 +232,10 @@ set_all(const char *path, const char *const *a)
 	for (; r == 0 && *a != NULL; a++) {
 		r = attr_parse_assignment(ATTR_ON_DISK, *a, &setting);
 		if (r == 0)
-			r = dir_set(q, setting);
+			r = dir_journal_setting(q, setting);
 	}
+	if (r == 0 && how->attributes[0] != NULL)
+		r = engine_publish(q->engine, !how->temporary);
 	saved = errno;
 	dir_close(q);
 	errno = saved;
@@ -251,7 +254,7 @@ fill(struct files *files, const char *path, const struct queue_create *how)
 	snprintf(files->id_hex, sizeof(files->id_hex),
 	    "%016" PRIx64 "%016" PRIx64, random64(), random64());
 	if (text_write(files, MAKING, how->force_fs) == 0 &&
-	    make_dirs(files) == 0 && set_all(path, how->attributes) == 0 &&
+	    make_dirs(files) == 0 && set_all(path, how) == 0 &&
 	    fsdur_sync_dir(files->dirfd) == 0 &&
 	    fsdur_rename(files->dirfd, MAKING, "queue") == 0)
 		return ours_sync_name(files->dirfd);
@@ -289,6 +292,44 @@ create_at(struct files *files, const char *path, const struct queue_create *how)
 	return r;
 }
 
+static int
+sync_entry(int dirfd, const char *name)
+{
+	int fd = openat(dirfd, name, O_RDONLY | FSDUR_INSIDE), r;
+
+	if (fd == -1)
+		return errno == ENOENT ? 0 : -1;
+	r = fsdur_sync_dir(fd);
+	close_fd(fd);
+	return r;
+}
+
+/*
+ * Sync each file once, instead of after each step.  The first push syncs the
+ * rest: the log's segment, the queue's directory, and its name.
+ */
+static int
+create_temporary(struct files *files, const char *path,
+    const struct queue_create *how)
+{
+	static const char *const entries[] = { "queue", "log",
+	    "journal/0000000000000000", "journal", NULL };
+	int dirfd, r;
+
+	fsdur_omit_syncs(true);
+	r = create_at(files, path, how);
+	fsdur_omit_syncs(false);
+	if (r == -1)
+		return -1;
+	dirfd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	if (dirfd == -1)
+		return -1;
+	for (size_t i = 0; r == 0 && entries[i] != NULL; i++)
+		r = sync_entry(dirfd, entries[i]);
+	close_fd(dirfd);
+	return r;
+}
+
 int
 dir_create(const char *path, const struct queue_create *how)
 {
@@ -310,7 +351,10 @@ dir_create(const char *path, const struct queue_create *how)
 	files.first_groups = strdup(how->groups == NULL ? "main" : how->groups);
 	if (files.first_groups == NULL)
 		return -1;
-	r = create_at(&files, path, how);
+	if (how->temporary)
+		r = create_temporary(&files, path, how);
+	else
+		r = create_at(&files, path, how);
 	free(files.first_groups);
 	return r;
 }

@@ -26,9 +26,15 @@ store_setting(struct txn *tx, void *arg)
 }
 
 int
+dir_journal_setting(struct queue *q, struct attr_setting setting)
+{
+	return txn_run(q->engine, store_setting, &setting);
+}
+
+int
 dir_set(struct queue *q, struct attr_setting setting)
 {
-	if (txn_run(q->engine, store_setting, &setting) == -1)
+	if (dir_journal_setting(q, setting) == -1)
 		return -1;
 	return engine_publish(q->engine, true);
 }

@@ -100,6 +100,8 @@ OP(create); OP(remove);					/* make.c */
 OP(open); OP(close);					/* open.c */
 OP(get); OP(limits);					/* set.c */
 int	dir_set(struct queue *q, struct attr_setting setting);
+/* The first step of dir_set(), which engine_publish() makes durable. */
+int	dir_journal_setting(struct queue *q, struct attr_setting setting);
 OP(push); OP(push_abandon); OP(push_commit);		/* push.c */
 OP(push_finish); OP(room); OP(waiting);
 OP(take); OP(settle_and_take); OP(paced);		/* take.c */
