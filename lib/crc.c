@@ -4,23 +4,33 @@
 
 #include <isa-l/crc.h>
 #include <limits.h>
+/* For a length that is known here, the hash shrinks to a few instructions. */
+#define XXH_INLINE_ALL
 #include <xxhash.h>
+
+/* ISA-L takes an int length and a non-const pointer. */
+#define PIECE_MAX	(INT_MAX / 2)
+union bytes { const void *c; unsigned char *p; };
 
 uint32_t
 crc32c(const void *data, size_t len)
 {
+	union bytes u = { .c = data };
+
+	/* For a short record, the loop would add a third to the cost. */
+	if (len <= PIECE_MAX)
+		return ~crc32_iscsi(u.p, (int)len, 0xffffffffU);
 	return crc32c_extend(0, data, len);
 }
 
-uint32_t
+__attribute__((noinline)) uint32_t
 crc32c_extend(uint32_t before, const void *data, size_t len)
 {
-	/* The library takes a non-const pointer and an int length. */
-	union { const void *c; unsigned char *p; } u = { .c = data };
+	union bytes u = { .c = data };
 	unsigned int crc = before ^ 0xffffffffU;
 
 	while (len > 0) {
-		int n = len > INT_MAX / 2 ? INT_MAX / 2 : (int)len;
+		int n = len > PIECE_MAX ? PIECE_MAX : (int)len;
 
 		crc = crc32_iscsi(u.p, n, crc);
 		u.p += n;
@@ -29,7 +39,7 @@ crc32c_extend(uint32_t before, const void *data, size_t len)
 	return crc ^ 0xffffffffU;
 }
 
-uint32_t
+__attribute__((flatten)) uint32_t
 crc_place(uint64_t seed, uint64_t pos, uint64_t seq)
 {
 	uint64_t place[2] = { pos, seq };

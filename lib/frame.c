@@ -39,7 +39,8 @@ frame_option(struct frame *f, int letter, const char *arg)
 }
 
 int
-frame_put(const struct frame *f, struct buf *out, const void *data, size_t len)
+frame_put_any(const struct frame *f, struct buf *out, const void *data,
+    size_t len)
 {
 	uint32_t head;
 

@@ -41,8 +41,23 @@ int	frame_option(struct frame *f, int letter, const char *arg);
  * Append the record as the framing has it; FRAME_WHOLE adds nothing.
  * EMSGSIZE: longer than 32 bits can say, in FRAME_LENGTH.  ENOMEM.
  */
-int	frame_put(const struct frame *f, struct buf *out, const void *data,
+int	frame_put_any(const struct frame *f, struct buf *out, const void *data,
 	    size_t len);
+
+/* The same, without a call for a line that fits. */
+static inline int
+frame_put(const struct frame *f, struct buf *out, const void *data, size_t len)
+{
+	unsigned char *place;
+
+	if (f->kind != FRAME_DELIM || len == 0 || len >= out->cap - out->len)
+		return frame_put_any(f, out, data, len);
+	place = out->data + out->len;
+	out->len += len + 1;
+	place[len] = f->delim;
+	memcpy(place, data, len);
+	return 0;
+}
 
 /* --- reading --------------------------------------------------------- */
 

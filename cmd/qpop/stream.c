@@ -45,6 +45,7 @@ struct stream {
 	const struct options *o;
 	struct form form;
 	uint32_t chunk, chunk_max;	/* bytes to claim */
+	bool is_bare;			/* only the payloads are printed */
 	bool to_file;			/* the output is a regular file */
 	int watch;			/* readable once the reader is gone; -1 */
 	bool was_ignored;		/* SIGPIPE, when we were started */
@@ -219,11 +220,16 @@ put(struct stream *s, const struct queue_claim *c,
     const struct queue_message *m)
 {
 	size_t before = s->out.len;
+	int rc;
 
-	if (m->payload_len >= DIRECT_MIN && !s->o->json &&
-	    s->o->format == NULL && s->o->lease_ns == 0)
+	if (s->is_bare && m->payload_len >= DIRECT_MIN)
 		return direct(s, m);
-	if (form_put(&s->form, &s->out, c, m) == -1) {
+	if (s->is_bare)
+		rc = frame_put(&s->o->frame, &s->out, m->payload,
+		    m->payload_len);
+	else
+		rc = form_put(&s->form, &s->out, c, m);
+	if (rc == -1) {
 		s->out.len = before;
 		return -1;
 	}
@@ -401,6 +407,7 @@ stream_main(struct consumer *c)
 
 	if (form_init(&s.form, o, c->q, &why) == -1)
 		errx(EX_USAGE, "-o %s: %s", o->format, why);
+	s.is_bare = !o->json && o->format == NULL && o->lease_ns == 0;
 	take_signals(&s);
 	if (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode)) {
 		s.to_file = true;

@@ -237,12 +237,46 @@ add_milestone(struct input *in, uint64_t position)
 	return 0;
 }
 
+/*
+ * A short cut for lines that need no more than a copy.  It stops at a full batch
+ * and before anything unusual, which source_next() and maker_add() then meet.
+ */
+static int
+add_plain_records(struct input *in, bool confirms_each)
+{
+	struct queue_batch *batch = &in->batches[in->filling];
+	struct source *s = &in->source;
+	struct maker *m = &in->maker;
+
+	while (batch->len < BATCH_BYTES) {
+		const unsigned char *line = s->data + s->from;
+		const unsigned char *end = memchr(line, s->frames.how.delim,
+		    s->to - s->from);
+		size_t len;
+
+		if (end == NULL)
+			break;
+		len = (size_t)(end - line);
+		if (len > m->max_message ||
+		    queue_batch_add_plain(batch, line, len, m->now_ns) == -1)
+			break;
+		s->from += len + 1;
+		m->line++;
+		m->records++;
+		if (confirms_each &&
+		    add_milestone(in, locate_next_record(s)) == -1)
+			return -1;
+	}
+	return 0;
+}
+
 /* Add all records that are there: 0, 1 stopped, -1. */
 static int
 add_records(struct input *in)
 {
 	struct source *s = &in->source;
 	bool confirms_each = confirm_is_wanted();
+	bool is_plain = maker_is_plain(&in->maker);
 	struct frame_record rec;
 	int rc;
 
@@ -253,6 +287,8 @@ add_records(struct input *in)
 			return -1;
 		if (confirms_each &&
 		    add_milestone(in, locate_next_record(s)) == -1)
+			return -1;
+		if (is_plain && add_plain_records(in, confirms_each) == -1)
 			return -1;
 		if (in->batches[in->filling].len < BATCH_BYTES)
 			continue;

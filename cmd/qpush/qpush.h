@@ -136,6 +136,9 @@ struct maker {
 void	maker_init(struct maker *m, const struct options *o,
 	    uint64_t max_message);
 
+/* Is each record delimited, and its message no more than that payload? */
+bool	maker_is_plain(const struct maker *m);
+
 /* The longest record that can become a message. */
 size_t	maker_record_max(const struct maker *m);
 

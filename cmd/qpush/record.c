@@ -31,6 +31,18 @@ maker_init(struct maker *m, const struct options *o, uint64_t max_message)
 	name_column(&m->table, COLUMN_OF_ID, &o->id_field);
 }
 
+bool
+maker_is_plain(const struct maker *m)
+{
+	const struct options *o = m->o;
+	bool has_keys = o->key != NULL || o->key_delim != NULL ||
+	    o->key_field.kind != FIELD_NONE;
+	bool has_delay = o->delay_ns > 0 || o->due_ns != 0;
+
+	return o->how.kind == FRAME_DELIM && !has_keys && !has_delay &&
+	    !may_have_ids(o);
+}
+
 size_t
 maker_record_max(const struct maker *m)
 {

@@ -33,8 +33,7 @@ msg_head(const unsigned char *p, size_t avail, struct msg_head *h)
 	h->seq = le_get64(p + MSG_SEQ);
 	h->payload_len = le_get32(p + MSG_PAYLOAD);
 	h->ext_len = le_get32(p + MSG_EXT);
-	h->ts_ns = (int64_t)(le_get64(p + MSG_TIME) %
-	    (UINT64_C(1) << 43)) * NUM_NS_PER_MS;
+	h->ts_ns = msg_read_time(p);
 	if (h->payload_len > QUEUE_MESSAGE_MAX || h->ext_len > EXT_MAX ||
 	    h->epoch == WAL_BATCH_MAGIC)
 		goto bad;
@@ -45,23 +44,11 @@ bad:
 	return -1;
 }
 
-static void
-fields(const unsigned char *p, const struct msg_head *h,
-    struct queue_message *m)
+void
+msg_read_extensions(const unsigned char *p, struct queue_message *m)
 {
-	const unsigned char *ext, *ext_end;
+	const unsigned char *ext = p + MSG_HEAD_SIZE, *ext_end = m->payload;
 
-	/* gcc makes a slow "rep stos" of a memset() of this size. */
-	m->key = m->id = NULL;
-	m->key_len = m->id_len = 0;
-	m->due_ns = m->ready_ns = 0;
-	m->id_passed_on = false;
-	m->seq = h->seq;
-	m->epoch = h->epoch;
-	m->ts_ns = m->stored_ns = h->ts_ns;
-	m->attempt = 1;
-	ext = p + MSG_HEAD_SIZE;
-	ext_end = ext + h->ext_len;
 	while (ext_end - ext >= 4) {
 		uint32_t word = le_get32(ext);
 		size_t len = word & 0xffffffU;
@@ -91,8 +78,6 @@ fields(const unsigned char *p, const struct msg_head *h,
 		}
 		ext += len;
 	}
-	m->payload = ext_end;
-	m->payload_len = h->payload_len;
 }
 
 int
@@ -105,7 +90,7 @@ msg_parse(const unsigned char *p, size_t avail, struct msg_head *h,
 		errno = EBADMSG;
 		return -1;
 	}
-	fields(p, h, m);
+	(void)msg_read(p, m);
 	return 0;
 }
 
@@ -152,17 +137,57 @@ put_ext(unsigned char *p, unsigned int type, const void *data, size_t len)
 	return p + 4 + len;
 }
 
+/* Append a record that has only its head and its padding; or return NULL. */
+static inline __attribute__((always_inline)) unsigned char *
+begin_record(struct queue_batch *b, size_t ext_len, size_t payload_len,
+    int64_t ts_ns)
+{
+	size_t size = msg_size(ext_len, payload_len);
+	unsigned char *rec;
+
+	if (b->len == 0)
+		b->len = WAL_BATCH_SIZE;
+	if (payload_len > QUEUE_MESSAGE_MAX || size > WAL_BODY_MAX - b->len) {
+		errno = EMSGSIZE;
+		return NULL;
+	}
+	if (b->len + size > b->cap && queue_batch_reserve(b, size) == -1)
+		return NULL;
+	rec = b->data + b->len;
+	msg_prefetch(rec, b->cap - b->len);
+	b->len += size;
+	b->count++;
+	b->payload_bytes += payload_len;
+	/* The padding comes first, because its word may overlap the head. */
+	le_put64(rec + size - sizeof(uint64_t), 0);
+	memset(rec, 0, MSG_PAYLOAD);
+	le_put32(rec + MSG_PAYLOAD, (uint32_t)payload_len);
+	le_put32(rec + MSG_EXT, (uint32_t)ext_len);
+	le_put64(rec + MSG_TIME, (uint64_t)(ts_ns / NUM_NS_PER_MS));
+	return rec;
+}
+
+/* Copy the payload to its place, and store the checksum. */
+static inline void
+finish_record(unsigned char *rec, unsigned char *place, const void *payload,
+    size_t len)
+{
+	const unsigned char *covered = rec + MSG_PAYLOAD;
+
+	if (len > 0)
+		memcpy(place, payload, len);
+	le_put32(rec, crc32c(covered, (size_t)(place - covered) + len));
+}
+
 int
 queue_batch_add(struct queue_batch *b, const struct queue_message *m)
 {
 	int64_t now = m->id != NULL && m->ts_ns != 0 ? wall_now_ns() : 0;
 	bool older = m->ts_ns < now - OLDER_NS;
-	size_t ext = 0, size;
+	size_t ext = 0;
 	unsigned char *rec, *p, time[8];
-	uint64_t ts_ms;
 
-	if (m->payload_len > QUEUE_MESSAGE_MAX ||
-	    (m->key != NULL && m->key_len > QUEUE_KEY_MAX) ||
+	if ((m->key != NULL && m->key_len > QUEUE_KEY_MAX) ||
 	    (m->id != NULL && m->id_len > QUEUE_KEY_MAX)) {
 		errno = EMSGSIZE;
 		return -1;
@@ -172,23 +197,10 @@ queue_batch_add(struct queue_batch *b, const struct queue_message *m)
 	if (m->id != NULL)
 		ext += 4 + m->id_len;
 	ext += (m->due_ns != 0 ? 4 + 8 : 0) + (older ? 4 + 8 : 0);
-	size = msg_size(ext, m->payload_len);
-	if (b->len == 0)
-		b->len = WAL_BATCH_SIZE;
-	if (size > WAL_BODY_MAX - b->len) {
-		errno = EMSGSIZE;
+	rec = begin_record(b, ext, m->payload_len,
+	    m->ts_ns != 0 ? m->ts_ns : wall_now_ns());
+	if (rec == NULL)
 		return -1;
-	}
-	if (b->len + size > b->cap && queue_batch_reserve(b, size) == -1)
-		return -1;
-	rec = b->data + b->len;
-	msg_prefetch(rec, b->cap - b->len);
-	ts_ms = (uint64_t)((m->ts_ns != 0 ? m->ts_ns : wall_now_ns()) /
-	    NUM_NS_PER_MS);
-	memset(rec, 0, MSG_PAYLOAD);
-	le_put32(rec + MSG_PAYLOAD, (uint32_t)m->payload_len);
-	le_put32(rec + MSG_EXT, (uint32_t)ext);
-	le_put64(rec + MSG_TIME, ts_ms);
 	p = rec + MSG_HEAD_SIZE;
 	if (m->key != NULL) {
 		p = put_ext(p, EXT_KEY, m->key, m->key_len);
@@ -207,15 +219,19 @@ queue_batch_add(struct queue_batch *b, const struct queue_message *m)
 		le_put64(time, (uint64_t)now);
 		p = put_ext(p, EXT_STORED, time, sizeof(time));
 	}
-	if (m->payload_len > 0)
-		memcpy(p, m->payload, m->payload_len);
-	p += m->payload_len;
-	le_put32(rec, crc32c(rec + MSG_PAYLOAD, (size_t)(p - rec) -
-	    MSG_PAYLOAD));
-	memset(p, 0, (size_t)(rec + size - p));
-	b->len += size;
-	b->count++;
-	b->payload_bytes += m->payload_len;
+	finish_record(rec, p, m->payload, m->payload_len);
+	return 0;
+}
+
+int
+queue_batch_add_plain(struct queue_batch *b, const void *payload, size_t len,
+    int64_t ts_ns)
+{
+	unsigned char *rec = begin_record(b, 0, len, ts_ns);
+
+	if (rec == NULL)
+		return -1;
+	finish_record(rec, rec + MSG_HEAD_SIZE, payload, len);
 	return 0;
 }
 

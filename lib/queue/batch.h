@@ -13,6 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/buf.h"
+#include "lib/num.h"
 #include "queue.h"
 
 #define MSG_HEAD_SIZE	32U
@@ -47,6 +49,39 @@ int	msg_head(const unsigned char *p, size_t avail, struct msg_head *h);
 /* Decode the whole record; m points into p.  The checksum is not looked at. */
 int	msg_parse(const unsigned char *p, size_t avail, struct msg_head *h,
 	    struct queue_message *m);
+
+static inline int64_t
+msg_read_time(const unsigned char *p)
+{
+	uint64_t ms = le_get64(p + MSG_TIME) % (UINT64_C(1) << 43);
+
+	return (int64_t)ms * NUM_NS_PER_MS;
+}
+
+/* This is the rare part of msg_read(). */
+void	msg_read_extensions(const unsigned char *p, struct queue_message *m);
+
+/* Decode a record whose lengths have been checked, and return its size. */
+static inline size_t
+msg_read(const unsigned char *p, struct queue_message *m)
+{
+	size_t ext_len = le_get32(p + MSG_EXT);
+
+	/* gcc makes a slow "rep stos" of a memset() of this size. */
+	m->key = m->id = NULL;
+	m->key_len = m->id_len = 0;
+	m->due_ns = m->ready_ns = 0;
+	m->id_passed_on = false;
+	m->attempt = 1;
+	m->seq = le_get64(p + MSG_SEQ);
+	m->epoch = le_get32(p + MSG_EPOCH);
+	m->ts_ns = m->stored_ns = msg_read_time(p);
+	m->payload = p + MSG_HEAD_SIZE + ext_len;
+	m->payload_len = le_get32(p + MSG_PAYLOAD);
+	if (ext_len > 0)
+		msg_read_extensions(p, m);
+	return msg_size(ext_len, m->payload_len);
+}
 
 #define MSG_PREFETCH_BYTES	2048U
 #define MSG_CACHE_LINE		64U

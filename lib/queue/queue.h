@@ -170,6 +170,10 @@ int	queue_batch_reserve(struct queue_batch *b, size_t extra);
  */
 int	queue_batch_add(struct queue_batch *b, const struct queue_message *m);
 
+/* The same, but faster, for a message with only a payload and a time. */
+int	queue_batch_add_plain(struct queue_batch *b, const void *payload,
+	    size_t len, int64_t ts_ns);
+
 /* Read b's messages from *pos, 0 at first: 1, 0 at the end, -1 EBADMSG. */
 int	queue_batch_next(const struct queue_batch *b, size_t *pos,
 	    struct queue_message *m);

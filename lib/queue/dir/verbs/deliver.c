@@ -29,22 +29,20 @@ next_copy(struct queue *q, struct queue_claim *c, struct queue_message *m)
 	struct copies *copies = &q->taker.copies;
 	const struct queue_extent *x = &c->extents[c->at];
 	size_t at = copies->delivered_len;
-	struct msg_head h;
 
 	if (at == copies->bytes.len) {
 		c->at = c->extents_cnt;
 		return 0;
 	}
-	if (msg_parse(copies->bytes.data + at, copies->bytes.len - at, &h,
-	    m) == -1)
-		return -1;
-	copies->delivered_len += h.size;
-	if (h.seq >= x->seq + x->count)
+	/* The take has checked each record that it copied. */
+	copies->delivered_len += msg_read(copies->bytes.data + at, m);
+	if (m->seq >= x->seq + x->count)
 		x = &c->extents[++c->at];
-	c->at_seq = h.seq + 1;
+	c->at_seq = m->seq + 1;
 	c->at_pos = x->pos;
 	m->attempt = x->attempt;
-	m->due_ns = due_by_now(&q->disk, m->due_ns);
+	if (m->due_ns != 0)
+		m->due_ns = due_by_now(&q->disk, m->due_ns);
 	return 1;
 }
 
@@ -62,17 +60,15 @@ read_limit(struct queue_claim *c)
 	return x[c->near].end;
 }
 
-int
-dir_claim_next(struct queue *q, struct queue_claim *c,
-    struct queue_message *m)
+/* If this were inlined, next_copy() would pay for its stack frame. */
+static __attribute__((noinline)) int
+next_from_log(struct queue *q, struct queue_claim *c, struct queue_message *m)
 {
 	const struct queue_extent *x;
 	struct wal_batch b;
 	struct msg_head h;
 	int got;
 
-	if (c->at < c->extents_cnt && c->extents == q->taker.copies.extents)
-		return next_copy(q, c, m);
 	while (c->at < c->extents_cnt) {
 		x = &c->extents[c->at];
 		if (c->at_seq < x->seq) {
@@ -106,6 +102,15 @@ dir_claim_next(struct queue *q, struct queue_claim *c,
 		}
 	}
 	return 0;
+}
+
+int
+dir_claim_next(struct queue *q, struct queue_claim *c,
+    struct queue_message *m)
+{
+	if (c->at < c->extents_cnt && c->extents == q->taker.copies.extents)
+		return next_copy(q, c, m);
+	return next_from_log(q, c, m);
 }
 
 uint64_t
