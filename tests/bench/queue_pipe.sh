@@ -44,6 +44,20 @@ for count in "${counts[@]}"; do
 	tell 'memory of qpop, MiB' '<= 32' qpop.mib
 done
 
+three_lines() {	# the rest of the pipeline
+	local count
+	count=$(full 200 10)
+	seconds sh -ec "for i in \$(seq $count); do seq 3 | $1; done >/dev/null" |
+	    awk -v count="$count" '{ print 1000 * $1 / count }'
+}
+
+about 'A short pipe creates a queue, syncs it 9 times, and removes it.'
+heading 'milliseconds for a pipe of 3 lines'
+versus 'two cats, without a disk' '<= 5' \
+    "three_lines 'qpush | qpop'" "three_lines 'cat | cat'"
+versus 'the same, with our queue in /dev/shm' - \
+    "TMPDIR=/dev/shm three_lines 'qpush | qpop'" "three_lines 'cat | cat'"
+
 count=${counts[0]}
 lines "$count" 1000 >input
 perl -e 'printf qq({"user":"%09d","event":{"id":%d,"kind":"click"},) .
