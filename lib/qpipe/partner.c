@@ -25,6 +25,7 @@
 #define START_CPU_MS	500	/* An interpreter starts in less. */
 #define START_MAX_NS	(60 * NUM_NS_PER_S)	/* A disk may never answer. */
 #define FORK_MAX_NS	(2 * NUM_NS_PER_S)	/* A shell forks in less. */
+#define FORK_CPU_TICKS	2	/* It also needs no more processor time. */
 #define PAUSE_MAX_NS	(100 * NUM_NS_PER_MS)
 #define PF_EXITING	4	/* This is a bit of STAT_FLAGS. */
 #define DESCRIPTORS_MAX	64	/* A shell has fewer. */
@@ -34,7 +35,7 @@
 enum {
 	STAT_PARENT = 4, STAT_FLAGS = 9,
 	STAT_FAULTS = 10, STAT_CHILD_FAULTS = 11,
-	STAT_USER_TIME = 14, STAT_CHILD_SYSTEM_TIME = 17,
+	STAT_USER_TIME = 14, STAT_SYSTEM_TIME = 15, STAT_CHILD_SYSTEM_TIME = 17,
 };
 
 /* One end of a pipe, as /proc/PID/fd shows it. */
@@ -176,6 +177,26 @@ add_children(struct survey *survey, pid_t parent, bool only_partners)
 	(void)fclose(file);
 }
 
+/*
+ * A shell holds the other end until it has forked the partner.  A program that
+ * reads our output itself holds it too, but sleeps or goes on computing.
+ */
+static bool
+is_about_to_fork(const struct survey *survey, pid_t pid,
+    const struct process *process)
+{
+	static long long first_ticks = -1;
+	long long ticks = process->field[STAT_USER_TIME] +
+	    process->field[STAT_SYSTEM_TIME];
+
+	if (!survey->may_be_unborn || !is_runnable(process) ||
+	    !is_partner(survey, pid))
+		return false;
+	if (first_ticks == -1)
+		first_ticks = ticks;
+	return ticks - first_ticks <= FORK_CPU_TICKS;
+}
+
 static void
 find_partners(struct survey *survey)
 {
@@ -184,8 +205,7 @@ find_partners(struct survey *survey)
 
 	add_children(survey, getpid(), true);
 	for (int i = 0; i < WRAPPERS_MAX && read_process(pid, &process); i++) {
-		if (survey->may_be_unborn && is_runnable(&process) &&
-		    is_partner(survey, pid))
+		if (is_about_to_fork(survey, pid, &process))
 			survey->runnable = true;
 		add_children(survey, pid, true);
 		if (!is_pipe_end(survey, pid, survey->ours))
