@@ -20,7 +20,7 @@ struct census {
 	char id[64];
 };
 
-/* Count the message and set its id, which lasts until the next call.  ENOMEM. */
+/* Count the message and set its id, valid until the next call.  ENOMEM. */
 int	census_give_id(struct census *census, struct queue_message *message,
 	    bool with_key);
 

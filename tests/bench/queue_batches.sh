@@ -12,10 +12,10 @@ export TMPDIR=$work PARALLEL_HOME=$work
 peer_version parallel "$(version_of parallel --version)"
 peer_version xargs "$(version_of xargs --version)"
 count=${N:-$(full 1000000 200000)}
-jobs=$((count / 200))
+job_count=$((count / 200))
 lines "$count" >long
 seq "$count" >short
-seq "$jobs" >few
+seq "$job_count" >few
 
 count_lines() {
 	rate "$count" sh -c "<long $1 wc -l >counts"
@@ -46,10 +46,10 @@ batch_memory() {
 }
 figure 'memory of qpop -P 2 -b 10000, MiB' '<= 34' batch_memory
 
-our_jobs() { rate "$jobs" sh -c "qpush <few | qpop -P $1 -x - true"; }
-their_jobs() { rate "$jobs" xargs -d '\n' -P "$1" -n 1 true <few; }
+our_jobs() { rate "$job_count" sh -c "qpush <few | qpop -P $1 -x - true"; }
+their_jobs() { rate "$job_count" xargs -d '\n' -P "$1" -n 1 true <few; }
 
-about "\`true\` runs once for each of $jobs lines."
+about "\`true\` runs once for each of $job_count lines."
 heading 'a command for each line, commands/s'
 for slots in 2 16; do
 	versus "-P $slots, beside xargs" '>= 1' \

@@ -208,11 +208,11 @@ share() {
 	qpush -D 20ms q 3003
 	seq 3004 9000 | qpush q
 	qctl close q
-	cat >job <<-'END'
+	cat >job <<-'AWK'
 	{ print NR, ($0 == 5000 ? 65 : 0) >"/dev/fd/3"; print }
 	$0 == 5000 { status = 1 }
 	END { exit status }
-	END
+	AWK
 	qpop -f -P 2 -b 150 q awk -f job >got.1 3>&- &
 	qpop -n 300 q >got.2 || :
 	qpop -f -P 3 -b 400 q awk -f job >got.3 || :

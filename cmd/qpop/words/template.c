@@ -21,7 +21,7 @@ struct insertion {
 
 struct word {
 	struct buf literal;	/* The word without placeholders, and a NUL. */
-	STAILQ_HEAD(, insertion) insertions;
+	STAILQ_HEAD(insertions, insertion) insertions;
 	bool uses_message;
 	struct buf arguments;	/* What it gives in this job, each with NUL. */
 	size_t accepted_len;	/* The rest is of the message being added. */
