@@ -284,6 +284,7 @@ struct queue_take {
 	bool run;			/* counts an attempt; own holder FIFO */
 	struct queue_holder *holder;	/* run: use this holder; or NULL */
 	bool fair;			/* retries and untried ones take turns */
+	bool retry_alone;		/* A hint: a first retry is enough. */
 	bool in_order;			/* See queue_try_again(). */
 	bool may_give_way;		/* The caller waits if queue_paced(). */
 	bool strict_hold;		/* the caller obeys queue_grip() */

@@ -156,6 +156,12 @@ random_names() {
 	assert_eq "$(qdepth q)" 0
 }
 
+@test "batches: a retry does not take its whole batch again" {
+	seq 200 | qpush q
+	run -0 qpop -a -B 0 -x -b 200 q sh -c '[ $# = 1 ]' sh
+	[ "$(cat q/journal/* | tr -d '\0' | wc -c)" -lt 60000 ]
+}
+
 @test "batches: a batch waits to fill while qpush runs, but not for ever" {
 	mkfifo input
 	for line in 'qpush | qpop -x -b 3 -' 'qpush q | qpop -a -e -b 3 q' \

@@ -194,6 +194,23 @@ share() {
 	run -0 qctl verify q
 }
 
+@test "lag: large batches lose nothing when qpop dies at any commit" {
+	for point in write mirror index; do
+		for ((n = 1; ; n++)); do
+			rm -rf q got
+			seq 400 | qpush q
+			DSUTILS_FAULT=$point:$n:kill run qpop -a -P 2 -b 150 q \
+			    sh -c 'exec cat >>got'
+			qctl close q
+			qpop -f q >>got
+			sort -nu got | cmp - <(seq 400)
+			qctl verify q
+			[ "$status" = 137 ] || break
+		done
+		[ "$n" -gt 3 ]
+	done
+}
+
 @test "lag: one message of a large batch can be cancelled" {
 	hold_batches
 	qctl cancel q 7

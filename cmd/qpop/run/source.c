@@ -516,6 +516,8 @@ source_take(struct source *source, struct queue_take *how,
 		err(EX_OSERR, NULL);
 	how->single = true;
 	how->run = true;
+	how->retry_alone = !consumer->o->worker && !consumer->o->once &&
+	    !consumer->o->keep_order;
 	how->strict_hold = consumer->o->strict_hold;
 	how->tries = source_read_limits(source).tries;
 	how->died = on_message_buried;
@@ -540,8 +542,7 @@ source_take(struct source *source, struct queue_take *how,
 	    batch->deliveries_cnt < queue_claim_size(batch->claim);
 	if (batch->deliveries_cnt == 0)
 		close_batch(source, batch);
-	else if (!consumer->o->worker && !consumer->o->once &&
-	    !consumer->o->keep_order)
+	else if (how->retry_alone)
 		separate_retries(taken);
 	return true;
 }

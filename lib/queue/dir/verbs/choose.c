@@ -114,6 +114,8 @@ pick(struct txn *tx, struct taking *t, const struct entry *e, uint64_t tries)
 	if (doomed)
 		return buf_put(&t->doomed, &x, sizeof(x));
 	t->left -= e->count;
+	if (t->how->retry_alone && tries > 0 && t->c->messages == 0)
+		t->left = 0;
 	t->bytes_left -= e->end - e->pos < t->bytes_left ? e->end - e->pos :
 	    t->bytes_left;
 	t->c->messages += e->count;
