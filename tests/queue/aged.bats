@@ -73,6 +73,15 @@ block_hot_key() {
 	cmp got <(seq 1100)
 }
 
+@test "aged: jobs do not read the message that holds up the group" {
+	block_hot_key 10000
+	seq 100 | qpush q
+	ASAN_OPTIONS=detect_leaks=0 \
+	    strace -o calls -e trace=pread64 qpop -a --worker q "${worker[@]}"
+	[ "$(awk '{ sum += $NF } END { print sum }' calls)" -lt 2000000 ]
+	cmp got <(seq 100)
+}
+
 @test "aged: the remains of a segment are copied only when they have halved" {
 	local line
 	line=$(printf %08000d 0)

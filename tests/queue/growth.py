@@ -22,7 +22,8 @@ COUNTS = ("read", "written", "lookups", "calls")
 PROCESS_SLACK = (192 << 10, 32 << 10, 20, 10)
 # Five jobs pass about one entry for a delayed message.  Such entries go to
 # random pages of the index, and only in a small index do they share them.
-JOB_SLACK = (0, 4096 / 5, 0, 0)
+# A pass that frees segments may just miss the smaller run, with its lookups.
+JOB_SLACK = (0, 4096 / 5, 3, 0)
 WORKER = "sh -c 'while read -r job; do echo 0 >&3; done'"
 BATCH_WORKER = ("""perl -ne 'BEGIN { open(OUT, ">&3") } """
                 """/"tag":([0-9]+)/; syswrite(OUT, "$1 0\\n")'""")
