@@ -205,3 +205,9 @@ uncommitted_jobs_are_respected() {
 	DSUTILS_FAULT=index:100:kill run -0 qpop -a --worker q "${worker[@]}"
 	cmp got <(seq 500)
 }
+
+@test "aged: a take that finds nothing does not commit the index" {
+	qpush -D 1h q later
+	run -1 qpop q
+	DSUTILS_FAULT=index:1:kill run -1 qpop q
+}

@@ -30,6 +30,9 @@ gap(struct txn *tx, uint64_t start, uint64_t end, uint64_t end_pos)
 static void
 jump(struct group *g, uint64_t seq, uint64_t pos)
 {
+	/* A take that finds nothing must not cause a commit. */
+	if (seq == g->cursor_seq && pos <= g->cursor_pos)
+		return;
 	g->cursor_seq = seq;
 	if (g->cursor_pos < pos)
 		g->cursor_pos = pos;
@@ -151,12 +154,12 @@ scan_next(struct txn *tx, struct group *g, struct scanned *s)
 			continue;
 		}
 		if (got == ITEM_BATCH) {
-			g->cursor_pos = pos + WAL_BATCH_SIZE;
+			jump(g, g->cursor_seq, pos + WAL_BATCH_SIZE);
 			continue;
 		}
 		if (h.seq == g->cursor_seq)
 			break;
-		g->cursor_pos = pos + h.size;
+		jump(g, g->cursor_seq, pos + h.size);
 	}
 	*s = (struct scanned){ .e = msg_as_entry(pos, &h, &m),
 		.record = h.record };
