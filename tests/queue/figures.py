@@ -90,7 +90,9 @@ class Model:
     def requeue(self) -> None:
         for seq, message in self.choose("dead"):
             run("qctl", "dead", "requeue", "q", seq)
+            # A requeue also ends the first delay, if that would still last.
             message.state = "ready"
+            message.ready = (message.pushed[0], time.time())
 
     def kick(self) -> None:
         for seq, message in self.choose("delayed"):

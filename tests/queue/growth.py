@@ -51,7 +51,6 @@ USES = [
     Use("qpop -n 20 -P 4 Q true"),
     Use("qpop -n 100 -b 10 Q true"),
     Use("qpop -n 150 -x -b 150 Q true"),
-    Use("qpop -n 20 -k -P 4 Q cat"),
     Use("qpop -n 20 --first Q empty true"),
     Use(f"qpop -n 100 --worker Q {WORKER}"),
     Use(f"qpop -n 200 --worker -J -b 50 Q {BATCH_WORKER}"),
@@ -67,9 +66,12 @@ USES = [
     Use("qpop -a Q"),
     Use("qpop -n 100 -l 1h Q", before="qpush Q"),
     Use("qpop -a Q", before="qctl dead requeue -a Q"),
+    # The first consumer with -k enters all blocked messages in the index.
+    Use("qpop -n 40 -k -P 4 Q cat",
+        before="sh -c 'qpush $0 && qpop -k $0' Q"),
 ]
 # These read up to 200,000 messages that are not in the index; see qdepth(1).
-# So they are bounded, but constant only when the index has all that waits.
+# So they are bounded, but constant only after the last of the uses above.
 LOOKS = [Use("qdepth -J Q"), Use("qdepth -S ready Q"), Use("qdepth -A 1d Q")]
 STUCK_KEY_RESUMES = [
     Use(f"qpop -n 100 --worker Q {WORKER}", before="qctl kick Q 0"),
@@ -137,8 +139,7 @@ def main() -> None:
     age("small", f"--seed {seed} {SHAPES[shape]}", size)
     age("large", f"--seed {seed} {SHAPES[shape]}", 10 * size)
     results = [compare(use) for use in USES]
-    if shape != "stuck":
-        results += [compare(use) for use in LOOKS]
+    results += [compare(use) for use in LOOKS]
     if shape != "scattered":
         results += [compare(use) for use in STUCK_KEY_RESUMES]
     for queue in ("small", "large"):
