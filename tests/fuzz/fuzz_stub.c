@@ -19,6 +19,13 @@ crc32c(const void *data, size_t len)
 }
 
 uint32_t
+crc32c_extend(uint32_t before, const void *data, size_t len)
+{
+	(void)before;
+	return crc32c(data, len);
+}
+
+uint32_t
 crc_place(uint64_t seed, uint64_t pos, uint64_t seq)
 {
 	(void)seed;
