@@ -145,10 +145,12 @@ template_close(struct template *template)
 		return;
 	for (size_t i = 0; i < template->words_cnt; i++) {
 		struct word *word = &template->words[i];
-		struct insertion *insertion, *next = NULL;
+		struct insertion *insertion;
 
-		STAILQ_FOREACH_SAFE(insertion, &word->insertions, link, next)
+		while ((insertion = STAILQ_FIRST(&word->insertions)) != NULL) {
+			STAILQ_REMOVE_HEAD(&word->insertions, link);
 			free(insertion);
+		}
 		buf_release(&word->literal);
 		buf_release(&word->arguments);
 	}
