@@ -68,7 +68,7 @@ USES = [
     Use("qpop -a Q", before="qctl dead requeue -a Q"),
     # The first consumer with -k enters all blocked messages in the index.
     Use("qpop -n 40 -k -P 4 Q cat",
-        before="sh -c 'qpush $0 && qpop -k $0' Q"),
+        before="sh -c 'qpush $0 && qpop -k -n 1 $0' Q"),
 ]
 # These read up to 200,000 messages that are not in the index; see qdepth(1).
 # So they are bounded, but constant only after the last of the uses above.
