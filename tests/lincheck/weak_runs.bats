@@ -77,6 +77,8 @@ faults() {
 	cat >mishaps <<-'END'
 		partsim at +1ms powercut n2
 		partsim powercut n1
+		partsim exec n1 sh -c 'echo >data/file; ln data/file outside'
+		partsim powercut n1
 		partsim start n1 sleep 1000
 		partsim restart n1
 		partsim start n2 sh -c 'exit 113'
@@ -85,6 +87,7 @@ faults() {
 	load_set 0 'system("sh mishaps") if !$writes && mkdir("once")' -J --report page
 	for warning in 'a fault could not be made: powercut n2: n2 has no disk' \
 	    'the power cut of n1 undid nothing' 'n2 exited by itself with status 113' \
+	    'the power cut of n1 could not undo .*file' \
 	    'a server of n2 was not running at the end'; do
 		assert_match "$stderr" "$warning"
 		assert_match "$output" "$warning"

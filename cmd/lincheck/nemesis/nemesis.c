@@ -173,7 +173,7 @@ keep_loading(struct nemesis *nemesis, int64_t duration_ns)
 	struct mono end = mono_after(MIN(duration_ns, nemesis->plan->limit_ns));
 
 	while (cluster_step(&nemesis->cluster, end))
-		continue;
+		;
 }
 
 /* The first pass is completed even if --time is too short for it. */

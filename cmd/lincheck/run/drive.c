@@ -284,7 +284,7 @@ void
 drive_finish_phase(struct drive *drive)
 {
 	while (drive_step(drive, -1))
-		continue;
+		;
 }
 
 void
