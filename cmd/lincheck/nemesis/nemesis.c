@@ -14,6 +14,7 @@
 #define OUTAGE_NS	NUM_NS_PER_S	/* of a fault that leaves no majority */
 #define ALONE_NS	(3 * NUM_NS_PER_S)	/* of load on the stale node */
 #define ALONE_PATIENCE_NS (250 * NUM_NS_PER_MS)
+#define CALM_NS		(500 * NUM_NS_PER_MS)	/* after a recovery */
 #define ROUNDS_MAX	3
 
 enum kind { ISOLATE, PAUSE, KILL, POWERCUT, STALE, KINDS };
@@ -252,6 +253,9 @@ end_strike(struct nemesis *nemesis, struct strike *strike)
 	    mono_after(nemesis->recovery_ns));
 	if (recovered.ns != MONO_NEVER.ns) {
 		strike->recovery_ns = recovered.ns - ended.ns;
+		/* Reads must see what is left, before the next fault. */
+		recovered.ns += CALM_NS;
+		keep_loading(nemesis, mono_left_ns(recovered));
 	} else if (!cluster_is_halted(cluster)) {
 		(void)num_format_duration(nemesis->recovery_ns, limit,
 		    sizeof(limit));
