@@ -56,9 +56,14 @@ class Trial:
     def start_chain(self) -> "subprocess.Popen[bytes]":
         stages = [self.random.choice(STAGES).format(*pair)
                   for pair in zip(QUEUES, QUEUES[1:])]
-        return subprocess.Popen([*self.host, "sh", "-c", " | ".join(stages)],
-                                stdin=subprocess.DEVNULL,
-                                stderr=subprocess.PIPE)
+        script = "echo >&2; " + " | ".join(stages)
+        chain = subprocess.Popen([*self.host, "sh", "-c", script], bufsize=0,
+                                 stdin=subprocess.DEVNULL,
+                                 stderr=subprocess.PIPE)
+        # A chain that began after the power cut would have the old boot id.
+        assert chain.stderr is not None
+        chain.stderr.readline()
+        return chain
 
     def strike(self, chain: "subprocess.Popen[bytes]") -> bool:
         """Cause the fault.  Return whether it has hit a process."""
