@@ -36,6 +36,7 @@ enum {
 	STAT_PARENT = 4, STAT_FLAGS = 9,
 	STAT_FAULTS = 10, STAT_CHILD_FAULTS = 11,
 	STAT_USER_TIME = 14, STAT_SYSTEM_TIME = 15, STAT_CHILD_SYSTEM_TIME = 17,
+	STAT_THREADS = 20,
 };
 
 /* One end of a pipe, as /proc/PID/fd shows it. */
@@ -49,7 +50,7 @@ static const struct end writing_end = { "1", S_IWUSR };
 
 struct process {
 	char state;
-	long long field[STAT_CHILD_SYSTEM_TIME + 1];
+	long long field[STAT_THREADS + 1];
 };
 
 /* One look at the partners and their descendants. */
@@ -58,7 +59,7 @@ struct survey {
 	struct end ours, theirs;
 	pid_t pids[PROCESSES_MAX];
 	size_t count;
-	bool may_be_unborn;	/* The shell may have yet to fork them. */
+	bool is_early;		/* Our reader may just be forked or exit. */
 	bool runnable;		/* A young process is not asleep. */
 	long long progress;	/* This sum changes as young processes work. */
 };
@@ -82,24 +83,27 @@ read_process(pid_t pid, struct process *process)
 		return false;
 	process->state = at[2];
 	at += strlen(") S");
-	for (int i = STAT_PARENT; i <= STAT_CHILD_SYSTEM_TIME; i++)
+	for (int i = STAT_PARENT; i <= STAT_THREADS; i++)
 		process->field[i] = strtoll(at, &at, 10);
 	return true;
 }
 
+/* A zombie does not wake its parent until its other threads have exited. */
 static bool
-is_runnable(const struct process *process)
+is_runnable(const struct survey *survey, const struct process *process)
 {
+	if (process->state == 'Z')
+		return survey->is_early && process->field[STAT_THREADS] > 1;
 	return process->state == 'R' || process->state == 'D';
 }
 
 /* A process that exits hides its descriptors before it closes them. */
 static bool
-is_exiting(pid_t pid)
+is_exiting(const struct survey *survey, pid_t pid)
 {
 	struct process process;
 
-	return read_process(pid, &process) && is_runnable(&process) &&
+	return read_process(pid, &process) && is_runnable(survey, &process) &&
 	    (process.field[STAT_FLAGS] & PF_EXITING) != 0;
 }
 
@@ -171,7 +175,7 @@ add_children(struct survey *survey, pid_t parent, bool only_partners)
 		if (child == getpid())
 			continue;
 		if (!only_partners || is_partner(survey, child) ||
-		    is_exiting(child))
+		    is_exiting(survey, child))
 			survey->pids[survey->count++] = child;
 	}
 	(void)fclose(file);
@@ -189,7 +193,7 @@ is_about_to_fork(const struct survey *survey, pid_t pid,
 	long long ticks = process->field[STAT_USER_TIME] +
 	    process->field[STAT_SYSTEM_TIME];
 
-	if (!survey->may_be_unborn || !is_runnable(process) ||
+	if (!survey->is_early || !is_runnable(survey, process) ||
 	    !is_partner(survey, pid))
 		return false;
 	if (first_ticks == -1)
@@ -233,7 +237,7 @@ examine_process(struct survey *survey, pid_t pid)
 	survey->progress += pid;
 	if (!read_process(pid, &process) || !is_young(&process))
 		return;
-	if (is_runnable(&process))
+	if (is_runnable(survey, &process))
 		survey->runnable = true;
 	survey->progress += process.field[STAT_FAULTS];
 	survey->progress += process.field[STAT_CHILD_FAULTS];
@@ -249,7 +253,7 @@ take_survey(struct survey *survey, int fd, int64_t waited_ns)
 	if (fd == STDOUT_FILENO) {
 		survey->ours = writing_end;
 		survey->theirs = reading_end;
-		survey->may_be_unborn = waited_ns < FORK_MAX_NS;
+		survey->is_early = waited_ns < FORK_MAX_NS;
 	}
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	if (readlink(path, survey->pipe, PROC_PATH_MAX - 1) == -1)
