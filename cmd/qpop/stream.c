@@ -3,9 +3,9 @@
  *
  * We take some messages, put them into one buffer, and write it; a regular file
  * is synced, too.  window.c then acknowledges the messages that have arrived,
- * and returns the rest to the queue.  We take only as much at once as the reader
- * reads in a few hundredths of a second, so that a slow reader leaves the other
- * messages to other consumers.
+ * and returns the rest to the queue.  We take only as much at once as the
+ * reader reads in a few hundredths of a second, so that a slow reader leaves
+ * the other messages to other consumers.
  *
  * A signal interrupts write(2) and the wait.  A signal just before such a call would
  * go unnoticed until the call returns, so the handler sets an alarm, which repeats

@@ -1,7 +1,7 @@
 /*
  * window: the claims that a stream has printed and not yet settled.
  *
- * A claim usually leaves as soon as it is written.  If a qpush reads our output,
+ * A claim usually leaves once it is written.  If a qpush reads our output,
  * the claim waits for its confirmation, while the next ones are printed.
  *
  * Errors:  A failure of the queue is printed, and sets consumer->status.

@@ -35,6 +35,8 @@ struct stretch {
 	size_t passed_cnt;
 };
 
+STAILQ_HEAD(stretch_list, stretch);
+
 static int listener = -1;
 static atomic_bool is_wanted;
 static struct stretch *draft;		/* It belongs to the reading thread. */
@@ -46,7 +48,7 @@ static struct ledger *ledger = &private_ledger;
 static int ledger_fd = -1;
 static int *qpop_fds;
 static size_t qpops_cnt, qpops_cap;
-static STAILQ_HEAD(, stretch) stretches = STAILQ_HEAD_INITIALIZER(stretches);
+static struct stretch_list stretches = STAILQ_HEAD_INITIALIZER(stretches);
 static uint64_t stored_messages;
 
 /* --- the qpops ----------------------------------------------------------- */

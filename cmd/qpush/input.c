@@ -238,7 +238,7 @@ add_milestone(struct input *in, uint64_t position)
 }
 
 /*
- * A short cut for lines that need no more than a copy.  It stops at a full batch
+ * A short cut for lines that need only a copy.  It stops at a full batch
  * and before anything unusual, which source_next() and maker_add() then meet.
  */
 static int

@@ -18,8 +18,8 @@ struct queue_create {
 	bool force_fs;			/* on a network file system all the same */
 	const char *const *attributes;	/* "name=value", then NULL; or NULL */
 	/*
-	 * Save syncs: until its first queue_push_commit(), a power cut may leave
-	 * the directory unusable.  So its name must never be needed again.
+	 * Save syncs: until its first queue_push_commit(), a power cut may
+	 * leave the directory unusable.  Its name must not be needed again.
 	 */
 	bool temporary;
 };

@@ -21,7 +21,7 @@
 #include "ring.h"
 
 #define RETRY_NS	(50 * NUM_NS_PER_MS)
-#define READ_NS		NUM_NS_PER_S	/* A longer read means a stopped qpush. */
+#define READ_NS		NUM_NS_PER_S	/* Then qpush must be stopped. */
 #define READ_SPINS	20
 #define STALL_NS	NUM_NS_PER_S	/* Then a ring is suspected. */
 #define GRACE_NS	(3 * NUM_NS_PER_S)
@@ -65,7 +65,7 @@ has_hung_up(void)
 }
 
 /*
- * Find where the content of the pipe ends.  While qpush reads, bytes are neither
+ * Find where the pipe's content ends.  While qpush reads, bytes are neither
  * in the pipe nor counted; then *end is too high, and the result is false.
  */
 static bool

@@ -25,7 +25,7 @@ struct chain_link {
 	const char *path;
 	uint64_t fingerprint;
 	int waiting_fd;		/* See ring_announce(); or -1. */
-	uint64_t stalled_at;	/* qpush had stored this much at the last look. */
+	uint64_t stalled_at;	/* The safe mark of the previous look. */
 	struct mono search_at;	/* The next search for a ring. */
 	bool is_in_ring;	/* Full queues have waited for each other. */
 };

@@ -32,7 +32,7 @@ is_same_take(const struct delivery *delivery, const struct delivery *other)
 	return other != NULL && other->batch == delivery->batch;
 }
 
-/* A job that lost its output waits too: it may be the one that qpush refused. */
+/* A job that lost its output waits too: qpush may have refused just that. */
 bool
 gate_admit(struct gate *gate, struct delivery *delivery,
     struct deliveries *list)
@@ -77,7 +77,7 @@ return_unconfirmed(struct gate *gate, uint64_t safe)
 void
 gate_let_pass(struct gate *gate, struct deliveries *passed)
 {
-	struct chain_news news;
+	struct chain_news news = { 0 };
 
 	if (gate_is_empty(gate))
 		return;

@@ -29,7 +29,7 @@ void	gate_release(struct gate *gate);
 
 /*
  * Take over a delivery whose fate is set and whose output is written, and
- * remove it from its list.  Returns false, and does nothing, if it need not wait.
+ * remove it from its list.  If it need not wait, only return false.
  */
 bool	gate_admit(struct gate *gate, struct delivery *delivery,
 	    struct deliveries *list);
