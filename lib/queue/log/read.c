@@ -7,6 +7,7 @@
 
 #include "wal.h"
 
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include <dirent.h>
@@ -112,7 +113,7 @@ close_segment(struct wal_reader *r)
 	free(r->runs);
 	r->runs = NULL;
 	r->runs_cnt = 0;
-	r->win_len = 0;
+	r->win_len = r->block_len = 0;
 }
 
 void
@@ -340,6 +341,26 @@ locate(struct wal_reader *r, uint64_t *pos, uint64_t *off, uint64_t *len)
 	return 1;
 }
 
+/* As wal_get().  Neighbouring runs of a compact segment share one read. */
+static ssize_t
+read_short_run(struct wal_reader *r, uint64_t off, size_t len, size_t want)
+{
+	if (off < r->block_off || off - r->block_off > r->block_len ||
+	    len > r->block_len - (off - r->block_off)) {
+		ssize_t n = wal_get(r->w, r->fd, r->block, sizeof(r->block),
+		    want, (off_t)off);
+
+		r->block_len = 0;
+		if (n == -1)
+			return -1;
+		r->block_off = off;
+		r->block_len = (size_t)n;
+		len = MIN(len, r->block_len);
+	}
+	memcpy(r->win, r->block + (off - r->block_off), len);
+	return (ssize_t)len;
+}
+
 static int
 fill(struct wal_reader *r, uint64_t pos, uint64_t off, uint64_t len,
     uint64_t limit, size_t want)
@@ -367,8 +388,11 @@ fill(struct wal_reader *r, uint64_t pos, uint64_t off, uint64_t len,
 	if (len > size)
 		len = size;
 	r->win_len = 0;
-	n = wal_get(r->w, r->fd, r->win, (size_t)len, want < len ? want :
-	    (size_t)len, (off_t)off);
+	want = MIN(want, len);
+	if (r->runs != NULL && len < sizeof(r->block))
+		n = read_short_run(r, off, (size_t)len, want);
+	else
+		n = wal_get(r->w, r->fd, r->win, (size_t)len, want, (off_t)off);
 	if (n < 0)
 		return -1;
 	r->win_pos = pos;

@@ -282,6 +282,9 @@ struct wal_reader {
 	uint32_t epoch;			/* of all in it; 0: its header is lost */
 	struct wal_run *runs;		/* of a compact segment, else NULL */
 	size_t runs_cnt;
+	unsigned char block[2048];	/* Its file has these at block_off. */
+	uint64_t block_off;
+	size_t block_len;
 	unsigned char *win;		/* bytes from win_pos on */
 	size_t win_len, win_cap;
 	uint64_t win_pos;
