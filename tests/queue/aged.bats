@@ -126,7 +126,7 @@ block_hot_key() {
 @test "aged: workers that are killed at any step lose nothing" {
 	local fault
 	age
-	for fault in mirror:{3,30,60}:kill index:{2,19}:kill \
+	for fault in mirror:{3,30,60}:kill index:{2,12}:kill \
 	    write:{1,40}:torn write:50:killafter; do
 		DSUTILS_FAULT=$fault run -137 \
 		    qpop -a -r 0 --worker q "${worker[@]}"

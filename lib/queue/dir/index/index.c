@@ -27,7 +27,7 @@
 
 #define HEADROOM	((size_t)16 << 20)	/* of the map, at first */
 #define SMALL		(UINT64_C(256) << 10)	/* walked when opened */
-#define SUSPEND_LOOKUPS	4096U	/* This is the work of 100 to 200 jobs. */
+#define SUSPEND_LOOKUPS	16384U	/* This is the work of about 600 jobs. */
 
 /* --- the root ------------------------------------------------------------- */
 
