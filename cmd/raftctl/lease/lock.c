@@ -291,7 +291,7 @@ exit_busy(const struct claim *cl)
 	exit(cl->opt->busy_status);
 }
 
-/* -W is over.  A place in line shows that the lock is busy, unless it is old. */
+/* -W is over.  A recent place in line shows that the lock is busy. */
 static _Noreturn void
 exit_out_of_time(struct claim *cl, enum claim_outcome last)
 {

@@ -202,11 +202,11 @@ client_write(struct node *n)
 const struct operation *
 client_write_value(struct node *n, size_t len)
 {
-	struct client *client = connect_client(n, 0);
+	struct client *client = &clients[n->id][0];
 	struct operation *op = history_begin(OP_STATUS);
 	char *value = raft_calloc(1, len);
 
-	if (client == NULL)
+	if (connect_client(n, 0) == NULL)
 		fail("n%d takes no request", (int)n->id);
 	send_line(client, op, "*3\r\n$3\r\nSET\r\n$1\r\nv\r\n$%zu", len);
 	(void)stream_write(client->stream, value, len);

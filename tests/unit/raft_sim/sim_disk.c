@@ -371,7 +371,7 @@ save(void *arg, struct fsm *f, uint64_t index, uint64_t applied)
 {
 	struct state_file file = { 0 };
 
-	if (fsm_save(f, &file.bytes) == -1)
+	if (fsm_save(f, &file.bytes) == -1 || file.bytes.data == NULL)
 		fail("out of memory");
 	file.record = (struct state_record){ index, applied, file.bytes.len,
 	    le_get32(file.bytes.data + 4) };
