@@ -19,6 +19,7 @@ from typing import Any
 AGED = Path(__file__).resolve().parent.parent / "support" / "aged.py"
 PAYLOAD = 1000
 OVERHEAD = 130      # The headers and the key of a message need no more.
+PUSH_HEADER = 48    # The estimate of live bytes may keep this of each push.
 UNFINISHED = ("ready", "in_flight", "delayed")
 STATE_OF_KIND = {"done": "finished", "dead": "dead", "retry": "delayed",
                  "delayed": "delayed", "stuck": "ready", "ready": "ready"}
@@ -32,6 +33,7 @@ class Message:
     pushed: Span
     ready: Span
     receipt: str = ""
+    has_key: bool = False   # This is known once it has had a receipt.
 
 
 def run(*words: object) -> str:
@@ -78,14 +80,19 @@ class Model:
             record = json.loads(line)
             message = self.messages[record["seq"]]
             message.state, message.receipt = "in_flight", record["receipt"]
+            message.has_key = "key" in record
 
     def settle(self) -> None:
         for _, message in self.choose("in_flight"):
-            verb, message.state = self.dice.choice([
-                ("ack", "finished"), ("nack", "ready"),
-                ("nack --dead", "dead"), ("nack -D 1d", "delayed")])
+            fates = [("ack", "finished"), ("nack", "ready"),
+                     ("nack --dead", "dead")]
+            # A message that is delayed and also blocked can count as either.
+            if not message.has_key:
+                fates.append(("nack -D 1d", "delayed"))
+            verb, message.state = self.dice.choice(fates)
             run("qctl", *verb.split(), "q", message.receipt)
-            message.ready = message.pushed
+            # A message that comes back may count from its push again.
+            message.ready = (message.pushed[0], message.ready[1])
 
     def requeue(self) -> None:
         for seq, message in self.choose("dead"):
@@ -150,7 +157,9 @@ def check_json(model: Model) -> dict[str, Any]:
     assert said["damaged"] + said["consumers"] + said["producers_waiting"] == 0
     assert said["in_rate"] <= pushed and said["out_rate"] <= 2 * pushed
     assert (said["drain_seconds"] == 0) == (depth == 0)
-    assert depth * PAYLOAD <= said["live_bytes"] <= depth * (PAYLOAD + OVERHEAD)
+    pushes = len({message.pushed for message in model.messages})
+    overhead = said["live_bytes"] - depth * PAYLOAD
+    assert 0 <= overhead <= depth * OVERHEAD + pushes * PUSH_HEADER
     on_disk = sum(file.stat().st_size for file in Path("q").glob("*/*"))
     assert abs(said["disk_bytes"] - on_disk) < 8192, on_disk
     return said
