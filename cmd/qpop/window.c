@@ -218,8 +218,9 @@ window_settle(struct window *window)
 {
 	while (window->cnt > 0) {
 		struct printout *oldest = &window->printouts[window->first];
-		struct chain_news news = chain_look(&window->link);
+		struct chain_news news;
 
+		chain_look(&window->link, &news);
 		if (news.is_final)
 			discount_unconfirmed(window, oldest, news.safe);
 		else if (oldest->mark > news.safe)

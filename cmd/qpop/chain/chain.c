@@ -254,30 +254,28 @@ is_deadlocked(struct chain_link *link, uint64_t stored)
 	return true;
 }
 
-struct chain_news
-chain_look(struct chain_link *link)
+void
+chain_look(struct chain_link *link, struct chain_news *news)
 {
-	const struct chain_news all_safe = { .safe = UINT64_MAX };
-	struct chain_news news;
-	uint64_t end;
+	uint64_t end, stored;
 	bool is_exact;
 
+	*news = (struct chain_news){ .safe = UINT64_MAX };
 	if (!chain_is_joined())
-		return all_safe;
+		return;
 	/* Only a qpush that lives after the estimate has emptied the pipe. */
 	is_exact = estimate_end(&end);
 	drain_socket();
-	news = (struct chain_news){ ledger->stored, qpush_has_ended };
+	stored = ledger->stored;
 	if (ledger->queue == link->fingerprint)
-		return all_safe;
-	if (news.is_final) {
+		return;
+	if (qpush_has_ended)
 		chain_link_release(link);
-		return news;
-	}
-	if (is_deadlocked(link, news.safe) || (is_exact && end <= news.safe))
-		return all_safe;
-	news.is_final = is_interrupted && mono_passed(give_up_at);
-	return news;
+	else if (is_deadlocked(link, stored) || (is_exact && end <= stored))
+		return;
+	news->safe = stored;
+	news->is_final = qpush_has_ended ||
+	    (is_interrupted && mono_passed(give_up_at));
 }
 
 void

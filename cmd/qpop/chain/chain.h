@@ -61,7 +61,7 @@ void	chain_link_release(struct chain_link *link);
 uint64_t chain_mark(uint64_t len, uint64_t printed_since);
 
 /* Find out how far qpush has come.  This does not wait. */
-struct chain_news chain_look(struct chain_link *link);
+void	chain_look(struct chain_link *link, struct chain_news *news);
 
 /* qpop was told to stop: soon give up on a qpush that does not confirm. */
 void	chain_interrupt(void);

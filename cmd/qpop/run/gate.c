@@ -77,11 +77,11 @@ return_unconfirmed(struct gate *gate, uint64_t safe)
 void
 gate_let_pass(struct gate *gate, struct deliveries *passed)
 {
-	struct chain_news news = { 0 };
+	struct chain_news news;
 
 	if (gate_is_empty(gate))
 		return;
-	news = chain_look(&gate->link);
+	chain_look(&gate->link, &news);
 	if (news.is_final)
 		return_unconfirmed(gate, news.safe);
 	while (!gate_is_empty(gate)) {
