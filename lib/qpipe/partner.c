@@ -36,7 +36,7 @@ enum {
 	STAT_PARENT = 4, STAT_FLAGS = 9,
 	STAT_FAULTS = 10, STAT_CHILD_FAULTS = 11,
 	STAT_USER_TIME = 14, STAT_SYSTEM_TIME = 15, STAT_CHILD_SYSTEM_TIME = 17,
-	STAT_THREADS = 20,
+	STAT_THREADS = 20, STAT_MAY_SEE_WAIT = 35,
 };
 
 /* One end of a pipe, as /proc/PID/fd shows it. */
@@ -50,7 +50,7 @@ static const struct end writing_end = { "1", S_IWUSR };
 
 struct process {
 	char state;
-	long long field[STAT_THREADS + 1];
+	long long field[STAT_MAY_SEE_WAIT + 1];
 };
 
 /* One look at the partners and their descendants. */
@@ -83,7 +83,7 @@ read_process(pid_t pid, struct process *process)
 		return false;
 	process->state = at[2];
 	at += strlen(") S");
-	for (int i = STAT_PARENT; i <= STAT_THREADS; i++)
+	for (int i = STAT_PARENT; i <= STAT_MAY_SEE_WAIT; i++)
 		process->field[i] = strtoll(at, &at, 10);
 	return true;
 }
@@ -229,6 +229,36 @@ is_young(const struct process *process)
 	return ticks * 1000 <= START_CPU_MS * sysconf(_SC_CLK_TCK);
 }
 
+/* Does the kernel name a function in which the process sleeps? */
+static bool
+has_wait_channel(pid_t pid)
+{
+	char path[PROC_PATH_MAX];
+	FILE *file;
+	int first;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/wchan", pid);
+	file = fopen(path, "re");
+	if (file == NULL)
+		return false;
+	first = getc(file);
+	(void)fclose(file);
+	return first != '0' && first != EOF;
+}
+
+/*
+ * A wrapper has state S while it reaps a failed qpush, even if it only waits
+ * for a processor.  Our parent shows whether this kernel has wait channels.
+ */
+static bool
+is_reaping(pid_t pid, const struct process *process)
+{
+	if (process->state != 'S' || process->field[STAT_CHILD_FAULTS] == 0 ||
+	    process->field[STAT_MAY_SEE_WAIT] == 0)
+		return false;
+	return !has_wait_channel(pid) && has_wait_channel(getppid());
+}
+
 static void
 examine_process(struct survey *survey, pid_t pid)
 {
@@ -237,7 +267,8 @@ examine_process(struct survey *survey, pid_t pid)
 	survey->progress += pid;
 	if (!read_process(pid, &process) || !is_young(&process))
 		return;
-	if (is_runnable(survey, &process))
+	if (is_runnable(survey, &process) ||
+	    (survey->is_early && is_reaping(pid, &process)))
 		survey->runnable = true;
 	survey->progress += process.field[STAT_FAULTS];
 	survey->progress += process.field[STAT_CHILD_FAULTS];

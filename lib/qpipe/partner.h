@@ -5,7 +5,7 @@
  * wait seconds for a processor or the disk.  The clock cannot tell such a
  * program from one that never comes; the state of its process can.
  *
- * Source:  proc(5): stat, fd/ and task/TID/children.
+ * Source:  proc(5): stat, wchan, fd/ and task/TID/children.
  * Errors:  None.  A process that cannot be examined is no partner.
  */
 #ifndef LIB_QPIPE_PARTNER_H
