@@ -52,6 +52,7 @@ struct asking {
 	struct mono heard_at;		/* the last progress */
 	struct mono again_at;		/* then ping, or send unanswered ones */
 	bool crossed;			/* the server has read all that was sent */
+	bool overdue;			/* its time was up at the last look */
 	struct mono retry_at;		/* then send the refused ones */
 	int64_t later_ns;		/* the next pause after a refusal */
 	unsigned int losses;		/* of the line, when all was asked */
@@ -377,6 +378,8 @@ receive_all(struct jet *q, const struct jet_ask *awaited)
 			route_answer(q, word + 1, m);
 		line_free(m);
 	}
+	if (any)
+		q->calls.alive_at = mono_now();
 	return any;
 }
 
@@ -389,7 +392,7 @@ receive_all(struct jet *q, const struct jet_ask *awaited)
 static int64_t
 patience_left_ns(const struct jet *q, const struct asking *w)
 {
-	int64_t alive_ns = MAX(w->heard_at.ns, q->calls.pong_at.ns);
+	int64_t alive_ns = MAX(w->heard_at.ns, q->calls.alive_at.ns);
 	int64_t end_ns = MAX(q->patience.ns, alive_ns + PATIENCE_NS);
 
 	return end_ns - mono_now().ns;
@@ -424,13 +427,26 @@ ping_server(struct jet *q)
 	struct asking *w;
 
 	if (crossed)
-		q->calls.pong_at = mono_now();
+		q->calls.alive_at = mono_now();
 	TAILQ_FOREACH(w, &q->calls.open, link) {
 		if (w->crossed)
 			continue;
 		w->crossed = crossed;
 		w->again_at = mono_after(AGAIN_NS);
 	}
+}
+
+/*
+ * If we were stopped, a ping lets the answers come first.  One is enough: while
+ * libnats reconnects, each send may block until the next ping is due.
+ */
+static bool
+must_give_up(const struct jet *q, struct asking *w)
+{
+	bool was_overdue = w->overdue;
+
+	w->overdue = silence_left_ns(q, w) == 0;
+	return w->overdue && (was_overdue || !mono_passed(w->again_at));
 }
 
 static void
@@ -455,11 +471,10 @@ run_timers(struct jet *q)
 			w->again_at = mono_after(AGAIN_NS);
 			ask_again(w, SENT);
 		}
-		/* If we were stopped, the ping lets the answers come first. */
-		if (mono_passed(w->again_at))
-			ping = true;
-		else if (silence_left_ns(q, w) == 0)
+		if (must_give_up(q, w))
 			give_up(q, w);
+		else if (mono_passed(w->again_at))
+			ping = true;
 	}
 	if (ping)
 		ping_server(q);

@@ -59,7 +59,7 @@ struct jet_calls {			/* belongs to ask.c */
 	uint32_t last;			/* the number of the newest call */
 	int64_t trip_ns;		/* the running mean of a round trip */
 	unsigned int slowed;		/* how often the window was halved */
-	struct mono pong_at;		/* when a ping was last answered */
+	struct mono alive_at;		/* when a pong or a message last came */
 	bool gave_up;			/* no answer has come since we did */
 };
 
