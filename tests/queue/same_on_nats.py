@@ -160,6 +160,7 @@ class Play:
         self.is_stuck = seed % 3 == 0
         if self.is_stuck:
             self.groups = ["main"]
+        self.refusals: list[str] = []
         self.step_times: list[float] = []
         self.stored_again: set[str] = set()
         self.group = "-gmain"
@@ -303,8 +304,11 @@ class Play:
             lines = side.run("qpop", "-al1h", "-o%s\t%a\\n", self.group, "Q")[1]
             figures = self.read_figures(side)
             # Listed: a message that waits for a retry counts as in flight.
-            seen: list[object] = [figures["ready"],
-                                  figures["in_flight"] + figures["delayed"]]
+            # So does one that was put back, and a paused queue keeps those.
+            seen: list[object] = []
+            if lines:
+                seen += [figures["ready"],
+                         figures["in_flight"] + figures["delayed"]]
             for attempt, job, receipt in sorted(
                     line.split("\t")[::-1] for line in lines):
                 if attempt != "1":
@@ -348,7 +352,9 @@ class Play:
         # Listed: a requeued message is the last of its key.
         alone = get_key(job) not in set(map(get_key, self.list_waiting())) - {""}
         verb = "rm"
-        if alone and len(self.groups) == 1 and not is_aged(job):
+        # Listed: a closed queue refuses requeues, as does one with groups.
+        allowed = len(self.groups) == 1 and "closed=yes" not in self.refusals
+        if alone and allowed and not is_aged(job):
             verb = "requeue"
             self.stored_again.add(job)
         self.compare_command("qctl", "dead", verb, self.group, "-m",
@@ -379,13 +385,15 @@ class Play:
         self.compare(act)
 
     def refuse_work(self) -> None:
-        self.compare_command("qctl", "set", "Q", *self.random.choice([
-            ["paused=yes"], ["closed=yes"], ["paused=yes", "closed=yes"]]))
+        self.refusals = self.random.choice([
+            ["paused=yes"], ["closed=yes"], ["paused=yes", "closed=yes"]])
+        self.compare_command("qctl", "set", "Q", *self.refusals)
         for step in self.random.sample([
                 self.push_operand, self.drain, self.lease, self.treat_dead,
                 self.inspect], 3):
             step()
             self.check_contents()
+        self.refusals = []
         self.compare_command("qctl", "set", "Q", "paused=no", "closed=no",
                              f"tries={self.random.randint(2, 4)}")
 
