@@ -159,6 +159,22 @@ count_notes() {
 	assert_eq "$(qpop -W 20 $url/q sh -c 'echo $Q_ATTEMPT')" 2
 }
 
+# This order of acknowledgements hides b from the searches of version 2.9.
+@test "nats: a message in flight is not forgotten when its neighbours finish" {
+	local receipts
+	start_server
+	qctl create $url/q partitions=1
+	qpush $url/q a b c
+	mapfile -t receipts < <(qpop -n 3 -l 1h $url/q | cut -f 1)
+	qpush -k ann $url/q other
+	qpop -l 1h $url/q
+	qctl ack $url/q "${receipts[2]}" "${receipts[0]}"
+	run -1 qpop $url/q
+	wait_until 5 depth_is $url/q 2
+	qctl nack $url/q "${receipts[1]}"
+	assert_eq "$(qpop -W 20 $url/q)" b
+}
+
 # --- waits and ages -----------------------------------------------------------
 
 fail_and_requeue() {
@@ -220,6 +236,16 @@ ages_are() { [ "$(came_before "$1")" = "$2" ]; }
 
 # --- faults -------------------------------------------------------------------
 
+# Each job takes a line from the FIFO.
+spawn_gated_worker() {
+	DSQUEUE_TIMEOUT=5m spawn qpop -f --strict-hold -P 4 --worker $url/q \
+	    sh -c 'while read -r job; do
+	        read -r _ <tickets; echo "$job" >>ran; echo 0 >&3; done'
+	worker=$spawned
+}
+
+all_ready_ran() { [ -z "$(grep ^ready aged | grep -vxFf ran)" ]; }
+
 # With 14 partitions, the stuck key holds up no other key.
 # bats test_tags=slow
 @test "nats: an aged queue loses nothing through restarts under load" {
@@ -229,9 +255,7 @@ ages_are() { [ "$(came_before "$1")" = "$2" ]; }
 	"$REPO/tests/support/aged.py" $url/q 300 >aged
 	mkfifo tickets
 	exec 8<>tickets
-	DSQUEUE_TIMEOUT=5m spawn qpop -f --strict-hold -P 4 --worker $url/q \
-	    sh -c 'while read -r job; do
-	        read -r _ <tickets; echo "$job" >>ran; echo 0 >&3; done'
+	spawn_gated_worker
 	for signal in TERM KILL; do
 		printf '\n%.0s' {1..80} >&8
 		wait_until 90 lines_in $((60 * n++)) ran
@@ -241,8 +265,15 @@ ages_are() { [ "$(came_before "$1")" = "$2" ]; }
 		wait_until 60 answers 1
 	done
 	printf '\n%.0s' {1..2000} >&8
-	wait_until 120 depth_is $url/q "$(grep -cE '^(retry|stuck)' aged)"
-	sort -u ran | cmp - <(grep ^ready aged | sort)
+	# From version 2.10 a server never answers the acknowledgement of a
+	# delivery that it forgot in a crash, so that worker would time out.
+	kill -KILL "$worker"
+	spawn_gated_worker
+	wait_until 120 all_ready_ran
+	# A server may forget a backoff, so a retry is either stored or done.
+	qctl peek -a $url/q >stored
+	grep -hE '^(retry|stuck)' stored ran | sort -u |
+	    diff - <(grep -E '^(retry|stuck)' aged | sort)
 	delivered <(sed -n 's/^ready deep//p' aged) \
 	    <(sed -n 's/^ready deep//p' ran)
 	qctl dead peek -a $url/q | sort | cmp - <(grep ^dead aged | sort)

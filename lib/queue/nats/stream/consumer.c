@@ -104,6 +104,42 @@ jet_stores(struct jet *q, unsigned int part, uint64_t first, uint64_t last)
 	return rc == 1 ? f.seq <= last : rc;
 }
 
+static int
+count_unkeyed(struct jet *q, uint64_t *cnt)
+{
+	char filter[JET_SUBJECT_MAX];
+	struct json_object *subjects;
+	struct json_object_iter subject;
+
+	if (jet_api(q, "STREAM.INFO", q->stream, "{\"subjects_filter\":\"%s\"}",
+	    filter_of(q, 0, filter)) == -1)
+		return -1;
+	*cnt = 0;
+	subjects = json_get(json_get(q->answer, "state"), "subjects");
+	if (!json_object_is_type(subjects, json_type_object))
+		return 0;
+	json_object_object_foreachC(subjects, subject)
+		*cnt += json_object_get_uint64(subject.val);
+	return 0;
+}
+
+/*
+ * When the messages of a subject are removed out of order, a search of version
+ * 2.9 can miss the one that is left.  Its counts stay right.
+ */
+int
+jet_stores_delivered(struct jet *q, unsigned int part)
+{
+	int found = jet_stores(q, part, 1, q->parts[part].last);
+	uint64_t stored;
+
+	if (found != 0 || part != 0 || q->version != 9)
+		return found;
+	if (count_unkeyed(q, &stored) == -1)
+		return -1;
+	return stored > q->parts[0].pending;
+}
+
 int
 jet_send_first(struct jet *q, unsigned int part, uint64_t first,
     const char *reply)
@@ -155,7 +191,7 @@ must_stay(struct jet *q, unsigned int part, struct json_object *info,
 	    json_u64(json_get(info, "delivered"), "stream_seq") != p->last ||
 	    json_u64(info, "num_ack_pending") != p->out)
 		return 1;
-	return p->out <= unused ? 0 : jet_stores(q, part, 1, p->last);
+	return p->out <= unused ? 0 : jet_stores_delivered(q, part);
 }
 
 /*

@@ -266,7 +266,7 @@ jet_correct_parts(struct jet *q)
 	for (unsigned int i = 0; i <= q->set.parts; i++) {
 		struct jet_part *p = &q->parts[i];
 
-		rc = p->out == 0 ? 1 : jet_stores(q, i, 1, p->last);
+		rc = p->out == 0 ? 1 : jet_stores_delivered(q, i);
 		if (rc == 1)
 			continue;
 		if (rc == -1 || (q->mode != QUEUE_READ &&

@@ -103,6 +103,8 @@ const char *jet_consumer_halted(unsigned int part, struct json_object *info);
 /* Has the partition a message with a number from first to last?  1, 0, -1. */
 int	jet_stores(struct jet *q, unsigned int part, uint64_t first,
 	    uint64_t last);
+/* Is a message that its consumer has delivered still stored?  1, 0, -1. */
+int	jet_stores_delivered(struct jet *q, unsigned int part);
 /* Ask for its first message from that number on, without waiting. */
 int	jet_send_first(struct jet *q, unsigned int part, uint64_t first,
 	    const char *reply);
