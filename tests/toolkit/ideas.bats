@@ -1,0 +1,67 @@
+#!/usr/bin/env bats
+# Each command under "The ideas" in dsutils(7) shows what the page says of it.
+# shellcheck disable=SC2154	# bats sets status, output, stderr
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+
+setup() {
+	setup_test
+	need_programs qpush partsim raftnode raftctl cap-demo lincheck
+}
+
+type_idea() {
+	sed -n "/^\.It Sy $1 ,/,/^\.Ed/p" "$REPO/man/dsutils.7" |
+	    sed '1,/^\.Bd/d; $d' >typed
+	TMPDIR=$PWD sh typed
+}
+
+@test "ideas: back-pressure" {
+	run -75 type_idea Back-pressure
+	assert_match "$stderr" 'full.*stored 3'
+}
+
+@test "ideas: delivery guarantees" {
+	run -123 type_idea 'Delivery guarantees'
+	assert_eq "$output" $'sent\nsent'
+}
+
+@test "ideas: order by key" {
+	run -0 type_idea 'Order by key'
+	assert_match "$output" 'a 2.*a 0'
+	assert_match "$output" 'b 0.*a 0'
+}
+
+# bats test_tags=slow
+@test "ideas: CP and AP" {
+	run -0 type_idea 'CP and AP'
+	assert_match "$output" 'behaved CP.*behaved AP'
+}
+
+# bats test_tags=slow
+@test "ideas: PACELC" {
+	run -0 type_idea PACELC
+	assert_match "$output" '[Ss]trong .*wait.*[Ee]ventual .*wait'
+}
+
+# bats test_tags=slow
+@test "ideas: consistency for each operation" {
+	run -69 type_idea 'Consistency for each operation'
+	assert_eq "$output" $'v\nv'
+}
+
+# bats test_tags=slow
+@test "ideas: quorum" {
+	run -0 type_idea Quorum
+	assert_match "${lines[-1]}" '^n[345]$'
+}
+
+# bats test_tags=slow
+@test "ideas: election" {
+	run -0 type_idea Election
+	assert_match "$output" 'down.*lead'
+}
+
+@test "ideas: what belongs in Raft" {
+	run -65 type_idea 'What belongs in Raft'
+}
