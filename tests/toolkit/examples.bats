@@ -29,7 +29,7 @@ replay() {
 	    "$REPO/$1"
 }
 
-@test "examples: README.md" { need_hosts; replay README.md; }
+@test "examples: README.md" { replay README.md; }
 @test "examples: dsutils(7)" { replay man/dsutils.7; }
 @test "examples: dsqueue-pipe(7)" { replay man/dsqueue-pipe.7; }
 @test "examples: dsutils-queues(7)" { replay man/dsutils-queues.7; }
@@ -64,6 +64,7 @@ replay() {
 	replay man/partsim-ci.7
 }
 @test "examples: cap-demo(1)" { replay man/cap-demo.1; }
+@test "examples: cap-demo-node(1)" { replay man/cap-demo-node.1; }
 @test "examples: raftnode(8)" { replay man/raftnode.8; }
 @test "examples: raftctl(1)" { replay man/raftctl.1; }
 @test "examples: raftctl-run(1)" { replay man/raftctl-run.1; }
