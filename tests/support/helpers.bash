@@ -246,7 +246,7 @@ wait_until() {
 	shift
 	limit=$((${EPOCHREALTIME/./} + (secs + slack) * 1000000))
 	until "$@"; do
-		[ ! -e "${TEST_LACKS-}" ] || return 1
+		[ ! -s "${TEST_LACKS-}" ] || return 1
 		if [ -n "${watch-}" ] && dead "$watch"; then
 			"$@" && return	# it may have done it and ended
 			printf 'waited for: %s; but %s is dead\n' "$*" "$watch"
