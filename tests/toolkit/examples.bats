@@ -69,6 +69,7 @@ replay() {
 @test "examples: raftctl(1)" { replay man/raftctl.1; }
 @test "examples: raftctl-run(1)" { replay man/raftctl-run.1; }
 @test "examples: raftctl-lock(1)" { replay man/raftctl-lock.1; }
+@test "examples: raftctl-status(1)" { replay man/raftctl-status.1; }
 @test "examples: raftctl-member(1)" { replay man/raftctl-member.1; }
 @test "examples: raft-dump(5)" { replay man/raft-dump.5; }
 @test "examples: lincheck(1)" { replay man/lincheck.1; }
