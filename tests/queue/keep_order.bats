@@ -37,6 +37,21 @@ in_flight_is() { [ "$(qdepth -S in-flight q)" = "$1" ]; }
 	assert_eq "$output" $'try 2\ntwo'
 }
 
+@test "without -k, binary output that was mixed gets a warning" {
+	mkfifo first second
+	qpush q 'printf "a\0\n"; cat first; echo c' 'cat second; echo b'
+	spawn qpop -a -P 2 q sh
+	wait_until 60 grep -aq a "$spawn_out"
+	: >second
+	wait_until 60 grep -aq b "$spawn_out"
+	: >first
+	wait_status 0
+	assert_match "$(cat "$spawn_err")" 'may be corrupt; -k keeps'
+	seq 20 | qpush q
+	qpop -a -x -P 2 q printf '%s\0' >out 2>said
+	assert_eq "$(cat said)" ''
+}
+
 @test "-k: the batches of a pipe make a valid gzip file" {
 	seq 30000 >log
 	qpush <log | qpop -k -P 4 -b 4000 - gzip >log.gz

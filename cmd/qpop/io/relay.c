@@ -37,6 +37,7 @@ struct relay_channel {
 	struct buf incoming;	/* These bytes are read, but not outgoing. */
 	uint64_t queued_end;	/* Where in stdout our latest bytes will end. */
 	bool lost_output;
+	bool is_binary;		/* The current job has printed a NUL. */
 
 	bool flush_requested;	/* Some bytes to flush are not yet outgoing. */
 	bool flush_last_line;
@@ -53,6 +54,7 @@ struct relay {
 	bool watches_stdout;
 	bool stdout_writable;
 	bool stdout_is_terminal;
+	bool mixed_binary;	/* Other output came in the middle of some. */
 	int errnum;
 	size_t channels_cnt;
 	struct relay_channel channels[];
@@ -109,6 +111,9 @@ relay_close(struct relay *relay, bool quiet)
 	}
 	if (left_behind && !quiet)
 		warnx("a process that a command left behind can print no more");
+	if (relay->mixed_binary && !quiet)
+		warnx("binary output of parallel jobs was mixed, and may be "
+		    "corrupt; -k keeps each job's output whole");
 	buf_release(&relay->outgoing);
 	free(relay);
 }
@@ -258,6 +263,11 @@ move_to_outgoing(struct relay_channel *channel, size_t len)
 
 	if (len == 0)
 		return;
+	if (!channel->is_binary)
+		channel->is_binary =
+		    memchr(channel->incoming.data, '\0', len) != NULL;
+	else if (channel->queued_end != relay->written + relay->outgoing.len)
+		relay->mixed_binary = true;
 	if (buf_put(&relay->outgoing, channel->incoming.data, len) == -1)
 		err(EX_OSERR, NULL);
 	buf_drop(&channel->incoming, len);
@@ -293,6 +303,7 @@ advance_flush(struct relay_channel *channel)
 	if (channel->flush_last_line) {
 		move_to_outgoing(channel, channel->incoming.len);
 		channel->relay->in_mid_line = NULL;
+		channel->is_binary = false;
 	}
 	channel->flush_requested = false;
 	channel->flush_end = channel->queued_end;

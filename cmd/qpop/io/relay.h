@@ -18,7 +18,7 @@ struct relay_channel;
 
 /* Returns NULL if there is no memory. */
 struct relay *relay_open(size_t channels_cnt);
-/* Unless quiet, this warns if a process is still connected to a channel. */
+/* Unless quiet, this warns of mixed binary output, and of remaining writers. */
 void	relay_close(struct relay *relay, bool quiet);
 
 struct relay_channel *relay_get_channel(struct relay *relay, size_t index);
