@@ -94,6 +94,10 @@ check_expanded_words(const struct options *o)
 
 	if (template_first_placeholder(template, 0) != NULL) {
 		misuse_check_dash(o, EX_USAGE);
+		if (strchr(o->command[0], ' ') != NULL)
+			errx(EX_USAGE, "-e: %s: no shell reads the command; "
+			    "write sh -c '... \"$1\" ...' sh {}",
+			    o->command[0]);
 		errx(EX_USAGE, "-e: %s: the name of the command cannot have a "
 		    "placeholder; put env before it", o->command[0]);
 	}
@@ -107,6 +111,23 @@ check_expanded_words(const struct options *o)
 	template_close(template);
 }
 
+/* In a batch, sh -c 'zcat "$1" >"$2"' sh {} {.} would overwrite an input. */
+static void
+check_script_of_batch(const struct options *o)
+{
+	char *const *script = shell_find_script(o->command);
+	struct template *template;
+
+	if (script == NULL || !shell_has_fixed_arguments(*script))
+		return;
+	template = template_open(o->command, o->expand);
+	if (template_moves_words(template, (size_t)(script - o->command)))
+		errx(EX_USAGE, "-b repeats each word that has the message, so "
+		    "the script would get other messages in place of its later "
+		    "arguments; leave out -b, or use \"$@\"");
+	template_close(template);
+}
+
 void
 misuse_check_placeholders(const struct options *o)
 {
@@ -114,4 +135,6 @@ misuse_check_placeholders(const struct options *o)
 		check_expanded_words(o);
 	else if (o->argument)
 		check_whole_words(o);
+	if (o->argument && o->batch > 1)
+		check_script_of_batch(o);
 }

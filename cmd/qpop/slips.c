@@ -78,11 +78,18 @@ check_argument(const struct options *o, char *const *script)
 	    "*${[#!][0-9@*Q]*", "*for *", "*. *", "*source *", "*$#*"))) {
 		warnx("the script does not use its message; -x and -e pass it "
 		    "as \"$1\"");
-	} else if (o->batch > 1 && !matches(*script, ANY("*$?({)[2-9@*#]*",
-	    "*for *", "*shift*", "*. *", "*source *"))) {
-		warnx("the script uses only the first message of a batch; all "
-		    "of them are in \"$@\"");
 	}
+}
+
+/* A script may name each message of a small batch, as in: diff "$1" "$2". */
+static void
+check_batch(const struct options *o, const char *script)
+{
+	if (o->batch == 1 || !shell_has_fixed_arguments(script))
+		return;
+	if (o->batch > 9 || !matches(script, ANY("*$?({)[2-9]*")))
+		warnx("the script uses only the first messages of a batch; all "
+		    "of them are in \"$@\"");
 }
 
 /* GNU parallel and fd replace these words, but qpop does so only with -e. */
@@ -140,8 +147,10 @@ slips_check(const struct options *o)
 
 	if (!o->quiet)
 		check_foreign_placeholders(o);
-	if (o->argument && script != NULL)
+	if (o->argument && script != NULL) {
 		check_argument(o, script);
+		check_batch(o, *script);
+	}
 	if (o->argument || o->quiet || o->worker)
 		return false;
 	/* Some programs have a {} or a $1 of their own. */

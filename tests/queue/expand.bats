@@ -138,6 +138,33 @@ random_names() {
 	assert_match "$stderr" 'only the first message'
 }
 
+@test "batches: a script that would miss messages gets a warning" {
+	qpush q </dev/null
+	run -1 qpop -x -b 2 q sh -c 'gzip "$0"'
+	assert_match "$stderr" 'only the first message'
+	run -1 qpop -x -b 100 q sh -c 'cp "$2" "$1"' sh target
+	assert_match "$stderr" 'only the first message'
+	run -1 qpop -x -b 2 q sh -c 'diff "$1" "$2"' sh
+	assert_eq "$stderr" ''
+}
+
+@test "batches: a script never takes the second input for its output" {
+	echo a >a.in
+	echo b >b.in
+	qpush q a.in b.in
+	run -64 qpop -e -b 2 q sh -c 'cat "$1" >"$2"' sh {} {.}
+	assert_match "$stderr" 'leave out -b'
+	run -64 qpop -x -b 2 q sh -c 'cp "$1" "$2"' sh {} target
+	assert_eq "$(cat b.in)" b
+	run -0 qpop -a -e -b 2 q sh -c 'echo "$1:" "$@"' sh {} {.}
+	assert_eq "$output" 'a.in: a.in b.in a b'
+}
+
+@test "-e: a pipeline in one word is shown the form with sh -c" {
+	run -64 qpop -e q 'zcat {} | wc'
+	assert_match "$stderr" 'no shell reads the command; write sh -c'
+}
+
 @test "batches: the arguments stay within the system's limit" {
 	seq -f %0500g 3000 >input
 	for mode in -a -am -k; do

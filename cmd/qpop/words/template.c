@@ -169,6 +169,15 @@ template_first_placeholder(const struct template *template, size_t word_index)
 	return first == NULL ? NULL : first->placeholder.name;
 }
 
+bool
+template_moves_words(const struct template *template, size_t word_index)
+{
+	for (size_t i = word_index + 1; i + 1 < template->words_cnt; i++)
+		if (template->words[i].uses_message)
+			return true;
+	return false;
+}
+
 /* --- the size of a batch ------------------------------------------------- */
 
 /* Upper bounds for the bytes that the arguments need. */

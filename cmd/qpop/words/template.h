@@ -27,6 +27,10 @@ void	template_close(struct template *template);	/* NULL is allowed */
 const char	*template_first_placeholder(const struct template *template,
 		    size_t word_index);
 
+/* Does a batch move some word after this one, by repeating an earlier one? */
+bool	template_moves_words(const struct template *template,
+	    size_t word_index);
+
 /*
  * Lower the limits of a batch, so that its arguments and their pointers need
  * at most room bytes.  Neither limit falls below 1.
