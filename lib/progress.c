@@ -41,6 +41,14 @@ progress_owns_terminal(int fd)
 	return tcgetpgrp(fd) == getpgrp();
 }
 
+bool
+progress_is_in_background(int fd)
+{
+	pid_t foreground = tcgetpgrp(fd);
+
+	return foreground != -1 && foreground != getpgrp();
+}
+
 static bool
 is_output_piped(void)
 {

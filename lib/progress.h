@@ -57,4 +57,7 @@ void	progress_show_chart(const char *lines);
  */
 bool	progress_owns_terminal(int fd);
 
+/* Is fd the controlling terminal, with another job in the foreground? */
+bool	progress_is_in_background(int fd);
+
 #endif /* LIB_PROGRESS_H */

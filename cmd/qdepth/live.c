@@ -4,21 +4,23 @@
  */
 
 #include <sys/ioctl.h>
+#include <sys/param.h>
 
 #include <errno.h>
 #include <inttypes.h>
 #include <langinfo.h>
 #include <locale.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "lib/clock.h"
+#include "lib/column.h"
 #include "lib/num.h"
 #include "qdepth.h"
 
 #define SAMPLES		60
-#define WIDTH_MIN	40
 #define LEFT		24		/* columns before a sparkline */
 #define LEVELS		8
 
@@ -34,6 +36,7 @@ struct history {
 static struct {
 	struct history *of;		/* each queue */
 	size_t lines;			/* of the last picture */
+	sigset_t sigcont;
 	bool utf8, begun;
 } live;
 
@@ -42,8 +45,7 @@ width(void)
 {
 	struct winsize ws;
 
-	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &ws) == -1 ||
-	    ws.ws_col < WIDTH_MIN)
+	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &ws) == -1 || ws.ws_col == 0)
 		return 80;
 	return ws.ws_col;
 }
@@ -111,11 +113,21 @@ line_end(struct buf *out)
 	return buf_put_str(out, "\033[K\n");
 }
 
-/* One line of text, cut to the terminal. */
+/* Begin a line with the text, cut to the terminal. */
+static int
+line_begin(struct buf *out, const char *text)
+{
+	size_t len_max = out->len + width() - 1;
+	int rc = column_put(out, text, strlen(text), false);
+
+	out->len = MIN(out->len, len_max);
+	return rc;
+}
+
 static int
 line_text(struct buf *out, const char *text)
 {
-	int rc = buf_printf(out, "%.*s", (int)width() - 1, text);
+	int rc = line_begin(out, text);
 
 	return rc | line_end(out);
 }
@@ -124,12 +136,13 @@ static int
 line_spark(struct buf *out, const char *what, double now, const char *unit,
     const double *sample)
 {
-	char number[32];
+	char number[32], label[64];
 	int rc;
 
 	snprintf(number, sizeof(number), "%.0f%s", now, unit);
-	rc = buf_printf(out, "  %-6s%14s  ", what, number);
-	rc |= sparkline(out, sample, width() - LEFT - 1);
+	snprintf(label, sizeof(label), "  %-6s%14s  ", what, number);
+	rc = line_begin(out, label);
+	rc |= sparkline(out, sample, MAX(width() - 1, LEFT) - LEFT);
 	return rc | line_end(out);
 }
 
@@ -180,6 +193,22 @@ draw(struct buf *out, const struct view *v, const struct history *h)
 	return rc | line_states(out, v);
 }
 
+void
+live_watch_for_stops(void)
+{
+	(void)sigemptyset(&live.sigcont);
+	(void)sigaddset(&live.sigcont, SIGCONT);
+	(void)sigprocmask(SIG_BLOCK, &live.sigcont, NULL);
+}
+
+static bool
+was_stopped(void)
+{
+	static const struct timespec no_wait;
+
+	return sigtimedwait(&live.sigcont, NULL, &no_wait) == SIGCONT;
+}
+
 int
 live_draw(struct buf *out, const struct view *v, size_t cnt)
 {
@@ -192,7 +221,8 @@ live_draw(struct buf *out, const struct view *v, size_t cnt)
 		setlocale(LC_CTYPE, "");
 		live.utf8 = strcmp(nl_langinfo(CODESET), "UTF-8") == 0;
 	}
-	if (live.lines > 0)
+	/* After ^Z, the shell has written below the last picture. */
+	if (!was_stopped() && live.lines > 0)
 		rc |= buf_printf(out, "\033[%zuA", live.lines);
 	live.lines = 0;
 	for (size_t i = 0; i < cnt; i++) {

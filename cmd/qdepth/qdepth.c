@@ -9,6 +9,7 @@
 #include "lib/clock.h"
 #include "lib/exits.h"
 #include "lib/opt.h"
+#include "lib/progress.h"
 #include "lib/qcli/say.h"
 #include "lib/standard.h"
 #include "qdepth.h"
@@ -127,7 +128,7 @@ static int
 look(struct view *v, size_t cnt, const struct options *o)
 {
 	bool live = o->follow && o->form == FORM_NUMBER &&
-	    isatty(STDOUT_FILENO);
+	    isatty(STDOUT_FILENO) && !progress_is_in_background(STDOUT_FILENO);
 	struct buf out = { 0 };
 	int status = EX_OK, rc;
 
@@ -168,6 +169,8 @@ main(int argc, char *argv[])
 		err(EX_OSERR, NULL);
 	for (size_t i = 0; i < cnt; i++)
 		v[i].path = argv[i];
+	if (o.follow)
+		live_watch_for_stops();
 	/* Following ends with the first thing that is not as it should be. */
 	for (;;) {
 		status = look(v, cnt, &o);

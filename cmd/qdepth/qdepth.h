@@ -68,6 +68,9 @@ int	show(struct buf *out, const struct options *o, const struct view *v,
 /* The form of Prometheus; not 0 if there was no memory. */
 int	metrics_show(struct buf *out, const struct view *v, size_t cnt);
 
+/* Call this before a thread is started, which would swallow SIGCONT. */
+void	live_watch_for_stops(void);
+
 /* One more sample of them; the picture replaces the last. */
 int	live_draw(struct buf *out, const struct view *v, size_t cnt);
 void	live_release(void);

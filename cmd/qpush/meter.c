@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "confirm.h"
 #include "lib/num.h"
 #include "lib/progress.h"
 #include "qpush.h"
@@ -37,7 +38,8 @@ meter_show(uint64_t stored, uint64_t bytes_read)
 	char rest[PROGRESS_TEXT_MAX] = "";
 	double seconds;
 
-	if (!progress_is_due())
+	/* A qpop that feeds us, and its commands, report on the terminal. */
+	if (!progress_is_due() || confirm_is_wanted())
 		return;
 	seconds = (double)(mono_now().ns - meter.began_at.ns) / 1e9;
 	if (bytes_read > 0 && meter.input_size > bytes_read) {

@@ -112,8 +112,10 @@ load_listening_since(const struct run *r)
 {
 	static int64_t since;
 
-	if (sigtimedwait(&sigcont, NULL, &(struct timespec){ 0 }) == SIGCONT)
+	if (sigtimedwait(&sigcont, NULL, &(struct timespec){ 0 }) == SIGCONT) {
 		since = run_now(r);
+		progress_erase();	/* The shell wrote below the chart. */
+	}
 	return since;
 }
 
@@ -131,6 +133,7 @@ turn(struct run *r, int64_t until)
 	int64_t now = run_now(r);
 
 	if (now >= r->next_progress) {
+		(void)load_listening_since(r);
 		timeline_draw(r, now);
 		r->next_progress = now + PROGRESS_NS;
 	}
