@@ -67,8 +67,11 @@ static const struct metric metrics[] = {
 	    NULL, NULL },
 	{ "queue_pushed_total", "counter", "Messages pushed.", q_pushed,
 	    NULL, NULL },
-	/* It falls when messages are requeued, or a group is reset. */
-	{ "queue_finished_total", "gauge",
+	/*
+	 * This is no counter: it falls when messages are requeued, or a group
+	 * is reset.  But promtool rejects a gauge whose name ends in _total.
+	 */
+	{ "queue_finished_total", "untyped",
 	    "Messages finished in every group.", q_finished, NULL, NULL },
 	{ "queue_drain_seconds", "gauge",
 	    "Time to drain at the rates of the last minute, -1 for never.",

@@ -1,0 +1,62 @@
+#!/usr/bin/env bats
+# The metrics of qdepth, and the alerts of dsutils-recipes(7), in Prometheus.
+# shellcheck disable=SC2016,SC2154
+# bats file_tags=slow
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+load ../support/nats
+
+setup_file() { nats_path; }
+
+setup() {
+	setup_test
+	PATH=$PATH:$("$REPO/tests/support/peers.sh" prometheus)
+}
+
+# alerts METRIC QUEUE COUNT: the recipe's rule for METRIC fires COUNT times if
+# the queue stays as it is for 20 minutes.
+alerts() {
+	local rule
+	rule=$(sed -n "/^$1 /,/^\.Ed/{ /^\./!p; }" "$REPO/man/dsutils-recipes.7")
+	qdepth -q -o prom "$2" | grep ^queue_oldest_ |
+	    jq -Rn --arg rule "$rule" --argjson count "$3" '
+		def growth: if tonumber > 0 then 60 else 0 end;
+		{ tests: [{ interval: "1m",
+		    input_series: [inputs | split(" ") | { series: .[0],
+			values: "\(.[1])+\(.[1] | growth)x20" }],
+		    promql_expr_test: [{ eval_time: "20m",
+			expr: "count(\($rule)) or vector(0)",
+			exp_samples: [{ labels: "{}", value: $count }] }]
+		}] }' >test.yml
+	promtool test rules test.yml
+}
+
+@test "prometheus: promtool accepts the metrics of qdepth" {
+	qpush q job
+	qdepth -o prom q >metrics
+	promtool check metrics <metrics
+}
+
+@test "prometheus: a late job raises the alert, and a scheduled one does not" {
+	qpush -D 1d q scheduled
+	alerts queue_oldest_ready_age_seconds q 0
+	qpush q late
+	alerts queue_oldest_ready_age_seconds q 1
+}
+
+@test "prometheus: many scheduled jobs do not hide a late one" {
+	seq 200001 | qpush -D 1d q
+	qpush q late
+	alerts queue_oldest_ready_age_seconds q 1
+}
+
+@test "prometheus: on NATS, a retry that nobody takes raises the alert" {
+	with_nats || skip 'built without libnats'
+	start_single
+	qctl create "$url/q"
+	alerts queue_oldest_message_age_seconds "$url/q" 0
+	qpush "$url/q" job
+	run -123 qpop -B 100ms "$url/q" false
+	alerts queue_oldest_message_age_seconds "$url/q" 1
+}
