@@ -37,18 +37,28 @@ in_flight_is() { [ "$(qdepth -S in-flight q)" = "$1" ]; }
 	assert_eq "$output" $'try 2\ntwo'
 }
 
-@test "without -k, binary output that was mixed gets a warning" {
+# mix_after FORMAT: one job prints this, and another prints before it goes on.
+mix_after() {
 	mkfifo first second
-	qpush q 'printf "a\0\n"; cat first; echo c' 'cat second; echo b'
+	qpush q "printf '$1'; cat first; echo c" 'cat second; echo b'
 	spawn qpop -a -P 2 q sh
 	wait_until 60 grep -aq a "$spawn_out"
 	: >second
 	wait_until 60 grep -aq b "$spawn_out"
 	: >first
 	wait_status 0
+}
+
+@test "without -k, mixed lines of grep -Z get no warning" {
+	mix_after 'name\0text\n'
+	assert_eq "$(cat "$spawn_err")" ''
+}
+
+@test "without -k, binary output that was mixed gets a warning" {
+	mix_after 'a\0\3\n'
 	assert_match "$(cat "$spawn_err")" 'may be corrupt; -k keeps'
 	seq 20 | qpush q
-	qpop -a -x -P 2 q printf '%s\0' >out 2>said
+	qpop -a -x -P 2 q printf '%s\0\3' >out 2>said
 	assert_eq "$(cat said)" ''
 }
 

@@ -37,7 +37,7 @@ struct relay_channel {
 	struct buf incoming;	/* These bytes are read, but not outgoing. */
 	uint64_t queued_end;	/* Where in stdout our latest bytes will end. */
 	bool lost_output;
-	bool is_binary;		/* The current job has printed a NUL. */
+	bool is_binary;		/* The current job's output is not text. */
 
 	bool flush_requested;	/* Some bytes to flush are not yet outgoing. */
 	bool flush_last_line;
@@ -256,6 +256,18 @@ read_pipe(struct relay_channel *channel)
 	return true;
 }
 
+/* A NUL alone proves nothing: grep -Z puts one into each line of text. */
+static bool
+looks_binary(const unsigned char *bytes, size_t len)
+{
+	if (memchr(bytes, '\0', len) == NULL)
+		return false;
+	for (size_t i = 0; i < len; i++)
+		if (bytes[i] != '\0' && bytes[i] < '\a')
+			return true;
+	return false;
+}
+
 static void
 move_to_outgoing(struct relay_channel *channel, size_t len)
 {
@@ -264,8 +276,7 @@ move_to_outgoing(struct relay_channel *channel, size_t len)
 	if (len == 0)
 		return;
 	if (!channel->is_binary)
-		channel->is_binary =
-		    memchr(channel->incoming.data, '\0', len) != NULL;
+		channel->is_binary = looks_binary(channel->incoming.data, len);
 	else if (channel->queued_end != relay->written + relay->outgoing.len)
 		relay->mixed_binary = true;
 	if (buf_put(&relay->outgoing, channel->incoming.data, len) == -1)
