@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/qcli/say.h"
@@ -24,6 +25,17 @@ be_patient(struct queue *q, const struct options *o, struct mono deadline)
 		queue_patience(q, deadline.ns < least.ns ? least : deadline);
 }
 
+/* "qpush | qpop -f wc -l" must not create the queue wc. */
+static void
+check_dash_before_creating(const struct options *o)
+{
+	char *program = child_find(o->command[0]);
+
+	if (program == NULL)
+		misuse_check_dash(o, child_status_of(errno));
+	free(program);
+}
+
 /* -f and -W create a missing queue. */
 static struct queue *
 open_queue(struct options *o)
@@ -32,6 +44,8 @@ open_queue(struct options *o)
 	struct queue *q;
 	int saved;
 
+	if (make && o->command != NULL)
+		check_dash_before_creating(o);
 	if (queue_open(&q, o->path, make ? QUEUE_MAKE : QUEUE_USE,
 	    o->quiet ? queue_warn_once : queue_warn_slow, o->path) == -1)
 		return NULL;

@@ -266,6 +266,11 @@ corrects() {
 	corrects 64 -e "cp '{}' '{}.old'"
 	corrects 66 '-P 2 -x' 'wc -l'
 	corrects 65 -x "./job 'a b'"
+	corrects 127 '-f -x' 'wc -l'
+	corrects 127 '-W 1 -x' 'wc -l'
+	[ ! -e wc ]
+	run -0 bash -c 'echo a | qpush cat | qpop -W 60 -x cat echo'
+	assert_eq "$output$stderr" a
 	run -0 bash -c 'seq 2 | qpush sort | qpop -a -x sort echo'
 	assert_eq "$output" $'1\n2'
 }
