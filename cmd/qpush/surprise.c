@@ -56,12 +56,13 @@ find_option(const struct opt_set *set, char *const words[])
 static void
 check_ignored_input(const struct opt_set *set, char *const messages[])
 {
+	bool begins_with_dash = strcmp(messages[0], "-") == 0;
 	const char *option = find_option(set, messages);
 
 	if (option != NULL)
 		warnx("%s is not read as an option but stored as a message, "
 		    "and standard input is ignored; options go first", option);
-	else if (strcmp(messages[0], "-") == 0 && isatty(STDERR_FILENO))
+	else if (begins_with_dash && isatty(STDERR_FILENO))
 		warnx("- is stored as a message; leave it out to read standard "
 		    "input");
 }

@@ -2,6 +2,7 @@
 
 #include "source.h"
 
+#include <assert.h>
 #include <err.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -312,6 +313,7 @@ begin_settling(struct source *source, struct settling *settling)
 	settling->settlements = allocate_zeroed(cnt, sizeof(*last));
 	TAILQ_FOREACH(delivery, &source->decided, link)
 		settling->deliveries[settling->deliveries_cnt++] = delivery;
+	assert(settling->deliveries_cnt == cnt);
 	TAILQ_INIT(&source->decided);
 	if (!is_one_ordered_batch(settling->deliveries, cnt))
 		qsort(settling->deliveries, cnt, sizeof(struct delivery *),
