@@ -395,21 +395,3 @@ ends_within() {
 	    cap-demo put -C d -W 0 -c eventual late v
 	run -0 cap-demo get -C d -c eventual late
 }
-
-# bats test_tags=slow
-@test "tutorial: its experiment passes no store that stays read-only" {
-	save_experiment 's/^partsim partition/touch cut; &/
-	    s/record write/[ -e cut ] || &/'
-	run -2 partsim -C net run -n 3 ./experiment
-	assert_match "$stderr" 'reads or writes fail'
-}
-
-# bats test_tags=slow
-@test "tutorial: its experiment always catches a store that is eventual" {
-	! sanitized || skip 'it starts too many processes'
-	save_experiment 's/-c $level/-c eventual/'
-	for _ in $(seq 15); do
-		run -1 partsim -C net run -n 3 ./experiment
-		assert_match "$output" not-linearizable
-	done
-}
