@@ -1399,10 +1399,15 @@ typed() { sed -n "/$2/,/$3/{ s/^[\$>] //; s/\\\\(aq/'/g; /^\\./!p; }" "$REPO/man
 }
 
 @test "recipes: a key that does not exist leaves its file alone" {
+	line=$(typed dsutils-recipes.7 '^$ raftctl .*watch app.greeting' ' &$' |
+		sed 's/-W 30d watch/-W 30 watch -n 1/; s/ &$//')
 	cluster 1
-	echo 7 >version.conf
-	eval "$(typed raftctl.1 '^$ raftctl watch -n 1' '^$ cat' | sed '$d')"
-	assert_eq "$(cat version.conf)" 7
+	raftctl put app/greeting hello
+	eval "$line"
+	assert_eq "$(cat greeting)" hello
+	raftctl del app/greeting
+	eval "$line"
+	assert_eq "$(cat greeting)" hello
 }
 
 @test "recipes: a dump that fails leaves the backup alone" {
