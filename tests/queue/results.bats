@@ -50,3 +50,11 @@ load ../support/helpers
 	[ ! -e r/0/status ]
 	assert_eq "$(qctl ls q | cut -f 2,4)" $'ready\t0'
 }
+
+@test "results: a job counts against -P until its result is durable" {
+	qpush q true true '[ -s r/0/status ] || [ -s r/1/status ]'
+	run -0 strace -f -o trace -P "$PWD/r/0/stdout" -P "$PWD/r/1/stdout" \
+	    -e inject=fdatasync:delay_enter=1s \
+	    qpop -a -r 1 -P 2 --results r q sh
+	assert_eq "$(cat r/{0..2}/status | xargs)" '0 0 0'
+}

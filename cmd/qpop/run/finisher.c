@@ -56,10 +56,10 @@ finisher_close(struct finisher *finisher)
 	free(finisher);
 }
 
-bool
-finisher_is_idle(const struct finisher *finisher)
+size_t
+finisher_count_busy(const struct finisher *finisher)
 {
-	return finisher == NULL || finisher->busy_cnt == 0;
+	return finisher == NULL ? 0 : finisher->busy_cnt;
 }
 
 static void *

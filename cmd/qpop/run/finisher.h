@@ -1,5 +1,5 @@
 /*
- * finisher: threads that make results durable while the next jobs run.
+ * finisher: threads that make results durable while other jobs run.
  *
  * A result needs several syncs, which take longer than a short job.  The kernel
  * lets syncs that run at the same time share commits and flushes of the disk.
@@ -34,6 +34,7 @@ bool	finisher_accept(struct finisher *finisher, struct result *result,
  */
 int	finisher_step(struct finisher *finisher);
 
-bool	finisher_is_idle(const struct finisher *finisher);
+/* The number of results that finisher_step() has yet to complete. */
+size_t	finisher_count_busy(const struct finisher *finisher);
 
 #endif /* CMD_QPOP_RUN_FINISHER_H */

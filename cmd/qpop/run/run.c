@@ -133,7 +133,7 @@ is_idle(const struct run *run)
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		if (!slot_is_idle(run->slots[i]))
 			return false;
-	if (!finisher_is_idle(run->pool.finisher) ||
+	if (finisher_count_busy(run->pool.finisher) > 0 ||
 	    supply_awaits_confirmation(&run->supply))
 		return false;
 	return run->pool.order == NULL || order_is_empty(run->pool.order);
@@ -199,6 +199,19 @@ find_roomiest_slot(const struct run *run, uint64_t *total)
 }
 
 /*
+ * A job counts against -P until its result is durable.  Otherwise a kill would
+ * cost more messages a try than there are slots.
+ */
+static bool
+must_await_results(const struct run *run)
+{
+	size_t syncing_cnt = finisher_count_busy(run->pool.finisher);
+
+	return syncing_cnt > 0 &&
+	    syncing_cnt + count_busy_slots(run) >= run->slots_cnt;
+}
+
+/*
  * Starting a command is slow, and those that have ended must not wait for many
  * starts.  So a turn has one take for commands, but one for each worker.
  */
@@ -211,7 +224,7 @@ fill_slots(struct run *run)
 		uint64_t total_room;
 		struct slot *slot = find_roomiest_slot(run, &total_room);
 
-		if (slot == NULL)
+		if (slot == NULL || must_await_results(run))
 			break;
 		if (takes_left == 0)
 			return FILL_UNFINISHED;
@@ -313,8 +326,6 @@ raise_file_limit(const struct options *options)
 
 	if (options->keep_order)
 		needed += ORDER_FILES_WANTED;
-	if (options->results != NULL)
-		needed += per_slot * FINISHER_RESULTS_MAX;
 	if (getrlimit(RLIMIT_NOFILE, &files) == -1 || files.rlim_cur >= needed)
 		return;
 	files.rlim_cur = MIN(needed, files.rlim_max);
