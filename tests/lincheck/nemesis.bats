@@ -152,6 +152,19 @@ verbs() {
 	assert_match "$(field .reason)" '"pause n1" failed: '
 }
 
+@test "nemesis: stale with too few nodes does not pass beside another fault" {
+	net 1
+	attack 2 pause,stale '' --fault-limit 1ms
+	assert_eq "$(field .reason)" 'stale could not be made: it needs 3 nodes'
+}
+
+@test "nemesis: a warning names a server that -n leaves out" {
+	net 2
+	nodes=n1 attack 0 pause '' --fault-limit 1ms
+	assert_eq "$(field '.run.warnings[]')" \
+	    'n2 was not attacked: it has a server, but is not in -n'
+}
+
 @test "nemesis: faults that miss the store's disk and traffic do not count" {
 	: >mute
 	net 2 elsewhere

@@ -127,7 +127,11 @@ consider_kind(struct nemesis *nemesis, enum kind kind)
 	if (!is_named && !nemesis->plan->wants_all)
 		return;
 	if (cluster->nodes_cnt < kinds[kind].nodes_min) {
-		if (is_named)
+		/* A single node has no peers, so it misses no isolation. */
+		if (is_named && kind != ISOLATE)
+			cluster_doubt(cluster, "%s could not be made: it needs "
+			    "%zu nodes", name, kinds[kind].nodes_min);
+		else if (is_named)
 			experiment_warn(cluster->experiment, "%s was left out: "
 			    "it needs %zu nodes", name, kinds[kind].nodes_min);
 		return;
@@ -147,6 +151,23 @@ consider_kind(struct nemesis *nemesis, enum kind kind)
 		return;
 	}
 	nemesis->chosen |= KIND_BIT(kind);
+}
+
+/* A replica that is never struck gives the others their lost data back. */
+static void
+warn_of_spared_nodes(const struct cluster *cluster)
+{
+	for (size_t i = 0; i < cluster->status.nodes_cnt; i++) {
+		const struct net_node *node = &cluster->status.nodes[i];
+		bool is_listed = false;
+
+		for (size_t j = 0; j < cluster->nodes_cnt; j++)
+			is_listed |= cluster->nodes[j] == node;
+		if (node->has_servers && !is_listed)
+			experiment_warn(cluster->experiment, "%s was not "
+			    "attacked: it has a server, but is not in -n",
+			    node->name);
+	}
 }
 
 /* --- one fault ----------------------------------------------------------- */
@@ -400,6 +421,7 @@ carry_out_plan(struct nemesis *nemesis)
 	}
 	for (enum kind kind = 0; kind < KINDS; kind++)
 		consider_kind(nemesis, kind);
+	warn_of_spared_nodes(cluster);
 	if (nemesis->chosen == 0) {
 		if (nemesis_doubt(nemesis) == NULL)
 			cluster_doubt(cluster, "no fault could be made");
