@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <string.h>
 
+#include "confirm.h"
 #include "lib/num.h"
 #include "qpush.h"
 
@@ -180,6 +181,11 @@ add(struct maker *m, struct queue_batch *b, const void *data, size_t len,
 	if (msg.payload_len > m->max_message)
 		return fail_record(f, m, "longer than max-message (%s)",
 		    num_format_size(m->max_message, size, sizeof(size)));
+	/* qpop sends only the rest, so a repeated line would seem stored. */
+	if (m->o->resume && msg.id == NULL && confirm_is_wanted())
+		return fail_record(f, m, "--resume needs the whole input each "
+		    "time, but qpop sends only what is left; leave it out, or "
+		    "give ids with -I");
 	/* A key of -F is a part of the payload. */
 	if (m->o->resume && msg.id == NULL && census_give_id(&m->census, &msg,
 	    m->o->key_field.kind == FIELD_NONE) == -1)

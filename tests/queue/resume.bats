@@ -143,3 +143,13 @@ has_depth() { [ "$(qdepth q)" = "$1" ]; }
 		[ "$n" -gt 2 ]
 	done
 }
+
+@test "resume: a chain cannot take a repeated line for one that is stored" {
+	qpush --resume b x
+	qpush a x z
+	run -65 sh -c 'qpop -a a | qpush --resume b'
+	assert_match "$stderr" 'needs the whole input'
+	assert_eq "$(qdepth a)" 2
+	qpop -a a | qpush --resume -I 1 with-ids
+	assert_eq "$(qdepth a) $(qdepth with-ids)" '0 2'
+}
