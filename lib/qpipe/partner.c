@@ -64,6 +64,8 @@ struct survey {
 	long long progress;	/* This sum changes as young processes work. */
 };
 
+typedef bool process_test(const struct survey *survey, pid_t pid);
+
 static bool
 read_process(pid_t pid, struct process *process)
 {
@@ -156,9 +158,28 @@ is_partner(const struct survey *survey, pid_t pid)
 	    is_pipe_end(survey, pid, survey->theirs);
 }
 
-/* Add the children of a process to the survey: all, or only the partners. */
+static bool
+may_be_partner(const struct survey *survey, pid_t pid)
+{
+	return is_partner(survey, pid) || is_exiting(survey, pid);
+}
+
+/*
+ * The reader of a FIFO waits in open(2) for a writer.  Once woken, it has no
+ * descriptor until it gets a processor.
+ */
+static bool
+may_be_opening(const struct survey *survey, pid_t pid)
+{
+	struct process process;
+
+	return read_process(pid, &process) && is_runnable(survey, &process) &&
+	    !is_pipe_end(survey, pid, survey->ours);
+}
+
+/* Add the children of a process to the survey: all, if is_wanted is NULL. */
 static void
-add_children(struct survey *survey, pid_t parent, bool only_partners)
+add_children(struct survey *survey, pid_t parent, process_test *is_wanted)
 {
 	char path[PROC_PATH_MAX], word[16];
 	FILE *file;
@@ -174,8 +195,7 @@ add_children(struct survey *survey, pid_t parent, bool only_partners)
 
 		if (child == getpid())
 			continue;
-		if (!only_partners || is_partner(survey, child) ||
-		    is_exiting(survey, child))
+		if (is_wanted == NULL || is_wanted(survey, child))
 			survey->pids[survey->count++] = child;
 	}
 	(void)fclose(file);
@@ -202,16 +222,16 @@ is_about_to_fork(const struct survey *survey, pid_t pid,
 }
 
 static void
-find_partners(struct survey *survey)
+find_partners(struct survey *survey, process_test *is_wanted)
 {
 	struct process process;
 	pid_t pid = getppid();
 
-	add_children(survey, getpid(), true);
+	add_children(survey, getpid(), is_wanted);
 	for (int i = 0; i < WRAPPERS_MAX && read_process(pid, &process); i++) {
 		if (is_about_to_fork(survey, pid, &process))
 			survey->runnable = true;
-		add_children(survey, pid, true);
+		add_children(survey, pid, is_wanted);
 		if (!is_pipe_end(survey, pid, survey->ours))
 			return;
 		pid = (pid_t)process.field[STAT_PARENT];
@@ -272,13 +292,14 @@ examine_process(struct survey *survey, pid_t pid)
 		survey->runnable = true;
 	survey->progress += process.field[STAT_FAULTS];
 	survey->progress += process.field[STAT_CHILD_FAULTS];
-	add_children(survey, pid, false);
+	add_children(survey, pid, NULL);
 }
 
 static void
 take_survey(struct survey *survey, int fd, int64_t waited_ns)
 {
 	char path[PROC_PATH_MAX];
+	bool is_fifo;
 
 	*survey = (struct survey){ .ours = reading_end, .theirs = writing_end };
 	if (fd == STDOUT_FILENO) {
@@ -289,7 +310,10 @@ take_survey(struct survey *survey, int fd, int64_t waited_ns)
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	if (readlink(path, survey->pipe, PROC_PATH_MAX - 1) == -1)
 		return;
-	find_partners(survey);
+	find_partners(survey, may_be_partner);
+	is_fifo = survey->pipe[0] == '/';
+	if (is_fifo && survey->is_early && survey->count == 0)
+		find_partners(survey, may_be_opening);
 	for (size_t i = 0; i < survey->count && !survey->runnable; i++)
 		examine_process(survey, survey->pids[i]);
 }

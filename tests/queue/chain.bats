@@ -139,6 +139,27 @@ push_bad_sixth() {
 	done
 }
 
+@test "chain: qpop waits for a qpush that is still opening their FIFO" {
+	seq 5 | qpush a
+	qctl create b
+	qctl close b
+	mkfifo between
+	# This lets qpop open the FIFO while a short computation, which stands for
+	# the wait for a processor, holds up qpush.
+	spawn sh -c 'exec tail -f /dev/null <between'
+	cat >script <<-'EOF'
+		{
+			i=0
+			while [ $i -lt 10000 ]; do i=$((i + 1)); done
+			exec qpush b <>between
+		} &
+		qpop -a a >between
+		wait
+	EOF
+	timeout 120 sh script
+	assert_drains a "$(seq 5)"
+}
+
 @test "chain: the bytes of other writers confirm nothing" {
 	push_bad_sixth
 	seq -f '%g c' 9 | qpush c
