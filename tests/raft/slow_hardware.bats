@@ -9,12 +9,13 @@ load ../support/raft
 
 setup() { setup_raft; }
 
-# n1 leads three hosts whose links have this rate, and "value" has 1 MB.
+# n1 leads three hosts whose links have this rate, and "value" has 1 MB.  Further
+# arguments are options of the net.
 start_on_narrow_links() {
 	local i
 	need_hosts
 	export PARTSIM_NET=$PWD/net
-	spawn_ready partsim up --hosts -n 3
+	spawn_ready partsim up --hosts -n 3 "${@:2}"
 	raftctl init n1=tcp:n1:7001 n2=tcp:n2:7001 n3=tcp:n3:7001
 	for i in 1 2 3; do
 		spawn_ready partsim exec n$i raftnode -i $i -e 2s
@@ -66,7 +67,8 @@ put_through_follower() {
 
 # bats test_tags=slow
 @test "narrow links: a follower waits for a request that is still leaving" {
-	start_on_narrow_links 1200kbit
+	# Keepalive ends a connection whose probes wait 3 s in a link's queue.
+	start_on_narrow_links 1200kbit -b 64k
 	put_through_follower
 }
 
