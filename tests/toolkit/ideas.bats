@@ -47,7 +47,7 @@ type_idea() {
 # bats test_tags=slow
 @test "ideas: consistency for each operation" {
 	run -69 type_idea 'Consistency for each operation'
-	assert_eq "$output" $'v\nv'
+	assert_eq "$output" v
 }
 
 # bats test_tags=slow
