@@ -1,0 +1,83 @@
+/*
+ * slot_inside: what the files of slot.h share.
+ *
+ *	EMPTY -> RUNNING -> [DISMISSED] -> [STOPPING] -> ENDED -> EMPTY
+ *
+ * A command goes through these states once for its messages.  A worker stays
+ * RUNNING while its messages come and go.
+ *
+ * slot_start.c leads to RUNNING, slot_watch.c to the states in brackets, and
+ * slot_end.c to the last two.
+ */
+#ifndef CMD_QPOP_RUN_SLOT_INSIDE_H
+#define CMD_QPOP_RUN_SLOT_INSIDE_H
+
+#include "cmd/qpop/io/errlog.h"
+#include "slot.h"
+#include "worker.h"
+
+enum slot_state {
+	SLOT_EMPTY,		/* The slot has no process. */
+	SLOT_RUNNING,
+	SLOT_DISMISSED,		/* The worker has got end of file. */
+	SLOT_STOPPING,		/* We have told all processes to end. */
+	SLOT_ENDED,		/* The last output is yet to be passed on. */
+};
+
+struct slot {
+	struct pool *pool;
+	unsigned int number;
+	enum slot_state state;
+	enum end_reason end;	/* Why the current process ends. */
+	struct job *job;	/* It is NULL while the slot is empty. */
+	struct mono time_limit;	/* For a command, or a dismissed worker. */
+
+	struct deliveries running;	/* A command works on these. */
+	struct deliveries ended;	/* These wait for their output. */
+	/* These two count all messages of the slot and of its worker. */
+	uint64_t held_cnt;
+	uint64_t held_bytes;
+
+	struct relay_channel *channel;
+	struct errlog errlog;
+	struct result *result;	/* It is NULL without --results. */
+	struct place *place;	/* It is NULL without -k. */
+	int report_fd;		/* Descriptor 3 of a command with -b, or -1. */
+
+	struct worker *worker;	/* It is NULL without --worker. */
+	/* A worker inherits these, to keep its messages if qpop is killed. */
+	struct queue_holder *holders[SUPPLY_SOURCES_MAX];
+};
+
+/* --- slot.c -------------------------------------------------------------- */
+
+/* Does the command or the worker owe us the outcome of a message? */
+bool	slot_is_working(const struct slot *slot);
+
+/* Free all that belongs to one process. */
+void	slot_release_process(struct slot *slot);
+
+void	slot_add_to_held(struct slot *slot, const struct deliveries *list);
+
+/* Give up the messages of the list, whose end and status are set. */
+void	slot_decide_fates(struct slot *slot, struct deliveries *list);
+
+/* Put back the messages for which no process will be started. */
+void	slot_return_unstarted(struct slot *slot);
+
+void	slot_leave_place(struct slot *slot);
+
+/* --- slot_start.c -------------------------------------------------------- */
+
+/* Send the worker its waiting messages, and start it if need be. */
+void	slot_feed_worker(struct slot *slot);
+
+/* --- slot_end.c ---------------------------------------------------------- */
+
+/* The job has ended.  Its messages now wait for slot_settle(). */
+void	slot_end_job(struct slot *slot);
+
+/* Pass on what the process has written to its stderr. */
+void	slot_copy_stderr(struct slot *slot);
+
+#endif /* CMD_QPOP_RUN_SLOT_INSIDE_H */

@@ -1,0 +1,177 @@
+/* slot_watch: supervise the process of a slot, and stop it when that is due. */
+
+#include "slot_inside.h"
+
+#include <sys/param.h>
+
+#include <err.h>
+#include <signal.h>
+
+#include "lib/num.h"
+
+#define DISMISSAL_NS	(10 * NUM_NS_PER_S)
+
+static bool
+has_processes(const struct slot *slot)
+{
+	return slot->state != SLOT_EMPTY && slot->state != SLOT_ENDED;
+}
+
+/* End all processes.  A reason that spares the messages is never replaced. */
+static void
+stop_processes(struct slot *slot, enum end_reason reason)
+{
+	if (!end_spares_message(slot->end))
+		slot->end = reason;
+	slot->state = SLOT_STOPPING;
+	job_stop(slot->job, NULL);
+}
+
+void
+slot_interrupt(struct slot *slot, const struct job_signal *received)
+{
+	if (!has_processes(slot) || slot_is_idle(slot) ||
+	    job_has_exited(slot->job))
+		return;
+	slot->end = END_INTERRUPTED;
+	job_forward(slot->job, received);
+}
+
+void
+slot_dismiss_worker(struct slot *slot)
+{
+	int64_t limit_ns = slot->pool->options->limit_ns;
+
+	if (slot->state != SLOT_RUNNING || !slot_is_idle(slot))
+		return;
+	worker_close_input(slot->worker);
+	slot->state = SLOT_DISMISSED;
+	slot->time_limit = mono_after(MAX(limit_ns, DISMISSAL_NS));
+}
+
+/* Answers count only until we have decided to end the worker. */
+static void
+read_answers(struct slot *slot, bool force)
+{
+	struct deliveries answered = TAILQ_HEAD_INITIALIZER(answered);
+
+	if (slot->worker == NULL || slot->end != END_BY_ITSELF)
+		return;
+	if (worker_read_answers(slot->worker, force, &answered) == -1)
+		stop_processes(slot, END_NO_ANSWER);
+	if (TAILQ_EMPTY(&answered))
+		return;
+	TAILQ_CONCAT(&slot->ended, &answered, link);
+	/* An unfinished line may belong to a message that still runs. */
+	relay_request_flush(slot->channel, !slot_is_working(slot));
+}
+
+struct mono
+slot_deadline(const struct slot *slot)
+{
+	if (!has_processes(slot))
+		return MONO_NEVER;
+	if (slot->state == SLOT_STOPPING)
+		return job_deadline(slot->job);
+	if (slot->state == SLOT_RUNNING && slot->worker != NULL)
+		return worker_deadline(slot->worker);
+	return slot->time_limit;
+}
+
+/* Watch a command that we have not stopped, and stop it if that is due. */
+static void
+supervise_command(struct slot *slot)
+{
+	bool exited = job_step(slot->job) == JOB_ENDED;
+	bool overdue = mono_passed(slot_deadline(slot));
+
+	read_answers(slot, exited || overdue);
+	if (slot->state == SLOT_STOPPING)
+		return;
+	if (exited) {
+		/* If its messages run again, nothing of it may work on. */
+		if (slot->end == END_INTERRUPTED)
+			stop_processes(slot, END_INTERRUPTED);
+		else if (slot->worker != NULL && slot_is_working(slot))
+			stop_processes(slot, END_NO_ANSWER);
+		return;
+	}
+	/* An answer or an exit that was waiting for us is still in time. */
+	if (overdue && mono_passed(slot_deadline(slot)) &&
+	    !job_has_exited(slot->job))
+		stop_processes(slot, END_TIME_LIMIT);
+}
+
+void
+slot_step(struct slot *slot)
+{
+	struct pool *pool = slot->pool;
+
+	if (!has_processes(slot))
+		return;
+	if (job_wants_terminal(slot->job) && !pool->told_no_terminal) {
+		warnx("%s: " CHILD_NO_TERMINAL, pool->options->command[0]);
+		pool->told_no_terminal = true;
+	}
+	if (slot->state != SLOT_STOPPING)
+		supervise_command(slot);
+	if (job_step(slot->job) == JOB_ENDED)
+		slot_end_job(slot);
+}
+
+/* --- qctl cancel, and lost holds ----------------------------------------- */
+
+static bool
+has_cancelled_message(struct slot *slot)
+{
+	const struct delivery *first = TAILQ_FIRST(&slot->running);
+	bool notified = false;
+
+	if (slot->place != NULL)
+		return place_was_notified(slot->place) &&
+		    source_any_revoked(&slot->running);
+	if (first != NULL)
+		return queue_cancelled(first->source->consumer->q,
+		    source_claim_of(first));
+	for (size_t i = 0; i < slot->pool->supply->sources_cnt; i++)
+		if (queue_holder_notified(slot->holders[i]))
+			notified = true;
+	/* The notice may be for a message that has been answered since. */
+	return notified && (source_any_revoked(worker_sent(slot->worker)) ||
+	    source_any_revoked(worker_waiting(slot->worker)));
+}
+
+/* With --strict-hold, no process outlives the server's hold on its message. */
+static void
+enforce_hold(struct slot *slot)
+{
+	static const struct job_signal kill_now = { .number = SIGKILL };
+	enum queue_grip grip = source_check_grip(&slot->running);
+
+	if (slot->worker != NULL)
+		grip = source_check_grip(worker_sent(slot->worker));
+	if (slot->worker != NULL && grip == QUEUE_GRIP_FIRM)
+		grip = source_check_grip(worker_waiting(slot->worker));
+	if (grip == QUEUE_GRIP_FIRM || !slot->pool->options->strict_hold)
+		return;
+	if (slot->state != SLOT_STOPPING)
+		stop_processes(slot, END_HOLD_LOST);
+	if (grip == QUEUE_GRIP_LOST)
+		job_forward(slot->job, &kill_now);
+}
+
+void
+slot_inspect(struct slot *slot)
+{
+	slot_copy_stderr(slot);
+	if (!slot_is_working(slot))
+		return;
+	if (slot->worker != NULL && slot->state == SLOT_RUNNING)
+		worker_check_startup(slot->worker);
+	/* A command that has exited by itself has done its other messages. */
+	if (slot->state == SLOT_RUNNING && job_has_exited(slot->job))
+		return;
+	if (has_cancelled_message(slot))
+		stop_processes(slot, END_CANCELLED);
+	enforce_hold(slot);
+}
