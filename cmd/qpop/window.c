@@ -205,6 +205,9 @@ discount_unconfirmed(const struct window *window, struct printout *printout,
 	uint64_t len = measure_complete(printout);
 	size_t done;
 
+	/* Without any output to confirm, qpush is just a reader that left. */
+	if (printout->written == 0)
+		return;
 	if (printout->mark > safe)
 		printout->written = len - MIN(len, printout->mark - safe);
 	done = printout_count_complete(printout);

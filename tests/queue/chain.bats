@@ -119,11 +119,37 @@ push_bad_sixth() {
 	seq 50 | qpush a
 	start_chain '-a -x a echo' b
 	wait_until 10 grep -q 'waiting for room' "$qpush_err"
-	nap_ms 700	# By now qpop has searched for a ring.
+	wait_until 10 grep -q 'a: waiting until qpush has stored' "$spawn_err"
 	kill -KILL "$qpush"
 	wait_status 74 "$qpop"
-	assert_match "$(<"$spawn_err")" '^qpop: a: qpush has not confirmed mes'
+	assert_match "$(<"$spawn_err")" 'qpop: a: qpush has not confirmed mes'
 	assert_drains a "$(seq 4 50)"
+}
+
+@test "chain: after a qpush that confirmed everything, SIGPIPE ends qpop" {
+	for form in "${forms[@]}"; do
+		qpush a 1
+		start_chain "-f $form" b
+		wait_until 10 depth_is a 0
+		kill -KILL "$qpush"
+		wait_status 137 "$qpush"
+		qpush a 2
+		wait_status 141 "$qpop"
+		assert_eq "$(qpop a sh -c 'echo "$(cat) $Q_ATTEMPT"')" '2 1'
+		assert_drains b 1
+	done
+}
+
+@test "chain: a bad line in unfinished output is named, and no worker blamed" {
+	echo 'read -r m; exec seq 2000000' >long
+	seq 3 | qpush a
+	for options in '' -k --worker '--worker -P 3'; do
+		run -0 pipeline "qpop -a $options a sh long | qpush -F 2 b"
+		assert_file statuses '74 65'
+		assert_match "$stderr" 'a: qpush stopped at message'
+		[[ $stderr != *launcher* && $stderr != *'no more messages'* ]]
+		depth_is a 3
+	done
 }
 
 @test "chain: SIGTERM ends a qpop whose qpush has no room" {

@@ -27,7 +27,7 @@
 #define GRACE_NS	(3 * NUM_NS_PER_S)
 
 static char endpoint[ENDPOINT_NAME_MAX];
-static bool may_join, is_quiet;
+static bool may_join, is_quiet, told_of_wait;
 static struct mono retry_at;
 
 static int qpush_fd = -1;
@@ -229,6 +229,16 @@ chain_link_release(struct chain_link *link)
 	link->search_at = MONO_NEVER;
 }
 
+static void
+explain_wait(const struct chain_link *link)
+{
+	if (is_quiet || told_of_wait)
+		return;
+	told_of_wait = true;
+	warnx("%s: waiting until qpush has stored the output; its queue is "
+	    "full, and needs a running consumer or a higher limit", link->path);
+}
+
 /* Does qpush wait for room that only our acknowledgements can make? */
 static bool
 is_deadlocked(struct chain_link *link, uint64_t stored)
@@ -245,8 +255,10 @@ is_deadlocked(struct chain_link *link, uint64_t stored)
 		return false;
 	chain_link_release(link);
 	link->waiting_fd = ring_announce(link->fingerprint, ledger->queue);
-	if (!ring_has_path(ledger->queue, link->fingerprint))
+	if (!ring_has_path(ledger->queue, link->fingerprint)) {
+		explain_wait(link);
 		return false;
+	}
 	warnx("%s: full queues wait for each other; acknowledging messages "
 	    "before qpush has stored them", link->path);
 	chain_link_release(link);

@@ -44,6 +44,8 @@ health_record_culprit(struct health *health, const struct delivery *culprit,
 const char *
 health_diagnose(const struct health *health)
 {
+	if (health->output_broke)
+		return NULL;
 	if (health->false_starts >= HEALTH_ENDS_MAX)
 		return "ended three times before it read a message";
 	if (health->culprits_cnt == HEALTH_ENDS_MAX)

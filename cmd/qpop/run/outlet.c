@@ -87,6 +87,19 @@ write_chunk(struct outlet *outlet, const struct spool *output)
 	return relay_error(outlet->relay) != 0 ? OUTLET_BROKEN : OUTLET_BLOCKED;
 }
 
+/* qpush may have refused the part that is written; then the gate says so. */
+static void
+return_through_gate(struct deliveries *messages)
+{
+	while (!TAILQ_EMPTY(messages)) {
+		struct delivery *delivery = TAILQ_FIRST(messages);
+
+		delivery->end = END_OUTPUT_LOST;
+		delivery->fate.kind = QUEUE_BACK;
+		source_collect(delivery, messages);
+	}
+}
+
 enum outlet_progress
 outlet_write(struct outlet *outlet, const struct spool *output,
     struct deliveries *messages)
@@ -99,6 +112,8 @@ outlet_write(struct outlet *outlet, const struct spool *output,
 	while (outlet->written < output->len) {
 		enum outlet_progress progress = write_chunk(outlet, output);
 
+		if (progress == OUTLET_BROKEN && chain_is_joined())
+			return_through_gate(messages);
 		if (progress != OUTLET_UNFINISHED ||
 		    outlet->written >= pause_at)
 			return progress;

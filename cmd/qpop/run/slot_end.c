@@ -20,6 +20,17 @@ report_idle_worker_exit(const struct slot *slot, int status)
 		warnx("worker %u ended with status %d", slot->number, status);
 }
 
+static void
+find_cause_of_worker_end(struct slot *slot)
+{
+	struct pool *pool = slot->pool;
+
+	relay_probe_reader(pool->relay);
+	pool->health.output_broke = relay_error(pool->relay) != 0;
+	worker_find_culprit(slot->worker, slot->end == END_TIME_LIMIT,
+	    &slot->running);
+}
+
 /* Move the messages that end with the worker's process to slot->running. */
 static void
 recall_from_worker(struct slot *slot)
@@ -31,8 +42,7 @@ recall_from_worker(struct slot *slot)
 	if (slot->held_cnt == 0)
 		report_idle_worker_exit(slot, status);
 	if (slot_is_working(slot) && !end_spares_message(slot->end))
-		worker_find_culprit(slot->worker, slot->end == END_TIME_LIMIT,
-		    &slot->running);
+		find_cause_of_worker_end(slot);
 	worker_disconnect(slot->worker);
 	if (end_spares_message(slot->end))
 		worker_withdraw(slot->worker, &slot->running);

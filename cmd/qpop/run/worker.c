@@ -508,7 +508,7 @@ worker_find_culprit(struct worker *worker, bool timed_out,
 			health_record_false_start(worker->health);
 		return;
 	}
-	if (!timed_out)
+	if (!timed_out && !worker->health->output_broke)
 		hint_that_launcher_closes_fd(worker);
 	/* A message may have spent its time waiting for earlier ones. */
 	if (timed_out && oldest->sent.behind_others)
