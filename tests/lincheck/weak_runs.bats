@@ -115,6 +115,21 @@ faults() {
 	load_set 1 "$behind" --settle 0.2
 }
 
+@test "weak: a very slow or lossy link excuses a replica, a mild fault does not" {
+	need_hosts
+	net --hosts
+	behind='return "ok" if !$writes && $node eq "n2"'
+	for fault in 'loss n1 n2 100%' 'delay n1 n2 30s' 'rate n1 n2 1kbit'; do
+		partsim $fault
+		load_set 2 "$behind" --settle 0.2
+		assert_match "$output" 'a fault was still in force'
+		partsim clear
+	done
+	partsim loss n1 n2 1%
+	partsim rate n1 n2 1gbit
+	load_set 1 "$behind" --settle 0.2
+}
+
 @test "weak: a replica that is catching up gets more time than --settle" {
 	net
 	load_set 0 'our $reads;

@@ -10,6 +10,7 @@
 #include "cmd/lincheck/common/need.h"
 
 #define WARNING_LEN_MAX	1024
+#define CATCH_UP_TRIPS	4	/* A replica connects, asks, and is answered. */
 
 void
 experiment_warn(struct experiment *experiment, const char *format, ...)
@@ -71,11 +72,14 @@ bool
 experiment_ended_apart(const struct experiment *experiment,
     const struct faults *faults)
 {
+	int64_t reading_ns = experiment->until - experiment->settled_from;
+
 	for (size_t i = 0; i < faults->spans.cnt; i++) {
 		const struct span *span = &faults->spans.list[i];
 
-		if (span->separates && span->from < experiment->until &&
-		    span->until > experiment->settled_from)
+		if (span->from < experiment->until &&
+		    span->until > experiment->settled_from &&
+		    CATCH_UP_TRIPS * span->lag_ns > (double)reading_ns)
 			return true;
 	}
 	return false;

@@ -2,15 +2,19 @@
 
 #include "spans.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cmd/lincheck/common/need.h"
 #include "lib/array.h"
 #include "lib/netctl/change.h"
+#include "lib/num.h"
 
 #define NODES_MAX	(NETCTL_NODES_MAX + 1)	/* One of them is "?". */
 #define CHAOS_SUFFIX	" chaos"
+#define HEAVY_LOSS	0.2		/* TCP then backs off for seconds. */
+#define MESSAGE_LEN	16384.0		/* A replica may need this much. */
 
 /* A link or a node.  For each kind of fault, it has a span's index + 1. */
 struct place {
@@ -132,6 +136,31 @@ change_all_places(struct spans *spans, int64_t at, const struct netctl *c)
 	return ended;
 }
 
+/* The lag is infinite if the fault may let no message through. */
+static double
+estimate_lag_ns(const struct netctl *c)
+{
+	if ((netctl_change(c).begins & FAULT_BLOCKS) != 0 ||
+	    netctl_table[c->verb].nodes.begins != 0)
+		return INFINITY;
+	switch (c->verb) {
+	case NETCTL_DELAY:
+		return (double)c->time_ns + (double)c->time2_ns;
+	case NETCTL_RATE:
+		return MESSAGE_LEN / (double)c->number * NUM_NS_PER_S;
+	case NETCTL_SLICE:
+		return MESSAGE_LEN / (double)c->number * (double)c->time2_ns;
+	case NETCTL_LIMIT:
+		return (double)c->number < MESSAGE_LEN ? INFINITY : 0;
+	case NETCTL_LOSS:
+	case NETCTL_CORRUPT:
+		/* With a count, the fault ends without a line in the log. */
+		return c->p >= HEAVY_LOSS && c->count == 0 ? INFINITY : 0;
+	default:
+		return 0;
+	}
+}
+
 /* The new span is an instant until it owns a place. */
 static void
 begin_span(struct spans *spans, int64_t at, const struct netctl *c)
@@ -139,8 +168,7 @@ begin_span(struct spans *spans, int64_t at, const struct netctl *c)
 	struct span span = { .from = at, .until = at, .verb = c->verb };
 	char *last_word;
 
-	span.separates = (netctl_change(c).begins & FAULT_BLOCKS) != 0 ||
-	    netctl_table[c->verb].nodes.begins != 0;
+	span.lag_ns = estimate_lag_ns(c);
 	span.text = need_memory(strdup(c->text));
 	last_word = strrchr(span.text, ' ');
 	if (last_word != NULL && strcmp(last_word, CHAOS_SUFFIX) == 0)

@@ -16,7 +16,7 @@ struct span {
 	int64_t from, until;		/* They are equal for a reset. */
 	enum netctl_verb verb;
 	char *text;
-	bool separates;			/* It blocks a link or stops a node. */
+	double lag_ns;			/* It may hold a message up this long. */
 	size_t owned_cnt;
 };
 
