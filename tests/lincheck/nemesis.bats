@@ -165,6 +165,15 @@ verbs() {
 	    'n2 was not attacked: it has a server, but is not in -n'
 }
 
+@test "nemesis: a warning names a killed node whose client still writes" {
+	net 3
+	# The fault lasts until n1 has answered, because the others wait for that.
+	attack 2 kill 'return "fail" if $log =~ /restart/;
+	    mkdir("answered") if delete $fault{$node} && ++our $answers > 2;
+	    return "fail" if %fault && !-e "answered"' --settle 1 --fault-limit 5
+	assert_match "$stderr" 'writes succeeded on n1 while it was stopped'
+}
+
 @test "nemesis: faults that miss the store's disk and traffic do not count" {
 	: >mute
 	net 2 elsewhere

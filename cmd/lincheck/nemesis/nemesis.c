@@ -258,6 +258,20 @@ count_writes(const struct cluster *cluster, struct strike *strike,
 		warn_of_limit(cluster, strike);
 }
 
+/* The history names the wrong node if a client fails over by itself. */
+static void
+warn_of_roaming_clients(const struct cluster *cluster)
+{
+	uint64_t stopped = cluster->down | cluster->paused;
+	uint64_t writing = stopped & cluster->drive->tally.writing;
+
+	for (size_t i = 0; i < cluster->nodes_cnt; i++)
+		if (writing & NODE_BIT(i))
+			experiment_warn(cluster->experiment, "writes succeeded "
+			    "on %s while it was stopped; its client must talk "
+			    "to that node alone", cluster->nodes[i]->name);
+}
+
 /* Repair all nodes, and wait until the store has recovered. */
 static void
 end_strike(struct nemesis *nemesis, struct strike *strike)
@@ -304,6 +318,7 @@ strike_nodes(struct nemesis *nemesis, enum kind kind, uint64_t victims)
 	else
 		keep_loading(nemesis, OUTAGE_NS);
 	count_writes(cluster, strike, victims);
+	warn_of_roaming_clients(cluster);
 	end_strike(nemesis, strike);
 	return !stalled;
 }
