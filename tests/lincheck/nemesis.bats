@@ -16,7 +16,7 @@ HASTY=(--settle 1 --fault-limit 3)
 ONE_LEADER='my ($leader) = grep { !$fault{$_} } qw(n1 n2 n3);
     return "fail" if $node ne ($leader // "")'
 
-# net count [disk]: start servers that write to ./NODE and send to each other.
+# net count [disk]: start servers that send to each other.
 net() {
 	need_hosts
 	export PARTSIM_NET=net
@@ -26,7 +26,6 @@ net() {
 		mkdir "$n"
 		[ $# = 1 ] || partsim disk "$n" "$n/$2"
 		partsim start "$n" perl -MSocket -e '
-		    open(FILE, ">", "$ARGV[0]/data/file") and syswrite(FILE, 1);
 		    socket(UDP, PF_INET, SOCK_DGRAM, 0);
 		    until (unlink("$ARGV[0].crash")) {
 			send(UDP, 1, 0, sockaddr_in(9, inet_aton("10.77.0.$_")))
@@ -41,6 +40,15 @@ net() {
 attack() {
 	run "-$1" lincheck run "${workload-set}" -J -n "$nodes" -r 40 -o h \
 	    --nemesis "$2" "${@:4}" "$CLIENT" '{node}' "$3"
+}
+
+# cut_lone_store status file: the store keeps its data in this file.
+cut_lone_store() {
+	need_hosts
+	run "-$1" partsim run --hosts -n 1 sh -ec 'partsim disk n1 disk
+	    partsim start n1 "$0" "$1"
+	    lincheck run set -J -n n1 -r 40 --nemesis powercut --fault-limit 1ms "$0"' \
+	    "$BATS_TEST_DIRNAME/lone_store.pl" "$2"
 }
 
 field() { jq -r "$1" <<<"$output"; }
@@ -178,13 +186,18 @@ verbs() {
 	: >mute
 	net 2 elsewhere
 	attack 2 isolate,powercut '' --fault-limit 1ms
-	assert_match "$(field .reason)" 'no node wrote to the disk whose power was cut'
+	assert_match "$(field .reason)" 'no node synced a file on its disk'
 	assert_match "$stderr" 'no isolation touched any traffic'
 }
 
+@test "nemesis: a pid file and a log do not hide a wrong data directory" {
+	cut_lone_store 2 elsewhere
+	assert_match "$(field .reason)" 'no node synced a file on its disk'
+}
+
 @test "nemesis: a server that exits is reported and started again" {
-	net 1 data
-	attack 0 powercut 'open(my $file, ">", "n1.crash") if mkdir("once");
+	net 1
+	attack 0 kill 'open(my $file, ">", "n1.crash") if mkdir("once");
 	    return "fail" if $log !~ /restart/'
 	assert_match "$(field '.run.warnings[]')" 'n1 was restarted.*status 113'
 }

@@ -97,7 +97,7 @@ write_store() {
 	EOF
 	assert_eq "$stderr" "partsim: n1: not undone: $spared; n1: not undone:\
  shared: linked or moved outside the disk; n2: never wrote to its disk"
-	assert_eq "${lines[*]:2}" 'disk=yes written=yes disk=yes'
+	assert_eq "${lines[*]:2}" 'disk=yes syncs=2 disk=yes syncs=0'
 	grep "^# at [0-9.]* spared n1 # $spared\$" log
 	grep '^# at [0-9.]* unused n2 # ' log
 }

@@ -411,13 +411,12 @@ static void
 doubt_idle_faults(struct nemesis *nemesis)
 {
 	struct cluster *cluster = &nemesis->cluster;
-	bool has_written = false;
 
-	for (size_t i = 0; i < cluster->nodes_cnt; i++)
-		has_written |= cluster->nodes[i]->has_written;
-	if ((nemesis->chosen & KIND_BIT(POWERCUT)) && !has_written)
-		cluster_doubt(cluster, "no node wrote to the disk whose power "
-		    "was cut; give partsim disk the store's data directory");
+	if ((nemesis->chosen & KIND_BIT(POWERCUT)) &&
+	    !nemesis->watch.uses_disks)
+		cluster_doubt(cluster, "the store took writes, but no node "
+		    "synced a file on its disk; does partsim disk name the "
+		    "data directory?");
 	if ((nemesis->chosen & (KIND_BIT(ISOLATE) | KIND_BIT(STALE))) &&
 	    !cluster->isolation_has_bitten)
 		cluster_doubt(cluster, "no isolation touched any traffic; the "

@@ -148,15 +148,29 @@ survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
 	return -1;
 }
 
+static uint64_t
+count_syncs(const struct cluster *cluster)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < cluster->nodes_cnt; i++)
+		sum += cluster->nodes[i]->syncs;
+	return sum;
+}
+
 /* A node that refuses writes may still be starting, so it is asked again. */
 bool
 watch_start(struct watch *watch, struct mono deadline)
 {
 	struct cluster *cluster = watch->cluster;
+	uint64_t syncs_at_start;
 	int64_t pause_ns;
 	bool is_steady;
 
 	(void)watch_one_write(watch, cluster->all, deadline);
+	/* Unlike data, a pid file or a log is not synced under load. */
+	cluster_check_servers(cluster);
+	syncs_at_start = count_syncs(cluster);
 	do {
 		uint64_t before = watch->writers;
 
@@ -165,6 +179,7 @@ watch_start(struct watch *watch, struct mono deadline)
 		    watch->writers == before;
 	} while ((pause_ns == -1 || !is_steady) &&
 	    cluster_step(cluster, deadline));
+	watch->uses_disks = count_syncs(cluster) != syncs_at_start;
 	watch->usual_writers_cnt = count_nodes(watch->writers);
 	watch->stall_ns = MAX(STALL_MIN_NS, STALL_FACTOR * pause_ns);
 	return pause_ns != -1;

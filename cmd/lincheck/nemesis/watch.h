@@ -8,6 +8,7 @@ struct watch {
 	struct cluster *cluster;
 	size_t usual_writers_cnt;	/* before the first fault */
 	int64_t stall_ns;		/* Writes usually pause for less. */
+	bool uses_disks;		/* The healthy store synced to one. */
 	uint64_t writers;		/* Those of the last survey. */
 	/* Why watch_start() or watch_recovery() has failed. */
 	char complaint[CLUSTER_DOUBT_MAX / 2];

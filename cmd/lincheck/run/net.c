@@ -83,6 +83,7 @@ take_status_line(struct net_status *status, const struct json_value *line)
 {
 	char name[NETCTL_NAME_MAX + 1];
 	bool of_node = copy_member(line, "node", name, sizeof(name));
+	struct json_value syncs = json_find_member(line, "syncs");
 	struct net_node *node;
 	size_t place;
 
@@ -102,7 +103,7 @@ take_status_line(struct net_status *status, const struct json_value *line)
 	node->has_processes |= tells_of_process(line);
 	node->has_servers = is_member_true(line, "servers");
 	node->has_disk = is_member_true(line, "disk");
-	node->has_written = is_member_true(line, "written");
+	(void)json_to_uint64(&syncs, &node->syncs);
 	node->has_crashed = is_member_true(line, "crashed");
 }
 

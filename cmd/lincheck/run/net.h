@@ -16,7 +16,7 @@ struct net_node {
 	char name[NETCTL_NAME_MAX + 1];
 	char address[INET6_ADDRSTRLEN];	/* of a host, or "" */
 	bool has_processes, has_servers, has_disk;
-	bool has_written;		/* to its disk, ever */
+	uint64_t syncs;			/* of written files on its disk */
 	bool has_crashed;		/* A server has exited by itself. */
 };
 

@@ -51,6 +51,7 @@ struct undo {
 	size_t sweep_at;	/* Deleted files are closed at this count. */
 	size_t blocks_cnt;
 	bool was_written;
+	uint64_t syncs;
 	struct undo_report report;
 };
 
@@ -107,8 +108,9 @@ drop_file(struct undo *undo, struct undo_file *file)
 }
 
 static void
-drop_unless_exempt(struct undo *undo, struct undo_file *file)
+note_sync(struct undo *undo, struct undo_file *file)
 {
+	undo->syncs++;
 	if (!file->exempt)
 		drop_file(undo, file);
 }
@@ -301,12 +303,19 @@ undo_exempt(struct undo *undo, struct undo_file *file, enum undo_reason reason)
 	drop_blocks(undo, file);
 	file->exempt = true;
 	file->reason = reason;
+	undo->syncs++;
 }
 
 bool
 undo_was_written(const struct undo *undo)
 {
 	return undo->was_written;
+}
+
+uint64_t
+undo_count_syncs(const struct undo *undo)
+{
+	return undo->syncs;
 }
 
 int
@@ -319,14 +328,14 @@ undo_sync(struct undo *undo, const char *link)
 		return -1;
 	file = find_file(undo, &st);
 	if (file != NULL)
-		drop_unless_exempt(undo, file);
+		note_sync(undo, file);
 	return 0;
 }
 
 void
 undo_sync_all(struct undo *undo)
 {
-	visit_files(undo, drop_unless_exempt);
+	visit_files(undo, note_sync);
 }
 
 void

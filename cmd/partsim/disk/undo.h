@@ -69,6 +69,8 @@ void	undo_exempt(struct undo *undo, struct undo_file *file,
 	    enum undo_reason reason);
 /* Has any file below the directory been written since undo_open()? */
 bool	undo_was_written(const struct undo *undo);
+/* How often were the writes to such a file synced or exempted since then? */
+uint64_t undo_count_syncs(const struct undo *undo);
 
 /* Let the writes so far survive, to one file or to all. */
 int	undo_sync(struct undo *undo, const char *link);

@@ -272,6 +272,14 @@ host_was_written(struct hosts *h, unsigned int index)
 	return run_task(&h->all[index], INIT_WAS_WRITTEN, 0) == 1;
 }
 
+unsigned int
+host_count_syncs(struct hosts *h, unsigned int index)
+{
+	int cnt = run_task(&h->all[index], INIT_COUNT_SYNCS, 0);
+
+	return cnt == -1 ? 0 : (unsigned int)cnt;
+}
+
 void
 host_stall_syncs(struct hosts *h, unsigned int index)
 {

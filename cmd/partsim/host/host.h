@@ -78,6 +78,7 @@ int	host_add_disk(struct hosts *h, unsigned int index,
 	    const char *directory);
 int	host_sync_disk(struct hosts *h, unsigned int index);
 bool	host_was_written(struct hosts *h, unsigned int index);
+unsigned int host_count_syncs(struct hosts *h, unsigned int index);
 /* Leave new syncs unanswered; host_undo_writes() must follow. */
 void	host_stall_syncs(struct hosts *h, unsigned int index);
 /* This begins with host_await_kill().  *report is set even on failure. */

@@ -206,6 +206,8 @@ do_task(struct init *init, const struct init_request *request,
 		break;
 	case INIT_WAS_WRITTEN:
 		return init->undo != NULL && undo_was_written(init->undo);
+	case INIT_COUNT_SYNCS:
+		return (int)(undo_count_syncs(init->undo) & INT_MAX);
 	case INIT_STALL_SYNCS:
 		init->stall_syncs = true;
 		break;

@@ -43,7 +43,8 @@ struct host_report {
 
 enum init_task {
 	INIT_SIGNAL, INIT_AWAIT_KILL, INIT_FIND_LISTENER, INIT_ADD_DISK,
-	INIT_SYNC_DISK, INIT_WAS_WRITTEN, INIT_STALL_SYNCS, INIT_UNDO_WRITES
+	INIT_SYNC_DISK, INIT_WAS_WRITTEN, INIT_COUNT_SYNCS, INIT_STALL_SYNCS,
+	INIT_UNDO_WRITES
 };
 
 /* From partsim to an init, for the function of host.h with the task's name. */

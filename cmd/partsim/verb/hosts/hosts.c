@@ -215,7 +215,9 @@ describe_nodes(struct net *n, struct fields *line)
 		fields_add_flag(line, "ended", false);
 		fields_add_text(line, "addr", host_address(i));
 		servers_describe(n, n->nodes[i], line);
-		fields_add_flag(line, "written", host_was_written(n->hosts, i));
+		if (n->nodes[i]->has_disk)
+			fields_add_number(line, "syncs",
+			    host_count_syncs(n->hosts, i));
 		fields_end(line);
 	}
 }
