@@ -140,7 +140,8 @@ verbs() {
 
 @test "nemesis: all is what the net can do, and --time repeats it" {
 	net 1 data
-	spawn lincheck run set -n 10.77.0.1 -r 20 --nemesis all --time 1h "$CLIENT" n1
+	spawn lincheck run set -n 10.77.0.1 -r 20 --nemesis all --time 1h \
+	    --fault-limit 1ms "$CLIENT" n1
 	has_repeated() { [[ $(partsim log) = *pause*kill*powercut*pause* ]]; }
 	wait_until 30 has_repeated
 	[[ $(verbs) != *isolate* ]]
@@ -193,6 +194,11 @@ verbs() {
 @test "nemesis: a pid file and a log do not hide a wrong data directory" {
 	cut_lone_store 2 elsewhere
 	assert_match "$(field .reason)" 'no node synced a file on its disk'
+}
+
+@test "nemesis: a single node loses its power three times" {
+	cut_lone_store 0 disk/data
+	assert_eq "$(rows)" 'powercut:n1 powercut:n1 powercut:n1'
 }
 
 @test "nemesis: a server that exits is reported and started again" {

@@ -16,6 +16,7 @@
 #define ALONE_PATIENCE_NS (250 * NUM_NS_PER_MS)
 #define CALM_NS		(500 * NUM_NS_PER_MS)	/* after a recovery */
 #define ROUNDS_MAX	3
+#define LONE_CUTS	3		/* power cuts of a single node */
 
 enum kind { ISOLATE, PAUSE, KILL, POWERCUT, STALE, KINDS };
 
@@ -390,6 +391,17 @@ strike_groups(struct nemesis *nemesis, enum kind kind)
 		(void)strike_nodes(nemesis, kind, cluster->all);
 }
 
+/*
+ * A cut shows an early answer only if the node serves a write in its last
+ * moment, and if no later write hides the loss.  One chance is too little.
+ */
+static void
+repeat_lone_cut(struct nemesis *nemesis)
+{
+	for (int made = 1; made < LONE_CUTS; made++)
+		(void)strike_nodes(nemesis, POWERCUT, nemesis->cluster.all);
+}
+
 static void
 make_pass(struct nemesis *nemesis)
 {
@@ -399,6 +411,8 @@ make_pass(struct nemesis *nemesis)
 		strike_each_node(nemesis, kind);
 		if (kinds[kind].strikes_groups)
 			strike_groups(nemesis, kind);
+		if (kind == POWERCUT && nemesis->cluster.nodes_cnt == 1)
+			repeat_lone_cut(nemesis);
 	}
 	if (nemesis->chosen & KIND_BIT(STALE))
 		for (size_t i = 0; i < nemesis->cluster.nodes_cnt; i++)
