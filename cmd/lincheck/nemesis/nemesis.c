@@ -428,9 +428,9 @@ doubt_idle_faults(struct nemesis *nemesis)
 
 	if ((nemesis->chosen & KIND_BIT(POWERCUT)) &&
 	    !nemesis->watch.uses_disks)
-		cluster_doubt(cluster, "the store took writes, but no node "
-		    "synced a file on its disk; does partsim disk name the "
-		    "data directory?");
+		cluster_doubt(cluster, "no node synced a file on its disk "
+		    "under load: the store does not sync, or partsim disk is "
+		    "not its data directory");
 	if ((nemesis->chosen & (KIND_BIT(ISOLATE) | KIND_BIT(STALE))) &&
 	    !cluster->isolation_has_bitten)
 		cluster_doubt(cluster, "no isolation touched any traffic; the "
