@@ -42,6 +42,8 @@ need(struct in *in, size_t want)
 	unsigned char head[BLOCK_HEAD];
 	uint32_t len;
 
+	if (in->buf.len - in->at >= want)
+		return 1;
 	if (in->at > 0) {
 		buf_drop(&in->buf, in->at);
 		in->at = 0;
@@ -130,17 +132,17 @@ load_entries(struct txn *tx, struct in *in)
 	int got, step = 0;
 
 	while ((got = need(in, 6)) == 1) {
-		key_len = le_get16(in->buf.data);
-		val_len = le_get32(in->buf.data + 2);
+		key_len = le_get16(in->buf.data + in->at);
+		val_len = le_get32(in->buf.data + in->at + 2);
 		if (key_len + val_len > BLOCK)
 			return bad();
 		if ((got = need(in, 6 + key_len + val_len)) != 1)
 			return got == -1 ? -1 : bad();
-		p = in->buf.data + 6;
+		p = in->buf.data + in->at + 6;
 		if (index_load(tx->index, p, key_len, p + key_len,
 		    val_len) == -1)
 			return -1;
-		in->at = 6 + key_len + val_len;
+		in->at += 6 + key_len + val_len;
 		if (++step % LOAD_STEP == 0 && (index_commit(tx->index) == -1 ||
 		    index_begin(tx->index) == -1))
 			return -1;
