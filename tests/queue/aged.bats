@@ -121,6 +121,23 @@ block_hot_key() {
 	run -0 qctl verify q
 }
 
+# The checkpoint enters the ids that the producer left, and so copies every page.
+@test "aged: compact does not enlarge an index that is full of ids" {
+	local before
+	seq 100000 | qpush -I 1 q
+	mkfifo input
+	exec 8<>input
+	spawn qpush -q -I 1 q <input
+	seq 100001 150000 >&8
+	wait_until 60 eval '[ "$(qdepth q)" -eq 150000 ]'
+	before=$(cat q/index/* | wc -c)
+	qctl compact q
+	[ "$(cat q/index/* | wc -c)" -le "$before" ]
+	qpush -i 60000 q duplicate
+	qpush -i 150000 q duplicate
+	assert_eq "$(qdepth q)" 150000
+}
+
 # --- faults ------------------------------------------------------------------
 
 @test "aged: workers that are killed at any step lose nothing" {

@@ -14,7 +14,8 @@ static int
 condemn_empty_index(struct txn *tx, void *bytes)
 {
 	struct control *ctl = tx->disk->page.ctl;
-	uint64_t needed = 2 * word_get(&ctl->checkpoint_bytes);
+	/* A rebuild fills its pages, so it adds little to the checkpoint. */
+	uint64_t needed = word_get(&ctl->checkpoint_bytes) / 8 * 9;
 
 	for (size_t i = 0; i < tx->groups_cnt; i++) {
 		const struct group *g = &tx->groups[i];
