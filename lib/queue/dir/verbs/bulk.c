@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "lib/array.h"
+#include "lib/queue/dir/disk/holder.h"
 #include "lib/queue/dir/disk/msg.h"
 #include "lib/queue/dir/journal/journal.h"
 
@@ -14,7 +15,7 @@ bool
 bulk_is_wanted(const struct queue_take *how)
 {
 	return how->run && how->max_messages >= BULK_MIN &&
-	    how->holder == NULL && !how->at_most_once;
+	    (how->holder == NULL || how->in_order) && !how->at_most_once;
 }
 
 /* Can only the log have the next messages, and is there room on the disk? */
@@ -23,6 +24,9 @@ is_simple_case(struct txn *tx, const struct taking *t)
 {
 	const struct group *g = t->g;
 
+	/* Only choose_messages() waits for the commands of a dead consumer. */
+	if (t->how->in_order && !t->taker->orphans_ended)
+		return false;
 	return g->ready + g->parked + g->waiting == 0 && g->notes == 0 &&
 	    t->pace.every_ns == 0 && !t->early &&
 	    !index_is_in_memory(tx->index) && !fs_nearly_full(&tx->disk->files);
@@ -38,7 +42,7 @@ skip_deferred(struct txn *tx, const struct deferred *claim, struct wal_mark *at)
 	if (journal_read_deferred(tx, claim, &r) == -1)
 		return -1;
 	/* Unlike ours, the claim of a stream may have gaps. */
-	if (r.claim.flags != CLAIM_RUN ||
+	if (!holder_is_for_commands(claim->holder) ||
 	    !record_row(&r, 0, &first, sizeof(first)) ||
 	    !record_row(&r, r.rows_cnt - 1, &last, sizeof(last)) ||
 	    first.start != at->seq)
@@ -142,7 +146,7 @@ bulk_choose(struct txn *tx, struct taking *t)
 	struct wal_mark first;
 	int got;
 
-	if (!is_simple_case(tx, t))
+	if (!is_simple_case(tx, t) || tx->deferred_cnt == DEFERRED_MAX)
 		return 0;
 	if (scan_skip_finished(tx, t->g) == -1)
 		return -1;
