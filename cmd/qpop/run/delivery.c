@@ -10,6 +10,10 @@
 
 #include "lib/exits.h"
 
+#define BUNDLED_PAYLOAD_MAX	4096U
+#define BUNDLE_BYTES_MAX	32768U
+#define LENGTH_BYTES		sizeof(uint16_t)
+
 /*
  * Freed deliveries are used again, in the same order.  With large batches,
  * malloc(3) and scattered addresses would cost a third of qpop's time.
@@ -35,6 +39,7 @@ delivery_make(void)
 	if (delivery == NULL)
 		err(EX_OSERR, NULL);
 	memset(delivery, 0, sizeof(*delivery));
+	delivery->messages_cnt = 1;
 	return delivery;
 }
 
@@ -110,6 +115,7 @@ void
 delivery_free(struct delivery *delivery)
 {
 	free(delivery->bytes);
+	buf_release(&delivery->bundled);
 	free(delivery->long_reason);
 	free(delivery->output);
 	if (keeps_spares)
@@ -125,6 +131,112 @@ deliveries_count(const struct deliveries *list)
 	size_t cnt = 0;
 
 	TAILQ_FOREACH(delivery, list, link)
-		cnt++;
+		cnt += delivery->messages_cnt;
 	return cnt;
+}
+
+/* --- bundles ------------------------------------------------------------- */
+
+bool
+delivery_bundle(struct delivery *delivery, const struct queue_message *message)
+{
+	const struct queue_message *first = &delivery->message;
+	struct buf *bundled = &delivery->bundled;
+	size_t len = message->payload_len;
+	unsigned char *room;
+
+	if (message->seq != first->seq + delivery->messages_cnt ||
+	    message->epoch != first->epoch)
+		return false;
+	if (message->attempt > 1 || first->attempt > 1)
+		return false;
+	if (len > BUNDLED_PAYLOAD_MAX ||
+	    bundled->len + LENGTH_BYTES + len > BUNDLE_BYTES_MAX)
+		return false;
+	if (buf_reserve(bundled, LENGTH_BYTES + len) == -1)
+		err(EX_OSERR, NULL);
+	room = bundled->data + bundled->len;
+	le_put16(room, (uint16_t)len);
+	if (len > 0)
+		memmove(room + LENGTH_BYTES, message->payload, len);
+	bundled->len += LENGTH_BYTES + len;
+	delivery->messages_cnt++;
+	return true;
+}
+
+bool
+delivery_next_payload(const struct delivery *delivery,
+    struct payload_cursor *cursor)
+{
+	if (cursor->read_cnt == delivery->messages_cnt)
+		return false;
+	if (cursor->read_cnt == 0) {
+		cursor->data = delivery->message.payload;
+		cursor->len = delivery->message.payload_len;
+	} else {
+		const unsigned char *next =
+		    delivery->bundled.data + cursor->next_offset;
+
+		cursor->data = next + LENGTH_BYTES;
+		cursor->len = le_get16(next);
+		cursor->next_offset += LENGTH_BYTES + cursor->len;
+	}
+	cursor->read_cnt++;
+	return true;
+}
+
+size_t
+delivery_measure_payloads(const struct delivery *delivery)
+{
+	size_t lengths = (delivery->messages_cnt - 1) * LENGTH_BYTES;
+
+	return delivery->message.payload_len + delivery->bundled.len - lengths;
+}
+
+static struct delivery *
+make_successor(const struct delivery *previous,
+    const struct payload_cursor *payload)
+{
+	struct delivery *delivery = delivery_make();
+
+	delivery->source = previous->source;
+	delivery->batch = previous->batch;
+	delivery->message = (struct queue_message){
+		.payload = payload->data,
+		.payload_len = payload->len,
+		.seq = previous->message.seq + 1,
+		.epoch = previous->message.epoch,
+		.attempt = previous->message.attempt,
+	};
+	delivery->end = previous->end;
+	delivery->status = previous->status;
+	delivery->fate = previous->fate;
+	delivery->printed_since = previous->printed_since;
+	delivery_keep_bytes(delivery);
+	return delivery;
+}
+
+void
+delivery_split(struct delivery *delivery, struct deliveries *list)
+{
+	struct payload_cursor payload = { .read_cnt = 1 };
+	struct delivery *last = delivery;
+
+	while (delivery_next_payload(delivery, &payload)) {
+		struct delivery *next = make_successor(last, &payload);
+
+		TAILQ_INSERT_AFTER(list, last, next, link);
+		last = next;
+	}
+	delivery->messages_cnt = 1;
+	buf_release(&delivery->bundled);
+}
+
+void
+deliveries_split(struct deliveries *list)
+{
+	struct delivery *delivery, *next = NULL;
+
+	TAILQ_FOREACH_SAFE(delivery, list, link, next)
+		delivery_split(delivery, list);
 }

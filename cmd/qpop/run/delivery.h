@@ -3,12 +3,18 @@
  *
  * source.c makes it, a slot gives it to a command, outcome.c decides its fate,
  * and source.c settles and frees it.  It is always on one list.
+ *
+ * Most large batches succeed as a whole, and a delivery for each line would be
+ * most of their cost.  So a delivery can be a bundle: it also stands for the
+ * messages with the next numbers, which share its end and its fate.  A bundle
+ * is split before its messages are treated differently.
  */
 #ifndef CMD_QPOP_RUN_DELIVERY_H
 #define CMD_QPOP_RUN_DELIVERY_H
 
 #include <sys/queue.h>
 
+#include "lib/buf.h"
 #include "lib/queue/queue.h"
 
 #define DELIVERY_SMALL_MAX	128U
@@ -30,7 +36,9 @@ struct delivery {
 	TAILQ_ENTRY(delivery) link;
 	struct source *source;
 	struct batch *batch;	/* The messages that were taken with it. */
-	struct queue_message message;
+	struct queue_message message;	/* In a bundle, this is the first. */
+	size_t messages_cnt;	/* It is more than 1 in a bundle. */
+	struct buf bundled;	/* Each further payload, after its length. */
 	void *bytes;		/* Our copy of a large message, or NULL. */
 	bool suspect;		/* It may crash a worker, so it runs alone. */
 	bool told_unheld;	/* We have reported its unrenewed hold. */
@@ -61,10 +69,18 @@ struct delivery {
 
 TAILQ_HEAD(deliveries, delivery);
 
+/* A position among the payloads of one delivery.  It starts zeroed. */
+struct payload_cursor {
+	const void *data;
+	size_t len;
+	size_t read_cnt;
+	size_t next_offset;
+};
+
 /* Does the message return to the queue without a counted try? */
 bool	end_spares_message(enum end_reason end);
 
-/* Return a zeroed delivery. */
+/* Return a delivery for one message, with all other fields zeroed. */
 struct delivery *delivery_make(void);
 
 /* Copy the message's bytes, which belong to the queue until then. */
@@ -79,6 +95,25 @@ void	delivery_move(struct delivery *delivery, struct deliveries *from,
 	    struct deliveries *to);
 void	delivery_free(struct delivery *delivery);
 
+/* Count the messages, including those in bundles. */
 size_t	deliveries_count(const struct deliveries *list);
+
+/* --- bundles ------------------------------------------------------------- */
+
+/*
+ * Add a message to the delivery, without its key, id and times.  Returns false
+ * if the message needs a delivery of its own.
+ */
+bool	delivery_bundle(struct delivery *delivery,
+	    const struct queue_message *message);
+
+/* Move the cursor to the next payload.  Returns false after the last one. */
+bool	delivery_next_payload(const struct delivery *delivery,
+	    struct payload_cursor *cursor);
+size_t	delivery_measure_payloads(const struct delivery *delivery);
+
+/* Give each message its own delivery, at the same place in the list. */
+void	delivery_split(struct delivery *delivery, struct deliveries *list);
+void	deliveries_split(struct deliveries *list);
 
 #endif /* CMD_QPOP_RUN_DELIVERY_H */

@@ -50,7 +50,7 @@ gate_admit(struct gate *gate, struct delivery *delivery,
 	delivery_drop_bytes(delivery);
 	if (!is_same_take(delivery, TAILQ_LAST(&gate->waiting, deliveries)))
 		gate->takes_cnt++;
-	gate->messages_cnt++;
+	gate->messages_cnt += delivery->messages_cnt;
 	delivery_move(delivery, list, &gate->waiting);
 	return true;
 }
@@ -91,7 +91,7 @@ gate_let_pass(struct gate *gate, struct deliveries *passed)
 			return;
 		if (!is_same_take(first, TAILQ_NEXT(first, link)))
 			gate->takes_cnt--;
-		gate->messages_cnt--;
+		gate->messages_cnt -= first->messages_cnt;
 		delivery_move(first, &gate->waiting, passed);
 	}
 }

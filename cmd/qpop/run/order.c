@@ -145,12 +145,14 @@ remove_if_empty(struct place *place)
 	free(place);
 }
 
+/* A bundle counts for as much as it needs after a split. */
 static uint64_t
 measure_message(const struct delivery *delivery)
 {
 	const struct queue_message *m = &delivery->message;
 
-	return sizeof(*delivery) + m->payload_len + m->key_len + m->id_len;
+	return delivery->messages_cnt * sizeof(*delivery) +
+	    delivery_measure_payloads(delivery) + m->key_len + m->id_len;
 }
 
 static void
@@ -187,12 +189,30 @@ drop_cancelled(struct place *place)
 {
 	struct delivery *delivery, *next = NULL;
 
+	deliveries_split(&place->messages);
 	TAILQ_FOREACH_SAFE(delivery, &place->messages, link, next) {
 		if (!source_is_revoked(delivery))
 			continue;
 		discard_output(place);
 		return_message(place, delivery);
 	}
+}
+
+static bool
+has_any_appended(const struct into *into, const struct deliveries *messages)
+{
+	const struct delivery *delivery;
+
+	TAILQ_FOREACH(delivery, messages, link) {
+		struct queue_message message = delivery->message;
+
+		for (size_t i = 0; i < delivery->messages_cnt; i++) {
+			if (into_has(into, &message))
+				return true;
+			message.seq++;
+		}
+	}
+	return false;
 }
 
 /* Acknowledge the messages that are in the file of --into; returns how many. */
@@ -203,8 +223,9 @@ skip_appended(struct place *place)
 	struct delivery *delivery, *next = NULL;
 	size_t cnt = 0;
 
-	if (into == NULL)
+	if (into == NULL || !has_any_appended(into, &place->messages))
 		return 0;
+	deliveries_split(&place->messages);
 	TAILQ_FOREACH_SAFE(delivery, &place->messages, link, next) {
 		if (!into_has(into, &delivery->message))
 			continue;
@@ -273,8 +294,9 @@ limits_allow_start(const struct place *place)
 		return true;
 	if (!has_room_for_output(order))
 		return false;
-	return TAILQ_NEXT(first, link) == NULL ||
-	    order->backlog.places < SPLIT_PLACES_MAX;
+	if (TAILQ_NEXT(first, link) == NULL && first->messages_cnt == 1)
+		return true;
+	return order->backlog.places < SPLIT_PLACES_MAX;
 }
 
 /* When may the place's next job start?  The answer may be MONO_NEVER. */

@@ -329,6 +329,7 @@ outcome_read_reports(struct deliveries *batch, int fd, bool quiet)
 		free(statuses);
 		return;
 	}
+	deliveries_split(batch);
 	TAILQ_FOREACH(delivery, batch, link) {
 		int status = statuses[index++];
 

@@ -48,9 +48,14 @@ await_commit(struct outlet *outlet, struct deliveries *messages)
 	struct delivery *delivery;
 
 	TAILQ_FOREACH(delivery, messages, link) {
-		into_add(outlet->into, &delivery->message);
+		struct queue_message message = delivery->message;
+
+		for (size_t i = 0; i < delivery->messages_cnt; i++) {
+			into_add(outlet->into, &message);
+			message.seq++;
+		}
 		delivery_drop_bytes(delivery);
-		outlet->uncommitted_cnt++;
+		outlet->uncommitted_cnt += delivery->messages_cnt;
 	}
 	TAILQ_CONCAT(&outlet->uncommitted, messages, link);
 	if (outlet->uncommitted_cnt >= UNCOMMITTED_MAX)

@@ -87,8 +87,8 @@ slot_add_to_held(struct slot *slot, const struct deliveries *list)
 	const struct delivery *delivery;
 
 	TAILQ_FOREACH(delivery, list, link) {
-		slot->held_cnt++;
-		slot->held_bytes += delivery->message.payload_len;
+		slot->held_cnt += delivery->messages_cnt;
+		slot->held_bytes += delivery_measure_payloads(delivery);
 	}
 }
 
@@ -98,8 +98,8 @@ subtract_from_held(struct slot *slot, const struct deliveries *list)
 	const struct delivery *delivery;
 
 	TAILQ_FOREACH(delivery, list, link) {
-		slot->held_cnt--;
-		slot->held_bytes -= delivery->message.payload_len;
+		slot->held_cnt -= delivery->messages_cnt;
+		slot->held_bytes -= delivery_measure_payloads(delivery);
 	}
 }
 
@@ -110,6 +110,8 @@ slot_decide_fates(struct slot *slot, struct deliveries *list)
 	while (!TAILQ_EMPTY(list)) {
 		struct delivery *delivery = TAILQ_FIRST(list);
 
+		if (delivery->end != END_BY_ITSELF || delivery->status != 0)
+			delivery_split(delivery, list);
 		if (slot->pool->stop_status == 0)
 			slot->pool->stop_status = outcome_check_stop(delivery);
 		outcome_decide(delivery, &slot->errlog);

@@ -23,15 +23,16 @@
 /* The messages of one take. */
 struct batch {
 	struct queue_claim *claim;
-	size_t deliveries_cnt;	/* The batch is freed with the last of them. */
+	size_t messages_cnt;	/* The batch is freed with the last of them. */
 	bool has_damaged;	/* Some messages have become no delivery. */
 };
 
 /* The collected fates, in the form that queue_settle_and_take() needs. */
 struct settling {
 	struct delivery **deliveries;
-	struct queue_fate *fates;	/* There is one for each delivery. */
 	size_t deliveries_cnt;
+	struct queue_fate *fates;	/* There is one for each message. */
+	size_t fates_cnt;
 	struct queue_settlement *settlements;	/* One for each batch. */
 	size_t settlements_cnt;
 };
@@ -119,6 +120,18 @@ source_warn(const struct source *source, uint64_t seq, const char *format, ...)
 		warnx("message %" PRIu64 ": %s", seq, text);
 }
 
+static int
+frame_payloads(const struct delivery *delivery, const struct frame *frame,
+    struct buf *out)
+{
+	struct payload_cursor payload = { 0 };
+
+	while (delivery_next_payload(delivery, &payload))
+		if (frame_put(frame, out, payload.data, payload.len) == -1)
+			return -1;
+	return 0;
+}
+
 int
 source_format_record(const struct delivery *delivery, struct buf *out)
 {
@@ -127,8 +140,7 @@ source_format_record(const struct delivery *delivery, struct buf *out)
 	const struct queue_message *message = &delivery->message;
 
 	if (!options->json)
-		return frame_put(&options->frame, out, message->payload,
-		    message->payload_len);
+		return frame_payloads(delivery, &options->frame, out);
 	msgjson_start(&source->json, source->consumer->q, message);
 	if (options->first_cnt > 0)
 		json_add_text(&source->json, "queue", options->path);
@@ -154,8 +166,11 @@ source_is_revoked(const struct delivery *delivery)
 	const struct consumer *consumer = delivery->source->consumer;
 	struct queue_hold hold;
 
-	return queue_hold(consumer->q, consumer->o->group,
-	    delivery->message.seq, &hold) == 1 && hold.fenced;
+	for (size_t i = 0; i < delivery->messages_cnt; i++)
+		if (queue_hold(consumer->q, consumer->o->group,
+		    delivery->message.seq + i, &hold) == 1 && hold.fenced)
+			return true;
+	return false;
 }
 
 bool
@@ -225,8 +240,8 @@ close_batch(struct source *source, struct batch *batch)
 static void
 discard_delivery(struct delivery *delivery)
 {
-	delivery->batch->deliveries_cnt--;
-	if (delivery->batch->deliveries_cnt == 0)
+	delivery->batch->messages_cnt -= delivery->messages_cnt;
+	if (delivery->batch->messages_cnt == 0)
 		close_batch(delivery->source, delivery->batch);
 	delivery_free(delivery);
 }
@@ -239,7 +254,7 @@ return_whole_batch(struct source *source, struct batch *batch,
 	struct delivery *delivery, *next = NULL;
 
 	settle_rest_of_batch(source, batch, 0);
-	source->in_hand -= batch->deliveries_cnt;
+	source->in_hand -= batch->messages_cnt;
 	TAILQ_FOREACH_SAFE(delivery, list, link, next)
 		delivery_free(delivery);
 	TAILQ_INIT(list);
@@ -252,7 +267,8 @@ void
 source_collect(struct delivery *delivery, struct deliveries *list)
 {
 	delivery->fate.seq = delivery->message.seq;
-	delivery->source->in_hand--;
+	delivery->source->in_hand -= delivery->messages_cnt;
+	buf_release(&delivery->bundled);
 	if (!gate_admit(&delivery->source->gate, delivery, list))
 		delivery_move(delivery, list, &delivery->source->decided);
 }
@@ -299,17 +315,32 @@ is_one_ordered_batch(struct delivery *const *deliveries, size_t cnt)
 }
 
 static void
+add_fates(struct settling *settling, const struct delivery *delivery)
+{
+	for (size_t i = 0; i < delivery->messages_cnt; i++) {
+		struct queue_fate *fate = &settling->fates[settling->fates_cnt];
+
+		*fate = delivery->fate;
+		fate->seq += i;
+		settling->fates_cnt++;
+	}
+}
+
+static void
 begin_settling(struct source *source, struct settling *settling)
 {
-	size_t cnt = deliveries_count(&source->decided);
 	struct queue_settlement *last = NULL;
 	struct delivery *delivery;
+	size_t cnt = 0;
 
 	*settling = (struct settling){ .deliveries_cnt = 0 };
+	TAILQ_FOREACH(delivery, &source->decided, link)
+		cnt++;
 	if (cnt == 0)
 		return;
 	settling->deliveries = allocate_zeroed(cnt, sizeof(struct delivery *));
-	settling->fates = allocate_zeroed(cnt, sizeof(*settling->fates));
+	settling->fates = allocate_zeroed(deliveries_count(&source->decided),
+	    sizeof(*settling->fates));
 	settling->settlements = allocate_zeroed(cnt, sizeof(*last));
 	TAILQ_FOREACH(delivery, &source->decided, link)
 		settling->deliveries[settling->deliveries_cnt++] = delivery;
@@ -320,22 +351,21 @@ begin_settling(struct source *source, struct settling *settling)
 		    compare_by_batch_and_seq);
 	for (size_t i = 0; i < cnt; i++) {
 		delivery = settling->deliveries[i];
-		settling->fates[i] = delivery->fate;
 		if (last == NULL || last->claim != delivery->batch->claim) {
 			size_t index = settling->settlements_cnt++;
 
 			last = &settling->settlements[index];
 			last->claim = delivery->batch->claim;
-			last->fates = &settling->fates[i];
+			last->fates = &settling->fates[settling->fates_cnt];
 		}
-		last->fates_cnt++;
+		last->fates_cnt += delivery->messages_cnt;
+		add_fates(settling, delivery);
 	}
 }
 
 static void
-tally_fate(struct tally *tally, const struct delivery *delivery)
+tally_fate(struct tally *tally, const struct delivery *delivery, uint64_t seq)
 {
-	uint64_t seq = delivery->fate.seq;
 	enum end_reason end = delivery->end;
 
 	tally_forget_return(tally, seq);
@@ -381,13 +411,17 @@ report_stale_fate(struct source *source, const struct queue_fate *fate)
 static void
 end_settling(struct source *source, struct settling *settling)
 {
+	const struct queue_fate *fate = settling->fates;
+
 	for (size_t i = 0; i < settling->deliveries_cnt; i++) {
 		struct delivery *delivery = settling->deliveries[i];
 
-		if (delivery->end != END_UNSEEN)
-			tally_fate(&source->tally, delivery);
-		if (settling->fates[i].stale)
-			report_stale_fate(source, &settling->fates[i]);
+		for (size_t j = 0; j < delivery->messages_cnt; j++, fate++) {
+			if (delivery->end != END_UNSEEN)
+				tally_fate(&source->tally, delivery, fate->seq);
+			if (fate->stale)
+				report_stale_fate(source, fate);
+		}
 		discard_delivery(delivery);
 	}
 	if (settling->deliveries_cnt > 0)
@@ -456,13 +490,25 @@ on_message_buried(void *arg, uint64_t seq, uint32_t tries)
 		    ": dead (tries)", tries);
 }
 
-/* Make a delivery of each message that can be read.  Returns 0, or -1. */
+/*
+ * -J needs all fields of a message.  A worker answers each message separately,
+ * and a server can take each one away.
+ */
+static bool
+allows_bundles(const struct consumer *consumer)
+{
+	return !consumer->o->json && !consumer->o->worker &&
+	    queue_needs_sync(consumer->q);
+}
+
+/* Make deliveries of the messages that can be read.  Returns 0, or -1. */
 static int
 read_batch(struct source *source, struct batch *batch, struct deliveries *taken)
 {
 	const struct options *options = source->consumer->o;
+	bool bundles = allows_bundles(source->consumer);
+	struct delivery *delivery = NULL;
 	struct queue_message message;
-	struct delivery *delivery;
 	int got;
 
 	for (;;) {
@@ -470,6 +516,11 @@ read_batch(struct source *source, struct batch *batch, struct deliveries *taken)
 		    &message);
 		if (got != 1)
 			return got;
+		batch->messages_cnt++;
+		source->in_hand++;
+		if (bundles && delivery != NULL &&
+		    delivery_bundle(delivery, &message))
+			continue;
 		delivery = delivery_make();
 		delivery->source = source;
 		delivery->batch = batch;
@@ -477,8 +528,6 @@ read_batch(struct source *source, struct batch *batch, struct deliveries *taken)
 		delivery->suspect = tally_ended_worker(&source->tally,
 		    message.seq);
 		TAILQ_INSERT_TAIL(taken, delivery, link);
-		batch->deliveries_cnt++;
-		source->in_hand++;
 		if (options->batch == 1 && !options->worker &&
 		    !options->keep_order)
 			return 0;
@@ -541,8 +590,8 @@ source_take(struct source *source, struct queue_take *how,
 		return false;
 	}
 	batch->has_damaged =
-	    batch->deliveries_cnt < queue_claim_size(batch->claim);
-	if (batch->deliveries_cnt == 0)
+	    batch->messages_cnt < queue_claim_size(batch->claim);
+	if (batch->messages_cnt == 0)
 		close_batch(source, batch);
 	else if (how->retry_alone)
 		separate_retries(taken);

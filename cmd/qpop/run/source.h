@@ -52,7 +52,7 @@ void	source_return_unseen(struct deliveries *list);
 /* Write the collected fates, and start a sync if one is due. */
 void	source_flush(struct source *source);
 
-/* Has an administrator ended our claim on this message, or any of these? */
+/* Has an administrator ended our claim on any of these messages? */
 bool	source_is_revoked(const struct delivery *delivery);
 bool	source_any_revoked(const struct deliveries *list);
 
@@ -65,7 +65,7 @@ const struct queue_claim *source_claim_of(const struct delivery *delivery);
 /* The queue's attributes, as overridden by -r and -B. */
 struct queue_limits source_read_limits(const struct source *source);
 
-/* Append the message as a command reads it.  Returns -1 if that fails. */
+/* Append each message as a command reads it.  Returns -1 if that fails. */
 int	source_format_record(const struct delivery *delivery, struct buf *out);
 
 /* Print "message SEQ: ...", and with --first the name of the queue before. */

@@ -324,25 +324,51 @@ number_job(const struct delivery *first)
 	return first->message.seq;
 }
 
+/* Returns NULL, or the problem of the first message that is unfit. */
+static const char *
+add_arguments(struct template *template, const struct delivery *delivery)
+{
+	struct payload_cursor payload = { 0 };
+	const char *problem = NULL;
+
+	while (problem == NULL && delivery_next_payload(delivery, &payload))
+		problem = template_add_message(template, payload.data,
+		    payload.len);
+	return problem;
+}
+
+/* Returns false if an unfit message is in a bundle, and cannot be refused. */
+static bool
+fill_template(struct template *template, struct deliveries *messages,
+    unsigned int slot_number, size_t *passed_cnt)
+{
+	struct delivery *delivery = TAILQ_FIRST(messages);
+
+	*passed_cnt = 0;
+	template_begin_job(template, number_job(delivery), slot_number);
+	TAILQ_FOREACH(delivery, messages, link) {
+		const char *problem = add_arguments(template, delivery);
+
+		if (problem == NULL)
+			*passed_cnt += delivery->messages_cnt;
+		else if (delivery->messages_cnt == 1)
+			delivery_refuse(delivery, problem);
+		else
+			return false;
+	}
+	return true;
+}
+
 /* Set argv, and refuse the unfit messages.  Returns how many are passed. */
 static size_t
 make_arguments(struct spawner *spawner, struct deliveries *messages,
     unsigned int slot_number)
 {
 	struct template *template = spawner->template;
-	struct delivery *delivery = TAILQ_FIRST(messages);
-	size_t passed_cnt = 0;
+	size_t passed_cnt;
 
-	template_begin_job(template, number_job(delivery), slot_number);
-	TAILQ_FOREACH(delivery, messages, link) {
-		const char *problem = template_add_message(template,
-		    delivery->message.payload, delivery->message.payload_len);
-
-		if (problem == NULL)
-			passed_cnt++;
-		else
-			delivery_refuse(delivery, problem);
-	}
+	while (!fill_template(template, messages, slot_number, &passed_cnt))
+		deliveries_split(messages);
 	spawner->argv = template_finish_job(template);
 	return passed_cnt;
 }
@@ -442,7 +468,7 @@ spawn_command(struct spawner *spawner, struct spawn_plan *plan,
 		return queue_warn(queue_path, NULL);
 	status = start_job(spawner, plan, jobp);
 	close_if_open(&plan->stdin_fd);
-	if (status == EX_DATAERR && TAILQ_NEXT(first, link) != NULL)
+	if (status == EX_DATAERR && deliveries_count(messages) > 1)
 		return spawn_report_errno(spawner);
 	if (status == EX_DATAERR)
 		delivery_refuse(first, "too long");

@@ -24,8 +24,11 @@ static struct returned *
 find_returned(const struct tally *tally, uint64_t seq)
 {
 	const struct returned key = { .seq = seq };
-	struct returned **node = tfind(&key, &tally->returned, compare_by_seq);
+	struct returned **node;
 
+	if (tally->returned == NULL)
+		return NULL;
+	node = tfind(&key, &tally->returned, compare_by_seq);
 	return node == NULL ? NULL : *node;
 }
 
