@@ -194,6 +194,23 @@ share() {
 	run -0 qctl verify q
 }
 
+@test "lag: under -k, only the first large batch writes rows" {
+	seq 6000 | qpush q
+	qpop -k -P 8 -b 500 q cat | cmp - <(seq 6000)
+	[ "$(cat q/index/* | wc -c)" -lt 400000 ]
+	run -0 qctl verify q
+}
+
+@test "lag: large batches share a segment of the journal" {
+	[ "$(df --output=avail -B 1G . | tail -n 1)" -gt 2 ] ||
+	    skip 'the disk has little room'
+	fallocate -l 1 probe || skip 'the disk cannot reserve blocks'
+	seq 60000 | qpush q
+	qpop -n 50000 -b 10000 q cat | cmp - <(seq 50000)
+	assert_eq "$(find q/journal -type f | wc -l)" 1
+	DSUTILS_BOOT_ID=next qpop -a q | cmp - <(seq 50001 60000)
+}
+
 @test "lag: large batches lose nothing when qpop dies at any commit" {
 	for point in write mirror index; do
 		for ((n = 1; ; n++)); do

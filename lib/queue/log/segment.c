@@ -133,6 +133,27 @@ reserve(const struct wal *w, int fd)
 	return 0;
 }
 
+uint64_t
+wal_limit(const struct wal *w, uint64_t base)
+{
+	if (base == w->long_base)
+		return MAX(w->limit, w->long_limit);
+	return w->limit;
+}
+
+void
+wal_lengthen(struct wal *w, uint64_t limit)
+{
+	off_t reserved = (off_t)(limit + w->spare);
+
+	if (limit <= wal_limit(w, w->fd_base))
+		return;
+	if (fallocate(w->fd, FALLOC_FL_KEEP_SIZE, 0, reserved) == -1)
+		return;
+	w->long_base = w->fd_base;
+	w->long_limit = limit;
+}
+
 /* What comes no more needs no blocks. */
 void
 wal_trim(int fd)

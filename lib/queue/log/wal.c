@@ -46,8 +46,9 @@ static bool
 time_to_roll(const struct wal *w, size_t len)
 {
 	uint64_t now = pair_get(&w->words->tail) - w->fd_base;
+	uint64_t limit = wal_limit(w, w->fd_base);
 
-	return now + len > w->limit && (w->spare == 0 || now <= w->limit);
+	return now + len > limit && (w->spare == 0 || now <= limit);
 }
 
 /* The disk begins with much at once, so that the sync waits for little. */

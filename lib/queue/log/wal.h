@@ -104,6 +104,7 @@ struct wal {
 	uint64_t spare;			/* bytes kept allocated behind limit, for
 					 * when no new segment finds room */
 	bool bare;			/* For now, allocate none of them. */
+	uint64_t long_base, long_limit;	/* See wal_lengthen(). */
 	struct wal_words *words;	/* is, of a struct wal_shared */
 	bool snapshot;			/* nothing is written: words are private */
 	struct lock *lock;
@@ -177,6 +178,15 @@ int	wal_end(struct wal *w, uint64_t *tail, uint64_t *seq);
 
 /* Close the segment being written and begin the next; under the append lock. */
 int	wal_roll(struct wal *w);
+
+/*
+ * After an append, and under its lock: raise the limit of the current segment
+ * for this process, if the disk can reserve the blocks for that.
+ */
+void	wal_lengthen(struct wal *w, uint64_t limit);
+
+/* The limit of the segment that begins at base. */
+uint64_t wal_limit(const struct wal *w, uint64_t base);
 
 /* Segments were removed or replaced: readers look again.  Under the same. */
 void	wal_bump(struct wal *w);

@@ -129,8 +129,10 @@ checkpoint_if_due(struct engine *engine)
 static bool
 journal_overdue(const struct disk *disk)
 {
-	return wal_tail(&disk->journal) - wal_base(&disk->journal) >
-	    disk->journal.limit;
+	const struct wal *journal = &disk->journal;
+	uint64_t base = wal_base(journal);
+
+	return wal_tail(journal) - base > wal_limit(journal, base);
 }
 
 int

@@ -10,6 +10,9 @@
 #include "lib/queue/dir/journal/journal.h"
 
 #define BULK_MIN	128U	/* Fewer rows cost less than their command. */
+#define LARGE_CLAIM	2000U	/* messages */
+#define LONG_SEGMENT	(8 * JOURNAL_SEGMENT)
+#define AMPLE_SPACE	(UINT64_C(1) << 30)
 
 bool
 bulk_is_wanted(const struct queue_take *how)
@@ -166,4 +169,12 @@ bulk_choose(struct txn *tx, struct taking *t)
 	c->extents_cnt = 1;
 	c->messages = t->rows_cnt;
 	return 1;
+}
+
+void
+bulk_lengthen_journal(struct disk *disk, const struct queue_claim *c)
+{
+	if (c->messages >= LARGE_CLAIM &&
+	    !fs_has_less(&disk->files, AMPLE_SPACE))
+		wal_lengthen(&disk->journal, LONG_SEGMENT);
 }

@@ -21,4 +21,10 @@ bool	bulk_is_wanted(const struct queue_take *how);
  */
 int	bulk_choose(struct txn *tx, struct taking *t);
 
+/*
+ * Call this after the claim is in the journal.  A large claim nearly fills a
+ * segment, and each new segment costs three syncs, so the segment may grow.
+ */
+void	bulk_lengthen_journal(struct disk *disk, const struct queue_claim *c);
+
 #endif /* LIB_QUEUE_DIR_VERBS_BULK_H */

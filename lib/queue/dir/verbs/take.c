@@ -247,6 +247,8 @@ take_fn(struct txn *tx, void *arg)
 		sort_extents(t->c);
 		if (claim_record(tx, t) == -1)
 			return -1;
+		if (t->c->bulk)
+			bulk_lengthen_journal(tx->disk, t->c);
 		if (copies->cnt == t->c->messages && t->doomed.len == 0)
 			copies->extents = t->c->extents;
 		allow_index_to_lag(tx, t);
