@@ -243,6 +243,64 @@ mix_after() {
 	[ "$(tr -dc 0-9 <peak)" -lt 32768 ]
 }
 
+# bats test_tags=no-nats
+@test "-k: the lines of large batches need little more memory than their bytes" {
+	! sanitized || skip 'the sanitizer needs memory of its own'
+	mkfifo gate
+	seq 120000 | qpush q
+	qpop -k -P 6 -b 20000 q sh -c 'read first; case $first in
+	    1) read _ <gate; grep VmHWM /proc/$PPID/status ;;
+	    100001) echo >gate; esac' >peak
+	[ "$(tr -dc 0-9 <peak)" -lt 32768 ]
+}
+
+# bats test_tags=no-nats
+@test "-k: a large batch that is done runs again without a cancelled message" {
+	mkfifo gate
+	seq 0 599 | qpush q
+	spawn qpop -k -P 2 -x -b 200 q sh -c 'printf "%s\n" "$@"; : >"ran.$1.$#"
+	    [ "$1" != 0 ] || read _ <gate' sh
+	wait_until 20 test -e ran.400.200
+	qctl cancel q 250
+	wait_until 20 test -e ran.200.199
+	echo >gate
+	wait_status 0
+	seq 0 599 | grep -vx 250 | cmp - "$spawn_out"
+}
+
+# bats test_tags=no-nats
+@test "-k: a new qpop waits for the large batches of a dead one" {
+	mkfifo gate
+	seq 0 599 | qpush q
+	spawn qpop -k -r 1 -x -b 200 q sh -c '[ "$1" = 0 ] && exit
+	    trap "" TERM; : >begun; read _ <gate' sh
+	wait_until 20 test -e begun
+	kill -KILL "$spawned"
+	wait_status 137
+	spawn qpop -k -r 1 -b 200 q cat
+	wait_until 20 grep -q 'waiting for message 200, which' "$spawn_err"
+	echo >gate
+	wait_status 0
+	seq 200 599 | cmp - "$spawn_out"
+}
+
+# bats test_tags=no-nats,slow
+@test "-k: while 1 GiB of output waits, only the first job may start" {
+	[ "$(df --output=avail -B 1G . | tail -n 1)" -gt 2 ] ||
+	    skip 'the disk has little room'
+	mkfifo gate
+	qpush q 'echo first >>ran; [ $Q_ATTEMPT = 2 ] || read _ <gate' \
+	    'head -c 1G /dev/zero; echo $$ >pid' 'echo third >>ran'
+	TMPDIR=$PWD spawn sh -c 'exec qpop -k -P 2 -B 0 q sh >/dev/null'
+	wait_until 300 test -s pid
+	wait_until 20 test ! -e "/proc/$(cat pid)"
+	nap_ms 200
+	in_flight_is 2
+	: >gate
+	wait_status 0
+	assert_file ran $'first\nfirst\nthird'
+}
+
 @test "-k refuses what cannot keep the order, with the reason" {
 	local option
 	for option in --worker --first=u --results=r -m; do
