@@ -58,6 +58,7 @@ us() { client ./timer each "$times" "$@"; }
 crowd() { client ./timer crowd "$times" 16 "$@"; }
 
 wake() { fresh; client ./timer wake "$times" q "$@"; }
+wake_relay() { client ./timer wake-relay "$times" copy; }
 wake_redis() { redis "$1"; client ./peer redis-wake sock "$times"; }
 
 run() { filled slow; rate $((few / 10)) qpop -a -P 2 q true; }
@@ -102,9 +103,13 @@ about 'Sixteen such processes run at a time.'
 compare '16 such at once, pushes/s' "fresh; crowd qpush q '$message'" \
     'processes that append' - 'crowd ./timer append copy'
 
-about 'The time from the write of a producer to the read of a waiting consumer.'
-heading 'sent to received, us'
-versus 'synced; Redis, always' - wake 'wake_redis always'
+about 'The time from the write of a producer to the read of a waiting consumer.' \
+    'Our message passes two processes, qpush and qpop; the clients of Redis' \
+    'use its Unix socket directly.  Both sync once before they deliver.  That' \
+    'sync covers the record of the delivery in Redis, but not in the queue.'
+compare 'sent to received, us' wake \
+    'synced; Redis, always' '<= 1' 'wake_redis always' \
+    'a process that appends and syncs, piped to cat' - wake_relay
 versus 'qpush -S; Redis, everysec' - 'wake -S' 'wake_redis everysec'
 
 about 'Two commands at a time run true(1), once for each message.'

@@ -8,6 +8,9 @@
  *	queue_time memory command ...	its private memory, at most, in KiB
  *	queue_time wake n queue [-S]	median microseconds from a write to qpush
  *					to the read from a waiting qpop
+ *	queue_time relay file		copy stdin to stdout, but first append
+ *					it to the file and fdatasync
+ *	queue_time wake-relay n file	as wake, through "relay file | cat"
  *
  * The figure goes to stderr; the commands' output is passed on.
  */
@@ -210,6 +213,51 @@ wake(size_t n, char *queue, bool sync)
 	free(took);
 }
 
+static void
+relay(const char *path)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+	char line[4096];
+	ssize_t len;
+
+	if (fd == -1)
+		err(73, "%s", path);
+	while ((len = read(STDIN_FILENO, line, sizeof(line))) > 0) {
+		if (write(fd, line, (size_t)len) != len || fdatasync(fd) == -1)
+			err(74, "%s", path);
+		if (write(STDOUT_FILENO, line, (size_t)len) != len)
+			err(74, "stdout");
+	}
+}
+
+/* Two processes and a sync, as in wake(), but none of the work of a queue. */
+static void
+wake_relay(size_t n, char *self, char *path)
+{
+	char *pipeline[] = { "sh", "-c", "\"$0\" relay \"$1\" | cat", self,
+	    path, NULL };
+	double *took = calloc(n, sizeof(*took)), sent;
+	int in[2], got[2];
+	pid_t shell;
+
+	if (took == NULL || pipe2(in, O_CLOEXEC) == -1 ||
+	    pipe2(got, O_CLOEXEC) == -1)
+		err(71, NULL);
+	shell = start(pipeline, in[0], got[1]);
+	close(got[1]);
+	for (size_t i = 0; i < n; i++) {
+		usleep(2000);
+		sent = now_us();
+		if (write(in[1], "hello\n", 6) != 6)
+			err(74, "relay");
+		took[i] = line_came(got[0]) - sent;
+	}
+	close(in[1]);
+	wait_for(shell, "relay");
+	fprintf(stderr, "%.0f\n", median(took, n));
+	free(took);
+}
+
 int
 main(int argc, char *argv[])
 {
@@ -225,6 +273,10 @@ main(int argc, char *argv[])
 		memory(argv + 2);
 	else if (strcmp(verb, "wake") == 0 && argc > 3)
 		wake(count(argv[2]), argv[3], argc == 4);
+	else if (strcmp(verb, "relay") == 0)
+		relay(argv[2]);
+	else if (strcmp(verb, "wake-relay") == 0 && argc > 3)
+		wake_relay(count(argv[2]), argv[0], argv[3]);
 	else
 		errx(64, "usage: queue_time verb ...; see the source");
 	return 0;
