@@ -339,3 +339,10 @@ follow_advice() { eval "$(sed -n "s/^[a-z]*: to $1: //p" <<<"$stderr")"; }
 	done
 	grep 'fsync(.*/tmp>' trace
 }
+
+@test "pipe: qpop removes the queue while the kernel frees its inotify watch" {
+	wait_until 10 grep -qs inotify_add_watch trace | qpush |
+	    traced -y -o trace -e inotify_add_watch,inotify_rm_watch,close qpop
+	assert_removed
+	assert_match "$(grep inotify trace | tail -n 1)" '^inotify_rm_watch.* = 0'
+}

@@ -82,6 +82,7 @@ disk_open(struct disk *disk, const char *path, const char *text)
 void
 disk_close(struct disk *disk)
 {
+	page_unwatch_bell(&disk->page);
 	close_fd(disk->holder_fd);
 	wal_reader_release(&disk->log_rd);
 	wal_reader_release(&disk->data_rd);
@@ -89,7 +90,6 @@ disk_close(struct disk *disk)
 	wal_release(&disk->log);
 	wal_release(&disk->journal);
 	page_close(&disk->page);
-	close_fd(disk->page.inotify_fd);
 	files_close(&disk->files);
 }
 

@@ -7,10 +7,12 @@
 
 #include "page.h"
 
+#include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 
 #include <stddef.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "lib/fsdur.h"
@@ -60,6 +62,46 @@ page_ring(struct page *page)
 	if (pwrite(page->fd, &bell, sizeof(bell),
 	    offsetof(struct control, bell)) == -1)
 		word_put(&page->ctl->bell, bell);
+}
+
+void
+page_watch_bell(struct page *page)
+{
+	char path[64];
+
+	if (page->inotify_fd != -1)
+		return;
+	page->inotify_fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+	if (page->inotify_fd == -1)
+		return;
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", page->fd);
+	page->bell_watch = inotify_add_watch(page->inotify_fd, path,
+	    IN_MODIFY | IN_ATTRIB | IN_DELETE_SELF);
+	if (page->bell_watch == -1) {
+		(void)close(page->inotify_fd);
+		page->inotify_fd = -1;
+	}
+}
+
+/*
+ * Closing an inotify descriptor waits until the kernel has freed its watches.
+ * That takes several clock ticks, about 10 ms, but hardly any time if the watch
+ * was removed a moment earlier.  So the descriptor stays open until another one
+ * takes its place, or the process exits.
+ */
+void
+page_unwatch_bell(struct page *page)
+{
+	static _Atomic int retired_fd = -1;
+	int older_fd;
+
+	if (page->inotify_fd == -1)
+		return;
+	(void)inotify_rm_watch(page->inotify_fd, page->bell_watch);
+	older_fd = atomic_exchange(&retired_fd, page->inotify_fd);
+	page->inotify_fd = -1;
+	if (older_fd != -1)
+		(void)close(older_fd);
 }
 
 bool

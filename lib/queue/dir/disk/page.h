@@ -90,6 +90,7 @@ struct page {
 	struct mono snapshot_until;	/* then build a new one */
 	uint64_t loss_noted;		/* wal_losses() known to be journaled */
 	int inotify_fd;			/* watches the bell, or -1 */
+	int bell_watch;			/* its watch descriptor */
 	uint64_t bell_seen;
 };
 
@@ -104,6 +105,10 @@ bool	page_gone(const struct page *page);
 bool	page_whole(const struct page *page);
 /* Wake every waiting process. */
 void	page_ring(struct page *page);
+/* Open inotify_fd, unless it is open.  It stays -1 if the user has none left. */
+void	page_watch_bell(struct page *page);
+/* Give up inotify_fd.  The earlier this is called, the sooner we can exit. */
+void	page_unwatch_bell(struct page *page);
 /* Under INDEX: publish totals, and ATTR_CACHED attribute values unless NULL. */
 void	page_mirror(struct page *page, const struct totals *t,
 	    const uint64_t *values);

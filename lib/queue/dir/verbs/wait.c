@@ -8,7 +8,6 @@
  * on the bell, in short steps, does it.
  */
 
-#include <sys/inotify.h>
 #include <sys/syscall.h>
 #include <sys/timerfd.h>
 
@@ -16,7 +15,6 @@
 #include <limits.h>
 #include <linux/futex.h>
 #include <poll.h>
-#include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -45,20 +43,11 @@ int
 dir_arm(struct queue *q)
 {
 	struct page *page = &q->disk.page;
-	char path[64], events[4096];
+	char events[4096];
 
 	if (engine_fresh(q->engine) == -1)
 		return -1;
-	if (page->inotify_fd == -1) {
-		page->inotify_fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
-		snprintf(path, sizeof(path), "/proc/self/fd/%d", page->fd);
-		if (page->inotify_fd != -1 &&
-		    inotify_add_watch(page->inotify_fd, path,
-		    IN_MODIFY | IN_ATTRIB | IN_DELETE_SELF) == -1) {
-			close(page->inotify_fd);
-			page->inotify_fd = -1;
-		}
-	}
+	page_watch_bell(page);
 	while (page->inotify_fd != -1 &&
 	    read(page->inotify_fd, events, sizeof(events)) > 0)
 		;
