@@ -54,12 +54,13 @@ grow_table(struct census *census)
 
 /* A key has no NUL, so the hashed bytes can be read in only one way. */
 static void
-hash_message(const struct queue_message *message, bool with_key,
-    unsigned char hash[SHA256_DIGEST_LENGTH])
+hash_message(const char *salt, const struct queue_message *message,
+    bool with_key, unsigned char hash[SHA256_DIGEST_LENGTH])
 {
 	SHA2_CTX context;
 
 	SHA256Init(&context);
+	SHA256Update(&context, (const uint8_t *)salt, strlen(salt));
 	if (with_key && message->key != NULL) {
 		SHA256Update(&context, (const uint8_t *)"k", 1);
 		SHA256Update(&context, message->key, message->key_len);
@@ -84,8 +85,8 @@ format_id(const struct census_entry *entry, char *id)
 }
 
 int
-census_give_id(struct census *census, struct queue_message *message,
-    bool with_key)
+census_give_id(struct census *census, const struct queue *queue,
+    struct queue_message *message, bool with_key)
 {
 	unsigned char hash[SHA256_DIGEST_LENGTH];
 	struct census_entry *entry;
@@ -93,7 +94,7 @@ census_give_id(struct census *census, struct queue_message *message,
 	if (census->used >= census->capacity / 4 * 3 &&
 	    grow_table(census) == -1)
 		return -1;
-	hash_message(message, with_key, hash);
+	hash_message(queue_id(queue), message, with_key, hash);
 	entry = find_entry(census->entries, census->capacity, hash);
 	if (entry->count == 0) {
 		memcpy(entry->hash, hash, HASH_LEN);

@@ -1,5 +1,6 @@
 /*
  * census: the ids of --resume, made of a message's content and its occurrence.
+ * They differ from queue to queue, or a merge would discard equal lines.
  *
  * Layout:  dsqueue(5), "Message".  Queues keep these ids, so every
  *          later version must make the same ones.
@@ -21,8 +22,8 @@ struct census {
 };
 
 /* Count the message and set its id, valid until the next call.  ENOMEM. */
-int	census_give_id(struct census *census, struct queue_message *message,
-	    bool with_key);
+int	census_give_id(struct census *census, const struct queue *queue,
+	    struct queue_message *message, bool with_key);
 
 void	census_release(struct census *census);
 

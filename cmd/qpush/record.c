@@ -187,8 +187,8 @@ add(struct maker *m, struct queue_batch *b, const void *data, size_t len,
 		    "time, but qpop sends only what is left; leave it out, or "
 		    "give ids with -I");
 	/* A key of -F is a part of the payload. */
-	if (m->o->resume && msg.id == NULL && census_give_id(&m->census, &msg,
-	    m->o->key_field.kind == FIELD_NONE) == -1)
+	if (m->o->resume && msg.id == NULL && census_give_id(&m->census,
+	    m->o->q, &msg, m->o->key_field.kind == FIELD_NONE) == -1)
 		return fail_errno(f, "ids", errno);
 	if (queue_batch_add(b, &msg) == -1)
 		return fail_errno(f, "batch", errno);

@@ -28,9 +28,18 @@ has_depth() { [ "$(qdepth q)" = "$1" ]; }
 @test "resume: ids are as dsqueue(5) says" {
 	qpush --resume q a a
 	qpush --resume -k key q a
-	plain=$(printf '\0a' | sha256sum | cut -c -32)
-	keyed=$(printf 'kkey\0a' | sha256sum | cut -c -32)
+	id=$(sed -n 's/^id //p' q/queue)
+	plain=$(printf '%s\0a' "$id" | sha256sum | cut -c -32)
+	keyed=$(printf '%skkey\0a' "$id" | sha256sum | cut -c -32)
 	assert_eq "$(qpop -a -o '%i ' q)" "$plain-1 $plain-2 $keyed-1 "
+}
+
+@test "resume: equal lines of two queues both survive a merge" {
+	qpush --resume a x y
+	qpush --resume b x z
+	qpop -a -J a | qpush -J both
+	qpop -a -J b | qpush -J both
+	assert_eq "$(qpop -a both | xargs)" 'x y x z'
 }
 
 @test "resume: given keys and ids tell messages apart" {
