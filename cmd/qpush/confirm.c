@@ -290,6 +290,18 @@ confirm_show_full(bool is_full)
 	pthread_mutex_unlock(&lock);
 }
 
+size_t
+confirm_measure_acknowledged(uint64_t position)
+{
+	size_t len = 0;
+
+	pthread_mutex_lock(&lock);
+	if (is_wanted && ledger->stored > position)
+		len = ledger->stored - position;
+	pthread_mutex_unlock(&lock);
+	return len;
+}
+
 void
 confirm_show_refusal(void)
 {

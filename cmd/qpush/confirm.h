@@ -46,6 +46,9 @@ void	confirm_show_queue(const struct queue *queue, const char *path);
 void	confirm_show_stored(uint64_t messages);
 void	confirm_show_full(bool is_full);
 
+/* How many bytes after the position may be of acknowledged messages? */
+size_t	confirm_measure_acknowledged(uint64_t position);
+
 /* qpush ends because the first record that is not stored is bad. */
 void	confirm_show_refusal(void);
 

@@ -44,7 +44,7 @@ struct options {
 	const char *id;			/* -i */
 	int64_t delay_ns, due_ns;	/* from now; or wall clock */
 	int64_t wait_ns;		/* -1: for ever */
-	const struct queue *q;		/* for queue_due() */
+	const struct queue *q;		/* for its clock and its id */
 	const char *path;
 	bool nameless;			/* The queue is made for one qpop. */
 };
@@ -181,6 +181,7 @@ struct source {
 	struct frame_reader frames;
 	unsigned char *data;
 	size_t from, to, cap;
+	struct buf titles;		/* rows skipped just before "from" */
 	bool eof, interrupted;
 	_Atomic uint64_t bytes;		/* read so far */
 };
@@ -189,6 +190,8 @@ int	source_init(struct source *s, int fd, const struct frame *how,
 	    size_t record_max, struct failure *f);
 void	source_release(struct source *s);
 int	source_fill(struct source *s, struct failure *f);
+/* Return the position in the input at which the next record begins. */
+uint64_t source_locate_record(const struct source *s);
 int	source_next(struct source *s, struct maker *m,
 	    struct frame_record *rec, struct failure *f);
 
@@ -221,6 +224,11 @@ int	input_start(struct input *in, const struct options *o, int fd,
  */
 int	input_take(struct input *in, struct queue_batch *b, bool *more);
 void	input_stop(struct input *in);
+
+/* --- rescue.c -------------------------------------------------------- */
+
+/* The next record is bad: save as much of it as a qpop may have given up. */
+void	rescue_confirmed_input(const struct source *source);
 
 /* --- store.c: batches into the queue --------------------------------- */
 

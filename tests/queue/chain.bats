@@ -186,6 +186,26 @@ push_bad_sixth() {
 	assert_drains a "$(seq 5)"
 }
 
+@test "chain: confirmed bytes that turn out to be bad are saved in a file" {
+	loses_nothing() {	# options of qpop, of qpush
+		qpush a <input
+		run -0 pipeline "qpop -a $1 | qpush $2 b"
+		assert_match "$(<statuses)" ' 65$'
+		assert_match "$stderr" "saved .* in $PWD/qpush-refused"
+		{ cat qpush-refused.*; qpop -a a; } | grep -ao '<[0-9]*>' |
+		    cmp - <(grep -o '<[0-9]*>' input)
+		rm qpush-refused.*
+	}
+	{ echo item,customer; seq -f '<%g>,ann' 20; } >input
+	loses_nothing a '-F custmer'
+	loses_nothing '-x a echo' '-F custmer'
+	{ echo item,customer; echo '"chair,bob'; seq -f '<%g>,ann' 500; } >input
+	loses_nothing a '-F customer'
+	seq -f '{"id":"<%g>"}' 20 >input
+	loses_nothing 'a cat' '-F .id'
+	loses_nothing '-0 a' '-F .id'
+}
+
 @test "chain: the bytes of other writers confirm nothing" {
 	push_bad_sixth
 	seq -f '%g c' 9 | qpush c
