@@ -30,7 +30,8 @@ printf '%-22s %7s %7s %7s %7s\n' version servers passed failed skipped
 for suite; do
 	NATS_BIN=$(tests/support/peers.sh -s "$suite" nats-server)/nats-server
 	NATS_CLUSTER=1 row 3 &
-	SLOW=1 row 1 tests/queue/nats_failures.bats tests/released/nats.bats || status=1
+	SLOW=1 row 1 tests/queue/nats_{aged,failures}.bats \
+	    tests/released/nats.bats || status=1
 	wait $! || status=1
 done
 exit $status
