@@ -255,6 +255,16 @@ crash() {
 	assert_match "$output" $'paused\tyes'
 }
 
+# The relay loses only one answer, so the second stream is removed beforehand.
+@test "nats: a removal succeeds even when its answers were lost" {
+	start_single
+	qctl create $url/q partitions=1
+	api STREAM.DELETE.dsqaside-q
+	relay stream_delete_response
+	qctl rm $relayed/q
+	run -66 qctl rm $url/q
+}
+
 @test "nats: a creation or a removal that was interrupted" {
 	start_single
 	local config

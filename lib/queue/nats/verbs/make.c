@@ -238,11 +238,14 @@ jet_remove(const char *path)
 	if ((q = jet_connect(path)) == NULL)
 		return -1;
 	rc = jet_read(q);
+	gone = rc == -1 && errno == ENOENT;
 	if (rc == 0 || errno == EPROTONOSUPPORT)
 		rc = jet_api(q, "STREAM.DELETE", q->stream, "{}");
-	/* Only dead letters are left of a removal that was interrupted. */
-	gone = rc == -1 && errno == ENOENT;
-	if (rc == 0 || gone)
+	/*
+	 * The stream is missing if our request was sent twice, or if an earlier
+	 * removal was interrupted and has left only the dead letters.
+	 */
+	if (rc == 0 || errno == ENOENT)
 		rc = jet_api(q, "STREAM.DELETE", q->aside, "{}");
 	if (rc == -1 && errno == EBADMSG)
 		rc = gone ? fail_with(ENOENT) : 0;
