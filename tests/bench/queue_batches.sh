@@ -46,6 +46,14 @@ batch_memory() {
 }
 figure 'memory of qpop -P 2 -b 10000, MiB' '<= 34' batch_memory
 
+# The target is 32 MiB, and the seven batches that -k -P 4 can hold.
+ordered_memory() {
+	fresh
+	qpush q <long
+	memory qpop -k -P 4 -b 20000 q sh -c 'exec gzip >/dev/null'
+}
+figure 'memory of qpop -k -P 4 -b 20000 gzip, MiB' '<= 45' ordered_memory
+
 our_jobs() { rate "$job_count" sh -c "qpush <few | qpop -P $1 -x - true"; }
 their_jobs() { rate "$job_count" xargs -d '\n' -P "$1" -n 1 true <few; }
 
