@@ -1,14 +1,14 @@
 #!/usr/bin/perl
 # lone_store.pl FILE [hasty]: a server on n1 for sets and registers, which keeps
 # its data in FILE.  The hasty server answers before it syncs.  Both also write
-# a pid file and a log to the directory "disk".
+# a pid file and a log to the directory "disk", and sync them rarely.
 # Without operands, this is its client for lincheck run.
 use strict;
 use warnings;
 use IO::Socket::INET;
 
 my ($path, $hasty) = @ARGV;
-my %values;
+my (%values, $requests);
 
 sub apply_write {
 	my ($function, $key, $value) = split(' ', $_[0]);
@@ -29,6 +29,7 @@ sub serve_clients {
 	while (my $client = $listener->accept) {
 		my $request = <$client> // next;
 		syswrite($log, $request);
+		$log->sync if ++$requests % 30 == 0;
 		if ($request =~ /^read\t(\S+)/) {
 			print $client 'ok' . ($values{$1} // '') . "\n";
 			next;

@@ -183,17 +183,23 @@ verbs() {
 	assert_match "$stderr" 'writes succeeded on n1 while it was stopped'
 }
 
+@test "nemesis: a store that writes while all nodes are dead was not attacked" {
+	net 1
+	attack 2 kill '%fault = ()'
+	assert_match "$(field .reason)" 'while all nodes were stopped'
+}
+
 @test "nemesis: faults that miss the store's disk and traffic do not count" {
 	: >mute
 	net 2 elsewhere
 	attack 2 isolate,powercut '' --fault-limit 1ms
-	assert_match "$(field .reason)" 'no node synced a file on its disk'
+	assert_match "$(field .reason)" 'writes succeeded without a sync'
 	assert_match "$stderr" 'no isolation touched any traffic'
 }
 
 @test "nemesis: a pid file and a log do not hide a wrong data directory" {
 	cut_lone_store 2 elsewhere
-	assert_match "$(field .reason)" 'no node synced a file on its disk'
+	assert_match "$(field .reason)" 'writes succeeded without a sync'
 }
 
 @test "nemesis: a single node loses its power three times" {

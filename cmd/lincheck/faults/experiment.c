@@ -10,7 +10,7 @@
 #include "cmd/lincheck/common/need.h"
 
 #define WARNING_LEN_MAX	1024
-#define CATCH_UP_TRIPS	4	/* A replica connects, asks, and is answered. */
+#define CATCH_UP_TRIPS	20	/* One way: to connect, log in, ask and load. */
 
 void
 experiment_warn(struct experiment *experiment, const char *format, ...)

@@ -261,11 +261,16 @@ count_writes(const struct cluster *cluster, struct strike *strike,
 
 /* The history names the wrong node if a client fails over by itself. */
 static void
-warn_of_roaming_clients(const struct cluster *cluster)
+warn_of_roaming_clients(struct cluster *cluster)
 {
 	uint64_t stopped = cluster->down | cluster->paused;
 	uint64_t writing = stopped & cluster->drive->tally.writing;
 
+	if (stopped == cluster->all && writing != 0) {
+		cluster_doubt(cluster, "writes succeeded while all nodes were "
+		    "stopped; the client must talk to the servers in the net");
+		return;
+	}
 	for (size_t i = 0; i < cluster->nodes_cnt; i++)
 		if (writing & NODE_BIT(i))
 			experiment_warn(cluster->experiment, "writes succeeded "
@@ -422,14 +427,13 @@ make_pass(struct nemesis *nemesis)
 
 /* A store that bypasses its disks or the net was not attacked. */
 static void
-doubt_idle_faults(struct nemesis *nemesis)
+doubt_idle_faults(struct nemesis *nemesis, bool bypasses_disks)
 {
 	struct cluster *cluster = &nemesis->cluster;
 
-	if ((nemesis->chosen & KIND_BIT(POWERCUT)) &&
-	    !nemesis->watch.uses_disks)
-		cluster_doubt(cluster, "no node synced a file on its disk "
-		    "under load: the store does not sync, or partsim disk is "
+	if (bypasses_disks)
+		cluster_doubt(cluster, "writes succeeded without a sync on the "
+		    "disk: the store does not sync them, or partsim disk is "
 		    "not its data directory");
 	if ((nemesis->chosen & (KIND_BIT(ISOLATE) | KIND_BIT(STALE))) &&
 	    !cluster->isolation_has_bitten)
@@ -441,6 +445,7 @@ static void
 carry_out_plan(struct nemesis *nemesis)
 {
 	struct cluster *cluster = &nemesis->cluster;
+	bool bypasses_disks = false;
 
 	if (!watch_start(&nemesis->watch, mono_after(nemesis->recovery_ns))) {
 		cluster_doubt(cluster, "the store was never ready for a fault: "
@@ -455,10 +460,13 @@ carry_out_plan(struct nemesis *nemesis)
 			cluster_doubt(cluster, "no fault could be made");
 		return;
 	}
+	if (nemesis->chosen & KIND_BIT(POWERCUT))
+		bypasses_disks = !watch_syncs(&nemesis->watch,
+		    nemesis->recovery_ns);
 	while (!is_over(nemesis))
 		make_pass(nemesis);
 	if (!cluster_is_halted(cluster))
-		doubt_idle_faults(nemesis);
+		doubt_idle_faults(nemesis, bypasses_disks);
 }
 
 static void

@@ -17,6 +17,7 @@
 #define STEADY_NS	NUM_NS_PER_S	/* of writes, to end a fault */
 #define STALL_MIN_NS	(200 * NUM_NS_PER_MS)
 #define STALL_FACTOR	3		/* times the longest healthy pause */
+#define SYNC_VOTES	8		/* writes that show if a store syncs */
 
 /* The pauses between the writes that some nodes acknowledge. */
 struct rhythm {
@@ -148,29 +149,15 @@ survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
 	return -1;
 }
 
-static uint64_t
-count_syncs(const struct cluster *cluster)
-{
-	uint64_t sum = 0;
-
-	for (size_t i = 0; i < cluster->nodes_cnt; i++)
-		sum += cluster->nodes[i]->syncs;
-	return sum;
-}
-
 /* A node that refuses writes may still be starting, so it is asked again. */
 bool
 watch_start(struct watch *watch, struct mono deadline)
 {
 	struct cluster *cluster = watch->cluster;
-	uint64_t syncs_at_start;
 	int64_t pause_ns;
 	bool is_steady;
 
 	(void)watch_one_write(watch, cluster->all, deadline);
-	/* Unlike data, a pid file or a log is not synced under load. */
-	cluster_check_servers(cluster);
-	syncs_at_start = count_syncs(cluster);
 	do {
 		uint64_t before = watch->writers;
 
@@ -179,7 +166,6 @@ watch_start(struct watch *watch, struct mono deadline)
 		    watch->writers == before;
 	} while ((pause_ns == -1 || !is_steady) &&
 	    cluster_step(cluster, deadline));
-	watch->uses_disks = count_syncs(cluster) != syncs_at_start;
 	watch->usual_writers_cnt = count_nodes(watch->writers);
 	watch->stall_ns = MAX(STALL_MIN_NS, STALL_FACTOR * pause_ns);
 	return pause_ns != -1;
@@ -210,4 +196,45 @@ watch_recovery(struct watch *watch, struct mono deadline)
 		    count_nodes(watch->writers), watch->usual_writers_cnt);
 	} while (cluster_step(watch->cluster, deadline));
 	return MONO_NEVER;
+}
+
+/* --- disks --------------------------------------------------------------- */
+
+static uint64_t
+count_syncs_of_writers(const struct watch *watch)
+{
+	struct cluster *cluster = watch->cluster;
+	uint64_t sum = 0;
+
+	cluster_check_servers(cluster);
+	for (size_t i = 0; i < cluster->nodes_cnt; i++)
+		if (watch->writers & NODE_BIT(i))
+			sum += cluster->nodes[i]->syncs;
+	return sum;
+}
+
+/*
+ * A durable store syncs its data during each write, but a pid file or a
+ * configuration only now and then.  Some writes change nothing, so most of
+ * them are enough.
+ */
+bool
+watch_syncs(struct watch *watch, int64_t patience_ns)
+{
+	struct cluster *cluster = watch->cluster;
+	int synced = 0, unsynced = 0;
+
+	while (MAX(synced, unsynced) < SYNC_VOTES) {
+		uint64_t before = count_syncs_of_writers(watch);
+
+		tally_restart(&cluster->drive->tally);
+		if (!watch_one_write(watch, cluster->all,
+		    mono_after(patience_ns)))
+			break;
+		if (count_syncs_of_writers(watch) != before)
+			synced++;
+		else
+			unsynced++;
+	}
+	return synced > unsynced;
 }

@@ -8,7 +8,6 @@ struct watch {
 	struct cluster *cluster;
 	size_t usual_writers_cnt;	/* before the first fault */
 	int64_t stall_ns;		/* Writes usually pause for less. */
-	bool uses_disks;		/* The healthy store synced to one. */
 	uint64_t writers;		/* Those of the last survey. */
 	/* Why watch_start() or watch_recovery() has failed. */
 	char complaint[CLUSTER_DOUBT_MAX / 2];
@@ -30,5 +29,8 @@ bool	watch_one_write(struct watch *watch, uint64_t nodes,
  */
 bool	watch_failover(struct watch *watch, uint64_t nodes,
 	    struct mono deadline);
+
+/* Do the nodes that take writes sync their disks for them? */
+bool	watch_syncs(struct watch *watch, int64_t patience_ns);
 
 #endif /* CMD_LINCHECK_NEMESIS_WATCH_H */
