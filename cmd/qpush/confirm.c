@@ -2,9 +2,11 @@
 
 #include "confirm.h"
 
+#include <sys/param.h>
 #include <sys/queue.h>
 #include <sys/socket.h>
 
+#include <err.h>
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
@@ -14,6 +16,7 @@
 #include <unistd.h>
 
 #include "lib/array.h"
+#include "lib/exits.h"
 #include "lib/pass.h"
 #include "lib/qpipe/endpoint.h"
 #include "lib/qpipe/ledger.h"
@@ -27,12 +30,19 @@ struct milestone {
 	uint64_t position;
 };
 
+/* A part of an unfinished record. */
+struct fragment {
+	uint64_t begin;		/* The position of that record. */
+	struct buf bytes;
+};
+
 /* The milestones of one submission, in ascending order. */
 struct stretch {
 	STAILQ_ENTRY(stretch) link;
 	struct milestone *milestones;
 	size_t cnt, cap;
 	size_t passed_cnt;
+	struct fragment tail;	/* Without the bytes of earlier stretches. */
 };
 
 STAILQ_HEAD(stretch_list, stretch);
@@ -40,6 +50,7 @@ STAILQ_HEAD(stretch_list, stretch);
 static int listener = -1;
 static atomic_bool is_wanted;
 static struct stretch *draft;		/* It belongs to the reading thread. */
+static uint64_t copied_to;		/* The last tail ended here. */
 
 /* The lock guards the variables below it. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -50,6 +61,7 @@ static int *qpop_fds;
 static size_t qpops_cnt, qpops_cap;
 static struct stretch_list stretches = STAILQ_HEAD_INITIALIZER(stretches);
 static uint64_t stored_messages;
+static struct fragment fragment;	/* The last one that was confirmed. */
 
 /* --- the qpops ----------------------------------------------------------- */
 
@@ -183,6 +195,32 @@ confirm_add_milestone(uint64_t messages, uint64_t position)
 	return 0;
 }
 
+int
+confirm_add_fragment(uint64_t messages, uint64_t position,
+    const unsigned char *data, size_t len)
+{
+	size_t new_len = MIN(len, position - copied_to);
+
+	if (confirm_add_milestone(messages, position) == -1)
+		return -1;
+	if (!is_wanted || draft == NULL)
+		return 0;
+	copied_to = position;
+	draft->tail.begin = position - len;
+	return buf_put(&draft->tail.bytes, data + len - new_len, new_len);
+}
+
+static void
+adopt_tail(struct fragment *tail)
+{
+	if (tail->begin != fragment.begin)
+		fragment.bytes.len = 0;
+	fragment.begin = tail->begin;
+	if (buf_put(&fragment.bytes, tail->bytes.data, tail->bytes.len) == -1)
+		err(EX_OSERR, "input");
+	buf_release(&tail->bytes);
+}
+
 /* Advance *position past the stored messages.  True: the stretch is done. */
 static bool
 pass_stretch(struct stretch *stretch, uint64_t *position)
@@ -209,6 +247,7 @@ publish_progress(void)
 		if (!pass_stretch(first, &position))
 			break;
 		STAILQ_REMOVE_HEAD(&stretches, link);
+		adopt_tail(&first->tail);
 		free(first->milestones);
 		free(first);
 	}
@@ -290,16 +329,14 @@ confirm_show_full(bool is_full)
 	pthread_mutex_unlock(&lock);
 }
 
-size_t
-confirm_measure_acknowledged(uint64_t position)
+const struct buf *
+confirm_get_fragment(void)
 {
-	size_t len = 0;
-
 	pthread_mutex_lock(&lock);
-	if (is_wanted && ledger->stored > position)
-		len = ledger->stored - position;
+	if (ledger->stored > fragment.begin + fragment.bytes.len)
+		fragment.bytes.len = 0;
 	pthread_mutex_unlock(&lock);
-	return len;
+	return &fragment.bytes;
 }
 
 void

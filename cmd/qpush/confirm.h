@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/buf.h"
 #include "lib/queue/queue.h"
 
 /* Call this before qpush first sleeps: qpop waits only until then. */
@@ -31,6 +32,13 @@ ssize_t	confirm_read(int fd, void *data, size_t len);
 /* Once so many messages are stored, the input is safe up to the position. */
 int	confirm_add_milestone(uint64_t messages, uint64_t position);
 
+/*
+ * Add the last milestone of a submission.  The len bytes before its position
+ * are an unfinished record; a copy is kept until that record is stored.
+ */
+int	confirm_add_fragment(uint64_t messages, uint64_t position,
+	    const unsigned char *data, size_t len);
+
 /* Put the milestones into effect, before their messages can be stored. */
 void	confirm_submit_milestones(void);
 
@@ -46,8 +54,8 @@ void	confirm_show_queue(const struct queue *queue, const char *path);
 void	confirm_show_stored(uint64_t messages);
 void	confirm_show_full(bool is_full);
 
-/* How many bytes after the position may be of acknowledged messages? */
-size_t	confirm_measure_acknowledged(uint64_t position);
+/* After the last read: the confirmed part of a record that is not stored. */
+const struct buf *confirm_get_fragment(void);
 
 /* qpush ends because the first record that is not stored is bad. */
 void	confirm_show_refusal(void);

@@ -71,21 +71,23 @@ source_room(struct source *s, struct failure *f)
 	return 0;
 }
 
-uint64_t
-source_locate_record(const struct source *s)
+/* The position in the input at which the next record begins. */
+static uint64_t
+locate_next_record(const struct source *s)
 {
 	return s->bytes - (s->to - s->from);
 }
 
 /* ^C ends the producer too, perhaps in the middle of a record. */
 static bool
-is_cut_short(const struct source *s)
+is_cut_short(struct source *s)
 {
 	if (qpush_signal_sent())
 		return true;
-	if (s->from == s->to || !confirm_is_torn(source_locate_record(s)))
+	if (s->from == s->to || !confirm_is_torn(locate_next_record(s)))
 		return false;
 	warnx("qpop ended in the middle of a record, which is not stored");
+	s->from = s->to;
 	return true;
 }
 
@@ -148,14 +150,14 @@ report_skipped(struct maker *m, enum table_result result)
 	}
 }
 
-/* Until a header is found, the skipped rows may be data; see rescue.c. */
+/* In a chain, a row above the header may be the rest of an earlier table. */
 static int
-remember_title(struct source *s, enum table_result result, size_t len)
+remember_title(struct source *s, const struct table *table, size_t len)
 {
-	if (result == TABLE_SKIPPED && confirm_is_wanted())
-		return buf_put(&s->titles, s->data + s->from, len);
-	s->titles.len = 0;
-	return 0;
+	if (table->titles == s->titles_cnt || !confirm_is_wanted())
+		return 0;
+	s->titles_cnt = table->titles;
+	return buf_put(&s->titles, s->data + s->from, len);
 }
 
 /* A row of a table can span lines, so the table finds its own records. */
@@ -174,7 +176,7 @@ next_row(struct source *s, struct maker *m, struct frame_record *rec,
 		if (result == TABLE_BAD)
 			return fail(f, EX_DATAERR, "%s", m->table.why);
 		if (result == TABLE_NO_MEMORY ||
-		    remember_title(s, result, rec->used) == -1)
+		    remember_title(s, &m->table, rec->used) == -1)
 			return fail_errno(f, "table", ENOMEM);
 		report_skipped(m, result);
 		s->from += rec->used;
@@ -275,7 +277,7 @@ add_plain_records(struct input *in, bool confirms_each)
 		m->line++;
 		m->records++;
 		if (confirms_each &&
-		    add_milestone(in, source_locate_record(s)) == -1)
+		    add_milestone(in, locate_next_record(s)) == -1)
 			return -1;
 	}
 	return 0;
@@ -294,12 +296,10 @@ add_records(struct input *in)
 	while ((rc = source_next(s, &in->maker, &rec, &in->failure)) == 1) {
 		in->maker.unended = rec.used == rec.len;
 		if (maker_add(&in->maker, &in->batches[in->filling], rec.data,
-		    rec.len, &in->failure) == -1) {
-			s->from -= rec.used;	/* It may need a rescue. */
+		    rec.len, &in->failure) == -1)
 			return -1;
-		}
 		if (confirms_each &&
-		    add_milestone(in, source_locate_record(s)) == -1)
+		    add_milestone(in, locate_next_record(s)) == -1)
 			return -1;
 		if (is_plain && add_plain_records(in, confirms_each) == -1)
 			return -1;
@@ -312,7 +312,10 @@ add_records(struct input *in)
 	if (rc == -1)
 		return -1;
 	/* Output without a final delimiter must not keep its qpop waiting. */
-	return add_milestone(in, s->bytes);
+	if (confirm_add_fragment(in->maker.records, s->bytes,
+	    s->data + s->from, s->to - s->from) == -1)
+		return fail_errno(&in->failure, "input", errno);
+	return 0;
 }
 
 static void *
@@ -403,8 +406,7 @@ input_stop(struct input *in)
 	pthread_mutex_unlock(&in->lock);
 	qpush_wake();
 	pthread_join(in->thread, NULL);
-	if (in->failure.status != 0)
-		rescue_confirmed_input(&in->source);
+	rescue_confirmed_input(&in->source);
 	source_release(&in->source);
 	for (size_t i = 0; i < BATCHES_MAX; i++)
 		queue_batch_release(&in->batches[i]);

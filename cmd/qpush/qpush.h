@@ -181,7 +181,8 @@ struct source {
 	struct frame_reader frames;
 	unsigned char *data;
 	size_t from, to, cap;
-	struct buf titles;		/* rows skipped just before "from" */
+	struct buf titles;		/* rows of a qpop above the header */
+	unsigned int titles_cnt;
 	bool eof, interrupted;
 	_Atomic uint64_t bytes;		/* read so far */
 };
@@ -190,8 +191,6 @@ int	source_init(struct source *s, int fd, const struct frame *how,
 	    size_t record_max, struct failure *f);
 void	source_release(struct source *s);
 int	source_fill(struct source *s, struct failure *f);
-/* Return the position in the input at which the next record begins. */
-uint64_t source_locate_record(const struct source *s);
 int	source_next(struct source *s, struct maker *m,
 	    struct frame_record *rec, struct failure *f);
 
@@ -227,7 +226,7 @@ void	input_stop(struct input *in);
 
 /* --- rescue.c -------------------------------------------------------- */
 
-/* The next record is bad: save as much of it as a qpop may have given up. */
+/* At the end, save what was confirmed to a qpop and is not in the queue. */
 void	rescue_confirmed_input(const struct source *source);
 
 /* --- store.c: batches into the queue --------------------------------- */
