@@ -67,11 +67,14 @@ push_bad_sixth() {
 	done
 }
 
-@test "chain: a bad line splits the output of parallel jobs exactly" {
+# A job that outlives qpush may have had more to print, so it returns.
+@test "chain: after a bad line, only the parallel jobs still running repeat" {
 	push_bad_sixth
 	run -0 pipeline 'qpop -a -P 4 -x a echo | qpush -F 2 b'
 	assert_match "$stderr" "stopped at message $bad,"
-	{ qpop -a a; qpop -a b || :; } | sort -n | cmp - input
+	{ qpop -a a; qpop -a b || :; } | sort -n >all
+	uniq all | cmp - input
+	[ "$(uniq -d all | wc -l)" -le 4 ]
 }
 
 # bats test_tags=no-nats
@@ -186,15 +189,14 @@ push_bad_sixth() {
 	assert_drains a "$(seq 5)"
 }
 
-@test "chain: confirmed bytes that turn out to be bad are saved in a file" {
+@test "chain: confirmed bytes that are never stored are saved in a file" {
 	loses_nothing() {	# options of qpop, of qpush
 		qpush a <input
 		run -0 pipeline "qpop -a $1 | qpush $2 b"
-		assert_match "$(<statuses)" ' 65$'
-		assert_match "$stderr" "saved .* in $PWD/qpush-refused"
-		{ cat qpush-refused.*; qpop -a a; } | grep -ao '<[0-9]*>' |
+		assert_match "$stderr" "saved in $PWD/qpush-saved"
+		{ cat qpush-saved.*; qpop -a a; } | grep -ao '<[0-9]*>' |
 		    cmp - <(grep -o '<[0-9]*>' input)
-		rm qpush-refused.*
+		rm qpush-saved.*
 	}
 	{ echo item,customer; seq -f '<%g>,ann' 20; } >input
 	loses_nothing a '-F custmer'
@@ -204,6 +206,39 @@ push_bad_sixth() {
 	seq -f '{"id":"<%g>"}' 20 >input
 	loses_nothing 'a cat' '-F .id'
 	loses_nothing '-0 a' '-F .id'
+	{ seq -f '<%g>,ann' 5; echo item,customer; } >input
+	loses_nothing a '-F customer'
+	qctl close b
+	loses_nothing 'a cat' ''
+}
+
+@test "chain: a signal saves the unfinished record, and success leaves no file" {
+	qpush a 1 2
+	qpop -a a cat | qpush b
+	assert_drains b 12
+	qpush a 3 $'4\n5' 6
+	start_chain '-f a cat' b
+	wait_until 10 depth_is a 0
+	kill -TERM "$qpush"
+	wait_status 143 "$qpush"
+	assert_drains b 34
+	assert_eq "$(cat qpush-saved.*)" 56
+}
+
+@test "chain: a job that ignores its broken pipe has not delivered" {
+	printf '%s\n' 'trap "" PIPE' 'cat; echo; exit 0' >careless
+	sed -i '1i trap "" PIPE' worker
+	for form in 'a sh careless' '-P 3 a sh careless' '--worker a sh worker'; do
+		qpush a 1
+		start_chain "-f $form" b
+		wait_until 10 depth_is a 0
+		kill -KILL "$qpush"
+		wait_status 137 "$qpush"
+		qpush a 2 3 4
+		wait_until 10 dead "$qpop"
+		assert_drains a "$(seq 2 4)"
+		assert_drains b 1
+	done
 }
 
 @test "chain: the bytes of other writers confirm nothing" {

@@ -56,12 +56,18 @@ drain_socket(void)
 		qpush_has_ended = true;
 }
 
+/* A qpush that exits may close the pipe a moment before its socket. */
 static bool
 has_hung_up(void)
 {
-	struct pollfd hangup = { .fd = qpush_fd };
+	struct pollfd hangups[] = {
+		{ .fd = qpush_fd },
+		{ .fd = STDOUT_FILENO },
+	};
 
-	return poll(&hangup, 1, 0) == 1;
+	if (poll(hangups, 2, 0) > 0)
+		qpush_has_ended = true;
+	return qpush_has_ended;
 }
 
 /*
@@ -118,6 +124,14 @@ chain_mark(uint64_t len, uint64_t printed_since)
 		;
 	if (is_interrupted)
 		give_up_at = mono_after(GRACE_NS);
+	return mark;
+}
+
+uint64_t
+chain_doubt_mark(uint64_t mark)
+{
+	if (has_hung_up() && mark <= ledger->stored)
+		return UINT64_MAX;
 	return mark;
 }
 

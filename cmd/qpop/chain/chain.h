@@ -60,6 +60,12 @@ void	chain_link_release(struct chain_link *link);
  */
 uint64_t chain_mark(uint64_t len, uint64_t printed_since);
 
+/*
+ * A command may ignore a broken pipe, and still succeed.  Return its mark, or
+ * one that will never be safe if qpush has ended first.
+ */
+uint64_t chain_doubt_mark(uint64_t mark);
+
 /* Find out how far qpush has come.  This does not wait. */
 void	chain_look(struct chain_link *link, struct chain_news *news);
 

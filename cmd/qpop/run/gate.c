@@ -16,6 +16,7 @@ gate_init(struct gate *gate, const struct consumer *consumer)
 	*gate = (struct gate){ .takes_max = GATE_COMMANDS_MAX };
 	if (consumer->o->worker)
 		gate->takes_max = WORKER_TAKES_MAX;
+	gate->sees_all_output = consumer->o->keep_order;
 	TAILQ_INIT(&gate->waiting);
 	chain_link_init(&gate->link, consumer->q, consumer->o->path);
 }
@@ -47,6 +48,8 @@ gate_admit(struct gate *gate, struct delivery *delivery,
 		err(EX_OSERR, NULL);
 	gate->is_watching = true;
 	delivery->mark = chain_mark(0, delivery->printed_since);
+	if (delivery->fate.kind == QUEUE_ACK && !gate->sees_all_output)
+		delivery->mark = chain_doubt_mark(delivery->mark);
 	delivery_drop_bytes(delivery);
 	if (!is_same_take(delivery, TAILQ_LAST(&gate->waiting, deliveries)))
 		gate->takes_cnt++;

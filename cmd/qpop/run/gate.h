@@ -20,6 +20,7 @@ struct gate {
 	struct deliveries waiting;
 	size_t messages_cnt;
 	size_t takes_cnt, takes_max;
+	bool sees_all_output;	/* No write of a job can fail unnoticed. */
 	bool is_watching;	/* News from qpush ends a sleep in events.h. */
 	bool has_news;
 };
