@@ -207,6 +207,16 @@ verbs() {
 	assert_eq "$(rows)" 'powercut:n1 powercut:n1 powercut:n1'
 }
 
+@test "nemesis: one node that syncs does not hide another that never does" {
+	need_hosts
+	run -0 partsim run --hosts -n 2 sh -ec '
+	    partsim disk n1 disk; partsim start n1 "$0" disk/data
+	    partsim disk n2 logs; partsim start n2 sh -c "date >logs/log; tail -f logs/log"
+	    lincheck run set -n n1,n2 -r 40 --nemesis powercut --fault-limit 1ms "$0"' \
+	    "$BATS_TEST_DIRNAME/lone_store.pl"
+	assert_eq "$(grep -o 'n. never synced' <<<"$stderr")" 'n2 never synced'
+}
+
 @test "nemesis: a server that exits is reported and started again" {
 	net 1
 	attack 0 kill 'open(my $file, ">", "n1.crash") if mkdir("once");

@@ -425,6 +425,17 @@ make_pass(struct nemesis *nemesis)
 	nemesis->passes_cnt++;
 }
 
+/* Such a node may just keep no data, so the run can still pass. */
+static void
+warn_of_unsynced_disks(const struct cluster *cluster)
+{
+	for (size_t i = 0; i < cluster->nodes_cnt; i++)
+		if (cluster->nodes[i]->syncs == 0)
+			experiment_warn(cluster->experiment, "%s never synced "
+			    "its disk; is that its data directory?",
+			    cluster->nodes[i]->name);
+}
+
 /* A store that bypasses its disks or the net was not attacked. */
 static void
 doubt_idle_faults(struct nemesis *nemesis, bool bypasses_disks)
@@ -435,6 +446,8 @@ doubt_idle_faults(struct nemesis *nemesis, bool bypasses_disks)
 		cluster_doubt(cluster, "writes succeeded without a sync on the "
 		    "disk: the store does not sync them, or partsim disk is "
 		    "not its data directory");
+	else if (nemesis->chosen & KIND_BIT(POWERCUT))
+		warn_of_unsynced_disks(cluster);
 	if ((nemesis->chosen & (KIND_BIT(ISOLATE) | KIND_BIT(STALE))) &&
 	    !cluster->isolation_has_bitten)
 		cluster_doubt(cluster, "no isolation touched any traffic; the "
