@@ -20,6 +20,7 @@
 #include <limits.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -107,6 +108,19 @@ give_signals(void)
 	}
 }
 
+/* A signal that is pending by now was meant for the parent's process group. */
+ALONE static void
+leave_group(void)
+{
+	static const uint64_t all_signals = UINT64_MAX;
+	static const struct timespec no_wait;
+
+	(void)setpgid(0, 0);
+	while (syscall(SYS_rt_sigtimedwait, &all_signals, NULL, &no_wait,
+	    sizeof(all_signals)) > 0)
+		;
+}
+
 ALONE static int
 child(void *arg)
 {
@@ -114,7 +128,7 @@ child(void *arg)
 	const struct child_plan *p = st->plan;
 
 	if (!p->foreground)
-		(void)setpgid(0, 0);
+		leave_group();
 	/* A parent in another pid namespace has the number 0. */
 	if (p->on_death != 0 && (prctl(PR_SET_PDEATHSIG, p->on_death) == -1 ||
 	    (getppid() != st->parent && getppid() != 0)))

@@ -214,3 +214,20 @@ setup() {
 	run -0 qctl nack -D 0 q "$(qpop -W 30 -l 1m q | cut -f 1)"
 	assert_match "$stderr" 'is now a dead letter'
 }
+
+@test "a signal for qpop's process group spares a job that is just starting" {
+	! sanitized || skip 'a library that is loaded first'
+	${CC:-cc} -D_GNU_SOURCE -shared -fPIC -o late.so -x c - <<-'EOF'
+		#include <unistd.h>
+		#include <signal.h>
+		#include <sys/syscall.h>
+		int setpgid(pid_t pid, pid_t group) {
+			if (pid == 0)
+				syscall(SYS_kill, syscall(SYS_getpid), SIGTERM);
+			return syscall(SYS_setpgid, pid, group);
+		}
+	EOF
+	qpush q job
+	LD_PRELOAD=$PWD/late.so run -0 qpop -a -r 1 -P 2 q cat
+	assert_eq "$output" job
+}
