@@ -67,6 +67,13 @@ push_bad_sixth() {
 	done
 }
 
+@test "chain: the first message of a batch is not blamed for a later one" {
+	push_bad_sixth
+	run -0 pipeline 'qpop -a -b 20 a cat | qpush -F 2 b'
+	assert_match "$stderr" 'or a later one of its batch'
+	assert_drains a "$(<input)"
+}
+
 # A job that outlives qpush may have had more to print, so it returns.
 @test "chain: after a bad line, only the parallel jobs still running repeat" {
 	push_bad_sixth

@@ -318,7 +318,11 @@ chain_report_return(const struct chain_link *link, uint64_t seq)
 	if (has_failed)
 		return;
 	has_failed = true;
-	if (ledger->has_refused)
+	if (ledger->has_refused && link->has_batches)
+		warnx("%s: qpush stopped at message %" PRIu64 " or a later one "
+		    "of its batch, which stays in the queue; look for the bad "
+		    "one with qctl peek", link->path, seq);
+	else if (ledger->has_refused)
 		warnx("%s: qpush stopped at message %" PRIu64 ", which stays "
 		    "in the queue with the later ones; see qctl peek and "
 		    "qctl cancel", link->path, seq);

@@ -27,6 +27,7 @@ struct chain_link {
 	int waiting_fd;		/* See ring_announce(); or -1. */
 	uint64_t stalled_at;	/* The safe mark of the previous look. */
 	struct mono search_at;	/* The next search for a ring. */
+	bool has_batches;	/* One mark may stand for several messages. */
 	bool is_in_ring;	/* Full queues have waited for each other. */
 };
 

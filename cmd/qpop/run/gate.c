@@ -19,6 +19,7 @@ gate_init(struct gate *gate, const struct consumer *consumer)
 	gate->sees_all_output = consumer->o->keep_order;
 	TAILQ_INIT(&gate->waiting);
 	chain_link_init(&gate->link, consumer->q, consumer->o->path);
+	gate->link.has_batches = consumer->o->batch > 1;
 }
 
 void
