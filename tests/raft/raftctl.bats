@@ -898,6 +898,21 @@ with_stranger() {
 	run -64 raftctl put -F l:1 -F m:1 a 5
 }
 
+@test "elect: a spare qpop takes over when the elected one stops" {
+	need_programs qpush
+	cluster 1
+	spawn raftctl -W 60 elect sender qpop -f -x mails echo
+	first=$spawned first_out=$spawn_out
+	wait_until 30 raftctl elect sender
+	spawn raftctl -W 60 elect sender qpop -f -x mails echo
+	qpush mails ann
+	qctl wait -W 60 mails
+	stop "$first"
+	qpush mails bob
+	qctl wait -W 60 mails
+	assert_eq "$(<"$first_out"),$(<"$spawn_out")" ann,bob
+}
+
 @test "elect: a lock elects nobody" {
 	cluster 1
 	run -1 raftctl lock job raftctl elect job
