@@ -77,7 +77,8 @@ told() {	# title file
 
 answers=(verdict ms MiB states)
 about 'lincheck decides whether a history is linearizable. When each value is' \
-    'written only once, it needs no search; "states" counts the steps of one.'
+    'written only once, it needs no search; "states" counts the steps of one.' \
+    'Memory is sampled every 2 ms, so that of the shortest runs reads too low.'
 columns 'a register, 10 clients' "${answers[@]}"
 for ((count = 100; count <= n; count *= 10)); do
 	history "$count" 10 1 0 0 >register.tsv

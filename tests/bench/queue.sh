@@ -67,7 +67,9 @@ run_xargs() { rate $((few / 10)) xargs -d '\n' -P 2 -n 1 true <slow; }
 about 'One qpush stores and syncs messages of 100 bytes.  Redis syncs before' \
     'each answer (always), or once a second (everysec).  Its client sends' \
     'ahead over a Unix socket, but Redis answers every message, while qpush' \
-    'answers once, by its exit status, and so needs fewer syncs.'
+    'answers once, by its exit status, and so needs fewer syncs.' \
+    'beanstalkd syncs every 50 ms.  Redis gets a tenth of the messages, and' \
+    'beanstalkd a fiftieth.'
 compare 'stream push, messages/s' 'push many' \
     'Redis XADD, always' '>= 10' 'push_redis always some' \
     'Redis XADD, everysec' '>= 5' 'push_redis everysec some' \

@@ -32,7 +32,8 @@ compare 'batches on standard input, lines/s' our_blocks \
 our_arguments() { seconds sh -c "qpush <$1 | qpop -x -b 20000 - true"; }
 their_arguments() { seconds xargs -d '\n' -n 20000 -s 2000000 true <"$1"; }
 
-about "\`true\` gets $count lines as arguments, up to 20,000 at a time."
+about "\`true\` gets $count lines as arguments, up to 20,000 at a time." \
+    'xargs stores nothing.'
 heading 'batches of arguments, seconds'
 versus 'short lines, beside xargs' '<= 3' \
     'our_arguments short' 'their_arguments short'
@@ -57,7 +58,7 @@ figure 'memory of qpop -k -P 4 -b 20000 gzip, MiB' '<= 45' ordered_memory
 our_jobs() { rate "$job_count" sh -c "qpush <few | qpop -P $1 -x - true"; }
 their_jobs() { rate "$job_count" xargs -d '\n' -P "$1" -n 1 true <few; }
 
-about "\`true\` runs once for each of $job_count lines."
+about "\`true\` runs once for each of $job_count lines; only we record that."
 heading 'a command for each line, commands/s'
 for slots in 2 16; do
 	versus "-P $slots, beside xargs" '>= 1' \

@@ -54,7 +54,9 @@ for keys in 10 10000 "$n"; do
 	lines "$n" "$keys" >many
 	head -n $((n / 10)) many >some
 	about "Messages of 100 bytes with $keys keys are taken and acknowledged." \
-	    'Redis syncs every second, and keeps no order for each key.'
+	    'Redis syncs every second, and keeps no order for each key.  Its' \
+	    'client takes 1,000 at a time, and qpop up to 65,536.  In the first' \
+	    'row, Redis has a tenth of the messages, and only our output is synced.'
 	compare "pop, $keys keys, acked/s" 'pop many -F 1' \
 	    'Redis XREADGROUP, XACK' '>= 4' 'pop_redis everysec some 1000' \
 	    'ours without keys' '>= 0.33' 'pop many'

@@ -28,7 +28,8 @@ ordered_peer() { echo_jobs 'parallel -k -j 2 echo >got'; }
 resumable() { echo_jobs 'qpush --resume q | qpop -P 2 -x --into got q echo'; }
 resumable_peer() { echo_jobs 'parallel -k -j 2 --joblog joblog echo >got'; }
 
-about "$job_count jobs of one echo each run two at a time; qpush is included."
+about "$job_count jobs of one echo each run two at a time; qpush is included." \
+    'parallel syncs nothing.'
 heading 'jobs a second, with output in order'
 versus '-k, beside parallel -k' '>= 3' ordered ordered_peer
 versus '--into, beside parallel -k --joblog' '>= 2.5' resumable resumable_peer

@@ -107,8 +107,9 @@ etcd_() { load "etcd.$1" "$2" ./etcd_load "$end" "$1" "$2"; }
 
 clusters 3
 about 'Clients write 100-byte values to the leader of three nodes on one' \
-    'machine, and each waits for its answer. Both stores use TCP and sync each' \
-    "write. Our client is in C; etcd's is in Go, and takes more processor time."
+    'machine, and each waits for its answer. Both stores use TCP with one' \
+    'connection for each client, and both answer after a sync that writes can' \
+    "share. Our client is in C; etcd's is in Go, and takes more processor time."
 heading 'three nodes, puts/s'
 versus '1 client; etcd' '>= 3' 'ours set 1' 'etcd_ put 1'
 versus '16 clients' - 'ours set 16' 'etcd_ put 16'

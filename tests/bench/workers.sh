@@ -103,7 +103,7 @@ about 'Two Python workers do jobs that take no time, one at a time.' \
     'Celery and RQ use a Redis without persistence; solo is the fastest' \
     'mode of Celery, and "late ack" acknowledges after the job, as qpop does.' \
     'They also decode each job and find its function; our worker only reads' \
-    'a line and answers.'
+    'a line and answers.  Celery prefetches 100 jobs.'
 compare 'empty Python jobs a second' ours \
     'Celery, solo, late ack' '>= 8' 'celery solo' \
     'Celery, prefork, late ack' '>= 10' 'celery prefork' \
