@@ -228,3 +228,28 @@ uncommitted_jobs_are_respected() {
 	run -1 qpop q
 	DSUTILS_FAULT=index:1:kill run -1 qpop q
 }
+
+@test "aged: a key that lags in a compact segment does not reread its table" {
+	! sanitized || skip 'the counts are the same without a sanitizer'
+	qctl create q segment=64k
+	# Three of four messages are done, so each of the key is a run of its own.
+	for _ in {1..8}; do
+		seq 200 | awk '{ printf "%s %0100d\n", $1 % 4 ? $1 : "deep", 0 }' |
+		    qpush -F 1 q
+	done
+	run -123 qpop -q -a -B 1h --worker q sh -c \
+	    'while read -r key _; do [ "$key" != deep ]; echo $? >&3; done'
+	qctl compact q
+	qctl kick q 3
+	seq 2000 | qpush q
+	strace -y -s 16 -e pread64 -o trace qpop -n 400 -J -b 4 --worker q \
+	    sh -c 'jq --unbuffered -r "\"\(.tag) 0\"" >&3'
+	# A trailer is read at each visit; the table is what ends at that offset.
+	read -r visits tables < <(awk -F '[,)] ' '
+	    /RUNS", 16, / { visits++; trailer = $(NF - 1); next }
+	    /^pread/ && $(NF - 2) + $(NF - 1) == trailer { tables++ }
+	    END { print visits + 0, tables + 0 }' trace)
+	echo "$visits visits, $tables tables"
+	[ "$visits" -ge 40 ]
+	[ "$tables" -le 20 ]
+}

@@ -110,7 +110,11 @@ close_segment(struct wal_reader *r)
 	if (r->fd != -1)
 		close(r->fd);
 	r->fd = -1;
-	free(r->runs);
+	if (r->label.runs_cnt > 0)
+		shelf_put(&r->shelf, &r->label, r->runs);
+	else
+		free(r->runs);
+	r->label = (struct shelf_label){ .runs_cnt = 0 };
 	r->runs = NULL;
 	r->runs_cnt = 0;
 	r->win_len = r->block_len = 0;
@@ -120,6 +124,7 @@ void
 wal_reader_refresh(struct wal_reader *r)
 {
 	close_segment(r);
+	shelf_clear(&r->shelf);
 	free(r->bases);
 	r->bases = NULL;
 	r->bases_cnt = 0;
@@ -141,47 +146,63 @@ wal_reader_release(struct wal_reader *r)
 	r->win_cap = 0;
 }
 
+/* Read the table that ends at this offset, or return NULL. */
+static struct wal_run *
+read_table(const struct wal_reader *r, const struct shelf_label *label,
+    off_t end)
+{
+	size_t len = label->runs_cnt * RUN_SIZE;
+	unsigned char *raw = malloc(len + 1);
+	struct wal_run *runs = NULL;
+
+	if (raw == NULL ||
+	    wal_get_all(r->w, r->fd, raw, len, end - (off_t)len) == -1)
+		goto done;
+	if (crc32c(raw, len) != label->checksum) {
+		errno = EBADMSG;
+		goto done;
+	}
+	runs = calloc(label->runs_cnt + 1, sizeof(*runs));
+	for (size_t i = 0; runs != NULL && i < label->runs_cnt; i++) {
+		runs[i].pos = le_get64(raw + i * RUN_SIZE);
+		runs[i].len = le_get64(raw + i * RUN_SIZE + 8);
+		runs[i].off = le_get64(raw + i * RUN_SIZE + 16);
+	}
+done:
+	free(raw);
+	return runs;
+}
+
 /* The table of a compact segment: where its surviving bytes lie. */
 static int
 load_runs(struct wal_reader *r)
 {
-	unsigned char t[TRAILER_SIZE], *raw = NULL;
+	struct shelf_label label = { .base = r->bases[r->cur] };
+	unsigned char trailer[TRAILER_SIZE];
 	struct stat st;
-	uint64_t n;
-	size_t len;
+	off_t end;
 
 	if (fstat(r->fd, &st) == -1)
 		return -1;
-	if (st.st_size < (off_t)(WAL_HEAD_SIZE + TRAILER_SIZE))
+	end = st.st_size - (off_t)TRAILER_SIZE;
+	if (end < (off_t)WAL_HEAD_SIZE)
 		goto bad;
-	if (wal_get_all(r->w, r->fd, t, sizeof(t), st.st_size -
-	    (off_t)sizeof(t)) == -1)
+	if (wal_get_all(r->w, r->fd, trailer, sizeof(trailer), end) == -1)
 		return -1;
-	n = le_get64(t);
-	if (le_get32(t + 12) != TRAILER_MAGIC || n > ((uint64_t)st.st_size -
-	    WAL_HEAD_SIZE - TRAILER_SIZE) / RUN_SIZE)
+	label.runs_cnt = le_get64(trailer);
+	label.checksum = le_get32(trailer + 8);
+	if (le_get32(trailer + 12) != TRAILER_MAGIC ||
+	    label.runs_cnt > ((uint64_t)end - WAL_HEAD_SIZE) / RUN_SIZE)
 		goto bad;
-	len = (size_t)n * RUN_SIZE;
-	raw = malloc(len + 1);
-	free(r->runs);
-	r->runs = calloc((size_t)n + 1, sizeof(*r->runs));
-	if (raw == NULL || r->runs == NULL || wal_get_all(r->w, r->fd, raw,
-	    len, st.st_size - (off_t)(TRAILER_SIZE + len)) == -1) {
-		free(raw);
+	r->runs = shelf_take(&r->shelf, &label);
+	if (r->runs == NULL)
+		r->runs = read_table(r, &label, end);
+	if (r->runs == NULL)
 		return -1;
-	}
-	if (crc32c(raw, len) != le_get32(t + 8))
-		goto bad;
-	for (size_t i = 0; i < n; i++) {
-		r->runs[i].pos = le_get64(raw + i * RUN_SIZE);
-		r->runs[i].len = le_get64(raw + i * RUN_SIZE + 8);
-		r->runs[i].off = le_get64(raw + i * RUN_SIZE + 16);
-	}
-	r->runs_cnt = (size_t)n;
-	free(raw);
+	r->runs_cnt = label.runs_cnt;
+	r->label = label;
 	return 0;
 bad:
-	free(raw);
 	errno = EBADMSG;
 	return -1;
 }

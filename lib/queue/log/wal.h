@@ -34,6 +34,7 @@
 
 #include "lib/clock.h"
 #include "lock.h"
+#include "shelf.h"
 
 #define WAL_HEAD_SIZE	64U		/* segment header, bytes */
 #define WAL_BATCH_SIZE	48U		/* batch header, bytes */
@@ -277,10 +278,6 @@ void	wal_forget_pages(int fd);
 /* Where the last block ends that the disk cannot read; 0: it can read all. */
 int	wal_unreadable(int fd, off_t *end);
 
-struct wal_run {
-	uint64_t pos, len, off;		/* logical offset, bytes, file offset */
-};
-
 struct wal_reader {
 	struct wal *w;
 	uint64_t *bases;		/* of all segments, ascending */
@@ -292,6 +289,8 @@ struct wal_reader {
 	uint32_t epoch;			/* of all in it; 0: its header is lost */
 	struct wal_run *runs;		/* of a compact segment, else NULL */
 	size_t runs_cnt;
+	struct shelf_label label;	/* of runs from a sound table; or 0s */
+	struct shelf shelf;
 	unsigned char block[2048];	/* Its file has these at block_off. */
 	uint64_t block_off;
 	size_t block_len;
