@@ -148,7 +148,10 @@ memory() { awk '/^VmRSS/ { print $2 / 1024 }' "/proc/${node_pid[1]}/status"; }
 runs=1 figure 'memory after the requests above, MiB' '<= 32' memory
 figure 'puts/s, 64 clients with pipelines of 32' - 'piped set 64 32'
 turns=$runs runs=1
-written() { cat "${node_pid[@]/%//io}" | awk '/^write_bytes/ { n += $2 } END { print n }'; }
+written() {
+	awk '/^write_bytes/ { n += $2 } END { printf "%.0f\n", n }' \
+	    "${node_pid[@]/%//io}"
+}
 idle() {
 	local before
 	cd /proc
