@@ -16,7 +16,7 @@ struct span {
 	int64_t from, until;		/* They are equal for a reset. */
 	enum netctl_verb verb;
 	char *text;
-	double lag_ns;			/* It may hold a message up this long. */
+	double lag_ns;			/* It may delay a message this long. */
 	size_t owned_cnt;
 };
 

@@ -105,7 +105,7 @@ bool	page_gone(const struct page *page);
 bool	page_whole(const struct page *page);
 /* Wake every waiting process. */
 void	page_ring(struct page *page);
-/* Open inotify_fd, unless it is open.  It stays -1 if the user has none left. */
+/* Open inotify_fd if needed.  It stays -1 if the user has none left. */
 void	page_watch_bell(struct page *page);
 /* Give up inotify_fd.  The earlier this is called, the sooner we can exit. */
 void	page_unwatch_bell(struct page *page);
