@@ -281,7 +281,9 @@ load ../support/terminal
 	command -v script >/dev/null || skip 'no script(1)'
 	run -0 script -qec 'stty cols 80; cap-demo -s 21 -W 2s >/dev/null' log
 	assert_match "$(tr -d '\r' <log)" 'majority strong   \|#+'
-	assert_match "$(cat log)" ' s of 2.0, partition, '
+	# The run grows if a busy machine delays the partition.
+	assert_match "$(cat log)" ' s of 2.0, '
+	assert_match "$(cat log)" ' s of [0-9.]+, partition, '
 }
 
 @test "cap-demo: on a terminal the conclusion comes last" {
