@@ -161,7 +161,7 @@ estimate_lag_ns(const struct netctl *c)
 	}
 }
 
-/* The new span is an instant until it owns a place. */
+/* The span has no duration until its fault is set on a link or a node. */
 static void
 begin_span(struct spans *spans, int64_t at, const struct netctl *c)
 {

@@ -30,7 +30,10 @@ void	node_remove(struct net *n, struct node *b);	/* its files */
 int	net_socket(struct net *n, const char *name);
 
 /* processes.c */
-/* Replace the registered processes by at most LINK_PIDS_MAX, and take these. */
+/*
+ * Register these processes in place of the earlier ones.  The node owns them
+ * from now on.  cnt is at most LINK_PIDS_MAX.
+ */
 void	proxy_register(struct proxy_node *node, const struct process *processes,
 	    size_t cnt);
 /* Count the processes for which a registered process or a keeper stands. */
