@@ -1005,14 +1005,19 @@ lost 90 x
 	run -64 partsim chaos 0s
 }
 
+chaos_has_acted() {	# at least so many times
+	[ "$(partsim log json | count '"by":"chaos"')" -ge "$1" ]
+}
+
 @test "partsim chaos: the same seed breaks the same, and mends nothing else" {
 	local round
 	for round in 1 2; do
 		up 4
 		partsim -q delay n1 n2 5ms
 		partsim -q hold n3 n4
-		partsim -q chaos 800ms min 10ms max 30ms
-		partsim -q wait idle within 30s
+		partsim -q chaos 1h min 10ms max 30ms
+		wait_until 30 chaos_has_acted 25
+		partsim -q chaos stop
 		run -0 partsim assert blocked n3,n4 n4,n3
 		run -0 partsim status n1 n2
 		assert_eq "$(grep -c delay:5ms <<<"$output")" 2 'delays that were there'
@@ -1032,9 +1037,14 @@ lost 90 x
 	up 3
 	spawn sleep 60
 	partsim -q node n1 pid "$spawned"
-	partsim -q chaos 700ms faults pause,reset min 40ms max 60ms
-	partsim -q wait idle within 30s
+	partsim -q chaos 1h faults pause,reset min 40ms max 60ms
+	# Several states fall due while partsim is stalled.
+	kill -STOP "$net"
+	nap_ms 300
+	kill -CONT "$net"
+	wait_until 30 chaos_has_acted 8
 	run -0 partsim log json
+	partsim -q chaos stop
 	# shellcheck disable=SC2016
 	run -0 perl -MJSON::PP -ne '$e = decode_json($_);
 	    next unless ($e->{by} // "") eq "chaos";
