@@ -85,11 +85,11 @@ refused_at_once() {
 @test "cap-demo put: a timeout while storing is 79, before that 69" {
 	start_net 3
 	put k old
-	partsim -q delay all all 200ms
-	# The question takes 400 ms, storing another 400 ms.
+	partsim -q delay all all 600ms
+	# The question takes 1.2 s, storing another 1.2 s.
 	run -69 put -W 200ms k refused
 	assert_match "$stderr" 'refused: timed out$'
-	run -79 put -W 600ms k unknown
+	run -79 put -W 2s k unknown
 	assert_match "$stderr" 'timed out: the write may or may not happen$'
 	partsim -q clear
 	wait_until 5 has 3 k unknown
