@@ -71,7 +71,8 @@ static void
 fixed_segment(struct queue_create *how, const char *value)
 {
 	if (num_size(value, &how->segment) == -1 || how->segment == 0)
-		errx(EX_USAGE, "segment=%s: not a size", value);
+		errx(EX_USAGE, "segment=%s: not a size, such as 64k or 16M",
+		    value);
 }
 
 static const struct {

@@ -329,6 +329,8 @@ find(char *words[], int *cnt)
 		errx(EX_USAGE, "no such verb: group %s; use group ls, group "
 		    "add, group reset or group rm", words[1] == NULL ? "" :
 		    words[1]);
+	if (strcmp(words[0], "list") == 0)	/* raftctl's word */
+		errx(EX_USAGE, "no such verb: list; use ls");
 	errx(EX_USAGE, "no such verb: %s; %s -h lists the verbs", words[0],
 	    getprogname());
 }

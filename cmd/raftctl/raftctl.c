@@ -433,6 +433,8 @@ take_verb(int *argc, char *argv[])
 	if (i >= *argc)
 		return NULL;
 	name = argv[i];
+	if (strcmp(name, "ls") == 0)	/* qctl's word */
+		errx(EX_USAGE, "ls: no such verb; use list");
 	for (v = 0; v < VERBS_CNT && strcmp(verbs[v].name, name) != 0; v++)
 		;
 	if (v == VERBS_CNT)

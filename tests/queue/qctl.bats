@@ -40,6 +40,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	run -64 qctl
 	run -64 qctl frobnicate jobs
 	assert_match "$stderr" 'no such verb: frobnicate'
+	run -64 qctl list jobs
+	assert_match "$stderr" 'use ls$'
 	run -64 qctl dead
 	assert_match "$stderr" 'dead requeue'
 	run -64 qctl dead frob jobs

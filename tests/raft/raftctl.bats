@@ -32,6 +32,8 @@ kill_all() {
 @test "raftctl: usage" {
 	run -64 raftctl
 	run -64 raftctl frobnicate
+	run -64 raftctl ls
+	assert_match "$stderr" 'use list$'
 	unset RAFT_DIR
 	run -64 raftctl get a
 	assert_match "$stderr" RAFT_DIR
