@@ -86,6 +86,8 @@ refused_at_once() {
 	start_net 3
 	put k old
 	partsim -q delay all all 600ms
+	# The nodes lose sight of each other until the first delayed pings arrive.
+	wait_until 20 get k
 	# The question takes 1.2 s, storing another 1.2 s.
 	run -69 put -W 200ms k refused
 	assert_match "$stderr" 'refused: timed out$'
