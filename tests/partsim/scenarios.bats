@@ -940,7 +940,7 @@ lost 90 x
 	# Every element is closed.
 	run -0 perl -0777 -ne 'while (m{<(/?)(\w+)[^>]*?(/?)>}g) {
 	    next if $3; $1 ? (pop @s eq $2 or die $2) : push @s, $2 }
-	    END { exit(@s != 0) }' <<<"$output"
+	    END { $? ||= @s != 0 }' <<<"$output"
 	partsim -q quit
 	wait_status 0
 	# As many lanes as there is room for, and no more columns.
@@ -1005,19 +1005,14 @@ lost 90 x
 	run -64 partsim chaos 0s
 }
 
-chaos_has_acted() {	# at least so many times
-	[ "$(partsim log json | count '"by":"chaos"')" -ge "$1" ]
-}
-
 @test "partsim chaos: the same seed breaks the same, and mends nothing else" {
 	local round
 	for round in 1 2; do
 		up 4
 		partsim -q delay n1 n2 5ms
 		partsim -q hold n3 n4
-		partsim -q chaos 1h min 10ms max 30ms
-		wait_until 30 chaos_has_acted 25
-		partsim -q chaos stop
+		partsim -q chaos 800ms min 10ms max 30ms
+		partsim -q wait idle within 30s
 		run -0 partsim assert blocked n3,n4 n4,n3
 		run -0 partsim status n1 n2
 		assert_eq "$(grep -c delay:5ms <<<"$output")" 2 'delays that were there'
@@ -1037,20 +1032,22 @@ chaos_has_acted() {	# at least so many times
 	up 3
 	spawn sleep 60
 	partsim -q node n1 pid "$spawned"
-	partsim -q chaos 1h faults pause,reset min 40ms max 60ms
-	# Several states fall due while partsim is stalled.
+	partsim -q chaos 700ms faults pause,reset min 40ms max 60ms
+	# partsim catches up after a stall, so times count from the start.
 	kill -STOP "$net"
-	nap_ms 300
+	nap_ms 150
 	kill -CONT "$net"
-	wait_until 30 chaos_has_acted 8
+	partsim -q wait idle within 30s
 	run -0 partsim log json
-	partsim -q chaos stop
 	# shellcheck disable=SC2016
 	run -0 perl -MJSON::PP -ne '$e = decode_json($_);
+	    $earliest //= $e->{t} + 0.039 if $e->{ev} eq "chaos";
 	    next unless ($e->{by} // "") eq "chaos";
 	    die $_ unless $e->{ev} =~ /^(pause|resume|reset)$/;
-	    die "too soon: $_" if $last && $e->{t} - $last < 0.039;
-	    $last = $e->{t}; $n++; END { exit($n < 3) }' <<<"$output"
+	    die "too soon: $_" if $e->{t} < $earliest;
+	    # The healthy state after a reset has no line of its own.
+	    $earliest += $e->{ev} eq "reset" ? 0.08 : 0.04;
+	    $n++; END { $? ||= $n < 3 }' <<<"$output"
 	assert_match "$(cut -d' ' -f3 "/proc/$spawned/stat")" '[SRD]'
 }
 

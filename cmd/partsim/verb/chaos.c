@@ -227,9 +227,6 @@ chaos_fire(struct net *n, void *arg)
 	ctl->chaos.faulty = !ctl->chaos.faulty;
 	at = ctl->chaos.timer.at_ns + min + (int64_t)(link_rand_unit(
 	    chaos_key(n, "time")) * (double)(max - min));
-	/* After a stall, catching up must not cut this state short. */
-	if (at < loop_now(&n->loop) + min)
-		at = n->loop.now_ns + min;
 	timer_arm(&n->loop, &ctl->chaos.timer, smaller(at, ctl->chaos.end_ns));
 }
 
