@@ -31,7 +31,7 @@ machines() {
 		cp -r "all/n$i" "m$i"
 	done
 	mv all m1
-	for i in 1 2 3; do machine_start "$i"; done
+	for i in 1 2 3; do machine_start "$i" "$@"; done
 	raftctl -C m1 -W 30 wait
 }
 
@@ -165,7 +165,7 @@ every_verb() {
 # n1 is often the one that is asked for n3.
 @test "machines: a node that sleeps does not make others silent" {
 	local i
-	machines
+	machines -e 1s	# n3 must stay the leader, even if the machine stalls
 	cp -r m2/n2 m1/	# as if both ran here
 	rm m1/n2/client
 	ln -s "$PWD/m2/n2/client" m1/n2/client
