@@ -57,10 +57,20 @@ figure 'memory of qpop -k -P 4 -b 20000 gzip, MiB' '<= 45' ordered_memory
 
 our_jobs() { rate "$job_count" sh -c "qpush <few | qpop -P $1 -x - true"; }
 their_jobs() { rate "$job_count" xargs -d '\n' -P "$1" -n 1 true <few; }
+bare_jobs() { rate "$job_count" ./bare "$job_count" "$1" "$(type -P true)" 1; }
 
-about "\`true\` runs once for each of $job_count lines; only we record that."
+compile bare queue_bare_jobs.c -pthread
+about "\`true\` runs once for each of $job_count lines; xargs keeps no record." \
+    'The bare loop is a C program that only gives each job a FIFO and a synced' \
+    'record, as a queue must.'
 heading 'a command for each line, commands/s'
 for slots in 2 16; do
-	versus "-P $slots, beside xargs" '>= 1' \
-	    "our_jobs $slots" "their_jobs $slots"
+	rm -f .ours .xargs .bare
+	for ((turn = 0; turn < runs; turn++)); do
+		measure .ours "our_jobs $slots"
+		measure .xargs "their_jobs $slots"
+		measure .bare "bare_jobs $slots"
+	done
+	tell "-P $slots, beside xargs" '>= 1' .ours .xargs
+	tell "-P $slots, beside the bare loop" - .ours .bare
 done

@@ -51,12 +51,12 @@ three_lines() {	# the rest of the pipeline
 	    awk -v count="$count" '{ print 1000 * $1 / count }'
 }
 
+compile bare_files queue_bare_files.c
 about 'A short pipe creates a queue, syncs it 9 times, and removes it.'
-heading 'milliseconds for a pipe of 3 lines'
-versus 'two cats, without a disk' '<= 5' \
-    "three_lines 'qpush | qpop'" "three_lines 'cat | cat'"
-versus 'the same, with our queue in /dev/shm' - \
-    "TMPDIR=/dev/shm three_lines 'qpush | qpop'" "three_lines 'cat | cat'"
+compare 'milliseconds for a pipe of 3 lines' "three_lines 'qpush | qpop'" \
+    'two cats, without a disk' '<= 5' "three_lines 'cat | cat'" \
+    'a C program with only those files and syncs' - \
+    "three_lines './bare_files | cat'"
 
 count=${counts[0]}
 lines "$count" 1000 >input

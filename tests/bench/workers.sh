@@ -11,6 +11,10 @@ set -euo pipefail
 bench 'qpush qpop qctl' redis-server redis-tools
 n=${N:-$(full 20000 2000)}
 python=/usr/bin/python3		# the one that has Debian's packages
+# These are pure Python, so the newest packages run on an older Debian.
+newest=$("$root/tests/support/peers.sh" -s sid \
+    python3-{celery,kombu,billiard,vine,amqp,redis,rq,croniter,tzlocal})
+export PYTHONPATH=$newest/../root/usr/lib/python3/dist-packages
 cp "$root/tests/bench/workers.py" .
 peer_version Celery "$(version_of "$python" -m celery --version)"
 peer_version RQ "$(version_of "$python" /usr/bin/rq --version)"
