@@ -1,6 +1,6 @@
 /*
  * queue_bare_jobs JOBS SLOTS COMMAND ...: run a command JOBS times, SLOTS at
- * once, with only the work that a queue's promises require.  Each job holds a
+ * once, with only the FIFO and journal operations of qpop.  Each job holds a
  * FIFO, which shows that it is alive, and gets a record, which a thread syncs
  * while the job runs.  There are no messages, locks or index.
  */

@@ -62,7 +62,7 @@ bare_jobs() { rate "$job_count" ./bare "$job_count" "$1" "$(type -P true)" 1; }
 compile bare queue_bare_jobs.c -pthread
 about "\`true\` runs once for each of $job_count lines; xargs keeps no record." \
     'The bare loop is a C program that only gives each job a FIFO and a synced' \
-    'record, as a queue must.'
+    'record, as qpop does.'
 heading 'a command for each line, commands/s'
 for slots in 2 16; do
 	rm -f .ours .xargs .bare

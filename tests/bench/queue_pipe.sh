@@ -55,7 +55,7 @@ compile bare_files queue_bare_files.c
 about 'A short pipe creates a queue, syncs it 9 times, and removes it.'
 compare 'milliseconds for a pipe of 3 lines' "three_lines 'qpush | qpop'" \
     'two cats, without a disk' '<= 5' "three_lines 'cat | cat'" \
-    'a C program with only those files and syncs' - \
+    'our file operations alone, replayed in C' - \
     "three_lines './bare_files | cat'"
 
 count=${counts[0]}
