@@ -60,6 +60,33 @@ restart_all() {
 	restart_all
 }
 
+# A leader that is stopping exits as soon as that connection is closed.  A write
+# that was sent on a new one would get no answer.
+@test "raftnode: a node stays connected to the old leader until it knows the next" {
+	export PARTSIM_NET=$RAFT_DIR
+	spawn_ready partsim up -n 3
+	raftctl -q init -n 3
+	node_options=(--links -e 1m)
+	node_start 1 -v
+	node_start 2
+	node_start 3 -e 300ms
+	wait_until 30 raftctl -q transfer n2
+	node_kill KILL 3
+	node_start 3
+	wait_until 30 agreed
+	assert_eq "$(cli n1 INCR a)" 1
+
+	partsim -q cut n1 n3
+	raftctl -i 2 -W 30 transfer n3
+	assert_eq "$(info 1 leader)" n2
+	assert_match "$(cli n1 REQ me 1 INCR a)" '^CLUSTERDOWN'
+	run -1 grep 'forward_closed to=n2' "${node_err[1]}"
+
+	partsim -q heal
+	wait_until 30 grep -q 'forward_closed to=n2' "${node_err[1]}"
+	assert_eq "$(cli n1 INCR a)" 2
+}
+
 @test "raftnode: no client notices a change of the key" {
 	local old new keys
 	free_ports 3

@@ -22,6 +22,7 @@
 #define BYTES_MAX	(UINT64_C(16) << 20)	/* held, and again unwritten */
 #define COPIES_MAX	(UINT64_C(64) << 20)	/* sent and unanswered */
 #define RETRY_MS	10
+#define RETRY_NS	(RETRY_MS * INT64_C(1000000))
 #define SLOW_ANSWER_NS	INT64_C(1000000000)
 #define HOLD_ELECTIONS	4		/* timeouts: enough for a split vote */
 /* A client that uses REQ tries again by itself, perhaps at a node that is better off. */
@@ -47,7 +48,8 @@ struct forwarder {
 	struct forwards returned, sent, held;	/* in the order of arrival */
 	struct forwards running;	/* scripts whose result comes later */
 	uint64_t due_ticket;	/* the next answer is its result; or 0 */
-	int64_t called_ns;	/* the uplink was begun, or has ended */
+	int64_t called_ns;	/* the uplink was begun */
+	int64_t retry_ns;	/* its node is not tried again before this */
 	int64_t moved_ns;	/* a long request has made progress */
 	size_t undelivered;	/* bytes of the uplink, at the last look */
 	int64_t unsettled_ns;	/* since when leadership moves; or 0 */
@@ -100,6 +102,16 @@ refuse_all(struct forwards *l, const char *error)
 
 /* --- the uplink ---------------------------------------------------------- */
 
+/* The returned requests go before those that have not been sent yet. */
+static void
+hold_returned(struct forwarder *fw)
+{
+	move(&fw->returned, &fw->held);
+	move(&fw->held, &fw->returned);
+	fw->retry_ns = mono_now().ns + RETRY_NS;
+	fw->stalled = true;
+}
+
 /* What is known to be undone is held again, unless a later write may be done. */
 static void
 on_ended(struct call *c, const char *why)
@@ -121,10 +133,7 @@ on_ended(struct call *c, const char *why)
 			push(&fw->returned, f);
 		}
 	}
-	move(&fw->returned, &fw->held);
-	move(&fw->held, &fw->returned);
-	fw->called_ns = mono_now().ns;
-	fw->stalled = true;
+	hold_returned(fw);
 }
 
 static void
@@ -202,12 +211,18 @@ on_answer(struct call *c, const unsigned char *data, size_t len)
 	end(f, NULL);
 }
 
-/* A new key is taken into use before the old one is withdrawn under a write. */
+/*
+ * The uplink stays open as long as requests may be sent to its node, even if
+ * that has returned some: a leader that is stopping exits when it is closed.
+ * A new key is taken into use before the old one is withdrawn under a write.
+ */
 static void
 check_idle_uplink(struct forwarder *fw, uint64_t leader, int64_t now)
 {
-	if (fw->uplink.to != leader || fw->returned.cnt > 0)
+	if (fw->uplink.to != leader)
 		hang_up(fw, "leader_changed");
+	else if (fw->returned.cnt > 0)
+		hold_returned(fw);
 	else if (!stream_connected(fw->uplink.stream) &&
 	    fw->called_ns < now - FORWARD_PATIENCE_NS)
 		hang_up(fw, "timeout");
@@ -271,11 +286,14 @@ send_held(struct node *n, uint64_t leader, int64_t now)
 	struct forwarder *fw = n->forwarder;
 	struct buf out = { 0 };
 
-	if (fw->uplink.stream == NULL && (fw->uplink.to != leader ||
-	    now - fw->called_ns >= RETRY_MS * INT64_C(1000000))) {
+	if (fw->uplink.to == leader && now < fw->retry_ns)
+		return false;
+	if (fw->uplink.stream == NULL) {
 		fw->uplink.to = leader;
 		fw->called_ns = now;
-		(void)call_begin(&fw->uplink, &n->peers, leader);
+		fw->retry_ns = now;
+		if (!call_begin(&fw->uplink, &n->peers, leader))
+			fw->retry_ns += RETRY_NS;
 	}
 	if (fw->uplink.stream == NULL || fw->uplink.to != leader ||
 	    fw->returned.cnt > 0)
