@@ -458,6 +458,18 @@ check_operands(char *const operands[])
 			    "before the operands", *operands);
 }
 
+/* In "member add -h", the options have ended before -h.  Obey it anyway. */
+static void
+help_after_action(int argc, char *argv[])
+{
+	const char *word = optind + 1 < argc ? argv[optind + 1] : "";
+
+	if (strcmp(word, "-h") != 0 && strcmp(word, "--help") != 0)
+		return;
+	optind++;
+	(void)opt_next(&set, argc, argv);
+}
+
 /* Take what no option has set from the environment; "" means none. */
 static void
 set_default(const char **value, const char *variable)
@@ -491,6 +503,8 @@ main(int argc, char *argv[])
 	}
 	if (verb == NULL)
 		ctl_usage("name a verb, as in: raftctl -C cluster status");
+	if (verb->fn == ctl_member)
+		help_after_action(argc, argv);
 	if (verb->fn != ctl_put && verb->fn != ctl_cas && verb->fn != ctl_del) {
 		if (!opt.quiet && verb->fn != ctl_run)
 			opt_hint(&set, argv + optind);

@@ -61,6 +61,10 @@ list_verbs() {
 		grep -qE "\b(Cm|Ic|Nm $prog) $verb\b" "$REPO/man/$page" ||
 		    assert_eq "$page" "a page with $prog $verb"
 	done <verbs
+	for option in -h --help; do
+		run -0 raftctl member add "$option"
+		assert_eq "$output" "$(raftctl member -h)"
+	done
 	run -0 raftctl init -h
 	assert_match "$output" '--count count +create this many nodes'
 	for option in --user --tls-ca --consistency; do
