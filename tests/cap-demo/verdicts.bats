@@ -140,6 +140,26 @@ setup() {
 	assert_match "$output" ' during majority strong .* n3>n4 0 '
 }
 
+@test "cap-demo probe: ends although time passes between two looks at the clock" {
+	start_net 2
+	preload slow-clock <<-'END'
+		#include <sys/syscall.h>
+		#include <time.h>
+
+		int
+		clock_gettime(clockid_t clock, struct timespec *now)
+		{
+			usleep(1000);
+			return syscall(SYS_clock_gettime, clock, now);
+		}
+	END
+	run timeout 60 env LD_PRELOAD="$PWD/slow-clock.so" \
+	    cap-demo probe -s 1 -W 8s -r 30 -p n1 --node n1=1 --node n2=2 \
+	    --get 'tail -n 1 {key}' --put 'sh -c "echo {value} >>{key}"'
+	assert_match "$status" '^[02]$'
+	assert_match "$output" 'after +[a-z]+ +strong'
+}
+
 # A net in which "perl listen", as an unknown caller, gets one byte from n2.
 start_feed() {
 	start_net 2

@@ -217,6 +217,16 @@ sanitized() {
 	esac
 }
 
+# Build NAME.so from the C on standard input.
+preload() {
+	! sanitized || skip 'a library that is loaded first'
+	{
+		printf '#include <%s.h>\n' dlfcn errno fcntl stdlib string unistd
+		cat
+	} >"$1.c"
+	${CC:-cc} -D_GNU_SOURCE -shared -fPIC -o "$1.so" "$1.c" -ldl
+}
+
 # --- waiting ---------------------------------------------------------------
 
 now_us() { printf '%s' "${EPOCHREALTIME/./}"; }

@@ -170,16 +170,6 @@ has_member_for_good() {
 	assert_match "$(raftctl -W 30 member | tr '\t' =)" "$2"
 }
 
-# Build NAME.so from the C on standard input.
-preload() {
-	! sanitized || skip 'a library that is loaded first'
-	{
-		printf '#include <%s.h>\n' dlfcn errno fcntl stdlib string unistd
-		cat
-	} >"$1.c"
-	${CC:-cc} -D_GNU_SOURCE -shared -fPIC -o "$1.so" "$1.c" -ldl
-}
-
 # From here on raftnode uses the shared libraft, in which preload can replace
 # functions.  The objects of the build are only linked again.
 use_shared_libraft() {

@@ -435,9 +435,10 @@ turn(struct run *r, int64_t until)
 {
 	struct pollfd watches[RUNNING_MAX + 1];
 	struct mono next = step_killed_jobs();
+	int64_t left_ns = until - run_now(r);
 	size_t cnt = commands_cnt;
 
-	next.ns = MIN(next.ns, mono_after(MAX(0, until - run_now(r))).ns);
+	next = mono_earlier(next, mono_after(MAX(0, left_ns)));
 	for (size_t i = 0; i < cnt; i++) {
 		watches[i] = (struct pollfd){ .events = POLLIN,
 		    .fd = commands[i].out_ended ? -1 : commands[i].out };

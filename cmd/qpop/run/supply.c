@@ -214,7 +214,8 @@ watch_queue(struct supply *supply, struct consumer *consumer,
     struct mono *deadline)
 {
 	int fd = queue_wait_fd(consumer->q);
-	int64_t due_in_ns = MAX(consumer->again_ns - wall_now_ns(), 0);
+	int64_t now_ns = wall_now_ns();
+	int64_t due_in_ns = MAX(consumer->again_ns - now_ns, 0);
 
 	if (queue_wait(consumer->q, 0, -1, mono_now()) == 0)
 		*deadline = mono_now();
