@@ -74,6 +74,26 @@ damage_log() {
 	run -0 raftctl get k3
 }
 
+@test "raftnode: the entries after a damaged one are kept in a copy" {
+	local id
+	cluster 3
+	for id in 1 2 3; do raftctl put "k$id" "VALUE-$id"; done
+	wait_until 10 agreed
+	for id in 1 2 3; do node_kill KILL "$id"; done
+	damage_log VALUE-2 1
+	damage_log VALUE-2 2
+	run -65 raftnode -C raft -i 1
+	assert_match "$stderr" 'log_truncated file=open-[0-9]+ copy=damaged-'
+	run -1 raftctl recover
+	assert_match "$stderr" 'nothing done'
+	for id in 1 2; do
+		run -0 grep -l VALUE-3 "raft/n$id/data/log/"*
+		assert_match "$output" '/damaged-[0-9]+-open-[0-9]+$'
+	done
+	# A log that is merely open needs no copy.
+	run -1 compgen -G 'raft/n3/data/log/damaged-*'
+}
+
 @test "raftnode: a damaged log can be recovered from when it is the last" {
 	cluster 3
 	for i in 1 2 3; do raftctl put "k$i" "VALUE-$i"; done

@@ -15,6 +15,12 @@ void	clear_leftovers(const struct disk *d);
 /* Afterwards: the newest snapshot's file, unless the log can replace it; or NULL. */
 const char	*clear_needed_snapshot(void);
 
+/*
+ * Copy this file of the log to damaged-TIME-SEGMENT.  A failure is only logged:
+ * a node whose last write was torn must start even on a full disk.
+ */
+void	damaged_save_copy(const struct disk *disk, const char *segment);
+
 int	room_try(const struct disk *d);	/* can the log grow?  0, or an errno */
 bool	room_left(void *arg);
 void	room_sweep(struct disk *d);

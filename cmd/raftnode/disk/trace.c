@@ -139,6 +139,18 @@ watch_snapshots(const struct disk *d, const char *text)
 	node_die(EX_IOERR, "a snapshot cannot be read");
 }
 
+/* libraft says this just before it cuts data off an open segment. */
+static void
+watch_truncation(const struct disk *d, const char *text)
+{
+	char segment[32];
+
+	if (d->loaded || strstr(text, " has non-zero trail") == NULL)
+		return;
+	if (sscanf(text, "%31s", segment) == 1)
+		damaged_save_copy(d, segment);
+}
+
 void
 trace_emit(struct raft_tracer *t, int type, const void *info)
 {
@@ -156,6 +168,7 @@ trace_emit(struct raft_tracer *t, int type, const void *info)
 		return;
 	watch_segments(text);
 	watch_snapshots(d, text);
+	watch_truncation(d, text);
 	if (begins(text, "retry creating segment") ||
 	    begins(text, "retry snapshot w")) {
 		disk(d, text);
