@@ -33,7 +33,7 @@ static const struct opt options[] = {
 
 	OPT_OTHERS,
 	{ 'q', "quiet", NULL,
-	    "do not report a lock that another process holds" },
+	    "do not warn of a held lock or of inexact counts" },
 	{ 0, NULL, NULL, NULL }
 };
 
