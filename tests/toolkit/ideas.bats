@@ -23,7 +23,7 @@ type_idea() {
 
 @test "ideas: delivery guarantees" {
 	run -123 type_idea 'Delivery guarantees'
-	assert_eq "$output" $'sent\nsent'
+	assert_eq "$output" $'sent in try 1\nsent in try 2'
 }
 
 @test "ideas: order by key" {
@@ -52,8 +52,9 @@ type_idea() {
 
 # bats test_tags=slow
 @test "ideas: quorum" {
-	run -0 type_idea Quorum
-	assert_match "${lines[-1]}" '^n[345]$'
+	run type_idea Quorum
+	assert_eq "$output" 'three of five have written'
+	assert_match "$status" '^(69|79)$'
 }
 
 # bats test_tags=slow
