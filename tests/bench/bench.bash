@@ -60,6 +60,7 @@
 #	columns HEADING NAME ...	a table of another kind, for figures that
 #	row TITLE FIGURE ...		grow with something
 #	value OURS			measures once and prints it, for a row
+#	median OURS			the same with the median of RUNS turns
 #
 # For what comes several figures at a time: measure FILE OURS adds a line to a
 # file, tell TITLE TARGET FILE [FILE] makes a row of one or two such files, and
@@ -169,6 +170,13 @@ value() {
 	rm -f .value
 	measure .value "$1"
 	cat .value
+}
+
+median() {
+	local i
+	rm -f .value
+	for ((i = 0; i < runs; i++)); do measure .value "$1"; done
+	spread .value | cut -d ' ' -f 1
 }
 
 # --- tables ---------------------------------------------------------------------

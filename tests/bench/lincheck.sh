@@ -69,8 +69,8 @@ told() {	# title file
 	local json
 	json=$(verdict "$2")
 	row "$1" "$(sed -E 's/.*"verdict":"([a-z]+).*/\1/
-	    s/linearizable/yes/; s/not/no/' <<<"$json")" "$(value "judge $2")" \
-	    "$(value "mib $2")" "$(sed -E 's/.*"states":([0-9]+).*/\1/' <<<"$json")"
+	    s/linearizable/yes/; s/not/no/' <<<"$json")" "$(median "judge $2")" \
+	    "$(median "mib $2")" "$(sed -E 's/.*"states":([0-9]+).*/\1/' <<<"$json")"
 }
 
 # --- a register, ever longer ------------------------------------------------------
@@ -78,7 +78,7 @@ told() {	# title file
 answers=(verdict ms MiB states)
 about 'lincheck decides whether a history is linearizable. When each value is' \
     'written only once, it needs no search; "states" counts the steps of one.' \
-    'Memory is sampled every 2 ms, so that of the shortest runs reads too low.'
+    'Private memory is sampled every 2 ms, so the shortest runs read too low.'
 columns 'a register, 10 clients' "${answers[@]}"
 for ((count = 100; count <= n; count *= 10)); do
 	history "$count" 10 1 0 0 >register.tsv

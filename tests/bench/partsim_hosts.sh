@@ -60,7 +60,8 @@ overflow() {
 }
 
 about "One transfer between two hosts of partsim, and between two network" \
-    "namespaces that the kernel joins."
+    "namespaces that the kernel joins. Both ends compute every byte, which may" \
+    'limit either rate.'
 compare 'TCP, MB/s' "hosts; bulk $size" \
     'a bridge of the kernel' '>= 0.7' "bridge; bulk $size"
 about "Microseconds for 64 bytes to another host and back; less is better."

@@ -66,8 +66,8 @@ run_xargs() { rate $((few / 10)) xargs -d '\n' -P 2 -n 1 true <slow; }
 
 about 'One qpush stores and syncs messages of 100 bytes.  Redis syncs before' \
     'each answer (always), or once a second (everysec).  Its client sends' \
-    'ahead over a Unix socket, but Redis answers every message, while qpush' \
-    'answers once, by its exit status, and so needs fewer syncs.' \
+    'ahead over one Unix socket, but Redis answers every message, while qpush' \
+    'answers once, by its exit status, and so shares a sync among thousands.' \
     'beanstalkd syncs every 50 ms.  Redis gets a tenth of the messages, and' \
     'beanstalkd a fiftieth.'
 compare 'stream push, messages/s' 'push many' \
@@ -98,8 +98,14 @@ compare 'taken one at a time/s' take \
     'Redis XREADGROUP, everysec' - 'pop_redis everysec slow 1' \
     beanstalkd - 'pop_bst slow 1'
 
+push_singly() {
+	fresh
+	us qpush q "$message"
+	[ "$(qdepth q)" -ge "$times" ]
+}
+
 about 'A new process stores one message, beside one that appends and syncs.'
-compare 'one durable push, us' "fresh; us qpush q '$message'" \
+compare 'one durable push, us' push_singly \
     'a process that appends' '<= 1.5' 'us ./timer append copy'
 about 'Sixteen such processes run at a time.'
 compare '16 such at once, pushes/s' "fresh; crowd qpush q '$message'" \

@@ -22,18 +22,24 @@ turn=$((n / 10 / runs))
 
 cat >worker.py <<'END'
 import json, os, sys
-for line in sys.stdin:
+for jobs, line in enumerate(sys.stdin, 1):
     os.write(3, b"%d 0\n" % json.loads(line)[sys.argv[1]])
+print(jobs, file=open("jobs", "w"))
 END
 
-single() { rate "$turn" qpop -J -n "$turn" --worker "$1" python3 worker.py seq; }
+single() {
+	rate "$turn" qpop -J -n "$turn" --worker "$1" python3 worker.py seq
+	[ "$(<jobs)" -eq "$turn" ]
+}
 
 many() {
 	rate $((3 * turn)) qpop -J -n $((3 * turn)) -b 64 --worker "$1" \
 	    python3 worker.py tag
+	[ "$(<jobs)" -eq $((3 * turn)) ]
 }
 
-about "The aged queue holds $n messages.  A stuck key, dead letters, retries" \
+about "The aged queue begins with $n messages, and the turns take 40% of them." \
+    'A stuck key, dead letters, retries' \
     'and delayed messages are scattered through it.  One Python worker does' \
     'jobs that take no time, there and on a new queue with the same jobs.'
 heading 'jobs a second on an aged queue'

@@ -23,14 +23,22 @@ count_lines() {
 }
 our_blocks() { count_lines 'qpush | qpop -P 2 -b 10000 -'; }
 their_blocks() { count_lines 'parallel --pipe -j 2'; }
+their_parts() { count_lines 'parallel --pipepart -a long --block 1M -j 2'; }
 
 about "Two \`wc -l\` at a time count $count lines of 100 bytes, in batches" \
-    'of a megabyte.  Only qpush syncs them to the disk.'
+    'of a megabyte.  Only qpush syncs them to the disk.  --pipepart needs a' \
+    'file as its input.'
 compare 'batches on standard input, lines/s' our_blocks \
-    'parallel --pipe' '>= 1.5' their_blocks
+    'parallel --pipe' '>= 1.5' their_blocks \
+    'parallel --pipepart' - their_parts
 
 our_arguments() { seconds sh -c "qpush <$1 | qpop -x -b 20000 - true"; }
-their_arguments() { seconds xargs -d '\n' -n 20000 -s 2000000 true <"$1"; }
+# With a larger -s the kernel refuses the long lines, and xargs has to try again.
+their_arguments() { seconds xargs -d '\n' -n 20000 -s 1800000 true <"$1"; }
+
+# true cannot show that it got every line, so printf takes its place once.
+qpush <short | qpop -x -b 20000 - printf '%s\n' | cmp - <(seq "$count")
+qpush <few | qpop -P 16 -x - printf '%s\n' | sort -n | cmp - <(seq "$job_count")
 
 about "\`true\` gets $count lines as arguments, up to 20,000 at a time." \
     'xargs stores nothing.'
@@ -45,7 +53,7 @@ batch_memory() {
 	qpush q <long
 	memory qpop -a -P 2 -b 10000 q true
 }
-figure 'memory of qpop -P 2 -b 10000, MiB' '<= 34' batch_memory
+figure 'qpop -P 2 -b 10000, private MiB' '<= 34' batch_memory
 
 # The target is 32 MiB, and the seven batches that -k -P 4 can hold.
 ordered_memory() {
@@ -53,7 +61,7 @@ ordered_memory() {
 	qpush q <long
 	memory qpop -k -P 4 -b 20000 q sh -c 'exec gzip >/dev/null'
 }
-figure 'memory of qpop -k -P 4 -b 20000 gzip, MiB' '<= 45' ordered_memory
+figure 'qpop -k -P 4 -b 20000 gzip, private MiB' '<= 45' ordered_memory
 
 our_jobs() { rate "$job_count" sh -c "qpush <few | qpop -P $1 -x - true"; }
 their_jobs() { rate "$job_count" xargs -d '\n' -P "$1" -n 1 true <few; }

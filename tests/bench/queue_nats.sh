@@ -29,7 +29,11 @@ qctl create "$url/q"
 empty() { qctl rm "$url/q" && qctl create "$url/q"; }
 fill() { empty && qpush -q "$url/q" <lines; }
 
-push() { empty && rate "$n" qpush "$url/q" <lines; }
+push() {
+	empty
+	rate "$n" qpush "$url/q" <lines
+	[ "$(qdepth "$url/q")" -eq "$n" ]
+}
 plain_push() {
 	empty && rate "$n" ./peer "$1" "$url" dsqueue-q dsqueue.q.free.= <lines
 }
@@ -55,9 +59,9 @@ plain_pop() {
 local_pop() {
 	rm -rf q && qpush q <lines && rate "$n" sh -c 'qpop -a q | cat >got'
 }
-compare 'pop from a server, lines/s' pop \
-    'plain libnats' '>= 0.9' plain_pop 'a directory' - local_pop
-cmp got lines
+compare 'pop from a server, lines/s' 'pop; cmp got lines' \
+    'plain libnats' '>= 0.9' 'plain_pop; cmp got lines' \
+    'a directory' - 'local_pop; cmp got lines'
 
 about 'One empty job at a time.  Only qpop stores each try before the job,' \
     'and passes the job to a worker process.'

@@ -29,7 +29,7 @@ resumable() { echo_jobs 'qpush --resume q | qpop -P 2 -x --into got q echo'; }
 resumable_peer() { echo_jobs 'parallel -k -j 2 --joblog joblog echo >got'; }
 
 about "$job_count jobs of one echo each run two at a time; qpush is included." \
-    'parallel syncs nothing.'
+    'parallel syncs nothing, but starts a shell for each job.'
 heading 'jobs a second, with output in order'
 versus '-k, beside parallel -k' '>= 3' ordered ordered_peer
 versus '--into, beside parallel -k --joblog' '>= 2.5' resumable resumable_peer
@@ -44,7 +44,7 @@ memory_for() {	# file argument ...
 echo "$bytes" >size
 long_job='-x q head /dev/zero -c'
 about "The long job prints $bytes bytes."
-heading 'memory of qpop, MiB'
+heading 'private memory of qpop, MiB'
 figure '-k, one long job' '<= 32' "memory_for size -k $long_job"
 figure '--into, one long job' '<= 32' "memory_for size --into got $long_job"
 figure '--into, short jobs' '<= 32' 'memory_for numbers --into got -P 2 q cat'

@@ -24,10 +24,13 @@ named() { pass_through 'cat input | qpush q | qpop -a q'; }
 two_cats() { pass_through 'cat input | cat | cat'; }
 synced_file() { pass_through 'cat input | cat >file; sync file; cat file'; }
 
-# Memory hardly varies, so one run measures both programs.
+# Each turn measures both programs.
 measure_memory() {
-	rm -rf q file
-	./timer memory qpush <input 2>qpush.kib | memory qpop >qpop.mib
+	local turn
+	rm -rf q file qpush.kib qpop.mib
+	for ((turn = 0; turn < runs; turn++)); do
+		./timer memory qpush <input 2>>qpush.kib | memory qpop >>qpop.mib
+	done
 	awk '{ print $1 / 1024 }' qpush.kib >qpush.mib
 }
 
@@ -40,13 +43,14 @@ for count in "${counts[@]}"; do
 	    'two cats, without a disk' - two_cats \
 	    'the pipe with a named queue' - named
 	measure_memory
-	tell 'memory of qpush, MiB' '<= 32' qpush.mib
-	tell 'memory of qpop, MiB' '<= 32' qpop.mib
+	tell 'qpush, private MiB' '<= 32' qpush.mib
+	tell 'qpop, private MiB' '<= 32' qpop.mib
 done
 
 three_lines() {	# the rest of the pipeline
 	local count
 	count=$(full 200 10)
+	[ "$(sh -c "seq 3 | $1")" = "$(seq 3)" ]
 	seconds sh -ec "for i in \$(seq $count); do seq 3 | $1; done >/dev/null" |
 	    awk -v count="$count" '{ print 1000 * $1 / count }'
 }

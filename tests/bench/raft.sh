@@ -15,6 +15,8 @@ set -euo pipefail
 . "$root/tests/bench/raft.bash"
 bench 'raftnode raftctl' redis-tools
 use_etcd
+peer_version 'its Go library' \
+    "$(version_of dpkg-query -Wf '${Version}' golang-etcd-server-dev)"
 each=${EACH:-$(full 2 0.3)}
 export RAFT_DIR=$work/raft
 
@@ -109,7 +111,8 @@ clusters 3
 about 'Clients write 100-byte values to the leader of three nodes on one' \
     'machine, and each waits for its answer. Both stores use TCP with one' \
     'connection for each client, and both answer after a sync that writes can' \
-    "share. Our client is in C; etcd's is in Go, and takes more processor time."
+    "share. The clients, redis-benchmark and etcd's Go library, share the" \
+    'processors with the servers.'
 heading 'three nodes, puts/s'
 versus '1 client; etcd' '>= 3' 'ours set 1' 'etcd_ put 1'
 versus '16 clients' - 'ours set 16' 'etcd_ put 16'
@@ -121,8 +124,8 @@ versus '1 client; etcd' - 'ours get 1' 'etcd_ get 1'
 versus '64 clients' '>= 6' 'ours get 64' 'etcd_ get 64'
 versus '256 clients' '>= 6' 'ours get 256' 'etcd_ get 256'
 
-about 'The processor time of all three servers for a request above, without' \
-    'that of the clients. The peer is etcd.'
+about 'The processor time of all three servers, without that of the clients,' \
+    'for such a put and for a linearizable get.'
 heading "servers' processor time, us a request"
 for clients in 1 64; do
 	tell "put, clients: $clients; etcd" - .cpu.{ours.set,etcd.put}.$clients

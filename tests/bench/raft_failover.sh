@@ -104,16 +104,16 @@ for pid in "${measuring[@]}"; do wait "$pid"; done
 for fault in "${faults[@]}"; do
 	about "The median time from the loss of the leader's machine to the next" \
 	    "write, with $fault. Three nodes use names and TLS, and raftnode" \
-	    'and etcd both have an election timeout of 300 ms.'
+	    'and etcd both have an election timeout of 300 ms. The client tries a' \
+	    "surviving node every 25 ms, without TLS, and etcd's over HTTP. raftctl" \
+	    'can take 2 s instead, because it waits that long for a silent node.' \
+	    "Each row has $runs trials, $lanes at a time, and 15 s is the limit."
 	heading "seconds to fail over, $fault"
 	for trip in "${trips[@]}"; do
-		for store in raftnode etcd; do
-			spread "$store.$trip.$fault" | cut -d ' ' -f 1 >$store.median
-		done
-		target=$(awk -v trip="$trip" \
-		    '{ printf "<= %.2f", 1.25 + trip / 1000 / $1 }' etcd.median)
+		target=$(spread "etcd.$trip.$fault" | awk -v trip="$trip" \
+		    '{ printf "<= %.2f", 1.25 + trip / 1000 / $1 }')
 		tell "round trip of $trip ms; etcd" "$target" \
-		    raftnode.median etcd.median
+		    "raftnode.$trip.$fault" "etcd.$trip.$fault"
 	done
 	tell "round trip of $trip ms, range of our trials" '<= 3' \
 	    "raftnode.$trip.$fault"

@@ -8,7 +8,7 @@
 set -euo pipefail
 # shellcheck source=tests/bench/bench.bash
 . "$(dirname "$0")/bench.bash"
-bench 'qpush qpop qctl' redis-server redis-tools
+bench 'qpush qpop qctl qdepth' redis-server redis-tools
 n=${N:-$(full 20000 2000)}
 python=/usr/bin/python3		# the one that has Debian's packages
 # These are pure Python, so the newest packages run on an older Debian.
@@ -48,12 +48,14 @@ ours() {
 	rm -rf q
 	seq "$n" | qpush q
 	rate "$n" qpop -a -P 2 --worker q "$python" plain.py
+	[ "$(qdepth q)" -eq 0 ]
 }
 
 keyed() {
 	rm -rf q
 	seq "$n" | awk '{ print $1 % 100, $1 }' | qpush -F 1 q
 	rate "$n" qpop -aJ -T 1m -P 2 --worker q "$python" keyed.py
+	[ "$(qdepth q)" -eq 0 ]
 }
 
 # many KEYS [OPTION ...]: five times the jobs, because they go so fast.
@@ -67,6 +69,7 @@ many() {
 		    qpush -F 1 q
 	fi
 	rate $((5 * n)) qpop -aJ -b 64 -P 2 "${@:2}" --worker q "$python" tagged.py
+	[ "$(qdepth q)" -eq 0 ]
 }
 
 slow_jobs() {
@@ -77,7 +80,7 @@ slow_jobs() {
 
 # peer NAME ARG ...: its queue is filled once, and loaded again for later turns.
 peer() {
-	local server
+	local server first_log
 	start '[ "$(redis-cli -s sock ping)" = PONG ]' redis-server --port 0 \
 	    --unixsocket sock --save '' --dbfilename "$1.rdb"
 	server=$started
@@ -86,9 +89,12 @@ peer() {
 		redis-cli -s sock save >/dev/null
 	fi
 	start true "$python" "${@:2}"
+	first_log=$log
 	start true "$python" "${@:2}"
 	"$python" workers.py rate "$n"
-	! grep -E 'ERROR|Traceback' "$log" >&2 || exit
+	! grep -E 'ERROR|Traceback' "$first_log" "$log" >&2 || exit
+	kill -0 "${pids[1]}"
+	kill -0 "${pids[2]}"
 	pids=("${pids[@]:1}")		# the workers need Redis in order to end
 	stop
 	pids=("$server")
