@@ -51,6 +51,7 @@ machine() {
 	The ratio is ours divided by the peer's, with the lowest and the highest ratio
 	of a single turn.  Each section is a script in tests/bench, whose first lines
 	give its method.  \`make bench${RUNS:+ RUNS=$RUNS}\` repeats this, and prints more tables.
+	It prefers a peer in PATH to Debian's package; the headings name the versions.
 	END
 }
 
