@@ -24,18 +24,18 @@ cat >worker.py <<'END'
 import json, os, sys
 for jobs, line in enumerate(sys.stdin, 1):
     os.write(3, b"%d 0\n" % json.loads(line)[sys.argv[1]])
-print(jobs, file=open("jobs", "w"))
+print(jobs, file=open("job_count", "w"))
 END
 
 single() {
 	rate "$turn" qpop -J -n "$turn" --worker "$1" python3 worker.py seq
-	[ "$(<jobs)" -eq "$turn" ]
+	[ "$(<job_count)" -eq "$turn" ]
 }
 
 many() {
 	rate $((3 * turn)) qpop -J -n $((3 * turn)) -b 64 --worker "$1" \
 	    python3 worker.py tag
-	[ "$(<jobs)" -eq $((3 * turn)) ]
+	[ "$(<job_count)" -eq $((3 * turn)) ]
 }
 
 about "The aged queue begins with $n messages, and the turns take 40% of them." \
