@@ -3,6 +3,8 @@
  * delay between the replicas, and how often its reads are stale.
  */
 
+#include <sys/param.h>
+
 #include <err.h>
 #include <math.h>
 #include <stdarg.h>
@@ -45,6 +47,7 @@ static void
 sweep_all(struct run *r, struct sweep *s)
 {
 	const struct options *o = r->o;
+	int64_t previous_ns = 0;
 	char buf[24];
 
 	clients_begin(r);
@@ -54,6 +57,8 @@ sweep_all(struct run *r, struct sweep *s)
 		    buf, d + 1, o->delays_cnt);
 		net_set_fault(&r->net, "delay all all %jdus",
 		    (intmax_t)(o->delays_ns[d] / NUM_NS_PER_US));
+		clients_wait_settled(r, 2 * MAX(previous_ns, o->delays_ns[d]));
+		previous_ns = o->delays_ns[d];
 		s->first[d] = r->seen.recs_cnt;
 		s->from_ns[d] = r->next_due = run_now(r);
 		load_until(r, s->from_ns[d] + o->wait_ns, BEFORE);

@@ -301,7 +301,9 @@ load ../support/terminal
 	command -v script >/dev/null || skip 'no script(1)'
 	local pacelc='cap-demo pacelc -s 1 -W 200ms -r 400 --timeout 30s'
 	run script -qec "$pacelc --delays 200ms,0,1ms,2ms,3ms,4ms,5ms" log
-	perl -pe 's/\r$//; s/.*\r//; s/\e\[K//g' <<<"$output" >screen
+	# A machine that stalls gets a warning, which is no part of the chart.
+	perl -pe 's/\r$//; s/.*\r//; s/\e\[K//g' <<<"$output" |
+	    grep -v 'a lower rate (-r)$' >screen
 	cat screen
 	[ "$(wc -l <screen)" -le 23 ]
 	[ "$(wc -L <screen)" -le 80 ]

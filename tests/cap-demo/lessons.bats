@@ -437,6 +437,19 @@ stop_for() {	# time pid
 	(($(wc -l <h.operations) + 10#0${left_out%% *} > 50))
 }
 
+# bats test_tags=slow
+@test "cap-demo pacelc: replicas do not take a new delay for a partition" {
+	! sanitized || skip 'the leak checker does not work under strace'
+	# The new delay alone silences the links for almost half a second, and
+	# slow syncs add the rest.
+	run strace -f -o trace --seccomp-bpf -e trace=fdatasync \
+	    -e inject=fdatasync:delay_exit=70000 \
+	    cap-demo pacelc -q -s 1 -W 200ms -r 400 --delays 200ms,0 \
+	    --timeout 30s --history h
+	assert_match "$status" '^[02]$'
+	assert_eq "$(awk '$8 == "strong" { print $12 }' h.operations | sort -u)" ok
+}
+
 @test "cap-demo run, pacelc: a replica that is gone is 69" {
 	local verb
 	for verb in 'run -W 3s' 'pacelc -W 2s --delays 0,5ms'; do

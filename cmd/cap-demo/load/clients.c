@@ -616,6 +616,16 @@ clients_wait_seen(struct run *r)
 			    (int)(SEEN_NS / NUM_NS_PER_S));
 }
 
+void
+clients_wait_settled(struct run *r, int64_t round_trip_ns)
+{
+	/* The second round trip allows for a ping that is sent late. */
+	int64_t until = run_now(r) + 2 * round_trip_ns;
+
+	while (run_now(r) < until)
+		wait_answers(r, until);
+}
+
 static void
 turn(struct run *r, int64_t until)
 {

@@ -61,6 +61,13 @@ size_t	load_every(struct run *r, enum phase phase, bool put,
 void	clients_keys(struct run *r);
 /* Until all replicas see all: before that, strong operations are refused. */
 void	clients_wait_seen(struct run *r);
+/*
+ * Call this after a change of the delay, with the longer of the old and the new
+ * round trip.  A longer delay leaves a gap between the answers to pings, which
+ * a replica can take for a partition.  With a shorter one, new messages wait
+ * behind the old ones.  Both effects are over when this function returns.
+ */
+void	clients_wait_settled(struct run *r, int64_t round_trip_ns);
 void	clients_begin(struct run *r);	/* time begins */
 /* Note what has been sent to reconcile so far; the load goes on meanwhile. */
 void	clients_before_heal(struct run *r, enum phase phase);
