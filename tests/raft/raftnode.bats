@@ -94,6 +94,19 @@ damage_log() {
 	run -1 compgen -G 'raft/n3/data/log/damaged-*'
 }
 
+@test "raftnode: starts after a torn write even without room for the copy" {
+	local file
+	cluster 1
+	raftctl put key VALUE
+	node_kill KILL 1
+	# A power cut can leave a later block of a write without the first one.
+	file=$(grep -l VALUE raft/n1/data/log/open-*)
+	printf torn | dd of="$file" bs=64k seek=1 conv=notrunc status=none
+	DSUTILS_FAULT=write:1:ENOSPC node_start 1
+	grep 'log_truncated .* copy=none error="No space' "${node_err[1]}"
+	assert_eq "$(raftctl -W 30 get key)" VALUE
+}
+
 @test "raftnode: a damaged log can be recovered from when it is the last" {
 	cluster 3
 	for i in 1 2 3; do raftctl put "k$i" "VALUE-$i"; done
