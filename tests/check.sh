@@ -2,7 +2,7 @@
 # check.sh SUITE STATE_DIR [TEST ...]: run tests side by side, print a line for each
 # file, and end with what was skipped or left out.  `make check` calls this.
 #
-#	quick		of the bats files, only what tests/quick.list names
+#	quick		of the bats files, only the tests with the tag "quick"
 #	full		all tests except those with the tag "slow"
 #	slow		only the tests with the tag "slow"
 #	everything	full and slow
@@ -56,7 +56,7 @@ missing_for() {
 
 in_suite() {
 	case $TEST_SUITE:$1 in
-	quick:tests/*)	grep -qw "^${1#tests/}" tests/quick.list ;;
+	quick:tests/*)	grep -q '^# bats [a-z]*_tags=.*quick' "$1" ;;
 	slow:*.bats)	grep -q '^# bats [a-z]*_tags=.*slow' "$1" ;;
 	slow:*)		false ;;
 	esac

@@ -324,28 +324,6 @@ gate_assertions_can_fail() {
 	    grep -vE '\|\||; (then|do)|&&$'
 }
 
-# Print the titles of a file's tests that are not slow.
-titles_not_slow() {
-	sed -n '/^# bats file_tags=.*slow/q; /^# bats test_tags=.*slow/,/^@test/d
-	    s/^@test "\(.*\)" {.*/\1/p' "$1"
-}
-
-# Each alternative in tests/quick.list names a test that the quick run can reach.
-gate_quick_list() {
-	local file titles title alternatives rc=0
-	while read -r file titles; do
-		[[ $file == [a-z]* ]] || continue
-		IFS='|' read -ra alternatives <<<"${titles:-.}"
-		for title in "${alternatives[@]}"; do
-			titles_not_slow "tests/$file" |
-			    grep -E -e "$title" >/dev/null && continue
-			echo "tests/quick.list: no test of $file matches: $title"
-			rc=1
-		done
-	done <tests/quick.list
-	return "$rc"
-}
-
 gate_skips_have_reasons() {
 	! grep -nE '(^[[:space:]]*|(\|\||&&|;|then) )skip *($|;)' "${bats[@]}" \
 	    tests/support/*.bash

@@ -80,6 +80,7 @@ load ../support/terminal
 
 # --- run -----------------------------------------------------------------------------
 
+# bats test_tags=quick
 @test "cap-demo run: strong behaves CP and eventual AP under one partition" {
 	export TMPDIR=$PWD/tmp
 	mkdir tmp
@@ -146,6 +147,7 @@ load ../support/terminal
 	assert_match "$output" $'\neventual: behaved AP in this run\n'
 }
 
+# bats test_tags=quick
 @test "cap-demo run: a partition that cuts nothing is 2" {
 	run -2 cap-demo -s 14 -W 1s -p n1,n2,n3
 	assert_match "$output" 'the partition held up no traffic'

@@ -317,6 +317,7 @@ start_feed() {
 	figures h out
 }
 
+# bats test_tags=quick
 @test "cap-demo probe: a store that mixes up its keys is wrong, 1" {
 	start_net 2
 	run -1 probe_files eventual 'files=all' -W 1s -J --history h
@@ -431,6 +432,7 @@ start_feed() {
 	assert_match "$stderr" 'the net stopped answering'
 }
 
+# bats test_tags=quick
 @test "cap-demo probe: a refused write that is read is in the first lines, 1" {
 	spawn_ready partsim -C d up -n 2
 	run -1 probe_files eventual '[ $op$node != putn1 ] ||

@@ -152,6 +152,7 @@ stale() {
 	run -64 lincheck --init '1 2' h
 }
 
+# bats test_tags=quick
 @test "lincheck: a good history is linearizable, 0" {
 	events >h <<-END
 		0 invoke write 1
@@ -167,6 +168,7 @@ stale() {
 	assert_eq "$output$stderr" ''
 }
 
+# bats test_tags=quick
 @test "lincheck: a stale read is shown in words, with lines and a diagram, 1" {
 	stale >h
 	run -1 lincheck h
@@ -196,6 +198,7 @@ stale() {
 	done <<<"$output"
 }
 
+# bats test_tags=quick
 @test "lincheck: several files, 1 beats 2 beats 0, unreadable beats all" {
 	stale >bad
 	printf '1\t2\tp\tread\t-\t-\t-\tok\n' >good
@@ -298,6 +301,7 @@ stale() {
 
 # --- levels ----------------------------------------------------------------------
 
+# bats test_tags=quick
 @test "lincheck: -c: a stale read is sequential, an inversion regular" {
 	stale >h
 	run -0 lincheck -c sequential h
@@ -373,6 +377,7 @@ stale() {
 	assert_eq "${lines[0]}" not-sequential
 }
 
+# bats test_tags=quick
 @test "lincheck: what a level cannot say is unknown, 2" {
 	printf '1\t2\ta\tacquire\t-\t-\t-\tok\n' >h
 	run -2 lincheck -c regular h
@@ -398,6 +403,7 @@ hard() {
 	printf '11\t12\tr\tget\tx\t-\tv1a1v2\tok\n'
 }
 
+# bats test_tags=quick
 @test "lincheck: limits of time, states and memory give unknown with progress" {
 	hard >h
 	run -2 timeout 60 lincheck -W 0.3 h
@@ -448,6 +454,7 @@ tangled() {
 	assert_match "$output" '"whatever_before":true'
 }
 
+# bats test_tags=quick
 @test "lincheck: two reads in a moment are stale, whatever was written before" {
 	# Each write overlaps the next, so none has the register for itself.
 	for ((i = 0; i <= 40; i++)); do
@@ -462,6 +469,7 @@ tangled() {
 	assert_match "$output" $'\n2 of 43 operations show it, whatever the value was before:'
 }
 
+# bats test_tags=quick
 @test "lincheck: two values, both written before two reads at once: one is stale" {
 	printf '%s\t%s\t%s\t%s\tk\t%s\t%s\tok\n' 0 1 a write x - \
 	    0.5 1.1 b write y - 2 4 b read - y 2.1 4.2 a read - x >h
@@ -525,6 +533,7 @@ tangled() {
 
 # --- corner cases ----------------------------------------------------------------
 
+# bats test_tags=quick
 @test "lincheck: an empty history, or one of open operations only, is unknown" {
 	: >h
 	run -2 lincheck h
@@ -572,6 +581,7 @@ tangled() {
 	assert_eq "${lines[1]}" 'read of a value not yet written'
 }
 
+# bats test_tags=quick
 @test "lincheck: what is indeterminate may happen late, once, or never" {
 	verdict < <(intervals <<-END
 		1 - a write - 1 - info
@@ -592,6 +602,7 @@ tangled() {
 	assert_eq "$got" not-linearizable
 }
 
+# bats test_tags=quick
 @test "lincheck: a failed write that was read is named, with its line" {
 	verdict < <(events <<-END
 		1 invoke read nil
@@ -742,6 +753,7 @@ tangled() {
 
 # --- formats ---------------------------------------------------------------------
 
+# bats test_tags=quick
 @test "lincheck: the same history in every format" {
 	local f
 	stale >h.edn
@@ -1062,6 +1074,7 @@ quick() { (ulimit -t 10 && "$@"); }
 	awk '{ exit !($1 < $7 && $7 < $2) }' when
 }
 
+# bats test_tags=quick
 @test "lincheck record: classes by exit status" {
 	run -3 lincheck record -o h write x 1 sh -c 'exit 3'
 	run -3 lincheck record --fail-status 1,3 -o h write x 2 sh -c 'exit 3'
@@ -1100,6 +1113,7 @@ quick() { (ulimit -t 10 && "$@"); }
 	run -73 lincheck record -o no/such/h read x - true
 }
 
+# bats test_tags=quick
 @test "lincheck record: -W and signals leave the outcome open" {
 	run -79 lincheck record -W 50ms -o h write x 1 sleep 60
 	assert_eq "$(cut -f 2,8 h)" $'-\tinfo'

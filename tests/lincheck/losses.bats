@@ -19,6 +19,7 @@ says() {
 	assert_match "$output" "$2"
 }
 
+# bats test_tags=quick
 @test "losses: a loss before many adds is proved by one add and one read" {
 	ops add:{1..200} "read:$(echo {1..63} {101..200})"
 	says 1 'lost item.*add 100.*2 of 201 operations show it' --svg h.svg
@@ -27,12 +28,14 @@ says() {
 	says 1 '"items":\{"acknowledged":200,"lost":37,' -J -c eventual
 }
 
+# bats test_tags=quick
 @test "losses: the items of all sets are counted, each once" {
 	ops add:{a,a,b,c,d}:::x add:e:info::x add:f:fail::x remove:d:::x \
 	    'read:b b c f::p:x' 'read:b f::q:x' add:b:::y read:f:::y
 	says 1 '2 of 5 acknowledged are lost, 1 repeated, 2 invented; 1 missing'
 }
 
+# bats test_tags=quick
 @test "losses: nothing is counted without a final read or drain" {
 	ops add:{a,b} read:- add:c
 	says 1 'no final read'
@@ -44,6 +47,7 @@ says() {
 	done
 }
 
+# bats test_tags=quick
 @test "losses: an eventual queue may reorder, and be empty in between" {
 	ops enqueue:{a,a,b} enqueue:{c,d}:info dequeue:{-,b,a,c,a}
 	says 0 '^eventual$' -c eventual
@@ -53,6 +57,7 @@ says() {
 	says 1 '1 of 2 acknowledged is lost, 0 repeated, 1 invented' -c eventual
 }
 
+# bats test_tags=quick
 @test "losses: only at-least-once may repeat, and no queue may invent" {
 	ops enqueue:a dequeue:{a,a,a}
 	says 1 'more often than it was enqueued.*1 repeated' -c eventual
@@ -61,6 +66,7 @@ says() {
 	says 1 'nobody enqueued.*1 invented' -c eventual -m at-least-once
 }
 
+# bats test_tags=quick
 @test "losses: an indeterminate dequeue excuses an item, except at-least-once" {
 	ops enqueue:{a,b,c} dequeue:-:{info,info} dequeue:{c,-}
 	says 0 '"lost":0.*"excused":2' -J -c eventual
@@ -71,11 +77,13 @@ says() {
 	says 1 '1 of 3 acknowledged is lost.*1 more may have gone' -c eventual
 }
 
+# bats test_tags=quick
 @test "losses: a queue's anomaly keeps its released name beside the counts" {
 	ops enqueue:{1..40} dequeue:-:{info,info} dequeue:{4..40} dequeue:-
 	says 1 'empty, but it was not.*3 of 40 ack.*-c eventual shows' -m at-least-once
 }
 
+# bats test_tags=quick
 @test "losses: a set's anomaly keeps its released name and words" {
 	ops add:{1..20} "read:$(echo {4..20})" "read:$(echo 1 {4..20})"
 	says 1 '"anomaly":"lost item"' -J
@@ -88,6 +96,7 @@ says() {
 	says 1 'fault A: isolate n1' -m set -c eventual --faults log
 }
 
+# bats test_tags=quick
 @test "losses: a random queue that has an order is never blamed for a loss" {
 	awk -v OFS='\t' 'function item() { return int(3 * rand()) }
 	BEGIN { srand(1); for (h = 1000; h < 1600; h++) {
@@ -105,6 +114,7 @@ says() {
 	run -1 grep -x $'linearizable\tnot-eventual' pairs
 }
 
+# bats test_tags=quick
 @test "evidence: a history that proves nothing passes with a warning" {
 	for pair in 'add:a read:-:info=no read completed' \
 	    'write:1:fail read:-=no write was acknowledged or seen' \
@@ -156,6 +166,7 @@ says() {
 	    'cut=10 delay=2 powercut=5 restart=0 loss=7 pause=3 '
 }
 
+# bats test_tags=quick
 @test "report: values, names and faults stay text" {
 	ops 'write:<i>ü&amp;::<i>.1.1:<i>' 'read:</pre><i>::<i>:<i>'
 	printf 'at %s\n' '0 partsim 0 clock=0' '1 isolate <i>' >log

@@ -237,6 +237,7 @@ verbs() {
 	done
 }
 
+# bats test_tags=quick
 @test "nemesis: the proxy pauses a registered process, but does not kill it" {
 	export PARTSIM_NET=net
 	spawn_ready partsim up -n 1
@@ -247,6 +248,7 @@ verbs() {
 	assert_match "$stderr" 'kill was left out: n1 has no server'
 }
 
+# bats test_tags=quick
 @test "nemesis: mistakes are refused before any file is made" {
 	run -64 lincheck run set -n n1 --nemesis all x
 	assert_match "$stderr" 'needs a net'

@@ -42,6 +42,7 @@ interrupt_after() {
 	wait_status 143
 }
 
+# bats test_tags=quick
 @test "run: a correct store passes as register, set, queue and lists" {
 	for pair in register:linearizable set:eventual queue:eventual \
 	    list-append:strict-serializable; do
@@ -54,6 +55,7 @@ interrupt_after() {
 	assert_match "$output" 'verdict: linearizable.items: 0 of.*queue-2.tsv'
 }
 
+# bats test_tags=quick
 @test "run: registers, lists and locks expose a broken store" {
 	for pair in register:'stale read' list-append:'' lock:'two holders'; do
 		interrupt_after 100 'ok$' "${pair%:*}" -r 1000 "$FILES" broken
@@ -62,6 +64,7 @@ interrupt_after() {
 	done
 }
 
+# bats test_tags=quick
 @test "run: lost items are counted, and the last line shows the proof" {
 	for workload in set queue; do
 		run -1 lincheck run $workload -P 12 -s 1 --time 0.3 --settle 1 \
@@ -137,6 +140,7 @@ interrupt_after() {
 	run -0 lincheck h
 }
 
+# bats test_tags=quick
 @test "run: a node that is still recovering is read again, and not blamed" {
 	set_client 'if [ $f$1 = readb ]; then
 	    once behind && { echo ok; continue; }
@@ -195,6 +199,7 @@ interrupt_after() {
 	assert_match "$output" 'unknown \(no client asked for the lock while'
 }
 
+# bats test_tags=quick
 @test "run: a run that proves nothing is unknown" {
 	set_client '[ $f$1 = readb ] && exit'
 	run -2 lincheck run set "${ONCE[@]}" --settle 0.1 -n a,b ./client '{node}'

@@ -22,6 +22,7 @@ shows() {
 	assert_eq "${lines[2]%%;*}" "$1"
 }
 
+# bats test_tags=quick
 @test "transactions: each anomaly has its two names and its level" {
 	both='append x 1;append y 1'
 	shows 'write cycle (G0)' none "$both" 'append x 2;append y 2' 'r x;r y=1 2,2 1'
@@ -58,6 +59,7 @@ shows() {
 	assert_match "${lines[1]}" 'G-single-process.; serializable is the strongest'
 }
 
+# bats test_tags=quick
 @test "transactions: unread appends may have no order, although each pair has" {
 	# Writers 1 and 2 share a key, and so do 3 and 4.  Each of a pair misses
 	# both of the other, so all four orders close a long fork.
@@ -66,6 +68,7 @@ shows() {
 	    'append y 1;append c 1;r a;r b=,' 'append y 2;append d 1;r a;r b=,'
 }
 
+# bats test_tags=quick
 @test "transactions: the shortest cycle, as text, JSON and SVG" {
 	mapfile -t middle < <(seq -f 'append <x> %.0f' 2 49)
 	txns 'append <x> 1;append y 1' "${middle[@]}" 'r z;r y;append <x> 50=,' \
@@ -84,6 +87,7 @@ B -> A  B read y without A's 1"
 	    '["list-append","G-single","read-atomic",true,1,50,"ww","rw"]'
 }
 
+# bats test_tags=quick
 @test "transactions: events in every format, with or without a function" {
 	set -- invoke '[[:append 1 5]]' ok '[[:append 1 5]]' \
 	    invoke '[[:r 1 nil]]' ok '[[:r 1 [5]]]'
@@ -100,6 +104,7 @@ B -> A  B read y without A's 1"
 	done
 }
 
+# bats test_tags=quick
 @test "transactions: what cannot be judged is refused, or has no verdict" {
 	for bad in 'append x 1' 'r x;r y=1' 'r x=1,2' 'w x 1' 'append x'; do
 		txns 'append x 1' "$bad"
@@ -115,6 +120,7 @@ B -> A  B read y without A's 1"
 	run -2 lincheck -c causal <(sed 's/\tp./\t-/' h)
 }
 
+# bats test_tags=quick
 @test "transactions: registers keep the strict verdict, and say so" {
 	printf '0\t:%s\t:txn\t%s\n' invoke '[[:w 1 5]]' ok '[[:w 1 5]]' \
 	    invoke '[[:r 1 nil]]' ok '[[:r 1 nil]]' >h

@@ -32,6 +32,7 @@ faults() {
 	sed -n 's/^faults: //p' page
 }
 
+# bats test_tags=quick
 @test "spans: a fault lasts until its last link or node is repaired" {
 	lasting='1 still in force at the end'
 	assert_eq "$(faults 'isolate n'{1,2} 'heal n1 all')" "2 isolate; $lasting"
@@ -61,6 +62,7 @@ faults() {
 	done
 }
 
+# bats test_tags=quick
 @test "weak: a run names its seeds, and a command that repeats it" {
 	net
 	load_set 0 ''
@@ -142,6 +144,7 @@ faults() {
 	assert_match "$stderr" 'order of the items was not judged; add -c linearizable'
 }
 
+# bats test_tags=quick
 @test "weak: transactions that were dropped, or never committed, are named" {
 	txns 'append x '{1,2} 'append x 3==info' 'r x=2' 'append x 4'
 	run -0 lincheck -J -c serializable h
@@ -154,6 +157,7 @@ faults() {
 	assert_match "$stderr" 'proves nothing: no append was acknowledged or seen'
 }
 
+# bats test_tags=quick
 @test "proofs: of many faults, those nearest to the violation are listed" {
 	{
 		echo 'at 0 partsim 0 clock=0 wall=1700000000'

@@ -19,6 +19,7 @@ says() {
 	assert_match "$output" "$2"
 }
 
+# bats test_tags=quick
 @test "workloads: unique ids" {
 	ops '0 generate 7' '1 generate [7_1]' '2 generate 7 info'
 	says 0 '^valid$'
@@ -29,6 +30,7 @@ says() {
 	run -65 lincheck -m bank h
 }
 
+# bats test_tags=quick
 @test "workloads: a bank keeps its total" {
 	ops '0 read {a_5_b_5}'
 	says 0 '^valid$'
@@ -46,6 +48,7 @@ says() {
 	says 2 'nothing to check'
 }
 
+# bats test_tags=quick
 @test "workloads: each key has its own total, and its own ids" {
 	ops '0 read [5_5]_:key_a' '0 read [1_2]_:key_b' '0 read [3_0]_:key_b'
 	says 0 '^valid$' -m bank
@@ -55,6 +58,7 @@ says() {
 	says 0 '^valid$'
 }
 
+# bats test_tags=quick
 @test "workloads: maps that change by themselves are no valid bank" {
 	ops '0 read {x_1_y_2}' '0 read {x_2_y_1}'
 	says 1 '^not-linearizable'
@@ -63,17 +67,20 @@ says() {
 	says 1 'negative balance'
 }
 
+# bats test_tags=quick
 @test "workloads: -m bank needs no argument of a transfer" {
 	ops '0 read [5_5]' '0 transfer nil' '0 read [4_5]'
 	says 1 'wrong total' -m bank
 }
 
+# bats test_tags=quick
 @test "workloads: one account is not taken for a whole bank" {
 	ops '0 read 5_:key_a' '0 transfer [a_b_1]' '0 read 4_:key_a'
 	run -65 lincheck h
 	assert_match "$stderr" 'line 1: read: a key names a whole bank'
 }
 
+# bats test_tags=quick
 @test "workloads: writes that reads list are not guessed to be a register" {
 	ops '0 write 1' '0 write 2' '0 read [1_2]'
 	says 2 'lists are read'
@@ -83,6 +90,7 @@ says() {
 	says 1 '^not-linearizable'
 }
 
+# bats test_tags=quick
 @test "workloads: a transfer beside a register is still skipped" {
 	ops '0 write 1' '1 transfer nil' '0 read 1'
 	echo '{:process 2 :type :info :f :transfer :value n2}' >>h
@@ -90,6 +98,7 @@ says() {
 	assert_match "$stderr" 'skipped 3 records'
 }
 
+# bats test_tags=quick
 @test "workloads: a broadcast is a set, which may converge late" {
 	ops '0 broadcast 1' '1 read [1]'
 	says 0 '^linearizable$' -m broadcast
@@ -119,6 +128,7 @@ says() {
 	says 2 'sets and counters only' -c eventual
 }
 
+# bats test_tags=quick
 @test "workloads: a counter converges on a sum that its adds can make" {
 	for sum in 5:0 8:0 1:0 4:0 6:1 0:1 12:1; do
 		ops '0 add 5' '1 add 3 info' '2 add -4 info' '0 add 7 fail' \
@@ -128,6 +138,7 @@ says() {
 	says 0 '^eventual$' -c eventual --init 7
 }
 
+# bats test_tags=quick
 @test "advice: an unknown workload is named, and nothing is to be removed" {
 	ops '0 send 1' '0 poll 2' '0 send 3'
 	says 2 'no model .*: "send", "poll"$'
@@ -136,6 +147,7 @@ says() {
 	[[ $output != *remove* ]]
 }
 
+# bats test_tags=quick
 @test "advice: --init is named only if it explains the violation" {
 	ops '0 read 0' '0 write 1' '0 write 0'
 	says 1 'if the initial value was 0: see --init'
@@ -148,6 +160,7 @@ says() {
 	[[ $output != *--init* ]]
 }
 
+# bats test_tags=quick
 @test "advice: two holders of a contended mutex are two operations" {
 	# Every acquire waits through several releases; one release is missing.
 	awk -v OFS='\t' 'BEGIN { for (i = 9; i < 60; i++) {
@@ -158,6 +171,7 @@ says() {
 	says 1 '43 acquires had ended, but only 41 releases.*over.2 of 101 op' -m mutex
 }
 
+# bats test_tags=quick
 @test "reading: headers in capitals, errors of several lines, lines of refusals" {
 	printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n' ' START ' End Process F Key Argument \
 	    Result Class 1 2 a write k 1 - ok 3 4 b read k - 1 ok >h

@@ -6,6 +6,7 @@ bats_require_minimum_version 1.8.0
 load ../support/helpers
 load ../support/partsim
 
+# bats test_tags=quick
 @test "partsim: each way to block holds both directions, old connections and new" {
 	up 2
 	local verb lift
@@ -209,6 +210,7 @@ a: reset'
 	EOF
 }
 
+# bats test_tags=quick
 @test "partsim cut: holds both directions, old and new connections, heal delivers" {
 	up 3
 	want='ok links=2 conns=1
@@ -330,6 +332,7 @@ c: nobody'
 	run -0 partsim assert blocked n1,n3 n3,n1
 }
 
+# bats test_tags=quick
 @test "partsim oneway: bytes of one direction only" {
 	up
 	want='ok links=1 conns=1

@@ -18,6 +18,7 @@ script() { "${as_user[@]}" partsim run --hosts -n 2 "${@:2}" bash -ec "$1"; }
 states() { [ "$(partsim exec "$1" ps -C tail -o state= | xargs)" = "$2" ]; }
 daemon() { partsim exec "$1" setsid -f tail -f /dev/null >/dev/null 2>&1 3>&-; }
 
+# bats test_tags=quick
 @test "partsim --hosts: a node has its name, address, interfaces and processes" {
 	local before
 	before=$(cat /etc/hosts /proc/net/route; uname -n; ls /sys/class/net)
@@ -112,6 +113,7 @@ daemon() { partsim exec "$1" setsid -f tail -f /dev/null >/dev/null 2>&1 3>&-; }
 	partsim exec n1 ping -c 1 -W 30 n2
 }
 
+# bats test_tags=quick
 @test "partsim --hosts: no process is left, even after kill -9" {
 	local signal
 	for signal in KILL TERM; do

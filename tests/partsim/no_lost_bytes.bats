@@ -7,6 +7,7 @@ bats_require_minimum_version 1.8.0
 load ../support/helpers
 load ../support/partsim
 
+# bats test_tags=quick
 @test "partsim: a reader that stops now and then gets every byte in order" {
 	up 2
 	spawn_ready "$peer" drain net/n2/raft
@@ -607,6 +608,7 @@ quit_beside_stuck() {
 	wait_status 0
 }
 
+# bats test_tags=quick
 @test "partsim run: what was held arrives before the net is gone" {
 	mkdir -p net/n2
 	cat >held <<-'EOF'

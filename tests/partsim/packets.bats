@@ -46,6 +46,7 @@ transfer() {
 }
 arrived() { wait_status 0 "$drain"; grep "^$size bytes" "$drained"; }
 
+# bats test_tags=quick
 @test "packets: each verb that blocks drops UDP, and leaves others alone" {
 	local verb
 	hosts
@@ -87,6 +88,7 @@ arrived() { wait_status 0 "$drain"; grep "^$size bytes" "$drained"; }
 	assert_eq "$got" "open open open $large"
 }
 
+# bats test_tags=quick
 @test "packets: a cut holds TCP, mode drop drops it, and the stream stays whole" {
 	hosts
 	partsim cut n1 n2

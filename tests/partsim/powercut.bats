@@ -27,6 +27,7 @@ experiment() {
 	    '"$(cat)"
 }
 
+# bats test_tags=quick
 @test "partsim powercut: undoes each kind of write, and keeps each kind of sync" {
 	experiment <<-'EOF'
 		partsim exec n1 "$WRITER" calls
@@ -84,6 +85,7 @@ experiment() {
 	assert_eq "$(wc -c <disk/true)" 0
 }
 
+# bats test_tags=quick
 @test "partsim powercut: touches no file outside the disk, and follows renames" {
 	experiment <<-'EOF'
 		mkdir disk2

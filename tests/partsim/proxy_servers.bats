@@ -32,6 +32,7 @@ start_server() {
 	wait_until 30 has_pids 2
 }
 
+# bats test_tags=quick
 @test "partsim start: in a proxy net, verbs reach a server and its daemon" {
 	start_server
 	assert_eq "$(partsim pause n1)" 'ok processes=2'

@@ -27,6 +27,7 @@ experiment() {
 # The verbs in the log that concern servers, with their nodes.
 events() { grep -oE '(start|restart|kill|exit) (n[0-9]|all)' log | paste -sd ,; }
 
+# bats test_tags=quick
 @test "partsim restart: runs all commands of a node as they were started" {
 	experiment <<-'EOF'
 		mkdir sub
@@ -128,6 +129,7 @@ events() { grep -oE '(start|restart|kill|exit) (n[0-9]|all)' log | paste -sd ,; 
 	done
 }
 
+# bats test_tags=quick
 @test "partsim chaos: kills and restarts, and ends healed with all nodes running" {
 	experiment -n 3 <<-'EOF'
 		partsim start n1 ./server 80

@@ -205,6 +205,7 @@ uncommitted_jobs_are_respected() {
 	run -0 "$1/qctl" verify q
 }
 
+# bats test_tags=quick
 @test "aged: others see the jobs of a worker whose index lags" {
 	uncommitted_jobs_are_respected "$DSUTILS_BIN"
 }

@@ -16,6 +16,7 @@ block_one_key() {
 	receipt=$(qpop -l 1h q | cut -f 1)
 }
 
+# bats test_tags=quick
 @test "keys: a free key is found behind a long backlog of a busy one" {
 	block_one_key 200000
 	qpush -k free q one two three
@@ -93,6 +94,7 @@ block_one_key() {
 	run -0 qctl verify q
 }
 
+# bats test_tags=quick
 @test "keys: an index that refuses every commit ends a take with an error" {
 	block_one_key 5000
 	qpush q free

@@ -54,7 +54,7 @@ push_bad_sixth() {
 	done
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "chain: a bad line is named, and stays with all later messages" {
 	for form in "${forms[@]}"; do
 		push_bad_sixth
@@ -150,6 +150,7 @@ push_bad_sixth() {
 	done
 }
 
+# bats test_tags=quick
 @test "chain: a bad line in unfinished output is named, and no worker blamed" {
 	echo 'read -r m; exec seq 2000000' >long
 	seq 3 | qpush a
@@ -292,7 +293,7 @@ push_bad_sixth() {
 	assert_eq "$(qpop -a a | tail -n 1)" cut
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "chain: lines that cannot be confirmed work as they did" {
 	while IFS='#' read -r line want; do
 		seq 3 | qpush a
@@ -349,7 +350,7 @@ push_bad_sixth() {
 	assert_drains c "$(seq -f %ga 4)"
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "chain: a message that circles back while it is in flight survives" {
 	mkfifo gate
 	qpush -i id a message
@@ -393,13 +394,13 @@ push_bad_sixth() {
 	done
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "chain: three stages with keys lose nothing through kills" {
 	run -0 python3 "$REPO/tests/torture/queue_chain.py" kill 1 10 600
 	assert_match "$output" '^10 kills'
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "chain: three stages with keys lose nothing through power cuts" {
 	need_hosts
 	run -0 "${as_user[@]}" partsim -q run --hosts -n 1 \

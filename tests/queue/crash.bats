@@ -96,11 +96,13 @@ good() {
 	found seqreuse cut 400 reuse -K 13
 }
 
+# bats test_tags=quick
 @test "queue: power cuts lose nothing: streams" {
 	good cut 100 basic
 	good cut 65 reuse
 }
 
+# bats test_tags=quick
 @test "queue: power cuts lose nothing: segments" {
 	good cut 50 segments
 	good cut 50 atomic
@@ -111,17 +113,20 @@ good() {
 	good cut 30 remains
 }
 
+# bats test_tags=quick
 @test "queue: power cuts lose nothing: commands, at most once, purge" {
 	good cut 50 commands
 	good cut 50 once
 	good cut 30 purge
 }
 
+# bats test_tags=quick
 @test "queue: power cuts lose nothing: several at once, several boots" {
 	good cut 50 together
 	good cut 50 reboots
 }
 
+# bats test_tags=quick
 @test "queue: power cuts after a kill lose nothing" {
 	local n
 	for n in 5 29 53 77; do
@@ -131,6 +136,7 @@ good() {
 	good cut 60 reuse -K 12
 }
 
+# bats test_tags=quick
 @test "queue: kill -9 at any call loses nothing: streams" {
 	good kill 30 basic
 }
@@ -160,6 +166,7 @@ good() {
 	good fail 0 forget -H sync -E EIO
 }
 
+# bats test_tags=quick
 @test "queue: a flipped bit costs its record and no more" {
 	good flip 150 basic
 }

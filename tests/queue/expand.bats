@@ -20,6 +20,7 @@ expands() {
 	assert_eq "$stderr" ''
 }
 
+# bats test_tags=quick
 @test "expand: parts of a path, inside words too" {
 	expands 'a.b/c d.tar.gz' 'a.b/c d.tar|c d.tar.gz|a.b|out/c d.tar.1|1|' \
 	    {.} {/} {//} out/{/.}.{#} {%}
@@ -29,6 +30,7 @@ expands() {
 	expands last 'first|last|' first
 }
 
+# bats test_tags=quick
 @test "expand: fields are those of qpush -F" {
 	expands $' a \t b' 'b-a|' {2}-{1}
 	expands $'\xef\xbb\xbfa,"b, ""c""",,d\r' 'a|b, "c"||d|' \
@@ -67,6 +69,7 @@ expands() {
 	[ ! -e ran ]
 }
 
+# bats test_tags=quick
 @test "expand: a placeholder in the script of a shell is refused" {
 	qpush q 'a; touch ran'
 	for shell in 'sh -c' '/bin/bash -o pipefail -ec' 'env A=1 dash -c --' \
@@ -126,6 +129,7 @@ random_names() {
 	[ ! -e file ]
 }
 
+# bats test_tags=quick
 @test "batches: each word with the message is repeated" {
 	seq 9 | qpush q
 	run -0 qpop -n 3 -x -b 2 q echo

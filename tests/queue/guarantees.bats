@@ -15,6 +15,7 @@ teardown() {
 	teardown_test
 }
 
+# bats test_tags=quick
 @test "queue: an id outlives the segment its message was in" {
 	run -0 qpush -i A q one
 	run -0 qpop q
@@ -48,6 +49,7 @@ finish_and_lose() {
 	lose_last_batch q/log
 }
 
+# bats test_tags=quick
 @test "queue: new messages are not finished as those that a failed sync lost" {
 	finish_and_lose
 	DSUTILS_FAULT=sync:1:EIO run -74 qpush q refused
@@ -56,6 +58,7 @@ finish_and_lose() {
 	qctl verify q
 }
 
+# bats test_tags=quick
 @test "queue: a failed sync of a full segment finishes no new message" {
 	qctl create q segment=65536
 	finish_and_lose
@@ -65,6 +68,7 @@ finish_and_lose() {
 	qctl verify q
 }
 
+# bats test_tags=quick
 @test "queue: a power cut after a failed sync finishes no new message" {
 	local durable how
 	for how in -q -I1; do
@@ -134,6 +138,7 @@ half_made() { compgen -G 'q/log/.c*' >/dev/null; }
 }
 
 # A few random power cuts rarely fall between a rename and a late write.
+# bats test_tags=quick
 @test "queue: a compacted file is synced before it replaces the old one" {
 	seq 2000 | qpush q
 	qpop -n 1990 q >/dev/null
@@ -275,6 +280,7 @@ half_made() { compgen -G 'q/log/.c*' >/dev/null; }
 	run ! test -e q
 }
 
+# bats test_tags=quick
 @test "queue: an atomic push killed at any write is all there or not at all" {
 	local n option rc got
 	seq -f '%01000.0f' 3000 >lines	# some batches
@@ -298,6 +304,7 @@ half_made() { compgen -G 'q/log/.c*' >/dev/null; }
 	run -0 qctl verify q
 }
 
+# bats test_tags=quick
 @test "queue: an id is remembered from its import on, however old it is" {
 	local old='{"payload":"a","id":"x","ts":"2001-01-01T00:00:00Z"}'
 	run -0 qpush -J q "$old"
@@ -350,6 +357,7 @@ half_made() { compgen -G 'q/log/.c*' >/dev/null; }
 }
 
 # Whoever made it may have been killed before he did.
+# bats test_tags=quick
 @test "queue: the first push syncs the name of the queue, too" {
 	local fd
 	qctl create q
@@ -368,6 +376,7 @@ half_made() { compgen -G 'q/log/.c*' >/dev/null; }
 	run -0 qpush -W 0 q b
 }
 
+# bats test_tags=quick
 @test "queue: an id is forgotten after dedup-time" {
 	qpush -i x q first
 	qctl set q dedup-time=1h
@@ -425,6 +434,7 @@ half_made() { compgen -G 'q/log/.c*' >/dev/null; }
 	[ "${ids[2]%2}" != "${ids[0]%0}" ]
 }
 
+# bats test_tags=quick
 @test "queue: what qctl cannot make durable answers 74" {
 	local verb i=0
 	while read -r verb; do
@@ -454,6 +464,7 @@ half_made() { compgen -G 'q/log/.c*' >/dev/null; }
 	assert_eq "$i" 13
 }
 
+# bats test_tags=quick
 @test "queue: under -f what a command acknowledged is synced while qpop waits" {
 	synced() { [ "$(grep -c 'fdatasync.* = 0' trace)" -ge "$1" ]; }
 	qpush q a
@@ -492,6 +503,7 @@ polls() {
 	grep -qsE '^(271|73) ' "/proc/$pid/syscall"
 }
 
+# bats test_tags=quick
 @test "queue: who waits is woken by a push, and by the death of a holder" {
 	push() { qpush q a; }
 	hold() {

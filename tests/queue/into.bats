@@ -62,6 +62,7 @@ survives_each() {	# action [command ...]
 	survives_each EIO q
 }
 
+# bats test_tags=quick
 @test "--into: syncs the file, the record and its name, then acknowledges" {
 	qpush q 1
 	strace -y -o trace -e trace=fsync,fdatasync,pwrite64,/rename \
@@ -80,6 +81,7 @@ survives_each() {	# action [command ...]
 	assert_file out $'1\n2\njob 3'
 }
 
+# bats test_tags=quick
 @test "--into: a record of version 1 opens, and tells numbers apart by epoch" {
 	local epoch
 	qpush q a b c
@@ -206,10 +208,12 @@ survives_each() {	# action [command ...]
 	[ ! -e out ]
 }
 
+# bats test_tags=quick
 @test "--into: a line that is typed again after kills gives the same file" {
 	SEED=1 KILLS=12 CUTS=0 run -0 "$REPO/tests/torture/qpop_into.sh"
 }
 
+# bats test_tags=quick
 @test "--into: a line that is typed again after power cuts gives the same file" {
 	need_programs partsim
 	need_hosts

@@ -67,7 +67,7 @@ setup() {
 	run -64 qpop --results s other
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "results: synced before the acknowledgement, which a failure prevents" {
 	qpush q a b
 	strace -y -o trace -e trace=fsync,fdatasync,pwrite64,pwritev \
@@ -78,7 +78,7 @@ setup() {
 	assert_eq "$(qctl ls q | cut -f 1,2,4)" $'1\tready\t0'
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "stop: the key is busy until every process has cleaned up" {
 	echo 'trap "qpop -W 0.3 q; echo \$? >during; exit" TERM
 	    cat never & touch up; wait' >program
@@ -141,6 +141,7 @@ setup() {
 	done
 }
 
+# bats test_tags=quick
 @test "results: keep the message, and all that is written to /dev/stdout" {
 	qpush q job
 	qpop --results r q sh -c 'echo one; echo two >&2

@@ -9,7 +9,7 @@ load ../support/nats
 
 in_flight_is() { [ "$(qdepth -S in-flight q)" = "$1" ]; }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "-k: the first job ends last, and is printed first, byte for byte" {
 	mkfifo gate
 	head -c 300000 /dev/urandom >noise
@@ -20,7 +20,7 @@ in_flight_is() { [ "$(qdepth -S in-flight q)" = "$1" ]; }
 	run -1 qpop -k q sh
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "-k: only the successful try is printed, and a dead letter is skipped" {
 	qpush q 3 9 1 2
 	run -123 qpop -k -x -P 3 -r 3 -B 10ms q sh -c '
@@ -62,6 +62,7 @@ mix_after() {
 	assert_eq "$(cat said)" ''
 }
 
+# bats test_tags=quick
 @test "-k: the batches of a pipe make a valid gzip file" {
 	seq 30000 >log
 	qpush <log | qpop -k -P 4 -b 4000 - gzip >log.gz

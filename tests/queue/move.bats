@@ -28,6 +28,7 @@ list() { qctl dump "$1" | jq -c '[.key, .id, .payload, .due]'; }
 	list old | cmp - before
 }
 
+# bats test_tags=quick
 @test "qctl move: a message whose id is taken stays, with the rest of its key" {
 	qpush -i 1 new other
 	qpush -k k -I 1 old 0 1 2
@@ -53,6 +54,7 @@ list() { qctl dump "$1" | jq -c '[.key, .id, .payload, .due]'; }
 	assert_eq "$(qpop -a audit | xargs)" 'dead leased ready'
 }
 
+# bats test_tags=quick
 @test "qctl move: waits for room, and loses nothing when it gives up" {
 	qctl create new max-messages=3
 	seq 10 | qpush old

@@ -176,6 +176,7 @@ C
 	removed_under $url/r
 }
 
+# bats test_tags=quick
 @test "nats: nothing that is stored is hidden or dropped" {
 	start_server
 	# Names that look like parts of a subject.
@@ -477,6 +478,7 @@ C
 	wait_until 10 test -s "$spawn_out"
 }
 
+# bats test_tags=quick
 @test "nats: a slow command keeps its message, a killed one gives it back" {
 	start_server
 	qctl create $url/q ack-wait=2s
@@ -604,6 +606,7 @@ aside_has() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = "$1" ]; }
 	assert_eq "$output" 2
 }
 
+# bats test_tags=quick
 @test "nats: a full queue makes the producer wait, and nothing is stored twice" {
 	start_server
 	qctl create $url/q max-messages=10

@@ -253,6 +253,7 @@ start_account() {
 	done
 }
 
+# bats test_tags=quick
 @test "nats: when the dead letters are full, the message stays in the queue" {
 	local i
 	start_account 'max_bytes_required: true'

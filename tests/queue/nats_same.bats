@@ -13,6 +13,7 @@ setup() {
 	with_nats || skip 'built without libnats'
 }
 
+# bats test_tags=quick
 @test "nats: a purge frees the ids of its messages, and keys keep their order" {
 	start_server
 	qpush -I 1 $url/q acked

@@ -15,6 +15,7 @@ setup() {
 
 requests_wait() { [ "$(consumer "$1" .num_waiting)" -gt 0 ]; }
 
+# bats test_tags=quick
 @test "nats: a worker that is stopping leaves new messages to others" {
 	start_server
 	qctl create $url/q partitions=1 ack-wait=1h

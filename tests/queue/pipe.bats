@@ -36,6 +36,7 @@ assert_removed() { assert_eq "$(ls -A tmp)" '' 'TMPDIR'; }
 # Run the command that the last report gives after these words.
 follow_advice() { eval "$(sed -n "s/^[a-z]*: to $1: //p" <<<"$stderr")"; }
 
+# bats test_tags=quick
 @test "pipe: all messages arrive in order, and the queue is removed" {
 	seq 50000 >want
 	DSQUEUE_AT=nats://127.0.0.1:1/ run -0 pipeline 'qpush <want | qpop >got'
@@ -61,6 +62,7 @@ follow_advice() { eval "$(sed -n "s/^[a-z]*: to $1: //p" <<<"$stderr")"; }
 	wait_status 0 "$qpush"
 }
 
+# bats test_tags=quick
 @test "pipe: retries are awaited, and keep the order of a key" {
 	run -0 pipeline 'seq 3 | qpush -k a | qpop -P 3 -B 20ms -x - \
 	    sh -c "[ \$Q_ATTEMPT = 2 ] && echo \$1" sh'
@@ -76,6 +78,7 @@ follow_advice() { eval "$(sed -n "s/^[a-z]*: to $1: //p" <<<"$stderr")"; }
 	assert_removed
 }
 
+# bats test_tags=quick
 @test "pipe: dead letters keep the queue, and the printed commands work" {
 	export TMPDIR="$PWD/tmp/it's here"
 	mkdir "$TMPDIR"
@@ -91,6 +94,7 @@ follow_advice() { eval "$(sed -n "s/^[a-z]*: to $1: //p" <<<"$stderr")"; }
 	rmdir "$TMPDIR"
 }
 
+# bats test_tags=quick
 @test "pipe: after bad input qpop delivers what is stored, and fails too" {
 	run -0 pipeline 'printf "a 1\nb\nc 3\n" | qpush -F 2 | qpop'
 	assert_file statuses '0 65 65'
@@ -99,6 +103,7 @@ follow_advice() { eval "$(sed -n "s/^[a-z]*: to $1: //p" <<<"$stderr")"; }
 	assert_removed
 }
 
+# bats test_tags=quick
 @test "pipe: after kill -9 of qpush, qpop finishes the rest and fails" {
 	mkfifo gate
 	start_both -x - sh -c '[ "$1" != 1 ] || cat gate; echo "$1"' sh
@@ -249,6 +254,7 @@ follow_advice() { eval "$(sed -n "s/^[a-z]*: to $1: //p" <<<"$stderr")"; }
 	assert_match "$(<said)" 'set TMPDIR.*stored 0$'
 }
 
+# bats test_tags=quick
 @test "pipe: programs of different users refuse each other" {
 	need_nobody
 	export -f as_nobody
@@ -257,6 +263,7 @@ follow_advice() { eval "$(sed -n "s/^[a-z]*: to $1: //p" <<<"$stderr")"; }
 	assert_removed
 }
 
+# bats test_tags=quick
 @test "pipe: the resumed queue waits for retries, and takes new messages" {
 	cat >job <<-'END'
 		[ "$1" != 1 ] || ! mkdir stopped 2>/dev/null || exit 255

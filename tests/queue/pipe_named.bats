@@ -22,7 +22,7 @@ assert_ends_with() {
 	wait_status 0
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "named pipe: qpop waits for the queue and for its message" {
 	for _ in missing existing; do
 		run -0 sh -c 'echo hi | qpush q | qpop q'
@@ -33,7 +33,7 @@ assert_ends_with() {
 	run -1 sh -c ': | qpush empty | qpop -a empty'
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "named pipe: -a takes messages until qpush ends" {
 	start_pipeline 'qpush q' 'qpop -a -x q echo'
 	for n in 1 2 3; do

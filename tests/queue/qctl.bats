@@ -444,7 +444,7 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 	assert_match "$output" '"lease_left_ms":3[0-9]{6}'
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "qctl dump: what qpush -J restores" {
 	qpush -k a -i i1 jobs 'with a tab	and "quotes"'
 	printf '\0\377' | qpush -w -k b -i i2 jobs
@@ -895,7 +895,7 @@ dead_consumer() {
 
 # --- receipts -------------------------------------------------------------------------
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "qctl ack: the receipt is good once" {
 	local receipt
 	queue_of one two
@@ -1191,7 +1191,7 @@ it broke'
 }
 
 # Not on NATS: a requeued message is the last of its key.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qctl dead requeue: back in its place, tries anew" {
 	local seq
 	qpush -k k jobs one two three
@@ -1398,7 +1398,7 @@ it broke'
 }
 
 # Not on NATS: the disk is the server's.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qctl compact: space comes back, messages stay" {
 	local before
 	seq 100000 109999 | sed 's/.*/&&&&&&&&&&&&&&&&/' | qpush jobs

@@ -75,7 +75,7 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 
 # --- how many ------------------------------------------------------------------
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "qpop: one message, -n, -a, in order" {
 	seq 10 | qpush q
 	run -0 qpop q
@@ -329,7 +329,7 @@ writes() {
 }
 
 # Not on NATS: a killed consumer's messages come after ack-wait.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: killed while writing, the rest is there for others at once" {
 	stuck_reader
 	seq 100000 >lines
@@ -348,7 +348,7 @@ writes() {
 }
 
 # Not on NATS: acknowledged first, it does not wait again.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: TERM while writing: a whole record, the rest is put back" {
 	stuck_reader
 	seq 100000 >lines
@@ -384,6 +384,7 @@ writes() {
 	[ $(($(wc -l <got) + $(wc -l <rest))) -le 100001 ]
 }
 
+# bats test_tags=quick
 @test "qpop: a reader that goes away leaves the rest in the queue" {
 	seq 100000 | qpush q
 	run "${with_signals[@]}" bash -c \
@@ -450,6 +451,7 @@ full() {
 	qctl verify q
 }
 
+# bats test_tags=quick
 @test "qpop: an output that is full is 74, and nothing is acknowledged" {
 	seq 3 | qpush q
 	run -74 bash -c 'qpop -a q >/dev/full'
@@ -472,7 +474,7 @@ full() {
 }
 
 # Not on NATS: the disk is the server's.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: a regular file is synced before the acknowledgement" {
 	seq 3 | qpush q
 	traced -e trace=write,pwrite64,fdatasync sh -c 'qpop -a q >out'
@@ -483,7 +485,7 @@ full() {
 	assert_file out $'1\n2\n3'
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: messages stay if the output file cannot be synced" {
 	qpush q a b
 	: >out
@@ -494,7 +496,7 @@ full() {
 }
 
 # Not on NATS: the disk is the server's.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: acknowledgements are synced before exit" {
 	synced() {
 		awk '/pwrite64\(/ { j = NR } /f(data)?sync\(/ { s = NR }
@@ -513,7 +515,7 @@ full() {
 # --- several consumers -----------------------------------------------------------
 
 # Not on NATS: a million messages, or nearly, take a server too long.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: several at once share the work, nothing comes twice" {
 	seq 200000 >lines
 	qpush q <lines
@@ -526,6 +528,7 @@ full() {
 	for i in 0 1 2 3; do sort -nc "spawn.$i.out"; done
 }
 
+# bats test_tags=quick
 @test "qpop: of a key, one stream consumer has a run in order" {
 	for i in $(seq 50); do echo "a:$i b:$i"; done | tr ' ' '\n' |
 	    qpush -K : q
@@ -535,6 +538,7 @@ full() {
 	grep ^b out | cut -c 3- | cmp - <(seq 50)
 }
 
+# bats test_tags=quick
 @test "qpop: -p parts are disjoint, complete, and constant per key" {
 	seq 1000 | sed 's/.*/key&:&/' | qpush -K : q
 	for i in 1 2 3; do
@@ -552,7 +556,7 @@ full() {
 }
 
 # Not on NATS: a server has one group.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: groups have every message each" {
 	qctl create q groups=a,b
 	seq 3 | qpush q
@@ -566,6 +570,7 @@ full() {
 
 # --- once, and leases -----------------------------------------------------------
 
+# bats test_tags=quick
 @test "qpop: -m acknowledges first; killed, nothing comes twice" {
 	stuck_reader
 	seq -f '%099.0f' 100000 | qpush q
@@ -602,7 +607,7 @@ full() {
 }
 
 # Not on NATS: the disk is the server's.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: -m is durable before the first byte" {
 	qpush q a
 	traced -e trace=write,pwrite64,fdatasync qpop -m q
@@ -623,6 +628,7 @@ full() {
 	run -1 qctl ack q "$receipt"
 }
 
+# bats test_tags=quick
 @test "qpop: a lease that ran out gives the message back, the receipt is stale" {
 	qpush q hello
 	run -0 qpop -l 50ms q

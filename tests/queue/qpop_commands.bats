@@ -42,7 +42,7 @@ lines() { [ "$(cat -- "${@:2}" 2>/dev/null | wc -l)" -ge "$1" ]; }
 
 # --- the table of fates ------------------------------------------------------------
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "qpop: exit 0 acknowledges" {
 	qpush q a b
 	run -0 qpop -a q true
@@ -75,7 +75,7 @@ lines() { [ "$(cat -- "${@:2}" 2>/dev/null | wc -l)" -ge "$1" ]; }
 	done
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "qpop: 75 and 111 come again, uncounted" {
 	for code in 75 111; do
 		qpush q a
@@ -88,7 +88,7 @@ lines() { [ "$(cat -- "${@:2}" 2>/dev/null | wc -l)" -ge "$1" ]; }
 	done
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "qpop: 65 and 100 are dead at once" {
 	for code in 65 100; do
 		qpush q a
@@ -157,6 +157,7 @@ ${pair%:*}: taking no more messages\$"
 	dead_is '"tries":9'
 }
 
+# bats test_tags=quick
 @test "qpop: a signal counts, and is told of the dead" {
 	qpush q a
 	run -123 qpop -B 0 -r 2 q sh -c 'kill -SEGV $$'
@@ -173,6 +174,7 @@ ${pair%:*}: taking no more messages\$"
 	dead_is '"signal":15'
 }
 
+# bats test_tags=quick
 @test "qpop: -T: a command that then ends with 0 was not done" {
 	qpush q a
 	run -123 qpop -T 50ms -B 0 -r 2 q sh -c '
@@ -303,6 +305,7 @@ ${pair%:*}: taking no more messages\$"
 	assert_depth 1
 }
 
+# bats test_tags=quick
 @test "qpop: a command that breaks later puts back uncounted" {
 	qpush q a b
 	printf '#!/bin/sh\nrm script\n' >script
@@ -446,7 +449,7 @@ ${pair%:*}: taking no more messages\$"
 }
 
 # Not on NATS: a server counts messages from 1.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: -x: what cannot be an argument is dead at once" {
 	printf 'a\0b' | qpush -w q
 	head -c 200000 /dev/zero | tr '\0' x | qpush -w q
@@ -631,6 +634,7 @@ ${pair%:*}: taking no more messages\$"
 	assert_depth 0
 }
 
+# bats test_tags=quick
 @test "qpop: -x: ^C ends the command and qpop; the message is put back uncounted" {
 	qpush q a b
 	terminal
@@ -723,6 +727,7 @@ ${pair%:*}: taking no more messages\$"
 	assert_file wrote ok
 }
 
+# bats test_tags=quick
 @test "qpop: results that cannot be written are not acknowledged" {
 	for p in 2 4; do
 		seq 1000 | qpush q
@@ -789,6 +794,7 @@ ${pair%:*}: taking no more messages\$"
 	no_dead
 }
 
+# bats test_tags=quick
 @test "qpop: -P whose reader is gone puts back, uncounted, and dies of PIPE" {
 	qpush q a b c d
 	run "${with_signals[@]}" bash -c \
@@ -954,7 +960,7 @@ ${pair%:*}: taking no more messages\$"
 	assert_eq "$output" $'3:\n1\n3\n6\n2:\n2\n5\n1:\n4'
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "qpop: -b: descriptor 3 says the fate of records" {
 	seq 6 | qpush q
 	run -123 qpop -B 0 -r 2 -n 6 -b 6 q sh -c '
@@ -997,6 +1003,7 @@ ${pair%:*}: taking no more messages\$"
 	assert_eq "$(sort <<<"$output")" $'1\n2\n3\n4\n5'
 }
 
+# bats test_tags=quick
 @test "qpop: -b: a record's 255 stops qpop, a signal counts for the unnamed" {
 	seq 3 | qpush q
 	run -124 qpop -n 3 -b 3 -B 0 q sh -c \
@@ -1016,7 +1023,7 @@ ${pair%:*}: taking no more messages\$"
 }
 
 # Not on NATS: acknowledged first, its key is free.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: -m: acknowledged before the start; its key stays busy" {
 	printf '%s\n' k:1 k:2 | qpush -K : q
 	mkfifo gate
@@ -1065,6 +1072,7 @@ ${pair%:*}: taking no more messages\$"
 	done
 }
 
+# bats test_tags=quick
 @test "qpop: a second signal is passed on, the message is put back uncounted" {
 	qpush q a b
 	spawn "${with_signals[@]}" qpop -a -P 2 q sh -c '
@@ -1133,7 +1141,7 @@ ${pair%:*}: taking no more messages\$"
 }
 
 # Not on NATS: a killed consumer's messages come after ack-wait.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: a command that outlives its killed qpop keeps the message" {
 	qpush q a
 	mkfifo gate
@@ -1283,7 +1291,7 @@ stopped_or_gone() {
 # --- order per key ----------------------------------------------------------------------------
 
 # Not on NATS: no order between keys, and keys may share a partition.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: a failing message holds back its key, and nobody else's" {
 	printf '%s\n' a:1 b:1 a:2 b:2 c:1 | qpush -K : q
 	run -123 qpop -a -B 1h q sh -c 'm=$(cat); echo "$Q_KEY$m"
@@ -1293,7 +1301,7 @@ stopped_or_gone() {
 }
 
 # Not on NATS: a requeued message is the last of its key.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: a dead message frees its key; requeued it goes first" {
 	printf '%s\n' a:1 a:2 a:3 | qpush -K : q
 	run -123 qpop -n 2 -q q sh -c 'm=$(cat); echo "$m"; [ "$m" != 1 ] || exit 65'
@@ -1369,7 +1377,7 @@ work_script() {
 }
 
 # Not on NATS: a killed consumer's messages come after ack-wait.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: the same with -P, and consumers killed meanwhile" {
 	work_script
 	N=12

@@ -37,7 +37,7 @@ syncs() {
 
 # --- messages and framing ------------------------------------------------------------
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "qpush: operands are messages, exactly" {
 	run -0 qpush q one '' $'two\nlines' -n --
 	assert_eq "$output" '' stdout
@@ -47,7 +47,7 @@ syncs() {
 	assert_eq "$(taken q)" 'last|'
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "qpush: lines, an empty one, a last one without newline" {
 	printf 'a\n\nb c\nend' | qpush q
 	assert_eq "$(taken q)" 'a||b c|end|'
@@ -292,7 +292,7 @@ names() { qctl peek -aJ "$1" | jq -r '[.key, .id] | join("|")'; }
 
 # --- ids ------------------------------------------------------------------------------------
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "qpush: -i and --id store once" {
 	run -0 qpush --print-seq -i x q first
 	first=$output
@@ -391,7 +391,7 @@ C
 # --- all or nothing ----------------------------------------------------------------------------
 
 # Not on NATS: no all or nothing (-A) on a server.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpush: -A and --atomic, all or nothing" {
 	printf 'a\nb\n' | qpush -A q
 	qpush --atomic q c d
@@ -687,7 +687,7 @@ C
 }
 
 # Not on NATS: the disk is the server's.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpush: exit 0 comes after a flush later than the write" {
 	qpush q first
 	traced -f -s 200 -o trace -e trace=pwrite64,pwritev,fdatasync,fsync,exit_group \
@@ -856,7 +856,7 @@ slowly() {
 }
 
 # Not on NATS: the disk is the server's.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpush: a failing flush answers 74" {
 	qpush q a
 	DSUTILS_FAULT=sync:1+:EIO run -74 qpush --print-seq q b
@@ -876,7 +876,7 @@ slowly() {
 }
 
 # Not on NATS: the disk is the server's.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpush: a full disk answers 75 with what is stored" {
 	qpush q a
 	seq -f '%.0f a line of some length or other' 100000 >lines
@@ -975,6 +975,7 @@ slowly() {
 	assert_eq "$(taken q)" 'a|'
 }
 
+# bats test_tags=quick
 @test "qpush: kill -9 keeps a prefix" {
 	seq 2000000 >lines
 	spawn qpush q <lines

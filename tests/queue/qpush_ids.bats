@@ -10,6 +10,7 @@ assert_holds() { assert_eq "$(qctl dump "$1" | jq -r .payload | xargs)" "$2"; }
 
 reboot() { export DSUTILS_BOOT_ID=$BATS_TEST_NAME.$((++boots)); }
 
+# bats test_tags=quick
 @test "ids: taken while the message waits or is in flight, with -J too" {
 	qpush -i x q one
 	run -0 qpush -i x q again
@@ -85,6 +86,7 @@ reboot() { export DSUTILS_BOOT_ID=$BATS_TEST_NAME.$((++boots)); }
 	assert_eq "$(qctl dump q | jq -r .payload | grep -c '^new ')" 500
 }
 
+# bats test_tags=quick
 @test "ids: a dump is restored after a purge, also edited" {
 	seq 5 | qpush -I 1 q
 	qpush q plain
@@ -181,6 +183,7 @@ reboot() { export DSUTILS_BOOT_ID=$BATS_TEST_NAME.$((++boots)); }
 	assert_eq "$(qpop -o %i q2)" "$(<id)"
 }
 
+# bats test_tags=quick
 @test "ids: the same after a reboot, and with a new index" {
 	local again
 	for again in reboot 'qctl repair q' 'rm -r q/control q/index'; do

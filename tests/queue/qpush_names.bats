@@ -44,6 +44,7 @@ refuses() {
 	gives '1|2|3|' 'id,note\n1,"Big" nail\n2,"a\nb" \n3,"a\n""b"""\n' -F id
 }
 
+# bats test_tags=quick
 @test "columns: a row is stored unchanged, and once for each id" {
 	printf 'id,who,note\n1,ann,"two\nlines"\n1,bob,\n' | qpush -F who -I id q
 	assert_eq "$(qpop -a -o '%i %k %s' q)" $'1 ann 1,ann,"two\nlines"'
@@ -74,6 +75,7 @@ refuses() {
 	refuses 'line 2: longer than' 0 'n,who\n1,abcdefghijkl\n' -F who
 }
 
+# bats test_tags=quick
 @test "members: strings and numbers serve, with all their digits" {
 	gives 'ä"|123456789012345678901|' \
 	    '\xef\xbb\xbf{"u":"\\u00e4\\""}\r\n \n{"u":123456789012345678901}' -F .u
@@ -103,6 +105,7 @@ refuses() {
 	run -64 qpush -F '."a' q </dev/null
 }
 
+# bats test_tags=quick
 @test "members: half a surrogate pair is stored unchanged" {
 	printf '%s\n' '{"u":{"id":"a","text":"cut \ud83d"},"\udc00":1}' \
 	    '{"u":{"id":"\ud83d"}}' '{"u":{"id":"\ud83e"}}' >input

@@ -22,6 +22,7 @@ end_job() {
 	assert_file ran run 'it ran once'
 }
 
+# bats test_tags=quick
 @test "queue: a disk that was away: pushes that the page forgot are there" {
 	qctl create q segment=64k
 	qpush q one
@@ -122,6 +123,7 @@ end_job() {
 	assert_eq "$output" four
 }
 
+# bats test_tags=quick
 @test "queue: control is removed while a command runs: nobody else gets its job" {
 	qpush q one
 	begin_job q

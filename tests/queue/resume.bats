@@ -14,6 +14,7 @@ adds() {
 
 has_depth() { [ "$(qdepth q)" = "$1" ]; }
 
+# bats test_tags=quick
 @test "resume: a line counts as often as it occurs, wherever it stands" {
 	qpush --resume q a b a
 	assert_eq "$(qpop q)" a
@@ -103,6 +104,7 @@ has_depth() { [ "$(qdepth q)" = "$1" ]; }
 	assert_eq "$(qpop -a q)" $'a\nb'
 }
 
+# bats test_tags=quick
 @test "resume: at the limit it refuses new messages, and forgets none" {
 	qctl create q dedup-count=100 dedup-time=36500d
 	for _ in first again; do

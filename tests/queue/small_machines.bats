@@ -31,6 +31,7 @@ got_all() {
 	qctl verify disk/q
 }
 
+# bats test_tags=quick
 @test "small: two consumers with -p drain a full disk" {
 	on_disk 12m <<-'END'
 	fill_with_keys 150000
@@ -190,6 +191,7 @@ got_all() {
 	assert_eq "$(qpop q)" 1
 }
 
+# bats test_tags=quick
 @test "small: a random mix of consumers and kills drains a full disk" {
 	unshare -rm true 2>/dev/null || skip 'namespaces are not permitted'
 	OLD_BIN='' SEED=2 TIME=0 MESSAGES=30000 \

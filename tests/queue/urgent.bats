@@ -7,7 +7,7 @@ bats_require_minimum_version 1.8.0
 load ../support/helpers
 load ../support/nats
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "--first: an urgent message overtakes, in the order of the options" {
 	qpush q 1 2
 	qpush high a

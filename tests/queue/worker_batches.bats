@@ -41,7 +41,7 @@ answer() { echo "$(tag_of "$1") ${*:2}" >answers; }
 crash() { kill -KILL "$(tail -n 1 started)"; }
 dead_letters() { qctl dead ls q | cut -f "$1" | xargs; }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "worker -b: has one message of each key, and answers in any order" {
 	printf '%s\n' a:a1 a:a2 b:b1 c:c1 d:d1 | qpush -K : q
 	spawn qpop -aJ -b 3 --worker q ./puppet
@@ -59,7 +59,7 @@ dead_letters() { qctl dead ls q | cut -f "$1" | xargs; }
 	assert_eq "$(qdepth q) $(dead_letters 1,4)" '0 3 no good'
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "worker -b: a late answer settles its own message, not a newer one" {
 	qpush q slow b c
 	spawn qpop -aJ -b 2 --worker q ./puppet
@@ -88,7 +88,7 @@ dead_letters() { qctl dead ls q | cut -f "$1" | xargs; }
 	assert_eq "$(wc -l <started)" 1
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "worker -b: a crash counts for no message, and each then runs alone" {
 	qpush q a bad c d e
 	spawn qpop -aJ -r 1 -b 3 --worker q ./puppet

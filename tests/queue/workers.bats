@@ -35,7 +35,7 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	assert_eq "$(qdepth q)" 0
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "worker: an answer means what an exit status means" {
 	worker 'echo "on $m" >&2; echo "$m" >&3'
 	qpush q 0 1 65 $'100 no\tuser' "2 $(seq -s + 30)"
@@ -60,7 +60,7 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	run -64 qpop --worker q
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "worker: an end with a message in hand is a try, whatever the status" {
 	worker '[ "$m" = ok ] || exit "$m"; echo 0 >&3'
 	qpush -k k q 0 ok 75 ok 255 ok
@@ -91,7 +91,7 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	assert_eq "$(qdepth q)" 6
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "worker: a malformed or early answer acknowledges nothing" {
 	worker 'printf "$m\n" >&3'
 	qpush q ok 0 '' 0 256 0 '0\n0' 0 '0 %70000s' 0

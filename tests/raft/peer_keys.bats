@@ -41,6 +41,7 @@ ask_first() { raftctl -C m2 -i 1 -c stale -W 30 "$@" get k; }
 	run -1 grep -r "${key:0:16}" said "${node_err[@]}" m1/n1/data/log other
 }
 
+# bats test_tags=quick
 @test "keys: a wrong key and no key are refused, and the log says so once" {
 	local begin
 	pair

@@ -165,6 +165,7 @@ kill_all() {
 
 # --- keys ------------------------------------------------------------------------------
 
+# bats test_tags=quick
 @test "raftctl: put, get, del" {
 	cluster 1
 	run -0 raftctl put a 'x y'
@@ -212,6 +213,7 @@ newline!'
 	assert_match "$stderr" '^raftctl: n9: no such member'
 }
 
+# bats test_tags=quick
 @test "raftctl: cas by revision, value, absence" {
 	cluster 1
 	run -0 raftctl cas -a a 1
@@ -292,6 +294,7 @@ newline!'
 
 # --- who is not there -------------------------------------------------------------------
 
+# bats test_tags=quick
 @test "raftctl: 69 surely not done, 79 perhaps" {
 	cluster 3
 	raftctl put a 1
@@ -320,6 +323,7 @@ newline!'
 	assert_match "$(sort -u asked)" '^REQ raftctl-[0-9a-f]{16} 1 SET a 1$'
 }
 
+# bats test_tags=quick
 @test "raftctl: once perhaps done, a refusal is no proof: 79" {
 	fake_node '-UNKNOWN perhaps done' '-CLUSTERDOWN no leader'
 	run -79 raftctl -W 1 put a 1
@@ -355,6 +359,7 @@ newline!'
 	run -0 raftctl del -- -F k
 }
 
+# bats test_tags=quick
 @test "raftctl: a change of members that is perhaps done is 79" {
 	fake_node +PONG '-UNKNOWN perhaps done' '-CLUSTERDOWN no leader'
 	run -79 raftctl -W 1 member remove n2
@@ -529,6 +534,7 @@ newline!'
 	run -1 raftctl lock
 }
 
+# bats test_tags=quick
 @test "lock: one at a time, tokens rise" {
 	local i pids=()
 	cluster 1
@@ -672,6 +678,7 @@ as_somebody() {
 	run -0 raftctl -W 1 lock l true
 }
 
+# bats test_tags=quick
 @test "lock: lost while running: the command is ended in time, 79" {
 	cluster 1
 	spawn raftctl lock -t 2s l sh -c 'trap "echo term" TERM; echo held
@@ -694,6 +701,7 @@ as_somebody() {
 	grep -qx 'done' "$spawn_out"
 }
 
+# bats test_tags=quick
 @test "lock: a guardian ends the command when raftctl is killed" {
 	local pid
 	cluster 1
@@ -886,6 +894,7 @@ with_stranger() {
 	wait_until 30 held 0
 }
 
+# bats test_tags=quick
 @test "lock: a fence keeps former holders out" {
 	cluster 1
 	run -0 raftctl lock l sh -c 'raftctl put -F l:$RAFT_LOCK_TOKEN a 1'
@@ -946,6 +955,7 @@ anyone() {
 
 # --- streams ------------------------------------------------------------------------------
 
+# bats test_tags=quick
 @test "watch: from now on, and again from a revision" {
 	cluster 1
 	raftctl put w/0 before

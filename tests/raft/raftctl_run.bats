@@ -22,6 +22,7 @@ spawn_run() {
 	wait_until 60 test -e running
 }
 
+# bats test_tags=quick
 @test "raftctl run: gives the command a cluster, and returns its status" {
 	RAFT_DIR=real PARTSIM_NET=real run -7 raftctl run sh -ec '
 	    raftctl -W 30 member | cut -f 1
@@ -37,6 +38,7 @@ spawn_run() {
 	run -1 grep net_bypassed nodes.log
 }
 
+# bats test_tags=quick
 @test "raftctl run: leaves nothing after SIGTERM, or after kill -9" {
 	for signal in 15 9; do
 		spawn_run

@@ -34,6 +34,7 @@ load ../support/raftnode
 	run -78 raftnode -C raft -i 1
 }
 
+# bats test_tags=quick
 @test "raftnode: one whose log is gone does not come back" {
 	cluster 3
 	raftctl put a 1
@@ -56,6 +57,7 @@ damage_log() {
 	sed -i "s/$1/DAMAGED/" "$file"
 }
 
+# bats test_tags=quick
 @test "raftnode: one that has lost entries to damage does not come back" {
 	cluster 3
 	for i in 1 2 3; do raftctl put "k$i" "VALUE-$i"; done
@@ -556,6 +558,7 @@ vote_twice() {
 	[[ $stderr != *rror* ]]
 }
 
+# bats test_tags=quick
 @test "raftnode: inline commands, pipelined, answered in order" {
 	local f
 	cluster 3
@@ -676,6 +679,7 @@ vote_twice() {
 	done
 }
 
+# bats test_tags=quick
 @test "raftnode: REQ applies once, whatever node is asked" {
 	cluster 3
 	for n in n1 n2 n3 n1; do

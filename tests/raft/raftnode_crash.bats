@@ -99,6 +99,7 @@ failing_start() {	# node, then settings of the shim
 }
 
 # What a leader wrote for itself alone has to go when it comes back.
+# bats test_tags=quick
 @test "raftnode: killed while it takes back entries" {
 	local l others_of=('' '2 3' '1 3' '1 2') n
 	cluster 3
@@ -197,6 +198,7 @@ failing_start() {	# node, then settings of the shim
 }
 
 # kill -9 cannot show a missing sync, so this test reads the system calls.
+# bats test_tags=quick
 @test "raftnode: a state is durable before a snapshot refers to it" {
 	raftctl init -n 1
 	raftnode() {
@@ -284,6 +286,7 @@ failing_start() {	# node, then settings of the shim
 
 # The long entry waits for the write before it, so libraft has nobody to tell when
 # it finds no buffer.
+# bats test_tags=quick
 @test "raftnode: no write is acknowledged that libraft had no memory for" {
 	preload scarce <<-'EOF'
 		void *aligned_alloc(size_t align, size_t len) {

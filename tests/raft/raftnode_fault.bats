@@ -11,6 +11,7 @@ load ../support/raftnode
 # How soon is told by unit/raft_sim_test, in virtual time, and the bench.
 write_soon() { raftctl -W 30 put soon "$RANDOM"; }
 
+# bats test_tags=quick
 @test "raftnode: the leader is killed, writes go on" {
 	local l
 	cluster 3
@@ -25,6 +26,7 @@ write_soon() { raftctl -W 30 put soon "$RANDOM"; }
 	grep -q 'event\|leader id=' "${node_err[@]}"
 }
 
+# bats test_tags=quick
 @test "raftnode: the isolated leader refuses, the others go on" {
 	local l
 	cluster_links 3
@@ -50,6 +52,7 @@ other_than() {
 	done
 }
 
+# bats test_tags=quick
 @test "raftnode: a write that was under way when the leader was cut off is UNKNOWN" {
 	local l
 	cluster_links 3
@@ -64,6 +67,7 @@ other_than() {
 	run -0 write_soon
 }
 
+# bats test_tags=quick
 @test "raftnode: a write that was passed on to a leader that sleeps is UNKNOWN" {
 	local l said
 	cluster 3
@@ -78,6 +82,7 @@ other_than() {
 }
 
 # n1 leads, and has the patience of a minute: cut off, it goes on believing so.
+# bats test_tags=quick
 @test "raftnode: linear reads are right where a leader does not know that it was deposed" {
 	local f
 	raftctl init -n 3
@@ -181,6 +186,7 @@ other_than() {
 # The others have what was written last, but hear only with the next heartbeat
 # that it is committed; until one of them has committed an entry of its own, 200 ms
 # after it was elected, it cannot know.
+# bats test_tags=quick
 @test "raftnode: a new leader answers once it knows what was acknowledged before" {
 	local l
 	cluster_links 3 -b 500ms -e 1s
@@ -225,6 +231,7 @@ other_than() {
 	wait_until 30 agreed
 }
 
+# bats test_tags=quick
 @test "raftnode: histories under cuts are linearizable" {
 	local l i
 	cluster_links 3

@@ -18,6 +18,7 @@ load ../support/raftnode
 	done
 }
 
+# bats test_tags=quick
 @test "raftnode: snapshots keep the log short; all is there after kill -9 of all" {
 	local i l
 	cluster 3 --snapshot-entries 64
@@ -832,6 +833,7 @@ propose() {
 }
 
 # Two commands under one lock would be worse than a lock that is free too late.
+# bats test_tags=quick
 @test "raftnode: nothing ends early, whoever leads next" {
 	local begin left
 	cluster 3

@@ -35,6 +35,7 @@ held_script() {
 	run -0 "${python[@]}" "$clients/cases.py" busy_key
 }
 
+# bats test_tags=quick
 @test "EVAL: a script that only reads runs again if its key has changed" {
 	calm_cluster 1
 	raftctl put a old
@@ -45,6 +46,7 @@ held_script() {
 	assert_file "$spawn_out" '$3 new'
 }
 
+# bats test_tags=quick
 @test "EVAL: a script with an unknown outcome does not run again" {
 	calm_cluster 2
 	wait_until 30 raftctl -q transfer n1

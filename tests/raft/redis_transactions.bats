@@ -34,6 +34,7 @@ load ../support/redis
 	assert_match "$(raftctl dump)" '"value":"12"'
 }
 
+# bats test_tags=quick
 @test "EXEC: a change of any kind aborts it, and so does a refused command" {
 	local command
 	after() { says 1 'SET a 1 EX 600' 'WATCH a b' "$@" MULTI 'INCR n' EXEC; }
@@ -51,6 +52,7 @@ load ../support/redis
 	assert_match "$(says 1 'TXN 0' 'REQ me 1 GETDEL n')" '^-ERR unknown.* -ERR REQ'
 }
 
+# bats test_tags=quick
 @test "WATCH: makes reads linear, and aborts EXEC if it has failed" {
 	raftctl -q init -n 2
 	node_start 1

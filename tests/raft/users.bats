@@ -75,6 +75,7 @@ answers() {
 	run -78 raftnode -C plain -i 1 --users users
 }
 
+# bats test_tags=quick
 @test "users: an empty file admits nobody, and one from Windows is read" {
 	: >users
 	cluster 1 "${listen[@]}"
@@ -85,6 +86,7 @@ answers() {
 	assert_eq "$(answers 'AUTH ann "two #words"' PING)" '+OK +PONG'
 }
 
+# bats test_tags=quick
 @test "users: SIGHUP ends withdrawn access only, and a damaged file ends none" {
 	local watcher queued stays changed
 	echo 'bob read old' >>users

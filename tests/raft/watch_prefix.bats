@@ -13,6 +13,7 @@ setup() {
 
 has_run() { [ "$(wc -l <"$spawn_out")" -ge "$1" ]; }
 
+# bats test_tags=quick
 @test "watch --prefix: runs now, and after a put or a delete below the prefix" {
 	spawn raftctl -W 60 watch --prefix -n 3 app/ \
 	    sh -c 'echo $RAFT_REV $(cat) $(raftctl list app/); exit 7'

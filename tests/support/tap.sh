@@ -31,11 +31,6 @@ second_deadlock_stack=1:suppressions=$support/tsan.supp}"
 export {ASAN,UBSAN,TSAN}_OPTIONS+=":log_path=$dir/report"
 export DSUTILS_CRASH_LOG=$dir/report.crash
 
-# One regular expression for the titles that quick.list names for this file.
-quick_titles() {
-	sed -n "s|^${1#tests/}[[:space:]]\+||p" "$support/../quick.list" | paste -sd '|'
-}
-
 suite=${TEST_SUITE-full}
 [ -z "${SLOW-}" ] || suite=${TEST_SUITE-everything}
 # Under nohup(1) too, tests are killed by the signals they are sent.
@@ -49,7 +44,7 @@ if [[ $1 == *.bats ]]; then
 	# Without parentheses, bats would split a filter such as "-J" into options.
 	case ${BATS_FILTER:+filter}:$suite in
 	filter:*)	run+=(--filter "($BATS_FILTER)") ;;
-	:quick)		run+=(--filter-tags '!slow' --filter "($(quick_titles "$1"))") ;;
+	:quick)		run+=(--filter-tags quick) ;;
 	:full)		run+=(--filter-tags '!slow') ;;
 	:slow)		run+=(--filter-tags slow) ;;
 	esac

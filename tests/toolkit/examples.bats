@@ -29,6 +29,7 @@ replay() {
 	    "$REPO/$1"
 }
 
+# bats test_tags=quick
 @test "examples: README.md" { replay README.md; }
 @test "examples: dsutils(7)" { replay man/dsutils.7; }
 @test "examples: dsqueue-pipe(7)" { replay man/dsqueue-pipe.7; }

@@ -18,6 +18,7 @@ refused() {
 	assert_match "$stderr" "^usage: $1 .*For help, type: $1 .*-h.$1: $reason"
 }
 
+# bats test_tags=quick
 @test "-h: ends with two examples and the name of an existing page" {
 	local prog
 	for prog in "$REPO"/cmd/*; do
@@ -29,6 +30,7 @@ refused() {
 	done
 }
 
+# bats test_tags=quick
 @test "-h: a verb shows only the groups in which it has options" {
 	run -0 cap-demo probe -h
 	assert_match "$output" 'The experiment:.*--rate.*Your own store:.*--node'
@@ -47,6 +49,7 @@ list_verbs() {
 	printf '%s\n' 'partsim '{up,run,start,exec,disk} 'qctl '{dead,group}
 }
 
+# bats test_tags=quick
 @test "-h: a verb shows its own usage, its options, and the page that has it" {
 	need_programs qctl raftctl cap-demo lincheck partsim
 	local prog verb page option
@@ -76,6 +79,7 @@ list_verbs() {
 	raftctl -C cluster --user ann -W 1s init -n 1
 }
 
+# bats test_tags=quick
 @test "-h: the examples of the queue's programs work as printed" {
 	{ examples_of qctl; examples_of qpush; examples_of qdepth; } >examples
 	examples_of qpop | head -n 1 >>examples
@@ -87,6 +91,7 @@ list_verbs() {
 	assert_match "$output" $'first message\nsecond message$'
 }
 
+# bats test_tags=quick
 @test "usage errors: each gives its reason and the way to more help" {
 	unset RAFT_DIR
 	refused 'name a queue' qdepth

@@ -42,6 +42,7 @@ free_port() {
 
 # --- modes ----------------------------------------------------------------------
 
+# bats test_tags=quick
 @test "security: files and sockets are their owner's alone under any umask" {
 	umask 0
 	start_services
@@ -138,6 +139,7 @@ use_queue() {
 
 # --- who may connect ---------------------------------------------------------------
 
+# bats test_tags=quick
 @test "security: services refuse other users, whatever the sockets' modes" {
 	local path ask='
 	    my $s = IO::Socket::UNIX->new(Peer => $ARGV[0]) or die "$ARGV[0]: $!";
@@ -170,6 +172,7 @@ use_queue() {
 	assert_match "$output" 'ok'
 }
 
+# bats test_tags=quick
 @test "security: no service has a socket of TCP or UDP unless told to" {
 	local pid port
 	start_services

@@ -117,6 +117,7 @@ assert_harmless() {
 	run -1 grep -a -e $'\e' -e $'[^\xc4]\x9b' screen
 }
 
+# bats test_tags=quick
 @test "control characters: no diagnostic passes them to the terminal" {
 	local prog
 	for prog in "$REPO"/cmd/*; do
