@@ -1,0 +1,84 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154,SC2016,SC2034	# bats sets status, output, stderr
+# The examples of raftctl in the manual, when something has failed.
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+load ../support/raft
+load ../support/raftctl
+
+setup() { setup_raft; }
+
+# Create its queues and define feed(), with the lines of the page.
+feeder() {
+	eval "$(sed -n '/^.Ss One stream/,/^$ feed east/{ /feed east/d; s/^[$>] //p; }' \
+	    "$REPO/man/dsutils-recipes.7")"
+}
+
+@test "recipes: the feeder fails when raftctl does" {
+	feeder
+	run -66 feed east
+}
+
+# bats test_tags=slow
+@test "recipes: a feeder that is started again stores no record twice" {
+	cluster 1
+	feeder
+	seq 100002 | raftctl -W 60 propose
+	raftctl() { command raftctl "$@" -n 100002; }
+	feed east
+	feed east
+	assert_eq "$(qdepth east)" 100002
+}
+
+# The commands of a page, from the line that matches $2 to the one that matches $3.
+typed() { sed -n "/$2/,/$3/{ s/^[\$>] //; s/\\\\(aq/'/g; /^\\./!p; }" "$REPO/man/$1"; }
+
+@test "recipes: the counter fails when it has not counted" {
+	eval "$(typed raftctl.1 '^$ increment()' '^> }')"
+	run -66 increment
+	cluster 1
+	run -1 increment
+	raftctl put count 7
+	increment
+	assert_eq "$(raftctl get count)" 8
+}
+
+@test "recipes: a key that does not exist leaves its file alone" {
+	line=$(typed dsutils-recipes.7 '^$ raftctl .*watch app.greeting' ' &$' |
+		sed 's/-W 30d watch/-W 30 watch -n 1/; s/ &$//')
+	cluster 1
+	raftctl put app/greeting hello
+	eval "$line"
+	assert_eq "$(cat greeting)" hello
+	raftctl del app/greeting
+	eval "$line"
+	assert_eq "$(cat greeting)" hello
+}
+
+@test "recipes: a dump that fails leaves the backup alone" {
+	line=$(typed dsutils-consensus.7 '^raftctl dump' '^.Ed')
+	cluster 1
+	raftctl put a b
+	eval "$line"
+	RAFT_DIR=none run -66 eval "$line"
+	assert_eq "$(tail -qn 1 backup*)" '{"keys":1}'
+}
+
+@test "recipes: cron hears of a nightly job that hangs" {
+	line=$(typed dsutils-recipes.7 '^0 3 ' '^.Ed' | sed 's/^0 3 [* ]*//; s/1h/0/')
+	cluster 1
+	raftctl lock --hold -t 1h nightly
+	run -0 sh -c "$line"
+	assert_eq "$output" 'status 75'
+}
+
+@test "recipes: the check of a cluster notices one dead node" {
+	healthy() { raftctl status --check || return 1; }
+	run -1 healthy
+	cluster 5
+	wait_until 30 healthy
+	node_kill KILL 3
+	wait_until 30 says '1 more may fail'
+	run -1 healthy
+}
