@@ -12,7 +12,7 @@ peer_version socat "$(version_of socat -V)"
 size=${SIZE:-$(full 1073741824 134217728)} conns=$(full 2000 500)
 trips=${TRIPS:-$(full 20000 3000)}
 export PARTSIM_NET=$work/net
-compile peer partsim_peer.c
+compile peer ../support/partsim_peer.c
 compile relay relay.c
 peer=$work/peer
 

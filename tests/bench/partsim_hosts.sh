@@ -10,7 +10,7 @@ bench partsim
 size=${SIZE:-$(full 1073741824 268435456)} trips=${TRIPS:-$(full 20000 3000)}
 export PARTSIM_NET=$work/net
 partsim run --hosts -n 1 true || { [ $? -eq 77 ] && echo 'no hosts: skipped'; exit; }
-compile peer partsim_peer.c
+compile peer ../support/partsim_peer.c
 peer=$work/peer
 
 ready() { start 'grep -qs ready "$log"' "$@"; }

@@ -396,7 +396,7 @@ push_bad_sixth() {
 
 # bats test_tags=quick,no-nats
 @test "chain: three stages with keys lose nothing through kills" {
-	run -0 python3 "$REPO/tests/torture/queue_chain.py" kill 1 10 600
+	run -0 python3 "$REPO/tests/support/queue_chain.py" kill 1 10 600
 	assert_match "$output" '^10 kills'
 }
 
@@ -404,6 +404,6 @@ push_bad_sixth() {
 @test "chain: three stages with keys lose nothing through power cuts" {
 	need_hosts
 	run -0 "${as_user[@]}" partsim -q run --hosts -n 1 \
-	    python3 "$REPO/tests/torture/queue_chain.py" powercut 1 4 600
+	    python3 "$REPO/tests/support/queue_chain.py" powercut 1 4 600
 	assert_match "$output" '^4 powercuts'
 }

@@ -14,7 +14,7 @@ setup_file() {
 setup() {
 	setup_test
 	T=$REPO/build/torture
-	S=$REPO/tests/torture/powercut
+	S=$REPO/tests/support/powercut
 	if [[ $BATS_TEST_DESCRIPTION == queue:* ]]; then
 		[ -x "$DSUTILS_BIN/qctl" ] || skip "qctl is not built"
 		bin=$DSUTILS_BIN

@@ -15,7 +15,7 @@ setup_file() {
 	read -ra cc <<<"${CC:-cc}"
 	"${cc[@]}" -std=c11 -D_GNU_SOURCE -O2 -fPIC -shared -pthread \
 	    -o "$BATS_FILE_TMPDIR/shim.so" \
-	    "$REPO/tests/torture/powercut/crashshim.c"
+	    "$REPO/tests/support/powercut/crashshim.c"
 }
 
 setup() {

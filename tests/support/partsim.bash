@@ -3,7 +3,7 @@
 #
 #	up [N|names] [option ...]	a net with so many nodes, seed 42;
 #				$net is its pid
-#	plays			play the script on stdin (see bench/partsim_peer.c);
+#	plays			play the script on stdin (see partsim_peer.c);
 #				what happens must be the text in $want
 #	both			the same conversation over Unix and over TCP: a is
 #				n1's end, b is n2's, opened by n1; VIA is how
@@ -19,7 +19,7 @@
 
 setup_file() {
 	${CC:-cc} -D_GNU_SOURCE -o "$BATS_FILE_TMPDIR/peer" \
-	    "$REPO/tests/bench/partsim_peer.c"
+	    "$REPO/tests/support/partsim_peer.c"
 }
 
 setup() {

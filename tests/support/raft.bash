@@ -115,7 +115,7 @@ build_load() {
 	read -ra cc <<<"${CC:-cc}"
 	read -ra flags < <(pkg-config --cflags --libs hiredis)
 	"${cc[@]}" -std=c11 -O2 -g -D_GNU_SOURCE -pthread -o "$out" \
-	    "$REPO/tests/torture/raft_load.c" "${flags[@]}"
+	    "$REPO/tests/support/raft_load.c" "${flags[@]}"
 	load=$out
 }
 

@@ -16,11 +16,11 @@ trap 'rm -rf "$work"' EXIT
 cd "$work"
 echo "again: SEED=$seed $0"
 
-kills=$(python3 "$here/queue_chain.py" kill "$seed" "${KILLS:-1000}" "$seconds")
+kills=$(python3 "$here/../support/queue_chain.py" kill "$seed" "${KILLS:-1000}" "$seconds")
 rm -r disk
 cuts='no power cuts without namespaces'
 if partsim run --hosts -n 1 true; then
-	cuts=$(partsim -q run --hosts -n 1 python3 "$here/queue_chain.py" \
+	cuts=$(partsim -q run --hosts -n 1 python3 "$here/../support/queue_chain.py" \
 	    powercut "$seed" "${CUTS:-100}" "$seconds")
 fi
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # queue_crash: crashes, power cuts, failing disks and damaged files against the
-# queue's programs, by the scenarios in powercut/.
+# queue's programs, by the scenarios in support/powercut/.
 #
 #   queue_crash.sh [scenario ...]      samples, seed after seed, for TIME
 #   queue_crash.sh all [scenario ...]  everything once: an hour or more
@@ -16,7 +16,7 @@ cd "$(dirname "$0")/../.." || exit 71
 
 : "${DSUTILS_BIN:=build/bin}" "${TIME:=300}" "${SEED:=1}" "${JOBS:=2}"
 : "${CC:=cc}" "${KEEP:=build/torture/failed}"
-src=tests/torture/powercut
+src=tests/support/powercut
 out=build/torture
 
 build() {

@@ -120,7 +120,7 @@ mkdir load
 read -ra cc <<<"${CC:-cc}"
 read -ra hiredis < <(pkg-config --cflags --libs hiredis)
 "${cc[@]}" -std=c11 -O2 -D_GNU_SOURCE -pthread -o load/load \
-    "$root/tests/torture/raft_load.c" \
+    "$root/tests/support/raft_load.c" \
     "${hiredis[@]}" || exit
 load=$work/load/load
 "${cc[@]}" -O2 -D_GNU_SOURCE -fPIC -shared -o slowdir.so \

@@ -20,7 +20,7 @@
 #include "lib/clock.h"
 #include "lib/exits.h"
 #include "lib/queue/admin.h"
-#include "tests/torture/powercut/crashlog.h"
+#include "tests/support/powercut/crashlog.h"
 #include "tap.h"
 
 #define ARGS_MAX	16
