@@ -80,7 +80,7 @@ load ../support/terminal
 
 # --- run -----------------------------------------------------------------------------
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "cap-demo run: strong behaves CP and eventual AP under one partition" {
 	export TMPDIR=$PWD/tmp
 	mkdir tmp
@@ -97,6 +97,7 @@ load ../support/terminal
 	assert_eq "$stderr" ''
 }
 
+# bats test_tags=timed
 @test "cap-demo run -J: the counts add up" {
 	cap-demo -J -s 12 -W 3s -n 5 >out
 	run -0 json type=end status <out
@@ -140,6 +141,7 @@ load ../support/terminal
 	[ "$(json type=counter level=eventual lost <out)" -gt 0 ]
 }
 
+# bats test_tags=timed
 @test "cap-demo run: its caller ignores SIGCHLD, and lincheck is heard all the same" {
 	# 2: on a busy machine there may be no verdict on the strong ones.
 	run perl -e '$SIG{CHLD} = "IGNORE"; exec @ARGV' cap-demo -s 11 -W 3s
@@ -147,13 +149,14 @@ load ../support/terminal
 	assert_match "$output" $'\neventual: behaved AP in this run\n'
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "cap-demo run: a partition that cuts nothing is 2" {
 	run -2 cap-demo -s 14 -W 1s -p n1,n2,n3
 	assert_match "$output" 'the partition held up no traffic'
 	assert_match "$output" $'\nstrong: inconclusive\n'
 }
 
+# bats test_tags=timed
 @test "cap-demo run: bytes sent to reconcile count from healing on" {
 	# Over slow links replicas differ all the time: 26k in the whole run.
 	cap-demo -J -s 1 -W 3s -c eventual --delay 50ms -p n1,n2,n3 >out ||
@@ -165,6 +168,7 @@ load ../support/terminal
 	[ "$(json type=end reconcile_bytes <out)" -gt 0 ]
 }
 
+# bats test_tags=timed
 @test "cap-demo run: no write of the partition begins after healing" {
 	# Reads of the set and the counter wait in the cut links until then.
 	cap-demo -J -s 1 -W 800ms -r 400 -c strong -n 2 --delay 20ms --history h \
@@ -174,6 +178,7 @@ load ../support/terminal
 	assert_eq "$output" ''
 }
 
+# bats test_tags=timed
 @test "cap-demo run: no write begins after the cut or the move that ends its phase" {
 	# Reads of the set and the counter are open at both moments.
 	cap-demo -J -s 1 -W 800ms -r 400 -c strong --amnesia --delay 20ms \
@@ -204,6 +209,7 @@ load ../support/terminal
 	figures h out
 }
 
+# bats test_tags=timed
 @test "cap-demo run -p: the partition has the mode that was asked for" {
 	local mode
 	for mode in reset refuse drop; do
@@ -221,6 +227,7 @@ load ../support/terminal
 	assert_eq "$(ls tmp)" ''
 }
 
+# bats test_tags=timed
 @test "cap-demo run -c: one level only" {
 	run -0 cap-demo -J -s 15 -W 2s -c strong
 	printf '%s\n' "$output" >out
@@ -237,6 +244,7 @@ load ../support/terminal
 	assert_eq "$output" ''
 }
 
+# bats test_tags=timed
 @test "cap-demo run -C: the directory is kept, -v tells what happens" {
 	run cap-demo -q -v -C kept -s 16 -W 1s
 	assert_match "$status" '^[02]$'		# a short run may show too little
@@ -246,6 +254,7 @@ load ../support/terminal
 	[ ! -e kept/control ]
 }
 
+# bats test_tags=timed
 @test "cap-demo run: a replica that only refused did not go on answering, 2" {
 	# With this seed, the isolated one is first asked during the partition.
 	run -2 cap-demo -J -c strong -r 10 -W 2s -s 2
@@ -279,6 +288,7 @@ load ../support/terminal
 	wait_until 5 no_leftovers
 }
 
+# bats test_tags=timed
 @test "cap-demo run: on a terminal it shows how things go" {
 	command -v script >/dev/null || skip 'no script(1)'
 	run -0 script -qec 'stty cols 80; cap-demo -s 21 -W 2s >/dev/null' log
@@ -288,6 +298,7 @@ load ../support/terminal
 	assert_match "$(cat log)" ' s of [0-9.]+, partition, '
 }
 
+# bats test_tags=timed
 @test "cap-demo: on a terminal the conclusion comes last" {
 	command -v script >/dev/null || skip 'no script(1)'
 	last_paragraph() { tr -d '\r' <<<"$output" | awk -v RS= 'END { print }'; }
@@ -299,6 +310,7 @@ load ../support/terminal
 	assert_match "$(last_paragraph)" '[Ss]trong .*wait.*[Ee]ventual .*wait'
 }
 
+# bats test_tags=timed
 @test "cap-demo pacelc: a terminal gets a chart that fits 80 by 24" {
 	command -v script >/dev/null || skip 'no script(1)'
 	local pacelc='cap-demo pacelc -s 1 -W 200ms -r 400 --timeout 30s'
@@ -317,6 +329,7 @@ load ../support/terminal
 	assert_match "$output" 'fastest tenth'
 }
 
+# bats test_tags=timed
 @test "cap-demo run: a terminal gets a summary that fits 80 by 24" {
 	command -v script >/dev/null || skip 'no script(1)'
 	local refused
@@ -333,12 +346,14 @@ load ../support/terminal
 	grep -E '^acknowledged writes lost +0 of [1-9]' screen
 }
 
+# bats test_tags=timed
 @test "cap-demo run: -l prints all tables at a terminal" {
 	command -v script >/dev/null || skip 'no script(1)'
 	run script -qec 'cap-demo -l -s 21 -W 500ms' log
 	assert_match "$output" 'phase  side .*lost unread.*cut links'
 }
 
+# bats test_tags=timed
 @test "cap-demo run: the load does not wait for a terminal after ^S" {
 	terminal
 	keys '\023' 'cap-demo -J -s 1 -W 400ms >out\r'
@@ -347,6 +362,7 @@ load ../support/terminal
 	sees '% '
 }
 
+# bats test_tags=timed
 @test "cap-demo run: the timeline draws a backlog where it was started" {
 	command -v script >/dev/null || skip 'no script(1)'
 	! sanitized || skip 'the leak checker does not work under strace'
@@ -403,6 +419,7 @@ disturb() {
 	wait_until 60 dead "$spawned"
 }
 
+# bats test_tags=timed
 @test "cap-demo run -C: no verdict when another program adds a fault, 2" {
 	disturb 'delay n1 n2 1ms' run -J -s 42 -W 4s
 	wait_status 2
@@ -410,12 +427,14 @@ disturb() {
 	    'changed its faults during the run .with "delay"'
 }
 
+# bats test_tags=timed
 @test "cap-demo pacelc -C: says when another program adds a fault, 2" {
 	disturb 'delay n1 n2 1ms' pacelc -W 2s --delays 0,20ms
 	wait_status 2
 	assert_match "$(cat "$spawn_err")" 'another user of the net'
 }
 
+# bats test_tags=timed
 @test "cap-demo pacelc --report: the page repeats every warning" {
 	# A strong write needs 800 ms with the second delay.
 	disturb 'delay n1 n2 1ms' pacelc -W 2s --delays 0,200ms \

@@ -6,6 +6,7 @@ bats_require_minimum_version 1.8.0
 load ../support/helpers
 load ../support/cap-demo
 
+# bats test_tags=timed
 @test "cap-demo run: the same seed asks the same of the same" {
 	for i in 1 2; do
 		cap-demo -J -s 99 -W 1s --history h$i >out$i || [ $? -le 2 ]
@@ -19,6 +20,7 @@ load ../support/cap-demo
 	run -1 cmp begin1 begin3
 }
 
+# bats test_tags=timed
 @test "cap-demo run --history: lincheck says the same of the files" {
 	run -0 cap-demo -q -s 13 -W 2s --history h
 	assert_eq "$output" ''
@@ -28,6 +30,7 @@ load ../support/cap-demo
 	assert_eq "${lines[0]}" not-linearizable
 }
 
+# bats test_tags=timed
 @test "cap-demo run --history: whatever its name, and nothing of an earlier run" {
 	run -0 cap-demo -J -c strong -s 15 -W 2s --history -h
 	assert_eq "$(json type=verdict lincheck <<<"$output")" linearizable
@@ -73,6 +76,7 @@ load ../support/cap-demo
 	    $rows >= 12 or die' <out
 }
 
+# bats test_tags=timed
 @test "cap-demo run --history: a file that lacks something in the middle is 74" {
 	run -74 strace -f -o trace -P "$PWD/h.operations" -e trace=write \
 	    -e inject=write:error=ENOSPC:when=2 \
@@ -153,6 +157,7 @@ load ../support/cap-demo
 	wait_status 2
 }
 
+# bats test_tags=timed
 @test "cap-demo run: p99 of few operations is the slowest" {
 	spawn_ready partsim -C idle up -n 2
 	mkdir store
@@ -165,6 +170,7 @@ load ../support/cap-demo
 	[ "${output%.*}" -ge 400 ]
 }
 
+# bats test_tags=timed
 @test "cap-demo run -C: what the run before left is not this one's" {
 	mkdir kept
 	cap-demo -q -C kept -c strong -W 1s -s 1 --history kept/strong.tsv ||
@@ -174,6 +180,7 @@ load ../support/cap-demo
 	[ -s kept/strong.tsv ]
 }
 
+# bats test_tags=timed
 @test "cap-demo run: writes that could not be read at the end are not called lost" {
 	# A replica that wakes up late takes an answer that has come meanwhile.
 	cap-demo -J -s 3 -W 2s --delay 200ms --timeout 30ms >out || [ $? -le 2 ]
@@ -182,6 +189,7 @@ load ../support/cap-demo
 	assert_eq "$(json type=writes keys=mixed lost_unread <out | sort -u)" 0
 }
 
+# bats test_tags=timed
 @test "cap-demo --history -: prints the strong history, and the rest on stderr" {
 	local run=(cap-demo -s 1 -W 400ms --timeout 9s --history -)
 	"${run[@]}" -J >history 2>result || [ $? -eq 2 ]

@@ -13,6 +13,7 @@ stop_for() {	# time pid
 	kill -CONT "$2"
 }
 
+# bats test_tags=timed
 @test "cap-demo run --siblings: merging clients lose nothing of a set" {
 	run -0 cap-demo -J -s 17 -W 4s --siblings -c eventual
 	printf '%s\n' "$output" >out
@@ -21,6 +22,7 @@ stop_for() {	# time pid
 	[ "$(json type=set level=eventual acked <out)" -gt 10 ]
 }
 
+# bats test_tags=timed
 @test "cap-demo run --siblings: a replica that stalls has lost no write" {
 	local replica
 	spawn cap-demo -J -s 3 -W 3s -r 400 -c eventual --siblings -p n3 \
@@ -34,6 +36,7 @@ stop_for() {	# time pid
 	assert_eq "$(json type=writes lost_unread <"$spawn_out")" 0
 }
 
+# bats test_tags=timed
 @test "cap-demo run --timeout: an answer that comes later is none" {
 	local replica
 	spawn cap-demo -J -s 3 -W 2s -r 400 -c eventual -p n3 --timeout 50ms \
@@ -47,6 +50,7 @@ stop_for() {	# time pid
 	figures h "$spawn_out"
 }
 
+# bats test_tags=timed
 @test "cap-demo run --timeout: an answer that waited during ^Z is not late" {
 	spawn cap-demo -q -s 3 -W 2s -c strong --delay 50ms -C kept --history h
 	wait_until 10 grep -qs s1 kept/n3/data/log
@@ -56,6 +60,7 @@ stop_for() {	# time pid
 	assert_match "$output" ok
 }
 
+# bats test_tags=timed
 @test "cap-demo run --siblings --skew: a read is as fresh as its last sibling" {
 	# With this seed, keys are read between healing and their next write.
 	cap-demo -J -s 6 -W 1s -c eventual --siblings --skew n1=+5s --history h \
@@ -63,12 +68,14 @@ stop_for() {	# time pid
 	figures h out
 }
 
+# bats test_tags=timed
 @test "cap-demo run --siblings: a slow write is no reason for a stale read" {
 	cap-demo -J -s 1 -W 1500ms -r 500 -p bridge --siblings --delay 100ms \
 	    --history h >out || [ $? -le 2 ]
 	figures h out
 }
 
+# bats test_tags=timed
 @test "cap-demo run --siblings: a newer sibling keeps no session guarantee" {
 	local heal crossed
 	cap-demo -J -s 6 -W 1s -c eventual --siblings --history h >out ||
@@ -84,6 +91,7 @@ stop_for() {	# time pid
 	figures h out
 }
 
+# bats test_tags=timed
 @test "cap-demo run --amnesia: replicas that forget break strong reads" {
 	local seed
 	# Not every violation has a name.
@@ -101,6 +109,7 @@ stop_for() {	# time pid
 	no_line_longer_than_80 "$output"
 }
 
+# bats test_tags=timed
 @test "cap-demo run --amnesia: no eventual write is blamed for what is forgotten" {
 	cap-demo -J -s 18 -W 2s -c strong --amnesia --history h >out ||
 	    [ $? -le 2 ]
@@ -133,6 +142,7 @@ stop_for() {	# time pid
 	assert_match "$output" "$named"
 }
 
+# bats test_tags=timed
 @test "cap-demo run --weak-writer: an eventual write undoes strong ones" {
 	local seed
 	for seed in {1..8}; do
@@ -145,6 +155,7 @@ stop_for() {	# time pid
 	assert_match "$output" $'\nstrong: behaved CP in this run\n'
 }
 
+# bats test_tags=timed
 @test "cap-demo run --weak-writer: the lines that it cites are those of --history" {
 	local seed line op key value clean=0
 	# Not every seed shows a violation.
@@ -163,6 +174,7 @@ stop_for() {	# time pid
 	done <cited
 }
 
+# bats test_tags=timed
 @test "cap-demo run: a violation without a name is shown, and is not denied" {
 	local cited
 	# Whatever the run does, the lincheck beside it judges this history.
@@ -193,11 +205,13 @@ stop_for() {	# time pid
 	no_line_longer_than_80 "$output"
 }
 
+# bats test_tags=timed
 @test "cap-demo run --weak-writer: the table of writes stays aligned" {
 	run cap-demo -s 1 -W 1s -c eventual --weak-writer
 	assert_match "$output" $'\nwrites, by key    acked[^\n]*\neventual {8}[ 0-9]{7} '
 }
 
+# bats test_tags=timed
 @test "cap-demo run --skew: what came later loses to a fast clock" {
 	run -1 cap-demo -s 20 -W 3s --skew n1=+5s --report r.html
 	grep -e '^--skew: the newest stamp wins' r.html
@@ -321,6 +335,7 @@ stop_for() {	# time pid
 	assert_eq "$(json type=delay stale_strong <out | sort -u)" 0
 }
 
+# bats test_tags=timed
 @test "cap-demo pacelc: the table fits 80 columns, its options work" {
 	local waited='writes waited [0-9.]+ one-way delays, reads [0-9.]+; stale'
 	run cap-demo pacelc -s 23 -n 5 -r 100 -W 1s --delays 0,50ms,100ms \
@@ -366,6 +381,7 @@ stop_for() {	# time pid
 	assert_eq "$(json type=delay seed <out | xargs)" '23 23'
 }
 
+# bats test_tags=timed
 @test "cap-demo pacelc: a figure that was not measured is not 0" {
 	local pacelc=(cap-demo pacelc -s 1 -W 500ms --delays '0,200ms'
 	    --timeout 200ms)
@@ -378,6 +394,7 @@ stop_for() {	# time pid
 	assert_eq "$(json type=fit 'operation=strong write' b <out)" null
 }
 
+# bats test_tags=timed
 @test "cap-demo pacelc: a slope that noise could explain is no result, 2" {
 	local pacelc=(cap-demo pacelc -s 1 -W 1s --delays '0,100us')
 	run -2 "${pacelc[@]}" --report r.html
@@ -450,6 +467,7 @@ stop_for() {	# time pid
 	assert_eq "$(awk '$8 == "strong" { print $12 }' h.operations | sort -u)" ok
 }
 
+# bats test_tags=timed
 @test "cap-demo run, pacelc: a replica that is gone is 69" {
 	local verb
 	for verb in 'run -W 3s' 'pacelc -W 2s --delays 0,5ms'; do
@@ -477,6 +495,7 @@ stop_for() {	# time pid
 	dead "$replica"
 }
 
+# bats test_tags=timed
 @test "cap-demo run: an option that broke nothing says so" {
 	run cap-demo -s 1 -W 400ms -n 2 --amnesia
 	assert_match "$output" '--amnesia: no replica was erased'

@@ -34,6 +34,7 @@ until_verdict() {
 	return $rc
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: our own replicas, through their command line" {
 	! sanitized || skip 'a process an operation is too slow so'
 	start_net 3
@@ -126,6 +127,7 @@ first() {
 	assert_match "$stderr" 'given twice'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: no verdict on a store that did not work before, 2" {
 	spawn_ready partsim -C idle up -n 2
 	local probe=(cap-demo probe -C idle -W 1s --timeout 500ms --node n1=a

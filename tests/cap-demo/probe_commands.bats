@@ -9,6 +9,7 @@ load ../support/cap-demo
 # A store that says yes to every write, and keeps none.
 yes='true {key} {value}'
 
+# bats test_tags=timed
 @test "cap-demo probe: a command that is not there, 127; one that hangs is killed" {
 	spawn_ready partsim -C idle up -n 2
 	run -127 cap-demo probe -C idle -W 1s --node n1=a --node n2=b \
@@ -22,6 +23,7 @@ yes='true {key} {value}'
 	assert_eq "$(json type=writes keys=strong refused <out)" 0
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: waiting for a command without output costs no processor" {
 	! sanitized || skip 'the sanitizers use the processor themselves'
 	local TIMEFORMAT='%U %S' quiet='sh -c "exec sleep 2 >/dev/null" {key}'
@@ -31,6 +33,7 @@ yes='true {key} {value}'
 	awk '{ print; exit $1 + $2 > 0.3 }' used
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: what was left out is counted, and an empty line may be a value" {
 	spawn_ready partsim -C idle up -n 2
 	local probe=(cap-demo probe -C idle -J -W 2s --node n1=a --node n2=b)
@@ -45,6 +48,7 @@ yes='true {key} {value}'
 	assert_match "$(json type=verdict anomaly <out)" 'value nobody wrote'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe --keep-empty: printing nothing is still no value" {
 	spawn_ready partsim -C idle up -n 2
 	mkdir store
@@ -131,6 +135,7 @@ same_load() {
 	same_load 700 0 9 h1 h2
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: what the user has cut himself stays" {
 	spawn_ready partsim -C idle up -n 4
 	partsim -q -C idle hold n1 n4
@@ -159,6 +164,7 @@ probe_signalled() {
 	    --node n1=a --node n2=b --put "$file_put" --get 'sh store {key}'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: one that is interrupted heals the user's net" {
 	spawn_ready partsim -C idle up -n 2
 	local sig
@@ -169,6 +175,7 @@ probe_signalled() {
 	done
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: heals even if it is interrupted during a long answer" {
 	spawn_ready partsim -C idle up -n 40
 	# The eighth verb follows the partition.
@@ -196,6 +203,7 @@ probe_signalled() {
 	wait_until 10 flock -n lock true
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: a signal while it waits for the net ends all children" {
 	spawn_ready partsim -C idle up -n 2
 	# The first four puts come before the load.  The others hang.
@@ -212,6 +220,7 @@ probe_signalled() {
 	wait_until 10 flock -n lock true
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: says when a stopped net may keep the partition" {
 	spawn_ready partsim -C idle up -n 2
 	run -143 probe_signalled "STOP $spawned; kill -TERM" --default-signal
@@ -228,6 +237,7 @@ probe_signalled() {
 	done
 }
 
+# bats test_tags=timed
 @test "cap-demo probe -J: writes that a store overwrote are not called lost" {
 	spawn_ready partsim -C idle up -n 2
 	run -2 cap-demo probe -C idle -J -W 100ms --node n1=a --node n2=b \

@@ -82,6 +82,7 @@ refused_at_once() {
 	done
 }
 
+# bats test_tags=timed
 @test "cap-demo put: a timeout while storing is 79, before that 69" {
 	start_net 3
 	put k old
@@ -287,6 +288,7 @@ refused_at_once() {
 	run -0 put k v
 }
 
+# bats test_tags=timed
 @test "cap-demo node --links: the net may come up after the replicas" {
 	spawn_ready cap-demo node -C d -i 1 -n 2 --links
 	spawn_ready cap-demo node -C d -i 2 -n 2 --links
@@ -310,6 +312,7 @@ ends_within() {
 	return 1
 }
 
+# bats test_tags=timed
 @test "cap-demo get, put: -W is the limit of all attempts together" {
 	# It is new, and sees nobody: they try again until time is up.
 	spawn_ready cap-demo node -C d -i 1 -n 3
@@ -350,6 +353,7 @@ ends_within() {
 	done
 }
 
+# bats test_tags=timed
 @test "cap-demo node --max-skew: a clock too far ahead is not believed" {
 	spawn_ready cap-demo node -C d -i 1 -n 3
 	spawn_ready cap-demo node -C d -i 2 -n 3
@@ -383,6 +387,7 @@ ends_within() {
 	wait_until 10 has 2 k two
 }
 
+# bats test_tags=timed
 @test "cap-demo node: a replica beyond its -n gets no majority from it" {
 	start_nodes 1
 	local log=$spawn_err
@@ -391,6 +396,7 @@ ends_within() {
 	run -69 put -i 2 -W 500ms k v
 }
 
+# bats test_tags=timed
 @test "cap-demo put: a request that was sent at the last moment may be done, 79" {
 	start_nodes 1
 	run -79 strace -o trace -e inject=sendto:delay_exit=300ms \

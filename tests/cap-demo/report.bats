@@ -67,6 +67,7 @@ measure() {
 	perl -0ne 'print $1 if /.*MEASURED(\{.*?\})END/s' dom
 }
 
+# bats test_tags=timed
 @test "cap-demo --report: one file that needs no other, nor scripts" {
 	run -0 cap-demo -q -s 41 -W 2s --report r.html
 	[ "$(stat -c %s r.html)" -gt 20000 ]
@@ -79,6 +80,7 @@ measure() {
 	run -73 cap-demo -q -s 41 -W 1s --report none/r.html
 }
 
+# bats test_tags=timed
 @test "cap-demo --report: with siblings and one level there are plots as well" {
 	run -0 cap-demo -q -s 42 -W 2s -c eventual --siblings --report r.html
 	assert_eq "$(grep -c '<svg' r.html)" 4 plots
@@ -115,12 +117,14 @@ keep_scripts() {
 	    END { print n }' fates.plot)" "$writes" 'writes in the plot'
 }
 
+# bats test_tags=timed
 @test "cap-demo --report: it shows when --amnesia moved the partition" {
 	cap-demo -q -s 3 -W 1s --amnesia --report r.html || [ $? -le 2 ]
 	assert_match "$(cat r.html)" '<p>At [0-9.]+ s the partition moved'
 	assert_eq "$(grep -c '>moved</tspan>' r.html)" 2 'plots over time'
 }
 
+# bats test_tags=timed
 @test "cap-demo --report: each side has its line, with gaps where none asked" {
 	keep_scripts
 	cap-demo -q -s 3 -W 1s -r 60 -n 5 -p 'n1 n2,n3 n4,n5' --report r.html ||
@@ -134,6 +138,7 @@ keep_scripts() {
 	    { last = $1 }' available.plot
 }
 
+# bats test_tags=timed
 @test "cap-demo --report: a backlog is drawn where it was started" {
 	! sanitized || skip 'the leak checker does not work under strace'
 	keep_scripts
@@ -152,6 +157,7 @@ keep_scripts() {
 	    }' h.operations available.plot
 }
 
+# bats test_tags=timed
 @test "cap-demo pacelc --report: delays in order, and intervals by both ends" {
 	keep_scripts
 	cap-demo pacelc -q -s 1 -W 200ms --delays 20ms,0,10ms --report r.html ||

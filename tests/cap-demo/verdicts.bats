@@ -40,6 +40,7 @@ setup() {
 	! sanitized || skip 'a process an operation is too slow so'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: puts that die for good are not CP, 2" {
 	start_net 2
 	run -2 probe_files strong '[ $op = get ] || ! was_cut || exit 1'
@@ -114,6 +115,7 @@ setup() {
 	figures h out
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: puts that start just before healing, after ^Z, show nothing" {
 	start_net 2
 	# The puts hang from the stop until healing, and n2 reads old values.
@@ -129,6 +131,7 @@ setup() {
 	assert_match "$output" '^Eventual operations were not always right'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: sides are those of the whole net, whose pairs may be idle" {
 	start_net 2
 	local name
@@ -140,6 +143,7 @@ setup() {
 	assert_match "$output" ' during majority strong .* n3>n4 0 '
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: ends although time passes between two looks at the clock" {
 	start_net 2
 	preload slow-clock <<-'END'
@@ -172,12 +176,14 @@ start_feed() {
 	echo 'use IO::Socket::UNIX; IO::Socket::UNIX->new("shared")->getc' >listen
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: no verdict when a node may listen past the partition" {
 	start_feed
 	run -2 probe_files strong '! is_cut || perl listen' -W 2s -r 20
 	assert_match "$output" 'talked past the partition; .* the pid of n1[.]'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: no verdict when two nodes have a direct connection" {
 	start_net 2
 	partsim -q node n2 pid "${node[2]}"
@@ -219,12 +225,14 @@ start_feed() {
 	[[ $output != *'gone too soon'* ]]
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: no verdict when somebody else ends its partition" {
 	start_net 2
 	run -2 probe_files strong 'is_cut && partsim -q at +500ms heal'
 	assert_match "$output" 'another user of the net ended or changed'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: no verdict when its partition was open for a while" {
 	start_net 2
 	run -2 probe_files strong 'if is_cut && [ $(wc -l <asked) -gt 10 ] &&
@@ -234,6 +242,7 @@ start_feed() {
 	assert_match "$output" 'another user of the net ended or changed'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: no verdict on a partition of some connections, 2" {
 	start_net 2
 	run -2 probe_files strong : -p 'n1 count 100' -W 2s -r 20
@@ -241,6 +250,7 @@ start_feed() {
 	assert_match "$output" ' during isolated .* bytes held: n1>n2 '
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: traffic that the user holds up proves no partition" {
 	start_net 2
 	partsim -q node n3
@@ -249,6 +259,7 @@ start_feed() {
 	assert_match "$output" 'held up no traffic; another fault blocks the link n1>n2'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: a get that never finds a value is no base, 2" {
 	start_net 2
 	run -2 probe_files strong '[ $op$node != getn2 ] || exit 0' --timeout 2s
@@ -258,6 +269,7 @@ start_feed() {
 	assert_match "$output" '^No verdict on strong operations: no eventual get succeeded'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: -J lists no cut links of an earlier partition" {
 	start_net 2
 	partsim -q partition n1 n2
@@ -266,6 +278,7 @@ start_feed() {
 	[[ $output != *'"type":"link"'* ]]
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: a put that prints an error is no acknowledgement, 2" {
 	start_net 2
 	run -2 probe_files strong 'if [ $op = put ]; then
@@ -277,6 +290,7 @@ start_feed() {
 	[[ $output != *'something new'* ]]
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: a get that prints an error is blamed on its level" {
 	spawn_ready partsim -C d up -n 2
 	run -2 probe_files eventual '[ $op = put ] || ! mkdir once ||
@@ -285,6 +299,7 @@ start_feed() {
 	assert_eq "$(grep -o LOADING <<<"$output" | wc -l)" 1
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: a torn value is a wrong answer and no refusal, 1" {
 	spawn_ready partsim -C d up -n 2
 	local level
@@ -297,6 +312,7 @@ start_feed() {
 	done
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: a store that keeps only the first write is told so, 0" {
 	start_net 2
 	run -0 probe_files eventual '[ $op = put ] || exec head -n 1 $key' \
@@ -306,6 +322,7 @@ start_feed() {
 	grep "class=verdict.*$said" r.html
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: an unknown write that was read can become stale" {
 	start_net 2
 	# The first put under the cut fails, but its value stays for good.
@@ -317,7 +334,7 @@ start_feed() {
 	figures h out
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "cap-demo probe: a store that mixes up its keys is wrong, 1" {
 	start_net 2
 	run -1 probe_files eventual 'files=all' -W 1s -J --history h
@@ -330,6 +347,7 @@ start_feed() {
 	figures h out
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: keys that are empty for a while are not lost" {
 	spawn_ready partsim -C d up -n 2
 	# The second get of a key at a node is in the first of the final rounds.
@@ -373,6 +391,7 @@ start_feed() {
 	assert_match "$(grep -a 'isolated strong   |' log | tail -n 1)" '\|.*[.+].*\|'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: the timeline tells of no partition that was not made" {
 	command -v script >/dev/null || skip 'no script(1)'
 	start_net 2
@@ -383,6 +402,7 @@ start_feed() {
 	    'before the partition'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: a partition that it healed first gives no side its name" {
 	start_net 2
 	partsim -q partition n1
@@ -413,6 +433,7 @@ start_feed() {
 	assert_match "$output" 'all nodes returned the same in the end'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: gets that fail now and then are no difference" {
 	spawn_ready partsim -C d up -n 2
 	export PARTSIM_NET=$PWD/d
@@ -424,6 +445,7 @@ start_feed() {
 	assert_match "$output" 'all nodes returned the same in the end'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: a net that ends after healing leaves no result, 69" {
 	start_net 2
 	run -69 probe_files strong 'if was_cut && partsim -q assert open n1 n2; then
@@ -432,7 +454,7 @@ start_feed() {
 	assert_match "$stderr" 'the net stopped answering'
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "cap-demo probe: a refused write that is read is in the first lines, 1" {
 	spawn_ready partsim -C d up -n 2
 	run -1 probe_files eventual '[ $op$node != putn1 ] ||
@@ -441,6 +463,7 @@ start_feed() {
 	assert_match "$output" '^[^.]*[.] [0-9]+ refused writes were read: a status'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: v01 is not the value v1, 1" {
 	spawn_ready partsim -C d up -n 2
 	run -1 probe_files strong '[ $op = put ] || mkdir $key.$node ||
@@ -448,6 +471,7 @@ start_feed() {
 	assert_match "$output" '^[^.]* were not always right.* such as "v0[1-9]'
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: an earlier partition ends before the first operation" {
 	spawn_ready partsim -C d up -n 2
 	local -x PARTSIM_NET=$PWD/d
@@ -466,6 +490,7 @@ start_feed() {
 	[[ $output != *'stayed different'* ]]
 }
 
+# bats test_tags=timed
 @test "cap-demo probe: the groups are complete when names are long" {
 	local i long=replica-in-the-far-data-center
 	spawn_ready partsim -C d up -n 2

@@ -1128,6 +1128,7 @@ quick() { (ulimit -t 10 && "$@"); }
 	assert_eq "$(cut -f 7,8 h3)" $'1\tok'
 }
 
+# bats test_tags=timed
 @test "lincheck record: what does not heed TERM is killed" {
 	# shellcheck disable=SC2016
 	run -79 lincheck record -W 50ms -o h write x 1 \
@@ -1216,6 +1217,7 @@ quick() { (ulimit -t 10 && "$@"); }
 	    lincheck record -p p -o h read k - seq 100000 | head -n 1'
 }
 
+# bats test_tags=timed
 @test "lincheck record: a history that is removed meanwhile is 74" {
 	run -74 lincheck record -o h write k 1 rm h
 	assert_eq "$stderr" 'lincheck: h was removed or replaced meanwhile: the operation is not recorded'
@@ -1225,6 +1227,7 @@ quick() { (ulimit -t 10 && "$@"); }
 	dead "$(cat pid)"
 }
 
+# bats test_tags=timed
 @test "lincheck record: at a terminal, who stops the command alone stops nothing else" {
 	spawn script -qefc 'exec lincheck record -W 1s -o h read k - \
 	    sh -c "echo \$\$ >pid; exec sleep 60"' /dev/null </dev/null

@@ -59,6 +59,7 @@ verbs() {
 	    paste -sd ';'
 }
 
+# bats test_tags=timed
 @test "nemesis: kill strikes each node, a majority, and all" {
 	net 3
 	attack 0 kill "$ONE_LEADER" --report page
@@ -72,6 +73,7 @@ verbs() {
 	[ "$(date -d "$time" +%s)" -ge "$(stat -c %Y n1)" ]
 }
 
+# bats test_tags=timed
 @test "nemesis: stale brings the isolated node back before the rest" {
 	net 3
 	# While n3 is isolated, it acknowledges writes and drops them.
@@ -85,6 +87,7 @@ verbs() {
 	    all(.lasted >= 3 and .other_writes >= 1 and .other_writes <= 8)')" true
 }
 
+# bats test_tags=timed
 @test "nemesis: a fault lasts until the others write, or up to its limit" {
 	net 3
 	attack 0 pause 'our $since //= time if $fault{n1};
@@ -96,6 +99,7 @@ verbs() {
 	assert_match "$stderr" 'pause n2: a majority took no write within --fault-limit'
 }
 
+# bats test_tags=timed
 @test "nemesis: a round that stalls no writes is repeated twice" {
 	net 3
 	# A fault of a millisecond is too short for a stall.
@@ -103,6 +107,7 @@ verbs() {
 	assert_eq "$(field '.run.nemesis | length')" 9
 }
 
+# bats test_tags=timed
 @test "nemesis: a second primary is no recovery, and ends the plan" {
 	net 2
 	attack 2 isolate 'return "fail" if $node eq "n2" && $log !~ /isolate/' "${HASTY[@]}"
@@ -111,12 +116,14 @@ verbs() {
 	assert_eq "$(verbs) $(field '.run.nemesis[0].recovery')" 'isolate n1;heal n1 null'
 }
 
+# bats test_tags=timed
 @test "nemesis: a store that never writes again does not pass" {
 	net 1
 	attack 2 kill 'return "fail" if $writes && $log =~ /kill/' "${HASTY[@]}"
 	assert_match "$(field .reason)" 'not recover from kill n1 .*no write succeeds'
 }
 
+# bats test_tags=timed
 @test "nemesis: a violation counts even if the store does not recover" {
 	net 1
 	workload=register attack 1 kill \
@@ -131,6 +138,7 @@ verbs() {
 	assert_eq "$(verbs)" ''
 }
 
+# bats test_tags=timed
 @test "nemesis: spare clients carry on while the others hang" {
 	net 1
 	spawn lincheck run set -n n1 -P 1 -T 1h --settle 1h --nemesis pause -o h \
@@ -138,6 +146,7 @@ verbs() {
 	wait_until 20 grep -qsP '\tn1\.3\.1\t.*ok$' h
 }
 
+# bats test_tags=timed
 @test "nemesis: all is what the net can do, and --time repeats it" {
 	net 1 data
 	spawn lincheck run set -n 10.77.0.1 -r 20 --nemesis all --time 1h \
@@ -174,6 +183,7 @@ verbs() {
 	    'n2 was not attacked: it has a server, but is not in -n'
 }
 
+# bats test_tags=timed
 @test "nemesis: a warning names a killed node whose client still writes" {
 	net 3
 	# The fault lasts until n1 has answered, because the others wait for that.
@@ -183,6 +193,7 @@ verbs() {
 	assert_match "$stderr" 'writes succeeded on n1 while it was stopped'
 }
 
+# bats test_tags=timed
 @test "nemesis: a store that writes while all nodes are dead was not attacked" {
 	net 1
 	attack 2 kill '%fault = ()'
@@ -202,11 +213,13 @@ verbs() {
 	assert_match "$(field .reason)" 'writes succeeded without a sync'
 }
 
+# bats test_tags=timed
 @test "nemesis: a single node loses its power three times" {
 	cut_lone_store 0 disk/data
 	assert_eq "$(rows)" 'powercut:n1 powercut:n1 powercut:n1'
 }
 
+# bats test_tags=timed
 @test "nemesis: one node that syncs does not hide another that never does" {
 	need_hosts
 	run -0 partsim run --hosts -n 2 sh -ec '
@@ -217,6 +230,7 @@ verbs() {
 	assert_eq "$(grep -o 'n. never synced' <<<"$stderr")" 'n2 never synced'
 }
 
+# bats test_tags=timed
 @test "nemesis: a server that exits is reported and started again" {
 	net 1
 	attack 0 kill 'open(my $file, ">", "n1.crash") if mkdir("once");

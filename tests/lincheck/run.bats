@@ -42,7 +42,7 @@ interrupt_after() {
 	wait_status 143
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "run: a correct store passes as register, set, queue and lists" {
 	for pair in register:linearizable set:eventual queue:eventual \
 	    list-append:strict-serializable; do
@@ -64,7 +64,7 @@ interrupt_after() {
 	done
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "run: lost items are counted, and the last line shows the proof" {
 	for workload in set queue; do
 		run -1 lincheck run $workload -P 12 -s 1 --time 0.3 --settle 1 \
@@ -106,6 +106,7 @@ interrupt_after() {
 	assert_match "$(<h.log)" 'not have one list for each read: "ok ;;;;'
 }
 
+# bats test_tags=timed
 @test "run: a late client is ended with all its processes" {
 	client 'setsid tail -f /dev/null & echo $! >child; wait'
 	sed -i '1a trap "" TERM' client
@@ -115,6 +116,7 @@ interrupt_after() {
 	dead "$(<child)"
 }
 
+# bats test_tags=timed
 @test "run: the time that a client needs to start is no timeout" {
 	mkfifo gate
 	set_client ''
@@ -125,6 +127,7 @@ interrupt_after() {
 	wait_status 0
 }
 
+# bats test_tags=timed
 @test "run: an item that a stopped client still delivers is not lost" {
 	client 'if [ $f = enqueue ]; then echo ok; continue; fi
 	    trap "echo ok 1; exit" TERM; tail -f /dev/null & : >taken; wait'
@@ -140,7 +143,7 @@ interrupt_after() {
 	run -0 lincheck h
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "run: a node that is still recovering is read again, and not blamed" {
 	set_client 'if [ $f$1 = readb ]; then
 	    once behind && { echo ok; continue; }
@@ -152,12 +155,14 @@ interrupt_after() {
 	    'ok info fail ok'
 }
 
+# bats test_tags=timed
 @test "run: a final read that hangs beyond --settle is not the last one" {
 	set_client '[ $f = read ] && once dropped && continue'
 	run -0 lincheck run set "${ONCE[@]}" -T 2 --settle 1 ./client
 	assert_eq "$(grep read h | cut -f 8 | xargs)" 'info ok'
 }
 
+# bats test_tags=timed
 @test "run: items are not lost while a node that may have them is unread" {
 	client 'case $f:$1 in read:b | dequeue:b) exit ;; esac; echo ok'
 	for workload in set queue; do
@@ -170,12 +175,14 @@ interrupt_after() {
 	[[ $output != *items:* ]]
 }
 
+# bats test_tags=timed
 @test "run: a node that dies before it had time to recover is not blamed" {
 	client '[ $f = add ] || once answered || exit; echo ok'
 	run -2 lincheck run set "${ONCE[@]}" --settle 0.1 ./client
 	assert_match "$output" 'unknown \(the final reads at store did not'
 }
 
+# bats test_tags=timed
 @test "run: a lock passes only if every node answers at the end" {
 	# The first holder keeps the lock until another client was refused.
 	mkfifo refusals
@@ -199,7 +206,7 @@ interrupt_after() {
 	assert_match "$output" 'unknown \(no client asked for the lock while'
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "run: a run that proves nothing is unknown" {
 	set_client '[ $f$1 = readb ] && exit'
 	run -2 lincheck run set "${ONCE[@]}" --settle 0.1 -n a,b ./client '{node}'
@@ -223,6 +230,7 @@ interrupt_after() {
 	run -1 cmp 7a 8a
 }
 
+# bats test_tags=timed
 @test "run: the rate is a limit" {
 	run -0 lincheck run set -q -r 40 -s 1 --time 0.5 -o h "$FILES"
 	assert_eq "$output" ''

@@ -105,6 +105,7 @@ faults() {
 	assert_eq "$stderr" 'lincheck: h: no write has succeeded since "cut n1 n2"'
 }
 
+# bats test_tags=timed
 @test "weak: a replica is blamed only if no fault keeps it behind" {
 	net
 	behind='return "ok" if !$writes && $node eq "n2"'
@@ -117,6 +118,7 @@ faults() {
 	load_set 1 "$behind" --settle 0.2
 }
 
+# bats test_tags=timed
 @test "weak: a very slow or lossy link excuses a replica, a mild fault does not" {
 	need_hosts
 	net --hosts
@@ -132,6 +134,7 @@ faults() {
 	load_set 1 "$behind" --settle 0.2
 }
 
+# bats test_tags=timed
 @test "weak: a replica that is catching up gets more time than --settle" {
 	net
 	load_set 0 'our $reads;
@@ -139,6 +142,7 @@ faults() {
 	    -P 12 --settle 0.5
 }
 
+# bats test_tags=timed
 @test "weak: a run says when the order of a queue was not judged" {
 	run -0 lincheck run queue -m fifo -s 1 --time 0.3 "$BATS_TEST_DIRNAME/file_client.pl"
 	assert_match "$stderr" 'order of the items was not judged; add -c linearizable'

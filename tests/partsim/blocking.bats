@@ -574,6 +574,7 @@ d: open'
 	run -0 partsim assert blocked n2 n1,n3
 }
 
+# bats test_tags=timed
 @test "partsim flap" {
 	up
 	partsim -q flap n1 n2 up 20ms down 20ms
@@ -587,6 +588,7 @@ d: open'
 	run -0 partsim assert open n1 n2
 }
 
+# bats test_tags=timed
 @test "partsim flap: traffic stops and goes, p and count spare some" {
 	up
 	want='b: silent

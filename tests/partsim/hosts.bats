@@ -197,6 +197,7 @@ daemon() { partsim exec "$1" setsid -f tail -f /dev/null >/dev/null 2>&1 3>&-; }
 	run -73 partsim node n65
 }
 
+# bats test_tags=timed
 @test "partsim --hosts: cap-demo probe takes no client for an unknown caller" {
 	run -2 script 'cap-demo probe -J -s 1 -W 2s -r 10 --timeout 30s -p n1 \
 	    --node n1=n1 --node n2=n2 --put "sh -c \"echo {value} >>{key}\"" \

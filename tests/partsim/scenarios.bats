@@ -19,6 +19,7 @@ up_with_processes() {
 
 # --- time, evidence, log -----------------------------------------------------------------------------
 
+# bats test_tags=timed
 @test "partsim: at, every, repeat, stop, wait idle" {
 	up
 	run -0 partsim at +2s cut n1 n2
@@ -59,6 +60,7 @@ up_with_processes() {
 	run -0 partsim assert blocked n1 n2
 }
 
+# bats test_tags=timed
 @test "partsim every, flap: a net that was stopped skips the turns it has missed" {
 	up
 	partsim -q every 20ms reset n1 n2
@@ -969,6 +971,7 @@ lost 90 x
 	run -0 iconv -f UTF-8 -t UTF-8 drawn
 }
 
+# bats test_tags=timed
 @test "partsim chaos: seeded, with floors, ends healed" {
 	up 3
 	run -0 partsim chaos 600ms min 50ms max 100ms
@@ -987,6 +990,7 @@ lost 90 x
 	done
 }
 
+# bats test_tags=timed
 @test "partsim chaos: a short one breaks something, too, or is refused" {
 	up 3
 	run -0 partsim chaos 500ms faults cut
@@ -1005,6 +1009,7 @@ lost 90 x
 	run -64 partsim chaos 0s
 }
 
+# bats test_tags=timed
 @test "partsim chaos: the same seed breaks the same, and mends nothing else" {
 	local round
 	for round in 1 2; do
@@ -1028,6 +1033,7 @@ lost 90 x
 	run -0 diff <(head -n 20 chaos.1) <(head -n 20 chaos.2)
 }
 
+# bats test_tags=timed
 @test "partsim chaos: only the faults asked for, each state long enough" {
 	up 3
 	spawn sleep 60

@@ -129,7 +129,7 @@ events() { grep -oE '(start|restart|kill|exit) (n[0-9]|all)' log | paste -sd ,; 
 	done
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "partsim chaos: kills and restarts, and ends healed with all nodes running" {
 	experiment -n 3 <<-'EOF'
 		partsim start n1 ./server 80

@@ -180,6 +180,7 @@ f: reset'
 	EOF
 }
 
+# bats test_tags=timed
 @test "partsim delay: both ways, the round trip is told and is so" {
 	up
 	run -0 partsim delay n1 n2 30ms
@@ -218,6 +219,7 @@ f: reset'
 	[[ $(partsim status) != *jitter* ]]
 }
 
+# bats test_tags=timed
 @test "partsim delay: does not cap the rate" {
 	up
 	partsim -q delay n1 n2 20ms
@@ -824,6 +826,7 @@ b: reset'
 	EOF
 }
 
+# bats test_tags=timed
 @test "partsim: ends and resets travel in order with the bytes" {
 	up
 	want='b: silent
@@ -955,6 +958,7 @@ status 0'
 	assert_match "$(cut -d' ' -f3 "/proc/$spawned/stat")" '[SRD]'
 }
 
+# bats test_tags=timed
 @test "partsim rate: a connection that finds the buffer full gets its part" {
 	up 2 -b 1M
 	partsim -q rate n1 n2 1mbps
@@ -984,6 +988,7 @@ status 0'
 	[ "${output% *}" -lt $((${output#* } * 2)) ]
 }
 
+# bats test_tags=timed
 @test "partsim rate: a slow link saves nothing up while it rests" {
 	up
 	partsim -q rate n1 n2 1kbps
@@ -1069,6 +1074,7 @@ ok links=2 unframed=1'
 	EOF
 }
 
+# bats test_tags=timed
 @test "partsim rate: a slow link carries bytes while other verbs come" {
 	up
 	perls <<-'EOF'
@@ -1082,6 +1088,7 @@ ok links=2 unframed=1'
 	EOF
 }
 
+# bats test_tags=timed
 @test "partsim rate: a slow link carries bytes while its rate changes" {
 	up
 	partsim -q rate n1 n2 8000bit
@@ -1111,6 +1118,7 @@ ok links=2 unframed=1'
 	assert_eq "$output" 257
 }
 
+# bats test_tags=timed
 @test "partsim rate: a link saves nothing up while it is cut" {
 	up
 	partsim -q rate n1 n2 1kbps

@@ -57,7 +57,7 @@ write_store() {
 }
 
 # On a busy machine, a server may not get a processor during a cut.
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "partsim powercut: all victims lose what they answer before a sync" {
 	write_store
 	experiment <<-'EOF'

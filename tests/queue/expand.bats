@@ -193,6 +193,7 @@ random_names() {
 	[ "$(cat q/journal/* | tr -d '\0' | wc -c)" -lt 60000 ]
 }
 
+# bats test_tags=timed
 @test "batches: a batch waits to fill while qpush runs, but not for ever" {
 	mkfifo input
 	for line in 'qpush | qpop -x -b 3 -' 'qpush q | qpop -a -e -b 3 q' \

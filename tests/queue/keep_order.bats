@@ -30,6 +30,7 @@ in_flight_is() { [ "$(qdepth -S in-flight q)" = "$1" ]; }
 	assert_eq "$(qctl dead ls q | cut -f 3)" 3
 }
 
+# bats test_tags=timed
 @test "-k: a retry does not count for -n, and -T discards what was printed" {
 	qpush q 'echo "try $Q_ATTEMPT"; [ $Q_ATTEMPT = 2 ] || exec tail -f /dev/null' \
 	    'echo two' 'echo three'
@@ -158,7 +159,7 @@ mix_after() {
 	assert_eq "$output" $'2\n1'
 }
 
-# bats test_tags=no-nats
+# bats test_tags=timed,no-nats
 @test "-k: on a server, qpop's death counts no try" {
 	with_nats || skip 'built without libnats'
 	nats_path

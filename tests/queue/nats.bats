@@ -89,6 +89,7 @@ libnats, which queues on a server need"
 	run ! grep -E '^(mode|owner)' <<<"$output"
 }
 
+# bats test_tags=timed
 @test "nats: without memory no key is another one, and no message is lost" {
 	! sanitized || skip 'the sanitizer has a realloc of its own'
 	cat >fail.c <<'C'
@@ -454,6 +455,7 @@ C
 	wait_status 77
 }
 
+# bats test_tags=timed
 @test "nats: where too many wait another one waits, too" {
 	start_server
 	qctl create nothing
@@ -478,7 +480,7 @@ C
 	wait_until 10 test -s "$spawn_out"
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "nats: a slow command keeps its message, a killed one gives it back" {
 	start_server
 	qctl create $url/q ack-wait=2s
@@ -500,6 +502,7 @@ C
 
 aside_has() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = "$1" ]; }
 
+# bats test_tags=timed
 @test "nats: a receipt whose lease is over gives back nothing" {
 	local first second
 	start_server
@@ -618,6 +621,7 @@ aside_has() { [ "$(api STREAM.INFO.dsqaside-q | jq .state.messages)" = "$1" ]; }
 	cut -d ' ' -f 1 out | cmp - lines || { sed -n 25,45p out; false; }
 }
 
+# bats test_tags=timed
 @test "nats: a wait for room that outlasts dedup-time stores nothing twice" {
 	start_server
 	qctl create $url/q max-per-key=1 dedup-time=100ms

@@ -122,6 +122,7 @@ count_notes() {
 	    jq '[0, .state.subjects[]?] | add'
 }
 
+# bats test_tags=timed
 @test "nats: untried jobs get about as many turns as retries" {
 	start_server
 	qctl create $url/q partitions=1
@@ -133,6 +134,7 @@ count_notes() {
 	[ "$(grep -cx 75 <<<"$output")" -ge 30 ]
 }
 
+# bats test_tags=timed
 @test "nats: a long job does not keep retries from other workers" {
 	start_server
 	qctl create $url/q partitions=1 ack-wait=1h
@@ -217,6 +219,7 @@ came_before() {
 
 ages_are() { [ "$(came_before "$1")" = "$2" ]; }
 
+# bats test_tags=timed
 @test "nats: each group has its own ages" {
 	newer_server
 	start_server

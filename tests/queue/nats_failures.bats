@@ -131,6 +131,7 @@ crash() {
 	qctl nack $url/q "$(qpop -l 1h $url/q | cut -f 1)"
 }
 
+# bats test_tags=timed
 @test "nats: a consumer that a crash set back hides no message" {
 	start_single
 	qctl create $url/q partitions=1 ack-wait=1s
@@ -212,6 +213,7 @@ crash() {
 	assert_match "$(cat "$spawn_err")" 'of the next ones 1 are stored too'
 }
 
+# bats test_tags=timed
 @test "nats: a push whose answer was lost: 79" {
 	export PARTSIM_NET=$PWD/net DSQUEUE_TIMEOUT=1s
 	start_single
@@ -231,6 +233,7 @@ crash() {
 	[ "$(qdepth $url/q)" -gt "${output##* }" ]
 }
 
+# bats test_tags=timed
 @test "nats: an answer that was lost is not taken for another one" {
 	start_single
 	seq 10 | qpush $url/q
@@ -351,6 +354,7 @@ crash() {
 	delivered <(grep k lines) <(grep k out)
 }
 
+# bats test_tags=timed
 @test "nats: a server that is gone for good: 69 or 79, and what is stored" {
 	export DSQUEUE_TIMEOUT=1s
 	start_single

@@ -17,6 +17,7 @@ setup() {
 
 # --- tries --------------------------------------------------------------------------
 
+# bats test_tags=timed
 @test "nats: only a command that started is a try" {
 	start_server
 	qctl create $url/q partitions=1 ack-wait=1s tries=2
@@ -62,6 +63,7 @@ setup() {
 	done
 }
 
+# bats test_tags=timed
 @test "nats: retries do not starve untried messages" {
 	local q
 	start_server
@@ -332,6 +334,7 @@ start_account() {
 	assert_eq "$(qpop -am -o %i%s $url/q)" dxexfx
 }
 
+# bats test_tags=timed
 @test "nats: a message that is too large for a dead letter is reported and stays" {
 	local text
 	start_server 'max_payload: 65536'

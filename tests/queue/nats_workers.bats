@@ -53,6 +53,7 @@ start_far() {
 	far=nats://127.0.0.1:$((base + 9))
 }
 
+# bats test_tags=timed
 @test "nats: all slots acknowledge without waiting for each other's answers" {
 	start_far
 	seq 8 | qpush $url/q
@@ -125,6 +126,7 @@ job='trap "echo TERM >>ran; [ $0 = stubborn ] || exit" TERM
 	kill -CONT "${server_pids[@]}"
 }
 
+# bats test_tags=timed
 @test "nats: without --strict-hold a command outlasts an outage, with a warning" {
 	start_single
 	qctl create $url/q partitions=1 ack-wait=1s
@@ -254,6 +256,7 @@ job='trap "echo TERM >>ran; [ $0 = stubborn ] || exit" TERM
 	wait_status 0
 }
 
+# bats test_tags=timed
 @test "nats: a dead letter has a status even if its last consumer was killed" {
 	start_server
 	qctl create $url/q partitions=1 tries=1 ack-wait=1s

@@ -39,6 +39,7 @@ need_unshare() {
 	"${space[@]}" true 2>/dev/null || skip 'name spaces are not permitted'
 }
 
+# bats test_tags=timed
 @test "queue: processes that are all number 1, in PID namespaces" {
 	local pids=() outs=() i
 	need_unshare -pf
@@ -68,6 +69,7 @@ need_unshare() {
 	sound q
 }
 
+# bats test_tags=timed
 @test "queue: stopped while it holds the index, others wait and name it" {
 	qpush q a b c
 	inject pwrite64:1:SIGSTOP qpop q

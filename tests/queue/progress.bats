@@ -8,6 +8,7 @@ load ../support/terminal
 
 at_terminal() { TERM=vt100 script -qec "$1" /dev/null </dev/null | tr -d '\r'; }
 
+# bats test_tags=timed
 @test "progress: counts the jobs, fits the width, and makes way for output" {
 	mkfifo one two
 	qpush q true false 'cat one; exit 65' 'cat two >&2' true
@@ -26,6 +27,7 @@ at_terminal() { TERM=vt100 script -qec "$1" /dev/null </dev/null | tr -d '\r'; }
 	run -1 grep 'done' <(sed 's/.*\r.\[K//' "$screen")
 }
 
+# bats test_tags=timed
 @test "progress: is not shown with -q, or where output could mix with it" {
 	local line pids=()
 	seq 5 | qpush q

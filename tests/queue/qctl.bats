@@ -678,7 +678,7 @@ qctl: jobs: message 8 is damaged and not in the dump'
 }
 
 # Not on NATS: no rate on a server.
-# bats test_tags=no-nats
+# bats test_tags=timed,no-nats
 @test "qctl set rate: all consumers together start no more than that" {
 	local begun end
 	qctl create jobs rate=10/s backoff=1ms
@@ -959,7 +959,7 @@ dead_consumer() {
 }
 
 # Not on NATS: a server does not tell who has a message, nor takes it away.
-# bats test_tags=no-nats
+# bats test_tags=timed,no-nats
 @test "qctl extend: the lease ends later" {
 	local receipt
 	queue_of one

@@ -138,7 +138,7 @@ holder() {
 older() { ! qdepth -A "$1" q >/dev/null; }
 
 # Not on NATS: the age is that of the server; no rates.
-# bats test_tags=no-nats
+# bats test_tags=timed,no-nats
 @test "qdepth: -A and --age" {
 	qpush q a
 	run -0 qdepth -A 1h q

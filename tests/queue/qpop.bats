@@ -208,7 +208,7 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 }
 
 # Not on NATS: no delay (-D) on a server.
-# bats test_tags=no-nats
+# bats test_tags=timed,no-nats
 @test "qpop: -W waits for a delayed message" {
 	qpush -D 300ms q later
 	run -0 qpop -W 20 q
@@ -329,7 +329,7 @@ writes() {
 }
 
 # Not on NATS: a killed consumer's messages come after ack-wait.
-# bats test_tags=quick,no-nats
+# bats test_tags=quick,timed,no-nats
 @test "qpop: killed while writing, the rest is there for others at once" {
 	stuck_reader
 	seq 100000 >lines
@@ -348,7 +348,7 @@ writes() {
 }
 
 # Not on NATS: acknowledged first, it does not wait again.
-# bats test_tags=quick,no-nats
+# bats test_tags=quick,timed,no-nats
 @test "qpop: TERM while writing: a whole record, the rest is put back" {
 	stuck_reader
 	seq 100000 >lines
@@ -367,6 +367,7 @@ writes() {
 	done
 }
 
+# bats test_tags=timed
 @test "qpop: a second TERM does not wait for the reader" {
 	stuck_reader
 	seq 100000 | qpush q
@@ -570,7 +571,7 @@ full() {
 
 # --- once, and leases -----------------------------------------------------------
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "qpop: -m acknowledges first; killed, nothing comes twice" {
 	stuck_reader
 	seq -f '%099.0f' 100000 | qpush q

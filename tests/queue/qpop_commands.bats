@@ -174,7 +174,7 @@ ${pair%:*}: taking no more messages\$"
 	dead_is '"signal":15'
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "qpop: -T: a command that then ends with 0 was not done" {
 	qpush q a
 	run -123 qpop -T 50ms -B 0 -r 2 q sh -c '
@@ -192,6 +192,7 @@ ${pair%:*}: taking no more messages\$"
 	assert_depth 0
 }
 
+# bats test_tags=timed
 @test "qpop: -T and -b: what the command said of single records holds" {
 	seq 3 | qpush q
 	run -123 qpop -n 3 -T 50ms -B 0 -b 3 q sh -c 'trap "exit 0" TERM
@@ -200,6 +201,7 @@ ${pair%:*}: taking no more messages\$"
 	assert_eq "$output" 2
 }
 
+# bats test_tags=timed
 @test "qpop: -T that TERM does not end sends KILL to the group" {
 	qpush q a
 	run -123 qpop -T 50ms -B 0 -r 1 q sh -c '
@@ -911,7 +913,7 @@ ${pair%:*}: taking no more messages\$"
 }
 
 # Not on NATS: no delay (-D) on a server.
-# bats test_tags=no-nats
+# bats test_tags=timed,no-nats
 @test "qpop: -f answers 123 when its message died with another consumer" {
 	qpush q a
 	spawn qpop -q -f -B 2s q false

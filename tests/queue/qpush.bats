@@ -377,7 +377,7 @@ C
 }
 
 # Not on NATS: no delay (-D) on a server.
-# bats test_tags=no-nats
+# bats test_tags=timed,no-nats
 @test "qpush: -D and --delay" {
 	qpush -D 1h q later
 	qpush q now

@@ -51,6 +51,7 @@ load ../support/helpers
 	assert_eq "$(qctl ls q | cut -f 2,4)" $'ready\t0'
 }
 
+# bats test_tags=timed
 @test "results: a job counts against -P until its result is durable" {
 	qpush q true true '[ -s r/0/status ] || [ -s r/1/status ]'
 	run -0 strace -f -o trace -P "$PWD/r/0/stdout" -P "$PWD/r/1/stdout" \

@@ -120,6 +120,7 @@ dead_letters() { qctl dead ls q | cut -f "$1" | xargs; }
 	wait_status 0
 }
 
+# bats test_tags=timed
 @test "worker -b: -T buries only the message that hangs" {
 	worker '[ "$m" != hangs ] || read -r <never; echo "$tag 0" >&3'
 	qpush q a hangs b

@@ -139,7 +139,7 @@ dead_letters() { qctl dead ls q | cut -f "$1"; }
 	cmp want got
 }
 
-# bats test_tags=no-nats
+# bats test_tags=timed,no-nats
 @test "worker: -T and cancel end the worker, and the next one goes on" {
 	worker '[ "$m" = ok ] || { touch up; cat go; }; echo 0 >&3'
 	qpush q hangs ok

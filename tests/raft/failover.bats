@@ -39,7 +39,7 @@ list_calls() {
 	    '$3 == to && $4 == "01" { print $2 }' /proc/net/tcp
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "failover: distant followers are connected before the election, and stay so" {
 	local old a b i
 	for i in 1 2 3; do partsim delay n$i n$((i % 3 + 1)) 75ms; done
@@ -120,6 +120,7 @@ list_calls() {
 	assert_eq "$(grep -v '^#' <<<"$output")" 'raft_status_known 0'
 }
 
+# bats test_tags=timed
 @test "names: raftctl tries all addresses of a name; nodes seldom look one up" {
 	local i begin=$SECONDS
 	start_nodes -e 1s

@@ -41,7 +41,7 @@ ask_first() { raftctl -C m2 -i 1 -c stale -W 30 "$@" get k; }
 	run -1 grep -r "${key:0:16}" said "${node_err[@]}" m1/n1/data/log other
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "keys: a wrong key and no key are refused, and the log says so once" {
 	local begin
 	pair
@@ -186,6 +186,7 @@ cert=server.crt,key=server.key" STDOUT
 	run -1 grep 'why="TLS' "${node_err[@]}"
 }
 
+# bats test_tags=timed
 @test "names: a node follows one to a new address, and a lookup that hangs stops nothing" {
 	# The name stands for the text of the link "moving"; without it, there is no answer.
 	preload names <<-'EOF'

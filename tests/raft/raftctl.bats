@@ -283,6 +283,7 @@ newline!'
 	run -1 raftctl del $(seq 2000)
 }
 
+# bats test_tags=timed
 @test "raftctl: TTL" {
 	cluster 1
 	raftctl put -t 1h a 1
@@ -294,7 +295,7 @@ newline!'
 
 # --- who is not there -------------------------------------------------------------------
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "raftctl: 69 surely not done, 79 perhaps" {
 	cluster 3
 	raftctl put a 1
@@ -323,7 +324,7 @@ newline!'
 	assert_match "$(sort -u asked)" '^REQ raftctl-[0-9a-f]{16} 1 SET a 1$'
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "raftctl: once perhaps done, a refusal is no proof: 79" {
 	fake_node '-UNKNOWN perhaps done' '-CLUSTERDOWN no leader'
 	run -79 raftctl -W 1 put a 1
@@ -359,12 +360,13 @@ newline!'
 	run -0 raftctl del -- -F k
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "raftctl: a change of members that is perhaps done is 79" {
 	fake_node +PONG '-UNKNOWN perhaps done' '-CLUSTERDOWN no leader'
 	run -79 raftctl -W 1 member remove n2
 }
 
+# bats test_tags=timed
 @test "raftctl: member add refuses a voter that lost its disk, and leaves nothing" {
 	cluster 3
 	node_kill KILL 3
@@ -381,6 +383,7 @@ newline!'
 	assert_eq "$(ls raft)" $'n1\nn2'
 }
 
+# bats test_tags=timed
 @test "raftctl: member replace does the whole repair, in steps" {
 	cluster 3
 	raftctl put a 1
@@ -479,6 +482,7 @@ newline!'
 	assert_eq "$(raftctl get -l a)" "1	1"
 }
 
+# bats test_tags=timed
 @test "raftctl: status in words" {
 	cluster 3
 	raftctl put a 1
@@ -504,6 +508,7 @@ newline!'
 }
 
 # The leader, asked first, has just heard the node that stops then.
+# bats test_tags=timed
 @test "raftctl: status does not count a node that was heard a moment ago" {
 	cluster 3
 	raftctl -W 30 transfer n1
@@ -552,6 +557,7 @@ newline!'
 	run -1 raftctl lock
 }
 
+# bats test_tags=timed
 @test "lock: not obtained" {
 	cluster 1
 	spawn raftctl lock -t 30s l sh -c 'echo held; exec sleep 600'
@@ -571,6 +577,7 @@ newline!'
 	assert_match "$(raftctl lock)" '	0$'
 }
 
+# bats test_tags=timed
 @test "lock: signals reach the command" {
 	cluster 1
 	spawn raftctl lock l sh -c 'trap "echo usr1" USR1
@@ -608,6 +615,7 @@ newline!'
 	dead "$pid"
 }
 
+# bats test_tags=timed
 @test "lock: raftctl ends the command when the guardian is killed, 79" {
 	local pid
 	cluster 1
@@ -640,6 +648,7 @@ as_somebody() {
 	cluster 1
 }
 
+# bats test_tags=timed
 @test "lock: held until its time is over when something cannot be ended, 79" {
 	as_somebody
 	install -m 4755 "$(command -v setpriv)" bin/as_root
@@ -653,6 +662,7 @@ as_somebody() {
 }
 
 # It would be held for an hour, and nobody would know.
+# bats test_tags=timed
 @test "lock: says so when it may be held without a command, 79" {
 	fake_node ''
 	run -79 raftctl -W 0.5 lock -t 1h l touch ran
@@ -666,19 +676,21 @@ as_somebody() {
 	assert_match "$stderr" 'may be held'
 }
 
+# bats test_tags=timed
 @test "lock: a lease that is over when we hear of it is none" {
 	fake_node '600 :7' :8
 	run -0 raftctl lock -t 500ms l sh -c 'echo $RAFT_LOCK_TOKEN'
 	assert_eq "$output" 8
 }
 
+# bats test_tags=timed
 @test "lock: renewed for as long as the command runs" {
 	cluster 1
 	run -0 raftctl lock -t 4s l sleep 5
 	run -0 raftctl -W 1 lock l true
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "lock: lost while running: the command is ended in time, 79" {
 	cluster 1
 	spawn raftctl lock -t 2s l sh -c 'trap "echo term" TERM; echo held
@@ -690,6 +702,7 @@ as_somebody() {
 	grep -q lost "$spawn_err"
 }
 
+# bats test_tags=timed
 @test "lock: renewals go on while the leader changes" {
 	local l
 	cluster 3
@@ -701,7 +714,7 @@ as_somebody() {
 	grep -qx 'done' "$spawn_out"
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "lock: a guardian ends the command when raftctl is killed" {
 	local pid
 	cluster 1
@@ -730,6 +743,7 @@ as_somebody() {
 	dead "$left"
 }
 
+# bats test_tags=timed
 @test "lock: kept while raftctl is stopped and its command runs" {
 	cluster 1
 	spawn raftctl lock -t 4s l sh -c 'echo held
@@ -744,6 +758,7 @@ as_somebody() {
 }
 
 # What sleeps with the machine notices nothing until it is over.
+# bats test_tags=timed
 @test "lock: the machine slept while the command ran, 79" {
 	local pids pid lock
 	cluster 1
@@ -870,6 +885,7 @@ with_stranger() {
 	grep -qx 'done' "$spawn_out"
 }
 
+# bats test_tags=timed
 @test "lock: waiting in line writes nothing to the log, whoever leads" {
 	local before asked l
 	cluster 3
@@ -930,6 +946,7 @@ with_stranger() {
 	assert_eq "$output" ''
 }
 
+# bats test_tags=timed
 @test "elect: one leader at a time, its value can be seen" {
 	cluster 1
 	spawn raftctl elect -m host1 -t 5s e sh -c 'echo on; exec sleep 600'
@@ -955,7 +972,7 @@ anyone() {
 
 # --- streams ------------------------------------------------------------------------------
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "watch: from now on, and again from a revision" {
 	cluster 1
 	raftctl put w/0 before
@@ -1005,6 +1022,7 @@ anyone() {
 }
 
 # A node that is cut off has nothing to say, and does not know it.
+# bats test_tags=timed
 @test "watch: goes to another node when its own is cut off" {
 	local i out=() f
 	cluster_links 3
@@ -1091,6 +1109,7 @@ z!'
 	seq 20 | cmp - "$spawn_out"
 }
 
+# bats test_tags=timed
 @test "propose: what was taken is counted when it fails" {
 	cluster 1
 	node_kill KILL 1
@@ -1106,6 +1125,7 @@ z!'
 
 # --- recover -------------------------------------------------------------------------
 
+# bats test_tags=timed
 @test "raftctl: recover goes on from the survivor that knows most" {
 	local i
 	cluster 3
@@ -1311,6 +1331,7 @@ loopback() {
 	    ioctl($s, 0x8914, pack("a16 s x14", "lo", $ARGV[0])) or die' "$2"
 }
 
+# bats test_tags=timed
 @test "raftnode: hosts that are silent over TCP are given up and found again" {
 	local i net
 	[ "$(id -u)" -eq 0 ] && unshare -n true 2>/dev/null ||

@@ -21,12 +21,14 @@ setup() { setup_raft; }
 	done
 }
 
+# bats test_tags=timed
 @test "raftctl: the last try gets the time for its refusal, 69" {
 	fake_node '100 -CLUSTERDOWN there is no leader'
 	run -69 raftctl -W 0.55 put a 1
 	run -69 raftctl -W 0.55 lock l true
 }
 
+# bats test_tags=timed
 @test "a node that uses up -W is named: the other one was not asked" {
 	local n
 	for n in n1 n2; do
@@ -43,6 +45,7 @@ setup() { setup_raft; }
 }
 
 # As while a password is changed: one node has the old one still.
+# bats test_tags=timed
 @test "raftctl: a node with another password neither ends it nor is a proof" {
 	local here i
 	free_ports 2
@@ -83,6 +86,7 @@ setup() { setup_raft; }
 	run -1 grep 'not read' log
 }
 
+# bats test_tags=timed
 @test "raftctl: a node that has too many clients is not said to be silent" {
 	ulimit -n 200
 	free_ports 1

@@ -9,6 +9,7 @@ load ../support/raftctl
 
 setup() { setup_raft; }
 
+# bats test_tags=timed
 @test "wait, dump, load: ask the cluster, whatever -c says" {
 	raftctl init -n 3
 	node_start 1
@@ -29,6 +30,7 @@ setup() { setup_raft; }
 	assert_match "$stderr" 'stdin: Input/output error'
 }
 
+# bats test_tags=timed
 @test "del, load: once a part is done, a failure is 79" {
 	fake_node :500 '-CLUSTERDOWN no leader'
 	run -79 raftctl -W 0.3 del $(seq 600)

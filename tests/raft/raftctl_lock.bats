@@ -19,6 +19,7 @@ setup() { setup_raft; }
 	for i in {1..6}; do run -0 raftctl -W 5 lock l true; done
 }
 
+# bats test_tags=timed
 @test "lock: definitely not obtained, 69; the lock is free" {
 	fake_node '-CLUSTERDOWN there is no leader'
 	run -69 raftctl -W 0.3 lock l true
@@ -29,6 +30,7 @@ setup() { setup_raft; }
 }
 
 # On a busy machine, the answer to UNLOCK may come too late as well: 79.
+# bats test_tags=timed
 @test "lock: one that is granted too late was not busy" {
 	fake_node '300 :7'
 	run raftctl -W 0.7 lock -t 500ms -E 0 l true
@@ -82,6 +84,7 @@ stopped_in_line() {
 	stop "$standby"
 }
 
+# bats test_tags=timed
 @test "lock: a refusal of somebody who waits in line takes him out of it" {
 	fake_node :0 :0 '-NOSPACE full' :1
 	run -75 raftctl -W 30 lock l true
@@ -133,6 +136,7 @@ stopped_in_line() {
 	run -1 raftctl lock
 }
 
+# bats test_tags=timed
 @test "lock: nobody is asked to take back what is free by now" {
 	cluster 1
 	spawn raftctl -W 30d lock -t 1s l sh -c 'echo; exec sleep 1000'

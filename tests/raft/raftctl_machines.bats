@@ -87,6 +87,7 @@ every_verb() {
 	done
 }
 
+# bats test_tags=timed
 @test "machines: without a majority each of them says so" {
 	local here
 	machines
@@ -110,6 +111,7 @@ every_verb() {
 	assert_match "$output" 'no node answers'
 }
 
+# bats test_tags=timed
 @test "machines: from one without a node, by the addresses for clients" {
 	local here i
 	echo 'open sesame' >password
@@ -151,6 +153,7 @@ every_verb() {
 }
 
 # Its own node sleeps, so raftctl goes to another one.
+# bats test_tags=timed
 @test "machines: a request for a lock that comes late takes nothing" {
 	machines
 	raftctl -C m1 -W 30 transfer n2
@@ -163,6 +166,7 @@ every_verb() {
 }
 
 # n1 is often the one that is asked for n3.
+# bats test_tags=timed
 @test "machines: a node that sleeps does not make others silent" {
 	local i
 	machines -e 1s	# n3 must stay the leader, even if the machine stalls
@@ -178,6 +182,7 @@ every_verb() {
 }
 
 # Without links, n1 reaches nobody.  raftctl on its machine does.
+# bats test_tags=timed
 @test "machines: status and transfer look beyond a node that cannot reach the others" {
 	machines
 	node_kill KILL 1
@@ -191,6 +196,7 @@ every_verb() {
 }
 
 # It hears the leader, but cannot store the snapshot that it needs.
+# bats test_tags=timed
 @test "machines: watch and tail leave a node that gets no data" {
 	local i seen
 	machines
@@ -217,6 +223,7 @@ every_verb() {
 	wait_until 30 grep -qx record "$spawn_out"
 }
 
+# bats test_tags=timed
 @test "machines: a lost node is replaced by one whose directory moved away" {
 	machines
 	node_kill KILL 3
@@ -231,6 +238,7 @@ every_verb() {
 	assert_eq "$(raftctl -C m1 member | cut -f 1 | xargs)" 'n1 n2 n4'
 }
 
+# bats test_tags=timed
 @test "machines: the advice of a replacement at the same address holds after a move" {
 	machines
 	node_kill KILL 3
@@ -245,6 +253,7 @@ every_verb() {
 	    'n1 voter n2 voter n4 voter'
 }
 
+# bats test_tags=timed
 @test "machines: snapshot at a removed node does not skip later members" {
 	machines
 	wait_until 30 raftctl -q -C m1 transfer n1
@@ -254,6 +263,7 @@ every_verb() {
 	assert_match "$stderr" 'n4: '
 }
 
+# bats test_tags=timed
 @test "machines: a change of members does not go by a stale list" {
 	machines
 	wait_until 30 raftctl -q -C m1 transfer n1
@@ -268,6 +278,7 @@ every_verb() {
 	assert_match "$(raftctl -C m1 -W 30 member)" 'n4.learner'
 }
 
+# bats test_tags=timed
 @test "machines: the repair of the tutorial, at the address of the lost node" {
 	machines
 	node_kill KILL 3
@@ -324,6 +335,7 @@ every_verb() {
 	assert_eq "$output" v
 }
 
+# bats test_tags=timed
 @test "machines: a node that was down follows one that has moved meanwhile" {
 	machines
 	node_kill KILL 2

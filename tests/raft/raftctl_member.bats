@@ -46,6 +46,7 @@ members() {
 	run -65 raftctl -W 30 member remove n2
 }
 
+# bats test_tags=timed
 @test "member replace: once the new node votes, a failure is 79" {
 	local all
 	all="$(members learner | sed 's/n1/n3/g')"
@@ -85,6 +86,7 @@ members() {
 	assert_match "$stderr" 'nothing to do: n2 is not a member'
 }
 
+# bats test_tags=timed
 @test "member replace: root begins it, and the owner ends it" {
 	[ "$(id -u)" -eq 0 ] || skip 'not root'
 	cluster 1

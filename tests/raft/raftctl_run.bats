@@ -51,6 +51,7 @@ spawn_run() {
 	done
 }
 
+# bats test_tags=timed
 @test "raftctl run: -C keeps the cluster, for one run at a time" {
 	raftctl run -C lab -n 1 sh -c 'cd /; raftctl -W 30 put key kept'
 	run -0 raftctl run -C lab -e 120ms sh -c '
@@ -99,6 +100,7 @@ spawn_run() {
 	rmdir "$TMPDIR"
 }
 
+# bats test_tags=timed
 @test "raftctl leader: never names a leader that is cut off" {
 	run -0 raftctl run sh -ec '
 	    old=$(raftctl -W 30 leader)

@@ -27,6 +27,7 @@ setup() { setup_raft; }
 	run -69 raftctl -C "tcp:127.0.0.1:$port" -W 0.3 snapshot
 }
 
+# bats test_tags=timed
 @test "status: a follower that was restored from a copy is none to rely on" {
 	cluster 3 -e 2s
 	local f
@@ -50,6 +51,7 @@ setup() { setup_raft; }
 	assert_match "$stderr" 'would be 2 voters, .* 1 answer'
 }
 
+# bats test_tags=timed
 @test "status: a voter that the leader does not hear is none to rely on" {
 	raftctl init -n 3
 	node_start 1
@@ -60,6 +62,7 @@ setup() { setup_raft; }
 }
 
 # As behind a firewall: n3 reaches the others, and they do not find it.
+# bats test_tags=timed
 @test "status: a voter that only asks for votes is none to rely on" {
 	raftctl init -n 3
 	mkdir away
@@ -87,6 +90,7 @@ n3_stays_behind() {	# by so many entries
 	DSUTILS_FAULT=tmpfile:1+:EOPNOTSUPP node_start 3
 }
 
+# bats test_tags=timed
 @test "status: a voter that cannot get the data is none to rely on" {
 	n3_stays_behind 200
 	wait_until 30 says '^n3: it has to catch up first'
@@ -193,6 +197,7 @@ n3_stays_behind() {	# by so many entries
 	wait_until 30 says '^n1 *too many connections'
 }
 
+# bats test_tags=timed
 @test "status, transfer: a leader that has been replaced is not believed" {
 	export PARTSIM_NET=$RAFT_DIR
 	spawn_ready partsim up -s 42 -n 3

@@ -10,6 +10,7 @@ load ../support/raft
 
 setup() { setup_raft; }
 
+# bats test_tags=timed
 @test "lock: less has the terminal; ^Z stops both, the lock is kept, fg goes on" {
 	seq 100 >notes
 	cluster 1
@@ -179,6 +180,7 @@ echo ${#p}'\'' | cat\r'
 	sees '% '
 }
 
+# bats test_tags=timed
 @test "lock: one that was begun in the background stops and goes on, too" {
 	cluster 1
 	terminal
@@ -231,6 +233,7 @@ echo ${#p}'\'' | cat\r'
 	grep -qx ran "$spawn_out"
 }
 
+# bats test_tags=timed
 @test "lock: renewed over TCP, with a password, while raftctl is stopped" {
 	free_ports 1
 	echo 'open sesame' >password
@@ -248,6 +251,7 @@ echo ${#p}'\'' | cat\r'
 }
 
 # Each answer takes longer than the guardian waits before it asks again.
+# bats test_tags=timed
 @test "lock: kept on a slow cluster" {
 	cluster 1
 	export PARTSIM_NET=net
@@ -294,6 +298,7 @@ echo ${#p}'\'' | cat\r'
 	wait_until 20 kept
 }
 
+# bats test_tags=timed
 @test "lock: says after a second who has the lock, but not with -q" {
 	cluster 1
 	spawn raftctl lock l sleep 600
@@ -334,6 +339,7 @@ echo ${#p}'\'' | cat\r'
 	    exit($? & 127 ? 99 : $? >> 8)' raftctl lock l /no/such/command
 }
 
+# bats test_tags=timed
 @test "lock: ends with the lease, even when the guardian is stopped" {
 	cluster 1
 	spawn raftctl lock -t 1s l sleep 1000
@@ -373,6 +379,7 @@ echo ${#p}'\'' | cat\r'
 	assert_eq "$(xargs <<<"$output")" '64 64 64 64'
 }
 
+# bats test_tags=timed
 @test "lock --hold: ends by itself; a token that is not printed holds nothing" {
 	cluster 1
 	run -0 raftctl lock --hold -t 500ms l
@@ -381,6 +388,7 @@ echo ${#p}'\'' | cat\r'
 	run -0 raftctl -W 0 lock l true
 }
 
+# bats test_tags=timed
 @test "lock --hold: a token that is printed after its time holds nothing, 79" {
 	cluster 1
 	mkfifo pipe
@@ -532,6 +540,7 @@ echo ${#p}'\'' | cat\r'
 }
 
 # less(1) and vi(1) restore the screen first; a prompt before that would vanish.
+# bats test_tags=timed
 @test "watch: after ^Z the prompt comes only when the command has stopped" {
 	cluster 1
 	cat >tidy <<-'EOF'

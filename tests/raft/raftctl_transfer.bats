@@ -9,6 +9,7 @@ load ../support/raftctl
 
 setup() { setup_raft; }
 
+# bats test_tags=timed
 @test "transfer: one that was not done in time may still happen, 79" {
 	local info=$'\r\nleader:n1\r\nrole:leader\r\nserving:1\r\n'
 	info=\$${#info}$'\r\n'$info
@@ -24,6 +25,7 @@ setup() { setup_raft; }
 	assert_eq "$(grep -c REVISION asked)" 2
 }
 
+# bats test_tags=timed
 @test "transfer: a node that cannot reach the leader is not the only one asked" {
 	local list
 	free_ports 2
@@ -69,6 +71,7 @@ setup() { setup_raft; }
 	assert_eq "$(grep -c REVISION asked) $(wc -l <asked)" '1 8'
 }
 
+# bats test_tags=timed
 @test "transfer: a leader that is slow to serve is not said to be none" {
 	local info=$'\r\nleader:n1\r\nrole:leader\r\nserving:1\r\n'
 	fake_node "\$${#info}"$'\r\n'"$info"	# also to a read
@@ -76,6 +79,7 @@ setup() { setup_raft; }
 	assert_match "$stderr" 'n1 is said to be the leader, but did not serve a read'
 }
 
+# bats test_tags=timed
 @test "transfer: silent nodes are not said to have no leader" {
 	raftctl init -n 1
 	run -69 raftctl -W 0.1 transfer

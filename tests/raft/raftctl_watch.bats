@@ -43,6 +43,7 @@ setup() { setup_raft; }
 	wait_until 30 grep -q new "$seen"
 }
 
+# bats test_tags=timed
 @test "watch: leaves a node that knows the leader but cannot reach it" {
 	local info=$'$10\r\n\nleader:n2'
 	fake_node :0 $'*1\r\n:1' "$info" "$info" '-CLUSTERDOWN cannot be reached' ''
@@ -110,6 +111,7 @@ setup() { setup_raft; }
 }
 
 # It answers, but the records of the leader never come.
+# bats test_tags=timed
 @test "tail: without -f it does not wait for longer than -W" {
 	fake_node $'*2\r\n:1\r\n:3' $'*2\r\n:1\r\n:3' $'400 *1\r\n:1' \
 	    $'$5\r\nid:n1'

@@ -9,6 +9,7 @@ load ../support/raftctl
 
 setup() { setup_raft; }
 
+# bats test_tags=timed
 @test "put: what may be done is asked after for longer than what is not" {
 	cluster 1
 	kill -STOP "${node_pid[1]}"
@@ -44,6 +45,7 @@ C
 	assert_eq "$(wc -l <asked)" 1
 }
 
+# bats test_tags=timed
 @test "propose: once some records are in the log, a failure is 79" {
 	fake_node :499 '-CLUSTERDOWN no leader'
 	seq 600 >records
@@ -100,6 +102,7 @@ C
 	assert_match "$(cat "$spawn_err")" '500 keys are deleted'
 }
 
+# bats test_tags=timed
 @test "put: says after a second that there is no leader, but not with -q" {
 	fake_node '-CLUSTERDOWN no leader'
 	run -69 raftctl -W 4 put a 1
@@ -112,6 +115,7 @@ ttl() { raftctl "$@" | sed -n 's/.*"ttl_ms":\([0-9]*\).*/\1/p'; }
 
 under() { [ "$(ttl "$@")" -le 3599000 ]; }
 
+# bats test_tags=timed
 @test "a TTL counts down while nothing is written, and when the leader changes" {
 	local i
 	cluster 3
@@ -135,6 +139,7 @@ under() { [ "$(ttl "$@")" -le 3599000 ]; }
 	assert_match "$stderr" 'NOSPACE full.*500 keys are deleted'
 }
 
+# bats test_tags=timed
 @test "put: a node that has too many clients has done nothing, 69" {
 	ulimit -n 200
 	cluster 1

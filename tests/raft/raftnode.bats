@@ -165,6 +165,7 @@ damage_log() {
 
 # Killed between cutting its log and writing on, it would else seem to have lost
 # what it cut: where the log ends is on disk before.
+# bats test_tags=timed
 @test "raftnode: what is cut from a log is not taken for lost" {
 	local n l others
 	cluster 3
@@ -201,6 +202,7 @@ sure_on_n2() {
 	wait_until 30 noted $(($(info 2 commit) - 1))
 }
 
+# bats test_tags=timed
 @test "raftnode: one from an older copy does not make the others forget" {
 	local i
 	cluster 3
@@ -613,6 +615,7 @@ vote_twice() {
 }
 
 # A follower hears with the next heartbeat what the leader has committed.
+# bats test_tags=timed
 @test "raftnode: LOCKWAIT loses nobody whom its node does not know yet" {
 	local f
 	cluster 3 -b 500ms -e 2s
@@ -645,6 +648,7 @@ vote_twice() {
 	grep -q 'client_closed .*why=http' "${node_err[1]}"
 }
 
+# bats test_tags=timed
 @test "raftnode: NOFORWARD names the leader, a lone node has none" {
 	local f l
 	cluster 3
@@ -667,6 +671,7 @@ vote_twice() {
 	assert_match "$output" '\$-1'
 }
 
+# bats test_tags=timed
 @test "raftnode: INFO" {
 	local text
 	cluster 3
@@ -750,6 +755,7 @@ elect_n1() {
 }
 
 # n2 was cut off as a candidate, and has missed its removal and the demotion of n1.
+# bats test_tags=timed
 @test "raftnode: a former voter does not unseat a leader through a learner" {
 	cluster 3
 	wait_until 30 raftctl -q transfer n3
@@ -771,6 +777,7 @@ elect_n1() {
 
 # n1 stands still while a vote, a request and news of a later leader arrive.  It
 # was asleep with nothing to read, so epoll(7) reports the three in that order.
+# bats test_tags=timed
 @test "raftnode: a request to a leader of one moment is answered" {
 	raftctl -q init -n 3
 	node_start 1 -e 60s
@@ -800,6 +807,7 @@ elect_n1() {
 
 # After its start n1 has the whole log, but does not know that it is committed.
 # It is offered the state of n2, and is elected before n2 sends that.
+# bats test_tags=timed
 @test "raftnode: a node that is elected while it fetches takes snapshots" {
 	local term last
 	cluster 2 -e 1s
@@ -826,6 +834,7 @@ elect_n1() {
 
 # Figure 8 of the Raft paper.  The messages of three leaders arrive at once, so the
 # first write of the entry has not ended when the entry comes back.
+# bats test_tags=timed
 @test "raftnode: an entry that is replaced and comes back is stored" {
 	# The term of the leader, and that of its entry 2, a barrier
 	entry() { echo "message(1, q64($1, 1, 1, 1, 1, $2, 2 | 8 << 32, 0)) . q64(0)"; }
@@ -843,6 +852,7 @@ elect_n1() {
 
 # libraft loses the second of two requests to take entries back, if that one waits
 # for a new file when a snapshot is stored.
+# bats test_tags=timed
 @test "raftnode: entries are taken back twice while new files are scarce" {
 	local term
 	# The leader's term, the index and term of the entry before, the entry's term
@@ -891,6 +901,7 @@ elect_n1() {
 }
 
 # Until it commits, n1 cannot know that no other leader has begun another change.
+# bats test_tags=timed
 @test "raftnode: a leader that was elected again promotes nobody before it serves" {
 	local term
 	raftctl -q init -n 2
@@ -916,6 +927,7 @@ elect_n1() {
 }
 
 # Two earlier leaders still have messages for two former members with this number.
+# bats test_tags=timed
 @test "raftnode: old heartbeats and old entries together do not end a join early" {
 	goal() { od -An -tu8 -N16 raft/n1/data/log/joining | xargs; }
 	cluster 2

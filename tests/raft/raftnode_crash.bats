@@ -86,6 +86,7 @@ failing_start() {	# node, then settings of the shim
 }
 
 # More than the others keep in their logs: n3 gets a snapshot.
+# bats test_tags=timed
 @test "raftnode: killed while it stores a snapshot that it was sent" {
 	local i
 	cluster 3 --snapshot-entries 16
@@ -99,7 +100,7 @@ failing_start() {	# node, then settings of the shim
 }
 
 # What a leader wrote for itself alone has to go when it comes back.
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "raftnode: killed while it takes back entries" {
 	local l others_of=('' '2 3' '1 3' '1 2') n
 	cluster 3
@@ -156,6 +157,7 @@ failing_start() {	# node, then settings of the shim
 	assert_eq "$output" new
 }
 
+# bats test_tags=timed
 @test "raftnode: entries that cannot be taken back end the node" {
 	raftctl init -n 3
 	node_start 1 -e 1m
@@ -246,6 +248,7 @@ failing_start() {	# node, then settings of the shim
 }
 
 # n1 leads, stores a snapshot slowly, and writes an entry that nobody else gets.
+# bats test_tags=timed
 @test "raftnode: entries are taken back although a snapshot is being stored" {
 	preload slow <<-'EOF'
 		int linkat(int a, const char *b, int c, const char *to, int e) {
@@ -286,7 +289,7 @@ failing_start() {	# node, then settings of the shim
 
 # The long entry waits for the write before it, so libraft has nobody to tell when
 # it finds no buffer.
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "raftnode: no write is acknowledged that libraft had no memory for" {
 	preload scarce <<-'EOF'
 		void *aligned_alloc(size_t align, size_t len) {

@@ -26,7 +26,7 @@ write_soon() { raftctl -W 30 put soon "$RANDOM"; }
 	grep -q 'event\|leader id=' "${node_err[@]}"
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "raftnode: the isolated leader refuses, the others go on" {
 	local l
 	cluster_links 3
@@ -52,7 +52,7 @@ other_than() {
 	done
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "raftnode: a write that was under way when the leader was cut off is UNKNOWN" {
 	local l
 	cluster_links 3
@@ -67,7 +67,7 @@ other_than() {
 	run -0 write_soon
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "raftnode: a write that was passed on to a leader that sleeps is UNKNOWN" {
 	local l said
 	cluster 3
@@ -82,7 +82,7 @@ other_than() {
 }
 
 # n1 leads, and has the patience of a minute: cut off, it goes on believing so.
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "raftnode: linear reads are right where a leader does not know that it was deposed" {
 	local f
 	raftctl init -n 3
@@ -118,6 +118,7 @@ other_than() {
 }
 
 # As after the start of a firewall that lets open connections be.
+# bats test_tags=timed
 @test "raftnode: a leader that cannot open connections goes on serving" {
 	cluster_links 3 -e 1s
 	wait_until 30 raftctl -q transfer 2
@@ -152,6 +153,7 @@ other_than() {
 	assert_eq "$(raftctl -W 30 member | cut -f 1 | xargs)" 'n1 n2 n3 n5'
 }
 
+# bats test_tags=timed
 @test "raftctl status: a leader that cannot be asked is not said to be missing" {
 	cluster_links 3 -e 1s
 	partsim -q oneway n3 n1 connect mode refuse
@@ -162,6 +164,7 @@ other_than() {
 	wait_until 30 unasked
 }
 
+# bats test_tags=timed
 @test "raftnode: a change of members during a transfer is to be tried again" {
 	cluster 3 -e 1s
 	busy() {
@@ -186,7 +189,7 @@ other_than() {
 # The others have what was written last, but hear only with the next heartbeat
 # that it is committed; until one of them has committed an entry of its own, 200 ms
 # after it was elected, it cannot know.
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "raftnode: a new leader answers once it knows what was acknowledged before" {
 	local l
 	cluster_links 3 -b 500ms -e 1s
@@ -200,6 +203,7 @@ other_than() {
 }
 
 # libraft makes its seed of rand(), which nodes that start together may share.
+# bats test_tags=timed
 @test "raftnode: nodes with the same seed do not vote against each other for ever" {
 	! sanitized || skip 'not with a sanitizer'
 	echo 'int rand(void); int rand(void) { return 7; }' >same.c
@@ -211,6 +215,7 @@ other_than() {
 	run -0 raftctl -W 60 put a 1
 }
 
+# bats test_tags=timed
 @test "raftnode: with --links nothing goes past the links" {
 	local i
 	raftctl init -n 3
@@ -221,6 +226,7 @@ other_than() {
 	run -0 raftctl -W 30 put a 1
 }
 
+# bats test_tags=timed
 @test "raftnode: three of five go on, two do not" {
 	cluster_links 5
 	partsim -q partition n1,n2 n3,n4,n5
@@ -231,7 +237,7 @@ other_than() {
 	wait_until 30 agreed
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "raftnode: histories under cuts are linearizable" {
 	local l i
 	cluster_links 3
@@ -252,6 +258,7 @@ other_than() {
 	wait_until 30 agreed
 }
 
+# bats test_tags=timed
 @test "raftnode: histories under kill -9 are linearizable" {
 	local i n
 	RANDOM=7
@@ -268,6 +275,7 @@ other_than() {
 	wait_until 30 agreed
 }
 
+# bats test_tags=timed
 @test "raftnode: a leader that slept does not answer with old values" {
 	local l i
 	cluster 3
@@ -293,6 +301,7 @@ other_than() {
 	run -1 raftctl get a
 }
 
+# bats test_tags=timed
 @test "raftnode: a leader whose disk is full hands over to one that has room" {
 	raftctl init -n 3
 	node_start 1 -r 1000000G
@@ -374,6 +383,7 @@ other_than() {
 }
 
 # The kernel tells each error once, to whoever syncs next.
+# bats test_tags=timed
 @test "raftnode: an error of the disk during a snapshot ends the node" {
 	local i
 	raftctl init -n 1
@@ -464,6 +474,7 @@ is_answered() {
 	[ "$(cli n1 HOLDER l | sed -n 5p)" -gt 3600000 ]
 }
 
+# bats test_tags=timed
 @test "raftnode: a client in line is not silent while its request waits" {
 	held_on_slow_disk
 	assert_eq "$(cli n1 LOCK l me 500)" 0
@@ -909,6 +920,7 @@ full_disk() {	# leader
 
 # After a start, n1 knows no later commit than its snapshot, which lies before the
 # addition.  So n2 stops there for a moment, and its own snapshot is due.
+# bats test_tags=timed
 @test "raftnode: a snapshot has no members from later entries" {
 	local i
 	raftctl init -n 2
@@ -947,6 +959,7 @@ returns_halfway() {
 	wait_until 30 halfway
 }
 
+# bats test_tags=timed
 @test "raftnode: a number that is used again does not lead the past" {
 	returns_halfway
 	partsim -q cut n1 n2
@@ -993,11 +1006,13 @@ sleeps_through_reuse() {	# is the former n3 up or down while n1 leads?
 	wait_until 30 met
 }
 
+# bats test_tags=timed
 @test "raftnode: a number that is used again confirms no read of a deposed leader" {
 	sleeps_through_reuse up
 	run -69 raftctl -i 1 -W 1 get k
 }
 
+# bats test_tags=timed
 @test "raftnode: a number that is used again stores no write of a deposed leader" {
 	sleeps_through_reuse down
 	run ! raftctl -i 1 -W 1 put k lost
@@ -1037,6 +1052,7 @@ missed() {
 }
 
 # n2 led when the former n1 died, and still has heartbeats for it in its queue.
+# bats test_tags=timed
 @test "raftnode: old heartbeats do not make a new node the former voter" {
 	local removed
 	cluster 3
@@ -1090,6 +1106,7 @@ missed() {
 	wait_until 30 raftctl -q member promote n1
 }
 
+# bats test_tags=timed
 @test "raftnode: a change of members that takes long holds up nobody else" {
 	local f change
 	begun() { cli n1 MEMBER ADD n4 | grep -q BUSY; }
@@ -1117,6 +1134,7 @@ missed() {
 	wait "$change"
 }
 
+# bats test_tags=timed
 @test "raftnode: members come, learn, vote and go" {
 	cluster 3
 	raftctl put a 1
@@ -1141,6 +1159,7 @@ missed() {
 }
 
 # The last command is answered before a majority can have the one before it.
+# bats test_tags=timed
 @test "raftnode: MEMBER LIST has no change that may still be lost" {
 	cluster 3
 	run -0 talk "$(leader | tr -d n)" \
@@ -1209,6 +1228,7 @@ missed() {
 	done
 }
 
+# bats test_tags=timed
 @test "raftnode: no change of members without a majority afterwards" {
 	local l a b
 	cluster 3
@@ -1303,6 +1323,7 @@ restore_n2() {
 	assert_match "$(tail -n 1 "$spawn_out")" '^(.OK|-CLUSTERDOWN)'
 }
 
+# bats test_tags=timed
 @test "raftnode: a member joins while a link is cut" {
 	local l f
 	cluster_links 3
@@ -1319,6 +1340,7 @@ restore_n2() {
 	wait_until 30 agreed
 }
 
+# bats test_tags=timed
 @test "raftnode: leadership is handed over" {
 	local f
 	cluster 3

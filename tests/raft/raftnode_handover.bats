@@ -62,6 +62,7 @@ restart_all() {
 
 # A leader that is stopping exits as soon as that connection is closed.  A write
 # that was sent on a new one would get no answer.
+# bats test_tags=timed
 @test "raftnode: a node stays connected to the old leader until it knows the next" {
 	export PARTSIM_NET=$RAFT_DIR
 	spawn_ready partsim up -n 3
@@ -104,6 +105,7 @@ restart_all() {
 	writers_content
 }
 
+# bats test_tags=timed
 @test "raftnode: no client notices a transfer, not even the leader's" {
 	patient_cluster -n 3
 	writers 1 2 3
@@ -111,6 +113,7 @@ restart_all() {
 	writers_content
 }
 
+# bats test_tags=timed
 @test "raftnode: no request fails when the leader is demoted or removed" {
 	raftctl -q init -n 4
 	node_options=(-e 1250ms)	# requests are held for the longest time
@@ -123,6 +126,7 @@ restart_all() {
 	writers_content
 }
 
+# bats test_tags=timed
 @test "raftnode: the first vote for a node that was restarted is not lost" {
 	patient_cluster -n 3
 	for i in 1 3 2; do raftctl -W 30 transfer $i; done
@@ -152,6 +156,7 @@ restart_all() {
 	assert_match "$(tail -n 1 "$spawn_out")" '^:1'
 }
 
+# bats test_tags=timed
 @test "raftnode: a write that never left is refused as not done" {
 	free_ports 3
 	patient_cluster "n1=tcp:127.0.0.1:$port" "n2=tcp:127.0.0.1:$((port + 1))" \

@@ -8,6 +8,7 @@ load ../support/helpers
 load ../support/raft
 load ../support/raftnode
 
+# bats test_tags=timed
 @test "raftnode: leadership is handed over through a follower" {
 	local f
 	cluster 3
@@ -296,6 +297,7 @@ gets_snapshot_only() {
 	wait_until 60 grep -q snapshot_restored "${node_err[3]}"
 }
 
+# bats test_tags=timed
 @test "raftnode: a node far behind hears its leader while it gets the state" {
 	local i late log offered
 	cluster_links 3
@@ -485,6 +487,7 @@ flip() {
 	assert_match "$(cli n1 NODE n1 60000 INFO)" 'id:n1'
 }
 
+# bats test_tags=timed
 @test "raftnode: an idle cluster writes nothing and stays small" {
 	local i before=() kb
 	cluster 3
@@ -536,6 +539,7 @@ propose() {
 
 # Heartbeats wait behind it.  The link is slow rather than the entry long: a node
 # is silent while it computes the checksum, for a second on a busy machine.
+# bats test_tags=timed
 @test "raftnode: an entry that takes longer than an election arrives" {
 	local term
 	cluster_links 3 -e 1s -b 100ms
@@ -694,12 +698,14 @@ propose() {
 	run -0 raftctl put a 1
 }
 
+# bats test_tags=timed
 @test "raftnode: -e and -b set the pace, -v tells more" {
 	cluster 1 -e 100ms -b 20ms -v
 	raftctl put a 1
 	grep -q debug "${node_err[1]}"
 }
 
+# bats test_tags=timed
 @test "raftnode: TTLs end on all nodes alike, also when the leader changes" {
 	local l
 	cluster 3
@@ -715,6 +721,7 @@ propose() {
 }
 
 # Leases end by a clock in the log, not by that of whoever leads.
+# bats test_tags=timed
 @test "raftnode: the clock of TTLs goes on where it was" {
 	local before start took
 	cluster 1
@@ -731,6 +738,7 @@ propose() {
 	[ $(($(clock) - before)) -ge "$took" ]
 }
 
+# bats test_tags=timed
 @test "raftnode: one that hung does nothing for clients that have gone" {
 	local f
 	cluster 3
@@ -747,6 +755,7 @@ propose() {
 	run -1 raftctl get late
 }
 
+# bats test_tags=timed
 @test "raftnode: one that hung throws nobody out of the line for a lock" {
 	cluster 1
 	wait_until 30 leveled
@@ -764,6 +773,7 @@ propose() {
 }
 
 # With a long heartbeat, nothing wakes the node after it has accepted a connection.
+# bats test_tags=timed
 @test "raftnode: one that is idle does not think that it hung" {
 	raftctl init -n 1
 	node_start 1 -b 20s -e 1m
@@ -777,6 +787,7 @@ propose() {
 }
 
 # The first stop makes a sweep overdue, so another is due during the second stop.
+# bats test_tags=timed
 @test "raftnode: nor does one that stood still for only a moment" {
 	local began
 	cluster 1
@@ -801,6 +812,7 @@ propose() {
 	assert_eq "$(tail -n 1 "$spawn_out")" $':0\r'
 }
 
+# bats test_tags=timed
 @test "raftnode: a client that waits for NODE keeps no silent one in line" {
 	cluster 3 -e 2s
 	wait_until 30 leveled
@@ -833,7 +845,7 @@ propose() {
 }
 
 # Two commands under one lock would be worse than a lock that is free too late.
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "raftnode: nothing ends early, whoever leads next" {
 	local begin left
 	cluster 3
@@ -853,6 +865,7 @@ propose() {
 }
 
 # The timer of what expires next stands still meanwhile.
+# bats test_tags=timed
 @test "raftnode: what expired while the machine slept is gone when it wakes up" {
 	! sanitized || skip 'not with a sanitizer'
 	cat >sleep.c <<-'EOF'

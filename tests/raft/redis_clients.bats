@@ -76,6 +76,7 @@ from_npm() { [ -n "${NPM_CLIENTS-}" ] || skip 'see make npm-clients'; }
 	works node "$clients/client.js" ioredis
 }
 
+# bats test_tags=timed
 @test "raftnode -m: only a node with a majority names itself" {
 	local where='SENTINEL GET-MASTER-ADDR-BY-NAME'
 	raftctl -q init -n 2

@@ -37,6 +37,7 @@ load ../support/redis
 	grep -x 'script 1501' theirs
 }
 
+# bats test_tags=timed
 @test "EVAL: scripts on a busy key do not hold up other clients of a follower" {
 	cluster_links 2 -e 2s
 	wait_until 30 leveled

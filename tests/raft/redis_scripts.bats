@@ -20,6 +20,7 @@ held_script() {
 	wait_until 30 arrived
 }
 
+# bats test_tags=timed
 @test "EVAL: 120 clients at three nodes count on one key, and none fails" {
 	calm_cluster 3
 	run -0 "${python[@]}" "$clients/cases.py" counter
@@ -46,7 +47,7 @@ held_script() {
 	assert_file "$spawn_out" '$3 new'
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "EVAL: a script with an unknown outcome does not run again" {
 	calm_cluster 2
 	wait_until 30 raftctl -q transfer n1

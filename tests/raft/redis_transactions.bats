@@ -81,6 +81,7 @@ load ../support/redis
 	run -0 "${python[@]}" "$clients/cases.py" no_room
 }
 
+# bats test_tags=timed
 @test "WATCH and SCAN: go on under a new leader" {
 	calm_cluster 2
 	run -0 "${python[@]}" "$clients/cases.py" new_leader

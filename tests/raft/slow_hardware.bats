@@ -40,6 +40,7 @@ put_through_follower() {
 	[ "$bytes" -lt 4500000 ]
 }
 
+# bats test_tags=timed
 @test "slow disk: a voter that needs 400 ms for a sync still elects a leader" {
 	preload slow <<-'EOF'
 		int fdatasync(int fd) {
@@ -60,6 +61,7 @@ put_through_follower() {
 	grep -E 'slow_disk ms=[0-9]+ op=vote' "${node_err[3]}"
 }
 
+# bats test_tags=timed
 @test "narrow links: a value of 1 MB crosses each link once" {
 	start_on_narrow_links 6mbit
 	put_through_follower
@@ -83,6 +85,7 @@ put_through_follower() {
 	wait_status 0
 }
 
+# bats test_tags=timed
 @test "retry: a lock waits for a living node once all nodes were silent" {
 	build_hang
 	raftctl init -n 1

@@ -18,7 +18,7 @@ reports() {
 	watch=$follower wait_until 30 grep -E "^[0-9:]{8}\.[0-9]{3} $1" "$events"
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "status -f: a pipe gets the election after the leader's death" {
 	cluster 3 -e 1s
 	wait_until 30 raftctl -q transfer n1
@@ -90,6 +90,7 @@ reports() {
 	wait_until 30 has_ended
 }
 
+# bats test_tags=timed
 @test "status -f: a terminal gets lanes that fit its size" {
 	cluster 3
 	terminal

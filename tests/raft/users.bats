@@ -25,6 +25,7 @@ answers() {
 	    tr -d '\r' | cut -d ' ' -f 1 | paste -sd ' '
 }
 
+# bats test_tags=timed
 @test "users: a follower grants each role its own rights, and no more" {
 	raftctl -q init -n 2
 	node_start 1 -e 1s

@@ -29,16 +29,18 @@ replay() {
 	    "$REPO/$1"
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "examples: README.md" { replay README.md; }
 @test "examples: dsutils(7)" { replay man/dsutils.7; }
 @test "examples: dsqueue-pipe(7)" { replay man/dsqueue-pipe.7; }
 @test "examples: dsutils-queues(7)" { replay man/dsutils-queues.7; }
 # bats test_tags=slow
 @test "examples: dsutils-partitions(7)" { replay man/dsutils-partitions.7; }
+# bats test_tags=timed
 @test "examples: dsutils-consensus(7)" { replay man/dsutils-consensus.7; }
 # bats test_tags=slow
 @test "examples: dsutils-stores(7)" { need_hosts; replay man/dsutils-stores.7; }
+# bats test_tags=timed
 @test "examples: dsutils-recipes(7)" { replay man/dsutils-recipes.7; }
 @test "examples: qpush(1)" { replay man/qpush.1; }
 @test "examples: qpop(1)" { replay man/qpop.1; }
@@ -64,17 +66,26 @@ replay() {
 	"$REPO/tests/support/peers.sh" postgresql
 	replay man/partsim-ci.7
 }
+# bats test_tags=timed
 @test "examples: cap-demo(1)" { replay man/cap-demo.1; }
+# bats test_tags=timed
 @test "examples: cap-demo-node(1)" { replay man/cap-demo-node.1; }
+# bats test_tags=timed
 @test "examples: raftnode(8)" { replay man/raftnode.8; }
+# bats test_tags=timed
 @test "examples: raftctl(1)" { replay man/raftctl.1; }
+# bats test_tags=timed
 @test "examples: raftctl-run(1)" { replay man/raftctl-run.1; }
+# bats test_tags=timed
 @test "examples: raftctl-lock(1)" { replay man/raftctl-lock.1; }
+# bats test_tags=timed
 @test "examples: raftctl-status(1)" { replay man/raftctl-status.1; }
+# bats test_tags=timed
 @test "examples: raftctl-member(1)" { replay man/raftctl-member.1; }
 @test "examples: raft-dump(5)" { replay man/raft-dump.5; }
 @test "examples: lincheck(1)" { replay man/lincheck.1; }
 @test "examples: lincheck-record(1)" { replay man/lincheck-record.1; }
+# bats test_tags=timed
 @test "examples: lincheck-run(1)" { replay man/lincheck-run.1; }
 @test "examples: lincheck-transactions(7)" { replay man/lincheck-transactions.7; }
 @test "examples: lincheck-history(5)" { replay man/lincheck-history.5; }
@@ -147,6 +158,7 @@ recipe() {
 	assert_eq "$(cat got)" "[$job]"
 }
 
+# bats test_tags=timed
 @test "recipes: a move leaves no message that waits for its time" {
 	qpush jobs one
 	run -123 qpop -B 2s jobs false

@@ -80,6 +80,7 @@ not ok 1 inner'
 	run -1 assert_file f x
 }
 
+# bats test_tags=timed
 @test "helpers: wait_until returns as soon as the command succeeds" {
 	local begin end
 	spawn bash -c 'read -rt 0.2 <> <(:); touch there'
@@ -89,6 +90,7 @@ not ok 1 inner'
 	[ $((end - begin)) -lt 5000000 ]
 }
 
+# bats test_tags=timed
 @test "helpers: wait_until gives up, saying what it waited for" {
 	local begin end
 	begin=$(now_us)
@@ -99,6 +101,7 @@ not ok 1 inner'
 	[ $((end - begin)) -lt 5000000 ]
 }
 
+# bats test_tags=timed
 @test "helpers: wait_until stops early when the watched process is dead" {
 	local begin end
 	spawn true

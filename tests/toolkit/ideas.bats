@@ -63,6 +63,7 @@ type_idea() {
 	assert_match "$output" 'down.*lead'
 }
 
+# bats test_tags=timed
 @test "ideas: what belongs in Raft" {
 	run -65 type_idea 'What belongs in Raft'
 }

@@ -101,27 +101,32 @@ ends_all_processes() {
 	shares_terminal 'raftctl watch -n 1 k'
 }
 
+# bats test_tags=timed
 @test "jobs: qpop -T ends all processes of a command" {
 	qpush q a
 	ends_all_processes qpop -T 2s --results out q
 	assert_file out/0/status '143 time limit'
 }
 
+# bats test_tags=timed
 @test "jobs: qpop -T ends all processes of a worker" {
 	qpush q a
 	ends_all_processes qpop -T 2s --worker q
 	assert_eq "$status" 123
 }
 
+# bats test_tags=timed
 @test "jobs: lincheck record -W ends all processes of its command" {
 	ends_all_processes lincheck record -W 2s -o history read k -
 	assert_eq "$status" 79
 }
 
+# bats test_tags=timed
 @test "jobs: lincheck run -T ends all processes of a client" {
 	ends_all_processes lincheck run register -P 1 -T 2s --time 1s --settle 1s
 }
 
+# bats test_tags=timed
 @test "jobs: cap-demo probe --timeout ends all processes of a command" {
 	probe() {
 		cap-demo probe -C net --timeout 2s --node n1=a --node n2=b \

@@ -35,6 +35,7 @@ assert_resumes_below() {
 	assert_resumes_below 'drained in'
 }
 
+# bats test_tags=timed
 @test "cap-demo: spares the shell's lines after ^Z and fg" {
 	terminal
 	keys 'cap-demo -r 10 -W 60\r'
@@ -58,6 +59,7 @@ assert_resumes_below() {
 	done
 }
 
+# bats test_tags=timed
 @test "qpush: draws nothing into the diagnostics of a qpop that feeds it" {
 	qpush q a b
 	echo 'timeout 1.1 tail -f /dev/null; echo "$1" >&2; echo "$1"' >job
