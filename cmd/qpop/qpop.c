@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/qpop/chain/chain.h"
-#include "cmd/qpop/into/into.h"
 #include "cmd/qpop/io/copier.h"
+#include "cmd/qpop/sink/chain/chain.h"
+#include "cmd/qpop/sink/into/into.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/opt.h"

@@ -168,38 +168,4 @@ bool	slips_check(const struct options *o);
 /* On a terminal, say why none could be taken; again_ns as of queue_take(). */
 void	empty_tell(struct queue *q, const struct options *o, int64_t again_ns);
 
-/* --- form.c: a message as bytes -------------------------------------- */
-
-struct form {
-	const struct options *o;
-	const struct queue *q;
-	struct buf code;		/* of -o: see form.c */
-};
-
-/* -1: o->format cannot be read; *why says what is wrong with it. */
-int	form_init(struct form *f, const struct options *o,
-	    const struct queue *q, const char **why);
-void	form_release(struct form *f);
-
-/* Append m as it is printed.  ENOMEM, EMSGSIZE. */
-int	form_put(const struct form *f, struct buf *out,
-	    const struct queue_claim *c, const struct queue_message *m);
-
-/* --- sync.c ---------------------------------------------------------- */
-
-struct syncer;
-
-/*
- * gap_ns, under a second, passes between two syncs.  Without a path, the queue
- * needs none.  NULL with errno.
- */
-struct syncer *syncer_start(const char *path, int64_t gap_ns);
-/* Make durable what has been journaled until now; do not wait for it. */
-void	syncer_want(struct syncer *s);
-/* Wait for the current sync, and start no other before syncer_go_on(). */
-void	syncer_rest(struct syncer *s);
-void	syncer_go_on(struct syncer *s);
-int	syncer_error(struct syncer *s);	/* 0, or the errno that ended it */
-void	syncer_stop(struct syncer *s);	/* and free; NULL is allowed */
-
 #endif /* CMD_QPOP_QPOP_H */

@@ -2,13 +2,13 @@
  * into_record: bytes as the record of qpop --into, with and without a valid
  * checksum.  A record that is accepted is written and read back unchanged.
  *
- * Words:   cmd/qpop/into/ledger.c
+ * Words:   cmd/qpop/sink/into/ledger.c
  */
 
 #include <errno.h>
 #include <inttypes.h>
 
-#include "cmd/qpop/into/ledger.h"
+#include "cmd/qpop/sink/into/ledger.h"
 #include "fuzz.h"
 #include "lib/crc.h"
 

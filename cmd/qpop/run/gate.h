@@ -8,7 +8,7 @@
 #ifndef CMD_QPOP_RUN_GATE_H
 #define CMD_QPOP_RUN_GATE_H
 
-#include "cmd/qpop/chain/chain.h"
+#include "cmd/qpop/sink/chain/chain.h"
 #include "cmd/qpop/qpop.h"
 #include "delivery.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/qpop/into/into.h"
+#include "cmd/qpop/sink/into/into.h"
 #include "lib/exits.h"
 #include "lib/qcli/say.h"
 #include "lib/qpipe/tempqueue.h"

@@ -4,7 +4,7 @@
 
 #include <sys/param.h>
 
-#include "cmd/qpop/into/into.h"
+#include "cmd/qpop/sink/into/into.h"
 #include "lib/num.h"
 
 #define BYTES_PER_TURN		(1U << 20)

@@ -14,6 +14,7 @@
 #include "lib/json.h"
 #include "delivery.h"
 #include "gate.h"
+#include "syncer.h"
 #include "tally.h"
 
 struct source {

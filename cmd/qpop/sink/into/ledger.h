@@ -4,8 +4,8 @@
  * Layout:  qpop-into(5).
  * Errors:  0, or -1 with errno; never prints.
  */
-#ifndef CMD_QPOP_INTO_LEDGER_H
-#define CMD_QPOP_INTO_LEDGER_H
+#ifndef CMD_QPOP_SINK_INTO_LEDGER_H
+#define CMD_QPOP_SINK_INTO_LEDGER_H
 
 #include "lib/buf.h"
 #include "lib/queue/queue.h"
@@ -49,4 +49,4 @@ int	ledger_encode(const struct ledger *ledger, struct buf *text);
  */
 int	ledger_decode(struct ledger *ledger, const void *text, size_t len);
 
-#endif /* CMD_QPOP_INTO_LEDGER_H */
+#endif /* CMD_QPOP_SINK_INTO_LEDGER_H */

@@ -5,7 +5,7 @@
 #include <err.h>
 #include <errno.h>
 
-#include "cmd/qpop/into/into.h"
+#include "cmd/qpop/sink/into/into.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 

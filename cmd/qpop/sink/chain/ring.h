@@ -9,8 +9,8 @@
  * Units:   Queues are named by ledger_fingerprint().
  * Errors:  None.  An announcement that cannot be made or read does not count.
  */
-#ifndef CMD_QPOP_CHAIN_RING_H
-#define CMD_QPOP_CHAIN_RING_H
+#ifndef CMD_QPOP_SINK_CHAIN_RING_H
+#define CMD_QPOP_SINK_CHAIN_RING_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -21,4 +21,4 @@ int	ring_announce(uint64_t from, uint64_t to);
 /* Does one queue wait for the other, perhaps through further queues? */
 bool	ring_has_path(uint64_t from, uint64_t to);
 
-#endif /* CMD_QPOP_CHAIN_RING_H */
+#endif /* CMD_QPOP_SINK_CHAIN_RING_H */

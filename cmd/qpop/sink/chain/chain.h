@@ -8,8 +8,8 @@
  * Source:  lib/qpipe/ledger.h.
  * Threads: A process has one standard output, so the state is static.
  */
-#ifndef CMD_QPOP_CHAIN_CHAIN_H
-#define CMD_QPOP_CHAIN_CHAIN_H
+#ifndef CMD_QPOP_SINK_CHAIN_CHAIN_H
+#define CMD_QPOP_SINK_CHAIN_CHAIN_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -77,4 +77,4 @@ void	chain_interrupt(void);
 void	chain_report_return(const struct chain_link *link, uint64_t seq);
 bool	chain_has_failed(void);
 
-#endif /* CMD_QPOP_CHAIN_CHAIN_H */
+#endif /* CMD_QPOP_SINK_CHAIN_CHAIN_H */

@@ -1,7 +1,6 @@
-/*
- * sync: a thread that makes durable what was journaled, while commands
- * start and run.  A request that comes during a sync is met by the next one.
- */
+/* syncer: see syncer.h. */
+
+#include "syncer.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -9,7 +8,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "qpop.h"
+#include "lib/queue/queue.h"
 
 struct syncer {
 	pthread_t thread;

@@ -1,9 +1,11 @@
 /*
- * form: a message as the bytes that are printed.
+ * form: see form.h.
  *
  * A format of -o becomes a small program: 0x00 and a byte is that byte, any
  * other code is the letter of its token.
  */
+
+#include "form.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -12,7 +14,6 @@
 
 #include "lib/num.h"
 #include "lib/qcli/msgjson.h"
-#include "qpop.h"
 
 #define TOKENS	"sSRkKTthpoia"
 

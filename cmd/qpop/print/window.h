@@ -6,11 +6,11 @@
  *
  * Errors:  A failure of the queue is printed, and sets consumer->status.
  */
-#ifndef CMD_QPOP_WINDOW_H
-#define CMD_QPOP_WINDOW_H
+#ifndef CMD_QPOP_PRINT_WINDOW_H
+#define CMD_QPOP_PRINT_WINDOW_H
 
-#include "cmd/qpop/chain/chain.h"
-#include "qpop.h"
+#include "cmd/qpop/sink/chain/chain.h"
+#include "cmd/qpop/qpop.h"
 
 /* qpush reads more than this ahead, so a full queue blocks no write of ours. */
 #define WINDOW_CLAIMS	6U
@@ -65,4 +65,4 @@ void	window_wait(struct window *window);
 /* Does the queue have no other messages than those in the window? */
 bool	window_holds_all(const struct window *window);
 
-#endif /* CMD_QPOP_WINDOW_H */
+#endif /* CMD_QPOP_PRINT_WINDOW_H */

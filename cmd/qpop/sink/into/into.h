@@ -10,8 +10,8 @@
  * Errors:  0, or -1 after a message to the user.  Once a write or a commit has
  *          failed, all later ones fail, and into_error() has the exit status.
  */
-#ifndef CMD_QPOP_INTO_INTO_H
-#define CMD_QPOP_INTO_INTO_H
+#ifndef CMD_QPOP_SINK_INTO_INTO_H
+#define CMD_QPOP_SINK_INTO_INTO_H
 
 #include "lib/queue/queue.h"
 
@@ -45,4 +45,4 @@ void	into_add(struct into *into, const struct queue_message *message);
 int	into_commit(struct into *into);
 int	into_error(const struct into *into);
 
-#endif /* CMD_QPOP_INTO_INTO_H */
+#endif /* CMD_QPOP_SINK_INTO_INTO_H */
