@@ -89,17 +89,22 @@ standard_streams(void)
 }
 
 void
+standard_stream_command(int fd)
+{
+	int flags = fcntl(fd, F_GETFL), null;
+
+	if (flags == -1 || (flags & O_PATH) == 0)
+		return;
+	null = open("/dev/null", O_RDWR | O_CLOEXEC);
+	if (null == -1)
+		return;
+	(void)dup2(null, fd);
+	(void)close(null);
+}
+
+void
 standard_streams_command(void)
 {
-	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
-		int flags = fcntl(fd, F_GETFL), null;
-
-		if (flags == -1 || (flags & O_PATH) == 0)
-			continue;
-		null = open("/dev/null", O_RDWR | O_CLOEXEC);
-		if (null == -1)
-			return;
-		(void)dup2(null, fd);
-		(void)close(null);
-	}
+	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+		standard_stream_command(fd);
 }

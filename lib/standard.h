@@ -31,4 +31,7 @@ void	standard_streams(void);
  */
 void	standard_streams_command(void);
 
+/* Do that for one stream, if the command does not get all three. */
+void	standard_stream_command(int fd);
+
 #endif /* LIB_STANDARD_H */

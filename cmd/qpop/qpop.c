@@ -427,6 +427,16 @@ choose_queue(struct options *o, const struct given *g, char *argv[])
 	}
 }
 
+/* Under -k, only qpop writes to stdout, so a closed one must stay closed. */
+static void
+prepare_streams_for_commands(const struct options *o)
+{
+	standard_stream_command(STDIN_FILENO);
+	standard_stream_command(STDERR_FILENO);
+	if (!o->keep_order)
+		standard_stream_command(STDOUT_FILENO);
+}
+
 /* Whatever is opened from now on is none of the numbers that a command has. */
 static void
 low_descriptors(void)
@@ -486,7 +496,7 @@ main(int argc, char *argv[])
 	standard_streams();
 	parse(&o, &g, argc, argv);
 	if (o.command != NULL) {
-		standard_streams_command();
+		prepare_streams_for_commands(&o);
 		low_descriptors();
 	} else if (o.into == NULL &&
 	    (fcntl(STDOUT_FILENO, F_GETFL) & O_ACCMODE) == O_RDONLY) {
