@@ -10,6 +10,7 @@
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/exits.h"
+#include "lib/json.h"
 #include "lib/netctl/client.h"
 #include "lib/netctl/netctl.h"
 #include "lib/num.h"
@@ -76,6 +77,69 @@ print_reply(struct session *s, const struct netctl_reply *reply)
 		warnx("%s", reply->warning);
 }
 
+/* Is the node in a set such as "n1,n2" or "all"? */
+static bool
+is_in_set(const char *set, const char *node)
+{
+	if (strcmp(set, "all") == 0)
+		return true;
+	while (*set != '\0') {
+		size_t len = strcspn(set, ",");
+
+		if (len == strlen(node) && strncmp(set, node, len) == 0)
+			return true;
+		set += len + strspn(set + len, ",");
+	}
+	return false;
+}
+
+/* Return a string of a status line, kept in text; NULL if it has none. */
+static const char *
+read_member(const struct json_value *line, const char *name, struct buf *text)
+{
+	struct json_value value = json_find_member(line, name);
+
+	if (value.kind != JSON_STRING)
+		return NULL;
+	return json_to_text(&value, text);
+}
+
+/*
+ * Name the files that a power cut has changed on these nodes.  Scripts read its
+ * answer and its warnings, so the names are in the status instead.
+ */
+static void
+name_undone_files(struct session *s, const char *nodes)
+{
+	struct netctl_reply reply;
+	const char *rest;
+
+	if (netctl_ask(&s->client, "status json", &reply, MONO_NEVER) == -1)
+		return;
+	for (rest = reply.body; *rest != '\0'; rest += strspn(rest, "\n")) {
+		struct buf node_text = { 0 }, undone_text = { 0 };
+		const char *node, *undone, *why;
+		size_t len = strcspn(rest, "\n");
+		struct json_value line;
+
+		if (json_parse(rest, len, &line, &why) == -1)
+			return;
+		node = read_member(&line, "node", &node_text);
+		undone = read_member(&line, "undone", &undone_text);
+		if (node != NULL && undone != NULL && is_in_set(nodes, node))
+			warnx("%s: %s", node, undone);
+		buf_release(&node_text);
+		buf_release(&undone_text);
+		rest += len;
+	}
+}
+
+static bool
+cuts_power_now(const struct netctl *c)
+{
+	return c->verb == NETCTL_POWERCUT && !c->has_at && c->every_ns == 0;
+}
+
 /* Send a line and print its answer; false: the line asks for nothing. */
 static bool
 ask(struct session *s, const char *line)
@@ -84,12 +148,14 @@ ask(struct session *s, const char *line)
 	const char *end = "";
 	struct netctl_reply reply;
 	struct netctl c;
+	bool is_valid;
 	size_t len;
 	int rc;
 
 	if ((rc = netctl_parse(&c, line, why)) == 0)
 		return false;
-	if (rc == 1 && s->o->json && c.what != NETCTL_JSON &&
+	is_valid = rc == 1;
+	if (is_valid && s->o->json && c.what != NETCTL_JSON &&
 	    (c.verb == NETCTL_STATUS || c.verb == NETCTL_LOG)) {
 		line = c.text;
 		end = " json";
@@ -112,6 +178,9 @@ ask(struct session *s, const char *line)
 		errx(EX_UNAVAILABLE, "no answer: the net went down, or has too "
 		    "many clients");
 	print_reply(s, &reply);
+	if (is_valid && cuts_power_now(&c) && reply.status == EX_OK &&
+	    !s->o->quiet && isatty(STDERR_FILENO))
+		name_undone_files(s, c.a);
 	return true;
 }
 

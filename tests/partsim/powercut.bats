@@ -38,6 +38,32 @@ experiment() {
 	grep '^# at [0-9.]* powercut n1 # processes=0 .* bytes=44$' log
 }
 
+@test "partsim powercut: names the files that it emptied or rolled back" {
+	local undone='emptied a b, d/1, d/2, d/3 and 2 more; rolled back log'
+	experiment <<-'EOF'
+		on n1 'cd disk; mkdir d; echo a >kept; echo a >log; sync kept log
+		    for f in log d/5 d/4 d/3 d/2 d/1 "a
+		b"; do echo lost >>"$f"; done'
+		partsim -q powercut n1
+		partsim status json | grep -o '"undone".*'
+		partsim -q powercut n1
+		partsim status json | grep -c undone || :
+	EOF
+	assert_eq "$output" "\"undone\":\"$undone\"}"$'\n0'
+	assert_eq "$(sed -n 's/^# at [0-9.]* undone //p' log)" "n1 # $undone"
+}
+
+@test "partsim powercut: a terminal sees the names for the nodes of this cut" {
+	experiment <<-'EOF'
+		partsim disk n2 disk2
+		on n1 'echo lost >disk/one'
+		on n2 'echo lost >disk2/two'
+		partsim -q powercut n1
+		script -qec 'partsim powercut n2' /dev/null
+	EOF
+	assert_eq "${lines[*]:1}" $'partsim: n2: emptied two\r'
+}
+
 # These calls wait for all that the other tests have written.
 # bats test_tags=slow
 @test "partsim powercut: sync, syncfs and msync keep the writes" {

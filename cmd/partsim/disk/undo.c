@@ -348,16 +348,38 @@ undo_miss(struct undo *undo, int errnum)
 
 /* --- the power cut ------------------------------------------------------- */
 
+static const char *
+shorten_path(const struct undo *undo, const char *path)
+{
+	if (!is_inside(undo, path))
+		return path;
+	return path + strlen(undo->directory) + 1;
+}
+
+static void
+report_changed(struct undo *undo, const struct undo_file *file,
+    const char *path)
+{
+	struct undo_changed *changed = &undo->report.rolled_back;
+
+	if (file->synced_size == 0)
+		changed = &undo->report.emptied;
+	if (changed->files < UNDO_NAMES_MAX)
+		(void)strlcpy(changed->names[changed->files],
+		    shorten_path(undo, path), UNDO_NAME_LEN);
+	changed->files++;
+	undo->report.files++;
+}
+
 static void
 report_spared(struct undo *undo, enum undo_reason reason, const char *path,
     off_t size)
 {
 	struct undo_spared *spared = &undo->report.spared[reason];
 
-	if (is_inside(undo, path))
-		path += strlen(undo->directory) + 1;
 	if (spared->files == 0 || size > spared->size) {
-		(void)strlcpy(spared->name, path, sizeof(spared->name));
+		(void)strlcpy(spared->name, shorten_path(undo, path),
+		    sizeof(spared->name));
 		spared->size = size;
 	}
 	spared->files++;
@@ -386,7 +408,8 @@ restore_block(int fd, const struct block *block, uint64_t *bytes_changed)
 
 /* Return 0, or the errno of the step that failed. */
 static int
-restore_file(struct undo *undo, const struct undo_file *file, off_t size)
+restore_file(struct undo *undo, const struct undo_file *file, const char *path,
+    off_t size)
 {
 	const struct block *block;
 	char link[LINK_LEN];
@@ -409,7 +432,7 @@ restore_file(struct undo *undo, const struct undo_file *file, off_t size)
 	close(fd);
 	undo->report.bytes += bytes;
 	if (bytes > 0)
-		undo->report.files++;
+		report_changed(undo, file, path);
 	return errnum;
 }
 
@@ -428,9 +451,15 @@ visit_name(struct undo *undo, const char *path, const struct stat *st)
 	if (file->exempt)
 		report_spared(undo, file->reason, path, st->st_size);
 	else
-		errnum = restore_file(undo, file, st->st_size);
+		errnum = restore_file(undo, file, path, st->st_size);
 	drop_file(undo, file);
 	return errnum;
+}
+
+static int
+compare_names(const FTSENT **a, const FTSENT **b)
+{
+	return strcmp((*a)->fts_name, (*b)->fts_name);
 }
 
 /*
@@ -441,7 +470,7 @@ static int
 restore_directory(struct undo *undo)
 {
 	char *const roots[] = { undo->directory, NULL };
-	FTS *walk = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+	FTS *walk = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, compare_names);
 	const FTSENT *entry;
 	int first_errnum = 0;
 

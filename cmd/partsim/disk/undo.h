@@ -21,6 +21,7 @@
 
 #define UNDO_BYTES_MAX	(256U << 20)
 #define UNDO_NAME_LEN	128
+#define UNDO_NAMES_MAX	4U
 
 struct undo;
 struct undo_file;
@@ -41,6 +42,13 @@ struct undo_spared {
 	int64_t size;			/* The size of that file. */
 };
 
+/* Files that a power cut has changed in the same way. */
+struct undo_changed {
+	uint64_t files;
+	/* The first few in alphabetical order, relative to the directory. */
+	char names[UNDO_NAMES_MAX][UNDO_NAME_LEN];
+};
+
 /* The counts since the previous power cut. */
 struct undo_report {
 	uint64_t writes;	/* Writes to files below the directory. */
@@ -48,6 +56,8 @@ struct undo_report {
 	uint64_t files;		/* Files that the cut has changed. */
 	uint64_t bytes;		/* Bytes that it has cut off or changed back. */
 	int missed_errnum;	/* The cause of the last miss. */
+	struct undo_changed emptied;
+	struct undo_changed rolled_back;	/* These still have content. */
 	struct undo_spared spared[UNDO_REASONS];
 };
 

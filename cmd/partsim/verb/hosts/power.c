@@ -88,6 +88,41 @@ add_counts(struct undo_report *sum, const struct undo_report *report)
 	sum->bytes += report->bytes;
 }
 
+/* Append "emptied a, b and 3 more" to the description of a power cut. */
+static void
+describe_changed(char text[MODEL_UNDONE_LEN], const char *verb,
+    const struct undo_changed *changed)
+{
+	char more[DETAIL_LEN];
+
+	if (changed->files == 0)
+		return;
+	if (text[0] != '\0')
+		(void)strlcat(text, "; ", MODEL_UNDONE_LEN);
+	(void)strlcat(text, verb, MODEL_UNDONE_LEN);
+	for (size_t i = 0; i < changed->files && i < UNDO_NAMES_MAX; i++) {
+		(void)strlcat(text, i == 0 ? " " : ", ", MODEL_UNDONE_LEN);
+		(void)strlcat(text, changed->names[i], MODEL_UNDONE_LEN);
+	}
+	if (changed->files <= UNDO_NAMES_MAX)
+		return;
+	(void)snprintf(more, sizeof(more), " and %" PRIu64 " more",
+	    changed->files - UNDO_NAMES_MAX);
+	(void)strlcat(text, more, MODEL_UNDONE_LEN);
+}
+
+/* Name the changed files in the log, and keep the names for the status. */
+static void
+record_changed(struct net *n, struct node *node,
+    const struct undo_report *report)
+{
+	node->undone[0] = '\0';
+	describe_changed(node->undone, "emptied", &report->emptied);
+	describe_changed(node->undone, "rolled back", &report->rolled_back);
+	if (node->undone[0] != '\0')
+		log_about(n, "undone", node, node->undone);
+}
+
 static const char *
 explain_miss(int errnum)
 {
@@ -165,9 +200,12 @@ verb_powercut(struct net *n, const struct netctl *c, struct answer *a)
 	if (sum.missed > 0)
 		answer_result(a, "missed=%" PRIu64, sum.missed);
 	answer_log_aside(n, c, a);
-	for (size_t i = 0; i < n->nodes_cnt; i++)
-		if (named[i])
-			warn_of_gaps(n, n->nodes[i], &reports[i], a);
+	for (size_t i = 0; i < n->nodes_cnt; i++) {
+		if (!named[i])
+			continue;
+		record_changed(n, n->nodes[i], &reports[i]);
+		warn_of_gaps(n, n->nodes[i], &reports[i], a);
+	}
 }
 
 void
