@@ -156,6 +156,39 @@ survives_each() {	# action [command ...]
 	depth_is q 1
 }
 
+@test "--into: a link that the kernel does not follow is refused" {
+	mkdir shared
+	unshare -rm mount -t tmpfs -o nosymfollow tmp shared ||
+	    skip 'cannot mount with nosymfollow'
+	echo precious >profile
+	qpush q 1 2
+	run -73 unshare -rm sh -c 'mount -t tmpfs -o nosymfollow tmp shared &&
+	    ln -s "$PWD/profile" shared/out && exec qpop --into shared/out q'
+	assert_match "$stderr" '^qpop: shared/out: Too many levels'
+	assert_file profile precious
+	assert_eq "$(echo profile*)" profile
+	depth_is q 2
+}
+
+# fs.protected_regular is a setting of the whole machine, so a library acts it.
+@test "--into: a file that the kernel protects from O_CREAT is refused" {
+	preload protect <<'C'
+int open(const char *path, int flags, ...)
+{
+	if (strcmp(path, "out") == 0 && (flags & O_CREAT) != 0) {
+		errno = EACCES;
+		return -1;
+	}
+	return openat(AT_FDCWD, path, flags, 0600);
+}
+C
+	echo planted >out
+	qpush q secret
+	LD_PRELOAD=$PWD/protect.so run -77 qpop --into out q
+	assert_file out planted
+	depth_is q 1
+}
+
 @test "--into: a requeued dead letter is appended when it succeeds" {
 	qpush q a b c
 	echo A >a

@@ -72,7 +72,10 @@ open_directory(struct target *target, const char *path)
 	struct stat st;
 	char *directory;
 
-	if (stat(path, &st) == 0 && !S_ISREG(st.st_mode)) {
+	if (stat(path, &st) == -1) {
+		if (errno != ENOENT)
+			return target_report(path);
+	} else if (!S_ISREG(st.st_mode)) {
 		warnx("%s: --into needs a regular file; for others use -k",
 		    path);
 		return EX_CANTCREAT;
@@ -113,6 +116,32 @@ open_file(struct target *target)
 	if (target->fd == -1 || fcntl(target->fd, F_SETFL, O_APPEND) == -1)
 		return target_report(target->path);
 	return EX_OK;
+}
+
+/*
+ * We have followed a link ourselves, and opened the file without O_CREAT.  Both
+ * evade the kernel's protection against strangers' files and links in /tmp, so
+ * open the path as the shell's ">>" does, and see that it leads to our file.
+ */
+static int
+check_permission(const struct target *target, const char *path)
+{
+	int fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK |
+	    O_NOCTTY | O_CLOEXEC, PRIVATE_MODE);
+	struct stat ours, permitted;
+	int status = EX_OK;
+
+	if (fd == -1)
+		return target_report(path);
+	if (fstat(fd, &permitted) == -1 || fstat(target->fd, &ours) == -1) {
+		status = target_report(path);
+	} else if (ours.st_dev != permitted.st_dev ||
+	    ours.st_ino != permitted.st_ino) {
+		warnx("%s: another program has just replaced the file", path);
+		status = EX_CANTCREAT;
+	}
+	(void)close(fd);
+	return status;
 }
 
 static int
@@ -329,6 +358,8 @@ target_open(struct target *target, const char *path, struct ledger *ledger)
 	status = open_directory(target, path);
 	if (status == EX_OK)
 		status = open_file(target);
+	if (status == EX_OK)
+		status = check_permission(target, path);
 	if (status == EX_OK)
 		status = lock_file(target);
 	if (status == EX_OK)
