@@ -981,6 +981,28 @@ ${pair%:*}: taking no more messages\$"
 	no_dead
 }
 
+@test "qpop: -b: failures that exit 0 overrides are named" {
+	first=$(seq 4 | qpush --print-seq q | head -n 1)
+	run -0 qpop -q -n 4 -b 4 --ok 2 q sh -c '
+	    printf "%s\n" "1 1" "1 0" "2 65" "3 2" "4 1" >&3'
+	assert_eq "$(grep -o '[0-9]*: status [0-9]*' <<<"$stderr")" \
+	    "$((first + 1)): status 65"$'\n'"$((first + 3)): status 1"
+	assert_match "$stderr" 'end it with exit 1$'
+	seq 2 | qpush q
+	run -0 qpop -n 2 -b 2 q sh -c 'printf "1 0\nnonsense\n" >&3'
+	assert_eq "$stderr" ''
+}
+
+@test "qpop: -b: the loop of the page keeps the messages that failed" {
+	script=$(sed -n '/^for f; do gzip/,/^done/p' "$REPO/man/qpop.1")
+	touch a c
+	qpush q a b c
+	run -123 qpop -a -r 1 -x -b 3 q sh -c "$script" sh
+	assert_eq "$(echo ?.gz)" 'a.gz c.gz'
+	dead_is '"payload":"b"'
+	assert_depth 0
+}
+
 @test "qpop: -b: nonsense on descriptor 3 is told and ignored" {
 	seq 2 | qpush q
 	run -123 qpop -n 2 -b 2 -B 0 q sh -c '

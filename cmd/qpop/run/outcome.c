@@ -132,14 +132,15 @@ describe_status(int status, char text[STATUS_TEXT_MAX])
 	(void)snprintf(text, STATUS_TEXT_MAX, "killed by SIG%s", name);
 }
 
-/* Return ": " and the start of the message for a terminal; logs get "". */
+/*
+ * Return ": " and the start of one of the delivery's payloads for a terminal;
+ * logs get "".  A payload that was dropped is NULL.
+ */
 static const char *
-show_message(const struct delivery *delivery)
+show_payload(const struct delivery *delivery, const char *start, size_t whole)
 {
 	static char text[SHOWN_MAX + sizeof(": ...")];
-	const char *start = delivery->message.payload;
-	size_t whole = delivery->message.payload_len, len = 0;
-	size_t most = MIN(whole, SHOWN_MAX);
+	size_t most = MIN(whole, SHOWN_MAX), len = 0;
 
 	if (whole == 0 || !isatty(STDERR_FILENO))
 		return "";
@@ -155,6 +156,13 @@ show_message(const struct delivery *delivery)
 	(void)snprintf(text, sizeof(text), ": %.*s%s", (int)len, start,
 	    len < whole ? "..." : "");
 	return text;
+}
+
+static const char *
+show_message(const struct delivery *delivery)
+{
+	return show_payload(delivery, delivery->message.payload,
+	    delivery->message.payload_len);
 }
 
 static void
@@ -296,6 +304,26 @@ read_statuses(int fd, int *statuses, size_t cnt, bool quiet)
 	free(text);
 }
 
+/* Return a status or UNREPORTED for each record.  The caller frees them. */
+static int *
+collect_statuses(int fd, size_t cnt, bool quiet)
+{
+	int *statuses = calloc(cnt, sizeof(*statuses));
+
+	if (statuses == NULL)
+		err(EX_OSERR, NULL);
+	for (size_t i = 0; i < cnt; i++)
+		statuses[i] = UNREPORTED;
+	read_statuses(fd, statuses, cnt, quiet);
+	return statuses;
+}
+
+static bool
+is_reported_failure(const struct options *options, int status)
+{
+	return status != UNREPORTED && status != 0 && !options->is_ok[status];
+}
+
 /*
  * Under -k, the good records of a failed command run again for their output.
  * If no record took the blame, that would never end.
@@ -308,7 +336,7 @@ would_repeat_for_ever(const struct deliveries *batch, const int *statuses,
 
 	for (size_t i = 0; i < cnt; i++)
 		if (statuses[i] == UNREPORTED ||
-		    (statuses[i] != 0 && !options->is_ok[statuses[i]]))
+		    is_reported_failure(options, statuses[i]))
 			return false;
 	return options->keep_order;
 }
@@ -317,14 +345,9 @@ void
 outcome_read_reports(struct deliveries *batch, int fd, bool quiet)
 {
 	size_t cnt = deliveries_count(batch), index = 0;
-	int *statuses = calloc(cnt, sizeof(*statuses));
+	int *statuses = collect_statuses(fd, cnt, quiet);
 	struct delivery *delivery;
 
-	if (statuses == NULL)
-		err(EX_OSERR, NULL);
-	for (size_t i = 0; i < cnt; i++)
-		statuses[i] = UNREPORTED;
-	read_statuses(fd, statuses, cnt, quiet);
 	if (would_repeat_for_ever(batch, statuses, cnt)) {
 		free(statuses);
 		return;
@@ -343,4 +366,48 @@ outcome_read_reports(struct deliveries *batch, int fd, bool quiet)
 			delivery->end = END_BY_ITSELF;
 	}
 	free(statuses);
+}
+
+/* The delivery has one status for each of its messages.  True: it warned. */
+static bool
+warn_of_failures(const struct delivery *delivery, const int *statuses)
+{
+	const struct source *source = delivery->source;
+	struct payload_cursor cursor = { 0 };
+	bool has_warned = false;
+
+	for (size_t i = 0; delivery_next_payload(delivery, &cursor); i++) {
+		if (!is_reported_failure(source->consumer->o, statuses[i]))
+			continue;
+		source_warn(source, delivery->message.seq + i, "status %d on "
+		    "descriptor 3, but acknowledged%s", statuses[i],
+		    show_payload(delivery, cursor.data, cursor.len));
+		has_warned = true;
+	}
+	return has_warned;
+}
+
+void
+outcome_warn_of_reports(const struct deliveries *batch, int fd)
+{
+	static bool has_explained;
+	const struct delivery *delivery;
+	bool has_warned = false;
+	size_t index = 0;
+	int *statuses;
+
+	if (lseek(fd, 0, SEEK_END) == 0)
+		return;
+	statuses = collect_statuses(fd, deliveries_count(batch), true);
+	TAILQ_FOREACH(delivery, batch, link) {
+		if (warn_of_failures(delivery, statuses + index))
+			has_warned = true;
+		index += delivery->messages_cnt;
+	}
+	free(statuses);
+	if (has_warned && !has_explained) {
+		warnx("a command that succeeds acknowledges its whole batch; "
+		    "to keep failed messages, end it with exit 1");
+		has_explained = true;
+	}
 }

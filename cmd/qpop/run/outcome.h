@@ -35,4 +35,7 @@ int	outcome_check_stop(const struct delivery *delivery);
  */
 void	outcome_read_reports(struct deliveries *batch, int fd, bool quiet);
 
+/* The command has succeeded, so its reports are ignored.  Name the failures. */
+void	outcome_warn_of_reports(const struct deliveries *batch, int fd);
+
 #endif /* CMD_QPOP_RUN_OUTCOME_H */

@@ -118,7 +118,9 @@ slot_end_job(struct slot *slot)
 		delivery->end = slot->end;
 		delivery->status = status;
 	}
-	if (slot->report_fd != -1 && !succeeded)
+	if (slot->report_fd != -1 && succeeded)
+		outcome_warn_of_reports(&slot->running, slot->report_fd);
+	else if (slot->report_fd != -1)
 		outcome_read_reports(&slot->running, slot->report_fd,
 		    slot->pool->options->quiet);
 	TAILQ_CONCAT(&slot->ended, &slot->running, link);
