@@ -12,6 +12,7 @@
 /* A byte may take six as JSON, and the rest of the object has its bounds. */
 #define JSON_FACTOR	6U
 #define JSON_REST	(2U * JSON_FACTOR * QUEUE_KEY_MAX + 65536U)
+#define CLOCK_SKEW_NS	(600 * NUM_NS_PER_S)
 
 static void
 name_column(struct table *table, int which, const struct field *field)
@@ -72,6 +73,18 @@ check_name(const struct maker *m, const char *what, const void *name,
 	return 0;
 }
 
+/*
+ * A message that comes back in a ring of queues is known by its id and time.
+ * So it keeps its time even if the clock of its producer is ahead of ours.
+ */
+static int64_t
+latest_push_time(const struct maker *m, const struct queue_message *msg)
+{
+	if (msg->id != NULL && confirm_is_wanted())
+		return m->now_ns + CLOCK_SKEW_NS;
+	return m->now_ns;
+}
+
 static int
 from_json(struct maker *m, struct queue_message *msg, const void *data,
     size_t len, struct failure *f)
@@ -85,7 +98,7 @@ from_json(struct maker *m, struct queue_message *msg, const void *data,
 		return fail_errno(f, "JSON", errno);
 	}
 	/* Nobody pushed it in the future, or before there were clocks. */
-	if (msg->ts_ns < 0 || msg->ts_ns > m->now_ns)
+	if (msg->ts_ns < 0 || msg->ts_ns > latest_push_time(m, msg))
 		msg->ts_ns = m->now_ns;
 	if (msg->due_ns <= m->now_ns)
 		msg->due_ns = 0;

@@ -215,8 +215,8 @@ struct queue_pushed {
  * some group; with QUEUE_PUSH_MOVED, also only until every group is done.
  * With QUEUE_PUSH_RESUME, which is for directories, a dead letter keeps its id,
  * and a batch that would push an id out of the window fails with EMSGSIZE.
- * With QUEUE_PUSH_CHAINED, a message in flight counts as done: in a ring of
- * queues, it may be the very one that is pushed, and about to be acknowledged.
+ * With QUEUE_PUSH_CHAINED, a message in flight counts as done if it has the
+ * same ts_ns: it has come back in a ring, and is about to be acknowledged.
  * After a QUEUE_PUSH_MORE the queue stays locked for other producers until the
  * last batch, an error, or queue_push_abandon(); limits are checked batch by
  * batch, and ids and max-per-key are refused there with EOPNOTSUPP.

@@ -363,6 +363,30 @@ push_bad_sixth() {
 }
 
 # bats test_tags=nats
+@test "chain: a message from a clock that is ahead keeps its time" {
+	ahead=$(date -u -d '5 minutes' +%FT%T.000000000Z)
+	qpush a '{"payload":"x","id":"i","ts":"'"$ahead"'"}'
+	run -0 pipeline 'qpop a | qpush -J b'
+	assert_eq "$(qpop -J b | jq -r .ts)" "$ahead"
+}
+
+# bats test_tags=nats
+@test "chain: the duplicate of a running job is discarded" {
+	mkfifo gate
+	qpush -J b '{"payload":"first","id":"id","ts":"2021-01-01T00:00:00Z"}'
+	spawn qpop b sh -c ': >begun; cat gate'
+	wait_until 10 test -e begun
+	qpush -J a '{"payload":"older","id":"id","ts":"2020-01-01T00:00:00Z"}'
+	run -0 pipeline 'qpop -J a | qpush -J b'
+	qpush -i id c newer
+	run -0 pipeline 'qpop -J c | qpush -J b'
+	assert_eq "$(qdepth a) $(qdepth c) $(qdepth b)" '0 0 1'
+	: >gate
+	wait_status 0
+	assert_drains b ''
+}
+
+# bats test_tags=nats
 @test "chain: the duplicate of a waiting message is confirmed" {
 	qpush -i id a message
 	qpush -i id b message

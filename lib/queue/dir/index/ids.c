@@ -333,12 +333,29 @@ find(struct txn *tx, const void *id, size_t len, struct ival *v)
 	return index_get(tx->index, &k, v);
 }
 
+/* Was message seq pushed at this time?  1, 0, -1. */
+static int
+was_pushed_at(struct txn *tx, uint64_t seq, int64_t ts_ns)
+{
+	struct queue_message original;
+	uint64_t found, pos;
+	int got;
+
+	if (msg_find(tx->disk, seq, &found, &pos) == -1)
+		return -1;
+	got = msg_at(tx->disk, pos, seq, &original);
+	if (got != 1)
+		return got;
+	return original.seq == seq && original.ts_ns == ts_ns;
+}
+
 /*
  * Does the group still have something to do with the message?  One that a
  * stream consumer has in hand is on its way out: it may be what is pushed.
  */
 static int
-wants(struct txn *tx, const struct group *g, uint64_t seq, int flags)
+wants(struct txn *tx, const struct group *g, uint64_t seq,
+    const struct queue_message *pushed, int flags)
 {
 	struct claim_row c;
 	struct range r;
@@ -348,14 +365,20 @@ wants(struct txn *tx, const struct group *g, uint64_t seq, int flags)
 		return got == -1 ? -1 : 0;
 	if ((got = claim_covers(tx, g->no, seq, &c)) != 1)
 		return got == -1 ? -1 : 1;
-	if ((flags & QUEUE_PUSH_CHAINED) != 0)
+	if (!claim_has_command(&c) && (c.flags & CLAIM_LEASE) == 0)
 		return 0;
-	return claim_has_command(&c) || (c.flags & CLAIM_LEASE) != 0;
+	if ((flags & QUEUE_PUSH_CHAINED) == 0)
+		return 1;
+	got = was_pushed_at(tx, seq, pushed->ts_ns);
+	if (got == -1)
+		return -1;
+	return got == 0;
 }
 
 /* Dead in any group, the message has given its id back. */
 static int
-keeps_id(struct txn *tx, uint64_t seq, int flags)
+keeps_id(struct txn *tx, uint64_t seq, const struct queue_message *pushed,
+    int flags)
 {
 	uint64_t first = seq;
 	bool wanted = (flags & QUEUE_PUSH_MOVED) == 0;
@@ -372,7 +395,7 @@ keeps_id(struct txn *tx, uint64_t seq, int flags)
 			return 0;
 		first = seq;
 		if (got != -1 && !wanted &&
-		    (got = wants(tx, g, seq, flags)) == 1)
+		    (got = wants(tx, g, seq, pushed, flags)) == 1)
 			wanted = true;
 		if (got == -1)
 			return -1;
@@ -381,10 +404,12 @@ keeps_id(struct txn *tx, uint64_t seq, int flags)
 }
 
 int
-ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead, int flags,
-    uint64_t *seq, uint64_t *end)
+ids_find(struct txn *tx, const struct queue_message *pushed, uint64_t ahead,
+    int flags, uint64_t *seq, uint64_t *end)
 {
 	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
+	const void *id = pushed->id;
+	size_t len = pushed->id_len;
 	struct queue_message m;
 	struct ival v;
 	int got;
@@ -396,7 +421,7 @@ ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead, int flags,
 		if (got == 1) {
 			*seq = m.seq;
 			return expired(tx, (uint64_t)m.stored_ns) ? 0 :
-			    keeps_id(tx, *seq, flags);
+			    keeps_id(tx, *seq, pushed, flags);
 		}
 		ahead += recent_count(tx->recent);
 	}
@@ -409,7 +434,7 @@ ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead, int flags,
 		return 0;
 	*seq = v.w[0];
 	*end = v.w[1];
-	return keeps_id(tx, *seq, flags);
+	return keeps_id(tx, *seq, pushed, flags);
 }
 
 int

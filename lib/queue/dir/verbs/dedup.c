@@ -112,8 +112,7 @@ duplicate(struct txn *tx, struct dedup *d, const struct queue_message *m,
 	if (m->id == NULL || attr_now(tx->disk, ATTR_DEDUP_COUNT) == 0 ||
 	    attr_now(tx->disk, ATTR_DEDUP_NS) == 0)
 		return 0;
-	if ((got = ids_find(tx, m->id, m->id_len, d->ids_cnt, d->flags, seq,
-	    &end)) != 0) {
+	if ((got = ids_find(tx, m, d->ids_cnt, d->flags, seq, &end)) != 0) {
 		if (got == 1 && d->end < end)
 			d->end = end;
 		return got;

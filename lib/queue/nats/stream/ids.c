@@ -102,8 +102,8 @@ jet_freed_open(struct jet *q)
 	return freed;
 }
 
-int
-jet_freed_add_in_flight(struct jet *q, struct jet_freed *freed)
+static int
+add_in_flight(struct jet *q, struct jet_freed *freed)
 {
 	for (uint32_t group = 1; group <= q->set.groups_cnt; group++) {
 		if (jet_look_at_parts(q, group) == -1)
@@ -120,6 +120,18 @@ jet_freed_add_in_flight(struct jet *q, struct jet_freed *freed)
 	if (freed->cnt > 0)
 		merge_ranges(freed);
 	return 0;
+}
+
+struct jet_freed *
+jet_freed_open_in_flight(struct jet *q)
+{
+	struct jet_freed *freed = calloc(1, sizeof(*freed));
+
+	if (freed != NULL && add_in_flight(q, freed) == -1) {
+		jet_freed_close(freed);
+		return NULL;
+	}
+	return freed;
 }
 
 void

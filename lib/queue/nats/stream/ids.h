@@ -20,10 +20,10 @@ void	jet_freed_close(struct jet_freed *freed);	/* NULL is allowed */
 bool	jet_freed_has(const struct jet_freed *freed, uint64_t seq);
 
 /*
- * Add the messages that may be in flight.  The server gives only a range for
- * each consumer, so some that wait are added, too.  Returns 0, or -1.
+ * The same kind of set, of the messages that may be in flight.  The server
+ * gives only a range for each consumer, so some that wait are included.
  */
-int	jet_freed_add_in_flight(struct jet *q, struct jet_freed *freed);
+struct jet_freed *jet_freed_open_in_flight(struct jet *q);
 
 /* Note that these messages were discarded, or warn that their ids stay. */
 void	jet_free_ids(struct jet *q, uint64_t first, uint64_t last);

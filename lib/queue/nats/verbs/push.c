@@ -22,6 +22,7 @@
 
 #include "lib/array.h"
 #include "lib/crc.h"
+#include "lib/num.h"
 
 #define HEADERS_MAX	1024U		/* of a usual message, and its subject */
 #define PRODUCERS_MAX	UINT64_C(64)	/* that max_bytes has room for at once */
@@ -52,6 +53,7 @@ struct pushing {
 	bool moved;			/* QUEUE_PUSH_MOVED was given */
 	bool chained;			/* QUEUE_PUSH_CHAINED was given */
 	struct jet_freed *freed;	/* NULL until a duplicate is met */
+	struct jet_freed *in_flight;	/* the same, and only if chained */
 	uint64_t *replaced;		/* finished messages whose ids we use */
 	size_t replaced_cnt, replaced_cap;
 };
@@ -148,24 +150,53 @@ send_one(struct jet_ask *ask, const char *reply)
 	return 0;
 }
 
-/* The server has answered whether it still has the original. */
+/* Has the original in q->answer itself come back in a ring?  1, 0, -1. */
 static int
-judge_original(struct jet *q, struct pushing *p, struct sending *s,
-    struct line_msg *m)
+has_come_back(struct jet *q, const struct pushing *p, size_t i)
 {
-	int verdict = jet_answer(q, m);
+	struct queue_message original;
+	struct jet_form stored;
 
-	if (verdict == JET_DONE)
-		s->place = (struct jet_place){ s->original, true };
-	if (verdict == JET_FAIL && errno == ENOMSG) {
-		if (array_room(&p->replaced, p->replaced_cnt, &p->replaced_cap,
-		    sizeof(*p->replaced)) == -1)
-			return JET_FAIL;
-		p->replaced[p->replaced_cnt++] = s->original;
-		*s = (struct sending){ .alias = s->original };
-		return JET_NEXT;
-	}
-	return verdict;
+	if (!p->chained ||
+	    !jet_freed_has(p->in_flight, q->producer->next[i].original))
+		return 0;
+	if (jet_unpack(q, &stored) == -1)
+		return -1;
+	jet_form_in(q, &stored, &original);
+	return original.ts_ns / NUM_NS_PER_MS == p->m[i].ts_ns / NUM_NS_PER_MS;
+}
+
+/* The message is sent again, and takes over the id of its original. */
+static int
+replace_original(struct pushing *p, struct sending *s)
+{
+	if (array_room(&p->replaced, p->replaced_cnt, &p->replaced_cap,
+	    sizeof(*p->replaced)) == -1)
+		return JET_FAIL;
+	p->replaced[p->replaced_cnt++] = s->original;
+	*s = (struct sending){ .alias = s->original };
+	return JET_NEXT;
+}
+
+/* The server has answered whether it still has the original of message i. */
+static int
+judge_original(struct jet *q, struct pushing *p, size_t i, struct line_msg *m)
+{
+	struct sending *s = &q->producer->next[i];
+	int verdict = jet_answer(q, m);
+	int is_back;
+
+	if (verdict == JET_FAIL && errno == ENOMSG)
+		return replace_original(p, s);
+	if (verdict != JET_DONE)
+		return verdict;
+	is_back = has_come_back(q, p, i);
+	if (is_back == -1)
+		return JET_FAIL;
+	if (is_back == 1)
+		return replace_original(p, s);
+	s->place = (struct jet_place){ s->original, true };
+	return JET_DONE;
 }
 
 /* The server remembers the user's id.  Is the id still taken? */
@@ -206,7 +237,7 @@ answer_one(struct jet_ask *ask, struct line_msg *m)
 	int rc;
 
 	if (a->original != 0)
-		return judge_original(ask->q, p, a, m);
+		return judge_original(ask->q, p, p->asked[ask->i], m);
 	rc = jet_stored(ask->q, ask->q->stream, m, &a->place);
 	a->unanswered -= a->unanswered > 0;
 	if (rc == JET_DONE && a->place.duplicate && has_id)
@@ -312,7 +343,10 @@ find_free_ids(struct jet *q, struct pushing *p)
 	p->freed = jet_freed_open(q);
 	if (p->freed == NULL)
 		return -1;
-	return p->chained ? jet_freed_add_in_flight(q, p->freed) : 0;
+	if (!p->chained)
+		return 0;
+	p->in_flight = jet_freed_open_in_flight(q);
+	return p->in_flight == NULL ? -1 : 0;
 }
 
 static int
@@ -328,6 +362,7 @@ publish(struct jet *q, struct pushing *p, size_t cnt)
 		if (find_free_ids(q, p) == 0)
 			rc = publish_rest(q, p, cnt);
 		jet_freed_close(p->freed);
+		jet_freed_close(p->in_flight);
 	}
 	for (size_t i = 0; i < cnt; i++)
 		if (p->first[i] != i)
