@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/qpop/words/script.h"
 #include "cmd/qpop/words/shell.h"
 #include "cmd/qpop/words/template.h"
 #include "lib/child.h"
@@ -117,15 +118,23 @@ check_script_of_batch(const struct options *o)
 {
 	char *const *script = shell_find_script(o->command);
 	struct template *template;
+	enum script_reach reach;
+	bool moves_words;
 
-	if (script == NULL || !shell_has_fixed_arguments(*script))
+	if (script == NULL)
 		return;
 	template = template_open(o->command, o->expand);
-	if (template_moves_words(template, (size_t)(script - o->command)))
-		errx(EX_USAGE, "-b repeats each word that has the message, so "
-		    "the script would get other messages in place of its later "
-		    "arguments; leave out -b, or use \"$@\"");
+	moves_words = template_moves_words(template,
+	    (size_t)(script - o->command));
 	template_close(template);
+	reach = script_guess_reach(*script);
+	if (!moves_words || reach == SCRIPT_NOT_FIXED)
+		return;
+	warnx("-b repeats each word that has the message, so the script %s get "
+	    "other messages in place of its later arguments; leave out -b, or "
+	    "use \"$@\"", reach == SCRIPT_FIXED ? "would" : "may");
+	if (reach == SCRIPT_FIXED)
+		exit(EX_USAGE);
 }
 
 void

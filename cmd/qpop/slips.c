@@ -8,6 +8,7 @@
 #include <fnmatch.h>
 #include <string.h>
 
+#include "cmd/qpop/words/script.h"
 #include "cmd/qpop/words/shell.h"
 #include "qpop.h"
 
@@ -85,7 +86,7 @@ check_argument(const struct options *o, char *const *script)
 static void
 check_batch(const struct options *o, const char *script)
 {
-	if (o->batch == 1 || !shell_has_fixed_arguments(script))
+	if (o->batch == 1 || script_guess_reach(script) != SCRIPT_FIXED)
 		return;
 	if (o->batch > 9 || !matches(script, ANY("*$?({)[2-9]*")))
 		warnx("the script uses only the first messages of a batch; all "

@@ -164,6 +164,38 @@ random_names() {
 	assert_eq "$output" 'a.in: a.in b.in a b'
 }
 
+# With no message to take, qpop exits with 1 if it would run the script.
+judge_script() { run "-$1" qpop -e -b 2 q sh -c "$2" sh {} {.}; }
+
+@test "batches: words in a text do not pass for a loop over the arguments" {
+	qpush q </dev/null
+	for text in 'jq .' "jq '.a | . + 1'" 'echo "Working for $1"' \
+	    'echo "a; shift; for x; $(basename "$1"); shift"' 'echo night shift' \
+	    'find . -name source' 'for try in 1 2; do :; done' '# $@; shift' \
+	    "echo '\$@' \\\$* \${#1}" 'echo a\; shift' 'trap "rm x" 0'; do
+		judge_script 64 "$text"$'\ncat "$1" >"$2"'
+	done
+}
+
+@test "batches: a script that walks through its arguments runs in silence" {
+	qpush q </dev/null
+	for loop in 'for f; do :; done' 'for f do :; done' 'if :; then shift; fi' \
+	    'while [ "$1" ]; do shift 2; done' 'echo "it'\''s $#"' 'echo "${@:2}"' \
+	    'echo "$(shift; echo $1)"' $'# it\'s\n{ shift; }' $': && \\\n shift'; do
+		judge_script 1 "$loop"'; echo "$1"'
+		assert_eq "$stderr" '' "$loop"
+	done
+}
+
+@test "batches: a script with code that qpop cannot read runs with a warning" {
+	qpush q </dev/null
+	for code in '. ./library' 'source library' "eval 'shift'" \
+	    $'cat <<E\nit\'s\nE\nshift'; do
+		judge_script 1 "$code"'; cat "$1" >"$2"'
+		assert_match "$stderr" 'may get other messages'
+	done
+}
+
 @test "-e: a pipeline in one word is shown the form with sh -c" {
 	run -64 qpop -e q 'zcat {} | wc'
 	assert_match "$stderr" 'no shell reads the command; write sh -c'

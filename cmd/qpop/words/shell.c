@@ -2,7 +2,7 @@
 
 #include "shell.h"
 
-#include <fnmatch.h>
+#include <stdbool.h>
 #include <string.h>
 
 static bool
@@ -58,16 +58,4 @@ shell_find_script(char *const *command)
 		if (is_shell(*command))
 			script = find_operand_of_c(command + 1);
 	return script;
-}
-
-bool
-shell_has_fixed_arguments(const char *script)
-{
-	static const char *const loops[] = { "*$?({)[@*#]*", "*${!*", "*for *",
-	    "*shift*", "*. *", "*source *" };
-
-	for (size_t i = 0; i < sizeof(loops) / sizeof(*loops); i++)
-		if (fnmatch(loops[i], script, FNM_EXTMATCH) == 0)
-			return false;
-	return fnmatch("*$?({)[0-9]*", script, FNM_EXTMATCH) == 0;
 }
