@@ -33,6 +33,22 @@ start_server() {
 }
 
 # bats test_tags=quick
+@test "partsim status: looks at no process that is not the net's" {
+	[ -e "/proc/$$/task/$$/children" ] || skip 'the kernel lists no children'
+	export PARTSIM_NET=traced
+	spawn_ready env ASAN_OPTIONS="${ASAN_OPTIONS-}:detect_leaks=0" \
+	    strace -o trace -e trace=open,openat partsim up -n 2
+	start_server
+	local before
+	before=$(wc -l <trace)
+	status_has ' processes=2 servers=1$'
+	tail -n "+$((before + 1))" trace | grep -o '"/proc[/0-9]*' |
+	    sort -u >looked_at
+	partsim quit
+	# These are the keeper, the server and its daemon.
+	assert_eq "$(wc -l <looked_at)" 3
+}
+
 @test "partsim start: in a proxy net, verbs reach a server and its daemon" {
 	start_server
 	assert_eq "$(partsim pause n1)" 'ok processes=2'

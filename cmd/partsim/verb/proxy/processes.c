@@ -3,9 +3,11 @@
  * user has registered, and the descendants of the keepers of "partsim start".
  */
 
+#include <dirent.h>
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,6 +18,7 @@
 
 #define DYING_NS	(2 * NUM_NS_PER_S)	/* The wait after a SIGKILL. */
 #define DYING_POLL_MS	2
+#define GENERATIONS_MAX	64
 
 /* Return how many descendants of a keeper got the signal, or -1. */
 static int
@@ -61,13 +64,79 @@ signal_entry(const struct process *entry, int sig)
 	return sent;
 }
 
+static bool
+is_living(pid_t pid)
+{
+	struct process process;
+
+	if (process_open(pid, &process) == -1)
+		return errno != ESRCH;
+	process_close(&process);
+	return true;
+}
+
+/* The descendants that the kernel lists; some of them may have ended. */
+struct descendants {
+	size_t listed, living;
+};
+
+/*
+ * Follow the kernel's lists of children, and so look at no other process.
+ * Return -1 if a list is missing or too long.
+ */
+static int
+count_descendants(pid_t pid, int generations, struct descendants *found)
+{
+	pid_t children[WHO_CHILDREN_MAX];
+	const struct dirent *thread;
+	char path[32];
+	DIR *threads;
+	int rc = 0;
+
+	if (generations == 0)
+		return -1;
+	(void)snprintf(path, sizeof(path), "/proc/%d/task", (int)pid);
+	threads = opendir(path);
+	if (threads == NULL)
+		return errno == ENOENT ? 0 : -1;
+	while (rc == 0 && (thread = readdir(threads)) != NULL) {
+		int cnt;
+
+		if (thread->d_name[0] == '.')
+			continue;
+		cnt = who_children(dirfd(threads), thread->d_name, children,
+		    WHO_CHILDREN_MAX);
+		if (cnt == -1 || cnt == WHO_CHILDREN_MAX)
+			rc = -1;
+		for (int i = 0; rc == 0 && i < cnt; i++) {
+			found->listed++;
+			if (is_living(children[i]))
+				found->living++;
+			rc = count_descendants(children[i], generations - 1,
+			    found);
+		}
+	}
+	closedir(threads);
+	return rc;
+}
+
 size_t
 proxy_count_living(const struct process *entry)
 {
+	struct descendants found = { 0 };
 	int cnt;
 
+	if (!process_lives(entry))
+		return 0;
 	if (!entry->is_keeper)
-		return process_lives(entry) ? 1 : 0;
+		return 1;
+	/*
+	 * A process that ends can hide others from the lists (proc(5)).  So if
+	 * only dead ones were found, search all of /proc, as a signal does.
+	 */
+	if (count_descendants(entry->pid, GENERATIONS_MAX, &found) == 0 &&
+	    (found.living > 0 || found.listed == 0))
+		return found.living;
 	cnt = signal_entry(entry, 0);
 	/* A failed search must not pass for the end of a server. */
 	return cnt == -1 ? 1 : (size_t)cnt;
