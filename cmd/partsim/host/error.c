@@ -14,7 +14,8 @@ remedy(int errnum)
 	case EPERM: case EACCES: case EROFS: case ENOSYS:
 		return "; on Ubuntu, sysctl "
 		    "kernel.apparmor_restrict_unprivileged_userns=0; "
-		    "in Docker, --privileged; see partsim-exec(1)";
+		    "in Docker, --privileged; never in a chroot; "
+		    "see partsim-exec(1)";
 	case ENOSPC:
 		return "; raise the sysctls user.max_*_namespaces";
 	default:

@@ -17,6 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/exits.h"
 #include "lib/syscalls.h"
 #include "inside.h"
 
@@ -60,6 +61,50 @@ static int
 keep(const char *namespace)
 {
 	return must(open(namespace, O_RDONLY), "open /proc/self/ns");
+}
+
+static _Noreturn void
+refuse_chroot(void)
+{
+	struct host_report r = { .error = {
+		.status = EX_NOPERM,
+		.text = "cannot make hosts in a chroot: their commands would "
+		    "run outside it; use a container, or partsim-proxy(7)"
+	} };
+
+	(void)pass_send(to_partsim, &r, sizeof(r), NULL, 0);
+	_exit(1);
+}
+
+static struct statx
+describe_root(void)
+{
+	struct statx root = { 0 };
+
+	must(statx(AT_FDCWD, "/", 0, STATX_MNT_ID, &root), "examine /");
+	return root;
+}
+
+/* A root that is no mount point shows a chroot, even without /proc. */
+static void
+check_root_is_mount(void)
+{
+	struct statx root = describe_root();
+
+	if ((root.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) != 0 &&
+	    (root.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0)
+		refuse_chroot();
+}
+
+/* To enter a mount namespace, even its own, takes a process out of a chroot. */
+static void
+check_root_is_kept(int mounts)
+{
+	struct statx before = describe_root();
+
+	must(setns(mounts, CLONE_NEWNS), "enter a mount namespace");
+	if (describe_root().stx_mnt_id != before.stx_mnt_id)
+		refuse_chroot();
 }
 
 /* The user stays who it is, so that commands get no capabilities. */
@@ -113,11 +158,13 @@ setup_hub(int sock)
 	int fds[HUB_FDS];
 
 	to_partsim = sock;
+	check_root_is_mount();
 	if (!privileged)
 		new_user();
 	fds[HUB_OUTER] = keep("/proc/self/ns/user");
 	fds[HUB_NAMES] = new_names();
 	fds[HUB_MOUNTS] = keep("/proc/self/ns/mnt");
+	check_root_is_kept(fds[HUB_MOUNTS]);
 	if (!privileged)
 		new_user();
 	fds[HUB_INNER] = keep("/proc/self/ns/user");
