@@ -3,6 +3,9 @@
 # Every gate is a function gate_NAME that prints what is wrong and fails; all
 # of them run, and one summary ends the output.  `make lint` installs the tools;
 # those of Debian 12 are meant, newer ones have opinions of their own.
+#
+# The slow tools skip a file that has passed before; see remember.pl.  $LINT_MEMORY
+# is the directory for that.
 
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
@@ -11,6 +14,7 @@ export LC_ALL=C
 cpus=$(nproc)
 out=build/lint
 mkdir -p "$out"
+export LINT_MEMORY=${LINT_MEMORY:-${XDG_CACHE_HOME:-${HOME-build}/.cache}/dsutils/lint}
 shopt -s nullglob
 mapfile -t sources < <(find lib cmd tests/unit tests/fuzz -name '*.c')
 mapfile -t headers < <(find lib cmd tests/unit tests/fuzz -name '*.h')
@@ -23,55 +27,76 @@ flags=(-std=c11 -D_GNU_SOURCE '-DVERSION="0"' -I.)
 read -ra library_flags < <(tools/libraries.sh cflags)
 flags+=("${library_flags[@]}")
 
-# Begun first, so that no processor is left without work in the end.
-largest() { ls -S "$@" 2>/dev/null; }
+remember() { perl tools/remember.pl "$cpus" "$@"; }
 
 # --- compilers -----------------------------------------------------------
+
+# Print a line for each of these sources: its name, and all the headers that it
+# reads, those of the system too.  One pipe would mix the lines of two compilers.
+list_inputs() {
+	[ $# -gt 0 ] || return 0
+	local parts rc=0
+	parts=$(mktemp -d) || return
+	printf '%s\n' "$@" | xargs -P "$cpus" -n 40 sh -c \
+	    'exec gcc -M "$@" >"$(mktemp -p "$0")"' "$parts" "${optimized[@]}" \
+	    "${flags[@]}" || rc=1
+	perl -pe 's/^\S+\.o:\s+//; s/\\\n//' "$parts"/*
+	rm -r "$parts"
+	return "$rc"
+}
+
+optimized=(-O2 -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fPIE -pthread)
+inputs='' warnings=()
+
+# Set $inputs and $warnings, once for all the analyzers.
+prepare_analyzers() {
+	[ -z "$inputs" ] || return 0
+	read -ra warnings < <(make -pn help-nothing 2>/dev/null |
+	    sed -n 's/^WARN = //p')
+	[ ${#warnings[@]} -gt 9 ] || { echo 'the Makefile has no WARN'; return 1; }
+	inputs=$(list_inputs "${sources[@]}") && return
+	inputs=''
+	return 1
+}
 
 # Everything once more, with warnings as errors and gcc's analyzer, which the
 # tests are spared.  gcc 12 calls it a leak when a pointer leaves through an
 # argument; the leak checker of `make asan` is the better judge.
-gcc_cflags='-O2 -g -Wlogical-op -Wduplicated-cond -Wduplicated-branches'
-gcc_make=(make -s -j"$cpus" V=lint-gcc CC=gcc WERROR=1)
-gcc_objects=build/obj-lint-gcc
-
-gcc_programs() {
-	"${gcc_make[@]}" all \
-	    CFLAGS="$gcc_cflags -fanalyzer -Wno-analyzer-malloc-leak"
-}
-
 gate_gcc() {
-	local tests
-	tests=(tests/unit/*.c tests/unit/*/*.c tests/fuzz/*.c)
-	tests=("${tests[@]/#/$gcc_objects/}")
-	gcc_programs &&
-	    "${gcc_make[@]}" "${tests[@]/%.c/.o}" CFLAGS="$gcc_cflags"
+	local compile rc=0
+	prepare_analyzers || return
+	compile=(gcc "${flags[@]}" "${optimized[@]}" "${warnings[@]}" -Werror
+	    -Wlogical-op -Wduplicated-cond -Wduplicated-branches -S -o /dev/null)
+	sed '/^ *tests\//d' <<<"$inputs" | CCACHE_DISABLE=1 remember \
+	    "${compile[@]}" -fanalyzer -Wno-analyzer-malloc-leak {} || rc=1
+	sed '/^ *tests\//!d' <<<"$inputs" | CCACHE_DISABLE=1 remember \
+	    "${compile[@]}" {} || rc=1
+	return "$rc"
 }
 
 # The same warnings by clang, and what else it knows.  Its analyzer follows a
 # function for so many steps; by default 225000, which takes ten times as long
 # and goes round loops once more.
 gate_clang_tidy() {
-	local warn arg steps=()
+	local arg settings steps=()
+	prepare_analyzers || return
 	for arg in -Xclang -analyzer-config -Xclang \
 	    "max-nodes=${LINT_STEPS:-20000}"; do
 		steps+=("--extra-arg=$arg")
 	done
-	read -ra warn < <(make -pn help-nothing 2>/dev/null |
-	    sed -n 's/^WARN = //p')
-	[ ${#warn[@]} -gt 9 ] || return
-	largest "${sources[@]}" | xargs -P "$cpus" -I {} \
-	    clang-tidy --quiet "${steps[@]}" {} -- "${flags[@]}" "${warn[@]}" \
-	    2>"$out/tidy" && return
-	grep -v 'warnings.* generated' "$out/tidy"
-	return 1
+	settings=$(find . -path ./build -prune -o -name .clang-tidy -print |
+	    sort | xargs)
+	sed "s|\$| $settings|" <<<"$inputs" |
+	    remember clang-tidy --quiet "${steps[@]}" {} -- "${flags[@]}" \
+		"${warnings[@]}" | sed '/warnings* generated/d'
 }
 
 # Not asked for: narrower scopes (declarations stand at the top of a block),
 # members that only a union or the disk sees, and two checks that do not follow a
 # pointer into a structure, or see _Noreturn in a header; both compilers do.
 gate_cppcheck() {
-	cppcheck -j "$cpus" --quiet --std=c11 --error-exitcode=1 \
+	prepare_analyzers || return
+	remember cppcheck --quiet --std=c11 --error-exitcode=1 \
 	    --enable=warning,portability,performance,style --inline-suppr \
 	    --suppress=missingIncludeSystem --suppress=variableScope \
 	    --suppress=unusedStructMember --suppress=unmatchedSuppression \
@@ -80,7 +105,7 @@ gate_cppcheck() {
 	    -I. -D_GNU_SOURCE '-DVERSION="0"' \
 	    -D{LIST,STAILQ,TAILQ}_FOREACH'(v,list,f)=while ((v = step(list)))' \
 	    -D{LIST,TAILQ}_FOREACH_SAFE'(v,list,f,n)=while ((v = step(list, &n)))' \
-	    "${sources[@]}" 2>&1
+	    {} <<<"$inputs"
 }
 
 # Lines of C that are new since release 0.2.0 have at most 80 columns.  A wider line
@@ -102,13 +127,9 @@ gate_width() {
 # --- who includes whom -----------------------------------------------------
 
 gate_headers_alone() {
-	local header rc=0
-	for header in "${headers[@]}"; do
-		printf '#include "%s"\n' "$header" |
-		    gcc "${flags[@]}" -Wall -Wextra -Werror -fsyntax-only \
-			-x c - || rc=1
-	done
-	return "$rc"
+	printf '%s\n' "${headers[@]}" | xargs -P "$cpus" -I {} \
+	    gcc "${flags[@]}" -Wall -Wextra -Werror -fsyntax-only -include {} \
+		-x c /dev/null
 }
 
 # Lines "FILE HEADER" for what our sources include of ours.
@@ -128,13 +149,17 @@ gate_folders_acyclic() {
 	    sort -u | tsort >/dev/null
 }
 
+# The plain build, which the tests use too.
+objects=build/obj-bin
+build_programs() { make -s -j"$cpus" V=bin all; }
+
 # Files call each other one way: lines "CALLER CALLED", by the symbols of the
 # objects.  A program's symbols are its own, those of lib are everybody's.
 calls() {
 	local object
 	for object in $(find lib cmd -name '*.c' | sed 's/c$/o/'); do
-		[ ! -e "$gcc_objects/$object" ] || echo "$object"
-	done | (cd "$gcc_objects" && xargs nm -A -P) | awk '
+		[ ! -e "$objects/$object" ] || echo "$object"
+	done | (cd "$objects" && xargs nm -A -P) | awk '
 	    function room(file, word) {
 		split(file, word, "/")
 		return word[1] == "lib" ? "lib" : word[2]
@@ -155,7 +180,7 @@ calls() {
 }
 
 gate_calls_one_way() {
-	gcc_programs && calls | tsort >/dev/null
+	build_programs && calls | tsort >/dev/null
 }
 
 # lib includes nothing of a program, a program nothing of another; and what
@@ -286,14 +311,39 @@ gate_options() {
 	perl tools/options.pl cmd/*/*.c
 }
 
+# Each release has stored command lines with the abbreviations that it accepted.
+gate_abbreviations() {
+	local archive words rc=0
+	build_programs || return
+	for archive in tests/released/*/stored.tar.xz; do
+		tar -xJOf "$archive" ./abbreviations 2>/dev/null
+	done >"$out/abbreviations"
+	[ -s "$out/abbreviations" ] || { echo 'no release has stored any'; return 1; }
+	while read -ra words; do
+		[ -x "build/bin/${words[0]}" ] || continue
+		"build/bin/${words[0]}" "${words[@]:1}" -h 2>&1 >/dev/null </dev/null |
+		    sed -n 1p && continue
+		echo "    in: ${words[*]}"
+		rc=1
+	done <"$out/abbreviations"
+	return "$rc"
+}
+
 # --- scripts and the rest ----------------------------------------------------
 
 gate_shellcheck() {
+	local script rc=0
 	# bats sets $status, $output, $stderr.
-	largest "${bats[@]}" | xargs -P "$cpus" -n 1 \
-	    shellcheck -S warning -e SC2154 &&
-	    largest "${scripts[@]}" | xargs -P "$cpus" -n 2 \
-		shellcheck -x -S warning
+	printf '%s\n' "${bats[@]}" |
+	    remember shellcheck -S warning -e SC2154 {} || rc=1
+	for script in "${scripts[@]}"; do
+		if grep -qE '^[[:space:]]*(\.|source) ' "$script"; then
+			echo "$script ${scripts[*]}"	# It may read any other.
+		else
+			echo "$script"
+		fi
+	done | remember shellcheck -x -S warning {} || rc=1
+	return "$rc"
 }
 
 # The libraries of peers are not installed for this, and count as untyped.
@@ -322,6 +372,14 @@ gate_assertions_can_fail() {
 	local check='(\[\[?|test|grep|cmp|diff|assert_[a-z]+) '
 	! grep -nE "^[[:space:]]*$check.* && $check" "${bats[@]}" |
 	    grep -vE '\|\||; (then|do)|&&$'
+}
+
+# bats accepts any tag, so a misspelt one would move a test to another suite.
+gate_tags() {
+	local tag='(quick|timed|slow|long|nats|no-nats)'
+	! grep -nE '^[[:space:]]*#[[:space:]]*bats [a-z_]*tags' "${bats[@]}" |
+	    grep -vE ":# bats (test|file)_tags=$tag(,$tag)*\$" &&
+	    ! grep -nE '^# bats .*(quick.*slow|slow.*quick)' "${bats[@]}"
 }
 
 gate_skips_have_reasons() {
