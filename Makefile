@@ -148,8 +148,9 @@ demo-programs: $(patsubst %,$(BIN)/%,$(filter q%,$(PROGS)))
 # tests/check.sh describes the suites.  TESTS names files, and BATS_FILTER titles:
 # make check TESTS=tests/queue/qpop.bats BATS_FILTER=empty
 SUITE = $(if $(SLOW),everything,$(if $(TESTS),full,quick))
-CHOSEN = $(or $(TESTS:tests/%.c=$(BIN)/%),$(BATS) $(AGAINS) $(UNITS) \
-	$(if $(filter quick,$(SUITE)),,$(FUZZERS)))
+CHOSEN = $(or $(TESTS:tests/%.c=$(BIN)/%),$(BATS) \
+	$(if $(filter timed slow,$(SUITE))$(TEST_LIST),,$(AGAINS) $(UNITS) \
+	$(if $(filter quick,$(SUITE)),,$(FUZZERS))))
 
 check: NEEDS += test
 check: deps
@@ -162,25 +163,36 @@ unit: deps
 bats:
 	+@$(AGAIN) check TESTS='$(BATS)'
 
-run-tests: all $(filter $(BIN)/%,$(CHOSEN))
+test-programs: all $(filter $(BIN)/%,$(CHOSEN))
+
+run-tests: test-programs
 	@$(WITH_BIN) MAKEFLAGS= tests/check.sh $(SUITE) $(B) $(CHOSEN)
 
 recheck:
-	@$(WITH_BIN) tests/check.sh again $(B)
+	@$(WITH_BIN) MAKEFLAGS= tests/check.sh again $(B)
 
 # The same tests under the sanitizers.  With gcc's shared runtimes, reports of
 # undefined behaviour would ignore log_path, and a test could miss them.
 SAN = -O1 -g1 -fno-omit-frame-pointer -fno-sanitize-recover=all
 STATIC_SAN = $(if $(findstring clang,$(shell $(CC) --version)),,\
 	-static-libasan -static-libubsan)
+# With GOAL=test-programs, these two only compile.
+GOAL = check
 asan tsan: SUITE = $(if $(SLOW),everything,full)
 asan:
-	+@TEST_LIMIT=600 $(AGAIN) check V=asan SUITE=$(SUITE) \
+	+@TEST_LIMIT=600 $(AGAIN) $(GOAL) V=asan SUITE=$(SUITE) \
 	    CFLAGS='$(SAN) -fsanitize=address,undefined' \
 	    LDFLAGS='$(STATIC_SAN) $(LDFLAGS)'
 
-tsan:
-	+@TEST_LIMIT=600 $(AGAIN) check V=tsan SUITE=$(SUITE) \
+# The programs with threads of their own, and the tests that reach those threads.
+# partsim is only the net of these tests, so its plain build serves.
+THREADED = qpush qpop qdepth qctl
+THREAD_TESTS = $(patsubst %,tests/queue/%.bats,\
+	qpush qpop qpop_commands workers nats nats_failures)
+tsan: $(addprefix $(BIN)/,$(call buildable,partsim))
+	@mkdir -p build/tsan && $(if $^,ln -sfr $^ build/tsan/,:)
+	+@TEST_LIMIT=600 $(AGAIN) $(GOAL) V=tsan SUITE=$(SUITE) \
+	    PROGS='$(THREADED)' TESTS='$(or $(TESTS),$(THREAD_TESTS))' \
 	    CFLAGS='$(SAN) -fsanitize=thread'
 
 lint: deps

@@ -4,21 +4,28 @@
 #
 #	quick		of the bats files, only the tests with the tag "quick"
 #	full		all tests except those with the tag "slow"
+#	timed		of those, the ones with the tag "timed", two at a time
 #	slow		only the tests with the tag "slow"
 #	everything	full and slow
-#	again		the files that failed in the last run, one by one
+#	again		the tests that failed in the last run, one by one
 #
-# STATE_DIR/cpu gets the processor seconds of each file and of each test.
+# $WITHOUT is a tag whose tests are left out.  $TEST_LIST is a list, and only its
+# tests run.  Each line of a list has a file, a tab and a title; without a title
+# it means the whole file.  A run leaves these in STATE_DIR:
+#
+#	failed		the list of the tests that failed
+#	cpu/plain	the list of those that checked less, because of a sanitizer
+#	cpu/		the output of each file, and the seconds of each test
 
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-export TEST_SUITE=$1
-state=$PWD/$2
+suite=$1 state=$PWD/$2 without=${WITHOUT-} list=${TEST_LIST-}
 shift 2
+unset WITHOUT TEST_LIST
 export CPU_LOG=$state/cpu
 # Tests mostly wait for something, so more files run than there are processors.
-how=(--state=save "-j$((5 * $(nproc)))")
+jobs=$((5 * $(nproc)))
 
 is_built() { [ -x "$DSUTILS_BIN/$1" ]; }
 
@@ -54,30 +61,68 @@ missing_for() {
 	done
 }
 
-in_suite() {
-	case $TEST_SUITE:$1 in
-	quick:tests/*)	grep -q '^# bats [a-z]*_tags=.*quick' "$1" ;;
-	slow:*.bats)	grep -q '^# bats [a-z]*_tags=.*slow' "$1" ;;
-	slow:*)		false ;;
+# Print about how many tests of this file the suite has.
+count_tests() {
+	case $suite:$1 in
+	quick:*.bats | timed:*.bats | slow:*.bats)
+		grep -c "^# bats [a-z]*_tags=.*$suite" "$1" || : ;;
+	timed:* | slow:* | quick:tests/*)
+		echo 0 ;;
+	*.bats)	grep -c '^@test' "$1" || : ;;
+	*)	echo 1 ;;
 	esac
 }
 
+takes_long() { [[ $1 == *.sh ]] || grep -qI '^# bats file_tags=.*long' "$1"; }
+
 # Print the files to run.  Those that take long begin first.
 choose_files() {
-	local file lacking later=()
+	local file count lacking
 	for file; do
-		in_suite "$file" || continue
+		count=$(count_tests "$file")
+		[ "$count" -gt 0 ] || continue
 		lacking=$(missing_for "$file")
 		if [ -n "$lacking" ]; then
 			echo "ok # skip $lacking is missing (whole files)" \
 			    >>"$CPU_LOG/files.tap"
-		elif [[ $file == *.sh ]] || grep -qI 'bats file_tags=long' "$file"; then
-			echo "$file"
+		elif takes_long "$file"; then
+			echo "1 $count $file"
 		else
-			later+=("$file")
+			echo "0 $count $file"
 		fi
-	done
-	[ ${#later[@]} -eq 0 ] || printf '%s\n' "${later[@]}"
+	done | sort -s -k 1,1nr -k 2,2nr | cut -d ' ' -f 3-
+}
+
+record_of() { echo "$CPU_LOG/${1//\//-}.tap"; }
+
+# Print a list of the tests of this file that failed.  It names the whole file if
+# the fault is not that of single tests.
+list_failures() {
+	awk -v file="$1" '
+	    /^1\.\.[0-9]/ { planned = substr($1, 4) }
+	    /^(not )?ok/ { ran++ }
+	    !/^not ok/ { next }
+	    file !~ /\.bats$/ || !sub(/^not ok [0-9]+ /, "") ||
+	    /^(setup|teardown)_file failed/ { is_whole = 1 }
+	    { titles = titles file "\t" $0 "\n" }
+	    END {
+		if (is_whole || planned == "" || planned + 0 != ran)
+			titles = file "\t\n"
+		printf "%s", titles
+	    }' "$(record_of "$1")"
+}
+
+# A test of the list must have passed: neither skipped, nor missed by its title.
+confirm_passed() {
+	local file title rc=0
+	while IFS=$'\t' read -r file title; do
+		[ -n "$title" ] || continue
+		sed -n 's/^ok [0-9]* //p' "$(record_of "$file")" |
+		    grep -Fx -e "$title" >/dev/null && continue
+		echo "not ok - has not passed again: $title"
+		rc=1
+	done <"$CPU_LOG/list"
+	return "$rc"
 }
 
 results() { cat "$CPU_LOG"/*.tap; }
@@ -103,37 +148,50 @@ report_counts() {
 	    END { printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped }'
 }
 
-case $TEST_SUITE in
-quick | full | slow | everything)
-	mkdir -p "$state"
-	rm -f "$state/prove"
-	echo "$TEST_SUITE" >"$state/suite" ;;
+case $suite in
+quick | slow)	tags=$suite ;;
+full)		tags='!slow' ;;
+timed)		tags='timed,!slow' jobs=2 ;;
+everything)	tags='' ;;
 again)
-	[ -e "$state/prove" ] || { echo 'no test was run to its end' >&2; exit 1; }
-	TEST_SUITE=$(<"$state/suite")
-	how=('--state=failed,save') ;;
+	[ -e "$state/failed" ] || { echo 'no test was run to its end' >&2; exit 1; }
+	tags=$(<"$state/tags") list=$state/failed jobs=1 ;;
 *)
-	echo "check.sh: SUITE must be quick, full, slow or everything" >&2
+	echo 'check.sh: SUITE must be quick, full, timed, slow or everything' >&2
 	exit 64 ;;
 esac
+[ -z "$without" ] || tags+=${tags:+,}!$without
+export TEST_TAGS=$tags
 command -v prove >/dev/null || { echo "the tests need Perl's prove" >&2; exit 69; }
 
 rm -rf "$CPU_LOG"
-mkdir "$CPU_LOG"
+mkdir -p "$CPU_LOG"
 touch "$CPU_LOG/files.tap"
+candidates=("$@")
+if [ -n "$list" ]; then
+	cp "$list" "$CPU_LOG/list"
+	mapfile -t candidates < <(cut -f 1 "$list" | sort -u)
+fi
+echo "$tags" >"$state/tags"
+rm -f "$state/failed"
 stand_in_for_missing_programs
-mapfile -t files < <(choose_files "$@")
+mapfile -t files < <(choose_files "${candidates[@]}")
 
 status=0
-if [ $# -gt 0 ] && [ ${#files[@]} -eq 0 ]; then
+if [ ${#files[@]} -eq 0 ]; then
 	echo 'none of these tests can run' >&2
 	status=1
 else
-	prove --failures --comments --exec tests/support/tap.sh \
-	    --statefile="$state/prove" "${how[@]}" "${files[@]}" || status=$?
+	prove --failures --comments --exec tests/support/tap.sh "-j$jobs" \
+	    "${files[@]}" || status=$?
 fi
+for file in "${files[@]}"; do
+	list_failures "$file"
+done >"$CPU_LOG/failed"
+mv "$CPU_LOG/failed" "$state/failed"
+[ "$suite:$status" != again:0 ] || confirm_passed || status=1
 report_skipped
-[ "$TEST_SUITE" != quick ] || report_left_out
+[ "$suite" != quick ] || report_left_out
 if [ -n "${REQUIRE_ALL-}" ] && results | grep '# skip [^ ]* is missing'; then
 	echo 'not ok - REQUIRE_ALL is set, and a program is missing' |
 	    tee -a "$CPU_LOG/files.tap"

@@ -58,6 +58,7 @@ packages() {
 	lint	pandoc		pandoc
 	lint	luacheck	lua-check
 	lint	shellcheck	shellcheck
+	ci	ccache		ccache
 	bench	go		golang-go
 	bench	-		golang-etcd-server-dev
 	bench	-		python3-celery

@@ -50,7 +50,7 @@ found() {
 # A fifth of so many trials; with SLOW=1, as in .ci/run, all of them.
 good() {
 	local scn=$3 expect=0 trials=$2
-	[ -n "${SLOW-}" ] || trials=$(((trials + 4) / 5))
+	if sanitized || [ -z "${SLOW-}" ]; then trials=$(((trials + 4) / 5)); fi
 	torture "$1" "$trials" "${@:4}"
 }
 

@@ -241,7 +241,7 @@ C
 # bats test_tags=slow
 @test "nats: a limit that is set while messages come drops none" {
 	local i times=12
-	[ -n "${SLOW-}" ] || times=3
+	if sanitized || [ -z "${SLOW-}" ]; then times=3; fi
 	start_server
 	qctl create $url/q
 	spawn qpush $url/q < <(seq 10000000)

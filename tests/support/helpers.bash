@@ -210,11 +210,12 @@ free_ports() {
 	return 1
 }
 
+# A test that hears yes checks less, so it is listed for a run on the plain build.
 sanitized() {
-	case $DSUTILS_BIN in
-	*/asan | */tsan) return 0 ;;
-	*) return 1 ;;
-	esac
+	[[ $DSUTILS_BIN == */[at]san ]] || return
+	[ -d "${CPU_LOG-}" ] && [ -n "${BATS_TEST_DESCRIPTION-}" ] || return 0
+	printf '%s\t%s\n' "${BATS_TEST_FILENAME#"$REPO"/}" "$BATS_TEST_DESCRIPTION" \
+	    >>"$CPU_LOG/plain"
 }
 
 # Build NAME.so from the C on standard input.

@@ -3,10 +3,10 @@
 # through bats, anything else as it is.  The file fails if any of its processes
 # crashes or has a sanitizer's report.
 #
-# $TEST_SUITE chooses among the tests of a .bats file, as check.sh describes, and
-# $BATS_FILTER chooses by title.  If $CPU_LOG is a directory, it gets the file's
-# processor seconds and its whole output; comments are then printed only after a
-# failure.
+# $TEST_TAGS chooses among the tests of a .bats file, as --filter-tags of bats
+# does, and $BATS_FILTER chooses by title instead.  If $CPU_LOG is a directory, it
+# gets the file's processor seconds and its whole output; comments are then printed
+# only after a failure.  A list in it, as check.sh describes, narrows the choice.
 
 set -euo pipefail
 
@@ -15,7 +15,7 @@ support=$(cd "${0%/*}" && pwd)
 limit=${TEST_LIMIT:-300}
 # The timer of bats itself can miss that its test is over, and then bats waits.
 unset BATS_TEST_TIMEOUT
-[ -z "${TAP_SH-}" ] || unset CPU_LOG TEST_SUITE		# called by a test
+[ -z "${TAP_SH-}" ] || unset CPU_LOG TEST_TAGS		# called by a test
 
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
@@ -31,8 +31,18 @@ second_deadlock_stack=1:suppressions=$support/tsan.supp}"
 export {ASAN,UBSAN,TSAN}_OPTIONS+=":log_path=$dir/report"
 export DSUTILS_CRASH_LOG=$dir/report.crash
 
-suite=${TEST_SUITE-full}
-[ -z "${SLOW-}" ] || suite=${TEST_SUITE-everything}
+# Print a regular expression for the titles that the list has for this file, or
+# nothing for all.  bats compares it with the source, which may have backslashes.
+listed_titles() {
+	[ -e "${CPU_LOG-}/list" ] || return 0
+	awk -F '\t' -v file="$1" '$1 == file { print $2 }' "$CPU_LOG/list" |
+	    sed '/^$/d; s/[^[:alnum:] ]/\\\\?./g; s/.*/^&$/' | paste -sd '|'
+}
+
+tags=${TEST_TAGS-'!slow'}
+[ -z "${SLOW-}" ] || tags=${TEST_TAGS-}
+titles=$(listed_titles "$1")
+[ -z "${BATS_FILTER-}" ] || tags='' titles=$BATS_FILTER
 # Under nohup(1) too, tests are killed by the signals they are sent.
 run=(env --default-signal)
 case ${DSUTILS_BIN-} in
@@ -42,12 +52,8 @@ esac
 if [[ $1 == *.bats ]]; then
 	run+=(bats --tap)
 	# Without parentheses, bats would split a filter such as "-J" into options.
-	case ${BATS_FILTER:+filter}:$suite in
-	filter:*)	run+=(--filter "($BATS_FILTER)") ;;
-	:quick)		run+=(--filter-tags quick) ;;
-	:full)		run+=(--filter-tags '!slow') ;;
-	:slow)		run+=(--filter-tags slow) ;;
-	esac
+	[ -z "$titles" ] || run+=(--filter "($titles)")
+	[ -z "$tags" ] || run+=(--filter-tags "$tags")
 fi
 
 cpu=/dev/null record=/dev/null show_comments=yes

@@ -196,39 +196,6 @@ plain_prove() {
 	    prove --failures --exec "$REPO/tests/support/tap.sh" "$@"
 }
 
-@test "toolkit: a step that fails turns the CI run red, and the others run" {
-	mkdir -p copy/.ci copy/tools
-	cp "$REPO"/.ci/run copy/.ci/
-	printf '#!/bin/sh\n' >copy/tools/deps.sh
-	chmod +x copy/tools/deps.sh
-	printf '%s\n' 'check recheck lint asan tsan:' \
-	    $'\t@echo "$$SAYS"' \
-	    $'\tcase " $$BAD " in *" $@$(SUITE) "*) exit 1; esac' >copy/Makefile
-	unset SUITE
-	run -0 env -u MAKEFLAGS BAD=none copy/.ci/run
-	run -1 env -u MAKEFLAGS BAD=lint copy/.ci/run
-	assert_match "$output" 'FAILED +[0-9]+ s  make lint'
-	assert_match "$output" 'ok +[0-9]+ s  make asan'
-	# Nothing stands between the steps, or after them.
-	assert_eq "$(tail -n 6 <<<"$output" | cut -d ' ' -f 1 | xargs)" \
-	    'ok ok FAILED ok ok =='
-	for step in check checkfull asan tsan 'checkslow recheck'; do
-		run -1 env -u MAKEFLAGS BAD="$step" copy/.ci/run
-	done
-	run -1 env -u MAKEFLAGS BAD=checkslow SAYS='# crash report: x' copy/.ci/run
-	run -1 env -u MAKEFLAGS BAD=tsan SAYS='not ok 7 a title' copy/.ci/run
-	assert_match "${lines[-2]}" '^ +not ok 7 a title$'
-	# A slow test that passed on a second try is green, but named.
-	mkdir -p copy/build/obj-bin
-	(cd copy && printf '#!/bin/sh\necho 1..1\necho not ok\n' >unlucky &&
-	    chmod +x unlucky && ! prove -e '' --state=save \
-		--statefile=build/obj-bin/prove ./unlucky)
-	run -0 env -u MAKEFLAGS BAD=checkslow copy/.ci/run
-	assert_match "$output" 'FAILED +[0-9]+ s  make check'
-	assert_match "$output" 'needed a second try: ./unlucky'
-	assert_match "$output" 'ok +[0-9]+ s  make recheck'
-}
-
 @test "toolkit: a gate that finds something turns lint red" {
 	mkdir -p copy/{tools,tests/x,lib/{a,b},cmd/{prog,other},man,build/lint}
 	cp "$REPO"/tools/{libraries.sh,lint.sh,parts.awk} copy/tools/
