@@ -1,5 +1,7 @@
 /* run: run the experiment on replicas of our own, behind their own partsim. */
 
+#include <sys/param.h>
+
 #include <err.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +14,7 @@
 #define RATE		200.0
 #define LOAD_NS		(12 * NUM_NS_PER_S)
 #define GRACE_NS	(2 * NUM_NS_PER_S)
+#define SLOW_WRITE_MS	300	/* The longest delay of --no-write-back. */
 
 static void
 set_defaults(struct options *o)
@@ -88,6 +91,7 @@ static void
 set_delays(struct run *r)
 {
 	const struct options *o = r->o;
+	int64_t round_trip_ns = 2 * o->delay_ns;
 
 	if (o->delay_ns > 0)
 		net_set_fault(&r->net, "delay all all %jdus",
@@ -97,9 +101,18 @@ set_delays(struct run *r)
 	 * at n2 long before it reaches the rest, who are a majority without.
 	 */
 	if (o->no_write_back) {
-		net_set_fault(&r->net, "delay n1 n3,n4,n5 300ms oneway");
+		net_set_fault(&r->net, "delay n1 n3,n4,n5 %dms oneway",
+		    SLOW_WRITE_MS);
 		net_set_fault(&r->net, "delay n2 n3,n4,n5 20ms oneway");
+		round_trip_ns = MAX(round_trip_ns,
+		    SLOW_WRITE_MS * NUM_NS_PER_MS + o->delay_ns);
 	}
+	/*
+	 * If the partition comes before the first message arrives, the run has
+	 * no healthy phase to protect, and its verdict asks for a longer one.
+	 */
+	if (r->seen.cut_ns >= o->delay_ns)
+		clients_wait_settled(r, round_trip_ns);
 }
 
 int
