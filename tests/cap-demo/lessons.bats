@@ -156,6 +156,27 @@ stop_for() {	# time pid
 }
 
 # bats test_tags=timed
+@test "cap-demo run --weak-writer: the conclusion follows from the counts" {
+	local seed lost text harmed=0
+	for seed in {1..8}; do
+		run cap-demo -s $seed -W 3s -r 400 -c strong --weak-writer
+		text=$(tr -s '\n ' ' ' <<<"$output")
+		lost=$(awk '/^strong, strong / { print $6 + $7 }' <<<"$output")
+		if [ "$lost" -gt 0 ]; then
+			assert_match "$text" "keys undid $lost acknowledged write"
+			harmed=1
+		fi
+		if [ "$status" -eq 1 ]; then
+			assert_match "$text" 'made reads wrong[.]'
+			harmed=1
+		fi
+		[ $harmed -eq 0 ] || break
+	done
+	assert_eq $harmed 1
+	[[ $text != *'stayed right'* ]]
+}
+
+# bats test_tags=timed
 @test "cap-demo run --weak-writer: the lines that it cites are those of --history" {
 	local seed line op key value clean=0
 	# Not every seed shows a violation.
@@ -452,6 +473,19 @@ stop_for() {	# time pid
 	left_out=$(grep -o '[0-9]* operations were left out' <<<"$stderr" || :)
 	# About 80 fall due.
 	(($(wc -l <h.operations) + 10#0${left_out%% *} > 50))
+}
+
+# bats test_tags=slow
+@test "cap-demo run: replicas do not take --delay for a partition" {
+	! sanitized || skip 'the leak checker does not work under strace'
+	# Slow syncs lengthen the silence, as in the next test.
+	run strace -f -o trace --seccomp-bpf -e trace=fdatasync \
+	    -e inject=fdatasync:delay_exit=70000 \
+	    cap-demo -q -s 1 -W 4s -r 200 --delay 200ms --timeout 30s --history h
+	assert_match "$status" '^[02]$'
+	# The partition begins after one second, or later.
+	grep -q $'\tbefore\tstrong\t.*\tok\t' h.operations
+	assert_eq "$(awk '$12 == "refused" && $3 < 1' h.operations)" ''
 }
 
 # bats test_tags=slow

@@ -122,6 +122,10 @@ enum verdict	judge_verdict(const struct recording *r,
 char	*judge_sentence(const struct recording *r, const struct results *res,
 	    int level);
 
+/* Count the acknowledged strong writes that --weak-writer has undone. */
+unsigned int	judge_weakly_undone(const struct recording *r,
+    const struct results *res);
+
 /* Did the nodes of a store stay different, though all of them answered? */
 bool	judge_diverged(const struct recording *r, const struct results *res);
 /* Was a key empty at the end that the store had taken eventual writes of? */

@@ -89,6 +89,25 @@ judge_vanished(const struct recording *r)
 	return any && !kept_apart(r, REGWIRE_EVENTUAL);
 }
 
+unsigned int
+judge_weakly_undone(const struct recording *r, const struct results *res)
+{
+	const struct fate *strong = &res->fates[STRONG_KEYS][REGWIRE_STRONG];
+
+	if (!r->o->weak_writer)
+		return 0;
+	return strong->lost_read + strong->lost_unread;
+}
+
+/* Were strong operations right only if eventual writes are left aside? */
+static bool
+was_weakened(const struct recording *r, const struct results *res, int level)
+{
+	if (level != REGWIRE_STRONG || res->judged[level].status != 0)
+		return false;
+	return res->plain.status == 1 || judge_weakly_undone(r, res) > 0;
+}
+
 /* Did the nodes of a store agree on a value that had been overwritten? */
 static bool
 agreed_on_stale(const struct recording *r, const struct results *res, int level)
@@ -273,6 +292,8 @@ add_reason(struct buf *b, const struct recording *r, const struct results *res,
 	} else if (a->unasked != 0) {
 		add(b, "too little was asked during the partition at ");
 		add_nodes(b, r, a->unasked);
+	} else if (was_weakened(r, res, level)) {
+		add(b, "no node stopped answering");
 	} else {
 		add(b, "they stayed right and no node stopped answering, so "
 		    "the partition did not show");
@@ -291,7 +312,10 @@ add_verdict(struct buf *b, const struct recording *r, const struct results *res,
 	switch (res->verdict[level]) {
 	case BEHAVED_CP:
 		add(b, name);
-		add(b, "stayed right, but ");
+		if (was_weakened(r, res, level))
+			add(b, "were right only among themselves, and ");
+		else
+			add(b, "stayed right, but ");
 		add_sides(b, r, a->stopped);
 		add(b, " stopped answering");
 		break;
@@ -323,6 +347,24 @@ add_verdict(struct buf *b, const struct recording *r, const struct results *res,
 	add(b, ".");
 }
 
+static void
+add_weakening(struct buf *b, const struct recording *r,
+    const struct results *res)
+{
+	unsigned int undone = judge_weakly_undone(r, res);
+	bool reads_were_wrong = res->plain.status == 1;
+
+	add(b, " Eventual writes to their keys ");
+	if (undone > 0 && buf_printf(b, "undid %u acknowledged write%s",
+	    undone, undone == 1 ? "" : "s") == -1)
+		err(EX_OSERR, NULL);
+	if (undone > 0 && reads_were_wrong)
+		add(b, " and ");
+	if (reads_were_wrong)
+		add(b, "made reads wrong");
+	add(b, ".");
+}
+
 char *
 judge_sentence(const struct recording *r, const struct results *res, int level)
 {
@@ -332,6 +374,8 @@ judge_sentence(const struct recording *r, const struct results *res, int level)
 	unsigned int unexpected = 0;
 
 	add_verdict(&b, r, res, level);
+	if (was_weakened(r, res, level))
+		add_weakening(&b, r, res);
 	if (res->mixed_up[level] > 0 && buf_printf(&b, " %u gets returned a "
 	    "value that was never written to their key.",
 	    res->mixed_up[level]) == -1)

@@ -70,7 +70,7 @@ void
 timeline_draw(const struct run *r, int64_t now)
 {
 	char chart[CHART_MAX] = "side     level     "
-	    "operations answered over time: # all, + some, . none\n";
+	    "answered over time: # all, + some, . none, blank: idle\n";
 	char footer[PROGRESS_TEXT_MAX];
 
 	if (!progress_is_enabled() || r->seen.end_ns == 0)

@@ -427,6 +427,11 @@ show_lesson(FILE *f, const struct recording *r, const struct results *res,
 	if (o->weak_writer && broken) {
 		fputs("--weak-writer: no conclusion, because the strong "
 		    "operations were wrong anyway\n", f);
+	} else if (o->weak_writer && res->plain.status == 0 &&
+	    judge_weakly_undone(r, res) > 0) {
+		fputs("--weak-writer: a key is as strong as its weakest writer: "
+		    "no violation this time\n  in the reads, but strong writes "
+		    "were lost\n", f);
 	} else if (o->weak_writer) {
 		fprintf(f, "--weak-writer: a key is as strong as its weakest "
 		    "writer: %s\n", res->plain.status == 0 ?
@@ -472,6 +477,9 @@ show_summary(const struct recording *r, const struct results *res)
 	putchar('\n');
 	show_title(r);
 	costs_print(r, res);
+	if (res->plain.status == 1)
+		puts("strong reads that missed only eventual writes are not "
+		    "counted as stale");
 	show_missed(stdout, r, res);
 	if (r->healed_ns != -1 && !res->converged)
 		show_converged(stdout, r, res);
