@@ -6,6 +6,7 @@
 
 #include <err.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <getopt.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -336,6 +337,16 @@ find(const struct opt *o, int id)
 	return o->name != NULL ? o : NULL;
 }
 
+static void
+advise_on_guess(const struct opt_set *set, const char *word)
+{
+	const struct opt_guess *guess = set->guesses;
+
+	for (; guess != NULL && guess->pattern != NULL; guess++)
+		if (fnmatch(guess->pattern, word, 0) == 0)
+			warnx("%s", guess->advice);
+}
+
 int
 opt_next(const struct opt_set *set, int argc, char *argv[])
 {
@@ -363,6 +374,7 @@ opt_next(const struct opt_set *set, int argc, char *argv[])
 		print_help_and_exit(set);
 	if (id != 'V') {
 		print_usage(set);	/* getopt has printed the reason. */
+		advise_on_guess(set, argv[optind - 1]);
 		exit(EX_USAGE);
 	}
 	printf("%s %s\n", getprogname(), VERSION);

@@ -42,6 +42,12 @@ struct opt_meaning {
 	const char *help;
 };
 
+/* Advice for an unknown option, which a user may expect from other tools. */
+struct opt_guess {
+	const char *pattern;	/* of the shell, as in "--max*" */
+	const char *advice;
+};
+
 /*
  * A synopsis holds what the manual page shows after the program's name, as in
  * "[-aJ] [-n count] [--force] queue ...".  The options that it names are those
@@ -55,8 +61,9 @@ struct opt_set {
 	const char *verb;		/* The verb that it is for, or NULL. */
 	const char *examples[2];	/* Commands that -h shows, or NULL. */
 	const char *page;		/* The manual page, as in "qpop(1)". */
-	/* These two may be NULL.  Each ends with an entry that is NULL. */
+	/* These three may be NULL.  Each ends with an entry that is NULL. */
 	const struct opt_meaning *meanings;
+	const struct opt_guess *guesses;
 	const char *const *unlisted;	/* Synopses that -h does not show. */
 };
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "lib/exits.h"
@@ -28,7 +29,8 @@ static const struct opt options[] = {
 	OPT_HEADING("The experiment"),
 	{ 'n', "replicas", "replicas", "count on this many replicas (3)" },
 	{ 'p', "partition", "shape", "cut the network like this (majority)" },
-	{ 'c', "consistency", "level", "use this level: strong or eventual" },
+	{ 'c', "consistency", "level", "use this level: strong (CP) or "
+	    "eventual (AP)" },
 	{ 'W', "wait", "duration", "run the load this long" },
 	{ 'r', "rate", "rate", "start this many operations a second" },
 	{ 's', "seed", "seed", "choose load and partition with this seed" },
@@ -85,7 +87,7 @@ static const struct opt options[] = {
 };
 
 static const struct opt_meaning meanings[] = {
-	{ "run", 'c', "use this level: strong, eventual or mix" },
+	{ "run", 'c', "use this level: strong (CP), eventual (AP) or mix" },
 	{ "pacelc", 's', "choose the load with this seed" },
 	{ "pacelc", 'W', "run the load this long for each delay" },
 	{ "probe", 'C', "use the net in this directory" },
@@ -99,6 +101,14 @@ static const struct opt_meaning meanings[] = {
 	{ "put", 'q', "change nothing; every verb accepts it" },
 	{ "put", 'W', "wait at most this long" },
 	{ NULL, 0, NULL }
+};
+
+#define LEVEL_ADVICE	"for CP, use -c strong; for AP, use -c eventual"
+
+static const struct opt_guess guesses[] = {
+	{ "--mode*", LEVEL_ADVICE },
+	{ "--[ac]p", LEVEL_ADVICE },
+	{ NULL, NULL }
 };
 
 struct verb {
@@ -194,6 +204,12 @@ set_skew(struct options *o, const char *text)
 		o->skew_ms = -o->skew_ms;
 }
 
+static bool
+is_cp_or_ap(const char *word)
+{
+	return strcasecmp(word, "cp") == 0 || strcasecmp(word, "ap") == 0;
+}
+
 static void
 set_level(struct options *o)
 {
@@ -205,6 +221,8 @@ set_level(struct options *o)
 		o->level = LEVEL_EVENTUAL;
 	else if (run && strcmp(optarg, "mix") == 0)
 		o->level = LEVEL_MIX;
+	else if (is_cp_or_ap(optarg))
+		opt_refuse(LEVEL_ADVICE);
 	else
 		opt_refuse("not strong%s eventual%s", run ? "," : " or",
 		    run ? " or mix" : "");
@@ -353,7 +371,7 @@ main(int argc, char *argv[])
 		.page = "cap-demo(1)",
 	};
 	struct opt_set set = { .options = options, .synopses = one,
-	    .meanings = meanings };
+	    .meanings = meanings, .guesses = guesses };
 	struct options o = { .replicas = 3, .ready_fd = -1, .wait_ns = -1,
 	    .max_skew_ms = 1000, .timeout_ns = NUM_NS_PER_S };
 	const struct verb *v = &verbs[0];
@@ -385,6 +403,8 @@ main(int argc, char *argv[])
 		one_option(&o, id);
 	argc -= optind;
 	argv += optind;
+	if (argc > 0 && v->args_max == 0 && is_cp_or_ap(argv[0]))
+		errx(EX_USAGE, "%s: not a verb; " LEVEL_ADVICE, argv[0]);
 	if (argc > 0 && v->args_max == 0)
 		errx(EX_USAGE, "%s: neither a verb nor an option; %s -h lists "
 		    "the verbs", argv[0], getprogname());

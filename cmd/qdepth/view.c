@@ -1,5 +1,6 @@
 /* view: look at a queue, and what follows from the numbers; see qdepth(1). */
 
+#include <err.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +9,7 @@
 #include "lib/clock.h"
 #include "lib/exits.h"
 #include "lib/qcli/say.h"
+#include "lib/quote.h"
 #include "qdepth.h"
 
 int64_t
@@ -164,7 +166,13 @@ view_look(struct view *v, const struct options *o)
 
 	if (queue_open(&v->q, v->path, QUEUE_READ, warn_slow, v->path) == -1 ||
 	    read_figures(v, o) == -1) {
+		bool is_missing = v->q == NULL && errno == ENOENT;
+
 		status = queue_warn(v->path, NULL);
+		/* A user may expect -f to wait for the queue, as qpop does. */
+		if (is_missing && o->follow)
+			warnx("to watch a new queue, create it first: "
+			    "qctl create %s", quote_path(v->path));
 		v->bad = true;
 	}
 	queue_close(v->q);

@@ -39,7 +39,8 @@ static const struct opt options[] = {
 	OPT_HEADING("Storing"),
 	{ 'D', "delay", "delay",
 	    "deliver after this duration, or at this time" },
-	{ 'W', "wait", "wait", "wait at most this long for room" },
+	{ 'W', "wait", "wait", "wait at most this long for room in a queue "
+	    "that has a limit: qctl create queue max-messages=N" },
 	{ 'A', "atomic", NULL, "store all messages or none" },
 	{ 'S', "no-sync", NULL, "do not wait for the disk" },
 
@@ -58,8 +59,18 @@ static const struct opt options[] = {
 	{ 0, NULL, NULL, NULL }
 };
 
+#define LIMIT_ADVICE	"a limit belongs to the queue; set it with: " \
+			"qctl create queue max-messages=N"
+
+static const struct opt_guess guesses[] = {
+	{ "--max*", LIMIT_ADVICE },
+	{ "--limit*", LIMIT_ADVICE },
+	{ NULL, NULL }
+};
+
 static const struct opt_set set = {
 	.options = options,
+	.guesses = guesses,
 	.synopses = (const char *const[]){ "[-0AJLqSvw] [-d delim] "
 	    "[-k key | -K delim | -F field[:sep]] [-i id | -I field[:sep]] "
 	    "[-D delay] [-W wait] [--print-seq] [--resume] "

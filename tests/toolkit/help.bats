@@ -107,3 +107,27 @@ list_verbs() {
 	refused 'name the cluster .* raftctl -C cluster init' raftnode
 	refused 'name the node' raftnode -C cluster
 }
+
+@test "a wrong guess leads to the right command" {
+	local limit='qctl create queue max-messages=N'
+	run -64 qpush --max 10 jobs
+	assert_match "$stderr" "set it with: $limit\$"
+	assert_match "$(qpush -h | tr -s '\n ' ' ')" "$limit"
+	run -66 qdepth -f jobs
+	assert_match "$stderr" 'create it first: qctl create jobs$'
+	run -64 cap-demo cp
+	assert_match "$stderr" 'for CP, use -c strong'
+	run -64 cap-demo --mode ap
+	assert_match "$stderr" 'for AP, use -c eventual$'
+	run -64 cap-demo -c AP
+	assert_match "$stderr" 'for AP, use -c eventual$'
+}
+
+@test "qpop: only a terminal hears that a command gets one message by default" {
+	command -v script >/dev/null || skip 'no script(1)'
+	qpush jobs a b c
+	run -0 qpop jobs -- cat
+	assert_eq "$output$stderr" a
+	run -0 script -qec 'qpop jobs -- cat' /dev/null
+	assert_match "$output" '1 job left, .* add -a to take all'
+}

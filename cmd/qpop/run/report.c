@@ -118,7 +118,7 @@ report_waiting_jobs(const struct source *source)
 	struct queue_group_stats group = read_group_stats(source->consumer);
 	uint64_t retries = MIN(source->tally.retries_cnt, group.depth);
 	bool meant_many = options->jobs > 1 || options->batch > 1 ||
-	    options->worker;
+	    options->worker || isatty(STDERR_FILENO);
 
 	report_jobs(options, retries, "failed and can be retried; run qpop "
 	    "again later, or with -f to wait for retries");
