@@ -9,8 +9,7 @@
 #include <unistd.h>
 
 #include "cmd/qpop/io/copier.h"
-#include "cmd/qpop/sink/chain/chain.h"
-#include "cmd/qpop/sink/into/into.h"
+#include "cmd/qpop/sink/sink.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/opt.h"
@@ -451,12 +450,21 @@ low_descriptors(void)
 	(void)close(fd);
 }
 
-/* Does an acknowledgement rely on what goes to standard output? */
-static bool
-relies_on_stdout(const struct options *o)
+static void
+open_sink(const struct consumer *consumer)
 {
-	return !o->once && o->lease_ns == 0 && o->results == NULL &&
-	    o->into == NULL;
+	const struct options *o = consumer->o;
+	const struct sink_options sink = {
+		.into = consumer->into,
+		.syncs_file = o->command == NULL,
+		.shares_syncs = o->command != NULL,
+		/* With these, no acknowledgement relies on stdout. */
+		.awaits_qpush = !o->once && o->lease_ns == 0 &&
+		    o->results == NULL,
+		.quiet = o->quiet,
+	};
+
+	sink_open(&sink);
 }
 
 /* Returns the exit status. */
@@ -472,13 +480,12 @@ consume_messages(struct consumer *consumer)
 		status = into_open(&consumer->into, o->into, &origin);
 	if (status != EX_OK)
 		return status;
-	if (relies_on_stdout(consumer->o))
-		chain_open(consumer->o->quiet);
+	open_sink(consumer);
 	if (o->command == NULL)
 		status = stream_main(consumer);
 	else
 		status = run_main(consumer);
-	chain_close();
+	sink_close();
 	into_status = into_close(consumer->into, consumer->status != 0);
 	return into_status != EX_OK ? into_status : status;
 }

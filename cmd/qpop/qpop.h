@@ -1,15 +1,33 @@
 /*
  * qpop: what its parts know of each other; see qpop(1).
  *
- * qpop.c reads the options.  stream.c hands messages to the standard output, in
- * the form that form.c gives them.  run/ gives them to commands, and io/
- * handles what these print.  sync.c makes the journal durable meanwhile, and
- * slips.c warns of command lines that miss their message.  Both ways get the
- * messages from take.c, and empty.c says why there was none.
- * words/ makes the arguments of -x and -e, and misuse.c refuses unsafe ones.
- * into/ keeps the file of --into.
- * feed/ watches a qpush that writes to standard input.
- * chain/ waits for a qpush that reads standard output.
+ * One rule: a message stays in the queue until its output is safe.
+ *
+ *	            print/
+ *	take.c  ->    or    ->  sink/  ->  pending.c  ->  acknowledged
+ *	            run/
+ *
+ * 1. take.c claims messages.  They stay in the queue, in flight, for as long as
+ *    we live; if qpop is killed at any later step, they are delivered again.
+ * 2. print/ formats them.  Or run/ gives them to commands, whose output passes
+ *    through io/, and under -k waits there for its turn.  If a command fails,
+ *    run/outcome.c lets its message wait for a retry, or makes it a dead
+ *    letter, and the way ends here.
+ * 3. The output is written to sink/, which gives it a mark.  If the write
+ *    fails, the message returns to the queue, and qpop takes no more.
+ * 4. pending.c keeps the message until the sink calls its mark safe, and then
+ *    has it acknowledged.  If the sink fails first, the message returns without
+ *    a counted try.  So its output may appear twice, except with --into.
+ * 5. The acknowledgement becomes durable within a second, and before qpop ends.
+ *
+ * The options -m and -l give up this rule: the message is acknowledged in step
+ * 1, or by its reader.  With --results, run/finisher.c replaces steps 3 and 4.
+ * After a signal, qpop skips step 1 and completes the others.
+ *
+ * Beside that way, qpop.c reads the options, words/ makes the arguments of -x
+ * and -e, and feed/ watches a qpush that writes to standard input.  misuse.c
+ * refuses unsafe command lines, slips.c warns of those that miss their message,
+ * and empty.c says why there was nothing to take.
  */
 #ifndef CMD_QPOP_QPOP_H
 #define CMD_QPOP_QPOP_H
@@ -142,7 +160,7 @@ int	take_end_by_signal(struct consumer *c, int sig);
 /* The exit status when nothing has failed. */
 int	take_verdict(const struct consumer *c);
 
-/* --- stream.c, run.c: the exit status -------------------------------- */
+/* --- print/ and run/: the exit status -------------------------------- */
 
 int	stream_main(struct consumer *c);
 int	run_main(struct consumer *c);

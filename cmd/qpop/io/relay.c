@@ -20,6 +20,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/qpop/sink/sink.h"
 #include "events.h"
 #include "lib/buf.h"
 #include "lib/exits.h"
@@ -50,10 +51,10 @@ struct relay {
 	uint64_t written;	/* Bytes written to stdout so far. */
 	/* The channel whose long line is partly outgoing, or NULL. */
 	const struct relay_channel *in_mid_line;
-	size_t write_max;	/* A writable stdout takes this at once. */
+	bool to_file;		/* No write has to wait for a reader. */
 	bool watches_stdout;
 	bool stdout_writable;
-	bool stdout_is_terminal;
+	bool to_terminal;
 	bool mixed_binary;	/* Other output came in the middle of some. */
 	int errnum;
 	size_t channels_cnt;
@@ -70,10 +71,9 @@ relay_open(size_t channels_cnt)
 	    channels_cnt * sizeof(*relay->channels));
 	if (relay == NULL)
 		return NULL;
-	relay->stdout_is_terminal = isatty(STDOUT_FILENO);
-	relay->write_max = PIPE_BUF;
-	if (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode))
-		relay->write_max = SSIZE_MAX;
+	relay->to_file = sink_kind() == SINK_INTO ||
+	    (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode));
+	relay->to_terminal = !relay->to_file && isatty(STDOUT_FILENO);
 	relay->channels_cnt = channels_cnt;
 	for (size_t i = 0; i < channels_cnt; i++)
 		relay->channels[i] = (struct relay_channel){ .relay = relay,
@@ -150,8 +150,6 @@ static void
 give_up_output(struct relay *relay, int errnum)
 {
 	relay->errnum = errnum;
-	if (errnum != EPIPE)
-		warnc(errnum, "stdout");
 	for (size_t i = 0; i < relay->channels_cnt; i++) {
 		struct relay_channel *channel = &relay->channels[i];
 
@@ -177,20 +175,34 @@ update_stdout_watch(struct relay *relay, bool waiting)
 	relay->watches_stdout = waiting;
 }
 
+/* Return how many of len bytes can be written without blocking. */
+static size_t
+count_writable_bytes(const struct relay *relay, size_t len)
+{
+	struct pollfd out = { .fd = STDOUT_FILENO, .events = POLLOUT };
+
+	if (relay->to_file)
+		return len;
+	if (poll(&out, 1, 0) == 0)
+		return 0;
+	return MIN(len, PIPE_BUF);
+}
+
 size_t
 relay_write(struct relay *relay, const void *data, size_t len)
 {
-	struct pollfd out = { .fd = STDOUT_FILENO, .events = POLLOUT };
 	size_t done = 0;
 
-	while (done < len && relay->errnum == 0 && poll(&out, 1, 0) != 0) {
+	while (done < len && relay->errnum == 0) {
 		const char *piece = (const char *)data + done;
-		size_t piece_len = MIN(len - done, relay->write_max);
+		size_t piece_len = count_writable_bytes(relay, len - done);
 		ssize_t n;
 
-		if (relay->stdout_is_terminal)
+		if (piece_len == 0)
+			break;
+		if (relay->to_terminal)
 			progress_make_way(piece, piece_len);
-		n = write(STDOUT_FILENO, piece, piece_len);
+		n = sink_write(piece, piece_len);
 		if (n == -1) {
 			if (errno != EINTR && errno != EAGAIN)
 				give_up_output(relay, errno);

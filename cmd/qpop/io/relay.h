@@ -30,7 +30,7 @@ int	relay_connect(struct relay_channel *channel);
 bool	relay_copy(struct relay *relay);
 
 /*
- * For a caller that uses no channel: write as much as stdout takes now, and
+ * For a caller that uses no channel: write as much as the sink takes now, and
  * return the number of bytes.  If some are left, an event says when to go on.
  */
 size_t	relay_write(struct relay *relay, const void *data, size_t len);
@@ -51,7 +51,7 @@ bool	relay_lost_output(const struct relay_channel *channel);
 /* Find out, without writing, whether the reader of our stdout has gone. */
 void	relay_probe_reader(struct relay *relay);
 
-/* The errno with which our stdout broke, or 0.  Only EPIPE is not printed. */
+/* The errno with which our output broke, or 0. */
 int	relay_error(const struct relay *relay);
 
 #endif /* CMD_QPOP_IO_RELAY_H */

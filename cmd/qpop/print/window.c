@@ -37,14 +37,6 @@ printout_measure(const struct printout *printout, size_t cnt)
 	return cnt == 0 ? 0 : printout->messages[cnt - 1].end;
 }
 
-void
-window_init(struct window *window, struct consumer *consumer)
-{
-	*window = (struct window){ .consumer = consumer,
-	    .sync_at = MONO_NEVER };
-	chain_link_init(&window->link, consumer->q, consumer->o->path);
-}
-
 static void
 sync_acknowledgements(struct window *window)
 {
@@ -54,25 +46,7 @@ sync_acknowledgements(struct window *window)
 		    "what was printed may come again after a crash");
 }
 
-void
-window_finish(struct window *window)
-{
-	if (window->sync_at.ns != MONO_NEVER.ns)
-		sync_acknowledgements(window);
-	for (size_t i = 0; i < WINDOW_CLAIMS; i++) {
-		queue_claim_close(window->printouts[i].claim);
-		free(window->printouts[i].messages);
-	}
-	chain_link_release(&window->link);
-}
-
 /* --- adding -------------------------------------------------------------- */
-
-static size_t
-find_place(const struct window *window, size_t age)
-{
-	return (window->first + age) % WINDOW_CLAIMS;
-}
 
 /*
  * A claim blocks its keys, so a further take would search the queue in vain.
@@ -81,29 +55,32 @@ find_place(const struct window *window, size_t age)
 static bool
 has_room(const struct window *window)
 {
-	if (window->cnt == 0)
+	const struct printout *newest = pending_find_newest(&window->pending);
+
+	if (newest == NULL)
 		return true;
-	if (window->cnt == WINDOW_CLAIMS || window->link.is_in_ring)
+	if (window->pending.cnt == WINDOW_CLAIMS ||
+	    window->pending.link.is_in_ring)
 		return false;
-	return !window->printouts[find_place(window, window->cnt - 1)].has_keys;
+	return !newest->has_keys;
 }
 
 struct printout *
 window_prepare(struct window *window)
 {
-	struct printout *printout;
+	struct printout *printout = window->printouts;
 
 	if (!has_room(window))
 		return NULL;
 	/* A stream that never waits needs the memory of one printout only. */
-	if (window->cnt == 0)
-		window->first = 0;
-	printout = &window->printouts[find_place(window, window->cnt)];
+	while (printout->is_pending)
+		printout++;
 	if (printout->claim == NULL)
 		printout->claim = queue_claim_open();
 	if (printout->claim == NULL)
 		err(EX_OSERR, NULL);
 	printout->cnt = 0;
+	printout->skipped_cnt = 0;
 	printout->written = 0;
 	printout->has_keys = false;
 	return printout;
@@ -130,18 +107,22 @@ measure_complete(const struct printout *printout)
 void
 window_add(struct window *window, struct printout *printout)
 {
+	size_t delivered_cnt = count_delivered(window, printout);
 	uint64_t len = measure_complete(printout);
+	struct consumer *consumer = window->consumer;
 
-	printout->mark = chain_mark(len, printout->written - len);
-	window->consumer->taken += count_delivered(window, printout);
-	window->cnt++;
+	printout->is_pending = true;
+	pending_add(&window->pending, &printout->item, printout,
+	    sink_mark(len, printout->written - len));
+	if (delivered_cnt > printout->skipped_cnt)
+		consumer->taken += delivered_cnt - printout->skipped_cnt;
 }
 
 /* --- settling ------------------------------------------------------------ */
 
 /*
  * An administrator has ended the claim.  Of the printed messages, the purged
- * ones are done, and all others come again.
+ * ones are done, and all others come again.  The record of --into knows them.
  */
 static void
 report_taken_away(struct window *window, const struct printout *printout,
@@ -190,48 +171,40 @@ settle_printout(struct window *window, struct printout *printout)
 		rc = queue_settle(consumer->q, printout->claim, end);
 	if (rc == -1 && errno != ESTALE)
 		take_failed(consumer, "what was printed may come again");
-	else if (rc == -1 && !is_leased)
+	else if (rc == -1 && !is_leased && consumer->into == NULL)
 		report_taken_away(window, printout, done);
 	queue_claim_release(printout->claim);
 	window->sync_at = mono_earlier(window->sync_at, mono_after(SYNC_NS));
 	take_busy(consumer);
 }
 
-/* Count only the bytes that qpush has stored as written. */
-static void
-discount_unconfirmed(const struct window *window, struct printout *printout,
-    uint64_t safe)
+/* This is a pending_settler.  Only the bytes that are safe count as written. */
+static uint64_t
+settle_safe_part(void *arg, void *work, uint64_t unsafe_len)
 {
-	uint64_t len = measure_complete(printout);
+	struct printout *printout = work;
+	struct window *window = arg;
+	uint64_t len = measure_complete(printout), returned = PENDING_NO_RETURN;
+	bool has_output = printout->written > 0;
 	size_t done;
 
-	/* Without any output to confirm, qpush is just a reader that left. */
-	if (printout->written == 0)
-		return;
-	if (printout->mark > safe)
-		printout->written = len - MIN(len, printout->mark - safe);
+	/* Under -m, nothing that may have arrived is repeated. */
+	if (unsafe_len > 0 && !window->consumer->o->once)
+		printout->written = len - MIN(len, unsafe_len);
 	done = printout_count_complete(printout);
-	if (done < printout->cnt)
-		chain_report_return(&window->link,
-		    printout->messages[done].seq);
+	/* Without any output to confirm, qpush is just a reader that left. */
+	if (has_output && done < printout->cnt)
+		returned = printout->messages[done].seq;
+	settle_printout(window, printout);
+	printout->is_pending = false;
+	return returned;
 }
 
 void
 window_settle(struct window *window)
 {
-	while (window->cnt > 0) {
-		struct printout *oldest = &window->printouts[window->first];
-		struct chain_news news;
-
-		chain_look(&window->link, &news);
-		if (news.is_final)
-			discount_unconfirmed(window, oldest, news.safe);
-		else if (oldest->mark > news.safe)
-			break;
-		settle_printout(window, oldest);
-		window->first = find_place(window, 1);
-		window->cnt--;
-	}
+	sink_step();
+	pending_settle(&window->pending);
 	if (mono_passed(window->sync_at))
 		sync_acknowledgements(window);
 }
@@ -239,9 +212,9 @@ window_settle(struct window *window)
 void
 window_wait(struct window *window)
 {
-	struct pollfd news = { .fd = chain_fd(), .events = POLLIN };
+	struct pollfd news = { .fd = sink_fd(), .events = POLLIN };
 
-	(void)poll(&news, 1, (int)(CHAIN_LOOK_NS / NUM_NS_PER_MS));
+	(void)poll(&news, 1, mono_left_ms(sink_deadline(true)));
 	window_settle(window);
 }
 
@@ -251,7 +224,31 @@ window_holds_all(const struct window *window)
 	const struct consumer *consumer = window->consumer;
 	uint64_t depth, held = 0;
 
-	for (size_t i = 0; i < window->cnt; i++)
-		held += window->printouts[find_place(window, i)].cnt;
+	for (size_t i = 0; i < WINDOW_CLAIMS; i++)
+		if (window->printouts[i].is_pending)
+			held += window->printouts[i].cnt;
 	return queue_depth(consumer->q, 0, &depth) == 0 && depth <= held;
+}
+
+/* --- the window's life --------------------------------------------------- */
+
+void
+window_init(struct window *window, struct consumer *consumer)
+{
+	*window = (struct window){ .consumer = consumer,
+	    .sync_at = MONO_NEVER };
+	pending_init(&window->pending, settle_safe_part, window);
+	pending_name_queue(&window->pending, consumer->q, consumer->o->path);
+}
+
+void
+window_finish(struct window *window)
+{
+	if (window->sync_at.ns != MONO_NEVER.ns)
+		sync_acknowledgements(window);
+	for (size_t i = 0; i < WINDOW_CLAIMS; i++) {
+		queue_claim_close(window->printouts[i].claim);
+		free(window->printouts[i].messages);
+	}
+	pending_release(&window->pending);
 }

@@ -1,15 +1,16 @@
 /*
  * window: the claims that a stream has printed and not yet settled.
  *
- * A claim usually leaves once it is written.  If a qpush reads our output,
- * the claim waits for its confirmation, while the next ones are printed.
+ * Each claim waits in pending.h until its output is safe, and the next ones are
+ * printed meanwhile.  If the sink fails, the messages of a claim that are safe
+ * are acknowledged, and the rest returns to the queue.
  *
  * Errors:  A failure of the queue is printed, and sets consumer->status.
  */
 #ifndef CMD_QPOP_PRINT_WINDOW_H
 #define CMD_QPOP_PRINT_WINDOW_H
 
-#include "cmd/qpop/sink/chain/chain.h"
+#include "cmd/qpop/pending.h"
 #include "cmd/qpop/qpop.h"
 
 /* qpush reads more than this ahead, so a full queue blocks no write of ours. */
@@ -25,17 +26,18 @@ struct printout {
 	struct queue_claim *claim;
 	struct printed *messages;
 	size_t cnt, cap;
+	size_t skipped_cnt;	/* The file of --into had these already. */
 	uint64_t written;	/* Bytes that the output has taken. */
 	bool is_whole;		/* All messages of the claim have been read. */
 	bool has_keys;
-	uint64_t mark;		/* See chain_mark(). */
+	bool is_pending;
+	struct pending_item item;
 };
 
 struct window {
 	struct consumer *consumer;
-	struct chain_link link;
-	struct printout printouts[WINDOW_CLAIMS];	/* This is a ring. */
-	size_t first, cnt;
+	struct printout printouts[WINDOW_CLAIMS];
+	struct pending pending;
 	struct mono sync_at;	/* When acknowledgements must become durable. */
 	bool in_vain;		/* Printed messages were taken away from us. */
 };
@@ -59,7 +61,7 @@ void	window_add(struct window *window, struct printout *printout);
 /* Settle the claims whose fate is known, and sync them if that is due. */
 void	window_settle(struct window *window);
 
-/* Wait a moment for a confirmation or a signal, and then window_settle(). */
+/* Wait a moment for the sink or a signal, and then window_settle(). */
 void	window_wait(struct window *window);
 
 /* Does the queue have no other messages than those in the window? */

@@ -2,7 +2,8 @@
  * delivery: one message, from the moment it is taken until it is settled.
  *
  * source.c makes it, a slot gives it to a command, outcome.c decides its fate,
- * and source.c settles and frees it.  It is always on one list.
+ * and source.c settles and frees it.  It is always on one list, which may be
+ * that of pending.h.
  *
  * Most large batches succeed as a whole, and a delivery for each line would be
  * most of their cost.  So a delivery can be a bundle: it also stands for the
@@ -14,6 +15,7 @@
 
 #include <sys/queue.h>
 
+#include "cmd/qpop/pending.h"
 #include "lib/buf.h"
 #include "lib/queue/queue.h"
 
@@ -61,7 +63,7 @@ struct delivery {
 	unsigned char *output;	/* The stderr for a dead letter, or NULL. */
 	struct queue_fate fate;
 	uint64_t printed_since;	/* Bytes that followed its output on stdout. */
-	uint64_t mark;		/* See chain_mark(). */
+	struct pending_item pending;	/* Its output is not yet safe. */
 
 	/* Our copy of a small message, or the start of a dropped payload. */
 	char small[DELIVERY_SMALL_MAX];

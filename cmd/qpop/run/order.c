@@ -8,7 +8,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/qpop/sink/into/into.h"
 #include "lib/exits.h"
 #include "lib/qcli/say.h"
 #include "lib/qpipe/tempqueue.h"
@@ -73,9 +72,9 @@ order_open(struct source *source, struct relay *relay)
 	if (order == NULL)
 		err(EX_OSERR, NULL);
 	*order = (struct order){ .source = source, .queue = consumer->q,
+	    .outlet = { .relay = relay, .into = consumer->into },
 	    .files_max = (uint64_t)sysconf(_SC_OPEN_MAX) / 4 };
 	TAILQ_INIT(&order->line);
-	outlet_init(&order->outlet, relay, consumer->into);
 	if (queue_holder_open(order->queue, &order->holder) == -1)
 		exit(queue_warn(consumer->o->path, NULL));
 	return order;
@@ -98,8 +97,6 @@ order_holder(const struct order *order)
 int
 order_error(const struct order *order)
 {
-	if (order->error_status == 0 && order->outlet.into != NULL)
-		return into_error(order->outlet.into);
 	return order->error_status;
 }
 
@@ -230,7 +227,8 @@ skip_appended(struct place *place)
 		if (!into_has(into, &delivery->message))
 			continue;
 		uncount_message(place, delivery);
-		outlet_skip(&place->order->outlet, delivery, &place->messages);
+		delivery->fate.kind = QUEUE_ACK;
+		source_collect(delivery, &place->messages);
 		cnt++;
 	}
 	return cnt;
@@ -539,12 +537,11 @@ order_step(struct order *order)
 	}
 	if (write_done_places(order))
 		more = true;
-	outlet_step(&order->outlet);
 	return more;
 }
 
 struct mono
-order_deadline(struct order *order, bool starved)
+order_deadline(const struct order *order, bool starved)
 {
 	const struct place *first = TAILQ_FIRST(&order->line);
 	struct mono at = MONO_NEVER;
@@ -553,18 +550,24 @@ order_deadline(struct order *order, bool starved)
 	/* The place before it has left the line since the last step. */
 	if (first != NULL && first->state == PLACE_DONE && !order->blocked)
 		return mono_now();
-	if (starved)
-		outlet_hurry(&order->outlet);
 	if (starved && !order->halted)
 		TAILQ_FOREACH(place, &order->line, link)
 			at = mono_earlier(at, find_start_time(place));
-	return mono_earlier(at, outlet_deadline(&order->outlet));
+	return at;
 }
 
 bool
 order_is_empty(const struct order *order)
 {
-	return TAILQ_EMPTY(&order->line) && order->outlet.uncommitted_cnt == 0;
+	return TAILQ_EMPTY(&order->line);
+}
+
+bool
+order_has_output(const struct order *order)
+{
+	const struct place *first = TAILQ_FIRST(&order->line);
+
+	return first != NULL && first->state == PLACE_DONE && !order->has_gap;
 }
 
 void
@@ -572,8 +575,6 @@ order_count(const struct order *order, struct meter_counts *counts)
 {
 	const struct place *place;
 
-	counts->running -= order->outlet.uncommitted_cnt;
-	counts->done += order->outlet.uncommitted_cnt;
 	TAILQ_FOREACH(place, &order->line, link) {
 		size_t cnt = deliveries_count(&place->messages);
 
@@ -603,7 +604,6 @@ order_halt(struct order *order)
 		order->has_gap = true;
 	if (!order->has_gap)
 		return;
-	outlet_finish(&order->outlet);
 	TAILQ_FOREACH_SAFE(place, &order->line, link, next) {
 		if (place->state == PLACE_RUNNING)
 			continue;

@@ -68,6 +68,9 @@ void	place_leave(struct place *place);
 bool	order_has_room(const struct order *order);
 bool	order_is_empty(const struct order *order);
 
+/* Is the output of a job ready to be written? */
+bool	order_has_output(const struct order *order);
+
 /* Store and write output.  Returns true if more can be done without waiting. */
 bool	order_step(struct order *order);
 
@@ -82,9 +85,9 @@ void	order_inspect(struct order *order);
 
 /*
  * The time by which the loop must run again, or MONO_NEVER.  A slot that is
- * starved waits for a retry, or for a key that the next commit sets free.
+ * starved waits for a retry.
  */
-struct mono order_deadline(struct order *order, bool starved);
+struct mono order_deadline(const struct order *order, bool starved);
 
 /* Correct the counts, which have all messages of the line as running. */
 void	order_count(const struct order *order, struct meter_counts *counts);

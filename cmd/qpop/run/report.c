@@ -39,9 +39,10 @@ add_counts(struct meter_counts *counts, const struct source *source)
 {
 	const struct consumer *consumer = source->consumer;
 	const struct tally *tally = &source->tally;
-	uint64_t depth, counted = tally->retries_cnt;
+	uint64_t counted = tally->retries_cnt + source->pending_messages_cnt;
+	uint64_t depth;
 
-	counts->done += tally->done;
+	counts->done += tally->done + source->pending_messages_cnt;
 	counts->running += source->in_hand;
 	counts->failed += tally->dead + tally->lost + tally->retries_cnt;
 	/* Under -m, a running message has already left the queue. */

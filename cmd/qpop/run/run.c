@@ -23,7 +23,8 @@
 
 #define INSPECT_GAP_NS		(NUM_NS_PER_S / 10)
 #define IDLE_INSPECT_GAP_NS	NUM_NS_PER_S
-#define FILES_PER_SOURCE	(64U + GATE_COMMANDS_MAX * QUEUE_CLAIM_FDS)
+#define FILES_PER_SOURCE	\
+	(64U + SOURCE_PENDING_COMMANDS_MAX * QUEUE_CLAIM_FDS)
 #define FILES_PER_SLOT		10U
 
 struct run {
@@ -106,7 +107,7 @@ handle_signals(struct run *run)
 		if (run->pool.signal.number == 0) {
 			run->pool.signal = received;
 			queue_interrupt();
-			chain_interrupt();
+			sink_interrupt();
 			report_interrupt(run->pool.options,
 			    count_busy_slots(run));
 			continue;
@@ -134,7 +135,7 @@ is_idle(const struct run *run)
 		if (!slot_is_idle(run->slots[i]))
 			return false;
 	if (finisher_count_busy(run->pool.finisher) > 0 ||
-	    supply_awaits_confirmation(&run->supply))
+	    supply_has_pending(&run->supply))
 		return false;
 	return run->pool.order == NULL || order_is_empty(run->pool.order);
 }
@@ -256,6 +257,10 @@ fill_slots_in_order(struct run *run)
 		order_halt(order);
 	run->starved = filled != FILL_UNFINISHED &&
 	    find_roomiest_slot(run, &total_room) != NULL;
+	/* The next job may need a key, or room, that pending output holds. */
+	if (run->starved && run->supply.awaited == NULL &&
+	    !order_has_output(order))
+		sink_hurry();
 	return filled;
 }
 
@@ -267,6 +272,7 @@ next_deadline(const struct run *run)
 	struct mono at = mono_earlier(next_inspection(run),
 	    progress_deadline());
 
+	at = mono_earlier(at, sink_deadline(supply_has_pending(&run->supply)));
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		at = mono_earlier(at, slot_deadline(run->slots[i]));
 	if (run->pool.order != NULL)
@@ -285,7 +291,7 @@ run_one_turn(struct run *run)
 
 	handle_signals(run);
 	more_output = serve_slots(run);
-	supply_open_gates(&run->supply);
+	supply_settle_pending(&run->supply);
 	if (run->pool.order != NULL)
 		filled = fill_slots_in_order(run);
 	else
@@ -337,7 +343,7 @@ choose_exit_status(struct run *run)
 {
 	const struct pool *pool = &run->pool;
 	struct consumer *consumer = run->supply.operand;
-	int output_errno = relay_error(pool->relay);
+	bool lost_reader = relay_error(pool->relay) == EPIPE;
 
 	if (supply_error(&run->supply) != 0)
 		return supply_error(&run->supply);
@@ -345,17 +351,17 @@ choose_exit_status(struct run *run)
 		return pool->error_status;
 	if (pool->order != NULL && order_error(pool->order) != 0)
 		return order_error(pool->order);
-	if (output_errno != 0 && output_errno != EPIPE)
-		return EX_IOERR;
+	if (sink_error() != 0)
+		return sink_error();
 	if (pool->signal.number == SIGTERM && pool->options->follow)
 		return EX_OK;
 	if (pool->signal.number != 0)
 		return take_end_by_signal(consumer, pool->signal.number);
-	if (chain_has_failed())
+	if (sink_has_lost_qpush())
 		return EX_IOERR;
-	if (output_errno == EPIPE && !run->sigpipe_was_ignored)
+	if (lost_reader && !run->sigpipe_was_ignored)
 		return take_end_by_signal(consumer, SIGPIPE);
-	if (output_errno == EPIPE)
+	if (lost_reader)
 		return EX_IOERR;
 	if (pool->stop_status != 0)
 		return pool->stop_status;

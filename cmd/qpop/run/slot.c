@@ -16,7 +16,7 @@ pool_is_halting(const struct pool *pool)
 		return true;
 	return pool->signal.number != 0 || pool->error_status != 0 ||
 	    pool->stop_status != 0 || relay_error(pool->relay) != 0 ||
-	    supply_error(pool->supply) != 0 || chain_has_failed();
+	    supply_error(pool->supply) != 0 || sink_has_failed();
 }
 
 struct slot *

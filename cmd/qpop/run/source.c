@@ -16,6 +16,8 @@
 #include "lib/qcli/msgjson.h"
 #include "lib/queue/admin.h"
 
+#define PENDING_TAKES_MAX	1024U
+#define PENDING_MESSAGES_MAX	32768U
 #define SYNC_DELAY_NS	NUM_NS_PER_S
 /* Workers are faster than the disk, and each sync competes for the journal. */
 #define WORKER_SYNC_GAP_NS	(20 * NUM_NS_PER_MS)
@@ -24,6 +26,7 @@
 struct batch {
 	struct queue_claim *claim;
 	size_t messages_cnt;	/* The batch is freed with the last of them. */
+	size_t pending_cnt;	/* Its deliveries that wait for safe output. */
 	bool has_damaged;	/* Some messages have become no delivery. */
 };
 
@@ -47,6 +50,66 @@ allocate_zeroed(size_t cnt, size_t size)
 	return memory;
 }
 
+/* --- waiting for safe output --------------------------------------------- */
+
+/* A job that lost its output waits too: qpush may have refused just that. */
+static bool
+must_await_output(const struct delivery *delivery)
+{
+	if (delivery->fate.kind == QUEUE_ACK)
+		return sink_kind() != SINK_PLAIN;
+	return delivery->end == END_OUTPUT_LOST && sink_kind() == SINK_QPUSH;
+}
+
+static void
+await_output(struct delivery *delivery, struct deliveries *list)
+{
+	struct source *source = delivery->source;
+	uint64_t mark = sink_mark(0, delivery->printed_since);
+
+	/* Without -k, a write of the command can fail unnoticed. */
+	if (delivery->fate.kind == QUEUE_ACK &&
+	    !source->consumer->o->keep_order)
+		mark = sink_doubt_mark(mark);
+	delivery_drop_bytes(delivery);
+	if (delivery->batch->pending_cnt++ == 0)
+		source->pending_takes_cnt++;
+	source->pending_messages_cnt += delivery->messages_cnt;
+	TAILQ_REMOVE(list, delivery, link);
+	pending_add(&source->pending, &delivery->pending, delivery, mark);
+}
+
+/* This is a pending_settler.  The output of a job counts only as a whole. */
+static uint64_t
+end_wait_for_output(void *arg, void *work, uint64_t unsafe_len)
+{
+	struct delivery *delivery = work;
+	struct source *source = arg;
+
+	if (--delivery->batch->pending_cnt == 0)
+		source->pending_takes_cnt--;
+	source->pending_messages_cnt -= delivery->messages_cnt;
+	TAILQ_INSERT_TAIL(&source->decided, delivery, link);
+	if (unsafe_len == 0)
+		return PENDING_NO_RETURN;
+	delivery->end = END_OUTPUT_LOST;
+	delivery->fate.kind = QUEUE_BACK;
+	return delivery->message.seq;
+}
+
+bool
+source_is_crowded(const struct source *source)
+{
+	size_t takes_max = PENDING_TAKES_MAX;
+
+	if (sink_kind() == SINK_QPUSH && !source->consumer->o->worker)
+		takes_max = SOURCE_PENDING_COMMANDS_MAX;
+	return source->pending_takes_cnt >= takes_max ||
+	    source->pending_messages_cnt >= PENDING_MESSAGES_MAX;
+}
+
+/* --- a source ------------------------------------------------------------ */
+
 void
 source_init(struct source *source, struct consumer *consumer)
 {
@@ -56,7 +119,9 @@ source_init(struct source *source, struct consumer *consumer)
 	*source = (struct source){ .consumer = consumer,
 	    .sync_at = MONO_NEVER };
 	TAILQ_INIT(&source->decided);
-	gate_init(&source->gate, consumer);
+	pending_init(&source->pending, end_wait_for_output, source);
+	pending_name_queue(&source->pending, consumer->q, consumer->o->path);
+	source->pending.link.has_batches = consumer->o->batch > 1;
 	if (queue_needs_sync(consumer->q))
 		path = consumer->o->path;
 	if (consumer->o->worker)
@@ -85,7 +150,7 @@ source_finish(struct source *source)
 void
 source_release(struct source *source)
 {
-	gate_release(&source->gate);
+	pending_release(&source->pending);
 	tally_release(&source->tally);
 	json_release(&source->json);
 }
@@ -269,7 +334,9 @@ source_collect(struct delivery *delivery, struct deliveries *list)
 	delivery->fate.seq = delivery->message.seq;
 	delivery->source->in_hand -= delivery->messages_cnt;
 	buf_release(&delivery->bundled);
-	if (!gate_admit(&delivery->source->gate, delivery, list))
+	if (must_await_output(delivery))
+		await_output(delivery, list);
+	else
 		delivery_move(delivery, list, &delivery->source->decided);
 }
 

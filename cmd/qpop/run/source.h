@@ -13,15 +13,19 @@
 #include "cmd/qpop/qpop.h"
 #include "lib/json.h"
 #include "delivery.h"
-#include "gate.h"
 #include "syncer.h"
 #include "tally.h"
+
+/* Each take for a command keeps descriptors open until it is settled. */
+#define SOURCE_PENDING_COMMANDS_MAX	32U
 
 struct source {
 	struct consumer *consumer;
 	struct tally tally;
 	uint64_t in_hand;	/* Messages that are taken and have no fate. */
-	struct gate gate;
+	struct pending pending;		/* These wait for safe output. */
+	size_t pending_messages_cnt;
+	size_t pending_takes_cnt;
 	struct deliveries decided;	/* Their fates are yet to be written. */
 	struct syncer *syncer;
 	struct mono sync_at;	/* When written fates must become durable. */
@@ -44,8 +48,16 @@ void	source_release(struct source *source);
 bool	source_take(struct source *source, struct queue_take *how,
 	    struct deliveries *taken);
 
-/* Take over a delivery whose fate is set, and remove it from its list. */
+/*
+ * Take over a delivery whose fate is set and whose output is written, and
+ * remove it from its list.  An acknowledgement waits until that output is safe;
+ * the slot is free meanwhile, but the key is not.  If the sink fails, the
+ * message returns to the queue without a counted try.
+ */
 void	source_collect(struct delivery *delivery, struct deliveries *list);
+
+/* Should qpop take no message until more output is safe? */
+bool	source_is_crowded(const struct source *source);
 
 /* Put back, even with -m, all these messages, which no command has seen. */
 void	source_return_unseen(struct deliveries *list);

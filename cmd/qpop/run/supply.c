@@ -153,30 +153,31 @@ supply_flush(struct supply *supply)
 	for (size_t i = 0; i < supply->sources_cnt; i++) {
 		source_flush(&supply->sources[i]);
 		again = mono_earlier(again, supply->sources[i].sync_at);
-		again = mono_earlier(again,
-		    gate_deadline(&supply->sources[i].gate));
 	}
 	return again;
 }
 
-/* --- confirmations ------------------------------------------------------- */
+/* --- output that is not yet safe ----------------------------------------- */
 
 void
-supply_open_gates(struct supply *supply)
+supply_settle_pending(struct supply *supply)
 {
-	chain_retry();
-	for (size_t i = 0; i < supply->sources_cnt; i++) {
-		struct source *source = &supply->sources[i];
-
-		gate_let_pass(&source->gate, &source->decided);
+	sink_step();
+	if (!supply->watches_sink && sink_fd() != -1) {
+		if (events_watch(sink_fd(), EPOLLIN | EPOLLET,
+		    &supply->woken) == -1)
+			err(EX_OSERR, NULL);
+		supply->watches_sink = true;
 	}
+	for (size_t i = 0; i < supply->sources_cnt; i++)
+		pending_settle(&supply->sources[i].pending);
 }
 
 bool
-supply_awaits_confirmation(const struct supply *supply)
+supply_has_pending(const struct supply *supply)
 {
 	for (size_t i = 0; i < supply->sources_cnt; i++)
-		if (!gate_is_empty(&supply->sources[i].gate))
+		if (supply->sources[i].pending.cnt > 0)
 			return true;
 	return false;
 }
@@ -185,7 +186,7 @@ bool
 supply_is_crowded(const struct supply *supply)
 {
 	for (size_t i = 0; i < supply->sources_cnt; i++)
-		if (gate_is_crowded(&supply->sources[i].gate))
+		if (source_is_crowded(&supply->sources[i]))
 			return true;
 	return false;
 }

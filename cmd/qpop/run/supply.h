@@ -23,7 +23,8 @@ struct supply {
 	/* The consumer whose server has yet to answer a take, or NULL. */
 	struct consumer *awaited;
 	struct gather gather;	/* It concerns only the operand. */
-	bool woken;		/* A queue of --first has ended a sleep. */
+	bool woken;		/* A queue or the sink has ended a sleep. */
+	bool watches_sink;
 };
 
 /* What one slot asks for. */
@@ -48,9 +49,9 @@ bool	supply_take(struct supply *supply, const struct demand *demand,
 /* Tell the servers that no slot can start a message now. */
 void	supply_want_nothing(struct supply *supply);
 
-/* Collect the fates that have waited for a qpush; see gate.h. */
-void	supply_open_gates(struct supply *supply);
-bool	supply_awaits_confirmation(const struct supply *supply);
+/* Collect the fates that have waited for safe output. */
+void	supply_settle_pending(struct supply *supply);
+bool	supply_has_pending(const struct supply *supply);
 bool	supply_is_crowded(const struct supply *supply);
 
 /* Call source_flush() for each source; it is due again at the returned time. */

@@ -1,0 +1,84 @@
+/* pending: see pending.h. */
+
+#include "pending.h"
+
+void
+pending_init(struct pending *pending, pending_settler settle, void *arg)
+{
+	*pending = (struct pending){ .settle = settle, .arg = arg,
+	    .link.waiting_fd = -1 };
+	TAILQ_INIT(&pending->items);
+}
+
+void
+pending_name_queue(struct pending *pending, const struct queue *queue,
+    const char *path)
+{
+	chain_link_init(&pending->link, queue, path);
+}
+
+void
+pending_release(struct pending *pending)
+{
+	chain_link_release(&pending->link);
+}
+
+void
+pending_add(struct pending *pending, struct pending_item *item, void *work,
+    uint64_t mark)
+{
+	item->mark = mark;
+	item->work = work;
+	TAILQ_INSERT_TAIL(&pending->items, item, link);
+	pending->cnt++;
+}
+
+void *
+pending_find_newest(const struct pending *pending)
+{
+	if (pending->cnt == 0)
+		return NULL;
+	return TAILQ_LAST(&pending->items, pending_items)->work;
+}
+
+/* Parallel jobs do not arrive in the order of their output. */
+uint64_t
+pending_apply(struct pending *pending, const struct sink_news *news)
+{
+	uint64_t first_returned = PENDING_NO_RETURN, its_mark = 0;
+	struct pending_item *item, *next = NULL;
+
+	TAILQ_FOREACH_SAFE(item, &pending->items, link, next) {
+		uint64_t mark = item->mark, unsafe_len = 0, returned;
+
+		if (mark > news->safe)
+			unsafe_len = mark - news->safe;
+		if (unsafe_len > 0 && !news->is_final)
+			break;
+		TAILQ_REMOVE(&pending->items, item, link);
+		pending->cnt--;
+		returned = pending->settle(pending->arg, item->work,
+		    unsafe_len);
+		if (returned == PENDING_NO_RETURN)
+			continue;
+		if (first_returned == PENDING_NO_RETURN || mark < its_mark) {
+			first_returned = returned;
+			its_mark = mark;
+		}
+	}
+	return first_returned;
+}
+
+void
+pending_settle(struct pending *pending)
+{
+	struct sink_news news;
+	uint64_t returned;
+
+	if (pending->cnt == 0)
+		return;
+	sink_look(&pending->link, &news);
+	returned = pending_apply(pending, &news);
+	if (returned != PENDING_NO_RETURN && news.is_final)
+		sink_report_return(&pending->link, returned);
+}

@@ -1,0 +1,57 @@
+/* signals: see signals.h. */
+
+#include "signals.h"
+
+#include <signal.h>
+#include <unistd.h>
+
+#include "cmd/qpop/sink/sink.h"
+#include "lib/queue/queue.h"
+
+static volatile sig_atomic_t caught, caught_cnt;
+
+static void
+on_signal(int sig)
+{
+	if (sig != SIGALRM) {
+		caught = sig;
+		caught_cnt++;
+		queue_interrupt();
+	}
+	(void)alarm(1);
+}
+
+bool
+signals_catch(void)
+{
+	static const int sigs[] = { SIGINT, SIGTERM, SIGHUP };
+	struct sigaction sa = { .sa_handler = on_signal }, old;
+
+	for (size_t i = 0; i < sizeof(sigs) / sizeof(*sigs); i++)
+		if (sigaction(sigs[i], NULL, &old) == 0 &&
+		    old.sa_handler != SIG_IGN)
+			(void)sigaction(sigs[i], &sa, NULL);
+	(void)sigaction(SIGALRM, &sa, NULL);
+	sa.sa_handler = SIG_IGN;
+	(void)sigaction(SIGPIPE, &sa, &old);
+	return old.sa_handler == SIG_IGN;
+}
+
+int
+signals_count(void)
+{
+	return caught_cnt;
+}
+
+int
+signals_latest(void)
+{
+	return caught;
+}
+
+void
+signals_tell_sink(void)
+{
+	if (caught_cnt > 0)
+		sink_interrupt();
+}

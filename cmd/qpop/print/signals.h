@@ -1,0 +1,22 @@
+/*
+ * signals: SIGINT, SIGTERM and SIGHUP while messages are printed.
+ *
+ * A signal interrupts write(2) and the wait.  A signal just before such a call
+ * would go unnoticed until the call returns, so the handler sets an alarm,
+ * which repeats until qpop ends.
+ */
+#ifndef CMD_QPOP_PRINT_SIGNALS_H
+#define CMD_QPOP_PRINT_SIGNALS_H
+
+#include <stdbool.h>
+
+/* This also ignores SIGPIPE.  Returns true if it was ignored before. */
+bool	signals_catch(void);
+
+int	signals_count(void);
+int	signals_latest(void);	/* It is 0 before the first. */
+
+/* Let the sink know of the signals so far. */
+void	signals_tell_sink(void);
+
+#endif /* CMD_QPOP_PRINT_SIGNALS_H */

@@ -1,0 +1,246 @@
+/* writer: see writer.h. */
+
+#include "writer.h"
+
+#include <sys/param.h>
+
+#include <endian.h>
+#include <err.h>
+#include <errno.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "lib/array.h"
+#include "lib/exits.h"
+#include "signals.h"
+
+#define DIRECT_MIN	(64U << 10)	/* Such a payload is not copied. */
+#define QPUSH_PIECE	(128U << 10)	/* qpush parses while we format. */
+#define INTO_PIECE	(256U << 10)	/* The disk works while we format. */
+#define OUT_MAX		(8U << 20)	/* A format may repeat a payload. */
+
+void
+writer_init(struct writer *writer, struct consumer *consumer)
+{
+	const struct options *o = consumer->o;
+	const char *why;
+
+	*writer = (struct writer){ .consumer = consumer };
+	if (form_init(&writer->form, o, consumer->q, &why) == -1)
+		errx(EX_USAGE, "-o %s: %s", o->format, why);
+	writer->is_bare = !o->json && o->format == NULL && o->lease_ns == 0;
+}
+
+void
+writer_release(struct writer *writer)
+{
+	form_release(&writer->form);
+	buf_release(&writer->out);
+}
+
+/* --- writing ------------------------------------------------------------- */
+
+/* Return how many of len bytes may be written now; 0 stops the claim. */
+static size_t
+count_allowed_bytes(const struct printout *printout, size_t len)
+{
+	size_t done;
+
+	/* The record of --into has the messages that are in the buffer. */
+	if (signals_count() == 0 || sink_kind() == SINK_INTO)
+		return len;
+	done = printout_count_complete(printout);
+	if (signals_count() > 1 || done == printout->cnt ||
+	    printout->written == printout_measure(printout, done))
+		return 0;
+	return MIN(len, printout->messages[done].end - printout->written);
+}
+
+/* Returns 0, or -1 with errno; that is EINTR after a signal. */
+static int
+write_bytes(struct writer *writer, const unsigned char *data, size_t len)
+{
+	while (len > 0) {
+		size_t allowed = count_allowed_bytes(writer->printout, len);
+		ssize_t n;
+
+		if (allowed == 0) {
+			errno = EINTR;
+			return -1;
+		}
+		n = sink_write(data, allowed);
+		if (n == -1 && errno == EAGAIN) {
+			/* Another process made the shared one non-blocking. */
+			struct pollfd p = { .fd = STDOUT_FILENO,
+			    .events = POLLOUT };
+
+			(void)poll(&p, 1, -1);
+			continue;
+		}
+		if (n == -1 && errno != EINTR)
+			return -1;
+		if (n > 0) {
+			data += n;
+			len -= (size_t)n;
+			writer->printout->written += (uint64_t)n;
+		}
+	}
+	return 0;
+}
+
+static int
+flush_buffer(struct writer *writer)
+{
+	int rc = write_bytes(writer, writer->out.data, writer->out.len);
+
+	writer->start += writer->out.len;
+	writer->out.len = 0;
+	return rc;
+}
+
+/* --- one message --------------------------------------------------------- */
+
+/* Make room to note the next message before it is written. */
+static int
+make_room_for_note(struct printout *p)
+{
+	if (p->cnt < p->cap)
+		return 0;
+	return array_room(&p->messages, p->cnt, &p->cap, sizeof(*p->messages));
+}
+
+static void
+note_message(struct printout *p, const struct queue_message *m)
+{
+	/* Nothing of it is written yet. */
+	p->messages[p->cnt++] = (struct printed){ m->seq, UINT64_MAX };
+	if (m->key != NULL)
+		p->has_keys = true;
+}
+
+/* The latest message ends this many bytes after the buffer. */
+static void
+note_end(struct writer *writer, uint64_t unbuffered_len)
+{
+	struct printout *p = writer->printout;
+
+	p->messages[p->cnt - 1].end = writer->start + writer->out.len +
+	    unbuffered_len;
+}
+
+/* Write a large payload without copying it. */
+static int
+put_directly(struct writer *writer, const struct queue_message *m)
+{
+	const struct frame *f = &writer->consumer->o->frame;
+	uint32_t head;
+
+	if (f->kind == FRAME_LENGTH) {
+		head = htobe32((uint32_t)m->payload_len);
+		if (buf_put(&writer->out, &head, sizeof(head)) == -1)
+			return -1;
+	}
+	note_end(writer, m->payload_len + (f->kind == FRAME_DELIM));
+	if (flush_buffer(writer) == -1)
+		return -1;
+	if (write_bytes(writer, m->payload, m->payload_len) == -1)
+		return -1;
+	writer->start += m->payload_len;
+	if (f->kind == FRAME_DELIM &&
+	    buf_put_byte(&writer->out, f->delim) == -1)
+		return -1;
+	return 0;
+}
+
+static int
+put_message(struct writer *writer, const struct queue_message *m)
+{
+	size_t before = writer->out.len;
+	int rc;
+
+	if (writer->is_bare && m->payload_len >= DIRECT_MIN)
+		return put_directly(writer, m);
+	if (writer->is_bare)
+		rc = frame_put(&writer->consumer->o->frame, &writer->out,
+		    m->payload, m->payload_len);
+	else
+		rc = form_put(&writer->form, &writer->out,
+		    writer->printout->claim, m);
+	if (rc == -1) {
+		writer->out.len = before;
+		return -1;
+	}
+	note_end(writer, 0);
+	return writer->out.len > writer->out_max ? flush_buffer(writer) : 0;
+}
+
+/* --- a claim ------------------------------------------------------------- */
+
+/* The sink reports its own failures, and the loop sees a signal. */
+static void
+report_format_failure(struct consumer *consumer)
+{
+	int errnum = errno;
+
+	if (errnum == EINTR || sink_has_failed())
+		return;
+	warn("stdout");
+	if (consumer->status == 0)
+		consumer->status = errnum == EMSGSIZE ? EX_DATAERR : EX_OSERR;
+}
+
+static size_t
+choose_buffer_size(void)
+{
+	if (sink_kind() == SINK_QPUSH)
+		return QPUSH_PIECE;
+	return sink_kind() == SINK_INTO ? INTO_PIECE : OUT_MAX;
+}
+
+/* Returns 0 after the last message, -1 if the queue fails, and otherwise 1. */
+static int
+put_messages(struct writer *writer)
+{
+	struct printout *printout = writer->printout;
+	struct into *into = writer->consumer->into;
+	struct queue *queue = writer->consumer->q;
+	struct queue_message m;
+
+	while (make_room_for_note(printout) == 0) {
+		int got = queue_claim_next(queue, printout->claim, &m);
+
+		if (got != 1)
+			return got;
+		note_message(printout, &m);
+		if (into != NULL && into_has(into, &m)) {
+			note_end(writer, 0);
+			printout->skipped_cnt++;
+			continue;
+		}
+		if (put_message(writer, &m) == -1)
+			return 1;
+		if (into != NULL)
+			into_add(into, &m);
+	}
+	return -1;
+}
+
+void
+writer_print(struct writer *writer, struct printout *printout)
+{
+	int rc;
+
+	writer->printout = printout;
+	writer->out_max = choose_buffer_size();
+	writer->out.len = 0;
+	writer->start = 0;
+	rc = put_messages(writer);
+	printout->is_whole = rc == 0;
+	if (rc == -1)
+		take_failed(writer->consumer, NULL);
+	if (rc == 1)
+		report_format_failure(writer->consumer);
+	/* Write what came before the message that failed. */
+	(void)flush_buffer(writer);
+	sink_end(printout->cnt);
+}

@@ -1,0 +1,32 @@
+/*
+ * writer: format the messages of one claim, and write them to the sink.
+ *
+ * Small messages share a buffer and a write(2), which blocks.  After a signal
+ * the writer finishes the message that is half written, and no other.
+ *
+ * Errors:  A failure is printed, and sets consumer->status or sink_error().
+ */
+#ifndef CMD_QPOP_PRINT_WRITER_H
+#define CMD_QPOP_PRINT_WRITER_H
+
+#include "form.h"
+#include "window.h"
+
+struct writer {
+	struct consumer *consumer;
+	struct form form;
+	bool is_bare;		/* Only the payloads are printed. */
+	struct printout *printout;	/* The claim in hand. */
+	struct buf out;
+	size_t out_max;		/* More than this is written at once. */
+	uint64_t start;		/* Where out begins among the claim's bytes. */
+};
+
+/* A bad format of -o ends the program. */
+void	writer_init(struct writer *writer, struct consumer *consumer);
+void	writer_release(struct writer *writer);
+
+/* Write the printout's claim, and note in the printout how far that went. */
+void	writer_print(struct writer *writer, struct printout *printout);
+
+#endif /* CMD_QPOP_PRINT_WRITER_H */

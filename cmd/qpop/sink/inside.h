@@ -1,0 +1,39 @@
+/* inside: what sink.c needs of each kind of sink. */
+#ifndef CMD_QPOP_SINK_INSIDE_H
+#define CMD_QPOP_SINK_INSIDE_H
+
+#include "sink.h"
+
+/* What is known of any sink. */
+struct sink {
+	struct sink_options options;
+	enum sink_kind kind;
+	uint64_t written;	/* Bytes that the output has taken. */
+	bool is_in_message;	/* Some of them came after the last end. */
+	bool is_broken_off;
+	bool is_interrupted;
+	bool has_lost_reader;
+	int status;		/* See sink_error(). */
+};
+
+/* These do what sink.h says of the same names.  NULL does nothing. */
+struct sink_operations {
+	void (*open)(struct sink *sink);
+	void (*begin)(struct sink *sink);
+	void (*end)(struct sink *sink, size_t messages_cnt);
+	uint64_t (*mark)(struct sink *sink, uint64_t len,
+	    uint64_t printed_since);
+	uint64_t (*doubt_mark)(uint64_t mark);
+	void (*step)(struct sink *sink);
+	void (*look)(struct sink *sink, struct chain_link *link,
+	    struct sink_news *news);
+	void (*hurry)(struct sink *sink);
+	struct mono (*deadline)(const struct sink *sink, bool marks_wait);
+	void (*interrupt)(struct sink *sink);
+};
+
+extern const struct sink_operations plain_operations;
+extern const struct sink_operations file_operations;
+extern const struct sink_operations qpush_operations;
+
+#endif /* CMD_QPOP_SINK_INSIDE_H */

@@ -1,0 +1,74 @@
+/*
+ * qpush: a pipe to a qpush, in which output is safe once qpush has stored it.
+ *
+ * chain/ has the protocol.  Its positions begin where qpush began to read, so
+ * they are shifted past all marks that were given out before it joined.
+ */
+
+#include "inside.h"
+
+static uint64_t joined_at;
+
+static uint64_t
+shift_position(uint64_t position)
+{
+	if (position > UINT64_MAX - joined_at)
+		return UINT64_MAX;
+	return joined_at + position;
+}
+
+static void
+begin_chain(struct sink *sink)
+{
+	joined_at = sink->written;
+	if (sink->is_interrupted)
+		chain_interrupt();
+}
+
+static uint64_t
+mark_output(struct sink *sink, uint64_t len, uint64_t printed_since)
+{
+	(void)sink;
+	return shift_position(chain_mark(len, printed_since));
+}
+
+static uint64_t
+doubt_mark(uint64_t mark)
+{
+	return shift_position(chain_doubt_mark(mark - joined_at));
+}
+
+static void
+report_stored(struct sink *sink, struct chain_link *link,
+    struct sink_news *news)
+{
+	struct chain_news chain_news;
+
+	(void)sink;
+	chain_look(link, &chain_news);
+	news->safe = shift_position(chain_news.safe);
+	news->is_final = chain_news.is_final;
+}
+
+static struct mono
+find_next_look(const struct sink *sink, bool marks_wait)
+{
+	(void)sink;
+	return marks_wait ? mono_after(CHAIN_LOOK_NS) : MONO_NEVER;
+}
+
+static void
+limit_wait(struct sink *sink)
+{
+	(void)sink;
+	chain_interrupt();
+}
+
+const struct sink_operations qpush_operations = {
+	.open = begin_chain,
+	.mark = mark_output,
+	.doubt_mark = doubt_mark,
+	.look = report_stored,
+	.deadline = find_next_look,
+	.interrupt = limit_wait,
+};

@@ -1,0 +1,232 @@
+/* sink: see sink.h. */
+
+#include "sink.h"
+
+#include <sys/stat.h>
+
+#include <err.h>
+#include <errno.h>
+#include <unistd.h>
+
+#include "inside.h"
+#include "lib/exits.h"
+
+static const struct sink_operations *const kinds[] = {
+	[SINK_PLAIN] = &plain_operations,
+	[SINK_FILE] = &file_operations,
+	[SINK_INTO] = &file_operations,
+	[SINK_QPUSH] = &qpush_operations,
+};
+
+static struct sink sink;
+static const struct sink_operations *operations = &plain_operations;
+
+static void
+become_kind(enum sink_kind kind)
+{
+	sink.kind = kind;
+	operations = kinds[kind];
+	if (operations->open != NULL)
+		operations->open(&sink);
+}
+
+static enum sink_kind
+choose_kind(const struct sink_options *options)
+{
+	struct stat st;
+
+	if (options->into != NULL)
+		return SINK_INTO;
+	if (chain_is_joined())
+		return SINK_QPUSH;
+	if (fstat(STDOUT_FILENO, &st) == -1)
+		return SINK_PLAIN;
+	if (options->syncs_file && S_ISREG(st.st_mode))
+		return SINK_FILE;
+	return SINK_PLAIN;
+}
+
+void
+sink_open(const struct sink_options *options)
+{
+	sink = (struct sink){ .options = *options };
+	if (options->awaits_qpush && options->into == NULL)
+		chain_open(options->quiet);
+	become_kind(choose_kind(options));
+}
+
+void
+sink_close(void)
+{
+	chain_close();
+}
+
+enum sink_kind
+sink_kind(void)
+{
+	return sink.kind;
+}
+
+/* --- writing ------------------------------------------------------------- */
+
+void
+sink_begin(void)
+{
+	if (operations->begin != NULL)
+		operations->begin(&sink);
+}
+
+static ssize_t
+write_to_into(const void *data, size_t len)
+{
+	if (into_write(sink.options.into, data, len) == 0)
+		return (ssize_t)len;
+	sink.status = into_error(sink.options.into);
+	errno = EIO;
+	return -1;
+}
+
+static ssize_t
+write_to_stdout(const void *data, size_t len)
+{
+	ssize_t done = write(STDOUT_FILENO, data, len);
+	int errnum = errno;
+
+	if (done != -1 || errnum == EINTR || errnum == EAGAIN)
+		return done;
+	if (errnum == EPIPE) {
+		sink.has_lost_reader = true;
+	} else if (sink.status == 0) {
+		warn("stdout");
+		sink.status = EX_IOERR;
+	}
+	errno = errnum;
+	return -1;
+}
+
+ssize_t
+sink_write(const void *data, size_t len)
+{
+	ssize_t done;
+
+	if (sink.kind == SINK_INTO)
+		done = write_to_into(data, len);
+	else
+		done = write_to_stdout(data, len);
+	if (done > 0) {
+		sink.written += (uint64_t)done;
+		sink.is_in_message = true;
+	}
+	return done;
+}
+
+void
+sink_end(size_t messages_cnt)
+{
+	sink.is_in_message = false;
+	if (operations->end != NULL)
+		operations->end(&sink, messages_cnt);
+}
+
+void
+sink_break_off(void)
+{
+	sink.is_broken_off = true;
+}
+
+uint64_t
+sink_mark(uint64_t len, uint64_t printed_since)
+{
+	return operations->mark(&sink, len, printed_since);
+}
+
+uint64_t
+sink_doubt_mark(uint64_t mark)
+{
+	if (operations->doubt_mark == NULL)
+		return mark;
+	return operations->doubt_mark(mark);
+}
+
+/* --- waiting ------------------------------------------------------------- */
+
+void
+sink_step(void)
+{
+	chain_retry();
+	if (chain_is_joined() && sink.kind != SINK_QPUSH)
+		become_kind(SINK_QPUSH);
+	if (operations->step != NULL)
+		operations->step(&sink);
+}
+
+void
+sink_look(struct chain_link *link, struct sink_news *news)
+{
+	operations->look(&sink, link, news);
+}
+
+void
+sink_hurry(void)
+{
+	if (operations->hurry != NULL)
+		operations->hurry(&sink);
+}
+
+int
+sink_fd(void)
+{
+	return chain_fd();
+}
+
+struct mono
+sink_deadline(bool marks_wait)
+{
+	if (operations->deadline == NULL)
+		return MONO_NEVER;
+	return operations->deadline(&sink, marks_wait);
+}
+
+void
+sink_interrupt(void)
+{
+	if (sink.is_interrupted)
+		return;
+	sink.is_interrupted = true;
+	if (operations->interrupt != NULL)
+		operations->interrupt(&sink);
+}
+
+/* --- failures ------------------------------------------------------------ */
+
+/* The other kinds have reported the cause already. */
+void
+sink_report_return(const struct chain_link *link, uint64_t seq)
+{
+	if (sink.kind == SINK_QPUSH)
+		chain_report_return(link, seq);
+}
+
+int
+sink_error(void)
+{
+	return sink.status;
+}
+
+bool
+sink_has_lost_reader(void)
+{
+	return sink.has_lost_reader;
+}
+
+bool
+sink_has_lost_qpush(void)
+{
+	return chain_has_failed();
+}
+
+bool
+sink_has_failed(void)
+{
+	return sink.status != 0 || sink.has_lost_reader || chain_has_failed();
+}

@@ -1,0 +1,115 @@
+/*
+ * sink: where the output goes, and up to which mark it is safe.
+ *
+ * A caller writes the output of some messages, calls sink_end(), and takes a
+ * mark.  The messages may be acknowledged once sink_look() calls that mark
+ * safe; pending.h does the waiting.  Output is safe
+ *
+ *	in a pipe or terminal	once it is written		plain.c
+ *	in a regular file	after a sync			file.c
+ *	in the file of --into	after a commit			file.c, into/
+ *	in a pipe to qpush	once qpush has stored it	qpush.c, chain/
+ *
+ * Units:   Marks never decrease.  Where a sink can make a part of some output
+ *          safe, an earlier byte has the mark less the distance between them.
+ * Errors:  A failure is printed once, and sets sink_error().
+ * Threads: A process has one output, so the state is static.
+ */
+#ifndef CMD_QPOP_SINK_SINK_H
+#define CMD_QPOP_SINK_SINK_H
+
+#include <sys/types.h>
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "cmd/qpop/sink/chain/chain.h"
+#include "cmd/qpop/sink/into/into.h"
+#include "lib/clock.h"
+
+enum sink_kind { SINK_PLAIN, SINK_FILE, SINK_INTO, SINK_QPUSH };
+
+struct sink_options {
+	struct into *into;	/* It replaces stdout; or NULL. */
+	bool syncs_file;	/* A regular file may be synced. */
+	bool shares_syncs;	/* Marks come too often for a sync each. */
+	bool awaits_qpush;	/* Acknowledgements may wait for a qpush. */
+	bool quiet;
+};
+
+struct sink_news {
+	uint64_t safe;		/* The marks so far are safe up to this one. */
+	bool is_final;		/* No further mark will become safe. */
+};
+
+/* Choose the kind.  This waits while a qpush at standard output starts. */
+void	sink_open(const struct sink_options *options);
+void	sink_close(void);
+
+/* The kind changes to SINK_QPUSH if a qpush starts late. */
+enum sink_kind sink_kind(void);
+
+/* --- writing ------------------------------------------------------------- */
+
+/* The output of a job is about to begin. */
+void	sink_begin(void);
+
+/* As write(2).  After EINTR and EAGAIN the sink has not failed. */
+ssize_t	sink_write(const void *data, size_t len);
+
+/* The output of this many further messages is written. */
+void	sink_end(size_t messages_cnt);
+
+/* The output that has begun will never be complete. */
+void	sink_break_off(void);
+
+/*
+ * Return the mark for output that has ended.  len is the least number of its
+ * bytes; printed_since counts those that have been written after it.
+ */
+uint64_t sink_mark(uint64_t len, uint64_t printed_since);
+
+/*
+ * A command that writes to the sink itself may ignore a broken pipe, and still
+ * succeed.  Return its mark, or one that will never be safe.
+ */
+uint64_t sink_doubt_mark(uint64_t mark);
+
+/* --- waiting ------------------------------------------------------------- */
+
+/* Do what is due, such as a sync.  Call this in each turn of a loop. */
+void	sink_step(void);
+
+/* Report how far the output of one queue's messages is safe. */
+void	sink_look(struct chain_link *link, struct sink_news *news);
+
+/* Nothing can be written until more is safe, so waiting gains nothing. */
+void	sink_hurry(void);
+
+/* This descriptor gets an event with each news; or it is -1. */
+int	sink_fd(void);
+
+/* The time by which sink_step() must be called again, or MONO_NEVER. */
+struct mono sink_deadline(bool marks_wait);
+
+/* qpop was told to stop.  Further calls change nothing. */
+void	sink_interrupt(void);
+
+/* --- failures ------------------------------------------------------------ */
+
+/* This is the first message that returns to its queue because of the sink. */
+void	sink_report_return(const struct chain_link *link, uint64_t seq);
+
+/* The exit status for a failed write or sync, or 0. */
+int	sink_error(void);
+
+/* Has the reader of a pipe left, with output that it never got? */
+bool	sink_has_lost_reader(void);
+
+/* Have messages returned because qpush did not confirm them? */
+bool	sink_has_lost_qpush(void);
+
+/* Is any of these three true? */
+bool	sink_has_failed(void);
+
+#endif /* CMD_QPOP_SINK_SINK_H */
