@@ -456,7 +456,7 @@ open_sink(const struct consumer *consumer)
 	const struct options *o = consumer->o;
 	const struct sink_options sink = {
 		.into = consumer->into,
-		.syncs_file = o->command == NULL,
+		.syncs_file = o->command == NULL || o->keep_order,
 		.shares_syncs = o->command != NULL,
 		/* With these, no acknowledgement relies on stdout. */
 		.awaits_qpush = !o->once && o->lease_ns == 0 &&
