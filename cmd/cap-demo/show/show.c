@@ -429,9 +429,9 @@ show_lesson(FILE *f, const struct recording *r, const struct results *res,
 		    "operations were wrong anyway\n", f);
 	} else if (o->weak_writer && res->plain.status == 0 &&
 	    judge_weakly_undone(r, res) > 0) {
-		fputs("--weak-writer: a key is as strong as its weakest writer: "
-		    "no violation this time\n  in the reads, but strong writes "
-		    "were lost\n", f);
+		fputs("--weak-writer: a key is as strong as its weakest "
+		    "writer: no violation this time\n  in the reads, but "
+		    "strong writes were lost\n", f);
 	} else if (o->weak_writer) {
 		fprintf(f, "--weak-writer: a key is as strong as its weakest "
 		    "writer: %s\n", res->plain.status == 0 ?
