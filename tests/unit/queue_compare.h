@@ -316,6 +316,8 @@ compare_ready_age(int g, const struct queue_group_stats *s, int64_t now)
 
 		if (tw->m[i].cell[g].state != WAIT || twin_due(tw, g, i) > now)
 			continue;
+		if (tw->m[i].cell[g].tried_again)
+			return;
 		if (latest == 0 || since < latest)
 			latest = since;
 		/* One that was put back may have forgotten its first delay. */

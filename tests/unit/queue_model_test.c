@@ -2,8 +2,10 @@
  * queue: random operations on a queue and on its naive twin;
  * after each of them everything the engine says must be what the twin says.
  *
- * Environment: SEED the first round's seed (1), TIME seconds (4), STEPS of a
- * round (400).  A round that differs prints its seed and its last steps.
+ * The rounds go on for a fixed number of steps, and must take every shortcut of
+ * the engine.  A round that differs prints its seed and its last steps.
+ * Environment: SEED the first round's seed (1), STEPS of a round (200), and
+ * TIME: go on for that many seconds instead; 0 means one round.
  * Several handles of one process stand for several processes: a lock, a holder
  * and an index of their own each; closing one is a process that dies.
  */
@@ -15,12 +17,14 @@
 #include <time.h>
 
 #include "lib/clock.h"
-#include "lib/queue/dir/verbs/verbs.h"
+#include "lib/num.h"
 #include "lib/queue/queue.h"
 #include "queue_compare.h"
+#include "queue_settlements.h"
 #include "queue_twin.h"
-#include "queue_work.h"
 #include "tap.h"
+
+#define STEPS_IN_ALL	2000U
 
 static char boot[32];
 static unsigned int boots;
@@ -30,50 +34,93 @@ static unsigned int boots;
 static void
 open_handle(int h)
 {
+	struct process *process = &processes[h];
+
 	want_rc("open", queue_open(&handles[h], path, QUEUE_USE, NULL, NULL),
 	    0);
-	if (tw->small_window)
-		handles[h]->taker.window = rnd(2) * 3;
-	if (seed % 2 == 0)
-		handles[h]->taker.alone_min = 1;
+	draw_tuning(handles[h]);
+	want_rc("holder", queue_holder_open(handles[h],
+	    &process->worker_holder), 0);
+	want_rc("holder", queue_holder_open(handles[h],
+	    &process->order_holder), 0);
 }
 
+static void
+close_handle(int h)
+{
+	queue_holder_close(handles[h], processes[h].worker_holder);
+	queue_holder_close(handles[h], processes[h].order_holder);
+	queue_close(handles[h]);
+	handles[h] = NULL;
+	processes[h] = (struct process){ .turns_left = 0 };
+}
+
+static void
+end_claim_by_death(int n)
+{
+	queue_claim_release(&tw->claim[n].c);
+	twin_holder_died(tw, n);
+}
+
+/* The commands of a dead consumer in order have one holder, and end with it. */
 static void
 op_command_dies(void)
 {
 	int n = some_claim(RUN, RUN);
 
-	if (n == -1)
+	if (n == -1 || (tw->claim[n].shared && !tw->claim[n].orphaned))
 		return;
 	step("the command of claim %d dies", n);
-	queue_claim_release(&tw->claim[n].c);
-	twin_holder_died(tw, n);
+	for (int other = 0; other < TWIN_CLAIMS; other++)
+		if (tw->claim[other].kind == RUN &&
+		    tw->claim[other].c.holder == tw->claim[n].c.holder)
+			end_claim_by_death(other);
+}
+
+/* The claim's command has inherited the descriptors of the shared holder. */
+static void
+make_orphan(struct twin_claim *k)
+{
+	k->c.holder_fd = dup(k->c.shared->fifo_fd);
+	k->c.lock_fd = dup(k->c.shared->lock_fd);
+	k->c.shared = NULL;
+	k->orphaned = true;
+}
+
+/* A command with a holder of its own always outlives its consumer. */
+static void
+replace_process(int h, bool leaves_orphans)
+{
+	for (int n = 0; n < TWIN_CLAIMS; n++) {
+		struct twin_claim *k = &tw->claim[n];
+
+		if (k->kind == NO_CLAIM || k->handle != h || k->orphaned)
+			continue;
+		if (k->kind == RUN && k->in_order && leaves_orphans)
+			make_orphan(k);
+		else if (k->kind == STREAM || k->shared)
+			end_claim_by_death(n);
+	}
+	close_handle(h);
+	open_handle(h);
 }
 
 static void
 op_process_dies(void)
 {
 	int h = (int)rnd(HANDLES);
+	bool leaves_orphans = chance(50);
 
-	step("process %d dies", h);
-	queue_close(handles[h]);
-	handles[h] = NULL;
-	for (int n = 0; n < TWIN_CLAIMS; n++)
-		if (tw->claim[n].kind == STREAM && tw->claim[n].handle == h) {
-			queue_claim_release(&tw->claim[n].c);
-			twin_holder_died(tw, n);
-		}
-	open_handle(h);
+	step("process %d dies%s", h, leaves_orphans ? ", alone" : "");
+	replace_process(h, leaves_orphans);
 }
 
 static void
 op_boot(void)
 {
 	step("boot");
-	for (int h = 0; h < HANDLES; h++) {
-		queue_close(handles[h]);
-		handles[h] = NULL;
-	}
+	for (int h = 0; h < HANDLES; h++)
+		close_handle(h);
 	for (int n = 0; n < TWIN_CLAIMS; n++)
 		queue_claim_release(&tw->claim[n].c);
 	twin_boot(tw);
@@ -408,14 +455,7 @@ op_index_gone(void)
 	while ((e = readdir(dir)) != NULL)
 		(void)unlinkat(dirfd(dir), e->d_name, 0);
 	(void)closedir(dir);
-	queue_close(handles[h]);
-	handles[h] = NULL;
-	for (int n = 0; n < TWIN_CLAIMS; n++)
-		if (tw->claim[n].kind == STREAM && tw->claim[n].handle == h) {
-			queue_claim_release(&tw->claim[n].c);
-			twin_holder_died(tw, n);
-		}
-	open_handle(h);
+	replace_process(h, false);
 	/* It finds none; the others still have theirs open, and notice. */
 	want_rc("group", queue_group(handles[h], "nobody", &no), ESRCH);
 	unscanned();
@@ -427,11 +467,12 @@ static const struct {
 	unsigned int weight;
 	void (*op)(void);
 } ops[] = {
-	{ 26, op_push }, { 20, op_take }, { 24, op_settle }, { 6, op_receipt },
-	{ 3, op_command_dies }, { 2, op_process_dies }, { 1, op_boot },
-	{ 4, op_dead }, { 2, op_nack }, { 3, op_cancel }, { 3, op_find }, { 2, op_group }, { 1, op_purge },
-	{ 3, op_set }, { 2, op_compact }, { 1, op_repair },
-	{ 1, op_index_gone }, { 14, op_take_and_settle },
+	{ 20, op_push }, { 16, op_take }, { 24, op_settle }, { 8, op_receipt },
+	{ 3, op_command_dies }, { 3, op_process_dies }, { 1, op_boot },
+	{ 4, op_dead }, { 2, op_nack }, { 3, op_cancel }, { 3, op_find },
+	{ 2, op_group }, { 1, op_purge }, { 3, op_set }, { 2, op_compact },
+	{ 1, op_repair }, { 1, op_index_gone }, { 6, op_try_again },
+	{ 30, op_work_unseen },
 };
 
 /* Make one random step once no due time is near. */
@@ -473,6 +514,9 @@ play(unsigned int steps_max)
 	memset(tw, 0, sizeof(*tw));
 	tw->group[0].there = true;
 	tw->small_window = seed % 3 != 1;
+	/* Only plain messages can be taken in bulk. */
+	tw->keyed_percent = seed % 2 == 0 ? 0 : 60;
+	tw->has_delays = seed % 5 < 2;
 	state = seed * 7919;
 	steps = 0;
 	(void)snprintf(path, sizeof(path), "%s/q%" PRIu64, tap_tmpdir(), seed);
@@ -493,10 +537,8 @@ play(unsigned int steps_max)
 	}
 	for (int n = 0; n < TWIN_CLAIMS; n++)
 		queue_claim_release(&tw->claim[n].c);
-	for (int h = 0; h < HANDLES; h++) {
-		queue_close(handles[h]);
-		handles[h] = NULL;
-	}
+	for (int h = 0; h < HANDLES; h++)
+		close_handle(h);
 	if (result != DIFFERS && queue_remove(path) == -1)
 		tap_bail("%s", path);
 	return result;
@@ -511,29 +553,49 @@ number(const char *name, uint64_t otherwise)
 	    otherwise;
 }
 
+/* A stall can change the course of a round, so it may miss a shortcut. */
+static bool
+needs_more_steps(uint64_t done)
+{
+	for (size_t i = 0; i < SHORTCUTS; i++)
+		if (shortcut_counts[i] == 0)
+			return done < 5 * STEPS_IN_ALL;
+	return done < STEPS_IN_ALL;
+}
+
 int
 main(void)
 {
 	uint64_t first = number("SEED", 1), all = 0, unsure = 0;
-	int64_t limit = (int64_t)number("TIME", 4) * INT64_C(1000000000);
-	unsigned int steps_max = (unsigned int)number("STEPS", 400);
-	struct mono end = mono_after(limit);
-	int result = SAME;
+	uint64_t seconds = number("TIME", UINT64_MAX);
+	unsigned int steps_max = (unsigned int)number("STEPS", 200);
+	bool timed = seconds != UINT64_MAX;
+	struct mono end = MONO_NEVER;
+	int result;
 
 	if ((tw = calloc(1, sizeof(*tw))) == NULL)
 		tap_bail("calloc");
-	for (seed = first; result != DIFFERS; seed++) {
+	if (timed)
+		end = mono_after((int64_t)seconds * NUM_NS_PER_S);
+	seed = first;
+	do {
 		printf("# seed %" PRIu64 "\n", seed);
 		(void)fflush(stdout);
 		result = play(steps_max);
-		all += steps;
-		unsure += result == UNSURE;
-		if (mono_passed(end))
-			break;
-	}
+		/* A round that was cut short is replaced by another. */
+		if (result == UNSURE)
+			unsure++;
+		else
+			all += steps;
+		seed++;
+	} while (result != DIFFERS && !mono_passed(end) &&
+	    (timed || needs_more_steps(all)));
+	for (size_t i = 0; i < SHORTCUTS && result != DIFFERS && !timed; i++)
+		ok(shortcut_counts[i] > 0, "%s: %" PRIu64, shortcut_names[i],
+		    shortcut_counts[i]);
 	ok(result != DIFFERS, "%" PRIu64 " rounds, %" PRIu64 " steps (%"
-	    PRIu64 " rounds cut short by time) like the twin", seed - first +
-	    1, all, unsure);
+	    PRIu64 " rounds cut short by time) like the twin", seed - first,
+	    all, unsure);
 	free(tw);
 	return tap_end();
 }

@@ -32,6 +32,7 @@ struct cell {
 	bool acked, fenced;		/* of that claim on it */
 	uint32_t tries, claim_tries;	/* now, and when it was claimed */
 	int64_t due;			/* of a retry */
+	bool tried_again;		/* Only the engine knows since when. */
 };
 
 struct twin_message {
@@ -51,6 +52,9 @@ struct twin_claim {
 	enum claim_kind kind;
 	int group, handle;
 	bool acked;			/* at most once */
+	bool in_order;
+	bool shared;			/* It has a holder of its handle. */
+	bool orphaned;			/* Only its command is still alive. */
 	uint64_t seqs[TWIN_MESSAGES];
 	size_t cnt, handed;
 	struct queue_claim c;
@@ -58,6 +62,8 @@ struct twin_claim {
 
 struct twin {
 	bool small_window;	/* Consumers look ahead of a short backlog. */
+	unsigned int keyed_percent;	/* These two shape the messages. */
+	bool has_delays;
 	struct twin_message m[TWIN_MESSAGES];
 	uint64_t cnt;
 	struct {
@@ -171,13 +177,20 @@ twin_claim(struct twin *t, int n, uint64_t i)
 	k->seqs[k->cnt++] = i;
 }
 
+/* Does the attempt count from the moment at which the message is taken? */
+TWIN_FN bool
+twin_counts_at_once(const struct twin_claim *k)
+{
+	return k->kind == RUN && !k->in_order;
+}
+
 /* Taken no more; counted: a run of a command, or what is told to wait for its
  * next try, counts as one. */
 TWIN_FN void
 twin_back(struct twin *t, int g, uint64_t i, bool counted, int64_t due)
 {
 	struct cell *c = &t->m[i].cell[g];
-	bool run = t->claim[c->claim - 1].kind == RUN;
+	bool run = twin_counts_at_once(&t->claim[c->claim - 1]);
 
 	c->claim = 0;
 	if (c->acked)
@@ -309,23 +322,26 @@ twin_group_ends(struct twin *t, int g)
 	t->group[g].there = false;
 }
 
+TWIN_FN void
+twin_end_claim_by_boot(const struct twin *t, struct cell *c)
+{
+	if (c->claim != 0 && !c->acked) {
+		c->state = WAIT;
+		if (twin_counts_at_once(&t->claim[c->claim - 1])) {
+			c->tries = c->claim_tries + 1;
+			c->due = 0;
+		}
+	}
+	c->claim = 0;
+}
+
 /* Another boot: nobody has anything; a run that was begun counts. */
 TWIN_FN void
 twin_boot(struct twin *t)
 {
 	for (int g = 0; g < TWIN_GROUPS; g++) {
-		for (uint64_t i = 0; i < t->cnt; i++) {
-			struct cell *c = &t->m[i].cell[g];
-
-			if (c->claim != 0 && !c->acked) {
-				c->state = WAIT;
-				if (t->claim[c->claim - 1].kind == RUN) {
-					c->tries = c->claim_tries + 1;
-					c->due = 0;
-				}
-			}
-			c->claim = 0;
-		}
+		for (uint64_t i = 0; i < t->cnt; i++)
+			twin_end_claim_by_boot(t, &t->m[i].cell[g]);
 		t->group[g].scanned = false;
 	}
 	for (int n = 0; n < TWIN_CLAIMS; n++) {
@@ -338,42 +354,97 @@ twin_boot(struct twin *t)
 
 typedef bool (*twin_part)(const struct queue_take *how, int key);
 
-/*
- * What take must give, where it must give out at most one message of a key:
- * the earliest that can be taken, in order.  Those without a try left die.
- */
-TWIN_FN size_t
-twin_take(struct twin *t, int g, const struct queue_take *how, int64_t now,
-    twin_part in_part, uint64_t *seqs)
+TWIN_FN bool
+twin_has_no_try_left(const struct queue_take *how, const struct cell *c)
 {
-	bool led[TWIN_KEYS], again = true;
+	return how->tries > 0 && c->tries >= how->tries;
+}
+
+/* Does an earlier claim of the consumer that takes for claim k have the key? */
+TWIN_FN bool
+twin_owns_key(const struct twin *t, const struct twin_claim *k, int key)
+{
+	for (uint64_t i = 0; i < t->cnt; i++) {
+		int claim = t->m[i].cell[k->group].claim;
+		const struct twin_claim *other;
+
+		if (t->m[i].key != key || claim == 0)
+			continue;
+		other = &t->claim[claim - 1];
+		if (other->handle == k->handle && other->kind == k->kind &&
+		    !other->orphaned && (k->kind == STREAM || other->in_order))
+			return true;
+	}
+	return false;
+}
+
+/* Is the claim complete with the n messages that end with this one? */
+TWIN_FN bool
+twin_is_full(const struct queue_take *how, size_t n, const struct cell *last)
+{
+	return n == how->max_messages || how->max_bytes == 1 ||
+	    (how->retry_alone && n == 1 && last->tries > 0);
+}
+
+/* One pass of twin_take().  *buried says whether a message has died. */
+TWIN_FN size_t
+twin_take_once(struct twin *t, const struct twin_claim *k,
+    const struct queue_take *how, int64_t now, twin_part in_part,
+    uint64_t *seqs, bool *buried)
+{
+	bool blocked[TWIN_KEYS], own[TWIN_KEYS];
 	size_t n = 0;
 
-	while (n == 0 && again) {
-		again = false;
-		for (int k = 0; k < TWIN_KEYS; k++)
-			led[k] = twin_key_busy(t, g, k);
-		for (uint64_t i = 0; i < t->cnt && n < how->max_messages; i++) {
-			struct cell *c = &t->m[i].cell[g];
-			int key = t->m[i].key;
-
-			if (c->state != WAIT || (key >= 0 && led[key]))
-				continue;
-			if (key >= 0)
-				led[key] = true;
-			if (twin_due(t, g, i) > now || !in_part(how, key))
-				continue;
-			if (how->run && how->tries > 0 &&
-			    c->tries >= how->tries) {
-				twin_die(t, g, i, c->tries);
-				again = true;
-			} else {
-				seqs[n++] = i;
-				if (how->max_bytes == 1)
-					break;
-			}
-		}
+	for (int key = 0; key < TWIN_KEYS; key++) {
+		blocked[key] = twin_key_busy(t, k->group, key);
+		own[key] = twin_owns_key(t, k, key);
 	}
+	for (uint64_t i = 0; i < t->cnt; i++) {
+		struct cell *c = &t->m[i].cell[k->group];
+		int key = t->m[i].key;
+		bool ready = twin_due(t, k->group, i) <= now &&
+		    in_part(how, key);
+
+		if (c->state != WAIT)
+			continue;
+		if (key >= 0 && own[key] && how->in_order)
+			break;
+		if (key >= 0 && blocked[key])
+			continue;
+		if (key >= 0) {
+			own[key] = ready && k->kind != STREAM;
+			blocked[key] = !ready || k->kind != STREAM;
+		}
+		if (!ready)
+			continue;
+		if (twin_has_no_try_left(how, c)) {
+			twin_die(t, k->group, i, c->tries);
+			*buried = true;
+			continue;
+		}
+		seqs[n++] = i;
+		if (twin_is_full(how, n, c))
+			break;
+	}
+	return n;
+}
+
+/*
+ * The messages that a take for claim k must give, unless it is a stream in any
+ * order: the earliest that can be taken.  Those without a try left die.
+ */
+TWIN_FN size_t
+twin_take(struct twin *t, const struct twin_claim *k,
+    const struct queue_take *how, int64_t now, twin_part in_part,
+    uint64_t *seqs)
+{
+	bool buried;
+	size_t n;
+
+	do {
+		buried = false;
+		n = twin_take_once(t, k, how, now, in_part, seqs, &buried);
+	} while (n == 0 && buried);
 	return n;
 }
 

@@ -9,15 +9,13 @@
 #include "lib/queue/dir/disk/msg.h"
 #include "lib/queue/dir/journal/journal.h"
 
-#define BULK_MIN	128U	/* Fewer rows cost less than their command. */
-#define LARGE_CLAIM	2000U	/* messages */
 #define LONG_SEGMENT	(8 * JOURNAL_SEGMENT)
 #define AMPLE_SPACE	(UINT64_C(1) << 30)
 
 bool
-bulk_is_wanted(const struct queue_take *how)
+bulk_is_wanted(const struct taker *taker, const struct queue_take *how)
 {
-	return how->run && how->max_messages >= BULK_MIN &&
+	return how->run && how->max_messages >= taker->tuning.bulk_min &&
 	    (how->holder == NULL || how->in_order) && !how->at_most_once;
 }
 
@@ -172,9 +170,9 @@ bulk_choose(struct txn *tx, struct taking *t)
 }
 
 void
-bulk_lengthen_journal(struct disk *disk, const struct queue_claim *c)
+bulk_lengthen_journal(struct disk *disk, const struct taking *t)
 {
-	if (c->messages >= LARGE_CLAIM &&
+	if (t->c->messages >= t->taker->tuning.lengthen_min &&
 	    !fs_has_less(&disk->files, AMPLE_SPACE))
 		wal_lengthen(&disk->journal, LONG_SEGMENT);
 }

@@ -13,7 +13,7 @@
 #include "choose.h"
 
 /* Is such a take worth a call of bulk_choose()? */
-bool	bulk_is_wanted(const struct queue_take *how);
+bool	bulk_is_wanted(const struct taker *taker, const struct queue_take *how);
 
 /*
  * Like choose_messages(), but the view stays as it is.  Returns 1, even if no
@@ -25,6 +25,6 @@ int	bulk_choose(struct txn *tx, struct taking *t);
  * Call this after the claim is in the journal.  A large claim nearly fills a
  * segment, and each new segment costs three syncs, so the segment may grow.
  */
-void	bulk_lengthen_journal(struct disk *disk, const struct queue_claim *c);
+void	bulk_lengthen_journal(struct disk *disk, const struct taking *t);
 
 #endif /* LIB_QUEUE_DIR_VERBS_BULK_H */

@@ -287,7 +287,7 @@ measure_view_room(const struct txn *tx, const struct taking *t)
 {
 	const struct group *g = t->g;
 	struct wal_mark end = wal_visible(&tx->disk->log);
-	uint64_t window = t->taker->window, used = g->parked + g->ready;
+	uint64_t window = t->taker->tuning.window, used = g->parked + g->ready;
 	uint64_t backlog = end.seq - g->cursor_seq;
 	uint64_t in_flight = g->in_flight + defer_count_messages(tx, g->no);
 
@@ -299,7 +299,8 @@ measure_view_room(const struct txn *tx, const struct taking *t)
 	 * and streams with parts have divided the keys already.
 	 */
 	if (!t->how->single && backlog > window && (t->how->parts > 1 ||
-	    t->how->max_bytes >= BULK_BYTES || in_flight > window))
+	    t->how->max_bytes >= t->taker->tuning.fast_bytes ||
+	    in_flight > window))
 		return 0;
 	window += BLOCKED_PER_DELAYED * g->waiting;
 	return used < window ? window - used : 0;

@@ -11,7 +11,6 @@
 /* One transaction enters or moves at most this many messages in the view. */
 #define SCAN_STEP	500
 #define CLAIM_ROWS_MAX	20000U
-#define BULK_BYTES	(512U << 10)	/* Only a fast stream claims this. */
 #define GIVE_WAY_NS	(50 * NUM_NS_PER_MS)
 
 struct head {				/* The first ready message of a lane. */

@@ -48,7 +48,7 @@ claim_record(struct txn *tx, struct taking *t)
 	struct mono expected_by = { 0 };
 	struct queue_extent x;
 
-	if (!how->run && how->max_bytes >= BULK_BYTES)
+	if (!how->run && how->max_bytes >= t->taker->tuning.fast_bytes)
 		expected_by = mono_after(BULK_NS);
 	c->no = tx->root->next_claim;
 	c->flags = (how->run && !how->in_order ? CLAIM_RUN : 0) |
@@ -177,7 +177,7 @@ find_next_time(struct txn *tx, struct taking *t)
 static int
 choose_for_claim(struct txn *tx, struct taking *t)
 {
-	if (bulk_is_wanted(t->how)) {
+	if (bulk_is_wanted(t->taker, t->how)) {
 		int got = bulk_choose(tx, t);
 
 		t->c->bulk = got == 1;
@@ -200,7 +200,7 @@ allow_index_to_lag(struct txn *tx, const struct taking *t)
 {
 	if (t->how->run && t->left == 0 && t->pace.every_ns == 0 &&
 	    tx->deferred_cnt == 0)
-		tx->suspend_after = t->taker->alone_min;
+		tx->suspend_after = t->taker->tuning.alone_min;
 }
 
 /* 1 taken; 0 nothing; 2 go on in another transaction. */
@@ -248,7 +248,7 @@ take_fn(struct txn *tx, void *arg)
 		if (claim_record(tx, t) == -1)
 			return -1;
 		if (t->c->bulk)
-			bulk_lengthen_journal(tx->disk, t->c);
+			bulk_lengthen_journal(tx->disk, t);
 		if (copies->cnt == t->c->messages && t->doomed.len == 0)
 			copies->extents = t->c->extents;
 		allow_index_to_lag(tx, t);
@@ -331,7 +331,8 @@ run_takes(struct queue *q, struct taking *t)
 	const struct queue_take *how = t->how;
 	struct ahead *ahead = &q->taker.ahead;
 	bool stream = !how->run && how->lease_ns <= 0 && !how->at_most_once;
-	bool lazy = (stream || bulk_is_wanted(how)) && t->settlements->cnt == 0;
+	bool lazy = (stream || bulk_is_wanted(t->taker, how)) &&
+	    t->settlements->cnt == 0;
 	int result, refusals = 0;
 
 	while (refusals < REFUSALS_MAX) {
@@ -415,12 +416,13 @@ take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
 }
 
 static bool
-involves_bulk(const struct settlements *all, const struct queue_take *how)
+involves_bulk(const struct taker *taker, const struct settlements *all,
+    const struct queue_take *how)
 {
 	for (size_t i = 0; i < all->cnt; i++)
 		if (all->list[i].claim->bulk)
 			return true;
-	return how != NULL && bulk_is_wanted(how);
+	return how != NULL && bulk_is_wanted(taker, how);
 }
 
 int
@@ -433,7 +435,7 @@ dir_settle_and_take(struct queue *q, struct queue_settlement *settlements,
 	int taken = 0, saved;
 
 	/* A joint transaction would enter all deferred claims in the index. */
-	if (involves_bulk(&all, how)) {
+	if (involves_bulk(&q->taker, &all, how)) {
 		q->disk.patience = MONO_NEVER;
 		taken = settlements_finish_lazily(q, &all);
 		q->disk.patience = patience;

@@ -30,17 +30,25 @@ struct copies {
 	const struct queue_extent *extents;
 };
 
-/* The view gets about this many blocked messages; see choose.c. */
-#define VIEW_WINDOW	2048U
-/* After this many transactions in a row, a consumer has the queue to itself. */
-#define ALONE_MIN	16U
+/* The sizes at which the shortcuts begin.  Only tests change them. */
+struct tuning {
+	/* The view gets about this many blocked messages; see choose.c. */
+	uint64_t window;
+	/* After this many transactions in a row, a consumer is alone. */
+	unsigned int alone_min;
+	/* The rows of a smaller batch cost less than its command. */
+	uint64_t bulk_min;
+	/* A bulk claim of this many messages lengthens the journal. */
+	uint64_t lengthen_min;
+	/* Only a fast stream claims this many bytes. */
+	uint64_t fast_bytes;
+};
 
 struct taker {				/* take.c */
 	struct turn turn;
 	struct ahead ahead;
 	struct copies copies;
-	uint64_t window;		/* VIEW_WINDOW, except in tests */
-	unsigned int alone_min;		/* ALONE_MIN, except in tests */
+	struct tuning tuning;
 	uint64_t enter_until;		/* The view gets all below this seq. */
 	struct entry stopped_at;	/* See is_still_stopped(). */
 	uint32_t stopped_view;
