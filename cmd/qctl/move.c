@@ -313,7 +313,7 @@ static void
 move_from_server(struct move *move)
 {
 	const struct queue_take how = { .max_messages = CARGO_MAX,
-	    .max_bytes = CARGO_BYTES, .single = true };
+	    .max_bytes = CARGO_BYTES };
 	struct queue *q = move->from.q;
 	struct queue_message m;
 	int64_t again_ns;

@@ -131,8 +131,6 @@ take_after_settling(struct consumer *c, struct queue_settlement *settlements,
 	how->part = o->part;
 	how->parts = o->parts;
 	how->in_order = o->keep_order;
-	/* A plain stream never fails a message. */
-	how->fair = how->single && !how->in_order;
 	how->at_most_once = o->once;
 	if (how->max_messages > o->count - c->taken)
 		how->max_messages = o->count - c->taken;

@@ -276,33 +276,57 @@ size_t	queue_holder_fds(const struct queue_holder *holder,
  */
 bool	queue_holder_notified(const struct queue_holder *holder);
 
+/* All but a stream get at most one message of a key at a time. */
+enum queue_taker {
+	QUEUE_STREAM,		/* The process itself holds the claim. */
+	QUEUE_LEASE,		/* Nobody holds it; it ends after lease_ns. */
+	QUEUE_COMMAND,		/* A command is started for the claim. */
+	QUEUE_WORKER,		/* One command gets one claim after another. */
+};
+
 struct queue_take {
+	enum queue_taker taker;
 	uint64_t max_messages;
 	uint64_t max_bytes;		/* at least one message is taken */
 	unsigned int part, parts;	/* -p part/parts, from 1; 0: all */
-	bool single;			/* at most one of a key */
-	bool run;			/* counts an attempt; own holder FIFO */
-	struct queue_holder *holder;	/* run: use this holder; or NULL */
-	bool fair;			/* retries and untried ones take turns */
-	bool retry_alone;		/* A hint: a first retry is enough. */
 	bool in_order;			/* See queue_try_again(). */
-	bool may_give_way;		/* The caller waits if queue_paced(). */
-	bool strict_hold;		/* the caller obeys queue_grip() */
 	bool at_most_once;		/* acknowledged, durably, on return */
-	uint64_t tries;			/* run: beyond it dead, not taken; 0 none */
+
+	/* For a stream: */
+	bool may_give_way;		/* The caller waits if queue_paced(). */
+
+	/* For a lease; otherwise 0: */
+	int64_t lease_ns;
+
+	/* For a command or a worker, whose take counts as an attempt: */
+	struct queue_holder *holder;	/* NULL: the claim gets its own. */
+	bool retry_alone;		/* A hint: a first retry is enough. */
+	bool strict_hold;		/* the caller obeys queue_grip() */
+	uint64_t tries;			/* Then a message dies; 0: never. */
 	/* Told of each of these, after so many tries; or NULL. */
 	void (*died)(void *arg, uint64_t seq, uint32_t tries);
 	void *arg;
-	int64_t lease_ns;		/* > 0: no holder, until then */
 };
+
+static inline bool
+queue_runs_command(const struct queue_take *how)
+{
+	return how->taker == QUEUE_COMMAND || how->taker == QUEUE_WORKER;
+}
+
+/* Do retries and untried messages take turns?  A stream fails no message. */
+static inline bool
+queue_takes_turns(const struct queue_take *how)
+{
+	return how->taker != QUEUE_STREAM && !how->in_order;
+}
 
 int	queue_group(struct queue *q, const char *name, uint32_t *group);
 
 /*
  * Take messages for this process: 1 and *claim, 0 if none can be taken now
  * (*again_ns: wall clock at which a delayed one is due, 0 if none is).
- * The claim must be empty.  run gives it a holder of its own, see
- * queue_claim_fds(); otherwise it has the process's holder.
+ * The claim must be empty.  For the holder of a command, see queue_claim_fds().
  * Nothing is given out while paused.
  */
 int	queue_take(struct queue *q, uint32_t group,
@@ -320,7 +344,7 @@ bool	queue_paced(const struct queue *q);
  * A take with in_order serves a consumer that keeps the order of the queue.
  * In a directory it ends before the first message whose key the consumer holds.
  * It is paced while the commands of a dead consumer of this kind hold messages.
- * With run it needs one holder for all claims, and an attempt counts only when
+ * Commands need one holder for all claims, and an attempt counts only when
  * the consumer reports its failure: by a fate, or by this function.
  *
  * Begin another attempt at a message that stays in its claim, after this many

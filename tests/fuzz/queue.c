@@ -99,7 +99,7 @@ static void
 settle_one(struct queue *q, uint32_t group, enum queue_fate_kind kind)
 {
 	struct queue_take how = { .max_messages = 1, .max_bytes = 100,
-		.lease_ns = INT64_C(3600000000000) };
+		.taker = QUEUE_LEASE, .lease_ns = INT64_C(3600000000000) };
 	struct queue_fate fate = { .kind = kind, .reason = "tries",
 		.output = "no", .output_len = 2,
 		.due_ns = kind == QUEUE_RETRY ? INT64_C(1) << 62 : 0 };

@@ -293,7 +293,7 @@ static void
 test_settle_and_take(void)
 {
 	struct queue_take how = { .max_messages = 1, .max_bytes = UINT64_MAX,
-		.single = true, .run = true };
+		.taker = QUEUE_COMMAND };
 	struct queue_claim *first = queue_claim_open();
 	struct queue_claim *second = queue_claim_open();
 	struct queue_fate fate = { .seq = 0, .kind = QUEUE_ACK };
@@ -337,7 +337,7 @@ static void
 lease_message(struct queue *q, char receipt[QUEUE_RECEIPT_MAX])
 {
 	struct queue_take how = { .max_messages = 1, .max_bytes = UINT64_MAX,
-		.single = true, .lease_ns = 3600 * NUM_NS_PER_S };
+		.taker = QUEUE_LEASE, .lease_ns = 3600 * NUM_NS_PER_S };
 	struct queue_message message;
 	struct queue_claim claim;
 	int64_t due;

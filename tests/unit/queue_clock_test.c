@@ -64,7 +64,8 @@ push(const char *text, int64_t due_ns)
 static int
 next(int64_t again_ns)
 {
-	const struct queue_take how = { .max_messages = 1, .run = true,
+	const struct queue_take how = { .max_messages = 1,
+		.taker = QUEUE_COMMAND,
 		.max_bytes = 1 };
 	struct queue_fate f = { .kind = QUEUE_RETRY, .due_ns = again_ns };
 	struct queue_claim c;

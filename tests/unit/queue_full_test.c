@@ -89,7 +89,7 @@ static uint64_t
 drain(struct queue *q, uint64_t count, uint64_t spare)
 {
 	struct queue_take how = { .max_messages = 1, .max_bytes = UINT64_MAX,
-		.single = true, .lease_ns = INT64_C(3600000000000) };
+		.taker = QUEUE_LEASE, .lease_ns = INT64_C(3600000000000) };
 	struct queue_claim c;
 	struct queue_message m;
 	struct queue_fate fate = { .kind = QUEUE_ACK };

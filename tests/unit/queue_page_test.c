@@ -506,9 +506,13 @@ static void
 take(struct queue_claim *c, uint64_t most, bool run, int64_t lease_ns)
 {
 	struct queue_take how = { .max_messages = most,
-		.max_bytes = UINT64_MAX, .run = run, .lease_ns = lease_ns };
+		.max_bytes = UINT64_MAX, .lease_ns = lease_ns };
 	int64_t due;
 
+	if (run)
+		how.taker = QUEUE_COMMAND;
+	else if (lease_ns > 0)
+		how.taker = QUEUE_LEASE;
 	if (queue_take(q, main_group, &how, c, &due) != 1)
 		tap_bail("take");
 }

@@ -132,7 +132,7 @@ draw_command(struct queue_take *how, const struct process *process)
 {
 	bool worker = chance(30);
 
-	how->run = true;
+	how->taker = worker ? QUEUE_WORKER : QUEUE_COMMAND;
 	how->tries = rnd(4);
 	how->died = note_buried;
 	how->retry_alone = !worker && !how->at_most_once && !how->in_order;
@@ -155,13 +155,12 @@ draw_consumer(void)
 	how->max_messages = 1 + rnd(8);
 	how->max_bytes = chance(15) ? 1 : UINT64_C(1) << 30;
 	if (consumer.kind == LEASE) {
+		how->taker = QUEUE_LEASE;
 		how->lease_ns = chance(15) ? 1 : INT64_C(3600000000000);
 	} else {
 		how->at_most_once = chance(15);
 		how->in_order = chance(30);
 	}
-	how->single = consumer.kind != STREAM;
-	how->fair = how->single && !how->in_order;
 	how->may_give_way = consumer.kind == STREAM && chance(20);
 	if (consumer.kind == RUN)
 		draw_command(how, &processes[consumer.handle]);

@@ -386,11 +386,11 @@ twin_is_full(const struct queue_take *how, size_t n, const struct cell *last)
 	    (how->retry_alone && n == 1 && last->tries > 0);
 }
 
-/* One pass of twin_take().  *buried says whether a message has died. */
+/* One pass of twin_take().  *died says whether a message has died. */
 TWIN_FN size_t
 twin_take_once(struct twin *t, const struct twin_claim *k,
     const struct queue_take *how, int64_t now, twin_part in_part,
-    uint64_t *seqs, bool *buried)
+    uint64_t *seqs, bool *died)
 {
 	bool blocked[TWIN_KEYS], own[TWIN_KEYS];
 	size_t n = 0;
@@ -419,7 +419,7 @@ twin_take_once(struct twin *t, const struct twin_claim *k,
 			continue;
 		if (twin_has_no_try_left(how, c)) {
 			twin_die(t, k->group, i, c->tries);
-			*buried = true;
+			*died = true;
 			continue;
 		}
 		seqs[n++] = i;
@@ -438,13 +438,13 @@ twin_take(struct twin *t, const struct twin_claim *k,
     const struct queue_take *how, int64_t now, twin_part in_part,
     uint64_t *seqs)
 {
-	bool buried;
+	bool died;
 	size_t n;
 
 	do {
-		buried = false;
-		n = twin_take_once(t, k, how, now, in_part, seqs, &buried);
-	} while (n == 0 && buried);
+		died = false;
+		n = twin_take_once(t, k, how, now, in_part, seqs, &died);
+	} while (n == 0 && died);
 	return n;
 }
 

@@ -63,7 +63,8 @@ static struct queue_take
 plan_take(const struct stream *s)
 {
 	struct queue_take how = { .max_messages = CLAIM_MESSAGES,
-	    .max_bytes = s->chunk, .single = s->o->lease_ns > 0,
+	    .max_bytes = s->chunk,
+	    .taker = s->o->lease_ns > 0 ? QUEUE_LEASE : QUEUE_STREAM,
 	    .lease_ns = s->o->lease_ns };
 
 	if (sink_kind() == SINK_INTO) {

@@ -632,8 +632,7 @@ source_take(struct source *source, struct queue_take *how,
 	batch->claim = queue_claim_open();
 	if (batch->claim == NULL)
 		err(EX_OSERR, NULL);
-	how->single = true;
-	how->run = true;
+	how->taker = consumer->o->worker ? QUEUE_WORKER : QUEUE_COMMAND;
 	how->retry_alone = !consumer->o->worker && !consumer->o->once &&
 	    !consumer->o->keep_order;
 	how->strict_hold = consumer->o->strict_hold;

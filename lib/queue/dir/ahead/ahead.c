@@ -202,7 +202,7 @@ ahead_end(struct txn *tx, const struct group *g, struct ahead *a)
 int
 ahead_survey(struct txn *tx, const struct group *g, struct ahead *a)
 {
-	const struct queue_take how = { .single = true };
+	const struct queue_take how = { .taker = QUEUE_COMMAND };
 	struct scanned s;
 	struct reach reach;
 	int got;

@@ -19,7 +19,7 @@ key_is_free(struct txn *tx, const struct group *g,
 	if (row->parked != 0 || row->leader != 0)
 		return 0;
 	/* A stream may add to the messages of a key that it is taking. */
-	return row->claimed == 0 || (row->marked && !how->single);
+	return row->claimed == 0 || (row->marked && how->taker == QUEUE_STREAM);
 }
 
 int

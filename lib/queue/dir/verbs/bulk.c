@@ -12,13 +12,6 @@
 #define LONG_SEGMENT	(8 * JOURNAL_SEGMENT)
 #define AMPLE_SPACE	(UINT64_C(1) << 30)
 
-bool
-bulk_is_wanted(const struct taker *taker, const struct queue_take *how)
-{
-	return how->run && how->max_messages >= taker->tuning.bulk_min &&
-	    (how->holder == NULL || how->in_order) && !how->at_most_once;
-}
-
 /* Can only the log have the next messages, and is there room on the disk? */
 static bool
 is_simple_case(struct txn *tx, const struct taking *t)
@@ -26,7 +19,7 @@ is_simple_case(struct txn *tx, const struct taking *t)
 	const struct group *g = t->g;
 
 	/* Only choose_messages() waits for the commands of a dead consumer. */
-	if (t->how->in_order && !t->taker->orphans_ended)
+	if (t->plan.order == TAKE_IN_ORDER && !t->taker->orphans_ended)
 		return false;
 	return g->ready + g->parked + g->waiting == 0 && g->notes == 0 &&
 	    t->pace.every_ns == 0 && !t->early &&

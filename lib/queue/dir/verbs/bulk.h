@@ -12,9 +12,6 @@
 
 #include "choose.h"
 
-/* Is such a take worth a call of bulk_choose()? */
-bool	bulk_is_wanted(const struct taker *taker, const struct queue_take *how);
-
 /*
  * Like choose_messages(), but the view stays as it is.  Returns 1, even if no
  * message waits; 0 if the next messages need choose_messages(); or -1.

@@ -56,13 +56,6 @@ add_extent(struct queue_claim *c, const struct queue_extent *x)
 	return 0;
 }
 
-/* Are the messages settled one by one?  Then each has a row of its own. */
-static bool
-one_by_one(const struct taking *t)
-{
-	return t->how->run || t->how->lease_ns > 0;
-}
-
 /* Messages with no key, delay or earlier try can share a row. */
 static bool
 is_plain(const struct claimed *row)
@@ -79,7 +72,7 @@ add_row(struct taking *t, const struct entry *e, uint64_t tries)
 	struct claimed *last;
 
 	/* The cursor may stay where it was, and must not be inside a row. */
-	if (!one_by_one(t) && t->rows_cnt > 0 && is_plain(&row) &&
+	if (!t->plan.one_by_one && t->rows_cnt > 0 && is_plain(&row) &&
 	    row.start != t->cursor.seq) {
 		last = &t->rows[t->rows_cnt - 1];
 		if (is_plain(last) && last->start + last->count == row.start &&
@@ -101,15 +94,14 @@ pick(struct txn *tx, struct taking *t, const struct entry *e, uint64_t tries)
 {
 	struct queue_extent x = { e->seq, e->count, e->pos, e->end, e->kh,
 		(uint32_t)tries + 1 };
-	bool doomed = t->how->run && t->how->tries > 0 &&
-	    tries >= t->how->tries;
+	bool doomed = t->plan.tries > 0 && tries >= t->plan.tries;
 
 	t->view_changed |= e->seq < t->g->cursor_seq;
 	if (view_take(tx, t->g, e) == -1 || add_row(t, e, tries) == -1 ||
 	    (e->kh != 0 && keys_mark(&tx->keys, t->g->view, e->kh) == -1))
 		return -1;
-	if (t->how->in_order && t->how->single && e->kh != 0 &&
-	    own_keys_add(tx, &t->own_keys, e->kh) == -1)
+	if (t->plan.order == TAKE_IN_ORDER && t->plan.one_by_one &&
+	    e->kh != 0 && own_keys_add(tx, &t->own_keys, e->kh) == -1)
 		return -1;
 	if (doomed)
 		return buf_put(&t->doomed, &x, sizeof(x));
@@ -130,7 +122,7 @@ shorten(struct disk *disk, const struct taking *t, struct entry *e)
 
 	if (n > t->left)
 		n = t->left;
-	if (n == 0 || one_by_one(t))
+	if (n == 0 || t->plan.one_by_one)
 		n = 1;
 	if (n == e->count && e->end - e->pos <= t->bytes_left)
 		return 0;
@@ -220,7 +212,7 @@ take_run(struct txn *tx, struct taking *t, uint64_t kh, uint64_t seq)
 	struct entry e;
 	int got = 0;
 
-	while (!t->how->single && (got = view_parked(tx, t->g, kh, seq,
+	while (!t->plan.one_by_one && (got = view_parked(tx, t->g, kh, seq,
 	    &e)) == 1 && due_passed(&t->now, e.due_ns) && !full(t, &e)) {
 		if (note_get(tx, t->g, e.seq, &tries, &due) == -1 ||
 		    pick(tx, t, &e, tries) == -1)
@@ -291,16 +283,16 @@ measure_view_room(const struct txn *tx, const struct taking *t)
 	uint64_t backlog = end.seq - g->cursor_seq;
 	uint64_t in_flight = g->in_flight + defer_count_messages(tx, g->no);
 
-	if (t->how->in_order || end.pos - g->cursor_pos > backlog * LARGE_BYTES)
+	if (t->plan.order == TAKE_IN_ORDER ||
+	    end.pos - g->cursor_pos > backlog * LARGE_BYTES)
 		return UINT64_MAX;
 	/*
 	 * Through the view, slow streams share a few keys among themselves.
 	 * A fast one is done with its messages before they could be entered,
 	 * and streams with parts have divided the keys already.
 	 */
-	if (!t->how->single && backlog > window && (t->how->parts > 1 ||
-	    t->how->max_bytes >= t->taker->tuning.fast_bytes ||
-	    in_flight > window))
+	if (!t->plan.one_by_one && backlog > window &&
+	    (t->how->parts > 1 || t->plan.is_fast || in_flight > window))
 		return 0;
 	window += BLOCKED_PER_DELAYED * g->waiting;
 	return used < window ? window - used : 0;
@@ -342,13 +334,13 @@ take_at_cursor(struct txn *tx, struct taking *t)
 	while (t->left > 0 && (got = scan_next(tx, t->g, &s)) != 0) {
 		if (got == -1 || (in_line = is_next_in_line(tx, t, &s.e)) == -1)
 			return -1;
-		if (!in_line && t->how->in_order &&
+		if (!in_line && t->plan.order == TAKE_IN_ORDER &&
 		    (got = own_keys_has(tx, &t->own_keys, s.e.kh)) != 0)
 			return got;
 		if (in_line && due_passed(&t->now, s.e.due_ns)) {
 			if (full(t, &s.e))
 				return 0;
-			if (!one_by_one(t))
+			if (!t->plan.one_by_one)
 				scan_extend(tx, t->g, &s, t->left,
 				    t->bytes_left);
 			copies_add(&t->taker->copies, &s);
@@ -515,7 +507,7 @@ begin_choosing(struct txn *tx, struct taking *t)
 	if (got == 1)
 		got = journal_apply_deferred(tx);
 	/* choose_undo() will discard what is cached after this. */
-	if (got == -1 || (!one_by_one(t) && keys_save(&tx->keys) == -1))
+	if (got == -1 || (!t->plan.one_by_one && keys_save(&tx->keys) == -1))
 		return -1;
 	t->keys_saves = tx->keys.saves;
 	t->applied = tx->root->applied;
@@ -557,7 +549,7 @@ pick_in_order(struct txn *tx, struct taking *t, const struct entry *e)
 		return -1;
 	if (pick(tx, t, e, tries) == -1)
 		return -1;
-	if (e->kh == 0 || t->how->single)
+	if (e->kh == 0 || t->plan.one_by_one)
 		return 0;
 	got = view_parked(tx, t->g, e->kh, e->seq + 1, &next);
 	if (got == 1 && due_passed(&t->now, next.due_ns))
@@ -623,7 +615,7 @@ static int
 take_by_turns(struct txn *tx, struct taking *t)
 {
 	struct turn turn = t->taker->turn;
-	bool turns = t->how->fair && turn.retry_from != 0;
+	bool turns = t->plan.order == TAKE_BY_TURNS && turn.retry_from != 0;
 
 	if (turns && turn.untried_first && (take_ready(tx, t, 0, true) == -1 ||
 	    take_from_log(tx, t, true) == -1))
@@ -653,7 +645,7 @@ choose_messages(struct txn *tx, struct taking *t)
 		return 0;
 	if (begin_choosing(tx, t) == -1)
 		return -1;
-	if (t->how->in_order)
+	if (t->plan.order == TAKE_IN_ORDER)
 		rc = take_in_order(tx, t);
 	else
 		rc = take_by_turns(tx, t);

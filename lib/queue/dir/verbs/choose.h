@@ -22,6 +22,7 @@ struct taking {
 	struct taker *taker;
 	uint32_t group;
 	const struct queue_take *how;
+	struct take_plan plan;
 	struct queue_claim *c;
 	int64_t *again;
 	struct settlements *settlements;

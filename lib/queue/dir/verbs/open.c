@@ -41,8 +41,7 @@ dir_open_as(struct queue **qp, const char *path, const char *text,
 	if ((q = calloc(1, sizeof(*q))) == NULL)
 		return -1;
 	q->producer.waiting_fd = -1;
-	q->taker.tuning = (struct tuning){ .window = 2048, .alone_min = 16,
-	    .bulk_min = 128, .lengthen_min = 2000, .fast_bytes = 512 << 10 };
+	q->taker.tuning = default_tuning;
 	q->disk.files.mode = mode;
 	q->browser.seen = UINT64_MAX;
 	q->disk.files.slow = slow;

@@ -17,7 +17,7 @@
 #include "choose.h"
 #include "settle.h"
 
-#define BULK_NS		(250 * NUM_NS_PER_MS)	/* Then it is not fast. */
+#define FAST_NS		(250 * NUM_NS_PER_MS)	/* Then it is not fast. */
 #define STALL_NS	(5 * NUM_NS_PER_S)
 #define STALL_STEP_NS	(100 * NUM_NS_PER_MS)
 #define REFUSALS_MAX	3		/* of the index's commit, in a row */
@@ -41,23 +41,19 @@ static int
 claim_record(struct txn *tx, struct taking *t)
 {
 	struct queue_claim *c = t->c;
-	const struct queue_take *how = t->how;
 	struct record r = { .type = J_CLAIM, .group = t->group,
 		.claim = { .holder = c->holder },
 		.rows = t->rows, .rows_cnt = t->rows_cnt };
 	struct mono expected_by = { 0 };
 	struct queue_extent x;
 
-	if (!how->run && how->max_bytes >= t->taker->tuning.fast_bytes)
-		expected_by = mono_after(BULK_NS);
+	if (t->plan.is_fast)
+		expected_by = mono_after(FAST_NS);
 	c->no = tx->root->next_claim;
-	c->flags = (how->run && !how->in_order ? CLAIM_RUN : 0) |
-	    (how->at_most_once ? CLAIM_ACKED : 0);
-	if (how->lease_ns > 0) {
-		c->flags |= CLAIM_LEASE;
+	c->flags = t->plan.claim_flags;
+	if (t->how->taker == QUEUE_LEASE)
 		r.claim.deadline_ns = (uint64_t)boot_now_ns() +
-		    (uint64_t)how->lease_ns;
-	}
+		    (uint64_t)t->how->lease_ns;
 	r.claim.no = c->no;
 	r.claim.flags = c->flags;
 	if (journal_add(tx, &r) == -1)
@@ -69,7 +65,8 @@ claim_record(struct txn *tx, struct taking *t)
 	}
 	if (c->bulk && defer_is_possible(tx, &r))
 		return defer_claim(tx, &r, expected_by);
-	if (!how->run && defer_is_possible(tx, &r) && choose_undo(tx, t))
+	if (t->plan.may_defer && defer_is_possible(tx, &r) &&
+	    choose_undo(tx, t))
 		return defer_claim(tx, &r, expected_by);
 	return journal_commit_taken(tx);
 }
@@ -177,7 +174,7 @@ find_next_time(struct txn *tx, struct taking *t)
 static int
 choose_for_claim(struct txn *tx, struct taking *t)
 {
-	if (bulk_is_wanted(t->taker, t->how)) {
+	if (t->plan.may_bulk) {
 		int got = bulk_choose(tx, t);
 
 		t->c->bulk = got == 1;
@@ -198,7 +195,7 @@ choose_for_claim(struct txn *tx, struct taking *t)
 static void
 allow_index_to_lag(struct txn *tx, const struct taking *t)
 {
-	if (t->how->run && t->left == 0 && t->pace.every_ns == 0 &&
+	if (t->plan.may_suspend && t->left == 0 && t->pace.every_ns == 0 &&
 	    tx->deferred_cnt == 0)
 		tx->suspend_after = t->taker->tuning.alone_min;
 }
@@ -270,8 +267,10 @@ static int
 need_holder(struct disk *disk, const struct queue_take *how,
     struct queue_claim *c)
 {
-	if (disk->holder == 0 && how->lease_ns <= 0 && holder_make(disk,
-	    HOLDER_PROCESS, &disk->holder, &disk->holder_fd, NULL) == -1) {
+	if (how->taker == QUEUE_LEASE)
+		return 0;
+	if (disk->holder == 0 && holder_make(disk, HOLDER_PROCESS,
+	    &disk->holder, &disk->holder_fd, NULL) == -1) {
 		disk->holder = 0;
 		return -1;
 	}
@@ -280,11 +279,10 @@ need_holder(struct disk *disk, const struct queue_take *how,
 		c->holder = how->holder->id;
 		return 0;
 	}
-	if (how->run)
+	if (queue_runs_command(how))
 		return holder_make(disk, HOLDER_RUN, &c->holder, &c->holder_fd,
 		    &c->lock_fd);
-	if (how->lease_ns <= 0)
-		c->holder = disk->holder;
+	c->holder = disk->holder;
 	return 0;
 }
 
@@ -328,10 +326,8 @@ tell_dead(const struct taking *t)
 static int
 run_takes(struct queue *q, struct taking *t)
 {
-	const struct queue_take *how = t->how;
 	struct ahead *ahead = &q->taker.ahead;
-	bool stream = !how->run && how->lease_ns <= 0 && !how->at_most_once;
-	bool lazy = (stream || bulk_is_wanted(t->taker, how)) &&
+	bool lazy = (t->plan.may_defer || t->plan.may_bulk) &&
 	    t->settlements->cnt == 0;
 	int result, refusals = 0;
 
@@ -377,6 +373,7 @@ take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
 	t->taker = &q->taker;
 	t->group = group;
 	t->how = how;
+	t->plan = take_plan(how, &q->taker.tuning);
 	t->c = claim;
 	t->again = again_ns;
 	t->settlements = settlements;
@@ -408,7 +405,7 @@ take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
 	}
 	/* A claim that stands keeps its FIFO: closed, it frees the key; gone,
 	 * it would count as held. */
-	if (how->run && !claimed && claim->shared == NULL)
+	if (queue_runs_command(how) && !claimed && claim->shared == NULL)
 		holder_end(&q->disk, claim->holder, -1);
 	queue_claim_release(claim);
 	errno = saved;
@@ -422,7 +419,7 @@ involves_bulk(const struct taker *taker, const struct settlements *all,
 	for (size_t i = 0; i < all->cnt; i++)
 		if (all->list[i].claim->bulk)
 			return true;
-	return how != NULL && bulk_is_wanted(taker, how);
+	return how != NULL && take_plan(how, &taker->tuning).may_bulk;
 }
 
 int

@@ -7,6 +7,7 @@
 #include "lib/queue/dir/index/rows.h"
 #include "lib/queue/dir/txn/engine.h"
 #include "lib/queue/ops.h"
+#include "plan.h"
 
 struct producer {			/* push.c */
 	bool append_held;		/* by an unfinished atomic push */
@@ -28,20 +29,6 @@ struct copies {
 	size_t delivered_len;
 	/* Those of the claim whose messages are all here; or NULL. */
 	const struct queue_extent *extents;
-};
-
-/* The sizes at which the shortcuts begin.  Only tests change them. */
-struct tuning {
-	/* The view gets about this many blocked messages; see choose.c. */
-	uint64_t window;
-	/* After this many transactions in a row, a consumer is alone. */
-	unsigned int alone_min;
-	/* The rows of a smaller batch cost less than its command. */
-	uint64_t bulk_min;
-	/* A bulk claim of this many messages lengthens the journal. */
-	uint64_t lengthen_min;
-	/* Only a fast stream claims this many bytes. */
-	uint64_t fast_bytes;
 };
 
 struct taker {				/* take.c */

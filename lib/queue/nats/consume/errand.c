@@ -88,7 +88,7 @@ judge_order(struct errand *errand)
 static struct jet_ask
 read_tries(struct errand *errand)
 {
-	if (!errand->how->run && errand->how->lease_ns == 0)
+	if (errand->how->taker == QUEUE_STREAM)
 		return (struct jet_ask){ .cnt = 0 };
 	return notes_read_tries(errand->held, errand->cnt);
 }
@@ -96,7 +96,8 @@ read_tries(struct errand *errand)
 bool
 errand_is_spent(const struct queue_take *how, const struct jet_held *h)
 {
-	return how->run && how->tries != 0 && h->attempt > how->tries;
+	return queue_runs_command(how) && how->tries != 0 &&
+	    h->attempt > how->tries;
 }
 
 static struct jet_ask
@@ -104,7 +105,7 @@ count_tries(struct errand *errand)
 {
 	const struct queue_take *how = errand->how;
 
-	if (!how->run || how->at_most_once)
+	if (!queue_runs_command(how) || how->at_most_once)
 		return (struct jet_ask){ .cnt = 0 };
 	for (size_t i = 0; i < errand->cnt; i++) {
 		struct jet_held *h = errand->held[i];

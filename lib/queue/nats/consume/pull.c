@@ -213,7 +213,7 @@ request_batch(struct pull *pull, uint64_t cnt)
 	struct mono now = mono_now();
 	char reply[64], text[96];
 
-	if (pull->how->run || pull->how->at_most_once)
+	if (queue_runs_command(pull->how) || pull->how->at_most_once)
 		bytes = MIN(bytes, pull->how->max_bytes);
 	room -= MIN(room, p->expected + pull->arrived.cnt);
 	cnt = MIN(cnt, MIN(room, partition_offers(p)));
@@ -325,7 +325,7 @@ receive_delivery(struct pull *pull, struct line_msg *m,
 		line_free(m);
 		return;
 	}
-	if (pull->how->run && !pull->how->at_most_once)
+	if (queue_runs_command(pull->how) && !pull->how->at_most_once)
 		holds_send_first_renewal(pull->holds, h,
 		    pull->how->strict_hold);
 	(void)line_data(m, &len);
@@ -476,7 +476,7 @@ pull_settling(struct pull *pull, const struct jet_held *h)
 	partition_settled(&pull->parts[h->r.part], h->r.seq, outcome);
 	if (h->fate != QUEUE_ACK)
 		pull->returning[h->r.part]++;
-	if (failed && h->r.delivered > 1 && pull->how->fair)
+	if (failed && h->r.delivered > 1 && queue_takes_turns(pull->how))
 		turns_count_failed_retry(&pull->turns);
 	pull->events++;
 }

@@ -252,7 +252,7 @@ count_takeable(const struct held_list *ready, const struct queue_take *how)
 	const struct jet_held *h;
 	size_t cnt = 0, bytes = 0, len;
 
-	if (!how->run && !how->at_most_once)
+	if (!queue_runs_command(how) && !how->at_most_once)
 		return how->max_messages;
 	STAILQ_FOREACH(h, &ready->messages, next) {
 		(void)line_data(h->m, &len);
