@@ -249,6 +249,8 @@ struct store {
 	bool compacted;			/* This wait has freed all it can. */
 	bool bound_lifted;		/* See nameless_make_room(). */
 	struct mono say_at;		/* then the user is told, once */
+	struct mono clogged_at;		/* See say_clogged(). */
+	bool said_clogged;
 	struct mono deadline;		/* of this wait */
 };
 

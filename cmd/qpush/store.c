@@ -15,12 +15,15 @@
 #include "lib/progress.h"
 #include "lib/qcli/say.h"
 #include "lib/qpipe/presence.h"
+#include "lib/queue/admin.h"
 #include "confirm.h"
 #include "qpush.h"
 
 /* qpush waits at least this long for a lock, whatever -W is. */
 #define PATIENCE_NS	(2 * NUM_NS_PER_S)
 #define SAY_NS		NUM_NS_PER_S	/* a shorter wait needs no word */
+/* The bytes of finished messages are freed only after some quiet seconds. */
+#define FREE_BYTES_NS	(5 * NUM_NS_PER_S)
 
 static int
 fail_queue(const struct store *s, int errnum, struct failure *f)
@@ -105,6 +108,7 @@ say_waiting(struct store *s, bool on)
 	}
 	s->deadline = on ? mono_after(s->o->wait_ns) : MONO_NEVER;
 	s->say_at = on && !s->o->quiet ? mono_after(SAY_NS) : MONO_NEVER;
+	s->clogged_at = MONO_NEVER;
 }
 
 /* The user may not know that there is a limit. */
@@ -122,6 +126,49 @@ say_full(struct store *s)
 		    most);
 	else
 		warnx("%s: the queue is full; waiting for room", s->o->path);
+}
+
+/* If this returns true, the caller frees stats->groups. */
+static bool
+has_only_dead_letters(struct queue *queue, struct queue_stats *stats)
+{
+	uint64_t depth;
+
+	if (queue_depth(queue, 0, &depth) == -1 || depth > 0 ||
+	    queue_stats(queue, stats) == -1)
+		return false;
+	if (stats->dead == 0)
+		free(stats->groups);
+	return stats->dead > 0;
+}
+
+/*
+ * No consumer can make room in a queue that dead letters fill.  One look proves
+ * nothing, because the last other message may have left since our last try.
+ * On a server, dead letters take no room.
+ */
+static void
+say_clogged(struct store *s)
+{
+	int64_t proof_ns = s->limits.max_bytes != 0 ? FREE_BYTES_NS : SAY_NS;
+	struct queue_stats stats;
+
+	if (s->o->quiet || s->said_clogged || !queue_is_directory(s->o->path))
+		return;
+	if (!has_only_dead_letters(s->q, &stats)) {
+		s->clogged_at = MONO_NEVER;
+		return;
+	}
+	s->clogged_at = mono_earlier(s->clogged_at, mono_after(proof_ns));
+	if (mono_passed(s->clogged_at)) {
+		s->said_clogged = true;
+		warnx("%s: dead letters fill the queue; waiting until they are "
+		    "requeued or removed", s->o->path);
+		for (size_t i = 0; i < stats.groups_cnt; i++)
+			queue_warn_dead(s->o->path, stats.groups[i].name,
+			    stats.groups[i].dead);
+	}
+	free(stats.groups);
 }
 
 /* Push, if there is room for all that is going to follow. */
@@ -201,6 +248,7 @@ store_wait(struct store *s, struct failure *f)
 	if (qpush_signal() != 0)
 		return fail_queue(s, EAGAIN, f);
 	say_full(s);
+	say_clogged(s);
 	show_refusal(s);
 	if (queue_wait(s->q, 0, nameless_fd(), s->deadline) == 0)
 		return 0;
