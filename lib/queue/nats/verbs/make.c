@@ -190,6 +190,26 @@ check_groups(struct jet *q)
 	    "use version 2.10.27 or later");
 }
 
+/*
+ * Remove our new stream if the server has refused a later part of the queue.
+ * Nobody could finish it, and it would keep the name and the consumers that it
+ * has got.  It holds no message.  Returns -1, with the errno of the refusal.
+ */
+static int
+undo_if_refused(struct jet *q)
+{
+	char why[QUEUE_WHY_MAX];
+	int errnum = errno;
+
+	if (errnum != ENOSPC && errnum != ENOTSUP && errnum != JET_EREPLICAS)
+		return -1;
+	(void)strlcpy(why, queue_why(errnum), sizeof(why));
+	if (jet_info(q, q->stream) == 0 && !is_made(q->answer) &&
+	    jet_api(q, "STREAM.DELETE", q->stream, "{}") == 0)
+		(void)jet_api(q, "STREAM.DELETE", q->aside, "{}");
+	return queue_fail(errnum, "%s", why);
+}
+
 static int
 make(struct jet *q, const struct queue_create *how)
 {
@@ -210,7 +230,9 @@ make(struct jet *q, const struct queue_create *how)
 		return -1;
 	if (make_stream(q, q->config) == -1)
 		return errno == EEXIST && take_over(q) == 0 ? jet_finish(q) : -1;
-	return read_new_stream(q) == -1 ? -1 : jet_finish(q);
+	if (read_new_stream(q) == -1)
+		return -1;
+	return jet_finish(q) == -1 ? undo_if_refused(q) : 0;
 }
 
 /* --- the table's part ---------------------------------------------------- */
