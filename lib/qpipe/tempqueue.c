@@ -29,13 +29,13 @@ tempqueue_parent(void)
 }
 
 /* A file system that reports no free space may just not count its blocks. */
-static uint64_t
-choose_bound(const char *path)
+uint64_t
+tempqueue_choose_bound(void)
 {
 	struct statvfs fs;
 	uint64_t half;
 
-	if (statvfs(path, &fs) == -1)
+	if (statvfs(tempqueue_parent(), &fs) == -1)
 		return BOUND_MAX;
 	half = (uint64_t)fs.f_bavail * fs.f_frsize / 2;
 	if (half == 0 || half > BOUND_MAX)
@@ -61,7 +61,7 @@ tempqueue_create(char path[PATH_MAX], bool will_sync)
 	if (mkdtemp(path) == NULL)
 		return -1;
 	(void)snprintf(bound, sizeof(bound), "max-bytes=%" PRIu64,
-	    choose_bound(path));
+	    tempqueue_choose_bound());
 	if (queue_create(path, &how) == 0)
 		return 0;
 	saved = errno;
@@ -120,6 +120,8 @@ report_kept(const char *path, const struct queue_stats *stats,
 	}
 	warnx("to resume: qpop --kept=%s%s%s%s", is_whole ? "whole" : "partial",
 	    resume->options, name, resume->command);
+	if (resume->is_redirected)
+		warnx("add >>file or the rest of the pipeline to that line");
 	warnx("to remove: qctl rm%s", name);
 }
 

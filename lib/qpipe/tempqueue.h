@@ -10,17 +10,26 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
-#define RESUME_TEXT_MAX	4096
+#define RESUME_TEXT_MAX	4095
 
-/* The words of qpop before and after its queue, from tempqueue_quote(). */
+/*
+ * The words of qpop before and after its queue, from tempqueue_quote().  This
+ * is also a packet of meeting.h.
+ */
 struct resume_words {
 	char options[RESUME_TEXT_MAX];
+	unsigned char is_redirected;	/* Its output goes to no terminal. */
 	char command[RESUME_TEXT_MAX];
+	unsigned char unused;
 };
 
 /* Return the directory for temporary data: TMPDIR, or /var/tmp. */
 const char	*tempqueue_parent(void);
+
+/* Return how many bytes may be kept there: half the free space, at most 1G. */
+uint64_t	tempqueue_choose_bound(void);
 
 /*
  * Create a queue, and store its absolute path.  If the caller will sync its

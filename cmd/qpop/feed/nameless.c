@@ -77,6 +77,8 @@ note_command_line(const struct nameless_request *request)
 	    request->options_cnt);
 	tempqueue_quote(resume.command, (const char *const *)request->command,
 	    count);
+	resume.is_redirected = request->results == NULL &&
+	    !isatty(STDOUT_FILENO);
 }
 
 /* An error that ends qpop on the spot must not leave the queue unreported. */
