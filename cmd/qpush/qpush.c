@@ -14,6 +14,7 @@
 #include "lib/opt.h"
 #include "lib/progress.h"
 #include "lib/qcli/due.h"
+#include "lib/qpipe/presence.h"
 #include "lib/standard.h"
 #include "confirm.h"
 #include "qpush.h"
@@ -344,6 +345,13 @@ push_messages(struct options *o, int argc, char *argv[], struct failure *f)
 	return stored;
 }
 
+static void
+show_end(int status, void *unused)
+{
+	(void)unused;
+	presence_show_end(status == EX_OK);
+}
+
 int
 main(int argc, char *argv[])
 {
@@ -354,6 +362,7 @@ main(int argc, char *argv[])
 	int ch;
 
 	standard_streams();
+	(void)on_exit(show_end, NULL);
 	while ((ch = opt_next(&set, argc, argv)) != -1)
 		one_option(&o, ch);
 	argc -= optind;

@@ -9,6 +9,9 @@
 #include "presence.h"
 
 #include <sys/stat.h>
+#include <sys/vfs.h>
+
+#include <linux/magic.h>
 
 #include <fcntl.h>
 #include <poll.h>
@@ -22,6 +25,43 @@
 #define NO_REGION	(-1)
 
 enum { REGION_UNRELATED, REGION_OPENING, REGION_FIRST_QUEUE };
+
+/* Another qpush's mark stays, because that one may have failed. */
+static bool has_set_mark;
+
+/* A FIFO with a name is the user's file, so only a pipe gets the mark. */
+static bool
+read_pipe_mode(int fd, mode_t *mode)
+{
+	struct statfs fs;
+	struct stat st;
+
+	if (fstat(fd, &st) == -1 || !S_ISFIFO(st.st_mode) ||
+	    fstatfs(fd, &fs) == -1 || fs.f_type != PIPEFS_MAGIC)
+		return false;
+	*mode = st.st_mode & ALLPERMS;
+	return true;
+}
+
+static void
+mark_unfinished(void)
+{
+	mode_t mode;
+
+	if (read_pipe_mode(STDOUT_FILENO, &mode) && (mode & S_ISVTX) == 0)
+		has_set_mark = fchmod(STDOUT_FILENO, mode | S_ISVTX) == 0;
+}
+
+void
+presence_show_end(bool succeeded)
+{
+	mode_t mode;
+
+	if (!succeeded)
+		mark_unfinished();
+	else if (has_set_mark && read_pipe_mode(STDOUT_FILENO, &mode))
+		(void)fchmod(STDOUT_FILENO, mode & ~S_ISVTX);
+}
 
 /* A queue is known by its id, because it can have many names. */
 static int64_t
@@ -61,7 +101,9 @@ presence_show(enum presence state, const struct queue *queue)
 	/* The new lock comes first, so that qpush is never invisible. */
 	region = compute_region(state, queue);
 	set_lock(region, F_WRLCK);
-	if (shown != NO_REGION && shown != region)
+	if (shown == NO_REGION)
+		mark_unfinished();
+	else if (shown != region)
 		set_lock(shown, F_UNLCK);
 	shown = region;
 }
@@ -100,6 +142,22 @@ presence_look(const struct queue *queue)
 	if (region >= 0 && region < QUEUE_REGIONS)
 		return (enum presence)(PRESENCE_PUSHING + region);
 	return PRESENCE_UNRELATED;
+}
+
+static bool
+is_marked_unfinished(void)
+{
+	mode_t mode;
+
+	return read_pipe_mode(STDIN_FILENO, &mode) && (mode & S_ISVTX) != 0;
+}
+
+/* A qpush may begin or end meanwhile, but has its lock while it has a mark. */
+bool
+presence_has_failed(void)
+{
+	return is_marked_unfinished() && presence_look(NULL) == PRESENCE_NONE &&
+	    is_marked_unfinished();
 }
 
 bool

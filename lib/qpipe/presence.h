@@ -5,7 +5,8 @@
  * Layout:  qpush locks a byte of its standard output, and qpop tests for locks
  *          on its standard input.  The offset tells the state of qpush and its
  *          queue.  No data passes, no other reader notices, and the kernel
- *          drops the locks when qpush ends.
+ *          drops the locks when qpush ends.  The pipe's sticky bit outlives
+ *          qpush, which sets it as it begins and clears it if it succeeds.
  * Errors:  None.  Without a pipe or without locks, qpush is not seen.
  */
 #ifndef LIB_QPIPE_PRESENCE_H
@@ -26,6 +27,12 @@ enum presence {
 
 /* Show the new state of this qpush.  The last three states need a queue. */
 void	presence_show(enum presence state, const struct queue *queue);
+
+/* Show how this qpush ends.  One that is killed need not call this. */
+void	presence_show_end(bool succeeded);
+
+/* Has a qpush at standard input failed, or been killed? */
+bool	presence_has_failed(void);
 
 /* Return the state of the qpush at standard input.  queue may be NULL. */
 enum presence	presence_look(const struct queue *queue);
