@@ -181,6 +181,9 @@ void	misuse_check_placeholders(const struct options *o);
 /* Warn.  True: the command will skip a message that lacks a newline. */
 bool	slips_check(const struct options *o);
 
+/* Does slips_check() name -x, or does the command use a variable instead? */
+bool	slips_explain_unread_input(const struct options *o);
+
 /* --- empty.c ---------------------------------------------------------- */
 
 /* On a terminal, say why none could be taken; again_ns as of queue_take(). */

@@ -141,6 +141,33 @@ check_foreign_placeholders(const struct options *o)
 		check_unexpanded_placeholders(o->command);
 }
 
+/* Some programs have a {} or a $1 of their own. */
+static bool
+has_bare_braces(char *const *command)
+{
+	return find_word(command, ANY("{}", "{}[ \"';]*", "*[ \"']{}",
+	    "*[ \"']{}[ \"';]*")) != NULL &&
+	    find_word(command, ANY("*xargs*", "*find*", "*parallel*", "*jq*",
+	    "*python*", "*node*", "*perl*")) == NULL;
+}
+
+static bool
+uses_absent_argument(char *const *script)
+{
+	return script != NULL && (script[1] == NULL || script[2] == NULL) &&
+	    matches(*script, ANY("*$[1@*]*", "*${[1@*]*")) &&
+	    !matches(*script, ANY("*awk*", "*perl*", "*sh -c*", "*set --*",
+	    "*set $*", "*[(])*"));
+}
+
+bool
+slips_explain_unread_input(const struct options *o)
+{
+	return has_bare_braces(o->command) ||
+	    uses_absent_argument(find_script(o->command)) ||
+	    find_word(o->command, ANY("*Q_@(ID|KEY|SEQ)*")) != NULL;
+}
+
 bool
 slips_check(const struct options *o)
 {
@@ -154,18 +181,11 @@ slips_check(const struct options *o)
 	}
 	if (o->argument || o->quiet || o->worker)
 		return false;
-	/* Some programs have a {} or a $1 of their own. */
-	if (find_word(o->command, ANY("{}", "{}[ \"';]*", "*[ \"']{}",
-	    "*[ \"']{}[ \"';]*")) != NULL &&
-	    find_word(o->command, ANY("*xargs*", "*find*", "*parallel*", "*jq*",
-	    "*python*", "*node*", "*perl*")) == NULL)
+	if (has_bare_braces(o->command))
 		warnx("{} stands for the message only with -x or -e");
 	if (script == NULL)
 		return false;
-	if ((script[1] == NULL || script[2] == NULL) &&
-	    matches(*script, ANY("*$[1@*]*", "*${[1@*]*")) &&
-	    !matches(*script, ANY("*awk*", "*perl*", "*sh -c*", "*set --*",
-	    "*set $*", "*[(])*")))
+	if (uses_absent_argument(script))
 		warnx("the script uses $1, which is the message only with -x "
 		    "or -e");
 	return o->batch == 1 && !o->json && reads_whole_lines(*script);

@@ -28,7 +28,7 @@ slot_open(struct pool *pool, unsigned int number)
 		err(EX_OSERR, NULL);
 	*slot = (struct slot){ .pool = pool, .number = number,
 	    .channel = relay_get_channel(pool->relay, number - 1),
-	    .errlog.fd = -1, .report_fd = -1 };
+	    .errlog.fd = -1, .input_fd = -1, .report_fd = -1 };
 	TAILQ_INIT(&slot->running);
 	TAILQ_INIT(&slot->ended);
 	if (pool->options->worker)
@@ -74,6 +74,7 @@ slot_release_process(struct slot *slot)
 	if (slot->errlog.temporary)
 		close_if_open(&slot->errlog.fd);
 	slot->errlog = (struct errlog){ .fd = -1 };
+	close_if_open(&slot->input_fd);
 	close_if_open(&slot->report_fd);
 	slot->state = SLOT_EMPTY;
 	slot->end = END_BY_ITSELF;

@@ -7,6 +7,7 @@
 
 #include "lib/exits.h"
 #include "outcome.h"
+#include "unread.h"
 
 static void
 report_idle_worker_exit(const struct slot *slot, int status)
@@ -107,6 +108,8 @@ slot_end_job(struct slot *slot)
 	    slot->pool->signal.from_terminal)
 		slot->end = END_INTERRUPTED;
 	succeeded = status == 0 && slot->end == END_BY_ITSELF;
+	if (succeeded && slot->input_fd != -1)
+		unread_check(slot->input_fd);
 	if (slot->worker != NULL)
 		recall_from_worker(slot);
 	if (slot->result != NULL)

@@ -42,6 +42,7 @@ struct slot {
 	struct errlog errlog;
 	struct result *result;	/* It is NULL without --results. */
 	struct place *place;	/* It is NULL without -k. */
+	int input_fd;		/* The command's stdin for unread.h, or -1. */
 	int report_fd;		/* Descriptor 3 of a command with -b, or -1. */
 
 	struct worker *worker;	/* It is NULL without --worker. */

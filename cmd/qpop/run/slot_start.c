@@ -61,6 +61,7 @@ launch_command(struct slot *slot, struct spawn_plan *plan)
 		plan->held_fds_cnt = queue_claim_fds(source_claim_of(delivery),
 		    plan->held_fds);
 	status = spawn_command(pool->spawner, plan, &slot->running, &slot->job);
+	slot->input_fd = plan->stdin_fd;
 	/* Under -k, a retry does not read the messages again. */
 	if (slot->place == NULL)
 		TAILQ_FOREACH(delivery, &slot->running, link)

@@ -25,6 +25,7 @@
 #include "lib/fsdur.h"
 #include "lib/num.h"
 #include "lib/qcli/say.h"
+#include "unread.h"
 
 #ifndef MFD_NOEXEC_SEAL
 #define MFD_NOEXEC_SEAL	0x0008U
@@ -130,6 +131,7 @@ spawner_open(struct spawner **spawnerp, const struct options *options)
 		    options->expand);
 	spawner->argv_room = measure_argv_room(spawner);
 	spawner->expects_newline = slips_check(options);
+	unread_init(options);
 	*spawnerp = spawner;
 	return EX_OK;
 }
@@ -449,6 +451,7 @@ spawn_command(struct spawner *spawner, struct spawn_plan *plan,
 	struct delivery *first = TAILQ_FIRST(messages);
 	const char *queue_path = first->source->consumer->o->path;
 	size_t passed_cnt;
+	bool is_watched;
 	int status;
 
 	if (spawner->template == NULL)
@@ -466,8 +469,10 @@ spawn_command(struct spawner *spawner, struct spawn_plan *plan,
 	plan->stdin_fd = make_input(spawner, messages);
 	if (plan->stdin_fd == -1)
 		return queue_warn(queue_path, NULL);
+	is_watched = unread_watch(plan->stdin_fd);
 	status = start_job(spawner, plan, jobp);
-	close_if_open(&plan->stdin_fd);
+	if (!is_watched)
+		close_if_open(&plan->stdin_fd);
 	if (status == EX_DATAERR && deliveries_count(messages) > 1)
 		return spawn_report_errno(spawner);
 	if (status == EX_DATAERR)

@@ -15,7 +15,8 @@ struct spawner;
 /* All descriptors in here stay the caller's. */
 struct spawn_plan {
 	unsigned int slot_number;
-	int stdin_fd;		/* spawn_command() sets this by itself. */
+	/* spawn_command() sets this, and leaves it open only for unread.h. */
+	int stdin_fd;
 	int stdout_fd;		/* With -1, the command inherits our stdout. */
 	int stderr_fd;
 	int report_fd;		/* The command's descriptor 3, or -1. */
