@@ -14,6 +14,7 @@
 #include "lib/num.h"
 #include "lib/opt.h"
 #include "lib/standard.h"
+#include "missing.h"
 #include "qpop.h"
 
 #define TRIES_MAX	UINT32_MAX
@@ -467,17 +468,32 @@ open_sink(const struct consumer *consumer)
 	sink_open(&sink);
 }
 
+/* Returns an exit status. */
+static int
+open_into(struct consumer *consumer)
+{
+	const struct options *o = consumer->o;
+	struct into_origin origin = { .queue = consumer->q, .path = o->path,
+	    .group_name = o->group_name, .group = o->group,
+	    .command = o->command, .report_news = missing_report_file,
+	    .arg = consumer };
+
+	if (o->argument)
+		origin.passing = o->expand ? 'e' : 'x';
+	return into_open(&consumer->into, o->into, &origin);
+}
+
 /* Returns the exit status. */
 static int
 consume_messages(struct consumer *consumer)
 {
 	const struct options *o = consumer->o;
-	const struct into_origin origin = { .queue = consumer->q,
-	    .path = o->path, .group_name = o->group_name, .group = o->group };
 	int status = EX_OK, into_status;
 
 	if (o->into != NULL)
-		status = into_open(&consumer->into, o->into, &origin);
+		status = open_into(consumer);
+	else
+		missing_report_stdout(consumer);
 	if (status != EX_OK)
 		return status;
 	open_sink(consumer);
@@ -487,6 +503,7 @@ consume_messages(struct consumer *consumer)
 		status = run_main(consumer);
 	sink_close();
 	into_status = into_close(consumer->into, consumer->status != 0);
+	missing_report_end(consumer, status);
 	return into_status != EX_OK ? into_status : status;
 }
 

@@ -15,14 +15,12 @@
 #include <unistd.h>
 
 #include "lib/exits.h"
-#include "lib/num.h"
 #include "lib/queue/admin.h"
 #include "lib/quote.h"
 #include "qpush.h"
 
 #define WINDOW_COUNT		1000000U
 #define WINDOW_COUNT_TEXT	"1000000"
-#define WINDOW_NS		(INT64_C(36500) * 86400 * NUM_NS_PER_S)
 #define WINDOW_TIME_TEXT	"36500d"
 #define REQUEUE_STEP		4096U	/* dead letters for one sync */
 
@@ -58,7 +56,7 @@ widen_window(struct store *s, bool is_unused, struct failure *f)
 {
 	bool too_few = s->limits.dedup_count < WINDOW_COUNT;
 
-	if (s->limits.dedup_ns >= WINDOW_NS && s->limits.dedup_count > 0)
+	if (s->limits.dedup_ns >= QUEUE_RESUME_NS && s->limits.dedup_count > 0)
 		return 0;
 	if (!is_unused)
 		return fail(f, EX_CONFIG, "%s: this queue would forget what "

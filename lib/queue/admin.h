@@ -56,6 +56,7 @@ struct queue_group_stats {
 	char name[QUEUE_NAME_MAX + 1];
 	uint32_t group;
 	uint64_t depth, ready, in_flight, delayed, dead, blocked_keys;
+	uint64_t done;	/* These are finished and not dead; 0 on a server. */
 	int64_t oldest_ns;		/* ts of the oldest unfinished; 0 none */
 	bool partly;	/* some delayed messages may be counted as ready */
 	/*
@@ -83,6 +84,8 @@ struct queue_stats {
 };
 
 int	queue_stats(struct queue *q, struct queue_stats *st);
+int	queue_stats_of_group(struct queue *q, uint32_t group,
+	    struct queue_group_stats *stats);
 /*
  * Add the figures that need a search to those statistics: blocked_keys and
  * ready_since_ns.  This may read many messages, but their number is bounded.

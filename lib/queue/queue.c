@@ -431,6 +431,26 @@ queue_stats(struct queue *q, struct queue_stats *st)
 }
 
 int
+queue_stats_of_group(struct queue *q, uint32_t group,
+    struct queue_group_stats *stats)
+{
+	struct queue_stats all;
+	bool found = false;
+
+	if (queue_stats(q, &all) == -1)
+		return -1;
+	for (size_t i = 0; i < all.groups_cnt && !found; i++) {
+		found = all.groups[i].group == group;
+		if (found)
+			*stats = all.groups[i];
+	}
+	free(all.groups);
+	if (!found)
+		errno = ESRCH;
+	return found ? 0 : -1;
+}
+
+int
 queue_complete_stats(struct queue *q, struct queue_stats *st)
 {
 	if (ops_of(q)->complete_stats == NULL)

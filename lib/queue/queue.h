@@ -195,6 +195,9 @@ enum {
 	QUEUE_PUSH_CHAINED = 32,	/* moved, and confirmed to a consumer */
 };
 
+/* A queue of qpush --resume remembers ids for at least this time. */
+#define QUEUE_RESUME_NS	(INT64_C(36500) * 86400 * 1000000000)
+
 struct queue_pushed {
 	uint64_t seq;			/* of the first message appended */
 	uint64_t stored;		/* appended; the rest were duplicates */

@@ -5,7 +5,6 @@
 #include <sys/param.h>
 #include <err.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -92,14 +91,8 @@ static struct queue_group_stats
 read_group_stats(const struct consumer *consumer)
 {
 	struct queue_group_stats group = { .depth = 0 };
-	struct queue_stats stats;
 
-	if (queue_stats(consumer->q, &stats) == -1)
-		return group;
-	for (size_t i = 0; i < stats.groups_cnt; i++)
-		if (stats.groups[i].group == consumer->o->group)
-			group = stats.groups[i];
-	free(stats.groups);
+	(void)queue_stats_of_group(consumer->q, consumer->o->group, &group);
 	return group;
 }
 
@@ -160,6 +153,8 @@ report_summary(const struct supply *supply, bool halted)
 			explain_count(source->consumer);
 			continue;
 		}
+		if (options->keep_order)	/* missing.h reports. */
+			continue;
 		queue_warn_dead(options->path, options->group_name,
 		    source->tally.dead);
 		report_jobs(options, source->tally.lost, "failed, and -m "

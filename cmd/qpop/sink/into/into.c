@@ -12,6 +12,7 @@
 #include "lib/num.h"
 #include "lib/qcli/say.h"
 #include "lib/queue/admin.h"
+#include "memo.h"
 #include "target.h"
 
 /* To forget messages costs a sync of the queue, so not every commit does it. */
@@ -85,6 +86,8 @@ into_open(struct into **intop, const char *path,
 	(void)strlcpy(ledger->group, origin->group_name, sizeof(ledger->group));
 	status = target_open(&into->target, path, ledger);
 	ledger->closed = false;
+	if (status == EX_OK)
+		status = memo_update(&into->target, ledger, origin);
 	if (status == EX_OK)
 		status = replace_record(into);
 	if (status == EX_OK)

@@ -16,12 +16,18 @@
 #include "lib/queue/queue.h"
 
 struct into;
+struct memo_news;
 
 /* Where the messages come from.  All of it stays the caller's. */
 struct into_origin {
 	struct queue *queue;
 	const char *path, *group_name;
 	uint32_t group;
+	char *const *command;	/* NULL if messages are printed. */
+	char passing;		/* The option 'x' or 'e', or 0. */
+	/* into_open() calls this with what memo.h knows of earlier runs. */
+	void (*report_news)(const void *arg, const struct memo_news *news);
+	const void *arg;
 };
 
 /* Returns an exit status.  *intop is set only with EX_OK. */

@@ -332,7 +332,8 @@ recover_file(struct target *target, struct ledger *ledger)
 	if ((st.st_mode & S_IWGRP) != 0)
 		target->mode = st.st_mode & DEFFILEMODE;
 	if (read_record(target, ledger) == -1) {
-		if (errno == ENOENT)
+		target->is_adopted = errno == ENOENT;
+		if (target->is_adopted)
 			return adopt_file(target, ledger, size);
 		return refuse_record(target);
 	}

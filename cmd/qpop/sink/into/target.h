@@ -16,6 +16,7 @@ struct target {
 	int directory_fd;
 	mode_t mode;		/* The files beside it get these two. */
 	gid_t gid;
+	bool is_adopted;	/* The file had no record. */
 };
 
 /*

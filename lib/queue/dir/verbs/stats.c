@@ -142,6 +142,7 @@ group_stats(struct txn *tx, const struct group *g, struct queue_group_stats *s)
 	s->depth = seq > g->finished ? seq - g->finished : 0;
 	s->in_flight = g->in_flight;
 	s->dead = g->dead;
+	s->done = g->finished - MIN(g->dead, g->finished);
 	s->blocked_keys = g->blocked;
 	if (delayed_below(tx, g, &below) == -1 || delayed_ahead(tx, g, &ahead,
 	    &s->partly) == -1 || oldest(tx, g, &s->oldest_ns) == -1)

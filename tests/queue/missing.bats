@@ -1,0 +1,208 @@
+#!/usr/bin/env bats
+# What qpop says when the output of -k or --into is not whole, and other
+# silences; see qpop-output(7).
+# shellcheck disable=SC2016,SC2154
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+
+at_terminal() { script -qec "$1" /dev/null </dev/null | tr -d '\r'; }
+
+# The line of the manual, for the numbers up to the first argument.
+typed() {	# count qpop-argument ...
+	seq "$1" | qpush --resume job | qpop --into out "${@:2}"
+}
+
+start_over='qpop: to start over: qctl rm job; rm out out.qpop*'
+
+# bats test_tags=quick
+@test "missing: each run reports the jobs that a new file lacks" {
+	local lacks='qpop: out: 3 results are missing, because jobs were finished before this file was created'
+	typed 3 -x job echo
+	rm out*
+	run -0 typed 3 -x job echo
+	assert_eq "$stderr" "$lacks"$'\n'"$start_over"
+	run -0 typed 4 -x job echo
+	assert_eq "$stderr" "$lacks"$'\n'"$start_over"
+	eval "${stderr##*over: }"
+	run -0 typed 4 -x job echo
+	assert_eq "$stderr$(xargs <out)" '1 2 3 4'
+}
+
+@test "missing: a line that is resumed and ends whole says nothing" {
+	run -0 typed 4 -n 1 -x job echo
+	assert_eq "$stderr" ''
+	run -0 typed 4 -P 2 -x job echo
+	assert_eq "$stderr" ''
+	assert_eq "$(at_terminal 'seq 5 | qpush -q --resume job |
+	    qpop --into out -x job echo' | grep qpop:)" ''
+	assert_eq "$(xargs <out)" '1 2 3 4 5'
+}
+
+@test "missing: a rotation is reported once, and only for a queue of --resume" {
+	mkdir old
+	typed 2 -x job echo
+	mv out out.qpop old
+	run -0 typed 3 -x job echo
+	assert_match "$stderr" '2 results are missing'
+	run -0 typed 4 -x job echo
+	assert_eq "$stderr" ''
+
+	qpush q 1
+	qpop --into log -x q echo
+	rm log*
+	run -0 qpop --into log -x q echo
+	assert_eq "$stderr" ''
+}
+
+@test "missing: a file that has lost its record may lack results" {
+	typed 3 job
+	truncate -s 2 out
+	rm out.qpop
+	run -0 typed 3 job
+	assert_match "$stderr" '^qpop: out: up to 3 of the results may be missing'
+	run -0 typed 3 job
+	assert_eq "$stderr" ''
+}
+
+@test "missing: -k reports a file that the shell has emptied" {
+	seq 4 | qpush --resume job
+	run -0 sh -c 'qpop -k -n 1 job >out; qpop -k -n 1 job >>out'
+	assert_eq "$stderr" ''
+	run -0 sh -c 'qpop -k job >out'
+	assert_match "$stderr" '^qpop: stdout: 2 results are missing.*qctl rm job$'
+}
+
+@test "missing: a changed command, or -e in place of -x, gets one warning" {
+	typed 2 -x job echo a b
+	run -0 typed 3 -x job echo 'a b'
+	assert_eq "$stderr" "qpop: out: the command has changed; 2 results are from an earlier one
+$start_over"
+	run -0 typed 4 -x job echo 'a b'
+	assert_eq "$stderr" ''
+	run -0 typed 4 -e job echo 'a b'
+	assert_match "$stderr" 'has changed; 4 results'
+	run -0 typed 4 -q -x job echo
+	assert_eq "$stderr" ''
+}
+
+@test "missing: a command that finished no job may be corrected in silence" {
+	echo header >out
+	run -127 typed 2 -x job ehco
+	run -123 typed 2 -r 1 -x job false
+	run -0 typed 2 -x job echo
+	assert_eq "$stderr$(xargs <out)" 'header 1 2'
+}
+
+@test "missing: a memo that is absent or damaged is replaced in silence" {
+	local damage
+	typed 1 -x job echo
+	for damage in 'rm out.qpop-memo' 'truncate -s -1 out.qpop-memo' \
+	    'sed -i s/^command.*/command/ out.qpop-memo' ': >out.qpop-memo'; do
+		eval "$damage"
+		run -0 typed 1 -x job printf
+		assert_eq "$stderr" '' "$damage"
+		run -0 typed 1 -x job echo
+		assert_match "$stderr" 'has changed; 1 result is'
+	done
+}
+
+@test "missing: dead letters are reported once, even those of an earlier run" {
+	local dead='qpop: q: 1 result is missing, because of 1 dead letter; see "qctl dead ls -g g q"'
+	qctl create q groups=g
+	qpush q true 'exit 65'
+	assert_eq "$(at_terminal 'qpop -g g --into out -x q sh -c' |
+	    grep -o 'qpop.*dead letter.*')" "$dead"
+	run -0 qpop -g g --into out -x q sh -c
+	assert_eq "$stderr" "$dead"
+	run -1 qpop -g g -k q
+	assert_eq "$stderr" "$dead"
+	run -0 qpop -q -g g --into out -x q sh -c
+	assert_eq "$stderr" ''
+}
+
+# bats test_tags=quick
+@test "missing: qpop reports a qpush that has failed" {
+	local failed='qpop: q: results may be missing, because qpush failed'
+	run -0 sh -c 'echo "{" | qpush -J q | qpop --into out q'
+	assert_match "$stderr" "$failed"
+	run -0 sh -c 'qpush --no-such-option q | qpop --into out q'
+	assert_match "$stderr" "$failed"
+	run -0 sh -c '{ echo "{" | qpush -J q; qpush q 1; } | qpop --into out q'
+	assert_match "$stderr" "$failed"
+	run -0 sh -c '{ qpush q 2; qpush q 3; } | qpop --into out q'
+	assert_eq "$stderr" ''
+}
+
+@test "missing: qpop reports a qpush that was killed, but not one that runs" {
+	mkfifo input
+	exec 7<>input
+	spawn sh -c 'sh -c "echo \$\$ >pid; exec qpush --resume q <input" | {
+	    qpop -n 1 --into out q; touch first; qpop --into out q; }' 7>&-
+	echo 1 >&7
+	wait_until 20 test -e first
+	assert_eq "$(<"$spawn_err")" ''
+	kill -9 "$(<pid)"
+	wait_status 0
+	assert_match "$(<"$spawn_err")" 'qpush failed or was killed.*pipeline again'
+}
+
+@test "missing: only a terminal learns of delays, other consumers and -n" {
+	qpush q 1 2 3 4 5 6
+	qpush -D 1h q 7 8
+	qpop -l 1h q
+	run -0 qpop -n 1 --into out q
+	assert_eq "$stderr" ''
+	assert_match "$(at_terminal 'qpop -n 1 --into out q')" \
+	    '^qpop: q: 2 results .* not yet due.*1 result .* other consumers.*3 results .* -n has ended'
+	qctl set q paused=yes
+	assert_match "$(at_terminal 'qpop --into out q')" \
+	    '3 results .* paused.*qctl set q paused=no$'
+	assert_eq "$(at_terminal 'qpop -q --into out q')" ''
+}
+
+@test "hint: a terminal learns once that a command has not read its message" {
+	local command
+	hints() {
+		qpush q a b
+		at_terminal "qpop -a $1" | grep -c -- '-x or -e' || :
+	}
+	for command in 'q true' '-P 2 -b 2 q true' '-k q true' 'q echo {}'; do
+		assert_eq "$(hints "$command")" 1 "$command"
+	done
+	for command in 'q cat' 'q cat /dev/stdin' '-x q true' '-q q true' \
+	    'q sh -c "echo \$Q_ID"' 'q true 2>&1 | cat' '-r 1 q false'; do
+		assert_eq "$(hints "$command")" 0 "$command"
+	done
+}
+
+@test "resume: the next line says to add the redirection, if there was one" {
+	local advice=$'to resume: [^\n]*\nqp[a-z]*: add >>file or the rest'
+	export TMPDIR=$PWD
+	run sh -c 'qpush <<E | qpop -n 1 | cat
+1
+2
+E'
+	assert_match "$stderr" "$advice"
+	# Here qpush ends last, and prints the advice.
+	mkfifo input
+	exec 7<>input
+	echo $'1\n2' >&7
+	run sh -c 'qpush <input | qpop -n 1 >out'
+	assert_match "$stderr" "qpush: $advice"
+	assert_match "$(at_terminal 'seq 2 | qpush | qpop -n 1')" \
+	    $'to resume: [^\n]*\nqp[a-z]*: to remove'
+}
+
+@test "qpush: says that dead letters fill the queue, even if they do so later" {
+	qctl create q max-messages=2
+	qpush q a b
+	spawn qpush q c
+	wait_until 20 grep -q 'queue is full' "$spawn_err"
+	run -1 grep dead "$spawn_err"
+	run -123 qpop -a -r 1 q false
+	wait_until 20 grep -q '2 dead letters; see "qctl dead ls q"' "$spawn_err"
+	qctl dead rm -a q
+	wait_status 0
+	assert_eq "$(grep -c 'dead letters fill the queue' "$spawn_err")" 1
+}
