@@ -147,6 +147,7 @@ demo-programs: $(patsubst %,$(BIN)/%,$(filter q%,$(PROGS)))
 
 # tests/check.sh describes the suites.  TESTS names files, and BATS_FILTER titles:
 # make check TESTS=tests/queue/qpop.bats BATS_FILTER=empty
+STATE = $(B)
 SUITE = $(if $(SLOW),everything,$(if $(TESTS),full,quick))
 CHOSEN = $(or $(TESTS:tests/%.c=$(BIN)/%),$(BATS) \
 	$(if $(filter timed slow,$(SUITE))$(TEST_LIST),,$(AGAINS) $(UNITS) \
@@ -166,10 +167,10 @@ bats:
 test-programs: all $(filter $(BIN)/%,$(CHOSEN))
 
 run-tests: test-programs
-	@$(WITH_BIN) MAKEFLAGS= tests/check.sh $(SUITE) $(B) $(CHOSEN)
+	@$(WITH_BIN) MAKEFLAGS= tests/check.sh $(SUITE) $(STATE) $(CHOSEN)
 
 recheck:
-	@$(WITH_BIN) MAKEFLAGS= tests/check.sh again $(B)
+	@$(WITH_BIN) MAKEFLAGS= tests/check.sh again $(STATE)
 
 # The same tests under the sanitizers.  With gcc's shared runtimes, reports of
 # undefined behaviour would ignore log_path, and a test could miss them.

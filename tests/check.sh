@@ -24,6 +24,7 @@ suite=$1 state=$PWD/$2 without=${WITHOUT-} list=${TEST_LIST-}
 shift 2
 unset WITHOUT TEST_LIST
 export CPU_LOG=$state/cpu
+export PORT_CLAIMS=$PWD/build/ports	# Runs side by side share them.
 # Tests mostly wait for something, so more files run than there are processors.
 jobs=$((5 * $(nproc)))
 
@@ -165,7 +166,7 @@ export TEST_TAGS=$tags
 command -v prove >/dev/null || { echo "the tests need Perl's prove" >&2; exit 69; }
 
 rm -rf "$CPU_LOG"
-mkdir -p "$CPU_LOG"
+mkdir -p "$CPU_LOG" "$PORT_CLAIMS"
 touch "$CPU_LOG/files.tap"
 candidates=("$@")
 if [ -n "$list" ]; then

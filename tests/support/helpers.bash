@@ -181,11 +181,11 @@ assert_file() {
 	return 1
 }
 
-# Take a hundred ports until this test ends, unless another test of the run has
+# Take a hundred ports until this test ends, unless another test of this tree has
 # them.  Its server may be down for now, and its clients would come to ours.
 claim_ports() {
-	local claim=${CPU_LOG-}/.ports$(($1 / 100)) owner=$$
-	[ -d "${CPU_LOG-}" ] || return 0
+	local claim=${PORT_CLAIMS-}/$(($1 / 100)) owner=$$
+	[ -d "${PORT_CLAIMS-}" ] || return 0
 	[ ! -e "$claim" ] || read -r owner <"$claim" || return
 	[ "$owner" = $$ ] || dead "$owner" || return
 	echo $$ >"$claim"

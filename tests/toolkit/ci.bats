@@ -20,6 +20,7 @@ setup() {
 	cat >Makefile <<-'END'
 		V = bin
 		SUITE = full
+		STATE = build/obj-$(V)
 		asan: V = asan
 		tsan: V = tsan
 		recheck: SUITE = again
@@ -29,7 +30,7 @@ setup() {
 		>@case " $$BAD " in *" $@:$(SUITE) "*) exit 1; esac
 		>@case $@ in lint | tsan) exit; esac; [ -z "$$(ls tests/x)" ] || \
 		>    DSUTILS_BIN=$(CURDIR)/build/$(V) MAKEFLAGS= \
-		>    tests/check.sh $(SUITE) build/obj-$(V) tests/x/*.bats
+		>    tests/check.sh $(SUITE) $(STATE) tests/x/*.bats
 		endif
 	END
 	sed -i 's/^>/\t/' Makefile
@@ -65,8 +66,8 @@ FAILS_ONCE='[ -e "$TOP/failed" ] || { : >"$TOP/failed"; false; }'
 	run -1 apart BAD=asan:full .ci/run
 	assert_match "$output" 'FAILED +[0-9]+ s  make asan'
 	# Nothing stands between the steps, or after them.
-	assert_eq "$(tail -n 7 <<<"$output" | cut -d ' ' -f 1 | xargs)" \
-	    'ok ok ok FAILED ok ok =='
+	assert_eq "$(tail -n 8 <<<"$output" | cut -d ' ' -f 1 | xargs)" \
+	    'ok ok ok FAILED ok ok ok =='
 	for step in check:{quick,timed,slow} lint:full; do
 		run -1 apart BAD="$step" .ci/run
 	done
@@ -157,4 +158,20 @@ FAILS_ONCE='[ -e "$TOP/failed" ] || { : >"$TOP/failed"; false; }'
 	add_test '' other 'dead "$(head -n 1 "$TOP/ahead")"'
 	run -0 apart .ci/run
 	no_leftovers
+}
+
+@test "ci: other steps run beside timed tests only if those have priority" {
+	local log='echo $(nice) >"$TOP/$BATS_TEST_DESCRIPTION"'
+	((UID == 0 && $(nice -n -1 nice 2>/dev/null) < $(nice))) ||
+	    skip 'priorities cannot be raised'
+	add_test quick quick
+	add_test slow slow "$log"
+	add_test timed timed "$log"'; wait_until 10 test -e "$TOP/slow"'
+	run -0 apart .ci/run
+	[ "$(<timed)" -lt "$(<slow)" ]
+
+	rm ran
+	sed -i 's/wait_until.*/nap_ms 1000; echo ended >>"$TOP\/ran"/' tests/x/x.bats
+	run -0 apart setpriv --bounding-set -sys_nice .ci/run
+	assert_match "$(paste -sd , ran)" 'timed bin,ended,slow bin'
 }

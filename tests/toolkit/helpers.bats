@@ -129,10 +129,10 @@ not ok 1 inner'
 
 @test "helpers: free_ports leaves out what another test has taken" {
 	local first
-	CPU_LOG=$PWD free_ports 100
+	PORT_CLAIMS=$PWD free_ports 100
 	first=$port
-	echo "$PPID" >".ports$((first / 100))"
-	CPU_LOG=$PWD free_ports 100
+	echo "$PPID" >"$((first / 100))"
+	PORT_CLAIMS=$PWD free_ports 100
 	[ "$port" -ne "$first" ]
 }
 
