@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 [ $# -gt 0 ] || set -- bookworm trixie sid
-mkdir -p build/nats/ports
+mkdir -p build/nats/log build/ports
 export NATS_BIN CPU_LOG=$PWD/build/nats/log PORT_CLAIMS=$PWD/build/ports
 status=0
 
