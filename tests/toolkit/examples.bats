@@ -41,7 +41,7 @@ replay() {
 # bats test_tags=slow
 @test "examples: dsutils-stores(7)" { need_hosts; replay man/dsutils-stores.7; }
 # bats test_tags=timed
-@test "examples: dsutils-recipes(7)" { replay man/dsutils-recipes.7; }
+@test "examples: dsutils-recipes(7)" { need_hosts; replay man/dsutils-recipes.7; }
 @test "examples: qpush(1)" { replay man/qpush.1; }
 @test "examples: qpop(1)" { replay man/qpop.1; }
 @test "examples: qdepth(1)" { replay man/qdepth.1; }
@@ -165,6 +165,16 @@ recipe() {
 	qpush -D 1s jobs two
 	run -0 qctl move jobs far
 	assert_eq "$(qdepth jobs) $(qdepth far)" '0 2'
+}
+
+@test "recipes: status 69 uses up tries, but not with -r 0" {
+	local outage='[ "$Q_ATTEMPT" -gt 5 ] || exit 69'
+	qpush limited job
+	run -123 qpop -f -n 5 -B 1ms limited sh -c "$outage"
+	assert_eq "$(qdepth -S dead limited)" 1
+	qpush endless job
+	run qpop -f -n 6 -B 1ms -r 0 endless sh -c "$outage"
+	assert_eq "$(qdepth endless) $(qdepth -S dead endless)" '0 0'
 }
 
 @test "recipes: the jobs of two nights do not overlap" {
