@@ -1,6 +1,6 @@
 /*
  * jet: a queue that is a stream of a NATS server, as the second kind of
- * ops.h; dsqueue-nats(7) says what is stored where.
+ * ops.h; dsqueue(5) says what is stored where.
  *
  * Calls run from here through verbs/, consume/ and stream/ down to wire/.
  */
