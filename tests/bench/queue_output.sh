@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # queue_output.sh: qpop -k and --into beside GNU parallel, and --into and
-# --results beside release 0.3.0.  JOBS and N are the numbers of jobs and of
-# lines, BYTES is the output of one long job, and OLD_BIN has that release.
+# --results beside earlier releases.  JOBS and N are the numbers of jobs and of
+# lines, and BYTES is the output of one long job.  LAST_BIN has release 0.4.0,
+# and OLD_BIN 0.3.0.
 
 set -euo pipefail
 # shellcheck source=tests/bench/bench.bash
@@ -49,6 +50,27 @@ figure '-k, one long job' '<= 32' "memory_for size -k $long_job"
 figure '--into, one long job' '<= 32' "memory_for size --into got $long_job"
 figure '--into, short jobs' '<= 32' 'memory_for numbers --into got -P 2 q cat'
 figure '--into, a stream' '<= 32' 'memory_for input --into got q'
+
+# Each version finishes a queue of its own once; only the later runs are timed.
+type_again() {	# directory-of-programs input times
+	local name=again.${1//\//_}.$2
+	local line="'$1/qpush' --resume $name <$2 |
+	    '$1/qpop' -P 2 -b 10000 --into $name.out $name cat"
+	[ -e "$name" ] || sh -c "$line"
+	seconds sh -ec "for _ in \$(seq $3); do $line; done"
+	cmp "$name.out" "$2"
+}
+
+if last=${LAST_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" f2cfd2c6 \
+    qpush qpop)}; then
+	ours=$(dirname "$(command -v qpop)")
+	about 'The peer is release 0.4.0.  The line is qpush --resume | qpop --into.'
+	heading 'seconds to type a finished line again'
+	versus "$job_count jobs, 50 times" '<= 1.1' \
+	    "type_again '$ours' numbers 50" "type_again '$last' numbers 50"
+	versus "$line_count jobs" '<= 1.1' \
+	    "type_again '$ours' input 1" "type_again '$last' input 1"
+fi
 
 old=${OLD_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" 1f7ee995 qpop)} ||
 	exit 0
