@@ -5,6 +5,7 @@
 
 bats_require_minimum_version 1.8.0
 load ../support/helpers
+load ../support/terminal
 
 at_terminal() { script -qec "$1" /dev/null </dev/null | tr -d '\r'; }
 
@@ -159,6 +160,51 @@ $start_over"
 	assert_match "$(at_terminal 'qpop --into out q')" \
 	    '3 results .* paused.*qctl set q paused=no$'
 	assert_eq "$(at_terminal 'qpop -q --into out q')" ''
+}
+
+# The second job has the key of the first, and stops the others.
+@test "missing: a retry that stops all new jobs is reported, and no other" {
+	local job='[ "$1" != bad ] || exit 75; echo "$1"'
+	qpush others bad 1 2
+	spawn qpop -B 0.1 --into others.out -x others sh -c "$job" sh
+	local others_err=$spawn_err
+	wait_until 20 sh -c '[ "$(qdepth -S ready others)" = 0 ]'
+	qpush -K : q k:bad k:1 other:2
+	spawn qpop -P 2 -B 0.1 --into out -x q sh -c "$job" sh
+	wait_until 30 grep -q cancel "$spawn_err"
+	assert_eq "$(<"$others_err")" ''
+	eval "$(sed -n 's/.*without it: //p' "$spawn_err")"
+	wait_until 20 dead "$spawned"
+	assert_eq "$(xargs <out)" '1 2'
+	assert_eq "$(grep -v 'taken away' "$spawn_err")" 'qpop: q: 3 results are missing, because all output waits for a retry of message 0, and no new job can start
+qpop: to go on without it: qctl cancel q 0'
+}
+
+@test "-k: jobs that wait for a retry or for their turn count as left" {
+	qpush q true false true true true
+	terminal
+	keys 'qpop -n 4 -B 1h --into out -P 2 -x q sh -c\r'
+	sees '1 done, 0 running, 0 failed, 3 left'
+	keys '\003'
+	sees '4 results are missing'
+}
+
+@test "-k: the backlog stops at half the free space of TMPDIR" {
+	unshare -rm true || skip 'needs user namespaces'
+	mkdir small
+	mkfifo gate
+	exec 7<>gate
+	{ echo 'head -c 1 gate'; yes 'echo >>ran; head -c 1M /dev/zero' |
+	    head -n 20; } | qpush q
+	spawn unshare -rm sh -c 'mount -t tmpfs -o size=8m none small &&
+	    TMPDIR=small exec qpop -P 2 --into out -x q sh -c'
+	wait_until 20 sh -c '[ "$(cat ran | wc -l)" -ge 4 ]'
+	# Without the limit, the next jobs would have filled the disk by then.
+	nap_ms 500
+	assert_eq "$(wc -l <ran)" 4
+	echo >&7
+	wait_status 0
+	assert_eq "$(wc -c <out)" $((20 * 1048576 + 1))
 }
 
 @test "hint: a terminal learns once that a command has not read its message" {

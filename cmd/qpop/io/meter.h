@@ -12,7 +12,7 @@ struct meter_counts {
 	uint64_t done;
 	uint64_t running;
 	uint64_t failed;	/* They are dead, or wait for a retry. */
-	uint64_t left;		/* They wait in the queue. */
+	uint64_t left;		/* They wait in the queue or in order.h. */
 };
 
 void	meter_start(void);

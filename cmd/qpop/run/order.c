@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/qpop/missing.h"
 #include "lib/exits.h"
 #include "lib/qcli/say.h"
 #include "lib/qpipe/tempqueue.h"
@@ -15,7 +16,6 @@
 
 /* These limit the backlog; qpop-output(7) states them. */
 #define BACKLOG_PLACES_MAX	UINT64_C(1000)
-#define BACKLOG_OUTPUT_MAX	(UINT64_C(1) << 30)
 #define BACKLOG_MEMORY_MAX	(UINT64_C(8) << 20)
 /* A failed batch falls into single jobs, even in a full line. */
 #define SPLIT_PLACES_MAX	(2 * BACKLOG_PLACES_MAX)
@@ -46,13 +46,21 @@ struct backlog {
 	uint64_t files;
 };
 
+/* The first place waits for a retry, and nothing has been taken since. */
+struct stall {
+	bool has_begun;
+	uint64_t seq;
+	struct mono report_at;
+};
+
 struct order {
 	struct source *source;
 	struct queue *queue;
 	struct queue_holder *holder;
 	struct places line;
 	struct backlog backlog;
-	uint64_t files_max;
+	uint64_t files_max, output_max;
+	struct stall stall;
 	struct outlet outlet;
 	struct mono paced_until;	/* The queue allows no retry before. */
 	bool halted;
@@ -73,6 +81,7 @@ order_open(struct source *source, struct relay *relay)
 		err(EX_OSERR, NULL);
 	*order = (struct order){ .source = source, .queue = consumer->q,
 	    .outlet = { .relay = relay, .into = consumer->into },
+	    .output_max = tempqueue_choose_bound(),
 	    .files_max = (uint64_t)sysconf(_SC_OPEN_MAX) / 4 };
 	TAILQ_INIT(&order->line);
 	if (queue_holder_open(order->queue, &order->holder) == -1)
@@ -253,6 +262,7 @@ order_add(struct order *order, struct deliveries *taken)
 
 	TAILQ_INSERT_TAIL(&order->line, place, link);
 	keep_unseen(place, taken);
+	order->stall.has_begun = false;
 	/* The work of an earlier qpop does not count for -n. */
 	order->source->consumer->taken -= skip_appended(place);
 	remove_if_empty(place);
@@ -263,7 +273,7 @@ order_add(struct order *order, struct deliveries *taken)
 static bool
 has_room_for_output(const struct order *order)
 {
-	return order->backlog.output < BACKLOG_OUTPUT_MAX &&
+	return order->backlog.output < order->output_max &&
 	    order->backlog.files < order->files_max;
 }
 
@@ -380,11 +390,36 @@ split_off_job(struct place *waiting, struct deliveries *messages)
 	return job;
 }
 
+/* A slot is free.  If only retries get it for long, the user must know. */
+static void
+watch_for_stall(struct order *order)
+{
+	const struct place *first = TAILQ_FIRST(&order->line);
+	const struct source *source = order->source;
+	struct stall *stall = &order->stall;
+	const struct delivery *failed;
+
+	if (first == NULL || first->state != PLACE_WAITING)
+		return;
+	failed = TAILQ_FIRST(&first->messages);
+	if (failed->end == END_UNSEEN)
+		return;
+	if (stall->has_begun && stall->seq == failed->message.seq) {
+		if (!mono_passed(stall->report_at))
+			return;
+		missing_report_stall(source->consumer, stall->seq,
+		    source->in_hand + source->pending_messages_cnt);
+	}
+	*stall = (struct stall){ .has_begun = true, .seq = failed->message.seq,
+	    .report_at = mono_after(MISSING_STALL_NS) };
+}
+
 struct place *
 order_start_job(struct order *order, struct deliveries *messages)
 {
 	struct place *place, *next = NULL;
 
+	watch_for_stall(order);
 	TAILQ_FOREACH_SAFE(place, &order->line, link, next)
 		if (place->state == PLACE_WAITING &&
 		    mono_passed(find_start_time(place)) && ask_for_try(place))
@@ -579,10 +614,7 @@ order_count(const struct order *order, struct meter_counts *counts)
 		size_t cnt = deliveries_count(&place->messages);
 
 		counts->running -= cnt;
-		if (place->state == PLACE_DONE)
-			counts->done += cnt;
-		else
-			counts->failed += cnt;
+		counts->left += cnt;
 	}
 }
 

@@ -89,7 +89,7 @@ void	order_inspect(struct order *order);
  */
 struct mono order_deadline(const struct order *order, bool starved);
 
-/* Correct the counts, which have all messages of the line as running. */
+/* Count the messages that wait for a retry or for their turn as left. */
 void	order_count(const struct order *order, struct meter_counts *counts);
 
 /* The exit status for output that could not be stored, or 0. */

@@ -61,10 +61,10 @@ report_progress(const struct supply *supply, const struct order *order)
 	if (progress_is_due()) {
 		for (size_t i = 0; i < supply->sources_cnt; i++)
 			add_counts(&counts, &supply->sources[i]);
-		if (order != NULL)
-			order_count(order, &counts);
 		counts.left = MIN(counts.left,
 		    operand->o->count - operand->taken);
+		if (order != NULL)
+			order_count(order, &counts);
 		meter_show(&counts);
 	}
 	progress_restore();
