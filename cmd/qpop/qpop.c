@@ -1,5 +1,7 @@
 /* qpop: take messages from a queue; see qpop(1). */
 
+#include <sys/stat.h>
+
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -56,6 +58,8 @@ static const struct opt options[] = {
 	OPT_HEADING("Output in order"),
 	{ 'k', "keep-order", NULL, "print the output of each successful job "
 	    "whole, in the order of the queue" },
+	{ 'u', "unbuffered", NULL, "keep each message in the queue until the "
+	    "reader of the pipe has finished it" },
 	{ OPT_INTO, "into", "file", "as -k, but append to this file exactly "
 	    "once, even through crashes" },
 
@@ -95,9 +99,10 @@ static const struct opt options[] = {
 static const struct opt_set set = {
 	.options = options,
 	.synopses = (const char *const[]){
-	    "[-0afJkLmqvw] [-d delim] [-n count] [-W wait] [-g group] [-p i/n] "
-	    "[-o format] [-l lease] [--into file] [--kept input] [queue]",
-	    "[-0aefJkLmqvx] [-d delim] [-n count] [-W wait] [-P jobs] "
+	    "[-0afJkLmquvw] [-d delim] [-n count] [-W wait] [-g group] "
+	    "[-p i/n] [-o format] [-l lease] [--into file] [--kept input] "
+	    "[queue]",
+	    "[-0aefJkLmquvx] [-d delim] [-n count] [-W wait] [-P jobs] "
 	    "[-b batch] [--ok list] "
 	    "[-r tries] [-B backoff] [-T limit] [-g group] [-p i/n] "
 	    "[--first queue] [--into file | --results dir | --worker] "
@@ -240,6 +245,9 @@ one_option(struct options *o, struct given *g, int ch)
 	case 'q':
 		o->quiet = true;
 		break;
+	case 'u':
+		o->unbuffered = true;
+		break;
 	case 'v':
 		o->verbose = true;
 		break;
@@ -327,6 +335,36 @@ check_order(const struct options *o)
 		    "server may lose an acknowledgement; use -k");
 }
 
+/* Return what keeps -u from following a reader, with the reason; or NULL. */
+static const char *
+find_obstacle_to_following(const struct options *o)
+{
+	struct stat st;
+
+	if (o->once)
+		return "excludes -m, because that acknowledges before the "
+		    "output";
+	if (o->lease_ns > 0)
+		return "excludes -l, because the reader then acknowledges";
+	if (o->command != NULL && !o->keep_order)
+		return "needs -k with a command, because otherwise the output "
+		    "of a job has no place of its own in the pipe";
+	if (o->into == NULL && fstat(STDOUT_FILENO, &st) == 0 &&
+	    S_ISSOCK(st.st_mode))
+		return "needs a pipe, because a socket does not show what its "
+		    "reader has read; run the reader as qpop's command";
+	return NULL;
+}
+
+static void
+check_following(const struct options *o)
+{
+	const char *obstacle = find_obstacle_to_following(o);
+
+	if (obstacle != NULL)
+		errx(EX_USAGE, "-u %s", obstacle);
+}
+
 static void
 check_options(const struct options *o, const struct given *g)
 {
@@ -404,6 +442,8 @@ parse(struct options *o, struct given *g, int argc, char *argv[])
 	if (o->keep_order)
 		check_order(o);
 	check_options(o, g);
+	if (o->unbuffered)
+		check_following(o);
 	if (o->keep_order && !o->follow && !g->count)
 		o->all = true;
 }
@@ -462,6 +502,8 @@ open_sink(const struct consumer *consumer)
 		/* With these, no acknowledgement relies on stdout. */
 		.awaits_qpush = !o->once && o->lease_ns == 0 &&
 		    o->results == NULL,
+		.follows_reader = o->unbuffered,
+		.could_follow = find_obstacle_to_following(o) == NULL,
 		.quiet = o->quiet,
 	};
 

@@ -64,6 +64,7 @@ struct options {
 	bool follow;			/* -f */
 	bool keep_order;		/* -k, or --into */
 	const char *into;		/* a file, or NULL */
+	bool unbuffered;		/* -u */
 	bool once;			/* -m */
 	bool quiet, verbose;
 	int64_t wait_ns;		/* -W; -1: not given */

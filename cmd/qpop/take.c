@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cmd/qpop/sink/sink.h"
 #include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/num.h"
@@ -130,7 +131,8 @@ take_after_settling(struct consumer *c, struct queue_settlement *settlements,
 
 	how->part = o->part;
 	how->parts = o->parts;
-	how->in_order = o->keep_order;
+	/* Under -u, earlier claims hold keys; others must not overtake them. */
+	how->in_order = o->keep_order || sink_kind() == SINK_READER;
 	how->at_most_once = o->once;
 	if (how->max_messages > o->count - c->taken)
 		how->max_messages = o->count - c->taken;

@@ -10,7 +10,7 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 tags=nats
 [ "${1-}" != all ] || tags='!no-nats'
-files=("$here"/{qpush,qpop,pipe_named,chain,qpop_commands,workers,worker_batches,urgent,keep_order,job_outcomes,scheduling,qdepth,qctl}.bats)
+files=("$here"/{qpush,qpop,pipe_named,chain,qpop_commands,workers,worker_batches,urgent,keep_order,unbuffered,job_outcomes,scheduling,qdepth,qctl}.bats)
 
 case ${DSUTILS_BIN-} in
 */tsan)

@@ -2,11 +2,15 @@
 
 #include "signals.h"
 
+#include <sys/time.h>
+
 #include <signal.h>
 #include <unistd.h>
 
 #include "cmd/qpop/sink/sink.h"
 #include "lib/queue/queue.h"
+
+#define TICK_US	200000
 
 static volatile sig_atomic_t caught, caught_cnt;
 
@@ -18,7 +22,8 @@ on_signal(int sig)
 		caught_cnt++;
 		queue_interrupt();
 	}
-	(void)alarm(1);
+	if (caught_cnt > 0)
+		(void)alarm(1);
 }
 
 bool
@@ -49,9 +54,23 @@ signals_latest(void)
 	return caught;
 }
 
+/* The alarm of a signal uses the same timer. */
+void
+signals_tick(bool on)
+{
+	const struct timeval gap = { .tv_usec = on ? TICK_US : 0 };
+	const struct itimerval timer = { .it_interval = gap, .it_value = gap };
+
+	(void)setitimer(ITIMER_REAL, &timer, NULL);
+	if (caught_cnt > 0)
+		(void)alarm(1);
+}
+
 void
 signals_tell_sink(void)
 {
 	if (caught_cnt > 0)
 		sink_interrupt();
+	if (caught_cnt > 1)
+		sink_give_up();
 }

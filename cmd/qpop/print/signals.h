@@ -16,6 +16,9 @@ bool	signals_catch(void);
 int	signals_count(void);
 int	signals_latest(void);	/* It is 0 before the first. */
 
+/* While this is on, a call that blocks is interrupted five times a second. */
+void	signals_tick(bool on);
+
 /* Let the sink know of the signals so far. */
 void	signals_tell_sink(void);
 

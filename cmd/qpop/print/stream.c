@@ -75,6 +75,9 @@ plan_take(const struct stream *s)
 	how.may_give_way = (s->o->all || s->o->follow) && s->o->wait_ns < 0;
 	if (sink_kind() == SINK_FILE)
 		how.max_bytes = CLAIM_MAX_FILE;
+	if (sink_kind() == SINK_READER)
+		how.max_bytes = CLAIM_MAX;
+	how.max_messages = MIN(how.max_messages, sink_appetite());
 	/* With -m, take little at once: a crash would lose it. */
 	if (s->o->once)
 		how.max_bytes = MIN(how.max_bytes, CLAIM_FIRST);
@@ -102,7 +105,8 @@ print_next_claim(struct stream *s)
 	struct queue_take how = plan_take(s);
 	struct mono began;
 
-	if (printout == NULL || !take_messages(s->c, &how, printout->claim))
+	if (printout == NULL || how.max_messages == 0 ||
+	    !take_messages(s->c, &how, printout->claim))
 		return false;
 	began = mono_now();
 	sink_step();
@@ -143,6 +147,11 @@ await_messages(struct stream *s)
 	struct window *window = &s->window;
 	size_t pending_cnt = window->pending.cnt;
 
+	if (sink_is_behind()) {
+		while (sink_is_behind() && may_take_more(s))
+			window_wait(window);
+		return true;
+	}
 	if (pending_cnt > 0 && (s->o->follow || !window_holds_all(window))) {
 		await_safe_output(s, pending_cnt - 1);
 		return true;
@@ -150,7 +159,8 @@ await_messages(struct stream *s)
 	await_safe_output(s, 0);
 	if (sink_has_failed() || !take_patient(s->c))
 		return false;
-	s->gone = take_rest(s->c, true, s->watch, window->sync_at);
+	s->gone = take_rest(s->c, true, s->watch,
+	    mono_earlier(window->sync_at, sink_deadline(false)));
 	return true;
 }
 

@@ -7,13 +7,13 @@
 #include <err.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <stdlib.h>
 
 #include "lib/exits.h"
 #include "lib/num.h"
 
 #define SYNC_NS		NUM_NS_PER_S
+#define SMALL_CLAIM_MAX	512U
 
 size_t
 printout_count_complete(const struct printout *printout)
@@ -50,6 +50,8 @@ sync_acknowledgements(struct window *window)
 
 /*
  * A claim blocks its keys, so a further take would search the queue in vain.
+ * Under -u that is cheap for a small claim, and worth it: its last message is
+ * then not the last of all, and waits for the reader to come back.
  * In a ring of full queues, a further write could block for ever.
  */
 static bool
@@ -62,6 +64,8 @@ has_room(const struct window *window)
 	if (window->pending.cnt == WINDOW_CLAIMS ||
 	    window->pending.link.is_in_ring)
 		return false;
+	if (sink_kind() == SINK_READER && newest->cnt <= SMALL_CLAIM_MAX)
+		return true;
 	return !newest->has_keys;
 }
 
@@ -212,9 +216,7 @@ window_settle(struct window *window)
 void
 window_wait(struct window *window)
 {
-	struct pollfd news = { .fd = sink_fd(), .events = POLLIN };
-
-	(void)poll(&news, 1, mono_left_ms(sink_deadline(true)));
+	sink_wait();
 	window_settle(window);
 }
 

@@ -40,20 +40,107 @@ writer_release(struct writer *writer)
 
 /* --- writing ------------------------------------------------------------- */
 
-/* Return how many of len bytes may be written now; 0 stops the claim. */
+/* Return the index of the last message so far that has any output. */
 static size_t
-count_allowed_bytes(const struct printout *printout, size_t len)
+find_last_message(const struct printout *printout)
 {
-	size_t done;
+	size_t last = printout->cnt - 1;
 
-	/* The record of --into has the messages that are in the buffer. */
-	if (signals_count() == 0 || sink_kind() == SINK_INTO)
-		return len;
-	done = printout_count_complete(printout);
-	if (signals_count() > 1 || done == printout->cnt ||
+	if (printout->messages[last].end == UINT64_MAX)
+		last--;
+	while (printout->messages[last].end == printout_measure(printout, last))
+		last--;
+	return last;
+}
+
+/* After a signal, may another message begin? */
+static bool
+may_begin_message(void)
+{
+	signals_tell_sink();
+	return signals_count() == 0 ||
+	    (signals_count() == 1 && sink_needs_last_message());
+}
+
+/* Wait until the sink admits the next piece.  Returns false to stop. */
+static bool
+admit_piece(struct writer *writer)
+{
+	const struct printout *printout = writer->printout;
+	size_t first = printout_count_complete(printout);
+	size_t last = find_last_message(printout);
+
+	while (may_begin_message()) {
+		bool is_last = first == last || signals_count() > 0;
+		size_t end = is_last ? first + 1 : last;
+		enum sink_turn turn = sink_begin(end - first, is_last);
+
+		if (turn == SINK_GO)
+			writer->admitted = printout_measure(printout, end);
+		if (turn != SINK_WAIT)
+			return turn == SINK_GO;
+		sink_wait();
+		sink_step();
+	}
+	return false;
+}
+
+/* After a signal, return how many bytes the half-written message lacks. */
+static uint64_t
+count_bytes_to_finish(const struct printout *printout)
+{
+	size_t done = printout_count_complete(printout);
+
+	if (done == printout->cnt ||
 	    printout->written == printout_measure(printout, done))
 		return 0;
-	return MIN(len, printout->messages[done].end - printout->written);
+	return printout->messages[done].end - printout->written;
+}
+
+/* Return how many of len bytes may be written now; 0 stops the claim. */
+static size_t
+count_allowed_bytes(struct writer *writer, size_t len)
+{
+	const struct printout *printout = writer->printout;
+
+	/* The record of --into has the messages that are in the buffer. */
+	if (sink_kind() == SINK_INTO)
+		return len;
+	if (signals_count() > 1)
+		return 0;
+	if (signals_count() == 1) {
+		writer->admitted = printout->written +
+		    count_bytes_to_finish(printout);
+	} else if (sink_kind() != SINK_READER) {
+		return len;
+	}
+	if (printout->written >= writer->admitted && !admit_piece(writer))
+		return 0;
+	return MIN(len, writer->admitted - printout->written);
+}
+
+/* A write that blocks must not keep the sink from watching its reader. */
+static ssize_t
+write_or_tick(const void *data, size_t len)
+{
+	bool ticks = sink_watches_reader();
+	struct pollfd out = { .fd = STDOUT_FILENO, .events = POLLOUT };
+	ssize_t n;
+	int errnum;
+
+	if (ticks)
+		signals_tick(true);
+	n = sink_write(data, len);
+	errnum = errno;
+	/* Another process may have made the shared descriptor non-blocking. */
+	if (n == -1 && errnum == EAGAIN)
+		(void)poll(&out, 1, -1);
+	if (ticks) {
+		signals_tick(false);
+		sink_step();
+	}
+	errno = errnum;
+	return n;
 }
 
 /* Returns 0, or -1 with errno; that is EINTR after a signal. */
@@ -61,23 +148,15 @@ static int
 write_bytes(struct writer *writer, const unsigned char *data, size_t len)
 {
 	while (len > 0) {
-		size_t allowed = count_allowed_bytes(writer->printout, len);
+		size_t allowed = count_allowed_bytes(writer, len);
 		ssize_t n;
 
 		if (allowed == 0) {
 			errno = EINTR;
 			return -1;
 		}
-		n = sink_write(data, allowed);
-		if (n == -1 && errno == EAGAIN) {
-			/* Another process made the shared one non-blocking. */
-			struct pollfd p = { .fd = STDOUT_FILENO,
-			    .events = POLLOUT };
-
-			(void)poll(&p, 1, -1);
-			continue;
-		}
-		if (n == -1 && errno != EINTR)
+		n = write_or_tick(data, allowed);
+		if (n == -1 && errno != EINTR && errno != EAGAIN)
 			return -1;
 		if (n > 0) {
 			data += n;
@@ -234,6 +313,7 @@ writer_print(struct writer *writer, struct printout *printout)
 	writer->out_max = choose_buffer_size();
 	writer->out.len = 0;
 	writer->start = 0;
+	writer->admitted = 0;
 	rc = put_messages(writer);
 	printout->is_whole = rc == 0;
 	if (rc == -1)

@@ -4,6 +4,10 @@
  * Small messages share a buffer and a write(2), which blocks.  After a signal
  * the writer finishes the message that is half written, and no other.
  *
+ * Under -u a claim has two pieces, for which the writer waits until the sink
+ * admits them: its last message, and all before it.  A signal makes the next
+ * message the last.
+ *
  * Errors:  A failure is printed, and sets consumer->status or sink_error().
  */
 #ifndef CMD_QPOP_PRINT_WRITER_H
@@ -19,6 +23,7 @@ struct writer {
 	struct printout *printout;	/* The claim in hand. */
 	struct buf out;
 	size_t out_max;		/* More than this is written at once. */
+	uint64_t admitted;	/* The sink has admitted this many bytes. */
 	uint64_t start;		/* Where out begins among the claim's bytes. */
 };
 

@@ -516,6 +516,20 @@ place_leave(struct place *place)
 
 /* --- writing ------------------------------------------------------------- */
 
+/* Is there no further output that could be written right after this one? */
+static bool
+is_last_output(const struct place *place)
+{
+	const struct place *next = TAILQ_NEXT(place, link);
+
+	while (next != NULL && next->state == PLACE_DONE) {
+		if (next->output.len > 0)
+			return false;
+		next = TAILQ_NEXT(next, link);
+	}
+	return true;
+}
+
 static enum outlet_progress
 write_place(struct place *place)
 {
@@ -527,7 +541,7 @@ write_place(struct place *place)
 		discard_output(place);
 	else
 		progress = outlet_write(outlet, &place->output,
-		    &place->messages);
+		    &place->messages, is_last_output(place));
 	if (progress == OUTLET_UNREADABLE)
 		report_lost_output(place);
 	remove_if_empty(place);

@@ -4,6 +4,18 @@
 
 #define BYTES_PER_TURN	(1U << 20)
 
+/* A job counts as one message, because its output cannot be divided. */
+static enum outlet_progress
+ask_for_turn(struct outlet *outlet, bool is_last)
+{
+	enum sink_turn turn = sink_begin(1, is_last);
+
+	outlet->is_admitted = turn == SINK_GO;
+	if (turn == SINK_STOP)
+		return OUTLET_BROKEN;
+	return turn == SINK_WAIT ? OUTLET_BLOCKED : OUTLET_UNFINISHED;
+}
+
 static enum outlet_progress
 write_chunk(struct outlet *outlet, const struct spool *output)
 {
@@ -62,15 +74,17 @@ collect_unwritten(struct deliveries *messages)
 
 enum outlet_progress
 outlet_write(struct outlet *outlet, const struct spool *output,
-    struct deliveries *messages)
+    struct deliveries *messages, bool is_last)
 {
 	uint64_t pause_at = outlet->written + BYTES_PER_TURN;
 
-	if (outlet->written == 0 && output->len > 0)
-		sink_begin();
 	while (outlet->written < output->len) {
-		enum outlet_progress progress = write_chunk(outlet, output);
+		enum outlet_progress progress = OUTLET_UNFINISHED;
 
+		if (!outlet->is_admitted)
+			progress = ask_for_turn(outlet, is_last);
+		if (outlet->is_admitted)
+			progress = write_chunk(outlet, output);
 		if (progress == OUTLET_BROKEN)
 			collect_unwritten(messages);
 		if (progress != OUTLET_UNFINISHED ||
@@ -78,6 +92,7 @@ outlet_write(struct outlet *outlet, const struct spool *output,
 			return progress;
 	}
 	outlet->written = 0;
+	outlet->is_admitted = false;
 	collect_written(outlet, messages);
 	return OUTLET_WRITTEN;
 }

@@ -14,21 +14,24 @@ struct outlet {
 	struct relay *relay;
 	struct into *into;	/* It is NULL for standard output. */
 	uint64_t written;	/* The offset in the current job's output. */
+	bool is_admitted;	/* The sink has let that output begin. */
 };
 
 enum outlet_progress {
 	OUTLET_WRITTEN,
 	OUTLET_UNFINISHED,	/* Call again, after looking at events. */
-	OUTLET_BLOCKED,		/* Call again after an event. */
-	OUTLET_BROKEN,		/* See relay_error(). */
+	OUTLET_BLOCKED,		/* Call again in the next turn of the loop. */
+	OUTLET_BROKEN,		/* The sink takes no more. */
 	OUTLET_UNREADABLE,	/* The spool has failed with errno. */
 };
 
 /*
  * Write more of one job's output.  Its messages go to source_collect() once the
- * output is written, or when the sink has broken.
+ * output is written, or when the sink has broken.  is_last says that the
+ * output of no other job is ready to follow.
  */
 enum outlet_progress outlet_write(struct outlet *outlet,
-	    const struct spool *output, struct deliveries *messages);
+	    const struct spool *output, struct deliveries *messages,
+	    bool is_last);
 
 #endif /* CMD_QPOP_RUN_OUTLET_H */

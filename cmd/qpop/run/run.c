@@ -116,6 +116,7 @@ handle_signals(struct run *run)
 			slot_interrupt(run->slots[i], &received);
 		if (run->pool.order != NULL)
 			order_interrupt(run->pool.order);
+		sink_give_up();
 	}
 }
 
@@ -237,6 +238,20 @@ fill_slots(struct run *run)
 	return FILL_NO_ROOM;
 }
 
+/*
+ * The next job may need a key, or room, that pending output holds.  But a hurry
+ * costs the reader of -u its proof, which a running job is about to provide.
+ */
+static bool
+should_hurry_sink(const struct run *run, enum fill_result filled)
+{
+	if (!run->starved || order_has_output(run->pool.order))
+		return false;
+	if (filled == FILL_NO_MESSAGE && run->supply.awaited != NULL)
+		return false;
+	return sink_kind() != SINK_READER || count_busy_slots(run) == 0;
+}
+
 /* Under -k, the jobs that wait in the line come before new messages. */
 static enum fill_result
 fill_slots_in_order(struct run *run)
@@ -257,9 +272,7 @@ fill_slots_in_order(struct run *run)
 		order_halt(order);
 	run->starved = filled != FILL_UNFINISHED &&
 	    find_roomiest_slot(run, &total_room) != NULL;
-	/* The next job may need a key, or room, that pending output holds. */
-	if (run->starved && run->supply.awaited == NULL &&
-	    !order_has_output(order))
+	if (should_hurry_sink(run, filled))
 		sink_hurry();
 	return filled;
 }
@@ -343,7 +356,8 @@ choose_exit_status(struct run *run)
 {
 	const struct pool *pool = &run->pool;
 	struct consumer *consumer = run->supply.operand;
-	bool lost_reader = relay_error(pool->relay) == EPIPE;
+	bool lost_reader = relay_error(pool->relay) == EPIPE ||
+	    sink_has_lost_reader();
 
 	if (supply_error(&run->supply) != 0)
 		return supply_error(&run->supply);

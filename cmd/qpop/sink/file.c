@@ -102,6 +102,16 @@ commit_if_due(struct sink *sink)
 		file.commit_at = mono_after(MIN(gap_ns, COMMIT_GAP_MAX_NS));
 }
 
+/* A series of long outputs would otherwise leave no time for a commit. */
+static enum sink_turn
+commit_before_output(struct sink *sink, size_t messages_cnt, bool is_last)
+{
+	(void)messages_cnt;
+	(void)is_last;
+	commit_if_due(sink);
+	return SINK_GO;
+}
+
 static void
 make_commit_due(struct sink *sink)
 {
@@ -140,8 +150,7 @@ report_committed(struct sink *sink, struct chain_link *link,
 }
 
 const struct sink_operations file_operations = {
-	/* A series of long outputs would otherwise leave no time for one. */
-	.begin = commit_if_due,
+	.begin = commit_before_output,
 	.end = count_ended_output,
 	.mark = mark_output,
 	.step = commit_if_due,

@@ -11,7 +11,9 @@ struct sink {
 	uint64_t written;	/* Bytes that the output has taken. */
 	bool is_in_message;	/* Some of them came after the last end. */
 	bool is_broken_off;
+	bool watches_reader;
 	bool is_interrupted;
+	bool has_given_up;
 	bool has_lost_reader;
 	int status;		/* See sink_error(). */
 };
@@ -19,7 +21,11 @@ struct sink {
 /* These do what sink.h says of the same names.  NULL does nothing. */
 struct sink_operations {
 	void (*open)(struct sink *sink);
-	void (*begin)(struct sink *sink);
+	void (*close)(struct sink *sink);
+	uint64_t (*appetite)(struct sink *sink);
+	enum sink_turn (*begin)(struct sink *sink, size_t messages_cnt,
+	    bool is_last);
+	bool (*needs_last_message)(void);
 	void (*end)(struct sink *sink, size_t messages_cnt);
 	uint64_t (*mark)(struct sink *sink, uint64_t len,
 	    uint64_t printed_since);
@@ -27,12 +33,14 @@ struct sink_operations {
 	void (*step)(struct sink *sink);
 	void (*look)(struct sink *sink, struct chain_link *link,
 	    struct sink_news *news);
+	bool (*is_behind)(const struct sink *sink);
 	void (*hurry)(struct sink *sink);
 	struct mono (*deadline)(const struct sink *sink, bool marks_wait);
 	void (*interrupt)(struct sink *sink);
 };
 
 extern const struct sink_operations plain_operations;
+extern const struct sink_operations reader_operations;
 extern const struct sink_operations file_operations;
 extern const struct sink_operations qpush_operations;
 

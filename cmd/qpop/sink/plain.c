@@ -1,6 +1,25 @@
-/* plain: a pipe or a terminal, in which output is safe once it is written. */
+/*
+ * plain: a pipe or a terminal, in which output is safe once it is written.
+ *
+ * Few people expect that of a pipe.  So at a terminal we tell them once, if the
+ * reader is slow enough for it to matter.
+ */
 
+#include <err.h>
+#include <time.h>
+
+#include "gauge.h"
 #include "inside.h"
+#include "lib/num.h"
+
+#define SLOW_NS			(200 * NUM_NS_PER_MS)
+#define LOOK_GAP_FIRST_NS	INT64_C(50000)
+#define LOOK_GAP_MAX_NS		(10 * NUM_NS_PER_MS)
+
+static struct gauge gauge;
+/* The reader should have read this much by that time. */
+static uint64_t awaited_len;
+static struct mono overdue_at;
 
 static uint64_t
 mark_output(struct sink *sink, uint64_t len, uint64_t printed_since)
@@ -20,7 +39,54 @@ report_all_safe(struct sink *sink, struct chain_link *link,
 	*news = (struct sink_news){ .safe = UINT64_MAX };
 }
 
+static void
+check_for_slow_reader(struct sink *sink)
+{
+	if (!sink->watches_reader)
+		return;
+	gauge_measure(&gauge, sink->written);
+	if (gauge.read >= awaited_len) {
+		awaited_len = sink->written;
+		overdue_at = mono_after(SLOW_NS);
+	} else if (mono_passed(overdue_at)) {
+		warnx("the reader is slow, and the messages in the pipe count "
+		    "as done; with -u they stay in the queue until it has "
+		    "read them");
+		sink->watches_reader = false;
+	}
+}
+
+static struct mono
+find_next_check(const struct sink *sink, bool marks_wait)
+{
+	(void)marks_wait;
+	if (!sink->watches_reader || gauge.read >= awaited_len)
+		return MONO_NEVER;
+	return overdue_at;
+}
+
+/* A quick reader delays our exit only until it has emptied the pipe. */
+static void
+check_last_output(struct sink *sink)
+{
+	struct timespec gap = { .tv_nsec = LOOK_GAP_FIRST_NS };
+	struct mono give_up_at = mono_after(SLOW_NS);
+
+	check_for_slow_reader(sink);
+	while (sink->watches_reader && gauge.read < sink->written &&
+	    !gauge.is_closed) {
+		(void)nanosleep(&gap, NULL);
+		if (gap.tv_nsec < LOOK_GAP_MAX_NS)
+			gap.tv_nsec *= 2;
+		overdue_at = mono_earlier(overdue_at, give_up_at);
+		check_for_slow_reader(sink);
+	}
+}
+
 const struct sink_operations plain_operations = {
+	.close = check_last_output,
 	.mark = mark_output,
+	.step = check_for_slow_reader,
 	.look = report_all_safe,
+	.deadline = find_next_check,
 };

@@ -6,13 +6,16 @@
 
 #include <err.h>
 #include <errno.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include "inside.h"
 #include "lib/exits.h"
+#include "lib/num.h"
 
 static const struct sink_operations *const kinds[] = {
 	[SINK_PLAIN] = &plain_operations,
+	[SINK_READER] = &reader_operations,
 	[SINK_FILE] = &file_operations,
 	[SINK_INTO] = &file_operations,
 	[SINK_QPUSH] = &qpush_operations,
@@ -21,10 +24,30 @@ static const struct sink_operations *const kinds[] = {
 static struct sink sink;
 static const struct sink_operations *operations = &plain_operations;
 
+static mode_t
+find_type_of_stdout(void)
+{
+	struct stat st;
+
+	if (fstat(STDOUT_FILENO, &st) == -1)
+		return 0;
+	return st.st_mode & S_IFMT;
+}
+
+/* Should a person be told about -u if the reader is slow? */
+static bool
+may_hint(const struct sink_options *options)
+{
+	return options->could_follow && !options->quiet &&
+	    find_type_of_stdout() == S_IFIFO && isatty(STDERR_FILENO);
+}
+
 static void
 become_kind(enum sink_kind kind)
 {
 	sink.kind = kind;
+	sink.watches_reader = kind == SINK_READER ||
+	    (kind == SINK_PLAIN && may_hint(&sink.options));
 	operations = kinds[kind];
 	if (operations->open != NULL)
 		operations->open(&sink);
@@ -33,16 +56,16 @@ become_kind(enum sink_kind kind)
 static enum sink_kind
 choose_kind(const struct sink_options *options)
 {
-	struct stat st;
+	mode_t type = find_type_of_stdout();
 
 	if (options->into != NULL)
 		return SINK_INTO;
 	if (chain_is_joined())
 		return SINK_QPUSH;
-	if (fstat(STDOUT_FILENO, &st) == -1)
-		return SINK_PLAIN;
-	if (options->syncs_file && S_ISREG(st.st_mode))
+	if (options->syncs_file && type == S_IFREG)
 		return SINK_FILE;
+	if (options->follows_reader && type == S_IFIFO)
+		return SINK_READER;
 	return SINK_PLAIN;
 }
 
@@ -58,6 +81,8 @@ sink_open(const struct sink_options *options)
 void
 sink_close(void)
 {
+	if (operations->close != NULL)
+		operations->close(&sink);
 	chain_close();
 }
 
@@ -69,11 +94,27 @@ sink_kind(void)
 
 /* --- writing ------------------------------------------------------------- */
 
-void
-sink_begin(void)
+uint64_t
+sink_appetite(void)
 {
-	if (operations->begin != NULL)
-		operations->begin(&sink);
+	if (operations->appetite == NULL)
+		return UINT64_MAX;
+	return operations->appetite(&sink);
+}
+
+enum sink_turn
+sink_begin(size_t messages_cnt, bool is_last)
+{
+	if (operations->begin == NULL)
+		return SINK_GO;
+	return operations->begin(&sink, messages_cnt, is_last);
+}
+
+bool
+sink_needs_last_message(void)
+{
+	return operations->needs_last_message != NULL &&
+	    operations->needs_last_message();
 }
 
 static ssize_t
@@ -166,6 +207,18 @@ sink_look(struct chain_link *link, struct sink_news *news)
 	operations->look(&sink, link, news);
 }
 
+bool
+sink_watches_reader(void)
+{
+	return sink.watches_reader;
+}
+
+bool
+sink_is_behind(void)
+{
+	return operations->is_behind != NULL && operations->is_behind(&sink);
+}
+
 void
 sink_hurry(void)
 {
@@ -188,6 +241,17 @@ sink_deadline(bool marks_wait)
 }
 
 void
+sink_wait(void)
+{
+	struct pollfd news = { .fd = sink_fd(), .events = POLLIN };
+	int64_t left_ns = mono_left_ns(sink_deadline(true));
+	struct timespec left = { .tv_sec = left_ns / NUM_NS_PER_S,
+	    .tv_nsec = left_ns % NUM_NS_PER_S };
+
+	(void)ppoll(&news, 1, &left, NULL);
+}
+
+void
 sink_interrupt(void)
 {
 	if (sink.is_interrupted)
@@ -195,6 +259,12 @@ sink_interrupt(void)
 	sink.is_interrupted = true;
 	if (operations->interrupt != NULL)
 		operations->interrupt(&sink);
+}
+
+void
+sink_give_up(void)
+{
+	sink.has_given_up = true;
 }
 
 /* --- failures ------------------------------------------------------------ */

@@ -6,6 +6,7 @@
  * safe; pending.h does the waiting.  Output is safe
  *
  *	in a pipe or terminal	once it is written		plain.c
+ *	in a pipe, with -u	once the reader reads on	reader.c
  *	in a regular file	after a sync			file.c
  *	in the file of --into	after a commit			file.c, into/
  *	in a pipe to qpush	once qpush has stored it	qpush.c, chain/
@@ -27,14 +28,22 @@
 #include "cmd/qpop/sink/into/into.h"
 #include "lib/clock.h"
 
-enum sink_kind { SINK_PLAIN, SINK_FILE, SINK_INTO, SINK_QPUSH };
+enum sink_kind { SINK_PLAIN, SINK_READER, SINK_FILE, SINK_INTO, SINK_QPUSH };
 
 struct sink_options {
 	struct into *into;	/* It replaces stdout; or NULL. */
 	bool syncs_file;	/* A regular file may be synced. */
 	bool shares_syncs;	/* Marks come too often for a sync each. */
 	bool awaits_qpush;	/* Acknowledgements may wait for a qpush. */
+	bool follows_reader;	/* This is -u. */
+	bool could_follow;	/* The other options would allow -u. */
 	bool quiet;
+};
+
+enum sink_turn {
+	SINK_GO,
+	SINK_WAIT,		/* Ask again by sink_deadline(). */
+	SINK_STOP,		/* The reader has left, or qpop must stop. */
 };
 
 struct sink_news {
@@ -51,8 +60,17 @@ enum sink_kind sink_kind(void);
 
 /* --- writing ------------------------------------------------------------- */
 
-/* The output of a job is about to begin. */
-void	sink_begin(void);
+/* How many messages are worth taking now?  With 0, the reader is behind. */
+uint64_t sink_appetite(void);
+
+/*
+ * May the output of this many messages begin?  is_last is for one message after
+ * which no output is ready.  Without is_last, the caller promises more output.
+ */
+enum sink_turn sink_begin(size_t messages_cnt, bool is_last);
+
+/* Is that promise open?  Then even a signal allows one more message. */
+bool	sink_needs_last_message(void);
 
 /* As write(2).  After EINTR and EAGAIN the sink has not failed. */
 ssize_t	sink_write(const void *data, size_t len);
@@ -83,6 +101,12 @@ void	sink_step(void);
 /* Report how far the output of one queue's messages is safe. */
 void	sink_look(struct chain_link *link, struct sink_news *news);
 
+/* Must a write that blocks be interrupted now and then, for sink_step()? */
+bool	sink_watches_reader(void);
+
+/* Under -u, was some of our output in the pipe when the sink last looked? */
+bool	sink_is_behind(void);
+
 /* Nothing can be written until more is safe, so waiting gains nothing. */
 void	sink_hurry(void);
 
@@ -92,8 +116,14 @@ int	sink_fd(void);
 /* The time by which sink_step() must be called again, or MONO_NEVER. */
 struct mono sink_deadline(bool marks_wait);
 
+/* Without an event loop: sleep until that time, an event or a signal. */
+void	sink_wait(void);
+
 /* qpop was told to stop.  Further calls change nothing. */
 void	sink_interrupt(void);
+
+/* qpop was told again: wait no longer for a reader. */
+void	sink_give_up(void);
 
 /* --- failures ------------------------------------------------------------ */
 

@@ -1,0 +1,28 @@
+/*
+ * pace: how many messages a reader gets at once under -u.
+ *
+ * A helping is what goes into the pipe before qpop waits for its reader.  It
+ * should last the reader about 50 ms.  A reader may need longer than that for
+ * any read, however small; so a helping also grows while that costs little.
+ */
+#ifndef CMD_QPOP_SINK_PACE_H
+#define CMD_QPOP_SINK_PACE_H
+
+#include <stdint.h>
+
+#define PACE_HELPING_NS		INT64_C(50000000)
+#define PACE_APPETITE_MAX	UINT64_C(65536)
+
+struct pace {
+	uint64_t appetite;	/* The messages of the next helping. */
+	uint64_t previous_cnt;	/* Those of the last helping. */
+	int64_t least_ns;	/* No helping seems to take less. */
+	unsigned int rests_left;	/* Helpings before the next trial. */
+};
+
+#define PACE_START	((struct pace){ .appetite = 1 })
+
+/* A helping of cnt messages has stayed in the pipe for took_ns. */
+void	pace_record(struct pace *pace, uint64_t cnt, int64_t took_ns);
+
+#endif /* CMD_QPOP_SINK_PACE_H */

@@ -1,0 +1,305 @@
+#!/usr/bin/env bats
+# qpop -u follows the reader of its pipe; see dsqueue-pipe(7).
+# shellcheck disable=SC2016,SC2154
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+load ../support/nats
+
+at_terminal() { SHELL=$BASH script -qec "$1" /dev/null </dev/null | tr -d '\r'; }
+
+# start_qpop ARGUMENT ...: the test itself is the reader, on descriptor 8.
+start_qpop() {
+	mkfifo pipe
+	spawn env --default-signal sh -c 'exec qpop "$@" >pipe' sh "$@"
+	exec 8<pipe
+}
+
+expect_line() {
+	local line
+	read -r line <&8
+	assert_eq "$line" "$1"
+}
+
+pipe_has_data() { read -rt 0 <&8; }
+
+# A reader that takes all that is in the pipe at once, as Python and Perl do.
+# die_at LINE: it prints the lines before this one, and dies.
+die_at() {
+	perl -e '$| = 1; while (<STDIN>) { kill KILL => $$ if $_ eq "$ARGV[0]\n";
+	    print }' "$1"
+}
+
+# count_lines_per_read SECONDS: each read costs this much time.
+count_lines_per_read() {
+	perl -e 'while (sysread STDIN, $_, 65536) { print tr/\n//, "\n";
+	    select undef, undef, undef, $ARGV[0] }' "$1"
+}
+
+# bats test_tags=quick,nats
+@test "-u: a message is acknowledged when the reader comes back for more" {
+	seq 100 | qpush q
+	start_qpop -u -a q
+	expect_line 1
+	wait_until 10 pipe_has_data
+	assert_eq "$(qdepth q)" 100
+	expect_line 2
+	wait_until 10 depth_is q 99
+	exec 8<&-
+	wait_status 141
+	assert_eq "$(qpop -a q)" "$(seq 2 100)"
+}
+
+# bats test_tags=quick
+@test "-u: wherever a quick reader dies, no line is missing" {
+	local line
+	for line in 1 2 9 777 4000; do
+		seq 5000 | qpush "q$line"
+		qpop -u -a "q$line" | die_at "$line" >got || :
+		qpop -a "q$line" >>got
+		sort -nu got | cmp - <(seq 5000)
+	done
+}
+
+# bats test_tags=nats
+@test "-u -k: wherever the reader dies, no job's output is missing" {
+	local line
+	for line in 1 7 30; do
+		seq 60 | qpush "q$line"
+		qpop -u -k -P 4 -x "q$line" echo | { nap_ms 200; die_at "$line"; } \
+		    >got || :
+		qpop -k -x "q$line" sh -c 'echo "$1"; [ "$Q_ATTEMPT" = 1 ]' sh >>got
+		sort -nu got | cmp - <(seq 60)
+	done
+}
+
+# bats test_tags=nats
+@test "-u: the last message goes alone, and is acknowledged once it is read" {
+	seq 3000 | qpush q
+	run -0 sh -c 'qpop -u -a q | perl -e "
+	    while (sysread STDIN, \$_, 65536) { \$last = \$_ } print \$last"'
+	assert_eq "$output" 3000
+	assert_eq "$(qdepth q)" 0
+	qpush q a b
+	run -0 bash -o pipefail -c 'qpop -u -a q | head -n 2'
+	assert_eq "$(qdepth q)" 0
+}
+
+@test "-u: the last message that has any output goes alone" {
+	{ seq 100; yes '' | head -n 5; } | qpush q
+	run -0 sh -c 'qpop -u -a -w q | perl -e "
+	    while (sysread STDIN, \$_, 65536) { \$last = \$_ } print \$last"'
+	assert_eq "$output" 100
+	assert_eq "$(qdepth q)" 0
+}
+
+# bats test_tags=nats
+@test "-u -f: a message that is not the last any more waits for the reader" {
+	qpush q a
+	start_qpop -u -f q
+	wait_until 10 pipe_has_data
+	qpush q b
+	expect_line a
+	wait_until 10 pipe_has_data
+	assert_eq "$(qdepth q)" 2
+	expect_line b
+	wait_until 10 depth_is q 0
+	kill -TERM "$spawned"
+	wait_status 0
+}
+
+# bats test_tags=nats
+@test "-u: a stuck reader holds two messages, and others get the rest" {
+	seq 100 | qpush q
+	start_qpop -u -f q
+	expect_line 1
+	wait_until 10 pipe_has_data
+	assert_eq "$(qpop -u -a q | wc -l)" 98
+	assert_eq "$(qdepth q)" 2
+}
+
+@test "-u: large messages and keys arrive whole, in the order of the queue" {
+	seq 3000 | awk '{ printf "%d %0*d\n", $1 % 37, $1 % 500 ? 5 : 70000, $1 }' >in
+	qpush -F 1 q <in
+	qpop -u -a q | cmp - in
+	assert_eq "$(qdepth q)" 0
+}
+
+# bats test_tags=timed
+@test "-u: a reader with a fixed cost for each read gets ever more at once" {
+	seq 300 | qpush q
+	qpop -u -a q | count_lines_per_read 0.06 >sizes
+	[ "$(sort -n sizes | tail -n 1)" -ge 8 ]
+}
+
+# bats test_tags=timed
+@test "-u -k: a reader with a fixed cost gets the output of several jobs" {
+	seq 40 | qpush q
+	qpop -u -k -P 4 -x q echo | count_lines_per_read 0.2 >sizes
+	[ "$(sort -n sizes | tail -n 1)" -ge 2 ]
+}
+
+@test "-u: bytes of another writer make no message count as read" {
+	seq 10 | qpush q
+	mkfifo pipe
+	exec 7<>pipe 8<pipe
+	seq -f 'other%g' 3 >&7
+	spawn env --default-signal sh -c 'exec qpop -u -a q >pipe 7>&- 8<&-'
+	wait_until 10 sh -c '[ "$(qdepth -S in-flight q)" = 1 ]'
+	expect_line other1
+	expect_line other2
+	expect_line other3
+	expect_line 1
+	wait_until 10 pipe_has_data
+	exec 7>&- 8<&-
+	wait_status 141
+	assert_eq "$(qdepth q)" 10
+}
+
+# --- signals -----------------------------------------------------------------
+
+# bats test_tags=nats
+@test "-u: after a signal, qpop waits for its reader, and nothing repeats" {
+	local how
+	for how in '-a q' '-k -x q echo'; do
+		seq 50 | qpush q
+		rm -f pipe
+		# shellcheck disable=SC2086
+		start_qpop -u $how
+		expect_line 1
+		wait_until 10 pipe_has_data
+		kill -INT "$spawned"
+		nap_ms 300
+		alive "$spawned"
+		{ echo 1; cat <&8; } >got
+		wait_status 130
+		[ "$(wc -l <got)" -lt 50 ]
+		qpop -a q >>got
+		sort -n got | cmp - <(seq 50)
+	done
+}
+
+@test "-u: a signal in the middle of a large claim repeats and loses nothing" {
+	seq 300000 | qpush q
+	start_qpop -u -a q
+	head -c 100000 <&8 >got
+	kill -TERM "$spawned"
+	cat <&8 >>got
+	wait_status 143
+	[ "$(qdepth q)" -gt 0 ]
+	qpop -a q >>got
+	seq 300000 | cmp - got
+}
+
+@test "-u: a second signal returns the messages that the reader has not finished" {
+	local how
+	for how in '-a q' '-k -x q echo'; do
+		seq 50 | qpush q
+		rm -f pipe
+		# shellcheck disable=SC2086
+		start_qpop -u $how
+		expect_line 1
+		wait_until 10 pipe_has_data
+		kill -HUP "$spawned"
+		kill -INT "$spawned"
+		wait_until 10 dead "$spawned"
+		assert_eq "$(qpop -a q)" "$(seq 50)"
+	done
+}
+
+@test "-u: a signal that ends the reader too keeps the message in its hands" {
+	seq 50 | qpush q
+	start_qpop -u -a q
+	wait_until 10 pipe_has_data
+	kill -STOP "$spawned"
+	expect_line 1
+	exec 8<&-
+	kill -INT "$spawned"
+	kill -CONT "$spawned"
+	wait_status 130
+	assert_eq "$(qpop -a q)" "$(seq 50)"
+}
+
+# --- other outputs -----------------------------------------------------------
+
+@test "-u: the line to resume a temporary queue carries -u" {
+	TMPDIR=$PWD run -0 sh -c 'seq 100 | qpush | qpop -u | head -n 1'
+	assert_match "$stderr" 'to resume: qpop --kept=(whole|partial) -u '
+	assert_eq "$(qpop -a qpipe.*)" "$(seq 100)"
+}
+
+@test "-u changes nothing for a file, a terminal or a qpush" {
+	seq 3000 | qpush a
+	qpop -u -a a | qpush b
+	qpop -u -n 1000 b >out
+	qpop -u -n 1000 --into into b
+	at_terminal 'qpop -u -a b' | cat out into - | cmp - <(seq 3000)
+}
+
+@test "-u refuses what cannot keep its promise, with the reason" {
+	qpush q a
+	run -64 qpop -u -m q
+	assert_match "$stderr" '^qpop: -u excludes -m, because'
+	run -64 qpop -u -l 1m q
+	assert_match "$stderr" '^qpop: -u excludes -l, because'
+	run -64 qpop -u q cat
+	assert_match "$stderr" '^qpop: -u needs -k with a command, because'
+	run -64 perl -MSocket -e 'socketpair A, B, AF_UNIX, SOCK_STREAM, 0;
+	    open STDOUT, ">&A"; exec qw(qpop -u q)'
+	assert_match "$stderr" '^qpop: -u needs a pipe, because'
+	assert_eq "$(qdepth -S ready q)" 1
+}
+
+# bats test_tags=timed
+@test "-u: on a server, holds are renewed while qpop waits for its reader" {
+	with_nats || skip 'built without libnats'
+	nats_path
+	start_single
+	qctl create "$url/q" partitions=1 ack-wait=2s
+	qpush "$url/q" a b
+	start_qpop -u -a "$url/q"
+	expect_line a
+	wait_until 10 pipe_has_data
+	run -1 qpop -W 3 "$url/q"
+	expect_line b
+	wait_status 0
+	wait_until 10 depth_is "$url/q" 0
+}
+
+# --- without -u --------------------------------------------------------------
+
+# The reader reads nothing until qpop has given its hint.
+expect_one_hint() {
+	rm -f pipe screen
+	mkfifo pipe
+	spawn env SHELL="$BASH" script -qefc "qpop $1 >pipe" screen </dev/null
+	exec 8<pipe
+	watch=$spawned wait_until 20 grep -qs 'with -u' screen
+	cat <&8 >/dev/null
+	wait_status 0
+	assert_eq "$(grep -c 'in the pipe count as done; with -u' screen)" 1
+}
+
+@test "without -u, a terminal is told once about a slow reader" {
+	seq 3 | qpush q
+	expect_one_hint '-a q'
+	seq 200000 | qpush q
+	expect_one_hint '-a q'
+	seq 3 | qpush q
+	expect_one_hint '-k -x q echo'
+}
+
+@test "without -u, scripts, -q and -m get no hint, and qpop does not wait" {
+	qpush q a b c
+	mkfifo pipe
+	exec 8<>pipe
+	run -0 sh -c 'qpop q >pipe'
+	assert_eq "$stderr" ''
+	assert_eq "$(at_terminal 'qpop -q q >pipe; qpop -m q >pipe')" ''
+}
+
+# bats test_tags=timed
+@test "without -u, a quick reader causes no hint" {
+	seq 100000 | qpush q
+	assert_eq "$(at_terminal 'qpop -a q | wc -l')" 100000
+}
