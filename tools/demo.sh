@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # demo.sh: the main job on real input.  The names of this machine's files pass
-# through "qpush | qpop".  Then workers count the lines of dsutils' own source,
-# and one of them is killed in the middle of a message.  `make demo` runs it.
+# through "qpush | qpop", and a slow reader is interrupted and resumed.  Then
+# workers count the lines of dsutils' own source, and one of them is killed in
+# the middle of a message.  `make demo` runs it.
 
 set -euo pipefail
 
@@ -13,7 +14,7 @@ work=$(mktemp -d "$root/build/demo.XXXXXX")
 pids=()
 finish() {
 	for pid in "${pids[@]}"; do
-		kill "$pid" 2>/dev/null || :
+		kill -- "$pid" 2>/dev/null || :
 		wait "$pid" 2>/dev/null || :
 	done
 	rm -rf "$work"
@@ -79,6 +80,39 @@ show_pipe() {
 	zcat names.gz | cmp - names
 }
 
+has_lines() { [ -e "$1" ] && [ "$(wc -l <"$1")" -ge "$2" ]; }
+
+show_slow_reader() {
+	local line pipeline resume
+	cat >slow <<-'END'
+	#!/bin/sh
+	while read -r n; do sleep 0.01; echo "$n" >>handled; done
+	END
+	chmod +x slow
+
+	say 'With -u, each line stays in the queue until a slow reader has handled it:'
+	line='seq 100 | qpush | qpop -u | ./slow'
+	echo "\$ $line"
+	# ^C reaches a whole process group, so the pipeline gets its own.
+	setsid env --default-signal sh -c "$line" 2>said &
+	pipeline=$! pids=("-$!")
+	until_true has_lines handled 18
+	echo '^C'
+	kill -INT -- "-$pipeline"
+	wait "$pipeline" || :
+	until_true grep -q 'to remove' said
+	pids=()
+	cat said
+	show 'wc -l <handled'
+
+	say 'The line that qpop has printed resumes the work:'
+	resume=$(sed -n 's/^.*to resume: //p' said)
+	show "$resume | ./slow"
+	show 'sort -u handled | wc -l'
+	sort -nu handled | cmp - <(seq 100)
+	echo '# no line is missing'
+}
+
 write_jobs() {
 	cat >count-lines <<-'END'
 	#!/bin/sh
@@ -134,4 +168,5 @@ show_killed_worker() {
 
 ln -s "$root/cmd" "$root/man" .
 run_part show_pipe 'the pipe' qpush qpop
+run_part show_slow_reader 'the slow reader' qpush qpop
 run_part show_killed_worker 'the workers' qpush qpop qctl qdepth

@@ -9,6 +9,7 @@ load ../support/helpers
 	run -0 "$REPO/tools/demo.sh"
 	assert_match "${lines[1]}" 'qpush \| qpop'
 	assert_eq "${lines[2]}" "${lines[5]}" 'the checksum'
+	assert_match "$output" 'to resume: qpop --kept=whole -u .*no line is missing'
 	assert_match "$output" 'done in try 2'
 }
 
