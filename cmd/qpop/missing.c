@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "cmd/qpop/sink/into/memo.h"
@@ -19,6 +20,8 @@
 #include "lib/qpipe/presence.h"
 #include "lib/queue/admin.h"
 #include "lib/quote.h"
+
+#define NEW_FILE_S	60
 
 static bool
 is_rule_in_force(const struct options *options)
@@ -82,15 +85,20 @@ is_resumable(const struct consumer *consumer)
 	return limits.dedup_ns >= QUEUE_RESUME_NS;
 }
 
-/* cron collects output in a file without a name, which is new in each run. */
+/*
+ * Has the shell just created or emptied the file?  An old one may be empty
+ * because no job has printed.  cron collects output in a file without a name.
+ */
 static bool
-was_stdout_truncated(void)
+is_stdout_new_file(void)
 {
 	struct stat st;
 
-	return fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode) &&
-	    st.st_size == 0 && st.st_nlink > 0 &&
-	    (fcntl(STDOUT_FILENO, F_GETFL) & O_APPEND) == 0;
+	if (fstat(STDOUT_FILENO, &st) == -1 || !S_ISREG(st.st_mode) ||
+	    st.st_size > 0 || st.st_nlink == 0)
+		return false;
+	return (fcntl(STDOUT_FILENO, F_GETFL) & O_APPEND) == 0 ||
+	    time(NULL) - st.st_mtime < NEW_FILE_S;
 }
 
 void
@@ -98,7 +106,7 @@ missing_report_stdout(const struct consumer *consumer)
 {
 	const struct options *options = consumer->o;
 
-	if (is_rule_in_force(options) && was_stdout_truncated() &&
+	if (is_rule_in_force(options) && is_stdout_new_file() &&
 	    is_resumable(consumer))
 		say_missing("stdout", read_figures(consumer).done, "jobs were "
 		    "finished before this file was created; to start over, "

@@ -66,12 +66,17 @@ start_over='qpop: to start over: qctl rm job; rm out out.qpop*'
 	assert_eq "$stderr" ''
 }
 
-@test "missing: -k reports a file that the shell has emptied" {
+@test "missing: -k reports a file that the shell has just made or emptied" {
 	seq 4 | qpush --resume job
 	run -0 sh -c 'qpop -k -n 1 job >out; qpop -k -n 1 job >>out'
 	assert_eq "$stderr" ''
 	run -0 sh -c 'qpop -k job >out'
 	assert_match "$stderr" '^qpop: stdout: 2 results are missing.*qctl rm job$'
+	run -1 sh -c 'rm out; qpop -k job >>out'
+	assert_match "$stderr" '^qpop: stdout: 4 results are missing'
+	touch -d yesterday out
+	run -1 sh -c 'qpop -k job >>out'
+	assert_eq "$stderr" ''
 }
 
 @test "missing: a changed command, or -e in place of -x, gets one warning" {
