@@ -56,7 +56,7 @@ is_stored_again() {	# id
 		echo "$Q_ID" >"id$n"
 		case $n in
 		3)	[ -e mended ] || exit 1 ;;
-		8 | 14)	mkdir "reached$n" 2>/dev/null && cat "gate$n" ;;
+		8 | 14)	mkdir "reached$n" 2>/dev/null && read -r _ <"gate$n" ;;
 		esac
 		exit 0
 	E
@@ -65,18 +65,18 @@ is_stored_again() {	# id
 	exec 7<>gate8 8<>gate14
 	submit 20
 
-	start_worker 7>&- 8>&-
+	start_worker
 	wait_until 30 test -d reached8
 	kill -9 "$spawned"
-	exec 7>&-
+	echo >&7
 	collect
 
-	start_worker 8>&-
+	start_worker
 	worker=$spawned
 	wait_until 30 test -d reached14
 	kill -9 "${server_pids[1]}"
 	wait_until 10 dead "${server_pids[1]}"
-	exec 8>&-
+	echo >&8
 	restart 1
 	wait_until 30 answers 1
 	spawned=$worker
@@ -126,6 +126,9 @@ is_stored_again() {	# id
 	run -75 qctl create $url/q partitions=8
 	assert_match "$stderr" 'the server: maximum consumers'
 	assert_eq "$(api STREAM.NAMES | jq .total)" 0
+	relay stream_delete_response
+	run -75 qctl create $relayed/q partitions=8
+	assert_eq "$(api STREAM.NAMES | jq .total)" 0 'after a lost answer'
 	qctl create $url/q partitions=2
 	qpush $url/q 1
 	assert_eq "$(qpop $url/q)" 1

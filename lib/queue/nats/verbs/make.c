@@ -204,8 +204,11 @@ undo_if_refused(struct jet *q)
 	if (errnum != ENOSPC && errnum != ENOTSUP && errnum != JET_EREPLICAS)
 		return -1;
 	(void)strlcpy(why, queue_why(errnum), sizeof(why));
-	if (jet_info(q, q->stream) == 0 && !is_made(q->answer) &&
-	    jet_api(q, "STREAM.DELETE", q->stream, "{}") == 0)
+	if (jet_info(q, q->stream) == -1 || is_made(q->answer))
+		return queue_fail(errnum, "%s", why);
+	/* The request is slow, and its second copy finds no stream. */
+	if (jet_api(q, "STREAM.DELETE", q->stream, "{}") == 0 ||
+	    errno == ENOENT)
 		(void)jet_api(q, "STREAM.DELETE", q->aside, "{}");
 	return queue_fail(errnum, "%s", why);
 }
