@@ -1,0 +1,80 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2154	# bats sets status, output, stderr
+# Every message is handled, or still in a queue; see conservation/main.py.
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+load ../support/hosts
+load ../support/nats
+
+conservation=$REPO/tests/queue/conservation/main.py
+
+# Run so many trials of a kind, and five times as many with $SLOW.
+trials() {	# count kind [choice=value ...]
+	local count=$1
+	[ -z "${SLOW-}" ] || count=$((5 * count))
+	TMPDIR=$PWD run -0 python3 -B "$conservation" -n "$count" "${@:2}"
+	assert_match "$output" "^$count trials, 0 failed"
+}
+
+need_small_disks() {
+	unshare -rm mount -t tmpfs small . || skip 'cannot mount a small disk'
+}
+
+@test "conservation: the manual lists the same exceptions as the test" {
+	python3 -B "$conservation" table >tested
+	sed -n '/^\.Ss What can be lost/,/^\.El/ { / Sy /d; s/^\.It //p }' \
+	    "$REPO/man/dsqueue-pipe.7" |
+	    sed 's/ Ta /\t/; s/Fl /-/g; s/ , No /, /g; s/ No / /g' >listed
+	[ -s listed ]
+	diff tested listed
+}
+
+# bats test_tags=quick
+@test "conservation: a few drawn faults lose nothing" {
+	trials 5 faults queue=^nats fault=^powercut size=short \
+	    destination=^full-disk,slow-reader moment=^start
+}
+
+@test "conservation: signals, kills and closed outputs lose nothing" {
+	trials 80 faults queue=^nats fault=^powercut destination=^full-disk
+}
+
+@test "conservation: -u keeps what its reader has not finished" {
+	trials 30 faults queue=^nats fault=^powercut option=unbuffered \
+	    destination=reader,slow-reader,filter
+}
+
+@test "conservation: a full disk loses nothing" {
+	need_small_disks
+	trials 20 faults queue=^nats destination=full-disk
+}
+
+@test "conservation: a power cut loses nothing" {
+	need_hosts
+	trials 20 faults queue=^nats fault=powercut
+	trials 4 faults queue=named fault=powercut moment=end destination=file \
+	    mode=ordered,ordered-batch option=none
+}
+
+@test "conservation: a queue on NATS loses nothing" {
+	with_nats || skip 'libnats is missing'
+	need_hosts
+	need_small_disks
+	nats_path
+	trials 20 faults queue=nats
+}
+
+# A test that never sees a loss might be blind.
+@test "conservation: the count notices the lines that are lost in a pipe" {
+	trials 1 faults queue=named mode=print destination=reader option=none \
+	    fault=reader-exits size=short
+	assert_match "$output" 'met: pipe [1-9]'
+}
+
+@test "conservation: after a change of mind, qpop says what is missing" {
+	trials 40 changes
+	assert_match "$output" 'said-missing'
+	trials 4 changes line=into,into-batch change=new-command
+	assert_match "$output" 'said-command'
+}

@@ -1,0 +1,91 @@
+"""The exceptions: the only ways in which a message may be lost.
+
+dsqueue-pipe(7) has the same table, word for word.
+"""
+
+from dataclasses import dataclass
+from typing import Callable
+
+from draws import Plan
+
+PIPE_BYTES = 65536
+CAT_BYTES = 131072
+
+
+@dataclass(frozen=True)
+class Loss:
+    name: str
+    when: str
+    what: str
+    applies: Callable[[Plan], bool]
+    limit: Callable[[Plan], int]    # in messages
+    fits: Callable[[Plan, set[int]], bool] = lambda plan, lost: True
+
+
+def count_fitting(plan: Plan, size: int) -> int:
+    """Count the messages that have a part in so many bytes."""
+    return size // (plan.padding + len("<1:>\n")) + 2
+
+
+def limit_pipes(plan: Plan) -> int:
+    if plan.destination == "filter":
+        return count_fitting(plan, PIPE_BYTES + CAT_BYTES + PIPE_BYTES)
+    return count_fitting(plan, PIPE_BYTES)
+
+
+def limit_once(plan: Plan) -> int:
+    if plan.has_command:
+        return int(plan.jobs)
+    return count_fitting(plan, 65536)
+
+
+def loses_reader(plan: Plan) -> bool:
+    return plan.has_shell_reader and plan.ends_reader
+
+
+def follows_reader(plan: Plan) -> bool:
+    return plan.option == "unbuffered"
+
+
+def includes_last(plan: Plan, lost: set[int]) -> bool:
+    """Other queues can seem empty after any message."""
+    return plan.queue != "named" or plan.count in lost
+
+
+LOSSES = [
+    Loss("pipe", "the reader of a pipe ends early",
+         "the lines in the pipe",
+         lambda plan: loses_reader(plan) and not follows_reader(plan),
+         limit_pipes),
+    Loss("last", "the same with -u",
+         "the last message before an empty queue",
+         lambda plan: loses_reader(plan) and follows_reader(plan),
+         lambda plan: 1, includes_last),
+    Loss("ahead", "the same with -u, if it reads ahead",
+         "the lines that it has read",
+         lambda plan: loses_reader(plan) and follows_reader(plan) and
+         plan.destination == "filter",
+         lambda plan: count_fitting(plan, CAT_BYTES + PIPE_BYTES)),
+    Loss("unconfirmed", "a qpush that cannot confirm fails",
+         "the lines that it has not stored",
+         lambda plan: plan.destination == "atomic-qpush" and plan.ends_reader,
+         lambda plan: plan.count),
+    Loss("unsynced", "the power fails, without -k",
+         "the output of commands in a file",
+         lambda plan: plan.commands_print_freely and
+         plan.destination == "file" and plan.fault == "powercut",
+         lambda plan: plan.count),
+    Loss("closed", "stdout is closed, without -k",
+         "the output of commands",
+         lambda plan: plan.commands_print_freely and
+         plan.destination == "closed",
+         lambda plan: plan.count),
+    Loss("once", "qpop -m is stopped, or its job fails",
+         "the running jobs, or 64 KiB of messages",
+         lambda plan: plan.option == "once" and plan.fault != "none",
+         limit_once),
+    Loss("no-sync", "the power fails after qpush -S",
+         "the latest messages",
+         lambda plan: plan.option == "no-sync",
+         lambda plan: plan.count),
+]
