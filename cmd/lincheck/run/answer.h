@@ -3,7 +3,7 @@
 #define CMD_LINCHECK_RUN_ANSWER_H
 
 #include "cmd/lincheck/history/op.h"
-#include "workload.h"
+#include "cmd/lincheck/workload/workload.h"
 
 /* Escapes can double a result, which must still fit a line of a history. */
 #define ANSWER_MAX	(30U << 20)

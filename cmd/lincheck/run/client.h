@@ -5,9 +5,9 @@
 #ifndef CMD_LINCHECK_RUN_CLIENT_H
 #define CMD_LINCHECK_RUN_CLIENT_H
 
+#include "cmd/lincheck/workload/workload.h"
 #include "lib/buf.h"
 #include "lib/job.h"
-#include "workload.h"
 
 #define CLIENT_NODE_MARK	"{node}"
 
