@@ -357,7 +357,7 @@ opt_next(const struct opt_set *set, int argc, char *argv[])
 	for (o = set->options; o->name != NULL; o++) {
 		const struct opt *full = o->help != NULL ? o : find(set->options, o->id);
 
-		if (full != NULL && taken(set, full))
+		if (o->id == 'V' || (full != NULL && taken(set, full)))
 			add(&t, o);
 	}
 	for (o = standard; o->name != NULL; o++)
@@ -368,7 +368,7 @@ opt_next(const struct opt_set *set, int argc, char *argv[])
 	if (id == -1)
 		return -1;
 	current = find(set->options, id);
-	if (current != NULL)
+	if (current != NULL && id != 'V')
 		return id;
 	if (id == 'h')
 		print_help_and_exit(set);

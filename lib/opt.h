@@ -19,7 +19,7 @@
 
 /*
  * A second entry with the same id and no help keeps an abbreviation working that a newer
- * option would make ambiguous.
+ * option would make ambiguous.  With the id 'V', it abbreviates --version.
  */
 struct opt {
 	int id;			/* the letter, or above 255 if it has none */
