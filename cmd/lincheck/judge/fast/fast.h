@@ -16,6 +16,8 @@ int	linz_zone(const struct linz_prob *p, struct linz_out *o);
 int	linz_fifo(const struct linz_prob *p, struct linz_out *o);
 int	linz_slot(const struct linz_prob *p, struct linz_out *o);
 int	linz_regular(const struct linz_prob *p, struct linz_out *o);
+int	linz_growing(const struct linz_prob *p, enum linz_level level,
+	    struct linz_out *o);
 
 /* Only ever NO: something was seen that nobody can have written. */
 int	linz_quick(const struct linz_prob *p, enum linz_level level,

@@ -41,6 +41,8 @@ linz_decide(const struct linz_prob *p, enum linz_level level,
 	}
 	if (rc == 0)
 		rc = linz_quick(p, level, o);
+	if (rc == 0)
+		rc = linz_growing(p, level, o);
 	if (rc != 0)
 		return rc == -1 ? -1 : 0;
 	return linz_search(p, level, limit, o);
