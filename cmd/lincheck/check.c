@@ -256,6 +256,7 @@ check_file(const struct options *o, const char *name)
 	question = prepare_question(o, &h, note.format);
 	if (o->faults != NULL)
 		faults_read(o->faults, &h, &faults);
+	h.has_faults = faults.verbs.cnt > 0;
 	if (!o->quiet)
 		begin_progress(&search_time, &question.linz);
 	rc = question_answer(&question, &h, &note, &verdict);

@@ -161,6 +161,23 @@ estimate_lag_ns(const struct netctl *c)
 	}
 }
 
+/* The links between a node and all others are a fault of that node. */
+static char *
+name_victims(const struct netctl *c)
+{
+	bool names_a = c->a != NULL && strcmp(c->a, "all") != 0;
+	bool names_b = c->b != NULL && strcmp(c->b, "all") != 0;
+	char *victims = NULL;
+
+	if (c->verb == NETCTL_PARTITION)
+		return NULL;
+	if (names_a && names_b)
+		need(asprintf(&victims, "%s,%s", c->a, c->b));
+	else if (names_a || names_b)
+		victims = need_memory(strdup(names_a ? c->a : c->b));
+	return victims;
+}
+
 /* The span has no duration until its fault is set on a link or a node. */
 static void
 begin_span(struct spans *spans, int64_t at, const struct netctl *c)
@@ -170,6 +187,7 @@ begin_span(struct spans *spans, int64_t at, const struct netctl *c)
 
 	span.lag_ns = estimate_lag_ns(c);
 	span.text = need_memory(strdup(c->text));
+	span.victims = name_victims(c);
 	last_word = strrchr(span.text, ' ');
 	if (last_word != NULL && strcmp(last_word, CHAOS_SUFFIX) == 0)
 		*last_word = '\0';
@@ -240,8 +258,10 @@ spans_finish(struct spans *spans, int64_t offset)
 void
 spans_release(struct spans *spans)
 {
-	for (size_t i = 0; i < spans->cnt; i++)
+	for (size_t i = 0; i < spans->cnt; i++) {
 		free(spans->list[i].text);
+		free(spans->list[i].victims);
+	}
 	free(spans->list);
 	free(spans->owners);
 	*spans = (struct spans){ 0 };

@@ -16,6 +16,7 @@ struct span {
 	int64_t from, until;		/* They are equal for a reset. */
 	enum netctl_verb verb;
 	char *text;
+	char *victims;			/* with commas; NULL for all nodes */
 	double lag_ns;			/* It may delay a message this long. */
 	size_t owned_cnt;
 };

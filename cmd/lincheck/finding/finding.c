@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "lib/array.h"
 
@@ -40,6 +41,19 @@ finding_place(struct finding *f, uint32_t op)
 	return take_text(f, op_print_place(f->h, op, ", ", &b), &b);
 }
 
+struct finding_text
+finding_name(const struct finding *f, size_t n)
+{
+	size_t first = f->h->has_faults ? 'P' : 'A';
+	size_t letters_cnt = 'Z' - first + 1;
+	struct finding_text t = { { (char)(first + n % letters_cnt) } };
+
+	if (n >= letters_cnt)
+		(void)snprintf(t.s + 1, sizeof(t.s) - 1, "%zu",
+		    n / letters_cnt);
+	return t;
+}
+
 struct finding_op *
 finding_add(struct finding *f, uint32_t op)
 {
@@ -51,9 +65,8 @@ finding_add(struct finding *f, uint32_t op)
 		return NULL;
 	}
 	o = &f->shown[f->shown_cnt++];
-	*o = (struct finding_op){ .op = op, .name = { (char)('A' + n % 26) } };
-	if (n >= 26)
-		(void)snprintf(o->name + 1, sizeof(o->name) - 1, "%zu", n / 26);
+	*o = (struct finding_op){ .op = op };
+	(void)strlcpy(o->name, finding_name(f, n).s, sizeof(o->name));
 	return o;
 }
 

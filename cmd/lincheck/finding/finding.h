@@ -21,7 +21,7 @@ enum finding_verdict { FINDING_UNKNOWN, FINDING_YES, FINDING_NO };
 
 struct finding_op {
 	uint32_t op;			/* index into the history */
-	char name[24];			/* A, B, ... */
+	char name[24];			/* see finding_name() */
 	struct buf text;		/* the part of it that matters */
 	/* In a cycle, why it comes before the next one; else NULL and "". */
 	const char *edge;		/* ww, wr, rw, process, realtime */
@@ -71,6 +71,12 @@ struct finding_text {			/* lasts until its statement ends */
 /* A value, cut short and safe for terminals; "lines 3, 4" of an operation. */
 struct finding_text finding_value(struct finding *f, uint32_t id);
 struct finding_text finding_place(struct finding *f, uint32_t op);
+
+/*
+ * The name of the n-th operation that is shown: A, B, and so on.  Beside
+ * faults, which have the first letters, the names begin with P.
+ */
+struct finding_text finding_name(const struct finding *f, size_t n);
 
 /* Show one more operation: NULL, or its entry, good until the next call. */
 struct finding_op *finding_add(struct finding *f, uint32_t op);

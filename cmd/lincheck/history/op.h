@@ -60,6 +60,7 @@ struct op_history {
 	bool texts;			/* all values are text: lists, too */
 	bool crowded;		/* lines hold several records, so that all
 				 * line numbers are numbers of records */
+	bool has_faults;		/* a proof will show some, too */
 	uint32_t only_line;		/* then: the one all are on, or 0 */
 };
 

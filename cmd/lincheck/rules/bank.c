@@ -94,18 +94,24 @@ compare(struct bank *x, const struct audit *a, const struct audit *first)
 	finding_show(f, a->op);
 	if (a->blank) {
 		f->anomaly = "missing balance";
-		finding_say(f, &f->words, "A lacks the balance of an account\n");
+		finding_say(f, &f->words, "%s lacks the balance of an "
+		    "account\n", finding_name(f, 0).s);
 	} else if (a->sum != total) {
 		f->anomaly = "wrong total";
-		if (!x->conf->has_total)
+		finding_say(f, &f->words, "%s's balances add up to %jd, ",
+		    finding_name(f, 0).s, (intmax_t)a->sum);
+		if (x->conf->has_total) {
+			finding_say(f, &f->words, "not");
+		} else {
 			finding_show(f, first->op);
-		finding_say(f, &f->words, "A's balances add up to %jd, %s to "
-		    "%jd\n", (intmax_t)a->sum, x->conf->has_total ? "not" :
-		    "B's", (intmax_t)total);
+			finding_say(f, &f->words, "%s's", finding_name(f, 1).s);
+		}
+		finding_say(f, &f->words, " to %jd\n", (intmax_t)total);
 	} else {
 		f->anomaly = "negative balance";
-		finding_say(f, &f->words, "A found a balance of %jd; "
-		    "--overdraft allows that\n", (intmax_t)a->least);
+		finding_say(f, &f->words, "%s found a balance of %jd; "
+		    "--overdraft allows that\n", finding_name(f, 0).s,
+		    (intmax_t)a->least);
 	}
 }
 

@@ -168,14 +168,15 @@ show_worst_anomaly(const struct witnesses *first, struct finding *f)
 		f->anomaly = linz_anomaly_name(LINZ_LOST_ITEM);
 		finding_show(f, first->lost->src);
 		finding_show(f, first->drain->src);
-		finding_say(f, &f->words, "B found the queue empty at the end, "
-		    "but nobody received A's %s\n",
-		    finding_value(f, first->lost->a).s);
+		finding_say(f, &f->words, "%s found the queue empty at the "
+		    "end, but nobody received %s's %s\n", finding_name(f, 1).s,
+		    finding_name(f, 0).s, finding_value(f, first->lost->a).s);
 	} else if (first->invented != NULL) {
 		f->anomaly = linz_anomaly_name(LINZ_NOWHERE);
 		finding_show(f, first->invented->src);
-		finding_say(f, &f->words, "A received %s, which nobody "
+		finding_say(f, &f->words, "%s received %s, which nobody "
 		    "enqueued, or only in a failed enqueue\n",
+		    finding_name(f, 0).s,
 		    finding_value(f, first->invented->a).s);
 	} else if (first->repeated != NULL) {
 		f->anomaly = linz_anomaly_name(LINZ_DUPLICATE);

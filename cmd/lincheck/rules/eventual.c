@@ -92,9 +92,9 @@ check_present(struct eventual *x, const struct linz_op *read)
 			f->items.invented++;
 		if (!e->added && f->verdict != FINDING_NO) {
 			convict(x, "read of a value nobody wrote", read, NULL);
-			finding_say(f, &f->words, "the final read A has %s, "
+			finding_say(f, &f->words, "the final read %s has %s, "
 			    "which nobody added, or only in a failed add\n",
-			    finding_value(f, items[i]).s);
+			    finding_name(f, 0).s, finding_value(f, items[i]).s);
 		}
 		if (e->in == read && !e->repeated) {
 			e->repeated = true;
@@ -129,7 +129,8 @@ check_absent(struct eventual *x, const struct linz_op *read)
 			convict(x, "reads that diverge", e->out, e->in);
 		else
 			continue;
-		finding_say(f, &f->words, "the final read A lacks B's %s\n",
+		finding_say(f, &f->words, "the final read %s lacks %s's %s\n",
+		    finding_name(f, 0).s, finding_name(f, 1).s,
 		    finding_value(f, o->a).s);
 	}
 }
@@ -260,8 +261,9 @@ check_count(struct eventual *x, const struct linz_op *read)
 		if (x->sums[i].from <= got && got <= x->sums[i].to)
 			return;
 	convict(x, "wrong sum", read, NULL);
-	finding_say(x->f, &x->f->words, "the final read A returned %jd, but the "
-	    "acknowledged adds give %jd\n%s", (intmax_t)got, (intmax_t)sure,
+	finding_say(x->f, &x->f->words, "the final read %s returned %jd, but "
+	    "the acknowledged adds give %jd\n%s", finding_name(x->f, 0).s,
+	    (intmax_t)got, (intmax_t)sure,
 	    open == 0 ? "" : "No choice of the indeterminate or concurrent "
 	    "adds makes up the difference.\n");
 }

@@ -48,8 +48,9 @@ rules_ids(const struct op_history *h, struct finding *f)
 	if (repeats > 0) {
 		f->verdict = FINDING_NO;
 		f->anomaly = "duplicate id";
-		finding_say(f, &f->words, "A and B got the same id\n"
-		    "repeated ids: %zu of %zu\n", repeats, ids.cnt);
+		finding_say(f, &f->words, "%s and %s got the same id\n"
+		    "repeated ids: %zu of %zu\n", finding_name(f, 0).s,
+		    finding_name(f, 1).s, repeats, ids.cnt);
 	}
 	linz_sources_release(&ids);
 	return rc == -1 ? -1 : finding_status(f);

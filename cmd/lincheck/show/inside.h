@@ -8,6 +8,10 @@
 /* Write a string as the text of an element. */
 void	xml_write_text(FILE *f, const char *s);
 
+/* Write a text element of SVG; style has further attributes. */
+void	xml_draw_text(FILE *out, int x, int y, const char *style,
+	    const char *text);
+
 struct time_text {			/* It lasts until its statement ends. */
 	char text[56];
 };

@@ -6,35 +6,17 @@
  * of the picture does not grow with the number of operations.
  */
 
+#include "overview.h"
+
 #include <sys/param.h>
 
 #include <ctype.h>
-#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "inside.h"
-
-/* All lengths are pixels. */
-#define CELL		2
-#define COLUMNS		420
-#define LEFT		84
-#define WIDTH		(LEFT + COLUMNS * CELL + 26)
 #define LEGEND_Y	20
-#define LABELS_Y	46		/* of the first row of faults' names */
-#define LABEL_ROWS	2
-#define LINE		14
-#define TOP		(LABELS_Y + (LABEL_ROWS - 1) * LINE + 6)
-#define LANE_HEAD	22		/* for the node's name */
 #define AXIS		44
-#define LETTER_WIDTH	7
-
-#define LANE_ROWS	48		/* cells in the height of a lane */
-#define OPEN_ROWS	8		/* at its top, for "no answer" */
-#define LANES_MAX	9		/* The last takes all further nodes. */
-#define OTHERS		"all others"
-#define NAME_MAX_LEN	60
-#define SPANS_MAX	1000		/* faults that are drawn */
+#define OPEN_ROWS	8		/* at the top of a lane: "no answer" */
 #define RINGS_MAX	16
 
 /* Of the operations in one cell, the one with the highest mark shows. */
@@ -52,23 +34,7 @@ static const struct {
 	[MARK_LOST] = { "acknowledged, then lost", "#d7191c", 3 },
 };
 
-#define SHADE_STYLE	"fill=\"#7b68a8\" fill-opacity=\"0.16\""
 #define RING_STYLE	"r=\"6\" fill=\"none\" stroke=\"#000\""
-
-struct lane {
-	char name[NAME_MAX_LEN + sizeof("...")];
-	uint8_t cells[LANE_ROWS][COLUMNS];
-};
-
-struct overview {
-	const struct report *report;
-	FILE *out;
-	struct summary summary;
-	struct lane lanes[LANES_MAX];
-	int lanes_cnt;
-	uint8_t *lane_of_process;	/* by value id: its lane + 1, or 0 */
-	int low, high;			/* The decades of all latencies. */
-};
 
 /* --- lanes --------------------------------------------------------------- */
 
@@ -183,23 +149,6 @@ choose_decades(struct overview *view)
 	view->high = (int)high + 1;
 }
 
-static double
-run_length(const struct overview *view)
-{
-	const struct summary *run = &view->summary;
-
-	return fmax((double)run->until - (double)run->from, 1);
-}
-
-static int
-column_of_time(const struct overview *view, int64_t time)
-{
-	double share = ((double)time - (double)view->summary.from) /
-	    run_length(view);
-
-	return (int)(fmin(fmax(share, 0), 1) * (COLUMNS - 1));
-}
-
 static int
 row_of_latency(const struct overview *view, double logarithm)
 {
@@ -217,21 +166,10 @@ row_of_op(const struct overview *view, const struct op *op)
 }
 
 static int
-x_of_column(int column)
+y_of_row(const struct overview *view, int lane, int row)
 {
-	return LEFT + column * CELL;
-}
-
-static int
-top_of_lane(int lane)
-{
-	return TOP + lane * (LANE_HEAD + LANE_ROWS * CELL + LINE / 2);
-}
-
-static int
-y_of_row(int lane, int row)
-{
-	return top_of_lane(lane) + LANE_HEAD + row * CELL;
+	return top_of_lane(view, lane) + height_of_head(&view->lanes[lane]) +
+	    row * CELL;
 }
 
 /* A transaction is a list of steps, or a text such as "r x;append y 1". */
@@ -300,19 +238,11 @@ fill_cells(struct overview *view)
 
 /* --- drawing ------------------------------------------------------------- */
 
-static void
-draw_text(FILE *out, int x, int y, const char *style, const char *text)
-{
-	fprintf(out, "<text x=\"%d\" y=\"%d\" %s>", x, y, style);
-	xml_write_text(out, text);
-	fputs("</text>\n", out);
-}
-
 /* Draw the name beside a symbol at x.  Returns where the next symbol goes. */
 static int
 draw_legend_name(FILE *out, int x, const char *name)
 {
-	draw_text(out, x + 11, LEGEND_Y + 4, "", name);
+	xml_draw_text(out, x + 11, LEGEND_Y + 4, "", name);
 	return x + 36 + LETTER_WIDTH * (int)strlen(name);
 }
 
@@ -341,54 +271,18 @@ draw_legend(const struct overview *view)
 	}
 }
 
-/* A name goes into the first row that is free at x, if there is one. */
 static void
-draw_fault_name(FILE *out, int x, const char *name, int free_from[LABEL_ROWS])
+draw_faults(const struct overview *view, int bottom)
 {
-	int width = LETTER_WIDTH * (int)strlen(name);
+	size_t unlabelled_cnt = shades_draw(view);
+	char note[64];
 
-	x = MIN(x, WIDTH - width);
-	for (int row = LABEL_ROWS - 1; row >= 0; row--) {
-		if (x < free_from[row])
-			continue;
-		draw_text(out, x, LABELS_Y + row * LINE, "fill=\"#54427e\"",
-		    name);
-		free_from[row] = x + width + LETTER_WIDTH;
+	if (unlabelled_cnt == 0)
 		return;
-	}
-}
-
-static void
-draw_faults(const struct overview *view)
-{
-	const struct spans *spans = &view->report->faults->spans;
-	int free_from[LABEL_ROWS] = { 0 }, drawn_cnt = 0, drawn_until = 0;
-	struct buf name = { 0 };
-
-	for (size_t i = 0; i < spans->cnt; i++) {
-		const struct span *span = &spans->list[i];
-		int from = x_of_column(column_of_time(view, span->from));
-		int to = x_of_column(column_of_time(view, span->until) + 1);
-
-		if (!summary_meets_span(&view->summary, span))
-			continue;
-		/* Of very many faults, only those that add shade are drawn. */
-		if (drawn_cnt >= SPANS_MAX && to <= drawn_until)
-			continue;
-		drawn_cnt++;
-		drawn_until = MAX(drawn_until, to);
-		name.len = 0;
-		need(op_print_text(span->text, strlen(span->text), false,
-		    NAME_MAX_LEN, &name));
-		need(buf_put_byte(&name, '\0'));
-		fprintf(view->out, "<rect class=\"fault\" x=\"%d\" y=\"%d\" "
-		    "width=\"%d\" height=\"%d\" " SHADE_STYLE "><title>", from,
-		    TOP, to - from, top_of_lane(view->lanes_cnt) - TOP);
-		xml_write_text(view->out, (char *)name.data);
-		fputs("</title></rect>\n", view->out);
-		draw_fault_name(view->out, from, (char *)name.data, free_from);
-	}
-	buf_release(&name);
+	(void)snprintf(note, sizeof(note), "no room to label %zu faults",
+	    unlabelled_cnt);
+	xml_draw_text(view->out, x_of_column(COLUMNS), bottom - 8,
+	    "text-anchor=\"end\" fill=\"#54427e\"", note);
 }
 
 /* A history without times counts events instead of nanoseconds. */
@@ -413,7 +307,7 @@ draw_grid_line(FILE *out, int y, const char *label)
 {
 	fprintf(out, "<path d=\"M%d %dh%d\" stroke=\"#ddd\"/>", LEFT, y,
 	    COLUMNS * CELL);
-	draw_text(out, LEFT - 8, y + 4,
+	xml_draw_text(out, LEFT - 8, y + 4,
 	    "text-anchor=\"end\" font-size=\"10\" fill=\"#666\"", label);
 }
 
@@ -437,9 +331,10 @@ draw_dots(const struct overview *view, int lane, enum mark mark)
 			while (last + 1 < COLUMNS && cells[last + 1] == mark)
 				last++;
 			fprintf(view->out, "m%d %dh%d", x_of_column(first) - x,
-			    y_of_row(lane, row) - y, (last - first) * CELL);
+			    y_of_row(view, lane, row) - y,
+			    (last - first) * CELL);
 			x = x_of_column(last);
-			y = y_of_row(lane, row);
+			y = y_of_row(view, lane, row);
 		}
 	}
 	fputs("\"/>\n", view->out);
@@ -452,14 +347,14 @@ draw_lane(const struct overview *view, int lane)
 	char label[32];
 
 	fprintf(view->out, "<path d=\"M8 %dH%d\" stroke=\"#999\"/>",
-	    top_of_lane(lane), x_of_column(COLUMNS));
-	draw_text(view->out, 8, top_of_lane(lane) + LINE,
+	    top_of_lane(view, lane), x_of_column(COLUMNS));
+	xml_draw_text(view->out, LANE_NAME_X, top_of_lane(view, lane) + LINE,
 	    "font-weight=\"bold\"", view->lanes[lane].name);
-	draw_grid_line(view->out, y_of_row(lane, 0), "no answer");
+	draw_grid_line(view->out, y_of_row(view, lane, 0), "no answer");
 	for (int decade = view->low; decade <= view->high; decade += step) {
 		format_length(view, pow(10, decade), label, sizeof(label));
 		draw_grid_line(view->out,
-		    y_of_row(lane, row_of_latency(view, decade)), label);
+		    y_of_row(view, lane, row_of_latency(view, decade)), label);
 	}
 	for (enum mark mark = MARK_NONE + 1; mark < MARKS; mark++)
 		draw_dots(view, lane, mark);
@@ -484,7 +379,7 @@ static void
 draw_time_axis(const struct overview *view)
 {
 	double length = run_length(view), tick = choose_tick(length);
-	int y = top_of_lane(view->lanes_cnt);
+	int y = top_of_lane(view, view->lanes_cnt);
 	const char *caption = "Each dot is an operation: its start runs to "
 	    "the right, and its latency upwards.";
 	char label[32];
@@ -497,13 +392,13 @@ draw_time_axis(const struct overview *view)
 		fprintf(view->out, "<path d=\"M%d %dv4\" stroke=\"#999\"/>", x,
 		    y);
 		format_length(view, i * tick, label, sizeof(label));
-		draw_text(view->out, x, y + 17, "text-anchor=\"middle\"",
+		xml_draw_text(view->out, x, y + 17, "text-anchor=\"middle\"",
 		    label);
 	}
 	if (!view->report->h->timed)
 		caption = "Each dot is an operation: its start runs to the "
 		    "right, and its length upwards, both counted in events.";
-	draw_text(view->out, LEFT, y + AXIS - 8, "fill=\"#666\"", caption);
+	xml_draw_text(view->out, LEFT, y + AXIS - 8, "fill=\"#666\"", caption);
 }
 
 static void
@@ -513,7 +408,7 @@ draw_ring(struct overview *view, uint32_t index)
 
 	fprintf(view->out, "<circle cx=\"%d\" cy=\"%d\" " RING_STYLE "/>\n",
 	    x_of_column(column_of_time(view, op->call)),
-	    y_of_row(lane_of_op(view, op), row_of_op(view, op)));
+	    y_of_row(view, lane_of_op(view, op), row_of_op(view, op)));
 }
 
 static void
@@ -541,14 +436,15 @@ overview_svg(const struct report *p, FILE *out)
 	choose_lanes(view);
 	choose_decades(view);
 	fill_cells(view);
-	height = top_of_lane(view->lanes_cnt) + AXIS;
+	shades_make_room(view);
+	height = top_of_lane(view, view->lanes_cnt) + AXIS;
 	fprintf(out, "<svg id=\"run\" xmlns=\"http://www.w3.org/2000/svg\" "
 	    "width=\"%d\" height=\"%d\" viewBox=\"0 0 %d %d\" "
 	    "font-family=\"sans-serif\" font-size=\"12\">\n"
 	    "<rect width=\"100%%\" height=\"100%%\" fill=\"white\"/>\n", WIDTH,
 	    height, WIDTH, height);
 	draw_legend(view);
-	draw_faults(view);
+	draw_faults(view, height);
 	for (int lane = 0; lane < view->lanes_cnt; lane++)
 		draw_lane(view, lane);
 	draw_time_axis(view);

@@ -46,3 +46,11 @@ xml_write_text(FILE *f, const char *s)
 		s += len > 0 ? len : 1;
 	}
 }
+
+void
+xml_draw_text(FILE *out, int x, int y, const char *style, const char *text)
+{
+	fprintf(out, "<text x=\"%d\" y=\"%d\" %s>", x, y, style);
+	xml_write_text(out, text);
+	fputs("</text>\n", out);
+}

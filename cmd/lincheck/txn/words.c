@@ -3,10 +3,11 @@
 #include "words.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #define ITEMS_MAX	4		/* shown of a list */
 
-/* A is the reader, and B the transaction of the other step. */
+/* The reader is shown first; @ stands for the transaction of the other step. */
 static const struct {
 	const char *anomaly, *term, *why;
 } flaws[FLAWS] = {
@@ -14,15 +15,15 @@ static const struct {
 	    "which nobody appended" },
 	[FLAW_DUPLICATE] = { "append applied twice", "duplicate-elements",
 	    "which it found there twice" },
-	[FLAW_ABORTED] = { "aborted read", "G1a", "but B failed\n"
-	    "If B timed out, it may have committed: record it as info." },
+	[FLAW_ABORTED] = { "aborted read", "G1a", "but @ failed\n"
+	    "If @ timed out, it may have committed: record it as info." },
 	[FLAW_DIVERGED] = { "reads that diverge", "incompatible-order",
 	    "which no list can have shown together with the other read: an "
 	    "append was lost, or read before its commit" },
 	[FLAW_SWAPPED] = { "appends out of order", "incompatible-order",
 	    "but its writer's earlier item does not precede it" },
 	[FLAW_INTERMEDIATE] = { "intermediate read", "G1b",
-	    "but not the item that B appended next" },
+	    "but not the item that @ appended next" },
 	[FLAW_FUTURE] = { "read of an item not yet appended", "future-read",
 	    "and appended it only afterwards" },
 	[FLAW_INTERNAL] = { "transaction contradicts itself", "internal",
@@ -73,6 +74,19 @@ show(const struct lists *l, uint32_t txn, const uint32_t two[2], uint32_t at,
 	}
 }
 
+static void
+say_why(struct finding *f, const char *why)
+{
+	const char *mark;
+
+	while ((mark = strchr(why, '@')) != NULL) {
+		finding_say(f, &f->words, "%.*s%s", (int)(mark - why), why,
+		    finding_name(f, 1).s);
+		why = mark + 1;
+	}
+	finding_say(f, &f->words, "%s\n", why);
+}
+
 void
 words_flaw(const struct lists *l, enum flaw_kind kind, struct finding *f)
 {
@@ -87,9 +101,10 @@ words_flaw(const struct lists *l, enum flaw_kind kind, struct finding *f)
 	show(l, read->txn, two, flaw->at, f);
 	if (flaw->other != NONE && l->steps[flaw->other].txn != read->txn)
 		show(l, l->steps[flaw->other].txn, two, flaw->at, f);
-	finding_say(f, &f->words, "A read %s in %s, %s\n",
+	finding_say(f, &f->words, "%s read %s in %s, ", finding_name(f, 0).s,
 	    finding_value(f, flaw->at < cnt ? items[flaw->at] : read->value).s,
-	    finding_value(f, l->keys[read->key].id).s, flaws[kind].why);
+	    finding_value(f, l->keys[read->key].id).s);
+	say_why(f, flaws[kind].why);
 	if (kind == FLAW_GARBAGE && flaw->at == 0)
 		finding_say(f, &f->words, "If the lists were not empty at the "
 		    "start, use --init-unknown.\n");
