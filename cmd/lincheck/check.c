@@ -56,6 +56,22 @@ warn_skipped(const struct op_history *h, const struct hist_note *note,
 	buf_release(&f);
 }
 
+/* Go on after the first newline from this offset on. */
+static void
+skip_lines(int fd, off_t offset)
+{
+	char block[BUFSIZ];
+	const char *newline = NULL;
+	ssize_t len;
+
+	while (newline == NULL &&
+	    (len = pread(fd, block, sizeof(block), offset)) > 0) {
+		newline = memchr(block, '\n', (size_t)len);
+		offset += newline == NULL ? len : newline + 1 - block;
+	}
+	(void)lseek(fd, offset, SEEK_SET);
+}
+
 static int
 read_file(const struct options *o, const char *name, struct op_history *h,
     struct hist_note *note)
@@ -69,6 +85,8 @@ read_file(const struct options *o, const char *name, struct op_history *h,
 			return exit_status(errno);
 		}
 	}
+	if (o->skipped_len > 0)
+		skip_lines(fd, o->skipped_len);
 	rc = hist_read(fd, &o->hist, h, note);
 	saved = errno;
 	if (fd != STDIN_FILENO)
@@ -174,10 +192,12 @@ print_report(const struct options *o, const struct report *p,
 		summary_print(p, stdout);
 		return;
 	}
-	if (o->many)
-		printf("%s\t%s\n", verdict_word(p->verdict).text, p->file);
-	else
-		printf("%s\n", verdict_word(p->verdict).text);
+	fputs(verdict_word(p->verdict).text, stdout);
+	if (o->many) {
+		putchar('\t');
+		report_file_name(p->file, stdout);
+	}
+	putchar('\n');
 	report_text(p, stdout);
 	if (o->verbose)
 		report_order(p, stdout);
@@ -214,6 +234,9 @@ review_run(const struct options *o, const struct faults *faults,
 		doubts.apart = "a replica lacks items, but a fault was still "
 		    "in force during the final reads";
 	verdict_demand_evidence(verdict, &doubts);
+	if (o->skipped_len > 0)
+		verdict_withdraw(verdict, "the run was interrupted, and this "
+		    "report has only the end of its long history");
 }
 
 static struct question
@@ -279,4 +302,40 @@ check_file(const struct options *o, const char *name)
 	verdict_release(&verdict);
 	op_history_release(&h);
 	return status;
+}
+
+static char *
+describe_violation(const struct report *report)
+{
+	char *text = NULL;
+	size_t len = 0;
+	FILE *memory = need_memory(open_memstream(&text, &len));
+
+	summary_print_violation(report, memory);
+	if (fclose(memory) == EOF)
+		err(EX_OSERR, NULL);
+	return text;
+}
+
+char *
+check_for_violation(const struct options *o, int fd)
+{
+	struct op_history h = { 0 };
+	struct hist_note note = { 0 };
+	struct question question;
+	struct verdict verdict;
+	const struct report report = { .h = &h, .verdict = &verdict,
+	    .experiment = o->experiment };
+	char *text = NULL;
+
+	if (hist_read(fd, &o->hist, &h, &note) == -1)
+		return NULL;
+	question = prepare_question(o, &h, note.format);
+	question.linz.want_window = true;	/* It names the anomaly. */
+	if (question_answer(&question, &h, &note, &verdict) == 0 &&
+	    verdict.answer == VERDICT_NO)
+		text = describe_violation(&report);
+	verdict_release(&verdict);
+	op_history_release(&h);
+	return text;
 }

@@ -2,13 +2,23 @@
 
 #include "conduct.h"
 
+#include <sys/param.h>
+#include <sys/stat.h>
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "cmd/lincheck/run/net.h"
+#include "cmd/lincheck/show/show.h"
+#include "follow.h"
 #include "lib/fsdur.h"
 #include "lib/quote.h"
+
+/* After a signal, the report has to be written within two seconds. */
+#define HASTY_SEARCH_NS	(200 * NUM_NS_PER_MS)
+#define HASTY_LEN_MAX	(16 << 20)	/* bytes of the history */
 
 /* The report of an earlier run must not pass for this one's. */
 static void
@@ -30,6 +40,38 @@ create_files(const struct run *run, struct recorder *recorder)
 	    run->workload, run->plan.seed);
 }
 
+/* No fault has met the data of such a node. */
+static void
+warn_of_idle_nodes(struct run *run, uint64_t involved)
+{
+	struct buf text = { 0 };
+
+	for (size_t i = 0; i < run->plan.nodes_cnt; i++)
+		if (!(involved & NODE_BIT(i)))
+			need(buf_printf(&text, "%s%s", text.len > 0 ? "," : "",
+			    run->plan.nodes[i]));
+	if (text.len == 0)
+		return;
+	need(buf_put_str(&text, " never took a write or returned a value"));
+	if (run->plan.workload.kind == WORKLOAD_SET)
+		need(buf_put_str(&text, "; if the store has shards, raise "
+		    "--keys"));
+	need(buf_put_byte(&text, '\0'));
+	experiment_warn_of_pass(&run->experiment, (const char *)text.data);
+	buf_release(&text);
+}
+
+static void
+review_workload(struct run *run, const struct workload *workload)
+{
+	if (workload_missing_evidence(workload) == NULL)
+		warn_of_idle_nodes(run, workload_involved_nodes(workload));
+	if (workload_has_mixed_sets(workload))
+		experiment_warn(&run->experiment, "a read returned the items "
+		    "of other keys; with --keys, the client must not ignore "
+		    "the key");
+}
+
 /* nemesis may be NULL. */
 static struct drive_result
 load_and_read(struct run *run, struct nemesis *nemesis,
@@ -38,11 +80,16 @@ load_and_read(struct run *run, struct nemesis *nemesis,
 	struct experiment *experiment = &run->experiment;
 	struct drive *drive = drive_open(&run->plan, recorder);
 	struct final_plan final_plan = { 0 };
+	struct follower follower = { .judging = &run->judging, .drive = drive,
+	    .recorder = recorder };
 
+	follower.shows_rows = run->is_verbose ||
+	    (!run->plan.quiet && isatty(STDERR_FILENO));
 	experiment->from = mono_now().ns;
 	experiment->to_wall_ns = wall_now_ns() - experiment->from;
 	if (nemesis != NULL)
-		final_plan = nemesis_attack(nemesis, drive);
+		final_plan = nemesis_attack(nemesis, drive, follow_strike,
+		    &follower);
 	drive_finish_phase(drive);
 	if (!drive_is_aborted(drive))
 		final_read_all(drive, &final_plan, reads);
@@ -50,6 +97,7 @@ load_and_read(struct run *run, struct nemesis *nemesis,
 	experiment->settled_from = reads->settled_from.ns;
 	experiment->last_attempt = drive->tally.last_attempt.ns;
 	experiment->last_write = drive->tally.last_write.ns;
+	review_workload(run, drive->workload);
 	return drive_close(drive);
 }
 
@@ -63,8 +111,9 @@ warn_of_dead_servers(struct netctl_client *net, struct experiment *experiment)
 		return;
 	for (size_t i = 0; i < status.nodes_cnt; i++)
 		if (status.nodes[i].has_crashed)
-			experiment_warn(experiment, "a server of %s was not "
-			    "running at the end", status.nodes[i].name);
+			experiment_warn_of(experiment, status.nodes[i].name,
+			    "a server of %s was not running at the end",
+			    status.nodes[i].name);
 }
 
 /* Returns the malloc'd name of the copy of partsim's log, or NULL. */
@@ -112,6 +161,37 @@ warn_of_unjudged_order(struct run *run)
 		    "not judged; add -c linearizable");
 }
 
+/* This report calls no item lost, and no store correct. */
+static void
+write_hasty_report(const struct run *run, const char *history)
+{
+	struct options judging = run->judging;
+	struct stat st;
+
+	judging.quiet = true;
+	judging.doubts.was_interrupted = true;
+	judging.wait_ns = MIN(judging.wait_ns, HASTY_SEARCH_NS);
+	if (stat(history, &st) == 0 && st.st_size > HASTY_LEN_MAX)
+		judging.skipped_len = st.st_size - HASTY_LEN_MAX;
+	(void)check_file(&judging, history);
+}
+
+static bool
+can_be_rewritten(const char *path)
+{
+	struct stat st;
+
+	return path != NULL && lstat(path, &st) == 0 && S_ISREG(st.st_mode);
+}
+
+static void
+print_file_line(const char *label, const char *path)
+{
+	printf("%s: ", label);
+	report_file_name(path, stdout);
+	putchar('\n');
+}
+
 static int
 judge_run(struct run *run, const struct recorder *recorder,
     const struct verdict_doubts *doubts)
@@ -120,6 +200,9 @@ judge_run(struct run *run, const struct recorder *recorder,
 	int status;
 
 	warn_of_unjudged_order(run);
+	/* A signal may also come during a long search. */
+	if (can_be_rewritten(judging.report))
+		write_hasty_report(run, recorder->history_path);
 	judging.doubts = *doubts;
 	status = check_file(&judging, recorder->history_path);
 	if (judging.quiet || judging.json)
@@ -128,11 +211,24 @@ judge_run(struct run *run, const struct recorder *recorder,
 		fputs("proof: ", stdout);
 		print_judge_command(stdout, run, recorder->history_path);
 	} else {
-		printf("history: %s\n", recorder->history_path);
+		print_file_line("history", recorder->history_path);
 	}
 	if (status == EX_NOVERDICT)
-		printf("output of the clients: %s\n", recorder->log_path);
+		print_file_line("output of the clients", recorder->log_path);
 	return status;
+}
+
+static _Noreturn void
+end_interrupted_run(const struct run *run, const char *history, int signal)
+{
+	if (!run->plan.quiet) {
+		warnx("interrupted; an item that seems lost may only be late");
+		warnx("this command judges the history so far:");
+		print_judge_command(stderr, run, history);
+	}
+	if (run->judging.report != NULL)
+		write_hasty_report(run, history);
+	exit_by_signal(signal);
 }
 
 int
@@ -152,13 +248,8 @@ conduct_run(struct run *run)
 	result = load_and_read(run, nemesis, &recorder, &reads);
 	faults = save_faults(recorder.history_path, &run->experiment);
 	run->judging.faults = faults;
-	if (result.signal != 0 && !run->plan.quiet) {
-		warnx("interrupted; an item that seems lost may only be late");
-		warnx("this command judges the history so far:");
-		print_judge_command(stderr, run, recorder.history_path);
-	}
 	if (result.signal != 0)
-		exit_by_signal(result.signal);
+		end_interrupted_run(run, recorder.history_path, result.signal);
 	if (reads.doubt[0] != '\0')
 		doubts.unread = reads.doubt;
 	if (nemesis != NULL)

@@ -7,7 +7,7 @@
 
 struct run {
 	struct drive_plan plan;
-	bool has_nemesis;
+	bool has_nemesis, is_verbose;
 	struct nemesis_plan nemesis;
 	struct options judging;
 	struct experiment experiment;

@@ -2,6 +2,8 @@
 #ifndef CMD_LINCHECK_LINCHECK_H
 #define CMD_LINCHECK_LINCHECK_H
 
+#include <sys/types.h>
+
 #include "cmd/lincheck/common/need.h"
 #include "cmd/lincheck/faults/experiment.h"
 #include "cmd/lincheck/verdict/question.h"
@@ -15,6 +17,7 @@ struct options {
 	/* Only lincheck run has these.  Its yes needs evidence. */
 	struct experiment *experiment;
 	struct verdict_doubts doubts;
+	off_t skipped_len;		/* The history is read from here on. */
 };
 
 void	options_init(struct options *o);
@@ -28,6 +31,12 @@ void	options_check_report(const struct options *o, const char *history);
 
 /* Read, judge and report one file; returns the exit status. */
 int	check_file(const struct options *o, const char *name);
+
+/*
+ * Judge the history of a run from fd, and print nothing.  Returns a malloc'd
+ * line that names a violation, or NULL.
+ */
+char	*check_for_violation(const struct options *o, int fd);
 
 int	record_main(int argc, char *argv[]);
 

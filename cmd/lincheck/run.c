@@ -35,13 +35,16 @@ static const struct {
 	[WORKLOAD_LOCK] = { "lock", "lock", "linearizable" },
 };
 
-enum { FAULT_LIMIT_OPTION = 256, NEMESIS, READY_FD, REPORT, SETTLE, TIME };
+enum { FAULT_LIMIT_OPTION = 256, KEYS, NEMESIS, READY_FD, REPORT, SETTLE,
+	TIME };
 
 static const struct opt options[] = {
 	OPT_HEADING("The load"),
 	{ 'n', "nodes", "nodes", "spread the clients over these nodes, with "
 	    "commas between; each replaces {node} in the command" },
 	{ TIME, "time", "duration", "generate operations for this long (10s)" },
+	{ KEYS, "keys", "count", "spread a set over count keys, to reach all "
+	    "shards (1)" },
 	{ 'P', "clients", "count", "run count clients (2 for each node, and "
 	    "at least 4)" },
 	{ 'r', "rate", "rate", "begin about rate operations a second; 0 is no "
@@ -72,18 +75,23 @@ static const struct opt options[] = {
 	{ 'J', "json", NULL, "print the result as a JSON object" },
 	{ 'q', "quiet", NULL, "print nothing; the exit status gives the "
 	    "verdict" },
+	{ 'v', "verbose", NULL, "print each fault on standard error, as at a "
+	    "terminal" },
 
 	OPT_OTHERS,
 	{ READY_FD, "ready-fd", "fd", "write a newline to fd after the first "
 	    "successful operation" },
 	{ 'n', "n", "nodes", NULL },
+	{ 'V', "v", NULL, NULL },
+	{ 'V', "ve", NULL, NULL },
+	{ 'V', "ver", NULL, NULL },
 	{ 0, NULL, NULL, NULL }
 };
 
 static const char *const synopses[] = {
-	"run workload [-Jq] [-c level] [-m model] [-n nodes] [-o history] "
+	"run workload [-Jqv] [-c level] [-m model] [-n nodes] [-o history] "
 	    "[-P count] [-r rate] [-s seed] [-T limit] [-W limit] "
-	    "[--fault-limit limit] [--nemesis list] "
+	    "[--fault-limit limit] [--keys count] [--nemesis list] "
 	    "[--ready-fd fd] [--report file] [--settle limit] "
 	    "[--time duration] command [arg ...]",
 	NULL
@@ -194,11 +202,19 @@ parse_options(struct run *run, int argc, char *argv[])
 		case 'T':
 			plan->timeout_ns = opt_duration(NUM_NS_PER_MS);
 			break;
+		case 'v':
+			run->is_verbose = true;
+			break;
 		case 'W':
 			run->judging.wait_ns = opt_duration(0);
 			break;
 		case FAULT_LIMIT_OPTION:
 			run->nemesis.limit_ns = opt_duration(NUM_NS_PER_MS);
+			run->nemesis.has_limit = true;
+			break;
+		case KEYS:
+			plan->workload.sets_cnt = opt_number(1,
+			    COVERAGE_KEYS_MAX);
 			break;
 		case NEMESIS:
 			if (!nemesis_parse(&run->nemesis, optarg))
@@ -240,7 +256,7 @@ parse_command_line(struct run *run, int argc, char *argv[])
 	if (optind == argc)
 		opt_usage_because(&set, "name a workload: " WORKLOAD_NAMES);
 	run->workload = argv[optind];
-	run->plan.workload = parse_workload(run->workload);
+	run->plan.workload.kind = parse_workload(run->workload);
 	argv[optind] = argv[0];
 	argc -= optind;
 	argv += optind;
@@ -253,13 +269,22 @@ parse_command_line(struct run *run, int argc, char *argv[])
 }
 
 static void
+check_keys(struct workload_plan *workload)
+{
+	if (workload->sets_cnt == 0)
+		workload->sets_cnt = 1;
+	else if (workload->kind != WORKLOAD_SET)
+		errx(EX_USAGE, "--keys: only the workload set has this option");
+}
+
+static void
 check_nemesis(struct run *run)
 {
-	if (!run->has_nemesis && run->nemesis.limit_ns != 0)
+	if (!run->has_nemesis && run->nemesis.has_limit)
 		errx(EX_USAGE, "--fault-limit needs --nemesis");
 	if (run->has_nemesis && run->plan.nodes_cnt == 0)
 		errx(EX_USAGE, "--nemesis: name the nodes to strike with -n");
-	if (run->nemesis.limit_ns == 0)
+	if (!run->nemesis.has_limit)
 		run->nemesis.limit_ns = FAULT_DEFAULT;
 	run->plan.has_spares = run->has_nemesis;
 }
@@ -281,7 +306,7 @@ choose_clients(struct drive_plan *plan)
 	if (plan->clients_cnt < plan->nodes_cnt)
 		errx(EX_USAGE, "-P %zu: each of the %zu nodes needs a client",
 		    plan->clients_cnt, plan->nodes_cnt);
-	if (plan->clients_cnt == 1 && plan->workload == WORKLOAD_LOCK)
+	if (plan->clients_cnt == 1 && plan->workload.kind == WORKLOAD_LOCK)
 		errx(EX_USAGE, "-P 1: testing a lock needs two clients");
 }
 
@@ -301,7 +326,7 @@ is_level_defined(const struct options *judging, enum workload_kind workload)
 static void
 choose_judge(struct run *run)
 {
-	enum workload_kind kind = run->plan.workload;
+	enum workload_kind kind = run->plan.workload.kind;
 	struct options *judging = &run->judging;
 
 	if (run->model == NULL)
@@ -318,6 +343,9 @@ choose_judge(struct run *run)
 	if (!is_level_defined(judging, kind))
 		errx(EX_USAGE, "-c %s: not a level for the workload %s",
 		    run->level, workloads[kind].name);
+	/* Final reads alone cannot show that a read was stale. */
+	run->plan.workload.reads_sets = kind == WORKLOAD_SET &&
+	    judging->question.ask != ASK_EVENTUAL;
 	judging->hist.format = HIST_TSV;
 	judging->experiment = &run->experiment;
 }
@@ -347,6 +375,7 @@ run_main(int argc, char *argv[])
 
 	options_init(&run.judging);
 	parse_command_line(&run, argc, argv);
+	check_keys(&run.plan.workload);
 	check_nemesis(&run);
 	choose_clients(&run.plan);
 	choose_judge(&run);

@@ -6,8 +6,7 @@
 bats_require_minimum_version 1.8.0
 load ../support/helpers
 load ../support/hosts
-
-CLIENT=$BATS_TEST_DIRNAME/scripted_client.pl
+load ../support/nemesis
 
 # For a store that will not recover.
 HASTY=(--settle 1 --fault-limit 3)
@@ -15,32 +14,6 @@ HASTY=(--settle 1 --fault-limit 3)
 # Only the first node without a fault takes writes.
 ONE_LEADER='my ($leader) = grep { !$fault{$_} } qw(n1 n2 n3);
     return "fail" if $node ne ($leader // "")'
-
-# net count [disk]: start servers that send to each other.
-net() {
-	need_hosts
-	export PARTSIM_NET=net
-	spawn_ready partsim up --hosts -n "$1"
-	nodes=$(seq -s , -f n%.0f "$1")
-	for n in ${nodes//,/ }; do
-		mkdir "$n"
-		[ $# = 1 ] || partsim disk "$n" "$n/$2"
-		partsim start "$n" perl -MSocket -e '
-		    socket(UDP, PF_INET, SOCK_DGRAM, 0);
-		    until (unlink("$ARGV[0].crash")) {
-			send(UDP, 1, 0, sockaddr_in(9, inet_aton("10.77.0.$_")))
-			    for -e "mute" ? () : 1 .. $ARGV[1];
-			select(undef, undef, undef, 0.1);
-		    }
-		    exit 113' "$n" "$1"
-	done
-}
-
-# attack status faults code [option ...]
-attack() {
-	run "-$1" lincheck run "${workload-set}" -J -n "$nodes" -r 40 -o h \
-	    --nemesis "$2" "${@:4}" "$CLIENT" '{node}' "$3"
-}
 
 # cut_lone_store status file: the store keeps its data in this file.
 cut_lone_store() {
@@ -50,9 +23,6 @@ cut_lone_store() {
 	    lincheck run set -J -n n1 -r 40 --nemesis powercut --fault-limit 1ms "$0"' \
 	    "$BATS_TEST_DIRNAME/lone_store.pl" "$2"
 }
-
-field() { jq -r "$1" <<<"$output"; }
-rows() { field '[.run.nemesis[] | "\(.fault):\(.victims | add)"] | join(" ")'; }
 
 verbs() {
 	partsim log | grep -oP 'at \S+ \K(isolate|heal|pause|resume|kill|restart) \S+' |

@@ -5,14 +5,14 @@
 #
 # The store is the file "items".  It is correct, and a node refuses while it has
 # a fault.  CODE runs first, and may return another answer.  It can use $node,
-# $writes (is the operation a write?), %fault (the verb that holds each node),
-# and $log (all of partsim's log).
+# $writes (is the operation a write?), $key_number (0 for the first key), %fault
+# (the verb that holds each node), and $log (all of partsim's log).
 use strict;
 use warnings;
 use IO::Socket::UNIX;
 
 our ($node, $code) = @ARGV;
-our ($writes, $log, %fault);
+our ($writes, $key_number, $log, %fault);
 my $script = eval 'sub { ' . ($code // '') . '; return }' or die $@;
 my $net = IO::Socket::UNIX->new("$ENV{PARTSIM_NET}/control") or die "net: $!\n";
 open(my $answers, '>&=', 3) or die "descriptor 3: $!\n";
@@ -53,6 +53,7 @@ sub obey {
 while (my $line = <STDIN>) {
 	my @request = split(' ', $line);
 	$writes = $request[0] ne 'read';
+	($key_number) = $request[1] =~ /(\d+)$/;
 	read_faults();
 	syswrite($answers, ($script->() // obey(@request)) . "\n");
 }

@@ -12,30 +12,84 @@
 #define WARNING_LEN_MAX	1024
 #define CATCH_UP_TRIPS	20	/* One way: to connect, log in, ask and load. */
 
+static bool
+is_same_warning(const struct warning *warning, const char *kind,
+    const char *text)
+{
+	if (kind != NULL && warning->kind != NULL)
+		return strcmp(warning->kind, kind) == 0;
+	return strcmp(warning->text, text) == 0;
+}
+
+static void
+add_subject(struct warning *warning, const char *subject)
+{
+	for (size_t i = 0; i < warning->subjects_cnt; i++)
+		if (strcmp(warning->subjects[i], subject) == 0)
+			return;
+	if (warning->subjects_cnt == WARNING_SUBJECTS_MAX)
+		warning->has_more_subjects = true;
+	else
+		warning->subjects[warning->subjects_cnt++] =
+		    need_memory(strdup(subject));
+}
+
+/* Kind and subject are both NULL, or neither is. */
+static struct warning *
+count_warning(struct experiment *experiment, const char *kind,
+    const char *subject, const char *text)
+{
+	struct warning *warnings = experiment->warnings;
+	size_t i = 0;
+
+	while (i < experiment->warnings_cnt &&
+	    !is_same_warning(&warnings[i], kind, text))
+		i++;
+	if (i >= EXPERIMENT_WARNINGS_MAX - 1) {
+		i = EXPERIMENT_WARNINGS_MAX - 1;
+		kind = NULL;
+		text = "a warning was left out; see the log of partsim";
+	}
+	if (i == experiment->warnings_cnt) {
+		warnings[i].text = need_memory(strdup(text));
+		warnings[i].kind = kind;
+		experiment->warnings_cnt++;
+	}
+	if (kind != NULL)
+		add_subject(&warnings[i], subject);
+	warnings[i].times++;
+	return &warnings[i];
+}
+
 void
 experiment_warn(struct experiment *experiment, const char *format, ...)
 {
-	struct warning *warnings = experiment->warnings;
 	char text[WARNING_LEN_MAX];
-	size_t i = 0;
 	va_list args;
 
 	va_start(args, format);
 	(void)vsnprintf(text, sizeof(text), format, args);
 	va_end(args);
-	while (i < experiment->warnings_cnt &&
-	    strcmp(warnings[i].text, text) != 0)
-		i++;
-	if (i >= EXPERIMENT_WARNINGS_MAX - 1) {
-		i = EXPERIMENT_WARNINGS_MAX - 1;
-		(void)strlcpy(text, "a warning was left out; see the log of "
-		    "partsim", sizeof(text));
-	}
-	if (i == experiment->warnings_cnt) {
-		warnings[i].text = need_memory(strdup(text));
-		experiment->warnings_cnt++;
-	}
-	warnings[i].times++;
+	(void)count_warning(experiment, NULL, NULL, text);
+}
+
+void
+experiment_warn_of(struct experiment *experiment, const char *subject,
+    const char *format, ...)
+{
+	char text[WARNING_LEN_MAX];
+	va_list args;
+
+	va_start(args, format);
+	(void)vsnprintf(text, sizeof(text), format, args);
+	va_end(args);
+	(void)count_warning(experiment, format, subject, text);
+}
+
+void
+experiment_warn_of_pass(struct experiment *experiment, const char *text)
+{
+	count_warning(experiment, NULL, NULL, text)->concerns_pass = true;
 }
 
 static void
@@ -59,12 +113,16 @@ warn_if_writes_ceased(struct experiment *experiment,
 void
 experiment_review(struct experiment *experiment, const struct faults *faults)
 {
+	if (experiment->is_reviewed)
+		return;
+	experiment->is_reviewed = true;
 	warn_if_writes_ceased(experiment, &faults->verbs);
 	for (size_t i = 0; i < faults->mishaps.cnt; i++) {
 		const struct fault_event *mishap = &faults->mishaps.list[i];
 
 		if (mishap->at >= experiment->from)
-			experiment_warn(experiment, "%s", mishap->text);
+			(void)count_warning(experiment, mishap->kind,
+			    mishap->subject, mishap->text);
 	}
 }
 
@@ -88,10 +146,17 @@ experiment_ended_apart(const struct experiment *experiment,
 void
 experiment_release(struct experiment *experiment)
 {
-	for (size_t i = 0; i < experiment->strikes_cnt; i++)
+	for (size_t i = 0; i < experiment->strikes_cnt; i++) {
 		free(experiment->strikes[i].victims);
-	for (size_t i = 0; i < experiment->warnings_cnt; i++)
-		free(experiment->warnings[i].text);
+		free(experiment->strikes[i].undone);
+	}
+	for (size_t i = 0; i < experiment->warnings_cnt; i++) {
+		struct warning *warning = &experiment->warnings[i];
+
+		for (size_t j = 0; j < warning->subjects_cnt; j++)
+			free(warning->subjects[j]);
+		free(warning->text);
+	}
 	free(experiment->strikes);
 	free(experiment->command);
 }

@@ -45,18 +45,33 @@ time_after(const char *text, const char *word)
 	return parse_time(p, strcspn(p, " "), &ns) ? ns : -1;
 }
 
-static void __attribute__((format(printf, 3, 4)))
-add_event(struct fault_events *events, int64_t at, const char *format, ...)
+static void
+add_event(struct fault_events *events, struct fault_event event)
 {
-	struct fault_event event = { .at = at };
+	need(array_room(&events->list, events->cnt, &events->cap,
+	    sizeof(event)));
+	events->list[events->cnt++] = event;
+}
+
+static void
+add_verb(struct faults *faults, int64_t at, const char *text)
+{
+	add_event(&faults->verbs, (struct fault_event){ .at = at,
+	    .text = need_memory(strdup(text)) });
+}
+
+static void __attribute__((format(printf, 4, 5)))
+add_mishap(struct faults *faults, int64_t at, const char *subject,
+    const char *format, ...)
+{
+	struct fault_event event = { .at = at, .kind = format };
 	va_list args;
 
 	va_start(args, format);
 	need(vasprintf(&event.text, format, args));
 	va_end(args);
-	need(array_room(&events->list, events->cnt, &events->cap,
-	    sizeof(event)));
-	events->list[events->cnt++] = event;
+	event.subject = need_memory(strdup(subject));
+	add_event(&faults->mishaps, event);
 }
 
 static bool
@@ -79,15 +94,24 @@ take_verb(struct faults *faults, int64_t at, const struct netctl *verb,
 		faults->seed = verb->number;
 	}
 	if (spans_add_verb(&faults->spans, at, verb))
-		add_event(&faults->verbs, at, "%s", verb->text);
+		add_verb(faults, at, verb->text);
 	if (netctl_find_number(result, "missed", &missed))
-		add_event(&faults->mishaps, at, "%s: partsim could not undo "
-		    "all writes; see partsim-start(1)", verb->text);
+		add_mishap(faults, at, verb->text, "%s: partsim could not "
+		    "undo all writes; see partsim-start(1)", verb->text);
+}
+
+static void
+add_skipped_fault(struct faults *faults, int64_t at, const char *text)
+{
+	char *victim = need_memory(strndup(text, strcspn(text, ":")));
+
+	add_mishap(faults, at, victim, "chaos skipped a fault of %s", victim);
+	free(victim);
 }
 
 /* These events are no verbs.  A daemon exits with 0 whenever it starts. */
 static void
-take_mishap(struct fault_events *mishaps, int64_t at, const char *text,
+take_mishap(struct faults *faults, int64_t at, const char *text,
     const char *result)
 {
 	const char *rest = strchr(text, ' ');
@@ -98,19 +122,19 @@ take_mishap(struct fault_events *mishaps, int64_t at, const char *text,
 	rest++;
 	(void)netctl_find_number(result, "status", &status);
 	if (begins_with(text, "exit ") && status != 0)
-		add_event(mishaps, at, "a server of %s exited by itself with "
-		    "status %ju", rest, (uintmax_t)status);
+		add_mishap(faults, at, rest, "a server of %s exited by itself "
+		    "with status %ju", rest, (uintmax_t)status);
 	else if (begins_with(text, "failed: "))
-		add_event(mishaps, at, "a fault could not be made: %s", rest);
+		add_mishap(faults, at, rest, "a fault could not be made: %s",
+		    rest);
 	else if (begins_with(text, "unused "))
-		add_event(mishaps, at, "the power cut of %s undid nothing: the "
-		    "node never wrote to its disk", rest);
+		add_mishap(faults, at, rest, "the power cut of %s undid "
+		    "nothing: the node never wrote to its disk", rest);
 	else if (begins_with(text, "spared "))
-		add_event(mishaps, at, "the power cut of %s could not undo %s",
-		    rest, result);
+		add_mishap(faults, at, result, "the power cut of %s could not "
+		    "undo %s", rest, result);
 	else if (strcmp(rest, "left as it is") == 0)
-		add_event(mishaps, at, "chaos skipped a fault of %.*s",
-		    (int)strcspn(text, ":"), text);
+		add_skipped_fault(faults, at, text);
 }
 
 static void
@@ -127,11 +151,11 @@ take_event(struct log *l, int64_t at, const char *text, const char *result)
 		const char *node = text + strlen("start ");
 
 		if (spans_add_start(&faults->spans, at, node))
-			add_event(&faults->verbs, at, "%s", text);
+			add_verb(faults, at, text);
 	} else if (netctl_parse(&verb, text, error) == 1) {
 		take_verb(faults, at, &verb, result);
 	} else {
-		take_mishap(&faults->mishaps, at, text, result);
+		take_mishap(faults, at, text, result);
 	}
 }
 
@@ -255,8 +279,10 @@ faults_read(const char *path, const struct op_history *h,
 static void
 release_events(struct fault_events *events)
 {
-	for (size_t i = 0; i < events->cnt; i++)
+	for (size_t i = 0; i < events->cnt; i++) {
 		free(events->list[i].text);
+		free(events->list[i].subject);
+	}
 	free(events->list);
 }
 

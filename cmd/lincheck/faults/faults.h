@@ -8,6 +8,9 @@
 struct fault_event {
 	int64_t at;			/* on the history's clock */
 	char *text;
+	/* Of a mishap: which ones are alike, and what sets this one apart. */
+	const char *kind;
+	char *subject;
 };
 
 struct fault_events {

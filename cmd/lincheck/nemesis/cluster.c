@@ -7,7 +7,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "lib/exits.h"
+#include "cmd/lincheck/common/need.h"
 
 #define CHECK_NS	NUM_NS_PER_S	/* between two looks for crashes */
 
@@ -151,10 +151,12 @@ cluster_check_servers(struct cluster *cluster)
 		return;
 	net_parse_status(&cluster->status, reply.body);
 	for (size_t i = 0; i < cluster->nodes_cnt; i++) {
+		const char *name = cluster->nodes[i]->name;
+
 		if (!cluster->nodes[i]->has_crashed || (stopped & NODE_BIT(i)))
 			continue;
-		experiment_warn(cluster->experiment, "%s was restarted because "
-		    "its server had exited", cluster->nodes[i]->name);
+		experiment_warn_of(cluster->experiment, name, "%s was "
+		    "restarted because its server had exited", name);
 		cluster->crashed |= NODE_BIT(i);
 		send_verb(cluster, NETCTL_RESTART, NODE_BIT(i));
 	}
@@ -171,6 +173,26 @@ cluster_step(struct cluster *cluster, struct mono deadline)
 	else
 		(void)drive_step(cluster->drive, -1);
 	return true;
+}
+
+static void
+note_undone_files(struct cluster *cluster, uint64_t nodes)
+{
+	struct buf *undone = &cluster->undone;
+
+	cluster_check_servers(cluster);
+	if (cluster_is_halted(cluster))
+		return;
+	for (size_t i = 0; i < cluster->nodes_cnt; i++) {
+		const struct net_node *node = cluster->nodes[i];
+
+		if (!(nodes & NODE_BIT(i)) || node->undone[0] == '\0')
+			continue;
+		need(buf_printf(undone, "%sthe power cut of %s ",
+		    undone->len > 0 ? "\n" : "", node->name));
+		need(op_print_text(node->undone, strlen(node->undone), false,
+		    sizeof(node->undone) - 2, undone));
+	}
 }
 
 void
@@ -190,6 +212,8 @@ cluster_break(struct cluster *cluster, enum netctl_verb verb, uint64_t nodes)
 		workload_only_write(cluster->drive->workload);
 	send_verb(cluster, verb, nodes);
 	workload_prefer_reads(cluster->drive->workload);
+	if (verb == NETCTL_POWERCUT)
+		note_undone_files(cluster, nodes);
 }
 
 void

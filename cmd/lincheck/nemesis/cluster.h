@@ -12,7 +12,7 @@
 #include "cmd/lincheck/run/drive.h"
 #include "cmd/lincheck/run/net.h"
 
-#define CLUSTER_DOUBT_MAX	512
+#define CLUSTER_DOUBT_MAX	1024
 
 struct cluster {
 	struct drive *drive;
@@ -23,6 +23,8 @@ struct cluster {
 	size_t nodes_cnt;
 	uint64_t all, isolated, paused, down;	/* Sets of nodes. */
 	uint64_t crashed;		/* They exited; the reader clears it. */
+	/* What power cuts undid, a line for each node; the reader clears it. */
+	struct buf undone;
 	bool isolation_has_bitten;
 	struct mono next_check;		/* for servers that have exited */
 	bool is_halted;

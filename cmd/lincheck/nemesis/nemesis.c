@@ -8,41 +8,23 @@
 #include <string.h>
 
 #include "cmd/lincheck/common/need.h"
-#include "lib/array.h"
-#include "watch.h"
+#include "strike.h"
 
-#define OUTAGE_NS	NUM_NS_PER_S	/* of a fault that leaves no majority */
-#define ALONE_NS	(3 * NUM_NS_PER_S)	/* of load on the stale node */
-#define ALONE_PATIENCE_NS (250 * NUM_NS_PER_MS)
-#define CALM_NS		(500 * NUM_NS_PER_MS)	/* after a recovery */
 #define ROUNDS_MAX	3
 #define LONE_CUTS	3		/* power cuts of a single node */
-
-enum kind { ISOLATE, PAUSE, KILL, POWERCUT, STALE, KINDS };
+#define HOLD_FACTOR	2		/* times the longest failover */
 
 #define KIND_BIT(kind)	(1U << (kind))
-
-static const struct {
-	const char *name;
-	enum netctl_verb verb;		/* The fault begins with it. */
-	size_t nodes_min;
-	bool strikes_groups;
-} kinds[KINDS] = {
-	[ISOLATE] = { "isolate", NETCTL_ISOLATE, 2, false },
-	[PAUSE] = { "pause", NETCTL_PAUSE, 1, false },
-	[KILL] = { "kill", NETCTL_KILL, 1, true },
-	[POWERCUT] = { "powercut", NETCTL_POWERCUT, 1, true },
-	[STALE] = { "stale", NETCTL_ISOLATE, 3, false },
-};
 
 struct nemesis {
 	const struct nemesis_plan *plan;
 	struct cluster cluster;
 	struct watch watch;
+	struct striker striker;
 	unsigned int chosen;		/* A bit for each kind that is made. */
 	size_t passes_cnt;		/* The plan was completed so often. */
-	int64_t recovery_ns;		/* for the store to start or recover */
-	struct mono repeat_until;
+	bool leader_is_hidden;		/* An isolation stalled nobody. */
+	int64_t failover_ns;		/* The longest that a fault showed. */
 };
 
 static bool
@@ -58,7 +40,8 @@ nemesis_parse(struct nemesis_plan *plan, const char *list)
 		size_t len = strcspn(list, ",");
 		enum kind kind = 0;
 
-		while (kind < KINDS && !is_word(list, len, kinds[kind].name))
+		while (kind < KINDS &&
+		    !is_word(list, len, strike_kinds[kind].name))
 			kind++;
 		if (kind < KINDS)
 			plan->named |= KIND_BIT(kind);
@@ -79,8 +62,14 @@ nemesis_open(const struct nemesis_plan *plan, const struct drive_plan *load,
 	struct nemesis *nemesis = need_memory(calloc(1, sizeof(*nemesis)));
 
 	nemesis->plan = plan;
-	/* Retries that back off may pause as long as a fault has lasted. */
-	nemesis->recovery_ns = MAX(plan->limit_ns, load->settle_ns);
+	nemesis->striker = (struct striker){
+		.cluster = &nemesis->cluster,
+		.watch = &nemesis->watch,
+		.limit_ns = plan->limit_ns,
+		/* Retries that back off may pause as long as a fault lasted. */
+		.recovery_ns = MAX(plan->limit_ns, load->settle_ns),
+		.end = MONO_NEVER,
+	};
 	nemesis->cluster.experiment = experiment;
 	nemesis->watch.cluster = &nemesis->cluster;
 	cluster_connect(&nemesis->cluster, load);
@@ -90,8 +79,10 @@ nemesis_open(const struct nemesis_plan *plan, const struct drive_plan *load,
 void
 nemesis_close(struct nemesis *nemesis)
 {
-	if (nemesis != NULL)
-		netctl_close(&nemesis->cluster.net);
+	if (nemesis == NULL)
+		return;
+	netctl_close(&nemesis->cluster.net);
+	buf_release(&nemesis->cluster.undone);
 	free(nemesis);
 }
 
@@ -123,18 +114,19 @@ consider_kind(struct nemesis *nemesis, enum kind kind)
 {
 	struct cluster *cluster = &nemesis->cluster;
 	bool is_named = (nemesis->plan->named & KIND_BIT(kind)) != 0;
-	const char *name = kinds[kind].name;
+	const char *name = strike_kinds[kind].name;
+	size_t nodes_min = strike_kinds[kind].nodes_min;
 
 	if (!is_named && !nemesis->plan->wants_all)
 		return;
-	if (cluster->nodes_cnt < kinds[kind].nodes_min) {
+	if (cluster->nodes_cnt < nodes_min) {
 		/* A single node has no peers, so it misses no isolation. */
 		if (is_named && kind != ISOLATE)
 			cluster_doubt(cluster, "%s could not be made: it needs "
-			    "%zu nodes", name, kinds[kind].nodes_min);
+			    "%zu nodes", name, nodes_min);
 		else if (is_named)
 			experiment_warn(cluster->experiment, "%s was left out: "
-			    "it needs %zu nodes", name, kinds[kind].nodes_min);
+			    "it needs %zu nodes", name, nodes_min);
 		return;
 	}
 	for (size_t i = 0; i < cluster->nodes_cnt; i++) {
@@ -165,235 +157,87 @@ warn_of_spared_nodes(const struct cluster *cluster)
 		for (size_t j = 0; j < cluster->nodes_cnt; j++)
 			is_listed |= cluster->nodes[j] == node;
 		if (node->has_servers && !is_listed)
-			experiment_warn(cluster->experiment, "%s was not "
-			    "attacked: it has a server, but is not in -n",
-			    node->name);
+			experiment_warn_of(cluster->experiment, node->name,
+			    "%s was not attacked: it has a server, but is not "
+			    "in -n", node->name);
 	}
-}
-
-/* --- one fault ----------------------------------------------------------- */
-
-/* Return the smallest majority that has this node and those after it. */
-static uint64_t
-choose_majority(const struct cluster *cluster, size_t first)
-{
-	uint64_t nodes = 0;
-
-	for (size_t i = 0; 2 * i <= cluster->nodes_cnt; i++)
-		nodes |= NODE_BIT((first + i) % cluster->nodes_cnt);
-	return nodes;
-}
-
-static bool
-is_majority(const struct cluster *cluster, uint64_t nodes)
-{
-	return 2 * (size_t)__builtin_popcountll(nodes) > cluster->nodes_cnt;
-}
-
-static void
-keep_loading(struct nemesis *nemesis, int64_t duration_ns)
-{
-	struct mono end = mono_after(MIN(duration_ns, nemesis->plan->limit_ns));
-
-	while (cluster_step(&nemesis->cluster, end))
-		;
-}
-
-/* The first pass is completed even if --time is too short for it. */
-static bool
-is_over(const struct nemesis *nemesis)
-{
-	return cluster_is_halted(&nemesis->cluster) ||
-	    (nemesis->passes_cnt > 0 && mono_passed(nemesis->repeat_until));
-}
-
-/* Returns the row of the new fault, or NULL if there is no new fault. */
-static struct strike *
-begin_strike(struct nemesis *nemesis, enum kind kind, uint64_t victims)
-{
-	struct cluster *cluster = &nemesis->cluster;
-	struct experiment *experiment = cluster->experiment;
-	struct drive *drive = cluster->drive;
-	struct cluster_names names = cluster_name(cluster, victims);
-	struct strike *strike;
-
-	if (is_over(nemesis))
-		return NULL;
-	(void)snprintf(drive->activity, sizeof(drive->activity), "%s %.20s",
-	    kinds[kind].name, names.text);
-	cluster_break(cluster, kinds[kind].verb, victims);
-	if (cluster_is_halted(cluster))
-		return NULL;
-	tally_restart(&drive->tally);
-	need(array_room(&experiment->strikes, experiment->strikes_cnt,
-	    &experiment->strikes_cap, sizeof(*strike)));
-	strike = &experiment->strikes[experiment->strikes_cnt++];
-	*strike = (struct strike){
-		.fault = kinds[kind].name,
-		.victims = need_memory(strdup(names.text)),
-		.at = drive->tally.since.ns,
-		.recovery_ns = STRIKE_NOT_RECOVERED,
-	};
-	return strike;
-}
-
-static void
-warn_of_limit(const struct cluster *cluster, const struct strike *strike)
-{
-	if (!cluster_is_halted(cluster))
-		experiment_warn(cluster->experiment, "%s %s: a majority took "
-		    "no write within --fault-limit", strike->fault,
-		    strike->victims);
-}
-
-static void
-count_writes(const struct cluster *cluster, struct strike *strike,
-    uint64_t victims)
-{
-	const struct tally *tally = &cluster->drive->tally;
-	uint64_t others = cluster->all & ~victims;
-
-	strike->victim_writes = tally_count_writes(tally, victims);
-	strike->other_writes = tally_count_writes(tally, others);
-	if (strike->other_writes == 0 && is_majority(cluster, others))
-		warn_of_limit(cluster, strike);
-}
-
-/* The history names the wrong node if a client fails over by itself. */
-static void
-warn_of_roaming_clients(struct cluster *cluster)
-{
-	uint64_t stopped = cluster->down | cluster->paused;
-	uint64_t writing = stopped & cluster->drive->tally.writing;
-
-	if (stopped == cluster->all && writing != 0) {
-		cluster_doubt(cluster, "writes succeeded while all nodes were "
-		    "stopped; the client must talk to the servers in the net");
-		return;
-	}
-	for (size_t i = 0; i < cluster->nodes_cnt; i++)
-		if (writing & NODE_BIT(i))
-			experiment_warn(cluster->experiment, "writes succeeded "
-			    "on %s while it was stopped; its client must talk "
-			    "to that node alone", cluster->nodes[i]->name);
-}
-
-/* Repair all nodes, and wait until the store has recovered. */
-static void
-end_strike(struct nemesis *nemesis, struct strike *strike)
-{
-	struct cluster *cluster = &nemesis->cluster;
-	struct drive *drive = cluster->drive;
-	struct mono ended = mono_now(), recovered;
-	char limit[24];
-
-	strike->lasted_ns = ended.ns - strike->at;
-	cluster_repair(cluster, cluster->all);
-	(void)strlcat(drive->activity, ", recovering", sizeof(drive->activity));
-	recovered = watch_recovery(&nemesis->watch,
-	    mono_after(nemesis->recovery_ns));
-	if (recovered.ns != MONO_NEVER.ns) {
-		strike->recovery_ns = recovered.ns - ended.ns;
-		/* Reads must see what is left, before the next fault. */
-		recovered.ns += CALM_NS;
-		keep_loading(nemesis, mono_left_ns(recovered));
-	} else if (!cluster_is_halted(cluster)) {
-		(void)num_format_duration(nemesis->recovery_ns, limit,
-		    sizeof(limit));
-		cluster_doubt(cluster, "the store did not recover from %s %s "
-		    "within %s: %s", strike->fault, strike->victims, limit,
-		    nemesis->watch.complaint);
-		cluster->is_halted = true;
-	}
-}
-
-/* Returns true if the writes of the other nodes went on without a stall. */
-static bool
-strike_nodes(struct nemesis *nemesis, enum kind kind, uint64_t victims)
-{
-	struct cluster *cluster = &nemesis->cluster;
-	struct strike *strike = begin_strike(nemesis, kind, victims);
-	uint64_t others = cluster->all & ~victims;
-	bool stalled = true;
-
-	if (strike == NULL)
-		return false;
-	if (is_majority(cluster, others))
-		stalled = watch_failover(&nemesis->watch, others,
-		    mono_after(nemesis->plan->limit_ns));
-	else
-		keep_loading(nemesis, OUTAGE_NS);
-	count_writes(cluster, strike, victims);
-	warn_of_roaming_clients(cluster);
-	end_strike(nemesis, strike);
-	return !stalled;
-}
-
-/*
- * Give a node every chance to win an election that it must lose.  It has taken
- * more writes than the others, and is running while they start, but it lacks a
- * write that they have acknowledged.
- */
-static void
-strike_stale(struct nemesis *nemesis, size_t node)
-{
-	struct cluster *cluster = &nemesis->cluster;
-	struct drive *drive = cluster->drive;
-	uint64_t victim = NODE_BIT(node), others = cluster->all & ~victim;
-	int64_t limit_ns = nemesis->plan->limit_ns;
-	struct strike *strike = begin_strike(nemesis, STALE, victim);
-
-	if (strike == NULL)
-		return;
-	drive->resting = others;
-	drive->patience_ns = ALONE_PATIENCE_NS;
-	keep_loading(nemesis, ALONE_NS);
-	drive->patience_ns = DRIVE_PATIENCE_NS;
-
-	drive->resting = 0;
-	(void)watch_one_write(&nemesis->watch, others, mono_after(limit_ns));
-	drive->resting = others;
-	/* Only a follower may come back, so it must have synced the write. */
-	if (nemesis->chosen & KIND_BIT(POWERCUT))
-		cluster_break(cluster, NETCTL_POWERCUT, others);
-	else
-		cluster_break(cluster, NETCTL_KILL, others);
-	count_writes(cluster, strike, victim);
-
-	cluster_repair(cluster, choose_majority(cluster, node));
-	drive->resting = cluster->down;
-	tally_restart(&drive->tally);
-	if (!watch_one_write(&nemesis->watch, cluster->all,
-	    mono_after(limit_ns)))
-		warn_of_limit(cluster, strike);
-	drive->resting = 0;
-	end_strike(nemesis, strike);
 }
 
 /* --- the plan ------------------------------------------------------------ */
 
-/* A round that stalls no writes has probably missed a leader that moved. */
-static void
+/* Strike each node once.  Returns all that the faults did to the writes. */
+static struct failover
+make_round(struct nemesis *nemesis, enum kind kind, int64_t hold_ns)
+{
+	struct failover round = { 0 };
+
+	for (size_t i = 0; i < nemesis->cluster.nodes_cnt; i++) {
+		struct failover one = strike_nodes(&nemesis->striker, kind,
+		    NODE_BIT(i), hold_ns);
+
+		round.others_stalled |= one.others_stalled;
+		round.victims_went_on |= one.victims_went_on;
+		round.took_ns = MAX(round.took_ns, one.took_ns);
+	}
+	return round;
+}
+
+/*
+ * A round that stalls only its victims has probably missed a leader that moved,
+ * and is repeated.  If the victims of an isolation go on writing as well, the
+ * clients do not show who leads, and the fault ended before any failover.
+ * Returns true in that case.
+ */
+static bool
 strike_each_node(struct nemesis *nemesis, enum kind kind)
 {
-	bool missed = true;
+	bool stalled_nobody = false;
 
-	for (int round = 0; missed && round < ROUNDS_MAX; round++)
-		for (size_t i = 0; i < nemesis->cluster.nodes_cnt; i++)
-			if (!strike_nodes(nemesis, kind, NODE_BIT(i)))
-				missed = false;
+	for (int i = 0; i < ROUNDS_MAX; i++) {
+		struct failover round = make_round(nemesis, kind, 0);
+
+		if (kind != ISOLATE)
+			nemesis->failover_ns = MAX(nemesis->failover_ns,
+			    round.took_ns);
+		if (round.others_stalled)
+			break;
+		stalled_nobody |= kind == ISOLATE && round.victims_went_on;
+		if (stalled_nobody && nemesis->plan->has_limit)
+			break;
+	}
+	return stalled_nobody;
+}
+
+/* No fixed time would do: a failover takes a second, or a minute. */
+static void
+hold_isolations(struct nemesis *nemesis)
+{
+	const struct nemesis_plan *plan = nemesis->plan;
+
+	nemesis->leader_is_hidden = true;
+	if (nemesis->failover_ns > 0)
+		(void)make_round(nemesis, ISOLATE,
+		    HOLD_FACTOR * nemesis->failover_ns);
+	else if (plan->has_limit)
+		(void)make_round(nemesis, ISOLATE, plan->limit_ns);
+	else if (!cluster_is_halted(&nemesis->cluster))
+		experiment_warn_of_pass(nemesis->cluster.experiment, "no "
+		    "isolation stalled any writes, so none may have lasted "
+		    "until a failover; give a --fault-limit that is longer "
+		    "than the store's failover");
 }
 
 static void
 strike_groups(struct nemesis *nemesis, enum kind kind)
 {
 	const struct cluster *cluster = &nemesis->cluster;
-	uint64_t majority = choose_majority(cluster, nemesis->passes_cnt);
+	uint64_t majority = strike_choose_majority(cluster,
+	    nemesis->passes_cnt);
 
 	if (majority != cluster->all)
-		(void)strike_nodes(nemesis, kind, majority);
+		(void)strike_nodes(&nemesis->striker, kind, majority, 0);
 	if (cluster->nodes_cnt > 1)
-		(void)strike_nodes(nemesis, kind, cluster->all);
+		(void)strike_nodes(&nemesis->striker, kind, cluster->all, 0);
 }
 
 /*
@@ -404,24 +248,40 @@ static void
 repeat_lone_cut(struct nemesis *nemesis)
 {
 	for (int made = 1; made < LONE_CUTS; made++)
-		(void)strike_nodes(nemesis, POWERCUT, nemesis->cluster.all);
+		(void)strike_nodes(&nemesis->striker, POWERCUT,
+		    nemesis->cluster.all, 0);
+}
+
+static void
+make_each_node_stale(struct nemesis *nemesis)
+{
+	enum netctl_verb verb = NETCTL_KILL;
+
+	/* Only a follower may come back, so it must have synced the write. */
+	if (nemesis->chosen & KIND_BIT(POWERCUT))
+		verb = NETCTL_POWERCUT;
+	for (size_t i = 0; i < nemesis->cluster.nodes_cnt; i++)
+		strike_stale(&nemesis->striker, i, verb);
 }
 
 static void
 make_pass(struct nemesis *nemesis)
 {
+	bool needs_longer_isolations = false;
+
 	for (enum kind kind = 0; kind < STALE; kind++) {
 		if (!(nemesis->chosen & KIND_BIT(kind)))
 			continue;
-		strike_each_node(nemesis, kind);
-		if (kinds[kind].strikes_groups)
+		needs_longer_isolations |= strike_each_node(nemesis, kind);
+		if (strike_kinds[kind].strikes_groups)
 			strike_groups(nemesis, kind);
 		if (kind == POWERCUT && nemesis->cluster.nodes_cnt == 1)
 			repeat_lone_cut(nemesis);
 	}
+	if (needs_longer_isolations)
+		hold_isolations(nemesis);
 	if (nemesis->chosen & KIND_BIT(STALE))
-		for (size_t i = 0; i < nemesis->cluster.nodes_cnt; i++)
-			strike_stale(nemesis, i);
+		make_each_node_stale(nemesis);
 	nemesis->passes_cnt++;
 }
 
@@ -429,11 +289,14 @@ make_pass(struct nemesis *nemesis)
 static void
 warn_of_unsynced_disks(const struct cluster *cluster)
 {
-	for (size_t i = 0; i < cluster->nodes_cnt; i++)
-		if (cluster->nodes[i]->syncs == 0)
-			experiment_warn(cluster->experiment, "%s never synced "
-			    "its disk; is that its data directory?",
-			    cluster->nodes[i]->name);
+	for (size_t i = 0; i < cluster->nodes_cnt; i++) {
+		const struct net_node *node = cluster->nodes[i];
+
+		if (node->syncs == 0)
+			experiment_warn_of(cluster->experiment, node->name,
+			    "%s never synced its disk; is that its data "
+			    "directory?", node->name);
+	}
 }
 
 /* A store that bypasses its disks or the net was not attacked. */
@@ -454,17 +317,32 @@ doubt_idle_faults(struct nemesis *nemesis, bool bypasses_disks)
 		    "nodes must talk through partsim");
 }
 
+static bool
+await_start(struct nemesis *nemesis)
+{
+	struct watch *watch = &nemesis->watch;
+
+	if (watch_start(watch, mono_after(nemesis->striker.recovery_ns)))
+		return true;
+	if (drive_is_aborted(nemesis->cluster.drive))
+		return false;
+	if (watch->blames_clients)
+		cluster_doubt(&nemesis->cluster, "%s", watch->complaint);
+	else
+		cluster_doubt(&nemesis->cluster, "the store was never ready "
+		    "for a fault: %s", watch->complaint);
+	return false;
+}
+
 static void
 carry_out_plan(struct nemesis *nemesis)
 {
 	struct cluster *cluster = &nemesis->cluster;
+	struct mono repeat_until = mono_after(nemesis->plan->repeat_ns);
 	bool bypasses_disks = false;
 
-	if (!watch_start(&nemesis->watch, mono_after(nemesis->recovery_ns))) {
-		cluster_doubt(cluster, "the store was never ready for a fault: "
-		    "%s", nemesis->watch.complaint);
+	if (!await_start(nemesis))
 		return;
-	}
 	for (enum kind kind = 0; kind < KINDS; kind++)
 		consider_kind(nemesis, kind);
 	warn_of_spared_nodes(cluster);
@@ -475,8 +353,11 @@ carry_out_plan(struct nemesis *nemesis)
 	}
 	if (nemesis->chosen & KIND_BIT(POWERCUT))
 		bypasses_disks = !watch_syncs(&nemesis->watch,
-		    nemesis->recovery_ns);
-	while (!is_over(nemesis))
+		    nemesis->striker.recovery_ns);
+	/* The first pass is completed even if --time is too short for it. */
+	make_pass(nemesis);
+	nemesis->striker.end = repeat_until;
+	while (!strike_is_over(&nemesis->striker))
 		make_pass(nemesis);
 	if (!cluster_is_halted(cluster))
 		doubt_idle_faults(nemesis, bypasses_disks);
@@ -489,12 +370,14 @@ check_servers(void *cluster)
 }
 
 struct final_plan
-nemesis_attack(struct nemesis *nemesis, struct drive *drive)
+nemesis_attack(struct nemesis *nemesis, struct drive *drive,
+    void (*after_strike)(void *arg), void *arg)
 {
 	struct cluster *cluster = &nemesis->cluster;
 
 	cluster->drive = drive;
-	nemesis->repeat_until = mono_after(nemesis->plan->repeat_ns);
+	nemesis->striker.after_strike = after_strike;
+	nemesis->striker.arg = arg;
 	drive->end = MONO_NEVER;
 	(void)strlcpy(drive->activity, "waiting for the store",
 	    sizeof(drive->activity));
@@ -503,6 +386,7 @@ nemesis_attack(struct nemesis *nemesis, struct drive *drive)
 	drive->end = mono_now();
 	return (struct final_plan){
 		.accepts_refusals = nemesis->watch.usual_writers_cnt == 1,
+		.needs_new_clients = nemesis->leader_is_hidden,
 		.between_rounds = check_servers,
 		.arg = cluster,
 	};

@@ -1,9 +1,9 @@
 /*
  * nemesis: make the faults of a run by plan; see lincheck-nemesis(7).
  *
- * Layout:  nemesis.c has the plan, watch.c waits for what the store does, and
- *          cluster.c talks to partsim.  All three are written as plain
- *          sequences: whenever they wait, they keep the load going.
+ * Layout:  nemesis.c has the plan, strike.c makes one fault, watch.c waits for
+ *          what the store does, and cluster.c talks to partsim.  All are
+ *          plain sequences: whenever they wait, they keep the load going.
  */
 #ifndef CMD_LINCHECK_NEMESIS_NEMESIS_H
 #define CMD_LINCHECK_NEMESIS_NEMESIS_H
@@ -17,6 +17,7 @@ struct nemesis_plan {
 	unsigned int named;		/* A bit for each kind of fault. */
 	bool wants_all;			/* Add all that the net can do. */
 	int64_t limit_ns;		/* of one fault */
+	bool has_limit;			/* The user has chosen that. */
 	int64_t repeat_ns;		/* With 0, the plan runs once. */
 };
 
@@ -32,9 +33,11 @@ void	nemesis_close(struct nemesis *nemesis);	/* NULL is allowed. */
 
 /*
  * Carry out the plan, heal the net, and end the load.  The faults become rows
- * of the experiment.  Returns how the final reads are to be made.
+ * of the experiment, and after_strike is called when a row is complete.
+ * Returns how the final reads are to be made.
  */
-struct final_plan nemesis_attack(struct nemesis *nemesis, struct drive *drive);
+struct final_plan nemesis_attack(struct nemesis *nemesis, struct drive *drive,
+	    void (*after_strike)(void *arg), void *arg);
 
 /* Return why the run must not pass, or NULL. */
 const char *nemesis_doubt(const struct nemesis *nemesis);

@@ -14,22 +14,31 @@
 #define SURVEY_NS	(500 * NUM_NS_PER_MS)	/* likewise */
 #define GRACE_NS	(2 * NUM_NS_PER_S)	/* for one that began late */
 #define VAIN_WRITES_MIN	3		/* Then a node takes no writes. */
+#define VAIN_WRITES_MAX	32		/* A shard must meet one of its keys. */
 #define STEADY_NS	NUM_NS_PER_S	/* of writes, to end a fault */
 #define STALL_MIN_NS	(200 * NUM_NS_PER_MS)
 #define STALL_FACTOR	3		/* times the longest healthy pause */
+#define CLEAR_STALL_NS	NUM_NS_PER_S	/* Shorter ones may be hiccups. */
+#define STEP_MAX_NS	(150 * NUM_NS_PER_MS)	/* unless we are held up */
 #define SYNC_VOTES	8		/* writes that show if a store syncs */
 
-/* The pauses between the writes that some nodes acknowledge. */
+/*
+ * The pauses between the writes that some nodes acknowledge.  While we are held
+ * up ourselves, the store gets no requests, so that time is no part of a pause.
+ */
 struct rhythm {
 	uint64_t nodes, writes;
-	struct mono last_write;		/* or when the rhythm began */
-	int64_t longest_pause_ns;
+	struct mono last_write, last_look;
+	int64_t pause_ns, longest_pause_ns;
 };
 
-static size_t
-count_nodes(uint64_t nodes)
+static struct rhythm
+begin_rhythm(uint64_t nodes)
 {
-	return (size_t)__builtin_popcountll(nodes);
+	struct mono now = mono_now();
+
+	return (struct rhythm){ .nodes = nodes, .last_write = now,
+	    .last_look = now };
 }
 
 /* Take note of new writes.  Returns true if they end the longest pause yet. */
@@ -38,16 +47,19 @@ follow_rhythm(struct rhythm *rhythm, const struct tally *tally)
 {
 	uint64_t writes = tally_count_writes(tally, rhythm->nodes);
 	struct mono now = mono_now();
-	int64_t pause_ns = now.ns - rhythm->last_write.ns;
+	bool is_longest;
 
+	rhythm->pause_ns += MIN(now.ns - rhythm->last_look.ns, STEP_MAX_NS);
+	rhythm->last_look = now;
 	if (writes == rhythm->writes)
 		return false;
+	is_longest = rhythm->pause_ns >= rhythm->longest_pause_ns;
+	if (is_longest)
+		rhythm->longest_pause_ns = rhythm->pause_ns;
 	rhythm->writes = writes;
 	rhythm->last_write = now;
-	if (pause_ns < rhythm->longest_pause_ns)
-		return false;
-	rhythm->longest_pause_ns = pause_ns;
-	return true;
+	rhythm->pause_ns = 0;
+	return is_longest;
 }
 
 bool
@@ -64,32 +76,93 @@ watch_one_write(struct watch *watch, uint64_t nodes, struct mono deadline)
 
 /*
  * A few writes may succeed before the store notices the fault, so the second
- * counts from the end of the longest stall.
+ * counts from the end of the longest stall.  Returns when that was, or
+ * MONO_NEVER if the nodes have not taken over.
  */
-bool
-watch_failover(struct watch *watch, uint64_t nodes, struct mono deadline)
+static struct mono
+await_steady_writes(struct watch *watch, struct rhythm *rhythm,
+    struct mono deadline)
 {
 	const struct tally *tally = &watch->cluster->drive->tally;
-	struct rhythm rhythm = { .nodes = nodes, .last_write = mono_now() };
-	struct mono steady_at = MONO_NEVER;
-	bool stalled = (watch->writers & nodes) == 0;
+	struct mono resumed = MONO_NEVER;
 
 	while (cluster_step(watch->cluster, deadline)) {
-		bool is_first = rhythm.writes == 0;
+		bool is_first = rhythm->writes == 0;
 
-		if (follow_rhythm(&rhythm, tally)) {
-			bool is_stall = rhythm.longest_pause_ns >
-			    watch->stall_ns;
-
-			stalled |= is_stall;
-			if (is_first || is_stall)
-				steady_at = mono_after(STEADY_NS);
-		}
-		if (rhythm.last_write.ns >= steady_at.ns)
-			return stalled;
+		if (follow_rhythm(rhythm, tally) &&
+		    (is_first || rhythm->longest_pause_ns > watch->stall_ns))
+			resumed = rhythm->last_write;
+		if (rhythm->last_write.ns - STEADY_NS >= resumed.ns)
+			break;
 	}
-	return stalled ||
-	    mono_now().ns - rhythm.last_write.ns > watch->stall_ns;
+	return resumed;
+}
+
+/*
+ * A short stall may be a hiccup of the machine.  It does not show how long a
+ * failover takes, and while the victims write too, it does not count at all.
+ */
+struct failover
+watch_failover(struct watch *watch, uint64_t victims, struct mono deadline)
+{
+	const struct tally *tally = &watch->cluster->drive->tally;
+	struct mono begun = mono_now();
+	struct rhythm rhythm = begin_rhythm(watch->cluster->all & ~victims);
+	struct mono resumed = await_steady_writes(watch, &rhythm, deadline);
+	int64_t stall_ns = watch->stall_ns;
+	struct failover failover = { 0 };
+
+	failover.victims_went_on = (tally->writing & victims) != 0;
+	if (failover.victims_went_on)
+		stall_ns = MAX(stall_ns, CLEAR_STALL_NS);
+	if (rhythm.longest_pause_ns > MAX(stall_ns, CLEAR_STALL_NS))
+		failover.took_ns = resumed.ns - begun.ns;
+	failover.others_stalled = (watch->writers & rhythm.nodes) == 0 ||
+	    MAX(rhythm.longest_pause_ns, rhythm.pause_ns) > stall_ns;
+	return failover;
+}
+
+/* --- probes -------------------------------------------------------------- */
+
+/* Probe each node once. */
+static void
+find_usual_readers(struct watch *watch, struct mono deadline)
+{
+	struct cluster *cluster = watch->cluster;
+	struct drive *drive = cluster->drive;
+	struct tally *tally = &drive->tally;
+
+	if (!workload_can_probe(drive->workload))
+		return;
+	deadline.ns = MAX(deadline.ns, mono_after(GRACE_NS).ns);
+	tally_restart(tally);
+	drive->probed = cluster->all;
+	while (drive->probed != 0 && cluster_step(cluster, deadline))
+		drive->probed &= ~(tally->reading | tally->unread);
+	drive->probed = 0;
+	watch->usual_readers = tally->reading;
+}
+
+/* The nodes are only counted, because a new leader may read for the old one. */
+uint64_t
+watch_readers(struct watch *watch, struct mono deadline)
+{
+	struct cluster *cluster = watch->cluster;
+	const struct tally *tally = &cluster->drive->tally;
+	uint64_t expected = watch->usual_readers & ~watch->lapsed_readers;
+	uint64_t missing = 0;
+
+	deadline.ns = MAX(deadline.ns, mono_after(GRACE_NS).ns);
+	cluster->drive->probed = cluster->all;
+	while (count_nodes(tally->reading) < count_nodes(expected) &&
+	    cluster_step(cluster, deadline))
+		;
+	cluster->drive->probed = 0;
+	if (count_nodes(tally->reading) < count_nodes(expected))
+		missing = expected & ~tally->reading;
+	watch->lapsed_readers &= ~tally->reading;
+	watch->lapsed_readers |= missing;
+	return missing;
 }
 
 /* --- surveys ------------------------------------------------------------- */
@@ -100,10 +173,11 @@ find_silent_nodes(const struct cluster *cluster)
 {
 	const struct tally *tally = &cluster->drive->tally;
 	uint64_t silent = cluster->all & ~tally->answering;
+	size_t vain_min = cluster->drive->plan->workload.sets_cnt;
 
+	vain_min = MIN(MAX(vain_min, VAIN_WRITES_MIN), VAIN_WRITES_MAX);
 	for (size_t i = 0; i < cluster->nodes_cnt; i++)
-		if (tally->writes[i] == 0 &&
-		    tally->vain_writes[i] < VAIN_WRITES_MIN)
+		if (tally->writes[i] == 0 && tally->vain_writes[i] < vain_min)
 			silent |= NODE_BIT(i);
 	return silent;
 }
@@ -117,10 +191,9 @@ survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
 {
 	struct cluster *cluster = watch->cluster;
 	struct tally *tally = &cluster->drive->tally;
-	struct rhythm rhythm = { .nodes = cluster->all,
-	    .last_write = mono_now() };
+	struct rhythm rhythm = begin_rhythm(cluster->all);
 	struct mono earliest_end = mono_after(least_ns);
-	uint64_t culprits = cluster->all;
+	uint64_t culprits = cluster->all, slow;
 	const char *problem;
 
 	deadline.ns = MAX(deadline.ns, earliest_end.ns + GRACE_NS);
@@ -133,9 +206,14 @@ survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
 	/* The client of a dead server may answer, too: with a refusal. */
 	cluster_check_servers(cluster);
 	watch->writers = tally->writing;
+	slow = drive_find_slow_starters(cluster->drive);
+	watch->blames_clients = false;
 	if (cluster->crashed != 0) {
 		culprits = cluster->crashed;
 		problem = "the server keeps exiting on";
+	} else if (culprits != 0 && (culprits & ~slow) == 0) {
+		watch->blames_clients = true;
+		problem = "clients were too slow to start on";
 	} else if (culprits != 0) {
 		problem = "neither ok nor fail from";
 	} else if (watch->writers == 0) {
@@ -168,7 +246,10 @@ watch_start(struct watch *watch, struct mono deadline)
 	    cluster_step(cluster, deadline));
 	watch->usual_writers_cnt = count_nodes(watch->writers);
 	watch->stall_ns = MAX(STALL_MIN_NS, STALL_FACTOR * pause_ns);
-	return pause_ns != -1;
+	if (pause_ns == -1)
+		return false;
+	find_usual_readers(watch, deadline);
+	return true;
 }
 
 /*
@@ -183,19 +264,19 @@ has_usual_writers(const struct watch *watch)
 	return count_nodes(watch->writers) >= watch->usual_writers_cnt;
 }
 
-struct mono
+bool
 watch_recovery(struct watch *watch, struct mono deadline)
 {
 	do {
 		if (survey_nodes(watch, SURVEY_NS, deadline) == -1)
 			continue;
 		if (has_usual_writers(watch))
-			return watch->cluster->drive->tally.last_joined;
+			return true;
 		(void)snprintf(watch->complaint, sizeof(watch->complaint),
 		    "writes succeed on %zu of the nodes, instead of %zu",
 		    count_nodes(watch->writers), watch->usual_writers_cnt);
 	} while (cluster_step(watch->cluster, deadline));
-	return MONO_NEVER;
+	return false;
 }
 
 /* --- disks --------------------------------------------------------------- */

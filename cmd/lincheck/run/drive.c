@@ -20,6 +20,9 @@
 #define TICK_NS		(100 * NUM_NS_PER_MS)	/* for flushes and progress */
 #define HINT_NS		(10 * NUM_NS_PER_S)	/* without any success */
 #define HOLD_MIN_NS	(5 * NUM_NS_PER_MS)	/* so that holders overlap */
+#define PROBE_GAP_NS	(200 * NUM_NS_PER_MS)	/* at one node */
+#define LEAVE_NS	(2 * NUM_NS_PER_S)	/* to exit at end of file */
+#define HASTY_LEAVE_NS	(200 * NUM_NS_PER_MS)	/* after a signal */
 #define SPARES_PER_NODE	8
 
 bool
@@ -90,18 +93,22 @@ extend_on_progress(struct drive *drive)
 	drive->end = mono_after(drive->plan->settle_ns);
 }
 
-/* A node that does not answer waits for the next round. */
+/*
+ * A node that does not answer waits for the next round.  Otherwise it is asked
+ * for all keys; only a queue might never come to an end.
+ */
 static void
 take_final_turn(struct drive *drive, struct seat *seat, struct turn *turn)
 {
+	bool is_queue = drive->plan->workload.kind == WORKLOAD_QUEUE;
 	struct request request;
 
 	extend_on_progress(drive);
 	if (!workload_has_final(drive->workload, &seat->actor))
 		turn->finished = true;
 	else if (turn->has_acted)
-		turn->finished = seat->last_outcome != OP_OK ||
-		    mono_passed(drive->end);
+		turn->finished = seat->last_outcome == OP_INFO ||
+		    (is_queue && mono_passed(drive->end));
 	if (turn->finished)
 		return;
 	turn->has_acted = true;
@@ -132,22 +139,53 @@ is_needed(const struct drive *drive, const struct seat *seat)
 
 	if (seat->actor.holds_lock)
 		return true;
-	if (drive->resting & NODE_BIT(seat->node_index))
+	if (drive->resting & NODE_BIT(seat->actor.node))
 		return false;
 	if (index < drive->plan->clients_cnt)
 		return true;
-	for (size_t i = seat->node_index; i < index;
+	for (size_t i = seat->actor.node; i < index;
 	    i += drive->plan->nodes_cnt) {
 		const struct seat *earlier = &drive->seats[i];
 
-		if (earlier->actor.only_reads != seat->actor.only_reads)
+		if (earlier->actor.prefers_reads != seat->actor.prefers_reads)
 			continue;
 		if (!seat_is_hanging(earlier, drive->patience_ns))
 			return false;
 		has_peer = true;
 	}
-	return has_peer || seat_is_hanging(&drive->seats[seat->node_index],
+	return has_peer || seat_is_hanging(&drive->seats[seat->actor.node],
 	    drive->patience_ns);
+}
+
+/*
+ * Probes must not displace the load.  So a node has one at a time, and no seat
+ * makes two in a row.
+ */
+static bool
+is_probe_due(const struct drive *drive, const struct seat *seat)
+{
+	size_t node = seat->actor.node;
+
+	if (!(drive->probed & ~drive->tally.reading & NODE_BIT(node)))
+		return false;
+	if (seat->request.is_probe || !mono_passed(seat->restart_at) ||
+	    !mono_passed(drive->next_probe[node]))
+		return false;
+	for (size_t i = node; i < drive->seats_cnt; i += drive->plan->nodes_cnt)
+		if (drive->seats[i].request.is_probe &&
+		    drive->seats[i].state != SEAT_IDLE)
+			return false;
+	return true;
+}
+
+static void
+send_probe(struct drive *drive, struct seat *seat)
+{
+	struct request request;
+
+	workload_choose_probe(drive->workload, &seat->actor, &request);
+	drive->next_probe[seat->actor.node] = mono_after(PROBE_GAP_NS);
+	send_request(drive, seat, &request);
 }
 
 /* Let a seat act if it is due.  Returns when it next needs attention. */
@@ -161,6 +199,10 @@ serve_seat(struct drive *drive, struct seat *seat, struct turn *turn)
 	if (drive->phase == PHASE_LOAD && !is_needed(drive, seat) &&
 	    !mono_passed(drive->end))
 		return drive->end;
+	if (is_probe_due(drive, seat)) {
+		send_probe(drive, seat);
+		return seat_deadline(seat);
+	}
 	due = time_of_turn(drive, seat, turn);
 	if (!mono_passed(due))
 		return due;
@@ -267,6 +309,44 @@ drive_step(struct drive *drive, int fd)
 	return true;
 }
 
+uint64_t
+drive_find_slow_starters(const struct drive *drive)
+{
+	uint64_t slow = 0, started = 0;
+
+	for (size_t i = 0; i < drive->plan->clients_cnt; i++) {
+		const struct seat *seat = &drive->seats[i];
+
+		if (seat_is_slow_to_start(seat))
+			slow |= NODE_BIT(seat->actor.node);
+		else
+			started |= NODE_BIT(seat->actor.node);
+	}
+	return slow & ~started;
+}
+
+FILE *
+drive_copy_history(const struct drive *drive)
+{
+	FILE *copy = recorder_copy_history(drive->recorder);
+
+	if (copy == NULL)
+		return NULL;
+	for (size_t i = 0; i < drive->seats_cnt; i++) {
+		const struct seat *seat = &drive->seats[i];
+
+		if (seat->unrecorded && !seat->request.is_probe)
+			recorder_copy_open(drive->recorder, copy, seat->name,
+			    seat->sent, &seat->request);
+	}
+	if (fflush(copy) == EOF || ferror(copy) ||
+	    lseek(fileno(copy), 0, SEEK_SET) == -1) {
+		(void)fclose(copy);
+		return NULL;
+	}
+	return copy;
+}
+
 /* --- the phases ---------------------------------------------------------- */
 
 /* The first active_cnt seats begin to act at start. */
@@ -299,8 +379,10 @@ drive_read_round(struct drive *drive, struct mono start)
 void
 drive_dismiss(struct drive *drive, size_t kept_cnt)
 {
+	int64_t leave_ns = drive_is_aborted(drive) ? HASTY_LEAVE_NS : LEAVE_NS;
+
 	for (size_t i = kept_cnt; i < drive->seats_cnt; i++)
-		seat_dismiss(&drive->seats[i]);
+		seat_dismiss(&drive->seats[i], leave_ns);
 	begin_phase(drive, PHASE_DISMISS, 0, mono_now());
 	drive_finish_phase(drive);
 }
@@ -311,17 +393,20 @@ prepare_seat(struct drive *drive, unsigned int index)
 	const struct drive_plan *plan = drive->plan;
 	struct seat *seat = &drive->seats[index];
 	uint64_t seed = XXH64(&index, sizeof(index), plan->seed);
+	bool has_readers = plan->workload.kind == WORKLOAD_REGISTER ||
+	    plan->workload.reads_sets;
 
-	seat->node_index = index % plan->nodes_cnt;
-	seat->node = plan->nodes[seat->node_index];
+	seat->actor.node = index % plan->nodes_cnt;
+	seat->node = plan->nodes[seat->actor.node];
 	seat->tally = &drive->tally;
 	seat->number = index + 1;
 	seat->workload = drive->workload;
 	seat->recorder = drive->recorder;
 	seat->timeout_ns = plan->timeout_ns;
+	seat->probe_timeout_ns = plan->timeout_ns;
 	memcpy(seat->actor.random, &seed, sizeof(seat->actor.random));
 	/* Otherwise all clients of a node that is cut off hang in a write. */
-	seat->actor.only_reads = plan->workload == WORKLOAD_REGISTER &&
+	seat->actor.prefers_reads = has_readers &&
 	    index / plan->nodes_cnt % 2 == 1;
 	client_init(&seat->client, plan->command, seat->node);
 }
@@ -336,7 +421,7 @@ drive_open(const struct drive_plan *plan, struct recorder *recorder)
 		err(EX_OSERR, NULL);
 	drive->plan = plan;
 	drive->recorder = recorder;
-	drive->workload = workload_open(plan->workload);
+	drive->workload = workload_open(&plan->workload);
 	if (!plan->quiet)
 		progress_enable(TICK_NS);
 	drive->hint_at = plan->quiet ? MONO_NEVER : mono_after(HINT_NS);

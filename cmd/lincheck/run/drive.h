@@ -4,7 +4,7 @@
  * A run is a series of phases.  In a phase, each idle seat is given its next
  * operation, until no seat has any left.
  *
- * Layout:  drive.c decides when each seat acts, workload.c what it asks.
+ * Layout:  drive.c decides when each seat acts, workload/ what it asks.
  *          seat.c follows one operation, by way of client.c and answer.c, and
  *          gives its outcome to recorder.c and tally.c.  final.c repeats the
  *          final reads.
@@ -16,14 +16,14 @@
 #include "lib/num.h"
 #include "seat.h"
 
-#define DRIVE_NODES_MAX		TALLY_NODES_MAX
+#define DRIVE_NODES_MAX		NODE_SET_MAX
 #define DRIVE_CLIENTS_MAX	256
 #define DRIVE_SPARES_MAX	128
 #define DRIVE_SEATS_MAX		(DRIVE_CLIENTS_MAX + DRIVE_SPARES_MAX)
 #define DRIVE_PATIENCE_NS	NUM_NS_PER_S
 
 struct drive_plan {
-	enum workload_kind workload;
+	struct workload_plan workload;
 	char *const *command;
 	const char *nodes[DRIVE_NODES_MAX];
 	size_t nodes_cnt;
@@ -61,6 +61,7 @@ struct drive {
 	/* The caller may change these between two steps. */
 	struct mono end;		/* of the load, or of the final reads */
 	uint64_t resting;		/* These nodes get no load. */
+	uint64_t probed;		/* These get probes until they read. */
 	int64_t patience_ns;		/* Then a client counts as hanging. */
 	char activity[48];		/* It is shown while there is no end. */
 
@@ -70,6 +71,7 @@ struct drive {
 	struct turn turns[DRIVE_SEATS_MAX];
 	enum drive_phase phase;
 	struct mono next_tick, hint_at;
+	struct mono next_probe[DRIVE_NODES_MAX];
 	uint64_t progress;		/* of the workload, when last asked */
 	int signal_fd;
 	bool said_ready;
@@ -91,6 +93,15 @@ bool	drive_is_aborted(const struct drive *drive);
  */
 bool	drive_step(struct drive *drive, int fd);
 void	drive_finish_phase(struct drive *drive);
+
+/* Return the nodes whose clients are all slow to start. */
+uint64_t drive_find_slow_starters(const struct drive *drive);
+
+/*
+ * Return the history so far, with the open operations as indeterminate, in a
+ * file that the caller reads and closes.  Returns NULL with errno on failure.
+ */
+FILE	*drive_copy_history(const struct drive *drive);
 
 /* Let the first seat of each node make its final reads, from start on. */
 void	drive_read_round(struct drive *drive, struct mono start);

@@ -12,39 +12,28 @@
 struct rounds {
 	struct drive *drive;
 	const struct final_plan *plan;
-	uint64_t ever_read;		/* These nodes completed a round. */
 	/* When the last round began that a node completed, or might refuse. */
 	struct mono done_at[DRIVE_NODES_MAX];
 };
 
-/* If a node was read before, that old read would be judged as its final one. */
-static bool
-is_excused(const struct rounds *rounds, size_t node)
-{
-	return rounds->plan->accepts_refusals &&
-	    rounds->drive->seats[node].last_outcome == OP_FAIL &&
-	    !(rounds->ever_read & NODE_BIT(node));
-}
-
-/* Note the nodes that have completed this round; true if all of them have. */
+/*
+ * Note the nodes that have completed this round; true if all of them have.  An
+ * idle node may be a replica that is still loading, so it is asked again.
+ */
 static bool
 finish_round(struct rounds *rounds, struct mono start)
 {
 	const struct drive *drive = rounds->drive;
-	uint64_t read = 0;
+	const struct coverage *coverage = workload_coverage(drive->workload);
 	bool all_done = true;
 
-	for (size_t i = 0; i < drive->plan->nodes_cnt; i++)
-		if (!workload_has_final(drive->workload,
-		    &drive->seats[i].actor))
-			read |= NODE_BIT(i);
-	if (read == 0)
-		return false;
-	rounds->ever_read |= read;
 	for (size_t i = 0; i < drive->plan->nodes_cnt; i++) {
-		if ((read & NODE_BIT(i)) || is_excused(rounds, i))
+		enum coverage_state state = coverage_judge_node(coverage, i,
+		    rounds->plan->accepts_refusals);
+
+		if (state != COVERAGE_UNREAD)
 			rounds->done_at[i] = start;
-		else
+		if (state != COVERAGE_DONE)
 			all_done = false;
 	}
 	return all_done;
@@ -77,22 +66,53 @@ repeat_rounds(struct rounds *rounds)
 	return false;
 }
 
+static void
+explain_unread_node(const struct drive *drive, size_t node,
+    struct final_result *result)
+{
+	const struct coverage *coverage = workload_coverage(drive->workload);
+	const char *name = drive->plan->nodes[node];
+	size_t key = coverage_find_refused_key(coverage,
+	    drive->plan->nodes_cnt);
+	char key_name[WORKLOAD_KEY_MAX];
+
+	if (coverage->keys_cnt > 1 && key < coverage->keys_cnt) {
+		workload_name_key(drive->workload, key, key_name);
+		(void)snprintf(result->doubt, sizeof(result->doubt),
+		    "every node refused the final read of the key %s",
+		    key_name);
+	} else if (seat_is_slow_to_start(&drive->seats[node])) {
+		(void)snprintf(result->doubt, sizeof(result->doubt),
+		    "the client of %s was too slow to start for the final "
+		    "reads", name);
+	} else {
+		(void)snprintf(result->doubt, sizeof(result->doubt),
+		    "the final reads at %s did not complete within --settle",
+		    name);
+	}
+}
+
 /*
  * A node that answered only early may still have been recovering.  But it need
  * not answer in the very last round, or one error would hide a loss.
+ *
+ * Nodes that refuse a key are unread if its own node is silent, so a silent
+ * node is named first.
  */
 static void
 doubt_unread_node(const struct rounds *rounds, struct final_result *result)
 {
-	const struct drive_plan *plan = rounds->drive->plan;
+	const struct drive *drive = rounds->drive;
 
-	for (size_t i = 0; i < plan->nodes_cnt; i++) {
+	for (size_t i = 0; i < drive->plan->nodes_cnt; i++) {
+		bool is_silent = drive->seats[i].last_outcome == OP_INFO;
+
 		if (rounds->done_at[i].ns >= result->settled_from.ns)
 			continue;
-		(void)snprintf(result->doubt, sizeof(result->doubt),
-		    "the final reads at %s did not complete within --settle",
-		    plan->nodes[i]);
-		return;
+		if (is_silent || result->doubt[0] == '\0')
+			explain_unread_node(drive, i, result);
+		if (is_silent)
+			return;
 	}
 }
 
@@ -102,15 +122,19 @@ final_read_all(struct drive *drive, const struct final_plan *plan,
 {
 	struct rounds rounds = { .drive = drive, .plan = plan };
 	const char *missing = workload_missing_evidence(drive->workload);
-	bool is_set = drive->plan->workload == WORKLOAD_SET;
+	bool is_set = drive->plan->workload.kind == WORKLOAD_SET;
 
 	*result = (struct final_result){ .settled_from = MONO_NEVER };
 	if (missing != NULL) {
+		if (drive_find_slow_starters(drive) != 0)
+			missing = "the clients were too slow to start";
 		(void)strlcpy(result->doubt, missing, sizeof(result->doubt));
 		return;
 	}
 	/* An idle client might keep items of a queue from the others. */
 	drive_dismiss(drive, drive->plan->nodes_cnt);
+	if (plan->needs_new_clients)
+		drive_dismiss(drive, 0);
 	/*
 	 * The last read of each process counts as final.  Under a new name, a
 	 * read of the recovered set would not replace an earlier one.

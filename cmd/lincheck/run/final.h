@@ -7,6 +7,8 @@
 struct final_plan {
 	/* The store has a leader, and the other nodes may refuse to read. */
 	bool accepts_refusals;
+	/* An old client may still be connected to a deposed leader. */
+	bool needs_new_clients;
 	void (*between_rounds)(void *arg);	/* It may be NULL. */
 	void *arg;
 };

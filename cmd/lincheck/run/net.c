@@ -105,6 +105,8 @@ take_status_line(struct net_status *status, const struct json_value *line)
 	node->has_disk = is_member_true(line, "disk");
 	(void)json_to_uint64(&syncs, &node->syncs);
 	node->has_crashed = is_member_true(line, "crashed");
+	if (!copy_member(line, "undone", node->undone, sizeof(node->undone)))
+		node->undone[0] = '\0';
 }
 
 void

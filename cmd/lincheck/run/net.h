@@ -11,6 +11,7 @@
 /* A restart may take the net half of this. */
 #define NET_REPLY_NS	(60 * NUM_NS_PER_S)
 #define NET_STATUS_VERB	"status json"
+#define NET_UNDONE_MAX	400	/* bytes that are kept of the names of files */
 
 struct net_node {
 	char name[NETCTL_NAME_MAX + 1];
@@ -18,6 +19,7 @@ struct net_node {
 	bool has_processes, has_servers, has_disk;
 	uint64_t syncs;			/* of written files on its disk */
 	bool has_crashed;		/* A server has exited by itself. */
+	char undone[NET_UNDONE_MAX];	/* by its last power cut, or "" */
 };
 
 struct net_status {

@@ -2,12 +2,15 @@
 
 #include "recorder.h"
 
+#include <sys/mman.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -90,19 +93,19 @@ write_time(FILE *history, struct mono time)
 }
 
 static void
-write_escaped(struct recorder *recorder, const char *text)
+write_escaped(struct recorder *recorder, FILE *history, const char *text)
 {
 	struct buf *escaped = &recorder->escaped;
 
 	if (*text == '\0')
-		fputc('-', recorder->history);
+		fputc('-', history);
 	while (*text != '\0') {
 		size_t len = strnlen(text, PIECE_LEN);
 
 		escaped->len = 0;
 		if (hist_escape(escaped, text, len) == -1)
 			err(EX_OSERR, NULL);
-		fwrite(escaped->data, 1, escaped->len, recorder->history);
+		fwrite(escaped->data, 1, escaped->len, history);
 		text += len;
 	}
 }
@@ -114,24 +117,71 @@ keep_first_error(struct recorder *recorder)
 		recorder->write_errno = errno;
 }
 
-void
-recorder_add(struct recorder *recorder, const char *process, struct mono start,
-    const struct request *request, const struct answer *answer)
+static void
+write_operation(struct recorder *recorder, FILE *history, const char *process,
+    struct mono start, const struct request *request,
+    const struct answer *answer)
 {
-	FILE *history = recorder->history;
-
 	write_time(history, start);
 	if (answer->outcome == OP_INFO)
 		fputs("-\t", history);
 	else
 		write_time(history, mono_now());
-	write_escaped(recorder, process);
+	write_escaped(recorder, history, process);
 	fprintf(history, "\t%s\t%s\t%s\t", request->function, request->key,
 	    request->argument);
-	write_escaped(recorder, answer->result);
+	write_escaped(recorder, history, answer->result);
 	fprintf(history, "\t%s\n", op_class_name(answer->outcome));
+}
+
+void
+recorder_add(struct recorder *recorder, const char *process, struct mono start,
+    const struct request *request, const struct answer *answer)
+{
+	write_operation(recorder, recorder->history, process, start, request,
+	    answer);
 	keep_first_error(recorder);
 	recorder->outcomes[answer->outcome]++;
+}
+
+static int
+copy_file(const char *path, int to_fd)
+{
+	int from_fd = open(path, O_RDONLY | O_CLOEXEC);
+	ssize_t len;
+
+	if (from_fd == -1)
+		return -1;
+	do
+		len = sendfile(to_fd, from_fd, NULL, INT_MAX);
+	while (len > 0);
+	(void)close(from_fd);
+	return len == 0 ? 0 : -1;
+}
+
+FILE *
+recorder_copy_history(struct recorder *recorder)
+{
+	int fd = memfd_create("history", MFD_CLOEXEC);
+	FILE *copy = NULL;
+
+	if (fd == -1)
+		return NULL;
+	if (recorder_flush(recorder) == 0 &&
+	    copy_file(recorder->history_path, fd) == 0)
+		copy = fdopen(fd, "a+");
+	if (copy == NULL)
+		(void)close(fd);
+	return copy;
+}
+
+void
+recorder_copy_open(struct recorder *recorder, FILE *copy, const char *process,
+    struct mono start, const struct request *request)
+{
+	const struct answer unknown = { OP_INFO, "" };
+
+	write_operation(recorder, copy, process, start, request, &unknown);
 }
 
 void

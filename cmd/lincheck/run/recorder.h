@@ -31,6 +31,15 @@ void	recorder_add(struct recorder *recorder, const char *process,
 	    struct mono start, const struct request *request,
 	    const struct answer *answer);
 
+/*
+ * Return a copy of the history so far in memory, or NULL with errno.  The
+ * caller may add the operations that are still open.
+ */
+FILE	*recorder_copy_history(struct recorder *recorder);
+void	recorder_copy_open(struct recorder *recorder, FILE *copy,
+	    const char *process, struct mono start,
+	    const struct request *request);
+
 /* Log why a client is restarted, and the beginning of what it answered. */
 void	recorder_log_restart(struct recorder *recorder, const char *process,
 	    const char *reason, const struct buf *received);

@@ -16,7 +16,7 @@
 #include "lib/num.h"
 
 #define START_NS	(10 * NUM_NS_PER_S)	/* to read the first request */
-#define LEAVE_NS	(2 * NUM_NS_PER_S)	/* to exit at end of file */
+#define SLOW_START_NS	(2 * NUM_NS_PER_S)
 #define RESTART_MIN_NS	(50 * NUM_NS_PER_MS)
 #define RESTART_MAX_NS	NUM_NS_PER_S
 
@@ -28,8 +28,20 @@ start_client(struct seat *seat)
 	(void)snprintf(seat->name, sizeof(seat->name), "%s.%u.%u", seat->node,
 	    seat->number, seat->starts_cnt);
 	seat->starting = true;
+	if (!seat->start_has_failed)
+		seat->starting_since = mono_now();
+	seat->start_has_failed = false;
 	seat->start_deadline = mono_after(MAX(START_NS, seat->timeout_ns));
 	return client_start(&seat->client, fileno(seat->recorder->log));
+}
+
+static void
+restart_timeout(struct seat *seat)
+{
+	if (seat->request.is_probe)
+		seat->deadline = mono_after(seat->probe_timeout_ns);
+	else
+		seat->deadline = mono_after(seat->timeout_ns);
 }
 
 int
@@ -45,7 +57,7 @@ seat_send(struct seat *seat, const struct request *request)
 	seat->request = *request;
 	seat->unrecorded = true;
 	seat->sent = mono_now();
-	seat->deadline = mono_after(seat->timeout_ns);
+	restart_timeout(seat);
 	client_send(&seat->client, request);
 	return EX_OK;
 }
@@ -53,10 +65,16 @@ seat_send(struct seat *seat, const struct request *request)
 static void
 record_outcome(struct seat *seat, const struct answer *answer)
 {
-	recorder_add(seat->recorder, seat->name, seat->sent, &seat->request,
-	    answer);
-	tally_add(seat->tally, seat->node_index, seat->sent, answer->outcome,
-	    workload_is_write(seat->workload, &seat->request));
+	size_t node = seat->actor.node;
+
+	if (seat->request.is_probe) {
+		tally_add_probe(seat->tally, node, seat->sent, answer->outcome);
+	} else {
+		recorder_add(seat->recorder, seat->name, seat->sent,
+		    &seat->request, answer);
+		tally_add(seat->tally, node, seat->sent, answer->outcome,
+		    workload_is_write(seat->workload, &seat->request));
+	}
 	if (answer->outcome == OP_OK)
 		workload_observe(seat->workload, &seat->actor, &seat->request,
 		    answer->result);
@@ -170,13 +188,15 @@ take_answer(struct seat *seat)
 static void
 check_start(struct seat *seat, struct mono now)
 {
-	seat->deadline = mono_after(seat->timeout_ns);
-	if (client_has_read_request(&seat->client))
+	restart_timeout(seat);
+	if (client_has_read_request(&seat->client)) {
 		seat->starting = false;
-	else if (now.ns >= seat->start_deadline.ns)
+	} else if (now.ns >= seat->start_deadline.ns) {
+		seat->start_has_failed = true;
 		replace_client(seat, "it did not read its request");
-	else
+	} else {
 		seat->sent = now;
+	}
 }
 
 static void
@@ -188,6 +208,8 @@ check_timeout(struct seat *seat, struct mono now)
 		/* Reading a large set may simply take longer. */
 		if (seat->request.is_final)
 			seat->timeout_ns *= 2;
+		else if (seat->request.is_probe)
+			seat->probe_timeout_ns *= 2;
 		replace_client(seat, "no answer on descriptor 3 within -T");
 	}
 }
@@ -253,14 +275,23 @@ seat_is_hanging(const struct seat *seat, int64_t patience_ns)
 	return mono_now().ns - seat->sent.ns >= patience_ns;
 }
 
+bool
+seat_is_slow_to_start(const struct seat *seat)
+{
+	if (seat->start_has_failed)
+		return true;
+	return seat->state == SEAT_WAITING && seat->starting &&
+	    mono_now().ns - seat->starting_since.ns >= SLOW_START_NS;
+}
+
 void
-seat_dismiss(struct seat *seat)
+seat_dismiss(struct seat *seat, int64_t leave_ns)
 {
 	if (seat->state == SEAT_WAITING) {
 		stop_client(seat);
 	} else if (seat->state == SEAT_IDLE && seat->client.job != NULL) {
 		client_close_input(&seat->client);
-		seat->deadline = mono_after(LEAVE_NS);
+		seat->deadline = mono_after(leave_ns);
 		seat->state = SEAT_LEAVING;
 	}
 }

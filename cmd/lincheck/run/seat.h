@@ -21,14 +21,13 @@ enum seat_state {
 struct seat {
 	/* The caller sets these, and zeroes the rest. */
 	const char *node;
-	size_t node_index;
 	unsigned int number;
 	struct client client;
 	struct actor actor;
 	struct workload *workload;
 	struct recorder *recorder;
 	struct tally *tally;
-	int64_t timeout_ns;
+	int64_t timeout_ns, probe_timeout_ns;
 	bool keeps_name;		/* A restart does not rename it. */
 
 	/* The caller may read these. */
@@ -44,6 +43,8 @@ struct seat {
 	bool unrecorded;		/* The request is not yet recorded. */
 	bool starting;			/* The client has read no request. */
 	struct mono sent, deadline, start_deadline;
+	struct mono starting_since;	/* No client has read a request. */
+	bool start_has_failed;		/* The last one never read its own. */
 };
 
 /*
@@ -60,7 +61,13 @@ void	seat_step(struct seat *seat, bool readable, struct mono now);
 /* Has the client owed its answer for this long? */
 bool	seat_is_hanging(const struct seat *seat, int64_t patience_ns);
 
-/* Begin to end the client; an open operation becomes indeterminate. */
-void	seat_dismiss(struct seat *seat);
+/* Have its clients been starting for seconds, without reading a request? */
+bool	seat_is_slow_to_start(const struct seat *seat);
+
+/*
+ * Begin to end the client; an open operation becomes indeterminate.  An idle
+ * client has leave_ns to exit by itself.
+ */
+void	seat_dismiss(struct seat *seat, int64_t leave_ns);
 
 #endif /* CMD_LINCHECK_RUN_SEAT_H */

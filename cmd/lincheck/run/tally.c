@@ -22,6 +22,15 @@ join_set(struct tally *tally, uint64_t *set, size_t node)
 	*set |= NODE_BIT(node);
 }
 
+/* A node that serves its first probe may have been ready long before. */
+static void
+add_reader(struct tally *tally, size_t node)
+{
+	if (tally->unread & NODE_BIT(node))
+		join_set(tally, &tally->reading, node);
+	tally->reading |= NODE_BIT(node);
+}
+
 void
 tally_add(struct tally *tally, size_t node, struct mono sent,
     enum op_class outcome, bool is_write)
@@ -41,7 +50,21 @@ tally_add(struct tally *tally, size_t node, struct mono sent,
 		tally->writes[node]++;
 	} else if (is_write) {
 		tally->vain_writes[node]++;
+	} else if (outcome == OP_OK) {
+		add_reader(tally, node);
 	}
+}
+
+void
+tally_add_probe(struct tally *tally, size_t node, struct mono sent,
+    enum op_class outcome)
+{
+	if (sent.ns < tally->since.ns)
+		return;
+	if (outcome == OP_OK)
+		add_reader(tally, node);
+	else
+		tally->unread |= NODE_BIT(node);
 }
 
 uint64_t
@@ -49,7 +72,7 @@ tally_count_writes(const struct tally *tally, uint64_t nodes)
 {
 	uint64_t sum = 0;
 
-	for (size_t node = 0; node < TALLY_NODES_MAX; node++)
+	for (size_t node = 0; node < NODE_SET_MAX; node++)
 		if (nodes & NODE_BIT(node))
 			sum += tally->writes[node];
 	return sum;

@@ -254,7 +254,7 @@ put_strike(struct json_writer *j, const struct report *p,
 	json_add_real(j, "lasted", (double)strike->lasted_ns / 1e9, 3);
 	json_add_uint(j, "victim_writes", strike->victim_writes);
 	json_add_uint(j, "other_writes", strike->other_writes);
-	if (strike->recovery_ns == STRIKE_NOT_RECOVERED)
+	if (strike->recovery_ns < 0)
 		json_add_null(j, "recovery");
 	else
 		json_add_real(j, "recovery", (double)strike->recovery_ns / 1e9,

@@ -87,7 +87,7 @@ write_experiment(const struct report *p, FILE *out)
 {
 	if (p->experiment->strikes_cnt > 0) {
 		fputs("<h2>The faults</h2>\n", out);
-		write_block(p, strikes_print, out);
+		write_block(p, strikes_print_with_files, out);
 	}
 	fputs("<h2>To repeat the run</h2>\n<pre>", out);
 	xml_write_text(out, p->experiment->command);

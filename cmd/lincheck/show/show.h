@@ -28,6 +28,19 @@ void	summary_print(const struct report *p, FILE *out);
 
 /* Print a row for each fault of a run's nemesis. */
 void	strikes_print(const struct report *p, FILE *out);
+void	strikes_print_with_files(const struct report *p, FILE *out);
+
+/* Print a part of that table, with room for so many bytes of victims. */
+void	strikes_print_heading(size_t victims_len, FILE *out);
+void	strikes_print_row(const struct report *p, const struct strike *strike,
+	    size_t victims_len, FILE *out);
+void	strikes_print_undone(const struct strike *strike, FILE *out);
+
+/* Print a no in one line, with its anomaly and its time of day. */
+void	summary_print_violation(const struct report *p, FILE *out);
+
+/* Print the name of a file; a terminal does not get control characters. */
+void	report_file_name(const char *name, FILE *out);
 
 /* Pass on a sentence for each thing that weakens the verdict. */
 typedef void warning_taker(const char *text, void *arg);

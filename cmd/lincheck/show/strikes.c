@@ -10,6 +10,7 @@
 #include "lib/num.h"
 
 #define VICTIMS_HEADING	"victims"
+#define UNDONE_INDENT	14		/* the width of the time */
 
 struct time_text
 time_of_day(const struct report *p, int64_t at, bool with_date)
@@ -39,29 +40,78 @@ time_of_day(const struct report *p, int64_t at, bool with_date)
 	return result;
 }
 
+static int
+width_of_victims(size_t victims_len)
+{
+	return (int)MAX(victims_len, strlen(VICTIMS_HEADING));
+}
+
+void
+strikes_print_heading(size_t victims_len, FILE *out)
+{
+	fprintf(out, "time          fault     %-*s  lasted  writes: victims  "
+	    "others  recovery\n", width_of_victims(victims_len),
+	    VICTIMS_HEADING);
+}
+
+void
+strikes_print_row(const struct report *p, const struct strike *strike,
+    size_t victims_len, FILE *out)
+{
+	char recovery[24] = "none";
+
+	if (strike->recovery_ns == STRIKE_INTERRUPTED)
+		(void)strlcpy(recovery, "unknown", sizeof(recovery));
+	else if (strike->recovery_ns != STRIKE_NOT_RECOVERED)
+		(void)snprintf(recovery, sizeof(recovery), "%.1fs",
+		    (double)strike->recovery_ns / 1e9);
+	fprintf(out, "%s  %-8s  %-*s  %5.1fs  %15" PRIu64 "  %6" PRIu64
+	    "  %8s\n", time_of_day(p, strike->at, false).text, strike->fault,
+	    width_of_victims(victims_len), strike->victims,
+	    (double)strike->lasted_ns / 1e9, strike->victim_writes,
+	    strike->other_writes, recovery);
+}
+
+void
+strikes_print_undone(const struct strike *strike, FILE *out)
+{
+	const char *line = strike->undone;
+
+	while (line != NULL && *line != '\0') {
+		size_t len = strcspn(line, "\n");
+
+		fprintf(out, "%*s%.*s\n", UNDONE_INDENT, "", (int)len, line);
+		line += len;
+		line += strspn(line, "\n");
+	}
+}
+
+static void
+print_table(const struct report *p, bool with_files, FILE *out)
+{
+	const struct strike *strikes = p->experiment->strikes;
+	size_t cnt = p->experiment->strikes_cnt, victims_len = 0;
+
+	if (cnt == 0)
+		return;
+	for (size_t i = 0; i < cnt; i++)
+		victims_len = MAX(victims_len, strlen(strikes[i].victims));
+	strikes_print_heading(victims_len, out);
+	for (size_t i = 0; i < cnt; i++) {
+		strikes_print_row(p, &strikes[i], victims_len, out);
+		if (with_files)
+			strikes_print_undone(&strikes[i], out);
+	}
+}
+
 void
 strikes_print(const struct report *p, FILE *out)
 {
-	const struct experiment *experiment = p->experiment;
-	int width = (int)strlen(VICTIMS_HEADING);
+	print_table(p, false, out);
+}
 
-	if (experiment->strikes_cnt == 0)
-		return;
-	for (size_t i = 0; i < experiment->strikes_cnt; i++)
-		width = MAX(width, (int)strlen(experiment->strikes[i].victims));
-	fprintf(out, "time          fault     %-*s  lasted  writes: victims  "
-	    "others  recovery\n", width, VICTIMS_HEADING);
-	for (size_t i = 0; i < experiment->strikes_cnt; i++) {
-		const struct strike *strike = &experiment->strikes[i];
-
-		fprintf(out, "%s  %-8s  %-*s  %5.1fs  %15" PRIu64 "  %6" PRIu64,
-		    time_of_day(p, strike->at, false).text, strike->fault,
-		    width, strike->victims, (double)strike->lasted_ns / 1e9,
-		    strike->victim_writes, strike->other_writes);
-		if (strike->recovery_ns == STRIKE_NOT_RECOVERED)
-			fprintf(out, "  %8s\n", "none");
-		else
-			fprintf(out, "  %7.1fs\n",
-			    (double)strike->recovery_ns / 1e9);
-	}
+void
+strikes_print_with_files(const struct report *p, FILE *out)
+{
+	print_table(p, true, out);
 }

@@ -98,6 +98,14 @@ print_verdict(const struct report *p, FILE *out)
 }
 
 void
+summary_print_violation(const struct report *p, FILE *out)
+{
+	fprintf(out, "%s (%s) at %s", verdict_word(p->verdict).text,
+	    p->verdict->anomaly,
+	    time_of_day(p, timeline_find_violation(p), false).text);
+}
+
+void
 summary_print(const struct report *p, FILE *out)
 {
 	struct summary summary = summary_of(p->h);

@@ -6,8 +6,10 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "inside.h"
+#include "lib/column.h"
 
 #define VALUE_MAX	60		/* bytes of a value that are shown */
 #define LOST_NAMED	20		/* lost items that are listed */
@@ -197,6 +199,20 @@ print_items(const struct report *p, FILE *out)
 	}
 	print_buf("  ", &line, out);
 	buf_release(&line);
+}
+
+void
+report_file_name(const char *name, FILE *out)
+{
+	struct buf escaped = { 0 };
+
+	if (!isatty(fileno(out))) {
+		fputs(name, out);
+		return;
+	}
+	need(column_put(&escaped, name, strlen(name), true));
+	fprintf(out, "%.*s", (int)escaped.len, escaped.data);
+	buf_release(&escaped);
 }
 
 void

@@ -38,6 +38,24 @@ warn_of_weak_yes(const struct verdict *verdict, warning_taker *take, void *arg)
 		    (uintmax_t)verdict->missing_appends);
 }
 
+/* "n1 never synced its disk (3 times; also n2, n3)" */
+static void
+say_counted_warning(const struct warning *warning, warning_taker *take,
+    void *arg)
+{
+	struct buf others = { 0 };
+
+	for (size_t i = 1; i < warning->subjects_cnt; i++)
+		need(buf_printf(&others, "%s%s", i == 1 ? "; also " : ", ",
+		    warning->subjects[i]));
+	if (warning->has_more_subjects)
+		need(buf_put_str(&others, ", ..."));
+	need(buf_put_byte(&others, '\0'));
+	say_warning(take, arg, "%s (%zu times%s)", warning->text,
+	    warning->times, (const char *)others.data);
+	buf_release(&others);
+}
+
 void
 warnings_each(const struct report *p, warning_taker *take, void *arg)
 {
@@ -54,10 +72,11 @@ warnings_each(const struct report *p, warning_taker *take, void *arg)
 		if (verdict->answer == VERDICT_UNKNOWN &&
 		    strcmp(warning->text, verdict->reason) == 0)
 			continue;
+		if (verdict->answer == VERDICT_NO && warning->concerns_pass)
+			continue;
 		if (warning->times == 1)
 			take(warning->text, arg);
 		else
-			say_warning(take, arg, "%s (%zu times)", warning->text,
-			    warning->times);
+			say_counted_warning(warning, take, arg);
 	}
 }

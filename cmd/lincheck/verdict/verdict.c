@@ -76,10 +76,23 @@ is_blamed_only_for_loss(const struct verdict *verdict)
 	return strcmp(verdict->anomaly, linz_anomaly_name(LINZ_LOST_ITEM)) == 0;
 }
 
+/* Would the violation remain if all missing items turned up? */
+static bool
+is_proof_complete(const struct verdict *verdict)
+{
+	if (verdict->answer != VERDICT_NO ||
+	    strcmp(verdict->level, "eventual") == 0)
+		return false;
+	return verdict->anomaly == NULL ||
+	    strcmp(verdict->anomaly, linz_anomaly_name(LINZ_LOST_ITEM)) != 0;
+}
+
 /* Return the doubt that outweighs the answer, or NULL. */
 static const char *
 choose_doubt(const struct verdict *verdict, const struct verdict_doubts *doubts)
 {
+	if (doubts->was_interrupted && !is_proof_complete(verdict))
+		return "the run was interrupted";
 	if (verdict->answer == VERDICT_NO) {
 		if (!is_blamed_only_for_loss(verdict))
 			return NULL;
@@ -103,8 +116,10 @@ verdict_demand_evidence(struct verdict *verdict,
 	if (verdict->no_evidence != NULL)
 		verdict_withdraw(verdict, verdict->no_evidence);
 	/* Another violation stands, but the count of lost items does not. */
-	if (doubts->unread != NULL)
+	if (doubts->unread != NULL || doubts->was_interrupted)
 		verdict->items = NULL;
+	if (doubts->was_interrupted)
+		verdict->advice.len = 0;
 }
 
 void

@@ -119,6 +119,7 @@ struct verdict_doubts {
 	const char *unread;		/* Missing items may still exist. */
 	const char *apart;		/* A replica could not catch up. */
 	const char *untested;		/* The faults did not do their job. */
+	bool was_interrupted;		/* Any missing item may be late. */
 };
 
 /* Withdraw a yes that proves nothing, and a no that a doubt may explain. */

@@ -7,16 +7,15 @@
 
 #include "workload.h"
 
-#include <err.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/buf.h"
-#include "lib/exits.h"
+#include "bits.h"
+#include "cmd/lincheck/common/need.h"
 #include "lib/random.h"
+#include "sets.h"
 
 #define ACTIVE_KEYS	3	/* Few keys make operations meet. */
 #define TXNS_PER_LIST	16	/* Then a new list replaces the oldest one. */
@@ -24,73 +23,57 @@
 #define ENQUEUE_SHARE	0.6	/* A backlog gives faults something to lose. */
 #define WRITE_ODDS	2	/* One in so many operations is a write, */
 #define UNREAD_ODDS	16	/* or in so many, until the register is read. */
-#define BLANKS		" \t"
+#define SET_READ_ODDS	4	/* One in so many tries to read a set. */
 
 struct workload {
-	enum workload_kind kind;
+	struct workload_plan plan;
 	unsigned int run_id;		/* It is a part of each key. */
 	uint64_t last_item;
 	uint64_t keys_cnt;		/* The final reads cover these. */
 	uint64_t writes_done;		/* for a lock, the releases */
 	uint64_t progress;
-	struct buf acknowledged;	/* A bit for each item. */
-	struct buf received;		/* by a dequeue, or by the last read */
-	struct buf first_read;		/* of the set in this round */
+	struct coverage coverage;
+	uint64_t involved_nodes;
+	size_t next_set[NODE_SET_MAX];	/* to which each node adds */
+	size_t probe_key[NODE_SET_MAX];	/* The node probably serves it. */
+	struct sets *sets;
+	struct buf enqueued, dequeued;	/* A bit for each item. */
 	bool is_unread[ACTIVE_KEYS];	/* A register, since the last fault. */
 	bool only_writes;
-	bool has_first_read, reads_differ;
 	bool lock_is_held;		/* No release has been sent yet. */
 	bool lock_was_contended;
 };
 
-struct workload *
-workload_open(enum workload_kind kind)
+/* A store may keep the keys of these workloads in different shards. */
+static bool
+has_separate_keys(const struct workload *workload)
 {
-	struct workload *workload = calloc(1, sizeof(*workload));
+	return workload->plan.kind == WORKLOAD_SET ||
+	    workload->plan.kind == WORKLOAD_REGISTER;
+}
 
-	if (workload == NULL)
-		err(EX_OSERR, NULL);
-	workload->kind = kind;
+struct workload *
+workload_open(const struct workload_plan *plan)
+{
+	struct workload *workload = need_memory(calloc(1, sizeof(*workload)));
+
+	workload->plan = *plan;
 	workload->run_id = random64() & 0xffffff;
+	workload->sets = sets_open(plan->sets_cnt);
+	coverage_use_key(&workload->coverage, 0);
+	/* The other workloads belong to all nodes, as a whole. */
+	if (!has_separate_keys(workload))
+		workload->coverage.keys[0].served = UINT64_MAX;
 	return workload;
 }
 
 void
 workload_close(struct workload *workload)
 {
-	buf_release(&workload->acknowledged);
-	buf_release(&workload->received);
-	buf_release(&workload->first_read);
+	sets_close(workload->sets);
+	buf_release(&workload->enqueued);
+	buf_release(&workload->dequeued);
 	free(workload);
-}
-
-/* --- sets of items, as bits ---------------------------------------------- */
-
-/* Returns false if the bit was set already. */
-static bool
-set_bit(struct buf *bits, uint64_t item)
-{
-	size_t at = item / CHAR_BIT;
-	unsigned char bit = (unsigned char)(1U << item % CHAR_BIT);
-
-	while (bits->len <= at)
-		if (buf_put_byte(bits, 0) == -1)
-			err(EX_OSERR, NULL);
-	if ((bits->data[at] & bit) != 0)
-		return false;
-	bits->data[at] |= bit;
-	return true;
-}
-
-static bool
-is_subset(const struct buf *part, const struct buf *whole)
-{
-	if (part->len > whole->len)
-		return false;
-	for (size_t i = 0; i < part->len; i++)
-		if ((part->data[i] & ~whole->data[i]) != 0)
-			return false;
-	return true;
 }
 
 /* --- choosing operations ------------------------------------------------- */
@@ -101,13 +84,22 @@ random_below(struct actor *actor, unsigned int limit)
 	return (unsigned int)(erand48(actor->random) * limit);
 }
 
+void
+workload_name_key(const struct workload *workload, uint64_t key,
+    char name[WORKLOAD_KEY_MAX])
+{
+	(void)snprintf(name, WORKLOAD_KEY_MAX, "k%06x_%" PRIu64,
+	    workload->run_id, key);
+}
+
 static void
 use_key(struct workload *workload, uint64_t key, char name[WORKLOAD_KEY_MAX])
 {
 	if (key >= workload->keys_cnt)
 		workload->keys_cnt = key + 1;
-	(void)snprintf(name, WORKLOAD_KEY_MAX, "k%06x_%" PRIu64,
-	    workload->run_id, key);
+	if (has_separate_keys(workload))
+		coverage_use_key(&workload->coverage, key);
+	workload_name_key(workload, key, name);
 }
 
 static void
@@ -123,9 +115,11 @@ static void
 make_write(struct workload *workload, const char *function, uint64_t key,
     struct request *request)
 {
-	workload->last_item++;
-	*request = (struct request){ .function = function,
-	    .item = workload->last_item };
+	*request = (struct request){ .function = function, .key_index = key };
+	if (workload->plan.kind == WORKLOAD_SET)
+		request->item = sets_new_item(workload->sets, key);
+	else
+		request->item = ++workload->last_item;
 	use_key(workload, key, request->key);
 	(void)snprintf(request->argument, sizeof(request->argument),
 	    "%" PRIu64, request->item);
@@ -190,12 +184,45 @@ choose_register_step(struct workload *workload, struct actor *actor,
 {
 	uint64_t key = random_below(actor, ACTIVE_KEYS);
 	unsigned int odds = workload->is_unread[key] ? UNREAD_ODDS : WRITE_ODDS;
-	bool reads = actor->only_reads || random_below(actor, odds) != 1;
+	bool reads = actor->prefers_reads || random_below(actor, odds) != 1;
 
 	if (reads && !workload->only_writes)
 		make_read(workload, "read", key, request);
 	else
 		make_write(workload, "write", key, request);
+}
+
+/* Returns false if the client is to add instead. */
+static bool
+choose_set_read(struct workload *workload, struct actor *actor,
+    struct request *request)
+{
+	uint64_t key, reserved_len;
+
+	if (!workload->plan.reads_sets || workload->only_writes)
+		return false;
+	if (!actor->prefers_reads && random_below(actor, SET_READ_ODDS) != 0)
+		return false;
+	key = random_below(actor, (unsigned int)workload->plan.sets_cnt);
+	reserved_len = sets_reserve_read(workload->sets, key);
+	if (reserved_len == 0)
+		return false;
+	make_read(workload, "read", key, request);
+	request->reserved_len = reserved_len;
+	return true;
+}
+
+/* A node gets the keys in turn, so it soon meets one of its own shard. */
+static void
+choose_set_step(struct workload *workload, struct actor *actor,
+    struct request *request)
+{
+	size_t *key = &workload->next_set[actor->node];
+
+	if (choose_set_read(workload, actor, request))
+		return;
+	make_write(workload, "add", *key, request);
+	*key = (*key + 1) % workload->plan.sets_cnt;
 }
 
 void
@@ -216,19 +243,19 @@ bool
 workload_is_write(const struct workload *workload,
     const struct request *request)
 {
-	return request->item != 0 || workload->kind == WORKLOAD_LOCK;
+	return request->item != 0 || workload->plan.kind == WORKLOAD_LOCK;
 }
 
 void
 workload_choose(struct workload *workload, struct actor *actor,
     struct request *request)
 {
-	switch (workload->kind) {
+	switch (workload->plan.kind) {
 	case WORKLOAD_REGISTER:
 		choose_register_step(workload, actor, request);
 		break;
 	case WORKLOAD_SET:
-		make_write(workload, "add", 0, request);
+		choose_set_step(workload, actor, request);
 		break;
 	case WORKLOAD_LISTS:
 		choose_txn(workload, actor, request);
@@ -245,53 +272,62 @@ workload_choose(struct workload *workload, struct actor *actor,
 	}
 }
 
+/* --- probes -------------------------------------------------------------- */
+
+bool
+workload_can_probe(const struct workload *workload)
+{
+	return has_separate_keys(workload) ||
+	    workload->plan.kind == WORKLOAD_LISTS;
+}
+
+/* Unless the probe succeeds, the next one tries another key. */
+void
+workload_choose_probe(struct workload *workload, const struct actor *actor,
+    struct request *request)
+{
+	size_t *key = &workload->probe_key[actor->node];
+
+	if (workload->plan.kind == WORKLOAD_LISTS) {
+		*request = (struct request){ .function = "txn", .key = "-" };
+		add_txn_step(workload, false, 0, request);
+	} else {
+		make_read(workload, "read", *key, request);
+		*key = (*key + 1) % workload->keys_cnt;
+	}
+	request->is_probe = true;
+}
+
 /* --- answers ------------------------------------------------------------- */
 
-/*
- * Add the items of a result to those received; returns how many are new.
- * Other words are left to the judge.
- */
-static uint64_t
-receive_items(struct workload *workload, const char *result)
+/* Words that are no items are left to the judge. */
+static void
+observe_dequeue(struct workload *workload, struct actor *actor,
+    const struct request *request, const char *result)
 {
-	uint64_t new_cnt = 0;
-
+	if (request->is_final && *result == '\0')
+		actor->keys_read++;
 	while (*result != '\0') {
-		uint64_t item = strtoull(result, NULL, 10);
+		uint64_t item = bits_parse_item(&result);
 
 		if (item >= 1 && item <= workload->last_item &&
-		    set_bit(&workload->received, item))
-			new_cnt++;
-		result += strcspn(result, BLANKS);
-		result += strspn(result, BLANKS);
+		    bits_set(&workload->dequeued, item))
+			workload->progress++;
 	}
-	return new_cnt;
 }
 
 static void
-observe_set_read(struct workload *workload, struct actor *actor,
+observe_final_set(struct workload *workload, struct actor *actor, size_t key,
     const char *result)
 {
-	struct buf *read = &workload->received, *first = &workload->first_read;
-	uint64_t items_cnt;
-
-	read->len = 0;
-	items_cnt = receive_items(workload, result);
+	actor->items_read += sets_observe_final(workload->sets, key, result);
 	/* A replica gets more time for as long as it is catching up. */
-	if (items_cnt > actor->most_items) {
-		actor->most_items = items_cnt;
+	if (actor->items_read > actor->most_items) {
+		actor->most_items = actor->items_read;
 		if (actor->has_read_set)
 			workload->progress++;
 	}
 	actor->has_read_set = true;
-	if (!workload->has_first_read) {
-		workload->has_first_read = true;
-		first->len = 0;
-		if (buf_put(first, read->data, read->len) == -1)
-			err(EX_OSERR, NULL);
-	}
-	if (!is_subset(read, first) || !is_subset(first, read))
-		workload->reads_differ = true;
 }
 
 static void
@@ -312,40 +348,89 @@ observe_lock_step(struct workload *workload, struct actor *actor,
 	}
 }
 
+static void
+observe_write(struct workload *workload, uint64_t item)
+{
+	workload->writes_done++;
+	if (workload->plan.kind == WORKLOAD_SET)
+		sets_acknowledge(workload->sets, item);
+	else if (workload->plan.kind == WORKLOAD_QUEUE)
+		(void)bits_set(&workload->enqueued, item);
+}
+
+static void
+observe_read(struct workload *workload, struct actor *actor,
+    const struct request *request, const char *result)
+{
+	enum workload_kind kind = workload->plan.kind;
+
+	if (kind == WORKLOAD_QUEUE) {
+		observe_dequeue(workload, actor, request, result);
+	} else if (request->is_final && kind == WORKLOAD_SET) {
+		observe_final_set(workload, actor, request->key_index, result);
+	} else if (request->is_final) {
+		actor->keys_read += request->reads_cnt;
+		workload->progress++;
+	} else if (kind == WORKLOAD_REGISTER && !request->is_probe) {
+		workload->is_unread[request->key_index] = false;
+	} else if (request->reserved_len != 0) {
+		sets_correct_reservation(workload->sets, request->reserved_len,
+		    result);
+	}
+}
+
+/* Has the client read one of the separate keys, or else the whole workload? */
+static bool
+completes_final_read(const struct workload *workload, const struct actor *actor)
+{
+	if (has_separate_keys(workload))
+		return true;
+	return !actor->holds_lock && actor->keys_read >= workload->keys_cnt;
+}
+
 void
 workload_observe(struct workload *workload, struct actor *actor,
     const struct request *request, const char *result)
 {
-	if (workload->kind == WORKLOAD_LOCK) {
+	/* Newlines separate the lists of a transaction. */
+	bool has_value = result[strspn(result, " \n")] != '\0';
+	size_t key = request->key_index;
+
+	if (workload->plan.kind == WORKLOAD_LOCK)
 		observe_lock_step(workload, actor, request);
-	} else if (request->item != 0) {
-		workload->writes_done++;
-		(void)set_bit(&workload->acknowledged, request->item);
-	} else if (workload->kind == WORKLOAD_QUEUE) {
-		workload->progress += receive_items(workload, result);
-		if (request->is_final && *result == '\0')
-			actor->keys_read++;
-	} else if (workload->kind == WORKLOAD_SET) {
-		observe_set_read(workload, actor, result);
-		actor->keys_read++;
-	} else if (request->is_final) {
-		actor->keys_read += request->reads_cnt;
-		workload->progress++;
-	} else if (workload->kind == WORKLOAD_REGISTER) {
-		workload->is_unread[request->key_index] = false;
-	}
+	else if (request->item != 0)
+		observe_write(workload, request->item);
+	else
+		observe_read(workload, actor, request, result);
+	if (has_value || workload_is_write(workload, request))
+		workload->involved_nodes |= NODE_BIT(actor->node);
+	workload->probe_key[actor->node] = key;
+	coverage_note_served(&workload->coverage, key, actor->node);
+	if (request->is_final && completes_final_read(workload, actor))
+		coverage_note_read(&workload->coverage, key, actor->node);
 }
 
-/* Only a refused acquire says something about the store. */
 void
 workload_observe_failure(struct workload *workload, struct actor *actor,
     const struct request *request)
 {
-	if (workload->kind != WORKLOAD_LOCK || actor->holds_lock)
+	struct coverage *coverage = &workload->coverage;
+	/* A refused acquire says something about the store. */
+	bool found_lock_taken = workload->plan.kind == WORKLOAD_LOCK &&
+	    !actor->holds_lock;
+
+	if (found_lock_taken)
+		workload->lock_was_contended = true;
+	if (request->reserved_len != 0)
+		sets_correct_reservation(workload->sets, request->reserved_len,
+		    "");
+	if (!request->is_final)
 		return;
-	workload->lock_was_contended = true;
-	if (request->is_final)
-		actor->keys_read++;
+	if (found_lock_taken)
+		coverage_note_read(coverage, 0, actor->node);
+	else
+		coverage_note_refusal(coverage, request->key_index,
+		    actor->node);
 }
 
 const char *
@@ -360,10 +445,23 @@ workload_missing_evidence(const struct workload *workload)
 	};
 
 	if (workload->writes_done == 0)
-		return reasons[workload->kind];
-	if (workload->kind == WORKLOAD_LOCK && !workload->lock_was_contended)
+		return reasons[workload->plan.kind];
+	if (workload->plan.kind == WORKLOAD_LOCK &&
+	    !workload->lock_was_contended)
 		return "no client asked for the lock while it was held";
 	return NULL;
+}
+
+uint64_t
+workload_involved_nodes(const struct workload *workload)
+{
+	return workload->involved_nodes;
+}
+
+bool
+workload_has_mixed_sets(const struct workload *workload)
+{
+	return sets_are_mixed(workload->sets);
 }
 
 /* --- final reads --------------------------------------------------------- */
@@ -372,15 +470,16 @@ workload_missing_evidence(const struct workload *workload)
 static bool
 counts_items(const struct workload *workload)
 {
-	return workload->kind == WORKLOAD_SET ||
-	    workload->kind == WORKLOAD_QUEUE;
+	return workload->plan.kind == WORKLOAD_SET ||
+	    workload->plan.kind == WORKLOAD_QUEUE;
 }
 
 void
 workload_begin_round(struct workload *workload, struct actor *actor)
 {
-	workload->has_first_read = false;
-	workload->reads_differ = false;
+	sets_begin_round(workload->sets);
+	coverage_begin_round(&workload->coverage, counts_items(workload));
+	actor->items_read = 0;
 	if (counts_items(workload))
 		actor->keys_read = 0;
 }
@@ -388,7 +487,8 @@ workload_begin_round(struct workload *workload, struct actor *actor)
 bool
 workload_has_final(const struct workload *workload, const struct actor *actor)
 {
-	return actor->holds_lock || actor->keys_read < workload->keys_cnt;
+	return coverage_next_key(&workload->coverage, actor->node) <
+	    workload->coverage.keys_cnt;
 }
 
 void
@@ -397,28 +497,33 @@ workload_choose_final(struct workload *workload, const struct actor *actor,
 {
 	uint64_t key = actor->keys_read;
 
-	if (workload->kind == WORKLOAD_LISTS) {
+	if (workload->plan.kind == WORKLOAD_LISTS) {
 		*request = (struct request){ .function = "txn", .key = "-" };
 		for (; key < workload->keys_cnt &&
 		    request->reads_cnt < STEPS_MAX; key++)
 			add_txn_step(workload, false, key, request);
-	} else if (workload->kind == WORKLOAD_QUEUE) {
+	} else if (workload->plan.kind == WORKLOAD_QUEUE) {
 		make_read(workload, "dequeue", key, request);
-	} else if (workload->kind == WORKLOAD_LOCK) {
+	} else if (workload->plan.kind == WORKLOAD_LOCK) {
 		choose_lock_step(workload, actor, request);
 	} else {
+		key = coverage_next_key(&workload->coverage, actor->node);
 		make_read(workload, "read", key, request);
 	}
 	request->is_final = true;
 }
 
+const struct coverage *
+workload_coverage(const struct workload *workload)
+{
+	return &workload->coverage;
+}
+
 bool
 workload_has_settled(const struct workload *workload)
 {
-	if (!counts_items(workload))
-		return true;
-	return !workload->reads_differ &&
-	    is_subset(&workload->acknowledged, &workload->received);
+	return sets_have_settled(workload->sets) &&
+	    bits_are_subset(&workload->enqueued, &workload->dequeued);
 }
 
 uint64_t

@@ -2,15 +2,15 @@
  * workload: choose the operations of a run, and know when its final reads have
  * found everything.  A workload gives no verdict; the history is judged later.
  *
- * Memory:  one bit or two for each item, however long the run is.
+ * Layout:  sets.c has the items of sets, and coverage.c knows which nodes
+ *          serve which keys.
+ * Memory:  a few bits for each item, however long the run is.
  * Errors:  the program ends if memory runs out.
  */
 #ifndef CMD_LINCHECK_RUN_WORKLOAD_H
 #define CMD_LINCHECK_RUN_WORKLOAD_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "coverage.h"
 
 #define WORKLOAD_KEY_MAX	32
 #define WORKLOAD_ARGUMENT_MAX	320
@@ -23,35 +23,50 @@ enum workload_kind {
 	WORKLOAD_LOCK,
 };
 
+struct workload_plan {
+	enum workload_kind kind;
+	size_t sets_cnt;		/* At least 1; each is a key. */
+	bool reads_sets;		/* during the load, too */
+};
+
 struct request {
 	const char *function;
 	char key[WORKLOAD_KEY_MAX];		/* "-" if it has none */
 	char argument[WORKLOAD_ARGUMENT_MAX];	/* likewise */
 	uint64_t item;			/* The last value it writes, or 0. */
-	uint64_t key_index;		/* of a single read */
+	uint64_t key_index;		/* unless it is a transaction */
 	size_t reads_cnt;		/* How many results the answer has. */
+	uint64_t reserved_len;		/* See sets_reserve_read(). */
 	bool is_final;
+	bool is_probe;			/* It is no part of the history. */
 	bool meets_holder;		/* It asks for a lock that is held. */
 };
 
 /* What the workload remembers of one client.  It begins zeroed. */
 struct actor {
 	unsigned short random[3];	/* The state of erand48(3). */
-	bool only_reads;		/* It never writes a register. */
+	size_t node;			/* Its place in -n. */
+	bool prefers_reads;		/* It reads whenever it may. */
 	bool holds_lock;
 	uint64_t keys_read;		/* How far its final reads have come. */
 	bool has_read_set;
-	uint64_t most_items;		/* in one of its reads of the set */
+	uint64_t items_read;		/* from all sets, in this round */
+	uint64_t most_items;		/* in any round */
 };
 
 struct workload;
 
-struct workload *workload_open(enum workload_kind kind);
+struct workload *workload_open(const struct workload_plan *plan);
 void	workload_close(struct workload *workload);
 
 /* Choose the client's next operation of the load. */
 void	workload_choose(struct workload *workload, struct actor *actor,
 	    struct request *request);
+
+/* Has the workload a read that changes nothing?  Then it can make probes. */
+bool	workload_can_probe(const struct workload *workload);
+void	workload_choose_probe(struct workload *workload,
+	    const struct actor *actor, struct request *request);
 
 /* Does the request change the store?  Both steps of a lock do. */
 bool	workload_is_write(const struct workload *workload,
@@ -63,7 +78,7 @@ bool	workload_is_write(const struct workload *workload,
  */
 void	workload_prefer_reads(struct workload *workload);
 
-/* Let all clients write the registers, until workload_prefer_reads(). */
+/* Let all clients write, until workload_prefer_reads(). */
 void	workload_only_write(struct workload *workload);
 
 /* Take note of an operation that succeeded, with its result. */
@@ -77,6 +92,12 @@ void	workload_observe_failure(struct workload *workload, struct actor *actor,
 /* Return why the answers so far cannot show a violation, or NULL. */
 const char *workload_missing_evidence(const struct workload *workload);
 
+/* Return the nodes that took a write, or returned a value to a read. */
+uint64_t workload_involved_nodes(const struct workload *workload);
+
+/* Did the read of one set return the items of another? */
+bool	workload_has_mixed_sets(const struct workload *workload);
+
 /*
  * Final reads are made in rounds, by one client of each node.  Call
  * workload_begin_round() for each of these clients before a round.  A lock
@@ -87,6 +108,11 @@ bool	workload_has_final(const struct workload *workload,
 	    const struct actor *actor);
 void	workload_choose_final(struct workload *workload,
 	    const struct actor *actor, struct request *request);
+
+/* The coverage has a single key, unless the workload is set or register. */
+const struct coverage *workload_coverage(const struct workload *workload);
+void	workload_name_key(const struct workload *workload, uint64_t key,
+	    char name[WORKLOAD_KEY_MAX]);
 
 /* After a complete round: do the nodes agree, and is no item missing? */
 bool	workload_has_settled(const struct workload *workload);

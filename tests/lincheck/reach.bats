@@ -1,0 +1,100 @@
+#!/usr/bin/env bats
+# lincheck run --nemesis: a pass needs evidence that each fault reached the store.
+
+# bats file_tags=long
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+load ../support/hosts
+load ../support/nemesis
+
+# The client talks to whichever node works, so it never notices a fault.
+ROAMS='%fault = ()'
+
+isolations() { field '[.run.nemesis[] | select(.fault == "isolate").lasted]'; }
+
+# bats test_tags=timed
+@test "reach: isolations that stall nobody are held for --fault-limit" {
+	net 3
+	# After 3 seconds the others fail over, and the victim's writes are lost.
+	attack 1 isolate 'our $since = %fault ? $since // time : undef;
+	    return "ok" if $writes && $fault{$node} && time > $since + 3;'"$ROAMS" \
+	    --fault-limit 6 --settle 3
+	assert_eq "$(isolations | jq 'length == 6 and all(.[3:][]; . >= 6)')" true
+}
+
+# bats test_tags=timed
+@test "reach: they are held for twice the failover that a pause has shown" {
+	net 3
+	attack 0 isolate,pause 'my $paused = ($fault{n1} // "") eq "pause";
+	    our $since //= time if $paused;
+	    return "fail" if $paused && time < $since + 3;'"$ROAMS" --fault-limit 1m
+	assert_match "$(rows)" 'pause:n3 isolate:n1 isolate:n2 isolate:n3$'
+	assert_eq "$(isolations | jq 'all(.[-3:][]; . >= 4 and . < 60)')" true
+	assert_match "$stderr" \
+	    '^[^'$'\n'']*on n1 while it was stopped.* times; also n2, n3\)$'
+}
+
+# bats test_tags=timed
+@test "reach: with neither, the rounds stay and a warning asks for a limit" {
+	net 3
+	attack 0 isolate "$ROAMS"
+	assert_eq "$(isolations | jq length)" 9
+	assert_match "$stderr" 'give a --fault-limit that is longer than the store'
+}
+
+# bats test_tags=timed
+@test "reach: after held isolations, new clients make the final reads" {
+	net 3
+	# An old client stays with the deposed primary, which still has all items.
+	attack 1 isolate 'our $is_old ||= $writes; return "ok" if !$is_old;'"$ROAMS" \
+	    --fault-limit 1 --settle 3 -P 3
+	assert_match "$(field .anomaly)" 'lost item'
+}
+
+# bats test_tags=timed
+@test "reach: the next fault waits until a node serves reads again" {
+	net 2
+	attack 0 pause 'if ($node eq "n2" && $log =~ /resume n1/ && !$writes) {
+	        mkdir("since");
+	        return "fail" if time < (stat("since"))[9] + 4 }'
+	assert_eq "$(field '.run.nemesis[0].recovery >= 3')$stderr" true
+	# The probes are no part of the history.
+	assert_eq "$(grep -cP '\tread\t' h)" 2
+}
+
+# bats test_tags=timed
+@test "reach: a node that never serves reads again is named, and the run goes on" {
+	net 2
+	attack 0 pause 'return "fail" if $node eq "n2" && ($writes || $log =~ /pause/)' \
+	    --fault-limit 3 --settle 3
+	assert_eq "$(rows) $(field '.run.nemesis[0].recovery')" 'pause:n1 pause:n2 null'
+	assert_eq "$(field '.run.warnings[]')" \
+	    'n2 served reads at the start, but not after pause n1'
+}
+
+# bats test_tags=timed
+@test "reach: clients that are slow to start are not blamed on the store" {
+	net 1
+	run -2 lincheck run set -n n1 -P 1 --nemesis kill --fault-limit 4 --settle 1 \
+	    sh -c 'mkdir once || exec tail -f /dev/null; exec "$0" n1 "exit if %fault"' \
+	    "$CLIENT"
+	assert_match "$output" 'unknown \(clients were too slow to start on n1 after kill n1\)'
+	run -2 lincheck run set --time 0.1 -P 1 tail -f /dev/null
+	assert_match "$output" 'unknown \(the clients were too slow to start\)'
+}
+
+# bats test_tags=timed
+@test "reach: a store that does not recover is told which file was emptied" {
+	need_hosts
+	cat >server <<-END
+		[ -e disk/snap ] || echo state >disk/snap
+		[ -s disk/snap ] && exec $BATS_TEST_DIRNAME/lone_store.pl disk/data
+	END
+	run -2 partsim run --hosts -n 1 sh -ec 'partsim disk n1 disk
+	    partsim start n1 sh server
+	    lincheck run set -n n1 -r 40 --nemesis powercut --fault-limit 8 --settle 1 \
+	        -o h --report page "$0"' "$BATS_TEST_DIRNAME/lone_store.pl"
+	assert_match "$output" 'did not recover.*the power cut of n1 emptied [^;]*snap'
+	grep '^  *the power cut of n1 emptied .*snap' page
+	grep '^  *the power cut of n1 emptied .*snap' h.log
+}
