@@ -12,6 +12,7 @@ while read -r function key item; do
 	:* | '$-1')	echo ok ;;	# the new length, or no such key
 	'$'*)		read -r items <&4; echo "ok $items" ;;
 	-READONLY*)	echo fail ;;	# A replica refuses writes.
+	-MOVED* | -CLUSTERDOWN*) echo fail ;;	# The key is in another shard, or in none.
 	*)		echo "$reply" >&2; exit 1 ;;
 	esac >&3
 done

@@ -1,8 +1,12 @@
 #!/bin/bash
 # Redis with Sentinel loses the writes that a cut-off primary acknowledges.
-# Needs Debian's redis-server, and exits with 1.  In an empty directory:
-#	partsim run --hosts -n 3 /path/to/redis-sentinel.sh
+# Needs Debian's redis-server, and exits with 1.  With the operand "driver", the
+# clients ask for the primary; that needs python3-redis.  In an empty directory:
+#	partsim run --hosts -n 3 /path/to/redis-sentinel.sh [driver]
 set -eu
+client=redis-client.sh limit=1m
+# Such clients never stall, so each isolation has to outlast the failover.
+[ "${1-}" != driver ] || client=redis-driver.py limit=15s
 await() { until redis-cli -h "${@:2}" | grep -q "$1"; do ((SECONDS < 120)); sleep 0.2; done; }
 
 for n in n1 n2 n3; do
@@ -17,5 +21,5 @@ for n in n1 n2 n3; do
 done
 partsim -q wait port all 26379
 for n in n1 n2 n3; do await slaves=2,sentinels=3 $n -p 26379 info; done
-lincheck run set -n n1,n2,n3 --nemesis isolate --settle 10s --report run.html \
-    "${0%/*}/redis-client.sh" '{node}'
+lincheck run set -n n1,n2,n3 --nemesis isolate --fault-limit $limit --settle 10s \
+    --report run.html "${0%/*}/$client" '{node}'

@@ -33,6 +33,25 @@ experiment() {
 }
 
 # bats test_tags=slow
+@test "experiment: Sentinel loses writes of a driver that finds the primary" {
+	/usr/bin/python3 -c 'import redis' || skip 'python3-redis is missing'
+	experiment 1 isolate redis-sentinel.sh driver
+	assert_match "$output" ' 15\.[0-9]s .*verdict: not-eventual.*items: [1-9]'
+}
+
+# bats test_tags=slow
+@test "experiment: Redis Cluster loses the shard that it does not persist" {
+	experiment 1 kill redis-cluster.sh
+	assert_match "$output" 'verdict: not-eventual.*items: [1-9]'
+}
+
+# bats test_tags=slow
+@test "experiment: Redis Cluster with all shards on disk survives kills" {
+	experiment 0 kill redis-cluster.sh yes
+	assert_match "$output" 'verdict: eventual.items: 0 of'
+}
+
+# bats test_tags=slow
 @test "experiment: raftnode loses nothing under cuts and kills" {
 	[ -x "$DSUTILS_BIN/raftnode" ] || skip 'no libraft'
 	experiment 0 isolate,kill raftnode.sh
