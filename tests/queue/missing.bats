@@ -215,10 +215,11 @@ qpop: to go on without it: qctl cancel q 0'
 @test "hint: a terminal learns once that a command has not read its message" {
 	local command
 	hints() {
-		qpush q a b
+		qpush q a b c d
 		at_terminal "qpop -a $1" | grep -c -- '-x or -e' || :
 	}
-	for command in 'q true' '-P 2 -b 2 q true' '-k q true' 'q echo {}'; do
+	for command in 'q true' '-P 2 -b 2 q true' '-k q true' 'q echo {}' \
+	    '-P 4 q sleep 1.1'; do
 		assert_eq "$(hints "$command")" 1 "$command"
 	done
 	for command in 'q cat' 'q cat /dev/stdin' '-x q true' '-q q true' \

@@ -33,7 +33,7 @@ at_terminal() { TERM=vt100 script -qec "$1" /dev/null </dev/null | tr -d '\r'; }
 	seq 5 | qpush q
 	for line in '-q -P 2 q ./job' '-x q ./job >out' 'q ./job' \
 	    '-P 2 q ./job | cat' '-P 2 q ./job 2>>seen'; do
-		[ -e job ] || echo 'cat >/dev/null; timeout 1.3 tail -f /dev/null || :' >job
+		[ -e job ] || echo 'timeout 1.3 tail -f /dev/null || :' >job
 		chmod +x job
 		at_terminal "qpop -n 1 $line" >>seen 3>&- &
 		pids+=($!)
