@@ -295,6 +295,13 @@ struct queue_take {
 	bool in_order;			/* See queue_try_again(). */
 	bool at_most_once;		/* acknowledged, durably, on return */
 
+	/*
+	 * With in_order, in a directory: the holder's messages below this
+	 * number are done but not yet settled, so their keys block no others.
+	 * The caller must not acknowledge a later one and put such a one back.
+	 */
+	uint64_t done_below;
+
 	/* For a stream: */
 	bool may_give_way;		/* The caller waits if queue_paced(). */
 

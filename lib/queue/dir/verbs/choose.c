@@ -264,13 +264,18 @@ take_ready(struct txn *tx, struct taking *t, uint64_t from, bool untried_only)
 
 /* Is the message of our part, and its key free?  1, 0, -1. */
 static int
-is_next_in_line(struct txn *tx, const struct taking *t, const struct entry *e)
+is_next_in_line(struct txn *tx, struct taking *t, const struct entry *e)
 {
+	int is_free;
+
 	if (e->kh == 0)
 		return 1;
 	if (!part_has(t->how->part, t->how->parts, e->kh))
 		return 0;
-	return key_is_free(tx, t->g, t->how, e->kh);
+	is_free = key_is_free(tx, t->g, t->how, e->kh);
+	if (is_free != 0)
+		return is_free;
+	return own_keys_let_pass(tx, &t->own_keys, e->kh);
 }
 
 /* How many blocked messages this take may enter in the view. */
@@ -309,7 +314,7 @@ may_enter_blocked(const struct taking *t, const struct entry *e)
  * that again would move the reader to and fro between two parts of the log.
  */
 static int
-is_still_stopped(struct txn *tx, const struct taking *t)
+is_still_stopped(struct txn *tx, struct taking *t)
 {
 	const struct taker *taker = t->taker;
 	int in_line;
@@ -595,7 +600,10 @@ take_in_order(struct txn *tx, struct taking *t)
 	if (got != 0)
 		return got == -1 ? -1 : 0;
 	successors_release(&t->successors);
-	if (own_keys_begin(tx, &t->own_keys, t->g, t->c->holder) == -1)
+	if (own_keys_begin(tx, &t->own_keys, t->g, t->c->holder,
+	    t->how->done_below) == -1 ||
+	    successors_add_after_done(tx, &t->successors, &t->own_keys,
+	    &t->now) == -1)
 		return -1;
 	got = take_view_in_order(tx, t);
 	if (got == 1)

@@ -18,22 +18,59 @@
 
 /* --- the consumer's own keys --------------------------------------------- */
 
+static int
+append_key(struct key_list *list, uint64_t kh)
+{
+	if (array_room(&list->hashes, list->cnt, &list->cap, sizeof(kh)) == -1)
+		return -1;
+	list->hashes[list->cnt++] = kh;
+	return 0;
+}
+
+static int
+compare_keys(const void *a, const void *b)
+{
+	const uint64_t *x = a, *y = b;
+
+	return (*x > *y) - (*x < *y);
+}
+
+static void
+sort_distinct_keys(struct key_list *list)
+{
+	size_t kept = 1;
+
+	if (list->cnt == 0)
+		return;
+	qsort(list->hashes, list->cnt, sizeof(*list->hashes), compare_keys);
+	for (size_t i = 1; i < list->cnt; i++)
+		if (list->hashes[i] != list->hashes[kept - 1])
+			list->hashes[kept++] = list->hashes[i];
+	list->cnt = kept;
+}
+
 int
 own_keys_add(struct txn *tx, struct own_keys *keys, uint64_t kh)
 {
 	struct entry parked;
 	int got;
 
-	if (array_room(&keys->hashes, keys->hashes_cnt, &keys->hashes_cap,
-	    sizeof(kh)) == -1)
+	if (append_key(&keys->busy, kh) == -1)
 		return -1;
-	keys->hashes[keys->hashes_cnt++] = kh;
 	if (keys->group->parked == 0)
 		return 0;
 	got = view_parked(tx, keys->group, kh, 0, &parked);
 	if (got == 1 && parked.seq < keys->first_blocked)
 		keys->first_blocked = parked.seq;
 	return got == -1 ? -1 : 0;
+}
+
+static int
+add_own_row(struct txn *tx, struct own_keys *keys, const struct claim_row *row)
+{
+	if (row->start < keys->done_below && (row->flags & CLAIM_FENCED) == 0)
+		return append_key(&keys->done, row->kh);
+	return own_keys_add(tx, keys, row->kh);
 }
 
 /* This reads all claims of the group, so it is put off until a key blocks. */
@@ -49,21 +86,24 @@ add_earlier_claims(struct txn *tx, struct own_keys *keys)
 	keys->has_earlier_claims = true;
 	while ((got = claim_next(tx, keys->group->no, seq, &row)) == 1) {
 		if (row.holder == keys->holder && row.kh != 0 &&
-		    own_keys_add(tx, keys, row.kh) == -1)
+		    add_own_row(tx, keys, &row) == -1)
 			return -1;
 		seq = row.start + 1;
 	}
+	sort_distinct_keys(&keys->done);
 	return got;
 }
 
 int
 own_keys_begin(struct txn *tx, struct own_keys *keys,
-    const struct group *group, uint64_t holder)
+    const struct group *group, uint64_t holder, uint64_t done_below)
 {
 	keys->group = group;
 	keys->holder = holder;
 	keys->has_earlier_claims = false;
-	keys->hashes_cnt = 0;
+	keys->done_below = done_below;
+	keys->busy.cnt = 0;
+	keys->done.cnt = 0;
 	keys->first_blocked = UINT64_MAX;
 	if (group->parked == 0)
 		return 0;
@@ -75,16 +115,36 @@ own_keys_has(struct txn *tx, struct own_keys *keys, uint64_t kh)
 {
 	if (add_earlier_claims(tx, keys) == -1)
 		return -1;
-	for (size_t i = 0; i < keys->hashes_cnt; i++)
-		if (keys->hashes[i] == kh)
+	for (size_t i = 0; i < keys->busy.cnt; i++)
+		if (keys->busy.hashes[i] == kh)
 			return 1;
 	return 0;
+}
+
+int
+own_keys_let_pass(struct txn *tx, struct own_keys *keys, uint64_t kh)
+{
+	struct key_row row;
+	int is_busy;
+
+	if (keys->done_below == 0)
+		return 0;
+	is_busy = own_keys_has(tx, keys, kh);
+	if (is_busy != 0)
+		return is_busy == -1 ? -1 : 0;
+	if (keys->done.cnt == 0 || bsearch(&kh, keys->done.hashes,
+	    keys->done.cnt, sizeof(kh), compare_keys) == NULL)
+		return 0;
+	if (key_get(tx, keys->group, kh, &row) == -1)
+		return -1;
+	return row.parked == 0 && row.leader == 0;
 }
 
 void
 own_keys_release(struct own_keys *keys)
 {
-	free(keys->hashes);
+	free(keys->busy.hashes);
+	free(keys->done.hashes);
 }
 
 /* --- the successors in a stream ------------------------------------------ */
@@ -100,6 +160,26 @@ successors_add(struct successors *list, const struct entry *e)
 		list->entries[at] = list->entries[at - 1];
 	list->entries[at] = *e;
 	list->end++;
+	return 0;
+}
+
+int
+successors_add_after_done(struct txn *tx, struct successors *list,
+    struct own_keys *keys, const struct now *now)
+{
+	for (size_t i = 0; i < keys->done.cnt; i++) {
+		uint64_t kh = keys->done.hashes[i];
+		struct entry next;
+		int is_parked = view_parked(tx, keys->group, kh, 0, &next);
+		int is_busy = own_keys_has(tx, keys, kh);
+
+		if (is_parked == -1 || is_busy == -1)
+			return -1;
+		if (is_parked == 1 && is_busy == 0 &&
+		    due_passed(now, next.due_ns) &&
+		    successors_add(list, &next) == -1)
+			return -1;
+	}
 	return 0;
 }
 

@@ -18,6 +18,7 @@
  *   worker                 by turns  -      -     yes      yes
  *   any      in_order      in order         (1)            -
  *   any      at_most_once            -      -
+ *   any      done_below              -      -
  *
  * A blank keeps the taker's entry.  (1) A worker gets bulk claims, too.
  * The plan only allows a shortcut; the state of the queue may still forbid it.
