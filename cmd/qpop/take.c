@@ -131,7 +131,7 @@ take_after_settling(struct consumer *c, struct queue_settlement *settlements,
 
 	how->part = o->part;
 	how->parts = o->parts;
-	/* Under -u, earlier claims hold keys; others must not overtake them. */
+	/* Under -u, a stream has several claims, which must be in order. */
 	how->in_order = o->keep_order || sink_kind() == SINK_READER;
 	how->at_most_once = o->once;
 	if (how->max_messages > o->count - c->taken)

@@ -73,6 +73,52 @@ count_lines_per_read() {
 	done
 }
 
+# bats test_tags=quick
+@test "-u: a message whose key holds up the next one is not the last" {
+	local how line
+	for how in '-a q' '-k -P 2 -x q echo'; do
+		for line in 1 2 12; do
+			seq 30 | qpush -k key q
+			# shellcheck disable=SC2086
+			qpop -u $how | die_at "$line" >got || :
+			qpop -a q >>got
+			awk '!seen[$0]++' got | cmp - <(seq 30)
+		done
+	done
+}
+
+@test "-u: the messages of a key that were parked behind it follow in order" {
+	local how
+	for how in '-a q' '-k -P 2 -x q echo'; do
+		seq 20 | qpush -k key q
+		# The second qpop finds nothing, but parks the rest of the key.
+		qpop -B 0 q sh -c 'qpop q echo; exit 75' || :
+		# shellcheck disable=SC2086
+		qpop -u $how | die_at 3 >got || :
+		qpop -a q >>got
+		awk '!seen[$0]++' got | cmp - <(seq 20)
+	done
+}
+
+@test "-u: a message before a wait for the queue's rate is not the last" {
+	local how
+	qctl create q rate=20/s
+	for how in '-a q' '-k -x q echo'; do
+		seq 4 | qpush q
+		# shellcheck disable=SC2086
+		qpop -u $how | die_at 2 >got || :
+		qpop -a q >>got
+		sort -nu got | cmp - <(seq 4)
+	done
+}
+
+@test "-u -k: the jobs of one key still run one at a time" {
+	seq 40 | awk '{ print $1 % 3, $1 }' >in
+	qpush -F 1 q <in
+	qpop -u -k -P 4 -r 1 -x q sh -ec 'mkdir "$Q_KEY"; echo "$1"; rmdir "$Q_KEY"' \
+	    sh | cmp - in
+}
+
 # bats test_tags=nats
 @test "-u: the last message goes alone, and is acknowledged once it is read" {
 	seq 3000 | qpush q

@@ -77,6 +77,8 @@ plan_take(const struct stream *s)
 		how.max_bytes = CLAIM_MAX_FILE;
 	if (sink_kind() == SINK_READER)
 		how.max_bytes = CLAIM_MAX;
+	if (sink_kind() == SINK_READER && window_has_keys(&s->window))
+		how.done_below = UINT64_MAX;
 	how.max_messages = MIN(how.max_messages, sink_appetite());
 	/* With -m, take little at once: a crash would lose it. */
 	if (s->o->once)
@@ -136,6 +138,15 @@ may_take_more(const struct stream *s)
 	    signals_count() == 0 && !sink_has_failed();
 }
 
+static void
+rest_until_news(struct stream *s)
+{
+	s->gone = take_rest(s->c, true, s->watch,
+	    mono_earlier(s->window.sync_at, sink_deadline(false)));
+	if (s->gone)
+		sink_give_up();
+}
+
 /*
  * Nothing can be taken now.  Wait until that may have changed, or return false.
  * The queue counts as empty before the last confirmation, because after it a
@@ -152,6 +163,12 @@ await_messages(struct stream *s)
 			window_wait(window);
 		return true;
 	}
+	/* The next message is about to prove that the reader has come back. */
+	if (sink_kind() == SINK_READER && pending_cnt < WINDOW_CLAIMS &&
+	    queue_paced(s->c->q) && take_patient(s->c)) {
+		rest_until_news(s);
+		return true;
+	}
 	if (pending_cnt > 0 && (s->o->follow || !window_holds_all(window))) {
 		await_safe_output(s, pending_cnt - 1);
 		return true;
@@ -159,8 +176,7 @@ await_messages(struct stream *s)
 	await_safe_output(s, 0);
 	if (sink_has_failed() || !take_patient(s->c))
 		return false;
-	s->gone = take_rest(s->c, true, s->watch,
-	    mono_earlier(window->sync_at, sink_deadline(false)));
+	rest_until_news(s);
 	return true;
 }
 

@@ -13,7 +13,7 @@
 #include "lib/num.h"
 
 #define SYNC_NS		NUM_NS_PER_S
-#define SMALL_CLAIM_MAX	512U
+#define SMALL_CLAIM_MAX	4096U
 
 size_t
 printout_count_complete(const struct printout *printout)
@@ -50,8 +50,8 @@ sync_acknowledgements(struct window *window)
 
 /*
  * A claim blocks its keys, so a further take would search the queue in vain.
- * Under -u that is cheap for a small claim, and worth it: its last message is
- * then not the last of all, and waits for the reader to come back.
+ * Under -u a take goes on past our own keys, or each claim would end with a
+ * last message.  But for the claims of a very quick reader that costs too much.
  * In a ring of full queues, a further write could block for ever.
  */
 static bool
@@ -218,6 +218,16 @@ window_wait(struct window *window)
 {
 	sink_wait();
 	window_settle(window);
+}
+
+bool
+window_has_keys(const struct window *window)
+{
+	for (size_t i = 0; i < WINDOW_CLAIMS; i++)
+		if (window->printouts[i].is_pending &&
+		    window->printouts[i].has_keys)
+			return true;
+	return false;
 }
 
 bool

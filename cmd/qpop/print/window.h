@@ -64,6 +64,8 @@ void	window_settle(struct window *window);
 /* Wait a moment for the sink or a signal, and then window_settle(). */
 void	window_wait(struct window *window);
 
+bool	window_has_keys(const struct window *window);
+
 /* Does the queue have no other messages than those in the window? */
 bool	window_holds_all(const struct window *window);
 

@@ -2,6 +2,8 @@
 
 #include "order.h"
 
+#include <sys/param.h>
+
 #include <err.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -28,6 +30,7 @@ struct place {
 	enum place_state state;
 	/* While the job runs, its slot has them. */
 	struct deliveries messages;
+	uint64_t least_seq;	/* None of them has a lower number. */
 	uint64_t memory;	/* Their share of the backlog. */
 	struct spool output;
 	bool succeeded;		/* The output is that of a successful try. */
@@ -63,6 +66,7 @@ struct order {
 	struct stall stall;
 	struct outlet outlet;
 	struct mono paced_until;	/* The queue allows no retry before. */
+	bool has_seen_keys;
 	bool halted;
 	bool interrupted;
 	bool blocked;		/* The first place waits for our reader. */
@@ -112,14 +116,14 @@ order_error(const struct order *order)
 /* --- places -------------------------------------------------------------- */
 
 static struct place *
-make_place(struct order *order, enum place_state state)
+make_place(struct order *order, enum place_state state, uint64_t least_seq)
 {
 	struct place *place = malloc(sizeof(*place));
 
 	if (place == NULL)
 		err(EX_OSERR, NULL);
 	*place = (struct place){ .order = order, .state = state,
-	    .output = SPOOL_EMPTY };
+	    .least_seq = least_seq, .output = SPOOL_EMPTY };
 	TAILQ_INIT(&place->messages);
 	if (state != PLACE_RUNNING)
 		order->backlog.places++;
@@ -255,11 +259,30 @@ keep_unseen(struct place *place, struct deliveries *unseen)
 	}
 }
 
+/* Under -u, only the next output of a key can prove that the last was read. */
+uint64_t
+order_find_done_below(const struct order *order)
+{
+	uint64_t least_seq = UINT64_MAX;
+	const struct place *place;
+
+	if (sink_kind() != SINK_READER || !order->has_seen_keys)
+		return 0;
+	TAILQ_FOREACH(place, &order->line, link)
+		least_seq = MIN(least_seq, place->least_seq);
+	return least_seq;
+}
+
 void
 order_add(struct order *order, struct deliveries *taken)
 {
-	struct place *place = make_place(order, PLACE_WAITING);
+	struct place *place = make_place(order, PLACE_WAITING, UINT64_MAX);
+	const struct delivery *delivery;
 
+	TAILQ_FOREACH(delivery, taken, link) {
+		place->least_seq = MIN(place->least_seq, delivery->message.seq);
+		order->has_seen_keys |= delivery->message.key != NULL;
+	}
 	TAILQ_INSERT_TAIL(&order->line, place, link);
 	keep_unseen(place, taken);
 	order->stall.has_begun = false;
@@ -372,7 +395,8 @@ shares_job_with_next(const struct delivery *delivery)
 static struct place *
 split_off_job(struct place *waiting, struct deliveries *messages)
 {
-	struct place *job = make_place(waiting->order, PLACE_RUNNING);
+	struct place *job = make_place(waiting->order, PLACE_RUNNING,
+	    waiting->least_seq);
 	bool more = true;
 
 	TAILQ_INSERT_BEFORE(waiting, job, link);
@@ -489,7 +513,8 @@ place_collect(struct place *place, struct delivery *delivery,
 void
 place_put_off(struct place *place, struct deliveries *unseen)
 {
-	struct place *next = make_place(place->order, PLACE_WAITING);
+	struct place *next = make_place(place->order, PLACE_WAITING,
+	    place->least_seq);
 
 	TAILQ_INSERT_AFTER(&place->order->line, place, next, link);
 	keep_unseen(next, unseen);

@@ -34,6 +34,9 @@ struct queue_holder *order_holder(const struct order *order);
 
 /* --- for a slot ---------------------------------------------------------- */
 
+/* The done_below of the next take; see struct queue_take. */
+uint64_t order_find_done_below(const struct order *order);
+
 /* Put the messages of one take at the end of the line. */
 void	order_add(struct order *order, struct deliveries *taken);
 

@@ -240,7 +240,8 @@ fill_slots(struct run *run)
 
 /*
  * The next job may need a key, or room, that pending output holds.  But a hurry
- * costs the reader of -u its proof, which a running job is about to provide.
+ * costs the reader of -u its proof, which a job is about to provide if one
+ * runs, or if only the rate of the queue holds it back.
  */
 static bool
 should_hurry_sink(const struct run *run, enum fill_result filled)
@@ -249,7 +250,11 @@ should_hurry_sink(const struct run *run, enum fill_result filled)
 		return false;
 	if (filled == FILL_NO_MESSAGE && run->supply.awaited != NULL)
 		return false;
-	return sink_kind() != SINK_READER || count_busy_slots(run) == 0;
+	if (sink_kind() != SINK_READER)
+		return true;
+	if (filled == FILL_NO_MESSAGE && queue_paced(run->supply.operand->q))
+		return false;
+	return count_busy_slots(run) == 0;
 }
 
 /* Under -k, the jobs that wait in the line come before new messages. */

@@ -218,6 +218,7 @@ slot_fill(struct slot *slot, uint64_t total_room)
 	if (order != NULL) {
 		shared_holder = order_holder(order);
 		demand.holders = &shared_holder;
+		demand.done_below = order_find_done_below(order);
 	}
 	if (slot->worker != NULL && open_holders(slot) == -1)
 		return false;

@@ -119,7 +119,8 @@ supply_take(struct supply *supply, const struct demand *demand,
 	for (size_t i = 0; i < supply->sources_cnt; i++) {
 		struct source *source = &supply->sources[i];
 		struct queue_take how = { .max_messages = demand->messages,
-		    .max_bytes = demand->bytes, .holder = demand->holders[i] };
+		    .max_bytes = demand->bytes, .holder = demand->holders[i],
+		    .done_below = demand->done_below };
 		bool is_operand = source->consumer == supply->operand;
 
 		if (is_operand &&

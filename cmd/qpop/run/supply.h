@@ -31,6 +31,7 @@ struct supply {
 struct demand {
 	uint64_t messages;
 	uint64_t bytes;
+	uint64_t done_below;	/* See struct queue_take. */
 	/* A worker has a holder for each source; a command has only NULLs. */
 	struct queue_holder *const *holders;
 };

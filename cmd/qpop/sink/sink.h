@@ -122,7 +122,7 @@ void	sink_wait(void);
 /* qpop was told to stop.  Further calls change nothing. */
 void	sink_interrupt(void);
 
-/* qpop was told again: wait no longer for a reader. */
+/* Wait no longer for a reader, and count no more output as safe for it. */
 void	sink_give_up(void);
 
 /* --- failures ------------------------------------------------------------ */
