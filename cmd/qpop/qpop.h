@@ -27,7 +27,8 @@
  * Beside that way, qpop.c reads the options, words/ makes the arguments of -x
  * and -e, and feed/ watches a qpush that writes to standard input.  misuse.c
  * refuses unsafe command lines, slips.c warns of those that miss their message,
- * and empty.c says why there was nothing to take.
+ * empty.c says why there was nothing to take, and missing.c why the output of
+ * -k or --into is not whole.
  */
 #ifndef CMD_QPOP_QPOP_H
 #define CMD_QPOP_QPOP_H

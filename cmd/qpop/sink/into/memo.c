@@ -23,12 +23,6 @@
 #define HEAD_FORMAT	"qpop-memo 1\nqueue %s\n"
 #define NO_COMMAND	0U
 
-struct memo {
-	uint64_t command;	/* Its hash, or NO_COMMAND. */
-	uint64_t done_before;	/* The group's done jobs as the record began. */
-	uint64_t missing;	/* Each run reports this many. */
-};
-
 static uint64_t
 hash_command(const struct into_origin *origin)
 {
@@ -53,8 +47,8 @@ parse_line(char **rest, const char *name, uint64_t *number)
 	    line != NULL && num_u64(line, 0, UINT64_MAX, number) == 0;
 }
 
-static bool
-parse_memo(char *text, const char *queue_id, struct memo *memo)
+bool
+memo_parse(char *text, const char *queue_id, struct memo *memo)
 {
 	char head[TEXT_MAX], *rest;
 
@@ -84,7 +78,7 @@ read_memo(const struct target *target, const char *name, const char *queue_id,
 	if (len == -1)
 		return -1;
 	text[len] = '\0';
-	return parse_memo(text, queue_id, memo);
+	return memo_parse(text, queue_id, memo);
 }
 
 /* Returns 0, or -1 with errno.  A memo that says nothing is removed. */

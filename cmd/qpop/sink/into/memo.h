@@ -12,6 +12,15 @@
 #include "into.h"
 #include "target.h"
 
+struct memo {
+	uint64_t command;	/* Its hash, or 0 if there is none. */
+	uint64_t done_before;	/* The group's done jobs as the record began. */
+	uint64_t missing;	/* Each run reports this many. */
+};
+
+/* Is the text a memo about this queue?  The text is overwritten. */
+bool	memo_parse(char *text, const char *queue_id, struct memo *memo);
+
 /* What the user may not know about the file.  These are numbers of jobs. */
 struct memo_news {
 	const char *path;
