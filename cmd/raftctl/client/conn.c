@@ -1,305 +1,118 @@
-/* conn: one connection at a time, to any node that answers. */
-
-#include <sys/stat.h>
+/*
+ * conn: one connection at a time, to any node that answers.
+ *
+ * A request that was sent to a hung node may still be carried out, so a node
+ * must answer a greeting first.  If it is slow to do so, the next node is
+ * greeted too.  The greetings that lose stay open until the request has its
+ * answer: a hung node then holds up only the first try, and a distant node
+ * gets its turn even if a near one answers sooner each time.
+ */
 
 #include <err.h>
-#include <errno.h>
-#include <inttypes.h>
-#include <limits.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "lib/raft/hello.h"
-#include "lib/raft/password.h"
-#include "lib/sock.h"
-#include "inside.h"
+#include "greeting.h"
 
-#define GREET_NS	NUM_NS_PER_S	/* on other machines */
+#define HEAD_START_NS	(200 * NUM_NS_PER_MS)
 #define LEARN_NS	(2 * NUM_NS_PER_S)
 
+/* A node that has been greeted, and has got no request yet. */
+struct call {
+	struct call *next;
+	size_t door;
+	struct mono head_start;	/* Until then, no other node is greeted. */
+	struct greeting greeting;
+};
+
+static void
+end_call(struct call **place)
+{
+	struct call *call = *place;
+
+	*place = call->next;
+	greeting_close(&call->greeting);
+	free(call);
+}
+
 void
-client_drop(struct client *c)
+client_end_calls(struct client *c)
+{
+	while (c->calls != NULL)
+		end_call(&c->calls);
+}
+
+static void
+close_link(struct client *c)
 {
 	link_close(c->link);
 	c->link = NULL;
 }
 
 void
+client_drop(struct client *c)
+{
+	close_link(c);
+	client_end_calls(c);
+}
+
+void
 client_rotate(struct client *c)
 {
-	client_drop(c);
+	close_link(c);
 	door_rescan(c);
 	c->next_door = (c->next_door + 1) % c->doors_cnt;
 	c->doors_tried++;
 }
 
-/* Another node may take us: with a new password they start one by one. */
-__attribute__((format(printf, 3, 4))) static void
-refuse(struct client *c, int status, const char *fmt, ...)
-{
-	va_list args;
-
-	c->refused = status;
-	va_start(args, fmt);
-	(void)vsnprintf(c->refusal, sizeof(c->refusal), fmt, args);
-	va_end(args);
-}
-
-static void
-refuse_user(struct client *c)
-{
-	refuse(c, EX_NOPERM, "%s: these nodes belong to another user", c->dir);
-}
-
-void
-client_refused(const struct client *c)
-{
-	if (c->refused != 0)
-		errx(c->refused, "%s", c->refusal);
-}
-
-/*
- * The answer to what has just been sent, or NULL.  A node that does not serve
- * us says so and hangs up, perhaps before we have written anything.
- */
 redisReply *
 client_heard(struct client *c, redisReply *r)
 {
-	redisReply *said = r != NULL ? r : link_last_words(c->link);
-
-	if (said == NULL)
-		return NULL;
-	if (reply_is(said, "NOPERM user"))
-		refuse(c, EX_NOPERM, "%s: %s", c->at, said->str);
-	else if (reply_is(said, "NOPERM"))
-		refuse_user(c);
-	if (reply_is(said, "DENIED"))
-		refuse(c, EX_NOPERM, "%s: %s; use tls:HOST:PORT", c->at, said->str);
-	if (reply_is_crowded(said))	/* perhaps in answer to a greeting */
-		(void)strlcpy(c->error, said->str, sizeof(c->error));
-	if (said == r || reply_is_crowded(said))
-		return said;
-	freeReplyObject(said);
-	return NULL;
+	return refusal_check(c, c->link, c->at, r);
 }
 
-static bool
-set_consistency(struct client *c)
+static void
+turn_to_node(struct client *c, const struct greeting *g)
 {
-	redisReply *r;
-	bool good;
-
-	if (c->consistency == NULL)
-		return true;
-	r = client_heard(c, link_ask(c->link, "READCONSISTENCY %s",
-	    c->consistency));
-	good = r != NULL && r->type == REDIS_REPLY_STATUS;
-	freeReplyObject(r);
-	return good;
+	(void)strlcpy(c->at, g->name, sizeof(c->at));
+	if (c->verbose)
+		warnx("asking %s", c->at);
 }
 
-static bool
-is_regular(const char *path)
+static void
+take_link(struct client *c, struct greeting *g, int64_t timeout_ns)
 {
-	struct stat st;
-
-	return stat(path, &st) == 0 && S_ISREG(st.st_mode);
+	if (strcmp(c->at, g->name) != 0)
+		turn_to_node(c, g);
+	c->link = g->link;
+	g->link = NULL;
+	link_set_timeout(c->link, timeout_ns);
+	c->refused = 0;
+	c->fresh = true;
 }
 
-/*
- * Nodes that listen for clients by TCP may want to know a password.  A regular file
- * may get a new one while we run.  Anything else is read only once: a second read
- * may wait for ever, and in a guardian /dev/fd/N may be a pipe of its own.
- */
-static bool
-authenticate(struct client *c, const struct door *d)
-{
-	static char password[PASSWORD_MAX];
-	char newest[PASSWORD_MAX];
-	redisReply *r;
-	bool wrong;
-
-	if ((password[0] == '\0' || is_regular(c->password_file)) &&
-	    password_read(c->password_file, newest) == 0) {
-		(void)strlcpy(password, newest, sizeof(password));
-	} else if (password[0] == '\0') {
-		refuse(c, errno == EBADMSG ? EX_DATAERR : exit_status(errno),
-		    "%s: %s", c->password_file, password_error(errno));
-		return false;
-	}
-	if (c->user != NULL)
-		r = link_ask(c->link, "AUTH %s %s", c->user, password);
-	else
-		r = link_ask(c->link, "AUTH %s", password);
-	r = client_heard(c, r);
-	wrong = r != NULL && reply_is(r, "WRONGPASS");
-	if (wrong)
-		refuse(c, EX_NOPERM, "%s: the password in %s is wrong for the "
-		    "user %s", d->address, c->password_file,
-		    c->user != NULL ? c->user : "default");
-	freeReplyObject(r);		/* or it wants none */
-	return !wrong;
-}
-
-/* Say who calls, and make sure that somebody is there: TCP tells it late. */
-static bool
-greet(struct client *c, const struct door *d)
-{
-	struct hello h = { c->home.name, c->home.id, d->id, HELLO_CLIENT };
-	unsigned char hello[HELLO_LEN];
-	redisReply *r;
-	bool good;
-
-	if (d->inner) {
-		hello_write(&h, hello);
-		if (!link_write(c->link, hello, sizeof(hello)))
-			return false;
-	}
-	if (!d->inner && c->password_file != NULL && !authenticate(c, d))
-		return false;
-	r = client_heard(c, link_ask(c->link, "PING"));
-	if (r != NULL && reply_is(r, "NOAUTH"))
-		refuse(c, EX_NOPERM, "%s: this node asks for a password; "
-		    "see --password-file", d->address);
-	good = r != NULL && r->type == REDIS_REPLY_STATUS;
-	freeReplyObject(r);
-	return good;
-}
-
-/* Of a node that is known by its address only: is it the one of -i? */
-static bool
-is_asked(struct client *c, const struct door *d)
-{
-	char id[32];
-	redisReply *r;
-	bool is;
-
-	if (c->id == 0 || d->id != 0)
-		return true;
-	(void)snprintf(id, sizeof(id), "\nid:n%" PRIu64 "\r", c->id);
-	r = link_ask(c->link, "INFO");
-	is = r != NULL && r->type == REDIS_REPLY_STRING &&
-	    strstr(r->str, id) != NULL;
-	freeReplyObject(r);
-	return is;
-}
-
-/* Are there files, and are all of them regular? */
-static bool
-can_read_again(const struct tls_files *files)
-{
-	const char *paths[] = { files->cert, files->key, files->ca };
-
-	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
-		if (paths[i] != NULL && !is_regular(paths[i]))
-			return false;
-	return files->cert != NULL || files->ca != NULL;
-}
-
-/* Certificate and authority may be renewed while we run; see authenticate(). */
-static bool
-load_certificates(struct client *c)
-{
-	const struct tls_files *f = &c->tls;
-	static bool loaded;
-
-	if (!loaded || can_read_again(f))
-		loaded = tls_load(f, false) == 0 || loaded;
-	if (!loaded)
-		refuse(c, EX_CONFIG, "%s", tls_error());
-	return loaded;
-}
-
-static bool
-open_tcp(struct client *c, const struct door *d, int64_t timeout_ns)
-{
-	char address[CLUSTER_ADDRESS_MAX], host[SOCK_ADDRESS_MAX];
-	bool tls = door_tcp(d->address, address);
-	struct name_answer name;
-	struct mono deadline;
-	const char *why;
-
-	if (tls && !load_certificates(c))
-		return false;
-	if (d->inner && !door_read_keys(c)) {
-		refuse(c, errno == EACCES ? EX_NOPERM : EX_CONFIG, "%s/n%" PRIu64 "/data/"
-		    CLUSTER_KEYS ": %s", c->dir, c->home.id, keys_error(errno));
-		return false;
-	}
-	deadline = mono_after(timeout_ns);
-	/* A result that left no time to connect would be wasted. */
-	link_resolve(address, timeout_ns / 4 * 3, &name);
-	c->unresolved |= name.unanswered;
-	why = name.why;
-	c->link = link_dial(&name.places, d->place, deadline);
-	if (c->link != NULL) {
-		link_set_timeout(c->link, timeout_ns);
-		(void)sock_tcp_split(address, host);
-		if (tls)
-			link_secure(c->link, tls_call_host(host));
-		else if (d->inner && keys_first(&c->keys) != NULL)
-			link_secure(c->link, tls_call_peer(keys_first(&c->keys)));
-		if (greet(c, d))
-			return true;
-		if (c->link->state == LINK_BAD_TLS)
-			refuse(c, EX_NOPERM, "%s: %s", d->address, tls_error());
-		if (c->link->state == LINK_CLOSED && d->inner)
-			why = "it hangs up; only one side may have a key, or it is of "
-			    "another cluster";
-	}
-	if (why != NULL)
-		(void)snprintf(c->hint, sizeof(c->hint), " (%s: %s)", d->address, why);
-	return false;
-}
-
-static int
-open_socket(const struct client *c, const struct door *d)
-{
-	char path[PATH_MAX];
-
-	if (c->away) {
-		errno = ENOENT;
-		return -1;
-	}
-	if (snprintf(path, sizeof(path), "%s/n%" PRIu64 "/client", c->dir,
-	    d->id) >= (int)sizeof(path))
-		errc(EX_CANTCREAT, ENAMETOOLONG, "%s", c->dir);
-	return sock_connect(path);
-}
+/* --- a certain node ------------------------------------------------------ */
 
 bool
 client_connect(struct client *c, const struct door *d, int64_t timeout_ns)
 {
-	bool tcp = d->address[0] != '\0';
+	struct greeting g;
 
 	client_drop(c);
-	if (!tcp && (c->link = link_open(open_socket(c, d))) == NULL) {
-		if (errno == EACCES)
-			refuse_user(c);
+	if (!greeting_begin(c, &g, d, timeout_ns, false))
 		return false;
+	turn_to_node(c, &g);
+	greeting_advance(c, &g);
+	while (g.step < GREETING_DONE) {
+		(void)poll(&g.event, 1, mono_left_ms(g.due));
+		greeting_advance(c, &g);
 	}
-	if (!tcp)
-		link_set_timeout(c->link, timeout_ns);
-	if (tcp)
-		(void)strlcpy(c->at, d->address, sizeof(c->at));
-	else
-		(void)snprintf(c->at, sizeof(c->at), "n%" PRIu64, d->id);
-	if (c->verbose)
-		warnx("asking %s", c->at);
-	if ((tcp && !open_tcp(c, d, timeout_ns < GREET_NS ? timeout_ns : GREET_NS)) ||
-	    !is_asked(c, d) || !set_consistency(c)) {
-		client_drop(c);
-		return false;
-	}
-	link_set_timeout(c->link, timeout_ns);
-	c->refused = 0;
-	c->fresh = true;
-	return true;
+	if (g.step == GREETING_DONE)
+		take_link(c, &g, timeout_ns);
+	greeting_close(&g);
+	return c->link != NULL;
 }
 
 bool
@@ -311,6 +124,122 @@ client_connect_here(struct client *c, uint64_t id, int64_t timeout_ns)
 	return client_connect(c, &d, timeout_ns);
 }
 
+/* --- the first node that answers ----------------------------------------- */
+
+/* Returns NULL if the door has no call. */
+static const struct call *
+find_call(const struct client *c, size_t door)
+{
+	const struct call *call = c->calls;
+
+	while (call != NULL && call->door != door)
+		call = call->next;
+	return call;
+}
+
+static void
+begin_call(struct client *c, int64_t timeout_ns)
+{
+	struct call *call = calloc(1, sizeof(*call)), **end = &c->calls;
+	bool has_choice = c->doors_cnt > 1;
+
+	if (call == NULL)
+		err(EX_OSERR, NULL);
+	if (!greeting_begin(c, &call->greeting, &c->doors[c->next_door],
+	    timeout_ns, has_choice)) {
+		free(call);
+		return;
+	}
+	turn_to_node(c, &call->greeting);
+	call->door = c->next_door;
+	call->head_start = mono_after(HEAD_START_NS);
+	while (*end != NULL)
+		end = &(*end)->next;
+	*end = call;
+}
+
+/* Failed calls end, and the oldest one that is done becomes the connection. */
+static void
+advance_calls(struct client *c, int64_t timeout_ns)
+{
+	struct call **place = &c->calls;
+
+	while (*place != NULL && c->link == NULL) {
+		struct call *call = *place;
+
+		greeting_advance(c, &call->greeting);
+		if (call->greeting.step == GREETING_DONE) {
+			take_link(c, &call->greeting, timeout_ns);
+			c->next_door = call->door;
+		}
+		if (call->greeting.step >= GREETING_DONE)
+			end_call(place);
+		else
+			place = &call->next;
+	}
+}
+
+/* Sleep until some call can advance, but not beyond that time. */
+static void
+poll_calls(const struct client *c, struct mono until)
+{
+	struct pollfd *events = calloc(c->doors_cnt, sizeof(*events));
+	size_t cnt = 0;
+
+	if (events == NULL)
+		err(EX_OSERR, NULL);
+	for (const struct call *call = c->calls; call != NULL;
+	    call = call->next) {
+		events[cnt++] = call->greeting.event;
+		until = mono_earlier(until, call->greeting.due);
+	}
+	(void)poll(events, cnt, mono_left_ms(until));
+	free(events);
+}
+
+/* The last door's turn lasts as long as any node may still answer. */
+static struct mono
+end_of_turn(const struct client *c, bool is_last)
+{
+	const struct call *call = find_call(c, c->next_door);
+
+	if (is_last && c->calls != NULL)
+		return MONO_NEVER;
+	return call != NULL ? call->head_start : mono_now();
+}
+
+static void
+give_turn(struct client *c, int64_t timeout_ns, bool is_last)
+{
+	if (find_call(c, c->next_door) == NULL)
+		begin_call(c, timeout_ns);
+	advance_calls(c, timeout_ns);
+	while (c->link == NULL && !mono_passed(end_of_turn(c, is_last))) {
+		poll_calls(c, end_of_turn(c, is_last));
+		advance_calls(c, timeout_ns);
+	}
+}
+
+bool
+client_connect_any(struct client *c, int64_t timeout_ns)
+{
+	struct mono deadline = mono_after(timeout_ns);
+
+	for (size_t i = 0; c->link == NULL && i < c->doors_cnt; i++) {
+		bool is_here = c->doors[c->next_door].address[0] == '\0';
+
+		give_turn(c, timeout_ns, i + 1 == c->doors_cnt);
+		if (c->link == NULL)
+			client_rotate(c);
+		/* Nodes here share the time; each address has its own. */
+		if (is_here && mono_passed(deadline))
+			break;
+	}
+	return c->link != NULL;
+}
+
+/* --- the node in use ----------------------------------------------------- */
+
 void
 client_learn(struct client *c, int64_t timeout_ns)
 {
@@ -320,6 +249,7 @@ client_learn(struct client *c, int64_t timeout_ns)
 	if (!c->spread || c->link == NULL || !mono_passed(c->learn))
 		return;
 	c->learn = mono_after(LEARN_NS);
+	client_end_calls(c);	/* The doors may get other numbers. */
 	link_set_timeout(c->link, timeout_ns);
 	if ((r = link_ask(c->link, "MEMBER LIST")) == NULL)
 		client_rotate(c);
@@ -336,6 +266,7 @@ client_node_is_alive(const struct client *c, int64_t timeout_ns)
 	bool alive;
 
 	second.link = NULL;
+	second.calls = NULL;
 	second.verbose = false;
 	if (client_connect(&second, &c->doors[c->next_door], timeout_ns))
 		r = link_ask(second.link, "PING");

@@ -23,6 +23,7 @@
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/sock.h"
+#include "dial.h"
 #include "inside.h"
 
 #define RESCAN_NS	(NUM_NS_PER_S / 10)
@@ -215,12 +216,11 @@ client_await_names(struct client *c)
 {
 	struct mono deadline = mono_after(c->wait_ns);
 	char address[CLUSTER_ADDRESS_MAX];
-	struct name_answer name;
 
 	for (size_t i = 0; i < c->doors_cnt; i++) {
 		(void)door_tcp(c->doors[i].address, address);
 		if (address[0] != '\0')
-			link_resolve(address, mono_left_ns(deadline), &name);
+			dial_await_name(address, mono_left_ns(deadline));
 	}
 	c->unresolved = false;
 }

@@ -26,6 +26,7 @@ struct client {
 
 	/* the connection */
 	struct link *link;
+	struct call *calls;	/* greetings that are still open; see conn.c */
 	bool fresh;		/* it may go to another cluster than the last one */
 	char at[CLUSTER_ADDRESS_MAX];	/* where it goes, for messages */
 	int refused;		/* a node does not take us: the status; 0 */
@@ -67,7 +68,23 @@ void	door_rescan(struct client *c);
 /* Follow this reply to MEMBER LIST.  Only the door in use is certain to stay. */
 void	door_set_members(struct client *c, const redisReply *members);
 
+/* refusal.c: nodes get a new password one by one, so another may take us. */
+void	refusal_note(struct client *c, int status, const char *fmt, ...)
+	    __attribute__((format(printf, 3, 4)));
+void	refusal_note_owner(struct client *c);	/* The nodes are not ours. */
+/*
+ * Takes the reply that was read from link, or NULL, and returns the answer.  A
+ * node that does not serve us says so and hangs up, perhaps before we have
+ * written anything.
+ */
+redisReply	*refusal_check(struct client *c, struct link *link,
+		    const char *node, redisReply *r);
+
 /* conn.c */
+/* Keep the connection, or make one to the first node that answers. */
+bool	client_connect_any(struct client *c, int64_t timeout_ns);
+/* The node in use serves us, so the greetings of the others are needless. */
+void	client_end_calls(struct client *c);
 bool	client_connect(struct client *c, const struct door *d,
     int64_t timeout_ns);
 /* To the socket of a node that is here, whatever -c says; false: see errno. */

@@ -15,9 +15,6 @@
 
 #include "lib/clock.h"
 #include "lib/num.h"
-#include "lib/sock.h"
-
-#define REFRESH_NS	(50 * NUM_NS_PER_MS)	/* then known places are used */
 
 struct link *
 link_open(int fd)
@@ -34,48 +31,6 @@ link_open(int fd)
 	}
 	l->fd = fd;
 	return l;
-}
-
-static bool
-await(int fd, short events, struct mono deadline)
-{
-	struct pollfd p = { .fd = fd, .events = events };
-	int rc;
-
-	while ((rc = poll(&p, 1, mono_left_ms(deadline))) == -1 && errno == EINTR)
-		;
-	return rc == 1;
-}
-
-void
-link_resolve(const char *address, int64_t timeout_ns, struct name_answer *name)
-{
-	names_find(address, name);
-	if (name->lookup_fd == -1)
-		return;
-	if (name->places.cnt > 0 && timeout_ns > REFRESH_NS)
-		timeout_ns = REFRESH_NS;
-	if (await(name->lookup_fd, POLLIN, mono_after(timeout_ns)))
-		names_find(address, name);
-}
-
-struct link *
-link_dial(const struct sock_places *places, size_t first, struct mono deadline)
-{
-	struct sock_places order = *places;
-	int fd;
-
-	for (size_t i = 0; i < order.cnt; i++)
-		order.list[i] = places->list[(first + i) % order.cnt];
-	while ((fd = sock_tcp_connect(&order)) != -1) {
-		int64_t shares = (int64_t)(order.cnt - order.tried) + 1;
-		struct mono until = mono_after(mono_left_ns(deadline) / shares);
-
-		if (await(fd, POLLOUT, until) && sock_tcp_connected(fd))
-			break;
-		(void)close(fd);
-	}
-	return link_open(fd);
 }
 
 void
@@ -159,8 +114,6 @@ link_secure(struct link *l, struct tls *tls)
 {
 	l->tls = tls;
 	put_wire(l, tls == NULL ? -1 : tls_receive(tls, NULL, 0, &l->plain, &l->wire));
-	while (l->state == LINK_GOOD && !tls_ready(tls))
-		receive(l, 0);
 }
 
 bool
@@ -204,7 +157,30 @@ link_undelivered(const struct link *l)
 bool
 link_await(const struct link *l, int64_t ns)
 {
-	return await(l->fd, POLLIN, mono_after(ns));
+	struct pollfd p = { .fd = l->fd, .events = POLLIN };
+	struct mono deadline = mono_after(ns);
+	int rc;
+
+	do
+		rc = poll(&p, 1, mono_left_ms(deadline));
+	while (rc == -1 && errno == EINTR);
+	return rc == 1;
+}
+
+redisReply *
+link_poll(struct link *l)
+{
+	void *r = NULL;
+
+	while (l->state == LINK_GOOD && r == NULL) {
+		if (redisReaderGetReply(l->reader, &r) != REDIS_OK)
+			fail(l, LINK_SILENT);
+		else if (r == NULL && link_await(l, 0))
+			receive(l, 0);
+		else
+			break;
+	}
+	return r;
 }
 
 redisReply *
@@ -221,17 +197,35 @@ link_reply(struct link *l)
 	return r;
 }
 
+static void
+send_command(struct link *l, const char *format, va_list args)
+{
+	char *request = NULL;
+	int len = redisvFormatCommand(&request, format, args);
+
+	if (!send_formatted(l, request, len))
+		fail(l, LINK_SILENT);
+}
+
+void
+link_tell(struct link *l, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	send_command(l, format, args);
+	va_end(args);
+}
+
 redisReply *
 link_ask(struct link *l, const char *format, ...)
 {
-	char *request = NULL;
 	va_list args;
-	int len;
 
 	va_start(args, format);
-	len = redisvFormatCommand(&request, format, args);
+	send_command(l, format, args);
 	va_end(args);
-	return send_formatted(l, request, len) ? link_reply(l) : NULL;
+	return link_reply(l);
 }
 
 redisReply *

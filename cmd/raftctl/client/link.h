@@ -8,7 +8,6 @@
 #define CMD_RAFTCTL_CLIENT_LINK_H
 
 #include "lib/clock.h"
-#include "lib/raft/names.h"
 #include "lib/raft/tls.h"
 #include "words.h"
 
@@ -23,22 +22,21 @@ struct link {
 };
 
 struct link	*link_open(int fd);	/* takes fd, which may be -1 */
-/* As names_find(), but wait for the lookup; briefly, if places are known. */
-void	link_resolve(const char *address, int64_t timeout_ns,
-	    struct name_answer *name);
-/* Try all places in a circle, beginning with the one numbered first. */
-struct link	*link_dial(const struct sock_places *places, size_t first,
-		    struct mono deadline);
 void	link_close(struct link *l);	/* NULL is allowed */
 void	link_set_timeout(struct link *l, int64_t ns);	/* of each wait */
-void	link_secure(struct link *l, struct tls *tls);	/* takes tls, or NULL */
+/* Begin the handshake, which link_poll() continues.  Takes tls, or NULL. */
+void	link_secure(struct link *l, struct tls *tls);
 
 bool	link_write(struct link *l, const void *data, size_t len);
 bool	link_send(struct link *l, const struct words *w);
 size_t	link_undelivered(const struct link *l);	/* of the bytes sent */
 bool	link_await(const struct link *l, int64_t ns);	/* something to read */
 redisReply	*link_reply(struct link *l);
-redisReply	*link_ask(struct link *l, const char *format, ...);	/* redisCommand() */
+/* Read what has arrived.  NULL with LINK_GOOD: no reply is complete yet. */
+redisReply	*link_poll(struct link *l);
+/* The format is that of redisCommand(); link_ask() waits for the reply. */
+void	link_tell(struct link *l, const char *format, ...);
+redisReply	*link_ask(struct link *l, const char *format, ...);
 /* After a failure: what the node has said before it hung up. */
 redisReply	*link_last_words(struct link *l);
 

@@ -86,10 +86,7 @@ static bool
 send_request(struct client *c, const struct words *w, int64_t timeout_ns)
 {
 	c->refused = 0;
-	for (size_t i = 0; c->link == NULL && i < c->doors_cnt; i++)
-		if (!client_connect(c, &c->doors[c->next_door], timeout_ns))
-			client_rotate(c);
-	if (c->link == NULL)
+	if (!client_connect_any(c, timeout_ns))
 		return false;
 	link_set_timeout(c->link, timeout_ns);
 	return link_send(c->link, w);
@@ -105,6 +102,8 @@ finish_try(struct client *c, redisReply *r, bool *maybe)
 		client_refused(c);
 	if (r != NULL && r->type == REDIS_REPLY_ERROR && c->refused == 0)
 		(void)strlcpy(c->error, r->str, sizeof(c->error));
+	if (r != NULL && r->type != REDIS_REPLY_ERROR)
+		client_end_calls(c);
 	if (c->link == NULL || (r != NULL && c->refused == 0))
 		return r;
 	*maybe = *maybe || c->refused == 0;

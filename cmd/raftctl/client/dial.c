@@ -1,0 +1,112 @@
+/* dial: look up the name, and then give each of its places a share of time. */
+
+#include "dial.h"
+
+#include <sys/param.h>
+
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/num.h"
+
+#define REFRESH_NS	(50 * NUM_NS_PER_MS)	/* then known places are used */
+
+static void
+begin_lookup(struct dial *dial, const char *address, int64_t timeout_ns)
+{
+	*dial = (struct dial){ .state = DIAL_RESOLVING };
+	(void)strlcpy(dial->address, address, sizeof(dial->address));
+	names_find(address, &dial->name);
+	if (dial->name.places.cnt > 0)
+		timeout_ns = MIN(timeout_ns, REFRESH_NS);
+	dial->due = mono_after(timeout_ns);
+}
+
+static bool
+has_lookup_ended(struct dial *dial)
+{
+	names_find(dial->address, &dial->name);
+	dial->event.fd = dial->name.lookup_fd;
+	dial->event.events = POLLIN;
+	return dial->name.lookup_fd == -1 || mono_passed(dial->due);
+}
+
+void
+dial_await_name(const char *address, int64_t timeout_ns)
+{
+	struct dial dial;
+
+	begin_lookup(&dial, address, timeout_ns);
+	while (!has_lookup_ended(&dial))
+		(void)poll(&dial.event, 1, mono_left_ms(dial.due));
+}
+
+void
+dial_begin(struct dial *dial, const char *address, size_t first_place,
+    int64_t timeout_ns)
+{
+	/* A result that left no time to connect would be wasted. */
+	begin_lookup(dial, address, timeout_ns / 4 * 3);
+	dial->first_place = first_place;
+	dial->deadline = mono_after(timeout_ns);
+}
+
+static void
+rotate_places(struct sock_places *places, size_t first)
+{
+	struct sock_places found = *places;
+
+	for (size_t i = 0; i < found.cnt; i++)
+		places->list[i] = found.list[(first + i) % found.cnt];
+}
+
+static void
+connect_next_place(struct dial *dial)
+{
+	struct sock_places *places = &dial->name.places;
+	int64_t shares;
+
+	dial->event.fd = sock_tcp_connect(places);
+	dial->event.events = POLLOUT;
+	if (dial->event.fd == -1) {
+		dial->state = DIAL_FAILED;
+		return;
+	}
+	dial->state = DIAL_CONNECTING;
+	shares = (int64_t)(places->cnt - places->tried) + 1;
+	dial->due = mono_after(mono_left_ns(dial->deadline) / shares);
+}
+
+static void
+check_connection(struct dial *dial)
+{
+	bool is_late = mono_passed(dial->due);
+	bool has_ended = poll(&dial->event, 1, 0) == 1;
+
+	if (has_ended && sock_tcp_connected(dial->event.fd)) {
+		dial->state = DIAL_DONE;
+	} else if (has_ended || is_late) {
+		(void)close(dial->event.fd);
+		connect_next_place(dial);
+	}
+}
+
+enum dial_state
+dial_advance(struct dial *dial)
+{
+	if (dial->state == DIAL_RESOLVING && has_lookup_ended(dial)) {
+		rotate_places(&dial->name.places, dial->first_place);
+		connect_next_place(dial);
+	}
+	if (dial->state == DIAL_CONNECTING)
+		check_connection(dial);
+	return dial->state;
+}
+
+void
+dial_cancel(struct dial *dial)
+{
+	if (dial->state == DIAL_CONNECTING)
+		(void)close(dial->event.fd);
+	dial->state = DIAL_FAILED;
+}
