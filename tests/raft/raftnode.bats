@@ -805,7 +805,7 @@ elect_n1() {
 	assert_eq "$output" $'-CLUSTERDOWN leadership was lost\r'
 }
 
-# After its start n1 has the whole log, but does not know that it is committed.
+# After a power cut n1 has the whole log, but does not know that it is committed.
 # It is offered the state of n2, and is elected before n2 sends that.
 # bats test_tags=timed
 @test "raftnode: a node that is elected while it fetches takes snapshots" {
@@ -817,6 +817,7 @@ elect_n1() {
 	wait_until 30 agreed
 	node_kill STOP 2
 	node_kill KILL 1
+	: >raft/n1/data/log/last	# It was never synced.
 	node_start 1 -e 60s
 	term=$(info 1 term) last=$(info 1 last)
 	peer_says "my \$r = \`cat raft/n2/data/log/snapshot-*[0-9]\`;

@@ -63,6 +63,7 @@ static const struct proof {
 	PROOF(SENT_AGAIN, "value_crosses_each_link_once", 1),
 	PROOF(CONFLICT, "other_history", 1),
 	PROOF(STARTED_FULL, "start_without_room", 1),
+	PROOF(FORGOTTEN_COMMIT, "first_back_has_its_data", 1),
 	PROOF(SNAPSHOT_TERM, "offer_while_snapshot_is_stored", 1),
 	PROOF(SNAPSHOT_ADDRESS, "change_while_snapshot_is_read", 1),
 	PROOF(SNAPSHOT_MEMBERS, "", 6),

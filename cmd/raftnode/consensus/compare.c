@@ -41,32 +41,8 @@ compare_applied(struct consensus *c, uint64_t index)
 void
 compare_restored(struct consensus *c, uint64_t index)
 {
-	struct fsm_info info;
-
 	c->compare.newest = 0;
 	note(c, index);
-	/* It was counted from the snapshot on. */
-	fsm_info(c->fsm, &info);
-	if (c->compare.loaded_number != 0)
-		c->compare.loaded_number += info.batches;
-}
-
-/* At the start, entries that are committed here are in the log only. */
-void
-compare_loaded(struct consensus *c, const struct loaded *l)
-{
-	struct state_record r = { 0 };
-
-	if (l->snapshot != NULL && record_decode(l->snapshot->bufs, &r) == -1)
-		return;		/* the state will not be readable */
-	for (size_t i = 0; i < l->cnt && l->start + i <= c->last.committed; i++) {
-		const struct raft_entry *e = &l->entries[i];
-
-		if (e->type != RAFT_COMMAND || l->start + i <= r.applied)
-			continue;
-		c->compare.loaded_number++;
-		c->compare.loaded_origin = fsm_entry_origin(e->buf.base, e->buf.len);
-	}
 }
 
 /* A state replaces this node's, log and all: has it what is committed here? */
@@ -74,24 +50,16 @@ void
 compare_fetched(struct consensus *c, const struct fsm *f, uint64_t applied)
 {
 	struct fsm_info info;
-	uint64_t number, ours, theirs;
-	bool known;
+	uint64_t ours, theirs;
 
 	/* It was slow, and this node has caught up by itself. */
 	if (applied < raft_last_applied(&c->raft) || applied < c->last.committed)
 		return;
 	/* A restored state may be ahead of the log, and so of this one. */
 	fsm_info(applied < c->snapshot.restored ? f : c->fsm, &info);
-	number = info.batches;
-	known = fsm_origin(c->fsm, number, &ours);
-	if (c->compare.loaded_number > number) {
-		number = c->compare.loaded_number;
-		ours = c->compare.loaded_origin;
-		known = true;
-	}
-	if (known && fsm_origin(f, number, &theirs) && theirs != ours)
+	if (fsm_origin(c->fsm, info.batches, &ours) &&
+	    fsm_origin(f, info.batches, &theirs) && theirs != ours)
 		node_die(EX_DATAERR, FORGOTTEN);
-	c->compare.loaded_number = 0;
 }
 
 /* 63 bits of the digest after this index, never 0; 0: not known. */

@@ -117,6 +117,8 @@ consensus_start(struct consensus *c)
 		recover(c);
 	else if (state != CLUSTER_STARTED)
 		c->host.disk.started(c->host.disk.arg);
+	if (cures(c, FAULT_FORGOTTEN_COMMIT))
+		guard_restore_commit(&c->raft);
 	must(c, raft_start(&c->raft), "start");
 	if (!guard_layout(&c->raft, c->store.loaded))
 		node_die(EX_CONFIG, "the installed libraft is not the one that "
@@ -190,7 +192,8 @@ void
 consensus_turn(struct consensus *c)
 {
 	send_turn(c);
-	last_stored(c, 0);	/* the commit index, before any client is told */
+	/* The commit index is noted before any client is told. */
+	last_stored(c, c->raft.last_stored);
 	if (c->stopping)
 		return;
 	store_turn(c);

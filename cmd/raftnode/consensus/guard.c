@@ -3,6 +3,8 @@
  * private fields.
  */
 
+#include <sys/param.h>
+
 #include <string.h>
 
 #include "inside.h"
@@ -43,6 +45,28 @@ guard_layout(struct raft *r, raft_index loaded)
 	return last == raft_last_index(r) && last >= loaded;
 }
 
+/*
+ * libraft calls this after it has loaded the log, and before it applies all
+ * that is committed.
+ */
+static void
+restore_commit(struct raft *r)
+{
+	const struct consensus *c = r->data;
+	raft_index committed = MIN(c->last.committed, r->last_stored);
+
+	r->legacy.step_cb = NULL;
+	if (guard_layout(r, c->store.loaded) && committed > r->commit_index)
+		r->commit_index = committed;
+}
+
+/* Make raft_start() apply the log up to the noted commit index. */
+void
+guard_restore_commit(struct raft *r)
+{
+	r->legacy.step_cb = restore_commit;
+}
+
 /* The term of the last entry on the disk; 0: there is none. */
 raft_term
 guard_stored_term(const struct raft *r)
@@ -76,17 +100,27 @@ guard_snapshot(const struct consensus *c, struct raft_message *message)
 	return s->last_term != 0;
 }
 
-/* Does the leader have another entry where our last committed one is? */
+static bool
+contradicts_commit(const struct raft *r, raft_index index, raft_term term)
+{
+	return index > r->trail.offset && index <= raft_commit_index(r) &&
+	    term_of(&r->trail, index) != term;
+}
+
+/* Does the leader have another entry where a committed one of ours is? */
 bool
 guard_conflict(const struct raft *r, const struct raft_message *message)
 {
 	const struct raft_append_entries *a = &message->append_entries;
 
-	return message->type == RAFT_APPEND_ENTRIES &&
-	    a->term >= raft_current_term(r) &&
-	    a->prev_log_index == raft_commit_index(r) &&
-	    a->prev_log_index > r->trail.offset &&
-	    term_of(&r->trail, a->prev_log_index) != a->prev_log_term;
+	if (message->type != RAFT_APPEND_ENTRIES ||
+	    a->term < raft_current_term(r))
+		return false;
+	for (unsigned int i = 0; i < a->n_entries; i++)
+		if (contradicts_commit(r, a->prev_log_index + 1 + i,
+		    a->entries[i].term))
+			return true;
+	return contradicts_commit(r, a->prev_log_index, a->prev_log_term);
 }
 
 static void

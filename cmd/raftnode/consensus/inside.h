@@ -152,8 +152,6 @@ struct consensus {
 		int64_t submitted_ns;
 	} lead;
 	struct {
-		/* The newest committed change in the loaded log; 0: it is applied. */
-		uint64_t loaded_number, loaded_origin;
 		uint64_t leader;	/* that is asked */
 		uint64_t asked, agreed;	/* log indexes; 0: none */
 		unsigned int waited;
@@ -226,6 +224,7 @@ void	flight_answered(struct flight *flight, bool rejected);
 
 /* guard.c */
 bool	guard_layout(struct raft *r, raft_index loaded);
+void	guard_restore_commit(struct raft *r);
 raft_term	guard_stored_term(const struct raft *r);
 bool	guard_snapshot(const struct consensus *c, struct raft_message *message);
 bool	guard_conflict(const struct raft *r, const struct raft_message *message);
@@ -260,7 +259,6 @@ struct loaded {
 };
 
 /* compare.c */
-void	compare_loaded(struct consensus *c, const struct loaded *l);
 void	compare_applied(struct consensus *c, uint64_t index);
 void	compare_restored(struct consensus *c, uint64_t index);
 void	compare_fetched(struct consensus *c, const struct fsm *f, uint64_t applied);

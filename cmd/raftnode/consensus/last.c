@@ -7,10 +7,10 @@
  * perhaps less.
  *
  * It also has the last commit index, written before a client hears that its
- * write is done: a process that is killed then still knows.  A leader that makes
- * us take back what was committed is one that has lost it: somebody was restored
- * from an older copy, and is part of its majority.  libraft notices only what
- * was committed since the start.
+ * write is done: a process that is killed then still knows.  At its start the
+ * node applies the log up to there.  A leader that makes us take back what was
+ * committed is one that has lost it: somebody was restored from an older copy,
+ * and is part of its majority.
  *
  * And it has the last vote: libraft takes a file of votes that is missing or cut
  * off for one that was never written, and the node could vote a second time.

@@ -160,7 +160,6 @@ io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
 	if (rv != 0)
 		return rv;
 	last_loaded(c, end.index, l.term, l.vote);
-	compare_loaded(c, &l);
 	c->store.loaded = end.index;
 	*term = first_term(c, l.term, &end);
 	*voted_for = *term == l.term ? l.vote : 0;

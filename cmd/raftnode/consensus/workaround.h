@@ -91,6 +91,9 @@ enum workaround {
 	/* After a start without room, libraft looks again only when it gets entries, and
 	 * gets none while a majority reports no room. */
 	FAULT_STARTED_FULL,
+	/* After a start, no entry counts as committed until a leader says so,
+	 * and the node denies data that it has served. */
+	FAULT_FORGOTTEN_COMMIT,
 
 	/* --- snapshots --- */
 

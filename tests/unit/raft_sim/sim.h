@@ -55,6 +55,7 @@ struct stored {
 	struct cluster cluster;	/* id 0: the node has no directory */
 	uint64_t added_term, term, vote;
 	uint64_t seen_term, seen_vote;	/* in its memory, by check_node() */
+	uint64_t served;	/* applied and stored, as of its last turn */
 	struct raft_entry *entries;	/* the first has the index base + 1 */
 	size_t cnt, cap;
 	uint64_t base;
@@ -210,6 +211,7 @@ void	history_end(struct operation *op, struct resp_arg reply, int64_t *seen);
 /* --- sim_check.c: the rules of Raft -------------------------------------- */
 
 void	check_node(struct node *n);
+void	check_turn(struct node *n);
 void	check_message(const struct node *n, const struct raft_message *m);
 void	check_snapshot(const struct node *n, const struct raft_snapshot *s);
 void	check_read_quorum(const struct node *n, const struct operation *op);

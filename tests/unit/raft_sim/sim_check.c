@@ -1,5 +1,7 @@
 /* sim_check: what must hold of all nodes together, at any time. */
 
+#include <sys/param.h>
+
 #include "lib/crc.h"
 #include "sim.h"
 
@@ -101,6 +103,19 @@ check_node(struct node *n)
 	while (n->p.checked < end)
 		check_committed(n, ++n->p.checked);
 	check_state(n);
+}
+
+/* With or without a leader, a restart takes no state back that was stored. */
+void
+check_turn(struct node *n)
+{
+	const struct raft *r = raft_of(n);
+	uint64_t served = MIN(r->last_applied, r->last_stored);
+
+	if (r->last_applied < n->d.served)
+		fail("n%d has served entry %d, and lacks it now", (int)n->id,
+		    (int)n->d.served);
+	n->d.served = MAX(n->d.served, served);
 }
 
 static bool

@@ -186,8 +186,10 @@ disk_crash(struct node *n, bool power)
 			op->cnt = 1 + (unsigned int)below(op->cnt);
 		write_op(n, op);
 	}
-	if (power)
+	if (power) {
 		memcpy(n->d.cached, n->d.synced, sizeof(n->d.cached));
+		n->d.served = 0;
+	}
 }
 
 static int

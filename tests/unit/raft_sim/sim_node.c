@@ -60,6 +60,7 @@ turn(struct node *n, void *arg)
 	n->p.io.capacity = n->full || n->p.started_full ? 0 : 2 * CONSENSUS_SEGMENT / 1024;
 	finish_requests(raft_of(n));
 	server_turn(n->p.server);
+	check_turn(n);
 }
 
 /* As in a real loop, several events may come before the next turn. */

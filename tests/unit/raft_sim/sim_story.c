@@ -531,6 +531,59 @@ other_history(void)
 	EXPECT(wait(&status) != -1 && WEXITSTATUS(status) == EX_DATAERR);
 }
 
+/* The leader also contradicts an entry before the last committed one. */
+static void
+other_history_after_restart(void)
+{
+	uint64_t term;
+	int status;
+
+	begin(3);
+	write_some(3);
+	UNTIL(check_agreed());
+	term = n3->d.term + 1;
+	node_crash(n3, false);
+	node_start(n3);
+	if (fork() == 0) {
+		struct raft_entry other = *disk_entry(n3, 2);
+
+		other.term = term;
+		deliver(n3, &(struct raft_message){ .type = RAFT_APPEND_ENTRIES,
+		    .append_entries = { .term = term, .prev_log_index = 1,
+		    .prev_log_term = 1, .entries = copy_entries(&other, 1),
+		    .n_entries = 1 } });
+		_exit(0);
+	}
+	EXPECT(wait(&status) != -1 && WEXITSTATUS(status) == EX_DATAERR);
+}
+
+static uint64_t
+digest_of(const struct node *n)
+{
+	struct fsm_info info;
+
+	fsm_info(consensus_state(n->p.c), &info);
+	return info.digest;
+}
+
+static void
+first_back_has_its_data(void)
+{
+	uint64_t digest;
+
+	sim.snapshot_entries = below(2) == 0 ? 8 : 8192;
+	begin(3);
+	write_some(12);
+	UNTIL(check_agreed());
+	run_ms(2);
+	digest = digest_of(n2);
+	EACH(n)
+		node_crash(n, false);
+	node_start(n2);
+	EXPECT(digest_of(n2) == digest);
+	expect_recovery();
+}
+
 static void
 write_after_rest(void)
 {
@@ -920,6 +973,8 @@ const struct story stories[] = {
 	STORY(old_heartbeat),
 	STORY(old_rejection),
 	STORY(other_history),
+	STORY(other_history_after_restart),
+	STORY(first_back_has_its_data),
 	STORY(write_after_rest),
 	STORY(start_without_room),
 	STORY(read_at_replaced_leader),
