@@ -32,3 +32,54 @@ setup() { setup_raft; }
 	run -0 raftctl -i 1 -c stale get k
 	assert_eq "$output" committed
 }
+
+count_in_log() { grep -c "$2" "${node_err[$1]}" || :; }
+
+# n3 has begun to fetch a snapshot of n1 that takes over a minute.
+begin_slow_fetch() {
+	cluster_links 3 -e 2s --snapshot-entries 20
+	wait_until 30 raftctl -q transfer n1
+	node_kill KILL 3
+	head -c 900000 /dev/urandom | raftctl -i 1 -W 30 put big
+	add_entries 60
+	raftctl -i 1 -W 30 snapshot
+	partsim rate n3 n1,n2 100kbit
+	node_start 3
+	wait_until 30 grep snapshot_offered "${node_err[3]}"
+	wait_until 30 has_carried_bytes
+}
+
+# By then n1 has had many answers of n3.
+has_carried_bytes() {
+	partsim status | awk -F '[ =]' '/^n1 n3 / && $7 > 20000 { found = 1 }
+	    END { exit !found }'
+}
+
+# bats test_tags=timed
+@test "catching up: the leader keeps its log, so one snapshot is enough" {
+	local taken
+	begin_slow_fetch
+	taken=$(count_in_log 1 snapshot_taken)
+	add_entries 200
+	assert_eq "$(count_in_log 1 snapshot_taken)" "$taken"
+	partsim rate n3 n1,n2 1gbit
+	wait_until 30 agreed
+	assert_eq "$(count_in_log 3 snapshot_fetched)" 1
+	has_taken_another() { (($(count_in_log 1 snapshot_taken) > taken)); }
+	wait_until 30 has_taken_another
+}
+
+# bats test_tags=timed
+@test "catching up: the leader keeps no more than 64 MiB of log" {
+	local taken i
+	begin_slow_fetch
+	taken=$(count_in_log 1 snapshot_taken)
+	head -c 1048576 /dev/zero >value
+	for i in {1..60}; do raftctl -i 1 -W 30 put big <value; done
+	assert_eq "$(count_in_log 1 snapshot_taken)" "$taken"
+	for i in {1..4}; do raftctl -i 1 -W 30 put big <value; done
+	has_taken_another() { (($(count_in_log 1 snapshot_taken) > taken)); }
+	wait_until 30 has_taken_another
+	# The fetch has not ended, which would also free the log.
+	assert_eq "$(count_in_log 3 snapshot_fetched)" 0
+}

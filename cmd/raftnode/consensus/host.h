@@ -94,8 +94,6 @@ int64_t	consensus_answer(struct consensus *c, const struct consensus_question *q
 void	consensus_answered(struct consensus *c, uint64_t from,
 	    enum consensus_topic topic, int64_t answer);
 void	consensus_fetched(struct consensus *c, struct fsm *f);	/* takes it; or NULL */
-/* A node fetches from this one, and will need the entries after the snapshot. */
-void	consensus_keep_log(struct consensus *c, int64_t for_ns);
 
 /* --- the clients --------------------------------------------------------- */
 

@@ -22,6 +22,7 @@ _Static_assert(RAFT_VERSION_NUMBER == 2201,
 #define LATENCIES	1024		/* of the last writes */
 #define DIGESTS		4096		/* of the last changes */
 #define FEATURE_FULL	0x8000		/* see store_full(); libraft ignores it */
+#define FEATURE_FETCHING 0x4000		/* see backlog.c; libraft ignores it */
 #define RECORD_LEN	48
 #define RETRY_NS	INT64_C(1000000000)	/* to save or fetch a state */
 #define FORGOTTEN	"the leader lacks entries that were committed: a " \
@@ -41,6 +42,7 @@ struct peer {
 	struct flight flight;
 	int64_t heard_ns;
 	int64_t arriving_ns;	/* a part of a long message came then */
+	int64_t catching_up_ns;	/* far behind, it made progress then; or 0 */
 	bool forgot;		/* it lacks entries that it had acknowledged */
 	bool full;		/* its disk has too little room for libraft */
 };
@@ -107,6 +109,7 @@ struct consensus {
 		enum { SNAPSHOT_IDLE, SNAPSHOT_SAVING, SNAPSHOT_FAILED,
 		    SNAPSHOT_STORING, SNAPSHOT_INSTALLING } step;
 		uint64_t index;		/* of the last one */
+		uint64_t len;		/* of its state */
 		uint64_t restored;	/* the last entry in the restored state */
 		uint64_t asked;		/* a snapshot with this entry is wanted */
 		uint64_t applied_bytes;	/* since the last one */
@@ -216,6 +219,14 @@ void	backoff_begin_term(struct consensus *c);
 void	backoff_count_write(struct consensus *c, int64_t took_ms);
 void	backoff_hear(struct consensus *c, const struct raft_message *message);
 void	backoff_tick(struct consensus *c, raft_term committed_term);
+
+/* backlog.c */
+/* How many entries a snapshot that is taken now leaves in the log. */
+unsigned int	backlog_trailing(struct consensus *c);
+/* Before libraft gets the result; match is what the member had until then. */
+void	backlog_hear(struct consensus *c, struct peer *p,
+	    const struct raft_append_entries_result *result, raft_index match);
+bool	backlog_is_needed(struct consensus *c);	/* Must the snapshot wait? */
 
 /* flight.c: flight_trim() takes out what was sent, and notes the rest. */
 void	flight_trim(struct flight *flight, struct raft_append_entries *message);

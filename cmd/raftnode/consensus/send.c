@@ -170,6 +170,8 @@ correct_result(struct consensus *c, struct raft_append_entries_result *r)
 		r->rejected++;
 	if (store_full(c))
 		r->features |= FEATURE_FULL;
+	if (c->fetch.step != FETCH_IDLE)
+		r->features |= FEATURE_FETCHING;
 }
 
 /* False: the message must not be sent. */

@@ -1,7 +1,7 @@
 /*
- * snapshot: the state as libraft sees it: entries applied, when a snapshot is taken, and
- * how many entries stay in the log behind it.  The host saves the state in a file while
- * the work goes on; only then libraft stores a record that names the file.
+ * snapshot: the state as libraft sees it: entries applied, and when a snapshot
+ * is taken.  The host saves the state in a file while the work goes on; only
+ * then libraft stores a record that names the file.
  *
  * If saving fails, the next attempt saves the state as it is by then.  The record tells
  * up to which entry, and entries that come again are not applied again.
@@ -11,9 +11,6 @@
 
 #include "inside.h"
 
-#define TRAILING	1024U
-#define TRAILING_MIN	16U
-#define TRAILING_BYTES	(UINT64_C(2) << 20)
 #define SNAPSHOT_BYTES	(UINT64_C(16) << 20)
 #define EARLY_BYTES	(UINT64_C(4) << 20)
 #define EARLY_NS	128	/* for each byte: 8 MB of snapshots a second */
@@ -32,6 +29,7 @@ snapshot_schedule(struct consensus *c, uint64_t len)
 
 	if (times > GROWTH_MAX)
 		times = GROWTH_MAX;
+	c->snapshot.len = len;
 	c->snapshot.entries = c->host.snapshot_entries * (unsigned int)times;
 	c->snapshot.bytes = len / 4 > SNAPSHOT_BYTES ? len / 4 :
 	    SNAPSHOT_BYTES;
@@ -52,26 +50,6 @@ due(const struct consensus *c)
 	    now_ns(c) >= c->snapshot.early_ns);
 }
 
-/* Entries that stay in the log, for who is a little behind. */
-static unsigned int
-trailing(struct consensus *c)
-{
-	uint64_t since = raft_last_applied(&c->raft) -
-	    c->snapshot.index, budget = TRAILING_BYTES, entries = TRAILING;
-
-	if (entries > c->host.snapshot_entries)
-		entries = c->host.snapshot_entries;
-	/* Or is just being sent a state that took long to fetch. */
-	if (c->snapshot.entries > c->host.snapshot_entries) {
-		budget = c->snapshot.bytes / 2;
-		entries = c->snapshot.entries;
-	}
-	if (c->snapshot.applied_bytes > budget && since * budget / c->snapshot.applied_bytes <
-	    entries)
-		entries = since * budget / c->snapshot.applied_bytes;
-	return entries < TRAILING_MIN ? TRAILING_MIN : (unsigned int)entries;
-}
-
 /* At libraft's next event. */
 static void
 take_soon(struct consensus *c)
@@ -84,12 +62,6 @@ consensus_snapshot(struct consensus *c)
 {
 	take_soon(c);
 	return c->snapshot.asked = raft_last_applied(&c->raft);
-}
-
-void
-consensus_keep_log(struct consensus *c, int64_t for_ns)
-{
-	c->snapshot.early_ns = now_ns(c) + for_ns;
 }
 
 /* A snapshot is on the disk.  A client that asked after it began gets another. */
@@ -177,7 +149,11 @@ on_snapshot(struct raft_fsm *rf, struct raft_buffer *bufs[], unsigned int *cnt)
 {
 	struct consensus *c = rf->data;
 	uint64_t index = raft_last_applied(&c->raft);
+	bool is_asked_for = c->snapshot.asked > c->snapshot.index;
 
+	if (cures(c, FAULT_ENDLESS_FETCH) && !is_asked_for &&
+	    backlog_is_needed(c))
+		return RAFT_BUSY;
 	if (c->fetch.step != FETCH_IDLE ||
 	    (cures(c, FAULT_SNAPSHOT_MEMBERS) && !guard_members_fit(&c->raft)) ||
 	    !save(c, index))
@@ -185,7 +161,7 @@ on_snapshot(struct raft_fsm *rf, struct raft_buffer *bufs[], unsigned int *cnt)
 	*bufs = raft_malloc(sizeof(**bufs));
 	**bufs = (struct raft_buffer){ raft_calloc(1, RECORD_LEN), RECORD_LEN };
 	*cnt = 1;
-	raft_set_snapshot_trailing(&c->raft, trailing(c));
+	raft_set_snapshot_trailing(&c->raft, backlog_trailing(c));
 	raft_set_snapshot_threshold(&c->raft, c->snapshot.entries);
 	c->snapshot.applied_bytes = 0;
 	c->snapshot.index = index;

@@ -108,6 +108,9 @@ enum workaround {
 	FAULT_TWO_SNAPSHOTS,
 	/* Each refused heartbeat makes the leader offer its snapshot again. */
 	FAULT_OFFERED_AGAIN,
+	/* The leader cuts its log while a snapshot travels, so the follower
+	 * needs the next one, and perhaps never catches up. */
+	FAULT_ENDLESS_FETCH,
 
 	/* --- nodes of the first release, which lack these cures --- */
 

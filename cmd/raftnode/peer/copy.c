@@ -89,7 +89,6 @@ copy_serve(struct peers *p, uint64_t index, uint64_t at, struct buf *out)
 
 	if (fd == -1 || fstat(fd, &st) == -1 || at > (uint64_t)st.st_size)
 		return buf_put_str(out, "-ERR no such state\r\n");
-	consensus_keep_log(p->consensus, KEEP_NS);
 	len = (uint64_t)st.st_size - at;
 	len = len < SLICE ? len : SLICE;
 	if (buf_printf(out, "$%" PRIu64 "\r\n", len) == -1 ||

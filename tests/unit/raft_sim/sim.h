@@ -117,6 +117,7 @@ extern struct sim {
 	int64_t heartbeat_ms;
 	unsigned int snapshot_entries;
 	int64_t net_us, save_us, fetch_us;	/* the longest that these take */
+	int64_t fetch_min_us;	/* is added to each fetch */
 	int64_t byte_us;	/* for a byte to cross a link; 0: no time */
 	size_t carried;		/* bytes of entries and forwarded requests */
 	unsigned int mishaps;	/* of 1000 messages; and of 250 saves and fetches */

@@ -347,7 +347,8 @@ fetch(void *arg, uint64_t from, const struct state_record *r)
 {
 	struct fetch f = { reaches(arg, &sim.nodes[from]) ? &sim.nodes[from] : NULL, *r };
 
-	after(up_to(sim.fetch_us), arg, on_fetched, copy_of(&f, sizeof(f)));
+	after(sim.fetch_min_us + up_to(sim.fetch_us), arg, on_fetched,
+	    copy_of(&f, sizeof(f)));
 }
 
 void

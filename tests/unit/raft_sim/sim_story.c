@@ -744,6 +744,84 @@ slow_fetch(void)
 }
 
 static void
+write_for_ms(int64_t ms)
+{
+	for (int64_t end = sim.now + ms * MS; sim.now < end; run_ms(50))
+		write_some(1);
+}
+
+static uint64_t
+snapshot_index(const struct node *n)
+{
+	return n->d.snapshot == NULL ? 0 : n->d.snapshot->index;
+}
+
+/* n3 has begun a fetch that takes this long. */
+static void
+begin_fetch(int64_t ms)
+{
+	begin_far_behind();
+	run_ms(100);
+	heal(NULL);
+	sim.fetch_min_us = ms * MS;
+	sim.filter = count_offers;
+	UNTIL(offers > 0);
+	run_ms(2 * sim.heartbeat_ms);
+}
+
+/* Several snapshots fall due during each fetch. */
+static void
+fetch_under_load(void)
+{
+	uint64_t fetches = sim.counts->fetches, fetched;
+
+	begin_fetch(3000);
+	fetched = snapshot_index(n1);
+	write_for_ms(5000);
+	EXPECT(n3->p.checked + 2 >= n1->p.checked);
+	EXPECT(sim.counts->fetches == fetches + 1);
+	EXPECT(snapshot_index(n1) > fetched);
+}
+
+/* n3 needs seconds for the entries after the snapshot, too. */
+static void
+backlog_on_slow_disk(void)
+{
+	uint64_t fetches = sim.counts->fetches;
+
+	begin_fetch(20000);
+	write_for_ms(19500);
+	n3->disk_us = 400 * MS;
+	write_for_ms(8000);
+	expect_recovery();
+	EXPECT(sim.counts->fetches == fetches + 1);
+}
+
+static void
+dead_fetcher_keeps_no_log(void)
+{
+	uint64_t fetched;
+
+	begin_fetch(3000);
+	fetched = snapshot_index(n1);
+	node_crash(n3, false);
+	write_for_ms(11000);
+	EXPECT(snapshot_index(n1) > fetched);
+}
+
+static void
+snapshot_on_request_during_fetch(void)
+{
+	uint64_t wanted;
+
+	begin_fetch(20000);
+	write_some(1);
+	wanted = consensus_snapshot(n1->p.c);
+	run_ms(200);
+	EXPECT(snapshot_index(n1) >= wanted);
+}
+
+static void
 change_while_snapshot_is_read(void)
 {
 	begin_far_behind();
@@ -984,6 +1062,10 @@ const struct story stories[] = {
 	STORY(transfers_under_load),
 	STORY(returned_write_is_overtaken),
 	STORY(slow_fetch),
+	STORY(fetch_under_load),
+	STORY(backlog_on_slow_disk),
+	STORY(dead_fetcher_keeps_no_log),
+	STORY(snapshot_on_request_during_fetch),
 	STORY(change_while_snapshot_is_read),
 	STORY(offer_while_snapshot_is_stored),
 	STORY(fetch_while_saving),
