@@ -57,7 +57,10 @@ node_json(const struct view *v, size_t i)
 			json_add_int(o, numbers[j], (int64_t)n);
 	if ((p = view_peer(v, v->ids[i], "lag=", room)) != NULL)
 		json_add_int(o, "lag", strtoll(p, NULL, 10));
-	if ((p = view_peer(v, v->ids[i], "heard_ms=", room)) != NULL)
+	p = view_peer(v, v->ids[i], "heard_ms=", room);
+	if (p != NULL && *p == '-')
+		json_add_null(o, "heard_ms");
+	else if (p != NULL)
 		json_add_int(o, "heard_ms", strtoll(p, NULL, 10));
 	if (num_u64(info_field(info, "revision", room, sizeof(room)), 0,
 	    INT64_MAX, &n) == 0)
@@ -85,7 +88,10 @@ node_row(const struct view *v, size_t i)
 	if ((p = view_peer(v, v->ids[i], "lag=", room)) != NULL)
 		(void)snprintf(lag, sizeof(lag), "%.*s", (int)strcspn(p, ","),
 		    p);
-	if ((p = view_peer(v, v->ids[i], "heard_ms=", room)) != NULL)
+	p = view_peer(v, v->ids[i], "heard_ms=", room);
+	if (p != NULL && *p == '-')
+		(void)strlcpy(heard, "never", sizeof(heard));
+	else if (p != NULL)
 		(void)snprintf(heard, sizeof(heard), "%.28sms", p);
 	(void)info_field(info, "fsync_p99_us", fsync, sizeof(fsync) - 2);
 	(void)strlcat(fsync, "us", sizeof(fsync));
