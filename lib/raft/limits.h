@@ -18,5 +18,6 @@
  */
 #define FSM_RECOVERED		"RECOVERED"
 #define FSM_RECOVERED_JUMP	UINT64_C(1000000000)
+#define LOG_TERMS_MAX	16	/* entries whose terms INFO gives */
 
 #endif /* LIB_RAFT_LIMITS_H */

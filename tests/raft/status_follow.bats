@@ -108,3 +108,82 @@ reports() {
 	keys '\003'
 	sees '% '
 }
+
+# On a busy machine, n1 may step down before the write arrives.
+write_to_cut_off_leader() {
+	partsim heal
+	raftctl -q transfer n1 && raftctl status --check || return
+	partsim isolate n1
+	! raftctl -i n1 -W 0.5 put motd lost || return
+	term=$(info 1 term) index=$(info 1 last)
+	[ "$(info 1 commit)" -lt "$index" ]
+}
+
+# n1 is left with an entry, number $index, that the others have replaced.
+strand_entry_at_n1() {
+	wait_until 60 write_to_cut_off_leader
+	raftctl -i n2 -W 30 put motd kept
+}
+
+# bats test_tags=timed
+@test "status -f: a cut-off leader is named, and its entry is dropped" {
+	cluster_links 3 -e 2s
+	wait_until 30 raftctl -q transfer n1
+	spawn raftctl status -fJ
+	objects=$spawn_out
+	follow
+	reports '.* 3 answer: n1 leads'
+	strand_entry_at_n1
+	reports 'n1 cannot reach the leader n[23]$'
+	wait_until 30 grep -F '"cut_off":["n1"]' "$objects"
+	partsim heal
+	reports "n1 drops entry $index of term $term\$"
+	reports 'no node is known to be cut off'
+	grep "entries_dropped first=$index last=$index first_term=$term " \
+	    "${node_err[1]}"
+	wait_until 30 grep '"drop"' "$objects"
+	assert_eq "$(jq -c 'select(.event == "drop") | [.node, .dropped[]]' \
+	    "$objects")" "[\"n1\",$index,$index,$term,$term]"
+	run -1 grep entries_dropped "${node_err[2]}" "${node_err[3]}"
+}
+
+# bats test_tags=timed
+@test "status -f: five logs fit 80 by 24, differ, and then agree" {
+	cluster_links 5 -e 2s
+	wait_until 30 raftctl -q transfer n1
+	terminal
+	keys 'stty rows 24 cols 80; raftctl status -f\r'
+	sees '5 answer: n1 leads'
+	strand_entry_at_n1
+	sees "n1 +(\\[[0-9]+\\] )+ $term "$'\e'
+	sees 'n5 +(\[[0-9]+\] )+\[[0-9]+\]'
+	sees 'n1 cannot reach the leader'
+	partsim heal
+	sees "n1 drops entry $index"
+	sees "n1 +(\\[[0-9]+\\] )+\\[$(info 2 term)\\]"$'\e'
+	keys '\003'
+	sees '% '
+}
+
+@test "status -f: the event of a node that is down has all its members" {
+	raftctl init -n 1
+	run -0 sh -c 'raftctl status -fJ | head -n 1'
+	assert_eq "$(jq -c 'del(.time_ms, .text)' <<<"$output" | tr -d '"')" \
+	    "$(printf %s '{event:role,node:n1,role:down,term:null,' \
+	    'voted_for:null,leader:null,commit:null,last:null}')"
+}
+
+@test "status: a node that the leader has not heard is heard never" {
+	cluster_links 3
+	partsim isolate n3
+	for i in 1 2; do
+		node_kill KILL $i
+		node_start $i
+	done
+	raftctl -i n1 -W 30 put k v
+	is_never_heard() {
+		raftctl status | awk '$1 == "n3" { print $8 }' | grep -x never &&
+		    raftctl status -J | grep '"n3".*"heard_ms":null'
+	}
+	wait_until 30 is_never_heard
+}

@@ -14,6 +14,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -25,6 +26,8 @@
 #define ANSWER_NS	NUM_NS_PER_S
 #define PAUSE_MS	25
 #define CALL_PAUSE_MS	250		/* if each look needs a connection */
+#define OLD_ELECTION_MS	2000		/* if the node does not say */
+#define HEARD		"heard_ms="
 #define RELAYED_NS	(30 * NUM_NS_PER_S)
 
 _Static_assert(sizeof(struct sample) <= PIPE_BUF, "samples must not mix");
@@ -52,6 +55,44 @@ read_role(const char *info)
 }
 
 static void
+read_log_end(const char *info, struct sample *sample)
+{
+	char text[LOG_TERMS_MAX * 24], *rest = text;
+
+	(void)info_field(info, "last_terms", text, sizeof(text));
+	while (rest != NULL && sample->terms_cnt < LOG_TERMS_MAX) {
+		if (num_u64(strsep(&rest, ","), 1, UINT64_MAX,
+		    &sample->terms[sample->terms_cnt]) == -1)
+			break;
+		sample->terms_cnt++;
+	}
+	sample->dropped = (struct drop){
+		.first = info_number(info, "dropped_first"),
+		.last = info_number(info, "dropped_last"),
+		.first_term = info_number(info, "dropped_first_term"),
+		.last_term = info_number(info, "dropped_last_term"),
+	};
+}
+
+/* Has this leader heard nothing of the member for an election timeout? */
+static bool
+is_unheard(const char *info, uint64_t id)
+{
+	uint64_t limit_ms = info_number(info, "election_ms");
+	char name[32], text[128];
+	const char *heard;
+
+	(void)snprintf(name, sizeof(name), "peer_n%" PRIu64, id);
+	heard = strstr(info_field(info, name, text, sizeof(text)), HEARD);
+	if (heard == NULL)
+		return false;
+	heard += strlen(HEARD);
+	if (limit_ms == 0)
+		limit_ms = OLD_ELECTION_MS;
+	return *heard == '-' || strtoull(heard, NULL, 10) > limit_ms;
+}
+
+static void
 read_info(const char *info, struct sample *sample)
 {
 	char text[1024], voter[32];
@@ -61,6 +102,7 @@ read_info(const char *info, struct sample *sample)
 	sample->vote = info_number(info, "voted_for");
 	sample->commit = info_number(info, "commit");
 	sample->last = info_number(info, "last");
+	read_log_end(info, sample);
 	(void)info_field(info, "leader", text, sizeof(text));
 	/* A voter names its old leader until it hears the new one. */
 	if (cluster_parse_id(text, &sample->leader) == -1 ||
@@ -73,6 +115,7 @@ read_info(const char *info, struct sample *sample)
 		(void)snprintf(voter, sizeof(voter), "n%" PRIu64 "=voter",
 		    sample->members[i]);
 		sample->is_voter[i] = strstr(text, voter) != NULL;
+		sample->is_unheard[i] = is_unheard(info, sample->members[i]);
 	}
 }
 

@@ -7,6 +7,7 @@
 
 #include <sys/types.h>
 
+#include "lib/raft/limits.h"
 #include "client.h"
 
 enum node_role {
@@ -20,6 +21,12 @@ enum node_role {
 	ROLE_CANDIDATE,
 };
 
+/* The entries that a node has last dropped, because its leader has others. */
+struct drop {
+	uint64_t first, last;
+	uint64_t first_term, last_term;
+};
+
 /* One look at a node.  A number that the node has not given is 0. */
 struct sample {
 	uint64_t id;
@@ -27,9 +34,13 @@ struct sample {
 	enum node_role role;
 	uint64_t term, vote, leader;
 	uint64_t commit, last;
+	uint64_t terms[LOG_TERMS_MAX];	/* of the entries, the newest first */
+	size_t terms_cnt;
+	struct drop dropped;
 	size_t members_cnt;
 	uint64_t members[CLUSTER_NODES_MAX];
 	bool is_voter[CLUSTER_NODES_MAX];
+	bool is_unheard[CLUSTER_NODES_MAX];	/* by this node, if it leads */
 	int refused;		/* the exit status if the node refuses us */
 	char refusal[512];
 };

@@ -8,6 +8,7 @@
 
 #include "lib/num.h"
 
+#define CUT_OFF_NS	NUM_NS_PER_S	/* News of an election takes time. */
 #define CELL_NS		(BOARD_CELL_MS * NUM_NS_PER_MS)
 
 const char *
@@ -92,17 +93,56 @@ choose_authority(struct board *board)
 		board->authority = *best;
 }
 
+static bool
+is_out_of_touch(const struct sample *leader, const struct sample *node)
+{
+	if (!sample_answers(node) || node->id == leader->id)
+		return false;
+	for (size_t i = 0; i < leader->members_cnt; i++)
+		if (leader->members[i] == node->id)
+			return leader->is_unheard[i] ||
+			    node->leader != leader->id;
+	return false;
+}
+
+static void
+note_contacts(struct board *board, bool is_new_leader, int64_t wall_ns)
+{
+	bool has_leader = board_count_quorum(board).leader != 0;
+
+	for (size_t i = 0; i < board->cnt; i++) {
+		struct lane *lane = &board->lanes[i];
+		bool is_apart = has_leader &&
+		    is_out_of_touch(&board->authority, &lane->now);
+
+		if (!is_apart)
+			lane->apart_ns = 0;
+		else if (lane->apart_ns == 0 || is_new_leader)
+			lane->apart_ns = wall_ns;
+	}
+}
+
+bool
+lane_is_cut_off(const struct lane *lane)
+{
+	return lane->apart_ns != 0 &&
+	    lane->now.wall_ns - lane->apart_ns >= CUT_OFF_NS;
+}
+
 void
 board_update(struct board *board, struct lane *lane,
     const struct sample *sample)
 {
 	enum node_role *cell = &lane->cells[0];
+	uint64_t old_authority = board->authority.id;
 
 	lane->now = *sample;
 	/* An election may be shorter than a cell, and must still show. */
 	if (*cell < ROLE_PRE_CANDIDATE || sample->role > *cell)
 		*cell = sample->role;
 	choose_authority(board);
+	note_contacts(board, board->authority.id != old_authority,
+	    sample->wall_ns);
 }
 
 /* A cell stays empty until its node is seen, or known to be silent. */

@@ -12,9 +12,12 @@ struct lane {
 	struct sample now;
 	pid_t observer;
 	enum node_role cells[BOARD_CELLS];	/* the newest comes first */
+	int64_t apart_ns;	/* out of touch with the leader since; or 0 */
 	struct {
 		uint64_t commit, last;
 		struct mono quiet_until;
+		struct drop dropped;
+		bool knows_drops;	/* any other drop is news */
 	} told;			/* the last report of the log, by event.c */
 };
 
@@ -45,6 +48,11 @@ void	board_update(struct board *board, struct lane *lane,
 /* Begin the cells whose time has come. */
 void	board_advance(struct board *board);
 
+/*
+ * Does the node answer us, but has for a second either not followed the leader,
+ * or not been heard by it?
+ */
+bool	lane_is_cut_off(const struct lane *lane);
 bool	board_has_seen_all(const struct board *board);
 bool	board_is_member(const struct board *board, uint64_t id);
 bool	board_is_voter(const struct board *board, uint64_t id);

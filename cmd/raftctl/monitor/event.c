@@ -17,13 +17,14 @@
 #define COMMIT_GAP_NS	NUM_NS_PER_S	/* between reports of one node's log */
 
 enum event_kind { EVENT_ROLE, EVENT_VOTE, EVENT_COMMIT, EVENT_SPLIT,
-    EVENT_QUORUM };
+    EVENT_QUORUM, EVENT_DROP, EVENT_REACH };
 
 struct event {
 	enum event_kind kind;
 	int64_t wall_ns;
 	const struct sample *node;	/* or NULL */
 	const struct quorum *quorum;	/* or NULL */
+	const struct board *board;	/* of EVENT_REACH */
 	uint64_t split_term;		/* or 0 */
 	char text[EVENT_TEXT_MAX - 32];	/* A line also has the time. */
 };
@@ -54,10 +55,16 @@ add_node_name(struct json_writer *object, const char *member, uint64_t id)
 static void
 add_node(struct json_writer *object, const struct sample *node)
 {
+	static const char *const state[] = { "term", "voted_for", "leader",
+	    "commit", "last" };
+
 	add_node_name(object, "node", node->id);
 	json_add_text(object, "role", sample_role_name(node));
-	if (!sample_answers(node))
+	if (!sample_answers(node)) {
+		for (size_t i = 0; i < sizeof(state) / sizeof(state[0]); i++)
+			json_add_null(object, state[i]);
 		return;
+	}
 	json_add_uint(object, "term", node->term);
 	json_add_uint(object, "voted_for", node->vote);
 	add_node_name(object, "leader", node->leader);
@@ -66,16 +73,42 @@ add_node(struct json_writer *object, const struct sample *node)
 }
 
 static void
+add_drop(struct json_writer *object, const struct drop *drop)
+{
+	json_open_object(object, "dropped");
+	json_add_uint(object, "first", drop->first);
+	json_add_uint(object, "last", drop->last);
+	json_add_uint(object, "first_term", drop->first_term);
+	json_add_uint(object, "last_term", drop->last_term);
+	json_close_object(object);
+}
+
+static void
+add_reach(struct json_writer *object, const struct board *board)
+{
+	add_node_name(object, "leader", board_count_quorum(board).leader);
+	json_open_array(object, "cut_off");
+	for (size_t i = 0; i < board->cnt; i++)
+		if (lane_is_cut_off(&board->lanes[i]))
+			add_node_name(object, NULL, board->lanes[i].now.id);
+	json_close_array(object);
+}
+
+static void
 print_json(const struct event *event)
 {
 	static const char *const kinds[] = { "role", "vote", "commit", "split",
-	    "quorum" };
+	    "quorum", "drop", "reach" };
 	struct json_writer *object = ctl_json();
 
 	json_add_int(object, "time_ms", event->wall_ns / NUM_NS_PER_MS);
 	json_add_text(object, "event", kinds[event->kind]);
 	if (event->node != NULL)
 		add_node(object, event->node);
+	if (event->node != NULL && event->kind == EVENT_DROP)
+		add_drop(object, &event->node->dropped);
+	if (event->board != NULL)
+		add_reach(object, event->board);
 	if (event->split_term != 0)
 		json_add_uint(object, "term", event->split_term);
 	if (event->quorum != NULL) {
@@ -104,8 +137,9 @@ report_event(struct events *events, const struct event *event)
 		print_json(event);
 	else if (events->output == EVENTS_AS_LINES)
 		printf("%s\n", line);
-	/* These two have places of their own on the screen. */
-	if (event->kind == EVENT_COMMIT || event->kind == EVENT_QUORUM)
+	/* These have places of their own on the screen. */
+	if (event->kind == EVENT_COMMIT || event->kind == EVENT_QUORUM ||
+	    event->kind == EVENT_REACH)
 		return;
 	(void)strlcpy(events->kept[events->cnt % EVENTS_KEPT], line,
 	    EVENT_TEXT_MAX);
@@ -189,6 +223,36 @@ describe_quorum(struct event *event, const struct quorum *quorum)
 		add_words(event, "none of them leads");
 }
 
+static void
+describe_reach(struct event *event, const struct board *board, uint64_t leader)
+{
+	for (size_t i = 0; i < board->cnt; i++)
+		if (lane_is_cut_off(&board->lanes[i]))
+			add_words(event, "%sn%" PRIu64,
+			    event->text[0] != '\0' ? ", " : "",
+			    board->lanes[i].now.id);
+	if (event->text[0] != '\0')
+		add_words(event, " cannot reach the leader n%" PRIu64, leader);
+}
+
+/* The list also empties when its nodes go down, or the leader changes. */
+static void
+report_reach(struct events *events, const struct board *board, uint64_t leader,
+    int64_t wall_ns)
+{
+	struct event event = { .kind = EVENT_REACH, .wall_ns = wall_ns,
+	    .board = board };
+
+	describe_reach(&event, board, leader);
+	if (strcmp(event.text, events->reach) == 0)
+		return;
+	(void)strlcpy(events->reach, event.text, sizeof(events->reach));
+	if (event.text[0] == '\0')
+		add_words(&event, "no node is known to be cut off from a "
+		    "leader");
+	report_event(events, &event);
+}
+
 void
 events_review(struct events *events, const struct board *board,
     const struct sample *sample)
@@ -201,6 +265,7 @@ events_review(struct events *events, const struct board *board,
 		return;
 	if (sample->role == ROLE_CANDIDATE)
 		report_split(events, board, sample->term, event.wall_ns, false);
+	report_reach(events, board, quorum.leader, event.wall_ns);
 	describe_quorum(&event, &quorum);
 	if (strcmp(event.text, events->quorum) == 0)
 		return;
@@ -277,6 +342,41 @@ report_commit(struct events *events, struct lane *lane,
 	report_event(events, &event);
 }
 
+static void
+describe_drop(struct event *event, const struct drop *drop)
+{
+	if (drop->first == drop->last)
+		add_words(event, "drops entry %" PRIu64, drop->first);
+	else
+		add_words(event, "drops entries %" PRIu64 " to %" PRIu64,
+		    drop->first, drop->last);
+	if (drop->first_term == drop->last_term)
+		add_words(event, " of term %" PRIu64, drop->first_term);
+	else
+		add_words(event, " of terms %" PRIu64 " to %" PRIu64,
+		    drop->first_term, drop->last_term);
+}
+
+/* A drop in the first answer may be of any age, unless the node was down. */
+static void
+report_drop(struct events *events, struct lane *lane, const struct sample *now)
+{
+	const struct drop *drop = &now->dropped;
+	bool is_news = lane->told.knows_drops && drop->first != 0 &&
+	    memcmp(drop, &lane->told.dropped, sizeof(*drop)) != 0;
+
+	if (now->role == ROLE_SILENT)
+		return;
+	lane->told.knows_drops = true;
+	lane->told.dropped = *drop;
+	if (is_news) {
+		struct event event = begin_event(EVENT_DROP, now);
+
+		describe_drop(&event, drop);
+		report_event(events, &event);
+	}
+}
+
 void
 events_compare(struct events *events, const struct board *board,
     struct lane *lane, const struct sample *sample)
@@ -299,5 +399,6 @@ events_compare(struct events *events, const struct board *board,
 	}
 	if (changed)
 		report_role(events, old, sample);
+	report_drop(events, lane, sample);
 	report_commit(events, lane, sample);
 }

@@ -15,6 +15,7 @@ struct events {
 	char kept[EVENTS_KEPT][EVENT_TEXT_MAX];
 	size_t cnt;
 	char quorum[EVENT_TEXT_MAX];	/* as it was last reported */
+	char reach[EVENT_TEXT_MAX];	/* the same; "" if no node is cut off */
 	uint64_t split_term;		/* of the last split vote */
 };
 

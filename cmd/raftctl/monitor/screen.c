@@ -11,6 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "entries.h"
+
 #define GO_HOME		"\033[H"
 #define ERASE_RIGHT	"\033[K"
 #define ERASE_BELOW	"\033[J"
@@ -18,6 +20,7 @@
 #define FIXED_WIDTH	19	/* of a lane: its blanks, role and term */
 #define CELLS_MIN	10
 #define OTHER_ROWS	4	/* heading, legend, an empty row, and quorum */
+#define BELOW_LOGS	5	/* rows: empty, quorum, reach, and two events */
 #define LEGEND		"# leader  - follower  c pre-vote  C candidate  " \
 			". learner  x down  ? no answer"
 
@@ -126,6 +129,28 @@ draw_lane(struct page *page, const struct lane *lane)
 	    text.vote, page->log_width, text.log);
 }
 
+/* The logs are left out if they would leave no room for events. */
+static void
+draw_logs(struct page *page, const struct board *board)
+{
+	struct entry_grid grid;
+	char row[ENTRIES_ROW_MAX];
+
+	if (page->rows_left < 1 + (int)board->cnt + BELOW_LOGS)
+		return;
+	grid = entries_choose_grid(board, page->width - page->name_width);
+	entries_format_heading(&grid, row);
+	draw_row(page, "%-*s%s", page->name_width, "log", row);
+	for (size_t i = 0; i < board->cnt; i++) {
+		const struct sample *node = &board->lanes[i].now;
+
+		entries_format_row(&grid, node, row);
+		draw_row(page, "%-*s%s", page->name_width,
+		    format_lane(node).name, row);
+	}
+	draw_row(page, "%s", "");
+}
+
 void
 screen_make_room(void)
 {
@@ -149,8 +174,9 @@ screen_draw(const struct board *board, const struct events *events)
 		draw_row(&page, "and %zu more nodes", board->cnt - shown);
 	draw_row(&page, LEGEND);
 	draw_row(&page, "%s", "");
+	draw_logs(&page, board);
 	draw_row(&page, "%s", events->quorum);
-	draw_row(&page, "%s", "");
+	draw_row(&page, "%s", events->reach);
 	room = (size_t)MIN(page.rows_left, EVENTS_KEPT);
 	shown = MIN(room, events->cnt);
 	for (size_t i = events->cnt - shown; i < events->cnt; i++)

@@ -17,6 +17,7 @@
 
 #include "lib/buf.h"
 #include "lib/raft/cluster.h"
+#include "lib/raft/limits.h"
 #include "host.h"
 
 #define CONSENSUS_SWEEP_MS	1000
@@ -61,6 +62,18 @@ struct consensus_status {
 	bool snapshot_storing;		/* libraft is writing its files */
 };
 
+/* Entries that a node has dropped because its leader has others. */
+struct consensus_drop {
+	uint64_t first, last;		/* 0: there are none */
+	uint64_t first_term, last_term;
+};
+
+struct consensus_log_end {
+	uint64_t terms[LOG_TERMS_MAX];	/* of the entries, the newest first */
+	size_t cnt;
+	struct consensus_drop dropped;	/* most recently, since the start */
+};
+
 /* What a leader knows of another member. */
 struct consensus_progress {
 	uint64_t match;			/* it has stored the log up to here */
@@ -73,6 +86,7 @@ bool	consensus_leads(const struct consensus *c);
 bool	consensus_serves(const struct consensus *c);
 uint64_t	consensus_leader(const struct consensus *c);
 void	consensus_status(struct consensus *c, struct consensus_status *s);
+void	consensus_log_end(struct consensus *c, struct consensus_log_end *end);
 /* The newest list in the log, or the newest that cannot be lost any more. */
 void	consensus_members(const struct consensus *c, bool committed,
 	    struct consensus_members *m);

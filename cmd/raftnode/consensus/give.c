@@ -52,17 +52,21 @@ routine(const struct raft *r, const struct raft_message *m)
 static void
 give(struct consensus *c, struct raft_message *message)
 {
+	struct consensus_drop drop;
+
 	if (message->type == RAFT_APPEND_ENTRIES_RESULT)
 		take_result(c, message->server_id, &message->append_entries_result);
 	if (cures(c, FAULT_CONFLICT) && guard_conflict(&c->raft, message))
 		node_die(EX_DATAERR, FORGOTTEN);
 	join_hear(c, message);
 	guard_entries(c, message);
+	drop = terms_foresee_drop(c, message);
 	c->give.outdated = outdated(&c->raft, message);
 	hush(c, routine(&c->raft, message));
 	guard_give(c, message);
 	hush(c, false);
 	c->give.outdated = false;
+	terms_confirm_drop(c, &drop);
 	backoff_hear(c, message);
 }
 

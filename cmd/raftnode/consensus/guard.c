@@ -67,6 +67,13 @@ guard_restore_commit(struct raft *r)
 	r->legacy.step_cb = restore_commit;
 }
 
+/* The term of an entry; 0: it is compacted, or not there yet. */
+raft_term
+guard_term(const struct raft *r, raft_index index)
+{
+	return term_of(&r->trail, index);
+}
+
 /* The term of the last entry on the disk; 0: there is none. */
 raft_term
 guard_stored_term(const struct raft *r)
@@ -183,17 +190,18 @@ end_before_change(struct raft *r, struct raft_append_entries *a)
 	}
 }
 
-/* Would the message replace entries in our log? */
-static bool
-cuts(const struct raft *r, const struct raft_append_entries *a)
+/* The first entry in our log that the message would replace, or 0. */
+raft_index
+guard_first_replaced(const struct raft *r, const struct raft_append_entries *a)
 {
 	for (unsigned int i = 0; i < a->n_entries; i++) {
-		raft_term ours = term_of(&r->trail, a->prev_log_index + 1 + i);
+		raft_index index = a->prev_log_index + 1 + i;
+		raft_term ours = term_of(&r->trail, index);
 
 		if (ours != 0 && ours != a->entries[i].term)
-			return true;
+			return index;
 	}
-	return false;
+	return 0;
 }
 
 /* Changes the message in place, and frees what it takes off, as libraft would. */
@@ -215,7 +223,7 @@ guard_entries(struct consensus *c, struct raft_message *message)
 		skip_committed(r, a);
 	if (cures(c, FAULT_CHANGE_INDEX))
 		end_before_change(r, a);
-	if (cures(c, FAULT_BUSY_CUT) && busy && cuts(r, a))
+	if (cures(c, FAULT_BUSY_CUT) && busy && guard_first_replaced(r, a) != 0)
 		keep_entries(a, 0, 0);
 }
 

@@ -89,6 +89,9 @@ struct consensus {
 		bool has_leader;	/* another node leads in this term */
 	} backoff;
 	struct {
+		struct consensus_drop dropped;
+	} terms;
+	struct {
 		STAILQ_HEAD(sending_list, sending) dropped;
 	} send;
 	struct {
@@ -236,9 +239,12 @@ void	flight_answered(struct flight *flight, bool rejected);
 /* guard.c */
 bool	guard_layout(struct raft *r, raft_index loaded);
 void	guard_restore_commit(struct raft *r);
+raft_term	guard_term(const struct raft *r, raft_index index);
 raft_term	guard_stored_term(const struct raft *r);
 bool	guard_snapshot(const struct consensus *c, struct raft_message *message);
 bool	guard_conflict(const struct raft *r, const struct raft_message *message);
+raft_index	guard_first_replaced(const struct raft *r,
+		    const struct raft_append_entries *a);
 void	guard_entries(struct consensus *c, struct raft_message *message);
 bool	guard_commit_first(struct raft *r, const struct raft_message *message);
 void	guard_give(struct consensus *c, struct raft_message *message);
@@ -246,6 +252,12 @@ void	guard_tick(struct raft_io *io);
 bool	guard_change_dropped(struct raft *r);
 bool	guard_members_fit(struct raft *r);
 int	guard_started(struct raft *r);
+
+/* terms.c: before and after libraft gets a message. */
+struct consensus_drop	terms_foresee_drop(struct consensus *c,
+			    const struct raft_message *message);
+void	terms_confirm_drop(struct consensus *c,
+	    const struct consensus_drop *drop);
 
 /* last.c */
 void	last_open(struct consensus *c);

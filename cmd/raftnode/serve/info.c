@@ -38,6 +38,23 @@ put_peer(const struct node *n, uint64_t id, uint64_t last, struct buf *out)
 }
 
 static void
+put_log_end(struct node *n, struct buf *out)
+{
+	struct consensus_log_end end;
+	const struct consensus_drop *drop = &end.dropped;
+
+	consensus_log_end(n->consensus, &end);
+	(void)buf_put_str(out, "last_terms:");
+	for (size_t i = 0; i < end.cnt; i++)
+		(void)buf_printf(out, "%s%" PRIu64, i > 0 ? "," : "",
+		    end.terms[i]);
+	(void)buf_printf(out, "\r\ndropped_first:%" PRIu64
+	    "\r\ndropped_last:%" PRIu64 "\r\ndropped_first_term:%" PRIu64
+	    "\r\ndropped_last_term:%" PRIu64 "\r\n", drop->first, drop->last,
+	    drop->first_term, drop->last_term);
+}
+
+static void
 put_raft(struct node *n, struct buf *out)
 {
 	uint64_t leader = consensus_leader(n->consensus);
@@ -64,6 +81,7 @@ put_raft(struct node *n, struct buf *out)
 	    !n->disk.no_snapshots, n->o.election_ms, s.disk_wait_ms, compact_error());
 	(void)buf_printf(out, "pre_vote:%d\r\nterm_is_led:%d\r\n",
 	    s.pre_vote, s.term_is_led);
+	put_log_end(n, out);
 	(void)buf_printf(out, "peer_keys:%s\r\npeer_plain:%d\r\n", keys_names(trust_keys()),
 	    n->disk.cluster.address[0] != '\0' && trust_plain_peers());
 	if (!trust_plain_clients())

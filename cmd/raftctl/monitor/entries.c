@@ -1,0 +1,120 @@
+/* entries: a term that its node has not given is a question mark. */
+
+#include "entries.h"
+
+#include <sys/param.h>
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#define LEGEND		"  terms; [committed]"
+#define CELL_MARGIN	3	/* two brackets, and a blank before them */
+
+__attribute__((format(printf, 2, 3))) static void
+add_text(char row[ENTRIES_ROW_MAX], const char *format, ...)
+{
+	size_t len = strlen(row);
+	va_list args;
+
+	va_start(args, format);
+	(void)vsnprintf(row + len, ENTRIES_ROW_MAX - len, format, args);
+	va_end(args);
+}
+
+static int
+count_digits(uint64_t number)
+{
+	return snprintf(NULL, 0, "%" PRIu64, number);
+}
+
+static int
+cell_width(const struct entry_grid *grid)
+{
+	return grid->term_width + CELL_MARGIN;
+}
+
+/* The index at which the last cnt entries begin. */
+static uint64_t
+first_of_last(uint64_t last, uint64_t cnt)
+{
+	return last > cnt ? last - cnt + 1 : 1;
+}
+
+struct entry_grid
+entries_choose_grid(const struct board *board, int width)
+{
+	struct entry_grid grid = { .term_width = 1 };
+	int cnt;
+
+	/* Terms never fall along a log, so the last one is the widest. */
+	for (size_t i = 0; i < board->cnt; i++) {
+		const struct sample *node = &board->lanes[i].now;
+		int digits = count_digits(node->terms[0]);
+
+		grid.last = MAX(grid.last, node->last);
+		grid.term_width = MAX(grid.term_width, digits);
+	}
+	cnt = (width - (int)strlen(LEGEND)) / cell_width(&grid);
+	cnt = MIN(MAX(cnt, 1), LOG_TERMS_MAX);
+	grid.first = first_of_last(grid.last, (uint64_t)cnt);
+	return grid;
+}
+
+/* An index that is wider than its cell also takes the cells to its left. */
+void
+entries_format_heading(const struct entry_grid *grid, char row[ENTRIES_ROW_MAX])
+{
+	int cell = cell_width(grid);
+	int span = howmany(count_digits(grid->last) + 2, cell);
+	int free_width = 0;
+
+	row[0] = '\0';
+	for (uint64_t index = grid->first; index <= grid->last; index++) {
+		free_width += cell;
+		if ((grid->last - index) % span != 0 ||
+		    free_width <= count_digits(index))
+			continue;
+		add_text(row, "%*" PRIu64 " ", free_width - 1, index);
+		free_width = 0;
+	}
+	add_text(row, "%*s" LEGEND, free_width, "");
+}
+
+static void
+add_cells(const struct entry_grid *grid, const struct sample *node,
+    uint64_t first, char row[ENTRIES_ROW_MAX])
+{
+	for (uint64_t index = first; index <= node->last; index++) {
+		uint64_t age = node->last - index;
+		char term[24] = "?";
+
+		if (age < node->terms_cnt)
+			(void)snprintf(term, sizeof(term), "%" PRIu64,
+			    node->terms[age]);
+		if (index <= node->commit)
+			add_text(row, " [%*s]", grid->term_width, term);
+		else
+			add_text(row, "  %*s ", grid->term_width, term);
+	}
+}
+
+/* A log that ends before the grid shows its own last entries, and says so. */
+void
+entries_format_row(const struct entry_grid *grid, const struct sample *node,
+    char row[ENTRIES_ROW_MAX])
+{
+	uint64_t half_cnt = (grid->last - grid->first) / 2 + 1;
+	uint64_t first = grid->first;
+
+	row[0] = '\0';
+	if (node->last == 0)
+		return;
+	if (node->last < grid->first) {
+		first = first_of_last(node->last, half_cnt);
+		add_text(row, " behind; entries %" PRIu64 " to %" PRIu64 ":",
+		    first, node->last);
+	}
+	add_cells(grid, node, first, row);
+}
