@@ -1,6 +1,7 @@
 /* raftnode: one node of a Raft cluster; see raftnode(8). */
 
 #include <sys/resource.h>
+#include <sys/stat.h>
 
 #include <err.h>
 #include <errno.h>
@@ -27,6 +28,8 @@
 #define SNAPSHOT_ENTRIES	8192
 #define LEAVE_MS	2000		/* from the signal, to hand over */
 #define LISTENERS	4
+#define HOW_TO_WRITE	"a node reads no input; to write, type: " \
+			"raftctl put KEY VALUE"
 
 /* Options without a letter. */
 enum { OPT_LAST = 256, OPT_PASSWORD, OPT_READY_FD, OPT_SNAPSHOT, OPT_BIND,
@@ -86,7 +89,9 @@ static const struct opt_set set = {
 	    "[--times] [--tls-ca file] [--tls-cert file] [--tls-key file] "
 	    "[--users file]",
 	    "[-C dir] -i id --last", NULL },
-	.about = "Run one node of a cluster that raftctl init has created.",
+	.about = "Run one node of a cluster that raftctl init has created. "
+	    "Write to it with raftctl put. raftctl run starts a whole cluster "
+	    "to try.",
 	.examples = {
 		"raftctl -C cluster init -n 3",
 		"for i in 1 2 3; do raftnode -C cluster -i $i & done",
@@ -199,12 +204,18 @@ parse(struct options *o, int argc, char *argv[])
 		o->dir = dir;
 	while ((ch = opt_next(&set, argc, argv)) != -1)
 		one_option(o, ch);
+	if (optind < argc && o->id == 0)
+		opt_usage_because(&set, "%s: unexpected operand; " HOW_TO_WRITE,
+		    argv[optind]);
 	opt_check_operands(&set, argv + optind, 0, 0);
 	if (o->dir == NULL)
 		opt_usage_because(&set, "name the cluster with -C or RAFT_DIR; "
-		    "to create one, type: raftctl -C cluster init -n 3");
+		    "to create one, type: raftctl -C cluster init -n 3\n"
+		    "For a shell with a trial cluster, type: raftctl run\n"
+		    "To write there, type: raftctl put KEY VALUE");
 	if (o->id == 0)
-		opt_usage_because(&set, "name the node to run, as in -i 1");
+		opt_usage_because(&set, "name the node to run, as in -i 1; "
+		    HOW_TO_WRITE);
 	if (o->tls.cert != NULL ? o->listen == NULL :
 	    o->tls.key != NULL || o->tls.ca != NULL)
 		errx(EX_USAGE, "TLS for clients needs both --listen and --tls-cert");
@@ -214,6 +225,20 @@ parse(struct options *o, int argc, char *argv[])
 		    "election timeout, and that at least 10ms");
 	if (o->master_name != NULL && o->listen == NULL)
 		errx(EX_USAGE, "--master-name needs --listen");
+}
+
+/* The pipe may also be one that a script has left open, or bring a secret. */
+static void
+warn_of_piped_input(const struct options *o)
+{
+	bool may_be_read = o->password_file != NULL || o->users_file != NULL ||
+	    o->tls.cert != NULL;
+	struct stat st;
+
+	if (o->quiet || o->last || may_be_read || !isatty(STDERR_FILENO))
+		return;
+	if (fstat(STDIN_FILENO, &st) == 0 && S_ISFIFO(st.st_mode))
+		warnx(HOW_TO_WRITE);
 }
 
 /* Without a key, the cluster's name opens the peer port, and INFO shows it. */
@@ -418,6 +443,7 @@ main(int argc, char *argv[])
 	    .reserve = UINT64_C(64) << 20, .ready_fd = -1,
 	    .snapshot_entries = SNAPSHOT_ENTRIES };
 	parse(&n->o, argc, argv);
+	warn_of_piped_input(&n->o);
 	(void)snprintf(id, sizeof(id), "n%" PRIu64, n->o.id);
 	log_init(id, n->o.quiet || n->o.last ? LOG_LEVEL_WARN :
 	    n->o.verbose ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO);
