@@ -132,6 +132,72 @@ level() { [ "$(info "$1" level)" = "$2" ]; }
 	assert_eq "$(raftctl get after)" return
 }
 
+# The entries that node N lacks are in no log any more.
+leave_behind() {
+	local i
+	node_kill KILL "$1"
+	add_entries 200
+	for i in 1 2 3; do [ $i = "$1" ] || raftctl -i $i -W 30 snapshot; done
+}
+
+# bats test_tags=slow
+@test "upgrade: node by node from release 0.4, and back" {
+	local i
+	old=$("$REPO/tests/support/release.sh" f2cfd2c6 raftnode raftctl)
+	"$old/raftctl" -q init -n 3
+	for i in 1 2 3; do begin $i old; done
+	raftctl -W 30 put first old
+	spawn raftctl -W 1h lock -t 20s job sleep 1000
+	holder=$spawned
+	spawn "$old/raftctl" status -f
+	old_events=$spawn_out
+	load_start 1000
+	watch_digests
+	wait_until 30 compared 1
+	for i in 1 2 3; do
+		step $i new
+		assert_eq "$("$old/raftctl" -i $i -W 30 get first)" old
+		wait_until 30 "$old/raftctl" status
+	done
+	step 2 old
+	# An old and a new node elect a leader together.
+	node_kill KILL 3
+	"$old/raftctl" -W 30 put after failover
+	begin 3 new
+	kill "$load_pid" "$watcher"
+	load_judge 1000
+	wait_until 30 agreed
+	raftctl lock | grep ^job
+	kill -0 "$holder"
+	grep 'n1 leads in term' "$old_events"
+}
+
+# bats test_tags=slow
+@test "upgrade: release 0.4 and this one give each other snapshots and logs" {
+	old=$("$REPO/tests/support/release.sh" f2cfd2c6 raftnode raftctl)
+	"$old/raftctl" -q init -n 3
+	begin 1 old
+	begin 2 old
+	begin 3 old
+	raftctl -W 30 put k v
+	leave_behind 3
+	begin 3 new
+	wait_until 30 grep snapshot_fetched "${node_err[3]}"
+	wait_until 30 agreed
+	replace 1 new
+	leave_behind 2
+	begin 2 old
+	wait_until 30 grep snapshot_fetched "${node_err[2]}"
+	raftctl -W 30 put k newer
+	raftctl -W 30 put later write
+	wait_until 30 agreed
+	# A new node applies what the old one has noted as committed.
+	node_kill KILL 1
+	node_kill KILL 3
+	replace 2 new
+	assert_eq "$(raftctl -i 2 -c stale get k)" newer
+}
+
 # bats test_tags=slow
 @test "upgrade: node by node from release 0.3, and back" {
 	local i
