@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154	# bench.bash sets root and started
 # raft: what the benchmarks of raftnode share; it is loaded after bench.bash.
 #
-#	use_etcd		the newest etcd of Debian, or of ETCD_SUITE
+#	use_etcd		the newest etcd and etcdctl of Debian, or of ETCD_SUITE
 #	build_go OUT SOURCE	a client in Go, from this directory
 #	cpu_us PID ...		the processor time of these and their children
 #	note_cpu FILE BEFORE N PID ...	add a line: microseconds since BEFORE,
@@ -9,7 +9,7 @@
 
 use_etcd() {
 	local peers=$root/tests/support/peers.sh
-	PATH=$("$peers" -s "${ETCD_SUITE:-sid}" etcd-server):$PATH
+	PATH=$("$peers" -s "${ETCD_SUITE:-sid}" etcd-server etcd-client):$PATH
 	peer_version etcd "$(version_of etcd --version)"
 }
 

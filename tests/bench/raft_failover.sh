@@ -105,8 +105,7 @@ for fault in "${faults[@]}"; do
 	about "The median time from the loss of the leader's machine to the next" \
 	    "write, with $fault. Three nodes use names and TLS, and raftnode" \
 	    'and etcd both have an election timeout of 300 ms. The client tries a' \
-	    "surviving node every 25 ms, without TLS, and etcd's over HTTP. raftctl" \
-	    'can take 2 s instead, because it waits that long for a silent node.' \
+	    "surviving node every 25 ms, without TLS, and etcd's over HTTP." \
 	    "Each row has $runs trials, $lanes at a time, and 15 s is the limit."
 	heading "seconds to fail over, $fault"
 	for trip in "${trips[@]}"; do
