@@ -380,9 +380,49 @@ test_receipt_of_earlier_lease(void)
 	queue_close(q);
 }
 
+static void
+push_at(struct queue *q, const char *key, int64_t ts_s, int64_t due_s)
+{
+	struct queue_message m = { .key = key, .key_len = strlen(key),
+		.ts_ns = ts_s * NUM_NS_PER_S, .due_ns = due_s * NUM_NS_PER_S };
+	struct queue_batch b;
+	struct queue_pushed p;
+
+	queue_batch_init(&b);
+	if (queue_batch_add(&b, &m) == -1 ||
+	    queue_push(q, &b, 0, &p, NULL) == -1 ||
+	    queue_push_commit(q, &p) == -1)
+		tap_bail("push");
+	queue_batch_release(&b);
+}
+
+/* A take for another part enters both messages among the delayed ones. */
+static void
+test_ready_age_of_overdue(void)
+{
+	struct queue_take how = { .max_messages = 1, .max_bytes = UINT64_MAX,
+		.part = 1, .parts = QUEUE_PARTS_MAX };
+	struct queue *q = fresh("overdue");
+	struct queue_claim claim;
+	struct queue_stats stats;
+	int64_t due;
+
+	push_at(q, "a", 30, 20);
+	push_at(q, "b", 40, 10);
+	if (queue_take(q, 1, &how, &claim, &due) != 0 ||
+	    queue_stats(q, &stats) == -1 ||
+	    queue_complete_stats(q, &stats) == -1)
+		tap_bail("stats");
+	is_int(stats.groups[0].ready_since_ns / NUM_NS_PER_S, 30,
+	    "a message that was due before its push is ready since the push");
+	free(stats.groups);
+	queue_close(q);
+}
+
 int
 main(void)
 {
+	test_ready_age_of_overdue();
 	test_receipt_of_earlier_lease();
 	test_settle_and_take();
 	test_back_behind_part();

@@ -61,16 +61,27 @@ consider_entry(struct search *search, const struct entry *e)
 	return search->steps < STEPS_MAX && search->due_cnt < DUE_MAX;
 }
 
-/* Messages stay in this table after their time, until a consumer comes. */
+/*
+ * Messages stay in this table after their time, until a consumer comes.  It is
+ * sorted by that time, but a message may have been pushed later than that.
+ */
 static int
 search_waiting(struct search *search)
 {
-	struct entry e;
-	int got = view_waiting(search->tx, search->g, 0, 0, &e);
+	struct entry e = { .due_ns = 0 };
+	int got;
 
-	if (got != 1)
-		return got;
-	return consider_entry(search, &e);
+	while ((got = view_waiting(search->tx, search->g, e.due_ns, e.seq,
+	    &e)) == 1) {
+		if (!due_passed(&search->now, e.due_ns) ||
+		    (search->since_ns != 0 &&
+		    (int64_t)e.due_ns >= search->since_ns))
+			return 0;
+		if ((got = consider_entry(search, &e)) != 1)
+			return got;
+		e.seq++;
+	}
+	return got;
 }
 
 static int
