@@ -108,6 +108,17 @@ good() {
 	good cut 50 atomic
 }
 
+@test "queue: power cuts lose nothing: a long segment of the journal" {
+	[ "$(df --output=avail -B 1G . | tail -n 1)" -gt 2 ] ||
+	    skip 'the disk has little room'
+	fallocate -l 1 probe || skip 'the disk cannot reserve blocks'
+	! sanitized || skip "not with a sanitizer"
+	# The scenario is of use only if it appends beyond the first MiB.
+	run -0 "$T/powercut" -b "$bin" -d "$PWD" show "$S/long_journal.scn"
+	assert_match "$output" 'write 0{16} at 1[1-9][0-9]{5}, 2[0-9]{5} bytes'
+	good cut 100 long_journal -d "$PWD"
+}
+
 # bats test_tags=slow
 @test "queue: power cuts lose nothing: the remains of old segments" {
 	good cut 30 remains
