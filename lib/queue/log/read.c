@@ -22,6 +22,7 @@
 #include "lib/crc.h"
 #include "lib/fsdur.h"
 
+#define WINDOW_JUMP	(4U << 10)
 #define WINDOW_MIN	(64U << 10)
 #define WINDOW_MAX	(128U << 10)	/* stays in the processor's cache */
 #define KEPT_MAX	(2U << 20)	/* of a window for a larger record */
@@ -382,19 +383,24 @@ read_short_run(struct wal_reader *r, uint64_t off, size_t len, size_t want)
 	return (ssize_t)len;
 }
 
+/* A stream reads more each time; a reader that jumps about reads little. */
+static size_t
+choose_window_size(const struct wal_reader *r, uint64_t pos)
+{
+	if (pos < r->win_pos || pos - r->win_pos > r->win_len + WINDOW_MIN)
+		return WINDOW_JUMP;
+	if (2 * r->win_len < WINDOW_MIN)
+		return WINDOW_MIN;
+	return MIN(2 * r->win_len, WINDOW_MAX);
+}
+
 static int
 fill(struct wal_reader *r, uint64_t pos, uint64_t off, uint64_t len,
     uint64_t limit, size_t want)
 {
-	/* A stream reads more each time; who jumps about reads little. */
-	size_t size = pos >= r->win_pos && pos - r->win_pos <= r->win_len ?
-	    2 * r->win_len : 0;
+	size_t size = choose_window_size(r, pos);
 	ssize_t n;
 
-	if (size < WINDOW_MIN)
-		size = WINDOW_MIN;
-	if (size > WINDOW_MAX)
-		size = WINDOW_MAX;
 	if (size < want)
 		size = want;
 	if (r->win_cap < size || r->win_cap > KEPT_MAX) {

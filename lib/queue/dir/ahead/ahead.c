@@ -58,8 +58,30 @@ jump_to(struct ahead *a, uint64_t seq, uint64_t pos)
 	a->at.pos = MAX(a->at.pos, pos);
 }
 
+/*
+ * Once a message of a freed key has been left, all its later ones must wait as
+ * well.  So stop reading for the key that was begun last, if that has happened.
+ */
+static int
+leave_blocked_key(struct ahead *a)
+{
+	const struct passed_key *key, *passed;
+	struct passed_key rest;
+
+	if (a->at.seq >= a->freed_end)
+		return 0;
+	key = &a->freed.keys[a->freed_begun - 1];
+	passed = passed_find(&a->passed, key->kh, key->seq);
+	if (passed == NULL || passed->claim_no != 0)
+		return 0;
+	rest = *passed;
+	rest.last_seq = key->last_seq;
+	a->freed_end = 0;
+	return passed_add(&a->passed, &rest);
+}
+
 /* Jump over the messages that were read before and belong to no freed key. */
-static void
+static int
 skip_known(struct ahead *a)
 {
 	while (a->at.seq >= a->freed_end && a->at.seq < a->mark.end.seq) {
@@ -69,12 +91,15 @@ skip_known(struct ahead *a)
 			key = &a->freed.keys[a->freed_begun++];
 		if (key == NULL || key->seq >= a->mark.end.seq) {
 			jump_to(a, a->mark.end.seq, a->mark.end.pos);
-			return;
+			break;
 		}
 		if (key->seq > a->at.seq)
 			jump_to(a, key->seq, key->pos);
 		a->freed_end = key->last_seq + 1;
+		if (leave_blocked_key(a) == -1)
+			return -1;
 	}
+	return 0;
 }
 
 /* Bring a->next_claim and a->next_done up to the message at a->at. */
@@ -132,7 +157,8 @@ next_unfinished(struct txn *tx, const struct group *g, struct ahead *a,
 	for (;;) {
 		int got;
 
-		skip_known(a);
+		if (skip_known(a) == -1)
+			return -1;
 		if (a->passed.cnt >= KEYS_MAX)
 			return stop_reading(a, AHEAD_GAVE_UP);
 		if (a->bytes_left == 0)
@@ -185,7 +211,9 @@ ahead_pass(struct ahead *a, const struct entry *e, uint64_t claim_no)
 		claim_no };
 
 	jump_to(a, e->seq + 1, e->end);
-	return recheck_later(a, &key);
+	if (recheck_later(a, &key) == -1)
+		return -1;
+	return claim_no == 0 ? leave_blocked_key(a) : 0;
 }
 
 int
