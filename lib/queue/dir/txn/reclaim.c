@@ -78,6 +78,17 @@ run_pass(struct engine *engine, bool force, uint64_t *freed)
 	return rc;
 }
 
+/* A pass moves the ids of the log into a checkpoint, which may be larger. */
+static bool
+is_worth_a_pass(const struct engine *engine)
+{
+	const struct disk *disk = engine->disk;
+	uint64_t freed = word_get(&disk->page.ctl->freed_bytes);
+	uint64_t cost = checkpoint_cost_of_ids(engine);
+
+	return cost == 0 || wal_tail(&disk->log) >= freed + cost;
+}
+
 int
 reclaim_if_due(struct engine *engine)
 {
@@ -94,7 +105,8 @@ reclaim_if_due(struct engine *engine)
 	due = at != 0 && at <= finished;
 	if (at <= finished || at > finished + longest_step(disk))
 		word_put(&ctl->reclaim_at, finished + shortest_step(disk));
-	if (due && run_pass(engine, false, &freed) == -1)
+	if (due && is_worth_a_pass(engine) &&
+	    run_pass(engine, false, &freed) == -1)
 		return -1;
 	return checkpoint_if_due(engine);
 }

@@ -30,7 +30,6 @@
 
 #define BEHIND		(INT64_C(1) << 20)	/* an end: at least so much */
 #define FILL_MIN	(INT64_C(16) << 10)
-#define ID_BYTES	150U		/* its two entries in a checkpoint */
 #define AMPLE		(UINT64_C(128) << 20)	/* free; see room_size() */
 
 /* On a full disk as much as there is, but -1 all the same. */

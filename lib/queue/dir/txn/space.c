@@ -7,6 +7,8 @@
  * the older of the two checkpoints.
  */
 
+#include <sys/param.h>
+
 #include <errno.h>
 #include <time.h>
 
@@ -14,6 +16,7 @@
 #include "inside.h"
 
 #define DUE_BYTES	(UINT64_C(16) << 20)	/* of journal */
+#define DUE_CHECKPOINTS	4U	/* Or this many times its size. */
 #define RECOVER_TRIES	3
 
 enum sacrifice { RESERVE, INDEX, OLDER_CHECKPOINT };
@@ -112,15 +115,30 @@ checkpoint_make(struct engine *engine)
 	return space_recover(engine);
 }
 
+uint64_t
+checkpoint_cost_of_ids(const struct engine *engine)
+{
+	const struct root *root = engine->txn.root;
+	const struct disk *disk = engine->disk;
+	uint64_t bytes = (root->ids_next - root->ids_first) * ID_BYTES;
+
+	if (bytes == 0 || word_get(&disk->page.ctl->no_space) != 0 ||
+	    attr_now(disk, ATTR_MAX_BYTES) != 0 ||
+	    fs_has_less(&disk->files, bytes * DUE_CHECKPOINTS * 2))
+		return 0;
+	return bytes;
+}
+
 int
 checkpoint_if_due(struct engine *engine)
 {
-	uint64_t due = 4 * word_get(&engine->disk->page.ctl->checkpoint_bytes);
-	uint64_t tail = wal_tail(&engine->disk->journal);
+	const struct control *ctl = engine->disk->page.ctl;
+	uint64_t last_bytes = word_get(&ctl->checkpoint_bytes);
+	uint64_t journal_bytes = wal_tail(&engine->disk->journal) -
+	    word_get(&ctl->checkpointed);
 
-	if (due < DUE_BYTES)
-		due = DUE_BYTES;
-	if (tail - word_get(&engine->disk->page.ctl->checkpointed) < due)
+	if (journal_bytes < MAX(DUE_BYTES, DUE_CHECKPOINTS * last_bytes) ||
+	    journal_bytes < DUE_CHECKPOINTS * checkpoint_cost_of_ids(engine))
 		return 0;
 	return checkpoint_make(engine);
 }
