@@ -156,6 +156,47 @@ batches_are_respected() {
 	run -0 qctl verify q
 }
 
+# Each line is in q once, and both programs agree with the index.
+all_are_there_once() {
+	"$other/qpush" -q --resume q <input
+	qpush -q --resume q <input
+	run -0 "$other/qctl" verify q
+	run -0 qctl verify q
+	qpop -a q | cmp - input
+}
+
+# qpush dies before each commit of a load, which enters 4096 ids at a time.
+loads_survive_kills() {
+	seq 13000 >input
+	for ((n = 1; ; n++)); do
+		rm -rf q
+		qctl create q dedup-count=1000000 dedup-time=36500d
+		DSUTILS_FAULT=index:$n:kill run qpush --resume q < <(head -n 12500 input)
+		died=$status
+		all_are_there_once
+		[ "$died" = 137 ] || break
+	done
+	[ "$n" -gt 5 ]
+}
+
+# Three producers push the same lines, while their ids are loaded and saved.
+resume_together() {
+	local bin pid pids=()
+	rm -rf q
+	seq 40000 >input
+	qctl create q dedup-count=1000000 dedup-time=36500d
+	for bin in "$DSUTILS_BIN" "$other" "$DSUTILS_BIN"; do
+		spawn sh -c 'split -l 5000 --filter=cat input |
+		    "$1/qpush" -q --resume q' sh "$bin"
+		pids+=("$spawned")
+	done
+	for bin in "$DSUTILS_BIN" "$other" "$DSUTILS_BIN"; do
+		"$bin/qctl" compact q >/dev/null
+	done
+	for pid in "${pids[@]}"; do wait_status 0 "$pid"; done
+	all_are_there_once
+}
+
 share() {
 	batches_are_respected
 	parts_are_respected
@@ -185,6 +226,49 @@ share() {
 @test "lag: large batches hold beside 1f7ee995" {
 	release 1f7ee995
 	batches_are_respected
+}
+
+@test "lag: a large window of ids holds between today's programs" {
+	other=$DSUTILS_BIN
+	loads_survive_kills
+	resume_together
+}
+
+# bats test_tags=slow
+@test "lag: keys, ids and large windows hold beside f2cfd2c6" {
+	release f2cfd2c6
+	loads_survive_kills
+	resume_together
+	share
+}
+
+@test "lag: a load that finds no room forgets no id" {
+	other=$DSUTILS_BIN
+	seq 13000 >input
+	for fault in 2 3+; do
+		rm -rf q
+		qctl create q dedup-count=1000000 dedup-time=36500d
+		DSUTILS_FAULT=index:$fault:ENOSPC qpush --resume q <input
+		all_are_there_once
+	done
+}
+
+@test "lag: an id that a load meets twice belongs to the later message" {
+	qctl create q dedup-count=1000000
+	qpush -i twice q first
+	run -123 qpop q sh -c 'exit 65'
+	qpush -i twice q second
+	seq 9000 | qpush -I 1 q
+	rm q/state/0* q/index/*
+	run -0 qpush --print-seq -i twice q third
+	assert_eq "$output" 1
+}
+
+@test "lag: consumers write no checkpoint that is larger than the log" {
+	qctl create q segment=64k
+	seq 10000 | qpush --resume q
+	qpop -a -b 1000 q cat | cmp - <(seq 10000)
+	[ -z "$(find q/state -name '0*' -size +100k)" ]
 }
 
 @test "lag: large batches that succeed write no rows" {

@@ -406,8 +406,9 @@ op_set(void)
 static void
 set_window(void)
 {
-	static const char *const sizes[] = { "0", "7", "30", "100000" };
-	const char *size = sizes[rnd(4)];
+	static const char *const sizes[] = { "0", "7", "30", "100000",
+		"1000000", "1000000" };
+	const char *size = sizes[rnd(6)];
 
 	tw->dedup_count = strtoull(size, NULL, 10);
 	step("set dedup-count=%s", size);

@@ -14,7 +14,7 @@
 
 enum shortcut {
 	DEFERRED, DEFERRED_IN_ORDER, BULK, BULK_IN_ORDER, SUSPENDED,
-	SUSPENDED_IN_ORDER, LOOKED_AHEAD, LAGGING_IDS, SHORTCUTS
+	SUSPENDED_IN_ORDER, LOOKED_AHEAD, LAGGING_IDS, LOADED_IDS, SHORTCUTS
 };
 
 static const char *const shortcut_names[SHORTCUTS] = {
@@ -26,6 +26,7 @@ static const char *const shortcut_names[SHORTCUTS] = {
 	[SUSPENDED_IN_ORDER] = "suspended commits in order",
 	[LOOKED_AHEAD] = "takes after a blocked message",
 	[LAGGING_IDS] = "duplicates while ids lag",
+	[LOADED_IDS] = "pushes that had to load ids",
 };
 
 static uint64_t shortcut_counts[SHORTCUTS];
@@ -46,6 +47,8 @@ draw_tuning(struct queue *q)
 		tuning->lengthen_min = 1 + rnd(8);
 	if (chance(30))
 		tuning->fast_bytes = UINT64_MAX;
+	if (chance(80))
+		q->engine->txn.load_step = 1 + rnd(3);
 }
 
 static void
@@ -79,6 +82,15 @@ count_shortcuts_of_duplicate(const struct queue *q)
 
 	if (tx->recent != NULL && ids_lacking(tx, UINT64_MAX))
 		shortcut_counts[LAGGING_IDS]++;
+}
+
+/* Call this before a push with ids.  Only a first one cannot let them lag. */
+static int
+count_shortcuts_of_push(struct txn *tx, void *arg)
+{
+	(void)arg;
+	shortcut_counts[LOADED_IDS] += ids_should_load(tx);
+	return 0;
 }
 
 #endif /* TESTS_QUEUE_SHORTCUTS_H */

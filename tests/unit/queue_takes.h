@@ -328,7 +328,7 @@ count_turns(const struct twin_claim *k, const uint64_t *seqs, size_t cnt)
 	for (size_t n = 0; n < cnt; n++) {
 		const struct cell *c = &tw->m[seqs[n]].cell[k->group];
 
-		if (c->tries > 0 || c->due != 0)
+		if (c->tries > 0 || c->had_due)
 			process->turns_left = 2;
 	}
 }

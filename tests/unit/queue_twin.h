@@ -32,6 +32,7 @@ struct cell {
 	bool acked, fenced;		/* of that claim on it */
 	uint32_t tries, claim_tries;	/* now, and when it was claimed */
 	int64_t due;			/* of a retry */
+	bool had_due;			/* The engine may still have it. */
 	bool tried_again;		/* Only the engine knows since when. */
 };
 
@@ -198,6 +199,7 @@ twin_back(struct twin *t, int g, uint64_t i, bool counted, int64_t due)
 	c->state = WAIT;
 	c->tries = c->claim_tries + (counted && (run || due != 0));
 	c->due = due;
+	c->had_due |= due != 0;
 }
 
 TWIN_FN void

@@ -245,6 +245,10 @@ op_push(void)
 	step("push %zu, %zu new, from %" PRIu64 "%s%s: %s", all, kept, tw->cnt,
 	    late != 0 ? " -S" : "", flags != late ? " -J" : "",
 	    want == 0 ? "done" : strerror(want));
+	if (want == 0 && (b.flags & MSG_IDS) != 0 &&
+	    q->producer.indexed_cnt == 0)
+		want_rc("look", txn_run_lazy(q->engine, count_shortcuts_of_push,
+		    NULL), 0);
 	want_rc("push", queue_push(q, &b, flags, &p, got), want);
 	if (want == 0) {
 		want_u("stored", p.stored, kept);

@@ -12,6 +12,9 @@
  * LMDB keeps the pages that this changes in private memory, so a producer's memory
  * depends on the size of the window, not on how much it pushes.
  *
+ * A large window is too much for that.  Its ids lag only while it is filling,
+ * and only as far as recent.h reaches; then load.h enters them.
+ *
  * A message that was given up gives its id back, so that it can be pushed
  * again.  While it is dead, that follows from the dead letter; an id whose
  * message was purged or removed is deleted from the table.
@@ -19,108 +22,81 @@
 
 #include "ids.h"
 
-#include <sha2.h>
+#include <sys/param.h>
+
 #include <string.h>
 
 #include "lib/queue/dir/disk/due.h"
 #include "lib/queue/dir/disk/msg.h"
 #include "attr.h"
+#include "id_rows.h"
 #include "recent.h"
 #include "rows.h"
 
 #define EXPIRE_STEP	64
 #define RESERVE_STEP	256U		/* ids between two looks at the reserve */
-#define WINDOW_MAX	(RECENT_MAX / 2)	/* with a larger one, no lag */
+#define WINDOW_MAX	(RECENT_MAX / 2)	/* From here on it is large. */
 #define LAG_MAX		(UINT64_C(128) << 20)	/* bytes that others must read */
 #define LAG_ROOM	(UINT64_C(128) << 20)	/* free, for catching up later */
 
-static void
-id_key(struct ikey *k, const void *sum)
-{
-	ikey_init(k, T_ID);
-	ikey_bytes(k, sum, SHA256_DIGEST_LENGTH);
-}
-
-static void
-order_key(struct ikey *k, uint64_t number)
-{
-	ikey_init(k, T_ID_ORDER);
-	ikey_u64(k, number);
-}
-
-static void
-digest(const void *id, size_t len, unsigned char out[SHA256_DIGEST_LENGTH])
-{
-	SHA2_CTX ctx;
-
-	SHA256Init(&ctx);
-	SHA256Update(&ctx, id, len);
-	SHA256Final(out, &ctx);
-}
+_Static_assert(RECENT_MAX / LOAD_STEPS >= LOAD_STEP_IDS,
+    "a producer must find all ids that lag in a large window");
 
 /*
  * Whether the push with that number is the latest of its id: 1, 0, -1.  v is
- * what stands in the order, then what is known of the id, whose key k is.
+ * its entry in T_ID_ORDER.  After 1, *sum and *row are those of the id.
  */
 static int
-is_latest(struct txn *tx, uint64_t number, struct ival *v, struct ikey *k)
+is_latest(struct txn *tx, uint64_t number, const struct ival *v,
+    struct id_sum *sum, struct id_row *row)
 {
 	int got;
 
-	if (v->tail_len != SHA256_DIGEST_LENGTH)
+	if (v->tail_len != sizeof(sum->bytes))
 		return 0;
-	id_key(k, v->tail);
-	got = index_get(tx->index, k, v);
-	return got == 1 && v->w[2] != number ? 0 : got;
+	memcpy(sum->bytes, v->tail, sizeof(sum->bytes));
+	got = id_row_get(tx, sum, row);
+	return got == 1 && row->number != number ? 0 : got;
 }
 
 static int
 drop(struct txn *tx, uint64_t number)
 {
+	struct id_sum sum;
+	struct id_row row;
 	struct ikey k;
 	struct ival v;
 	int got;
 
-	order_key(&k, number);
+	id_order_key(&k, number);
 	if ((got = index_get(tx->index, &k, &v)) != 1)
 		return got;
 	if (index_del(tx->index, &k) == -1)
 		return -1;
-	if ((got = is_latest(tx, number, &v, &k)) != 1)
+	if ((got = is_latest(tx, number, &v, &sum, &row)) != 1)
 		return got;
-	return index_del(tx->index, &k) == -1 ? -1 : 0;
+	return id_row_del(tx, &sum);
 }
 
 static int
 add(struct txn *tx, const struct queue_message *m, uint64_t end)
 {
-	struct root *root = tx->root;
-	unsigned char sum[SHA256_DIGEST_LENGTH];
-	struct ikey k, old;
-	struct ival v;
-	int got;
+	struct id_sum sum = id_sum_of(m->id, m->id_len);
+	struct id_row row;
+	struct ikey old;
+	int got = id_row_get(tx, &sum, &row);
 
-	digest(m->id, m->id_len, sum);
-	id_key(&k, sum);
-	if ((got = index_get(tx->index, &k, &v)) == 1) {
-		order_key(&old, v.w[2]);
+	if (got == 1) {
+		id_order_key(&old, row.number);
 		got = index_del(tx->index, &old);
 	}
 	if (got == -1)
 		return -1;
-	v.n = 4;
-	v.tail_len = 0;
-	v.w[0] = m->seq;
-	v.w[1] = end;
-	v.w[2] = root->ids_next;
-	v.w[3] = (uint64_t)m->stored_ns;
-	if (index_put(tx->index, &k, &v) == -1)
+	row = (struct id_row){ .seq = m->seq, .end = end,
+	    .number = tx->root->ids_next, .stored_ns = (uint64_t)m->stored_ns };
+	if (id_row_put(tx, &sum, &row) == -1)
 		return -1;
-	order_key(&k, root->ids_next++);
-	v.n = 0;
-	v.tail_len = sizeof(sum);
-	memcpy(v.tail, sum, sizeof(sum));
-	return index_put(tx->index, &k, &v);
+	return id_order_append(tx, &sum);
 }
 
 /*
@@ -142,13 +118,15 @@ static int
 expire(struct txn *tx, uint64_t most)
 {
 	struct root *root = tx->root;
-	struct ikey k, id;
+	struct id_sum sum;
+	struct id_row row;
+	struct ikey k;
 	struct ival v;
 	int got;
 
 	for (int i = 0; i < EXPIRE_STEP &&
 	    root->ids_first < root->ids_next; i++) {
-		order_key(&k, root->ids_first);
+		id_order_key(&k, root->ids_first);
 		if ((got = index_seek(tx->index, &k, 1, &v)) == -1)
 			return -1;
 		root->ids_first = got == 0 ? root->ids_next :
@@ -156,10 +134,10 @@ expire(struct txn *tx, uint64_t most)
 		if (got == 0)
 			break;
 		if (root->ids_next - root->ids_first <= most) {
-			if ((got = is_latest(tx, root->ids_first, &v,
-			    &id)) == -1)
+			got = is_latest(tx, root->ids_first, &v, &sum, &row);
+			if (got == -1)
 				return -1;
-			if (got == 1 && !expired(tx, v.w[3]))
+			if (got == 1 && !expired(tx, row.stored_ns))
 				break;
 		}
 		if (drop(tx, root->ids_first) == -1)
@@ -244,7 +222,7 @@ catch_up(struct txn *tx)
 {
 	struct id_place at = { tx->root->ids_pos, 0 };
 	struct queue_message m;
-	uint64_t keep;
+	uint64_t tail = wal_tail(&tx->disk->log), keep;
 	size_t size;
 	int got;
 
@@ -252,7 +230,8 @@ catch_up(struct txn *tx)
 		return 0;
 	if (to_keep(tx, &keep) == -1 || skip_ahead(tx, keep, &at) == -1)
 		return -1;
-	for (; (got = id_next(tx->disk, &at, &m, &size)) == 1; at.pos += size) {
+	for (; (got = id_next(tx->disk, &at, tail, &m, &size)) == 1;
+	    at.pos += size) {
 		if (add(tx, &m, at.batch_end) == -1)
 			return -1;
 		/* Two for one, so that a table that is too large shrinks. */
@@ -261,7 +240,7 @@ catch_up(struct txn *tx)
 			    drop(tx, tx->root->ids_first++) == -1)
 				return -1;
 	}
-	tx->root->ids_pos = wal_tail(&tx->disk->log);
+	tx->root->ids_pos = tail;
 	return got;
 }
 
@@ -285,15 +264,46 @@ ids_lacking(const struct txn *tx, uint64_t pos)
 	return tx->root->ids_pos < pos && lag(tx) > 0;
 }
 
+uint64_t
+ids_room_for_lag(const struct txn *tx)
+{
+	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
+	uint64_t entered = tx->root->ids_next - tx->root->ids_first;
+
+	if (entered >= window)
+		return 0;
+	return MIN(window - entered, LOAD_STEPS * tx->load_step);
+}
+
+bool
+ids_should_load(const struct txn *tx)
+{
+	return attr_now(tx->disk, ATTR_DEDUP_COUNT) >= WINDOW_MAX &&
+	    lag(tx) / MSG_HEAD_SIZE > tx->load_step &&
+	    ids_room_for_lag(tx) > 0 && !index_is_in_memory(tx->index) &&
+	    !fs_has_less(&tx->disk->files, LAG_ROOM);
+}
+
 int
-ids_prepare(struct txn *tx, bool stream)
+ids_may_lag(struct txn *tx, uint64_t more)
+{
+	bool large = attr_now(tx->disk, ATTR_DEDUP_COUNT) >= WINDOW_MAX;
+
+	if (lag(tx) == 0 || lag(tx) >= LAG_MAX ||
+	    (large && more > ids_room_for_lag(tx)) ||
+	    fs_has_less(&tx->disk->files, LAG_ROOM))
+		return 0;
+	if (follow(tx) == -1)
+		return -1;
+	return !large ||
+	    recent_count(tx->recent) + more <= ids_room_for_lag(tx);
+}
+
+int
+ids_catch_up(struct txn *tx)
 {
 	uint64_t keep;
 
-	if (stream && lag(tx) > 0 && lag(tx) < LAG_MAX &&
-	    attr_now(tx->disk, ATTR_DEDUP_COUNT) < WINDOW_MAX &&
-	    !fs_has_less(&tx->disk->files, LAG_ROOM))
-		return follow(tx);
 	if (catch_up(tx) == -1 || to_keep(tx, &keep) == -1)
 		return -1;
 	return expire(tx, keep);
@@ -323,14 +333,11 @@ ids_to_reserve(const struct txn *tx, uint64_t more)
 /* --- whose id it is ------------------------------------------------------ */
 
 static int
-find(struct txn *tx, const void *id, size_t len, struct ival *v)
+find(struct txn *tx, const void *id, size_t len, struct id_row *row)
 {
-	unsigned char sum[SHA256_DIGEST_LENGTH];
-	struct ikey k;
+	struct id_sum sum = id_sum_of(id, len);
 
-	digest(id, len, sum);
-	id_key(&k, sum);
-	return index_get(tx->index, &k, v);
+	return id_row_get(tx, &sum, row);
 }
 
 /* Was message seq pushed at this time?  1, 0, -1. */
@@ -411,7 +418,7 @@ ids_find(struct txn *tx, const struct queue_message *pushed, uint64_t ahead,
 	const void *id = pushed->id;
 	size_t len = pushed->id_len;
 	struct queue_message m;
-	struct ival v;
+	struct id_row row;
 	int got;
 
 	if (ahead < window && lag(tx) > 0) {
@@ -427,26 +434,27 @@ ids_find(struct txn *tx, const struct queue_message *pushed, uint64_t ahead,
 	}
 	if (ahead >= window)
 		return 0;
-	if ((got = find(tx, id, len, &v)) != 1)
+	if ((got = find(tx, id, len, &row)) != 1)
 		return got;
 	/* Expiry goes in steps: what should have gone does not count. */
-	if (tx->root->ids_next + ahead - v.w[2] > window || expired(tx, v.w[3]))
+	if (tx->root->ids_next + ahead - row.number > window ||
+	    expired(tx, row.stored_ns))
 		return 0;
-	*seq = v.w[0];
-	*end = v.w[1];
+	*seq = row.seq;
+	*end = row.end;
 	return keeps_id(tx, *seq, pushed, flags);
 }
 
 int
 ids_pushed_after(struct txn *tx, const void *id, size_t len, uint64_t seq)
 {
-	struct ival v;
+	struct id_row row;
 	int got;
 
 	if (ids_all(tx) == -1)
 		return -1;
-	got = find(tx, id, len, &v);
-	return got == 1 ? v.w[0] > seq : got;
+	got = find(tx, id, len, &row);
+	return got == 1 ? row.seq > seq : got;
 }
 
 /* --- giving ids back ----------------------------------------------------- */
@@ -455,19 +463,21 @@ ids_pushed_after(struct txn *tx, const void *id, size_t len, uint64_t seq)
 static int
 next_latest(struct txn *tx, uint64_t *number, uint64_t *seq)
 {
-	struct ikey k, id;
+	struct id_sum sum;
+	struct id_row row;
+	struct ikey k;
 	struct ival v;
 	int got;
 
-	order_key(&k, *number);
+	id_order_key(&k, *number);
 	while ((got = index_seek(tx->index, &k, 1, &v)) == 1) {
 		*number = ikey_get64(&k, 1);
-		if ((got = is_latest(tx, *number, &v, &id)) != 0)
+		if ((got = is_latest(tx, *number, &v, &sum, &row)) != 0)
 			break;
 		ikey_after(&k);
 	}
 	if (got == 1)
-		*seq = v.w[0];
+		*seq = row.seq;
 	return got;
 }
 
@@ -525,16 +535,18 @@ ids_cut(struct txn *tx, uint64_t seq, uint64_t pos)
 {
 	struct root *root = tx->root;
 	uint64_t number;
-	struct ikey k, id;
+	struct id_sum sum;
+	struct id_row row;
+	struct ikey k;
 	struct ival v;
 	int got;
 
-	order_key(&k, UINT64_MAX);
+	id_order_key(&k, UINT64_MAX);
 	while ((got = index_seek_back(tx->index, &k, 1, &v)) == 1) {
 		number = ikey_get64(&k, 1);
-		if ((got = is_latest(tx, number, &v, &id)) == -1)
+		if ((got = is_latest(tx, number, &v, &sum, &row)) == -1)
 			return -1;
-		if (got == 1 && v.w[0] < seq)
+		if (got == 1 && row.seq < seq)
 			break;
 		if (drop(tx, number) == -1)
 			return -1;

@@ -8,17 +8,24 @@
 int	ids_all(struct txn *tx);
 /* May the table lack ids that the log has before this position? */
 bool	ids_lacking(const struct txn *tx, uint64_t pos);
+/* Do so many ids lag that load.h should enter them? */
+bool	ids_should_load(const struct txn *tx);
+/* In a large window, this many ids may lag, and one load may enter them. */
+uint64_t ids_room_for_lag(const struct txn *tx);
+
 /*
- * Call before ids_find(), within one hold of APPEND.  stream: more pushes are
- * likely to follow, so the index may go on lagging.
+ * The next three functions need one of these two, within one hold of APPEND.
+ * ids_may_lag() returns 1 if the table may go on lagging while `more` ids are
+ * pushed, 0 if it needs ids_catch_up() after all, or -1.
  */
-int	ids_prepare(struct txn *tx, bool stream);
+int	ids_may_lag(struct txn *tx, uint64_t more);
+int	ids_catch_up(struct txn *tx);
 /*
- * After ids_prepare(): how many ids a checkpoint will hold once `more` are pushed,
- * or 0 if it is not yet time for another look at the reserve.
+ * How many ids a checkpoint will hold once `more` are pushed, or 0 if it is not
+ * yet time for another look at the reserve.
  */
 uint64_t ids_to_reserve(const struct txn *tx, uint64_t more);
-/* After ids_prepare(): the number of ids from the oldest known one on. */
+/* The number of ids from the oldest known one on. */
 uint64_t ids_count(const struct txn *tx);
 /*
  * 1: the pushed message is a duplicate of message *seq, whose batch ends at

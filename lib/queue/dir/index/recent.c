@@ -32,15 +32,14 @@ struct recent {
 };
 
 int
-id_next(struct disk *disk, struct id_place *at, struct queue_message *m,
-    size_t *size)
+id_next(struct disk *disk, struct id_place *at, uint64_t end,
+    struct queue_message *m, size_t *size)
 {
-	uint64_t tail = wal_tail(&disk->log);
 	struct wal_batch b;
 	struct msg_head h;
 	int got;
 
-	while (at->pos < tail && (got = msg_item(&disk->log_rd, &at->pos, tail,
+	while (at->pos < end && (got = msg_item(&disk->log_rd, &at->pos, end,
 	    &b, &h, m)) != ITEM_NONE) {
 		if (got == -1)
 			return -1;
@@ -92,7 +91,7 @@ recent_follow(struct recent *r, uint64_t from)
 {
 	struct id_place at = { 0, 0 };
 	struct queue_message m;
-	uint64_t hash, *chain;
+	uint64_t tail = wal_tail(&r->disk->log), hash, *chain;
 	size_t size;
 	int got;
 
@@ -101,8 +100,8 @@ recent_follow(struct recent *r, uint64_t from)
 		r->losses = wal_losses(&r->disk->log);
 		reset(r);
 	}
-	for (at.pos = r->to; (got = id_next(r->disk, &at, &m, &size)) == 1;
-	    at.pos += size) {
+	for (at.pos = r->to; (got = id_next(r->disk, &at, tail, &m,
+	    &size)) == 1; at.pos += size) {
 		hash = hash64(m.id, m.id_len, r->seed);
 		chain = &r->chains[hash % RECENT_MAX];
 		r->ring[++r->last % RECENT_MAX] = (struct link){ at, *chain,
@@ -110,7 +109,7 @@ recent_follow(struct recent *r, uint64_t from)
 		*chain = r->last;
 		r->count++;
 	}
-	r->to = wal_tail(&r->disk->log);
+	r->to = tail;
 	if (got == -1)
 		reset(r);
 	return got;

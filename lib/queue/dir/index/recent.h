@@ -36,10 +36,10 @@ int	recent_find(struct recent *r, const void *id, size_t len,
 	    uint64_t within, struct queue_message *m, uint64_t *batch_end);
 
 /*
- * Under APPEND: move *at to the first message with an id from there on, whose
- * record has *size bytes: 1, 0, -1.
+ * Move *at to the first message with an id from there up to `end`, whose record
+ * has *size bytes: 1, 0, -1.  Beyond the durable part this needs APPEND.
  */
-int	id_next(struct disk *disk, struct id_place *at, struct queue_message *m,
-	    size_t *size);
+int	id_next(struct disk *disk, struct id_place *at, uint64_t end,
+	    struct queue_message *m, size_t *size);
 
 #endif /* LIB_QUEUE_DIR_INDEX_RECENT_H */

@@ -10,7 +10,8 @@
 int
 txn_init(struct txn *tx, struct disk *disk, struct journal *journal)
 {
-	*tx = (struct txn){ .disk = disk, .journal = journal };
+	*tx = (struct txn){ .disk = disk, .journal = journal,
+	    .load_step = LOAD_STEP_IDS };
 	if ((tx->index = index_new(disk)) == NULL)
 		return -1;
 	tx->root = index_root(tx->index);

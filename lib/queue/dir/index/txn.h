@@ -32,6 +32,10 @@ struct deferred {		/* A claim that only the journal has. */
 	struct mono expected_by;	/* Only a fast stream sets this. */
 };
 
+/* A load of ids has this many transactions at most; see load.h. */
+#define LOAD_STEPS	64U
+#define LOAD_STEP_IDS	4096U	/* Their pages take up to 16 MiB of memory. */
+
 struct journal;
 struct recent;
 
@@ -47,6 +51,7 @@ struct txn {
 	size_t deferred_cnt;
 	uint64_t deferred_end;		/* root->applied when they were read */
 	struct recent *recent;		/* of ids.c; NULL until it is needed */
+	size_t load_step;		/* LOAD_STEP_IDS, except in tests */
 	uint64_t reopened;		/* calls of txn_forget() */
 	/* For an index in memory; see txn/rebuild.c. */
 	uint64_t files_seen;

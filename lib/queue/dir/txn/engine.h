@@ -9,6 +9,7 @@
  * a sync		a sync whose lock is free	open or push
  * a new segment	log/.BASE, or an unused file	append or boot
  * a change		records that the index lacks	transaction
+ * loading ids		entries for ids that still lag	load or push
  * a checkpoint		state/.tmp-*			checkpoint
  * a compaction		log/.cBASE			compaction or boot
  * unlinking segments	too large a disk size		compaction or full push
@@ -62,7 +63,13 @@ int	engine_catch_up(struct engine *engine);
  */
 int	loss_check(const struct txn *tx, uint64_t lost_gen);
 
-/* --- space.c, reclaim.c, lost.c; no lock may be held ----------------- */
+/* --- load_ids.c, space.c, reclaim.c, lost.c; no lock may be held ----- */
+
+/*
+ * Enter lagging ids in the way of index/load.h, if that pays.  It reports no
+ * failure: the caller's own transaction enters the rest, or meets the error.
+ */
+void	engine_load_ids(struct engine *engine);
 
 int	checkpoint_make(struct engine *engine);
 /*

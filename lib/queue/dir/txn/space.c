@@ -108,6 +108,7 @@ space_recover(struct engine *engine)
 int
 checkpoint_make(struct engine *engine)
 {
+	engine_load_ids(engine);
 	if (checkpoint_write(engine) == 0)
 		return 0;
 	if (!space_ran_out(engine->disk))

@@ -25,7 +25,6 @@ struct seen {			/* ids or keys within the batch */
 struct dedup {
 	struct queue_batch *b;
 	int flags;		/* QUEUE_PUSH_... */
-	bool stream;
 	uint64_t *seqs;		/* the caller's */
 	uint64_t *keep;		/* each message's place among the kept ones */
 	bool *inside;		/* it repeats an id of this batch */
@@ -198,8 +197,7 @@ dedup_decide(struct txn *tx, struct dedup *d, uint32_t *kept, uint64_t *end)
 	d->cnt = d->b->count;
 	d->kept = 0;
 	d->ids_cnt = d->end = 0;
-	if (ids_prepare(tx, d->stream) == -1 ||
-	    (attr_now(tx->disk, ATTR_MAX_PER_KEY) != 0 && scan_all(tx) == -1) ||
+	if ((attr_now(tx->disk, ATTR_MAX_PER_KEY) != 0 && scan_all(tx) == -1) ||
 	    decide(tx, d) == -1)
 		return -1;
 	if ((ids_cnt = ids_to_reserve(tx, d->ids_cnt)) > 0 &&
@@ -242,14 +240,13 @@ dedup_number(struct dedup *d, uint64_t first)
 }
 
 struct dedup *
-dedup_open(struct queue_batch *b, int flags, bool stream, uint64_t *seqs)
+dedup_open(struct queue_batch *b, int flags, uint64_t *seqs)
 {
 	struct dedup *d = malloc(sizeof(*d));
 
 	if (d == NULL)
 		return NULL;
-	*d = (struct dedup){ .b = b, .flags = flags, .stream = stream,
-		.seqs = seqs, .size = 16 };
+	*d = (struct dedup){ .b = b, .flags = flags, .seqs = seqs, .size = 16 };
 	while (d->size < 2 * (size_t)b->count)
 		d->size *= 2;
 	d->ids = calloc(d->size, sizeof(*d->ids));

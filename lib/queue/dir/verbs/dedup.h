@@ -6,16 +6,13 @@
 
 struct dedup;
 
-/*
- * b and seqs (one for each message) stay the caller's.  stream: as for
- * ids_prepare().  NULL with ENOMEM.
- */
-struct dedup *dedup_open(struct queue_batch *b, int flags, bool stream,
-	    uint64_t *seqs);
+/* b and seqs (one for each message) stay the caller's.  NULL with ENOMEM. */
+struct dedup *dedup_open(struct queue_batch *b, int flags, uint64_t *seqs);
 void	dedup_close(struct dedup *d);
 /*
- * Under APPEND: *kept messages are new, and the originals of the others are
- * durable once the log is up to *end.  EAGAIN: a key is at max-per-key.
+ * Call this as ids_find().  *kept messages are new, and the originals of the
+ * others are durable once the log is up to *end.
+ * EAGAIN: a key is at max-per-key.
  * EMSGSIZE: the batch alone exceeds that.
  */
 int	dedup_decide(struct txn *tx, struct dedup *d, uint32_t *kept,

@@ -269,9 +269,23 @@ struct pushing {
 	int flags;
 	struct queue_pushed *out;
 	struct dedup *dedup;
+	bool stream;		/* More pushes are likely to follow. */
+	bool needs_load, has_loaded;	/* See engine_load_ids(). */
 	bool unsynced;		/* the rest, or a loss, must be on disk first */
 	bool done;		/* appended, whatever becomes of the index */
 };
+
+/* Make ids_find() work, unless this sets p->needs_load. */
+static int
+prepare_ids(struct txn *tx, struct pushing *p)
+{
+	int lags = p->stream ? ids_may_lag(tx, p->b->count) : 0;
+
+	if (lags != 0)
+		return lags == -1 ? -1 : 0;
+	p->needs_load = !p->has_loaded && ids_should_load(tx);
+	return p->needs_load ? 0 : ids_catch_up(tx);
+}
 
 static int
 push_locked(struct txn *tx, struct pushing *p)
@@ -285,6 +299,10 @@ push_locked(struct txn *tx, struct pushing *p)
 	 */
 	if (full && (errno != EAGAIN || p->b->count > 1))
 		return -1;
+	if (prepare_ids(tx, p) == -1)
+		return -1;
+	if (p->needs_load)
+		return 0;
 	if (dedup_decide(tx, p->dedup, &kept, &p->out->end) == -1)
 		return -1;
 	if (full && kept > 0) {
@@ -317,32 +335,44 @@ push_fn(struct txn *tx, void *arg)
 	    wal_visible(&disk->log).pos < wal_tail(&disk->log));
 	p->out->end = 0;
 	p->out->lost_gen = wal_losses(&disk->log);
+	p->needs_load = false;
 	r = p->unsynced ? 0 : push_locked(tx, p);
-	p->done = r == 0 && !p->unsynced;
+	p->done = r == 0 && !p->unsynced && !p->needs_load;
 	disk_unlock(disk, LOCK_APPEND);
 	return r;
+}
+
+/* With no lock held: do what push_fn() has asked for. */
+static int
+clear_the_way(struct queue *q, struct pushing *p)
+{
+	if (p->needs_load) {
+		engine_load_ids(q->engine);
+		p->has_loaded = true;
+		return 0;
+	}
+	return loss_open(&q->disk) ? loss_close(q) :
+	    wal_commit_all(&q->disk.log);
 }
 
 static int
 push_indexed(struct queue *q, struct queue_batch *b, int flags,
     struct queue_pushed *out, uint64_t *seqs)
 {
-	struct pushing p = { .b = b, .flags = flags, .out = out };
+	struct pushing p = { .b = b, .flags = flags, .out = out,
+	    .stream = q->producer.indexed_cnt > 0 };
 	uint64_t *own = NULL;
 	int r = -1;
 
 	if (seqs == NULL)
 		seqs = own = calloc(b->count, sizeof(*own));
-	if (seqs != NULL && (p.dedup = dedup_open(b, flags,
-	    q->producer.indexed_cnt > 0, seqs)) != NULL) {
+	if (seqs != NULL && (p.dedup = dedup_open(b, flags, seqs)) != NULL) {
 		q->producer.indexed_cnt += b->count;
-		while ((r = txn_run(q->engine, push_fn, &p)) != -1 &&
-		    p.unsynced)
-			if ((loss_open(&q->disk) ? loss_close(q) :
-			    wal_commit_all(&q->disk.log)) == -1) {
-				r = -1;
-				break;
-			}
+		do {
+			r = txn_run(q->engine, push_fn, &p);
+			if (r == 0 && !p.done)
+				r = clear_the_way(q, &p);
+		} while (r == 0 && !p.done);
 	}
 	dedup_close(p.dedup);
 	free(own);
@@ -363,6 +393,7 @@ producer_leave(struct queue *q)
 	if (q->producer.indexed_cnt <= IDS_LEFT_MAX)
 		return;
 	q->disk.patience = mono_after(LEAVE_WAIT_NS);
+	engine_load_ids(q->engine);
 	(void)txn_run(q->engine, enter_ids, NULL);
 }
 

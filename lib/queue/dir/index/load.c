@@ -1,0 +1,140 @@
+/* load: see load.h. */
+
+#include "load.h"
+
+#include <sys/param.h>
+
+#include <endian.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/array.h"
+#include "id_rows.h"
+#include "ids.h"
+#include "recent.h"
+
+struct loaded_id {
+	struct id_sum sum;
+	uint64_t seq, end, stored_ns;
+};
+
+struct load_rank {
+	uint32_t prefix;	/* The first bytes of the sum, as a number. */
+	uint32_t index;		/* Its place in load->ids. */
+};
+
+int
+load_begin(struct txn *tx, struct load *load)
+{
+	if (!ids_should_load(tx))
+		return 0;
+	load->reopened = tx->reopened;
+	load->from_pos = tx->root->ids_pos;
+	load->first_number = tx->root->ids_next;
+	load->room = ids_room_for_lag(tx);
+	return 1;
+}
+
+static int
+compare_ranks(const void *left, const void *right)
+{
+	const struct load_rank *x = left, *y = right;
+
+	return (x->prefix > y->prefix) - (x->prefix < y->prefix);
+}
+
+static int
+sort_ids(struct load *load)
+{
+	if (load->cnt == 0)
+		return 0;
+	if ((load->ranks = calloc(load->cnt, sizeof(*load->ranks))) == NULL)
+		return -1;
+	for (uint32_t i = 0; i < load->cnt; i++) {
+		uint32_t prefix;
+
+		memcpy(&prefix, load->ids[i].sum.bytes, sizeof(prefix));
+		load->ranks[i] = (struct load_rank){ be32toh(prefix), i };
+	}
+	qsort(load->ranks, load->cnt, sizeof(*load->ranks), compare_ranks);
+	return 0;
+}
+
+int
+load_read(struct disk *disk, struct load *load)
+{
+	struct id_place at = { .pos = load->from_pos };
+	uint64_t end = wal_durable(&disk->log).pos;
+	struct queue_message m;
+	size_t size;
+	int got;
+
+	while ((got = id_next(disk, &at, end, &m, &size)) == 1 &&
+	    load->cnt < load->room) {
+		if (array_room(&load->ids, load->cnt, &load->cap,
+		    sizeof(*load->ids)) == -1)
+			return -1;
+		load->ids[load->cnt++] = (struct loaded_id){
+		    .sum = id_sum_of(m.id, m.id_len), .seq = m.seq,
+		    .end = at.batch_end, .stored_ns = (uint64_t)m.stored_ns };
+		at.pos += size;
+	}
+	if (got == -1)
+		return -1;
+	load->end_pos = got == 1 ? at.pos : MAX(end, load->from_pos);
+	return sort_ids(load);
+}
+
+/*
+ * An id can occur twice, and another load may be further on in the log.  The
+ * later message keeps it; the earlier number just stays in T_ID_ORDER.
+ */
+static int
+enter_id(struct txn *tx, const struct load *load, size_t index)
+{
+	const struct loaded_id *id = &load->ids[index];
+	struct id_row row;
+	int got = id_row_get(tx, &id->sum, &row);
+
+	if (got == -1)
+		return -1;
+	if (got == 1 && row.seq > id->seq)
+		return 0;
+	row = (struct id_row){ .seq = id->seq, .end = id->end,
+	    .number = load->first_number + index, .stored_ns = id->stored_ns };
+	return id_row_put(tx, &id->sum, &row);
+}
+
+static int
+complete_load(struct txn *tx, const struct load *load)
+{
+	for (size_t i = 0; i < load->cnt; i++)
+		if (id_order_append(tx, &load->ids[i].sum) == -1)
+			return -1;
+	tx->root->ids_pos = load->end_pos;
+	return 0;
+}
+
+int
+load_step(struct txn *tx, const struct load *load)
+{
+	size_t cnt = MIN(load->cnt - load->entered_cnt, tx->load_step);
+
+	if (tx->reopened != load->reopened ||
+	    tx->root->ids_pos != load->from_pos ||
+	    tx->root->ids_next != load->first_number)
+		return 0;
+	if (cnt == 0)
+		return complete_load(tx, load);
+	for (size_t i = load->entered_cnt; i < load->entered_cnt + cnt; i++)
+		if (enter_id(tx, load, load->ranks[i].index) == -1)
+			return -1;
+	return (int)cnt;
+}
+
+void
+load_release(struct load *load)
+{
+	free(load->ids);
+	free(load->ranks);
+}

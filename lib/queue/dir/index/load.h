@@ -1,0 +1,41 @@
+/*
+ * load: enter many lagging ids into a large table, in the order of their keys.
+ *
+ * In the order of the log, nearly each id changes another page.  Then either
+ * each commit writes most of the table, or one commit keeps it all in memory.
+ * Sorted, the ids change each page once, and a few pages in each transaction.
+ *
+ * Only the last transaction writes T_ID_ORDER and the root.  Until then the ids
+ * still count as lagging, so no process of any release relies on their entries,
+ * and one that enters them itself writes the same entries again.  A load takes
+ * only durable ids, because ids_cut() could not find the entries of lost ones.
+ */
+#ifndef LIB_QUEUE_DIR_INDEX_LOAD_H
+#define LIB_QUEUE_DIR_INDEX_LOAD_H
+
+#include "txn.h"
+
+struct load {				/* All zero when it is new. */
+	/* The table to which the ids are added: */
+	uint64_t reopened, from_pos, first_number;
+	uint64_t room;			/* It gets at most this many ids. */
+
+	uint64_t end_pos;
+	struct loaded_id *ids;		/* In the order of the log. */
+	struct load_rank *ranks;	/* In the order of the keys. */
+	size_t cnt, cap;
+	size_t entered_cnt;		/* The caller adds what is committed. */
+};
+
+/* Returns 1 if ids_should_load(), else 0. */
+int	load_begin(struct txn *tx, struct load *load);
+/* With no lock held: read the ids from the log, and sort them. */
+int	load_read(struct disk *disk, struct load *load);
+/*
+ * Enter the next ids, and return their number.  Returns 0 when the load is
+ * complete, or if another process has changed the table meanwhile.
+ */
+int	load_step(struct txn *tx, const struct load *load);
+void	load_release(struct load *load);
+
+#endif /* LIB_QUEUE_DIR_INDEX_LOAD_H */

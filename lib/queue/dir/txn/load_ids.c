@@ -1,0 +1,55 @@
+/* load_ids: run the transactions of index/load.h, and unlock between them. */
+
+#include <errno.h>
+
+#include "lib/queue/dir/index/load.h"
+#include "inside.h"
+
+static int
+begin_fn(struct txn *tx, void *load)
+{
+	return load_begin(tx, load);
+}
+
+static int
+step_fn(struct txn *tx, void *load)
+{
+	return load_step(tx, load);
+}
+
+/* Returns 1 if there may be more ids to load, 0, or -1. */
+static int
+load_once(struct engine *engine, struct load *load, int64_t patience_ns)
+{
+	struct disk *disk = engine->disk;
+	int got = txn_run_lazy(engine, begin_fn, load);
+
+	if (got != 1)
+		return got;
+	if (wal_commit_all(&disk->log) == -1 || load_read(disk, load) == -1)
+		return -1;
+	do {
+		/* Our own work must not use up the time for waiting. */
+		disk->patience = mono_after(patience_ns);
+		got = txn_run_lazy(engine, step_fn, load);
+		if (got == -1 || txn_commit_error(engine) != 0)
+			return -1;
+		load->entered_cnt += (size_t)got;
+	} while (got > 0);
+	return load->cnt == load->room;
+}
+
+void
+engine_load_ids(struct engine *engine)
+{
+	int64_t patience_ns = mono_left_ns(engine->disk->patience);
+	int saved = errno, got;
+
+	do {
+		struct load load = { .cnt = 0 };
+
+		got = load_once(engine, &load, patience_ns);
+		load_release(&load);
+	} while (got == 1);
+	errno = saved;
+}
