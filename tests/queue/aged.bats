@@ -10,7 +10,7 @@ worker=(sh -c 'while read -r job; do echo "$job" >>got; echo 0 >&3; done')
 
 growth_is_bounded() {
 	! sanitized || skip 'the counts are the same without a sanitizer'
-	"$REPO/tests/queue/growth.py" "$1" 2500
+	"$REPO/tests/queue/growth.py" "$@"
 }
 
 # Age q, with the programs in PATH.  The file "pushed" lists its messages.
@@ -46,12 +46,25 @@ block_hot_key() {
 # --- cost --------------------------------------------------------------------
 
 @test "aged: no work doubles in a queue that is ten times as old" {
-	growth_is_bounded mixed
+	growth_is_bounded mixed 2500
 }
 
 # bats test_tags=slow
 @test "aged: no work doubles behind a stuck key that is not in the index" {
-	growth_is_bounded stuck
+	growth_is_bounded stuck 2500
+}
+
+@test "aged: no kind of consumer rereads the backlogs of a few keys" {
+	growth_is_bounded --draw 12 backlogs 2500
+}
+
+# bats test_tags=slow
+@test "aged: no work doubles for consumers with any options" {
+	growth_is_bounded --draw 20 mixed 2500
+}
+
+@test "aged: no work doubles for ten times the input of --resume" {
+	growth_is_bounded resume 10000
 }
 
 @test "aged: jobs do not check the delayed messages behind a busy key" {

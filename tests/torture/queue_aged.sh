@@ -11,11 +11,15 @@ PATH=$(cd "${DSUTILS_BIN:-$tests/../build/bin}" && pwd):$PATH
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 shapes=(scattered mixed stuck)
+drawn_shapes=(backlogs "${shapes[@]}")
 
 for ((seed = ${SEED:-1}; ; seed++)); do
 	echo "seed $seed, ${shapes[seed % 3]}"
-	mkdir "$work/round"
-	cd "$work/round"
+	mkdir -p "$work/round/drawn"
+	cd "$work/round/drawn"
+	"$tests/queue/growth.py" --draw 20 "${drawn_shapes[seed % 4]}" \
+	    "${SIZE:-10000}" "$seed"
+	cd ..
 	"$tests/queue/growth.py" "${shapes[seed % 3]}" "${SIZE:-10000}" "$seed"
 	"$tests/queue/figures.py" "$seed" 200 | tail -n 2
 	cd ..
