@@ -4,9 +4,9 @@
 # clients ask for the primary; that needs python3-redis.  In an empty directory:
 #	partsim run --hosts -n 3 /path/to/redis-sentinel.sh [driver]
 set -eu
-client=redis-client.sh limit=1m
-# Such clients never stall, so each isolation has to outlast the failover.
-[ "${1-}" != driver ] || client=redis-driver.py limit=15s
+client=(--settle 10s "${0%/*}/redis-client.sh")
+# These clients start slowly.  They never stall, so the limit must outlast a failover.
+[ "${1-}" != driver ] || client=(-P 3 -T 30s --fault-limit 15s "${0%/*}/redis-driver.py")
 await() { until redis-cli -h "${@:2}" | grep -q "$1"; do ((SECONDS < 120)); sleep 0.2; done; }
 
 for n in n1 n2 n3; do
@@ -21,5 +21,4 @@ for n in n1 n2 n3; do
 done
 partsim -q wait port all 26379
 for n in n1 n2 n3; do await slaves=2,sentinels=3 $n -p 26379 info; done
-lincheck run set -n n1,n2,n3 --nemesis isolate --fault-limit $limit --settle 10s \
-    --report run.html "${0%/*}/$client" '{node}'
+lincheck run set -n n1,n2,n3 --nemesis isolate --report run.html "${client[@]}" '{node}'
