@@ -95,6 +95,14 @@ block_hot_key() {
 	cmp got <(seq 100)
 }
 
+@test "aged: a large message is not searched for each number before it" {
+	{ seq 200; printf '%0999999d\n' 7; } | qpush q
+	# A shell's counters include the children that it has waited for.
+	run -0 sh -c 'qctl cancel q $(seq 0 199) && grep ^rchar /proc/$$/io'
+	[ "${output#* }" -lt 10000000 ]
+	assert_eq "$(qdepth q)" 1
+}
+
 @test "aged: the remains of a segment are copied only when they have halved" {
 	local line
 	line=$(printf %08000d 0)

@@ -23,6 +23,7 @@ struct disk {
 	struct wal_reader log_rd;	/* scanning, under INDEX */
 	struct wal_reader data_rd;	/* delivering */
 	struct wal_reader jrn_rd;
+	struct wal_mark last_found;	/* by msg_find() */
 	uint64_t skipped, skipped_first;	/* see msg_skipped() */
 	uint64_t holder;		/* this process's (holder.h), or 0 */
 	int holder_fd;

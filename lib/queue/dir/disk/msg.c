@@ -9,6 +9,7 @@
 #include "lib/crc.h"
 #include "lib/num.h"
 
+#define NEAR_CNT	64U	/* To walk past these beats a search. */
 #define NEAR	(UINT64_C(64) << 10)	/* bytes that are read at once */
 
 uint64_t
@@ -339,7 +340,7 @@ near(struct disk *disk, uint64_t seq, uint64_t *pos)
 
 	for (*pos = 0; end - *pos > NEAR; ) {
 		at = middle = (*pos + (end - *pos) / 2) & ~UINT64_C(7);
-		got = resync(&disk->data_rd, &at, limit);
+		got = resync(&disk->data_rd, &at, end);
 		if (got == 1)
 			got = item_at(&disk->data_rd, &at, limit, &b, &h, &m);
 		if (got == -1)
@@ -352,13 +353,41 @@ near(struct disk *disk, uint64_t seq, uint64_t *pos)
 	return 0;
 }
 
+/*
+ * Is the message that was found last shortly before seq, and still in its
+ * place?  1, 0, -1.  Callers often ask for one number after the other, and a
+ * search is slow when it lands within large messages.
+ */
+static int
+follows_last_found(struct disk *disk, uint64_t seq)
+{
+	struct wal_mark last = disk->last_found;
+	uint64_t limit = wal_visible(&disk->log).pos;
+	struct queue_message m;
+	struct wal_batch b;
+	struct msg_head h;
+	int got;
+
+	if (seq < last.seq || seq - last.seq > NEAR_CNT || last.pos >= limit)
+		return 0;
+	got = item_at(&disk->data_rd, &last.pos, limit, &b, &h, &m);
+	if (got == -1)
+		return -1;
+	return got == ITEM_MESSAGE && h.seq == last.seq;
+}
+
 int
 msg_find(struct disk *disk, uint64_t seq, uint64_t *found, uint64_t *pos)
 {
-	uint64_t from;
+	uint64_t from = disk->last_found.pos;
+	int got = follows_last_found(disk, seq);
 
-	return near(disk, seq, &from) == -1 ? -1 :
-	    walk(disk, from, seq, 0, found, pos);
+	if (got == 0)
+		got = near(disk, seq, &from);
+	if (got == -1 || walk(disk, from, seq, 0, found, pos) == -1)
+		return -1;
+	disk->last_found = (struct wal_mark){ .pos = *pos, .seq = *found };
+	return 0;
 }
 
 int
