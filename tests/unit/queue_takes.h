@@ -164,7 +164,10 @@ draw_consumer(void)
 	how->may_give_way = consumer.kind == STREAM && chance(20);
 	if (consumer.kind == RUN)
 		draw_command(how, &processes[consumer.handle]);
-	if (chance(20)) {
+	if (how->in_order && chance(40)) {
+		/* Its holder's earlier claims must be of its own part. */
+		how->done_below = chance(50) ? UINT64_MAX : rnd(tw->cnt + 1);
+	} else if (chance(20)) {
 		how->parts = 1 + (unsigned int)rnd(3);
 		how->part = 1 + (unsigned int)rnd(how->parts);
 	} else if (consumer.kind == STREAM && chance(50)) {
@@ -182,14 +185,14 @@ show_take(const struct consumer *consumer)
 	const struct queue_take *how = &consumer->how;
 
 	step("take %s%s from %d by %d: at most %" PRIu64 "%s%s%s%s, tries %"
-	    PRIu64 ", part %u/%u", kinds[consumer->kind],
+	    PRIu64 ", part %u/%u, done below %" PRIu64, kinds[consumer->kind],
 	    how->lease_ns == 1 ? ", short" : "", consumer->group,
 	    consumer->handle, how->max_messages,
 	    how->max_bytes == 1 ? ", one byte" : "",
 	    how->in_order ? ", in order" : "",
 	    how->holder != NULL ? ", shared holder" : "",
 	    how->at_most_once ? ", once" : "", how->tries, how->part,
-	    how->parts);
+	    how->parts, how->done_below);
 }
 
 /* --- judging a take ------------------------------------------------------ */

@@ -362,22 +362,29 @@ twin_has_no_try_left(const struct queue_take *how, const struct cell *c)
 	return how->tries > 0 && c->tries >= how->tries;
 }
 
-/* Does an earlier claim of the consumer that takes for claim k have the key? */
-TWIN_FN bool
-twin_owns_key(const struct twin *t, const struct twin_claim *k, int key)
+enum key_state { KEY_FREE, KEY_BLOCKED, KEY_OWN };
+
+/* How earlier claims leave the key to the consumer that takes for claim k. */
+TWIN_FN enum key_state
+twin_key_state(const struct twin *t, const struct twin_claim *k, int key,
+    uint64_t done_below)
 {
+	enum key_state found = KEY_FREE;
+
 	for (uint64_t i = 0; i < t->cnt; i++) {
-		int claim = t->m[i].cell[k->group].claim;
+		const struct cell *c = &t->m[i].cell[k->group];
 		const struct twin_claim *other;
 
-		if (t->m[i].key != key || claim == 0)
+		if (t->m[i].key != key || c->claim == 0)
 			continue;
-		other = &t->claim[claim - 1];
-		if (other->handle == k->handle && other->kind == k->kind &&
-		    !other->orphaned && (k->kind == STREAM || other->in_order))
-			return true;
+		other = &t->claim[c->claim - 1];
+		if (other->handle != k->handle || other->kind != k->kind ||
+		    other->orphaned || (k->kind != STREAM && !other->in_order))
+			found = KEY_BLOCKED;
+		else if (i >= done_below || c->fenced)
+			return KEY_OWN;
 	}
-	return false;
+	return found;
 }
 
 /* Is the claim complete with the n messages that end with this one? */
@@ -394,13 +401,11 @@ twin_take_once(struct twin *t, const struct twin_claim *k,
     const struct queue_take *how, int64_t now, twin_part in_part,
     uint64_t *seqs, bool *died)
 {
-	bool blocked[TWIN_KEYS], own[TWIN_KEYS];
+	enum key_state states[TWIN_KEYS];
 	size_t n = 0;
 
-	for (int key = 0; key < TWIN_KEYS; key++) {
-		blocked[key] = twin_key_busy(t, k->group, key);
-		own[key] = twin_owns_key(t, k, key);
-	}
+	for (int key = 0; key < TWIN_KEYS; key++)
+		states[key] = twin_key_state(t, k, key, how->done_below);
 	for (uint64_t i = 0; i < t->cnt; i++) {
 		struct cell *c = &t->m[i].cell[k->group];
 		int key = t->m[i].key;
@@ -409,14 +414,14 @@ twin_take_once(struct twin *t, const struct twin_claim *k,
 
 		if (c->state != WAIT)
 			continue;
-		if (key >= 0 && own[key] && how->in_order)
+		if (key >= 0 && states[key] == KEY_OWN && how->in_order)
 			break;
-		if (key >= 0 && blocked[key])
+		if (key >= 0 && states[key] != KEY_FREE)
 			continue;
-		if (key >= 0) {
-			own[key] = ready && k->kind != STREAM;
-			blocked[key] = !ready || k->kind != STREAM;
-		}
+		if (key >= 0 && !ready)
+			states[key] = KEY_BLOCKED;
+		else if (key >= 0 && k->kind != STREAM)
+			states[key] = KEY_OWN;
 		if (!ready)
 			continue;
 		if (twin_has_no_try_left(how, c)) {
