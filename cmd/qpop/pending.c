@@ -11,9 +11,11 @@ pending_init(struct pending *pending, pending_settler settle, void *arg)
 }
 
 void
-pending_name_queue(struct pending *pending, const struct queue *queue,
+pending_name_queue(struct pending *pending, struct queue *queue,
     const char *path)
 {
+	if (sink_kind() == SINK_QPUSH)
+		queue_announce_relay(queue);
 	chain_link_init(&pending->link, queue, path);
 }
 

@@ -40,8 +40,8 @@ struct pending {
 void	pending_init(struct pending *pending, pending_settler settle,
 	    void *arg);
 
-/* Name the queue of the work, before the first pending_settle(). */
-void	pending_name_queue(struct pending *pending, const struct queue *queue,
+/* Name the queue of the work, before its first message is taken. */
+void	pending_name_queue(struct pending *pending, struct queue *queue,
 	    const char *path);
 void	pending_release(struct pending *pending);
 

@@ -136,6 +136,9 @@ struct maker {
 void	maker_init(struct maker *m, const struct options *o,
 	    uint64_t max_message);
 
+/* For any thread: has a record of -J had an id, but no time? */
+bool	maker_has_undated_ids(void);
+
 /* Is each record delimited, and its message no more than that payload? */
 bool	maker_is_plain(const struct maker *m);
 

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <limits.h>
+#include <stdatomic.h>
 #include <string.h>
 
 #include "confirm.h"
@@ -13,6 +14,14 @@
 #define JSON_FACTOR	6U
 #define JSON_REST	(2U * JSON_FACTOR * QUEUE_KEY_MAX + 65536U)
 #define CLOCK_SKEW_NS	(600 * NUM_NS_PER_S)
+
+static atomic_bool has_undated_ids;
+
+bool
+maker_has_undated_ids(void)
+{
+	return has_undated_ids;
+}
 
 static void
 name_column(struct table *table, int which, const struct field *field)
@@ -97,6 +106,8 @@ from_json(struct maker *m, struct queue_message *msg, const void *data,
 			    why);
 		return fail_errno(f, "JSON", errno);
 	}
+	if (msg->id != NULL && msg->ts_ns == 0)
+		has_undated_ids = true;
 	/* Nobody pushed it in the future, or before there were clocks. */
 	if (msg->ts_ns < 0 || msg->ts_ns > latest_push_time(m, msg))
 		msg->ts_ns = m->now_ns;

@@ -212,6 +212,8 @@ store_push(struct store *s, struct queue_batch *b, int flags, bool first,
 		flags |= QUEUE_PUSH_MOVED;
 	if ((flags & QUEUE_PUSH_MOVED) != 0 && confirm_is_wanted())
 		flags |= QUEUE_PUSH_CHAINED;
+	if (maker_has_undated_ids())
+		flags |= QUEUE_PUSH_UNDATED;
 	if (wait_ns >= 0)
 		queue_patience(s->q, mono_after(wait_ns > PATIENCE_NS ?
 		    wait_ns : PATIENCE_NS));

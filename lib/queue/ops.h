@@ -43,6 +43,7 @@ struct queue_ops {
 	OP(room);
 	OP(waiting);
 
+	OP(announce_relay);
 	OP(group);
 	OP(want);
 	OP(pending);

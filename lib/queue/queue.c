@@ -218,6 +218,12 @@ queue_waiting(struct queue *q, bool on)
 	ops_of(q)->waiting(q, on);
 }
 
+void
+queue_announce_relay(struct queue *q)
+{
+	ops_of(q)->announce_relay(q);
+}
+
 int
 queue_group(struct queue *q, const char *name, uint32_t *group)
 {

@@ -193,6 +193,7 @@ enum {
 	QUEUE_PUSH_MOVED = 8,		/* from a queue, perhaps from this one */
 	QUEUE_PUSH_RESUME = 16,		/* no id is given up; see below */
 	QUEUE_PUSH_CHAINED = 32,	/* moved, and confirmed to a consumer */
+	QUEUE_PUSH_UNDATED = 64,	/* some came with an id, but no time */
 };
 
 /* A queue of qpush --resume remembers ids for at least this time. */
@@ -218,8 +219,9 @@ struct queue_pushed {
  * some group; with QUEUE_PUSH_MOVED, also only until every group is done.
  * With QUEUE_PUSH_RESUME, which is for directories, a dead letter keeps its id,
  * and a batch that would push an id out of the window fails with EMSGSIZE.
- * With QUEUE_PUSH_CHAINED, a message in flight counts as done if it has the
- * same ts_ns: it has come back in a ring, and is about to be acknowledged.
+ * With QUEUE_PUSH_CHAINED, a message in flight counts as done if it may be the
+ * one that is pushed, back from a ring and about to be acknowledged: it has the
+ * same ts_ns, or QUEUE_PUSH_UNDATED is given, or see queue_announce_relay().
  * After a QUEUE_PUSH_MORE the queue stays locked for other producers until the
  * last batch, an error, or queue_push_abandon(); limits are checked batch by
  * batch, and ids and max-per-key are refused there with EOPNOTSUPP.
@@ -244,6 +246,13 @@ uint64_t queue_room(struct queue *q);
 void	queue_waiting(struct queue *q, bool on);
 
 /* --- taking ---------------------------------------------------------- */
+
+/*
+ * Before the first take: this consumer's output goes into another queue, so its
+ * messages may come back with another ts_ns.  A directory knows this until the
+ * queue is closed; a server knows it for ever.
+ */
+void	queue_announce_relay(struct queue *q);
 
 /* Messages that this process has taken and not yet settled. */
 struct queue_claim;

@@ -363,6 +363,44 @@ push_bad_sixth() {
 }
 
 # bats test_tags=nats
+@test "chain: a message that circles back with a new time survives" {
+	mkfifo gate
+	for change in 'del(.ts)' '.ts = "2022-01-01T00:00:00Z"'; do
+		id=$((++ids))
+		echo "jq -c '$change'; cat gate" >stage
+		qpush -J a '{"payload":"m","id":"'$id'","ts":"2021-01-01T00:00:00Z"}'
+		start_chain '-J a sh stage' '-J b'
+		wait_until 10 depth_is b 1
+		run -0 pipeline 'qpop -J b | qpush -J a'
+		: >gate
+		wait_status 0 "$qpop"
+		assert_drains a m
+	done
+}
+
+# bats test_tags=nats
+@test "chain: a message that circles back through qpush -I survives" {
+	mkfifo gate
+	qpush -J a '{"payload":"id\n","id":"id","ts":"2021-01-01T00:00:00Z"}'
+	start_chain 'a cat - gate' '-I 1 b'
+	wait_until 10 depth_is b 1
+	run -0 pipeline 'qpop -J b | qpush -J a'
+	: >gate
+	wait_status 0 "$qpop"
+	assert_drains a id
+}
+
+# bats test_tags=nats
+@test "chain: a job that forwards its own message gets it back" {
+	for change in . 'del(.ts)'; do
+		qpush -i $((++ids)) a m
+		run -0 qpop -J a sh -c 'qpush -J b &&
+		    qpop -J b jq -c "$0" | qpush -J a' "$change"
+		assert_drains a m
+	done
+}
+
+# bats test_tags=nats
 @test "chain: a message from a clock that is ahead keeps its time" {
 	ahead=$(date -u -d '5 minutes' +%FT%T.000000000Z)
 	qpush a '{"payload":"x","id":"i","ts":"'"$ahead"'"}'

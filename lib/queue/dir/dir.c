@@ -36,6 +36,7 @@ const struct queue_ops queue_dir_ops = {
 	.push_finish = dir_push_finish,
 	.room = dir_room,
 	.waiting = dir_waiting,
+	.announce_relay = dir_announce_relay,
 	.group = dir_group,
 	.take = dir_take,
 	.settle_and_take = dir_settle_and_take,

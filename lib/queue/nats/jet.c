@@ -180,6 +180,7 @@ const struct queue_ops queue_jet_ops = {
 	/* .push_commit: the server has answered each of them */
 	.room = jet_room,
 	.waiting = jet_waiting,
+	.announce_relay = jet_announce_relay,
 	.group = jet_group,
 	.want = jet_want,
 	.pending = jet_pending,

@@ -53,6 +53,7 @@ bool	text_groups_ok(const char *list);
 
 /* Processes show that they are alive by shared locks on bytes of the text. */
 #define TEXT_OPEN	0		/* locked by all that have the queue open */
+#define TEXT_RELAY	1		/* see queue_announce_relay() */
 int	text_lock(int fd, off_t at, bool on);
 /* 1 if the byte is locked through another open file. */
 int	text_locked(const struct files *files, off_t at);

@@ -340,20 +340,26 @@ find(struct txn *tx, const void *id, size_t len, struct id_row *row)
 	return id_row_get(tx, &sum, row);
 }
 
-/* Was message seq pushed at this time?  1, 0, -1. */
+/* May the pushed message be message seq, back from a ring?  1, 0, -1. */
 static int
-was_pushed_at(struct txn *tx, uint64_t seq, int64_t ts_ns)
+may_have_come_back(struct txn *tx, uint64_t seq,
+    const struct queue_message *pushed, int flags)
 {
 	struct queue_message original;
 	uint64_t found, pos;
 	int got;
 
+	if ((flags & QUEUE_PUSH_UNDATED) != 0)
+		return 1;
+	got = text_locked(&tx->disk->files, TEXT_RELAY);
+	if (got != 0)
+		return got;
 	if (msg_find(tx->disk, seq, &found, &pos) == -1)
 		return -1;
 	got = msg_at(tx->disk, pos, seq, &original);
 	if (got != 1)
 		return got;
-	return original.seq == seq && original.ts_ns == ts_ns;
+	return original.seq == seq && original.ts_ns == pushed->ts_ns;
 }
 
 /*
@@ -376,7 +382,7 @@ wants(struct txn *tx, const struct group *g, uint64_t seq,
 		return 0;
 	if ((flags & QUEUE_PUSH_CHAINED) == 0)
 		return 1;
-	got = was_pushed_at(tx, seq, pushed->ts_ns);
+	got = may_have_come_back(tx, seq, pushed, flags);
 	if (got == -1)
 		return -1;
 	return got == 0;

@@ -511,6 +511,12 @@ dir_push_finish(struct queue *q)
 	return 0;
 }
 
+void
+dir_announce_relay(struct queue *q)
+{
+	(void)text_lock(q->disk.files.text_fd, TEXT_RELAY, true);
+}
+
 /* --- waiting for room ---------------------------------------------------- */
 
 void

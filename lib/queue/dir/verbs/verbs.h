@@ -98,7 +98,7 @@ int	dir_set(struct queue *q, struct attr_setting setting);
 /* The first step of dir_set(), which engine_publish() makes durable. */
 int	dir_journal_setting(struct queue *q, struct attr_setting setting);
 OP(push); OP(push_abandon); OP(push_commit);		/* push.c */
-OP(push_finish); OP(room); OP(waiting);
+OP(push_finish); OP(room); OP(waiting); OP(announce_relay);
 OP(take); OP(settle_and_take); OP(paced);		/* take.c */
 OP(try_again);						/* in_order.c */
 OP(claim_next); OP(skipped);				/* deliver.c */

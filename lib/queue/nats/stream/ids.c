@@ -16,6 +16,7 @@
 #include "lib/num.h"
 #include "stream.h"
 
+#define RELAY_FORMAT	"dsqaside.%s.relay"
 #define CLOCK_SKEW_NS	(3600 * NUM_NS_PER_S)	/* from the server's clock */
 
 struct range {
@@ -256,4 +257,26 @@ jet_free_each_id(struct jet *q, const uint64_t *seqs, size_t cnt)
 	merge_ranges(&freed);
 	store_notes(q, freed.ranges, freed.cnt);
 	free(freed.ranges);
+}
+
+int
+jet_has_relay(struct jet *q)
+{
+	char subject[JET_SUBJECT_MAX];
+	struct jet_form note;
+
+	snprintf(subject, sizeof(subject), RELAY_FORMAT, q->name);
+	return jet_get_aside(q, subject, &note);
+}
+
+void
+jet_note_relay(struct jet *q)
+{
+	char subject[JET_SUBJECT_MAX];
+	struct jet_letter note = { .stream = q->aside, .subject = subject,
+	    .data = "" };
+
+	snprintf(subject, sizeof(subject), RELAY_FORMAT, q->name);
+	if (jet_has_relay(q) == 0)
+		(void)jet_store(q, &note, false);
 }

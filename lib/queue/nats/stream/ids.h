@@ -25,6 +25,10 @@ bool	jet_freed_has(const struct jet_freed *freed, uint64_t seq);
  */
 struct jet_freed *jet_freed_open_in_flight(struct jet *q);
 
+/* Has any consumer ever called jet_note_relay()?  1, 0, -1. */
+int	jet_has_relay(struct jet *q);
+void	jet_note_relay(struct jet *q);
+
 /* Note that these messages were discarded, or warn that their ids stay. */
 void	jet_free_ids(struct jet *q, uint64_t first, uint64_t last);
 /* The same for messages in any order. */

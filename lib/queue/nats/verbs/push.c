@@ -52,6 +52,7 @@ struct pushing {
 	struct jet_out out;
 	bool moved;			/* QUEUE_PUSH_MOVED was given */
 	bool chained;			/* QUEUE_PUSH_CHAINED was given */
+	bool may_be_redated;		/* a ring may have changed a time */
 	struct jet_freed *freed;	/* NULL until a duplicate is met */
 	struct jet_freed *in_flight;	/* the same, and only if chained */
 	uint64_t *replaced;		/* finished messages whose ids we use */
@@ -150,9 +151,9 @@ send_one(struct jet_ask *ask, const char *reply)
 	return 0;
 }
 
-/* Has the original in q->answer itself come back in a ring?  1, 0, -1. */
+/* May message i be the original in q->answer, back from a ring?  1, 0, -1. */
 static int
-has_come_back(struct jet *q, const struct pushing *p, size_t i)
+may_have_come_back(struct jet *q, const struct pushing *p, size_t i)
 {
 	struct queue_message original;
 	struct jet_form stored;
@@ -160,6 +161,8 @@ has_come_back(struct jet *q, const struct pushing *p, size_t i)
 	if (!p->chained ||
 	    !jet_freed_has(p->in_flight, q->producer->next[i].original))
 		return 0;
+	if (p->may_be_redated)
+		return 1;
 	if (jet_unpack(q, &stored) == -1)
 		return -1;
 	jet_form_in(q, &stored, &original);
@@ -190,7 +193,7 @@ judge_original(struct jet *q, struct pushing *p, size_t i, struct line_msg *m)
 		return replace_original(p, s);
 	if (verdict != JET_DONE)
 		return verdict;
-	is_back = has_come_back(q, p, i);
+	is_back = may_have_come_back(q, p, i);
 	if (is_back == -1)
 		return JET_FAIL;
 	if (is_back == 1)
@@ -340,11 +343,18 @@ publish_rest(struct jet *q, struct pushing *p, size_t cnt)
 static int
 find_free_ids(struct jet *q, struct pushing *p)
 {
+	int has_relay;
+
 	p->freed = jet_freed_open(q);
 	if (p->freed == NULL)
 		return -1;
 	if (!p->chained)
 		return 0;
+	has_relay = jet_has_relay(q);
+	if (has_relay == -1)
+		return -1;
+	if (has_relay == 1)
+		p->may_be_redated = true;
 	p->in_flight = jet_freed_open_in_flight(q);
 	return p->in_flight == NULL ? -1 : 0;
 }
@@ -442,7 +452,8 @@ jet_push(struct queue *queue, struct queue_batch *b, int flags,
 {
 	struct jet *q = jet_of(queue);
 	struct pushing p = { .moved = (flags & QUEUE_PUSH_MOVED) != 0,
-	    .chained = (flags & QUEUE_PUSH_CHAINED) != 0 };
+	    .chained = (flags & QUEUE_PUSH_CHAINED) != 0,
+	    .may_be_redated = (flags & QUEUE_PUSH_UNDATED) != 0 };
 	size_t cnt = 0, pos = 0;
 	int errnum;
 
@@ -484,4 +495,10 @@ jet_push(struct queue *queue, struct queue_batch *b, int flags,
 	/* Too large for a closed queue, where nothing is small enough. */
 	return fail_with(errnum == EMSGSIZE && q->stale && jet_refresh(q) == 0 &&
 	    q->set.closed ? ESHUTDOWN : errnum);
+}
+
+void
+jet_announce_relay(struct queue *queue)
+{
+	jet_note_relay(jet_of(queue));
 }
