@@ -1,0 +1,297 @@
+#!/usr/bin/env bats
+# shellcheck disable=SC2016,SC2046	# scripts for sh, and lists of numbers
+# The queue and its programs work in steps, and change their way at some sizes.
+# Each test names such thresholds, and takes the smallest input beyond them.
+
+bats_require_minimum_version 1.8.0
+load ../support/helpers
+
+# lines_of SIZE ...: print a line of each size.  No two parts of them are alike.
+lines_of() {
+	perl -e 'my $n = 0;
+	    for my $size (@ARGV) {
+		my $line = "";
+		$line .= $n++ . "," while length($line) < $size;
+		print substr($line, 0, $size), "\n";
+	    }' "$@"
+}
+
+# delivers FILE [ARGUMENT ...]: qpop prints exactly this, and empties the queue q.
+delivers() {
+	local want=$1
+	shift
+	[ $# -gt 0 ] || set -- -a q
+	qpop "$@" >got
+	cmp got "$want"
+	assert_eq "$(qdepth q)" 0 depth
+}
+
+# bury COUNT: make dead letters of so many messages.
+bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
+
+# --- storing ------------------------------------------------------------------
+
+# qpush/census.c: the table grows at 768 and at 1536 different lines.
+# bats test_tags=quick
+@test "thresholds: --resume still counts equal lines after its table has grown" {
+	{ seq 1537; seq 1537; } >in
+	qpush --resume q <in
+	delivers in
+	{ cat in; echo 1; } | qpush --resume q
+	delivers <(echo 1)
+}
+
+# qpush/resume.c: REQUEUE_STEP
+# bats test_tags=quick
+@test "thresholds: --resume requeues more dead letters than one step has" {
+	seq 4097 | qpush --resume q
+	bury 4097
+	seq 4097 | qpush --resume q
+	delivers <(seq 4097)
+}
+
+# qpush.h: BATCH_BYTES and BATCHES_MAX; log/read.c: WINDOW_MAX
+# bats test_tags=quick
+@test "thresholds: input of more batches than qpush gathers is stored in order" {
+	seq -f %01000g 9500 >in
+	qpush q <in
+	delivers in
+	qpush -A q <in
+	delivers in
+}
+
+# log/read.c: WINDOW_MIN, WINDOW_MAX and KEPT_MAX; print/: CLAIM_FIRST, CLAIM_MAX
+# and the size from which a payload is not copied; verbs/deliver.c: COPIES_MAX
+# bats test_tags=quick
+@test "thresholds: large messages arrive whole between small ones" {
+	lines_of 1 65535 65536 65537 2 131073 3 1048577 4 2097153 5 6291457 6 >in
+	qpush q <in
+	qpop -a q | cmp - in
+	qpush -k key q <in
+	delivers in
+}
+
+# index/ids.c: EXPIRE_STEP and RESERVE_STEP; verbs/push.c: IDS_LEFT_MAX
+# bats test_tags=quick
+@test "thresholds: a window of ids holds exactly its count, over several steps" {
+	qctl create q dedup-count=1001
+	seq 1130 | qpush -I 1 q
+	delivers <(seq 1130)
+	seq 130 1130 | qpush -I 1 q
+	echo 1 | qpush -I 1 q
+	delivers <(echo 1)
+}
+
+# --- acknowledging ------------------------------------------------------------
+
+# verbs/receipt.c: RECEIPTS_STEP
+# bats test_tags=quick
+@test "thresholds: ack and nack settle each receipt of several steps, no other" {
+	seq 515 | qpush q
+	qpop -n 515 -l 1h q | cut -f 1 >receipts
+	qctl ack q $(sed -n 1,257p receipts)
+	qctl nack q $(sed -n 258,514p receipts)
+	qpop -a q | cmp - <(seq 258 514)
+	assert_eq "$(qdepth q)" 1
+	run -1 qctl ack q $(sed -n 1,256p receipts) $(tail -n 1 receipts)
+	assert_eq "$(qdepth q)" 0
+}
+
+# verbs/cancel.c: STEP
+# bats test_tags=quick
+@test "thresholds: kick and cancel reach each message of several steps" {
+	seq 0 515 | qpush -D 1h q
+	qctl kick q $(seq 0 256)
+	qctl cancel q $(seq 257 514)
+	qpop -a q | cmp - <(seq 0 256)
+	assert_eq "$(qctl peek -a q)" 515
+}
+
+# verbs/dead.c: DEAD_STEP
+# bats test_tags=quick
+@test "thresholds: requeue and rm reach each dead letter of several steps" {
+	seq 0 10001 | qpush q
+	bury 10002
+	qctl dead requeue q $(seq 0 10000)
+	qpop -a q | cmp - <(seq 0 10000)
+	seq 10001 | qpush q
+	bury 10001
+	qctl dead rm q $(seq 10002 20002)
+	assert_eq "$(qctl dead peek -a q)" 10001
+}
+
+# journal/sweep.c: BACK_ROWS; verbs/bulk.c: BULK_MIN
+# bats test_tags=quick
+@test "thresholds: all messages of a large claim come back when its holder dies" {
+	seq 257 | qpush -F 1 q
+	run -137 qpop -a -b 257 q sh -c 'kill -9 $PPID'
+	qpop -n 257 -W 60 q | sort -n | cmp - <(seq 257)
+}
+
+# journal/sweep.c: PROBE_MAX
+@test "thresholds: the messages of more dead holders than one probe sees return" {
+	seq 257 | qpush q
+	spawn qpop -a -P 257 q sh -c 'echo $$ >>pids; exec tail -f /dev/null'
+	all_run() { [ "$(wc -l <pids)" = 257 ]; }
+	wait_until 60 all_run
+	kill -9 "$spawned"
+	kill -9 $(<pids) 2>/dev/null || :
+	wait_until 30 no_leftovers
+	delivers <(seq 257)
+}
+
+# verbs/choose.h: SCAN_STEP; index/keys.c: SORTED_MIN; index/view.c: TRASH_STEP
+# bats test_tags=quick
+@test "thresholds: a message is found after many that must wait, and none is lost" {
+	qctl create q retain=1h
+	seq 1003 | qpush -F 1 -D 1h q
+	qpush q ready
+	assert_eq "$(qpop -a q)" ready
+	qctl group reset q main from=oldest
+	qctl kick q $(seq 0 1002)
+	qpop -a q | sort -n | cmp - <(echo ready; seq 1003)
+}
+
+# verbs/choose.h: CLAIM_ROWS_MAX; index/keys.c: CACHED_MAX; print/: CLAIM_MESSAGES
+@test "thresholds: more keys than a claim or the cache holds keep their order" {
+	{ seq -f '%g 1' 32769; seq -f '%g 2' 32769; } >in
+	qpush -F 1 q <in
+	qpop -a -b 65536 q cat >got
+	sort -s -n -k 1,1 got | cmp - <(sort -s -n -k 1,1 in)
+	qpush -F 1 q <in
+	qpop -a q | sort -s -n -k 1,1 | cmp - <(sort -s -n -k 1,1 in)
+	assert_eq "$(qdepth q)" 0
+}
+
+# qctl/cargo.h: CARGO_MAX and CARGO_BYTES
+# bats test_tags=quick
+@test "thresholds: move carries more than one load" {
+	seq 4097 >many
+	lines_of 4194305 1 >large
+	for input in many large; do
+		qpush $input.old <$input
+		qctl move $input.old q
+		assert_eq "$(qdepth $input.old)" 0
+		delivers $input
+	done
+}
+
+# --- recovering and freeing space ---------------------------------------------
+
+# journal/journal.c: REDO_STEP; txn/restore.c: LOAD_STEP
+# bats test_tags=quick
+@test "thresholds: a long journal and a large checkpoint restore the index" {
+	seq 1300 | qpush -I 1 q
+	qpop -n 257 --worker q sh -c 'while read m; do echo 0 >&3; done'
+	bury 1001
+	for source in journal checkpoint; do
+		rm -r q/index
+		qctl dead peek -a q | cmp - <(seq 258 1258)
+		qctl peek -a q | cmp - <(seq 1259 1300)
+		qctl verify q
+		[ $source = checkpoint ] || qctl compact q
+	done
+	{ seq 257; seq 1259 1301; } | qpush -I 1 q
+	delivers <(seq 1259 1301)
+}
+
+# txn/sparse.c: ANSWERS, WRITE_BYTES and GAIN_MIN; verbs/deliver.c: GAP_MAX
+# bats test_tags=quick
+@test "thresholds: compacting keeps each of many scattered messages" {
+	local before
+	qctl create q segment=1M
+	{ seq -f %0100g 4100; lines_of 131073; seq -f 'done %0100g' 5000; } >in
+	qpush q <in
+	qpush q last
+	run -123 qpop -q -n 9101 -b 9101 -r 1 q sh -c \
+	    'seq 2 2 4100 | sed "s/\$/ 0/" >&3; seq -f "%g 0" 4102 9101 >&3; exit 1'
+	before=$(cat q/log/* | wc -c)
+	qctl compact q
+	[ "$(cat q/log/* | wc -c)" -lt "$before" ]
+	qctl verify q
+	qctl dead requeue -a q
+	qpop -a q | sort | cmp - <({ sed -n '1~2p; 4101q' in; echo last; } | sort)
+}
+
+# --- the input and output of commands -----------------------------------------
+
+# run/delivery.[ch]: DELIVERY_SMALL_MAX, BUNDLED_PAYLOAD_MAX and BUNDLE_BYTES_MAX;
+# run/spawn.c: WRITE_BYTES; run/worker.c: USUAL_PIPE_SIZE
+# bats test_tags=quick
+@test "thresholds: a batch gives each message whole to a command or worker" {
+	lines_of 127 128 129 4095 4096 4097 $(yes 4094 | head -n 17) 0 65537 1 >in
+	for order in -a -k; do
+		qpush q <in
+		delivers in $order -b 99 q cat
+	done
+	qpush q <in
+	delivers in -a -J -b 99 --worker q perl -MJSON::PP -ne '
+	    BEGIN { $| = 1; open(ANSWERS, ">&=3") }
+	    my $record = decode_json($_);
+	    print "$record->{payload}\n";
+	    syswrite(ANSWERS, "$record->{tag} 0\n")'
+}
+
+# io/spool.c: MEMORY_MAX, CHUNK_SIZE and CHUNKS_PER_FILL; sink/into: WRITEBACK_SIZE
+# bats test_tags=quick
+@test "thresholds: output that waits for its turn is kept whole" {
+	local size sizes=(4095 4096 4097 65537 1048577 1)
+	lines_of 1048577 >source
+	for size in "${sizes[@]}"; do head -c "$size" source; done >want
+	# The first piece is in memory before the rest makes it move to a file.
+	echo 'head -c 1 source; head -c "$1" source | tail -c +2' >job
+	qpush q "${sizes[@]}"
+	delivers want -k -P 6 -x q sh job
+	qpush q "${sizes[@]}"
+	qpop --into out -P 6 -x q sh job
+	cmp out want
+}
+
+# io/relay.c: KEPT_LINE_MAX and OUTGOING_MAX; io/copier.c, io/results.c: CHUNK_SIZE
+# bats test_tags=quick
+@test "thresholds: long lines of parallel jobs stay whole, and so do results" {
+	lines_of 65537 262143 262144 262145 >in
+	qpush q <in
+	qpop -a -P 4 q sh -c 'cat; echo' | sort | cmp - <(sort in)
+	qpush r <in
+	qpop -a -P 4 --results results r cat
+	paste -s results/[0-3]/stdout | cmp - in
+	paste -s results/[0-3]/message | cmp - in
+}
+
+# sink/into/into.c: RANGES_KEPT_MAX
+# bats test_tags=quick
+@test "thresholds: --into keeps track of many gaps between its messages" {
+	seq 0 140 | qpush q
+	qctl cancel q $(seq 1 2 139)
+	qpop --into out -b 66 q cat
+	qpush q 142
+	qpop --into out q
+	cmp out <(seq 0 2 142)
+}
+
+# run/slot_start.c: HELD_BYTES_MAX; run/order.c: BACKLOG_MEMORY_MAX
+@test "thresholds: a batch of more bytes than a command gets at once is split" {
+	lines_of 8388609 8388609 1 >in
+	for order in -a -k; do
+		qpush q <in
+		delivers in $order -b 3 q cat
+	done
+}
+
+# run/outcome.c: REPORTS_MAX
+# bats test_tags=quick
+@test "thresholds: too long a report acknowledges nothing" {
+	qpush q a b
+	run -123 qpop -a -r 1 -b 2 q sh -c 'yes 1 0 | head -n 1048577 >&3; exit 1'
+	assert_eq "$(qdepth -S dead q)" 2
+}
+
+# qpop | qpush: the messages that may wait for a confirmation, 32768
+@test "thresholds: a chain passes on more messages than may be unconfirmed" {
+	seq 65537 | qpush from
+	qpop -a from | qpush middle
+	qpop -a -b 32769 middle cat | qpush q
+	assert_eq "$(qdepth from) $(qdepth middle)" '0 0'
+	delivers <(seq 65537)
+}
