@@ -86,7 +86,7 @@ verbs() {
 	assert_eq "$(verbs) $(field '.run.nemesis[0].recovery')" 'isolate n1;heal n1 null'
 }
 
-# bats test_tags=timed
+# bats test_tags=quick,timed
 @test "nemesis: a store that never writes again does not pass" {
 	net 1
 	attack 2 kill 'return "fail" if $writes && $log =~ /kill/' "${HASTY[@]}"
