@@ -1,9 +1,26 @@
 /* load_ids: run the transactions of index/load.h, and unlock between them. */
 
 #include <errno.h>
+#include <time.h>
 
+#include "lib/num.h"
 #include "lib/queue/dir/index/load.h"
 #include "inside.h"
+
+#define TURN_NS		(100 * NUM_NS_PER_MS)
+#define PAUSE_NS	(3 * NUM_NS_PER_MS)
+
+/* Others poll for the lock, and would miss the instant between two steps. */
+static void
+let_others_in(struct mono *turn_ends)
+{
+	static const struct timespec pause = { 0, PAUSE_NS };
+
+	if (!mono_passed(*turn_ends))
+		return;
+	(void)nanosleep(&pause, NULL);
+	*turn_ends = mono_after(TURN_NS);
+}
 
 static int
 begin_fn(struct txn *tx, void *load)
@@ -22,6 +39,7 @@ static int
 load_once(struct engine *engine, struct load *load, int64_t patience_ns)
 {
 	struct disk *disk = engine->disk;
+	struct mono turn_ends = mono_after(TURN_NS);
 	int got = txn_run_lazy(engine, begin_fn, load);
 
 	if (got != 1)
@@ -29,6 +47,7 @@ load_once(struct engine *engine, struct load *load, int64_t patience_ns)
 	if (wal_commit_all(&disk->log) == -1 || load_read(disk, load) == -1)
 		return -1;
 	do {
+		let_others_in(&turn_ends);
 		/* Our own work must not use up the time for waiting. */
 		disk->patience = mono_after(patience_ns);
 		got = txn_run_lazy(engine, step_fn, load);
