@@ -163,13 +163,14 @@ verbs() {
 	assert_match "$stderr" 'writes succeeded on n1 while it was stopped'
 }
 
-# bats test_tags=timed
+# bats test_tags=quick,timed
 @test "nemesis: a store that writes while all nodes are dead was not attacked" {
 	net 1
 	attack 2 kill '%fault = ()'
 	assert_match "$(field .reason)" 'while all nodes were stopped'
 }
 
+# bats test_tags=quick
 @test "nemesis: faults that miss the store's disk and traffic do not count" {
 	: >mute
 	net 2 elsewhere

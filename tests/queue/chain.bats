@@ -67,6 +67,7 @@ push_bad_sixth() {
 	done
 }
 
+# bats test_tags=quick
 @test "chain: the first message of a batch is not blamed for a later one" {
 	push_bad_sixth
 	run -0 pipeline 'qpop -a -b 20 a cat | qpush -F 2 b'
@@ -84,7 +85,7 @@ push_bad_sixth() {
 	[ "$(uniq -d all | wc -l)" -le 4 ]
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "chain: a bad line splits a long stream exactly" {
 	seq 200000 | sed '123456!s/$/ k/' | tee input | qpush a
 	run -0 pipeline 'qpop -a a | { qpush -F 2 b; cat >/dev/null; }'
@@ -92,7 +93,7 @@ push_bad_sixth() {
 	{ qpop -a b; qpop -a a; } | cmp - input
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "chain: a qpush that stores nothing takes nothing away" {
 	seq 5 | qpush a
 	qctl create b
@@ -106,7 +107,7 @@ push_bad_sixth() {
 	done
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "chain: a failed sync of qpush is no confirmation" {
 	seq 5 | qpush a
 	qpush b first
@@ -115,7 +116,7 @@ push_bad_sixth() {
 	depth_is a 5
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "chain: of a batch that fits in part, that part is acknowledged" {
 	qctl create b max-messages=10
 	seq 25 | qpush a
@@ -233,6 +234,7 @@ push_bad_sixth() {
 	assert_eq "$(cat qpush-saved.*)" 56
 }
 
+# bats test_tags=quick
 @test "chain: a job that ignores its broken pipe has not delivered" {
 	printf '%s\n' 'trap "" PIPE' 'cat; echo; exit 0' >careless
 	sed -i '1i trap "" PIPE' worker
@@ -249,6 +251,7 @@ push_bad_sixth() {
 	done
 }
 
+# bats test_tags=quick
 @test "chain: the bytes of other writers confirm nothing" {
 	push_bad_sixth
 	seq -f '%g c' 9 | qpush c
@@ -283,7 +286,7 @@ push_bad_sixth() {
 	assert_drains a bad
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "chain: the fragment of a killed qpop is not stored" {
 	qpush a whole cut
 	run -0 pipeline 'qpop -a -x a sh -c "printf \$0

@@ -72,6 +72,7 @@ survives_each() {	# action [command ...]
 	    'sync[^>]*/out>.*sync[^>]*qpop-new>.*rename.*fsync.*pwrite.*journal'
 }
 
+# bats test_tags=quick
 @test "--into: a recorded message is acknowledged, and does not run again" {
 	touch out
 	qpush q 1 2 3
@@ -106,6 +107,7 @@ survives_each() {	# action [command ...]
 	run -1 grep messages out.qpop
 }
 
+# bats test_tags=quick
 @test "--into: a changed file stops qpop, but a copy does not" {
 	qpush q 1 2 3
 	qpop --into out -n 1 q
@@ -126,6 +128,7 @@ survives_each() {	# action [command ...]
 	assert_file out $'1\n2\nmore\n3'
 }
 
+# bats test_tags=quick
 @test "--into: a foreign, damaged or newer record leaves the file alone" {
 	qctl create q groups=main,other
 	qpush q 1
@@ -189,6 +192,7 @@ C
 	depth_is q 1
 }
 
+# bats test_tags=quick
 @test "--into: a requeued dead letter is appended when it succeeds" {
 	qpush q a b c
 	echo A >a
@@ -200,6 +204,7 @@ C
 	assert_file out $'A\nC\nB'
 }
 
+# bats test_tags=quick
 @test "--into: a message that qctl nack makes run twice is appended once" {
 	mkfifo gate
 	qpush q 'echo once; if mkdir first; then

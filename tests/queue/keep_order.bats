@@ -105,7 +105,7 @@ mix_after() {
 	wait_status 0
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "-k: a failed batch falls into single jobs, which keep their place" {
 	seq 6 | qpush q
 	run -123 qpop -k -P 2 -b 3 -r 2 -B 0 q sh -c 'w=$(xargs); echo "$w"
@@ -113,7 +113,7 @@ mix_after() {
 	assert_eq "$output" $'1\n3\n4 5 6'
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "-k: the good records of a failed batch run again, but not for ever" {
 	seq 3 | qpush q
 	run -123 qpop -k -b 3 -r 1 q sh -c 'xargs; [ $Q_COUNT = 2 ] && exit
@@ -181,6 +181,7 @@ mix_after() {
 	assert_eq "$(sort <<<"$output")" $'2 in 2\n3 in 1'
 }
 
+# bats test_tags=quick
 @test "-k: a message stays until its output is written" {
 	qpush q 100000 100000
 	run -74 sh -c 'qpop -k -P 2 -x q seq >/dev/full'

@@ -35,6 +35,7 @@ load ../support/helpers
 	assert_eq "$(cat r/*/stdout | xargs)" 'one late two three'
 }
 
+# bats test_tags=quick
 @test "results: with -P, each is complete before the next job of its key" {
 	seq 0 29 | awk '{ print $1 % 10 ":" $1 }' | qpush -K : q
 	run -0 qpop -a -x -r 1 -P 3 --results r q sh -c 'echo "$1"
@@ -43,6 +44,7 @@ load ../support/helpers
 	assert_eq "$(cat r/{0..29}/status | uniq -c | xargs)" '30 0'
 }
 
+# bats test_tags=quick
 @test "results: with -P, a failed sync leaves the message in the queue" {
 	qpush q job
 	run -74 strace -f -o trace -P "$PWD/r/0/stdout" \

@@ -26,6 +26,7 @@ has_depth() { [ "$(qdepth q)" = "$1" ]; }
 	assert_match "$stderr" 'skipped 1 of 2'
 }
 
+# bats test_tags=quick
 @test "resume: ids are as dsqueue(5) says" {
 	qpush --resume q a a
 	qpush --resume -k key q a
@@ -35,6 +36,7 @@ has_depth() { [ "$(qdepth q)" = "$1" ]; }
 	assert_eq "$(qpop -a -o '%i ' q)" "$plain-1 $plain-2 $keyed-1 "
 }
 
+# bats test_tags=quick
 @test "resume: equal lines of two queues both survive a merge" {
 	qpush --resume a x y
 	qpush --resume b x z
@@ -43,6 +45,7 @@ has_depth() { [ "$(qdepth q)" = "$1" ]; }
 	assert_eq "$(qpop -a both | xargs)" 'x y x z'
 }
 
+# bats test_tags=quick
 @test "resume: given keys and ids tell messages apart" {
 	adds a,a x:a,y:a -K :
 	adds a y:a,z:a -K :
@@ -78,6 +81,7 @@ has_depth() { [ "$(qdepth q)" = "$1" ]; }
 	assert_eq "$(qpop -a -o '%o %s' -g other q)" '1 b'
 }
 
+# bats test_tags=quick
 @test "resume: a message that dies before its line is read is not repeated" {
 	qpush --resume q a
 	mkfifo input
@@ -92,6 +96,7 @@ has_depth() { [ "$(qdepth q)" = "$1" ]; }
 	assert_eq "$(qpop -a q)" b
 }
 
+# bats test_tags=quick
 @test "resume: from a pipe, a last record needs its delimiter" {
 	for option in -q -Fname -A; do
 		run -65 qpush --resume $option q$option < <(printf 'name\na\ncu')
