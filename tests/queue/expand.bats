@@ -179,17 +179,22 @@ judge_script() { run "-$1" qpop -e -b 2 q sh -c "$2" sh {} {.}; }
 
 @test "batches: a script that walks through its arguments runs in silence" {
 	qpush q </dev/null
-	for loop in 'for f; do :; done' 'for f do :; done' 'if :; then shift; fi' \
+	for loop in 'for f; do :; done' 'for f do :; done' \
+	    'until :; do shift>/dev/null; done' ': "${BASH_ARGV[@]}"' \
 	    'while [ "$1" ]; do shift 2; done' 'echo "it'\''s $#"' 'echo "${@:2}"' \
-	    'echo "$(shift; echo $1)"' $'# it\'s\n{ shift; }' $': && \\\n shift'; do
+	    'echo "$(for f; do :; done)"' $'# it\'s\n{ for f; do :; done; }' \
+	    $': && \\\n for f; do :; done'; do
 		judge_script 1 "$loop"'; echo "$1"'
 		assert_eq "$stderr" '' "$loop"
 	done
 }
 
-@test "batches: a script with code that qpop cannot read runs with a warning" {
+@test "batches: a script that leaves a doubt runs with a warning" {
 	qpush q </dev/null
 	for code in '. ./library' 'source library' "eval 'shift'" \
+	    'shift' '[ $# = 2 ]' 'log() { echo "$@"; }' \
+	    "while :; do : \$'it\\'s'; shift; done" \
+	    'while :; do : "`echo "it'\''s"`"; shift; done' \
 	    $'cat <<E\nit\'s\nE\nshift'; do
 		judge_script 1 "$code"'; cat "$1" >"$2"'
 		assert_match "$stderr" 'may get other messages'

@@ -14,6 +14,7 @@
 #define SEPARATORS	";&|()`\n"
 #define MASK		'_'
 #define NESTING_MAX	64U
+#define ANY_ARGUMENT	"*$?({)[0-9]*"
 
 static bool
 matches(const char *text, const char *pattern)
@@ -25,7 +26,8 @@ static bool
 names_all_arguments(const char *code)
 {
 	return matches(code, "*$[@*#]*") || matches(code, "*${[@*!]*") ||
-	    matches(code, "*${#[@*}]*") || matches(code, "*$argv*");
+	    matches(code, "*${#[@*}]*") ||
+	    matches(code, "*$?({)@(argv|BASH_ARGV)*");
 }
 
 /* --- text and code ------------------------------------------------------- */
@@ -97,22 +99,29 @@ mask_text(char *script)
 
 /* --- commands ------------------------------------------------------------ */
 
-/* What the commands of a script do. */
+/* What the code of a script does. */
 struct findings {
-	bool walks_arguments;	/* With shift, or a "for" without a list. */
+	bool names_argument;	/* It has $0, $1 or a later one. */
+	bool names_later_argument;	/* It has $2 or a later one. */
+	bool reaches_all;	/* With "$@" or a "for" without a list. */
+	bool loops;
+	bool shifts;
 	bool reads_file;	/* The file's commands see the arguments. */
-	bool runs_text;		/* Masked text may be code after all. */
+	bool is_unclear;	/* Masked text may be code after all. */
 };
 
 /* Return the name of a command; the words after it are left in *rest. */
 static const char *
-find_name(char *command, char **rest)
+find_name(char *command, char **rest, struct findings *findings)
 {
-	const char *word = strtok_r(command, BLANKS, rest);
+	const char *word = strtok_r(command, BLANKS "<>", rest);
 
 	while (word != NULL && matches(word, "@(if|then|elif|else|while|until|"
-	    "do|{|!|time|command|builtin|*=*)"))
-		word = strtok_r(NULL, BLANKS, rest);
+	    "do|{|!|time|command|builtin|*=*)")) {
+		if (strcmp(word, "do") == 0)
+			findings->loops = true;
+		word = strtok_r(NULL, BLANKS "<>", rest);
+	}
 	return word == NULL ? "" : word;
 }
 
@@ -120,20 +129,20 @@ static void
 examine_command(char *command, struct findings *findings)
 {
 	char *rest = NULL;
-	const char *name = find_name(command, &rest);
+	const char *name = find_name(command, &rest, findings);
 
 	if (strcmp(name, "shift") == 0) {
-		findings->walks_arguments = true;
+		findings->shifts = true;
 	} else if (strcmp(name, "for") == 0) {
 		const char *variable = strtok_r(NULL, BLANKS, &rest);
 		const char *next = strtok_r(NULL, BLANKS, &rest);
 
 		if (variable != NULL && (next == NULL || matches(next, "do")))
-			findings->walks_arguments = true;
+			findings->reaches_all = true;
 	} else if (matches(name, "@(.|source)")) {
 		findings->reads_file = true;
-	} else if (matches(name, "@(eval|trap)")) {
-		findings->runs_text = true;
+	} else if (matches(name, "@(eval|trap|alias|case)")) {
+		findings->is_unclear = true;
 	}
 }
 
@@ -145,12 +154,25 @@ examine_script(const char *script, struct findings *findings)
 	if (code == NULL)
 		err(EX_OSERR, NULL);
 	mask_text(code);
-	findings->walks_arguments = names_all_arguments(code);
-	/* A quote in a here-document misleads mask_text(). */
-	findings->runs_text = matches(code, "*[!<]<<[!<]*");
+	findings->names_argument = matches(code, ANY_ARGUMENT);
+	findings->names_later_argument = matches(code, "*$?({)[2-9]*");
+	findings->reaches_all = names_all_arguments(code);
+	/* mask_text() knows no here-documents, backquotes or $'strings'. */
+	findings->is_unclear = matches(code, "*[!<]<<[!<]*") ||
+	    strchr(code, '`') != NULL || strstr(code, "$'") != NULL;
 	while ((command = strsep(&rest, SEPARATORS)) != NULL)
 		examine_command(command, findings);
+	if (findings->loops && strstr(script, "shift") != NULL)
+		findings->is_unclear = true;
 	free(code);
+}
+
+/* Is there any word, even in a text, with which a script reaches them all? */
+static bool
+has_reaching_word(const char *script)
+{
+	return names_all_arguments(script) ||
+	    matches(script, "*@(for |shift|. |source )*");
 }
 
 enum script_reach
@@ -158,15 +180,19 @@ script_guess_reach(const char *script)
 {
 	struct findings findings = { false };
 
-	if (!matches(script, "*$?({)[0-9]*"))
+	if (!matches(script, ANY_ARGUMENT))
 		return SCRIPT_NOT_FIXED;
 	examine_script(script, &findings);
-	if (findings.walks_arguments)
+	/* "$@" may serve only a log, while $2 names the output. */
+	if (findings.reaches_all || (findings.shifts && findings.loops)) {
+		if (findings.names_later_argument)
+			return SCRIPT_PERHAPS_FIXED;
 		return SCRIPT_NOT_FIXED;
-	if (findings.reads_file)
-		return SCRIPT_PERHAPS_FIXED;
-	if (findings.runs_text && (names_all_arguments(script) ||
-	    matches(script, "*@(for |shift|. |source )*")))
+	}
+	if (!has_reaching_word(script))
+		return SCRIPT_FIXED;
+	if (findings.shifts || findings.reads_file || findings.is_unclear ||
+	    !findings.names_argument)
 		return SCRIPT_PERHAPS_FIXED;
 	return SCRIPT_FIXED;
 }

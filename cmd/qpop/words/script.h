@@ -9,7 +9,7 @@
 
 enum script_reach {
 	SCRIPT_FIXED,		/* It uses only $1, $2 and so on. */
-	SCRIPT_PERHAPS_FIXED,	/* It also runs code that we cannot read. */
+	SCRIPT_PERHAPS_FIXED,	/* We cannot tell, or it does both. */
 	SCRIPT_NOT_FIXED,	/* It walks through them, or uses none. */
 };
 
