@@ -76,6 +76,8 @@ class ChangeTrial:
         self.pushed_count = 0
         self.label = 1
         self.knows_of_old_command = False
+        # After a rotation, only the first run tells of the earlier jobs.
+        self.may_be_rotation = False
         self.said_of_file = ""
         self.may_repeat = False
         self.seen: set[str] = set()
@@ -92,11 +94,11 @@ class ChangeTrial:
     # --- the verdict ---------------------------------------------------------
 
     def check_missing(self, missing: int, said: str) -> None:
-        # qpop tells of earlier jobs when it begins its record of a file.
         news = "".join(re.findall(r".*finished before.*\n", said))
-        if news:
+        if news and self.may_be_rotation:
             self.said_of_file = news
-        said = said.replace(news, "") + self.said_of_file
+        if not news:
+            said += self.said_of_file
         surely = add_counts(r": (\d+) results? (?:is|are) missing", said)
         perhaps = add_counts(r"up to (\d+) .*missing", said)
         if not surely <= missing <= surely + perhaps:
@@ -132,9 +134,10 @@ class ChangeTrial:
 
     def run_line(self, line: str) -> int:
         before = len(self.shell.read_errors())
-        if self.story.line == "redirect" or \
-                not (self.shell.directory / "out.qpop").exists():
+        if not (self.shell.directory / "out.qpop").exists():
             self.said_of_file = ""
+            self.may_be_rotation = any(self.shell.directory.glob("out*")) and \
+                self.story.line != "redirect"
         status = self.shell.finish(self.shell.start(line))
         self.shell.typed.append(f"# status {status}")
         if status in END_STATUSES:

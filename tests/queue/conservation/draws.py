@@ -61,6 +61,7 @@ FAULT_CHOICES: Choices = {
     "option": ["none", "none", "unbuffered", "unbuffered", "once", "no-sync"],
     "jobs": ["1", "3"],
     "size": ["short", "long"],
+    "keys": ["no", "no", "yes"],
     # Some jobs fail in their first try.
     "retries": ["no", "yes"],
 }
@@ -78,6 +79,7 @@ class Plan:
     option: str
     jobs: str
     size: str
+    keys: str
     retries: str
     share: float        # of the messages, before the one that is held
     pause_s: float      # from the moment to the fault
@@ -116,7 +118,7 @@ class Plan:
     def count(self) -> int:
         if self.has_command or self.size == "long":
             return 30
-        return 100 if self.has_shell_reader else 20000
+        return 100 if self.has_shell_reader or self.keys == "yes" else 20000
 
     @property
     def held_number(self) -> int:

@@ -18,6 +18,7 @@ from losses import LOSSES
 
 QPOP_OPTIONS = {"unbuffered": "-u", "once": "-m"}
 AWAIT_READER = 'until [ -s "$NOTES/reader" ]; do sleep 0.001; done; '
+KEYS = 3
 USAGE_STATUS = 64
 CRASH_STATUSES = [128 + signal.SIGABRT, 128 + signal.SIGBUS,
                   128 + signal.SIGSEGV]
@@ -31,11 +32,16 @@ class FaultTrial:
         self.notes = shell.notes
         self.queue = "-"
         self.members: list[str] = []
-        self.input = "".join(self.format_message(number)
-                             for number in range(1, plan.count + 1))
+        self.qpush = "qpush -K =" if plan.keys == "yes" else "qpush"
+        self.numbers = range(1, plan.count + 1)
+        self.input = "".join(map(self.format_input, self.numbers))
 
     def format_message(self, number: int) -> str:
         return f"<{number}:{'x' * self.plan.padding}>\n"
+
+    def format_input(self, number: int) -> str:
+        key = f"{number % KEYS}=" if self.plan.keys == "yes" else ""
+        return key + self.format_message(number)
 
     def find_numbers(self, text: str) -> list[int]:
         """Find the whole messages, even those after a torn one."""
@@ -51,9 +57,9 @@ class FaultTrial:
             in_net = plan.fault == "powercut"
             url = self.lab.nats_url_in_net if in_net else self.lab.nats_url
             self.queue = f"{url}/{self.shell.directory.name}"
-            self.shell.run(f"qctl create {self.queue} ack-wait=1s partitions=1")
+            self.shell.run(f"qctl create {self.queue} ack-wait=1s partitions=2")
         option = "-S " if plan.option == "no-sync" else ""
-        self.shell.run(f'qpush {option}{self.queue} <"$NOTES/input"')
+        self.shell.run(f'{self.qpush} {option}{self.queue} <"$NOTES/input"')
 
     def prepare(self) -> None:
         plan = self.plan
@@ -91,7 +97,7 @@ class FaultTrial:
         rest = DESTINATIONS[plan.destination].format(reader=JOB)
         if plan.fault == "reader-exits":
             rest = rest.replace("qpush next", "qpush -W 0 next")
-        members = {"producer": "qpush"} if plan.queue == "temporary" else {}
+        members = {"producer": self.qpush} if plan.queue == "temporary" else {}
         if plan.has_pipe:
             members["qpop"] = qpop
             first, _, last = rest.rpartition(" | ")
@@ -253,7 +259,7 @@ class FaultTrial:
 
     def check_exactly_once(self, output: str) -> None:
         lines = Counter(output.splitlines(keepends=True))
-        surplus = lines - Counter(self.input.splitlines(keepends=True))
+        surplus = lines - Counter(map(self.format_message, self.numbers))
         if surplus:
             raise Finding(f"the file has {surplus.total()} torn or repeated "
                           "lines")

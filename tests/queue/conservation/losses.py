@@ -61,6 +61,11 @@ LOSSES = [
          "the last message before an empty queue",
          lambda plan: loses_reader(plan) and follows_reader(plan),
          lambda plan: 1, includes_last),
+    Loss("keyed", "the same with -u on NATS",
+         "any one message with a key",
+         lambda plan: loses_reader(plan) and follows_reader(plan) and
+         plan.queue == "nats" and plan.keys == "yes",
+         lambda plan: 1),
     Loss("ahead", "the same with -u, if it reads ahead",
          "the lines that it has read",
          lambda plan: loses_reader(plan) and follows_reader(plan) and
