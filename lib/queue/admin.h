@@ -92,6 +92,18 @@ int	queue_stats_of_group(struct queue *q, uint32_t group,
  */
 int	queue_complete_stats(struct queue *q, struct queue_stats *st);
 
+/*
+ * Does the queue keep ids for qpush --resume?  It then stands for one piece of
+ * work, which the same line can push again.
+ */
+bool	queue_is_resumable(struct queue *q);
+
+/*
+ * How many messages have given their ids back, for example because they were
+ * cancelled, purged or removed?  This reads all ids.  A server answers 0.
+ */
+int	queue_count_forgotten(struct queue *q, uint64_t *cnt);
+
 enum queue_state {
 	QUEUE_READY = 1, QUEUE_IN_FLIGHT = 2, QUEUE_DELAYED = 4,
 	QUEUE_DEAD = 8, QUEUE_FINISHED = 16,

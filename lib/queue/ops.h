@@ -72,6 +72,7 @@ struct queue_ops {
 	OP(depth);
 	OP(stats);
 	OP(complete_stats);
+	OP(count_forgotten);
 	OP(browse);
 	OP(find);
 	OP(expect);

@@ -464,6 +464,24 @@ queue_complete_stats(struct queue *q, struct queue_stats *st)
 	return ops_of(q)->complete_stats(q, st);
 }
 
+bool
+queue_is_resumable(struct queue *q)
+{
+	struct queue_limits limits;
+
+	queue_limits(q, &limits);
+	return limits.dedup_ns >= QUEUE_RESUME_NS;
+}
+
+int
+queue_count_forgotten(struct queue *q, uint64_t *cnt)
+{
+	*cnt = 0;
+	if (ops_of(q)->count_forgotten == NULL)
+		return 0;
+	return ops_of(q)->count_forgotten(q, cnt);
+}
+
 int
 queue_browse(struct queue *q, uint32_t group, uint64_t *pos,
     struct queue_message *m, enum queue_state *state)

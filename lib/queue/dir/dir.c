@@ -57,6 +57,7 @@ const struct queue_ops queue_dir_ops = {
 	.depth = dir_depth,
 	.stats = dir_stats,
 	.complete_stats = dir_complete_stats,
+	.count_forgotten = dir_count_forgotten,
 	.browse = dir_browse,
 	.find = dir_find,
 	.expect = dir_expect,

@@ -534,6 +534,21 @@ ids_give_back(struct txn *tx, const struct group *g, uint64_t end)
 	return 0;
 }
 
+int
+ids_count_forgotten(struct txn *tx, uint64_t *cnt)
+{
+	struct ikey k;
+	int got;
+
+	*cnt = tx->root->ids_next;
+	id_order_key(&k, 0);
+	while ((got = index_seek(tx->index, &k, 1, NULL)) == 1) {
+		(*cnt)--;
+		ikey_after(&k);
+	}
+	return got;
+}
+
 /* --- what the log has lost ----------------------------------------------- */
 
 int

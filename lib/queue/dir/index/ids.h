@@ -41,6 +41,8 @@ int	ids_pushed_after(struct txn *tx, const void *id, size_t len,
 int	ids_forget(struct txn *tx, uint64_t start, uint64_t end);
 /* Free the ids of the messages before end that the group has not finished. */
 int	ids_give_back(struct txn *tx, const struct group *g, uint64_t end);
+/* Count the ids that were entered once, and are no longer in the table. */
+int	ids_count_forgotten(struct txn *tx, uint64_t *cnt);
 /* The log has lost the messages from seq on, which began at pos. */
 int	ids_cut(struct txn *tx, uint64_t seq, uint64_t pos);
 

@@ -9,6 +9,7 @@
 
 #include "lib/queue/dir/disk/holder.h"
 #include "lib/queue/dir/disk/rates.h"
+#include "lib/queue/dir/index/ids.h"
 #include "lib/queue/dir/index/view.h"
 #include "lib/queue/dir/journal/sweep.h"
 #include "verbs.h"
@@ -305,4 +306,16 @@ dir_complete_stats(struct queue *q, struct queue_stats *st)
 		if (txn_run(q->engine, complete_group, &st->groups[i]) == -1)
 			return -1;
 	return 0;
+}
+
+static int
+count_forgotten_fn(struct txn *tx, void *cnt)
+{
+	return ids_count_forgotten(tx, cnt);
+}
+
+int
+dir_count_forgotten(struct queue *q, uint64_t *cnt)
+{
+	return txn_run(q->engine, count_forgotten_fn, cnt) == -1 ? -1 : 0;
 }

@@ -105,7 +105,7 @@ OP(claim_next); OP(skipped);				/* deliver.c */
 OP(settle); OP(settle_each); OP(sync);			/* settle.c */
 OP(receipt); OP(receipts);				/* receipt.c */
 OP(arm); OP(wait); OP(wait_fd);				/* wait.c */
-OP(stats); OP(complete_stats);				/* stats.c */
+OP(stats); OP(complete_stats); OP(count_forgotten);	/* stats.c */
 OP(group); OP(depth);					/* look.c */
 OP(browse); OP(find); OP(expect); OP(hold);
 OP(dead_next); OP(dead_many);				/* dead.c */
