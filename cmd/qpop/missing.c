@@ -2,6 +2,7 @@
 
 #include "missing.h"
 
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include <err.h>
@@ -73,16 +74,54 @@ quote_source(const struct options *options)
 /* --- earlier runs -------------------------------------------------------- */
 
 /*
- * A queue of qpush --resume stands for one piece of work, which the same line
- * can push again.  Other queues may fill one file after another.
+ * The queue counts cancelled and removed jobs as done, but they have no result,
+ * and qpush --resume stores them anew.  Take them out of both figures.
+ */
+static void
+deduct_withdrawn(const struct consumer *consumer, struct memo_news *news)
+{
+	uint64_t withdrawn, deducted;
+
+	if (news->missing + news->unrecorded == 0 ||
+	    queue_count_forgotten(consumer->q, &withdrawn) == -1)
+		return;
+	deducted = MIN(withdrawn, news->missing);
+	news->missing -= deducted;
+	news->unrecorded -= MIN(withdrawn - deducted, news->unrecorded);
+}
+
+/*
+ * Without a command, the messages may be the only copy of some results.  Other
+ * groups still need the queue.
  */
 static bool
-is_resumable(const struct consumer *consumer)
+can_run_again(const struct consumer *consumer)
 {
-	struct queue_limits limits;
+	struct queue_stats stats;
 
-	queue_limits(consumer->q, &limits);
-	return limits.dedup_ns >= QUEUE_RESUME_NS;
+	if (consumer->o->command == NULL ||
+	    queue_stats(consumer->q, &stats) == -1)
+		return false;
+	free(stats.groups);
+	return stats.groups_cnt == 1;
+}
+
+/* The advice keeps the file, and never overwrites one that it kept earlier. */
+static void
+advise_starting_over(const struct consumer *consumer,
+    const struct memo_news *news)
+{
+	const char *queue = quote_path(consumer->o->path);
+
+	if (!can_run_again(consumer))
+		warnx("see \"Missing results\" in qpop-output(7)");
+	else if (news->path == NULL)
+		warnx("to start over: qctl rm %s", queue);
+	else
+		warnx("to start over: mv --backup=t %s %s.old && rm %s && "
+		    "qctl rm %s", quote_path(news->path),
+		    quote_path(news->path), quote_path(news->record_path),
+		    queue);
 }
 
 /*
@@ -104,40 +143,43 @@ is_stdout_new_file(void)
 void
 missing_report_stdout(const struct consumer *consumer)
 {
-	const struct options *options = consumer->o;
+	struct memo_news news = { .path = NULL };
 
-	if (is_rule_in_force(options) && is_stdout_new_file() &&
-	    is_resumable(consumer))
-		say_missing("stdout", read_figures(consumer).done, "jobs were "
-		    "finished before this file was created; to start over, "
-		    "type: qctl rm %s", quote_path(options->path));
+	if (!is_rule_in_force(consumer->o) || !is_stdout_new_file() ||
+	    !queue_is_resumable(consumer->q))
+		return;
+	news.missing = read_figures(consumer).done;
+	deduct_withdrawn(consumer, &news);
+	say_missing("stdout", news.missing, "jobs were finished before this "
+	    "file was created");
+	if (news.missing > 0)
+		advise_starting_over(consumer, &news);
 }
 
 void
-missing_report_file(const void *arg, const struct memo_news *news)
+missing_report_file(const void *arg, const struct memo_news *from_memo)
 {
 	const struct consumer *consumer = arg;
-	const struct options *options = consumer->o;
-	const char *file = news->path;
+	struct memo_news news = *from_memo;
 
-	if (!is_rule_in_force(options))
+	if (!is_rule_in_force(consumer->o))
 		return;
-	if (news->by_other_command > 0)
+	if (news.by_other_command > 0)
 		warnx("%s: the command has changed; %" PRIu64 " %s from an "
-		    "earlier one", file, news->by_other_command,
-		    news->by_other_command == 1 ? "result is" : "results are");
-	if (!is_resumable(consumer))
+		    "earlier one", news.path, news.by_other_command,
+		    news.by_other_command == 1 ? "result is" : "results are");
+	/* Other queues may fill one file after another. */
+	if (!queue_is_resumable(consumer->q))
 		return;
-	say_missing(file, news->missing, "jobs were finished before this file "
-	    "was created");
-	if (news->unrecorded > 0)
+	deduct_withdrawn(consumer, &news);
+	say_missing(news.path, news.missing, "jobs were finished before this "
+	    "file was created, or by another consumer");
+	if (news.unrecorded > 0)
 		warnx("%s: up to %" PRIu64 " of the results may be missing, "
 		    "because jobs were finished before qpop began its record "
-		    "of this file", file, news->unrecorded);
-	if (news->by_other_command + news->missing + news->unrecorded > 0)
-		warnx("to start over: qctl rm %s; rm %s %s.qpop*",
-		    quote_path(options->path), quote_path(file),
-		    quote_path(file));
+		    "of this file", news.path, news.unrecorded);
+	if (news.by_other_command + news.missing + news.unrecorded > 0)
+		advise_starting_over(consumer, &news);
 }
 
 /* --- this run ------------------------------------------------------------ */
@@ -145,7 +187,7 @@ missing_report_file(const void *arg, const struct memo_news *news)
 /* If all jobs have started, cron may just be waiting for an ordinary retry. */
 void
 missing_report_stall(const struct consumer *consumer, uint64_t seq,
-    uint64_t in_hand)
+    uint64_t in_hand, bool is_endless)
 {
 	const struct options *options = consumer->o;
 	static bool was_said;
@@ -154,11 +196,11 @@ missing_report_stall(const struct consumer *consumer, uint64_t seq,
 	if (was_said || !is_rule_in_force(options) ||
 	    queue_depth(consumer->q, options->group, &depth) == -1)
 		return;
-	if (depth <= in_hand && !isatty(STDERR_FILENO))
+	if (depth <= in_hand && !is_endless && !isatty(STDERR_FILENO))
 		return;
 	was_said = true;
 	say_missing(options->path, depth, "all output waits for a retry of "
-	    "message %" PRIu64 ", and no new job can start", seq);
+	    "message %" PRIu64, seq);
 	if (queue_is_directory(options->path))
 		warnx("to go on without it: qctl cancel %s %" PRIu64,
 		    quote_source(options), seq);
@@ -174,7 +216,7 @@ report_failed_qpush(const struct consumer *consumer)
 	/* The signal that ends qpop has usually reached qpush, too. */
 	if (consumer->fatal_signal != 0 || !presence_has_failed())
 		return;
-	if (is_resumable(consumer))
+	if (queue_is_resumable(consumer->q))
 		advice = "run the whole pipeline again";
 	warnx("%s: results may be missing, because qpush failed or was killed "
 	    "before it had stored all input; %s", consumer->o->path, advice);
@@ -245,9 +287,11 @@ missing_report_end(const struct consumer *consumer, int status)
 	const struct options *options = consumer->o;
 	struct queue_group_stats group;
 
+	if (!is_rule_in_force(options))
+		return;
+	say_missing(options->path, consumer->cancelled, "jobs were cancelled");
 	/* tempqueue.h reports all that is left of "qpush | qpop". */
-	if (!is_rule_in_force(options) || options->nameless ||
-	    consumer->status != 0)
+	if (options->nameless || consumer->status != 0)
 		return;
 	report_failed_qpush(consumer);
 	group = read_figures(consumer);

@@ -27,9 +27,10 @@ void	missing_report_file(const void *arg, const struct memo_news *news);
 /*
  * All output has waited that long for a retry of the message seq, and no new
  * job could start.  qpop has taken in_hand messages, this one included.
+ * is_endless says that the message will never run out of tries.
  */
 void	missing_report_stall(const struct consumer *consumer, uint64_t seq,
-	    uint64_t in_hand);
+	    uint64_t in_hand, bool is_endless);
 
 /* After the last acknowledgement: what is left.  status is that of qpop. */
 void	missing_report_end(const struct consumer *consumer, int status);

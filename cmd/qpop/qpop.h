@@ -102,6 +102,7 @@ struct consumer {
 	const struct options *o;
 	struct into *into;		/* The file of --into, or NULL. */
 	uint64_t taken;			/* messages, for -n */
+	uint64_t cancelled;		/* Their jobs ended without a result. */
 	struct mono deadline;		/* of -W */
 	int64_t again_ns;		/* as of queue_take() */
 	bool armed;			/* queue_arm() came before the last take */

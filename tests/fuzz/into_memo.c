@@ -27,7 +27,7 @@ is_accepted(const uint8_t *data, size_t size, const char *queue_id)
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const char last_line[] = "\nmissing ";
+	static const char last_line[] = "\nstamp ";
 
 	if (is_accepted(data, size, "a"))
 		must(memmem(data, size, last_line, strlen(last_line)) != NULL);

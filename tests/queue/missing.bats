@@ -14,11 +14,12 @@ typed() {	# count qpop-argument ...
 	seq "$1" | qpush --resume job | qpop --into out "${@:2}"
 }
 
-start_over='qpop: to start over: qctl rm job; rm out out.qpop*'
+start_over='qpop: to start over: mv --backup=t out out.old && rm out.qpop && qctl rm job'
+see_page='qpop: see "Missing results" in qpop-output(7)'
 
 # bats test_tags=quick
 @test "missing: each run reports the jobs that a new file lacks" {
-	local lacks='qpop: out: 3 results are missing, because jobs were finished before this file was created'
+	local lacks='qpop: out: 3 results are missing, because jobs were finished before this file was created, or by another consumer'
 	typed 3 -x job echo
 	rm out*
 	run -0 typed 3 -x job echo
@@ -40,14 +41,111 @@ start_over='qpop: to start over: qctl rm job; rm out out.qpop*'
 	assert_eq "$(xargs <out)" '1 2 3 4 5'
 }
 
-@test "missing: a rotation is reported once, and only for a queue of --resume" {
-	mkdir old
+@test "missing: the advice to start over keeps every earlier file" {
+	local word
+	echo precious >out
+	for word in first second; do
+		typed 1 -x job echo "$word"
+		run -0 typed 1 -x job echo changed
+		eval "${stderr##*over: }"
+	done
+	assert_eq "$(cat out.old.~1~ out.old | xargs)" 'precious first 1 second 1'
+}
+
+@test "missing: nothing advises to remove results, or the queue of others" {
+	typed 2 job
+	rm out*
+	run -0 typed 2 job
+	assert_eq "${stderr#*$'\n'}" "$see_page"
+	run -1 sh -c 'qpop -k job >new'
+	assert_eq "${stderr#*$'\n'}" "$see_page"
+	qctl group add job other
+	run -0 typed 2 -x job echo
+	assert_eq "${stderr#*$'\n'}" "$see_page"
+}
+
+@test "missing: jobs that went elsewhere between two runs are reported" {
 	typed 2 -x job echo
-	mv out out.qpop old
-	run -0 typed 3 -x job echo
-	assert_match "$stderr" '2 results are missing'
-	run -0 typed 4 -x job echo
+	seq 4 | qpush --resume job
+	qpop -n 1 --into other -x job echo
+	qpop job
+	run -0 typed 5 -x job echo
+	assert_match "$stderr" '^qpop: out: 2 results are missing'
+	run -0 typed 6 -x job echo
+	assert_match "$stderr" '^qpop: out: 2 results are missing'
+}
+
+# As far as the memo can tell, that is also a turn of 0.4.0.
+@test "missing: a run that has not saved its count causes no alarm" {
+	typed 1 -x job true
+	cp out.qpop-mem saved
+	wait_until 20 sh -c 'touch now; [ now -nt out.qpop ]'
+	typed 3 -x job true
+	cp saved out.qpop-mem
+	run -0 typed 4 -x job true
 	assert_eq "$stderr" ''
+	qpush --resume job 5
+	qpop job
+	run -0 typed 5 -x job true
+	assert_match "$stderr" '^qpop: out: 1 result is missing'
+}
+
+@test "missing: the count is right after a kill at each file operation" {
+	local n
+	for ((n = 1; n < 100; n++)); do
+		rm -rf job out*
+		typed 1 job
+		seq 3 | qpush --resume job
+		DSUTILS_FAULT=any:$n+:torn qpop --into out job && break
+		run -0 typed 3 job
+		[[ $stderr != *missing* ]]
+		qpush --resume job 4
+		qpop job
+		run -0 typed 4 job
+		assert_match "$stderr" '^qpop: out: 1 result is missing'
+	done
+	((n > 5 && n < 100))
+}
+
+@test "missing: a job that was cancelled and then redone is not missing" {
+	seq 3 | qpush --resume job
+	qctl cancel job 0
+	qpop -n 1 --into out -x job echo
+	qctl cancel job 2
+	run -0 typed 3 -x job echo
+	assert_eq "$stderr$(xargs <out)" '2 1 3'
+	rm out*
+	run -0 typed 3 -x job echo
+	assert_match "$stderr" '^qpop: out: 3 results are missing'
+}
+
+@test "missing: the memo refuses no name or directory that the record allows" {
+	local name
+	name=$(printf %0246d 0)
+	qpush q 1 2
+	qpop -n 1 --into "$name" -x q echo
+	run -0 qpop --into "$name" -x q echo changed
+	assert_match "$stderr" 'has changed'
+	mkdir out.qpop-mem
+	run -0 typed 2 -x job echo
+	assert_eq "$stderr$(xargs <out)" '1 2'
+}
+
+@test "missing: a rotation is reported until the memo is removed, for --resume" {
+	local command
+	for command in '-x job echo' job; do
+		eval "typed 2 $command"
+		rm out out.qpop
+		eval "typed 2 -q $command"
+		run -0 eval "typed 3 $command"
+		assert_match "$stderr" '2 results are missing'
+		run -0 eval "typed 4 $command"
+		assert_match "$stderr" '2 results are missing'
+		rm out.qpop-mem
+		run -0 eval "typed 5 $command"
+		assert_eq "$stderr" ''
+		rm -r job out*
+	done
 
 	qpush q 1
 	qpop --into log -x q echo
@@ -63,14 +161,14 @@ start_over='qpop: to start over: qctl rm job; rm out out.qpop*'
 	run -0 typed 3 job
 	assert_match "$stderr" '^qpop: out: up to 3 of the results may be missing'
 	run -0 typed 3 job
-	assert_eq "$stderr" ''
+	assert_match "$stderr" '^qpop: out: up to 3 of the results may be missing'
 }
 
 @test "missing: -k reports a file that the shell has just made or emptied" {
 	seq 4 | qpush --resume job
 	run -0 sh -c 'qpop -k -n 1 job >out; qpop -k -n 1 job >>out'
 	assert_eq "$stderr" ''
-	run -0 sh -c 'qpop -k job >out'
+	run -0 sh -c 'qpop -k -x job echo >out'
 	assert_match "$stderr" '^qpop: stdout: 2 results are missing.*qctl rm job$'
 	run -1 sh -c 'rm out; qpop -k job >>out'
 	assert_match "$stderr" '^qpop: stdout: 4 results are missing'
@@ -98,13 +196,16 @@ $start_over"
 	run -123 typed 2 -r 1 -x job false
 	run -0 typed 2 -x job echo
 	assert_eq "$stderr$(xargs <out)" 'header 1 2'
+	run -127 typed 3 -x job ehco
+	run -0 typed 3 -x job echo
+	assert_eq "$stderr$(xargs <out)" 'header 1 2 3'
 }
 
 @test "missing: a memo that is absent or damaged is replaced in silence" {
 	local damage
-	typed 1 -x job echo
-	for damage in 'rm out.qpop-memo' 'truncate -s -1 out.qpop-memo' \
-	    'sed -i s/^command.*/command/ out.qpop-memo' ': >out.qpop-memo'; do
+	for damage in 'rm out.qpop-mem' 'truncate -s -1 out.qpop-mem' \
+	    'sed -i s/^command.*/command/ out.qpop-mem' ': >out.qpop-mem'; do
+		typed 1 -x job echo
 		eval "$damage"
 		run -0 typed 1 -x job printf
 		assert_eq "$stderr" '' "$damage"
@@ -168,21 +269,30 @@ $start_over"
 }
 
 # The second job has the key of the first, and stops the others.
-@test "missing: a retry that stops all new jobs is reported, and no other" {
-	local job='[ "$1" != bad ] || exit 75; echo "$1"'
-	qpush others bad 1 2
-	spawn qpop -B 0.1 --into others.out -x others sh -c "$job" sh
-	local others_err=$spawn_err
-	wait_until 20 sh -c '[ "$(qdepth -S ready others)" = 0 ]'
+@test "missing: a retry is reported if it stops new jobs or may never end" {
+	local job='[ "$1" != bad ] || exit "$0"; echo "$1"' queue
+	for queue in counted uncounted unlimited; do
+		qpush "$queue" bad 1 2
+	done
+	spawn qpop -r 99 -B 0.1 --into counted.out -x counted sh -c "$job" 1
+	local counted_err=$spawn_err
+	wait_until 20 sh -c '[ "$(qdepth -S ready counted)" = 0 ]'
+	spawn qpop -B 0.1 --into uncounted.out -x uncounted sh -c "$job" 75
+	local uncounted_err=$spawn_err
+	spawn qpop -r 0 -B 0.1 --into unlimited.out -x unlimited sh -c "$job" 1
+	local unlimited_err=$spawn_err
 	qpush -K : q k:bad k:1 other:2
-	spawn qpop -P 2 -B 0.1 --into out -x q sh -c "$job" sh
+	spawn qpop -P 2 -r 99 -B 0.1 --into out -x q sh -c "$job" 1
 	wait_until 30 grep -q cancel "$spawn_err"
-	assert_eq "$(<"$others_err")" ''
+	wait_until 30 grep -q '3 results are missing' "$uncounted_err"
+	wait_until 30 grep -q '3 results are missing' "$unlimited_err"
+	assert_eq "$(<"$counted_err")" ''
 	eval "$(sed -n 's/.*without it: //p' "$spawn_err")"
 	wait_until 20 dead "$spawned"
 	assert_eq "$(xargs <out)" '1 2'
-	assert_eq "$(grep -v 'taken away' "$spawn_err")" 'qpop: q: 3 results are missing, because all output waits for a retry of message 0, and no new job can start
-qpop: to go on without it: qctl cancel q 0'
+	assert_eq "$(grep -v 'taken away' "$spawn_err")" 'qpop: q: 3 results are missing, because all output waits for a retry of message 0
+qpop: to go on without it: qctl cancel q 0
+qpop: q: 1 result is missing, because jobs were cancelled'
 }
 
 @test "-k: jobs that wait for a retry or for their turn count as left" {

@@ -414,6 +414,13 @@ split_off_job(struct place *waiting, struct deliveries *messages)
 	return job;
 }
 
+static bool
+may_be_retried_for_ever(const struct delivery *failed)
+{
+	return failed->fate.kind == QUEUE_RETRY_UNCOUNTED ||
+	    source_read_limits(failed->source).tries == 0;
+}
+
 /* A slot is free.  If only retries get it for long, the user must know. */
 static void
 watch_for_stall(struct order *order)
@@ -432,7 +439,8 @@ watch_for_stall(struct order *order)
 		if (!mono_passed(stall->report_at))
 			return;
 		missing_report_stall(source->consumer, stall->seq,
-		    source->in_hand + source->pending_messages_cnt);
+		    source->in_hand + source->pending_messages_cnt,
+		    may_be_retried_for_ever(failed));
 	}
 	*stall = (struct stall){ .has_begun = true, .seq = failed->message.seq,
 	    .report_at = mono_after(MISSING_STALL_NS) };

@@ -469,10 +469,13 @@ report_stale_fate(struct source *source, const struct queue_fate *fate)
 	if (!options->quiet)
 		warnx("%s: message %" PRIu64 " was taken away from its command",
 		    options->path, fate->seq);
-	if (!take_waits(source->consumer, fate->seq))
+	if (!take_waits(source->consumer, fate->seq)) {
 		tally_forget_return(&source->tally, fate->seq);
-	else if (fate->kind == QUEUE_ACK)
+		if (fate->kind != QUEUE_ACK)
+			source->consumer->cancelled++;
+	} else if (fate->kind == QUEUE_ACK) {
 		source->tally.untracked++;
+	}
 }
 
 static void

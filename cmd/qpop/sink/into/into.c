@@ -24,6 +24,7 @@ struct into {
 	struct into_origin origin;
 	struct target target;
 	struct ledger ledger;	/* The next commit records this. */
+	struct memo memo;
 	bool has_news;		/* The ledger differs from the record. */
 	uint64_t committed_length;
 	uint64_t writeback_from;	/* See start_writeback(). */
@@ -86,10 +87,10 @@ into_open(struct into **intop, const char *path,
 	(void)strlcpy(ledger->group, origin->group_name, sizeof(ledger->group));
 	status = target_open(&into->target, path, ledger);
 	ledger->closed = false;
-	if (status == EX_OK)
-		status = memo_update(&into->target, ledger, origin);
-	if (status == EX_OK)
+	if (status == EX_OK) {
+		memo_open(&into->memo, &into->target, ledger, origin);
 		status = replace_record(into);
+	}
 	if (status == EX_OK)
 		*intop = into;
 	else
@@ -108,6 +109,7 @@ into_add(struct into *into, const struct queue_message *message)
 {
 	if (ledger_add(&into->ledger, message->epoch, message->seq) == -1)
 		err(EX_OSERR, NULL);
+	memo_add(&into->memo, &into->target, &into->origin);
 	into->has_news = true;
 }
 
@@ -232,6 +234,8 @@ into_close(struct into *into, bool queue_failed)
 		status = forget_acknowledged(into);
 		if (status == EX_OK)
 			status = replace_record(into);
+		if (status == EX_OK)
+			memo_close(&into->memo, &into->target, &into->origin);
 	}
 	free_into(into);
 	return status;

@@ -2,24 +2,22 @@
 
 #include "memo.h"
 
-#include <err.h>
-#include <errno.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "lib/crc.h"
-#include "lib/exits.h"
 #include "lib/fsdur.h"
 #include "lib/num.h"
-#include "lib/qcli/say.h"
 #include "lib/queue/admin.h"
 #include "lib/share.h"
 
-#define TEXT_MAX	256U
+#define TEXT_MAX	512U
 #define HEAD_FORMAT	"qpop-memo 1\nqueue %s\n"
 #define NO_COMMAND	0U
 
@@ -57,134 +55,158 @@ memo_parse(char *text, const char *queue_id, struct memo *memo)
 		return false;
 	rest = text + strlen(head);
 	return parse_line(&rest, "command", &memo->command) &&
-	    parse_line(&rest, "done", &memo->done_before) &&
-	    parse_line(&rest, "missing", &memo->missing);
+	    parse_line(&rest, "tried", &memo->tried) &&
+	    parse_line(&rest, "results", &memo->results) &&
+	    parse_line(&rest, "missing", &memo->missing) &&
+	    parse_line(&rest, "unrecorded", &memo->unrecorded) &&
+	    parse_line(&rest, "stamp", &memo->stamp);
 }
 
-/* Returns 1, 0 if there is no memo about this queue, or -1 with errno. */
-static int
-read_memo(const struct target *target, const char *name, const char *queue_id,
-    struct memo *memo)
+/* Is there a memo about this queue? */
+static bool
+read_memo(struct memo *memo, const struct target *target, const char *queue_id)
 {
-	int fd = openat(target->directory_fd, name,
+	int fd = openat(target->directory_fd, basename(target->memo_path),
 	    O_RDONLY | O_NONBLOCK | FSDUR_INSIDE);
 	char text[TEXT_MAX];
 	ssize_t len;
 
 	if (fd == -1)
-		return errno == ENOENT ? 0 : -1;
+		return false;
 	len = fsdur_pread_all(fd, text, sizeof(text) - 1, 0);
 	(void)close(fd);
 	if (len == -1)
-		return -1;
+		return false;
 	text[len] = '\0';
 	return memo_parse(text, queue_id, memo);
 }
 
-/* Returns 0, or -1 with errno.  A memo that says nothing is removed. */
-static int
-write_memo(const struct target *target, const char *name, const char *queue_id,
-    const struct memo *memo)
+/*
+ * The text fits into one sector, so it is overwritten in place.  A memo that
+ * could cause no warning is removed.
+ */
+static void
+write_memo(const struct memo *memo, const struct target *target,
+    const struct into_origin *origin, bool must_sync)
 {
-	const char *draft = basename(target->draft_path);
+	const char *name = basename(target->memo_path);
 	char text[TEXT_MAX];
-	int fd, rc = -1;
+	int fd, len;
 
-	if (memo->command == NO_COMMAND && memo->missing == 0) {
-		rc = unlinkat(target->directory_fd, name, 0);
-		return rc == -1 && errno != ENOENT ? -1 : 0;
+	if (memo->command == NO_COMMAND && memo->tried == NO_COMMAND &&
+	    !queue_is_resumable(origin->queue)) {
+		(void)unlinkat(target->directory_fd, name, 0);
+		return;
 	}
-	(void)snprintf(text, sizeof(text), HEAD_FORMAT "command %" PRIu64
-	    "\ndone %" PRIu64 "\nmissing %" PRIu64 "\n", queue_id,
-	    memo->command, memo->done_before, memo->missing);
-	fd = share_new(target->directory_fd, draft, target->mode, target->gid);
+	fd = share_open(target->directory_fd, name, target->mode, target->gid);
 	if (fd == -1)
-		return -1;
-	if (fsdur_pwrite_all(fd, text, strlen(text), 0) != -1 &&
-	    fsdur_sync(fd) == 0)
-		rc = fsdur_rename(target->directory_fd, draft, name);
+		return;
+	len = snprintf(text, sizeof(text), HEAD_FORMAT "command %" PRIu64
+	    "\ntried %" PRIu64 "\nresults %" PRIu64 "\nmissing %" PRIu64
+	    "\nunrecorded %" PRIu64 "\nstamp %" PRIu64 "\n",
+	    queue_id(origin->queue), memo->command, memo->tried, memo->results,
+	    memo->missing, memo->unrecorded, memo->stamp);
+	if (fsdur_pwrite_all(fd, text, (size_t)len, 0) != -1 &&
+	    ftruncate(fd, len) == 0 && must_sync)
+		(void)fsdur_sync(fd);
 	(void)close(fd);
-	return rc;
+}
+
+/* Every run of qpop replaces the record, and so changes its stamp. */
+static uint64_t
+stamp_record(const struct target *target)
+{
+	struct stat st = { .st_ino = 0 };
+
+	(void)fstatat(target->directory_fd, basename(target->record_path), &st,
+	    0);
+	return hash64(&st.st_mtim, sizeof(st.st_mtim), st.st_ino);
 }
 
 /* --- the comparison ------------------------------------------------------ */
 
 /* A crash can leave jobs in the file that the queue does not count as done. */
 static uint64_t
-count_results(const struct ledger *ledger, const struct memo *memo,
-    uint64_t done)
+count_unacknowledged(const struct ledger *ledger,
+    const struct into_origin *origin)
 {
+	enum queue_state state;
 	uint64_t cnt = 0;
 
-	if (done > memo->done_before)
-		return done - memo->done_before;
-	for (size_t i = 0; i < ledger->ranges_cnt; i++)
-		cnt += ledger->ranges[i].last - ledger->ranges[i].first + 1;
+	for (size_t i = 0; i < ledger->ranges_cnt; i++) {
+		uint64_t seq = ledger->ranges[i].first;
+
+		while (queue_expect(origin->queue, origin->group, &seq,
+		    ledger->ranges[i].last + 1, &state) == 1) {
+			cnt++;
+			seq++;
+		}
+	}
 	return cnt;
 }
 
-/*
- * The file has no record yet.  A memo that has stayed behind is the trace of a
- * rotation, after which only the first run reports the earlier jobs.
- */
+/* Divide the jobs among the counts.  A reset of the group leaves fewer jobs. */
 static void
-begin_memo(struct memo *memo, struct memo_news *news, bool is_empty,
-    bool was_rotated)
+recount_jobs(struct memo *memo, uint64_t jobs, bool are_results_known)
 {
-	if (is_empty)
-		news->missing = memo->done_before;
+	memo->unrecorded = MIN(memo->unrecorded, jobs);
+	jobs -= memo->unrecorded;
+	if (are_results_known)
+		memo->missing = jobs - MIN(memo->results, jobs);
 	else
-		news->unrecorded = memo->done_before;
-	memo->missing = was_rotated ? 0 : news->missing;
+		memo->missing = MIN(memo->missing, jobs);
+	memo->results = jobs - memo->missing;
 }
 
-static int
-update_memo_at(const char *path, const struct target *target,
+void
+memo_open(struct memo *memo, const struct target *target,
     const struct ledger *ledger, const struct into_origin *origin)
 {
-	struct memo_news news = { .path = target->path };
-	uint64_t command = hash_command(origin);
+	struct memo_news news = { .path = target->path,
+	    .record_path = target->record_path };
+	uint64_t command = hash_command(origin), jobs;
 	struct queue_group_stats group = { .done = 0 };
-	struct memo memo;
-	bool is_outdated;
-	int found;
+	struct memo old;
+	bool is_new;
 
-	found = read_memo(target, basename(path), ledger->queue_id, &memo);
-	if (found == -1)
-		return target_report(path);
-	if (found == 0)
-		memo = (struct memo){ .command = NO_COMMAND };
-	is_outdated = target->is_adopted || memo.command != command;
-	if (is_outdated &&
-	    queue_stats_of_group(origin->queue, origin->group, &group) == -1)
-		return queue_warn(origin->path, NULL);
-	if (target->is_adopted) {
-		memo.done_before = group.done;
-		begin_memo(&memo, &news, ledger->length == 0, found == 1);
-	} else if (found == 1) {
-		news.missing = memo.missing;
-		if (memo.command != command)
-			news.by_other_command = count_results(ledger, &memo,
-			    group.done);
+	is_new = target->is_adopted ||
+	    !read_memo(memo, target, ledger->queue_id);
+	if (is_new)
+		*memo = (struct memo){ .command = command, .tried = command };
+	old = *memo;
+	if (queue_stats_of_group(origin->queue, origin->group, &group) == 0) {
+		jobs = group.done + count_unacknowledged(ledger, origin);
+		if (target->is_adopted && ledger->length > 0)
+			memo->unrecorded = jobs;
+		recount_jobs(memo, jobs, target->is_adopted ||
+		    memo->stamp == stamp_record(target));
 	}
+	if (command != memo->command && command != memo->tried)
+		news.by_other_command = memo->results;
+	news.missing = memo->missing;
+	news.unrecorded = memo->unrecorded;
 	origin->report_news(origin->arg, &news);
-	memo.command = command;
-	if (is_outdated &&
-	    write_memo(target, basename(path), ledger->queue_id, &memo) == -1)
-		return target_report(path);
-	return EX_OK;
+	memo->tried = command;
+	if (is_new || memo->missing != old.missing || memo->tried != old.tried)
+		write_memo(memo, target, origin, true);
 }
 
-int
-memo_update(const struct target *target, const struct ledger *ledger,
+void
+memo_add(struct memo *memo, const struct target *target,
     const struct into_origin *origin)
 {
-	char *path;
-	int status;
+	if (memo->command != memo->tried) {
+		memo->command = memo->tried;
+		write_memo(memo, target, origin, true);
+	}
+	memo->results++;
+}
 
-	if (asprintf(&path, "%s.qpop-memo", target->path) == -1)
-		err(EX_OSERR, NULL);
-	status = update_memo_at(path, target, ledger, origin);
-	free(path);
-	return status;
+/* If a power cut loses this write, the old stamp shows it. */
+void
+memo_close(struct memo *memo, const struct target *target,
+    const struct into_origin *origin)
+{
+	memo->stamp = stamp_record(target);
+	write_memo(memo, target, origin, false);
 }

@@ -1,10 +1,14 @@
 /*
- * memo: remember which command fills the file of --into, and which jobs were
- * finished before the file was begun.  The memo serves only for warnings, so
- * one that is absent or makes no sense is replaced without a word.
+ * memo: count the results in the file of --into, and remember their command.
+ * Jobs that the queue counts as done beyond that number are missing.
+ *
+ * The count is saved only at a clean exit.  If the record has been replaced
+ * since, by a qpop that crashed or keeps no memo, all jobs that were done in
+ * the meantime are taken to be in the file.
  *
  * Layout:  qpop-into(5).
- * Errors:  As in target.h.
+ * Errors:  None.  The memo serves only for warnings, so one that cannot be
+ *          read or written is treated as absent, without a word.
  */
 #ifndef CMD_QPOP_INTO_MEMO_H
 #define CMD_QPOP_INTO_MEMO_H
@@ -13,9 +17,14 @@
 #include "target.h"
 
 struct memo {
-	uint64_t command;	/* Its hash, or 0 if there is none. */
-	uint64_t done_before;	/* The group's done jobs as the record began. */
-	uint64_t missing;	/* Each run reports this many. */
+	/* These are hashes, or 0 if there is no command. */
+	uint64_t command;	/* It has added the latest result. */
+	uint64_t tried;		/* The latest run had this one. */
+	/* These are numbers of jobs. */
+	uint64_t results;
+	uint64_t missing;	/* They were done without this file. */
+	uint64_t unrecorded;	/* It may or may not have their output. */
+	uint64_t stamp;		/* It identifies the record that was counted. */
 };
 
 /* Is the text a memo about this queue?  The text is overwritten. */
@@ -23,17 +32,24 @@ bool	memo_parse(char *text, const char *queue_id, struct memo *memo);
 
 /* What the user may not know about the file.  These are numbers of jobs. */
 struct memo_news {
-	const char *path;
+	const char *path, *record_path;
 	uint64_t by_other_command;
-	uint64_t missing;	/* They were done before the file existed. */
-	uint64_t unrecorded;	/* It may or may not have their output. */
+	uint64_t missing, unrecorded;
 };
 
 /*
- * Compare this run with the memo, report the news to the origin, and only then
- * replace the memo.  Call this before the first record is written.
+ * Read the memo, bring it up to date, and report the news to the origin.  Call
+ * this before the first record is written.
  */
-int	memo_update(const struct target *target, const struct ledger *ledger,
+void	memo_open(struct memo *memo, const struct target *target,
+	    const struct ledger *ledger, const struct into_origin *origin);
+
+/* This run has added a result to the file. */
+void	memo_add(struct memo *memo, const struct target *target,
+	    const struct into_origin *origin);
+
+/* Save the count.  Call this after the last record, if all was committed. */
+void	memo_close(struct memo *memo, const struct target *target,
 	    const struct into_origin *origin);
 
 #endif /* CMD_QPOP_INTO_MEMO_H */

@@ -89,6 +89,7 @@ open_directory(struct target *target, const char *path)
 	target->record_path = add_suffix(target->path, ".qpop");
 	target->draft_path = add_suffix(target->path, ".qpop-new");
 	target->cut_path = add_suffix(target->path, ".qpop-cut");
+	target->memo_path = add_suffix(target->path, ".qpop-mem");
 	if (asprintf(&directory, "%.*s.", (int)(basename(target->path) -
 	    target->path), target->path) == -1)
 		err(EX_OSERR, NULL);
@@ -379,6 +380,7 @@ target_release(struct target *target)
 	free(target->record_path);
 	free(target->draft_path);
 	free(target->cut_path);
+	free(target->memo_path);
 }
 
 /* --- committing ---------------------------------------------------------- */

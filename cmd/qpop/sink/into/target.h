@@ -11,7 +11,7 @@
 
 struct target {
 	char *path;		/* A symbolic link has been followed. */
-	char *record_path, *draft_path, *cut_path;
+	char *record_path, *draft_path, *cut_path, *memo_path;
 	int fd;			/* It is locked, and open for appending. */
 	int directory_fd;
 	mode_t mode;		/* The files beside it get these two. */
