@@ -306,6 +306,130 @@ opt_check_operands(const struct opt_set *set, char *const operands[], int min,
 	opt_usage_because(set, "%s: unexpected operand", operands[max]);
 }
 
+/* --- wrong guesses ------------------------------------------------------- */
+
+/* The options of other tools.  The advice is a list of our long names. */
+static const struct opt_guess synonyms[] = {
+	{ "--timeout* --deadline --block* --duration --time --seconds",
+	    "wait limit time timeout" },
+	{ "--workers --concurren* --parallel* --threads --proc*",
+	    "jobs clients" },
+	{ "--watch --tail --continuous --loop --forever --stream --live "
+	    "--interval --subscribe --daemon",
+	    "follow" },
+	{ "--retry --retries --attempts --max-retries --max-attempts",
+	    "tries" },
+	{ "--num* --max* --limit --size --count --nodes --replicas --peers",
+	    "count nodes replicas" },
+	{ "--data* --directory --cluster --net* --path", "dir" },
+	{ "--name --node --node-id --dedup* --unique", "id" },
+	{ "--expir* --ttl --lease --visibility* --no-ack --manual-ack",
+	    "ttl lease" },
+	{ "--after --at --schedule* --latency", "delay" },
+	{ "--format --output", "json format output" },
+	{ "--html --plot --graph --visuali*", "report svg" },
+	{ "--type --checker --spec", "model" },
+	{ "--level --isolation --stale --linearizable", "consistency" },
+	{ "--fault* --chaos --partition*", "nemesis" },
+	{ "--consumer*", "group" },
+	{ "--drain --stats --detail*", "all" },
+	{ "--force --confirm", "yes" },
+	{ "--silent", "quiet" },
+	{ "--debug --log-level", "verbose" },
+	{ NULL, NULL }
+};
+
+/* Does one of the patterns, which have spaces between them, match? */
+static bool
+matches_any(const char *patterns, const char *word)
+{
+	char pattern[WIDTH];
+
+	while (*patterns != '\0') {
+		int len = (int)plain_len(patterns);
+
+		(void)snprintf(pattern, sizeof(pattern), "%.*s", len, patterns);
+		if (fnmatch(pattern, word, 0) == 0)
+			return true;
+		patterns += len + strspn(patterns + len, " ");
+	}
+	return false;
+}
+
+const char *
+opt_find_advice(const struct opt_guess *guesses, const char *word)
+{
+	for (; guesses != NULL && guesses->patterns != NULL; guesses++)
+		if (matches_any(guesses->patterns, word))
+			return guesses->advice;
+	return NULL;
+}
+
+bool
+opt_advise(const struct opt_set *set, const char *word)
+{
+	const char *advice, *similar;
+	char name[WIDTH];
+	bool found = false;
+
+	(void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(word, "="),
+	    word);
+	if ((advice = opt_find_advice(set->guesses, name)) != NULL) {
+		warnx("%s", advice);
+		return true;
+	}
+	if ((similar = opt_find_advice(synonyms, name)) == NULL)
+		return false;
+	for (const struct opt *o = set->options; o->name != NULL; o++) {
+		if (is_listed(set, o) && matches_any(similar, o->name)) {
+			warnx("try --%s: %s", o->name, find_help(set, o));
+			found = true;
+		}
+	}
+	return found;
+}
+
+void
+opt_list_name(const char *heading, const char *name, int *column)
+{
+	if (*column == 0)
+		*column = fprintf(stderr, "%s:", heading);
+	else
+		*column += fprintf(stderr, ",");
+	if (*column + (int)strlen(name) + 2 >= WIDTH)
+		*column = fprintf(stderr, "\n ") - 1;
+	*column += fprintf(stderr, " %s", name);
+}
+
+/* A synopsis has mostly letters, which do not tell what the options do. */
+static void
+list_long_names(const struct opt_set *set)
+{
+	char name[WIDTH];
+	int column = 0;
+
+	for (const struct opt *o = set->options; o->name != NULL; o++) {
+		if (!is_listed(set, o))
+			continue;
+		if (o->id < NO_LETTER)
+			(void)snprintf(name, sizeof(name), "-%c --%s", o->id,
+			    o->name);
+		else
+			(void)snprintf(name, sizeof(name), "--%s", o->name);
+		opt_list_name("Options", name, &column);
+	}
+	if (column > 0)
+		putc('\n', stderr);
+}
+
+/* getopt_long(3) leaves 0 in optopt after a long name that it cannot place. */
+static void
+advise_on_refused_option(const struct opt_set *set, const char *word)
+{
+	if (optopt != 0 || !opt_advise(set, word))
+		list_long_names(set);
+}
+
 /* --- reading ---------------------------------------------------------------- */
 
 struct tables {
@@ -337,16 +461,6 @@ find(const struct opt *o, int id)
 	return o->name != NULL ? o : NULL;
 }
 
-static void
-advise_on_guess(const struct opt_set *set, const char *word)
-{
-	const struct opt_guess *guess = set->guesses;
-
-	for (; guess != NULL && guess->pattern != NULL; guess++)
-		if (fnmatch(guess->pattern, word, 0) == 0)
-			warnx("%s", guess->advice);
-}
-
 int
 opt_next(const struct opt_set *set, int argc, char *argv[])
 {
@@ -374,7 +488,7 @@ opt_next(const struct opt_set *set, int argc, char *argv[])
 		print_help_and_exit(set);
 	if (id != 'V') {
 		print_usage(set);	/* getopt has printed the reason. */
-		advise_on_guess(set, argv[optind - 1]);
+		advise_on_refused_option(set, argv[optind - 1]);
 		exit(EX_USAGE);
 	}
 	printf("%s %s\n", getprogname(), VERSION);

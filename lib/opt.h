@@ -42,9 +42,9 @@ struct opt_meaning {
 	const char *help;
 };
 
-/* Advice for an unknown option, which a user may expect from other tools. */
+/* Advice for an option or a verb that a user may expect from other tools. */
 struct opt_guess {
-	const char *pattern;	/* of the shell, as in "--max*" */
+	const char *patterns;	/* of the shell, as in "--max* --limit" */
 	const char *advice;
 };
 
@@ -80,6 +80,22 @@ int	opt_next(const struct opt_set *set, int argc, char *argv[]);
  * first operand, so that word is not read as one.
  */
 void	opt_hint(const struct opt_set *set, char *const operands[]);
+
+/* Return the advice of the first row that matches the word, or NULL. */
+const char	*opt_find_advice(const struct opt_guess *guesses,
+		    const char *word);
+
+/*
+ * Say what to type instead of an unknown long option: the advice of the set,
+ * or else its options that have a similar meaning.  False if there are none.
+ */
+bool	opt_advise(const struct opt_set *set, const char *word);
+
+/*
+ * Print a list such as "Verbs: get, put" to standard error, one name a call.
+ * *column is 0 before the first name.  The caller ends the last line.
+ */
+void	opt_list_name(const char *heading, const char *name, int *column);
 
 /* Is the word an option of the set, as it is typed? */
 bool	opt_looks_taken(const struct opt_set *set, const char *word);

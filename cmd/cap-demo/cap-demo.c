@@ -106,8 +106,7 @@ static const struct opt_meaning meanings[] = {
 #define LEVEL_ADVICE	"for CP, use -c strong; for AP, use -c eventual"
 
 static const struct opt_guess guesses[] = {
-	{ "--mode*", LEVEL_ADVICE },
-	{ "--[ac]p", LEVEL_ADVICE },
+	{ "--mode* --[ac]p", LEVEL_ADVICE },
 	{ NULL, NULL }
 };
 
@@ -355,6 +354,19 @@ one_option(struct options *o, int id)
 	}
 }
 
+static _Noreturn void
+refuse_verb(const char *word)
+{
+	int column = 0;
+
+	warnx("%s: neither a verb nor an option; for the experiment, type: "
+	    "cap-demo run", word);
+	for (size_t i = 0; i < VERBS_CNT; i++)
+		opt_list_name("Verbs", verbs[i].name, &column);
+	putc('\n', stderr);
+	exit(EX_USAGE);
+}
+
 int
 main(int argc, char *argv[])
 {
@@ -406,8 +418,7 @@ main(int argc, char *argv[])
 	if (argc > 0 && v->args_max == 0 && is_cp_or_ap(argv[0]))
 		errx(EX_USAGE, "%s: not a verb; " LEVEL_ADVICE, argv[0]);
 	if (argc > 0 && v->args_max == 0)
-		errx(EX_USAGE, "%s: neither a verb nor an option; %s -h lists "
-		    "the verbs", argv[0], getprogname());
+		refuse_verb(argv[0]);
 	opt_check_operands(&set, argv, v->args_min, v->args_max);
 	opt_hint(&set, argv);
 	return v->run(&o, argv);

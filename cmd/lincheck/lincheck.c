@@ -88,7 +88,14 @@ more(void)
 	    "  record  Run one command and append it to a history.");
 }
 
+static const struct opt_guess guesses[] = {
+	{ "--file --history --input",
+	    "the history is an operand: lincheck history.json" },
+	{ NULL, NULL }
+};
+
 static const struct opt_set set = {
+	.guesses = guesses,
 	.options = options,
 	.synopses = synopses,
 	.about = "Judge whether one copy of an object could have given the "

@@ -1,8 +1,12 @@
 /* help: the verbs in "partsim -h", and "partsim VERB -h". */
 
+#include <ctype.h>
+#include <err.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/netctl/netctl.h"
+#include "lib/opt.h"
 #include "partsim.h"
 
 #define WIDTH	80
@@ -62,6 +66,34 @@ static const struct {
 	{ "[p P]", "With p or count, the proxy hits only some connections." },
 };
 
+static const struct opt_guess verb_guesses[] = {
+	{ "down destroy shutdown exit teardown clean* rm",
+	    "quit takes the net down; kill or isolate takes one node away" },
+	{ "create init new setup serve*",
+	    "use up, as in: partsim -C net up -n 3 &" },
+	{ "list ls ps show info stat* nodes links inspect",
+	    "use status or peers" },
+	{ "split netsplit part",
+	    "use partition, as in: partsim partition n1 n2,n3" },
+	{ "block disconnect disable break sever deny blackhole toggle",
+	    "use cut A B, or isolate A" },
+	{ "un* restore reconnect connect join enable fix repair recover "
+	    "flush remove del*",
+	    "heal ends cuts, clear ends delays and losses, resume ends a "
+	    "pause" },
+	{ "latency slow lag jitter toxic netem",
+	    "use delay, as in: partsim delay n1 n2 50ms" },
+	{ "drop flaky lose", "use loss A B P, or cut A B" },
+	{ "bandwidth throttle limit", "use rate" },
+	{ "duplicate", "use dup" },
+	{ "crash", "use kill or powercut" },
+	{ "freeze suspend", "use pause" },
+	{ "add*", "use node or link" },
+	{ "shell sh ssh enter", "use exec" },
+	{ "logs events tail watch", "use log" },
+	{ NULL, NULL }
+};
+
 /* Print text after the lead, and indent the lines that follow. */
 static void
 wrapped(const char *lead, const char *text, int indent)
@@ -119,4 +151,54 @@ help_verb(const char *verb)
 		if (explain(verb, &others[i]))
 			return true;
 	return false;
+}
+
+static void
+list_verb_names(void)
+{
+	int column = 0;
+
+	opt_list_name("Verbs", "up", &column);
+	opt_list_name("Verbs", "run", &column);
+	for (size_t i = 0; i < NETCTL_VERBS; i++)
+		opt_list_name("Verbs", netctl_table[i].name, &column);
+	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+		opt_list_name("Verbs", others[i].name, &column);
+	putc('\n', stderr);
+}
+
+static bool
+is_unknown_verb(const char *word)
+{
+	char why[NETCTL_ERR_MAX];
+	struct netctl c;
+
+	/* The parser finds no verb in a prefix such as "at", either. */
+	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+		if (strcmp(word, others[i].name) == 0)
+			return false;
+	return strchr(word, ' ') == NULL && netctl_parse(&c, word, why) == -1 &&
+	    c.verb == NETCTL_VERBS;
+}
+
+void
+help_wrong_verb(char *const words[], bool quiet)
+{
+	const char *verb = words[0], *operand = words[1];
+	bool has_id = operand != NULL && isdigit((unsigned char)operand[0]);
+
+	if (is_unknown_verb(verb)) {
+		const char *advice = opt_find_advice(verb_guesses, verb);
+
+		list_verb_names();
+		if (advice != NULL)
+			warnx("%s: %s", verb, advice);
+	}
+	if (quiet || !isatty(STDERR_FILENO))
+		return;
+	if (strcmp(verb, "stop") == 0 && !has_id)
+		warnx("stop only forgets scheduled lines; quit takes the net "
+		    "down, and kill or pause stops a node");
+	if (strcmp(verb, "reset") == 0 && operand == NULL)
+		warnx("reset breaks connections; heal and clear end faults");
 }

@@ -12,6 +12,7 @@
 
 #include "lib/exits.h"
 #include "lib/opt.h"
+#include "lib/quote.h"
 #include "lib/standard.h"
 #include "partsim.h"
 
@@ -66,7 +67,19 @@ static const char *const synopses[] = {
 	NULL
 };
 
+static const struct opt_guess guesses[] = {
+	{ "--daemon --detach --background",
+	    "end the command with &, as in: partsim -C net up -n 3 &" },
+	{ "--latency --delay --loss --drop --jitter --partition",
+	    "faults are verbs, as in: partsim delay n1 n2 50ms" },
+	{ "--port --listen --upstream --addr*",
+	    "declare addresses with the verbs node and link; see partsim "
+	    "link -h" },
+	{ NULL, NULL }
+};
+
 static struct opt_set set = {
+	.guesses = guesses,
 	.options = options,
 	.synopses = synopses,
 	.about = "Stand between the nodes of a distributed system, and break"
@@ -88,7 +101,7 @@ narrow_help(const char *verb, const char *synopsis, const char *about)
 	shown[0] = synopsis;
 	set = (struct opt_set){ .options = options, .synopses = shown,
 	    .about = about, .verb = verb, .page = set.page,
-	    .unlisted = synopses };
+	    .guesses = guesses, .unlisted = synopses };
 }
 
 static void
@@ -195,6 +208,25 @@ refuse_others(const char *job, const bool given[OPTION_IDS])
 		    "private");
 }
 
+/* The operands in "up a b c" or "up 3" are meant as the argument of -n. */
+static void
+refuse_nodes_as_operands(const struct options *o, char *operands[])
+{
+	char nodes[256] = "";
+
+	for (size_t i = 0; operands[i] != NULL; i++) {
+		size_t len = strlen(nodes);
+
+		if (operands[i][0] == '-')
+			return;
+		(void)snprintf(nodes + len, sizeof(nodes) - len, "%s%s",
+		    i > 0 ? "," : "", operands[i]);
+	}
+	opt_usage_because(&set, "%s: unexpected operand; to make nodes, type: "
+	    "partsim -C %s up -n %s &", operands[0],
+	    o->net != NULL ? quote_word(o->net) : "net", nodes);
+}
+
 int
 main(int argc, char *argv[])
 {
@@ -228,16 +260,20 @@ main(int argc, char *argv[])
 		skip = optind;
 		argc -= skip;
 		argv += skip;
+	} else if (argc > 0) {
+		help_wrong_verb(argv, o.quiet);
 	}
 	refuse_others(job, given);
 	if (o.net == NULL)
 		o.net = getenv("PARTSIM_NET");
+	if (strcmp(job, "up") == 0 && argc > 0)
+		refuse_nodes_as_operands(&o, argv);
 	if ((o.net == NULL || o.net[0] == '\0') && strcmp(job, "run") == 0)
 		o.net = partsim_own_net();
 	if (o.net == NULL || o.net[0] == '\0')
 		errx(EX_USAGE, "which net?  Name its directory with -C or "
 		    "in PARTSIM_NET; to start one, type: partsim -C net up "
-		    "-n 3");
+		    "-n 3 &");
 	if (!o.has_seed && getentropy(&o.seed, sizeof(o.seed)) == -1)
 		err(EX_OSERR, "getentropy");
 	if (!o.has_seed)
@@ -258,7 +294,8 @@ main(int argc, char *argv[])
 	if (strcmp(job, "exec") == 0 || strcmp(job, "start") == 0) {
 		skip = argc > 1 && strcmp(argv[1], "--") == 0 ? 2 : 1;
 		if (argc <= skip)
-			opt_usage_because(&set, "name a node and a command");
+			opt_usage_because(&set, "name a node and a command; "
+			    "to start a net, use up");
 		if (strcmp(job, "start") == 0)
 			return partsim_start(&o, argv[0], argv + skip);
 		return partsim_exec(&o, argv[0], argv + skip);

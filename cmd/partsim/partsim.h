@@ -44,6 +44,12 @@ bool	outputs_wait(void);		/* try again; is there more to write? */
 void	help_verbs(void);
 bool	help_verb(const char *verb);	/* false: there is no such verb */
 
+/*
+ * If the words do not begin with a verb, or with one that means something else
+ * in other tools, say which verb to use.  They are still sent to the net.
+ */
+void	help_wrong_verb(char *const words[], bool quiet);
+
 /* A directory for this run alone, which is removed at its end. */
 const char *partsim_own_net(void);
 

@@ -14,6 +14,7 @@
 #include "lib/netctl/client.h"
 #include "lib/netctl/netctl.h"
 #include "lib/num.h"
+#include "lib/opt.h"
 #include "lib/quote.h"
 #include "partsim.h"
 
@@ -45,7 +46,7 @@ open_session(struct session *s)
 			err(EX_CANTCREAT, "%s/control", net);
 		if (!may_come || mono_passed(limit))
 			errx(EX_UNAVAILABLE, "%s: no net is up there (%s); "
-			    "start one with: partsim -C %s up", net,
+			    "start one with: partsim -C %s up &", net,
 			    strerror(errno), quote_word(net));
 		if (!told && mono_left_ns(limit) < START_NS / 2) {
 			warnx("%s: no net is up there; waiting for one", net);
@@ -134,6 +135,40 @@ name_undone_files(struct session *s, const char *nodes)
 	}
 }
 
+/* Print the nodes that the status names, each once. */
+static void
+list_nodes(struct session *s)
+{
+	char seen[NETCTL_NODES_MAX * (NETCTL_NAME_MAX + 1) + 1] = "";
+	struct netctl_reply reply;
+	struct buf text = { 0 };
+	const char *rest;
+	int column = 0;
+
+	if (netctl_ask(&s->client, "status json", &reply, MONO_NEVER) == -1)
+		return;
+	for (rest = reply.body; *rest != '\0'; rest += strspn(rest, "\n")) {
+		size_t len = strcspn(rest, "\n"), used = strlen(seen);
+		struct json_value line;
+		const char *node, *why;
+
+		if (json_parse(rest, len, &line, &why) == -1)
+			break;
+		rest += len;
+		text.len = 0;
+		if ((node = read_member(&line, "from", &text)) == NULL)
+			node = read_member(&line, "node", &text);
+		if (node == NULL || !netctl_name_ok(node) ||
+		    is_in_set(seen, node))
+			continue;
+		(void)snprintf(seen + used, sizeof(seen) - used, "%s,", node);
+		opt_list_name("Nodes", node, &column);
+	}
+	if (column > 0)
+		putc('\n', stderr);
+	buf_release(&text);
+}
+
 static bool
 cuts_power_now(const struct netctl *c)
 {
@@ -181,6 +216,9 @@ ask(struct session *s, const char *line)
 	if (is_valid && cuts_power_now(&c) && reply.status == EX_OK &&
 	    !s->o->quiet && isatty(STDERR_FILENO))
 		name_undone_files(s, c.a);
+	else if (reply.status == EX_NOINPUT && s->line_no == 0 &&
+	    strncmp(reply.text, "no node ", 8) == 0)
+		list_nodes(s);
 	return true;
 }
 

@@ -119,18 +119,77 @@ static const struct opt options[] = {
 	{ 0, NULL, NULL, NULL }
 };
 
+static const struct opt_guess verb_guesses[] = {
+	{ "list* messages", "use ls" },
+	{ "stat* show describe inspect config",
+	    "use info for the attributes, or qdepth -a for the counts" },
+	{ "depth len* llen size count watch top monitor", "use qdepth" },
+	{ "delete* del remove destroy drop",
+	    "use rm for a queue, or cancel for messages" },
+	{ "clear flush* empty truncate reset purge*", "use purge" },
+	{ "new make mk* init add* declare", "use create" },
+	{ "*push put send pub* enqueue", "use qpush" },
+	{ "*pop get take rec* consume dequeue sub*",
+	    "use qpop, or peek to leave the messages in the queue" },
+	{ "head tail cat view read browse", "use peek" },
+	{ "stop pause disable down",
+	    "use set queue paused=yes for consumers, or close for producers" },
+	{ "start resume unpause enable up",
+	    "use create; for a stopped queue, open or set queue paused=no" },
+	{ "retry requeue redrive replay",
+	    "use dead requeue, or kick for delayed messages" },
+	{ "dlq failed dead?*", "use dead ls" },
+	{ "groups consumers", "use group ls" },
+	{ "check fsck", "use verify" },
+	{ "export backup save", "use dump" },
+	{ "import restore load", "use qpush -J" },
+	{ "mv rename", "use move" },
+	{ "drain", "use wait, or purge to discard the messages" },
+	{ NULL, NULL }
+};
+
+static const struct opt_guess attribute_guesses[] = {
+	{ "--*",
+	    "attributes follow the queue, as in: jobs max-messages=1000" },
+	{ NULL, NULL }
+};
+
+/* The name of a verb is the first word of its synopsis, or the first two. */
+static int
+measure_name(const struct verb *v)
+{
+	const char *p = v->synopses[0];
+	size_t len = strcspn(p, " ");
+
+	if (strncmp(p, "dead ", 5) == 0 || strncmp(p, "group ", 6) == 0)
+		len += 1 + strcspn(p + len + 1, " ");
+	return (int)len;
+}
+
+static _Noreturn void
+refuse_verb(const char *word)
+{
+	const char *advice = opt_find_advice(verb_guesses, word);
+	char name[32];
+	int column = 0;
+
+	for (size_t i = 0; i < VERBS_CNT; i++) {
+		(void)snprintf(name, sizeof(name), "%.*s",
+		    measure_name(&verbs[i]), verbs[i].synopses[0]);
+		opt_list_name("Verbs", name, &column);
+	}
+	putc('\n', stderr);
+	errx(EX_USAGE, "no such verb: %s; %s", word,
+	    advice != NULL ? advice : "qctl -h describes the verbs");
+}
+
 static void
 list_verbs(void)
 {
 	puts("\nVerbs; qctl VERB -h explains their options:");
-	for (size_t i = 0; i < VERBS_CNT; i++) {
-		const char *p = verbs[i].synopses[0];
-		size_t len = strcspn(p, " ");
-
-		if (strncmp(p, "dead ", 5) == 0 || strncmp(p, "group ", 6) == 0)
-			len += 1 + strcspn(p + len + 1, " ");
-		printf("  %-13.*s %s\n", (int)len, p, verbs[i].about);
-	}
+	for (size_t i = 0; i < VERBS_CNT; i++)
+		printf("  %-13.*s %s\n", measure_name(&verbs[i]),
+		    verbs[i].synopses[0], verbs[i].about);
 }
 
 static void
@@ -185,9 +244,11 @@ describe_verb(struct opt_set *set, const struct verb *v, const char *name)
 	set->page = "qctl(1)";
 	if (v->run == qctl_create) {
 		set->more = list_attributes_of_create;
+		set->guesses = attribute_guesses;
 		set->page = "qctl-create(1)";
 	} else if (v->run == qctl_set) {
 		set->more = list_attributes_of_set;
+		set->guesses = attribute_guesses;
 		set->page = "qctl-create(1)";
 	} else if (v->run == qctl_move) {
 		set->page = "qctl-move(1)";
@@ -329,10 +390,7 @@ find(char *words[], int *cnt)
 		errx(EX_USAGE, "no such verb: group %s; use group ls, group "
 		    "add, group reset or group rm", words[1] == NULL ? "" :
 		    words[1]);
-	if (strcmp(words[0], "list") == 0)	/* raftctl's word */
-		errx(EX_USAGE, "no such verb: list; use ls");
-	errx(EX_USAGE, "no such verb: %s; %s -h lists the verbs", words[0],
-	    getprogname());
+	refuse_verb(words[0]);
 }
 
 int

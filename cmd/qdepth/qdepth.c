@@ -37,7 +37,17 @@ static const struct opt options[] = {
 	{ 0, NULL, NULL, NULL }
 };
 
+static const struct opt_guess guesses[] = {
+	{ "--queue --name --topic --dir*",
+	    "the queue is the first operand, after the options" },
+	{ "--host --port --addr* --server --url --broker --endpoint*",
+	    "for a queue on a server, write nats://HOST:PORT/NAME in place "
+	    "of its name" },
+	{ NULL, NULL }
+};
+
 static const struct opt_set set = {
+	.guesses = guesses,
 	.options = options,
 	.synopses = (const char *const[]){ "[-afJq] [-o prom] [-S state] "
 	    "[-g group] [-x max] [-A age] queue ...", NULL },

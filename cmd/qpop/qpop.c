@@ -96,7 +96,28 @@ static const struct opt options[] = {
 	{ 0, NULL, NULL, NULL }
 };
 
+static const struct opt_guess guesses[] = {
+	{ "--peek --no-remove --no-delete --dry-run --browse",
+	    "to print messages without taking them, type: qctl peek queue" },
+	{ "--exec* --command --cmd --run",
+	    "the command follows the queue: qpop -a queue command" },
+	{ "--nonblock* --non-block* --no-wait --nowait --no-block",
+	    "qpop waits only with -W or -f" },
+	{ "--ack --auto-ack",
+	    "qpop acknowledges by itself; to do that later with qctl ack, "
+	    "use -l" },
+	{ "--prio*", "to prefer the messages of another queue, use --first" },
+	{ "--file --output", "redirect standard output, or use --into file" },
+	{ "--queue --name --topic --dir*",
+	    "the queue is the first operand, after the options" },
+	{ "--host --port --addr* --server --url --broker --endpoint*",
+	    "for a queue on a server, write nats://HOST:PORT/NAME in place "
+	    "of its name" },
+	{ NULL, NULL }
+};
+
 static const struct opt_set set = {
+	.guesses = guesses,
 	.options = options,
 	.synopses = (const char *const[]){
 	    "[-0afJkLmquvw] [-d delim] [-n count] [-W wait] [-g group] "

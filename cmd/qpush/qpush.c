@@ -60,12 +60,28 @@ static const struct opt options[] = {
 	{ 0, NULL, NULL, NULL }
 };
 
-#define LIMIT_ADVICE	"a limit belongs to the queue; set it with: " \
-			"qctl create queue max-messages=N"
-
 static const struct opt_guess guesses[] = {
-	{ "--max*", LIMIT_ADVICE },
-	{ "--limit*", LIMIT_ADVICE },
+	{ "--max* --limit* --capacity",
+	    "a limit belongs to the queue; set it with: qctl create queue "
+	    "max-messages=N" },
+	{ "--file* --from* --input --stdin",
+	    "to store a file as one message, type: qpush -w queue <file; "
+	    "without -w, each line is a message" },
+	{ "--message --msg --body --data --payload",
+	    "messages are operands: qpush queue message" },
+	{ "--prio*",
+	    "push urgent messages to a queue of their own, and take them "
+	    "with: qpop --first urgent queue command" },
+	{ "--ttl --expir*", "messages do not expire; qctl cancel drops one" },
+	{ "--retries --tries --create",
+	    "such settings belong to the queue; qctl create -h lists them" },
+	{ "--batch*",
+	    "each operand or line is a message; -A stores all or none" },
+	{ "--queue --name --topic --dir*",
+	    "the queue is the first operand, after the options" },
+	{ "--host --port --addr* --server --url --broker --endpoint*",
+	    "for a queue on a server, write nats://HOST:PORT/NAME in place "
+	    "of its name" },
 	{ NULL, NULL }
 };
 

@@ -67,6 +67,23 @@ check_ignored_input(const struct opt_set *set, char *const messages[])
 		    "input");
 }
 
+/* Warn of the first message that looks like another tool's long option. */
+static void
+check_unknown_options(const struct opt_set *set, char *const messages[])
+{
+	for (; *messages != NULL && strcmp(*messages, "--") != 0; messages++) {
+		const char *word = *messages;
+
+		if (strncmp(word, "--", 2) != 0 ||
+		    !isalpha((unsigned char)word[2]) || is_option(set, word))
+			continue;
+		warnx("%s is not an option of qpush, and is stored as a "
+		    "message", word);
+		(void)opt_advise(set, word);
+		return;
+	}
+}
+
 void
 surprise_check_operands(const struct opt_set *set, char *const operands[])
 {
@@ -75,6 +92,8 @@ surprise_check_operands(const struct opt_set *set, char *const operands[])
 
 	if (messages[0] == NULL || strcmp(*before, "--") == 0)
 		return;
+	if (isatty(STDERR_FILENO))
+		check_unknown_options(set, messages);
 	if (is_input_redirected()) {
 		check_ignored_input(set, messages);
 		return;

@@ -203,6 +203,44 @@ list_verbs(void)
 		printf("  %-9s  %s\n", verbs[i].name, verbs[i].about);
 }
 
+#define ADDRESS_ADVICE	"name a node's address with -C tcp:HOST:PORT"
+
+static const struct opt_guess guesses[] = {
+	{ "--addr* --host* --port --server* --endpoint* --url --connect",
+	    ADDRESS_ADVICE },
+	{ NULL, NULL }
+};
+
+static const struct opt_guess verb_guesses[] = {
+	{ "ls keys scan range", "use list" },
+	{ "set SET PUT write create update", "use put" },
+	{ "GET read cat exists", "use get" },
+	{ "DEL delete remove rm unset",
+	    "use del, or member remove for a node" },
+	{ "setnx txn swap compare* incr*", "use cas" },
+	{ "stat* info health ping endpoint cluster* show ps", "use status" },
+	{ "members nodes peers", "use member list" },
+	{ "add* join", "use member add" },
+	{ "start up serve",
+	    "use run for a trial cluster; raftnode runs one node" },
+	{ "stop down shutdown kill restart",
+	    "a node ends on SIGTERM; under raftctl run, use partsim kill "
+	    "or partsim restart" },
+	{ "new bootstrap", "use init" },
+	{ "sub* monitor follow", "use watch, or tail -f for the log" },
+	{ "append pub*", "use propose" },
+	{ "log logs", "use tail" },
+	{ "acquire mutex", "use lock" },
+	{ "release", "use unlock" },
+	{ "lease expire ttl", "use put -t" },
+	{ "campaign election", "use elect" },
+	{ "move-leader step*down failover transfer?*", "use transfer" },
+	{ "backup export save", "use dump" },
+	{ "restore import", "use load" },
+	{ "*:[0-9]* *.*.* localhost", ADDRESS_ADVICE },
+	{ NULL, NULL }
+};
+
 /* The options of any verb, until one is known. */
 static const char *synopses[8] = { ANY_VERB };
 static struct opt_set set = {
@@ -216,6 +254,7 @@ static struct opt_set set = {
 	},
 	.page = "raftctl(1)",
 	.meanings = meanings,
+	.guesses = guesses,
 	.unlisted = (const char *const[]){ ANY_VERB, NULL },
 };
 
@@ -411,6 +450,39 @@ takes_next(const char *word)
 	return false;
 }
 
+static bool
+is_unknown_long_option(const char *word)
+{
+	size_t len = strlen(word);
+
+	if (strncmp(word, "--", 2) != 0 || strncmp(word, "--help", len) == 0 ||
+	    strncmp(word, "--version", len) == 0)
+		return false;
+	for (const struct opt *o = options; o->name != NULL; o++)
+		if (strncmp(o->name, word + 2, strcspn(word + 2, "=")) == 0)
+			return false;
+	return true;
+}
+
+/* Exit with a message, because argv[at] is not a verb. */
+static _Noreturn void
+refuse_verb(int argc, char *argv[], int at)
+{
+	const char *advice = opt_find_advice(verb_guesses, argv[at]);
+	int column = 0;
+
+	/* In "--addr host status", the option is at fault, not its argument. */
+	if (at > 1 && is_unknown_long_option(argv[at - 1])) {
+		optind = at - 1;
+		(void)opt_next(&set, argc, argv);
+	}
+	for (size_t i = 0; i < VERBS_CNT; i++)
+		opt_list_name("Verbs", verbs[i].name, &column);
+	putc('\n', stderr);
+	errx(EX_USAGE, "%s: no such verb; %s", argv[at],
+	    advice != NULL ? advice : "raftctl -h describes the verbs");
+}
+
 /*
  * Options may come before the verb, too, and then they are those of the verb:
  * take it out, and all options are in one row.  NULL: there is none.
@@ -433,13 +505,10 @@ take_verb(int *argc, char *argv[])
 	if (i >= *argc)
 		return NULL;
 	name = argv[i];
-	if (strcmp(name, "ls") == 0)	/* qctl's word */
-		errx(EX_USAGE, "ls: no such verb; use list");
 	for (v = 0; v < VERBS_CNT && strcmp(verbs[v].name, name) != 0; v++)
 		;
 	if (v == VERBS_CNT)
-		errx(EX_USAGE, "%s: no such verb; raftctl -h lists the verbs",
-		    name);
+		refuse_verb(*argc, argv, i);
 	memmove(&argv[i + 1 - skip], &argv[i + 1],
 	    (size_t)(*argc - i) * sizeof(argv[0]));
 	*argc -= skip;

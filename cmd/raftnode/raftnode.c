@@ -81,7 +81,17 @@ static const struct opt options[] = {
 	{ 0, NULL, NULL, NULL }
 };
 
+static const struct opt_guess guesses[] = {
+	{ "--peer* --join --members --nodes --bootstrap* --init* --config*",
+	    "the members are set when the cluster is created: raftctl -C "
+	    "cluster init -n 3, or init n1=tcp:HOST:PORT ..." },
+	{ "--port --host --addr* --client* --http*",
+	    "to serve clients over TCP, use --listen tcp:HOST:PORT" },
+	{ NULL, NULL }
+};
+
 static const struct opt_set set = {
+	.guesses = guesses,
 	.options = options,
 	.synopses = (const char *const[]){ "[-C dir] -i id [-lqv] [-a addr] "
 	    "[-b heartbeat] [-e election] [-m name] [-r reserve] [--bind addr] "
@@ -118,13 +128,27 @@ milliseconds(void)
 	return ms;
 }
 
+/* A user may have typed either name of the option, and often omits "tcp:". */
+static void
+check_address(const char *option)
+{
+	char mended[128];
+
+	if (sock_tcp_valid(optarg))
+		return;
+	(void)snprintf(mended, sizeof(mended), "tcp:%s", optarg);
+	if (sock_tcp_valid(mended))
+		errx(EX_USAGE, "%s %s: not " SOCK_TCP_FORM "; write %s", option,
+		    optarg, mended);
+	errx(EX_USAGE, "%s %s: not " SOCK_TCP_FORM, option, optarg);
+}
+
 static void
 one_option(struct options *o, int ch)
 {
 	switch (ch) {
 	case 'a':
-		if (!sock_tcp_valid(optarg))
-			opt_refuse("not " SOCK_TCP_FORM);
+		check_address("--listen/-a");
 		if (o->listen != NULL && strcmp(o->listen, optarg) != 0)
 			warnx("%s is ignored: only the last -a counts",
 			    o->listen);
@@ -134,8 +158,7 @@ one_option(struct options *o, int ch)
 		o->heartbeat_ms = milliseconds();
 		break;
 	case OPT_BIND:
-		if (!sock_tcp_valid(optarg))
-			opt_refuse("not " SOCK_TCP_FORM);
+		check_address("--bind");
 		o->bind = optarg;
 		break;
 	case 'C':

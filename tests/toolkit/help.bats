@@ -131,3 +131,51 @@ list_verbs() {
 	run -0 script -qec 'qpop jobs -- cat' /dev/null
 	assert_match "$output" '1 job left, .* add -a to take all'
 }
+
+@test "an unknown verb is answered with the verbs, and with the right one" {
+	run -64 qctl status jobs
+	assert_match "$stderr" '^Verbs: create, .* dead ls,.*status; use info'
+	run -64 raftctl set color blue
+	assert_match "$stderr" '^Verbs: get, put, .*no such verb; use put$'
+	run -64 cap-demo start
+	assert_match "$stderr" 'Verbs: run, '
+	run -64 partsim run -q -n 2 partsim down
+	assert_match "$stderr" '^Verbs: up, .*down: quit takes the net down'
+	run -0 partsim run -q -n 2 partsim at +1h heal
+	assert_eq "$stderr" ''
+}
+
+@test "an unknown option is answered with advice, or with the long names" {
+	run -64 qpop --peek jobs
+	assert_match "$stderr" 'qctl peek queue$'
+	run -64 qpop --timeout=2 jobs
+	assert_match "$stderr" 'try --wait: '
+	run -64 qpop --frobnicate jobs
+	assert_match "$stderr" 'Options: -a --all, -f --follow, '
+	run -64 raftctl --addr 127.0.0.1:1 status
+	assert_match "$stderr" "option '--addr'.*-C tcp:HOST:PORT\$"
+}
+
+@test "errors about nodes say which there are, or how to make them" {
+	run -66 partsim run -q -n 3 partsim exec a true
+	assert_eq "$stderr" $'partsim: no node "a"\nNodes: n1, n2, n3'
+	run -64 partsim -C net up a b c
+	assert_match "$stderr" 'partsim -C net up -n a,b,c &$'
+	command -v raftnode || return 0
+	run -64 raftnode -C data -i 1 --listen 127.0.0.1:1
+	assert_match "$stderr" '--listen.*; write tcp:127.0.0.1:1$'
+	mkdir data
+	run -78 raftnode -C data -i 1
+	assert_match "$stderr" 'raftctl -C data init -n 1$'
+}
+
+@test "qpush: a terminal hears of a message that looks like a long option" {
+	command -v script >/dev/null || skip 'no script(1)'
+	run -0 script -qec 'qpush jobs --file msg' /dev/null
+	assert_match "$output" '--file is not an option.*qpush -w queue <file'
+	assert_eq "$(qpop -a jobs)" $'--file\nmsg'
+	run -0 script -qec 'qpush -q jobs --file; qpush -- jobs --file' /dev/null
+	assert_eq "$output" ''
+	run -0 qpush jobs --file msg
+	assert_eq "$stderr" ''
+}

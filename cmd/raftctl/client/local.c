@@ -83,6 +83,8 @@ local_find(struct local *here, const char *dir)
 		if (!is_retired(dir, here->ids[i]))
 			here->ids[kept++] = here->ids[i];
 	here->cnt = kept;
+	if (here->cnt == 0 && strchr(dir, ':') != NULL)
+		warnx("if %s is an address, write -C tcp:%s", dir, dir);
 	if (here->cnt == 0)
 		errx(EX_NOINPUT, "%s: no node has its directory here; see "
 		    "raftctl init", dir);

@@ -131,8 +131,8 @@ static void
 tell_held(const struct claim *cl)
 {
 	warnx("%s: %s; the lock may be held for another %" PRId64
-	    " s, by nobody", cl->name, client_reason(cl->client),
-	    cl->ttl_ns / NUM_NS_PER_S + 1);
+	    " s: it could not be released, and expires by itself", cl->name,
+	    client_reason(cl->client), cl->ttl_ns / NUM_NS_PER_S + 1);
 }
 
 static void

@@ -24,6 +24,7 @@
 #include "lib/exits.h"
 #include "lib/fsdur.h"
 #include "lib/log.h"
+#include "lib/quote.h"
 #include "lib/share.h"
 #include "inside.h"
 
@@ -130,8 +131,10 @@ read_cluster(struct disk *d)
 	if (cluster_read(d->dir, d->id, &d->cluster) == -1) {
 		if (errno == ENOENT)
 			errx(EX_CONFIG, "%s/n%" PRIu64 "/data: no cluster file: "
-			    "raftctl init or raftctl member add makes it",
-			    d->dir, d->id);
+			    "raftctl init or raftctl member add makes it\n"
+			    "For a new cluster of one node, type: "
+			    "raftctl -C %s init -n 1", d->dir, d->id,
+			    quote_word(d->dir));
 		err(errno == EBADMSG ? EX_CONFIG : exit_status(errno),
 		    "%s/n%" PRIu64 "/data/cluster", d->dir, d->id);
 	}
