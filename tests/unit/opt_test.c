@@ -30,7 +30,7 @@ static const struct opt options[] = {
 static const struct opt_set set = { options, (const char *const[]){
 	"do [-a | -n count] [-s size] [-w wait] [--force] "
 	"[--force-with-a-very-long-name value] here-x [--or]", "do-x", NULL },
-	"Does it.", more, NULL, { NULL }, NULL, NULL, NULL };
+	"Does it.", more, NULL, { NULL }, NULL, NULL, NULL, NULL };
 
 static char text[4096];
 
