@@ -147,6 +147,22 @@ strand_entry_at_n1() {
 	run -1 grep entries_dropped "${node_err[2]}" "${node_err[3]}"
 }
 
+# The snapshot may as well contain the entry: it tells only its last term.
+# bats test_tags=timed
+@test "status -f: a node claims no drop of an entry that a snapshot covers" {
+	local i
+	cluster_links 3 -e 2s --snapshot-entries 16
+	strand_entry_at_n1
+	node_kill KILL 1
+	for i in {1..40}; do raftctl -i n2 -W 30 put motd kept; done
+	for i in 2 3; do raftctl -i $i -W 30 snapshot; done
+	partsim heal
+	node_start 1
+	wait_until 30 agreed
+	grep snapshot_fetched "${node_err[1]}"
+	run -1 grep entries_dropped "${node_err[1]}"
+}
+
 # bats test_tags=timed
 @test "status -f: five logs fit 80 by 24, differ, and then agree" {
 	cluster_links 5 -e 2s
