@@ -83,3 +83,24 @@ has_carried_bytes() {
 	# The fetch has not ended, which would also free the log.
 	assert_eq "$(count_in_log 3 snapshot_fetched)" 0
 }
+
+# bats test_tags=timed
+@test "catching up: the leader does not copy its whole log for a slow node" {
+	local i
+	! sanitized || skip 'a sanitizer keeps freed memory'
+	cluster_links 3 -e 4s
+	wait_until 30 raftctl -q transfer n1
+	wait_until 30 agreed
+	partsim rate n1 n3 10mbit
+	head -c 1048576 /dev/zero >value
+	for i in {1..60}; do raftctl -i 1 -W 30 put big <value; done
+	rss_mib() {
+		awk '/^VmRSS/ { print int($2 / 1024) }' \
+		    "/proc/${node_pid[$1]}/status"
+	}
+	echo "leader $(rss_mib 1) MiB, follower $(rss_mib 2) MiB"
+	# The data and the log take 60 MiB each, and so would the copies.
+	[ "$(rss_mib 1)" -lt 152 ]
+	partsim rate n1 n3 1gbit
+	wait_until 60 agreed
+}

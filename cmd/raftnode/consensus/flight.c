@@ -6,6 +6,10 @@
  * leave.  But a connection keeps its order, so it is enough to send a heartbeat
  * that follows the last entry sent.  The follower rejects that heartbeat only
  * if entries were lost, and only then are they sent again.
+ *
+ * libraft also counts entries as sent that the queue had no room for.  The
+ * follower could not use those behind such a gap, so they stay here as well,
+ * until its rejection sets libraft back.
  */
 
 #include <sys/param.h>
@@ -17,8 +21,7 @@ continues_flight(const struct flight *flight,
     const struct raft_append_entries *message)
 {
 	return message->term == flight->term &&
-	    message->prev_log_index >= flight->before &&
-	    message->prev_log_index <= flight->last;
+	    message->prev_log_index >= flight->before;
 }
 
 static void
@@ -30,8 +33,10 @@ skip_entries(struct raft_append_entries *message, unsigned int cnt)
 	message->n_entries -= cnt;
 }
 
+/* The follower has the log up to match, perhaps from a snapshot. */
 void
-flight_trim(struct flight *flight, struct raft_append_entries *message)
+flight_trim(struct flight *flight, struct raft_append_entries *message,
+    raft_index match)
 {
 	raft_index before = message->prev_log_index;
 	raft_index last = before + message->n_entries;
@@ -44,6 +49,11 @@ flight_trim(struct flight *flight, struct raft_append_entries *message)
 		flight->before = before;
 		flight->last = before;
 	}
+	flight->last = MAX(flight->last, MIN(before, match));
+	if (before > flight->last) {
+		message->n_entries = 0;
+		return;
+	}
 	sent_cnt = (unsigned int)(MIN(last, flight->last) - before);
 	if (sent_cnt > 0 && flight->rejecting) {
 		/* The follower can accept this even after a second loss. */
@@ -52,7 +62,14 @@ flight_trim(struct flight *flight, struct raft_append_entries *message)
 	}
 	if (sent_cnt > 0)
 		skip_entries(message, sent_cnt);
-	flight->last = MAX(last, flight->last);
+}
+
+/* The entries that are left in a trimmed message go on their way. */
+void
+flight_add(struct flight *flight, const struct raft_append_entries *message)
+{
+	if (message->n_entries > 0)
+		flight->last = message->prev_log_index + message->n_entries;
 }
 
 void

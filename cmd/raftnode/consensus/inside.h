@@ -37,6 +37,7 @@ struct flight {
 struct peer {
 	uint64_t id;		/* 0: free */
 	unsigned int sending;
+	size_t sending_bytes;	/* of the entries copied for it */
 	bool away;		/* entries did not reach it, and it is silent since */
 	bool hung_up;		/* and it is silent since */
 	struct flight flight;
@@ -232,7 +233,10 @@ void	backlog_hear(struct consensus *c, struct peer *p,
 bool	backlog_is_needed(struct consensus *c);	/* Must the snapshot wait? */
 
 /* flight.c: flight_trim() takes out what was sent, and notes the rest. */
-void	flight_trim(struct flight *flight, struct raft_append_entries *message);
+void	flight_trim(struct flight *flight, struct raft_append_entries *message,
+	    raft_index match);
+void	flight_add(struct flight *flight,
+	    const struct raft_append_entries *message);
 void	flight_forget(struct flight *flight);
 void	flight_answered(struct flight *flight, bool rejected);
 

@@ -10,6 +10,7 @@
 
 #define PART_BYTES	(UINT64_C(4) << 20)	/* of entries in a message */
 #define SENDING_MAX	128			/* messages on their way to a peer */
+#define SENDING_BYTES	(UINT64_C(16) << 20)	/* of entries in them */
 
 struct sending {
 	struct raft_io_send *req;	/* NULL: libraft has it back */
@@ -23,6 +24,7 @@ struct sending {
 struct part {
 	struct raft_io_send mine;
 	struct sending *of;
+	size_t data_len;
 	struct raft_entry entries[];	/* copies; their data follows */
 };
 
@@ -45,6 +47,7 @@ on_sent(struct raft_io_send *mine, int status)
 	struct part *p = mine->data;
 	struct sending *s = p->of;
 
+	s->peer->sending_bytes -= p->data_len;
 	free(p);
 	if (--s->parts == 0)
 		sent(s, status);
@@ -54,13 +57,15 @@ static struct part *
 part_new(const struct raft_entry *entries, unsigned int cnt)
 {
 	size_t len = sizeof(struct part) + cnt * sizeof(*entries);
+	size_t data_len = 0;
 	unsigned char *data;
 	struct part *p;
 
 	for (unsigned int i = 0; i < cnt; i++)
-		len += entries[i].buf.len;
-	if ((p = malloc(len)) == NULL)
+		data_len += entries[i].buf.len;
+	if ((p = malloc(len + data_len)) == NULL)
 		return NULL;
+	p->data_len = data_len;
 	data = (unsigned char *)&p->entries[cnt];
 	for (unsigned int i = 0; i < cnt; i++) {
 		p->entries[i] = entries[i];
@@ -87,11 +92,26 @@ send_part(struct consensus *c, struct sending *s, const struct raft_message *mes
 		a->entries = p->entries;
 	p->mine.data = p;
 	p->of = s;
-	if ((rv = c->real.send(c->host.disk.io, &p->mine, &m, on_sent)) == 0)
-		s->parts++;
-	else
+	rv = c->real.send(c->host.disk.io, &p->mine, &m, on_sent);
+	if (rv != 0) {
 		free(p);
-	return rv;
+		return rv;
+	}
+	s->parts++;
+	s->peer->sending_bytes += p->data_len;
+	return 0;
+}
+
+/* How many entries the queue has room for; the last one may stick out. */
+static unsigned int
+fitting_cnt(const struct peer *peer, const struct raft_append_entries *a)
+{
+	size_t len = peer->sending_bytes;
+	unsigned int cnt = 0;
+
+	while (cnt < a->n_entries && len < SENDING_BYTES)
+		len += a->entries[cnt++].buf.len;
+	return cnt;
 }
 
 /* A change of members begins a part. */
@@ -137,14 +157,18 @@ static void
 send_parts(struct consensus *c, struct sending *s, struct raft_message *m)
 {
 	struct raft_append_entries *a = &m->append_entries;
+	raft_index match = 0;
 	unsigned int left;
 
+	(void)raft_match_index(&c->raft, m->server_id, &match);
 	if (cures(c, FAULT_LONE_DEMOTION))
 		a->n_entries = ready_cnt(&c->raft, a);
 	if (s->peer->away)
 		a->n_entries = 0;
 	if (cures(c, FAULT_SENT_AGAIN))
-		flight_trim(&s->peer->flight, a);
+		flight_trim(&s->peer->flight, a, match);
+	a->n_entries = fitting_cnt(s->peer, a);
+	flight_add(&s->peer->flight, a);
 	left = a->n_entries;
 	s->has_entries = left > 0;
 	do {
