@@ -24,6 +24,9 @@
 
 #define NEW_FILE_S	60
 
+/* A queue may hold the only copy of its jobs, which qpop cannot know. */
+#define START_OVER	"if you can push all input again, to start over: "
+
 static bool
 is_rule_in_force(const struct options *options)
 {
@@ -116,9 +119,9 @@ advise_starting_over(const struct consumer *consumer,
 	if (!can_run_again(consumer))
 		warnx("see \"Missing results\" in qpop-output(7)");
 	else if (news->path == NULL)
-		warnx("to start over: qctl rm %s", queue);
+		warnx(START_OVER "qctl rm %s", queue);
 	else
-		warnx("to start over: mv --backup=t %s %s.old && rm %s && "
+		warnx(START_OVER "mv --backup=t %s %s.old && rm %s && "
 		    "qctl rm %s", quote_path(news->path),
 		    quote_path(news->path), quote_path(news->record_path),
 		    queue);
@@ -140,13 +143,20 @@ is_stdout_new_file(void)
 	    time(NULL) - st.st_mtime < NEW_FILE_S;
 }
 
+/* Other queues may fill one file after another, and -p fills several. */
+static bool
+expects_all_results(const struct consumer *consumer)
+{
+	return queue_is_resumable(consumer->q) && consumer->o->parts <= 1;
+}
+
 void
 missing_report_stdout(const struct consumer *consumer)
 {
 	struct memo_news news = { .path = NULL };
 
 	if (!is_rule_in_force(consumer->o) || !is_stdout_new_file() ||
-	    !queue_is_resumable(consumer->q))
+	    !expects_all_results(consumer))
 		return;
 	news.missing = read_figures(consumer).done;
 	deduct_withdrawn(consumer, &news);
@@ -168,8 +178,7 @@ missing_report_file(const void *arg, const struct memo_news *from_memo)
 		warnx("%s: the command has changed; %" PRIu64 " %s from an "
 		    "earlier one", news.path, news.by_other_command,
 		    news.by_other_command == 1 ? "result is" : "results are");
-	/* Other queues may fill one file after another. */
-	if (!queue_is_resumable(consumer->q))
+	if (!expects_all_results(consumer))
 		return;
 	deduct_withdrawn(consumer, &news);
 	say_missing(news.path, news.missing, "jobs were finished before this "

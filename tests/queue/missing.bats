@@ -14,7 +14,8 @@ typed() {	# count qpop-argument ...
 	seq "$1" | qpush --resume job | qpop --into out "${@:2}"
 }
 
-start_over='qpop: to start over: mv --backup=t out out.old && rm out.qpop && qctl rm job'
+start_over='qpop: if you can push all input again, to start over:'
+start_over+=' mv --backup=t out out.old && rm out.qpop && qctl rm job'
 see_page='qpop: see "Missing results" in qpop-output(7)'
 
 # bats test_tags=quick
@@ -50,6 +51,14 @@ see_page='qpop: see "Missing results" in qpop-output(7)'
 		eval "${stderr##*over: }"
 	done
 	assert_eq "$(cat out.old.~1~ out.old | xargs)" 'precious first 1 second 1'
+}
+
+@test "missing: the files of -p lack nothing by having only their part" {
+	seq 20 | qpush --resume -F 1 job
+	qpop -p 1/2 --into one -x job echo
+	run -0 qpop -p 2/2 --into two -x job echo
+	assert_eq "$stderr" ''
+	sort -n one two | cmp - <(seq 20)
 }
 
 @test "missing: nothing advises to remove results, or the queue of others" {
