@@ -112,6 +112,14 @@ count_lines_per_read() {
 	done
 }
 
+@test "-u -k: the output before a job that waits for a retry is not the last" {
+	seq 4 | qpush q
+	qpop -u -k -P 4 -B 400ms -x q sh -c '[ "$1.$Q_ATTEMPT" != 3.1 ] && echo "$1"' \
+	    sh | die_at 2 >got || :
+	qpop -a q >>got
+	sort -nu got | cmp - <(seq 4)
+}
+
 @test "-u -k: the jobs of one key still run one at a time" {
 	seq 40 | awk '{ print $1 % 3, $1 }' >in
 	qpush -F 1 q <in

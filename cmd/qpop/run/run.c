@@ -240,8 +240,8 @@ fill_slots(struct run *run)
 
 /*
  * The next job may need a key, or room, that pending output holds.  But a hurry
- * costs the reader of -u its proof, which a job is about to provide if one
- * runs, or if only the rate of the queue holds it back.
+ * costs the reader of -u its proof, which a job will provide if one is in the
+ * line, or if only the rate of the queue holds it back.
  */
 static bool
 should_hurry_sink(const struct run *run, enum fill_result filled)
@@ -254,7 +254,7 @@ should_hurry_sink(const struct run *run, enum fill_result filled)
 		return true;
 	if (filled == FILL_NO_MESSAGE && queue_paced(run->supply.operand->q))
 		return false;
-	return count_busy_slots(run) == 0;
+	return order_is_empty(run->pool.order);
 }
 
 /* Under -k, the jobs that wait in the line come before new messages. */

@@ -58,7 +58,7 @@ LOSSES = [
          lambda plan: loses_reader(plan) and not follows_reader(plan),
          limit_pipes),
     Loss("last", "the same with -u",
-         "the last message before an empty queue",
+         "the last message that was ready",
          lambda plan: loses_reader(plan) and follows_reader(plan),
          lambda plan: 1, includes_last),
     Loss("keyed", "the same with -u on NATS",
