@@ -11,11 +11,20 @@ pending_init(struct pending *pending, pending_settler settle, void *arg)
 }
 
 void
+pending_announce_relay(struct pending *pending)
+{
+	if (!pending->has_announced)
+		queue_announce_relay(pending->queue);
+	pending->has_announced = true;
+}
+
+void
 pending_name_queue(struct pending *pending, struct queue *queue,
     const char *path)
 {
+	pending->queue = queue;
 	if (sink_kind() == SINK_QPUSH)
-		queue_announce_relay(queue);
+		pending_announce_relay(pending);
 	chain_link_init(&pending->link, queue, path);
 }
 
@@ -77,6 +86,9 @@ pending_settle(struct pending *pending)
 	struct sink_news news;
 	uint64_t returned;
 
+	/* A qpush may have started late. */
+	if (sink_kind() == SINK_QPUSH)
+		pending_announce_relay(pending);
 	if (pending->cnt == 0)
 		return;
 	sink_look(&pending->link, &news);

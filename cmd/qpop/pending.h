@@ -32,7 +32,9 @@ typedef uint64_t (*pending_settler)(void *arg, void *work, uint64_t unsafe_len);
 struct pending {
 	TAILQ_HEAD(pending_items, pending_item) items;
 	size_t cnt;
+	struct queue *queue;
 	struct chain_link link;
+	bool has_announced;
 	pending_settler settle;
 	void *arg;
 };
@@ -44,6 +46,12 @@ void	pending_init(struct pending *pending, pending_settler settle,
 void	pending_name_queue(struct pending *pending, struct queue *queue,
 	    const char *path);
 void	pending_release(struct pending *pending);
+
+/*
+ * Call queue_announce_relay() once.  This happens by itself when a qpush has
+ * joined, so it is only for a queue that could not be told then.
+ */
+void	pending_announce_relay(struct pending *pending);
 
 /* The item must last until it is settled. */
 void	pending_add(struct pending *pending, struct pending_item *item,

@@ -248,9 +248,9 @@ void	queue_waiting(struct queue *q, bool on);
 /* --- taking ---------------------------------------------------------- */
 
 /*
- * Before the first take: this consumer's output goes into another queue, so its
- * messages may come back with another ts_ns.  A directory knows this until the
- * queue is closed; a server knows it for ever.
+ * This consumer's output goes into another queue, so its messages may come back
+ * with another ts_ns.  A directory knows this until the queue is closed; a
+ * server knows it for ever, and must be told before queue_want().
  */
 void	queue_announce_relay(struct queue *q);
 

@@ -394,6 +394,27 @@ push_bad_sixth() {
 }
 
 # bats test_tags=nats
+@test "chain: a message with a new time survives a qpush that starts late" {
+	mkfifo gate start
+	echo "jq -c '.ts = \"2022-01-01T00:00:00Z\"'; cat gate" >stage
+	spawn bash -c 'qpop -n 2 -W 10m -J a sh stage |
+	    { read -r _ && : >has_read && read -r _ <start && exec qpush -J b; }'
+	qpush a first
+	wait_until 10 test -e has_read
+	qpush -J a '{"payload":"m","id":"id","ts":"2021-01-01T00:00:00Z"}'
+	echo >start
+	wait_until 10 depth_is b 0
+	# qpop looks for a qpush every 50 ms.
+	nap_ms 100
+	: >gate
+	wait_until 10 depth_is b 1
+	run -0 pipeline 'qpop -J b | qpush -J a'
+	: >gate
+	wait_status 0
+	assert_drains a m
+}
+
+# bats test_tags=nats
 @test "chain: a job that forwards its own message gets it back" {
 	for change in . 'del(.ts)'; do
 		qpush -i $((++ids)) a m

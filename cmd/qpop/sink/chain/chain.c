@@ -217,6 +217,12 @@ chain_is_joined(void)
 	return qpush_fd != -1;
 }
 
+bool
+chain_may_join(void)
+{
+	return may_join;
+}
+
 int
 chain_fd(void)
 {
