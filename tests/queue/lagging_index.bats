@@ -253,6 +253,90 @@ share() {
 	done
 }
 
+# qpush dies at commit $1 of the index, if it gets so far; $died is its status.
+kill_load() {
+	rm -rf q
+	seq -f 'line%06g' 13000 >input
+	qctl create q dedup-count=1000000 dedup-time=36500d
+	DSUTILS_FAULT=index:$1:kill run qpush --resume q <input
+	died=$status
+}
+
+# Where the text $1 first occurs in the log of q.
+log_offset() { grep -abo "$1" q/log/0* | sed -n '1s/:.*//p'; }
+
+# Damage every thousandth line that is stored.
+damage_lines() {
+	local line at
+	for line in $(seq -f 'line%06g' 1000 1000 13000); do
+		at=$(log_offset "$line")
+		[ -z "$at" ] || printf X |
+		    dd of="$(echo q/log/0*)" bs=1 seek="$at" conv=notrunc status=none
+	done
+}
+
+# Take away the second half of the log.
+cut_lines() { truncate -s "$(($(log_offset line006500) + 1))" q/log/0*; }
+
+# What a consumer does not get is stored by the next run, and nothing twice.
+lost_lines_come_again() {
+	qpop -a q >got || :
+	qpush -q --resume q <input
+	qpush -q --resume q <input
+	qpop -a q >>got
+	sort got | cmp - input
+}
+
+@test "lag: a killed load keeps no id of a message that is damaged later" {
+	for ((n = 1; ; n++)); do
+		kill_load "$n"
+		damage_lines
+		lost_lines_come_again
+		[ "$died" = 137 ] || break
+	done
+	[ "$n" -gt 5 ]
+}
+
+@test "lag: a killed load keeps no id of a message that the disk loses" {
+	for boot in same next; do
+		for ((n = 1; ; n++)); do
+			export DSUTILS_BOOT_ID=same
+			kill_load "$n"
+			[ "$died" = 137 ] || break
+			[ -n "$(log_offset line006500)" ] || continue
+			cut_lines
+			export DSUTILS_BOOT_ID=$boot
+			lost_lines_come_again
+		done
+		[ "$n" -gt 5 ]
+	done
+}
+
+@test "lag: a running stream trusts no id that a killed load has left" {
+	seq -f 'line%06g' 13000 >input
+	for ((n = 1; ; n++)); do
+		rm -rf q pipe
+		qctl create q dedup-count=1000000 dedup-time=36500d
+		mkfifo pipe
+		spawn sh -c 'exec qpush -q -I 1 q <pipe'
+		exec {to}>pipe
+		feed 1 1 1
+		DSUTILS_FAULT=index:$n:kill run qpush -I 1 q <input
+		died=$status
+		damage_lines
+		qpop -a q >got || :
+		cat input >&"$to"
+		exec {to}>&-
+		wait_status 0
+		qpop -a q >>got
+		sort got | cmp - <(echo 1; cat input)
+		qpush -q -I 1 q <input
+		depth_is 0
+		[ "$died" = 137 ] || break
+	done
+	[ "$n" -gt 3 ]
+}
+
 @test "lag: an id that a load meets twice belongs to the later message" {
 	qctl create q dedup-count=1000000
 	qpush -i twice q first

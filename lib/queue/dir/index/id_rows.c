@@ -62,6 +62,22 @@ id_row_del(struct txn *tx, const struct id_sum *sum)
 	return index_del(tx->index, &k) == -1 ? -1 : 0;
 }
 
+int
+id_rows_del_from(struct txn *tx, uint64_t number)
+{
+	struct ikey k;
+	struct ival v;
+	int got;
+
+	ikey_init(&k, T_ID);
+	while ((got = index_seek(tx->index, &k, 1, &v)) == 1) {
+		if (v.w[2] >= number && index_del(tx->index, &k) == -1)
+			return -1;
+		ikey_after(&k);
+	}
+	return got;
+}
+
 void
 id_order_key(struct ikey *k, uint64_t number)
 {

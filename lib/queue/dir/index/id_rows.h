@@ -23,6 +23,8 @@ int	id_row_get(struct txn *tx, const struct id_sum *sum,
 int	id_row_put(struct txn *tx, const struct id_sum *sum,
 	    const struct id_row *row);
 int	id_row_del(struct txn *tx, const struct id_sum *sum);
+/* Delete the rows with this number or a higher one.  This reads all rows. */
+int	id_rows_del_from(struct txn *tx, uint64_t number);
 
 /* Give the number root->ids_next to a push of this id. */
 int	id_order_append(struct txn *tx, const struct id_sum *sum);

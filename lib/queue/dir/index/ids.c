@@ -216,11 +216,29 @@ skip_ahead(struct txn *tx, uint64_t keep, struct id_place *at)
 	return empty_table(tx, T_ID) == -1 ? -1 : empty_table(tx, T_ID_ORDER);
 }
 
+/*
+ * As id_next().  An unfinished load may have entered the ids of messages that
+ * are lost by now.  Its rows must go at the first hole, before other ids get
+ * their numbers.
+ */
+static int
+next_to_enter(struct txn *tx, struct id_walk *walk, struct queue_message *m,
+    size_t *size)
+{
+	bool had_met_hole = walk->met_hole;
+	int got = id_next(tx->disk, walk, wal_tail(&tx->disk->log), m, size);
+
+	if (got != -1 && walk->met_hole && !had_met_hole &&
+	    id_rows_del_from(tx, tx->root->ids_next) == -1)
+		return -1;
+	return got;
+}
+
 /* Under APPEND: bring the table up to the log's tail. */
 static int
 catch_up(struct txn *tx)
 {
-	struct id_place at = { tx->root->ids_pos, 0 };
+	struct id_walk walk = { .at.pos = tx->root->ids_pos };
 	struct queue_message m;
 	uint64_t tail = wal_tail(&tx->disk->log), keep;
 	size_t size;
@@ -228,11 +246,11 @@ catch_up(struct txn *tx)
 
 	if (lag(tx) == 0)
 		return 0;
-	if (to_keep(tx, &keep) == -1 || skip_ahead(tx, keep, &at) == -1)
+	if (to_keep(tx, &keep) == -1 || skip_ahead(tx, keep, &walk.at) == -1)
 		return -1;
-	for (; (got = id_next(tx->disk, &at, tail, &m, &size)) == 1;
-	    at.pos += size) {
-		if (add(tx, &m, at.batch_end) == -1)
+	for (; (got = next_to_enter(tx, &walk, &m, &size)) == 1;
+	    walk.at.pos += size) {
+		if (add(tx, &m, walk.at.batch_end) == -1)
 			return -1;
 		/* Two for one, so that a table that is too large shrinks. */
 		for (int i = 0; i < 2; i++)
@@ -332,12 +350,14 @@ ids_to_reserve(const struct txn *tx, uint64_t more)
 
 /* --- whose id it is ------------------------------------------------------ */
 
+/* A row of an unfinished load does not count: its message may be lost. */
 static int
 find(struct txn *tx, const void *id, size_t len, struct id_row *row)
 {
 	struct id_sum sum = id_sum_of(id, len);
+	int got = id_row_get(tx, &sum, row);
 
-	return id_row_get(tx, &sum, row);
+	return got == 1 && row->number >= tx->root->ids_next ? 0 : got;
 }
 
 /* May the pushed message be message seq, back from a ring?  1, 0, -1. */

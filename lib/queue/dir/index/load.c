@@ -63,25 +63,29 @@ sort_ids(struct load *load)
 int
 load_read(struct disk *disk, struct load *load)
 {
-	struct id_place at = { .pos = load->from_pos };
+	struct id_walk walk = { .at.pos = load->from_pos };
 	uint64_t end = wal_durable(&disk->log).pos;
 	struct queue_message m;
 	size_t size;
 	int got;
 
-	while ((got = id_next(disk, &at, end, &m, &size)) == 1 &&
-	    load->cnt < load->room) {
+	load->end_pos = load->from_pos;
+	while ((got = id_next(disk, &walk, end, &m, &size)) == 1 &&
+	    !walk.met_hole && load->cnt < load->room) {
 		if (array_room(&load->ids, load->cnt, &load->cap,
 		    sizeof(*load->ids)) == -1)
 			return -1;
 		load->ids[load->cnt++] = (struct loaded_id){
 		    .sum = id_sum_of(m.id, m.id_len), .seq = m.seq,
-		    .end = at.batch_end, .stored_ns = (uint64_t)m.stored_ns };
-		at.pos += size;
+		    .end = walk.at.batch_end,
+		    .stored_ns = (uint64_t)m.stored_ns };
+		walk.at.pos += size;
+		load->end_pos = walk.at.pos;
 	}
 	if (got == -1)
 		return -1;
-	load->end_pos = got == 1 ? at.pos : MAX(end, load->from_pos);
+	if (!walk.met_hole)
+		load->end_pos = walk.at.pos;
 	return sort_ids(load);
 }
 

@@ -9,6 +9,11 @@
  * still count as lagging, so no process of any release relies on their entries,
  * and one that enters them itself writes the same entries again.  A load takes
  * only durable ids, because ids_cut() could not find the entries of lost ones.
+ *
+ * A load that is not completed leaves entries with numbers from root->ids_next
+ * on.  If their messages are damaged later, nobody writes them again.  So a
+ * load ends before a hole in the log, and ids.c deletes such entries as it
+ * passes one.
  */
 #ifndef LIB_QUEUE_DIR_INDEX_LOAD_H
 #define LIB_QUEUE_DIR_INDEX_LOAD_H

@@ -32,17 +32,23 @@ struct recent {
 };
 
 int
-id_next(struct disk *disk, struct id_place *at, uint64_t end,
+id_next(struct disk *disk, struct id_walk *walk, uint64_t end,
     struct queue_message *m, size_t *size)
 {
+	struct id_place *at = &walk->at;
 	struct wal_batch b;
 	struct msg_head h;
-	int got;
 
-	while (at->pos < end && (got = msg_item(&disk->log_rd, &at->pos, end,
-	    &b, &h, m)) != ITEM_NONE) {
+	while (at->pos < end) {
+		uint64_t expected = at->pos;
+		int got = msg_item(&disk->log_rd, &at->pos, end, &b, &h, m);
+
 		if (got == -1)
 			return -1;
+		if (got == ITEM_NONE || at->pos != expected)
+			walk->met_hole = true;
+		if (got == ITEM_NONE)
+			break;
 		if (got == ITEM_BATCH) {
 			at->pos += WAL_BATCH_SIZE;
 			at->batch_end = at->pos + b.body_len;
@@ -89,7 +95,7 @@ reset(struct recent *r)
 int
 recent_follow(struct recent *r, uint64_t from)
 {
-	struct id_place at = { 0, 0 };
+	struct id_walk walk = { .met_hole = false };
 	struct queue_message m;
 	uint64_t tail = wal_tail(&r->disk->log), hash, *chain;
 	size_t size;
@@ -100,12 +106,12 @@ recent_follow(struct recent *r, uint64_t from)
 		r->losses = wal_losses(&r->disk->log);
 		reset(r);
 	}
-	for (at.pos = r->to; (got = id_next(r->disk, &at, tail, &m,
-	    &size)) == 1; at.pos += size) {
+	for (walk.at.pos = r->to; (got = id_next(r->disk, &walk, tail, &m,
+	    &size)) == 1; walk.at.pos += size) {
 		hash = hash64(m.id, m.id_len, r->seed);
 		chain = &r->chains[hash % RECENT_MAX];
-		r->ring[++r->last % RECENT_MAX] = (struct link){ at, *chain,
-			(uint32_t)(hash >> 32), (uint32_t)size };
+		r->ring[++r->last % RECENT_MAX] = (struct link){ walk.at,
+			*chain, (uint32_t)(hash >> 32), (uint32_t)size };
 		*chain = r->last;
 		r->count++;
 	}

@@ -16,6 +16,11 @@ struct id_place {
 	uint64_t batch_end;
 };
 
+struct id_walk {
+	struct id_place at;
+	bool met_hole;		/* It has passed damaged or missing bytes. */
+};
+
 struct recent;
 
 /* NULL with ENOMEM. */
@@ -36,10 +41,10 @@ int	recent_find(struct recent *r, const void *id, size_t len,
 	    uint64_t within, struct queue_message *m, uint64_t *batch_end);
 
 /*
- * Move *at to the first message with an id from there up to `end`, whose record
- * has *size bytes: 1, 0, -1.  Beyond the durable part this needs APPEND.
+ * Move walk->at to the first message with an id from there up to `end`, whose
+ * record has *size bytes: 1, 0, -1.  Beyond the durable part this needs APPEND.
  */
-int	id_next(struct disk *disk, struct id_place *at, uint64_t end,
+int	id_next(struct disk *disk, struct id_walk *walk, uint64_t end,
 	    struct queue_message *m, size_t *size);
 
 #endif /* LIB_QUEUE_DIR_INDEX_RECENT_H */
