@@ -62,6 +62,19 @@ warn_of_idle_nodes(struct run *run, uint64_t involved)
 }
 
 static void
+warn_of_deserters(struct run *run, uint64_t deserters)
+{
+	for (size_t i = 0; i < run->plan.nodes_cnt; i++) {
+		const char *name = run->plan.nodes[i];
+
+		if (deserters & NODE_BIT(i))
+			experiment_warn_of(&run->experiment, name, "%s refused "
+			    "the final read of keys that it had served; is it "
+			    "a deposed primary?", name);
+	}
+}
+
+static void
 review_workload(struct run *run, const struct workload *workload)
 {
 	if (workload_missing_evidence(workload) == NULL)
@@ -97,6 +110,7 @@ load_and_read(struct run *run, struct nemesis *nemesis,
 	experiment->settled_from = reads->settled_from.ns;
 	experiment->last_attempt = drive->tally.last_attempt.ns;
 	experiment->last_write = drive->tally.last_write.ns;
+	warn_of_deserters(run, reads->deserters);
 	review_workload(run, drive->workload);
 	return drive_close(drive);
 }

@@ -4,6 +4,8 @@
 bats_require_minimum_version 1.8.0
 load ../support/helpers
 
+# n1 and n2 have every second key.  The test decides what n3 does with n1's.
+TWO_SHARDS='return "fail" if ($node eq "n2") != $key_number % 2;'
 # Each node has every third key, and refuses the others.
 SHARDS='return "fail" if $node ne "n" . ($key_number % 3 + 1);'
 
@@ -30,8 +32,10 @@ drive() {
 }
 
 # bats test_tags=timed
-@test "shards: a single key passes with a warning about the idle nodes" {
-	drive 0 set "$SHARDS" --settle 2
+@test "shards: a single key cannot tell shards from replicas that never sync" {
+	drive 2 register 'return "fail" if $node eq "n3"' --settle 1
+	drive 2 set "$SHARDS" --settle 2
+	assert_match "$output" 'the final reads at n2 did not complete'
 	assert_match "$stderr" '^lincheck: h: n2,n3 never took a write.*--keys$'
 	# These replicas refuse writes, but they have the items.
 	drive 0 set 'return "fail" if $writes && $node ne "n1"'
@@ -59,6 +63,26 @@ drive() {
 	drive 1 set 'if ($node eq "n3") { return $writes || mkdir("once") ? "fail" : "ok" }' \
 	    --settle 2
 	assert_match "$output" 'missing from only some final reads'
+}
+
+# bats test_tags=timed
+@test "shards: the replica of a shard is waited for, too" {
+	drive 1 set "$TWO_SHARDS"'if ($node eq "n3") {
+	    return $writes || mkdir("once$key_number") ? "fail" : "ok" }' --keys 4 --settle 2
+	assert_match "$output" 'missing from only some final reads'
+	drive 0 set "$TWO_SHARDS"'return "fail" if $node eq "n3"' --keys 4 --settle 1
+	assert_match "$stderr" 'n3 never took a write'
+}
+
+# bats test_tags=timed
+@test "shards: only a deposed primary may refuse a key that it has served" {
+	once='return "fail" if $node eq "n3" && !mkdir("once");'
+	drive 2 register "$TWO_SHARDS"'return "fail" if $node eq "n3" && $writes;'"$once" \
+	    --settle 1
+	assert_match "$output" 'the final reads at n3 did not complete'
+	rmdir once
+	drive 0 set "$TWO_SHARDS$once" --keys 4 --settle 1
+	assert_match "$stderr" '^lincheck: h: n3 refused the final read of keys that it had served'
 }
 
 # bats test_tags=timed

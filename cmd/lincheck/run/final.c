@@ -145,4 +145,7 @@ final_read_all(struct drive *drive, const struct final_plan *plan,
 		return;
 	result->settled_from.ns = drive->end.ns - drive->plan->settle_ns / 2;
 	doubt_unread_node(&rounds, result);
+	if (result->doubt[0] == '\0' && !plan->accepts_refusals)
+		result->deserters = coverage_find_deserters(
+		    workload_coverage(drive->workload));
 }

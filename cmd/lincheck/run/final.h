@@ -15,6 +15,8 @@ struct final_plan {
 
 struct final_result {
 	struct mono settled_from;	/* Earlier reads may be too early. */
+	/* These nodes of shards were not read for keys that they had served. */
+	uint64_t deserters;
 	/* Why the history cannot show that the store is right, or "". */
 	char doubt[SEAT_NODE_MAX + 80];
 };

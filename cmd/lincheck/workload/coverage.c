@@ -10,9 +10,12 @@ coverage_use_key(struct coverage *coverage, size_t key)
 }
 
 void
-coverage_note_served(struct coverage *coverage, size_t key, size_t node)
+coverage_note_served(struct coverage *coverage, size_t key, size_t node,
+    bool is_write)
 {
 	coverage->keys[key].served |= NODE_BIT(node);
+	if (is_write)
+		coverage->writers |= NODE_BIT(node);
 }
 
 void
@@ -65,38 +68,63 @@ has_shards(const struct coverage *coverage)
 	return (readers & strangers) != 0;
 }
 
-static enum coverage_state
-judge_key(const struct key_coverage *key, uint64_t node, bool may_refuse)
+static bool
+has_read_any_key(const struct coverage *coverage, size_t node)
+{
+	for (size_t key = 0; key < coverage->keys_cnt; key++)
+		if (coverage->keys[key].read & NODE_BIT(node))
+			return true;
+	return false;
+}
+
+uint64_t
+coverage_find_deserters(const struct coverage *coverage)
+{
+	uint64_t deserters = 0;
+
+	for (size_t i = 0; i < coverage->keys_cnt; i++) {
+		const struct key_coverage *key = &coverage->keys[i];
+
+		deserters |= key->served & key->refused & ~key->ever_read;
+	}
+	return deserters;
+}
+
+/* Has the node read the key, or else left it to a node that has? */
+static bool
+is_answered(const struct key_coverage *key, uint64_t node)
 {
 	if (key->read & node)
-		return COVERAGE_DONE;
-	if (!(key->refused & node) || key->read == 0)
-		return COVERAGE_UNREAD;
+		return true;
 	/* The node's older read would be judged as its final one. */
 	if (key->ever_read & node)
-		return COVERAGE_UNREAD;
-	if (may_refuse)
-		return COVERAGE_DONE;
-	if (key->served & node)
-		return COVERAGE_UNREAD;
-	return COVERAGE_IDLE;
+		return false;
+	return (key->refused & node) && key->read != 0;
 }
 
 enum coverage_state
 coverage_judge_node(const struct coverage *coverage, size_t node,
     bool has_leader)
 {
-	bool may_refuse = has_leader || has_shards(coverage);
-	enum coverage_state worst = COVERAGE_DONE;
+	uint64_t bit = NODE_BIT(node);
+	bool has_refused = false;
 
 	for (size_t key = 0; key < coverage->keys_cnt; key++) {
-		enum coverage_state state = judge_key(&coverage->keys[key],
-		    NODE_BIT(node), may_refuse);
-
-		if (state < worst)
-			worst = state;
+		if (!is_answered(&coverage->keys[key], bit))
+			return COVERAGE_UNREAD;
+		has_refused |= !(coverage->keys[key].read & bit);
 	}
-	return worst;
+	if (!has_refused || has_leader)
+		return COVERAGE_DONE;
+	if (!has_shards(coverage))
+		return COVERAGE_UNREAD;
+	if (coverage_find_deserters(coverage) & bit) {
+		/* Only a node that took writes can be a deposed primary. */
+		if (coverage->writers & bit)
+			return COVERAGE_IDLE;
+		return COVERAGE_UNREAD;
+	}
+	return has_read_any_key(coverage, node) ? COVERAGE_DONE : COVERAGE_IDLE;
 }
 
 size_t

@@ -25,18 +25,19 @@ struct key_coverage {			/* Each member is a set of nodes. */
 struct coverage {			/* It begins zeroed. */
 	struct key_coverage keys[COVERAGE_KEYS_MAX];
 	size_t keys_cnt;		/* The final reads cover these. */
+	uint64_t writers;		/* These nodes have taken a write. */
 };
 
 /* What a round of final reads has got from a node, from worst to best. */
 enum coverage_state {
 	COVERAGE_UNREAD,
-	COVERAGE_IDLE,			/* It refused keys it never served. */
+	COVERAGE_IDLE,			/* It is excused, but may be loading. */
 	COVERAGE_DONE,
 };
 
 void	coverage_use_key(struct coverage *coverage, size_t key);
 void	coverage_note_served(struct coverage *coverage, size_t key,
-	    size_t node);
+	    size_t node, bool is_write);
 
 /* With reads_again, the reads of earlier rounds no longer count. */
 void	coverage_begin_round(struct coverage *coverage, bool reads_again);
@@ -50,6 +51,9 @@ size_t	coverage_next_key(const struct coverage *coverage, size_t node);
 /* With has_leader, the nodes that do not lead may refuse every key. */
 enum coverage_state coverage_judge_node(const struct coverage *coverage,
 	    size_t node, bool has_leader);
+
+/* Return the nodes that refuse the final read of a key that they served. */
+uint64_t coverage_find_deserters(const struct coverage *coverage);
 
 /* Return a key that all nodes have refused in this round, or keys_cnt. */
 size_t	coverage_find_refused_key(const struct coverage *coverage,

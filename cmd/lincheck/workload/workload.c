@@ -394,6 +394,7 @@ workload_observe(struct workload *workload, struct actor *actor,
 {
 	/* Newlines separate the lists of a transaction. */
 	bool has_value = result[strspn(result, " \n")] != '\0';
+	bool is_write = workload_is_write(workload, request);
 	size_t key = request->key_index;
 
 	if (workload->plan.kind == WORKLOAD_LOCK)
@@ -402,10 +403,10 @@ workload_observe(struct workload *workload, struct actor *actor,
 		observe_write(workload, request->item);
 	else
 		observe_read(workload, actor, request, result);
-	if (has_value || workload_is_write(workload, request))
+	if (has_value || is_write)
 		workload->involved_nodes |= NODE_BIT(actor->node);
 	workload->probe_key[actor->node] = key;
-	coverage_note_served(&workload->coverage, key, actor->node);
+	coverage_note_served(&workload->coverage, key, actor->node, is_write);
 	if (request->is_final && completes_final_read(workload, actor))
 		coverage_note_read(&workload->coverage, key, actor->node);
 }
