@@ -104,6 +104,8 @@ load_and_read(struct run *run, struct nemesis *nemesis,
 		final_plan = nemesis_attack(nemesis, drive, follow_strike,
 		    &follower);
 	drive_finish_phase(drive);
+	if (run->plan.workload.reads_sets)
+		recorder_end_load(recorder);
 	if (!drive_is_aborted(drive))
 		final_read_all(drive, &final_plan, reads);
 	experiment->until = mono_now().ns;

@@ -116,6 +116,20 @@ drive() {
 }
 
 # bats test_tags=timed
+@test "sets: a read during the load is never a final one" {
+	drive 0 set '' -c sequential
+	# One more client lagged, and read between the last add and the final reads.
+	awk -v OFS='\t' '{ print } $4 == "add" { key = $5; end = $2 }
+	    END { time = sprintf("%.9f", end + 1e-7)
+	        print time, time, "late", "read", key, "-", "-", "ok" }' h >lagged
+	run -0 lincheck -m set -c eventual lagged
+	sort -r lagged >sorted
+	run -0 lincheck -m set -c eventual sorted
+	grep -v '^#' lagged >unmarked
+	run -1 lincheck -m set -c eventual unmarked
+}
+
+# bats test_tags=timed
 @test "sets: reads grow rarer, and stay under 16 MiB" {
 	cat >client <<-'END'
 		open(my $answers, '>&=', 3) or die;

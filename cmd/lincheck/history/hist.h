@@ -22,6 +22,8 @@
 
 #define HIST_RECORD_MAX	(64U << 20)	/* bytes */
 #define HIST_UNKNOWN_MAX 8		/* unknown functions that are named */
+/* This comment of interval lines is followed by a time. */
+#define HIST_FINAL_COMMENT "# lincheck run: final reads begin at "
 
 enum hist_format {
 	HIST_AUTO,

@@ -56,6 +56,7 @@ struct op_history {
 	struct op *by_time;	/* NULL, or the operations that were read, as
 				 * times that contradict the file order them */
 	struct op_values *values;
+	int64_t final_from;		/* no earlier read is final; or 0 */
 	bool timed;			/* nanoseconds, else ordinals */
 	bool texts;			/* all values are text: lists, too */
 	bool crowded;		/* lines hold several records, so that all

@@ -423,6 +423,21 @@ hist_tsv_title(const char *text, size_t len)
 	    *text == '\t';
 }
 
+/* Where the histories of several runs were joined, the earliest time counts. */
+static void
+note_final_comment(struct op_history *h, const char *text, size_t len)
+{
+	size_t words_len = strlen(HIST_FINAL_COMMENT);
+	int64_t time;
+
+	if (len <= words_len ||
+	    memcmp(text, HIST_FINAL_COMMENT, words_len) != 0 ||
+	    hist_time(text + words_len, len - words_len, &time) == -1)
+		return;
+	if (h->final_from == 0 || time < h->final_from)
+		h->final_from = time;
+}
+
 int
 hist_tsv_read(struct hist_reader *r)
 {
@@ -439,6 +454,7 @@ hist_tsv_read(struct hist_reader *r)
 
 		if ((*text == '#' || title) && holds_cr(text, text + len))
 			return hist_bad(r, line, CR_WITHIN);
+		note_final_comment(r->h, text, len);
 		if (*text == '#' || next(&p, text + len).len == 0)
 			continue;
 		first = false;

@@ -44,6 +44,12 @@ is_read(const struct linz_op *o)
 	return o->f == LINZ_SET_READ || o->f == LINZ_COUNT_READ;
 }
 
+static bool
+is_read_under_load(const struct op_history *h, const struct linz_op *read)
+{
+	return h->final_from != 0 && h->ops[read->src].call < h->final_from;
+}
+
 /* Mark the final reads of the key; returns the first, or NULL. */
 static const struct linz_op *
 mark_final(struct eventual *x, bool marked)
@@ -55,7 +61,7 @@ mark_final(struct eventual *x, bool marked)
 		if (!is_read(o) && (o->optional ? o->call : o->ret) > quiet)
 			quiet = o->optional ? o->call : o->ret;
 	while (o > x->from) {
-		if (!is_read(--o))
+		if (!is_read(--o) || is_read_under_load(x->h, o))
 			continue;
 		x->final[o->src] = marked ? x->h->ops[o->src].final :
 		    o->call > quiet && x->client[o->proc] != o->key + 1;

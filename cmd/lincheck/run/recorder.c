@@ -86,10 +86,10 @@ recorder_release(struct recorder *recorder)
 }
 
 static void
-write_time(FILE *history, struct mono time)
+write_time(FILE *history, struct mono time, char separator)
 {
-	fprintf(history, "%" PRId64 ".%09" PRId64 "\t", time.ns / NUM_NS_PER_S,
-	    time.ns % NUM_NS_PER_S);
+	fprintf(history, "%" PRId64 ".%09" PRId64 "%c", time.ns / NUM_NS_PER_S,
+	    time.ns % NUM_NS_PER_S, separator);
 }
 
 static void
@@ -122,11 +122,11 @@ write_operation(struct recorder *recorder, FILE *history, const char *process,
     struct mono start, const struct request *request,
     const struct answer *answer)
 {
-	write_time(history, start);
+	write_time(history, start, '\t');
 	if (answer->outcome == OP_INFO)
 		fputs("-\t", history);
 	else
-		write_time(history, mono_now());
+		write_time(history, mono_now(), '\t');
 	write_escaped(recorder, history, process);
 	fprintf(history, "\t%s\t%s\t%s\t", request->function, request->key,
 	    request->argument);
@@ -142,6 +142,14 @@ recorder_add(struct recorder *recorder, const char *process, struct mono start,
 	    answer);
 	keep_first_error(recorder);
 	recorder->outcomes[answer->outcome]++;
+}
+
+void
+recorder_end_load(struct recorder *recorder)
+{
+	fputs(HIST_FINAL_COMMENT, recorder->history);
+	write_time(recorder->history, mono_now(), '\n');
+	keep_first_error(recorder);
 }
 
 static int

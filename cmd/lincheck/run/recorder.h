@@ -31,6 +31,9 @@ void	recorder_add(struct recorder *recorder, const char *process,
 	    struct mono start, const struct request *request,
 	    const struct answer *answer);
 
+/* Record that no read so far is a final one. */
+void	recorder_end_load(struct recorder *recorder);
+
 /*
  * Return a copy of the history so far in memory, or NULL with errno.  The
  * caller may add the operations that are still open.
