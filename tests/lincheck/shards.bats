@@ -116,6 +116,14 @@ drive() {
 }
 
 # bats test_tags=timed
+@test "sets: among many keys, the one that was just written is read" {
+	drive 0 set '' -c linearizable --keys 1024 -n n1 -P 1 --time 2
+	assert_eq "$(awk -F '\t' '/final reads/ { exit } $4 == "add" { key = $5 }
+	    $4 == "read" { reads++; others += $5 != key }
+	    END { print (reads > 0), others }' h)" '1 0'
+}
+
+# bats test_tags=timed
 @test "sets: a read during the load is never a final one" {
 	drive 0 set '' -c sequential
 	# One more client lagged, and read between the last add and the final reads.

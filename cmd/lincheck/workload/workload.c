@@ -36,6 +36,7 @@ struct workload {
 	uint64_t involved_nodes;
 	size_t next_set[NODE_SET_MAX];	/* to which each node adds */
 	size_t probe_key[NODE_SET_MAX];	/* The node probably serves it. */
+	size_t freshest_set;		/* It took the last add. */
 	struct sets *sets;
 	struct buf enqueued, dequeued;	/* A bit for each item. */
 	bool is_unread[ACTIVE_KEYS];	/* A register, since the last fault. */
@@ -192,18 +193,20 @@ choose_register_step(struct workload *workload, struct actor *actor,
 		make_write(workload, "write", key, request);
 }
 
-/* Returns false if the client is to add instead. */
+/*
+ * A replica that lags differs only in the keys that were just written.  Returns
+ * false if the client is to add instead.
+ */
 static bool
 choose_set_read(struct workload *workload, struct actor *actor,
     struct request *request)
 {
-	uint64_t key, reserved_len;
+	uint64_t key = workload->freshest_set, reserved_len;
 
 	if (!workload->plan.reads_sets || workload->only_writes)
 		return false;
 	if (!actor->prefers_reads && random_below(actor, SET_READ_ODDS) != 0)
 		return false;
-	key = random_below(actor, (unsigned int)workload->plan.sets_cnt);
 	reserved_len = sets_reserve_read(workload->sets, key);
 	if (reserved_len == 0)
 		return false;
@@ -349,13 +352,15 @@ observe_lock_step(struct workload *workload, struct actor *actor,
 }
 
 static void
-observe_write(struct workload *workload, uint64_t item)
+observe_write(struct workload *workload, const struct request *request)
 {
 	workload->writes_done++;
-	if (workload->plan.kind == WORKLOAD_SET)
-		sets_acknowledge(workload->sets, item);
-	else if (workload->plan.kind == WORKLOAD_QUEUE)
-		(void)bits_set(&workload->enqueued, item);
+	if (workload->plan.kind == WORKLOAD_SET) {
+		sets_acknowledge(workload->sets, request->item);
+		workload->freshest_set = request->key_index;
+	} else if (workload->plan.kind == WORKLOAD_QUEUE) {
+		(void)bits_set(&workload->enqueued, request->item);
+	}
 }
 
 static void
@@ -400,7 +405,7 @@ workload_observe(struct workload *workload, struct actor *actor,
 	if (workload->plan.kind == WORKLOAD_LOCK)
 		observe_lock_step(workload, actor, request);
 	else if (request->item != 0)
-		observe_write(workload, request->item);
+		observe_write(workload, request);
 	else
 		observe_read(workload, actor, request, result);
 	if (has_value || is_write)
