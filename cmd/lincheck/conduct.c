@@ -74,11 +74,35 @@ warn_of_deserters(struct run *run, uint64_t deserters)
 	}
 }
 
+/* The other keys may hide a shard that takes no writes. */
 static void
-review_workload(struct run *run, const struct workload *workload)
+warn_of_idle_keys(struct run *run, struct workload *workload)
 {
-	if (workload_missing_evidence(workload) == NULL)
+	const struct uptake *uptake = workload_uptake(workload);
+	size_t sets_cnt = run->plan.workload.sets_cnt;
+	size_t keys_cnt = MAX(sets_cnt, workload_coverage(workload)->keys_cnt);
+	char name[WORKLOAD_KEY_MAX];
+
+	if (keys_cnt == 1)
+		return;
+	for (size_t key = 0; key < keys_cnt; key++) {
+		workload_name_key(workload, key, name);
+		if (sets_cnt > 1 && !uptake->keys[key].is_written)
+			experiment_warn_of(&run->experiment, name, "the key %s "
+			    "never took a write", name);
+		else if (uptake_is_stuck(uptake, key, run->plan.nodes_cnt))
+			experiment_warn_of(&run->experiment, name, "the key %s "
+			    "took no writes at the end", name);
+	}
+}
+
+static void
+review_workload(struct run *run, struct workload *workload)
+{
+	if (workload_missing_evidence(workload) == NULL) {
 		warn_of_idle_nodes(run, workload_involved_nodes(workload));
+		warn_of_idle_keys(run, workload);
+	}
 	if (workload_has_mixed_sets(workload))
 		experiment_warn(&run->experiment, "a read returned the items "
 		    "of other keys; with --keys, the client must not ignore "

@@ -73,6 +73,20 @@ isolations() { field '[.run.nemesis[] | select(.fault == "isolate").lasted]'; }
 }
 
 # bats test_tags=timed
+@test "reach: a key that takes no more writes has not recovered" {
+	net 1
+	attack 2 kill 'return "fail" if $writes && $key_number == 1 && $log =~ /kill/' \
+	    --keys 4 --fault-limit 3 --settle 1
+	assert_match "$(field .reason)" 'not recover from kill n1 .* 1 of the keys, such as k\w+_1$'
+}
+
+# bats test_tags=timed
+@test "reach: many keys may take longer than the limit to be written again" {
+	net 1
+	attack 0 kill '' --keys 1024 -r 20 --fault-limit 3 --settle 1 --time 8
+}
+
+# bats test_tags=timed
 @test "reach: clients that are slow to start are not blamed on the store" {
 	net 1
 	run -2 lincheck run set -n n1 -P 1 --nemesis kill --fault-limit 4 --settle 1 \

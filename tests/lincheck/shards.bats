@@ -86,6 +86,15 @@ drive() {
 }
 
 # bats test_tags=timed
+@test "shards: a warning names a key that takes no writes" {
+	drive 0 set 'return "fail" if $writes && $key_number == 1' --keys 3
+	assert_match "$stderr" '^lincheck: h: the key k\w+_1 never took a write$'
+	drive 0 register 'return "fail" if $writes && $key_number == 1 && !mkdir("once")' \
+	    -n n1 -P 1 --time 3
+	assert_match "$stderr" '^lincheck: h: the key k\w+_1 took no writes at the end$'
+}
+
+# bats test_tags=timed
 @test "shards: a warning names a client that ignores the key" {
 	run -1 lincheck run set --keys 2 -P 1 --time 1 --settle 1 sh -c '
 	    while read -r f key n; do

@@ -264,14 +264,52 @@ has_usual_writers(const struct watch *watch)
 	return count_nodes(watch->writers) >= watch->usual_writers_cnt;
 }
 
+/*
+ * Wait for the keys of a set that took no write in the last survey.  Many keys
+ * need time, so the patience begins again with each one that takes a write.
+ */
+static bool
+await_keys(struct watch *watch, int64_t patience_ns)
+{
+	struct drive *drive = watch->cluster->drive;
+	struct uptake *uptake = workload_uptake(drive->workload);
+	struct mono deadline = mono_after(patience_ns);
+	size_t left_cnt = uptake->awaited_cnt;
+	char name[WORKLOAD_KEY_MAX];
+
+	uptake->is_urgent = true;
+	while (left_cnt > 0 && cluster_step(watch->cluster, deadline)) {
+		if (uptake->awaited_cnt == left_cnt)
+			continue;
+		left_cnt = uptake->awaited_cnt;
+		drive->tally.last_joined = mono_now();
+		deadline = mono_after(patience_ns);
+	}
+	uptake->is_urgent = false;
+	if (uptake->awaited_cnt == 0)
+		return true;
+	workload_name_key(drive->workload, uptake_next_awaited(uptake, 0),
+	    name);
+	(void)snprintf(watch->complaint, sizeof(watch->complaint),
+	    "writes no longer succeed on %zu of the keys, such as %s",
+	    uptake->awaited_cnt, name);
+	return false;
+}
+
 bool
 watch_recovery(struct watch *watch, struct mono deadline)
 {
+	struct drive *drive = watch->cluster->drive;
+	int64_t patience_ns = MAX(mono_left_ns(deadline), GRACE_NS);
+
 	do {
+		/* A register is written too rarely to wait for each key. */
+		if (drive->plan->workload.sets_cnt > 1)
+			uptake_await_writes(workload_uptake(drive->workload));
 		if (survey_nodes(watch, SURVEY_NS, deadline) == -1)
 			continue;
 		if (has_usual_writers(watch))
-			return true;
+			return await_keys(watch, patience_ns);
 		(void)snprintf(watch->complaint, sizeof(watch->complaint),
 		    "writes succeed on %zu of the nodes, instead of %zu",
 		    count_nodes(watch->writers), watch->usual_writers_cnt);

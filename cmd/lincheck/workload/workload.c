@@ -33,6 +33,7 @@ struct workload {
 	uint64_t writes_done;		/* for a lock, the releases */
 	uint64_t progress;
 	struct coverage coverage;
+	struct uptake uptake;
 	uint64_t involved_nodes;
 	size_t next_set[NODE_SET_MAX];	/* to which each node adds */
 	size_t probe_key[NODE_SET_MAX];	/* The node probably serves it. */
@@ -224,6 +225,8 @@ choose_set_step(struct workload *workload, struct actor *actor,
 
 	if (choose_set_read(workload, actor, request))
 		return;
+	if (workload->uptake.is_urgent)
+		*key = uptake_next_awaited(&workload->uptake, *key);
 	make_write(workload, "add", *key, request);
 	*key = (*key + 1) % workload->plan.sets_cnt;
 }
@@ -273,6 +276,9 @@ workload_choose(struct workload *workload, struct actor *actor,
 		choose_lock_step(workload, actor, request);
 		break;
 	}
+	if (request->item != 0)
+		uptake_note_attempt(&workload->uptake, request->key_index,
+		    actor->node);
 }
 
 /* --- probes -------------------------------------------------------------- */
@@ -355,6 +361,7 @@ static void
 observe_write(struct workload *workload, const struct request *request)
 {
 	workload->writes_done++;
+	uptake_note_write(&workload->uptake, request->key_index);
 	if (workload->plan.kind == WORKLOAD_SET) {
 		sets_acknowledge(workload->sets, request->item);
 		workload->freshest_set = request->key_index;
@@ -462,6 +469,12 @@ uint64_t
 workload_involved_nodes(const struct workload *workload)
 {
 	return workload->involved_nodes;
+}
+
+struct uptake *
+workload_uptake(struct workload *workload)
+{
+	return &workload->uptake;
 }
 
 bool

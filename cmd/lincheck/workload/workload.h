@@ -2,8 +2,8 @@
  * workload: choose the operations of a run, and know when its final reads have
  * found everything.  A workload gives no verdict; the history is judged later.
  *
- * Layout:  sets.c has the items of sets, and coverage.c knows which nodes
- *          serve which keys.
+ * Layout:  sets.c has the items of sets, coverage.c knows which nodes serve
+ *          which keys, and uptake.c which keys take writes.
  * Memory:  a few bits for each item, however long the run is.
  * Errors:  the program ends if memory runs out.
  */
@@ -11,6 +11,7 @@
 #define CMD_LINCHECK_RUN_WORKLOAD_H
 
 #include "coverage.h"
+#include "uptake.h"
 
 #define WORKLOAD_KEY_MAX	32
 #define WORKLOAD_ARGUMENT_MAX	320
@@ -94,6 +95,9 @@ const char *workload_missing_evidence(const struct workload *workload);
 
 /* Return the nodes that took a write, or returned a value to a read. */
 uint64_t workload_involved_nodes(const struct workload *workload);
+
+/* Like the coverage, it tells keys apart only for set and register. */
+struct uptake *workload_uptake(struct workload *workload);
 
 /* Did the read of one set return the items of another? */
 bool	workload_has_mixed_sets(const struct workload *workload);
