@@ -10,11 +10,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/qpop/missing.h"
 #include "lib/exits.h"
 #include "lib/qcli/say.h"
 #include "lib/qpipe/tempqueue.h"
 #include "outlet.h"
+#include "stall.h"
 
 /* These limit the backlog; qpop-output(7) states them. */
 #define BACKLOG_PLACES_MAX	UINT64_C(1000)
@@ -47,13 +47,6 @@ struct backlog {
 	uint64_t memory;	/* Bytes of their messages. */
 	uint64_t output;	/* Bytes of their output. */
 	uint64_t files;
-};
-
-/* The first place waits for a retry, and nothing has been taken since. */
-struct stall {
-	bool has_begun;
-	uint64_t seq;
-	struct mono report_at;
 };
 
 struct order {
@@ -285,7 +278,7 @@ order_add(struct order *order, struct deliveries *taken)
 	}
 	TAILQ_INSERT_TAIL(&order->line, place, link);
 	keep_unseen(place, taken);
-	order->stall.has_begun = false;
+	stall_end(&order->stall);
 	/* The work of an earlier qpop does not count for -n. */
 	order->source->consumer->taken -= skip_appended(place);
 	remove_if_empty(place);
@@ -414,44 +407,13 @@ split_off_job(struct place *waiting, struct deliveries *messages)
 	return job;
 }
 
-static bool
-may_be_retried_for_ever(const struct delivery *failed)
-{
-	return failed->fate.kind == QUEUE_RETRY_UNCOUNTED ||
-	    source_read_limits(failed->source).tries == 0;
-}
-
-/* A slot is free.  If only retries get it for long, the user must know. */
-static void
-watch_for_stall(struct order *order)
-{
-	const struct place *first = TAILQ_FIRST(&order->line);
-	const struct source *source = order->source;
-	struct stall *stall = &order->stall;
-	const struct delivery *failed;
-
-	if (first == NULL || first->state != PLACE_WAITING)
-		return;
-	failed = TAILQ_FIRST(&first->messages);
-	if (failed->end == END_UNSEEN)
-		return;
-	if (stall->has_begun && stall->seq == failed->message.seq) {
-		if (!mono_passed(stall->report_at))
-			return;
-		missing_report_stall(source->consumer, stall->seq,
-		    source->in_hand + source->pending_messages_cnt,
-		    may_be_retried_for_ever(failed));
-	}
-	*stall = (struct stall){ .has_begun = true, .seq = failed->message.seq,
-	    .report_at = mono_after(MISSING_STALL_NS) };
-}
-
 struct place *
 order_start_job(struct order *order, struct deliveries *messages)
 {
-	struct place *place, *next = NULL;
+	struct place *place = TAILQ_FIRST(&order->line), *next = NULL;
 
-	watch_for_stall(order);
+	if (place != NULL && place->state == PLACE_WAITING)
+		stall_watch(&order->stall, TAILQ_FIRST(&place->messages));
 	TAILQ_FOREACH_SAFE(place, &order->line, link, next)
 		if (place->state == PLACE_WAITING &&
 		    mono_passed(find_start_time(place)) && ask_for_try(place))
