@@ -34,8 +34,8 @@ backlog_trailing(struct consensus *c)
 		budget = c->snapshot.bytes / 2;
 		entries = c->snapshot.entries;
 	}
-	if (c->snapshot.applied_bytes > budget && since * budget / c->snapshot.applied_bytes <
-	    entries)
+	if (c->snapshot.applied_bytes > budget &&
+	    since * budget / c->snapshot.applied_bytes < entries)
 		entries = since * budget / c->snapshot.applied_bytes;
 	return entries < TRAILING_MIN ? TRAILING_MIN : (unsigned int)entries;
 }
