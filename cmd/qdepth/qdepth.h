@@ -32,6 +32,7 @@ struct view {				/* a queue that is looked at */
 	bool old;			/* a message is older than -A allows */
 	bool bad;			/* could not be looked at */
 	bool partly;			/* and told so */
+	bool was_seen;			/* Some look has succeeded. */
 };
 
 /* --- view.c ---------------------------------------------------------- */

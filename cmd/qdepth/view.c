@@ -170,10 +170,12 @@ view_look(struct view *v, const struct options *o)
 
 		status = queue_warn(v->path, NULL);
 		/* A user may expect -f to wait for the queue, as qpop does. */
-		if (is_missing && o->follow)
+		if (is_missing && o->follow && !v->was_seen)
 			warnx("to watch a new queue, create it first: "
 			    "qctl create %s", quote_path(v->path));
 		v->bad = true;
+	} else {
+		v->was_seen = true;
 	}
 	queue_close(v->q);
 	v->q = NULL;
