@@ -45,14 +45,6 @@ begin_with_hung_n1() {
 }
 
 # bats test_tags=timed
-@test "hung node: it does not use up a -W that is shorter than its head start" {
-	begin_with_hung_n1
-	raftctl -W 30 put k v
-	# A busy machine may miss so short a time, but not always.
-	wait_until 30 env LD_PRELOAD="$PWD/first.so" raftctl -W 150ms get k
-}
-
-# bats test_tags=timed
 @test "hung node: it gets no request, so it has none to carry out when it wakes" {
 	begin_with_hung_n1
 	LD_PRELOAD=$PWD/first.so ASAN_OPTIONS+=:detect_leaks=0 \

@@ -8,8 +8,6 @@
  * gets its turn even if a near one answers sooner each time.
  */
 
-#include <sys/param.h>
-
 #include <err.h>
 #include <stdlib.h>
 #include <string.h>
@@ -140,7 +138,7 @@ find_call(const struct client *c, size_t door)
 }
 
 static void
-begin_call(struct client *c, int64_t timeout_ns, int64_t share_ns)
+begin_call(struct client *c, int64_t timeout_ns)
 {
 	struct call *call = calloc(1, sizeof(*call)), **end = &c->calls;
 	bool has_choice = c->doors_cnt > 1;
@@ -154,7 +152,7 @@ begin_call(struct client *c, int64_t timeout_ns, int64_t share_ns)
 	}
 	turn_to_node(c, &call->greeting);
 	call->door = c->next_door;
-	call->head_start = mono_after(MIN(share_ns, HEAD_START_NS));
+	call->head_start = mono_after(HEAD_START_NS);
 	while (*end != NULL)
 		end = &(*end)->next;
 	*end = call;
@@ -210,16 +208,11 @@ end_of_turn(const struct client *c, bool is_last)
 	return call != NULL ? call->head_start : mono_now();
 }
 
-/* The doors that are left, this one among them, share the time that is left. */
 static void
-give_turn(struct client *c, int64_t timeout_ns, struct mono deadline,
-    size_t doors_left)
+give_turn(struct client *c, int64_t timeout_ns, bool is_last)
 {
-	int64_t share_ns = mono_left_ns(deadline) / (int64_t)doors_left;
-	bool is_last = doors_left == 1;
-
 	if (find_call(c, c->next_door) == NULL)
-		begin_call(c, timeout_ns, share_ns);
+		begin_call(c, timeout_ns);
 	advance_calls(c, timeout_ns);
 	while (c->link == NULL && !mono_passed(end_of_turn(c, is_last))) {
 		poll_calls(c, end_of_turn(c, is_last));
@@ -235,7 +228,7 @@ client_connect_any(struct client *c, int64_t timeout_ns)
 	for (size_t i = 0; c->link == NULL && i < c->doors_cnt; i++) {
 		bool is_here = c->doors[c->next_door].address[0] == '\0';
 
-		give_turn(c, timeout_ns, deadline, c->doors_cnt - i);
+		give_turn(c, timeout_ns, i + 1 == c->doors_cnt);
 		if (c->link == NULL)
 			client_rotate(c);
 		/* Nodes here share the time; each address has its own. */
