@@ -648,6 +648,8 @@ qctl: jobs: message 8 is damaged and not in the dump'
 	spawn qpop jobs sh -c 'echo $$ >pid; exec sleep 60'
 	wait_until 10 test -s pid
 	wait_until 10 sh -c 'qctl ls jobs | grep -q "sleep\["'
+	# With so few descriptors, the leak checker would hang.
+	ASAN_OPTIONS+=:detect_leaks=0
 	for i in {8..24}; do
 		run prlimit --nofile="$i" qctl ls jobs
 		[ "$status" -ne 0 ] || assert_match "$output" 'sleep\['

@@ -319,6 +319,8 @@ echo ${#p}'\'' | cat\r'
 
 @test "lock: a command that cannot be started leaves no lock behind" {
 	cluster 1
+	# With so few descriptors, the leak checker would hang.
+	ASAN_OPTIONS+=:detect_leaks=0
 	run -71 sh -c 'ulimit -n 6; exec raftctl lock -t 1h l true'
 	assert_match "$stderr" 'true: Too many open files'
 	run -1 raftctl lock
