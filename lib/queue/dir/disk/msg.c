@@ -368,7 +368,10 @@ follows_last_found(struct disk *disk, uint64_t seq)
 	struct msg_head h;
 	int got;
 
-	if (seq < last.seq || seq - last.seq > NEAR_CNT || last.pos >= limit)
+	/* A batch begins the log, so position 0 means that none was found. */
+	if (last.pos == 0 || last.pos >= limit)
+		return 0;
+	if (seq < last.seq || seq - last.seq > NEAR_CNT)
 		return 0;
 	got = item_at(&disk->data_rd, &last.pos, limit, &b, &h, &m);
 	if (got == -1)
