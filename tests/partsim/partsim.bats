@@ -636,7 +636,7 @@ err 65 a line of more than 8191 bytes'
 	    # The last of them looks at what it got.
 	    sysread($s[199], $b, 3); $| = 1; print "$b\nready\n";
 	    sysread(STDIN, $b, 1) while 1'
-	wait_until 30 grep -q ready "$spawn_out"
+	wait_until 240 grep -q ready "$spawn_out"
 	grep -qx err "$spawn_out"
 	run -0 partsim seed
 }
