@@ -11,21 +11,30 @@ pending_init(struct pending *pending, pending_settler settle, void *arg)
 }
 
 void
-pending_announce_relay(struct pending *pending)
-{
-	if (!pending->has_announced)
-		queue_announce_relay(pending->queue);
-	pending->has_announced = true;
-}
-
-void
 pending_name_queue(struct pending *pending, struct queue *queue,
     const char *path)
 {
 	pending->queue = queue;
-	if (sink_kind() == SINK_QPUSH)
-		pending_announce_relay(pending);
+	pending->has_announced = sink_kind() == SINK_QPUSH;
+	if (pending->has_announced)
+		queue_announce_relay(queue);
 	chain_link_init(&pending->link, queue, path);
+}
+
+/* By now a thread may talk to the server, which needs a second connection. */
+static void
+announce_late_qpush(struct pending *pending)
+{
+	const char *path = pending->link.path;
+	struct queue *other;
+
+	pending->has_announced = true;
+	if (queue_is_directory(path)) {
+		queue_announce_relay(pending->queue);
+	} else if (queue_open(&other, path, QUEUE_USE, NULL, NULL) == 0) {
+		queue_announce_relay(other);
+		queue_close(other);
+	}
 }
 
 void
@@ -86,9 +95,8 @@ pending_settle(struct pending *pending)
 	struct sink_news news;
 	uint64_t returned;
 
-	/* A qpush may have started late. */
-	if (sink_kind() == SINK_QPUSH)
-		pending_announce_relay(pending);
+	if (sink_kind() == SINK_QPUSH && !pending->has_announced)
+		announce_late_qpush(pending);
 	if (pending->cnt == 0)
 		return;
 	sink_look(&pending->link, &news);

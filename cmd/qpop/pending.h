@@ -47,12 +47,6 @@ void	pending_name_queue(struct pending *pending, struct queue *queue,
 	    const char *path);
 void	pending_release(struct pending *pending);
 
-/*
- * Call queue_announce_relay() once.  This happens by itself when a qpush has
- * joined, so it is only for a queue that could not be told then.
- */
-void	pending_announce_relay(struct pending *pending);
-
 /* The item must last until it is settled. */
 void	pending_add(struct pending *pending, struct pending_item *item,
 	    void *work, uint64_t mark);

@@ -121,9 +121,6 @@ source_init(struct source *source, struct consumer *consumer)
 	TAILQ_INIT(&source->decided);
 	pending_init(&source->pending, end_wait_for_output, source);
 	pending_name_queue(&source->pending, consumer->q, consumer->o->path);
-	/* Once a thread talks to a server, it is too late to tell that one. */
-	if (!queue_needs_sync(consumer->q) && sink_may_get_qpush())
-		pending_announce_relay(&source->pending);
 	source->pending.link.has_batches = consumer->o->batch > 1;
 	if (queue_needs_sync(consumer->q))
 		path = consumer->o->path;

@@ -92,12 +92,6 @@ sink_kind(void)
 	return sink.kind;
 }
 
-bool
-sink_may_get_qpush(void)
-{
-	return chain_may_join();
-}
-
 /* --- writing ------------------------------------------------------------- */
 
 uint64_t

@@ -57,7 +57,6 @@ void	sink_close(void);
 
 /* The kind changes to SINK_QPUSH if a qpush starts late. */
 enum sink_kind sink_kind(void);
-bool	sink_may_get_qpush(void);
 
 /* --- writing ------------------------------------------------------------- */
 

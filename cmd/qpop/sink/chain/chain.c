@@ -217,12 +217,6 @@ chain_is_joined(void)
 	return qpush_fd != -1;
 }
 
-bool
-chain_may_join(void)
-{
-	return may_join;
-}
-
 int
 chain_fd(void)
 {

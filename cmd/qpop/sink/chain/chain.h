@@ -46,7 +46,6 @@ void	chain_retry(void);
 void	chain_close(void);
 
 bool	chain_is_joined(void);
-bool	chain_may_join(void);	/* Is chain_retry() still looking? */
 
 /* This descriptor gets an event with each news.  It is -1 without a qpush. */
 int	chain_fd(void);
