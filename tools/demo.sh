@@ -113,6 +113,11 @@ show_slow_reader() {
 	echo '# no line is missing'
 }
 
+show_pipes() {
+	show_pipe
+	show_slow_reader
+}
+
 write_jobs() {
 	cat >count-lines <<-'END'
 	#!/bin/sh
@@ -167,6 +172,5 @@ show_killed_worker() {
 }
 
 ln -s "$root/cmd" "$root/man" .
-run_part show_pipe 'the pipe' qpush qpop
-run_part show_slow_reader 'the slow reader' qpush qpop
+run_part show_pipes 'the pipe' qpush qpop
 run_part show_killed_worker 'the workers' qpush qpop qctl qdepth
