@@ -46,7 +46,7 @@ open_session(struct session *s)
 			err(EX_CANTCREAT, "%s/control", net);
 		if (!may_come || mono_passed(limit))
 			errx(EX_UNAVAILABLE, "%s: no net is up there (%s); "
-			    "start one with: partsim -C %s up &", net,
+			    "start one with: partsim -C %s up", net,
 			    strerror(errno), quote_word(net));
 		if (!told && mono_left_ns(limit) < START_NS / 2) {
 			warnx("%s: no net is up there; waiting for one", net);
