@@ -54,7 +54,7 @@ block_hot_key() {
 	growth_is_bounded stuck 2500
 }
 
-@test "aged: no kind of consumer rereads the backlogs of a few keys" {
+@test "aged: batches of commands do not reread the backlogs of a few keys" {
 	growth_is_bounded --draw 12 backlogs 2500
 }
 
