@@ -1,5 +1,5 @@
 /*
- * space: keep the journal short, and make room for it on a full disk.
+ * space: make room for the journal on a full disk.
  *
  * Consumers have to write to the journal long before a segment of messages can
  * be freed.  A checkpoint replaces the journal, but it needs room itself.  That
@@ -7,16 +7,12 @@
  * the older of the two checkpoints.
  */
 
-#include <sys/param.h>
-
 #include <errno.h>
 #include <time.h>
 
 #include "lib/num.h"
 #include "inside.h"
 
-#define DUE_BYTES	(UINT64_C(16) << 20)	/* of journal */
-#define DUE_CHECKPOINTS	4U	/* Or this many times its size. */
 #define RECOVER_TRIES	3
 
 enum sacrifice { RESERVE, INDEX, OLDER_CHECKPOINT };
@@ -105,45 +101,6 @@ space_recover(struct engine *engine)
 	return 0;
 }
 
-int
-checkpoint_make(struct engine *engine)
-{
-	engine_load_ids(engine);
-	if (checkpoint_write(engine) == 0)
-		return 0;
-	if (!space_ran_out(engine->disk))
-		return -1;
-	return space_recover(engine);
-}
-
-uint64_t
-checkpoint_cost_of_ids(const struct engine *engine)
-{
-	const struct root *root = engine->txn.root;
-	const struct disk *disk = engine->disk;
-	uint64_t bytes = (root->ids_next - root->ids_first) * ID_BYTES;
-
-	if (bytes == 0 || word_get(&disk->page.ctl->no_space) != 0 ||
-	    attr_now(disk, ATTR_MAX_BYTES) != 0 ||
-	    fs_has_less(&disk->files, bytes * DUE_CHECKPOINTS * 2))
-		return 0;
-	return bytes;
-}
-
-int
-checkpoint_if_due(struct engine *engine)
-{
-	const struct control *ctl = engine->disk->page.ctl;
-	uint64_t last_bytes = word_get(&ctl->checkpoint_bytes);
-	uint64_t journal_bytes = wal_tail(&engine->disk->journal) -
-	    word_get(&ctl->checkpointed);
-
-	if (journal_bytes < MAX(DUE_BYTES, DUE_CHECKPOINTS * last_bytes) ||
-	    journal_bytes < DUE_CHECKPOINTS * checkpoint_cost_of_ids(engine))
-		return 0;
-	return checkpoint_make(engine);
-}
-
 /* The journal could not begin a new segment when it was time. */
 static bool
 journal_overdue(const struct disk *disk)
@@ -170,13 +127,4 @@ journal_renew(struct engine *engine)
 		rc = recover_once(engine);
 	disk_unlock(disk, LOCK_INDEX);
 	return rc;
-}
-
-int
-engine_publish(struct engine *engine, bool checkpoint)
-{
-	if (engine_sync(engine) == -1)
-		return -1;
-	page_ring(&engine->disk->page);
-	return checkpoint ? checkpoint_make(engine) : 0;
 }
