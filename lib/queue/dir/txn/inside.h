@@ -58,13 +58,14 @@ void	reserve_release(struct disk *disk, bool all);
 int	space_recover(struct engine *engine);
 /* Did the last call fail because the disk is full?  Keeps errno. */
 bool	space_ran_out(const struct disk *disk);
+/* Begin a new journal segment if a full disk has delayed that. */
+int	journal_renew(struct engine *engine);
+
 /*
- * The bytes of ids that the next checkpoint will hold, as of our last
- * transaction.  It is 0 where room is too scarce to put a checkpoint off.
+ * shorten.c: the bytes of ids that the next checkpoint will hold, as of our
+ * last transaction.  It is 0 where room is too scarce to put a checkpoint off.
  */
 uint64_t checkpoint_cost_of_ids(const struct engine *engine);
 int	checkpoint_if_due(struct engine *engine);
-/* Begin a new journal segment if a full disk has delayed that. */
-int	journal_renew(struct engine *engine);
 
 #endif /* LIB_QUEUE_DIR_TXN_INSIDE_H */
