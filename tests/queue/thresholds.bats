@@ -295,3 +295,78 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 	assert_eq "$(qdepth from) $(qdepth middle)" '0 0'
 	delivers <(seq 65537)
 }
+
+# --- printing, and waiting until the output is safe ---------------------------
+
+# print/stream.c: CLAIM_MAX_FILE and CLAIM_MAX_INTO; print/writer.c: INTO_PIECE
+# and QPUSH_PIECE
+# bats test_tags=quick
+@test "thresholds: a file or a second queue gets more bytes than one claim has" {
+	seq -f %01000g 6300 >in
+	qpush from <in
+	qpop -a from | qpush q
+	qpop --into out q
+	cmp out in
+	assert_eq "$(qdepth from) $(qdepth q)" '0 0'
+}
+
+# print/stream.c: CLAIM_MESSAGES_INTO
+@test "thresholds: --into gets more messages than one claim has" {
+	seq 262145 | qpush q
+	qpop --into out q
+	cmp out <(seq 262145)
+	assert_eq "$(qdepth q)" 0
+}
+
+# print/writer.c: OUT_MAX
+@test "thresholds: a format may make more output of a claim than is buffered" {
+	seq -f %01000g 2100 >in
+	qpush q <in
+	delivers <(paste in in in in) -a -o '%s\t%s\t%s\t%s\n' q
+}
+
+# print/window.h: WINDOW_CLAIMS; print/window.c: SMALL_CLAIM_MAX; sink/pace.h:
+# PACE_APPETITE_MAX
+# bats test_tags=quick
+@test "thresholds: a reader that leaves after many claims loses nothing unread" {
+	seq 140000 | qpush q
+	{ qpop -a -u q || :; } | perl -e '
+	    for (my $left = $ARGV[0]; $left > 0; $left -= length) {
+		sysread(STDIN, $_, $left) or die;
+		print;
+	    }' "$(seq 139000 | wc -c)" >got
+	cmp got <(seq 139000)
+	qpop -a q | tail -n 1000 | cmp - <(seq 139001 140000)
+}
+
+# run/outlet.c: BYTES_PER_TURN
+# bats test_tags=quick
+@test "thresholds: a job stays if its long output breaks off after the first turn" {
+	lines_of 1200000 >long
+	qpush q job
+	{ qpop -q -k q cat long || :; } | head -c 1048577 >got
+	assert_eq "$(qdepth q)" 1
+	qpop -k q cat long | cmp - long
+	assert_eq "$(qdepth q)" 0
+}
+
+# sink/file.c: INTO_UNCOMMITTED_MAX; run/source.c: SOURCE_PENDING_COMMANDS_MAX
+# bats test_tags=quick
+@test "thresholds: more jobs than may wait for their output are each done once" {
+	seq 1001 | qpush q
+	qpop --into out -b 100 q cat
+	cmp out <(seq 1001)
+	seq 33 | qpush from
+	qpop -a -k -x from echo | qpush q
+	assert_eq "$(qdepth from)" 0
+	delivers <(seq 33)
+}
+
+# run/source.c: PENDING_TAKES_MAX
+@test "thresholds: a worker passes on more takes than may be unconfirmed" {
+	seq 1025 | qpush from
+	qpop -a --worker from sh -c 'while read -r m; do echo "$m"; echo 0 >&3; done' |
+	    qpush q
+	assert_eq "$(qdepth from)" 0
+	delivers <(seq 1025)
+}

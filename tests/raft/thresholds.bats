@@ -1,7 +1,18 @@
 #!/usr/bin/env bats
-# shellcheck disable=SC2046	# lists of keys
+# shellcheck disable=SC2016,SC2046	# Perl's variables, and lists of keys
 # raftctl and raftnode send and answer in pages.  Each test names such thresholds,
 # and takes the smallest input beyond them.
+#
+# Other files cross these:
+#	consensus/backlog.c: TRAILING, BACKLOG_BYTES	catch_up.bats
+#	consensus/send.c: PART_BYTES, SENDING_BYTES	raftnode_load.bats
+#	consensus/snapshot.c: EARLY_BYTES		raftnode_load.bats
+#	serve/serve.h: NODE_CONNS_MAX, NODE_WAITS_MAX	raftnode_load.bats
+#	serve/serve.h: NODE_OUT_MAX, NODE_REQUEST_MAX	raftnode_load.bats
+#	state/fsm.h: FSM_TXN_BYTES, FSM_TXN_CNT		redis_transactions.bats
+#	state/resp.h: RESP_ARGS_MAX, RESP_SKIP_MAX	redis_connections.bats
+#	state/inside.h: LEADS_MAX			../unit/fsm_test.c
+#	net/stream.c: CROWD; tls.c: REKEY_RECORDS	peer_keys.bats
 
 bats_require_minimum_version 1.8.0
 load ../support/helpers
@@ -82,4 +93,83 @@ survives_backup() {
 		echo "EVALSHA $(printf 'return(%d)' $number | sha1sum | cut -c -40) 0"
 	done | talk 1 >answers
 	assert_match "$(tr -d '\r' <answers)" $'^-NOSCRIPT[^\n]*\n:2\n:513$'
+}
+
+# serve/serve.h: NODE_SLOTS_MAX and NODE_ENTRY_CNT; net/stream.c: READ_SIZE
+# bats test_tags=quick
+@test "thresholds: more requests than a connection or an entry holds count once" {
+	local client pids=()
+	yes $'INCR n\r' | head -n 1025 >requests
+	for client in {1..9}; do
+		talk 1 <requests >"answers$client" 3>&- &
+		pids+=($!)
+	done
+	wait "${pids[@]}"
+	for client in {1..9}; do
+		tr -d ':\r' <"answers$client" | sort -c -n
+	done
+	cat answers? | tr -d ':\r' | sort -n | cmp - <(seq 9225)
+}
+
+# serve/job.c: ACTIVE_MAX and UNSENT_MAX; serve/runner.c, script/script.c: CHUNK
+@test "thresholds: more scripts than run at once each write their long value" {
+	perl -MIO::Socket::UNIX -e '
+	    my @clients = map { IO::Socket::UNIX->new(Peer => $ARGV[0]) } 1 .. 65;
+	    for my $n (1 .. 65) {
+		my @words = ("EVAL", "return redis.call(\"SET\", KEYS[1], ARGV[1])",
+		    1, sprintf("k%04d", $n), sprintf("%065537d", $n));
+		print { $clients[$n - 1] } "*5\r\n",
+		    map { "\$" . length . "\r\n$_\r\n" } @words;
+	    }
+	    print scalar readline($_) for @clients' "$RAFT_DIR/n1/client" >answers
+	assert_eq "$(grep -c '^+OK' answers)" 65
+	pairs | cmp - <(perl -e 'printf "k%04d %065537d\n", $_, $_ for 1 .. 65')
+}
+
+# script/sandbox.c: KEEP_BYTES; script/value.c: DEPTH_MAX
+@test "thresholds: scripts still run after much garbage, or too deep a result" {
+	cat >requests <<-'END'
+		EVAL "return #string.rep('x', 4194305)" 0
+		EVAL "return #string.rep('x', 4194305)" 0
+		EVAL "local t = 7 for i = 1, 33 do t = {t} end return t" 0
+		EVAL "local t = 7 for i = 1, 20 do t = {t} end return t" 0
+	END
+	talk 1 <requests | tr -d '\r' | grep -vx '\*1' >answers
+	assert_match "$(<answers)" $'^:4194305\n:4194305\n-ERR.*too deeply\n:7$'
+}
+
+# state/read.c: CURSORS.  Each scan is held up after another key.
+# bats test_tags=quick
+@test "thresholds: more scans than a node remembers all go on where they were" {
+	fill 1026 4
+	seq -f 'SCAN 0 COUNT %g MATCH none' 1025 | talk 1 >answers
+	awk 'NR % 4 == 3 { print "SCAN", $1, "COUNT 1" }' RS='\r\n' answers |
+	    talk 1 | tr -d '\r' | grep '^k' | cmp - <(seq -f k%04g 2 1026)
+}
+
+# state/snap.c: BLOCK and BEHIND
+# bats test_tags=quick
+@test "thresholds: a snapshot of many blocks has every value" {
+	fill 9 1000000
+	pairs >want
+	ctl snapshot
+	node_kill KILL 1
+	node_start 1
+	ctl wait
+	pairs | cmp - want
+}
+
+# consensus/snapshot.c: SNAPSHOT_BYTES; peer/copy.c: SLICE, and a sync after eight
+@test "thresholds: a new member gets a state of many slices" {
+	fill 17 1000000
+	pairs >want
+	ctl snapshot
+	add_entries 1025
+	ctl del a
+	ctl snapshot
+	ctl member add n2
+	node_start 2
+	wait_until 60 agreed
+	grep -q snapshot_fetched "${node_err[2]}"
+	ctl -i 2 -c stale get k0017 | cmp - <(sed -n '$s/.* //p' want)
 }
