@@ -184,6 +184,66 @@ test_time(void)
 }
 
 static void
+test_parts_of_values(void)
+{
+	open_new(NULL);
+	DO("LEVEL 2", ":2\r\n");
+	DO("APPEND a abc", ":3\r\n");
+	DO("PEXPIRE a 100", ":1\r\n");
+	DO("APPEND a def", ":6\r\n");
+	DO("SETRANGE a 1 X", ":6\r\n");
+	DO("SETRANGE a 5 YZ", ":7\r\n");
+	DO("SETRANGE a 9 ", ":7\r\n");
+	ASK("GET a", "$7\r\naXcdeYZ\r\n");
+	ASK("PTTL a", ":100\r\n");
+	ASK("GETRANGE a 1 2", "$2\r\nXc\r\n");
+	ASK("GETRANGE a -2 7", "$2\r\nYZ\r\n");
+	ASK("GETRANGE a -9 -7", "$1\r\na\r\n");
+	ASK("GETRANGE a 7 9", "$0\r\n\r\n");
+	DO("SETRANGE gap 2 x", ":3\r\n");
+	is_mem(ask("GET gap"), 9, "$3\r\n\0\0x\r\n", 9, "a gap has zeros");
+
+	/* lib/raft/limits.h: FSM_VALUE_MAX */
+	DO("SETRANGE long 1048575 x", ":1048576\r\n");
+	ok(strncmp(doit("", 0, "APPEND long y"), "-TOOBIG", 7) == 0,
+	    "a value cannot grow beyond its limit");
+	ASK("GETRANGE long 1048575 -1", "$1\r\nx\r\n");
+
+	DO("MSETNX b 1 a 2", ":0\r\n");
+	ASK("EXISTS b", ":0\r\n");
+	DO("MSETNX b 1 c 2", ":1\r\n");
+	DO("GETDEL c", "$1\r\n2\r\n");
+	ASK("MGET b c", "*2\r\n$1\r\n1\r\n$-1\r\n");
+}
+
+/* A wrong time deletes a key that should stay. */
+static void
+test_changes_of_time(void)
+{
+	open_new(NULL);
+	DO("LEVEL 2", ":2\r\n");
+	DO("SET a 1", "+OK\r\n");
+	DO("PEXPIRE a 0 XX", ":0\r\n");
+	DO("PEXPIRE a 50 GT", ":0\r\n");
+	DO("PEXPIRE a 50 NX", ":1\r\n");
+	DO("PEXPIRE a 0 NX", ":0\r\n");
+	DO("PEXPIRE a 50 GT", ":0\r\n");
+	DO("PEXPIRE a 50 LT", ":0\r\n");
+	DO("PEXPIRE a 51 XX GT", ":1\r\n");
+	DO("PEXPIRE a 49 LT", ":1\r\n");
+	DO("PEXPIRE a 0 GT LT", "-ERR syntax error\r\n");
+	DO("GETEX a", "$1\r\n1\r\n");
+	ASK("PTTL a", ":49\r\n");
+	DO("GETEX a EX 2", "$1\r\n1\r\n");
+	ASK("PTTL a", ":2000\r\n");
+	DO("GETEX a PX 3", "$1\r\n1\r\n");
+	DO("GETEX a PX 0", "-ERR invalid expire time in 'getex' command\r\n");
+	ASK("PTTL a", ":3\r\n");
+	DO("GETEX a PERSIST", "$1\r\n1\r\n");
+	ASK("PTTL a", ":-1\r\n");
+}
+
+static void
 test_locks(void)
 {
 	uint64_t cursor = 0;
@@ -755,6 +815,8 @@ main(void)
 
 	test_keys();
 	test_time();
+	test_parts_of_values();
+	test_changes_of_time();
 	test_locks();
 	test_level();
 	test_origin();

@@ -2,6 +2,8 @@
 
 #include "cmd/raftnode/state/resp.h"
 
+#include <sys/param.h>
+
 #include "tap.h"
 
 static struct resp_request r;
@@ -127,6 +129,48 @@ test_write(void)
 	buf_release(&b);
 }
 
+/* Skip a request that arrives in pieces; *skipped_len is where it ends. */
+static int
+skip_in_pieces(const char *text, size_t piece_len, size_t *skipped_len)
+{
+	struct resp_skip skip = { .size = 0 };
+	size_t len = strlen(text), arrived = 0, used;
+	int rc = 0;
+
+	*skipped_len = 0;
+	while (rc == 0 && arrived < len) {
+		arrived = MIN(arrived + piece_len, len);
+		rc = resp_skip(&skip, (const unsigned char *)text +
+		    *skipped_len, arrived - *skipped_len, &used);
+		*skipped_len += used;
+	}
+	return rc;
+}
+
+/* If a request that is too large ended early, its value would be obeyed. */
+static void
+test_skip(void)
+{
+	static const char text[] =
+	    "*3\r\n$3\r\nSET\r\n$0\r\n\r\n$9\r\n\r\nDEL a\r\n\r\nPING\r\n";
+	size_t len, want_len = strlen(text) - strlen("PING\r\n");
+	bool is_right = true;
+
+	for (size_t piece_len = 1; piece_len < sizeof(text); piece_len++)
+		if (skip_in_pieces(text, piece_len, &len) != 1 ||
+		    len != want_len)
+			is_right = false;
+	ok(is_right, "skip: it ends with the request, however that is cut");
+	is_int(skip_in_pieces("*1\r\n$1\r\nab\r\n", 1, &len), -1,
+	    "skip: an argument that is longer than it says");
+	is_int(skip_in_pieces("*1\r\n$-1\r\n", 1, &len), -1,
+	    "skip: a negative length");
+	is_int(skip_in_pieces("*1\r\n$537919482\r\n", 1, &len), 0,
+	    "skip: the largest request");
+	is_int(skip_in_pieces("*1\r\n$537919483\r\n", 1, &len), -1,
+	    "skip: one byte more");
+}
+
 int
 main(void)
 {
@@ -135,5 +179,6 @@ main(void)
 	test_inline();
 	test_frame();
 	test_write();
+	test_skip();
 	return tap_end();
 }
