@@ -56,37 +56,20 @@ warn_skipped(const struct op_history *h, const struct hist_note *note,
 	buf_release(&f);
 }
 
-/* Go on after the first newline from this offset on. */
-static void
-skip_lines(int fd, off_t offset)
-{
-	char block[BUFSIZ];
-	const char *newline = NULL;
-	ssize_t len;
-
-	while (newline == NULL &&
-	    (len = pread(fd, block, sizeof(block), offset)) > 0) {
-		newline = memchr(block, '\n', (size_t)len);
-		offset += newline == NULL ? len : newline + 1 - block;
-	}
-	(void)lseek(fd, offset, SEEK_SET);
-}
-
 static int
 read_file(const struct options *o, const char *name, struct op_history *h,
     struct hist_note *note)
 {
 	int fd = STDIN_FILENO, rc, saved;
 
-	if (strcmp(name, "-") != 0) {
+	if (o->copy != NULL)
+		fd = fcntl(fileno(o->copy), F_DUPFD_CLOEXEC, 0);
+	else if (strcmp(name, "-") != 0)
 		fd = open(name, O_RDONLY | O_CLOEXEC);
-		if (fd == -1) {
-			warn("%s", name);
-			return exit_status(errno);
-		}
+	if (fd == -1) {
+		warn("%s", name);
+		return exit_status(errno);
 	}
-	if (o->skipped_len > 0)
-		skip_lines(fd, o->skipped_len);
 	rc = hist_read(fd, &o->hist, h, note);
 	saved = errno;
 	if (fd != STDIN_FILENO)
@@ -234,7 +217,7 @@ review_run(const struct options *o, const struct faults *faults,
 		doubts.apart = "a replica lacks items, but a fault was still "
 		    "in force during the final reads";
 	verdict_demand_evidence(verdict, &doubts);
-	if (o->skipped_len > 0)
+	if (o->lacks_beginning)
 		verdict_withdraw(verdict, "the run was interrupted, and this "
 		    "report has only the end of its long history");
 }

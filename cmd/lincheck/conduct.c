@@ -110,12 +110,12 @@ review_workload(struct run *run, struct workload *workload)
 }
 
 /* nemesis may be NULL. */
-static struct drive_result
-load_and_read(struct run *run, struct nemesis *nemesis,
-    struct recorder *recorder, struct final_result *reads)
+static void
+load_and_read(struct run *run, struct nemesis *nemesis, struct drive *drive,
+    struct final_result *reads)
 {
 	struct experiment *experiment = &run->experiment;
-	struct drive *drive = drive_open(&run->plan, recorder);
+	struct recorder *recorder = drive->recorder;
 	struct final_plan final_plan = { 0 };
 	struct follower follower = { .judging = &run->judging, .drive = drive,
 	    .recorder = recorder };
@@ -138,7 +138,7 @@ load_and_read(struct run *run, struct nemesis *nemesis,
 	experiment->last_write = drive->tally.last_write.ns;
 	warn_of_deserters(run, reads->deserters);
 	review_workload(run, drive->workload);
-	return drive_close(drive);
+	drive_dismiss(drive, 0);
 }
 
 /* The server may have exited before the run, or with status 0. */
@@ -203,25 +203,41 @@ warn_of_unjudged_order(struct run *run)
 
 /* This report calls no item lost, and no store correct. */
 static void
-write_hasty_report(const struct run *run, const char *history)
+write_hasty_report(const struct run *run, const struct drive *drive)
 {
+	const char *history = drive->recorder->history_path;
 	struct options judging = run->judging;
+	off_t skipped_len = 0;
 	struct stat st;
 
+	if (stat(history, &st) == 0 && st.st_size > HASTY_LEN_MAX)
+		skipped_len = st.st_size - HASTY_LEN_MAX;
+	judging.copy = drive_copy_history(drive, skipped_len);
+	if (judging.copy == NULL) {
+		warn("cannot copy %s for the report", history);
+		return;
+	}
+	judging.lacks_beginning = skipped_len > 0;
 	judging.quiet = true;
 	judging.doubts.was_interrupted = true;
 	judging.wait_ns = MIN(judging.wait_ns, HASTY_SEARCH_NS);
-	if (stat(history, &st) == 0 && st.st_size > HASTY_LEN_MAX)
-		judging.skipped_len = st.st_size - HASTY_LEN_MAX;
 	(void)check_file(&judging, history);
+	(void)fclose(judging.copy);
 }
 
 static bool
-can_be_rewritten(const char *path)
+needs_hasty_report(const struct run *run, struct drive_result result)
 {
+	const char *path = run->judging.report;
 	struct stat st;
 
-	return path != NULL && lstat(path, &st) == 0 && S_ISREG(st.st_mode);
+	if (path == NULL)
+		return false;
+	if (result.signal != 0)
+		return true;
+	/* A signal may yet come during the search; a file can be rewritten. */
+	return result.status == EX_OK && lstat(path, &st) == 0 &&
+	    S_ISREG(st.st_mode);
 }
 
 static void
@@ -239,10 +255,6 @@ judge_run(struct run *run, const struct recorder *recorder,
 	struct options judging = run->judging;
 	int status;
 
-	warn_of_unjudged_order(run);
-	/* A signal may also come during a long search. */
-	if (can_be_rewritten(judging.report))
-		write_hasty_report(run, recorder->history_path);
 	judging.doubts = *doubts;
 	status = check_file(&judging, recorder->history_path);
 	if (judging.quiet || judging.json)
@@ -266,8 +278,6 @@ end_interrupted_run(const struct run *run, const char *history, int signal)
 		warnx("this command judges the history so far:");
 		print_judge_command(stderr, run, history);
 	}
-	if (run->judging.report != NULL)
-		write_hasty_report(run, history);
 	exit_by_signal(signal);
 }
 
@@ -279,15 +289,22 @@ conduct_run(struct run *run)
 	struct final_result reads = { 0 };
 	struct drive_result result;
 	struct recorder recorder;
+	struct drive *drive;
 	char *faults;
 
 	if (run->has_nemesis)
 		nemesis = nemesis_open(&run->nemesis, &run->plan,
 		    &run->experiment);
 	create_files(run, &recorder);
-	result = load_and_read(run, nemesis, &recorder, &reads);
+	drive = drive_open(&run->plan, &recorder);
+	load_and_read(run, nemesis, drive, &reads);
+	warn_of_unjudged_order(run);
 	faults = save_faults(recorder.history_path, &run->experiment);
 	run->judging.faults = faults;
+	/* After a signal, the report must not wait for the clients to end. */
+	if (needs_hasty_report(run, drive->result))
+		write_hasty_report(run, drive);
+	result = drive_close(drive);
 	if (result.signal != 0)
 		end_interrupted_run(run, recorder.history_path, result.signal);
 	if (reads.doubt[0] != '\0')

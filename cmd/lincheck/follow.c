@@ -59,7 +59,7 @@ judge_so_far(struct follower *follower)
 {
 	struct options judging = *follower->judging;
 	struct mono start = mono_now();
-	FILE *history = drive_copy_history(follower->drive);
+	FILE *history = drive_copy_history(follower->drive, 0);
 	char *violation;
 
 	if (history == NULL)

@@ -2,7 +2,7 @@
 #ifndef CMD_LINCHECK_LINCHECK_H
 #define CMD_LINCHECK_LINCHECK_H
 
-#include <sys/types.h>
+#include <stdio.h>
 
 #include "cmd/lincheck/common/need.h"
 #include "cmd/lincheck/faults/experiment.h"
@@ -17,7 +17,8 @@ struct options {
 	/* Only lincheck run has these.  Its yes needs evidence. */
 	struct experiment *experiment;
 	struct verdict_doubts doubts;
-	off_t skipped_len;		/* The history is read from here on. */
+	FILE *copy;			/* It is read in place of the file. */
+	bool lacks_beginning;		/* The copy has only the last lines. */
 };
 
 void	options_init(struct options *o);

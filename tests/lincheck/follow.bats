@@ -90,6 +90,38 @@ has_rows() { [ "$(grep -cE "$ROW" "$2")" -ge "$1" ]; } 2>/dev/null
 	done
 }
 
+@test "follow: after a signal, the report does not wait for the clients" {
+	# The client reports what it finds when it is told to end.
+	cat >client <<-'END'
+		trap 'cp page seen; exit' TERM
+		read -r _
+		tail -f /dev/null & : >waiting
+		wait
+	END
+	spawn lincheck run set -P 1 -T 1h --time 1h -o h --report page sh client
+	wait_until 30 test -e waiting
+	kill -TERM "$spawned"
+	wait_status 143
+	assert_match "$(<seen)" 'the run was interrupted.*</html>'
+	assert_match "$(tail -n 1 h)" 'add.*info$'
+}
+
+@test "follow: a holder that is being stopped is no second holder in the report" {
+	# The first holder frees the lock and leaves, but is slow to end.
+	cat >client <<-'END'
+		trap '' TERM
+		read -r _
+		if mkdir first; then echo ok >&3; exec 3>&-; echo >freed; exec tail -f /dev/null; fi
+		read -r _ <freed
+		echo ok >&3
+		read -r _
+		kill $PPID
+	END
+	mkfifo freed
+	run -143 lincheck run lock -P 2 -r 10 -T 1h --time 1h -o h --report page sh client
+	grep 'verdict: unknown (the run was interrupted)' page
+}
+
 @test "follow: after a signal, the report of a long run shows its end" {
 	spawn lincheck run register -P 1 -r 0 --time 1h -o h --report page \
 	    perl -e 'open(ANSWERS, ">&=3"); syswrite(ANSWERS, "ok " . "7" x 99999 . "\n") while <STDIN>'

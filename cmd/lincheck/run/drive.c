@@ -221,7 +221,7 @@ show_progress(const struct drive *drive)
 	const uint64_t *outcomes = drive->recorder->outcomes;
 	char heading[sizeof(drive->activity)];
 
-	if (!progress_is_due() || drive->phase == PHASE_DISMISS)
+	if (!progress_is_due() || drive->phase >= PHASE_DISMISS)
 		return;
 	if (drive->end.ns == MONO_NEVER.ns)
 		(void)strlcpy(heading, drive->activity, sizeof(heading));
@@ -291,7 +291,7 @@ drive_step(struct drive *drive, int fd)
 	struct mono wake = drive->next_tick;
 	bool busy = false;
 
-	if (drive->phase != PHASE_DISMISS && drive_is_aborted(drive))
+	if (drive->phase != PHASE_CLOSE && drive_is_aborted(drive))
 		return false;
 	for (size_t i = 0; i < drive->seats_cnt; i++) {
 		struct seat *seat = &drive->seats[i];
@@ -326,19 +326,14 @@ drive_find_slow_starters(const struct drive *drive)
 }
 
 FILE *
-drive_copy_history(const struct drive *drive)
+drive_copy_history(const struct drive *drive, off_t skipped_len)
 {
-	FILE *copy = recorder_copy_history(drive->recorder);
+	FILE *copy = recorder_copy_history(drive->recorder, skipped_len);
 
 	if (copy == NULL)
 		return NULL;
-	for (size_t i = 0; i < drive->seats_cnt; i++) {
-		const struct seat *seat = &drive->seats[i];
-
-		if (seat->unrecorded && !seat->request.is_probe)
-			recorder_copy_open(drive->recorder, copy, seat->name,
-			    seat->sent, &seat->request);
-	}
+	for (size_t i = 0; i < drive->seats_cnt; i++)
+		seat_copy_open(&drive->seats[i], copy);
 	if (fflush(copy) == EOF || ferror(copy) ||
 	    lseek(fileno(copy), 0, SEEK_SET) == -1) {
 		(void)fclose(copy);
@@ -379,10 +374,10 @@ drive_read_round(struct drive *drive, struct mono start)
 void
 drive_dismiss(struct drive *drive, size_t kept_cnt)
 {
-	int64_t leave_ns = drive_is_aborted(drive) ? HASTY_LEAVE_NS : LEAVE_NS;
-
+	if (drive_is_aborted(drive))
+		return;
 	for (size_t i = kept_cnt; i < drive->seats_cnt; i++)
-		seat_dismiss(&drive->seats[i], leave_ns);
+		seat_dismiss(&drive->seats[i], LEAVE_NS);
 	begin_phase(drive, PHASE_DISMISS, 0, mono_now());
 	drive_finish_phase(drive);
 }
@@ -447,7 +442,10 @@ drive_close(struct drive *drive)
 	struct recorder *recorder = drive->recorder;
 	struct drive_result result;
 
-	drive_dismiss(drive, 0);
+	for (size_t i = 0; i < drive->seats_cnt; i++)
+		seat_dismiss(&drive->seats[i], HASTY_LEAVE_NS);
+	begin_phase(drive, PHASE_CLOSE, 0, mono_now());
+	drive_finish_phase(drive);
 	if (recorder_flush(recorder) == -1)
 		abort_run(drive, EX_IOERR, recorder->history_path);
 	progress_erase();

@@ -41,7 +41,7 @@ struct drive_result {
 	int signal;			/* It interrupted the run, unless 0. */
 };
 
-enum drive_phase { PHASE_LOAD, PHASE_FINAL, PHASE_DISMISS };
+enum drive_phase { PHASE_LOAD, PHASE_FINAL, PHASE_DISMISS, PHASE_CLOSE };
 
 /* When a seat acts next in this phase. */
 struct turn {
@@ -65,9 +65,11 @@ struct drive {
 	int64_t patience_ns;		/* Then a client counts as hanging. */
 	char activity[48];		/* It is shown while there is no end. */
 
-	/* The rest is private. */
+	/* The caller may read these. */
 	struct drive_result result;
 	struct recorder *recorder;
+
+	/* The rest is private. */
 	struct turn turns[DRIVE_SEATS_MAX];
 	enum drive_phase phase;
 	struct mono next_tick, hint_at;
@@ -81,7 +83,7 @@ struct drive {
 struct drive *drive_open(const struct drive_plan *plan,
 	    struct recorder *recorder);
 
-/* End all clients, and free the drive. */
+/* End the remaining clients in haste, and free the drive. */
 struct drive_result drive_close(struct drive *drive);
 
 /* Has an error or a signal ended the run? */
@@ -99,14 +101,17 @@ uint64_t drive_find_slow_starters(const struct drive *drive);
 
 /*
  * Return the history so far, with the open operations as indeterminate, in a
- * file that the caller reads and closes.  Returns NULL with errno on failure.
+ * file that the caller reads and closes.  See recorder_copy_history().
  */
-FILE	*drive_copy_history(const struct drive *drive);
+FILE	*drive_copy_history(const struct drive *drive, off_t skipped_len);
 
 /* Let the first seat of each node make its final reads, from start on. */
 void	drive_read_round(struct drive *drive, struct mono start);
 
-/* End the clients of all seats after the first kept_cnt. */
+/*
+ * End the clients of all seats after the first kept_cnt.  Once the run is
+ * aborted, this is left to drive_close().
+ */
 void	drive_dismiss(struct drive *drive, size_t kept_cnt);
 
 #endif /* CMD_LINCHECK_RUN_DRIVE_H */

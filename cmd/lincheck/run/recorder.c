@@ -152,14 +152,32 @@ recorder_end_load(struct recorder *recorder)
 	keep_first_error(recorder);
 }
 
+/* Go on after the first newline from this offset on. */
+static void
+skip_lines(int fd, off_t offset)
+{
+	char block[BUFSIZ];
+	const char *newline = NULL;
+	ssize_t len;
+
+	while (newline == NULL &&
+	    (len = pread(fd, block, sizeof(block), offset)) > 0) {
+		newline = memchr(block, '\n', (size_t)len);
+		offset += newline == NULL ? len : newline + 1 - block;
+	}
+	(void)lseek(fd, offset, SEEK_SET);
+}
+
 static int
-copy_file(const char *path, int to_fd)
+copy_lines(const char *path, off_t skipped_len, int to_fd)
 {
 	int from_fd = open(path, O_RDONLY | O_CLOEXEC);
 	ssize_t len;
 
 	if (from_fd == -1)
 		return -1;
+	if (skipped_len > 0)
+		skip_lines(from_fd, skipped_len);
 	do
 		len = sendfile(to_fd, from_fd, NULL, INT_MAX);
 	while (len > 0);
@@ -168,7 +186,7 @@ copy_file(const char *path, int to_fd)
 }
 
 FILE *
-recorder_copy_history(struct recorder *recorder)
+recorder_copy_history(struct recorder *recorder, off_t skipped_len)
 {
 	int fd = memfd_create("history", MFD_CLOEXEC);
 	FILE *copy = NULL;
@@ -176,7 +194,7 @@ recorder_copy_history(struct recorder *recorder)
 	if (fd == -1)
 		return NULL;
 	if (recorder_flush(recorder) == 0 &&
-	    copy_file(recorder->history_path, fd) == 0)
+	    copy_lines(recorder->history_path, skipped_len, fd) == 0)
 		copy = fdopen(fd, "a+");
 	if (copy == NULL)
 		(void)close(fd);

@@ -5,6 +5,8 @@
 #ifndef CMD_LINCHECK_RUN_RECORDER_H
 #define CMD_LINCHECK_RUN_RECORDER_H
 
+#include <sys/types.h>
+
 #include <stdio.h>
 
 #include "answer.h"
@@ -35,10 +37,11 @@ void	recorder_add(struct recorder *recorder, const char *process,
 void	recorder_end_load(struct recorder *recorder);
 
 /*
- * Return a copy of the history so far in memory, or NULL with errno.  The
- * caller may add the operations that are still open.
+ * Return a copy of the history so far in memory, or NULL with errno.  It lacks
+ * the lines that begin within the first skipped_len bytes.  The caller may add
+ * the operations that are still open.
  */
-FILE	*recorder_copy_history(struct recorder *recorder);
+FILE	*recorder_copy_history(struct recorder *recorder, off_t skipped_len);
 void	recorder_copy_open(struct recorder *recorder, FILE *copy,
 	    const char *process, struct mono start,
 	    const struct request *request);

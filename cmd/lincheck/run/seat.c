@@ -284,6 +284,22 @@ seat_is_slow_to_start(const struct seat *seat)
 	    mono_now().ns - seat->starting_since.ns >= SLOW_START_NS;
 }
 
+/* A holder may have ended, and so have freed the lock for the next one. */
+void
+seat_copy_open(const struct seat *seat, FILE *copy)
+{
+	struct request request = seat->request;
+	struct mono sent = seat->sent;
+
+	if (seat->actor.holds_lock) {
+		request.function = "release";
+		sent = seat->last_answer;
+	} else if (!seat->unrecorded || request.is_probe) {
+		return;
+	}
+	recorder_copy_open(seat->recorder, copy, seat->name, sent, &request);
+}
+
 void
 seat_dismiss(struct seat *seat, int64_t leave_ns)
 {

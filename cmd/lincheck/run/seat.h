@@ -64,6 +64,9 @@ bool	seat_is_hanging(const struct seat *seat, int64_t patience_ns);
 /* Have its clients been starting for seconds, without reading a request? */
 bool	seat_is_slow_to_start(const struct seat *seat);
 
+/* Add the operation that may be under way to a copy of the history. */
+void	seat_copy_open(const struct seat *seat, FILE *copy);
+
 /*
  * Begin to end the client; an open operation becomes indeterminate.  An idle
  * client has leave_ns to exit by itself.
