@@ -156,6 +156,16 @@ interrupt_after() {
 }
 
 # bats test_tags=timed
+@test "run: a new client of the final reads need not see the old one's writes" {
+	set_client 'if [ $f = read ] && [ -e items ] && grep -q "final reads" h; then
+	    once ended && exit
+	    once behind && { echo ok; continue; }
+	fi'
+	run -0 lincheck run set "${ONCE[@]}" -c sequential ./client
+	assert_match "$output" 'verdict: sequential'
+}
+
+# bats test_tags=timed
 @test "run: a final read that hangs beyond --settle is not the last one" {
 	set_client '[ $f = read ] && once dropped && continue'
 	run -0 lincheck run set "${ONCE[@]}" -T 2 --settle 1 ./client

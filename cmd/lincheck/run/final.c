@@ -122,7 +122,6 @@ final_read_all(struct drive *drive, const struct final_plan *plan,
 {
 	struct rounds rounds = { .drive = drive, .plan = plan };
 	const char *missing = workload_missing_evidence(drive->workload);
-	bool is_set = drive->plan->workload.kind == WORKLOAD_SET;
 
 	*result = (struct final_result){ .settled_from = MONO_NEVER };
 	if (missing != NULL) {
@@ -135,12 +134,6 @@ final_read_all(struct drive *drive, const struct final_plan *plan,
 	drive_dismiss(drive, drive->plan->nodes_cnt);
 	if (plan->needs_new_clients)
 		drive_dismiss(drive, 0);
-	/*
-	 * The last read of each process counts as final.  Under a new name, a
-	 * read of the recovered set would not replace an earlier one.
-	 */
-	for (size_t i = 0; i < drive->plan->nodes_cnt; i++)
-		drive->seats[i].keeps_name = is_set;
 	if (repeat_rounds(&rounds))
 		return;
 	result->settled_from.ns = drive->end.ns - drive->plan->settle_ns / 2;

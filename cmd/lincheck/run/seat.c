@@ -20,10 +20,15 @@
 #define RESTART_MIN_NS	(50 * NUM_NS_PER_MS)
 #define RESTART_MAX_NS	NUM_NS_PER_S
 
+/*
+ * A new client is a new process, which need not see what the old one wrote.
+ * But the last read of each process counts as final.  So once a final read of
+ * a set has succeeded, the name stays, and a later read can replace that one.
+ */
 static int
 start_client(struct seat *seat)
 {
-	if (!seat->keeps_name || seat->starts_cnt == 0)
+	if (!seat->actor.has_read_set)
 		seat->starts_cnt++;
 	(void)snprintf(seat->name, sizeof(seat->name), "%s.%u.%u", seat->node,
 	    seat->number, seat->starts_cnt);

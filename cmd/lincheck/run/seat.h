@@ -28,7 +28,6 @@ struct seat {
 	struct recorder *recorder;
 	struct tally *tally;
 	int64_t timeout_ns, probe_timeout_ns;
-	bool keeps_name;		/* A restart does not rename it. */
 
 	/* The caller may read these. */
 	enum seat_state state;

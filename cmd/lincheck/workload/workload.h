@@ -50,7 +50,7 @@ struct actor {
 	bool prefers_reads;		/* It reads whenever it may. */
 	bool holds_lock;
 	uint64_t keys_read;		/* How far its final reads have come. */
-	bool has_read_set;
+	bool has_read_set;		/* in a final read */
 	uint64_t items_read;		/* from all sets, in this round */
 	uint64_t most_items;		/* in any round */
 };
