@@ -84,6 +84,28 @@ see_page='qpop: see "Missing results" in qpop-output(7)'
 	assert_match "$stderr" '^qpop: out: 2 results are missing'
 }
 
+@test "missing: a job that went elsewhere after a kill is reported" {
+	local job='[ "$1" != 3 ] || [ -e taken ] || {
+		qctl wait job 0 1
+		kill -9 $PPID
+	}; echo "$1"'
+	run -137 typed 4 -x job sh -c "$job" sh
+	qpop -W 20s job >taken
+	run -0 typed 4 -x job sh -c "$job" sh
+	assert_eq "$(wc -l <out)" 3
+	assert_match "$stderr" 'qpop: out: 1 result is missing'
+}
+
+@test "missing: a copy of the directory keeps the count" {
+	mkdir first
+	(cd first && typed 2 job)
+	cp -a first/. .
+	qpush --resume job 3
+	qpop job
+	run -0 typed 3 job
+	assert_match "$stderr" '^qpop: out: 1 result is missing'
+}
+
 # As far as the memo can tell, that is also a turn of 0.4.0.
 @test "missing: a run that has not saved its count causes no alarm" {
 	typed 1 -x job true

@@ -58,6 +58,7 @@ replace_record(struct into *into)
 	status = target_draft_record(&into->target, ledger);
 	if (status != EX_OK)
 		return status;
+	memo_save(&into->memo, &into->target, ledger, &into->origin);
 	status = target_publish_record(&into->target);
 	if (status != EX_OK) {
 		into->keeps_tail = true;
@@ -234,8 +235,6 @@ into_close(struct into *into, bool queue_failed)
 		status = forget_acknowledged(into);
 		if (status == EX_OK)
 			status = replace_record(into);
-		if (status == EX_OK)
-			memo_close(&into->memo, &into->target, &into->origin);
 	}
 	free_into(into);
 	return status;

@@ -19,6 +19,7 @@
 
 #define TEXT_MAX	512U
 #define HEAD_FORMAT	"qpop-memo 1\nqueue %s\n"
+#define NUMBER_FORMAT	" %020" PRIu64 "\n"
 #define NO_COMMAND	0U
 
 static uint64_t
@@ -82,8 +83,8 @@ read_memo(struct memo *memo, const struct target *target, const char *queue_id)
 }
 
 /*
- * The text fits into one sector, so it is overwritten in place.  A memo that
- * could cause no warning is removed.
+ * The text fits into one sector and never changes its length, so it is
+ * overwritten in place.  A memo that could cause no warning is removed.
  */
 static void
 write_memo(const struct memo *memo, const struct target *target,
@@ -101,26 +102,27 @@ write_memo(const struct memo *memo, const struct target *target,
 	fd = share_open(target->directory_fd, name, target->mode, target->gid);
 	if (fd == -1)
 		return;
-	len = snprintf(text, sizeof(text), HEAD_FORMAT "command %" PRIu64
-	    "\ntried %" PRIu64 "\nresults %" PRIu64 "\nmissing %" PRIu64
-	    "\nunrecorded %" PRIu64 "\nstamp %" PRIu64 "\n",
+	len = snprintf(text, sizeof(text), HEAD_FORMAT "command" NUMBER_FORMAT
+	    "tried" NUMBER_FORMAT "results" NUMBER_FORMAT
+	    "missing" NUMBER_FORMAT "unrecorded" NUMBER_FORMAT
+	    "stamp" NUMBER_FORMAT,
 	    queue_id(origin->queue), memo->command, memo->tried, memo->results,
 	    memo->missing, memo->unrecorded, memo->stamp);
-	if (fsdur_pwrite_all(fd, text, (size_t)len, 0) != -1 &&
-	    ftruncate(fd, len) == 0 && must_sync)
+	if (fsdur_pwrite_all(fd, text, (size_t)len, 0) != -1 && must_sync &&
+	    ftruncate(fd, len) == 0)
 		(void)fsdur_sync(fd);
 	(void)close(fd);
 }
 
-/* Every run of qpop replaces the record, and so changes its stamp. */
+/* Each new record has a new stamp, which survives a rename or "cp -p". */
 static uint64_t
-stamp_record(const struct target *target)
+stamp_record(const struct target *target, const char *path,
+    const struct ledger *ledger)
 {
 	struct stat st = { .st_ino = 0 };
 
-	(void)fstatat(target->directory_fd, basename(target->record_path), &st,
-	    0);
-	return hash64(&st.st_mtim, sizeof(st.st_mtim), st.st_ino);
+	(void)fstatat(target->directory_fd, basename(path), &st, 0);
+	return hash64(&st.st_mtim, sizeof(st.st_mtim), ledger->length);
 }
 
 /* --- the comparison ------------------------------------------------------ */
@@ -165,6 +167,7 @@ memo_open(struct memo *memo, const struct target *target,
 	struct memo_news news = { .path = target->path,
 	    .record_path = target->record_path };
 	uint64_t command = hash_command(origin), jobs;
+	uint64_t stamp = stamp_record(target, target->record_path, ledger);
 	struct queue_group_stats group = { .done = 0 };
 	struct memo old;
 	bool is_new;
@@ -179,7 +182,7 @@ memo_open(struct memo *memo, const struct target *target,
 		if (target->is_adopted && ledger->length > 0)
 			memo->unrecorded = jobs;
 		recount_jobs(memo, jobs, target->is_adopted ||
-		    memo->stamp == stamp_record(target));
+		    memo->stamp == stamp);
 	}
 	if (command != memo->command && command != memo->tried)
 		news.by_other_command = memo->results;
@@ -204,9 +207,9 @@ memo_add(struct memo *memo, const struct target *target,
 
 /* If a power cut loses this write, the old stamp shows it. */
 void
-memo_close(struct memo *memo, const struct target *target,
-    const struct into_origin *origin)
+memo_save(struct memo *memo, const struct target *target,
+    const struct ledger *ledger, const struct into_origin *origin)
 {
-	memo->stamp = stamp_record(target);
+	memo->stamp = stamp_record(target, target->draft_path, ledger);
 	write_memo(memo, target, origin, false);
 }

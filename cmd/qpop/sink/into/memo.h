@@ -2,9 +2,9 @@
  * memo: count the results in the file of --into, and remember their command.
  * Jobs that the queue counts as done beyond that number are missing.
  *
- * The count is saved only at a clean exit.  If the record has been replaced
- * since, by a qpop that crashed or keeps no memo, all jobs that were done in
- * the meantime are taken to be in the file.
+ * The count is saved with each record, but not synced.  If it belongs to
+ * another record, as after a power cut or a qpop that keeps no memo, all jobs
+ * that were done in the meantime are taken to be in the file.
  *
  * Layout:  qpop-into(5).
  * Errors:  None.  The memo serves only for warnings, so one that cannot be
@@ -48,8 +48,8 @@ void	memo_open(struct memo *memo, const struct target *target,
 void	memo_add(struct memo *memo, const struct target *target,
 	    const struct into_origin *origin);
 
-/* Save the count.  Call this after the last record, if all was committed. */
-void	memo_close(struct memo *memo, const struct target *target,
-	    const struct into_origin *origin);
+/* Save the count for the draft of a record, just before it is published. */
+void	memo_save(struct memo *memo, const struct target *target,
+	    const struct ledger *ledger, const struct into_origin *origin);
 
 #endif /* CMD_QPOP_INTO_MEMO_H */
