@@ -173,8 +173,9 @@ recheck:
 	@$(WITH_BIN) MAKEFLAGS= tests/check.sh again $(STATE)
 
 # The same tests under the sanitizers.  With gcc's shared runtimes, reports of
-# undefined behaviour would ignore log_path, and a test could miss them.
-SAN = -O1 -g1 -fno-omit-frame-pointer -fno-sanitize-recover=all
+# undefined behaviour would ignore log_path, and a test could miss them.  At a
+# fixed address, a program need not relocate the sanitizers' tables as it starts.
+SAN = -O1 -g1 -fno-omit-frame-pointer -fno-sanitize-recover=all -fno-pie -no-pie
 STATIC_SAN = $(if $(findstring clang,$(shell $(CC) --version)),,\
 	-static-libasan -static-libubsan)
 # With GOAL=test-programs, these two only compile.

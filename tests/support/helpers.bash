@@ -53,9 +53,10 @@ setup_test() {
 	san_log=$BATS_TEST_TMPDIR/sanitizer
 	export ASAN_OPTIONS=${ASAN_OPTIONS-}:log_path=$san_log
 	# Looking for leaks takes longer than most programs run, so only every
-	# fourth test does; with $LEAKS set all do.
+	# fourth test does; with $LEAKS set all do.  Only those tests note where
+	# memory was allocated, which is a quarter of the cost of a start.
 	[ -n "${LEAKS-}" ] || ((BATS_TEST_NUMBER % 4 == 0)) ||
-		ASAN_OPTIONS+=:detect_leaks=0
+		ASAN_OPTIONS+=:detect_leaks=0:malloc_context_size=0
 	export UBSAN_OPTIONS=${UBSAN_OPTIONS-}:log_path=$san_log
 	export TSAN_OPTIONS=${TSAN_OPTIONS-}:log_path=$san_log
 	export DSUTILS_CRASH_LOG=$san_log.crash
@@ -340,4 +341,9 @@ leftovers() {
 	done
 }
 
-no_leftovers() { [ -z "$(leftovers)" ]; }
+# Every test asks this, so the usual answer takes only one process.
+no_leftovers() {
+	local mark="^DSUTILS_TEST=$DSUTILS_TEST\$"
+	! DSUTILS_TEST='' grep -qsz "$mark" /proc/[0-9]*/environ ||
+	    [ -z "$(leftovers)" ]
+}
