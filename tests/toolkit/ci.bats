@@ -13,10 +13,8 @@ setup() {
 	cp "$REPO"/.ci/run .ci/
 	cp "$REPO"/tests/check.sh tests/
 	cp "$REPO"/tests/support/{tap.sh,helpers.bash,missing.sh} tests/support/
-	printf '#!/bin/sh\n' | tee tools/deps.sh >tools/lint.sh
-	# On a busy machine, an idle process could take minutes even to end.
-	printf '#!/bin/sh\nshift 2\nexec "$@"\n' >tools/chrt
-	chmod +x tools/*
+	printf '#!/bin/sh\n' | tee tools/deps.sh >tests/support/prepare.sh
+	chmod +x tools/deps.sh tests/support/prepare.sh
 	cat >Makefile <<-'END'
 		V = bin
 		SUITE = full
@@ -38,7 +36,7 @@ setup() {
 
 # Run a command without the settings of this run of the tests.
 apart() {
-	env -i PATH="$PWD/tools:$BATS_ROOT/bin:$PATH" TMPDIR="$PWD" TOP="$PWD" \
+	env -i PATH="$BATS_ROOT/bin:$PATH" TMPDIR="$PWD" TOP="$PWD" \
 	    DSUTILS_TEST="$DSUTILS_TEST" "$@"
 }
 
@@ -66,15 +64,15 @@ FAILS_ONCE='[ -e "$TOP/failed" ] || { : >"$TOP/failed"; false; }'
 	run -1 apart BAD=asan:full .ci/run
 	assert_match "$output" 'FAILED +[0-9]+ s  make asan'
 	# Nothing stands between the steps, or after them.
-	assert_eq "$(tail -n 8 <<<"$output" | cut -d ' ' -f 1 | xargs)" \
-	    'ok ok ok FAILED ok ok ok =='
+	assert_eq "$(tail -n 9 <<<"$output" | cut -d ' ' -f 1 | xargs)" \
+	    'ok ok ok ok FAILED ok ok ok =='
 	for step in check:{quick,timed,slow} lint:full; do
 		run -1 apart BAD="$step" .ci/run
 	done
-	for step in check:full asan:timed tsan:timed; do
+	for step in check:full asan:timed tsan:{timed,full}; do
 		run -1 apart BAD="$step" .ci/run full
 	done
-	run -1 apart BAD=tsan:full SAYS='not ok 7 a title' .ci/run
+	run -1 apart BAD=tsan:quick SAYS='not ok 7 a title' .ci/run
 	assert_match "$output" $'make tsan [^\n]*\n +not ok 7 a title\n'
 	run -64 apart .ci/run fast
 }
@@ -149,26 +147,17 @@ FAILS_ONCE='[ -e "$TOP/failed" ] || { : >"$TOP/failed"; false; }'
 	assert_eq "$(runs)" 'one bin,two bin'
 }
 
-@test "ci: work that was done ahead has ended before its step begins" {
-	printf '%s\n' '#!/bin/sh' 'echo $$ >>ahead' 'exec tail -f /dev/null' \
-	    >tools/lint.sh
-	add_test quick quick
-	add_test timed timed
-	add_test slow slow 'wait_until 10 test -s "$TOP/ahead"'
-	add_test '' other 'dead "$(head -n 1 "$TOP/ahead")"'
-	run -0 apart .ci/run
-	no_leftovers
-}
-
 @test "ci: other steps run beside timed tests only if those have priority" {
 	local log='echo $(nice) >"$TOP/$BATS_TEST_DESCRIPTION"'
-	((UID == 0 && $(nice -n -1 nice 2>/dev/null) < $(nice))) ||
+	((UID == 0 && $(nice -n -11 nice 2>/dev/null) == $(nice) - 11)) ||
 	    skip 'priorities cannot be raised'
 	add_test quick quick
+	add_test '' other "$log"
 	add_test slow slow "$log"
-	add_test timed timed "$log"'; wait_until 10 test -e "$TOP/slow"'
+	add_test timed timed "$log"'; wait_until 10 test -e "$TOP/other"'
 	run -0 apart .ci/run
 	[ "$(<timed)" -lt "$(<slow)" ]
+	[ "$(<slow)" -lt "$(<other)" ]
 
 	rm ran
 	sed -i 's/wait_until.*/nap_ms 1000; echo ended >>"$TOP\/ran"/' tests/x/x.bats
