@@ -123,3 +123,13 @@ open_writes() {
 	assert_eq "$(awk '$4 == "read" && $8 == "ok" { print length($7) }' h | uniq)" \
 	    65540
 }
+
+# judge/explain/classify_items.c: LOST_MAX; a search for each item takes minutes
+@test "thresholds: many lost items are counted, and the first ones named" {
+	{
+		seq 150000 | awk '{ print 2 * $1, 2 * $1 + 1, "a add k", $1, "- ok" }'
+		echo '400000 400001 b read k - - ok'
+	} | history
+	judged 1 -m set
+	assert_match "$output" '150000 acknowledged items are lost: 1, 2, .* 20, \.\.\.'
+}

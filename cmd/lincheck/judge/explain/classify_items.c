@@ -1,5 +1,7 @@
 /* classify_items: anomalies of queues, stacks, sets and logs. */
 
+#include <stdlib.h>
+
 #include "classify.h"
 
 #define LOST_MAX	20	/* items that are named */
@@ -129,29 +131,61 @@ removed(const struct classify *c, const struct linz_op *w,
 	return false;
 }
 
+/* What the operations of a problem do with one value. */
+struct item_use {
+	bool is_read, is_removed;
+};
+
+/* Returns a malloc'd array by value id, or NULL. */
+static struct item_use *
+find_item_uses(const struct linz_prob *p, const struct linz_op *read)
+{
+	struct item_use *uses = calloc(op_values_count(p->v), sizeof(*uses));
+
+	if (uses == NULL)
+		return NULL;
+	for (size_t i = 0; i < p->cnt; i++) {
+		const struct linz_op *o = &p->ops[i];
+		const uint32_t *items;
+		size_t cnt;
+
+		if (o->f == LINZ_REMOVE)
+			uses[o->a].is_removed = true;
+		if (o->f != read->f)
+			continue;
+		items = op_items(p->v, o->a, &cnt);
+		for (size_t j = 0; j < cnt; j++)
+			uses[items[j]].is_read = true;
+	}
+	return uses;
+}
+
 /* All that this read should show and no read does, if there is more than one. */
 static int
 say_lost(struct classify *c, const struct linz_op *read)
 {
 	const struct linz_prob *p = c->p;
 	struct buf *b = &c->r->words, all = { 0 };
-	size_t lost = 0, len, other;
+	struct item_use *uses;
+	size_t lost = 0, len;
 	int rc = 0;
 
 	(void)op_items(p->v, read->a, &len);
-	for (size_t i = 0; i < p->cnt && rc == 0 && p->cnt * (len + 1) <=
-	    LOST_WORK; i++) {
+	if (p->cnt * (len + 1) > LOST_WORK)
+		return 0;
+	uses = find_item_uses(p, read);
+	if (uses == NULL)
+		return -1;
+	for (size_t i = 0; i < p->cnt && rc == 0; i++) {
 		const struct linz_op *w = &p->ops[i];
-		bool shown = w->f == read->f || w->optional ||
-		    !before(w, read) || w->f == LINZ_REMOVE ||
-		    removed(c, w, read) || holds(p->v, read->a, w->a);
 
-		for (size_t j = 0; j < p->cnt && !shown; j++) {
-			(void)op_items(p->v, p->ops[j].a, &other);
-			shown = p->ops[j].f == read->f && other > 0 &&
-			    holds(p->v, p->ops[j].a, w->a);
-		}
-		if (shown || ++lost > LOST_MAX)
+		if (w->f == read->f || w->f == LINZ_REMOVE || w->optional ||
+		    !before(w, read) || uses[w->a].is_read)
+			continue;
+		if (uses[w->a].is_removed && removed(c, w, read))
+			continue;
+		lost++;
+		if (lost > LOST_MAX)
 			continue;
 		if (lost > 1)
 			rc = buf_put_str(&all, ", ");
@@ -163,6 +197,7 @@ say_lost(struct classify *c, const struct linz_op *read)
 		    lost, (int)all.len, all.data, lost > LOST_MAX ? ", ..." :
 		    "");
 	buf_release(&all);
+	free(uses);
 	return rc;
 }
 
