@@ -106,6 +106,27 @@ see_page='qpop: see "Missing results" in qpop-output(7)'
 	assert_match "$stderr" '^qpop: out: 1 result is missing'
 }
 
+@test "missing: an older copy of the file that is put back is reported" {
+	typed 2 job
+	mkdir backup
+	cp out* backup
+	typed 5 job
+	cp backup/out backup/out.qpop .
+	run -0 typed 5 job
+	assert_match "$stderr" '^qpop: out: up to 5 of the results may be'
+	cp backup/* .
+	run -0 typed 5 job
+	assert_match "$stderr" '^qpop: out: 3 results are missing'
+}
+
+@test "missing: a plain copy of a whole file causes no alarm" {
+	mkdir first
+	(cd first && typed 2 job)
+	cp -R first/. .
+	run -0 typed 3 job
+	assert_eq "$stderr$(xargs <out)" '1 2 3'
+}
+
 # As far as the memo can tell, that is also a turn of 0.4.0.
 @test "missing: a run that has not saved its count causes no alarm" {
 	typed 1 -x job true

@@ -87,9 +87,9 @@ into_open(struct into **intop, const char *path,
 	(void)strlcpy(ledger->queue_id, queue_id(origin->queue), QUEUE_ID_MAX);
 	(void)strlcpy(ledger->group, origin->group_name, sizeof(ledger->group));
 	status = target_open(&into->target, path, ledger);
-	ledger->closed = false;
 	if (status == EX_OK) {
 		memo_open(&into->memo, &into->target, ledger, origin);
+		ledger->closed = false;
 		status = replace_record(into);
 	}
 	if (status == EX_OK)

@@ -60,6 +60,7 @@ memo_parse(char *text, const char *queue_id, struct memo *memo)
 	    parse_line(&rest, "results", &memo->results) &&
 	    parse_line(&rest, "missing", &memo->missing) &&
 	    parse_line(&rest, "unrecorded", &memo->unrecorded) &&
+	    parse_line(&rest, "length", &memo->length) &&
 	    parse_line(&rest, "stamp", &memo->stamp);
 }
 
@@ -105,9 +106,9 @@ write_memo(const struct memo *memo, const struct target *target,
 	len = snprintf(text, sizeof(text), HEAD_FORMAT "command" NUMBER_FORMAT
 	    "tried" NUMBER_FORMAT "results" NUMBER_FORMAT
 	    "missing" NUMBER_FORMAT "unrecorded" NUMBER_FORMAT
-	    "stamp" NUMBER_FORMAT,
+	    "length" NUMBER_FORMAT "stamp" NUMBER_FORMAT,
 	    queue_id(origin->queue), memo->command, memo->tried, memo->results,
-	    memo->missing, memo->unrecorded, memo->stamp);
+	    memo->missing, memo->unrecorded, memo->length, memo->stamp);
 	if (fsdur_pwrite_all(fd, text, (size_t)len, 0) != -1 && must_sync &&
 	    ftruncate(fd, len) == 0)
 		(void)fsdur_sync(fd);
@@ -147,6 +148,26 @@ count_unacknowledged(const struct ledger *ledger,
 	return cnt;
 }
 
+/*
+ * Have an older file and its record been put back?  After a crash the memo can
+ * be ahead too, but never of a closed record.
+ */
+static bool
+is_file_set_back(const struct memo *memo, const struct ledger *ledger)
+{
+	return ledger->closed && ledger->length < memo->length;
+}
+
+/* Does the memo count this file?  A plain copy has lost the record's time. */
+static bool
+is_count_current(const struct memo *memo, const struct target *target,
+    const struct ledger *ledger)
+{
+	if (target->is_copy)
+		return memo->length == ledger->length;
+	return memo->stamp == stamp_record(target, target->record_path, ledger);
+}
+
 /* Divide the jobs among the counts.  A reset of the group leaves fewer jobs. */
 static void
 recount_jobs(struct memo *memo, uint64_t jobs, bool are_results_known)
@@ -167,22 +188,23 @@ memo_open(struct memo *memo, const struct target *target,
 	struct memo_news news = { .path = target->path,
 	    .record_path = target->record_path };
 	uint64_t command = hash_command(origin), jobs;
-	uint64_t stamp = stamp_record(target, target->record_path, ledger);
 	struct queue_group_stats group = { .done = 0 };
 	struct memo old;
-	bool is_new;
+	bool has_memo, is_adopted, is_new;
 
-	is_new = target->is_adopted ||
-	    !read_memo(memo, target, ledger->queue_id);
+	has_memo = read_memo(memo, target, ledger->queue_id);
+	is_adopted = target->is_adopted ||
+	    (has_memo && is_file_set_back(memo, ledger));
+	is_new = is_adopted || !has_memo;
 	if (is_new)
 		*memo = (struct memo){ .command = command, .tried = command };
 	old = *memo;
 	if (queue_stats_of_group(origin->queue, origin->group, &group) == 0) {
 		jobs = group.done + count_unacknowledged(ledger, origin);
-		if (target->is_adopted && ledger->length > 0)
+		if (is_adopted && ledger->length > 0)
 			memo->unrecorded = jobs;
-		recount_jobs(memo, jobs, target->is_adopted ||
-		    memo->stamp == stamp);
+		recount_jobs(memo, jobs, is_adopted ||
+		    (has_memo && is_count_current(memo, target, ledger)));
 	}
 	if (command != memo->command && command != memo->tried)
 		news.by_other_command = memo->results;
@@ -210,6 +232,7 @@ void
 memo_save(struct memo *memo, const struct target *target,
     const struct ledger *ledger, const struct into_origin *origin)
 {
+	memo->length = ledger->length;
 	memo->stamp = stamp_record(target, target->draft_path, ledger);
 	write_memo(memo, target, origin, false);
 }

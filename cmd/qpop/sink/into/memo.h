@@ -24,7 +24,9 @@ struct memo {
 	uint64_t results;
 	uint64_t missing;	/* They were done without this file. */
 	uint64_t unrecorded;	/* It may or may not have their output. */
-	uint64_t stamp;		/* It identifies the record that was counted. */
+	/* These identify the record that was counted. */
+	uint64_t length;
+	uint64_t stamp;
 };
 
 /* Is the text a memo about this queue?  The text is overwritten. */

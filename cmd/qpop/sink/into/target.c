@@ -224,7 +224,7 @@ compute_crc(const struct target *target, uint64_t length, uint32_t *crc)
 
 /* A copy of the file has another time, so only the bytes can condemn it. */
 static int
-compare_with_record(const struct target *target, const struct ledger *ledger,
+compare_with_record(struct target *target, const struct ledger *ledger,
     const struct stat *st)
 {
 	uint64_t size = (uint64_t)st->st_size;
@@ -241,6 +241,7 @@ compare_with_record(const struct target *target, const struct ledger *ledger,
 	}
 	if (ledger->closed && ledger->modified_ns == modified_ns_of(st))
 		return EX_OK;
+	target->is_copy = ledger->closed;
 	status = compute_crc(target, ledger->length, &crc);
 	if (status == EX_OK && crc != ledger->content_crc)
 		return refuse_file(target, "the file was changed: it has other "

@@ -17,6 +17,7 @@ struct target {
 	mode_t mode;		/* The files beside it get these two. */
 	gid_t gid;
 	bool is_adopted;	/* The file had no record. */
+	bool is_copy;		/* Its time has changed since a clean exit. */
 };
 
 /*
