@@ -26,6 +26,7 @@ judged() {
 
 # --- records -----------------------------------------------------------------------
 
+# bats test_tags=quick
 @test "lincheck: a record cut off in the middle is refused, not all that follows" {
 	printf '{:process 0 :type :invoke :f :write :value 1}\n{:process 0 :type :ok :f :write :value 1}\n{:process 0 :type :inv' >a
 	printf '{:process 1 :type :invoke :f :read :value nil}\n{:process 1 :type :ok :f :read :value 99}\n' >b
@@ -455,6 +456,7 @@ judged() {
 	assert_eq "${lines[1]}" 'linearizable: no, sequential: unknown, regular: yes'
 }
 
+# bats test_tags=quick
 @test "lincheck: a cas that answered false was not done" {
 	intervals <<-END
 		1 2 a write - 1 - ok
@@ -522,6 +524,7 @@ judged() {
 	judged 0 linearizable
 }
 
+# bats test_tags=quick
 @test "lincheck: a key is not looked for in the argument" {
 	intervals <<-END
 		1 2 a put x 1 - ok
@@ -674,6 +677,7 @@ judged() {
 	judged 1 not-linearizable -m register
 }
 
+# bats test_tags=quick
 @test "lincheck: a lock that answered 0, false or nil was not taken" {
 	local no
 	for no in 0 false -; do

@@ -260,6 +260,7 @@ half_made() { compgen -G 'q/log/.c*' >/dev/null; }
 	assert_eq "$(cat d/queue d/removed d/log/queue d/control | wc -l)" 4
 }
 
+# bats test_tags=quick
 @test "queue: qctl rm that was killed can be run again" {
 	qpush q one
 	DSUTILS_FAULT=unlink:1:kill run -137 qctl rm q

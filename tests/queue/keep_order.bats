@@ -204,7 +204,7 @@ mix_after() {
 	depth_is q 1
 }
 
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "-k: qctl cancel ends a job that runs, waits for a retry, or is done" {
 	qpush q 'exec tail -f /dev/null' false 'echo 2' 'echo 3; : >done'
 	spawn qpop -k -P 2 -B 1h q sh

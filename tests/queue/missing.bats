@@ -216,6 +216,7 @@ see_page='qpop: see "Missing results" in qpop-output(7)'
 	assert_match "$stderr" '^qpop: out: up to 3 of the results may be missing'
 }
 
+# bats test_tags=quick
 @test "missing: -k reports a file that the shell has just made or emptied" {
 	seq 4 | qpush --resume job
 	run -0 sh -c 'qpop -k -n 1 job >out; qpop -k -n 1 job >>out'
@@ -266,6 +267,7 @@ $start_over"
 	done
 }
 
+# bats test_tags=quick
 @test "missing: dead letters are reported once, even those of an earlier run" {
 	local dead='qpop: q: 1 result is missing, because of 1 dead letter; see "qctl dead ls -g g q"'
 	qctl create q groups=g

@@ -36,7 +36,6 @@ delivers() {
 letters() { printf "%0$1d" 0 | tr 0 x; }
 
 # wire/ask.c: WINDOW_MAX; stream/parts.c: PULL_MAX
-# bats test_tags=quick
 @test "thresholds: more messages than may be on their way are stored once" {
 	use_server
 	seq 4097 >in
@@ -95,7 +94,6 @@ letters() { printf "%0$1d" 0 | tr 0 x; }
 }
 
 # verbs/dead.c: SWEEP_EXTRA
-# bats test_tags=quick
 @test "thresholds: many dead letters are requeued or removed, and no other" {
 	use_server
 	seq 20 | qpush q

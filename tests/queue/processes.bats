@@ -341,6 +341,7 @@ loses_no_new_message() {
 	sound q
 }
 
+# bats test_tags=quick
 @test "queue: a checkpoint is not kept if the journal lost part of it" {
 	qpush q one two
 	# It leaves an acknowledgement that is not synced.

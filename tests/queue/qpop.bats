@@ -690,7 +690,7 @@ full() {
 }
 
 # Not on NATS: the disk is the server's.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: -m that cannot be made durable delivers nothing and puts back" {
 	seq 5 | qpush q
 	DSUTILS_FAULT=sync:1+:EIO run -74 qpop -m -n 3 q

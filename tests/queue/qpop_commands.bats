@@ -974,6 +974,7 @@ ${pair%:*}: taking no more messages\$"
 	assert_eq "$output" $'2 1\n4 2\n6 1'
 }
 
+# bats test_tags=quick
 @test "qpop: -b: with exit 0 all is acknowledged whatever was said" {
 	seq 3 | qpush q
 	run -0 qpop -n 3 -b 3 q sh -c 'echo "1 65" >&3'
@@ -1271,7 +1272,7 @@ stopped_or_gone() {
 }
 
 # Not on NATS: the disk is the server's.
-# bats test_tags=no-nats
+# bats test_tags=quick,no-nats
 @test "qpop: a try is made durable while its command runs; 74 if not" {
 	qpush q a b
 	mkfifo gate

@@ -300,7 +300,6 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 
 # print/stream.c: CLAIM_MAX_FILE and CLAIM_MAX_INTO; print/writer.c: INTO_PIECE
 # and QPUSH_PIECE
-# bats test_tags=quick
 @test "thresholds: a file or a second queue gets more bytes than one claim has" {
 	seq -f %01000g 6300 >in
 	qpush from <in
@@ -327,7 +326,6 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 
 # print/window.h: WINDOW_CLAIMS; print/window.c: SMALL_CLAIM_MAX; sink/pace.h:
 # PACE_APPETITE_MAX
-# bats test_tags=quick
 @test "thresholds: a reader that leaves after many claims loses nothing unread" {
 	seq 140000 | qpush q
 	{ qpop -a -u q || :; } | perl -e '
@@ -351,7 +349,6 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 }
 
 # sink/file.c: INTO_UNCOMMITTED_MAX; run/source.c: SOURCE_PENDING_COMMANDS_MAX
-# bats test_tags=quick
 @test "thresholds: more jobs than may wait for their output are each done once" {
 	seq 1001 | qpush q
 	qpop --into out -b 100 q cat

@@ -139,6 +139,7 @@ count_lines_per_read() {
 	assert_eq "$(qdepth q)" 0
 }
 
+# bats test_tags=quick
 @test "-u: the last message that has any output goes alone" {
 	{ seq 100; yes '' | head -n 5; } | qpush q
 	run -0 sh -c 'qpop -u -a -w q | perl -e "

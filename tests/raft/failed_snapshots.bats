@@ -28,7 +28,6 @@ restart_node() {
 }
 
 # disk/statefile.c: a sweep sees 16 files.
-# bats test_tags=quick
 @test "snapshots: old states go, but not that of the snapshot before the last" {
 	local log=raft/n1/data/log
 	cluster 1

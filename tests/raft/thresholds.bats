@@ -96,7 +96,6 @@ survives_backup() {
 }
 
 # serve/serve.h: NODE_SLOTS_MAX and NODE_ENTRY_CNT; net/stream.c: READ_SIZE
-# bats test_tags=quick
 @test "thresholds: more requests than a connection or an entry holds count once" {
 	local client pids=()
 	yes $'INCR n\r' | head -n 1025 >requests
@@ -139,7 +138,6 @@ survives_backup() {
 }
 
 # state/read.c: CURSORS.  Each scan is held up after another key.
-# bats test_tags=quick
 @test "thresholds: more scans than a node remembers all go on where they were" {
 	fill 1026 4
 	seq -f 'SCAN 0 COUNT %g MATCH none' 1025 | talk 1 >answers
@@ -148,7 +146,6 @@ survives_backup() {
 }
 
 # state/snap.c: BLOCK and BEHIND
-# bats test_tags=quick
 @test "thresholds: a snapshot of many blocks has every value" {
 	fill 9 1000000
 	pairs >want
