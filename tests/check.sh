@@ -9,9 +9,9 @@
 #	everything	full and slow
 #	again		the tests that failed in the last run, one by one
 #
-# $WITHOUT is a tag whose tests are left out.  $TEST_LIST is a list, and only its
-# tests run.  Each line of a list has a file, a tab and a title; without a title
-# it means the whole file.  A run leaves these in STATE_DIR:
+# Tests with one of the tags in $WITHOUT (a,b) are left out.  $TEST_LIST is a list,
+# and only its tests run.  Each line of a list has a file, a tab and a title;
+# without a title it means the whole file.  A run leaves these in STATE_DIR:
 #
 #	failed		the list of the tests that failed
 #	cpu/plain	the list of those that checked less, because of a sanitizer
@@ -161,7 +161,7 @@ again)
 	echo 'check.sh: SUITE must be quick, full, timed, slow or everything' >&2
 	exit 64 ;;
 esac
-[ -z "$without" ] || tags+=${tags:+,}!$without
+[ -z "$without" ] || tags+=${tags:+,}!${without//,/,!}
 export TEST_TAGS=$tags
 command -v prove >/dev/null || { echo "the tests need Perl's prove" >&2; exit 69; }
 
@@ -173,6 +173,9 @@ if [ -n "$list" ]; then
 	cp "$list" "$CPU_LOG/list"
 	mapfile -t candidates < <(cut -f 1 "$list" | sort -u)
 fi
+for file in "${candidates[@]}"; do
+	[ -e "$file" ] || { echo "check.sh: no such test: $file" >&2; exit 66; }
+done
 echo "$tags" >"$state/tags"
 rm -f "$state/failed"
 stand_in_for_missing_programs

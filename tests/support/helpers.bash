@@ -212,11 +212,12 @@ free_ports() {
 }
 
 # A test that hears yes checks less, so it is listed for a run on the plain build.
+# If setup_file asks, the whole file is listed.
 sanitized() {
 	[[ $DSUTILS_BIN == */[at]san ]] || return
-	[ -d "${CPU_LOG-}" ] && [ -n "${BATS_TEST_DESCRIPTION-}" ] || return 0
-	printf '%s\t%s\n' "${BATS_TEST_FILENAME#"$REPO"/}" "$BATS_TEST_DESCRIPTION" \
-	    >>"$CPU_LOG/plain"
+	[ -d "${CPU_LOG-}" ] && [ -n "${BATS_TEST_FILENAME-}" ] || return 0
+	printf '%s\t%s\n' "${BATS_TEST_FILENAME#"$REPO"/}" \
+	    "${BATS_TEST_DESCRIPTION-}" >>"$CPU_LOG/plain"
 }
 
 # Build NAME.so from the C on standard input.

@@ -35,6 +35,7 @@ export DSUTILS_CRASH_LOG=$dir/report.crash
 # nothing for all.  bats compares it with the source, which may have backslashes.
 listed_titles() {
 	[ -e "${CPU_LOG-}/list" ] || return 0
+	! grep -qFx -e "$1"$'\t' "$CPU_LOG/list" || return 0
 	awk -F '\t' -v file="$1" '$1 == file { print $2 }' "$CPU_LOG/list" |
 	    sed '/^$/d; s/[^[:alnum:] ]/\\\\?./g; s/.*/^&$/' | paste -sd '|'
 }

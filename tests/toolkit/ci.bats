@@ -87,6 +87,23 @@ FAILS_ONCE='[ -e "$TOP/failed" ] || { : >"$TOP/failed"; false; }'
 	    )quick bin,slow bin,timed bin"
 }
 
+@test "ci: a file whose setup_file asks for a sanitizer runs on both builds" {
+	one_of_each
+	add_test '' other
+	add_test '' asks 'sanitized || :'
+	echo 'setup_file() { sanitized || :; }' >>tests/x/x.bats
+	run -0 apart .ci/run
+	assert_eq "$(runs)" "asks asan,asks bin,other asan,other bin,$(
+	    )quick asan,quick bin,slow bin,timed bin"
+}
+
+@test "check: a file that does not exist is an error" {
+	add_test '' one
+	run -66 apart DSUTILS_BIN=build/bin tests/check.sh full build \
+	    tests/x/{x,misspelt}.bats
+	assert_eq "$stderr" 'check.sh: no such test: tests/x/misspelt.bats'
+}
+
 @test "ci: a full run has each test that is not slow on both builds" {
 	one_of_each
 	add_test '' other
