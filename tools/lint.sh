@@ -313,7 +313,7 @@ gate_options() {
 
 # Each release has stored command lines with the abbreviations that it accepted.
 gate_abbreviations() {
-	local archive words rc=0
+	local archive words said rc=0
 	build_programs || return
 	for archive in tests/released/*/stored.tar.xz; do
 		tar -xJOf "$archive" ./abbreviations 2>/dev/null
@@ -321,8 +321,9 @@ gate_abbreviations() {
 	[ -s "$out/abbreviations" ] || { echo 'no release has stored any'; return 1; }
 	while read -ra words; do
 		[ -x "build/bin/${words[0]}" ] || continue
-		"build/bin/${words[0]}" "${words[@]:1}" -h 2>&1 >/dev/null </dev/null |
-		    sed -n 1p && continue
+		said=$("build/bin/${words[0]}" "${words[@]:1}" -h 2>&1 >/dev/null \
+		    </dev/null) && continue
+		echo "${said%%$'\n'*}"
 		echo "    in: ${words[*]}"
 		rc=1
 	done <"$out/abbreviations"
@@ -380,6 +381,12 @@ gate_tags() {
 	! grep -nE '^[[:space:]]*#[[:space:]]*bats [a-z_]*tags' "${bats[@]}" |
 	    grep -vE ":# bats (test|file)_tags=$tag(,$tag)*\$" &&
 	    ! grep -nE '^# bats .*(quick.*slow|slow.*quick)' "${bats[@]}"
+}
+
+# The lists of tests/check.sh find a test by looking for its title in the source.
+# If the shell expands something in the title, the test is not found.
+gate_titles() {
+	! grep -nE '^@test "([^"\\]|\\.)*[$`]' "${bats[@]}"
 }
 
 gate_skips_have_reasons() {

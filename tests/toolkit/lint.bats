@@ -156,3 +156,12 @@ checks() {
 		run -1 tools/lint.sh tags
 	done
 }
+
+@test "lint: a title that the shell would change is refused" {
+	printf '@test "%s" { echo "$x"; }\n' 'a \$x \"b\" \`c\`' >tests/x/x.bats
+	run -0 tools/lint.sh titles
+	for title in 'a $x' 'a \"$x\"' 'a \\$x' 'a `b`'; do
+		printf '@test "%s" {\n' "$title" >tests/x/x.bats
+		run -1 tools/lint.sh titles
+	done
+}
