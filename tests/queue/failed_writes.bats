@@ -133,6 +133,11 @@ interrupt_into() {
 	assert_eq "$(qdepth q)" 1
 	qpop --into out q
 	assert_file out 1
+	# The bytes of another program are never cut off.
+	qpush q 2
+	run -74 qpop --into out q sh -c 'echo foreign >>out; cat'
+	grep -qx foreign out
+	assert_eq "$(qdepth q)" 1
 }
 
 @test "faults: a temporary queue is kept while a message has not been printed" {
