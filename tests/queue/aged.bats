@@ -54,7 +54,7 @@ block_hot_key() {
 	growth_is_bounded stuck 2500
 }
 
-@test "aged: batches of commands do not reread the backlogs of a few keys" {
+@test "aged: batches cost no more behind the deeper backlogs of a few keys" {
 	growth_is_bounded --draw 12 backlogs 2500
 }
 
@@ -84,6 +84,15 @@ block_hot_key() {
 	qpop -n 1000 --worker q "${worker[@]}"
 	[ "$(lookups qpop -a --worker q "${worker[@]}")" -lt 5000 ]
 	cmp got <(seq 1100)
+}
+
+@test "aged: old delayed messages do not bring a later backlog into the index" {
+	seq 1000 | qpush -D 5h q
+	block_hot_key 30000
+	qpush q free
+	assert_eq "$(qpop q)" free
+	# All 30,000 would take more than 3 MB.
+	[ "$(cat q/index/* | wc -c)" -lt 1500000 ]
 }
 
 @test "aged: jobs do not read the message that holds up the group" {

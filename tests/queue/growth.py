@@ -209,19 +209,12 @@ def compare_resuming(size: int) -> list[bool]:
     return [compare(use, inputs) for use in RESUME_USES]
 
 
-def is_known_to_grow(use: Use, shape: str) -> bool:
-    """A worker with room for a batch still looks through all backlogs."""
-    is_batch_worker = " -b " in use.command and "--worker" in use.command
-    return shape == "backlogs" and is_batch_worker
-
-
 def compare_aged(options: argparse.Namespace) -> list[bool]:
     run("qctl create empty")
     age("small", options.shape, options.seed, options.size)
     age("large", options.shape, options.seed, 10 * options.size)
     if options.draw is not None:
-        uses = [use for use in draw_consumers(options.seed, options.draw)
-                if not is_known_to_grow(use, options.shape)]
+        uses = draw_consumers(options.seed, options.draw)
     elif options.shape == "scattered":
         uses = USES + LOOKS
     else:

@@ -14,6 +14,8 @@
 
 #include "choose.h"
 
+#include <sys/param.h>
+
 #include "lib/array.h"
 #include "lib/queue/dir/ahead/reach.h"
 #include "lib/queue/dir/index/view.h"
@@ -299,8 +301,21 @@ measure_view_room(const struct txn *tx, const struct taking *t)
 	if (!t->plan.one_by_one && backlog > window &&
 	    (t->how->parts > 1 || t->plan.is_fast || in_flight > window))
 		return 0;
-	window += BLOCKED_PER_DELAYED * g->waiting;
-	return used < window ? window - used : 0;
+	return window - MIN(used, window) + t->taker->earned_room;
+}
+
+/*
+ * A delayed message earns room for the blocked ones that are mixed with it.
+ * Without a limit, old delays would pay for entering a whole later backlog.
+ */
+static void
+update_earned_room(struct taker *taker, bool is_blocked)
+{
+	if (!is_blocked)
+		taker->earned_room = MIN(taker->tuning.window,
+		    taker->earned_room + BLOCKED_PER_DELAYED);
+	else if (taker->earned_room > 0)
+		taker->earned_room--;
 }
 
 static bool
@@ -359,6 +374,7 @@ take_at_cursor(struct txn *tx, struct taking *t)
 			return 0;
 		} else {
 			t->view_changed = true;
+			update_earned_room(t->taker, !in_line);
 			got = view_add(tx, t->g, &s.e);
 		}
 		if (got == -1)

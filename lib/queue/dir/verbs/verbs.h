@@ -37,6 +37,7 @@ struct taker {				/* take.c */
 	struct copies copies;
 	struct tuning tuning;
 	uint64_t enter_until;		/* The view gets all below this seq. */
+	uint64_t earned_room;		/* For blocked messages in the view. */
 	struct entry stopped_at;	/* See is_still_stopped(). */
 	uint32_t stopped_view;
 	struct mono give_way_until;	/* See decide_to_give_way(). */
