@@ -95,6 +95,18 @@ block_hot_key() {
 	[ "$(cat q/index/* | wc -c)" -lt 1500000 ]
 }
 
+@test "aged: new consumers do not all pass the same finished messages" {
+	block_hot_key 10000
+	run -1 qpop q
+	seq 600 | awk '{ print $1 % 2 ? "hot" : $1, $1 }' | qpush -F 1 q
+	qpop -a q >/dev/null
+	qpush q first second
+	assert_eq "$(qpop q)" first
+	# Each of the 300 finished messages would cost four.
+	[ "$(lookups qpop q)" -lt 150 ]
+	assert_eq "$(qdepth q)" 10300
+}
+
 @test "aged: jobs do not read the message that holds up the group" {
 	block_hot_key 10000
 	seq 100 | qpush q

@@ -43,7 +43,7 @@ ahead_begin(struct txn *tx, const struct group *g, struct ahead *a,
 	a->bytes_left = STEP_BYTES;
 	a->next_done = (struct range){ .end = 0 };
 	a->next_claim = (struct claim_row){ .count = 0 };
-	a->freed_cnt = a->freed_begun = a->delayed_cnt = 0;
+	a->freed_cnt = a->freed_begun = a->delayed_cnt = a->skipped_cnt = 0;
 	a->freed_end = a->next_due_ns = 0;
 	a->stop = AHEAD_DONE;
 	return recheck_keys(tx, g, a, how);
@@ -137,6 +137,7 @@ skip_finished(struct txn *tx, const struct group *g, struct ahead *a)
 		jump_to(a, a->next_claim.start, a->next_claim.pos);
 	else
 		jump_to(a, a->next_done.end, a->next_done.end_pos);
+	a->skipped_cnt++;
 	return 1;
 }
 

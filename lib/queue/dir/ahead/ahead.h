@@ -45,6 +45,9 @@ struct ahead {				/* All zero when it is new. */
 	uint64_t unsaved_bytes;		/* Read since the last copy. */
 
 	/* During one take: */
+	bool is_first_take;		/* It works as a new process would, */
+	size_t loaded_cnt;		/* with these many keys of the copy. */
+	size_t skipped_cnt;		/* Ranges of finished messages. */
 	struct passed freed;		/* Keys to read again, by seq. */
 	size_t freed_cnt;
 	size_t freed_begun;		/* These many have been reached, */

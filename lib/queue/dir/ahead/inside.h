@@ -6,7 +6,7 @@
 
 /* Keep our mark, or use the copy, or else begin at the group's cursor. */
 int	saved_find_mark(struct txn *tx, const struct group *g, struct ahead *a);
-/* Replace the copy, if enough was read since the last one. */
+/* Replace the copy, if that spares new processes enough work. */
 int	saved_update_copy(struct txn *tx, const struct group *g,
 	    struct ahead *a);
 
