@@ -57,6 +57,7 @@ class Use(NamedTuple):
     command: str
     runs: int = 1
     before: str = ""    # This command prepares the queue, and is not counted.
+    after: str = ""     # This one completes the work, and is counted.
     job_slack: tuple[float, ...] = JOB_SLACK
 
 
@@ -92,11 +93,11 @@ USES = [
 # These read up to 200,000 messages that are not in the index; see qdepth(1).
 # So they are bounded, but constant only after the last of the uses above.
 LOOKS = [Use("qdepth -J Q"), Use("qdepth -S ready Q"), Use("qdepth -A 1d Q")]
-# A pass that just misses the smaller run also spares it 40 bytes a job.
-LAST_PASS_SLACK = (80, *JOB_SLACK[1:])
 STUCK_KEY_RESUMES = [
     Use(f"qpop -n 100 --worker Q {WORKER}", before="qctl kick Q 0"),
-    Use("qpop -a Q", job_slack=LAST_PASS_SLACK),
+    # A pass may or may not be due in so short a run.  So leave it nothing that
+    # earlier uses have finished, and always count the pass for its own jobs.
+    Use("qpop -a Q", before="qctl compact Q", after="qctl compact Q"),
 ]
 # A push of several batches reads each message once more than a shorter one.
 RESUME_SLACK = (100, 0, 0, 0)
@@ -167,6 +168,8 @@ def measure(use: Use, queue: str, lines: str) -> tuple[list[float], float]:
         run_and_end_leases(use.before, queue, lines)
     depth = int(run("qdepth Q", queue))
     runs = [count_run(use.command, queue, lines) for _ in range(use.runs)]
+    if use.after:
+        runs.append(count_run(use.after, queue, lines))
     jobs = max(abs(depth - int(run("qdepth Q", queue))), use.runs)
     if "--resume" in use.command:
         jobs = lines.count("\n")
