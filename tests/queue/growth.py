@@ -132,13 +132,20 @@ def is_accepted(command: str) -> bool:
     return result.returncode != os.EX_USAGE
 
 
-def draw_consumers(seed: int, count: int) -> list[Use]:
+def would_wait_for_itself(command: str, shape: str) -> bool:
+    """Its own leases block the few keys before it has all of its jobs."""
+    return shape == "backlogs" and " -f " in command and " -l " in command
+
+
+def draw_consumers(shape: str, seed: int, count: int) -> list[Use]:
     run("qctl create closed")
     run("qctl close closed")
     commands = [" ".join(filter(None, ("qpop -q -n 30", *options)))
                 for options in itertools.product(*CHOICES, TAKERS)]
     random.Random(seed).shuffle(commands)
-    drawn = list(itertools.islice(filter(is_accepted, commands), count))
+    usable = (command for command in commands if is_accepted(command)
+              and not would_wait_for_itself(command, shape))
+    drawn = list(itertools.islice(usable, count))
     # -k enters all blocked messages in the index, which would help the others.
     drawn.sort(key=lambda command: " -k " in command)
     # The first consumer of its kind may have to read the blocked messages.
@@ -217,7 +224,7 @@ def compare_aged(options: argparse.Namespace) -> list[bool]:
     age("small", options.shape, options.seed, options.size)
     age("large", options.shape, options.seed, 10 * options.size)
     if options.draw is not None:
-        uses = draw_consumers(options.seed, options.draw)
+        uses = draw_consumers(options.shape, options.seed, options.draw)
     elif options.shape == "scattered":
         uses = USES + LOOKS
     else:
