@@ -45,6 +45,9 @@ SHAPES = {  # These are options of aged.py.
 }
 # In the shape "backlogs" only these keys have work, too few to fill a batch.
 BACKLOG_KEYS = ("ann", "bob", "cy", "di", "ed", "flo")
+# There, these delayed messages give both indexes three levels of pages.  The
+# step from two to three alone doubles the pages that a commit writes.
+BALLAST = 12000
 
 # A consumer is one of these, with one choice from each of the lists below.
 TAKERS = ["Q", "-l 1h Q", "Q true", "-x Q true", f"--worker Q {WORKER}",
@@ -206,6 +209,7 @@ def age(queue: str, shape: str, seed: int, size: int) -> None:
     run("qctl create Q segment=128k", queue)
     run(f"{script} --postpone --seed {seed} {SHAPES[shape]} Q {size}", queue)
     if shape == "backlogs":
+        run("qpush -D 1d Q", queue, number_lines(BALLAST))
         for key in BACKLOG_KEYS:
             run(f"qpush -k {key} Q", queue, number_lines(size))
     # Now no pass over the segments falls into one of the short runs.
