@@ -28,6 +28,7 @@
 #define AGAIN_NS	(50 * NUM_NS_PER_MS)	/* a reader may read again */
 #define TRACE_MANY	10000U			/* for a browser */
 #define DRAIN_NS	(2 * NUM_NS_PER_S)	/* for what is under way */
+#define SURVIVORS_NS	(2 * NUM_NS_PER_S)
 
 static struct net *net;
 static FILE *trace_file, *log_file, *pcap_file;
@@ -309,15 +310,16 @@ bring_up(const struct options *o)
 }
 
 static void
-step(void)
+step(struct mono deadline)
 {
 	/* fg and bg continue the whole job, which may include paused nodes. */
 	if (continued) {
 		continued = 0;
 		net_pause_again(net);
 	}
-	if (net_step(net, outputs_wait() ? mono_after(AGAIN_NS) :
-	    MONO_NEVER) == -1) {
+	if (outputs_wait())
+		deadline = mono_earlier(deadline, mono_after(AGAIN_NS));
+	if (net_step(net, deadline) == -1) {
 		int saved = errno;
 
 		net_close(net);
@@ -401,7 +403,7 @@ partsim_up(const struct options *o)
 		ready_say(o->quiet, o->ready_fd);
 	while (caught == 0 && net_state(net) != NET_QUIT &&
 	    net_state(net) != NET_FAILED)
-		step();
+		step(MONO_NEVER);
 	ready_notify("STOPPING=1");
 	if ((caught == 0 || caught == SIGTERM) &&
 	    net_state(net) != NET_FAILED)
@@ -521,6 +523,23 @@ forward_signals(struct job *job)
 }
 
 /*
+ * A script dies of a signal at once, while the programs in its process group
+ * may still need the net, as lincheck does for its report.
+ */
+static void
+serve_survivors(struct job *job, pid_t group)
+{
+	struct mono give_up_at = mono_after(SURVIVORS_NS);
+
+	while (kill(-group, 0) == 0 && !mono_passed(give_up_at) &&
+	    net_state(net) != NET_QUIT) {
+		step(give_up_at);
+		if (net_was_woken(net) && forward_signals(job))
+			return;
+	}
+}
+
+/*
  * Wait for a command that has outlived its net.  caught_before is the value
  * that caught had before the net was taken down.
  */
@@ -544,12 +563,14 @@ partsim_run(const struct options *o, char *argv[])
 {
 	int status, caught_before, failed = EX_OK;
 	struct job *job;
+	pid_t group;
 	bool quit;
 
 	if (setenv("PARTSIM_NET", o->net, 1) == -1)
 		err(EX_OSERR, NULL);
 	bring_up(o);
 	job = start_command(o, argv);
+	group = job_pid(job);
 	for (;;) {
 		if (failed == EX_OK && (failed = say_failure()) != EX_OK) {
 			/* The command may wait for what is broken. */
@@ -561,10 +582,14 @@ partsim_run(const struct options *o, char *argv[])
 		quit = net_state(net) == NET_QUIT;
 		if (quit || job_step(job) == JOB_ENDED)
 			break;
-		step();
+		step(MONO_NEVER);
 		/* A forwarded signal has also continued the paused nodes. */
 		if (net_was_woken(net) && forward_signals(job))
 			ask("resume all");
+	}
+	if (caught != 0) {
+		serve_survivors(job, group);
+		quit = net_state(net) == NET_QUIT;
 	}
 	if (failed == EX_OK && caught == 0)
 		warn_unfinished(o, quit ? "net" : "command");

@@ -299,6 +299,22 @@ free"
 	grep -q got "$spawn_out"
 }
 
+# bats test_tags=timed
+@test "partsim run: after a signal, the net outlasts the programs of a script" {
+	# The program asks for the log only when the script has gone.
+	cat >program <<-'END'
+		script=$PPID
+		trap 'while kill -0 $script; do :; done
+		    partsim log >log; exit' TERM
+		tail -f /dev/null & echo ready
+		wait
+	END
+	spawn_ready partsim run -n 2 sh -c 'partsim cut n1 n2; sh program; :'
+	kill -TERM "$spawned"
+	wait_status 143
+	grep 'cut n1 n2' log
+}
+
 @test "partsim run: each signal is passed on, not the first alone" {
 	mkfifo fifo
 	# A job in the background is started with SIGINT ignored.
