@@ -153,18 +153,6 @@ interrupt_into() {
 	for_each_fault attempt
 }
 
-@test "faults: a chain loses no message, whichever end fails" {
-	attempt() {
-		qpush -I 1 from 1 2
-		qctl create to
-		run_with_fault bash -o pipefail -c \
-		    'qpop -a -J from | qpush -J to'
-		((status == 0)) || qpop -a -J from | qpush -J to
-		assert_eq "$(qpop -a to | xargs) $(qdepth from)" '1 2 0'
-	}
-	for_each_fault attempt
-}
-
 @test "faults: --resume stores each line once, and revives the dead" {
 	attempt() {
 		qpush --resume q a

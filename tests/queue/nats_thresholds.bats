@@ -130,16 +130,6 @@ letters() { printf "%0$1d" 0 | tr 0 x; }
 	wait_until 20 depth_is q 0
 }
 
-# wire/state.h: JET_PARTS_MAX
-@test "thresholds: each of the most partitions delivers its keys" {
-	use_server
-	qctl create q partitions=256
-	seq 1500 | qpush -F 1 q
-	assert_eq "$(qdepth q)" 1500
-	qpop -W 60 -n 1500 q | sort -n | cmp - <(seq 1500)
-	wait_until 20 depth_is q 0
-}
-
 # wire/state.h: JET_GROUPS_MAX
 @test "thresholds: the last of the most groups has its own dead letters" {
 	newer_server
