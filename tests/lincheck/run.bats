@@ -217,6 +217,13 @@ interrupt_after() {
 }
 
 # bats test_tags=quick,timed
+@test "run: a node that refuses its final reads leaves the verdict unknown" {
+	set_client '[ $f$1 = readb ] && { echo fail; continue; }'
+	run -2 lincheck run set "${ONCE[@]}" --settle 0.1 -n a,b ./client '{node}'
+	assert_match "$output" 'verdict: unknown \(the final reads at b did not'
+}
+
+# bats test_tags=quick,timed
 @test "run: a run that proves nothing is unknown" {
 	set_client '[ $f$1 = readb ] && exit'
 	run -2 lincheck run set "${ONCE[@]}" --settle 0.1 -n a,b ./client '{node}'

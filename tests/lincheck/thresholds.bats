@@ -90,6 +90,23 @@ open_writes() {
 	done
 }
 
+# rules/eventual.c: ranges of sums are merged when they touch, overlap or nest.
+# bats test_tags=quick
+@test "thresholds: a counter may have any sum of its indeterminate adds" {
+	# Each key has its own random adds, and reads one of their sums.
+	perl -e 'srand(1);
+	    for my $key (1 .. 400) {
+		my $sum = 0;
+		for my $process (1 .. 7) {
+			my $added = 1 + int(rand(12));
+			$sum += $added if rand() < 0.7;
+			print "1 2 p$key.$process add k$key $added - info\n";
+		}
+		print "3 4 r$key read k$key - $sum ok\n";
+	    }' | history
+	judged 0 -m counter -c eventual
+}
+
 # explain/classify_items.c: LOST_MAX
 # bats test_tags=quick
 @test "thresholds: more items are lost than a proof names, and all are counted" {

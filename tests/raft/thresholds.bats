@@ -145,7 +145,19 @@ survives_backup() {
 	    talk 1 | tr -d '\r' | grep '^k' | cmp - <(seq -f k%04g 2 1026)
 }
 
-# state/snap.c: BLOCK and BEHIND
+# state/snap.c: BLOCK
+# bats test_tags=quick
+@test "thresholds: a value that lies in two blocks of a snapshot stays whole" {
+	fill 2 600000
+	ctl snapshot
+	node_kill KILL 1
+	node_start 1
+	for number in 1 2; do
+		ctl get "k000$number" | cmp - <(printf '%0600000d\n' "$number")
+	done
+}
+
+# state/snap.c: BEHIND
 @test "thresholds: a snapshot of many blocks has every value" {
 	fill 9 1000000
 	pairs >want
