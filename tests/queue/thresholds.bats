@@ -71,6 +71,17 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 	delivers in
 }
 
+# print/writer.c: DIRECT_MIN
+# bats test_tags=quick
+@test "thresholds: after a failed write, just the unprinted large messages stay" {
+	lines_of 1 65536 2 65536 65536 3 65536 4 >in
+	qpush q <in
+	run -74 bash -c 'ulimit -f 170; qpop -a q >out'
+	assert_eq "$(wc -l <out)" 4
+	tail -n +5 in >rest
+	delivers rest
+}
+
 # index/ids.c: EXPIRE_STEP and RESERVE_STEP; verbs/push.c: IDS_LEFT_MAX
 # bats test_tags=quick
 @test "thresholds: a window of ids holds exactly its count, over several steps" {
@@ -268,6 +279,18 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 	qpush q 142
 	qpop --into out q
 	cmp out <(seq 0 2 142)
+}
+
+# sink/into/into.c: RANGES_KEPT_MAX
+# bats test_tags=quick
+@test "thresholds: --into forgets no message that a kill can bring back" {
+	seq 0 140 | qpush q
+	qctl cancel q $(seq 1 2 137)
+	touch out
+	DSUTILS_FAULT=rename:2:killafter run -137 qpop --into out q
+	assert_eq "$(wc -l <out) $(qdepth q)" '72 72'
+	qpop --into out q
+	cmp out <(seq 0 2 138; seq 139 140)
 }
 
 # run/slot_start.c: HELD_BYTES_MAX; run/order.c: BACKLOG_MEMORY_MAX
