@@ -50,6 +50,28 @@ setup() {
 	assert_eq "$(qpop -a $url/q)" $'b\na'
 }
 
+# bats test_tags=quick
+@test "nats: duplicates in a stream cost no message that has no id" {
+	local round to
+	start_server
+	qpush -i known $url/q 0
+	mkfifo pipe
+	spawn sh -c 'exec qpush -J "$1" <pipe' sh $url/q
+	exec {to}>pipe
+	# Each round is a batch.  The id that qpush makes up contains the time, so
+	# that is the same for all.
+	for round in 1 2 3; do
+		printf '{"payload":"%s","ts":"2026-01-01T00:00:00Z"%s}\n' \
+		    again ',"id":"known"' "${round}a" '' \
+		    again ',"id":"known"' "${round}b" '' >records
+		cat records >&"$to"
+		wait_until 20 depth_is $url/q $((1 + 2 * round))
+	done
+	exec {to}>&-
+	wait_status 0
+	assert_eq "$(qpop -W 60 -n 7 $url/q | xargs)" '0 1a 1b 2a 2b 3a 3b'
+}
+
 @test "nats: an id that -J has reused depends on its last message" {
 	start_server
 	qpush -I 1 $url/q dead once acked purged waiting

@@ -31,11 +31,16 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 
 # --- storing ------------------------------------------------------------------
 
-# qpush/census.c: the table grows at 768 and at 1536 different lines.
+# qpush/census.c: the table grows at 768 different lines, and at each double of
+# that.  Each queue hashes differently, and a quarter of the slots stays free, so
+# it takes several growths until every part of the table has been in use.
 # bats test_tags=quick
 @test "thresholds: --resume still counts equal lines after its table has grown" {
-	{ seq 1537; seq 1537; } >in
-	qpush --resume q <in
+	{ seq 3073; seq 3073; } >in
+	for queue in first second q; do
+		qpush --resume $queue <in
+		assert_eq "$(qdepth $queue)" 6146
+	done
 	delivers in
 	{ cat in; echo 1; } | qpush --resume q
 	delivers <(echo 1)
@@ -58,6 +63,25 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 	delivers in
 	qpush -A q <in
 	delivers in
+}
+
+# qpush/store.c: batches that have gathered share a sync.  They gather for certain
+# while qpush waits for room.
+# bats test_tags=quick
+@test "thresholds: a failed write leaves no earlier batch out of the count" {
+	local stored
+	has_read_all() { grep -qx "pos:.$(wc -c <in)" "/proc/$spawned/fdinfo/0"; }
+	seq -f %01000g 4500 >in
+	qctl create q max-messages=1
+	qpush q first
+	spawn env DSUTILS_FAULT=write:3+:ENOSPC qpush q <in
+	wait_until 20 has_read_all
+	qctl set q max-messages=9999
+	wait_status 75
+	stored=$(sed -n 's/^qpush: stored //p' "$spawn_err")
+	((stored > 0 && stored < 4500))
+	tail -n +$((stored + 1)) in | qpush q
+	delivers <(echo first; cat in)
 }
 
 # log/read.c: WINDOW_MIN, WINDOW_MAX and KEPT_MAX; print/: CLAIM_FIRST, CLAIM_MAX
@@ -91,6 +115,17 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 	seq 130 1130 | qpush -I 1 q
 	echo 1 | qpush -I 1 q
 	delivers <(echo 1)
+}
+
+# index/txn.h: LOAD_STEP_IDS.  Each of the first two runs ends with a load.
+# bats test_tags=quick
+@test "thresholds: ids of several loads are kept if done, and given back if purged" {
+	seq 4097 | qpush --resume q
+	seq 8194 | qpush --resume q
+	qpop -n 5000 q | cmp - <(seq 5000)
+	assert_eq "$(qctl purge q)" 3194
+	seq 8194 | qpush --resume q
+	delivers <(seq 5001 8194)
 }
 
 # --- acknowledging ------------------------------------------------------------
