@@ -50,8 +50,9 @@ setup() {
 # bats test_tags=slow
 @test "cap-demo probe: ^Z does not use up the time to recover" {
 	start_net 2
+	# The cut may begin after the first look, so only a later one shows its end.
 	run -0 probe_files strong 'if is_cut; then [ $node = n2 ] || exit 1
-	    elif [ -e was-cut ] && mkdir once; then
+	    elif [ -e was-cut ] && ! is_cut && mkdir once; then
 		kill -STOP $PPID
 		{ partsim -q wait 7s; kill -CONT $PPID; } &
 	    fi' -J --history h

@@ -32,9 +32,18 @@ JOB_SLACK = (0, 4096 / 5, 3, 0)
 # In so short a run, a job of a large index may have two pages to itself.
 DRAWN_SLACK = (0, 2 * 4096, 3, 0)
 WORKER = "sh -c 'while read -r job; do echo 0 >&3; done'"
-JSON_WORKER = ("""perl -ne 'BEGIN { open(OUT, ">&3") } """
-               """/"tag":([0-9]+)/ or /"seq":([0-9]+)/; """
-               """syswrite(OUT, "$1 0\\n")'""")
+# It answers all that it has read in one write.  Otherwise the scheduler would
+# decide how many answers share a commit, and so how much is written.
+JSON_WORKER = r"""perl -e 'open(OUT, ">&3");
+    while (sysread(STDIN, $_, 1 << 20, length)) {
+        my $answers = "";
+        while (s/^(.*)\n//) {
+            my $job = $1;
+            $job =~ /"tag":([0-9]+)/ or $job =~ /"seq":([0-9]+)/;
+            $answers .= "$1 0\n";
+        }
+        syswrite(OUT, $answers);
+    }'"""
 LINES = "".join(f"new{n}\n" for n in range(100))
 
 SHAPES = {  # These are options of aged.py.
@@ -190,7 +199,7 @@ def compare(use: Use, inputs: tuple[str, str] = (LINES, LINES)) -> bool:
     small, _ = measure(use, "small", inputs[0])
     large, jobs = measure(use, "large", inputs[1])
     assert min(small) > 0 or "qpop" not in use.command
-    line = f"{use.command[:50]:50}"
+    line = f"{use.command.splitlines()[0][:50]:50}"
     for i, name in enumerate(COUNTS):
         line += f"  {name} {small[i]:.1f} to {large[i]:.1f}"
         slack = PROCESS_SLACK[i] / jobs + use.job_slack[i]
