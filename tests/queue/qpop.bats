@@ -490,6 +490,16 @@ full() {
 @test "qpop: messages stay if the output file cannot be synced" {
 	qpush q a b
 	: >out
+	run -74 strace -f -o trace -P "$PWD/out" -e inject=fdatasync:error=EIO \
+	    sh -c 'exec qpop -a q >out'
+	assert_match "$stderr" 'stdout: Input/output error'
+	assert_eq "$(qpop -a q | xargs)" 'a b'
+}
+
+# bats test_tags=quick,no-nats
+@test "qpop: messages stay if only the first sync of the output fails" {
+	qpush q a b
+	: >out
 	# Linux reports lost data once: a second sync would succeed.
 	run -74 strace -f -o trace -P "$PWD/out" \
 	    -e inject=fdatasync:error=EIO:when=1 sh -c 'exec qpop -a q >out'
