@@ -30,7 +30,7 @@ struct striker {
 /* Has the time for faults passed, or is the cluster halted? */
 bool	strike_is_over(const struct striker *striker);
 
-/* Return the smallest majority that has this node and those after it. */
+/* Return a bare majority, with a bit for each node, from "first" onwards. */
 uint64_t strike_choose_majority(const struct cluster *cluster, size_t first);
 
 /*

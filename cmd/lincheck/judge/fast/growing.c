@@ -27,7 +27,7 @@ struct step {
 
 struct growing {
 	const struct linz_prob *p;
-	struct step *steps;		/* by index into the problem */
+	struct step *steps;		/* One for each operation of p. */
 	struct step **by_key, **by_process;
 	size_t cnt;			/* of the steps in these lists */
 	uint32_t *order;

@@ -45,8 +45,8 @@ struct ahead {				/* All zero when it is new. */
 	uint64_t unsaved_bytes;		/* Read since the last copy. */
 
 	/* During one take: */
-	bool is_first_take;		/* It works as a new process would, */
-	size_t loaded_cnt;		/* with these many keys of the copy. */
+	bool is_first_take;		/* It could not use our own mark. */
+	size_t loaded_cnt;		/* Keys loaded from the saved copy. */
 	size_t skipped_cnt;		/* Ranges of finished messages. */
 	struct passed freed;		/* Keys to read again, by seq. */
 	size_t freed_cnt;
