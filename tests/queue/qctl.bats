@@ -839,6 +839,7 @@ dead_consumer() {
 	spawn qpop jobs sh -c 'echo $$ >pid; exec sleep 60'
 	wait_until 10 test -s pid
 	kill -KILL "$spawned"
+	wait_status 137
 	wait_until 10 dead "$(cat pid)"
 }
 

@@ -244,12 +244,15 @@ nap() {
 }
 
 alive() {
-	local stat=''
+	local stat='' threads
 	# "PID (NAME) STATE ..."; a zombie has ended, even if nobody has waited
-	# for it yet.
+	# for it yet.  But its files and locks stay until its last thread ends.
 	{ IFS= read -rd '' stat <"/proc/$1/stat" || :; } 2>/dev/null
 	stat=${stat##*) }
-	[ -n "$stat" ] && [[ $stat != [ZX]* ]]
+	[ -n "$stat" ] || return
+	[[ $stat == [ZX]* ]] || return 0
+	threads=("/proc/$1"/task/*)
+	[ ${#threads[@]} -gt 1 ]
 }
 
 dead() { ! alive "$1"; }
