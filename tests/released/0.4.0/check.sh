@@ -191,8 +191,9 @@ kept() {
 	export TMPDIR=$PWD
 	for input in whole:0 partial:74; do
 		pipeline '@(0|141)' 1 'seq 3 | qpush | qpop -n 1'
-		is "${input#*:}" $'2\n3' qpop --kept="${input%:*}" -x -B 50ms qpipe.* sh -c '[ $Q_ATTEMPT = 2 ] && echo $0' ||
-		    return
+		# The backoff is cut at random, so 3 fails only once 2 is due again.
+		is "${input#*:}" $'2\n3' qpop --kept="${input%:*}" -x -B 50ms qpipe.* sh -c '
+		    [ $0.$Q_ATTEMPT != 3.1 ] || sleep 0.1; [ $Q_ATTEMPT = 2 ] && echo $0' || return
 		rm -rf qpipe.*
 	done
 }
