@@ -65,10 +65,21 @@ function add(file,    stem, list, n, i) {
 	}
 }
 
-function add_all(prefix,    file) {
+# The sources whose paths begin with prefix.  Hundreds of targets ask for the same.
+function sources_with(prefix,    file, found) {
+	if (prefix in sources)
+		return sources[prefix]
 	for (file in there)
 		if (index(file, prefix) == 1 && file ~ /\.c$/)
-			add(file)
+			found = found " " file
+	sources[prefix] = found
+	return found
+}
+
+function add_all(prefix,    list, n, i) {
+	n = split(sources_with(prefix), list, " ")
+	for (i = 1; i <= n; i++)
+		add(list[i])
 }
 
 function gather(name, file, folder) {
