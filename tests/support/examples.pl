@@ -144,6 +144,19 @@ die "$name: nothing to run\n" if !grep { defined $_->{command} } @steps;
 
 # --- ports -----------------------------------------------------------------------
 
+# Take a hundred unless another test has it; see claim_ports in helpers.bash.
+sub claim {
+	my ($hundred) = @_;
+	my $claims = $ENV{PORT_CLAIMS} // '';
+
+	return 1 if !-d $claims;
+	my ($owner) = (slurp("$claims/$hundred") // '') =~ /(\d+)/;
+	return 0 if $owner && -e "/proc/$owner";
+	open(my $mark, '>', "$claims/$hundred") or die "$claims: $!\n";
+	print $mark "$$\n";
+	return close($mark);
+}
+
 # A hundred that is free, below those that the kernel gives away.
 sub hundred {
 	for (1 .. 200) {
@@ -151,7 +164,7 @@ sub hundred {
 		next if grep { ($_ // 0) == $h } values %ports;
 		my @all = map { IO::Socket::INET->new(Listen => 1,
 		    LocalAddr => "127.0.0.1:$h$_") } '00' .. '99';
-		return $h if 100 == grep { defined } @all;
+		return $h if 100 == grep({ defined } @all) && claim($h);
 	}
 	die "$name: no free ports\n";
 }
