@@ -10,7 +10,6 @@ load ../support/helpers
 load ../support/raft
 
 setup_file() {
-	[ -x "${DSUTILS_BIN:-build/bin}/raftnode" ] || skip 'no libraft'
 	! sanitized || return 0
 	read -ra cc <<<"${CC:-cc}"
 	"${cc[@]}" -std=c11 -D_GNU_SOURCE -O2 -fPIC -shared -pthread \

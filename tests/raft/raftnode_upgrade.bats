@@ -11,8 +11,8 @@ load ../support/raft
 released=034b959
 
 setup_file() {
-	[ -x "${DSUTILS_BIN:-build/bin}/raftnode" ] || skip 'no libraft'
-	git -C "$REPO" cat-file -e $released 2>/dev/null || skip 'no history'
+	# bats takes a skip in this function for a failure.
+	git -C "$REPO" cat-file -e $released 2>/dev/null || return 0
 	old=$("$REPO/tests/support/release.sh" $released raftnode raftctl)
 	export old
 	build_load "$BATS_FILE_TMPDIR/load"
@@ -20,6 +20,7 @@ setup_file() {
 
 setup() {
 	setup_test
+	[ -n "${old-}" ] || skip 'no history'
 	export RAFT_DIR=$BATS_TEST_TMPDIR/raft
 	load=$BATS_FILE_TMPDIR/load
 	nodes=3
