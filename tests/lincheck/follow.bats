@@ -90,6 +90,7 @@ has_rows() { [ "$(grep -cE "$ROW" "$2")" -ge "$1" ]; } 2>/dev/null
 	done
 }
 
+# bats test_tags=timed
 @test "follow: after a signal, the report does not wait for the clients" {
 	# The client reports what it finds when it is told to end.
 	cat >client <<-'END'
@@ -107,11 +108,12 @@ has_rows() { [ "$(grep -cE "$ROW" "$2")" -ge "$1" ]; } 2>/dev/null
 }
 
 @test "follow: a holder that is being stopped is no second holder in the report" {
-	# The first holder frees the lock and leaves, but is slow to end.
+	# The first holder frees the lock and leaves, but is slow to end.  It is
+	# killed a second later, so it first waits for the other client.
 	cat >client <<-'END'
 		trap '' TERM
 		read -r _
-		if mkdir first; then echo ok >&3; exec 3>&-; echo >freed; exec tail -f /dev/null; fi
+		if mkdir first; then exec 4>freed; echo ok >&3; exec 3>&- 4>&-; exec tail -f /dev/null; fi
 		read -r _ <freed
 		echo ok >&3
 		read -r _

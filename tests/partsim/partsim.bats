@@ -361,7 +361,8 @@ free"
 		wait 50ms
 		assert bit
 	EOF
-	run -1 partsim run -n 2 -f scenario perl -e 'select(undef, undef, undef, 1)'
+	run -1 partsim run -n 2 -f scenario timeout 30 sh -c '
+	    until partsim log | grep -q failed:; do partsim -q wait 10ms; done'
 	assert_match "$stderr" $'scenario:3: cut touched nothing\npartsim: again with -s [0-9]+'
 }
 
@@ -1161,6 +1162,7 @@ a: end'
 	assert_match "$stderr" 'would call itself'
 }
 
+# bats test_tags=timed
 @test "partsim: verbs wait for a net that comes up" {
 	spawn partsim cut n1 n2
 	local verb=$spawned

@@ -717,7 +717,7 @@ ticks() { awk '{ print $14 + $15 }' "/proc/$net/stat"; }
 	spawn partsim run -n 2 -f scenario perl -e 'select(undef, undef, undef, 1)'
 	net=$spawned
 	# shellcheck disable=SC2016
-	wait_until 5 eval '[ -e net/control ]'
+	wait_until 5 eval '[ -e net/control ] || dead "$net"'
 	local last=0 now
 	while now=$(ticks 2>/dev/null) && [ -n "$now" ]; do
 		last=$now

@@ -268,6 +268,7 @@ f: reset'
 	[ $(($(now_us) - start)) -gt 450000 ]
 }
 
+# bats test_tags=timed
 @test "partsim rate: each connection of a link gets its part" {
 	up
 	partsim -q rate n1 n2 1mbps
@@ -459,7 +460,7 @@ b: 7
 ok links=2 conns=1
 b: '$'\x19\n''ok
 b: whole'
-	plays <<-'EOF'
+	NET=$net plays <<-'EOF'
 		listen L net/n2/raft
 		open a net/n1/to/n2
 		accept b L
@@ -479,8 +480,11 @@ b: whole'
 		recv b
 		recv b
 		! partsim reorder n1 n2 1 count 1
+		# Both must be there within 20 ms.
+		! kill -STOP $NET
 		send a 7
 		send a 8
+		! kill -CONT $NET
 		recv b
 		recv b
 		! partsim corrupt n1 n2 1 count 1
@@ -502,7 +506,7 @@ b: 5
 b: 4
 a: back
 b: whole'
-	each <<-'EOF'
+	NET=$net each <<-'EOF'
 		! partsim -q loss n1 n2 1 count 1 oneway
 		send a 1
 		send a 2
@@ -514,8 +518,11 @@ b: whole'
 		recv b
 		! partsim -q clear
 		! partsim -q reorder n1 n2 1 count 1 oneway
+		# Both must be there within 20 ms.
+		! kill -STOP $NET
 		send a 4
 		send a 5
+		! kill -CONT $NET
 		recv b
 		recv b
 		! partsim -q clear
