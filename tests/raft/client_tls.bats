@@ -212,14 +212,15 @@ read_expiry() {
 
 @test "tls: status and metrics show the end of a certificate before it comes" {
 	cluster 1 "${tls[@]}"
-	run -0 raftctl status --c linear
+	wait_until 30 run -0 raftctl status --c linear
 	assert_match "$output" 'warning: the certificate of n1 is not valid after 2'
 	certificate node DNS:localhost 90
 	reload 1
 	run -1 grep certificate <(raftctl status)
-	run -0 raftctl status --metrics
+	wait_until 30 run -0 raftctl status --metrics
 	assert_match "$output" "expiry_timestamp_seconds.node=.n1.. $(read_expiry node.crt)"
 	certificate node DNS:localhost 0
 	reload 1
-	assert_match "$(raftctl status)" 'n1: its certificate has expired'
+	wait_until 30 run -0 raftctl status
+	assert_match "$output" 'n1: its certificate has expired'
 }

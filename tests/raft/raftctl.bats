@@ -79,8 +79,8 @@ kill_all() {
 	assert_eq "$stderr" ''
 	node_kill KILL 1
 	node_start 2 --links
-	run -69 raftctl status
-	assert_match "$stderr" 'n2 was started with --links, but no partsim runs'
+	warns() { run -69 raftctl status && assert_match "$stderr" "$1"; }
+	wait_until 30 warns 'n2 was started with --links, but no partsim runs'
 	spawn_ready partsim -C raft up -n 3
 	run -69 raftctl status
 	assert_eq "$stderr" ''
@@ -1195,7 +1195,8 @@ z!'
 # On a machine with one node's directory the others may well be alive.
 @test "raftctl: recover names the voters that it cannot see" {
 	cluster 3
-	raftctl put a 1
+	raftctl put a STORED
+	wait_until 30 grep -qr STORED raft/n3/data/log
 	raftctl member add n4
 	for i in 1 2 3; do node_kill KILL "$i"; done
 	mkdir here
@@ -1246,7 +1247,9 @@ z!'
 	grep -q 'state started' raft/n3/data/cluster
 	run -0 raftctl recover -y --lost n2
 	grep -q 'state retired' raft/n2/data/cluster
-	node_start 1
+	# After a late election, the log of n3 is the newer one.
+	assert_match "$stderr" 'n[13] is the only voter'
+	node_start "$(sed -n 's/.* n\(.\) is the only voter.*/\1/p' <<<"$stderr")"
 	run -0 raftctl -W 30 get a
 }
 
@@ -1407,7 +1410,7 @@ loopback() {
 	assert_eq "$(sed -n 1p <<<"$output")" \
 	    '{"rev":1,"op":"put","key":"a","value":"1"}'
 	assert_eq "$(sed -n 4p <<<"$output")" '{"rev":4,"op":"del","key":"a"}'
-	run -0 raftctl status -J
+	wait_until 30 run -0 raftctl status -J
 	assert_match "$output" '^\{"node":"n1","role":"leader","term":[0-9]+,'
 	assert_match "$output" '"rev":4,"digest":"[0-9a-f]{16}","peer_keys":"[0-9a-f]{16}"}'
 	assert_eq "$(tail -n 1 <<<"$output")" \
@@ -1478,7 +1481,11 @@ loopback() {
 @test "dump and load: all keys of one revision, and when they end" {
 	local i
 	cluster 3
-	seq 2500 | sed 's/.*/SET k& v&/' | talk 1 >/dev/null
+	is_filled() {		# a busy machine may be electing
+		seq 2500 | sed 's/.*/SET k& v&/' | talk 1 >answers
+		[ "$(grep -c '^+OK' answers)" = 2500 ]
+	}
+	wait_until 30 is_filled
 	raftctl put -t 1h lease 1
 	printf 'a\0b\377' | raftctl put $'two\nlines'
 	raftctl put '' empty

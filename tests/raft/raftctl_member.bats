@@ -64,6 +64,7 @@ members() {
 	run -79 raftctl -W 30 member promote n2
 }
 
+# bats test_tags=timed
 @test "member, transfer: with -W 0 the answer is still waited for" {
 	fake_node +PONG '200 +OK'
 	run -0 raftctl -W 0 member remove n3

@@ -265,6 +265,7 @@ echo ${#p}'\'' | cat\r'
 }
 
 # The guardian begins at the node that gave the lock: the only one that was there.
+# bats test_tags=timed
 @test "lock: kept when a node takes the renewal and never answers" {
 	cluster 1
 	mkdir -p two/n1 two/n2

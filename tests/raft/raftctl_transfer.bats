@@ -17,6 +17,7 @@ setup() { setup_raft; }
 	run -79 raftctl -W 1 transfer n2
 }
 
+# bats test_tags=timed
 @test "transfer: an older node that cannot ask the leader is believed" {
 	local info=$'$11\r\nleader:n2\r\n' unknown='-ERR unknown command'
 	fake_node "$info" "$unknown" '-CLUSTERDOWN there is no leader' \
@@ -44,6 +45,7 @@ setup() { setup_raft; }
 	done
 }
 
+# bats test_tags=timed
 @test "transfer: a leader is believed when it has confirmed a read" {
 	local info=$'\r\nleader:n1\r\nrole:leader\r\nserving:1\r\n'
 	info=\$${#info}$'\r\n'$info
@@ -62,6 +64,7 @@ setup() { setup_raft; }
 	run -0 raftctl -W 4 transfer n2
 }
 
+# bats test_tags=timed
 @test "transfer: the new leader is known by its term, without a read" {
 	local old=$'\r\nleader:n1\r\nterm:5\r\nrole:leader\r\nserving:1\r\n'
 	old=\$${#old}$'\r\n'$old

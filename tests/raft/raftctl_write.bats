@@ -54,6 +54,7 @@ C
 }
 
 # timeout(1) and ^C: what is under way ends, and nothing else begins.
+# bats test_tags=timed
 @test "propose, load, del: a signal ends them between two parts, with a count" {
 	asked() { [ "$(wc -l <asked)" -ge "$1" ]; }
 	mkfifo records

@@ -50,6 +50,11 @@ load ../support/raftnode
 	assert_match "$stderr" 'another node'
 }
 
+# A node may apply entries before it has stored them, and noted where they end.
+has_stored_all() {
+	[ "$(od -An -N 8 -t u8 "raft/n$1/data/log/last")" -ge "$(info "$1" last)" ]
+}
+
 # An entry in the middle of the log that was being written, and one behind it.
 damage_log() {
 	local file
@@ -62,6 +67,7 @@ damage_log() {
 	cluster 3
 	for i in 1 2 3; do raftctl put "k$i" "VALUE-$i"; done
 	wait_until 10 agreed
+	wait_until 30 has_stored_all 2
 	node_kill KILL 2
 	damage_log VALUE-2 2
 	# Nor when it cannot read how much there was.
@@ -81,6 +87,7 @@ damage_log() {
 	cluster 3
 	for id in 1 2 3; do raftctl put "k$id" "VALUE-$id"; done
 	wait_until 10 agreed
+	for id in 1 2 3; do wait_until 30 has_stored_all "$id"; done
 	for id in 1 2 3; do node_kill KILL "$id"; done
 	damage_log VALUE-2 1
 	damage_log VALUE-2 2
@@ -113,6 +120,7 @@ damage_log() {
 	cluster 3
 	for i in 1 2 3; do raftctl put "k$i" "VALUE-$i"; done
 	wait_until 10 agreed
+	wait_until 30 has_stored_all 3
 	for i in 1 2 3; do node_kill KILL "$i"; done
 	damage_log VALUE-2 3
 	rm -r raft/n1/data/log raft/n2/data/log
@@ -482,6 +490,7 @@ vote_twice() {
 
 # --- the protocol ----------------------------------------------------------------
 
+# bats test_tags=timed
 @test "raftnode: redis-cli talks to any node" {
 	cluster 3
 	for n in n1 n2 n3; do
@@ -552,6 +561,7 @@ vote_twice() {
 	assert_eq "$(raftctl get a)" 1
 }
 
+# bats test_tags=timed
 @test "raftnode: redis-benchmark runs unchanged" {
 	cluster 3
 	run -0 "$peers/redis-benchmark" -s "$RAFT_DIR/$(other)/client" \
@@ -560,7 +570,7 @@ vote_twice() {
 	[[ $stderr != *rror* ]]
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "raftnode: inline commands, pipelined, answered in order" {
 	local f
 	cluster 3
@@ -686,14 +696,22 @@ vote_twice() {
 
 # bats test_tags=quick
 @test "raftnode: REQ applies once, whatever node is asked" {
+	is_decided() {		# a busy machine may be electing
+		run -0 cli "$@" || return
+		[[ $output != CLUSTERDOWN* && $output != UNKNOWN*leader* ]]
+	}
 	cluster 3
 	for n in n1 n2 n3 n1; do
-		assert_eq "$(cli $n REQ me 1 INCR c)" 1
+		wait_until 30 is_decided $n REQ me 1 INCR c
+		assert_eq "$output" 1
 	done
-	assert_eq "$(cli n2 REQ me 2 INCR c)" 2
-	assert_match "$(cli n2 REQ me 1 INCR c)" '^UNKNOWN an older request'
+	wait_until 30 is_decided n2 REQ me 2 INCR c
+	assert_eq "$output" 2
+	wait_until 30 is_decided n2 REQ me 1 INCR c
+	assert_match "$output" '^UNKNOWN an older request'
 }
 
+# bats test_tags=timed
 @test "raftnode: a condition that is given twice is refused" {
 	local n
 	cluster 2

@@ -33,6 +33,7 @@ reports() {
 	reports '.* 1 answer: too few to decide anything'
 }
 
+# bats test_tags=timed
 @test "status -f: a silent node holds up no other, and is seen to return" {
 	cluster 3
 	node_kill STOP 1
