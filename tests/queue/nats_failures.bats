@@ -344,6 +344,7 @@ crash() {
 	local producer=$spawned
 	wait_until 20 eval '[ "$(qdepth $url/q 2>/dev/null || echo 0)" -gt 100 ]'
 	kill -KILL "${server_pids[1]}"
+	wait_until 20 dead "${server_pids[1]}"
 	restart 1
 	wait_until 30 answers 1
 	wait_until 60 dead "$producer"

@@ -267,9 +267,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 
 @test "qctl rm: all is gone, waiting programs end with 66" {
 	queue_of one
-	qpop jobs >/dev/null
 	spawn qpop -f jobs
-	wait_until 5 sh -c 'qctl info jobs >/dev/null && ls /proc/'"$spawned"'/fd | grep -q 3'
+	qctl wait -W 60 jobs
 	run -0 qctl rm jobs
 	[ ! -e jobs ]
 	wait_status 66
@@ -729,6 +728,7 @@ qctl: jobs: message 8 is damaged and not in the dump'
 	qpush -D 1h jobs later
 	spawn qpop jobs sh -c 'read -r x; echo ready; exec sleep 60'
 	wait_until 10 grep -q ready "$spawn_out"
+	wait_until 10 sh -c 'qctl ls jobs | grep -q "sleep\["'
 	run -0 qctl ls jobs
 	assert_eq "$(cut -f 1,2,4,5,8- <<<"$output")" \
 $'0\tin-flight\t1\ta\\tb\tone
@@ -828,6 +828,7 @@ $'0\tin-flight\t1\ta\\tb\tone
 	spawn qpop -q -a -b 3 jobs sh -c 'cat; [ -e once ] || {
 	    : >once; exec sleep 60; }'
 	wait_until 10 grep -q 3 "$spawn_out"
+	wait_until 10 test -e once
 	run -0 qctl cancel jobs 1
 	wait_status 0
 	assert_file "$spawn_out" $'1\n2\n3\n1\n3'
@@ -1021,7 +1022,7 @@ dead_consumer() {
 	mkfifo pipe
 	exec 8<>pipe
 	spawn sh -c 'exec qpop -a jobs >pipe'
-	wait_until 10 qctl ls -S in-flight -n 1 jobs
+	wait_until 10 grep -q pipe_write "/proc/$spawned/wchan"
 	seq=$(qctl ls -S in-flight jobs | sed -n 2p | cut -f 1)
 	run -1 qctl nack jobs "$seq"
 	assert_match "$stderr" "$seq: a consumer is writing it"
@@ -1038,7 +1039,7 @@ dead_consumer() {
 	mkfifo pipe
 	exec 8<>pipe
 	spawn sh -c 'exec qpop -n 20000 jobs >pipe'
-	wait_until 10 qctl ls -S in-flight -n 1 jobs
+	wait_until 10 grep -q pipe_write "/proc/$spawned/wchan"
 	seq=$(qctl ls -S in-flight -n 1 jobs | cut -f 1)
 	run -0 qctl nack --force jobs "$seq"
 	head -n 20000 <&8 >got

@@ -311,6 +311,7 @@ with_signals=(env '--default-signal=INT,TERM,HUP,PIPE')
 		wait_status $((128 + $(kill -l "$sig")))
 	done
 	spawn "${with_signals[@]}" qpop -f q
+	wait_until 10 grep -qs '^State:.S' "/proc/$spawned/status"
 	for i in 1 2 3 4 5; do nap; done
 	kill -INT "$spawned"
 	wait_status 130

@@ -782,7 +782,7 @@ ${pair%:*}: taking no more messages\$"
 	exec 7<>pipe
 	seq 20 | qpush q
 	spawn bash -c 'exec qpop -a -P 2 q sh -c "seq 50000" >pipe'
-	wait_until 10 eval '[ "$(qdepth q)" -le 20 ]'
+	wait_until 10 eval '[ "$(qdepth -S in-flight q)" = 2 ]'
 	for i in 1 2 3 4 5; do nap; done
 	kill -TERM "$spawned"
 	nap
@@ -1105,6 +1105,8 @@ ${pair%:*}: taking no more messages\$"
 	    echo >>up; while :; do ./tick; done'
 	wait_until 10 lines 2 up
 	kill -INT "$spawned"
+	# Two that are pending at once would be one.
+	wait_until 10 grep -qx 'ShdPnd:.0*' "/proc/$spawned/status"
 	for i in 1 2 3; do nap; done
 	[ ! -e log ]
 	kill -INT "$spawned"

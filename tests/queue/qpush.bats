@@ -709,7 +709,7 @@ C
 }
 
 # Not on NATS: the disk is the server's.
-# bats test_tags=no-nats
+# bats test_tags=timed,no-nats
 @test "qpush: sixteen at once share flushes" {
 	qpush q first
 	cat >one <<-'END'
@@ -829,7 +829,7 @@ slowly() {
 }
 
 # Not on NATS: about directories, their files and locks.
-# bats test_tags=no-nats
+# bats test_tags=timed,no-nats
 @test "qpush: a lock that is never given back is named, and answers 75" {
 	qpush q a
 	hold_lock 1 q
@@ -978,10 +978,12 @@ slowly() {
 # bats test_tags=quick
 @test "qpush: kill -9 keeps a prefix" {
 	seq 2000000 >lines
-	spawn qpush q <lines
+	from_fifo q	# The input stays open, so qpush cannot end first.
+	local producer=$spawned
+	spawn sh -c 'exec cat lines >&8'
 	wait_until 5 eval '[ "$(qdepth q 2>/dev/null || echo 0)" -gt 0 ]'
-	kill -KILL "$spawned"
-	wait_status 137
+	kill -KILL "$producer"
+	wait_status 137 "$producer"
 	qpop -a q >out
 	echo "$(wc -l <out) lines"
 	[ -s out ]

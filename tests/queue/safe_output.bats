@@ -42,6 +42,7 @@ fail_stdout_sync_after() {
 	    "$(seq -f '%g 1' 2 50)"
 }
 
+# bats test_tags=timed
 @test "-k: jobs share the syncs of their file; without -k there are none" {
 	seq 200 | qpush q
 	strace -o calls -e trace=fdatasync qpop -k -n 190 -x q echo >out

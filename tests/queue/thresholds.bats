@@ -182,6 +182,8 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 	wait_until 60 all_run
 	kill -9 "$spawned"
 	kill -9 $(<pids) 2>/dev/null || :
+	wait_status 137
+	for pid in $(<pids); do wait_until 30 dead "$pid"; done
 	wait_until 30 no_leftovers
 	delivers <(seq 257)
 }

@@ -74,7 +74,7 @@ follows_both() {
 	follows_both urgent "$url/q"
 }
 
-# bats test_tags=no-nats
+# bats test_tags=timed,no-nats
 @test "--first: an idle qpop sleeps, and the urgent queue can wake it" {
 	run -1 strace -y -o trace -e trace=epoll_ctl,epoll_wait,epoll_pwait \
 	    qpop -W 0.5 --first urgent q true
