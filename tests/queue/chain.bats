@@ -22,13 +22,16 @@ pipeline() {
 	    "$1"'; echo "${PIPESTATUS[*]}" >statuses'
 }
 
-# Start "qpop $1 | qpush $2" as $qpop and $qpush.
+# Start "qpop $1 | qpush $2" as $qpop and $qpush.  qpop waits only two seconds
+# for a reader that has no descriptor yet, so it starts when that is open.
 start_chain() {
-	rm -f between
-	mkfifo between
-	spawn env --default-signal sh -c "exec qpush $2 <between"
+	rm -f between opened
+	mkfifo between opened
+	spawn env --default-signal sh -c \
+	    "exec <between; : >opened; exec qpush $2"
 	qpush=$spawned qpush_err=$spawn_err
-	spawn env --default-signal sh -c "exec qpop $1 >between"
+	spawn env --default-signal sh -c \
+	    "exec >between; : <opened; exec qpop $1"
 	qpop=$spawned
 }
 
@@ -177,6 +180,7 @@ push_bad_sixth() {
 	done
 }
 
+# bats test_tags=timed
 @test "chain: qpop waits for a qpush that is still opening their FIFO" {
 	seq 5 | qpush a
 	qctl create b
@@ -327,7 +331,7 @@ push_bad_sixth() {
 	depth_is a 3
 }
 
-# bats test_tags=nats
+# bats test_tags=timed,nats
 @test "chain: a full queue can be fed back into itself" {
 	qctl create q max-messages=5
 	seq 5 | qpush -I 1 q

@@ -301,6 +301,7 @@ corrects() {
 	assert_eq "$(wc -l <<<"$stderr")" 1
 }
 
+# bats test_tags=timed
 @test "mistakes: without the dash, qpop shows the corrected line" {
 	printf '#!/bin/sh\n' >job
 	chmod +x job

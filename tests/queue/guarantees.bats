@@ -121,6 +121,7 @@ finish_and_lose() {
 
 half_made() { compgen -G 'q/log/.c*' >/dev/null; }
 
+# bats test_tags=timed
 @test "queue: a reset beside a compaction begins where it says" {
 	seq 1 1000 | qpush q
 	run -0 qpop -n 800 q
@@ -159,6 +160,8 @@ half_made() { compgen -G 'q/log/.c*' >/dev/null; }
 	spawn qpop -a -P 300 q sh -c 'exec sleep 60'
 	all_taken() { [ "$(qdepth -S in-flight q)" = 300 ]; }
 	wait_until 20 all_taken
+	all_started() { [ "$(pgrep -c -P "$spawned")" -ge 300 ]; }
+	wait_until 20 all_started
 	mapfile -t kids < <(pgrep -P "$spawned")
 	kill -KILL "$spawned" "${kids[@]}"
 	wait "$spawned" || :

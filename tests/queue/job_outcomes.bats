@@ -11,7 +11,7 @@ setup() {
 	mkfifo never
 }
 
-# bats test_tags=nats
+# bats test_tags=timed,nats
 @test "wait: single messages are pending, done, dead or unknown" {
 	good=$(qpush --print-seq q 0) bad=$(qpush --print-seq q 65)
 	qpush q other
@@ -78,7 +78,7 @@ setup() {
 	assert_eq "$(qctl ls q | cut -f 1,2,4)" $'1\tready\t0'
 }
 
-# bats test_tags=quick,no-nats
+# bats test_tags=quick,timed,no-nats
 @test "stop: the key is busy until every process has cleaned up" {
 	echo 'trap "qpop -W 0.3 q; echo \$? >during; exit" TERM
 	    cat never & touch up; wait' >program

@@ -9,9 +9,15 @@ load ../support/terminal
 
 at_terminal() { script -qec "$1" /dev/null </dev/null | tr -d '\r'; }
 
-# The line of the manual, for the numbers up to the first argument.
+# The line of the manual, for the numbers up to the first argument.  On a busy
+# machine, one program may report that the other holds a lock; that is left out.
 typed() {	# count qpop-argument ...
-	seq "$1" | qpush --resume job | qpop --into out "${@:2}"
+	local said=$BATS_TEST_TMPDIR.said rc=0
+	{
+		seq "$1" | qpush --resume job | qpop --into out "${@:2}"
+	} 2>"$said" || rc=$?
+	sed '/: process [0-9]* holds .*; waiting$/d' "$said" >&2
+	return "$rc"
 }
 
 start_over='qpop: if you can push all input again, to start over:'
@@ -282,7 +288,7 @@ $start_over"
 	assert_eq "$stderr" ''
 }
 
-# bats test_tags=quick
+# bats test_tags=quick,timed
 @test "missing: qpop reports a qpush that has failed" {
 	local failed='qpop: q: results may be missing, because qpush failed'
 	run -0 sh -c 'echo "{" | qpush -J q | qpop --into out q'
@@ -295,6 +301,7 @@ $start_over"
 	assert_eq "$stderr" ''
 }
 
+# bats test_tags=timed
 @test "missing: qpop reports a qpush that was killed, but not one that runs" {
 	mkfifo input
 	exec 7<>input
@@ -323,6 +330,7 @@ $start_over"
 }
 
 # The second job has the key of the first, and stops the others.
+# bats test_tags=timed
 @test "missing: a retry is reported if it stops new jobs or may never end" {
 	local job='[ "$1" != bad ] || exit "$0"; echo "$1"' queue
 	for queue in counted uncounted unlimited; do
