@@ -245,10 +245,12 @@ class FaultTrial:
 
     def check_statuses(self, statuses: dict[str, int], left: list[int]) -> None:
         plan = self.plan
+        # qpush refuses to make a temporary queue for a qpop that has left.
+        may_leave_early = plan.moment == "start" or plan.destination == "closed"
+        may_refuse = may_leave_early and plan.queue == "temporary"
         for name, status in statuses.items():
-            is_unprovoked = plan.moment != "start" or plan.queue != "temporary"
             if status in CRASH_STATUSES or (status == USAGE_STATUS and
-                                            is_unprovoked):
+                                            not may_refuse):
                 raise Finding(f"{name} has ended with {status}")
         is_healthy = plan.fault == "none" and plan.retries == "no" and \
             plan.destination not in ("closed", "full-disk")
