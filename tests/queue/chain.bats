@@ -436,7 +436,7 @@ push_bad_sixth() {
 	assert_eq "$(qpop -J b | jq -r .ts)" "$ahead"
 }
 
-# bats test_tags=nats
+# bats test_tags=quick,nats
 @test "chain: the duplicate of a running job is discarded" {
 	mkfifo gate
 	qpush -J b '{"payload":"first","id":"id","ts":"2021-01-01T00:00:00Z"}'

@@ -148,6 +148,18 @@ see_page='qpop: see "Missing results" in qpop-output(7)'
 	assert_match "$stderr" '^qpop: out: 1 result is missing'
 }
 
+# bats test_tags=quick
+@test "missing: results that a kill has left unacknowledged count once each" {
+	touch out
+	seq 3 | qpush --resume job
+	DSUTILS_FAULT=rename:3:killafter run -137 qpop --into out job
+	assert_eq "$(qdepth job) $(xargs <out)" '3 1 2 3'
+	for _ in recovery afterwards; do
+		run -0 qpop --into out job
+		assert_eq "$stderr$(xargs <out)" '1 2 3'
+	done
+}
+
 @test "missing: the count is right after a kill at each file operation" {
 	local n
 	for ((n = 1; n < 100; n++)); do

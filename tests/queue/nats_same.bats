@@ -28,6 +28,17 @@ setup() {
 	assert_eq "$(qpop -a -o '%i=%s ' $url/q)" '1=1 2=2 3=3 4=4 '
 }
 
+# bats test_tags=quick
+@test "nats: a purge frees the ids on both sides of a dead letter" {
+	start_server
+	qpush -I 1 $url/q a b c
+	run -123 qpop -q -n 3 -P 3 -B 1h -x $url/q \
+	    sh -c '[ "$0" != b ] || exit 65; exit 75'
+	assert_eq "$(qctl purge $url/q)" 2
+	qpush -I 1 $url/q a c
+	assert_eq "$(qpop -a $url/q | xargs)" 'a c'
+}
+
 @test "nats: the id of a dead letter is free until it is requeued" {
 	start_server
 	qpush -I 1 $url/q 'a wrong' 'b wrong' 'c late'

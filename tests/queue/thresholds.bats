@@ -65,6 +65,14 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 	delivers in
 }
 
+# qpush/atomic.c: all batches but the last wait in a temporary file.
+# bats test_tags=quick
+@test "thresholds: -A stores input of which just one batch has waited" {
+	seq -f %01000g 1100 >in
+	qpush -A q <in
+	delivers in
+}
+
 # qpush/store.c: batches that have gathered share a sync.  They gather for certain
 # while qpush waits for room.
 # bats test_tags=quick
@@ -241,6 +249,24 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 	done
 	{ seq 257; seq 1259 1301; } | qpush -I 1 q
 	delivers <(seq 1259 1301)
+}
+
+# disk/disk.h: JOURNAL_SEGMENT.  Each change of a setting writes a checkpoint.
+# bats test_tags=quick
+@test "thresholds: the older checkpoint keeps every journal file that it needs" {
+	local checkpoints
+	seq 20020 | qpush q
+	qpop -n 10 q >/dev/null
+	qctl set q max-messages=30000
+	qpop -n 20000 -l 1h q >/dev/null
+	[ "$(ls q/journal | wc -l)" -gt 1 ]
+	qctl set q max-messages=40000
+	checkpoints=(q/state/*)
+	assert_eq ${#checkpoints[@]} 2
+	printf damage | dd of="${checkpoints[1]}" bs=1 seek=40 conv=notrunc
+	rm -r q/index
+	assert_eq "$(qdepth -S in-flight q)" 20000
+	assert_eq "$(qpop -n 20 q)" "$(seq 20011 20020)"
 }
 
 # txn/sparse.c: ANSWERS, WRITE_BYTES and GAIN_MIN; verbs/deliver.c: GAP_MAX

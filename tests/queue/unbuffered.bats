@@ -262,6 +262,7 @@ count_lines_per_read() {
 	done
 }
 
+# bats test_tags=quick
 @test "-u: a signal that ends the reader too keeps the message in its hands" {
 	seq 50 | qpush q
 	start_qpop -u -a q

@@ -117,6 +117,7 @@ setup() { setup_raft; }
 	[ "$n" -gt 1 ]
 }
 
+# bats test_tags=quick
 @test "dump: a key that takes the place of another meanwhile is not missing" {
 	fake_node "$no_token" :1 $'*1\r\n:0' :2 "$(changes 3 '2 put old v')" '*-1' \
 	    :4 "$(changes 5 '3 put new v' '4 del old')" \

@@ -445,6 +445,18 @@ test_outcomes_in_history(void)
 	    "an unanswered write is indeterminate");
 }
 
+/* A strong write is undone whether or not somebody had read it. */
+static void
+test_writes_undone_by_weak_writer(void)
+{
+	struct fate *strong = &res.fates[STRONG_KEYS][REGWIRE_STRONG];
+
+	probe(REGWIRE_STRONG, NULL);
+	options.weak_writer = true;
+	*strong = (struct fate){ .lost_read = 2, .lost_unread = 3 };
+	is_int(judge_weakly_undone(&r, &res), 5, "a weak writer undoes both");
+}
+
 int
 main(void)
 {
@@ -455,6 +467,7 @@ main(void)
 	operations_left_out();
 	test_outcomes_in_history();
 	own_replicas();
+	test_writes_undone_by_weak_writer();
 	free(r.recs);
 	return tap_end();
 }
