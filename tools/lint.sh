@@ -27,7 +27,10 @@ flags=(-std=c11 -D_GNU_SOURCE '-DVERSION="0"' -I.)
 read -ra library_flags < <(tools/libraries.sh cflags)
 flags+=("${library_flags[@]}")
 
-remember() { perl tools/remember.pl "$cpus" "$@"; }
+# With huge pages, the analyzers take up to a tenth less time.
+remember() {
+	GLIBC_TUNABLES=glibc.malloc.hugetlb=1 perl tools/remember.pl "$cpus" "$@"
+}
 
 # --- compilers -----------------------------------------------------------
 
