@@ -704,12 +704,11 @@ full() {
 # Not on NATS: the disk is the server's.
 # bats test_tags=quick,no-nats
 @test "qpop: a steady stream does not put off the sync of acknowledgements" {
-	qctl create q
-	spawn env DSUTILS_FAULT=sync:1+:EIO qpop -f q
-	has_tried_to_sync() { qpush q more && nap_ms 100 && dead "$spawned"; }
-	wait_until 10 has_tried_to_sync
-	wait_status 74
-	grep -q 'may come again' "$spawn_err"
+	qctl create q rate=5/s
+	seq 300 | qpush q
+	DSUTILS_FAULT=sync:1+:EIO run -74 qpop -f q
+	assert_match "$stderr" 'may come again'
+	[ "$(qdepth q)" -gt 0 ]
 }
 
 # Not on NATS: the disk is the server's.
