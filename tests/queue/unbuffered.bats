@@ -120,6 +120,18 @@ count_lines_per_read() {
 	sort -nu got | cmp - <(seq 4)
 }
 
+# bats test_tags=quick
+@test "-u -k: a job that fails after the reader has left acknowledges nothing" {
+	mkfifo gate
+	seq 2 | qpush q
+	start_qpop -u -k -x q sh -c '[ "$0" = 1 ] || { cat gate; exit 1; }; echo 1'
+	expect_line 1
+	exec 8<&-
+	: >gate
+	wait_status 141
+	assert_eq "$(qpop -a q)" "$(seq 2)"
+}
+
 @test "-u -k: the jobs of one key still run one at a time" {
 	seq 40 | awk '{ print $1 % 3, $1 }' >in
 	qpush -F 1 q <in

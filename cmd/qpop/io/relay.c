@@ -161,6 +161,8 @@ give_up_output(struct relay *relay, int errnum)
 	}
 	relay->outgoing.len = 0;
 	events_unwatch(STDOUT_FILENO);
+	/* The last output must not pass for the end of the queue. */
+	sink_give_up();
 }
 
 /* Ask to be woken by a writable stdout only while output waits for it. */
