@@ -410,8 +410,7 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 	delivers <(paste in in in in) -a -o '%s\t%s\t%s\t%s\n' q
 }
 
-# print/window.h: WINDOW_CLAIMS; print/window.c: SMALL_CLAIM_MAX; sink/pace.h:
-# PACE_APPETITE_MAX
+# print/window.h: WINDOW_CLAIMS; sink/pace.h: PACE_APPETITE_MAX
 @test "thresholds: a reader that leaves after many claims loses nothing unread" {
 	seq 140000 | qpush q
 	{ qpop -a -u q || :; } | perl -e '
@@ -421,6 +420,14 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 	    }' "$(seq 139000 | wc -c)" >got
 	cmp got <(seq 139000)
 	qpop -a q | tail -n 1000 | cmp - <(seq 139001 140000)
+}
+
+# run/source.c: PENDING_MESSAGES_MAX
+@test "thresholds: under -u, many silent jobs do not stand for the reader" {
+	seq 35000 | qpush q
+	{ qpop -q -u -k -b 1000 q sed -n '/^1$/p; /^35000$/p' || :; } |
+	    head -n 1 >got
+	assert_eq "$(qctl peek q | head -n 1)" 1
 }
 
 # run/outlet.c: BYTES_PER_TURN

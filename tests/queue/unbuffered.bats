@@ -132,6 +132,38 @@ count_lines_per_read() {
 	assert_eq "$(qpop -a q)" "$(seq 2)"
 }
 
+@test "-u -k: the output before a batch that is filling is not the last" {
+	mkfifo input pipe
+	spawn sh -c 'qpush q <input |
+	    { qpop -u -k -b 10 q cat >pipe; echo $? >status; }'
+	exec 7>input 8<pipe
+	echo 1 >&7
+	wait_until 10 pipe_has_data
+	echo 2 >&7
+	wait_until 10 depth_is q 2
+	expect_line 1
+	exec 8<&-
+	wait_until 10 test -s status
+	exec 7>&-
+	wait_status 0
+	assert_file status 141
+	assert_eq "$(qpop -a q | xargs)" '1 2'
+}
+
+# The reader leaves at the end of a large claim, whose last line comes alone.
+@test "-u: keys make no message the last, however quick the reader is" {
+	seq 100001 140000 | qpush -F 1 q
+	{ qpop -u -a q || :; } | perl -e 'my $bytes = 0;
+	    while (my $len = sysread STDIN, $_, 1 << 20) {
+		my $is_alone = $len == 7 && $bytes % 7 == 0;
+		last if $is_alone && $bytes > 7 * 4096 && $_ != 140000;
+		$bytes = $is_alone ? 0 : $bytes + $len;
+		print;
+	    }' >got
+	qpop -a q >>got || [ $? = 1 ]
+	sort -u got | cmp - <(seq 100001 140000)
+}
+
 @test "-u -k: the jobs of one key still run one at a time" {
 	seq 40 | awk '{ print $1 % 3, $1 }' >in
 	qpush -F 1 q <in

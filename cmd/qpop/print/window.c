@@ -13,7 +13,6 @@
 #include "lib/num.h"
 
 #define SYNC_NS		NUM_NS_PER_S
-#define SMALL_CLAIM_MAX	4096U
 
 size_t
 printout_count_complete(const struct printout *printout)
@@ -51,8 +50,7 @@ sync_acknowledgements(struct window *window)
 /*
  * A claim blocks its keys, so a further take would search the queue in vain.
  * Under -u a take goes on past our own keys, or each claim would end with a
- * last message.  But for the claims of a very quick reader that costs too much.
- * In a ring of full queues, a further write could block for ever.
+ * last message.  In a ring of full queues, a write could block for ever.
  */
 static bool
 has_room(const struct window *window)
@@ -64,9 +62,7 @@ has_room(const struct window *window)
 	if (window->pending.cnt == WINDOW_CLAIMS ||
 	    window->pending.link.is_in_ring)
 		return false;
-	if (sink_kind() == SINK_READER && newest->cnt <= SMALL_CLAIM_MAX)
-		return true;
-	return !newest->has_keys;
+	return sink_kind() == SINK_READER || !newest->has_keys;
 }
 
 struct printout *

@@ -63,6 +63,7 @@ struct delivery {
 	unsigned char *output;	/* The stderr for a dead letter, or NULL. */
 	struct queue_fate fate;
 	uint64_t printed_since;	/* Bytes that followed its output on stdout. */
+	bool needs_no_proof;	/* It is done, whatever becomes of stdout. */
 	struct pending_item pending;	/* Its output is not yet safe. */
 
 	/* Our copy of a small message, or the start of a dropped payload. */

@@ -525,12 +525,29 @@ is_last_output(const struct place *place)
 	return true;
 }
 
+/*
+ * Under -u, jobs without output would pile up behind the last output, until it
+ * had to be acknowledged without proof.  But a key must keep its order.
+ */
+static void
+let_silent_job_pass(struct place *place)
+{
+	struct delivery *delivery;
+
+	if (sink_kind() != SINK_READER || place->output.len > 0 ||
+	    place->order->has_seen_keys)
+		return;
+	TAILQ_FOREACH(delivery, &place->messages, link)
+		delivery->needs_no_proof = true;
+}
+
 static enum outlet_progress
 write_place(struct place *place)
 {
 	struct outlet *outlet = &place->order->outlet;
 	enum outlet_progress progress = OUTLET_WRITTEN;
 
+	let_silent_job_pass(place);
 	/* After qctl nack --force, a message can be in the line twice. */
 	if (outlet->written == 0 && skip_appended(place) > 0)
 		discard_output(place);

@@ -241,7 +241,7 @@ fill_slots(struct run *run)
 /*
  * The next job may need a key, or room, that pending output holds.  But a hurry
  * costs the reader of -u its proof, which a job will provide if one is in the
- * line, or if only the rate of the queue holds it back.
+ * line, or if only the rate of the queue or the wait for a batch holds it back.
  */
 static bool
 should_hurry_sink(const struct run *run, enum fill_result filled)
@@ -252,7 +252,8 @@ should_hurry_sink(const struct run *run, enum fill_result filled)
 		return false;
 	if (sink_kind() != SINK_READER)
 		return true;
-	if (filled == FILL_NO_MESSAGE && queue_paced(run->supply.operand->q))
+	if (filled == FILL_NO_MESSAGE && (run->supply.gather.waiting ||
+	    queue_paced(run->supply.operand->q)))
 		return false;
 	return order_is_empty(run->pool.order);
 }

@@ -57,7 +57,7 @@ static bool
 must_await_output(const struct delivery *delivery)
 {
 	if (delivery->fate.kind == QUEUE_ACK)
-		return sink_kind() != SINK_PLAIN;
+		return sink_kind() != SINK_PLAIN && !delivery->needs_no_proof;
 	return delivery->end == END_OUTPUT_LOST && sink_kind() == SINK_QPUSH;
 }
 
