@@ -32,7 +32,7 @@
 	"; name a queue on both sides of a pipe, or on neither:\n" \
 	"    producer | qpush jobs | qpop -a jobs [command]\n" \
 	"    producer | qpush | qpop [- command]\n" \
-	"Across network namespaces, only the first form works."
+	"Across network namespaces, use the first form with qpop -f."
 
 /* The end of the message for EPROTOTYPE. */
 #define MEETING_SOCKET \

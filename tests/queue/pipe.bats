@@ -332,7 +332,7 @@ follow_advice() { eval "$(sed -n "s/^[a-z]*: to $1: //p" <<<"$stderr")"; }
 	unshare -rn true || skip 'needs a network namespace'
 	run -0 pipeline 'qpush <<<a | unshare -rn qpop'
 	assert_match "$stderr" 'Across network namespaces'
-	run -0 pipeline 'qpush q <<<a | unshare -rn qpop -a q'
+	run -0 pipeline '{ qpush q <<<a; qctl close q; } | unshare -rn qpop -f q'
 	assert_eq "$output" a
 }
 
