@@ -212,15 +212,14 @@ read_expiry() {
 
 @test "tls: status and metrics show the end of a certificate before it comes" {
 	cluster 1 "${tls[@]}"
-	wait_until 30 run -0 raftctl status --c linear
+	run -0 raftctl status --c linear
 	assert_match "$output" 'warning: the certificate of n1 is not valid after 2'
 	certificate node DNS:localhost 90
 	reload 1
 	run -1 grep certificate <(raftctl status)
-	wait_until 30 run -0 raftctl status --metrics
+	run -0 raftctl status --metrics
 	assert_match "$output" "expiry_timestamp_seconds.node=.n1.. $(read_expiry node.crt)"
 	certificate node DNS:localhost 0
 	reload 1
-	wait_until 30 run -0 raftctl status
-	assert_match "$output" 'n1: its certificate has expired'
+	assert_match "$(raftctl status)" 'n1: its certificate has expired'
 }

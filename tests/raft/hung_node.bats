@@ -68,17 +68,12 @@ begin_with_hung_n1() {
 	assert_eq "$(grep asking <<<"$stderr" | sort -u)" 'raftctl: asking n1'
 }
 
+# bats test_tags=timed
 @test "hung node: if all hang, a write is definitely not done" {
 	local i
 	cluster 3
 	for i in 1 2 3; do node_kill STOP $i; done
-	# On a busy machine, -W may end before the last node is greeted.
-	has_asked_all() {
-		run raftctl -W 0.5 put k v
-		[[ $status != 69 || $stderr != *'not every node was asked'* ]]
-	}
-	wait_until 30 has_asked_all
-	assert_eq "$status" 69
+	run -69 raftctl -W 0.5 put k v
 	assert_match "$stderr" 'no node answers$'
 	for i in 1 2 3; do node_kill CONT $i; done
 	run -1 raftctl -W 30 get k

@@ -79,8 +79,8 @@ kill_all() {
 	assert_eq "$stderr" ''
 	node_kill KILL 1
 	node_start 2 --links
-	warns() { run -69 raftctl status && assert_match "$stderr" "$1"; }
-	wait_until 30 warns 'n2 was started with --links, but no partsim runs'
+	run -69 raftctl status
+	assert_match "$stderr" 'n2 was started with --links, but no partsim runs'
 	spawn_ready partsim -C raft up -n 3
 	run -69 raftctl status
 	assert_eq "$stderr" ''
@@ -1410,7 +1410,7 @@ loopback() {
 	assert_eq "$(sed -n 1p <<<"$output")" \
 	    '{"rev":1,"op":"put","key":"a","value":"1"}'
 	assert_eq "$(sed -n 4p <<<"$output")" '{"rev":4,"op":"del","key":"a"}'
-	wait_until 30 run -0 raftctl status -J
+	run -0 raftctl status -J
 	assert_match "$output" '^\{"node":"n1","role":"leader","term":[0-9]+,'
 	assert_match "$output" '"rev":4,"digest":"[0-9a-f]{16}","peer_keys":"[0-9a-f]{16}"}'
 	assert_eq "$(tail -n 1 <<<"$output")" \
@@ -1481,11 +1481,7 @@ loopback() {
 @test "dump and load: all keys of one revision, and when they end" {
 	local i
 	cluster 3
-	is_filled() {		# a busy machine may be electing
-		seq 2500 | sed 's/.*/SET k& v&/' | talk 1 >answers
-		[ "$(grep -c '^+OK' answers)" = 2500 ]
-	}
-	wait_until 30 is_filled
+	seq 2500 | sed 's/.*/SET k& v&/' | talk 1 >/dev/null
 	raftctl put -t 1h lease 1
 	printf 'a\0b\377' | raftctl put $'two\nlines'
 	raftctl put '' empty

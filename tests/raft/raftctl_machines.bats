@@ -366,7 +366,7 @@ every_verb() {
 		raftctl -C "c$i" -W 30 wait
 		list+=,tcp:127.0.0.1:$((port + i))
 	done
-	wait_until 30 run -65 raftctl -C "${list#,}" status
+	run -65 raftctl -C "${list#,}" status
 	assert_match "$stderr" 'belong to different clusters'
 }
 
@@ -381,9 +381,8 @@ every_verb() {
 	machine_start 1 --listen "$good"
 	spawn_ready raftnode -C other -i 1 --listen "$wrong" --password-file password
 	status_of() { raftctl -C "$@" status 2>said; }
-	warns() { status_of "$1" && assert_match "$(<said)" "$2"; }
-	wait_until 30 warns "$wrong,$good,$none" \
-	    "^raftctl: $wrong,$none: not checked"
+	wait_until 30 status_of "$wrong,$good,$none"
+	assert_match "$(<said)" "^raftctl: $wrong,$none: not checked"
 	wait_until 30 status_of "$good"
 	assert_eq "$(<said)" ''
 	wait_until 30 status_of "$good,$none" -q
@@ -401,8 +400,8 @@ every_verb() {
 	spawn_ready raftnode -C m1 -i 2 --listen "$gone"
 	wait_until 30 raftctl -q -C m1 member remove n2
 	check_list() { raftctl -C "$@" status 2>said; }
-	warns() { check_list "$1" && assert_match "$(<said)" "$2"; }
-	wait_until 30 warns "$kept,$gone" "^raftctl: $gone: n2 is not a member"
+	wait_until 30 check_list "$kept,$gone"
+	assert_match "$(<said)" "^raftctl: $gone: n2 is not a member"
 	wait_until 30 check_list "$kept,$gone" -q
 	assert_eq "$(<said)" ''
 }
@@ -444,20 +443,16 @@ new_node_alone() {
 
 @test "status: a node with an empty log does not judge the cluster" {
 	new_node_alone
-	ends_with() {
-		run -69 raftctl -C m4 status "${@:2}" &&
-		    assert_match "${output##*$'\n'}" "$1"
-	}
-	wait_until 30 ends_with '^not known .*list of members'
-	wait_until 30 ends_with '"unknown"' -J
+	run -69 raftctl -C m4 status
+	assert_match "${lines[-1]}" '^not known .*list of members'
+	run -69 raftctl -C m4 status -J
+	assert_match "${lines[-1]}" '"unknown"'
 }
 
 @test "snapshot: a node with an empty log is not every node" {
 	new_node_alone
-	refuses() {
-		run -69 raftctl -C m4 snapshot && assert_match "$stderr" "$1"
-	}
-	wait_until 30 refuses 'list of members'
+	run -69 raftctl -C m4 snapshot
+	assert_match "$stderr" 'list of members'
 }
 
 # bats test_tags=slow

@@ -10,12 +10,6 @@ load ../support/raftctl
 
 setup() { setup_raft; }
 
-# is_unknown REGEX ARG ...: raftctl gives 69 and this last line.  It takes a node
-# that is busy for half a second for a silent one, so use wait_until.
-is_unknown() {
-	run -69 raftctl "${@:2}" && assert_match "${output##*$'\n'}" "$1"
-}
-
 @test "snapshot: waits for -W, and no longer" {
 	fake_node '1000000 +OK'
 	run -69 timeout 30 raftctl -W 0.1 snapshot
@@ -153,9 +147,10 @@ n3_stays_behind() {	# by so many entries
 		}
 		close $c;
 	    }' "127.0.0.1:$port"
-	wait_until 30 is_unknown '^not known .*could be asked' \
-	    -C "tcp:127.0.0.1:$port" status
-	wait_until 30 is_unknown '"unknown":' -C "tcp:127.0.0.1:$port" status -J
+	run -69 raftctl -C "tcp:127.0.0.1:$port" status
+	assert_match "${lines[-1]}" '^not known .*could be asked'
+	run -69 raftctl -C "tcp:127.0.0.1:$port" status -J
+	assert_match "${lines[-1]}" '"unknown":'
 }
 
 # bats test_tags=slow
@@ -197,8 +192,8 @@ n3_stays_behind() {	# by so many entries
 	wait_until 30 raftctl -i 2 wait
 	crowd 1
 	wait_until 30 says '^n1 *leader'
-	shows() { run raftctl -c stale status; assert_match "$output" "$1"; }
-	wait_until 30 shows 'n1 +(leader|follower|candidate|too many)'
+	run raftctl -c stale status
+	assert_match "$output" 'n1 +(leader|follower|candidate|too many)'
 	node_kill KILL 2
 	wait_until 30 says '^n1 *too many connections'
 }
@@ -229,7 +224,8 @@ n3_stays_behind() {	# by so many entries
 	new=tcp:127.0.0.1:$((port + 1))
 	node_options=()
 	node_start 2 -a "$new"
-	wait_until 30 is_unknown '^not known .*list of members' -C "$new" status
+	run -69 raftctl -C "$new" status
+	assert_match "${lines[-1]}" '^not known .*list of members'
 	run -69 raftctl -C "$new" snapshot
 	assert_match "$stderr" 'list of members'
 	wait_until 30 raftctl -C "$new,tcp:127.0.0.1:$port" status
@@ -268,7 +264,7 @@ n3_stays_behind() {	# by so many entries
 	raftctl -W 30 member add n8
 	says '^n8 *down'
 	raftctl -W 30 member remove n8
-	wait_until 30 run -0 raftctl status
+	run -0 raftctl status
 	[[ $output != *n8* ]]
 	run -69 raftctl -i 8 status
 	assert_match "$output" 'n8 +down'
@@ -277,7 +273,7 @@ n3_stays_behind() {	# by so many entries
 @test "status --check: a cluster without a spare node gives 1, a dead one 69" {
 	cluster 1
 	wait_until 30 raftctl status
-	wait_until 30 run -1 raftctl status --check
+	run -1 raftctl status --check
 	node_kill KILL 1
 	run -69 raftctl status --check
 }

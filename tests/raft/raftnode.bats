@@ -696,19 +696,12 @@ vote_twice() {
 
 # bats test_tags=quick
 @test "raftnode: REQ applies once, whatever node is asked" {
-	is_decided() {		# a busy machine may be electing
-		run -0 cli "$@" || return
-		[[ $output != CLUSTERDOWN* && $output != UNKNOWN*leader* ]]
-	}
 	cluster 3
 	for n in n1 n2 n3 n1; do
-		wait_until 30 is_decided $n REQ me 1 INCR c
-		assert_eq "$output" 1
+		assert_eq "$(cli $n REQ me 1 INCR c)" 1
 	done
-	wait_until 30 is_decided n2 REQ me 2 INCR c
-	assert_eq "$output" 2
-	wait_until 30 is_decided n2 REQ me 1 INCR c
-	assert_match "$output" '^UNKNOWN an older request'
+	assert_eq "$(cli n2 REQ me 2 INCR c)" 2
+	assert_match "$(cli n2 REQ me 1 INCR c)" '^UNKNOWN an older request'
 }
 
 # bats test_tags=timed

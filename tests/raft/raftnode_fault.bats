@@ -653,8 +653,8 @@ use_up_inodes() {
 	wait_until 20 test -e "$mounted/open-3"
 	use_up_inodes
 	wait_until 20 is_full 1
-	shows() { run -69 raftctl status && assert_match "$output" "$1"; }
-	wait_until 30 shows 'n1: its disk is full'
+	run -69 raftctl status
+	assert_match "$output" 'n1: its disk is full'
 	raftctl del a
 	rm "$mounted"/fill*
 	wait_until 20 is_full 0

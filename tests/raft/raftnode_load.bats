@@ -24,9 +24,8 @@ load ../support/raftnode
 	local i l
 	cluster 3 --snapshot-entries 64
 	l=$(leader)
-	# It gives up at the first error, and a busy machine may elect.
-	wait_until 30 "$peers/redis-benchmark" -s "$RAFT_DIR/$l/client" -t set \
-	    -n 3000 -c 2 -P 4 -r 1000 -q >/dev/null
+	"$peers/redis-benchmark" -s "$RAFT_DIR/$l/client" -t set -n 3000 -c 2 \
+	    -P 4 -r 1000 -q >/dev/null
 	raftctl put last 1
 	wait_until 30 grep -q snapshot_taken "${node_err[${l#n}]}"
 	wait_until 30 agreed
@@ -443,7 +442,7 @@ flip() {
 	run -69 raftctl snapshot
 	assert_match "$stderr" 'n1: ERR .*volume'
 	assert_match "$(cli n1 SNAPSHOT)" '^ERR .*volume'
-	wait_until 30 run -0 raftctl status
+	run -0 raftctl status
 	assert_match "$output" 'n1: it can take no snapshots'
 	node_kill KILL 1
 	node_start 1
@@ -457,15 +456,15 @@ flip() {
 	raftctl -W 30 put a 1
 	mkdir raft/n1/data/log/state-{1..50}
 	run -69 raftctl -W 30 snapshot
-	wait_until 30 run -0 raftctl status
+	run -0 raftctl status
 	assert_match "$output" 'n1: it cannot write a snapshot.*: Is a directory'
 	remark=$(sed -n 's/^n1: //p' <<<"$output")
-	wait_until 30 run -0 raftctl status -J
+	run -0 raftctl status -J
 	assert_eq "$(sed -n 's/.*,"remark":"\(.*\)"}$/\1/p' <<<"$output")" \
 	    "$remark"
 	rmdir raft/n1/data/log/state-*
 	wait_until 30 grep -q snapshot_taken "${node_err[1]}"
-	wait_until 30 run -0 raftctl status
+	run -0 raftctl status
 	[[ $output != *snapshot* ]]
 }
 
