@@ -150,6 +150,12 @@ count_lines_per_read() {
 	assert_eq "$(qpop -a q | xargs)" '1 2'
 }
 
+@test "-u -k: a silent job stays behind the unfinished output of its key" {
+	seq 3 | qpush -k key q
+	qpop -u -k -x q sh -c '[ "$0" = 2 ] || echo "$0"' | die_at 1 || :
+	assert_eq "$(qpop -a q | xargs)" '1 2 3'
+}
+
 # The reader leaves at the end of a large claim, whose last line comes alone.
 @test "-u: keys make no message the last, however quick the reader is" {
 	seq 100001 140000 | qpush -F 1 q
