@@ -161,7 +161,7 @@ give_up_output(struct relay *relay, int errnum)
 	}
 	relay->outgoing.len = 0;
 	events_unwatch(STDOUT_FILENO);
-	/* The last output must not pass for the end of the queue. */
+	/* Otherwise -u would acknowledge the output that was read last. */
 	sink_give_up();
 }
 

@@ -14,8 +14,8 @@
 #define PACE_APPETITE_MAX	UINT64_C(65536)
 
 struct pace {
-	uint64_t appetite;	/* The messages of the next helping. */
-	uint64_t previous_cnt;	/* Those of the last helping. */
+	uint64_t appetite;	/* How many messages to write next. */
+	uint64_t previous_cnt;	/* How many the last helping had. */
 	int64_t least_ns;	/* No helping seems to take less. */
 	unsigned int rests_left;	/* Helpings before the next trial. */
 };
