@@ -76,7 +76,8 @@ offers() {
 	[ ! -e ran ]
 }
 
-# What zsh lists behind the words: it lists only to a terminal.
+# What zsh lists behind the words: it lists only to a terminal.  We type once its
+# line editor has begun, because until then the terminal would echo the keys.
 zsh_offers() {
 	cat >offers.zsh <<-'END'
 	zmodload zsh/zpty
@@ -84,14 +85,15 @@ zsh_offers() {
 	zpty -w z "PS1=; stty cols 200 rows 1000; fpath=($PWD \$fpath)
 	autoload -U compinit; compinit -u -d $PWD/dump; LISTMAX=9999
 	look() { zle list-choices; zle -R; print DO''NE }
-	zle -N look; bindkey '^T' look; echo be''gin"
+	zle -N look; bindkey '^T' look
+	zle-line-init() { print be''gin }; zle -N zle-line-init"
 	zpty -r z out '*begin*'
 	zpty -w -n z "$1"$'\C-t'
 	zpty -r z out '*DONE*'
 	print -r -- "$out"
 	zpty -d z
 	END
-	zsh -f offers.zsh "$1" | tr -d '\r' | sed '1,/^#/d; /DONE/d' |
+	zsh -f offers.zsh "$1" | tr -d '\r' | sed '1,2d; /DONE/d' |
 	    awk '{ gsub("\033\\[[^a-zA-Z]*[a-zA-Z]", ""); print }'
 }
 
