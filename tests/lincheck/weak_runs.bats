@@ -62,7 +62,6 @@ faults() {
 	done
 }
 
-# bats test_tags=quick
 @test "weak: a run names its seeds, and a command that repeats it" {
 	net
 	load_set 0 ''

@@ -7,7 +7,7 @@ bats_require_minimum_version 1.8.0
 load ../support/helpers
 load ../support/partsim
 
-# bats test_tags=quick,timed
+# bats test_tags=timed
 @test "partsim: a reader that stops now and then gets every byte in order" {
 	up 2
 	spawn_ready "$peer" drain net/n2/raft

@@ -55,7 +55,6 @@ check_every_attribute() {
 	assert_eq "$(attributes_of "$prefix/created" | xargs)" "${changed[*]}"
 }
 
-# bats test_tags=quick
 @test "attributes: each is read back as it was set, on disk" {
 	check_every_attribute .
 	attributes_of ./set >before

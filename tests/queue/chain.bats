@@ -490,7 +490,7 @@ push_bad_sixth() {
 	assert_match "$output" '^10 kills'
 }
 
-# bats test_tags=quick,no-nats
+# bats test_tags=no-nats
 @test "chain: three stages with keys lose nothing through power cuts" {
 	need_hosts
 	run -0 "${as_user[@]}" partsim -q run --hosts -n 1 \

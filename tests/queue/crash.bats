@@ -131,7 +131,6 @@ good() {
 	good cut 30 purge
 }
 
-# bats test_tags=quick
 @test "queue: power cuts lose nothing: several at once, several boots" {
 	good cut 50 together
 	good cut 50 reboots

@@ -246,7 +246,6 @@ C
 	[ ! -e out ]
 }
 
-# bats test_tags=quick
 @test "--into: a line that is typed again after kills gives the same file" {
 	SEED=1 KILLS=12 CUTS=0 run -0 "$REPO/tests/torture/qpop_into.sh"
 }

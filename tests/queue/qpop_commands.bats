@@ -1404,7 +1404,7 @@ work_script() {
 }
 
 # Not on NATS: a killed consumer's messages come after ack-wait.
-# bats test_tags=quick,no-nats
+# bats test_tags=no-nats
 @test "qpop: the same with -P, and consumers killed meanwhile" {
 	work_script
 	N=12

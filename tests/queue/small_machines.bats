@@ -191,7 +191,6 @@ got_all() {
 	assert_eq "$(qpop q)" 1
 }
 
-# bats test_tags=quick
 @test "small: a random mix of consumers and kills drains a full disk" {
 	unshare -rm true 2>/dev/null || skip 'namespaces are not permitted'
 	OLD_BIN='' SEED=2 TIME=0 MESSAGES=30000 \

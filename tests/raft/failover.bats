@@ -39,7 +39,7 @@ list_calls() {
 	    '$3 == to && $4 == "01" { print $2 }' /proc/net/tcp
 }
 
-# bats test_tags=quick,timed
+# bats test_tags=timed
 @test "failover: distant followers are connected before the election, and stay so" {
 	local old a b i
 	for i in 1 2 3; do partsim delay n$i n$((i % 3 + 1)) 75ms; done

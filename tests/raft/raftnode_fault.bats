@@ -237,7 +237,7 @@ other_than() {
 	wait_until 30 agreed
 }
 
-# bats test_tags=quick,timed
+# bats test_tags=timed
 @test "raftnode: histories under cuts are linearizable" {
 	local l i
 	cluster_links 3

@@ -18,7 +18,7 @@ reports() {
 	watch=$follower wait_until 30 grep -E "^[0-9:]{8}\.[0-9]{3} $1" "$events"
 }
 
-# bats test_tags=quick,timed
+# bats test_tags=timed
 @test "status -f: a pipe gets the election after the leader's death" {
 	cluster 3 -e 1s
 	wait_until 30 raftctl -q transfer n1

@@ -49,7 +49,6 @@ list_verbs() {
 	printf '%s\n' 'partsim '{up,run,start,exec,disk} 'qctl '{dead,group}
 }
 
-# bats test_tags=quick
 @test "-h: a verb shows its own usage, its options, and the page that has it" {
 	need_programs qctl raftctl cap-demo lincheck partsim
 	local prog verb page option

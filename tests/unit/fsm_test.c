@@ -827,7 +827,7 @@ main(void)
 	test_digest();
 	test_limits();
 	test_file();
-	for (seed = 1; seed <= 20; seed++)
+	for (seed = 1; seed <= tap_trials(20); seed++)
 		test_same(seed);
 	test_hostile();
 	fsm_close(f);

@@ -215,7 +215,7 @@ test_all(void)
 	ok(shared->counts.name > 0, "%s: %" PRIu64, #name, shared->counts.name);
 	COUNTS(HAPPENED)
 	for (r.story = stories; r.story->name != NULL; r.story++)
-		test_seeds(r, STORY_SEEDS, -1);
+		test_seeds(r, tap_trials(STORY_SEEDS), -1);
 	for (int i = 0; i < FAULTS; i++)
 		if (proofs[i].name == NULL)
 			ok(false, "fault %d has a proof", i);
