@@ -32,7 +32,8 @@
 	"; name a queue on both sides of a pipe, or on neither:\n" \
 	"    producer | qpush jobs | qpop -a jobs [command]\n" \
 	"    producer | qpush | qpop [- command]\n" \
-	"Across network namespaces, use the first form with qpop -f."
+	"Across network namespaces, use the first form with qpop -f, and " \
+	"run qctl close after the last push."
 
 /* The end of the message for EPROTOTYPE. */
 #define MEETING_SOCKET \

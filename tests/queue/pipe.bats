@@ -332,8 +332,11 @@ follow_advice() { eval "$(sed -n "s/^[a-z]*: to $1: //p" <<<"$stderr")"; }
 	unshare -rn true || skip 'needs a network namespace'
 	run -0 pipeline 'qpush <<<a | unshare -rn qpop'
 	assert_match "$stderr" 'Across network namespaces'
-	run -0 pipeline '{ qpush q <<<a; qctl close q; } | unshare -rn qpop -f q'
+	# qpop -a finds the message only if qpush comes first; cat sees to that.
+	run -0 pipeline 'qpush q <<<a | { cat; unshare -rn qpop -a q; }'
 	assert_eq "$output" a
+	run -0 pipeline '{ qpush q <<<b; qctl close q; } | unshare -rn qpop -f q'
+	assert_eq "$output" b
 }
 
 @test "pipe: each file of the queue is synced once, after its last change" {
