@@ -386,6 +386,12 @@ gate_tags() {
 	    ! grep -nE '^# bats .*(quick.*slow|slow.*quick)' "${bats[@]}"
 }
 
+# The Makefile finds tests by their place and name, and would never run others.
+gate_tests_are_found() {
+	! find tests -name '*.bats' | grep -vxE 'tests/[^/]+/[^/]+' &&
+	    ! find tests/unit -maxdepth 1 -name '*.c' | grep -v '_test\.c$'
+}
+
 # The lists of tests/check.sh find a test by looking for its title in the source.
 # If the shell expands something in the title, the test is not found.
 gate_titles() {

@@ -157,6 +157,17 @@ checks() {
 	done
 }
 
+@test "lint: a test that no suite would run is refused" {
+	touch tests/x/x.bats tests/unit/x_test.c
+	run -0 tools/lint.sh tests_are_found
+	mkdir tests/x/deep
+	for file in tests/{top.bats,x/deep/x.bats,unit/x_tests.c}; do
+		touch "$file"
+		run -1 tools/lint.sh tests_are_found
+		rm "$file"
+	done
+}
+
 @test "lint: a title that the shell would change is refused" {
 	printf '@test "%s" { echo "$x"; }\n' 'a \$x \"b\" \`c\`' >tests/x/x.bats
 	run -0 tools/lint.sh titles
