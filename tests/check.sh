@@ -114,13 +114,13 @@ list_failures() {
 }
 
 # A test of the list must have passed: neither skipped, nor missed by its title.
+# Of a whole file, at least one test must have.
 confirm_passed() {
 	local file title rc=0
 	while IFS=$'\t' read -r file title; do
-		[ -n "$title" ] || continue
-		sed -n 's/^ok [0-9]* //p' "$(record_of "$file")" |
-		    grep -Fx -e "$title" >/dev/null && continue
-		echo "not ok - has not passed again: $title"
+		sed -n '/ # skip/Id; s/^ok [0-9]* //p' "$(record_of "$file")" |
+		    grep -F ${title:+-x} -e "$title" >/dev/null && continue
+		echo "not ok - has not passed again: ${title:-$file}"
 		rc=1
 	done <"$CPU_LOG/list"
 	return "$rc"

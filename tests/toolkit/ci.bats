@@ -147,6 +147,24 @@ FAILS_ONCE='[ -e "$TOP/failed" ] || { : >"$TOP/failed"; false; }'
 	assert_eq "$(grep -c ^crashes ran)" 1
 }
 
+# bats test_tags=timed
+@test "ci: a test that hangs gets no second try" {
+	one_of_each
+	add_test slow hangs 'mkdir "$TOP/hung" || return 0; read -r <> <(:)'
+	run -1 apart TEST_LIMIT=4 .ci/run
+	assert_match "$output" 'nothing was heard of it for 4 s'
+	assert_eq "$(grep -c ^hangs ran)" 1
+}
+
+@test "recheck: a file whose tests all skip has not passed" {
+	add_test '' evasive 'skip "not now"'
+	echo "setup_file() { if mkdir \"\$TOP/failed\"; then false; fi; }" \
+	    >>tests/x/x.bats
+	run -2 apart make check
+	run -2 apart make recheck
+	assert_match "$output" 'has not passed again: tests/x/x.bats'
+}
+
 @test "recheck: a test that skips has not passed" {
 	add_test '' evasive 'mkdir "$TOP/failed" || skip "not now"; false'
 	run -2 apart make check
