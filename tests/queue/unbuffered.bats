@@ -170,6 +170,24 @@ count_lines_per_read() {
 	sort -u got | cmp - <(seq 100001 140000)
 }
 
+@test "-u -k: a quick reader that dies within the last batch loses no line" {
+	seq 300 | qpush q
+	qpop -u -k -b 1000 q cat | die_at 3 >got || :
+	assert_eq "$(xargs <got) $(qdepth q)" '1 2 300'
+	qpop -u -k -b 1000 q cat | die_at never | cmp - <(seq 300)
+	assert_eq "$(qdepth q)" 0
+}
+
+@test "-u -k: after a signal, the reader gets the whole last batch" {
+	seq 3 | qpush q
+	start_qpop -u -k -f -b 3 q cat
+	expect_line 1
+	kill -TERM "$spawned"
+	assert_eq "$(cat <&8; echo end)" $'2\n3\nend'
+	wait_status 0
+	assert_eq "$(qdepth q)" 0
+}
+
 @test "-u -k: the jobs of one key still run one at a time" {
 	seq 40 | awk '{ print $1 % 3, $1 }' >in
 	qpush -F 1 q <in

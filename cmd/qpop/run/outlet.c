@@ -2,18 +2,32 @@
 
 #include "outlet.h"
 
+#include <sys/param.h>
+
 #define BYTES_PER_TURN	(1U << 20)
 
-/* A job counts as one message, because its output cannot be divided. */
+/*
+ * A job counts as one message.  But under -u, the last output is safe once it
+ * is read, and Python reads that of a whole batch at once.  So its last byte
+ * goes alone, and the reader must come back for it.
+ */
 static enum outlet_progress
-ask_for_turn(struct outlet *outlet, bool is_last)
+ask_for_turn(struct outlet *outlet, const struct spool *output,
+    const struct deliveries *messages, bool is_last)
 {
-	enum sink_turn turn = sink_begin(1, is_last);
+	bool is_last_byte = outlet->written > 0;
+	enum sink_turn turn;
 
-	outlet->is_admitted = turn == SINK_GO;
+	turn = is_last_byte ? sink_begin(0, true) : sink_begin(1, is_last);
 	if (turn == SINK_STOP)
 		return OUTLET_BROKEN;
-	return turn == SINK_WAIT ? OUTLET_BLOCKED : OUTLET_UNFINISHED;
+	if (turn == SINK_WAIT)
+		return OUTLET_BLOCKED;
+	outlet->admitted = output->len;
+	if (is_last && sink_kind() == SINK_READER &&
+	    deliveries_count(messages) > 1 && output->len - outlet->written > 1)
+		outlet->admitted--;
+	return OUTLET_UNFINISHED;
 }
 
 static enum outlet_progress
@@ -27,6 +41,7 @@ write_chunk(struct outlet *outlet, const struct spool *output)
 		sink_break_off();
 		return OUTLET_UNREADABLE;
 	}
+	len = (ssize_t)MIN((uint64_t)len, outlet->admitted - outlet->written);
 	accepted = relay_write(outlet->relay, data, (size_t)len);
 	outlet->written += accepted;
 	if (accepted == (size_t)len)
@@ -81,9 +96,10 @@ outlet_write(struct outlet *outlet, const struct spool *output,
 	while (outlet->written < output->len) {
 		enum outlet_progress progress = OUTLET_UNFINISHED;
 
-		if (!outlet->is_admitted)
-			progress = ask_for_turn(outlet, is_last);
-		if (outlet->is_admitted)
+		if (outlet->written == outlet->admitted)
+			progress = ask_for_turn(outlet, output, messages,
+			    is_last);
+		if (outlet->written < outlet->admitted)
 			progress = write_chunk(outlet, output);
 		if (progress == OUTLET_BROKEN)
 			collect_unwritten(messages);
@@ -92,7 +108,7 @@ outlet_write(struct outlet *outlet, const struct spool *output,
 			return progress;
 	}
 	outlet->written = 0;
-	outlet->is_admitted = false;
+	outlet->admitted = 0;
 	collect_written(outlet, messages);
 	return OUTLET_WRITTEN;
 }

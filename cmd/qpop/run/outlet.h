@@ -14,7 +14,7 @@ struct outlet {
 	struct relay *relay;
 	struct into *into;	/* It is NULL for standard output. */
 	uint64_t written;	/* The offset in the current job's output. */
-	bool is_admitted;	/* The sink has let that output begin. */
+	uint64_t admitted;	/* The sink accepts it up to this offset. */
 };
 
 enum outlet_progress {

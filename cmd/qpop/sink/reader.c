@@ -105,7 +105,7 @@ choose_turn(const struct sink *sink, size_t messages_cnt, bool is_last)
 		return SINK_STOP;
 	if (!is_behind(sink))
 		return SINK_GO;
-	if (sink->is_interrupted && reader.last_went_alone)
+	if (sink->is_interrupted && reader.last_went_alone && messages_cnt > 0)
 		return SINK_STOP;
 	if (is_last || reader.helping_cnt + messages_cnt > reader.pace.appetite)
 		return SINK_WAIT;
