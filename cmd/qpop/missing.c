@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "cmd/qpop/sink/into/memo.h"
+#include "cmd/qpop/sink/sink.h"
 #include "lib/exits.h"
 #include "lib/qpipe/presence.h"
 #include "lib/queue/admin.h"
@@ -26,6 +27,9 @@
 
 /* A queue may hold the only copy of its jobs, which qpop cannot know. */
 #define START_OVER	"if you can push all input again, to start over: "
+
+/* These were done, or in the file of --into, before this run took a message. */
+static uint64_t earlier_jobs;
 
 static bool
 is_rule_in_force(const struct options *options)
@@ -155,10 +159,12 @@ missing_report_stdout(const struct consumer *consumer)
 {
 	struct memo_news news = { .path = NULL };
 
-	if (!is_rule_in_force(consumer->o) || !is_stdout_new_file() ||
-	    !expects_all_results(consumer))
+	if (!is_rule_in_force(consumer->o) || !expects_all_results(consumer))
 		return;
-	news.missing = read_figures(consumer).done;
+	earlier_jobs = read_figures(consumer).done;
+	if (!is_stdout_new_file())
+		return;
+	news.missing = earlier_jobs;
 	deduct_withdrawn(consumer, &news);
 	say_missing("stdout", news.missing, "jobs were finished before this "
 	    "file was created");
@@ -180,6 +186,7 @@ missing_report_file(const void *arg, const struct memo_news *from_memo)
 		    news.by_other_command == 1 ? "result is" : "results are");
 	if (!expects_all_results(consumer))
 		return;
+	earlier_jobs = news.jobs;
 	deduct_withdrawn(consumer, &news);
 	say_missing(news.path, news.missing, "jobs were finished before this "
 	    "file was created, or by another consumer");
@@ -229,6 +236,19 @@ report_failed_qpush(const struct consumer *consumer)
 		advice = "run the whole pipeline again";
 	warnx("%s: results may be missing, because qpush failed or was killed "
 	    "before it had stored all input; %s", consumer->o->path, advice);
+}
+
+/* The queue has finished more jobs than this run has written or lost. */
+static void
+report_finished_elsewhere(const struct consumer *consumer, uint64_t done)
+{
+	uint64_t known = earlier_jobs + sink_count_messages() +
+	    consumer->cancelled;
+
+	if (expects_all_results(consumer) && done > known)
+		say_missing(consumer->o->path, done - known, "jobs were "
+		    "removed, or finished by another consumer, during this "
+		    "run");
 }
 
 /* Did qpop end because it found nothing more to take? */
@@ -304,6 +324,7 @@ missing_report_end(const struct consumer *consumer, int status)
 		return;
 	report_failed_qpush(consumer);
 	group = read_figures(consumer);
+	report_finished_elsewhere(consumer, group.done);
 	say_missing(options->path, group.dead, "of %" PRIu64 " dead letter%s; "
 	    "see \"qctl dead ls %s\"", group.dead, group.dead == 1 ? "" : "s",
 	    quote_source(options));

@@ -125,6 +125,28 @@ see_page='qpop: see "Missing results" in qpop-output(7)'
 	assert_match "$stderr" '^qpop: out: 3 results are missing'
 }
 
+@test "missing: so is a copy that was made during a run" {
+	typed 2 job
+	mkdir backup
+	typed 3 job sh -c 'cp -p out out.qpop backup; cat'
+	cp -p backup/* .
+	run -0 typed 3 job
+	assert_match "$stderr" '^qpop: out: up to 3 of the results may be'
+}
+
+@test "missing: jobs that leave the queue during the run are reported by it" {
+	local meanwhile='[ "$0" != 1 ] || { qpop job; qctl cancel job 4; } >/dev/null
+	    echo "$0"'
+	local lacks='qpop: job: 2 results are missing, because jobs were removed, or finished by another consumer, during this run'
+	seq 5 | qpush --resume job
+	run -0 qpop -x --into out job sh -c "$meanwhile"
+	assert_eq "$stderr $(xargs <out)" "$lacks 1 3 4"
+	qctl rm job
+	seq 5 | qpush --resume job
+	run -0 qpop -x -k job sh -c "$meanwhile"
+	assert_eq "$stderr ${lines[*]}" "$lacks 1 3 4"
+}
+
 @test "missing: a plain copy of a whole file causes no alarm" {
 	mkdir first
 	(cd first && typed 2 job)

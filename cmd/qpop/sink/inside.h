@@ -12,6 +12,7 @@ struct sink {
 	bool is_in_message;	/* Some of them came after the last end. */
 	bool is_broken_off;
 	bool watches_reader;
+	uint64_t messages_cnt;	/* See sink_count_messages(). */
 	bool is_interrupted;
 	bool has_given_up;
 	bool has_lost_reader;

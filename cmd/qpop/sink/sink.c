@@ -165,8 +165,15 @@ void
 sink_end(size_t messages_cnt)
 {
 	sink.is_in_message = false;
+	sink.messages_cnt += messages_cnt;
 	if (operations->end != NULL)
 		operations->end(&sink, messages_cnt);
+}
+
+uint64_t
+sink_count_messages(void)
+{
+	return sink.messages_cnt;
 }
 
 void

@@ -66,6 +66,7 @@ uint64_t sink_appetite(void);
 /*
  * May the output of this many messages begin?  is_last is for one message after
  * which no output is ready.  Without is_last, the caller promises more output.
+ * With 0 messages, ask whether the held-back end of the last one may follow.
  */
 enum sink_turn sink_begin(size_t messages_cnt, bool is_last);
 
@@ -77,6 +78,9 @@ ssize_t	sink_write(const void *data, size_t len);
 
 /* The output of this many further messages is written. */
 void	sink_end(size_t messages_cnt);
+
+/* Return the sum of all those numbers. */
+uint64_t sink_count_messages(void);
 
 /* The output that has begun will never be complete. */
 void	sink_break_off(void);

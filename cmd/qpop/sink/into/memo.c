@@ -148,14 +148,23 @@ count_unacknowledged(const struct ledger *ledger,
 	return cnt;
 }
 
+static uint64_t
+sum_jobs(const struct memo *memo)
+{
+	return memo->results + memo->missing + memo->unrecorded;
+}
+
 /*
  * Have an older file and its record been put back?  After a crash the memo can
- * be ahead too, but never of a closed record.
+ * be ahead too.  But then the record is open, and the queue has not finished
+ * the latest jobs that the memo counts.
  */
 static bool
-is_file_set_back(const struct memo *memo, const struct ledger *ledger)
+is_file_set_back(const struct memo *memo, const struct ledger *ledger,
+    uint64_t jobs)
 {
-	return ledger->closed && ledger->length < memo->length;
+	return ledger->length < memo->length &&
+	    (ledger->closed || jobs >= sum_jobs(memo));
 }
 
 /* Does the memo count this file?  A plain copy has lost the record's time. */
@@ -187,20 +196,23 @@ memo_open(struct memo *memo, const struct target *target,
 {
 	struct memo_news news = { .path = target->path,
 	    .record_path = target->record_path };
-	uint64_t command = hash_command(origin), jobs;
+	uint64_t command = hash_command(origin), jobs = 0;
 	struct queue_group_stats group = { .done = 0 };
 	struct memo old;
-	bool has_memo, is_adopted, is_new;
+	bool has_jobs, has_memo, is_adopted, is_new;
 
+	has_jobs = queue_stats_of_group(origin->queue, origin->group,
+	    &group) == 0;
+	if (has_jobs)
+		jobs = group.done + count_unacknowledged(ledger, origin);
 	has_memo = read_memo(memo, target, ledger->queue_id);
 	is_adopted = target->is_adopted ||
-	    (has_memo && is_file_set_back(memo, ledger));
+	    (has_memo && is_file_set_back(memo, ledger, jobs));
 	is_new = is_adopted || !has_memo;
 	if (is_new)
 		*memo = (struct memo){ .command = command, .tried = command };
 	old = *memo;
-	if (queue_stats_of_group(origin->queue, origin->group, &group) == 0) {
-		jobs = group.done + count_unacknowledged(ledger, origin);
+	if (has_jobs) {
 		if (is_adopted && ledger->length > 0)
 			memo->unrecorded = jobs;
 		recount_jobs(memo, jobs, is_adopted ||
@@ -208,6 +220,7 @@ memo_open(struct memo *memo, const struct target *target,
 	}
 	if (command != memo->command && command != memo->tried)
 		news.by_other_command = memo->results;
+	news.jobs = jobs;
 	news.missing = memo->missing;
 	news.unrecorded = memo->unrecorded;
 	origin->report_news(origin->arg, &news);

@@ -35,6 +35,7 @@ bool	memo_parse(char *text, const char *queue_id, struct memo *memo);
 /* What the user may not know about the file.  These are numbers of jobs. */
 struct memo_news {
 	const char *path, *record_path;
+	uint64_t jobs;		/* These are done, or in the file. */
 	uint64_t by_other_command;
 	uint64_t missing, unrecorded;
 };
