@@ -77,6 +77,12 @@ says() {
 	says 1 '1 of 3 acknowledged is lost.*1 more may have gone' -c eventual
 }
 
+@test "losses: a replica that stays behind is sequential, but gets a warning" {
+	ops add:{1,2} 'read:1 2' read:1:ok:behind
+	says 0 '"verdict":"sequential"' -J -c sequential
+	assert_match "$stderr" 'holds, but some final reads lack 1 of the items'
+}
+
 # bats test_tags=quick
 @test "losses: a queue's anomaly keeps its released name beside the counts" {
 	ops enqueue:{1..40} dequeue:-:{info,info} dequeue:{4..40} dequeue:-

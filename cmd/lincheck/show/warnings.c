@@ -31,6 +31,10 @@ warn_of_weak_yes(const struct verdict *verdict, warning_taker *take, void *arg)
 		say_warning(take, arg, "the level holds, but %ju of %ju "
 		    "acknowledged items are lost; see -c eventual",
 		    (uintmax_t)items->lost, (uintmax_t)items->acknowledged);
+	if (items != NULL && items->diverged > 0)
+		say_warning(take, arg, "the level holds, but some final reads "
+		    "lack %ju of the items; see -c eventual",
+		    (uintmax_t)items->diverged);
 	if (verdict->missing_appends > 0)
 		say_warning(take, arg, "the level holds, but the last reads "
 		    "lack %ju of the acknowledged appends; see "
