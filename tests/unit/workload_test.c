@@ -41,7 +41,8 @@ make_load(size_t node, const char *result)
 {
 	struct request request;
 
-	workload_choose(workload, &actors[node], &request);
+	if (!workload_choose(workload, &actors[node], &request))
+		tap_bail("the client has no operation");
 	answer(node, &request, result);
 	return request;
 }
@@ -310,6 +311,31 @@ test_lists(void)
 	ok(strstr(request.argument, newest) != NULL, "lists: the newest, too");
 }
 
+/* An add may hang where reads are stale, and then nobody would read there. */
+static void
+test_set_reader(void)
+{
+	const struct workload_plan plan = { .kind = WORKLOAD_SET, .sets_cnt = 1,
+	    .reads_sets = true };
+	struct actor reader = { .node = 1, .prefers_reads = true };
+	unsigned int reads_cnt = 0, adds_cnt = 0, passes_cnt = 0;
+	struct request request;
+
+	workload_close(workload);
+	workload = workload_open(&plan);
+	for (int i = 0; i < 1000; i++) {
+		(void)make_load(0, "");
+		if (!workload_choose(workload, &reader, &request))
+			passes_cnt++;
+		else if (workload_is_write(workload, &request))
+			adds_cnt++;
+		else
+			reads_cnt++;
+	}
+	ok(reads_cnt > 0 && passes_cnt > 0, "set: a reader waits for room");
+	is_uint(adds_cnt, 0, "set: it does not add instead");
+}
+
 int
 main(void)
 {
@@ -321,6 +347,7 @@ main(void)
 	test_queue();
 	test_lock();
 	test_lists();
+	test_set_reader();
 	workload_close(workload);
 	return tap_end();
 }

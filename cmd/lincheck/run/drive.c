@@ -21,6 +21,7 @@
 #define HINT_NS		(10 * NUM_NS_PER_S)	/* without any success */
 #define HOLD_MIN_NS	(5 * NUM_NS_PER_MS)	/* so that holders overlap */
 #define PROBE_GAP_NS	(200 * NUM_NS_PER_MS)	/* at one node */
+#define PASS_NS		(10 * NUM_NS_PER_MS)	/* the longest extra pause */
 #define LEAVE_NS	(2 * NUM_NS_PER_S)	/* to exit at end of file */
 #define HASTY_LEAVE_NS	(200 * NUM_NS_PER_MS)	/* after a signal */
 #define SPARES_PER_NODE	8
@@ -65,10 +66,21 @@ draw_gap_ns(const struct drive_plan *plan, struct actor *actor)
 	return (int64_t)(2 * mean_ns * erand48(actor->random));
 }
 
+/* The pause is random, so that no node's reader always asks first. */
+static void
+pass_turn(struct seat *seat, struct turn *turn)
+{
+	int64_t extra_ns = (int64_t)(PASS_NS * erand48(seat->actor.random));
+
+	turn->due = mono_after(turn->gap_ns + extra_ns);
+	seat->request.is_probe = false;		/* It may probe again. */
+}
+
 static void
 take_load_turn(struct drive *drive, struct seat *seat, struct turn *turn)
 {
 	struct request request;
+	bool has_request;
 
 	/* A holder still releases the lock, because others may wait for it. */
 	if (mono_passed(drive->end)) {
@@ -77,10 +89,13 @@ take_load_turn(struct drive *drive, struct seat *seat, struct turn *turn)
 	}
 	if (turn->finished)
 		return;
-	workload_choose(drive->workload, &seat->actor, &request);
+	has_request = workload_choose(drive->workload, &seat->actor, &request);
 	turn->gap_ns = draw_gap_ns(drive->plan, &seat->actor);
 	turn->due = mono_after(turn->gap_ns);
-	send_request(drive, seat, &request);
+	if (has_request)
+		send_request(drive, seat, &request);
+	else
+		pass_turn(seat, turn);
 }
 
 /* The final reads get more time for as long as they find new items. */
@@ -210,6 +225,8 @@ serve_seat(struct drive *drive, struct seat *seat, struct turn *turn)
 		take_load_turn(drive, seat, turn);
 	else
 		take_final_turn(drive, seat, turn);
+	if (seat->state == SEAT_IDLE && !turn->finished)
+		return time_of_turn(drive, seat, turn);
 	return seat_deadline(seat);
 }
 

@@ -144,7 +144,8 @@ finish_stopping(struct seat *seat)
 
 	/* The end of a holder may free the lock, as if it had released it. */
 	if (seat->actor.holds_lock && !seat->unrecorded) {
-		workload_choose(seat->workload, &seat->actor, &seat->request);
+		(void)workload_choose(seat->workload, &seat->actor,
+		    &seat->request);
 		seat->unrecorded = true;
 		seat->sent = seat->last_answer;
 	}

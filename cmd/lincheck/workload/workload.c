@@ -196,19 +196,14 @@ choose_register_step(struct workload *workload, struct actor *actor,
 
 /*
  * A replica that lags differs only in the keys that were just written.  Returns
- * false if the client is to add instead.
+ * false if the history has no room for a read now.
  */
 static bool
-choose_set_read(struct workload *workload, struct actor *actor,
-    struct request *request)
+choose_set_read(struct workload *workload, struct request *request)
 {
-	uint64_t key = workload->freshest_set, reserved_len;
+	uint64_t key = workload->freshest_set;
+	uint64_t reserved_len = sets_reserve_read(workload->sets, key);
 
-	if (!workload->plan.reads_sets || workload->only_writes)
-		return false;
-	if (!actor->prefers_reads && random_below(actor, SET_READ_ODDS) != 0)
-		return false;
-	reserved_len = sets_reserve_read(workload->sets, key);
 	if (reserved_len == 0)
 		return false;
 	make_read(workload, "read", key, request);
@@ -216,19 +211,28 @@ choose_set_read(struct workload *workload, struct actor *actor,
 	return true;
 }
 
-/* A node gets the keys in turn, so it soon meets one of its own shard. */
-static void
+/*
+ * A reader waits for room instead of adding, because an add may hang at a node
+ * that still serves stale reads.  A node gets the keys in turn, so it soon
+ * meets one of its own shard.
+ */
+static bool
 choose_set_step(struct workload *workload, struct actor *actor,
     struct request *request)
 {
 	size_t *key = &workload->next_set[actor->node];
+	bool may_read = workload->plan.reads_sets && !workload->only_writes;
 
-	if (choose_set_read(workload, actor, request))
-		return;
+	if (may_read && actor->prefers_reads)
+		return choose_set_read(workload, request);
+	if (may_read && random_below(actor, SET_READ_ODDS) == 0 &&
+	    choose_set_read(workload, request))
+		return true;
 	if (workload->uptake.is_urgent)
 		*key = uptake_next_awaited(&workload->uptake, *key);
 	make_write(workload, "add", *key, request);
 	*key = (*key + 1) % workload->plan.sets_cnt;
+	return true;
 }
 
 void
@@ -252,7 +256,7 @@ workload_is_write(const struct workload *workload,
 	return request->item != 0 || workload->plan.kind == WORKLOAD_LOCK;
 }
 
-void
+bool
 workload_choose(struct workload *workload, struct actor *actor,
     struct request *request)
 {
@@ -261,7 +265,8 @@ workload_choose(struct workload *workload, struct actor *actor,
 		choose_register_step(workload, actor, request);
 		break;
 	case WORKLOAD_SET:
-		choose_set_step(workload, actor, request);
+		if (!choose_set_step(workload, actor, request))
+			return false;
 		break;
 	case WORKLOAD_LISTS:
 		choose_txn(workload, actor, request);
@@ -279,6 +284,7 @@ workload_choose(struct workload *workload, struct actor *actor,
 	if (request->item != 0)
 		uptake_note_attempt(&workload->uptake, request->key_index,
 		    actor->node);
+	return true;
 }
 
 /* --- probes -------------------------------------------------------------- */

@@ -47,7 +47,7 @@ struct request {
 struct actor {
 	unsigned short random[3];	/* The state of erand48(3). */
 	size_t node;			/* Its place in -n. */
-	bool prefers_reads;		/* It reads whenever it may. */
+	bool prefers_reads;		/* It leaves writing to others. */
 	bool holds_lock;
 	uint64_t keys_read;		/* How far its final reads have come. */
 	bool has_read_set;		/* in a final read */
@@ -60,8 +60,8 @@ struct workload;
 struct workload *workload_open(const struct workload_plan *plan);
 void	workload_close(struct workload *workload);
 
-/* Choose the client's next operation of the load. */
-void	workload_choose(struct workload *workload, struct actor *actor,
+/* Choose the client's next operation of the load.  False: it has none now. */
+bool	workload_choose(struct workload *workload, struct actor *actor,
 	    struct request *request);
 
 /* Has the workload a read that changes nothing?  Then it can make probes. */
