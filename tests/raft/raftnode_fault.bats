@@ -580,6 +580,19 @@ small_disk() {	# size
 	mounted=$PWD/raft/n1/data/log
 }
 
+# A snapshot that fails gives its room back, so this fills the disk again and again.
+keep_disk_full() {
+	run ! cp /dev/zero "$mounted/fill"
+	spawn perl -MTime::HiRes=usleep -e 'open my $fill, ">>", shift or die $!;
+	    while (1) { syswrite $fill, "x" x 65536 or usleep 20000 }' "$mounted/fill"
+	filler=$spawned
+}
+
+free_disk() {
+	stop "$filler"
+	rm "$mounted/fill"
+}
+
 # There is no room for the state; then for the state, but not for libraft's files.
 # bats test_tags=slow
 @test "raftnode: SNAPSHOT WAIT says that the disk is full" {
@@ -628,12 +641,12 @@ small_disk() {	# size
 	refused() { raftctl -W 30 put a <big 2>&1 | grep -q 'NOSPACE.*majority'; }
 	for l in 2 1; do
 		wait_until 30 raftctl -q transfer "n$l"
-		run ! cp /dev/zero "$mounted/fill"
+		keep_disk_full
 		wait_until 60 refused
 		assert_match "$(cli "n$l" MEMBER TRANSFER)" '^NOSPACE '
 		assert_match "$(cli "n$l" MEMBER DEMOTE "n$l")" '^NOSPACE '
 		run -1 raftctl -W 30 get b
-		rm "$mounted/fill"
+		free_disk
 		wait_until 30 raftctl put a 1
 	done
 }
@@ -834,14 +847,14 @@ build_late() {
 	node_options=(--links -r 0)
 	node_start 1
 	raftctl -W 30 member add n2
-	run ! cp /dev/zero "$mounted/fill"
+	keep_disk_full
 	head -c 500000 /dev/zero >big
 	refused() { ! raftctl -W 30 put a <big; }
 	wait_until 60 refused
 	partsim -q rate n1 n2 4mbps
 	node_start 2
 	run -75 raftctl -W 20 member promote n2
-	rm "$mounted/fill"
+	free_disk
 	wait_until 30 raftctl member promote n2
 }
 
