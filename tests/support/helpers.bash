@@ -51,6 +51,7 @@ setup_test() {
 	unset DSQUEUE_AT
 	[ -z "${QUEUES_AT-}" ] || export DSQUEUE_AT=$QUEUES_AT$DSUTILS_TEST.
 	san_log=$BATS_TEST_TMPDIR/sanitizer
+	[ -z "${TAP_LAST_LOG-}" ] || echo "$san_log" >"$TAP_LAST_LOG"
 	export ASAN_OPTIONS=${ASAN_OPTIONS-}:log_path=$san_log
 	# Looking for leaks takes longer than most programs run, so only every
 	# fourth test does; with $LEAKS set all do.  Only those tests note where

@@ -23,7 +23,10 @@ mkfifo "$dir/silence"			# see nap in helpers.bash
 export TAP_SH=$$ TAP_SILENCE=$dir/silence LC_ALL=C
 
 # Reports go to files, because a test may discard a program's standard error.
-# helpers.bash gives each test files of its own.
+# helpers.bash gives each test files of its own, and notes their name here: a test
+# that is killed cannot show them.
+export TAP_LAST_LOG=$dir/last-log
+echo "$dir/none" >"$TAP_LAST_LOG"
 : "${ASAN_OPTIONS:=detect_leaks=1:abort_on_error=0}"
 : "${UBSAN_OPTIONS:=print_stacktrace=1}"
 : "${TSAN_OPTIONS:=halt_on_error=1:atexit_sleep_ms=20:die_after_fork=0:\
@@ -92,7 +95,7 @@ watch() {
 status=0
 TIMEFORMAT="%U %S $1 %R"
 { time "${run[@]}" "$1" 2>&3 3>&-; } 3>&2 2>"$cpu" | watch || status=$?
-for report in "$dir"/report.*; do
+for report in "$dir"/report.* "$(<"$TAP_LAST_LOG")".*; do
 	[ -e "$report" ] || continue
 	echo 'not ok - a program has crashed'
 	{ echo "crash report: $report"; cat "$report"; } | sed 's/^/# /'

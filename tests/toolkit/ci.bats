@@ -148,9 +148,10 @@ FAILS_ONCE='[ -e "$TOP/failed" ] || { : >"$TOP/failed"; false; }'
 }
 
 # bats test_tags=timed
-@test "ci: a test that hangs gets no second try" {
+@test "ci: nor does a crash after which the test hangs" {
 	one_of_each
-	add_test slow hangs 'mkdir "$TOP/hung" || return 0; read -r <> <(:)'
+	add_test slow hangs 'mkdir "$TOP/crashed" || return 0
+	    echo x has crashed >"$DSUTILS_CRASH_LOG"; read -r <> <(:)'
 	run -1 apart TEST_LIMIT=4 .ci/run
 	assert_match "$output" 'nothing was heard of it for 4 s'
 	assert_eq "$(grep -c ^hangs ran)" 1
