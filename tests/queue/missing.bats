@@ -125,7 +125,7 @@ see_page='qpop: see "Missing results" in qpop-output(7)'
 	assert_match "$stderr" '^qpop: out: 3 results are missing'
 }
 
-@test "missing: so is a copy that was made during a run" {
+@test "missing: a copy made during a run is reported when it is put back" {
 	typed 2 job
 	mkdir backup
 	typed 3 job sh -c 'cp -p out out.qpop backup; cat'
@@ -180,6 +180,16 @@ see_page='qpop: see "Missing results" in qpop-output(7)'
 		run -0 qpop --into out job
 		assert_eq "$stderr$(xargs <out)" '1 2 3'
 	done
+}
+
+@test "missing: a kill between the memo and the record is no restored copy" {
+	typed 1 job
+	seq 3 | qpush --resume job
+	DSUTILS_FAULT=rename:2:kill run -137 qpop --into out job
+	assert_match "$(<out.qpop-mem)" 'results 0*3'
+	run -0 typed 3 job
+	[[ $stderr != *missing* ]]
+	assert_eq "$(xargs <out)" '1 2 3'
 }
 
 @test "missing: the count is right after a kill at each file operation" {

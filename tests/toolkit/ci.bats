@@ -148,7 +148,7 @@ FAILS_ONCE='[ -e "$TOP/failed" ] || { : >"$TOP/failed"; false; }'
 }
 
 # bats test_tags=timed
-@test "ci: nor does a crash after which the test hangs" {
+@test "ci: a crash gets no second try, even if the test then hangs" {
 	one_of_each
 	add_test slow hangs 'mkdir "$TOP/crashed" || return 0
 	    echo x has crashed >"$DSUTILS_CRASH_LOG"; read -r <> <(:)'
