@@ -21,7 +21,7 @@
 #define HINT_NS		(10 * NUM_NS_PER_S)	/* without any success */
 #define HOLD_MIN_NS	(5 * NUM_NS_PER_MS)	/* so that holders overlap */
 #define PROBE_GAP_NS	(200 * NUM_NS_PER_MS)	/* at one node */
-#define PASS_NS		(10 * NUM_NS_PER_MS)	/* the longest extra pause */
+#define PASS_NS		(10 * NUM_NS_PER_MS)	/* after a turn without work */
 #define LEAVE_NS	(2 * NUM_NS_PER_S)	/* to exit at end of file */
 #define HASTY_LEAVE_NS	(200 * NUM_NS_PER_MS)	/* after a signal */
 #define SPARES_PER_NODE	8

@@ -33,7 +33,7 @@ void	recorder_add(struct recorder *recorder, const char *process,
 	    struct mono start, const struct request *request,
 	    const struct answer *answer);
 
-/* Record that no read so far is a final one. */
+/* Mark the end of the load in the history; only later reads are final. */
 void	recorder_end_load(struct recorder *recorder);
 
 /*

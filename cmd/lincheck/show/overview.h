@@ -13,7 +13,7 @@
 #define COLUMNS		420
 #define LEFT		84
 #define WIDTH		(LEFT + COLUMNS * CELL + 26)
-#define TOP		38		/* of the first lane */
+#define TOP		38		/* Where the first lane begins. */
 #define LINE		14
 #define LANE_NAME_X	8
 #define LETTER_WIDTH	7

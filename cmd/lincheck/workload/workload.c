@@ -23,7 +23,7 @@
 #define ENQUEUE_SHARE	0.6	/* A backlog gives faults something to lose. */
 #define WRITE_ODDS	2	/* One in so many operations is a write, */
 #define UNREAD_ODDS	16	/* or in so many, until the register is read. */
-#define SET_READ_ODDS	4	/* One in so many tries to read a set. */
+#define SET_READ_ODDS	4	/* A set's writer reads once in so many. */
 
 struct workload {
 	struct workload_plan plan;

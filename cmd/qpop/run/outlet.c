@@ -7,10 +7,18 @@
 #define BYTES_PER_TURN	(1U << 20)
 
 /*
- * A job counts as one message.  But under -u, the last output is safe once it
- * is read, and Python reads that of a whole batch at once.  So its last byte
- * goes alone, and the reader must come back for it.
+ * Under -u, the last output is safe once it is read, and Python reads that of a
+ * whole batch at once.  So its last byte goes alone, and the reader must come
+ * back for it.
  */
+static bool
+must_hold_last_byte(const struct deliveries *messages, uint64_t unwritten_len)
+{
+	return sink_kind() == SINK_READER && deliveries_count(messages) > 1 &&
+	    unwritten_len > 1;
+}
+
+/* A job counts as one message, because its output is not split by message. */
 static enum outlet_progress
 ask_for_turn(struct outlet *outlet, const struct spool *output,
     const struct deliveries *messages, bool is_last)
@@ -24,8 +32,8 @@ ask_for_turn(struct outlet *outlet, const struct spool *output,
 	if (turn == SINK_WAIT)
 		return OUTLET_BLOCKED;
 	outlet->admitted = output->len;
-	if (is_last && sink_kind() == SINK_READER &&
-	    deliveries_count(messages) > 1 && output->len - outlet->written > 1)
+	if (is_last &&
+	    must_hold_last_byte(messages, output->len - outlet->written))
 		outlet->admitted--;
 	return OUTLET_UNFINISHED;
 }

@@ -75,7 +75,7 @@ can_never_commit(const struct sink *sink)
 static struct mono
 find_commit_time(const struct sink *sink, bool marks_wait)
 {
-	/* The fate of any mark that waits is known already. */
+	/* No commit is to come, so waiting marks can be settled at once. */
 	if (can_never_commit(sink) || file.safe == file.ended)
 		return marks_wait ? mono_now() : MONO_NEVER;
 	if (must_await_end(sink))

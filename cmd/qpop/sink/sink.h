@@ -79,7 +79,7 @@ ssize_t	sink_write(const void *data, size_t len);
 /* The output of this many further messages is written. */
 void	sink_end(size_t messages_cnt);
 
-/* Return the sum of all those numbers. */
+/* How many messages has sink_end() been told of in all? */
 uint64_t sink_count_messages(void);
 
 /* The output that has begun will never be complete. */

@@ -71,7 +71,7 @@ struct consensus_drop {
 struct consensus_log_end {
 	uint64_t terms[LOG_TERMS_MAX];	/* of the entries, the newest first */
 	size_t cnt;
-	struct consensus_drop dropped;	/* most recently, since the start */
+	struct consensus_drop dropped;	/* the latest drop of this process */
 };
 
 /* What a leader knows of another member. */

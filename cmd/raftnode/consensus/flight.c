@@ -64,7 +64,7 @@ flight_trim(struct flight *flight, struct raft_append_entries *message,
 		skip_entries(message, sent_cnt);
 }
 
-/* The entries that are left in a trimmed message go on their way. */
+/* Note the entries of this message as sent.  Call flight_trim() first. */
 void
 flight_add(struct flight *flight, const struct raft_append_entries *message)
 {

@@ -232,7 +232,7 @@ void	backlog_hear(struct consensus *c, struct peer *p,
 	    const struct raft_append_entries_result *result, raft_index match);
 bool	backlog_is_needed(struct consensus *c);	/* Must the snapshot wait? */
 
-/* flight.c: flight_trim() takes out what was sent, and notes the rest. */
+/* flight.c: flight_trim() takes out the entries that were already sent. */
 void	flight_trim(struct flight *flight, struct raft_append_entries *message,
 	    raft_index match);
 void	flight_add(struct flight *flight,
