@@ -192,13 +192,14 @@ see_page='qpop: see "Missing results" in qpop-output(7)'
 	assert_eq "$(xargs <out)" '1 2 3'
 }
 
-@test "missing: the count is right after a kill at each file operation" {
+# The argument is the action of DSUTILS_FAULT; "torn" strikes only writes.
+count_survives_each() {
 	local n
 	for ((n = 1; n < 100; n++)); do
 		rm -rf job out*
 		typed 1 job
 		seq 3 | qpush --resume job
-		DSUTILS_FAULT=any:$n+:torn qpop --into out job && break
+		DSUTILS_FAULT=any:$n+:$1 qpop --into out job && break
 		run -0 typed 3 job
 		[[ $stderr != *missing* ]]
 		qpush --resume job 4
@@ -207,6 +208,11 @@ see_page='qpop: see "Missing results" in qpop-output(7)'
 		assert_match "$stderr" '^qpop: out: 1 result is missing'
 	done
 	((n > 5 && n < 100))
+}
+
+@test "missing: the count is right after a kill at each file operation" {
+	count_survives_each torn
+	count_survives_each kill
 }
 
 @test "missing: a job that was cancelled and then redone is not missing" {
