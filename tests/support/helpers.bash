@@ -250,7 +250,8 @@ alive() {
 	# for it yet.  But its files and locks stay until its last thread ends.
 	{ IFS= read -rd '' stat <"/proc/$1/stat" || :; } 2>/dev/null
 	stat=${stat##*) }
-	[ -n "$stat" ] || return
+	# In a trap, a bare return would give the status from before the trap.
+	[ -n "$stat" ] || return 1
 	[[ $stat == [ZX]* ]] || return 0
 	threads=("/proc/$1"/task/*)
 	[ ${#threads[@]} -gt 1 ]
@@ -265,7 +266,7 @@ wait_until() {
 	until "$@"; do
 		[ ! -s "${TEST_LACKS-}" ] || return 1
 		if [ -n "${watch-}" ] && dead "$watch"; then
-			"$@" && return	# it may have done it and ended
+			"$@" && return 0	# it may have done it and ended
 			printf 'waited for: %s; but %s is dead\n' "$*" "$watch"
 			return 1
 		fi

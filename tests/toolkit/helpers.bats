@@ -212,3 +212,10 @@ not ok 1 inner'
 	assert_match "$output" 'nothing was heard of it for 5 s'
 	[ ! -e pid ] || wait_until 2 dead "$(cat pid)"
 }
+
+@test "helpers: a process that is gone is dead in a trap too" {
+	run -0 bash -c "$(declare -f alive dead)"'
+	    true & wait
+	    trap "dead $! && echo dead" EXIT'
+	assert_eq "$output" dead
+}
