@@ -149,8 +149,8 @@ demo-programs: $(patsubst %,$(BIN)/%,$(filter q%,$(PROGS)))
 # make check TESTS=tests/queue/qpop.bats BATS_FILTER=empty
 STATE = $(B)
 SUITE = $(if $(SLOW),everything,$(if $(TESTS),full,quick))
-CHOSEN = $(or $(TESTS:tests/%.c=$(BIN)/%),$(BATS) \
-	$(if $(filter timed slow,$(SUITE))$(TEST_LIST),,$(AGAINS) $(UNITS) \
+CHOSEN = $(or $(TESTS:tests/%.c=$(BIN)/%),$(BATS) $(AGAINS) \
+	$(if $(filter timed slow,$(SUITE))$(TEST_LIST),,$(UNITS) \
 	$(if $(filter quick,$(SUITE)),,$(FUZZERS))))
 
 check: NEEDS += test

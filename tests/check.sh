@@ -67,6 +67,8 @@ count_tests() {
 	case $suite:$1 in
 	quick:*.bats | timed:*.bats | slow:*.bats)
 		grep -c "^# bats [a-z]*_tags=.*$suite" "$1" || : ;;
+	timed:*.sh | slow:*.sh)
+		echo 1 ;;		# It runs bats files, and obeys $TEST_TAGS.
 	timed:* | slow:* | quick:tests/*)
 		echo 0 ;;
 	*.bats)	grep -c '^@test' "$1" || : ;;

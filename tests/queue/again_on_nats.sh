@@ -2,14 +2,15 @@
 # again_on_nats.sh [all]: the tests of the queue's programs again, with every queue
 # on a real nats-server instead of in a directory; as TAP.  By default it runs the
 # tests with the tag "nats", which take a minute at most.  With "all" it runs every
-# test without the tag "no-nats".  NATS_BIN names the server; with NATS_CLUSTER
-# there are three.
+# test without the tag "no-nats".  TEST_TAGS narrows the choice to a suite.  NATS_BIN
+# names the server; with NATS_CLUSTER there are three.
 
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
 tags=nats
 [ "${1-}" != all ] || tags='!no-nats'
+tags+=${TEST_TAGS:+,$TEST_TAGS}
 files=("$here"/{qpush,qpop,pipe_named,chain,qpop_commands,workers,worker_batches,urgent,keep_order,unbuffered,job_outcomes,scheduling,qdepth,qctl}.bats)
 
 case ${DSUTILS_BIN-} in
