@@ -142,3 +142,16 @@ letters() { printf "%0$1d" 0 | tr 0 x; }
 	run -1 qctl dead peek -g g1 q
 	assert_eq "$(qpop -W 60 -g g1 q)" job
 }
+
+# stream/store.c: the server lists 100,000 subjects at a time, in sorted order.  Each
+# key has a subject.
+# bats test_tags=slow
+@test "thresholds: repair finds a stray message behind a whole page of subjects" {
+	use_server
+	qctl create q partitions=1
+	seq 100000 | qpush -F 1 q
+	publish dsqueue.q.zz stray
+	qctl repair q
+	assert_eq "$(qctl dead peek q)" stray
+	assert_eq "$(qdepth q)" 100000
+}

@@ -182,3 +182,64 @@ survives_backup() {
 	grep -q snapshot_fetched "${node_err[2]}"
 	ctl -i 2 -c stale get k0017 | cmp - <(sed -n '$s/.* //p' want)
 }
+
+# --- through a follower -------------------------------------------------------
+
+# n2 follows n1, and stays with it however long that is silent.
+add_patient_follower() {
+	ctl member add n2
+	node_start 2 -e 10s
+	wait_until 60 agreed
+}
+
+# flood_follower CLIENTS COUNT SIZE: n1 stands still while each client of n2 asks to
+# set so many keys to values of this size.  It goes on once a further client is
+# refused.  Print each key with the first word of its answer.
+flood_follower() {
+	node_kill STOP 1
+	perl -MIO::Socket::UNIX -MIO::Select -e '
+	    my ($socket, $leader, $clients, $count, $size) = @ARGV;
+	    my @asked;
+	    sub ask {
+		my ($count, $size) = @_;
+		my $client = IO::Socket::UNIX->new(Peer => $socket) or die;
+		for (1 .. $count) {
+		    my $number = @asked + 1;
+		    printf $client "*3\r\n\$3\r\nSET\r\n\$5\r\nk%04d\r\n" .
+			"\$%d\r\n%0*d\r\n", $number, $size, $size, $number;
+		    push @asked, $client;
+		}
+		return $client;
+	    }
+	    alarm 120;
+	    ask($count, $size) for 1 .. $clients;
+	    until (IO::Select->new(ask(1, $size))->can_read(0.05)) {}
+	    kill CONT => $leader;
+	    while (my ($index, $client) = each @asked) {
+		printf "k%04d %s\n", $index + 1, readline($client) =~ /(\w+)/;
+	    }' "$RAFT_DIR/n2/client" "${node_pid[1]}" "$@"
+}
+
+# has_just_what_was_accepted SIZE: of the keys in the file "answers".
+has_just_what_was_accepted() {
+	assert_eq "$(cut -d ' ' -f 2 answers | sort -u | xargs)" 'BUSY OK'
+	pairs | cmp - <(perl -sne 'printf "k$1 %0*d\n", $size, $1 if /^k(\d+) OK/' \
+	    -- -size="$1" answers)
+}
+
+# serve/forward.c: WAITING_MAX.  A new connection may have 32 unanswered requests.
+# bats test_tags=timed
+@test "thresholds: of more requests than a follower holds, the refused stay undone" {
+	add_patient_follower
+	flood_follower 257 32 4 >answers
+	[ "$(grep -c OK answers)" -ge 8192 ]
+	has_just_what_was_accepted 4
+}
+
+# serve/forward.c: BYTES_MAX, of what is unwritten and then of what is held
+# bats test_tags=timed
+@test "thresholds: of more bytes than a follower holds, the refused stay undone" {
+	add_patient_follower
+	flood_follower 34 1 1000000 >answers
+	has_just_what_was_accepted 1000000
+}
