@@ -350,8 +350,8 @@ judge(const struct sim *s)
 	return verdict;
 }
 
-/* How many of count histories have no order; in *converged, how many ended
- * with equal replicas once all had heard of all. */
+/* How many of count histories have no order; in *diverged, how many ended
+ * with different replicas once all had heard of all. */
 static unsigned int
 violations(const struct variant *v, unsigned int count, uint64_t seed,
     unsigned int *diverged)
@@ -419,9 +419,13 @@ test_variants(unsigned int count, uint64_t seed)
 		    sound[i].name);
 	}
 	for (size_t i = 0; i < sizeof(broken) / sizeof(*broken); i++) {
-		bad = violations(&broken[i], count, seed, &diverged);
-		ok(bad > 0, "%s: %u of %u histories, seed %ju, are not "
-		    "linearizable", broken[i].name, bad, count,
+		unsigned int tried = 0;
+
+		for (bad = 0; bad == 0 && tried < count; tried++)
+			bad = violations(&broken[i], 1, seed + tried,
+			    &diverged);
+		ok(bad > 0, "%s: history %u of %u, seed %ju, is not "
+		    "linearizable", broken[i].name, tried, count,
 		    (uintmax_t)seed);
 	}
 }
