@@ -113,6 +113,16 @@ job=(sh -c 'echo "$1"; case $1 in down*) exit 75; esac' sh)
 }
 
 # bats test_tags=no-nats
+@test "age: with -S ready, a running job and a retry are still late" {
+	qpush -J q '{"payload":"a","ts":"2020-01-01T00:00:00Z"}'
+	qpop -l 1h q | cut -f 1 >receipt
+	run -1 qdepth -S ready -A 1h q
+	qctl nack -D 1h q "$(<receipt)"
+	run -1 qdepth -S ready -A 1h q
+	assert_eq "$output" 0
+}
+
+# bats test_tags=no-nats
 @test "delay: a time with a zone survives a dump" {
 	qpush -D 2137-01-02T08:00:00+02:00 q a
 	qctl dump q | qpush -J r
