@@ -18,8 +18,8 @@ setup() {
 # the queue stays as it is for 20 minutes.
 alerts() {
 	local rule
-	rule=$(sed -n "/^$1 /,/^\.Ed/{ /^\./!p; }" "$REPO/man/dsutils-recipes.7")
-	qdepth -q -o prom "$2" | grep ^queue_oldest_ |
+	rule=$(sed -n "/^$1[ {]/,/^\.Ed/{ /^\./!p; }" "$REPO/man/dsutils-recipes.7")
+	qdepth -q -o prom "$2" | grep ^queue_ |
 	    jq -Rn --arg rule "$rule" --argjson count "$3" '
 		def growth: if tonumber > 0 then 60 else 0 end;
 		{ tests: [{ interval: "1m",
@@ -59,4 +59,12 @@ alerts() {
 	qpush "$url/q" job
 	run -123 qpop -B 100ms "$url/q" false
 	alerts queue_oldest_message_age_seconds "$url/q" 1
+}
+
+@test "prometheus: a dead letter raises the alert, and so does a missing queue" {
+	alerts queue_messages q 1
+	qpush q job
+	alerts queue_messages q 0
+	run -123 qpop -r 1 q false
+	alerts queue_messages q 1
 }
