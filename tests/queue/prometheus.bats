@@ -14,12 +14,13 @@ setup() {
 	PATH=$PATH:$("$REPO/tests/support/peers.sh" prometheus)
 }
 
-# alerts METRIC QUEUE COUNT: the recipe's rule for METRIC fires COUNT times if
-# the queue stays as it is for 20 minutes.
+# alerts METRIC QUEUE COUNT [QUEUE ...]: the recipe's rule for METRIC fires COUNT
+# times if the queues stay as they are for 20 minutes.
 alerts() {
 	local rule
-	rule=$(sed -n "/^$1[ {]/,/^\.Ed/{ /^\./!p; }" "$REPO/man/dsutils-recipes.7")
-	qdepth -q -o prom "$2" | grep ^queue_ |
+	rule=$(sed -n "/^$1[ {]/,/^\.Ed/{ s,/srv/,,; /^\./!p; }" \
+	    "$REPO/man/dsutils-recipes.7")
+	qdepth -q -o prom "$2" "${@:4}" | grep ^queue_ |
 	    jq -Rn --arg rule "$rule" --argjson count "$3" '
 		def growth: if tonumber > 0 then 60 else 0 end;
 		{ tests: [{ interval: "1m",
@@ -62,9 +63,19 @@ alerts() {
 }
 
 @test "prometheus: a dead letter raises the alert, and so does a missing queue" {
-	alerts queue_messages q 1
-	qpush q job
-	alerts queue_messages q 0
-	run -123 qpop -r 1 q false
-	alerts queue_messages q 1
+	qpush other job
+	alerts queue_messages jobs 1 other
+	qpush jobs job
+	alerts queue_messages jobs 0
+	run -123 qpop -r 1 jobs false
+	alerts queue_messages jobs 1
+}
+
+@test "prometheus: a job that was lost to damage raises the alert" {
+	qpush jobs payload
+	qpush jobs later
+	perl -e 'open(LOG, "+<", $ARGV[0]) or die; read(LOG, $_, 65536);
+	    seek(LOG, index($_, "payload"), 0); print LOG "P"' jobs/log/*
+	assert_eq "$(qpop -a jobs)" later
+	alerts queue_messages jobs 1
 }

@@ -31,6 +31,17 @@ feeder() {
 	assert_eq "$(qdepth east)" 100002
 }
 
+@test "recipes: no record of the feeder overtakes one that is retried" {
+	cluster 1
+	feeder
+	seq 2 | raftctl -W 60 propose
+	raftctl() { command raftctl "$@" -n 2; }
+	feed east
+	qctl close east
+	run -0 qpop -f -B 1s east sh -c 'mkdir tried && exit 75; cut -f 2'
+	assert_eq "${lines[*]}" '1 2'
+}
+
 # The commands of a page, from the line that matches $2 to the one that matches $3.
 typed() { sed -n "/$2/,/$3/{ s/^[\$>] //; s/\\\\(aq/'/g; /^\\./!p; }" "$REPO/man/$1"; }
 

@@ -126,6 +126,23 @@ recipe() {
 	assert_eq "$output" 100000
 }
 
+@test "recipes: damage to a backup shows, and a damaged queue replaces none" {
+	local backup check
+	backup=$(recipe '^. backup() ')
+	check=$(recipe '^. sha256sum -c' | head -n 1)
+	damage() {
+		perl -e 'open(FILE, "+<", $ARGV[0]) or die; read(FILE, $_, 1 << 20);
+		    seek(FILE, index($_, "payload"), 0) or die; print FILE "P"' "$1"
+	}
+	qpush jobs payload
+	bash -c "$backup"
+	damage jobs/log/*
+	run -1 bash -c "$backup"
+	run -0 bash -c "$check"
+	damage jobs.tar
+	run -1 bash -c "$check"
+}
+
 @test "recipes: a backup that the consumers overtake is not kept" {
 	local backup before
 	backup=$(recipe '^. backup() ')
