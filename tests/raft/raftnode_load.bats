@@ -653,6 +653,7 @@ propose() {
 	    "/proc/${node_pid[1]}/status")" -lt 100000 ]
 }
 
+# bats test_tags=timed
 @test "raftnode: long answers all arrive, also through a follower" {
 	local f n
 	# Copying 60 MB can stall a leader for longer than the usual timeout, and
