@@ -221,6 +221,10 @@ def age(queue: str, shape: str, seed: int, size: int) -> None:
         run("qpush -D 1d Q", queue, number_lines(BALLAST))
         for key in BACKLOG_KEYS:
             run(f"qpush -k {key} Q", queue, number_lines(size))
+        # Read past every backlog once.  How far a first run with -P gets
+        # depends on how many of its jobs overlap, and so on the scheduler.
+        for part in ("-p 1/2", ""):
+            run_and_end_leases(f"qpop -q -n 1000 -l 1h {part} Q", queue, "")
     # Now no pass over the segments falls into one of the short runs.
     run("qctl compact Q", queue)
 
