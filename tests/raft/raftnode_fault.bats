@@ -586,6 +586,9 @@ keep_disk_full() {
 	spawn perl -MTime::HiRes=usleep -e 'open my $fill, ">>", shift or die $!;
 	    while (1) { syswrite $fill, "x" x 65536 or usleep 20000 }' "$mounted/fill"
 	filler=$spawned
+	# The child that writes a snapshot may have begun before, and still hold room.
+	has_no_child() { ! pgrep -P "${node_pid[1]}" >/dev/null; }
+	wait_until 60 has_no_child
 }
 
 free_disk() {
