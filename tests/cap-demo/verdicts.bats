@@ -219,7 +219,7 @@ start_feed() {
 	run -2 probe_files strong "if [ \$node = n1 ] && is_cut; then
 		! mkdir once || { $brief; }
 		exit 1
-	    fi"
+	    fi" -W 8s -r 20
 	assert_match "$output" '^No verdict [^.]* gone too soon to be recognised'
 	# The caller of an earlier partition does not count.
 	run probe_files strong : -W 1s
