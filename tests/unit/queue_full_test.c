@@ -196,7 +196,7 @@ main(void)
 	(void)fill(q);
 	queue_close(q);
 	for (int i = 0; i < 4; i++) {
-		char boot[16];
+		char boot[32];
 
 		(void)snprintf(boot, sizeof(boot), "boot-%d", i);
 		(void)setenv("DSUTILS_BOOT_ID", boot, 1);

@@ -122,7 +122,7 @@ names(const char *dir, char list[16][17])
 		tap_bail("%s", path);
 	for (int i = 0; i < all; i++) {
 		if (strlen(found[i]->d_name) == 16 && n < 16)
-			(void)snprintf(list[n++], 17, "%s",
+			(void)snprintf(list[n++], 17, "%.16s",
 			    found[i]->d_name);
 		free(found[i]);
 	}
