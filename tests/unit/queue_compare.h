@@ -383,10 +383,12 @@ compare_stats_of(int g, const struct queue_group_stats *s, int64_t now)
 static void
 compare_stats(struct queue *q, int64_t now)
 {
-	struct queue_stats st;
+	/* differs() may jump out of here, so the next call frees the groups. */
+	static struct queue_stats st;
 	uint64_t depth = 0, dead = 0, one;
 	size_t groups = 0;
 
+	free(st.groups);
 	want_rc("stats", queue_stats(q, &st), 0);
 	want_rc("count blocked", queue_complete_stats(q, &st), 0);
 	for (uint64_t i = 0; i < tw->cnt; i++) {
@@ -408,7 +410,6 @@ compare_stats(struct queue *q, int64_t now)
 			    tw->m[i].cell[g].state == FLYING;
 		want_u("depth and what the twin has", one, 0);
 	}
-	free(st.groups);
 	want_u("groups", st.groups_cnt, groups);
 	want_u("pushed", st.pushed, tw->cnt);
 	want_u("depth", st.depth, depth);
