@@ -8,6 +8,10 @@ load ../support/helpers
 load ../support/cap-demo
 load ../support/terminal
 
+# The verdicts are about the net.  If other tests make the replicas' syncs slow, a
+# short run is rightly inconclusive, so the replicas keep their data in memory.
+[ ! -w /dev/shm ] || export TMPDIR=/dev/shm
+
 # --- usage -------------------------------------------------------------------------
 
 @test "cap-demo: -h, -V and what is not understood" {
