@@ -3,7 +3,7 @@
 # tests/bench/*.sh, or these.  Prints Markdown: the machine, the tables, and at
 # the end the targets that were missed.
 #
-# Environment: QUICK=1 a short look, not the two hours; RESULTS=1 (or a
+# Environment: QUICK=1 a short look (all takes over an hour); RESULTS=1 (or a
 # file) keep the tables that bench/kept names in tests/bench/RESULTS.md;
 # RUNS, WORK as in bench/bench.bash.
 # Exit status: 0 all were measured, targets met or not; 1 one of them failed.
