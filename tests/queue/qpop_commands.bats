@@ -739,6 +739,34 @@ ${pair%:*}: taking no more messages\$"
 	done
 }
 
+# bats test_tags=quick
+@test "qpop: a job that ignores a failed write is not acknowledged" {
+	cat >job <<-'EOF'
+	trap '' PIPE
+	while read -r m || [ -n "$m" ]; do
+		touch "$m.runs"
+		until [ -e "$m.may" ]; do ./tick; done
+		echo "$m" || touch "$m.refused"
+		[ "$1" != worker ] || echo 0 >&3
+	done
+	exit 0
+	EOF
+	for form in 'q sh job' '--worker q sh job worker'; do
+		rm -f first.* late.*
+		qpush q first late
+		spawn sh -c "exec qpop -a -P 2 $form >/dev/full"
+		wait_until 10 test -e first.runs -a -e late.runs
+		touch first.may
+		wait_until 10 eval '[ "$(qdepth -S in-flight q)" = 1 ]'
+		touch late.may
+		wait_status 74
+		# A careful job could have stopped here, and kept its input.
+		[ -e late.refused ]
+		run -0 qpop -a q sh -c 'echo "$(cat) $Q_ATTEMPT"'
+		assert_eq "$output" $'first 1\nlate 1'
+	done
+}
+
 @test "qpop: output of parallel commands is not interleaved within a line" {
 	seq 8 | qpush q
 	cat >print <<-'EOF'

@@ -37,7 +37,7 @@ struct relay_channel {
 	bool readable;		/* The pipe may hold data. */
 	struct buf incoming;	/* These bytes are read, but not outgoing. */
 	uint64_t queued_end;	/* Where in stdout our latest bytes will end. */
-	bool lost_output;
+	bool was_cut;		/* We closed the pipe, because stdout broke. */
 	bool is_binary;		/* The current job's output is not text. */
 
 	bool flush_requested;	/* Some bytes to flush are not yet outgoing. */
@@ -153,9 +153,7 @@ give_up_output(struct relay *relay, int errnum)
 	for (size_t i = 0; i < relay->channels_cnt; i++) {
 		struct relay_channel *channel = &relay->channels[i];
 
-		channel->lost_output = channel->incoming.len > 0 ||
-		    channel->queued_end > relay->written ||
-		    count_unread_bytes(channel) > 0;
+		channel->was_cut = channel->read_fd != -1;
 		close_watched_fd(&channel->read_fd);
 		close_if_open(&channel->write_fd);
 	}
@@ -368,13 +366,17 @@ relay_request_flush(struct relay_channel *channel, bool last_line)
 		channel->readable = true;
 }
 
+static bool
+is_flush_complete(const struct relay_channel *channel)
+{
+	return !channel->flush_requested &&
+	    channel->relay->written >= channel->flush_end;
+}
+
 bool
 relay_is_flushed(const struct relay_channel *channel)
 {
-	if (channel->relay->errnum != 0)
-		return true;
-	return !channel->flush_requested &&
-	    channel->relay->written >= channel->flush_end;
+	return channel->relay->errnum != 0 || is_flush_complete(channel);
 }
 
 uint64_t
@@ -391,8 +393,9 @@ relay_count_since_flush(const struct relay_channel *channel)
 	return written - MIN(written, channel->flush_end);
 }
 
+/* A write to the closed pipe leaves no trace, and the command may ignore it. */
 bool
 relay_lost_output(const struct relay_channel *channel)
 {
-	return channel->lost_output;
+	return channel->was_cut && !is_flush_complete(channel);
 }

@@ -45,7 +45,7 @@ bool	relay_is_flushed(const struct relay_channel *channel);
 /* The bytes that were written after those of the completed flush. */
 uint64_t relay_count_since_flush(const struct relay_channel *channel);
 
-/* Was output of this channel discarded because our stdout broke? */
+/* Did our stdout break before the latest flush of this channel was complete? */
 bool	relay_lost_output(const struct relay_channel *channel);
 
 /* Find out, without writing, whether the reader of our stdout has gone. */
