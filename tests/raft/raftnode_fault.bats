@@ -899,17 +899,18 @@ build_late() {
 	full_disk n1
 }
 
+# A stall must cause no election: n1 would stop if it had to drop entries.
 # bats test_tags=slow
 @test "raftnode: a follower with a full disk holds up nobody" {
-	full_disk n2
+	full_disk n2 -e 10s
 }
 
 # The disk of n1 fills up while this one leads, at first.
-full_disk() {	# leader
+full_disk() {	# leader [option ...]
 	local i n
 	raftctl init -n 3
 	small_disk 40m
-	node_options=(-r 0 --snapshot-entries 100000)
+	node_options=(-r 0 --snapshot-entries 100000 "${@:2}")
 	nodes=3
 	for i in 1 2 3; do node_start "$i"; done
 	raftctl -W 30 wait
