@@ -183,6 +183,35 @@ dead_letters() { qctl dead ls q | cut -f "$1" | xargs; }
 	assert_eq "$(qpop -a -o '%s:%a' q)" b:1
 }
 
+# bats test_tags=quick
+@test "worker -b: records that end in NUL are written before their answer counts" {
+	worker 'printf "%s\0" "$m"; echo "$tag 0" >&3'
+	seq 200 | qpush q
+	run -74 sh -c 'exec qpop -aJ -P 2 -b 50 --worker q ./worker >/dev/full'
+	qpop -aJ -P 2 -b 50 --worker q ./worker >out
+	assert_eq "$(tr '\0' '\n' <out | sort -n)" "$(seq 200)"
+	assert_eq "$(qdepth q)" 0
+}
+
+# The slow job might be waiting for that acknowledgement.
+# Not on NATS, where the two messages may go to different workers.
+# bats test_tags=no-nats
+@test "worker -b: an unfinished line stays whole, and holds up no answer" {
+	worker 'if [ "$m" = slow ]; then
+			printf begun; echo "$first 0" >&3
+			read -r <gate; echo " ended"; echo "$tag 0" >&3
+		fi
+		first=$tag'
+	mkfifo gate
+	qpush q quick slow
+	spawn qpop -aJ -P 2 -b 2 --worker q ./worker
+	wait_until 10 eval '[ "$(qdepth q)" = 1 ]'
+	[ ! -s "$spawn_out" ]
+	echo >gate
+	wait_status 0
+	assert_file "$spawn_out" 'begun ended'
+}
+
 @test "worker -b: full pipes in all directions block nothing" {
 	seq -f %01000g 3000 | tee want | qpush q
 	qpop -aJ -P 2 -b 2000 --worker q perl -ne '

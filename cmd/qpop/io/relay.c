@@ -319,6 +319,19 @@ move_lines(struct relay_channel *channel)
 }
 
 static void
+move_nul_records(struct relay_channel *channel)
+{
+	const struct buf *incoming = &channel->incoming;
+	const unsigned char *nul;
+
+	if (incoming->len == 0)
+		return;
+	nul = memrchr(incoming->data, '\0', incoming->len);
+	if (nul != NULL)
+		move_to_outgoing(channel, (size_t)(nul - incoming->data) + 1);
+}
+
+static void
 advance_flush(struct relay_channel *channel)
 {
 	if (!channel->flush_requested || channel->flush_unread > 0)
@@ -327,6 +340,8 @@ advance_flush(struct relay_channel *channel)
 		move_to_outgoing(channel, channel->incoming.len);
 		channel->relay->in_mid_line = NULL;
 		channel->is_binary = false;
+	} else {
+		move_nul_records(channel);
 	}
 	channel->flush_requested = false;
 	channel->flush_end = channel->queued_end;

@@ -36,8 +36,8 @@ bool	relay_copy(struct relay *relay);
 size_t	relay_write(struct relay *relay, const void *data, size_t len);
 
 /*
- * Ask that the lines printed so far be written out.  With last_line, this
- * includes a last line that has no newline.
+ * Ask that the output so far be written out, up to its last newline or NUL.
+ * With last_line, this includes the rest.
  */
 void	relay_request_flush(struct relay_channel *channel, bool last_line);
 bool	relay_is_flushed(const struct relay_channel *channel);
