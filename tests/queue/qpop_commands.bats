@@ -739,7 +739,8 @@ ${pair%:*}: taking no more messages\$"
 	done
 }
 
-# bats test_tags=quick
+# Not on NATS, where a message that was put back still counts as in flight.
+# bats test_tags=quick,no-nats
 @test "qpop: a job that ignores a failed write is not acknowledged" {
 	cat >job <<-'EOF'
 	trap '' PIPE
