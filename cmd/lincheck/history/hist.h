@@ -22,7 +22,7 @@
 
 #define HIST_RECORD_MAX	(64U << 20)	/* bytes */
 #define HIST_UNKNOWN_MAX 8		/* unknown functions that are named */
-/* This comment of interval lines is followed by a time. */
+/* In a history, this text and then a time mark the end of the load. */
 #define HIST_FINAL_COMMENT "# lincheck run: final reads begin at "
 
 enum hist_format {
