@@ -11,7 +11,7 @@ PKG_CONFIG ?= pkg-config
 V ?= bin
 Q = $(if $(VERBOSE),,@)
 
-VERSION = 0.5.0
+VERSION = 0.6.0
 MANDIR = $(PREFIX)/share/man
 COMPDIR = $(PREFIX)/share/bash-completion/completions
 ZSHDIR = $(PREFIX)/share/zsh/site-functions
@@ -86,8 +86,8 @@ DOCS = NEWS.md $(shell find examples -type f 2>/dev/null)
 
 .DELETE_ON_ERROR:
 .SECONDARY:
-.PHONY: all deps demo check recheck unit bats asan tsan lint bench torture fuzz \
-	nats-matrix npm-clients vm html dist install uninstall clean
+.PHONY: all deps demo check recheck unit bats asan tsan lint bench torture stores \
+	fuzz nats-matrix npm-clients vm html dist install uninstall clean
 
 NEED_LIBBSD = $(if $(LACKS_all.bsd)$(LACKS_all.md),\
 	$(error libbsd or libmd is missing: run "make deps", then make again))
@@ -201,9 +201,10 @@ lint: deps
 	@tools/deps.sh lint
 	@tools/lint.sh
 
-# Beside the real peers, and everything long and seeded; TESTS names some of
-# them, and tests/bench.sh and tests/torture.sh say what else they take.
-bench torture: deps
+# Speed beside the real peers, everything long and seeded, and the examples that
+# test real stores.  TESTS names some of them; tests/bench.sh, tests/torture.sh and
+# tests/stores.sh say what else they take.
+bench torture stores: deps
 	@tools/deps.sh test $@
 	+@$(AGAIN) all
 	@$(WITH_BIN) tests/$@.sh $(TESTS)
