@@ -2,7 +2,7 @@
  * dir: a queue that is a directory, as one kind of ops.h.
  *
  * The layers, each of which uses only those after it: verbs/, txn/, journal/,
- * index/, disk/.  CONTRIBUTING.md follows one message through them.
+ * index/, disk/.  ARCHITECTURE.md follows one message through them.
  */
 
 #include "lib/queue/dir/verbs/verbs.h"
