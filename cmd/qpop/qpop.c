@@ -23,8 +23,8 @@
 #define LEAST_NS	(NUM_NS_PER_MS / 1000)	/* of what cannot be 0 */
 
 enum {
-	OPT_DIRECT = 256, OPT_FIRST, OPT_INTO, OPT_KEPT, OPT_OK, OPT_RESULTS,
-	OPT_STRICT_HOLD, OPT_WORKER
+	OPT_DIRECT = 256, OPT_FIRST, OPT_INTO, OPT_KEPT, OPT_LINES, OPT_OK,
+	OPT_RESULTS, OPT_STRICT_HOLD, OPT_WORKER
 };
 
 static const struct opt options[] = {
@@ -45,6 +45,8 @@ static const struct opt options[] = {
 	    "place of {}" },
 	{ 'e', "expand", NULL, "do as -x does, and replace {} {.} {/} {//} "
 	    "{/.} {#} {%} and fields such as {2} or {.id}, inside words too" },
+	{ OPT_LINES, "lines", NULL, "end the message on standard input with a "
+	    "newline, as \"while read\" needs" },
 	{ 'b', "batch", "batch", "give each command or worker up to this many "
 	    "messages" },
 	{ OPT_WORKER, "worker", NULL,
@@ -71,6 +73,7 @@ static const struct opt options[] = {
 	    "wait this long before the first retry, then twice as long each"
 	    " time" },
 	{ 'T', "limit", "limit", "stop a command that runs longer" },
+	{ 'T', "li", "limit", NULL },
 	{ OPT_STRICT_HOLD, "strict-hold", NULL, "stop a command before a "
 	    "server gives its message to another consumer" },
 	{ 'm', "once", NULL,
@@ -127,7 +130,8 @@ static const struct opt_set set = {
 	    "[-b batch] [--ok list] "
 	    "[-r tries] [-B backoff] [-T limit] [-g group] [-p i/n] "
 	    "[--first queue] [--into file | --results dir | --worker] "
-	    "[--direct] [--kept input] [--strict-hold] queue command [arg ...]",
+	    "[--direct] [--kept input] [--lines] [--strict-hold] "
+	    "queue command [arg ...]",
 	    NULL },
 	.about = "Take messages from a queue.  Write them to standard output, or "
 	    "run a command for each: the message is its standard input, and exit "
@@ -299,6 +303,9 @@ one_option(struct options *o, struct given *g, int ch)
 			opt_refuse("neither whole nor partial");
 		g->needs_name = "--kept";
 		break;
+	case OPT_LINES:
+		o->lines = true;
+		break;
 	case OPT_STRICT_HOLD:
 		o->strict_hold = true;
 		break;
@@ -318,7 +325,8 @@ one_option(struct options *o, struct given *g, int ch)
 static bool
 expects_command(const struct options *o, const struct given *g)
 {
-	return g->command != 0 || g->ok || o->worker || o->results != NULL;
+	return g->command != 0 || g->ok || o->lines || o->worker ||
+	    o->results != NULL;
 }
 
 /* Return the option that cannot keep the order, with the reason; or NULL. */
@@ -384,6 +392,20 @@ check_following(const struct options *o)
 
 	if (obstacle != NULL)
 		errx(EX_USAGE, "-u %s", obstacle);
+}
+
+/* Batches, workers and -J have lines anyway, so there the option is allowed. */
+static void
+check_lines(const struct options *o)
+{
+	if (o->command == NULL)
+		errx(EX_USAGE, "--lines needs a command; to limit the number "
+		    "of messages, use -n");
+	if (o->argument)
+		errx(EX_USAGE, "--lines excludes -x and -e, because those pass "
+		    "the message as an argument");
+	if (o->frame.kind != FRAME_DELIM || o->frame.delim != '\n')
+		errx(EX_USAGE, "--lines excludes -0, -d and -L");
 }
 
 static void
@@ -463,6 +485,8 @@ parse(struct options *o, struct given *g, int argc, char *argv[])
 	if (o->keep_order)
 		check_order(o);
 	check_options(o, g);
+	if (o->lines)
+		check_lines(o);
 	if (o->unbuffered)
 		check_following(o);
 	if (o->keep_order && !o->follow && !g->count)

@@ -78,6 +78,7 @@ struct options {
 	char **command;			/* NULL: to the standard output */
 	bool argument;			/* -x or -e */
 	bool expand;			/* -e */
+	bool lines;			/* --lines */
 	bool fills_batches;		/* See run/gather.h. */
 	bool is_ok[UINT8_MAX + 1];	/* The exit statuses of --ok. */
 	bool worker;			/* the command stays for many messages */
@@ -181,10 +182,13 @@ void	misuse_check_placeholders(const struct options *o);
 
 /* --- slips.c ---------------------------------------------------------- */
 
-/* Warn.  True: the command will skip a message that lacks a newline. */
-bool	slips_check(const struct options *o);
+/*
+ * Warn about the command, whose file has this path.  True: it will skip a
+ * message that lacks a newline.
+ */
+bool	slips_check(const struct options *o, const char *path);
 
-/* Does slips_check() name -x, or does the command use a variable instead? */
+/* Does slips_check() name -x, or has the command no need to read its input? */
 bool	slips_explain_unread_input(const struct options *o);
 
 /* --- empty.c ---------------------------------------------------------- */

@@ -169,10 +169,11 @@ slips_explain_unread_input(const struct options *o)
 }
 
 bool
-slips_check(const struct options *o)
+slips_check(const struct options *o, const char *path)
 {
 	char *const *script = o->quiet ? NULL : find_script(o->command);
 
+	(void)path;
 	if (!o->quiet)
 		check_foreign_placeholders(o);
 	if (o->argument && script != NULL) {

@@ -130,7 +130,7 @@ spawner_open(struct spawner **spawnerp, const struct options *options)
 		spawner->template = template_open(options->command,
 		    options->expand);
 	spawner->argv_room = measure_argv_room(spawner);
-	spawner->expects_newline = slips_check(options);
+	spawner->expects_newline = slips_check(options, path);
 	unread_init(options);
 	*spawnerp = spawner;
 	return EX_OK;
@@ -251,14 +251,24 @@ spawn_make_log_file(const char *name)
 	return fd;
 }
 
-static void
-warn_of_missing_newline(struct spawner *spawner, const char *text, size_t len)
+static int
+write_single_message(struct spawner *spawner, int fd,
+    const struct queue_message *message)
 {
-	if (!spawner->expects_newline || (len > 0 && text[len - 1] == '\n'))
-		return;
+	const char *text = message->payload;
+	size_t len = message->payload_len;
+
+	if (len > 0 && fsdur_pwrite_all(fd, text, len, 0) == -1)
+		return -1;
+	if (len > 0 && text[len - 1] == '\n')
+		return 0;
+	if (spawner->options->lines)
+		return fsdur_pwrite_all(fd, "\n", 1, (off_t)len) == -1 ? -1 : 0;
+	if (spawner->expects_newline)
+		warnx("\"while read\" skips a message, because it ends without "
+		    "a newline; add --lines, or use qpop -x and \"$1\"");
 	spawner->expects_newline = false;
-	warnx("\"while read\" skips a message, because it ends without a "
-	    "newline; use qpop -x, and \"$1\" in the command");
+	return 0;
 }
 
 static int
@@ -304,12 +314,10 @@ make_input(struct spawner *spawner, const struct deliveries *messages)
 	fd = make_memory_file("message");
 	if (fd == -1)
 		return -1;
-	warn_of_missing_newline(spawner, first->payload, first->payload_len);
 	if (options->batch > 1 || options->json) {
 		if (write_records(fd, messages) == -1)
 			close_if_open(&fd);
-	} else if (first->payload_len > 0 &&
-	    fsdur_pwrite_all(fd, first->payload, first->payload_len, 0) == -1) {
+	} else if (write_single_message(spawner, fd, first) == -1) {
 		close_if_open(&fd);
 	}
 	return fd;
