@@ -97,8 +97,8 @@ collect(const struct net *n, struct census *c, pid_t pid, unsigned int node)
 static int
 note_names(struct census *c, uint32_t inode, struct name self, struct name peer)
 {
-	struct owned *o = bsearch(&(struct owned){ .inode = inode }, c->all,
-	    c->cnt, sizeof(*o), by_inode);
+	const struct owned key = { .inode = inode };
+	struct owned *o = bsearch(&key, c->all, c->cnt, sizeof(key), by_inode);
 
 	if (o != NULL)
 		*o = (struct owned){ inode, o->node, true, self, peer };
@@ -194,15 +194,16 @@ direct_look(struct net *n)
 {
 	unsigned int found[NETCTL_NODES_MAX + 1][NETCTL_NODES_MAX + 1] = { { 0 } };
 	unsigned int ends = 0;
-	const struct owned *o, *other;
+	const struct owned *other;
 	struct census c = { 0 };
 	struct link *l;
 
 	take_census(n, &c);
 	for (size_t i = 0; i < c.cnt; i++) {
-		o = &c.all[i];
-		other = bsearch(&(struct owned){ .self = o->peer,
-		    .peer = o->self }, c.all, c.cnt, sizeof(*o), by_names);
+		const struct owned *o = &c.all[i];
+		const struct owned key = { .self = o->peer, .peer = o->self };
+
+		other = bsearch(&key, c.all, c.cnt, sizeof(key), by_names);
 		if (o->connected && other != NULL)
 			found[o->node][other->node]++;
 	}
