@@ -3,6 +3,7 @@
  * Linux has, and put into ./want what each must hold after a power cut.
  *
  *	disk_writer calls		each way of writing, and of syncing
+ *	disk_writer refused		calls that would spare a file, but fail
  *	disk_writer random SEED		random writes, syncs and truncations
  *	disk_writer sync|syncfs|msync	one call that counts for all files
  */
@@ -160,6 +161,37 @@ sync_by_aio(void)
 	expect_present_state("aio-write");
 }
 
+static int
+make_dirty_and_reopen(const char *name, int flags)
+{
+	char path[64];
+
+	close(make_dirty_file(name, 0));
+	snprintf(path, sizeof(path), "disk/%s", name);
+	return open(path, flags);
+}
+
+static void
+make_refused_calls(void)
+{
+	struct iocb request = { .aio_lio_opcode = IOCB_CMD_PWRITE,
+	    .aio_buf = (uintptr_t)text, .aio_nbytes = 4 };
+	struct iocb *requests[] = { &request };
+	aio_context_t context = 0;
+
+	MUST(mmap(NULL, SIZE, PROT_WRITE, MAP_SHARED_VALIDATE | MAP_SYNC,
+	    make_dirty_file("map-sync", 0), 0) == MAP_FAILED);
+	MUST(mmap(NULL, 0, PROT_WRITE, MAP_SHARED,
+	    make_dirty_file("map-nothing", 0), 0) == MAP_FAILED);
+	MUST(mmap(NULL, SIZE, PROT_WRITE, MAP_SHARED,
+	    make_dirty_and_reopen("map", O_WRONLY), 0) == MAP_FAILED);
+	MUST(write(make_dirty_and_reopen("write", O_SYNC), text, 4) == -1);
+	MUST(ftruncate(make_dirty_and_reopen("ftruncate", O_RDONLY), 0) == -1);
+	request.aio_fildes = make_dirty_and_reopen("aio", O_RDONLY);
+	MUST(syscall(SYS_io_setup, 1, &context) == 0);
+	MUST(syscall(SYS_io_submit, context, 1L, requests) == -1);
+}
+
 static void
 write_at_random(const char *name)
 {
@@ -218,6 +250,8 @@ main(int argc, char *argv[])
 		sync_by_aio();
 		MUST(syscall(SYS_io_uring_setup, 1, NULL) == -1 &&
 		    errno == ENOSYS);
+	} else if (strcmp(argv[1], "refused") == 0) {
+		make_refused_calls();
 	} else if (strcmp(argv[1], "random") == 0) {
 		srandom((unsigned int)strtoul(argv[2], NULL, 10));
 		for (char name[] = "a"; name[0] <= 'z'; name[0]++)

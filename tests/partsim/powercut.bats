@@ -38,6 +38,17 @@ experiment() {
 	grep '^# at [0-9.]* powercut n1 # processes=0 .* bytes=44$' log
 }
 
+# bats test_tags=quick
+@test "partsim powercut: a call that is refused spares no file" {
+	experiment <<-'EOF'
+		partsim exec n1 "$WRITER" refused
+		partsim powercut n1
+	EOF
+	assert_match "$output" ' files=6 bytes=24$'
+	assert_eq "$stderr" ''
+	diff -r want disk
+}
+
 @test "partsim powercut: names the files that it emptied or rolled back" {
 	local undone='emptied a b, d/1, d/2, d/3 and 2 more; rolled back log'
 	experiment <<-'EOF'

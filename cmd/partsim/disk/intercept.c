@@ -31,6 +31,7 @@
 enum effect {
 	WRITES_FILE,
 	MAPS_FILE,
+	RESIZES_FILE,
 	SYNCS_FILE,
 	SYNCS_ALL,
 	SUBMITS_AIO,
@@ -72,9 +73,9 @@ static const struct call calls[] = {
 	{ SCMP_SYS(sync_file_range), SYNCS_FILE, .fd = 1 },
 	{ SCMP_SYS(sync_file_range2), SYNCS_FILE, .fd = 1 },
 	/* These can remove or move bytes, after which old copies do not fit. */
-	{ SCMP_SYS(ftruncate), SYNCS_FILE, .fd = 1 },
-	{ SCMP_SYS(ftruncate64), SYNCS_FILE, .fd = 1 },
-	{ SCMP_SYS(fallocate), SYNCS_FILE, .fd = 1 },
+	{ SCMP_SYS(ftruncate), RESIZES_FILE, .fd = 1 },
+	{ SCMP_SYS(ftruncate64), RESIZES_FILE, .fd = 1 },
+	{ SCMP_SYS(fallocate), RESIZES_FILE, .fd = 1 },
 	{ SCMP_SYS(sync), .effect = SYNCS_ALL },
 	{ SCMP_SYS(syncfs), .effect = SYNCS_ALL },
 	{ SCMP_SYS(msync), .effect = SYNCS_ALL },
@@ -263,6 +264,12 @@ find_length(const struct held_call *held, uint64_t *len)
 	return 0;
 }
 
+static bool
+is_writable(uint64_t open_flags)
+{
+	return (open_flags & O_ACCMODE) != O_RDONLY;
+}
+
 /* The call makes a write durable, at a time that we do not see. */
 static void
 note_durable_write(struct held_call *held, struct undo *undo,
@@ -286,6 +293,8 @@ note_write(struct held_call *held, struct undo *undo)
 		return tracked;
 	if (read_fdinfo(held, &offset, &open_flags) == -1)
 		return -1;
+	if (!is_writable(open_flags))
+		return 0;
 	/*
 	 * A copy that is made for another thread's write could be older than
 	 * such a write.  O_SYNC includes the bit of O_DSYNC.
@@ -305,15 +314,72 @@ note_write(struct held_call *held, struct undo *undo)
 	return undo_save(undo, file, offset, len);
 }
 
-static int
-exempt_file(struct held_call *held, struct undo *undo, enum undo_reason reason)
+/*
+ * Ask the kernel for the same mapping.  Databases try MAP_SYNC, which only
+ * persistent memory allows, and use write(2) when it is refused.
+ */
+static bool
+is_mapping_refused(const struct held_call *held)
 {
+	size_t len = get_argument(held, 2);
+	int flags = (int)get_argument(held, 4) & (MAP_TYPE | MAP_SYNC);
+	off_t offset = (off_t)get_argument(held, 6);
+	int fd = open(held->link, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	bool refused = false;
+	void *map;
+
+	if (fd == -1)
+		return false;
+	map = mmap(NULL, len, PROT_READ, flags, fd, offset);
+	if (map == MAP_FAILED)
+		refused = errno == EOPNOTSUPP || errno == EINVAL;
+	else
+		(void)munmap(map, len);
+	close(fd);
+	return refused;
+}
+
+static int
+note_mapping(struct held_call *held, struct undo *undo)
+{
+	uint64_t open_flags, position;
 	struct undo_file *file;
 	int tracked = undo_track(undo, held->link, &file);
 
 	if (tracked != 1)
 		return tracked;
-	note_durable_write(held, undo, file, reason);
+	if (read_fdinfo(held, &position, &open_flags) == -1)
+		return -1;
+	if ((open_flags & O_ACCMODE) == O_RDWR && !is_mapping_refused(held))
+		note_durable_write(held, undo, file, UNDO_MAPPED);
+	return 0;
+}
+
+static int
+note_resize(const struct held_call *held, struct undo *undo)
+{
+	uint64_t open_flags, position;
+
+	if (read_fdinfo(held, &position, &open_flags) == -1)
+		return -1;
+	if (!is_writable(open_flags))
+		return 0;
+	return undo_sync(undo, held->link);
+}
+
+static int
+note_aio_request(struct held_call *held, struct undo *undo, bool writes)
+{
+	uint64_t open_flags, position;
+	struct undo_file *file;
+	int tracked = undo_track(undo, held->link, &file);
+
+	if (tracked != 1)
+		return tracked;
+	if (read_fdinfo(held, &position, &open_flags) == -1)
+		return -1;
+	if (!writes || is_writable(open_flags))
+		note_durable_write(held, undo, file, UNDO_AIO);
 	return 0;
 }
 
@@ -343,7 +409,9 @@ note_aio(struct held_call *held, struct undo *undo)
 		    request.aio_lio_opcode == IOCB_CMD_PREADV)
 			continue;
 		select_descriptor(held, (int)request.aio_fildes);
-		if (exempt_file(held, undo, UNDO_AIO) == -1)
+		if (note_aio_request(held, undo,
+		    request.aio_lio_opcode == IOCB_CMD_PWRITE ||
+		    request.aio_lio_opcode == IOCB_CMD_PWRITEV) == -1)
 			return -1;
 	}
 	return 0;
@@ -354,8 +422,8 @@ note_call(struct held_call *held, struct undo *undo)
 {
 	enum effect effect = held->call->effect;
 
-	if (held->stall_syncs &&
-	    (effect == SYNCS_FILE || effect == SYNCS_ALL)) {
+	if (held->stall_syncs && (effect == RESIZES_FILE ||
+	    effect == SYNCS_FILE || effect == SYNCS_ALL)) {
 		held->stalled = true;
 		return 0;
 	}
@@ -364,7 +432,9 @@ note_call(struct held_call *held, struct undo *undo)
 	case WRITES_FILE:
 		return note_write(held, undo);
 	case MAPS_FILE:
-		return exempt_file(held, undo, UNDO_MAPPED);
+		return note_mapping(held, undo);
+	case RESIZES_FILE:
+		return note_resize(held, undo);
 	case SUBMITS_AIO:
 		return note_aio(held, undo);
 	case SYNCS_FILE:

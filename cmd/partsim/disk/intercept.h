@@ -9,6 +9,8 @@
  * Timing:  a call is seen before it runs, and its end is never seen.  So a sync
  *          counts from its start, even if it fails or is cut short.  A power
  *          cut falls before a sync only if that sync is kept from starting.
+ *          A call that is sure to be refused counts for nothing: a change
+ *          through a read-only descriptor, or a mapping that the file lacks.
  * Errors:  -1 with errno; never prints, never exits.
  */
 #ifndef CMD_PARTSIM_DISK_INTERCEPT_H
