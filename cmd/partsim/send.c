@@ -19,6 +19,7 @@
 #include "partsim.h"
 
 #define START_NS	(2 * NUM_NS_PER_S)	/* a net may need to come up */
+#define STDIN_LINE_MAX	(128U << 20)		/* bytes, even of a comment */
 
 struct session {
 	const struct options *o;
@@ -222,22 +223,38 @@ ask(struct session *s, const char *line)
 	return true;
 }
 
+/* Read the next line as a string.  Return false at the end of the input. */
+static bool
+read_line(struct session *s, struct buf *line)
+{
+	int byte;
+
+	s->line_no++;
+	line->len = 0;
+	while ((byte = getchar_unlocked()) != EOF && byte != '\n') {
+		if (byte == '\0')
+			errx(EX_DATAERR, "stdin:%lu: a NUL", s->line_no);
+		if (line->len == STDIN_LINE_MAX)
+			errx(EX_DATAERR, "stdin:%lu: a line of more than %uM; "
+			    "the rest of the input is not read", s->line_no,
+			    STDIN_LINE_MAX >> 20);
+		if (line->len == line->cap && buf_reserve(line, 1) == -1)
+			err(EX_IOERR, "stdin");
+		line->data[line->len++] = (unsigned char)byte;
+	}
+	if (ferror(stdin) || buf_put_byte(line, '\0') == -1)
+		err(EX_IOERR, "stdin");
+	return byte != EOF || line->len > 1;
+}
+
 static void
 from_stdin(struct session *s)
 {
-	char *line = NULL;
-	size_t cap = 0;
-	ssize_t len;
+	struct buf line = { 0 };
 
-	while ((len = getline(&line, &cap, stdin)) != -1) {
-		s->line_no++;
-		if (memchr(line, '\0', (size_t)len) != NULL)
-			errx(EX_DATAERR, "stdin:%lu: a NUL", s->line_no);
-		(void)ask(s, line);
-	}
-	if (!feof(stdin))
-		err(EX_IOERR, "stdin");
-	free(line);
+	while (read_line(s, &line))
+		(void)ask(s, (char *)line.data);
+	buf_release(&line);
 }
 
 int

@@ -558,6 +558,15 @@ scheduled=0 chaos=no'
 	assert_eq "$stderr" 'partsim: stdin: Cannot allocate memory'
 }
 
+@test "partsim: a line without end on standard input is an error" {
+	sanitized && skip 'memory is not ours'
+	up
+	run -65 bash -c '{ echo seed; yes xxxxxxx | tr "\n" x; } 2>/dev/null |
+	    (ulimit -v 400000; exec partsim)'
+	assert_eq "$output" 'ok seed=42'
+	assert_match "$stderr" '^partsim: stdin:2: a line of more than 128M; '
+}
+
 @test "partsim: the verbs after a line that is too long are obeyed" {
 	up
 	# The last line is only a comment, which may have any length.
