@@ -878,7 +878,8 @@ elect_n1() {
 	}
 	preload scarce <<-'EOF'
 		int posix_fallocate(int fd, off_t at, off_t len) {
-			int (*real)() = dlsym(RTLD_NEXT, "posix_fallocate");
+			int (*real)(int, off_t, off_t) =
+			    dlsym(RTLD_NEXT, "posix_fallocate");
 			while (len > 1000000 && gettid() != getpid() &&
 			    access("all", F_OK) && unlink("one"))
 				usleep(20000);

@@ -251,7 +251,8 @@ failing_start() {	# node, then settings of the shim
 @test "raftnode: entries are taken back although a snapshot is being stored" {
 	preload slow <<-'EOF'
 		int linkat(int a, const char *b, int c, const char *to, int e) {
-			int (*real)() = dlsym(RTLD_NEXT, "linkat");
+			int (*real)(int, const char *, int, const char *, int) =
+			    dlsym(RTLD_NEXT, "linkat");
 			while (strstr(to, "/snapshot-") && access("go", F_OK)) {
 				close(creat("storing", 0600));
 				usleep(20000);
@@ -292,7 +293,8 @@ failing_start() {	# node, then settings of the shim
 @test "raftnode: no write is acknowledged that libraft had no memory for" {
 	preload scarce <<-'EOF'
 		void *aligned_alloc(size_t align, size_t len) {
-			void *(*real)() = dlsym(RTLD_NEXT, "aligned_alloc");
+			void *(*real)(size_t, size_t) =
+			    dlsym(RTLD_NEXT, "aligned_alloc");
 			return len > 500000 ? NULL : real(align, len);
 		}
 	EOF
@@ -323,7 +325,9 @@ failing_start() {	# node, then settings of the shim
 	preload scarce <<-'EOF'
 		static __thread int left;
 		int raft_apply(void *r, void *req, void *b, unsigned n, void *cb) {
-			int (*real)() = dlsym(RTLD_NEXT, "raft_apply"), rv;
+			int (*real)(void *, void *, void *, unsigned, void *) =
+			    dlsym(RTLD_NEXT, "raft_apply");
+			int rv;
 			left = access("fail", F_OK) ? 0 : atoi(getenv("FAIL_AT"));
 			rv = real(r, req, b, n, cb);
 			left = 0;
@@ -416,7 +420,8 @@ long_write() {
 		#include <sys/stat.h>
 		void __libc_free(void *);
 		int open64(const char *path, int flags, ...) {
-			int (*real)() = dlsym(RTLD_NEXT, "open64");
+			int (*real)(const char *, int, ...) =
+			    dlsym(RTLD_NEXT, "open64");
 			if (strstr(path, ".meta") && !rename("hold", "held")) {
 				while (!access("held", F_OK)) usleep(20000);
 				mkdir("went_on", 0700);

@@ -31,9 +31,9 @@ int
 linz_items(struct op_history *h, struct linz_bound *b, uint32_t id, bool cas)
 {
 	const uint32_t *list;
-	const char *text, *p;
+	const char *text, *p, *end;
 	size_t cnt, len;
-	char *copy, *end, sep;
+	char *copy, sep;
 	uint32_t item;
 	int rc = 0;
 
