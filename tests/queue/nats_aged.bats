@@ -36,7 +36,8 @@ is_older() {
 	restart 1
 	wait_until 30 answers 1
 	assert_eq "$(qpop -W 60 $url/q)" pay
-	((SECONDS - began >= 5))
+	((SECONDS - began >= 5)) ||
+	    blame_timing 'a wait ran out: NATS stopped before it stored the renewal'
 }
 
 # bats test_tags=slow

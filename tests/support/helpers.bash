@@ -25,17 +25,23 @@
 #				100 it ends in 00
 #	nap			20 ms: only inside loops with a limit
 #	sanitized		is this a build with a sanitizer?
+#
+# timing.bash says which failures earn a second try.
 
 REPO=$(cd "${BASH_SOURCE[0]%/*}/../.." && pwd)	# the top of the source tree
 poll=0.02			# seconds between two looks
 slack=30			# seconds a busy machine may take for nothing
+
+# shellcheck source=tests/support/timing.bash
+. "${BASH_SOURCE[0]%/*}/timing.bash"
 
 setup_test() {
 	# bats notes each command it comes by, which takes longer than most of
 	# them.  From here on only those of the test itself; failed_in has the
 	# rest of the way to the one that failed.
 	set +T
-	trap 'bats_error_trap; failed_in' ERR
+	trap 'bats_error_trap; note_failure "$BASH_COMMAND"; failed_in' ERR
+	timing_note=$BATS_TEST_TMPDIR.timing
 
 	export DSUTILS_BIN=${DSUTILS_BIN:-$REPO/build/bin}
 	export PATH=$DSUTILS_BIN:$PATH LC_ALL=C SHELL=/bin/sh TERM=vt100
@@ -73,6 +79,7 @@ teardown_test() {
 	done
 	if [ -z "${BATS_TEST_COMPLETED-}" ]; then	# why, as the servers saw it
 		tail -v -n 12 "$BATS_TEST_TMPDIR"/spawn.*.err 2>/dev/null | cut -c -200
+		report_timing
 	fi
 	stop "${ends[@]}"
 	if ! no_leftovers && ! wait_until 2 no_leftovers; then
@@ -143,6 +150,8 @@ run() {
 	esac
 	printf -v words ' %q' "$@"
 	printf '$%s\n' "$words"
+	forget_timing
+	unjudged_run=''
 
 	set +eET
 	output=$("$@" 2>"$file") && status=0 || status=$?
@@ -155,29 +164,32 @@ run() {
 	[ -z "$stderr" ] || printf '2> %s\n' "${stderr:0:4000}"
 	printf '[status %s]\n' "$status"
 	case $want in
-	'')	return 0 ;;
+	'')	unjudged_run=$*; return 0 ;;
 	'!')	[ "$status" -ne 0 ] ;;
 	*)	[ "$status" -eq "$want" ] ;;
-	esac && return
+	esac && { forget_timing; return 0; }
 	printf 'wanted: status %s\n' "${want/\!/other than 0}"
+	note_run "$@"
 	return 1
 }
 
 assert_eq() {
-	[ "$1" = "$2" ] && return
+	[ "$1" = "$2" ] && { forget_timing; return 0; }
+	note_answer "$1"
 	printf '%s differs\n   got: %q\n  want: %q\n' "${3:-value}" "$1" "$2"
 	return 1
 }
 
 assert_match() {
-	[[ $1 =~ $2 ]] && return
+	[[ $1 =~ $2 ]] && { forget_timing; return 0; }
+	note_answer "$1"
 	printf '%s does not match\n   got: %q\n regex: %s\n' "${3:-value}" \
 	    "$1" "$2"
 	return 1
 }
 
 assert_file() {
-	printf '%s\n' "$2" | cmp - "$1" && return
+	printf '%s\n' "$2" | cmp - "$1" && { forget_timing; return 0; }
 	printf '%s differs\n   got: %q\n  want: %q\n' "${3:-$1}" \
 	    "$(head -c 4000 "$1")" "$2"
 	return 1
@@ -262,6 +274,7 @@ dead() { ! alive "$1"; }
 wait_until() {
 	local secs=$1 limit
 	shift
+	forget_timing
 	limit=$((${EPOCHREALTIME/./} + (secs + slack) * 1000000))
 	until "$@"; do
 		[ ! -s "${TEST_LACKS-}" ] || return 1
@@ -272,10 +285,12 @@ wait_until() {
 		fi
 		if [ "${EPOCHREALTIME/./}" -ge "$limit" ]; then
 			printf 'waited %s s for: %s\n' $((secs + slack)) "$*"
+			note_timing 'a wait ran out'
 			return 1
 		fi
 		nap
 	done
+	forget_timing
 }
 
 # Only where time itself is what a test needs.
@@ -309,11 +324,12 @@ wait_status() {
 	local want=$1 pid=${2:-$spawned} rc=0 watch=''
 	wait_until 10 dead "$pid" || return
 	wait "$pid" || rc=$?
+	note_status "$rc" wait
 	assert_eq "$rc" "$want" "status of pid $pid"
 }
 
 stop() {
-	local pid watch='' slack=8
+	local pid watch='' slack=8 timing_note=/dev/null
 	for pid; do
 		# In this order: CONT would hang a leak checker that has begun.
 		dead "$pid" || kill -CONT "$pid" 2>/dev/null || :

@@ -129,11 +129,13 @@ load_start() {
 
 # The load has ended; it did something, and what it saw is linearizable.
 load_judge() {
+	local is_thin=''
 	wait "$load_pid" || { cat "$BATS_TEST_TMPDIR/load.err"; return 1; }
 	cat "$BATS_TEST_TMPDIR/load.err"
-	[ "$(grep -c 'ok$' "$history")" -gt "${1:-50}" ]
+	[ "$(grep -c 'ok$' "$history")" -gt "${1:-50}" ] || is_thin=yes
 	run -0 lincheck -m cas-register -W 20 "$history"
 	assert_match "$output" '^linearizable'
+	[ -z "$is_thin" ] || blame_timing 'a verdict is missing: too few operations'
 }
 
 # A node that is none: it answers each request with the next of these, and for

@@ -87,7 +87,8 @@ watch() {
 		printf '%s\n' "$line"
 	done 4>"$record"
 	[ "$rc" -gt 128 ] || return 0
-	echo "not ok - nothing was heard of it for $limit s"
+	printf '%s\n' "not ok - nothing was heard of it for $limit s" \
+	    '# timing: a wait ran out' | tee -a "$record"
 	kill_processes_of_file
 	return 1
 }

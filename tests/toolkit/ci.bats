@@ -12,7 +12,7 @@ setup() {
 	mkdir -p .ci tools tests/{support,x} cmd/prog
 	cp "$REPO"/.ci/run .ci/
 	cp "$REPO"/tests/check.sh tests/
-	cp "$REPO"/tests/support/{tap.sh,helpers.bash,missing.sh} tests/support/
+	cp "$REPO"/tests/support/{{tap,missing}.sh,{helpers,timing}.bash} tests/support/
 	printf '#!/bin/sh\n' | tee tools/deps.sh >tests/support/prepare.sh
 	chmod +x tools/deps.sh tests/support/prepare.sh
 	cat >Makefile <<-'END'
@@ -57,7 +57,7 @@ one_of_each() {
 
 runs() { sort ran | paste -sd ,; }
 
-FAILS_ONCE='[ -e "$TOP/failed" ] || { : >"$TOP/failed"; false; }'
+FAILS_ONCE='[ -e "$TOP/failed" ] || { : >"$TOP/failed"; (exit 69); }'
 
 @test "ci: a step that fails turns the run red, and the others run" {
 	run -0 apart .ci/run
@@ -134,15 +134,24 @@ FAILS_ONCE='[ -e "$TOP/failed" ] || { : >"$TOP/failed"; false; }'
 
 @test "ci: a timed test that fails twice turns the run red" {
 	one_of_each
-	add_test timed broken false
+	add_test timed broken '(exit 69)'
 	run -1 apart .ci/run
 	assert_match "$output" 'FAILED +[0-9]+ s  make recheck'
+}
+
+@test "ci: a wrong answer gets no second try, even beside a wait that ran out" {
+	one_of_each
+	add_test timed late "${FAILS_ONCE//failed/late}"
+	add_test timed wrong 'mkdir "$TOP/lost" || return 0; assert_eq 99 100'
+	run -1 apart .ci/run
+	assert_match "$output" 'no second try: not ok 3 wrong'
+	assert_eq "$(grep -c ^wrong ran)" 1
 }
 
 @test "ci: a crash gets no second try" {
 	one_of_each
 	add_test timed crashes 'mkdir "$TOP/crashed" || return 0
-	    echo x has crashed >"$DSUTILS_CRASH_LOG"'
+	    echo x has crashed >"$DSUTILS_CRASH_LOG"; (exit 69)'
 	run -1 apart .ci/run
 	assert_eq "$(grep -c ^crashes ran)" 1
 }

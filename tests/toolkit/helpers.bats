@@ -7,7 +7,7 @@ load ../support/helpers
 # Run one test, given as text, in a bats of its own; $HERE is our directory.
 inner() {
 	mkdir -p inner
-	cp "$REPO/tests/support/helpers.bash" inner/
+	cp "$REPO"/tests/support/{helpers,timing}.bash inner/
 	{
 		printf '%s\n' 'bats_require_minimum_version 1.8.0' 'load helpers'
 		printf '@test "inner" {\n%s\n}\n' "$1"
@@ -112,6 +112,43 @@ not ok 1 inner'
 	end=$(now_us)
 	assert_match "$output" 'is dead'
 	[ $((end - begin)) -lt 10000000 ]
+}
+
+# Print the cause that each of these tests, one on each line, gives for its failure.
+causes() {
+	inner "$(awk 'NR > 1 { printf "}\n@test \"%d\" {\n", NR } 1')" | awk '
+	    /^not ok/ { cause[++n] = "final" }
+	    /^# timing: / { cause[n] = substr($0, 11) }
+	    END { for (i = 1; i <= n; i++) print cause[i] }'
+}
+
+@test "helpers: a wait that ran out, no verdict or an election is blamed" {
+	run -0 causes <<-'END'
+		slack=0 wait_until 0 false
+		run -0 sh -c 'exit 69'
+		assert_eq "$(sh -c 'exit 79')" value
+		assert_eq 'CLUSTERDOWN there is no leader' OK
+		run sh -c 'exit 2'; assert_eq 1 1; assert_match "$output" CP
+		assert_eq "$(leader)" n1
+		note_differences 'get: expected 0, seen 124 '; false
+	END
+	assert_eq "$output" "$(printf '%s\n' 'a wait ran out' \
+	    'a wait ran out (status '{69,79}')' 'a wait ran out (CLUSTERDOWN)' \
+	    'a verdict is missing' 'an unplanned election' 'a wait ran out')"
+}
+
+@test "helpers: a wrong answer is final, also after a wait that ran out" {
+	run -0 causes <<-'END'
+		run -0 sh -c 'echo not-linearizable; exit 1'
+		run -69 true
+		run -69 sh -c 'exit 69'; assert_eq 69 100
+		run sh -c 'exit 79'; assert_eq lost kept
+		slack=0 wait_until 0 false || assert_eq 1 1; cmp /dev/null /dev/zero
+		cmp missing /dev/null
+		leader() { echo n1; }; assert_eq "$(echo "$(leader)")" value
+		note_differences $'a: expected 1, seen 0\nb: expected 0, seen 69'; false
+	END
+	assert_eq "${#lines[@]} $(sort -u <<<"$output")" '8 final'
 }
 
 @test "helpers: free_ports leaves out what is in use" {
