@@ -73,6 +73,7 @@ packages() {
 	vm	mmdebstrap	mmdebstrap
 	vm	qemu-system-x86_64	qemu-system-x86
 	vm	systemctl	systemd
+	stores	-		python3-pika
 	npm	npm		npm
 	fuzz	clang		clang
 	fuzz	-		libclang-rt-dev

@@ -41,7 +41,7 @@ with_libraries() {
 	printf '%s\n' "$@"
 	[ -z "$suite" ] || return 0
 	apt-get -s -q --no-install-recommends install "$@" 2>/dev/null |
-	    awk '$1 == "Inst" && $2 ~ /^lib/ { print $2 }'
+	    awk '$1 == "Inst" && $2 ~ /^(lib|erlang-)/ { print $2 }'
 }
 
 # Package lists of the suite, from the machine's own mirror and apart from its own.
@@ -80,12 +80,22 @@ disguise() {
 	esac
 }
 
+# These scripts look for the rest of their package in /usr.
+relocate() {
+	local script
+	for script in "$root"/usr/lib/erlang/{,erts-*/}bin/erl \
+	    "$root"/usr/bin/mariadb-install-db; do
+		[ ! -f "$script" ] || sed -i -e "s|ROOTDIR=/usr/|ROOTDIR=$root/usr/|" \
+		    -e "s|^basedir=\"\"$|basedir=$root/usr|" "$script"
+	done
+}
+
 wrap() {
 	local program name libs
 	libs=$(find "$root/usr/lib" "$root/lib" -name '*.so.*' -printf '%h\n' \
 	    2>/dev/null | sort -u | paste -sd :) || :
 	for program in "$root"/usr/bin/* "$root"/usr/sbin/* \
-	    "$root"/usr/lib/postgresql/*/bin/*; do
+	    "$root"/usr/lib/{postgresql/*,rabbitmq}/bin/*; do
 		[ -x "$program" ] || continue
 		name=${program##*/}
 		# Written beside and moved: another run may be reading it.
@@ -106,8 +116,11 @@ programs_of() {
 	dnsmasq-base)	echo dnsmasq ;;
 	etcd-client)	echo etcdctl ;;
 	etcd-server)	echo etcd ;;
+	mariadb-client*) echo mariadb ;;
+	mariadb-server*) echo mariadbd mariadb-install-db ;;
 	postgresql*)	echo initdb postgres pg_ctl pg_isready pgbench psql ;;
 	prometheus)	echo prometheus promtool ;;
+	rabbitmq-server) echo rabbitmq-server rabbitmqctl ;;
 	redis-tools)	echo redis-cli redis-benchmark ;;
 	*)		echo "$1" ;;
 	esac
@@ -157,6 +170,7 @@ done
 if [ ${#names[@]} -gt 0 ]; then
 	# shellcheck disable=SC2086	# a list of names
 	if packages=$(find_packages "${names[@]}") && fetch $packages; then
+		relocate
 		wrap
 		touch "${names[@]/#/$peers/done/.}"
 	else
