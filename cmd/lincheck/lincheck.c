@@ -1,4 +1,10 @@
-/* lincheck: judge recorded histories of a store; see lincheck(1). */
+/*
+ * lincheck: judge recorded histories of a store; see lincheck(1).
+ *
+ * One half is a filter: check/ has history/ read a file, judge/ give a verdict,
+ * and show/ print it.  The other half produces histories: record.c of single
+ * commands, and run.c with run/ of a store under load.
+ */
 
 #include <err.h>
 #include <stdint.h>
@@ -7,10 +13,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/lincheck/check/check.h"
 #include "lib/exits.h"
 #include "lib/opt.h"
 #include "lib/standard.h"
-#include "lincheck.h"
+#include "record.h"
+#include "run.h"
 
 #define MEMORY_MIN	(UINT64_C(1) << 20)
 

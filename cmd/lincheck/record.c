@@ -14,6 +14,8 @@
  * operation is recorded as indeterminate.
  */
 
+#include "record.h"
+
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -30,6 +32,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/lincheck/common/need.h"
 #include "cmd/lincheck/history/hist.h"
 #include "lib/buf.h"
 #include "lib/clock.h"
@@ -37,7 +40,6 @@
 #include "lib/job.h"
 #include "lib/num.h"
 #include "lib/opt.h"
-#include "lincheck.h"
 
 #define RESULT_MAX	(16U << 20)	/* bytes of output that are recorded */
 #define STATUS_CNT	256

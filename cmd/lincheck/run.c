@@ -1,5 +1,7 @@
 /* run: the command line of lincheck run; see lincheck-run(1). */
 
+#include "run.h"
+
 #include <sys/stat.h>
 
 #include <fcntl.h>
@@ -8,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "conduct.h"
+#include "cmd/lincheck/run/conduct.h"
 #include "lib/num.h"
 #include "lib/opt.h"
 #include "lib/quote.h"

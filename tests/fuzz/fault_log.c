@@ -3,7 +3,7 @@
  * status.  No span ends before it begins, and exactly the open spans own a link
  * or a node.
  *
- * Words:   cmd/lincheck/faults/faults.c cmd/lincheck/run/net.c
+ * Words:   cmd/lincheck/history/faults/faults.c cmd/lincheck/run/drive/net.c
  */
 
 #include <sys/mman.h>
@@ -11,8 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/lincheck/faults/faults.h"
-#include "cmd/lincheck/run/net.h"
+#include "cmd/lincheck/history/faults/faults.h"
+#include "cmd/lincheck/run/drive/net.h"
 #include "fuzz.h"
 
 static void

@@ -4,7 +4,7 @@
  * each process and, of a register, gives each read what was written last; what
  * is linearizable is sequential and regular too; a failure has a window.
  *
- * Words:   cmd/lincheck/history cmd/lincheck/judge/model/bind.c
+ * Words:   cmd/lincheck/history cmd/lincheck/judge/order/model/bind.c
  */
 
 #include <sys/mman.h>
@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "cmd/lincheck/history/hist.h"
-#include "cmd/lincheck/judge/linz.h"
+#include "cmd/lincheck/judge/order/linz.h"
 #include "fuzz.h"
 
 static bool

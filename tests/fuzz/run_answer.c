@@ -3,12 +3,12 @@
  * chooses the request.  A refused answer is unchanged, and the result of a
  * transaction has a line for each read.
  *
- * Words:   cmd/lincheck/run/answer.c cmd/lincheck/history/op.c
+ * Words:   cmd/lincheck/run/drive/answer.c cmd/lincheck/history/op.c
  */
 
 #include <string.h>
 
-#include "cmd/lincheck/run/answer.h"
+#include "cmd/lincheck/run/drive/answer.h"
 #include "fuzz.h"
 
 static size_t

@@ -3,7 +3,7 @@
  * byte chooses level and options.  A no shows operations; everything else
  * without a yes has a reason.
  *
- * Words:   cmd/lincheck/history cmd/lincheck/txn/parse.c
+ * Words:   cmd/lincheck/history cmd/lincheck/judge/txn/parse.c
  */
 
 #include <sys/mman.h>
@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "cmd/lincheck/history/hist.h"
-#include "cmd/lincheck/rules/rules.h"
-#include "cmd/lincheck/txn/txn.h"
+#include "cmd/lincheck/judge/rules/rules.h"
+#include "cmd/lincheck/judge/txn/txn.h"
 #include "fuzz.h"
 
 static void

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "cmd/cap-demo/store/hlc.h"
-#include "cmd/lincheck/judge/linz.h"
+#include "cmd/lincheck/judge/order/linz.h"
 #include "tap.h"
 
 #define NODES_MAX	5

@@ -3,10 +3,10 @@
  * it withdraws for that.
  */
 
-#include "cmd/lincheck/faults/experiment.h"
-#include "cmd/lincheck/judge/linz.h"
-#include "cmd/lincheck/run/tally.h"
-#include "cmd/lincheck/verdict/verdict.h"
+#include "cmd/lincheck/history/faults/experiment.h"
+#include "cmd/lincheck/judge/order/linz.h"
+#include "cmd/lincheck/judge/verdict.h"
+#include "cmd/lincheck/run/drive/tally.h"
 
 #include "tap.h"
 

@@ -9,7 +9,7 @@
 #include <sys/mman.h>
 
 #include "cmd/lincheck/history/hist.h"
-#include "cmd/lincheck/judge/linz.h"
+#include "cmd/lincheck/judge/order/linz.h"
 #include "tap.h"
 
 #define OPS_MAX		12

@@ -9,10 +9,10 @@
 
 #include <limits.h>
 
-#include "cmd/lincheck/judge/fast/fast.h"
-#include "cmd/lincheck/judge/linz.h"
-#include "cmd/lincheck/judge/model/bind.h"
-#include "cmd/lincheck/judge/search/search.h"
+#include "cmd/lincheck/judge/order/fast/fast.h"
+#include "cmd/lincheck/judge/order/linz.h"
+#include "cmd/lincheck/judge/order/model/bind.h"
+#include "cmd/lincheck/judge/order/search/search.h"
 #include "tap.h"
 
 #define BRUTE_MAX	8		/* operations the oracle can bear */

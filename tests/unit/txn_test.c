@@ -4,7 +4,7 @@
  * transactions in every order, and asks what each read must then have seen.
  */
 
-#include "cmd/lincheck/txn/txn.h"
+#include "cmd/lincheck/judge/txn/txn.h"
 #include "tap.h"
 
 #define TXNS		6

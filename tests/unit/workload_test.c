@@ -3,7 +3,7 @@
  * has settled.  If either is said too early, a run gets a false verdict.
  */
 
-#include "cmd/lincheck/workload/workload.h"
+#include "cmd/lincheck/run/workload/workload.h"
 
 #include "tap.h"
 

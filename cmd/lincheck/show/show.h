@@ -4,8 +4,8 @@
 
 #include <stdio.h>
 
-#include "cmd/lincheck/faults/experiment.h"
-#include "cmd/lincheck/verdict/verdict.h"
+#include "cmd/lincheck/history/faults/experiment.h"
+#include "cmd/lincheck/judge/verdict.h"
 
 struct report {
 	const char *file, *format;

@@ -1,0 +1,42 @@
+/* check: read a history, have it judged, and show the verdict. */
+#ifndef CMD_LINCHECK_CHECK_CHECK_H
+#define CMD_LINCHECK_CHECK_CHECK_H
+
+#include <stdio.h>
+
+#include "cmd/lincheck/common/need.h"
+#include "cmd/lincheck/history/faults/experiment.h"
+#include "cmd/lincheck/judge/question.h"
+
+struct options {
+	struct hist_conf hist;
+	struct question question;
+	const char *init, *svg, *report, *faults;
+	int64_t wait_ns;
+	bool quiet, verbose, json, many;
+	/* Only lincheck run has these.  Its yes needs evidence. */
+	struct experiment *experiment;
+	struct verdict_doubts doubts;
+	FILE *copy;			/* It is read in place of the file. */
+	bool lacks_beginning;		/* The copy has only the last lines. */
+};
+
+void	options_init(struct options *o);
+
+/* These two end the program if text, the argument of an option, is wrong. */
+void	options_set_level(struct options *o, const char *text);
+void	options_set_model(struct options *o, const char *text);
+
+/* End the program if --report names the history itself. */
+void	options_check_report(const struct options *o, const char *history);
+
+/* Read, judge and report one file; returns the exit status. */
+int	check_file(const struct options *o, const char *name);
+
+/*
+ * Judge the history of a run from fd, and print nothing.  Returns a malloc'd
+ * line that names a violation, or NULL.
+ */
+char	*check_for_violation(const struct options *o, int fd);
+
+#endif /* CMD_LINCHECK_CHECK_CHECK_H */

@@ -1,0 +1,85 @@
+/* options: the options that lincheck shares with its verb run. */
+
+#include <sys/stat.h>
+
+#include <string.h>
+
+#include "check.h"
+#include "lib/num.h"
+#include "lib/opt.h"
+
+#define WAIT_DEFAULT	(60 * NUM_NS_PER_S)
+#define MEMORY_DEFAULT	(UINT64_C(1) << 30)
+
+void
+options_init(struct options *o)
+{
+	*o = (struct options){ .wait_ns = WAIT_DEFAULT };
+	o->question.isolation = TXN_STRICT;
+	o->question.linz.memory_max = MEMORY_DEFAULT;
+}
+
+void
+options_set_level(struct options *o, const char *text)
+{
+	/* What the levels of objects mean for transactions. */
+	static const enum txn_level same[] = { [LINZ_LINEARIZABLE] = TXN_STRICT,
+	    [LINZ_SEQUENTIAL] = TXN_SESSION_SERIAL,
+	    [LINZ_REGULAR] = TXN_LEVELS };
+	struct question *q = &o->question;
+
+	q->ask = strcmp(text, "all") == 0 ? ASK_ALL :
+	    strcmp(text, "eventual") == 0 ? ASK_EVENTUAL : ASK_DEFAULT;
+	q->level = q->ask == ASK_ALL ? NULL : text;
+	q->isolation = q->ask == ASK_ALL ? TXN_STRICT : TXN_LEVELS;
+	q->linz.level = LINZ_LINEARIZABLE;
+	for (enum linz_level i = 0; i <= LINZ_REGULAR; i++)
+		if (strcmp(text, linz_level_name(i)) == 0) {
+			q->ask = ASK_ORDER;
+			q->linz.level = i;
+			q->isolation = same[i];
+		}
+	for (enum txn_level i = 0; i < TXN_LEVELS; i++)
+		if (strcmp(text, txn_level_name(i)) == 0) {
+			q->ask = ASK_ISOLATION;
+			q->isolation = i;
+		}
+	if (strcmp(text, "repeatable-read") == 0)
+		opt_refuse("databases differ in what that means; PostgreSQL's "
+		    "is snapshot-isolation");
+	if (q->ask == ASK_DEFAULT)
+		opt_refuse("not a level; lincheck -h lists them");
+}
+
+void
+options_set_model(struct options *o, const char *text)
+{
+	struct question *q = &o->question;
+
+	q->linz.model = LINZ_AUTO;
+	if (strcmp(text, "list-append") == 0)
+		q->model = MODEL_LISTS;
+	else if (strcmp(text, "unique-ids") == 0)
+		q->model = MODEL_IDS;
+	else if (strcmp(text, "bank") == 0)
+		q->model = MODEL_BANK;
+	else if (linz_model_parse(strcmp(text, "broadcast") == 0 ? "set" : text,
+	    &q->linz.model) == -1)
+		opt_refuse("not a model; lincheck -h lists them");
+	else if (q->linz.model == LINZ_AUTO)
+		q->model = MODEL_AUTO;
+	else
+		q->model = MODEL_OBJECT;
+	o->hist.bank = q->model == MODEL_BANK;
+}
+
+void
+options_check_report(const struct options *o, const char *history)
+{
+	struct stat report, input;
+
+	if (stat(o->report, &report) == 0 && stat(history, &input) == 0 &&
+	    report.st_dev == input.st_dev && report.st_ino == input.st_ino)
+		errx(EX_USAGE, "--report %s: that would overwrite the history",
+		    o->report);
+}

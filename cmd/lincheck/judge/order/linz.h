@@ -1,0 +1,43 @@
+/*
+ * linz: judge whether a history could have come from one copy of an object.
+ *
+ * Source:  Gibbons and Korach, "Testing shared memories", 1997 (zones);
+ *          Wing and Gong, 1993, and Lowe, "Testing for linearizability", 2017
+ *          (the memoised search); Henzinger, Sezgin and Vafeiadis, CONCUR 2013
+ *          (queues); Lamport, "On interprocess communication", 1986 (regular).
+ * Levels:  linearizable, one order that respects real time; sequential, one
+ *          order that respects each process; regular, each read returns a
+ *          value that some order of all writes would let it return.
+ * Classes: a failed operation did not happen; an indeterminate one may take
+ *          effect at any time after its call, or never.
+ * Layout:  model/ translates operations, fast/ and search/ decide, explain/
+ *          narrows a violation down.  Each uses only those before it.
+ * Safety:  configurations of the search are told apart by 128-bit
+ *          fingerprints, states by two hashes modulo 2^61-1.
+ * Errors:  0, or -1 with ENOMEM or with EBADMSG: an operation does not fit the
+ *          model; bad_op and words of the result say which and why.
+ * Threads: one history at a time per thread.
+ */
+#ifndef CMD_LINCHECK_JUDGE_ORDER_LINZ_H
+#define CMD_LINCHECK_JUDGE_ORDER_LINZ_H
+
+#include "cmd/lincheck/judge/order/model/terms.h"
+
+/*
+ * h changes a little: values that are split into lists are added, and what was
+ * answered "not done" becomes OP_FAIL.  With init_unknown, operations come
+ * before all others that put there what was found and never put.  *r goes to
+ * linz_release() in any case.
+ */
+int	linz_judge(struct op_history *h, const struct linz_conf *conf,
+	    struct linz_result *r);
+void	linz_release(struct linz_result *r);
+
+/*
+ * After the no in r, try a few other initial values, for two seconds: 1 the
+ * level holds with *init, 0 none was found, -1.
+ */
+int	linz_other_start(struct op_history *h, const struct linz_conf *conf,
+	    const struct linz_result *r, uint32_t *init);
+
+#endif /* CMD_LINCHECK_JUDGE_ORDER_LINZ_H */

@@ -1,0 +1,44 @@
+/* net: what a run reads from its net of partsim. */
+#ifndef CMD_LINCHECK_RUN_DRIVE_NET_H
+#define CMD_LINCHECK_RUN_DRIVE_NET_H
+
+#include <netinet/in.h>
+
+#include "lib/netctl/client.h"
+#include "lib/netctl/netctl.h"
+#include "lib/num.h"
+
+/* A restart may take the net half of this. */
+#define NET_REPLY_NS	(60 * NUM_NS_PER_S)
+#define NET_STATUS_VERB	"status json"
+#define NET_UNDONE_MAX	400	/* bytes that are kept of the names of files */
+
+struct net_node {
+	char name[NETCTL_NAME_MAX + 1];
+	char address[INET6_ADDRSTRLEN];	/* of a host, or "" */
+	bool has_processes, has_servers, has_disk;
+	uint64_t syncs;			/* of written files on its disk */
+	bool has_crashed;		/* A server has exited by itself. */
+	char undone[NET_UNDONE_MAX];	/* by its last power cut, or "" */
+};
+
+struct net_status {
+	struct net_node nodes[NETCTL_NODES_MAX];
+	size_t nodes_cnt;
+};
+
+/* Return the directory of the net, or NULL if the run has none. */
+const char *net_directory(void);
+
+/* Update the status, which begins zeroed.  Its nodes keep their places. */
+void	net_parse_status(struct net_status *status, const char *body);
+
+/* Find a node by its name or address; returns NULL if there is none. */
+const struct net_node *net_find_node(const struct net_status *status,
+	    const char *word);
+
+/* These two wait for the net.  They return 0, or -1 with errno. */
+int	net_read_status(struct netctl_client *net, struct net_status *status);
+int	net_save_log(struct netctl_client *net, const char *path);
+
+#endif /* CMD_LINCHECK_RUN_DRIVE_NET_H */

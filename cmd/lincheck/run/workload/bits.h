@@ -1,0 +1,17 @@
+/* bits: a set of items, with a bit for each.  It begins as an empty buf. */
+#ifndef CMD_LINCHECK_RUN_WORKLOAD_BITS_H
+#define CMD_LINCHECK_RUN_WORKLOAD_BITS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/buf.h"
+
+/* Returns false if the bit was set already.  Ends the program on ENOMEM. */
+bool	bits_set(struct buf *bits, uint64_t index);
+bool	bits_are_subset(const struct buf *part, const struct buf *whole);
+
+/* Take the next word of a result as an item; it is 0 if it is no number. */
+uint64_t bits_parse_item(const char **result);
+
+#endif /* CMD_LINCHECK_RUN_WORKLOAD_BITS_H */
