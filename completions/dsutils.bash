@@ -8,7 +8,7 @@
 #	usage: PROG VERB [-x arg] operand ...	with longer lines indented
 #	  -x, --long arg  explanation		with longer lines indented
 #	Verbs...:				then one indented verb a line
-#	Other verbs: a, b
+#	Other verbs: a, b			with longer lines indented
 #
 # The name of an operand or argument, such as "queue" or "file", selects what
 # is offered for it; see _dsutils_values.
@@ -60,6 +60,7 @@ _dsutils_list_verbs() {
 _dsutils_list_forms() {
 	sed -En "s/^(usage:| {6}) $program / /p" <<<"$help" |
 	    sed -E 's/ \[-([^][]|\[[^]]*\])*\]//g
+		s/ \[option \.\.\.\]//
 		s/ -[^ ]+( [a-z][^ ]*)?( \|)?//g
 		s/[][]//g' |
 	    sed -n "s/^ ${verb:+$verb }//p"
@@ -130,6 +131,8 @@ _dsutils_read_words() {
 			cluster=(-C "${word#*=}")
 		elif [[ $word = -?* ]]; then
 			_dsutils_takes_argument "$word" && next=argument
+		elif [[ $word = help && -n $verbs && -z $verb ]]; then
+			continue
 		elif [[ -n $word ]] &&
 		    _dsutils_list_next_verbs | cut -f 1 | grep -qxF -e "$word"; then
 			verb=${verb:+$verb }$word

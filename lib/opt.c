@@ -24,6 +24,7 @@
 #define OPTIONS_MAX	64
 #define WIDTH		80
 #define HELP_AT_MAX	28	/* the column in which the help begins, at most */
+#define CONTINUED_AT	8	/* The completions join lines indented so far. */
 #define UNGROUPED_MAX	6	/* Up to this many options need no headings. */
 
 static const struct opt standard[] = {
@@ -132,11 +133,15 @@ plain_len(const char *text)
 static void
 synopses(FILE *to, const struct opt_set *set)
 {
-	for (size_t i = 0; set->synopses[i] != NULL; i++) {
+	const char *const *lines = set->brief;
+
+	if (lines == NULL)
+		lines = set->synopses;
+	for (size_t i = 0; lines[i] != NULL; i++) {
 		int at = fprintf(to, "%s %s ", i == 0 ? "usage:" : "      ",
 		    getprogname());
 
-		wrapped(to, set->synopses[i], at, at, word_len);
+		wrapped(to, lines[i], at, at, word_len);
 	}
 }
 
@@ -244,19 +249,67 @@ print_options(const struct opt_set *set)
 		help_line(set, o, column);
 }
 
+/* Print the next name of a list; see opt_list_name(). */
+static void
+print_list_name(FILE *to, const char *heading, const char *name, int *column)
+{
+	if (*column == 0)
+		*column = fprintf(to, "%s:", heading);
+	else
+		*column += fprintf(to, ",");
+	if (*column + (int)strlen(name) + 2 >= WIDTH)
+		*column = fprintf(to, "\n%*s", CONTINUED_AT - 1, "") - 1;
+	*column += fprintf(to, " %s", name);
+}
+
+static void
+print_described_verbs(const struct opt_verb *verbs)
+{
+	const struct opt_verb *verb;
+	int column = CONTINUED_AT;
+
+	for (verb = verbs; verb->name != NULL; verb++)
+		if (verb->about != NULL)
+			column = MAX(column, 2 + (int)strlen(verb->name) + 2);
+	printf("\nVerbs; %s VERB -h explains each:\n", getprogname());
+	for (verb = verbs; verb->name != NULL; verb++) {
+		if (verb->about == NULL)
+			continue;
+		printf("  %-*s", column - 2, verb->name);
+		wrapped(stdout, verb->about, column, column, plain_len);
+	}
+}
+
+static void
+print_other_verbs(const struct opt_verb *verbs)
+{
+	int column = 0;
+
+	for (const struct opt_verb *verb = verbs; verb->name != NULL; verb++)
+		if (verb->about == NULL)
+			print_list_name(stdout, "Other verbs", verb->name,
+			    &column);
+	if (column > 0)
+		putchar('\n');
+}
+
 static _Noreturn void
 print_help_and_exit(const struct opt_set *set)
 {
 	synopses(stdout, set);
 	if (set->about != NULL)
 		wrapped(stdout, set->about, 0, 0, plain_len);
-	print_options(set);
-	if (set->more != NULL)
-		set->more();
 	if (set->examples[0] != NULL)
 		printf("\nExamples:\n  $ %s\n", set->examples[0]);
 	if (set->examples[1] != NULL)
 		printf("  $ %s\n", set->examples[1]);
+	if (set->verbs != NULL) {
+		print_described_verbs(set->verbs);
+		print_other_verbs(set->verbs);
+	}
+	print_options(set);
+	if (set->more != NULL)
+		set->more();
 	if (set->page != NULL)
 		printf("\nSee %s.\n", set->page);
 	exit(EX_OK);
@@ -392,18 +445,22 @@ opt_advise(const struct opt_set *set, const char *word)
 void
 opt_list_name(const char *heading, const char *name, int *column)
 {
-	if (*column == 0)
-		*column = fprintf(stderr, "%s:", heading);
-	else
-		*column += fprintf(stderr, ",");
-	if (*column + (int)strlen(name) + 2 >= WIDTH)
-		*column = fprintf(stderr, "\n ") - 1;
-	*column += fprintf(stderr, " %s", name);
+	print_list_name(stderr, heading, name, column);
+}
+
+void
+opt_list_verbs(const struct opt_set *set)
+{
+	int column = 0;
+
+	for (size_t i = 0; set->verbs[i].name != NULL; i++)
+		opt_list_name("Verbs", set->verbs[i].name, &column);
+	putc('\n', stderr);
 }
 
 /* A synopsis has mostly letters, which do not tell what the options do. */
-static void
-list_long_names(const struct opt_set *set)
+void
+opt_list_options(FILE *to, const struct opt_set *set)
 {
 	char name[WIDTH];
 	int column = 0;
@@ -416,10 +473,10 @@ list_long_names(const struct opt_set *set)
 			    o->name);
 		else
 			(void)snprintf(name, sizeof(name), "--%s", o->name);
-		opt_list_name("Options", name, &column);
+		print_list_name(to, "Options", name, &column);
 	}
 	if (column > 0)
-		putc('\n', stderr);
+		putc('\n', to);
 }
 
 /* getopt_long(3) leaves 0 in optopt after a long name that it cannot place. */
@@ -427,7 +484,7 @@ static void
 advise_on_refused_option(const struct opt_set *set, const char *word)
 {
 	if (optopt != 0 || !opt_advise(set, word))
-		list_long_names(set);
+		opt_list_options(stderr, set);
 }
 
 /* --- reading ---------------------------------------------------------------- */
@@ -493,6 +550,23 @@ opt_next(const struct opt_set *set, int argc, char *argv[])
 	}
 	printf("%s %s\n", getprogname(), VERSION);
 	exit(EX_OK);
+}
+
+void
+opt_translate_help(char *words[])
+{
+	static char option[] = "-h";
+
+	if (words[0] == NULL || strcmp(words[0], "help") != 0)
+		return;
+	if (words[1] == NULL || words[1][0] == '-' ||
+	    strcmp(words[1], "help") == 0) {
+		words[0] = option;
+		return;
+	}
+	/* After an operand, -h would be an operand, and the verb would run. */
+	words[0] = words[1];
+	words[1] = option;
 }
 
 bool

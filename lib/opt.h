@@ -2,7 +2,9 @@
  * opt: the options of a program or of one of its verbs, from one table.  It
  * reads them, says what is wrong with them, and writes the text of -h.
  *
- * The completions read that text; completions/dsutils.bash says what they
+ * The first 24 lines of that text are enough to begin: the usage, what the
+ * program is for, the examples, and the common verbs.  The options follow.
+ * The completions read the text; completions/dsutils.bash says what they
  * expect of it.
  *
  * Source:  getopt_long(3), whose messages and abbreviations these are.
@@ -16,6 +18,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 
 /*
  * A second entry with the same id and no help keeps an abbreviation working that a newer
@@ -48,6 +51,12 @@ struct opt_guess {
 	const char *advice;
 };
 
+/* A verb in the program's -h.  Put the common verbs first. */
+struct opt_verb {
+	const char *name;
+	const char *about;	/* A short sentence; NULL only names the verb. */
+};
+
 /*
  * A synopsis holds what the manual page shows after the program's name, as in
  * "[-aJ] [-n count] [--force] queue ...".  The options that it names are those
@@ -59,12 +68,19 @@ struct opt_set {
 	const char *about;		/* for -h, a sentence; may be NULL */
 	void (*more)(void);		/* for -h, what follows; may be NULL */
 	const char *verb;		/* The verb that it is for, or NULL. */
-	const char *examples[2];	/* Commands that -h shows, or NULL. */
+	/*
+	 * Commands that -h shows, or NULL.  The first example of a program
+	 * must work in an empty directory.
+	 */
+	const char *examples[2];
 	const char *page;		/* The manual page, as in "qpop(1)". */
-	/* These three may be NULL.  Each ends with an entry that is NULL. */
+	/* The rest may be NULL.  Each ends with an entry that is NULL. */
 	const struct opt_meaning *meanings;
 	const struct opt_guess *guesses;
 	const char *const *unlisted;	/* Synopses that -h does not show. */
+	/* Printed in place of long synopses, as in "verb [option ...]". */
+	const char *const *brief;
+	const struct opt_verb *verbs;
 };
 
 /*
@@ -73,6 +89,12 @@ struct opt_set {
  * optind the value 0 before the first call.
  */
 int	opt_next(const struct opt_set *set, int argc, char *argv[]);
+
+/*
+ * Call this with the words that begin where a verb is expected.  It changes
+ * "help" to "-h", and "help VERB ..." to "VERB -h ...".
+ */
+void	opt_translate_help(char *words[]);
 
 /*
  * After the last option, with argv + optind: on a terminal, say so when the
@@ -96,6 +118,12 @@ bool	opt_advise(const struct opt_set *set, const char *word);
  * *column is 0 before the first name.  The caller ends the last line.
  */
 void	opt_list_name(const char *heading, const char *name, int *column);
+
+/* Print the names of the set's verbs to standard error, after "Verbs:". */
+void	opt_list_verbs(const struct opt_set *set);
+
+/* Print the names of the set's options, after "Options:". */
+void	opt_list_options(FILE *to, const struct opt_set *set);
 
 /* Is the word an option of the set, as it is typed? */
 bool	opt_looks_taken(const struct opt_set *set, const char *word);

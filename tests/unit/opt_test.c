@@ -27,10 +27,19 @@ static const struct opt options[] = {
 	{ 0, NULL, NULL, NULL }
 };
 
-static const struct opt_set set = { options, (const char *const[]){
-	"do [-a | -n count] [-s size] [-w wait] [--force] "
-	"[--force-with-a-very-long-name value] here-x [--or]", "do-x", NULL },
-	"Does it.", more, NULL, { NULL }, NULL, NULL, NULL, NULL };
+static const struct opt_set set = {
+	.options = options,
+	.synopses = (const char *const[]){
+	    "do [-a | -n count] [-s size] [-w wait] [--force] "
+	    "[--force-with-a-very-long-name value] here-x [--or]", "do-x",
+	    NULL },
+	.about = "Does it.",
+	.examples = { "prog do here" },
+	.verbs = (const struct opt_verb[]){ { "do", "Do it." },
+	    { "undo", NULL }, { "do-x", "Do more." }, { "redo", NULL },
+	    { NULL, NULL } },
+	.more = more,
+};
 
 static char text[4096];
 
@@ -58,6 +67,7 @@ reads(const char *words)
 		(void)close(fds[0]);
 		(void)close(fds[1]);
 		setprogname("prog");
+		opt_translate_help(argv + 1);
 		while ((id = opt_next(&set, argc, argv)) != -1) {
 			if (id == 'n')
 				printf("n=%ju ", (uintmax_t)opt_number(1, 9));
@@ -111,12 +121,23 @@ main(void)
 	    "names an option without a letter");
 
 	is_int(reads("-V"), 0, "the version");
+	is_int(reads("help -x"), 0, "help before an option is -h");
+	is_int(reads("help do it"), 0, "help before a verb");
+	is_str(text, "rest=do", "lets the verb come first");
 	is_int(reads("-h"), 0, "help");
 	is_str(text,
 	    "usage: prog do [-a | -n count] [-s size] [-w wait] [--force]\n"
 	    "            [--force-with-a-very-long-name value] here-x [--or]\n"
 	    "       prog do-x\n"
 	    "Does it.\n"
+	    "\n"
+	    "Examples:\n"
+	    "  $ prog do here\n"
+	    "\n"
+	    "Verbs; prog VERB -h explains each:\n"
+	    "  do    Do it.\n"
+	    "  do-x  Do more.\n"
+	    "Other verbs: undo, redo\n"
 	    "\n"
 	    "  -a, --all          take all\n"
 	    "  -n, --count count  print at most count entries, which is a "
