@@ -27,7 +27,7 @@ enum { AMNESIA = 256, DELAY, DELAYS, EVENTUAL_GET, EVENTUAL_PUT, FAIL_STATUS,
 
 static const struct opt options[] = {
 	OPT_HEADING("The experiment"),
-	{ 'n', "replicas", "replicas", "count on this many replicas (3)" },
+	{ 'n', "replicas", "replicas", "start this many replicas (3)" },
 	{ 'p', "partition", "shape", "cut the network like this (majority)" },
 	{ 'c', "consistency", "level", "use this level: strong (CP) or "
 	    "eventual (AP)" },
@@ -44,8 +44,8 @@ static const struct opt options[] = {
 	{ 'l', "long", NULL, "print all tables at a terminal, not only the "
 	    "summary" },
 	{ REPORT, "report", "file", "write a page with plots" },
-	{ HISTORY, "history", "file", "keep the histories; - prints the "
-	    "strong one" },
+	{ HISTORY, "history", "file", "save the operations to this file (- "
+	    "prints the strong ones)" },
 	{ 'J', "json", NULL, "print one JSON object a line" },
 
 	OPT_HEADING("Your own store"),
@@ -91,6 +91,7 @@ static const struct opt_meaning meanings[] = {
 	{ "pacelc", 's', "choose the load with this seed" },
 	{ "pacelc", 'W', "run the load this long for each delay" },
 	{ "probe", 'C', "use the net in this directory" },
+	{ "node", 'n', "expect this many replicas in all (3)" },
 	{ "node", 'i', "run this replica, such as n2" },
 	{ "node", 'q', "do not print \"ready\"" },
 	{ "node", SKEW, "set the clock wrong by this much" },
@@ -148,12 +149,33 @@ static const struct verb verbs[] = {
 
 #define VERBS_CNT	(sizeof(verbs) / sizeof(*verbs))
 
+static const char *all_synopses[VERBS_CNT + 1];
+static struct opt_verb listed_verbs[VERBS_CNT + 1];
+
+/* What "cap-demo -h" shows. */
+static const struct opt_set program = {
+	.options = options,
+	.synopses = all_synopses,
+	.brief = (const char *const[]){ "[run] [option ...]",
+	    "verb [option ...] [arg ...]", NULL },
+	.about = "Show the CAP theorem: partition a small replicated store, "
+	    "and count what strong and eventual consistency each give up.",
+	.examples = {
+		"cap-demo",
+		"cap-demo -n 5 -p halves --report cost.html",
+	},
+	.verbs = listed_verbs,
+	.page = "cap-demo(1)",
+};
+
 static void
-list_verbs(void)
+fill_program_help(void)
 {
-	puts("\nVerbs; cap-demo VERB -h lists only their options:");
-	for (size_t i = 0; i < VERBS_CNT; i++)
-		printf("  %-7s %s\n", verbs[i].name, verbs[i].about);
+	for (size_t i = 0; i < VERBS_CNT; i++) {
+		all_synopses[i] = verbs[i].synopsis;
+		listed_verbs[i].name = verbs[i].name;
+		listed_verbs[i].about = verbs[i].about;
+	}
 }
 
 /* --- values of options --------------------------------------------------- */
@@ -214,7 +236,8 @@ set_level(struct options *o)
 {
 	bool run = strcmp(o->job, "run") == 0;
 
-	if (strcmp(optarg, "strong") == 0)
+	if (strcmp(optarg, "strong") == 0 ||
+	    strcmp(optarg, "linearizable") == 0)
 		o->level = LEVEL_STRONG;
 	else if (strcmp(optarg, "eventual") == 0)
 		o->level = LEVEL_EVENTUAL;
@@ -357,31 +380,16 @@ one_option(struct options *o, int id)
 static _Noreturn void
 refuse_verb(const char *word)
 {
-	int column = 0;
-
 	warnx("%s: neither a verb nor an option; for the experiment, type: "
 	    "cap-demo run", word);
-	for (size_t i = 0; i < VERBS_CNT; i++)
-		opt_list_name("Verbs", verbs[i].name, &column);
-	putc('\n', stderr);
+	opt_list_verbs(&program);
 	exit(EX_USAGE);
 }
 
 int
 main(int argc, char *argv[])
 {
-	const char *all[VERBS_CNT + 1] = { NULL }, *one[2] = { NULL, NULL };
-	const struct opt_set top = {
-		.options = options,
-		.synopses = all,
-		.about = "Count what a network partition costs.",
-		.more = list_verbs,
-		.examples = {
-			"cap-demo",
-			"cap-demo -n 5 -p halves --report cost.html",
-		},
-		.page = "cap-demo(1)",
-	};
+	const char *one[2] = { NULL, NULL };
 	struct opt_set set = { .options = options, .synopses = one,
 	    .meanings = meanings, .guesses = guesses };
 	struct options o = { .replicas = 3, .ready_fd = -1, .wait_ns = -1,
@@ -390,14 +398,14 @@ main(int argc, char *argv[])
 	int id;
 
 	standard_streams();
-	for (size_t i = 0; i < VERBS_CNT; i++) {
-		all[i] = verbs[i].synopsis;
+	fill_program_help();
+	opt_translate_help(argv + 1);
+	for (size_t i = 0; i < VERBS_CNT; i++)
 		if (argc > 1 && strcmp(argv[1], verbs[i].name) == 0)
 			v = &verbs[i];
-	}
 	if (argc == 2 && (strcmp(argv[1], "-h") == 0 ||
 	    strcmp(argv[1], "--help") == 0))
-		(void)opt_next(&top, argc, argv);
+		(void)opt_next(&program, argc, argv);
 	if (argc > 1 && strcmp(argv[1], v->name) == 0) {
 		argv[1] = argv[0];	/* complaints are in its name */
 		argc--;

@@ -15,11 +15,13 @@
 #include "lib/clock.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/quote.h"
 #include "lib/sock.h"
 #include "cap-demo.h"
 
 /* For the answer that says that time is up. */
 #define GRACE_NS	(200 * NUM_NS_PER_MS)
+#define START_REPLICAS	"for i in 1 2 3; do cap-demo node -C %s -i $i & done"
 #define PAUSE_US	20000
 #define NEW_NS		(5 * NUM_NS_PER_S)	/* a replica is, for so long */
 
@@ -130,6 +132,16 @@ conclude(const struct options *o, bool put, int rc, const struct regwire_msg *a)
 	return put ? EX_OK : show(o, a);
 }
 
+static _Noreturn void
+exit_without_replica(const struct options *o, const char *path)
+{
+	warn("n%u is not running: %s", o->id, path);
+	if (access(o->dir, F_OK) == -1)
+		warnx("to start three replicas, type: " START_REPLICAS,
+		    quote_word(o->dir));
+	exit(EX_UNAVAILABLE);
+}
+
 /* Wait for a replica that is just starting. */
 static int
 connect_to(const struct options *o, const char *path, struct mono deadline)
@@ -140,8 +152,7 @@ connect_to(const struct options *o, const char *path, struct mono deadline)
 		if (errno == EACCES || errno == EPERM)
 			err(EX_NOPERM, "%s", path);
 		if (mono_passed(deadline))
-			err(EX_UNAVAILABLE, "n%u is not running: %s", o->id,
-			    path);
+			exit_without_replica(o, path);
 		(void)usleep(PAUSE_US);
 	}
 	return fd;
@@ -183,7 +194,8 @@ do_one(struct options *o, bool put, char *operands[])
 	int rc, status;
 
 	if (o->dir == NULL)
-		errx(EX_USAGE, "%s: -C dir is needed", o->job);
+		errx(EX_USAGE, "%s: name the replicas' directory with -C; to "
+		    "start three, type: " START_REPLICAS, o->job, "store");
 	if (o->id == 0)
 		o->id = 1;
 	path = path_of(o->dir, o->id, "client");

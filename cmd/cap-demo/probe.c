@@ -256,7 +256,8 @@ set_defaults(struct options *o)
 	if (o->dir == NULL)
 		o->dir = getenv("PARTSIM_NET");
 	if (o->dir == NULL || o->dir[0] == '\0')
-		errx(EX_USAGE, "no net given: use -C or set PARTSIM_NET");
+		errx(EX_USAGE, "no net given: use -C or set PARTSIM_NET; to "
+		    "make one, type: partsim -C net up -n 3 &");
 	if (o->nodes_cnt < 2)
 		errx(EX_USAGE, "probe needs at least two nodes, each with "
 		    "--node name=addr");

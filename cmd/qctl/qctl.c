@@ -16,6 +16,7 @@
 #include "lib/standard.h"
 
 #define SYNOPSES_MAX	2
+#define VERB_NAME_MAX	32
 
 struct verb {
 	const char *synopses[SYNOPSES_MAX + 1];	/* they begin with its name */
@@ -27,13 +28,10 @@ struct verb {
 #define WHICH	"[-g group] [-i id] [-k key] "
 #define FRAMES	"[-d delim] "
 
+/* The common verbs come first, so that they are on the first screen of -h. */
 static const struct verb verbs[] = {
 	{ { "create [--force-fs] queue [name=value ...]" }, 1, -1,
 	    qctl_create, "Make a queue with these attributes." },
-	{ { "set queue name=value ..." }, 2, -1, qctl_set,
-	    "Change attributes." },
-	{ { "info [-J] queue" }, 1, 1, qctl_info,
-	    "Print what the queue is and its attributes." },
 	{ { "ls [-aJ] " WHICH "[-m regex] [-n count] [-S state,...] queue "
 	    "[seq ...]" }, 1, -1, qctl_ls,
 	    "List messages: state, age, tries, key, consumer, beginning." },
@@ -43,6 +41,25 @@ static const struct verb verbs[] = {
 	{ { "cancel [-q] [-g group] [-W wait] queue seq ..." }, 2, -1,
 	    qctl_cancel, "Discard messages, and end the commands that work "
 	    "on them." },
+	{ { "wait [-q] [-g group] [-W wait] queue [seq ...]" }, 1, -1,
+	    qctl_wait,
+	    "Wait until these messages, or all, are finished." },
+	{ { "purge [-q] [-g group] queue" }, 1, 1, qctl_purge,
+	    "Discard all messages." },
+	{ { "rm queue" }, 1, 1, qctl_rm,
+	    "Remove the queue and all its messages." },
+	{ { "dead ls [-aJ] " WHICH "[-m regex] [-n count] queue [seq ...]" },
+	    1, -1, qctl_dead_ls, "List dead letters." },
+	{ { "dead peek [-0aJLvw] " FRAMES WHICH "[-m regex] [-n count] queue "
+	    "[seq ...]" }, 1, -1, qctl_dead_peek, "Print dead letters." },
+	{ { "dead requeue [-aq] " WHICH "[-m regex] queue [seq ...]" }, 1, -1,
+	    qctl_dead_requeue, "Put dead letters back into the queue." },
+	{ { "dead rm [-aq] " WHICH "[-m regex] queue [seq ...]" }, 1, -1,
+	    qctl_dead_rm, "Remove dead letters for good." },
+	{ { "set queue name=value ..." }, 2, -1, qctl_set,
+	    "Change attributes." },
+	{ { "info [-J] queue" }, 1, 1, qctl_info,
+	    "Print what the queue is and its attributes." },
 	{ { "kick [-q] [-g group] queue seq ..." }, 2, -1, qctl_kick,
 	    "Make delayed or retrying messages ready now." },
 	{ { "ack queue receipt ..." }, 2, -1, qctl_ack,
@@ -52,14 +69,6 @@ static const struct verb verbs[] = {
 	    "Give messages back to the queue." },
 	{ { "extend -l lease queue receipt ..." }, 2, -1, qctl_extend,
 	    "Extend leases." },
-	{ { "dead ls [-aJ] " WHICH "[-m regex] [-n count] queue [seq ...]" },
-	    1, -1, qctl_dead_ls, "List dead letters." },
-	{ { "dead peek [-0aJLvw] " FRAMES WHICH "[-m regex] [-n count] queue "
-	    "[seq ...]" }, 1, -1, qctl_dead_peek, "Print dead letters." },
-	{ { "dead requeue [-aq] " WHICH "[-m regex] queue [seq ...]" }, 1, -1,
-	    qctl_dead_requeue, "Put dead letters back into the queue." },
-	{ { "dead rm [-aq] " WHICH "[-m regex] queue [seq ...]" }, 1, -1,
-	    qctl_dead_rm, "Remove dead letters for good." },
 	{ { "group ls [-J] queue" }, 1, 1, qctl_group_ls, "List groups." },
 	{ { "group add [-q] queue name [from=start]" }, 2, 3, qctl_group_add,
 	    "Add a group." },
@@ -69,11 +78,6 @@ static const struct verb verbs[] = {
 	    "Remove a group." },
 	{ { "close queue" }, 1, 1, qctl_close, "Refuse new messages." },
 	{ { "open queue" }, 1, 1, qctl_open, "Accept new messages again." },
-	{ { "wait [-q] [-g group] [-W wait] queue [seq ...]" }, 1, -1,
-	    qctl_wait,
-	    "Wait until these messages, or all, are finished." },
-	{ { "purge [-q] [-g group] queue" }, 1, 1, qctl_purge,
-	    "Discard all messages." },
 	{ { "compact [-q] queue" }, 1, 1, qctl_compact,
 	    "Return free space to the disk." },
 	{ { "verify [-q] queue" }, 1, 1, qctl_verify,
@@ -83,8 +87,6 @@ static const struct verb verbs[] = {
 	    qctl_dump, "Print messages as JSON for qpush -J." },
 	{ { "move [-q] [-g group] [-W wait] queue new-queue" }, 2, 2, qctl_move,
 	    "Move the messages to another queue." },
-	{ { "rm queue" }, 1, 1, qctl_rm,
-	    "Remove the queue and all its messages." },
 };
 
 #define VERBS_CNT	(sizeof(verbs) / sizeof(verbs[0]))
@@ -166,30 +168,59 @@ measure_name(const struct verb *v)
 	return (int)len;
 }
 
+static void
+list_options_of_verbs(void)
+{
+	const char *all[VERBS_CNT * SYNOPSES_MAX + 1] = { NULL };
+	const struct opt_set set = { .options = options, .synopses = all };
+	size_t cnt = 0;
+
+	for (size_t i = 0; i < VERBS_CNT; i++)
+		for (size_t j = 0; verbs[i].synopses[j] != NULL; j++)
+			all[cnt++] = verbs[i].synopses[j];
+	puts("\nAll other options follow their verb.");
+	opt_list_options(stdout, &set);
+}
+
+static struct opt_verb listed_verbs[VERBS_CNT + 1];
+
+/* What qctl reads and says before it knows the verb. */
+static const struct opt_set program = {
+	.options = (const struct opt[]){ { 0 } },
+	.synopses = (const char *const[]){ "verb [option ...] queue [arg ...]",
+	    NULL },
+	.about = "Create a queue, look into it, and cancel or requeue its "
+	    "messages.",
+	.examples = {
+		"qctl create jobs max-messages=1000 tries=3",
+		"qpush jobs one two && qctl ls jobs",
+	},
+	.verbs = listed_verbs,
+	.more = list_options_of_verbs,
+	.page = "qctl(1)",
+};
+
+static void
+fill_listed_verbs(void)
+{
+	static char names[VERBS_CNT][VERB_NAME_MAX];
+
+	for (size_t i = 0; i < VERBS_CNT; i++) {
+		(void)snprintf(names[i], sizeof(names[i]), "%.*s",
+		    measure_name(&verbs[i]), verbs[i].synopses[0]);
+		listed_verbs[i].name = names[i];
+		listed_verbs[i].about = verbs[i].about;
+	}
+}
+
 static _Noreturn void
 refuse_verb(const char *word)
 {
 	const char *advice = opt_find_advice(verb_guesses, word);
-	char name[32];
-	int column = 0;
 
-	for (size_t i = 0; i < VERBS_CNT; i++) {
-		(void)snprintf(name, sizeof(name), "%.*s",
-		    measure_name(&verbs[i]), verbs[i].synopses[0]);
-		opt_list_name("Verbs", name, &column);
-	}
-	putc('\n', stderr);
+	opt_list_verbs(&program);
 	errx(EX_USAGE, "no such verb: %s; %s", word,
 	    advice != NULL ? advice : "qctl -h describes the verbs");
-}
-
-static void
-list_verbs(void)
-{
-	puts("\nVerbs; qctl VERB -h explains their options:");
-	for (size_t i = 0; i < VERBS_CNT; i++)
-		printf("  %-13.*s %s\n", measure_name(&verbs[i]),
-		    verbs[i].synopses[0], verbs[i].about);
 }
 
 static void
@@ -357,7 +388,7 @@ answer_family_help(int argc, char *argv[])
 	struct opt_set set = { .options = options, .synopses = synopses };
 	size_t cnt = 0;
 
-	if (argc != 2 ||
+	if (argc < 2 ||
 	    (strcmp(argv[1], "-h") != 0 && strcmp(argv[1], "--help") != 0))
 		return;
 	if (strcmp(argv[0], "dead") == 0)
@@ -396,44 +427,29 @@ find(char *words[], int *cnt)
 int
 main(int argc, char *argv[])
 {
-	const char *all[VERBS_CNT * SYNOPSES_MAX + 1] = { NULL };
-	const struct opt_set top = {
-		.options = (const struct opt[]){ { 0 } },
-		.synopses = all,
-		.about = "Look after a queue.",
-		.more = list_verbs,
-		.examples = {
-			"qctl create jobs max-messages=1000 tries=3",
-			"qctl ls jobs",
-		},
-		.page = "qctl(1)",
-	};
 	struct opt_set set = { .options = options };
 	struct options o = { .frame = FRAME_LINES, .delay_ns = -1,
 	    .lease_ns = -1, .wait_ns = -1 };
-	char words[32], *self = argv[0];
+	char *self = argv[0];
 	const struct verb *v;
-	size_t n = 0;
 	int ch, cnt;
 
 	standard_streams();
-	for (size_t i = 0; i < VERBS_CNT; i++)
-		for (size_t j = 0; verbs[i].synopses[j] != NULL; j++)
-			all[n++] = verbs[i].synopses[j];
-	(void)opt_next(&top, argc, argv);
+	fill_listed_verbs();
+	opt_translate_help(argv + 1);
+	(void)opt_next(&program, argc, argv);
 	argc -= optind;
 	argv += optind;
 	if (argc == 0)
-		opt_usage_because(&top, "name a verb, as in: qctl ls jobs");
+		opt_usage_because(&program, "name a verb, as in: qctl create "
+		    "jobs");
 	answer_family_help(argc, argv);
 	v = find(argv, &cnt);
-	(void)snprintf(words, sizeof(words), "%s%s%s", argv[0], cnt == 1 ? "" :
-	    " ", cnt == 1 ? "" : argv[1]);
-	o.verb = words;
+	o.verb = listed_verbs[v - verbs].name;
 	argc -= cnt - 1;
 	argv += cnt - 1;
 	argv[0] = self;			/* messages about options begin with it */
-	describe_verb(&set, v, words);
+	describe_verb(&set, v, o.verb);
 	optind = 0;
 	while ((ch = opt_next(&set, argc, argv)) != -1)
 		one_option(&o, ch);

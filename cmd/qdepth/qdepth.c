@@ -53,7 +53,7 @@ static const struct opt_set set = {
 	    "[-g group] [-x max] [-A age] queue ...", NULL },
 	.about = "Print how many messages are in a queue.",
 	.examples = {
-		"qdepth -a jobs",
+		"qpush jobs one two && qdepth -a jobs",
 		"qdepth -x 1000 -A 5m jobs || echo 'consumers are behind'",
 	},
 	.page = "qdepth(1)",

@@ -23,8 +23,8 @@ info() { qctl info jobs | sed -n "s/^$1	//p"; }
 
 @test "qctl: -h prints every verb, -V the version" {
 	run -0 qctl -h
-	assert_match "$output" '^usage: qctl create'
-	assert_match "$output" 'qctl dead requeue'
+	assert_match "$output" '^usage: qctl verb'
+	assert_match "$output" '  dead requeue +Put'
 	assert_eq "$stderr" ''
 	run -0 qctl --help
 	run -0 qctl -V

@@ -59,6 +59,7 @@ offers() {
 	assert_eq "$(offers raftctl get -c l)" 'leader linear'
 	assert_eq "$(offers partsim partition b)" bridge
 	assert_eq "$(offers cap-demo p)" 'pacelc probe put'
+	assert_eq "$(offers qctl help dead r)" 'requeue rm'
 	assert_match " $(offers raftctl lock l tru) " ' true '
 	mkdir -p raft/n1 raft/n12 raft/x
 	assert_eq "$(offers raftctl -C raft transfer n)" 'n1 n12'

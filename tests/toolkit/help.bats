@@ -19,7 +19,7 @@ refused() {
 }
 
 # bats test_tags=quick
-@test "-h: ends with two examples and the name of an existing page" {
+@test "-h: has two examples, and ends with the name of an existing page" {
 	local prog
 	for prog in "$REPO"/cmd/*; do
 		prog=${prog##*/}
@@ -28,6 +28,61 @@ refused() {
 		assert_match "$("$prog" -h | tail -n 1)" "^See $prog\((.)\)\.$"
 		[ -f "$REPO/man/$prog.${BASH_REMATCH[1]}" ]
 	done
+}
+
+# begins_on_first_screen PROG [VERB ...]: 24 lines of -h have the examples and
+# these verbs, and the first example works in an empty directory.
+begins_on_first_screen() {
+	local prog=$1 screen verb
+	need_programs "$prog"
+	screen=$("$prog" -h | sed -n 1,24p)
+	assert_eq "$(grep -c '^  \$ ' <<<"$screen")" 2 "examples of $prog"
+	for verb in "${@:2}"; do
+		assert_match "$screen" $'\n'"  $verb  +[A-Z]" "verbs of $prog"
+	done
+	mkdir "$prog.empty"
+	run -0 env -C "$prog.empty" -u RAFT_DIR -u PARTSIM_NET \
+	    sh -ec "$(examples_of "$prog" | sed -n 1p)" </dev/null
+}
+
+# bats test_tags=quick
+@test "-h: the first screen is enough to begin with a queue" {
+	begins_on_first_screen qpush
+	begins_on_first_screen qdepth
+	begins_on_first_screen qctl create ls peek cancel rm 'dead requeue'
+}
+
+# bats test_tags=timed
+@test "-h: the first screen is enough to begin an experiment" {
+	begins_on_first_screen cap-demo run pacelc probe
+}
+
+@test "help: is -h, and never carries out the verb after it" {
+	run -0 qctl help
+	assert_eq "$output" "$(qctl -h)"
+	run -0 qctl help dead ls
+	assert_match "$output" '^usage: qctl dead ls'
+	qpush jobs one
+	run -0 qctl help rm jobs
+	assert_eq "$output" "$(qctl rm -h)"
+	assert_eq "$(qdepth jobs)" 1
+	run -0 cap-demo help
+	assert_eq "$output" "$(cap-demo -h)"
+	run -0 cap-demo help put
+	assert_eq "$output" "$(cap-demo put -h)"
+}
+
+@test "cap-demo: without replicas, the error has a command that starts them" {
+	local start
+	run -64 cap-demo get key
+	assert_match "$stderr" 'type: for i in .* -C store '
+	run -69 cap-demo put -C 'my store' -W 0 key value
+	start=${stderr##*type: }
+	run -0 bash -c "$start >/dev/null
+	    cap-demo put -C 'my store' -W 30 -c linearizable key value
+	    cap-demo get -C 'my store' -W 30 -c linearizable -i 3 key
+	    kill \$(jobs -p); wait"
+	assert_eq "$output" value
 }
 
 # bats test_tags=quick
@@ -81,13 +136,12 @@ list_verbs() {
 # bats test_tags=quick
 @test "-h: the examples of the queue's programs work as printed" {
 	{ examples_of qctl; examples_of qpush; examples_of qdepth; } >examples
-	examples_of qpop | head -n 1 >>examples
 	mkdir logs
 	touch logs/today
 	run -0 sh examples
 	assert_eq "$stderr" ''
 	assert_eq "$(qpop -a files)" logs/today
-	assert_match "$output" $'first message\nsecond message$'
+	assert_match "$(qpop -a jobs)" $'first message\nsecond message'
 }
 
 # bats test_tags=quick

@@ -430,10 +430,11 @@ node_main(struct options *o, char *operands[])
 
 	(void)operands;
 	if (o->dir == NULL || o->id == 0)
-		errx(EX_USAGE, "node: which replica, and where?  Both -C dir "
-		    "and -i id are needed");
+		errx(EX_USAGE, "node: name a directory and a replica, as in: "
+		    "cap-demo node -C store -i 1");
 	if (o->id > o->replicas)
-		errx(EX_USAGE, "node: -i %u of -n %u", o->id, o->replicas);
+		errx(EX_USAGE, "node: there is no n%u among %u replicas; "
+		    "give their number with -n", o->id, o->replicas);
 	init(&n, o);
 	listeners[0] = listen_at(o, "store", &made[0]);
 	listeners[1] = listen_at(o, "client", &made[1]);
