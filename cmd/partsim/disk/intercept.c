@@ -16,9 +16,9 @@
 #include <seccomp.h>
 #include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
+
+#include "caller.h"
 
 /* Linux has the first since 5.19, and the other two since 6.6. */
 #define FILTER_WAIT_KILLABLE	(1UL << 5)
@@ -192,41 +192,13 @@ static int
 read_memory(const struct held_call *held, uint64_t address, void *to,
     size_t len)
 {
-	struct iovec theirs = { (void *)(uintptr_t)address, len };
-	struct iovec ours = { to, len };
-	ssize_t got;
-
-	errno = EFAULT;		/* A short read sets no errno. */
-	got = process_vm_readv(held->thread, &ours, 1, &theirs, 1, 0);
-	return got == (ssize_t)len ? 0 : -1;
+	return caller_read(held->thread, address, to, len);
 }
 
-/* The text begins with "pos:\t512\nflags:\t0100001\n". */
 static int
 read_fdinfo(const struct held_call *held, uint64_t *position, uint64_t *flags)
 {
-	char path[PROC_PATH_LEN], text[128] = "";
-	const char *flags_line;
-	ssize_t len;
-	int fd;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d",
-	    (int)held->thread, held->fd);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd == -1)
-		return -1;
-	len = read(fd, text, sizeof(text) - 1);
-	close(fd);
-	if (len == -1)
-		return -1;
-	flags_line = strstr(text, "flags:");
-	if (flags_line == NULL) {
-		errno = EPROTO;
-		return -1;
-	}
-	*position = strtoull(text + strlen("pos:"), NULL, 10);
-	*flags = strtoull(flags_line + strlen("flags:"), NULL, 8);
-	return 0;
+	return caller_describe_fd(held->thread, held->fd, position, flags);
 }
 
 /* *offset is the position of the descriptor, unless the call names another. */
@@ -311,7 +283,7 @@ note_write(struct held_call *held, struct undo *undo)
 		return 0;
 	if (find_offset(held, &offset) == -1 || find_length(held, &len) == -1)
 		return -1;
-	return undo_save(undo, file, offset, len);
+	return undo_save(file, offset, len);
 }
 
 /*

@@ -10,24 +10,17 @@
 #include <fcntl.h>
 #include <fts.h>
 #include <limits.h>
-#include <search.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#define BLOCK_LEN	4096U
+#include "snapshot.h"
+
 #define BUCKETS		1024U
 #define LINK_LEN	32
 #define SWEEP_MIN	16U	/* New files between two sweeps, at least. */
-
-struct block {
-	uint64_t offset;	/* This is first, to be the key of a search. */
-	size_t len;		/* Only the last block of a file is short. */
-	struct block *next;
-	unsigned char bytes[BLOCK_LEN];
-};
 
 struct undo_file {
 	LIST_ENTRY(undo_file) entry;
@@ -37,10 +30,7 @@ struct undo_file {
 	bool exempt;
 	enum undo_reason reason;	/* This is valid if it is exempt. */
 	nlink_t names_inside;		/* The power cut counts them. */
-	off_t synced_size;
-	struct block *blocks;
-	void *blocks_by_offset;	/* A tree of tsearch(3), which owns them. */
-	size_t blocks_cnt;
+	struct snapshot synced;
 };
 
 struct undo {
@@ -88,19 +78,9 @@ visit_files(struct undo *undo, file_visitor *visit)
 }
 
 static void
-drop_blocks(struct undo *undo, struct undo_file *file)
-{
-	tdestroy(file->blocks_by_offset, free);
-	file->blocks_by_offset = NULL;
-	file->blocks = NULL;
-	undo->blocks_cnt -= file->blocks_cnt;
-	file->blocks_cnt = 0;
-}
-
-static void
 drop_file(struct undo *undo, struct undo_file *file)
 {
-	drop_blocks(undo, file);
+	snapshot_drop_blocks(&file->synced);
 	LIST_REMOVE(file, entry);
 	undo->files_cnt--;
 	close(file->fd);
@@ -171,7 +151,8 @@ add_file(struct undo *undo, const char *link, const struct stat *st)
 	}
 	file->device = st->st_dev;
 	file->inode = st->st_ino;
-	file->synced_size = st->st_size;
+	file->synced.size = st->st_size;
+	file->synced.disk_blocks_cnt = &undo->blocks_cnt;
 	LIST_INSERT_HEAD(&undo->buckets[st->st_ino % BUCKETS], file, entry);
 	undo->files_cnt++;
 	return file;
@@ -227,9 +208,9 @@ undo_track(struct undo *undo, const char *link, struct undo_file **filep)
 			return -1;
 	}
 	/* A truncation by path or by O_TRUNC shows only now, and survives. */
-	if (st.st_size < file->synced_size) {
-		drop_blocks(undo, file);
-		file->synced_size = st.st_size;
+	if (st.st_size < file->synced.size) {
+		snapshot_drop_blocks(&file->synced);
+		file->synced.size = st.st_size;
 	}
 	undo->was_written = true;
 	undo->report.writes++;
@@ -237,70 +218,18 @@ undo_track(struct undo *undo, const char *link, struct undo_file **filep)
 	return 1;
 }
 
-static int
-compare_offsets(const void *a, const void *b)
-{
-	const uint64_t *first = a, *second = b;
-
-	if (*first < *second)
-		return -1;
-	return *first > *second;
-}
-
-static int
-save_block(struct undo *undo, struct undo_file *file, uint64_t offset)
-{
-	uint64_t len = (uint64_t)file->synced_size - offset;
-	struct block *block;
-	ssize_t got;
-
-	if (tfind(&offset, &file->blocks_by_offset, compare_offsets) != NULL)
-		return 0;
-	if (undo->blocks_cnt == UNDO_BYTES_MAX / BLOCK_LEN) {
-		errno = ENOMEM;
-		return -1;
-	}
-	block = malloc(sizeof(*block));
-	if (block == NULL)
-		return -1;
-	block->offset = offset;
-	if (len > BLOCK_LEN)
-		len = BLOCK_LEN;
-	got = pread(file->fd, block->bytes, len, (off_t)offset);
-	if (got == -1 ||
-	    tsearch(block, &file->blocks_by_offset, compare_offsets) == NULL) {
-		free(block);
-		return -1;
-	}
-	block->len = (size_t)got;
-	block->next = file->blocks;
-	file->blocks = block;
-	file->blocks_cnt++;
-	undo->blocks_cnt++;
-	return 0;
-}
-
 int
-undo_save(struct undo *undo, struct undo_file *file, uint64_t offset,
-    uint64_t len)
+undo_save(struct undo_file *file, uint64_t offset, uint64_t len)
 {
-	uint64_t end = (uint64_t)file->synced_size;
-
-	/* Bytes beyond the synced size need no copy: they will be cut off. */
-	if (file->exempt || offset >= end)
+	if (file->exempt)
 		return 0;
-	if (len < end - offset)
-		end = offset + len;
-	for (offset -= offset % BLOCK_LEN; offset < end; offset += BLOCK_LEN)
-		if (save_block(undo, file, offset) == -1)
-			return -1;
-	return 0;
+	return snapshot_save(&file->synced, file->fd, offset, len);
 }
 
 void
 undo_exempt(struct undo *undo, struct undo_file *file, enum undo_reason reason)
 {
-	drop_blocks(undo, file);
+	snapshot_drop_blocks(&file->synced);
 	file->exempt = true;
 	file->reason = reason;
 	undo->syncs++;
@@ -362,7 +291,7 @@ report_changed(struct undo *undo, const struct undo_file *file,
 {
 	struct undo_changed *changed = &undo->report.rolled_back;
 
-	if (file->synced_size == 0)
+	if (file->synced.size == 0)
 		changed = &undo->report.emptied;
 	if (changed->files < UNDO_NAMES_MAX)
 		(void)strlcpy(changed->names[changed->files],
@@ -385,50 +314,23 @@ report_spared(struct undo *undo, enum undo_reason reason, const char *path,
 	spared->files++;
 }
 
-static int
-restore_block(int fd, const struct block *block, uint64_t *bytes_changed)
-{
-	unsigned char now[BLOCK_LEN];
-	off_t offset = (off_t)block->offset;
-	size_t differing = 0;
-
-	errno = EIO;		/* A short read or write sets no errno. */
-	if (pread(fd, now, block->len, offset) != (ssize_t)block->len)
-		return -1;
-	for (size_t i = 0; i < block->len; i++)
-		if (now[i] != block->bytes[i])
-			differing++;
-	if (differing == 0)
-		return 0;
-	if (pwrite(fd, block->bytes, block->len, offset) != (ssize_t)block->len)
-		return -1;
-	*bytes_changed += differing;
-	return 0;
-}
-
 /* Return 0, or the errno of the step that failed. */
 static int
 restore_file(struct undo *undo, const struct undo_file *file, const char *path,
     off_t size)
 {
-	const struct block *block;
 	char link[LINK_LEN];
 	uint64_t bytes = 0;
 	int fd, errnum = 0;
 
 	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", file->fd);
-	if (size < file->synced_size)
+	if (size < file->synced.size)
 		return 0;
 	fd = open(link, O_RDWR | O_CLOEXEC);
 	if (fd == -1)
 		return errno;
-	if (ftruncate(fd, file->synced_size) == 0)
-		bytes = (uint64_t)(size - file->synced_size);
-	else
+	if (snapshot_restore(&file->synced, fd, &bytes) == -1)
 		errnum = errno;
-	for (block = file->blocks; block != NULL; block = block->next)
-		if (restore_block(fd, block, &bytes) == -1)
-			errnum = errno;
 	close(fd);
 	undo->report.bytes += bytes;
 	if (bytes > 0)

@@ -9,8 +9,8 @@
  *
  * Names:   a "link" is a path such as /proc/7/fd/3, which leads to an open
  *          file.  From then on the file is held by a descriptor.
- * Limits:  ENOMEM beyond UNDO_BYTES_MAX of copies; EMFILE when the files take
- *          half of the descriptors.  undo_miss() makes room again.
+ * Limits:  ENOMEM beyond SNAPSHOT_BYTES_MAX of copies; EMFILE when the files
+ *          take half of the descriptors.  undo_miss() makes room again.
  * Errors:  -1 with errno; never prints, never exits.
  */
 #ifndef CMD_PARTSIM_DISK_UNDO_H
@@ -19,7 +19,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define UNDO_BYTES_MAX	(256U << 20)
 #define UNDO_NAME_LEN	128
 #define UNDO_NAMES_MAX	4U
 
@@ -72,8 +71,7 @@ void	undo_close(struct undo *undo);
 int	undo_track(struct undo *undo, const char *link,
 	    struct undo_file **file);
 /* Keep the bytes that a write will replace. */
-int	undo_save(struct undo *undo, struct undo_file *file, uint64_t offset,
-	    uint64_t len);
+int	undo_save(struct undo_file *file, uint64_t offset, uint64_t len);
 /* Let all writes to the file survive the next power cut, later ones too. */
 void	undo_exempt(struct undo *undo, struct undo_file *file,
 	    enum undo_reason reason);
