@@ -48,9 +48,11 @@ static const struct netctl_row others[] = {
 	},
 	{
 		.name = "disk",
-		.usage = "disk NODE DIR",
+		.usage = "disk [--strict] NODE DIR",
 		.help = "Name a new or empty directory in which powercut "
-		    "undoes the unsynced writes of the node.",
+		    "undoes the unsynced writes of the node.  With --strict, "
+		    "it also undoes unsynced creations, renames and deletions, "
+		    "and closes no connection.",
 		.page = "partsim-start(1)",
 	},
 };

@@ -19,7 +19,7 @@
 #define BUFFER_MIN	4096U
 #define BUFFER_MAX	(UINT64_C(1) << 30)
 
-enum { READY_FD = 256, HOSTS, PCAP, PRIVATE, OPTION_IDS };
+enum { READY_FD = 256, HOSTS, PCAP, PRIVATE, STRICT, OPTION_IDS };
 
 /* "up" and "run" take the same options before and behind their word. */
 static const struct opt options[] = {
@@ -32,8 +32,11 @@ static const struct opt options[] = {
 	    "give each host an empty directory there" },
 	{ 'f', "file", "file", "obey the verbs in this file" },
 	{ 's', "seed", "seed", "repeat the random decisions of this seed" },
+	{ 's', "s", "seed", NULL },
 	{ 'b', "buffer", "size", "hold at most this much for each direction of "
 	    "a link (4M)" },
+	{ STRICT, "strict", NULL, "let a power cut also undo renames, and "
+	    "leave peers waiting" },
 
 	OPT_HEADING("Recording what happens"),
 	{ 'l', "log", "log", "write what happens to this file" },
@@ -62,7 +65,7 @@ static const char *const synopses[] = {
 	    "command [arg ...]",
 	"[-C net] exec node command [arg ...]",
 	"[-C net] start [-o file] node command [arg ...]",
-	"[-C net] disk node dir",
+	"[-C net] disk [--strict] node dir",
 	"[-C net] [-Jq] [verb [arg ...]]",
 	NULL
 };
@@ -173,6 +176,9 @@ parse(struct options *o, bool given[OPTION_IDS], int argc, char *argv[])
 			o->seed = opt_number(0, UINT64_MAX);
 			o->has_seed = true;
 			break;
+		case STRICT:
+			o->strict = true;
+			break;
 		case 't':
 			o->trace = optarg;
 			break;
@@ -190,6 +196,8 @@ option_applies(int id, const char *job)
 		return true;
 	if (id == 'o')
 		return strcmp(job, "start") == 0;
+	if (id == STRICT)
+		return strcmp(job, "disk") == 0;
 	if (id == READY_FD)
 		return strcmp(job, "up") == 0;
 	return strcmp(job, "up") == 0 || strcmp(job, "run") == 0;

@@ -7,7 +7,7 @@
  * verb/             what each verb does
  * wire/, packet/    traffic: the streams of the proxy, the packets of hosts
  * record/, host/    log, trace and capture; namespaces
- * model/, disk/     nodes, links and faults; the writes that a power cut undoes
+ * model/, disk/     nodes, links and faults; what a power cut undoes
  * loop/             events and timers
  *
  * The grammar of lines is in lib/netctl/.
@@ -29,7 +29,7 @@ struct options {
 	const char *trace, *log, *pcap;
 	const char *private[HOST_PRIVATE_MAX + 1];	/* ends with NULL */
 	uint64_t seed, buffer;
-	bool has_seed, hosts, json, quiet, verbose;
+	bool has_seed, hosts, json, quiet, strict, verbose;
 	int ready_fd;
 };
 

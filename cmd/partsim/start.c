@@ -344,7 +344,8 @@ require_empty(const char *path)
 void
 partsim_disk(const struct options *o, const char *node, char *path)
 {
-	struct keeper_message message = { .kind = KEEPER_DISK };
+	struct keeper_message message = { .kind = KEEPER_DISK,
+	    .status = o->strict };
 	bool has_host;
 	int net = connect_to_net(o, node, &has_host);
 

@@ -13,6 +13,7 @@
 
 #define PROC_PATH_LEN	64
 #define PROC_TEXT_LEN	128
+#define PIECE_LEN	512U	/* This divides the size of every page. */
 
 int
 caller_read(pid_t thread, uint64_t address, void *to, size_t len)
@@ -64,4 +65,85 @@ caller_describe_fd(pid_t thread, int fd, uint64_t *position, uint64_t *flags)
 	*position = strtoull(text + strlen("pos:"), NULL, 10);
 	*flags = strtoull(flags_line + strlen("flags:"), NULL, 8);
 	return 0;
+}
+
+/* The path may end just before memory that cannot be read. */
+static int
+read_string(pid_t thread, uint64_t address, char text[PATH_MAX])
+{
+	size_t len = 0;
+
+	while (len < PATH_MAX) {
+		size_t piece = PIECE_LEN - (address + len) % PIECE_LEN;
+
+		if (piece > PATH_MAX - len)
+			piece = PATH_MAX - len;
+		if (caller_read(thread, address + len, text + len, piece) == -1)
+			return -1;
+		if (memchr(text + len, '\0', piece) != NULL)
+			return 0;
+		len += piece;
+	}
+	errno = EFAULT;
+	return -1;
+}
+
+/* Return what follows the prefix in the text, or NULL. */
+static const char *
+skip_prefix(const char *text, const char *prefix)
+{
+	size_t len = strlen(prefix);
+
+	return strncmp(text, prefix, len) == 0 ? text + len : NULL;
+}
+
+int
+caller_translate_path(pid_t thread, int at, const char *given,
+    char path[PATH_MAX])
+{
+	char start[PROC_PATH_LEN] = "cwd/";
+	const char *rest;
+
+	if ((rest = skip_prefix(given, "/proc/self/")) != NULL ||
+	    (rest = skip_prefix(given, "/proc/thread-self/")) != NULL)
+		start[0] = '\0';
+	else if ((rest = skip_prefix(given, "/dev/fd/")) != NULL)
+		(void)strlcpy(start, "fd/", sizeof(start));
+	else if ((rest = skip_prefix(given, "/")) != NULL)
+		(void)strlcpy(start, "root/", sizeof(start));
+	else if (at != AT_FDCWD)
+		(void)snprintf(start, sizeof(start), "fd/%d%s", at,
+		    given[0] != '\0' ? "/" : "");
+	if (snprintf(path, PATH_MAX, "/proc/%d/%s%s", (int)thread, start,
+	    rest != NULL ? rest : given) < PATH_MAX)
+		return 0;
+	errno = ENAMETOOLONG;
+	return -1;
+}
+
+int
+caller_read_path(pid_t thread, int at, uint64_t address, char path[PATH_MAX])
+{
+	char given[PATH_MAX];
+
+	if (read_string(thread, address, given) == -1)
+		return -1;
+	return caller_translate_path(thread, at, given, path);
+}
+
+/* The file "syscall" begins with "running", or with the number of a call. */
+bool
+caller_has_returned(pid_t thread, int number)
+{
+	char text[PROC_TEXT_LEN];
+
+	if (read_proc_file(thread, "syscall", text) == -1)
+		return errno == ENOENT || errno == ESRCH;
+	if (skip_prefix(text, "running") != NULL)
+		return false;
+	if (strtol(text, NULL, 10) != number)
+		return true;
+	/* It may be making the same call again, and wait for us. */
+	return read_proc_file(thread, "wchan", text) == 0 &&
+	    strstr(text, "seccomp") != NULL;
 }

@@ -9,6 +9,8 @@
 
 #include <sys/types.h>
 
+#include <limits.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -17,5 +19,18 @@ int	caller_read(pid_t thread, uint64_t address, void *to, size_t len);
 /* Find the position of a descriptor, and its flags as open(2) has them. */
 int	caller_describe_fd(pid_t thread, int fd, uint64_t *position,
 	    uint64_t *flags);
+
+/*
+ * Make a path that leads this process where the given one leads the thread
+ * from its descriptor at, or from AT_FDCWD.  It begins with "/proc/THREAD/".
+ */
+int	caller_translate_path(pid_t thread, int at, const char *given,
+	    char path[PATH_MAX]);
+/* Do the same with a path in the thread's memory. */
+int	caller_read_path(pid_t thread, int at, uint64_t address,
+	    char path[PATH_MAX]);
+
+/* Has the thread definitely left the system call with this number? */
+bool	caller_has_returned(pid_t thread, int number);
 
 #endif /* CMD_PARTSIM_DISK_CALLER_H */

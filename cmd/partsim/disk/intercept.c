@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "caller.h"
+#include "path_calls.h"
 
 /* Linux has the first since 5.19, and the other two since 6.6. */
 #define FILTER_WAIT_KILLABLE	(1UL << 5)
@@ -109,7 +110,7 @@ add_rule(scmp_filter_ctx filter, const struct call *call)
 }
 
 static int
-export_filter(int fd)
+export_filter(int fd, bool strict)
 {
 	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
 	int rc;
@@ -121,6 +122,8 @@ export_filter(int fd)
 	rc = seccomp_attr_set(filter, SCMP_FLTATR_ACT_BADARCH, SCMP_ACT_ALLOW);
 	for (size_t i = 0; rc == 0 && i < CALLS_CNT; i++)
 		rc = add_rule(filter, &calls[i]);
+	if (rc == 0 && strict)
+		rc = path_calls_add_rules(filter);
 	if (rc == 0)
 		rc = seccomp_export_bpf(filter, fd);
 	seccomp_release(filter);
@@ -140,7 +143,7 @@ load_filter(const struct sock_fprog *program, unsigned long flags)
 
 /* libseccomp only compiles the filter: 2.5 cannot pass FILTER_WAIT_KILLABLE. */
 int
-intercept_install(void)
+intercept_install(bool strict)
 {
 	struct sock_filter code[BPF_MAXINSNS];
 	struct sock_fprog program = { .filter = code };
@@ -150,7 +153,7 @@ intercept_install(void)
 
 	if (memory == -1)
 		return -1;
-	if (export_filter(memory) == 0)
+	if (export_filter(memory, strict) == 0)
 		len = pread(memory, code, sizeof(code), 0);
 	close(memory);
 	if (len == -1)
@@ -175,7 +178,9 @@ struct held_call {
 	pid_t thread;
 	int fd;
 	char link[PROC_PATH_LEN];	/* The name of fd in /proc. */
-	bool stall_syncs;
+	struct disk *disk;
+	struct stat written;		/* The file on the disk, if any. */
+	bool has_written;
 	bool stalled;			/* The call must never run. */
 };
 
@@ -244,22 +249,49 @@ is_writable(uint64_t open_flags)
 
 /* The call makes a write durable, at a time that we do not see. */
 static void
-note_durable_write(struct held_call *held, struct undo *undo,
-    struct undo_file *file, enum undo_reason reason)
+note_durable_write(struct held_call *held, struct undo_file *file,
+    enum undo_reason reason)
 {
-	if (held->stall_syncs)
+	if (held->disk->stall_syncs) {
 		held->stalled = true;
-	else
-		undo_exempt(undo, file, reason);
+		return;
+	}
+	undo_exempt(held->disk->undo, file, reason);
+	/* A mapping or O_DIRECT alone does not wait for ext4's journal. */
+	if (reason == UNDO_SYNCHRONOUS || reason == UNDO_AIO)
+		names_sync(held->disk->names);
+}
+
+/* Return what undo_track() does. */
+static int
+track_file(struct held_call *held, struct undo_file **file)
+{
+	int tracked = undo_track(held->disk->undo, held->link, file,
+	    &held->written);
+
+	held->has_written = tracked == 1;
+	return tracked;
 }
 
 static int
-note_write(struct held_call *held, struct undo *undo)
+note_sync(const struct held_call *held)
+{
+	const struct disk *disk = held->disk;
+	char path[PATH_MAX];
+
+	if (disk->names != NULL &&
+	    undo_locate(disk->undo, held->link, path) != NULL)
+		names_sync(disk->names);
+	return undo_sync(disk->undo, held->link);
+}
+
+static int
+note_write(struct held_call *held)
 {
 	uint64_t call_flags = get_argument(held, held->call->flags);
 	uint64_t open_flags, offset, len;
 	struct undo_file *file;
-	int tracked = undo_track(undo, held->link, &file);
+	int tracked = track_file(held, &file);
 
 	if (tracked != 1)
 		return tracked;
@@ -272,11 +304,11 @@ note_write(struct held_call *held, struct undo *undo)
 	 * such a write.  O_SYNC includes the bit of O_DSYNC.
 	 */
 	if ((open_flags & O_DSYNC) || (call_flags & (RWF_DSYNC | RWF_SYNC))) {
-		note_durable_write(held, undo, file, UNDO_SYNCHRONOUS);
+		note_durable_write(held, file, UNDO_SYNCHRONOUS);
 		return 0;
 	}
 	if (open_flags & O_DIRECT) {
-		note_durable_write(held, undo, file, UNDO_DIRECT);
+		note_durable_write(held, file, UNDO_DIRECT);
 		return 0;
 	}
 	if ((open_flags & O_APPEND) || (call_flags & RWF_APPEND))
@@ -312,23 +344,23 @@ is_mapping_refused(const struct held_call *held)
 }
 
 static int
-note_mapping(struct held_call *held, struct undo *undo)
+note_mapping(struct held_call *held)
 {
 	uint64_t open_flags, position;
 	struct undo_file *file;
-	int tracked = undo_track(undo, held->link, &file);
+	int tracked = track_file(held, &file);
 
 	if (tracked != 1)
 		return tracked;
 	if (read_fdinfo(held, &position, &open_flags) == -1)
 		return -1;
 	if ((open_flags & O_ACCMODE) == O_RDWR && !is_mapping_refused(held))
-		note_durable_write(held, undo, file, UNDO_MAPPED);
+		note_durable_write(held, file, UNDO_MAPPED);
 	return 0;
 }
 
 static int
-note_resize(const struct held_call *held, struct undo *undo)
+note_resize(const struct held_call *held)
 {
 	uint64_t open_flags, position;
 
@@ -336,22 +368,22 @@ note_resize(const struct held_call *held, struct undo *undo)
 		return -1;
 	if (!is_writable(open_flags))
 		return 0;
-	return undo_sync(undo, held->link);
+	return note_sync(held);
 }
 
 static int
-note_aio_request(struct held_call *held, struct undo *undo, bool writes)
+note_aio_request(struct held_call *held, bool writes)
 {
 	uint64_t open_flags, position;
 	struct undo_file *file;
-	int tracked = undo_track(undo, held->link, &file);
+	int tracked = track_file(held, &file);
 
 	if (tracked != 1)
 		return tracked;
 	if (read_fdinfo(held, &position, &open_flags) == -1)
 		return -1;
 	if (!writes || is_writable(open_flags))
-		note_durable_write(held, undo, file, UNDO_AIO);
+		note_durable_write(held, file, UNDO_AIO);
 	return 0;
 }
 
@@ -365,7 +397,7 @@ select_descriptor(struct held_call *held, int fd)
 
 /* The writes and syncs of io_submit(2) run at times that we do not see. */
 static int
-note_aio(struct held_call *held, struct undo *undo)
+note_aio(struct held_call *held)
 {
 	long requests_cnt = (long)get_argument(held, 2);
 	uint64_t pointers = get_argument(held, 3);
@@ -381,7 +413,7 @@ note_aio(struct held_call *held, struct undo *undo)
 		    request.aio_lio_opcode == IOCB_CMD_PREADV)
 			continue;
 		select_descriptor(held, (int)request.aio_fildes);
-		if (note_aio_request(held, undo,
+		if (note_aio_request(held,
 		    request.aio_lio_opcode == IOCB_CMD_PWRITE ||
 		    request.aio_lio_opcode == IOCB_CMD_PWRITEV) == -1)
 			return -1;
@@ -390,11 +422,11 @@ note_aio(struct held_call *held, struct undo *undo)
 }
 
 static int
-note_call(struct held_call *held, struct undo *undo)
+note_call(struct held_call *held)
 {
 	enum effect effect = held->call->effect;
 
-	if (held->stall_syncs && (effect == RESIZES_FILE ||
+	if (held->disk->stall_syncs && (effect == RESIZES_FILE ||
 	    effect == SYNCS_FILE || effect == SYNCS_ALL)) {
 		held->stalled = true;
 		return 0;
@@ -402,21 +434,38 @@ note_call(struct held_call *held, struct undo *undo)
 	select_descriptor(held, (int)get_argument(held, held->call->fd));
 	switch (effect) {
 	case WRITES_FILE:
-		return note_write(held, undo);
+		return note_write(held);
 	case MAPS_FILE:
-		return note_mapping(held, undo);
+		return note_mapping(held);
 	case RESIZES_FILE:
-		return note_resize(held, undo);
+		return note_resize(held);
 	case SUBMITS_AIO:
-		return note_aio(held, undo);
+		return note_aio(held);
 	case SYNCS_FILE:
-		return undo_sync(undo, held->link);
+		return note_sync(held);
 	case SYNCS_ALL:
-		undo_sync_all(undo);
+		names_sync(held->disk->names);
+		undo_sync_all(held->disk->undo);
 		break;
 	case IS_REFUSED:
 		break;
 	}
+	return 0;
+}
+
+/* A truncation always survives, so all changes before it must survive too. */
+static int
+note_path_call(struct held_call *held, const struct seccomp_notif *request)
+{
+	const struct disk *disk = held->disk;
+	int truncates = path_calls_note(request, disk->names, disk->undo);
+
+	if (truncates != 1)
+		return truncates;
+	if (disk->stall_syncs)
+		held->stalled = true;
+	else
+		names_sync(disk->names);
 	return 0;
 }
 
@@ -438,23 +487,31 @@ is_futile(int listener, uint64_t id, int errnum)
 }
 
 void
-intercept_serve(int listener, struct undo *undo, bool stall_syncs)
+intercept_serve(int listener, struct disk *disk)
 {
 	struct seccomp_notif request = { 0 };
 	struct seccomp_notif_resp response = {
 		.flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE
 	};
-	struct held_call held = { .data = &request.data,
-	    .stall_syncs = stall_syncs };
+	struct held_call held = { .data = &request.data, .disk = disk };
+	int rc;
 
 	/* A signal may have ended the call in the meantime. */
 	if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &request) == -1)
 		return;
 	held.call = find_call(request.data.nr);
 	held.thread = (pid_t)request.pid;
-	if (held.call != NULL && note_call(&held, undo) == -1 &&
-	    !is_futile(listener, request.id, errno))
-		undo_miss(undo, errno);
+	names_check(disk->names, held.thread);
+	if (held.call != NULL)
+		rc = note_call(&held);
+	else
+		rc = note_path_call(&held, &request);
+	if (rc == -1 && !is_futile(listener, request.id, errno)) {
+		undo_miss(disk->undo, errno);
+		names_miss(disk->names);
+	}
+	if (held.has_written)
+		names_note_write(disk->names, &held.written);
 	if (held.stalled)
 		return;
 	response.id = request.id;

@@ -1,6 +1,7 @@
 /*
  * intercept: the kernel holds each write and sync of a command until another
- * process has noted it in a struct undo.
+ * process has noted it in a struct undo.  For a strict disk, it holds the calls
+ * of path_calls.h too.
  *
  * Source:  seccomp(2), seccomp_unotify(2).
  * Reasons: a preloaded library would miss Go and static programs, and FUSE is
@@ -16,7 +17,14 @@
 #ifndef CMD_PARTSIM_DISK_INTERCEPT_H
 #define CMD_PARTSIM_DISK_INTERCEPT_H
 
+#include "names.h"
 #include "undo.h"
+
+struct disk {
+	struct undo *undo;
+	struct names *names;	/* NULL unless the disk is strict. */
+	bool stall_syncs;	/* Its power is about to be cut. */
+};
 
 /*
  * Hold the calls of this process and its future children, and return the
@@ -24,12 +32,12 @@
  * namespace, and must pass the listener on before it calls write(2).
  * EBUSY: its calls already go to another listener.
  */
-int	intercept_install(void);
+int	intercept_install(bool strict);
 
 /*
  * Note one call from a listener that is readable, and let the call go on.  With
  * stall_syncs, a call that would make data durable waits until it is killed.
  */
-void	intercept_serve(int listener, struct undo *undo, bool stall_syncs);
+void	intercept_serve(int listener, struct disk *disk);
 
 #endif /* CMD_PARTSIM_DISK_INTERCEPT_H */

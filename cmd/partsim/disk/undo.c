@@ -22,6 +22,12 @@
 #define LINK_LEN	32
 #define SWEEP_MIN	16U	/* New files between two sweeps, at least. */
 
+/* The state of a file before a mark. */
+struct earlier {
+	TAILQ_ENTRY(earlier) entry;
+	struct snapshot snapshot;
+};
+
 struct undo_file {
 	LIST_ENTRY(undo_file) entry;
 	dev_t device;
@@ -30,7 +36,8 @@ struct undo_file {
 	bool exempt;
 	enum undo_reason reason;	/* This is valid if it is exempt. */
 	nlink_t names_inside;		/* The power cut counts them. */
-	struct snapshot synced;
+	struct snapshot latest;		/* At its last sync or mark. */
+	TAILQ_HEAD(earliers, earlier) earlier;	/* The oldest is first. */
 };
 
 struct undo {
@@ -40,6 +47,8 @@ struct undo {
 	size_t files_max;	/* Half of the limit of open descriptors. */
 	size_t sweep_at;	/* Deleted files are closed at this count. */
 	size_t blocks_cnt;
+	undo_question *may_return;	/* It may be NULL. */
+	const void *may_return_arg;
 	bool was_written;
 	uint64_t syncs;
 	struct undo_report report;
@@ -50,15 +59,20 @@ typedef void file_visitor(struct undo *undo, struct undo_file *file);
 /* --- the table of files -------------------------------------------------- */
 
 static struct undo_file *
-find_file(const struct undo *undo, const struct stat *st)
+find_inode(const struct undo *undo, dev_t device, ino_t inode)
 {
-	const struct bucket *bucket = &undo->buckets[st->st_ino % BUCKETS];
-	struct undo_file *file = LIST_FIRST(bucket);
+	struct undo_file *file = LIST_FIRST(&undo->buckets[inode % BUCKETS]);
 
 	for (; file != NULL; file = LIST_NEXT(file, entry))
-		if (file->inode == st->st_ino && file->device == st->st_dev)
+		if (file->inode == inode && file->device == device)
 			return file;
 	return NULL;
+}
+
+static struct undo_file *
+find_file(const struct undo *undo, const struct stat *st)
+{
+	return find_inode(undo, st->st_dev, st->st_ino);
 }
 
 /* The visitor may drop the file that it is given. */
@@ -78,9 +92,27 @@ visit_files(struct undo *undo, file_visitor *visit)
 }
 
 static void
+drop_oldest_snapshot(struct undo_file *file)
+{
+	struct earlier *oldest = TAILQ_FIRST(&file->earlier);
+
+	TAILQ_REMOVE(&file->earlier, oldest, entry);
+	snapshot_drop_blocks(&oldest->snapshot);
+	free(oldest);
+}
+
+static void
+drop_copies(struct undo_file *file)
+{
+	while (!TAILQ_EMPTY(&file->earlier))
+		drop_oldest_snapshot(file);
+	snapshot_drop_blocks(&file->latest);
+}
+
+static void
 drop_file(struct undo *undo, struct undo_file *file)
 {
-	snapshot_drop_blocks(&file->synced);
+	drop_copies(file);
 	LIST_REMOVE(file, entry);
 	undo->files_cnt--;
 	close(file->fd);
@@ -103,6 +135,17 @@ drop_if_deleted(struct undo *undo, struct undo_file *file)
 
 	if (fstat(file->fd, &st) == 0 && st.st_nlink == 0)
 		drop_file(undo, file);
+}
+
+static void
+drop_if_gone(struct undo *undo, struct undo_file *file)
+{
+	const struct stat st = { .st_dev = file->device,
+	    .st_ino = file->inode };
+
+	if (undo->may_return == NULL ||
+	    !undo->may_return(undo->may_return_arg, &st))
+		drop_if_deleted(undo, file);
 }
 
 static bool
@@ -132,7 +175,7 @@ add_file(struct undo *undo, const char *link, const struct stat *st)
 	struct undo_file *file;
 
 	if (undo->files_cnt >= undo->sweep_at) {
-		visit_files(undo, drop_if_deleted);
+		visit_files(undo, drop_if_gone);
 		undo->sweep_at = 2 * undo->files_cnt + SWEEP_MIN;
 	}
 	if (undo->files_cnt >= undo->files_max) {
@@ -151,8 +194,9 @@ add_file(struct undo *undo, const char *link, const struct stat *st)
 	}
 	file->device = st->st_dev;
 	file->inode = st->st_ino;
-	file->synced.size = st->st_size;
-	file->synced.disk_blocks_cnt = &undo->blocks_cnt;
+	file->latest.size = st->st_size;
+	file->latest.disk_blocks_cnt = &undo->blocks_cnt;
+	TAILQ_INIT(&file->earlier);
 	LIST_INSERT_HEAD(&undo->buckets[st->st_ino % BUCKETS], file, entry);
 	undo->files_cnt++;
 	return file;
@@ -187,30 +231,30 @@ undo_close(struct undo *undo)
 /* --- writes and syncs ---------------------------------------------------- */
 
 int
-undo_track(struct undo *undo, const char *link, struct undo_file **filep)
+undo_track(struct undo *undo, const char *link, struct undo_file **filep,
+    struct stat *st)
 {
 	char path[PATH_MAX];
 	struct undo_file *file;
-	struct stat st;
 	int inside;
 
-	if (stat(link, &st) == -1)
+	if (stat(link, st) == -1)
 		return -1;
-	if (!S_ISREG(st.st_mode))
+	if (!S_ISREG(st->st_mode))
 		return 0;
-	file = find_file(undo, &st);
+	file = find_file(undo, st);
 	if (file == NULL) {
 		inside = resolve_link(undo, link, path);
 		if (inside != 1)
 			return inside;
-		file = add_file(undo, link, &st);
+		file = add_file(undo, link, st);
 		if (file == NULL)
 			return -1;
 	}
 	/* A truncation by path or by O_TRUNC shows only now, and survives. */
-	if (st.st_size < file->synced.size) {
-		snapshot_drop_blocks(&file->synced);
-		file->synced.size = st.st_size;
+	if (st->st_size < file->latest.size) {
+		drop_copies(file);
+		file->latest.size = st->st_size;
 	}
 	undo->was_written = true;
 	undo->report.writes++;
@@ -223,13 +267,13 @@ undo_save(struct undo_file *file, uint64_t offset, uint64_t len)
 {
 	if (file->exempt)
 		return 0;
-	return snapshot_save(&file->synced, file->fd, offset, len);
+	return snapshot_save(&file->latest, file->fd, offset, len);
 }
 
 void
 undo_exempt(struct undo *undo, struct undo_file *file, enum undo_reason reason)
 {
-	snapshot_drop_blocks(&file->synced);
+	drop_copies(file);
 	file->exempt = true;
 	file->reason = reason;
 	undo->syncs++;
@@ -275,6 +319,92 @@ undo_miss(struct undo *undo, int errnum)
 	undo_sync_all(undo);
 }
 
+/* --- for the undoing of names -------------------------------------------- */
+
+const char *
+undo_locate(const struct undo *undo, const char *link, char path[PATH_MAX])
+{
+	int inside = resolve_link(undo, link, path);
+
+	if (inside == 1)
+		return path + strlen(undo->directory) + 1;
+	if (inside == 0 && strcmp(path, undo->directory) == 0)
+		return "";
+	return NULL;
+}
+
+bool
+undo_mark(struct undo *undo, dev_t device, ino_t inode)
+{
+	struct undo_file *file = find_inode(undo, device, inode);
+	struct earlier *earlier;
+	struct stat st;
+
+	if (file == NULL || file->exempt)
+		return false;
+	earlier = malloc(sizeof(*earlier));
+	if (earlier == NULL || fstat(file->fd, &st) == -1) {
+		free(earlier);
+		drop_file(undo, file);
+		return false;
+	}
+	earlier->snapshot = file->latest;
+	TAILQ_INSERT_TAIL(&file->earlier, earlier, entry);
+	file->latest = (struct snapshot){ .size = st.st_size,
+	    .disk_blocks_cnt = &undo->blocks_cnt };
+	return true;
+}
+
+void
+undo_sync_to_mark(struct undo *undo, dev_t device, ino_t inode)
+{
+	struct undo_file *file = find_inode(undo, device, inode);
+
+	if (file != NULL && !TAILQ_EMPTY(&file->earlier))
+		drop_oldest_snapshot(file);
+}
+
+void
+undo_spare_deleted(struct undo *undo, undo_question *may_return,
+    const void *arg)
+{
+	undo->may_return = may_return;
+	undo->may_return_arg = arg;
+}
+
+void
+undo_forget_deleted(struct undo *undo, dev_t device, ino_t inode)
+{
+	struct undo_file *file = find_inode(undo, device, inode);
+
+	if (file != NULL)
+		drop_if_deleted(undo, file);
+}
+
+void
+undo_move(struct undo *undo, dev_t device, ino_t inode, int copy)
+{
+	struct undo_file *file = find_inode(undo, device, inode);
+	char link[LINK_LEN];
+	struct stat st;
+
+	if (file == NULL)
+		return;
+	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", copy);
+	close(file->fd);
+	file->fd = open(link, O_RDONLY | O_CLOEXEC);
+	if (file->fd == -1 || fstat(file->fd, &st) == -1) {
+		undo->report.missed_errnum = errno;
+		undo->report.missed++;
+		drop_file(undo, file);
+		return;
+	}
+	file->device = st.st_dev;
+	file->inode = st.st_ino;
+	LIST_REMOVE(file, entry);
+	LIST_INSERT_HEAD(&undo->buckets[st.st_ino % BUCKETS], file, entry);
+}
+
 /* --- the power cut ------------------------------------------------------- */
 
 static const char *
@@ -289,9 +419,10 @@ static void
 report_changed(struct undo *undo, const struct undo_file *file,
     const char *path)
 {
+	const struct earlier *oldest = TAILQ_FIRST(&file->earlier);
 	struct undo_changed *changed = &undo->report.rolled_back;
 
-	if (file->synced.size == 0)
+	if ((oldest != NULL ? oldest->snapshot.size : file->latest.size) == 0)
 		changed = &undo->report.emptied;
 	if (changed->files < UNDO_NAMES_MAX)
 		(void)strlcpy(changed->names[changed->files],
@@ -316,21 +447,26 @@ report_spared(struct undo *undo, enum undo_reason reason, const char *path,
 
 /* Return 0, or the errno of the step that failed. */
 static int
-restore_file(struct undo *undo, const struct undo_file *file, const char *path,
+restore_file(struct undo *undo, struct undo_file *file, const char *path,
     off_t size)
 {
+	struct earlier *earlier;
 	char link[LINK_LEN];
 	uint64_t bytes = 0;
 	int fd, errnum = 0;
 
 	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", file->fd);
-	if (size < file->synced.size)
+	if (size < file->latest.size)
 		return 0;
 	fd = open(link, O_RDWR | O_CLOEXEC);
 	if (fd == -1)
 		return errno;
-	if (snapshot_restore(&file->synced, fd, &bytes) == -1)
+	if (snapshot_restore(&file->latest, fd, &bytes) == -1)
 		errnum = errno;
+	earlier = TAILQ_LAST(&file->earlier, earliers);
+	for (; earlier != NULL; earlier = TAILQ_PREV(earlier, earliers, entry))
+		if (snapshot_restore(&earlier->snapshot, fd, &bytes) == -1)
+			errnum = errno;
 	close(fd);
 	undo->report.bytes += bytes;
 	if (bytes > 0)

@@ -16,6 +16,10 @@
 #ifndef CMD_PARTSIM_DISK_UNDO_H
 #define CMD_PARTSIM_DISK_UNDO_H
 
+#include <sys/stat.h>
+#include <sys/types.h>
+
+#include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -69,7 +73,7 @@ void	undo_close(struct undo *undo);
  * below the directory.  *file is valid for one call of the next two functions.
  */
 int	undo_track(struct undo *undo, const char *link,
-	    struct undo_file **file);
+	    struct undo_file **file, struct stat *st);
 /* Keep the bytes that a write will replace. */
 int	undo_save(struct undo_file *file, uint64_t offset, uint64_t len);
 /* Let all writes to the file survive the next power cut, later ones too. */
@@ -85,6 +89,32 @@ int	undo_sync(struct undo *undo, const char *link);
 void	undo_sync_all(struct undo *undo);
 /* A system call could not be followed, and may have been a sync of any file. */
 void	undo_miss(struct undo *undo, int errnum);
+
+/*
+ * Return where a link leads, relative to the directory, which itself is "".
+ * NULL means elsewhere.  The result may point into path.
+ */
+const char *undo_locate(const struct undo *undo, const char *link,
+	    char path[PATH_MAX]);
+
+/*
+ * A mark divides the unsynced writes of a file; false means that it has none.
+ * The second function lets those before the oldest mark survive, and removes
+ * that mark.
+ */
+bool	undo_mark(struct undo *undo, dev_t device, ino_t inode);
+void	undo_sync_to_mark(struct undo *undo, dev_t device, ino_t inode);
+
+/*
+ * Deleted files are forgotten from time to time, unless may_return says so of
+ * their device and inode.  Such a file ends with one of the next two functions:
+ * the last lets the descriptor of a copy take its place.
+ */
+typedef bool undo_question(const void *arg, const struct stat *st);
+void	undo_spare_deleted(struct undo *undo, undo_question *may_return,
+	    const void *arg);
+void	undo_forget_deleted(struct undo *undo, dev_t device, ino_t inode);
+void	undo_move(struct undo *undo, dev_t device, ino_t inode, int copy);
 
 /*
  * Undo the writes, and begin again.  No writer may be alive.  A file that has

@@ -71,9 +71,9 @@ join(int init, int namespaces, struct host_error *e)
 
 /* Let the init of a host with a disk see the writes of our children. */
 static int
-report_writes(int inbox, struct host_error *e)
+report_writes(int inbox, bool strict, struct host_error *e)
 {
-	int listener = intercept_install();
+	int listener = intercept_install(strict);
 	char byte = 0;
 
 	if (listener == -1 && errno == EBUSY)
@@ -107,7 +107,7 @@ host_enter(const char *door, struct host_error *e)
 	    (host_privileged() ? 0 : CLONE_NEWUSER), e)) == 0)
 		rc = (key.namespaces & CLONE_NEWPID) != 0;
 	if (rc == 1 && fds[KEY_INBOX] != -1 &&
-	    report_writes(fds[KEY_INBOX], e) == -1)
+	    report_writes(fds[KEY_INBOX], key.strict, e) == -1)
 		rc = -1;
 	for (int i = 0; i < KEY_FDS; i++)
 		if (fds[i] != -1)

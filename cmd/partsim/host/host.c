@@ -251,9 +251,11 @@ host_find_listener(struct hosts *h, unsigned int index, int port)
 }
 
 int
-host_add_disk(struct hosts *h, unsigned int index, const char *directory)
+host_add_disk(struct hosts *h, unsigned int index, const char *directory,
+    bool strict)
 {
-	struct init_request request = { .task = INIT_ADD_DISK };
+	struct init_request request = { .task = INIT_ADD_DISK,
+	    .number = strict };
 	struct init_reply reply;
 
 	(void)strlcpy(request.directory, directory, sizeof(request.directory));
@@ -287,8 +289,7 @@ host_stall_syncs(struct hosts *h, unsigned int index)
 }
 
 int
-host_undo_writes(struct hosts *h, unsigned int index,
-    struct undo_report *report)
+host_undo_writes(struct hosts *h, unsigned int index, struct host_cut *report)
 {
 	struct init_request request = { .task = INIT_UNDO_WRITES };
 	struct init_reply reply;

@@ -23,6 +23,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "cmd/partsim/disk/names.h"
 #include "cmd/partsim/disk/undo.h"
 
 #define HOST_CLIENT	0U		/* hosts have the indexes of their nodes */
@@ -41,6 +42,12 @@ struct hosts;
 struct host_error {
 	int status;			/* to exit with */
 	char text[256];			/* the step that failed, and the remedy */
+};
+
+/* What a power cut has done to the disk of a host. */
+struct host_cut {
+	struct undo_report writes;
+	struct names_report names;	/* Only a strict disk sets this. */
 };
 
 /* Describe errno as the failure of a step, such as "mount /proc": -1. */
@@ -72,10 +79,11 @@ int	host_find_listener(struct hosts *h, unsigned int index, int port);
 
 /*
  * From now on, the init notes what new commands of the host write below the
- * directory; see disk/undo.h.  Call this once, and before the following.
+ * directory; see disk/undo.h, and for a strict disk disk/names.h.  Call this
+ * once, and before the following.
  */
 int	host_add_disk(struct hosts *h, unsigned int index,
-	    const char *directory);
+	    const char *directory, bool strict);
 int	host_sync_disk(struct hosts *h, unsigned int index);
 bool	host_was_written(struct hosts *h, unsigned int index);
 unsigned int host_count_syncs(struct hosts *h, unsigned int index);
@@ -83,7 +91,7 @@ unsigned int host_count_syncs(struct hosts *h, unsigned int index);
 void	host_stall_syncs(struct hosts *h, unsigned int index);
 /* This begins with host_await_kill().  *report is set even on failure. */
 int	host_undo_writes(struct hosts *h, unsigned int index,
-	    struct undo_report *report);
+	    struct host_cut *report);
 
 /* Close all descriptors of this process except the given ones. */
 void	host_close_others(const int *kept, size_t kept_cnt);

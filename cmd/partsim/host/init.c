@@ -38,8 +38,7 @@ enum { POLL_PARTSIM, POLL_DOOR, POLL_INBOX, POLL_LISTENERS };
 struct init {
 	struct host_key key;
 	int key_fds[KEY_FDS];
-	struct undo *undo;	/* NULL unless the host has a disk. */
-	bool stall_syncs;	/* Its power is about to be cut. */
+	struct disk disk;	/* Its undo is NULL if the host has none. */
 	struct pollfd *polled;
 	size_t polled_cnt, polled_cap;
 };
@@ -171,26 +170,48 @@ add_polled(struct init *init, int fd)
 }
 
 static int
-add_disk(struct init *init, const char *directory)
+add_disk(struct init *init, const char *directory, bool strict)
 {
-	struct undo *undo = undo_open(directory);
+	struct disk disk = { .undo = undo_open(directory) };
 	int pair[2];
 
-	if (undo == NULL)
+	if (disk.undo == NULL)
 		return -1;
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET, 0, pair) == -1) {
-		undo_close(undo);
+	if (strict)
+		disk.names = names_open(disk.undo);
+	if ((strict && disk.names == NULL) ||
+	    socketpair(AF_UNIX, SOCK_SEQPACKET, 0, pair) == -1) {
+		names_close(disk.names);
+		undo_close(disk.undo);
 		return -1;
 	}
-	init->undo = undo;
+	init->disk = disk;
+	init->key.strict = strict;
 	init->polled[POLL_INBOX].fd = pair[0];
 	init->key_fds[KEY_INBOX] = pair[1];
 	return 0;
 }
 
+static bool
+was_written(const struct disk *disk)
+{
+	return disk->undo != NULL &&
+	    (undo_was_written(disk->undo) || names_were_changed(disk->names));
+}
+
+static int
+undo_writes(struct init *init, struct host_cut *report)
+{
+	init->disk.stall_syncs = false;
+	if (await_kill() == -1)
+		return -1;
+	names_undo(init->disk.names, &report->names);
+	return undo_apply(init->disk.undo, &report->writes);
+}
+
 static int
 do_task(struct init *init, const struct init_request *request,
-    struct undo_report *report)
+    struct host_cut *report)
 {
 	switch (request->task) {
 	case INIT_SIGNAL:
@@ -200,22 +221,20 @@ do_task(struct init *init, const struct init_request *request,
 	case INIT_FIND_LISTENER:
 		return ports_find_listener(request->number);
 	case INIT_ADD_DISK:
-		return add_disk(init, request->directory);
+		return add_disk(init, request->directory, request->number);
 	case INIT_SYNC_DISK:
-		undo_sync_all(init->undo);
+		names_sync(init->disk.names);
+		undo_sync_all(init->disk.undo);
 		break;
 	case INIT_WAS_WRITTEN:
-		return init->undo != NULL && undo_was_written(init->undo);
+		return was_written(&init->disk);
 	case INIT_COUNT_SYNCS:
-		return (int)(undo_count_syncs(init->undo) & INT_MAX);
+		return (int)(undo_count_syncs(init->disk.undo) & INT_MAX);
 	case INIT_STALL_SYNCS:
-		init->stall_syncs = true;
+		init->disk.stall_syncs = true;
 		break;
 	case INIT_UNDO_WRITES:
-		init->stall_syncs = false;
-		if (await_kill() == -1)
-			return -1;
-		return undo_apply(init->undo, report);
+		return undo_writes(init, report);
 	}
 	return 0;
 }
@@ -242,7 +261,7 @@ answer_partsim(struct init *init, int sock)
 static void
 answer_door(struct init *init, int door)
 {
-	size_t fds_cnt = init->undo != NULL ? KEY_FDS : 1;
+	size_t fds_cnt = init->disk.undo != NULL ? KEY_FDS : 1;
 	int caller = sock_accept(door);
 
 	if (caller == -1)
@@ -269,8 +288,7 @@ serve_listeners(struct init *init)
 		struct pollfd *listener = &init->polled[i];
 
 		if (listener->revents & POLLIN) {
-			intercept_serve(listener->fd, init->undo,
-			    init->stall_syncs);
+			intercept_serve(listener->fd, &init->disk);
 		} else if (listener->revents & POLLHUP) {
 			close(listener->fd);
 			init->polled_cnt--;

@@ -50,14 +50,14 @@ enum init_task {
 /* From partsim to an init, for the function of host.h with the task's name. */
 struct init_request {
 	enum init_task task;
-	int number;			/* A signal or a port. */
+	int number;			/* A signal, a port, or 1 for strict. */
 	char directory[PATH_MAX];
 };
 
 struct init_reply {
 	int result;			/* What that function returns. */
 	int errnum;			/* This is valid if result is -1. */
-	struct undo_report report;
+	struct host_cut report;
 };
 
 /* The descriptors that come with a key. */
@@ -69,7 +69,8 @@ enum key_fd {
 
 /* From an init to a caller of its door. */
 struct host_key {
-	uint64_t namespaces;		/* to enter, CLONE_NEW* */
+	uint32_t namespaces;		/* to enter, CLONE_NEW* */
+	uint32_t strict;		/* 1 if it has a strict disk */
 	uint64_t net;			/* inode of the network namespace */
 };
 

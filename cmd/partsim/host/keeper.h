@@ -29,7 +29,7 @@
 
 enum keeper_kind {
 	KEEPER_START,	/* It has node, output, and the command as text. */
-	KEEPER_DISK,	/* It has node, and the directory as text. */
+	KEEPER_DISK,	/* It has node, dir as text, and status 1 for strict. */
 	KEEPER_RUN,
 	KEEPER_RAN,	/* It has status, and unless that is 0 an error text. */
 	KEEPER_DONE,	/* It has status, and unless that is 0 an error text. */

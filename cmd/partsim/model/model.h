@@ -33,8 +33,8 @@ struct process {
 	bool is_keeper;			/* It stands for its descendants. */
 };
 
-/* This holds all names of an undo_report, and the words between them. */
-#define MODEL_UNDONE_LEN	1152
+/* This holds all names of a power cut, and the words between them. */
+#define MODEL_UNDONE_LEN	2880
 
 struct node {
 	char name[NETCTL_NAME_MAX + 1];
@@ -43,6 +43,7 @@ struct node {
 	bool chaos_killed;		/* Chaos still has to restart it. */
 	bool crashed;			/* One of its servers has failed. */
 	bool has_disk;			/* It is ready for a power cut. */
+	bool is_strict;			/* Its disk has --strict. */
 	char undone[MODEL_UNDONE_LEN];	/* What its last power cut changed. */
 	size_t servers_cnt;		/* Commands that "restart" would run. */
 	struct proxy_node *proxy;	/* NULL in a net of hosts. */

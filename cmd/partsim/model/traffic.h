@@ -65,7 +65,7 @@ struct traffic {
 	void (*fail_no_process)(const struct node *node, struct answer *a);
 	/* Obey "partsim disk". */
 	void (*add_disk)(struct net *n, struct node *node,
-	    const char *directory, struct answer *a);
+	    const char *directory, bool strict, struct answer *a);
 
 	/* These add fields, or for nodes whole lines, to the status. */
 	struct link_health (*examine_link)(const struct net *n,

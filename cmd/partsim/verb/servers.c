@@ -200,7 +200,8 @@ answer_request(struct net *n, struct server *server,
 		return;
 	}
 	if (is_disk)
-		n->traffic->add_disk(n, node, request->text, &a);
+		n->traffic->add_disk(n, node, request->text,
+		    request->status == 1, &a);
 	else
 		start_server(n, server, node, &a);
 	reply.status = a.status;

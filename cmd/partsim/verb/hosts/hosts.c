@@ -218,6 +218,8 @@ describe_nodes(struct net *n, struct fields *line)
 		if (n->nodes[i]->has_disk)
 			fields_add_number(line, "syncs",
 			    host_count_syncs(n->hosts, i));
+		if (n->nodes[i]->is_strict)
+			fields_add_flag(line, "strict", true);
 		/* The fields of a line of text cannot contain spaces. */
 		if (line->json && n->nodes[i]->undone[0] != '\0')
 			fields_add_text(line, "undone", n->nodes[i]->undone);

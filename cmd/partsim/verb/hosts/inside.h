@@ -14,6 +14,6 @@ verb_handler verb_powercut, verb_sync;
 
 /* power.c */
 void	power_add_disk(struct net *n, struct node *node, const char *directory,
-	    struct answer *a);
+	    bool strict, struct answer *a);
 
 #endif /* CMD_PARTSIM_VERB_HOSTS_INSIDE_H */

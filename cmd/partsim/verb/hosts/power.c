@@ -21,9 +21,24 @@ static const char *const reasons[UNDO_REASONS] = {
 	[UNDO_OUTSIDE] = "linked or moved outside the disk",
 };
 
+static const char *const gaps[NAMES_GAPS] = {
+	[NAMES_CROSSED] = "moved onto or off the disk",
+	[NAMES_TOO_MANY] = "too many without a sync",
+	[NAMES_TOO_LARGE] = "too much was deleted without a sync",
+	[NAMES_UNSEEN] = "a call could not be followed",
+	[NAMES_DISTURBED] = "changed outside the node or its disk",
+};
+
+/* The totals for all nodes of a power cut. */
+struct totals {
+	uint64_t writes, missed, files, bytes;
+	uint64_t changes, names;	/* Names changed, and changed back. */
+	bool has_strict;
+};
+
 void
 power_add_disk(struct net *n, struct node *node, const char *directory,
-    struct answer *a)
+    bool strict, struct answer *a)
 {
 	if (node->has_disk) {
 		answer_fail(a, EX_CONFIG, "%s has a disk already", node->name);
@@ -35,11 +50,12 @@ power_add_disk(struct net *n, struct node *node, const char *directory,
 		    "disk before them", node->name);
 		return;
 	}
-	if (host_add_disk(n->hosts, node->index, directory) == -1) {
+	if (host_add_disk(n->hosts, node->index, directory, strict) == -1) {
 		answer_fail(a, EX_OSERR, "%s: %s", node->name, strerror(errno));
 		return;
 	}
 	node->has_disk = true;
+	node->is_strict = strict;
 }
 
 /* Find the nodes of the line.  Each of them must have a disk. */
@@ -80,12 +96,15 @@ stall_syncs(struct net *n, const bool *named)
 }
 
 static void
-add_counts(struct undo_report *sum, const struct undo_report *report)
+add_counts(struct totals *sum, const struct host_cut *cut)
 {
-	sum->writes += report->writes;
-	sum->missed += report->missed;
-	sum->files += report->files;
-	sum->bytes += report->bytes;
+	sum->writes += cut->writes.writes;
+	sum->missed += cut->writes.missed;
+	sum->files += cut->writes.files;
+	sum->bytes += cut->writes.bytes;
+	sum->changes += cut->names.changes;
+	sum->names += cut->names.removed.files + cut->names.restored.files +
+	    cut->names.renamed.files;
 }
 
 /* Append "emptied a, b and 3 more" to the description of a power cut. */
@@ -113,12 +132,16 @@ describe_changed(char text[MODEL_UNDONE_LEN], const char *verb,
 
 /* Name the changed files in the log, and keep the names for the status. */
 static void
-record_changed(struct net *n, struct node *node,
-    const struct undo_report *report)
+record_changed(struct net *n, struct node *node, const struct host_cut *cut)
 {
+	const struct undo_report *report = &cut->writes;
+
 	node->undone[0] = '\0';
 	describe_changed(node->undone, "emptied", &report->emptied);
 	describe_changed(node->undone, "rolled back", &report->rolled_back);
+	describe_changed(node->undone, "renamed", &cut->names.renamed);
+	describe_changed(node->undone, "restored", &cut->names.restored);
+	describe_changed(node->undone, "removed", &cut->names.removed);
 	if (node->undone[0] != '\0')
 		log_about(n, "undone", node, node->undone);
 }
@@ -149,11 +172,31 @@ warn_spared(struct net *n, const struct node *node,
 	answer_warn(a, "%s: not undone: %s", node->name, detail);
 }
 
+static void
+warn_of_kept_names(struct net *n, const struct node *node,
+    const struct names_report *report, struct answer *a)
+{
+	const char *reason = gaps[report->gap];
+	char detail[DETAIL_LEN];
+
+	if (report->gap == NAMES_FAILED)
+		reason = strerror(report->errnum);
+	if (report->gap_name[0] != '\0')
+		(void)snprintf(detail, sizeof(detail), "changes of names up to "
+		    "%s: %s", report->gap_name, reason);
+	else
+		(void)snprintf(detail, sizeof(detail), "earlier changes of "
+		    "names: %s", reason);
+	log_about(n, "spared", node, detail);
+	answer_warn(a, "%s: not undone: %s", node->name, detail);
+}
+
 /* Say where the cut of a node has tested less than the user may think. */
 static void
 warn_of_gaps(struct net *n, const struct node *node,
-    const struct undo_report *report, struct answer *a)
+    const struct host_cut *cut, struct answer *a)
 {
+	const struct undo_report *report = &cut->writes;
 	static const struct undo_spared missed = { .name = "earlier writes" };
 	char unused[] = "never wrote to its disk";
 
@@ -163,6 +206,8 @@ warn_of_gaps(struct net *n, const struct node *node,
 	if (report->missed > 0)
 		warn_spared(n, node, &missed,
 		    explain_miss(report->missed_errnum), a);
+	if (cut->names.gap != NAMES_NO_GAP)
+		warn_of_kept_names(n, node, &cut->names, a);
 	if (!host_was_written(n->hosts, node->index)) {
 		log_about(n, "unused", node, unused);
 		answer_warn(a, "%s: %s", node->name, unused);
@@ -172,8 +217,8 @@ warn_of_gaps(struct net *n, const struct node *node,
 void
 verb_powercut(struct net *n, const struct netctl *c, struct answer *a)
 {
-	struct undo_report reports[NETCTL_NODES_MAX + 1] = { { 0 } };
-	struct undo_report sum = { 0 };
+	static struct host_cut reports[NETCTL_NODES_MAX + 1];
+	struct totals sum = { 0 };
 	bool named[NETCTL_NODES_MAX + 1];
 	int killed = 0;
 
@@ -191,12 +236,15 @@ verb_powercut(struct net *n, const struct netctl *c, struct answer *a)
 			answer_fail(a, EX_IOERR, "%s: not all writes were "
 			    "undone: %s", n->nodes[i]->name, strerror(errno));
 		add_counts(&sum, &reports[i]);
+		sum.has_strict |= n->nodes[i]->is_strict;
 	}
 
 	/* A careful server leaves nothing to undo, and was still tested. */
-	fault_hit_node(n, FAULT_POWERCUT, sum.writes);
+	fault_hit_node(n, FAULT_POWERCUT, sum.writes + sum.changes);
 	answer_result(a, "processes=%d writes=%" PRIu64 " files=%" PRIu64
 	    " bytes=%" PRIu64, killed, sum.writes, sum.files, sum.bytes);
+	if (sum.has_strict)
+		answer_result(a, "names=%" PRIu64, sum.names);
 	if (sum.missed > 0)
 		answer_result(a, "missed=%" PRIu64, sum.missed);
 	answer_log_aside(n, c, a);

@@ -34,10 +34,11 @@ check_line(const struct netctl *c, struct answer *a)
 
 static void
 refuse_disk(struct net *n, struct node *node, const char *directory,
-    struct answer *a)
+    bool strict, struct answer *a)
 {
 	(void)n;
 	(void)directory;
+	(void)strict;
 	answer_fail(a, EX_CONFIG, "%s: a disk needs hosts", node->name);
 }
 

@@ -1,0 +1,173 @@
+/* change: see change.h. */
+
+#include "change.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+int
+place_examine(const struct place *place, struct stat *st)
+{
+	if (fstatat(place->directory->fd, place->name, st,
+	    AT_SYMLINK_NOFOLLOW) == 0)
+		return 1;
+	return errno == ENOENT || errno == ENAMETOOLONG ? 0 : -1;
+}
+
+/* Return the path of the place's directory within the disk, or NULL. */
+static const char *
+locate_directory(const struct place *place, const struct undo *undo,
+    char path[PATH_MAX])
+{
+	char link[INODE_LINK_LEN];
+
+	inode_format_link(place->directory, link);
+	return undo_locate(undo, link, path);
+}
+
+void
+place_describe(const struct place *place, const struct undo *undo,
+    char text[UNDO_NAME_LEN])
+{
+	char path[PATH_MAX];
+	const char *directory = locate_directory(place, undo, path);
+
+	text[0] = '\0';
+	if (directory != NULL && directory[0] != '\0') {
+		(void)strlcat(text, directory, UNDO_NAME_LEN);
+		(void)strlcat(text, "/", UNDO_NAME_LEN);
+	}
+	(void)strlcat(text, place->name, UNDO_NAME_LEN);
+}
+
+/* Is the place on the disk, and does it hold this inode, or with NULL none? */
+static bool
+place_holds(const struct place *place, const struct inode *inode,
+    const struct undo *undo, struct stat *st)
+{
+	char path[PATH_MAX];
+
+	if (locate_directory(place, undo, path) == NULL)
+		return false;
+	if (inode == NULL)
+		return place_examine(place, st) == 0;
+	return place_examine(place, st) == 1 && inode_is(inode, st);
+}
+
+/* Is all as the change has left it?  *st describes its new file, if any. */
+static bool
+is_undisturbed(const struct change *change, const struct undo *undo,
+    struct stat *st)
+{
+	struct stat old;
+
+	if (!place_holds(&change->place, change->after, undo, st))
+		return false;
+	switch (change->action) {
+	case NAMES_LINK:
+		/* A name outside the disk is gone, and cannot come back. */
+		return st->st_nlink > 1;
+	case NAMES_RENAME:
+		return place_holds(&change->old_place, NULL, undo, &old);
+	case NAMES_EXCHANGE:
+		return place_holds(&change->old_place, change->before, undo,
+		    &old);
+	default:
+		return true;
+	}
+}
+
+static int
+move_file(const struct place *from, const struct place *to, unsigned int flags)
+{
+	return renameat2(from->directory->fd, from->name, to->directory->fd,
+	    to->name, flags);
+}
+
+static int
+restore_deleted(const struct change *change, struct inodes *inodes)
+{
+	return inodes_restore(inodes, change->before,
+	    change->place.directory->fd, change->place.name);
+}
+
+static int
+undo_rename(const struct change *change, struct inodes *inodes)
+{
+	int errnum;
+
+	if (move_file(&change->place, &change->old_place, 0) == -1)
+		return -1;
+	if (change->before == NULL || restore_deleted(change, inodes) == 0)
+		return 0;
+	/* No file system leaves half of a rename. */
+	errnum = errno;
+	(void)move_file(&change->old_place, &change->place, 0);
+	errno = errnum;
+	return -1;
+}
+
+static void
+add_to_list(struct undo_changed *list, const struct change *change,
+    const struct undo *undo)
+{
+	char old_name[UNDO_NAME_LEN];
+	char *text;
+
+	list->files++;
+	if (list->files > UNDO_NAMES_MAX)
+		return;
+	text = list->names[list->files - 1];
+	place_describe(&change->place, undo, text);
+	if (change->old_place.name == NULL)
+		return;
+	place_describe(&change->old_place, undo, old_name);
+	(void)strlcat(text, " back to ", UNDO_NAME_LEN);
+	(void)strlcat(text, old_name, UNDO_NAME_LEN);
+}
+
+enum names_gap
+change_undo(const struct change *change, struct inodes *inodes,
+    struct names_report *report)
+{
+	const struct place *place = &change->place;
+	struct undo_changed *list = &report->renamed;
+	struct stat st = { 0 };
+	int rc;
+
+	if (!is_undisturbed(change, inodes->undo, &st))
+		return NAMES_DISTURBED;
+	switch (change->action) {
+	case NAMES_RENAME:
+		rc = undo_rename(change, inodes);
+		break;
+	case NAMES_EXCHANGE:
+		rc = move_file(place, &change->old_place, RENAME_EXCHANGE);
+		break;
+	case NAMES_DELETE:
+		list = &report->restored;
+		rc = restore_deleted(change, inodes);
+		break;
+	default:
+		list = &report->removed;
+		rc = unlinkat(place->directory->fd, place->name,
+		    S_ISDIR(st.st_mode) ? AT_REMOVEDIR : 0);
+	}
+	if (rc == -1)
+		return errno == ENOTEMPTY ? NAMES_DISTURBED : NAMES_FAILED;
+	add_to_list(list, change, inodes->undo);
+	return NAMES_NO_GAP;
+}
+
+void
+change_release(struct change *change)
+{
+	free(change->place.name);
+	free(change->old_place.name);
+	*change = (struct change){ 0 };
+}

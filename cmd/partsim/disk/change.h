@@ -1,0 +1,35 @@
+/* change: one change of a name on the disk, and its reversal; see names.h. */
+#ifndef CMD_PARTSIM_DISK_CHANGE_H
+#define CMD_PARTSIM_DISK_CHANGE_H
+
+#include "inodes.h"
+#include "names.h"
+
+struct place {
+	struct inode *directory;	/* It is held; NULL is off the disk. */
+	char *name;			/* One component, from malloc(3). */
+};
+
+struct change {
+	enum names_action action;
+	struct place place;
+	struct inode *before, *after;	/* What the place holds, or NULL. */
+	struct place old_place;		/* Where a renamed file came from. */
+	bool has_marked_data;		/* undo_mark() has noted its rename. */
+};
+
+/* Find what a place holds: 1, 0 for nothing, or -1 with errno. */
+int	place_examine(const struct place *place, struct stat *st);
+/* Write its path within the disk, or only its name if it has left the disk. */
+void	place_describe(const struct place *place, const struct undo *undo,
+	    char text[UNDO_NAME_LEN]);
+
+/*
+ * Take the change back, and add it to the report.  If a gap is returned, the
+ * change is still in force; NAMES_FAILED comes with errno.
+ */
+enum names_gap change_undo(const struct change *change, struct inodes *inodes,
+	    struct names_report *report);
+void	change_release(struct change *change);
+
+#endif /* CMD_PARTSIM_DISK_CHANGE_H */

@@ -1,0 +1,60 @@
+/*
+ * inodes: the files and directories that the changes of names refer to.
+ *
+ * A file is held by a descriptor before it is deleted.  Unlike a hard link in a
+ * spare directory, this cannot be seen by the server.  The kernel gives no new
+ * name to a file that has none, so such a file comes back as a copy.
+ *
+ * Limits:  EMFILE when the inodes take a quarter of the descriptors.
+ * Errors:  -1 or NULL with errno; never prints, never exits.
+ */
+#ifndef CMD_PARTSIM_DISK_INODES_H
+#define CMD_PARTSIM_DISK_INODES_H
+
+#include <sys/stat.h>
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "undo.h"
+
+#define INODE_LINK_LEN	32
+
+struct inode {
+	dev_t device;
+	ino_t number;
+	int fd;			/* With O_PATH, or -1 if it is not held. */
+	bool is_on_disk;	/* It is a directory, and was found there. */
+	uint64_t spare_bytes;	/* The space that only fd keeps in use. */
+	struct inode *next;
+};
+
+struct inodes {
+	struct undo *undo;
+	struct inode *first;
+	void *by_number;	/* A tree of tsearch(3), which owns them. */
+	size_t fds_cnt, fds_max;
+	uint64_t spare_bytes;
+};
+
+/* The struct must stay where it is: undo asks it which files to keep. */
+void	inodes_init(struct inodes *inodes, struct undo *undo);
+void	inodes_clear(struct inodes *inodes);
+
+/* The first returns NULL for an unknown inode; the second adds it. */
+struct inode *inodes_find(const struct inodes *inodes, const struct stat *st);
+struct inode *inodes_get(struct inodes *inodes, const struct stat *st);
+
+/* Hold the file behind fd, which is always taken.  fd may be a failed open. */
+struct inode *inodes_hold(struct inodes *inodes, int fd);
+/* Bring spare_bytes up to date for a file that is held. */
+void	inodes_count_space(struct inodes *inodes, struct inode *inode);
+
+/* Give a held file a name again.  A failure leaves nothing at that name. */
+int	inodes_restore(struct inodes *inodes, struct inode *inode,
+	    int directory, const char *name);
+
+bool	inode_is(const struct inode *inode, const struct stat *st);
+void	inode_format_link(const struct inode *inode, char link[INODE_LINK_LEN]);
+
+#endif /* CMD_PARTSIM_DISK_INODES_H */

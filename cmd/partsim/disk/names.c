@@ -1,0 +1,417 @@
+/* names: see names.h. */
+
+#include "names.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <sched.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/array.h"
+#include "lib/clock.h"
+#include "lib/num.h"
+#include "caller.h"
+#include "change.h"
+
+#define SETTLE_NS	(2 * NUM_NS_PER_S)
+#define SETTLE_REST_US	20
+
+struct names {
+	struct undo *undo;
+	struct inodes inodes;
+	struct change *changes;		/* The oldest is first. */
+	size_t changes_cnt, changes_cap;
+	struct change pending;
+	pid_t pending_thread;		/* 0 if no call is pending. */
+	int pending_number;
+	bool were_changed;
+	struct names_report report;
+};
+
+struct names *
+names_open(struct undo *undo)
+{
+	struct names *names = calloc(1, sizeof(*names));
+
+	if (names == NULL)
+		return NULL;
+	names->undo = undo;
+	inodes_init(&names->inodes, undo);
+	return names;
+}
+
+/* --- keeping changes ----------------------------------------------------- */
+
+static void
+drop_pending(struct names *names)
+{
+	change_release(&names->pending);
+	names->pending_thread = 0;
+}
+
+/* Let all changes survive.  place may be NULL; it names the gap. */
+static void
+keep_changes(struct names *names, enum names_gap gap, const struct place *place)
+{
+	names->report.gap = gap;
+	names->report.errnum = errno;
+	names->report.gap_name[0] = '\0';
+	if (place != NULL)
+		place_describe(place, names->undo, names->report.gap_name);
+	for (size_t i = 0; i < names->changes_cnt; i++) {
+		struct change *change = &names->changes[i];
+
+		if (change->has_marked_data)
+			undo_sync_to_mark(names->undo, change->after->device,
+			    change->after->number);
+		change_release(change);
+	}
+	names->changes_cnt = 0;
+	drop_pending(names);
+	inodes_clear(&names->inodes);
+}
+
+/* A call may have renamed a file over another, and so have kept its data. */
+static void
+lose_track(struct names *names)
+{
+	undo_miss(names->undo, errno);
+	keep_changes(names, NAMES_UNSEEN, NULL);
+}
+
+static void
+limit_spare_disk(struct names *names)
+{
+	if (names->inodes.spare_bytes > NAMES_BYTES_MAX)
+		keep_changes(names, NAMES_TOO_LARGE, NULL);
+}
+
+void
+names_sync(struct names *names)
+{
+	if (names == NULL)
+		return;
+	names_settle(names);
+	keep_changes(names, NAMES_NO_GAP, NULL);
+}
+
+void
+names_miss(struct names *names)
+{
+	if (names != NULL)
+		keep_changes(names, NAMES_UNSEEN, NULL);
+}
+
+void
+names_close(struct names *names)
+{
+	if (names == NULL)
+		return;
+	keep_changes(names, NAMES_NO_GAP, NULL);
+	undo_spare_deleted(names->undo, NULL, NULL);
+	free(names->changes);
+	free(names);
+}
+
+/* --- the effect of a call ------------------------------------------------ */
+
+static bool
+replaces_file(const struct change *change)
+{
+	return change->action == NAMES_RENAME && change->before != NULL;
+}
+
+/* The pending call has changed its place, which now holds now, or nothing. */
+static void
+record_pending(struct names *names, const struct stat *now)
+{
+	struct change *change = &names->pending;
+
+	names->were_changed = true;
+	names->report.changes++;
+	if (change->action == NAMES_CROSS) {
+		keep_changes(names, NAMES_CROSSED, &change->place);
+		return;
+	}
+	if (change->action == NAMES_CREATE || change->action == NAMES_LINK)
+		change->after = inodes_get(&names->inodes, now);
+	if ((change->after == NULL && change->action != NAMES_DELETE) ||
+	    array_room(&names->changes, names->changes_cnt,
+	    &names->changes_cap, sizeof(*change)) == -1) {
+		lose_track(names);
+		return;
+	}
+	if (replaces_file(change))
+		change->has_marked_data = undo_mark(names->undo,
+		    change->after->device, change->after->number);
+	if (change->before != NULL && change->before->fd != -1)
+		inodes_count_space(&names->inodes, change->before);
+	names->changes[names->changes_cnt++] = *change;
+	*change = (struct change){ 0 };
+	names->pending_thread = 0;
+	limit_spare_disk(names);
+}
+
+/* If the call is over and has had no effect, it has failed. */
+static void
+look_for_effect(struct names *names, bool is_over)
+{
+	const struct inode *before = names->pending.before;
+	struct stat now = { 0 };
+	int found = place_examine(&names->pending.place, &now);
+
+	if (found == -1)
+		lose_track(names);
+	else if (before != NULL ? !found || !inode_is(before, &now) : found)
+		record_pending(names, &now);
+	else if (is_over)
+		drop_pending(names);
+}
+
+void
+names_check(struct names *names, pid_t thread)
+{
+	if (names != NULL && names->pending_thread != 0)
+		look_for_effect(names, thread == names->pending_thread);
+}
+
+void
+names_settle(struct names *names)
+{
+	struct mono deadline;
+
+	if (names == NULL || names->pending_thread == 0)
+		return;
+	deadline = mono_after(SETTLE_NS);
+	/* The thread has usually been woken on this processor. */
+	(void)sched_yield();
+	look_for_effect(names, false);
+	while (names->pending_thread != 0) {
+		if (caller_has_returned(names->pending_thread,
+		    names->pending_number)) {
+			look_for_effect(names, true);
+		} else if (mono_passed(deadline)) {
+			errno = ETIMEDOUT;
+			lose_track(names);
+		} else {
+			(void)usleep(SETTLE_REST_US);
+			look_for_effect(names, false);
+		}
+	}
+}
+
+/* --- new calls ----------------------------------------------------------- */
+
+/* Would the call itself fail with this error? */
+static bool
+is_wrong_path(int errnum)
+{
+	return errnum == ENOENT || errnum == ENOTDIR || errnum == ELOOP ||
+	    errnum == ENAMETOOLONG;
+}
+
+/* Set *directory, to NULL if the path leads to no directory on the disk. */
+static int
+find_directory(struct names *names, const char *path, struct inode **directory)
+{
+	char link[INODE_LINK_LEN], located[PATH_MAX];
+	struct inode opened = { 0 };
+	struct stat st;
+
+	*directory = NULL;
+	if (stat(path, &st) == -1)
+		return is_wrong_path(errno) ? 0 : -1;
+	*directory = inodes_find(&names->inodes, &st);
+	if (*directory != NULL && (*directory)->is_on_disk)
+		return 0;
+	*directory = NULL;
+	opened.fd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	if (opened.fd == -1)
+		return is_wrong_path(errno) ? 0 : -1;
+	inode_format_link(&opened, link);
+	if (undo_locate(names->undo, link, located) == NULL) {
+		close(opened.fd);
+		return 0;
+	}
+	*directory = inodes_hold(&names->inodes, opened.fd);
+	if (*directory == NULL)
+		return -1;
+	(*directory)->is_on_disk = true;
+	return 0;
+}
+
+/* A path of caller_read_path() has a slash before its last component. */
+static int
+find_place(struct names *names, const char *path, struct place *place)
+{
+	char parent[PATH_MAX];
+	size_t len = strlcpy(parent, path, sizeof(parent));
+	char *name;
+
+	while (len > 0 && parent[len - 1] == '/')
+		parent[--len] = '\0';
+	name = strrchr(parent, '/');
+	if (name == NULL)
+		return 0;
+	*name++ = '\0';
+	if (find_directory(names, parent, &place->directory) == -1)
+		return -1;
+	if (place->directory == NULL)
+		return 0;
+	place->name = strdup(name);
+	return place->name != NULL ? 0 : -1;
+}
+
+/* Set *inode to what a place holds, or to NULL. */
+static int
+find_inode(struct names *names, const struct place *place, struct inode **inode)
+{
+	struct stat st;
+	int found = place_examine(place, &st);
+
+	if (found != 1)
+		return found;
+	*inode = inodes_get(&names->inodes, &st);
+	return *inode != NULL ? 0 : -1;
+}
+
+/* Do likewise for a file that the call will delete. */
+static int
+hold_inode(struct names *names, const struct place *place, struct inode **inode)
+{
+	int fd = openat(place->directory->fd, place->name,
+	    O_PATH | O_NOFOLLOW | O_CLOEXEC);
+
+	if (fd == -1 && (errno == ENOENT || errno == ENAMETOOLONG))
+		return 0;
+	*inode = inodes_hold(&names->inodes, fd);
+	return *inode != NULL ? 0 : -1;
+}
+
+/* Like prepare_change(), for a call with two paths. */
+static int
+prepare_rename(struct names *names, const struct names_call *call,
+    struct change *change)
+{
+	struct place *place = &change->place, *old = &change->old_place;
+
+	if (find_place(names, call->old_path, old) == -1)
+		return -1;
+	if (place->directory == NULL && old->directory == NULL)
+		return 0;
+	if (place->directory == NULL || old->directory == NULL) {
+		change->action = NAMES_CROSS;
+		if (place->directory == NULL) {
+			*place = *old;
+			*old = (struct place){ 0 };
+		}
+		return find_inode(names, place, &change->before) == -1 ? -1 : 1;
+	}
+	if (find_inode(names, old, &change->after) == -1 ||
+	    hold_inode(names, place, &change->before) == -1)
+		return -1;
+	return change->after != NULL && change->after != change->before;
+}
+
+/* Return 1 if the call may change the disk, 0 if it cannot, or -1. */
+static int
+prepare_change(struct names *names, const struct names_call *call,
+    struct change *change)
+{
+	struct stat st;
+	int found;
+
+	change->action = call->action;
+	if (find_place(names, call->path, &change->place) == -1)
+		return -1;
+	if (call->old_path != NULL)
+		return prepare_rename(names, call, change);
+	if (change->place.directory == NULL)
+		return 0;
+	if (call->action == NAMES_DELETE) {
+		if (hold_inode(names, &change->place, &change->before) == -1)
+			return -1;
+		return change->before != NULL;
+	}
+	found = place_examine(&change->place, &st);
+	return found == -1 ? -1 : !found;
+}
+
+/* One call holds at most two directories and a file. */
+static bool
+is_full(const struct names *names)
+{
+	return names->changes_cnt == NAMES_CHANGES_MAX ||
+	    names->inodes.fds_cnt + 3 > names->inodes.fds_max;
+}
+
+void
+names_note(struct names *names, const struct names_call *call)
+{
+	int prepared;
+
+	if (is_full(names))
+		keep_changes(names, NAMES_TOO_MANY, NULL);
+	prepared = prepare_change(names, call, &names->pending);
+	if (prepared == -1) {
+		lose_track(names);
+	} else if (prepared == 0) {
+		drop_pending(names);
+	} else {
+		names->pending_thread = call->thread;
+		names->pending_number = call->number;
+	}
+}
+
+void
+names_note_write(struct names *names, const struct stat *st)
+{
+	struct inode *inode;
+
+	if (names == NULL || st->st_nlink > 0)
+		return;
+	inode = inodes_find(&names->inodes, st);
+	if (inode == NULL || inode->fd == -1)
+		return;
+	inodes_count_space(&names->inodes, inode);
+	if (names->inodes.spare_bytes > NAMES_BYTES_MAX)
+		names_settle(names);
+	limit_spare_disk(names);
+}
+
+bool
+names_were_changed(const struct names *names)
+{
+	return names != NULL && names->were_changed;
+}
+
+/* --- the power cut ------------------------------------------------------- */
+
+void
+names_undo(struct names *names, struct names_report *report)
+{
+	enum names_gap gap = NAMES_NO_GAP;
+	struct change *newest = NULL;
+
+	if (names == NULL)
+		return;
+	if (names->pending_thread != 0)
+		look_for_effect(names, true);
+	while (names->changes_cnt > 0) {
+		newest = &names->changes[names->changes_cnt - 1];
+		gap = change_undo(newest, &names->inodes, &names->report);
+		if (gap != NAMES_NO_GAP)
+			break;
+		change_release(newest);
+		names->changes_cnt--;
+	}
+	/* A change that stays also keeps all older ones. */
+	if (gap != NAMES_NO_GAP)
+		keep_changes(names, gap, &newest->place);
+	*report = names->report;
+	names->report = (struct names_report){ 0 };
+	inodes_clear(&names->inodes);
+}

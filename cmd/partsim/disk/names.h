@@ -1,0 +1,103 @@
+/*
+ * names: the creations, renames, links and deletions on a strict disk since its
+ * last sync, and how a power cut takes them back.
+ *
+ * The model is ext4 with data=ordered.  Its journal commits changes of names in
+ * their order, so a power cut loses only the newest ones.  Here any sync
+ * commits all of them.  Keeping them is therefore always safe, and is the
+ * answer to every doubt.  ext4 also writes a file's data before it commits a
+ * rename of that file over another one.
+ *
+ * Source:  auto_da_alloc in ext4(5); ext4_sync_file() and ext4_rename() in
+ *          fs/ext4 of Linux.
+ * Timing:  a call is seen before it runs.  It is "pending" until its effect
+ *          shows, or its thread has moved on without one.  The next change or
+ *          sync waits for that, so the order of the changes is the true one.
+ * Safety:  a name is the descriptor of its directory and one component.  The
+ *          cut follows no symbolic link, and checks before each step that the
+ *          directory is still on the disk and holds the expected file.
+ * Limits:  NAMES_CHANGES_MAX, NAMES_BYTES_MAX of deleted files, and a quarter
+ *          of the descriptors.  Beyond these, the changes so far are kept.
+ * Errors:  none.  Changes that had to be kept are a gap in the report.
+ *          NULL stands for a disk that is not strict, and does nothing.
+ */
+#ifndef CMD_PARTSIM_DISK_NAMES_H
+#define CMD_PARTSIM_DISK_NAMES_H
+
+#include <sys/stat.h>
+#include <sys/types.h>
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "undo.h"
+
+#define NAMES_CHANGES_MAX	65536U
+#define NAMES_BYTES_MAX		(1U << 30)
+
+struct names;
+
+enum names_action {
+	NAMES_CREATE,
+	NAMES_LINK,		/* A file that has a name gets another one. */
+	NAMES_DELETE,
+	NAMES_RENAME,
+	NAMES_EXCHANGE,
+	NAMES_CROSS		/* This is a rename onto or off the disk. */
+};
+
+/* The paths are valid in this process; see caller_read_path(). */
+struct names_call {
+	enum names_action action;	/* Any but NAMES_CROSS. */
+	pid_t thread;
+	int number;			/* That of the system call. */
+	const char *path;		/* For a rename, the new name. */
+	const char *old_path;		/* NULL unless it is a rename. */
+};
+
+/* Why changes have survived without a sync. */
+enum names_gap {
+	NAMES_NO_GAP,
+	NAMES_CROSSED,		/* A file was moved onto or off the disk. */
+	NAMES_TOO_MANY,
+	NAMES_TOO_LARGE,
+	NAMES_UNSEEN,		/* The effect of a call is not known. */
+	NAMES_DISTURBED,	/* The disk is not as the change has left it. */
+	NAMES_FAILED,		/* A step of the cut has failed with errnum. */
+	NAMES_GAPS
+};
+
+/* The counts since the previous power cut. */
+struct names_report {
+	uint64_t changes;	/* All that took effect, synced or not. */
+	/* These three name the newest changes that were undone. */
+	struct undo_changed removed, restored, renamed;
+	enum names_gap gap;
+	int errnum;
+	char gap_name[UNDO_NAME_LEN];	/* The newest change kept, or "". */
+};
+
+/* undo is that of the same disk, and must outlive this.  NULL: no memory. */
+struct names *names_open(struct undo *undo);
+void	names_close(struct names *names);
+
+/* Call this first for every call of the node: it may show an effect. */
+void	names_check(struct names *names, pid_t thread);
+/* Wait until the pending call is over.  Then paths lead where they will. */
+void	names_settle(struct names *names);
+/* Note a call that is about to run.  names_settle() must come before. */
+void	names_note(struct names *names, const struct names_call *call);
+/* A file is about to be written; if it is deleted, it takes spare disk. */
+void	names_note_write(struct names *names, const struct stat *st);
+
+/* Let all changes so far survive, because of a sync or of a lost call. */
+void	names_sync(struct names *names);
+void	names_miss(struct names *names);
+
+/* Has any name on the disk changed since names_open()? */
+bool	names_were_changed(const struct names *names);
+
+/* Undo the changes, and begin again.  undo_apply() must follow. */
+void	names_undo(struct names *names, struct names_report *report);
+
+#endif /* CMD_PARTSIM_DISK_NAMES_H */
