@@ -285,6 +285,15 @@ int	store_wait(struct store *s, struct failure *f);
 int	store_commit(struct store *s, const struct queue_pushed *pushed,
 	    uint64_t count, struct failure *f);
 
+/* --- announce.c ------------------------------------------------------ */
+
+/*
+ * Call this before ids are stored.  If qpush runs in a job of qpop, the first
+ * call waits until that qpop has told its queues, or fails at the deadline.
+ */
+int	announce_ids(const struct options *options, struct mono deadline,
+	    struct failure *failure);
+
 /* --- nameless.c: "qpush | qpop" -------------------------------------- */
 
 /* Wait for a qpop to join, or end the program with the usage. */
@@ -325,6 +334,8 @@ int	resume_prepare(struct store *s, struct failure *f);
 void	surprise_check_operands(const struct opt_set *set,
 	    char *const operands[]);
 void	surprise_check_ids(const struct store *s);
+void	surprise_check_discards(const struct store *s,
+	    const struct queue_pushed *pushed);
 
 /* --- atomic.c: -A ---------------------------------------------------- */
 

@@ -3,6 +3,8 @@
  * fits is stored, the rest waits.
  */
 
+#include <sys/param.h>
+
 #include <err.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -176,11 +178,17 @@ static int
 try_push(struct store *s, struct queue_batch *b, int flags, bool first,
     struct queue_pushed *pushed)
 {
+	int rc, errnum;
+
 	if (first && s->need > 0 && queue_room(s->q) < s->need) {
 		errno = EAGAIN;
 		return -1;
 	}
-	return queue_push(s->q, b, flags, pushed, s->seqs);
+	rc = queue_push(s->q, b, flags, pushed, s->seqs);
+	errnum = errno;
+	surprise_check_discards(s, pushed);
+	errno = errnum;
+	return rc;
 }
 
 /* Is it worth waiting, or trying with fewer messages? */
@@ -197,11 +205,19 @@ no_room(const struct store *s, const struct queue_batch *b, bool first,
 	return errnum == EMSGSIZE && (s->o->atomic ? !first : b->count > 1);
 }
 
+static struct mono
+choose_lock_deadline(const struct options *o)
+{
+	if (o->wait_ns < 0)
+		return MONO_NEVER;
+	return mono_after(MAX(o->wait_ns, PATIENCE_NS));
+}
+
 int
 store_push(struct store *s, struct queue_batch *b, int flags, bool first,
     struct queue_pushed *pushed, struct failure *f)
 {
-	int64_t wait_ns = s->o->wait_ns;
+	struct mono deadline = choose_lock_deadline(s->o);
 
 	*pushed = (struct queue_pushed){ 0 };
 	if (s->o->nosync)
@@ -214,9 +230,9 @@ store_push(struct store *s, struct queue_batch *b, int flags, bool first,
 		flags |= QUEUE_PUSH_CHAINED;
 	if (maker_has_undated_ids())
 		flags |= QUEUE_PUSH_UNDATED;
-	if (wait_ns >= 0)
-		queue_patience(s->q, mono_after(wait_ns > PATIENCE_NS ?
-		    wait_ns : PATIENCE_NS));
+	if (queue_batch_has_ids(b) && announce_ids(s->o, deadline, f) == -1)
+		return -1;
+	queue_patience(s->q, deadline);
 	for (;;) {
 		/* Then looked: room that appears later ends store_wait(). */
 		if (s->waiting && queue_arm(s->q) == -1)

@@ -144,3 +144,18 @@ surprise_check_ids(const struct store *s)
 		    "dedup-count with qctl set", o->path, window);
 	}
 }
+
+/* qpop is told of most jobs that send their message back, but not of all. */
+void
+surprise_check_discards(const struct store *s,
+    const struct queue_pushed *pushed)
+{
+	static bool warned;
+
+	if (warned || s->o->quiet || !pushed->has_running_original)
+		return;
+	warned = true;
+	warnx("%s: discarded a duplicate of a running job, which is a loss if "
+	    "that job sent it; if duplicates are expected, add -I .id",
+	    s->o->path);
+}

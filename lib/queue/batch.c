@@ -270,6 +270,12 @@ front(const struct queue_batch *b, uint32_t count, uint64_t *payload_bytes)
 	return off < b->len ? off : b->len;
 }
 
+bool
+queue_batch_has_ids(const struct queue_batch *b)
+{
+	return (b->flags & MSG_IDS) != 0;
+}
+
 int
 queue_batch_head(const struct queue_batch *b, uint32_t count,
     struct queue_batch *head)

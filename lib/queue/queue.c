@@ -218,10 +218,10 @@ queue_waiting(struct queue *q, bool on)
 	ops_of(q)->waiting(q, on);
 }
 
-void
+bool
 queue_announce_relay(struct queue *q)
 {
-	ops_of(q)->announce_relay(q);
+	return ops_of(q)->announce_relay(q);
 }
 
 int

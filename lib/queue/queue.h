@@ -174,6 +174,8 @@ int	queue_batch_add(struct queue_batch *b, const struct queue_message *m);
 int	queue_batch_add_plain(struct queue_batch *b, const void *payload,
 	    size_t len, int64_t ts_ns);
 
+bool	queue_batch_has_ids(const struct queue_batch *b);
+
 /* Read b's messages from *pos, 0 at first: 1, 0 at the end, -1 EBADMSG. */
 int	queue_batch_next(const struct queue_batch *b, size_t *pos,
 	    struct queue_message *m);
@@ -203,6 +205,8 @@ struct queue_pushed {
 	uint64_t seq;			/* of the first message appended */
 	uint64_t stored;		/* appended; the rest were duplicates */
 	uint64_t end, lost_gen;		/* for queue_push_commit */
+	/* With QUEUE_PUSH_CHAINED: a duplicate of a job in flight was dropped. */
+	bool has_running_original;
 	/* When it failed, with a queue that does not store batches as a whole: */
 	uint64_t done;			/* so many, the first ones, are stored */
 	uint64_t beyond;		/* others of the batch are, too */
@@ -248,11 +252,12 @@ void	queue_waiting(struct queue *q, bool on);
 /* --- taking ---------------------------------------------------------- */
 
 /*
- * This consumer's output goes into another queue, so its messages may come back
- * with another ts_ns.  A directory knows this until the queue is closed; a
- * server knows it for ever, and must be told before queue_want().
+ * This consumer or its jobs push into another queue, so its messages may come
+ * back with another ts_ns.  A directory knows this until the queue is closed; a
+ * server knows it for ever.  After queue_want() the result may be false: the
+ * server has yet to answer, so call again when queue_wait_fd() is readable.
  */
-void	queue_announce_relay(struct queue *q);
+bool	queue_announce_relay(struct queue *q);
 
 /* Messages that this process has taken and not yet settled. */
 struct queue_claim;

@@ -25,6 +25,8 @@
 #include "lib/fsdur.h"
 #include "lib/num.h"
 #include "lib/qcli/say.h"
+#include "lib/qpipe/parent.h"
+#include "callers.h"
 #include "unread.h"
 
 #ifndef MFD_NOEXEC_SEAL
@@ -42,7 +44,7 @@
 /* Commands get these variables from us, never from an outer qpop. */
 static const char *const own_variables[] = { "Q_QUEUE", "Q_GROUP", "Q_SLOT",
     "Q_COUNT", "Q_ID", "Q_SEQ", "Q_KEY", "Q_ATTEMPT", "Q_TIMESTAMP",
-    "Q_ANSWER" };
+    "Q_ANSWER", PARENT_VARIABLE };
 #define OWN_VARIABLES_CNT (sizeof(own_variables) / sizeof(*own_variables))
 
 struct spawner {
@@ -53,7 +55,7 @@ struct spawner {
 	size_t argv_room;	/* The arguments may have this many bytes. */
 	char **envp;
 	size_t inherited_cnt;	/* How many variables of envp we inherited. */
-	struct buf variables;	/* Each Q_ variable, as "NAME=value" and NUL. */
+	struct buf variables;	/* Each own variable, as "NAME=value" and NUL. */
 	bool expects_newline;	/* A warning of "while read" is still due. */
 };
 
@@ -186,7 +188,11 @@ static void
 begin_environment(struct spawner *spawner, const char *queue_path,
     unsigned int slot_number)
 {
+	const char *our_name = callers_listen();
+
 	spawner->variables.len = 0;
+	if (our_name != NULL)
+		export_text(spawner, PARENT_VARIABLE, our_name);
 	export_text(spawner, "Q_QUEUE", queue_path);
 	export_text(spawner, "Q_GROUP", spawner->options->group_name);
 	export_number(spawner, "Q_SLOT", slot_number);

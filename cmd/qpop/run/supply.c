@@ -12,6 +12,7 @@
 #include "cmd/qpop/io/events.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "callers.h"
 
 /* A queue that has no descriptor to sleep on is asked this often. */
 #define POLL_GAP_NS	(20 * NUM_NS_PER_MS)
@@ -75,6 +76,7 @@ supply_init(struct supply *supply, struct consumer *operand)
 void
 supply_release(struct supply *supply)
 {
+	callers_dismiss();
 	for (size_t i = 0; i < supply->sources_cnt; i++)
 		source_release(&supply->sources[i]);
 	for (size_t i = 0; i < supply->operand->o->first_cnt; i++) {
@@ -145,11 +147,41 @@ supply_take(struct supply *supply, const struct demand *demand,
 	return false;
 }
 
+/* As long as this returns false, the server's answer ends a sleep. */
+static bool
+announce_relay(struct supply *supply, struct queue *queue)
+{
+	bool is_known = queue_announce_relay(queue);
+
+	if (!is_known)
+		(void)events_watch(queue_wait_fd(queue), EPOLLIN | EPOLLET,
+		    &supply->woken);
+	else if (!queue_needs_sync(queue))
+		events_unwatch(queue_wait_fd(queue));
+	return is_known;
+}
+
+/* A job that stores ids may send its message back, which the queues must know. */
+static void
+answer_callers(struct supply *supply)
+{
+	bool all_know = true;
+
+	if (!callers_are_waiting())
+		return;
+	for (size_t i = 0; i < supply->sources_cnt; i++)
+		if (!announce_relay(supply, supply->sources[i].consumer->q))
+			all_know = false;
+	if (all_know)
+		callers_dismiss();
+}
+
 struct mono
 supply_flush(struct supply *supply)
 {
 	struct mono again = MONO_NEVER;
 
+	answer_callers(supply);
 	record_collected_fates(supply);
 	for (size_t i = 0; i < supply->sources_cnt; i++) {
 		source_flush(&supply->sources[i]);

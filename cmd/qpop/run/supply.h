@@ -55,7 +55,10 @@ void	supply_settle_pending(struct supply *supply);
 bool	supply_has_pending(const struct supply *supply);
 bool	supply_is_crowded(const struct supply *supply);
 
-/* Call source_flush() for each source; it is due again at the returned time. */
+/*
+ * Serve callers.h, and call source_flush() for each source.  This is due in each
+ * turn of the loop, and again at the returned time.
+ */
 struct mono supply_flush(struct supply *supply);
 
 /* With nothing in hand and nothing to take: is a message worth waiting for? */

@@ -387,9 +387,10 @@ may_have_come_back(struct txn *tx, uint64_t seq,
  * stream consumer has in hand is on its way out: it may be what is pushed.
  */
 static int
-wants(struct txn *tx, const struct group *g, uint64_t seq,
+wants(struct txn *tx, const struct group *g, struct id_original *original,
     const struct queue_message *pushed, int flags)
 {
+	uint64_t seq = original->seq;
 	struct claim_row c;
 	struct range r;
 	int got = done_find(tx, g->no, seq, &r);
@@ -405,15 +406,17 @@ wants(struct txn *tx, const struct group *g, uint64_t seq,
 	got = may_have_come_back(tx, seq, pushed, flags);
 	if (got == -1)
 		return -1;
+	if (got == 0)
+		original->is_running = true;
 	return got == 0;
 }
 
 /* Dead in any group, the message has given its id back. */
 static int
-keeps_id(struct txn *tx, uint64_t seq, const struct queue_message *pushed,
-    int flags)
+keeps_id(struct txn *tx, struct id_original *original,
+    const struct queue_message *pushed, int flags)
 {
-	uint64_t first = seq;
+	uint64_t seq = original->seq, first = seq;
 	bool wanted = (flags & QUEUE_PUSH_MOVED) == 0;
 	struct dead_row d;
 	int got;
@@ -427,8 +430,8 @@ keeps_id(struct txn *tx, uint64_t seq, const struct queue_message *pushed,
 		if (got == 1 && first == seq)
 			return 0;
 		first = seq;
-		if (got != -1 && !wanted &&
-		    (got = wants(tx, g, seq, pushed, flags)) == 1)
+		if (got != -1 && (flags & QUEUE_PUSH_MOVED) != 0 &&
+		    (got = wants(tx, g, original, pushed, flags)) == 1)
 			wanted = true;
 		if (got == -1)
 			return -1;
@@ -438,7 +441,7 @@ keeps_id(struct txn *tx, uint64_t seq, const struct queue_message *pushed,
 
 int
 ids_find(struct txn *tx, const struct queue_message *pushed, uint64_t ahead,
-    int flags, uint64_t *seq, uint64_t *end)
+    int flags, struct id_original *original)
 {
 	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
 	const void *id = pushed->id;
@@ -447,14 +450,16 @@ ids_find(struct txn *tx, const struct queue_message *pushed, uint64_t ahead,
 	struct id_row row;
 	int got;
 
+	original->is_running = false;
 	if (ahead < window && lag(tx) > 0) {
-		got = recent_find(tx->recent, id, len, window - ahead, &m, end);
+		got = recent_find(tx->recent, id, len, window - ahead, &m,
+		    &original->end);
 		if (got == -1)
 			return -1;
 		if (got == 1) {
-			*seq = m.seq;
+			original->seq = m.seq;
 			return expired(tx, (uint64_t)m.stored_ns) ? 0 :
-			    keeps_id(tx, *seq, pushed, flags);
+			    keeps_id(tx, original, pushed, flags);
 		}
 		ahead += recent_count(tx->recent);
 	}
@@ -466,9 +471,9 @@ ids_find(struct txn *tx, const struct queue_message *pushed, uint64_t ahead,
 	if (tx->root->ids_next + ahead - row.number > window ||
 	    expired(tx, row.stored_ns))
 		return 0;
-	*seq = row.seq;
-	*end = row.end;
-	return keeps_id(tx, *seq, pushed, flags);
+	original->seq = row.seq;
+	original->end = row.end;
+	return keeps_id(tx, original, pushed, flags);
 }
 
 int

@@ -33,6 +33,7 @@ struct dedup {
 	struct seen *ids, *keys;	/* hash tables of `size` places */
 	size_t size;
 	uint64_t ids_cnt;	/* in the batch so far */
+	bool has_running_original;
 };
 
 /* The place of the bytes in the table: empty (p NULL), or equal ones. */
@@ -103,19 +104,24 @@ static int
 duplicate(struct txn *tx, struct dedup *d, const struct queue_message *m,
     uint64_t n, bool *inside, uint64_t *seq)
 {
+	struct id_original original;
 	struct seen *s;
-	uint64_t end;
 	int got;
 
 	*inside = false;
 	if (m->id == NULL || attr_now(tx->disk, ATTR_DEDUP_COUNT) == 0 ||
 	    attr_now(tx->disk, ATTR_DEDUP_NS) == 0)
 		return 0;
-	if ((got = ids_find(tx, m, d->ids_cnt, d->flags, seq, &end)) != 0) {
-		if (got == 1 && d->end < end)
-			d->end = end;
-		return got;
+	got = ids_find(tx, m, d->ids_cnt, d->flags, &original);
+	if (got == 1) {
+		*seq = original.seq;
+		if (d->end < original.end)
+			d->end = original.end;
+		if (original.is_running)
+			d->has_running_original = true;
 	}
+	if (got != 0)
+		return got;
 	s = look_up(d->ids, d->size, m->id, m->id_len);
 	if (s->p != NULL &&
 	    d->ids_cnt - s->own <= attr_now(tx->disk, ATTR_DEDUP_COUNT)) {
@@ -197,6 +203,7 @@ dedup_decide(struct txn *tx, struct dedup *d, uint32_t *kept, uint64_t *end)
 	d->cnt = d->b->count;
 	d->kept = 0;
 	d->ids_cnt = d->end = 0;
+	d->has_running_original = false;
 	if ((attr_now(tx->disk, ATTR_MAX_PER_KEY) != 0 && scan_all(tx) == -1) ||
 	    decide(tx, d) == -1)
 		return -1;
@@ -206,6 +213,12 @@ dedup_decide(struct txn *tx, struct dedup *d, uint32_t *kept, uint64_t *end)
 	*kept = d->kept;
 	*end = d->end;
 	return 0;
+}
+
+bool
+dedup_has_running_original(const struct dedup *d)
+{
+	return d->has_running_original;
 }
 
 void

@@ -17,6 +17,8 @@ void	dedup_close(struct dedup *d);
  */
 int	dedup_decide(struct txn *tx, struct dedup *d, uint32_t *kept,
 	    uint64_t *end);
+/* After dedup_decide(): see struct queue_pushed. */
+bool	dedup_has_running_original(const struct dedup *d);
 /* Remove the duplicates from the batch. */
 void	dedup_squeeze(struct dedup *d);
 /* Fill seqs, given the number of the first message that was stored. */

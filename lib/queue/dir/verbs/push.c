@@ -316,6 +316,7 @@ push_locked(struct txn *tx, struct pushing *p)
 			return -1;
 	}
 	dedup_number(p->dedup, p->out->seq);
+	p->out->has_running_original = dedup_has_running_original(p->dedup);
 	return 0;
 }
 
@@ -511,10 +512,11 @@ dir_push_finish(struct queue *q)
 	return 0;
 }
 
-void
+bool
 dir_announce_relay(struct queue *q)
 {
 	(void)text_lock(q->disk.files.text_fd, TEXT_RELAY, true);
+	return true;
 }
 
 /* --- waiting for room ---------------------------------------------------- */

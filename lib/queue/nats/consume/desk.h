@@ -27,12 +27,14 @@ struct desk {
 	uint64_t wanted;		/* messages that it could use now */
 	struct held_list settled;	/* messages that it has finished with */
 	struct held_list told;		/* for ERRAND_TELL; it keeps these */
+	bool is_relay;			/* see queue_announce_relay() */
 	bool quit;			/* the engine's thread is to end */
 
 	/* The engine writes these. */
 	struct held_list ready;		/* messages to take */
 	bool empty;			/* the server has no others for us */
 	bool told_all;			/* ERRAND_TELL has ended */
+	bool told_relay;		/* is_relay has been passed on */
 	uint64_t depth;			/* of the group, at the last look */
 	struct queue_limits limits;
 	struct buf deaths;		/* a series of struct desk_death */

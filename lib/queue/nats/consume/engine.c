@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/num.h"
+#include "lib/queue/nats/stream/ids.h"
 #include "notes.h"
 
 #define RECONNECT_NS	(50 * NUM_NS_PER_MS)	/* between tries to request */
@@ -439,13 +440,33 @@ run_blocking_step(struct jet_engine *e)
 	return false;
 }
 
+/* Returns true if that was due. */
+static bool
+tell_relay(struct jet_engine *e)
+{
+	struct desk *desk = e->desk;
+	bool is_due;
+
+	desk_lock(desk);
+	is_due = desk->is_relay && !desk->told_relay;
+	desk_unlock(desk);
+	if (!is_due)
+		return false;
+	jet_note_relay(e->q);
+	desk_lock(desk);
+	desk->told_relay = true;
+	desk_unlock(desk);
+	e->has_news = true;
+	return true;
+}
+
 void
 jet_engine_wait(struct jet_engine *e, struct mono until)
 {
 	uint64_t expected = MIN(pull_expected(&e->pull), e->how.max_messages);
 	int rc = 0;
 
-	if (run_blocking_step(e) || jet_explain_refusals(e->q))
+	if (run_blocking_step(e) || tell_relay(e) || jet_explain_refusals(e->q))
 		return;
 	if (e->wanted > 0)
 		rc = search_advance(&e->search, is_stalled(e));

@@ -426,6 +426,21 @@ taker_settle(struct jet_taker *t, struct held_list *messages)
 	return report_news(t);
 }
 
+bool
+taker_announce_relay(struct jet_taker *t)
+{
+	bool is_news, is_told;
+
+	desk_lock(&t->desk);
+	is_news = !t->desk.is_relay;
+	t->desk.is_relay = true;
+	is_told = t->desk.told_relay;
+	desk_unlock(&t->desk);
+	if (is_news)
+		line_wake(t->q->line);
+	return is_told;
+}
+
 enum queue_grip
 taker_grip(struct jet_taker *t, const struct jet_held *h)
 {

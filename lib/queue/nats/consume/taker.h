@@ -27,6 +27,8 @@ bool	taker_pending(const struct jet_taker *t);
 int	taker_finish(struct jet_taker *t);
 int	taker_wait(struct jet_taker *t, int fd, struct mono deadline);
 int	taker_wait_fd(const struct jet_taker *t);
+/* This is queue_announce_relay() while the thread runs. */
+bool	taker_announce_relay(struct jet_taker *t);
 enum queue_grip taker_grip(struct jet_taker *t, const struct jet_held *h);
 
 /* While a thread talks to the server, no other may; t may be NULL. */

@@ -103,6 +103,13 @@ jet_freed_open(struct jet *q)
 	return freed;
 }
 
+/* The ranges of partitions overlap, so the set keeps them apart. */
+static uint64_t
+number_in_partition(unsigned int part, uint64_t seq)
+{
+	return part * (UINT64_MAX / (JET_PARTS_MAX + 1)) + seq;
+}
+
 static int
 add_in_flight(struct jet *q, struct jet_freed *freed)
 {
@@ -111,7 +118,10 @@ add_in_flight(struct jet *q, struct jet_freed *freed)
 			return -1;
 		for (unsigned int i = 0; i < q->parts_cnt; i++) {
 			const struct jet_part *part = &q->parts[i];
-			struct range range = { part->floor + 1, part->last };
+			struct range range = {
+				number_in_partition(i, part->floor + 1),
+				number_in_partition(i, part->last),
+			};
 
 			if (part->floor < part->last &&
 			    append_range(freed, range) == -1)
@@ -157,6 +167,13 @@ jet_freed_has(const struct jet_freed *freed, uint64_t seq)
 {
 	return freed->cnt > 0 && bsearch(&seq, freed->ranges, freed->cnt,
 	    sizeof(*freed->ranges), compare_with_range) != NULL;
+}
+
+bool
+jet_is_in_flight(const struct jet_freed *in_flight, unsigned int part,
+    uint64_t seq)
+{
+	return jet_freed_has(in_flight, number_in_partition(part, seq));
 }
 
 /*

@@ -21,9 +21,11 @@ bool	jet_freed_has(const struct jet_freed *freed, uint64_t seq);
 
 /*
  * The same kind of set, of the messages that may be in flight.  The server
- * gives only a range for each consumer, so some that wait are included.
+ * gives only a range for each consumer, so some that await a retry are included.
  */
 struct jet_freed *jet_freed_open_in_flight(struct jet *q);
+bool	jet_is_in_flight(const struct jet_freed *in_flight, unsigned int part,
+	    uint64_t seq);
 
 /* Has any consumer ever called jet_note_relay()?  1, 0, -1. */
 int	jet_has_relay(struct jet *q);

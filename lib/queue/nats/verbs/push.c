@@ -53,6 +53,7 @@ struct pushing {
 	bool moved;			/* QUEUE_PUSH_MOVED was given */
 	bool chained;			/* QUEUE_PUSH_CHAINED was given */
 	bool may_be_redated;		/* a ring may have changed a time */
+	bool has_running_original;	/* see struct queue_pushed */
 	struct jet_freed *freed;	/* NULL until a duplicate is met */
 	struct jet_freed *in_flight;	/* the same, and only if chained */
 	uint64_t *replaced;		/* finished messages whose ids we use */
@@ -153,20 +154,25 @@ send_one(struct jet_ask *ask, const char *reply)
 
 /* May message i be the original in q->answer, back from a ring?  1, 0, -1. */
 static int
-may_have_come_back(struct jet *q, const struct pushing *p, size_t i)
+may_have_come_back(struct jet *q, struct pushing *p, size_t i)
 {
 	struct queue_message original;
 	struct jet_form stored;
 
-	if (!p->chained ||
-	    !jet_freed_has(p->in_flight, q->producer->next[i].original))
+	if (!p->chained)
+		return 0;
+	if (jet_unpack(q, &stored) == -1)
+		return -1;
+	if (!jet_is_in_flight(p->in_flight,
+	    jet_part_in(q, stored.subject, NULL), stored.seq))
 		return 0;
 	if (p->may_be_redated)
 		return 1;
-	if (jet_unpack(q, &stored) == -1)
-		return -1;
 	jet_form_in(q, &stored, &original);
-	return original.ts_ns / NUM_NS_PER_MS == p->m[i].ts_ns / NUM_NS_PER_MS;
+	if (original.ts_ns / NUM_NS_PER_MS == p->m[i].ts_ns / NUM_NS_PER_MS)
+		return 1;
+	p->has_running_original = true;
+	return 0;
 }
 
 /* The message is sent again, and takes over the id of its original. */
@@ -488,6 +494,7 @@ jet_push(struct queue *queue, struct queue_batch *b, int flags,
 	if (!q->calls.gave_up)
 		jet_free_each_id(q, p.replaced, p.replaced_cnt);
 	free(p.replaced);
+	out->has_running_original = p.has_running_original;
 	report_stored(q->producer, &p, cnt, out, seqs);
 	free(p.m);
 	if (out->done == b->count)
@@ -497,8 +504,13 @@ jet_push(struct queue *queue, struct queue_batch *b, int flags,
 	    q->set.closed ? ESHUTDOWN : errnum);
 }
 
-void
+bool
 jet_announce_relay(struct queue *queue)
 {
-	jet_note_relay(jet_of(queue));
+	struct jet *q = jet_of(queue);
+
+	if (taker_has_thread(q->taker))
+		return taker_announce_relay(q->taker);
+	jet_note_relay(q);
+	return true;
 }

@@ -1,0 +1,34 @@
+/* parent: see parent.h. */
+
+#include "parent.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/random.h"
+
+#define NAME_PREFIX	"dsqueue-parent-1/"
+
+int
+parent_listen(char name[ENDPOINT_NAME_MAX])
+{
+	(void)snprintf(name, ENDPOINT_NAME_MAX, NAME_PREFIX "%016" PRIx64,
+	    random64());
+	return endpoint_listen(name);
+}
+
+int
+parent_call(void)
+{
+	const char *name = getenv(PARENT_VARIABLE);
+
+	if (name == NULL ||
+	    strncmp(name, NAME_PREFIX, strlen(NAME_PREFIX)) != 0) {
+		errno = ENOENT;
+		return -1;
+	}
+	return endpoint_connect(name);
+}
