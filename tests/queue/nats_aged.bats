@@ -52,18 +52,23 @@ is_older() {
 	[ "$(consumer main-1 .delivered.consumer_seq)" -ge 2 ]
 }
 
-# Behind the relay, messages seem to be from 2001.
-start_with_old_job() {
+start_with_fresh_job() {
 	start_single 'trace: true' 'log_file: trace'
 	qctl create $url/q partitions=1 ack-wait=1h backoff=0
 	qpush $url/q pay
-	relay ".${EPOCHSECONDS:0:3}" .100
+	relayed=$url
 	mkfifo go
+}
+
+# Behind the relay, messages seem to be from 2001.
+start_with_old_job() {
+	start_with_fresh_job
+	relay ".${EPOCHSECONDS:0:3}" .100
 }
 
 # The job runs until a line comes from the FIFO.
 spawn_strict_worker() {
-	spawn qpop -f --strict-hold $relayed/q sh -c 'echo >>began; cat go'
+	spawn "${1-qpop}" -f --strict-hold "$relayed/q" sh -c 'echo >>began; cat go'
 }
 
 # Make the first message due, as a new leader does with a backdated hold.
@@ -71,8 +76,7 @@ redeliver() { publish '$JS.ACK.dsqueue-q.main-0.1.1.1.1.0' -NAK; }
 
 # A second worker gets the running job from the server, and leaves it alone.
 assert_guarded_after() {
-	start_with_old_job
-	spawn_strict_worker
+	spawn_strict_worker "${first_qpop:-qpop}"
 	wait_until 20 test -e began
 	"$@"
 	spawn_strict_worker
@@ -83,11 +87,26 @@ assert_guarded_after() {
 }
 
 @test "nats: --strict-hold guards an old job that is redelivered early" {
+	start_with_old_job
 	assert_guarded_after redeliver
 }
 
 @test "nats: --strict-hold guards an old job whose delivery the server forgot" {
+	start_with_old_job
 	assert_guarded_after remove_consumer q main-0
+}
+
+@test "nats: --strict-hold guards a fresh job whose delivery the server forgot" {
+	start_with_fresh_job
+	assert_guarded_after remove_consumer q main-0
+}
+
+# bats test_tags=slow
+@test "nats: --strict-hold leaves a fresh job to the 0.5.0 worker that has it" {
+	old=$("$REPO/tests/support/release.sh" 55564379 qpop) ||
+	    { [ $? -eq 66 ] && skip 'no history'; }
+	start_with_fresh_job
+	first_qpop=$old/qpop assert_guarded_after remove_consumer q main-0
 }
 
 @test "nats: the guard of a try does not delay the next try" {

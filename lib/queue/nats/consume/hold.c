@@ -149,13 +149,12 @@ holds_send_first_renewal(struct holds *holds, struct jet_held *h, bool strict)
 	/* A time in the future shows that the clocks disagree. */
 	int64_t age_ns = llabs(wall_now_ns() - h->r.ts_ns);
 
-	/* holds_grip() leaves twice this margin. */
-	if (age_ns < holds->ack_wait_ns / RENEWALS / 2)
-		return;
 	(void)pthread_mutex_lock(&holds->lock);
 	h->guarded = strict;
 	(void)pthread_mutex_unlock(&holds->lock);
-	(void)line_say(holds->q->line, h->r.subject, NULL, "+WPI");
+	/* holds_grip() leaves twice this margin. */
+	if (age_ns >= holds->ack_wait_ns / RENEWALS / 2)
+		(void)line_say(holds->q->line, h->r.subject, NULL, "+WPI");
 }
 
 void

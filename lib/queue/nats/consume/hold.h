@@ -8,8 +8,9 @@
  * The server stores a delivery with the time of the message, and only a renewal
  * with the present time.  After a restart or an election it therefore finds the
  * hold on an old message expired, unless that hold was renewed.  We call such a
- * hold backdated.  No answer tells that a renewal is stored, so a strict hold
- * that is backdated is also guarded by the note of its try; see notes.c.
+ * hold backdated.  A server that is killed may also forget its latest deliveries
+ * altogether.  No answer tells that a delivery or a renewal is stored, so every
+ * strict hold is also guarded by the note of its try; see notes.c.
  */
 #ifndef LIB_QUEUE_NATS_CONSUME_HOLD_H
 #define LIB_QUEUE_NATS_CONSUME_HOLD_H
@@ -81,7 +82,7 @@ void	holds_need_majority(struct holds *holds);
 /* m is taken on success.  MONO_NEVER for sent_at means now.  NULL: ENOMEM. */
 struct jet_held *holds_add(struct holds *holds, struct line_msg *m,
 	    const struct jet_reply *r, struct mono sent_at);
-/* If the new hold is backdated, renew it at once, and guard it if strict. */
+/* Guard the new hold if it is strict, and renew it at once if backdated. */
 void	holds_send_first_renewal(struct holds *holds, struct jet_held *h,
 	    bool strict);
 /* Call this before a NAK, because a renewal would undo its delay. */
