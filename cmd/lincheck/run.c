@@ -11,12 +11,12 @@
 #include <unistd.h>
 
 #include "cmd/lincheck/run/conduct.h"
+#include "cmd/lincheck/run/workload/table.h"
 #include "lib/num.h"
 #include "lib/opt.h"
 #include "lib/quote.h"
 #include "lib/random.h"
 
-#define WORKLOAD_NAMES	"register, set, list-append, queue or lock"
 #define RATE_DEFAULT	200
 #define RATE_MAX	10000000
 #define CLIENTS_MIN	4		/* by default, for a single node */
@@ -24,18 +24,6 @@
 #define TIMEOUT_DEFAULT	(5 * NUM_NS_PER_S)
 #define SETTLE_DEFAULT	(30 * NUM_NS_PER_S)
 #define FAULT_DEFAULT	(60 * NUM_NS_PER_S)
-
-/* The default model and level of each workload. */
-static const struct {
-	const char *name, *model, *level;
-} workloads[] = {
-	[WORKLOAD_REGISTER] = { "register", "register", "linearizable" },
-	[WORKLOAD_SET] = { "set", "set", "eventual" },
-	[WORKLOAD_LISTS] = { "list-append", "list-append",
-	    "strict-serializable" },
-	[WORKLOAD_QUEUE] = { "queue", "at-least-once", "eventual" },
-	[WORKLOAD_LOCK] = { "lock", "lock", "linearizable" },
-};
 
 enum { FAULT_LIMIT_OPTION = 256, KEYS, NEMESIS, READY_FD, REPORT, SETTLE,
 	TIME };
@@ -104,12 +92,10 @@ print_protocol(void)
 {
 	puts("\nA client reads lines of \"function key argument\", and answers "
 	    "each on\ndescriptor 3 with \"ok [result]\", or with \"fail\" if "
-	    "nothing was done.\n\n"
-	    "  register     write key N; read key -\n"
-	    "  set          add key N; read key -\n"
-	    "  queue        enqueue key N; dequeue key -\n"
-	    "  lock         acquire key -; release key -\n"
-	    "  list-append  txn - append key N;r key");
+	    "nothing was done.\n");
+	for (size_t i = 0; workload_types[i] != NULL; i++)
+		printf("  %-12s %s\n", workload_types[i]->name,
+		    workload_types[i]->requests);
 }
 
 static const struct opt_set set = {
@@ -215,7 +201,7 @@ parse_options(struct run *run, int argc, char *argv[])
 			run->nemesis.has_limit = true;
 			break;
 		case KEYS:
-			plan->workload.sets_cnt = opt_number(1,
+			plan->workload.keys_cnt = opt_number(1,
 			    COVERAGE_KEYS_MAX);
 			break;
 		case NEMESIS:
@@ -241,13 +227,29 @@ parse_options(struct run *run, int argc, char *argv[])
 	}
 }
 
-static enum workload_kind
+/* Return "a, b or c", in a static buffer. */
+static const char *
+list_workloads(void)
+{
+	static char names[256];
+
+	(void)strlcpy(names, workload_types[0]->name, sizeof(names));
+	for (size_t i = 1; workload_types[i] != NULL; i++) {
+		bool is_last = workload_types[i + 1] == NULL;
+
+		(void)strlcat(names, is_last ? " or " : ", ", sizeof(names));
+		(void)strlcat(names, workload_types[i]->name, sizeof(names));
+	}
+	return names;
+}
+
+static const struct workload_type *
 parse_workload(const char *name)
 {
-	for (enum workload_kind kind = 0; kind <= WORKLOAD_LOCK; kind++)
-		if (strcmp(name, workloads[kind].name) == 0)
-			return kind;
-	errx(EX_USAGE, "%s: not a workload; choose " WORKLOAD_NAMES, name);
+	for (size_t i = 0; workload_types[i] != NULL; i++)
+		if (strcmp(name, workload_types[i]->name) == 0)
+			return workload_types[i];
+	errx(EX_USAGE, "%s: not a workload; choose %s", name, list_workloads());
 }
 
 /* Options may come before and after the workload. */
@@ -256,9 +258,10 @@ parse_command_line(struct run *run, int argc, char *argv[])
 {
 	parse_options(run, argc, argv);
 	if (optind == argc)
-		opt_usage_because(&set, "name a workload: " WORKLOAD_NAMES);
+		opt_usage_because(&set, "name a workload: %s",
+		    list_workloads());
 	run->workload = argv[optind];
-	run->plan.workload.kind = parse_workload(run->workload);
+	run->plan.workload.type = parse_workload(run->workload);
 	argv[optind] = argv[0];
 	argc -= optind;
 	argv += optind;
@@ -273,10 +276,11 @@ parse_command_line(struct run *run, int argc, char *argv[])
 static void
 check_keys(struct workload_plan *workload)
 {
-	if (workload->sets_cnt == 0)
-		workload->sets_cnt = 1;
-	else if (workload->kind != WORKLOAD_SET)
-		errx(EX_USAGE, "--keys: only the workload set has this option");
+	if (workload->keys_cnt == 0)
+		workload->keys_cnt = 1;
+	else if (!workload->type->takes_keys_option)
+		errx(EX_USAGE, "--keys: the workload %s does not have this "
+		    "option", workload->type->name);
 }
 
 static void
@@ -308,45 +312,58 @@ choose_clients(struct drive_plan *plan)
 	if (plan->clients_cnt < plan->nodes_cnt)
 		errx(EX_USAGE, "-P %zu: each of the %zu nodes needs a client",
 		    plan->clients_cnt, plan->nodes_cnt);
-	if (plan->clients_cnt == 1 && plan->workload.kind == WORKLOAD_LOCK)
-		errx(EX_USAGE, "-P 1: testing a lock needs two clients");
+	if (plan->clients_cnt == 1 && plan->workload.type->needs_two_clients)
+		errx(EX_USAGE, "-P 1: testing a %s needs two clients",
+		    plan->workload.type->name);
 }
 
 static bool
-is_level_defined(const struct options *judging, enum workload_kind workload)
+is_level_defined(const struct question *question,
+    const struct workload_type *type)
 {
-	if (workload == WORKLOAD_LISTS)
-		return judging->question.isolation != TXN_LEVELS;
-	if (judging->question.ask == ASK_EVENTUAL)
-		return workload == WORKLOAD_SET || workload == WORKLOAD_QUEUE;
-	if (judging->question.linz.level == LINZ_REGULAR)
-		return workload == WORKLOAD_REGISTER;
-	return judging->question.ask != ASK_ISOLATION;
+	if (type->allows_isolation_levels)
+		return question->isolation != TXN_LEVELS;
+	if (question->ask == ASK_EVENTUAL)
+		return type->has_settled != NULL;
+	if (question->linz.level == LINZ_REGULAR)
+		return type->allows_regular;
+	return question->ask != ASK_ISOLATION;
+}
+
+/* The models of queues have the same functions, so each can replace another. */
+static bool
+is_model_defined(const struct run *run, const struct workload_type *type)
+{
+	enum linz_model usual;
+
+	if (strcmp(run->model, type->model) == 0)
+		return true;
+	return linz_model_parse(type->model, &usual) == 0 &&
+	    linz_is_queue(usual) &&
+	    linz_is_queue(run->judging.question.linz.model);
 }
 
 /* A wrong level or model is refused now, and not after a long run. */
 static void
 choose_judge(struct run *run)
 {
-	enum workload_kind kind = run->plan.workload.kind;
+	const struct workload_type *type = run->plan.workload.type;
 	struct options *judging = &run->judging;
 
 	if (run->model == NULL)
-		run->model = workloads[kind].model;
+		run->model = type->model;
 	if (run->level == NULL)
-		run->level = workloads[kind].level;
+		run->level = type->level;
 	options_set_model(judging, run->model);
 	options_set_level(judging, run->level);
-	if (strcmp(run->model, workloads[kind].model) != 0 &&
-	    (kind != WORKLOAD_QUEUE ||
-	    !linz_is_queue(judging->question.linz.model)))
+	if (!is_model_defined(run, type))
 		errx(EX_USAGE, "-m %s: not a model for the workload %s",
-		    run->model, workloads[kind].name);
-	if (!is_level_defined(judging, kind))
+		    run->model, type->name);
+	if (!is_level_defined(&judging->question, type))
 		errx(EX_USAGE, "-c %s: not a level for the workload %s",
-		    run->level, workloads[kind].name);
+		    run->level, type->name);
 	/* Final reads alone cannot show that a read was stale. */
-	run->plan.workload.reads_sets = kind == WORKLOAD_SET &&
+	run->plan.workload.has_readers = type->has_readers &&
 	    judging->question.ask != ASK_EVENTUAL;
 	judging->hist.format = HIST_TSV;
 	judging->experiment = &run->experiment;

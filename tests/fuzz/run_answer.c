@@ -33,7 +33,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	if (data[0] != 'r')
 		request = (struct request){ .function = "txn",
-		    .reads_cnt = data[0] % 4 };
+		    .is_transaction = true, .reads_cnt = data[0] % 4 };
 	text = malloc(size - 1);
 	must(text != NULL);
 	memcpy(text, data + 1, size - 1);

@@ -3,6 +3,7 @@
  * has settled.  If either is said too early, a run gets a false verdict.
  */
 
+#include "cmd/lincheck/run/workload/table.h"
 #include "cmd/lincheck/run/workload/workload.h"
 
 #include "tap.h"
@@ -11,18 +12,18 @@
 #define LAST_KEY	(COVERAGE_KEYS_MAX - 1)
 
 static struct workload *workload;
-static struct actor actors[NODE_SET_MAX];	/* one for each node */
+static struct client_state clients[NODE_SET_MAX];	/* one for each node */
 
 static void
-begin_run(enum workload_kind kind, size_t sets_cnt)
+begin_run(const struct workload_type *type, size_t keys_cnt)
 {
-	struct workload_plan plan = { .kind = kind, .sets_cnt = sets_cnt };
+	struct workload_plan plan = { .type = type, .keys_cnt = keys_cnt };
 
 	if (workload != NULL)
 		workload_close(workload);
 	workload = workload_open(&plan);
 	for (size_t node = 0; node < NODE_SET_MAX; node++)
-		actors[node] = (struct actor){ .node = node,
+		clients[node] = (struct client_state){ .node = node,
 		    .random = { 1, 2, 3 } };
 }
 
@@ -31,9 +32,9 @@ static void
 answer(size_t node, const struct request *request, const char *result)
 {
 	if (result == NULL)
-		workload_observe_failure(workload, &actors[node], request);
+		workload_observe_failure(workload, &clients[node], request);
 	else
-		workload_observe(workload, &actors[node], request, result);
+		workload_observe(workload, &clients[node], request, result);
 }
 
 static struct request
@@ -41,7 +42,7 @@ make_load(size_t node, const char *result)
 {
 	struct request request;
 
-	if (!workload_choose(workload, &actors[node], &request))
+	if (!workload_choose(workload, &clients[node], &request))
 		tap_bail("the client has no operation");
 	answer(node, &request, result);
 	return request;
@@ -52,7 +53,7 @@ read_finally(size_t node, const char *result)
 {
 	struct request request;
 
-	workload_choose_final(workload, &actors[node], &request);
+	workload_choose_final(workload, &clients[node], &request);
 	answer(node, &request, result);
 	return request;
 }
@@ -60,8 +61,7 @@ read_finally(size_t node, const char *result)
 static void
 begin_round(void)
 {
-	for (size_t node = 0; node < NODE_SET_MAX; node++)
-		workload_begin_round(workload, &actors[node]);
+	workload_begin_round(workload);
 }
 
 /* The node answers the final reads of the first two keys. */
@@ -75,7 +75,7 @@ read_both(size_t node, const char *first, const char *second)
 static bool
 has_final(size_t node)
 {
-	return workload_has_final(workload, &actors[node]);
+	return workload_has_final(workload, &clients[node]);
 }
 
 static enum coverage_state
@@ -88,7 +88,7 @@ judge(size_t node)
 static void
 begin_two_shards(void)
 {
-	begin_run(WORKLOAD_SET, 2);
+	begin_run(&set_workload, 2);
 	(void)make_load(0, "");
 	(void)make_load(1, NULL);
 	(void)make_load(1, "");
@@ -100,7 +100,7 @@ test_settling(void)
 {
 	uint64_t progress;
 
-	begin_run(WORKLOAD_SET, 1);
+	begin_run(&set_workload, 1);
 	(void)make_load(0, NULL);
 	is_str(workload_missing_evidence(workload), "no add succeeded",
 	    "set: a refused add is no evidence");
@@ -141,7 +141,7 @@ test_shards(void)
 	    "shards: each has read its own key");
 	is_int(judge(2), COVERAGE_IDLE, "shards: a replica may be loading");
 	ok(workload_has_settled(workload), "shards: all items are there");
-	ok(!workload_has_mixed_sets(workload), "shards: each in its own set");
+	ok(workload_warning(workload) == NULL, "shards: each in its own set");
 	is_uint(workload_involved_nodes(workload), 3, "shards: two took part");
 
 	begin_round();
@@ -161,7 +161,8 @@ test_shards(void)
 
 	begin_two_shards();
 	read_both(0, "1 2", "");
-	ok(workload_has_mixed_sets(workload), "shards: an item of another set");
+	ok(workload_warning(workload) != NULL,
+	    "shards: an item of another set");
 	ok(!workload_has_settled(workload), "shards: the second set lacks it");
 }
 
@@ -178,7 +179,7 @@ test_refusals(void)
 	    COVERAGE_DONE, "unless only the leader reads");
 
 	begin_two_shards();
-	workload_choose_probe(workload, &actors[3], &probe);
+	workload_choose_probe(workload, &clients[3], &probe);
 	answer(3, &probe, "1");
 	read_both(0, NULL, NULL);
 	read_both(1, NULL, "2");
@@ -197,7 +198,7 @@ test_last_key_and_node(void)
 	struct uptake *uptake;
 	char item[24];
 
-	begin_run(WORKLOAD_SET, COVERAGE_KEYS_MAX);
+	begin_run(&set_workload, COVERAGE_KEYS_MAX);
 	for (size_t key = 0; key < LAST_KEY; key++)
 		(void)make_load(LAST_NODE, NULL);
 	(void)strlcpy(item, make_load(LAST_NODE, "").argument, sizeof(item));
@@ -227,7 +228,7 @@ test_stuck_key(void)
 {
 	const struct uptake *uptake;
 
-	begin_run(WORKLOAD_SET, 1);
+	begin_run(&set_workload, 1);
 	uptake = workload_uptake(workload);
 	for (size_t i = 0; i < 11; i++)
 		(void)make_load(i % 2, NULL);
@@ -246,7 +247,7 @@ test_queue(void)
 	struct request request;
 	uint64_t progress;
 
-	begin_run(WORKLOAD_QUEUE, 1);
+	begin_run(&queue_workload, 1);
 	do {
 		request = make_load(0, "");
 	} while (request.item < 2);
@@ -271,7 +272,7 @@ test_lock(void)
 	static const char *const unused = "the lock was never acquired and "
 	    "released";
 
-	begin_run(WORKLOAD_LOCK, 1);
+	begin_run(&lock_workload, 1);
 	is_str(make_load(0, "").function, "acquire", "lock: first acquire");
 	is_str(workload_missing_evidence(workload), unused, "lock: unused");
 	is_str(make_load(0, "").function, "release", "lock: then release");
@@ -289,7 +290,7 @@ test_lock(void)
 	is_int(judge(2), COVERAGE_DONE, "lock: then it is done");
 }
 
-/* workload/workload.c: TXNS_PER_LIST and STEPS_MAX */
+/* workload/lists.c: TXNS_PER_LIST and STEPS_MAX */
 static void
 test_lists(void)
 {
@@ -297,7 +298,7 @@ test_lists(void)
 	struct request request;
 	size_t reads_cnt = 0;
 
-	begin_run(WORKLOAD_LISTS, 1);
+	begin_run(&lists_workload, 1);
 	workload_name_key(workload, 4, newest);
 	do {
 		request = make_load(0, "");
@@ -315,9 +316,9 @@ test_lists(void)
 static void
 test_set_reader(void)
 {
-	const struct workload_plan plan = { .kind = WORKLOAD_SET, .sets_cnt = 1,
-	    .reads_sets = true };
-	struct actor reader = { .node = 1, .prefers_reads = true };
+	const struct workload_plan plan = { .type = &set_workload,
+	    .keys_cnt = 1, .has_readers = true };
+	struct client_state reader = { .node = 1, .prefers_reads = true };
 	unsigned int reads_cnt = 0, adds_cnt = 0, passes_cnt = 0;
 	struct request request;
 
@@ -327,7 +328,7 @@ test_set_reader(void)
 		(void)make_load(0, "");
 		if (!workload_choose(workload, &reader, &request))
 			passes_cnt++;
-		else if (workload_is_write(workload, &request))
+		else if (request.is_write)
 			adds_cnt++;
 		else
 			reads_cnt++;

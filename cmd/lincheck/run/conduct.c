@@ -53,7 +53,7 @@ warn_of_idle_nodes(struct run *run, uint64_t involved)
 	if (text.len == 0)
 		return;
 	need(buf_put_str(&text, " never took a write or returned a value"));
-	if (run->plan.workload.kind == WORKLOAD_SET)
+	if (run->plan.workload.type->takes_keys_option)
 		need(buf_put_str(&text, "; if the store has shards, raise "
 		    "--keys"));
 	need(buf_put_byte(&text, '\0'));
@@ -79,15 +79,15 @@ static void
 warn_of_idle_keys(struct run *run, struct workload *workload)
 {
 	const struct uptake *uptake = workload_uptake(workload);
-	size_t sets_cnt = run->plan.workload.sets_cnt;
-	size_t keys_cnt = MAX(sets_cnt, workload_coverage(workload)->keys_cnt);
+	size_t asked_cnt = run->plan.workload.keys_cnt;
+	size_t keys_cnt = MAX(asked_cnt, workload_coverage(workload)->keys_cnt);
 	char name[WORKLOAD_KEY_MAX];
 
 	if (keys_cnt == 1)
 		return;
 	for (size_t key = 0; key < keys_cnt; key++) {
 		workload_name_key(workload, key, name);
-		if (sets_cnt > 1 && !uptake->keys[key].is_written)
+		if (asked_cnt > 1 && !uptake->keys[key].is_written)
 			experiment_warn_of(&run->experiment, name, "the key %s "
 			    "never took a write", name);
 		else if (uptake_is_stuck(uptake, key, run->plan.nodes_cnt))
@@ -99,14 +99,14 @@ warn_of_idle_keys(struct run *run, struct workload *workload)
 static void
 review_workload(struct run *run, struct workload *workload)
 {
+	const char *warning = workload_warning(workload);
+
 	if (workload_missing_evidence(workload) == NULL) {
 		warn_of_idle_nodes(run, workload_involved_nodes(workload));
 		warn_of_idle_keys(run, workload);
 	}
-	if (workload_has_mixed_sets(workload))
-		experiment_warn(&run->experiment, "a read returned the items "
-		    "of other keys; with --keys, the client must not ignore "
-		    "the key");
+	if (warning != NULL)
+		experiment_warn(&run->experiment, "%s", warning);
 }
 
 /* nemesis may be NULL. */
@@ -128,7 +128,7 @@ load_and_read(struct run *run, struct nemesis *nemesis, struct drive *drive,
 		final_plan = nemesis_attack(nemesis, drive, follow_strike,
 		    &follower);
 	drive_finish_phase(drive);
-	if (run->plan.workload.reads_sets)
+	if (workload_needs_end_mark(drive->workload))
 		recorder_end_load(recorder);
 	if (!drive_is_aborted(drive))
 		final_read_all(drive, &final_plan, reads);

@@ -83,7 +83,7 @@ follow_strike(void *arg)
 	print_newest_row(follower, follower->recorder->log);
 	if (follower->shows_rows)
 		print_newest_row(follower, stderr);
-	if (drive->plan->workload.kind == WORKLOAD_REGISTER &&
+	if (drive->plan->workload.type->is_judged_after_faults &&
 	    !follower->has_announced && !drive_is_aborted(drive) &&
 	    mono_passed(follower->next_judging))
 		judge_so_far(follower);

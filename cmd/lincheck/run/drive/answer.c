@@ -60,7 +60,7 @@ answer_parse(char *text, size_t len, const struct request *request,
 		result++;
 	while (result < end && is_blank(end[-1]))
 		end--;
-	if (strcmp(request->function, "txn") == 0 &&
+	if (request->is_transaction &&
 	    !split_lists(result, end, request->reads_cnt))
 		return "the answer does not have one list for each read";
 	*end = '\0';

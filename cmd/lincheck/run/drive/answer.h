@@ -3,7 +3,7 @@
 #define CMD_LINCHECK_RUN_DRIVE_ANSWER_H
 
 #include "cmd/lincheck/history/op.h"
-#include "cmd/lincheck/run/workload/workload.h"
+#include "cmd/lincheck/run/workload/request.h"
 
 /* Escapes can double a result, which must still fit a line of a history. */
 #define ANSWER_MAX	(30U << 20)

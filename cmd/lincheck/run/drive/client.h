@@ -5,7 +5,7 @@
 #ifndef CMD_LINCHECK_RUN_DRIVE_CLIENT_H
 #define CMD_LINCHECK_RUN_DRIVE_CLIENT_H
 
-#include "cmd/lincheck/run/workload/workload.h"
+#include "cmd/lincheck/run/workload/request.h"
 #include "lib/buf.h"
 #include "lib/job.h"
 

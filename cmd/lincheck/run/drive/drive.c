@@ -56,21 +56,22 @@ send_request(struct drive *drive, struct seat *seat,
 
 /* Random pauses keep the clients from falling into step. */
 static int64_t
-draw_gap_ns(const struct drive_plan *plan, struct actor *actor)
+draw_gap_ns(const struct drive_plan *plan, struct client_state *client)
 {
 	double mean_ns;
 
 	if (plan->rate == 0)
 		return 0;
 	mean_ns = 1e9 * (double)plan->clients_cnt / (double)plan->rate;
-	return (int64_t)(2 * mean_ns * erand48(actor->random));
+	return (int64_t)(2 * mean_ns * erand48(client->random));
 }
 
 /* The pause is random, so that no node's reader always asks first. */
 static void
 pass_turn(struct seat *seat, struct turn *turn)
 {
-	int64_t extra_ns = (int64_t)(PASS_NS * erand48(seat->actor.random));
+	double share = erand48(seat->client_state.random);
+	int64_t extra_ns = (int64_t)(PASS_NS * share);
 
 	turn->due = mono_after(turn->gap_ns + extra_ns);
 	seat->request.is_probe = false;		/* It may probe again. */
@@ -79,18 +80,19 @@ pass_turn(struct seat *seat, struct turn *turn)
 static void
 take_load_turn(struct drive *drive, struct seat *seat, struct turn *turn)
 {
+	struct client_state *client = &seat->client_state;
 	struct request request;
 	bool has_request;
 
-	/* A holder still releases the lock, because others may wait for it. */
+	/* A client still does what it owes, because others may wait for it. */
 	if (mono_passed(drive->end)) {
-		turn->finished = turn->is_last || !seat->actor.holds_lock;
+		turn->finished = turn->is_last || client->owed == NULL;
 		turn->is_last = true;
 	}
 	if (turn->finished)
 		return;
-	has_request = workload_choose(drive->workload, &seat->actor, &request);
-	turn->gap_ns = draw_gap_ns(drive->plan, &seat->actor);
+	has_request = workload_choose(drive->workload, client, &request);
+	turn->gap_ns = draw_gap_ns(drive->plan, client);
 	turn->due = mono_after(turn->gap_ns);
 	if (has_request)
 		send_request(drive, seat, &request);
@@ -110,24 +112,23 @@ extend_on_progress(struct drive *drive)
 
 /*
  * A node that does not answer waits for the next round.  Otherwise it is asked
- * for all keys; only a queue might never come to an end.
+ * for all keys; only reads that consume might never come to an end.
  */
 static void
 take_final_turn(struct drive *drive, struct seat *seat, struct turn *turn)
 {
-	bool is_queue = drive->plan->workload.kind == WORKLOAD_QUEUE;
 	struct request request;
 
 	extend_on_progress(drive);
-	if (!workload_has_final(drive->workload, &seat->actor))
+	if (!workload_has_final(drive->workload, &seat->client_state))
 		turn->finished = true;
 	else if (turn->has_acted)
 		turn->finished = seat->last_outcome == OP_INFO ||
-		    (is_queue && mono_passed(drive->end));
+		    (seat->request.consumes && mono_passed(drive->end));
 	if (turn->finished)
 		return;
 	turn->has_acted = true;
-	workload_choose_final(drive->workload, &seat->actor, &request);
+	workload_choose_final(drive->workload, &seat->client_state, &request);
 	send_request(drive, seat, &request);
 }
 
@@ -137,7 +138,7 @@ time_of_turn(const struct drive *drive, const struct seat *seat,
 {
 	int64_t due_ns = MAX(turn->due.ns, seat->restart_at.ns);
 
-	if (seat->actor.holds_lock)
+	if (seat->client_state.owed != NULL)
 		due_ns = seat->last_answer.ns + MAX(turn->gap_ns, HOLD_MIN_NS);
 	return (struct mono){ MIN(due_ns, drive->end.ns) };
 }
@@ -149,26 +150,27 @@ time_of_turn(const struct drive *drive, const struct seat *seat,
 static bool
 is_needed(const struct drive *drive, const struct seat *seat)
 {
+	const struct client_state *client = &seat->client_state;
 	size_t index = (size_t)(seat - drive->seats);
 	bool has_peer = false;
 
-	if (seat->actor.holds_lock)
+	if (client->owed != NULL)
 		return true;
-	if (drive->resting & NODE_BIT(seat->actor.node))
+	if (drive->resting & NODE_BIT(client->node))
 		return false;
 	if (index < drive->plan->clients_cnt)
 		return true;
-	for (size_t i = seat->actor.node; i < index;
-	    i += drive->plan->nodes_cnt) {
+	for (size_t i = client->node; i < index; i += drive->plan->nodes_cnt) {
 		const struct seat *earlier = &drive->seats[i];
+		bool prefers_reads = earlier->client_state.prefers_reads;
 
-		if (earlier->actor.prefers_reads != seat->actor.prefers_reads)
+		if (prefers_reads != client->prefers_reads)
 			continue;
 		if (!seat_is_hanging(earlier, drive->patience_ns))
 			return false;
 		has_peer = true;
 	}
-	return has_peer || seat_is_hanging(&drive->seats[seat->actor.node],
+	return has_peer || seat_is_hanging(&drive->seats[client->node],
 	    drive->patience_ns);
 }
 
@@ -179,7 +181,7 @@ is_needed(const struct drive *drive, const struct seat *seat)
 static bool
 is_probe_due(const struct drive *drive, const struct seat *seat)
 {
-	size_t node = seat->actor.node;
+	size_t node = seat->client_state.node;
 
 	if (!(drive->probed & ~drive->tally.reading & NODE_BIT(node)))
 		return false;
@@ -198,8 +200,8 @@ send_probe(struct drive *drive, struct seat *seat)
 {
 	struct request request;
 
-	workload_choose_probe(drive->workload, &seat->actor, &request);
-	drive->next_probe[seat->actor.node] = mono_after(PROBE_GAP_NS);
+	workload_choose_probe(drive->workload, &seat->client_state, &request);
+	drive->next_probe[seat->client_state.node] = mono_after(PROBE_GAP_NS);
 	send_request(drive, seat, &request);
 }
 
@@ -335,9 +337,9 @@ drive_find_slow_starters(const struct drive *drive)
 		const struct seat *seat = &drive->seats[i];
 
 		if (seat_is_slow_to_start(seat))
-			slow |= NODE_BIT(seat->actor.node);
+			slow |= NODE_BIT(seat->client_state.node);
 		else
-			started |= NODE_BIT(seat->actor.node);
+			started |= NODE_BIT(seat->client_state.node);
 	}
 	return slow & ~started;
 }
@@ -382,8 +384,7 @@ drive_finish_phase(struct drive *drive)
 void
 drive_read_round(struct drive *drive, struct mono start)
 {
-	for (size_t i = 0; i < drive->plan->nodes_cnt; i++)
-		workload_begin_round(drive->workload, &drive->seats[i].actor);
+	workload_begin_round(drive->workload);
 	begin_phase(drive, PHASE_FINAL, drive->plan->nodes_cnt, start);
 	drive_finish_phase(drive);
 }
@@ -405,20 +406,19 @@ prepare_seat(struct drive *drive, unsigned int index)
 	const struct drive_plan *plan = drive->plan;
 	struct seat *seat = &drive->seats[index];
 	uint64_t seed = XXH64(&index, sizeof(index), plan->seed);
-	bool has_readers = plan->workload.kind == WORKLOAD_REGISTER ||
-	    plan->workload.reads_sets;
+	struct client_state *client = &seat->client_state;
 
-	seat->actor.node = index % plan->nodes_cnt;
-	seat->node = plan->nodes[seat->actor.node];
+	client->node = index % plan->nodes_cnt;
+	seat->node = plan->nodes[client->node];
 	seat->tally = &drive->tally;
 	seat->number = index + 1;
 	seat->workload = drive->workload;
 	seat->recorder = drive->recorder;
 	seat->timeout_ns = plan->timeout_ns;
 	seat->probe_timeout_ns = plan->timeout_ns;
-	memcpy(seat->actor.random, &seed, sizeof(seat->actor.random));
+	memcpy(client->random, &seed, sizeof(client->random));
 	/* Otherwise all clients of a node that is cut off hang in a write. */
-	seat->actor.prefers_reads = has_readers &&
+	client->prefers_reads = plan->workload.has_readers &&
 	    index / plan->nodes_cnt % 2 == 1;
 	client_init(&seat->client, plan->command, seat->node);
 }

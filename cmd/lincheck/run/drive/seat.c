@@ -10,8 +10,6 @@
 
 #include <sys/param.h>
 
-#include <string.h>
-
 #include "lib/exits.h"
 #include "lib/num.h"
 
@@ -20,15 +18,11 @@
 #define RESTART_MIN_NS	(50 * NUM_NS_PER_MS)
 #define RESTART_MAX_NS	NUM_NS_PER_S
 
-/*
- * A new client is a new process, which need not see what the old one wrote.
- * But the last read of each process counts as final.  So once a final read of
- * a set has succeeded, the name stays, and a later read can replace that one.
- */
+/* A new client is a new process, which need not see what the old one wrote. */
 static int
 start_client(struct seat *seat)
 {
-	if (!seat->actor.has_read_set)
+	if (!seat->client_state.keeps_name)
 		seat->starts_cnt++;
 	(void)snprintf(seat->name, sizeof(seat->name), "%s.%u.%u", seat->node,
 	    seat->number, seat->starts_cnt);
@@ -70,7 +64,7 @@ seat_send(struct seat *seat, const struct request *request)
 static void
 record_outcome(struct seat *seat, const struct answer *answer)
 {
-	size_t node = seat->actor.node;
+	size_t node = seat->client_state.node;
 
 	if (seat->request.is_probe) {
 		tally_add_probe(seat->tally, node, seat->sent, answer->outcome);
@@ -78,13 +72,13 @@ record_outcome(struct seat *seat, const struct answer *answer)
 		recorder_add(seat->recorder, seat->name, seat->sent,
 		    &seat->request, answer);
 		tally_add(seat->tally, node, seat->sent, answer->outcome,
-		    workload_is_write(seat->workload, &seat->request));
+		    seat->request.is_write);
 	}
 	if (answer->outcome == OP_OK)
-		workload_observe(seat->workload, &seat->actor, &seat->request,
-		    answer->result);
+		workload_observe(seat->workload, &seat->client_state,
+		    &seat->request, answer->result);
 	else if (answer->outcome == OP_FAIL)
-		workload_observe_failure(seat->workload, &seat->actor,
+		workload_observe_failure(seat->workload, &seat->client_state,
 		    &seat->request);
 	seat->unrecorded = false;
 	seat->last_outcome = answer->outcome;
@@ -130,7 +124,7 @@ replace_client(struct seat *seat, const char *reason)
 static bool
 take_late_delivery(struct seat *seat, struct answer *answer)
 {
-	if (strcmp(seat->request.function, "dequeue") != 0 ||
+	if (!seat->request.consumes ||
 	    client_receive(&seat->client) != CLIENT_WROTE ||
 	    parse_received(seat, answer) != NULL)
 		return false;
@@ -142,9 +136,9 @@ finish_stopping(struct seat *seat)
 {
 	struct answer answer;
 
-	/* The end of a holder may free the lock, as if it had released it. */
-	if (seat->actor.holds_lock && !seat->unrecorded) {
-		(void)workload_choose(seat->workload, &seat->actor,
+	/* Its end may have done what it owed, such as releasing a lock. */
+	if (seat->client_state.owed != NULL && !seat->unrecorded) {
+		(void)workload_choose(seat->workload, &seat->client_state,
 		    &seat->request);
 		seat->unrecorded = true;
 		seat->sent = seat->last_answer;
@@ -154,7 +148,7 @@ finish_stopping(struct seat *seat)
 			answer = (struct answer){ OP_INFO, "" };
 		record_outcome(seat, &answer);
 	}
-	seat->actor.holds_lock = false;
+	seat->client_state.owed = NULL;
 	client_close(&seat->client);
 	seat->state = SEAT_IDLE;
 }
@@ -231,8 +225,8 @@ watch_client(struct seat *seat, bool readable, struct mono now)
 	if (news == CLIENT_WROTE) {
 		take_answer(seat);
 	} else if (news == CLIENT_GONE || exited) {
-		/* A holder may have ended before we sent the release. */
-		if (seat->actor.holds_lock)
+		/* It may have ended before we asked for what it owed. */
+		if (seat->client_state.owed != NULL)
 			seat->sent = seat->last_answer;
 		replace_client(seat, "it has ended, or closed descriptor 3");
 	} else if (seat->state == SEAT_WAITING) {
@@ -290,15 +284,15 @@ seat_is_slow_to_start(const struct seat *seat)
 	    mono_now().ns - seat->starting_since.ns >= SLOW_START_NS;
 }
 
-/* A holder may have ended, and so have freed the lock for the next one. */
+/* A client may have ended, and so have done what it owed. */
 void
 seat_copy_open(const struct seat *seat, FILE *copy)
 {
 	struct request request = seat->request;
 	struct mono sent = seat->sent;
 
-	if (seat->actor.holds_lock) {
-		request.function = "release";
+	if (seat->client_state.owed != NULL) {
+		request.function = seat->client_state.owed;
 		sent = seat->last_answer;
 	} else if (!seat->unrecorded || request.is_probe) {
 		return;

@@ -6,6 +6,7 @@
 #define CMD_LINCHECK_RUN_DRIVE_SEAT_H
 
 #include "client.h"
+#include "cmd/lincheck/run/workload/workload.h"
 #include "recorder.h"
 #include "tally.h"
 
@@ -23,7 +24,7 @@ struct seat {
 	const char *node;
 	unsigned int number;
 	struct client client;
-	struct actor actor;
+	struct client_state client_state;
 	struct workload *workload;
 	struct recorder *recorder;
 	struct tally *tally;

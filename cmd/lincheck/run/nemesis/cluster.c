@@ -211,7 +211,7 @@ cluster_break(struct cluster *cluster, enum netctl_verb verb, uint64_t nodes)
 	if (verb == NETCTL_POWERCUT)
 		workload_only_write(cluster->drive->workload);
 	send_verb(cluster, verb, nodes);
-	workload_prefer_reads(cluster->drive->workload);
+	workload_observe_fault(cluster->drive->workload);
 	if (verb == NETCTL_POWERCUT)
 		note_undone_files(cluster, nodes);
 }
@@ -229,5 +229,5 @@ cluster_repair(struct cluster *cluster, uint64_t nodes)
 	cluster->isolated &= ~nodes;
 	cluster->paused &= ~nodes;
 	cluster->down &= ~nodes;
-	workload_prefer_reads(cluster->drive->workload);
+	workload_observe_fault(cluster->drive->workload);
 }

@@ -173,7 +173,7 @@ find_silent_nodes(const struct cluster *cluster)
 {
 	const struct tally *tally = &cluster->drive->tally;
 	uint64_t silent = cluster->all & ~tally->answering;
-	size_t vain_min = cluster->drive->plan->workload.sets_cnt;
+	size_t vain_min = cluster->drive->plan->workload.keys_cnt;
 
 	vain_min = MIN(MAX(vain_min, VAIN_WRITES_MIN), VAIN_WRITES_MAX);
 	for (size_t i = 0; i < cluster->nodes_cnt; i++)
@@ -304,7 +304,7 @@ watch_recovery(struct watch *watch, struct mono deadline)
 
 	do {
 		/* A register is written too rarely to wait for each key. */
-		if (drive->plan->workload.sets_cnt > 1)
+		if (drive->plan->workload.keys_cnt > 1)
 			uptake_await_writes(workload_uptake(drive->workload));
 		if (survey_nodes(watch, SURVEY_NS, deadline) == -1)
 			continue;

@@ -1,0 +1,54 @@
+/*
+ * inside: what the file of a workload works with.
+ *
+ * Write every value only once, so that the fast judges apply.  The keys are new
+ * in each run, so that the data of an earlier run does no harm.
+ */
+#ifndef CMD_LINCHECK_RUN_WORKLOAD_INSIDE_H
+#define CMD_LINCHECK_RUN_WORKLOAD_INSIDE_H
+
+#include "table.h"
+#include "workload.h"
+
+#define ACTIVE_KEYS	3	/* Few keys make operations meet. */
+
+struct workload {
+	struct workload_plan plan;
+	void *state;			/* See state_size in type.h. */
+	uint64_t last_item;		/* Increment it for a new value. */
+	uint64_t progress;		/* See observe_final() in type.h. */
+
+	/* A workload's file only reads these. */
+	uint64_t keys_cnt;		/* The final reads cover these. */
+	uint64_t writes_done;
+	bool only_writes;		/* A power cut is about to happen. */
+	struct uptake uptake;
+
+	/* The rest belongs to workload.c and ask.c. */
+	unsigned int run_id;		/* It is a part of each key. */
+	struct coverage coverage;
+	uint64_t involved_nodes;
+	size_t probe_key[NODE_SET_MAX];	/* The node probably serves it. */
+	bool has_read_under_load;
+};
+
+/* Draw from the client's seeded sequence.  Use no other source of chance. */
+unsigned int draw_below(struct client_state *client, unsigned int limit);
+
+/* Name a key, and have the final reads cover it.  Keys count from 0. */
+void	use_key(struct workload *workload, uint64_t key,
+	    char name[WORKLOAD_KEY_MAX]);
+
+/* Fill a request with "function key -", or with "function key item". */
+void	ask_to_read(struct workload *workload, const char *function,
+	    uint64_t key, struct request *request);
+void	ask_to_write(struct workload *workload, const char *function,
+	    uint64_t key, uint64_t item, struct request *request);
+
+/* choose_final() and choose_probe() for keys that answer "read key -". */
+void	ask_for_unread_key(struct workload *workload,
+	    const struct client_state *client, struct request *request);
+void	ask_for_probe_key(struct workload *workload,
+	    const struct client_state *client, struct request *request);
+
+#endif /* CMD_LINCHECK_RUN_WORKLOAD_INSIDE_H */

@@ -1,0 +1,122 @@
+/*
+ * lock: acquire and release one lock, to find two holders.  A lock cannot be
+ * read, so its final read is one more attempt to acquire it.
+ */
+
+#include "inside.h"
+
+#define NEVER_RELEASED	"the lock was never acquired and released"
+
+/* The note of an acquire that was sent while another client held the lock. */
+#define MEETS_HOLDER	1
+
+struct lock_use {
+	bool is_held;			/* No release has been sent yet. */
+	bool was_released, was_contended;
+};
+
+static bool
+holds_lock(const struct client_state *client)
+{
+	return client->owed != NULL;
+}
+
+static void
+choose_next_call(struct workload *workload, const struct client_state *client,
+    struct request *request)
+{
+	struct lock_use *lock = workload->state;
+
+	*request = (struct request){ .argument = "-", .is_write = true };
+	use_key(workload, 0, request->key);
+	if (holds_lock(client)) {
+		request->function = client->owed;
+		lock->is_held = false;
+	} else {
+		request->function = "acquire";
+		request->note = lock->is_held ? MEETS_HOLDER : 0;
+	}
+}
+
+static bool
+choose_step(struct workload *workload, struct client_state *client,
+    struct request *request)
+{
+	choose_next_call(workload, client, request);
+	return true;
+}
+
+static void
+observe_step(struct workload *workload, struct client_state *client,
+    const struct request *request, const char *result)
+{
+	struct lock_use *lock = workload->state;
+
+	(void)result;
+	if (holds_lock(client)) {
+		lock->was_released = true;
+		client->owed = NULL;
+	} else {
+		lock->is_held = true;
+		client->owed = "release";
+	}
+	/* A client may wait for the lock, and then it is never refused. */
+	if (request->note == MEETS_HOLDER)
+		lock->was_contended = true;
+}
+
+static bool
+observe_final_step(struct workload *workload, struct client_state *client,
+    const struct request *request, const char *result)
+{
+	observe_step(workload, client, request, result);
+	workload->progress++;
+	return !holds_lock(client);
+}
+
+/* A refused acquire says something about the store: the lock is taken. */
+static bool
+was_acquiring(const struct client_state *client)
+{
+	return !holds_lock(client);
+}
+
+static void
+observe_refusal(struct workload *workload, const struct client_state *client,
+    const struct request *request)
+{
+	struct lock_use *lock = workload->state;
+
+	(void)request;
+	if (was_acquiring(client))
+		lock->was_contended = true;
+}
+
+static const char *
+find_missing_evidence(const struct workload *workload)
+{
+	const struct lock_use *lock = workload->state;
+
+	if (!lock->was_released)
+		return NEVER_RELEASED;
+	if (!lock->was_contended)
+		return "no client asked for the lock while it was held";
+	return NULL;
+}
+
+const struct workload_type lock_workload = {
+	.name = "lock",
+	.requests = "acquire key -; release key -",
+	.model = "lock",
+	.level = "linearizable",
+	.no_write_reason = NEVER_RELEASED,
+	.choose = choose_step,
+	.choose_final = choose_next_call,
+	.needs_two_clients = true,
+	.state_size = sizeof(struct lock_use),
+	.observe = observe_step,
+	.observe_failure = observe_refusal,
+	.observe_final = observe_final_step,
+	.accepts_refusal = was_acquiring,
+	.find_missing_evidence = find_missing_evidence,
+};

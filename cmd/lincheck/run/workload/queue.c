@@ -1,0 +1,101 @@
+/*
+ * queue: enqueue and dequeue items, and at the end drain the queue.
+ *
+ * Memory:  two bits for each item.
+ */
+
+#include <stdlib.h>
+
+#include "bits.h"
+#include "inside.h"
+
+#define ENQUEUE_SHARE	0.6	/* A backlog gives faults something to lose. */
+
+struct queue_items {
+	struct buf enqueued, dequeued;
+};
+
+static void
+release_items(struct workload *workload)
+{
+	struct queue_items *items = workload->state;
+
+	buf_release(&items->enqueued);
+	buf_release(&items->dequeued);
+}
+
+static void
+choose_dequeue(struct workload *workload, const struct client_state *client,
+    struct request *request)
+{
+	(void)client;
+	ask_to_read(workload, "dequeue", 0, request);
+	request->consumes = true;
+}
+
+static bool
+choose_step(struct workload *workload, struct client_state *client,
+    struct request *request)
+{
+	if (erand48(client->random) < ENQUEUE_SHARE) {
+		workload->last_item++;
+		ask_to_write(workload, "enqueue", 0, workload->last_item,
+		    request);
+	} else {
+		choose_dequeue(workload, client, request);
+	}
+	return true;
+}
+
+/* Words that are no items are left to the judge. */
+static void
+observe_step(struct workload *workload, struct client_state *client,
+    const struct request *request, const char *result)
+{
+	struct queue_items *items = workload->state;
+
+	(void)client;
+	if (request->is_write) {
+		(void)bits_set(&items->enqueued, request->item);
+		return;
+	}
+	while (*result != '\0') {
+		uint64_t item = bits_parse_item(&result);
+
+		if (item >= 1 && item <= workload->last_item &&
+		    bits_set(&items->dequeued, item))
+			workload->progress++;
+	}
+}
+
+/* A node is drained when a dequeue finds nothing. */
+static bool
+observe_drain(struct workload *workload, struct client_state *client,
+    const struct request *request, const char *result)
+{
+	observe_step(workload, client, request, result);
+	return *result == '\0';
+}
+
+static bool
+has_delivered_all(const struct workload *workload)
+{
+	const struct queue_items *items = workload->state;
+
+	return bits_are_subset(&items->enqueued, &items->dequeued);
+}
+
+const struct workload_type queue_workload = {
+	.name = "queue",
+	.requests = "enqueue key N; dequeue key -",
+	.model = "at-least-once",
+	.level = "eventual",
+	.no_write_reason = "no enqueue succeeded",
+	.choose = choose_step,
+	.choose_final = choose_dequeue,
+	.state_size = sizeof(struct queue_items),
+	.release_state = release_items,
+	.observe = observe_step,
+	.observe_final = observe_drain,
+	.has_settled = has_delivered_all,
+};

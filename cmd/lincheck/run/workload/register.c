@@ -1,0 +1,70 @@
+/* register: write and read a few keys, to find stale reads. */
+
+#include "inside.h"
+
+#define WRITE_ODDS	2	/* One in so many operations is a write, */
+#define UNREAD_ODDS	16	/* or in so many, until the key is read. */
+
+struct registers {
+	bool is_unread[ACTIVE_KEYS];	/* since the last fault */
+};
+
+static bool
+choose_step(struct workload *workload, struct client_state *client,
+    struct request *request)
+{
+	const struct registers *registers = workload->state;
+	uint64_t key = draw_below(client, ACTIVE_KEYS);
+	bool is_unread = registers->is_unread[key];
+	unsigned int odds = is_unread ? UNREAD_ODDS : WRITE_ODDS;
+	bool reads = client->prefers_reads || draw_below(client, odds) != 1;
+
+	if (reads && !workload->only_writes) {
+		ask_to_read(workload, "read", key, request);
+	} else {
+		workload->last_item++;
+		ask_to_write(workload, "write", key, workload->last_item,
+		    request);
+	}
+	return true;
+}
+
+static void
+observe_step(struct workload *workload, struct client_state *client,
+    const struct request *request, const char *result)
+{
+	struct registers *registers = workload->state;
+
+	(void)client;
+	(void)result;
+	if (!request->is_write && !request->is_probe)
+		registers->is_unread[request->key_index] = false;
+}
+
+/* A new write would hide that the fault has lost the one before it. */
+static void
+prefer_reads(struct workload *workload)
+{
+	struct registers *registers = workload->state;
+
+	for (size_t key = 0; key < ACTIVE_KEYS; key++)
+		registers->is_unread[key] = true;
+}
+
+const struct workload_type register_workload = {
+	.name = "register",
+	.requests = "write key N; read key -",
+	.model = "register",
+	.level = "linearizable",
+	.no_write_reason = "no write succeeded",
+	.choose = choose_step,
+	.choose_final = ask_for_unread_key,
+	.choose_probe = ask_for_probe_key,
+	.allows_regular = true,
+	.has_separate_keys = true,
+	.has_readers = true,
+	.is_judged_after_faults = true,
+	.state_size = sizeof(struct registers),
+	.observe = observe_step,
+	.observe_fault = prefer_reads,
+};

@@ -1,0 +1,10 @@
+/* table: see table.h. */
+
+#include "table.h"
+
+#define ADDRESS_OF(name)	&(name),
+
+const struct workload_type *const workload_types[] = {
+	WORKLOAD_TABLE(ADDRESS_OF)
+	NULL
+};
