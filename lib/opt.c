@@ -24,7 +24,7 @@
 #define OPTIONS_MAX	64
 #define WIDTH		80
 #define HELP_AT_MAX	28	/* the column in which the help begins, at most */
-#define CONTINUED_AT	8	/* The completions join lines indented so far. */
+#define CONTINUED_AT	8	/* Completions join lines with this indent. */
 #define UNGROUPED_MAX	6	/* Up to this many options need no headings. */
 
 static const struct opt standard[] = {

@@ -54,7 +54,7 @@ struct opt_guess {
 /* A verb in the program's -h.  Put the common verbs first. */
 struct opt_verb {
 	const char *name;
-	const char *about;	/* A short sentence; NULL only names the verb. */
+	const char *about;	/* A short sentence, or NULL for none. */
 };
 
 /*
