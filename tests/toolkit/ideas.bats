@@ -13,7 +13,14 @@ setup() {
 type_idea() {
 	sed -n "/^\.It Sy $1 ,/,/^\.Ed/p" "$REPO/man/dsutils.7" |
 	    sed '1,/^\.Bd/d; $d' >typed
-	TMPDIR=$PWD sh typed
+	TMPDIR=$PWD TIMEFORMAT=%3R bash typed
+}
+
+# Set $first and $second to the milliseconds that the shell's "time" printed.
+read_times() {
+	assert_match "$stderr" '^([0-9]+)\.([0-9]{3}).([0-9]+)\.([0-9]{3})$'
+	first=$((10#${BASH_REMATCH[1]}${BASH_REMATCH[2]}))
+	second=$((10#${BASH_REMATCH[3]}${BASH_REMATCH[4]}))
 }
 
 @test "ideas: back-pressure" {
@@ -32,6 +39,14 @@ type_idea() {
 	assert_match "$output" 'b 0.*a 0'
 }
 
+# bats test_tags=timed
+@test "ideas: the price of order" {
+	run -0 type_idea 'The price of order'
+	read_times
+	((first >= 8 * 300))
+	((second < first))
+}
+
 # bats test_tags=slow
 @test "ideas: CP and AP" {
 	run -0 type_idea 'CP and AP'
@@ -47,7 +62,7 @@ type_idea() {
 # bats test_tags=slow
 @test "ideas: consistency for each operation" {
 	run -69 type_idea 'Consistency for each operation'
-	assert_eq "$output" v
+	assert_eq "$output" old
 }
 
 # bats test_tags=slow
@@ -66,4 +81,12 @@ type_idea() {
 # bats test_tags=timed
 @test "ideas: what belongs in Raft" {
 	run -65 type_idea 'What belongs in Raft'
+}
+
+# bats test_tags=timed
+@test "ideas: the price of consensus" {
+	run -0 type_idea 'The price of consensus'
+	read_times
+	assert_eq "$(qdepth bulk)" 100000
+	((first < second))
 }
