@@ -100,6 +100,19 @@ replay() {
 	done
 }
 
+@test "README: the pipelines find their files where they are typed" {
+	local pages=("$REPO"/man/*.1)
+	mkdir -p build/try man
+	cp "${pages[@]:0:3}" man
+	cd build/try
+	grep '^    .* \.\./\.\./man.* | qpush' "$REPO/README.md" >typed
+	TMPDIR=$PWD run -0 bash -e -o pipefail typed
+	assert_eq "$stderr" ''
+	assert_eq "$(cat ./*.sorted | wc -l)" "$(cat ../../man/* | wc -l)"
+	assert_eq "$(sort -k 2 sums)" "$(sha256sum ../../man/*)"
+	ls sums.qpop sums.qpop-mem
+}
+
 # --- recipes, beyond what their sessions show ------------------------------------
 
 # The lines of dsutils-recipes(7) from the first that matches to the end of its block.
@@ -192,6 +205,42 @@ recipe() {
 	qpush endless job
 	run qpop -f -n 6 -B 1ms -r 0 endless sh -c "$outage"
 	assert_eq "$(qdepth endless) $(qdepth -S dead endless)" '0 0'
+}
+
+@test "recipes: a webhook outlasts an outage, but a refusal is final" {
+	local consume url
+	recipe '^... file: post' >post
+	consume=$(recipe '^qpop .* hooks ')
+	cat >receiver.py <<-'END'
+	import http.server
+
+	class Handler(http.server.BaseHTTPRequestHandler):
+	    outage = [503, 429, 500, 408, 502, 503]
+
+	    def do_POST(self) -> None:
+	        body = self.rfile.read(int(self.headers["Content-Length"]))
+	        if self.outage:
+	            self.send_response(self.outage.pop())
+	        else:
+	            print(body.decode(), flush=True)
+	            self.send_response(400 if b"bad" in body else 204)
+	        self.end_headers()
+
+	server = http.server.HTTPServer(("127.0.0.1", 0), Handler)
+	print(f"http://127.0.0.1:{server.server_port}/", flush=True)
+	server.serve_forever()
+	END
+	spawn sh -c 'exec python3 receiver.py >received'
+	wait_until 30 test -s received
+	url=$(head -n 1 received)
+	qctl create hooks backoff=1ms
+	qpush -k ann hooks '{"good":1}' '{"bad":2}'
+	qctl close hooks
+	url=$url no_proxy=127.0.0.1 PATH=$PEERS:$PATH run -123 sh -c "$consume"
+	assert_eq "$(sed 1d received)" $'{"good":1}\n{"bad":2}'
+	assert_eq "$(qctl dead peek hooks)" '{"bad":2}'
+	# Without a connection, curl prints the code 000.
+	PATH=$PEERS:$PATH run -1 sh post "file://$PWD/no/such" </dev/null
 }
 
 @test "recipes: the jobs of two nights do not overlap" {
