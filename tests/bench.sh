@@ -48,11 +48,22 @@ machine() {
 	- load at the start: $(cut -d ' ' -f 1-3 /proc/loadavg)
 
 	Ours and the peer's figures are medians of $turns turns, taken in alternation.
-	The ratio is ours divided by the peer's, with the lowest and the highest ratio
-	of a single turn.  Each section is a script in tests/bench, whose first lines
-	give its method.  \`make bench${RUNS:+ RUNS=$RUNS}\` repeats this, and prints more tables.
-	It prefers a peer in PATH to Debian's package; the headings name the versions.
+	Each section is a script in tests/bench, whose first lines give its method.
+	\`make bench${RUNS:+ RUNS=$RUNS}\` repeats this, and prints more tables.
+	It prefers a peer in PATH to Debian's package.
 	END
+}
+
+print_results() {
+	printf '# Speed\n\n'
+	cat "$out/machine"
+	cat <<-END
+
+	Every ratio is our time divided by the peer's for the same work, so below 1
+	dsutils is faster.  The lowest and the highest ratio of a single turn follow in
+	parentheses; in a row without a peer, they are the range of our own figure.
+	END
+	awk -f tests/bench/keep.awk tests/bench/kept "$out/tables"
 }
 
 missed() {
@@ -66,6 +77,7 @@ missed() {
 
 failed=0
 machine | tee "$out/machine"
+printf "\nA ratio is our figure divided by the peer's, with its range in single turns.\n"
 for script; do
 	name=$(basename "$script" .sh)
 	printf '\n## %s\n' "$name"
@@ -77,11 +89,7 @@ done > >(tee "$out/tables")
 wait $!
 missed
 if [ -n "$results" ]; then
-	{
-		printf '# Speed\n\n'
-		cat "$out/machine"
-		awk -f tests/bench/keep.awk tests/bench/kept "$out/tables"
-	} >"$results" || failed=1
+	print_results >"$results" || failed=1
 	echo "kept in $results" >&2
 fi
 exit "$failed"

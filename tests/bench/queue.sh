@@ -74,10 +74,10 @@ compare 'stream push, messages/s' 'push many' \
     'Redis XADD, always' '>= 10' 'push_redis always some' \
     'Redis XADD, everysec' '>= 5' 'push_redis everysec some' \
     beanstalkd - 'push_bst few'
-versus 'processor ns each; the Redis server, always' - cost_of_push \
-    cost_of_redis_push
 versus '100 KiB each; Redis, everysec' - 'push large' \
     'push_redis everysec large'
+compare 'processor time for a pushed message, ns' cost_of_push \
+    'the Redis server, always' - cost_of_redis_push
 
 about 'qpop -a writes messages of 100 bytes to a file, and syncs it before it' \
     'acknowledges them.  The clients of the peers write to /dev/null.'

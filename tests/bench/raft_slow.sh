@@ -72,7 +72,7 @@ long_put() {
 about "The time from the loss of the leader to the next write when a sync takes" \
     '250 ms, and for one put through a follower when the nodes are linked with' \
     '10 Mbit/s and a round trip of 20 ms. etcd has the same timeouts.' \
-    'The client is that of raft_failover, with the same limit of 15 s.'
+    'The client is that of raft_failover.sh, with the same limit of 15 s.'
 heading 'seconds on slow disks and narrow links'
 versus 'failover, one slow follower; etcd' '<= 1.5' \
     'failover raftnode 1' 'failover etcd 1'
