@@ -178,6 +178,21 @@ new'
 	assert_match "$stderr" 'too much was deleted without a sync$'
 }
 
+# --- connections -----------------------------------------------------------
+
+# bats test_tags=quick
+@test "partsim disk --strict: peers hear nothing until the node returns and they send" {
+	export PEERS=$REPO/tests/partsim/strict_peers.py
+	experiment <<-'EOF'
+		for return in 'restart n1' 'exec n1 true' 'start n1 true'; do
+			partsim start n1 python3 -S "$PEERS" serve
+			partsim -q wait port n1 7000
+			python3 -S "$PEERS" $return
+			partsim -q kill n1 2>/dev/null || :
+		done
+	EOF
+}
+
 # --- nothing outside the disk is removed or replaced -----------------------
 
 # bats test_tags=quick

@@ -289,6 +289,18 @@ host_stall_syncs(struct hosts *h, unsigned int index)
 }
 
 int
+host_silence(struct hosts *h, unsigned int index)
+{
+	return run_task(&h->all[index], INIT_SILENCE, 0);
+}
+
+int
+host_end_silence(struct hosts *h, unsigned int index)
+{
+	return run_task(&h->all[index], INIT_END_SILENCE, 0);
+}
+
+int
 host_undo_writes(struct hosts *h, unsigned int index, struct host_cut *report)
 {
 	struct init_request request = { .task = INIT_UNDO_WRITES };

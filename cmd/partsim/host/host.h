@@ -89,6 +89,13 @@ bool	host_was_written(struct hosts *h, unsigned int index);
 unsigned int host_count_syncs(struct hosts *h, unsigned int index);
 /* Leave new syncs unanswered; host_undo_writes() must follow. */
 void	host_stall_syncs(struct hosts *h, unsigned int index);
+/*
+ * Stop the processes for their SIGKILL, and end the host's TCP sockets so that
+ * no peer hears of it.  The host then neither sends nor answers any packet,
+ * until the second function is called or a process asks to enter.
+ */
+int	host_silence(struct hosts *h, unsigned int index);
+int	host_end_silence(struct hosts *h, unsigned int index);
 /* This begins with host_await_kill().  *report is set even on failure. */
 int	host_undo_writes(struct hosts *h, unsigned int index,
 	    struct host_cut *report);

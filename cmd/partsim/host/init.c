@@ -36,6 +36,8 @@
 enum { POLL_PARTSIM, POLL_DOOR, POLL_INBOX, POLL_LISTENERS };
 
 struct init {
+	unsigned int index;
+	bool is_silent;		/* The host has no address. */
 	struct host_key key;
 	int key_fds[KEY_FDS];
 	struct disk disk;	/* Its undo is NULL if the host has none. */
@@ -192,6 +194,27 @@ add_disk(struct init *init, const char *directory, bool strict)
 	return 0;
 }
 
+/* Without an address, the kernel drops what arrives and can send nothing. */
+static int
+silence(struct init *init)
+{
+	/* No process may live to see its connections fail. */
+	(void)signal_all(SIGSTOP);
+	if (!init->is_silent && netlink_remove_address(init->index) == -1)
+		return -1;
+	init->is_silent = true;
+	return sockets_destroy();
+}
+
+static int
+end_silence(struct init *init)
+{
+	if (!init->is_silent)
+		return 0;
+	init->is_silent = false;
+	return netlink_add_address(init->index);
+}
+
 static bool
 was_written(const struct disk *disk)
 {
@@ -235,6 +258,10 @@ do_task(struct init *init, const struct init_request *request,
 		break;
 	case INIT_UNDO_WRITES:
 		return undo_writes(init, report);
+	case INIT_SILENCE:
+		return silence(init);
+	case INIT_END_SILENCE:
+		return end_silence(init);
 	}
 	return 0;
 }
@@ -266,8 +293,9 @@ answer_door(struct init *init, int door)
 
 	if (caller == -1)
 		return;
-	(void)pass_send(caller, &init->key, sizeof(init->key), init->key_fds,
-	    fds_cnt);
+	if (end_silence(init) == 0)
+		(void)pass_send(caller, &init->key, sizeof(init->key),
+		    init->key_fds, fds_cnt);
 	close(caller);
 }
 
@@ -298,9 +326,10 @@ serve_listeners(struct init *init)
 }
 
 void
-init_serve(int sock, int door, bool client)
+init_serve(int sock, int door, unsigned int index)
 {
-	struct init init = { .key = {
+	bool client = index == HOST_CLIENT;
+	struct init init = { .index = index, .key = {
 		.namespaces = CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWUTS,
 		.net = host_net_inode()
 	} };

@@ -3,8 +3,9 @@
  *
  * host.c     in partsim: starts the helpers, and talks to the inits
  * setup.c    in a helper, a short-lived fork: makes namespaces and mounts
- * netlink.c  likewise: the interfaces of a host
- * init.c     in process 1 of a host; ports.c finds its listeners
+ * netlink.c  likewise: the interfaces of a host; in its init, its address
+ * init.c     in process 1 of a host; ports.c finds its listeners, and sockets.c
+ *            ends its connections
  * enter.c    in "partsim exec"
  * error.c    in all of these: which step has failed
  * keeper.c   the messages between partsim and a keeper
@@ -44,7 +45,7 @@ struct host_report {
 enum init_task {
 	INIT_SIGNAL, INIT_AWAIT_KILL, INIT_FIND_LISTENER, INIT_ADD_DISK,
 	INIT_SYNC_DISK, INIT_WAS_WRITTEN, INIT_COUNT_SYNCS, INIT_STALL_SYNCS,
-	INIT_UNDO_WRITES
+	INIT_UNDO_WRITES, INIT_SILENCE, INIT_END_SILENCE
 };
 
 /* From partsim to an init, for the function of host.h with the task's name. */
@@ -87,11 +88,16 @@ _Noreturn void	setup_host(int sock, const struct host_plan *plan);
 /* netlink.c */
 int	netlink_cable(unsigned int index, int host_net);	/* in the hub */
 int	netlink_configure(unsigned int index);			/* in the host */
+int	netlink_remove_address(unsigned int index);
+int	netlink_add_address(unsigned int index);
+
+/* sockets.c: 0, or -1 with errno. */
+int	sockets_destroy(void);
 
 /* ports.c: 1, 0, or -1 with errno. */
 int	ports_find_listener(int port);
 
 /* init.c: answer the requests from sock and the callers of the door. */
-_Noreturn void	init_serve(int sock, int door, bool client);
+_Noreturn void	init_serve(int sock, int door, unsigned int index);
 
 #endif /* CMD_PARTSIM_HOST_INSIDE_H */

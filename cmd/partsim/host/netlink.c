@@ -104,11 +104,11 @@ bring_up(int interface)
 }
 
 static int
-add_address(uint32_t addr)
+change_address(uint16_t type, uint16_t flags, uint32_t addr)
 {
 	struct ifaddrmsg head = { .ifa_family = AF_INET, .ifa_prefixlen = 24,
 	    .ifa_index = ETH0 };
-	struct nlmsghdr *m = begin(RTM_NEWADDR, CREATE, &head, sizeof(head));
+	struct nlmsghdr *m = begin(type, flags, &head, sizeof(head));
 
 	mnl_attr_put_u32(m, IFA_LOCAL, htonl(addr));
 	mnl_attr_put_u32(m, IFA_BROADCAST, htonl(HOST_BROADCAST));
@@ -172,8 +172,22 @@ netlink_configure(unsigned int index)
 {
 	/* QUIC sends datagrams in bundles, but a fault must see each of them. */
 	if (disable_offload("tx-udp-segmentation") == -1 ||
-	    bring_up(LOOPBACK) == -1 || bring_up(ETH0) == -1 ||
-	    add_address(HOST_ADDR(index)) == -1 ||
+	    bring_up(LOOPBACK) == -1 || bring_up(ETH0) == -1)
+		return -1;
+	return netlink_add_address(index);
+}
+
+/* The kernel removes the routes with it. */
+int
+netlink_remove_address(unsigned int index)
+{
+	return change_address(RTM_DELADDR, 0, HOST_ADDR(index));
+}
+
+int
+netlink_add_address(unsigned int index)
+{
+	if (change_address(RTM_NEWADDR, CREATE, HOST_ADDR(index)) == -1 ||
 	    add_route(HOST_SUBNET, 25, GATEWAY) == -1 ||
 	    add_route(INADDR_UNSPEC_GROUP, 4, 0) == -1)
 		return -1;

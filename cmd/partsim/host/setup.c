@@ -260,5 +260,5 @@ setup_host(int sock, const struct host_plan *plan)
 		must(mount("proc", "/proc", "proc", PLAIN, NULL), "mount /proc");
 	}
 	report(0, NULL, 0);
-	init_serve(sock, plan->door, client);
+	init_serve(sock, plan->door, plan->index);
 }

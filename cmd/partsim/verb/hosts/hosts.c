@@ -156,10 +156,13 @@ signal_node(struct net *n, struct node *node, int sig, struct answer *a)
 	return sent;
 }
 
+/* The servers run next, so a host that has lost its power returns here. */
 static int
 await_kill(struct net *n, const struct node *node)
 {
-	return host_await_kill(n->hosts, node->index);
+	if (host_await_kill(n->hosts, node->index) == -1)
+		return -1;
+	return host_end_silence(n->hosts, node->index);
 }
 
 static int

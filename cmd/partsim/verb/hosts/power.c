@@ -95,6 +95,24 @@ stall_syncs(struct net *n, const bool *named)
 		packets_carry_until(n, mono_after(STALL_NS));
 }
 
+/* A machine that loses its power closes no connection. */
+static void
+silence_strict_nodes(struct net *n, const bool *named, struct answer *a)
+{
+	char detail[DETAIL_LEN];
+
+	for (unsigned int i = 0; i < n->nodes_cnt; i++) {
+		if (!named[i] || !n->nodes[i]->is_strict ||
+		    host_silence(n->hosts, i) == 0)
+			continue;
+		(void)snprintf(detail, sizeof(detail), "peers may see their "
+		    "connections close: %s", errno == EOPNOTSUPP ?
+		    "Linux lacks CONFIG_INET_DIAG_DESTROY" : strerror(errno));
+		log_about(n, "unsilenced", n->nodes[i], detail);
+		answer_warn(a, "%s: %s", n->nodes[i]->name, detail);
+	}
+}
+
 static void
 add_counts(struct totals *sum, const struct host_cut *cut)
 {
@@ -225,6 +243,7 @@ verb_powercut(struct net *n, const struct netctl *c, struct answer *a)
 	if (select_disks(n, c, named, a) == -1)
 		return;
 	stall_syncs(n, named);
+	silence_strict_nodes(n, named, a);
 	/* All nodes fail at once, and none syncs while another is undone. */
 	for (size_t i = 0; i < n->nodes_cnt; i++)
 		if (named[i])
