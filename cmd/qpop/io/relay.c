@@ -49,6 +49,7 @@ struct relay_channel {
 struct relay {
 	struct buf outgoing;
 	uint64_t written;	/* Bytes written to stdout so far. */
+	uint64_t record_end;	/* A line or a flush has ended at this count. */
 	/* The channel whose long line is partly outgoing, or NULL. */
 	const struct relay_channel *in_mid_line;
 	bool to_file;		/* No write has to wait for a reader. */
@@ -215,18 +216,43 @@ relay_write(struct relay *relay, const void *data, size_t len)
 	return done;
 }
 
+/* Output that was flushed is a whole record, even without a newline. */
+static void
+note_completed_flush(const struct relay_channel *channel)
+{
+	struct relay *relay = channel->relay;
+
+	if (channel->flush_end <= relay->written)
+		relay->record_end = MAX(relay->record_end, channel->flush_end);
+}
+
+static void
+break_off_record(struct relay *relay)
+{
+	for (size_t i = 0; i < relay->channels_cnt; i++)
+		note_completed_flush(&relay->channels[i]);
+	sink_break_off(relay->written - relay->record_end);
+}
+
 /* Returns whether anything was written. */
 static bool
 write_some_outgoing(struct relay *relay)
 {
 	struct buf *outgoing = &relay->outgoing;
+	uint64_t start = relay->written;
+	const unsigned char *newline;
 	size_t done;
 
 	if (outgoing->len == 0)
 		return false;
 	done = relay_write(relay, outgoing->data, outgoing->len);
+	newline = memrchr(outgoing->data, '\n', done);
+	if (newline != NULL)
+		relay->record_end = start + (newline - outgoing->data) + 1;
 	if (relay->errnum == 0)
 		buf_drop(outgoing, done);
+	else
+		break_off_record(relay);
 	return done > 0;
 }
 
@@ -374,6 +400,7 @@ relay_copy(struct relay *relay)
 void
 relay_request_flush(struct relay_channel *channel, bool last_line)
 {
+	note_completed_flush(channel);
 	channel->flush_requested = true;
 	channel->flush_last_line = last_line;
 	channel->flush_unread = count_unread_bytes(channel);

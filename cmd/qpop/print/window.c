@@ -36,6 +36,18 @@ printout_measure(const struct printout *printout, size_t cnt)
 	return cnt == 0 ? 0 : printout->messages[cnt - 1].end;
 }
 
+static uint64_t
+measure_complete(const struct printout *printout)
+{
+	return printout_measure(printout, printout_count_complete(printout));
+}
+
+uint64_t
+printout_measure_incomplete(const struct printout *printout)
+{
+	return printout->written - measure_complete(printout);
+}
+
 static void
 sync_acknowledgements(struct window *window)
 {
@@ -96,12 +108,6 @@ count_delivered(const struct window *window, const struct printout *printout)
 	    printout->written > printout_measure(printout, cnt))
 		cnt++;
 	return cnt;
-}
-
-static uint64_t
-measure_complete(const struct printout *printout)
-{
-	return printout_measure(printout, printout_count_complete(printout));
 }
 
 void

@@ -48,6 +48,9 @@ size_t	printout_count_complete(const struct printout *printout);
 /* The bytes of the first cnt messages. */
 uint64_t printout_measure(const struct printout *printout, size_t cnt);
 
+/* The written bytes of a message that is not complete. */
+uint64_t printout_measure_incomplete(const struct printout *printout);
+
 void	window_init(struct window *window, struct consumer *consumer);
 /* The window must be empty.  This makes the acknowledgements durable. */
 void	window_finish(struct window *window);

@@ -322,5 +322,7 @@ writer_print(struct writer *writer, struct printout *printout)
 		report_format_failure(writer->consumer);
 	/* Write what came before the message that failed. */
 	(void)flush_buffer(writer);
+	if (printout_measure_incomplete(printout) > 0)
+		sink_break_off(printout_measure_incomplete(printout));
 	sink_end(printout->cnt);
 }

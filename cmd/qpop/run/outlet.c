@@ -46,7 +46,7 @@ write_chunk(struct outlet *outlet, const struct spool *output)
 	size_t accepted;
 
 	if (len == -1) {
-		sink_break_off();
+		sink_break_off(outlet->written);
 		return OUTLET_UNREADABLE;
 	}
 	len = (ssize_t)MIN((uint64_t)len, outlet->admitted - outlet->written);
@@ -83,9 +83,9 @@ collect_written(struct outlet *outlet, struct deliveries *messages)
 }
 
 static void
-collect_unwritten(struct deliveries *messages)
+collect_unwritten(const struct outlet *outlet, struct deliveries *messages)
 {
-	sink_break_off();
+	sink_break_off(outlet->written);
 	while (!TAILQ_EMPTY(messages)) {
 		struct delivery *delivery = TAILQ_FIRST(messages);
 
@@ -110,7 +110,7 @@ outlet_write(struct outlet *outlet, const struct spool *output,
 		if (outlet->written < outlet->admitted)
 			progress = write_chunk(outlet, output);
 		if (progress == OUTLET_BROKEN)
-			collect_unwritten(messages);
+			collect_unwritten(outlet, messages);
 		if (progress != OUTLET_UNFINISHED ||
 		    outlet->written >= pause_at)
 			return progress;

@@ -76,6 +76,8 @@ slot_release_process(struct slot *slot)
 	slot->errlog = (struct errlog){ .fd = -1 };
 	close_if_open(&slot->input_fd);
 	close_if_open(&slot->report_fd);
+	slot->prints_directly = false;
+	slot->must_restart = false;
 	slot->state = SLOT_EMPTY;
 	slot->end = END_BY_ITSELF;
 }

@@ -39,6 +39,8 @@ struct slot {
 	uint64_t held_bytes;
 
 	struct relay_channel *channel;
+	bool prints_directly;	/* The process has our own standard output. */
+	bool must_restart;	/* The worker gets no further message. */
 	struct errlog errlog;
 	struct result *result;	/* It is NULL without --results. */
 	struct place *place;	/* It is NULL without -k. */

@@ -30,12 +30,14 @@ open_outputs(struct slot *slot, struct spawn_plan *plan)
 		return spawn_report_errno(pool->spawner);
 	slot->errlog.fd = plan->stderr_fd;
 	slot->errlog.temporary = true;
+	slot->prints_directly = slot->place == NULL &&
+	    pool->options->jobs == 1 && !sink_is_at_risk();
+	if (slot->prints_directly)
+		return EX_OK;
 	if (slot->place != NULL)
 		plan->stdout_fd = place_connect(slot->place);
-	else if (pool->options->jobs > 1)
-		plan->stdout_fd = relay_connect(slot->channel);
 	else
-		return EX_OK;
+		plan->stdout_fd = relay_connect(slot->channel);
 	if (plan->stdout_fd == -1)
 		return spawn_report_errno(pool->spawner);
 	return EX_OK;
@@ -158,6 +160,8 @@ slot_feed_worker(struct slot *slot)
 	if (slot->state == SLOT_EMPTY && slot_is_working(slot))
 		start_process(slot);
 	worker_write_input(slot->worker);
+	if (slot->must_restart)
+		slot_dismiss_worker(slot);
 }
 
 uint64_t
@@ -165,6 +169,8 @@ slot_room(const struct slot *slot)
 {
 	uint64_t room = slot->pool->options->batch - slot->held_cnt;
 
+	if (slot->must_restart)
+		return 0;
 	if (slot_is_idle(slot))
 		return room;
 	if (slot->worker == NULL || slot->state != SLOT_RUNNING ||
@@ -215,6 +221,12 @@ slot_fill(struct slot *slot, uint64_t total_room)
 	struct order *order = slot->pool->order;
 	struct queue_holder *shared_holder;
 
+	/* Only a new process can print through the relay. */
+	if (slot->prints_directly && sink_is_at_risk()) {
+		slot->must_restart = true;
+		slot_dismiss_worker(slot);
+		return true;
+	}
 	if (order != NULL) {
 		shared_holder = order_holder(order);
 		demand.holders = &shared_holder;

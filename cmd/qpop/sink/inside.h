@@ -8,6 +8,7 @@
 struct sink {
 	struct sink_options options;
 	enum sink_kind kind;
+	mode_t stdout_type;	/* S_IFREG, S_IFIFO, ...; 0 with --into. */
 	uint64_t written;	/* Bytes that the output has taken. */
 	bool is_in_message;	/* Some of them came after the last end. */
 	bool is_broken_off;

@@ -3,15 +3,20 @@
 #include "sink.h"
 
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include <err.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <unistd.h>
 
 #include "inside.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "tail.h"
+
+#define SAFE_ROOM_MIN	(UINT64_C(1) << 20)
 
 static const struct sink_operations *const kinds[] = {
 	[SINK_PLAIN] = &plain_operations,
@@ -39,7 +44,7 @@ static bool
 may_hint(const struct sink_options *options)
 {
 	return options->could_follow && !options->quiet &&
-	    find_type_of_stdout() == S_IFIFO && isatty(STDERR_FILENO);
+	    sink.stdout_type == S_IFIFO && isatty(STDERR_FILENO);
 }
 
 static void
@@ -56,7 +61,7 @@ become_kind(enum sink_kind kind)
 static enum sink_kind
 choose_kind(const struct sink_options *options)
 {
-	mode_t type = find_type_of_stdout();
+	mode_t type = sink.stdout_type;
 
 	if (options->into != NULL)
 		return SINK_INTO;
@@ -73,6 +78,8 @@ void
 sink_open(const struct sink_options *options)
 {
 	sink = (struct sink){ .options = *options };
+	if (options->into == NULL)
+		sink.stdout_type = find_type_of_stdout();
 	if (options->awaits_qpush && options->into == NULL)
 		chain_open(options->quiet);
 	become_kind(choose_kind(options));
@@ -130,9 +137,14 @@ write_to_into(const void *data, size_t len)
 static ssize_t
 write_to_stdout(const void *data, size_t len)
 {
-	ssize_t done = write(STDOUT_FILENO, data, len);
-	int errnum = errno;
+	ssize_t done;
+	int errnum;
 
+	if (sink.stdout_type == S_IFREG)
+		done = tail_write(data, len);
+	else
+		done = write(STDOUT_FILENO, data, len);
+	errnum = errno;
 	if (done != -1 || errnum == EINTR || errnum == EAGAIN)
 		return done;
 	if (errnum == EPIPE) {
@@ -177,9 +189,13 @@ sink_count_messages(void)
 }
 
 void
-sink_break_off(void)
+sink_break_off(uint64_t len)
 {
 	sink.is_broken_off = true;
+	if (len > 0 && sink.stdout_type == S_IFREG && tail_cut(len) == -1)
+		warnx("stdout: %" PRIu64 " bytes of an incomplete record are "
+		    "left in the file; remove them before you append to it",
+		    len);
 }
 
 uint64_t
@@ -275,6 +291,40 @@ sink_give_up(void)
 }
 
 /* --- failures ------------------------------------------------------------ */
+
+static bool
+has_reader_left(void)
+{
+	struct pollfd out = { .fd = STDOUT_FILENO };
+
+	return poll(&out, 1, 0) == 1 &&
+	    (out.revents & (POLLERR | POLLHUP)) != 0;
+}
+
+/*
+ * The blocks that are reserved for root count as used, because ext4 adds blocks
+ * to them that root cannot use either.  A file system without a size says 0.
+ */
+static bool
+is_disk_almost_full(void)
+{
+	struct statvfs disk;
+
+	if (fstatvfs(STDOUT_FILENO, &disk) == -1 || disk.f_blocks == 0)
+		return false;
+	return disk.f_bavail < SAFE_ROOM_MIN &&
+	    disk.f_bavail * disk.f_frsize < SAFE_ROOM_MIN;
+}
+
+bool
+sink_is_at_risk(void)
+{
+	if (sink.stdout_type == S_IFREG)
+		return is_disk_almost_full();
+	if (sink.stdout_type == S_IFIFO || sink.stdout_type == S_IFSOCK)
+		return has_reader_left();
+	return false;
+}
 
 /* The other kinds have reported the cause already. */
 void

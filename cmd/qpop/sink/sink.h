@@ -82,8 +82,11 @@ void	sink_end(size_t messages_cnt);
 /* How many messages has sink_end() been told of in all? */
 uint64_t sink_count_messages(void);
 
-/* The output that has begun will never be complete. */
-void	sink_break_off(void);
+/*
+ * The last len bytes that were written begin a record that will never be
+ * complete.  A regular file loses them again, or the user is told.
+ */
+void	sink_break_off(uint64_t len);
 
 /*
  * Return the mark for output that has ended.  len is the least number of its
@@ -130,6 +133,12 @@ void	sink_interrupt(void);
 void	sink_give_up(void);
 
 /* --- failures ------------------------------------------------------------ */
+
+/*
+ * Is a write likely to fail, because the reader has left or the disk is almost
+ * full?  Many programs ignore such a failure, so they must not write there.
+ */
+bool	sink_is_at_risk(void);
 
 /* This is the first message that returns to its queue because of the sink. */
 void	sink_report_return(const struct chain_link *link, uint64_t seq);
