@@ -20,6 +20,8 @@
  *    a counted try.  So its output may appear twice, except with --into.
  * 5. The acknowledgement becomes durable within a second, and before qpop ends.
  *
+ * In step 4, outlook.c tells the sink whether further output can come.
+ *
  * The options -m and -l give up this rule: the message is acknowledged in step
  * 1, or by its reader.  With --results, run/finisher.c replaces steps 3 and 4.
  * After a signal, qpop skips step 1 and completes the others.

@@ -132,7 +132,7 @@ take_after_settling(struct consumer *c, struct queue_settlement *settlements,
 	how->part = o->part;
 	how->parts = o->parts;
 	/* Under -u, a stream has several claims, which must be in order. */
-	how->in_order = o->keep_order || sink_kind() == SINK_READER;
+	how->in_order = o->keep_order || sink_limits()->needs_next_output;
 	how->at_most_once = o->once;
 	if (how->max_messages > o->count - c->taken)
 		how->max_messages = o->count - c->taken;

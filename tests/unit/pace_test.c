@@ -8,20 +8,20 @@
 #define MS	NUM_NS_PER_MS
 #define US	(NUM_NS_PER_MS / 1000)
 
-/* A reader that works on one helping while the next is in the pipe. */
+/* A reader that works on one chunk while the next is in the pipe. */
 struct model {
 	int64_t read_ns, message_ns;
 	uint64_t in_hand;
 };
 
-/* Returns the mean size of the helpings. */
+/* Returns the mean size of the chunks. */
 static uint64_t
-serve_helpings(struct pace *pace, struct model *reader, unsigned int turns)
+serve_chunks(struct pace *pace, struct model *reader, unsigned int turns)
 {
 	uint64_t total = 0;
 
 	for (unsigned int i = 0; i < turns; i++) {
-		uint64_t cnt = pace->appetite;
+		uint64_t cnt = pace->credit;
 
 		pace_record(pace, cnt, reader->read_ns +
 		    reader->message_ns * (int64_t)reader->in_hand);
@@ -38,19 +38,19 @@ test_pace(void)
 	struct pace pace = PACE_START;
 	uint64_t mean;
 
-	(void)serve_helpings(&pace, &reader, 20);
-	mean = serve_helpings(&pace, &reader, 100);
-	ok(mean >= 400 && mean <= 600, "a helping lasts about 50 ms");
+	(void)serve_chunks(&pace, &reader, 20);
+	mean = serve_chunks(&pace, &reader, 100);
+	ok(mean >= 400 && mean <= 600, "a chunk lasts about 50 ms");
 	reader.message_ns = 100 * MS;
-	(void)serve_helpings(&pace, &reader, 10);
-	is_uint(serve_helpings(&pace, &reader, 100), 1,
+	(void)serve_chunks(&pace, &reader, 10);
+	is_uint(serve_chunks(&pace, &reader, 100), 1,
 	    "a reader that becomes slow gets one message at a time");
 	reader = (struct model){ .read_ns = 300 * MS, .in_hand = 1 };
-	(void)serve_helpings(&pace, &reader, 60);
-	ok(pace.appetite >= 1000, "a fixed cost of reading does not limit it");
+	(void)serve_chunks(&pace, &reader, 60);
+	ok(pace.credit >= 1000, "a fixed cost of reading does not limit it");
 	reader.read_ns = 0;
-	(void)serve_helpings(&pace, &reader, 20);
-	is_uint(pace.appetite, PACE_APPETITE_MAX, "the appetite has a limit");
+	(void)serve_chunks(&pace, &reader, 20);
+	is_uint(pace.credit, PACE_CREDIT_MAX, "the credit has a limit");
 }
 
 static void

@@ -10,10 +10,8 @@
 
 #include <sys/ioctl.h>
 #include <sys/param.h>
-#include <sys/stat.h>
 
 #include <err.h>
-#include <errno.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -37,7 +35,7 @@ struct relay_channel {
 	bool readable;		/* The pipe may hold data. */
 	struct buf incoming;	/* These bytes are read, but not outgoing. */
 	uint64_t queued_end;	/* Where in stdout our latest bytes will end. */
-	bool was_cut;		/* We closed the pipe, because stdout broke. */
+	bool was_connected;
 	bool is_binary;		/* The current job's output is not text. */
 
 	bool flush_requested;	/* Some bytes to flush are not yet outgoing. */
@@ -52,12 +50,10 @@ struct relay {
 	uint64_t record_end;	/* A line or a flush has ended at this count. */
 	/* The channel whose long line is partly outgoing, or NULL. */
 	const struct relay_channel *in_mid_line;
-	bool to_file;		/* No write has to wait for a reader. */
 	bool watches_stdout;
 	bool stdout_writable;
 	bool to_terminal;
 	bool mixed_binary;	/* Other output came in the middle of some. */
-	int errnum;
 	size_t channels_cnt;
 	struct relay_channel channels[];
 };
@@ -66,15 +62,12 @@ struct relay *
 relay_open(size_t channels_cnt)
 {
 	struct relay *relay;
-	struct stat st;
 
 	relay = calloc(1, sizeof(*relay) +
 	    channels_cnt * sizeof(*relay->channels));
 	if (relay == NULL)
 		return NULL;
-	relay->to_file = sink_kind() == SINK_INTO ||
-	    (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode));
-	relay->to_terminal = !relay->to_file && isatty(STDOUT_FILENO);
+	relay->to_terminal = sink_may_block() && isatty(STDOUT_FILENO);
 	relay->channels_cnt = channels_cnt;
 	for (size_t i = 0; i < channels_cnt; i++)
 		relay->channels[i] = (struct relay_channel){ .relay = relay,
@@ -131,6 +124,7 @@ relay_connect(struct relay_channel *channel)
 	if (channel->write_fd == -1 && events_make_pipe(&channel->read_fd,
 	    &channel->write_fd, &channel->readable) == -1)
 		return -1;
+	channel->was_connected = true;
 	return channel->write_fd;
 }
 
@@ -146,24 +140,6 @@ count_unread_bytes(const struct relay_channel *channel)
 
 /* --- our standard output ------------------------------------------------- */
 
-/* Closing the pipes tells the commands that nobody reads their output. */
-static void
-give_up_output(struct relay *relay, int errnum)
-{
-	relay->errnum = errnum;
-	for (size_t i = 0; i < relay->channels_cnt; i++) {
-		struct relay_channel *channel = &relay->channels[i];
-
-		channel->was_cut = channel->read_fd != -1;
-		close_watched_fd(&channel->read_fd);
-		close_if_open(&channel->write_fd);
-	}
-	relay->outgoing.len = 0;
-	events_unwatch(STDOUT_FILENO);
-	/* Otherwise -u would acknowledge the output that was read last. */
-	sink_give_up();
-}
-
 /* Ask to be woken by a writable stdout only while output waits for it. */
 static void
 update_stdout_watch(struct relay *relay, bool waiting)
@@ -176,13 +152,25 @@ update_stdout_watch(struct relay *relay, bool waiting)
 	relay->watches_stdout = waiting;
 }
 
+/* Closing the pipes tells the commands that nobody reads their output. */
+static void
+give_up_output(struct relay *relay)
+{
+	for (size_t i = 0; i < relay->channels_cnt; i++) {
+		close_watched_fd(&relay->channels[i].read_fd);
+		close_if_open(&relay->channels[i].write_fd);
+	}
+	relay->outgoing.len = 0;
+	update_stdout_watch(relay, false);
+}
+
 /* Return how many of len bytes can be written without blocking. */
 static size_t
-count_writable_bytes(const struct relay *relay, size_t len)
+count_writable_bytes(size_t len)
 {
 	struct pollfd out = { .fd = STDOUT_FILENO, .events = POLLOUT };
 
-	if (relay->to_file)
+	if (!sink_may_block())
 		return len;
 	if (poll(&out, 1, 0) == 0)
 		return 0;
@@ -194,9 +182,9 @@ relay_write(struct relay *relay, const void *data, size_t len)
 {
 	size_t done = 0;
 
-	while (done < len && relay->errnum == 0) {
+	while (done < len && !sink_is_broken()) {
 		const char *piece = (const char *)data + done;
-		size_t piece_len = count_writable_bytes(relay, len - done);
+		size_t piece_len = count_writable_bytes(len - done);
 		ssize_t n;
 
 		if (piece_len == 0)
@@ -204,15 +192,12 @@ relay_write(struct relay *relay, const void *data, size_t len)
 		if (relay->to_terminal)
 			progress_make_way(piece, piece_len);
 		n = sink_write(piece, piece_len);
-		if (n == -1) {
-			if (errno != EINTR && errno != EAGAIN)
-				give_up_output(relay, errno);
+		if (n == -1)
 			break;
-		}
 		done += (size_t)n;
 		relay->written += (uint64_t)n;
 	}
-	update_stdout_watch(relay, done < len && relay->errnum == 0);
+	update_stdout_watch(relay, done < len && !sink_is_broken());
 	return done;
 }
 
@@ -249,27 +234,12 @@ write_some_outgoing(struct relay *relay)
 	newline = memrchr(outgoing->data, '\n', done);
 	if (newline != NULL)
 		relay->record_end = start + (newline - outgoing->data) + 1;
-	if (relay->errnum == 0)
-		buf_drop(outgoing, done);
-	else
+	buf_drop(outgoing, done);
+	if (sink_is_broken()) {
 		break_off_record(relay);
+		give_up_output(relay);
+	}
 	return done > 0;
-}
-
-void
-relay_probe_reader(struct relay *relay)
-{
-	struct pollfd out = { .fd = STDOUT_FILENO };
-
-	if (relay->errnum == 0 && poll(&out, 1, 0) == 1 &&
-	    (out.revents & (POLLERR | POLLHUP)) != 0)
-		give_up_output(relay, EPIPE);
-}
-
-int
-relay_error(const struct relay *relay)
-{
-	return relay->errnum;
 }
 
 /* --- the channels -------------------------------------------------------- */
@@ -380,8 +350,10 @@ relay_copy(struct relay *relay)
 	bool has_room = relay->outgoing.len < OUTGOING_MAX;
 	bool advanced = false;
 
-	if (relay->errnum != 0)
+	if (sink_is_broken()) {
+		give_up_output(relay);
 		return false;
+	}
 	for (size_t i = 0; i < relay->channels_cnt; i++) {
 		struct relay_channel *channel = &relay->channels[i];
 
@@ -418,7 +390,7 @@ is_flush_complete(const struct relay_channel *channel)
 bool
 relay_is_flushed(const struct relay_channel *channel)
 {
-	return channel->relay->errnum != 0 || is_flush_complete(channel);
+	return sink_is_broken() || is_flush_complete(channel);
 }
 
 uint64_t
@@ -439,5 +411,6 @@ relay_count_since_flush(const struct relay_channel *channel)
 bool
 relay_lost_output(const struct relay_channel *channel)
 {
-	return channel->was_cut && !is_flush_complete(channel);
+	return sink_is_broken() && channel->was_connected &&
+	    !is_flush_complete(channel);
 }

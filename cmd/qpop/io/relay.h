@@ -4,7 +4,7 @@
  * Each slot has a channel, which is a pipe that all its commands write to.
  * Nothing here blocks: while our own reader is slow, the pipes fill up and the
  * commands wait.  A channel on which relay_connect() was never called is always
- * flushed.
+ * flushed.  Once the sink is broken, relay_copy() closes all pipes.
  */
 #ifndef CMD_QPOP_IO_RELAY_H
 #define CMD_QPOP_IO_RELAY_H
@@ -47,11 +47,5 @@ uint64_t relay_count_since_flush(const struct relay_channel *channel);
 
 /* Did our stdout break before the latest flush of this channel was complete? */
 bool	relay_lost_output(const struct relay_channel *channel);
-
-/* Find out, without writing, whether the reader of our stdout has gone. */
-void	relay_probe_reader(struct relay *relay);
-
-/* The errno with which our output broke, or 0. */
-int	relay_error(const struct relay *relay);
 
 #endif /* CMD_QPOP_IO_RELAY_H */

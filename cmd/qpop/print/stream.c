@@ -14,20 +14,18 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "cmd/qpop/outlook.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "signals.h"
 #include "writer.h"
 
-/* These limit the bytes of one claim. */
+/* A claim that follows the speed of the writes has this many bytes. */
 #define CLAIM_MIN	(4U << 10)
-#define CLAIM_FIRST	(64U << 10)
 #define CLAIM_MAX	(1U << 20)
-#define CLAIM_MAX_FILE	(4U << 20)	/* One sync pays for it. */
-#define CLAIM_MAX_INTO	(6U << 20)	/* A commit costs three syncs. */
+/* With -m, a crash would lose the whole claim. */
+#define CLAIM_MAX_ONCE	(64U << 10)
 
-#define CLAIM_MESSAGES		65536U
-#define CLAIM_MESSAGES_INTO	(1U << 18)
 #define QUICK_NS	(5 * NUM_NS_PER_MS)
 #define SLOW_NS		(50 * NUM_NS_PER_MS)
 
@@ -36,7 +34,7 @@ struct stream {
 	const struct options *o;
 	struct writer writer;
 	struct window window;
-	uint32_t chunk;		/* The bytes to claim for a pipe. */
+	uint32_t claim_bytes;	/* The size of the next claim. */
 	int watch;		/* It is readable once the reader is gone. */
 	bool sigpipe_was_ignored;
 	bool gone;		/* The reader left while the queue was empty. */
@@ -62,41 +60,38 @@ watch_reader(void)
 static struct queue_take
 plan_take(const struct stream *s)
 {
-	struct queue_take how = { .max_messages = CLAIM_MESSAGES,
-	    .max_bytes = s->chunk,
-	    .taker = s->o->lease_ns > 0 ? QUEUE_LEASE : QUEUE_STREAM,
-	    .lease_ns = s->o->lease_ns };
+	const struct sink_limits *limits = sink_limits();
+	uint64_t credit = sink_credit();
+	struct queue_take how = {
+		.max_messages = MIN(limits->claim_messages, credit),
+		.max_bytes = s->claim_bytes,
+		.taker = s->o->lease_ns > 0 ? QUEUE_LEASE : QUEUE_STREAM,
+		.lease_ns = s->o->lease_ns,
+	};
 
-	if (sink_kind() == SINK_INTO) {
-		how.max_messages = CLAIM_MESSAGES_INTO;
-		how.max_bytes = CLAIM_MAX_INTO;
-		return how;
-	}
-	how.may_give_way = (s->o->all || s->o->follow) && s->o->wait_ns < 0;
-	if (sink_kind() == SINK_FILE)
-		how.max_bytes = CLAIM_MAX_FILE;
-	if (sink_kind() == SINK_READER)
-		how.max_bytes = CLAIM_MAX;
-	if (sink_kind() == SINK_READER && window_has_keys(&s->window))
+	how.may_give_way = limits->may_give_way &&
+	    (s->o->all || s->o->follow) && s->o->wait_ns < 0;
+	if (limits->needs_next_output && window_has_keys(&s->window))
 		how.done_below = UINT64_MAX;
-	how.max_messages = MIN(how.max_messages, sink_appetite());
-	/* With -m, take little at once: a crash would lose it. */
 	if (s->o->once)
-		how.max_bytes = MIN(how.max_bytes, CLAIM_FIRST);
+		how.max_bytes = MIN(how.max_bytes, CLAIM_MAX_ONCE);
 	return how;
 }
 
-/* Claim less for a slow reader, more for a quick one. */
+/* Unless the sink has fixed sizes, claim less for a slow reader. */
 static void
-adapt_chunk(struct stream *s, const struct printout *printout, int64_t took_ns)
+adapt_claim(struct stream *s, const struct printout *printout, int64_t took_ns)
 {
-	/* qpush reads far ahead, and pays for each claim with a sync. */
-	if (sink_kind() == SINK_QPUSH)
-		s->chunk = printout->has_keys ? CLAIM_MAX_FILE : CLAIM_MAX;
-	else if (took_ns < QUICK_NS && s->chunk < CLAIM_MAX)
-		s->chunk *= 2;
-	else if (took_ns > SLOW_NS && s->chunk > CLAIM_MIN)
-		s->chunk /= 2;
+	const struct sink_limits *limits = sink_limits();
+
+	if (limits->claim_bytes > 0 && printout->has_keys)
+		s->claim_bytes = limits->keyed_claim_bytes;
+	else if (limits->claim_bytes > 0)
+		s->claim_bytes = limits->claim_bytes;
+	else if (took_ns < QUICK_NS && s->claim_bytes < CLAIM_MAX)
+		s->claim_bytes *= 2;
+	else if (took_ns > SLOW_NS && s->claim_bytes > CLAIM_MIN)
+		s->claim_bytes /= 2;
 }
 
 /* Returns false if no claim can be taken now. */
@@ -113,20 +108,23 @@ print_next_claim(struct stream *s)
 	began = mono_now();
 	sink_step();
 	writer_print(&s->writer, printout);
-	adapt_chunk(s, printout, mono_now().ns - began.ns);
+	adapt_claim(s, printout, mono_now().ns - began.ns);
 	window_add(&s->window, printout);
 	return true;
 }
 
 /* --- the loop ------------------------------------------------------------ */
 
-/* Wait until at most this many claims are not yet safe. */
+/* Take nothing until at most this many claims are not yet safe. */
 static void
 await_safe_output(struct stream *s, size_t claims_left)
 {
+	const struct outlook_facts facts = { .may_take = false };
+
 	while (s->window.pending.cnt > claims_left) {
 		signals_tell_sink();
-		sink_hurry();
+		sink_expect(outlook_find(s->c, &facts));
+		sink_flush();
 		window_wait(&s->window);
 	}
 }
@@ -157,6 +155,7 @@ await_messages(struct stream *s)
 {
 	struct window *window = &s->window;
 	size_t pending_cnt = window->pending.cnt;
+	struct outlook_facts facts = { .may_take = window_has_room(window) };
 
 	if (sink_is_behind()) {
 		while (sink_is_behind() && may_take_more(s))
@@ -164,8 +163,8 @@ await_messages(struct stream *s)
 		return true;
 	}
 	/* The next message is about to prove that the reader has come back. */
-	if (sink_kind() == SINK_READER && pending_cnt < WINDOW_CLAIMS &&
-	    queue_paced(s->c->q) && take_patient(s->c)) {
+	if (sink_limits()->needs_next_output &&
+	    outlook_find(s->c, &facts) == SINK_MORE_LATER) {
 		rest_until_news(s);
 		return true;
 	}
@@ -207,12 +206,12 @@ choose_exit_status(struct stream *s)
 int
 stream_main(struct consumer *c)
 {
-	struct stream s = { .c = c, .o = c->o, .chunk = CLAIM_FIRST,
-	    .watch = -1 };
+	struct stream s = { .c = c, .o = c->o, .watch = -1,
+	    .claim_bytes = sink_limits()->first_claim_bytes };
 
 	writer_init(&s.writer, c);
 	s.sigpipe_was_ignored = signals_catch();
-	if (sink_kind() != SINK_INTO)
+	if (c->into == NULL)
 		s.watch = watch_reader();
 	window_init(&s.window, c);
 	while (may_take_more(&s)) {

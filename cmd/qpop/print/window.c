@@ -4,6 +4,7 @@
 
 #include <sys/param.h>
 
+#include <assert.h>
 #include <err.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -64,8 +65,8 @@ sync_acknowledgements(struct window *window)
  * Under -u a take goes on past our own keys, or each claim would end with a
  * last message.  In a ring of full queues, a write could block for ever.
  */
-static bool
-has_room(const struct window *window)
+bool
+window_has_room(const struct window *window)
 {
 	const struct printout *newest = pending_find_newest(&window->pending);
 
@@ -74,7 +75,7 @@ has_room(const struct window *window)
 	if (window->pending.cnt == WINDOW_CLAIMS ||
 	    window->pending.link.is_in_ring)
 		return false;
-	return sink_kind() == SINK_READER || !newest->has_keys;
+	return sink_limits()->needs_next_output || !newest->has_keys;
 }
 
 struct printout *
@@ -82,7 +83,7 @@ window_prepare(struct window *window)
 {
 	struct printout *printout = window->printouts;
 
-	if (!has_room(window))
+	if (!window_has_room(window))
 		return NULL;
 	/* A stream that never waits needs the memory of one printout only. */
 	while (printout->is_pending)
@@ -114,12 +115,13 @@ void
 window_add(struct window *window, struct printout *printout)
 {
 	size_t delivered_cnt = count_delivered(window, printout);
-	uint64_t len = measure_complete(printout);
+	const struct sink_output output = { .len = measure_complete(printout),
+	    .printed_since = printout_measure_incomplete(printout) };
 	struct consumer *consumer = window->consumer;
 
 	printout->is_pending = true;
 	pending_add(&window->pending, &printout->item, printout,
-	    sink_mark(len, printout->written - len));
+	    sink_mark(&output));
 	if (delivered_cnt > printout->skipped_cnt)
 		consumer->taken += delivered_cnt - printout->skipped_cnt;
 }
@@ -184,6 +186,16 @@ settle_printout(struct window *window, struct printout *printout)
 	take_busy(consumer);
 }
 
+/* Are the first cnt messages safe?  The claim's mark is that of len bytes. */
+static bool
+are_safe(const struct printout *printout, size_t cnt, uint64_t len)
+{
+	uint64_t end = printout_measure(printout, cnt);
+	uint64_t mark = printout->item.mark;
+
+	return end == 0 || sink_is_safe(mark - MIN(mark, len - end));
+}
+
 /* This is a pending_settler.  Only the bytes that are safe count as written. */
 static uint64_t
 settle_safe_part(void *arg, void *work, uint64_t unsafe_len)
@@ -198,6 +210,7 @@ settle_safe_part(void *arg, void *work, uint64_t unsafe_len)
 	if (unsafe_len > 0 && !window->consumer->o->once)
 		printout->written = len - MIN(len, unsafe_len);
 	done = printout_count_complete(printout);
+	assert(window->consumer->o->once || are_safe(printout, done, len));
 	/* Without any output to confirm, qpush is just a reader that left. */
 	if (has_output && done < printout->cnt)
 		returned = printout->messages[done].seq;

@@ -55,7 +55,10 @@ void	window_init(struct window *window, struct consumer *consumer);
 /* The window must be empty.  This makes the acknowledgements durable. */
 void	window_finish(struct window *window);
 
-/* Return an empty printout; or NULL if a claim must be settled first. */
+/* Can another claim be printed before one is settled? */
+bool	window_has_room(const struct window *window);
+
+/* Return an empty printout, or NULL if there is no room. */
 struct printout *window_prepare(struct window *window);
 
 /* That printout has been written, as far as it will be. */

@@ -15,9 +15,6 @@
 #include "signals.h"
 
 #define DIRECT_MIN	(64U << 10)	/* Such a payload is not copied. */
-#define QPUSH_PIECE	(128U << 10)	/* qpush parses while we format. */
-#define INTO_PIECE	(256U << 10)	/* The disk works while we format. */
-#define OUT_MAX		(8U << 20)	/* A format may repeat a payload. */
 
 void
 writer_init(struct writer *writer, struct consumer *consumer)
@@ -73,10 +70,19 @@ admit_piece(struct writer *writer)
 	while (may_begin_message()) {
 		bool is_last = first == last || signals_count() > 0;
 		size_t end = is_last ? first + 1 : last;
-		enum sink_turn turn = sink_begin(end - first, is_last);
+		const struct sink_piece piece = {
+			.len = printout_measure(printout, end) -
+			    printout->written,
+			.messages_cnt = end - first,
+			.records_cnt = end - first,
+		};
+		uint64_t admitted_len;
+		enum sink_turn turn;
 
+		sink_expect(is_last ? SINK_MORE_LATER : SINK_MORE_READY);
+		turn = sink_admit(&piece, &admitted_len);
 		if (turn == SINK_GO)
-			writer->admitted = printout_measure(printout, end);
+			writer->admitted = printout->written + admitted_len;
 		if (turn != SINK_WAIT)
 			return turn == SINK_GO;
 		sink_wait();
@@ -104,14 +110,14 @@ count_allowed_bytes(struct writer *writer, size_t len)
 	const struct printout *printout = writer->printout;
 
 	/* The record of --into has the messages that are in the buffer. */
-	if (sink_kind() == SINK_INTO)
+	if (writer->consumer->into != NULL)
 		return len;
 	if (signals_count() > 1)
 		return 0;
 	if (signals_count() == 1) {
 		writer->admitted = printout->written +
 		    count_bytes_to_finish(printout);
-	} else if (sink_kind() != SINK_READER) {
+	} else if (!sink_limits()->needs_next_output) {
 		return len;
 	}
 	if (printout->written >= writer->admitted && !admit_piece(writer))
@@ -268,14 +274,6 @@ report_format_failure(struct consumer *consumer)
 		consumer->status = errnum == EMSGSIZE ? EX_DATAERR : EX_OSERR;
 }
 
-static size_t
-choose_buffer_size(void)
-{
-	if (sink_kind() == SINK_QPUSH)
-		return QPUSH_PIECE;
-	return sink_kind() == SINK_INTO ? INTO_PIECE : OUT_MAX;
-}
-
 /* Returns 0 after the last message, -1 if the queue fails, and otherwise 1. */
 static int
 put_messages(struct writer *writer)
@@ -310,7 +308,7 @@ writer_print(struct writer *writer, struct printout *printout)
 	int rc;
 
 	writer->printout = printout;
-	writer->out_max = choose_buffer_size();
+	writer->out_max = sink_limits()->write_bytes;
 	writer->out.len = 0;
 	writer->start = 0;
 	writer->admitted = 0;

@@ -211,7 +211,7 @@ make_successor(const struct delivery *previous,
 	delivery->end = previous->end;
 	delivery->status = previous->status;
 	delivery->fate = previous->fate;
-	delivery->printed_since = previous->printed_since;
+	delivery->printed = previous->printed;
 	delivery_keep_bytes(delivery);
 	return delivery;
 }

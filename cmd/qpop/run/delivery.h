@@ -62,8 +62,7 @@ struct delivery {
 	char *long_reason;	/* All of a reason that is longer, or NULL. */
 	unsigned char *output;	/* The stderr for a dead letter, or NULL. */
 	struct queue_fate fate;
-	uint64_t printed_since;	/* Bytes that followed its output on stdout. */
-	bool needs_no_proof;	/* It is done, whatever becomes of stdout. */
+	struct sink_output printed;	/* What is known of its stdout. */
 	struct pending_item pending;	/* Its output is not yet safe. */
 
 	/* Our copy of a small message, or the start of a dropped payload. */

@@ -259,7 +259,7 @@ order_find_done_below(const struct order *order)
 	uint64_t least_seq = UINT64_MAX;
 	const struct place *place;
 
-	if (sink_kind() != SINK_READER || !order->has_seen_keys)
+	if (!sink_limits()->needs_next_output || !order->has_seen_keys)
 		return 0;
 	TAILQ_FOREACH(place, &order->line, link)
 		least_seq = MIN(least_seq, place->least_seq);
@@ -511,34 +511,29 @@ place_leave(struct place *place)
 
 /* --- writing ------------------------------------------------------------- */
 
-/* Is there no further output that could be written right after this one? */
-static bool
-is_last_output(const struct place *place)
+/* Could further output be written right after that of this place? */
+static enum sink_outlook
+look_beyond(const struct place *place)
 {
 	const struct place *next = TAILQ_NEXT(place, link);
 
 	while (next != NULL && next->state == PLACE_DONE) {
 		if (next->output.len > 0)
-			return false;
+			return SINK_MORE_READY;
 		next = TAILQ_NEXT(next, link);
 	}
-	return true;
+	return SINK_MORE_LATER;
 }
 
-/*
- * Under -u, jobs without output would pile up behind the last output, until it
- * had to be acknowledged without proof.  But a key must keep its order.
- */
 static void
-let_silent_job_pass(struct place *place)
+describe_output(struct place *place)
 {
 	struct delivery *delivery;
 
-	if (sink_kind() != SINK_READER || place->output.len > 0 ||
-	    place->order->has_seen_keys)
-		return;
-	TAILQ_FOREACH(delivery, &place->messages, link)
-		delivery->needs_no_proof = true;
+	TAILQ_FOREACH(delivery, &place->messages, link) {
+		delivery->printed.is_empty = place->output.len == 0;
+		delivery->printed.has_keys = place->order->has_seen_keys;
+	}
 }
 
 static enum outlet_progress
@@ -547,13 +542,13 @@ write_place(struct place *place)
 	struct outlet *outlet = &place->order->outlet;
 	enum outlet_progress progress = OUTLET_WRITTEN;
 
-	let_silent_job_pass(place);
+	describe_output(place);
 	/* After qctl nack --force, a message can be in the line twice. */
 	if (outlet->written == 0 && skip_appended(place) > 0)
 		discard_output(place);
 	else
 		progress = outlet_write(outlet, &place->output,
-		    &place->messages, is_last_output(place));
+		    &place->messages, look_beyond(place));
 	if (progress == OUTLET_UNREADABLE)
 		report_lost_output(place);
 	remove_if_empty(place);

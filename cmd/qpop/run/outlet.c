@@ -6,35 +6,22 @@
 
 #define BYTES_PER_TURN	(1U << 20)
 
-/*
- * Under -u, the last output is safe once it is read, and Python reads that of a
- * whole batch at once.  So its last byte goes alone, and the reader must come
- * back for it.
- */
-static bool
-must_hold_last_byte(const struct deliveries *messages, uint64_t unwritten_len)
-{
-	return sink_kind() == SINK_READER && deliveries_count(messages) > 1 &&
-	    unwritten_len > 1;
-}
-
-/* A job counts as one message, because its output is not split by message. */
 static enum outlet_progress
 ask_for_turn(struct outlet *outlet, const struct spool *output,
-    const struct deliveries *messages, bool is_last)
+    const struct deliveries *messages, enum sink_outlook outlook)
 {
-	bool is_last_byte = outlet->written > 0;
+	const struct sink_piece piece = { .len = output->len - outlet->written,
+	    .messages_cnt = deliveries_count(messages), .records_cnt = 1 };
+	uint64_t admitted_len;
 	enum sink_turn turn;
 
-	turn = is_last_byte ? sink_begin(0, true) : sink_begin(1, is_last);
+	sink_expect(outlook);
+	turn = sink_admit(&piece, &admitted_len);
 	if (turn == SINK_STOP)
 		return OUTLET_BROKEN;
 	if (turn == SINK_WAIT)
 		return OUTLET_BLOCKED;
-	outlet->admitted = output->len;
-	if (is_last &&
-	    must_hold_last_byte(messages, output->len - outlet->written))
-		outlet->admitted--;
+	outlet->admitted += admitted_len;
 	return OUTLET_UNFINISHED;
 }
 
@@ -54,7 +41,7 @@ write_chunk(struct outlet *outlet, const struct spool *output)
 	outlet->written += accepted;
 	if (accepted == (size_t)len)
 		return OUTLET_UNFINISHED;
-	return relay_error(outlet->relay) != 0 ? OUTLET_BROKEN : OUTLET_BLOCKED;
+	return sink_is_broken() ? OUTLET_BROKEN : OUTLET_BLOCKED;
 }
 
 static void
@@ -97,7 +84,7 @@ collect_unwritten(const struct outlet *outlet, struct deliveries *messages)
 
 enum outlet_progress
 outlet_write(struct outlet *outlet, const struct spool *output,
-    struct deliveries *messages, bool is_last)
+    struct deliveries *messages, enum sink_outlook outlook)
 {
 	uint64_t pause_at = outlet->written + BYTES_PER_TURN;
 
@@ -106,7 +93,7 @@ outlet_write(struct outlet *outlet, const struct spool *output,
 
 		if (outlet->written == outlet->admitted)
 			progress = ask_for_turn(outlet, output, messages,
-			    is_last);
+			    outlook);
 		if (outlet->written < outlet->admitted)
 			progress = write_chunk(outlet, output);
 		if (progress == OUTLET_BROKEN)

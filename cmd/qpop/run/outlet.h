@@ -27,11 +27,11 @@ enum outlet_progress {
 
 /*
  * Write more of one job's output.  Its messages go to source_collect() once the
- * output is written, or when the sink has broken.  is_last says that the
- * output of no other job is ready to follow.
+ * output is written, or when the sink has broken.  The outlook says what
+ * follows this output.
  */
 enum outlet_progress outlet_write(struct outlet *outlet,
 	    const struct spool *output, struct deliveries *messages,
-	    bool is_last);
+	    enum sink_outlook outlook);
 
 #endif /* CMD_QPOP_RUN_OUTLET_H */

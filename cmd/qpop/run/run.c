@@ -10,11 +10,11 @@
 #include <sys/resource.h>
 
 #include <err.h>
-#include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
 
 #include "cmd/qpop/io/events.h"
+#include "cmd/qpop/outlook.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/progress.h"
@@ -24,7 +24,7 @@
 #define INSPECT_GAP_NS		(NUM_NS_PER_S / 10)
 #define IDLE_INSPECT_GAP_NS	NUM_NS_PER_S
 #define FILES_PER_SOURCE	\
-	(64U + SOURCE_PENDING_COMMANDS_MAX * QUEUE_CLAIM_FDS)
+	(64U + SINK_PENDING_COMMANDS_MAX * QUEUE_CLAIM_FDS)
 #define FILES_PER_SLOT		10U
 
 struct run {
@@ -238,24 +238,23 @@ fill_slots(struct run *run)
 	return FILL_NO_ROOM;
 }
 
-/*
- * The next job may need a key, or room, that pending output holds.  But a hurry
- * costs the reader of -u its proof, which a job will provide if one is in the
- * line, or if only the rate of the queue or the wait for a batch holds it back.
- */
-static bool
-should_hurry_sink(const struct run *run, enum fill_result filled)
+/* A starved slot may need a key, or room, that pending output holds. */
+static void
+advise_sink(struct run *run, enum fill_result filled)
 {
-	if (!run->starved || order_has_output(run->pool.order))
-		return false;
-	if (filled == FILL_NO_MESSAGE && run->supply.awaited != NULL)
-		return false;
-	if (sink_kind() != SINK_READER)
-		return true;
-	if (filled == FILL_NO_MESSAGE && (run->supply.gather.waiting ||
-	    queue_paced(run->supply.operand->q)))
-		return false;
-	return order_is_empty(run->pool.order);
+	const struct supply *supply = &run->supply;
+	const struct outlook_facts facts = {
+		.has_jobs = !order_is_empty(run->pool.order),
+		.may_take = filled != FILL_NO_ROOM,
+		.is_taking = filled == FILL_UNFINISHED ||
+		    supply->awaited != NULL || supply->gather.waiting,
+	};
+	bool awaits_server = facts.may_take && supply->awaited != NULL;
+
+	sink_expect(outlook_find(supply->operand, &facts));
+	if (run->starved && !awaits_server &&
+	    !order_has_output(run->pool.order))
+		sink_flush();
 }
 
 /* Under -k, the jobs that wait in the line come before new messages. */
@@ -278,8 +277,7 @@ fill_slots_in_order(struct run *run)
 		order_halt(order);
 	run->starved = filled != FILL_UNFINISHED &&
 	    find_roomiest_slot(run, &total_room) != NULL;
-	if (should_hurry_sink(run, filled))
-		sink_hurry();
+	advise_sink(run, filled);
 	return filled;
 }
 
@@ -362,8 +360,7 @@ choose_exit_status(struct run *run)
 {
 	const struct pool *pool = &run->pool;
 	struct consumer *consumer = run->supply.operand;
-	bool lost_reader = relay_error(pool->relay) == EPIPE ||
-	    sink_has_lost_reader();
+	bool lost_reader = sink_has_lost_reader();
 
 	if (supply_error(&run->supply) != 0)
 		return supply_error(&run->supply);

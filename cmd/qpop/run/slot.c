@@ -15,8 +15,8 @@ pool_is_halting(const struct pool *pool)
 	if (pool->order != NULL && order_error(pool->order) != 0)
 		return true;
 	return pool->signal.number != 0 || pool->error_status != 0 ||
-	    pool->stop_status != 0 || relay_error(pool->relay) != 0 ||
-	    supply_error(pool->supply) != 0 || sink_has_failed();
+	    pool->stop_status != 0 || supply_error(pool->supply) != 0 ||
+	    sink_has_failed();
 }
 
 struct slot *

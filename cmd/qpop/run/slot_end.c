@@ -24,10 +24,8 @@ report_idle_worker_exit(const struct slot *slot, int status)
 static void
 find_cause_of_worker_end(struct slot *slot)
 {
-	struct pool *pool = slot->pool;
-
-	relay_probe_reader(pool->relay);
-	pool->health.output_broke = relay_error(pool->relay) != 0;
+	sink_probe_reader();
+	slot->pool->health.output_broke = sink_is_broken();
 	worker_find_culprit(slot->worker, slot->end == END_TIME_LIMIT,
 	    &slot->running);
 }
@@ -144,13 +142,12 @@ static void
 check_output_arrived(const struct slot *slot, struct delivery *delivery)
 {
 	bool failed = delivery->status != 0 || delivery->end != END_BY_ITSELF;
-	struct relay *relay = slot->pool->relay;
 
-	delivery->printed_since = relay_count_since_flush(slot->channel);
-	if (failed && slot->pool->options->into == NULL)
-		relay_probe_reader(relay);
-	if (relay_error(relay) != 0 &&
-	    (failed || relay_lost_output(slot->channel)))
+	delivery->printed.printed_since =
+	    relay_count_since_flush(slot->channel);
+	if (failed)
+		sink_probe_reader();
+	if ((failed && sink_is_broken()) || relay_lost_output(slot->channel))
 		delivery->end = END_OUTPUT_LOST;
 }
 

@@ -2,6 +2,8 @@
 
 #include "source.h"
 
+#include <sys/param.h>
+
 #include <assert.h>
 #include <err.h>
 #include <errno.h>
@@ -52,25 +54,23 @@ allocate_zeroed(size_t cnt, size_t size)
 
 /* --- waiting for safe output --------------------------------------------- */
 
-/* A job that lost its output waits too: qpush may have refused just that. */
-static bool
-must_await_output(const struct delivery *delivery)
+static uint64_t
+mark_output(struct delivery *delivery)
 {
-	if (delivery->fate.kind == QUEUE_ACK)
-		return sink_kind() != SINK_PLAIN && !delivery->needs_no_proof;
-	return delivery->end == END_OUTPUT_LOST && sink_kind() == SINK_QPUSH;
+	struct sink_output *printed = &delivery->printed;
+
+	printed->is_lost = delivery->fate.kind != QUEUE_ACK;
+	if (printed->is_lost && delivery->end != END_OUTPUT_LOST)
+		return SINK_SAFE_MARK;
+	printed->is_unchecked = !delivery->source->consumer->o->keep_order;
+	return sink_mark(printed);
 }
 
 static void
-await_output(struct delivery *delivery, struct deliveries *list)
+await_output(struct delivery *delivery, struct deliveries *list, uint64_t mark)
 {
 	struct source *source = delivery->source;
-	uint64_t mark = sink_mark(0, delivery->printed_since);
 
-	/* Without -k, a write of the command can fail unnoticed. */
-	if (delivery->fate.kind == QUEUE_ACK &&
-	    !source->consumer->o->keep_order)
-		mark = sink_doubt_mark(mark);
 	delivery_drop_bytes(delivery);
 	if (delivery->batch->pending_cnt++ == 0)
 		source->pending_takes_cnt++;
@@ -102,8 +102,8 @@ source_is_crowded(const struct source *source)
 {
 	size_t takes_max = PENDING_TAKES_MAX;
 
-	if (sink_kind() == SINK_QPUSH && !source->consumer->o->worker)
-		takes_max = SOURCE_PENDING_COMMANDS_MAX;
+	if (!source->consumer->o->worker)
+		takes_max = MIN(takes_max, sink_limits()->pending_commands);
 	return source->pending_takes_cnt >= takes_max ||
 	    source->pending_messages_cnt >= PENDING_MESSAGES_MAX;
 }
@@ -331,11 +331,13 @@ return_whole_batch(struct source *source, struct batch *batch,
 void
 source_collect(struct delivery *delivery, struct deliveries *list)
 {
+	uint64_t mark = mark_output(delivery);
+
 	delivery->fate.seq = delivery->message.seq;
 	delivery->source->in_hand -= delivery->messages_cnt;
 	buf_release(&delivery->bundled);
-	if (must_await_output(delivery))
-		await_output(delivery, list);
+	if (mark != SINK_SAFE_MARK)
+		await_output(delivery, list, mark);
 	else
 		delivery_move(delivery, list, &delivery->source->decided);
 }
@@ -384,6 +386,8 @@ is_one_ordered_batch(struct delivery *const *deliveries, size_t cnt)
 static void
 add_fates(struct settling *settling, const struct delivery *delivery)
 {
+	assert(delivery->fate.kind != QUEUE_ACK ||
+	    sink_is_safe(delivery->pending.mark));
 	for (size_t i = 0; i < delivery->messages_cnt; i++) {
 		struct queue_fate *fate = &settling->fates[settling->fates_cnt];
 

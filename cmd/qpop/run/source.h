@@ -16,9 +16,6 @@
 #include "syncer.h"
 #include "tally.h"
 
-/* Each take for a command keeps descriptors open until it is settled. */
-#define SOURCE_PENDING_COMMANDS_MAX	32U
-
 struct source {
 	struct consumer *consumer;
 	struct tally tally;

@@ -104,11 +104,11 @@ commit_if_due(struct sink *sink)
 
 /* A series of long outputs would otherwise leave no time for a commit. */
 static enum sink_turn
-commit_before_output(struct sink *sink, size_t messages_cnt, bool is_last)
+commit_before_output(struct sink *sink, const struct sink_piece *piece,
+    uint64_t *admitted_len)
 {
-	(void)messages_cnt;
-	(void)is_last;
 	commit_if_due(sink);
+	*admitted_len = piece->len;
 	return SINK_GO;
 }
 
@@ -132,12 +132,10 @@ count_ended_output(struct sink *sink, size_t messages_cnt)
 }
 
 static uint64_t
-mark_output(struct sink *sink, uint64_t len, uint64_t printed_since)
+mark_output(struct sink *sink, const struct sink_output *output)
 {
 	(void)sink;
-	(void)len;
-	(void)printed_since;
-	return file.ended;
+	return output->is_lost ? SINK_SAFE_MARK : file.ended;
 }
 
 static void
@@ -150,11 +148,11 @@ report_committed(struct sink *sink, struct chain_link *link,
 }
 
 const struct sink_operations file_operations = {
-	.begin = commit_before_output,
+	.admit = commit_before_output,
 	.end = count_ended_output,
 	.mark = mark_output,
 	.step = commit_if_due,
 	.look = report_committed,
-	.hurry = make_commit_due,
+	.flush = make_commit_due,
 	.deadline = find_commit_time,
 };

@@ -4,6 +4,8 @@
 
 #include "sink.h"
 
+enum sink_kind { SINK_PLAIN, SINK_READER, SINK_FILE, SINK_INTO, SINK_QPUSH };
+
 /* What is known of any sink. */
 struct sink {
 	struct sink_options options;
@@ -12,6 +14,8 @@ struct sink {
 	uint64_t written;	/* Bytes that the output has taken. */
 	bool is_in_message;	/* Some of them came after the last end. */
 	bool is_broken_off;
+	bool is_broken;
+	uint64_t highest_mark, highest_safe_mark;
 	bool watches_reader;
 	uint64_t messages_cnt;	/* See sink_count_messages(). */
 	bool is_interrupted;
@@ -24,22 +28,23 @@ struct sink {
 struct sink_operations {
 	void (*open)(struct sink *sink);
 	void (*close)(struct sink *sink);
-	uint64_t (*appetite)(struct sink *sink);
-	enum sink_turn (*begin)(struct sink *sink, size_t messages_cnt,
-	    bool is_last);
+	uint64_t (*credit)(struct sink *sink);
+	void (*expect)(struct sink *sink, enum sink_outlook outlook);
+	enum sink_turn (*admit)(struct sink *sink,
+	    const struct sink_piece *piece, uint64_t *admitted_len);
 	bool (*needs_last_message)(void);
 	void (*end)(struct sink *sink, size_t messages_cnt);
-	uint64_t (*mark)(struct sink *sink, uint64_t len,
-	    uint64_t printed_since);
-	uint64_t (*doubt_mark)(uint64_t mark);
+	uint64_t (*mark)(struct sink *sink, const struct sink_output *output);
 	void (*step)(struct sink *sink);
 	void (*look)(struct sink *sink, struct chain_link *link,
 	    struct sink_news *news);
 	bool (*is_behind)(const struct sink *sink);
-	void (*hurry)(struct sink *sink);
+	void (*flush)(struct sink *sink);
 	struct mono (*deadline)(const struct sink *sink, bool marks_wait);
 	void (*interrupt)(struct sink *sink);
 };
+
+extern const struct sink_limits limits_of_kinds[];
 
 extern const struct sink_operations plain_operations;
 extern const struct sink_operations reader_operations;

@@ -10,7 +10,7 @@
 #define RESTS_AFTER_TRIAL	32U
 
 /*
- * A shell reads a helping while it works on it, but Python works on the one
+ * A shell reads a chunk while it works on it, but Python works on the one
  * before.  So a time says something only if both have about the same size.
  */
 static bool
@@ -23,20 +23,20 @@ are_alike(uint64_t cnt, uint64_t other_cnt)
 static int64_t
 choose_target_ns(const struct pace *pace)
 {
-	return MAX(PACE_HELPING_NS, pace->least_ns / 4 * 7);
+	return MAX(PACE_CHUNK_NS, pace->least_ns / 4 * 7);
 }
 
 static void
-shrink_appetite(struct pace *pace, uint64_t fitting_cnt)
+shrink_credit(struct pace *pace, uint64_t fitting_cnt)
 {
-	pace->appetite = MAX(fitting_cnt, 1);
-	if (pace->appetite == 1)
+	pace->credit = MAX(fitting_cnt, 1);
+	if (pace->credit == 1)
 		pace->rests_left = RESTS_AFTER_TRIAL;
 }
 
 /* If twice as many may not fit, doubling is a trial, and those are rare. */
 static void
-grow_appetite(struct pace *pace, uint64_t cnt, uint64_t fitting_cnt)
+grow_credit(struct pace *pace, uint64_t cnt, uint64_t fitting_cnt)
 {
 	uint64_t wanted_cnt = MIN(fitting_cnt, GROWTH_MAX * cnt);
 
@@ -45,8 +45,8 @@ grow_appetite(struct pace *pace, uint64_t cnt, uint64_t fitting_cnt)
 		return;
 	}
 	wanted_cnt = MAX(wanted_cnt, 2 * cnt);
-	pace->appetite = MAX(pace->appetite, wanted_cnt);
-	pace->appetite = MIN(pace->appetite, PACE_APPETITE_MAX);
+	pace->credit = MAX(pace->credit, wanted_cnt);
+	pace->credit = MIN(pace->credit, PACE_CREDIT_MAX);
 }
 
 void
@@ -66,7 +66,7 @@ pace_record(struct pace *pace, uint64_t cnt, int64_t took_ns)
 	fitting_cnt = (uint64_t)((double)cnt * (double)target_ns /
 	    (double)took_ns);
 	if (took_ns > target_ns)
-		shrink_appetite(pace, fitting_cnt);
+		shrink_credit(pace, fitting_cnt);
 	else if (took_ns < target_ns / 5 * 4)
-		grow_appetite(pace, cnt, fitting_cnt);
+		grow_credit(pace, cnt, fitting_cnt);
 }

@@ -21,15 +21,6 @@ static struct gauge gauge;
 static uint64_t awaited_len;
 static struct mono overdue_at;
 
-static uint64_t
-mark_output(struct sink *sink, uint64_t len, uint64_t printed_since)
-{
-	(void)sink;
-	(void)len;
-	(void)printed_since;
-	return 0;
-}
-
 static void
 report_all_safe(struct sink *sink, struct chain_link *link,
     struct sink_news *news)
@@ -85,7 +76,6 @@ check_last_output(struct sink *sink)
 
 const struct sink_operations plain_operations = {
 	.close = check_last_output,
-	.mark = mark_output,
 	.step = check_for_slow_reader,
 	.look = report_all_safe,
 	.deadline = find_next_check,

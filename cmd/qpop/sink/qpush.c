@@ -25,17 +25,16 @@ begin_chain(struct sink *sink)
 		chain_interrupt();
 }
 
+/* Lost output waits too, because qpush may have refused just that output. */
 static uint64_t
-mark_output(struct sink *sink, uint64_t len, uint64_t printed_since)
+mark_output(struct sink *sink, const struct sink_output *output)
 {
-	(void)sink;
-	return shift_position(chain_mark(len, printed_since));
-}
+	uint64_t position = chain_mark(output->len, output->printed_since);
 
-static uint64_t
-doubt_mark(uint64_t mark)
-{
-	return shift_position(chain_doubt_mark(mark - joined_at));
+	(void)sink;
+	if (output->is_unchecked && !output->is_lost)
+		position = chain_doubt_mark(position);
+	return shift_position(position);
 }
 
 static void
@@ -67,7 +66,6 @@ limit_wait(struct sink *sink)
 const struct sink_operations qpush_operations = {
 	.open = begin_chain,
 	.mark = mark_output,
-	.doubt_mark = doubt_mark,
 	.look = report_stored,
 	.deadline = find_next_look,
 	.interrupt = limit_wait,

@@ -2,9 +2,11 @@
 
 #include "sink.h"
 
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include <assert.h>
 #include <err.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -93,28 +95,37 @@ sink_close(void)
 	chain_close();
 }
 
-enum sink_kind
-sink_kind(void)
+const struct sink_limits *
+sink_limits(void)
 {
-	return sink.kind;
+	return &limits_of_kinds[sink.kind];
 }
 
 /* --- writing ------------------------------------------------------------- */
 
 uint64_t
-sink_appetite(void)
+sink_credit(void)
 {
-	if (operations->appetite == NULL)
+	if (operations->credit == NULL)
 		return UINT64_MAX;
-	return operations->appetite(&sink);
+	return operations->credit(&sink);
+}
+
+void
+sink_expect(enum sink_outlook outlook)
+{
+	if (operations->expect != NULL)
+		operations->expect(&sink, outlook);
 }
 
 enum sink_turn
-sink_begin(size_t messages_cnt, bool is_last)
+sink_admit(const struct sink_piece *piece, uint64_t *admitted_len)
 {
-	if (operations->begin == NULL)
+	assert(piece->len > 0);
+	*admitted_len = piece->len;
+	if (operations->admit == NULL)
 		return SINK_GO;
-	return operations->begin(&sink, messages_cnt, is_last);
+	return operations->admit(&sink, piece, admitted_len);
 }
 
 bool
@@ -122,6 +133,12 @@ sink_needs_last_message(void)
 {
 	return operations->needs_last_message != NULL &&
 	    operations->needs_last_message();
+}
+
+bool
+sink_may_block(void)
+{
+	return sink.kind != SINK_INTO && sink.stdout_type != S_IFREG;
 }
 
 static ssize_t
@@ -170,6 +187,8 @@ sink_write(const void *data, size_t len)
 		sink.written += (uint64_t)done;
 		sink.is_in_message = true;
 	}
+	if (done == -1 && errno != EINTR && errno != EAGAIN)
+		sink.is_broken = true;
 	return done;
 }
 
@@ -191,6 +210,7 @@ sink_count_messages(void)
 void
 sink_break_off(uint64_t len)
 {
+	assert(len <= sink.written);
 	sink.is_broken_off = true;
 	if (len > 0 && sink.stdout_type == S_IFREG && tail_cut(len) == -1)
 		warnx("stdout: %" PRIu64 " bytes of an incomplete record are "
@@ -199,17 +219,14 @@ sink_break_off(uint64_t len)
 }
 
 uint64_t
-sink_mark(uint64_t len, uint64_t printed_since)
+sink_mark(const struct sink_output *output)
 {
-	return operations->mark(&sink, len, printed_since);
-}
+	uint64_t mark = SINK_SAFE_MARK;
 
-uint64_t
-sink_doubt_mark(uint64_t mark)
-{
-	if (operations->doubt_mark == NULL)
-		return mark;
-	return operations->doubt_mark(mark);
+	if (operations->mark != NULL)
+		mark = operations->mark(&sink, output);
+	sink.highest_mark = MAX(sink.highest_mark, mark);
+	return mark;
 }
 
 /* --- waiting ------------------------------------------------------------- */
@@ -228,6 +245,14 @@ void
 sink_look(struct chain_link *link, struct sink_news *news)
 {
 	operations->look(&sink, link, news);
+	sink.highest_safe_mark = MAX(sink.highest_safe_mark,
+	    MIN(news->safe, sink.highest_mark));
+}
+
+bool
+sink_is_safe(uint64_t mark)
+{
+	return mark <= sink.highest_safe_mark;
 }
 
 bool
@@ -243,10 +268,10 @@ sink_is_behind(void)
 }
 
 void
-sink_hurry(void)
+sink_flush(void)
 {
-	if (operations->hurry != NULL)
-		operations->hurry(&sink);
+	if (operations->flush != NULL)
+		operations->flush(&sink);
 }
 
 int
@@ -324,6 +349,21 @@ sink_is_at_risk(void)
 	if (sink.stdout_type == S_IFIFO || sink.stdout_type == S_IFSOCK)
 		return has_reader_left();
 	return false;
+}
+
+void
+sink_probe_reader(void)
+{
+	if (sink.is_broken || !sink_may_block() || !has_reader_left())
+		return;
+	sink.is_broken = true;
+	sink.has_lost_reader = true;
+}
+
+bool
+sink_is_broken(void)
+{
+	return sink.is_broken;
 }
 
 /* The other kinds have reported the cause already. */

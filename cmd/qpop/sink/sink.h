@@ -3,7 +3,9 @@
  *
  * A caller writes the output of some messages, calls sink_end(), and takes a
  * mark.  The messages may be acknowledged once sink_look() calls that mark
- * safe; pending.h does the waiting.  Output is safe
+ * safe; pending.h does the waiting.  Callers only state facts: what they have
+ * written, and whether more will come.  The sink alone concludes from these
+ * that output is safe, or that it is broken.  Output is safe
  *
  *	in a pipe or terminal	once it is written		plain.c
  *	in a pipe, with -u	once the reader reads on	reader.c
@@ -11,8 +13,9 @@
  *	in the file of --into	after a commit			file.c, into/
  *	in a pipe to qpush	once qpush has stored it	qpush.c, chain/
  *
- * Units:   Marks never decrease.  Where a sink can make a part of some output
- *          safe, an earlier byte has the mark less the distance between them.
+ * Units:   Later output has a higher mark, or the same.  Where a sink can make
+ *          a part of some output safe, an earlier byte has the mark less the
+ *          distance between them.
  * Errors:  A failure is printed once, and sets sink_error().
  * Threads: A process has one output, so the state is static.
  */
@@ -28,7 +31,11 @@
 #include "cmd/qpop/sink/into/into.h"
 #include "lib/clock.h"
 
-enum sink_kind { SINK_PLAIN, SINK_READER, SINK_FILE, SINK_INTO, SINK_QPUSH };
+/* Output with this mark is safe already. */
+#define SINK_SAFE_MARK	UINT64_C(0)
+
+/* Each command that waits for a qpush keeps descriptors open. */
+#define SINK_PENDING_COMMANDS_MAX	32U
 
 struct sink_options {
 	struct into *into;	/* It replaces stdout; or NULL. */
@@ -38,6 +45,47 @@ struct sink_options {
 	bool follows_reader;	/* This is -u. */
 	bool could_follow;	/* The other options would allow -u. */
 	bool quiet;
+};
+
+/* How callers should take and write messages for this sink. */
+struct sink_limits {
+	uint32_t claim_messages;
+	uint32_t first_claim_bytes;
+	/* With 0, later claims follow the speed of the writes. */
+	uint32_t claim_bytes;
+	uint32_t keyed_claim_bytes;	/* It follows a claim with keys. */
+	uint32_t write_bytes;		/* A fuller buffer is written. */
+	uint32_t pending_commands;	/* So many may wait for their marks. */
+	bool may_give_way;		/* See struct queue_take. */
+	/*
+	 * Only further output makes a mark safe.  So takes must be in order,
+	 * and must go on past the keys of our own pending messages.
+	 */
+	bool needs_next_output;
+};
+
+/* What will follow the output that is in hand, or else the written output? */
+enum sink_outlook {
+	SINK_MORE_LATER,	/* More may come.  Say this when in doubt. */
+	SINK_MORE_READY,	/* More is ready, and will be written next. */
+	SINK_NO_MORE,		/* None can come before an acknowledgement. */
+};
+
+/* Output that is ready to be written. */
+struct sink_piece {
+	uint64_t len;
+	size_t messages_cnt;
+	size_t records_cnt;	/* The output of a job is a single record. */
+};
+
+/* Output that has ended, or failed.  With all fields zero, little is known. */
+struct sink_output {
+	uint64_t len;		/* It has at least this many bytes. */
+	uint64_t printed_since;	/* So many bytes were written after it. */
+	bool is_empty;
+	bool has_keys;		/* Its messages, or earlier ones, have keys. */
+	bool is_unchecked;	/* A failed write may have been ignored. */
+	bool is_lost;		/* It was not written; its message returns. */
 };
 
 enum sink_turn {
@@ -55,25 +103,32 @@ struct sink_news {
 void	sink_open(const struct sink_options *options);
 void	sink_close(void);
 
-/* The kind changes to SINK_QPUSH if a qpush starts late. */
-enum sink_kind sink_kind(void);
+/* The limits change if a qpush starts late. */
+const struct sink_limits *sink_limits(void);
 
 /* --- writing ------------------------------------------------------------- */
 
 /* How many messages are worth taking now?  With 0, the reader is behind. */
-uint64_t sink_appetite(void);
+uint64_t sink_credit(void);
+
+/* State the outlook before sink_admit().  SINK_NO_MORE lasts for one step. */
+void	sink_expect(enum sink_outlook outlook);
 
 /*
- * May the output of this many messages begin?  is_last is for one message after
- * which no output is ready.  Without is_last, the caller promises more output.
- * With 0 messages, ask whether the held-back end of the last one may follow.
+ * May the piece be written?  After SINK_GO, *admitted_len says how much of it.
+ * If some is left, ask again for that rest.  Without SINK_MORE_READY, the piece
+ * must be a single record.
  */
-enum sink_turn sink_begin(size_t messages_cnt, bool is_last);
+enum sink_turn sink_admit(const struct sink_piece *piece,
+	    uint64_t *admitted_len);
 
-/* Is that promise open?  Then even a signal allows one more message. */
+/* Was SINK_MORE_READY promised?  Then even a signal allows one more message. */
 bool	sink_needs_last_message(void);
 
-/* As write(2).  After EINTR and EAGAIN the sink has not failed. */
+/* Can a write wait for a reader?  It cannot if the output is a file. */
+bool	sink_may_block(void);
+
+/* As write(2).  Any error except EINTR and EAGAIN breaks the sink. */
 ssize_t	sink_write(const void *data, size_t len);
 
 /* The output of this many further messages is written. */
@@ -88,17 +143,8 @@ uint64_t sink_count_messages(void);
  */
 void	sink_break_off(uint64_t len);
 
-/*
- * Return the mark for output that has ended.  len is the least number of its
- * bytes; printed_since counts those that have been written after it.
- */
-uint64_t sink_mark(uint64_t len, uint64_t printed_since);
-
-/*
- * A command that writes to the sink itself may ignore a broken pipe, and still
- * succeed.  Return its mark, or one that will never be safe.
- */
-uint64_t sink_doubt_mark(uint64_t mark);
+/* Return the mark for which the messages of this output must wait. */
+uint64_t sink_mark(const struct sink_output *output);
 
 /* --- waiting ------------------------------------------------------------- */
 
@@ -108,14 +154,17 @@ void	sink_step(void);
 /* Report how far the output of one queue's messages is safe. */
 void	sink_look(struct chain_link *link, struct sink_news *news);
 
+/* Has sink_look() called this mark safe?  This is for assertions. */
+bool	sink_is_safe(uint64_t mark);
+
 /* Must a write that blocks be interrupted now and then, for sink_step()? */
 bool	sink_watches_reader(void);
 
 /* Under -u, was some of our output in the pipe when the sink last looked? */
 bool	sink_is_behind(void);
 
-/* Nothing can be written until more is safe, so waiting gains nothing. */
-void	sink_hurry(void);
+/* Sync or commit in the next step.  This never weakens a proof. */
+void	sink_flush(void);
 
 /* This descriptor gets an event with each news; or it is -1. */
 int	sink_fd(void);
@@ -140,13 +189,19 @@ void	sink_give_up(void);
  */
 bool	sink_is_at_risk(void);
 
+/* Find out, without writing, whether the reader has left. */
+void	sink_probe_reader(void);
+
+/* Has a write or that probe failed?  Then no more can be written. */
+bool	sink_is_broken(void);
+
 /* This is the first message that returns to its queue because of the sink. */
 void	sink_report_return(const struct chain_link *link, uint64_t seq);
 
 /* The exit status for a failed write or sync, or 0. */
 int	sink_error(void);
 
-/* Has the reader of a pipe left, with output that it never got? */
+/* Has the reader left, although qpop had more for it? */
 bool	sink_has_lost_reader(void);
 
 /* Have messages returned because qpush did not confirm them? */
