@@ -72,6 +72,21 @@ survives_each() {	# action [command ...]
 	    'sync[^>]*/out>.*sync[^>]*qpop-new>.*rename.*fsync.*pwrite.*journal'
 }
 
+# Otherwise a power cut brings back a message that the record has forgotten.  With
+# the gaps, the first batch exceeds RANGES_KEPT_MAX, so the second one drops it.
+@test "--into: syncs the acknowledgements, then drops them from the record" {
+	seq 141 | qpush q
+	qctl cancel q $(seq 1 2 139)
+	strace -f -y -o trace -e trace=fsync,fdatasync,pwrite64,/rename \
+	    qpop --into out -b 70 q cat
+	run -0 awk '/pwrite.*\/out>/ { printed = 1 }
+	    printed && /pwrite.*\/journal\// { acknowledged = 1 }
+	    acknowledged { print }
+	    acknowledged && /rename/ { exit }' trace
+	assert_match "$output" 'sync[^>]*/journal/.*rename'
+	assert_match "$output" 'pwrite[^>]*/out>, "141'
+}
+
 # bats test_tags=quick
 @test "--into: a recorded message is acknowledged, and does not run again" {
 	touch out

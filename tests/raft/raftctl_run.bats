@@ -51,6 +51,15 @@ spawn_run() {
 	done
 }
 
+# bats test_tags=quick
+@test "raftctl run: does not clean up through a symbolic link" {
+	mkdir precious
+	echo kept >precious/file
+	raftctl run -n 1 sh -c 'ln -s "$PWD/precious" "$RAFT_DIR/link"'
+	wait_until 10 nothing_is_left
+	assert_file precious/file kept
+}
+
 # bats test_tags=timed
 @test "raftctl run: -C keeps the cluster, for one run at a time" {
 	raftctl run -C lab -n 1 sh -c 'cd /; raftctl -W 30 put key kept'
