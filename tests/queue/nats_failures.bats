@@ -545,7 +545,7 @@ pass_time() { run -1 qpop -W "$1" nothing; }
 	assert_eq "$stderr" ''
 }
 
-# What takes minutes runs with TORTURE=1: see torture/queue_nats.sh.
+# What takes minutes runs with TORTURE=1: see torture/queue_nats.sh, and .ci/run.
 torture() { [ -n "${TORTURE-}" ] || skip 'a matter for make torture'; }
 
 # A net with the servers n1 to n3 and everything else, c.

@@ -54,7 +54,7 @@ setup() {
 }
 
 @test "nats: three servers, messages without a key keep their order" {
-	server_from 11 || skip 'this server ends a request after its messages'
+	newest_server 'this server ends a request after its messages'
 	start_cluster
 	qctl create $urls/q partitions=1
 	for _ in {1..10}; do
@@ -122,7 +122,7 @@ setup() {
 }
 
 @test "nats: a consumer that an operator paused stays paused" {
-	server_from 11 || skip 'this server cannot pause'
+	newest_server 'this server cannot pause'
 	start_server
 	qpush $url/q a b c
 	qpop -l 1h $url/q
@@ -269,7 +269,7 @@ start_account() {
 }
 
 @test "nats: too many requests slow qpush down" {
-	server_from 11 || skip 'this server has no such limit'
+	newest_server 'this server has no such limit'
 	jetstream='max_buffered_msgs: 20, sync_interval: always' start_server
 	qctl create $url/q partitions=1
 	seq 1000 | qpush $url/q

@@ -40,6 +40,15 @@ newer_server() {
 	    NATS_BIN=$("$REPO/tests/support/peers.sh" -s trixie nats-server)/nats-server
 }
 
+# Use the newest version in place of one before 2.11.  Debian's newest changes from
+# day to day, so only the checks before a release and make torture fetch it.
+newest_server() {	# what an older one lacks
+	server_from 11 && return
+	[ -n "${TORTURE-}" ] || skip "$1"
+	NATS_BIN=$("$REPO/tests/support/peers.sh" -s sid nats-server)/nats-server
+	server_from 11
+}
+
 # Twenty ports follow $base that nobody uses.
 nats_ports() {
 	free_ports 21

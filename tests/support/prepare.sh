@@ -10,6 +10,7 @@ fetch_peers() {
 	    nats-server postgresql prometheus redis-server redis-tools serf socat \
 	    tcpdump
 	./peers.sh -s trixie nats-server
+	[ -z "${TORTURE-}" ] || ./peers.sh -s sid nats-server
 }
 
 fetch_peers &

@@ -106,7 +106,7 @@ FAILS_ONCE='[ -e "$TOP/failed" ] || { : >"$TOP/failed"; (exit 69); }'
 
 @test "ci: a full run has each test that is not slow on both builds" {
 	one_of_each
-	add_test '' other
+	add_test '' other '[ -n "$TORTURE" ]'
 	run -0 apart .ci/run full
 	assert_eq "$(sort -u ran | paste -sd ,)" \
 	    'other asan,other bin,quick asan,quick bin,slow bin,timed asan,timed bin'
