@@ -180,7 +180,7 @@ stop_for() {	# time pid
 @test "cap-demo run --weak-writer: the lines that it cites are those of --history" {
 	local seed line op key value clean=0
 	# Not every seed shows a violation.
-	for seed in {1..8}; do
+	for seed in {1..30}; do
 		run cap-demo -s $seed -W 2s --weak-writer --history h
 		sed -En '/^--weak-writer/,$s/^ *line ([0-9]+): (read|write) (s[1-3]) (-> )?(v[0-9]+).*/\1 \2 \3 \5/p' \
 		    <<<"$output" >cited
@@ -188,7 +188,7 @@ stop_for() {	# time pid
 		[[ $output != *'weakest writer: no violation this time'* ]] ||
 		    clean=$((clean + 1))
 	done
-	[ $clean -lt 8 ] || skip 'no violation this time'
+	[ $clean -lt 30 ] || blame_timing 'a verdict is missing: no violation occurred'
 	[ -s cited ]
 	while read -r line op key value; do
 		assert_match "$(sed -n "${line}p" h)" $'\t'"$op"$'\t'"$key.*$value"$'\t'
@@ -275,14 +275,15 @@ stop_for() {	# time pid
 # bats test_tags=slow
 @test "cap-demo run: a set that cannot be read has not lost 0 of 0" {
 	# n2 refuses what n1 has written; with this seed, that is the set alone.
-	run -1 cap-demo -s 83 -n 2 -W 2s -r 20 -c strong --skew n1=+60s \
-	    --max-skew 1ms --history h
-	if grep -Eq $'\twrite\t(set|count).s\t[^\t]*\tok' h.operations &&
-	    ! grep -q $'\tfinal\t.*\tset.s\t.*\tok' h.operations; then
-		assert_match "$output" 'read-modify-write: set unreadable, counter '
-	else
-		skip 'the set could be read this time'
-	fi
+	set_is_unreadable() {
+		run cap-demo -s 83 -n 2 -W 2s -r 20 -c strong --skew n1=+60s \
+		    --max-skew 1ms --history h
+		grep -Eq $'\twrite\t(set|count).s\t[^\t]*\tok' h.operations &&
+		    ! grep -q $'\tfinal\t.*\tset.s\t.*\tok' h.operations
+	}
+	wait_until 30 set_is_unreadable
+	assert_eq "$status" 1
+	assert_match "$output" 'read-modify-write: set unreadable, counter '
 }
 
 # bats test_tags=slow
@@ -294,10 +295,12 @@ stop_for() {	# time pid
 	local -A want=([42]='set lost 1 of 1, counter lost 0 of 0'
 	    [2]='set lost 0 of 0, counter lost 1 of 1')
 	local s
-	for s in "${!want[@]}"; do
+	answers_before_erasure() {
 		run "${lose[@]}" -s "$s"
-		grep -q $'\twrite\t.*\tok' h.operations ||
-		    skip 'n1 was erased before it answered'
+		grep -q $'\twrite\t.*\tok' h.operations
+	}
+	for s in "${!want[@]}"; do
+		wait_until 30 answers_before_erasure
 		assert_match "$output" "read-modify-write: ${want[$s]}"
 	done
 }
@@ -305,9 +308,11 @@ stop_for() {	# time pid
 # bats test_tags=slow
 @test "cap-demo run: a fast load does not fill the set before the end" {
 	# Unchecked, it would add 2400 elements, and the set has room for 800.
-	run cap-demo -s 1 -r 2000 -c eventual --history h
-	[ "$(grep -c $'\tafter\t.*\twrite\tcount.e\t' h.operations)" -ge 50 ] ||
-	    skip 'the machine is too slow for this load'
+	keeps_up() {
+		run cap-demo -s 1 -r 2000 -c eventual --history h
+		[ "$(grep -c $'\tafter\t.*\twrite\tcount.e\t' h.operations)" -ge 50 ]
+	}
+	wait_until 30 keeps_up
 	grep -q $'\tafter\t.*\twrite\tset.e\t' h.operations
 }
 

@@ -130,7 +130,7 @@ stale() {
 	stale >h
 	cp h -- -q
 	run -1 lincheck h -q
-	assert_eq "${#lines[@]}" 1 'what -q would have hidden' || :
+	assert_eq "${lines[1]}" 'stale read' 'what -q would have hidden'
 	assert_match "$output" $'not-linearizable\th'
 	assert_match "$output" $'not-linearizable\t-q'
 	run -1 lincheck -- -q

@@ -487,17 +487,20 @@ is_answered() {
 }
 
 # The client in line asks in time, behind these requests that wait for the disk.
+# If the machine is too slow for that, it asks again for twice the time.
 keeps_place_behind() {
-	local began many=("$@")
+	local began lease_ms many=("$@")
 	many[-1]+=$'\nKEEPALIVE l me'
-	: >hang
-	began=$(date +%s%3N)
-	arrives 'LOCK l me 1000' "${many[@]}"
-	if [ $(($(date +%s%3N) - began)) -ge 1000 ]; then
+	for ((lease_ms = 1000; ; lease_ms *= 2)); do
+		: >hang
+		began=$(now_us)
+		arrives "LOCK l me $lease_ms" "${many[@]}"
+		(($(now_us) - began >= lease_ms * 1000)) || break
 		rm hang
-		skip 'the client was too slow to keep its place'
-	fi
-	nap_ms 2500
+		wait_status 0
+		assert_eq "$(cli n1 LOCK l me 3600000)" 0
+	done
+	nap_ms $((lease_ms + 1500))
 	is_answered :0
 }
 

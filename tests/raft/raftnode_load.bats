@@ -795,18 +795,27 @@ propose() {
 	wait_until 30 leveled
 	assert_eq "$(cli n1 LOCK l holder 3600000)" 1
 	age_ms() { echo $((($(now_us) - began) / 1000)); }
-	node_kill STOP 1
-	nap_ms 1100
-	began=$(now_us)
-	node_kill CONT 1
-	for _ in 1 2; do cli n1 LOCK l me 1900; done
-	nap_ms $((1680 - $(age_ms)))
-	node_kill STOP 1
-	spawn_request 'KEEPALIVE l me'
-	if [ "$(age_ms)" -ge 1900 ]; then
+	mkfifo go sent
+	asks_in_time() {
+		# The client is started first, because that can take too long.
+		spawn_ready perl -MIO::Socket::UNIX -e '$| = 1; print "ready\n";
+		    open(GO, "<", "go") or die;
+		    my $s = IO::Socket::UNIX->new("raft/n1/client") or die;
+		    print $s "KEEPALIVE l me\r\n";
+		    open(SENT, ">", "sent") or die;
+		    print scalar <$s>' || return
+		node_kill STOP 1
+		nap_ms 1100
+		began=$(now_us)
 		node_kill CONT 1
-		skip 'the client was too slow to keep its place'
-	fi
+		for _ in 1 2; do cli n1 LOCK l me 1900; done
+		nap_ms $((1680 - $(age_ms)))
+		node_kill STOP 1
+		: >go
+		: <sent
+		[ "$(age_ms)" -lt 1900 ]
+	}
+	wait_until 30 asks_in_time
 	nap_ms $((2060 - $(age_ms)))
 	node_kill CONT 1
 	wait_status 0

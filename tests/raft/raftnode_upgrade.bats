@@ -329,8 +329,8 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	assert_match "$(info 4 members)" n4=learner
 }
 
-# bats test_tags=slow
-@test "upgrade: old members in a snapshot of the release are shown and repaired" {
+# A cluster of the release is upgraded.  Mostly, n3 then has old members.
+upgrade_with_late_node() {
 	local i
 	"$old/raftctl" -q init -n 3
 	for i in 1 2; do begin $i old; done
@@ -352,7 +352,18 @@ waits() { [ "$(raftctl lock | cut -f 5)" = 1 ]; }
 	load_start 1000
 	wait_until 30 eval 'differs || right'
 	stop "$load_pid"
-	! right || skip 'on this busy machine, n3 got the right members'
+}
+
+# bats test_tags=slow
+@test "upgrade: old members in a snapshot of the release are shown and repaired" {
+	local try
+	for try in {1..5}; do
+		RAFT_DIR=$PWD/raft$try
+		upgrade_with_late_node
+		right || break
+		stop "${node_pid[@]}"
+	done
+	differs || blame_timing 'a verdict is missing: n3 always got the right members'
 	raftctl -W 30 member add n5
 	raftctl -W 30 member remove n5
 	has_member_for_good 3 n4=learner
