@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
-# package.sh SUITE ...: what a newcomer does on a fresh Debian (bookworm, trixie),
-# and what its package does.  In a bare root of the suite: the two commands of
-# README.md; in a second one the package is built and looked at by lintian; in a
-# third it is installed, does the main job, and is removed, and nothing is left.
-# The two commands run twice more: without libraft, and as a user who has no sudo,
-# apt or dpkg.  Ends with the seconds of each step.
+# package.sh [-a ARCHITECTURE] SUITE ...: what a newcomer does on a fresh Debian
+# (bookworm, trixie, sid), and what its package does.  In a bare root of the suite:
+# the two commands of README.md; in a second one the package is built and looked at
+# by lintian; in a third it is installed, does the main job, and is removed, and
+# nothing is left.  The two commands run twice more: without libraft, and as a user
+# who has no sudo, apt or dpkg.  A compiler's warning is a failure.  Ends with the
+# seconds of each step.
+#
+# With -a, such as "-a arm64", the package is only cross-built and looked at.
 #
 # Needs root, debootstrap and some minutes; no part of `make check`.  Takes what
 # is committed.  MIRROR is where packages come from, else where this machine
@@ -14,11 +17,16 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-if [ $# -eq 0 ]; then
-	echo 'usage: package.sh suite ...' >&2
+architecture=''
+if [ "${1-}" = -a ] && [ $# -ge 2 ]; then
+	architecture=$2
+	shift 2
+fi
+if [ $# -eq 0 ] || [[ $1 == -* ]]; then
+	echo 'usage: package.sh [-a architecture] suite ...' >&2
 	exit 64
 elif [ $# -gt 1 ]; then
-	for suite; do "$0" "$suite"; done
+	for suite; do tools/package.sh ${architecture:+-a "$architecture"} "$suite"; done
 	exit
 fi
 suite=$1
@@ -87,6 +95,8 @@ install_in() {
 	    "${@:2}" >"$work/log" 2>&1 || { cat "$work/log"; return 1; }
 }
 
+has_no_warning() { ! grep -E '\.[ch]:[0-9]+:[0-9]+: warning: ' "$work/log"; }
+
 # --- steps -----------------------------------------------------------------------
 
 bare() {
@@ -98,6 +108,10 @@ bare() {
 	fi
 	echo 127.0.0.1 localhost >>"$work/bare/etc/hosts"	# as an installer does
 	echo force-unsafe-io >"$work/bare/etc/dpkg/dpkg.cfg.d/quick"
+	# A mirror may be a snapshot.  It is used as this machine uses it.
+	apt-config dump Acquire::Check-Valid-Until \
+	    >"$work/bare/etc/apt/apt.conf.d/mirror"
+	[ -z "$architecture" ] || inside bare dpkg --add-architecture "$architecture"
 	inside bare apt-get -q update >"$work/log"
 	mkdir "$work/bare/src"
 	git archive --prefix=dsutils/ HEAD | tar -x -C "$work/bare/src"
@@ -115,7 +129,10 @@ bare() {
 	cp -a "$work/bare" "$work/builder"
 }
 
-newcomer() { inside newcomer make -C /src/dsutils "$1"; }
+newcomer() {
+	inside newcomer make -C /src/dsutils "$1" 2>&1 | tee "$work/log"
+	has_no_warning
+}
 
 without_libraft() {
 	local file
@@ -136,10 +153,15 @@ without_apt() {
 }
 
 build() {
-	install_in builder install build-essential
-	install_in builder build-dep /src/dsutils
-	as_user builder sh -c 'cd /src/dsutils && dpkg-buildpackage -us -uc -b' \
+	local cross=()
+	[ -z "$architecture" ] || cross=(-a "$architecture" "-Pcross,nocheck")
+	install_in builder install build-essential \
+	    ${architecture:+"crossbuild-essential-$architecture"}
+	install_in builder build-dep "${cross[@]}" /src/dsutils
+	as_user builder env -C /src/dsutils ${architecture:+DEB_BUILD_OPTIONS=nocheck} \
+	    dpkg-buildpackage -us -uc -b "${cross[@]}" \
 	    >"$work/log" 2>&1 || { tail -n 50 "$work/log"; return 1; }
+	has_no_warning
 	cp "$work"/builder/src/dsutils*_*.* "$out"
 }
 
@@ -173,6 +195,11 @@ removed() {
 }
 
 step 'a bare root' bare
+if [ -n "$architecture" ]; then
+	step "build the package for $architecture" build
+	step 'lintian' look
+	exit
+fi
 step 'make demo' newcomer demo
 step 'build the package' build
 step 'lintian' look
