@@ -37,6 +37,8 @@ packages() {
 	test	mlr		miller
 	test	parallel	parallel
 	test	socat		socat
+	test	sqlite3		sqlite3
+	test	bindfs		bindfs
 	test	openssl		openssl
 	test	gnuplot		gnuplot-nox
 	test	systemd-analyze	systemd
