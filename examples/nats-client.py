@@ -31,6 +31,9 @@ for function, key, item in map(str.split, sys.stdin):
         ask("items", item)
         os.write(3, b"ok\n")
         continue
+    if not ask("$JS.API.STREAM.NAMES", "")[0]["streams"]:
+        os.write(3, b"ok\n")  # A power cut can destroy the whole stream.
+        continue
     end = ask("items", "end")[0]["seq"]  # This marks the end of the stream.
     found = ask("$JS.API.STREAM.MSG.GET.items", *(f'{{"seq":{n}}}' for n in range(1, end)))
     items = {base64.b64decode(reply["message"]["data"]) for reply in found if "message" in reply}

@@ -1,6 +1,8 @@
 #!/bin/bash
 # NATS JetStream acknowledges messages before it syncs them, and loses them when
 # all three replicas lose power (status 1).  With the operand "kill", it loses none.
+# NATS 2.15 ends with no verdict (status 2): each replica keeps a Raft snapshot but not
+# its messages, and waits for a leader to send them.  Use nats-blackout.sh there.
 # Needs Debian's nats-server and python3.  In an empty directory:
 #	partsim run --hosts -n 3 /path/to/nats-powercut.sh [kill]
 set -eu
