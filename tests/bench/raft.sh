@@ -109,10 +109,10 @@ etcd_() { load "etcd.$1" "$2" ./etcd_load "$end" "$1" "$2"; }
 
 clusters 3
 about 'Clients write 100-byte values to the leader of three nodes on one' \
-    'machine, and each waits for its answer. Both stores use TCP with one' \
-    'connection for each client, and both answer after a sync that writes can' \
-    "share. The clients, redis-benchmark and etcd's Go library, share the" \
-    'processors with the servers.'
+    'machine, and each waits for its answer. Both stores use TCP, and answer' \
+    'after a sync that writes can share. redis-benchmark has a connection for' \
+    "each client, and the clients of etcd's Go library share up to eight." \
+    'The clients use the same processors as the servers.'
 heading 'three nodes, puts/s'
 versus '1 client; etcd' '>= 3' 'ours set 1' 'etcd_ put 1'
 versus '16 clients' - 'ours set 16' 'etcd_ put 16'

@@ -1,5 +1,7 @@
 // raft_etcd: puts and gets on etcd by so many clients at once, each waiting for
-// its answer, as redis-benchmark does for raftnode.
+// its answer, as redis-benchmark does for raftnode.  The clients share up to
+// eight connections, as the goroutines of an application do; gRPC then sends
+// many requests with one system call.
 //
 //	raft_etcd ENDPOINTS put|get|sget CLIENTS REQUESTS
 //
@@ -20,6 +22,8 @@ import (
 	"go.etcd.io/etcd/clientv3"
 )
 
+const maxConnections = 8
+
 func main() {
 	endpoints := strings.Split(os.Args[1], ",")
 	what := os.Args[2]
@@ -32,7 +36,11 @@ func main() {
 	if strings.HasPrefix(endpoints[0], "https:") {
 		secure = &tls.Config{}
 	}
-	conns := make([]*clientv3.Client, clients)
+	connections := clients
+	if connections > maxConnections {
+		connections = maxConnections
+	}
+	conns := make([]*clientv3.Client, connections)
 	for i := range conns {
 		c, err := clientv3.New(clientv3.Config{
 			Endpoints:   endpoints[i%len(endpoints) : i%len(endpoints)+1],
@@ -52,21 +60,22 @@ func main() {
 	took := make([][]time.Duration, clients)
 	var wg sync.WaitGroup
 	begin := time.Now()
-	for i := range conns {
+	for i := 0; i < clients; i++ {
 		wg.Add(1)
 		go func(i int) {
 			defer wg.Done()
+			conn := conns[i%connections]
 			for j := 0; j < each; j++ {
 				var err error
 				t := time.Now()
 				key := fmt.Sprintf("key%d", (i*each+j)%10000)
 				switch what {
 				case "put":
-					_, err = conns[i].Put(context.Background(), key, value)
+					_, err = conn.Put(context.Background(), key, value)
 				case "get":
-					_, err = conns[i].Get(context.Background(), key)
+					_, err = conn.Get(context.Background(), key)
 				default:
-					_, err = conns[i].Get(context.Background(), key,
+					_, err = conn.Get(context.Background(), key,
 						clientv3.WithSerializable())
 				}
 				if err != nil {
