@@ -140,7 +140,8 @@ new'
 		for _ in range(200):
 		    names = random.sample(["a", "b", "c", "d", "e", "d/a", "d/b", "e/b"], 2)
 		    try: random.choice([os.rename, os.link, lambda a, b: os.mkdir(a),
-		        lambda a, b: os.rmdir(a), lambda a, b: os.unlink(a)])(*names)
+		        lambda a, b: os.rmdir(a), lambda a, b: os.unlink(a),
+		        lambda a, b: open(a, "a")])(*names)
 		    except OSError: pass
 		try:
 		    while True: os.wait()
@@ -151,6 +152,19 @@ new'
 	EOF
 	assert_eq "${lines[*]}" 'a d d/b a b'
 	run -1 grep spared log
+}
+
+@test "partsim disk --strict: a process that computes after a failed call holds up no other" {
+	experiment <<-'EOF'
+		py 'os.mkdir("d"); read, write = os.pipe(); os.symlink("x", "d/x")
+		if os.fork() == 0:
+		    try: os.rmdir("d")
+		    except OSError: os.close(write)
+		    while True: pass
+		os.close(write); os.read(read, 1); os.mkdir("e")'
+		partsim powercut n1
+	EOF
+	assert_match "$output" ' names=3$'
 }
 
 @test "partsim disk --strict: beyond its limits, older changes survive and it says so" {

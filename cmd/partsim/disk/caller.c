@@ -12,8 +12,11 @@
 #include <unistd.h>
 
 #define PROC_PATH_LEN	64
-#define PROC_TEXT_LEN	128
+#define PROC_TEXT_LEN	256
 #define PIECE_LEN	512U	/* This divides the size of every page. */
+#define LONG_RUN_TICKS	3
+
+enum { STAT_STATE = 3, STAT_USER_TICKS = 14, STAT_SYSTEM_TICKS = 15 };
 
 int
 caller_read(pid_t thread, uint64_t address, void *to, size_t len)
@@ -131,19 +134,60 @@ caller_read_path(pid_t thread, int at, uint64_t address, char path[PATH_MAX])
 	return caller_translate_path(thread, at, given, path);
 }
 
+/* Return the field of the file "stat" that has this number in proc(5). */
+static const char *
+find_stat_field(const char *text, int number)
+{
+	const char *field = strrchr(text, ')');
+
+	for (int i = 2; field != NULL && i < number; i++)
+		field = strchr(field + 1, ' ');
+	return field != NULL ? field + 1 : "";
+}
+
+/* A call on names takes microseconds of processor time, and a tick is 10 ms. */
+static bool
+has_run_for_long(pid_t thread, uint64_t *first_ticks)
+{
+	char text[PROC_TEXT_LEN];
+	uint64_t ticks;
+
+	if (read_proc_file(thread, "stat", text) == -1)
+		return false;
+	ticks = strtoull(find_stat_field(text, STAT_USER_TICKS), NULL, 10) +
+	    strtoull(find_stat_field(text, STAT_SYSTEM_TICKS), NULL, 10);
+	if (*first_ticks == CALLER_NO_TICKS)
+		*first_ticks = ticks;
+	return ticks >= *first_ticks + LONG_RUN_TICKS;
+}
+
+/*
+ * A thread that waits for us sleeps in seccomp with the state S.  One that has
+ * been answered may wait there too, for a lock, but with the state D.
+ */
+static bool
+waits_for_listener(pid_t thread)
+{
+	char text[PROC_TEXT_LEN];
+
+	if (read_proc_file(thread, "wchan", text) == -1 ||
+	    strstr(text, "seccomp") == NULL ||
+	    read_proc_file(thread, "stat", text) == -1)
+		return false;
+	return find_stat_field(text, STAT_STATE)[0] == 'S';
+}
+
 /* The file "syscall" begins with "running", or with the number of a call. */
 bool
-caller_has_returned(pid_t thread, int number)
+caller_has_returned(pid_t thread, int number, uint64_t *first_ticks)
 {
 	char text[PROC_TEXT_LEN];
 
 	if (read_proc_file(thread, "syscall", text) == -1)
 		return errno == ENOENT || errno == ESRCH;
 	if (skip_prefix(text, "running") != NULL)
-		return false;
+		return has_run_for_long(thread, first_ticks);
 	if (strtol(text, NULL, 10) != number)
 		return true;
-	/* It may be making the same call again, and wait for us. */
-	return read_proc_file(thread, "wchan", text) == 0 &&
-	    strstr(text, "seccomp") != NULL;
+	return waits_for_listener(thread);
 }

@@ -30,7 +30,11 @@ int	caller_translate_path(pid_t thread, int at, const char *given,
 int	caller_read_path(pid_t thread, int at, uint64_t address,
 	    char path[PATH_MAX]);
 
-/* Has the thread definitely left the system call with this number? */
-bool	caller_has_returned(pid_t thread, int number);
+/*
+ * Has the thread left the system call with this number?  Ask until it has.
+ * *first_ticks begins as CALLER_NO_TICKS, and is kept between the questions.
+ */
+#define CALLER_NO_TICKS	UINT64_MAX
+bool	caller_has_returned(pid_t thread, int number, uint64_t *first_ticks);
 
 #endif /* CMD_PARTSIM_DISK_CALLER_H */

@@ -8,6 +8,7 @@
 struct place {
 	struct inode *directory;	/* It is held; NULL is off the disk. */
 	char *name;			/* One component, from malloc(3). */
+	bool lacks_directory;		/* The path leads nowhere as yet. */
 };
 
 struct change {

@@ -16,7 +16,7 @@
 #include "caller.h"
 #include "change.h"
 
-#define SETTLE_NS	(2 * NUM_NS_PER_S)
+#define SETTLE_NS	(5 * NUM_NS_PER_S)
 #define SETTLE_REST_US	20
 
 struct names {
@@ -24,7 +24,7 @@ struct names {
 	struct inodes inodes;
 	struct change *changes;		/* The oldest is first. */
 	size_t changes_cnt, changes_cap;
-	struct change pending;
+	struct change pending;		/* All 0 if it will change nothing. */
 	pid_t pending_thread;		/* 0 if no call is pending. */
 	int pending_number;
 	bool were_changed;
@@ -52,6 +52,12 @@ drop_pending(struct names *names)
 	names->pending_thread = 0;
 }
 
+static bool
+may_pending_change(const struct names *names)
+{
+	return names->pending.place.directory != NULL;
+}
+
 /* Let all changes survive.  place may be NULL; it names the gap. */
 static void
 keep_changes(struct names *names, enum names_gap gap, const struct place *place)
@@ -70,7 +76,7 @@ keep_changes(struct names *names, enum names_gap gap, const struct place *place)
 		change_release(change);
 	}
 	names->changes_cnt = 0;
-	drop_pending(names);
+	change_release(&names->pending);
 	inodes_clear(&names->inodes);
 }
 
@@ -80,6 +86,7 @@ lose_track(struct names *names)
 {
 	undo_miss(names->undo, errno);
 	keep_changes(names, NAMES_UNSEEN, NULL);
+	drop_pending(names);
 }
 
 static void
@@ -94,7 +101,8 @@ names_sync(struct names *names)
 {
 	if (names == NULL)
 		return;
-	names_settle(names);
+	if (may_pending_change(names))
+		names_settle(names);
 	keep_changes(names, NAMES_NO_GAP, NULL);
 }
 
@@ -132,6 +140,7 @@ record_pending(struct names *names, const struct stat *now)
 
 	names->were_changed = true;
 	names->report.changes++;
+	names->pending_thread = 0;
 	if (change->action == NAMES_CROSS) {
 		keep_changes(names, NAMES_CROSSED, &change->place);
 		return;
@@ -151,7 +160,6 @@ record_pending(struct names *names, const struct stat *now)
 		inodes_count_space(&names->inodes, change->before);
 	names->changes[names->changes_cnt++] = *change;
 	*change = (struct change){ 0 };
-	names->pending_thread = 0;
 	limit_spare_disk(names);
 }
 
@@ -161,8 +169,10 @@ look_for_effect(struct names *names, bool is_over)
 {
 	const struct inode *before = names->pending.before;
 	struct stat now = { 0 };
-	int found = place_examine(&names->pending.place, &now);
+	int found = 0;
 
+	if (may_pending_change(names))
+		found = place_examine(&names->pending.place, &now);
 	if (found == -1)
 		lose_track(names);
 	else if (before != NULL ? !found || !inode_is(before, &now) : found)
@@ -181,6 +191,7 @@ names_check(struct names *names, pid_t thread)
 void
 names_settle(struct names *names)
 {
+	uint64_t first_ticks = CALLER_NO_TICKS;
 	struct mono deadline;
 
 	if (names == NULL || names->pending_thread == 0)
@@ -191,7 +202,7 @@ names_settle(struct names *names)
 	look_for_effect(names, false);
 	while (names->pending_thread != 0) {
 		if (caller_has_returned(names->pending_thread,
-		    names->pending_number)) {
+		    names->pending_number, &first_ticks)) {
 			look_for_effect(names, true);
 		} else if (mono_passed(deadline)) {
 			errno = ETIMEDOUT;
@@ -213,33 +224,34 @@ is_wrong_path(int errnum)
 	    errnum == ENAMETOOLONG;
 }
 
-/* Set *directory, to NULL if the path leads to no directory on the disk. */
+/* Set the directory of the place, if the path leads to one on the disk. */
 static int
-find_directory(struct names *names, const char *path, struct inode **directory)
+find_directory(struct names *names, const char *path, struct place *place)
 {
 	char link[INODE_LINK_LEN], located[PATH_MAX];
-	struct inode opened = { 0 };
+	struct inode opened = { 0 }, *known = NULL;
 	struct stat st;
 
-	*directory = NULL;
-	if (stat(path, &st) == -1)
-		return is_wrong_path(errno) ? 0 : -1;
-	*directory = inodes_find(&names->inodes, &st);
-	if (*directory != NULL && (*directory)->is_on_disk)
+	if (stat(path, &st) == 0)
+		known = inodes_find(&names->inodes, &st);
+	if (known != NULL && known->is_on_disk) {
+		place->directory = known;
 		return 0;
-	*directory = NULL;
+	}
 	opened.fd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	if (opened.fd == -1)
-		return is_wrong_path(errno) ? 0 : -1;
+	if (opened.fd == -1) {
+		place->lacks_directory = is_wrong_path(errno);
+		return place->lacks_directory ? 0 : -1;
+	}
 	inode_format_link(&opened, link);
 	if (undo_locate(names->undo, link, located) == NULL) {
 		close(opened.fd);
 		return 0;
 	}
-	*directory = inodes_hold(&names->inodes, opened.fd);
-	if (*directory == NULL)
+	place->directory = inodes_hold(&names->inodes, opened.fd);
+	if (place->directory == NULL)
 		return -1;
-	(*directory)->is_on_disk = true;
+	place->directory->is_on_disk = true;
 	return 0;
 }
 
@@ -257,7 +269,7 @@ find_place(struct names *names, const char *path, struct place *place)
 	if (name == NULL)
 		return 0;
 	*name++ = '\0';
-	if (find_directory(names, parent, &place->directory) == -1)
+	if (find_directory(names, parent, place) == -1)
 		return -1;
 	if (place->directory == NULL)
 		return 0;
@@ -340,6 +352,12 @@ prepare_change(struct names *names, const struct names_call *call,
 	return found == -1 ? -1 : !found;
 }
 
+static bool
+may_be_on_disk(const struct place *place)
+{
+	return place->directory != NULL || place->lacks_directory;
+}
+
 /* One call holds at most two directories and a file. */
 static bool
 is_full(const struct names *names)
@@ -358,12 +376,15 @@ names_note(struct names *names, const struct names_call *call)
 	prepared = prepare_change(names, call, &names->pending);
 	if (prepared == -1) {
 		lose_track(names);
-	} else if (prepared == 0) {
-		drop_pending(names);
-	} else {
+		return;
+	}
+	if (may_be_on_disk(&names->pending.place) ||
+	    may_be_on_disk(&names->pending.old_place)) {
 		names->pending_thread = call->thread;
 		names->pending_number = call->number;
 	}
+	if (prepared == 0)
+		change_release(&names->pending);
 }
 
 void

@@ -152,14 +152,12 @@ is_file_on_disk(const struct held_call *held)
 {
 	char link[sizeof("/proc/self/fd/2147483647")], located[PATH_MAX];
 	int fd = open(held->path, O_PATH | O_CLOEXEC);
-	struct stat st;
 	bool found;
 
 	if (fd == -1)
 		return false;
 	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
-	found = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
-	    undo_locate(held->undo, link, located) != NULL;
+	found = undo_locate(held->undo, link, located) != NULL;
 	close(fd);
 	return found;
 }
@@ -183,6 +181,19 @@ follow_symlink(struct held_call *held)
 	return strlcat(held->path, target, PATH_MAX) < PATH_MAX ? 0 : -1;
 }
 
+/* The open of a FIFO or a device can take for ever, and changes nothing. */
+static int
+note_open_of_existing(const struct held_call *held, const struct stat *st)
+{
+	if (!S_ISREG(st->st_mode) && !S_ISDIR(st->st_mode))
+		return 0;
+	if (held->flags & O_CREAT)
+		note_action(held, NAMES_CREATE, NULL);
+	if (!(held->flags & O_TRUNC) || !S_ISREG(st->st_mode))
+		return 0;
+	return is_file_on_disk(held);
+}
+
 /* An open through a dangling symbolic link creates the target. */
 static int
 note_open(struct held_call *held)
@@ -201,7 +212,7 @@ note_open(struct held_call *held)
 			return 0;
 		}
 		if (!S_ISLNK(st.st_mode) || stat(held->path, &st) == 0)
-			return (held->flags & O_TRUNC) && is_file_on_disk(held);
+			return note_open_of_existing(held, &st);
 		if (held->flags & O_NOFOLLOW)
 			return 0;
 		if (follow_symlink(held) == -1)
