@@ -741,22 +741,6 @@ use_up_inodes() {
 	assert_match "$(cli n2 MEMBER TRANSFER)" '^NOSPACE '
 }
 
-# late.so: libraft's next file is not ready while the file "late" exists.
-build_late() {
-	preload late <<-'EOF'
-		int posix_fallocate(int fd, off_t at, off_t len) {
-			int (*real)(int, off_t, off_t) =
-			    dlsym(RTLD_NEXT, "posix_fallocate");
-			while (gettid() != getpid() && !access("late", F_OK))
-				usleep(20000);
-			return real(fd, at, len);
-		}
-		int posix_fallocate64(int fd, off64_t at, off64_t len) {
-			return posix_fallocate(fd, at, len);
-		}
-	EOF
-}
-
 # n1 is the one that was full: first as a follower, then as the leader.
 # bats test_tags=slow
 @test "raftnode: no transfer until libraft has used the room that returned" {
@@ -796,11 +780,11 @@ build_late() {
 	LD_PRELOAD=$PWD/late.so node_start 1
 	node_start 2
 	head -c 500000 /dev/zero >big
-	refused() { raftctl -W 30 put a <big 2>&1 | grep -q 'NOSPACE.*majority'; }
+	put_off() { raftctl -W 1 put a <big 2>&1 | grep -q 'BUSY.*slow'; }
 	for l in 2 1; do
 		wait_until 30 raftctl -q transfer "n$l"
 		: >late
-		wait_until 60 refused
+		wait_until 60 put_off
 		assert_match "$(cli "n$l" MEMBER TRANSFER)" '^(OK|UNKNOWN )'
 		rm late
 		wait_until 30 raftctl put a 1

@@ -61,6 +61,90 @@ put_through_follower() {
 	grep -E 'slow_disk ms=[0-9]+ op=vote' "${node_err[3]}"
 }
 
+# n1 leads, and no node gets the next file of its log until "late" is removed.
+start_with_late_files() {
+	build_late
+	LD_PRELOAD=$PWD/late.so cluster "$1" -e 2s -b 50ms
+	wait_until 30 raftctl -q transfer n1
+	raftctl -W 30 put old 1
+	token=$(raftctl -W 30 lock --hold -t 1h job)
+	head -c 1000000 /dev/zero >value
+	: >late
+	is_put_off() { ! raftctl -W 0 put big <value 2>said; }
+	wait_until 60 is_put_off
+	assert_match "$(<said)" 'BUSY the disks of a majority are slow'
+}
+
+# Send these requests to node N at once.  The answers will end $spawn_out.
+spawn_pipeline() {
+	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
+	    my $s = IO::Socket::UNIX->new(Peer => "raft/n" . shift . "/client");
+	    print $s join "", map { "$_\r\n" } @ARGV, "QUIT";
+	    print "ready\n";
+	    print map { s/\r\n/ /r } <$s>' "$@"
+}
+
+# Send this request to node N.  The answer will end $spawn_out.
+spawn_single() {
+	spawn_ready perl -MIO::Socket::UNIX -e '$| = 1;
+	    my $s = IO::Socket::UNIX->new(Peer => "raft/n" . shift . "/client");
+	    print $s "@ARGV\r\n";
+	    print "ready\n";
+	    print scalar <$s>' "$@"
+}
+
+# bats test_tags=timed
+@test "slow disk: writes wait for a late file; reads and deletes do not" {
+	local i waiting=() answers=()
+	start_with_late_files 2
+	spawn sh -c 'exec raftctl -W 60 put big <value'
+	waiting+=("$spawned")
+	wait_until 30 grep -q 'are slow; trying again' "$spawn_err"
+	spawn_pipeline 1 'SET k1 a' 'GET k1' 'SET k1 b'
+	waiting+=("$spawned") answers+=("$spawn_out")
+	spawn_single 2 SET k2 c
+	waiting+=("$spawned") answers+=("$spawn_out")
+	for i in 1 2; do
+		assert_eq "$(raftctl -i $i -W 30 get old)" 1
+		run -1 raftctl -i $i -W 30 get k$i
+	done
+	raftctl -i 2 -W 30 del old
+	raftctl -i 2 -W 30 unlock job "$token"
+	run -69 raftctl -i 2 -W 0 put refused 1
+	kill -0 "${waiting[@]}"
+	rm late
+	for i in "${waiting[@]}"; do wait_status 0 "$i"; done
+	assert_eq "$(tail -n 1 "${answers[0]}")" '+OK $1 a +OK +OK '
+	assert_eq "$(tail -n 1 "${answers[1]}")" $'+OK\r'
+	assert_eq "$(raftctl -W 30 list | xargs)" 'big k1 k2'
+}
+
+# bats test_tags=timed
+@test "slow disk: a follower lets no request overtake a write that waits" {
+	start_with_late_files 2
+	spawn_pipeline 2 'SET old 2' 'DEL old'
+	wait_status 0
+	rm late
+	assert_match "$(<"$spawn_out")" '-BUSY .* slow :1 \+OK'
+}
+
+# bats test_tags=timed
+@test "slow disk: a node keeps at most 16 MiB of writes waiting" {
+	start_with_late_files 1
+	run -0 perl -MIO::Socket::UNIX -MIO::Select -e 'alarm 120;
+	    my $all = IO::Select->new;
+	    for (1 .. 18) {
+		my $s = IO::Socket::UNIX->new(Peer => "raft/n1/client") or die;
+		print $s "*3\r\n\$3\r\nSET\r\n\$1\r\nk\r\n\$1000000\r\n",
+		    "x" x 1000000, "\r\n";
+		$all->add($s);
+	    }
+	    $all->can_read;
+	    unlink "late";
+	    print map { scalar <$_> } $all->handles'
+	assert_eq "$(grep -c '^-BUSY' <<<"$output") $(grep -c OK <<<"$output")" '1 17'
+}
+
 # bats test_tags=timed
 @test "narrow links: a value of 1 MB crosses each link once" {
 	start_on_narrow_links 6mbit

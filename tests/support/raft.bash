@@ -206,3 +206,19 @@ build_hang() {
 	    if (gettid() == getpid()) { errno = EAGAIN; return -1; }
 	    usleep(20000); }'
 }
+
+# late.so: libraft's next file is not ready while the file "late" exists.
+build_late() {
+	preload late <<-'EOF'
+		int posix_fallocate(int fd, off_t at, off_t len) {
+			int (*real)(int, off_t, off_t) =
+			    dlsym(RTLD_NEXT, "posix_fallocate");
+			while (gettid() != getpid() && !access("late", F_OK))
+				usleep(20000);
+			return real(fd, at, len);
+		}
+		int posix_fallocate64(int fd, off64_t at, off64_t len) {
+			return posix_fallocate(fd, at, len);
+		}
+	EOF
+}

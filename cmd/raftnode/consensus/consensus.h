@@ -119,6 +119,13 @@ void	consensus_inspect(struct consensus *c, struct consensus_end *end);
 int	consensus_submit(struct consensus *c, struct buf *entry);
 
 /*
+ * Does this node lead a majority whose disks have room, but are late with the
+ * next file of the log?  Entries are still taken then.  Large ones would use up
+ * what is left of the log, and all requests would wait behind them.
+ */
+bool	consensus_disks_lag(const struct consensus *c);
+
+/*
  * Ask the voters whether this node still leads; user.confirmed follows, perhaps at
  * once.  After an election timeout user.overdue is called, and the question stays open.
  */

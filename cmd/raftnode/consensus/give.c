@@ -21,6 +21,8 @@ take_result(struct consensus *c, uint64_t id, struct raft_append_entries_result 
 	backlog_hear(c, p, r, match);
 	flight_answered(&p->flight, r->rejected != 0);
 	p->full = (r->features & FEATURE_FULL) != 0;
+	p->short_of_log = (r->features & FEATURE_CAPACITY) != 0 &&
+	    r->capacity < CAPACITY_MIN;
 	if (cures(c, FAULT_LATE_REJECTION) && r->rejected != 0 &&
 	    (p->forgot || r->rejected <= match)) {
 		r->last_log_index = match;

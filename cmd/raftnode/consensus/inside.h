@@ -21,6 +21,8 @@ _Static_assert(RAFT_VERSION_NUMBER == 2201,
 
 #define LATENCIES	1024		/* of the last writes */
 #define DIGESTS		4096		/* of the last changes */
+#define CAPACITY_MIN	(CONSENSUS_SEGMENT / 1024)	/* KiB of unused log */
+#define FEATURE_CAPACITY 0x0001		/* libraft's: the capacity is reported */
 #define FEATURE_FULL	0x8000		/* see store_full(); libraft ignores it */
 #define FEATURE_FETCHING 0x4000		/* see backlog.c; libraft ignores it */
 #define RECORD_LEN	48
@@ -46,6 +48,7 @@ struct peer {
 	int64_t catching_up_ns;	/* far behind, it made progress then; or 0 */
 	bool forgot;		/* it lacks entries that it had acknowledged */
 	bool full;		/* its disk has too little room for libraft */
+	bool short_of_log;	/* it has allocated less than CAPACITY_MIN */
 };
 
 /* What a member has stored, and since when that is too little. */

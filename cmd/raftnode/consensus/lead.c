@@ -220,6 +220,8 @@ consensus_submit(struct consensus *c, struct buf *entry)
 	if ((rv = submit(c, req, entry, on_submitted)) == 0)
 		return 0;
 	raft_free(req);
-	errno = rv == RAFT_NOSPACE ? ENOSPC : EAGAIN;
+	errno = EAGAIN;
+	if (rv == RAFT_NOSPACE && members_lack_room(c, 0, false))
+		errno = ENOSPC;
 	return -1;
 }

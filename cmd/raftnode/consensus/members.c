@@ -191,6 +191,45 @@ members_lack_room(const struct consensus *c, uint64_t id, bool voter)
 	return up > all / 2 && able <= all / 2;
 }
 
+static bool
+is_short_of_log(const struct consensus *c, uint64_t id)
+{
+	if (id == c->id)
+		return c->host.disk.io->capacity < CAPACITY_MIN;
+	return members_known(c, id)->short_of_log;
+}
+
+static bool
+is_any_short_of_log(const struct consensus *c)
+{
+	const struct raft_configuration *conf = &c->raft.configuration;
+
+	for (unsigned int i = 0; i < conf->n; i++)
+		if (is_short_of_log(c, conf->servers[i].id))
+			return true;
+	return false;
+}
+
+bool
+consensus_disks_lag(const struct consensus *c)
+{
+	const struct raft_configuration *conf = &c->raft.configuration;
+	unsigned int half = members_voters(conf) / 2, up = 0, ready = 0;
+
+	/* This is asked for each write, so the usual answer reads no clock. */
+	if (!consensus_leads(c) || !is_any_short_of_log(c))
+		return false;
+	for (unsigned int i = 0; i < conf->n; i++) {
+		const struct raft_server *s = &conf->servers[i];
+
+		if (s->role != RAFT_VOTER || !members_alive(c, s->id))
+			continue;
+		up++;
+		ready += !is_short_of_log(c, s->id);
+	}
+	return up > half && ready <= half && !members_lack_room(c, 0, false);
+}
+
 void
 members_sweep(struct consensus *c)
 {

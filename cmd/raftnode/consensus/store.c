@@ -244,7 +244,7 @@ store_full(struct consensus *c)
 {
 	const struct consensus_disk *d = &c->host.disk;
 
-	c->store.full = d->io->capacity < c->raft.capacity_threshold &&
+	c->store.full = d->io->capacity < CAPACITY_MIN &&
 	    (c->store.full || !d->has_room(d->arg));
 	return c->store.full;
 }
@@ -256,8 +256,11 @@ store_turn(struct consensus *c)
 
 	if (cures(c, FAULT_STARTED_FULL) && !c->store.appended &&
 	    d->io->capacity == 0 && d->has_room(d->arg))
-		d->io->capacity = CONSENSUS_SEGMENT / 1024;
+		d->io->capacity = CAPACITY_MIN;
 	(void)store_full(c);	/* a leader must notice it, too */
+	/* libraft would refuse all entries, as it does when the disks are full. */
+	raft_set_capacity_threshold(&c->raft,
+	    consensus_disks_lag(c) ? 0 : CAPACITY_MIN);
 }
 
 static int

@@ -44,6 +44,16 @@ refusal(struct node *n, const struct request *q)
 	return NULL;
 }
 
+/* Deletes and renewals of leases are small, and must not be late. */
+bool
+admit_later(struct node *n, const struct request *q)
+{
+	if (!request_writes(q) || !consensus_disks_lag(n->consensus))
+		return false;
+	return (q->command->flags & RUNS_SCRIPT) != 0 ||
+	    fsm_grows(n->fsm, q->command, q->argv);
+}
+
 void
 admit(struct node *n, const struct request *q)
 {

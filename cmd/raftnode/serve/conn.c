@@ -140,6 +140,8 @@ slot_reply(struct slot *s, const void *data, size_t len)
 		return;
 	}
 	not_soon(s);
+	if (c->delayed == s)
+		c->delayed = NULL;
 	if (s->ticket != 0)
 		attach_slot(s);
 	if (s == STAILQ_FIRST(&c->slots)) {
@@ -305,8 +307,9 @@ at_limit(const struct conn *c)
 static bool
 must_stop(const struct conn *c)
 {
-	return at_limit(c) || c->paused || c->node->entry_full || c->node->closing ||
-	    c->node->job_starves || (c->node->leaving && !c->peer);
+	return at_limit(c) || c->paused || c->delayed != NULL ||
+	    c->node->entry_full || c->node->closing || c->node->job_starves ||
+	    (c->node->leaving && !c->peer);
 }
 
 static void

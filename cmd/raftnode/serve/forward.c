@@ -8,6 +8,10 @@
  * undone.  They keep their order: none leaves for the next leader until the last one has
  * answered all, or is given up.  Only a write that was sent and not answered is perhaps
  * done.
+ *
+ * While the disks are late with the next file of the log, a write is delayed on
+ * the node of its client, and offered to the leader again.  So it holds up no
+ * request of other clients, neither in a round nor on an uplink.
  */
 
 #include <sys/param.h>
@@ -27,6 +31,8 @@
 #define HOLD_ELECTIONS	4		/* timeouts: enough for a split vote */
 /* A client that uses REQ tries again by itself, perhaps at a node that is better off. */
 #define HOLD_REQ_NS	INT64_C(100000000)
+#define DELAY_NS	INT64_C(30000000000)	/* for slow disks, in all */
+#define DELAY_STEP_NS	INT64_C(100000000)	/* between two offers */
 
 struct forward {
 	STAILQ_ENTRY(forward) entry;
@@ -34,6 +40,7 @@ struct forward {
 	const struct command *command;
 	uint64_t ticket;	/* of a script */
 	int64_t until_ns;	/* it is held no longer */
+	int64_t delay_until_ns;	/* it is delayed no longer */
 	int64_t sent_ns;
 	struct buf request;
 };
@@ -47,6 +54,8 @@ struct forwarder {
 	struct call uplink;	/* must be first */
 	struct forwards returned, sent, held;	/* in the order of arrival */
 	struct forwards running;	/* scripts whose result comes later */
+	struct forwards delayed;	/* writes that wait for slow disks */
+	int64_t offer_ns;	/* they are offered again then */
 	uint64_t due_ticket;	/* the next answer is its result; or 0 */
 	int64_t called_ns;	/* the uplink was begun */
 	int64_t retry_ns;	/* its node is not tried again before this */
@@ -98,6 +107,50 @@ refuse_all(struct forwards *l, const char *error)
 {
 	while (l->cnt > 0)
 		end(pop(l), error);
+}
+
+/* --- slow disks ---------------------------------------------------------- */
+
+/*
+ * No later request of its client may overtake a delayed write.  So the client
+ * is not read meanwhile, and the write is refused if one has been read already.
+ */
+static bool
+can_delay(const struct forwarder *fw, const struct forward *f, int64_t now)
+{
+	const struct slot *s = f->slot;
+
+	return s->conn != NULL && !s->conn->peer &&
+	    STAILQ_NEXT(s, entry) == NULL && now < f->delay_until_ns &&
+	    fw->delayed.bytes <= BYTES_MAX;
+}
+
+static void
+delay_or_refuse(struct forwarder *fw, struct forward *f)
+{
+	int64_t now = mono_now().ns;
+
+	if (!can_delay(fw, f, now)) {
+		end(f, ADMIT_LATER);
+		return;
+	}
+	if (fw->delayed.cnt == 0)
+		fw->offer_ns = now + DELAY_STEP_NS;
+	f->slot->conn->delayed = f->slot;
+	push(&fw->delayed, f);
+}
+
+/* Only the leader knows when the disks are ready; other nodes have to try. */
+static void
+offer_delayed(const struct node *n)
+{
+	struct forwarder *fw = n->forwarder;
+
+	if (fw->delayed.cnt == 0)
+		return;
+	if (mono_now().ns >= fw->offer_ns || (consensus_leads(n->consensus) &&
+	    !consensus_disks_lag(n->consensus)))
+		move(&fw->held, &fw->delayed);
 }
 
 /* --- the uplink ---------------------------------------------------------- */
@@ -205,6 +258,10 @@ on_answer(struct call *c, const unsigned char *data, size_t len)
 	if (resp_is(&(struct resp_arg){ data, len }, SLOT_LATER)) {
 		buf_release(&f->request);
 		push(&fw->running, f);
+		return;
+	}
+	if (resp_is(&(struct resp_arg){ data, len }, "-" ADMIT_LATER "\r\n")) {
+		delay_or_refuse(fw, f);
 		return;
 	}
 	slot_reply(f->slot, data, len);
@@ -345,6 +402,10 @@ take_held(struct node *n)
 		q.client = r.argv[2].data;
 		q.client_len = r.argv[2].len;
 		q.command = f->command;
+		if (admit_later(n, &q)) {
+			delay_or_refuse(fw, f);
+			continue;
+		}
 		take(n, &q);
 		end(f, NULL);
 	}
@@ -433,7 +494,8 @@ forward_turn(struct node *n)
 	uint64_t leader = destination(n);
 	int64_t now;
 
-	if (fw->uplink.stream == NULL && fw->held.cnt == 0)
+	offer_delayed(n);
+	if (fw->uplink.stream == NULL && fw->held.cnt + fw->delayed.cnt == 0)
 		return;
 	now = mono_now().ns;
 	if (fw->uplink.stream != NULL)
@@ -442,7 +504,7 @@ forward_turn(struct node *n)
 	sift(n, leader, now);
 	fw->stalled = fw->held.cnt > 0 && (leader == 0 ||
 	    !(leader == n->o.id ? take_held(n) : send_held(n, leader, now)));
-	if (fw->held.cnt > 0)
+	if (fw->held.cnt + fw->delayed.cnt > 0)
 		(void)uv_timer_start(&fw->timer, on_timer, RETRY_MS, 0);
 }
 
@@ -464,10 +526,10 @@ forward_encode(const struct request *q, struct buf *b)
 }
 
 /* A node that has been without a leader for the whole time refuses at once. */
-static void
-hold(const struct node *n, const struct request *q)
+static struct forward *
+copy_request(const struct node *n, const struct request *q)
 {
-	struct forwarder *fw = n->forwarder;
+	const struct forwarder *fw = n->forwarder;
 	struct forward *f = node_alloc(sizeof(*f));
 	int64_t now = mono_now().ns;
 
@@ -478,9 +540,18 @@ hold(const struct node *n, const struct request *q)
 	    hold_ns(n);
 	if (q->client_len > 0 && f->until_ns > now + HOLD_REQ_NS)
 		f->until_ns = now + HOLD_REQ_NS;
+	f->delay_until_ns = now + (q->client_len > 0 ? HOLD_REQ_NS : DELAY_NS);
 	forward_encode(q, &f->request);
+	return f;
+}
+
+static void
+hold(const struct node *n, const struct request *q)
+{
+	struct forwarder *fw = n->forwarder;
+
 	fw->stalled = fw->stalled && fw->held.cnt > 0;
-	push(&fw->held, f);
+	push(&fw->held, copy_request(n, q));
 }
 
 /* Nodes of release 0.1 refuse messages, and so entries, of 256 MiB. */
@@ -499,7 +570,7 @@ void
 forward_request(const struct request *q)
 {
 	struct node *n = q->conn->node;
-	const struct forwarder *fw = n->forwarder;
+	struct forwarder *fw = n->forwarder;
 	bool write = request_writes(q);
 	size_t waiting = fw->returned.cnt + fw->sent.cnt + fw->held.cnt;
 	struct request mine = *q;
@@ -509,6 +580,8 @@ forward_request(const struct request *q)
 	mine.slot->write = write;
 	if (write && too_big(q))
 		slot_error(mine.slot, "TOOBIG a request has at most 32 MiB");
+	else if (waiting == 0 && admit_later(n, q))
+		delay_or_refuse(fw, copy_request(n, &mine));
 	else if (destination(n) == n->o.id && waiting == 0)
 		take(n, &mine);
 	else if (waiting >= WAITING_MAX || fw->held.bytes > BYTES_MAX)
@@ -554,6 +627,7 @@ forward_init(struct node *n)
 	STAILQ_INIT(&fw->sent.list);
 	STAILQ_INIT(&fw->held.list);
 	STAILQ_INIT(&fw->running.list);
+	STAILQ_INIT(&fw->delayed.list);
 	fw->uplink.urgent = true;
 	fw->uplink.answer = on_answer;
 	fw->uplink.ended = on_ended;
@@ -567,5 +641,6 @@ forward_close(struct node *n)
 	struct forwarder *fw = n->forwarder;
 
 	hang_up(fw, "closing");
+	move(&fw->held, &fw->delayed);
 	refuse_all(&fw->held, "CLUSTERDOWN this node is stopping");
 }

@@ -146,6 +146,7 @@ struct conn {
 	const struct user *user;	/* of --users, who logged in; or NULL */
 	bool dirty, stopped, ending, closing;
 	bool paused;		/* its next request has to wait for an answer */
+	const struct slot *delayed;	/* likewise, for this one; or NULL */
 	bool resp3;
 	bool discarding;	/* a request that is too large is arriving */
 	struct resp_skip skipped;	/* of that request */
@@ -359,6 +360,10 @@ bool	survey_seeking(const struct node *n);
 	"ERR this command needs level " level ": every member must have been " \
 	"started with raftnode " release " or later"
 
+#define ADMIT_LATER	"BUSY the disks of a majority are slow"
+
+/* Must the request wait until the disks have allocated more of the log? */
+bool	admit_later(struct node *n, const struct request *q);
 void	admit(struct node *n, const struct request *q);
 
 /* --- runner.c: the process for scripts ----------------------------------- */
