@@ -576,19 +576,11 @@ keeps_place_behind() {
 
 # The log of n1 gets a file system of its own, $mounted.
 small_disk() {	# size
-	local data
 	[ "$(id -u)" -eq 0 ] || skip 'needs root for a small file system'
 	mkdir -p raft/n1/data/log
 	mount -t tmpfs -o "size=$1" none raft/n1/data/log 2>/dev/null ||
 	    skip 'cannot mount'
 	mounted=$PWD/raft/n1/data/log
-	# A node whose next log file is late has no room either.  Only n1 may lack it.
-	for data in "$PWD"/raft/n[2-9]/data; do
-		[ -d "$data" ] || continue
-		mkdir "$data/log"
-		mount -t tmpfs none "$data/log"
-		other_mounts+=("$data/log")
-	done
 }
 
 # A snapshot that fails gives its room back, so this fills the disk again and again.

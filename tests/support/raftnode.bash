@@ -12,15 +12,11 @@ setup() {
 	export RAFT_DIR=$BATS_TEST_TMPDIR/raft
 	load=$BATS_FILE_TMPDIR/load
 	peers=$REPO/build/peers/bin
-	other_mounts=()
 }
 
 teardown() {
-	local dir
 	stop "${spawn_pids[@]}"
-	for dir in ${mounted:+"$mounted"} "${other_mounts[@]}"; do
-		umount -q "$dir" || umount -ql "$dir" || :
-	done
+	[ -z "${mounted-}" ] || umount -q "$mounted" || umount -ql "$mounted" || :
 	teardown_test
 }
 
