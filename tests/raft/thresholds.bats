@@ -49,14 +49,14 @@ survives_backup() {
 	pairs | cmp - want
 }
 
-# state/read.c: LIST_MAX; data/backup.c: PAGE; client/words.h: CTL_ARGS_MAX
+# state/read.c: LIST_MAX; data/dump.c: PAGE; client/words.h: CTL_ARGS_MAX
 # bats test_tags=quick
 @test "thresholds: list, dump and load have every key of more than a page" {
 	fill 1001 4
 	survives_backup 1001 4
 }
 
-# state/read.c: LIST_BYTES; data/backup.c: BATCH_BYTES; serve.h: NODE_ENTRY_BYTES
+# state/read.c: LIST_BYTES; data/load.c: BATCH_BYTES; serve.h: NODE_ENTRY_BYTES
 @test "thresholds: dump and load have every value of more bytes than a page" {
 	fill 22 200000
 	survives_backup 22 200000

@@ -27,6 +27,9 @@ redisReply	*client_read(struct client *c, const struct words *w);
 redisReply	*client_write(struct client *c, const struct words *w);
 redisReply	*client_change(struct client *c, const struct words *w);	/* members */
 
+/* The last fencing token, as far as the node that is asked knows. */
+int64_t	client_last_token(struct client *c);
+
 /* Read linearly from the next connection on, whatever -c says. */
 void	client_set_linear(struct client *c);
 /* Do not report delays. */

@@ -114,3 +114,18 @@ client_write(struct client *c, const struct words *w)
 	client_once(c, w, &once, seq);
 	return ask(c, &once, true, c->sure_ns);
 }
+
+int64_t
+client_last_token(struct client *c)
+{
+	struct words w = { 0 };
+	redisReply *r;
+	int64_t token;
+
+	words_add(&w, "INFO");
+	r = client_read(c, &w);
+	reply_expect(r, REDIS_REPLY_STRING, 0);
+	token = (int64_t)info_number(r->str, "token");
+	freeReplyObject(r);
+	return token;
+}

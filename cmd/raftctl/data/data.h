@@ -7,7 +7,8 @@
 verb_fn	ctl_get, ctl_put, ctl_cas, ctl_del, ctl_list;	/* kv.c */
 verb_fn	ctl_watch, ctl_propose, ctl_tail;		/* stream.c */
 verb_fn	ctl_follow;		/* follow.c; without a command, ctl_watch() */
-verb_fn	ctl_dump, ctl_load;				/* backup.c */
+verb_fn	ctl_dump;					/* dump.c */
+verb_fn	ctl_load;					/* load.c */
 
 /*
  * stream.c: changes of keys that begin so, from a revision on: an array of the

@@ -1,0 +1,295 @@
+/* load: put the keys of a dump into an empty cluster; raft-dump(5). */
+
+#include <sys/param.h>
+
+#include <err.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/signals.h"
+#include "cmd/raftctl/client/client.h"
+#include "lib/buf.h"
+#include "lib/exits.h"
+#include "lib/json.h"
+#include "lib/num.h"
+#include "lib/raft/limits.h"
+#include "backup.h"
+#include "data.h"
+
+#define BATCH_BYTES	262144		/* written at once */
+#define JUMPS_MAX	10000		/* a write each; a load takes two */
+
+static _Noreturn void
+bad_line(size_t line, const char *why)
+{
+	errx(EX_DATAERR, "line %zu: %s; nothing was loaded", line, why);
+}
+
+/* Each NAME_b64 follows its NAME, as json_pair_to_bytes() requires. */
+enum member {
+	M_KEY, M_KEY_B64, M_VALUE, M_VALUE_B64, M_TTL, M_VERSION, M_REV,
+	M_TOKEN, M_KEYS, M_CNT
+};
+
+static const char *const member_names[M_CNT] = {
+	"key", "key_b64", "value", "value_b64", "ttl_ms", "raft_dump", "rev",
+	"token", "keys"
+};
+
+/* Is the member an integer?  A huge one is read as the nearest that fits. */
+static bool
+read_integer(const struct json_value *member, int64_t *number)
+{
+	return json_to_int64(member, number) == 0 || errno == ERANGE;
+}
+
+static bool
+has_key(const struct json_value members[])
+{
+	return json_is_set(&members[M_KEY]) || json_is_set(&members[M_KEY_B64]);
+}
+
+/* Return a copy of the key or value of a line, which the caller frees. */
+static void *
+copy_bytes_member(const struct json_value pair[2], size_t line, size_t *len)
+{
+	struct buf decoded = { 0 };
+	const char *why;
+	const void *data;
+	void *bytes = NULL;
+
+	if (json_pair_to_bytes(pair, &decoded, &data, len, &why) == -1) {
+		if (errno != EILSEQ)
+			err(EX_OSERR, NULL);
+		bad_line(line, why);
+	}
+	if (data == NULL)
+		bad_line(line, "there is no key or no value");
+	else
+		bytes = backup_copy_bytes(data, *len);
+	buf_release(&decoded);
+	return bytes;
+}
+
+static void
+read_entry(const struct json_value members[], size_t line, struct entries *all)
+{
+	struct entry *e = backup_add(all);
+	int64_t ttl;
+
+	e->key = copy_bytes_member(&members[M_KEY], line, &e->key_len);
+	e->value = copy_bytes_member(&members[M_VALUE], line, &e->value_len);
+	if (e->key_len > FSM_KEY_MAX || e->value_len > FSM_VALUE_MAX)
+		bad_line(line, "the key or the value is too long");
+	if (read_integer(&members[M_TTL], &ttl)) {
+		if (ttl < 0 || ttl > FSM_TTL_MAX)
+			bad_line(line, "ttl_ms is out of range");
+		e->ttl_ms = ttl > 0 ? ttl : 1;
+	} else if (json_is_set(&members[M_TTL])) {
+		bad_line(line, "ttl_ms is not a whole number");
+	}
+}
+
+/*
+ * The highest number that the dumped cluster had given out, or -1.  Revisions and
+ * tokens jump together, so rev stands in for a token that is missing or stale.
+ */
+static int64_t
+read_head(const struct json_value members[])
+{
+	int64_t version, rev = -1, token = -1;
+
+	if (!read_integer(&members[M_VERSION], &version) || version != 1)
+		bad_line(1, "this is not a dump of raftctl");
+	(void)read_integer(&members[M_REV], &rev);
+	(void)read_integer(&members[M_TOKEN], &token);
+	return MAX(rev, token);
+}
+
+/* All of it, so that a file that was cut off changes nothing; see read_head(). */
+static int64_t
+read_dump(struct entries *all)
+{
+	struct json_value members[M_CNT];
+	const char *why = "";
+	bool whole = false;
+	char *text = NULL;
+	size_t cap = 0, line = 0;
+	int64_t n, highest = -1;
+	ssize_t len;
+
+	/* Before a read error, getline(3) returns the part that it has. */
+	while ((len = getline(&text, &cap, stdin)) != -1 && !ferror(stdin)) {
+		if (++line > 1 && strspn(text, " \t\r\n") == (size_t)len)
+			continue;
+		if (whole)
+			bad_line(line, "something follows the last line");
+		if (json_parse_object(text, (size_t)len, member_names, members,
+		    M_CNT, &why) == -1)
+			bad_line(line, why);
+		if (line == 1)
+			highest = read_head(members);
+		whole = line > 1 && !has_key(members) &&
+		    read_integer(&members[M_KEYS], &n);
+		if (whole && (uint64_t)n != all->cnt)
+			errx(EX_DATAERR, "line %zu: it counts %" PRId64 " keys, but "
+			    "the dump has %zu; nothing was loaded", line, n,
+			    all->cnt);
+		if (line > 1 && !whole)
+			read_entry(members, line, all);
+	}
+	if (ferror(stdin))
+		err(EX_IOERR, "stdin");
+	if (!whole)
+		bad_line(line, "the last line is missing");
+	free(text);
+	return highest;
+}
+
+/*
+ * Raise revisions and tokens at least one jump above highest, since the dumped
+ * cluster went on after the dump.  rev is the revision now; returns the new one.
+ */
+static int64_t
+jump_above(struct client *c, int64_t highest, int64_t rev)
+{
+	const int64_t jump = (int64_t)FSM_RECOVERED_JUMP;
+	int64_t token = client_last_token(c), short_by = highest - MIN(rev, token);
+	const char *why = NULL;
+	struct words w = { 0 };
+
+	if (short_by / jump > JUMPS_MAX)
+		why = "rev or token in line 1 is too high";
+	words_add(&w, FSM_RECOVERED);
+	for (; why == NULL && short_by > -jump; short_by -= jump) {
+		redisReply *r = client_write(c, &w);
+
+		if (reply_is(r, "ERR unknown command")) {
+			why = "a node runs an older release";
+		} else {
+			reply_expect(r, REDIS_REPLY_INTEGER, 0);
+			rev += jump;
+		}
+		freeReplyObject(r);
+	}
+	if (why != NULL)	/* even with -q: nothing else shows it */
+		warnx("%s, so fencing tokens and revisions may repeat those of "
+		    "the dumped cluster; stop its former clients", why);
+	return rev;
+}
+
+static size_t loaded, unsure;	/* keys: confirmed; sent, and not answered */
+
+/*
+ * A revision is a key set or a key gone.  So those since the beginning and the keys
+ * that are left make two for each key that was new when it was set, and one for each
+ * that replaced a value.  We set each of ours once: if there are more than two for
+ * each, others have replaced our values, or we have replaced theirs.
+ */
+static void
+check_alone(struct client *c, int64_t cnt, int64_t from)
+{
+	int64_t rev, left;
+
+	/* Both at one revision; we alone make no more than these. */
+	do {
+		rev = client_number(c, "REVISION", 0);
+		left = client_number(c, "DBSIZE", 0);
+	} while (rev - from <= 2 * cnt &&
+	    client_number(c, "REVISION", 0) != rev);
+	if (rev - from < cnt || !client_same_cluster(c))
+		errx(EX_UNKNOWN, "the cluster was created again meanwhile, so keys "
+		    "may be missing; delete all keys and try again");
+	if (client_is_fresh(c))
+		errx(EX_UNKNOWN, "%s did not say which cluster it belongs to; "
+		    "check that all keys are there", client_at(c));
+	if (rev - from + left > 2 * cnt)
+		errx(EX_UNKNOWN, "other clients wrote meanwhile: some keys may "
+		    "have the wrong one of two values");
+}
+
+/* Several keys that stay, or one that ends. */
+static size_t
+write_some(struct client *c, const struct entry *e, size_t cnt)
+{
+	size_t n = 0, bytes = 0;
+	struct words w = { 0 };
+	char room[24];
+	redisReply *r;
+
+	if (e->ttl_ms >= 0) {
+		words_add(&w, "SET");
+		words_add_bytes(&w, e->key, e->key_len);
+		words_add_bytes(&w, e->value, e->value_len);
+		words_add(&w, "PX");
+		words_add_int(&w, room, sizeof(room), e->ttl_ms);
+		n = 1;
+	} else {
+		words_add(&w, "MSET");
+		for (; n < cnt && e[n].ttl_ms < 0 && w.cnt + 6 < CTL_ARGS_MAX &&
+		    bytes < BATCH_BYTES; n++) {
+			words_add_bytes(&w, e[n].key, e[n].key_len);
+			words_add_bytes(&w, e[n].value, e[n].value_len);
+			bytes += e[n].key_len + e[n].value_len;
+		}
+	}
+	ctl_stop_if_caught();
+	unsure = n;
+	r = client_write(c, &w);
+	unsure = 0;
+	reply_expect(r, REDIS_REPLY_STATUS, 0);
+	freeReplyObject(r);
+	return n;
+}
+
+static void
+not_written(void)
+{
+	unsure = 0;
+}
+
+static void
+tell_loaded(void)
+{
+	if (unsure > 0)
+		warnx("loaded only %zu keys, and perhaps %zu more; delete all "
+		    "keys and try again", loaded, unsure);
+	else if (loaded != SIZE_MAX)
+		warnx("loaded only %zu keys; delete them and try again",
+		    loaded);
+}
+
+int
+ctl_load(struct client *c, const struct options *opt, int argc, char *argv[])
+{
+	struct entries all = { 0 };
+	int64_t from, highest;
+
+	(void)opt;
+	ctl_check_operands(argc, argv, 0, 0);
+	highest = read_dump(&all);
+	backup_settle(&all);
+	client_set_linear(c);		/* keys may be missing on one node */
+	from = client_number(c, "REVISION", 0);
+	client_set_known(c);		/* only a later connection can lead elsewhere */
+	if (client_number(c, "DBSIZE", 0) != 0)
+		errx(EX_CANTCREAT, "there are keys in this cluster already; "
+		    "nothing was loaded");
+	if (highest >= 0)
+		from = jump_above(c, highest, from);
+	client_set_undo(c, not_written);
+	ctl_tell(tell_loaded);
+	while (loaded < all.cnt) {
+		loaded += write_some(c, &all.v[loaded], all.cnt - loaded);
+		client_set_begun(c, true);
+	}
+	ctl_stop_if_caught();
+	loaded = SIZE_MAX;
+	check_alone(c, (int64_t)all.cnt, from);
+	backup_release(&all);
+	return EX_OK;
+}
