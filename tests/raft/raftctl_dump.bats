@@ -10,7 +10,7 @@ load ../support/raftctl
 setup() { setup_raft; }
 
 # bats test_tags=timed
-@test "wait, dump, load: ask the cluster, whatever -c says" {
+@test "wait, dump, load: -c stale takes nothing from a node that had no leader" {
 	raftctl init -n 3
 	node_start 1
 	run -69 raftctl -c stale -W 0.3 wait
@@ -204,4 +204,45 @@ setup() { setup_raft; }
 	fake_node "$no_token" :0 "" $'*1\r\n:0' :0 "\$${#info}"$'\r\n'"$info"
 	run -0 raftctl -W 1h dump
 	assert_eq "${lines[1]}" '{"keys":0}'
+}
+
+@test "load: an endless line is refused, with its number" {
+	raftctl init -n 1
+	run -65 raftctl load < <(printf '{"raft_dump":1}\n\n'; exec cat /dev/zero)
+	assert_match "$stderr" 'line 3: it is longer than 16 MiB; nothing was loaded'
+}
+
+@test "load: takes the longest line that dump can write" {
+	cluster 1
+	perl -e 'print qq({"raft_dump":1}\n{"key":"), "\\u0001" x 65536,
+	    qq(","value":"), "\\u0001" x 1048576, qq("}\n{"keys":1})' >backup
+	raftctl -W 30 load <backup
+	assert_eq "$(raftctl -W 30 dump | sed -n 2p | cksum)" \
+	    "$(sed -n 2p backup | cksum)"
+}
+
+# bats test_tags=timed
+@test "dump -c stale: without a majority, the newest copy and a warning" {
+	local copy=$'{"key":"a","value":"2"}\n{"keys":1}'
+	has() { [ "$(raftctl -i "$1" -c stale get a)" = "$2" ]; }
+	cluster 5
+	raftctl -W 30 put a 1
+	wait_until 30 has 1 1
+	node_kill KILL 1
+	raftctl -W 30 put a 2
+	wait_until 30 has 2 2
+	run -0 raftctl -q -c stale -W 30 dump
+	assert_eq "$stderr" ''
+	assert_eq "${output#*$'\n'}" "$copy"
+	for i in 2 3 4 5; do node_kill KILL $i; done
+	run -69 raftctl -c stale -W 0.2 dump
+	assert_match "$stderr" 'no node answers; found no copy of the data$'
+	node_start 1 -e 1m
+	node_start 2 -e 1m
+	run -69 raftctl -W 0.2 dump
+	run -0 raftctl -q -c stale -W 0.2 dump
+	assert_match "$stderr" 'no majority answers; .* of n2, which may be old$'
+	assert_eq "${output#*$'\n'}" "$copy"
+	run -0 raftctl -i 1 -c stale -W 0.2 dump
+	assert_eq "${lines[1]}" '{"key":"a","value":"1"}'
 }

@@ -44,3 +44,21 @@ hold() { raftctl -W 30 lock --hold -t 1h "$1"; }
 	run -0 load_with ',"rev":9223372036854775807'
 	assert_match "$stderr" 'too high, so fencing tokens'
 }
+
+@test "load: warns of each lock whose token the dumped cluster had reached" {
+	cluster 1
+	early=$(hold early)
+	hold equal
+	hold higher
+	load_dump() { raftctl -W 30 "$@" load <<<$'{"raft_dump":1,"token":2}\n{"keys":0}'; }
+	run -0 load_dump
+	assert_match "$stderr" 'lock early is held with token 1, .* reached 2; to renew'
+	assert_eq "$(grep -o 'the lock [a-z]*' <<<"$stderr" | xargs)" \
+	    'the lock early the lock equal'
+	raftctl -W 30 unlock early "$early"
+	hold early
+	run -0 load_dump
+	assert_eq "$(grep -o 'the lock [a-z]*' <<<"$stderr")" 'the lock equal'
+	run -0 load_dump -q
+	assert_eq "$stderr" ''
+}

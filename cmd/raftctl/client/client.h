@@ -27,6 +27,8 @@ redisReply	*client_read(struct client *c, const struct words *w);
 redisReply	*client_write(struct client *c, const struct words *w);
 redisReply	*client_change(struct client *c, const struct words *w);	/* members */
 
+/* Does a majority confirm a read within -W?  "No" does not end the program. */
+bool	client_finds_majority(struct client *c);
 /* The last fencing token, as far as the node that is asked knows. */
 int64_t	client_last_token(struct client *c);
 
@@ -136,5 +138,11 @@ extern const char	node_unasked[];	/* those that answer are too old to ask it */
  * valid.  Ends the program if those that answer know no members.
  */
 size_t	client_all_nodes(struct client *c, const uint64_t **ids);
+
+/*
+ * From now on, read only the own copy of one node: of those that answer, the
+ * one that has applied most.  Returns its number, or 0 if none has any data.
+ */
+uint64_t	client_choose_copy(struct client *c);
 
 #endif /* CMD_RAFTCTL_CLIENT_CLIENT_H */

@@ -132,3 +132,47 @@ client_members(struct client *c, uint64_t ids[], size_t cnt, size_t max)
 	freeReplyObject(r);
 	return cnt;
 }
+
+/* Returns INFO of the node behind this door, or NULL. */
+static redisReply *
+ask_door_for_info(struct client *c, const struct door *door)
+{
+	redisReply *r;
+
+	if (!client_connect(c, door, CLIENT_TRY_NS))
+		return NULL;
+	r = client_heard(c, link_ask(c->link, "INFO"));
+	if (r != NULL && r->type == REDIS_REPLY_STRING)
+		return r;
+	freeReplyObject(r);
+	return NULL;
+}
+
+uint64_t
+client_choose_copy(struct client *c)
+{
+	uint64_t most_entries = 0, chosen_id = 0;
+	size_t chosen_door = 0;
+
+	for (size_t i = 0; i < c->doors_cnt; i++) {
+		redisReply *r = ask_door_for_info(c, &c->doors[i]);
+		char name[24];
+
+		if (r != NULL && info_number(r->str, "entries") > most_entries &&
+		    cluster_parse_id(info_field(r->str, "id", name, sizeof(name)),
+		    &chosen_id) == 0) {
+			most_entries = info_number(r->str, "entries");
+			chosen_door = i;
+		}
+		freeReplyObject(r);
+	}
+	client_drop(c);
+	if (chosen_id == 0)
+		return 0;
+	c->doors[0] = c->doors[chosen_door];
+	c->doors_cnt = 1;
+	c->next_door = 0;
+	c->id = chosen_id;
+	c->consistency = "stale";
+	return chosen_id;
+}

@@ -115,6 +115,23 @@ client_write(struct client *c, const struct words *w)
 	return ask(c, &once, true, c->sure_ns);
 }
 
+bool
+client_finds_majority(struct client *c)
+{
+	bool single = c->wait_ns == 0;
+	struct retry retry = retry_begin(c, single ? c->try_ns : c->wait_ns);
+	struct words w = { 0 };
+	redisReply *r;
+
+	words_add(&w, "REVISION");
+	while (retry_send(&retry, &w, &r) != RETRY_ANSWERED)
+		if (single || !retry_pause(&retry))
+			return false;
+	reply_check(r);
+	freeReplyObject(r);
+	return true;
+}
+
 int64_t
 client_last_token(struct client *c)
 {

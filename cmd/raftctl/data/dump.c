@@ -173,6 +173,25 @@ print_entry(const struct entry *e)
 	ctl_json_line(o);
 }
 
+/* Without a majority, -c stale settles for the copy of one node. */
+static void
+choose_source(struct client *c, const struct options *opt)
+{
+	const char *why;
+	uint64_t id;
+
+	client_set_linear(c);		/* pages of several nodes differ */
+	if (opt->consistency == NULL || strcmp(opt->consistency, "stale") != 0 ||
+	    client_finds_majority(c))
+		return;
+	why = client_reason(c);
+	if ((id = client_choose_copy(c)) == 0)
+		errx(EX_UNAVAILABLE, "%s; found no copy of the data", why);
+	/* Even with -q: nothing in the dump shows it. */
+	warnx("no majority answers; dumping the copy of n%" PRIu64
+	    ", which may be old", id);
+}
+
 int
 ctl_dump(struct client *c, const struct options *opt, int argc, char *argv[])
 {
@@ -182,7 +201,7 @@ ctl_dump(struct client *c, const struct options *opt, int argc, char *argv[])
 	size_t i, tries = 0;
 
 	ctl_check_operands(argc, argv, 0, 0);
-	client_set_linear(c);		/* pages of several nodes differ */
+	choose_source(c, opt);
 	token = client_last_token(c);
 	from = client_number(c, "REVISION", 0);
 	while (read_page(c, &all))

@@ -5,22 +5,23 @@
 #include <err.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/client/client.h"
 #include "lib/buf.h"
 #include "lib/exits.h"
+#include "lib/frame.h"
 #include "lib/json.h"
-#include "lib/num.h"
 #include "lib/raft/limits.h"
 #include "backup.h"
 #include "data.h"
 
 #define BATCH_BYTES	262144		/* written at once */
+#define READ_SIZE	65536
+#define LINE_LEN_MAX	(16U << 20)	/* dump writes at most 6.4 MiB */
 #define JUMPS_MAX	10000		/* a write each; a load takes two */
 
 static _Noreturn void
@@ -94,60 +95,104 @@ read_entry(const struct json_value members[], size_t line, struct entries *all)
 	}
 }
 
-/*
- * The highest number that the dumped cluster had given out, or -1.  Revisions and
- * tokens jump together, so rev stands in for a token that is missing or stale.
- */
-static int64_t
-read_head(const struct json_value members[])
+/* A dump, as far as it has been read. */
+struct dump {
+	struct entries keys;
+	int64_t rev, token;	/* of its first line; -1 if they are missing */
+	size_t line;		/* the number of the last line that was read */
+	bool whole;		/* that was the line that counts the keys */
+};
+
+static void
+read_head(const struct json_value members[], struct dump *dump)
 {
-	int64_t version, rev = -1, token = -1;
+	int64_t version;
 
 	if (!read_integer(&members[M_VERSION], &version) || version != 1)
 		bad_line(1, "this is not a dump of raftctl");
-	(void)read_integer(&members[M_REV], &rev);
-	(void)read_integer(&members[M_TOKEN], &token);
-	return MAX(rev, token);
+	(void)read_integer(&members[M_REV], &dump->rev);
+	(void)read_integer(&members[M_TOKEN], &dump->token);
 }
 
-/* All of it, so that a file that was cut off changes nothing; see read_head(). */
-static int64_t
-read_dump(struct entries *all)
+static bool
+is_blank(const char *text, size_t len)
+{
+	for (size_t i = 0; i < len; i++)
+		if (text[i] != ' ' && text[i] != '\t' && text[i] != '\r')
+			return false;
+	return true;
+}
+
+static void
+read_line(struct dump *dump, const char *text, size_t len)
 {
 	struct json_value members[M_CNT];
+	size_t line = ++dump->line;
 	const char *why = "";
-	bool whole = false;
-	char *text = NULL;
-	size_t cap = 0, line = 0;
-	int64_t n, highest = -1;
-	ssize_t len;
+	int64_t keys_cnt;
 
-	/* Before a read error, getline(3) returns the part that it has. */
-	while ((len = getline(&text, &cap, stdin)) != -1 && !ferror(stdin)) {
-		if (++line > 1 && strspn(text, " \t\r\n") == (size_t)len)
-			continue;
-		if (whole)
-			bad_line(line, "something follows the last line");
-		if (json_parse_object(text, (size_t)len, member_names, members,
-		    M_CNT, &why) == -1)
-			bad_line(line, why);
-		if (line == 1)
-			highest = read_head(members);
-		whole = line > 1 && !has_key(members) &&
-		    read_integer(&members[M_KEYS], &n);
-		if (whole && (uint64_t)n != all->cnt)
-			errx(EX_DATAERR, "line %zu: it counts %" PRId64 " keys, but "
-			    "the dump has %zu; nothing was loaded", line, n,
-			    all->cnt);
-		if (line > 1 && !whole)
-			read_entry(members, line, all);
-	}
-	if (ferror(stdin))
+	if (line > 1 && is_blank(text, len))
+		return;
+	if (dump->whole)
+		bad_line(line, "something follows the last line");
+	if (json_parse_object(text, len, member_names, members, M_CNT,
+	    &why) == -1)
+		bad_line(line, why);
+	if (line == 1)
+		read_head(members, dump);
+	else if (has_key(members) || !read_integer(&members[M_KEYS], &keys_cnt))
+		read_entry(members, line, &dump->keys);
+	else if ((uint64_t)keys_cnt == dump->keys.cnt)
+		dump->whole = true;
+	else
+		errx(EX_DATAERR, "line %zu: it counts %" PRId64 " keys, but the "
+		    "dump has %zu; nothing was loaded", line, keys_cnt,
+		    dump->keys.cnt);
+}
+
+/* Returns false at the end of the input. */
+static bool
+read_more(struct buf *in)
+{
+	ssize_t got;
+
+	ctl_must(buf_reserve(in, READ_SIZE));
+	do
+		got = read(STDIN_FILENO, in->data + in->len, READ_SIZE);
+	while (got == -1 && errno == EINTR);
+	if (got == -1)
 		err(EX_IOERR, "stdin");
-	if (!whole)
-		bad_line(line, "the last line is missing");
-	free(text);
-	return highest;
+	in->len += (size_t)got;
+	return got > 0;
+}
+
+/* All of it, so that a file that was cut off changes nothing. */
+static void
+read_dump(struct dump *dump)
+{
+	struct frame_reader reader;
+	struct frame_record line;
+	struct buf in = { 0 };
+	bool ended = false;
+
+	frame_reader_init(&reader, &FRAME_LINES, LINE_LEN_MAX);
+	while (!ended) {
+		size_t used = 0;
+		int rc;
+
+		ended = !read_more(&in);
+		while ((rc = frame_next(&reader, in.data + used, in.len - used,
+		    ended, &line)) == 1) {
+			read_line(dump, (const char *)line.data, line.len);
+			used += line.used;
+		}
+		if (rc == -1)
+			bad_line(dump->line + 1, "it is longer than 16 MiB");
+		buf_drop(&in, used);
+	}
+	if (!dump->whole)
+		bad_line(dump->line, "the last line is missing");
+	buf_release(&in);
 }
 
 /*
@@ -180,6 +225,35 @@ jump_above(struct client *c, int64_t highest, int64_t rev)
 		warnx("%s, so fencing tokens and revisions may repeat those of "
 		    "the dumped cluster; stop its former clients", why);
 	return rev;
+}
+
+/* A jump does not reach the locks that were granted before it. */
+static void
+warn_of_low_tokens(struct client *c, const struct options *opt, int64_t dumped)
+{
+	struct words w = { 0 };
+	struct buf name = { 0 };
+	redisReply *locks;
+
+	words_add(&w, "LOCKS");
+	locks = client_read(c, &w);
+	reply_expect(locks, REDIS_REPLY_ARRAY, 0);
+	for (size_t i = 0; i < locks->elements; i++) {
+		const redisReply *lock = locks->element[i];
+
+		reply_expect(lock, REDIS_REPLY_ARRAY, 6);
+		if (lock->element[2]->integer > dumped)
+			continue;
+		name.len = 0;
+		ctl_column(opt, &name, lock->element[0], true);
+		ctl_must(buf_put_byte(&name, '\0'));
+		warnx("the lock %s is held with token %lld, but the dumped "
+		    "cluster had reached %" PRId64 "; to renew the token, "
+		    "restart the holder's command, or unlock and lock again",
+		    (const char *)name.data, lock->element[2]->integer, dumped);
+	}
+	buf_release(&name);
+	freeReplyObject(locks);
 }
 
 static size_t loaded, unsure;	/* keys: confirmed; sent, and not answered */
@@ -266,30 +340,34 @@ tell_loaded(void)
 int
 ctl_load(struct client *c, const struct options *opt, int argc, char *argv[])
 {
-	struct entries all = { 0 };
+	struct dump dump = { .rev = -1, .token = -1 };
+	struct entries *all = &dump.keys;
 	int64_t from, highest;
 
-	(void)opt;
 	ctl_check_operands(argc, argv, 0, 0);
-	highest = read_dump(&all);
-	backup_settle(&all);
+	read_dump(&dump);
+	backup_settle(all);
 	client_set_linear(c);		/* keys may be missing on one node */
 	from = client_number(c, "REVISION", 0);
 	client_set_known(c);		/* only a later connection can lead elsewhere */
 	if (client_number(c, "DBSIZE", 0) != 0)
 		errx(EX_CANTCREAT, "there are keys in this cluster already; "
 		    "nothing was loaded");
+	/* Both jump together, so rev stands in for a missing or stale token. */
+	highest = MAX(dump.rev, dump.token);
 	if (highest >= 0)
 		from = jump_above(c, highest, from);
+	if (dump.token > 0 && !opt->quiet)
+		warn_of_low_tokens(c, opt, dump.token);
 	client_set_undo(c, not_written);
 	ctl_tell(tell_loaded);
-	while (loaded < all.cnt) {
-		loaded += write_some(c, &all.v[loaded], all.cnt - loaded);
+	while (loaded < all->cnt) {
+		loaded += write_some(c, &all->v[loaded], all->cnt - loaded);
 		client_set_begun(c, true);
 	}
 	ctl_stop_if_caught();
 	loaded = SIZE_MAX;
-	check_alone(c, (int64_t)all.cnt, from);
-	backup_release(&all);
+	check_alone(c, (int64_t)all->cnt, from);
+	backup_release(all);
 	return EX_OK;
 }
