@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.8.0
 load ../support/helpers
+load ../support/hosts
 load ../support/raft
 load ../support/raftctl
 
@@ -92,4 +93,42 @@ typed() { sed -n "/$2/,/$3/{ s/^[\$>] //; s/\\\\(aq/'/g; /^\\./!p; }" "$REPO/man
 	node_kill KILL 3
 	wait_until 30 says '1 more may fail'
 	run -1 healthy
+}
+
+# Each host runs a node and the recipe, and notes in "moves" when it gets and
+# loses the address.  $1 replaces the ttl of the page.
+start_address_recipe() {
+	local i
+	need_hosts
+	export PARTSIM_NET=$PWD/net
+	spawn_ready partsim up --hosts -n 3
+	partsim exec n1 ip link set eth0 up || skip 'needs root to set addresses'
+	typed raft-machines.7 '^#!.bin.sh' '^.Ed' >hold-address
+	chmod +x hold-address
+	typed raft-machines.7 '^while sleep 1' '^.Ed' | sed "s/-t 10s/-t $1/" >loop
+	raftctl init n1=tcp:n1:7001 n2=tcp:n2:7001 n3=tcp:n3:7001
+	for i in 1 2 3; do
+		mkdir host$i
+		mv raft/n$i host$i
+		spawn_ready partsim exec n$i raftnode -C host$i -i $i
+		spawn partsim exec n$i sh -c "ip -o monitor address |
+		    sed -un '/192.0.2.9/{ s/^Deleted.*/-n$i/p; t; s/.*/+n$i/p; }' >>moves"
+		RAFT_DIR=host$i spawn partsim exec n$i sh loop
+	done
+}
+
+# CUTS=20 TTL=10s is a long run with the ttl of the page.
+# bats test_tags=slow
+@test "recipes: the address of a host that is cut off is never on two hosts" {
+	local cut holder
+	start_address_recipe "${TTL:-4s}"
+	has_moved_from() { [[ $(tail -n 1 moves) = +n[^${1#n}] ]]; }
+	wait_until 60 has_moved_from n0
+	for ((cut = 0; cut < ${CUTS:-2}; cut++)); do
+		holder=$(tail -n 1 moves | tr -d +)
+		partsim -q isolate "$holder"
+		wait_until 60 has_moved_from "$holder"
+		partsim -q heal
+	done
+	assert_match "$(xargs <moves)" '^(\+n1 -n1 |\+n2 -n2 |\+n3 -n3 )+\+n[123]$'
 }
