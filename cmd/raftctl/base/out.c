@@ -5,10 +5,12 @@
 #include <err.h>
 #include <errno.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdio_ext.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/column.h"
 #include "lib/exits.h"
@@ -100,6 +102,18 @@ ctl_flush(void)
 {
 	if (fflush(stdout) == EOF)
 		ctl_stdout_failed();
+}
+
+void
+ctl_flush_stream(void)
+{
+	struct pollfd out = { .fd = STDOUT_FILENO };
+
+	ctl_flush();
+	if (poll(&out, 1, 0) == 1 && (out.revents & POLLERR) != 0) {
+		errno = EPIPE;
+		ctl_stdout_failed();
+	}
 }
 
 struct json_writer *

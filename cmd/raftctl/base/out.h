@@ -20,6 +20,8 @@ void	ctl_record(const struct options *opt, const struct buf *record);
 void	ctl_column(const struct options *opt, struct buf *line,
     const redisReply *r, bool last);
 void	ctl_flush(void);
+/* Also notice a reader that has gone, although there may be nothing to say. */
+void	ctl_flush_stream(void);
 /* Start an object.  It must be written before the next one is started. */
 struct json_writer	*ctl_json(void);
 void	ctl_json_bytes(struct json_writer *o, const char *name,

@@ -36,19 +36,6 @@ checked(redisReply *r)
 	return r;
 }
 
-/* A reader that has gone is noticed, although there may be nothing to say. */
-static void
-flush(void)
-{
-	struct pollfd out = { .fd = STDOUT_FILENO };
-
-	ctl_flush();
-	if (poll(&out, 1, 0) == 1 && (out.revents & POLLERR) != 0) {
-		errno = EPIPE;
-		ctl_stdout_failed();
-	}
-}
-
 static void
 print_event(const struct options *opt, const redisReply *e)
 {
@@ -128,7 +115,7 @@ ctl_watch(struct client *c, const struct options *opt, int argc, char *argv[])
 			print_event(opt, r->element[i]);
 		from = r->element[0]->integer;
 		freeReplyObject(r);
-		flush();
+		ctl_flush_stream();
 	}
 	return EX_OK;
 }
@@ -189,7 +176,7 @@ ctl_tail(struct client *c, const struct options *opt, int argc, char *argv[])
 		else
 			client_stream_idle(c, "RECORDS", from);
 		freeReplyObject(r);
-		flush();
+		ctl_flush_stream();
 	}
 	return EX_OK;
 }

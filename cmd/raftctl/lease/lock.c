@@ -20,6 +20,7 @@
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "guard.h"
+#include "observe.h"
 
 #define SLICE_MS	300		/* one look at the line */
 #define WITHDRAW_NS	(2 * NUM_NS_PER_S)
@@ -573,6 +574,11 @@ ctl_elect(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	char self[320], host[256] = "";
 
+	if (opt->follow) {
+		if (argc != 1 || wants_command(opt))
+			ctl_usage("-f takes only the name of the election");
+		observe_election(c, opt, argv[0]);
+	}
 	if (argc == 0 || (argc == 1 && wants_command(opt)))
 		ctl_usage("name the election and the command to run");
 	if (argc == 1)

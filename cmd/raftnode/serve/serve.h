@@ -34,7 +34,7 @@
 
 #define NODE_CONNS_MAX		1024	/* client connections */
 #define NODE_FILES		256U	/* descriptors that clients leave alone */
-#define NODE_WAITS_MAX		1024	/* RWATCH, TAIL, LOCKWAIT in progress */
+#define NODE_WAITS_MAX		1024	/* requests that are parked */
 #define NODE_SLOTS_MAX		1024	/* unanswered requests a connection */
 #define NODE_OUT_MAX		(UINT64_C(32) << 20)	/* replies asked for at once */
 #define NODE_OUT_ALL		(UINT64_C(256) << 20)	/* and all unread ones */

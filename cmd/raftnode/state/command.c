@@ -83,6 +83,8 @@ const struct command state_commands[] = {
 	{ "RESIGN", 3, 3, ROLE_WRITE, PUBLIC, COMMAND_WRITE, .level = 0,
 	    .run = lock_unlock },
 	{ "HOLDER", 2, 2, ROLE_READ, PUBLIC, COMMAND_READ, .run = lock_holder },
+	{ "HOLDERWAIT", 4, 4, ROLE_READ, LOCAL, COMMAND_WAIT,
+	    .wait = lock_holder_wait },
 	{ "LOCKS", 1, 1, ROLE_READ, PUBLIC, COMMAND_READ, .run = lock_list },
 	{ "PROPOSE", 2, ANY, ROLE_WRITE, PUBLIC | IN_TXN | GROWS, COMMAND_WRITE,
 	    .level = 0, .run = ring_propose },

@@ -215,7 +215,7 @@ bool	watch_holds(struct fsm *f, struct resp_arg *body, struct resp_request *room
 /* lock.c */
 fsm_fn	lock_lock, lock_unlock, lock_keepalive, lock_elect, lock_holder,
 	lock_list, lock_gone;
-fsm_wait_fn	lock_wait;
+fsm_wait_fn	lock_wait, lock_holder_wait;
 struct member	*lock_load(struct fsm *f, const struct resp_arg *name,
 		    const struct resp_arg *owner, const struct resp_arg *value);
 struct member	*lock_member(struct fsm *f, const struct resp_arg *name,

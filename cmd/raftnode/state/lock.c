@@ -425,6 +425,30 @@ lock_holder(struct fsm *f, const struct resp_arg *argv, size_t argc,
 		show(f, l, out);
 }
 
+/* HOLDERWAIT name token ms: the holder's token or 0, once that is another one */
+int
+lock_holder_wait(struct fsm *f, const struct resp_arg *argv, size_t argc,
+    uint64_t *cursor, bool last, struct buf *out)
+{
+	const struct lock_name *l = find(f, &argv[1]);
+	int64_t known, ms, token = 0;
+
+	(void)argc;
+	(void)cursor;
+	if (!fsm_number(&argv[2], 0, INT64_MAX, &known) ||
+	    !fsm_number(&argv[3], 0, FSM_TTL_MAX, &ms)) {
+		fsm_error(f, out,
+		    "ERR value is not an integer or out of range");
+		return 1;
+	}
+	if (l != NULL)
+		token = (int64_t)TAILQ_FIRST(&l->members)->token;
+	if (token == known && !last)
+		return 0;
+	(void)fsm_put(f, resp_int(out, token));
+	return 1;
+}
+
 void
 lock_list(struct fsm *f, const struct resp_arg *argv, size_t argc,
     struct buf *out)
