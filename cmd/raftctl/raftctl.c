@@ -131,6 +131,7 @@ static const struct opt_meaning meanings[] = {
 	"[--password-file file] [--tls-ca file] [--tls-cert file] [--tls-key file] " \
 	"[--user name] verb [arg ...]"
 
+/* The common verbs come first, so that they are on the first screen of -h. */
 static const struct verb {
 	const char *name, *about;
 	verb_fn *fn;
@@ -160,6 +161,11 @@ static const struct verb {
 	{ "elect", "Run a command while elected.", ctl_elect, true,
 	    { "elect [-t ttl] [-E status] [-m value] name command ...",
 	    "elect [-f] name" } },
+	{ "status", "Print the state of every node.", ctl_status, true,
+	    { "status [-J | --metrics] [--check]", "status -f [-J]" } },
+	{ "run", "Run a command, or a shell, with a cluster to try and break.",
+	    ctl_run, false,
+	    { "run [-e election] [-n nodes] [-W wait] [command ...]" } },
 	{ "propose", "Append records to the log.", ctl_propose, true,
 	    { "propose [-0 | -L | -d delim]" } },
 	{ "tail", "Print the records of the log.", ctl_tail, true,
@@ -169,15 +175,10 @@ static const struct verb {
 	    { "dump" } },
 	{ "load", "Put the keys of a dump into an empty cluster.", ctl_load,
 	    true, { "load" } },
-	{ "status", "Print the state of every node.", ctl_status, true,
-	    { "status [-J | --metrics] [--check]", "status -f [-J]" } },
 	{ "wait", "Wait until the cluster answers.", ctl_wait, true,
 	    { "wait" } },
 	{ "leader", "Print the leader that a majority confirms.", ctl_leader,
 	    true, { "leader" } },
-	{ "run", "Run a command, or a shell, with a cluster to try and break.",
-	    ctl_run, false,
-	    { "run [-e election] [-n nodes] [-W wait] [command ...]" } },
 	{ "init", "Write the directories of a new cluster.", ctl_init, false,
 	    { "init [--plain] -n voters", "init [--plain] nK=tcp:HOST:PORT ..." } },
 	{ "member", "List or change the members.", ctl_member, true,
@@ -194,14 +195,15 @@ static const struct verb {
 
 #define VERBS_CNT	(sizeof(verbs) / sizeof(verbs[0]))
 
-static void
-list_verbs(void)
-{
-	size_t i;
+static struct opt_verb listed_verbs[VERBS_CNT + 1];
 
-	printf("\nVerbs; raftctl VERB -h has more:\n");
-	for (i = 0; i < VERBS_CNT; i++)
-		printf("  %-9s  %s\n", verbs[i].name, verbs[i].about);
+static void
+fill_listed_verbs(void)
+{
+	for (size_t i = 0; i < VERBS_CNT; i++) {
+		listed_verbs[i].name = verbs[i].name;
+		listed_verbs[i].about = verbs[i].about;
+	}
 }
 
 #define ADDRESS_ADVICE	"name a node's address with -C tcp:HOST:PORT"
@@ -247,10 +249,12 @@ static const char *synopses[8] = { ANY_VERB };
 static struct opt_set set = {
 	.options = options,
 	.synopses = synopses,
-	.about = "Use a cluster of raftnode(8).",
-	.more = list_verbs,
+	.brief = (const char *const[]){ "[option ...] verb [arg ...]", NULL },
+	.about = "Share keys, locks and elections between machines, in a Raft "
+	    "cluster.",
+	.verbs = listed_verbs,
 	.examples = {
-		"raftctl -C cluster put color blue",
+		"raftctl run sh -c 'raftctl put color blue; raftctl get color'",
 		"raftctl -C cluster lock backup tar -cf backup.tar data",
 	},
 	.page = "raftctl(1)",
@@ -268,7 +272,8 @@ use_verb(const struct verb *v)
 		synopses[i] = v->forms[i];
 	synopses[i] = v->needs_nodes ? ANY_VERB : LOCAL_VERB;
 	set.about = v->about;
-	set.more = NULL;
+	set.brief = NULL;
+	set.verbs = NULL;
 	set.verb = v->name;
 	memset(set.examples, 0, sizeof(set.examples));
 	if (v->fn == ctl_lock || v->fn == ctl_unlock || v->fn == ctl_elect)
@@ -380,16 +385,24 @@ verb_option(struct options *opt, int ch)
 	}
 }
 
+/* Returns the word that nodes know. */
+static const char *
+read_consistency(void)
+{
+	if (strcmp(optarg, "linearizable") == 0)
+		return "linear";
+	if (strcmp(optarg, "linear") != 0 && strcmp(optarg, "leader") != 0 &&
+	    strcmp(optarg, "stale") != 0)
+		opt_refuse("not linear, leader or stale");
+	return optarg;
+}
+
 static void
 one_option(struct options *opt, int ch)
 {
 	switch (ch) {
 	case 'c':
-		if (strcmp(optarg, "linear") != 0 &&
-		    strcmp(optarg, "leader") != 0 &&
-		    strcmp(optarg, "stale") != 0)
-			opt_refuse("not linear, leader or stale");
-		opt->consistency = optarg;
+		opt->consistency = read_consistency();
 		break;
 	case 'C':
 		opt->dir = optarg;
@@ -470,16 +483,13 @@ static _Noreturn void
 refuse_verb(int argc, char *argv[], int at)
 {
 	const char *advice = opt_find_advice(verb_guesses, argv[at]);
-	int column = 0;
 
 	/* In "--addr host status", the option is at fault, not its argument. */
 	if (at > 1 && is_unknown_long_option(argv[at - 1])) {
 		optind = at - 1;
 		(void)opt_next(&set, argc, argv);
 	}
-	for (size_t i = 0; i < VERBS_CNT; i++)
-		opt_list_name("Verbs", verbs[i].name, &column);
-	putc('\n', stderr);
+	opt_list_verbs(&set);
 	errx(EX_USAGE, "%s: no such verb; %s", argv[at],
 	    advice != NULL ? advice : "raftctl -h describes the verbs");
 }
@@ -504,6 +514,10 @@ take_verb(int *argc, char *argv[])
 		i += takes_next(argv[i]);
 	}
 	if (i >= *argc)
+		return NULL;
+	name = argv[i];
+	opt_translate_help(&argv[i]);
+	if (argv[i] != name && argv[i][0] == '-')
 		return NULL;
 	name = argv[i];
 	for (v = 0; v < VERBS_CNT && strcmp(verbs[v].name, name) != 0; v++)
@@ -550,6 +564,16 @@ set_default(const char **value, const char *variable)
 		*value = NULL;
 }
 
+static _Noreturn void
+refuse_missing_cluster(const struct verb *verb)
+{
+	if (verb->fn == ctl_init)
+		ctl_usage("no cluster is given: name its directory, as in "
+		    "raftctl -C cluster init -n 3; " CTL_TRY_RUN);
+	ctl_usage("no cluster is given: use -C dir, or set RAFT_DIR; "
+	    CTL_TRY_RUN);
+}
+
 int
 main(int argc, char *argv[])
 {
@@ -565,6 +589,7 @@ main(int argc, char *argv[])
 		err(EX_OSERR, "signal");
 	ctl_be_mortal();
 	ctl_set = &set;
+	fill_listed_verbs();
 	if ((verb = take_verb(&argc, argv)) != NULL)
 		use_verb(verb);
 	while ((ch = opt_next(&set, argc, argv)) != -1) {
@@ -572,7 +597,7 @@ main(int argc, char *argv[])
 		last_arg = optarg;
 	}
 	if (verb == NULL)
-		ctl_usage("name a verb, as in: raftctl -C cluster status");
+		ctl_usage("name a verb, as in: raftctl run");
 	if (verb->fn == ctl_member)
 		help_after_action(argc, argv);
 	if (verb->fn != ctl_put && verb->fn != ctl_cas && verb->fn != ctl_del) {
@@ -588,8 +613,7 @@ main(int argc, char *argv[])
 	if (opt.dir == NULL)
 		opt.dir = getenv("RAFT_DIR");
 	if (opt.dir == NULL || opt.dir[0] == '\0')
-		errx(EX_USAGE, "no cluster is given: use -C dir, or set "
-		    "RAFT_DIR");
+		refuse_missing_cluster(verb);
 	set_default(&opt.password_file, "RAFT_PASSWORD_FILE");
 	set_default(&opt.user, "RAFT_USER");
 	set_default(&opt.tls.ca, "RAFT_TLS_CA");

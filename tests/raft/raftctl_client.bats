@@ -127,3 +127,35 @@ setup() { setup_raft; }
 	wait_until 30 test ! -e "/proc/$first"
 	wait "$spawned" || assert_eq $? 143
 }
+
+# bats test_tags=quick
+@test "raftctl: without a cluster, an error leads to a command that works" {
+	unset RAFT_DIR
+	for line in '' 'put a 1' status 'init -n 3'; do
+		# shellcheck disable=SC2086	# several words
+		run -64 raftctl $line
+		assert_match "$stderr" '^usage: raftctl .*: raftctl run$'
+	done
+	run -66 raftctl -C none get a
+	assert_match "$stderr" ': raftctl run$'
+	raftctl -C 'my dir' init -n 1
+	run -69 raftctl -C 'my dir' -W 0 get a
+	assert_match "$stderr" "as in: raftnode -C 'my dir' -i 1 &"
+}
+
+@test "raftctl: help is -h, and a wrong verb line shows the verb's usage" {
+	raftctl init -n 1
+	assert_eq "$(raftctl -C raft help)" "$(raftctl -h)"
+	assert_eq "$(raftctl help del key)" "$(raftctl del -h)"
+	for line in get 'cas k v' 'lock --hold l' 'watch -J k cat' 'member add'; do
+		# shellcheck disable=SC2086	# several words
+		run -64 raftctl $line
+		assert_match "$stderr" "^usage: raftctl ${line%% *} "
+	done
+}
+
+@test "raftctl: -c linearizable is -c linear" {
+	fake_node +OK '$-1'
+	run -1 raftctl -c linearizable -W 30 get a
+	assert_eq "$(head -n 1 asked)" 'READCONSISTENCY linear'
+}

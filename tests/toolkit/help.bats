@@ -55,6 +55,7 @@ begins_on_first_screen() {
 # bats test_tags=timed
 @test "-h: the first screen is enough to begin an experiment" {
 	begins_on_first_screen cap-demo run pacelc probe
+	begins_on_first_screen raftctl run put get lock elect status
 }
 
 @test "help: is -h, and never carries out the verb after it" {

@@ -8,6 +8,8 @@
 #include "lib/frame.h"
 #include "lib/raft/tls.h"
 
+#define CTL_TRY_RUN	"for a shell with a trial cluster, type: raftctl run"
+
 struct options {
 	const char *dir;	/* or tcp:HOST:PORT,... */
 	bool away;		/* dir is such a list of addresses */

@@ -14,6 +14,7 @@
 
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/quote.h"
 #include "lib/raft/hello.h"
 #include "lib/raft/password.h"
 #include "lib/sock.h"
@@ -321,6 +322,20 @@ open_socket(const struct client *c, const struct door *d)
 	return sock_connect(path);
 }
 
+/* raftctl init starts no node, which a new user may not expect.  Keeps errno. */
+static void
+note_if_never_started(struct client *c, const struct greeting *g)
+{
+	struct cluster cl;
+	int errnum = errno;
+
+	if (cluster_read(c->dir, g->door.id, &cl) == 0 && cl.state == CLUSTER_NEW)
+		(void)snprintf(c->hint, sizeof(c->hint), " (%s has never run; "
+		    "start each node, as in: raftnode -C %s -i %" PRIu64 " &)",
+		    g->name, quote_word(c->dir), g->door.id);
+	errno = errnum;
+}
+
 static bool
 begin_at_socket(struct client *c, struct greeting *g)
 {
@@ -329,6 +344,8 @@ begin_at_socket(struct client *c, struct greeting *g)
 	if (g->link == NULL) {
 		if (errno == EACCES)
 			refusal_note_owner(c);
+		else if (errno == ENOENT && !c->away)
+			note_if_never_started(c, g);
 		return false;
 	}
 	link_set_timeout(g->link, g->step_ns);

@@ -43,7 +43,7 @@ struct client {
 	char error[256];	/* the last one that a node answered to it */
 	struct cluster home;	/* of a node here */
 	struct keys keys;	/* of the same; none: they could not be read */
-	char hint[CLUSTER_ADDRESS_MAX + 128];	/* why a node may not have answered */
+	char hint[512];		/* why a node may not have answered */
 	bool unresolved;	/* a call failed for want of a name server */
 	void (*undo)(void);	/* before the end, if nothing was done */
 	char client[48];

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/raftctl/base/options.h"
 #include "lib/exits.h"
 #include "lib/fsdur.h"
 #include "lib/sock.h"
@@ -87,7 +88,7 @@ local_find(struct local *here, const char *dir)
 		warnx("if %s is an address, write -C tcp:%s", dir, dir);
 	if (here->cnt == 0)
 		errx(EX_NOINPUT, "%s: no node has its directory here; see "
-		    "raftctl init", dir);
+		    "raftctl init; " CTL_TRY_RUN, dir);
 	qsort(here->ids, here->cnt, sizeof(here->ids[0]), by_number);
 }
 

@@ -241,7 +241,7 @@ ctl_follow(struct client *c, const struct options *opt, int argc, char *argv[])
 		return ctl_watch(c, opt, argc, argv);
 	if (opt->json || opt->has_rev || opt->how.kind != FRAME_DELIM ||
 	    opt->how.delim != '\n')
-		errx(EX_USAGE, "watch with a command takes only -n");
+		ctl_usage("watch with a command takes only -n");
 	if (strcmp(command[0], "--") == 0)
 		command++;
 	if (command[0] == NULL)

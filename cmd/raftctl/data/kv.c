@@ -192,7 +192,7 @@ int
 ctl_put(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	if (opt->has_rev || opt->old_value != NULL || opt->absent)
-		errx(EX_USAGE, "put takes no condition; use cas");
+		ctl_usage("put takes no condition; use cas");
 	return set(c, opt, argc, argv);
 }
 
@@ -200,7 +200,7 @@ int
 ctl_cas(struct client *c, const struct options *opt, int argc, char *argv[])
 {
 	if (opt->has_rev + (opt->old_value != NULL) + opt->absent != 1)
-		errx(EX_USAGE, "cas needs one of -a, -o and -r");
+		ctl_usage("cas needs one of -a, -o and -r");
 	return set(c, opt, argc, argv);
 }
 

@@ -406,7 +406,7 @@ hold(struct client *c, const struct options *opt, const char *name)
 	struct claim cl = { .client = c, .opt = opt, .name = name };
 
 	if (opt->ttl_ns == 0)
-		errx(EX_USAGE, "lock --hold: for how long at most? -t ttl");
+		ctl_usage("lock --hold: for how long at most? -t ttl");
 	get(&cl);
 	if (printf("%" PRId64 "\n", cl.token) < 0 || fflush(stdout) == EOF) {
 		warn("stdout");
