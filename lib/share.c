@@ -162,9 +162,14 @@ share_open(int dirfd, const char *name, mode_t mode, gid_t gid)
 			return fd;
 		if ((fd = share_create(dirfd, mode, gid, tmp)) == -1)
 			return -1;
+		/*
+		 * The file is opened again by its name.  On FUSE, each link has
+		 * its own cached size, and share_name() may have to make one.
+		 */
+		(void)close(fd);
 		if (share_name(dirfd, tmp, name) == 0)
-			return fd;
-		(void)fail_unlink(fd, dirfd, tmp, 0);
+			continue;
+		(void)fail_unlink(-1, dirfd, tmp, 0);
 		/* Somebody was quicker, or swept the directory. */
 		if (errno != EEXIST && errno != ENOENT)
 			return -1;

@@ -271,3 +271,21 @@ C
 	need_hosts
 	SEED=1 KILLS=0 CUTS=4 run -0 "$REPO/tests/torture/qpop_into.sh"
 }
+
+# bindfs cannot rename without replacing, so a new file gets its name by a link.
+@test "--into: a new file on FUSE is whole for the next program that reads it" {
+	command -v bindfs >/dev/null || skip 'bindfs is missing'
+	mkdir real mount
+	unshare -rm sh -c 'bindfs real mount && umount mount' ||
+		skip 'needs FUSE and user namespaces'
+	qctl create q
+	# The kernel keeps a wrong size for a second, so try more than once.
+	run -0 unshare -rm sh -c 'bindfs real mount || exit
+	    for name in a b c; do
+		seq 100 | qpush q
+		qpop --into mount/$name q
+		sed -n \$= mount/$name
+	    done
+	    umount mount'
+	assert_eq "${lines[*]}$stderr" '100 100 100'
+}
