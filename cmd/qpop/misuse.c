@@ -57,6 +57,15 @@ misuse_check_dash(const struct options *o, int status)
 
 /* --- placeholders -------------------------------------------------------- */
 
+/* Such code gets the message from its arguments, so the braces are its own. */
+static bool
+is_code_with_arguments(char *const *command, char *const *word)
+{
+	return shell_is_foreign_code(command, word) &&
+	    (strcasestr(*word, "argv") != NULL ||
+	    strstr(*word, "shift") != NULL);
+}
+
 /* The message is a word of its own: nobody shall mistake it for a script. */
 static void
 check_whole_words(const struct options *o)
@@ -64,7 +73,8 @@ check_whole_words(const struct options *o)
 	char *const *script = shell_find_script(o->command);
 
 	for (char *const *word = o->command; *word != NULL; word++) {
-		if (strstr(*word, "{}") == NULL)
+		if (strstr(*word, "{}") == NULL ||
+		    is_code_with_arguments(o->command, word))
 			continue;
 		if (strcmp(*word, "{}") != 0)
 			errx(EX_USAGE, "-x: %s: {} must be a word of its own; "

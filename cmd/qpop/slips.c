@@ -6,8 +6,10 @@
 
 #include <err.h>
 #include <fnmatch.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "cmd/qpop/words/loop.h"
 #include "cmd/qpop/words/script.h"
 #include "cmd/qpop/words/shell.h"
 #include "qpop.h"
@@ -32,18 +34,16 @@ find_word(char *const *words, const char *const *patterns)
 	return NULL;
 }
 
-/* Is there a "while read" that has no "||" for a last line without a newline? */
-static bool
-reads_whole_lines(const char *script)
+/* Braces in the code of another language are its own, also within sh -c. */
+static char *const *
+find_braces(char *const *command, const char *const *patterns)
 {
-	for (const char *p = script; (p = strstr(p, "while ")) != NULL; p++) {
-		size_t len = strcspn(p, ";|\n");
+	char *const *word = find_word(command, patterns);
 
-		if (p[len] != '|' && p[len] != '\0' &&
-		    memmem(p, len, "read", 4) != NULL)
-			return true;
-	}
-	return false;
+	while (word != NULL && (shell_is_foreign_code(command, word) ||
+	    matches(*word, ANY("*" SHELL_INTERPRETER " -*"))))
+		word = find_word(word + 1, patterns);
+	return word;
 }
 
 /* The script of "sh -c", followed by its $0, $1 and so on; or NULL. */
@@ -98,7 +98,7 @@ static void
 check_unexpanded_placeholders(char *const *command)
 {
 	/* ${#} belongs to the shell. */
-	char *const *word = find_word(command,
+	char *const *word = find_braces(command,
 	    ANY("?(*[!$]){@(.|/|//|/.|#|%)}*", "{[1-9]?(.|/|//|/.|:?)}",
 	    "{.+([a-zA-Z_.])}"));
 
@@ -112,14 +112,14 @@ static void
 check_unknown_placeholders(char *const *command)
 {
 	/* ${HOME}, %{http_code}, @{u} and awk's {print} are no such words. */
-	char *const *word = find_word(command,
+	char *const *word = find_braces(command,
 	    ANY("?(*[!$%@^{\\\\]){[a-zA-Z_]*([-a-zA-Z0-9_])}*"));
 
 	if (word != NULL && find_word(command, ANY("*awk*", "*jq*")) == NULL)
 		warnx("%s is passed on as it is; write {.name} for a member of "
 		    "JSON, and see qpop-xargs(7) for the columns of a table",
 		    *word);
-	word = find_word(command, ANY("?(*[!$]){[1-9]@(.|/|//|/.)}*",
+	word = find_braces(command, ANY("?(*[!$]){[1-9]@(.|/|//|/.)}*",
 	    "*{@(-[1-9]|..|/..|+.|+/|=*=)}*", "*{.[a-zA-Z_]*\\[*\\]*}*"));
 	if (word != NULL)
 		warnx("%s is passed on as it is; qpop-xargs(7) lists the "
@@ -148,16 +148,25 @@ has_bare_braces(char *const *command)
 	return find_word(command, ANY("{}", "{}[ \"';]*", "*[ \"']{}",
 	    "*[ \"']{}[ \"';]*")) != NULL &&
 	    find_word(command, ANY("*xargs*", "*find*", "*parallel*", "*jq*",
-	    "*python*", "*node*", "*perl*")) == NULL;
+	    "*python*", "*node*", "*perl*", "*ruby*", "*awk*",
+	    "*sql*")) == NULL;
 }
 
 static bool
 uses_absent_argument(char *const *script)
 {
 	return script != NULL && (script[1] == NULL || script[2] == NULL) &&
-	    matches(*script, ANY("*$[1@*]*", "*${[1@*]*")) &&
+	    script_uses_first_argument(*script) &&
 	    !matches(*script, ANY("*awk*", "*perl*", "*sh -c*", "*set --*",
 	    "*set $*", "*[(])*"));
+}
+
+/* The input is a file, so these learn its size without reading it. */
+static bool
+may_need_only_size(char *const *command)
+{
+	return find_word(command, ANY("?(*[ \t\n/(`;&|])wc?( *)",
+	    "*@(fstat|stdin|STDIN|/fd/0)*")) != NULL;
 }
 
 bool
@@ -165,7 +174,33 @@ slips_explain_unread_input(const struct options *o)
 {
 	return has_bare_braces(o->command) ||
 	    uses_absent_argument(find_script(o->command)) ||
-	    find_word(o->command, ANY("*Q_@(ID|KEY|SEQ)*")) != NULL;
+	    find_word(o->command, ANY("*Q_@(ID|KEY|SEQ)*")) != NULL ||
+	    may_need_only_size(o->command);
+}
+
+/* A file may be long and have several uses, so the guess is more careful. */
+static bool
+skips_last_line(char *const *command, const char *path)
+{
+	char *const *word = find_script(command), *const *arguments = NULL;
+	struct loop_script script = { .text = NULL };
+	char *text;
+	bool skips;
+
+	if (word != NULL) {
+		script.text = *word;
+		script.has_arguments = word[1] != NULL && word[2] != NULL;
+		return loop_skips_last_line(&script);
+	}
+	text = shell_read_script(command, path, &arguments);
+	if (text == NULL)
+		return false;
+	script.text = text;
+	script.has_arguments = *arguments != NULL;
+	script.loop_must_be_first = true;
+	skips = loop_skips_last_line(&script);
+	free(text);
+	return skips;
 }
 
 bool
@@ -173,7 +208,6 @@ slips_check(const struct options *o, const char *path)
 {
 	char *const *script = o->quiet ? NULL : find_script(o->command);
 
-	(void)path;
 	if (!o->quiet)
 		check_foreign_placeholders(o);
 	if (o->argument && script != NULL) {
@@ -184,10 +218,10 @@ slips_check(const struct options *o, const char *path)
 		return false;
 	if (has_bare_braces(o->command))
 		warnx("{} stands for the message only with -x or -e");
-	if (script == NULL)
-		return false;
 	if (uses_absent_argument(script))
 		warnx("the script uses $1, which is the message only with -x "
 		    "or -e");
-	return o->batch == 1 && !o->json && reads_whole_lines(*script);
+	if (o->batch > 1 || o->json || o->lines)
+		return false;
+	return skips_last_line(o->command, path);
 }

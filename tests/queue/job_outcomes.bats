@@ -141,6 +141,20 @@ setup() {
 	done
 }
 
+@test "slips: only the code of another language may have braces of its own" {
+	qctl create q
+	run -1 qpop -x q perl -e 'print shift' '{/.}'
+	assert_match "$stderr" '^qpop: \{/\.\} is passed on'
+	run -1 qpop -e q perl convert.pl -e '{name}'
+	assert_match "$stderr" '^qpop: \{name\} is passed on'
+	run -1 qpop -e q env perl -w -e '$a{name} = shift'
+	assert_eq "$stderr" ''
+	run -64 qpop -x q perl -e 'unlink "{}"'
+	run -64 qpop -x q sh -c 'perl -e "unlink shift" {}'
+	run -1 qpop q sh -c 'cat | perl -pe "s{/}{_}"'
+	assert_eq "$stderr" ''
+}
+
 # bats test_tags=quick
 @test "results: keep the message, and all that is written to /dev/stdout" {
 	qpush q job

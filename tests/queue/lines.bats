@@ -43,3 +43,92 @@ loop='while read -r line; do echo "$line"; done'
 	run -123 qpop --li 10ms -r 1 q sleep 60
 	assert_match "$(qctl dead ls q)" 'time'
 }
+
+# --- the warning -------------------------------------------------------------
+
+# Does qpop warn of this command?  Only the guess matters, not what it prints.
+is_warned_of() {	# command ...
+	qpush q message
+	run qpop -m q "$@"
+	[[ $stderr = *'"while read" skips a message'*'--lines'* ]]
+}
+
+write_script() {	# line ...
+	printf '%s\n' "$@" >job
+	chmod +x job
+}
+
+# bats test_tags=quick
+@test "while read: a command that is a shell script gets the warning" {
+	local first
+	for first in '#!/bin/sh' '#! /bin/bash -e' '#!/usr/bin/env bash' ''; do
+		write_script "$first" "$loop"
+		is_warned_of ./job
+	done
+	PATH=$PWD:$PATH is_warned_of job
+	is_warned_of bash -e job
+	write_script '#!/bin/cat' "$loop"
+	run ! is_warned_of ./job
+	write_script '#!/bin/sh' "$loop"
+	qpush q a
+	run -0 qpop --lines q ./job
+	assert_eq "$output$stderr" a
+}
+
+@test "while read: the loop is found after other commands, and in a function" {
+	local text
+	for text in \
+	    $'set -eu\ncd "$(dirname "$0")"\nmkdir -p out >/dev/null 2>&1\n'"$loop" \
+	    $'# It\'s a comment.\nwhile IFS= read -r a b\ndo\n:\ndone >>log 2>&1' \
+	    $'cat <<-EOF >&2\n\tDon\'t (panic\n\tEOF\n'"$loop" \
+	    "config=\$(cat job); echo a | tr a b; read -r x <job; $loop | sort" \
+	    "main() { $loop; }; main \"\$@\"" \
+	    "function main { $loop; }; main" \
+	    "case \${1-} in -h|--help) exit ;; *) $loop ;; esac" \
+	    "if true; then ($loop) fi" \
+	    "$loop </dev/stdin" \
+	    "$loop <\"\${1:-/dev/stdin}\""; do
+		write_script '#!/bin/bash' "$text"
+		is_warned_of ./job
+		is_warned_of bash -c "$text"
+	done
+}
+
+# bats test_tags=quick
+@test "while read: a loop that reads a pipe or a file gets no warning" {
+	local text
+	for text in \
+	    "tr , '\\n' | $loop" \
+	    $'sort |\n\t'"$loop" \
+	    "sort | { read -r header; $loop; }" \
+	    "sort | (cd / && $loop)" \
+	    "$loop <job" \
+	    "$loop >&2 <job" \
+	    "$loop < <(sort)" \
+	    "$loop <<<\"\$(cat)\"" \
+	    "$loop <<EOF"$'\n$(cat)\nEOF' \
+	    "{ $loop; } <job" \
+	    "exec <job; $loop" \
+	    "each() { $loop; }; sort | each; each <job" \
+	    "function each { $loop; }; sort | each" \
+	    'while read -r a <&4; do :; done 4<job' \
+	    'while read -u 4 a; do :; done 4<job' \
+	    'while read -r a || [ -n "$a" ]; do :; done' \
+	    'while [ -e ready ]; do :; done' \
+	    "echo '$loop' # $loop" \
+	    $'cat <<"EOF"\n'"$loop"$'\nEOF'; do
+		write_script '#!/bin/bash' "$text"
+		run ! is_warned_of ./job
+		run ! is_warned_of bash -c "$text"
+	done
+	write_script '#!/bin/sh' "$loop <\"\${1:-/dev/stdin}\""
+	run ! is_warned_of ./job job
+}
+
+@test "while read: a file gets no warning if something else reads first" {
+	local text
+	for text in 'body=$(cat)' 'echo "$(sed 1q)"' 'read -r first' 'cat > copy'; do
+		write_script '#!/bin/sh' "$text" "$loop"
+		run ! is_warned_of ./job
+	done
+}

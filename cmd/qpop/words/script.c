@@ -4,7 +4,6 @@
 
 #include <err.h>
 #include <fnmatch.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -95,6 +94,20 @@ mask_text(char *script)
 			*at = MASK;
 		previous = *at++;
 	}
+}
+
+bool
+script_uses_first_argument(const char *script)
+{
+	char *code = strdup(script);
+	bool uses;
+
+	if (code == NULL)
+		err(EX_OSERR, NULL);
+	mask_text(code);
+	uses = matches(code, "*$?({)[1@*]*");
+	free(code);
+	return uses;
 }
 
 /* --- commands ------------------------------------------------------------ */

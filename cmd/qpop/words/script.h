@@ -7,6 +7,8 @@
 #ifndef CMD_QPOP_WORDS_SCRIPT_H
 #define CMD_QPOP_WORDS_SCRIPT_H
 
+#include <stdbool.h>
+
 enum script_reach {
 	SCRIPT_FIXED,		/* It uses only $1, $2 and so on. */
 	SCRIPT_PERHAPS_FIXED,	/* We cannot tell, or it does both. */
@@ -14,5 +16,8 @@ enum script_reach {
 };
 
 enum script_reach script_guess_reach(const char *script);
+
+/* Does the shell itself expand $1, $@ or $*?  In single quotes it does not. */
+bool	script_uses_first_argument(const char *script);
 
 #endif /* CMD_QPOP_WORDS_SCRIPT_H */
