@@ -30,11 +30,20 @@
 
 /* These were done, or in the file of --into, before this run took a message. */
 static uint64_t earlier_jobs;
+/* The group had so many dead letters before this run, which made new_dead. */
+static uint64_t earlier_dead, new_dead;
 
 static bool
 is_rule_in_force(const struct options *options)
 {
 	return options->keep_order && !options->quiet;
+}
+
+/* cron routinely meets a new file, dated arguments and old dead letters. */
+static bool
+is_attended(const struct options *options)
+{
+	return options->verbose || isatty(STDERR_FILENO);
 }
 
 /* All figures are 0 if the queue cannot be read. */
@@ -78,6 +87,20 @@ quote_source(const struct options *options)
 	return text;
 }
 
+void
+missing_advise_appending(const struct options *options)
+{
+	static bool was_said;
+	struct stat st;
+
+	/* A terminal and /dev/null have nothing to lose. */
+	if (was_said || options->into != NULL || options->results != NULL ||
+	    fstat(STDOUT_FILENO, &st) == -1 || S_ISCHR(st.st_mode))
+		return;
+	was_said = true;
+	warnx("to keep the output so far, append that of the next run with >>");
+}
+
 /* --- earlier runs -------------------------------------------------------- */
 
 /*
@@ -95,6 +118,18 @@ deduct_withdrawn(const struct consumer *consumer, struct memo_news *news)
 	deducted = MIN(withdrawn, news->missing);
 	news->missing -= deducted;
 	news->unrecorded -= MIN(withdrawn - deducted, news->unrecorded);
+}
+
+/* Leave only the news that is unusual in a line that runs each night. */
+static void
+deduct_routine(struct memo_news *news)
+{
+	uint64_t deducted = MIN(news->earlier, news->unrecorded);
+
+	news->unrecorded -= deducted;
+	news->missing -= MIN(news->earlier - deducted, news->missing);
+	if (news->has_same_program)
+		news->by_other_command = 0;
 }
 
 /*
@@ -120,7 +155,9 @@ advise_starting_over(const struct consumer *consumer,
 {
 	const char *queue = quote_path(consumer->o->path);
 
-	if (!can_run_again(consumer))
+	/* After a rotation, starting over would repeat every old job. */
+	if (!can_run_again(consumer) ||
+	    (news->earlier > 0 && !is_attended(consumer->o)))
 		warnx("see \"Missing results\" in qpop-output(7)");
 	else if (news->path == NULL)
 		warnx(START_OVER "qctl rm %s", queue);
@@ -158,11 +195,15 @@ void
 missing_report_stdout(const struct consumer *consumer)
 {
 	struct memo_news news = { .path = NULL };
+	struct queue_group_stats group;
 
-	if (!is_rule_in_force(consumer->o) || !expects_all_results(consumer))
+	if (!is_rule_in_force(consumer->o))
 		return;
-	earlier_jobs = read_figures(consumer).done;
-	if (!is_stdout_new_file())
+	group = read_figures(consumer);
+	earlier_jobs = group.done;
+	earlier_dead = group.dead;
+	if (!is_attended(consumer->o) || !expects_all_results(consumer) ||
+	    !is_stdout_new_file())
 		return;
 	news.missing = earlier_jobs;
 	deduct_withdrawn(consumer, &news);
@@ -180,6 +221,10 @@ missing_report_file(const void *arg, const struct memo_news *from_memo)
 
 	if (!is_rule_in_force(consumer->o))
 		return;
+	if (expects_all_results(consumer))
+		deduct_withdrawn(consumer, &news);
+	if (!is_attended(consumer->o))
+		deduct_routine(&news);
 	if (news.by_other_command > 0)
 		warnx("%s: the command has changed; %" PRIu64 " %s from an "
 		    "earlier one", news.path, news.by_other_command,
@@ -187,7 +232,6 @@ missing_report_file(const void *arg, const struct memo_news *from_memo)
 	if (!expects_all_results(consumer))
 		return;
 	earlier_jobs = news.jobs;
-	deduct_withdrawn(consumer, &news);
 	say_missing(news.path, news.missing, "jobs were finished before this "
 	    "file was created, or by another consumer");
 	if (news.unrecorded > 0)
@@ -236,6 +280,7 @@ report_failed_qpush(const struct consumer *consumer)
 		advice = "run the whole pipeline again";
 	warnx("%s: results may be missing, because qpush failed or was killed "
 	    "before it had stored all input; %s", consumer->o->path, advice);
+	missing_advise_appending(consumer->o);
 }
 
 /* The queue has finished more jobs than this run has written or lost. */
@@ -249,6 +294,27 @@ report_finished_elsewhere(const struct consumer *consumer, uint64_t done)
 		say_missing(consumer->o->path, done - known, "jobs were "
 		    "removed, or finished by another consumer, during this "
 		    "run");
+}
+
+void
+missing_add_dead_letters(uint64_t cnt)
+{
+	new_dead += cnt;
+}
+
+/*
+ * The file of --into is meant to be whole, but the output of -k belongs to one
+ * run.  That run may have buried an earlier dead letter again, which qpush
+ * --resume had requeued, and other consumers may have buried more.
+ */
+static void
+report_dead_letters(const struct options *options, uint64_t cnt)
+{
+	if (options->into == NULL && !is_attended(options))
+		cnt = MAX(MIN(new_dead, cnt), cnt - MIN(earlier_dead, cnt));
+	say_missing(options->path, cnt, "of %" PRIu64 " dead letter%s; see "
+	    "\"qctl dead ls %s\"", cnt, cnt == 1 ? "" : "s",
+	    quote_source(options));
 }
 
 /* Did qpop end because it found nothing more to take? */
@@ -325,12 +391,14 @@ missing_report_end(const struct consumer *consumer, int status)
 	report_failed_qpush(consumer);
 	group = read_figures(consumer);
 	report_finished_elsewhere(consumer, group.done);
-	say_missing(options->path, group.dead, "of %" PRIu64 " dead letter%s; "
-	    "see \"qctl dead ls %s\"", group.dead, group.dead == 1 ? "" : "s",
-	    quote_source(options));
+	report_dead_letters(options, group.dead);
 	if (!queue_is_directory(options->path) && group.in_flight > 0 &&
 	    has_run_dry(consumer, status))
 		report_held_by_server(consumer, group.depth);
 	else if (isatty(STDERR_FILENO) && status != EX_NO)	/* empty.c */
 		report_to_terminal(consumer, &group);
+	else
+		return;
+	if (group.depth > 0)
+		missing_advise_appending(options);
 }

@@ -4,7 +4,8 @@
  *
  * Each reason is said once a run, and none with -q.  No exit status depends on
  * this file.  A reason that cron meets in correct use, such as a delayed
- * message, is said only at a terminal.
+ * message or a rotated file, is said only at a terminal.  With -v, those that
+ * concern earlier runs are said everywhere.
  *
  * Errors:  If the queue cannot be read, nothing is said.
  */
@@ -31,6 +32,12 @@ void	missing_report_file(const void *arg, const struct memo_news *news);
  */
 void	missing_report_stall(const struct consumer *consumer, uint64_t seq,
 	    uint64_t in_hand, bool is_endless);
+
+/* This run has made so many dead letters. */
+void	missing_add_dead_letters(uint64_t cnt);
+
+/* After advice to run qpop again: warn, once, that ">" would empty the file. */
+void	missing_advise_appending(const struct options *options);
 
 /* After the last acknowledgement: what is left.  status is that of qpop. */
 void	missing_report_end(const struct consumer *consumer, int status);

@@ -29,9 +29,9 @@ see_page='qpop: see "Missing results" in qpop-output(7)'
 	local lacks='qpop: out: 3 results are missing, because jobs were finished before this file was created, or by another consumer'
 	typed 3 -x job echo
 	rm out*
-	run -0 typed 3 -x job echo
+	run -0 typed 3 -v -x job echo
 	assert_eq "$stderr" "$lacks"$'\n'"$start_over"
-	run -0 typed 4 -x job echo
+	run -0 typed 4 -v -x job echo
 	assert_eq "$stderr" "$lacks"$'\n'"$start_over"
 	eval "${stderr##*over: }"
 	run -0 typed 4 -x job echo
@@ -53,7 +53,7 @@ see_page='qpop: see "Missing results" in qpop-output(7)'
 	echo precious >out
 	for word in first second; do
 		typed 1 -x job echo "$word"
-		run -0 typed 1 -x job echo changed
+		run -0 typed 1 -v -x job echo changed
 		eval "${stderr##*over: }"
 	done
 	assert_eq "$(cat out.old.~1~ out.old | xargs)" 'precious first 1 second 1'
@@ -62,7 +62,7 @@ see_page='qpop: see "Missing results" in qpop-output(7)'
 @test "missing: the files of -p lack nothing by having only their part" {
 	seq 20 | qpush --resume -F 1 job
 	qpop -p 1/2 --into one -x job echo
-	run -0 qpop -p 2/2 --into two -x job echo
+	run -0 qpop -v -p 2/2 --into two -x job echo
 	assert_eq "$stderr" ''
 	sort -n one two | cmp - <(seq 20)
 }
@@ -70,12 +70,12 @@ see_page='qpop: see "Missing results" in qpop-output(7)'
 @test "missing: nothing advises to remove results, or the queue of others" {
 	typed 2 job
 	rm out*
-	run -0 typed 2 job
+	run -0 typed 2 -v job
 	assert_eq "${stderr#*$'\n'}" "$see_page"
-	run -1 sh -c 'qpop -k job >new'
+	run -1 sh -c 'qpop -v -k job >new'
 	assert_eq "${stderr#*$'\n'}" "$see_page"
 	qctl group add job other
-	run -0 typed 2 -x job echo
+	run -0 typed 2 -v -x job echo
 	assert_eq "${stderr#*$'\n'}" "$see_page"
 }
 
@@ -220,10 +220,10 @@ count_survives_each() {
 	qctl cancel job 0
 	qpop -n 1 --into out -x job echo
 	qctl cancel job 2
-	run -0 typed 3 -x job echo
+	run -0 typed 3 -v -x job echo
 	assert_eq "$stderr$(xargs <out)" '2 1 3'
 	rm out*
-	run -0 typed 3 -x job echo
+	run -0 typed 3 -v -x job echo
 	assert_match "$stderr" '^qpop: out: 3 results are missing'
 }
 
@@ -232,7 +232,7 @@ count_survives_each() {
 	name=$(printf %0246d 0)
 	qpush q 1 2
 	qpop -n 1 --into "$name" -x q echo
-	run -0 qpop --into "$name" -x q echo changed
+	run -0 qpop -v --into "$name" -x q echo changed
 	assert_match "$stderr" 'has changed'
 	mkdir out.qpop-mem
 	run -0 typed 2 -x job echo
@@ -245,12 +245,12 @@ count_survives_each() {
 		eval "typed 2 $command"
 		rm out out.qpop
 		eval "typed 2 -q $command"
-		run -0 eval "typed 3 $command"
+		run -0 eval "typed 3 -v $command"
 		assert_match "$stderr" '2 results are missing'
-		run -0 eval "typed 4 $command"
+		run -0 eval "typed 4 -v $command"
 		assert_match "$stderr" '2 results are missing'
 		rm out.qpop-mem
-		run -0 eval "typed 5 $command"
+		run -0 eval "typed 5 -v $command"
 		assert_eq "$stderr" ''
 		rm -r job out*
 	done
@@ -275,23 +275,23 @@ count_survives_each() {
 # bats test_tags=quick
 @test "missing: -k reports a file that the shell has just made or emptied" {
 	seq 4 | qpush --resume job
-	run -0 sh -c 'qpop -k -n 1 job >out; qpop -k -n 1 job >>out'
+	run -0 sh -c 'qpop -v -k -n 1 job >out; qpop -v -k -n 1 job >>out'
 	assert_eq "$stderr" ''
-	run -0 sh -c 'qpop -k -x job echo >out'
+	run -0 sh -c 'qpop -v -k -x job echo >out'
 	assert_match "$stderr" '^qpop: stdout: 2 results are missing.*qctl rm job$'
-	run -1 sh -c 'rm out; qpop -k job >>out'
+	run -1 sh -c 'rm out; qpop -v -k job >>out'
 	assert_match "$stderr" '^qpop: stdout: 4 results are missing'
 	touch -d yesterday out
-	run -1 sh -c 'qpop -k job >>out'
+	run -1 sh -c 'qpop -v -k job >>out'
 	assert_eq "$stderr" ''
 }
 
 @test "missing: a changed command, or -e in place of -x, gets one warning" {
 	typed 2 -x job echo a b
-	run -0 typed 3 -x job echo 'a b'
+	run -0 typed 3 -v -x job echo 'a b'
 	assert_eq "$stderr" "qpop: out: the command has changed; 2 results are from an earlier one
 $start_over"
-	run -0 typed 4 -x job echo 'a b'
+	run -0 typed 4 -v -x job echo 'a b'
 	assert_eq "$stderr" ''
 	run -0 typed 4 -e job echo 'a b'
 	assert_match "$stderr" 'has changed; 4 results'
@@ -332,10 +332,100 @@ $start_over"
 	    grep -o 'qpop.*dead letter.*')" "$dead"
 	run -0 qpop -g g --into out -x q sh -c
 	assert_eq "$stderr" "$dead"
-	run -1 qpop -g g -k q
+	run -1 qpop -v -g g -k q
 	assert_eq "$stderr" "$dead"
 	run -0 qpop -q -g g --into out -x q sh -c
 	assert_eq "$stderr" ''
+}
+
+# bats test_tags=quick
+@test "missing: cron hears of jobs that went elsewhere, but not of a rotation" {
+	seq 4 | qpush --resume job
+	qctl cancel job 3
+	qpop --into out -x job echo
+	rm out*
+	run -0 typed 5 -x job echo
+	assert_eq "$stderr" ''
+	assert_match "$(at_terminal 'qpop --into out -x job echo')" \
+	    '^qpop: out: 3 results are missing'
+	qpush --resume job 6
+	qpop job
+	run -0 typed 7 -x job echo
+	assert_match "$stderr" '^qpop: out: 1 result is missing'
+	assert_eq "${stderr#*$'\n'}" "$see_page"
+	assert_match "$(at_terminal 'qpop -k job >new')" 'stdout: 7 results'
+}
+
+@test "missing: cron hears of another program, but not of other arguments" {
+	typed 1 -x job echo monday
+	run -0 typed 2 -x job echo tuesday
+	assert_eq "$stderr" ''
+	run -0 typed 2 -x job env echo wednesday
+	assert_match "$stderr" 'has changed; 2 results'
+	run -0 typed 3 -x job env echo thursday
+	assert_eq "$stderr" ''
+	assert_match "$(at_terminal 'qpop --into out -x job env echo friday')" \
+	    'has changed; 3 results'
+	run -0 typed 4 -x job echo saturday
+	assert_match "$stderr" 'has changed; 3 results'
+}
+
+@test "missing: under -k, cron hears only of the dead letters of this run" {
+	local dead='1 result is missing, because of 1 dead letter'
+	local line='seq "$0" | qpush --resume job | qpop -r 1 -k -x job test 3 !='
+	qpush q a
+	run -123 qpop -r 1 -k q false
+	assert_match "$stderr" "$dead"
+	run -1 qpop -k q false
+	assert_eq "$stderr" ''
+	assert_match "$(at_terminal 'qpop -k q false')" "$dead"
+	qpush q b
+	run -123 qpop -r 1 -k q false
+	assert_match "$stderr" "$dead"
+	# The second run requeues the dead letter, and buries it again.
+	for count in 3 4; do
+		run -123 sh -c "$line" "$count"
+		assert_match "$stderr" "$dead"
+	done
+}
+
+@test "missing: 0.5.0 and this qpop read each other's memos" {
+	local old
+	old=$("$REPO/tests/support/release.sh" 55564379 qpop) ||
+		skip 'needs the history of the sources'
+	typed_old() { PATH=$old:$PATH typed "$@"; }
+
+	typed_old 1 -x job echo a
+	run -0 typed 2 -x job echo b
+	assert_match "$stderr" 'has changed; 1 result is'
+	qpush --resume job 3
+	qpop job
+	run -0 typed_old 4 -x job echo c
+	assert_match "$stderr" 'has changed; 2 results.*1 result is missing'
+	run -0 typed 5 -x job echo d
+	assert_match "$stderr" 'has changed; 3 results.*1 result is missing'
+
+	# With the same command, 0.5.0 leaves the lines that it does not know.
+	rm out*
+	typed 6 -x job echo e
+	run -0 typed_old 7 -x job echo e
+	assert_match "$stderr" '^qpop: out: 5 results are missing'
+	run -0 typed 8 -x job echo f
+	assert_eq "$stderr$(xargs <out)" 'e 6 e 7 f 8'
+}
+
+@test "advice: to run again mentions >>, unless the output is safe from >" {
+	local job="sh -c 'kill \$PPID; echo \$0'" options
+	seq 20 | qpush q
+	for options in '-a' '-k -P 2'; do
+		assert_match "$(at_terminal "qpop $options -x q $job >out")" \
+		    $'run qpop again[^\n]*\nqpop: [^\n]* with >>'
+	done
+	assert_match "$(at_terminal 'qpop -k -n 1 q | cat')" 'with >>$'
+	for options in '-k -n 1 q' '-n 1 --into file q >out' \
+	    '-k -n 1 q >/dev/null'; do
+		assert_match "$(at_terminal "qpop $options")" 'again to continue$'
+	done
 }
 
 # bats test_tags=quick,timed
@@ -445,6 +535,7 @@ qpop: q: 1 result is missing, because jobs were cancelled'
 		assert_eq "$(hints "$command")" 1 "$command"
 	done
 	for command in 'q cat' 'q cat /dev/stdin' '-x q true' '-q q true' \
+	    'q wc -c' 'q sh -c "echo \$(wc -c)"' 'q stat -Lc %s /dev/stdin' \
 	    'q sh -c "echo \$Q_ID"' 'q true 2>&1 | cat' '-r 1 q false'; do
 		assert_eq "$(hints "$command")" 0 "$command"
 	done

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cmd/qpop/io/meter.h"
+#include "cmd/qpop/missing.h"
 #include "lib/progress.h"
 #include "lib/qcli/say.h"
 #include "lib/queue/admin.h"
@@ -105,6 +106,15 @@ report_jobs(const struct options *options, uint64_t cnt, const char *text)
 		    cnt == 1 ? "job" : "jobs", text);
 }
 
+/* The same, if the text advises to run qpop again. */
+static void
+report_jobs_left(const struct options *options, uint64_t cnt, const char *text)
+{
+	report_jobs(options, cnt, text);
+	if (cnt > 0)
+		missing_advise_appending(options);
+}
+
 static void
 report_waiting_jobs(const struct source *source)
 {
@@ -114,14 +124,14 @@ report_waiting_jobs(const struct source *source)
 	bool meant_many = options->jobs > 1 || options->batch > 1 ||
 	    options->worker || isatty(STDERR_FILENO);
 
-	report_jobs(options, retries, "failed and can be retried; run qpop "
-	    "again later, or with -f to wait for retries");
+	report_jobs_left(options, retries, "failed and can be retried; run "
+	    "qpop again later, or with -f to wait for retries");
 	if (options->all && group.delayed > retries)
-		report_jobs(options, group.delayed - retries, "not yet due; "
-		    "run qpop again later, or with -f to wait");
+		report_jobs_left(options, group.delayed - retries, "not yet "
+		    "due; run qpop again later, or with -f to wait");
 	if (options->one_by_default && meant_many)
-		report_jobs(options, group.ready, "left, because qpop takes "
-		    "one message by default; add -a to take all");
+		report_jobs_left(options, group.ready, "left, because qpop "
+		    "takes one message by default; add -a to take all");
 }
 
 /* Users of xargs take -n for the size of a batch. */
@@ -140,6 +150,8 @@ void
 report_summary(const struct supply *supply, bool halted)
 {
 	progress_erase();
+	for (size_t i = 0; i < supply->sources_cnt; i++)
+		missing_add_dead_letters(supply->sources[i].tally.dead);
 	if (supply->operand->o->quiet || supply->operand->taken == 0 ||
 	    supply_error(supply) != 0 || !isatty(STDERR_FILENO))
 		return;
@@ -163,7 +175,7 @@ report_summary(const struct supply *supply, bool halted)
 			report_waiting_jobs(source);
 		else if (queue_depth(source->consumer->q, options->group,
 		    &depth) == 0)
-			report_jobs(options, depth, "left; run qpop again to "
-			    "continue");
+			report_jobs_left(options, depth, "left; run qpop again "
+			    "to continue");
 	}
 }

@@ -85,7 +85,7 @@ class ChangeTrial:
     def write_line(self, has_qpush: bool, extra: str = "") -> str:
         rest = LINES[self.story.line].format(
             command=f"{JOB} labelled {self.label}")
-        line = name_process("qpop", f"qpop {extra}-P 3 -B 0 -r 2 {rest}")
+        line = name_process("qpop", f"qpop {extra}-v -P 3 -B 0 -r 2 {rest}")
         if not has_qpush:
             return line
         self.pushed_count = self.count

@@ -34,6 +34,15 @@ hash_command(const struct into_origin *origin)
 	return hash;
 }
 
+static uint64_t
+hash_program(const struct into_origin *origin)
+{
+	if (origin->command == NULL)
+		return NO_COMMAND;
+	return hash64(origin->command[0], strlen(origin->command[0]),
+	    (unsigned char)origin->passing);
+}
+
 /* --- the file ------------------------------------------------------------ */
 
 /* Consume the line "name number". */
@@ -46,6 +55,19 @@ parse_line(char **rest, const char *name, uint64_t *number)
 	    line != NULL && num_u64(line, 0, UINT64_MAX, number) == 0;
 }
 
+/* 0.5.0 ignores these lines, and cuts them off when they become outdated. */
+static void
+parse_optional_lines(char *rest, struct memo *memo)
+{
+	if (parse_line(&rest, "program", &memo->program) &&
+	    parse_line(&rest, "tried-program", &memo->tried_program) &&
+	    parse_line(&rest, "earlier", &memo->earlier))
+		return;
+	memo->program = NO_COMMAND;
+	memo->tried_program = NO_COMMAND;
+	memo->earlier = 0;
+}
+
 bool
 memo_parse(char *text, const char *queue_id, struct memo *memo)
 {
@@ -55,13 +77,16 @@ memo_parse(char *text, const char *queue_id, struct memo *memo)
 	if (strncmp(text, head, strlen(head)) != 0)
 		return false;
 	rest = text + strlen(head);
-	return parse_line(&rest, "command", &memo->command) &&
-	    parse_line(&rest, "tried", &memo->tried) &&
-	    parse_line(&rest, "results", &memo->results) &&
-	    parse_line(&rest, "missing", &memo->missing) &&
-	    parse_line(&rest, "unrecorded", &memo->unrecorded) &&
-	    parse_line(&rest, "length", &memo->length) &&
-	    parse_line(&rest, "stamp", &memo->stamp);
+	if (!parse_line(&rest, "command", &memo->command) ||
+	    !parse_line(&rest, "tried", &memo->tried) ||
+	    !parse_line(&rest, "results", &memo->results) ||
+	    !parse_line(&rest, "missing", &memo->missing) ||
+	    !parse_line(&rest, "unrecorded", &memo->unrecorded) ||
+	    !parse_line(&rest, "length", &memo->length) ||
+	    !parse_line(&rest, "stamp", &memo->stamp))
+		return false;
+	parse_optional_lines(rest, memo);
+	return true;
 }
 
 /* Is there a memo about this queue? */
@@ -84,7 +109,7 @@ read_memo(struct memo *memo, const struct target *target, const char *queue_id)
 }
 
 /*
- * The text fits into one sector and never changes its length, so it is
+ * The text fits into one sector and never gets shorter, so it is
  * overwritten in place.  A memo that could cause no warning is removed.
  */
 static void
@@ -106,9 +131,12 @@ write_memo(const struct memo *memo, const struct target *target,
 	len = snprintf(text, sizeof(text), HEAD_FORMAT "command" NUMBER_FORMAT
 	    "tried" NUMBER_FORMAT "results" NUMBER_FORMAT
 	    "missing" NUMBER_FORMAT "unrecorded" NUMBER_FORMAT
-	    "length" NUMBER_FORMAT "stamp" NUMBER_FORMAT,
+	    "length" NUMBER_FORMAT "stamp" NUMBER_FORMAT
+	    "program" NUMBER_FORMAT "tried-program" NUMBER_FORMAT
+	    "earlier" NUMBER_FORMAT,
 	    queue_id(origin->queue), memo->command, memo->tried, memo->results,
-	    memo->missing, memo->unrecorded, memo->length, memo->stamp);
+	    memo->missing, memo->unrecorded, memo->length, memo->stamp,
+	    memo->program, memo->tried_program, memo->earlier);
 	if (fsdur_pwrite_all(fd, text, (size_t)len, 0) != -1 && must_sync &&
 	    ftruncate(fd, len) == 0)
 		(void)fsdur_sync(fd);
@@ -188,6 +216,36 @@ recount_jobs(struct memo *memo, uint64_t jobs, bool are_results_known)
 	else
 		memo->missing = MIN(memo->missing, jobs);
 	memo->results = jobs - memo->missing;
+	memo->earlier = MIN(memo->earlier, memo->missing + memo->unrecorded);
+}
+
+/* Cancelled and removed jobs count as done, but no file lacks them. */
+static uint64_t
+count_earlier_jobs(const struct into_origin *origin, uint64_t jobs)
+{
+	uint64_t withdrawn;
+
+	if (jobs == 0 || !queue_is_resumable(origin->queue) ||
+	    queue_count_forgotten(origin->queue, &withdrawn) == -1)
+		return jobs;
+	return jobs - MIN(withdrawn, jobs);
+}
+
+/* Compare this run's command with the earlier ones, and note it as tried. */
+static void
+compare_commands(struct memo *memo, const struct into_origin *origin,
+    struct memo_news *news)
+{
+	uint64_t command = hash_command(origin), program = hash_program(origin);
+
+	if (command == memo->command)
+		memo->program = program;
+	else if (command != memo->tried)
+		news->by_other_command = memo->results;
+	news->has_same_program = program != NO_COMMAND &&
+	    (program == memo->program || program == memo->tried_program);
+	memo->tried = command;
+	memo->tried_program = program;
 }
 
 void
@@ -215,16 +273,18 @@ memo_open(struct memo *memo, const struct target *target,
 	if (has_jobs) {
 		if (is_adopted && ledger->length > 0)
 			memo->unrecorded = jobs;
+		/* A file without a memo is new, even if it has a header. */
+		if (target->is_adopted && (ledger->length == 0 || !has_memo))
+			memo->earlier = count_earlier_jobs(origin, jobs);
 		recount_jobs(memo, jobs, is_adopted ||
 		    (has_memo && is_count_current(memo, target, ledger)));
 	}
-	if (command != memo->command && command != memo->tried)
-		news.by_other_command = memo->results;
+	compare_commands(memo, origin, &news);
 	news.jobs = jobs;
 	news.missing = memo->missing;
 	news.unrecorded = memo->unrecorded;
+	news.earlier = memo->earlier;
 	origin->report_news(origin->arg, &news);
-	memo->tried = command;
 	if (is_new || memo->missing != old.missing || memo->tried != old.tried)
 		write_memo(memo, target, origin, true);
 }
@@ -235,6 +295,7 @@ memo_add(struct memo *memo, const struct target *target,
 {
 	if (memo->command != memo->tried) {
 		memo->command = memo->tried;
+		memo->program = memo->tried_program;
 		write_memo(memo, target, origin, true);
 	}
 	memo->results++;

@@ -27,6 +27,9 @@ struct memo {
 	/* These identify the record that was counted. */
 	uint64_t length;
 	uint64_t stamp;
+	/* A memo of 0.5.0 lacks the following, which are 0 then. */
+	uint64_t program, tried_program;	/* These omit the arguments. */
+	uint64_t earlier;	/* So many jobs are older than the file. */
 };
 
 /* Is the text a memo about this queue?  The text is overwritten. */
@@ -37,7 +40,9 @@ struct memo_news {
 	const char *path, *record_path;
 	uint64_t jobs;		/* These are done, or in the file. */
 	uint64_t by_other_command;
+	bool has_same_program;	/* Only the arguments have changed. */
 	uint64_t missing, unrecorded;
+	uint64_t earlier;	/* So many of both are older than the file. */
 };
 
 /*
