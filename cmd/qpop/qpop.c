@@ -60,8 +60,8 @@ static const struct opt options[] = {
 	OPT_HEADING("Output in order"),
 	{ 'k', "keep-order", NULL, "print the output of each successful job "
 	    "whole, in the order of the queue" },
-	{ 'u', "unbuffered", NULL, "keep each message in the queue until the "
-	    "reader of the pipe has finished it" },
+	{ 'u', "unbuffered", NULL, "acknowledge a line only when the reader of "
+	    "the pipe asks for the next" },
 	{ OPT_INTO, "into", "file", "as -k, but append to this file exactly "
 	    "once, even through crashes" },
 
@@ -95,7 +95,8 @@ static const struct opt options[] = {
 
 	OPT_OTHERS,
 	{ 'q', "quiet", NULL, "do not report single messages" },
-	{ 'v', "verbose", NULL, "say why a message is tried again" },
+	{ 'v', "verbose", NULL, "say why a message is tried again, and which "
+	    "results of earlier runs the output lacks" },
 	{ 0, NULL, NULL, NULL }
 };
 
@@ -138,7 +139,7 @@ static const struct opt_set set = {
 	    "status 0 removes the message from the queue.  After "
 	    "\"qpush |\" the queue needs no name; before a command, write -.",
 	.examples = {
-		"qpop -a jobs | sort",
+		"qpush jobs one two && qpop -a -x jobs echo working on",
 		"qpop -f -P 4 -x files gzip",
 	},
 	.page = "qpop(1)",

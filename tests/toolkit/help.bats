@@ -48,6 +48,7 @@ begins_on_first_screen() {
 # bats test_tags=quick
 @test "-h: the first screen is enough to begin with a queue" {
 	begins_on_first_screen qpush
+	begins_on_first_screen qpop
 	begins_on_first_screen qdepth
 	begins_on_first_screen qctl create ls peek cancel rm 'dead requeue'
 }
