@@ -335,6 +335,44 @@ servers_find_exited(const struct net *n, const struct node *node)
 	return NULL;
 }
 
+static bool
+repeats_output(const struct net *n, const struct server *server)
+{
+	const struct server *old;
+
+	for (old = n->servers->first; old != server; old = old->next)
+		if (old->node == server->node &&
+		    strcmp(old->output, server->output) == 0)
+			return true;
+	return false;
+}
+
+/* Of several servers that have ended, one that failed says most. */
+static void
+describe_commands(const struct net *n, const struct node *node,
+    struct fields *line)
+{
+	char outputs[4 * KEEPER_OUTPUT_LEN] = "";
+	const struct server *server;
+	int exit_status = -1;
+
+	for (server = n->servers->first; server != NULL;
+	    server = server->next) {
+		if (server->node != node)
+			continue;
+		if (server->state == SERVER_EXITED && exit_status <= 0)
+			exit_status = server->exit_status;
+		if (repeats_output(n, server))
+			continue;
+		if (outputs[0] != '\0')
+			(void)strlcat(outputs, ", ", sizeof(outputs));
+		(void)strlcat(outputs, server->output, sizeof(outputs));
+	}
+	fields_add_text(line, "outputs", outputs);
+	if (exit_status != -1)
+		fields_add_number(line, "exit_status", (uint64_t)exit_status);
+}
+
 void
 servers_describe(const struct net *n, const struct node *node,
     struct fields *line)
@@ -347,4 +385,6 @@ servers_describe(const struct net *n, const struct node *node,
 	fields_add_flag(line, "crashed",
 	    node->crashed || servers_find_exited(n, node) != NULL);
 	fields_add_flag(line, "disk", node->has_disk);
+	if (line->json && node->servers_cnt > 0)
+		describe_commands(n, node, line);
 }
