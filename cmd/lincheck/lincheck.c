@@ -160,6 +160,7 @@ parse(struct options *o, int argc, char *argv[])
 			break;
 		case 'v':
 			o->verbose = true;
+			o->explains_waits = true;
 			break;
 		case 'W':
 			o->wait_ns = opt_duration(0);

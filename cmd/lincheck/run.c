@@ -65,8 +65,8 @@ static const struct opt options[] = {
 	{ 'J', "json", NULL, "print the result as a JSON object" },
 	{ 'q', "quiet", NULL, "print nothing; the exit status gives the "
 	    "verdict" },
-	{ 'v', "verbose", NULL, "print each fault on standard error, as at a "
-	    "terminal" },
+	{ 'v', "verbose", NULL, "print each fault, and what a long wait is "
+	    "for, on standard error" },
 
 	OPT_OTHERS,
 	{ READY_FD, "ready-fd", "fd", "write a newline to fd after the first "
@@ -191,7 +191,7 @@ parse_options(struct run *run, int argc, char *argv[])
 			plan->timeout_ns = opt_duration(NUM_NS_PER_MS);
 			break;
 		case 'v':
-			run->is_verbose = true;
+			plan->is_verbose = true;
 			break;
 		case 'W':
 			run->judging.wait_ns = opt_duration(0);

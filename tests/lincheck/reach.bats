@@ -87,14 +87,48 @@ isolations() { field '[.run.nemesis[] | select(.fault == "isolate").lasted]'; }
 }
 
 # bats test_tags=timed
-@test "reach: clients that are slow to start are not blamed on the store" {
+@test "reach: slow clients are blamed only before the first fault" {
 	net 1
 	run -2 lincheck run set -n n1 -P 1 --nemesis kill --fault-limit 4 --settle 1 \
 	    sh -c 'mkdir once || exec tail -f /dev/null; exec "$0" n1 "exit if %fault"' \
 	    "$CLIENT"
-	assert_match "$output" 'unknown \(clients were too slow to start on n1 after kill n1\)'
+	assert_match "$output" 'unknown \(the store did not recover from kill n1 within 4s'
+	assert_match "$output" 'no server of n1 has exited \(see n1.log\)'
+	assert_match "$output" 'server hangs, or new clients are too slow to start on n1'
 	run -2 lincheck run set --time 0.1 -P 1 tail -f /dev/null
 	assert_match "$output" 'unknown \(the clients were too slow to start\)'
+}
+
+# bats test_tags=timed
+@test "reach: a store that does not recover is told how its server ended" {
+	export PARTSIM_NET=net
+	spawn_ready partsim up -n 2
+	for pair in n1:0 n2:3; do
+		node=${pair%:*} code=${pair#*:}
+		partsim start -o "$node.out" "$node" \
+		    sh -c "mkdir $node.once && exec tail -f /dev/null; exit $code"
+		wait_until 10 test -d "$node.once"
+		nodes=$node attack 2 kill 'return "fail" if $log =~ /kill $node/' \
+		    --fault-limit 3 --settle 1
+		assert_match "$(field .reason)" "not recover from kill $node .*: a server \
+of $node exited with status $code \(see $node.out\)"
+	done
+}
+
+# bats test_tags=slow
+@test "reach: with -v, a long wait says what it is for" {
+	net 1
+	never_again='return "fail" if $log =~ /kill/'
+	spawn lincheck run set -v -r 10 -T 1h --time 0.1 -o open sh -c 'cat >/dev/null'
+	open_errors=$spawn_err
+	spawn lincheck run set -v -r 10 --time 0.5 --settle 1h -o lost \
+	    sh -c 'while read -r _; do echo ok; done >&3'
+	lost_errors=$spawn_err
+	spawn lincheck run set -v -n n1 -r 10 --nemesis kill --fault-limit 1h -o h \
+	    "$CLIENT" n1 "$never_again"
+	wait_until 60 grep -q 'waiting for the store to recover from kill n1' "$spawn_err"
+	wait_until 10 grep -q 'waiting for the answers to the last' "$open_errors"
+	wait_until 10 grep -q 'waiting for final reads' "$lost_errors"
 }
 
 # bats test_tags=timed

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "check.h"
+#include "cmd/lincheck/common/wait.h"
 #include "cmd/lincheck/show/show.h"
 #include "lib/fsdur.h"
 #include "lib/num.h"
@@ -108,15 +109,20 @@ warn_misfit(const struct report *p)
 
 struct search_time {
 	struct mono start, deadline;
+	struct mono long_wait_at;	/* or MONO_NEVER */
 };
 
 static void
 show_progress(void *arg, const struct linz_progress *now)
 {
-	const struct search_time *time = arg;
+	struct search_time *time = arg;
 	int64_t spent_ns, left_s;
 	char left[24];
 
+	if (mono_passed(time->long_wait_at)) {
+		warnx("still searching for an order of the operations; see -W");
+		time->long_wait_at = MONO_NEVER;
+	}
 	if (!progress_is_due())
 		return;
 	spent_ns = mono_now().ns - time->start.ns;
@@ -129,11 +135,14 @@ show_progress(void *arg, const struct linz_progress *now)
 }
 
 static void
-begin_progress(struct search_time *time, struct linz_conf *conf)
+begin_progress(const struct options *o, struct search_time *time,
+    struct linz_conf *conf)
 {
-	*time = (struct search_time){ mono_now(), conf->deadline };
+	*time = (struct search_time){ mono_now(), conf->deadline, MONO_NEVER };
+	if (o->explains_waits)
+		time->long_wait_at = mono_after(LONG_WAIT_NS);
 	progress_enable(SHOW_NS);
-	if (!progress_is_enabled())
+	if (!progress_is_enabled() && !o->explains_waits)
 		return;
 	conf->progress = show_progress;
 	conf->progress_arg = time;
@@ -264,7 +273,7 @@ check_file(const struct options *o, const char *name)
 		faults_read(o->faults, &h, &faults);
 	h.has_faults = faults.verbs.cnt > 0;
 	if (!o->quiet)
-		begin_progress(&search_time, &question.linz);
+		begin_progress(o, &search_time, &question.linz);
 	rc = question_answer(&question, &h, &note, &verdict);
 	if (rc == -1 && errno != EBADMSG)
 		err(EX_OSERR, "%s", name);

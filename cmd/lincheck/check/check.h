@@ -14,6 +14,7 @@ struct options {
 	const char *init, *svg, *report, *faults;
 	int64_t wait_ns;
 	bool quiet, verbose, json, many;
+	bool explains_waits;		/* Say that a long search goes on. */
 	/* Only lincheck run has these.  Its yes needs evidence. */
 	struct experiment *experiment;
 	struct verdict_doubts doubts;

@@ -120,14 +120,14 @@ load_and_read(struct run *run, struct nemesis *nemesis, struct drive *drive,
 	struct follower follower = { .judging = &run->judging, .drive = drive,
 	    .recorder = recorder };
 
-	follower.shows_rows = run->is_verbose ||
+	follower.shows_rows = run->plan.is_verbose ||
 	    (!run->plan.quiet && isatty(STDERR_FILENO));
 	experiment->from = mono_now().ns;
 	experiment->to_wall_ns = wall_now_ns() - experiment->from;
 	if (nemesis != NULL)
 		final_plan = nemesis_attack(nemesis, drive, follow_strike,
 		    &follower);
-	drive_finish_phase(drive);
+	drive_finish_load(drive);
 	if (workload_needs_end_mark(drive->workload))
 		recorder_end_load(recorder);
 	if (!drive_is_aborted(drive))
@@ -256,6 +256,7 @@ judge_run(struct run *run, const struct recorder *recorder,
 	int status;
 
 	judging.doubts = *doubts;
+	judging.explains_waits = run->plan.is_verbose;
 	status = check_file(&judging, recorder->history_path);
 	if (judging.quiet || judging.json)
 		return status;

@@ -12,7 +12,7 @@
 
 struct run {
 	struct drive_plan plan;
-	bool has_nemesis, is_verbose;
+	bool has_nemesis;
 	struct nemesis_plan nemesis;
 	struct options judging;
 	struct experiment experiment;

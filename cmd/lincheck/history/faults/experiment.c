@@ -9,7 +9,7 @@
 
 #include "cmd/lincheck/common/need.h"
 
-#define WARNING_LEN_MAX	1024
+#define WARNING_LEN_MAX	2048
 #define CATCH_UP_TRIPS	20	/* One way: to connect, log in, ask and load. */
 
 static bool

@@ -8,11 +8,13 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include <xxhash.h>
 
+#include "cmd/lincheck/common/wait.h"
 #include "lib/exits.h"
 #include "lib/progress.h"
 #include "lib/ready.h"
@@ -253,6 +255,26 @@ show_progress(const struct drive *drive)
 	    outcomes[OP_INFO]);
 }
 
+void
+drive_begin_wait(struct drive *drive, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	(void)vsnprintf(drive->awaited, sizeof(drive->awaited), format, args);
+	va_end(args);
+	drive->long_wait_at = mono_after(LONG_WAIT_NS);
+}
+
+static void
+explain_long_wait(struct drive *drive)
+{
+	if (!drive->plan->is_verbose || !mono_passed(drive->long_wait_at))
+		return;
+	warnx("still waiting for %s", drive->awaited);
+	drive->long_wait_at = MONO_NEVER;
+}
+
 static void
 do_periodic_work(struct drive *drive)
 {
@@ -266,6 +288,7 @@ do_periodic_work(struct drive *drive)
 		    recorder->log_path);
 		drive->hint_at = MONO_NEVER;
 	}
+	explain_long_wait(drive);
 	show_progress(drive);
 }
 
@@ -369,16 +392,27 @@ begin_phase(struct drive *drive, enum drive_phase phase, size_t active_cnt,
     struct mono start)
 {
 	drive->phase = phase;
+	if (phase != PHASE_FINAL)
+		drive->long_wait_at = MONO_NEVER;
 	for (size_t i = 0; i < drive->seats_cnt; i++)
 		drive->turns[i] = (struct turn){ .due = start,
 		    .finished = i >= active_cnt };
 }
 
-void
-drive_finish_phase(struct drive *drive)
+static void
+finish_phase(struct drive *drive)
 {
 	while (drive_step(drive, -1))
 		;
+}
+
+void
+drive_finish_load(struct drive *drive)
+{
+	while (!mono_passed(drive->end) && drive_step(drive, -1))
+		;
+	drive_begin_wait(drive, "the answers to the last operations; see -T");
+	finish_phase(drive);
 }
 
 void
@@ -386,7 +420,7 @@ drive_read_round(struct drive *drive, struct mono start)
 {
 	workload_begin_round(drive->workload);
 	begin_phase(drive, PHASE_FINAL, drive->plan->nodes_cnt, start);
-	drive_finish_phase(drive);
+	finish_phase(drive);
 }
 
 void
@@ -397,7 +431,7 @@ drive_dismiss(struct drive *drive, size_t kept_cnt)
 	for (size_t i = kept_cnt; i < drive->seats_cnt; i++)
 		seat_dismiss(&drive->seats[i], LEAVE_NS);
 	begin_phase(drive, PHASE_DISMISS, 0, mono_now());
-	drive_finish_phase(drive);
+	finish_phase(drive);
 }
 
 static void
@@ -462,7 +496,7 @@ drive_close(struct drive *drive)
 	for (size_t i = 0; i < drive->seats_cnt; i++)
 		seat_dismiss(&drive->seats[i], HASTY_LEAVE_NS);
 	begin_phase(drive, PHASE_CLOSE, 0, mono_now());
-	drive_finish_phase(drive);
+	finish_phase(drive);
 	if (recorder_flush(recorder) == -1)
 		abort_run(drive, EX_IOERR, recorder->history_path);
 	progress_erase();

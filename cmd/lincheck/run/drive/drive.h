@@ -20,6 +20,7 @@
 #define DRIVE_CLIENTS_MAX	256
 #define DRIVE_SPARES_MAX	128
 #define DRIVE_SEATS_MAX		(DRIVE_CLIENTS_MAX + DRIVE_SPARES_MAX)
+#define DRIVE_AWAITED_MAX	200
 #define DRIVE_PATIENCE_NS	NUM_NS_PER_S
 
 struct drive_plan {
@@ -33,7 +34,7 @@ struct drive_plan {
 	uint64_t seed;
 	int64_t load_ns, timeout_ns, settle_ns;
 	int ready_fd;			/* or -1 */
-	bool quiet;
+	bool quiet, is_verbose;
 };
 
 struct drive_result {
@@ -73,6 +74,8 @@ struct drive {
 	struct turn turns[DRIVE_SEATS_MAX];
 	enum drive_phase phase;
 	struct mono next_tick, hint_at;
+	char awaited[DRIVE_AWAITED_MAX];
+	struct mono long_wait_at;	/* Then it is printed. */
 	struct mono next_probe[DRIVE_NODES_MAX];
 	uint64_t progress;		/* of the workload, when last asked */
 	int signal_fd;
@@ -94,7 +97,16 @@ bool	drive_is_aborted(const struct drive *drive);
  * for input on fd, which may be -1.  Returns false when the phase is over.
  */
 bool	drive_step(struct drive *drive, int fd);
-void	drive_finish_phase(struct drive *drive);
+
+/* Step until the load has ended, and its last operations too. */
+void	drive_finish_load(struct drive *drive);
+
+/*
+ * Name what the run waits for from now on.  With -v, this is printed if the
+ * next call takes LONG_WAIT_NS to come.
+ */
+void	drive_begin_wait(struct drive *drive, const char *format, ...)
+	    __attribute__((format(printf, 2, 3)));
 
 /* Return the nodes whose clients are all slow to start. */
 uint64_t drive_find_slow_starters(const struct drive *drive);

@@ -52,6 +52,8 @@ repeat_rounds(struct rounds *rounds)
 	struct mono start;
 
 	drive->end = mono_after(drive->plan->settle_ns);
+	drive_begin_wait(drive, "final reads that all nodes answer, and that "
+	    "lack nothing; see --settle");
 	do {
 		start = mono_after(pause_ns);
 		drive_read_round(drive, start);
@@ -83,8 +85,8 @@ explain_unread_node(const struct drive *drive, size_t node,
 		    key_name);
 	} else if (seat_is_slow_to_start(&drive->seats[node])) {
 		(void)snprintf(result->doubt, sizeof(result->doubt),
-		    "the client of %s was too slow to start for the final "
-		    "reads", name);
+		    "the final reads at %s did not begin: its server hangs, "
+		    "or its client is too slow to start", name);
 	} else {
 		(void)snprintf(result->doubt, sizeof(result->doubt),
 		    "the final reads at %s did not complete within --settle",
@@ -125,7 +127,8 @@ final_read_all(struct drive *drive, const struct final_plan *plan,
 
 	*result = (struct final_result){ .settled_from = MONO_NEVER };
 	if (missing != NULL) {
-		if (drive_find_slow_starters(drive) != 0)
+		/* If a client of the node has answered, clients can start. */
+		if (drive_find_slow_starters(drive) & ~drive->tally.answering)
 			missing = "the clients were too slow to start";
 		(void)strlcpy(result->doubt, missing, sizeof(result->doubt));
 		return;

@@ -18,7 +18,7 @@ struct final_result {
 	/* These nodes of shards were not read for keys that they had served. */
 	uint64_t deserters;
 	/* Why the history cannot show that the store is right, or "". */
-	char doubt[SEAT_NODE_MAX + 80];
+	char doubt[SEAT_NODE_MAX + 100];
 };
 
 void	final_read_all(struct drive *drive, const struct final_plan *plan,

@@ -77,6 +77,17 @@ tells_of_process(const struct json_value *line)
 	return json_find_member(line, "ended").kind == JSON_FALSE;
 }
 
+static int
+find_exit_status(const struct json_value *line)
+{
+	struct json_value member = json_find_member(line, "exit_status");
+	uint64_t status;
+
+	if (json_to_uint64(&member, &status) == -1 || status > UINT8_MAX)
+		return -1;
+	return (int)status;
+}
+
 /* A node of the proxy without a process appears only in its links. */
 static void
 take_status_line(struct net_status *status, const struct json_value *line)
@@ -95,6 +106,7 @@ take_status_line(struct net_status *status, const struct json_value *line)
 	node = &status->nodes[place];
 	if (place == status->nodes_cnt) {
 		(void)strlcpy(node->name, name, sizeof(node->name));
+		node->exit_status = -1;
 		status->nodes_cnt++;
 	}
 	if (!of_node)
@@ -105,6 +117,9 @@ take_status_line(struct net_status *status, const struct json_value *line)
 	node->has_disk = is_member_true(line, "disk");
 	(void)json_to_uint64(&syncs, &node->syncs);
 	node->has_crashed = is_member_true(line, "crashed");
+	node->exit_status = find_exit_status(line);
+	(void)copy_member(line, "outputs", node->outputs,
+	    sizeof(node->outputs));
 	if (!copy_member(line, "undone", node->undone, sizeof(node->undone)))
 		node->undone[0] = '\0';
 }

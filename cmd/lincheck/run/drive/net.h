@@ -12,6 +12,7 @@
 #define NET_REPLY_NS	(60 * NUM_NS_PER_S)
 #define NET_STATUS_VERB	"status json"
 #define NET_UNDONE_MAX	400	/* bytes that are kept of the names of files */
+#define NET_OUTPUTS_MAX	160	/* likewise */
 
 struct net_node {
 	char name[NETCTL_NAME_MAX + 1];
@@ -19,6 +20,8 @@ struct net_node {
 	bool has_processes, has_servers, has_disk;
 	uint64_t syncs;			/* of written files on its disk */
 	bool has_crashed;		/* A server has exited by itself. */
+	int exit_status;		/* of a server that has ended, or -1 */
+	char outputs[NET_OUTPUTS_MAX];	/* The logs of its servers, or "". */
 	char undone[NET_UNDONE_MAX];	/* by its last power cut, or "" */
 };
 

@@ -141,6 +141,21 @@ has_touched_traffic(struct cluster *cluster, uint64_t isolated)
 
 /* --- faults -------------------------------------------------------------- */
 
+static void
+note_exit(struct server_exit *last, const struct net_node *node)
+{
+	if (!node->has_crashed && node->exit_status == -1)
+		return;
+	/* After its restart, a launcher's 0 must not hide a crash. */
+	if (!node->has_crashed && last->has_happened)
+		return;
+	*last = (struct server_exit){
+		.has_happened = true,
+		.left_processes = !node->has_crashed,
+		.status = node->exit_status,
+	};
+}
+
 void
 cluster_check_servers(struct cluster *cluster)
 {
@@ -153,7 +168,10 @@ cluster_check_servers(struct cluster *cluster)
 	for (size_t i = 0; i < cluster->nodes_cnt; i++) {
 		const char *name = cluster->nodes[i]->name;
 
-		if (!cluster->nodes[i]->has_crashed || (stopped & NODE_BIT(i)))
+		if (stopped & NODE_BIT(i))
+			continue;
+		note_exit(&cluster->exits[i], cluster->nodes[i]);
+		if (!cluster->nodes[i]->has_crashed)
 			continue;
 		experiment_warn_of(cluster->experiment, name, "%s was "
 		    "restarted because its server had exited", name);
@@ -200,6 +218,7 @@ cluster_break(struct cluster *cluster, enum netctl_verb verb, uint64_t nodes)
 {
 	if (cluster_is_halted(cluster))
 		return;
+	memset(cluster->exits, 0, sizeof(cluster->exits));
 	/* Even a verb that fails may have struck some of its nodes. */
 	if (verb == NETCTL_ISOLATE)
 		cluster->isolated |= nodes;

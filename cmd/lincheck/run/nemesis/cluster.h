@@ -12,7 +12,14 @@
 #include "cmd/lincheck/run/drive/drive.h"
 #include "cmd/lincheck/run/drive/net.h"
 
-#define CLUSTER_DOUBT_MAX	1024
+#define CLUSTER_DOUBT_MAX	2048
+
+/* The last time that a server of a node ended by itself. */
+struct server_exit {
+	bool has_happened;
+	bool left_processes;		/* It may have started a daemon. */
+	int status;			/* or -1 if partsim does not say */
+};
 
 struct cluster {
 	struct drive *drive;
@@ -23,6 +30,7 @@ struct cluster {
 	size_t nodes_cnt;
 	uint64_t all, isolated, paused, down;	/* Sets of nodes. */
 	uint64_t crashed;		/* They exited; the reader clears it. */
+	struct server_exit exits[DRIVE_NODES_MAX];	/* since the last fault */
 	/* What power cuts undid, a line for each node; the reader clears it. */
 	struct buf undone;
 	bool isolation_has_bitten;

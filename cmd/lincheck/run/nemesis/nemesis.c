@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "cmd/lincheck/common/need.h"
+#include "servers.h"
 #include "strike.h"
 
 #define ROUNDS_MAX	3
@@ -322,6 +323,8 @@ await_start(struct nemesis *nemesis)
 {
 	struct watch *watch = &nemesis->watch;
 
+	drive_begin_wait(nemesis->cluster.drive, "all nodes to answer, before "
+	    "the first fault");
 	if (watch_start(watch, mono_after(nemesis->striker.recovery_ns)))
 		return true;
 	if (drive_is_aborted(nemesis->cluster.drive))
@@ -330,7 +333,9 @@ await_start(struct nemesis *nemesis)
 		cluster_doubt(&nemesis->cluster, "%s", watch->complaint);
 	else
 		cluster_doubt(&nemesis->cluster, "the store was never ready "
-		    "for a fault: %s", watch->complaint);
+		    "for a fault: %s%s",
+		    servers_describe(&nemesis->cluster, watch->suspects).text,
+		    watch->complaint);
 	return false;
 }
 
@@ -351,9 +356,12 @@ carry_out_plan(struct nemesis *nemesis)
 			cluster_doubt(cluster, "no fault could be made");
 		return;
 	}
-	if (nemesis->chosen & KIND_BIT(POWERCUT))
+	if (nemesis->chosen & KIND_BIT(POWERCUT)) {
+		drive_begin_wait(cluster->drive, "writes that show whether the "
+		    "store syncs");
 		bypasses_disks = !watch_syncs(&nemesis->watch,
 		    nemesis->striker.recovery_ns);
+	}
 	/* The first pass is completed even if --time is too short for it. */
 	make_pass(nemesis);
 	nemesis->striker.end = repeat_until;

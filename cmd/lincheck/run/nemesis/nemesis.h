@@ -4,6 +4,7 @@
  * Layout:  nemesis.c has the plan, strike.c makes one fault, watch.c waits for
  *          what the store does, and cluster.c talks to partsim.  All are
  *          plain sequences: whenever they wait, they keep the load going.
+ *          servers.c explains a store that does not recover.
  */
 #ifndef CMD_LINCHECK_RUN_NEMESIS_NEMESIS_H
 #define CMD_LINCHECK_RUN_NEMESIS_NEMESIS_H

@@ -8,6 +8,7 @@
 
 #include "cmd/lincheck/common/need.h"
 #include "lib/array.h"
+#include "servers.h"
 
 #define OUTAGE_NS	NUM_NS_PER_S	/* of a fault that leaves no majority */
 #define ALONE_NS	(3 * NUM_NS_PER_S)	/* of load on the stale node */
@@ -58,8 +59,11 @@ static bool
 await_readers(struct striker *striker, struct mono deadline)
 {
 	struct cluster *cluster = striker->cluster;
-	uint64_t lapsed = watch_readers(striker->watch, deadline);
+	uint64_t lapsed;
 
+	drive_begin_wait(cluster->drive, "the nodes to serve reads again after "
+	    "%s", striker->last_fault);
+	lapsed = watch_readers(striker->watch, deadline);
 	if (cluster_is_halted(cluster))
 		return false;
 	for (size_t i = 0; i < cluster->nodes_cnt; i++) {
@@ -93,6 +97,8 @@ begin_strike(struct striker *striker, enum kind kind, uint64_t victims)
 	(void)snprintf(striker->last_fault, sizeof(striker->last_fault),
 	    "%s %.100s", strike_kinds[kind].name, names.text);
 	(void)snprintf(drive->activity, sizeof(drive->activity), "%.29s",
+	    striker->last_fault);
+	drive_begin_wait(drive, "a failover during %s; see --fault-limit",
 	    striker->last_fault);
 	cluster_break(cluster, strike_kinds[kind].verb, victims);
 	if (cluster_is_halted(cluster))
@@ -163,13 +169,10 @@ doubt_recovery(struct striker *striker)
 	char limit[24];
 
 	(void)num_format_duration(striker->recovery_ns, limit, sizeof(limit));
-	if (watch->blames_clients)
-		cluster_doubt(cluster, "%s after %s", watch->complaint,
-		    striker->last_fault);
-	else
-		cluster_doubt(cluster, "the store did not recover from %s "
-		    "within %s: %s%s", striker->last_fault, limit,
-		    watch->complaint, striker->last_damage);
+	cluster_doubt(cluster, "the store did not recover from %s within %s: "
+	    "%s%s%s", striker->last_fault, limit,
+	    servers_describe(cluster, watch->suspects).text, watch->complaint,
+	    striker->last_damage);
 	cluster->is_halted = true;
 }
 
@@ -224,6 +227,8 @@ end_strike(struct striker *striker, struct strike *strike)
 
 	strike->lasted_ns = mono_now().ns - strike->at;
 	keep_undone_files(striker, strike);
+	drive_begin_wait(drive, "the store to recover from %s",
+	    striker->last_fault);
 	cluster_repair(cluster, cluster->all);
 	(void)strlcat(drive->activity, ", recovering", sizeof(drive->activity));
 	await_recovery(striker, strike);

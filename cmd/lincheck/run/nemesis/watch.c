@@ -183,6 +183,20 @@ find_silent_nodes(const struct cluster *cluster)
 }
 
 /*
+ * A client that greets its server before it reads a request seems slow to start
+ * when the server hangs.  After a fault, that is the likelier cause.
+ */
+static const char *
+explain_slow_start(struct watch *watch)
+{
+	if (watch->cluster->experiment->strikes_cnt > 0)
+		return "either the server hangs, or new clients are too slow "
+		    "to start on";
+	watch->blames_clients = true;
+	return "clients were too slow to start on";
+}
+
+/*
  * Find the nodes that take writes.  Returns the longest pause between writes,
  * or -1 with a complaint.
  */
@@ -208,12 +222,12 @@ survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
 	watch->writers = tally->writing;
 	slow = drive_find_slow_starters(cluster->drive);
 	watch->blames_clients = false;
+	watch->suspects = cluster->all;
 	if (cluster->crashed != 0) {
 		culprits = cluster->crashed;
 		problem = "the server keeps exiting on";
 	} else if (culprits != 0 && (culprits & ~slow) == 0) {
-		watch->blames_clients = true;
-		problem = "clients were too slow to start on";
+		problem = explain_slow_start(watch);
 	} else if (culprits != 0) {
 		problem = "neither ok nor fail from";
 	} else if (watch->writers == 0) {
@@ -222,6 +236,7 @@ survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
 	} else {
 		return rhythm.longest_pause_ns;
 	}
+	watch->suspects = culprits;
 	(void)snprintf(watch->complaint, sizeof(watch->complaint), "%s %.200s",
 	    problem, cluster_name(cluster, culprits).text);
 	return -1;

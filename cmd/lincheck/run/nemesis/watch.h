@@ -13,7 +13,8 @@ struct watch {
 	uint64_t lapsed_readers;	/* We gave up waiting for them. */
 	/* Why watch_start() or watch_recovery() has failed. */
 	char complaint[CLUSTER_DOUBT_MAX / 4];
-	bool blames_clients;		/* The store was not even asked. */
+	uint64_t suspects;		/* The complaint is about these. */
+	bool blames_clients;		/* They were slow before any fault. */
 };
 
 /* What a fault did to the writes. */

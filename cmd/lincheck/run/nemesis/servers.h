@@ -1,0 +1,18 @@
+/* servers: say what became of the servers of a store that does not work. */
+#ifndef CMD_LINCHECK_RUN_NEMESIS_SERVERS_H
+#define CMD_LINCHECK_RUN_NEMESIS_SERVERS_H
+
+#include "cluster.h"
+
+struct servers_text {			/* It lasts until its statement ends. */
+	char text[CLUSTER_DOUBT_MAX / 2];
+};
+
+/*
+ * Describe the nodes whose servers have exited, and then the suspects.  Each
+ * clause ends with "; ".  The text is empty if partsim has started no server.
+ */
+struct servers_text servers_describe(const struct cluster *cluster,
+	    uint64_t suspects);
+
+#endif /* CMD_LINCHECK_RUN_NEMESIS_SERVERS_H */
