@@ -229,6 +229,7 @@ main(int argc, char *argv[])
 	}
 	options_init(&o);
 	parse(&o, argc, argv);
+	o.command = options_spell("lincheck", argv + 1);
 	argc -= optind;
 	argv += optind;
 	o.many = argc > 1;
@@ -249,5 +250,6 @@ main(int argc, char *argv[])
 	}
 	if (fflush(stdout) == EOF || ferror(stdout))
 		err(EX_IOERR, "stdout");
+	free(o.command);
 	return status;
 }

@@ -14,7 +14,6 @@
 #include "cmd/lincheck/run/workload/table.h"
 #include "lib/num.h"
 #include "lib/opt.h"
-#include "lib/quote.h"
 #include "lib/random.h"
 
 #define RATE_DEFAULT	200
@@ -369,19 +368,16 @@ choose_judge(struct run *run)
 	judging->experiment = &run->experiment;
 }
 
-/* Return the command line with its seed, as a malloc'd string for a shell. */
-static char *
-spell_command(char *const *words, uint64_t seed)
+/* With its seed, the line repeats the run. */
+static void
+spell_commands(struct run *run, char *const *words)
 {
-	struct buf line = { 0 };
+	char prefix[48];
 
-	need(buf_printf(&line, "lincheck run -s %" PRIu64, seed));
-	for (; *words != NULL; words++) {
-		need(buf_put_byte(&line, ' '));
-		need(quote_shell(&line, *words));
-	}
-	need(buf_put_byte(&line, '\0'));
-	return (char *)line.data;
+	(void)snprintf(prefix, sizeof(prefix), "lincheck run -s %" PRIu64,
+	    run->plan.seed);
+	run->judging.command = options_spell(prefix, words);
+	run->experiment.client = options_spell("", run->plan.command);
 }
 
 int
@@ -399,11 +395,12 @@ run_main(int argc, char *argv[])
 	choose_clients(&run.plan);
 	choose_judge(&run);
 	run.experiment.seed = run.plan.seed;
-	run.experiment.command = spell_command(argv + 1, run.plan.seed);
+	spell_commands(&run, argv + 1);
 	status = conduct_run(&run);
 	if (fflush(stdout) == EOF || ferror(stdout))
 		err(EX_IOERR, "stdout");
 	experiment_release(&run.experiment);
+	free(run.judging.command);
 	free(run.node_list);
 	return status;
 }

@@ -48,7 +48,9 @@ verbs() {
 	net 3
 	# While n3 is isolated, it acknowledges writes and drops them.
 	attack 1 stale 'return "ok" if $writes && ($fault{$node} // "") eq "isolate"
-	    && $node eq "n3"' --settle 1
+	    && $node eq "n3"' --settle 1 --report page
+	grep '<title>stale: isolate n3<' page
+	grep '<title>stale: kill n1,n2<' page
 	assert_match "$(verbs)" \
 	    '^isolate n1;kill n2,n3;heal n1;restart n2;restart n3;isolate n2;'
 	assert_eq "$(rows)" 'stale:n1 stale:n2 stale:n3'

@@ -35,3 +35,37 @@ shades() {
 	run -1 lincheck -m set -c eventual --faults log h
 	assert_match "$output" "P  line 2.*Q  line 1.*read P lacks Q's 7.*fault A: "
 }
+
+@test "proofs: the page has them in the order of time, and offsets have a unit" {
+	printf '%s\t%s\tc\t%s\t-\t%s\t-\tok\n' 1 2 add 7 3 4 read - >h
+	printf 'at %s\n' '0 partsim 0 clock=0' '2.5 isolate n1' >log
+	run -1 lincheck -m set -c eventual --faults log --report page --svg svg h
+	assert_match "$output" 'isolate n1 \[-0.500000\]'
+	assert_eq "$(grep -o '[PQ]  line [12]' page svg | xargs)" "$(echo \
+	    page:{Q\ line\ 1,P\ line\ 2,Q\ line\ 1,P\ line\ 2} svg:{Q\ line\ 1,P\ line\ 2})"
+	grep -F 'isolate n1 [1.500000 s]' page
+	printf '%s\t%s\tc\t%s\t-\t%s\t-\tok\n' 1 2 write 7 3 4 read - >h
+	run -1 lincheck --report page h
+	grep -F '[2.000000 s, 3.000000 s]' page
+}
+
+@test "report: it names the servers, the client and the version, but no secret" {
+	export PARTSIM_NET=net
+	spawn_ready partsim up -n 2
+	partsim start n1 sh -c 'exec tail -f /dev/null # <b>&' --requirepass 'hunter 2'
+	partsim start n2 env API_KEY=hunter3 tail -f /dev/null
+	run -0 lincheck run set -J -s 1 --time 0.3 --report page \
+	    env URL=amqp://ann:hunter4@n1 "$BATS_TEST_DIRNAME/file_client.pl"
+	sed 's/<[^>]*>/ /g' page | tr -s ' ' >text
+	grep -F "n1 sh -c 'exec tail -f /dev/null # &lt;b&gt;&amp;' --requirepass '***'" text
+	grep -F 'n2 env API_KEY=*** tail -f /dev/null' text
+	grep -F 'client env URL=amqp://ann:***@n1 ' text
+	grep -F 'lincheck run -s 1 set -J -s 1 --time 0.3 --report page env URL=' text
+	grep -F "version dsutils $(lincheck -V | cut -d ' ' -f 2)" text
+	[[ $(<page) != *hunter* ]]
+	# The command on standard output still repeats the run.
+	assert_match "$output" '"command":"[^"]*ann:hunter4@n1'
+	lincheck -m set --faults set-1.tsv.faults --report page set-1.tsv
+	grep -F 'API_KEY=***' page
+	grep -F 'lincheck -m set --faults' page
+}

@@ -260,7 +260,8 @@ check_file(const struct options *o, const char *name)
 	struct question question;
 	struct verdict verdict;
 	struct report report = { .file = name, .h = &h, .verdict = &verdict,
-	    .faults = &faults, .experiment = o->experiment };
+	    .faults = &faults, .experiment = o->experiment,
+	    .command = o->command };
 	struct mono start = mono_now();
 	struct search_time search_time;
 	int status = read_file(o, name, &h, &note), rc;

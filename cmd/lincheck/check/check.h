@@ -12,6 +12,7 @@ struct options {
 	struct hist_conf hist;
 	struct question question;
 	const char *init, *svg, *report, *faults;
+	char *command;			/* The whole line, for a shell. */
 	int64_t wait_ns;
 	bool quiet, verbose, json, many;
 	bool explains_waits;		/* Say that a long search goes on. */
@@ -27,6 +28,9 @@ void	options_init(struct options *o);
 /* These two end the program if text, the argument of an option, is wrong. */
 void	options_set_level(struct options *o, const char *text);
 void	options_set_model(struct options *o, const char *text);
+
+/* Return the prefix and the quoted words, as a malloc'd line for a shell. */
+char	*options_spell(const char *prefix, char *const *words);
 
 /* End the program if --report names the history itself. */
 void	options_check_report(const struct options *o, const char *history);

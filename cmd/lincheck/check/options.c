@@ -7,6 +7,7 @@
 #include "check.h"
 #include "lib/num.h"
 #include "lib/opt.h"
+#include "lib/quote.h"
 
 #define WAIT_DEFAULT	(60 * NUM_NS_PER_S)
 #define MEMORY_DEFAULT	(UINT64_C(1) << 30)
@@ -71,6 +72,21 @@ options_set_model(struct options *o, const char *text)
 	else
 		q->model = MODEL_OBJECT;
 	o->hist.bank = q->model == MODEL_BANK;
+}
+
+char *
+options_spell(const char *prefix, char *const *words)
+{
+	struct buf line = { 0 };
+
+	need(buf_put_str(&line, prefix));
+	for (; *words != NULL; words++) {
+		if (line.len > 0)
+			need(buf_put_byte(&line, ' '));
+		need(quote_shell(&line, *words));
+	}
+	need(buf_put_byte(&line, '\0'));
+	return (char *)line.data;
 }
 
 void

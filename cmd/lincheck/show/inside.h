@@ -42,6 +42,8 @@ struct summary summary_of(const struct op_history *h);
 bool	summary_meets_span(const struct summary *summary,
 	    const struct span *span);
 
+void	setup_html(const struct report *p, FILE *out);
+
 /* Draw all operations and faults; the history must not be empty. */
 void	overview_svg(const struct report *p, FILE *out);
 

@@ -276,7 +276,7 @@ put_experiment(struct json_writer *j, const struct report *p)
 	json_add_uint(j, "seed", experiment->seed);
 	if (p->faults->has_seed)
 		json_add_uint(j, "partsim_seed", p->faults->seed);
-	json_add_text(j, "command", experiment->command);
+	json_add_text(j, "command", p->command);
 	if (p->verdict->answer == VERDICT_NO)
 		json_add_text(j, "violation_time",
 		    time_of_day(p, timeline_find_violation(p), true).text);

@@ -25,6 +25,9 @@ static const char head[] =
     "  overflow-wrap: anywhere }\n"
     ".warning { background: #fff4dc; border-left: 4px solid #e69500;\n"
     "  margin: 0.3em 0; padding: 0.4em 0.8em; overflow-wrap: anywhere }\n"
+    "th { text-align: left; vertical-align: baseline; padding-right: 1em }\n"
+    "td { vertical-align: baseline; padding: 0.2em 0 }\n"
+    "td code { white-space: pre-wrap; overflow-wrap: anywhere }\n"
     "figure { margin: 0; overflow-x: auto }\n"
     "svg[viewBox] { max-width: 100%; min-width: 600px; height: auto }\n"
     "</style>\n";
@@ -82,29 +85,79 @@ write_proof_time(const struct report *p, FILE *out)
 		    "<time>%s</time>.</p>\n", time.text);
 }
 
-static void
-write_experiment(const struct report *p, FILE *out)
+/* --- the proof ----------------------------------------------------------- */
+
+/* A report whose proof is in the order of time. */
+struct sorted_proof {
+	struct report report;
+	struct verdict verdict;
+	struct finding_op *shown;	/* malloc'd, or NULL */
+};
+
+static int
+compare_calls(const void *a, const void *b, void *history)
 {
-	if (p->experiment->strikes_cnt > 0) {
-		fputs("<h2>The faults</h2>\n", out);
-		write_block(p, strikes_print_with_files, out);
-	}
-	fputs("<h2>To repeat the run</h2>\n<pre>", out);
-	xml_write_text(out, p->experiment->command);
-	fputs("</pre>\n", out);
-	if (p->faults->has_seed)
-		fprintf(out, "<p>Start partsim with <code>-s %ju</code>.</p>\n",
-		    (uintmax_t)p->faults->seed);
+	const struct op_history *h = history;
+	const struct finding_op *first = a, *second = b;
+	int64_t first_call = h->ops[first->op].call;
+	int64_t second_call = h->ops[second->op].call;
+
+	if (first_call != second_call)
+		return first_call < second_call ? -1 : 1;
+	return first->op < second->op ? -1 : first->op > second->op;
+}
+
+/* A window is sorted already, and a cycle has to follow its edges. */
+static void
+sort_proof(const struct report *p, struct sorted_proof *sorted)
+{
+	const struct cycle *cycle = &p->verdict->cycle;
+	struct op_history h = *p->h;
+	size_t size = sizeof(*sorted->shown);
+
+	*sorted = (struct sorted_proof){ .report = *p, .verdict = *p->verdict };
+	sorted->report.verdict = &sorted->verdict;
+	sorted->report.names_units = true;
+	if (p->verdict->proof != PROOF_CYCLE || cycle->shown_cnt == 0 ||
+	    cycle->shown[0].edge != NULL)
+		return;
+	sorted->shown = need_memory(calloc(cycle->shown_cnt, size));
+	memcpy(sorted->shown, cycle->shown, cycle->shown_cnt * size);
+	qsort_r(sorted->shown, cycle->shown_cnt, size, compare_calls, &h);
+	sorted->verdict.cycle.shown = sorted->shown;
 }
 
 void
 page_proof_svg(const struct report *p, FILE *out)
 {
+	struct sorted_proof sorted;
+
+	sort_proof(p, &sorted);
 	if (p->verdict->proof == PROOF_CYCLE)
-		cycle_svg(p, out);
+		cycle_svg(&sorted.report, out);
 	else
-		timeline_svg(p, out);
+		timeline_svg(&sorted.report, out);
+	free(sorted.shown);
 }
+
+static void
+write_proof(const struct report *p, FILE *out)
+{
+	struct sorted_proof sorted;
+
+	fputs("<h2>The proof</h2>\n", out);
+	write_proof_time(p, out);
+	fputs("<figure>\n", out);
+	if (p->verdict->proof == PROOF_WINDOW ||
+	    p->verdict->cycle.shown_cnt <= BOXES_MAX)
+		page_proof_svg(p, out);
+	fputs("</figure>\n", out);
+	sort_proof(p, &sorted);
+	write_block(&sorted.report, report_text, out);
+	free(sorted.shown);
+}
+
+/* --- the page ------------------------------------------------------------ */
 
 void
 page_html(const struct report *p, FILE *out)
@@ -114,22 +167,17 @@ page_html(const struct report *p, FILE *out)
 	write_title(p, "h1", out);
 	write_block(p, summary_print, out);
 	warnings_each(p, write_warning, out);
+	setup_html(p, out);
 	if (p->h->cnt > 0) {
 		fputs("<h2>The whole run</h2>\n<figure>\n", out);
 		overview_svg(p, out);
 		fputs("</figure>\n", out);
 	}
-	if (p->verdict->answer == VERDICT_NO) {
-		fputs("<h2>The proof</h2>\n", out);
-		write_proof_time(p, out);
-		fputs("<figure>\n", out);
-		if (p->verdict->proof == PROOF_WINDOW ||
-		    p->verdict->cycle.shown_cnt <= BOXES_MAX)
-			page_proof_svg(p, out);
-		fputs("</figure>\n", out);
-		write_block(p, report_text, out);
+	if (p->verdict->answer == VERDICT_NO)
+		write_proof(p, out);
+	if (p->experiment != NULL && p->experiment->strikes_cnt > 0) {
+		fputs("<h2>The faults</h2>\n", out);
+		write_block(p, strikes_print_with_files, out);
 	}
-	if (p->experiment != NULL)
-		write_experiment(p, out);
 	fputs("</html>\n", out);
 }

@@ -129,6 +129,26 @@ shade_span(struct shading *shading, const struct span *span, const char *label)
 		shading->unlabelled_cnt++;
 }
 
+/*
+ * The nemesis makes some of its faults out of other verbs, and the log of
+ * partsim has only these.  Returns the name of such a fault, or NULL.
+ */
+static const char *
+find_compound_fault(const struct experiment *experiment,
+    const struct span *span)
+{
+	if (experiment == NULL)
+		return NULL;
+	for (size_t i = 0; i < experiment->strikes_cnt; i++) {
+		const struct strike *strike = &experiment->strikes[i];
+
+		if (strike->is_compound && span->until >= strike->at &&
+		    span->from <= strike->at + strike->lasted_ns)
+			return strike->fault;
+	}
+	return NULL;
+}
+
 static void
 shade_all(struct shading *shading)
 {
@@ -141,10 +161,14 @@ shade_all(struct shading *shading)
 		    ((int)strlen(view->lanes[lane].name) + 1);
 	for (size_t i = 0; i < spans->cnt; i++) {
 		const struct span *span = &spans->list[i];
+		const char *compound;
 
 		if (!summary_meets_span(&view->summary, span))
 			continue;
 		label.len = 0;
+		compound = find_compound_fault(view->report->experiment, span);
+		if (compound != NULL)
+			need(buf_printf(&label, "%s: ", compound));
 		need(op_print_text(span->text, strlen(span->text), false,
 		    NAME_MAX_LEN, &label));
 		need(buf_put_byte(&label, '\0'));

@@ -13,6 +13,8 @@ struct report {
 	const struct verdict *verdict;
 	const struct faults *faults;
 	const struct experiment *experiment;	/* NULL unless it is a run. */
+	const char *command;		/* The line of lincheck, for a shell. */
+	bool names_units;		/* Scripts expect bare numbers. */
 };
 
 /* The form of all functions that write a report or a part of it. */

@@ -370,6 +370,12 @@ print_faults(const struct diagram *d, int name_cols, FILE *out)
 	fprintf(out, "\n");
 }
 
+static const char *
+unit_of_offsets(const struct report *p)
+{
+	return p->names_units ? " s" : "";
+}
+
 /* What they were; times as those of the operations. */
 static void
 list_faults(const struct diagram *d, int64_t first, FILE *out)
@@ -383,23 +389,24 @@ list_faults(const struct diagram *d, int64_t first, FILE *out)
 		if (op_print_text(f->text, strlen(f->text), false, 200, &t) ==
 		    -1)
 			err(EX_OSERR, NULL);
-		fprintf(out, "  fault %c: %.*s [%.6f]\n", 'A' + i,
-		    (int)t.len, t.data, (double)(f->at - first) / 1e9);
+		fprintf(out, "  fault %c: %.*s [%.6f%s]\n", 'A' + i,
+		    (int)t.len, t.data, (double)(f->at - first) / 1e9,
+		    unit_of_offsets(d->p));
 	}
 	buf_release(&t);
 }
 
 /* Seconds since the first call that is shown. */
 static void
-print_times(const struct op *o, int64_t first, FILE *out)
+print_times(const struct op *o, int64_t first, const char *unit, FILE *out)
 {
 	double from = (double)(o->call - first) / 1e9;
 
 	if (o->ret == OP_NEVER)
-		fprintf(out, " [%.6f, ?]", from);
+		fprintf(out, " [%.6f%s, ?]", from, unit);
 	else
-		fprintf(out, " [%.6f, %.6f]", from,
-		    (double)(o->ret - first) / 1e9);
+		fprintf(out, " [%.6f%s, %.6f%s]", from, unit,
+		    (double)(o->ret - first) / 1e9, unit);
 }
 
 static void
@@ -425,7 +432,7 @@ list(const struct diagram *d, FILE *out)
 			err(EX_OSERR, NULL);
 		fprintf(out, "  %.*s", (int)t.len, t.data);
 		if (p->h->timed)
-			print_times(o, first, out);
+			print_times(o, first, unit_of_offsets(p), out);
 		fprintf(out, "%s%s\n", o->ret == OP_NEVER ? " indeterminate" :
 		    w->steps[i].optional ? " (may be left out)" : "",
 		    op == w->culprit ? " <- no order from here on" : "");
@@ -479,6 +486,10 @@ timeline_text(const struct report *p, FILE *out)
 		list_faults(&d, d.bars[0].call, out);
 	else
 		list(&d, out);
+	if (p->names_units && p->h->timed &&
+	    (p->verdict->proof == PROOF_WINDOW || d.faults_cnt > 0))
+		fputs("  (times count from the start of the first operation "
+		    "listed)\n", out);
 }
 
 /* --- SVG ----------------------------------------------------------------- */

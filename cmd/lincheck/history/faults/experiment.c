@@ -158,5 +158,5 @@ experiment_release(struct experiment *experiment)
 		free(warning->text);
 	}
 	free(experiment->strikes);
-	free(experiment->command);
+	free(experiment->client);
 }

@@ -17,6 +17,7 @@
 /* One fault of the nemesis. */
 struct strike {
 	const char *fault;
+	bool is_compound;		/* It is no single verb of partsim. */
 	char *victims;			/* Their names, with commas. */
 	int64_t at, lasted_ns;
 	/* The writes that began and were acknowledged during the fault. */
@@ -38,7 +39,7 @@ struct warning {
 
 struct experiment {			/* It begins zeroed. */
 	uint64_t seed;
-	char *command;			/* It repeats the run. */
+	char *client;			/* Its command, for a shell. */
 	int64_t to_wall_ns;		/* Add it for the time of day. */
 	int64_t from, until;
 	/* When the last write began, and the last one that succeeded. */

@@ -21,6 +21,7 @@
 
 /* The sum of two times of a log must not overflow. */
 #define TIME_MAX	(INT64_MAX / 2)
+#define SERVERS_MAX	256	/* commands that are kept */
 
 struct log {
 	struct faults *faults;
@@ -72,6 +73,24 @@ add_mishap(struct faults *faults, int64_t at, const char *subject,
 	va_end(args);
 	event.subject = need_memory(strdup(subject));
 	add_event(&faults->mishaps, event);
+}
+
+static void
+add_server(struct faults *faults, const char *node, const char *command)
+{
+	struct fault_events *servers = &faults->servers;
+
+	for (size_t i = 0; i < servers->cnt; i++)
+		if (strcmp(servers->list[i].subject, node) == 0 &&
+		    strcmp(servers->list[i].text, command) == 0)
+			return;
+	if (servers->cnt == SERVERS_MAX) {
+		faults->has_more_servers = true;
+		return;
+	}
+	add_event(servers, (struct fault_event){
+	    .subject = need_memory(strdup(node)),
+	    .text = need_memory(strdup(command)) });
 }
 
 static bool
@@ -150,6 +169,7 @@ take_event(struct log *l, int64_t at, const char *text, const char *result)
 	} else if (begins_with(text, "start ")) {
 		const char *node = text + strlen("start ");
 
+		add_server(faults, node, result);
 		if (spans_add_start(&faults->spans, at, node))
 			add_verb(faults, at, text);
 	} else if (netctl_parse(&verb, text, error) == 1) {
@@ -291,6 +311,7 @@ faults_release(struct faults *faults)
 {
 	release_events(&faults->verbs);
 	release_events(&faults->mishaps);
+	release_events(&faults->servers);
 	spans_release(&faults->spans);
 	*faults = (struct faults){ 0 };
 }

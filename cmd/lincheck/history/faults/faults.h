@@ -22,6 +22,9 @@ struct faults {				/* It begins zeroed. */
 	bool known;			/* A log was read. */
 	struct fault_events verbs;	/* They begin or end faults. */
 	struct fault_events mishaps;	/* Crashes and flawed faults. */
+	/* The commands of partsim start, with the node as their subject. */
+	struct fault_events servers;
+	bool has_more_servers;
 	struct spans spans;
 	bool has_seed;
 	uint64_t seed;			/* The first one of the net. */

@@ -109,6 +109,7 @@ begin_strike(struct striker *striker, enum kind kind, uint64_t victims)
 	strike = &experiment->strikes[experiment->strikes_cnt++];
 	*strike = (struct strike){
 		.fault = strike_kinds[kind].name,
+		.is_compound = kind == STALE,
 		.victims = need_memory(strdup(names.text)),
 		.at = drive->tally.since.ns,
 		.recovery_ns = STRIKE_NOT_RECOVERED,

@@ -1,0 +1,267 @@
+/*
+ * secrets: see secrets.h.
+ *
+ * The line is split into words as a shell would do it.  A word with blanks may
+ * be a script or a connection string, and is split again.  Each byte of a word
+ * remembers its place in the line, and that place is marked as secret.
+ */
+
+#include "secrets.h"
+
+#include <ctype.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/lincheck/common/need.h"
+#include "lib/buf.h"
+
+#define BLANKS		" \t\n"
+#define SEPARATORS	BLANKS ";&|<>()"
+#define DEPTH_MAX	4		/* of scripts within scripts */
+
+/* The line, or a part of it without its quotes. */
+struct piece {
+	char *text;			/* It ends with a NUL. */
+	bool **is_secret;		/* For each byte: its mark in the line. */
+	size_t len;
+};
+
+/* What a word says about the word that follows it. */
+enum lead {
+	LEAD_NONE,
+	LEAD_SECRET,			/* as "--password" or "token:" does */
+	LEAD_SCRIPT,			/* as the "-c" of a shell does */
+};
+
+static struct piece
+allocate_piece(size_t max_len)
+{
+	return (struct piece){
+		.text = need_memory(calloc(max_len + 1, sizeof(char))),
+		.is_secret = need_memory(calloc(max_len + 1, sizeof(bool *))),
+	};
+}
+
+static void
+release_piece(struct piece *piece)
+{
+	free(piece->text);
+	free(piece->is_secret);
+}
+
+static void
+mark_secret(const struct piece *piece, size_t from, size_t to)
+{
+	for (size_t i = from; i < to; i++)
+		*piece->is_secret[i] = true;
+}
+
+static bool
+is_one_of(char c, const char *set)
+{
+	return c != '\0' && strchr(set, c) != NULL;
+}
+
+/* --- names --------------------------------------------------------------- */
+
+static size_t
+measure_name(const char *text)
+{
+	size_t len = 0;
+
+	while (isalnum((unsigned char)text[len]) || is_one_of(text[len], "_-."))
+		len++;
+	return len;
+}
+
+static bool
+has_at(const char *name, size_t len, size_t at, const char *part)
+{
+	size_t part_len = strlen(part);
+
+	return at + part_len <= len &&
+	    strncasecmp(name + at, part, part_len) == 0;
+}
+
+static bool
+is_secret_name(const char *name, size_t len)
+{
+	static const char *const parts[] = { "pass", "secret", "token", "auth",
+	    NULL };
+
+	for (size_t at = 0; at < len; at++) {
+		for (size_t i = 0; parts[i] != NULL; i++)
+			if (has_at(name, len, at, parts[i]))
+				return true;
+		if (at + strlen("key") == len && has_at(name, len, at, "key"))
+			return true;
+	}
+	return false;
+}
+
+/* --- one word ------------------------------------------------------------ */
+
+/*
+ * The URL goes on at this offset, after "://".  A lone name before the "@" may
+ * be a token, as in NATS.  Returns where the host begins.
+ */
+static size_t
+mask_login(const struct piece *word, size_t from)
+{
+	const char *url = word->text + from;
+	size_t user_len = strcspn(url, ":/@");
+	size_t len = strcspn(url, BLANKS);
+	const char *next_url = memmem(url, len, "://", strlen("://"));
+	const char *at_sign;
+
+	if (next_url != NULL)
+		len = (size_t)(next_url - url);
+	/* People forget to escape the "@" and "/" in a password. */
+	at_sign = memrchr(url, '@', len);
+	if (at_sign == NULL || url[user_len] == '/')
+		return from;
+	if (url[user_len] == ':')
+		mark_secret(word, from + user_len + 1,
+		    from + (size_t)(at_sign - url));
+	else
+		mark_secret(word, from, from + user_len);
+	return from + (size_t)(at_sign - url) + 1;
+}
+
+/* A value may contain anything, so it lasts to the end of the word. */
+static void
+mask_within_word(const struct piece *word)
+{
+	size_t at = 0;
+
+	while (at < word->len) {
+		size_t name_len = measure_name(word->text + at);
+		size_t end = at + name_len;
+
+		if (strncmp(word->text + end, "://", strlen("://")) == 0) {
+			at = mask_login(word, end + strlen("://"));
+			at += measure_name(word->text + at);
+			continue;
+		}
+		end += strspn(word->text + end, "\"'");
+		if (is_one_of(word->text[end], "=:") &&
+		    is_secret_name(word->text + at, name_len)) {
+			end += 1 + strspn(word->text + end + 1, BLANKS);
+			mark_secret(word, end, word->len);
+			return;
+		}
+		at = end > at ? end : at + 1;
+	}
+}
+
+/* As in "PASSWORD=a b", "Authorization: Bearer a" or "requirepass a". */
+static bool
+mask_if_one_setting(const struct piece *word)
+{
+	size_t name_len = measure_name(word->text);
+	size_t gap_len = strspn(word->text + name_len, "=:" BLANKS);
+
+	if (gap_len == 0 || !is_secret_name(word->text, name_len))
+		return false;
+	mark_secret(word, name_len + gap_len, word->len);
+	return true;
+}
+
+static enum lead
+find_lead(const struct piece *word)
+{
+	const char *text = word->text + strspn(word->text, "{");
+	size_t len = measure_name(text);
+	bool is_option = text[0] == '-' && text[len] == '\0';
+
+	if (is_option || strcmp(text + len, ":") == 0) {
+		if (is_secret_name(text, len))
+			return LEAD_SECRET;
+	}
+	if (is_option && text[1] != '-' && text[len - 1] == 'c')
+		return LEAD_SCRIPT;
+	return LEAD_NONE;
+}
+
+/* --- a line of words ----------------------------------------------------- */
+
+/* Copy the word at this offset without its quotes.  Returns where it ends. */
+static size_t
+read_word(const struct piece *line, size_t at, struct piece *word)
+{
+	char quote = '\0';
+
+	word->len = 0;
+	for (; at < line->len; at++) {
+		char c = line->text[at];
+
+		if (quote == '\0' && is_one_of(c, SEPARATORS))
+			break;
+		if (quote == '\0' && is_one_of(c, "'\"")) {
+			quote = c;
+			continue;
+		}
+		if (c == quote) {
+			quote = '\0';
+			continue;
+		}
+		if (c == '\\' && quote != '\'' && at + 1 < line->len)
+			at++;
+		word->text[word->len] = line->text[at];
+		word->is_secret[word->len] = line->is_secret[at];
+		word->len++;
+	}
+	word->text[word->len] = '\0';
+	return at;
+}
+
+static void
+mask_words(const struct piece *line, int depth)
+{
+	struct piece word = allocate_piece(line->len);
+	size_t at = strspn(line->text, SEPARATORS);
+	enum lead lead = LEAD_NONE;
+
+	while (at < line->len) {
+		bool has_blanks;
+
+		at = read_word(line, at, &word);
+		at += strspn(line->text + at, SEPARATORS);
+		has_blanks = strpbrk(word.text, BLANKS) != NULL;
+		if (lead == LEAD_SECRET && strncmp(word.text, "--", 2) != 0)
+			mark_secret(&word, 0, word.len);
+		else if (!has_blanks || depth == DEPTH_MAX)
+			mask_within_word(&word);
+		else if (lead == LEAD_SCRIPT || !mask_if_one_setting(&word))
+			mask_words(&word, depth + 1);
+		lead = find_lead(&word);
+	}
+	release_piece(&word);
+}
+
+char *
+secrets_mask(const char *line)
+{
+	size_t len = strlen(line);
+	bool *is_secret = need_memory(calloc(len + 1, sizeof(bool)));
+	struct piece whole = allocate_piece(len);
+	struct buf masked = { 0 };
+
+	whole.len = len;
+	for (size_t i = 0; i < len; i++) {
+		whole.text[i] = line[i];
+		whole.is_secret[i] = &is_secret[i];
+	}
+	mask_words(&whole, 0);
+	for (size_t i = 0; i < len; i++) {
+		if (!is_secret[i])
+			need(buf_put_byte(&masked, (unsigned char)line[i]));
+		else if (i == 0 || !is_secret[i - 1])
+			need(buf_put_str(&masked, SECRETS_MASK));
+	}
+	need(buf_put_byte(&masked, '\0'));
+	release_piece(&whole);
+	free(is_secret);
+	return (char *)masked.data;
+}

@@ -1,0 +1,51 @@
+/* setup: the part of the web page that says what was tested. */
+
+#include <stdlib.h>
+
+#include "inside.h"
+#include "secrets.h"
+
+static void
+write_command(const char *label, const char *command, FILE *out)
+{
+	char *masked = secrets_mask(command);
+
+	fputs("<tr><th>", out);
+	xml_write_text(out, label);
+	fputs("</th><td><code>", out);
+	xml_write_text(out, masked);
+	fputs("</code></td></tr>\n", out);
+	free(masked);
+}
+
+static void
+write_servers(const struct faults *faults, FILE *out)
+{
+	const struct fault_events *servers = &faults->servers;
+
+	for (size_t i = 0; i < servers->cnt; i++)
+		write_command(servers->list[i].subject, servers->list[i].text,
+		    out);
+	if (faults->has_more_servers)
+		fputs("<tr><th>...</th><td>The log of partsim has more "
+		    "commands.</td></tr>\n", out);
+	if (servers->cnt == 0)
+		fputs("<tr><th>servers</th><td>Unknown; only those of "
+		    "<code>partsim start</code> are recorded.</td></tr>\n", out);
+}
+
+void
+setup_html(const struct report *p, FILE *out)
+{
+	fputs("<h2>What was tested</h2>\n<table>\n", out);
+	write_servers(p->faults, out);
+	if (p->experiment != NULL)
+		write_command("client", p->experiment->client, out);
+	write_command("lincheck", p->command, out);
+	if (p->faults->has_seed)
+		fprintf(out, "<tr><th>partsim</th><td>with the seed "
+		    "<code>-s %ju</code></td></tr>\n",
+		    (uintmax_t)p->faults->seed);
+	fputs("<tr><th>version</th><td>dsutils " VERSION "</td></tr>\n"
+	    "</table>\n", out);
+}

@@ -1,0 +1,77 @@
+/* secrets: what the report of lincheck hides of a command line. */
+
+#include "cmd/lincheck/show/secrets.h"
+
+#include "tap.h"
+
+static void
+check_mask(const char *line, const char *wanted)
+{
+	char *masked = secrets_mask(line);
+
+	is_str(masked, wanted, "%s", line);
+	free(masked);
+}
+
+static void
+check_unchanged(const char *line)
+{
+	check_mask(line, line);
+}
+
+static void
+test_urls(void)
+{
+	check_mask("c amqp://ann:pw@n1:5672/v", "c amqp://ann:***@n1:5672/v");
+	check_mask("c redis://:p@s/w@n1", "c redis://:***@n1");
+	check_mask("c --url=nats://t0k@n1", "c --url=nats://***@n1");
+	check_mask("c a://u:1@n1,a://u:2@n2", "c a://u:***@n1,a://u:***@n2");
+	check_mask("c a://author:pw@auth:1", "c a://author:***@auth:1");
+	check_mask("c 'a://n1/db?x=1&password=pw'",
+	    "c 'a://n1/db?x=1&password=***'");
+	check_unchanged("etcd n1=http://n1:2380,n2=http://n2:2380 a://n1/x@y");
+}
+
+static void
+test_names(void)
+{
+	check_mask("env PGPASSWORD=pw API_KEY=k c",
+	    "env PGPASSWORD=*** API_KEY=*** c");
+	check_mask("c --requirepass pw --port 1", "c --requirepass *** --port 1");
+	check_mask("c --Secret=s -token t", "c --Secret=*** -token ***");
+	check_mask("c -Dssl.key=k", "c -Dssl.key=***");
+	check_mask("c --masterauth 'a b' 'TOKEN=a b'",
+	    "c --masterauth '***' 'TOKEN=***'");
+	check_mask("c -H 'Authorization: Bearer t'",
+	    "c -H 'Authorization: ***'");
+	check_mask("c '{\"token\":\"t\"}'", "c '{\"token\":***'");
+	check_mask("c '{\"token\": \"t\", \"a\": 1}'",
+	    "c '{\"token\": \"***\"*** \"a\": 1}'");
+	check_unchanged("lincheck run set --keys 4 ./auth-client key n1");
+	check_unchanged("c --no-auth --port 1 -f50");
+}
+
+static void
+test_scripts(void)
+{
+	check_mask("sh -c 'TOKEN=t exec s -f0'", "sh -c 'TOKEN=*** exec s -f0'");
+	check_mask("sh -ec 'cd d;s --pass \"a b\" -f0'",
+	    "sh -ec 'cd d;s --pass \"***\" -f0'");
+	check_mask("sh -c 's --pass '\\''a b'\\'' -f0'",
+	    "sh -c 's --pass '\\''***'\\'' -f0'");
+	check_mask("psql 'host=n1 password=pw user=ann'",
+	    "psql 'host=n1 password=*** user=ann'");
+	check_mask("sh -c 'echo \"requirepass pw\" >conf'",
+	    "sh -c 'echo \"requirepass ***\" >conf'");
+	check_mask("sh -c 'cut short --pass p", "sh -c 'cut short --pass ***");
+	check_unchanged("");
+}
+
+int
+main(void)
+{
+	test_urls();
+	test_names();
+	test_scripts();
+	return tap_end();
+}
