@@ -6,6 +6,8 @@
  * commands, and run.c with run/ of a store under load.
  */
 
+#include <sys/stat.h>
+
 #include <err.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -91,10 +93,13 @@ more(void)
 	puts("\nThe isolation levels of transactions:");
 	for (enum txn_level i = 0; i < TXN_LEVELS; i += 2)
 		printf("  %-35s%s\n", txn_level_name(i), txn_level_name(i + 1));
-	puts("\nVerbs; lincheck VERB -h explains their options:\n"
-	    "  run     Test a store through your client.\n"
-	    "  record  Run one command and append it to a history.");
 }
+
+static const struct opt_verb verbs[] = {
+	{ "run", "Test a store through your client." },
+	{ "record", "Run one command and append it to a history." },
+	{ NULL, NULL }
+};
 
 static const struct opt_guess guesses[] = {
 	{ "--file --history --input",
@@ -106,12 +111,15 @@ static const struct opt_set set = {
 	.guesses = guesses,
 	.options = options,
 	.synopses = synopses,
-	.about = "Judge whether one copy of an object could have given the "
-	    "answers in a history.",
+	.about = "Judge whether a store's answers are consistent.  Give it a "
+	    "history of Jepsen or Maelstrom, or lines with tabs between start, "
+	    "end, process, function, key, argument, result and outcome.",
+	.verbs = verbs,
 	.more = more,
 	.examples = {
-		"lincheck history.tsv",
-		"lincheck -m kv -c sequential --svg proof.svg history.edn",
+		"printf '1\\t2\\ta\\tput\\tk\\t7\\t-\\tok\\n"
+		    "3\\t4\\tb\\tget\\tk\\t-\\t7\\tok\\n' | lincheck",
+		"lincheck -c sequential --report page.html history.edn",
 	},
 	.page = "lincheck(1)",
 };
@@ -212,6 +220,32 @@ parse(struct options *o, int argc, char *argv[])
 	}
 }
 
+static bool
+is_verb(const char *word)
+{
+	for (size_t i = 0; verbs[i].name != NULL; i++)
+		if (strcmp(word, verbs[i].name) == 0)
+			return true;
+	return false;
+}
+
+/* A history that is called "help" is still judged. */
+static void
+translate_help(int *argc, char *argv[])
+{
+	struct stat st;
+
+	if (*argc < 2 || strcmp(argv[1], "help") != 0)
+		return;
+	if (stat(argv[1], &st) == 0 && !S_ISDIR(st.st_mode))
+		return;
+	if (*argc > 2 && !is_verb(argv[2])) {
+		argv[2] = NULL;
+		*argc = 2;
+	}
+	opt_translate_help(argv + 1);
+}
+
 int
 main(int argc, char *argv[])
 {
@@ -219,6 +253,7 @@ main(int argc, char *argv[])
 	int status = EX_OK;
 
 	standard_streams();
+	translate_help(&argc, argv);
 	if (argc > 1 && strcmp(argv[1], "record") == 0) {
 		argv[1] = argv[0];	/* complaints are in its name */
 		return record_main(argc - 1, argv + 1);

@@ -106,6 +106,31 @@ stale() {
 	assert_match "$output" '^usage: lincheck record'
 }
 
+@test "lincheck: the first screen of -h has the verbs and a working example" {
+	lincheck -h | sed -n 1,24p >screen
+	assert_match "$(<screen)" '  run  .*  record  '
+	run -0 sh -c "$(sed -n 's/^  \$ //p' screen | head -n 1)"
+	assert_eq "$output$stderr" linearizable
+}
+
+@test "lincheck: help is -h, unless it is a history" {
+	assert_eq "$(lincheck help)" "$(lincheck -h)"
+	assert_eq "$(lincheck help models)" "$(lincheck -h)"
+	assert_eq "$(lincheck help run)" "$(lincheck run -h)"
+	assert_eq "$(lincheck help record)" "$(lincheck record -h)"
+	stale >help
+	run -1 lincheck help
+}
+
+@test "lincheck: it says that it reads the terminal" {
+	command -v script >/dev/null || skip 'no script(1)'
+	stale >h
+	run script -qec lincheck /dev/null </dev/null
+	assert_match "$output" 'reading a history from the terminal'
+	run -1 script -qec 'lincheck <h' /dev/null </dev/null
+	[[ $output != *terminal* ]]
+}
+
 @test "lincheck: every long option is its short one's twin" {
 	stale >h
 	run -0 lincheck --help

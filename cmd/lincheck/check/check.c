@@ -71,6 +71,9 @@ read_file(const struct options *o, const char *name, struct op_history *h,
 		warn("%s", name);
 		return exit_status(errno);
 	}
+	if (!o->quiet && isatty(fd))
+		warnx("reading a history from the terminal; end it with ^D, or "
+		    "see lincheck -h");
 	rc = hist_read(fd, &o->hist, h, note);
 	saved = errno;
 	if (fd != STDIN_FILENO)
