@@ -42,6 +42,8 @@ note_answer() {
 	local no_answer='CLUSTERDOWN|NOANSWER|NOTLEADER|UNKNOWN'
 	if [[ $1 =~ (^|$'\n')-?($no_answer)\  ]]; then
 		note_timing "a wait ran out (${BASH_REMATCH[2]})"
+	elif [[ $1 == *'No verdict'* ]]; then
+		note_timing 'a verdict is missing'
 	elif [ -n "${unjudged_run-}" ] && [[ $status == 2 || $status == "$1" ]]; then
 		note_status "$status" "$unjudged_run"
 	fi
@@ -79,11 +81,22 @@ asserts_leadership() {
 	sed -n "$1p" "$BATS_TEST_FILENAME" | grep -Eq "^[[:space:]]*($asks|$shows)"
 }
 
+# Has the real disk stalled for an election timeout, and has the leader changed?  A
+# test that makes a stall does so with a library.  No stall excuses a violation.
+stall_has_elected() {
+	local logs=("$BATS_TEST_TMPDIR"/spawn.*.err)
+	[[ ${output-} != not-* ]] &&
+	    ! compgen -G "$BATS_TEST_TMPDIR/*.so" >/dev/null &&
+	    grep -Eqs ' slow_disk ms=([3-9][0-9]{2}|[0-9]{4})' "${logs[@]}" &&
+	    [ "$(cat "${logs[@]}" | grep -c ' leader_serves ')" -gt 1 ]
+}
+
 # For the trap on ERR, which also runs in a command substitution that fails.
 note_failure() {	# command
 	local i
 	note_status "$BATS_ERROR_STATUS" "$1"
 	[ "$BASH_SUBSHELL" -eq 0 ] || return 0
+	! stall_has_elected || note_timing 'an unplanned election'
 	for ((i = 1; i < ${#FUNCNAME[@]}; i++)); do
 		[ "${FUNCNAME[i]}" = "$BATS_TEST_NAME" ] || continue
 		! asserts_leadership "${BASH_LINENO[i - 1]}" ||

@@ -130,11 +130,12 @@ causes() {
 		assert_eq 'CLUSTERDOWN there is no leader' OK
 		run sh -c 'exit 2'; assert_eq 1 1; assert_match "$output" CP
 		assert_eq "$(leader)" n1
+		printf 'n1 %s x\n' 'slow_disk ms=900' leader_serves{,} >spawn.0.err; false
 		note_differences 'get: expected 0, seen 124 '; false
 	END
 	assert_eq "$output" "$(printf '%s\n' 'a wait ran out' \
 	    'a wait ran out (status '{69,79}')' 'a wait ran out (CLUSTERDOWN)' \
-	    'a verdict is missing' 'an unplanned election' 'a wait ran out')"
+	    'a verdict is missing' 'an unplanned election'{,} 'a wait ran out')"
 }
 
 @test "helpers: a wrong answer is final, also after a wait that ran out" {
@@ -145,10 +146,12 @@ causes() {
 		run sh -c 'exit 79'; assert_eq lost kept
 		slack=0 wait_until 0 false || assert_eq 1 1; cmp /dev/null /dev/zero
 		cmp missing /dev/null
+		printf 'n1 %s x\n' leader_serves{,} >spawn.0.err; false
+		printf 'n1 %s x\n' 'slow_disk ms=900' leader_serves{,} >spawn.0.err; output=not-linearizable; false
 		leader() { echo n1; }; assert_eq "$(echo "$(leader)")" value
 		note_differences $'a: expected 1, seen 0\nb: expected 0, seen 69'; false
 	END
-	assert_eq "${#lines[@]} $(sort -u <<<"$output")" '8 final'
+	assert_eq "${#lines[@]} $(sort -u <<<"$output")" '10 final'
 }
 
 @test "helpers: free_ports leaves out what is in use" {
