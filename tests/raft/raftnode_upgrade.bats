@@ -472,3 +472,18 @@ upgrade_with_late_node() {
 	same() { [ "$(info 1 digest)" = "$(info 2 digest)" ]; }
 	wait_until 30 same
 }
+
+@test "upgrade: elect -f follows an election on an old node, and on the new one" {
+	raftctl -q init --plain -n 1
+	begin 1 old
+	spawn raftctl -W 1h elect -f job
+	seen=$spawn_out
+	wait_until 30 test -s "$seen"
+	spawn raftctl -W 1h elect -t 1m -m ann job sleep 600
+	holder=$spawned
+	wait_until 30 grep -q ann "$seen"
+	replace 1 new
+	stop "$holder"
+	has_all() { [ "$(tr '\n' , <"$seen")" = ,ann,, ]; }
+	wait_until 30 has_all
+}

@@ -42,6 +42,7 @@ client_same_cluster(struct client *c)
 redisReply *
 client_stream(struct client *c, const struct words *w)
 {
+	bool was_served = c->link != NULL;
 	struct retry retry;
 	struct mono tell;
 	redisReply *r;
@@ -64,6 +65,10 @@ client_stream(struct client *c, const struct words *w)
 			return r;
 		if (r != NULL)
 			retry_reject(&retry, r);
+		/* Noticing that our node has lost power must not use up -W. */
+		if (was_served)
+			retry.deadline = mono_after(c->wait_ns);
+		was_served = false;
 		/* One silent node is no news. */
 		if (c->doors_tried >= c->doors_cnt && mono_passed(tell)) {
 			retry.tell = tell;
