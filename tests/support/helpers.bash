@@ -40,6 +40,8 @@ setup_test() {
 	# them.  From here on only those of the test itself; failed_in has the
 	# rest of the way to the one that failed.
 	set +T
+	# Newer versions of bats call setup before the test, and not from it.
+	declare -ft "$BATS_TEST_NAME"
 	trap 'bats_error_trap; note_failure "$BASH_COMMAND"; failed_in' ERR
 	timing_note=$BATS_TEST_TMPDIR.timing
 
@@ -120,17 +122,17 @@ setup() { setup_test; }
 with_nats() { [[ $("$DSUTILS_BIN/qpush" nats:// 2>&1 </dev/null) != *libnats* ]]; }
 teardown() { teardown_test; }
 
-# Which calls led from the test to the command that failed, if it is further
-# away than bats tells.
+# Print the calls that led from the test to the command that failed.  bats sees only
+# the line of the test, and with bash 5.3 it takes that of the trap for it.
 failed_in() {
-	local i file
+	local i file name
 	[ "$BASH_SUBSHELL" -eq 0 ] || return 0	# its output may be somebody's
 	for ((i = 1; i < ${#FUNCNAME[@]} - 1; i++)); do
-		[ "${FUNCNAME[i]}" != "${BATS_TEST_NAME-}" ] || break
-		file=${BASH_SOURCE[i]}
+		name=${FUNCNAME[i]} file=${BASH_SOURCE[i]}
+		[ "$name" != "$BATS_TEST_NAME" ] || name='the test'
 		[ "$file" != "${BATS_TEST_SOURCE-}" ] || file=$BATS_TEST_FILENAME
-		printf 'in %s, %s:%d\n' "${FUNCNAME[i]}" "${file##*/}" \
-		    "${BASH_LINENO[i - 1]}"
+		printf 'in %s, %s:%d\n' "$name" "${file##*/}" "${BASH_LINENO[i - 1]}"
+		[ "$name" != 'the test' ] || break
 	done
 }
 

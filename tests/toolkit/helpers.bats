@@ -52,6 +52,11 @@ setup() {
 	run -0 inner 'out() { false; }; assert_eq "$(out)" ""'
 }
 
+@test "helpers: a failure names the line of the test" {
+	run -1 inner $'true\nassert_eq 1 2'
+	assert_match "$output" 'in the test, inner.bats:5'
+}
+
 @test "helpers: run -N fails the test on another status, and shows it" {
 	run -1 inner 'run -0 bash -c "echo seen; exit 4"'
 	assert_match "$output" '^1..1
