@@ -152,6 +152,7 @@ source_release(struct source *source)
 {
 	pending_release(&source->pending);
 	tally_release(&source->tally);
+	buf_release(&source->fates);
 	json_release(&source->json);
 }
 
@@ -410,8 +411,10 @@ begin_settling(struct source *source, struct settling *settling)
 	if (cnt == 0)
 		return;
 	settling->deliveries = allocate_zeroed(cnt, sizeof(struct delivery *));
-	settling->fates = allocate_zeroed(deliveries_count(&source->decided),
-	    sizeof(*settling->fates));
+	if (buf_reserve(&source->fates, deliveries_count(&source->decided) *
+	    sizeof(*settling->fates)) == -1)
+		err(EX_OSERR, NULL);
+	settling->fates = (void *)source->fates.data;
 	settling->settlements = allocate_zeroed(cnt, sizeof(*last));
 	TAILQ_FOREACH(delivery, &source->decided, link)
 		settling->deliveries[settling->deliveries_cnt++] = delivery;
@@ -502,7 +505,6 @@ end_settling(struct source *source, struct settling *settling)
 		source->sync_at = mono_earlier(source->sync_at,
 		    mono_after(SYNC_DELAY_NS));
 	free(settling->deliveries);
-	free(settling->fates);
 	free(settling->settlements);
 }
 

@@ -24,6 +24,7 @@ struct source {
 	size_t pending_messages_cnt;
 	size_t pending_takes_cnt;
 	struct deliveries decided;	/* Their fates are yet to be written. */
+	struct buf fates;	/* Each settling reuses this memory. */
 	struct syncer *syncer;
 	struct mono sync_at;	/* When written fates must become durable. */
 	struct json_writer json;

@@ -94,6 +94,28 @@ find_untouched(struct txn *tx, const struct group *g, struct wal_mark *at)
 	return got == -1 ? -1 : !got;
 }
 
+/* Give each message of the run a row of its own. */
+static int
+add_rows(struct taking *t, const struct scanned *run)
+{
+	uint64_t pos = run->e.pos;
+
+	for (uint64_t i = 0; i < run->e.count; i++) {
+		const unsigned char *record = run->record + (pos - run->e.pos);
+		size_t size = msg_size(le_get32(record + MSG_EXT),
+		    le_get32(record + MSG_PAYLOAD));
+
+		if (t->rows_cnt == t->rows_cap && array_room(&t->rows,
+		    t->rows_cnt, &t->rows_cap, sizeof(*t->rows)) == -1)
+			return -1;
+		t->rows[t->rows_cnt++] = (struct claimed){
+		    .start = run->e.seq + i, .count = 1, .pos = pos,
+		    .end = pos + size };
+		pos += size;
+	}
+	return 0;
+}
+
 /* Fill t->rows.  0: a message has a key or a delay, or is damaged; 1; -1. */
 static int
 read_rows(struct txn *tx, struct taking *t, struct wal_mark at)
@@ -105,6 +127,7 @@ read_rows(struct txn *tx, struct taking *t, struct wal_mark at)
 		struct queue_message m;
 		struct wal_batch batch;
 		struct msg_head head;
+		struct scanned run;
 		int item = ITEM_NONE;
 
 		if (at.pos < end.pos)
@@ -119,16 +142,19 @@ read_rows(struct txn *tx, struct taking *t, struct wal_mark at)
 		if (item != ITEM_MESSAGE || head.seq != at.seq ||
 		    m.key != NULL || m.due_ns != 0)
 			return 0;
-		bytes += head.size;
-		if (t->rows_cnt > 0 && bytes > t->bytes_left)
+		if (t->rows_cnt > 0 && bytes + head.size > t->bytes_left)
 			break;
-		if (array_room(&t->rows, t->rows_cnt, &t->rows_cap,
-		    sizeof(*t->rows)) == -1)
+		run = (struct scanned){ .record = head.record, .e = {
+		    .seq = at.seq, .count = 1, .pos = at.pos,
+		    .end = at.pos + head.size } };
+		msg_extend_run(&tx->disk->log_rd, &run.e, most - t->rows_cnt,
+		    t->bytes_left - bytes);
+		if (add_rows(t, &run) == -1)
 			return -1;
-		t->rows[t->rows_cnt++] = (struct claimed){ .start = at.seq,
-		    .count = 1, .pos = at.pos, .end = at.pos + head.size };
-		at.seq++;
-		at.pos += head.size;
+		copies_add(&t->taker->copies, &run);
+		bytes += run.e.end - run.e.pos;
+		at.seq += run.e.count;
+		at.pos = run.e.end;
 	}
 	return 1;
 }
@@ -147,8 +173,10 @@ bulk_choose(struct txn *tx, struct taking *t)
 	got = find_untouched(tx, t->g, &first);
 	if (got == 1)
 		got = read_rows(tx, t, first);
-	if (got != 1)
+	if (got != 1) {
 		t->rows_cnt = 0;
+		copies_clear(&t->taker->copies);
+	}
 	if (t->rows_cnt == 0)
 		return got;
 	if (array_room(&c->extents, 0, &c->extents_cap,

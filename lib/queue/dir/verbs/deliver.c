@@ -22,6 +22,13 @@ copies_add(struct copies *copies, const struct scanned *s)
 		copies->cnt += s->e.count;
 }
 
+void
+copies_clear(struct copies *copies)
+{
+	copies->extents = NULL;
+	copies->cnt = copies->bytes.len = copies->delivered_len = 0;
+}
+
 /* As dir_claim_next().  The copies are in the order of the extents. */
 static int
 next_copy(struct queue *q, struct queue_claim *c, struct queue_message *m)

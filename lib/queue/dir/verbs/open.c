@@ -68,6 +68,7 @@ dir_close(struct queue *q)
 	engine_close(q->engine);
 	ahead_release(&q->taker.ahead);
 	buf_release(&q->taker.copies.bytes);
+	free(q->taker.rows);
 	/* What is still taken waits again once the FIFO has no reader. */
 	if (q->taker.open_claims == 0)
 		holder_end(&q->disk, q->disk.holder, -1);

@@ -213,8 +213,7 @@ take_fn(struct txn *tx, void *arg)
 	t->unfinished = true;
 	t->c->extents_cnt = 0;
 	t->c->messages = 0;
-	copies->extents = NULL;
-	copies->cnt = copies->bytes.len = copies->delivered_len = 0;
+	copies_clear(copies);
 	t->doomed.len = 0;
 	t->rows_cnt = 0;
 	t->more = t->looked_ahead = t->gave_way = false;
@@ -371,6 +370,8 @@ take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
 		return -1;
 	}
 	t->taker = &q->taker;
+	t->rows = q->taker.rows;
+	t->rows_cap = q->taker.rows_cap;
 	t->group = group;
 	t->how = how;
 	t->plan = take_plan(how, &q->taker.tuning);
@@ -389,7 +390,8 @@ take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
 		r = -1;
 	}
 	saved = errno;
-	free(t->rows);
+	q->taker.rows = t->rows;
+	q->taker.rows_cap = t->rows_cap;
 	own_keys_release(&t->own_keys);
 	successors_release(&t->successors);
 	buf_release(&t->doomed);

@@ -35,6 +35,9 @@ struct taker {				/* take.c */
 	struct turn turn;
 	struct ahead ahead;
 	struct copies copies;
+	/* Each take reuses this memory, which would cost it page faults. */
+	struct claimed *rows;
+	size_t rows_cap;
 	struct tuning tuning;
 	uint64_t enter_until;		/* The view gets all below this seq. */
 	uint64_t earned_room;		/* For blocked messages in the view. */
@@ -82,6 +85,7 @@ void	producer_leave(struct queue *q);
 
 /* Keep a message that is being taken, if there is room for it. */
 void	copies_add(struct copies *copies, const struct scanned *s);
+void	copies_clear(struct copies *copies);
 
 /* These two fill in the figures of queue_complete_stats(). */
 int	blocked_count_keys(struct txn *tx, const struct group *g,
