@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.8.0
 load ../support/helpers
+load ../support/hosts
 load ../support/nats
 
 setup_file() { nats_path; }
@@ -279,4 +280,30 @@ job='trap "echo TERM >>ran; [ $0 = stubborn ] || exit" TERM
 	qctl close $url/q
 	wait_status 0
 	assert_eq "$(xargs <"$spawn_out")" 'u1 a1 b1 c1 v1'
+}
+
+# Nobody closes the connections, and only a client that sends is reset.
+# bats test_tags=slow
+@test "nats: a waiting qpop -f goes on after a silent power cut of its server" {
+	local name
+	need_hosts
+	export PARTSIM_NET=$PWD/net DSQUEUE_TIMEOUT=10m
+	spawn_ready partsim up --hosts -n 2
+	partsim -q disk --strict n1 data
+	partsim -q start n1 nats-server -js -sd data
+	for name in printed ran; do
+		wait_until 30 partsim exec n2 qpush -i 1 nats://n1/$name before
+	done
+	spawn partsim exec n2 sh -c 'exec qpop -f nats://n1/printed >printed'
+	spawn partsim exec n2 sh -c 'exec qpop -f -x nats://n1/ran echo >ran'
+	for name in printed ran; do
+		partsim exec n2 qctl wait -W 30 nats://n1/$name
+	done
+	partsim -q sync n1
+	partsim -q powercut n1
+	partsim -q restart n1
+	for name in printed ran; do
+		wait_until 30 partsim exec n2 qpush -i 2 nats://n1/$name after
+		wait_until 60 grep -q after $name
+	done
 }
