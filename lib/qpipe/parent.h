@@ -22,8 +22,8 @@ int	parent_listen(char name[ENDPOINT_NAME_MAX]);
 
 /*
  * Call the qpop that the environment names.  The returned socket becomes
- * readable when that qpop hangs up.  EAGAIN: call again; any other failure means
- * that no qpop of this user needs to be told.
+ * readable when that qpop hangs up.  EAGAIN: call again; any other failure
+ * means that no qpop of this user needs to be told.
  */
 int	parent_call(void);
 

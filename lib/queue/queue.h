@@ -205,7 +205,7 @@ struct queue_pushed {
 	uint64_t seq;			/* of the first message appended */
 	uint64_t stored;		/* appended; the rest were duplicates */
 	uint64_t end, lost_gen;		/* for queue_push_commit */
-	/* With QUEUE_PUSH_CHAINED: a duplicate of a job in flight was dropped. */
+	/* With QUEUE_PUSH_CHAINED: a running job's duplicate was dropped. */
 	bool has_running_original;
 	/* When it failed, with a queue that does not store batches as a whole: */
 	uint64_t done;			/* so many, the first ones, are stored */

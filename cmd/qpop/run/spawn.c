@@ -55,7 +55,7 @@ struct spawner {
 	size_t argv_room;	/* The arguments may have this many bytes. */
 	char **envp;
 	size_t inherited_cnt;	/* How many variables of envp we inherited. */
-	struct buf variables;	/* Each own variable, as "NAME=value" and NUL. */
+	struct buf variables;	/* Ours, each as "NAME=value" and NUL. */
 	bool expects_newline;	/* A warning of "while read" is still due. */
 };
 

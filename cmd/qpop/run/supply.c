@@ -161,7 +161,7 @@ announce_relay(struct supply *supply, struct queue *queue)
 	return is_known;
 }
 
-/* A job that stores ids may send its message back, which the queues must know. */
+/* A job that stores ids may send its message back, so tell the queues. */
 static void
 answer_callers(struct supply *supply)
 {

@@ -56,8 +56,8 @@ bool	supply_has_pending(const struct supply *supply);
 bool	supply_is_crowded(const struct supply *supply);
 
 /*
- * Serve callers.h, and call source_flush() for each source.  This is due in each
- * turn of the loop, and again at the returned time.
+ * Serve callers.h, and call source_flush() for each source.  This is due in
+ * each turn of the loop, and again at the returned time.
  */
 struct mono supply_flush(struct supply *supply);
 

@@ -8,7 +8,7 @@
  * The server stores a delivery with the time of the message, and only a renewal
  * with the present time.  After a restart or an election it therefore finds the
  * hold on an old message expired, unless that hold was renewed.  We call such a
- * hold backdated.  A server that is killed may also forget its latest deliveries
+ * hold backdated.  A killed server may also forget its latest deliveries
  * altogether.  No answer tells that a delivery or a renewal is stored, so every
  * strict hold is also guarded by the note of its try; see notes.c.
  */

@@ -6,8 +6,8 @@
  * try does not count.  The last note holds, so one may be sent twice.  Its subject
  * has the message's time, because a server reuses numbers after a crash.
  *
- * A restart or an election (see hold.h) can let two workers receive one message.
- * With --strict-hold their notes decide which of them runs it.  Such a note is a
+ * A failover (see hold.h) can let two workers receive one message.  With
+ * --strict-hold their notes decide which of them runs it.  Such a note is a
  * guard: it ends in GUARD, and the server stores it only if no other note has
  * come since the worker read the last one.  A worker that reads a recent guard,
  * or cannot store its own, leaves the message alone.

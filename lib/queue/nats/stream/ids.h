@@ -21,7 +21,7 @@ bool	jet_freed_has(const struct jet_freed *freed, uint64_t seq);
 
 /*
  * The same kind of set, of the messages that may be in flight.  The server
- * gives only a range for each consumer, so some that await a retry are included.
+ * gives only a range for each consumer, which includes waiting retries.
  */
 struct jet_freed *jet_freed_open_in_flight(struct jet *q);
 bool	jet_is_in_flight(const struct jet_freed *in_flight, unsigned int part,
