@@ -50,7 +50,7 @@ loop='while read -r line; do echo "$line"; done'
 is_warned_of() {	# command ...
 	qpush q message
 	run qpop -m q "$@"
-	[[ $stderr = *'"while read" skips a message'*'--lines'* ]]
+	[[ $stderr = *'"while read" skips a message'* ]]
 }
 
 write_script() {	# line ...
@@ -67,6 +67,7 @@ write_script() {	# line ...
 	done
 	PATH=$PWD:$PATH is_warned_of job
 	is_warned_of bash -e job
+	assert_match "$stderr" 'add --lines'
 	write_script '#!/bin/cat' "$loop"
 	run ! is_warned_of ./job
 	write_script '#!/bin/sh' "$loop"
