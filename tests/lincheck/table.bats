@@ -34,6 +34,7 @@ convict_lossy_store() {
 @test "table: each workload tells correct, late, lossy and refusing stores apart" {
 	[ "$(list_workloads | wc -l)" -ge 5 ]
 	for workload in $(list_workloads); do
+		model=''
 		judge 2 refusing -J
 		assert_eq "$(jq -r .verdict <<<"$output")" unknown
 		model=$(jq -r .model <<<"$output")
