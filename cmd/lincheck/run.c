@@ -232,11 +232,13 @@ list_workloads(void)
 {
 	static char names[256];
 
-	(void)strlcpy(names, workload_types[0]->name, sizeof(names));
-	for (size_t i = 1; workload_types[i] != NULL; i++) {
+	names[0] = '\0';
+	for (size_t i = 0; workload_types[i] != NULL; i++) {
 		bool is_last = workload_types[i + 1] == NULL;
+		const char *separator = is_last ? " or " : ", ";
 
-		(void)strlcat(names, is_last ? " or " : ", ", sizeof(names));
+		if (i > 0)
+			(void)strlcat(names, separator, sizeof(names));
 		(void)strlcat(names, workload_types[i]->name, sizeof(names));
 	}
 	return names;

@@ -106,13 +106,6 @@ stale() {
 	assert_match "$output" '^usage: lincheck record'
 }
 
-@test "lincheck: the first screen of -h has the verbs and a working example" {
-	lincheck -h | sed -n 1,24p >screen
-	assert_match "$(<screen)" '  run  .*  record  '
-	run -0 sh -c "$(sed -n 's/^  \$ //p' screen | head -n 1)"
-	assert_eq "$output$stderr" linearizable
-}
-
 @test "lincheck: help is -h, unless it is a history" {
 	assert_eq "$(lincheck help)" "$(lincheck -h)"
 	assert_eq "$(lincheck help models)" "$(lincheck -h)"

@@ -56,6 +56,7 @@ begins_on_first_screen() {
 # bats test_tags=timed
 @test "-h: the first screen is enough to begin an experiment" {
 	begins_on_first_screen cap-demo run pacelc probe
+	begins_on_first_screen lincheck run record
 	begins_on_first_screen raftctl run put get lock elect status
 }
 

@@ -37,7 +37,8 @@ test_names(void)
 {
 	check_mask("env PGPASSWORD=pw API_KEY=k c",
 	    "env PGPASSWORD=*** API_KEY=*** c");
-	check_mask("c --requirepass pw --port 1", "c --requirepass *** --port 1");
+	check_mask("c --requirepass pw --port 1",
+	    "c --requirepass *** --port 1");
 	check_mask("c --Secret=s -token t", "c --Secret=*** -token ***");
 	check_mask("c -Dssl.key=k", "c -Dssl.key=***");
 	check_mask("c --masterauth 'a b' 'TOKEN=a b'",
@@ -54,7 +55,8 @@ test_names(void)
 static void
 test_scripts(void)
 {
-	check_mask("sh -c 'TOKEN=t exec s -f0'", "sh -c 'TOKEN=*** exec s -f0'");
+	check_mask("sh -c 'TOKEN=t exec s -f0'",
+	    "sh -c 'TOKEN=*** exec s -f0'");
 	check_mask("sh -ec 'cd d;s --pass \"a b\" -f0'",
 	    "sh -ec 'cd d;s --pass \"***\" -f0'");
 	check_mask("sh -c 's --pass '\\''a b'\\'' -f0'",

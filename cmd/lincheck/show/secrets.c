@@ -23,8 +23,9 @@
 /* The line, or a part of it without its quotes. */
 struct piece {
 	char *text;			/* It ends with a NUL. */
-	bool **is_secret;		/* For each byte: its mark in the line. */
+	size_t *places;			/* of each byte in the line */
 	size_t len;
+	bool *is_secret;		/* By place; all pieces share it. */
 };
 
 /* What a word says about the word that follows it. */
@@ -35,11 +36,12 @@ enum lead {
 };
 
 static struct piece
-allocate_piece(size_t max_len)
+allocate_piece(size_t max_len, bool *is_secret)
 {
 	return (struct piece){
 		.text = need_memory(calloc(max_len + 1, sizeof(char))),
-		.is_secret = need_memory(calloc(max_len + 1, sizeof(bool *))),
+		.places = need_memory(calloc(max_len + 1, sizeof(size_t))),
+		.is_secret = is_secret,
 	};
 }
 
@@ -47,14 +49,14 @@ static void
 release_piece(struct piece *piece)
 {
 	free(piece->text);
-	free(piece->is_secret);
+	free(piece->places);
 }
 
 static void
 mark_secret(const struct piece *piece, size_t from, size_t to)
 {
 	for (size_t i = from; i < to; i++)
-		*piece->is_secret[i] = true;
+		piece->is_secret[piece->places[i]] = true;
 }
 
 static bool
@@ -209,7 +211,7 @@ read_word(const struct piece *line, size_t at, struct piece *word)
 		if (c == '\\' && quote != '\'' && at + 1 < line->len)
 			at++;
 		word->text[word->len] = line->text[at];
-		word->is_secret[word->len] = line->is_secret[at];
+		word->places[word->len] = line->places[at];
 		word->len++;
 	}
 	word->text[word->len] = '\0';
@@ -219,7 +221,7 @@ read_word(const struct piece *line, size_t at, struct piece *word)
 static void
 mask_words(const struct piece *line, int depth)
 {
-	struct piece word = allocate_piece(line->len);
+	struct piece word = allocate_piece(line->len, line->is_secret);
 	size_t at = strspn(line->text, SEPARATORS);
 	enum lead lead = LEAD_NONE;
 
@@ -245,13 +247,13 @@ secrets_mask(const char *line)
 {
 	size_t len = strlen(line);
 	bool *is_secret = need_memory(calloc(len + 1, sizeof(bool)));
-	struct piece whole = allocate_piece(len);
+	struct piece whole = allocate_piece(len, is_secret);
 	struct buf masked = { 0 };
 
 	whole.len = len;
 	for (size_t i = 0; i < len; i++) {
 		whole.text[i] = line[i];
-		whole.is_secret[i] = &is_secret[i];
+		whole.places[i] = i;
 	}
 	mask_words(&whole, 0);
 	for (size_t i = 0; i < len; i++) {

@@ -31,7 +31,8 @@ write_servers(const struct faults *faults, FILE *out)
 		    "commands.</td></tr>\n", out);
 	if (servers->cnt == 0)
 		fputs("<tr><th>servers</th><td>Unknown; only those of "
-		    "<code>partsim start</code> are recorded.</td></tr>\n", out);
+		    "<code>partsim start</code> are recorded.</td></tr>\n",
+		    out);
 }
 
 void

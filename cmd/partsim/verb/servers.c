@@ -354,14 +354,14 @@ describe_commands(const struct net *n, const struct node *node,
 {
 	char outputs[4 * KEEPER_OUTPUT_LEN] = "";
 	const struct server *server;
-	int exit_status = -1;
+	int status = -1;
 
 	for (server = n->servers->first; server != NULL;
 	    server = server->next) {
 		if (server->node != node)
 			continue;
-		if (server->state == SERVER_EXITED && exit_status <= 0)
-			exit_status = server->exit_status;
+		if (server->state == SERVER_EXITED && status <= 0)
+			status = server->exit_status;
 		if (repeats_output(n, server))
 			continue;
 		if (outputs[0] != '\0')
@@ -369,8 +369,8 @@ describe_commands(const struct net *n, const struct node *node,
 		(void)strlcat(outputs, server->output, sizeof(outputs));
 	}
 	fields_add_text(line, "outputs", outputs);
-	if (exit_status != -1)
-		fields_add_number(line, "exit_status", (uint64_t)exit_status);
+	if (status != -1)
+		fields_add_number(line, "exit_status", (uint64_t)status);
 }
 
 void

@@ -30,7 +30,8 @@ struct cluster {
 	size_t nodes_cnt;
 	uint64_t all, isolated, paused, down;	/* Sets of nodes. */
 	uint64_t crashed;		/* They exited; the reader clears it. */
-	struct server_exit exits[DRIVE_NODES_MAX];	/* since the last fault */
+	/* How servers have ended since the last fault began. */
+	struct server_exit exits[DRIVE_NODES_MAX];
 	/* What power cuts undid, a line for each node; the reader clears it. */
 	struct buf undone;
 	bool isolation_has_bitten;

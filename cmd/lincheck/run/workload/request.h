@@ -21,7 +21,7 @@ struct request {
 	bool consumes;			/* It removes what it reads. */
 	bool is_final;
 	bool is_probe;			/* It is no part of the history. */
-	uint64_t note;			/* The workload's own, for the answer. */
+	uint64_t note;			/* The workload may use it freely. */
 };
 
 /* What the workload knows of one client.  It begins zeroed. */

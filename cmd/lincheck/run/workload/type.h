@@ -43,10 +43,10 @@ struct workload_type {
 	size_t state_size;
 	void (*release_state)(struct workload *workload);
 
-	/* Take note of an operation that succeeded, unless it is a final one. */
+	/* Take note of an operation of the load that succeeded, or a probe. */
 	void (*observe)(struct workload *workload, struct client_state *client,
 	    const struct request *request, const char *result);
-	/* Take note of an operation that definitely failed, unless it is final. */
+	/* The same for one that definitely failed. */
 	void (*observe_failure)(struct workload *workload,
 	    const struct client_state *client, const struct request *request);
 	/* A fault has begun or ended. */
