@@ -57,6 +57,23 @@ static const struct netctl_row others[] = {
 	},
 };
 
+#define OTHERS_CNT	(sizeof(others) / sizeof(others[0]))
+
+/* These are in the order of an experiment. */
+static const struct opt_verb common_verbs[] = {
+	{ "node", "Add a node." },
+	{ "start", "Run a server on a node." },
+	{ "exec", "Run a command on a node (needs --hosts)." },
+	{ "partition", "Split the nodes, as in: partition n1 n2,n3" },
+	{ "isolate", "Cut one node from all others." },
+	{ "heal", "End all cuts." },
+	{ "delay", "Slow a link down, as in: delay n1 n2 50ms" },
+	{ "kill", "Kill the processes of a node." },
+	{ "restart", "Run the servers of a node again." },
+	{ "status", "Show the nodes, the links and their faults." },
+	{ "quit", "Take the net down." },
+};
+
 static const struct {
 	const char *word, *text;
 } operands[] = {
@@ -65,6 +82,8 @@ static const struct {
 	{ "mode M", "M is hold (the default) or drop; for the proxy also reset "
 	    "or refuse." },
 	{ "B P", "P is a probability, such as 0.1 or 10%." },
+	{ " bit ", "\"bit\" means that the fault has bitten: it has affected "
+	    "traffic." },
 	{ "[p P]", "With p or count, the proxy hits only some connections." },
 };
 
@@ -115,18 +134,37 @@ wrapped(const char *lead, const char *text, int indent)
 	putchar('\n');
 }
 
-void
-help_verbs(void)
+static void
+add_verb(struct opt_verb *verbs, const char *name)
 {
-	puts("\nVerbs, described by partsim VERB -h and in " CONTROL ":");
+	size_t i = 0;
+
+	while (verbs[i].name != NULL && strcmp(verbs[i].name, name) != 0)
+		i++;
+	verbs[i].name = name;
+}
+
+const struct opt_verb *
+help_list_verbs(void)
+{
+	static struct opt_verb verbs[2 + OTHERS_CNT + NETCTL_VERBS + 1];
+
+	memcpy(verbs, common_verbs, sizeof(common_verbs));
+	add_verb(verbs, "up");
+	add_verb(verbs, "run");
 	for (size_t i = 0; i < NETCTL_VERBS; i++)
-		if (i != NETCTL_QUIT)
-			wrapped("  ", netctl_usage(i), 6);
-	wrapped("  ", netctl_usage(NETCTL_QUIT), 6);
-	fputs("Other verbs: up, run", stdout);
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
-		printf(", %s", others[i].name);
-	putchar('\n');
+		add_verb(verbs, netctl_table[i].name);
+	for (size_t i = 0; i < OTHERS_CNT; i++)
+		add_verb(verbs, others[i].name);
+	return verbs;
+}
+
+void
+help_print_more(void)
+{
+	puts("\nFor the operands of a verb, as in \"cut A B\" or "
+	    "\"liveness CORE\", type\npartsim VERB -h.  " CONTROL
+	    " is the reference.");
 }
 
 static bool
@@ -149,24 +187,10 @@ help_verb(const char *verb)
 	for (size_t i = 0; i < NETCTL_VERBS; i++)
 		if (explain(verb, &netctl_table[i]))
 			return true;
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+	for (size_t i = 0; i < OTHERS_CNT; i++)
 		if (explain(verb, &others[i]))
 			return true;
 	return false;
-}
-
-static void
-list_verb_names(void)
-{
-	int column = 0;
-
-	opt_list_name("Verbs", "up", &column);
-	opt_list_name("Verbs", "run", &column);
-	for (size_t i = 0; i < NETCTL_VERBS; i++)
-		opt_list_name("Verbs", netctl_table[i].name, &column);
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
-		opt_list_name("Verbs", others[i].name, &column);
-	putc('\n', stderr);
 }
 
 static bool
@@ -176,11 +200,22 @@ is_unknown_verb(const char *word)
 	struct netctl c;
 
 	/* The parser finds no verb in a prefix such as "at", either. */
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+	for (size_t i = 0; i < OTHERS_CNT; i++)
 		if (strcmp(word, others[i].name) == 0)
 			return false;
 	return strchr(word, ' ') == NULL && netctl_parse(&c, word, why) == -1 &&
 	    c.verb == NETCTL_VERBS;
+}
+
+void
+help_show_usage(const char *line, const char *reason)
+{
+	char why[NETCTL_ERR_MAX];
+	struct netctl c;
+
+	if (strstr(reason, "; usage: ") == NULL &&
+	    netctl_parse(&c, line, why) == -1 && c.verb != NETCTL_VERBS)
+		fprintf(stderr, "usage: partsim %s\n", netctl_usage(c.verb));
 }
 
 void
@@ -192,7 +227,7 @@ help_wrong_verb(char *const words[], bool quiet)
 	if (is_unknown_verb(verb)) {
 		const char *advice = opt_find_advice(verb_guesses, verb);
 
-		list_verb_names();
+		opt_list_verbs(&(struct opt_set){ .verbs = help_list_verbs() });
 		if (advice != NULL)
 			warnx("%s: %s", verb, advice);
 	}

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "lib/exits.h"
+#include "lib/netctl/netctl.h"
 #include "lib/opt.h"
 #include "lib/quote.h"
 #include "lib/standard.h"
@@ -55,7 +56,16 @@ static const struct opt options[] = {
 	{ 0, NULL, NULL, NULL }
 };
 
-enum { SYNOPSIS_UP, SYNOPSIS_RUN };
+/* The words that partsim obeys itself, in the order of their synopses. */
+static const struct job {
+	const char *name, *about, *page;
+} jobs[] = {
+	{ "up", "Run a net until it is told to quit.", "partsim(1)" },
+	{ "run", "Run a net for as long as the command runs.", "partsim(1)" },
+	{ "exec", NULL, "partsim-exec(1)" },
+	{ "start", NULL, "partsim-start(1)" },
+	{ "disk", NULL, "partsim-start(1)" },
+};
 
 static const char *const synopses[] = {
 	"[-C net] up [-Jqv] [-b size] [-f file] [-l log] [-n nodes] [-s seed] "
@@ -67,6 +77,13 @@ static const char *const synopses[] = {
 	"[-C net] start [-o file] node command [arg ...]",
 	"[-C net] disk [--strict] node dir",
 	"[-C net] [-Jq] [verb [arg ...]]",
+	NULL
+};
+
+static const char *const brief[] = {
+	"[-C net] verb [option ...] [arg ...]",
+	"[-C net] up [--hosts] [-n nodes]",
+	"run [--hosts] [-n nodes] command [arg ...]",
 	NULL
 };
 
@@ -85,26 +102,36 @@ static struct opt_set set = {
 	.guesses = guesses,
 	.options = options,
 	.synopses = synopses,
-	.about = "Stand between the nodes of a distributed system, and break"
-	    " links.",
-	.more = help_verbs,
+	.brief = brief,
+	.about = "Stand between the nodes of a distributed system, and break "
+	    "their links.  \"up\" starts such a net; \"run\" keeps one for "
+	    "as long as a command runs.",
+	.more = help_print_more,
 	.examples = {
-		"partsim -C net up -n 3 &",
-		"partsim -C net isolate n3",
+		"partsim run -n 3 sh -c 'partsim isolate n3; partsim status'",
+		"export PARTSIM_NET=net; partsim up --hosts -n 3 &",
 	},
 	.page = "partsim(1)",
 };
 
-/* From now on, -h and usage errors show only this verb's synopsis. */
-static void
-narrow_help(const char *verb, const char *synopsis, const char *about)
+/*
+ * If the word is a job, -h and usage errors show only its synopsis from now on.
+ */
+static bool
+select_job(const char *word)
 {
 	static const char *shown[2];
 
-	shown[0] = synopsis;
-	set = (struct opt_set){ .options = options, .synopses = shown,
-	    .about = about, .verb = verb, .page = set.page,
-	    .guesses = guesses, .unlisted = synopses };
+	for (size_t i = 0; i < sizeof(jobs) / sizeof(jobs[0]); i++) {
+		if (strcmp(word, jobs[i].name) != 0)
+			continue;
+		shown[0] = synopses[i];
+		set = (struct opt_set){ .options = options, .synopses = shown,
+		    .about = jobs[i].about, .verb = word, .page = jobs[i].page,
+		    .guesses = guesses, .unlisted = synopses };
+		return true;
+	}
+	return false;
 }
 
 static void
@@ -235,32 +262,110 @@ refuse_nodes_as_operands(const struct options *o, char *operands[])
 	    o->net != NULL ? quote_word(o->net) : "net", nodes);
 }
 
+/* The command follows the node, and perhaps a "--". */
+static char **
+find_command(char *operands[])
+{
+	if (operands[1] != NULL && strcmp(operands[1], "--") == 0)
+		return operands + 2;
+	return operands + 1;
+}
+
+static void
+check_operands(const struct options *o, const char *job, int argc, char *argv[])
+{
+	bool runs_on_node = strcmp(job, "exec") == 0 ||
+	    strcmp(job, "start") == 0;
+
+	if (strcmp(job, "up") == 0 && argc > 0) {
+		refuse_nodes_as_operands(o, argv);
+		opt_check_operands(&set, argv, 0, 0);
+	}
+	if (strcmp(job, "run") == 0 && argc == 0)
+		opt_usage_because(&set, "name the command to run");
+	if (strcmp(job, "disk") == 0)
+		opt_check_operands(&set, argv, 2, 2);
+	if (runs_on_node && (argc == 0 || find_command(argv)[0] == NULL))
+		opt_usage_because(&set, "name a node and a command; to start a "
+		    "net, use up");
+}
+
+static const char *
+join_words(char *const words[])
+{
+	static char line[NETCTL_LINE_MAX];
+
+	line[0] = '\0';
+	for (size_t i = 0; words[i] != NULL; i++) {
+		(void)strlcat(line, words[i], sizeof(line));
+		(void)strlcat(line, " ", sizeof(line));
+	}
+	return line;
+}
+
+static bool
+names_net(const struct options *o)
+{
+	return o->net != NULL && o->net[0] != '\0';
+}
+
+/* A wrong line would not work in any net, so that is said first. */
+static _Noreturn void
+refuse_without_net(const struct options *o, bool is_job, char *const words[])
+{
+	const char *line = is_job ? "" : join_words(words);
+	char why[NETCTL_ERR_MAX];
+	struct netctl c;
+
+	if (netctl_parse(&c, line, why) == -1) {
+		help_show_usage(line, why);
+		errx(EX_USAGE, "%s", why);
+	}
+	errx(EX_USAGE, "which net?  Name its directory with -C or in "
+	    "PARTSIM_NET; to start one, type: export PARTSIM_NET=net; "
+	    "partsim up %s &", o->suitable_net);
+}
+
+/* Return options for "up" that suit the command; argv follows a job's word. */
+static const char *
+suggest_net(const struct options *o, const char *job, bool is_job,
+    char *const argv[])
+{
+	if (!is_job)
+		return suggest_net_for_line(join_words(argv));
+	if (strcmp(job, "up") != 0)
+		return suggest_net_for_node(argv[0]);
+	return o->hosts ? "--hosts -n 3" : "-n 3";
+}
+
 int
 main(int argc, char *argv[])
 {
-	struct options o = { .ready_fd = -1 };
+	struct options o = { .ready_fd = -1, .net = getenv("PARTSIM_NET") };
 	bool given[OPTION_IDS] = { false };
 	const char *job;
 	char *self = argv[0];
+	bool is_job;
 	int skip;
 
 	standard_streams();
+	set.verbs = help_list_verbs();
 	parse(&o, given, argc, argv);
 	argc -= optind;
 	argv += optind;
+	/* "help" alone is also a verb of the net, if one is named. */
+	if (argc > 1 || !names_net(&o))
+		opt_translate_help(argv);
 	job = argc > 0 ? argv[0] : "";
-	if (argc == 2 && (strcmp(argv[1], "-h") == 0 ||
+	if (strcmp(job, "-h") == 0) {
+		optind = 0;
+		parse(&o, given, 2, (char *[]){ self, argv[0], NULL });
+	}
+	if (argc >= 2 && (strcmp(argv[1], "-h") == 0 ||
 	    strcmp(argv[1], "--help") == 0) && help_verb(job))
 		return EX_OK;
-	if (strcmp(job, "up") == 0)
-		narrow_help(job, synopses[SYNOPSIS_UP],
-		    "Run a net until it is told to quit.");
-	if (strcmp(job, "run") == 0)
-		narrow_help(job, synopses[SYNOPSIS_RUN],
-		    "Run a net for as long as the command runs.");
-	if (strcmp(job, "up") == 0 || strcmp(job, "run") == 0 ||
-	    strcmp(job, "exec") == 0 || strcmp(job, "start") == 0 ||
-	    strcmp(job, "disk") == 0) {
+	is_job = select_job(job);
+	if (is_job) {
 		/* Their own options follow the word. */
 		optind = 0;
 		argv[0] = self;		/* complaints are in its name */
@@ -272,41 +377,25 @@ main(int argc, char *argv[])
 		help_wrong_verb(argv, o.quiet);
 	}
 	refuse_others(job, given);
-	if (o.net == NULL)
-		o.net = getenv("PARTSIM_NET");
-	if (strcmp(job, "up") == 0 && argc > 0)
-		refuse_nodes_as_operands(&o, argv);
-	if ((o.net == NULL || o.net[0] == '\0') && strcmp(job, "run") == 0)
+	check_operands(&o, job, argc, argv);
+	if (!names_net(&o) && strcmp(job, "run") == 0)
 		o.net = partsim_own_net();
-	if (o.net == NULL || o.net[0] == '\0')
-		errx(EX_USAGE, "which net?  Name its directory with -C or "
-		    "in PARTSIM_NET; to start one, type: partsim -C net up "
-		    "-n 3 &");
+	o.suitable_net = suggest_net(&o, job, is_job, argv);
+	if (!names_net(&o))
+		refuse_without_net(&o, is_job, argv);
 	if (!o.has_seed && getentropy(&o.seed, sizeof(o.seed)) == -1)
 		err(EX_OSERR, "getentropy");
 	if (!o.has_seed)
 		o.seed %= 1000000000;	/* one that can be typed again */
-	if (strcmp(job, "up") == 0) {
-		opt_check_operands(&set, argv, 0, 0);
+	if (strcmp(job, "up") == 0)
 		return partsim_up(&o);
-	}
-	if (strcmp(job, "run") == 0) {
-		if (argc == 0)
-			opt_usage_because(&set, "name the command to run");
+	if (strcmp(job, "run") == 0)
 		return partsim_run(&o, argv);
-	}
-	if (strcmp(job, "disk") == 0) {
-		opt_check_operands(&set, argv, 2, 2);
+	if (strcmp(job, "disk") == 0)
 		partsim_disk(&o, argv[0], argv[1]);
-	}
-	if (strcmp(job, "exec") == 0 || strcmp(job, "start") == 0) {
-		skip = argc > 1 && strcmp(argv[1], "--") == 0 ? 2 : 1;
-		if (argc <= skip)
-			opt_usage_because(&set, "name a node and a command; "
-			    "to start a net, use up");
-		if (strcmp(job, "start") == 0)
-			return partsim_start(&o, argv[0], argv + skip);
-		return partsim_exec(&o, argv[0], argv + skip);
-	}
+	if (strcmp(job, "start") == 0)
+		return partsim_start(&o, argv[0], find_command(argv));
+	if (strcmp(job, "exec") == 0)
+		return partsim_exec(&o, argv[0], find_command(argv));
 	return partsim_send(&o, argc, argv);
 }

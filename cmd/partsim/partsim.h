@@ -20,9 +20,11 @@
 #include <stdio.h>
 
 #include "cmd/partsim/host/host.h"
+#include "lib/opt.h"
 
 struct options {
 	const char *net;		/* -C or PARTSIM_NET */
+	const char *suitable_net;	/* The options of "up" to suggest. */
 	const char *nodes;		/* -n */
 	const char *file;		/* -f */
 	const char *output;		/* -o */
@@ -41,7 +43,9 @@ struct options {
 FILE	*output_open(int fd);
 bool	outputs_wait(void);		/* try again; is there more to write? */
 
-void	help_verbs(void);
+/* For -h: all verbs, the common ones first, and the text after the options. */
+const struct opt_verb *help_list_verbs(void);
+void	help_print_more(void);
 bool	help_verb(const char *verb);	/* false: there is no such verb */
 
 /*
@@ -49,6 +53,16 @@ bool	help_verb(const char *verb);	/* false: there is no such verb */
  * in other tools, say which verb to use.  They are still sent to the net.
  */
 void	help_wrong_verb(char *const words[], bool quiet);
+
+/* If a verb's operands are wrong, print its usage unless the reason has it. */
+void	help_show_usage(const char *line, const char *reason);
+
+/*
+ * Return options for "up" that suit a command on a node, or a line for the net.
+ * The text is valid until the next call.
+ */
+const char *suggest_net_for_node(const char *node);
+const char *suggest_net_for_line(const char *line);
 
 /* A directory for this run alone, which is removed at its end. */
 const char *partsim_own_net(void);

@@ -47,8 +47,9 @@ open_session(struct session *s)
 			err(EX_CANTCREAT, "%s/control", net);
 		if (!may_come || mono_passed(limit))
 			errx(EX_UNAVAILABLE, "%s: no net is up there (%s); "
-			    "start one with: partsim -C %s up", net,
-			    strerror(errno), quote_word(net));
+			    "start one with: partsim -C %s up %s &", net,
+			    strerror(errno), quote_word(net),
+			    s->o->suitable_net);
 		if (!told && mono_left_ns(limit) < START_NS / 2) {
 			warnx("%s: no net is up there; waiting for one", net);
 			told = true;
@@ -213,6 +214,8 @@ ask(struct session *s, const char *line)
 	if (rc == -1)
 		errx(EX_UNAVAILABLE, "no answer: the net went down, or has too "
 		    "many clients");
+	if (reply.status == EX_USAGE && s->line_no == 0)
+		help_show_usage(line, reply.text);
 	print_reply(s, &reply);
 	if (is_valid && cuts_power_now(&c) && reply.status == EX_OK &&
 	    !s->o->quiet && isatty(STDERR_FILENO))

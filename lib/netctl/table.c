@@ -319,8 +319,7 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 		.name = "assert",
 		.usage = "assert bit [A B] | blocked A B | open A B | carried "
 		    "A B [BYTES] | conns A B N | port A PORT",
-		.help = "Fail with 1 unless the condition holds.  \"bit\" "
-		    "holds if the faults have touched traffic.",
+		.help = "Fail with 1 unless the condition holds.",
 		.page = CONTROL,
 		.operands = OPERANDS_ASSERT,
 		.flags = NETCTL_NO_REPLAY,

@@ -28,6 +28,52 @@ load ../support/terminal
 	done
 }
 
+@test "partsim: help is -h without a net, and help VERB never obeys the verb" {
+	assert_eq "$(PARTSIM_NET='' partsim help)" "$(partsim -h)"
+	assert_eq "$(partsim help cut n1 n2)" "$(partsim cut -h)"
+	assert_eq "$(partsim help up)" "$(partsim up -h)"
+	assert_match "$(partsim help wait)" 'has affected traffic'
+	local verb
+	for verb in $(partsim -h | sed -n '/^Other verbs/,/^$/p' | tr -d ,); do
+		[[ $verb = Other || $verb = verbs: ]] ||
+		    assert_match "$(partsim help "$verb")" "^usage: partsim.* $verb"
+	done
+}
+
+@test "partsim: the net that an error suggests suits the verb" {
+	local line options
+	while IFS=: read -r line options; do
+		# shellcheck disable=SC2086
+		PARTSIM_NET='' run -64 partsim $line
+		assert_match "$stderr" "PARTSIM_NET=net; partsim up $options &\$"
+	done <<-'EOF'
+		status:-n 3
+		cut n1 n5:-n 5
+		reset a b:-n a,b
+		partition a,b c,a:-n a,b,c
+		loss n1 n2 5%:--hosts -n 3
+		powercut all:--hosts -n 3
+		exec web true:--hosts -n web
+		start n1 true:--hosts -n 3
+		disk n1 data:--hosts -n 3
+	EOF
+	run -69 partsim -C other exec n1 true
+	assert_match "$stderr" 'partsim -C other up --hosts -n 3 &$'
+}
+
+@test "partsim: a wrong line shows the usage of its verb, with a net or without" {
+	local net
+	up
+	for net in '' "$PARTSIM_NET"; do
+		PARTSIM_NET=$net run -64 partsim delay n1 n2 fast
+		assert_match "$stderr" 'usage: (partsim )?delay A B TIME'
+		PARTSIM_NET=$net run -64 partsim loss n1 n2 200%
+		assert_match "$stderr" 'usage: (partsim )?loss A B P'
+		PARTSIM_NET=$net run -64 partsim exec n1
+		assert_match "$stderr" '^usage: partsim [^'$'\n'']* exec node'
+	done
+}
+
 @test "partsim: usage errors are 64" {
 	run -64 partsim --nonsense
 	run -64 partsim up operand

@@ -160,7 +160,8 @@ zsh_completions() {
 	assert_eq "$(offers partsim -C net cut '')" 'n1 n2'
 	assert_eq "$(PARTSIM_NET=net offers partsim kill '')" 'n1 n2'
 	zsh_completions
-	assert_eq "$(zsh_offers 'partsim ' | xargs -n 1 | sort | xargs)" "$verbs"
+	assert_eq "$(zsh_offers 'partsim ' | sed 's/ -- .*//' | xargs -n 1 |
+	    sort | xargs)" "$verbs"
 }
 
 @test "examples: the units use options that there are" {

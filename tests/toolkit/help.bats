@@ -60,6 +60,11 @@ begins_on_first_screen() {
 	begins_on_first_screen raftctl run put get lock elect status
 }
 
+# bats test_tags=quick
+@test "-h: the first screen is enough to begin with a net" {
+	begins_on_first_screen partsim start exec partition heal status quit
+}
+
 @test "help: is -h, and never carries out the verb after it" {
 	run -0 qctl help
 	assert_eq "$output" "$(qctl -h)"
