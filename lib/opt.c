@@ -483,7 +483,9 @@ opt_list_options(FILE *to, const struct opt_set *set)
 static void
 advise_on_refused_option(const struct opt_set *set, const char *word)
 {
-	if (optopt != 0 || !opt_advise(set, word))
+	const char letter[] = { '-', (char)optopt, '\0' };
+
+	if (!opt_advise(set, optopt == 0 ? word : letter))
 		opt_list_options(stderr, set);
 }
 

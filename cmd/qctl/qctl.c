@@ -182,6 +182,11 @@ list_options_of_verbs(void)
 	opt_list_options(stdout, &set);
 }
 
+static const struct opt_guess early_option_guesses[] = {
+	{ "-*", "options follow the verb, as in: qctl ls -J jobs" },
+	{ NULL, NULL }
+};
+
 static struct opt_verb listed_verbs[VERBS_CNT + 1];
 
 /* What qctl reads and says before it knows the verb. */
@@ -195,6 +200,7 @@ static const struct opt_set program = {
 		"qctl create jobs max-messages=1000 tries=3",
 		"qpush jobs one two && qctl ls jobs",
 	},
+	.guesses = early_option_guesses,
 	.verbs = listed_verbs,
 	.more = list_options_of_verbs,
 	.page = "qctl(1)",

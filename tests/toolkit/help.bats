@@ -57,6 +57,7 @@ begins_on_first_screen() {
 @test "-h: the first screen is enough to begin an experiment" {
 	begins_on_first_screen cap-demo run pacelc probe
 	begins_on_first_screen lincheck run record
+	begins_on_first_screen raftnode
 	begins_on_first_screen raftctl run put get lock elect status
 }
 
@@ -201,7 +202,7 @@ list_verbs() {
 	run -64 cap-demo start
 	assert_match "$stderr" 'Verbs: run, '
 	run -64 partsim run -q -n 2 partsim down
-	assert_match "$stderr" '^Verbs: up, .*down: quit takes the net down'
+	assert_match "$stderr" '^Verbs: .* up, .*down: quit takes the net down'
 	run -0 partsim run -q -n 2 partsim at +1h heal
 	assert_eq "$stderr" ''
 }
@@ -213,6 +214,8 @@ list_verbs() {
 	assert_match "$stderr" 'try --wait: '
 	run -64 qpop --frobnicate jobs
 	assert_match "$stderr" 'Options: -a --all, -f --follow, '
+	run -64 qctl -J info jobs
+	assert_match "$stderr" 'options follow the verb, as in: qctl ls -J jobs$'
 	run -64 raftctl --addr 127.0.0.1:1 status
 	assert_match "$stderr" "option '--addr'.*-C tcp:HOST:PORT\$"
 }
