@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # queue_sink.sh: what it costs that output is safe before it is acknowledged,
-# beside release 0.4.0.  N and JOBS are the numbers of lines and of jobs, and
+# beside release 0.5.0.  N and JOBS are the numbers of lines and of jobs, and
 # OLD_BIN has that release.
 
 set -euo pipefail
@@ -11,70 +11,67 @@ bench 'qpush qpop qctl qdepth'
 . "$root/tests/bench/queue_common.bash"
 export TMPDIR=$work
 line_count=${N:-$(full 10000000 200000)} job_count=${JOBS:-$(full 2000 200)}
-old=${OLD_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" f2cfd2c6 qpop)} ||
+old=${OLD_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" 55564379 qpop)} ||
 	exit 0
 lines "$line_count" >input
 seq "$job_count" >numbers
 
-into_reader() {	# qpop-with-options reader
+released() { PATH=$old:$PATH "$@"; }
+beside_released() { versus "$1" "$2" "$3" "released $3"; }
+
+into_reader() {	# options reader
 	filled input
 	sync -f .
-	seconds sh -c "$1 -a q | $2 >got"
+	rate "$line_count" sh -c "qpop $1 q | $2 >got"
 	$2 <input | cmp - got
 }
 
-about "A full queue has $line_count lines of 100 bytes." \
-    'The peer is release 0.4.0, which has no -u.'
-heading 'seconds to print into a pipe'
-versus '-u, into wc -l' '<= 1.1' \
-    "into_reader 'qpop -u' 'wc -l'" "into_reader '$old/qpop' 'wc -l'"
-versus '-u, into md5sum' '<= 1.25' \
-    "into_reader 'qpop -u' md5sum" "into_reader '$old/qpop' md5sum"
-versus 'without -u, into wc -l' '<= 1' \
-    "into_reader qpop 'wc -l'" "into_reader '$old/qpop' 'wc -l'"
-
-three_lines() {	# qpop-with-options
-	local count
-	count=$(full 200 10)
-	[ "$(sh -c "seq 3 | qpush | $1 | cat")" = "$(seq 3)" ]
-	seconds sh -ec "for i in \$(seq $count); do
-	    seq 3 | qpush | $1 | cat; done >/dev/null" |
-	    awk -v count="$count" '{ print 1000 * $1 / count }'
-}
-
-about 'With -u, three lines should take at most 3 ms more.'
-heading 'milliseconds for 3 lines into cat'
-versus '-u' - "three_lines 'qpop -u'" "three_lines '$old/qpop'"
-
-echo_jobs() {	# the start of a command line that writes "got"
-	filled numbers
-	rm -f got*
-	sync -f .
-	rate "$job_count" sh -c "$1 -P 2 -x q echo"
-	cmp got numbers
-}
-
-stream_into() {	# qpop
+into_file() {	# the words after qpop, which write "got"
 	filled input
 	rm -f got*
 	sync -f .
-	rate "$line_count" "$1" --into got q
+	rate "$line_count" sh -c "qpop $1"
 	cmp got input
 }
 
-about 'A job is one echo.  Release 0.4.0 does not sync the file of -k.'
-heading 'messages a second into a file'
-versus '-k >file, jobs' '>= 0.9' \
-    "echo_jobs 'qpop -k >got'" "echo_jobs '$old/qpop -k >got'"
-versus '--into, jobs' '>= 1' \
-    "echo_jobs 'qpop --into got'" "echo_jobs '$old/qpop --into got'"
-versus '--into, a stream' '>= 1' 'stream_into qpop' "stream_into '$old/qpop'"
+about "A full queue has $line_count lines of 100 bytes." \
+    'The peer is release 0.5.0.'
+heading 'messages printed a second'
+beside_released 'into wc -l' '>= 0.95' "into_reader -a 'wc -l'"
+beside_released '-u, into wc -l' '>= 0.95' "into_reader -ua 'wc -l'"
+beside_released '-u, into md5sum' '>= 0.95' 'into_reader -ua md5sum'
+beside_released 'into a file' '>= 0.95' "into_file '-a q >got'"
+beside_released '--into' '>= 0.95' "into_file '--into got q'"
 
-memory_with_reader() {
-	filled input
-	./timer memory qpop -u -a q 2>kib | md5sum >/dev/null
+run_jobs() {	# the words after qpop, which write "got"
+	filled numbers
+	rm -f got*
+	sync -f .
+	rate "$job_count" sh -c "qpop $1"
+	cmp got numbers
+}
+
+echo 'while read -r number; do echo "$number"; echo 0 >&3; done' >worker
+
+about 'A job is one echo.'
+heading 'jobs a second'
+beside_released 'one at a time, into a file' '>= 0.95' \
+    "run_jobs '-a -x q echo >got'"
+beside_released 'one worker, into a file' '>= 0.95' \
+    "run_jobs '-a --worker q sh worker >got'"
+beside_released '-k, into a file' '>= 0.95' "run_jobs '-k -P 2 -x q echo >got'"
+beside_released '-k -u, into cat' '>= 0.95' \
+    "run_jobs '-k -u -P 2 -x q echo | cat >got'"
+beside_released '--into' '>= 0.95' "run_jobs '--into got -P 2 -x q echo'"
+
+measure_memory() {	# file word ...
+	filled "$1"
+	./timer memory qpop "${@:2}" 2>kib | md5sum >/dev/null
 	awk '{ print $1 / 1024 }' kib
 }
 
 heading 'private memory of qpop, MiB'
-figure '-u, into md5sum' '<= 32' memory_with_reader
+beside_released 'printing' '<= 1.05' 'measure_memory input -a q'
+beside_released '-u' '<= 1.05' 'measure_memory input -u -a q'
+beside_released '-k' '<= 1.05' 'measure_memory numbers -k -P 2 -x q echo'
+beside_released 'a command a job' '<= 1.05' 'measure_memory numbers -a -x q echo'
