@@ -10,11 +10,18 @@ load ../support/nats
 conservation=$REPO/tests/queue/conservation/main.py
 
 # Run so many trials of a kind, and five times as many with $SLOW.
-trials() {	# count kind [choice=value ...]
+trials_in_any_language() {	# count kind [choice=value ...]
 	local count=$1
 	[ -z "${SLOW-}" ] || count=$((5 * count))
 	TMPDIR=$PWD run -0 python3 -B "$conservation" -n "$count" "${@:2}"
 	assert_match "$output" "^$count trials, 0 failed"
+}
+
+# Other people's programs take longer to start than the rest of a trial.
+trials() {
+	local pins=()
+	[ "$2" != faults ] || pins=(job=own reader=own)
+	trials_in_any_language "$@" "${pins[@]}"
 }
 
 need_small_disks() {
@@ -33,11 +40,28 @@ need_small_disks() {
 # bats test_tags=quick
 @test "conservation: a few drawn faults lose nothing" {
 	trials 5 faults queue=^nats fault=^powercut size=short \
-	    destination=^full-disk,slow-reader moment=^start
+	    destination=^full-disk,filling-disk,slow-reader moment=^start
 }
 
 @test "conservation: signals, kills and closed outputs lose nothing" {
-	trials 80 faults queue=^nats fault=^powercut destination=^full-disk
+	trials 60 faults queue=^nats fault=^powercut \
+	    destination=^full-disk,filling-disk
+}
+
+@test "conservation: jobs and readers in other languages lose nothing" {
+	need_small_disks
+	local pins=(faults queue=^nats fault=^powercut)
+	trials_in_any_language 6 "${pins[@]}" job=^own jobs=1 fault=none \
+	    mode=command,batch,lines,worker destination=full-disk,filling-disk
+	trials_in_any_language 6 "${pins[@]}" job=sh,node,ruby jobs=1 \
+	    fault=kill-reader mode=command,batch,worker moment=job \
+	    destination=reader reader=own
+	trials_in_any_language 8 "${pins[@]}" reader=^own job=own size=long \
+	    option=unbuffered moment=midway
+}
+
+@test "conservation: a job that goes round a retry queue is not lost" {
+	trials 6 faults retries=queue destination=file,reader
 }
 
 @test "conservation: -u keeps what its reader has not finished" {
@@ -47,7 +71,7 @@ need_small_disks() {
 
 @test "conservation: a full disk loses nothing" {
 	need_small_disks
-	trials 20 faults queue=^nats destination=full-disk
+	trials 20 faults queue=^nats destination=full-disk,filling-disk
 }
 
 @test "conservation: a power cut loses nothing" {

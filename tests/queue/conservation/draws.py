@@ -29,6 +29,7 @@ MODES = {
     "print": ("-a", ""),
     "command": ("-a -x", "{job} arguments"),
     "batch": ("-a -b 4 -x", "{job} arguments"),
+    "lines": ("-a --lines", "{job} lines"),
     "worker": ("-a --worker", "{job} worker"),
     "ordered": ("-k -x", "{job} arguments"),
     "ordered-batch": ("-k -b 4 -x", "{job} arguments"),
@@ -41,6 +42,7 @@ MODES = {
 DESTINATIONS = {
     "file": ">out/file",
     "full-disk": ">out/file",
+    "filling-disk": ">out/file",
     "closed": ">&-",
     "reader": "{reader} reader",
     "slow-reader": "{reader} reader 0.01",
@@ -49,21 +51,28 @@ DESTINATIONS = {
     "atomic-qpush": "qpush -A next",
 }
 
+# "own" is job.sh itself.  The line- variants read or write without a buffer.
+LANGUAGES = ["own", "sh", "awk", "line-awk", "python", "line-python", "node",
+             "ruby", "perl", "sqlite3"]
+READ_AHEAD_LANGUAGES = ["awk", "node", "sqlite3"]
+
 FAULT_CHOICES: Choices = {
     "queue": ["named", "temporary", "nats"],
     "mode": list(MODES),
     "destination": list(DESTINATIONS),
     "fault": ["none", "interrupt", "two-interrupts", "terminate", "kill-qpop",
               "kill-reader", "kill-producer", "reader-exits", "powercut"],
-    # The fault comes while a job or the reader is held at one message, soon
-    # after the start, or after the end.
-    "moment": ["job", "reader", "start", "end"],
+    # The fault comes while a job or the reader is held at one message, when the
+    # reader has got that far, soon after the start, or after the end.
+    "moment": ["job", "reader", "midway", "start", "end"],
     "option": ["none", "none", "unbuffered", "unbuffered", "once", "no-sync"],
     "jobs": ["1", "3"],
     "size": ["short", "long"],
     "keys": ["no", "no", "yes"],
-    # Some jobs fail in their first try.
-    "retries": ["no", "yes"],
+    # Some jobs fail in their first try, or go round a retry queue.
+    "retries": ["no", "no", "yes", "yes", "queue"],
+    "job": LANGUAGES,
+    "reader": LANGUAGES,
 }
 
 
@@ -81,6 +90,8 @@ class Plan:
     size: str
     keys: str
     retries: str
+    job: str
+    reader: str
     share: float        # of the messages, before the one that is held
     pause_s: float      # from the moment to the fault
 
@@ -90,7 +101,7 @@ class Plan:
 
     @property
     def commands_print_freely(self) -> bool:
-        return self.mode in ("command", "batch", "worker")
+        return self.mode in ("command", "batch", "lines", "worker")
 
     @property
     def names_its_output(self) -> bool:
@@ -99,6 +110,10 @@ class Plan:
     @property
     def has_shell_reader(self) -> bool:
         return "{reader}" in DESTINATIONS[self.destination]
+
+    @property
+    def has_small_disk(self) -> bool:
+        return self.destination in ("full-disk", "filling-disk")
 
     @property
     def has_pipe(self) -> bool:
@@ -116,6 +131,8 @@ class Plan:
 
     @property
     def count(self) -> int:
+        if self.job != "own":
+            return 12
         if self.has_command or self.size == "long":
             return 30
         return 100 if self.has_shell_reader or self.keys == "yes" else 20000
@@ -127,13 +144,23 @@ class Plan:
 
 def is_possible(plan: Plan) -> bool:
     """Can the line be typed, and can its fault happen?"""
-    can_hold_reader = plan.has_shell_reader or plan.destination == "qpush"
-    to_file = plan.destination in ("file", "full-disk")
+    has_own_reader = plan.has_shell_reader and plan.reader == "own"
+    can_hold_reader = has_own_reader or plan.destination == "qpush"
+    to_file = plan.destination in ("file", "full-disk", "filling-disk")
     # Each pair is a condition, and what it requires.
     rules = [
         (plan.names_its_output, to_file),
         (plan.mode.startswith("into"), plan.queue == "named"),
         (not plan.has_command, plan.jobs == "1" and plan.retries == "no"),
+        (plan.job != "own", plan.has_command),
+        (plan.job in ("awk", "sqlite3"), plan.mode != "worker"),
+        (plan.reader != "own", plan.has_shell_reader),
+        (plan.retries == "queue", plan.queue == "named" and plan.keys == "no"
+         and plan.fault != "powercut"),
+        (plan.retries == "queue" and plan.mode == "worker", plan.job == "own"),
+        (plan.destination == "filling-disk", plan.has_command),
+        (plan.moment == "midway", plan.has_shell_reader and
+         plan.fault != "kill-producer"),
         (plan.moment == "job", plan.has_command),
         (plan.moment == "reader", can_hold_reader),
         (plan.moment == "end", plan.fault in ("none", "powercut")),
@@ -141,7 +168,7 @@ def is_possible(plan: Plan) -> bool:
         (plan.fault == "kill-reader", plan.has_pipe),
         (plan.fault == "reader-exits", plan.moment == "reader"),
         (plan.fault == "kill-producer", plan.queue == "temporary"),
-        (plan.fault == "powercut", plan.destination != "full-disk"),
+        (plan.fault == "powercut", not plan.has_small_disk),
         (plan.option == "unbuffered",
          plan.mode in ("print", "ordered", "ordered-batch")),
         (plan.option == "once", plan.mode in ("print", "command") and

@@ -11,6 +11,7 @@ import signal
 import subprocess
 import time
 from collections import Counter
+from pathlib import Path
 
 from draws import DESTINATIONS, MODES, Plan
 from lab import JOB, Finding, Lab, Shell, name_process, read_text, wait_until
@@ -19,6 +20,7 @@ from losses import LOSSES
 QPOP_OPTIONS = {"unbuffered": "-u", "once": "-m"}
 AWAIT_READER = 'until [ -s "$NOTES/reader" ]; do sleep 0.001; done; '
 KEYS = 3
+ROOMY_DISK_PAGES = 400     # Just over 1 MiB stay free.
 USAGE_STATUS = 64
 CRASH_STATUSES = [128 + signal.SIGABRT, 128 + signal.SIGBUS,
                   128 + signal.SIGSEGV]
@@ -33,6 +35,10 @@ class FaultTrial:
         self.queue = "-"
         self.members: list[str] = []
         self.qpush = "qpush -K =" if plan.keys == "yes" else "qpush"
+        if plan.retries == "queue":
+            self.qpush += " -I 1::"
+        shell.variables |= {"JOB_LANGUAGE": plan.job,
+                            "READER_LANGUAGE": plan.reader}
         self.numbers = range(1, plan.count + 1)
         self.input = "".join(map(self.format_input, self.numbers))
 
@@ -67,9 +73,12 @@ class FaultTrial:
         (self.notes / "input").write_text(self.input)
         if plan.queue != "temporary":
             self.fill_queue()
-        if plan.retries == "yes":
+        if plan.retries != "no":
+            verb = "fail" if plan.retries == "yes" else "postpone"
             for number in range(3, plan.count, 7):
-                (self.notes / f"fail-{number}").write_text("once\n")
+                (self.notes / f"{verb}-{number}").write_text("once\n")
+        if plan.destination == "filling-disk":
+            (self.notes / "fill-job").write_text(f"{plan.held_number}\n")
         if plan.moment in ("job", "reader"):
             verb = "exit" if plan.fault == "reader-exits" else "hold"
             note = self.notes / f"{verb}-{plan.moment}"
@@ -77,6 +86,20 @@ class FaultTrial:
         if plan.destination.endswith("qpush"):
             room = plan.held_number if plan.moment == "reader" else 0
             self.shell.run(f"qctl create next max-messages={room}")
+
+    def start_mover(self) -> "subprocess.Popen[bytes]":
+        """Return once a first message has come through the retry queue."""
+        self.shell.run("qctl create retry && qctl create queue")
+        mover = self.shell.start("qpop -f -J retry | qpush -J queue")
+        self.shell.run("qpush retry first && qpop -W 300 queue")
+        return mover
+
+    def stop_mover(self, mover: "subprocess.Popen[bytes]") -> None:
+        """A job that has outlived its qpop may still be about to push."""
+        for note in self.notes.glob("postpone-*"):
+            note.write_text("")
+        self.shell.run("qctl close retry")
+        self.shell.finish(mover)
 
     def write_qpop(self, queue: str, extra: str) -> str:
         options, command = MODES[self.plan.mode]
@@ -114,10 +137,12 @@ class FaultTrial:
     def write_line(self) -> str:
         line = (f"trap : INT; {self.write_pipeline()}; "
                 'echo ${PIPESTATUS[*]} >"$NOTES/statuses"')
-        if self.plan.destination != "full-disk":
+        if not self.plan.has_small_disk:
             return line
         # The disk vanishes with its namespace, so its files are copied.
         pages = 2 + int(self.plan.share * len(self.input) / 4096)
+        if self.plan.destination == "filling-disk":
+            pages = ROOMY_DISK_PAGES
         line = (f"mount -t tmpfs -o nr_blocks={pages} small out || exit; "
                 f"{line}; trap '' INT; until cp -a out saved; do "
                 "rm -rf saved; done")
@@ -139,6 +164,19 @@ class FaultTrial:
                 os.kill(pid, number)
         except ProcessLookupError:
             pass
+
+    def await_death(self, name: str) -> None:
+        """A zombie has closed its files, unless another thread is left."""
+        directory = Path("/proc", read_text(self.notes / name).strip())
+
+        def is_dead() -> bool:
+            try:
+                return ") Z " in (directory / "stat").read_text() and \
+                    len(os.listdir(directory / "task")) == 1
+            except OSError:
+                return True
+
+        wait_until(is_dead, f"the death of {name}")
 
     def feed(self, line: "subprocess.Popen[bytes]") -> None:
         assert line.stdin is not None
@@ -163,6 +201,9 @@ class FaultTrial:
             if self.plan.moment == "start":
                 return all(read_text(self.notes / name).endswith("\n")
                            for name in self.members)
+            if self.plan.moment == "midway":
+                read = read_text(self.notes / "read")
+                return read.count("\n") >= self.plan.held_number
             if self.plan.moment == "end" or self.plan.fault == "reader-exits":
                 return False
             return self.is_held()
@@ -181,6 +222,7 @@ class FaultTrial:
         elif fault.startswith("kill-"):
             self.send_signal(fault.removeprefix("kill-"), line.pid,
                              signal.SIGKILL)
+            self.await_death(fault.removeprefix("kill-"))
         elif fault in ("interrupt", "two-interrupts"):
             for _ in range(1 if fault == "interrupt" else 2):
                 os.killpg(line.pid, signal.SIGINT)
@@ -200,7 +242,7 @@ class FaultTrial:
             if self.plan.destination == "qpush":
                 self.shell.run("qctl set next max-messages=0")
             self.shell.finish(line)
-        if self.plan.destination == "full-disk":
+        if self.plan.has_small_disk:
             self.shell.run("rmdir out && mv saved out")
         statuses = read_text(self.notes / "statuses").split()
         return dict(zip(self.members, map(int, statuses)))
@@ -253,7 +295,7 @@ class FaultTrial:
                                             not may_refuse):
                 raise Finding(f"{name} has ended with {status}")
         is_healthy = plan.fault == "none" and plan.retries == "no" and \
-            plan.destination not in ("closed", "full-disk")
+            plan.destination != "closed" and not plan.has_small_disk
         # A stall lets holds on NATS run out, and their messages come again.
         if is_healthy and plan.queue != "nats" and (
                 left or any(statuses.values())):
@@ -265,6 +307,12 @@ class FaultTrial:
         if surplus:
             raise Finding(f"the file has {surplus.total()} torn or repeated "
                           "lines")
+
+    def check_whole_lines(self, output: str) -> None:
+        torn = set(output.splitlines(keepends=True)) - \
+            set(map(self.format_message, self.numbers))
+        if torn:
+            raise Finding(f"the full disk has left {len(torn)} torn lines")
 
     def excuse(self, lost: set[int]) -> list[str]:
         """Return the names of the exceptions that permit this loss."""
@@ -285,14 +333,19 @@ class FaultTrial:
         return [loss.name for loss in losses]
 
     def run(self) -> list[str]:
+        mover = self.start_mover() if self.plan.retries == "queue" else None
         self.prepare()
         statuses = self.play()
+        if mover is not None:
+            self.stop_mover(mover)
         self.shell.typed.append(f"# {statuses}")
         left = self.find_numbers(self.drain_queue())
         output = self.read_output()
         self.check_statuses(statuses, left)
         if self.plan.mode.startswith("into"):
             self.check_exactly_once(output)
+        elif self.plan.destination == "full-disk" and self.plan.fault == "none":
+            self.check_whole_lines(output)
         seen = set(left + self.find_numbers(output))
         done = set(map(int, read_text(self.notes / "done").split()))
         stored = self.count_stored(statuses, seen | done)

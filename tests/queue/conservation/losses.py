@@ -6,10 +6,12 @@ dsqueue-pipe(7) has the same table, word for word.
 from dataclasses import dataclass
 from typing import Callable
 
-from draws import Plan
+from draws import READ_AHEAD_LANGUAGES, Plan
 
 PIPE_BYTES = 65536
 CAT_BYTES = 131072
+BUFFER_BYTES = 8192     # Python, Perl and Ruby read and write so much at once.
+BATCH_MESSAGES = 4
 
 
 @dataclass(frozen=True)
@@ -27,10 +29,34 @@ def count_fitting(plan: Plan, size: int) -> int:
     return size // (plan.padding + len("<1:>\n")) + 2
 
 
-def limit_pipes(plan: Plan) -> int:
+def reads_ahead(plan: Plan) -> bool:
+    return plan.destination == "filter" or plan.reader in READ_AHEAD_LANGUAGES
+
+
+def measure_read_ahead(plan: Plan) -> int:
+    """How many bytes can lie between qpop's pipe and the reader's work?"""
+    size = 0 if plan.reader == "own" else BUFFER_BYTES
+    if plan.reader in READ_AHEAD_LANGUAGES:
+        size = plan.count * (plan.padding + len("<99999:>\n"))
     if plan.destination == "filter":
-        return count_fitting(plan, PIPE_BYTES + CAT_BYTES + PIPE_BYTES)
-    return count_fitting(plan, PIPE_BYTES)
+        size += CAT_BYTES + PIPE_BYTES
+    return size
+
+
+def limit_pipes(plan: Plan) -> int:
+    return count_fitting(plan, PIPE_BYTES + measure_read_ahead(plan))
+
+
+def began_in_time(plan: Plan, lost: set[int]) -> bool:
+    """A job that starts after the reader's death has no line in the pipe."""
+    is_exact = plan.moment == "job" and plan.fault == "kill-reader" and \
+        plan.jobs == "1" and plan.queue != "nats" and \
+        plan.destination != "filter"
+    return not is_exact or max(lost) < plan.held_number + BATCH_MESSAGES
+
+
+def count_running(plan: Plan) -> int:
+    return BATCH_MESSAGES if plan.mode == "batch" else 1
 
 
 def limit_once(plan: Plan) -> int:
@@ -56,7 +82,7 @@ LOSSES = [
     Loss("pipe", "the reader of a pipe ends early",
          "the lines in the pipe",
          lambda plan: loses_reader(plan) and not follows_reader(plan),
-         limit_pipes),
+         limit_pipes, began_in_time),
     Loss("last", "the same with -u",
          "the last message that was ready",
          lambda plan: loses_reader(plan) and follows_reader(plan),
@@ -69,8 +95,17 @@ LOSSES = [
     Loss("ahead", "the same with -u, if it reads ahead",
          "the lines that it has read",
          lambda plan: loses_reader(plan) and follows_reader(plan) and
-         plan.destination == "filter",
-         lambda plan: count_fitting(plan, CAT_BYTES + PIPE_BYTES)),
+         reads_ahead(plan),
+         lambda plan: count_fitting(plan, measure_read_ahead(plan))),
+    Loss("buffer", "a reader is killed, even with -u",
+         "the results in its own output buffer",
+         lambda plan: loses_reader(plan) and plan.reader == "python",
+         lambda plan: count_fitting(plan, 2 * BUFFER_BYTES)),
+    Loss("ignored", "a serial command ignores a full disk",
+         "the output of the job that was running",
+         lambda plan: plan.commands_print_freely and plan.jobs == "1" and
+         plan.destination == "filling-disk",
+         count_running),
     Loss("unconfirmed", "a qpush that cannot confirm fails",
          "the lines that it has not stored",
          lambda plan: plan.destination == "atomic-qpush" and plan.ends_reader,
