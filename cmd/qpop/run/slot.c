@@ -2,12 +2,17 @@
 
 #include "slot_inside.h"
 
+#include <sys/param.h>
+
 #include <err.h>
 #include <stdlib.h>
 
 #include "cmd/qpop/io/events.h"
 #include "lib/exits.h"
+#include "lib/num.h"
 #include "outcome.h"
+
+#define DISMISSAL_NS	(10 * NUM_NS_PER_S)
 
 bool
 pool_is_halting(const struct pool *pool)
@@ -62,6 +67,18 @@ slot_is_working(const struct slot *slot)
 	if (slot->worker != NULL)
 		return !TAILQ_EMPTY(worker_sent(slot->worker));
 	return !TAILQ_EMPTY(&slot->running);
+}
+
+void
+slot_dismiss_worker(struct slot *slot)
+{
+	int64_t limit_ns = slot->pool->options->limit_ns;
+
+	if (slot->state != SLOT_RUNNING || !slot_is_idle(slot))
+		return;
+	worker_close_input(slot->worker);
+	slot->state = SLOT_DISMISSED;
+	slot->time_limit = mono_after(MAX(limit_ns, DISMISSAL_NS));
 }
 
 void

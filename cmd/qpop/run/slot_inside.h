@@ -6,8 +6,8 @@
  * A command goes through these states once for its messages.  A worker stays
  * RUNNING while its messages come and go.
  *
- * slot_start.c leads to RUNNING, slot_watch.c to the states in brackets, and
- * slot_end.c to the last two.
+ * slot_start.c leads to RUNNING, slot.c to DISMISSED, slot_watch.c to STOPPING,
+ * and slot_end.c to the last two.
  */
 #ifndef CMD_QPOP_RUN_SLOT_INSIDE_H
 #define CMD_QPOP_RUN_SLOT_INSIDE_H

@@ -2,14 +2,8 @@
 
 #include "slot_inside.h"
 
-#include <sys/param.h>
-
 #include <err.h>
 #include <signal.h>
-
-#include "lib/num.h"
-
-#define DISMISSAL_NS	(10 * NUM_NS_PER_S)
 
 static bool
 has_processes(const struct slot *slot)
@@ -35,18 +29,6 @@ slot_interrupt(struct slot *slot, const struct job_signal *received)
 		return;
 	slot->end = END_INTERRUPTED;
 	job_forward(slot->job, received);
-}
-
-void
-slot_dismiss_worker(struct slot *slot)
-{
-	int64_t limit_ns = slot->pool->options->limit_ns;
-
-	if (slot->state != SLOT_RUNNING || !slot_is_idle(slot))
-		return;
-	worker_close_input(slot->worker);
-	slot->state = SLOT_DISMISSED;
-	slot->time_limit = mono_after(MAX(limit_ns, DISMISSAL_NS));
 }
 
 /* Answers count only until we have decided to end the worker. */
