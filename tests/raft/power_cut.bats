@@ -52,8 +52,8 @@ start_clients() {
 	spawn_client watched -W 2.9 watch -r 1 key
 	spawn_client ran -W 2.9 watch key sh -c 'cat; echo'
 	spawn_client tailed -W 2.9 tail -f
-	spawn_client held -W 30 elect -m ann job sh -c \
-	    'while [ ! -e resign ]; do sleep 0.1; done'
+	mkfifo resign
+	spawn_client held -W 30 elect -m ann job cat resign
 	holder=$spawned
 	wait_until 30 ask elect job
 	spawn_client observed -W 2.9 elect -f job
@@ -85,7 +85,7 @@ check_that_all_go_on() {
 		((before > 0 && left > before))
 	}
 	poll=0.2 wait_until 30 is_renewed "$@"
-	: >resign
+	timeout 60 tee resign </dev/null
 	wait_status 0 "$holder"
 	wait_until 30 has_printed observed 'ann bob'
 }

@@ -263,14 +263,20 @@ test_locks(void)
 	DO("SET k v FENCE l:2", "-FENCED the token is not the holder's\r\n");
 	DO("SET k v FENCE x", "-ERR a fence is LOCK:TOKEN\r\n");
 	ASK("HOLDER l", "*6\r\n$1\r\nl\r\n$1\r\nA\r\n:1\r\n$0\r\n\r\n:1000\r\n:2\r\n");
-	is_int(await("HOLDERWAIT l 1 10", &cursor, false), 0, "holder: the same");
-	is_int(await("HOLDERWAIT l 1 10", &cursor, true), 1, "holder: time is up");
+	is_int(await("HOLDERWAIT l 1 10", &cursor, false), 0,
+	    "holder: the same");
+	is_int(await("HOLDERWAIT l 1 10", &cursor, true), 1,
+	    "holder: time is up");
 	is_str(reply, ":1\r\n", "holder: and it is still the same");
-	is_int(await("HOLDERWAIT l 0 10", &cursor, false), 1, "holder: a new one");
-	is_int(await("HOLDERWAIT m 0 10", &cursor, false), 0, "holder: still none");
-	is_int(await("HOLDERWAIT m 1 10", &cursor, false), 1, "holder: it is gone");
+	is_int(await("HOLDERWAIT l 0 10", &cursor, false), 1,
+	    "holder: a new one");
+	is_int(await("HOLDERWAIT m 0 10", &cursor, false), 0,
+	    "holder: still none");
+	is_int(await("HOLDERWAIT m 1 10", &cursor, false), 1,
+	    "holder: it is gone");
 	is_str(reply, ":0\r\n", "holder: and there is no other");
-	is_int(await("HOLDERWAIT l x 10", &cursor, false), 1, "holder: no token");
+	is_int(await("HOLDERWAIT l x 10", &cursor, false), 1,
+	    "holder: no token");
 	is_str(reply, "-ERR value is not an integer or out of range\r\n",
 	    "holder: that is an error");
 	/* B's lease ends at the same time as A's: C is granted. */

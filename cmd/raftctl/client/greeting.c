@@ -322,14 +322,15 @@ open_socket(const struct client *c, const struct door *d)
 	return sock_connect(path);
 }
 
-/* raftctl init starts no node, which a new user may not expect.  Keeps errno. */
+/* raftctl init starts no node, which may surprise a user.  Keeps errno. */
 static void
 note_if_never_started(struct client *c, const struct greeting *g)
 {
 	struct cluster cl;
 	int errnum = errno;
 
-	if (cluster_read(c->dir, g->door.id, &cl) == 0 && cl.state == CLUSTER_NEW)
+	if (cluster_read(c->dir, g->door.id, &cl) == 0 &&
+	    cl.state == CLUSTER_NEW)
 		(void)snprintf(c->hint, sizeof(c->hint), " (%s has never run; "
 		    "start each node, as in: raftnode -C %s -i %" PRIu64 " &)",
 		    g->name, quote_word(c->dir), g->door.id);

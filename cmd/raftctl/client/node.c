@@ -156,12 +156,16 @@ client_choose_copy(struct client *c)
 
 	for (size_t i = 0; i < c->doors_cnt; i++) {
 		redisReply *r = ask_door_for_info(c, &c->doors[i]);
+		uint64_t entries;
 		char name[24];
 
-		if (r != NULL && info_number(r->str, "entries") > most_entries &&
-		    cluster_parse_id(info_field(r->str, "id", name, sizeof(name)),
-		    &chosen_id) == 0) {
-			most_entries = info_number(r->str, "entries");
+		if (r == NULL)
+			continue;
+		entries = info_number(r->str, "entries");
+		(void)info_field(r->str, "id", name, sizeof(name));
+		if (entries > most_entries &&
+		    cluster_parse_id(name, &chosen_id) == 0) {
+			most_entries = entries;
 			chosen_door = i;
 		}
 		freeReplyObject(r);

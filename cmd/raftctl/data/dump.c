@@ -181,8 +181,8 @@ choose_source(struct client *c, const struct options *opt)
 	uint64_t id;
 
 	client_set_linear(c);		/* pages of several nodes differ */
-	if (opt->consistency == NULL || strcmp(opt->consistency, "stale") != 0 ||
-	    client_finds_majority(c))
+	if (opt->consistency == NULL ||
+	    strcmp(opt->consistency, "stale") != 0 || client_finds_majority(c))
 		return;
 	why = client_reason(c);
 	if ((id = client_choose_copy(c)) == 0)

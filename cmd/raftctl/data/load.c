@@ -145,8 +145,8 @@ read_line(struct dump *dump, const char *text, size_t len)
 	else if ((uint64_t)keys_cnt == dump->keys.cnt)
 		dump->whole = true;
 	else
-		errx(EX_DATAERR, "line %zu: it counts %" PRId64 " keys, but the "
-		    "dump has %zu; nothing was loaded", line, keys_cnt,
+		errx(EX_DATAERR, "line %zu: it counts %" PRId64 " keys, but "
+		    "the dump has %zu; nothing was loaded", line, keys_cnt,
 		    dump->keys.cnt);
 }
 
@@ -203,7 +203,8 @@ static int64_t
 jump_above(struct client *c, int64_t highest, int64_t rev)
 {
 	const int64_t jump = (int64_t)FSM_RECOVERED_JUMP;
-	int64_t token = client_last_token(c), short_by = highest - MIN(rev, token);
+	int64_t token = client_last_token(c);
+	int64_t short_by = highest - MIN(rev, token);
 	const char *why = NULL;
 	struct words w = { 0 };
 

@@ -1,9 +1,9 @@
 /*
  * observe: see observe.h.
  *
- * A node answers HOLDERWAIT from its own copy, which may be old.  So that answer
- * only ends the wait, and a linearizable HOLDER says what is printed.  The same
- * read shows, once a second, whether the node still reaches a majority.
+ * A node answers HOLDERWAIT from its own copy, which may be old.  So that
+ * answer only ends the wait, and a linearizable HOLDER says what is printed.
+ * The same read shows, once a second, that the node still reaches a majority.
  */
 
 #include "observe.h"
@@ -16,14 +16,14 @@
 
 #define BLOCK_MS	"1000"
 #define POLL_MS		200
-#define UPGRADE_NS	(10 * NUM_NS_PER_S)	/* an older node is asked again */
+#define UPGRADE_NS	(10 * NUM_NS_PER_S)	/* it may be upgraded by then */
 
 struct observation {
 	struct client *client;
 	const struct options *opt;
 	const char *name;
 	int64_t token;		/* of the lock's holder; 0: it has none */
-	int64_t printed;	/* the token of the last line; 0: that was empty */
+	int64_t printed;	/* the last line's token; 0: empty; -1: none */
 	struct mono poll_until;	/* the node does not know HOLDERWAIT */
 	struct mono next_poll;
 };
@@ -102,8 +102,8 @@ read_holder(struct observation *o, const struct words *w)
 
 	while (reply_is(r = ask_any_cluster(o, w), "CLUSTERDOWN")) {
 		if (!o->opt->quiet && mono_passed(tell)) {
-			warnx("%s: %s; the last line may be out of date", o->name,
-			    r->str);
+			warnx("%s: %s; the last line may be out of date",
+			    o->name, r->str);
 			tell = MONO_NEVER;
 		}
 		freeReplyObject(r);

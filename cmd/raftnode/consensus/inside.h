@@ -22,7 +22,7 @@ _Static_assert(RAFT_VERSION_NUMBER == 2201,
 #define LATENCIES	1024		/* of the last writes */
 #define DIGESTS		4096		/* of the last changes */
 #define CAPACITY_MIN	(CONSENSUS_SEGMENT / 1024)	/* KiB of unused log */
-#define FEATURE_CAPACITY 0x0001		/* libraft's: the capacity is reported */
+#define FEATURE_CAPACITY 0x0001		/* libraft's: capacity is reported */
 #define FEATURE_FULL	0x8000		/* see store_full(); libraft ignores it */
 #define FEATURE_FETCHING 0x4000		/* see backlog.c; libraft ignores it */
 #define RECORD_LEN	48

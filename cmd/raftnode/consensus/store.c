@@ -258,7 +258,7 @@ store_turn(struct consensus *c)
 	    d->io->capacity == 0 && d->has_room(d->arg))
 		d->io->capacity = CAPACITY_MIN;
 	(void)store_full(c);	/* a leader must notice it, too */
-	/* libraft would refuse all entries, as it does when the disks are full. */
+	/* libraft would refuse all entries, as if the disks were full. */
 	raft_set_capacity_threshold(&c->raft,
 	    consensus_disks_lag(c) ? 0 : CAPACITY_MIN);
 }

@@ -1,4 +1,4 @@
-/* park: RWATCH, TAIL, LOCKWAIT and HOLDERWAIT wait here for what they ask for. */
+/* park: RWATCH, TAIL, LOCKWAIT and HOLDERWAIT wait here for their answers. */
 
 #include <stdlib.h>
 

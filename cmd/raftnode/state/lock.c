@@ -425,7 +425,7 @@ lock_holder(struct fsm *f, const struct resp_arg *argv, size_t argc,
 		show(f, l, out);
 }
 
-/* HOLDERWAIT name token ms: the holder's token or 0, once that is another one */
+/* HOLDERWAIT name token ms: the holder's token or 0, once that differs */
 int
 lock_holder_wait(struct fsm *f, const struct resp_arg *argv, size_t argc,
     uint64_t *cursor, bool last, struct buf *out)
