@@ -154,17 +154,51 @@ new'
 	run -1 grep spared log
 }
 
-@test "partsim disk --strict: a process that computes after a failed call holds up no other" {
+@test "partsim disk --strict: after a call without effect, a process holds up no other" {
+	mkfifo fifo
 	experiment <<-'EOF'
-		py 'os.mkdir("d"); read, write = os.pipe(); os.symlink("x", "d/x")
+		on 'mkdir d; touch file; sync .'
+		for then in 'while True: pass' 'open("../fifo")'; do
+			py "read, write = os.pipe()
 		if os.fork() == 0:
-		    try: os.rmdir("d")
-		    except OSError: os.close(write)
-		    while True: pass
-		os.close(write); os.read(read, 1); os.mkdir("e")'
-		partsim powercut n1
+		    os.open('file', os.O_CREAT); os.close(write)
+		    $then
+		os.close(write); os.read(read, 1); os.rmdir('d')"
+			partsim powercut n1
+		done
 	EOF
-	assert_match "$output" ' names=3$'
+	assert_match "${lines[*]}" ' names=1 .* names=1$'
+	assert_eq "$stderr" ''
+}
+
+@test "partsim disk --strict: a sync or truncation that the cut stalls keeps no name" {
+	experiment <<-'EOF'
+		on 'touch file; sync .'
+		for call in 'os.fsync(fd)' 'open("file", "w")'; do
+			# On a busy machine, the process may miss the 100 ms.
+			for try in $(seq 50); do
+				py "fd = os.open('.', 0)
+		if os.fork() == 0:
+		    for i in range(1 << 30): os.mkdir(f'{os.getpid()}.{i}'); $call"
+				partsim powercut n1 | grep -o 'names=1' && break
+			done
+		done
+	EOF
+	assert_eq "${lines[*]}" 'names=1 names=1'
+}
+
+# bats test_tags=slow
+@test "partsim disk --strict: keeps at most 65536 changes, in 64M of memory" {
+	experiment <<-'EOF'
+		py 'names = ["a" * 255, "b" * 255]; os.mkdir(names[0])
+		for i in range(65536): os.rename(*names); names.reverse()'
+		init=$(partsim status | sed -n 's/.*n1 pid=\([0-9]*\).*/\1/p')
+		partsim powercut n1
+		awk '/^VmHWM/ { print $2 }' /proc/$init/status
+	EOF
+	assert_match "${lines[0]}" ' names=1$'
+	assert_match "$stderr" 'too many without a sync$'
+	sanitized || [ "${lines[1]}" -lt 65536 ]
 }
 
 @test "partsim disk --strict: beyond its limits, older changes survive and it says so" {

@@ -162,32 +162,38 @@ has_run_for_long(pid_t thread, uint64_t *first_ticks)
 }
 
 /*
- * A thread that waits for us sleeps in seccomp with the state S.  One that has
- * been answered may wait there too, for a lock, but with the state D.
+ * A thread may have stopped at the end of its call, or repeat the call and wait
+ * for us.  It then sleeps in seccomp with the state S.  One that has just been
+ * answered may wait there too, for a lock, but with the state D.
  */
 static bool
-waits_for_listener(pid_t thread)
+is_outside_call(pid_t thread)
 {
 	char text[PROC_TEXT_LEN];
+	bool is_in_seccomp = read_proc_file(thread, "wchan", text) == 0 &&
+	    strstr(text, "seccomp") != NULL;
+	char state;
 
-	if (read_proc_file(thread, "wchan", text) == -1 ||
-	    strstr(text, "seccomp") == NULL ||
-	    read_proc_file(thread, "stat", text) == -1)
+	if (read_proc_file(thread, "stat", text) == -1)
 		return false;
-	return find_stat_field(text, STAT_STATE)[0] == 'S';
+	state = find_stat_field(text, STAT_STATE)[0];
+	return state == 'T' || (state == 'S' && is_in_seccomp);
 }
 
-/* The file "syscall" begins with "running", or with the number of a call. */
+/* The file "syscall" has "running", or a number and arguments such as 0x1f. */
 bool
-caller_has_returned(pid_t thread, int number, uint64_t *first_ticks)
+caller_has_returned(const struct caller_call *call, uint64_t *first_ticks)
 {
-	char text[PROC_TEXT_LEN];
+	char text[PROC_TEXT_LEN], *rest;
 
-	if (read_proc_file(thread, "syscall", text) == -1)
+	if (read_proc_file(call->thread, "syscall", text) == -1)
 		return errno == ENOENT || errno == ESRCH;
 	if (skip_prefix(text, "running") != NULL)
-		return has_run_for_long(thread, first_ticks);
-	if (strtol(text, NULL, 10) != number)
+		return has_run_for_long(call->thread, first_ticks);
+	if (strtol(text, &rest, 10) != call->number)
 		return true;
-	return waits_for_listener(thread);
+	for (size_t i = 0; i < CALLER_ARGUMENTS; i++)
+		if (strtoull(rest, &rest, 16) != call->arguments[i])
+			return true;
+	return is_outside_call(call->thread);
 }

@@ -14,6 +14,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define CALLER_ARGUMENTS	3
+
+/* This is enough to tell a system call from the next one of its thread. */
+struct caller_call {
+	pid_t thread;
+	int number;
+	uint64_t arguments[CALLER_ARGUMENTS];
+};
+
 int	caller_read(pid_t thread, uint64_t address, void *to, size_t len);
 
 /* Find the position of a descriptor, and its flags as open(2) has them. */
@@ -31,10 +40,11 @@ int	caller_read_path(pid_t thread, int at, uint64_t address,
 	    char path[PATH_MAX]);
 
 /*
- * Has the thread left the system call with this number?  Ask until it has.
+ * Has the thread left the system call?  Ask until it has.
  * *first_ticks begins as CALLER_NO_TICKS, and is kept between the questions.
  */
 #define CALLER_NO_TICKS	UINT64_MAX
-bool	caller_has_returned(pid_t thread, int number, uint64_t *first_ticks);
+bool	caller_has_returned(const struct caller_call *call,
+	    uint64_t *first_ticks);
 
 #endif /* CMD_PARTSIM_DISK_CALLER_H */

@@ -462,10 +462,13 @@ note_path_call(struct held_call *held, const struct seccomp_notif *request)
 
 	if (truncates != 1)
 		return truncates;
-	if (disk->stall_syncs)
-		held->stalled = true;
-	else
+	if (!disk->stall_syncs) {
 		names_sync(disk->names);
+		return 0;
+	}
+	held->stalled = true;
+	/* The call is over before it has run, so no other may wait for it. */
+	names_check(disk->names, held->thread);
 	return 0;
 }
 

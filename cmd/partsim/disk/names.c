@@ -13,7 +13,6 @@
 #include "lib/array.h"
 #include "lib/clock.h"
 #include "lib/num.h"
-#include "caller.h"
 #include "change.h"
 
 #define SETTLE_NS	(5 * NUM_NS_PER_S)
@@ -25,8 +24,7 @@ struct names {
 	struct change *changes;		/* The oldest is first. */
 	size_t changes_cnt, changes_cap;
 	struct change pending;		/* All 0 if it will change nothing. */
-	pid_t pending_thread;		/* 0 if no call is pending. */
-	int pending_number;
+	struct caller_call waited_for;	/* Thread 0: no call is pending. */
 	bool were_changed;
 	struct names_report report;
 };
@@ -49,7 +47,7 @@ static void
 drop_pending(struct names *names)
 {
 	change_release(&names->pending);
-	names->pending_thread = 0;
+	names->waited_for.thread = 0;
 }
 
 static bool
@@ -140,7 +138,7 @@ record_pending(struct names *names, const struct stat *now)
 
 	names->were_changed = true;
 	names->report.changes++;
-	names->pending_thread = 0;
+	names->waited_for.thread = 0;
 	if (change->action == NAMES_CROSS) {
 		keep_changes(names, NAMES_CROSSED, &change->place);
 		return;
@@ -184,8 +182,8 @@ look_for_effect(struct names *names, bool is_over)
 void
 names_check(struct names *names, pid_t thread)
 {
-	if (names != NULL && names->pending_thread != 0)
-		look_for_effect(names, thread == names->pending_thread);
+	if (names != NULL && names->waited_for.thread != 0)
+		look_for_effect(names, thread == names->waited_for.thread);
 }
 
 void
@@ -194,15 +192,14 @@ names_settle(struct names *names)
 	uint64_t first_ticks = CALLER_NO_TICKS;
 	struct mono deadline;
 
-	if (names == NULL || names->pending_thread == 0)
+	if (names == NULL || names->waited_for.thread == 0)
 		return;
 	deadline = mono_after(SETTLE_NS);
 	/* The thread has usually been woken on this processor. */
 	(void)sched_yield();
 	look_for_effect(names, false);
-	while (names->pending_thread != 0) {
-		if (caller_has_returned(names->pending_thread,
-		    names->pending_number, &first_ticks)) {
+	while (names->waited_for.thread != 0) {
+		if (caller_has_returned(&names->waited_for, &first_ticks)) {
 			look_for_effect(names, true);
 		} else if (mono_passed(deadline)) {
 			errno = ETIMEDOUT;
@@ -277,6 +274,23 @@ find_place(struct names *names, const char *path, struct place *place)
 	return place->name != NULL ? 0 : -1;
 }
 
+/* Most renames stay in one directory, and a path through /proc is slow. */
+static int
+find_old_place(struct names *names, const struct names_call *call,
+    struct change *change)
+{
+	const char *name = strrchr(call->old_path, '/') + 1;
+	size_t parent_len = (size_t)(name - call->old_path);
+
+	if (change->place.directory == NULL || name[0] == '\0' ||
+	    strncmp(call->path, call->old_path, parent_len) != 0 ||
+	    strcmp(call->path + parent_len, change->place.name) != 0)
+		return find_place(names, call->old_path, &change->old_place);
+	change->old_place.directory = change->place.directory;
+	change->old_place.name = strdup(name);
+	return change->old_place.name != NULL ? 0 : -1;
+}
+
 /* Set *inode to what a place holds, or to NULL. */
 static int
 find_inode(struct names *names, const struct place *place, struct inode **inode)
@@ -310,7 +324,7 @@ prepare_rename(struct names *names, const struct names_call *call,
 {
 	struct place *place = &change->place, *old = &change->old_place;
 
-	if (find_place(names, call->old_path, old) == -1)
+	if (find_old_place(names, call, change) == -1)
 		return -1;
 	if (place->directory == NULL && old->directory == NULL)
 		return 0;
@@ -379,10 +393,8 @@ names_note(struct names *names, const struct names_call *call)
 		return;
 	}
 	if (may_be_on_disk(&names->pending.place) ||
-	    may_be_on_disk(&names->pending.old_place)) {
-		names->pending_thread = call->thread;
-		names->pending_number = call->number;
-	}
+	    may_be_on_disk(&names->pending.old_place))
+		names->waited_for = call->made;
 	if (prepared == 0)
 		change_release(&names->pending);
 }
@@ -419,7 +431,7 @@ names_undo(struct names *names, struct names_report *report)
 
 	if (names == NULL)
 		return;
-	if (names->pending_thread != 0)
+	if (names->waited_for.thread != 0)
 		look_for_effect(names, true);
 	while (names->changes_cnt > 0) {
 		newest = &names->changes[names->changes_cnt - 1];

@@ -32,6 +32,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "caller.h"
 #include "undo.h"
 
 #define NAMES_CHANGES_MAX	65536U
@@ -51,8 +52,7 @@ enum names_action {
 /* The paths are valid in this process; see caller_read_path(). */
 struct names_call {
 	enum names_action action;	/* Any but NAMES_CROSS. */
-	pid_t thread;
-	int number;			/* That of the system call. */
+	struct caller_call made;
 	const char *path;		/* For a rename, the new name. */
 	const char *old_path;		/* NULL unless it is a rename. */
 };

@@ -140,10 +140,12 @@ static void
 note_action(const struct held_call *held, enum names_action action,
     const char *old_path)
 {
-	const struct names_call call = { .action = action,
-	    .thread = held->thread, .number = held->call->number,
-	    .path = held->path, .old_path = old_path };
+	struct names_call call = { .action = action, .path = held->path,
+	    .old_path = old_path, .made = { .thread = held->thread,
+	    .number = held->call->number } };
 
+	memcpy(call.made.arguments, held->data->args,
+	    sizeof(call.made.arguments));
 	names_note(held->names, &call);
 }
 
