@@ -106,10 +106,13 @@ new'
 		on 'mkdir d; mkfifo d/fifo; ln -s nowhere d/symlink; echo a >d/sparse
 		    truncate -s 9M d/sparse; echo b >>d/sparse; chmod 440 d/sparse
 		    ln d/sparse d/twin; sync d/sparse'
+		# Not every file system has extended attributes.
+		py 'os.setxattr("d", "user.key", b"value")' 2>/dev/null && has_key=1
 		look >before
 		on 'rm -rf d'
 		partsim powercut n1
 		look | diff before -
+		[ -z "$has_key" ] || py 'assert os.getxattr("d", "user.key") == b"value"'
 	EOF
 	assert_match "$output" ' names=5$'
 	[ "$(du -k disk/d/sparse | cut -f 1)" -lt 1024 ]

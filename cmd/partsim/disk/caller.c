@@ -127,7 +127,7 @@ caller_translate_path(pid_t thread, int at, const char *given,
 int
 caller_read_path(pid_t thread, int at, uint64_t address, char path[PATH_MAX])
 {
-	char given[PATH_MAX];
+	char given[PATH_MAX] = "";
 
 	if (read_string(thread, address, given) == -1)
 		return -1;

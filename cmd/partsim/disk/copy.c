@@ -122,12 +122,13 @@ copy_extended_attributes(const char *from, const char *to)
 {
 	static char names[XATTR_LIST_MAX], value[XATTR_SIZE_MAX];
 	ssize_t names_len = listxattr(from, names, sizeof(names));
+	const char *name = names;
 
-	for (ssize_t at = 0; at < names_len; at += strlen(names + at) + 1) {
-		ssize_t len = getxattr(from, names + at, value, sizeof(value));
+	for (; name - names < names_len; name += strlen(name) + 1) {
+		ssize_t len = getxattr(from, name, value, sizeof(value));
 
 		if (len != -1)
-			(void)setxattr(to, names + at, value, (size_t)len, 0);
+			(void)setxattr(to, name, value, (size_t)len, 0);
 	}
 }
 
