@@ -118,6 +118,15 @@ new'
 	[ "$(du -k disk/d/sparse | cut -f 1)" -lt 1024 ]
 }
 
+@test "partsim disk --strict: a deleted file loses its unsynced writes, many files later" {
+	experiment <<-'EOF'
+		on 'echo kept >file; sync file; echo lost >>file; rm file
+		    for i in $(seq 50); do echo text >$i; done'
+		partsim -q powercut n1
+	EOF
+	assert_file disk/file kept
+}
+
 @test "partsim disk --strict: follows descriptors, /proc/self and O_TMPFILE" {
 	experiment <<-'EOF'
 		on 'mkdir d; sync d'
@@ -261,6 +270,7 @@ new'
 		list; list out; list disk2
 	EOF
 	assert_match "${lines[*]}" ' names=2 dangling dir link made renamed target new$'
+	assert_eq "$stderr" ''
 	assert_file out/target precious
 	stat -c '%A %y' out/target | diff before -
 }
