@@ -92,6 +92,31 @@ assert_untried() {	# queue messages
 	assert_untried q "$(seq 3 5)"
 }
 
+@test "a serial worker with -b loses no output that lacks a newline" {
+	cat >worker <<-'END'
+	use JSON::PP;
+	open my $answers, '>&=', 3;
+	while (<STDIN>) {
+		my $message = decode_json $_;
+		syswrite STDOUT, sprintf '%299s;', $message->{payload};
+		syswrite $answers, "$message->{tag} 0\n";
+		select undef, undef, undef, 0.002;
+	}
+	END
+	seq 100 | qpush q
+	on_small_disk 8k 'qpop -a -J -b 100 --worker q perl worker >>disk/out
+	    cat disk/out'
+	{ grep -o '[0-9]*;' <<<"$output" | tr -d ';'; qpop -a q; } | sort -nu |
+	    cmp - <(seq 100)
+}
+
+@test "a serial job of Node that exits at once loses nothing on a small disk" {
+	echo 'console.log("x".repeat(900000)); process.exit(0)' >job.js
+	qpush q a
+	on_small_disk 1000k 'qpop -x q node job.js >disk/out; wc -c <disk/out'
+	assert_eq "$output" 900001
+}
+
 @test "a serial job keeps qpop's own output, with 1 MiB free or with no size" {
 	local show='qpop q stat -L -c %F /dev/stdout'
 	seq 5 | qpush q

@@ -12,6 +12,7 @@
 #include <sys/param.h>
 
 #include <err.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -121,9 +122,17 @@ relay_get_channel(struct relay *relay, size_t index)
 int
 relay_connect(struct relay_channel *channel)
 {
-	if (channel->write_fd == -1 && events_make_pipe(&channel->read_fd,
-	    &channel->write_fd, &channel->readable) == -1)
+	if (channel->write_fd != -1)
+		return channel->write_fd;
+	if (events_make_pipe(&channel->read_fd, &channel->write_fd,
+	    &channel->readable) == -1)
 		return -1;
+	/*
+	 * A serial job is used to a file.  Node's process.exit() drops all that
+	 * a pipe has not taken, so this one takes as much as the disk could.
+	 */
+	if (channel->relay->channels_cnt == 1)
+		(void)fcntl(channel->write_fd, F_SETPIPE_SZ, SINK_ROOM_MIN);
 	channel->was_connected = true;
 	return channel->write_fd;
 }

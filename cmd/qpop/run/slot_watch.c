@@ -44,8 +44,9 @@ read_answers(struct slot *slot, bool force)
 	if (TAILQ_EMPTY(&answered))
 		return;
 	TAILQ_CONCAT(&slot->ended, &answered, link);
-	/* An unfinished line may belong to a message that still runs. */
-	relay_request_flush(slot->channel, !slot_is_working(slot));
+	/* An unfinished line must not mix with the output of other workers. */
+	relay_request_flush(slot->channel,
+	    slot->pool->options->jobs == 1 || !slot_is_working(slot));
 }
 
 struct mono

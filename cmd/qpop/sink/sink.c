@@ -18,8 +18,6 @@
 #include "lib/num.h"
 #include "tail.h"
 
-#define SAFE_ROOM_MIN	(UINT64_C(1) << 20)
-
 static const struct sink_operations *const kinds[] = {
 	[SINK_PLAIN] = &plain_operations,
 	[SINK_READER] = &reader_operations,
@@ -337,8 +335,8 @@ is_disk_almost_full(void)
 
 	if (fstatvfs(STDOUT_FILENO, &disk) == -1 || disk.f_blocks == 0)
 		return false;
-	return disk.f_bavail < SAFE_ROOM_MIN &&
-	    disk.f_bavail * disk.f_frsize < SAFE_ROOM_MIN;
+	return disk.f_bavail < SINK_ROOM_MIN &&
+	    disk.f_bavail * disk.f_frsize < SINK_ROOM_MIN;
 }
 
 bool

@@ -34,6 +34,9 @@
 /* Output with this mark is safe already. */
 #define SINK_SAFE_MARK	UINT64_C(0)
 
+/* A disk with fewer bytes available is almost full. */
+#define SINK_ROOM_MIN	(1U << 20)
+
 /* Each command that waits for a qpush keeps descriptors open. */
 #define SINK_PENDING_COMMANDS_MAX	32U
 
