@@ -88,6 +88,7 @@ write_script() {	# line ...
 	    "case \${1-} in -h|--help) exit ;; *) $loop ;; esac" \
 	    "if true; then ($loop) fi" \
 	    "$loop </dev/stdin" \
+	    "cat | $loop" \
 	    "$loop <\"\${1:-/dev/stdin}\""; do
 		write_script '#!/bin/bash' "$text"
 		is_warned_of ./job
@@ -100,6 +101,8 @@ write_script() {	# line ...
 	local text
 	for text in \
 	    "tr , '\\n' | $loop" \
+	    "cat job | $loop" \
+	    "cat | sort | $loop" \
 	    $'sort |\n\t'"$loop" \
 	    "sort | { read -r header; $loop; }" \
 	    "sort | (cd / && $loop)" \

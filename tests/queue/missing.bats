@@ -370,6 +370,19 @@ $start_over"
 	assert_match "$stderr" 'has changed; 3 results'
 }
 
+@test "missing: cron hears of another script for the same interpreter" {
+	echo 'echo "$1"' | tee a.sh >b.sh
+	echo 'print "$ARGV[0]\n"' | tee a.pl >b.pl
+	typed 1 -x job sh a.sh monday
+	run -0 typed 2 -x job sh -e a.sh tuesday
+	assert_eq "$stderr" ''
+	run -0 typed 3 -x job sh b.sh tuesday
+	assert_match "$stderr" 'has changed; 2 results'
+	typed 4 -q -x job perl -w a.pl
+	run -0 typed 5 -x job perl -w b.pl
+	assert_match "$stderr" 'has changed; 4 results'
+}
+
 @test "missing: under -k, cron hears only of the dead letters of this run" {
 	local dead='1 result is missing, because of 1 dead letter'
 	local line='seq "$0" | qpush --resume job | qpop -r 1 -k -x job test 3 !='

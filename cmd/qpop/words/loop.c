@@ -3,7 +3,7 @@
  *
  * Each scan_*() function consumes a part of the script, and returns the first
  * thing in it that reads the script's own standard input.  A part that follows
- * a pipe, or has a "<", reads something else.
+ * a pipe, or has a "<", reads something else, except after a plain cat.
  */
 
 #include "loop.h"
@@ -18,6 +18,7 @@
 enum reader {
 	READER_NONE,
 	READER_LOOP,		/* It skips a line without a newline. */
+	READER_CAT,		/* It passes the message on unchanged. */
 	READER_OTHER,
 };
 
@@ -285,6 +286,9 @@ find_reader(const struct scanner *scanner, const struct simple_command *command)
 	for (size_t i = 0; i < scanner->functions_cnt; i++)
 		if (strcmp(command->name, scanner->functions[i].name) == 0)
 			return scanner->functions[i].reader;
+	if (matches(command->name, "cat") && command->operands_cnt == 0 &&
+	    scanner->token == TOKEN_PIPE)
+		return READER_CAT;
 	if (scanner->script->loop_must_be_first && is_filter(command))
 		return READER_OTHER;
 	return READER_NONE;
@@ -399,7 +403,9 @@ scan_list(struct scanner *scanner)
 			continue;
 		}
 		reader = scan_command(scanner);
-		if (!is_piped)
+		if (!is_piped && reader == READER_CAT)
+			next_token(scanner);
+		else if (!is_piped)
 			first = keep_first(first, reader);
 		is_piped = false;
 	}

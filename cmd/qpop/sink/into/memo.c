@@ -37,10 +37,13 @@ hash_command(const struct into_origin *origin)
 static uint64_t
 hash_program(const struct into_origin *origin)
 {
+	const char *program = origin->script;
+
 	if (origin->command == NULL)
 		return NO_COMMAND;
-	return hash64(origin->command[0], strlen(origin->command[0]),
-	    (unsigned char)origin->passing);
+	if (program == NULL)
+		program = origin->command[0];
+	return hash64(program, strlen(program), (unsigned char)origin->passing);
 }
 
 /* --- the file ------------------------------------------------------------ */
