@@ -4,7 +4,9 @@
 # certificate NAME [NAMES [DAYS]]: NAME.crt and NAME.key, signed by ca.crt
 certificate() {
 	local new=(openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
-	[ -e ca.crt ] || "${new[@]}" -x509 -subj /CN=ca -keyout ca.key -out ca.crt
+	# Python 3.13 refuses an authority that does not state the use of its key.
+	[ -e ca.crt ] || "${new[@]}" -x509 -subj /CN=ca -keyout ca.key -out ca.crt \
+	    -addext keyUsage=critical,keyCertSign
 	"${new[@]}" -subj "/CN=$1" -keyout "$1.key" |
 	    openssl x509 -req -CA ca.crt -CAkey ca.key -days "${3-1}" -out "$1.crt" \
 		-extfile <(echo "subjectAltName=${2-DNS:localhost}")
