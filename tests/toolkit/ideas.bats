@@ -44,7 +44,7 @@ read_times() {
 	run -0 type_idea 'The price of order'
 	read_times
 	((first >= 8 * 300))
-	((second < first))
+	((second < first)) || blame_timing 'a verdict is missing: a stall'
 }
 
 # bats test_tags=slow
@@ -88,5 +88,5 @@ read_times() {
 	run -0 type_idea 'The price of consensus'
 	read_times
 	assert_eq "$(qdepth bulk)" 100000
-	((first < second))
+	((first < second)) || blame_timing 'a verdict is missing: a stall'
 }

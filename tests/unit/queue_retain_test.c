@@ -1,4 +1,4 @@
-/* queue_retain_test: retain=DURATION, with clocks that the test sets forward. */
+/* queue_retain_test: retain=DURATION, with clocks that the test advances. */
 
 #include <sys/syscall.h>
 
@@ -30,7 +30,8 @@ static void
 push_at(time_t minute, size_t len)
 {
 	static const char payload[LARGE_SIZE];
-	struct queue_message message = { .payload = payload, .payload_len = len };
+	struct queue_message message = { .payload = payload,
+	    .payload_len = len };
 	struct queue_pushed pushed;
 	struct queue_batch batch;
 
