@@ -12,7 +12,6 @@
 
 #include "cmd/qpop/io/copier.h"
 #include "cmd/qpop/sink/sink.h"
-#include "cmd/qpop/words/shell.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/opt.h"
@@ -567,8 +566,6 @@ open_into(struct consumer *consumer)
 	    .command = o->command, .report_news = missing_report_file,
 	    .arg = consumer };
 
-	if (o->command != NULL)
-		origin.script = shell_find_script_file(o->command);
 	if (o->argument)
 		origin.passing = o->expand ? 'e' : 'x';
 	return into_open(&consumer->into, o->into, &origin);

@@ -378,8 +378,8 @@ $start_over"
 	assert_eq "$stderr" ''
 	run -0 typed 3 -x job sh b.sh tuesday
 	assert_match "$stderr" 'has changed; 2 results'
-	typed 4 -q -x job perl -w a.pl
-	run -0 typed 5 -x job perl -w b.pl
+	typed 4 -q -x job timeout 60 perl -I . a.pl
+	run -0 typed 5 -x job timeout 60 perl -I . b.pl
 	assert_match "$stderr" 'has changed; 4 results'
 }
 

@@ -153,19 +153,3 @@ shell_is_foreign_code(char *const *command, char *const *word)
 		word--;
 	return word > command && matches(word[-1], "?(*/)" SHELL_INTERPRETER);
 }
-
-const char *
-shell_find_script_file(char *const *command)
-{
-	char *const *word = command + 1;
-
-	if (is_shell(command[0])) {
-		word = find_operand(word, false);
-		return word != NULL ? *word : NULL;
-	}
-	if (!matches(command[0], "?(*/)" SHELL_INTERPRETER))
-		return NULL;
-	while (*word != NULL && (*word)[0] == '-')
-		word++;
-	return shell_is_foreign_code(command, word) ? NULL : *word;
-}

@@ -26,9 +26,6 @@ char *const	*shell_find_script(char *const *command);
 char	*shell_read_script(char *const *command, const char *path,
 	    char *const **arguments);
 
-/* Return the file of "sh file", "python3 file" and so on; or NULL. */
-const char	*shell_find_script_file(char *const *command);
-
 /* Is this word of the command the code of "python3 -c", "node -e" and so on? */
 bool	shell_is_foreign_code(char *const *command, char *const *word);
 

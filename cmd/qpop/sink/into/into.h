@@ -24,7 +24,6 @@ struct into_origin {
 	const char *path, *group_name;
 	uint32_t group;
 	char *const *command;	/* NULL if messages are printed. */
-	const char *script;	/* An interpreter's file, or NULL. */
 	char passing;		/* The option 'x' or 'e', or 0. */
 	/* into_open() calls this with what memo.h knows of earlier runs. */
 	void (*report_news)(const void *arg, const struct memo_news *news);

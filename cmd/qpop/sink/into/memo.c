@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,6 +19,7 @@
 #include "lib/share.h"
 
 #define TEXT_MAX	512U
+#define SCRIPT_PATTERN	"*.@(awk|bash|jq|?(m)js|lua|php|pl|py|rb|sed|sh)"
 #define HEAD_FORMAT	"qpop-memo 1\nqueue %s\n"
 #define NUMBER_FORMAT	" %020" PRIu64 "\n"
 #define NO_COMMAND	0U
@@ -34,16 +36,19 @@ hash_command(const struct into_origin *origin)
 	return hash;
 }
 
+/* The script of "sh a.sh" or "timeout 5 awk -f a.awk" is no mere argument. */
 static uint64_t
 hash_program(const struct into_origin *origin)
 {
-	const char *program = origin->script;
+	uint64_t hash = (unsigned char)origin->passing;
 
 	if (origin->command == NULL)
 		return NO_COMMAND;
-	if (program == NULL)
-		program = origin->command[0];
-	return hash64(program, strlen(program), (unsigned char)origin->passing);
+	for (char *const *word = origin->command; *word != NULL; word++)
+		if (word == origin->command ||
+		    fnmatch(SCRIPT_PATTERN, *word, FNM_EXTMATCH) == 0)
+			hash = hash64(*word, strlen(*word), hash);
+	return hash;
 }
 
 /* --- the file ------------------------------------------------------------ */
