@@ -81,7 +81,7 @@ assert_untried() {	# queue messages
 	assert_eq "$(qdepth silent) $(echo [ab])" '0 a b'
 }
 
-# The last page of the file is full, so the next line does not fit.
+# The last page of the file is full after two lines.
 @test "a serial worker loses no result when the disk fills while it runs" {
 	write_careless_programs
 	seq 5 | qpush q
@@ -89,7 +89,27 @@ assert_untried() {	# queue messages
 	    FILL_AT=2 qpop -a --worker q sh worker >>disk/out; echo $?
 	    tail -n +2 disk/out'
 	assert_eq "$output" $'74\n1\n2'
-	assert_untried q "$(seq 3 5)"
+	assert_untried q "$(seq 2 5)"
+}
+
+@test "the jobs that were running when the disk filled stay in the queue" {
+	local how
+	cat >print <<-'END'
+	use JSON::PP;
+	open my $answers, '>&=', 3;
+	while (<STDIN>) {
+		my $message = decode_json $_;
+		syswrite STDOUT, sprintf "%100000s\n", $message->{payload};
+		syswrite $answers, "$message->{tag} 0\n" if $message->{tag};
+	}
+	END
+	for how in '' --worker; do
+		seq 20 | qpush q
+		on_small_disk 1500k "qpop -a -J -b 20 $how q perl print >>disk/out
+		    echo \$? >&2; tr -d ' ' <disk/out"
+		assert_match "$stderr" $'disk filled up while a job ran.*\n74$'
+		{ grep . <<<"$output"; qpop -a q; } | sort -nu | cmp - <(seq 20)
+	done
 }
 
 @test "a serial worker with -b loses no output that lacks a newline" {

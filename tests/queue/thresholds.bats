@@ -410,7 +410,7 @@ bury() { run -123 qpop -q -n "$1" -b "$1" -r 1 q false; }
 	delivers <(paste in in in in) -a -o '%s\t%s\t%s\t%s\n' q
 }
 
-# print/window.h: WINDOW_CLAIMS; sink/pace.h: PACE_APPETITE_MAX
+# print/window.h: WINDOW_CLAIMS; sink/pace.h: PACE_CREDIT_MAX
 @test "thresholds: a reader that leaves after many claims loses nothing unread" {
 	seq 140000 | qpush q
 	{ qpop -a -u q || :; } | perl -e '

@@ -28,6 +28,7 @@ struct pool {
 	struct order *order;		/* It is NULL without -k. */
 	struct health health;
 	bool told_no_terminal;	/* The user knows that a command wants one. */
+	bool told_full_disk;
 
 	/*
 	 * Each field below ends qpop once the running commands have finished.

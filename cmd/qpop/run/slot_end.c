@@ -151,6 +151,24 @@ check_output_arrived(const struct slot *slot, struct delivery *delivery)
 		delivery->end = END_OUTPUT_LOST;
 }
 
+/* The next try prints through the relay, and so shows whether a write fails. */
+static void
+doubt_direct_output(struct slot *slot)
+{
+	struct delivery *delivery;
+
+	if (!slot->prints_directly || slot->pool->options->once ||
+	    !sink_is_disk_full())
+		return;
+	if (!slot->pool->told_full_disk)
+		warnx("stdout: the disk filled up while a job ran; the job "
+		    "stays in the queue, and the file may have half a line");
+	slot->pool->told_full_disk = true;
+	TAILQ_FOREACH(delivery, &slot->ended, link)
+		if (delivery->end == END_BY_ITSELF)
+			delivery->end = END_OUTPUT_LOST;
+}
+
 void
 slot_settle(struct slot *slot)
 {
@@ -161,6 +179,7 @@ slot_settle(struct slot *slot)
 		slot_copy_stderr(slot);
 		TAILQ_FOREACH(delivery, &slot->ended, link)
 			check_output_arrived(slot, delivery);
+		doubt_direct_output(slot);
 		slot_decide_fates(slot, &slot->ended);
 	}
 	if (flushed && slot->state == SLOT_ENDED) {

@@ -18,6 +18,9 @@
 #include "lib/num.h"
 #include "tail.h"
 
+/* XFS, for one, refuses writes before it shows no room at all. */
+#define FULL_DISK_ROOM	(64U << 10)
+
 static const struct sink_operations *const kinds[] = {
 	[SINK_PLAIN] = &plain_operations,
 	[SINK_READER] = &reader_operations,
@@ -329,24 +332,30 @@ has_reader_left(void)
  * to them that root cannot use either.  A file system without a size says 0.
  */
 static bool
-is_disk_almost_full(void)
+has_disk_less_than(unsigned int room)
 {
 	struct statvfs disk;
 
 	if (fstatvfs(STDOUT_FILENO, &disk) == -1 || disk.f_blocks == 0)
 		return false;
-	return disk.f_bavail < SINK_ROOM_MIN &&
-	    disk.f_bavail * disk.f_frsize < SINK_ROOM_MIN;
+	return disk.f_bavail < room && disk.f_bavail * disk.f_frsize < room;
 }
 
 bool
 sink_is_at_risk(void)
 {
 	if (sink.stdout_type == S_IFREG)
-		return is_disk_almost_full();
+		return has_disk_less_than(SINK_ROOM_MIN);
 	if (sink.stdout_type == S_IFIFO || sink.stdout_type == S_IFSOCK)
 		return has_reader_left();
 	return false;
+}
+
+bool
+sink_is_disk_full(void)
+{
+	return sink.stdout_type == S_IFREG &&
+	    has_disk_less_than(FULL_DISK_ROOM);
 }
 
 void

@@ -192,6 +192,9 @@ void	sink_give_up(void);
  */
 bool	sink_is_at_risk(void);
 
+/* Is the output a file on a disk so full that a write may have failed? */
+bool	sink_is_disk_full(void);
+
 /* Find out, without writing, whether the reader has left. */
 void	sink_probe_reader(void);
 

@@ -55,10 +55,6 @@ def began_in_time(plan: Plan, lost: set[int]) -> bool:
     return not is_exact or max(lost) < plan.held_number + BATCH_MESSAGES
 
 
-def count_running(plan: Plan) -> int:
-    return BATCH_MESSAGES if plan.mode == "batch" else 1
-
-
 def limit_once(plan: Plan) -> int:
     if plan.has_command:
         return int(plan.jobs)
@@ -101,11 +97,10 @@ LOSSES = [
          "the results in its own output buffer",
          lambda plan: loses_reader(plan) and plan.reader == "python",
          lambda plan: count_fitting(plan, 2 * BUFFER_BYTES)),
-    Loss("ignored", "a serial command ignores a full disk",
-         "the output of the job that was running",
-         lambda plan: plan.commands_print_freely and plan.jobs == "1" and
-         plan.destination == "filling-disk",
-         count_running),
+    # No trial gives the room back before the job has ended.
+    Loss("ignored", "a serial job ignores a briefly full disk",
+         "the output of that job",
+         lambda plan: False, lambda plan: 0),
     Loss("unconfirmed", "a qpush that cannot confirm fails",
          "the lines that it has not stored",
          lambda plan: plan.destination == "atomic-qpush" and plan.ends_reader,
