@@ -9,6 +9,7 @@ load ../support/nemesis
 
 # The client talks to whichever node works, so it never notices a fault.
 ROAMS='%fault = ()'
+BOTH_CAUSES='either the server does not answer, or the clients were too slow to start'
 
 isolations() { field '[.run.nemesis[] | select(.fault == "isolate").lasted]'; }
 
@@ -87,16 +88,41 @@ isolations() { field '[.run.nemesis[] | select(.fault == "isolate").lasted]'; }
 }
 
 # bats test_tags=timed
-@test "reach: slow clients are blamed only before the first fault" {
+@test "reach: clients that do not start are not blamed without evidence" {
 	net 1
 	run -2 lincheck run set -n n1 -P 1 --nemesis kill --fault-limit 4 --settle 1 \
 	    sh -c 'mkdir once || exec tail -f /dev/null; exec "$0" n1 "exit if %fault"' \
 	    "$CLIENT"
 	assert_match "$output" 'unknown \(the store did not recover from kill n1 within 4s'
 	assert_match "$output" 'no server of n1 has exited \(see n1.log\)'
-	assert_match "$output" 'server hangs, or new clients are too slow to start on n1'
+	assert_match "$output" "$BOTH_CAUSES on n1"
 	run -2 lincheck run set --time 0.1 -P 1 tail -f /dev/null
-	assert_match "$output" 'unknown \(the clients were too slow to start\)'
+	assert_match "$output" "unknown \(no server of n1 has exited .*; $BOTH_CAUSES\)"
+}
+
+# bats test_tags=timed
+@test "reach: clients that wait for a server are told what became of it" {
+	export PARTSIM_NET=net
+	spawn_ready partsim up -n 3
+	partsim start n1 sh -c 'exit 3'
+	partsim start n2 tail -f /dev/null
+	partsim start n3 tail -f /dev/null
+	partsim kill n3
+	spawn lincheck run set -n n1,n3 -P 2 --time 0.1 -o dead tail -f /dev/null
+	dead=$spawn_out
+	spawn lincheck run set -n n2 -P 1 -r 10 --time 0.5 --settle 1 -o final \
+	    sh -c 'mkdir once || exec tail -f /dev/null; read -r _; echo ok >&3'
+	final=$spawn_out
+	run -2 lincheck run set -n n2 -P 1 --nemesis kill --fault-limit 3 --settle 1 \
+	    -o deaf tail -f /dev/null
+	assert_match "$output" "unknown \(the store was never ready for a fault: no \
+server of n2 has exited \(see n2.log\); $BOTH_CAUSES on n2\)"
+	wait_until 60 grep -q unknown "$dead"
+	assert_match "$(<"$dead")" "unknown \(a server of n1 exited with status 3 \
+\(see n1.log\); no server of n3 is running \(see n3.log\); $BOTH_CAUSES\)"
+	wait_until 60 grep -q unknown "$final"
+	assert_match "$(<"$final")" "\(see n2.log\); the final reads at n2 did not \
+begin: either its server does not answer, or its client is too slow"
 }
 
 # bats test_tags=timed
@@ -118,6 +144,15 @@ of $node exited with status $code \(see $node.out\)"
 # bats test_tags=slow
 @test "reach: with -v, a long wait says what it is for" {
 	net 1
+	# No read tells these apart.  The search is stopped, to save the processor.
+	for i in {1..60}; do
+		printf '0\t10\t%s\t%s\tx\t%s\t-\tok\n' "p$i" put "v$i" "q$i" append "a$i"
+	done >hard
+	printf '11\t12\tr\tget\tx\t-\tv1a1v2\tok\n' >>hard
+	spawn lincheck -v -W 1h hard
+	search=$spawned search_errors=$spawn_err
+	wait_until 10 awk '{ exit $14 < 10 }' "/proc/$search/stat"
+	kill -STOP "$search"
 	never_again='return "fail" if $log =~ /kill/'
 	spawn lincheck run set -v -r 10 -T 1h --time 0.1 -o open sh -c 'cat >/dev/null'
 	open_errors=$spawn_err
@@ -129,6 +164,8 @@ of $node exited with status $code \(see $node.out\)"
 	wait_until 60 grep -q 'waiting for the store to recover from kill n1' "$spawn_err"
 	wait_until 10 grep -q 'waiting for the answers to the last' "$open_errors"
 	wait_until 10 grep -q 'waiting for final reads' "$lost_errors"
+	kill -CONT "$search"
+	wait_until 10 grep -q 'still searching for an order.*-W' "$search_errors"
 }
 
 # bats test_tags=timed

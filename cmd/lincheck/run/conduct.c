@@ -143,22 +143,22 @@ load_and_read(struct run *run, struct nemesis *nemesis, struct drive *drive,
 
 /* The server may have exited before the run, or with status 0. */
 static void
-warn_of_dead_servers(struct netctl_client *net, struct experiment *experiment)
+warn_of_dead_servers(const struct net_status *status,
+    struct experiment *experiment)
 {
-	struct net_status status = { 0 };
-
-	if (net_read_status(net, &status) == -1)
-		return;
-	for (size_t i = 0; i < status.nodes_cnt; i++)
-		if (status.nodes[i].has_crashed)
-			experiment_warn_of(experiment, status.nodes[i].name,
+	for (size_t i = 0; i < status->nodes_cnt; i++)
+		if (status->nodes[i].has_crashed)
+			experiment_warn_of(experiment, status->nodes[i].name,
 			    "a server of %s was not running at the end",
-			    status.nodes[i].name);
+			    status->nodes[i].name);
 }
 
-/* Returns the malloc'd name of the copy of partsim's log, or NULL. */
+/*
+ * Returns the malloc'd name of the copy of partsim's log, or NULL.  Without a
+ * net, the status stays as it is.
+ */
 static char *
-save_faults(const char *history, struct experiment *experiment)
+save_faults(const char *history, struct net_status *status)
 {
 	const char *directory = net_directory();
 	struct netctl_client net;
@@ -169,7 +169,7 @@ save_faults(const char *history, struct experiment *experiment)
 	need(asprintf(&path, "%s.faults", history));
 	if (netctl_connect(&net, directory) == 0 &&
 	    net_save_log(&net, path) == 0) {
-		warn_of_dead_servers(&net, experiment);
+		(void)net_read_status(&net, status);
 	} else {
 		warn("cannot copy the faults of the net %s to %s", directory,
 		    path);
@@ -178,6 +178,28 @@ save_faults(const char *history, struct experiment *experiment)
 	}
 	netctl_close(&net);
 	return path;
+}
+
+/*
+ * Return the malloc'd doubt of the final reads, or NULL.  A nemesis restarts
+ * the servers that exit, so it knows more of them than the status does.
+ */
+static char *
+explain_unread(const struct run *run, const struct nemesis *nemesis,
+    const struct net_status *status, const struct final_result *reads)
+{
+	struct servers_text servers = { "" };
+	char *doubt;
+
+	if (reads->doubt[0] == '\0')
+		return NULL;
+	if (reads->suspects != 0 && nemesis != NULL)
+		servers = nemesis_describe_servers(nemesis, reads->suspects);
+	else if (reads->suspects != 0)
+		servers = servers_describe_net(status, &run->plan,
+		    reads->suspects);
+	need(asprintf(&doubt, "%s%s", servers.text, reads->doubt));
+	return doubt;
 }
 
 static void
@@ -288,10 +310,11 @@ conduct_run(struct run *run)
 	struct nemesis *nemesis = NULL;
 	struct verdict_doubts doubts = { 0 };
 	struct final_result reads = { 0 };
+	struct net_status status = { 0 };
 	struct drive_result result;
 	struct recorder recorder;
 	struct drive *drive;
-	char *faults;
+	char *faults, *unread;
 
 	if (run->has_nemesis)
 		nemesis = nemesis_open(&run->nemesis, &run->plan,
@@ -300,7 +323,8 @@ conduct_run(struct run *run)
 	drive = drive_open(&run->plan, &recorder);
 	load_and_read(run, nemesis, drive, &reads);
 	warn_of_unjudged_order(run);
-	faults = save_faults(recorder.history_path, &run->experiment);
+	faults = save_faults(recorder.history_path, &status);
+	warn_of_dead_servers(&status, &run->experiment);
 	run->judging.faults = faults;
 	/* After a signal, the report must not wait for the clients to end. */
 	if (needs_hasty_report(run, drive->result))
@@ -308,12 +332,13 @@ conduct_run(struct run *run)
 	result = drive_close(drive);
 	if (result.signal != 0)
 		end_interrupted_run(run, recorder.history_path, result.signal);
-	if (reads.doubt[0] != '\0')
-		doubts.unread = reads.doubt;
+	unread = explain_unread(run, nemesis, &status, &reads);
+	doubts.unread = unread;
 	if (nemesis != NULL)
 		doubts.untested = nemesis_doubt(nemesis);
 	if (result.status == EX_OK)
 		result.status = judge_run(run, &recorder, &doubts);
+	free(unread);
 	free(faults);
 	nemesis_close(nemesis);
 	recorder_release(&recorder);

@@ -78,15 +78,18 @@ explain_unread_node(const struct drive *drive, size_t node,
 	    drive->plan->nodes_cnt);
 	char key_name[WORKLOAD_KEY_MAX];
 
+	result->suspects = 0;
 	if (coverage->keys_cnt > 1 && key < coverage->keys_cnt) {
 		workload_name_key(drive->workload, key, key_name);
 		(void)snprintf(result->doubt, sizeof(result->doubt),
 		    "every node refused the final read of the key %s",
 		    key_name);
 	} else if (seat_is_slow_to_start(&drive->seats[node])) {
+		result->suspects = NODE_BIT(node);
 		(void)snprintf(result->doubt, sizeof(result->doubt),
-		    "the final reads at %s did not begin: its server hangs, "
-		    "or its client is too slow to start", name);
+		    "the final reads at %s did not begin: either its server "
+		    "does not answer, or its client is too slow to start",
+		    name);
 	} else {
 		(void)snprintf(result->doubt, sizeof(result->doubt),
 		    "the final reads at %s did not complete within --settle",
@@ -128,8 +131,11 @@ final_read_all(struct drive *drive, const struct final_plan *plan,
 	*result = (struct final_result){ .settled_from = MONO_NEVER };
 	if (missing != NULL) {
 		/* If a client of the node has answered, clients can start. */
-		if (drive_find_slow_starters(drive) & ~drive->tally.answering)
-			missing = "the clients were too slow to start";
+		result->suspects = drive_find_slow_starters(drive) &
+		    ~drive->tally.answering;
+		if (result->suspects != 0)
+			missing = "either the server does not answer, or the "
+			    "clients were too slow to start";
 		(void)strlcpy(result->doubt, missing, sizeof(result->doubt));
 		return;
 	}

@@ -17,8 +17,10 @@ struct final_result {
 	struct mono settled_from;	/* Earlier reads may be too early. */
 	/* These nodes of shards were not read for keys that they had served. */
 	uint64_t deserters;
+	/* Either the clients or the servers of these nodes cause the doubt. */
+	uint64_t suspects;
 	/* Why the history cannot show that the store is right, or "". */
-	char doubt[SEAT_NODE_MAX + 100];
+	char doubt[SEAT_NODE_MAX + 128];
 };
 
 void	final_read_all(struct drive *drive, const struct final_plan *plan,

@@ -61,7 +61,10 @@ void	seat_step(struct seat *seat, bool readable, struct mono now);
 /* Has the client owed its answer for this long? */
 bool	seat_is_hanging(const struct seat *seat, int64_t patience_ns);
 
-/* Have its clients been starting for seconds, without reading a request? */
+/*
+ * Have its clients been starting for seconds, without reading a request?  This
+ * is no evidence against them: a client may wait for its server first.
+ */
 bool	seat_is_slow_to_start(const struct seat *seat);
 
 /* Add the operation that may be under way to a copy of the history. */

@@ -141,8 +141,8 @@ has_touched_traffic(struct cluster *cluster, uint64_t isolated)
 
 /* --- faults -------------------------------------------------------------- */
 
-static void
-note_exit(struct server_exit *last, const struct net_node *node)
+void
+cluster_note_exit(struct server_exit *last, const struct net_node *node)
 {
 	if (!node->has_crashed && node->exit_status == -1)
 		return;
@@ -170,7 +170,7 @@ cluster_check_servers(struct cluster *cluster)
 
 		if (stopped & NODE_BIT(i))
 			continue;
-		note_exit(&cluster->exits[i], cluster->nodes[i]);
+		cluster_note_exit(&cluster->exits[i], cluster->nodes[i]);
 		if (!cluster->nodes[i]->has_crashed)
 			continue;
 		experiment_warn_of(cluster->experiment, name, "%s was "

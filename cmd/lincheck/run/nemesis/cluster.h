@@ -59,6 +59,10 @@ bool	cluster_is_halted(const struct cluster *cluster);
 /* Carry the load on for a moment.  Returns false once the wait has to end. */
 bool	cluster_step(struct cluster *cluster, struct mono deadline);
 
+/* If the status of the node shows that a server has ended, keep that. */
+void	cluster_note_exit(struct server_exit *last,
+	    const struct net_node *node);
+
 /* Update the status, and restart the servers that have exited by themselves. */
 void	cluster_check_servers(struct cluster *cluster);
 

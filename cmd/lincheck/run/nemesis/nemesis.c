@@ -329,13 +329,10 @@ await_start(struct nemesis *nemesis)
 		return true;
 	if (drive_is_aborted(nemesis->cluster.drive))
 		return false;
-	if (watch->blames_clients)
-		cluster_doubt(&nemesis->cluster, "%s", watch->complaint);
-	else
-		cluster_doubt(&nemesis->cluster, "the store was never ready "
-		    "for a fault: %s%s",
-		    servers_describe(&nemesis->cluster, watch->suspects).text,
-		    watch->complaint);
+	cluster_doubt(&nemesis->cluster, "the store was never ready for a "
+	    "fault: %s%s",
+	    servers_describe(&nemesis->cluster, watch->suspects).text,
+	    watch->complaint);
 	return false;
 }
 
@@ -369,6 +366,12 @@ carry_out_plan(struct nemesis *nemesis)
 		make_pass(nemesis);
 	if (!cluster_is_halted(cluster))
 		doubt_idle_faults(nemesis, bypasses_disks);
+}
+
+struct servers_text
+nemesis_describe_servers(const struct nemesis *nemesis, uint64_t suspects)
+{
+	return servers_describe(&nemesis->cluster, suspects);
 }
 
 static void

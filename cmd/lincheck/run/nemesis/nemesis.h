@@ -11,6 +11,7 @@
 
 #include "cmd/lincheck/history/faults/experiment.h"
 #include "cmd/lincheck/run/drive/final.h"
+#include "servers.h"
 
 #define NEMESIS_NAMES	"isolate, pause, kill, powercut, stale or all"
 
@@ -39,6 +40,10 @@ void	nemesis_close(struct nemesis *nemesis);	/* NULL is allowed. */
  */
 struct final_plan nemesis_attack(struct nemesis *nemesis, struct drive *drive,
 	    void (*after_strike)(void *arg), void *arg);
+
+/* Say what became of the servers since the last fault; see servers.h. */
+struct servers_text nemesis_describe_servers(const struct nemesis *nemesis,
+	    uint64_t suspects);
 
 /* Return why the run must not pass, or NULL. */
 const char *nemesis_doubt(const struct nemesis *nemesis);

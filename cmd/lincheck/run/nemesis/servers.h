@@ -15,4 +15,11 @@ struct servers_text {			/* It lasts until its statement ends. */
 struct servers_text servers_describe(const struct cluster *cluster,
 	    uint64_t suspects);
 
+/*
+ * Do the same for a run without a nemesis, from the status of its net.  If the
+ * net does not know a suspect, any of its nodes may be meant.
+ */
+struct servers_text servers_describe_net(const struct net_status *status,
+	    const struct drive_plan *load, uint64_t suspects);
+
 #endif /* CMD_LINCHECK_RUN_NEMESIS_SERVERS_H */

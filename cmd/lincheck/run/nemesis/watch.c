@@ -183,20 +183,6 @@ find_silent_nodes(const struct cluster *cluster)
 }
 
 /*
- * A client that greets its server before it reads a request seems slow to start
- * when the server hangs.  After a fault, that is the likelier cause.
- */
-static const char *
-explain_slow_start(struct watch *watch)
-{
-	if (watch->cluster->experiment->strikes_cnt > 0)
-		return "either the server hangs, or new clients are too slow "
-		    "to start on";
-	watch->blames_clients = true;
-	return "clients were too slow to start on";
-}
-
-/*
  * Find the nodes that take writes.  Returns the longest pause between writes,
  * or -1 with a complaint.
  */
@@ -221,13 +207,13 @@ survey_nodes(struct watch *watch, int64_t least_ns, struct mono deadline)
 	cluster_check_servers(cluster);
 	watch->writers = tally->writing;
 	slow = drive_find_slow_starters(cluster->drive);
-	watch->blames_clients = false;
 	watch->suspects = cluster->all;
 	if (cluster->crashed != 0) {
 		culprits = cluster->crashed;
 		problem = "the server keeps exiting on";
 	} else if (culprits != 0 && (culprits & ~slow) == 0) {
-		problem = explain_slow_start(watch);
+		problem = "either the server does not answer, or the clients "
+		    "were too slow to start on";
 	} else if (culprits != 0) {
 		problem = "neither ok nor fail from";
 	} else if (watch->writers == 0) {

@@ -14,7 +14,6 @@ struct watch {
 	/* Why watch_start() or watch_recovery() has failed. */
 	char complaint[CLUSTER_DOUBT_MAX / 4];
 	uint64_t suspects;		/* The complaint is about these. */
-	bool blames_clients;		/* They were slow before any fault. */
 };
 
 /* What a fault did to the writes. */
