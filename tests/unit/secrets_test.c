@@ -69,11 +69,49 @@ test_scripts(void)
 	check_unchanged("");
 }
 
+static void
+test_options_in_values(void)
+{
+	check_mask("env 'REDIS_ARGS=--requirepass pw --port 1' s",
+	    "env 'REDIS_ARGS=--requirepass *** --port 1' s");
+	check_mask("s '--args=--token t'", "s '--args=--token ***'");
+	check_mask("sh -c \"s --args='--token t' -f0\"",
+	    "sh -c \"s --args='--token ***' -f0\"");
+	check_unchanged("s --mode=auth n1");
+}
+
+static void
+test_several_lines(void)
+{
+	check_mask("sh -c '# note\ns --pass \\\n\tpw \\\n -f0'",
+	    "sh -c '# note\ns --pass \\\n\t*** \\\n -f0'");
+	check_mask("sh -c 's --pass\\\n pw'", "sh -c 's --pass\\\n ***'");
+	check_mask("sh -c \"# don't\ns --pass 'a b' -f0\"",
+	    "sh -c \"# don't\ns --pass '***' -f0\"");
+	check_unchanged("sh -c '# no password\ncd secrets; ./auth-client n1'");
+}
+
+static void
+test_configurations(void)
+{
+	check_mask("sh -c 'cat <<E\nrequirepass pw\nport 1\nE'",
+	    "sh -c 'cat <<E\nrequirepass ***\nport 1\nE'");
+	check_mask("sh -c 'echo requirepass pw >conf'",
+	    "sh -c 'echo requirepass *** >conf'");
+	check_mask("sh -c 'cat <<E\npassword = \"a b\"\ntoken= t\nn = 1\nE'",
+	    "sh -c 'cat <<E\npassword = \"***\"\ntoken= ***\nn = 1\nE'");
+	check_mask("sh -c 'printf \"dir /d\\nrequirepass pw\\nport 1\"'",
+	    "sh -c 'printf \"dir /d\\nrequirepass ***\\nport 1\"'");
+}
+
 int
 main(void)
 {
 	test_urls();
 	test_names();
 	test_scripts();
+	test_options_in_values();
+	test_several_lines();
+	test_configurations();
 	return tap_end();
 }

@@ -32,6 +32,7 @@ struct piece {
 enum lead {
 	LEAD_NONE,
 	LEAD_SECRET,			/* as "--password" or "token:" does */
+	LEAD_SETTING,			/* as "requirepass" does in its line */
 	LEAD_SCRIPT,			/* as the "-c" of a shell does */
 };
 
@@ -170,45 +171,100 @@ mask_if_one_setting(const struct piece *word)
 	return true;
 }
 
+/* As in the middle of "password = a". */
+static bool
+is_lone_sign(const struct piece *word)
+{
+	return word->len > 0 && strspn(word->text, "=:") == word->len;
+}
+
+/* As in "--token" or "ARGS=--token". */
+static bool
+ends_in_secret_option(const char *text)
+{
+	const char *equals_sign = strrchr(text, '=');
+	const char *name = equals_sign != NULL ? equals_sign + 1 : text;
+	size_t len = measure_name(name);
+
+	return name[0] == '-' && name[len] == '\0' && is_secret_name(name, len);
+}
+
+/* Outside a script, a name without any sign is an operand, such as a file. */
 static enum lead
-find_lead(const struct piece *word)
+find_lead(const struct piece *word, enum lead previous, bool is_in_script)
 {
 	const char *text = word->text + strspn(word->text, "{");
 	size_t len = measure_name(text);
-	bool is_option = text[0] == '-' && text[len] == '\0';
+	const char *rest = text + len;
 
-	if (is_option || strcmp(text + len, ":") == 0) {
-		if (is_secret_name(text, len))
+	if (previous == LEAD_SETTING && is_lone_sign(word))
+		return LEAD_SECRET;
+	if (ends_in_secret_option(text))
+		return LEAD_SECRET;
+	if (is_secret_name(text, len)) {
+		if (strcmp(rest, ":") == 0)
 			return LEAD_SECRET;
+		if (is_in_script && rest[strspn(rest, "=")] == '\0')
+			return LEAD_SETTING;
 	}
-	if (is_option && text[1] != '-' && text[len - 1] == 'c')
+	if (text[0] == '-' && text[1] != '-' && *rest == '\0' &&
+	    text[len - 1] == 'c')
 		return LEAD_SCRIPT;
 	return LEAD_NONE;
 }
 
 /* --- a line of words ----------------------------------------------------- */
 
-/* Copy the word at this offset without its quotes.  Returns where it ends. */
+/* The format of a printf may hold the lines of a configuration. */
+static bool
+is_escaped_blank(const char *text)
+{
+	return text[0] == '\\' && is_one_of(text[1], "nt");
+}
+
+static bool
+is_continuation(const char *text)
+{
+	return text[0] == '\\' && text[1] == '\n';
+}
+
+static bool
+is_escape(const char *text, char quote)
+{
+	if (text[0] != '\\' || text[1] == '\0' || quote == '\'')
+		return false;
+	return quote == '\0' || is_one_of(text[1], "$`\"\\");
+}
+
+/*
+ * Copy the word at this offset without its quotes.  Returns where it ends,
+ * which is at the limit even if a quote is still open.
+ */
 static size_t
-read_word(const struct piece *line, size_t at, struct piece *word)
+read_word(const struct piece *line, size_t at, size_t limit, struct piece *word)
 {
 	char quote = '\0';
 
 	word->len = 0;
-	for (; at < line->len; at++) {
-		char c = line->text[at];
+	for (; at < limit; at++) {
+		const char *text = line->text + at;
 
-		if (quote == '\0' && is_one_of(c, SEPARATORS))
+		if (quote == '\0' &&
+		    (is_one_of(*text, SEPARATORS) || is_escaped_blank(text)))
 			break;
-		if (quote == '\0' && is_one_of(c, "'\"")) {
-			quote = c;
+		if (quote == '\0' && is_one_of(*text, "'\"")) {
+			quote = *text;
 			continue;
 		}
-		if (c == quote) {
+		if (*text == quote) {
 			quote = '\0';
 			continue;
 		}
-		if (c == '\\' && quote != '\'' && at + 1 < line->len)
+		if (quote != '\'' && is_continuation(text)) {
+			at++;
+			continue;
+		}
+		if (is_escape(text, quote))
 			at++;
 		word->text[word->len] = line->text[at];
 		word->places[word->len] = line->places[at];
@@ -218,26 +274,60 @@ read_word(const struct piece *line, size_t at, struct piece *word)
 	return at;
 }
 
+/* Returns where the next word begins.  A setting ends with its command. */
+static size_t
+skip_gap(const struct piece *line, size_t at, enum lead *lead)
+{
+	for (;;) {
+		const char *text = line->text + at;
+
+		if (*lead == LEAD_SETTING && is_one_of(*text, ";&|\n"))
+			*lead = LEAD_NONE;
+		if (is_continuation(text) || is_escaped_blank(text))
+			at += 2;
+		else if (is_one_of(*text, SEPARATORS))
+			at++;
+		else
+			return at;
+	}
+}
+
+static bool
+is_secret_value(const struct piece *word, enum lead lead)
+{
+	if (lead == LEAD_SETTING && is_lone_sign(word))
+		return false;
+	return (lead == LEAD_SECRET || lead == LEAD_SETTING) &&
+	    strncmp(word->text, "--", 2) != 0;
+}
+
 static void
 mask_words(const struct piece *line, int depth)
 {
 	struct piece word = allocate_piece(line->len, line->is_secret);
-	size_t at = strspn(line->text, SEPARATORS);
 	enum lead lead = LEAD_NONE;
+	size_t at = skip_gap(line, 0, &lead);
+	size_t comment_end = 0;
 
 	while (at < line->len) {
+		size_t limit = line->len;
 		bool has_blanks;
 
-		at = read_word(line, at, &word);
-		at += strspn(line->text + at, SEPARATORS);
+		/* An apostrophe in a comment must not quote the next lines. */
+		if (line->text[at] == '#' && at >= comment_end)
+			comment_end = at + strcspn(line->text + at, "\n");
+		if (at < comment_end)
+			limit = comment_end;
+		at = read_word(line, at, limit, &word);
 		has_blanks = strpbrk(word.text, BLANKS) != NULL;
-		if (lead == LEAD_SECRET && strncmp(word.text, "--", 2) != 0)
+		if (is_secret_value(&word, lead))
 			mark_secret(&word, 0, word.len);
 		else if (!has_blanks || depth == DEPTH_MAX)
 			mask_within_word(&word);
 		else if (lead == LEAD_SCRIPT || !mask_if_one_setting(&word))
 			mask_words(&word, depth + 1);
-		lead = find_lead(&word);
+		lead = find_lead(&word, lead, depth > 0);
+		at = skip_gap(line, at, &lead);
 	}
 	release_piece(&word);
 }
