@@ -22,10 +22,9 @@
 #include <unistd.h>
 
 #include "cmd/partsim/host/keeper.h"
-#include "cmd/partsim/record/record.h"
 #include "lib/child.h"
 #include "lib/exits.h"
-#include "lib/quote.h"
+#include "lib/oneline.h"
 #include "lib/sock.h"
 #include "partsim.h"
 
@@ -239,21 +238,6 @@ close_inherited(const struct keeper *keeper, int ready_fd)
 	host_close_others(kept, sizeof(kept) / sizeof(kept[0]));
 }
 
-/* The log has the command as a shell would read it, but in one line. */
-static void
-spell_command(char *const *argv, char *text, size_t size)
-{
-	char word[PATH_MAX];
-
-	for (size_t i = 0; argv[i] != NULL; i++) {
-		(void)strlcpy(word, argv[i], sizeof(word));
-		log_blank_controls(word);
-		if (i > 0)
-			(void)strlcat(text, " ", size);
-		(void)strlcat(text, quote_word(word), size);
-	}
-}
-
 /* Write a byte to ready_fd once the command runs; until then, print errors. */
 static _Noreturn void
 become_keeper(const struct options *o, const char *node, char *argv[],
@@ -278,7 +262,8 @@ become_keeper(const struct options *o, const char *node, char *argv[],
 	(void)setsid();
 	(void)prctl(PR_SET_NAME, "partsim-keeper");
 
-	spell_command(argv, message.text, sizeof(message.text));
+	if (oneline_spell(argv, message.text, sizeof(message.text)) == -1)
+		exit_with_error(EX_OSERR, node, strerror(errno));
 	ask_net(keeper.net, node, &message);
 	run_command(&keeper, &message);
 	ask_net(keeper.net, node, &message);

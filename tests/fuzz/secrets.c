@@ -2,7 +2,7 @@
  * secrets: bytes as a command line in a report.  A password before them is
  * always masked, and a line without a mask is unchanged.
  *
- * Words:   cmd/lincheck/show/secrets.c
+ * Words:   cmd/lincheck/show/secrets.c lib/oneline.c
  */
 
 #include <stdio.h>
@@ -10,6 +10,7 @@
 
 #include "cmd/lincheck/show/secrets.h"
 #include "fuzz.h"
+#include "lib/oneline.h"
 
 #define SETTING		"PASSWORD=pw "
 #define MASKED_SETTING	"PASSWORD=" SECRETS_MASK " "
@@ -22,6 +23,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	must(asprintf(&line, SETTING "%.*s", (int)size,
 	    size > 0 ? (const char *)data : "") != -1);
+	(void)oneline_restore(line + strlen(SETTING));
 	masked = secrets_mask(line);
 	must(strncmp(masked, MASKED_SETTING, strlen(MASKED_SETTING)) == 0);
 	rest = masked + strlen(MASKED_SETTING);

@@ -69,3 +69,20 @@ shades() {
 	grep -F 'API_KEY=***' page
 	grep -F 'lincheck -m set --faults' page
 }
+
+@test "report: a script keeps its lines, and a command that is cut says so" {
+	export PARTSIM_NET=net
+	spawn_ready partsim up -n 2
+	script=$'# note\nexec tail -f /dev/null\ns --requirepass \\\n\thunter2'
+	partsim start n1 sh -c "$script"
+	partsim start n2 sh -c 'exec tail -f /dev/null' \
+	    "redis://ann:$(printf 'hunter%.0s' {1..999})@n2"
+	run -0 lincheck run set --time 0.3 --report page \
+	    env "S=$script" "$BATS_TEST_DIRNAME/file_client.pl"
+	[[ $(<page) != *hunter* ]]
+	[[ $(<page) == *"sh -c '${script/hunter2/***}'</code></td>"* ]]
+	grep -F "/dev/null'</code><em> [cut short]</em>" page
+	# The log has it in one line, which a shell reads back.
+	eval "set -- $(partsim log | sed -n 's/^# at [0-9.]* start n1 # //p')"
+	assert_eq "$3" "$script"
+}

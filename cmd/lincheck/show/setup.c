@@ -1,21 +1,30 @@
 /* setup: the part of the web page that says what was tested. */
 
 #include <stdlib.h>
+#include <string.h>
 
+#include "cmd/lincheck/common/need.h"
 #include "inside.h"
+#include "lib/oneline.h"
 #include "secrets.h"
 
 static void
 write_command(const char *label, const char *command, FILE *out)
 {
-	char *masked = secrets_mask(command);
+	char *restored = need_memory(strdup(command));
+	bool is_cut = oneline_restore(restored);
+	char *masked = secrets_mask(restored);
 
 	fputs("<tr><th>", out);
 	xml_write_text(out, label);
 	fputs("</th><td><code>", out);
 	xml_write_text(out, masked);
-	fputs("</code></td></tr>\n", out);
+	fputs("</code>", out);
+	if (is_cut)
+		fputs("<em>" ONELINE_CUT_MARK "</em>", out);
+	fputs("</td></tr>\n", out);
 	free(masked);
+	free(restored);
 }
 
 static void
