@@ -229,15 +229,31 @@ is_verb(const char *word)
 	return false;
 }
 
-/* A history that is called "help" is still judged. */
-static void
-translate_help(int *argc, char *argv[])
+/* A history that has the name of such a verb is still judged. */
+static bool
+is_meant_as_verb(const char *word, const char *verb)
 {
 	struct stat st;
 
-	if (*argc < 2 || strcmp(argv[1], "help") != 0)
-		return;
-	if (stat(argv[1], &st) == 0 && !S_ISDIR(st.st_mode))
+	if (word == NULL || strcmp(word, verb) != 0)
+		return false;
+	return stat(word, &st) == -1 || S_ISDIR(st.st_mode);
+}
+
+static void
+suggest_no_verb(char *const *words)
+{
+	char *command = options_spell("lincheck", words);
+
+	warnx("judging needs no verb: %s%s", command,
+	    words[0] == NULL ? " history" : "");
+	free(command);
+}
+
+static void
+translate_help(int *argc, char *argv[])
+{
+	if (*argc < 2 || !is_meant_as_verb(argv[1], "help"))
 		return;
 	if (*argc > 2 && !is_verb(argv[2])) {
 		argv[2] = NULL;
@@ -285,6 +301,8 @@ main(int argc, char *argv[])
 	}
 	if (fflush(stdout) == EOF || ferror(stdout))
 		err(EX_IOERR, "stdout");
+	if (optind == 1 && is_meant_as_verb(argv[0], "check"))
+		suggest_no_verb(argv + 1);
 	free(o.command);
 	return status;
 }

@@ -115,6 +115,16 @@ stale() {
 	run -1 lincheck help
 }
 
+@test "lincheck: check is no verb, and leads to the command that works" {
+	stale >'a h'
+	run -66 lincheck check -c sequential 'a h'
+	assert_eq "${stderr##*$'\n'}" \
+	    "lincheck: judging needs no verb: lincheck -c sequential 'a h'"
+	stale >check
+	run -1 lincheck check
+	assert_eq "$stderr" ''
+}
+
 @test "lincheck: it says that it reads the terminal" {
 	command -v script >/dev/null || skip 'no script(1)'
 	stale >h
