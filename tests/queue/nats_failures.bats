@@ -442,6 +442,7 @@ under_load() {
 # bats test_tags=slow
 @test "nats: three servers, the stream's leader is killed under load" {
 	torture
+	newest_server 'the replicas of this server diverge after a crash'
 	start_cluster
 	worst() {
 		local l
@@ -590,6 +591,7 @@ start_net() {
 # bats test_tags=slow
 @test "nats: three servers, each is killed once and comes back" {
 	torture
+	newest_server 'the replicas of this server diverge after a crash'
 	start_cluster
 	worst() {
 		local n had
@@ -728,6 +730,7 @@ at_random() {
 # bats test_tags=slow
 @test "nats: at random: three servers, one of them at a time" {
 	torture
+	newest_server 'the replicas of this server diverge after a crash'
 	start_cluster
 	at_random 1 2 3
 }

@@ -3,7 +3,7 @@
 # case until TIME seconds (600) are over, and with ten minutes more all of the
 # queue's tests at a server.  In two cases a server is paused, killed and started
 # again at random (SEED) while COUNT (100000) messages pass.  NATS_BIN names a
-# server of another version than Debian's.
+# server of another version than Debian's; crashes in a cluster need 2.11 or later.
 
 set -euo pipefail
 
