@@ -6,6 +6,7 @@ bats_require_minimum_version 1.8.0
 load ../support/helpers
 load ../support/hosts
 load ../support/raft
+load ../support/tls
 
 setup() { setup_raft; }
 
@@ -62,9 +63,9 @@ put_through_follower() {
 }
 
 # n1 leads, and no node gets the next file of its log until "late" is removed.
-start_with_late_files() {
+start_with_late_files() {	# nodes, and their options
 	build_late
-	LD_PRELOAD=$PWD/late.so cluster "$1" -e 2s -b 50ms
+	LD_PRELOAD=$PWD/late.so cluster "$@" -e 2s -b 50ms
 	wait_until 30 raftctl -q transfer n1
 	raftctl -W 30 put old 1
 	token=$(raftctl -W 30 lock --hold -t 1h job)
@@ -126,6 +127,74 @@ spawn_single() {
 	wait_status 0
 	rm late
 	assert_match "$(<"$spawn_out")" '-BUSY .* slow :1 \+OK'
+}
+
+# bats test_tags=timed
+@test "slow disk: the writes of a client that has gone are dropped" {
+	local i clients=()
+	start_with_late_files 2
+	for i in 1 2; do
+		spawn_single $i SET old single
+		clients+=("$spawned")
+	done
+	spawn_pipeline 1 'SET old first' 'DEL big'
+	clients+=("$spawned")
+	assert_eq "$(raftctl -i 2 -W 30 get old)" 1
+	kill "${clients[@]}"
+	wait "${clients[@]}" || :
+	raftctl -W 30 del old
+	rm late
+	for i in 1 2; do
+		spawn_single $i SET new 1
+		wait_status 0
+	done
+	assert_eq "$(raftctl -W 30 list | xargs)" 'big new'
+}
+
+# Half-close at this address of socat after a write and a read.
+is_refused_after_half_close() {
+	run -0 socat -t 20 - "$1" <<<$'SET old 2\r\nGET old\r'
+	assert_eq "${output//$'\r\n'/ }" \
+	    $'-BUSY the disks of a majority are slow $1 1\r'
+}
+
+# bats test_tags=timed
+@test "slow disk: a client that half-closes is refused, also over TCP" {
+	free_ports 1
+	start_with_late_files 1 -a "tcp:127.0.0.1:$port"
+	is_refused_after_half_close UNIX:raft/n1/client
+	is_refused_after_half_close "TCP:127.0.0.1:$port"
+	rm late
+}
+
+# bats test_tags=timed
+@test "slow disk: a client that half-closes is refused over TLS" {
+	free_ports 1
+	certificate node
+	start_with_late_files 1 -a "tcp:127.0.0.1:$port" \
+	    --tls-cert node.crt --tls-key node.key
+	is_refused_after_half_close "OPENSSL:localhost:$port,cafile=ca.crt"
+	rm late
+}
+
+# bats test_tags=timed
+@test "slow disk: no script waits, and one that adds data is refused" {
+	local i rename="redis.call('del','old') redis.call('set','new',1)"
+	lua() {
+		printf '%s\r\n' "EVAL \"$2\" 1 old" QUIT | talk "$1" |
+		    sed -n '1s/\r//p'
+	}
+	start_with_late_files 2
+	wait_until 30 leveled
+	for i in 1 2; do
+		assert_eq "$(lua $i "$rename")" \
+		    '-BUSY the disks of a majority are slow'
+		assert_eq "$(lua $i "return redis.call('strlen','old')")" :1
+		assert_eq "$(lua $i "return redis.call('expire','old',99)")" :1
+	done
+	assert_eq "$(lua 2 "return redis.call('del','old')")" :1
+	rm late
+	run -1 raftctl -W 30 get new
 }
 
 # bats test_tags=timed

@@ -400,6 +400,14 @@ stream_connected(const struct stream *s)
 }
 
 bool
+stream_input_ended(const struct stream *s)
+{
+	struct pollfd p = { .fd = s->fd, .events = POLLRDHUP };
+
+	return poll(&p, 1, 0) == 1;
+}
+
+bool
 stream_abandoned(const struct stream *s)
 {
 	struct pollfd p = { .fd = s->fd, .events = POLLRDHUP };

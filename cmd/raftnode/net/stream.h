@@ -51,6 +51,8 @@ void	stream_deliver(struct stream *s, const unsigned char *data, size_t len);
 
 bool	stream_connected(const struct stream *s);	/* or no byte has left */
 bool	stream_outdated(const struct stream *s);	/* a call would use another key */
+/* Has the other side closed or half-closed, even behind unread bytes? */
+bool	stream_input_ended(const struct stream *s);
 /* Over TCP, a caller that has gone looks like one that only says no more. */
 bool	stream_abandoned(const struct stream *s);
 

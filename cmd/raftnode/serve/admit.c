@@ -44,13 +44,14 @@ refusal(struct node *n, const struct request *q)
 	return NULL;
 }
 
-/* Deletes and renewals of leases are small, and must not be late. */
+/*
+ * Deletes and renewals of leases are small, and must not be late.  A script
+ * passes here, and is judged by the transaction that it makes.
+ */
 bool
 admit_later(struct node *n, const struct request *q)
 {
-	if (!request_writes(q) || !consensus_disks_lag(n->consensus))
-		return false;
-	return (q->command->flags & RUNS_SCRIPT) != 0 ||
+	return request_writes(q) && consensus_disks_lag(n->consensus) &&
 	    fsm_grows(n->fsm, q->command, q->argv);
 }
 

@@ -11,7 +11,8 @@
  *
  * While the disks are late with the next file of the log, a write is delayed on
  * the node of its client, and offered to the leader again.  So it holds up no
- * request of other clients, neither in a round nor on an uplink.
+ * request of other clients, neither in a round nor on an uplink.  It is offered
+ * only as long as its client waits for it.
  */
 
 #include <sys/param.h>
@@ -140,6 +141,25 @@ delay_or_refuse(struct forwarder *fw, struct forward *f)
 	push(&fw->delayed, f);
 }
 
+/*
+ * A client that has given up may have written again, and that must not be
+ * undone: neither by this write, nor by those that were sent behind it.  A
+ * client that has only half-closed looks the same, and still reads the refusal.
+ */
+static void
+offer_or_refuse(struct forwarder *fw, struct forward *f)
+{
+	struct conn *c = f->slot->conn;
+
+	if (c != NULL && !stream_input_ended(c->stream)) {
+		push(&fw->held, f);
+		return;
+	}
+	if (c != NULL)
+		c->gave_up = true;
+	end(f, ADMIT_LATER);
+}
+
 /* Only the leader knows when the disks are ready; other nodes have to try. */
 static void
 offer_delayed(const struct node *n)
@@ -148,9 +168,11 @@ offer_delayed(const struct node *n)
 
 	if (fw->delayed.cnt == 0)
 		return;
-	if (mono_now().ns >= fw->offer_ns || (consensus_leads(n->consensus) &&
-	    !consensus_disks_lag(n->consensus)))
-		move(&fw->held, &fw->delayed);
+	if (mono_now().ns < fw->offer_ns && (!consensus_leads(n->consensus) ||
+	    consensus_disks_lag(n->consensus)))
+		return;
+	while (fw->delayed.cnt > 0)
+		offer_or_refuse(fw, pop(&fw->delayed));
 }
 
 /* --- the uplink ---------------------------------------------------------- */
@@ -580,6 +602,8 @@ forward_request(const struct request *q)
 	mine.slot->write = write;
 	if (write && too_big(q))
 		slot_error(mine.slot, "TOOBIG a request has at most 32 MiB");
+	else if (write && q->conn->gave_up)
+		slot_error(mine.slot, ADMIT_LATER);
 	else if (waiting == 0 && admit_later(n, q))
 		delay_or_refuse(fw, copy_request(n, &mine));
 	else if (destination(n) == n->o.id && waiting == 0)

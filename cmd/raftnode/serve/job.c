@@ -203,18 +203,25 @@ on_decided(struct slot *s, struct resp_arg *reply)
 	end(j, NULL);
 }
 
+/* A job that waited for slow disks would hold up all scripts with its keys. */
 static void
 propose(struct node *n, struct job *j)
 {
-	struct slot *s = node_alloc(sizeof(*s));
+	struct request q = { .client = (const unsigned char *)"" };
 	struct fsm_txn_request r;
 
-	*s = (struct slot){ .answered = on_decided, .waits = j };
-	j->state = PROPOSED;
 	fsm_txn_request(&j->txn, &r);
-	admit(n, &(struct request){ .slot = s, .argv = r.argv, .argc = r.argc,
-	    .command = command_find(r.argv),
-	    .client = (const unsigned char *)"" });
+	q.argv = r.argv;
+	q.argc = r.argc;
+	q.command = command_find(r.argv);
+	if (admit_later(n, &q)) {
+		end(j, ADMIT_LATER);
+		return;
+	}
+	q.slot = node_alloc(sizeof(*q.slot));
+	*q.slot = (struct slot){ .answered = on_decided, .waits = j };
+	j->state = PROPOSED;
+	admit(n, &q);
 }
 
 /* --- all jobs ------------------------------------------------------------ */

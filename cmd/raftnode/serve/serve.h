@@ -147,6 +147,7 @@ struct conn {
 	bool dirty, stopped, ending, closing;
 	bool paused;		/* its next request has to wait for an answer */
 	const struct slot *delayed;	/* likewise, for this one; or NULL */
+	bool gave_up;		/* on a delayed write; it may write no more */
 	bool resp3;
 	bool discarding;	/* a request that is too large is arriving */
 	struct resp_skip skipped;	/* of that request */
