@@ -45,20 +45,24 @@ hold() { raftctl -W 30 lock --hold -t 1h "$1"; }
 	assert_match "$stderr" 'too high, so fencing tokens'
 }
 
-@test "load: warns of each lock whose token the dumped cluster had reached" {
+@test "load: warns of each lock whose token the dumped cluster may have used" {
 	cluster 1
 	early=$(hold early)
 	hold equal
 	hold higher
 	load_dump() { raftctl -W 30 "$@" load <<<$'{"raft_dump":1,"token":2}\n{"keys":0}'; }
 	run -0 load_dump
-	assert_match "$stderr" 'lock early is held with token 1, .* reached 2; to renew'
+	assert_match "$stderr" 'lock early is held with token 1, .* passed; to renew'
 	assert_eq "$(grep -o 'the lock [a-z]*' <<<"$stderr" | xargs)" \
-	    'the lock early the lock equal'
+	    'the lock early the lock equal the lock higher'
 	raftctl -W 30 unlock early "$early"
 	hold early
 	run -0 load_dump
-	assert_eq "$(grep -o 'the lock [a-z]*' <<<"$stderr")" 'the lock equal'
+	assert_eq "$(grep -o 'the lock [a-z]*' <<<"$stderr" | xargs)" \
+	    'the lock equal the lock higher'
+	# The dumped cluster may have granted its first lock after the dump.
+	run -0 raftctl -W 30 load <<<$'{"raft_dump":1,"rev":1}\n{"keys":0}'
+	assert_match "$stderr" 'the lock equal '
 	run -0 load_dump -q
 	assert_eq "$stderr" ''
 }

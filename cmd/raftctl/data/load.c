@@ -197,14 +197,15 @@ read_dump(struct dump *dump)
 
 /*
  * Raise revisions and tokens at least one jump above highest, since the dumped
- * cluster went on after the dump.  rev is the revision now; returns the new one.
+ * cluster went on after the dump.  *rev is the revision now, and is kept so.
+ * Returns false, with a warning, if that is impossible.
  */
-static int64_t
-jump_above(struct client *c, int64_t highest, int64_t rev)
+static bool
+jump_above(struct client *c, int64_t highest, int64_t *rev)
 {
 	const int64_t jump = (int64_t)FSM_RECOVERED_JUMP;
 	int64_t token = client_last_token(c);
-	int64_t short_by = highest - MIN(rev, token);
+	int64_t short_by = highest - MIN(*rev, token);
 	const char *why = NULL;
 	struct words w = { 0 };
 
@@ -218,20 +219,21 @@ jump_above(struct client *c, int64_t highest, int64_t rev)
 			why = "a node runs an older release";
 		} else {
 			reply_expect(r, REDIS_REPLY_INTEGER, 0);
-			rev += jump;
+			*rev += jump;
 		}
 		freeReplyObject(r);
 	}
 	if (why != NULL)	/* even with -q: nothing else shows it */
 		warnx("%s, so fencing tokens and revisions may repeat those of "
 		    "the dumped cluster; stop its former clients", why);
-	return rev;
+	return why == NULL;
 }
 
-/* A jump does not reach the locks that were granted before it. */
+/* Warn of the locks that were granted before jump_above() had its effect. */
 static void
-warn_of_low_tokens(struct client *c, const struct options *opt, int64_t dumped)
+warn_of_low_tokens(struct client *c, const struct options *opt, int64_t highest)
 {
+	const int64_t jump = (int64_t)FSM_RECOVERED_JUMP;
 	struct words w = { 0 };
 	struct buf name = { 0 };
 	redisReply *locks;
@@ -243,15 +245,15 @@ warn_of_low_tokens(struct client *c, const struct options *opt, int64_t dumped)
 		const redisReply *lock = locks->element[i];
 
 		reply_expect(lock, REDIS_REPLY_ARRAY, 6);
-		if (lock->element[2]->integer > dumped)
+		if (lock->element[2]->integer > highest + jump)
 			continue;
 		name.len = 0;
 		ctl_column(opt, &name, lock->element[0], true);
 		ctl_must(buf_put_byte(&name, '\0'));
-		warnx("the lock %s is held with token %lld, but the dumped "
-		    "cluster had reached %" PRId64 "; to renew the token, "
+		warnx("the lock %s is held with token %lld, which the dumped "
+		    "cluster may have used or passed; to renew the token, "
 		    "restart the holder's command, or unlock and lock again",
-		    (const char *)name.data, lock->element[2]->integer, dumped);
+		    (const char *)name.data, lock->element[2]->integer);
 	}
 	buf_release(&name);
 	freeReplyObject(locks);
@@ -356,10 +358,12 @@ ctl_load(struct client *c, const struct options *opt, int argc, char *argv[])
 		    "nothing was loaded");
 	/* Both jump together, so rev stands in for a missing or stale token. */
 	highest = MAX(dump.rev, dump.token);
-	if (highest >= 0)
-		from = jump_above(c, highest, from);
-	if (dump.token > 0 && !opt->quiet)
-		warn_of_low_tokens(c, opt, dump.token);
+	if (highest >= 0) {
+		bool raised = jump_above(c, highest, &from);
+
+		if (raised && !opt->quiet)
+			warn_of_low_tokens(c, opt, highest);
+	}
 	client_set_undo(c, not_written);
 	ctl_tell(tell_loaded);
 	while (loaded < all->cnt) {
