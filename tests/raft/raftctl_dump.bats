@@ -236,7 +236,7 @@ setup() { setup_raft; }
 	assert_eq "${output#*$'\n'}" "$copy"
 	for i in 2 3 4 5; do node_kill KILL $i; done
 	run -69 raftctl -c stale -W 0.2 dump
-	assert_match "$stderr" 'no node answers; found no copy of the data$'
+	assert_match "$stderr" 'no node answers; found no copy .*raftctl recover'
 	node_start 1 -e 1m
 	node_start 2 -e 1m
 	run -69 raftctl -W 0.2 dump

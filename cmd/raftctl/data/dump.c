@@ -186,7 +186,9 @@ choose_source(struct client *c, const struct options *opt)
 		return;
 	why = client_reason(c);
 	if ((id = client_choose_copy(c)) == 0)
-		errx(EX_UNAVAILABLE, "%s; found no copy of the data", why);
+		errx(EX_UNAVAILABLE, "%s; found no copy of the data; if a "
+		    "majority is permanently lost, 'raftctl recover' reads the "
+		    "logs", why);
 	/* Even with -q: nothing in the dump shows it. */
 	warnx("no majority answers; dumping the copy of n%" PRIu64
 	    ", which may be old", id);
