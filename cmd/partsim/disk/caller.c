@@ -145,9 +145,9 @@ find_stat_field(const char *text, int number)
 	return field != NULL ? field + 1 : "";
 }
 
-/* A call on names takes microseconds of processor time, and a tick is 10 ms. */
-static bool
-has_run_for_long(pid_t thread, uint64_t *first_ticks)
+/* A tick is 10 ms. */
+bool
+caller_has_run_for_long(pid_t thread, uint64_t *first_ticks)
 {
 	char text[PROC_TEXT_LEN];
 	uint64_t ticks;
@@ -182,14 +182,14 @@ is_outside_call(pid_t thread)
 
 /* The file "syscall" has "running", or a number and arguments such as 0x1f. */
 bool
-caller_has_returned(const struct caller_call *call, uint64_t *first_ticks)
+caller_has_returned(const struct caller_call *call)
 {
 	char text[PROC_TEXT_LEN], *rest;
 
 	if (read_proc_file(call->thread, "syscall", text) == -1)
 		return errno == ENOENT || errno == ESRCH;
 	if (skip_prefix(text, "running") != NULL)
-		return has_run_for_long(call->thread, first_ticks);
+		return false;
 	if (strtol(text, &rest, 10) != call->number)
 		return true;
 	for (size_t i = 0; i < CALLER_ARGUMENTS; i++)

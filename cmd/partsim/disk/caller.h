@@ -39,12 +39,16 @@ int	caller_translate_path(pid_t thread, int at, const char *given,
 int	caller_read_path(pid_t thread, int at, uint64_t address,
 	    char path[PATH_MAX]);
 
+/* Is the thread known to have left the call?  A running thread never is. */
+bool	caller_has_returned(const struct caller_call *call);
+
 /*
- * Has the thread left the system call?  Ask until it has.
+ * Has the thread used far more processor time than the lookup of a path takes?
+ * It may still be in its call.  Not even its user time would tell, for /proc
+ * divides all its time by a ratio; see cputime_adjust() in Linux.
  * *first_ticks begins as CALLER_NO_TICKS, and is kept between the questions.
  */
 #define CALLER_NO_TICKS	UINT64_MAX
-bool	caller_has_returned(const struct caller_call *call,
-	    uint64_t *first_ticks);
+bool	caller_has_run_for_long(pid_t thread, uint64_t *first_ticks);
 
 #endif /* CMD_PARTSIM_DISK_CALLER_H */

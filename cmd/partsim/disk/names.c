@@ -186,6 +186,20 @@ names_check(struct names *names, pid_t thread)
 		look_for_effect(names, thread == names->waited_for.thread);
 }
 
+/*
+ * A call that finds nothing to do need only be past the lookup of its paths.
+ * Any other may take effect however long it has run: ext4 starts to write all
+ * of a file's data before it renames the file over another.
+ */
+static bool
+is_pending_over(const struct names *names, uint64_t *first_ticks)
+{
+	if (caller_has_returned(&names->waited_for))
+		return true;
+	return !may_pending_change(names) &&
+	    caller_has_run_for_long(names->waited_for.thread, first_ticks);
+}
+
 void
 names_settle(struct names *names)
 {
@@ -199,7 +213,7 @@ names_settle(struct names *names)
 	(void)sched_yield();
 	look_for_effect(names, false);
 	while (names->waited_for.thread != 0) {
-		if (caller_has_returned(&names->waited_for, &first_ticks)) {
+		if (is_pending_over(names, &first_ticks)) {
 			look_for_effect(names, true);
 		} else if (mono_passed(deadline)) {
 			errno = ETIMEDOUT;

@@ -13,6 +13,7 @@
  * Timing:  a call is seen before it runs.  It is "pending" until its effect
  *          shows, or its thread has moved on without one.  The next change or
  *          sync waits for that, so the order of the changes is the true one.
+ *          If neither is seen within 5 seconds, all changes are kept.
  *          A call that will find nothing to do is pending too: it would find
  *          something if the next change overtook it.
  * Safety:  a name is the descriptor of its directory and one component.  The

@@ -1,0 +1,70 @@
+/* names_test: a strict disk takes no slow call for one that has failed. */
+
+#include "cmd/partsim/disk/names.h"
+
+#include <sys/syscall.h>
+#include <sys/wait.h>
+
+#include <fcntl.h>
+#include <signal.h>
+#include <time.h>
+
+#include "tap.h"
+
+#define SLOW_CALL_CLOCKS	(CLOCKS_PER_SEC / 10)
+
+/*
+ * ext4 computes for long in the rename of a large file.  /proc says "running"
+ * of such a thread, as it does of this one.
+ */
+static _Noreturn void
+rename_slowly(const struct names_call *call)
+{
+	while (clock() < SLOW_CALL_CLOCKS)
+		;
+	_exit(syscall(SYS_renameat2, (long)AT_FDCWD, call->old_path,
+	    (long)AT_FDCWD, call->path, 0L) != 0);
+}
+
+int
+main(void)
+{
+	struct names_call call = { .action = NAMES_RENAME, .path = "./new",
+	    .old_path = "./old", .made.number = SYS_renameat2 };
+	struct names_report report;
+	char directory[PATH_MAX];
+	struct names *names;
+	struct undo *undo;
+	int status = -1;
+
+	if (realpath(tap_tmpdir(), directory) == NULL ||
+	    chdir(directory) == -1 || mkdir("old", 0700) == -1)
+		tap_bail("the disk");
+	undo = undo_open(directory);
+	names = undo != NULL ? names_open(undo) : NULL;
+	if (names == NULL)
+		tap_bail("names_open");
+	call.made.arguments[0] = (uint64_t)AT_FDCWD;
+	call.made.arguments[1] = (uintptr_t)call.old_path;
+	call.made.arguments[2] = (uint64_t)AT_FDCWD;
+	call.made.thread = fork();
+	if (call.made.thread == -1)
+		tap_bail("fork");
+	if (call.made.thread == 0) {
+		(void)kill(getpid(), SIGSTOP);
+		rename_slowly(&call);
+	}
+
+	(void)waitpid(call.made.thread, NULL, WUNTRACED);
+	names_note(names, &call);
+	(void)kill(call.made.thread, SIGCONT);
+	names_settle(names);
+	(void)waitpid(call.made.thread, &status, 0);
+	is_int(status, 0, "the rename succeeds");
+	names_undo(names, &report);
+	ok(report.renamed.files == 1 || report.gap == NAMES_UNSEEN,
+	    "a slow rename is undone, or is reported as kept");
+	names_close(names);
+	undo_close(undo);
+	return tap_end();
+}
