@@ -144,6 +144,17 @@ new'
 	grep 'undone n1 # removed d/three, d/two, d/one$' log
 }
 
+@test "partsim disk --strict: the log marks a path that it has shortened" {
+	experiment <<-'EOF'
+		on 'd=$(printf "\303\251%.0s" $(seq 100)); mkdir $d; : >$d/file; sync .
+		    echo lost >>$d/file; mv $d/file $d/newer; mv $d/newer top; : >$d/made'
+		partsim -q powercut n1
+	EOF
+	local cut='\.\.\.(é)+'
+	grep -E "# emptied $cut/file; renamed top back to $cut/newer, " log
+	grep -E ", $cut/newer back to $cut/file; removed $cut/made\$" log
+}
+
 @test "partsim disk --strict: processes that race for the same names are all undone" {
 	experiment <<-'EOF'
 		on 'mkdir d; echo a >a; echo b >d/b; sync a d/b'

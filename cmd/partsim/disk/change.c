@@ -10,6 +10,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#define BACK_TO		" back to "
+/* The two paths of a rename share this many bytes of a report. */
+#define BOTH_PATHS_LEN	(UNDO_NAME_LEN - sizeof(BACK_TO))
+
 int
 place_examine(const struct place *place, struct stat *st)
 {
@@ -32,17 +36,17 @@ locate_directory(const struct place *place, const struct undo *undo,
 
 void
 place_describe(const struct place *place, const struct undo *undo,
-    char text[UNDO_NAME_LEN])
+    char *text, size_t text_len)
 {
-	char path[PATH_MAX];
+	char path[PATH_MAX], whole[PATH_MAX + NAME_MAX + 1] = "";
 	const char *directory = locate_directory(place, undo, path);
 
-	text[0] = '\0';
 	if (directory != NULL && directory[0] != '\0') {
-		(void)strlcat(text, directory, UNDO_NAME_LEN);
-		(void)strlcat(text, "/", UNDO_NAME_LEN);
+		(void)strlcat(whole, directory, sizeof(whole));
+		(void)strlcat(whole, "/", sizeof(whole));
 	}
-	(void)strlcat(text, place->name, UNDO_NAME_LEN);
+	(void)strlcat(whole, place->name, sizeof(whole));
+	undo_abbreviate(text, whole, text_len);
 }
 
 /* Is the place on the disk, and does it hold this inode, or with NULL none? */
@@ -112,23 +116,37 @@ undo_rename(const struct change *change, struct inodes *inodes)
 	return -1;
 }
 
+/* Each path gets half of the room, and all that the other does not need. */
+static void
+describe_rename(const struct change *change, const struct undo *undo,
+    char text[UNDO_NAME_LEN])
+{
+	char old_name[UNDO_NAME_LEN];
+
+	place_describe(&change->old_place, undo, old_name,
+	    BOTH_PATHS_LEN / 2 + 1);
+	place_describe(&change->place, undo, text,
+	    BOTH_PATHS_LEN - strlen(old_name) + 1);
+	place_describe(&change->old_place, undo, old_name,
+	    BOTH_PATHS_LEN - strlen(text) + 1);
+	(void)strlcat(text, BACK_TO, UNDO_NAME_LEN);
+	(void)strlcat(text, old_name, UNDO_NAME_LEN);
+}
+
 static void
 add_to_list(struct undo_changed *list, const struct change *change,
     const struct undo *undo)
 {
-	char old_name[UNDO_NAME_LEN];
 	char *text;
 
 	list->files++;
 	if (list->files > UNDO_NAMES_MAX)
 		return;
 	text = list->names[list->files - 1];
-	place_describe(&change->place, undo, text);
-	if (change->old_place.name == NULL)
-		return;
-	place_describe(&change->old_place, undo, old_name);
-	(void)strlcat(text, " back to ", UNDO_NAME_LEN);
-	(void)strlcat(text, old_name, UNDO_NAME_LEN);
+	if (change->old_place.name != NULL)
+		describe_rename(change, undo, text);
+	else
+		place_describe(&change->place, undo, text, UNDO_NAME_LEN);
 }
 
 enum names_gap

@@ -23,7 +23,7 @@ struct change {
 int	place_examine(const struct place *place, struct stat *st);
 /* Write its path within the disk, or only its name if it has left the disk. */
 void	place_describe(const struct place *place, const struct undo *undo,
-	    char text[UNDO_NAME_LEN]);
+	    char *text, size_t text_len);
 
 /*
  * Take the change back, and add it to the report.  If a gap is returned, the

@@ -64,7 +64,8 @@ keep_changes(struct names *names, enum names_gap gap, const struct place *place)
 	names->report.errnum = errno;
 	names->report.gap_name[0] = '\0';
 	if (place != NULL)
-		place_describe(place, names->undo, names->report.gap_name);
+		place_describe(place, names->undo, names->report.gap_name,
+		    sizeof(names->report.gap_name));
 	for (size_t i = 0; i < names->changes_cnt; i++) {
 		struct change *change = &names->changes[i];
 

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/utf8.h"
 #include "snapshot.h"
 
 #define BUCKETS		1024U
@@ -407,6 +408,24 @@ undo_move(struct undo *undo, dev_t device, ino_t inode, int copy)
 
 /* --- the power cut ------------------------------------------------------- */
 
+void
+undo_abbreviate(char *text, const char *path, size_t text_len)
+{
+	const char *mark = strlen(path) < text_len ? "" : "...";
+	size_t len = strlen(path);
+
+	while (len > 0 && strlen(mark) + len >= text_len) {
+		size_t character_len = utf8_next(path, len);
+
+		if (character_len == 0)
+			character_len = 1;
+		path += character_len;
+		len -= character_len;
+	}
+	(void)strlcpy(text, mark, text_len);
+	(void)strlcat(text, path, text_len);
+}
+
 static const char *
 shorten_path(const struct undo *undo, const char *path)
 {
@@ -425,7 +444,7 @@ report_changed(struct undo *undo, const struct undo_file *file,
 	if ((oldest != NULL ? oldest->snapshot.size : file->latest.size) == 0)
 		changed = &undo->report.emptied;
 	if (changed->files < UNDO_NAMES_MAX)
-		(void)strlcpy(changed->names[changed->files],
+		undo_abbreviate(changed->names[changed->files],
 		    shorten_path(undo, path), UNDO_NAME_LEN);
 	changed->files++;
 	undo->report.files++;
@@ -438,7 +457,7 @@ report_spared(struct undo *undo, enum undo_reason reason, const char *path,
 	struct undo_spared *spared = &undo->report.spared[reason];
 
 	if (spared->files == 0 || size > spared->size) {
-		(void)strlcpy(spared->name, shorten_path(undo, path),
+		undo_abbreviate(spared->name, shorten_path(undo, path),
 		    sizeof(spared->name));
 		spared->size = size;
 	}

@@ -41,7 +41,7 @@ enum undo_reason {
 
 struct undo_spared {
 	uint64_t files;
-	char name[UNDO_NAME_LEN];	/* That of the largest, or its start. */
+	char name[UNDO_NAME_LEN];	/* That of the largest. */
 	int64_t size;			/* The size of that file. */
 };
 
@@ -63,6 +63,9 @@ struct undo_report {
 	struct undo_changed rolled_back;	/* These still have content. */
 	struct undo_spared spared[UNDO_REASONS];
 };
+
+/* Copy a path for a report.  If it is too long, "..." replaces its start. */
+void	undo_abbreviate(char *text, const char *path, size_t text_len);
 
 /* directory is a result of realpath(3), and is copied.  NULL: no memory. */
 struct undo *undo_open(const char *directory);
