@@ -198,12 +198,17 @@ new'
 	experiment <<-'EOF'
 		on 'touch file; sync .'
 		for call in 'os.fsync(fd)' 'open("file", "w")'; do
-			# On a busy machine, the process may miss the 100 ms.
+			# The call is made once the syncs of another process hang.
+			# On a busy machine, it may miss the 100 ms.
 			for try in $(seq 50); do
-				py "fd = os.open('.', 0)
+				py "import select
+		fd, memory, (read, write) = os.open('.', 0), os.memfd_create(''), os.pipe()
 		if os.fork() == 0:
-		    for i in range(1 << 30): os.mkdir(f'{os.getpid()}.{i}'); $call"
-				partsim powercut n1 | grep -o 'names=1' && break
+		    while True: os.fsync(memory); os.write(write, b'.')
+		if os.fork() == 0:
+		    while select.select([read], [], [], 0.03)[0]: os.read(read, 4096)
+		    os.mkdir(str(os.getpid())); $call"
+				partsim powercut n1 | grep -o 'names=1$' && break
 			done
 		done
 	EOF
