@@ -10,8 +10,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/buf.h"
+#include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/netctl/netctl.h"
+#include "lib/num.h"
 #include "lib/opt.h"
 #include "lib/quote.h"
 #include "lib/standard.h"
@@ -262,6 +265,32 @@ refuse_nodes_as_operands(const struct options *o, char *operands[])
 	    o->net != NULL ? quote_word(o->net) : "net", nodes);
 }
 
+/* The number in "run 3 true" is meant for -n, unless it names a program. */
+static void
+refuse_count_as_command(const struct options *o, char *words[])
+{
+	struct buf line = { 0 };
+	uint64_t count;
+	char *program;
+
+	if (o->nodes != NULL ||
+	    num_u64(words[0], 1, NETCTL_NODES_MAX, &count) == -1)
+		return;
+	program = child_find(words[0]);
+	if (program != NULL || errno != ENOENT) {
+		free(program);
+		return;
+	}
+	for (size_t i = 0; words[i] != NULL; i++)
+		if (buf_printf(&line, " %s", quote_word(words[i])) == -1)
+			err(EX_OSERR, NULL);
+	warnx("%s: no such command; to make nodes, type: partsim run %s-n%.*s",
+	    words[0], o->hosts ? "--hosts " : "", (int)line.len,
+	    (const char *)line.data);
+	buf_release(&line);
+	exit(EX_NOTFOUND);
+}
+
 /* The command follows the node, and perhaps a "--". */
 static char **
 find_command(char *operands[])
@@ -283,6 +312,8 @@ check_operands(const struct options *o, const char *job, int argc, char *argv[])
 	}
 	if (strcmp(job, "run") == 0 && argc == 0)
 		opt_usage_because(&set, "name the command to run");
+	if (strcmp(job, "run") == 0)
+		refuse_count_as_command(o, argv);
 	if (strcmp(job, "disk") == 0)
 		opt_check_operands(&set, argv, 2, 2);
 	if (runs_on_node && (argc == 0 || find_command(argv)[0] == NULL))

@@ -1685,3 +1685,13 @@ transfer() {	# to via
 	run -0 partsim socket api
 	[ -S net/n1/to/n2.api ]
 }
+
+@test "partsim run: a number in place of the command leads to -n" {
+	run -127 partsim run 3 sh -c 'partsim assert open n1 n3'
+	assert_match "$stderr" "type: partsim run -n 3 sh -c 'partsim assert open n1 n3'\$"
+	run -0 eval "${stderr#*type: }"
+	printf '#!/bin/sh\necho "$1"\n' >./3
+	chmod +x 3
+	run -0 env PATH="$PWD:$PATH" partsim run 3 found
+	assert_eq "$output" found
+}
