@@ -57,6 +57,15 @@ choose_rows() {
 
 unpack() { PATH=$("$root/tests/support/peers.sh" "$@"):$PATH; }
 
+# Print the name of the server's directory, which has the version: rabbitmqctl would
+# leave an epmd running.  Like the example, prefer an installed server.
+name_rabbitmq() {
+	local dir
+	for dir in {,"$root/build/peers/root"}/usr/lib/rabbitmq/lib/rabbitmq_server-*; do
+		[ ! -d "$dir" ] || echo "${dir##*/}"
+	done
+}
+
 # Put a server into PATH, and set $version.  nats-powercut.sh says why it needs an
 # old NATS; sync_interval needs a new one.
 prepare_server() {
@@ -70,10 +79,7 @@ prepare_server() {
 	raftnode)	ask=(raftnode --version) ;;
 	redis)		unpack redis-server redis-tools; ask=(redis-server --version) ;;
 	sqlite)		unpack sqlite3; ask=(sqlite3 --version) ;;
-	rabbitmq)	# The example prefers an installed server.
-		unpack rabbitmq-server
-		ask=(env PATH="/usr/lib/rabbitmq/bin:$PATH" HOME="$runs"
-		    RABBITMQ_CONF_ENV_FILE=/dev/null rabbitmqctl version) ;;
+	rabbitmq)	unpack rabbitmq-server; ask=(name_rabbitmq) ;;
 	esac
 	version=$("${ask[@]}" </dev/null | grep -oE '[0-9]+(\.[0-9]+)+' | sed -n 1p)
 }
