@@ -144,7 +144,7 @@ report_left_out() {
 }
 
 report_counts() {
-	results | awk '
+	results | LC_ALL=C awk '
 	    tolower($0) ~ /^ok .*# skip/ { skipped++; next }
 	    /^ok/ { passed++ }
 	    /^not ok/ { failed++ }
