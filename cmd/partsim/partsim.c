@@ -22,6 +22,8 @@
 
 #define BUFFER_MIN	4096U
 #define BUFFER_MAX	(UINT64_C(1) << 30)
+#define WHICH_NET	"which net?  Name its directory with -C or in " \
+			"PARTSIM_NET; to start one, type: "
 
 enum { READY_FD = 256, HOSTS, PCAP, PRIVATE, STRICT, OPTION_IDS };
 
@@ -233,14 +235,40 @@ option_applies(int id, const char *job)
 	return strcmp(job, "up") == 0 || strcmp(job, "run") == 0;
 }
 
+static bool
+names_net(const struct options *o)
+{
+	return o->net != NULL && o->net[0] != '\0';
+}
+
+/* Return the whole command that starts a net; nodes is the argument of -n. */
+static const char *
+format_up_command(const struct options *o, bool hosts, const char *nodes)
+{
+	static char text[PATH_MAX + NETCTL_LINE_MAX];
+
+	(void)snprintf(text, sizeof(text), "%s%s up %s-n %s &",
+	    names_net(o) ? "partsim -C " : "export PARTSIM_NET=net; partsim",
+	    names_net(o) ? quote_word(o->net) : "", hosts ? "--hosts " : "",
+	    quote_word(nodes));
+	return text;
+}
+
 /* An option that would be ignored may be one that matters. */
 static void
-refuse_others(const char *job, const bool given[OPTION_IDS])
+refuse_others(const struct options *o, const char *job,
+    const bool given[OPTION_IDS])
 {
-	for (const struct opt *p = options; p->name != NULL; p++)
-		if (given[p->id] && !option_applies(p->id, job))
-			errx(EX_USAGE, "--%s does not apply here; partsim -h "
-			    "shows which verbs take it", p->name);
+	for (const struct opt *p = options; p->name != NULL; p++) {
+		if (!given[p->id] || option_applies(p->id, job))
+			continue;
+		if (p->id == 'n' || p->id == HOSTS)
+			errx(EX_USAGE, "--%s does not apply here; to start a "
+			    "net, type: %s", p->name, format_up_command(o,
+			    o->hosts, o->nodes != NULL ? o->nodes : "3"));
+		errx(EX_USAGE, "--%s does not apply here; partsim -h shows "
+		    "which verbs take it", p->name);
+	}
 	if ((given[PCAP] || given[PRIVATE]) && !given[HOSTS])
 		errx(EX_USAGE, "--%s needs --hosts", given[PCAP] ? "pcap" :
 		    "private");
@@ -261,8 +289,7 @@ refuse_nodes_as_operands(const struct options *o, char *operands[])
 		    i > 0 ? "," : "", operands[i]);
 	}
 	opt_usage_because(&set, "%s: unexpected operand; to make nodes, type: "
-	    "partsim -C %s up -n %s &", operands[0],
-	    o->net != NULL ? quote_word(o->net) : "net", nodes);
+	    "%s", operands[0], format_up_command(o, o->hosts, nodes));
 }
 
 /* The number in "run 3 true" is meant for -n, unless it names a program. */
@@ -300,6 +327,20 @@ find_command(char *operands[])
 	return operands + 1;
 }
 
+/* "start" and "start 3" are meant to start the net itself. */
+static _Noreturn void
+refuse_missing_command(const struct options *o, const char *operand)
+{
+	uint64_t count;
+	bool is_count = operand != NULL &&
+	    num_u64(operand, 1, NETCTL_NODES_MAX, &count) == 0;
+
+	/* Only a host can run a command, if that is what the user wants. */
+	opt_usage_because(&set, "name a node and a command; to start a net, "
+	    "type: %s", format_up_command(o, operand != NULL && !is_count,
+	    is_count ? operand : "3"));
+}
+
 static void
 check_operands(const struct options *o, const char *job, int argc, char *argv[])
 {
@@ -317,8 +358,7 @@ check_operands(const struct options *o, const char *job, int argc, char *argv[])
 	if (strcmp(job, "disk") == 0)
 		opt_check_operands(&set, argv, 2, 2);
 	if (runs_on_node && (argc == 0 || find_command(argv)[0] == NULL))
-		opt_usage_because(&set, "name a node and a command; to start a "
-		    "net, use up");
+		refuse_missing_command(o, argv[0]);
 }
 
 static const char *
@@ -334,12 +374,6 @@ join_words(char *const words[])
 	return line;
 }
 
-static bool
-names_net(const struct options *o)
-{
-	return o->net != NULL && o->net[0] != '\0';
-}
-
 /* A wrong line would not work in any net, so that is said first. */
 static _Noreturn void
 refuse_without_net(const struct options *o, bool is_job, char *const words[])
@@ -352,9 +386,11 @@ refuse_without_net(const struct options *o, bool is_job, char *const words[])
 		help_show_usage(line, why);
 		errx(EX_USAGE, "%s", why);
 	}
-	errx(EX_USAGE, "which net?  Name its directory with -C or in "
-	    "PARTSIM_NET; to start one, type: export PARTSIM_NET=net; "
-	    "partsim up %s &", o->suitable_net);
+	if (o->nodes != NULL)
+		errx(EX_USAGE, WHICH_NET "%s",
+		    format_up_command(o, o->hosts, o->nodes));
+	errx(EX_USAGE, WHICH_NET "export PARTSIM_NET=net; partsim up %s &",
+	    o->suitable_net);
 }
 
 /* Return options for "up" that suit the command; argv follows a job's word. */
@@ -407,7 +443,7 @@ main(int argc, char *argv[])
 	} else if (argc > 0) {
 		help_wrong_verb(argv, o.quiet);
 	}
-	refuse_others(job, given);
+	refuse_others(&o, job, given);
 	check_operands(&o, job, argc, argv);
 	if (!names_net(&o) && strcmp(job, "run") == 0)
 		o.net = partsim_own_net();

@@ -223,6 +223,10 @@ ask(struct session *s, const char *line)
 	else if (reply.status == EX_NOINPUT && s->line_no == 0 &&
 	    strncmp(reply.text, "no node ", 8) == 0)
 		list_nodes(s);
+	else if (strcmp(reply.text, "stopped=0") == 0 && s->line_no == 0 &&
+	    !s->o->quiet && isatty(STDERR_FILENO))
+		warnx("nothing was scheduled, and the net is still up; quit "
+		    "takes the net down");
 	return true;
 }
 

@@ -17,6 +17,8 @@
 
 #define SYNOPSES_MAX	2
 #define VERB_NAME_MAX	32
+#define ABOUT_QUEUES	"queues are directories, which ls(1) lists and " \
+			"\"qctl create jobs\" makes"
 
 struct verb {
 	const char *synopses[SYNOPSES_MAX + 1];	/* they begin with its name */
@@ -122,7 +124,7 @@ static const struct opt options[] = {
 };
 
 static const struct opt_guess verb_guesses[] = {
-	{ "list* messages", "use ls" },
+	{ "list* messages queues", ABOUT_QUEUES "; for messages, use ls" },
 	{ "stat* show describe inspect config",
 	    "use info for the attributes, or qdepth -a for the counts" },
 	{ "depth len* llen size count watch top monitor", "use qdepth" },
@@ -461,6 +463,9 @@ main(int argc, char *argv[])
 		one_option(&o, ch);
 	argc -= optind;
 	argv += optind;
+	if (argc == 0)
+		opt_usage_because(&set, "an operand is missing: name a queue; "
+		    ABOUT_QUEUES);
 	opt_check_operands(&set, argv, v->args_min, v->args_max);
 	opt_hint(&set, argv);
 	return v->run(&o, argc, argv);

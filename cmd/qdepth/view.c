@@ -173,6 +173,10 @@ view_look(struct view *v, const struct options *o)
 		if (is_missing && o->follow && !v->was_seen)
 			warnx("to watch a new queue, create it first: "
 			    "qctl create %s", quote_path(v->path));
+		if (is_missing && !o->follow && !o->quiet &&
+		    isatty(STDERR_FILENO))
+			warnx("the first push creates a queue, as in: "
+			    "qpush %s hello", quote_path(v->path));
 		v->bad = true;
 	} else {
 		v->was_seen = true;

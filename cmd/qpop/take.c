@@ -12,6 +12,7 @@
 #include "lib/num.h"
 #include "lib/qcli/say.h"
 #include "lib/queue/admin.h"
+#include "lib/quote.h"
 #include "qpop.h"
 
 #define LOCK_WAIT_NS	NUM_NS_PER_S	/* for a lock, at least */
@@ -59,6 +60,19 @@ open_queue(struct options *o)
 	return NULL;
 }
 
+/* Scripts may compare the error, so only a terminal gets the advice. */
+static _Noreturn void
+fail_opening(const struct options *o)
+{
+	bool is_missing = errno == ENOENT && !o->follow && o->wait_ns < 0;
+	int status = queue_warn(o->path, NULL);
+
+	if (is_missing && !o->quiet && isatty(STDERR_FILENO))
+		warnx("the first push creates a queue, as in: qpush %s hello",
+		    quote_path(o->path));
+	exit(status);
+}
+
 void
 take_open(struct consumer *c, struct options *o)
 {
@@ -73,7 +87,7 @@ take_open(struct consumer *c, struct options *o)
 	if (q == NULL && (errno == ENOENT || errno == ENOTDIR))
 		misuse_check_dash(o, queue_status(errno));
 	if (q == NULL)
-		exit(queue_warn(o->path, NULL));
+		fail_opening(o);
 	queue_patience(q, MONO_NEVER);
 	*c = (struct consumer){ .q = q, .o = o };
 	named_add_queue(q, &c->again_ns);

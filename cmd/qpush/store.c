@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/exits.h"
 #include "lib/num.h"
@@ -18,6 +19,7 @@
 #include "lib/qcli/say.h"
 #include "lib/qpipe/presence.h"
 #include "lib/queue/admin.h"
+#include "lib/quote.h"
 #include "confirm.h"
 #include "qpush.h"
 
@@ -36,6 +38,10 @@ fail_queue(const struct store *s, int errnum, struct failure *f)
 	if (s->beyond > 0 && status != EX_NOINPUT)
 		return fail(f, EX_UNKNOWN, "%s: %s; of the next ones %" PRIu64
 		    " are stored too", path, why, s->beyond);
+	/* Scripts may compare the error, so only a terminal gets the advice. */
+	if (errnum == ESHUTDOWN && isatty(STDERR_FILENO))
+		return fail(f, status, "%s: %s; to open it, type: qctl open %s",
+		    path, why, quote_path(path));
 	return fail(f, status, "%s: %s", path, why);
 }
 

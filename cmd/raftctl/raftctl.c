@@ -478,6 +478,18 @@ is_unknown_long_option(const char *word)
 	return true;
 }
 
+/* Without a verb the options cannot be parsed, so any of them may be -C. */
+static bool
+may_name_cluster(char *const argv[])
+{
+	const char *dir = getenv("RAFT_DIR");
+
+	for (size_t i = 1; argv[i] != NULL; i++)
+		if (argv[i][0] == '-')
+			return true;
+	return dir != NULL && dir[0] != '\0';
+}
+
 /* Exit with a message, because argv[at] is not a verb. */
 static _Noreturn void
 refuse_verb(int argc, char *argv[], int at)
@@ -490,6 +502,8 @@ refuse_verb(int argc, char *argv[], int at)
 		(void)opt_next(&set, argc, argv);
 	}
 	opt_list_verbs(&set);
+	if (!may_name_cluster(argv))
+		warnx("no cluster is given; " CTL_TRY_RUN);
 	errx(EX_USAGE, "%s: no such verb; %s", argv[at],
 	    advice != NULL ? advice : "raftctl -h describes the verbs");
 }

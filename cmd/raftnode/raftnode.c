@@ -30,6 +30,11 @@
 #define LISTENERS	4
 #define HOW_TO_WRITE	"a node reads no input; to write, type: " \
 			"raftctl put KEY VALUE"
+#define HOW_TO_BEGIN	"name the cluster with -C or RAFT_DIR; to create " \
+			"one, type: raftctl -C cluster init -n 3\n" \
+			"For a shell with a trial cluster, type: " \
+			"raftctl run\n" \
+			"To write there, type: raftctl put KEY VALUE"
 
 /* Options without a letter. */
 enum { OPT_LAST = 256, OPT_PASSWORD, OPT_READY_FD, OPT_SNAPSHOT, OPT_BIND,
@@ -228,14 +233,11 @@ parse(struct options *o, int argc, char *argv[])
 	while ((ch = opt_next(&set, argc, argv)) != -1)
 		one_option(o, ch);
 	if (optind < argc && o->id == 0)
-		opt_usage_because(&set, "%s: unexpected operand; " HOW_TO_WRITE,
-		    argv[optind]);
+		opt_usage_because(&set, "%s: unexpected operand; %s",
+		    argv[optind], o->dir == NULL ? HOW_TO_BEGIN : HOW_TO_WRITE);
 	opt_check_operands(&set, argv + optind, 0, 0);
 	if (o->dir == NULL)
-		opt_usage_because(&set, "name the cluster with -C or RAFT_DIR; "
-		    "to create one, type: raftctl -C cluster init -n 3\n"
-		    "For a shell with a trial cluster, type: raftctl run\n"
-		    "To write there, type: raftctl put KEY VALUE");
+		opt_usage_because(&set, HOW_TO_BEGIN);
 	if (o->id == 0)
 		opt_usage_because(&set, "name the node to run, as in -i 1; "
 		    HOW_TO_WRITE);

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/queue/queue.h"
 #include "lib/quote.h"
@@ -21,6 +22,8 @@ queue_warn(const char *path, const char *what)
 		warnx("%s: %s", path, queue_why(errnum));
 	else
 		warnx("%s: %s: %s", path, what, queue_why(errnum));
+	if (errnum == ESHUTDOWN && isatty(STDERR_FILENO))
+		warnx("to open it, type: qctl open %s", quote_path(path));
 	return queue_status(errnum);
 }
 

@@ -233,6 +233,66 @@ list_verbs() {
 	assert_match "$stderr" 'raftctl -C data init -n 1$'
 }
 
+@test "partsim: each attempt to start a net leads to a command that does" {
+	local guess
+	unset PARTSIM_NET
+	for guess in 'start 2' 'start -n 2' 'up 2' 'up -n 2' '--nodes 2'; do
+		# shellcheck disable=SC2086
+		run -64 partsim $guess </dev/null
+		assert_match "$stderr" \
+		    'type: export PARTSIM_NET=net; partsim up -n 2 &$' "$guess"
+	done
+	run -0 sh -c "${stderr##*type: } partsim cut n1 n2 && partsim quit"
+	run -64 partsim -C 'my net' --hosts
+	assert_match "$stderr" "type: partsim -C 'my net' up --hosts -n 3 &\$"
+	run -64 partsim start n1
+	assert_match "$stderr" 'partsim up --hosts -n 3 &$'
+}
+
+@test "partsim stop: a terminal hears of quit if there was nothing to stop" {
+	command -v script >/dev/null || skip 'no script(1)'
+	run -0 script -qec 'partsim run -q -n 2 partsim stop' /dev/null
+	assert_match "$output" 'ok stopped=0.*quit takes the net down'
+	echo 'at +1h heal' >scenario
+	run -0 script -qec 'partsim run -q -n 2 -f scenario partsim stop' /dev/null
+	assert_eq "$output" $'ok stopped=1\r'
+	run -0 partsim run -q -n 2 partsim stop
+	assert_eq "$output$stderr" 'ok stopped=0'
+}
+
+@test "a terminal hears how a queue comes to be, and how to open a closed one" {
+	local prog
+	command -v script >/dev/null || skip 'no script(1)'
+	for prog in qpop qdepth; do
+		run -66 script -qec "$prog 'my jobs'" /dev/null
+		assert_match "$output" "as in: qpush 'my jobs' hello"
+		run -66 script -qec "$prog -q 'my jobs'" /dev/null
+		assert_eq "$output" "$prog: my jobs: no such queue"$'\r'
+	done
+	qpush old hello
+	qctl create jobs
+	qctl close jobs
+	run -75 script -qec 'qpush jobs hello' /dev/null
+	assert_match "$output" 'closed; to open it, type: qctl open jobs'
+	run -75 script -qec 'qctl move old jobs' /dev/null
+	assert_match "$output" 'to open it, type: qctl open jobs'
+}
+
+@test "without a queue or a cluster, an error says how to make one" {
+	unset RAFT_DIR
+	refused 'an operand is missing: .*"qctl create jobs"' qctl ls
+	run -64 qctl list
+	assert_match "$stderr" '"qctl create jobs" makes; for messages, use ls$'
+	run -64 raftctl members
+	assert_match "$stderr" 'type: raftctl run.*use member list$'
+	run -64 raftctl -C cluster members
+	[[ $stderr != *'no cluster'* ]]
+	run -64 env RAFT_DIR=cluster raftctl members
+	[[ $stderr != *'no cluster'* ]]
+	command -v raftnode || return 0
+	refused 'start: unexpected operand; .* init -n 3.*raftctl run' raftnode start
+}
+
 @test "qpush: a terminal hears of a message that looks like a long option" {
 	command -v script >/dev/null || skip 'no script(1)'
 	run -0 script -qec 'qpush jobs --file msg' /dev/null
