@@ -208,9 +208,16 @@ stream_connected(const struct stream *s)
 }
 
 bool
-stream_abandoned(const struct stream *s)
+stream_input_ended(const struct stream *s)
 {
 	return s->broken || s->other->closed;
+}
+
+/* No simulated client half-closes. */
+bool
+stream_abandoned(const struct stream *s)
+{
+	return stream_input_ended(s);
 }
 
 size_t
