@@ -290,7 +290,7 @@ job='trap "echo TERM >>ran; [ $0 = stubborn ] || exit" TERM
 	export PARTSIM_NET=$PWD/net DSQUEUE_TIMEOUT=10m
 	spawn_ready partsim up --hosts -n 2
 	partsim -q disk --strict n1 data
-	partsim -q start n1 nats-server -js -sd data
+	partsim -q start n1 "$NATS_BIN" -js -sd data
 	for name in printed ran; do
 		wait_until 30 partsim exec n2 qpush -i 1 nats://n1/$name before
 	done
