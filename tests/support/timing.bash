@@ -84,11 +84,11 @@ asserts_leadership() {
 # Has the real disk stalled for an election timeout, and has the leader changed?  A
 # test that makes a stall does so with a library.  No stall excuses a violation.
 stall_has_elected() {
-	local logs=("$BATS_TEST_TMPDIR"/spawn.*.err)
+	local node_logs=("$BATS_TEST_TMPDIR"/spawn.*.err)
 	[[ ${output-} != not-* ]] &&
 	    ! compgen -G "$BATS_TEST_TMPDIR/*.so" >/dev/null &&
-	    grep -Eqs ' slow_disk ms=([3-9][0-9]{2}|[0-9]{4})' "${logs[@]}" &&
-	    [ "$(cat "${logs[@]}" | grep -c ' leader_serves ')" -gt 1 ]
+	    grep -Eqs ' slow_disk ms=([3-9][0-9]{2}|[0-9]{4})' "${node_logs[@]}" &&
+	    [ "$(cat "${node_logs[@]}" | grep -c ' leader_serves ')" -gt 1 ]
 }
 
 # For the trap on ERR, which also runs in a command substitution that fails.
