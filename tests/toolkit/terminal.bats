@@ -172,8 +172,8 @@ paste_suggestion() {
 	paste_suggestion 'seq 2 | qpush | qpop -n 1 - printf %s "$name" >/dev/null' \
 	    'to resume: \K.*'
 	assert_eq "$output" "$name"
-	paste_suggestion 'partsim -C "$name.net" status 2>&1 | sed "s/ up$/ run true/"' \
-	    'partsim -C .*'
+	paste_suggestion 'partsim -C "$name.net" status 2>&1 |
+	    sed "s/ up \(-n [0-9]*\) &$/ run \1 true/"' 'partsim -C .*'
 }
 
 # --- a file named - --------------------------------------------------------------
