@@ -43,9 +43,16 @@ interrupt_after() {
 }
 
 # bats test_tags=quick,timed
-@test "run: a correct queue passes as fifo" {
+@test "run: a correct store passes as register, set, queue and lists" {
+	for pair in register:linearizable set:eventual queue:eventual \
+	    list-append:strict-serializable; do
+		run -0 lincheck run "${pair%:*}" -n a,b -s 1 --time 0.5 "$FILES"
+		assert_match "$output" "0 indeterminate.*verdict: ${pair#*:}"
+		assert_eq "${lines[-1]}" "history: ${pair%:*}-1.tsv"
+		assert_eq "$stderr" ''
+	done
 	run -0 lincheck run -m fifo queue -c linearizable -s 1 --time 0.3 "$FILES"
-	assert_match "$output" 'verdict: linearizable.items: 0 of.*queue-1.tsv'
+	assert_match "$output" 'verdict: linearizable.items: 0 of.*queue-2.tsv'
 }
 
 # bats test_tags=quick
