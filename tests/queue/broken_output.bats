@@ -34,7 +34,7 @@ write_careless_programs() {
 	trap '' PIPE
 	while read -r message; do
 		echo "$message" 2>/dev/null
-		[ "$message" != "${FILL_AT-}" ] || cat /dev/zero >disk/pad 2>/dev/null
+		[ "$message" != "${FILL_AT-}" ] || cat /dev/zero >>disk/pad 2>/dev/null
 		echo 0 >&3
 	done
 	END
