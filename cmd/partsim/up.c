@@ -22,6 +22,7 @@
 #include "lib/job.h"
 #include "lib/netctl/netctl.h"
 #include "lib/num.h"
+#include "lib/quote.h"
 #include "lib/ready.h"
 #include "partsim.h"
 
@@ -283,8 +284,9 @@ bring_up(const struct options *o)
 		if (unopened != NULL)
 			err(exit_status_made(errno), "%s", unopened);
 		if (errno == EBUSY)
-			errx(EX_TEMPFAIL, "%s: a net is up there already",
-			    o->net);
+			errx(EX_TEMPFAIL, "%s: a net is up there already; "
+			    "name another with -C, or end it with: "
+			    "partsim -C %s quit", o->net, quote_word(o->net));
 		err(exit_status_made(errno), "%s", o->net);
 	}
 	/* Only now do both files exist. */

@@ -125,6 +125,7 @@ load ../support/terminal
 @test "partsim up: a second one is refused with 75" {
 	up
 	run -75 partsim up -n 2
+	assert_match "$stderr" 'or end it with: partsim -C .+ quit$'
 	run -0 partsim status
 }
 
