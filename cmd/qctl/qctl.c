@@ -47,7 +47,7 @@ static const struct verb verbs[] = {
 	    qctl_wait,
 	    "Wait until these messages, or all, are finished." },
 	{ { "purge [-q] [-g group] queue" }, 1, 1, qctl_purge,
-	    "Discard all messages." },
+	    "Discard all messages except dead letters." },
 	{ { "rm queue" }, 1, 1, qctl_rm,
 	    "Remove the queue and all its messages." },
 	{ { "dead ls [-aJ] " WHICH "[-m regex] [-n count] queue [seq ...]" },
