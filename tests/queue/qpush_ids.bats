@@ -164,6 +164,12 @@ reboot() { export DSUTILS_BOOT_ID=$BATS_TEST_NAME.$((++boots)); }
 	assert_eq "$(qpop -a -g b q | xargs)" 'one two'
 }
 
+@test "ids: with a newline as separator, the whole line is the id" {
+	printf '%s\n' 'my notes' 'my plans' '"open quote' 'my notes' |
+	    qpush -q -I '1:\n' q
+	assert_eq "$(qpop -a q)" $'my notes\nmy plans\n"open quote'
+}
+
 @test "ids: an empty one is none" {
 	printf '%s\n' ,ann ,bob 7,cid ,dan 7,eve | qpush -I 1:, q
 	run -0 qpush -i '' q one
