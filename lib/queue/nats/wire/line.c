@@ -44,6 +44,7 @@ struct line {
 	natsSubscription *subs[LISTENS_MAX];
 	size_t subs_cnt;
 	bool drains;
+	bool may_be_released;		/* libnats has dropped our reference */
 	line_arrived arrived;
 	void *arg;
 	atomic_uint number;
@@ -270,6 +271,12 @@ line_listen(struct line *l, const char *subject)
 	s = nats.natsConnection_Subscribe(&sub, l->nc, subject, on_message, l);
 	sockets_leave(l->sockets);
 	(void)pthread_sigmask(SIG_SETMASK, &saved, NULL);
+	/*
+	 * If libnats 3.14 gets no thread or no memory for a subscription, it
+	 * releases the connection twice.
+	 */
+	if (s == NATS_SYS_ERROR || s == NATS_NO_MEMORY)
+		l->may_be_released = true;
 	if (s == NATS_OK) {
 		l->subs[l->subs_cnt++] = sub;
 		s = nats.natsSubscription_SetPendingLimits(sub, -1, -1);
@@ -302,7 +309,8 @@ line_close(struct line *l)
 		nats.natsConnection_Close(l->nc);
 		for (size_t i = 0; i < l->subs_cnt; i++)
 			nats.natsSubscription_Destroy(l->subs[i]);
-		nats.natsConnection_Destroy(l->nc);
+		if (!l->may_be_released)
+			nats.natsConnection_Destroy(l->nc);
 		while ((m = line_next(l)) != NULL)
 			line_free(m);
 	}
