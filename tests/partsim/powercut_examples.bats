@@ -29,6 +29,8 @@ experiment() {
 
 # bats test_tags=slow
 @test "experiment: NATS loses acknowledged messages in a power cut" {
+	[ "$(nats-server -v | cut -d . -f 2)" -lt 15 ] ||
+	    skip 'this server does not recover; make stores runs nats-blackout.sh'
 	experiment 1 3 nats-powercut.sh
 	assert_match "$output" 'faults: [0-9]+ powercut.verdict: not-eventual.*items: [1-9]'
 }

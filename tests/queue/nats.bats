@@ -51,7 +51,7 @@ libnats, which queues on a server need"
 	assert_eq "$status" 1
 	local path hide=()
 	for path in $(ldconfig -p | sed -n 's/.*libnats.*=> //p'); do
-		hide+=(-P "$path" -P "/usr$path")
+		hide+=(-P "${path#/usr}" -P "/usr${path#/usr}")
 	done
 	run -78 strace -f -o trace -e inject=openat:error=ENOENT "${hide[@]}" \
 	    qpush nats://localhost/q a

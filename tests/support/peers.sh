@@ -72,11 +72,12 @@ fetch() {
 	touch "${missing[@]/#/$peers/done/}"
 }
 
-# PostgreSQL refuses to run as root; in a namespace it is somebody else.
+# PostgreSQL refuses to run as root; in a namespace it is "nobody", since it
+# also wants its user to have a name.
 disguise() {
 	case $1:$(id -u) in
 	initdb:0 | postgres:0)
-		echo 'unshare --user --map-user=1000 --map-group=1000 --' ;;
+		echo 'unshare --user --map-user=65534 --map-group=65534 --' ;;
 	esac
 }
 
