@@ -175,6 +175,7 @@ setup() {
 # bats test_tags=slow
 @test "nats: the examples of the manual work on a server" {
 	local page
+	PATH=$PATH:$("$REPO/tests/support/peers.sh" curl)
 	newer_server			# for qctl cancel
 	start_server
 	for page in {qpush,qpop{,-worker},qdepth,qctl{,-create,-dead,-move}}.1 \
