@@ -40,6 +40,7 @@ class FaultTrial:
         shell.variables |= {"JOB_LANGUAGE": plan.job,
                             "READER_LANGUAGE": plan.reader}
         self.numbers = range(1, plan.count + 1)
+        self.retried_numbers = range(3, plan.count, 7)
         self.input = "".join(map(self.format_input, self.numbers))
 
     def format_message(self, number: int) -> str:
@@ -75,7 +76,7 @@ class FaultTrial:
             self.fill_queue()
         if plan.retries != "no":
             verb = "fail" if plan.retries == "yes" else "postpone"
-            for number in range(3, plan.count, 7):
+            for number in self.retried_numbers:
                 (self.notes / f"{verb}-{number}").write_text("once\n")
         if plan.destination == "filling-disk":
             (self.notes / "fill-job").write_text(f"{plan.held_number}\n")
@@ -253,7 +254,9 @@ class FaultTrial:
         if self.plan.queue != "temporary":
             return self.queue
         for file in self.shell.directory.glob("qpipe.*/queue"):
-            return file.parent.name
+            # The power may fail before the first sync, when nothing is stored.
+            if self.plan.fault != "powercut" or file.stat().st_size > 0:
+                return file.parent.name
         return None
 
     def drain_queue(self) -> str:
@@ -304,6 +307,11 @@ class FaultTrial:
     def check_exactly_once(self, output: str) -> None:
         lines = Counter(output.splitlines(keepends=True))
         surplus = lines - Counter(map(self.format_message, self.numbers))
+        # A job may be stopped after it has pushed its copy into the retry
+        # queue.  Then there are two messages, and each has its line.
+        is_stopped = self.plan.fault != "none" or self.plan.has_small_disk
+        if self.plan.retries == "queue" and is_stopped:
+            surplus -= Counter(map(self.format_message, self.retried_numbers))
         if surplus:
             raise Finding(f"the file has {surplus.total()} torn or repeated "
                           "lines")

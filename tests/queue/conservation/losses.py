@@ -48,10 +48,13 @@ def limit_pipes(plan: Plan) -> int:
 
 
 def began_in_time(plan: Plan, lost: set[int]) -> bool:
-    """A job that starts after the reader's death has no line in the pipe."""
+    """A job that starts after the reader's death has no line in the pipe.
+
+    Its number tells when it started, unless retries change the order.
+    """
     is_exact = plan.moment == "job" and plan.fault == "kill-reader" and \
         plan.jobs == "1" and plan.queue != "nats" and \
-        plan.destination != "filter"
+        plan.destination != "filter" and plan.retries == "no"
     return not is_exact or max(lost) < plan.held_number + BATCH_MESSAGES
 
 
