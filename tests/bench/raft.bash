@@ -13,9 +13,14 @@ use_etcd() {
 	peer_version etcd "$(version_of etcd --version)"
 }
 
+# etcd 3.5, in Debian 13 and later, has another path for its library.
 build_go() {
-	GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE=$root/build/gocache \
-	    go build -o "$1" "$root/tests/bench/$2"
+	local libraries=/usr/share/gocode
+	cp "$root/tests/bench/$2" "$1.go"
+	[ ! -d "$libraries/src/go.etcd.io/etcd/client/v3" ] ||
+	    sed -i 's|go.etcd.io/etcd/clientv3|go.etcd.io/etcd/client/v3|' "$1.go"
+	GO111MODULE=off GOPATH=$libraries GOCACHE=$root/build/gocache \
+	    go build -o "$1" "$1.go"
 }
 
 # raftnode writes snapshots and runs scripts in child processes.
