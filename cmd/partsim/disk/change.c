@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #define BACK_TO		" back to "
-/* The two paths of a rename share this many bytes of a report. */
+/* The room for both paths in the text "NEW back to OLD" of a rename. */
 #define BOTH_PATHS_LEN	(UNDO_NAME_LEN - sizeof(BACK_TO))
 
 int

@@ -100,7 +100,10 @@ void	names_miss(struct names *names);
 /* Has any name on the disk changed since names_open()? */
 bool	names_were_changed(const struct names *names);
 
-/* Undo the changes, and begin again.  undo_apply() must follow. */
+/*
+ * Undo the changes of names, newest first, as far as that is possible.  The
+ * caller must then undo the writes, with undo_apply().
+ */
 void	names_undo(struct names *names, struct names_report *report);
 
 #endif /* CMD_PARTSIM_DISK_NAMES_H */

@@ -17,7 +17,8 @@ struct pace {
 	uint64_t credit;	/* How many messages to write next. */
 	uint64_t previous_cnt;	/* How many the last chunk had. */
 	int64_t least_ns;	/* No chunk seems to take less. */
-	unsigned int rests_left;	/* Chunks before the next trial. */
+	/* How many chunks must pass before we try one that may be too large. */
+	unsigned int rests_left;
 };
 
 #define PACE_START	((struct pace){ .credit = 1 })

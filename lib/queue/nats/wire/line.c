@@ -44,7 +44,7 @@ struct line {
 	natsSubscription *subs[LISTENS_MAX];
 	size_t subs_cnt;
 	bool drains;
-	bool may_be_released;		/* libnats has dropped our reference */
+	bool may_be_released;		/* by libnats; see line_listen() */
 	line_arrived arrived;
 	void *arg;
 	atomic_uint number;
