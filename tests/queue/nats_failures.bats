@@ -376,6 +376,27 @@ crash() {
 	[ "$(tail -n 1 "$spawn_err" | tr -dc 0-9)" -le 1000 ]
 }
 
+# A server that is shutting down refuses messages in the same way.  qpush then asks
+# about both streams of the queue, and repeats each question while there is time.
+# bats test_tags=timed
+@test "nats: asking why a server refuses does not prolong DSQUEUE_TIMEOUT" {
+	start_single 'trace: true'
+	local log=$spawn_err
+	mkfifo in
+	DSQUEUE_TIMEOUT=4s spawn sh -c 'exec qpush "$1" <in' - "$url/q"
+	exec 8>in
+	echo first >&8
+	wait_until 20 depth_is "$url/q" 1
+	sed -i /jetstream/d n1.conf
+	kill -HUP "${server_pids[1]}"
+	wait_until 20 grep -q 'Reloaded server' "$log"
+	echo second >&8
+	wait_status 69
+	sed -n '/Reloaded server/,$ { /PUB .*STREAM.INFO/p }' "$log" >questions
+	grep -q dsqueue-q questions
+	[ "$(grep -c dsqaside-q questions)" -le 1 ]
+}
+
 # --- three servers ------------------------------------------------------------------
 
 # A hundred messages more than $1 were taken, or all of them.

@@ -42,6 +42,7 @@ requests_wait() { [ "$(consumer "$1" .num_waiting)" -gt 0 ]; }
 	wait_until 20 grep -q a "$spawn_out"
 	qpush -k b $url/q other
 	wait_until 20 grep -q b "$spawn_out"
+	stop "$spawned"		# before the server, which its job needs
 }
 
 # $far is the server behind a line that partsim controls.

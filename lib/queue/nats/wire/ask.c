@@ -537,8 +537,9 @@ jet_sleep(struct jet *q, int64_t ns)
 		pump_awaited(q, NULL, end);
 }
 
+/* The server has made no progress since heard_at, and gets no new time for this. */
 static bool
-stream_is_missing(struct jet *q, const char *stream)
+stream_is_missing(struct jet *q, const char *stream, struct mono heard_at)
 {
 	char subject[JET_SUBJECT_MAX];
 	struct jet_letter letter = { .subject = subject, .data = "" };
@@ -546,6 +547,8 @@ stream_is_missing(struct jet *q, const char *stream)
 
 	snprintf(subject, sizeof(subject), "%s.STREAM.INFO.%s", q->api, stream);
 	jet_ask_begin(q, &ask);
+	if (ask.open != NULL)
+		ask.open->heard_at = heard_at;
 	while (ask.open != NULL)
 		pump_awaited(q, &ask, MONO_NEVER);
 	return ask.errnum == ENOENT;
@@ -553,11 +556,11 @@ stream_is_missing(struct jet *q, const char *stream)
 
 /* Set errno if a stream is gone.  Otherwise a leader is being elected. */
 static bool
-streams_are_missing(struct jet *q)
+streams_are_missing(struct jet *q, struct mono heard_at)
 {
-	if (stream_is_missing(q, q->stream))
+	if (stream_is_missing(q, q->stream, heard_at))
 		(void)queue_fail(ENOENT, "no such queue");
-	else if (stream_is_missing(q, q->aside))
+	else if (stream_is_missing(q, q->aside, heard_at))
 		(void)queue_fail(EBADMSG, JET_MISSING_FORMAT, q->aside);
 	else
 		return false;
@@ -582,7 +585,7 @@ jet_explain_refusals(struct jet *q)
 			break;
 	if (w == NULL)
 		return false;
-	missing = streams_are_missing(q);
+	missing = streams_are_missing(q, w->heard_at);
 	TAILQ_FOREACH_SAFE(w, &q->calls.open, link, next) {
 		if (!is_unheard(w))
 			continue;
