@@ -537,7 +537,7 @@ jet_sleep(struct jet *q, int64_t ns)
 		pump_awaited(q, NULL, end);
 }
 
-/* The server has made no progress since heard_at, and gets no new time for this. */
+/* The time for this question counts from heard_at, the last progress. */
 static bool
 stream_is_missing(struct jet *q, const char *stream, struct mono heard_at)
 {
