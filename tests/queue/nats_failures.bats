@@ -376,8 +376,9 @@ crash() {
 	[ "$(tail -n 1 "$spawn_err" | tr -dc 0-9)" -le 1000 ]
 }
 
-# A server that is shutting down refuses messages in the same way.  qpush then asks
-# about both streams of the queue, and repeats each question while there is time.
+# A server whose JetStream is turned off refuses messages, as one that shuts down does.
+# qpush then asks about each of the queue's two streams, and repeats a question while
+# there is time.  The first one uses it up, so the second is not repeated.
 # bats test_tags=timed
 @test "nats: asking why a server refuses does not prolong DSQUEUE_TIMEOUT" {
 	start_single 'trace: true'

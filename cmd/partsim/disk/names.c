@@ -56,7 +56,7 @@ may_pending_change(const struct names *names)
 	return names->pending.place.directory != NULL;
 }
 
-/* Let all changes survive.  place may be NULL; it names the gap. */
+/* Let all changes survive.  Report gap as the reason, with place if given. */
 static void
 keep_changes(struct names *names, enum names_gap gap, const struct place *place)
 {

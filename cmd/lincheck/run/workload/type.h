@@ -37,7 +37,8 @@ struct workload_type {
 	bool takes_keys_option;		/* It uses plan.keys_cnt keys. */
 	bool has_readers;		/* Half of the clients prefer reads. */
 	bool needs_two_clients;
-	bool is_judged_after_faults;	/* No late answer can acquit it. */
+	/* Also judged during the run: no late answer undoes a violation. */
+	bool is_judged_after_faults;
 
 	/* workload->state points to so many bytes, which begin zeroed. */
 	size_t state_size;
