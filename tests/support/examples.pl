@@ -274,9 +274,12 @@ sub same {
 }
 
 my $ENDED = qr/(?:Done|Exit|Killed|Terminated|Hangup|Broken pipe)/;
-my $bad = 0;
+my $bad = $late;
+my ($last_begun) = grep { defined $out[$_] } reverse 0 .. $#steps;
 for my $i (0 .. $#steps) {
 	my $s = $steps[$i];
+	# What differs before the step that hung is no result of the hang.
+	print "$name: not done after $LIMIT s\n" if $late && $i == ($last_begun // 0);
 	next if defined $s->{file};
 	$s->{command} //= "until $s->{until}";
 	my $got = $out[$i];
@@ -296,10 +299,6 @@ for my $i (0 .. $#steps) {
 	for my $log ($s->{command} =~ /\b2>(\w+\.log)/g) {
 		print "    $log: $_\n" for split /\n/, slurp("$dir/here/$log") // '';
 	}
-	$bad = 1;
-}
-if ($late) {
-	print "$name: not done after $LIMIT s\n";
 	$bad = 1;
 }
 exit $bad;

@@ -49,19 +49,34 @@ note_answer() {
 	fi
 }
 
-# note_differences TEXT: this is the report of examples.pl, or of the check of a
-# release.  Only its first entry counts, because the others may follow from that.
-note_differences() {
-	local first statuses='2|69|75|79|124|none'
-	first=$(awk '/^skipped / { next } seen++ && /^[^ ]/ { exit } 1' <<<"$1")
-	if [[ $1 == *': not done after '* || $first =~ ', seen '($statuses)( |$) ||
-	    $first =~ came:.*(CLUSTERDOWN|NOANSWER|UNKNOWN|[Tt]imed\ out) ]]; then
-		note_timing 'a wait ran out'
-	elif [[ $first =~ came:.*([Nn]o\ verdict|verdict:\ unknown) ]]; then
-		note_timing 'a verdict is missing'
-	elif [[ $first =~ (came:|seen).*(leader|leads|follower) ]]; then
-		note_timing 'an unplanned election'
+# Print what may explain this entry of a report, or fail if nothing does.
+cause_of_difference() {
+	local statuses='2|69|75|79|124|none'
+	if [[ $1 == *': not done after '[0-9]* || $1 =~ ', seen '($statuses)( |$) ||
+	    $1 =~ came:.*(CLUSTERDOWN|NOANSWER|UNKNOWN|[Tt]imed\ out) ]]; then
+		echo 'a wait ran out'
+	elif [[ $1 =~ came:.*([Nn]o\ verdict|verdict:\ unknown) ]]; then
+		echo 'a verdict is missing'
+	elif [[ $1 =~ (came:|seen).*(leader|leads|follower) ]]; then
+		echo 'an unplanned election'
+	else
+		return 1
 	fi
+}
+
+# note_differences TEXT: this is the report of examples.pl, or of the check of a
+# release.  An entry begins with its page or section and a colon.  The first entry
+# of each needs a cause, and the later ones may follow from it.
+note_differences() {
+	local entry cause=''
+	while IFS= read -r entry; do
+		cause=$(cause_of_difference "$entry") || return 0
+	done < <(awk -F : '
+	    /^skipped / || /^[0-9]+ checks, / { next }
+	    /^[^ ]/ { is_first = !seen[$1]++; if (is_first && entries++) print "" }
+	    is_first { printf "%s", $0 }
+	    END { if (entries) print "" }' <<<"$1")
+	[ -z "$cause" ] || note_timing "$cause"
 }
 
 # note_run COMMAND ...: run did not expect the status of this command.
@@ -74,29 +89,25 @@ note_run() {
 	esac
 }
 
-# Is this line of the running test an assertion about who leads?
+# Is this line of the running test an assertion that an election can make false?
+# No election explains a learner that has another role, or a term beyond a bound.
 asserts_leadership() {
-	local asks='(assert_eq|\[) "\$\((leader|info [^ ]+ (leader|role|term))[ )]'
+	local asks='assert_eq "\$\((leader|info [^ ]+ (leader|role|term))[ )]'
+	local compares='\[ "\$\(leader\)'
 	local shows='assert_match "\$output" .*(leader|follower)'
-	sed -n "$1p" "$BATS_TEST_FILENAME" | grep -Eq "^[[:space:]]*($asks|$shows)"
+	sed -n "$1p" "$BATS_TEST_FILENAME" | grep -v learner |
+	    grep -Eq "^[[:space:]]*($asks|$compares|$shows)"
 }
 
-# Has the real disk stalled for an election timeout, and has the leader changed?  A
-# test that makes a stall does so with a library.  No stall excuses a violation.
-stall_has_elected() {
-	local node_logs=("$BATS_TEST_TMPDIR"/spawn.*.err)
-	[[ ${output-} != not-* ]] &&
-	    ! compgen -G "$BATS_TEST_TMPDIR/*.so" >/dev/null &&
-	    grep -Eqs ' slow_disk ms=([3-9][0-9]{2}|[0-9]{4})' "${node_logs[@]}" &&
-	    [ "$(cat "${node_logs[@]}" | grep -c ' leader_serves ')" -gt 1 ]
-}
+# When a wait for "agreed" runs out, the last status may show a wrong answer.
+nodes_have_diverged() { grep -qs ': its data differs ' status.txt; }
 
 # For the trap on ERR, which also runs in a command substitution that fails.
 note_failure() {	# command
 	local i
 	note_status "$BATS_ERROR_STATUS" "$1"
 	[ "$BASH_SUBSHELL" -eq 0 ] || return 0
-	! stall_has_elected || note_timing 'an unplanned election'
+	! nodes_have_diverged || return 0
 	for ((i = 1; i < ${#FUNCNAME[@]}; i++)); do
 		[ "${FUNCNAME[i]}" = "$BATS_TEST_NAME" ] || continue
 		! asserts_leadership "${BASH_LINENO[i - 1]}" ||

@@ -297,6 +297,12 @@ page() {
 	assert_match "$output" 'not done after 1 s'
 }
 
+@test "examples: a hang is reported before the differences that follow from it" {
+	page '.Bd -literal' '$ cat </dev/zero >/dev/null' 'done' '$ true' '.Ed'
+	EXAMPLES_LIMIT=1 run -1 "$REPO/tests/support/examples.pl" page.1
+	assert_eq "${lines[0]}" 'page.1: not done after 1 s'
+}
+
 @test "examples: ports of the page are others, and look the same" {
 	page '.\" ports: 23' '.Bd -literal' '$ i=79; echo 127.0.0.1:2379 :23$i >f' \
 	    '$ cat f' '127.0.0.1:2379 :2379' '.Ed'

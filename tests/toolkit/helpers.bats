@@ -135,12 +135,13 @@ causes() {
 		assert_eq 'CLUSTERDOWN there is no leader' OK
 		run sh -c 'exit 2'; assert_eq 1 1; assert_match "$output" CP
 		assert_eq "$(leader)" n1
-		printf 'n1 %s x\n' 'slow_disk ms=900' leader_serves{,} >spawn.0.err; false
-		note_differences 'get: expected 0, seen 124 '; false
+		assert_eq "$(info 1 role)" follower
+		note_differences $'a: expected 0, seen 124 \na: expected 1, seen 0\n9 checks, 2 failed'; false
+		note_differences $'page: not done after 9 s\npage:7: $ cat\n    came: half'; false
 	END
 	assert_eq "$output" "$(printf '%s\n' 'a wait ran out' \
 	    'a wait ran out (status '{69,79}')' 'a wait ran out (CLUSTERDOWN)' \
-	    'a verdict is missing' 'an unplanned election'{,} 'a wait ran out')"
+	    'a verdict is missing' 'an unplanned election'{,} 'a wait ran out'{,})"
 }
 
 @test "helpers: a wrong answer is final, also after a wait that ran out" {
@@ -151,12 +152,16 @@ causes() {
 		run sh -c 'exit 79'; assert_eq lost kept
 		slack=0 wait_until 0 false || assert_eq 1 1; cmp /dev/null /dev/zero
 		cmp missing /dev/null
-		printf 'n1 %s x\n' leader_serves{,} >spawn.0.err; false
-		printf 'n1 %s x\n' 'slow_disk ms=900' leader_serves{,} >spawn.0.err; output=not-linearizable; false
+		printf 'n1 %s x\n' 'slow_disk ms=900' leader_serves{,} >spawn.0.err; assert_eq 99 100
+		assert_eq "$(info 1 role)" learner
+		[ "$(info 1 term)" -lt 1000 ]
+		echo 'n2: its data differs from ...' >status.txt; slack=0 wait_until 0 false
+		note_differences $'a: expected 0, seen 69\nb: expected 1, seen 0'; false
+		note_differences $'page:7: $ cat\n    came: wrong\npage: not done after 9 s'; false
 		leader() { echo n1; }; assert_eq "$(echo "$(leader)")" value
 		note_differences $'a: expected 1, seen 0\nb: expected 0, seen 69'; false
 	END
-	assert_eq "${#lines[@]} $(sort -u <<<"$output")" '10 final'
+	assert_eq "${#lines[@]} $(sort -u <<<"$output")" '14 final'
 }
 
 @test "helpers: free_ports leaves out what is in use" {
