@@ -283,8 +283,10 @@ for my $i (0 .. $#steps) {
 	next if defined $s->{file};
 	$s->{command} //= "until $s->{until}";
 	my $got = $out[$i];
+	# Only the first line of an entry begins at the margin.
+	my $command = $s->{command} =~ s/\n/\n    > /gr;
 	if (!defined $got) {
-		print "$name:$s->{line}: not reached: \$ $s->{command}\n";
+		print "$name:$s->{line}: not reached: \$ $command\n";
 		$bad = 1;
 		last;
 	}
@@ -293,7 +295,7 @@ for my $i (0 .. $#steps) {
 	$got =~ s/^(\S*script: line \d+: +\d+|\[\d+\][-+ ]) +$ENDED\b.*\n( +.*\| .*\n)*//mg;
 	$got =~ s/^raftctl: .*; trying again\n//mg;
 	next if same($got, $s->{want}, @{$s->{varies}});
-	print "$name:$s->{line}: \$ $s->{command}\n";
+	print "$name:$s->{line}: \$ $command\n";
 	print "    told: $_\n" for split /\n/, $s->{want};
 	print "    came: $_\n" for split /\n/, $got;
 	for my $log ($s->{command} =~ /\b2>(\w+\.log)/g) {

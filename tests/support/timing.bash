@@ -99,8 +99,12 @@ asserts_leadership() {
 	    grep -Eq "^[[:space:]]*($asks|$compares|$shows)"
 }
 
-# When a wait for "agreed" runs out, the last status may show a wrong answer.
-nodes_have_diverged() { grep -qs ': its data differs ' status.txt; }
+# A node whose data differs stops, so that a wait for "agreed" runs out.  One of an
+# old release goes on, and the last status remarks on it.
+nodes_have_diverged() {
+	grep -qs ' stopped why="the data differs' "$BATS_TEST_TMPDIR"/spawn.*.err ||
+	    grep -qs ': its data differs ' status.txt
+}
 
 # For the trap on ERR, which also runs in a command substitution that fails.
 note_failure() {	# command

@@ -298,9 +298,11 @@ page() {
 }
 
 @test "examples: a hang is reported before the differences that follow from it" {
-	page '.Bd -literal' '$ cat </dev/zero >/dev/null' 'done' '$ true' '.Ed'
+	page '.Bd -literal' '$ cat </dev/zero >/dev/null' 'done' '$ true |' '> cat' '.Ed'
 	EXAMPLES_LIMIT=1 run -1 "$REPO/tests/support/examples.pl" page.1
 	assert_eq "${lines[0]}" 'page.1: not done after 1 s'
+	timing_note=cause note_differences "$output"
+	assert_file cause 'a wait ran out'
 }
 
 @test "examples: ports of the page are others, and look the same" {

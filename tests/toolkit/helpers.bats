@@ -155,13 +155,14 @@ causes() {
 		printf 'n1 %s x\n' 'slow_disk ms=900' leader_serves{,} >spawn.0.err; assert_eq 99 100
 		assert_eq "$(info 1 role)" learner
 		[ "$(info 1 term)" -lt 1000 ]
+		echo 'n2 stopped why="the data differs' >spawn.0.err; slack=0 wait_until 0 false
 		echo 'n2: its data differs from ...' >status.txt; slack=0 wait_until 0 false
 		note_differences $'a: expected 0, seen 69\nb: expected 1, seen 0'; false
 		note_differences $'page:7: $ cat\n    came: wrong\npage: not done after 9 s'; false
 		leader() { echo n1; }; assert_eq "$(echo "$(leader)")" value
 		note_differences $'a: expected 1, seen 0\nb: expected 0, seen 69'; false
 	END
-	assert_eq "${#lines[@]} $(sort -u <<<"$output")" '14 final'
+	assert_eq "${#lines[@]} $(sort -u <<<"$output")" '15 final'
 }
 
 @test "helpers: free_ports leaves out what is in use" {
