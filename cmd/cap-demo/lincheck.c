@@ -15,8 +15,8 @@
 #include "cmd/cap-demo/base/member.h"
 #include "cmd/cap-demo/base/signals.h"
 #include "cmd/cap-demo/record/history.h"
-#include "lib/child.h"
 #include "lib/exits.h"
+#include "lib/proc/child.h"
 
 #define READ_LEN	4096U
 #define CITED_MAX	100U	/* Only so many last operations are listed. */

@@ -37,9 +37,9 @@
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/exits.h"
-#include "lib/job.h"
 #include "lib/num.h"
 #include "lib/opt.h"
+#include "lib/proc/job.h"
 
 #define RESULT_MAX	(16U << 20)	/* bytes of output that are recorded */
 #define STATUS_CNT	256

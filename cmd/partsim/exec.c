@@ -17,9 +17,9 @@
 #include <unistd.h>
 
 #include "cmd/partsim/host/host.h"
-#include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/netctl/netctl.h"
+#include "lib/proc/child.h"
 #include "lib/standard.h"
 #include "partsim.h"
 

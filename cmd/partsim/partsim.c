@@ -11,11 +11,11 @@
 #include <unistd.h>
 
 #include "lib/buf.h"
-#include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/netctl/netctl.h"
 #include "lib/num.h"
 #include "lib/opt.h"
+#include "lib/proc/child.h"
 #include "lib/quote.h"
 #include "lib/standard.h"
 #include "partsim.h"

@@ -22,9 +22,9 @@
 #include <unistd.h>
 
 #include "cmd/partsim/host/keeper.h"
-#include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/oneline.h"
+#include "lib/proc/child.h"
 #include "lib/sock.h"
 #include "partsim.h"
 

@@ -11,8 +11,8 @@
 #include "cmd/qpop/words/script.h"
 #include "cmd/qpop/words/shell.h"
 #include "cmd/qpop/words/template.h"
-#include "lib/child.h"
 #include "lib/exits.h"
+#include "lib/proc/child.h"
 #include "lib/quote.h"
 #include "qpop.h"
 

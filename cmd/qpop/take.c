@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "cmd/qpop/sink/sink.h"
-#include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/proc/child.h"
 #include "lib/qcli/say.h"
 #include "lib/queue/admin.h"
 #include "lib/quote.h"

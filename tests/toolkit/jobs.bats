@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Time limits, ^C and ^Z: the same checks for every user of lib/job.h.
+# Time limits, ^C and ^Z: the same checks for every user of lib/proc/job.h.
 # shellcheck disable=SC2016,SC2154
 
 bats_require_minimum_version 1.8.0

@@ -2,7 +2,7 @@
  * child: what a command is given, what a failed start says, and who is below us.
  */
 
-#include "lib/child.h"
+#include "lib/proc/child.h"
 
 #include <sys/prctl.h>
 #include <sys/resource.h>

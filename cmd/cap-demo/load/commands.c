@@ -23,8 +23,8 @@
 #include "lib/array.h"
 #include "lib/crc.h"
 #include "lib/exits.h"
-#include "lib/job.h"
 #include "lib/num.h"
+#include "lib/proc/job.h"
 #include "load.h"
 
 #define RUNNING_MAX	64

@@ -14,10 +14,10 @@
 #include <unistd.h>
 
 #include "cmd/cap-demo/base/signals.h"
-#include "lib/child.h"
 #include "lib/clock.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/proc/child.h"
 
 #define READY_NS	(20 * NUM_NS_PER_S)
 

@@ -7,7 +7,7 @@
 #ifndef CMD_QPOP_RUN_SPAWN_H
 #define CMD_QPOP_RUN_SPAWN_H
 
-#include "lib/job.h"
+#include "lib/proc/job.h"
 #include "supply.h"
 
 struct spawner;

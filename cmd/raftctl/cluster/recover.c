@@ -26,9 +26,9 @@
 
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/client/local.h"
-#include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/proc/child.h"
 #include "verbs.h"
 
 #define VOTERS_LEN	(CLUSTER_NODES_MAX * (CLUSTER_ADDRESS_MAX + 16))

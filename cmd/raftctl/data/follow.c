@@ -21,7 +21,7 @@
 #include "cmd/raftctl/client/client.h"
 #include "lib/exits.h"
 #include "lib/fsdur.h"
-#include "lib/job.h"
+#include "lib/proc/job.h"
 #include "lib/quote.h"
 #include "data.h"
 

@@ -33,9 +33,9 @@
 #include <unistd.h>
 
 #include "cmd/raftctl/base/signals.h"
-#include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/proc/child.h"
 
 #define SWEEP_NS	NUM_NS_PER_S	/* TERM to KILL, after the command */
 #define KILL_NAPS	50	/* of 20 ms; then it cannot be ended */

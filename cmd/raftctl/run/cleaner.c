@@ -16,8 +16,8 @@
 #include <unistd.h>
 
 #include "cmd/raftctl/base/signals.h"
-#include "lib/child.h"
 #include "lib/exits.h"
+#include "lib/proc/child.h"
 #include "inside.h"
 
 #define MARK_FD_MIN	10	/* Scripts redirect the lower descriptors. */

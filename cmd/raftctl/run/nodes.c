@@ -24,10 +24,10 @@
 #include "cmd/raftctl/client/client.h"
 #include "cmd/raftctl/client/local.h"
 #include "cmd/raftctl/cluster/verbs.h"
-#include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/netctl/client.h"
 #include "lib/num.h"
+#include "lib/proc/child.h"
 #include "lib/sock.h"
 #include "inside.h"
 

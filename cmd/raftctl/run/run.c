@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "lib/exits.h"
-#include "lib/job.h"
 #include "lib/num.h"
+#include "lib/proc/job.h"
 #include "lib/raft/cluster.h"
 #include "inside.h"
 

@@ -1,13 +1,14 @@
 /*
  * client: the processes of one client, and the pipes to them.  Nothing here
- * blocks.  The caller has opened the signals of lib/job.h, and ignores SIGPIPE.
+ * blocks.  The caller has opened the signals of lib/proc/job.h, and ignores
+ * SIGPIPE.
  */
 #ifndef CMD_LINCHECK_RUN_DRIVE_CLIENT_H
 #define CMD_LINCHECK_RUN_DRIVE_CLIENT_H
 
 #include "cmd/lincheck/run/workload/request.h"
 #include "lib/buf.h"
-#include "lib/job.h"
+#include "lib/proc/job.h"
 
 #define CLIENT_NODE_MARK	"{node}"
 

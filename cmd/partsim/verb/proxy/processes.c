@@ -11,9 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/child.h"
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/proc/child.h"
 #include "inside.h"
 
 #define DYING_NS	(2 * NUM_NS_PER_S)	/* The wait after a SIGKILL. */

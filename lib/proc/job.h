@@ -23,15 +23,15 @@
  * Errors:  as each function says; never prints, never exits.
  * Threads: one thread calls all of this; the others must block all signals.
  */
-#ifndef LIB_JOB_H
-#define LIB_JOB_H
+#ifndef LIB_PROC_JOB_H
+#define LIB_PROC_JOB_H
 
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "child.h"
-#include "clock.h"
+#include "lib/clock.h"
 
 /* --- the signals of a program that runs jobs ----------------------------- */
 
@@ -149,4 +149,4 @@ bool	job_in_foreground(const struct job *job);
  */
 bool	job_wants_terminal(struct job *job);
 
-#endif /* LIB_JOB_H */
+#endif /* LIB_PROC_JOB_H */

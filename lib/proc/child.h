@@ -14,8 +14,8 @@
  * Errors:  -1 with errno; never prints, never exits.
  * Threads: one thread starts and ends children.
  */
-#ifndef LIB_CHILD_H
-#define LIB_CHILD_H
+#ifndef LIB_PROC_CHILD_H
+#define LIB_PROC_CHILD_H
 
 #include <sys/types.h>
 
@@ -151,4 +151,4 @@ struct child_tree {
 bool	child_tree_signal(struct child_tree *t, int sig);
 void	child_tree_release(struct child_tree *t);
 
-#endif /* LIB_CHILD_H */
+#endif /* LIB_PROC_CHILD_H */

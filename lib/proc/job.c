@@ -17,8 +17,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "exits.h"
-#include "num.h"
+#include "lib/exits.h"
+#include "lib/num.h"
 
 #define SEARCH_GAP_MIN_NS	(5 * NUM_NS_PER_MS)
 #define SEARCH_GAP_MAX_NS	(100 * NUM_NS_PER_MS)

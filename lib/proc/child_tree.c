@@ -15,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "array.h"
+#include "lib/array.h"
 
 /* Fields of /proc/PID/stat. */
 enum { STAT_PARENT = 4, STAT_GROUP = 5, STAT_THREADS = 20, STAT_START = 22 };
