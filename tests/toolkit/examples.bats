@@ -57,7 +57,7 @@ replay() {
 @test "examples: dsqueue(5)" { replay man/dsqueue.5; }
 @test "examples: dsqueue-space(7)" { replay man/dsqueue-space.7; }
 @test "examples: dsqueue-nats(7)" { replay man/dsqueue-nats.7; }
-@test "examples: partsim(1)" { replay man/partsim.1; }
+@test "examples: partsim(1)" { need_hosts; replay man/partsim.1; }
 @test "examples: partsim-proxy(7)" { replay man/partsim-proxy.7; }
 @test "examples: partsim-exec(1)" { need_hosts; replay man/partsim-exec.1; }
 @test "examples: partsim-start(1)" { need_hosts; replay man/partsim-start.1; }
