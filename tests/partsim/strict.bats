@@ -55,6 +55,7 @@ new'
 		partsim --strict status || echo $?
 	EOF
 	assert_eq "${lines[*]}" 'ok processes=0 writes=1 files=1 bytes=2 b 1 ok seed=7 64'
+	assert_eq "$(sed -n 's/^# at [0-9.]* strict //p' log)" n1
 }
 
 # bats test_tags=quick

@@ -207,10 +207,13 @@ answer_request(struct net *n, struct server *server,
 	reply.status = a.status;
 	(void)strlcpy(reply.text, a.err, sizeof(reply.text));
 	(void)keeper_send(server->sock, &reply);
-	if (a.status == EX_OK)
-		log_about(n, is_disk ? "disk" : "start", node, request->text);
-	else
+	if (a.status != EX_OK) {
 		forget_server(server);
+		return;
+	}
+	log_about(n, is_disk ? "disk" : "start", node, request->text);
+	if (is_disk && node->is_strict)
+		log_note(n, "strict", "strict %s", node->name);
 }
 
 static void
