@@ -13,6 +13,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "fault.h"
@@ -194,4 +195,14 @@ fsdur_output(const char *path)
 	if (f == NULL && fd != -1)
 		(void)close(fd);
 	return f;
+}
+
+const char *
+fsdur_temp_dir(void)
+{
+	const char *dir = getenv("TMPDIR");
+
+	if (dir == NULL || *dir == '\0')
+		return "/var/tmp";
+	return dir;
 }

@@ -73,4 +73,7 @@ int	fsdur_fault_point(const char *op);
  */
 void	fsdur_omit_syncs(bool omit);
 
+/* Return where temporary data can outlast a reboot: TMPDIR, or /var/tmp. */
+const char *fsdur_temp_dir(void);
+
 #endif /* LIB_FSDUR_H */

@@ -16,7 +16,6 @@
 
 #include "lib/exits.h"
 #include "lib/fsdur.h"
-#include "lib/qpipe/tempqueue.h"
 #include "qpush.h"
 
 struct spool_head {
@@ -39,7 +38,7 @@ spool_open(struct spool *sp, struct failure *f)
 	char path[4096];
 
 	if (snprintf(path, sizeof(path), "%s/qpush.XXXXXX",
-	    tempqueue_parent()) >= (int)sizeof(path))
+	    fsdur_temp_dir()) >= (int)sizeof(path))
 		return fail_errno(f, "TMPDIR", ENAMETOOLONG);
 	if ((sp->fd = mkostemp(path, O_CLOEXEC)) == -1)
 		return fail(f, exit_status_made(errno), "%s: %s", path,

@@ -18,8 +18,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/chain/confirm.h"
+#include "lib/chain/rescue.h"
 #include "lib/exits.h"
-#include "confirm.h"
 #include "qpush.h"
 
 #define PIPE_BYTES	(1 << 20)
@@ -406,7 +407,7 @@ input_stop(struct input *in)
 	pthread_mutex_unlock(&in->lock);
 	qpush_wake();
 	pthread_join(in->thread, NULL);
-	rescue_confirmed_input(&in->source);
+	rescue_confirmed_input("qpush", &in->source.titles);
 	source_release(&in->source);
 	for (size_t i = 0; i < BATCHES_MAX; i++)
 		queue_batch_release(&in->batches[i]);

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "confirm.h"
+#include "lib/chain/confirm.h"
 #include "lib/num.h"
 #include "lib/progress.h"
 #include "qpush.h"

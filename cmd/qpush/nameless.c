@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/exits.h"
+#include "lib/fsdur.h"
 #include "lib/num.h"
 #include "lib/qpipe/meeting.h"
 #include "lib/queue/admin.h"
@@ -50,7 +51,7 @@ nameless_create(struct options *o, struct failure *f)
 		created.path[0] = '\0';
 		return fail(f, exit_status_made(errno), "cannot create a queue "
 		    "in %s: %s; set TMPDIR to another directory",
-		    tempqueue_parent(), strerror(errno));
+		    fsdur_temp_dir(), strerror(errno));
 	}
 	o->path = created.path;
 	/* A qpop that has ended already is noticed before any input is read. */

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/chain/confirm.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/opt.h"
@@ -16,7 +17,6 @@
 #include "lib/qcli/due.h"
 #include "lib/qpipe/presence.h"
 #include "lib/standard.h"
-#include "confirm.h"
 #include "qpush.h"
 
 #define DELIM_MAX	64U		/* bytes of -K */

@@ -227,11 +227,6 @@ int	input_start(struct input *in, const struct options *o, int fd,
 int	input_take(struct input *in, struct queue_batch *b, bool *more);
 void	input_stop(struct input *in);
 
-/* --- rescue.c -------------------------------------------------------- */
-
-/* At the end, save what was confirmed to a qpop and is not in the queue. */
-void	rescue_confirmed_input(const struct source *source);
-
 /* --- store.c: batches into the queue --------------------------------- */
 
 struct store {

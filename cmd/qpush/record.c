@@ -6,7 +6,7 @@
 #include <stdatomic.h>
 #include <string.h>
 
-#include "confirm.h"
+#include "lib/chain/confirm.h"
 #include "lib/num.h"
 #include "qpush.h"
 

@@ -13,14 +13,15 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/chain/confirm.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/progress.h"
 #include "lib/qcli/say.h"
+#include "lib/qpipe/fingerprint.h"
 #include "lib/qpipe/presence.h"
 #include "lib/queue/admin.h"
 #include "lib/quote.h"
-#include "confirm.h"
 #include "qpush.h"
 
 /* qpush waits at least this long for a lock, whatever -W is. */
@@ -75,7 +76,7 @@ store_open(struct store *s, const struct options *o, struct failure *f)
 	    queue_warn_once : queue_warn_slow, o->path) == -1)
 		return fail_queue(s, errno, f);
 	show_state(s, PRESENCE_PUSHING);
-	confirm_show_queue(s->q, o->path);
+	confirm_show_queue(fingerprint_queue(s->q, o->path));
 	queue_limits(s->q, &s->limits);
 	return 0;
 }

@@ -9,9 +9,9 @@
 #include <stdbool.h>
 #include <unistd.h>
 
+#include "lib/chain/endpoint.h"
 #include "lib/clock.h"
 #include "lib/num.h"
-#include "endpoint.h"
 #include "partner.h"
 #include "presence.h"
 

@@ -12,21 +12,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/fsdur.h"
 #include "lib/num.h"
 #include "lib/queue/admin.h"
 #include "lib/quote.h"
 
 #define BOUND_MAX	(UINT64_C(1) << 30)
-
-const char *
-tempqueue_parent(void)
-{
-	const char *parent = getenv("TMPDIR");
-
-	if (parent == NULL || *parent == '\0')
-		return "/var/tmp";
-	return parent;
-}
 
 /* A file system that reports no free space may just not count its blocks. */
 uint64_t
@@ -35,7 +26,7 @@ tempqueue_choose_bound(void)
 	struct statvfs fs;
 	uint64_t half;
 
-	if (statvfs(tempqueue_parent(), &fs) == -1)
+	if (statvfs(fsdur_temp_dir(), &fs) == -1)
 		return BOUND_MAX;
 	half = (uint64_t)fs.f_bavail * fs.f_frsize / 2;
 	if (half == 0 || half > BOUND_MAX)
@@ -52,7 +43,7 @@ tempqueue_create(char path[PATH_MAX], bool will_sync)
 	    .temporary = will_sync };
 	int saved;
 
-	if (realpath(tempqueue_parent(), path) == NULL)
+	if (realpath(fsdur_temp_dir(), path) == NULL)
 		return -1;
 	if (strlcat(path, "/qpipe.XXXXXX", PATH_MAX) >= PATH_MAX) {
 		errno = ENAMETOOLONG;

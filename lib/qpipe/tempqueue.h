@@ -25,10 +25,7 @@ struct resume_words {
 	unsigned char unused;
 };
 
-/* Return the directory for temporary data: TMPDIR, or /var/tmp. */
-const char	*tempqueue_parent(void);
-
-/* Return how many bytes may be kept there: half the free space, at most 1G. */
+/* Return the limit for data in TMPDIR: half the free space, at most 1G. */
 uint64_t	tempqueue_choose_bound(void);
 
 /*

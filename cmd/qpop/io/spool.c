@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "lib/fsdur.h"
-#include "lib/qpipe/tempqueue.h"
 #include "events.h"
 
 #define MEMORY_MAX	4096U
@@ -31,12 +30,12 @@ spool_connect(struct spool *spool)
 static int
 open_nameless_file(void)
 {
-	int fd = open(tempqueue_parent(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+	int fd = open(fsdur_temp_dir(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
 	char *path;
 
 	if (fd != -1 || errno != EOPNOTSUPP)
 		return fd;
-	if (asprintf(&path, "%s/qpop.XXXXXX", tempqueue_parent()) == -1)
+	if (asprintf(&path, "%s/qpop.XXXXXX", fsdur_temp_dir()) == -1)
 		return -1;
 	fd = mkostemp(path, O_CLOEXEC);
 	if (fd != -1)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "lib/exits.h"
+#include "lib/fsdur.h"
 #include "lib/qcli/say.h"
 #include "lib/qpipe/tempqueue.h"
 #include "outlet.h"
@@ -448,7 +449,7 @@ report_lost_output(struct place *place)
 		return;
 	order->error_status = exit_status_made(errno);
 	warnx("%s: cannot keep the output of a job: %s; set TMPDIR to another "
-	    "directory", tempqueue_parent(), strerror(errno));
+	    "directory", fsdur_temp_dir(), strerror(errno));
 }
 
 int

@@ -12,11 +12,12 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "lib/chain/endpoint.h"
+#include "lib/chain/ledger.h"
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/pass.h"
-#include "lib/qpipe/endpoint.h"
-#include "lib/qpipe/ledger.h"
+#include "lib/qpipe/fingerprint.h"
 #include "lib/qpipe/partner.h"
 #include "ring.h"
 
@@ -230,7 +231,7 @@ chain_link_init(struct chain_link *link, const struct queue *queue,
     const char *path)
 {
 	*link = (struct chain_link){ .path = path, .waiting_fd = -1,
-	    .fingerprint = ledger_fingerprint(queue, path),
+	    .fingerprint = fingerprint_queue(queue, path),
 	    .search_at = MONO_NEVER };
 }
 

@@ -5,7 +5,7 @@
  * message may be acknowledged once chain_look() calls that mark safe.  Without
  * a qpush, every mark is safe at once.
  *
- * Source:  lib/qpipe/ledger.h.
+ * Source:  lib/chain/ledger.h.
  * Threads: A process has one standard output, so the state is static.
  */
 #ifndef CMD_QPOP_SINK_CHAIN_CHAIN_H

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/qpipe/endpoint.h"
+#include "lib/chain/endpoint.h"
 #include "lib/random.h"
 
 #define PREFIX		"dsqueue-wait-1/"

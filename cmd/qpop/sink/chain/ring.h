@@ -6,7 +6,7 @@
  * with its process.  A cycle of announcements is a deadlock.
  *
  * Source:  dsqueue-handshake(5); /proc/net/unix in proc(5).
- * Units:   Queues are named by ledger_fingerprint().
+ * Units:   Queues are named by fingerprint_queue().
  * Errors:  None.  An announcement that cannot be made or read does not count.
  */
 #ifndef CMD_QPOP_SINK_CHAIN_RING_H

@@ -8,8 +8,8 @@
  * Errors:  -1 with errno.  ESPIPE: the descriptor is no pipe; EPROTOTYPE: it is
  *          a socket, whose two ends have different inodes.
  */
-#ifndef LIB_QPIPE_ENDPOINT_H
-#define LIB_QPIPE_ENDPOINT_H
+#ifndef LIB_CHAIN_ENDPOINT_H
+#define LIB_CHAIN_ENDPOINT_H
 
 #define ENDPOINT_NAME_MAX	107
 
@@ -26,4 +26,4 @@ int	endpoint_connect(const char *name);
 /* Close fd after a failure, and return -1 with this errno. */
 int	endpoint_abandon(int fd, int errnum);
 
-#endif /* LIB_QPIPE_ENDPOINT_H */
+#endif /* LIB_CHAIN_ENDPOINT_H */

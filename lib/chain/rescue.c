@@ -1,21 +1,16 @@
-/*
- * rescue: save input that was confirmed but not stored; see dsqueue-pipe(7).
- *
- * qpush confirms the beginning of a record, and the rows above a table's
- * header, because qpop may send nothing more until it does.  If these bytes
- * never reach the queue, qpush has the only copy of them.
- */
+/* rescue: see rescue.h. */
+
+#include "rescue.h"
 
 #include <err.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "confirm.h"
 #include "lib/fsdur.h"
-#include "lib/qpipe/tempqueue.h"
-#include "qpush.h"
+#include "confirm.h"
 
 static int
 write_both(int fd, const struct buf *titles, const struct buf *fragment)
@@ -28,19 +23,19 @@ write_both(int fd, const struct buf *titles, const struct buf *fragment)
 }
 
 void
-rescue_confirmed_input(const struct source *source)
+rescue_confirmed_input(const char *program, const struct buf *titles)
 {
 	const struct buf *fragment = confirm_get_fragment();
-	size_t len = source->titles.len + fragment->len;
+	size_t len = titles->len + fragment->len;
 	char path[PATH_MAX];
 	int fd;
 
 	if (len == 0)
 		return;
-	(void)snprintf(path, sizeof(path), "%s/qpush-saved.XXXXXX",
-	    tempqueue_parent());
+	(void)snprintf(path, sizeof(path), "%s/%s-saved.XXXXXX",
+	    fsdur_temp_dir(), program);
 	fd = mkostemp(path, O_CLOEXEC);
-	if (fd == -1 || write_both(fd, &source->titles, fragment) == -1)
+	if (fd == -1 || write_both(fd, titles, fragment) == -1)
 		warn("lost %zu bytes that may have left qpop's queue: %s", len,
 		    path);
 	else

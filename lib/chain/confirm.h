@@ -1,14 +1,15 @@
 /*
  * confirm: tell each qpop that writes to standard input how much of that input
- * is stored; see lib/qpipe/ledger.h.
+ * is stored; see ledger.h.
  *
  * Threads: A thread of its own admits the qpops, so that none has to wait while
- *          qpush opens its queue or waits for room.  The state is static.
+ *          the program is blocked.  The state is static.  One thread may both
+ *          read and store.
  * Errors:  0, or -1 with ENOMEM.  Without confirm_start(), or if standard input
  *          is no pipe, nobody is told anything.
  */
-#ifndef CMD_QPUSH_CONFIRM_H
-#define CMD_QPUSH_CONFIRM_H
+#ifndef LIB_CHAIN_CONFIRM_H
+#define LIB_CHAIN_CONFIRM_H
 
 #include <sys/types.h>
 
@@ -16,9 +17,8 @@
 #include <stdint.h>
 
 #include "lib/buf.h"
-#include "lib/queue/queue.h"
 
-/* Call this before qpush first sleeps: qpop waits only until then. */
+/* Call this before the program first sleeps: qpop waits only until then. */
 void	confirm_start(void);
 
 /* Has any qpop joined? */
@@ -50,14 +50,14 @@ bool	confirm_is_torn(uint64_t position);
 
 /* --- for the thread that stores ------------------------------------------ */
 
-void	confirm_show_queue(const struct queue *queue, const char *path);
+void	confirm_show_queue(uint64_t fingerprint);
 void	confirm_show_stored(uint64_t messages);
 void	confirm_show_full(bool is_full);
 
 /* After the last read: the confirmed part of a record that is not stored. */
 const struct buf *confirm_get_fragment(void);
 
-/* qpush ends because the first record that is not stored is bad. */
+/* The program ends because the first record that is not stored is bad. */
 void	confirm_show_refusal(void);
 
-#endif /* CMD_QPUSH_CONFIRM_H */
+#endif /* LIB_CHAIN_CONFIRM_H */

@@ -18,9 +18,8 @@
 #include "lib/array.h"
 #include "lib/exits.h"
 #include "lib/pass.h"
-#include "lib/qpipe/endpoint.h"
-#include "lib/qpipe/ledger.h"
-#include "lib/qpipe/presence.h"
+#include "endpoint.h"
+#include "ledger.h"
 
 #define STACK_BYTES	(256U << 10)
 #define RETRY_MS	100
@@ -155,13 +154,21 @@ start_thread(void)
 	return rc == 0;
 }
 
+static bool
+has_input_hung_up(void)
+{
+	struct pollfd input = { .fd = STDIN_FILENO };
+
+	return poll(&input, 1, 0) == 1;
+}
+
 void
 confirm_start(void)
 {
 	char name[ENDPOINT_NAME_MAX];
 
 	if (endpoint_name(name, LEDGER_PROTOCOL, STDIN_FILENO) == -1 ||
-	    presence_await_hangup(0))
+	    has_input_hung_up())
 		return;
 	listener = endpoint_listen(name);
 	if (listener != -1 && !start_thread()) {
@@ -300,12 +307,12 @@ confirm_is_torn(uint64_t position)
 }
 
 void
-confirm_show_queue(const struct queue *queue, const char *path)
+confirm_show_queue(uint64_t fingerprint)
 {
 	if (listener == -1)
 		return;
 	pthread_mutex_lock(&lock);
-	ledger->queue = ledger_fingerprint(queue, path);
+	ledger->queue = fingerprint;
 	wake_qpops();
 	pthread_mutex_unlock(&lock);
 }
