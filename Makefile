@@ -164,7 +164,10 @@ unit: deps
 bats:
 	+@$(AGAIN) check TESTS='$(BATS)'
 
-test-programs: all $(filter $(BIN)/%,$(CHOSEN))
+# nats_same.bats repeats a unit test on a server.
+test-programs: all $(filter $(BIN)/%,$(CHOSEN)) \
+	$(if $(filter %/nats_same.bats,$(CHOSEN)),\
+	$(call test_programs,tests/unit/queue_duplicates_test.c))
 
 run-tests: test-programs
 	@$(WITH_BIN) MAKEFLAGS= tests/check.sh $(SUITE) $(STATE) $(CHOSEN)

@@ -39,6 +39,12 @@ setup() {
 	assert_eq "$(qpop -a $url/q | xargs)" 'a c'
 }
 
+@test "nats: the table of which pushes are duplicates holds on a server" {
+	newer_server
+	start_single
+	"$DSUTILS_BIN/unit/queue_duplicates_test" $url
+}
+
 @test "nats: the id of a dead letter is free until it is requeued" {
 	start_server
 	qpush -I 1 $url/q 'a wrong' 'b wrong' 'c late'
