@@ -15,9 +15,8 @@
  * A large window is too much for that.  Its ids lag only while it is filling,
  * and only as far as recent.h reaches; then load.h enters them.
  *
- * A message that was given up gives its id back, so that it can be pushed
- * again.  While it is dead, that follows from the dead letter; an id whose
- * message was purged or removed is deleted from the table.
+ * The id of a message that was purged or removed is deleted from the table.
+ * verbs/id_rule.c decides whether any other message still holds its id.
  */
 
 #include "ids.h"
@@ -360,97 +359,15 @@ find(struct txn *tx, const void *id, size_t len, struct id_row *row)
 	return got == 1 && row->number >= tx->root->ids_next ? 0 : got;
 }
 
-/* May the pushed message be message seq, back from a ring?  1, 0, -1. */
-static int
-may_have_come_back(struct txn *tx, uint64_t seq,
-    const struct queue_message *pushed, int flags)
-{
-	struct queue_message original;
-	uint64_t found, pos;
-	int got;
-
-	if ((flags & QUEUE_PUSH_UNDATED) != 0)
-		return 1;
-	got = text_locked(&tx->disk->files, TEXT_RELAY);
-	if (got != 0)
-		return got;
-	if (msg_find(tx->disk, seq, &found, &pos) == -1)
-		return -1;
-	got = msg_at(tx->disk, pos, seq, &original);
-	if (got != 1)
-		return got;
-	return original.seq == seq && original.ts_ns == pushed->ts_ns;
-}
-
-/*
- * Does the group still have something to do with the message?  One that a
- * stream consumer has in hand is on its way out: it may be what is pushed.
- */
-static int
-wants(struct txn *tx, const struct group *g, struct id_original *original,
-    const struct queue_message *pushed, int flags)
-{
-	uint64_t seq = original->seq;
-	struct claim_row c;
-	struct range r;
-	int got = done_find(tx, g->no, seq, &r);
-
-	if (got != 0)
-		return got == -1 ? -1 : 0;
-	if ((got = claim_covers(tx, g->no, seq, &c)) != 1)
-		return got == -1 ? -1 : 1;
-	if (!claim_has_command(&c) && (c.flags & CLAIM_LEASE) == 0)
-		return 0;
-	if ((flags & QUEUE_PUSH_CHAINED) == 0)
-		return 1;
-	got = may_have_come_back(tx, seq, pushed, flags);
-	if (got == -1)
-		return -1;
-	if (got == 0)
-		original->is_running = true;
-	return got == 0;
-}
-
-/* Dead in any group, the message has given its id back. */
-static int
-keeps_id(struct txn *tx, struct id_original *original,
-    const struct queue_message *pushed, int flags)
-{
-	uint64_t seq = original->seq, first = seq;
-	bool wanted = (flags & QUEUE_PUSH_MOVED) == 0;
-	struct dead_row d;
-	int got;
-
-	if ((flags & QUEUE_PUSH_RESUME) != 0)
-		return 1;
-	for (size_t i = 0; i < tx->groups_cnt; i++) {
-		const struct group *g = &tx->groups[i];
-
-		got = g->dead == 0 ? 0 : dead_get(tx, g->no, &first, &d, NULL);
-		if (got == 1 && first == seq)
-			return 0;
-		first = seq;
-		if (got != -1 && (flags & QUEUE_PUSH_MOVED) != 0 &&
-		    (got = wants(tx, g, original, pushed, flags)) == 1)
-			wanted = true;
-		if (got == -1)
-			return -1;
-	}
-	return wanted;
-}
-
 int
-ids_find(struct txn *tx, const struct queue_message *pushed, uint64_t ahead,
-    int flags, struct id_original *original)
+ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead,
+    struct id_original *original)
 {
 	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
-	const void *id = pushed->id;
-	size_t len = pushed->id_len;
 	struct queue_message m;
 	struct id_row row;
 	int got;
 
-	original->is_running = false;
 	if (ahead < window && lag(tx) > 0) {
 		got = recent_find(tx->recent, id, len, window - ahead, &m,
 		    &original->end);
@@ -458,8 +375,7 @@ ids_find(struct txn *tx, const struct queue_message *pushed, uint64_t ahead,
 			return -1;
 		if (got == 1) {
 			original->seq = m.seq;
-			return expired(tx, (uint64_t)m.stored_ns) ? 0 :
-			    keeps_id(tx, original, pushed, flags);
+			return !expired(tx, (uint64_t)m.stored_ns);
 		}
 		ahead += recent_count(tx->recent);
 	}
@@ -473,7 +389,7 @@ ids_find(struct txn *tx, const struct queue_message *pushed, uint64_t ahead,
 		return 0;
 	original->seq = row.seq;
 	original->end = row.end;
-	return keeps_id(tx, original, pushed, flags);
+	return 1;
 }
 
 int

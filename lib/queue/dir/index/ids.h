@@ -31,16 +31,14 @@ uint64_t ids_count(const struct txn *tx);
 struct id_original {
 	uint64_t seq;
 	uint64_t end;		/* Its batch ends at this position. */
-	bool is_running;	/* This is set only with QUEUE_PUSH_CHAINED. */
 };
 
 /*
- * 1: the pushed message is a duplicate of *original.  ahead: the ids before it
- * in the batch being pushed.  flags are those of queue_push(), and say which
- * messages have given up their ids.
+ * 1: the id is in the window, and *original is its latest message.  The batch
+ * that is being pushed has `ahead` new ids before this one.
  */
-int	ids_find(struct txn *tx, const struct queue_message *pushed,
-	    uint64_t ahead, int flags, struct id_original *original);
+int	ids_find(struct txn *tx, const void *id, size_t len, uint64_t ahead,
+	    struct id_original *original);
 /* 1 if the id now belongs to a later message than seq. */
 int	ids_pushed_after(struct txn *tx, const void *id, size_t len,
 	    uint64_t seq);

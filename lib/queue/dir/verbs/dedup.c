@@ -1,4 +1,4 @@
-/* dedup: check a batch against the window of ids and against max-per-key. */
+/* dedup: find the duplicates in a batch, and number its messages. */
 
 #include "dedup.h"
 
@@ -7,85 +7,32 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/crc.h"
+#include "lib/queue/dir/disk/msg.h"
 #include "lib/queue/dir/index/ids.h"
-#include "lib/queue/dir/index/view.h"
-#include "lib/queue/dir/journal/scan.h"
 #include "lib/queue/dir/txn/engine.h"
 #include "lib/queue/ops.h"
+#include "id_rule.h"
+#include "key_limit.h"
+#include "seen.h"
 
-struct seen {			/* ids or keys within the batch */
-	uint64_t hash;
-	const void *p;
-	size_t len;
-	uint64_t n;		/* number in the batch; or how many */
-	uint64_t own;		/* of them in the batch; of an id: its number */
+/* What becomes of a message, and what seqs[] has until dedup_number(). */
+enum outcome {
+	KEPT,			/* its place among the kept messages */
+	REPEATS_BATCH,		/* the place of its original among them */
+	REPEATS_QUEUE,		/* the number of its original */
 };
 
 struct dedup {
 	struct queue_batch *b;
 	int flags;		/* QUEUE_PUSH_... */
 	uint64_t *seqs;		/* the caller's */
-	uint64_t *keep;		/* each message's place among the kept ones */
-	bool *inside;		/* it repeats an id of this batch */
+	enum outcome *outcomes;
 	uint32_t cnt, kept;	/* messages before and after dedup_squeeze() */
 	uint64_t end;		/* of the last batch that holds an original */
-	struct seen *ids, *keys;	/* hash tables of `size` places */
-	size_t size;
+	struct seen ids;
 	uint64_t ids_cnt;	/* in the batch so far */
 	bool has_running_original;
 };
-
-/* The place of the bytes in the table: empty (p NULL), or equal ones. */
-static struct seen *
-look_up(struct seen *t, size_t size, const void *p, size_t len)
-{
-	uint64_t h = hash64(p, len, 2);
-	size_t i = (size_t)h & (size - 1);
-
-	while (t[i].p != NULL && (t[i].hash != h || t[i].len != len ||
-	    memcmp(t[i].p, p, len) != 0))
-		i = (i + 1) & (size - 1);
-	t[i].hash = h;
-	t[i].len = len;
-	return &t[i];
-}
-
-/* How many messages of the key are there, in the group that has most? */
-static int
-count_key(struct txn *tx, uint64_t kh, uint64_t *cnt)
-{
-	struct key_row row;
-
-	*cnt = 0;
-	for (size_t i = 0; i < tx->groups_cnt; i++) {
-		if (key_get(tx, &tx->groups[i], kh, &row) == -1)
-			return -1;
-		row.claimed += row.parked + (row.leader != 0);
-		if (*cnt < row.claimed)
-			*cnt = row.claimed;
-	}
-	return 0;
-}
-
-/* Every group's cursor at the end: then the keys' counts are exact. */
-static int
-scan_all(struct txn *tx)
-{
-	struct scanned s;
-	int got;
-
-	for (size_t i = 0; i < tx->groups_cnt; i++) {
-		while ((got = scan_next(tx, &tx->groups[i], &s)) == 1) {
-			if (view_add(tx, &tx->groups[i], &s.e) == -1)
-				return -1;
-			scan_pass(&tx->groups[i], &s);
-		}
-		if (got == -1)
-			return -1;
-	}
-	return 0;
-}
 
 /* Fail if one more id would make the queue forget its oldest one. */
 static int
@@ -99,113 +46,111 @@ check_window(const struct txn *tx, const struct dedup *d)
 	    " ids; raise dedup-count with qctl set", window);
 }
 
-/* 1: a duplicate, of *seq. */
+/* Does a message in the queue hold the id of m?  1 and its *seq, 0, or -1. */
 static int
-duplicate(struct txn *tx, struct dedup *d, const struct queue_message *m,
-    uint64_t n, bool *inside, uint64_t *seq)
+find_in_queue(struct txn *tx, struct dedup *d, const struct queue_message *m,
+    uint64_t *seq)
 {
 	struct id_original original;
-	struct seen *s;
+	enum id_verdict verdict;
+	int got = ids_find(tx, m->id, m->id_len, d->ids_cnt, &original);
+
+	if (got != 1)
+		return got;
+	verdict = id_rule_judge(tx, original.seq, m, d->flags);
+	if (verdict == ID_ERROR)
+		return -1;
+	if (verdict == ID_FREE)
+		return 0;
+	if (verdict == ID_TAKEN_BY_JOB)
+		d->has_running_original = true;
+	if (d->end < original.end)
+		d->end = original.end;
+	*seq = original.seq;
+	return 1;
+}
+
+/* Set the outcome of m, which is message i, and seqs[i] if it is dropped. */
+static int
+judge_message(struct txn *tx, struct dedup *d, const struct queue_message *m,
+    uint32_t i)
+{
+	uint64_t window = attr_now(tx->disk, ATTR_DEDUP_COUNT);
+	struct seen_entry *entry;
 	int got;
 
-	*inside = false;
-	if (m->id == NULL || attr_now(tx->disk, ATTR_DEDUP_COUNT) == 0 ||
+	d->outcomes[i] = KEPT;
+	if (m->id == NULL || window == 0 ||
 	    attr_now(tx->disk, ATTR_DEDUP_NS) == 0)
 		return 0;
-	got = ids_find(tx, m, d->ids_cnt, d->flags, &original);
+	got = find_in_queue(tx, d, m, &d->seqs[i]);
+	if (got == -1)
+		return -1;
 	if (got == 1) {
-		*seq = original.seq;
-		if (d->end < original.end)
-			d->end = original.end;
-		if (original.is_running)
-			d->has_running_original = true;
+		d->outcomes[i] = REPEATS_QUEUE;
+		return 0;
 	}
-	if (got != 0)
-		return got;
-	s = look_up(d->ids, d->size, m->id, m->id_len);
-	if (s->p != NULL &&
-	    d->ids_cnt - s->own <= attr_now(tx->disk, ATTR_DEDUP_COUNT)) {
-		*inside = true;
-		*seq = s->n;
-		return 1;
+	entry = seen_find(&d->ids, m->id, m->id_len);
+	if (entry->bytes != NULL && d->ids_cnt - entry->id.number <= window) {
+		d->outcomes[i] = REPEATS_BATCH;
+		d->seqs[i] = entry->id.place;
+		return 0;
 	}
 	if ((d->flags & QUEUE_PUSH_RESUME) != 0 && check_window(tx, d) == -1)
 		return -1;
-	s->p = m->id;
-	s->n = n;
-	s->own = d->ids_cnt++;
+	entry->bytes = m->id;
+	entry->id.place = d->kept;
+	entry->id.number = d->ids_cnt++;
 	return 0;
 }
 
-/* 1: there is no room for one more of its key. */
 static int
-check_key(struct txn *tx, struct dedup *d, const struct queue_message *m)
-{
-	uint64_t most = attr_now(tx->disk, ATTR_MAX_PER_KEY), cnt;
-	struct seen *s;
-
-	if (most == 0 || m->key == NULL)
-		return 0;
-	s = look_up(d->keys, d->size, m->key, m->key_len);
-	if (s->p == NULL) {
-		if (count_key(tx, msg_key_hash(m->key, m->key_len), &cnt) == -1)
-			return -1;
-		s->p = m->key;
-		s->n = cnt;
-	}
-	if (++s->own > most) {
-		errno = EMSGSIZE;
-		return -1;
-	}
-	return s->n++ >= most;
-}
-
-/*
- * Decide for each message; keep[] gets the number among those kept, or
- * UINT64_MAX: seqs[] is then the original's, or (inside) its place in keep.
- */
-static int
-decide(struct txn *tx, struct dedup *d)
+judge_batch(struct txn *tx, struct dedup *d, struct key_limit *limit)
 {
 	struct queue_message m;
 	struct msg_head h;
 	size_t off = WAL_BATCH_SIZE;
-	bool full = false;
-	int got;
 
 	for (uint32_t i = 0; i < d->b->count; i++) {
 		if (msg_parse(d->b->data + off, d->b->len - off, &h, &m) == -1)
 			return -1;
-		got = duplicate(tx, d, &m, d->kept, &d->inside[i], &d->seqs[i]);
-		if (got == -1)
-			return -1;
-		d->keep[i] = got == 1 ? UINT64_MAX : d->kept++;
-		if ((got = got == 1 ? 0 : check_key(tx, d, &m)) == -1)
-			return -1;
-		full |= got == 1;
-		/* Of what must go as a whole the rest may never fit. */
-		if (full && !(d->flags & QUEUE_PUSH_WHOLE))
-			break;
 		off += h.size;
+		if (judge_message(tx, d, &m, i) == -1)
+			return -1;
+		if (d->outcomes[i] != KEPT)
+			continue;
+		d->seqs[i] = d->kept++;
+		if (m.key != NULL && key_limit_count(limit, tx, &m) == -1)
+			return -1;
+		/* Read an atomic batch to its end: it may never fit at all. */
+		if (limit->is_exceeded && (d->flags & QUEUE_PUSH_WHOLE) == 0)
+			break;
 	}
-	errno = EAGAIN;
-	return full ? -1 : 0;
+	if (limit->is_exceeded) {
+		errno = EAGAIN;
+		return -1;
+	}
+	return 0;
 }
 
 int
 dedup_decide(struct txn *tx, struct dedup *d, uint32_t *kept, uint64_t *end)
 {
+	struct key_limit limit;
 	uint64_t ids_cnt;
+	int rc;
 
-	memset(d->ids, 0, d->size * sizeof(*d->ids));
-	if (attr_now(tx->disk, ATTR_MAX_PER_KEY) != 0)
-		memset(d->keys, 0, d->size * sizeof(*d->keys));
+	/* The transaction may be run again. */
+	memset(d->ids.entries, 0, d->ids.size * sizeof(*d->ids.entries));
 	d->cnt = d->b->count;
 	d->kept = 0;
 	d->ids_cnt = d->end = 0;
 	d->has_running_original = false;
-	if ((attr_now(tx->disk, ATTR_MAX_PER_KEY) != 0 && scan_all(tx) == -1) ||
-	    decide(tx, d) == -1)
+	if (key_limit_init(&limit, tx, d->cnt) == -1)
+		return -1;
+	rc = judge_batch(tx, d, &limit);
+	key_limit_release(&limit);
+	if (rc == -1)
 		return -1;
 	if ((ids_cnt = ids_to_reserve(tx, d->ids_cnt)) > 0 &&
 	    reserve_for_ids(tx->disk, ids_cnt) == -1)
@@ -232,7 +177,7 @@ dedup_squeeze(struct dedup *d)
 	for (uint32_t i = 0; i < b->count; i++) {
 		if (msg_parse(b->data + from, b->len - from, &h, &m) == -1)
 			break;
-		if (d->keep[i] != UINT64_MAX) {
+		if (d->outcomes[i] == KEPT) {
 			memmove(b->data + to, b->data + from, h.size);
 			to += h.size;
 		}
@@ -246,9 +191,7 @@ void
 dedup_number(struct dedup *d, uint64_t first)
 {
 	for (uint32_t i = 0; i < d->cnt; i++)
-		if (d->keep[i] != UINT64_MAX)
-			d->seqs[i] = first + d->keep[i];
-		else if (d->inside[i])
+		if (d->outcomes[i] != REPEATS_QUEUE)
 			d->seqs[i] += first;
 }
 
@@ -259,15 +202,9 @@ dedup_open(struct queue_batch *b, int flags, uint64_t *seqs)
 
 	if (d == NULL)
 		return NULL;
-	*d = (struct dedup){ .b = b, .flags = flags, .seqs = seqs, .size = 16 };
-	while (d->size < 2 * (size_t)b->count)
-		d->size *= 2;
-	d->ids = calloc(d->size, sizeof(*d->ids));
-	d->keys = calloc(d->size, sizeof(*d->keys));
-	d->keep = calloc(b->count, sizeof(*d->keep));
-	d->inside = calloc(b->count, sizeof(*d->inside));
-	if (d->ids != NULL && d->keys != NULL && d->keep != NULL &&
-	    d->inside != NULL)
+	*d = (struct dedup){ .b = b, .flags = flags, .seqs = seqs };
+	d->outcomes = calloc(b->count, sizeof(*d->outcomes));
+	if (d->outcomes != NULL && seen_init(&d->ids, b->count) == 0)
 		return d;
 	dedup_close(d);
 	return NULL;
@@ -278,9 +215,7 @@ dedup_close(struct dedup *d)
 {
 	if (d == NULL)
 		return;
-	free(d->ids);
-	free(d->keys);
-	free(d->keep);
-	free(d->inside);
+	free(d->ids.entries);
+	free(d->outcomes);
 	free(d);
 }

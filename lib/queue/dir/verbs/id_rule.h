@@ -1,0 +1,26 @@
+/*
+ * id_rule: the rule on duplicates in a directory.
+ *
+ * queue_push() states the rule, and tests/unit/queue_duplicates_test.c has
+ * the table of its answers.
+ */
+#ifndef LIB_QUEUE_DIR_VERBS_ID_RULE_H
+#define LIB_QUEUE_DIR_VERBS_ID_RULE_H
+
+#include "lib/queue/dir/index/txn.h"
+
+enum id_verdict {
+	ID_ERROR = -1,		/* See errno. */
+	ID_FREE,		/* The pushed message is stored. */
+	ID_TAKEN,		/* It is dropped. */
+	ID_TAKEN_BY_JOB,	/* It is dropped, with has_running_original. */
+};
+
+/*
+ * Judge a pushed message whose id is in the window.  `original` is the number
+ * of the latest message with that id, and flags are those of queue_push().
+ */
+enum id_verdict id_rule_judge(struct txn *tx, uint64_t original,
+	    const struct queue_message *pushed, int flags);
+
+#endif /* LIB_QUEUE_DIR_VERBS_ID_RULE_H */

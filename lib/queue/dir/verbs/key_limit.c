@@ -1,0 +1,92 @@
+/* key_limit: count the messages of each key, in the queue and in a batch. */
+
+#include "key_limit.h"
+
+#include <errno.h>
+
+#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/index/view.h"
+#include "lib/queue/dir/journal/scan.h"
+
+/* The counts of keys are exact only if every group's cursor is at the end. */
+static int
+scan_to_end(struct txn *tx)
+{
+	struct scanned s;
+	int got;
+
+	for (size_t i = 0; i < tx->groups_cnt; i++) {
+		while ((got = scan_next(tx, &tx->groups[i], &s)) == 1) {
+			if (view_add(tx, &tx->groups[i], &s.e) == -1)
+				return -1;
+			scan_pass(&tx->groups[i], &s);
+		}
+		if (got == -1)
+			return -1;
+	}
+	return 0;
+}
+
+/* Count the messages with the key of m, in the group that has most of them. */
+static int
+count_in_queue(struct txn *tx, const struct queue_message *m, uint64_t *cnt)
+{
+	uint64_t hash = msg_key_hash(m->key, m->key_len);
+
+	*cnt = 0;
+	for (size_t i = 0; i < tx->groups_cnt; i++) {
+		struct key_row row;
+		uint64_t in_group;
+
+		if (key_get(tx, &tx->groups[i], hash, &row) == -1)
+			return -1;
+		in_group = row.claimed + row.parked;
+		if (row.leader != 0)
+			in_group++;
+		if (*cnt < in_group)
+			*cnt = in_group;
+	}
+	return 0;
+}
+
+int
+key_limit_init(struct key_limit *limit, struct txn *tx, uint32_t cnt)
+{
+	*limit = (struct key_limit){
+	    .most = attr_now(tx->disk, ATTR_MAX_PER_KEY) };
+	if (limit->most == 0)
+		return 0;
+	if (scan_to_end(tx) == -1)
+		return -1;
+	return seen_init(&limit->keys, cnt);
+}
+
+void
+key_limit_release(struct key_limit *limit)
+{
+	free(limit->keys.entries);
+}
+
+int
+key_limit_count(struct key_limit *limit, struct txn *tx,
+    const struct queue_message *m)
+{
+	struct seen_entry *entry;
+
+	if (limit->most == 0)
+		return 0;
+	entry = seen_find(&limit->keys, m->key, m->key_len);
+	if (entry->bytes == NULL) {
+		if (count_in_queue(tx, m, &entry->key.in_queue) == -1)
+			return -1;
+		entry->bytes = m->key;
+	}
+	entry->key.in_batch++;
+	if (entry->key.in_batch > limit->most) {
+		errno = EMSGSIZE;
+		return -1;
+	}
+	if (entry->key.in_queue + entry->key.in_batch > limit->most)
+		limit->is_exceeded = true;
+	return 0;
+}
