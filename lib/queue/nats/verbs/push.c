@@ -8,8 +8,8 @@
  * were stored ahead of a refused one are not sent again: the wait for room may
  * be longer than the server remembers an id.
  *
- * The server also remembers ids that are free again, see ids.h.  A message that
- * it calls a duplicate of such an id is sent again under an alias.
+ * The server also remembers ids that are free again, see id_rule.h.  A message
+ * that it calls a duplicate of such an id is sent again under an alias.
  */
 
 #include "verbs.h"
@@ -23,11 +23,12 @@
 #include "lib/array.h"
 #include "lib/crc.h"
 #include "lib/num.h"
+#include "id_rule.h"
 
 #define HEADERS_MAX	1024U		/* of a usual message, and its subject */
 #define PRODUCERS_MAX	UINT64_C(64)	/* that max_bytes has room for at once */
 
-#define ENEED_FREED	EALREADY	/* ask which ids are free, and go on */
+#define ENEED_FACTS	EALREADY	/* see JET_ID_NEEDS_FACTS */
 
 struct sending {			/* a message on its way to the server */
 	struct jet_place place;
@@ -50,12 +51,8 @@ struct pushing {
 	uint32_t *first;		/* for each, the first with its id */
 	const uint32_t *asked;		/* the message of each question */
 	struct jet_out out;
-	bool moved;			/* QUEUE_PUSH_MOVED was given */
-	bool chained;			/* QUEUE_PUSH_CHAINED was given */
-	bool may_be_redated;		/* a ring may have changed a time */
+	struct jet_id_facts facts;
 	bool has_running_original;	/* see struct queue_pushed */
-	struct jet_freed *freed;	/* NULL until a duplicate is met */
-	struct jet_freed *in_flight;	/* the same, and only if chained */
 	uint64_t *replaced;		/* finished messages whose ids we use */
 	size_t replaced_cnt, replaced_cap;
 };
@@ -152,39 +149,36 @@ send_one(struct jet_ask *ask, const char *reply)
 	return 0;
 }
 
-/* May message i be the original in q->answer, back from a ring?  1, 0, -1. */
+/* Do with the message what the rule on duplicates says. */
 static int
-may_have_come_back(struct jet *q, struct pushing *p, size_t i)
+follow_rule(struct pushing *p, struct sending *s,
+    const struct jet_original *original)
 {
-	struct queue_message original;
-	struct jet_form stored;
-
-	if (!p->chained)
-		return 0;
-	if (jet_unpack(q, &stored) == -1)
-		return -1;
-	if (!jet_is_in_flight(p->in_flight,
-	    jet_part_in(q, stored.subject, NULL), stored.seq))
-		return 0;
-	if (p->may_be_redated)
-		return 1;
-	jet_form_in(q, &stored, &original);
-	if (original.ts_ns / NUM_NS_PER_MS == p->m[i].ts_ns / NUM_NS_PER_MS)
-		return 1;
-	p->has_running_original = true;
-	return 0;
-}
-
-/* The message is sent again, and takes over the id of its original. */
-static int
-replace_original(struct pushing *p, struct sending *s)
-{
-	if (array_room(&p->replaced, p->replaced_cnt, &p->replaced_cap,
-	    sizeof(*p->replaced)) == -1)
-		return JET_FAIL;
-	p->replaced[p->replaced_cnt++] = s->original;
-	*s = (struct sending){ .alias = s->original };
-	return JET_NEXT;
+	s->place.seq = 0;
+	switch (jet_id_judge(&p->facts, original)) {
+	case JET_ID_NEEDS_FACTS:
+		return fail_with(ENEED_FACTS);
+	case JET_ID_NEEDS_ORIGINAL:
+		s->original = original->seq;
+		return JET_NEXT;
+	case JET_ID_PASSES_ON:
+		if (array_room(&p->replaced, p->replaced_cnt, &p->replaced_cap,
+		    sizeof(*p->replaced)) == -1)
+			return JET_FAIL;
+		p->replaced[p->replaced_cnt++] = original->seq;
+		*s = (struct sending){ .alias = original->seq };
+		return JET_NEXT;
+	case JET_ID_FREE:
+		*s = (struct sending){ .alias = original->seq };
+		return JET_NEXT;
+	case JET_ID_TAKEN_BY_JOB:
+		p->has_running_original = true;
+		break;
+	case JET_ID_TAKEN:
+		break;
+	}
+	s->place = (struct jet_place){ original->seq, true };
+	return JET_DONE;
 }
 
 /* The server has answered whether it still has the original of message i. */
@@ -192,44 +186,37 @@ static int
 judge_original(struct jet *q, struct pushing *p, size_t i, struct line_msg *m)
 {
 	struct sending *s = &q->producer->next[i];
-	int verdict = jet_answer(q, m);
-	int is_back;
+	struct jet_original original = { .seq = s->original,
+	    .is_fetched = true };
+	int answer = jet_answer(q, m);
 
-	if (verdict == JET_FAIL && errno == ENOMSG)
-		return replace_original(p, s);
-	if (verdict != JET_DONE)
-		return verdict;
-	is_back = may_have_come_back(q, p, i);
-	if (is_back == -1)
-		return JET_FAIL;
-	if (is_back == 1)
-		return replace_original(p, s);
-	s->place = (struct jet_place){ s->original, true };
-	return JET_DONE;
+	if (answer == JET_FAIL && errno == ENOMSG) {
+		original.is_finished = true;
+	} else if (answer != JET_DONE) {
+		return answer;
+	} else if ((p->facts.flags & QUEUE_PUSH_CHAINED) != 0) {
+		struct queue_message message;
+		struct jet_form stored;
+
+		if (jet_unpack(q, &stored) == -1)
+			return JET_FAIL;
+		original.part = jet_part_in(q, stored.subject, NULL);
+		jet_form_in(q, &stored, &message);
+		original.has_same_time = message.ts_ns / NUM_NS_PER_MS ==
+		    p->m[i].ts_ns / NUM_NS_PER_MS;
+	}
+	return follow_rule(p, s, &original);
 }
 
-/* The server remembers the user's id.  Is the id still taken? */
+/* The server has answered that it remembers the user's id. */
 static int
-judge_duplicate(const struct jet *q, const struct pushing *p, struct sending *s)
+judge_duplicate(const struct jet *q, struct pushing *p, struct sending *s)
 {
-	uint64_t original = s->place.seq;
+	struct jet_original original = { .seq = s->place.seq };
 
-	/* The original may be our own copy, whose answer was lost. */
-	if (s->unanswered > 0 && original > q->last_seq)
-		return JET_DONE;
-	s->place.seq = 0;
-	if (p->freed == NULL)
-		return fail_with(ENEED_FREED);
-	if (jet_freed_has(p->freed, original)) {
-		*s = (struct sending){ .alias = original };
-		return JET_NEXT;
-	}
-	if (p->moved) {
-		s->original = original;
-		return JET_NEXT;
-	}
-	s->place.seq = original;
-	return JET_DONE;
+	original.may_be_own_copy = s->unanswered > 0 &&
+	    original.seq > q->last_seq;
+	return follow_rule(p, s, &original);
 }
 
 /*
@@ -347,25 +334,6 @@ publish_rest(struct jet *q, struct pushing *p, size_t cnt)
 }
 
 static int
-find_free_ids(struct jet *q, struct pushing *p)
-{
-	int has_relay;
-
-	p->freed = jet_freed_open(q);
-	if (p->freed == NULL)
-		return -1;
-	if (!p->chained)
-		return 0;
-	has_relay = jet_has_relay(q);
-	if (has_relay == -1)
-		return -1;
-	if (has_relay == 1)
-		p->may_be_redated = true;
-	p->in_flight = jet_freed_open_in_flight(q);
-	return p->in_flight == NULL ? -1 : 0;
-}
-
-static int
 publish(struct jet *q, struct pushing *p, size_t cnt)
 {
 	struct sending *next = q->producer->next;
@@ -374,11 +342,10 @@ publish(struct jet *q, struct pushing *p, size_t cnt)
 	if (find_repeated_ids(p, cnt) == -1)
 		return -1;
 	rc = publish_rest(q, p, cnt);
-	if (rc == -1 && errno == ENEED_FREED) {
-		if (find_free_ids(q, p) == 0)
+	if (rc == -1 && errno == ENEED_FACTS) {
+		if (jet_id_facts_fetch(q, &p->facts) == 0)
 			rc = publish_rest(q, p, cnt);
-		jet_freed_close(p->freed);
-		jet_freed_close(p->in_flight);
+		jet_id_facts_release(&p->facts);
 	}
 	for (size_t i = 0; i < cnt; i++)
 		if (p->first[i] != i)
@@ -457,9 +424,7 @@ jet_push(struct queue *queue, struct queue_batch *b, int flags,
     struct queue_pushed *out, uint64_t *seqs)
 {
 	struct jet *q = jet_of(queue);
-	struct pushing p = { .moved = (flags & QUEUE_PUSH_MOVED) != 0,
-	    .chained = (flags & QUEUE_PUSH_CHAINED) != 0,
-	    .may_be_redated = (flags & QUEUE_PUSH_UNDATED) != 0 };
+	struct pushing p = { .facts.flags = flags };
 	size_t cnt = 0, pos = 0;
 	int errnum;
 
