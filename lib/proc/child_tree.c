@@ -6,23 +6,17 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "lib/array.h"
-
-/* Fields of /proc/PID/stat. */
-enum { STAT_PARENT = 4, STAT_GROUP = 5, STAT_THREADS = 20, STAT_START = 22 };
+#include "proc.h"
 
 struct process {
 	pid_t pid, parent, group;
-	long long start;		/* tells it from others with its pid */
+	uint64_t start;			/* tells it from others with its pid */
 	bool below;
 };
 
@@ -30,48 +24,22 @@ struct process {
 static pid_t *strangers;
 static size_t strangers_cnt;
 
-static long long
-field(const char *after_name, int no)
-{
-	const char *p = after_name;
-
-	for (int i = 2; p != NULL && i < no; i++)
-		p = strchr(p + 1, ' ');
-	return p == NULL ? 0 : strtoll(p, NULL, 10);
-}
-
 /*
  * 1: a living process; 0: it has ended, as zombies have, or the mount option
  * hidepid hides it; -1 with errno.
  */
 static int
-read_process(const char *pid, struct process *p)
+read_process(pid_t pid, struct process *p)
 {
-	char path[64], text[512], *after;
-	ssize_t n;
-	int fd;
+	struct proc_stat stat;
+	int found = proc_stat(pid, &stat);
 
-	(void)snprintf(path, sizeof(path), "/proc/%s/stat", pid);
-	if ((fd = open(path, O_RDONLY | O_CLOEXEC)) == -1)
-		return errno == ENOENT || errno == ESRCH || errno == EPERM ?
-		    0 : -1;
-	n = read(fd, text, sizeof(text) - 1);
-	(void)close(fd);
-	if (n == -1)
-		return errno == ESRCH ? 0 : -1;
-	text[n] = '\0';
-	/* The name before may hold anything: PID (NAME) STATE PARENT */
-	if ((after = strrchr(text, ')')) == NULL || strlen(after) < 5 ||
-	    after[2] == 'X')
+	if (found == -1 && errno != EPERM)
+		return -1;
+	if (found != 1 || proc_has_ended(&stat))
 		return 0;
-	/* When its first thread has ended, a process looks like a zombie. */
-	if (after[2] == 'Z' && field(after, STAT_THREADS) <= 1)
-		return 0;
-	p->pid = (pid_t)strtol(pid, NULL, 10);
-	p->parent = (pid_t)field(after, STAT_PARENT);
-	p->group = (pid_t)field(after, STAT_GROUP);
-	p->start = field(after, STAT_START);
-	p->below = false;
+	*p = (struct process){ .pid = pid, .parent = stat.parent,
+	    .group = stat.group, .start = stat.start_ticks };
 	return 1;
 }
 
@@ -88,30 +56,22 @@ static struct process *
 all_processes(size_t *cnt)
 {
 	struct process *all = NULL;
-	const struct dirent *e;
-	DIR *d = opendir("/proc");
-	size_t cap = 0;
-	int errnum, rc = 0;
+	struct proc_list list;
+	int found = proc_list_all(&list);
 
 	*cnt = 0;
-	if (d == NULL)
-		return NULL;
-	while (rc != -1 && (errno = 0, e = readdir(d)) != NULL) {
-		if (e->d_name[0] < '1' || e->d_name[0] > '9')
-			continue;
-		rc = array_room(&all, *cnt, &cap, sizeof(*all));
-		if (rc == 0)
-			rc = read_process(e->d_name, &all[*cnt]);
-		if (rc == 1)
+	if (found == 0)
+		errno = ENOENT;		/* Nothing is mounted there. */
+	if (found == 1)
+		all = calloc(list.cnt, sizeof(*all));
+	for (size_t i = 0; all != NULL && found != -1 && i < list.cnt; i++) {
+		found = read_process(list.pids[i], &all[*cnt]);
+		if (found == 1)
 			(*cnt)++;
 	}
-	errnum = errno;			/* of whichever call ended it, or 0 */
-	(void)closedir(d);
-	if (errnum == 0 && all == NULL)
-		errnum = ENOENT;	/* nothing is mounted there */
-	if (errnum != 0) {
+	free(list.pids);
+	if (all == NULL || found == -1) {
 		free(all);
-		errno = errnum;
 		return NULL;
 	}
 	qsort(all, *cnt, sizeof(*all), by_pid);
