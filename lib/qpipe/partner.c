@@ -11,7 +11,6 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
-#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +18,7 @@
 #include <unistd.h>
 
 #include "lib/num.h"
+#include "lib/proc/proc.h"
 
 #define WRAPPERS_MAX	16
 #define PROCESSES_MAX	1024
@@ -27,75 +27,43 @@
 #define FORK_MAX_NS	(2 * NUM_NS_PER_S)	/* A shell forks in less. */
 #define FORK_CPU_TICKS	2	/* It also needs no more processor time. */
 #define PAUSE_MAX_NS	(100 * NUM_NS_PER_MS)
-#define PF_EXITING	4	/* This is a bit of STAT_FLAGS. */
 #define DESCRIPTORS_MAX	64	/* A shell has fewer. */
-#define PROC_PATH_MAX	320
-
-/* The fields of /proc/PID/stat, as proc(5) numbers them. */
-enum {
-	STAT_PARENT = 4, STAT_FLAGS = 9,
-	STAT_FAULTS = 10, STAT_CHILD_FAULTS = 11,
-	STAT_USER_TIME = 14, STAT_SYSTEM_TIME = 15, STAT_CHILD_SYSTEM_TIME = 17,
-	STAT_THREADS = 20, STAT_MAY_SEE_WAIT = 35,
-};
 
 /* One end of a pipe, as /proc/PID/fd shows it. */
 struct end {
-	const char *fd;		/* Its usual descriptor. */
+	int fd;			/* Its usual descriptor. */
 	mode_t mode;		/* The mode of the link has this bit. */
 };
 
-static const struct end reading_end = { "0", S_IRUSR };
-static const struct end writing_end = { "1", S_IWUSR };
-
-struct process {
-	char state;
-	long long field[STAT_MAY_SEE_WAIT + 1];
-};
+static const struct end reading_end = { STDIN_FILENO, S_IRUSR };
+static const struct end writing_end = { STDOUT_FILENO, S_IWUSR };
 
 /* One look at the partners and their descendants. */
 struct survey {
-	char pipe[PROC_PATH_MAX];	/* Its name in /proc: "pipe:[123]". */
+	char pipe[PROC_TARGET_MAX];	/* Its name in /proc: "pipe:[123]". */
 	struct end ours, theirs;
 	pid_t pids[PROCESSES_MAX];
 	size_t count;
 	bool is_early;		/* Our reader may just be forked or exit. */
 	bool runnable;		/* A young process is not asleep. */
-	long long progress;	/* This sum changes as young processes work. */
+	uint64_t progress;	/* This sum changes as young processes work. */
 };
 
 typedef bool process_test(const struct survey *survey, pid_t pid);
 
+/* Here and below, a process that cannot be examined is no partner. */
 static bool
-read_process(pid_t pid, struct process *process)
+read_process(pid_t pid, struct proc_stat *process)
 {
-	char path[PROC_PATH_MAX], text[512], *at;
-	FILE *file;
-	size_t len;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/stat", pid);
-	file = fopen(path, "re");
-	if (file == NULL)
-		return false;
-	len = fread(text, 1, sizeof(text) - 1, file);
-	(void)fclose(file);
-	text[len] = '\0';
-	at = strrchr(text, ')');
-	if (at == NULL || strlen(at) < strlen(") S"))
-		return false;
-	process->state = at[2];
-	at += strlen(") S");
-	for (int i = STAT_PARENT; i <= STAT_MAY_SEE_WAIT; i++)
-		process->field[i] = strtoll(at, &at, 10);
-	return true;
+	return proc_stat(pid, process) == 1;
 }
 
 /* A zombie does not wake its parent until its other threads have exited. */
 static bool
-is_runnable(const struct survey *survey, const struct process *process)
+is_runnable(const struct survey *survey, const struct proc_stat *process)
 {
 	if (process->state == 'Z')
-		return survey->is_early && process->field[STAT_THREADS] > 1;
+		return survey->is_early && process->threads_cnt > 1;
 	return process->state == 'R' || process->state == 'D';
 }
 
@@ -103,46 +71,57 @@ is_runnable(const struct survey *survey, const struct process *process)
 static bool
 is_exiting(const struct survey *survey, pid_t pid)
 {
-	struct process process;
+	struct proc_stat process;
 
 	return read_process(pid, &process) && is_runnable(survey, &process) &&
-	    (process.field[STAT_FLAGS] & PF_EXITING) != 0;
+	    process.is_exiting;
+}
+
+static bool
+has_mode(pid_t pid, int fd, mode_t mode)
+{
+	char path[sizeof("/proc/-2147483648/fd/-2147483648")];
+	struct stat st;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", pid, fd);
+	return lstat(path, &st) == 0 && (st.st_mode & mode) != 0;
 }
 
 static bool
 is_pipe_end(const struct survey *survey, pid_t pid, struct end end)
 {
-	char path[PROC_PATH_MAX], target[PROC_PATH_MAX] = "";
-	struct stat st;
+	char target[PROC_TARGET_MAX];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%s", pid, end.fd);
-	if (readlink(path, target, sizeof(target) - 1) == -1 ||
-	    strcmp(target, survey->pipe) != 0)
-		return false;
-	return lstat(path, &st) == 0 && (st.st_mode & end.mode) != 0;
+	return proc_fd_target(pid, end.fd, target) == 1 &&
+	    strcmp(target, survey->pipe) == 0 &&
+	    has_mode(pid, end.fd, end.mode);
+}
+
+struct end_search {
+	const struct survey *survey;
+	pid_t pid;
+	int visited_cnt;
+	bool found;
+};
+
+static bool
+seek_their_end(void *arg, int fd, const char *target)
+{
+	struct end_search *search = arg;
+
+	search->found = strcmp(target, search->survey->pipe) == 0 &&
+	    has_mode(search->pid, fd, search->survey->theirs.mode);
+	search->visited_cnt++;
+	return !search->found && search->visited_cnt < DESCRIPTORS_MAX;
 }
 
 static bool
 holds_their_end(const struct survey *survey, pid_t pid)
 {
-	char path[PROC_PATH_MAX];
-	bool found = false;
-	DIR *fds;
+	struct end_search search = { .survey = survey, .pid = pid };
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", pid);
-	fds = opendir(path);
-	if (fds == NULL)
-		return false;
-	for (int i = 0; i < DESCRIPTORS_MAX && !found; i++) {
-		const struct dirent *entry = readdir(fds);
-
-		if (entry == NULL)
-			break;
-		found = is_pipe_end(survey, pid,
-		    (struct end){ entry->d_name, survey->theirs.mode });
-	}
-	(void)closedir(fds);
-	return found;
+	(void)proc_each_fd(pid, seek_their_end, &search);
+	return search.found;
 }
 
 /*
@@ -171,7 +150,7 @@ may_be_partner(const struct survey *survey, pid_t pid)
 static bool
 may_be_opening(const struct survey *survey, pid_t pid)
 {
-	struct process process;
+	struct proc_stat process;
 
 	return read_process(pid, &process) && is_runnable(survey, &process) &&
 	    !is_pipe_end(survey, pid, survey->ours);
@@ -181,24 +160,18 @@ may_be_opening(const struct survey *survey, pid_t pid)
 static void
 add_children(struct survey *survey, pid_t parent, process_test *is_wanted)
 {
-	char path[PROC_PATH_MAX], word[16];
-	FILE *file;
+	struct proc_list children;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", parent,
-	    parent);
-	file = fopen(path, "re");
-	if (file == NULL)
-		return;
-	while (survey->count < PROCESSES_MAX &&
-	    fscanf(file, "%15s", word) == 1) {
-		pid_t child = (pid_t)strtol(word, NULL, 10);
+	(void)proc_list_children(parent, &children);
+	for (size_t i = 0; i < children.cnt; i++) {
+		pid_t child = children.pids[i];
 
-		if (child == getpid())
+		if (child == getpid() || survey->count == PROCESSES_MAX)
 			continue;
 		if (is_wanted == NULL || is_wanted(survey, child))
 			survey->pids[survey->count++] = child;
 	}
-	(void)fclose(file);
+	free(children.pids);
 }
 
 /*
@@ -207,11 +180,10 @@ add_children(struct survey *survey, pid_t parent, process_test *is_wanted)
  */
 static bool
 is_about_to_fork(const struct survey *survey, pid_t pid,
-    const struct process *process)
+    const struct proc_stat *process)
 {
 	static long long first_ticks = -1;
-	long long ticks = process->field[STAT_USER_TIME] +
-	    process->field[STAT_SYSTEM_TIME];
+	long long ticks = (long long)process->cpu_ticks;
 
 	if (!survey->is_early || !is_runnable(survey, process) ||
 	    !is_partner(survey, pid))
@@ -224,7 +196,7 @@ is_about_to_fork(const struct survey *survey, pid_t pid,
 static void
 find_partners(struct survey *survey, process_test *is_wanted)
 {
-	struct process process;
+	struct proc_stat process;
 	pid_t pid = getppid();
 
 	add_children(survey, getpid(), is_wanted);
@@ -234,36 +206,27 @@ find_partners(struct survey *survey, process_test *is_wanted)
 		add_children(survey, pid, is_wanted);
 		if (!is_pipe_end(survey, pid, survey->ours))
 			return;
-		pid = (pid_t)process.field[STAT_PARENT];
+		pid = process.parent;
 	}
 }
 
 /* This counts user and system time, also of children that have ended. */
 static bool
-is_young(const struct process *process)
+is_young(const struct proc_stat *process)
 {
-	long long ticks = 0;
+	uint64_t ticks = process->cpu_ticks + process->children_cpu_ticks;
 
-	for (int i = STAT_USER_TIME; i <= STAT_CHILD_SYSTEM_TIME; i++)
-		ticks += process->field[i];
-	return ticks * 1000 <= START_CPU_MS * sysconf(_SC_CLK_TCK);
+	return ticks * 1000 <= START_CPU_MS * (uint64_t)sysconf(_SC_CLK_TCK);
 }
 
 /* Does the kernel name a function in which the process sleeps? */
 static bool
 has_wait_channel(pid_t pid)
 {
-	char path[PROC_PATH_MAX];
-	FILE *file;
-	int first;
+	char name[sizeof("0")];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/wchan", pid);
-	file = fopen(path, "re");
-	if (file == NULL)
-		return false;
-	first = getc(file);
-	(void)fclose(file);
-	return first != '0' && first != EOF;
+	return proc_read(pid, "wchan", name, sizeof(name)) == 1 &&
+	    name[0] != '0' && name[0] != '\0';
 }
 
 /*
@@ -271,10 +234,10 @@ has_wait_channel(pid_t pid)
  * for a processor.  Our parent shows whether this kernel has wait channels.
  */
 static bool
-is_reaping(pid_t pid, const struct process *process)
+is_reaping(pid_t pid, const struct proc_stat *process)
 {
-	if (process->state != 'S' || process->field[STAT_CHILD_FAULTS] == 0 ||
-	    process->field[STAT_MAY_SEE_WAIT] == 0)
+	if (process->state != 'S' || process->children_minor_faults == 0 ||
+	    !process->shows_wait_channel)
 		return false;
 	return !has_wait_channel(pid) && has_wait_channel(getppid());
 }
@@ -282,7 +245,7 @@ is_reaping(pid_t pid, const struct process *process)
 static void
 examine_process(struct survey *survey, pid_t pid)
 {
-	struct process process;
+	struct proc_stat process;
 
 	survey->progress += pid;
 	if (!read_process(pid, &process) || !is_young(&process))
@@ -290,15 +253,15 @@ examine_process(struct survey *survey, pid_t pid)
 	if (is_runnable(survey, &process) ||
 	    (survey->is_early && is_reaping(pid, &process)))
 		survey->runnable = true;
-	survey->progress += process.field[STAT_FAULTS];
-	survey->progress += process.field[STAT_CHILD_FAULTS];
+	survey->progress += process.minor_faults;
+	survey->progress += process.children_minor_faults;
 	add_children(survey, pid, NULL);
 }
 
 static void
 take_survey(struct survey *survey, int fd, int64_t waited_ns)
 {
-	char path[PROC_PATH_MAX];
+	char path[sizeof("/proc/self/fd/-2147483648")];
 	bool is_fifo;
 
 	*survey = (struct survey){ .ours = reading_end, .theirs = writing_end };
@@ -308,7 +271,7 @@ take_survey(struct survey *survey, int fd, int64_t waited_ns)
 		survey->is_early = waited_ns < FORK_MAX_NS;
 	}
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	if (readlink(path, survey->pipe, PROC_PATH_MAX - 1) == -1)
+	if (readlink(path, survey->pipe, sizeof(survey->pipe) - 1) == -1)
 		return;
 	find_partners(survey, may_be_partner);
 	is_fifo = survey->pipe[0] == '/';
