@@ -27,7 +27,7 @@
 
 /*
  * Read the start of the file /proc/PID/name as a string.  A file that the
- * process or this kernel lacks also gives 0.
+ * process or this kernel lacks also gives 0; errno is then ENOENT or ESRCH.
  */
 int	proc_read(pid_t pid, const char *name, char *text, size_t size);
 

@@ -11,12 +11,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/proc/proc.h"
+
 #define PROC_PATH_LEN	64
 #define PROC_TEXT_LEN	256
 #define PIECE_LEN	512U	/* This divides the size of every page. */
 #define LONG_RUN_TICKS	3
-
-enum { STAT_STATE = 3, STAT_USER_TICKS = 14, STAT_SYSTEM_TICKS = 15 };
 
 int
 caller_read(pid_t thread, uint64_t address, void *to, size_t len)
@@ -30,26 +30,6 @@ caller_read(pid_t thread, uint64_t address, void *to, size_t len)
 	return got == (ssize_t)len ? 0 : -1;
 }
 
-/* Read the start of a file in the thread's directory in /proc. */
-static int
-read_proc_file(pid_t thread, const char *name, char text[PROC_TEXT_LEN])
-{
-	char path[PROC_PATH_LEN];
-	ssize_t len;
-	int fd;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s", (int)thread, name);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd == -1)
-		return -1;
-	len = read(fd, text, PROC_TEXT_LEN - 1);
-	close(fd);
-	if (len == -1)
-		return -1;
-	text[len] = '\0';
-	return 0;
-}
-
 /* The text begins with "pos:\t512\nflags:\t0100001\n". */
 int
 caller_describe_fd(pid_t thread, int fd, uint64_t *position, uint64_t *flags)
@@ -58,7 +38,7 @@ caller_describe_fd(pid_t thread, int fd, uint64_t *position, uint64_t *flags)
 	const char *flags_line;
 
 	(void)snprintf(name, sizeof(name), "fdinfo/%d", fd);
-	if (read_proc_file(thread, name, text) == -1)
+	if (proc_read(thread, name, text, sizeof(text)) != 1)
 		return -1;
 	flags_line = strstr(text, "flags:");
 	if (flags_line == NULL) {
@@ -134,31 +114,18 @@ caller_read_path(pid_t thread, int at, uint64_t address, char path[PATH_MAX])
 	return caller_translate_path(thread, at, given, path);
 }
 
-/* Return the field of the file "stat" that has this number in proc(5). */
-static const char *
-find_stat_field(const char *text, int number)
-{
-	const char *field = strrchr(text, ')');
-
-	for (int i = 2; field != NULL && i < number; i++)
-		field = strchr(field + 1, ' ');
-	return field != NULL ? field + 1 : "";
-}
-
 /* A tick is 10 ms. */
 bool
 caller_has_run_for_long(pid_t thread, uint64_t *first_ticks)
 {
-	char text[PROC_TEXT_LEN];
-	uint64_t ticks;
+	struct proc_stat stat;
 
-	if (read_proc_file(thread, "stat", text) == -1)
+	/* Here and below, a failed look proves nothing about the call. */
+	if (proc_stat(thread, &stat) != 1)
 		return false;
-	ticks = strtoull(find_stat_field(text, STAT_USER_TICKS), NULL, 10) +
-	    strtoull(find_stat_field(text, STAT_SYSTEM_TICKS), NULL, 10);
 	if (*first_ticks == CALLER_NO_TICKS)
-		*first_ticks = ticks;
-	return ticks >= *first_ticks + LONG_RUN_TICKS;
+		*first_ticks = stat.cpu_ticks;
+	return stat.cpu_ticks >= *first_ticks + LONG_RUN_TICKS;
 }
 
 /*
@@ -170,14 +137,14 @@ static bool
 is_outside_call(pid_t thread)
 {
 	char text[PROC_TEXT_LEN];
-	bool is_in_seccomp = read_proc_file(thread, "wchan", text) == 0 &&
-	    strstr(text, "seccomp") != NULL;
-	char state;
+	struct proc_stat stat;
+	bool is_in_seccomp = false;
 
-	if (read_proc_file(thread, "stat", text) == -1)
+	if (proc_read(thread, "wchan", text, sizeof(text)) == 1)
+		is_in_seccomp = strstr(text, "seccomp") != NULL;
+	if (proc_stat(thread, &stat) != 1)
 		return false;
-	state = find_stat_field(text, STAT_STATE)[0];
-	return state == 'T' || (state == 'S' && is_in_seccomp);
+	return stat.state == 'T' || (stat.state == 'S' && is_in_seccomp);
 }
 
 /* The file "syscall" has "running", or a number and arguments such as 0x1f. */
@@ -185,9 +152,10 @@ bool
 caller_has_returned(const struct caller_call *call)
 {
 	char text[PROC_TEXT_LEN], *rest;
+	int found = proc_read(call->thread, "syscall", text, sizeof(text));
 
-	if (read_proc_file(call->thread, "syscall", text) == -1)
-		return errno == ENOENT || errno == ESRCH;
+	if (found != 1)
+		return found == 0;
 	if (skip_prefix(text, "running") != NULL)
 		return false;
 	if (strtol(text, &rest, 10) != call->number)
