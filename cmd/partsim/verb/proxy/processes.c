@@ -3,17 +3,16 @@
  * user has registered, and the descendants of the keepers of "partsim start".
  */
 
-#include <dirent.h>
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/proc/child.h"
+#include "lib/proc/proc.h"
 #include "inside.h"
 
 #define DYING_NS	(2 * NUM_NS_PER_S)	/* The wait after a SIGKILL. */
@@ -82,41 +81,27 @@ struct descendants {
 
 /*
  * Follow the kernel's lists of children, and so look at no other process.
- * Return -1 if a list is missing or too long.
+ * Return -1 if a list cannot be read, or the tree is too deep.
  */
 static int
 count_descendants(pid_t pid, int generations, struct descendants *found)
 {
-	pid_t children[WHO_CHILDREN_MAX];
-	const struct dirent *thread;
-	char path[32];
-	DIR *threads;
+	struct proc_list children;
 	int rc = 0;
 
 	if (generations == 0)
 		return -1;
-	(void)snprintf(path, sizeof(path), "/proc/%d/task", (int)pid);
-	threads = opendir(path);
-	if (threads == NULL)
-		return errno == ENOENT ? 0 : -1;
-	while (rc == 0 && (thread = readdir(threads)) != NULL) {
-		int cnt;
+	if (proc_list_children(pid, &children) == -1)
+		rc = -1;
+	for (size_t i = 0; rc == 0 && i < children.cnt; i++) {
+		pid_t child = children.pids[i];
 
-		if (thread->d_name[0] == '.')
-			continue;
-		cnt = who_children(dirfd(threads), thread->d_name, children,
-		    WHO_CHILDREN_MAX);
-		if (cnt == -1 || cnt == WHO_CHILDREN_MAX)
-			rc = -1;
-		for (int i = 0; rc == 0 && i < cnt; i++) {
-			found->listed++;
-			if (is_living(children[i]))
-				found->living++;
-			rc = count_descendants(children[i], generations - 1,
-			    found);
-		}
+		found->listed++;
+		if (is_living(child))
+			found->living++;
+		rc = count_descendants(child, generations - 1, found);
 	}
-	closedir(threads);
+	free(children.pids);
 	return rc;
 }
 
