@@ -1,13 +1,12 @@
 /* process: a process of a node, held by a descriptor. */
 
-#include <dirent.h>
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/num.h"
+#include "lib/proc/proc.h"
 #include "lib/syscalls.h"
 #include "model.h"
 
@@ -47,18 +46,13 @@ process_open(pid_t pid, struct process *pr)
 static void
 stop_threads(pid_t pid)
 {
-	const struct dirent *de;
-	char path[32];
-	uint64_t tid;
-	DIR *d;
+	struct proc_list threads;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task", (int)pid);
-	if ((d = opendir(path)) == NULL)
-		return;
-	while ((de = readdir(d)) != NULL)
-		if (num_u64(de->d_name, 1, INT32_MAX, &tid) == 0)
-			(void)tgkill(pid, (pid_t)tid, SIGSTOP);
-	closedir(d);
+	/* A thread that is not listed still stops, only later. */
+	(void)proc_list_threads(pid, &threads);
+	for (size_t i = 0; i < threads.cnt; i++)
+		(void)tgkill(pid, threads.pids[i], SIGSTOP);
+	free(threads.pids);
 }
 
 int
