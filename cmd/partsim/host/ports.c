@@ -3,43 +3,34 @@
  * a trial connection would count as traffic, and appear in the server's log.
  */
 
-#include <errno.h>
+#include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <stdio.h>
-#include <stdlib.h>
 
+#include "cmd/partsim/model/diag.h"
 #include "inside.h"
 
-/* A line begins with "0: 0100007F:1F90 00000000:0000 0A", in hexadecimal. */
-static int
-search_table(const char *path, int port)
-{
-	char line[256], local_port[8], state[4];
-	FILE *table = fopen(path, "re");
-	int found = 0;
+struct port_search {
+	int port;
+	bool found;
+};
 
-	/* A kernel without IPv6 has no table for it. */
-	if (table == NULL)
-		return errno == ENOENT ? 0 : -1;
-	while (!found && fgets(line, sizeof(line), table) != NULL) {
-		if (sscanf(line, "%*s %*[^:]:%7s %*s %3s", local_port,
-		    state) != 2)
-			continue;
-		found = strtol(state, NULL, 16) == TCP_LISTEN &&
-		    strtol(local_port, NULL, 16) == port;
-	}
-	if (ferror(table))
-		found = -1;
-	(void)fclose(table);
-	return found;
+static enum diag_step
+seek_listener(void *arg, const struct inet_diag_msg *socket)
+{
+	struct port_search *search = arg;
+
+	search->found = socket->idiag_state == TCP_LISTEN &&
+	    ntohs(socket->id.idiag_sport) == search->port;
+	return search->found ? DIAG_STOP : DIAG_CONTINUE;
 }
 
 int
 ports_find_listener(int port)
 {
-	int found = search_table("/proc/net/tcp", port);
+	struct port_search search = { .port = port };
+	int rc = diag_each_in_table(AF_INET, seek_listener, &search);
 
-	if (found != 0)
-		return found;
-	return search_table("/proc/net/tcp6", port);
+	if (rc == 0 && !search.found)
+		rc = diag_each_in_table(AF_INET6, seek_listener, &search);
+	return search.found ? 1 : rc;
 }
