@@ -2,21 +2,19 @@
  * direct: connections between registered nodes that go past the proxy.  The
  * descriptors of their processes tell which sockets are theirs, and
  * sock_diag(7) which of these are the two ends of one connection.
+ * A connection that cannot be examined goes unreported.
  */
 
-#include <dirent.h>
 #include <err.h>
-#include <libmnl/libmnl.h>
-#include <linux/inet_diag.h>
-#include <linux/sock_diag.h>
-#include <linux/unix_diag.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/partsim/model/diag.h"
 #include "lib/array.h"
+#include "lib/proc/proc.h"
 #include "wire.h"
 
 #define SOCKET_LINK	"socket:["	/* in /proc/PID/fd, before the inode */
@@ -36,6 +34,7 @@ struct owned {
 struct census {
 	struct owned *all;
 	size_t cnt, cap;
+	unsigned int node;	/* Its sockets are being collected. */
 };
 
 static int
@@ -55,46 +54,40 @@ by_names(const void *a, const void *b)
 	return c != 0 ? c : memcmp(&x->peer, &y->peer, sizeof(x->peer));
 }
 
-static DIR *
-open_proc(pid_t pid, const char *what)
+static bool
+add_socket(void *census, int fd, const char *target)
 {
-	char path[32];
+	struct census *c = census;
+	uint64_t inode;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, what);
-	return opendir(path);
+	(void)fd;
+	if (strncmp(target, SOCKET_LINK, strlen(SOCKET_LINK)) != 0)
+		return true;
+	if (array_room(&c->all, c->cnt, &c->cap, sizeof(*c->all)) == -1)
+		return false;
+	inode = strtoull(target + strlen(SOCKET_LINK), NULL, 10);
+	c->all[c->cnt++] = (struct owned){ .inode = inode, .node = c->node };
+	return true;
 }
 
 /* Add the sockets of a process and its descendants, which may include us. */
 static void
 collect(const struct net *n, struct census *c, pid_t pid, unsigned int node)
 {
-	pid_t pids[WHO_CHILDREN_MAX];
-	const struct dirent *de;
-	DIR *d;
+	struct proc_list children;
 
-	if (pid == getpid() || (d = open_proc(pid, "fd")) == NULL)
+	if (pid == getpid())
 		return;
-	while ((de = readdir(d)) != NULL) {
-		char text[32] = "";
-
-		if (readlinkat(dirfd(d), de->d_name, text, sizeof(text) - 1) > 0 &&
-		    strncmp(text, SOCKET_LINK, strlen(SOCKET_LINK)) == 0 &&
-		    array_room(&c->all, c->cnt, &c->cap, sizeof(*c->all)) == 0)
-			c->all[c->cnt++] = (struct owned){ .node = node, .inode =
-			    strtoull(text + strlen(SOCKET_LINK), NULL, 10) };
-	}
-	closedir(d);
-	if ((d = open_proc(pid, "task")) == NULL)
-		return;
-	while ((de = readdir(d)) != NULL)
-		for (int i = who_children(dirfd(d), de->d_name, pids,
-		    WHO_CHILDREN_MAX); i-- > 0;)
-			if (who_registered(n, pids[i]) == LINK_UNKNOWN)
-				collect(n, c, pids[i], node);
-	closedir(d);
+	c->node = node;
+	(void)proc_each_fd(pid, add_socket, c);
+	(void)proc_list_children(pid, &children);
+	for (size_t i = 0; i < children.cnt; i++)
+		if (who_registered(n, children.pids[i]) == LINK_UNKNOWN)
+			collect(n, c, children.pids[i], node);
+	free(children.pids);
 }
 
-static int
+static void
 note_names(struct census *c, uint32_t inode, struct name self, struct name peer)
 {
 	const struct owned key = { .inode = inode };
@@ -102,7 +95,6 @@ note_names(struct census *c, uint32_t inode, struct name self, struct name peer)
 
 	if (o != NULL)
 		*o = (struct owned){ inode, o->node, true, self, peer };
-	return MNL_CB_OK;
 }
 
 static struct name
@@ -113,64 +105,27 @@ tcp_name(int family, const uint32_t a[4], uint16_t port)
 	    (struct name){ { a[0], a[1], a[2], a[3], port } };
 }
 
-static int
-note_tcp(const struct nlmsghdr *m, void *census)
+static enum diag_step
+note_tcp(void *census, const struct inet_diag_msg *s)
 {
-	const struct inet_diag_msg *s = mnl_nlmsg_get_payload(m);
-
-	return note_names(census, s->idiag_inode,
+	note_names(census, s->idiag_inode,
 	    tcp_name(s->idiag_family, s->id.idiag_src, s->id.idiag_sport),
 	    tcp_name(s->idiag_family, s->id.idiag_dst, s->id.idiag_dport));
+	return DIAG_CONTINUE;
 }
 
-static int
-find_peer(const struct nlattr *attr, void *inode)
-{
-	if (mnl_attr_get_type(attr) == UNIX_DIAG_PEER)
-		*(uint32_t *)inode = mnl_attr_get_u32(attr);
-	return MNL_CB_OK;
-}
-
-static int
-note_unix(const struct nlmsghdr *m, void *census)
-{
-	const struct unix_diag_msg *s = mnl_nlmsg_get_payload(m);
-	struct name self = { .words[5] = s->udiag_ino }, peer = { { 0 } };
-
-	(void)mnl_attr_parse(m, sizeof(*s), find_peer, &peer.words[5]);
-	return note_names(census, s->udiag_ino, self, peer);
-}
-
-/* A kernel may lack the module for a family, which then goes unreported. */
 static void
-dump(struct census *c, const void *request, size_t len, mnl_cb_t note)
+note_unix(void *census, uint32_t inode, uint32_t peer_inode)
 {
-	_Alignas(struct nlmsghdr) char buf[32768];
-	struct mnl_socket *nl = mnl_socket_open(NETLINK_SOCK_DIAG);
-	struct nlmsghdr *m = mnl_nlmsg_put_header(buf);
-	ssize_t got;
-
-	if (nl == NULL)
-		return;
-	m->nlmsg_type = SOCK_DIAG_BY_FAMILY;
-	m->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
-	memcpy(mnl_nlmsg_put_extra_header(m, len), request, len);
-	if (mnl_socket_sendto(nl, m, m->nlmsg_len) != -1)
-		while ((got = mnl_socket_recvfrom(nl, buf, sizeof(buf))) > 0 &&
-		    mnl_cb_run(buf, (size_t)got, 0, 0, note, c) == MNL_CB_OK)
-			;
-	mnl_socket_close(nl);
+	note_names(census, inode, (struct name){ .words[5] = inode },
+	    (struct name){ .words[5] = peer_inode });
 }
 
 /* The sockets of the nodes, by their names; none unless two nodes have some. */
 static void
 take_census(const struct net *n, struct census *c)
 {
-	struct inet_diag_req_v2 tcp = { .sdiag_family = AF_INET,
-	    .sdiag_protocol = IPPROTO_TCP, .idiag_states = ~(1U << TCP_LISTEN |
-	    1U << TCP_TIME_WAIT) };
-	struct unix_diag_req local = { .sdiag_family = AF_UNIX,
-	    .udiag_states = 1U << TCP_ESTABLISHED, .udiag_show = UDIAG_SHOW_PEER };
+	const uint32_t states = ~(1U << TCP_LISTEN | 1U << TCP_TIME_WAIT);
 
 	for (unsigned int i = 1; i < n->nodes_cnt; i++)
 		for (size_t k = 0; k < n->nodes[i]->proxy->procs_cnt; k++)
@@ -182,10 +137,9 @@ take_census(const struct net *n, struct census *c)
 		return;
 	}
 	qsort(c->all, c->cnt, sizeof(*c->all), by_inode);
-	dump(c, &local, sizeof(local), note_unix);
-	dump(c, &tcp, sizeof(tcp), note_tcp);
-	tcp.sdiag_family = AF_INET6;
-	dump(c, &tcp, sizeof(tcp), note_tcp);
+	(void)diag_each_unix(note_unix, c);
+	(void)diag_each_tcp(AF_INET, states, note_tcp, c);
+	(void)diag_each_tcp(AF_INET6, states, note_tcp, c);
 	qsort(c->all, c->cnt, sizeof(*c->all), by_names);
 }
 
