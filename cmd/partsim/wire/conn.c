@@ -40,7 +40,7 @@ note_unknown(const struct conn *c, pid_t unreadable)
 {
 	char why[64] = "";
 
-	if (who_vanished(c->end[0].fd, c->end[0].local)) {
+	if (peer_has_vanished(c->end[0].fd, c->end[0].local)) {
 		c->link->vanished++;
 		(void)strlcpy(why, ": gone before it could be looked up",
 		    sizeof(why));

@@ -196,7 +196,7 @@ gave_up(struct conn *c, uint32_t events)
 		return events & EPOLLERR;
 	/* To close a socket that was shut causes no event. */
 	timer_arm(&c->net->loop, &c->redial, c->net->loop.now_ns + LOOK_NS);
-	return !who_is_there(c->end[0].fd);
+	return !peer_is_there(c->end[0].fd);
 }
 
 void

@@ -5,7 +5,6 @@
 #include "state.h"
 
 #define LINK_PORTS_MAX	16384U
-#define WHO_CHILDREN_MAX 256		/* of one thread */
 
 struct address {
 	bool tcp;
@@ -70,16 +69,8 @@ void	port_free(struct net *n, struct port *p);
  * is NULL, *unreadable gets a process of a node that may not be examined, or 0.
  */
 int	who_calls(struct net *n, int fd, bool local, pid_t *unreadable);
-/* Has the caller sent bytes, and gone too soon to be looked up? */
-bool	who_vanished(int fd, bool local);
-/* Is a TCP peer on this machine, and has it not closed its socket? */
-bool	who_is_there(int fd);
-/* Has a peer on this machine ended its stream, and its kernel still sends it? */
-bool	who_is_ending(int fd, bool local);
 /* The node that this very process is registered for, or LINK_UNKNOWN. */
 unsigned int who_registered(const struct net *n, pid_t pid);
-/* The children of a thread in /proc/PID/task; -1: the kernel does not tell. */
-int	who_children(int dirfd, const char *tid, pid_t *pids, int max);
 
 /* direct.c */
 /* Count the connections that bypass each link, and log new ones: their sum. */

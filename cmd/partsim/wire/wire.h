@@ -33,6 +33,7 @@
 
 #include "cmd/partsim/record/record.h"
 #include "frame.h"
+#include "peer.h"
 #include "port.h"
 
 #define FLOW_MIN	4096U		/* bytes a flow may always hold */

@@ -27,7 +27,7 @@ has_more(const struct end *src)
 {
 	if (end_unread(src))		/* much cheaper to learn */
 		return true;
-	return who_is_ending(src->fd, src->local) || end_unread(src);
+	return peer_is_ending(src->fd, src->local) || end_unread(src);
 }
 
 /* Everything has gone on that came from the source before now. */
