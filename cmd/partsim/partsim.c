@@ -61,15 +61,17 @@ static const struct opt options[] = {
 	{ 0, NULL, NULL, NULL }
 };
 
-/* The words that partsim obeys itself, in the order of their synopses. */
-static const struct job {
+/* A word that partsim obeys itself, where it would send a verb to the net. */
+struct job {
 	const char *name, *about, *page;
-} jobs[] = {
-	{ "up", "Run a net until it is told to quit.", "partsim(1)" },
-	{ "run", "Run a net for as long as the command runs.", "partsim(1)" },
-	{ "exec", NULL, "partsim-exec(1)" },
-	{ "start", NULL, "partsim-start(1)" },
-	{ "disk", NULL, "partsim-start(1)" },
+	bool makes_net;		/* It takes the options of a new net. */
+	bool has_own_net;	/* It works even if no net is named. */
+	int own_option;		/* An option that only this job takes, or 0. */
+	/* This exits if the operands are wrong.  It may be NULL. */
+	void (*check)(const struct options *o, char *operands[]);
+	/* Return options for an "up" whose net would suit the command line. */
+	const char *(*suggest_net)(const struct options *o, char *operands[]);
+	int (*run)(const struct options *o, char *operands[]);
 };
 
 static const char *const synopses[] = {
@@ -118,26 +120,6 @@ static struct opt_set set = {
 	},
 	.page = "partsim(1)",
 };
-
-/*
- * If the word is a job, -h and usage errors show only its synopsis from now on.
- */
-static bool
-select_job(const char *word)
-{
-	static const char *shown[2];
-
-	for (size_t i = 0; i < sizeof(jobs) / sizeof(jobs[0]); i++) {
-		if (strcmp(word, jobs[i].name) != 0)
-			continue;
-		shown[0] = synopses[i];
-		set = (struct opt_set){ .options = options, .synopses = shown,
-		    .about = jobs[i].about, .verb = word, .page = jobs[i].page,
-		    .guesses = guesses, .unlisted = synopses };
-		return true;
-	}
-	return false;
-}
 
 static void
 add_private(struct options *o, const char *dir)
@@ -222,17 +204,13 @@ parse(struct options *o, bool given[OPTION_IDS], int argc, char *argv[])
 }
 
 static bool
-option_applies(int id, const char *job)
+option_applies(int id, const struct job *job)
 {
 	if (id == 'C' || id == 'J' || id == 'q')
 		return true;
-	if (id == 'o')
-		return strcmp(job, "start") == 0;
-	if (id == STRICT)
-		return strcmp(job, "disk") == 0;
-	if (id == READY_FD)
-		return strcmp(job, "up") == 0;
-	return strcmp(job, "up") == 0 || strcmp(job, "run") == 0;
+	if (id == 'o' || id == STRICT || id == READY_FD)
+		return id == job->own_option;
+	return job->makes_net;
 }
 
 static bool
@@ -256,7 +234,7 @@ format_up_command(const struct options *o, bool hosts, const char *nodes)
 
 /* An option that would be ignored may be one that matters. */
 static void
-refuse_others(const struct options *o, const char *job,
+refuse_others(const struct options *o, const struct job *job,
     const bool given[OPTION_IDS])
 {
 	for (const struct opt *p = options; p->name != NULL; p++) {
@@ -342,23 +320,33 @@ refuse_missing_command(const struct options *o, const char *operand)
 }
 
 static void
-check_operands(const struct options *o, const char *job, int argc, char *argv[])
+check_up(const struct options *o, char *operands[])
 {
-	bool runs_on_node = strcmp(job, "exec") == 0 ||
-	    strcmp(job, "start") == 0;
+	if (operands[0] != NULL)
+		refuse_nodes_as_operands(o, operands);
+	opt_check_operands(&set, operands, 0, 0);
+}
 
-	if (strcmp(job, "up") == 0 && argc > 0) {
-		refuse_nodes_as_operands(o, argv);
-		opt_check_operands(&set, argv, 0, 0);
-	}
-	if (strcmp(job, "run") == 0 && argc == 0)
+static void
+check_run(const struct options *o, char *operands[])
+{
+	if (operands[0] == NULL)
 		opt_usage_because(&set, "name the command to run");
-	if (strcmp(job, "run") == 0)
-		refuse_count_as_command(o, argv);
-	if (strcmp(job, "disk") == 0)
-		opt_check_operands(&set, argv, 2, 2);
-	if (runs_on_node && (argc == 0 || find_command(argv)[0] == NULL))
-		refuse_missing_command(o, argv[0]);
+	refuse_count_as_command(o, operands);
+}
+
+static void
+check_node_and_command(const struct options *o, char *operands[])
+{
+	if (operands[0] == NULL || find_command(operands)[0] == NULL)
+		refuse_missing_command(o, operands[0]);
+}
+
+static void
+check_disk(const struct options *o, char *operands[])
+{
+	(void)o;
+	opt_check_operands(&set, operands, 2, 2);
 }
 
 static const char *
@@ -393,16 +381,106 @@ refuse_without_net(const struct options *o, bool is_job, char *const words[])
 	    o->suitable_net);
 }
 
-/* Return options for "up" that suit the command; argv follows a job's word. */
 static const char *
-suggest_net(const struct options *o, const char *job, bool is_job,
-    char *const argv[])
+suggest_for_up(const struct options *o, char *operands[])
 {
-	if (!is_job)
-		return suggest_net_for_line(join_words(argv));
-	if (strcmp(job, "up") != 0)
-		return suggest_net_for_node(argv[0]);
+	(void)operands;
 	return o->hosts ? "--hosts -n 3" : "-n 3";
+}
+
+static const char *
+suggest_for_node(const struct options *o, char *operands[])
+{
+	(void)o;
+	return suggest_net_for_node(operands[0]);
+}
+
+static const char *
+suggest_for_verb(const struct options *o, char *words[])
+{
+	(void)o;
+	return suggest_net_for_line(join_words(words));
+}
+
+static int
+run_up(const struct options *o, char *operands[])
+{
+	(void)operands;
+	return partsim_up(o);
+}
+
+static int
+run_exec(const struct options *o, char *operands[])
+{
+	return partsim_exec(o, operands[0], find_command(operands));
+}
+
+static int
+run_start(const struct options *o, char *operands[])
+{
+	return partsim_start(o, operands[0], find_command(operands));
+}
+
+static int
+run_disk(const struct options *o, char *operands[])
+{
+	partsim_disk(o, operands[0], operands[1]);
+}
+
+static int
+send_verb(const struct options *o, char *words[])
+{
+	int cnt = 0;
+
+	while (words[cnt] != NULL)
+		cnt++;
+	return partsim_send(o, cnt, words);
+}
+
+/* The rows are in the order of the synopses.  The last is for all verbs. */
+static const struct job jobs[] = {
+	{ .name = "up", .page = "partsim(1)",
+	    .about = "Run a net until it is told to quit.",
+	    .makes_net = true, .own_option = READY_FD,
+	    .check = check_up,
+	    .suggest_net = suggest_for_up, .run = run_up },
+	{ .name = "run", .page = "partsim(1)",
+	    .about = "Run a net for as long as the command runs.",
+	    .makes_net = true, .has_own_net = true,
+	    .check = check_run,
+	    .suggest_net = suggest_for_up, .run = partsim_run },
+	{ .name = "exec", .page = "partsim-exec(1)",
+	    .check = check_node_and_command,
+	    .suggest_net = suggest_for_node, .run = run_exec },
+	{ .name = "start", .page = "partsim-start(1)", .own_option = 'o',
+	    .check = check_node_and_command,
+	    .suggest_net = suggest_for_node, .run = run_start },
+	{ .name = "disk", .page = "partsim-start(1)", .own_option = STRICT,
+	    .check = check_disk,
+	    .suggest_net = suggest_for_node, .run = run_disk },
+	{ .name = NULL, .suggest_net = suggest_for_verb, .run = send_verb },
+};
+
+static const struct job *
+find_job(const char *word)
+{
+	const struct job *job = jobs;
+
+	while (job->name != NULL && strcmp(job->name, word) != 0)
+		job++;
+	return job;
+}
+
+/* From now on, -h and usage errors show only this job's synopsis. */
+static void
+select_job(const struct job *job)
+{
+	static const char *shown[2];
+
+	shown[0] = synopses[job - jobs];
+	set = (struct opt_set){ .options = options, .synopses = shown,
+	    .about = job->about, .verb = job->name, .page = job->page,
+	    .guesses = guesses, .unlisted = synopses };
 }
 
 int
@@ -410,10 +488,9 @@ main(int argc, char *argv[])
 {
 	struct options o = { .ready_fd = -1, .net = getenv("PARTSIM_NET") };
 	bool given[OPTION_IDS] = { false };
-	const char *job;
+	const struct job *job;
+	const char *word;
 	char *self = argv[0];
-	bool is_job;
-	int skip;
 
 	standard_streams();
 	set.verbs = help_list_verbs();
@@ -423,46 +500,36 @@ main(int argc, char *argv[])
 	/* "help" alone is also a verb of the net, if one is named. */
 	if (argc > 1 || !names_net(&o))
 		opt_translate_help(argv);
-	job = argc > 0 ? argv[0] : "";
-	if (strcmp(job, "-h") == 0) {
+	word = argc > 0 ? argv[0] : "";
+	if (strcmp(word, "-h") == 0) {
 		optind = 0;
 		parse(&o, given, 2, (char *[]){ self, argv[0], NULL });
 	}
 	if (argc >= 2 && (strcmp(argv[1], "-h") == 0 ||
-	    strcmp(argv[1], "--help") == 0) && help_verb(job))
+	    strcmp(argv[1], "--help") == 0) && help_verb(word))
 		return EX_OK;
-	is_job = select_job(job);
-	if (is_job) {
+	job = find_job(word);
+	if (job->name != NULL) {
+		select_job(job);
 		/* Their own options follow the word. */
 		optind = 0;
 		argv[0] = self;		/* complaints are in its name */
 		parse(&o, given, argc, argv);
-		skip = optind;
-		argc -= skip;
-		argv += skip;
+		argv += optind;
 	} else if (argc > 0) {
 		help_wrong_verb(argv, o.quiet);
 	}
 	refuse_others(&o, job, given);
-	check_operands(&o, job, argc, argv);
-	if (!names_net(&o) && strcmp(job, "run") == 0)
+	if (job->check != NULL)
+		job->check(&o, argv);
+	if (!names_net(&o) && job->has_own_net)
 		o.net = partsim_own_net();
-	o.suitable_net = suggest_net(&o, job, is_job, argv);
+	o.suitable_net = job->suggest_net(&o, argv);
 	if (!names_net(&o))
-		refuse_without_net(&o, is_job, argv);
+		refuse_without_net(&o, job->name != NULL, argv);
 	if (!o.has_seed && getentropy(&o.seed, sizeof(o.seed)) == -1)
 		err(EX_OSERR, "getentropy");
 	if (!o.has_seed)
 		o.seed %= 1000000000;	/* one that can be typed again */
-	if (strcmp(job, "up") == 0)
-		return partsim_up(&o);
-	if (strcmp(job, "run") == 0)
-		return partsim_run(&o, argv);
-	if (strcmp(job, "disk") == 0)
-		partsim_disk(&o, argv[0], argv[1]);
-	if (strcmp(job, "start") == 0)
-		return partsim_start(&o, argv[0], find_command(argv));
-	if (strcmp(job, "exec") == 0)
-		return partsim_exec(&o, argv[0], find_command(argv));
-	return partsim_send(&o, argc, argv);
+	return job->run(&o, argv);
 }
