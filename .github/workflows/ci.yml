@@ -20,4 +20,11 @@ jobs:
           # The tests build earlier releases from the history.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # The container has neither sudo nor sysctl, but it runs as root.
+      - name: Allow user namespaces where Ubuntu restricts them
+        run: |
+          setting=/proc/sys/kernel/apparmor_restrict_unprivileged_userns
+          if [ -e "$setting" ]; then
+            echo 0 >"$setting"
+          fi
       - run: .ci/run
