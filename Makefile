@@ -82,7 +82,7 @@ AGAINS = tests/queue/again_on_nats.sh
 PAGES = $(wildcard man/*.[1-8])
 COMPLETIONS = $(ALL_PROGS:%=completions/%)
 SERVICES = $(wildcard systemd/*.service)
-DOCS = NEWS.md $(shell find examples -type f 2>/dev/null)
+DOCS = NEWS.md UPGRADING.md $(shell find examples -type f 2>/dev/null)
 
 .DELETE_ON_ERROR:
 .SECONDARY:

@@ -48,7 +48,8 @@ plain_make() {
 
 @test "toolkit: -V prints name and version" {
 	version=$(sed -n '1s/.*(\(.*\)).*/\1/p' "$REPO/debian/changelog")
-	grep -qx "# Upgrading to $version" "$REPO/NEWS.md"
+	grep -qx "# Upgrading to $version" "$REPO/UPGRADING.md"
+	grep -qx "# New in $version" "$REPO/NEWS.md"
 	for prog in "${PROGS[@]}"; do
 		run -0 "$prog" -V
 		assert_eq "$output" "$prog $version"
@@ -92,6 +93,7 @@ plain_make() {
 	done
 	diff -r "$REPO/examples" "$at/share/doc/dsutils/examples"
 	cmp "$REPO/NEWS.md" "$at/share/doc/dsutils/NEWS.md"
+	cmp "$REPO/UPGRADING.md" "$at/share/doc/dsutils/UPGRADING.md"
 	for file in "$REPO"/systemd/*.service; do
 		grep -q '^ExecStart=/opt/ds/bin/' \
 		    "$at/lib/systemd/system/${file##*/}"
