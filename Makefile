@@ -153,7 +153,7 @@ CHOSEN = $(or $(TESTS:tests/%.c=$(BIN)/%),$(BATS) $(AGAINS) \
 	$(if $(filter timed slow,$(SUITE))$(TEST_LIST),,$(UNITS) \
 	$(if $(filter quick,$(SUITE)),,$(FUZZERS))))
 
-check: NEEDS += test
+check: NEEDS += $(if $(filter quick,$(SUITE)),quick,test)
 check: deps
 	+@$(AGAIN) run-tests
 

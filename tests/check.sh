@@ -30,10 +30,17 @@ jobs=$((5 * $(nproc)))
 
 is_built() { [ -x "$DSUTILS_BIN/$1" ]; }
 
+# `make check` installs only the tools of the quick tests.  The other tools count
+# as missing for that suite, so that CI notices if a quick test begins to use one.
+missing_commands() {
+	tools/deps.sh --commands test
+	[ "$suite" != quick ] || tools/deps.sh --not-quick
+}
+
 # See support/missing.sh.
 stand_in_for_missing_programs() {
 	local name names
-	mapfile -t names < <(tools/deps.sh --commands test)
+	mapfile -t names < <(missing_commands | sort -u)
 	for name in cmd/*; do
 		is_built "${name#cmd/}" || names+=("${name#cmd/}")
 	done

@@ -2,6 +2,7 @@
 # deps.sh GROUP ...: install the Debian packages of these groups that are missing.
 # It is silent when nothing is missing.  The group "build" includes the libraries
 # of libraries.sh, and "raft" is libraft, which Debian 12 has in its backports.
+# "quick" is what a plain `make check` uses, and "test" includes it.
 #
 # At a terminal it asks first, and with DEPS=no it never installs.  If it cannot
 # install, it says what is missing and how to get it, and make goes on with the
@@ -9,6 +10,7 @@
 #
 #	deps.sh --lists				see that apt has package lists
 #	deps.sh --commands GROUP ...		print the commands that are missing
+#	deps.sh --not-quick			print those that only other tests use
 #	deps.sh --left-out PART PACKAGE ...	say how to get PART built
 
 set -euo pipefail
@@ -27,23 +29,23 @@ packages() {
 	build	pkg-config	pkg-config
 	build	-		libc6-dev
 	unit	prove		perl
-	test	bats		bats
-	test	prove		perl
-	test	pkill		procps
-	test	ping		iputils-ping
-	test	strace		strace
-	test	jq		jq
+	quick	bats		bats
+	quick	prove		perl
+	quick	pkill		procps
+	quick	ping		iputils-ping
+	quick	strace		strace
+	quick	jq		jq
+	quick	socat		socat
+	quick	openssl		openssl
+	quick	gnuplot		gnuplot-nox
+	quick	-		python3
 	test	less		less
 	test	mlr		miller
 	test	parallel	parallel
-	test	socat		socat
 	test	sqlite3		sqlite3
 	test	bindfs		bindfs
-	test	openssl		openssl
-	test	gnuplot		gnuplot-nox
 	test	systemd-analyze	systemd
 	test	node		nodejs
-	test	-		python3
 	test	-		python3-redis
 	test	-		ruby
 	test	-		ruby-redis
@@ -117,9 +119,10 @@ lacks_package() {
 
 # Print "command package" for each missing tool of the groups.
 missing_tools() {
-	local group command package
+	local group command package groups=" $* "
+	[[ $groups != *" test "* ]] || groups+='quick '
 	packages | while read -r group command package; do
-		[[ " $* " == *" $group "* ]] || continue
+		[[ $groups == *" $group "* ]] || continue
 		if [ "$command" = - ]; then
 			lacks_package "$package" || continue
 		else
@@ -270,6 +273,9 @@ case ${1-} in
 	exit ;;
 --commands)
 	missing_tools "${@:2}" | awk '$1 != "-" { print $1 }'
+	exit ;;
+--not-quick)
+	packages | awk '$1 == "test" && $2 != "-" { print $2 }'
 	exit ;;
 --left-out)
 	report_left_out "${@:2}"

@@ -95,6 +95,31 @@ deps() { PATH=$PWD/path "$REPO/tools/deps.sh" "$@"; }
 	assert_eq "$(grep -c 'install.* liblmdb-dev$' calls)" 2
 }
 
+@test "machines: make check installs only the tools of the quick tests" {
+	unset SLOW TESTS
+	run -0 plain_make -n check AGAIN=:
+	assert_match "$output" $'deps.sh build raft quick\n'
+	run -0 plain_make -n check AGAIN=: SUITE=full
+	assert_match "$output" $'deps.sh build raft test\n'
+	add_command apt-get
+	DEPS=no run -0 deps quick
+	assert_match "$stderr" ' bats .* strace$'
+	run -1 grep -E 'systemd|nodejs' <<<"$stderr"
+	DEPS=no run -0 deps test
+	assert_match "$stderr" ' bats .* systemd '
+}
+
+@test "machines: the workflow allows namespaces where Ubuntu restricts them" {
+	local setting=apparmor_restrict_unprivileged_userns
+	sed -n '/setting=/,/^ *fi$/ { s|/proc/sys/kernel/||; p }' \
+	    "$REPO/.github/workflows/ci.yml" >step
+	run -0 env PATH= /bin/sh -e step
+	[ ! -e "$setting" ]
+	echo 1 >"$setting"
+	run -0 env PATH= /bin/sh -e step
+	assert_eq "$(<"$setting")" 0
+}
+
 @test "machines: without apt, the tests' servers come from PATH" {
 	mkdir -p tests/support
 	cp "$REPO"/tests/support/{peers,missing}.sh tests/support
