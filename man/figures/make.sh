@@ -84,10 +84,12 @@ partitions() {
 	now all "the cable of n3 is cut"
 	partsim -q partition n1,n2 n3
 	soon refuses "${b[@]}"
+	now all "strong operations"
 	ask "client A" "n1, n2" "motd = bye" put "${a[@]}" motd bye
 	partsim -q wait bit n1 n3
 	now "n1, n2" x n3 "bye"
 	ask "client B" n3 "motd ?" get "${b[@]}" motd
+	now all "eventual operations"
 	ask "client A" "n1, n2" "cart = tea" put "${a[@]}" -c eventual cart tea
 	ask "client B" n3 "cart = milk" put "${b[@]}" -c eventual cart milk
 	now all "healed"

@@ -108,7 +108,8 @@ replay() {
 	grep '^    .* \.\./\.\./man.* | qpush' "$REPO/README.md" >typed
 	TMPDIR=$PWD run -0 bash -e -o pipefail typed
 	assert_eq "$stderr" ''
-	assert_eq "$(cat ./*.sorted | wc -l)" "$(cat ../../man/* | wc -l)"
+	assert_eq "$(sort -k 2 <<<"$output")" \
+	    "$(printf '%s\n' ../../man/* | xargs -n 1 wc -l)"
 	assert_eq "$(sort -k 2 sums)" "$(sha256sum ../../man/*)"
 	ls sums.qpop sums.qpop-mem
 }

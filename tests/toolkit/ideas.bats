@@ -10,9 +10,13 @@ setup() {
 	need_programs qpush partsim raftnode raftctl cap-demo lincheck
 }
 
-type_idea() {
+print_idea() {
 	sed -n "/^\.It Sy $1 ,/,/^\.Ed/p" "$REPO/man/dsutils.7" |
-	    sed '1,/^\.Bd/d; $d' >typed
+	    sed '1,/^\.Bd/d; $d'
+}
+
+type_idea() {
+	print_idea "$1" >typed
 	TMPDIR=$PWD TIMEFORMAT=%3R bash typed
 }
 
@@ -31,6 +35,12 @@ read_times() {
 @test "ideas: delivery guarantees" {
 	run -123 type_idea 'Delivery guarantees'
 	assert_eq "$output" $'sent in try 1\nsent in try 2'
+}
+
+@test "ideas: idempotent consumers" {
+	run -0 type_idea 'Idempotent consumers'
+	assert_eq "$output" 'charged ann'
+	assert_eq "$(qdepth bills)" 0
 }
 
 @test "ideas: order by key" {
@@ -89,4 +99,21 @@ read_times() {
 	read_times
 	assert_eq "$(qdepth bulk)" 100000
 	((first < second)) || blame_timing 'a verdict is missing: a stall'
+}
+
+# bats test_tags=slow
+@test "ideas: the ideas together" {
+	run -0 type_idea 'The ideas together'
+	assert_eq "$output" $'partitioned: 50 queued\nhealed: 50 in Raft'
+}
+
+@test "ideas: the jobs draw no hint or warning at a terminal" {
+	local idea
+	for idea in 'Delivery guarantees' 'Idempotent consumers' 'Order by key' \
+	    'The price of order'; do
+		print_idea "$idea"
+	done >typed
+	run -0 script -qec 'bash typed' /dev/null </dev/null
+	assert_match "$output" 'sent in try 2.*charged ann.*a 0.*real.*real'
+	run -1 grep -E 'hint|warning' <<<"$output"
 }
