@@ -146,7 +146,7 @@ without_libraft() {
 
 # Nor has this user the servers and some of the tools that the tests want.
 without_apt() {
-	rm "$work"/newcomer/usr/bin/{apt*,dpkg*,strace,socat,node,zsh,gnuplot}
+	rm "$work"/newcomer/usr/bin/{apt*,dpkg*,strace,socat,gnuplot}
 	rm -r "$work"/newcomer/{var/lib/dpkg,src/dsutils/build/{bin,peers}}
 	chown -R 1000:1000 "$work/newcomer/src"
 	as_user newcomer sh -c 'cd /src/dsutils && make demo && make check'
