@@ -113,6 +113,11 @@ store_load(struct consensus *c, struct loaded *l, struct consensus_end *end)
 
 	if (rv != 0)
 		return rv;
+	/* libraft overlooks an empty snapshot, and counts the log from 1. */
+	if (l->snapshot == NULL && l->cnt > 0 &&
+	    l->entries[0].type != RAFT_CHANGE)
+		node_die(EX_DATAERR, "the snapshot that precedes the log is "
+		    "missing or empty");
 	if (l->cnt > 0) {
 		end->index = l->start + l->cnt - 1;
 		end->term = l->entries[l->cnt - 1].term;

@@ -19,20 +19,15 @@
  *	before.  What lies behind the cut contradicts a leader's log, so it was
  *	never committed.  Nothing new lies there: libraft writes on only after
  *	the old segments are gone from the disk.
- * Open segment: libraft drops a write that was not finished only if zeros stand
- *	for the missing bytes; at the end of the file it fails.  A batch that is
- *	longer than a segment ends beyond the allocated room, and a last one may
- *	leave too little for the start of another.  So zeros are added.
+ * Open segment: a write that was not finished may end with the file; see
+ *	segment.h.
  *
  * A gap anywhere else is damage, and left for libraft to refuse.
  */
 
-#include <sys/stat.h>
-
 #include <dirent.h>
 #include <err.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -44,12 +39,6 @@
 #include "inside.h"
 
 #define SEGMENT_NAME	48
-
-/* A segment has its format, then batches: a start, entry headers, the data. */
-#define FORMAT_LEN	8
-#define START_LEN	16	/* two checksums, then the number of entries */
-#define HEADER_LEN	16	/* ends with the length of the data, in 4 bytes */
-#define BATCH_MAX	(UINT64_C(256) << 20)	/* of data, as in a message */
 
 struct segment {
 	uint64_t first, end;
@@ -129,43 +118,7 @@ look_at(const char *name, struct files *f)
 	}
 }
 
-/* Where the first batch of a segment ends; 0: there is none, or it is damaged. */
-static off_t
-batch_end(int fd)
-{
-	unsigned char raw[HEADER_LEN] = { 0 };
-	off_t at = FORMAT_LEN + START_LEN;
-	uint64_t cnt, len = 0;
-
-	if (fsdur_pread_all(fd, raw, 8, at - 8) == -1)
-		return -1;
-	if ((cnt = le_get64(raw)) == 0 || cnt > CONSENSUS_SEGMENT / HEADER_LEN)
-		return 0;
-	for (; cnt > 0; cnt--, at += HEADER_LEN) {
-		if (fsdur_pread_all(fd, raw, HEADER_LEN, at) == -1)
-			return -1;
-		len += le_get32(raw + HEADER_LEN - 4);
-	}
-	return len > BATCH_MAX ? 0 : at + (off_t)len;
-}
-
-/* Only the first batch can be longer than a segment.  The zeros take no room. */
-static void
-pad(const struct disk *d, const char *name)
-{
-	int fd = openat(d->log_fd, name, O_RDWR | O_CLOEXEC);
-	struct stat st;
-	off_t end;
-
-	if (fd == -1 || fstat(fd, &st) == -1 || (end = batch_end(fd)) == -1)
-		err(exit_status(errno), "%s/%s", d->log_dir, name);
-	if (end > 0 && st.st_size >= CONSENSUS_SEGMENT && fsdur_truncate(fd,
-	    (end > st.st_size ? end : st.st_size) + START_LEN) == -1)
-		err(exit_status(errno), "%s/%s", d->log_dir, name);
-	(void)close(fd);
-}
-
-/* List the files, and pad the open segments among them. */
+/* List the files, and prepare the open segments among them. */
 static void
 look(const struct disk *d, struct files *f)
 {
@@ -178,7 +131,7 @@ look(const struct disk *d, struct files *f)
 	while (errno = 0, (e = readdir(dir)) != NULL) {
 		if (strncmp(e->d_name, "open-", 5) == 0 &&
 		    numbers(e->d_name + 5, &counter, 1))
-			pad(d, e->d_name);
+			damaged_prepare_segment(d, e->d_name);
 		look_at(e->d_name, f);
 	}
 	if (errno != 0)

@@ -97,6 +97,8 @@ disk_prepare(struct disk *d, struct consensus *c)
 	 */
 	if (d->cluster.state < CLUSTER_STARTED && consensus_noted_end(c) != 0)
 		data_started(d);
+	if (!d->inspects)
+		damaged_check_mark(d);
 	clear_leftovers(d);
 	save_check(d);
 }

@@ -24,6 +24,7 @@ struct disk {
 	const char *dir;	/* of the cluster */
 	uint64_t id, reserve;
 	bool verbose;
+	bool inspects;		/* disk_inspect() follows; no node starts */
 	uv_loop_t *loop;
 	/* An attempt to write a snapshot has failed, or none could succeed now. */
 	void (*snapshot_failed)(int errnum, bool attempt);

@@ -20,6 +20,13 @@ const char	*clear_needed_snapshot(void);
  * a node whose last write was torn must start even on a full disk.
  */
 void	damaged_save_copy(const struct disk *disk, const char *segment);
+/*
+ * Give an open segment a length at which libraft can load it.  If the segment
+ * was truncated, only a process that inspects goes on, and marks the log.
+ */
+void	damaged_prepare_segment(const struct disk *disk, const char *segment);
+/* End the process if the log has that mark, and no recovery has followed. */
+void	damaged_check_mark(const struct disk *disk);
 
 int	room_try(const struct disk *d);	/* can the log grow?  0, or an errno */
 bool	room_left(void *arg);

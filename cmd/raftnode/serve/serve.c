@@ -73,7 +73,7 @@ serve_open(struct node *n)
 	serve_init(n, &host.user);
 	n->disk = (struct disk){ .dir = n->o.dir, .id = n->o.id,
 	    .reserve = n->o.reserve, .verbose = n->o.verbose, .loop = n->loop,
-	    .snapshot_failed = compact_failed };
+	    .inspects = n->o.last, .snapshot_failed = compact_failed };
 	n->peers = (struct peers){ .loop = n->loop, .disk = &n->disk,
 	    .links = n->o.links, .heartbeat_ms = n->o.heartbeat_ms,
 	    .guest = on_guest, .arg = n };
