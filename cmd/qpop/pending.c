@@ -15,7 +15,7 @@ pending_name_queue(struct pending *pending, struct queue *queue,
     const char *path)
 {
 	pending->queue = queue;
-	pending->has_announced = chain_is_joined();
+	pending->has_announced = chain_feeds_queue();
 	if (pending->has_announced)
 		queue_announce_relay(queue);
 	chain_link_init(&pending->link, queue, path);
@@ -95,7 +95,7 @@ pending_settle(struct pending *pending)
 	struct sink_news news;
 	uint64_t returned;
 
-	if (chain_is_joined() && !pending->has_announced)
+	if (chain_feeds_queue() && !pending->has_announced)
 		announce_late_qpush(pending);
 	if (pending->cnt == 0)
 		return;

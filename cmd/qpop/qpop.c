@@ -543,6 +543,7 @@ open_sink(const struct consumer *consumer)
 	const struct options *o = consumer->o;
 	const struct sink_options sink = {
 		.into = consumer->into,
+		.group_name = o->group_name,
 		.syncs_file = o->command == NULL || o->keep_order,
 		.shares_syncs = o->command != NULL,
 		/* With these, no acknowledgement relies on stdout. */

@@ -634,6 +634,8 @@ main(int argc, char *argv[])
 	set_default(&opt.tls.cert, "RAFT_TLS_CERT");
 	set_default(&opt.tls.key, "RAFT_TLS_KEY");
 	opt.away = strncmp(opt.dir, "tcp:", 4) == 0 || strncmp(opt.dir, "tls:", 4) == 0;
+	if (verb->fn == ctl_propose)
+		ctl_admit_qpop();
 	if (verb->needs_nodes)
 		client = client_open(&opt);
 	else if (opt.away)

@@ -3,8 +3,10 @@
 #include "ledger.h"
 
 #include <sys/mman.h>
+#include <sys/stat.h>
 
 #include <errno.h>
+#include <fcntl.h>
 #include <unistd.h>
 
 #include "endpoint.h"
@@ -28,4 +30,23 @@ ledger_map(int fd)
 	    MAP_SHARED, fd, 0);
 
 	return memory == MAP_FAILED ? NULL : memory;
+}
+
+void
+ledger_show_proposer(void)
+{
+	struct flock first_byte = { .l_type = F_RDLCK, .l_len = 1 };
+	struct stat st;
+
+	if (fstat(STDIN_FILENO, &st) == 0 && S_ISFIFO(st.st_mode))
+		(void)fcntl(STDIN_FILENO, F_SETLK, &first_byte);
+}
+
+bool
+ledger_has_proposer(void)
+{
+	struct flock first_byte = { .l_type = F_WRLCK, .l_len = 1 };
+
+	return fcntl(STDOUT_FILENO, F_GETLK, &first_byte) == 0 &&
+	    first_byte.l_type == F_RDLCK;
 }

@@ -1,6 +1,6 @@
 /*
  * ledger: how the reader of qpop's output confirms what it has stored, as in
- * "qpop a | qpush b".
+ * "qpop a | qpush b" and "qpop a | raftctl propose".
  *
  * Source:  dsqueue-handshake(5).
  * Layout:  The reader listens at the endpoint of its standard input.  It gives
@@ -16,6 +16,7 @@
 #define LIB_CHAIN_LEDGER_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 /* Another layout needs another version in this name. */
@@ -38,5 +39,13 @@ struct ledger {
 /* Make a zeroed ledger, and return its descriptor. */
 int	ledger_create(void);
 struct ledger *ledger_map(int fd);
+
+/*
+ * raftctl propose locks a byte of its standard input before it listens, and
+ * qpop tests its standard output.  So qpop can name even a reader that sends no
+ * ledger, because it fails at once or runs as another user.
+ */
+void	ledger_show_proposer(void);
+bool	ledger_has_proposer(void);
 
 #endif /* LIB_CHAIN_LEDGER_H */

@@ -8,13 +8,21 @@ load ../support/hosts
 load ../support/nats
 
 conservation=$REPO/tests/queue/conservation/main.py
+cluster_faults=partition,isolate-leader,kill-leader
 
 # Run so many trials of a kind, and five times as many with $SLOW.
-trials_in_any_language() {	# count kind [choice=value ...]
+run_trials() {	# count kind [choice=value ...]
 	local count=$1
 	[ -z "${SLOW-}" ] || count=$((5 * count))
 	TMPDIR=$PWD run -0 python3 -B "$conservation" -n "$count" "${@:2}"
 	assert_match "$output" "^$count trials, 0 failed"
+}
+
+# Only one test pays for a Raft cluster.
+trials_in_any_language() {
+	local pins=()
+	[ "$2" != faults ] || pins=(destination=^propose "fault=^$cluster_faults")
+	run_trials "$@" "${pins[@]}"
 }
 
 # Other people's programs take longer to start than the rest of a trial.
@@ -87,6 +95,13 @@ need_small_disks() {
 	need_small_disks
 	nats_path
 	trials 20 faults queue=nats
+}
+
+@test "conservation: raftctl propose loses nothing, even without a leader" {
+	need_programs raftnode raftctl partsim
+	local pins=(faults destination=propose queue=^nats job=own reader=own)
+	run_trials 6 "${pins[@]}" "fault=$cluster_faults"
+	run_trials 8 "${pins[@]}" "fault=^powercut,$cluster_faults"
 }
 
 # A test that never sees a loss might be blind.

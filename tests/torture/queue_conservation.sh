@@ -12,6 +12,7 @@ log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 
 partsim run --hosts -n 1 true || pins+=('fault=^powercut')
+command -v raftnode >/dev/null || pins+=('destination=^propose')
 unshare -rm mount -t tmpfs small "$here" || pins+=('destination=^full-disk')
 if [[ $(qpush nats:// 2>&1 </dev/null) == *libnats* ]]; then
 	pins+=('queue=^nats')

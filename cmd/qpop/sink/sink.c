@@ -378,7 +378,7 @@ void
 sink_report_return(const struct chain_link *link, uint64_t seq)
 {
 	if (sink.kind == SINK_QPUSH)
-		chain_report_return(link, seq);
+		chain_report_return(link, sink.options.group_name, seq);
 }
 
 int

@@ -42,6 +42,7 @@
 
 struct sink_options {
 	struct into *into;	/* It replaces stdout; or NULL. */
+	const char *group_name;	/* Advice names it. */
 	bool syncs_file;	/* A regular file may be synced. */
 	bool shares_syncs;	/* Marks come too often for a sync each. */
 	bool awaits_qpush;	/* Acknowledgements may wait for a qpush. */

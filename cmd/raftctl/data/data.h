@@ -5,7 +5,8 @@
 #include "cmd/raftctl/client/client.h"
 
 verb_fn	ctl_get, ctl_put, ctl_cas, ctl_del, ctl_list;	/* kv.c */
-verb_fn	ctl_watch, ctl_propose, ctl_tail;		/* stream.c */
+verb_fn	ctl_watch, ctl_tail;				/* stream.c */
+verb_fn	ctl_propose;					/* propose.c */
 verb_fn	ctl_follow;		/* follow.c; without a command, ctl_watch() */
 verb_fn	ctl_dump;					/* dump.c */
 verb_fn	ctl_load;					/* load.c */
@@ -18,5 +19,11 @@ verb_fn	ctl_load;					/* load.c */
  */
 redisReply	*ctl_changes(struct client *c, const char *prefix, int64_t from,
 		    int64_t max);
+
+/*
+ * Let a qpop at standard input wait for the commits of ctl_propose().  Call
+ * this before anything that may sleep, such as looking up a node's name.
+ */
+void	ctl_admit_qpop(void);
 
 #endif /* CMD_RAFTCTL_DATA_DATA_H */

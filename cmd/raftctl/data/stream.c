@@ -1,27 +1,17 @@
-/* stream: watch; propose and tail, a pipe that is everywhere. */
+/* stream: watch and tail, which print what the cluster commits. */
 
 #include <err.h>
-#include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cmd/raftctl/base/out.h"
-#include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/client/client.h"
 #include "lib/buf.h"
 #include "lib/exits.h"
 #include "lib/num.h"
-#include "lib/raft/limits.h"
 #include "data.h"
 
 #define BLOCK_MS	1000
-#define BATCH_CNT	500
-#define BATCH_BYTES	262144
-#define READ_SIZE	65536
 
 /* Or end the program. */
 static redisReply *
@@ -178,116 +168,5 @@ ctl_tail(struct client *c, const struct options *opt, int argc, char *argv[])
 		freeReplyObject(r);
 		ctl_flush_stream();
 	}
-	return EX_OK;
-}
-
-/* --- propose ------------------------------------------------------------- */
-
-struct proposal {
-	struct words w;
-	unsigned char *records[BATCH_CNT];
-	size_t bytes;
-};
-
-static uint64_t proposed;
-static bool proposing;
-
-static void
-tell_proposed(void)
-{
-	if (proposing)
-		fprintf(stderr, "%s: proposed %" PRIu64 "\n", getprogname(),
-		    proposed);
-}
-
-static void
-send_batch(struct client *c, struct proposal *p)
-{
-	redisReply *r;
-	int i;
-
-	if (p->w.cnt <= 1)
-		return;
-	r = client_write(c, &p->w);
-	reply_expect(r, REDIS_REPLY_INTEGER, 0);
-	freeReplyObject(r);
-	proposed += (uint64_t)p->w.cnt - 1;
-	client_set_begun(c, true);
-	for (i = 1; i < p->w.cnt; i++)
-		free(p->records[i - 1]);
-	p->w.cnt = 1;
-	p->bytes = 0;
-}
-
-static void
-add_record(struct client *c, struct proposal *p, const struct frame_record *rec)
-{
-	unsigned char *copy;
-
-	if (p->w.cnt > BATCH_CNT - 1 || p->bytes + rec->len > BATCH_BYTES)
-		send_batch(c, p);
-	if ((copy = malloc(rec->len + 1)) == NULL)
-		err(EX_OSERR, NULL);
-	memcpy(copy, rec->data, rec->len);
-	p->records[p->w.cnt - 1] = copy;
-	words_add_bytes(&p->w, copy, rec->len);
-	p->bytes += rec->len;
-}
-
-/* All records that are whole in the input that has come. */
-static void
-take_records(struct client *c, struct proposal *p, struct frame_reader *r,
-    struct buf *in, bool eof)
-{
-	struct frame_record rec;
-	size_t used = 0;
-	int rc;
-
-	while ((rc = frame_next(r, in->data + used, in->len - used, eof,
-	    &rec)) == 1) {
-		add_record(c, p, &rec);
-		used += rec.used;
-	}
-	if (rc == -1 && errno == EMSGSIZE)
-		errx(EX_DATAERR, "a record has at most %d bytes",
-		    FSM_VALUE_MAX);
-	if (rc == -1)
-		errx(EX_DATAERR, "the input ends within a record");
-	buf_drop(in, used);
-}
-
-int
-ctl_propose(struct client *c, const struct options *opt, int argc, char *argv[])
-{
-	static struct proposal p;
-	struct pollfd more = { .fd = STDIN_FILENO, .events = POLLIN };
-	struct frame_reader r;
-	struct buf in = { 0 };
-	ssize_t n;
-
-	ctl_check_operands(argc, argv, 0, 0);
-	proposing = true;
-	ctl_tell(tell_proposed);
-	words_add(&p.w, "PROPOSE");
-	frame_reader_init(&r, &opt->how, FSM_VALUE_MAX);
-	do {
-		if (buf_reserve(&in, READ_SIZE) == -1)
-			err(EX_OSERR, NULL);
-		ctl_await_input(STDIN_FILENO);
-		n = read(STDIN_FILENO, in.data + in.len, READ_SIZE);
-		if (n == -1 && errno == EINTR)
-			continue;
-		if (n == -1)
-			err(EX_IOERR, "stdin");
-		in.len += (size_t)n;
-		take_records(c, &p, &r, &in, n == 0);
-		/* A live stream: who writes it wants to see them arrive. */
-		if (poll(&more, 1, 0) == 0)
-			send_batch(c, &p);
-	} while (n != 0);
-	buf_release(&in);
-	send_batch(c, &p);
-	ctl_stop_if_caught();
-	proposing = false;
 	return EX_OK;
 }

@@ -49,7 +49,11 @@ DESTINATIONS = {
     "filter": "cat | {reader} reader",
     "qpush": "qpush next",
     "atomic-qpush": "qpush -A next",
+    "propose": "raftctl -W {wait} propose",
 }
+
+# These strike the cluster of "propose".  Only a partition leaves no majority.
+CLUSTER_FAULTS = ["partition", "isolate-leader", "kill-leader"]
 
 # "own" is job.sh itself.  The line- variants read or write without a buffer.
 LANGUAGES = ["own", "sh", "awk", "line-awk", "python", "line-python", "node",
@@ -61,7 +65,8 @@ FAULT_CHOICES: Choices = {
     "mode": list(MODES),
     "destination": list(DESTINATIONS),
     "fault": ["none", "interrupt", "two-interrupts", "terminate", "kill-qpop",
-              "kill-reader", "kill-producer", "reader-exits", "powercut"],
+              "kill-reader", "kill-producer", "reader-exits", "powercut",
+              *CLUSTER_FAULTS],
     # The fault comes while a job or the reader is held at one message, when the
     # reader has got that far, soon after the start, or after the end.
     "moment": ["job", "reader", "midway", "start", "end"],
@@ -147,6 +152,7 @@ def is_possible(plan: Plan) -> bool:
     has_own_reader = plan.has_shell_reader and plan.reader == "own"
     can_hold_reader = has_own_reader or plan.destination == "qpush"
     to_file = plan.destination in ("file", "full-disk", "filling-disk")
+    to_cluster = plan.destination == "propose"
     # Each pair is a condition, and what it requires.
     rules = [
         (plan.names_its_output, to_file),
@@ -159,8 +165,9 @@ def is_possible(plan: Plan) -> bool:
          and plan.fault != "powercut"),
         (plan.retries == "queue" and plan.mode == "worker", plan.job == "own"),
         (plan.destination == "filling-disk", plan.has_command),
-        (plan.moment == "midway", plan.has_shell_reader and
-         plan.fault != "kill-producer"),
+        (plan.moment == "midway", plan.has_shell_reader or to_cluster),
+        (plan.moment == "midway", plan.fault != "kill-producer"),
+        (plan.fault in CLUSTER_FAULTS, to_cluster),
         (plan.moment == "job", plan.has_command),
         (plan.moment == "reader", can_hold_reader),
         (plan.moment == "end", plan.fault in ("none", "powercut")),

@@ -13,13 +13,16 @@ import time
 from collections import Counter
 from pathlib import Path
 
-from draws import DESTINATIONS, MODES, Plan
-from lab import JOB, Finding, Lab, Shell, name_process, read_text, wait_until
+from cluster import Cluster
+from draws import CLUSTER_FAULTS, DESTINATIONS, MODES, Plan
+from lab import (JOB, PATIENCE_S, Finding, Lab, Shell, name_process,
+                 read_text, wait_until)
 from losses import LOSSES
 
 QPOP_OPTIONS = {"unbuffered": "-u", "once": "-m"}
 AWAIT_READER = 'until [ -s "$NOTES/reader" ]; do sleep 0.001; done; '
 KEYS = 3
+GIVE_UP_S = 0.3     # So long does propose wait in a partition.
 ROOMY_DISK_PAGES = 400     # Just over 1 MiB stay free.
 USAGE_STATUS = 64
 CRASH_STATUSES = [128 + signal.SIGABRT, 128 + signal.SIGBUS,
@@ -33,6 +36,7 @@ class FaultTrial:
         self.shell = shell
         self.notes = shell.notes
         self.queue = "-"
+        self.cluster: Cluster | None = None
         self.members: list[str] = []
         self.qpush = "qpush -K =" if plan.keys == "yes" else "qpush"
         if plan.retries == "queue":
@@ -87,6 +91,8 @@ class FaultTrial:
         if plan.destination.endswith("qpush"):
             room = plan.held_number if plan.moment == "reader" else 0
             self.shell.run(f"qctl create next max-messages={room}")
+        if plan.destination == "propose":
+            self.cluster = Cluster(self.lab, self.shell)
 
     def start_mover(self) -> "subprocess.Popen[bytes]":
         """Return once a first message has come through the retry queue."""
@@ -110,15 +116,16 @@ class FaultTrial:
         return " ".join(word for word in words if word)
 
     def write_member(self, name: str, command: str) -> str:
-        # qpop gives a shell only two seconds to fork the qpush after it.
-        if name == "qpop" and self.plan.destination == "qpush":
+        # qpop gives a shell only two seconds to fork the reader after it.
+        if name == "qpop" and self.plan.destination in ("qpush", "propose"):
             return name_process(name, command, AWAIT_READER)
         return name_process(name, command)
 
     def write_pipeline(self) -> str:
         plan = self.plan
         qpop = self.write_qpop(self.queue, QPOP_OPTIONS.get(plan.option, ""))
-        rest = DESTINATIONS[plan.destination].format(reader=JOB)
+        wait = GIVE_UP_S if plan.fault == "partition" else PATIENCE_S
+        rest = DESTINATIONS[plan.destination].format(reader=JOB, wait=wait)
         if plan.fault == "reader-exits":
             rest = rest.replace("qpush next", "qpush -W 0 next")
         members = {"producer": self.qpush} if plan.queue == "temporary" else {}
@@ -202,6 +209,8 @@ class FaultTrial:
             if self.plan.moment == "start":
                 return all(read_text(self.notes / name).endswith("\n")
                            for name in self.members)
+            if self.plan.moment == "midway" and self.cluster is not None:
+                return self.cluster.has_records(self.plan.held_number)
             if self.plan.moment == "midway":
                 read = read_text(self.notes / "read")
                 return read.count("\n") >= self.plan.held_number
@@ -218,6 +227,9 @@ class FaultTrial:
             self.lab.cut_power(self.shell)
         elif line.poll() is not None:
             return
+        elif fault in CLUSTER_FAULTS:
+            assert self.cluster is not None
+            self.cluster.strike(fault)
         elif fault == "terminate":
             self.send_signal("qpop", line.pid, signal.SIGTERM)
         elif fault.startswith("kill-"):
@@ -274,6 +286,8 @@ class FaultTrial:
         out = self.shell.directory / "out"
         if self.plan.destination.endswith("qpush"):
             return self.shell.run("qpop -a next || [ $? = 1 ]")
+        if self.cluster is not None:
+            return self.cluster.read_records()
         if self.plan.has_shell_reader:
             return read_text(self.notes / "read")
         if self.plan.mode != "results":
@@ -297,12 +311,13 @@ class FaultTrial:
             if status in CRASH_STATUSES or (status == USAGE_STATUS and
                                             not may_refuse):
                 raise Finding(f"{name} has ended with {status}")
-        is_healthy = plan.fault == "none" and plan.retries == "no" and \
+        is_harmless = plan.fault in ("none", "isolate-leader", "kill-leader")
+        is_healthy = is_harmless and plan.retries == "no" and \
             plan.destination != "closed" and not plan.has_small_disk
         # A stall lets holds on NATS run out, and their messages come again.
         if is_healthy and plan.queue != "nats" and (
                 left or any(statuses.values())):
-            raise Finding(f"without a fault, {len(left)} messages are left")
+            raise Finding(f"the line has failed, and left {len(left)} messages")
 
     def check_exactly_once(self, output: str) -> None:
         lines = Counter(output.splitlines(keepends=True))
@@ -343,7 +358,11 @@ class FaultTrial:
     def run(self) -> list[str]:
         mover = self.start_mover() if self.plan.retries == "queue" else None
         self.prepare()
-        statuses = self.play()
+        try:
+            statuses = self.play()
+        finally:
+            if self.cluster is not None:
+                self.cluster.recover()
         if mover is not None:
             self.stop_mover(mover)
         self.shell.typed.append(f"# {statuses}")

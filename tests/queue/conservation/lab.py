@@ -141,6 +141,15 @@ class Lab:
         port = self.start_nats([*self.partsim, "exec", "n2"], "n2")
         return f"nats://n2:{port}"
 
+    @cached_property
+    def cluster_directory(self) -> Path:
+        directory = self.directory / "raft"
+        ready = self.directory / "raft.ready"
+        self.start_server(
+            ["raftctl", "run", "-C", str(directory), "sh", "-c",
+             ': >"$0"; exec sleep infinity', str(ready)], ready.exists)
+        return directory
+
     def open_shell(self, can_lose_power: bool) -> Shell:
         self.shells_cnt += 1
         name = f"trial-{self.shells_cnt}"

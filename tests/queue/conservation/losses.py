@@ -108,6 +108,10 @@ LOSSES = [
          "the lines that it has not stored",
          lambda plan: plan.destination == "atomic-qpush" and plan.ends_reader,
          lambda plan: plan.count),
+    # tests/toolkit/ssh.bats shows this one.
+    Loss("ssh", "ssh fails in qpop | ssh host qpush",
+         "the lines that qpop has written",
+         lambda plan: False, lambda plan: 0),
     Loss("unsynced", "the power fails, without -k",
          "the output of commands in a file",
          lambda plan: plan.commands_print_freely and

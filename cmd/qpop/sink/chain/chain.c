@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "lib/chain/endpoint.h"
@@ -19,10 +20,11 @@
 #include "lib/pass.h"
 #include "lib/qpipe/fingerprint.h"
 #include "lib/qpipe/partner.h"
+#include "lib/quote.h"
 #include "ring.h"
 
 #define RETRY_NS	(50 * NUM_NS_PER_MS)
-#define READ_NS		NUM_NS_PER_S	/* Then qpush must be stopped. */
+#define READ_NS		NUM_NS_PER_S	/* Then the reader is stopped. */
 #define READ_SPINS	20
 #define STALL_NS	NUM_NS_PER_S	/* Then a ring is suspected. */
 #define GRACE_NS	(3 * NUM_NS_PER_S)
@@ -31,10 +33,11 @@ static char endpoint[ENDPOINT_NAME_MAX];
 static bool may_join, is_quiet, told_of_wait;
 static struct mono retry_at;
 
-static int qpush_fd = -1;
-static struct ledger empty_ledger;	/* It serves if qpush sends none. */
+static int reader_fd = -1;
+static bool is_proposer;		/* The reader is raftctl propose. */
+static struct ledger empty_ledger;	/* It serves if we receive none. */
 static struct ledger *ledger = &empty_ledger;
-static bool qpush_has_ended;
+static bool reader_has_ended;
 static uint64_t last_mark;
 static uint64_t stopped_read_limit;	/* We gave up waiting for this read. */
 
@@ -51,28 +54,28 @@ drain_socket(void)
 	ssize_t got;
 
 	do
-		got = recv(qpush_fd, &byte, 1, 0);
+		got = recv(reader_fd, &byte, 1, 0);
 	while (got == 1);
 	if (got == 0 || errno == ECONNRESET)
-		qpush_has_ended = true;
+		reader_has_ended = true;
 }
 
-/* A qpush that exits may close the pipe a moment before its socket. */
+/* A reader that exits may close the pipe a moment before its socket. */
 static bool
 has_hung_up(void)
 {
 	struct pollfd hangups[] = {
-		{ .fd = qpush_fd },
+		{ .fd = reader_fd },
 		{ .fd = STDOUT_FILENO },
 	};
 
 	if (poll(hangups, 2, 0) > 0)
-		qpush_has_ended = true;
-	return qpush_has_ended;
+		reader_has_ended = true;
+	return reader_has_ended;
 }
 
 /*
- * Find where the pipe's content ends.  While qpush reads, bytes are neither
+ * Find where the pipe's content ends.  During a read, bytes are neither
  * in the pipe nor counted; then *end is too high, and the result is false.
  */
 static bool
@@ -115,7 +118,7 @@ chain_mark(uint64_t len, uint64_t printed_since)
 		return 0;
 	mark = measure_end();
 	mark -= MIN(mark, printed_since);
-	/* After the end of qpush, another reader may have emptied the pipe. */
+	/* After our reader, another one may have emptied the pipe. */
 	if (len > 0 && mark < last_mark + len && has_hung_up())
 		mark = last_mark + len;
 	last_mark = mark;
@@ -138,46 +141,55 @@ chain_doubt_mark(uint64_t mark)
 
 /* --- joining ------------------------------------------------------------- */
 
+static const char *
+name_reader(void)
+{
+	return is_proposer ? "raftctl propose" : "qpush";
+}
+
 static void
 receive_ledger(void)
 {
-	struct pollfd greeted = { .fd = qpush_fd, .events = POLLIN };
+	struct pollfd greeted = { .fd = reader_fd, .events = POLLIN };
 	char greeting;
 	int fd;
 
 	while (poll(&greeted, 1, -1) == -1 && errno == EINTR)
 		;
-	if (pass_receive(qpush_fd, &greeting, 1, &fd, 1) == -1) {
+	if (pass_receive(reader_fd, &greeting, 1, &fd, 1) == -1) {
 		if (errno != EPIPE && errno != ECONNRESET)
-			err(EX_OSERR, "cannot join qpush");
-		qpush_has_ended = true;
+			err(EX_OSERR, "cannot join %s", name_reader());
+		reader_has_ended = true;
 		return;
 	}
 	ledger = ledger_map(fd);
 	if (ledger == NULL)
-		err(EX_OSERR, "cannot join qpush");
+		err(EX_OSERR, "cannot join %s", name_reader());
 	(void)close(fd);
 	ledger->writers++;
 	last_mark = measure_end();
 }
 
+/* The reader may begin just before the connection, or end just after it. */
 static void
 try_to_join(void)
 {
+	bool had_proposer = ledger_has_proposer();
+
 	retry_at = mono_after(RETRY_NS);
-	qpush_fd = endpoint_connect(endpoint);
-	if (qpush_fd != -1) {
-		may_join = false;
+	reader_fd = endpoint_connect(endpoint);
+	if (reader_fd == -1 && errno != EACCES)
+		return;
+	may_join = false;
+	is_proposer = had_proposer || ledger_has_proposer();
+	if (reader_fd != -1)
 		receive_ledger();
-	} else if (errno == EACCES) {
-		may_join = false;
-		if (!is_quiet)
-			warnx("qpush runs as another user and cannot confirm; "
-			    "messages are lost if it fails");
-	}
+	else if (!is_quiet)
+		warnx("%s runs as another user and cannot confirm; messages "
+		    "are lost if it fails", name_reader());
 }
 
-/* The last try follows the last survey, or a qpush could arrive in between. */
+/* The last try follows the last survey, or a reader could be missed. */
 void
 chain_open(bool quiet)
 {
@@ -215,13 +227,19 @@ chain_close(void)
 bool
 chain_is_joined(void)
 {
-	return qpush_fd != -1;
+	return reader_fd != -1;
+}
+
+bool
+chain_feeds_queue(void)
+{
+	return chain_is_joined() && !is_proposer;
 }
 
 int
 chain_fd(void)
 {
-	return qpush_fd;
+	return reader_fd;
 }
 
 /* --- confirmations ------------------------------------------------------- */
@@ -290,18 +308,18 @@ chain_look(struct chain_link *link, struct chain_news *news)
 	*news = (struct chain_news){ .safe = UINT64_MAX };
 	if (!chain_is_joined())
 		return;
-	/* Only a qpush that lives after the estimate has emptied the pipe. */
+	/* Only a reader that lives after the estimate has emptied the pipe. */
 	is_exact = estimate_end(&end);
 	drain_socket();
 	stored = ledger->stored;
 	if (ledger->queue == link->fingerprint)
 		return;
-	if (qpush_has_ended)
+	if (reader_has_ended)
 		chain_link_release(link);
 	else if (is_deadlocked(link, stored) || (is_exact && end <= stored))
 		return;
 	news->safe = stored;
-	news->is_final = qpush_has_ended ||
+	news->is_final = reader_has_ended ||
 	    (is_interrupted && mono_passed(give_up_at));
 }
 
@@ -313,23 +331,50 @@ chain_interrupt(void)
 	is_interrupted = true;
 }
 
+/* A server cannot cancel a message that was put back, but qpop can take it. */
+static void
+advise_removal(const struct chain_link *link, const char *group, uint64_t seq)
+{
+	const char *path = quote_path(link->path);
+	const char *option = "", *argument = "";
+
+	if (strcmp(group, "main") != 0) {
+		option = " -g ";
+		argument = quote_word(group);
+	}
+	if (!queue_is_directory(link->path))
+		warnx("to move the next message into a file: qpop%s%s %s "
+		    ">>refused", option, argument, path);
+	else if (link->has_batches)
+		warnx("to remove it, add its number to: qctl cancel%s%s %s",
+		    option, argument, path);
+	else
+		warnx("to remove it: qctl cancel%s%s %s %" PRIu64, option,
+		    argument, path, seq);
+}
+
 void
-chain_report_return(const struct chain_link *link, uint64_t seq)
+chain_report_return(const struct chain_link *link, const char *group,
+    uint64_t seq)
 {
 	if (has_failed)
 		return;
 	has_failed = true;
 	if (ledger->has_refused && link->has_batches)
-		warnx("%s: qpush stopped at message %" PRIu64 " or a later one "
+		warnx("%s: %s stopped at message %" PRIu64 " or a later one "
 		    "of its batch, which stays in the queue; look for the bad "
-		    "one with qctl peek", link->path, seq);
+		    "one with qctl peek", link->path, name_reader(), seq);
 	else if (ledger->has_refused)
-		warnx("%s: qpush stopped at message %" PRIu64 ", which stays "
-		    "in the queue with the later ones; see qctl peek and "
-		    "qctl cancel", link->path, seq);
+		warnx("%s: %s stopped at message %" PRIu64 ", which stays in "
+		    "the queue with the later ones; see qctl peek%s",
+		    link->path, name_reader(), seq,
+		    is_proposer ? "" : " and qctl cancel");
 	else
-		warnx("%s: qpush has not confirmed message %" PRIu64 ", which "
-		    "stays in the queue with the later ones", link->path, seq);
+		warnx("%s: %s has not confirmed message %" PRIu64 ", which "
+		    "stays in the queue with the later ones", link->path,
+		    name_reader(), seq);
+	if (ledger->has_refused && is_proposer)
+		advise_removal(link, group, seq);
 }
 
 bool

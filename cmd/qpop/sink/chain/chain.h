@@ -1,9 +1,10 @@
 /*
- * chain: the qpush that reads qpop's standard output; see dsqueue-pipe(7).
+ * chain: a reader of qpop's standard output that confirms what it has stored.
+ * It is qpush or raftctl propose; see dsqueue-pipe(7).
  *
  * After the output of a message is written, its caller takes a mark.  The
  * message may be acknowledged once chain_look() calls that mark safe.  Without
- * a qpush, every mark is safe at once.
+ * such a reader, every mark is safe at once.
  *
  * Source:  lib/chain/ledger.h.
  * Threads: A process has one standard output, so the state is static.
@@ -36,18 +37,21 @@ struct chain_news {
 	bool is_final;		/* No further mark will become safe. */
 };
 
-/* Join a qpush at standard output.  This waits while the reader starts. */
+/* Join the reader of standard output.  This waits while it starts. */
 void	chain_open(bool quiet);
 
-/* Look for a qpush that has started late, if that is due. */
+/* Look for a reader that has started late, if that is due. */
 void	chain_retry(void);
 
-/* Tell qpush that our output is complete. */
+/* Tell the reader that our output is complete. */
 void	chain_close(void);
 
 bool	chain_is_joined(void);
 
-/* This descriptor gets an event with each news.  It is -1 without a qpush. */
+/* Is the reader a qpush, through which our messages may come back? */
+bool	chain_feeds_queue(void);
+
+/* This descriptor gets an event with each news.  It is -1 until we join. */
 int	chain_fd(void);
 
 void	chain_link_init(struct chain_link *link, const struct queue *queue,
@@ -63,18 +67,19 @@ uint64_t chain_mark(uint64_t len, uint64_t printed_since);
 
 /*
  * A command may ignore a broken pipe, and still succeed.  Return its mark, or
- * one that will never be safe if qpush has ended first.
+ * one that will never be safe if the reader has ended first.
  */
 uint64_t chain_doubt_mark(uint64_t mark);
 
-/* Find out how far qpush has come.  This does not wait. */
+/* Find out how far the reader has come.  This does not wait. */
 void	chain_look(struct chain_link *link, struct chain_news *news);
 
-/* qpop was told to stop: soon give up on a qpush that does not confirm. */
+/* qpop was told to stop: soon give up on a reader that does not confirm. */
 void	chain_interrupt(void);
 
 /* This message returns to its queue unconfirmed.  The first is reported. */
-void	chain_report_return(const struct chain_link *link, uint64_t seq);
+void	chain_report_return(const struct chain_link *link, const char *group,
+	    uint64_t seq);
 bool	chain_has_failed(void);
 
 #endif /* CMD_QPOP_SINK_CHAIN_CHAIN_H */

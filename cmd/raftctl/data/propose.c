@@ -1,0 +1,197 @@
+/*
+ * propose: append the records of standard input to the log, in batches.
+ *
+ * Each commit is confirmed to a qpop that writes the input, which only then
+ * acknowledges the messages.  An unfinished record is confirmed as soon as the
+ * input pauses, because qpop may send nothing more until then.  If that record
+ * is never committed, it is saved in a file.
+ */
+
+#include <assert.h>
+#include <err.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/signals.h"
+#include "cmd/raftctl/client/client.h"
+#include "lib/buf.h"
+#include "lib/chain/confirm.h"
+#include "lib/chain/ledger.h"
+#include "lib/chain/rescue.h"
+#include "lib/exits.h"
+#include "lib/raft/limits.h"
+#include "data.h"
+
+#define BATCH_CNT	500
+#define BATCH_BYTES	262144
+#define READ_SIZE	65536
+
+struct proposal {
+	struct words w;
+	unsigned char *records[BATCH_CNT];
+	size_t bytes;
+	struct buf input;	/* These bytes are read, but in no batch yet. */
+	uint64_t position;	/* The last record ends here in the input. */
+};
+
+static uint64_t proposed;
+static bool proposing;
+
+static void
+report_failure(void)
+{
+	const struct buf no_titles = { 0 };
+
+	if (!proposing)
+		return;
+	rescue_confirmed_input("raftctl", &no_titles);
+	fprintf(stderr, "%s: proposed %" PRIu64 "\n", getprogname(), proposed);
+}
+
+/* Confirm all records so far, and so many bytes of the next one. */
+static void
+confirm_input(const struct proposal *p, size_t unfinished_len)
+{
+	assert(p->w.cnt == 1);
+	ctl_must(confirm_add_fragment(0, p->position + unfinished_len,
+	    p->input.data, unfinished_len));
+	confirm_submit_milestones();
+}
+
+static void
+send_batch(struct client *c, struct proposal *p)
+{
+	redisReply *r;
+
+	if (p->w.cnt <= 1)
+		return;
+	r = client_write(c, &p->w);
+	reply_expect(r, REDIS_REPLY_INTEGER, 0);
+	freeReplyObject(r);
+	proposed += (uint64_t)p->w.cnt - 1;
+	client_set_begun(c, true);
+	for (int i = 1; i < p->w.cnt; i++)
+		free(p->records[i - 1]);
+	p->w.cnt = 1;
+	p->bytes = 0;
+	confirm_input(p, 0);
+}
+
+static void
+add_record(struct client *c, struct proposal *p, const struct frame_record *rec)
+{
+	unsigned char *copy;
+
+	if (p->w.cnt > BATCH_CNT - 1 || p->bytes + rec->len > BATCH_BYTES)
+		send_batch(c, p);
+	if ((copy = malloc(rec->len + 1)) == NULL)
+		err(EX_OSERR, NULL);
+	memcpy(copy, rec->data, rec->len);
+	p->records[p->w.cnt - 1] = copy;
+	words_add_bytes(&p->w, copy, rec->len);
+	p->bytes += rec->len;
+	p->position += rec->used;
+}
+
+/* qpop blames the first message that is not confirmed. */
+static _Noreturn void
+refuse_large_record(struct client *c, struct proposal *p)
+{
+	if (confirm_is_wanted()) {
+		send_batch(c, p);
+		confirm_show_refusal();
+	}
+	errx(EX_DATAERR, "a record has at most %d bytes", FSM_VALUE_MAX);
+}
+
+/* Add all records that are whole in the input so far. */
+static void
+take_records(struct client *c, struct proposal *p, struct frame_reader *r,
+    bool eof)
+{
+	struct buf *in = &p->input;
+	struct frame_record rec;
+	size_t used = 0;
+	int rc;
+
+	while ((rc = frame_next(r, in->data + used, in->len - used, eof,
+	    &rec)) == 1) {
+		add_record(c, p, &rec);
+		used += rec.used;
+	}
+	if (rc == -1 && errno == EMSGSIZE)
+		refuse_large_record(c, p);
+	if (rc == -1)
+		errx(EX_DATAERR, "the input ends within a record");
+	buf_drop(in, used);
+}
+
+/* Wait for more input.  Return false at its end. */
+static bool
+read_input(struct buf *in)
+{
+	ssize_t got;
+
+	ctl_must(buf_reserve(in, READ_SIZE));
+	do {
+		ctl_await_input(STDIN_FILENO);
+		got = confirm_read(STDIN_FILENO, in->data + in->len, READ_SIZE);
+	} while (got == -1 && errno == EINTR);
+	if (got == -1)
+		err(EX_IOERR, "stdin");
+	in->len += (size_t)got;
+	return got > 0;
+}
+
+static bool
+has_input_paused(void)
+{
+	struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
+
+	return poll(&input, 1, 0) == 0;
+}
+
+void
+ctl_admit_qpop(void)
+{
+	ledger_show_proposer();
+	confirm_start();
+}
+
+int
+ctl_propose(struct client *c, const struct options *opt, int argc, char *argv[])
+{
+	static struct proposal p;
+	struct frame_reader r;
+
+	ctl_check_operands(argc, argv, 0, 0);
+	proposing = true;
+	ctl_tell(report_failure);
+	words_add(&p.w, "PROPOSE");
+	frame_reader_init(&r, &opt->how, FSM_VALUE_MAX);
+	while (read_input(&p.input)) {
+		take_records(c, &p, &r, false);
+		if (!has_input_paused())
+			continue;
+		/* The writer of a live stream wants its records to arrive. */
+		send_batch(c, &p);
+		if (p.input.len > 0 && has_input_paused())
+			confirm_input(&p, p.input.len);
+	}
+	if (p.input.len > 0 && confirm_is_torn(p.position))
+		warnx("qpop ended in the middle of a record, which is not "
+		    "proposed");
+	else
+		take_records(c, &p, &r, true);
+	send_batch(c, &p);
+	buf_release(&p.input);
+	ctl_stop_if_caught();
+	proposing = false;
+	return EX_OK;
+}
