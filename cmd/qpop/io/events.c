@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <unistd.h>
 
 #define EVENTS_MAX	256
@@ -62,6 +63,14 @@ events_make_pipe(int *read_fd, int *write_fd, bool *flag)
 	*read_fd = ends[0];
 	*write_fd = ends[1];
 	return 0;
+}
+
+bool
+pipe_has_writer(int read_fd)
+{
+	struct pollfd pipe_end = { .fd = read_fd };
+
+	return read_fd != -1 && poll(&pipe_end, 1, 0) != 1;
 }
 
 void

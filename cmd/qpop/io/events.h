@@ -28,6 +28,9 @@ void	events_unwatch(int fd);
 /* Make a pipe whose reading end does not block, and sets *flag for new data. */
 int	events_make_pipe(int *read_fd, int *write_fd, bool *flag);
 
+/* Is the writing end of this pipe open anywhere?  read_fd may be -1. */
+bool	pipe_has_writer(int read_fd);
+
 /* Sleep until there is an event or the deadline passes, and set the flags. */
 void	events_wait(struct mono deadline);
 

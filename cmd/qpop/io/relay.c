@@ -10,7 +10,9 @@
 
 #include <sys/ioctl.h>
 #include <sys/param.h>
+#include <sys/queue.h>
 
+#include <assert.h>
 #include <err.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -31,8 +33,11 @@
 #define LINGER_MS	100
 
 struct relay_channel {
+	TAILQ_ENTRY(relay_channel) link;
 	struct relay *relay;
-	int read_fd, write_fd;	/* The pipe; both are -1 until it is used. */
+	int read_fd, write_fd;	/* Our ends of the pipe, or -1. */
+	uint64_t read_len;
+	bool is_orphan;		/* No slot has this channel any more. */
 	bool readable;		/* The pipe may hold data. */
 	struct buf incoming;	/* These bytes are read, but not outgoing. */
 	uint64_t queued_end;	/* Where in stdout our latest bytes will end. */
@@ -55,24 +60,23 @@ struct relay {
 	bool stdout_writable;
 	bool to_terminal;
 	bool mixed_binary;	/* Other output came in the middle of some. */
-	size_t channels_cnt;
-	struct relay_channel channels[];
+	bool is_serial;
+	TAILQ_HEAD(, relay_channel) channels;
+	size_t orphans_cnt, orphans_max;
 };
 
 struct relay *
-relay_open(size_t channels_cnt)
+relay_open(bool is_serial)
 {
-	struct relay *relay;
+	struct relay *relay = calloc(1, sizeof(*relay));
+	size_t files_max = (size_t)sysconf(_SC_OPEN_MAX);
 
-	relay = calloc(1, sizeof(*relay) +
-	    channels_cnt * sizeof(*relay->channels));
 	if (relay == NULL)
 		return NULL;
 	relay->to_terminal = sink_may_block() && isatty(STDOUT_FILENO);
-	relay->channels_cnt = channels_cnt;
-	for (size_t i = 0; i < channels_cnt; i++)
-		relay->channels[i] = (struct relay_channel){ .relay = relay,
-		    .read_fd = -1, .write_fd = -1 };
+	relay->is_serial = is_serial;
+	relay->orphans_max = MIN(RELAY_ORPHANS_MAX, files_max / 16);
+	TAILQ_INIT(&relay->channels);
 	return relay;
 }
 
@@ -90,22 +94,30 @@ has_other_writer(const struct relay_channel *channel)
 	return (pipe_end.revents & POLLIN) != 0;
 }
 
+static void
+free_orphan(struct relay_channel *channel)
+{
+	assert(channel->is_orphan);
+	channel->relay->orphans_cnt--;
+	TAILQ_REMOVE(&channel->relay->channels, channel, link);
+	close_watched_fd(&channel->read_fd);
+	buf_release(&channel->incoming);
+	free(channel);
+}
+
 void
 relay_close(struct relay *relay, bool quiet)
 {
+	struct relay_channel *channel, *next = NULL;
 	bool left_behind = false;
 
-	for (size_t i = 0; i < relay->channels_cnt; i++) {
-		struct relay_channel *channel = &relay->channels[i];
-
-		close_if_open(&channel->write_fd);
+	TAILQ_FOREACH_SAFE(channel, &relay->channels, link, next) {
 		if (!left_behind)
 			left_behind = has_other_writer(channel);
-		close_watched_fd(&channel->read_fd);
-		buf_release(&channel->incoming);
+		free_orphan(channel);
 	}
 	if (left_behind && !quiet)
-		warnx("a process that a command left behind can print no more");
+		warnx(RELAY_LEFT_BEHIND);
 	if (relay->mixed_binary && !quiet)
 		warnx("binary output of parallel jobs was mixed, and may be "
 		    "corrupt; -k keeps each job's output whole");
@@ -114,9 +126,25 @@ relay_close(struct relay *relay, bool quiet)
 }
 
 struct relay_channel *
-relay_get_channel(struct relay *relay, size_t index)
+relay_open_channel(struct relay *relay)
 {
-	return &relay->channels[index];
+	struct relay_channel *channel = malloc(sizeof(*channel));
+
+	if (channel == NULL)
+		err(EX_OSERR, NULL);
+	*channel = (struct relay_channel){ .relay = relay, .read_fd = -1,
+	    .write_fd = -1 };
+	TAILQ_INSERT_TAIL(&relay->channels, channel, link);
+	return channel;
+}
+
+void
+relay_close_channel(struct relay_channel *channel)
+{
+	close_if_open(&channel->write_fd);
+	channel->readable = channel->read_fd != -1;
+	channel->is_orphan = true;
+	channel->relay->orphans_cnt++;
 }
 
 int
@@ -131,7 +159,7 @@ relay_connect(struct relay_channel *channel)
 	 * A serial job is used to a file.  Node's process.exit() drops all that
 	 * a pipe has not taken, so this one takes as much as the disk could.
 	 */
-	if (channel->relay->channels_cnt == 1)
+	if (channel->relay->is_serial)
 		(void)fcntl(channel->write_fd, F_SETPIPE_SZ, SINK_ROOM_MIN);
 	channel->was_connected = true;
 	return channel->write_fd;
@@ -145,6 +173,45 @@ count_unread_bytes(const struct relay_channel *channel)
 	if (channel->read_fd != -1)
 		(void)ioctl(channel->read_fd, FIONREAD, &cnt);
 	return (size_t)cnt;
+}
+
+void
+relay_hand_over(struct relay_channel *channel)
+{
+	if (channel->relay->orphans_cnt < channel->relay->orphans_max)
+		close_if_open(&channel->write_fd);
+}
+
+bool
+relay_has_writer(const struct relay_channel *channel)
+{
+	return channel->write_fd == -1 && pipe_has_writer(channel->read_fd);
+}
+
+bool
+relay_is_backed_up(const struct relay_channel *channel)
+{
+	return count_unread_bytes(channel) >= PIPE_BUF;
+}
+
+uint64_t
+relay_count_read(const struct relay_channel *channel)
+{
+	return channel->read_len;
+}
+
+struct relay_channel *
+relay_renew_channel(struct relay_channel *channel)
+{
+	if (channel->write_fd != -1)
+		return channel;
+	if (relay_has_writer(channel) || count_unread_bytes(channel) > 0) {
+		relay_close_channel(channel);
+		return relay_open_channel(channel->relay);
+	}
+	close_watched_fd(&channel->read_fd);
+	channel->readable = false;
+	return channel;
 }
 
 /* --- our standard output ------------------------------------------------- */
@@ -165,9 +232,11 @@ update_stdout_watch(struct relay *relay, bool waiting)
 static void
 give_up_output(struct relay *relay)
 {
-	for (size_t i = 0; i < relay->channels_cnt; i++) {
-		close_watched_fd(&relay->channels[i].read_fd);
-		close_if_open(&relay->channels[i].write_fd);
+	struct relay_channel *channel;
+
+	TAILQ_FOREACH(channel, &relay->channels, link) {
+		close_watched_fd(&channel->read_fd);
+		close_if_open(&channel->write_fd);
 	}
 	relay->outgoing.len = 0;
 	update_stdout_watch(relay, false);
@@ -223,8 +292,10 @@ note_completed_flush(const struct relay_channel *channel)
 static void
 break_off_record(struct relay *relay)
 {
-	for (size_t i = 0; i < relay->channels_cnt; i++)
-		note_completed_flush(&relay->channels[i]);
+	const struct relay_channel *channel;
+
+	TAILQ_FOREACH(channel, &relay->channels, link)
+		note_completed_flush(channel);
 	sink_break_off(relay->written - relay->record_end);
 }
 
@@ -266,8 +337,14 @@ read_pipe(struct relay_channel *channel)
 		err(EX_OSERR, NULL);
 	n = read(channel->read_fd, incoming->data + incoming->len, READ_SIZE);
 	channel->readable = n == (ssize_t)READ_SIZE;
+	if (n == 0)
+		close_watched_fd(&channel->read_fd);
 	if (n <= 0)
 		return false;
+	/* One event may stand for both the last bytes and the end. */
+	if (channel->is_orphan)
+		channel->readable = true;
+	channel->read_len += (uint64_t)n;
 	incoming->len += (size_t)n;
 	channel->flush_unread -= MIN((size_t)n, channel->flush_unread);
 	return true;
@@ -352,26 +429,39 @@ advance_flush(struct relay_channel *channel)
 	channel->flush_end = channel->queued_end;
 }
 
+/* No flush ends an orphan's long line, so the others must not wait for it. */
+static void
+advance_orphan(struct relay_channel *channel)
+{
+	channel->relay->in_mid_line = NULL;
+	if (channel->read_fd != -1)
+		return;
+	move_to_outgoing(channel, channel->incoming.len);
+	note_completed_flush(channel);
+	free_orphan(channel);
+}
+
 bool
 relay_copy(struct relay *relay)
 {
 	const struct relay_channel *in_mid_line = relay->in_mid_line;
 	bool has_room = relay->outgoing.len < OUTGOING_MAX;
+	struct relay_channel *channel, *next = NULL;
 	bool advanced = false;
 
 	if (sink_is_broken()) {
 		give_up_output(relay);
 		return false;
 	}
-	for (size_t i = 0; i < relay->channels_cnt; i++) {
-		struct relay_channel *channel = &relay->channels[i];
-
+	TAILQ_FOREACH_SAFE(channel, &relay->channels, link, next) {
 		if (has_room && read_pipe(channel))
 			advanced = true;
 		if (relay->in_mid_line != NULL && relay->in_mid_line != channel)
 			continue;
 		move_lines(channel);
 		advance_flush(channel);
+		if (channel->is_orphan)
+			advance_orphan(channel);
 	}
 	if (write_some_outgoing(relay))
 		advanced = true;

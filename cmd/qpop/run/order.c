@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/qpop/io/events.h"
 #include "lib/exits.h"
 #include "lib/fsdur.h"
 #include "lib/qcli/say.h"
@@ -431,6 +432,12 @@ place_connect(struct place *place)
 }
 
 bool
+place_has_writer(const struct place *place)
+{
+	return pipe_has_writer(place->output.pipe_fd);
+}
+
+bool
 place_was_notified(struct place *place)
 {
 	bool is_new = place->notified && !place->slot_knows;
@@ -465,7 +472,7 @@ place_end_output(struct place *place, bool succeeded)
 	place->succeeded = succeeded;
 	if (succeeded && has_writer == 1 && !order->told_left_behind &&
 	    !order->source->consumer->o->quiet) {
-		warnx("a process that a command left behind can print no more");
+		warnx(RELAY_LEFT_BEHIND);
 		order->told_left_behind = true;
 	}
 	return 0;

@@ -52,6 +52,9 @@ int	place_connect(struct place *place);
 /* Has qctl cancelled any message of the line since the last call? */
 bool	place_was_notified(struct place *place);
 
+/* Can a process of the job still print? */
+bool	place_has_writer(const struct place *place);
+
 /* The command has ended.  Returns -1 if some of its output was lost. */
 int	place_end_output(struct place *place, bool succeeded);
 

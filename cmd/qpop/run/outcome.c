@@ -229,15 +229,19 @@ outcome_decide(struct delivery *delivery, const struct errlog *errlog)
 		report_failure(delivery);
 }
 
+bool
+outcome_is_stop(int status)
+{
+	return status == EX_CANNOTRUN || status == EX_NOTFOUND ||
+	    status == XARGS_STOP;
+}
+
 int
 outcome_check_stop(const struct delivery *delivery)
 {
 	int status = delivery->status;
 
-	if (delivery->end != END_BY_ITSELF)
-		return 0;
-	if (status != EX_CANNOTRUN && status != EX_NOTFOUND &&
-	    status != XARGS_STOP)
+	if (delivery->end != END_BY_ITSELF || !outcome_is_stop(status))
 		return 0;
 	source_warn(delivery->source, delivery->message.seq,
 	    "exit status %d: taking no more messages", status);

@@ -23,6 +23,9 @@ int	outcome_read_status(const struct options *options, int wait_status);
 /* Set the delivery's fate from its end and status, and report it. */
 void	outcome_decide(struct delivery *delivery, const struct errlog *errlog);
 
+/* Does this status of a command ask qpop to take no more messages? */
+bool	outcome_is_stop(int status);
+
 /*
  * If the delivery's status asks qpop to take no more messages, say so and
  * return qpop's exit status.  Otherwise return 0.

@@ -26,12 +26,14 @@
 #define FILES_PER_SOURCE	\
 	(64U + SINK_PENDING_COMMANDS_MAX * QUEUE_CLAIM_FDS)
 #define FILES_PER_SLOT		10U
+#define REPLACED_SLOTS_MAX	256U
 
 struct run {
 	struct supply supply;
 	struct pool pool;
-	struct slot *slots[QPOP_JOBS_MAX];
-	size_t slots_cnt;
+	/* The first -P slots take jobs.  The others have been replaced. */
+	struct slot *slots[QPOP_JOBS_MAX + REPLACED_SLOTS_MAX];
+	size_t slots_cnt, slots_max;
 	bool signals_readable;
 	bool sigpipe_was_ignored;
 	bool exhausted;		/* No further message is to be expected. */
@@ -88,7 +90,7 @@ count_busy_slots(const struct run *run)
 {
 	size_t cnt = 0;
 
-	for (size_t i = 0; i < run->slots_cnt; i++)
+	for (size_t i = 0; i < run->pool.options->jobs; i++)
 		if (!slot_is_idle(run->slots[i]))
 			cnt++;
 	return cnt;
@@ -155,6 +157,32 @@ next_inspection(const struct run *run)
 	return at;
 }
 
+static void
+close_replaced_slots(struct run *run)
+{
+	size_t kept_cnt = run->pool.options->jobs;
+
+	for (size_t i = kept_cnt; i < run->slots_cnt; i++) {
+		if (slot_is_idle(run->slots[i]))
+			slot_close(run->slots[i]);
+		else
+			run->slots[kept_cnt++] = run->slots[i];
+	}
+	run->slots_cnt = kept_cnt;
+}
+
+static void
+replace_lingering_slots(struct run *run)
+{
+	for (unsigned int i = 0; i < run->pool.options->jobs; i++) {
+		if (run->slots_cnt == run->slots_max ||
+		    !slot_can_be_replaced(run->slots[i]))
+			continue;
+		run->slots[run->slots_cnt++] = run->slots[i];
+		run->slots[i] = slot_open(&run->pool, i + 1);
+	}
+}
+
 /* Returns true if more output can be passed on without waiting. */
 static bool
 serve_slots(struct run *run)
@@ -175,6 +203,8 @@ serve_slots(struct run *run)
 	more_output = relay_copy(run->pool.relay);
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		slot_settle(run->slots[i]);
+	close_replaced_slots(run);
+	replace_lingering_slots(run);
 	if (run->pool.order != NULL)
 		more_output = order_step(run->pool.order);
 	return more_output;
@@ -188,7 +218,7 @@ find_roomiest_slot(const struct run *run, uint64_t *total)
 	uint64_t most = 0;
 
 	*total = 0;
-	for (size_t i = 0; i < run->slots_cnt; i++) {
+	for (size_t i = 0; i < run->pool.options->jobs; i++) {
 		uint64_t room = slot_room(run->slots[i]);
 
 		*total += room;
@@ -338,21 +368,29 @@ run_one_turn(struct run *run)
 	return true;
 }
 
-/* Many slots need many descriptors.  Commands keep the old limit. */
-static void
+/*
+ * Many slots need many descriptors.  Commands keep the old limit.
+ * Returns the number of replaced slots for which the limit has room.
+ */
+static size_t
 raise_file_limit(const struct options *options)
 {
 	rlim_t sources = options->first_cnt + 1;
 	rlim_t per_slot = FILES_PER_SLOT + QUEUE_CLAIM_FDS * sources;
 	rlim_t needed = FILES_PER_SOURCE * sources + per_slot * options->jobs;
+	rlim_t wanted = needed + per_slot * REPLACED_SLOTS_MAX;
 	struct rlimit files;
 
-	if (options->keep_order)
-		needed += ORDER_FILES_WANTED;
-	if (getrlimit(RLIMIT_NOFILE, &files) == -1 || files.rlim_cur >= needed)
-		return;
-	files.rlim_cur = MIN(needed, files.rlim_max);
-	(void)setrlimit(RLIMIT_NOFILE, &files);
+	wanted += options->keep_order ? ORDER_FILES_WANTED : RELAY_ORPHANS_MAX;
+	if (getrlimit(RLIMIT_NOFILE, &files) == -1)
+		return 0;
+	if (files.rlim_cur < wanted) {
+		files.rlim_cur = MIN(wanted, files.rlim_max);
+		(void)setrlimit(RLIMIT_NOFILE, &files);
+	}
+	if (files.rlim_cur < needed)
+		return 0;
+	return MIN(REPLACED_SLOTS_MAX, (files.rlim_cur - needed) / per_slot);
 }
 
 static int
@@ -392,10 +430,10 @@ run_commands(struct run *run, struct consumer *consumer)
 	struct pool *pool = &run->pool;
 	int status;
 
-	raise_file_limit(options);
+	run->slots_max = options->jobs + raise_file_limit(options);
 	supply_init(&run->supply, consumer);
 	pool->supply = &run->supply;
-	pool->relay = relay_open(options->jobs);
+	pool->relay = relay_open(options->jobs == 1);
 	if (pool->relay == NULL || events_open() == -1)
 		err(EX_OSERR, NULL);
 	if (options->keep_order)

@@ -32,7 +32,7 @@ slot_open(struct pool *pool, unsigned int number)
 	if (slot == NULL)
 		err(EX_OSERR, NULL);
 	*slot = (struct slot){ .pool = pool, .number = number,
-	    .channel = relay_get_channel(pool->relay, number - 1),
+	    .channel = relay_open_channel(pool->relay),
 	    .errlog.fd = -1, .input_fd = -1, .report_fd = -1 };
 	TAILQ_INIT(&slot->running);
 	TAILQ_INIT(&slot->ended);
@@ -51,6 +51,7 @@ slot_close(struct slot *slot)
 		queue_holder_close(supply->sources[i].consumer->q,
 		    slot->holders[i]);
 	worker_close(slot->worker);
+	relay_close_channel(slot->channel);
 	free(slot);
 }
 
@@ -93,6 +94,7 @@ slot_release_process(struct slot *slot)
 	slot->errlog = (struct errlog){ .fd = -1 };
 	close_if_open(&slot->input_fd);
 	close_if_open(&slot->report_fd);
+	slot->channel = relay_renew_channel(slot->channel);
 	slot->prints_directly = false;
 	slot->must_restart = false;
 	slot->state = SLOT_EMPTY;

@@ -5,6 +5,9 @@
  * ended and their output has been passed on.  If qpop stopped the command, that
  * includes the end of all its processes.  Under -k, order.h has the output, and
  * takes the messages over when the command has ended.
+ *
+ * A filter such as tee(1) ends after the command that started it.  So a slot
+ * lingers for a while if the pipe is still open, and a new slot replaces it.
  */
 #ifndef CMD_QPOP_RUN_SLOT_H
 #define CMD_QPOP_RUN_SLOT_H
@@ -47,6 +50,9 @@ struct slot;
 /* Slots are numbered from 1. */
 struct slot *slot_open(struct pool *pool, unsigned int number);
 void	slot_close(struct slot *slot);
+
+/* Does the slot only wait for late output, so that another may replace it? */
+bool	slot_can_be_replaced(const struct slot *slot);
 
 /* The number of messages that the slot could start now. */
 uint64_t slot_room(const struct slot *slot);

@@ -1,13 +1,13 @@
 /*
  * slot_inside: what the files of slot.h share.
  *
- *	EMPTY -> RUNNING -> [DISMISSED] -> [STOPPING] -> ENDED -> EMPTY
+ *   EMPTY -> RUNNING -> [DISMISSED] -> [STOPPING | LINGERING] -> ENDED -> EMPTY
  *
  * A command goes through these states once for its messages.  A worker stays
  * RUNNING while its messages come and go.
  *
  * slot_start.c leads to RUNNING, slot.c to DISMISSED, slot_watch.c to STOPPING,
- * and slot_end.c to the last two.
+ * slot_linger.c to LINGERING, and slot_end.c to the last two.
  */
 #ifndef CMD_QPOP_RUN_SLOT_INSIDE_H
 #define CMD_QPOP_RUN_SLOT_INSIDE_H
@@ -21,6 +21,7 @@ enum slot_state {
 	SLOT_RUNNING,
 	SLOT_DISMISSED,		/* The worker has got end of file. */
 	SLOT_STOPPING,		/* We have told all processes to end. */
+	SLOT_LINGERING,		/* The command has exited, but more may come. */
 	SLOT_ENDED,		/* The last output is yet to be passed on. */
 };
 
@@ -30,7 +31,8 @@ struct slot {
 	enum slot_state state;
 	enum end_reason end;	/* Why the current process ends. */
 	struct job *job;	/* It is NULL while the slot is empty. */
-	struct mono time_limit;	/* For a command, or a dismissed worker. */
+	struct mono time_limit;	/* For a command, a dismissal, or lingering. */
+	uint64_t read_at_exit;	/* relay_count_read() when lingering began. */
 
 	struct deliveries running;	/* A command works on these. */
 	struct deliveries ended;	/* These wait for their output. */
@@ -74,6 +76,14 @@ void	slot_leave_place(struct slot *slot);
 
 /* Send the worker its waiting messages, and start it if need be. */
 void	slot_feed_worker(struct slot *slot);
+
+/* --- slot_linger.c ------------------------------------------------------- */
+
+/* The command has ended.  Returns true as long as slot_end_job() must wait. */
+bool	slot_linger(struct slot *slot);
+
+/* The time by which slot_linger() must be called again. */
+struct mono slot_linger_deadline(const struct slot *slot);
 
 /* --- slot_end.c ---------------------------------------------------------- */
 

@@ -137,6 +137,8 @@ start_process(struct slot *slot)
 		status = launch_command(slot, &plan);
 	if (slot->place != NULL)
 		close_if_open(&plan.stdout_fd);
+	else
+		relay_hand_over(slot->channel);
 	if (status != EX_OK) {
 		on_failed_start(slot, status);
 		return;

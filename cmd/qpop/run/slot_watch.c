@@ -56,6 +56,8 @@ slot_deadline(const struct slot *slot)
 		return MONO_NEVER;
 	if (slot->state == SLOT_STOPPING)
 		return job_deadline(slot->job);
+	if (slot->state == SLOT_LINGERING)
+		return slot_linger_deadline(slot);
 	if (slot->state == SLOT_RUNNING && slot->worker != NULL)
 		return worker_deadline(slot->worker);
 	return slot->time_limit;
@@ -96,9 +98,9 @@ slot_step(struct slot *slot)
 		warnx("%s: " CHILD_NO_TERMINAL, pool->options->command[0]);
 		pool->told_no_terminal = true;
 	}
-	if (slot->state != SLOT_STOPPING)
+	if (slot->state == SLOT_RUNNING || slot->state == SLOT_DISMISSED)
 		supervise_command(slot);
-	if (job_step(slot->job) == JOB_ENDED)
+	if (job_step(slot->job) == JOB_ENDED && !slot_linger(slot))
 		slot_end_job(slot);
 }
 
@@ -147,7 +149,7 @@ void
 slot_inspect(struct slot *slot)
 {
 	slot_copy_stderr(slot);
-	if (!slot_is_working(slot))
+	if (!slot_is_working(slot) || slot->state == SLOT_LINGERING)
 		return;
 	if (slot->worker != NULL && slot->state == SLOT_RUNNING)
 		worker_check_startup(slot->worker);
