@@ -105,18 +105,24 @@ share_set(int fd, int dirfd, mode_t mode, gid_t gid)
 
 /* --- files --------------------------------------------------------------- */
 
-int
-share_new(int dirfd, const char *name, mode_t mode, gid_t gid)
+static int
+create_by_name(int dirfd, const char *name, mode_t mode, gid_t gid)
 {
 	int fd;
 
-	if (unlinkat(dirfd, name, 0) == -1 && errno != ENOENT)
-		return -1;
 	fd = openat(dirfd, name, O_RDWR | O_CREAT | O_EXCL | FSDUR_INSIDE,
 	    0600);
 	if (fd != -1 && share_set(fd, dirfd, mode, gid) == -1)
 		return fail_unlink(fd, dirfd, name, 0);
 	return fd;
+}
+
+int
+share_new(int dirfd, const char *name, mode_t mode, gid_t gid)
+{
+	if (unlinkat(dirfd, name, 0) == -1 && errno != ENOENT)
+		return -1;
+	return create_by_name(dirfd, name, mode, gid);
 }
 
 int
@@ -129,6 +135,8 @@ share_create(int dirfd, mode_t mode, gid_t gid, char tmp[SHARE_TMP_SIZE])
 int
 share_name(int dirfd, const char *tmp, const char *name)
 {
+	struct stat st;
+
 	if (fsdur_fault_point("rename") == -1)
 		return -1;
 	if (renameat2(dirfd, tmp, dirfd, name, RENAME_NOREPLACE) == 0)
@@ -143,7 +151,14 @@ share_name(int dirfd, const char *tmp, const char *name)
 		(void)unlinkat(dirfd, tmp, 0);
 		return 0;
 	}
-	if (errno != EPERM || mkdirat(dirfd, name, 0700) == -1)
+	if (errno != EPERM ||
+	    fstatat(dirfd, tmp, &st, AT_SYMLINK_NOFOLLOW) == -1)
+		return -1;
+	if (!S_ISDIR(st.st_mode)) {
+		errno = EOPNOTSUPP;
+		return -1;
+	}
+	if (mkdirat(dirfd, name, 0700) == -1)
 		return -1;
 	if (renameat(dirfd, tmp, dirfd, name) == 0)
 		return 0;
@@ -170,6 +185,12 @@ share_open(int dirfd, const char *name, mode_t mode, gid_t gid)
 		if (share_name(dirfd, tmp, name) == 0)
 			continue;
 		(void)fail_unlink(-1, dirfd, tmp, 0);
+		/* exFAT has no links, and no owners that must be set first. */
+		if (errno == EOPNOTSUPP) {
+			fd = create_by_name(dirfd, name, mode, gid);
+			if (fd != -1)
+				return fd;
+		}
 		/* Somebody was quicker, or swept the directory. */
 		if (errno != EEXIST && errno != ENOENT)
 			return -1;

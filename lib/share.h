@@ -57,7 +57,7 @@ int	share_new(int dirfd, const char *name, mode_t mode, gid_t gid);
 /*
  * Give what is called tmp the name `name`, unless that exists: EEXIST, and tmp
  * is still there.  Works for files and directories.  The directory is not
- * synced.
+ * synced.  EOPNOTSUPP: the file system cannot do this for a file.
  */
 int	share_name(int dirfd, const char *tmp, const char *name);
 

@@ -289,3 +289,13 @@ C
 	    umount mount'
 	assert_eq "${lines[*]}$stderr" '100 100 100'
 }
+
+# exfat-fuse gives these two answers.  Mounting it would need a loop device.
+@test "--into: a new file is created on a file system without links" {
+	qpush q a b
+	run -0 strace -o trace -e inject=renameat2:error=EINVAL:when=1 \
+	    -e inject=linkat:error=EPERM qpop --into out q
+	grep 'linkat.*"out".*INJECTED' trace
+	assert_file out $'a\nb'
+	assert_eq "$stderr$(stat -c %a out)" 600
+}
