@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,6 +33,7 @@
 static uint64_t earlier_jobs;
 /* The group had so many dead letters before this run, which made new_dead. */
 static uint64_t earlier_dead, new_dead;
+static bool told_to_append;
 
 static bool
 is_rule_in_force(const struct options *options)
@@ -90,14 +92,14 @@ quote_source(const struct options *options)
 void
 missing_advise_appending(const struct options *options)
 {
-	static bool was_said;
 	struct stat st;
 
 	/* A terminal and /dev/null have nothing to lose. */
-	if (was_said || options->into != NULL || options->results != NULL ||
-	    fstat(STDOUT_FILENO, &st) == -1 || S_ISCHR(st.st_mode))
+	if (told_to_append || options->into != NULL ||
+	    options->results != NULL || fstat(STDOUT_FILENO, &st) == -1 ||
+	    S_ISCHR(st.st_mode))
 		return;
-	was_said = true;
+	told_to_append = true;
 	warnx("to keep the output so far, append that of the next run with >>");
 }
 
@@ -376,8 +378,8 @@ report_to_terminal(const struct consumer *consumer,
 	report_untaken(consumer, group->ready);
 }
 
-void
-missing_report_end(const struct consumer *consumer, int status)
+static void
+report_jobs_left(const struct consumer *consumer, int status)
 {
 	const struct options *options = consumer->o;
 	struct queue_group_stats group;
@@ -401,4 +403,41 @@ missing_report_end(const struct consumer *consumer, int status)
 		return;
 	if (group.depth > 0)
 		missing_advise_appending(options);
+}
+
+static bool
+would_allow_into(const struct options *options)
+{
+	return queue_is_directory(options->path) && !options->nameless &&
+	    !options->once && !options->worker && options->first_cnt == 0;
+}
+
+/* ^C also ends a gzip or sort after qpop, with the results in its buffer. */
+static void
+report_interrupted_reader(const struct consumer *consumer)
+{
+	const struct options *options = consumer->o;
+	bool has_printed = consumer->taken > 0 && options->results == NULL;
+
+	if (options->keep_order)
+		has_printed = sink_count_messages() > 0;
+	if (consumer->fatal_signal != SIGINT || options->quiet ||
+	    !has_printed || !sink_has_unconfirming_reader())
+		return;
+	/* tempqueue.h gives its own advice to append. */
+	if (!told_to_append && !options->keep_order && !options->nameless)
+		return;
+	warnx("if the reader of the pipe was interrupted too, it may have lost "
+	    "results, and the next run will not repeat them");
+	if (would_allow_into(options))
+		warnx("to lose none, use --into file, and give the finished "
+		    "file to the reader");
+}
+
+void
+missing_report_end(const struct consumer *consumer, int status)
+{
+	report_jobs_left(consumer, status);
+	if (is_attended(consumer->o))
+		report_interrupted_reader(consumer);
 }

@@ -19,6 +19,7 @@
 
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "proc.h"
 
 #define SEARCH_GAP_MIN_NS	(5 * NUM_NS_PER_MS)
 #define SEARCH_GAP_MAX_NS	(100 * NUM_NS_PER_MS)
@@ -30,6 +31,7 @@ struct job {
 	enum job_scope scope;
 	pid_t pid;		/* The command, or 0 once it has been reaped. */
 	int wait_status;
+	struct proc_stat at_exit;	/* It is read in the foreground only. */
 	struct child_tree tree;
 	int own_mark_fd;	/* The mark if this file made it, or -1. */
 	bool foreground;
@@ -258,6 +260,27 @@ job_in_foreground(const struct job *job)
 }
 
 bool
+job_ignored_signal(const struct job *job, int sig)
+{
+	return proc_ignores(&job->at_exit, sig);
+}
+
+/* EIO comes between the end of a pseudo-terminal's master and the hangup. */
+bool
+job_has_lost_terminal(const struct job *job)
+{
+	int fd;
+
+	if (!job->foreground)
+		return false;
+	fd = open("/dev/tty", O_RDONLY | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
+	if (fd == -1)
+		return errno == ENXIO || errno == EIO;
+	(void)close(fd);
+	return false;
+}
+
+bool
 job_wants_terminal(struct job *job)
 {
 	bool wants = job->wants_terminal;
@@ -345,15 +368,36 @@ record_change(struct job *job, int wait_status)
 		record_exit(job, wait_status);
 }
 
+/*
+ * As waitpid(2) for any change of any child.  A command in the foreground is
+ * examined first, because only its zombie shows which signals it ignored.
+ */
+static pid_t
+collect_change(int *wait_status)
+{
+	const int changes = WNOHANG | WUNTRACED | WCONTINUED;
+	struct job *companion = find_companion();
+	siginfo_t info = { .si_pid = 0 };
+
+	if (companion == NULL || !companion->foreground)
+		return waitpid(-1, wait_status, changes);
+	(void)waitid(P_ALL, 0, &info, changes | WEXITED | WNOWAIT);
+	if (info.si_pid == 0)
+		return 0;
+	if (info.si_pid == companion->pid &&
+	    proc_stat(info.si_pid, &companion->at_exit) != 1)
+		companion->at_exit.ignored_signals = 0;
+	return waitpid(info.si_pid, wait_status, changes);
+}
+
 static void
 reap_children(void)
 {
-	const int changes = WNOHANG | WUNTRACED | WCONTINUED;
 	struct job *job;
 	int wait_status;
 	pid_t pid;
 
-	while ((pid = waitpid(-1, &wait_status, changes)) > 0)
+	while ((pid = collect_change(&wait_status)) > 0)
 		LIST_FOREACH(job, &jobs, link)
 			if (job->pid == pid)
 				record_change(job, wait_status);

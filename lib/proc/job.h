@@ -144,6 +144,15 @@ pid_t	job_pid(const struct job *job);
 bool	job_in_foreground(const struct job *job);
 
 /*
+ * Did the command of a job in the foreground ignore this signal when it exited?
+ * The answer is false if /proc does not tell.
+ */
+bool	job_ignored_signal(const struct job *job, int sig);
+
+/* Was the job started in the foreground of a terminal that has since gone? */
+bool	job_has_lost_terminal(const struct job *job);
+
+/*
  * Returns true once each time that a job in the background is suspended for
  * using the terminal.  No shell sees that, so print CHILD_NO_TERMINAL.
  */

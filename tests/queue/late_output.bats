@@ -8,9 +8,10 @@ load ../support/helpers
 setup() {
 	setup_test
 	mkfifo gate
+	echo 'exec sleep 0.01' >tick
 	# The filter prints only when qpop has seen the end of the script.
 	cat >job <<-'EOF'
-	exec > >(while kill -0 $$ 2>&-; do sleep 0.01; done; exec tee -a log)
+	exec > >(while kill -0 $$ 2>&-; do sh tick; done; exec tee -a log)
 	echo "$1"
 	exit "${STATUS-0}"
 	EOF

@@ -106,6 +106,8 @@ handle_signals(struct run *run)
 		return;
 	run->signals_readable = false;
 	while (job_signals_next(&received)) {
+		for (size_t i = 0; i < run->slots_cnt; i++)
+			slot_note_signal(run->slots[i], &received);
 		if (run->pool.signal.number == 0) {
 			run->pool.signal = received;
 			queue_interrupt();

@@ -97,6 +97,7 @@ slot_release_process(struct slot *slot)
 	slot->channel = relay_renew_channel(slot->channel);
 	slot->prints_directly = false;
 	slot->must_restart = false;
+	slot->terminal_signal = 0;
 	slot->state = SLOT_EMPTY;
 	slot->end = END_BY_ITSELF;
 }

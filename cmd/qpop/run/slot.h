@@ -75,6 +75,9 @@ void	slot_inspect(struct slot *slot);
 /* The time by which slot_step() must be called again, or MONO_NEVER. */
 struct mono slot_deadline(const struct slot *slot);
 
+/* qpop has received a signal, which the terminal may have sent to the job. */
+void	slot_note_signal(struct slot *slot, const struct job_signal *received);
+
 /* Pass a signal on to a busy command.  Its try will not count. */
 void	slot_interrupt(struct slot *slot, const struct job_signal *received);
 

@@ -91,6 +91,36 @@ commit_result(struct slot *slot, bool succeeded)
 	}
 }
 
+/* Many programs tidy up at ^C, and exit with 0 although work is left. */
+static bool
+was_stopped_by_terminal(const struct slot *slot)
+{
+	if (slot->terminal_signal == 0)
+		return false;
+	if (job_wait_status(slot->job) != 0)
+		return true;
+	return !slot->pool->options->once &&
+	    !job_ignored_signal(slot->job, slot->terminal_signal);
+}
+
+/* The user may believe that a job with status 0 is done. */
+static void
+report_stopped_success(const struct slot *slot)
+{
+	const struct delivery *delivery;
+
+	if (slot->pool->options->quiet || slot->pool->options->once)
+		return;
+	TAILQ_FOREACH(delivery, &slot->running, link) {
+		if (delivery->end != END_INTERRUPTED)
+			continue;
+		source_warn(delivery->source, delivery->message.seq, "the job "
+		    "was interrupted, so it returns to the queue although it "
+		    "exited with 0");
+		return;
+	}
+}
+
 void
 slot_end_job(struct slot *slot)
 {
@@ -101,9 +131,7 @@ slot_end_job(struct slot *slot)
 
 	/* The command's last words come before our own report. */
 	errlog_copy(&slot->errlog, false);
-	/* ^C has reached both of us, and the command did not finish. */
-	if (job_in_foreground(slot->job) && wait_status != 0 &&
-	    slot->pool->signal.from_terminal)
+	if (was_stopped_by_terminal(slot))
 		slot->end = END_INTERRUPTED;
 	succeeded = status == 0 && slot->end == END_BY_ITSELF;
 	if (succeeded && slot->input_fd != -1)
@@ -124,6 +152,8 @@ slot_end_job(struct slot *slot)
 	else if (slot->report_fd != -1)
 		outcome_read_reports(&slot->running, slot->report_fd,
 		    slot->pool->options->quiet);
+	if (slot->terminal_signal != 0 && wait_status == 0)
+		report_stopped_success(slot);
 	TAILQ_CONCAT(&slot->ended, &slot->running, link);
 	relay_request_flush(slot->channel, true);
 	slot->state = SLOT_ENDED;

@@ -30,6 +30,7 @@ struct slot {
 	unsigned int number;
 	enum slot_state state;
 	enum end_reason end;	/* Why the current process ends. */
+	int terminal_signal;	/* ^C or a hangup has hit the job; or 0. */
 	struct job *job;	/* It is NULL while the slot is empty. */
 	struct mono time_limit;	/* For a command, a dismissal, or lingering. */
 	uint64_t read_at_exit;	/* relay_count_read() when lingering began. */

@@ -1,4 +1,4 @@
-/* slot_linger: after a command has exited, wait for the rest of its output. */
+/* slot_linger: after a command has exited, wait for late output or a hangup. */
 
 #include "slot_inside.h"
 
@@ -9,11 +9,21 @@
 #define LINGER_NS	(3 * NUM_NS_PER_S)
 #define LATE_BYTES_MAX	(UINT64_C(16) << 20)
 
+/* A command that reads the terminal ends before the shell sends SIGHUP. */
+static bool
+expects_hangup(const struct slot *slot)
+{
+	return slot->terminal_signal == 0 && job_has_lost_terminal(slot->job) &&
+	    !job_ignored_signal(slot->job, SIGHUP);
+}
+
 static bool
 expects_more(const struct slot *slot)
 {
 	if (slot->end != END_BY_ITSELF)
 		return false;
+	if (expects_hangup(slot))
+		return true;
 	if (slot->place != NULL)
 		return place_has_writer(slot->place);
 	return relay_has_writer(slot->channel);
@@ -62,5 +72,5 @@ slot_can_be_replaced(const struct slot *slot)
 		return false;
 	status = outcome_read_status(slot->pool->options,
 	    job_wait_status(slot->job));
-	return !outcome_is_stop(status);
+	return !outcome_is_stop(status) && !expects_hangup(slot);
 }

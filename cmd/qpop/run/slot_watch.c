@@ -21,6 +21,17 @@ stop_processes(struct slot *slot, enum end_reason reason)
 	job_stop(slot->job, NULL);
 }
 
+/* The kernel tells only the shell of a hangup, and the shell tells its jobs. */
+void
+slot_note_signal(struct slot *slot, const struct job_signal *received)
+{
+	if (!has_processes(slot) || !job_in_foreground(slot->job))
+		return;
+	if (received->from_terminal ||
+	    (received->number == SIGHUP && job_has_lost_terminal(slot->job)))
+		slot->terminal_signal = received->number;
+}
+
 void
 slot_interrupt(struct slot *slot, const struct job_signal *received)
 {

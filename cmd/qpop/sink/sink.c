@@ -358,6 +358,14 @@ sink_is_disk_full(void)
 	    has_disk_less_than(FULL_DISK_ROOM);
 }
 
+bool
+sink_has_unconfirming_reader(void)
+{
+	if (sink.kind != SINK_PLAIN && sink.kind != SINK_READER)
+		return false;
+	return sink.stdout_type == S_IFIFO || sink.stdout_type == S_IFSOCK;
+}
+
 void
 sink_probe_reader(void)
 {

@@ -196,6 +196,9 @@ bool	sink_is_at_risk(void);
 /* Is the output a file on a disk so full that a write may have failed? */
 bool	sink_is_disk_full(void);
 
+/* Does output go to a reader that never tells whether it has stored it? */
+bool	sink_has_unconfirming_reader(void);
+
 /* Find out, without writing, whether the reader has left. */
 void	sink_probe_reader(void);
 
