@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include <poll.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -59,10 +60,24 @@ is_output_piped(void)
 	return S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode);
 }
 
+/*
+ * A shell without job control leaves "command &" in the foreground process
+ * group, but starts it with SIGQUIT ignored.
+ */
+static bool
+is_background_job_of_script(void)
+{
+	struct sigaction action;
+
+	return sigaction(SIGQUIT, NULL, &action) == 0 &&
+	    action.sa_handler == SIG_IGN;
+}
+
 void
 progress_enable(int64_t gap_ns)
 {
-	progress.enabled = isatty(STDERR_FILENO) && !is_output_piped();
+	progress.enabled = isatty(STDERR_FILENO) && !is_output_piped() &&
+	    !is_background_job_of_script();
 	progress.gap_ns = gap_ns;
 	progress.draw_at = mono_after(FIRST_DRAW_NS);
 }

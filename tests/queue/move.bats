@@ -121,7 +121,7 @@ list() { qctl dump "$1" | jq -c '[.key, .id, .payload, .due]'; }
 @test "qctl move: a terminal shows progress" {
 	qctl create new max-messages=1
 	qpush old a b
-	spawn script -qfec 'qctl move old new' screen
+	spawn env --default-signal=QUIT script -qfec 'qctl move old new' screen
 	wait_until 20 grep -q 'waiting for room' screen
 	qpop new
 	wait_status 0

@@ -6,7 +6,10 @@ bats_require_minimum_version 1.8.0
 load ../support/helpers
 load ../support/terminal
 
-at_terminal() { TERM=vt100 script -qec "$1" /dev/null </dev/null | tr -d '\r'; }
+at_terminal() {
+	env --default-signal TERM=vt100 script -qec "$1" /dev/null </dev/null |
+	    tr -d '\r'
+}
 
 # bats test_tags=timed
 @test "progress: counts the jobs, fits the width, and makes way for output" {

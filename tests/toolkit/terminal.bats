@@ -10,7 +10,9 @@ setup() {
 	need_programs qpush partsim raftctl raftnode cap-demo lincheck
 }
 
-at_terminal() { SHELL=$BASH script -qec "$1" /dev/null </dev/null; }
+at_terminal() {
+	env --default-signal SHELL="$BASH" script -qec "$1" /dev/null </dev/null
+}
 
 # --- progress ----------------------------------------------------------------
 
