@@ -167,13 +167,16 @@ history_to_stdout(const struct recording *r)
 {
 	/* It stays open, so that a reader prints its verdict after ours. */
 	static FILE *out;
+	enum history which = OF_STRONG;
 	int fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
 
 	if (fd == -1 || dup2(STDERR_FILENO, STDOUT_FILENO) == -1)
 		err(EX_OSERR, "stdout");
+	if (r->o->level == LEVEL_EVENTUAL)
+		which = OF_EVENTUAL;
 	out = fdopen(fd, "w");
 	if (out != NULL) {
-		(void)history_print(r, out, OF_STRONG);
+		(void)history_print(r, out, which);
 		if (fflush(out) == 0 && !ferror(out))
 			return EX_OK;
 	}

@@ -25,8 +25,8 @@ int	history_keep(const struct recording *r, enum history which);
 int	history_close(FILE *f, const char *path);
 
 /*
- * For "--history -": print the strong history, and send all later output to
- * standard error.  Returns as history_keep().
+ * For "--history -": print the strong history, or with -c eventual the eventual
+ * one.  All later output goes to standard error.  Returns as history_keep().
  */
 int	history_to_stdout(const struct recording *r);
 
