@@ -15,6 +15,8 @@
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/opt.h"
+#include "lib/qpipe/presence.h"
+#include "lib/queue/admin.h"
 #include "lib/standard.h"
 #include "missing.h"
 #include "qpop.h"
@@ -572,6 +574,22 @@ open_into(struct consumer *consumer)
 	return into_open(&consumer->into, o->into, &origin);
 }
 
+/* In "qpush q | qpop q", the user probably expects all messages. */
+static void
+explain_single_message(const struct consumer *consumer)
+{
+	const struct options *o = consumer->o;
+	struct queue_group_stats group = { .ready = 0 };
+
+	if (!o->one_by_default || o->quiet || !isatty(STDERR_FILENO) ||
+	    !presence_has_begun())
+		return;
+	(void)queue_stats_of_group(consumer->q, o->group, &group);
+	if (group.ready > 0)
+		warnx("%s: more messages are ready, but qpop takes one by "
+		    "default; add -a to take all", o->path);
+}
+
 /* Returns the exit status. */
 static int
 consume_messages(struct consumer *consumer)
@@ -593,6 +611,8 @@ consume_messages(struct consumer *consumer)
 	sink_close();
 	into_status = into_close(consumer->into, consumer->status != 0);
 	missing_report_end(consumer, status);
+	if (o->command == NULL && status == EX_OK)
+		explain_single_message(consumer);
 	return into_status != EX_OK ? into_status : status;
 }
 

@@ -49,7 +49,8 @@ mark_unfinished(void)
 	mode_t mode;
 
 	if (read_pipe_mode(STDOUT_FILENO, &mode) && (mode & S_ISVTX) == 0)
-		has_set_mark = fchmod(STDOUT_FILENO, mode | S_ISVTX) == 0;
+		has_set_mark = fchmod(STDOUT_FILENO,
+		    mode | S_ISVTX | S_IXUSR) == 0;
 }
 
 void
@@ -158,6 +159,14 @@ presence_has_failed(void)
 {
 	return is_marked_unfinished() && presence_look(NULL) == PRESENCE_NONE &&
 	    is_marked_unfinished();
+}
+
+bool
+presence_has_begun(void)
+{
+	mode_t mode;
+
+	return read_pipe_mode(STDIN_FILENO, &mode) && (mode & S_IXUSR) != 0;
 }
 
 bool

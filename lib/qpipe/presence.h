@@ -7,6 +7,7 @@
  *          queue.  No data passes, no other reader notices, and the kernel
  *          drops the locks when qpush ends.  The pipe's sticky bit outlives
  *          qpush, which sets it as it begins and clears it if it succeeds.
+ *          The owner's execute bit is set with it, and never cleared.
  * Errors:  None.  Without a pipe or without locks, qpush is not seen.
  */
 #ifndef LIB_QPIPE_PRESENCE_H
@@ -30,6 +31,9 @@ void	presence_show(enum presence state, const struct queue *queue);
 
 /* Show how this qpush ends.  One that is killed need not call this. */
 void	presence_show_end(bool succeeded);
+
+/* Is there a qpush at standard input, or has there been one? */
+bool	presence_has_begun(void);
 
 /* Has a qpush at standard input failed, or been killed? */
 bool	presence_has_failed(void);
