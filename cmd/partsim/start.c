@@ -78,8 +78,8 @@ connect_to_net(const struct options *o, const char *node, bool *has_host)
 	if (*has_host)
 		sock = connect_in(o->net, KEEPER_HOSTS_SOCKET);
 	if (sock == -1 && errno == ENOENT)
-		errx(EX_CONFIG, "%s: the node has no host; start the net with "
-		    "--hosts", node);
+		errx(EX_CONFIG, "%s: the node has no host; "
+		    NETCTL_HOSTS_ADVICE, node);
 	if (sock == -1)
 		err(EX_UNAVAILABLE, "%s", o->net);
 	return sock;

@@ -214,6 +214,12 @@ static const struct opt_guess guesses[] = {
 	{ NULL, NULL }
 };
 
+static const struct opt_guess run_guesses[] = {
+	{ "--host*", "for separate hosts, use partsim run --hosts; see "
+	    "examples/raftnode.sh" },
+	{ NULL, NULL }
+};
+
 static const struct opt_guess verb_guesses[] = {
 	{ "ls keys scan range", "use list" },
 	{ "set SET PUT write create update", "use put" },
@@ -276,6 +282,8 @@ use_verb(const struct verb *v)
 	set.verbs = NULL;
 	set.verb = v->name;
 	memset(set.examples, 0, sizeof(set.examples));
+	if (v->fn == ctl_run)
+		set.guesses = run_guesses;
 	if (v->fn == ctl_lock || v->fn == ctl_unlock || v->fn == ctl_elect)
 		set.page = "raftctl-lock(1)";
 	else if (v->fn == ctl_status)

@@ -18,6 +18,11 @@
 #define NETCTL_WORDS_MAX	256
 #define NETCTL_NAME_MAX		32	/* bytes in a node's or socket's name */
 #define NETCTL_ERR_MAX		256
+
+/* This names the command, because "raftctl run" starts nets without hosts. */
+#define NETCTL_HOSTS_ADVICE \
+	"start the net with --hosts, as in: partsim run --hosts (for a Raft " \
+	"cluster, see examples/raftnode.sh)"
 #define NETCTL_NODES_MAX	64U	/* of a net */
 
 enum netctl_verb {

@@ -82,6 +82,19 @@ framed_one(struct net *n, struct link *l, void *arg)
 		s->unframed = l;
 }
 
+/* No framing is suggested, because a wrong one stops the traffic. */
+static void
+refuse_unframed(const struct netctl *c, const struct link *l, struct answer *a)
+{
+	const char *with_hosts = "; otherwise " NETCTL_HOSTS_ADVICE;
+
+	if (netctl_table[c->verb].flags & NETCTL_NEEDS_PROXY)
+		with_hosts = "";
+	answer_fail(a, EX_CONFIG, "%s %s %s: no framing is declared; if the "
+	    "protocol is one in partsim frame -h, declare it%s", c->words[0],
+	    l->from->name, l->to->name, with_hosts);
+}
+
 void
 verb_fault(struct net *n, const struct netctl *c, struct answer *a)
 {
@@ -95,11 +108,7 @@ verb_fault(struct net *n, const struct netctl *c, struct answer *a)
 		if (pairs_each(n, c->a, b, both, a, framed_one, &s) == -1)
 			return;
 		if (s.unframed != NULL) {
-			answer_fail(a, EX_CONFIG, "%s %s %s: no framing is "
-			    "declared there (frame %s %s line); a stream of "
-			    "bytes has no messages to lose", c->words[0],
-			    s.unframed->from->name, s.unframed->to->name,
-			    s.unframed->from->name, s.unframed->to->name);
+			refuse_unframed(c, s.unframed, a);
 			return;
 		}
 	}

@@ -28,8 +28,8 @@ check_line(const struct netctl *c, struct answer *a)
 	else if (c->faults & NETCTL_CHAOS_POWERCUT)
 		word = "faults powercut";
 	if (word != NULL)
-		answer_fail(a, EX_CONFIG, "\"%s\" needs hosts; start the net "
-		    "with --hosts", word);
+		answer_fail(a, EX_CONFIG, "\"%s\" needs hosts; "
+		    NETCTL_HOSTS_ADVICE, word);
 }
 
 static void
