@@ -14,6 +14,31 @@ BOTH_CAUSES='either the server does not answer, or the clients were too slow to 
 isolations() { field '[.run.nemesis[] | select(.fault == "isolate").lasted]'; }
 
 # bats test_tags=timed
+@test "reach: a first isolation lasts until its victim has gone on alone" {
+	net 2
+	# Each write that a victim gets after 2 seconds is acknowledged and lost.
+	attack 1 isolate 'our $since = $fault{$node} ? $since // time : undef;
+	    return "ok" if $writes && $since && time > $since + 2' -T 1h --settle 1
+	assert_eq "$(isolations | jq 'length == 2 and all(. >= 3 and . < 60)')" true
+}
+
+# bats test_tags=timed
+@test "reach: it outlasts -T if its victim falls back to stale reads" {
+	net 2
+	workload=register attack 1 isolate '
+	    our $since = $fault{$node} ? $since // time : undef;
+	    return "ok" if !$writes && $since && time > $since + 1' -T 3
+	assert_eq "$(isolations | jq 'length == 2 and all(. >= 4)')" true
+}
+
+# bats test_tags=timed
+@test "reach: --fault-limit ends a first isolation, however long -T is" {
+	net 2
+	attack 0 isolate '' -T 1h --fault-limit 1.5
+	assert_eq "$(isolations | jq 'length == 2 and all(. >= 1.5)')" true
+}
+
+# bats test_tags=timed
 @test "reach: isolations that stall nobody are held for --fault-limit" {
 	net 3
 	# After 3 seconds the others fail over, and the victim's writes are lost.

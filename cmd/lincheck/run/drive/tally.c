@@ -47,6 +47,8 @@ tally_add(struct tally *tally, size_t node, struct mono sent,
 		join_set(tally, &tally->answering, node);
 	if (has_written) {
 		join_set(tally, &tally->writing, node);
+		if (tally->writes[node] == 0)
+			tally->first_write[node] = mono_now();
 		tally->writes[node]++;
 	} else if (is_write) {
 		tally->vain_writes[node]++;

@@ -15,6 +15,7 @@ struct tally {
 	/* When a node last began to answer, to write, or to read again. */
 	struct mono last_joined;
 	uint64_t writes[NODE_SET_MAX];
+	struct mono first_write[NODE_SET_MAX];	/* When it was acknowledged. */
 	uint64_t vain_writes[NODE_SET_MAX];
 
 	/*

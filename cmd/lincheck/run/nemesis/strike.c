@@ -13,6 +13,7 @@
 #define OUTAGE_NS	NUM_NS_PER_S	/* of a fault that leaves no majority */
 #define ALONE_NS	(3 * NUM_NS_PER_S)	/* of load on the stale node */
 #define ALONE_PATIENCE_NS (250 * NUM_NS_PER_MS)
+#define OVERTIME_NS	NUM_NS_PER_S	/* after the timeouts of a victim */
 #define CALM_NS		(500 * NUM_NS_PER_MS)	/* after a recovery */
 
 const struct strike_kind strike_kinds[KINDS] = {
@@ -239,6 +240,43 @@ end_strike(struct striker *striker, struct strike *strike)
 	striker->after_strike(striker->arg);
 }
 
+/*
+ * A node may wait for its peers, and then go on alone or serve stale reads.  An
+ * acknowledged write shows that its wait is over.  Otherwise -T is the longest
+ * wait whose end a client would see.
+ */
+static void
+outlast_timeouts(struct striker *striker, size_t node)
+{
+	struct cluster *cluster = striker->cluster;
+	const struct tally *tally = &cluster->drive->tally;
+	int64_t limit_ns = striker->limit_ns;
+	int64_t wait_ns = MIN(cluster->drive->plan->timeout_ns, limit_ns);
+	int64_t spent_ns = mono_now().ns - tally->since.ns;
+
+	drive_begin_wait(cluster->drive, "the node's timeouts during %s; "
+	    "see -T", striker->last_fault);
+	if (tally->writes[node] == 0 && spent_ns < wait_ns)
+		(void)watch_one_write(striker->watch, NODE_BIT(node),
+		    mono_after(wait_ns - spent_ns));
+	if (tally->writes[node] > 0)
+		wait_ns = MIN(wait_ns,
+		    tally->first_write[node].ns - tally->since.ns);
+	wait_ns += MIN(OVERTIME_NS, limit_ns - wait_ns);
+	spent_ns = mono_now().ns - tally->since.ns;
+	if (spent_ns < wait_ns)
+		keep_loading(striker, wait_ns - spent_ns);
+}
+
+static void
+prolong_first_isolation(struct striker *striker, uint64_t victims)
+{
+	for (size_t i = 0; i < striker->cluster->nodes_cnt; i++)
+		if (victims & ~striker->ever_isolated & NODE_BIT(i))
+			outlast_timeouts(striker, i);
+	striker->ever_isolated |= victims;
+}
+
 struct failover
 strike_nodes(struct striker *striker, enum kind kind, uint64_t victims,
     int64_t hold_ns)
@@ -256,6 +294,8 @@ strike_nodes(struct striker *striker, enum kind kind, uint64_t victims,
 	else
 		keep_loading(striker, OUTAGE_NS);
 	keep_loading(striker, mono_left_ns(hold_until));
+	if (kind == ISOLATE)
+		prolong_first_isolation(striker, victims);
 	count_writes(striker, strike, victims);
 	warn_of_roaming_clients(cluster);
 	end_strike(striker, strike);

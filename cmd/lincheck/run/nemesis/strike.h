@@ -21,6 +21,7 @@ struct striker {
 	int64_t limit_ns;		/* of one fault */
 	int64_t recovery_ns;		/* for the store to start or recover */
 	struct mono end;		/* No fault begins later. */
+	uint64_t ever_isolated;		/* A set of nodes. */
 	void (*after_strike)(void *arg);	/* Its row is complete. */
 	void *arg;
 	/* For complaints about the last fault: its name, and what it undid. */
@@ -35,6 +36,7 @@ uint64_t strike_choose_majority(const struct cluster *cluster, size_t first);
 
 /*
  * The fault lasts until the other nodes have taken over, but at least hold_ns.
+ * A node's first isolation also outlasts that node's timeouts.
  * Returns what it did to the writes.
  */
 struct failover strike_nodes(struct striker *striker, enum kind kind,
