@@ -13,4 +13,4 @@ for n in n1 n2 n3; do
 	    --initial-cluster n1=http://n1:2380,n2=http://n2:2380,n3=http://n3:2380
 done
 lincheck run register -n n1,n2,n3 --nemesis "${FAULTS-all}" -r 60 --report run.html \
-    "${0%/*}/etcd-client.py" '{node}' "$@"
+    -o "etcd-${1-linearizable}-reads.tsv" "${0%/*}/etcd-client.py" '{node}' "$@"

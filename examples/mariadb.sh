@@ -17,4 +17,4 @@ partsim start n1 mariadbd "${options[@]}" --socket=socket --init-file="$PWD/init
     --innodb-log-file-buffering=on --innodb-flush-log-at-trx-commit="${1-1}"
 partsim -q wait port n1 3306
 lincheck run set -n n1 --nemesis powercut --settle 10s --report run.html \
-    "${0%/*}/mariadb-client.sh" '{node}'
+    -o "mariadb-flush-log-at-trx-commit-${1-1}.tsv" "${0%/*}/mariadb-client.sh" '{node}'

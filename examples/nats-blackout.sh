@@ -21,7 +21,7 @@ partsim -q sync all	# Otherwise even the definition of the stream could be lost.
 
 mkfifo ready
 lincheck run set -n n1,n2,n3 -P 3 -r 60 --time 20s --settle 20s --report run.html \
-    --ready-fd 4 "$client" '{node}' 4>ready &
+    -o "nats-sync-interval-${1:-default}.tsv" --ready-fd 4 "$client" '{node}' 4>ready &
 read -r <ready || exit 2
 sleep 3
 partsim -q powercut all

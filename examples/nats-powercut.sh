@@ -18,5 +18,5 @@ partsim -q wait port all 4222
 # Create a stream with three replicas, as soon as the cluster has a leader.
 until "$client" n1 3 2>create.log; do ((SECONDS < 90)) || exit 2; sleep 0.5; done
 partsim -q sync all	# Otherwise even the definition of the stream would be lost.
-lincheck run set -n n1,n2,n3 --nemesis "$fault" -P 3 -r 60 \
+lincheck run set -n n1,n2,n3 --nemesis "$fault" -P 3 -r 60 -o "nats-$fault.tsv" \
     --fault-limit 2m --settle 20s --report run.html "$client" '{node}'

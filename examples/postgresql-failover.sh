@@ -29,6 +29,7 @@ done
 # Each client connects to the first of n2 and n1 that accepts writes.
 mkfifo ready
 PGTARGETSESSIONATTRS=read-write lincheck run set --time 10s --settle 10s \
+    -o "postgresql-${1-asynchronous}-standby.tsv" \
     --report run.html --ready-fd 4 "${0%/*}/postgresql-client.sh" n2,n1 4>ready &
 read -r <ready || exit 2
 sleep 2

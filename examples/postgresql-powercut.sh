@@ -15,4 +15,4 @@ postgres --single -D data postgres <<<'create table items (item int)' &>>initdb.
 partsim start n1 postgres -D data -h n1 -k '' \
     -c dynamic_shared_memory_type=sysv -c "synchronous_commit=${1-on}"
 lincheck run set -n n1 --nemesis powercut --time 10s --settle 10s --report run.html \
-    "${0%/*}/postgresql-client.sh" '{node}'
+    -o "postgresql-synchronous-commit-${1-on}.tsv" "${0%/*}/postgresql-client.sh" '{node}'

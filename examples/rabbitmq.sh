@@ -31,4 +31,5 @@ if [ "$type" = classic ]; then
 	    '{"ha-mode": "all", "ha-sync-mode": "automatic"}'
 fi
 lincheck run queue -n n1,n2,n3 --nemesis isolate -P 3 -r 60 -T 20s --fault-limit 2m \
-    --report run.html "${0%/*}/rabbitmq-client.py" '{node}' "$type"
+    -o "rabbitmq-$type-queue.tsv" --report run.html \
+    "${0%/*}/rabbitmq-client.py" '{node}' "$type"

@@ -10,4 +10,4 @@ for n in n1 n2 n3; do
 	partsim start $n raftnode -C cluster -i $n -a tcp:0.0.0.0:6379 --password-file password
 done
 lincheck run set -n n1,n2,n3 --nemesis "${FAULTS-isolate,pause,kill,stale}" \
-    --report run.html "${0%/*}/redis-client.sh" '{node}' sesame
+    -o raftnode.tsv --report run.html "${0%/*}/redis-client.sh" '{node}' sesame

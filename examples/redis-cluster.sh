@@ -17,4 +17,4 @@ redis-cli --cluster create 10.77.0.{1,2,3}:6379 --cluster-yes >create.log
 for n in n1 n2 n3; do await cluster_state:ok $n cluster info; done
 # A single key would test only one shard.
 lincheck run set -n n1,n2,n3 --keys 32 --nemesis kill --settle 10s --report run.html \
-    "${0%/*}/redis-client.sh" '{node}'
+    -o "redis-cluster-n3-appendonly-${1-no}.tsv" "${0%/*}/redis-client.sh" '{node}'

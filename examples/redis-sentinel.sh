@@ -8,7 +8,6 @@ client=(--settle 10s "${0%/*}/redis-client.sh")
 # These clients start slowly.  They never stall, so the limit must outlast a failover.
 [ "${1-}" != driver ] || client=(-P 3 -T 30s --fault-limit 15s "${0%/*}/redis-driver.py")
 await() { until redis-cli -h "${@:2}" | grep -q "$1"; do ((SECONDS < 120)); sleep 0.2; done; }
-
 for n in n1 n2 n3; do
 	partsim start $n redis-server --dbfilename $n.rdb --protected-mode no --repl-diskless-sync-delay 0
 done
@@ -21,4 +20,5 @@ for n in n1 n2 n3; do
 done
 partsim -q wait port all 26379
 for n in n1 n2 n3; do await slaves=2,sentinels=3 $n -p 26379 info; done
-lincheck run set -n n1,n2,n3 --nemesis isolate --report run.html "${client[@]}" '{node}'
+lincheck run set -n n1,n2,n3 --nemesis isolate --report run.html \
+    -o "redis-sentinel${1:+-$1}.tsv" "${client[@]}" '{node}'

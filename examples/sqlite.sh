@@ -15,4 +15,5 @@ partsim start n1 socat tcp-listen:7000,fork,reuseaddr \
     system:'exec \"$CLIENT\" data/db $SYNCHRONOUS 3>&1'
 partsim -q wait port n1 7000
 lincheck run set -n n1 --nemesis powercut -P 1 -r 50 -T 2s --settle 4s \
-    --report run.html sh -c 'exec socat - tcp:{node}:7000 >&3'
+    -o "sqlite-synchronous-$SYNCHRONOUS.tsv" --report run.html \
+    sh -c 'exec socat - tcp:{node}:7000 >&3'

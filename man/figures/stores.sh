@@ -31,4 +31,4 @@ END {
 	}
 	printf "    %-20s%-20s%s\n", "0 s", "10 s", "20 s"
 	print "    o kept    X acknowledged, then lost    - refused"
-}' set-1.tsv set-1.tsv
+}' redis-sentinel.tsv redis-sentinel.tsv

@@ -24,6 +24,7 @@ experiment() {
 	FAULTS=${FAULTS-$2} run "-$1" "${as_user[@]}" partsim run --hosts -n 3 \
 	    "$REPO/examples/$3" "${@:4}"
 	grep -q 'class="fault"' run.html
+	grep "^<p>${3%.sh}.*${4-}.*: " run.html
 }
 
 # bats test_tags=slow
