@@ -104,6 +104,30 @@ test_configurations(void)
 	    "sh -c 'printf \"dir /d\\nrequirepass ***\\nport 1\"'");
 }
 
+static void
+test_clients(void)
+{
+	check_mask("redis-cli -c -a pw get k", "redis-cli -c -a *** get k");
+	check_mask("env /bin/redis-cli -h mysql -a 'a b' -p 1",
+	    "env /bin/redis-cli -h mysql -a '***' -p 1");
+	check_mask("mysql -uann -ppw -P1 db", "mysql -uann -p*** -P1 db");
+	check_mask("MYSQL_PWD=pw mariadb -Np'a b'",
+	    "MYSQL_PWD=*** mariadb -Np'***'");
+	check_mask("curl -u ann:p:w -sSuann:pw --user ann:pw n1:80",
+	    "curl -u ann:*** -sSuann:*** --user ann:*** n1:80");
+	check_mask("etcdctl --user=ann:pw --user ann:pw get a:b",
+	    "etcdctl --user=ann:*** --user ann:*** get a:b");
+	check_mask("sh -c 'ETCDCTL_USER=ann:pw c n1'",
+	    "sh -c 'ETCDCTL_USER=ann:*** c n1'");
+	check_mask("sh -c 'v=$(redis-cli 2>&1 \\\n -a pw); ls -a d'",
+	    "sh -c 'v=$(redis-cli 2>&1 \\\n -a ***); ls -a d'");
+	check_mask("socat - 'exec:redis-cli -a pw'",
+	    "socat - 'exec:redis-cli -a ***'");
+	check_unchanged("mysql -p db");
+	check_unchanged("curl -u ann --user-agent a:b n1:80");
+	check_unchanged("PWD=/d raftnode -a tcp:n1:1 -p1 --user 1:1");
+}
+
 int
 main(void)
 {
@@ -113,5 +137,6 @@ main(void)
 	test_options_in_values();
 	test_several_lines();
 	test_configurations();
+	test_clients();
 	return tap_end();
 }

@@ -99,6 +99,8 @@ is_secret_name(const char *name, size_t len)
 				return true;
 		if (at + strlen("key") == len && has_at(name, len, at, "key"))
 			return true;
+		if (at + strlen("_pwd") == len && has_at(name, len, at, "_pwd"))
+			return true;
 	}
 	return false;
 }
@@ -213,6 +215,98 @@ find_lead(const struct piece *word, enum lead previous, bool is_in_script)
 	return LEAD_NONE;
 }
 
+/* --- the options of well-known clients ----------------------------------- */
+
+/* Other programs have the same options, with harmless values. */
+static const struct client_option {
+	const char *program;		/* The beginning of its name. */
+	const char *name;
+	const char *flags;		/* They may precede it, as in -su. */
+	bool has_user;			/* The value is user:password. */
+	bool is_attached;		/* The next word is never its value. */
+} client_options[] = {
+	{ .program = "redis-", .name = "-a" },
+	{ .program = "valkey-", .name = "-a" },
+	{ .program = "mysql", .name = "-p", .flags = "BNnsv",
+	    .is_attached = true },
+	{ .program = "mariadb", .name = "-p", .flags = "BNnsv",
+	    .is_attached = true },
+	{ .program = "curl", .name = "-u", .flags = "46GILNOSfgiksv",
+	    .has_user = true },
+	{ .program = "curl", .name = "-U", .has_user = true },
+	{ .program = "curl", .name = "--user", .has_user = true },
+	{ .program = "curl", .name = "--proxy-user", .has_user = true },
+	{ .program = "etcdctl", .name = "-u", .has_user = true },
+	{ .program = "etcdctl", .name = "--user", .has_user = true },
+	{ .program = "", .name = "ETCDCTL_USER=", .has_user = true,
+	    .is_attached = true },
+};
+
+#define CLIENT_OPTIONS	(sizeof(client_options) / sizeof(client_options[0]))
+
+/* The words of a command so far.  A program may follow others, such as env. */
+struct command {
+	bool has_program[CLIENT_OPTIONS];
+	const struct client_option *pending;	/* Its value comes next. */
+};
+
+/* Return what follows the option in this word, or NULL if it is another. */
+static const char *
+skip_option(const char *text, const struct client_option *option)
+{
+	const char *name = option->name;
+
+	if (option->flags != NULL && text[0] == '-') {
+		text += 1 + strspn(text + 1, option->flags);
+		name++;
+	}
+	if (strncmp(text, name, strlen(name)) != 0)
+		return NULL;
+	text += strlen(name);
+	if (name[1] == '-' && *text != '\0' && *text != '=')
+		return NULL;
+	return text;
+}
+
+static void
+mask_option_value(const struct piece *word, const char *value,
+    const struct client_option *option)
+{
+	size_t from = (size_t)(value - word->text);
+
+	if (option->has_user)
+		from += strcspn(value, ":") + 1;
+	mark_secret(word, from, word->len);
+}
+
+static void
+mask_client_options(const struct piece *word, struct command *command)
+{
+	const char *base = word->text + word->len;
+
+	if (command->pending != NULL) {
+		mask_option_value(word, word->text, command->pending);
+		command->pending = NULL;
+		return;
+	}
+	/* The name may be in a path, in a variable, or after socat's exec:. */
+	while (base > word->text && !is_one_of(base[-1], "/=:`"))
+		base--;
+	for (size_t i = 0; i < CLIENT_OPTIONS; i++) {
+		const struct client_option *option = &client_options[i];
+		const char *value = skip_option(word->text, option);
+
+		if (has_at(base, strlen(base), 0, option->program))
+			command->has_program[i] = true;
+		if (!command->has_program[i] || value == NULL)
+			continue;
+		if (*value == '\0' && !option->is_attached)
+			command->pending = option;
+		else
+			mask_option_value(word, value, option);
+	}
+}
+
 /* --- a line of words ----------------------------------------------------- */
 
 /* The format of a printf may hold the lines of a configuration. */
@@ -276,14 +370,18 @@ read_word(const struct piece *line, size_t at, size_t limit, struct piece *word)
 
 /* Returns where the next word begins.  A setting ends with its command. */
 static size_t
-skip_gap(const struct piece *line, size_t at, enum lead *lead)
+skip_gap(const struct piece *line, size_t at, enum lead *lead,
+    struct command *command)
 {
 	for (;;) {
 		const char *text = line->text + at;
 
 		if (*lead == LEAD_SETTING && is_one_of(*text, ";&|\n"))
 			*lead = LEAD_NONE;
-		if (is_continuation(text) || is_escaped_blank(text))
+		if (is_one_of(*text, ";&|\n"))
+			*command = (struct command){ 0 };
+		if (is_continuation(text) || is_escaped_blank(text) ||
+		    strncmp(text, ">&", 2) == 0)
 			at += 2;
 		else if (is_one_of(*text, SEPARATORS))
 			at++;
@@ -306,7 +404,8 @@ mask_words(const struct piece *line, int depth)
 {
 	struct piece word = allocate_piece(line->len, line->is_secret);
 	enum lead lead = LEAD_NONE;
-	size_t at = skip_gap(line, 0, &lead);
+	struct command command = { 0 };
+	size_t at = skip_gap(line, 0, &lead, &command);
 	size_t comment_end = 0;
 
 	while (at < line->len) {
@@ -320,6 +419,8 @@ mask_words(const struct piece *line, int depth)
 			limit = comment_end;
 		at = read_word(line, at, limit, &word);
 		has_blanks = strpbrk(word.text, BLANKS) != NULL;
+		if (lead != LEAD_SCRIPT || !has_blanks)
+			mask_client_options(&word, &command);
 		if (is_secret_value(&word, lead))
 			mark_secret(&word, 0, word.len);
 		else if (!has_blanks || depth == DEPTH_MAX)
@@ -327,7 +428,7 @@ mask_words(const struct piece *line, int depth)
 		else if (lead == LEAD_SCRIPT || !mask_if_one_setting(&word))
 			mask_words(&word, depth + 1);
 		lead = find_lead(&word, lead, depth > 0);
-		at = skip_gap(line, at, &lead);
+		at = skip_gap(line, at, &lead, &command);
 	}
 	release_piece(&word);
 }
