@@ -89,14 +89,18 @@ static const struct {
 
 static const struct opt_guess verb_guesses[] = {
 	{ "down destroy shutdown exit teardown clean* rm",
-	    "quit takes the net down; kill or isolate takes one node away" },
+	    "quit takes the net down; kill or isolate takes one node away; "
+	    "cut A B mode refuse takes a link down" },
+	{ "proxy proxies upstream forward listen populate",
+	    "use link, as in: partsim link app db listen tcp:127.0.0.1:6432 "
+	    "to tcp:db:5432" },
 	{ "create init new setup serve*",
 	    "use up, as in: partsim -C net up -n 3 &" },
 	{ "list ls ps show info stat* nodes links inspect",
 	    "use status or peers" },
 	{ "split netsplit part",
 	    "use partition, as in: partsim partition n1 n2,n3" },
-	{ "block disconnect disable break sever deny blackhole toggle",
+	{ "block disconnect disable break sever deny blackhole toggle timeout",
 	    "use cut A B, or isolate A" },
 	{ "un* restore reconnect connect join enable fix repair recover "
 	    "flush remove del*",
@@ -106,6 +110,9 @@ static const struct opt_guess verb_guesses[] = {
 	    "use delay, as in: partsim delay n1 n2 50ms" },
 	{ "drop flaky lose", "use loss A B P, or cut A B" },
 	{ "bandwidth throttle limit", "use rate" },
+	{ "reset_peer", "use reset A B, or cut A B mode reset" },
+	{ "slicer", "use slice" },
+	{ "limit_data", "use limit-bytes" },
 	{ "duplicate", "use dup" },
 	{ "crash", "use kill or powercut" },
 	{ "freeze suspend", "use pause" },

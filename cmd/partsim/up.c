@@ -256,6 +256,24 @@ make_hosts(const struct options *o)
 }
 
 static void
+step(struct mono deadline)
+{
+	/* fg and bg continue the whole job, which may include paused nodes. */
+	if (continued) {
+		continued = 0;
+		net_pause_again(net);
+	}
+	if (outputs_wait())
+		deadline = mono_earlier(deadline, mono_after(AGAIN_NS));
+	if (net_step(net, deadline) == -1) {
+		int saved = errno;
+
+		net_close(net);
+		errc(EX_OSERR, saved, "epoll");
+	}
+}
+
+static void
 bring_up(const struct options *o)
 {
 	struct net_options lo = { .seed = o->seed, .has_seed = o->has_seed,
@@ -309,24 +327,9 @@ bring_up(const struct options *o)
 	if (o->file != NULL)
 		start_scenario(o->file);
 	catch_continue_signal();
-}
-
-static void
-step(struct mono deadline)
-{
-	/* fg and bg continue the whole job, which may include paused nodes. */
-	if (continued) {
-		continued = 0;
-		net_pause_again(net);
-	}
-	if (outputs_wait())
-		deadline = mono_earlier(deadline, mono_after(AGAIN_NS));
-	if (net_step(net, deadline) == -1) {
-		int saved = errno;
-
-		net_close(net);
-		errc(EX_OSERR, saved, "epoll");
-	}
+	/* The first links of a scenario must listen before the net is ready. */
+	while (caught == 0 && net_is_resolving(net))
+		step(MONO_NEVER);
 }
 
 /* A trace or a log that is not whole must not pass for one. */

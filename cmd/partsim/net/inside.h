@@ -5,7 +5,7 @@
  *            what is under way first
  * control.c  connections that bring lines; scenario.c a file of them; source.c
  *            what the two have in common; wait.c what they wait for
- * line.c     one line is obeyed and answered
+ * line.c     one line is obeyed and answered; resolve.c looks up its host name
  *
  * "cut n1 n2" comes to control.c as bytes, to line.c as a line, and by the
  * table in verb/ to verb_fault(), which calls fault_set() for each link.
@@ -32,6 +32,7 @@ struct source {
 	bool quits;			/* `out` ends with the ok of a quit */
 	uint32_t events;		/* what epoll watches for */
 	struct netctl *wait;		/* what for */
+	int lookup_fd;			/* of the host name in wait, or -1 */
 	struct timer timer, within;
 	int64_t used_ns;		/* last heard of */
 	uint64_t line_no;		/* scenario */
@@ -45,12 +46,20 @@ void	source_free(struct net *n, struct source *s);
 void	source_rerun(struct source *s);		/* and free it if it is done */
 /* The next line that has come: 1, 0 none yet, -1 too long. */
 int	source_line(struct source *s, char line[NETCTL_LINE_MAX]);
+/* Put this line back, in place of the one that was read last: 0, or -1. */
+int	source_unread(struct source *s, const char *line);
 bool	source_flush(struct source *s);		/* false: it has hung up */
 void	source_free_all(struct net *n);	/* with their last answers */
 
 /* wait.c */
 int	source_wait(struct source *s, const char *line, struct answer *a);
 void	sources_check(struct net *n);	/* conditions waited for */
+/* Give the answer, unless it is deferred; then the next lines come. */
+void	source_end_wait(struct source *s, const struct answer *a);
+
+/* resolve.c */
+bool	resolve_is_needed(const struct netctl *c);
+void	resolve_begin(struct source *s, const char *line, struct answer *a);
 
 /* line.c */
 /* 1 answered, 0 nothing to answer (yet, if s waits), -1 answered with err. */

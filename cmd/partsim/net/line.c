@@ -60,6 +60,10 @@ obey(struct net *n, const struct netctl *c, struct source *s,
 	n->traffic->check_line(c, a);
 	if (a->status != 0)
 		return;
+	if (s != NULL && resolve_is_needed(c)) {
+		resolve_begin(s, c->text, a);
+		return;
+	}
 	/* What was scheduled before it and is due comes first. */
 	if (past && n->ctl->scheds_cnt > 0 && timers_due(&n->loop))
 		past = false;

@@ -91,6 +91,8 @@ int	net_scenario(struct net *n, int fd, const char *name,
 	    char *err, size_t err_len);
 
 enum net_state	net_state(const struct net *n);
+/* Does the scenario wait for the address of a host name? */
+bool	net_is_resolving(const struct net *n);
 /* The first line of the scenario that is still to come, or is waited at; 0. */
 uint64_t net_unfinished(const struct net *n);
 uint64_t net_seed(const struct net *n);	/* as it is now */

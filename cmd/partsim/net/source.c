@@ -27,6 +27,7 @@ source_new(struct net *n, int fd, bool (*run)(struct source *s))
 	}
 	s->net = n;
 	s->fd = fd;
+	s->lookup_fd = -1;
 	s->run = run;
 	s->base_ns = s->used_ns = loop_now(&n->loop);
 	if ((s->next = n->ctl->sources) != NULL)
@@ -52,6 +53,8 @@ source_free(struct net *n, struct source *s)
 		close(s->fd);
 		n->clients_cnt--;
 	}
+	if (s->lookup_fd != -1)
+		close(s->lookup_fd);
 	if (n->ctl->scenario == s) {
 		n->ctl->scenario = NULL;
 		if (n->ctl->state == NET_RUNNING)
@@ -119,6 +122,25 @@ source_line(struct source *s, char line[NETCTL_LINE_MAX])
 		s->in_off = 0;
 	}
 	return 1;
+}
+
+int
+source_unread(struct source *s, const char *line)
+{
+	size_t rest_len = s->in.len - s->in_off;
+	struct buf in = { 0 };
+
+	if (buf_printf(&in, "%s\n", line) == -1 ||
+	    buf_put(&in, s->in.data + s->in_off, rest_len) == -1) {
+		buf_release(&in);
+		return -1;
+	}
+	buf_release(&s->in);
+	s->in = in;
+	s->in_off = 0;
+	if (s->line_no > 0)
+		s->line_no--;
+	return 0;
 }
 
 void

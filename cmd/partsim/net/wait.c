@@ -13,9 +13,8 @@
 
 #define PORT_POLL_NS	(25 * NUM_NS_PER_MS)
 
-/* Answer ok, or as a says if that has failed; then the next lines come. */
-static void
-wait_over(struct source *s, const struct answer *a)
+void
+source_end_wait(struct source *s, const struct answer *a)
 {
 	struct net *n = s->net;
 
@@ -24,12 +23,12 @@ wait_over(struct source *s, const struct answer *a)
 	free(s->wait);
 	s->wait = NULL;
 	s->waiting = false;
-	if (s->fd != -1 && a->status == 0)
-		(void)buf_put_str(&s->out, "ok\n");
-	else if (s->fd != -1)
+	if (a->status != 0 && s->fd != -1)
 		(void)buf_printf(&s->out, "err %d %s\n", a->status, a->err);
 	else if (a->status != 0)
 		net_fail(n, a->status, s->line_no, a->err);
+	else if (s->fd != -1 && !a->deferred)
+		(void)buf_put_str(&s->out, "ok\n");
 	source_rerun(s);
 }
 
@@ -37,7 +36,7 @@ static void
 wait_timer(struct net *n, void *arg)
 {
 	(void)n;
-	wait_over(arg, &(struct answer){ 0 });
+	source_end_wait(arg, &(struct answer){ 0 });
 }
 
 static void
@@ -53,7 +52,7 @@ wait_ran_out(struct net *n, void *arg)
 		answer_fail(&a, EX_TEMPFAIL, "waited %s in vain: %s",
 		    num_format_duration(s->wait->within_ns, time, sizeof(time)),
 		    why);
-	wait_over(s, &a);
+	source_end_wait(s, &a);
 }
 
 /* 1 it holds now, 0 not yet, -1. */
@@ -73,7 +72,7 @@ poll_port(struct net *n, void *source)
 	struct answer a = { 0 };
 
 	if (wait_holds(s, &a) != 0)
-		wait_over(s, &a);
+		source_end_wait(s, &a);
 	else
 		timer_arm(&n->loop, &s->timer,
 		    loop_now(&n->loop) + PORT_POLL_NS);
@@ -123,7 +122,8 @@ whose_turn(const struct net *n, struct answer *a)
 {
 	a->status = 0;
 	for (struct source *s = n->ctl->sources; s != NULL; s = s->next)
-		if (s->waiting && s->wait->what != NETCTL_PLAIN &&
+		if (s->waiting && s->wait->verb == NETCTL_WAIT &&
+		    s->wait->what != NETCTL_PLAIN &&
 		    s->wait->what != NETCTL_PORT && wait_holds(s, a) != 0)
 			return s;
 	return NULL;
@@ -137,5 +137,5 @@ sources_check(struct net *n)
 
 	/* From the beginning each time, as the list may have changed. */
 	while ((s = whose_turn(n, &a)) != NULL)
-		wait_over(s, &a);
+		source_end_wait(s, &a);
 }

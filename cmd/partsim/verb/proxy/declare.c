@@ -8,6 +8,7 @@
 
 #include "lib/exits.h"
 #include "lib/num.h"
+#include "lib/sock.h"
 #include "inside.h"
 
 static bool
@@ -170,10 +171,16 @@ node_addr(struct net *n, struct node *b, const struct netctl *c,
 static bool
 address_ok(const char *text, struct address *address, struct answer *a)
 {
+	const char *hint = "";
+
 	if (address_parse(text, address) == 0)
 		return true;
+	if (sock_tcp_named(text))
+		hint = "; only the target may have a host name";
+	else if (strlen(text) >= SOCK_ADDRESS_MAX)
+		hint = "; use " SOCK_TCP_FORM;
 	answer_fail(a, EX_USAGE, "\"%s\" is not an address, "
-	    "such as tcp:127.0.0.1:7001 or unix:path", text);
+	    "such as tcp:127.0.0.1:7001 or unix:path%s", text, hint);
 	return false;
 }
 
@@ -260,8 +267,8 @@ verb_link(struct net *n, const struct netctl *c, struct answer *a)
 		return;
 	}
 	if (name_taken(l, c)) {
-		answer_fail(a, EX_CANTCREAT, "%s %s has a socket %s", c->a,
-		    c->b, c->name);
+		answer_fail(a, EX_CANTCREAT, "link %s %s already has a socket "
+		    "named %s", c->a, c->b, c->name);
 		return;
 	}
 	(void)strlcpy(name, c->name != NULL ? c->name : kind, sizeof(name));
