@@ -55,7 +55,7 @@ has_rows() { [ "$(grep -cE "$ROW" "$2")" -ge "$1" ]; } 2>/dev/null
 	grep not-linearizable h.log
 	kill -INT "$spawned"
 	wait_status 130
-	grep '<h1>h: not-linearizable' page
+	grep '<p>h: not-linearizable' page
 }
 
 @test "follow: a value whose write is still open is no violation" {

@@ -153,7 +153,7 @@ says() {
 @test "report: each node has a lane, and only lost adds are red" {
 	ops add:a::n1.1.1 add:b::10.0.0.2.2.1 add:c:info:n1.1.2 read:a::n1.3.1
 	says 1 '^$' -q --report page
-	assert_match "$(<page)" '<h1>h: not-linearizable.*1 of 2 ack.*The proof'
+	assert_match "$(<page)" '</h1>.<p>h: not-linearizable.*1 of 2 ack.*The proof'
 	assert_eq "$(sed -n 's/.*"bold">\(.*\)<.*/\1/p' page | xargs)" '10.0.0.2 n1'
 	assert_match "$(grep 'stroke="#d7191c' page)" '"M0 0m[0-9 ]*h0"/.*"M0 0"/>$'
 }

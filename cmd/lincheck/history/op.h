@@ -124,12 +124,24 @@ int	op_print(const struct op_values *v, uint32_t id, size_t max,
 int	op_print_place(const struct op_history *h, uint32_t op,
 	    const char *between, struct buf *out);
 
-/* "write x 3", "read x -> 3": one operation, values cut at max bytes. */
-int	op_describe(const struct op_history *h, uint32_t op, size_t max,
-	    struct buf *out);
+/* The place in a long read that a proof is about.  Zeroed: there is none. */
+struct op_focus {
+	uint32_t op;			/* An index into the history. */
+	uint32_t list;			/* The items that it returned. */
+	size_t at;			/* So many come before the place. */
+};
+
+/*
+ * "write x 3", "read x -> 3": one operation, values cut at max bytes.  If the
+ * focus is on this operation, its result is quoted there.  focus may be NULL.
+ */
+int	op_describe(const struct op_history *h, uint32_t op,
+	    const struct op_focus *focus, size_t max, struct buf *out);
 
 /* "lines 3 and 4: read x -> 1 by process 2". */
 int	op_say(const struct op_history *h, uint32_t op, struct buf *b);
+int	op_say_focused(const struct op_history *h, uint32_t op,
+	    const struct op_focus *focus, struct buf *b);
 
 void	op_history_release(struct op_history *h);	/* also closes values */
 

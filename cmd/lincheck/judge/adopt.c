@@ -99,6 +99,7 @@ adopt_search(struct verdict *verdict, enum linz_level level)
 	verdict->reason = reasons[search->reason];
 	verdict->anomaly = linz_anomaly_name(search->anomaly);
 	verdict->words = &search->words;
+	verdict->focus = search->focus;
 	verdict->ops = search->ops;
 	verdict->keys = search->keys;
 	verdict->states = search->states;
@@ -137,6 +138,7 @@ adopt_finding(struct verdict *verdict)
 	verdict->reason = finding->reason;
 	verdict->anomaly = finding->anomaly;
 	verdict->words = &finding->words;
+	verdict->focus = finding->focus;
 	verdict->ops = finding->ops;
 	verdict->keys = finding->keys;
 	verdict->proof = PROOF_CYCLE;

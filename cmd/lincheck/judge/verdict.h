@@ -88,6 +88,7 @@ struct verdict {
 	const char *word_for_no;	/* NULL stands for "not-LEVEL". */
 	const char *anomaly;
 	const struct buf *words;	/* What happened, a sentence a line. */
+	struct op_focus focus;
 
 	/* Of no answer, or of an operation that does not fit the model. */
 	const char *reason;

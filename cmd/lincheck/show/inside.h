@@ -42,6 +42,9 @@ struct summary summary_of(const struct op_history *h);
 bool	summary_meets_span(const struct summary *summary,
 	    const struct span *span);
 
+/* Print the verdict as a sentence.  It has no text from the history. */
+void	headline_print(const struct report *p, FILE *out);
+
 void	setup_html(const struct report *p, FILE *out);
 
 /* Draw all operations and faults; the history must not be empty. */

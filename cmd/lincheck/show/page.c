@@ -19,7 +19,8 @@ static const char head[] =
     "<style>\n"
     "body { font-family: sans-serif; color: #222; background: white;\n"
     "  max-width: 960px; margin: 1.5em auto; padding: 0 1em }\n"
-    "h1 { font-size: 1.5em; overflow-wrap: anywhere }\n"
+    "h1 { font-size: 1.5em; margin-bottom: 0.2em }\n"
+    "h1 + p { font-size: 1.15em; margin-top: 0; overflow-wrap: anywhere }\n"
     "h2 { font-size: 1.15em }\n"
     "pre { background: #f5f5f5; padding: 0.8em; white-space: pre-wrap;\n"
     "  overflow-wrap: anywhere }\n"
@@ -164,7 +165,10 @@ page_html(const struct report *p, FILE *out)
 {
 	fputs(head, out);
 	write_title(p, "title", out);
-	write_title(p, "h1", out);
+	fputs("<h1>", out);
+	headline_print(p, out);
+	fputs("</h1>\n", out);
+	write_title(p, "p", out);
 	write_block(p, summary_print, out);
 	warnings_each(p, write_warning, out);
 	setup_html(p, out);

@@ -44,11 +44,27 @@ write_servers(const struct faults *faults, FILE *out)
 		    out);
 }
 
+static void
+write_strict_disks(const struct buf *nodes, FILE *out)
+{
+	char *names;
+
+	if (nodes->len == 0)
+		return;
+	names = need_memory(strndup((const char *)nodes->data, nodes->len));
+	fputs("<tr><th>disks</th><td><code>--strict</code> on ", out);
+	xml_write_text(out, names);
+	fputs(": a power cut can also undo the creation, renaming or removal "
+	    "of a file if its directory was not synced</td></tr>\n", out);
+	free(names);
+}
+
 void
 setup_html(const struct report *p, FILE *out)
 {
 	fputs("<h2>What was tested</h2>\n<table>\n", out);
 	write_servers(p->faults, out);
+	write_strict_disks(&p->faults->strict_nodes, out);
 	if (p->experiment != NULL)
 		write_command("client", p->experiment->client, out);
 	write_command("lincheck", p->command, out);

@@ -33,7 +33,7 @@ print_op(const struct op_history *h, uint32_t op, FILE *out)
 {
 	struct buf b = { 0 };
 
-	need(op_describe(h, op, VALUE_MAX, &b));
+	need(op_describe(h, op, NULL, VALUE_MAX, &b));
 	fprintf(out, "%.*s", (int)b.len, b.data);
 	buf_release(&b);
 }

@@ -20,6 +20,7 @@
 #define LIST_MAX	100		/* operations listed */
 #define LABEL_MAX	24
 #define VALUE_MAX	200		/* bytes of a value that are listed */
+#define FOCUS_MAX	6		/* bytes around a gap, in a label */
 #define DOTS		2		/* where a label is shortened */
 #define FAULTS_MAX	8		/* faults drawn, A to H */
 #define POINTS_MAX	(2 * OPS_MAX + FAULTS_MAX)
@@ -100,11 +101,17 @@ set_label(struct diagram *d, struct bar *b)
 	struct buf t = { 0 };
 	struct op_history one = *d->p->h;
 	struct op copy = d->p->h->ops[b->op];
+	struct op_focus focus = d->p->verdict->focus;
 	char *text, *value;
 
 	copy.key = OP_NIL;
 	one.ops = &copy;
-	need(op_describe(&one, 0, VALUE_MAX, &t));
+	need(op_describe(&one, 0, NULL, VALUE_MAX, &t));
+	if (t.len > LABEL_MAX && focus.op == b->op && focus.at > 0) {
+		focus.op = 0;
+		t.len = 0;
+		need(op_describe(&one, 0, &focus, FOCUS_MAX, &t));
+	}
 	need(buf_put_byte(&t, 0));
 	text = (char *)t.data;
 	narrow(text);
@@ -414,6 +421,7 @@ list(const struct diagram *d, FILE *out)
 {
 	const struct report *p = d->p;
 	const struct window *w = &p->verdict->window;
+	const struct op_focus *focus = &p->verdict->focus;
 	size_t from = w->cnt > LIST_MAX ? w->cnt - LIST_MAX : 0;
 	int64_t first = p->h->ops[w->steps[from].op].call;
 	struct buf t = { 0 };
@@ -428,7 +436,7 @@ list(const struct diagram *d, FILE *out)
 		t.len = 0;
 		if (op_print_place(p->h, op, ", ", &t) == -1 ||
 		    buf_put_str(&t, ": ") == -1 ||
-		    op_describe(p->h, op, VALUE_MAX, &t) == -1)
+		    op_describe(p->h, op, focus, VALUE_MAX, &t) == -1)
 			err(EX_OSERR, NULL);
 		fprintf(out, "  %.*s", (int)t.len, t.data);
 		if (p->h->timed)

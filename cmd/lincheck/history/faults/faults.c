@@ -93,6 +93,14 @@ add_server(struct faults *faults, const char *node, const char *command)
 	    .text = need_memory(strdup(command)) });
 }
 
+static void
+add_strict_node(struct faults *faults, const char *node)
+{
+	struct buf *names = &faults->strict_nodes;
+
+	need(buf_printf(names, "%s%s", names->len > 0 ? ", " : "", node));
+}
+
 static bool
 begins_with(const char *text, const char *prefix)
 {
@@ -172,6 +180,8 @@ take_event(struct log *l, int64_t at, const char *text, const char *result)
 		add_server(faults, node, result);
 		if (spans_add_start(&faults->spans, at, node))
 			add_verb(faults, at, text);
+	} else if (begins_with(text, "strict ")) {
+		add_strict_node(faults, text + strlen("strict "));
 	} else if (netctl_parse(&verb, text, error) == 1) {
 		take_verb(faults, at, &verb, result);
 	} else {
@@ -312,6 +322,7 @@ faults_release(struct faults *faults)
 	release_events(&faults->verbs);
 	release_events(&faults->mishaps);
 	release_events(&faults->servers);
+	buf_release(&faults->strict_nodes);
 	spans_release(&faults->spans);
 	*faults = (struct faults){ 0 };
 }

@@ -25,6 +25,7 @@ struct faults {				/* It begins zeroed. */
 	/* The commands of partsim start, with the node as their subject. */
 	struct fault_events servers;
 	bool has_more_servers;
+	struct buf strict_nodes;	/* Their names, with commas. */
 	struct spans spans;
 	bool has_seed;
 	uint64_t seed;			/* The first one of the net. */

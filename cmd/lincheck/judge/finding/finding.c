@@ -75,7 +75,8 @@ finding_show(struct finding *f, uint32_t op)
 {
 	struct finding_op *o = finding_add(f, op);
 
-	if (o != NULL && op_describe(f->h, op, WHOLE_MAX, &o->text) == -1)
+	if (o != NULL &&
+	    op_describe(f->h, op, &f->focus, WHOLE_MAX, &o->text) == -1)
 		f->out_of_memory = true;
 }
 

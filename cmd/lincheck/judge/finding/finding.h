@@ -59,6 +59,7 @@ struct finding {			/* begins zeroed, except for h */
 	char term[32];			/* in Adya's or Elle's, or "" */
 	struct finding_op *shown;
 	size_t shown_cnt, shown_cap;
+	struct op_focus focus;		/* finding_show() obeys it. */
 	struct buf words;		/* one sentence a line */
 	bool by_time;			/* the proof needs real time */
 	bool out_of_memory;

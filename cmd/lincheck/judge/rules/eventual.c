@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "cmd/lincheck/judge/order/model/bind.h"
+#include "cmd/lincheck/judge/order/model/focus.h"
 #include "delivery.h"
 #include "rules.h"
 
@@ -72,15 +73,28 @@ mark_final(struct eventual *x, bool marked)
 	return first;
 }
 
+/* A read of a set is quoted where it has or lacks the item. */
+static void
+show_witness(struct eventual *x, const struct linz_op *o, uint32_t item)
+{
+	const struct linz_prob of_key = { .v = x->h->values, .ops = x->from,
+	    .cnt = (size_t)(x->to - x->from) };
+
+	if (o->f == LINZ_SET_READ &&
+	    linz_focus(&of_key, o, item, &x->f->focus) == -1)
+		x->f->out_of_memory = true;
+	finding_show(x->f, o->src);
+}
+
 static void
 convict(struct eventual *x, const char *anomaly, const struct linz_op *read,
-    const struct linz_op *other)
+    const struct linz_op *other, uint32_t item)
 {
 	x->f->verdict = FINDING_NO;
 	x->f->anomaly = anomaly;
-	finding_show(x->f, read->src);
+	show_witness(x, read, item);
 	if (other != NULL)
-		finding_show(x->f, other->src);
+		show_witness(x, other, item);
 }
 
 /* Note the elements that a final read has. */
@@ -97,7 +111,8 @@ check_present(struct eventual *x, const struct linz_op *read)
 		if (!e->added && e->in == NULL)
 			f->items.invented++;
 		if (!e->added && f->verdict != FINDING_NO) {
-			convict(x, "read of a value nobody wrote", read, NULL);
+			convict(x, "read of a value nobody wrote", read, NULL,
+			    items[i]);
 			finding_say(f, &f->words, "the final read %s has %s, "
 			    "which nobody added, or only in a failed add\n",
 			    finding_name(f, 0).s, finding_value(f, items[i]).s);
@@ -130,9 +145,9 @@ check_absent(struct eventual *x, const struct linz_op *read)
 		if (f->verdict == FINDING_NO)
 			continue;
 		if (e->missed != NULL)
-			convict(x, "lost item", read, e->known);
+			convict(x, "lost item", read, e->known, o->a);
 		else if (!e->unsettled && e->in != NULL && e->out != NULL)
-			convict(x, "reads that diverge", e->out, e->in);
+			convict(x, "reads that diverge", e->out, e->in, o->a);
 		else
 			continue;
 		finding_say(f, &f->words, "the final read %s lacks %s's %s\n",
@@ -266,7 +281,7 @@ check_count(struct eventual *x, const struct linz_op *read)
 	for (size_t i = 0; i < cnt; i++)
 		if (x->sums[i].from <= got && got <= x->sums[i].to)
 			return;
-	convict(x, "wrong sum", read, NULL);
+	convict(x, "wrong sum", read, NULL, OP_NIL);
 	finding_say(x->f, &x->f->words, "the final read %s returned %jd, but "
 	    "the acknowledged adds give %jd\n%s", finding_name(x->f, 0).s,
 	    (intmax_t)got, (intmax_t)sure,

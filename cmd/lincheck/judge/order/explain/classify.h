@@ -47,7 +47,7 @@ say(struct classify *c, const struct linz_op *o, const char *what)
 {
 	struct buf *b = &c->r->words;
 
-	return op_say(c->h, o->src, b) == -1 ||
+	return op_say_focused(c->h, o->src, &c->r->focus, b) == -1 ||
 	    buf_put_str(b, what) == -1 ? -1 : buf_put_byte(b, '\n');
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "classify.h"
+#include "cmd/lincheck/judge/order/model/focus.h"
 
 #define LOST_MAX	20	/* items that are named */
 #define LOST_WORK	50000000U	/* comparisons that this may take */
@@ -219,6 +220,8 @@ find_missing(struct classify *c, const struct linz_op *read)
 
 			ever = o->f == read->f && holds(c->p->v, o->a, w->a);
 		}
+		if (linz_focus(c->p, read, w->a, &c->r->focus) == -1)
+			return -1;
 		c->r->anomaly = ever ? LINZ_STALE_READ : LINZ_LOST_ITEM;
 		return say(c, w, " ended before the next began") == -1 ||
 		    say(c, read, ever ? " does not show it" :
@@ -228,12 +231,29 @@ find_missing(struct classify *c, const struct linz_op *read)
 	return 0;
 }
 
+/* An item of this read that nobody had added. */
+static int
+find_invented(struct classify *c, const struct linz_op *read)
+{
+	size_t cnt;
+	const uint32_t *items = op_items(c->p->v, read->a, &cnt);
+
+	for (size_t i = 0; i < cnt; i++) {
+		int rc;
+
+		c->r->focus = (struct op_focus){ read->src, read->a, i };
+		rc = classify_from_nowhere(c, read, items[i]);
+		if (rc != 0)
+			return rc;
+	}
+	c->r->focus = (struct op_focus){ 0 };
+	return 0;
+}
+
 int
 classify_list(struct classify *c)
 {
 	const struct linz_op *reads[2] = { NULL, NULL };
-	const uint32_t *items;
-	size_t cnt;
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < c->cnt; i++) {
@@ -242,9 +262,7 @@ classify_list(struct classify *c)
 		if ((o->f != LINZ_SET_READ && o->f != LINZ_LOG_READ) ||
 		    o->b > 0)
 			continue;
-		items = op_items(c->p->v, o->a, &cnt);
-		for (size_t j = 0; rc == 0 && j < cnt; j++)
-			rc = classify_from_nowhere(c, o, items[j]);
+		rc = find_invented(c, o);
 		if (reads[0] == NULL)
 			reads[0] = o;
 		else if (reads[1] == NULL && diverge(c, reads[0]->a, o->a))

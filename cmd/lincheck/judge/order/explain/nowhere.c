@@ -53,7 +53,7 @@ classify_from_nowhere(struct classify *c, const struct linz_op *o,
 	}
 	failed = failed_writer(c, c->h->ops[o->src].key, value);
 	c->r->anomaly = failed == NULL ? LINZ_NOWHERE : LINZ_FAILED_READ;
-	if (op_say(c->h, o->src, b) == -1 ||
+	if (op_say_focused(c->h, o->src, &c->r->focus, b) == -1 ||
 	    buf_put_str(b, " saw ") == -1 ||
 	    op_print(c->h->values, value, 60, b) == -1)
 		return -1;

@@ -163,6 +163,10 @@ say_state(struct why *x, struct buf *b, const struct linz_machine *m,
 	uint32_t key = op->key - x->p->key0;
 	bool lock = x->p->model == LINZ_LOCK || x->p->model == LINZ_MUTEX;
 
+	/* The operations that the proof leaves out add to such a state, too. */
+	if (m->kind != KIND_REG && m->kind != KIND_MULTI &&
+	    buf_put_str(b, "counting only the placed operations, ") == -1)
+		return -1;
 	switch (m->kind) {
 	case KIND_REG:
 		if (buf_put_str(b, lock ? "the lock is " : "the value is ") ==
@@ -231,7 +235,7 @@ say_why(struct why *x, const struct linz_prob *p, struct linz_out *o)
 		if (done[i] || x->w[i].optional || !may_follow(x, done, i))
 			continue;
 		told++;
-		rc = op_say(x->h, x->w[i].src, b);
+		rc = op_say_focused(x->h, x->w[i].src, &x->r->focus, b);
 		if (rc == 0)
 			rc = buf_put_str(b, linz_can(&m, i) ?
 			    ": could follow, but then another cannot; " :

@@ -118,6 +118,7 @@ struct linz_result {
 	bool cropped;	/* it has none whatever the register held before */
 	uint32_t start;		/* cropped: the value that got the farthest */
 	uint32_t culprit;	/* op whose end made it so; UINT32_MAX: none */
+	struct op_focus focus;
 	uint32_t *placed_ops;		/* the longest partial order of them */
 	size_t placed_cnt;
 	struct buf words;		/* what happened, one sentence a line */
