@@ -43,7 +43,7 @@
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/frame.h"
-#include "lib/queue/queue.h"
+#include "lib/queue/consume.h"
 
 #define QPOP_JOBS_MAX	1024U
 #define QPOP_BATCH_MAX	65536U

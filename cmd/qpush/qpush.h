@@ -25,7 +25,7 @@
 #include "lib/frame.h"
 #include "lib/opt.h"
 #include "lib/qcli/msgjson.h"
-#include "lib/queue/queue.h"
+#include "lib/queue/produce.h"
 #include "census.h"
 
 #define BATCH_BYTES	(UINT32_C(1) << 20)	/* of a batch, more or less */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/crc.h"
+#include "lib/queue/consume.h"
 
 uint64_t
 fingerprint_queue(const struct queue *queue, const char *path)

@@ -1,12 +1,14 @@
 /*
- * admin: create, inspect, change and repair a queue.
+ * admin: create, inspect, change and repair a queue.  An administrator also
+ * moves messages, so this header includes the other roles.
  *
  * Units, errors and threads are those of queue.h.
  */
 #ifndef LIB_QUEUE_ADMIN_H
 #define LIB_QUEUE_ADMIN_H
 
-#include "queue.h"
+#include "consume.h"
+#include "produce.h"
 
 /* --- the queue and its attributes ------------------------------------ */
 

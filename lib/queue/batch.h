@@ -15,7 +15,7 @@
 
 #include "lib/buf.h"
 #include "lib/num.h"
-#include "queue.h"
+#include "produce.h"
 
 #define MSG_HEAD_SIZE	32U
 /* In the head: checksum, epoch, number | payload_len, ext_len, time. */

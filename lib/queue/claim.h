@@ -2,7 +2,7 @@
 #ifndef LIB_QUEUE_CLAIM_H
 #define LIB_QUEUE_CLAIM_H
 
-#include "queue.h"
+#include "consume.h"
 
 struct queue_extent {			/* messages that follow each other */
 	uint64_t seq, count;

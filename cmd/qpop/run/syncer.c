@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "lib/queue/queue.h"
+#include "lib/queue/consume.h"
 
 struct syncer {
 	pthread_t thread;

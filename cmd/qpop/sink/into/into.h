@@ -13,7 +13,7 @@
 #ifndef CMD_QPOP_SINK_INTO_INTO_H
 #define CMD_QPOP_SINK_INTO_INTO_H
 
-#include "lib/queue/queue.h"
+#include "lib/queue/consume.h"
 
 struct into;
 struct memo_news;

@@ -17,6 +17,7 @@
 #ifndef LIB_QUEUE_DIR_AHEAD_AHEAD_H
 #define LIB_QUEUE_DIR_AHEAD_AHEAD_H
 
+#include "lib/queue/consume.h"
 #include "lib/queue/dir/disk/due.h"
 #include "lib/queue/dir/index/rows.h"
 #include "lib/queue/dir/journal/scan.h"

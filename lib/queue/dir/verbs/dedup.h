@@ -3,6 +3,7 @@
 #define LIB_QUEUE_DIR_VERBS_DEDUP_H
 
 #include "lib/queue/dir/index/txn.h"
+#include "lib/queue/produce.h"
 
 struct dedup;
 

@@ -26,7 +26,7 @@
 #ifndef LIB_QUEUE_DIR_VERBS_PLAN_H
 #define LIB_QUEUE_DIR_VERBS_PLAN_H
 
-#include "lib/queue/queue.h"
+#include "lib/queue/consume.h"
 
 /* The sizes at which the shortcuts begin.  Only tests change them. */
 struct tuning {

@@ -1,4 +1,4 @@
-/* verbs: the operations of queue.h and admin.h on a directory. */
+/* verbs: the operations of ops.h on a directory. */
 #ifndef LIB_QUEUE_DIR_VERBS_VERBS_H
 #define LIB_QUEUE_DIR_VERBS_VERBS_H
 

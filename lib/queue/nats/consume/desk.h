@@ -1,5 +1,5 @@
 /*
- * desk: all that passes between the caller of queue.h and the engine.
+ * desk: all that passes between the caller of consume.h and the engine.
  *
  * Threads: the two may be different threads.  Each holds the lock to use the
  *          members, and never talks to the server meanwhile.

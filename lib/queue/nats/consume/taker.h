@@ -21,7 +21,7 @@ int	taker_tell(struct jet_taker *t, struct held_list *messages);
 /* Tell the server their fate; the messages are taken, even on failure. */
 int	taker_settle(struct jet_taker *t, struct held_list *messages);
 
-/* These do what queue.h and ops.h say of the same names. */
+/* These do what consume.h and ops.h say of the same names. */
 void	taker_want(struct jet_taker *t, uint64_t cnt);
 bool	taker_pending(const struct jet_taker *t);
 int	taker_finish(struct jet_taker *t);

@@ -1,4 +1,4 @@
-/* verbs: the operations of queue.h on a server. */
+/* verbs: the operations of ops.h on a server. */
 #ifndef LIB_QUEUE_NATS_VERBS_VERBS_H
 #define LIB_QUEUE_NATS_VERBS_VERBS_H
 

@@ -1,0 +1,151 @@
+/*
+ * produce: store messages in a queue that queue.h has opened.
+ *
+ * Without its checks for -1, a producer does this:
+ *
+ *	struct queue_message m = { .payload = "hello", .payload_len = 5 };
+ *	struct queue_batch batch;
+ *	struct queue_pushed pushed;
+ *
+ *	queue_batch_init(&batch);
+ *	queue_batch_add(&batch, &m);		... once for each message
+ *	queue_push(q, &batch, 0, &pushed, NULL);
+ *	queue_push_commit(q, &pushed);		... now they are durable
+ *	queue_batch_release(&batch);
+ *
+ * Units, errors and threads are those of queue.h.
+ */
+#ifndef LIB_QUEUE_PRODUCE_H
+#define LIB_QUEUE_PRODUCE_H
+
+#include "queue.h"
+
+/* --- batches ------------------------------------------------------------- */
+
+/* Messages on their way into a queue.  batch.h has the layout of data. */
+struct queue_batch {
+	unsigned char *data;
+	size_t len, cap;
+	uint32_t count;
+	uint32_t flags;
+	uint64_t payload_bytes;
+};
+
+void	queue_batch_init(struct queue_batch *b);
+void	queue_batch_release(struct queue_batch *b);
+/* Remove all messages, but keep the memory. */
+void	queue_batch_clear(struct queue_batch *b);
+
+/*
+ * Add a copy of the message.  EMSGSIZE: the batch or a key would be too large.
+ * The caller must compare the payload with max_message of queue_limits().
+ */
+int	queue_batch_add(struct queue_batch *b, const struct queue_message *m);
+
+/* This is faster for a message that has only a payload and a time. */
+int	queue_batch_add_plain(struct queue_batch *b, const void *payload,
+	    size_t len, int64_t ts_ns);
+
+/* Make room for extra bytes, which the caller writes to data itself. */
+int	queue_batch_reserve(struct queue_batch *b, size_t extra);
+
+bool	queue_batch_has_ids(const struct queue_batch *b);
+
+/*
+ * Read the message at *pos, which is 0 at first, and advance *pos.  Return 1,
+ * 0 at the end, or -1 with EBADMSG.  m points into the batch.
+ */
+int	queue_batch_next(const struct queue_batch *b, size_t *pos,
+	    struct queue_message *m);
+
+/*
+ * These two divide a batch that does not fit as a whole.  The first copies its
+ * first count messages to head, and the second removes them from the batch.
+ */
+int	queue_batch_head(const struct queue_batch *b, uint32_t count,
+	    struct queue_batch *head);
+void	queue_batch_drop(struct queue_batch *b, uint32_t count);
+
+/* --- pushing ------------------------------------------------------------- */
+
+enum {
+	QUEUE_PUSH_MORE = 1,	/* It is atomic with the batches that follow. */
+	QUEUE_PUSH_NOSYNC = 2,	/* Consumers may see it before the commit. */
+	QUEUE_PUSH_WHOLE = 4,	/* Store all or nothing; a server refuses. */
+};
+
+struct queue_pushed {
+	uint64_t seq;		/* The number of the first new message. */
+	uint64_t stored;	/* The other messages were duplicates. */
+	uint64_t end, lost_gen;	/* These are for queue_push_commit(). */
+	/* With QUEUE_PUSH_CHAINED: a running job's duplicate was dropped. */
+	bool has_running_original;
+	/* A server may have stored a part of a batch whose push has failed. */
+	uint64_t done;		/* This many at its start are stored. */
+	uint64_t beyond;	/* This many later ones are stored, too. */
+};
+
+/*
+ * Append the batch, without its duplicates.  A directory appends all or none.
+ * Unless seqs is NULL, it gets the number of each of the b->count messages; for
+ * a duplicate, that is the number of the original.
+ *
+ * The batch stays the caller's, but the push overwrites its content: clear it
+ * before the next use.  Only after EAGAIN and ESHUTDOWN is it intact.  To try
+ * again then, drop its first out->done messages, and push the rest.  The
+ * messages that out->beyond counts are not stored twice.
+ *
+ * After a push with QUEUE_PUSH_MORE, other producers are locked out until a
+ * push without that flag, an error, or queue_push_abandon().  The limits are
+ * checked for each batch.  Such a push fails with ENOTSUP if it has ids, or if
+ * it has keys and the queue has max-per-key.
+ */
+int	queue_push(struct queue *q, struct queue_batch *b, int flags,
+	    struct queue_pushed *out, uint64_t *seqs);
+
+/*
+ * Wait until the pushed messages, and the originals of the duplicates, are on
+ * stable storage and visible.  After EIO they may or may not be in the queue.
+ */
+int	queue_push_commit(struct queue *q, const struct queue_pushed *p);
+
+/* Discard the batches of an unfinished QUEUE_PUSH_MORE, if there are any. */
+void	queue_push_abandon(struct queue *q);
+
+/*
+ * Commit all that any producer has appended.  If the queue was closed before
+ * the call, no message can arrive after it.
+ */
+int	queue_push_finish(struct queue *q);
+
+/* Return how many more messages fit now, or UINT64_MAX without a limit. */
+uint64_t queue_room(struct queue *q);
+
+/* Tell qdepth -a whether this producer is waiting for room. */
+void	queue_waiting(struct queue *q, bool on);
+
+/* --- duplicates ---------------------------------------------------------- */
+
+/*
+ * A message is a duplicate if its id is taken.  An id is taken within the
+ * window of the message it was pushed with, until that is dead, purged or
+ * removed in some group.  These flags of queue_push() change the rule.
+ *
+ * With QUEUE_PUSH_MOVED, an id is also free once every group is done.
+ * With QUEUE_PUSH_RESUME, which is for directories, a dead letter keeps its id,
+ * and a batch that would push an id out of the window fails with EMSGSIZE.
+ * With QUEUE_PUSH_CHAINED, a message in flight counts as done if it may be the
+ * one that is pushed, back from a ring and about to be acknowledged: it has the
+ * same ts_ns, or QUEUE_PUSH_UNDATED is given, or see queue_announce_relay().
+ */
+enum {
+	QUEUE_PUSH_MOVED = 8,		/* From a queue, perhaps this one. */
+	QUEUE_PUSH_RESUME = 16,		/* No id is given up. */
+	QUEUE_PUSH_CHAINED = 32,	/* Moved, and confirmed to qpop. */
+	QUEUE_PUSH_UNDATED = 64,	/* Some came with an id, but no time. */
+};
+
+/* A queue of qpush --resume remembers ids for at least this time. */
+#define QUEUE_RESUME_NS	(INT64_C(36500) * 86400 * 1000000000)
+
+#endif /* LIB_QUEUE_PRODUCE_H */
