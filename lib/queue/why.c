@@ -19,8 +19,6 @@ static const struct meaning {
 	{ ENOTDIR, EX_DATAERR, "not a queue" },
 	{ EBADMSG, EX_DATAERR, "damaged beyond use" },
 	{ EPROTONOSUPPORT, EX_CONFIG, "made by a newer version" },
-	{ EOPNOTSUPP, EX_CONFIG, "on a network file system; "
-	    "qctl create --force-fs allows it" },
 	{ EEXIST, EX_CANTCREAT, "the name is taken" },
 	{ ENXIO, EX_CANTCREAT, "the directory above it does not exist" },
 	{ ENAMETOOLONG, EX_CANTCREAT, "the name is too long" },

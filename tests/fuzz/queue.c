@@ -285,7 +285,7 @@ excused(int rc)
 {
 	must(rc != -1 || errno == EBADMSG || errno == EPROTONOSUPPORT ||
 	    errno == EIO || errno == ENOENT || errno == ESRCH ||
-	    errno == ESTALE || errno == EOPNOTSUPP || errno == ENOSPC ||
+	    errno == ESTALE || errno == ENOTSUP || errno == ENOSPC ||
 	    errno == EFBIG || errno == EAGAIN || errno == ESHUTDOWN ||
 	    errno == EMSGSIZE);
 }

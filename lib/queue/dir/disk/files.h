@@ -60,7 +60,7 @@ int	text_locked(const struct files *files, off_t at);
 
 /* --- fs.c ------------------------------------------------------------ */
 
-/* Set fs and fs_durable.  EOPNOTSUPP: no queue can be made or used there. */
+/* Set fs and fs_durable.  ENOTSUP: no queue can be made or used there. */
 int	fs_look(struct files *files, int fd, bool make, bool force);
 /* Might overwriting a block need a free one, as with copy on write? */
 bool	fs_moves(const struct files *files);

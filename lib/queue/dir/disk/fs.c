@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/fault.h"
+#include "lib/queue/ops.h"
 #include "files.h"
 
 /*
@@ -76,10 +77,9 @@ fs_look(struct files *files, int fd, bool make, bool force)
 	files->fs_durable = where != MEMORY;
 	if (force || where < REMOTE)
 		return 0;
-	if (where == REMOTE || make) {
-		errno = EOPNOTSUPP;
-		return -1;
-	}
+	if (where == REMOTE || make)
+		return queue_fail(ENOTSUP, "on a network file system; "
+		    "qctl create --force-fs allows it");
 	files_notice(files, QUEUE_WARNING,
 	    "it is on a network file system (%s): "
 	    "only programs of one machine may use it", files->fs);

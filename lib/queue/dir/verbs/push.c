@@ -442,7 +442,7 @@ dir_push(struct queue *q, struct queue_batch *b, int flags,
 	if (indexed) {
 		if (q->producer.append_held || (flags & QUEUE_PUSH_MORE)) {
 			dir_push_abandon(q);
-			return queue_fail(EOPNOTSUPP, "max-per-key was set "
+			return queue_fail(ENOTSUP, "max-per-key was set "
 			    "while an atomic push was being read; push again");
 		}
 		r = push_indexed(q, b, flags, out, seqs);
