@@ -4,172 +4,23 @@
 
 #include <sys/ioctl.h>
 #include <sys/mman.h>
-#include <sys/syscall.h>
 #include <sys/uio.h>
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/aio_abi.h>
-#include <linux/filter.h>
 #include <linux/seccomp.h>
-#include <seccomp.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "caller.h"
+#include "filter.h"
 #include "path_calls.h"
-
-/* Linux has the first since 5.19, and the other two since 6.6. */
-#define FILTER_WAIT_KILLABLE	(1UL << 5)
-#define IOCTL_SET_FLAGS		SECCOMP_IOW(4, uint64_t)
-#define FLAG_SYNC_WAKE_UP	1UL
 
 #define PROC_PATH_LEN		64
 #define AT_POSITION		UINT64_MAX	/* The offset -1 of pwritev2. */
-
-enum effect {
-	WRITES_FILE,
-	MAPS_FILE,
-	RESIZES_FILE,
-	SYNCS_FILE,
-	SYNCS_ALL,
-	SUBMITS_AIO,
-	IS_REFUSED
-};
-
-/*
- * A system call.  The fields after the effect say which argument has a value,
- * counting from 1; 0 means that the call has no such argument.
- */
-struct call {
-	int number;
-	enum effect effect;
-	int fd;
-	int len;
-	int vectors;		/* The next argument is their number. */
-	int offset;
-	int offset_pointer;
-	int flags;		/* RWF_* */
-};
-
-static const struct call calls[] = {
-	{ SCMP_SYS(write), WRITES_FILE, .fd = 1, .len = 3 },
-	{ SCMP_SYS(pwrite64), WRITES_FILE, .fd = 1, .len = 3, .offset = 4 },
-	{ SCMP_SYS(writev), WRITES_FILE, .fd = 1, .vectors = 2 },
-	{ SCMP_SYS(pwritev), WRITES_FILE, .fd = 1, .vectors = 2, .offset = 4 },
-	{ SCMP_SYS(pwritev2), WRITES_FILE, .fd = 1, .vectors = 2, .offset = 4,
-	    .flags = 6 },
-	{ SCMP_SYS(sendfile), WRITES_FILE, .fd = 1, .len = 4 },
-	{ SCMP_SYS(sendfile64), WRITES_FILE, .fd = 1, .len = 4 },
-	{ SCMP_SYS(splice), WRITES_FILE, .fd = 3, .len = 5,
-	    .offset_pointer = 4 },
-	{ SCMP_SYS(copy_file_range), WRITES_FILE, .fd = 3, .len = 5,
-	    .offset_pointer = 4 },
-	{ SCMP_SYS(mmap), MAPS_FILE, .fd = 5 },
-	{ SCMP_SYS(mmap2), MAPS_FILE, .fd = 5 },
-	{ SCMP_SYS(fsync), SYNCS_FILE, .fd = 1 },
-	{ SCMP_SYS(fdatasync), SYNCS_FILE, .fd = 1 },
-	{ SCMP_SYS(sync_file_range), SYNCS_FILE, .fd = 1 },
-	{ SCMP_SYS(sync_file_range2), SYNCS_FILE, .fd = 1 },
-	/* These can remove or move bytes, after which old copies do not fit. */
-	{ SCMP_SYS(ftruncate), RESIZES_FILE, .fd = 1 },
-	{ SCMP_SYS(ftruncate64), RESIZES_FILE, .fd = 1 },
-	{ SCMP_SYS(fallocate), RESIZES_FILE, .fd = 1 },
-	{ SCMP_SYS(sync), .effect = SYNCS_ALL },
-	{ SCMP_SYS(syncfs), .effect = SYNCS_ALL },
-	{ SCMP_SYS(msync), .effect = SYNCS_ALL },
-	/* AIO cannot be refused: libraft, and so raftnode, depends on it. */
-	{ SCMP_SYS(io_submit), .effect = SUBMITS_AIO },
-	/* No filter sees the syncs that are asked for through a ring. */
-	{ SCMP_SYS(io_uring_setup), .effect = IS_REFUSED },
-};
-
-#define CALLS_CNT	(sizeof(calls) / sizeof(calls[0]))
-
-/* --- in the command ------------------------------------------------------ */
-
-/* Like libseccomp, this returns 0 or a negative errno. */
-static int
-add_rule(scmp_filter_ctx filter, const struct call *call)
-{
-	/* This architecture does not have the call. */
-	if (call->number < 0)
-		return 0;
-	if (call->effect == IS_REFUSED)
-		return seccomp_rule_add(filter, SCMP_ACT_ERRNO(ENOSYS),
-		    call->number, 0);
-	if (call->effect != MAPS_FILE)
-		return seccomp_rule_add(filter, SCMP_ACT_NOTIFY, call->number,
-		    0);
-	return seccomp_rule_add(filter, SCMP_ACT_NOTIFY, call->number, 2,
-	    SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_WRITE, PROT_WRITE),
-	    SCMP_A3(SCMP_CMP_MASKED_EQ, MAP_SHARED | MAP_ANONYMOUS,
-	    MAP_SHARED));
-}
-
-static int
-export_filter(int fd, bool strict)
-{
-	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
-	int rc;
-
-	if (filter == NULL) {
-		errno = ENOMEM;
-		return -1;
-	}
-	rc = seccomp_attr_set(filter, SCMP_FLTATR_ACT_BADARCH, SCMP_ACT_ALLOW);
-	for (size_t i = 0; rc == 0 && i < CALLS_CNT; i++)
-		rc = add_rule(filter, &calls[i]);
-	if (rc == 0 && strict)
-		rc = path_calls_add_rules(filter);
-	if (rc == 0)
-		rc = seccomp_export_bpf(filter, fd);
-	seccomp_release(filter);
-	errno = -rc;
-	return rc == 0 ? 0 : -1;
-}
-
-static int
-load_filter(const struct sock_fprog *program, unsigned long flags)
-{
-	/* The filter is no sandbox, and need not slow down speculation. */
-	flags |= SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-	flags |= SECCOMP_FILTER_FLAG_NEW_LISTENER;
-	return (int)syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags,
-	    program);
-}
-
-/* libseccomp only compiles the filter: 2.5 cannot pass FILTER_WAIT_KILLABLE. */
-int
-intercept_install(bool strict)
-{
-	struct sock_filter code[BPF_MAXINSNS];
-	struct sock_fprog program = { .filter = code };
-	int memory = memfd_create("filter", MFD_CLOEXEC);
-	ssize_t len = -1;
-	int listener;
-
-	if (memory == -1)
-		return -1;
-	if (export_filter(memory, strict) == 0)
-		len = pread(memory, code, sizeof(code), 0);
-	close(memory);
-	if (len == -1)
-		return -1;
-	program.len = (unsigned short)((size_t)len / sizeof(code[0]));
-	/* With this flag, signals interrupt no call that is being noted. */
-	listener = load_filter(&program, FILTER_WAIT_KILLABLE);
-	if (listener == -1 && errno == EINVAL)
-		listener = load_filter(&program, 0);
-	/* The two processes take turns, which is quickest on one processor. */
-	if (listener != -1)
-		(void)ioctl(listener, IOCTL_SET_FLAGS, FLAG_SYNC_WAKE_UP);
-	return listener;
-}
-
-/* --- in the process that listens ----------------------------------------- */
 
 /* A call that waits for us. */
 struct held_call {
@@ -472,15 +323,6 @@ note_path_call(struct held_call *held, const struct seccomp_notif *request)
 	return 0;
 }
 
-static const struct call *
-find_call(int number)
-{
-	for (size_t i = 0; i < CALLS_CNT; i++)
-		if (calls[i].number == number)
-			return &calls[i];
-	return NULL;
-}
-
 /* Does this errno mean that the call has a bad descriptor, or was killed? */
 static bool
 is_futile(int listener, uint64_t id, int errnum)
@@ -502,7 +344,7 @@ intercept_serve(int listener, struct disk *disk)
 	/* A signal may have ended the call in the meantime. */
 	if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &request) == -1)
 		return;
-	held.call = find_call(request.data.nr);
+	held.call = filter_find_call(request.data.nr);
 	held.thread = (pid_t)request.pid;
 	names_check(disk->names, held.thread);
 	if (held.call != NULL)

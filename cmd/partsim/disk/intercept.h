@@ -27,14 +27,6 @@ struct disk {
 };
 
 /*
- * Hold the calls of this process and its future children, and return the
- * listener that receives them.  The process needs CAP_SYS_ADMIN in its user
- * namespace, and must pass the listener on before it calls write(2).
- * EBUSY: its calls already go to another listener.
- */
-int	intercept_install(bool strict);
-
-/*
  * Note one call from a listener that is readable, and let the call go on.  With
  * stall_syncs, a call that would make data durable waits until it is killed.
  */

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/partsim/disk/intercept.h"
+#include "cmd/partsim/disk/filter.h"
 #include "lib/exits.h"
 #include "lib/sock.h"
 #include "inside.h"
@@ -73,7 +73,7 @@ join(int init, int namespaces, struct host_error *e)
 static int
 report_writes(int inbox, bool strict, struct host_error *e)
 {
-	int listener = intercept_install(strict);
+	int listener = filter_install(strict);
 	char byte = 0;
 
 	if (listener == -1 && errno == EBUSY)
