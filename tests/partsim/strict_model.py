@@ -122,8 +122,10 @@ def sync_somehow(model: Model, name: str) -> None:
             model.sync(model.open(name, os.O_TRUNC))
         case 3:
             inode = model.open(name, 0)
-            os.ftruncate(model.fds[inode], random.randrange(5000))
-            model.sync(inode)
+            old_size, size = len(model.read(inode)), random.randrange(5000)
+            os.ftruncate(model.fds[inode], size)
+            if size != old_size:
+                model.sync(inode)
 
 
 def main() -> None:

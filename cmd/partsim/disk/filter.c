@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <linux/filter.h>
+#include <linux/fs.h>
 #include <linux/seccomp.h>
 #include <seccomp.h>
 #include <unistd.h>
@@ -32,19 +33,21 @@ static const struct call calls[] = {
 	    .offset_pointer = 4 },
 	{ SCMP_SYS(copy_file_range), WRITES_FILE, .fd = 3, .len = 5,
 	    .offset_pointer = 4 },
+	/* cp(1) copies like this on XFS and btrfs. */
+	{ SCMP_SYS(ioctl), CLONES_FILE, .fd = 1 },
 	{ SCMP_SYS(mmap), MAPS_FILE, .fd = 5 },
 	{ SCMP_SYS(mmap2), MAPS_FILE, .fd = 5 },
 	{ SCMP_SYS(fsync), SYNCS_FILE, .fd = 1 },
 	{ SCMP_SYS(fdatasync), SYNCS_FILE, .fd = 1 },
-	{ SCMP_SYS(sync_file_range), SYNCS_FILE, .fd = 1 },
-	{ SCMP_SYS(sync_file_range2), SYNCS_FILE, .fd = 1 },
+	{ SCMP_SYS(sync_file_range), FLUSHES_RANGE, .fd = 1 },
+	{ SCMP_SYS(sync_file_range2), FLUSHES_RANGE, .fd = 1 },
 	/* These can remove or move bytes, after which old copies do not fit. */
-	{ SCMP_SYS(ftruncate), RESIZES_FILE, .fd = 1 },
+	{ SCMP_SYS(ftruncate), RESIZES_FILE, .fd = 1, .len = 2 },
 	{ SCMP_SYS(ftruncate64), RESIZES_FILE, .fd = 1 },
 	{ SCMP_SYS(fallocate), RESIZES_FILE, .fd = 1 },
 	{ SCMP_SYS(sync), .effect = SYNCS_ALL },
-	{ SCMP_SYS(syncfs), .effect = SYNCS_ALL },
-	{ SCMP_SYS(msync), .effect = SYNCS_ALL },
+	{ SCMP_SYS(syncfs), SYNCS_FILE_SYSTEM, .fd = 1 },
+	{ SCMP_SYS(msync), SYNCS_MAPPING, .len = 2 },
 	/* AIO cannot be refused: libraft, and so raftnode, depends on it. */
 	{ SCMP_SYS(io_submit), .effect = SUBMITS_AIO },
 	/* No filter sees the syncs that are asked for through a ring. */
@@ -62,23 +65,45 @@ filter_find_call(int number)
 	return NULL;
 }
 
-/* Like libseccomp, this returns 0 or a negative errno. */
+/* Like libseccomp, the next two return 0 or a negative errno. */
+static int
+add_ioctl_rule(scmp_filter_ctx filter, uint32_t request)
+{
+	return seccomp_rule_add(filter, SCMP_ACT_NOTIFY, SCMP_SYS(ioctl), 1,
+	    SCMP_A1(SCMP_CMP_MASKED_EQ, UINT32_MAX, request));
+}
+
 static int
 add_rule(scmp_filter_ctx filter, const struct call *call)
 {
+	int rc;
+
 	/* This architecture does not have the call. */
 	if (call->number < 0)
 		return 0;
-	if (call->effect == IS_REFUSED)
+	switch (call->effect) {
+	case IS_REFUSED:
 		return seccomp_rule_add(filter, SCMP_ACT_ERRNO(ENOSYS),
 		    call->number, 0);
-	if (call->effect != MAPS_FILE)
+	case CLONES_FILE:
+		rc = add_ioctl_rule(filter, FICLONE);
+		if (rc != 0)
+			return rc;
+		return add_ioctl_rule(filter, FICLONERANGE);
+	case MAPS_FILE:
+		return seccomp_rule_add(filter, SCMP_ACT_NOTIFY, call->number,
+		    2, SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_WRITE, PROT_WRITE),
+		    SCMP_A3(SCMP_CMP_MASKED_EQ, MAP_SHARED | MAP_ANONYMOUS,
+		    MAP_SHARED));
+	case SYNCS_MAPPING:
+		/* On Linux, any other msync(2) does nothing. */
+		return seccomp_rule_add(filter, SCMP_ACT_NOTIFY, call->number,
+		    1, SCMP_A2(SCMP_CMP_MASKED_EQ, MS_SYNC | MS_ASYNC,
+		    MS_SYNC));
+	default:
 		return seccomp_rule_add(filter, SCMP_ACT_NOTIFY, call->number,
 		    0);
-	return seccomp_rule_add(filter, SCMP_ACT_NOTIFY, call->number, 2,
-	    SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_WRITE, PROT_WRITE),
-	    SCMP_A3(SCMP_CMP_MASKED_EQ, MAP_SHARED | MAP_ANONYMOUS,
-	    MAP_SHARED));
+	}
 }
 
 static int
@@ -94,8 +119,8 @@ export_filter(int fd, bool strict)
 	rc = seccomp_attr_set(filter, SCMP_FLTATR_ACT_BADARCH, SCMP_ACT_ALLOW);
 	for (size_t i = 0; rc == 0 && i < CALLS_CNT; i++)
 		rc = add_rule(filter, &calls[i]);
-	if (rc == 0 && strict)
-		rc = path_calls_add_rules(filter);
+	if (rc == 0)
+		rc = path_calls_add_rules(filter, strict);
 	if (rc == 0)
 		rc = seccomp_export_bpf(filter, fd);
 	seccomp_release(filter);

@@ -51,7 +51,7 @@ inodes_init(struct inodes *inodes, struct undo *undo)
 	(void)getrlimit(RLIMIT_NOFILE, &files);
 	*inodes = (struct inodes){ .undo = undo };
 	inodes->fds_max = files.rlim_cur / 4;
-	undo_spare_deleted(undo, is_held, inodes);
+	undo_hold_deleted(undo, is_held, inodes);
 }
 
 void
@@ -138,11 +138,11 @@ restore_as_copy(struct inodes *inodes, struct inode *inode, int directory,
 
 	if (copy == -1)
 		return -1;
+	undo_move(inodes->undo, inode->device, inode->number, inode->fd, copy);
 	close(inode->fd);
 	inode->fd = copy;
 	if (fstat(copy, &st) == -1)
 		return 0;
-	undo_move(inodes->undo, inode->device, inode->number, copy);
 	inode->device = st.st_dev;
 	inode->number = st.st_ino;
 	return 0;

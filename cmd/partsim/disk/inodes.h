@@ -25,6 +25,7 @@ struct inode {
 	ino_t number;
 	int fd;			/* With O_PATH, or -1 if it is not held. */
 	bool is_on_disk;	/* It is a directory, and was found there. */
+	bool is_new;		/* An unsynced change has created it. */
 	uint64_t spare_bytes;	/* The space that only fd keeps in use. */
 	struct inode *next;
 };

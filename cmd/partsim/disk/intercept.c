@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/aio_abi.h>
+#include <linux/fs.h>
 #include <linux/seccomp.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -22,6 +23,10 @@
 #define PROC_PATH_LEN		64
 #define AT_POSITION		UINT64_MAX	/* The offset -1 of pwritev2. */
 
+#ifndef RWF_NOAPPEND
+#define RWF_NOAPPEND		0x20		/* Linux has it since 6.9. */
+#endif
+
 /* A call that waits for us. */
 struct held_call {
 	const struct call *call;
@@ -32,7 +37,13 @@ struct held_call {
 	struct disk *disk;
 	struct stat written;		/* The file on the disk, if any. */
 	bool has_written;
-	bool stalled;			/* The call must never run. */
+};
+
+/* The file that a call writes, and the state of its descriptor. */
+struct target {
+	struct undo_file *file;		/* NULL if it is not on the disk. */
+	struct stat st;
+	uint64_t position, open_flags;
 };
 
 /* An argument that the call does not have is 0. */
@@ -98,75 +109,110 @@ is_writable(uint64_t open_flags)
 	return (open_flags & O_ACCMODE) != O_RDONLY;
 }
 
-/* The call makes a write durable, at a time that we do not see. */
-static void
-note_durable_write(struct held_call *held, struct undo_file *file,
-    enum undo_reason reason)
+/* O_SYNC includes the bit of O_DSYNC. */
+static bool
+is_synchronous(const struct target *target, uint64_t call_flags)
 {
-	if (held->disk->stall_syncs) {
-		held->stalled = true;
-		return;
+	return (target->open_flags & O_DSYNC) ||
+	    (call_flags & (RWF_DSYNC | RWF_SYNC));
+}
+
+static bool
+is_appending(const struct target *target, uint64_t call_flags)
+{
+	if (call_flags & RWF_NOAPPEND)
+		return false;
+	return (target->open_flags & O_APPEND) || (call_flags & RWF_APPEND);
+}
+
+/* Return 1, or 0 if a write to the descriptor need not be noted, or -1. */
+static int
+find_target(struct held_call *held, struct target *target)
+{
+	struct undo *undo = held->disk->undo;
+	int tracked;
+
+	target->file = NULL;
+	tracked = undo_track(undo, held->link, &target->file, &target->st);
+	if (tracked == -1)
+		return -1;
+	if (tracked == 1) {
+		held->written = target->st;
+		held->has_written = true;
+	} else if (!undo_may_import(undo, &target->st)) {
+		return 0;
 	}
-	undo_exempt(held->disk->undo, file, reason);
-	/* A mapping or O_DIRECT alone does not wait for ext4's journal. */
-	if (reason == UNDO_SYNCHRONOUS || reason == UNDO_AIO)
-		names_sync(held->disk->names);
+	if (read_fdinfo(held, &target->position, &target->open_flags) == -1)
+		return -1;
+	return is_writable(target->open_flags);
 }
 
-/* Return what undo_track() does. */
+/* The functions from here on have the results of syncs.h. */
 static int
-track_file(struct held_call *held, struct undo_file **file)
+note_outside_write(const struct held_call *held, const struct target *target)
 {
-	int tracked = undo_track(held->disk->undo, held->link, file,
-	    &held->written);
-
-	held->has_written = tracked == 1;
-	return tracked;
+	undo_note_outside_write(held->disk->undo, held->link, &target->st);
+	return 0;
 }
 
 static int
-note_sync(const struct held_call *held)
+note_unseen_write(const struct held_call *held, const struct target *target,
+    enum undo_reason reason, bool syncs)
 {
-	const struct disk *disk = held->disk;
-	char path[PATH_MAX];
-
-	if (disk->names != NULL &&
-	    undo_locate(disk->undo, held->link, path) != NULL)
-		names_sync(disk->names);
-	return undo_sync(disk->undo, held->link);
+	if (target->file != NULL)
+		return syncs_note_unseen_write(held->disk, target->file,
+		    &target->st, reason, syncs);
+	if (syncs)
+		return 0;
+	return note_outside_write(held, target);
 }
 
 static int
 note_write(struct held_call *held)
 {
 	uint64_t call_flags = get_argument(held, held->call->flags);
-	uint64_t open_flags, offset, len;
-	struct undo_file *file;
-	int tracked = track_file(held, &file);
+	uint64_t offset, len;
+	struct target target;
+	int found = find_target(held, &target);
 
-	if (tracked != 1)
-		return tracked;
-	if (read_fdinfo(held, &offset, &open_flags) == -1)
-		return -1;
-	if (!is_writable(open_flags))
+	if (found != 1)
+		return found;
+	/* A copy for another thread's write could be older than these two. */
+	if (is_synchronous(&target, call_flags))
+		return note_unseen_write(held, &target, UNDO_SYNCHRONOUS, true);
+	if (target.open_flags & O_DIRECT)
+		return note_unseen_write(held, &target, UNDO_DIRECT, false);
+	if (target.file == NULL)
+		return note_outside_write(held, &target);
+	if (is_appending(&target, call_flags))
 		return 0;
-	/*
-	 * A copy that is made for another thread's write could be older than
-	 * such a write.  O_SYNC includes the bit of O_DSYNC.
-	 */
-	if ((open_flags & O_DSYNC) || (call_flags & (RWF_DSYNC | RWF_SYNC))) {
-		note_durable_write(held, file, UNDO_SYNCHRONOUS);
-		return 0;
-	}
-	if (open_flags & O_DIRECT) {
-		note_durable_write(held, file, UNDO_DIRECT);
-		return 0;
-	}
-	if ((open_flags & O_APPEND) || (call_flags & RWF_APPEND))
-		return 0;
+	offset = target.position;
 	if (find_offset(held, &offset) == -1 || find_length(held, &len) == -1)
 		return -1;
-	return undo_save(file, offset, len);
+	return undo_save(target.file, offset, len);
+}
+
+static int
+note_clone(struct held_call *held)
+{
+	struct file_clone_range range = { 0 };
+	uint64_t address = get_argument(held, 3);
+	struct target target;
+	int found = find_target(held, &target);
+
+	if (found != 1)
+		return found;
+	if (is_synchronous(&target, 0))
+		return note_unseen_write(held, &target, UNDO_SYNCHRONOUS, true);
+	if (target.file == NULL)
+		return note_outside_write(held, &target);
+	if ((uint32_t)get_argument(held, 2) == FICLONERANGE &&
+	    read_memory(held, address, &range, sizeof(range)) == -1)
+		return -1;
+	/* The length 0 stands for all the rest of the source. */
+	if (range.src_length == 0)
+		range.src_length = UINT64_MAX;
+	return undo_save(target.file, range.dest_offset, range.src_length);
 }
 
 /*
@@ -197,45 +243,70 @@ is_mapping_refused(const struct held_call *held)
 static int
 note_mapping(struct held_call *held)
 {
-	uint64_t open_flags, position;
-	struct undo_file *file;
-	int tracked = track_file(held, &file);
+	struct target target;
+	int found = find_target(held, &target);
 
-	if (tracked != 1)
-		return tracked;
-	if (read_fdinfo(held, &position, &open_flags) == -1)
-		return -1;
-	if ((open_flags & O_ACCMODE) == O_RDWR && !is_mapping_refused(held))
-		note_durable_write(held, file, UNDO_MAPPED);
-	return 0;
+	if (found != 1)
+		return found;
+	if ((target.open_flags & O_ACCMODE) != O_RDWR ||
+	    is_mapping_refused(held))
+		return 0;
+	return note_unseen_write(held, &target, UNDO_MAPPED, false);
 }
 
 static int
 note_resize(const struct held_call *held)
 {
 	uint64_t open_flags, position;
+	int64_t length = SYNCS_ANY_LENGTH;
 
 	if (read_fdinfo(held, &position, &open_flags) == -1)
 		return -1;
 	if (!is_writable(open_flags))
 		return 0;
-	return note_sync(held);
+	if (held->call->len != 0)
+		length = (int64_t)get_argument(held, held->call->len);
+	return syncs_note_resize(held->disk, held->link, length, false);
 }
 
 static int
-note_aio_request(struct held_call *held, bool writes)
+note_aio_write(struct held_call *held, uint64_t call_flags)
 {
-	uint64_t open_flags, position;
-	struct undo_file *file;
-	int tracked = track_file(held, &file);
+	struct target target;
+	int found = find_target(held, &target);
 
-	if (tracked != 1)
-		return tracked;
-	if (read_fdinfo(held, &position, &open_flags) == -1)
+	if (found != 1)
+		return found;
+	return note_unseen_write(held, &target, UNDO_AIO,
+	    is_synchronous(&target, call_flags));
+}
+
+/* The sync may run late, and so include later writes. */
+static int
+note_aio_sync(struct held_call *held)
+{
+	struct target target;
+
+	if (find_target(held, &target) == -1)
 		return -1;
-	if (!writes || is_writable(open_flags))
-		note_durable_write(held, file, UNDO_AIO);
-	return 0;
+	if (target.file != NULL)
+		return note_unseen_write(held, &target, UNDO_AIO, true);
+	return syncs_note_fsync(held->disk, held->link);
+}
+
+static int
+note_aio_request(struct held_call *held, const struct iocb *request)
+{
+	switch (request->aio_lio_opcode) {
+	case IOCB_CMD_PWRITE:
+	case IOCB_CMD_PWRITEV:
+		return note_aio_write(held, (uint64_t)request->aio_rw_flags);
+	case IOCB_CMD_FSYNC:
+	case IOCB_CMD_FDSYNC:
+		return note_aio_sync(held);
+	default:
+		return 0;
+	}
 }
 
 static void
@@ -254,72 +325,48 @@ note_aio(struct held_call *held)
 	uint64_t pointers = get_argument(held, 3);
 	struct iocb request = { 0 };
 	uintptr_t address = 0;
+	int rc = 0;
 
-	for (long i = 0; i < requests_cnt; i++) {
+	for (long i = 0; rc == 0 && i < requests_cnt; i++) {
 		if (read_memory(held, pointers + i * sizeof(address), &address,
 		    sizeof(address)) == -1 ||
 		    read_memory(held, address, &request, sizeof(request)) == -1)
 			return -1;
-		if (request.aio_lio_opcode == IOCB_CMD_PREAD ||
-		    request.aio_lio_opcode == IOCB_CMD_PREADV)
-			continue;
 		select_descriptor(held, (int)request.aio_fildes);
-		if (note_aio_request(held,
-		    request.aio_lio_opcode == IOCB_CMD_PWRITE ||
-		    request.aio_lio_opcode == IOCB_CMD_PWRITEV) == -1)
-			return -1;
+		rc = note_aio_request(held, &request);
 	}
-	return 0;
+	return rc;
 }
 
 static int
 note_call(struct held_call *held)
 {
-	enum effect effect = held->call->effect;
-
-	if (held->disk->stall_syncs && (effect == RESIZES_FILE ||
-	    effect == SYNCS_FILE || effect == SYNCS_ALL)) {
-		held->stalled = true;
-		return 0;
-	}
 	select_descriptor(held, (int)get_argument(held, held->call->fd));
-	switch (effect) {
+	switch (held->call->effect) {
 	case WRITES_FILE:
 		return note_write(held);
+	case CLONES_FILE:
+		return note_clone(held);
 	case MAPS_FILE:
 		return note_mapping(held);
 	case RESIZES_FILE:
 		return note_resize(held);
 	case SUBMITS_AIO:
 		return note_aio(held);
+	case FLUSHES_RANGE:
+		return syncs_note_range_flush(held->disk, held->link);
 	case SYNCS_FILE:
-		return note_sync(held);
+		return syncs_note_fsync(held->disk, held->link);
+	case SYNCS_MAPPING:
+		return syncs_note_msync(held->disk, held->thread,
+		    get_argument(held, 1), get_argument(held, held->call->len));
+	case SYNCS_FILE_SYSTEM:
+		return syncs_note_syncfs(held->disk, held->link);
 	case SYNCS_ALL:
-		names_sync(held->disk->names);
-		undo_sync_all(held->disk->undo);
-		break;
+		return syncs_note_sync(held->disk);
 	case IS_REFUSED:
 		break;
 	}
-	return 0;
-}
-
-/* A truncation always survives, so all changes before it must survive too. */
-static int
-note_path_call(struct held_call *held, const struct seccomp_notif *request)
-{
-	const struct disk *disk = held->disk;
-	int truncates = path_calls_note(request, disk->names, disk->undo);
-
-	if (truncates != 1)
-		return truncates;
-	if (!disk->stall_syncs) {
-		names_sync(disk->names);
-		return 0;
-	}
-	held->stalled = true;
-	/* The call is over before it has run, so no other may wait for it. */
-	names_check(disk->names, held->thread);
 	return 0;
 }
 
@@ -350,14 +397,14 @@ intercept_serve(int listener, struct disk *disk)
 	if (held.call != NULL)
 		rc = note_call(&held);
 	else
-		rc = note_path_call(&held, &request);
+		rc = path_calls_note(&request, disk);
 	if (rc == -1 && !is_futile(listener, request.id, errno)) {
 		undo_miss(disk->undo, errno);
 		names_miss(disk->names);
 	}
 	if (held.has_written)
 		names_note_write(disk->names, &held.written);
-	if (held.stalled)
+	if (rc == SYNCS_HANG)
 		return;
 	response.id = request.id;
 	(void)ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &response);

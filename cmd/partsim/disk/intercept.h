@@ -17,18 +17,11 @@
 #ifndef CMD_PARTSIM_DISK_INTERCEPT_H
 #define CMD_PARTSIM_DISK_INTERCEPT_H
 
-#include "names.h"
-#include "undo.h"
-
-struct disk {
-	struct undo *undo;
-	struct names *names;	/* NULL unless the disk is strict. */
-	bool stall_syncs;	/* Its power is about to be cut. */
-};
+#include "syncs.h"
 
 /*
  * Note one call from a listener that is readable, and let the call go on.  With
- * stall_syncs, a call that would make data durable waits until it is killed.
+ * stall_syncs, a call that would sync or spare data waits until it is killed.
  */
 void	intercept_serve(int listener, struct disk *disk);
 

@@ -2,6 +2,7 @@
 
 #include "names.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -56,6 +57,22 @@ may_pending_change(const struct names *names)
 	return names->pending.place.directory != NULL;
 }
 
+static void
+forget_changes(struct names *names)
+{
+	for (size_t i = 0; i < names->changes_cnt; i++) {
+		struct change *change = &names->changes[i];
+
+		if (change->has_marked_data)
+			undo_spare_to_mark(names->undo, change->after->device,
+			    change->after->number);
+		change_release(change);
+	}
+	names->changes_cnt = 0;
+	change_release(&names->pending);
+	inodes_clear(&names->inodes);
+}
+
 /* Let all changes survive.  Report gap as the reason, with place if given. */
 static void
 keep_changes(struct names *names, enum names_gap gap, const struct place *place)
@@ -66,17 +83,7 @@ keep_changes(struct names *names, enum names_gap gap, const struct place *place)
 	if (place != NULL)
 		place_describe(place, names->undo, names->report.gap_name,
 		    sizeof(names->report.gap_name));
-	for (size_t i = 0; i < names->changes_cnt; i++) {
-		struct change *change = &names->changes[i];
-
-		if (change->has_marked_data)
-			undo_sync_to_mark(names->undo, change->after->device,
-			    change->after->number);
-		change_release(change);
-	}
-	names->changes_cnt = 0;
-	change_release(&names->pending);
-	inodes_clear(&names->inodes);
+	forget_changes(names);
 }
 
 /* A call may have renamed a file over another, and so have kept its data. */
@@ -96,13 +103,58 @@ limit_spare_disk(struct names *names)
 }
 
 void
+names_await_change(struct names *names)
+{
+	if (names != NULL && may_pending_change(names))
+		names_settle(names);
+}
+
+bool
+names_are_unsynced(const struct names *names)
+{
+	if (names == NULL)
+		return false;
+	assert(!may_pending_change(names));
+	return names->changes_cnt > 0;
+}
+
+void
 names_sync(struct names *names)
 {
 	if (names == NULL)
 		return;
-	if (may_pending_change(names))
-		names_settle(names);
+	names_await_change(names);
 	keep_changes(names, NAMES_NO_GAP, NULL);
+}
+
+void
+names_sync_file(struct names *names, const struct stat *st)
+{
+	const struct inode *inode;
+
+	if (names == NULL)
+		return;
+	names_await_change(names);
+	inode = inodes_find(&names->inodes, st);
+	if (S_ISDIR(st->st_mode) || (inode != NULL && inode->is_new))
+		keep_changes(names, NAMES_NO_GAP, NULL);
+	else if (names_are_unsynced(names) || names->report.gap != NAMES_NO_GAP)
+		keep_changes(names, NAMES_SPARED, NULL);
+	else
+		forget_changes(names);
+}
+
+void
+names_spare(struct names *names)
+{
+	if (names == NULL)
+		return;
+	names_await_change(names);
+	/* An earlier gap is still open, and says more. */
+	if (names_are_unsynced(names) && names->report.gap == NAMES_NO_GAP)
+		keep_changes(names, NAMES_SPARED, NULL);
+	else
+		forget_changes(names);
 }
 
 void
@@ -118,7 +170,7 @@ names_close(struct names *names)
 	if (names == NULL)
 		return;
 	keep_changes(names, NAMES_NO_GAP, NULL);
-	undo_spare_deleted(names->undo, NULL, NULL);
+	undo_hold_deleted(names->undo, NULL, NULL);
 	free(names->changes);
 	free(names);
 }
@@ -152,6 +204,9 @@ record_pending(struct names *names, const struct stat *now)
 		lose_track(names);
 		return;
 	}
+	/* A file that has data already is an older one, from O_TMPFILE. */
+	if (change->action == NAMES_CREATE)
+		change->after->is_new = now->st_size == 0;
 	if (replaces_file(change))
 		change->has_marked_data = undo_mark(names->undo,
 		    change->after->device, change->after->number);

@@ -5,8 +5,8 @@
  * The model is ext4 with data=ordered.  Its journal commits changes of names in
  * their order, so a power cut loses only the newest ones.  Here any sync
  * commits all of them.  Keeping them is therefore always safe, and is the
- * answer to every doubt.  ext4 also writes a file's data before it commits a
- * rename of that file over another one.
+ * answer to every doubt.  ext4 also starts to write a file's data when the file
+ * is renamed over another one, so here that data survives with the rename.
  *
  * Source:  auto_da_alloc in ext4(5); ext4_sync_file() and ext4_rename() in
  *          fs/ext4 of Linux.
@@ -61,6 +61,7 @@ struct names_call {
 /* Why changes have survived without a sync. */
 enum names_gap {
 	NAMES_NO_GAP,
+	NAMES_SPARED,		/* This is routine; see syncs.h. */
 	NAMES_CROSSED,		/* A file was moved onto or off the disk. */
 	NAMES_TOO_MANY,
 	NAMES_TOO_LARGE,
@@ -88,14 +89,24 @@ void	names_close(struct names *names);
 void	names_check(struct names *names, pid_t thread);
 /* Wait until the pending call is over.  Then paths lead where they will. */
 void	names_settle(struct names *names);
+/* Do so only if the pending call may change a name. */
+void	names_await_change(struct names *names);
 /* Note a call that is about to run.  names_settle() must come before. */
 void	names_note(struct names *names, const struct names_call *call);
 /* A file is about to be written; if it is deleted, it takes spare disk. */
 void	names_note_write(struct names *names, const struct stat *st);
 
-/* Let all changes so far survive, because of a sync or of a lost call. */
+/* Would a cut undo a change?  names_await_change() must come before. */
+bool	names_are_unsynced(const struct names *names);
+/* Let all changes so far survive: with a sync, without, or for a lost call. */
 void	names_sync(struct names *names);
+void	names_spare(struct names *names);
 void	names_miss(struct names *names);
+/*
+ * Do so for the sync of one file.  ext4 is sure to commit its journal for a
+ * directory or a new file.  For any other, the report has NAMES_SPARED.
+ */
+void	names_sync_file(struct names *names, const struct stat *st);
 
 /* Has any name on the disk changed since names_open()? */
 bool	names_were_changed(const struct names *names);

@@ -38,6 +38,7 @@ struct path_call {
 	int at, path;
 	int old_at, old_path;
 	int flags;
+	int length;
 };
 
 static const struct path_call calls[] = {
@@ -45,7 +46,7 @@ static const struct path_call calls[] = {
 	{ SCMP_SYS(openat), OPENS, .at = 1, .path = 2, .flags = 3 },
 	{ SCMP_SYS(openat2), OPENS_BY_STRUCT, .at = 1, .path = 2, .flags = 3 },
 	{ SCMP_SYS(creat), OPENS_AS_CREAT, .path = 1 },
-	{ SCMP_SYS(truncate), TRUNCATES, .path = 1 },
+	{ SCMP_SYS(truncate), TRUNCATES, .path = 1, .length = 2 },
 	{ SCMP_SYS(bind), BINDS, .path = 2 },
 	{ SCMP_SYS(mkdir), CREATES, .path = 1 },
 	{ SCMP_SYS(mkdirat), CREATES, .at = 1, .path = 2 },
@@ -96,12 +97,13 @@ add_rules(scmp_filter_ctx filter, const struct path_call *call)
 }
 
 int
-path_calls_add_rules(scmp_filter_ctx filter)
+path_calls_add_rules(scmp_filter_ctx filter, bool strict)
 {
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < CALLS_CNT; i++)
-		rc = add_rules(filter, &calls[i]);
+		if (strict || calls[i].kind == TRUNCATES)
+			rc = add_rules(filter, &calls[i]);
 	return rc;
 }
 
@@ -110,8 +112,7 @@ path_calls_add_rules(scmp_filter_ctx filter)
 struct held_call {
 	const struct path_call *call;
 	const struct seccomp_data *data;
-	struct names *names;
-	const struct undo *undo;
+	struct disk *disk;
 	pid_t thread;
 	uint64_t flags;
 	char path[PATH_MAX];
@@ -146,22 +147,22 @@ note_action(const struct held_call *held, enum names_action action,
 
 	memcpy(call.made.arguments, held->data->args,
 	    sizeof(call.made.arguments));
-	names_note(held->names, &call);
+	names_note(held->disk->names, &call);
 }
 
-static bool
-is_file_on_disk(const struct held_call *held)
+static int
+note_truncation(const struct held_call *held)
 {
-	char link[sizeof("/proc/self/fd/2147483647")], located[PATH_MAX];
-	int fd = open(held->path, O_PATH | O_CLOEXEC);
-	bool found;
+	char link[sizeof("/proc/self/fd/-2147483648")];
+	int64_t length = (int64_t)get_argument(held, held->call->length);
+	int fd = open(held->path, O_PATH | O_CLOEXEC), rc;
 
 	if (fd == -1)
-		return false;
+		return 0;
 	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
-	found = undo_locate(held->undo, link, located) != NULL;
+	rc = syncs_note_resize(held->disk, link, length, true);
 	close(fd);
-	return found;
+	return rc;
 }
 
 /* Replace the path of a symbolic link by that of its target. */
@@ -187,13 +188,16 @@ follow_symlink(struct held_call *held)
 static int
 note_open_of_existing(const struct held_call *held, const struct stat *st)
 {
+	int rc = 0;
+
 	if (!S_ISREG(st->st_mode) && !S_ISDIR(st->st_mode))
 		return 0;
-	if (held->flags & O_CREAT)
+	if (held->flags & O_TRUNC)
+		rc = note_truncation(held);
+	/* A call that hangs is never pending, or others would wait for it. */
+	if (rc == 0 && (held->flags & O_CREAT))
 		note_action(held, NAMES_CREATE, NULL);
-	if (!(held->flags & O_TRUNC) || !S_ISREG(st->st_mode))
-		return 0;
-	return is_file_on_disk(held);
+	return rc;
 }
 
 /* An open through a dangling symbolic link creates the target. */
@@ -243,7 +247,7 @@ note_bind(struct held_call *held)
 	if (caller_translate_path(held->thread, AT_FDCWD,
 	    given.address.sun_path, held->path) == -1)
 		return -1;
-	names_settle(held->names);
+	names_settle(held->disk->names);
 	note_action(held, NAMES_CREATE, NULL);
 	return 0;
 }
@@ -311,7 +315,7 @@ note_call(struct held_call *held)
 		return 0;
 	if (read_path(held, call->at, call->path, held->path) == -1)
 		return -1;
-	names_settle(held->names);
+	names_settle(held->disk->names);
 	switch (call->kind) {
 	case CREATES:
 		note_action(held, NAMES_CREATE, NULL);
@@ -328,11 +332,10 @@ note_call(struct held_call *held)
 }
 
 int
-path_calls_note(const struct seccomp_notif *request, struct names *names,
-    const struct undo *undo)
+path_calls_note(const struct seccomp_notif *request, struct disk *disk)
 {
-	struct held_call held = { .data = &request->data, .names = names,
-	    .undo = undo, .thread = (pid_t)request->pid };
+	struct held_call held = { .data = &request->data, .disk = disk,
+	    .thread = (pid_t)request->pid };
 	int rc;
 
 	for (size_t i = 0; i < CALLS_CNT; i++)

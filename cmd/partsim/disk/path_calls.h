@@ -1,6 +1,6 @@
 /*
- * path_calls: the system calls that change names or truncate by a path.  They
- * are held only on a host whose disk is strict.
+ * path_calls: the system calls that change names or truncate by a path.  Unless
+ * the disk is strict, only truncate(2) is held.
  */
 #ifndef CMD_PARTSIM_DISK_PATH_CALLS_H
 #define CMD_PARTSIM_DISK_PATH_CALLS_H
@@ -8,16 +8,12 @@
 #include <linux/seccomp.h>
 #include <seccomp.h>
 
-#include "names.h"
+#include "syncs.h"
 
 /* Like libseccomp, this returns 0 or a negative errno. */
-int	path_calls_add_rules(scmp_filter_ctx filter);
+int	path_calls_add_rules(scmp_filter_ctx filter, bool strict);
 
-/*
- * Note the change that a held call will make.  Return 1 if the call truncates a
- * file on the disk instead, else 0, or -1 with errno if it cannot be followed.
- */
-int	path_calls_note(const struct seccomp_notif *request,
-	    struct names *names, const struct undo *undo);
+/* Note the change that a held call will make.  The results are in syncs.h. */
+int	path_calls_note(const struct seccomp_notif *request, struct disk *disk);
 
 #endif /* CMD_PARTSIM_DISK_PATH_CALLS_H */

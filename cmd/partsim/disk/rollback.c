@@ -30,7 +30,7 @@ undo_abbreviate(char *text, const char *path, size_t text_len)
 static const char *
 shorten_path(const struct undo *undo, const char *path)
 {
-	if (!tracked_is_inside(undo, path))
+	if (!undo_contains(undo, path))
 		return path;
 	return path + strlen(undo->directory) + 1;
 }
@@ -94,6 +94,19 @@ restore_file(struct undo *undo, struct undo_file *file, const char *path,
 	return errnum;
 }
 
+/* A file that is exempt is reported as such, and an empty one has no data. */
+static void
+report_if_kept(struct undo *undo, const char *path, const struct stat *st)
+{
+	const struct undo_file *file = tracked_find(undo, st);
+	enum undo_reason reason;
+
+	if (!kept_take(&undo->kept, st->st_dev, st->st_ino, path, &reason))
+		return;
+	if (st->st_size > 0 && (file == NULL || !file->exempt))
+		report_spared(undo, reason, path, st->st_size);
+}
+
 /* Deal with a file once all its names have been found: 0, or an errno. */
 static int
 visit_name(struct undo *undo, const char *path, const struct stat *st)
@@ -129,16 +142,19 @@ restore_directory(struct undo *undo)
 {
 	char *const roots[] = { undo->directory, NULL };
 	FTS *walk = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, compare_names);
-	const FTSENT *entry;
 	int first_errnum = 0;
 
 	if (walk == NULL)
 		return errno;
-	while (undo->files_cnt > 0 && (entry = fts_read(walk)) != NULL) {
+	while (undo->files_cnt > 0 || undo->kept.cnt > 0) {
+		const FTSENT *entry = fts_read(walk);
 		int errnum;
 
+		if (entry == NULL)
+			break;
 		if (entry->fts_info != FTS_F)
 			continue;
+		report_if_kept(undo, entry->fts_path, entry->fts_statp);
 		errnum = visit_name(undo, entry->fts_path, entry->fts_statp);
 		if (first_errnum == 0)
 			first_errnum = errnum;
@@ -168,6 +184,8 @@ undo_apply(struct undo *undo, struct undo_report *report)
 	tracked_visit(undo, tracked_drop_if_deleted);
 	first_errnum = restore_directory(undo);
 	tracked_visit(undo, spare_outsider);
+	undo->report.may_have_spared_more = undo->kept.is_incomplete;
+	kept_clear(&undo->kept);
 	*report = undo->report;
 	undo->report = (struct undo_report){ 0 };
 	errno = first_errnum;

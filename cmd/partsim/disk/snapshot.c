@@ -77,6 +77,17 @@ snapshot_save(struct snapshot *snapshot, int fd, uint64_t offset, uint64_t len)
 	return 0;
 }
 
+bool
+snapshot_has_block_below(const struct snapshot *snapshot, uint64_t end)
+{
+	const struct snapshot_block *block;
+
+	for (block = snapshot->blocks; block != NULL; block = block->next)
+		if (block->offset < end)
+			return true;
+	return false;
+}
+
 void
 snapshot_drop_blocks(struct snapshot *snapshot)
 {

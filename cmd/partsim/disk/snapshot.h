@@ -11,6 +11,7 @@
 
 #include <sys/types.h>
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -30,6 +31,7 @@ struct snapshot {
 /* Copy from fd the bytes that a write will replace. */
 int	snapshot_save(struct snapshot *snapshot, int fd, uint64_t offset,
 	    uint64_t len);
+bool	snapshot_has_block_below(const struct snapshot *snapshot, uint64_t end);
 void	snapshot_drop_blocks(struct snapshot *snapshot);
 
 /*

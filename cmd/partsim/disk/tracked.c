@@ -45,6 +45,16 @@ tracked_visit(struct undo *undo, file_visitor *visit)
 }
 
 void
+tracked_note_spared(struct undo *undo, const struct undo_file *file,
+    enum undo_reason reason)
+{
+	char link[TRACKED_LINK_LEN];
+
+	tracked_format_link(file->fd, link);
+	kept_add(&undo->kept, file->device, file->inode, link, reason);
+}
+
+void
 tracked_drop_oldest_snapshot(struct undo_file *file)
 {
 	struct earlier *oldest = TAILQ_FIRST(&file->earlier);
@@ -78,8 +88,12 @@ tracked_drop_if_deleted(struct undo *undo, struct undo_file *file)
 {
 	struct stat st;
 
-	if (fstat(file->fd, &st) == 0 && st.st_nlink == 0)
-		tracked_drop(undo, file);
+	if (fstat(file->fd, &st) == -1 || st.st_nlink > 0)
+		return;
+	/* Such a file may yet get its first name. */
+	if (file->was_nameless)
+		tracked_note_spared(undo, file, UNDO_IMPORTED);
+	tracked_drop(undo, file);
 }
 
 static void
@@ -94,7 +108,7 @@ drop_if_gone(struct undo *undo, struct undo_file *file)
 }
 
 bool
-tracked_is_inside(const struct undo *undo, const char *path)
+undo_contains(const struct undo *undo, const char *path)
 {
 	size_t prefix_len = strlen(undo->directory);
 
@@ -110,7 +124,7 @@ tracked_resolve(const struct undo *undo, const char *link, char path[PATH_MAX])
 	if (len == -1)
 		return -1;
 	path[len] = '\0';
-	return tracked_is_inside(undo, path);
+	return undo_contains(undo, path);
 }
 
 struct undo_file *
@@ -138,6 +152,7 @@ tracked_add(struct undo *undo, const char *link, const struct stat *st)
 	}
 	file->device = st->st_dev;
 	file->inode = st->st_ino;
+	file->was_nameless = st->st_nlink == 0;
 	file->latest.size = st->st_size;
 	file->latest.disk_blocks_cnt = &undo->blocks_cnt;
 	TAILQ_INIT(&file->earlier);

@@ -7,6 +7,7 @@
 
 #include <sys/queue.h>
 
+#include "kept.h"
 #include "snapshot.h"
 #include "undo.h"
 
@@ -24,6 +25,7 @@ struct undo_file {
 	dev_t device;
 	ino_t inode;
 	int fd;			/* Read-only, so the file can be executed. */
+	bool was_nameless;	/* It may be from O_TMPFILE. */
 	bool exempt;
 	enum undo_reason reason;	/* This is valid if it is exempt. */
 	nlink_t names_inside;		/* The power cut counts them. */
@@ -33,6 +35,7 @@ struct undo_file {
 
 struct undo {
 	char *directory;
+	dev_t device;
 	LIST_HEAD(bucket, undo_file) buckets[TRACKED_BUCKETS];
 	size_t files_cnt;
 	size_t files_max;	/* Half of the limit of open descriptors. */
@@ -41,7 +44,7 @@ struct undo {
 	undo_question *may_return;	/* It may be NULL. */
 	const void *may_return_arg;
 	bool was_written;
-	uint64_t syncs;
+	struct kept kept;
 	struct undo_report report;
 };
 
@@ -57,12 +60,14 @@ struct undo_file *tracked_add(struct undo *undo, const char *link,
 /* The visitor may drop the file that it is given. */
 void	tracked_visit(struct undo *undo, file_visitor *visit);
 
+/* Remember for the report that some unsynced writes to the file survive. */
+void	tracked_note_spared(struct undo *undo, const struct undo_file *file,
+	    enum undo_reason reason);
 void	tracked_drop_oldest_snapshot(struct undo_file *file);
 void	tracked_drop_copies(struct undo_file *file);
 void	tracked_drop(struct undo *undo, struct undo_file *file);
 void	tracked_drop_if_deleted(struct undo *undo, struct undo_file *file);
 
-bool	tracked_is_inside(const struct undo *undo, const char *path);
 /* Read a link into path: 1 if it leads below the directory, else 0 or -1. */
 int	tracked_resolve(const struct undo *undo, const char *link,
 	    char path[PATH_MAX]);

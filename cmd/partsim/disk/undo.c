@@ -17,14 +17,16 @@ undo_open(const char *directory)
 {
 	struct undo *undo = calloc(1, sizeof(*undo));
 	struct rlimit files = { 0 };
+	struct stat st;
 
 	if (undo == NULL)
 		return NULL;
 	undo->directory = strdup(directory);
-	if (undo->directory == NULL) {
-		free(undo);
+	if (undo->directory == NULL || stat(directory, &st) == -1) {
+		undo_close(undo);
 		return NULL;
 	}
+	undo->device = st.st_dev;
 	(void)getrlimit(RLIMIT_NOFILE, &files);
 	undo->files_max = files.rlim_cur / 2;
 	return undo;
@@ -34,38 +36,50 @@ void
 undo_close(struct undo *undo)
 {
 	tracked_visit(undo, tracked_drop);
+	kept_clear(&undo->kept);
 	free(undo->directory);
 	free(undo);
 }
 
-/* --- writes and syncs ---------------------------------------------------- */
+/* --- writes -------------------------------------------------------------- */
 
 int
-undo_track(struct undo *undo, const char *link, struct undo_file **filep,
-    struct stat *st)
+undo_examine(struct undo *undo, const char *link, struct stat *st)
 {
 	char path[PATH_MAX];
 	struct undo_file *file;
-	int inside;
 
 	if (stat(link, st) == -1)
 		return -1;
 	if (!S_ISREG(st->st_mode))
 		return 0;
+	if (st->st_size == 0)
+		kept_remove(&undo->kept, st->st_dev, st->st_ino);
 	file = tracked_find(undo, st);
-	if (file == NULL) {
-		inside = tracked_resolve(undo, link, path);
-		if (inside != 1)
-			return inside;
-		file = tracked_add(undo, link, st);
-		if (file == NULL)
-			return -1;
-	}
-	/* A truncation by path or by O_TRUNC shows only now, and survives. */
+	if (file == NULL)
+		return tracked_resolve(undo, link, path);
+	/* Unless the disk is strict, O_TRUNC shows only now.  It survives. */
 	if (st->st_size < file->latest.size) {
 		tracked_drop_copies(file);
 		file->latest.size = st->st_size;
 	}
+	return 1;
+}
+
+int
+undo_track(struct undo *undo, const char *link, struct undo_file **filep,
+    struct stat *st)
+{
+	struct undo_file *file;
+	int found = undo_examine(undo, link, st);
+
+	if (found != 1)
+		return found;
+	file = tracked_find(undo, st);
+	if (file == NULL)
+		file = tracked_add(undo, link, st);
+	if (file == NULL)
+		return -1;
 	undo->was_written = true;
 	undo->report.writes++;
 	*filep = file;
@@ -81,12 +95,11 @@ undo_save(struct undo_file *file, uint64_t offset, uint64_t len)
 }
 
 void
-undo_exempt(struct undo *undo, struct undo_file *file, enum undo_reason reason)
+undo_exempt(struct undo_file *file, enum undo_reason reason)
 {
 	tracked_drop_copies(file);
 	file->exempt = true;
 	file->reason = reason;
-	undo->syncs++;
 }
 
 bool
@@ -95,38 +108,80 @@ undo_was_written(const struct undo *undo)
 	return undo->was_written;
 }
 
-uint64_t
-undo_count_syncs(const struct undo *undo)
+bool
+undo_shares_device(const struct undo *undo, const struct stat *st)
 {
-	return undo->syncs;
+	return st->st_dev == undo->device;
 }
+
+bool
+undo_may_import(const struct undo *undo, const struct stat *st)
+{
+	return S_ISREG(st->st_mode) && undo_shares_device(undo, st) &&
+	    !kept_has(&undo->kept, st->st_dev, st->st_ino);
+}
+
+void
+undo_note_outside_write(struct undo *undo, const char *link,
+    const struct stat *st)
+{
+	kept_add(&undo->kept, st->st_dev, st->st_ino, link, UNDO_IMPORTED);
+}
+
+/* --- syncing and sparing ------------------------------------------------- */
 
 static void
 note_sync(struct undo *undo, struct undo_file *file)
 {
-	undo->syncs++;
 	if (!file->exempt)
 		tracked_drop(undo, file);
 }
 
-int
-undo_sync(struct undo *undo, const char *link)
+void
+undo_sync(struct undo *undo, const struct stat *st)
 {
-	struct undo_file *file;
-	struct stat st;
+	struct undo_file *file = tracked_find(undo, st);
 
-	if (stat(link, &st) == -1)
-		return -1;
-	file = tracked_find(undo, &st);
 	if (file != NULL)
 		note_sync(undo, file);
-	return 0;
+	kept_remove(&undo->kept, st->st_dev, st->st_ino);
 }
 
 void
 undo_sync_all(struct undo *undo)
 {
 	tracked_visit(undo, note_sync);
+	kept_clear(&undo->kept);
+}
+
+static void
+spare_file(struct undo *undo, struct undo_file *file, enum undo_reason reason)
+{
+	if (file->exempt)
+		return;
+	tracked_note_spared(undo, file, reason);
+	tracked_drop(undo, file);
+}
+
+void
+undo_spare(struct undo *undo, const struct stat *st, enum undo_reason reason)
+{
+	struct undo_file *file = tracked_find(undo, st);
+
+	if (file != NULL)
+		spare_file(undo, file, reason);
+}
+
+static void
+spare_for_other_sync(struct undo *undo, struct undo_file *file)
+{
+	spare_file(undo, file, UNDO_OTHER_SYNC);
+}
+
+void
+undo_spare_all(struct undo *undo)
+{
+	tracked_visit(undo, spare_for_other_sync);
 }
 
 void
@@ -135,6 +190,36 @@ undo_miss(struct undo *undo, int errnum)
 	undo->report.missed_errnum = errnum;
 	undo->report.missed++;
 	undo_sync_all(undo);
+}
+
+/* --- resizes ------------------------------------------------------------- */
+
+void
+undo_resize(struct undo *undo, const char *link, const struct stat *st)
+{
+	kept_add(&undo->kept, st->st_dev, st->st_ino, link, UNDO_RESIZED);
+	undo_spare(undo, st, UNDO_RESIZED);
+}
+
+bool
+undo_copies_fit(const struct undo *undo, const struct stat *st, int64_t length)
+{
+	const struct undo_file *file = tracked_find(undo, st);
+
+	return file != NULL && length >= file->latest.size;
+}
+
+bool
+undo_has_writes_below(const struct undo *undo, const struct stat *st,
+    int64_t length)
+{
+	const struct undo_file *file = tracked_find(undo, st);
+
+	if (file == NULL || file->exempt)
+		return false;
+	if (st->st_size > file->latest.size && length > file->latest.size)
+		return true;
+	return snapshot_has_block_below(&file->latest, (uint64_t)length);
 }
 
 /* --- for the undoing of names -------------------------------------------- */
@@ -174,16 +259,18 @@ undo_mark(struct undo *undo, dev_t device, ino_t inode)
 }
 
 void
-undo_sync_to_mark(struct undo *undo, dev_t device, ino_t inode)
+undo_spare_to_mark(struct undo *undo, dev_t device, ino_t inode)
 {
 	struct undo_file *file = tracked_find_inode(undo, device, inode);
 
-	if (file != NULL && !TAILQ_EMPTY(&file->earlier))
-		tracked_drop_oldest_snapshot(file);
+	if (file == NULL || TAILQ_EMPTY(&file->earlier))
+		return;
+	tracked_note_spared(undo, file, UNDO_RENAMED);
+	tracked_drop_oldest_snapshot(file);
 }
 
 void
-undo_spare_deleted(struct undo *undo, undo_question *may_return,
+undo_hold_deleted(struct undo *undo, undo_question *may_return,
     const void *arg)
 {
 	undo->may_return = may_return;
@@ -199,13 +286,30 @@ undo_forget_deleted(struct undo *undo, dev_t device, ino_t inode)
 		tracked_drop_if_deleted(undo, file);
 }
 
+static void
+move_kept(struct kept *kept, dev_t device, ino_t inode, int original, int copy)
+{
+	char link[TRACKED_LINK_LEN];
+	enum undo_reason reason;
+	struct stat st;
+
+	tracked_format_link(original, link);
+	if (!kept_take(kept, device, inode, link, &reason) ||
+	    fstat(copy, &st) == -1)
+		return;
+	tracked_format_link(copy, link);
+	kept_remove(kept, st.st_dev, st.st_ino);
+	kept_add(kept, st.st_dev, st.st_ino, link, reason);
+}
+
 void
-undo_move(struct undo *undo, dev_t device, ino_t inode, int copy)
+undo_move(struct undo *undo, dev_t device, ino_t inode, int original, int copy)
 {
 	struct undo_file *file = tracked_find_inode(undo, device, inode);
 	char link[TRACKED_LINK_LEN];
 	struct stat st;
 
+	move_kept(&undo->kept, device, inode, original, copy);
 	if (file == NULL)
 		return;
 	tracked_format_link(copy, link);

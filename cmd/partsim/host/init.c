@@ -252,7 +252,7 @@ do_task(struct init *init, const struct init_request *request,
 	case INIT_WAS_WRITTEN:
 		return was_written(&init->disk);
 	case INIT_COUNT_SYNCS:
-		return (int)(undo_count_syncs(init->disk.undo) & INT_MAX);
+		return (int)(init->disk.syncs & INT_MAX);
 	case INIT_STALL_SYNCS:
 		init->disk.stall_syncs = true;
 		break;

@@ -19,9 +19,17 @@ static const char *const reasons[UNDO_REASONS] = {
 	[UNDO_AIO] = "written with Linux AIO",
 	[UNDO_MAPPED] = "mapped into memory for writing",
 	[UNDO_OUTSIDE] = "linked or moved outside the disk",
+	[UNDO_IMPORTED] = "written before it came onto the disk, and not "
+	    "synced",
+	[UNDO_OTHER_SYNC] = "not synced, but an msync or syncfs of other files "
+	    "followed",
+	[UNDO_RESIZED] = "resized, but not synced",
+	[UNDO_FLUSHED] = "a range was flushed, but the file was not synced",
+	[UNDO_RENAMED] = "renamed over another file, but not synced",
 };
 
 static const char *const gaps[NAMES_GAPS] = {
+	[NAMES_SPARED] = "no directory was synced after them",
 	[NAMES_CROSSED] = "moved onto or off the disk",
 	[NAMES_TOO_MANY] = "too many without a sync",
 	[NAMES_TOO_LARGE] = "too much was deleted without a sync",
@@ -175,17 +183,54 @@ explain_miss(int errnum)
 }
 
 static void
+describe_spared(char detail[DETAIL_LEN], const struct undo_spared *spared,
+    const char *reason)
+{
+	if (spared->files > 1)
+		(void)snprintf(detail, DETAIL_LEN, "%s and %" PRIu64
+		    " more: %s", spared->name, spared->files - 1, reason);
+	else
+		(void)snprintf(detail, DETAIL_LEN, "%s: %s", spared->name,
+		    reason);
+}
+
+static void
+log_kept(struct net *n, const struct node *node,
+    const struct undo_spared *spared, const char *reason)
+{
+	char detail[DETAIL_LEN];
+
+	describe_spared(detail, spared, reason);
+	log_about(n, "kept", node, detail);
+}
+
+/* Correct servers leave these gaps all the time, so they draw no warning. */
+static void
+log_routine_gaps(struct net *n, const struct node *node,
+    const struct host_cut *cut)
+{
+	static const struct undo_spared others = { .name = "other files" };
+	static const struct undo_spared names = {
+		.name = "earlier changes of names"
+	};
+	const struct undo_report *report = &cut->writes;
+
+	for (size_t i = UNDO_FIRST_ROUTINE; i < UNDO_REASONS; i++)
+		if (report->spared[i].files > 0)
+			log_kept(n, node, &report->spared[i], reasons[i]);
+	if (report->may_have_spared_more)
+		log_kept(n, node, &others, "too many to remember");
+	if (cut->names.gap == NAMES_SPARED)
+		log_kept(n, node, &names, gaps[NAMES_SPARED]);
+}
+
+static void
 warn_spared(struct net *n, const struct node *node,
     const struct undo_spared *spared, const char *reason, struct answer *a)
 {
 	char detail[DETAIL_LEN];
 
-	if (spared->files > 1)
-		(void)snprintf(detail, sizeof(detail), "%s and %" PRIu64
-		    " more: %s", spared->name, spared->files - 1, reason);
-	else
-		(void)snprintf(detail, sizeof(detail), "%s: %s", spared->name,
-		    reason);
+	describe_spared(detail, spared, reason);
 	log_about(n, "spared", node, detail);
 	answer_warn(a, "%s: not undone: %s", node->name, detail);
 }
@@ -218,13 +263,13 @@ warn_of_gaps(struct net *n, const struct node *node,
 	static const struct undo_spared missed = { .name = "earlier writes" };
 	char unused[] = "never wrote to its disk";
 
-	for (size_t i = 0; i < UNDO_REASONS; i++)
+	for (size_t i = 0; i < UNDO_FIRST_ROUTINE; i++)
 		if (report->spared[i].files > 0)
 			warn_spared(n, node, &report->spared[i], reasons[i], a);
 	if (report->missed > 0)
 		warn_spared(n, node, &missed,
 		    explain_miss(report->missed_errnum), a);
-	if (cut->names.gap != NAMES_NO_GAP)
+	if (cut->names.gap != NAMES_NO_GAP && cut->names.gap != NAMES_SPARED)
 		warn_of_kept_names(n, node, &cut->names, a);
 	if (!host_was_written(n->hosts, node->index)) {
 		log_about(n, "unused", node, unused);
@@ -272,6 +317,7 @@ verb_powercut(struct net *n, const struct netctl *c, struct answer *a)
 			continue;
 		record_changed(n, n->nodes[i], &reports[i]);
 		warn_of_gaps(n, n->nodes[i], &reports[i], a);
+		log_routine_gaps(n, n->nodes[i], &reports[i]);
 	}
 }
 
