@@ -205,6 +205,32 @@ os.execvp("qpop", ["qpop", "q", "test", "-c", "/proc/self/fd/1"])'
 	assert_file out $'first\nseother'
 }
 
+@test "a half record stays if another writer's bytes are within it, or after it" {
+	preload append <<-'END'
+	ssize_t write(int fd, const void *data, size_t len) {
+		ssize_t (*next)(int, const void *, size_t) = dlsym(RTLD_NEXT, "write");
+		static int cnt;
+		ssize_t done = -1;
+		if (fd != 1)
+			return next(fd, data, len);
+		if (++cnt <= 2)
+			done = next(fd, data, 2);
+		if (cnt == atoi(getenv("AFTER")))
+			next(open("out", O_WRONLY | O_APPEND), "OTHER", 5);
+		errno = ENOSPC;
+		return done;
+	}
+	END
+	qpush q first
+	for row in 1:fiOTHERrs 2:firsOTHER 3:firsOTHER; do
+		: >out
+		AFTER=${row%:*} run -74 sh -c \
+		    'LD_PRELOAD=$PWD/append.so qpop -a q >>out'
+		assert_eq "$(<out)" "${row#*:}"
+		assert_match "$stderr" '4 bytes of an incomplete record are left'
+	done
+}
+
 @test "a half record in the middle of a file is not cut off with the rest" {
 	seq -f '%0299g' 10 | qpush q
 	head -c 5000 /dev/zero >out
