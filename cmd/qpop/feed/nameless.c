@@ -115,8 +115,8 @@ nameless_join(const struct nameless_request *request)
 	    meeting_receive(qpush_fd, &created, sizeof(created)) == -1)
 		created.status = EX_IOERR;
 	if (created.status != 0)
-		errx(created.status, "the input was cut short: qpush has "
-		    "created no queue");
+		errx(created.status, "qpush exited before it created the "
+		    "queue");
 	created.path[sizeof(created.path) - 1] = '\0';
 	(void)atexit(leave_at_exit);
 	return created.path;
