@@ -64,6 +64,8 @@ static const struct verb verbs[] = {
 	    "Print what the queue is and its attributes." },
 	{ { "kick [-q] [-g group] queue seq ..." }, 2, -1, qctl_kick,
 	    "Make delayed or retrying messages ready now." },
+	{ { "snooze delay" }, 1, 1, qctl_snooze,
+	    "Inside a job: try it again after this delay." },
 	{ { "ack queue receipt ..." }, 2, -1, qctl_ack,
 	    "Acknowledge messages taken with a lease." },
 	{ { "nack [-q] [--dead | -D delay] queue receipt ...",
@@ -142,6 +144,8 @@ static const struct opt_guess verb_guesses[] = {
 	    "use create; for a stopped queue, open or set queue paused=no" },
 	{ "retry requeue redrive replay",
 	    "use dead requeue, or kick for delayed messages" },
+	{ "delay defer postpone later reschedule",
+	    "use snooze inside a job, or qpush -D for a new message" },
 	{ "dlq failed dead?*", "use dead ls" },
 	{ "groups consumers", "use group ls" },
 	{ "check fsck", "use verify" },
@@ -291,6 +295,8 @@ describe_verb(struct opt_set *set, const struct verb *v, const char *name)
 		set->page = "qctl-create(1)";
 	} else if (v->run == qctl_move) {
 		set->page = "qctl-move(1)";
+	} else if (v->run == qctl_snooze) {
+		set->page = "qctl-snooze(1)";
 	} else if (strncmp(name, "dead ", 5) == 0) {
 		set->page = "qctl-dead(1)";
 	} else if (strncmp(name, "group ", 6) == 0) {
@@ -463,7 +469,7 @@ main(int argc, char *argv[])
 		one_option(&o, ch);
 	argc -= optind;
 	argv += optind;
-	if (argc == 0)
+	if (argc == 0 && v->run != qctl_snooze)
 		opt_usage_because(&set, "an operand is missing: name a queue; "
 		    ABOUT_QUEUES);
 	opt_check_operands(&set, argv, v->args_min, v->args_max);

@@ -47,6 +47,7 @@ int	qctl_group_ls(const struct options *o, int argc, char *argv[]);
 int	qctl_group_reset(const struct options *o, int argc, char *argv[]);
 int	qctl_group_rm(const struct options *o, int argc, char *argv[]);
 int	qctl_info(const struct options *o, int argc, char *argv[]);
+int	qctl_snooze(const struct options *o, int argc, char *argv[]);
 int	qctl_kick(const struct options *o, int argc, char *argv[]);
 int	qctl_ls(const struct options *o, int argc, char *argv[]);
 int	qctl_move(const struct options *o, int argc, char *argv[]);

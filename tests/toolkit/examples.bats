@@ -53,6 +53,7 @@ replay() {
 @test "examples: qpop-output(7)" { replay man/qpop-output.7; }
 @test "examples: qpop-xargs(7)" { replay man/qpop-xargs.7; }
 @test "examples: qctl-move(1)" { replay man/qctl-move.1; }
+@test "examples: qctl-snooze(1)" { replay man/qctl-snooze.1; }
 @test "examples: qpop-worker(1)" { replay man/qpop-worker.1; }
 @test "examples: dsqueue(5)" { replay man/dsqueue.5; }
 @test "examples: dsqueue-space(7)" { replay man/dsqueue-space.7; }

@@ -208,6 +208,8 @@ make_successor(const struct delivery *previous,
 		.epoch = previous->message.epoch,
 		.attempt = previous->message.attempt,
 	};
+	delivery->is_snoozed = previous->is_snoozed;
+	delivery->snooze = previous->snooze;
 	delivery->end = previous->end;
 	delivery->status = previous->status;
 	delivery->fate = previous->fate;

@@ -17,6 +17,7 @@
 
 #include "cmd/qpop/pending.h"
 #include "lib/buf.h"
+#include "lib/qpipe/snooze.h"
 #include "lib/queue/queue.h"
 
 #define DELIVERY_SMALL_MAX	128U
@@ -44,6 +45,8 @@ struct delivery {
 	void *bytes;		/* Our copy of a large message, or NULL. */
 	bool suspect;		/* It may crash a worker, so it runs alone. */
 	bool told_unheld;	/* We have reported its unrenewed hold. */
+	bool is_snoozed;	/* This try has called "qctl snooze". */
+	struct snooze_wait snooze;
 	off_t stderr_from;	/* The worker's stderr had this size before. */
 
 	/* These are set while a worker has the message. */

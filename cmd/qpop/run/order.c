@@ -401,6 +401,7 @@ split_off_job(struct place *waiting, struct deliveries *messages)
 		more = shares_job_with_next(delivery);
 		delivery->message.attempt = count_tries(delivery) + 1;
 		delivery->end = END_BY_ITSELF;
+		delivery->is_snoozed = false;
 		delivery->fate = (struct queue_fate){ .kind = QUEUE_BACK };
 		uncount_message(waiting, delivery);
 		delivery_move(delivery, &waiting->messages, messages);

@@ -53,6 +53,37 @@ choose_backoff_ns(int64_t base_ns, uint32_t attempt)
 	return ns / 2 + ns / 2 / 1000 * (int64_t)(random64() % 1001);
 }
 
+void
+outcome_check_backoff(const struct options *options, int64_t base_ns)
+{
+	static bool was_said;
+
+	if (base_ns <= BACKOFF_MAX_NS || was_said || options->once)
+		return;
+	if (options->quiet || (!options->verbose && !isatty(STDERR_FILENO)))
+		return;
+	was_said = true;
+	warnx("%s is limited to 10 minutes; for a longer wait, call \"qctl "
+	    "snooze\" in the job",
+	    options->has_backoff ? "-B" : "the queue's backoff");
+}
+
+static int64_t
+choose_due_ns(const struct delivery *delivery)
+{
+	const struct consumer *consumer = delivery->source->consumer;
+	/* This also reads the queue's clock, which queue_due() needs. */
+	int64_t base_ns = source_read_limits(delivery->source).backoff_ns;
+
+	if (delivery->is_snoozed && delivery->snooze.due_ns > wall_now_ns())
+		return delivery->snooze.due_ns;
+	if (delivery->is_snoozed)
+		return queue_due(consumer->q, delivery->snooze.delay_ns);
+	outcome_check_backoff(consumer->o, base_ns);
+	return queue_due(consumer->q,
+	    choose_backoff_ns(base_ns, delivery->message.attempt));
+}
+
 static bool
 is_rejected(const struct delivery *delivery)
 {
@@ -71,6 +102,8 @@ choose_fate(const struct delivery *delivery)
 
 	if (delivery->source->consumer->o->once || (by_itself && status == 0))
 		return QUEUE_ACK;
+	if (delivery->is_snoozed && delivery->end == END_INTERRUPTED)
+		return QUEUE_RETRY_UNCOUNTED;
 	if (end_spares_message(delivery->end))
 		return QUEUE_BACK;
 	if (by_itself && (status == EX_TEMPFAIL || status == QMAIL_LATER))
@@ -207,17 +240,12 @@ report_failure(const struct delivery *delivery)
 void
 outcome_decide(struct delivery *delivery, const struct errlog *errlog)
 {
-	const struct source *source = delivery->source;
 	struct queue_fate *fate = &delivery->fate;
 
 	fate->kind = choose_fate(delivery);
 	fate->status = delivery->status;
-	if (fate->kind == QUEUE_RETRY || fate->kind == QUEUE_RETRY_UNCOUNTED) {
-		int64_t base_ns = source_read_limits(source).backoff_ns;
-
-		fate->due_ns = queue_due(source->consumer->q,
-		    choose_backoff_ns(base_ns, delivery->message.attempt));
-	}
+	if (fate->kind == QUEUE_RETRY || fate->kind == QUEUE_RETRY_UNCOUNTED)
+		fate->due_ns = choose_due_ns(delivery);
 	if (fate->kind == QUEUE_DIE) {
 		fate->reason = name_cause_of_death(delivery);
 		if (delivery->end != END_REFUSED)

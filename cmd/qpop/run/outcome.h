@@ -7,6 +7,8 @@
  *	126, 127, 255	as any other status, but qpop takes no more messages
  *	any other	retried later, or dead after the last try
  *
+ * After "qctl snooze", 0 counts as 75, and its wait replaces the backoff.
+ *
  * The status of a command that we stopped means nothing, because the command
  * may have exited cleanly with its work half done.
  */
@@ -19,6 +21,9 @@
 
 /* Convert a status of wait(2) to a delivery's.  One of --ok becomes 0. */
 int	outcome_read_status(const struct options *options, int wait_status);
+
+/* Tell a person, once, if this first backoff is beyond the limit. */
+void	outcome_check_backoff(const struct options *options, int64_t base_ns);
 
 /* Set the delivery's fate from its end and status, and report it. */
 void	outcome_decide(struct delivery *delivery, const struct errlog *errlog);

@@ -18,8 +18,10 @@
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/progress.h"
+#include "outcome.h"
 #include "report.h"
 #include "slot.h"
+#include "snoozers.h"
 
 #define INSPECT_GAP_NS		(NUM_NS_PER_S / 10)
 #define IDLE_INSPECT_GAP_NS	NUM_NS_PER_S
@@ -185,6 +187,20 @@ replace_lingering_slots(struct run *run)
 	}
 }
 
+static enum snooze_answer
+snooze_job(void *arg, const struct snooze_request *request)
+{
+	const struct run *run = arg;
+
+	for (size_t i = 0; i < run->slots_cnt; i++) {
+		enum snooze_answer answer = slot_snooze(run->slots[i], request);
+
+		if (answer != SNOOZE_NOT_RUNNING)
+			return answer;
+	}
+	return SNOOZE_NOT_RUNNING;
+}
+
 /* Returns true if more output can be passed on without waiting. */
 static bool
 serve_slots(struct run *run)
@@ -339,6 +355,7 @@ run_one_turn(struct run *run)
 	bool more_output;
 
 	handle_signals(run);
+	snoozers_serve(snooze_job, run);
 	more_output = serve_slots(run);
 	supply_settle_pending(&run->supply);
 	if (run->pool.order != NULL)
@@ -446,12 +463,17 @@ run_commands(struct run *run, struct consumer *consumer)
 	for (unsigned int number = 1; number <= options->jobs; number++)
 		run->slots[run->slots_cnt++] = slot_open(pool, number);
 	watch_signals(run);
+	snoozers_listen();
+	for (size_t i = 0; i < run->supply.sources_cnt; i++)
+		outcome_check_backoff(options,
+		    source_read_limits(&run->supply.sources[i]).backoff_ns);
 	report_begin(options);
 	run->inspected_at = mono_now();
 
 	while (run_one_turn(run))
 		;
 
+	snoozers_close();
 	for (size_t i = 0; i < run->supply.sources_cnt; i++)
 		source_finish(&run->supply.sources[i]);
 	for (size_t i = 0; i < run->slots_cnt; i++)

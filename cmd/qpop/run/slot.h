@@ -81,6 +81,10 @@ void	slot_note_signal(struct slot *slot, const struct job_signal *received);
 /* Pass a signal on to a busy command.  Its try will not count. */
 void	slot_interrupt(struct slot *slot, const struct job_signal *received);
 
+/* Carry out the request.  SNOOZE_NOT_RUNNING: it may be for another slot. */
+enum snooze_answer slot_snooze(struct slot *slot,
+	    const struct snooze_request *request);
+
 /* If the slot has an idle worker, ask it to exit. */
 void	slot_dismiss_worker(struct slot *slot);
 

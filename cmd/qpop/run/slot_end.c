@@ -73,6 +73,18 @@ complete_result(struct slot *slot, const char *status, bool succeeded)
 	return 0;
 }
 
+/* A snooze applies to all messages of a command. */
+static bool
+has_snoozed_success(const struct slot *slot)
+{
+	const struct delivery *first = TAILQ_FIRST(&slot->running);
+
+	if (first == NULL || !first->is_snoozed)
+		return false;
+	return outcome_read_status(slot->pool->options,
+	    job_wait_status(slot->job)) == 0;
+}
+
 static void
 commit_result(struct slot *slot, bool succeeded)
 {
@@ -80,6 +92,8 @@ commit_result(struct slot *slot, bool succeeded)
 	const char *remark = "";
 	char line[RESULT_STATUS_MAX];
 
+	if (has_snoozed_success(slot))
+		status = EX_TEMPFAIL;
 	if (slot->end == END_TIME_LIMIT)
 		remark = " time limit";
 	else if (slot->end != END_BY_ITSELF)
@@ -133,6 +147,8 @@ slot_end_job(struct slot *slot)
 	errlog_copy(&slot->errlog, false);
 	if (was_stopped_by_terminal(slot))
 		slot->end = END_INTERRUPTED;
+	if (has_snoozed_success(slot))
+		status = EX_TEMPFAIL;
 	succeeded = status == 0 && slot->end == END_BY_ITSELF;
 	if (succeeded && slot->input_fd != -1)
 		unread_check(slot->input_fd);

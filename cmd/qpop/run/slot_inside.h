@@ -32,6 +32,7 @@ struct slot {
 	enum end_reason end;	/* Why the current process ends. */
 	int terminal_signal;	/* ^C or a hangup has hit the job; or 0. */
 	struct job *job;	/* It is NULL while the slot is empty. */
+	uint64_t job_number;	/* "qctl snooze" names the process by this. */
 	struct mono time_limit;	/* For a command, a dismissal, or lingering. */
 	uint64_t read_at_exit;	/* relay_count_read() when lingering began. */
 

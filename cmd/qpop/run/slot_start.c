@@ -4,6 +4,7 @@
 
 #include "cmd/qpop/io/events.h"
 #include "lib/exits.h"
+#include "snoozers.h"
 
 #define HELD_BYTES_MAX	(16U << 20)
 
@@ -131,6 +132,8 @@ start_process(struct slot *slot)
 	struct spawn_plan plan;
 	int status = open_outputs(slot, &plan);
 
+	plan.ticket = snoozers_issue_ticket();
+	slot->job_number = plan.ticket.job;
 	if (status == EX_OK && slot->worker != NULL)
 		status = launch_worker(slot, &plan);
 	else if (status == EX_OK)

@@ -115,6 +115,35 @@ slot_step(struct slot *slot)
 		slot_end_job(slot);
 }
 
+/* --- qctl snooze --------------------------------------------------------- */
+
+enum snooze_answer
+slot_snooze(struct slot *slot, const struct snooze_request *request)
+{
+	const struct deliveries *messages = &slot->running;
+	struct delivery *delivery;
+
+	if (!has_processes(slot) || slot->job_number != request->job ||
+	    job_has_exited(slot->job))
+		return SNOOZE_NOT_RUNNING;
+	if (slot->pool->options->once)
+		return SNOOZE_AT_MOST_ONCE;
+	if (slot->worker != NULL) {
+		if (slot->pool->options->batch > 1)
+			return SNOOZE_SEVERAL_MESSAGES;
+		/* An answer that came before the request has ended the job. */
+		read_answers(slot, true);
+		if (!worker_has_begun_message(slot->worker))
+			return SNOOZE_NOT_RUNNING;
+		messages = worker_sent(slot->worker);
+	}
+	TAILQ_FOREACH(delivery, messages, link) {
+		delivery->is_snoozed = true;
+		delivery->snooze = request->wait;
+	}
+	return SNOOZE_ACCEPTED;
+}
+
 /* --- qctl cancel, and lost holds ----------------------------------------- */
 
 static bool

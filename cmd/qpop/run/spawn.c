@@ -44,7 +44,7 @@
 /* Commands get these variables from us, never from an outer qpop. */
 static const char *const own_variables[] = { "Q_QUEUE", "Q_GROUP", "Q_SLOT",
     "Q_COUNT", "Q_ID", "Q_SEQ", "Q_KEY", "Q_ATTEMPT", "Q_TIMESTAMP",
-    "Q_ANSWER", PARENT_VARIABLE };
+    "Q_ANSWER", PARENT_VARIABLE, SNOOZE_VARIABLE };
 #define OWN_VARIABLES_CNT (sizeof(own_variables) / sizeof(*own_variables))
 
 struct spawner {
@@ -56,6 +56,7 @@ struct spawner {
 	char **envp;
 	size_t inherited_cnt;	/* How many variables of envp we inherited. */
 	struct buf variables;	/* Ours, each as "NAME=value" and NUL. */
+	char ticket[SNOOZE_ASSIGNMENT_MAX];
 	bool expects_newline;	/* A warning of "while read" is still due. */
 };
 
@@ -221,7 +222,7 @@ export_message(struct spawner *spawner, const struct delivery *delivery)
 
 /* Point envp at the variables, now that their buffer no longer moves. */
 static void
-finish_environment(struct spawner *spawner)
+finish_environment(struct spawner *spawner, const struct snooze_ticket *ticket)
 {
 	char *variable = (char *)spawner->variables.data;
 	const char *end = variable + spawner->variables.len;
@@ -229,6 +230,10 @@ finish_environment(struct spawner *spawner)
 
 	for (; variable < end; variable += strlen(variable) + 1)
 		spawner->envp[cnt++] = variable;
+	spawner->envp[cnt] = NULL;
+	snooze_format_ticket(spawner->ticket, ticket,
+	    spawner->envp + spawner->inherited_cnt);
+	spawner->envp[cnt++] = spawner->ticket;
 	spawner->envp[cnt] = NULL;
 }
 
@@ -445,7 +450,7 @@ start_job(struct spawner *spawner, const struct spawn_plan *plan,
 	int status;
 
 	job_plan.command.fds_cnt = list_descriptors(plan, foreground, fds);
-	finish_environment(spawner);
+	finish_environment(spawner, &plan->ticket);
 	status = job_start(jobp, &job_plan);
 	if (status == EX_OK)
 		return EX_OK;

@@ -15,6 +15,7 @@ struct spawner;
 /* All descriptors in here stay the caller's. */
 struct spawn_plan {
 	unsigned int slot_number;
+	struct snooze_ticket ticket;
 	/* spawn_command() sets this, and leaves it open only for unread.h. */
 	int stdin_fd;
 	int stdout_fd;		/* With -1, the command inherits our stdout. */

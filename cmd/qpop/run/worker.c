@@ -248,6 +248,15 @@ has_read_up_to(struct connection *process, uint64_t offset)
 	return process->known_read >= offset;
 }
 
+bool
+worker_has_begun_message(struct worker *worker)
+{
+	const struct delivery *oldest = TAILQ_FIRST(&worker->sent);
+
+	return oldest != NULL &&
+	    has_read_up_to(&worker->process, oldest->sent.start + 1);
+}
+
 /* The time that a process needs to start up does not count. */
 struct mono
 worker_deadline(const struct worker *worker)
@@ -313,6 +322,8 @@ accept_answer(struct worker *worker, char *line, size_t len,
 		return "answered before it had read its message";
 	delivery->end = END_BY_ITSELF;
 	delivery->status = answer.status;
+	if (delivery->is_snoozed && answer.status == 0)
+		delivery->status = EX_TEMPFAIL;
 	memcpy(delivery->reason, answer.reason, sizeof(delivery->reason));
 	if (strcmp(answer.text, answer.reason) != 0)
 		delivery->long_reason = strndup(answer.text, QUEUE_OUTPUT_MAX);
@@ -503,7 +514,7 @@ worker_find_culprit(struct worker *worker, bool timed_out,
 	bool was_alone = TAILQ_NEXT(oldest, link) == NULL;
 
 	/* A process may retire after an answer, and leave a message unread. */
-	if (!has_read_up_to(process, oldest->sent.start + 1)) {
+	if (!worker_has_begun_message(worker)) {
 		if (!process->has_answered)
 			health_record_false_start(worker->health);
 		return;

@@ -48,6 +48,9 @@ int	worker_read_answers(struct worker *worker, bool force,
 const struct deliveries *worker_sent(const struct worker *worker);
 const struct deliveries *worker_waiting(const struct worker *worker);
 
+/* Has the process read any part of a message that it has not answered? */
+bool	worker_has_begun_message(struct worker *worker);
+
 /* Give up the waiting messages. */
 void	worker_withdraw(struct worker *worker, struct deliveries *withdrawn);
 
