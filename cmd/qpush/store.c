@@ -22,6 +22,7 @@
 #include "lib/qpipe/presence.h"
 #include "lib/queue/admin.h"
 #include "lib/quote.h"
+#include "own_id.h"
 #include "qpush.h"
 
 /* qpush waits at least this long for a lock, whatever -W is. */
@@ -92,9 +93,10 @@ store_close(struct store *s)
 static int
 make_seqs(struct store *s, size_t cnt, struct failure *f)
 {
+	bool is_needed = s->o->print_seq || own_id_is_watched(s->o);
 	uint64_t *p;
 
-	if (!s->o->print_seq || cnt <= s->seqs_cap)
+	if (!is_needed || cnt <= s->seqs_cap)
 		return 0;
 	if ((p = reallocarray(s->seqs, cnt, sizeof(*p))) == NULL)
 		return fail_errno(f, "numbers", errno);
@@ -191,8 +193,11 @@ try_push(struct store *s, struct queue_batch *b, int flags, bool first,
 		errno = EAGAIN;
 		return -1;
 	}
+	own_id_find(s, b);
 	rc = queue_push(s->q, b, flags, pushed, s->seqs);
 	errnum = errno;
+	if (rc == 0)
+		own_id_note(s, pushed);
 	surprise_check_discards(s, pushed);
 	errno = errnum;
 	return rc;
@@ -293,6 +298,7 @@ count_stored(struct store *s, const struct queue_pushed *pushed,
 	if (s->need == 0)
 		s->duplicates += count - pushed->stored;
 	surprise_check_ids(s);
+	own_id_report(s);
 	if (!s->o->print_seq)
 		return 0;
 	progress_erase();

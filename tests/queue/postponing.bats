@@ -54,6 +54,14 @@ assert_came_back() {
 }
 
 # bats test_tags=nats
+@test "postponing: with --first, a message of the last queue comes back" {
+	qctl create other
+	run -0 qpop --first other work \
+	    sh -c 'qpush -w -i "$Q_ID" retry && ./bring_back'
+	assert_came_back
+}
+
+# bats test_tags=nats
 @test "postponing: the job of a qpop within a job sends the message back" {
 	qpush steps id
 	run -0 qpop work qpop -x steps \
@@ -132,4 +140,28 @@ assert_came_back() {
 	run -0 qpop work bash -c 'as_nobody perl call.pl &&
 	    env -u DSQUEUE_PARENT qpush -i id retry m && ./bring_back'
 	assert_match "$stderr" 'discarded a duplicate'
+}
+
+# bats test_tags=no-nats
+@test "postponing: qpush -D names snooze when it discards the job itself" {
+	run -0 qpop work sh -c 'cd work && qpush -q -D 1h -i "$Q_ID" . m &&
+	    qpush -D 1h -I 1 . "new m" "$Q_ID m"'
+	assert_match "$stderr" '^qpush: \.: [^;]*of this job;[^;]*qctl snooze"$'
+	assert_eq "$(qctl peek -a work)" 'new m'
+}
+
+# bats test_tags=no-nats
+@test "postponing: qpush -D warns of a finished original, not of a waiting one" {
+	cat >job <<-'EOF'
+	qpush -D 1ms -i "$Q_ID" retry m
+	qpush -D 1ms -i "$Q_ID" retry m
+	qpop -W 60 -l 1h retry | cut -f 1 >receipt
+	qpush -D 1ms -i "$Q_ID" retry m
+	qctl ack retry "$(cat receipt)"
+	Q_ID=other qpush -D 1ms -i id retry m
+	qpush -D 1ms -i "$Q_ID" retry m 2>said
+	EOF
+	run -0 qpop work sh -e job
+	assert_eq "$stderr$(qdepth retry)" 0
+	assert_match "$(<said)" 'duplicate of a finished message.*qctl snooze'
 }
