@@ -2,6 +2,7 @@
 
 #include "change.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -158,6 +159,7 @@ change_undo(const struct change *change, struct inodes *inodes,
 	struct stat st = { 0 };
 	int rc;
 
+	assert(change->action != NAMES_CROSS);
 	if (!is_undisturbed(change, inodes->undo, &st))
 		return NAMES_DISTURBED;
 	switch (change->action) {

@@ -4,6 +4,7 @@
 
 #include <sys/resource.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <search.h>
@@ -31,6 +32,7 @@ inodes_find(const struct inodes *inodes, const struct stat *st)
 	const struct inode key = { .device = st->st_dev, .number = st->st_ino };
 	struct inode *const *found;
 
+	assert(!inodes->is_unsorted);
 	found = tfind(&key, &inodes->by_number, compare_inodes);
 	return found != NULL ? *found : NULL;
 }
@@ -64,11 +66,13 @@ inodes_clear(struct inodes *inodes)
 			continue;
 		undo_forget_deleted(inodes->undo, inode->device, inode->number);
 		close(inode->fd);
+		inodes->fds_cnt--;
 	}
+	assert(inodes->fds_cnt == 0);
 	tdestroy(inodes->by_number, free);
 	inodes->by_number = NULL;
 	inodes->first = NULL;
-	inodes->fds_cnt = 0;
+	inodes->is_unsorted = false;
 	inodes->spare_bytes = 0;
 }
 
@@ -143,6 +147,7 @@ restore_as_copy(struct inodes *inodes, struct inode *inode, int directory,
 	inode->fd = copy;
 	if (fstat(copy, &st) == -1)
 		return 0;
+	inodes->is_unsorted = true;
 	inode->device = st.st_dev;
 	inode->number = st.st_ino;
 	return 0;
@@ -155,6 +160,8 @@ inodes_restore(struct inodes *inodes, struct inode *inode, int directory,
 	char link[INODE_LINK_LEN];
 	struct stat st;
 
+	/* The file was held before the call that deleted it could run. */
+	assert(inode->fd != -1);
 	if (fstat(inode->fd, &st) == -1)
 		return -1;
 	if (st.st_nlink == 0 || S_ISDIR(st.st_mode))

@@ -34,6 +34,7 @@ struct inodes {
 	struct undo *undo;
 	struct inode *first;
 	void *by_number;	/* A tree of tsearch(3), which owns them. */
+	bool is_unsorted;	/* A cut has changed a number in the tree. */
 	size_t fds_cnt, fds_max;
 	uint64_t spare_bytes;
 };

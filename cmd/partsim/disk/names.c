@@ -27,6 +27,7 @@ struct names {
 	struct change pending;		/* All 0 if it will change nothing. */
 	struct caller_call waited_for;	/* Thread 0: no call is pending. */
 	bool were_changed;
+	uint64_t cuts;
 	struct names_report report;
 };
 
@@ -86,6 +87,14 @@ keep_changes(struct names *names, enum names_gap gap, const struct place *place)
 	forget_changes(names);
 }
 
+/* A sync must not overtake a pending change, or that would go unrecorded. */
+static void
+commit_changes(struct names *names, enum names_gap gap)
+{
+	assert(!may_pending_change(names));
+	keep_changes(names, gap, NULL);
+}
+
 /* A call may have renamed a file over another, and so have kept its data. */
 static void
 lose_track(struct names *names)
@@ -124,7 +133,7 @@ names_sync(struct names *names)
 	if (names == NULL)
 		return;
 	names_await_change(names);
-	keep_changes(names, NAMES_NO_GAP, NULL);
+	commit_changes(names, NAMES_NO_GAP);
 }
 
 void
@@ -137,9 +146,9 @@ names_sync_file(struct names *names, const struct stat *st)
 	names_await_change(names);
 	inode = inodes_find(&names->inodes, st);
 	if (S_ISDIR(st->st_mode) || (inode != NULL && inode->is_new))
-		keep_changes(names, NAMES_NO_GAP, NULL);
+		commit_changes(names, NAMES_NO_GAP);
 	else if (names_are_unsynced(names) || names->report.gap != NAMES_NO_GAP)
-		keep_changes(names, NAMES_SPARED, NULL);
+		commit_changes(names, NAMES_SPARED);
 	else
 		forget_changes(names);
 }
@@ -152,7 +161,7 @@ names_spare(struct names *names)
 	names_await_change(names);
 	/* An earlier gap is still open, and says more. */
 	if (names_are_unsynced(names) && names->report.gap == NAMES_NO_GAP)
-		keep_changes(names, NAMES_SPARED, NULL);
+		commit_changes(names, NAMES_SPARED);
 	else
 		forget_changes(names);
 }
@@ -189,6 +198,8 @@ record_pending(struct names *names, const struct stat *now)
 {
 	struct change *change = &names->pending;
 
+	assert(may_pending_change(names));
+	assert(names->changes_cnt < NAMES_CHANGES_MAX);
 	names->were_changed = true;
 	names->report.changes++;
 	names->waited_for.thread = 0;
@@ -455,6 +466,8 @@ names_note(struct names *names, const struct names_call *call)
 {
 	int prepared;
 
+	assert(names->waited_for.thread == 0);
+	assert(!may_pending_change(names));
 	if (is_full(names))
 		keep_changes(names, NAMES_TOO_MANY, NULL);
 	prepared = prepare_change(names, call, &names->pending);
@@ -501,8 +514,12 @@ names_undo(struct names *names, struct names_report *report)
 
 	if (names == NULL)
 		return;
+	/* undo_apply() comes second, or it would miss the restored files. */
+	assert(names->cuts == undo_count_cuts(names->undo));
+	names->cuts++;
 	if (names->waited_for.thread != 0)
 		look_for_effect(names, true);
+	assert(!may_pending_change(names));
 	while (names->changes_cnt > 0) {
 		newest = &names->changes[names->changes_cnt - 1];
 		gap = change_undo(newest, &names->inodes, &names->report);
@@ -514,6 +531,7 @@ names_undo(struct names *names, struct names_report *report)
 	/* A change that stays also keeps all older ones. */
 	if (gap != NAMES_NO_GAP)
 		keep_changes(names, gap, &newest->place);
+	assert(names->changes_cnt == 0);
 	*report = names->report;
 	names->report = (struct names_report){ 0 };
 	inodes_clear(&names->inodes);

@@ -1,5 +1,6 @@
 /* rollback: the power cut of undo.h, and its report. */
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
@@ -75,6 +76,7 @@ restore_file(struct undo *undo, struct undo_file *file, const char *path,
 	uint64_t bytes = 0;
 	int fd, errnum = 0;
 
+	assert(!file->exempt);
 	tracked_format_link(file->fd, link);
 	if (size < file->latest.size)
 		return 0;
@@ -184,10 +186,18 @@ undo_apply(struct undo *undo, struct undo_report *report)
 	tracked_visit(undo, tracked_drop_if_deleted);
 	first_errnum = restore_directory(undo);
 	tracked_visit(undo, spare_outsider);
+	assert(undo->files_cnt == 0 && undo->blocks_cnt == 0);
+	undo->cuts++;
 	undo->report.may_have_spared_more = undo->kept.is_incomplete;
 	kept_clear(&undo->kept);
 	*report = undo->report;
 	undo->report = (struct undo_report){ 0 };
 	errno = first_errnum;
 	return first_errnum == 0 ? 0 : -1;
+}
+
+uint64_t
+undo_count_cuts(const struct undo *undo)
+{
+	return undo->cuts;
 }

@@ -4,6 +4,7 @@
 
 #include <sys/stat.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <search.h>
 #include <stdlib.h>
@@ -91,6 +92,7 @@ snapshot_has_block_below(const struct snapshot *snapshot, uint64_t end)
 void
 snapshot_drop_blocks(struct snapshot *snapshot)
 {
+	assert(*snapshot->disk_blocks_cnt >= snapshot->blocks_cnt);
 	tdestroy(snapshot->blocks_by_offset, free);
 	snapshot->blocks_by_offset = NULL;
 	snapshot->blocks = NULL;

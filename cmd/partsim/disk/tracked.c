@@ -2,6 +2,7 @@
 
 #include "tracked.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -59,6 +60,7 @@ tracked_drop_oldest_snapshot(struct undo_file *file)
 {
 	struct earlier *oldest = TAILQ_FIRST(&file->earlier);
 
+	assert(oldest != NULL);
 	TAILQ_REMOVE(&file->earlier, oldest, entry);
 	snapshot_drop_blocks(&oldest->snapshot);
 	free(oldest);
@@ -75,6 +77,7 @@ tracked_drop_copies(struct undo_file *file)
 void
 tracked_drop(struct undo *undo, struct undo_file *file)
 {
+	assert(undo->files_cnt > 0);
 	tracked_drop_copies(file);
 	LIST_REMOVE(file, entry);
 	undo->files_cnt--;

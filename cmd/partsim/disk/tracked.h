@@ -44,6 +44,7 @@ struct undo {
 	undo_question *may_return;	/* It may be NULL. */
 	const void *may_return_arg;
 	bool was_written;
+	uint64_t cuts;
 	struct kept kept;
 	struct undo_report report;
 };

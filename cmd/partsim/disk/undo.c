@@ -4,6 +4,7 @@
 
 #include <sys/resource.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -35,7 +36,10 @@ undo_open(const char *directory)
 void
 undo_close(struct undo *undo)
 {
+	/* The names of the disk are closed first. */
+	assert(undo->may_return == NULL);
 	tracked_visit(undo, tracked_drop);
+	assert(undo->blocks_cnt == 0);
 	kept_clear(&undo->kept);
 	free(undo->directory);
 	free(undo);
@@ -151,6 +155,8 @@ void
 undo_sync_all(struct undo *undo)
 {
 	tracked_visit(undo, note_sync);
+	/* No copy outlives a sync, and an exempt file has none. */
+	assert(undo->blocks_cnt == 0);
 	kept_clear(&undo->kept);
 }
 

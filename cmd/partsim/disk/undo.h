@@ -158,5 +158,6 @@ void	undo_move(struct undo *undo, dev_t device, ino_t inode, int original,
  * are still undone, and *report is still set.
  */
 int	undo_apply(struct undo *undo, struct undo_report *report);
+uint64_t undo_count_cuts(const struct undo *undo);
 
 #endif /* CMD_PARTSIM_DISK_UNDO_H */
