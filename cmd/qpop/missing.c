@@ -331,13 +331,19 @@ has_run_dry(const struct consumer *consumer, int status)
 	return status == EX_OK || status == EX_NO || status == EX_SOMEFAILED;
 }
 
+const char *
+missing_suggest_following(const struct options *options)
+{
+	return options->follow ? "" : ", or with -f to wait";
+}
+
 /* A server holds the messages of a dead consumer like those of a live one. */
 static void
 report_held_by_server(const struct consumer *consumer, uint64_t cnt)
 {
 	say_missing(consumer->o->path, cnt, "the server holds messages for a "
 	    "retry or for another consumer, which may have died; run qpop "
-	    "again after ack-wait, or with -f to wait");
+	    "again after ack-wait%s", missing_suggest_following(consumer->o));
 }
 
 /* Explain messages that are neither delayed nor held. */
@@ -372,7 +378,7 @@ report_to_terminal(const struct consumer *consumer,
 		return;
 	}
 	say_missing(options->path, group->delayed, "jobs are not yet due; run "
-	    "qpop again later, or with -f to wait");
+	    "qpop again later%s", missing_suggest_following(options));
 	say_missing(options->path, group->in_flight, "other consumers have "
 	    "messages; see \"qctl ls %s\"", quote_source(options));
 	report_untaken(consumer, group->ready);

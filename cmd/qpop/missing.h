@@ -36,6 +36,9 @@ void	missing_report_stall(const struct consumer *consumer, uint64_t seq,
 /* This run has made so many dead letters. */
 void	missing_add_dead_letters(uint64_t cnt);
 
+/* Return the end of the advice to run qpop again: -f, unless it was given. */
+const char *missing_suggest_following(const struct options *options);
+
 /* After advice to run qpop again: warn, once, that ">" would empty the file. */
 void	missing_advise_appending(const struct options *options);
 

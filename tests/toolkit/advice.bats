@@ -36,6 +36,17 @@ at_terminal() { script -qec "$1" /dev/null </dev/null | tr -d '\r'; }
 	done
 }
 
+@test "advice: qpop -f is not told to use -f" {
+	need_programs qpush qpop
+	qpush q now
+	assert_match "$(at_terminal 'qpop -f -n 1 -B 5m -x q false')" \
+	    'can be retried; run qpop again later$'
+	qpush ordered now
+	qpush -D 1h ordered later
+	assert_match "$(at_terminal 'qpop -k -f -n 1 -x ordered echo')" \
+	    'not yet due; run qpop again later$'
+}
+
 @test "advice: a script's qpush & draws no progress" {
 	need_programs qpush qdepth
 	# The second qpush starts later, and is fed until it has drawn.

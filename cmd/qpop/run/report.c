@@ -6,6 +6,7 @@
 #include <err.h>
 #include <inttypes.h>
 #include <string.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "cmd/qpop/io/meter.h"
@@ -116,6 +117,17 @@ report_jobs_left(const struct options *options, uint64_t cnt, const char *text)
 }
 
 static void
+report_jobs_for_later(const struct options *options, uint64_t cnt,
+    const char *state)
+{
+	char text[128];
+
+	(void)snprintf(text, sizeof(text), "%s; run qpop again later%s", state,
+	    missing_suggest_following(options));
+	report_jobs_left(options, cnt, text);
+}
+
+static void
 report_waiting_jobs(const struct source *source)
 {
 	const struct options *options = source->consumer->o;
@@ -124,11 +136,10 @@ report_waiting_jobs(const struct source *source)
 	bool meant_many = options->jobs > 1 || options->batch > 1 ||
 	    options->worker || isatty(STDERR_FILENO);
 
-	report_jobs_left(options, retries, "failed and can be retried; run "
-	    "qpop again later, or with -f to wait for retries");
+	report_jobs_for_later(options, retries, "failed and can be retried");
 	if (options->all && group.delayed > retries)
-		report_jobs_left(options, group.delayed - retries, "not yet "
-		    "due; run qpop again later, or with -f to wait");
+		report_jobs_for_later(options, group.delayed - retries,
+		    "not yet due");
 	if (options->one_by_default && meant_many)
 		report_jobs_left(options, group.ready, "left, because qpop "
 		    "takes one message by default; add -a to take all");
