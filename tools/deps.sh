@@ -49,6 +49,7 @@ packages() {
 	test	-		python3-redis
 	test	-		ruby
 	test	-		ruby-redis
+	test	ssh		openssh-client
 	test	zsh		zsh
 	test	xz		xz-utils
 	lint	clang		clang

@@ -119,6 +119,7 @@ programs_of() {
 	etcd-server)	echo etcd ;;
 	mariadb-client*) echo mariadb ;;
 	mariadb-server*) echo mariadbd mariadb-install-db ;;
+	openssh-server)	echo sshd ;;
 	postgresql*)	echo initdb postgres pg_ctl pg_isready pgbench psql ;;
 	prometheus)	echo prometheus promtool ;;
 	rabbitmq-server) echo rabbitmq-server rabbitmqctl ;;

@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 fetch_peers() {
 	./peers.sh curl dnsmasq-base etcd-client etcd-server libfaketime \
 	    nats-server postgresql prometheus redis-server redis-tools serf socat \
-	    tcpdump
+	    tcpdump openssh-server
 	./peers.sh -s trixie nats-server
 	[ -z "${TORTURE-}" ] || ./peers.sh -s sid nats-server
 }
