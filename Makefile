@@ -140,6 +140,7 @@ demo: deps
 	@$(WITH_BIN) tools/demo.sh
 	@printf '\n# Building the other programs.\n'
 	+@$(AGAIN) all
+	@$(WITH_BIN) tools/demo.sh cluster
 	@printf '\n# To try them:\n%s\n' 'export PATH="$(CURDIR)/$(BIN):$$PATH"'
 
 demo-programs: $(patsubst %,$(BIN)/%,$(filter q%,$(PROGS)))

@@ -2,7 +2,11 @@
 # demo.sh: the main job on real input.  The names of this machine's files pass
 # through "qpush | qpop", and a slow reader is interrupted and resumed.  Then
 # workers count the lines of dsutils' own source, and one of them is killed in
-# the middle of a message.  `make demo` runs it.
+# the middle of a message.
+#
+# demo.sh cluster: orders wait in a queue while a Raft cluster is partitioned.
+#
+# `make demo` runs both, and builds the programs of the second in between.
 
 set -euo pipefail
 
@@ -171,6 +175,39 @@ show_killed_worker() {
 	echo "# $lost was done in try $(grep "^$lost" counted | cut -f 3)"
 }
 
-ln -s "$root/cmd" "$root/man" .
-run_part show_pipes 'the pipe' qpush qpop
-run_part show_killed_worker 'the workers' qpush qpop qctl qdepth
+# This runs under "raftctl run".
+forward_orders() {
+	local found
+	say 'The network splits, so no node has a majority.'
+	show 'partsim -q partition n1 n2 n3'
+	show 'qpop -f orders | raftctl -q -W 1m propose &'
+	say 'The queue still takes orders, and keeps each until it is committed.'
+	show 'seq 1 500 | qpush orders; sleep 1; qdepth orders'
+	show 'seq 501 1000 | qpush orders; sleep 1; qdepth orders'
+	say 'The network heals, and the backlog drains.'
+	show 'partsim -q heal'
+	show 'qctl close orders; wait; qdepth orders'
+	show 'raftctl -q -W 1m tail >committed; wc -l <committed'
+	found=$(seq 1000 | grep -cxFf committed) || :
+	if [ "${found:-0}" -ne 1000 ]; then
+		echo "demo: $((1000 - found)) of 1000 orders are missing" >&2
+		exit 1
+	fi
+	echo '# all 1000 orders are in the cluster; examples/orders.sh adds a standby'
+}
+
+show_cluster() {
+	say 'A queue feeds a Raft cluster of three nodes, on a network that can break:'
+	echo '$ raftctl run'
+	export -f say show forward_orders
+	raftctl run -q bash -euo pipefail -c forward_orders
+}
+
+if [ "${1-}" = cluster ]; then
+	run_part show_cluster 'the cluster' raftnode raftctl partsim \
+	    qpush qpop qctl qdepth
+else
+	ln -s "$root/cmd" "$root/man" .
+	run_part show_pipes 'the pipe' qpush qpop
+	run_part show_killed_worker 'the workers' qpush qpop qctl qdepth
+fi

@@ -18,3 +18,28 @@ load ../support/helpers
 	assert_eq "${lines[0]}" '# skipped the pipe: qpush was not built'
 	assert_eq "${#lines[@]}" 2
 }
+
+@test "demo: without raftnode, the cluster is skipped with the reason" {
+	DSUTILS_BIN=$PWD run -0 "$REPO/tools/demo.sh" cluster
+	assert_eq "$output" '# skipped the cluster: raftnode was not built'
+}
+
+# bats test_tags=slow
+@test "demo: orders wait out a partition, and a missing one fails the demo" {
+	need_programs raftnode raftctl partsim qpop
+	run -0 "$REPO/tools/demo.sh" cluster
+	assert_eq "$(grep -x '[0-9]*' <<<"$output" | xargs)" '500 1000 0 1000'
+
+	qpush() { grep -vx 7 | command qpush "$@"; }
+	export -f qpush
+	run -1 "$REPO/tools/demo.sh" cluster
+	assert_match "$stderr" 'demo: 1 of 1000 orders are missing'
+}
+
+# bats test_tags=slow
+@test "demo: in examples/orders.sh, the standby finishes the backlog" {
+	need_programs raftnode raftctl partsim qpop
+	TMPDIR=$PWD run -0 raftctl run "$REPO/examples/orders.sh"
+	assert_match "$output" '10 queued.*status 79.*20 queued.*0 queued, 30 in'
+	assert_match "$output" ' 10 ann.* 20 bob$'
+}
