@@ -21,6 +21,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/partsim/disk/filter.h"
 #include "cmd/partsim/host/keeper.h"
 #include "lib/exits.h"
 #include "lib/oneline.h"
@@ -339,6 +340,30 @@ require_empty(const char *path)
 	(void)closedir(directory);
 }
 
+static _Noreturn void
+exit_without_seccomp(const char *node, int errnum)
+{
+	const char *cause = strerror(errnum);
+	int status = EX_NOPERM;
+
+	switch (errnum) {
+	case EBUSY:
+		cause = "another program uses it here already; on WSL2, try "
+		    "without mirrored networking";
+		break;
+	case EINVAL: case ENOSYS:
+		cause = "this kernel or sandbox lacks it";
+		break;
+	case EACCES: case EPERM:
+		cause = "a container or sandbox forbids it here";
+		break;
+	default:
+		status = EX_OSERR;
+	}
+	warnx("%s: a disk needs seccomp notification: %s", node, cause);
+	_exit(status);
+}
+
 void
 partsim_disk(const struct options *o, const char *node, char *path)
 {
@@ -346,9 +371,15 @@ partsim_disk(const struct options *o, const char *node, char *path)
 	    .status = o->strict };
 	bool has_host;
 	int net = connect_to_net(o, node, &has_host);
+	int refusal = 0;
 
+	/* Ask first: a host that has a disk takes the only listener. */
+	if (has_host && filter_probe() == -1)
+		refusal = errno;
 	/* With --private, the path means another directory on each host. */
 	enter_from_outside(o, node);
+	if (refusal != 0)
+		exit_without_seccomp(node, refusal);
 	if (make_directories(path) == -1 ||
 	    realpath(path, message.text) == NULL)
 		exit_with_error(exit_status_made(errno), path, strerror(errno));

@@ -17,7 +17,7 @@ ONE_LEADER='my ($leader) = grep { !$fault{$_} } qw(n1 n2 n3);
 
 # cut_lone_store status file: the store keeps its data in this file.
 cut_lone_store() {
-	need_hosts
+	need_disks
 	run "-$1" partsim run --hosts -n 1 sh -ec 'partsim disk n1 disk
 	    partsim start n1 "$0" "$1"
 	    lincheck run set -J -n n1 -r 40 --nemesis powercut --fault-limit 1ms "$0"' \
@@ -194,7 +194,7 @@ verbs() {
 
 # bats test_tags=timed
 @test "nemesis: one node that syncs does not hide another that never does" {
-	need_hosts
+	need_disks
 	run -0 partsim run --hosts -n 2 sh -ec '
 	    partsim disk n1 disk; partsim start n1 "$0" disk/data
 	    partsim disk n2 logs; partsim start n2 sh -c "date >logs/log; tail -f logs/log"

@@ -195,7 +195,7 @@ of $node exited with status $code \(see $node.out\)"
 
 # bats test_tags=timed
 @test "reach: a store that does not recover is told which file was emptied" {
-	need_hosts
+	need_disks
 	cat >server <<-END
 		[ -e disk/snap ] || echo state >disk/snap
 		[ -s disk/snap ] && exec $BATS_TEST_DIRNAME/lone_store.pl disk/data

@@ -8,7 +8,7 @@ load ../support/hosts
 
 setup() {
 	setup_test
-	need_hosts
+	need_disks
 }
 
 # bats test_tags=slow

@@ -72,7 +72,7 @@ faults() {
 }
 
 @test "weak: a pass reports failed faults, crashes and unused disks" {
-	need_hosts
+	need_disks
 	net --hosts
 	partsim disk n1 data
 	cat >mishaps <<-'END'

@@ -15,7 +15,7 @@ setup_file() {
 
 setup() {
 	setup_test
-	need_hosts
+	need_disks
 	mkdir want
 }
 
@@ -195,6 +195,19 @@ experiment() {
 	EOF
 	assert_eq "${lines[*]}" '73 78 78 78 78 78 ok processes=1'
 	assert_match "$stderr" 'want: not empty.*disk already.*before them.*disk n2 DIR'
+}
+
+@test "partsim disk: names the cause where seccomp notification is refused" {
+	experiment <<-'EOF'
+		for error in EBUSY EINVAL EPERM; do
+			strace -o /dev/null -e inject=seccomp:error=$error \
+			    partsim disk n2 refused || echo $?
+		done
+		partsim disk n2 accepted
+	EOF
+	assert_eq "${lines[*]}" '77 77 77'
+	assert_match "$stderr" 'needs seccomp notification: another.*lacks it.*forbids it'
+	[ ! -e refused ]
 }
 
 @test "partsim chaos: cuts the power of nodes with a disk, and restarts them" {

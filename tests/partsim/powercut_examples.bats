@@ -14,7 +14,7 @@ setup_file() {
 
 setup() {
 	setup_test
-	need_hosts
+	need_disks
 	PATH=$PEERS:$PATH
 }
 

@@ -8,7 +8,7 @@ load ../support/hosts
 
 setup() {
 	setup_test
-	need_hosts
+	need_disks
 	export PYTHONPATH=$BATS_TEST_DIRNAME/ext4:$BATS_TEST_DIRNAME
 }
 

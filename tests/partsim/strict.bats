@@ -8,7 +8,7 @@ load ../support/hosts
 
 setup() {
 	setup_test
-	need_hosts
+	need_disks
 }
 
 # Run the script on standard input in a net whose node n1 has the strict disk

@@ -8,7 +8,7 @@ load ../support/hosts
 
 # Run the script on standard input in a net of two hosts with disks.
 experiment() {
-	need_hosts
+	need_disks
 	run -0 "${as_user[@]}" partsim run --hosts -n 2 -l log bash -ec '
 	    on() { partsim exec "$1" sh -ec "$2"; }
 	    partsim disk n1 n1

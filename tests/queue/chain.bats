@@ -492,7 +492,7 @@ push_bad_sixth() {
 
 # bats test_tags=no-nats
 @test "chain: three stages with keys lose nothing through power cuts" {
-	need_hosts
+	need_disks
 	run -0 "${as_user[@]}" partsim -q run --hosts -n 1 \
 	    python3 "$REPO/tests/support/queue_chain.py" powercut 1 4 600
 	assert_match "$output" '^4 powercuts'

@@ -268,7 +268,7 @@ C
 # bats test_tags=quick
 @test "--into: a line that is typed again after power cuts gives the same file" {
 	need_programs partsim
-	need_hosts
+	need_disks
 	SEED=1 KILLS=0 CUTS=4 run -0 "$REPO/tests/torture/qpop_into.sh"
 }
 

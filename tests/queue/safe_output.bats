@@ -59,7 +59,7 @@ fail_stdout_sync_after() {
 }
 
 @test "-k: after a power cut, the output of acknowledged jobs is in the file" {
-	need_hosts
+	need_disks
 	run -0 partsim -q -C net run --hosts -n 2 sh -ec '
 	    partsim -q disk n1 data
 	    partsim exec n1 sh -c "cd data && seq 100 | qpush q &&

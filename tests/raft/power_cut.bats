@@ -9,7 +9,7 @@ load ../support/raft
 
 setup() {
 	setup_raft
-	need_hosts
+	need_disks
 	export PARTSIM_NET=$PWD/net
 }
 

@@ -2,16 +2,26 @@
 # hosts: for tests of partsim --hosts, loaded after helpers.
 #
 #	need_hosts		skip where namespaces are forbidden; fail in CI
+#	need_disks		the same, and where "partsim disk" is refused
 #	"${as_user[@]}" cmd ...	run it as an ordinary user, even if root tests
 
-need_hosts() {
+# need_net command ...: the command must work in a net of one host.
+need_net() {
 	local why rc=0
 	[[ $DSUTILS_BIN != */tsan ]] ||
 	    skip 'the thread of the sanitizer cannot change namespaces'
-	why=$(PARTSIM_NET='' "${as_user[@]}" partsim run --hosts -n 1 true 2>&1) ||
+	why=$(PARTSIM_NET='' "${as_user[@]}" partsim run --hosts -n 1 "$@" 2>&1) ||
 	    rc=$?
 	[ "$rc" -ne 77 ] || [ -n "${CI-}" ] || skip "$why"
 	assert_eq "$rc $why" '0 '
+}
+
+need_hosts() { need_net true; }
+
+need_disks() {
+	local disk=$BATS_TEST_TMPDIR/trial-disk
+	need_net partsim disk n1 "$disk"
+	rmdir "$disk"
 }
 
 # Root becomes user 1000 of a user namespace.  That user has no capabilities,

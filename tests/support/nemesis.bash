@@ -5,7 +5,7 @@ CLIENT=$BATS_TEST_DIRNAME/scripted_client.pl
 
 # net count [disk]: start servers that send to each other.
 net() {
-	need_hosts
+	if [ $# = 1 ]; then need_hosts; else need_disks; fi
 	export PARTSIM_NET=net
 	spawn_ready partsim up --hosts -n "$1"
 	nodes=$(seq -s , -f n%.0f "$1")

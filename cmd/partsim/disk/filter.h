@@ -48,5 +48,10 @@ const struct call *filter_find_call(int number);
  * EBUSY: its calls already go to another listener.
  */
 int	filter_install(bool strict);
+/*
+ * Find out whether the kernel would give a listener, and hold no call.  This
+ * needs no capability, but later programs of the process gain no privileges.
+ */
+int	filter_probe(void);
 
 #endif /* CMD_PARTSIM_DISK_FILTER_H */
