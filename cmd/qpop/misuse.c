@@ -127,6 +127,7 @@ static void
 check_script_of_batch(const struct options *o)
 {
 	char *const *script = shell_find_script(o->command);
+	struct script facts = { 0 };
 	struct template *template;
 	enum script_reach reach;
 	bool moves_words;
@@ -137,7 +138,9 @@ check_script_of_batch(const struct options *o)
 	moves_words = template_moves_words(template,
 	    (size_t)(script - o->command));
 	template_close(template);
-	reach = script_guess_reach(*script);
+	facts.text = *script;
+	script_read(&facts);
+	reach = script_guess_reach(&facts);
 	if (!moves_words || reach == SCRIPT_NOT_FIXED)
 		return;
 	warnx("-b repeats each word that has the message, so the script %s get "

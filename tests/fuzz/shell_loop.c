@@ -1,11 +1,12 @@
 /*
- * shell_loop: bytes as a shell script, in which qpop looks for "while read".
- * The search always ends, and finds no loop once stdin has been replaced.
+ * shell_loop: bytes as a shell script that qpop reads.  The reading always
+ * ends, finds no "while read" once stdin has been replaced, and invents no
+ * parameter.  A script that shifts is never refused.
  *
- * Words:   cmd/qpop/words/loop.c
+ * Words:   cmd/qpop/words/script.c cmd/qpop/words/token.c
  */
 
-#include "cmd/qpop/words/loop.h"
+#include "cmd/qpop/words/script.h"
 #include "fuzz.h"
 #include "lib/buf.h"
 
@@ -13,14 +14,18 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static const char redirection[] = "exec <file\n";
-	struct loop_script script = { .has_arguments = size % 2 == 0,
+	struct script script = { .has_arguments = size % 2 == 0,
 	    .loop_must_be_first = size % 4 < 2 };
 	struct buf text = { 0 };
 
 	must(buf_put_str(&text, redirection) == 0 &&
 	    buf_put(&text, data, size) == 0 && buf_put_byte(&text, '\0') == 0);
 	script.text = (const char *)text.data;
-	must(!loop_skips_last_line(&script));
+	script_read(&script);
+	must(!script.skips_last_line);
+	must((script.expands & ~script.mentions & ~SCRIPT_INDIRECT) == 0);
+	if (script_guess_reach(&script) == SCRIPT_FIXED)
+		must(!script.shifts || strstr(script.text, "shift") == NULL);
 	buf_release(&text);
 	return 0;
 }

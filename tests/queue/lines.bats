@@ -136,3 +136,45 @@ write_script() {	# line ...
 		run ! is_warned_of ./job
 	done
 }
+
+@test "while read: a script is found after wrappers such as timeout" {
+	write_script '#!/bin/sh' "$loop"
+	is_warned_of timeout -s KILL 1m ./job
+	is_warned_of env A=b nice -n 5 sh job
+	is_warned_of flock -w 60 lock ./job
+	is_warned_of sh -c "timeout 1m cat | $loop"
+	run ! is_warned_of timeout 1m cat - ./job
+	run ! is_warned_of flock ./job cat
+	write_script '#!/bin/sh' 'timeout 1m cat >copy' "$loop"
+	run ! is_warned_of ./job
+}
+
+# --- other warnings about a script -------------------------------------------
+
+warns() {	# regex argument ...
+	run -1 qpop "${@:2}"
+	assert_match "$stderr" "$1"
+}
+
+@test "scripts: a word in a text or a path hides no warning" {
+	qctl create q
+	warns 'does not use' -x q sh -c "awk '{print \$1}' file" sh
+	warns 'does not use' -x q sh -c 'echo waiting for it' sh
+	warns 'becomes .0' -x q sh -c "awk '{print \$0}' \"\$1\""
+	warns 'uses .1' q sh -c 'echo "$1" done properly'
+	warns '\{\} stands' q cp {} /backup/mysql/
+}
+
+@test "scripts: an indirect use of the message gets no warning" {
+	local text
+	qctl create q
+	for text in "eval 'gzip \$1'" "trap 'rm \$1' 0" '. ./library' \
+	    'for f do :; done' "sh -c 'echo \$Q_KEY'" 'echo ${#1}' \
+	    'echo `basename $1`' $'cat <<E\nit\'s $1\nE'; do
+		warns '^$' -x q sh -c "$text" sh
+	done
+	for text in 'set -- $(cat); echo $1' 'eval set -- "$(cat)"; echo $1' \
+	    $'cat - <<"E"\n$1\nE' '/usr/bin/xargs -I {} echo {}'; do
+		warns '^$' q sh -c "$text"
+	done
+}

@@ -3,7 +3,6 @@
  * that is FIXED, so a row of another kind must never become that.
  */
 
-#include "cmd/qpop/words/loop.h"
 #include "cmd/qpop/words/script.h"
 
 #include "tap.h"
@@ -86,15 +85,15 @@ static const struct row {
 static void
 check_row(const struct row *row)
 {
-	struct loop_script script = { row->text, .loop_must_be_first = true };
+	struct script script = { row->text, .loop_must_be_first = true };
 	int answers = 0;
 
-	if (script_uses_first_argument(row->text))
+	script_read(&script);
+	if ((script.expands & (SCRIPT_FIRST | SCRIPT_LIST)) != 0)
 		answers |= FIRST;
-	if (loop_skips_last_line(&script))
+	if (script.skips_last_line)
 		answers |= SKIPS;
-	is_int(script_guess_reach(row->text), row->reach, "reach: %s",
-	    row->text);
+	is_int(script_guess_reach(&script), row->reach, "reach: %s", row->text);
 	is_int(answers, row->answers, "answers: %s", row->text);
 }
 

@@ -1,211 +1,427 @@
-/* script: see script.h.  Patterns are the shell's; regcomp(3) can crash. */
+/*
+ * script: see script.h.
+ *
+ * Each scan_*() function consumes a part of the script, and returns the first
+ * thing in it that reads the script's own standard input.  A part that follows
+ * a pipe, or has a "<", reads something else, except after a plain cat.
+ */
 
 #include "script.h"
 
-#include <err.h>
-#include <fnmatch.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
+#include "shell.h"
+#include "token.h"
 
-#define BLANKS		" \t"
-#define SEPARATORS	";&|()`\n"
-#define MASK		'_'
-#define NESTING_MAX	64U
-#define ANY_ARGUMENT	"*$?({)[0-9]*"
+#define NESTING_MAX	32U
+#define FUNCTIONS_MAX	16U
+/* The name of a command may follow these words. */
+#define PREFIXES	"if|then|elif|else|while|until|do|{|!|time|command|" \
+			"builtin"
 
-static bool
-matches(const char *text, const char *pattern)
-{
-	return fnmatch(pattern, text, FNM_EXTMATCH) == 0;
-}
-
-static bool
-names_all_arguments(const char *code)
-{
-	return matches(code, "*$[@*#]*") || matches(code, "*${[@*!]*") ||
-	    matches(code, "*${#[@*}]*") ||
-	    matches(code, "*$?({)@(argv|BASH_ARGV)*");
-}
-
-/* --- text and code ------------------------------------------------------- */
-
-/* Mask the bytes before the first of the ends.  Return the place of that. */
-static char *
-mask_until(char *at, const char *ends)
-{
-	size_t len = strcspn(at, ends);
-
-	memset(at, MASK, len);
-	return at + len;
-}
-
-/*
- * If a comment, an escape or single quotes begin here, mask them and return
- * their end.  Otherwise return NULL.
- */
-static char *
-mask_literal(char *at, bool begins_word, bool is_quoted)
-{
-	if (*at == '\\' && at[1] != '\0') {
-		memset(at, at[1] == '\n' ? ' ' : MASK, 2);
-		return at + 2;
-	}
-	if (is_quoted)
-		return NULL;
-	if (*at == '#' && begins_word)
-		return mask_until(at, "\n");
-	if (*at != '\'')
-		return NULL;
-	at = mask_until(at + 1, "'");
-	return *at == '\0' ? at : at + 1;
-}
-
-/*
- * Mask whatever is text to the shell, so that no word of it looks like a
- * command.  Parameters and $(commands) within double quotes stay.
- */
-static void
-mask_text(char *script)
-{
-	/* For each open parenthesis: are we within double quotes? */
-	bool is_quoted[NESTING_MAX] = { false };
-	char *at = script, previous = ' ';
-	size_t depth = 0;
-
-	while (*at != '\0') {
-		bool begins_word = strchr(BLANKS SEPARATORS, previous) != NULL;
-		char *next = mask_literal(at, begins_word, is_quoted[depth]);
-
-		if (next != NULL) {
-			at = next;
-			previous = at[-1];
-			continue;
-		}
-		if (*at == '"')
-			is_quoted[depth] = !is_quoted[depth];
-		else if (*at == '(' && depth + 1 < NESTING_MAX &&
-		    (!is_quoted[depth] || previous == '$'))
-			is_quoted[++depth] = false;
-		else if (*at == ')' && depth > 0 && !is_quoted[depth])
-			depth--;
-		else if (is_quoted[depth] && strchr(";&|()\n", *at) != NULL)
-			*at = MASK;
-		previous = *at++;
-	}
-}
-
-bool
-script_uses_first_argument(const char *script)
-{
-	char *code = strdup(script);
-	bool uses;
-
-	if (code == NULL)
-		err(EX_OSERR, NULL);
-	mask_text(code);
-	uses = matches(code, "*$?({)[1@*]*");
-	free(code);
-	return uses;
-}
-
-/* --- commands ------------------------------------------------------------ */
-
-/* What the code of a script does. */
-struct findings {
-	bool names_argument;	/* It has $0, $1 or a later one. */
-	bool names_later_argument;	/* It has $2 or a later one. */
-	bool reaches_all;	/* With "$@" or a "for" without a list. */
-	bool loops;
-	bool shifts;
-	bool reads_file;	/* The file's commands see the arguments. */
-	bool is_unclear;	/* Masked text may be code after all. */
+enum reader {
+	READER_NONE,
+	READER_LOOP,		/* It skips a line without a newline. */
+	READER_CAT,		/* It passes the message on unchanged. */
+	READER_OTHER,
 };
 
-/* Return the name of a command; the words after it are left in *rest. */
-static const char *
-find_name(char *command, char **rest, struct findings *findings)
-{
-	const char *word = strtok_r(command, BLANKS "<>", rest);
+struct scanner {
+	struct script *script;
+	struct token token;
+	enum reader word_reader;	/* This is in a $(command). */
+	unsigned int depth;
+	/* Only the functions that read standard input are noted. */
+	struct function {
+		char name[TOKEN_WORD_SIZE];
+		enum reader reader;
+	} functions[FUNCTIONS_MAX];
+	size_t functions_cnt;
+};
 
-	while (word != NULL && matches(word, "@(if|then|elif|else|while|until|"
-	    "do|{|!|time|command|builtin|*=*)")) {
-		if (strcmp(word, "do") == 0)
-			findings->loops = true;
-		word = strtok_r(NULL, BLANKS "<>", rest);
-	}
-	return word == NULL ? "" : word;
-}
+struct simple_command {
+	char name[TOKEN_WORD_SIZE];
+	unsigned int operands_cnt;
+	bool has_unusual_option;	/* "read" then reads no plain line. */
+	bool is_redirected, is_wrapped;
+	enum reader substituted;
+};
 
-static void
-examine_command(char *command, struct findings *findings)
-{
-	char *rest = NULL;
-	const char *name = find_name(command, &rest, findings);
+static enum reader	scan_command(struct scanner *scanner);
+static enum reader	scan_list(struct scanner *scanner);
 
-	if (strcmp(name, "shift") == 0) {
-		findings->shifts = true;
-	} else if (strcmp(name, "for") == 0) {
-		const char *variable = strtok_r(NULL, BLANKS, &rest);
-		const char *next = strtok_r(NULL, BLANKS, &rest);
-
-		if (variable != NULL && (next == NULL || matches(next, "do")))
-			findings->reaches_all = true;
-	} else if (matches(name, "@(.|source)")) {
-		findings->reads_file = true;
-	} else if (matches(name, "@(eval|trap|alias|case)")) {
-		findings->is_unclear = true;
-	}
-}
-
-static void
-examine_script(const char *script, struct findings *findings)
-{
-	char *code = strdup(script), *rest = code, *command;
-
-	if (code == NULL)
-		err(EX_OSERR, NULL);
-	mask_text(code);
-	findings->names_argument = matches(code, ANY_ARGUMENT);
-	findings->names_later_argument = matches(code, "*$?({)[2-9]*");
-	findings->reaches_all = names_all_arguments(code);
-	/* mask_text() knows no here-documents, backquotes or $'strings'. */
-	findings->is_unclear = matches(code, "*[!<]<<[!<]*") ||
-	    strchr(code, '`') != NULL || strstr(code, "$'") != NULL;
-	while ((command = strsep(&rest, SEPARATORS)) != NULL)
-		examine_command(command, findings);
-	if (findings->loops && strstr(script, "shift") != NULL)
-		findings->is_unclear = true;
-	free(code);
-}
-
-/* Is there any word, even in a text, with which a script reaches them all? */
+/* fnmatch(3) would take long with the whole rest of a script. */
 static bool
-has_reaching_word(const char *script)
+start_matches(const char *text, const char *pattern)
 {
-	return names_all_arguments(script) ||
-	    matches(script, "*@(for |shift|. |source )*");
+	char start[TOKEN_WORD_SIZE] = "";
+
+	memcpy(start, text, strnlen(text, sizeof(start) - 1));
+	return matches(start, pattern);
+}
+
+static enum reader
+keep_first(enum reader first, enum reader later)
+{
+	return first != READER_NONE ? first : later;
+}
+
+/* --- tokens -------------------------------------------------------------- */
+
+/* Return the parameter with which the text after a "$" begins, or 0. */
+static unsigned int
+find_parameter(const char *text)
+{
+	static const struct {
+		const char *pattern;
+		unsigned int parameter;
+	} rows[] = {
+		{ "?({)0*", SCRIPT_NAME }, { "?({)1*", SCRIPT_FIRST },
+		{ "?({)[2-9]*", SCRIPT_LATER }, { "?({)[@*]*", SCRIPT_LIST },
+		{ "@(#|{!|{#[@*}]|?({)@(argv|BASH_ARGV))*", SCRIPT_INDIRECT },
+		{ "{#[0-9]*", SCRIPT_LENGTH }, { "?({|{#)Q*", SCRIPT_VARIABLE },
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
+		if (start_matches(text, rows[i].pattern))
+			return rows[i].parameter;
+	return 0;
+}
+
+static void
+on_parameter(void *arg, const char *text)
+{
+	struct scanner *scanner = arg;
+
+	scanner->script->expands |= find_parameter(text);
+}
+
+static void
+on_substitution(void *arg)
+{
+	struct scanner *scanner = arg;
+	enum reader earlier = scanner->word_reader;
+
+	scanner->word_reader = keep_first(earlier, scan_list(scanner));
+}
+
+static void
+next_token(struct scanner *scanner)
+{
+	scanner->word_reader = READER_NONE;
+	token_next(&scanner->token);
+}
+
+static bool
+is_word(const struct scanner *scanner, const char *pattern)
+{
+	return matches(scanner->token.word, pattern);
+}
+
+static bool
+ends_list(const struct scanner *scanner)
+{
+	return scanner->token.kind == TOKEN_END ||
+	    scanner->token.kind == TOKEN_CLOSE ||
+	    is_word(scanner, "@(}|done|esac|fi)");
+}
+
+/* --- simple commands ----------------------------------------------------- */
+
+static bool
+names_standard_input(const struct scanner *scanner)
+{
+	return is_word(scanner, "@(/dev/stdin|0)") ||
+	    (!scanner->script->has_arguments &&
+	    is_word(scanner, "${1?(:)-/dev/stdin}"));
+}
+
+/* The current word is the name of a command, or opens a compound command. */
+static void
+note_command(const struct scanner *scanner)
+{
+	struct script *script = scanner->script;
+
+	script->shifts |= is_word(scanner, "shift?(?(&)>*)");
+	script->loops |= is_word(scanner, "@(for|select|until|while)");
+	script->reads_file |= is_word(scanner, "@(.|source)");
+	script->is_unclear |= is_word(scanner, "@(eval|trap|alias|case)");
+	if (is_word(scanner, "for") && !start_matches(scanner->token.rest,
+	    "*([ \t])@([(]|+([! \t\n;])+([ \t])in)*"))
+		script->expands |= SCRIPT_INDIRECT;
+}
+
+static void
+add_word(const struct scanner *scanner, struct simple_command *command)
+{
+	const char *word = scanner->token.word;
+
+	if (matches(command->name, "@(set|eval)") &&
+	    matches(word, "@(--|set*|*[$`]*)"))
+		scanner->script->sets_arguments = true;
+	if (command->name[0] == '\0')
+		note_command(scanner);
+	if (strchr(word, '>') != NULL)
+		return;
+	if (command->name[0] == '\0') {
+		if (matches(word, SHELL_WRAPPER))
+			command->is_wrapped = true;
+		else if (!matches(word, command->is_wrapped ?
+		    SHELL_WRAPPER_OPTION : "@(" PREFIXES "|*=*)"))
+			(void)strlcpy(command->name, word, TOKEN_WORD_SIZE);
+	} else if (word[0] != '-') {
+		command->operands_cnt++;
+	} else if (strpbrk(word, "dnNu") != NULL) {
+		command->has_unusual_option = true;
+	}
+}
+
+/* This also consumes the redirections that follow a compound command. */
+static struct simple_command
+read_simple_command(struct scanner *scanner)
+{
+	struct simple_command command = { .substituted = READER_NONE };
+	bool is_input = false, is_output = false;
+
+	while (scanner->token.kind == TOKEN_WORD ||
+	    scanner->token.kind == TOKEN_INPUT) {
+		if (is_input && !names_standard_input(scanner))
+			command.is_redirected = true;
+		if (!is_input && !is_output)
+			add_word(scanner, &command);
+		command.substituted = keep_first(command.substituted,
+		    scanner->word_reader);
+		is_input = scanner->token.kind == TOKEN_INPUT;
+		is_output = is_word(scanner, "*>");
+		next_token(scanner);
+	}
+	if (is_input)		/* It is the "<(command)" of bash. */
+		command.is_redirected = true;
+	return command;
+}
+
+/* Other programs are taken not to read: most in a script's preamble do not. */
+static bool
+is_filter(const struct simple_command *command)
+{
+	const char *name = command->name;
+
+	if (matches(name, "@(read|readarray|mapfile|dd|tee|tr|xargs)"))
+		return true;
+	if (matches(name, "@(?([gm])awk|cut|grep|head|jq|sed|tail)"))
+		return command->operands_cnt <= 1;
+	return matches(name, "@(cat|sort|wc)") && command->operands_cnt == 0;
+}
+
+static enum reader
+find_reader(const struct scanner *scanner, const struct simple_command *command)
+{
+	if (command->substituted != READER_NONE)
+		return command->substituted;
+	/* After "exec <file", no loop can read the message. */
+	if (command->is_redirected)
+		return matches(command->name, "exec") ? READER_OTHER :
+		    READER_NONE;
+	for (size_t i = 0; i < scanner->functions_cnt; i++)
+		if (strcmp(command->name, scanner->functions[i].name) == 0)
+			return scanner->functions[i].reader;
+	if (matches(command->name, "cat") && command->operands_cnt == 0 &&
+	    scanner->token.kind == TOKEN_PIPE)
+		return READER_CAT;
+	if (scanner->script->loop_must_be_first && is_filter(command))
+		return READER_OTHER;
+	return READER_NONE;
+}
+
+/* --- compound commands --------------------------------------------------- */
+
+/* A function reads nothing until it is called. */
+static void
+scan_function(struct scanner *scanner)
+{
+	struct function function;
+
+	scanner->script->sets_arguments = true;
+	(void)strlcpy(function.name, scanner->token.word, TOKEN_WORD_SIZE);
+	do
+		next_token(scanner);
+	while (scanner->token.kind == TOKEN_SEPARATOR ||
+	    scanner->token.kind == TOKEN_CLOSE ||
+	    (scanner->token.kind == TOKEN_OPEN && *scanner->token.rest == ')'));
+	if (scanner->token.kind != TOKEN_OPEN && !is_word(scanner, "{"))
+		return;
+	function.reader = scan_command(scanner);
+	if (function.reader != READER_NONE &&
+	    scanner->functions_cnt < FUNCTIONS_MAX)
+		scanner->functions[scanner->functions_cnt++] = function;
+}
+
+/* The usual remedy is: while read line || [ -n "$line" ] */
+static enum reader
+scan_condition(struct scanner *scanner)
+{
+	struct simple_command command;
+	bool is_unusual;
+
+	next_token(scanner);
+	is_unusual = is_word(scanner, "!");
+	command = read_simple_command(scanner);
+	while (scanner->token.kind != TOKEN_END && !is_word(scanner, "do")) {
+		if (scanner->token.kind == TOKEN_OR)
+			is_unusual = true;
+		if (scanner->token.kind == TOKEN_WORD)
+			(void)read_simple_command(scanner);
+		else
+			next_token(scanner);
+	}
+	if (matches(command.name, "read") && !command.is_redirected &&
+	    !command.has_unusual_option && !is_unusual)
+		return READER_LOOP;
+	return find_reader(scanner, &command);
+}
+
+static enum reader
+scan_compound_command(struct scanner *scanner)
+{
+	bool is_case = is_word(scanner, "case");
+	enum reader reader = READER_NONE;
+
+	note_command(scanner);
+	if (is_word(scanner, "while"))
+		reader = scan_condition(scanner);
+	/* Each pattern of a case ends with a parenthesis. */
+	do
+		reader = keep_first(reader, scan_list(scanner));
+	while (is_case && scanner->token.kind == TOKEN_CLOSE);
+	if (scanner->token.kind == TOKEN_END)
+		return READER_NONE;
+	next_token(scanner);
+	if (!ends_list(scanner) && read_simple_command(scanner).is_redirected)
+		return READER_NONE;
+	return reader;
+}
+
+static enum reader
+scan_command(struct scanner *scanner)
+{
+	const char *rest = scanner->token.rest;
+	struct simple_command command;
+
+	if (scanner->token.kind == TOKEN_OPEN ||
+	    is_word(scanner, "@({|case|for|if|select|until|while)"))
+		return scan_compound_command(scanner);
+	if (is_word(scanner, "function")) {
+		next_token(scanner);
+	} else if (strncmp(rest + strspn(rest, " \t"), "()", 2) != 0 ||
+	    !is_word(scanner, "+([-[:alnum:]_:.])")) {
+		command = read_simple_command(scanner);
+		return find_reader(scanner, &command);
+	}
+	scan_function(scanner);
+	return READER_NONE;
+}
+
+/* The current token opens the list; on return, it is the one that closes it. */
+static enum reader
+scan_list(struct scanner *scanner)
+{
+	enum reader first = READER_NONE;
+	bool is_piped = false;
+
+	if (++scanner->depth > NESTING_MAX) {
+		scanner->token.rest = strchr(scanner->token.rest, '\0');
+		scanner->script->is_unclear = true;
+	}
+	next_token(scanner);
+	while (!ends_list(scanner)) {
+		enum token_kind token = scanner->token.kind;
+		enum reader reader;
+
+		if (token == TOKEN_PIPE)
+			is_piped = true;
+		if (token == TOKEN_PIPE || token == TOKEN_OR ||
+		    token == TOKEN_SEPARATOR ||
+		    is_word(scanner, "@(!|do|elif|else|then|time)")) {
+			next_token(scanner);
+			continue;
+		}
+		reader = scan_command(scanner);
+		if (!is_piped && reader == READER_CAT)
+			next_token(scanner);
+		else if (!is_piped)
+			first = keep_first(first, reader);
+		is_piped = false;
+	}
+	scanner->depth--;
+	return first;
+}
+
+void
+script_read(struct script *script)
+{
+	struct scanner scanner = { .script = script };
+
+	scanner.token = (struct token){ script->text, on_parameter,
+	    on_substitution, .arg = &scanner };
+	script->skips_last_line = scan_list(&scanner) == READER_LOOP;
+	if (scanner.token.kind != TOKEN_END || scanner.token.met_rare_quoting)
+		script->is_unclear = true;
+	for (const char *at = script->text; *at != '\0'; at++)
+		if (*at == '$')
+			script->mentions |= find_parameter(at + 1);
+}
+
+/* Is there a word that may reach the arguments, as in "$(date) shift"? */
+static bool
+begins_with_keyword(const char *at)
+{
+	while (start_matches(at, "*([ \t<>])@(" PREFIXES ")[ \t]*") &&
+	    !start_matches(at, "do[ \t]*"))
+		at += strcspn(at, " \t") + 1;
+	at += strspn(at, " \t");
+	/* A "for" with only one word after it, which may have quotes. */
+	if (start_matches(at, "for+([ \t<>])*([! \t])@(['\\\\]*|"
+	    "[! \t]*([ \t<>])?(do*|[\n;&|()#]*))"))
+		return true;
+	return start_matches(at, "@(do|shift|.|source|eval|trap|alias|case)"
+	    "?([ \t\n;&|()<>]*)");
+}
+
+/*
+ * qpop may refuse SCRIPT_FIXED, but must run all that a release runs.  So these
+ * doubts rest on the plain text, and none may be removed.
+ */
+static bool
+leaves_doubt(const struct script *script)
+{
+	const char *text = script->text;
+
+	if ((script->mentions & SCRIPT_ALL) == 0 &&
+	    !matches(text, "*@(for[ \t]|shift|. |source )*"))
+		return false;
+	for (const char *at = text; (at = strpbrk(at, ")<>=")) != NULL; at++) {
+		size_t len = *at == '=' ? strcspn(at, " \t") : 1;
+
+		if (begins_with_keyword(at + len))
+			return true;
+	}
+	return script->shifts || script->reads_file || script->is_unclear ||
+	    (script->expands & SCRIPT_NUMBERED) == 0 ||
+	    (script->loops && strstr(text, "shift") != NULL) ||
+	    matches(text, "*[!<]<<[!<]*");
 }
 
 enum script_reach
-script_guess_reach(const char *script)
+script_guess_reach(const struct script *script)
 {
-	struct findings findings = { false };
-
-	if (!matches(script, ANY_ARGUMENT))
+	if ((script->mentions & SCRIPT_NUMBERED) == 0)
 		return SCRIPT_NOT_FIXED;
-	examine_script(script, &findings);
-	/* "$@" may serve only a log, while $2 names the output. */
-	if (findings.reaches_all || (findings.shifts && findings.loops)) {
-		if (findings.names_later_argument)
+	if ((script->expands & SCRIPT_ALL) != 0 ||
+	    (script->shifts && script->loops)) {
+		/* "$@" may serve only a log, while $2 names the output. */
+		if ((script->expands & SCRIPT_LATER) != 0)
 			return SCRIPT_PERHAPS_FIXED;
 		return SCRIPT_NOT_FIXED;
 	}
-	if (!has_reaching_word(script))
-		return SCRIPT_FIXED;
-	if (findings.shifts || findings.reads_file || findings.is_unclear ||
-	    !findings.names_argument)
-		return SCRIPT_PERHAPS_FIXED;
-	return SCRIPT_FIXED;
+	return leaves_doubt(script) ? SCRIPT_PERHAPS_FIXED : SCRIPT_FIXED;
 }

@@ -2,32 +2,24 @@
 
 #include "shell.h"
 
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "lib/fsdur.h"
+#include "lib/proc/child.h"
 
 #define HEAD_SIZE	256U	/* Linux reads no more of a line with "#!". */
 
 static bool
 is_shell(const char *word)
 {
-	static const char *const shells[] = { "ash", "bash", "csh", "dash",
-	    "fish", "ksh", "ksh93", "mksh", "posh", "rbash", "sh", "tcsh",
-	    "yash", "zsh" };
-	const char *slash = strrchr(word, '/');
-
-	if (slash != NULL)
-		word = slash + 1;
-	for (size_t i = 0; i < sizeof(shells) / sizeof(*shells); i++)
-		if (strcmp(word, shells[i]) == 0)
-			return true;
-	return false;
+	return matches(basename(word),
+	    "@(ash|?(r)bash|?(t)csh|dash|fish|?(m)ksh|ksh93|posh|sh|yash|zsh)");
 }
 
 static bool
@@ -73,14 +65,12 @@ shell_find_script(char *const *command)
 
 /* A text without "#!" is run by sh, too.  A binary has a NUL near its start. */
 static bool
-is_run_by_shell(int fd)
+is_run_by_shell(const char *text, size_t len)
 {
 	char head[HEAD_SIZE], *rest = head + strlen("#!");
-	ssize_t len = fsdur_pread_all(fd, head, sizeof(head) - 1, 0);
 
-	if (len == -1 || memchr(head, '\0', (size_t)len) != NULL)
+	if (strlcpy(head, text, sizeof(head)) < MIN(len, sizeof(head) - 1))
 		return false;
-	head[len] = '\0';
 	if (strncmp(head, "#!", 2) != 0)
 		return true;
 	head[strcspn(head, "\n")] = '\0';
@@ -90,20 +80,26 @@ is_run_by_shell(int fd)
 	return false;
 }
 
+/* The wrapped command is the first word that names a program. */
 static char *
-read_text(int fd)
+read_wrapped_script(char *const *wrapper, char *const **arguments)
 {
-	char *text = malloc(SHELL_FILE_MAX + 1);
-	ssize_t len = -1;
+	bool needs_lock_file = matches(*wrapper, "*flock");
 
-	if (text != NULL)
-		len = fsdur_pread_all(fd, text, SHELL_FILE_MAX, 0);
-	if (len == -1) {
-		free(text);
-		return NULL;
+	for (char *const *word = wrapper + 1; *word != NULL; word++) {
+		char *path, *text;
+
+		if (matches(*word, SHELL_WRAPPER_OPTION))
+			continue;
+		path = needs_lock_file ? NULL : child_find(*word);
+		needs_lock_file = false;
+		if (path == NULL)
+			continue;
+		text = shell_read_script(word, path, arguments);
+		free(path);
+		return text;
 	}
-	text[len] = '\0';
-	return text;
+	return NULL;
 }
 
 char *
@@ -111,10 +107,13 @@ shell_read_script(char *const *command, const char *path,
     char *const **arguments)
 {
 	char *const *operand = NULL;
-	char *text = NULL;
+	static char text[SHELL_FILE_MAX + 1];
 	struct stat st;
+	ssize_t len;
 	int fd;
 
+	if (matches(command[0], SHELL_WRAPPER))
+		return read_wrapped_script(command, arguments);
 	if (is_shell(command[0]))
 		operand = find_operand(command + 1, false);
 	if (operand != NULL) {
@@ -127,20 +126,18 @@ shell_read_script(char *const *command, const char *path,
 	fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	if (fd == -1)
 		return NULL;
-	if (operand != NULL || is_run_by_shell(fd))
-		text = read_text(fd);
+	len = fsdur_pread_all(fd, text, SHELL_FILE_MAX, 0);
 	(void)close(fd);
+	if (len == -1)
+		return NULL;
+	text[len] = '\0';
 	*arguments = command + 1;
+	if (operand == NULL && !is_run_by_shell(text, (size_t)len))
+		return NULL;
 	return text;
 }
 
 /* --- other languages ----------------------------------------------------- */
-
-static bool
-matches(const char *word, const char *pattern)
-{
-	return fnmatch(pattern, word, FNM_EXTMATCH) == 0;
-}
 
 bool
 shell_is_foreign_code(char *const *command, char *const *word)
