@@ -142,7 +142,8 @@ decode_base64(const struct json_value *string, struct buf *scratch,
 	decoded = scratch->data + scratch->len + 1;
 	decoded_len = b64_pton(text, decoded, room);
 	if (decoded_len < 0 || strlen(text) != scratch->len)
-		return refuse_member(why, "a _b64 is not base64");
+		return refuse_member(why,
+		    "the value of a _b64 member is not base64");
 	*data = decoded;
 	*len = (size_t)decoded_len;
 	return 0;
@@ -156,7 +157,7 @@ json_pair_to_bytes(const struct json_value pair[2], struct buf *scratch,
 
 	if (json_is_set(plain) && json_is_set(base64))
 		return refuse_member(why,
-		    "a member is there plain and as _b64");
+		    "a member is given twice, plain and as _b64");
 	if (plain->kind == JSON_STRING) {
 		*data = json_to_bytes(plain, scratch, len);
 		return *data == NULL ? -1 : 0;
@@ -165,7 +166,7 @@ json_pair_to_bytes(const struct json_value pair[2], struct buf *scratch,
 		return decode_base64(base64, scratch, data, len, why);
 	if (json_is_set(plain) || json_is_set(base64))
 		return refuse_member(why,
-		    "a member that must be a string is none");
+		    "a member that must be a string has another type");
 	*data = NULL;
 	*len = 0;
 	return 0;

@@ -503,7 +503,7 @@ add(struct tables *t, const struct opt *o)
 	bool arg = o->arg != NULL;
 
 	if (t->cnt == OPTIONS_MAX)
-		errx(EX_SOFTWARE, "more than %d options", OPTIONS_MAX);
+		errx(EX_SOFTWARE, "too many options (limit: %d)", OPTIONS_MAX);
 	t->longs[t->cnt++] = (struct option){ o->name,
 	    arg ? required_argument : no_argument, NULL, o->id };
 	if (o->id < NO_LETTER)
@@ -623,7 +623,8 @@ opt_number(uint64_t min, uint64_t max)
 	if (num_u64(optarg, min, max, &v) == 0)
 		return v;
 	if (max >= INT64_MAX)
-		opt_refuse("not a number from %" PRIu64 " on", min);
+		opt_refuse("expected a whole number of at least %" PRIu64,
+		    min);
 	opt_refuse("not a number from %" PRIu64 " to %" PRIu64, min, max);
 }
 

@@ -188,7 +188,7 @@ duration(const char *text, int64_t min, int64_t max)
 
 	if (num_duration(text, &ns) == 0 && ns >= min && ns <= max)
 		return ns;
-	opt_refuse("not a duration from %s to %s",
+	opt_refuse("expected a duration from %s to %s",
 	    num_format_duration(min, low, sizeof(low)),
 	    num_format_duration(max, high, sizeof(high)));
 }
@@ -212,7 +212,7 @@ set_skew(struct options *o, const char *text)
 
 	if (strcmp(o->job, "run") == 0) {
 		if (eq == NULL || (size_t)(eq - text) >= sizeof(name))
-			opt_refuse("not node=time, such as n2=+5s");
+			opt_refuse("expected NODE=TIME, such as n2=+5s");
 		memcpy(name, text, (size_t)(eq - text));
 		if (o->skew_node != 0)
 			warnx("--skew: only the last one counts");
@@ -246,7 +246,7 @@ set_level(struct options *o)
 	else if (is_cp_or_ap(optarg))
 		opt_refuse(LEVEL_ADVICE);
 	else
-		opt_refuse("not strong%s eventual%s", run ? "," : " or",
+		opt_refuse("expected strong%s eventual%s", run ? "," : " or",
 		    run ? " or mix" : "");
 }
 
@@ -267,7 +267,7 @@ static void
 take_delay(struct options *o, const char *word)
 {
 	if (o->delays_cnt == DELAYS_MAX)
-		opt_refuse("more than %d delays", DELAYS_MAX);
+		opt_refuse("too many delays (limit: %d)", DELAYS_MAX);
 	o->delays_ns[o->delays_cnt++] = duration(word, 0, DELAY_MAX_NS);
 }
 
@@ -278,8 +278,8 @@ take_fail_status(struct options *o, const char *word)
 
 	if (num_u64(word, 1, 255, &v) == -1 ||
 	    o->refused_cnt == STATUS_LIST_MAX)
-		opt_refuse("not exit statuses from 1 to 255 with commas "
-		    "between, at most %d", STATUS_LIST_MAX);
+		opt_refuse("expected up to %d exit statuses from 1 to 255, "
+		    "separated by commas", STATUS_LIST_MAX);
 	o->refused[o->refused_cnt++] = (unsigned char)v;
 }
 
@@ -289,9 +289,9 @@ add_node(struct options *o)
 	char *eq = strchr(optarg, '=');
 
 	if (eq == NULL || eq == optarg || eq[1] == '\0')
-		opt_refuse("not name=addr");
+		opt_refuse("expected NAME=ADDRESS");
 	if (o->nodes_cnt == PROBE_NODES_MAX)
-		opt_refuse("more than %d nodes", PROBE_NODES_MAX);
+		opt_refuse("too many nodes (limit: %d)", PROBE_NODES_MAX);
 	*eq = '\0';
 	o->nodes[o->nodes_cnt].name = optarg;
 	o->nodes[o->nodes_cnt++].addr = eq + 1;
@@ -306,8 +306,8 @@ set_rate(struct options *o)
 	o->rate = strtod(optarg, &end);
 	if (errno != 0 || *optarg == '\0' || *end != '\0' ||
 	    !(o->rate > 0 && o->rate <= RATE_MAX))
-		opt_refuse("not a number of operations a second up to %.0f",
-		    RATE_MAX);
+		opt_refuse("expected a rate of at most %.0f operations per "
+		    "second", RATE_MAX);
 }
 
 static void
@@ -320,7 +320,8 @@ long_option(struct options *o, int id)
 		o->delays_cnt = 0;
 		each_word(o, take_delay);
 		if (o->delays_cnt < 2)
-			opt_refuse("a line needs two points");
+			opt_refuse("give at least two delays, separated by "
+			    "commas");
 		break;
 	case EVENTUAL_GET: o->eventual_get = optarg; break;
 	case EVENTUAL_PUT: o->eventual_put = optarg; break;

@@ -122,7 +122,7 @@ conclude(const struct options *o, bool put, int rc, const struct regwire_msg *a)
 	if (rc == 0)
 		errx(EX_UNAVAILABLE, "n%u did not answer", o->id);
 	if (a->type != REGWIRE_RESULT)
-		errx(EX_SOFTWARE, "n%u answered something else", o->id);
+		errx(EX_SOFTWARE, "n%u sent an unexpected reply", o->id);
 	if (a->outcome == ABD_REFUSED)
 		errx(EX_UNAVAILABLE, "refused: %s",
 		    regwire_reason_name(a->reason));
@@ -202,7 +202,8 @@ do_one(struct options *o, bool put, char *operands[])
 	q.key = (const unsigned char *)operands[0];
 	q.key_len = strlen(operands[0]);
 	if (q.key_len == 0 || q.key_len > REGWIRE_KEY_MAX)
-		errx(EX_DATAERR, "a key has 1 to %d bytes", REGWIRE_KEY_MAX);
+		errx(EX_DATAERR,
+		    "the key must be 1 to %d bytes long", REGWIRE_KEY_MAX);
 	if (put && operands[1] == NULL)
 		read_value(&value);
 	else if (put && buf_put_str(&value, operands[1]) == -1)

@@ -195,10 +195,10 @@ check_one(const struct recording *r, enum history which, struct judged *j)
 	struct buf output = { 0 };
 
 	if (f == NULL)
-		err(EX_OSERR, "the history");
+		err(EX_OSERR, "cannot write the history for lincheck");
 	j->ops = history_print(r, f, which);
 	if (fflush(f) == EOF || ferror(f) || lseek(fd, 0, SEEK_SET) == -1)
-		err(EX_OSERR, "the history");
+		err(EX_OSERR, "cannot write the history for lincheck");
 	j->status = run_lincheck(fd, &output);
 	(void)fclose(f);	/* not earlier: it may move the offset */
 	if (j->status > EX_NOVERDICT)

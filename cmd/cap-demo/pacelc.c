@@ -32,9 +32,9 @@ set_defaults(struct options *o)
 	if (o->wait_ns == -1)
 		o->wait_ns = EACH_NS;
 	if (o->wait_ns < 200 * NUM_NS_PER_MS)
-		errx(EX_USAGE, "-W: at least 200ms");
+		errx(EX_USAGE, "-W must be at least 200ms");
 	if (o->replicas < 3)
-		errx(EX_USAGE, "-n: at least 3 replicas");
+		errx(EX_USAGE, "-n: this experiment needs at least 3 replicas");
 	o->shape = "none";
 	o->level = LEVEL_MIX;
 	if (o->delays_cnt == 0)
@@ -121,8 +121,8 @@ pacelc_main(struct options *o, char *operands[])
 	sweep_all(&r, &s);
 	clients_converge(&r);
 	if (!r.seen.equal_digests)
-		errx(EX_UNAVAILABLE, "the replicas did not become equal after "
-		    "the load; -v shows why");
+		errx(EX_UNAVAILABLE, "the replicas did not converge after the "
+		    "load ended; -v shows why");
 	net_look_changes(&r.net);
 	find_doubts(&r, &s);
 	failed += r.seen.net.changed[0] != '\0';

@@ -269,8 +269,8 @@ set_defaults(struct options *o)
 		errx(EX_USAGE, "--eventual-get needs --eventual-put, or both "
 		    "--get and --put");
 	if (o->eventual_get == NULL && o->eventual_put != NULL)
-		errx(EX_USAGE, "--eventual-put needs --eventual-get: what is "
-		    "never read shows nothing");
+		errx(EX_USAGE, "--eventual-put needs --eventual-get, to read "
+		    "back what was written");
 	check_command("get", o->get, false);
 	check_command("put", o->put, true);
 	check_command("eventual-get", o->eventual_get, false);

@@ -24,7 +24,7 @@ set_defaults(struct options *o)
 	if (o->wait_ns == -1)
 		o->wait_ns = LOAD_NS;
 	if (o->wait_ns < 400 * NUM_NS_PER_MS)
-		errx(EX_USAGE, "-W: at least 400ms");
+		errx(EX_USAGE, "-W must be at least 400ms");
 	if (o->shape == NULL)
 		o->shape = "majority";
 	if (o->no_write_back && o->replicas < 5)

@@ -155,7 +155,8 @@ parse(struct options *o, int argc, char *argv[])
 			break;
 		case 'f':
 			if (hist_format_parse(optarg, &o->hist.format) == -1)
-				opt_refuse("not edn, log, txt, json or tsv");
+				opt_refuse("expected edn, log, txt, json or "
+				    "tsv");
 			break;
 		case 'J':
 			o->json = true;
@@ -194,7 +195,7 @@ parse(struct options *o, int argc, char *argv[])
 		case NIL:
 			q->linz.nil_any = strcmp(optarg, "any") == 0;
 			if (!q->linz.nil_any && strcmp(optarg, "absent") != 0)
-				opt_refuse("not absent or any");
+				opt_refuse("expected \"absent\" or \"any\"");
 			q->bank.nil_any = q->linz.nil_any;
 			break;
 		case OVERDRAFT:
@@ -285,9 +286,10 @@ main(int argc, char *argv[])
 	argv += optind;
 	o.many = argc > 1;
 	if (o.svg != NULL && o.many)
-		errx(EX_USAGE, "--svg takes one file");
+		errx(EX_USAGE, "--svg works with only one history at a time");
 	if (o.report != NULL && o.many)
-		errx(EX_USAGE, "--report takes one file");
+		errx(EX_USAGE,
+		    "--report works with only one history at a time");
 	if (o.report != NULL)
 		options_check_report(&o, argc == 0 ? "/dev/stdin" : argv[0]);
 	if (o.init != NULL && o.question.linz.init_unknown)

@@ -114,8 +114,8 @@ set_statuses(bool *statuses)
 		err(EX_OSERR, NULL);
 	while ((word = strsep(&rest, ",")) != NULL) {
 		if (num_u64(word, 1, STATUS_CNT - 1, &n) == -1)
-			opt_refuse("not numbers from 1 to 255 with commas "
-			    "between");
+			opt_refuse("expected exit statuses from 1 to 255, "
+			    "separated by commas");
 		statuses[n] = true;
 	}
 	free(copy);

@@ -142,9 +142,11 @@ parse_nodes(struct run *run)
 	plan->nodes_cnt = 0;
 	while ((node = strsep(&rest, ",")) != NULL) {
 		if (*node == '\0' || strlen(node) > SEAT_NODE_MAX)
-			opt_refuse("a name has 1 to %d bytes", SEAT_NODE_MAX);
+			opt_refuse("each node's name must be 1 to %d bytes "
+			    "long", SEAT_NODE_MAX);
 		if (plan->nodes_cnt == DRIVE_NODES_MAX)
-			opt_refuse("more than %d nodes", DRIVE_NODES_MAX);
+			opt_refuse("too many nodes (limit: %d)",
+			    DRIVE_NODES_MAX);
 		plan->nodes[plan->nodes_cnt++] = node;
 	}
 }
@@ -290,7 +292,8 @@ check_nemesis(struct run *run)
 	if (!run->has_nemesis && run->nemesis.has_limit)
 		errx(EX_USAGE, "--fault-limit needs --nemesis");
 	if (run->has_nemesis && run->plan.nodes_cnt == 0)
-		errx(EX_USAGE, "--nemesis: name the nodes to strike with -n");
+		errx(EX_USAGE, "--nemesis needs -n, to name the nodes that get "
+		    "the faults");
 	if (!run->nemesis.has_limit)
 		run->nemesis.limit_ns = FAULT_DEFAULT;
 	run->plan.has_spares = run->has_nemesis;

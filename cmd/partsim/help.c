@@ -241,8 +241,8 @@ help_wrong_verb(char *const words[], bool quiet)
 	if (quiet || !isatty(STDERR_FILENO))
 		return;
 	if (strcmp(verb, "stop") == 0 && operand != NULL && !has_id)
-		warnx("stop only forgets scheduled lines; quit takes the net "
-		    "down, and kill or pause stops a node");
+		warnx("stop only cancels scheduled commands; quit takes the "
+		    "net down, and kill or pause stops a node");
 	if (strcmp(verb, "reset") == 0 && operand == NULL)
 		warnx("reset breaks connections; heal and clear end faults");
 }

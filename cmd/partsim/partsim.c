@@ -129,13 +129,14 @@ add_private(struct options *o, const char *dir)
 	size_t i = 0;
 
 	if (o->private[HOST_PRIVATE_MAX - 1] != NULL)
-		opt_refuse("more than %u directories", HOST_PRIVATE_MAX);
+		opt_refuse("too many directories (limit: %u)",
+		    HOST_PRIVATE_MAX);
 	while (o->private[i] != NULL)
 		i++;
 	if (realpath(dir, paths[i]) == NULL || stat(paths[i], &st) == -1)
 		err(exit_status(errno), "--private %s", dir);
 	if (!S_ISDIR(st.st_mode) || strcmp(paths[i], "/") == 0)
-		opt_refuse("not a directory below /");
+		opt_refuse("expected a directory other than /");
 	o->private[i] = paths[i];
 }
 

@@ -240,7 +240,8 @@ read_line(struct session *s, struct buf *line)
 	line->len = 0;
 	while ((byte = getchar_unlocked()) != EOF && byte != '\n') {
 		if (byte == '\0')
-			errx(EX_DATAERR, "stdin:%lu: a NUL", s->line_no);
+			errx(EX_DATAERR, "stdin:%lu: the line contains a NUL "
+			    "byte", s->line_no);
 		if (line->len == STDIN_LINE_MAX)
 			errx(EX_DATAERR, "stdin:%lu: a line of more than %uM; "
 			    "the rest of the input is not read", s->line_no,
@@ -291,7 +292,8 @@ partsim_send(const struct options *o, int argc, char *argv[])
 	}
 	for (int i = 0; i < argc; i++) {
 		if (strpbrk(argv[i], "\r\n") != NULL)
-			errx(EX_USAGE, "a line break in an argument");
+			errx(EX_USAGE,
+			    "an argument must not contain a line break");
 		/* Without its operands, a verb may mean all nodes, or any. */
 		if (i > 0 && argv[i][strspn(argv[i], " \t")] == '\0')
 			warnx("operand %d of %s is empty, and is left out", i,
@@ -300,12 +302,12 @@ partsim_send(const struct options *o, int argc, char *argv[])
 			err(EX_OSERR, NULL);
 	}
 	if (line.len >= NETCTL_LINE_MAX)
-		errx(EX_USAGE, "a line of more than %d bytes",
-		    NETCTL_LINE_MAX - 1);
+		errx(EX_USAGE,
+		    "line too long (limit: %d bytes)", NETCTL_LINE_MAX - 1);
 	if (buf_put_byte(&line, '\0') == -1)
 		err(EX_OSERR, NULL);
 	if (!ask(&s, (char *)line.data))
-		errx(EX_USAGE, "no verb");
+		errx(EX_USAGE, "no verb given; partsim -h lists the verbs");
 	buf_release(&line);
 	netctl_close(&s.client);
 	return s.status;

@@ -44,7 +44,8 @@ parse_start(const char *arg)
 	const char *value = arg + 5;
 
 	if (strncmp(arg, "from=", 5) != 0)
-		errx(EX_USAGE, "%s: not of the form from=start", arg);
+		errx(EX_USAGE,
+		    "%s: expected from=START, such as from=oldest", arg);
 	if (strcmp(value, "oldest") == 0)
 		s.from = QUEUE_OLDEST;
 	else if (strcmp(value, "new") == 0)
@@ -54,8 +55,9 @@ parse_start(const char *arg)
 	else if (parse_time(value, &s.value))
 		s.from = QUEUE_TIME;
 	else
-		errx(EX_USAGE, "%s: not oldest, new, a sequence number, "
-		    "@seconds, -duration or 2026-11-23T10:00:00Z", arg);
+		errx(EX_USAGE, "%s: expected oldest, new, a sequence number, "
+		    "@seconds, -duration, or a time such as "
+		    "2026-11-23T10:00:00Z", arg);
 	return s;
 }
 
@@ -79,8 +81,8 @@ qctl_group_add(const struct options *o, int argc, char *argv[])
 	q = open_queue(argv[0], QUEUE_USE);
 	if (queue_group_add(q, argv[1], s.from, s.value, &first) == -1) {
 		if (errno == EINVAL)
-			errx(EX_USAGE, "%s: a group's name has letters, digits, "
-			    "and . _ -", argv[1]);
+			errx(EX_USAGE, "%s: a group's name may contain only "
+			    "letters, digits, and . _ -", argv[1]);
 		die(argv[0], argv[1]);
 	}
 	queue_close(q);
@@ -114,8 +116,8 @@ qctl_group_rm(const struct options *o, int argc, char *argv[])
 	(void)argc;
 	if (queue_group_remove(q, group_number(q, argv[0], argv[1])) == -1) {
 		if (errno == EBUSY)
-			errx(EX_NO, "%s: %s is the only group", argv[0],
-			    argv[1]);
+			errx(EX_NO, "%s: %s is the only group, and cannot be "
+			    "removed", argv[0], argv[1]);
 		die(argv[0], argv[1]);
 	}
 	queue_close(q);

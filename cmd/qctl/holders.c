@@ -195,7 +195,7 @@ find_holders(struct held *h, const char *path)
 	    STATX_MTIME, &st) == -1) {
 		if (errno == ENOENT)
 			return;		/* the last one has gone just now */
-		die(path, "its consumers");
+		die(path, "cannot list its consumers");
 	}
 	dev = makedev(st.stx_dev_major, st.stx_dev_minor);
 	h->since_ns = st.stx_mtime.tv_sec * NUM_NS_PER_S +

@@ -31,7 +31,8 @@ qctl_kick(const struct options *o, int argc, char *argv[])
 		kicked += errnums[i] == 0;
 		if (errnums[i] != ENOMSG)
 			continue;
-		warnx("message %" PRIu64 ": not waiting", seqs.seq[i]);
+		warnx("message %" PRIu64 ": not waiting for a delay or a retry",
+		    seqs.seq[i]);
 		status = EX_NO;
 	}
 	if (!o->quiet)

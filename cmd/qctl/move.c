@@ -171,8 +171,9 @@ finish_in_old_queue(struct move *move, const uint64_t *seqs, size_t cnt)
 	for (size_t i = 0; i < cnt; i++) {
 		if (errnums[i] == 0)
 			continue;
-		warnx("%s: message %" PRIu64 " was taken while it moved, and "
-		    "may be done twice", move->from.path, seqs[i]);
+		warnx("%s: message %" PRIu64 " was taken by a consumer during "
+		    "the move, and may be processed twice", move->from.path,
+		    seqs[i]);
 	}
 	return 0;
 }
@@ -361,8 +362,8 @@ report_rest(const struct end *from)
 	free(stats.groups);
 	queue_limits(from->q, &limits);
 	if (status != EX_OK && stats.remote && limits.paused)
-		warnx("%s: nothing leaves a server's queue while it is paused",
-		    from->path);
+		warnx("%s: cannot move messages out of a NATS queue while it "
+		    "is paused", from->path);
 	return status;
 }
 

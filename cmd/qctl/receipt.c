@@ -46,8 +46,8 @@ with_receipts(const struct options *o, int argc, char *argv[],
 				warnx("%s: that was the last try; the message "
 				    "is now a dead letter", receipts[i]);
 		} else if (errnums[i] != 0) {
-			warnx("%s: stale: the message is no longer held by it",
-			    receipts[i]);
+			warnx("%s: stale: this receipt no longer holds the "
+			    "message", receipts[i]);
 			status = status == EX_OK ? EX_NO : status;
 		}
 	}
@@ -103,11 +103,13 @@ qctl_nack(const struct options *o, int argc, char *argv[])
 
 	if (number || o->force) {
 		if (o->dead || later)
-			errx(EX_USAGE, "--dead and -D are for receipts, not numbers");
+			errx(EX_USAGE, "--dead and -D need a receipt, not a "
+			    "sequence number");
 		return take_away(o, argc, argv);
 	}
 	if (o->group != NULL)
-		errx(EX_USAGE, "-g is for numbers; a receipt includes its group");
+		errx(EX_USAGE, "-g applies only to sequence numbers; a receipt "
+		    "includes its group");
 	if (o->dead && later)
 		errx(EX_USAGE, "use either --dead or -D");
 	if (o->dead) {

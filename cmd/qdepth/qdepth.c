@@ -75,7 +75,7 @@ state_option(const char *text)
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		if (strcmp(names[i].name, text) == 0)
 			return names[i].state;
-	opt_refuse("not ready, in-flight, delayed or dead");
+	opt_refuse("expected ready, in-flight, delayed or dead");
 }
 
 static void
@@ -107,7 +107,8 @@ one_option(struct options *o, int ch)
 		break;
 	case 'o':
 		if (strcmp(optarg, "prom") != 0)
-			opt_refuse("not prom");
+			opt_refuse("the only output format is prom "
+			    "(Prometheus)");
 		form_option(o, FORM_PROM);
 		break;
 	case 'q':

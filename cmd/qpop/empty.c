@@ -89,7 +89,7 @@ empty_tell(struct queue *q, const struct options *o, int64_t again_ns)
 	queue_limits(q, &limits);
 	if (limits.paused) {
 		warnx("%s: nothing to take: it is paused; \"qctl set %s "
-		    "paused=no\" goes on", o->path, quote_path(o->path));
+		    "paused=no\" resumes it", o->path, quote_path(o->path));
 		return;
 	}
 	if (queue_stats(q, &st) == -1)

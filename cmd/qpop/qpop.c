@@ -284,7 +284,8 @@ one_option(struct options *o, struct given *g, int ch)
 		break;
 	case OPT_FIRST:
 		if (o->first_cnt == QPOP_FIRST_MAX)
-			opt_refuse("more than %u queues", QPOP_FIRST_MAX);
+			opt_refuse("too many queues (limit: %u)",
+			    QPOP_FIRST_MAX);
 		o->first[o->first_cnt++] = optarg;
 		break;
 	case OPT_OK:
@@ -303,7 +304,7 @@ one_option(struct options *o, struct given *g, int ch)
 		o->all = true;
 		o->partial = strcmp(optarg, "partial") == 0;
 		if (!o->partial && strcmp(optarg, "whole") != 0)
-			opt_refuse("neither whole nor partial");
+			opt_refuse("expected \"whole\" or \"partial\"");
 		g->needs_name = "--kept";
 		break;
 	case OPT_LINES:
@@ -419,9 +420,9 @@ check_options(const struct options *o, const struct given *g)
 	if (o->command == NULL && expects_command(o, g))
 		misuse_check_dash(o, EX_USAGE);
 	if (o->command != NULL && g->stream != 0)
-		errx(EX_USAGE, "-%c is not for commands", g->stream);
+		errx(EX_USAGE, "-%c cannot be used with a command", g->stream);
 	if (o->command == NULL && g->command != 0)
-		errx(EX_USAGE, "-%c is for commands", g->command);
+		errx(EX_USAGE, "-%c needs a command", g->command);
 	if (o->command == NULL && (o->worker || o->results != NULL))
 		errx(EX_USAGE, "--%s needs a command", o->worker ? "worker" :
 		    "results");

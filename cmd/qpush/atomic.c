@@ -114,9 +114,9 @@ collect(struct spool *sp, const struct store *s, struct source *src,
 		m->now_ns = wall_now_ns();
 		while ((rc = source_next(src, m, &rec, f)) == 1) {
 			if (max != 0 && m->records == max)
-				return fail(f, EX_DATAERR, "%s: more than "
-				    "max-messages (%" PRIu64 ")", s->o->path,
-				    max);
+				return fail(f, EX_DATAERR, "%s: the input has "
+				    "more than max-messages (%" PRIu64 ")",
+				    s->o->path, max);
 			if (sp->last.len >= BATCH_BYTES && !sp->whole &&
 			    spool_flush(sp, f) == -1)
 				return -1;
@@ -129,8 +129,8 @@ collect(struct spool *sp, const struct store *s, struct source *src,
 			return -1;
 		if (max_bytes != 0 && (uint64_t)sp->end + sp->last.len >
 		    max_bytes)
-			return fail(f, EX_DATAERR, "%s: more than max-bytes",
-			    s->o->path);
+			return fail(f, EX_DATAERR, "%s: the input has more "
+			    "than max-bytes allows", s->o->path);
 		meter_show(0, src->bytes);
 	} while (!src->eof);
 	if (src->interrupted)

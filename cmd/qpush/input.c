@@ -21,6 +21,7 @@
 #include "lib/chain/confirm.h"
 #include "lib/chain/rescue.h"
 #include "lib/exits.h"
+#include "lib/num.h"
 #include "qpush.h"
 
 #define PIPE_BYTES	(1 << 20)
@@ -190,6 +191,7 @@ int
 source_next(struct source *s, struct maker *m, struct frame_record *rec,
     struct failure *f)
 {
+	char size[24];
 	int rc;
 
 	if (selects_by(m->o, FIELD_COLUMN))
@@ -204,8 +206,9 @@ source_next(struct source *s, struct maker *m, struct frame_record *rec,
 		return 1;
 	}
 	if (errno == EMSGSIZE)
-		return fail_record(f, m, "longer than max-message allows");
-	return fail_record(f, m, "the input ends in the middle of it");
+		return fail_record(f, m, "longer than max-message (%s)",
+		    num_format_size(m->max_message, size, sizeof(size)));
+	return fail_record(f, m, "the input ends in the middle of this record");
 }
 
 /* --- the thread ---------------------------------------------------------- */

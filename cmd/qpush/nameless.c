@@ -41,7 +41,7 @@ nameless_meet(const struct opt_set *set)
 	if (errno == EACCES)
 		errx(EX_NOPERM, "qpop runs as another user; name a queue that "
 		    "both users may use");
-	err(EX_OSERR, "cannot meet qpop");
+	err(EX_OSERR, "cannot connect to the qpop in this pipeline");
 }
 
 int

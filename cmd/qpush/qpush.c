@@ -72,6 +72,11 @@ static const struct opt_guess guesses[] = {
 	{ "--prio*",
 	    "push urgent messages to a queue of their own, and take them "
 	    "with: qpop --first urgent queue command" },
+	{ "--partition*",
+	    "order is kept per key, so no partitions are needed: use -k key "
+	    "or -F field" },
+	{ "--no-block* --nonblock* --no-wait --nowait",
+	    "to fail at once if the queue is full, use -W 0" },
 	{ "--ttl --expir*", "messages do not expire; qctl cancel drops one" },
 	{ "--retries --tries --create",
 	    "such settings belong to the queue; qctl create -h lists them" },

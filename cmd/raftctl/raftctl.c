@@ -334,7 +334,7 @@ verb_option(struct options *opt, int ch)
 	case 'e':
 		opt->election_ns = opt_duration(ELECTION_MIN_NS);
 		if (opt->election_ns > ELECTION_MAX_NS)
-			opt_refuse("at most 1m");
+			opt_refuse("must be at most 1m");
 		break;
 	case 'E':
 		opt->busy_status = (int)opt_number(0, STATUS_MAX);
@@ -344,7 +344,7 @@ verb_option(struct options *opt, int ch)
 		break;
 	case 'F':
 		if (opt->fence != NULL)
-			opt_refuse("one fence at a time");
+			opt_refuse("this option can be given only once");
 		opt->fence = optarg;
 		break;
 	case 'J':
@@ -401,7 +401,7 @@ read_consistency(void)
 		return "linear";
 	if (strcmp(optarg, "linear") != 0 && strcmp(optarg, "leader") != 0 &&
 	    strcmp(optarg, "stale") != 0)
-		opt_refuse("not linear, leader or stale");
+		opt_refuse("expected linear, leader or stale");
 	return optarg;
 }
 
@@ -417,7 +417,7 @@ one_option(struct options *opt, int ch)
 		break;
 	case 'i':
 		if (cluster_parse_id(optarg, &opt->id) == -1)
-			opt_refuse("not a node");
+			opt_refuse("not a node name, such as n2");
 		break;
 	case OPT_PASSWORD:
 		opt->password_file = optarg;

@@ -538,7 +538,7 @@ queue_group_add(struct queue *q, const char *name, enum queue_from from,
     uint64_t value, uint64_t *first)
 {
 	if (ops_of(q)->group_add == NULL)
-		return refused("groups at a server are fixed when the "
+		return refused("the groups of a NATS queue are fixed when the "
 		    "queue is made");
 	return ops_of(q)->group_add(q, name, from, value, first);
 }
@@ -548,8 +548,8 @@ queue_group_reset(struct queue *q, uint32_t group, enum queue_from from,
     uint64_t value, uint64_t *first)
 {
 	if (ops_of(q)->group_reset == NULL)
-		return refused("a server keeps nothing that was "
-		    "acknowledged");
+		return refused("a NATS queue does not keep acknowledged "
+		    "messages");
 	return ops_of(q)->group_reset(q, group, from, value, first);
 }
 
@@ -557,7 +557,7 @@ int
 queue_group_remove(struct queue *q, uint32_t group)
 {
 	if (ops_of(q)->group_remove == NULL)
-		return refused("groups at a server are fixed when the "
+		return refused("the groups of a NATS queue are fixed when the "
 		    "queue is made");
 	return ops_of(q)->group_remove(q, group);
 }
@@ -567,8 +567,8 @@ queue_nack(struct queue *q, uint32_t group, bool force, const uint64_t *seqs,
     int *errnums, size_t cnt)
 {
 	if (ops_of(q)->nack == NULL)
-		return refused("a server takes messages back only from "
-		    "who has a receipt");
+		return refused("a NATS queue needs a receipt to take a message "
+		    "back");
 	return ops_of(q)->nack(q, group, force, seqs, errnums, cnt);
 }
 
@@ -604,7 +604,8 @@ int
 queue_compact(struct queue *q, uint64_t *freed_bytes)
 {
 	if (ops_of(q)->compact == NULL)
-		return refused("the server looks after its files itself");
+		return refused("not supported on NATS: the server manages its "
+		    "own files");
 	return ops_of(q)->compact(q, freed_bytes);
 }
 
@@ -626,6 +627,7 @@ queue_verify(struct queue *q, queue_report report, void *arg,
     uint64_t *findings)
 {
 	if (ops_of(q)->verify == NULL)
-		return refused("the server looks after its files itself");
+		return refused("not supported on NATS: the server manages its "
+		    "own files");
 	return ops_of(q)->verify(q, report, arg, findings);
 }

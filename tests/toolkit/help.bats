@@ -212,6 +212,10 @@ list_verbs() {
 	assert_match "$stderr" 'qctl peek queue$'
 	run -64 qpop --timeout=2 jobs
 	assert_match "$stderr" 'try --wait: '
+	run -64 qpush --partitions 4 jobs
+	assert_match "$stderr" 'use -k key or -F field$'
+	run -64 qpush --no-block jobs
+	assert_match "$stderr" 'use -W 0$'
 	run -64 qpop --frobnicate jobs
 	assert_match "$stderr" 'Options: -a --all, -f --follow, '
 	run -64 qctl -J info jobs

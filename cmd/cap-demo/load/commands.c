@@ -403,7 +403,7 @@ finish(struct run *r, struct command *k, bool late)
 	}
 	k->job = NULL;
 	if (rc == EX_NOTFOUND || rc == EX_CANNOTRUN)
-		errx(rc, "%s: the command, or one in it, %s",
+		errx(rc, "%s: the command, or a program that it runs, %s",
 		    template(r->o, c), rc == EX_NOTFOUND ? "was not found" :
 		    "cannot be executed");
 	read_output(k);

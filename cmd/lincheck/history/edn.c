@@ -140,7 +140,8 @@ string(struct edn *x, uint32_t *id)
 			return -1;
 	}
 	if (x->p >= x->e)
-		return hist_bad(x->r, x->line, "string without an end");
+		return hist_bad(x->r, x->line,
+		    "a string lacks its closing quote");
 	x->p++;
 	*id = OP_NIL;
 	return x->drop ? 0 : op_scalar(x->r->v, OP_STRING,
@@ -187,7 +188,8 @@ character(struct edn *x, uint32_t *id)
 	const char *from = ++x->p;
 
 	if (x->p == x->e)
-		return hist_bad(x->r, x->line, "character without a name");
+		return hist_bad(x->r, x->line,
+		    "a backslash must be followed by a character");
 	x->p++;
 	while (x->p < x->e && !is_delim(*x->p))
 		x->p++;
@@ -319,7 +321,8 @@ map(struct edn *x, struct hist_event *e, unsigned int *seen)
 		if (blanks(x, DEPTH_MAX) == -1)
 			return -1;
 		if (x->p == x->e)
-			return hist_bad(x->r, x->line, "no } before the end");
+			return hist_bad(x->r, x->line,
+			    "a map lacks its closing }");
 		if (*x->p == '}')
 			return 0;
 		from = x->p;

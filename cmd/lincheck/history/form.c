@@ -126,7 +126,7 @@ skip_tag(struct hist_reader *r, int *discard)
 		return 0;
 	}
 	if (c == '{')
-		return hist_bad(r, r->src.line, "a set where a map belongs");
+		return hist_bad(r, r->src.line, "expected a map, found a set");
 	while ((c = at(r, 0)) > ' ' && strchr("{[(", c) == NULL)
 		skip(r, 1);
 	return c == -2 ? -1 : 0;
@@ -261,7 +261,7 @@ cut_off(struct hist_reader *r)
 
 	if (holds_record(p, len))
 		return hist_bad(r, r->src.line, "this record is cut off, and "
-		    "others follow: remove what there is of it");
+		    "others follow: remove the incomplete record");
 	r->note->dropped = r->src.line;
 	r->note->lost_op = r->h->timed;
 	return finish(r);

@@ -167,7 +167,7 @@ intern_value(const struct record *record, const struct json_value *value,
 		return op_scalar(r->v, OP_STRING, text, len, id);
 	case JSON_INTEGER:
 		if (integer_is_too_large(value))
-			return refuse_record(record, "a number too large");
+			return refuse_record(record, "a number is too large");
 		if (value->len == 2 && memcmp(value->text, "-0", 2) == 0)
 			return op_scalar(r->v, OP_ATOM, "0", 1, id);
 		break;
@@ -302,10 +302,10 @@ read_interval(const struct record *record)
 	    read_interval_class(record, &op) == -1)
 		return -1;
 	if (op.call == OP_NEVER)
-		return refuse_record(record, "no start");
+		return refuse_record(record, "the operation has no start time");
 	if (op.class == OP_OK && op.ret == OP_NEVER)
 		return refuse_record(record,
-		    "class is ok, but there is no end");
+		    "class is ok, but there is no end time");
 	if (op.class == OP_INFO)
 		op.ret = OP_NEVER;
 	if (op.ret < op.call)
@@ -463,7 +463,7 @@ read_record(struct record *record, const char *text, size_t len)
 	is_interval = has_member(record, M_START);
 	if (r->h->cnt > 0 && is_interval != r->h->timed)
 		return refuse_record(record,
-		    "events and intervals in one history");
+		    "cannot mix events and intervals in one history");
 	if (is_interval)
 		return read_interval(record);
 	return read_event(record);

@@ -358,8 +358,8 @@ take_keys(struct hist_reader *r)
 			continue;
 		item = op_items(h->values, op->result, &cnt);
 		if (item[0] != op->key)
-			return hist_bad(r, op->ret_line, "the completion has "
-			    "another key than the invocation of line %u",
+			return hist_bad(r, op->ret_line, "the completion's key "
+			    "differs from that of the invocation of line %u",
 			    op->call_line);
 		op->result = item[1];
 	}

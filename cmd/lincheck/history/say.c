@@ -101,7 +101,8 @@ op_say_focused(const struct op_history *h, uint32_t op,
 	const struct op *o = &h->ops[op];
 
 	if (op_print_place(h, op, " and ", b) == -1 ||
-	    buf_put_str(b, ": ") == -1 || op_describe(h, op, focus, 60, b) == -1)
+	    buf_put_str(b, ": ") == -1 ||
+	    op_describe(h, op, focus, 60, b) == -1)
 		return -1;
 	if (op_kind(h->values, o->proc) == OP_KIND_NIL)
 		return 0;

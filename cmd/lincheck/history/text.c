@@ -188,7 +188,8 @@ text_line(struct hist_reader *r, const char *p, const char *e, uint64_t line,
 		f.len--;
 	}
 	if (f.len == 0)
-		return hist_bad(r, line, "no function");
+		return hist_bad(r, line,
+		    "the operation names no function, such as read or write");
 	if (op_scalar(r->v, OP_ATOM, process.p, process.len, &ev.proc) == -1 ||
 	    op_scalar(r->v, OP_KEYWORD, f.p, f.len, &ev.f) == -1)
 		return -1;
@@ -284,7 +285,8 @@ hist_tsv_value(struct hist_reader *r, uint64_t line, char *p, size_t len,
 		return 0;
 	if (is_quoted(p, len))
 		return hist_bad(r, line, "a value in the quotes of a "
-		    "spreadsheet: save the text as it was");
+		    "spreadsheet: use the original file, or export it without "
+		    "quotes");
 	n = unescape(p, len);
 	if (n == -1)
 		return hist_bad(r, line, "unknown escape; a backslash is "
@@ -349,7 +351,8 @@ tsv_times(struct hist_reader *r, uint64_t line, char *const *field,
 	if (op->ret < op->call)
 		return hist_bad(r, line, "it ends before it starts");
 	if (open && op->class == OP_OK)
-		return hist_bad(r, line, "class is ok, but there is no end");
+		return hist_bad(r, line,
+		    "class is ok, but there is no end time");
 	if (op->class == OP_INFO)
 		op->ret = OP_NEVER;
 	return 0;
@@ -393,7 +396,8 @@ tsv_line(struct hist_reader *r, char *text, size_t len, uint64_t line)
 		    "f key argument result class, with a tab between", cnt,
 		    TSV_FIELDS);
 	if (lens[3] == 0)
-		return hist_bad(r, line, "no function");
+		return hist_bad(r, line,
+		    "the operation names no function, such as read or write");
 	if (line > UINT32_MAX)
 		return hist_bad(r, line, "too many lines");
 	op.call_line = op.ret_line = (uint32_t)line;

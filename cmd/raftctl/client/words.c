@@ -76,7 +76,7 @@ reply_expect(const redisReply *r, int type, size_t elements)
 {
 	reply_check(r);
 	if (r->type != type || r->elements < elements)
-		errx(EX_SOFTWARE, "unexpected answer");
+		errx(EX_SOFTWARE, "the node sent an unexpected answer");
 }
 
 bool

@@ -123,7 +123,8 @@ ctl_init(struct client *c, const struct options *opt, int argc, char *argv[])
 		ctl_usage("give either the number of nodes, as in -n 3, or "
 		    "their addresses");
 	if (cnt > CLUSTER_NODES_MAX)
-		errx(EX_USAGE, "a cluster has at most %d nodes", CLUSTER_NODES_MAX);
+		errx(EX_USAGE,
+		    "a cluster can have at most %d nodes", CLUSTER_NODES_MAX);
 	if (cluster_name(cl.name) == -1)
 		err(EX_OSERR, "getrandom");
 	for (i = 0; i < cnt; i++) {

@@ -142,9 +142,9 @@ directory_is_begun(const struct options *opt, const struct cluster *cl,
 		errx(EX_CANTCREAT, "%s/n%" PRIu64 " belongs to another cluster",
 		    directory_top(opt), cl->id);
 	if (cl->address[0] != '\0' && strcmp(cl->address, have->address) != 0)
-		errx(EX_CANTCREAT, "%s/n%" PRIu64 " is there, and the node "
-		    "listens at %s; add it with that address, or a node with a "
-		    "new number", directory_top(opt), cl->id,
+		errx(EX_CANTCREAT, "%s/n%" PRIu64 " already exists, and the "
+		    "node listens at %s; add it with that address, or a node "
+		    "with a new number", directory_top(opt), cl->id,
 		    have->address[0] != '\0' ?
 		    have->address : "no address of TCP");
 	return true;

@@ -284,8 +284,9 @@ all_here(const struct options *opt, const struct survivor *all,
 			continue;
 		if (ours && !local_is_left(opt->dir, &cl)) {
 			if (listed(opt->lost, id))
-				errx(EX_USAGE, "--lost %s: n%" PRIu64 " is "
-				    "here", opt->lost, id);
+				errx(EX_USAGE, "--lost %s: n%" PRIu64 " is not "
+				    "lost; its directory is here", opt->lost,
+				    id);
 		} else if (!listed(opt->lost, id) && buf_printf(&away, "%sn%"
 		    PRIu64, away.len == 0 ? "" : ",", id) == -1) {
 			err(EX_OSERR, NULL);
@@ -322,7 +323,8 @@ go_on_with(const struct options *opt, struct survivor *all, size_t best)
 		if (all[i].found != FAILED)
 			must_write(opt, &all[i].cluster);
 		else if (cluster_write(opt->dir, &all[i].cluster) == -1)
-			warn("n%" PRIu64 " is not retired", here.ids[i]);
+			warn("cannot mark n%" PRIu64 " as retired",
+			    here.ids[i]);
 	}
 	if (cluster_name(cl->name) == -1)
 		err(EX_OSERR, "getrandom");
@@ -344,10 +346,10 @@ ctl_recover(struct client *c, const struct options *opt, int argc, char *argv[])
 	(void)c;
 	ctl_check_operands(argc, argv, 0, 1);
 	if (argc == 1 && cluster_parse_id(argv[0], &want) == -1)
-		errx(EX_USAGE, "%s: not a node", argv[0]);
+		errx(EX_USAGE, "%s: not a node name, such as n2", argv[0]);
 	if (want != 0 && opt->id != 0 && want != opt->id)
-		errx(EX_USAGE, "-i n%" PRIu64 " and n%" PRIu64 ": which one?",
-		    opt->id, want);
+		errx(EX_USAGE, "-i n%" PRIu64 " and the operand n%" PRIu64
+		    " name different nodes; give only one", opt->id, want);
 	if (want == 0)
 		want = opt->id;
 	local_find(&here, opt->dir);

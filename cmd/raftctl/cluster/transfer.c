@@ -146,7 +146,7 @@ ctl_transfer(struct client *c, const struct options *opt, int argc,
 
 	ctl_check_operands(argc, argv, 0, 1);
 	if (argc == 1 && cluster_parse_id(argv[0], &to) == -1)
-		errx(EX_USAGE, "%s: not a node", argv[0]);
+		errx(EX_USAGE, "%s: not a node name, such as n2", argv[0]);
 	client_set_linear(c);		/* a stale read shows no leader */
 	do {
 		while ((before = find_leader(c, &s, 0, deadline)) == 0 &&

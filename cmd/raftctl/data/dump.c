@@ -41,7 +41,7 @@ read_page(struct client *c, struct entries *all)
 	r = client_read(c, &w);
 	if (reply_is(r, "ERR") && strstr(r->str, "wrong number") != NULL)
 		errx(EX_CONFIG, "%s or the leader runs an older release, which "
-		    "cannot tell when keys end; see raftctl status",
+		    "cannot report when keys expire; see raftctl status",
 		    client_at(c));
 	reply_expect(r, REDIS_REPLY_ARRAY, 1);
 	for (i = 1; i < r->elements; i++) {
@@ -78,7 +78,8 @@ add_change(struct entries *all, redisReply *const e[4])
 static _Noreturn void
 too_many(void)
 {
-	errx(EX_TEMPFAIL, "there were too many changes meanwhile; try again");
+	errx(EX_TEMPFAIL,
+	    "there were too many changes during the dump; try again");
 }
 
 /* What was changed between the two revisions. */
@@ -217,8 +218,8 @@ ctl_dump(struct client *c, const struct options *opt, int argc, char *argv[])
 		from = to;
 	} while (!find_ttls(c, &all));
 	if (!client_same_cluster(c))
-		errx(EX_TEMPFAIL, "these nodes are another cluster now; no dump "
-		    "was written");
+		errx(EX_TEMPFAIL, "these nodes now belong to another cluster; "
+		    "no dump was written");
 	if (client_is_fresh(c))
 		errx(EX_TEMPFAIL, "%s did not say which cluster it belongs to; "
 		    "no dump was written", client_at(c));

@@ -134,7 +134,8 @@ read_line(struct dump *dump, const char *text, size_t len)
 	if (line > 1 && is_blank(text, len))
 		return;
 	if (dump->whole)
-		bad_line(line, "something follows the last line");
+		bad_line(line,
+		    "unexpected data after the last line of the dump");
 	if (json_parse_object(text, len, member_names, members, M_CNT,
 	    &why) == -1)
 		bad_line(line, why);

@@ -107,7 +107,8 @@ refuse_large_record(struct client *c, struct proposal *p)
 		send_batch(c, p);
 		confirm_show_refusal();
 	}
-	errx(EX_DATAERR, "a record has at most %d bytes", FSM_VALUE_MAX);
+	errx(EX_DATAERR,
+	    "the record is too long (limit: %d bytes)", FSM_VALUE_MAX);
 }
 
 /* Add all records that are whole in the input so far. */

@@ -78,7 +78,7 @@ read_sample(struct monitor *monitor)
 
 	if (read(monitor->samples[0], &sample, sizeof(sample)) !=
 	    sizeof(sample))
-		err(EX_OSERR, "reading the state of a node");
+		err(EX_OSERR, "cannot read the state of a node");
 	if ((lane = board_find_lane(board, sample.id)) == NULL)
 		return;
 	events_compare(&monitor->events, board, lane, &sample);
@@ -113,8 +113,8 @@ check_observers(const struct board *board)
 {
 	for (size_t i = 0; i < board->cnt; i++)
 		if (waitpid(board->lanes[i].observer, NULL, WNOHANG) != 0)
-			errx(EX_OSERR, "the process that asks n%" PRIu64
-			    " has ended", board->lanes[i].now.id);
+			errx(EX_OSERR, "the helper process that monitors "
+			    "n%" PRIu64 " has exited", board->lanes[i].now.id);
 }
 
 /* The shell may move the program to the background and back. */

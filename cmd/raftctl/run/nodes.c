@@ -150,7 +150,8 @@ start_net(const struct local *nodes, const char *dir)
 		require_success(pid);
 	(void)close(ready[0]);
 	if (netctl_connect(&net, dir) == -1)
-		err(EX_UNAVAILABLE, "the net in %s", dir);
+		err(EX_UNAVAILABLE,
+		    "cannot connect to the partsim net in %s", dir);
 	net_pid = pid;
 }
 

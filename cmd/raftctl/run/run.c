@@ -103,8 +103,8 @@ ctl_run(struct client *c, const struct options *opt, int argc, char *argv[])
 
 	(void)c;
 	if (opt->count > CLUSTER_NODES_MAX)
-		errx(EX_USAGE, "a cluster has at most %d nodes",
-		    CLUSTER_NODES_MAX);
+		errx(EX_USAGE,
+		    "a cluster can have at most %d nodes", CLUSTER_NODES_MAX);
 	(void)signal(SIGCHLD, SIG_DFL);
 	home_open(&home, opt->dir);
 	cleaner_start(&home);

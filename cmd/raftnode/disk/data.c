@@ -121,8 +121,8 @@ check_mark(struct disk *d)
 		from = CLUSTER_NAME_LEN;
 	if (got != len || memcmp(want + from, have + from,
 	    (size_t)len - from) != 0)
-		errx(EX_CONFIG, "%s: the log of another node or cluster",
-		    d->log_dir);
+		errx(EX_CONFIG, "%s: this is the log of another node or "
+		    "cluster", d->log_dir);
 }
 
 static void
@@ -160,7 +160,8 @@ become_owner(const struct disk *d)
 		return;
 	if (setgroups(0, NULL) == -1 || setgid(st.st_gid) == -1 ||
 	    setuid(st.st_uid) == -1)
-		err(exit_status(errno), "%s: cannot become its owner", path);
+		err(exit_status(errno),
+		    "%s: cannot switch to the user who owns it", path);
 }
 
 void

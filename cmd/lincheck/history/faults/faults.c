@@ -275,7 +275,7 @@ faults_read(const char *path, const struct op_history *h,
 		return;
 	if (!h->timed)
 		errx(EX_USAGE, "--faults: this history has no times; record "
-		    "intervals");
+		    "the start and end time of each operation");
 	f = fopen(path, "re");
 	if (f == NULL)
 		err(exit_status(errno), "%s", path);

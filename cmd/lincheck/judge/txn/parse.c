@@ -208,7 +208,8 @@ copy_text(struct parser *p, uint32_t id, struct buf *to)
 	const char *text = op_text(p->v, id, &len);
 
 	if (strlen(text) != len) {
-		(void)finding_refuse(p->f, p->txn, "a transaction with a NUL");
+		(void)finding_refuse(p->f, p->txn,
+		    "the transaction contains a NUL byte");
 		return NULL;
 	}
 	to->len = 0;

@@ -244,8 +244,8 @@ compare_with_record(struct target *target, const struct ledger *ledger,
 	target->is_copy = ledger->closed;
 	status = compute_crc(target, ledger->length, &crc);
 	if (status == EX_OK && crc != ledger->content_crc)
-		return refuse_file(target, "the file was changed: it has other "
-		    "bytes than qpop left", EX_CANTCREAT);
+		return refuse_file(target, "the file was changed: its content "
+		    "differs from what qpop wrote", EX_CANTCREAT);
 	return status;
 }
 

@@ -142,7 +142,8 @@ clear(struct files *files)
 	free(left.first_groups);
 	if (r == -1 && errno == ENOTEMPTY) {
 		(void)snprintf(why, sizeof(why), "%s", queue_why(ENOTEMPTY));
-		return queue_fail(EEXIST, "half of a queue, and %s", why);
+		return queue_fail(EEXIST,
+		    "the directory holds an incomplete queue, and %s", why);
 	}
 	return r == -1 ? -1 : ours_remove(files->dirfd);
 }
@@ -172,8 +173,8 @@ take_top(struct files *files, struct stat *was)
 	if ((r = ours_text(files->dirfd, REMOVED)) == -1)
 		return -1;
 	if (r == 1)
-		return queue_fail(EBUSY, "it is being removed; if nobody does, "
-		    "run qctl rm again");
+		return queue_fail(EBUSY, "it is being removed; if that removal "
+		    "was interrupted, run qctl rm again");
 	if (clear(files) == -1)
 		return -1;
 	*was = st;
@@ -346,8 +347,8 @@ dir_create(const char *path, const struct queue_create *how)
 	    how->segment;
 	if (files.segment < QUEUE_SEGMENT_MIN ||
 	    (how->groups != NULL && !text_groups_ok(how->groups)))
-		return queue_fail(EINVAL, "groups= or segment=: no such "
-		    "value");
+		return queue_fail(EINVAL,
+		    "invalid value for groups= or segment=");
 	files.first_groups = strdup(how->groups == NULL ? "main" : how->groups);
 	if (files.first_groups == NULL)
 		return -1;

@@ -374,8 +374,9 @@ check_message_limit(struct jet *q, struct attr_setting setting)
 	if (now <= limit)
 		return 0;
 	return queue_fail(EAGAIN, "%s=%" PRIu64 " is less than the %" PRIu64
-	    " that are there or come within a second, and the server would "
-	    "drop the rest; take some first", row->name, limit, now);
+	    " that the queue holds or will hold within a second, and the "
+	    "server would drop the rest; take some first", row->name,
+	    limit, now);
 }
 
 /* Twice our limit, because version 2.9 drops old messages at its own. */

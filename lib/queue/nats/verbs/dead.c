@@ -261,8 +261,8 @@ requeue(struct queue *queue, uint32_t group, uint64_t seq)
 	int rc;
 
 	if (jet_of(queue)->set.groups_cnt > 1)
-		return queue_fail(ENOTSUP, "a dead letter of one group would "
-		    "come to all of them");
+		return queue_fail(ENOTSUP, "cannot requeue a dead letter for "
+		    "one group: NATS would deliver it to all groups");
 	do {
 		rc = requeue_as(queue, group, seq, &alias);
 	} while (rc == 1 && alias > seq);

@@ -17,8 +17,8 @@ jet_purge(struct queue *queue, uint32_t group, uint64_t *count)
 
 	(void)group;
 	if (q->set.groups_cnt > 1)
-		return queue_fail(ENOTSUP, "a server purges for all groups or "
-		    "for none");
+		return queue_fail(ENOTSUP,
+		    "a NATS queue can be purged only for all groups at once");
 	if (jet_read(q) == -1)
 		return -1;
 	/* What is pushed while we ask again stays. */
@@ -118,8 +118,8 @@ jet_cancel(struct queue *queue, uint32_t group, const uint64_t *seqs,
 
 	(void)group;
 	if (q->set.groups_cnt > 1)
-		return queue_fail(ENOTSUP, "a server removes a message for all "
-		    "groups or for none");
+		return queue_fail(ENOTSUP, "a NATS queue can remove a message "
+		    "only for all groups at once");
 	/*
 	 * When the last message of a subject is removed, removeSeqPerSubject()
 	 * of version 2.9 keeps its number, and later hides the one before it.

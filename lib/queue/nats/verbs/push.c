@@ -262,8 +262,8 @@ check(const struct jet *q, const struct queue_message *m, int flags,
     uint64_t no)
 {
 	if ((flags & (QUEUE_PUSH_MORE | QUEUE_PUSH_WHOLE)) != 0)
-		return queue_fail(ENOTSUP, "all or nothing (-A) is not to be "
-		    "had from a server");
+		return queue_fail(ENOTSUP,
+		    "an atomic push (-A) is not supported on a server");
 	if (m->due_ns != 0)
 		return queue_fail(ENOTSUP, "record %" PRIu64 ": a server cannot "
 		    "delay a message (-D)", no);

@@ -100,8 +100,8 @@ jet_repair(struct queue *queue)
 	if (depth >= q->messages)
 		return 0;
 	if (q->set.groups_cnt > 1)
-		return queue_fail(ENOTSUP, "with several groups this would "
-		    "lose messages");
+		return queue_fail(ENOTSUP, "cannot repair the queue: with "
+		    "several groups this would lose messages");
 	for (unsigned int i = 0; i <= q->set.parts; i++)
 		if (jet_replace_consumer(q, i, 0) == -1)
 			return -1;

@@ -91,6 +91,7 @@ jet_answer(struct jet *q, struct line_msg *m)
 	json_object_put(q->answer);
 	q->answer = json_tokener_parse(line_data(m, &len));
 	if (!json_object_is_type(q->answer, json_type_object))
-		return queue_fail(EPROTO, "an answer that is no JSON");
+		return queue_fail(EPROTO,
+		    "the server's answer is not valid JSON");
 	return (error = json_get(q->answer, "error")) != NULL ? judge(error) : JET_DONE;
 }
