@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# raft_elect.sh: how soon "raftctl elect -f" learns of a new holder, beside
-# "etcdctl elect -l", and what it costs a node while nothing changes.  Three
-# nodes each; the observers ask a follower.  "etcdctl elect" has no option for
-# the ttl, so etcd's candidates are "etcdctl lock --ttl", whose keys the observer
-# follows just as well.  The target is etcd's median plus 0.3 s.
+# raft_elect.sh: how soon "raftctl elect -f" learns of a new holder, and
+# "raftctl watch" of a put, beside etcdctl; and what an observer costs a node
+# while nothing changes.  Three nodes each; all clients ask a follower.
+# "etcdctl elect" has no option for the ttl, so etcd's candidates are "etcdctl
+# lock --ttl", whose keys the observer follows just as well.  For a holder that
+# is killed, the target is etcd's median plus 0.3 s.
 
 set -euo pipefail
 
@@ -18,11 +19,12 @@ observers=100
 idle_seconds=$(full 4 1)
 export RAFT_DIR=$work/raft
 
-ports 10
+ports 13
 at() { echo "127.0.0.1:$((port + $1))"; }
 raftctl -q init --plain "n1=tcp:$(at 1)" "n2=tcp:$(at 2)" "n3=tcp:$(at 3)"
 for i in 1 2 3; do
-	start 'grep -qsx ready "$log"' raftnode -q -C raft -i $i
+	start 'grep -qsx ready "$log"' raftnode -q -C raft -i $i \
+	    -a "tcp:$(at $((9 + i)))"
 	node_pids+=("$started")
 	start true etcd --name e$i --data-dir etcd$i \
 	    --{listen,advertise}-client-urls="http://$(at $((3 + i)))" \
@@ -60,21 +62,59 @@ time_change() {	# raftnode or etcd, the signal for the holder
 	seconds end_holder "$2"
 }
 
-compare_change() {	# title, signal
+compare_change() {	# title, signal, target
 	local run target
 	for ((run = 0; run < runs; run++)); do
 		measure "raftnode.$2" "time_change raftnode $2"
 		measure "etcd.$2" "time_change etcd $2"
 	done
 	target=$(spread "etcd.$2" | awk '{ printf "<= %.2f", 1 + 0.3 / $1 }')
-	tell "$1" "$target" "raftnode.$2" "etcd.$2"
+	tell "$1" "${3:-$target}" "raftnode.$2" "etcd.$2"
 }
 
 about 'The time from the end of a holder until an observer prints its' \
     "successor. The ttl is $ttl s in both stores."
 heading 'seconds to learn of a new holder'
-compare_change 'the holder resigns; etcdctl elect -l' TERM
+compare_change 'the holder resigns; etcdctl elect -l' TERM '<= 2'
 compare_change 'the holder is killed' KILL
+
+# Both puts go over an open connection, so that no program's start is counted.
+watch_raftnode() { exec raftctl -C "tcp:$(at 11)" watch key; }
+watch_etcd() { exec etcdctl watch key; }
+compose_put_raftnode() { printf -v request 'SET key new\r\n'; }
+compose_put_etcd() {
+	local body='{"key":"a2V5","value":"bmV3"}'	# the same in base64
+	printf -v request '%s\r\n' 'POST /v3/kv/put HTTP/1.1' 'Host: etcd' \
+	    "Content-Length: ${#body}" ''
+	request+=$body
+}
+
+time_puts() {	# raftnode or etcd, the follower's address
+	local request
+	"compose_put_$1"
+	mkfifo "watch$BASHPID"
+	exec 5<>"watch$BASHPID"
+	start true eval "watch_$1 >&5"
+	sleep 1
+	perl -MIO::Socket::INET -MTime::HiRes=time,sleep -e '
+	    my $node = IO::Socket::INET->new($ARGV[0]) or die;
+	    alarm 60;
+	    for (1 .. 21) {
+		sleep 0.05 + rand 0.1;
+		my $begin = time;
+		syswrite $node, $ARGV[1];
+		1 until <STDIN> =~ /new$/;
+		printf "%.3f\n", 1000 * (time - $begin);
+		sysread $node, my $answer, 4096;
+	    }' "$2" "$request" <&5 >.times
+	spread .times | cut -d ' ' -f 1
+}
+
+about 'The time from a put on a quiet cluster until a watcher at a follower' \
+    "prints it. etcd's put goes through its HTTP gateway."
+heading 'ms until a watcher sees a put'
+versus 'watch; etcdctl watch' '<= 2' "time_puts raftnode $(at 11)" \
+    "time_puts etcd $ETCDCTL_ENDPOINTS"
 
 # Clock ticks are too coarse for this.
 nodes_ns() {

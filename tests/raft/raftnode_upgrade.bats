@@ -141,10 +141,9 @@ leave_behind() {
 	for i in 1 2 3; do [ $i = "$1" ] || raftctl -i $i -W 30 snapshot; done
 }
 
-# bats test_tags=slow
-@test "upgrade: node by node from release 0.4, and back" {
+upgrade_under_load_from() {
 	local i
-	old=$("$REPO/tests/support/release.sh" f2cfd2c6 raftnode raftctl)
+	old=$("$REPO/tests/support/release.sh" "$1" raftnode raftctl)
 	"$old/raftctl" -q init -n 3
 	for i in 1 2 3; do begin $i old; done
 	raftctl -W 30 put first old
@@ -171,6 +170,16 @@ leave_behind() {
 	raftctl lock | grep ^job
 	kill -0 "$holder"
 	grep 'n1 leads in term' "$old_events"
+}
+
+# bats test_tags=slow
+@test "upgrade: node by node from release 0.6, and back" {
+	upgrade_under_load_from 1c58fe43
+}
+
+# bats test_tags=slow
+@test "upgrade: node by node from release 0.4, and back" {
+	upgrade_under_load_from f2cfd2c6
 }
 
 # bats test_tags=slow

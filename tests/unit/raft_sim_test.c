@@ -36,7 +36,7 @@ static const struct proof {
 	const char *story;	/* "": a random schedule */
 	uint64_t seed;
 } proofs[FAULTS] = {
-	PROOF(REUSED_NUMBER, "reused_number", 1),
+	PROOF(REUSED_NUMBER, "reused_number", 2),
 	PROOF(PAST_VOTER, "replayed_past", 1),
 	PROOF(CHANGE_INDEX, "old_node_sends_change", 1),
 	PROOF(CHANGE_RESENT, "quick_addition", 1),
@@ -54,7 +54,7 @@ static const struct proof {
 	PROOF(ELECTED_FULL, "elected_without_room", 1),
 	PROOF(EARLY_TRANSFER, "lagging_successor", 1),
 	PROOF(FIXED_TIMEOUT, "one_slow_voter", 1),
-	PROOF(COMPACTED, "", 286),
+	PROOF(COMPACTED, "", 296),
 	PROOF(BUSY_CUT, "cut_while_written", 1),
 	PROOF(LENT_ENTRIES, "cut_while_sent", 1),
 	PROOF(OUTDATED, "old_heartbeat", 1),
@@ -64,9 +64,10 @@ static const struct proof {
 	PROOF(CONFLICT, "other_history", 1),
 	PROOF(STARTED_FULL, "start_without_room", 1),
 	PROOF(FORGOTTEN_COMMIT, "first_back_has_its_data", 1),
+	PROOF(SILENT_COMMIT, "commit_is_announced", 1),
 	PROOF(SNAPSHOT_TERM, "offer_while_snapshot_is_stored", 1),
 	PROOF(SNAPSHOT_ADDRESS, "change_while_snapshot_is_read", 1),
-	PROOF(SNAPSHOT_MEMBERS, "", 8),
+	PROOF(SNAPSHOT_MEMBERS, "", 13),
 	PROOF(TWO_SNAPSHOTS, "fetch_while_saving", 1),
 	PROOF(OFFERED_AGAIN, "slow_fetch", 1),
 	PROOF(ENDLESS_FETCH, "fetch_under_load", 1),

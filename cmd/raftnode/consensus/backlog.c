@@ -49,7 +49,7 @@ backlog_hear(struct consensus *c, struct peer *p,
 
 	if (!consensus_leads(c))
 		return;
-	if ((result->features & FEATURE_FETCHING) != 0) {
+	if (p->fetching) {
 		p->catching_up_ns = now_ns(c);
 	} else if (result->rejected == 0 && stored > match) {
 		bool is_far_behind = stored + backlog_trailing(c) <

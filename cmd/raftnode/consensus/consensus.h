@@ -21,6 +21,7 @@
 #include "host.h"
 
 #define CONSENSUS_SWEEP_MS	1000
+#define CONSENSUS_HOLD_MS	1
 
 /* --- life ---------------------------------------------------------------- */
 
@@ -29,6 +30,12 @@ struct consensus	*consensus_open(const struct consensus_host *host);
 uint64_t	consensus_noted_end(const struct consensus *c);	/* of the log */
 void	consensus_start(struct consensus *c);
 void	consensus_turn(struct consensus *c);	/* after any events, not inside one */
+/*
+ * Tell the followers of a new commit.  Call this last in a turn, since an entry
+ * that was just submitted tells them too.  True: the news is held back, and
+ * another turn must follow in CONSENSUS_HOLD_MS.
+ */
+bool	consensus_announce(struct consensus *c);
 void	consensus_sweep(struct consensus *c);	/* every CONSENSUS_SWEEP_MS */
 void	consensus_stop(struct consensus *c);	/* ends with user.stopped */
 void	consensus_close(struct consensus *c);	/* after that */

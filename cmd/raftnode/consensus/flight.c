@@ -68,8 +68,18 @@ flight_trim(struct flight *flight, struct raft_append_entries *message,
 void
 flight_add(struct flight *flight, const struct raft_append_entries *message)
 {
+	raft_index last = message->prev_log_index + message->n_entries;
+
 	if (message->n_entries > 0)
-		flight->last = message->prev_log_index + message->n_entries;
+		flight->last = last;
+	flight->commit = MIN(message->leader_commit, last);
+}
+
+bool
+flight_reaches(const struct flight *flight, raft_term term, raft_index index)
+{
+	return flight->term == term && flight->last >= index &&
+	    !flight->rejecting;
 }
 
 void

@@ -18,6 +18,7 @@ take_result(struct consensus *c, uint64_t id, struct raft_append_entries_result 
 	 */
 	(void)raft_match_index(&c->raft, id, &match);
 	p->forgot = (p->forgot || r->rejected != 0) && r->last_log_index < match;
+	p->fetching = (r->features & FEATURE_FETCHING) != 0;
 	backlog_hear(c, p, r, match);
 	flight_answered(&p->flight, r->rejected != 0);
 	p->full = (r->features & FEATURE_FULL) != 0;

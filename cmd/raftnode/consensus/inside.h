@@ -33,6 +33,7 @@ _Static_assert(RAFT_VERSION_NUMBER == 2201,
 struct flight {
 	raft_term term;		/* in which entries were sent; 0: none were */
 	raft_index before, last;	/* the first one is before + 1 */
+	raft_index commit;	/* the last message has told it of this one */
 	bool rejecting;		/* the last answer was a rejection */
 };
 
@@ -46,6 +47,7 @@ struct peer {
 	int64_t heard_ns;
 	int64_t arriving_ns;	/* a part of a long message came then */
 	int64_t catching_up_ns;	/* far behind, it made progress then; or 0 */
+	bool fetching;		/* a snapshot, by its last answer */
 	bool forgot;		/* it lacks entries that it had acknowledged */
 	bool full;		/* its disk has too little room for libraft */
 	bool short_of_log;	/* it has allocated less than CAPACITY_MIN */
@@ -162,6 +164,12 @@ struct consensus {
 		int64_t submitted_ns;
 	} lead;
 	struct {
+		raft_index index;	/* as of the last turn as a leader */
+		int64_t at_ns;		/* when that was committed */
+		bool is_held;		/* the next entry is expected soon */
+		bool is_known;		/* all members have been told */
+	} commit;
+	struct {
 		uint64_t leader;	/* that is asked */
 		uint64_t asked, agreed;	/* log indexes; 0: none */
 		unsigned int waited;
@@ -240,6 +248,9 @@ void	flight_trim(struct flight *flight, struct raft_append_entries *message,
 	    raft_index match);
 void	flight_add(struct flight *flight,
 	    const struct raft_append_entries *message);
+/* Was this entry sent in this term, and is none known to be lost? */
+bool	flight_reaches(const struct flight *flight, raft_term term,
+	    raft_index index);
 void	flight_forget(struct flight *flight);
 void	flight_answered(struct flight *flight, bool rejected);
 

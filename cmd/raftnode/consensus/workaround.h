@@ -94,6 +94,8 @@ enum workaround {
 	/* After a start, no entry counts as committed until a leader says so,
 	 * and the node denies data that it has served. */
 	FAULT_FORGOTTEN_COMMIT,
+	/* Followers learn of a commit only with the next entry or heartbeat. */
+	FAULT_SILENT_COMMIT,
 
 	/* --- snapshots --- */
 

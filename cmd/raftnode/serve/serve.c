@@ -54,6 +54,7 @@ serve_init(struct node *n, struct consensus_user *user)
 	TAILQ_INIT(&n->dirty);
 	TAILQ_INIT(&n->stopped);
 	TAILQ_INIT(&n->closed);
+	(void)uv_timer_init(n->loop, &n->announce_timer);
 	round_init(n, user);
 	job_init(n);
 	forward_init(n);
@@ -111,6 +112,22 @@ serve_start(struct node *n)
 	disk_started(&n->disk);
 }
 
+static void
+on_announce_due(uv_timer_t *timer)
+{
+	(void)timer;	/* The turn that follows does the work. */
+}
+
+static void
+announce_commit(struct node *n)
+{
+	if (consensus_announce(n->consensus))
+		(void)uv_timer_start(&n->announce_timer, on_announce_due,
+		    CONSENSUS_HOLD_MS, 0);
+	else
+		(void)uv_timer_stop(&n->announce_timer);
+}
+
 void
 serve_turn(struct node *n)
 {
@@ -128,6 +145,7 @@ serve_turn(struct node *n)
 		job_turn(n);	/* before clients fill the next entry */
 		conn_flush_all(n);
 	} while (conn_resume_all(n));
+	announce_commit(n);
 	sentinel_turn(n);
 }
 

@@ -244,6 +244,7 @@ struct node {
 	int64_t read_until_ms;	/* look for clients in line who were silent
 				   until then; 0: no look is due */
 	uv_timer_t due_timer;
+	uv_timer_t announce_timer;	/* only causes a turn */
 	int64_t due_at;
 
 	/* clients */

@@ -133,9 +133,9 @@ resume(struct node *n)
 }
 
 void
-run_ms(int64_t ms)
+run_us(int64_t us)
 {
-	int64_t end = sim.now + ms * MS;
+	int64_t end = sim.now + us;
 
 	while (heap.cnt > 0 && heap.list[0].at <= end) {
 		struct event e = next();
@@ -156,4 +156,10 @@ run_ms(int64_t ms)
 		}
 	}
 	sim.now = end;
+}
+
+void
+run_ms(int64_t ms)
+{
+	run_us(ms * MS);
 }

@@ -70,7 +70,7 @@ struct process {
 	struct raft_io io;
 	struct raft_tracer tracer;
 	raft_io_tick_cb tick;
-	bool paused, turn_due;
+	bool paused, turn_due, timer_set;
 	int64_t blocked_until;	/* by the write of a vote */
 	STAILQ_HEAD(op_list, op) ops;	/* for the disk, in order */
 	uint64_t next;		/* the index of the next append */
@@ -145,6 +145,7 @@ _Noreturn void	fail(const char *format, ...) __attribute__((format(printf, 1, 2)
 /* In the present process of n, once that is not paused; n may be NULL. */
 void	after(int64_t us, struct node *n, event_fn *fn, void *arg);
 void	resume(struct node *n);
+void	run_us(int64_t us);
 void	run_ms(int64_t ms);
 
 /* --- sim_node.c ---------------------------------------------------------- */

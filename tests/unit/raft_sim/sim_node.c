@@ -53,13 +53,23 @@ finish_requests(struct raft *r)
 }
 
 static void
+on_timer(struct node *n, void *arg)
+{
+	(void)arg;
+	n->p.timer_set = false;
+}
+
+static void
 turn(struct node *n, void *arg)
 {
 	(void)arg;
 	n->p.turn_due = false;
 	n->p.io.capacity = n->full || n->p.started_full ? 0 : 2 * CONSENSUS_SEGMENT / 1024;
 	finish_requests(raft_of(n));
-	server_turn(n->p.server);
+	if (server_turn(n->p.server) && !n->p.timer_set) {
+		n->p.timer_set = true;
+		after(CONSENSUS_HOLD_MS * MS, n, on_timer, NULL);
+	}
 	check_turn(n);
 }
 

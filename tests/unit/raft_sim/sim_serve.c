@@ -80,11 +80,12 @@ server_start(struct server *server, struct consensus *consensus)
 	consensus_start(consensus);
 }
 
-void
+bool
 server_turn(struct server *server)
 {
 	serve_turn(&server->node);
 	node_waits(&server->node);
+	return uv_is_active((uv_handle_t *)&server->node.announce_timer);
 }
 
 void

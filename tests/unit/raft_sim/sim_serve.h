@@ -24,7 +24,8 @@ struct server	*server_open(const struct cluster *all,
 		    const struct server_hooks *hooks,
 		    struct consensus_host *host);
 void	server_start(struct server *server, struct consensus *consensus);
-void	server_turn(struct server *server);
+/* True: the node has set its timer for a turn in CONSENSUS_HOLD_MS. */
+bool	server_turn(struct server *server);
 void	server_accept(struct server *server, struct stream *stream, bool peer);
 /* If the node serves, it makes a write for which nobody waits. */
 void	server_propose(struct server *server, const struct resp_arg *argv,

@@ -499,6 +499,8 @@ old_heartbeat(void)
 static void
 old_rejection(void)
 {
+	/* An announced commit would hide the fault from this schedule. */
+	n1->without = UINT64_C(1) << FAULT_SILENT_COMMIT;
 	begin(2);
 	/* n2 lacked the entry, or had another in its place. */
 	for (int other = 0; other < 2; other++) {
@@ -1023,6 +1025,95 @@ one_loss_costs_one_copy(void)
 	EXPECT(sim.carried < 4 * VALUE_LEN);
 }
 
+/* --- the news of a commit ------------------------------------------------ */
+
+static int64_t heartbeats;	/* to n3 */
+
+static bool
+count_heartbeats(const struct node *from, struct raft_message *m)
+{
+	(void)from;
+	if (m->type == RAFT_APPEND_ENTRIES && m->server_id == n3->id &&
+	    m->append_entries.n_entries == 0)
+		heartbeats++;
+	return true;
+}
+
+/* From now on, a client's next write closely follows the last commit. */
+static void
+make_all_fast(void)
+{
+	sim.net_us = 20;
+	sim.late_turns = 0;
+	EACH(n)
+		n->disk_us = 20;
+}
+
+static void
+write_without_pause(int cnt)
+{
+	while (cnt-- > 0) {
+		client_write(n1);
+		while (client_waits(n1))
+			run_us(50);
+	}
+}
+
+static bool
+has_applied_all(const struct node *n)
+{
+	return raft_last_applied(raft_of(n)) == raft_commit_index(raft_of(n1));
+}
+
+/* A single write is announced at once, and the last of several a bit later. */
+static void
+commit_is_announced(void)
+{
+	begin(3);
+	add(n4);
+	node_start(n4);
+	make_all_fast();
+	UNTIL(check_agreed());
+	for (int cnt = 1; cnt <= 5; cnt++) {
+		run_ms(100 + up_to(100));
+		write_without_pause(cnt);
+		run_us(cnt == 1 ? 100 : 3 * CONSENSUS_HOLD_MS * MS);
+		EXPECT(has_applied_all(n2) && has_applied_all(n3));
+		EXPECT(has_applied_all(n4));
+	}
+}
+
+static void
+load_and_rest_need_no_announcement(void)
+{
+	begin(3);
+	make_all_fast();
+	run_ms(100);
+	sim.filter = count_heartbeats;
+	write_without_pause(100);
+	run_ms(10);
+	EXPECT(heartbeats <= 3);
+	heartbeats = 0;
+	run_ms(20 * sim.heartbeat_ms);
+	EXPECT(heartbeats <= 20);
+}
+
+static void
+fetcher_gets_no_announcement(void)
+{
+	int64_t since;
+
+	begin_far_behind();
+	heal(NULL);
+	sim.fetch_min_us = 5000 * MS;
+	sim.filter = count_offers;
+	UNTIL(offers > 0);
+	sim.filter = count_heartbeats;
+	for (since = sim.now; sim.now < since + 500 * MS; run_ms(5))
+		write_some(1);
+	EXPECT(heartbeats <= 2 + (sim.now - since) / MS / sim.heartbeat_ms);
+}
+
 #define STORY(name)	{ #name, name }
 const struct story stories[] = {
 	STORY(reused_number),
@@ -1080,5 +1171,8 @@ const struct story stories[] = {
 	STORY(long_partition_slows_no_election),
 	STORY(value_crosses_each_link_once),
 	STORY(one_loss_costs_one_copy),
+	STORY(commit_is_announced),
+	STORY(load_and_rest_need_no_announcement),
+	STORY(fetcher_gets_no_announcement),
 	{ NULL, NULL }
 };
