@@ -185,6 +185,7 @@ use_shared_libraft() {
 # before_writes NAME STATEMENT: NAME.so runs this C before each write of libraft.
 before_writes() {
 	preload "$1" <<-EOF
+		#include <linux/aio_abi.h>
 		#include <stdarg.h>
 		#include <sys/syscall.h>
 		long syscall(long nr, ...) {
