@@ -186,3 +186,32 @@ setup() { setup_raft; }
 	run -0 raftnode -C raft -i 1 --last -a tcp:127.0.0.1:1 -a tcp:127.0.0.1:2
 	assert_match "$stderr" 'tcp:127.0.0.1:1 is ignored'
 }
+
+# bats test_tags=timed
+@test "recover: a standby from before it turns to the new members" {
+	local i standby
+	free_ports 3
+	raftctl init "n1=tcp:127.0.0.1:$port"
+	node_start 1
+	node_kill KILL 1
+	mkfifo resign
+	spawn raftctl -v -W 1h elect -m ann -t 6s job cat resign
+	standby=$spawned
+	wait_until 30 test -s "$spawn_err"
+	raftctl recover -y
+	node_start 1
+	wait_until 30 raftctl elect job
+	mkdir away
+	for i in 2 3; do
+		raftctl -W 30 member add "n$i=tcp:127.0.0.1:$((port + i - 1))"
+		mv raft/n$i away
+		RAFT_DIR=away node_start $i
+		raftctl -W 30 member promote n$i
+	done
+	# For longer than a lease: first to learn the members, then to use them.
+	run -75 raftctl -C away -W 6 lock job true
+	stop "${node_pid[1]}"
+	run -75 raftctl -C away -W 7 lock job true
+	timeout 30 tee resign </dev/null
+	wait_status 0 "$standby"
+}

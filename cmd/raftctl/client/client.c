@@ -18,6 +18,7 @@ client_open(const struct options *opt)
 	    .sure_ns = opt->sure_ns, .quiet = opt->quiet,
 	    .verbose = opt->verbose };
 	door_find_all(&c);
+	(void)strlcpy(c.followed, c.home.name, sizeof(c.followed));
 	return &c;
 }
 

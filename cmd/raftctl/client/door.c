@@ -15,6 +15,7 @@
 #include <sys/random.h>
 
 #include <err.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -225,6 +226,29 @@ client_await_names(struct client *c)
 	c->unresolved = false;
 }
 
+/*
+ * A recovery renames the cluster, and nodes refuse a call with the former name.
+ * Once no node here has that name, take the one that a new raftctl would find.
+ */
+static void
+follow_renaming(struct client *c, const struct local *found)
+{
+	struct cluster cl, renamed = { 0 };
+
+	for (size_t i = 0; i < found->cnt; i++) {
+		if (cluster_read(c->dir, found->ids[i], &cl) == -1) {
+			if (errno != ENOENT)
+				return;
+		} else if (cl.state == CLUSTER_STARTED) {
+			if (strcmp(cl.name, c->home.name) == 0)
+				return;
+			renamed = cl;
+		}
+	}
+	if (renamed.id != 0)
+		c->home = renamed;
+}
+
 void
 door_rescan(struct client *c)
 {
@@ -236,7 +260,9 @@ door_rescan(struct client *c)
 	if (c->away || !mono_passed(c->rescan))
 		return;
 	c->rescan = mono_after(RESCAN_NS);
-	(void)local_scan(&found, c->dir);	/* the known doors may still do */
+	/* After an error, the known doors may still do. */
+	if (local_scan(&found, c->dir) == 0)
+		follow_renaming(c, &found);
 	for (size_t i = 0; i < found.cnt; i++) {
 		if (!is_ours(c, found.ids[i], &cl))
 			continue;

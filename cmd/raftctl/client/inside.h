@@ -50,6 +50,7 @@ struct client {
 	uint64_t seq;
 
 	/* a stream */
+	char followed[CLUSTER_NAME_LEN + 1];	/* its cluster; "": not known */
 	int64_t leader_next;	/* what came next at the leader, at the last look */
 	size_t leaderless;	/* looks in a row that found no leader */
 };

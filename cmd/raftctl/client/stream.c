@@ -19,7 +19,7 @@
 bool
 client_same_cluster(struct client *c)
 {
-	char name[sizeof(c->home.name)];
+	char name[sizeof(c->followed)];
 	bool same = true;
 	redisReply *r;
 
@@ -29,9 +29,9 @@ client_same_cluster(struct client *c)
 	if (r != NULL && r->type == REDIS_REPLY_STRING) {
 		c->fresh = false;
 		(void)info_field(r->str, "cluster", name, sizeof(name));
-		same = name[0] == '\0' || c->home.name[0] == '\0' ||
-		    strcmp(name, c->home.name) == 0;
-		(void)strlcpy(c->home.name, name, sizeof(c->home.name));
+		same = name[0] == '\0' || c->followed[0] == '\0' ||
+		    strcmp(name, c->followed) == 0;
+		(void)strlcpy(c->followed, name, sizeof(c->followed));
 	}
 	freeReplyObject(r);
 	if (!same)
@@ -144,7 +144,7 @@ client_number(struct client *c, const char *command, size_t element)
 	for (;;) {
 		int64_t v = read_number(c, command, element);
 
-		if (c->home.name[0] != '\0')
+		if (c->followed[0] != '\0')
 			return v;
 		(void)client_same_cluster(c);
 		if (!c->fresh)
