@@ -590,3 +590,16 @@ echo ${#p}'\'' | cat\r'
 	wait_status 143
 	grep -qx told "$spawn_out"
 }
+
+@test "lock: says at a terminal or with -v that it has ended a daemon" {
+	cluster 1
+	run -0 raftctl -W 30 -v lock l true
+	[[ $stderr != *--hold* ]]
+	run -0 raftctl -W 30 lock l setsid -f sleep 600
+	[[ $stderr != *--hold* ]]
+	run -0 raftctl -W 30 -v lock l setsid -f sleep 600
+	assert_match "$stderr" 'l: ended the processes .* --hold'
+	terminal
+	keys 'raftctl -W 30 lock l setsid -f sleep 600\r'
+	sees 'use lock --hold'
+}

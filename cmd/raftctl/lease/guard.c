@@ -48,6 +48,7 @@ struct lease {
 	_Atomic int status;	/* how it ended, as a shell says it */
 	_Atomic bool ended;	/* it has ended */
 	_Atomic bool empty;	/* and nothing is left of it */
+	_Atomic bool swept;	/* its remaining processes were signalled */
 	_Atomic bool lost;	/* it was ended */
 	_Atomic bool termed;	/* by TERM, once */
 	_Atomic bool stopped;	/* at the terminal; raftctl shall stop, too */
@@ -83,6 +84,12 @@ bool
 lease_empty(const struct lease *l)
 {
 	return atomic_load(&l->empty);
+}
+
+bool
+lease_swept(const struct lease *l)
+{
+	return atomic_load(&l->swept);
 }
 
 static int64_t
@@ -173,6 +180,7 @@ sweep(struct lease *l)
 		return true;
 	if (kill_ns > atomic_load(&l->end_ns) - margin_ns(l))
 		kill_ns = atomic_load(&l->end_ns) - margin_ns(l);
+	atomic_store(&l->swept, true);
 	signal_below(l, SIGTERM, 0);
 	while (!all_ended(l) && boot_now_ns() < kill_ns)
 		ctl_nap();

@@ -357,6 +357,16 @@ get(struct claim *cl)
 	check_caught(cl);
 }
 
+static void
+tell_swept(const struct claim *cl)
+{
+	if (cl->opt->quiet || !(cl->opt->verbose || isatty(STDERR_FILENO)))
+		return;
+	warnx("%s: ended the processes that the command left running; to "
+	    "start a daemon under a lock, use lock --hold and unlock",
+	    cl->name);
+}
+
 static int
 run(struct client *c, const struct options *opt, const char *name,
     const char *value, char *argv[])
@@ -389,6 +399,9 @@ run(struct client *c, const struct options *opt, const char *name,
 	lost = lease_lost(l) || cl.gone;
 	if (lost && !opt->quiet)
 		warnx("%s: lost while the command ran", name);
+	/* After a signal, the rest of the command was about to end anyway. */
+	if (lease_swept(l) && !lost && rc < 128)
+		tell_swept(&cl);
 	if (!given)
 		tell_held(&cl);
 	/* So that a loop of the shell stops, too. */
