@@ -77,6 +77,17 @@ discard_orphans_until_next_run(void)
 		;
 }
 
+/* setenv(3) would keep every value in memory for ever. */
+static void
+export_revision(int64_t rev)
+{
+	static char variable[sizeof("RAFT_REV=") + 20];
+
+	(void)snprintf(variable, sizeof(variable), "RAFT_REV=%" PRId64, rev);
+	if (putenv(variable) != 0)
+		err(EX_OSERR, NULL);
+}
+
 static uint64_t runs;
 
 /* Its exit status. */
@@ -95,12 +106,11 @@ run(const struct options *opt, char *argv[], int64_t rev,
 	};
 	int signals_fd = job_signals_open(NULL);
 	struct job *job;
-	char text[24];
 	int rc;
 
-	(void)snprintf(text, sizeof(text), "%" PRId64, rev);
-	if (signals_fd == -1 || setenv("RAFT_REV", text, 1) == -1)
+	if (signals_fd == -1)
 		err(EX_OSERR, NULL);
+	export_revision(rev);
 	rc = job_start(&job, &plan);
 	if (rc != EX_OK)
 		err(rc, "%s", argv[0]);
@@ -110,8 +120,8 @@ run(const struct options *opt, char *argv[], int64_t rev,
 	discard_orphans_until_next_run();
 	runs++;
 	if (rc != 0 && !opt->quiet)
-		warnx("%s: exit status %d at revision %s%s", argv[0], rc, text,
-		    runs == opt->count ? "" :
+		warnx("%s: exit status %d at revision %" PRId64 "%s", argv[0],
+		    rc, rev, runs == opt->count ? "" :
 		    "; it runs again after the next change");
 	job_signals_close();
 	return rc;
