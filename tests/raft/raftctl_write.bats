@@ -149,3 +149,18 @@ under() { [ "$(ttl "$@")" -le 3599000 ]; }
 	run -69 raftctl -W 1 put a < <(head -c 1000000 /dev/zero)
 	assert_match "$stderr" 'too many connections'
 }
+
+@test "put: warns of a missing value in a loop, but not for a wrapper's input" {
+	cluster 1
+	printf '%s\n' a b >lines
+	run -0 bash -c 'timeout 60 raftctl put file <lines
+	    sh -c "raftctl put script; :" <lines
+	    cat lines | timeout 60 timeout 50 raftctl put pipe'
+	assert_eq "$stderr" ''
+	assert_eq "$(raftctl get pipe | xargs)" 'a b'
+	loop='while read -r key; do timeout 60 raftctl put $key; done'
+	run -0 bash -c "$loop <lines"
+	assert_match "$stderr" '^raftctl: a: no value given'
+	run -0 bash -c "cat lines | $loop"
+	assert_match "$stderr" '^raftctl: a: no value given'
+}

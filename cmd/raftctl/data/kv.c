@@ -1,7 +1,5 @@
 /* kv: get, put, cas, del, list. */
 
-#include <sys/stat.h>
-
 #include <err.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -17,6 +15,7 @@
 #include "lib/exits.h"
 #include "lib/num.h"
 #include "lib/raft/limits.h"
+#include "caller.h"
 #include "data.h"
 
 #define DEL_MAX		500		/* keys in one request */
@@ -72,13 +71,7 @@ ctl_get(struct client *c, const struct options *opt, int argc, char *argv[])
 static void
 warn_of_loop(const char *key)
 {
-	char path[64];
-	struct stat ours, theirs;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/0", (int)getppid());
-	if (isatty(STDIN_FILENO) || fstat(STDIN_FILENO, &ours) == -1 ||
-	    stat(path, &theirs) == -1 || ours.st_dev != theirs.st_dev ||
-	    ours.st_ino != theirs.st_ino || S_ISCHR(ours.st_mode))
+	if (!caller_reads_input())
 		return;
 	warnx("%s: no value given; reading the rest of standard input, from "
 	    "which the calling program reads too (write an empty value as "

@@ -1,0 +1,13 @@
+/* caller: the program that has started raftctl. */
+#ifndef CMD_RAFTCTL_DATA_CALLER_H
+#define CMD_RAFTCTL_DATA_CALLER_H
+
+#include <stdbool.h>
+
+/*
+ * Does it seem to read our standard input too, as a loop of the shell does?
+ * Wrappers such as timeout(1) do not count.  Ask before reading any input.
+ */
+bool	caller_reads_input(void);
+
+#endif /* CMD_RAFTCTL_DATA_CALLER_H */
