@@ -106,3 +106,19 @@ has_carried_bytes() {
 	partsim rate n1 n3 1gbit
 	wait_until 60 agreed
 }
+
+# bats test_tags=timed
+@test "catching up: promote and replace tell a fetching node from a dead one" {
+	begin_slow_fetch
+	raftctl -i 1 -W 30 member demote n3
+	run -75 raftctl -i 1 -W 4 member promote n3
+	assert_match "$stderr" 'n3 is still catching up'
+	# The directory of the learner is on another machine.
+	mkdir here
+	ln -s ../raft/n1 here
+	run -75 raftctl -C here -W 4 member replace n2 n3
+	assert_match "$stderr" 'n3 is still catching up'
+	node_kill KILL 3
+	run -65 raftctl -i 1 -W 4 member promote n3
+	assert_match "$stderr" 'n3 does not answer'
+}

@@ -341,26 +341,59 @@ add(struct client *c, const struct options *opt, uint64_t id,
 	return in_the_way;
 }
 
-/* Until it has caught up; false: it does not answer.  It may just have been started. */
-static bool
+enum promotion { PROMOTION_DONE, PROMOTION_SILENT, PROMOTION_BEHIND };
+
+/* Any other refusal ends the program. */
+static enum promotion
+try_promotion(struct client *c, uint64_t id)
+{
+	redisReply *r = ask_change(c, "PROMOTE", id, "");
+	enum promotion outcome = PROMOTION_DONE;
+
+	if (reply_is(r, "ERR the node does not answer or cannot keep up"))
+		outcome = PROMOTION_BEHIND;
+	else if (reply_is(r, "ERR the node does not answer"))
+		outcome = PROMOTION_SILENT;
+	else
+		check_change(c, r);
+	freeReplyObject(r);
+	return outcome;
+}
+
+/* Try until -W is over, since the node may just have been started. */
+static enum promotion
 promote(struct client *c, const struct options *opt, uint64_t id)
 {
 	struct mono deadline = mono_after(opt->wait_ns);
-	redisReply *r;
-	bool silent;
+	enum promotion outcome;
 
-	do {
-		r = ask_change(c, "PROMOTE", id, "");
-		silent = reply_is(r, "ERR") &&
-		    strstr(r->str, "does not answer") != NULL;
-		if (!silent)
-			check_change(c, r);
-		freeReplyObject(r);
-		if (!silent)
-			return true;
+	while ((outcome = try_promotion(c, id)) != PROMOTION_DONE) {
 		ctl_nap();
-	} while (!mono_passed(deadline));
-	return false;
+		if (mono_passed(deadline))
+			break;
+	}
+	return outcome;
+}
+
+static _Noreturn void
+exit_behind(int status, uint64_t id, const char *next)
+{
+	errx(status, "n%" PRIu64 " is still catching up with the cluster's "
+	    "data; run %s, with a longer -W to wait for it", id, next);
+}
+
+static int
+must_promote(struct client *c, const struct options *opt, uint64_t id)
+{
+	enum promotion outcome = promote(c, opt, id);
+
+	if (outcome == PROMOTION_BEHIND)
+		exit_behind(client_begun(c) ? EX_UNKNOWN : EX_TEMPFAIL, id,
+		    "this command again");
+	if (outcome == PROMOTION_SILENT)
+		errx(client_begun(c) ? EX_UNKNOWN : EX_DATAERR, "n%" PRIu64
+		    " does not answer", id);
+	return EX_OK;
 }
 
 /* --- replacing ----------------------------------------------------------- */
@@ -378,6 +411,7 @@ replace(struct client *c, const struct options *opt, uint64_t old, uint64_t id,
 	bool learner = strcmp(role_of(members, id), "learner") == 0;
 	bool there = role_of(members, old)[0] != '\0';
 	char next[64] = "this command again";
+	enum promotion outcome;
 	struct cluster cl;
 
 	if (old == id)
@@ -405,7 +439,10 @@ replace(struct client *c, const struct options *opt, uint64_t old, uint64_t id,
 	/* Once the directory has moved, a removed node looks like a mistyped one. */
 	if (!there)
 		(void)snprintf(next, sizeof(next), "raftctl member promote n%" PRIu64, id);
-	if (!voter && !promote(c, opt, id))
+	outcome = voter ? PROMOTION_DONE : promote(c, opt, id);
+	if (outcome == PROMOTION_BEHIND)
+		exit_behind(EX_TEMPFAIL, id, next);
+	if (outcome == PROMOTION_SILENT)
 		errx(EX_TEMPFAIL, "n%" PRIu64 " is added, but does not run yet, "
 		    "or the leader cannot reach it.  Start it with %s/n%" PRIu64
 		    ", on its machine, then run %s", id, directory_top(opt), id, next);
@@ -441,10 +478,7 @@ ctl_member(struct client *c, const struct options *opt, int argc, char *argv[])
 	}
 	if (strcmp(argv[0], "promote") == 0 && address[0] == '\0') {
 		find_awake(c);
-		if (promote(c, opt, id))
-			return EX_OK;
-		errx(client_begun(c) ? EX_UNKNOWN : EX_DATAERR, "n%" PRIu64
-		    " does not answer", id);
+		return must_promote(c, opt, id);
 	}
 	for (i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
 		if (strcmp(argv[0], changes[i][0]) == 0 && address[0] == '\0') {

@@ -69,8 +69,8 @@ has_room(struct consensus *c)
 	return bytes < MAX(BACKLOG_BYTES, c->snapshot.len) && !c->store.full;
 }
 
-static bool
-is_catching_up(const struct consensus *c, uint64_t id)
+bool
+backlog_is_catching_up(const struct consensus *c, uint64_t id)
 {
 	const struct peer *p = members_known(c, id);
 
@@ -86,7 +86,7 @@ backlog_is_needed(struct consensus *c)
 	if (!consensus_leads(c) || !has_room(c))
 		return false;
 	for (unsigned int i = 0; i < conf->n; i++)
-		if (is_catching_up(c, conf->servers[i].id))
+		if (backlog_is_catching_up(c, conf->servers[i].id))
 			return true;
 	return false;
 }

@@ -13,6 +13,10 @@
 #define PATIENCE_NS	INT64_C(2000000000)
 #define TEXT_MAX	160
 
+/* raftctl of every release tries again if it finds "does not answer". */
+#define SILENT		"ERR the node does not answer"
+#define LAGGING		SILENT " or cannot keep up"
+
 /* --- the rules ----------------------------------------------------------- */
 
 /* Does it answer, and has it nearly all of the log?  A new leader learns that. */
@@ -52,6 +56,15 @@ safe(struct consensus *c, uint64_t id, bool voter, char *why, size_t why_len)
 	return false;
 }
 
+/* The data that a node is fetching can hold up its answers. */
+static const char *
+explain_silence(const struct consensus *c, uint64_t id)
+{
+	if (backlog_is_catching_up(c, id) && !members_known(c, id)->hung_up)
+		return LAGGING;
+	return SILENT;
+}
+
 /* NULL, or why the change is refused, perhaps in text. */
 static const char *
 refusal(struct consensus *c, const struct consensus_change *q, char text[TEXT_MAX])
@@ -71,6 +84,8 @@ refusal(struct consensus *c, const struct consensus_change *q, char text[TEXT_MA
 		    "address %s; remove it first", s->address);
 		return text;
 	}
+	if (vote && !members_alive(c, q->id))
+		return explain_silence(c, q->id);
 	if (vote && members_unfit(c, q->id) != NULL)
 		return members_unfit(c, q->id);
 	if (add && s == NULL && conf->n >= CLUSTER_NODES_MAX)
@@ -116,7 +131,7 @@ on_change(struct raft_change *req, int status)
 	} else if (status == 0) {
 		end(c, NULL);
 	} else if (status == RAFT_NOCONNECTION) {
-		end(c, "ERR the node does not answer or cannot keep up");
+		end(c, LAGGING);
 	} else {
 		(void)snprintf(text, sizeof(text), "UNKNOWN %s; see MEMBER LIST",
 		    raft_strerror(status));
@@ -168,7 +183,7 @@ change_answered(struct consensus *c, int64_t level)
 	c->host.net.hang_up(c->host.net.arg, ASK_LEVEL);
 	fsm_info(c->fsm, &info);
 	if (level == ANSWER_LOST)
-		end(c, "ERR the node does not answer");
+		end(c, explain_silence(c, id));
 	else if (info.level > 0 && level < (int64_t)info.level)
 		end(c, "ERR the node runs an older release, which cannot read "
 		    "the log of this cluster any more");

@@ -241,6 +241,7 @@ unsigned int	backlog_trailing(struct consensus *c);
 /* Before libraft gets the result; match is what the member had until then. */
 void	backlog_hear(struct consensus *c, struct peer *p,
 	    const struct raft_append_entries_result *result, raft_index match);
+bool	backlog_is_catching_up(const struct consensus *c, uint64_t id);
 bool	backlog_is_needed(struct consensus *c);	/* Must the snapshot wait? */
 
 /* flight.c: flight_trim() takes out the entries that were already sent. */
