@@ -246,8 +246,8 @@ parse(struct options *o, int argc, char *argv[])
 		errx(EX_USAGE, "TLS for clients needs both --listen and --tls-cert");
 	if (o->election_ms < ELECTION_MIN_MS ||
 	    o->heartbeat_ms * 2 > o->election_ms)
-		errx(EX_USAGE, "the heartbeat must be at most half of the "
-		    "election timeout, and that at least 10ms");
+		errx(EX_USAGE, "the election timeout must be at least 10ms, "
+		    "and at least twice the heartbeat");
 	if (o->master_name != NULL && o->listen == NULL)
 		errx(EX_USAGE, "--master-name needs --listen");
 }

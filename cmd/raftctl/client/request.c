@@ -28,7 +28,8 @@ give_up(struct client *c, bool maybe)
 	if (!maybe && c->undo != NULL)
 		c->undo();
 	if (maybe)
-		errx(EX_UNKNOWN, "%s; it may or may not have happened", why);
+		errx(EX_UNKNOWN, "%s; the write may or may not have been "
+		    "applied", why);
 	errx(EX_UNAVAILABLE, "%s", why);
 }
 
