@@ -4,6 +4,7 @@
  * voters that answer would be less than a majority.
  */
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -224,6 +225,8 @@ begin(struct consensus *c, const struct consensus_change *q)
 {
 	char address[CLUSTER_ADDRESS_MAX];
 
+	/* Two changes at once could create two majorities. */
+	assert(c->change.ticket == NULL);
 	c->change.req = (struct raft_change){ .data = c };
 	c->change.ticket = q->ticket;
 	if (q->verb == CONSENSUS_PROMOTE) {
@@ -245,6 +248,7 @@ consensus_change(struct consensus *c, const struct consensus_change *q)
 	char text[TEXT_MAX];
 	const char *error;
 
+	assert(q->ticket != NULL && !c->in_step);
 	if (q->verb == CONSENSUS_TRANSFER)
 		transfer_request(c, q);
 	else if ((error = refusal(c, q, text)) != NULL)

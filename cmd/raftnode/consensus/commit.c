@@ -61,7 +61,7 @@ announce_to(struct consensus *c, const struct raft_server *member)
 		},
 	};
 
-	assert(consensus_serves(c));
+	assert(!c->in_step && !c->stopping);
 	(void)c->raft.io->send(c->raft.io, req, &heartbeat, on_announced);
 }
 

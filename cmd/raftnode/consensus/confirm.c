@@ -13,6 +13,8 @@
  * those of libraft go on working.  So a question may stay open for a whole term.
  */
 
+#include <assert.h>
+
 #include "inside.h"
 
 static bool
@@ -68,6 +70,9 @@ ask_all(struct consensus *c)
 void
 consensus_confirm(struct consensus *c)
 {
+	/* Only a leader that has committed an entry has all earlier writes. */
+	assert(c->lead.serving != 0);
+	assert(!c->confirm.open);
 	c->confirm.late_ns = now_ns(c) + c->host.election_ms * 1000000;
 	c->confirm.number++;
 	c->confirm.open = true;

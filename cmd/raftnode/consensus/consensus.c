@@ -1,5 +1,6 @@
 /* consensus: its beginning and end, and where each event goes. */
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "inside.h"
@@ -110,6 +111,8 @@ consensus_start(struct consensus *c)
 {
 	enum cluster_state state = c->host.disk.cluster->state;
 
+	assert(!c->started);
+	c->started = true;
 	init_raft(c);
 	if (state == CLUSTER_NEW)
 		bootstrap(c);
@@ -136,6 +139,7 @@ consensus_inspect(struct consensus *c, struct consensus_end *end)
 	const struct cluster *cl = c->host.disk.cluster;
 	struct loaded l = { 0 };
 
+	assert(!c->started);
 	*end = (struct consensus_end){ 0 };
 	if (cl->state != CLUSTER_NEW && cl->state != CLUSTER_JOINING) {
 		init_raft(c);
@@ -172,6 +176,7 @@ on_closed(struct raft *r)
 void
 consensus_stop(struct consensus *c)
 {
+	assert(c->started && !c->stopping);
 	c->stopping = true;
 	lead_end(c);
 	raft_close(&c->raft, on_closed);
@@ -181,6 +186,7 @@ consensus_stop(struct consensus *c)
 void
 consensus_close(struct consensus *c)
 {
+	assert(c->stopping);
 	fetch_release(c);
 	fsm_close(c->fsm);
 	raft_free(c);
@@ -191,6 +197,7 @@ consensus_close(struct consensus *c)
 void
 consensus_turn(struct consensus *c)
 {
+	assert(c->started && !c->in_step);
 	send_turn(c);
 	/* The commit index is noted before any client is told. */
 	last_stored(c, c->raft.last_stored);

@@ -7,6 +7,7 @@
  * Units:   an index counts log entries from 1; node 0 is nobody.
  * Errors:  damage, another history, or no memory end the process with a message.
  * Threads: one.  Any number of instances can share it.
+ * Order:   user.apply runs inside libraft, and so must make no request.
  */
 #ifndef CMD_RAFTNODE_CONSENSUS_CONSENSUS_H
 #define CMD_RAFTNODE_CONSENSUS_CONSENSUS_H
@@ -135,6 +136,7 @@ bool	consensus_disks_lag(const struct consensus *c);
 /*
  * Ask the voters whether this node still leads; user.confirmed follows, perhaps at
  * once.  After an election timeout user.overdue is called, and the question stays open.
+ * No other question may be open.
  */
 void	consensus_confirm(struct consensus *c);
 bool	consensus_confirming(const struct consensus *c);

@@ -5,6 +5,7 @@
  * left to do is to change a pointer.
  */
 
+#include <assert.h>
 #include <string.h>
 
 #include "inside.h"
@@ -42,6 +43,7 @@ fetch_offer(struct consensus *c, struct raft_message *m)
 void
 consensus_fetched(struct consensus *c, struct fsm *f)
 {
+	assert(c->fetch.step == FETCH_COPYING && c->fetch.fsm == NULL);
 	c->fetch.fsm = f;
 	c->fetch.step = f == NULL ? FETCH_IDLE : FETCH_READY;
 	if (f != NULL)
@@ -71,6 +73,7 @@ fetch_turn(struct consensus *c)
 
 	if (c->fetch.step != FETCH_READY)
 		return;
+	assert(c->fetch.fsm != NULL);
 	m = c->fetch.message;
 	if (consensus_leads(c)) {
 		drop_message(&m);

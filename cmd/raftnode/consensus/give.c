@@ -65,9 +65,9 @@ give(struct consensus *c, struct raft_message *message)
 	guard_entries(c, message);
 	drop = terms_foresee_drop(c, message);
 	c->give.outdated = outdated(&c->raft, message);
-	hush(c, routine(&c->raft, message));
+	begin_step(c, routine(&c->raft, message));
 	guard_give(c, message);
-	hush(c, false);
+	end_step(c);
 	c->give.outdated = false;
 	terms_confirm_drop(c, &drop);
 	backoff_hear(c, message);

@@ -7,6 +7,7 @@
 
 #include <sys/queue.h>
 
+#include <assert.h>
 #include <raft.h>
 
 #include "cmd/raftnode/state/fsm.h"
@@ -67,7 +68,8 @@ struct consensus {
 	struct raft_io real;	/* host.disk.io before it was wrapped */
 	struct raft_fsm raft_fsm;
 	struct fsm *fsm;
-	bool stopping;
+	bool started, stopping;
+	bool in_step;		/* see begin_step() */
 	struct peer peers[CLUSTER_NODES_MAX];
 	struct progress progress[CLUSTER_NODES_MAX];	/* in the order of members */
 
@@ -198,12 +200,28 @@ consensus_of(const struct raft_io *io)
 	return ((struct raft *)io->data)->data;
 }
 
-/* libraft would format some twenty lines for each entry.  A change of members is news. */
+/*
+ * These two enclose a step of libraft: a message, a new entry or a finished
+ * write.  libraft is not reentrant, so its callbacks must not begin another.
+ *
+ * A routine step is not traced, because libraft would format some twenty lines
+ * for each entry.  A change of members is news.
+ */
 static inline void
-hush(struct consensus *c, bool routine)
+begin_step(struct consensus *c, bool routine)
 {
-	c->raft.tracer = routine && !c->host.disk.trace_all &&
-	    c->raft.configuration_uncommitted_index == 0 ? NULL : c->host.disk.tracer;
+	assert(!c->in_step);
+	c->in_step = true;
+	if (routine && !c->host.disk.trace_all &&
+	    c->raft.configuration_uncommitted_index == 0)
+		c->raft.tracer = NULL;
+}
+
+static inline void
+end_step(struct consensus *c)
+{
+	c->in_step = false;
+	c->raft.tracer = c->host.disk.tracer;
 }
 
 /* heap.c: raft_malloc() and its like succeed, or the node ends. */

@@ -3,6 +3,7 @@
  * only once an entry of its own term is committed.
  */
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -76,9 +77,9 @@ submit(struct consensus *c, struct raft_apply *req, struct buf *entry,
 	if (cures(c, FAULT_IDLE_PROBE) &&
 	    now - c->lead.submitted_ns >= c->host.heartbeat_ms * 1000000)
 		raft_set_heartbeat_timeout(&c->raft, 0);
-	hush(c, true);
+	begin_step(c, true);
 	rv = raft_apply(&c->raft, req, &b, 1, cb);
-	hush(c, false);
+	end_step(c);
 	raft_set_heartbeat_timeout(&c->raft, (unsigned int)c->host.heartbeat_ms);
 	c->lead.submitted_ns = now;
 	if (rv == 0)
@@ -216,6 +217,7 @@ consensus_submit(struct consensus *c, struct buf *entry)
 	struct raft_apply *req = raft_calloc(1, sizeof(*req));
 	int rv;
 
+	assert(c->lead.serving != 0);
 	*req = (struct raft_apply){ .data = c };
 	if ((rv = submit(c, req, entry, on_submitted)) == 0)
 		return 0;

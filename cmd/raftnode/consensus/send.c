@@ -3,6 +3,7 @@
  * for each peer, and long ones are sent in parts.
  */
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,6 +32,7 @@ struct part {
 static void
 sent(struct sending *s, int status)
 {
+	assert(s->parts == 0 && s->peer->sending > 0);
 	s->peer->sending--;
 	if (status != 0 && s->has_entries) {
 		s->peer->away = true;

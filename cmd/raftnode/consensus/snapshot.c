@@ -7,6 +7,7 @@
  * up to which entry, and entries that come again are not applied again.
  */
 
+#include <assert.h>
 #include <inttypes.h>
 
 #include "inside.h"
@@ -186,6 +187,9 @@ on_stored(struct raft_io_snapshot_put *mine, int status)
 static int
 store(struct consensus *c)
 {
+	/* The record cuts the log, so its state must be on the disk first. */
+	assert(c->snapshot.step == SNAPSHOT_STORING ||
+	    c->snapshot.step == SNAPSHOT_INSTALLING);
 	c->snapshot.mine.data = c;
 	return c->real.snapshot_put(c->host.disk.io, c->snapshot.trailing,
 	    &c->snapshot.mine, c->snapshot.put, on_stored);
@@ -213,6 +217,7 @@ io_put(struct raft_io *io, unsigned int trail, struct raft_io_snapshot_put *req,
 void
 consensus_saved(struct consensus *c, const struct state_record *r)
 {
+	assert(c->snapshot.step == SNAPSHOT_SAVING);
 	if (r == NULL) {
 		c->snapshot.step = SNAPSHOT_FAILED;
 		c->snapshot.retry_ns = now_ns(c) + RETRY_NS;

@@ -4,6 +4,7 @@
  * takes is measured, and where the log ends is noted (last.c).
  */
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -196,13 +197,14 @@ on_appended(struct raft_io_append *mine, int status)
 	int64_t now = now_ns(c), took = now - a->begin_ns;
 
 	(void)store_checked(c, status, "append");
+	assert(c->store.writing > 0);
 	c->store.writing--;
 	c->store.writing_ns = now;
 	c->store.latency_ns[c->store.latency_cnt++ % LATENCIES] = took;
 	warn_if_slow(c, took, "append");
-	hush(c, true);
+	begin_step(c, true);
 	a->cb(a->req, status);
-	hush(c, false);
+	end_step(c);
 	if (status == 0)
 		last_stored(c, c->raft.last_stored);
 	raft_free(a);
