@@ -11,8 +11,8 @@ at_terminal() { script -qec "$1" /dev/null </dev/null | tr -d '\r'; }
 @test "advice: under raftctl run, a fault of hosts leads to partsim run" {
 	local advice='partsim run --hosts.*examples/raftnode.sh' words
 	trial_cluster -n 2
-	for words in {loss,dup,reorder}' all all 1%' 'powercut n1' \
-	    'wait port n1 80' 'chaos 1s faults powercut'; do
+	for words in {loss,dup,reorder}' all all 1%' 'powercut n1' 'disk n1 d' \
+	    'exec n1 true' 'wait port n1 80' 'chaos 1s faults powercut'; do
 		run -78 sh -c "partsim $words"
 		assert_match "$stderr" "$advice"
 		[[ $stderr != *'frame n'* ]]

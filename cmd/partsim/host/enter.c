@@ -14,6 +14,7 @@
 
 #include "cmd/partsim/disk/filter.h"
 #include "lib/exits.h"
+#include "lib/netctl/netctl.h"
 #include "lib/sock.h"
 #include "inside.h"
 
@@ -96,8 +97,8 @@ host_enter(const char *door, struct host_error *e)
 	int sock, rc;
 
 	if ((sock = sock_connect(door)) == -1 && errno == ENOENT)
-		return refuse(e, EX_CONFIG, "the node has no host; start the "
-		    "net with --hosts");
+		return refuse(e, EX_CONFIG, "the node has no host; "
+		    NETCTL_HOSTS_ADVICE);
 	if (sock == -1 || fcntl(sock, F_SETFL, 0) == -1 ||
 	    pass_receive(sock, &key, sizeof(key), fds, KEY_FDS) == -1)
 		rc = refuse(e, EX_UNAVAILABLE, "the host does not answer");

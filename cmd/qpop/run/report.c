@@ -5,8 +5,8 @@
 #include <sys/param.h>
 #include <err.h>
 #include <inttypes.h>
-#include <string.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "cmd/qpop/io/meter.h"
