@@ -2,13 +2,34 @@
 
 #include "mappings.h"
 
+#include <sys/ioctl.h>
 #include <sys/param.h>
 
 #include <errno.h>
-#include <stdbool.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* This is struct procmap_query, which Linux has since 6.11. */
+struct query {
+	uint64_t size, flags, address;
+	uint64_t start, end, permissions, page_len, offset, inode;
+	uint32_t major, minor, name_len, build_id_len;
+	uint64_t name, build_id;
+};
+
+#define IOCTL_QUERY	_IOWR('f', 17, struct query)
+#define QUERY_SHARED	0x08U
+#define QUERY_OR_NEXT	0x10U
+#define QUERY_FILE	0x20U
+
+struct reader {
+	FILE *maps;
+	char *line;
+	size_t line_cap;
+	char name[PATH_MAX];
+};
 
 struct region {
 	uint64_t start, end;
@@ -37,38 +58,59 @@ parse_region(char *line)
 	return region;
 }
 
+/* Find the first shared file that ends after address: 1, 0 for none, or -1. */
+static int
+read_region(struct reader *reader, uint64_t address, struct region *region)
+{
+	while (getline(&reader->line, &reader->line_cap, reader->maps) != -1) {
+		*region = parse_region(reader->line);
+		if (region->path != NULL && region->end > address)
+			return 1;
+	}
+	return feof(reader->maps) ? 0 : -1;
+}
+
+/* Do the same without the text, which can take as long as a quick msync. */
+static int
+find_region(struct reader *reader, uint64_t address, struct region *region)
+{
+	struct query query = { .size = sizeof(query), .address = address,
+	    .flags = QUERY_SHARED | QUERY_FILE | QUERY_OR_NEXT,
+	    .name = (uintptr_t)reader->name, .name_len = sizeof(reader->name) };
+
+	if (ioctl(fileno(reader->maps), IOCTL_QUERY, &query) == -1)
+		return read_region(reader, address, region);
+	*region = (struct region){ .start = query.start, .end = query.end,
+	    .offset = query.offset, .path = reader->name };
+	return 1;
+}
+
 int
 mappings_visit(pid_t thread, uint64_t start, uint64_t end,
     mapping_visitor *visit, void *arg)
 {
-	char path[sizeof("/proc/-2147483648/maps")], *line = NULL;
-	struct region region = { 0 };
-	size_t line_cap = 0;
-	bool has_failed;
-	FILE *maps;
-	int errnum;
+	char path[sizeof("/proc/-2147483648/maps")];
+	struct reader reader = { 0 };
+	struct region region;
+	int found = 0, errnum;
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/maps", (int)thread);
-	maps = fopen(path, "re");
-	if (maps == NULL)
+	reader.maps = fopen(path, "re");
+	if (reader.maps == NULL)
 		return -1;
-	/* The regions are sorted by their address. */
-	while (region.end < end && getline(&line, &line_cap, maps) != -1) {
-		uint64_t from, to;
-
-		region = parse_region(line);
-		from = MAX(start, region.start);
-		to = MIN(end, region.end);
-		if (region.path == NULL || from >= to)
-			continue;
+	while (start < end) {
+		found = find_region(&reader, start, &region);
+		if (found != 1 || region.start >= end)
+			break;
+		start = MAX(start, region.start);
 		visit(arg, &(struct mapping){ .path = region.path,
-		    .offset = region.offset + (from - region.start),
-		    .len = to - from });
+		    .offset = region.offset + (start - region.start),
+		    .len = MIN(end, region.end) - start });
+		start = region.end;
 	}
 	errnum = errno;
-	has_failed = region.end < end && !feof(maps);
-	free(line);
-	(void)fclose(maps);
+	free(reader.line);
+	(void)fclose(reader.maps);
 	errno = errnum;
-	return has_failed ? -1 : 0;
+	return found == -1 ? -1 : 0;
 }

@@ -1,7 +1,7 @@
 /*
  * mappings: the files that a range of a thread's memory shares.
  *
- * Source:  /proc/pid/maps in proc(5).
+ * Source:  /proc/pid/maps in proc(5); PROCMAP_QUERY in <linux/fs.h>.
  */
 #ifndef CMD_PARTSIM_DISK_MAPPINGS_H
 #define CMD_PARTSIM_DISK_MAPPINGS_H
