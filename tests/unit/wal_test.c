@@ -96,6 +96,22 @@ shut(void)
 	shared = NULL;
 }
 
+/* The log asserts that its caller has the locks. */
+static void
+lock_log(void)
+{
+	if (lock_take(&lock, w.lock_commit, MONO_NEVER) == -1 ||
+	    lock_take(&lock, w.lock_append, MONO_NEVER) == -1)
+		tap_bail("lock");
+}
+
+static void
+unlock_log(void)
+{
+	lock_drop(&lock, w.lock_append);
+	lock_drop(&lock, w.lock_commit);
+}
+
 /* An empty log in a directory of its own. */
 static void
 fresh(uint64_t limit)
@@ -110,8 +126,10 @@ fresh(uint64_t limit)
 	set_up(words, fd, limit);
 	memset(&shared->is, 0, sizeof(shared->is));
 	memset(&shared->not, 0xff, sizeof(shared->not));
+	lock_log();
 	if (wal_begin(&w, 0, 0, 1) == -1)
 		tap_bail("wal_begin");
+	unlock_log();
 }
 
 static int
@@ -244,10 +262,15 @@ forget_files(void)
 static int
 recover(uint64_t floor, uint64_t *end_seq)
 {
+	int rc;
+
 	wal_release(&w);
 	memset(&shared->is, 0, sizeof(shared->is));
 	memset(&shared->not, 0xff, sizeof(shared->not));
-	return wal_recover(&w, floor, 2, end_seq);
+	lock_log();
+	rc = wal_recover(&w, floor, 2, end_seq);
+	unlock_log();
+	return rc;
 }
 
 /* --- tests --------------------------------------------------------------- */
@@ -334,7 +357,9 @@ test_read(void)
 		free(bases);
 		wal_name(second, name);
 		(void)unlinkat(w.dirfd, name, 0);
+		lock_log();
 		wal_bump(&w);
+		unlock_log();
 		pos = second + 8;
 		is_int(wal_read(&r, &pos, limit, 48, &p, &avail), 1,
 		    "read: over a segment that is gone");
@@ -493,7 +518,9 @@ test_half_published(void)
 	atomic_store(&shared->is.tail, tail);
 	atomic_store(&shared->not.tail, ~tail);
 	is_uint(word(&w.words->tail_seq), 17, "half: the number has moved");
+	lock_log();
 	ok(wal_end(&w, &tail, &seq) == 0 && seq == 12, "half: it is put right");
+	unlock_log();
 	atomic_store(&shared->is.tail_seq, 17);
 	atomic_store(&shared->not.tail_seq, ~UINT64_C(17));
 	ok(append(2, 0, NULL) == 0 && wal_commit_all(&w) == 0,
@@ -627,7 +654,9 @@ test_compact(void)
 	is_int(wal_commit_all(&w), 0, "compact: commit");
 	len = make_compact(good);
 	put_file("0000000000000000", good, len);
+	lock_log();
 	wal_bump(&w);
+	unlock_log();
 	ok(compact_reads(), "compact: what is left is read");
 
 	for (size_t at = len - table; at < len; at++)
@@ -816,12 +845,16 @@ test_half_synced(void)
 	prepare(&durable);
 	pair_put(&w.words->syncing, word(&w.words->tail));
 	pair_put(&w.words->durable_seq, 15);
+	lock_log();
 	is_int(wal_roll(&w), 0, "half synced: the segment ends");
+	unlock_log();
 	is_uint(head_seq(durable, 0), 9, "half synced: the next one's number");
 	mended("half synced", durable);
 
 	prepare(&durable);
+	lock_log();
 	is_int(wal_save_tail(&w), 0, "half synced: once more");
+	unlock_log();
 	is_uint(head_seq(durable, 6), 15, "half synced: as 0.1 could leave it");
 	is_int(recover(0, &end_seq), 0, "half synced: recover");
 	is_uint(read_from(0, 0, NULL), 15, "half synced: nothing is cut off");

@@ -8,6 +8,12 @@
 
 struct stat;
 
+static inline bool
+wal_is_locked(const struct wal *w)
+{
+	return lock_is_held(w->lock, w->lock_append);
+}
+
 /* --- words.c: a word of struct wal_words, paired with its complement --- */
 
 uint64_t pair_get(const _Atomic uint64_t *word);
@@ -16,6 +22,8 @@ void	pair_raise(_Atomic uint64_t *word, uint64_t v);	/* never lowers it */
 void	pair_wait(_Atomic uint64_t *word, uint64_t seen);	/* for a change */
 void	pair_wake(_Atomic uint64_t *word);
 
+/* Sync a segment.  Each success allows one wal_publish(). */
+int	wal_sync(struct wal *w, int fd);
 /* All before end, where record end_seq begins, is safe: say so and wake. */
 void	wal_publish(struct wal *w, uint64_t end, uint64_t end_seq);
 

@@ -4,8 +4,8 @@
  * Source:  fcntl(2), open file description locks: the kernel frees them when
  *          the last descriptor is closed, also in kill -9, and they hold
  *          across PID namespaces.
- * Order:   locks are taken in ascending number; the same one may be taken
- *          again by its holder (it counts).
+ * Order:   the user defines it; see disk_lock().  A holder may take its lock
+ *          again, and must then drop it as often.
  * Signals: while any lock is held INT, TERM, HUP, QUIT, TSTP, TTIN and TTOU
  *          are blocked in the calling thread, so that a keyboard cannot stop
  *          a holder.
@@ -47,5 +47,11 @@ int	lock_take(struct lock *l, unsigned int which, struct mono deadline);
 int	lock_try(struct lock *l, unsigned int which);	/* EBUSY: taken */
 void	lock_drop(struct lock *l, unsigned int which);	/* keeps errno */
 int	lock_may_store(const struct lock *l);	/* asked by each who locks */
+
+static inline bool
+lock_is_held(const struct lock *l, unsigned int which)
+{
+	return l->depth[which] > 0;
+}
 
 #endif /* LIB_QUEUE_LOG_LOCK_H */

@@ -13,6 +13,7 @@
 
 #include <sys/stat.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -243,6 +244,7 @@ wal_recover(struct wal *w, uint64_t floor, uint32_t epoch, uint64_t *end_seq)
 	char name[17];
 	int fd, r, saved;
 
+	assert(wal_is_locked(w) && lock_is_held(w->lock, w->lock_commit));
 	if (wal_list(w->dirfd, &bases, &cnt) == -1)
 		return -1;
 	if (cnt > 0) {

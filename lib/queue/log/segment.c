@@ -6,6 +6,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -62,6 +63,7 @@ wal_open_current(struct wal *w)
 	uint64_t base = pair_get(&w->words->base);
 	char name[17];
 
+	assert(wal_is_locked(w));
 	if (pair_get(&w->words->rolling) != 0 && undo_roll(w) == -1)
 		return -1;
 	if (w->fd != -1 && w->fd_base == base &&
@@ -146,6 +148,7 @@ wal_lengthen(struct wal *w, uint64_t limit)
 {
 	off_t reserved = (off_t)(limit + w->spare);
 
+	assert(wal_is_locked(w));
 	if (limit <= wal_limit(w, w->fd_base))
 		return;
 	if (fallocate(w->fd, FALLOC_FL_KEEP_SIZE, 0, reserved) == -1)
@@ -223,6 +226,7 @@ make_segment(struct wal *w, uint64_t base, uint64_t seq, uint32_t epoch,
 
 	wal_name(base, name);
 	snprintf(tmp, sizeof(tmp), ".%s", name);
+	w->has_synced = false;
 	wal_head_encode(w, &h, head);
 	if ((fd = share_new(w->dirfd, tmp, w->mode, w->gid)) == -1)
 		return -1;
@@ -231,9 +235,10 @@ make_segment(struct wal *w, uint64_t base, uint64_t seq, uint32_t epoch,
 		goto fail;
 	if (copy_range(w, base, copy_len, fd, base) == -1)
 		goto fail;
-	if (check_copy(w, fd, &h, copy_len) == -1 || fsdur_sync(fd) == -1)
+	if (check_copy(w, fd, &h, copy_len) == -1 || wal_sync(w, fd) == -1)
 		goto fail;
 	pair_put(&w->words->rolling, base + 1);
+	assert(w->has_synced);	/* Its name may hide durable bytes. */
 	if (fsdur_rename(w->dirfd, tmp, name) == -1)
 		goto fail;
 	if (w->spare != 0 && w->fd != -1)
@@ -264,6 +269,7 @@ publish_segment(struct wal *w, uint64_t base, uint32_t epoch)
 int
 wal_begin(struct wal *w, uint64_t base, uint64_t seq, uint32_t epoch)
 {
+	assert(wal_is_locked(w));
 	if (!w->snapshot && make_segment(w, base, seq, epoch, 0) == -1)
 		return -1;
 	pair_put(&w->words->tail_seq, seq);
@@ -287,7 +293,7 @@ save_in_place(struct wal *w, uint64_t from, uint64_t to, uint64_t seq)
 	uint64_t end, end_seq;
 
 	if (copy_range(w, from, to - from, w->fd, w->fd_base) == -1 ||
-	    fsdur_sync(w->fd) == -1)
+	    wal_sync(w, w->fd) == -1)
 		return -1;
 	wal_forget_pages(w->fd);
 	if (wal_check_range(w, w->fd, w->fd_base, from, to, seq, &end,
@@ -376,6 +382,8 @@ wal_roll(struct wal *w)
 	struct wal_words *s = w->words;
 	uint64_t tail, seq;
 
+	/* The batches of an atomic push must stay in one segment. */
+	assert(w->pending == 0);
 	if (wal_end(w, &tail, &seq) == -1)
 		return -1;
 	if (tail == w->fd_base)
@@ -385,7 +393,7 @@ wal_roll(struct wal *w)
 			return save_whole_tail(w);
 		/* Stays if this fails and cannot be mended now. */
 		pair_put(&s->syncing, tail);
-		if (fsdur_sync(w->fd) == -1)
+		if (wal_sync(w, w->fd) == -1)
 			return save_whole_tail(w);
 		wal_publish(w, tail, seq);
 		pair_put(&s->syncing, 0);
@@ -401,6 +409,7 @@ wal_bump(struct wal *w)
 {
 	bool ours = w->fd != -1 && w->fd_gen == pair_get(&w->words->gen);
 
+	assert(wal_is_locked(w));
 	pair_put(&w->words->gen, pair_get(&w->words->gen) + 1);
 	if (ours)
 		w->fd_gen = pair_get(&w->words->gen);

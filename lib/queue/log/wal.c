@@ -74,6 +74,7 @@ wal_append(struct wal *w, unsigned char *batch, size_t body_len,
 	off_t off;
 	int saved;
 
+	assert(wal_is_locked(w));
 	assert(body_len <= WAL_BODY_MAX && body_len % 8 == 0);
 	if (w->snapshot) {
 		*at = (struct wal_place){ .pos = pair_get(&s->tail),
@@ -107,6 +108,7 @@ wal_append(struct wal *w, unsigned char *batch, size_t body_len,
 	b.body_crc = w->fixup(w, batch + WAL_BATCH_SIZE, body_len, at);
 	wal_batch_encode(w, at->pos, &b, batch);
 	off = (off_t)(WAL_HEAD_SIZE + at->pos - w->fd_base);
+	w->has_synced = false;
 	if (write_batch(w->fd, batch, WAL_BATCH_SIZE + body_len, off) == -1) {
 		saved = errno;
 		(void)fsdur_truncate(w->fd, off);
@@ -135,6 +137,7 @@ sync_now(struct wal *w)
 	uint64_t tail, seq;
 	int r = 0;
 
+	assert(lock_is_held(w->lock, w->lock_commit));
 	if (lock_take(w->lock, w->lock_append, MONO_NEVER) == -1)
 		return -1;
 	if (pair_get(&s->syncing) != 0) {
@@ -150,7 +153,7 @@ sync_now(struct wal *w)
 	pair_put(&s->syncing, tail);
 	lock_drop(w->lock, w->lock_append);
 
-	if (fsdur_sync(w->fd) == 0) {
+	if (wal_sync(w, w->fd) == 0) {
 		wal_publish(w, tail, seq);
 		/* Unless we were stopped so long that others went on. */
 		if (pair_get(&s->syncing) == tail)
@@ -183,7 +186,7 @@ sync_beside(struct wal *w)
 	if (r == 0 && !clean)
 		r = wal_save_tail(w);
 	lock_drop(w->lock, w->lock_append);
-	if (r == 0 && clean && (r = fsdur_sync(w->fd)) == 0)
+	if (r == 0 && clean && (r = wal_sync(w, w->fd)) == 0)
 		wal_publish(w, tail, seq);
 	return r;
 }
@@ -230,6 +233,7 @@ wal_commit(struct wal *w, const struct wal_place *at)
 	uint64_t durable;
 	int r, saved;
 
+	assert(w->pending == 0);
 	for (;;) {
 		durable = pair_get(&s->durable);
 		/* Read after durable: what was durable before a loss is safe. */

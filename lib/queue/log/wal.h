@@ -121,6 +121,7 @@ struct wal {
 	int fd;				/* segment open for appending, or -1 */
 	uint64_t fd_base, fd_gen;
 	bool fd_clean;			/* open since before any sync under way */
+	bool has_synced;		/* We may publish; see wal_sync(). */
 	uint64_t pending;		/* end of unpublished WAL_MORE batches, or 0 */
 	uint64_t pending_seq;
 };
@@ -152,7 +153,8 @@ void	wal_abandon(struct wal *w);
  * syncs for all.  When a sync fails, the bytes not known to be safe are copied
  * from memory to a new segment and synced there.  EIO: they were lost, or
  * nothing can be written at all: what was appended since the last commit may
- * or may not be there.  The append lock must not be held.
+ * or may not be there.  Do not hold the append lock, unless you hold the
+ * commit lock too or the bytes are durable already: the syncer needs it.
  */
 int	wal_commit(struct wal *w, const struct wal_place *at);
 
@@ -171,7 +173,7 @@ int	wal_finish(struct wal *w);
 /* As wal_commit for everything appended so far. */
 int	wal_commit_all(struct wal *w);
 
-/* Let readers see what is appended but not synced (qpush -S). */
+/* Under the append lock: let readers see what is not synced (qpush -S). */
 void	wal_show(struct wal *w, const struct wal_place *at);
 
 /* Where the log ends and the number of its next record; under the append lock. */

@@ -5,11 +5,13 @@
 
 #include <sys/syscall.h>
 
+#include <assert.h>
 #include <limits.h>
 #include <linux/futex.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/fsdur.h"
 #include "inside.h"
 
 #define COMMIT_WAIT_NS	50000000	/* look again after this long */
@@ -80,12 +82,21 @@ pair_wake(_Atomic uint64_t *word)
 	    NULL, 0);
 }
 
+int
+wal_sync(struct wal *w, int fd)
+{
+	w->has_synced = fsdur_sync(fd) == 0;
+	return w->has_synced ? 0 : -1;
+}
+
 /* The number first, so that counts never lag behind offsets. */
 void
 wal_publish(struct wal *w, uint64_t end, uint64_t end_seq)
 {
 	struct wal_words *s = w->words;
 
+	assert(w->has_synced);
+	w->has_synced = false;
 	pair_raise(&s->durable_seq, end_seq);
 	pair_raise(&s->visible_seq, end_seq);
 	pair_raise(&s->durable, end);
@@ -98,6 +109,7 @@ wal_publish(struct wal *w, uint64_t end, uint64_t end_seq)
 void
 wal_show(struct wal *w, const struct wal_place *at)
 {
+	assert(wal_is_locked(w) && w->pending == 0);
 	pair_raise(&w->words->visible_seq, pair_get(&w->words->tail_seq));
 	pair_raise(&w->words->visible, at->end);
 	if (w->woken != NULL)
@@ -171,5 +183,6 @@ wal_next(const struct wal *w)
 void
 wal_reset_losses(struct wal *w)
 {
+	assert(wal_is_locked(w) && lock_is_held(w->lock, w->lock_commit));
 	pair_put(&w->words->lost_gen, 0);
 }

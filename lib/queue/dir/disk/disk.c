@@ -159,6 +159,7 @@ disk_unmap(struct disk *disk)
 {
 	struct page *page = &disk->page;
 
+	assert(disk_is_unlocked(disk));
 	wal_release(&disk->log);
 	wal_release(&disk->journal);
 	wal_reader_refresh(&disk->log_rd);
@@ -183,6 +184,9 @@ disk_close_stale(struct disk *disk)
 int
 disk_lock(struct disk *disk, unsigned int which)
 {
+	/* The order is: the commit locks, INDEX, APPEND. */
+	assert(disk_holds(disk, which) || !disk_holds(disk, LOCK_APPEND));
+	assert(which <= LOCK_APPEND || !disk_holds(disk, LOCK_INDEX));
 	return lock_take(&disk->page.lock, which, disk->patience);
 }
 

@@ -52,6 +52,19 @@ void	disk_close_stale(struct disk *disk);
 /* ENOENT: the page was removed.  ETIMEDOUT.  Unlocking keeps errno. */
 int	disk_lock(struct disk *disk, unsigned int which);
 void	disk_unlock(struct disk *disk, unsigned int which);
+
+static inline bool
+disk_holds(const struct disk *disk, unsigned int which)
+{
+	return lock_is_held(&disk->page.lock, which);
+}
+
+static inline bool
+disk_is_unlocked(const struct disk *disk)
+{
+	return disk->page.lock.held == 0;
+}
+
 /*
  * The locks vanish if the page is removed, so there is also a flock(2): LOCK_EX
  * to recover, LOCK_SH to journal, LOCK_UN.  ENOENT: our page was removed.

@@ -5,6 +5,7 @@
  * carries the sum of the tags of all state entries.
  */
 
+#include <assert.h>
 #include <endian.h>
 #include <errno.h>
 #include <string.h>
@@ -112,6 +113,7 @@ use_table(struct index *ix, unsigned char table)
 	MDB_cursor **cur = &ix->cursors[table % CURSORS];
 	int rc = 0;
 
+	assert(disk_holds(ix->disk, LOCK_INDEX) && !ix->suspended);
 	if (ix->txn == NULL)
 		return EINVAL;
 	if (*cur == NULL)

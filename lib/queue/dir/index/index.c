@@ -13,6 +13,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -180,6 +181,7 @@ index_open(struct index *ix)
 	char name[24];
 	int fd, r = -1, saved;
 
+	assert(disk_holds(ix->disk, LOCK_INDEX));
 	snprintf(name, sizeof(name), "%" PRIu64, gen);
 	fd = openat(ix->disk->files.index_fd, name, O_RDWR | FSDUR_INSIDE);
 	if (fd == -1 && errno != ENOENT)
@@ -256,6 +258,7 @@ index_create(struct index *ix, uint64_t gen)
 	char name[24];
 	int fd, r;
 
+	assert(disk_holds(ix->disk, LOCK_INDEX));
 	snprintf(name, sizeof(name), "%" PRIu64, gen);
 	if (ix->disk->page.snapshot || gen == INDEX_IN_MEMORY)
 		fd = memfd_create("index", MFD_CLOEXEC);
@@ -303,6 +306,7 @@ notice_other_writers(struct index *ix)
 int
 index_begin(struct index *ix)
 {
+	assert(disk_holds(ix->disk, LOCK_INDEX));
 	if (notice_other_writers(ix) == -1)
 		return -1;
 	if (ix->suspended) {
@@ -330,6 +334,7 @@ index_commit(struct index *ix)
 {
 	int rc;
 
+	assert(disk_holds(ix->disk, LOCK_INDEX));
 	if (root_save(ix) == -1)
 		return -1;
 	GUARDED(rc, mdb_txn_commit(ix->txn));
@@ -473,5 +478,6 @@ remove_numbered(void *arg, int dirfd, const char *name)
 void
 index_remove_all(const struct disk *disk)
 {
+	assert(disk_holds(disk, LOCK_INDEX));
 	(void)names_each(disk->files.index_fd, ".", remove_numbered, NULL);
 }

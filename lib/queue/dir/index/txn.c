@@ -2,6 +2,7 @@
 
 #include "txn.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "attr.h"
@@ -62,6 +63,7 @@ txn_mirror(struct txn *tx)
 		.dead = tx->root->dead, .applied = tx->root->applied };
 	uint64_t attrs[ATTR_CACHED];
 
+	assert(disk_holds(tx->disk, LOCK_INDEX));
 	if (tx->attrs_changed && attrs_load(tx, attrs) == -1)
 		return -1;
 	page_mirror(&tx->disk->page, &totals, tx->attrs_changed ? attrs : NULL);

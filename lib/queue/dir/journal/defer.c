@@ -14,6 +14,7 @@
  * index already shows some of their messages as finished.
  */
 
+#include <assert.h>
 #include <string.h>
 
 #include "journal.h"
@@ -82,6 +83,7 @@ defer_claim(struct txn *tx, const struct record *claim, struct mono expected_by)
 		.expected_by = expected_by };
 	const struct claimed *rows = claim->rows;
 
+	assert(defer_is_possible(tx, claim));
 	if (journal_append(tx) == -1)
 		return -1;
 	entry.pos = tx->journal->unsynced.pos;

@@ -21,6 +21,7 @@ journal_add(struct txn *tx, const struct record *r)
 	static const unsigned char header[WAL_BATCH_SIZE];	/* the log's */
 	struct buf *batch = &tx->journal->batch;
 
+	assert(disk_holds(tx->disk, LOCK_INDEX));
 	if ((batch->len == 0 && buf_put(batch, header, sizeof(header)) == -1) ||
 	    record_encode(batch, r) == -1)
 		return -1;
@@ -89,7 +90,7 @@ journal_append(struct txn *tx)
 	struct wal_place at;
 	int r;
 
-	assert(tx->disk->page.lock.depth[LOCK_INDEX] > 0);
+	assert(disk_holds(tx->disk, LOCK_INDEX));
 	r = wal_append(&tx->disk->journal, batch->data,
 	    batch->len - WAL_BATCH_SIZE, tx->journal->batch_cnt, 0, &at);
 	if (r == 0 && tx->journal->staged_written != NULL)

@@ -9,6 +9,7 @@
 
 #include <sys/file.h>
 
+#include <assert.h>
 #include <errno.h>
 
 #include "lib/fsdur.h"
@@ -96,6 +97,8 @@ condemn_index(struct txn *tx)
 static int
 finish(struct txn *tx)
 {
+	/* The index must never be ahead of the journal. */
+	assert(!journal_pending(tx));
 	if (keys_save(&tx->keys) == -1 || view_trash(tx) == -1 ||
 	    groups_save(tx) == -1)
 		return -1;
@@ -164,17 +167,22 @@ attempt_locked(struct txn *tx, struct change *c)
 }
 
 static enum outcome
-attempt(struct txn *tx, struct change *c)
+attempt(struct engine *engine, struct change *c)
 {
+	struct txn *tx = &engine->txn;
 	enum outcome outcome = PAGE_GONE;
 	int saved;
 
 	disk_close_stale(tx->disk);
 	if (disk_lock(tx->disk, LOCK_INDEX) == -1)
 		return errno == ENOENT ? PAGE_GONE : FAILED;
+	assert(!engine->is_in_txn);
+	engine->is_in_txn = true;
 	if (word_get(&tx->disk->page.ctl->stamp) == tx->disk->page.stamp &&
 	    disk_guard(tx->disk, LOCK_SH) == 0)
 		outcome = attempt_locked(tx, c);
+	assert(!disk_holds(tx->disk, LOCK_APPEND));
+	engine->is_in_txn = false;
 	saved = errno;
 	(void)disk_guard(tx->disk, LOCK_UN);
 	disk_unlock(tx->disk, LOCK_INDEX);
@@ -195,7 +203,7 @@ change_run(struct engine *engine, struct change *c)
 	while (tries < RUN_TRIES) {
 		if (!page->snapshot && engine_fresh(engine) == -1)
 			return disk_failed(engine->disk);
-		switch (attempt(&engine->txn, c)) {
+		switch (attempt(engine, c)) {
 		case DONE:
 			return c->result;
 		case INDEX_TOO_SMALL:

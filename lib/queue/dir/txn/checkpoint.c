@@ -10,6 +10,7 @@
 
 #include <sys/file.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -148,6 +149,7 @@ forget_old(struct disk *disk, size_t kept)
 	size_t points_cnt = 0, bases_cnt = 0;
 	char name[17];
 
+	assert(disk_holds(disk, LOCK_INDEX));
 	if (wal_list(disk->files.state_fd, &points, &points_cnt) == -1)
 		return -1;
 	oldest = points_cnt < kept ? 0 : points[points_cnt - kept];

@@ -10,6 +10,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stddef.h>
@@ -200,6 +201,7 @@ engine_close(struct engine *engine)
 int
 engine_sync(struct engine *engine)
 {
+	assert(disk_is_unlocked(engine->disk));
 	/* If the page alone was removed, its maker syncs the journal. */
 	if (engine->journal.unsynced.end != 0 &&
 	    wal_commit(&engine->disk->journal, &engine->journal.unsynced) ==

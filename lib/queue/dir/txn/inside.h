@@ -12,6 +12,7 @@ struct engine {
 	struct journal journal;
 	struct txn txn;			/* reused by every transaction */
 	int commit_error;
+	bool is_in_txn;			/* Transactions do not nest. */
 };
 
 struct change {

@@ -1,5 +1,6 @@
 /* load_ids: run the transactions of index/load.h, and unlock between them. */
 
+#include <assert.h>
 #include <errno.h>
 #include <time.h>
 
@@ -64,6 +65,7 @@ engine_load_ids(struct engine *engine)
 	int64_t patience_ns = mono_left_ns(engine->disk->patience);
 	int saved = errno, got;
 
+	assert(disk_is_unlocked(engine->disk));
 	do {
 		struct load load = { .cnt = 0 };
 

@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -64,6 +65,7 @@ reclaim_lost(struct engine *engine)
 	size_t cnt = 0;
 	int r = -1, saved;
 
+	assert(disk_is_unlocked(engine->disk));
 	if (reclaim_lock(engine->disk) == -1)
 		return -1;
 	if (disk_roll_log(engine->disk) == 0)

@@ -9,6 +9,7 @@
 #include <sys/file.h>
 #include <sys/param.h>
 
+#include <assert.h>
 #include <errno.h>
 
 #include "segments.h"
@@ -97,6 +98,7 @@ reclaim_if_due(struct engine *engine)
 	struct control *ctl;
 	bool due;
 
+	assert(disk_is_unlocked(engine->disk));
 	if (journal_renew(engine) == -1)
 		return -1;
 	ctl = disk->page.ctl;
@@ -117,6 +119,7 @@ roll_and_reclaim(struct engine *engine, bool force, uint64_t *freed_bytes)
 {
 	int r = disk_roll_log(engine->disk);
 
+	assert(disk_is_unlocked(engine->disk));
 	/* The new segment needs one block, which the reserve can spare. */
 	if (r == -1 && fs_refused_space(errno) &&
 	    disk_lock(engine->disk, LOCK_INDEX) == 0) {

@@ -11,6 +11,7 @@
 
 #include <sys/file.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -156,6 +157,7 @@ commit_index(struct txn *tx, bool boot, struct wal_mark end)
 static void
 seal_page(struct disk *disk)
 {
+	assert(disk->page.lock.held == LOCK_MAX);
 	word_put(&disk->page.ctl->magic, CONTROL_MAGIC);
 	word_put(&disk->page.ctl->stamp, disk->page.stamp);
 	boot_testify(disk);

@@ -16,6 +16,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -217,6 +218,7 @@ remove_abandoned(void *arg, int dirfd, const char *name)
 void
 reserve_free_abandoned(struct disk *disk)
 {
+	assert(disk_holds(disk, LOCK_INDEX));
 	(void)names_each(disk->files.state_fd, ".", remove_abandoned, NULL);
 	ours_sweep(disk->files.journal_fd);
 }

@@ -5,6 +5,8 @@
 
 #include <sys/param.h>
 
+#include <assert.h>
+
 #include "inside.h"
 
 #define DUE_BYTES	(UINT64_C(16) << 20)	/* of journal */
@@ -13,6 +15,7 @@
 int
 checkpoint_make(struct engine *engine)
 {
+	assert(disk_is_unlocked(engine->disk));
 	engine_load_ids(engine);
 	if (checkpoint_write(engine) == 0)
 		return 0;
