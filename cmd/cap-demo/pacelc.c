@@ -141,7 +141,7 @@ pacelc_main(struct options *o, char *operands[])
 	if (o->report != NULL)
 		pacelc_report(o, &s, &status);
 	net_stop(&r.net);
-	clients_end();
+	clients_end(&r);
 	recording_release(&r.seen);
 	if (fflush(stdout) == EOF)
 		err(EX_IOERR, "stdout");

@@ -138,7 +138,7 @@ run_main(struct options *o, char *operands[])
 	load_drain(&r, o->timeout_ns + GRACE_NS);
 	clients_converge(&r);
 	(void)load_every(&r, FINAL, false, o->timeout_ns + GRACE_NS);
-	clients_end();
+	clients_end(&r);
 	net_look_changes(&r.net);
 	return experiment_end(&r);
 }

@@ -21,6 +21,23 @@ struct driver {
 	void (*turn)(struct run *r, int64_t until);
 };
 
+struct clients {
+	struct session *sessions;	/* Only operation.c looks inside. */
+	size_t sessions_cap;
+	uint32_t processes;		/* The next process of the history. */
+	size_t first_open;		/* All earlier records are done. */
+	int64_t next_sweep, next_watch;
+};
+
+struct digests {
+	int64_t asked_at;
+	uint32_t answered;		/* A bit for each replica. */
+	struct regwire_info infos[DVV_NODES_MAX + 1];
+	uint64_t synced_before;		/* Bytes, until the healing. */
+	bool watched;			/* The wait for equality is over. */
+	bool resumed;			/* Writes began again before that. */
+};
+
 struct run {
 	const struct options *o;
 	const struct driver *driver;
@@ -31,6 +48,9 @@ struct run {
 	enum phase phase;		/* of the load; never FINAL */
 	size_t open;			/* operations that are not done */
 	struct recording seen;
+	/* These two serve only our own replicas. */
+	struct clients clients;
+	struct digests digests;
 };
 
 /* --- load.c: the schedule -------------------------------------------- */
@@ -56,7 +76,7 @@ void	load_drain(struct run *r, int64_t limit_ns);
 size_t	load_every(struct run *r, enum phase phase, bool put,
 	    int64_t limit_ns);
 
-/* --- clients.c: operations at our own replicas ----------------------- */
+/* --- clients.c, choice.c: operations at our own replicas ------------- */
 
 void	clients_keys(struct run *r);
 /* Until all replicas see all: before that, strong operations are refused. */
@@ -74,7 +94,7 @@ void	clients_before_heal(struct run *r, enum phase phase);
 /* Ask all for their digests until they are equal, or it is hopeless.  Exits if
  * something other than the experiment has kept the replicas apart. */
 void	clients_converge(struct run *r);
-void	clients_end(void);
+void	clients_end(struct run *r);
 
 /* --- commands.c: operations at a store that is not ours -------------- */
 
