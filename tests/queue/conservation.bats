@@ -68,6 +68,11 @@ need_small_disks() {
 	    option=unbuffered moment=midway
 }
 
+@test "conservation: ^C and a hangup lose no job that then exits with 0" {
+	trials 6 faults queue=^nats fault=control-c,hangup habit=trap jobs=1 \
+	    moment=job mode=^lines,worker option=^once
+}
+
 @test "conservation: a job that goes round a retry queue is not lost" {
 	trials 6 faults retries=queue destination=file,reader
 }

@@ -17,7 +17,7 @@ setup() {
 	EOF
 }
 
-# bats test_tags=quick,nats
+# bats test_tags=quick,nats,timed
 @test "late output: a job that logs through tee loses nothing" {
 	seq 6 | qpush q
 	run -0 qpop -k -x q bash job
@@ -27,7 +27,7 @@ setup() {
 	assert_eq "$(sort <<<"$output")$stderr" "$(seq 6)"
 }
 
-# bats test_tags=no-nats
+# bats test_tags=no-nats,timed
 @test "late output: --into and a qpush get it, in the order of a key" {
 	seq 6 | qpush q
 	run -0 qpop -P 2 -x --into out q bash job
@@ -37,6 +37,7 @@ setup() {
 	assert_eq "$(qpop -a next)" "$(seq 6)"
 }
 
+# bats test_tags=timed
 @test "late output: a failed job completes its log, and 255 starts no other" {
 	qpush -k key q a
 	qpush q b
@@ -45,6 +46,7 @@ setup() {
 	assert_match "$(<log)" '^[ab]$'
 }
 
+# bats test_tags=timed
 @test "late output: the filter of a worker is awaited at the end" {
 	qpush q a
 	run -0 qpop -P 2 --worker q bash -c 'exec > >(tac | sort)
@@ -52,7 +54,7 @@ setup() {
 	assert_eq "$output$stderr" a
 }
 
-# bats test_tags=no-nats
+# bats test_tags=no-nats,timed
 @test "late output: the waiting job frees its slot" {
 	qpush q 'cat gate &' 'echo first >gate; echo "slot $Q_SLOT"'
 	run -0 qpop -k q sh
@@ -79,6 +81,7 @@ setup() {
 	wait_until 10 eval '[ "$(sort -n "$spawn_out")" = "$(seq 70)" ]'
 }
 
+# bats test_tags=timed
 @test "late output: a slow reader does not use up the wait" {
 	qpush q a
 	qpop -P 2 -x q bash -c 'exec > >(tac); seq 200000; : >ended' | {

@@ -171,7 +171,7 @@ list_waits() {
 	assert_eq "$(count_warnings script -qc 'qpop -aq q false' /dev/null)" 0
 }
 
-# bats test_tags=nats
+# bats test_tags=nats,timed
 @test "snooze: the webhook recipe obeys Retry-After, through a kill of qpop" {
 	local count=20
 	[ -z "${TORTURE-}" ] || count=200

@@ -55,6 +55,9 @@ DESTINATIONS = {
 # These strike the cluster of "propose".  Only a partition leaves no majority.
 CLUSTER_FAULTS = ["partition", "isolate-leader", "kill-leader"]
 
+# These strike a line that was typed into an interactive shell.
+TERMINAL_FAULTS = ["control-c", "hangup"]
+
 # "own" is job.sh itself.  The line- variants read or write without a buffer.
 LANGUAGES = ["own", "sh", "awk", "line-awk", "python", "line-python", "node",
              "ruby", "perl", "sqlite3"]
@@ -66,7 +69,7 @@ FAULT_CHOICES: Choices = {
     "destination": list(DESTINATIONS),
     "fault": ["none", "interrupt", "two-interrupts", "terminate", "kill-qpop",
               "kill-reader", "kill-producer", "reader-exits", "powercut",
-              *CLUSTER_FAULTS],
+              *TERMINAL_FAULTS, *CLUSTER_FAULTS],
     # The fault comes while a job or the reader is held at one message, when the
     # reader has got that far, soon after the start, or after the end.
     "moment": ["job", "reader", "midway", "start", "end"],
@@ -74,8 +77,10 @@ FAULT_CHOICES: Choices = {
     "jobs": ["1", "3"],
     "size": ["short", "long"],
     "keys": ["no", "no", "yes"],
-    # Some jobs fail in their first try, or go round a retry queue.
-    "retries": ["no", "no", "yes", "yes", "queue"],
+    # Some jobs fail in their first try, snooze, or go round a retry queue.
+    "retries": ["no", "no", "yes", "yes", "snooze", "queue"],
+    # Jobs exit with 0 at a signal, or print through a filter that ends later.
+    "habit": ["none", "none", "trap", "filter"],
     "job": LANGUAGES,
     "reader": LANGUAGES,
 }
@@ -95,6 +100,7 @@ class Plan:
     size: str
     keys: str
     retries: str
+    habit: str
     job: str
     reader: str
     share: float        # of the messages, before the one that is held
@@ -127,7 +133,7 @@ class Plan:
     @property
     def ends_reader(self) -> bool:
         return self.fault in ("interrupt", "two-interrupts", "kill-reader",
-                              "reader-exits", "powercut")
+                              "reader-exits", "powercut", *TERMINAL_FAULTS)
 
     @property
     def padding(self) -> int:
@@ -159,11 +165,18 @@ def is_possible(plan: Plan) -> bool:
         (plan.mode.startswith("into"), plan.queue == "named"),
         (not plan.has_command, plan.jobs == "1" and plan.retries == "no"),
         (plan.job != "own", plan.has_command),
+        (plan.habit != "none", plan.has_command and plan.job == "own"),
+        # qpop waits for a filter only if the output passes through qpop.
+        (plan.habit == "filter", plan.mode not in ("worker", "results")),
+        (plan.habit == "filter" and plan.commands_print_freely,
+         plan.jobs != "1"),
+        (plan.fault in TERMINAL_FAULTS, not plan.has_small_disk),
         (plan.job in ("awk", "sqlite3"), plan.mode != "worker"),
         (plan.reader != "own", plan.has_shell_reader),
         (plan.retries == "queue", plan.queue == "named" and plan.keys == "no"
          and plan.fault != "powercut"),
-        (plan.retries == "queue" and plan.mode == "worker", plan.job == "own"),
+        (plan.retries in ("snooze", "queue") and plan.mode == "worker",
+         plan.job == "own"),
         (plan.destination == "filling-disk", plan.has_command),
         (plan.moment == "midway", plan.has_shell_reader or to_cluster),
         (plan.moment == "midway", plan.fault != "kill-producer"),

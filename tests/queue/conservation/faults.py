@@ -20,8 +20,10 @@ from lab import (JOB, PATIENCE_S, Finding, Lab, Shell, name_process,
 from losses import LOSSES
 
 QPOP_OPTIONS = {"unbuffered": "-u", "once": "-m"}
+RETRY_NOTES = {"yes": "fail", "snooze": "snooze", "queue": "postpone"}
 AWAIT_READER = 'until [ -s "$NOTES/reader" ]; do sleep 0.001; done; '
 KEYS = 3
+LINGER_S = 3        # qpop waits this long for the filter of a job.
 GIVE_UP_S = 0.3     # So long does propose wait in a partition.
 ROOMY_DISK_PAGES = 400     # Just over 1 MiB stay free.
 USAGE_STATUS = 64
@@ -36,13 +38,15 @@ class FaultTrial:
         self.shell = shell
         self.notes = shell.notes
         self.queue = "-"
+        self.began = time.monotonic()
         self.cluster: Cluster | None = None
         self.members: list[str] = []
         self.qpush = "qpush -K =" if plan.keys == "yes" else "qpush"
         if plan.retries == "queue":
             self.qpush += " -I 1::"
         shell.variables |= {"JOB_LANGUAGE": plan.job,
-                            "READER_LANGUAGE": plan.reader}
+                            "READER_LANGUAGE": plan.reader,
+                            "HABIT": plan.habit}
         self.numbers = range(1, plan.count + 1)
         self.retried_numbers = range(3, plan.count, 7)
         self.input = "".join(map(self.format_input, self.numbers))
@@ -79,7 +83,7 @@ class FaultTrial:
         if plan.queue != "temporary":
             self.fill_queue()
         if plan.retries != "no":
-            verb = "fail" if plan.retries == "yes" else "postpone"
+            verb = RETRY_NOTES[plan.retries]
             for number in self.retried_numbers:
                 (self.notes / f"{verb}-{number}").write_text("once\n")
         if plan.destination == "filling-disk":
@@ -241,12 +245,19 @@ class FaultTrial:
                 os.killpg(line.pid, signal.SIGINT)
                 time.sleep(self.plan.pause_s)
 
+    def start_line(self) -> "subprocess.Popen[bytes]":
+        line = self.shell.start(self.write_line())
+        self.feed(line)
+        return line
+
+    def finish_line(self, line: "subprocess.Popen[bytes]") -> None:
+        self.shell.finish(line)
+
     def play(self) -> dict[str, int]:
         """Return the status of each program; there is none after a cut."""
         os.mkfifo(self.notes / "gate")
         with open(self.notes / "gate", "r+b", buffering=0) as gate:
-            line = self.shell.start(self.write_line())
-            self.feed(line)
+            line = self.start_line()
             self.await_moment(line)
             self.strike(line)
             for note in self.notes.glob("hold-*"):
@@ -254,7 +265,7 @@ class FaultTrial:
             gate.write(b"\n" * 100)
             if self.plan.destination == "qpush":
                 self.shell.run("qctl set next max-messages=0")
-            self.shell.finish(line)
+            self.finish_line(line)
         if self.plan.has_small_disk:
             self.shell.run("rmdir out && mv saved out")
         statuses = read_text(self.notes / "statuses").split()
@@ -342,6 +353,11 @@ class FaultTrial:
         plan = self.plan
         if not lost:
             return []
+        # Only a machine that stalls makes a filter so late.
+        if plan.habit == "filter" and \
+                time.monotonic() - self.began > LINGER_S and \
+                "output may be missing" in self.shell.read_errors():
+            return ["late"]
         losses = [loss for loss in LOSSES
                   if loss.applies(plan) and loss.fits(plan, lost)]
         limit = sum(loss.limit(plan) for loss in losses)

@@ -10,6 +10,8 @@
 # $JOB_LANGUAGE and $READER_LANGUAGE name a program of programs/, which then does
 # the printing.  Those are written as people write them: none checks its writes.
 # With $ANSWERS they are workers, and $PAUSE is their time for a message.
+# With HABIT=trap a job exits with 0 at a signal, and with HABIT=filter it prints
+# through a filter that outlives it.
 #
 # A message is "<NUMBER:PADDING>".  The files are in the directory $NOTES:
 #
@@ -19,6 +21,7 @@
 #	fail-NUMBER		the job fails once if this file is not empty
 #	bad-NUMBER		the job always fails
 #	postpone-NUMBER		the job goes once through the queue "retry"
+#	snooze-NUMBER		the job snoozes once, and exits with 0
 #	fill-job		the number at which 2 MiB more fill a small disk
 #	done			the numbers of the jobs that have succeeded
 #	read			the messages that the reader has handled
@@ -91,9 +94,22 @@ run_job() {
 		postpone
 		return
 	fi
+	if [ -s "$NOTES/snooze-$number" ]; then
+		: >"$NOTES/snooze-$number"
+		qctl snooze 5ms
+		return
+	fi
 	! is_at fill-job || head -c 2M /dev/zero >out/other 2>/dev/null
 	print_message && echo "$number" >>"$NOTES/done"
 }
+
+case $1:${HABIT-} in
+reader:*) ;;
+*:trap)	trap 'exit 0' HUP INT TERM ;;
+*:filter)
+	HABIT=none exec bash -c 'exec > >(sleep 0.005; exec cat); exec sh "$@"' \
+	    bash "$0" "$@" ;;
+esac
 
 role=$1 label=''
 shift

@@ -16,10 +16,11 @@ from collections import Counter
 from pathlib import Path
 
 from changes import CHANGE_CHOICES, ChangeTrial, make_story
-from draws import FAULT_CHOICES, Choices, draw, make_plan
+from draws import FAULT_CHOICES, TERMINAL_FAULTS, Choices, draw, make_plan
 from faults import FaultTrial
 from lab import Finding, Lab, Shell
 from losses import LOSSES
+from terminal import TerminalTrial
 
 ERROR_LINES = 12
 
@@ -50,6 +51,8 @@ def draw_trial(lab: Lab, kind: str, pins: list[str],
         story = draw(narrow_choices(CHANGE_CHOICES, pins), seed, make_story)
         return story, ChangeTrial(story, lab.open_shell(False))
     plan = draw(narrow_choices(FAULT_CHOICES, pins), seed, make_plan)
+    if plan.fault in TERMINAL_FAULTS:
+        return plan, TerminalTrial(plan, lab, lab.open_shell(False))
     return plan, FaultTrial(plan, lab, lab.open_shell(plan.fault == "powercut"))
 
 
