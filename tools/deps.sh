@@ -50,6 +50,10 @@ packages() {
 	test	-		ruby
 	test	-		ruby-redis
 	test	ssh		openssh-client
+	test	rsync		rsync
+	test	-		git
+	test	-		e2fsprogs
+	test	-		xfsprogs
 	test	zsh		zsh
 	test	xz		xz-utils
 	lint	clang		clang

@@ -43,8 +43,10 @@ resizes() { repeated $((n / 4)) 'os.pwrite(fd, b"x", 0); os.ftruncate(fd, 9 + i 
 saves() { repeated $((n / 50)) 'f = open("data/file", "wb", 0); f.write(b"x"); os.fsync(f)'; }
 replacements() { rate $((n / 50)) partsim exec n1 ./files synced $((n / 50)); }
 
+use_release() { PATH=$old:$PATH; }
+
 cost() {	# title measurement
-	versus "$1" '>= 0.9' "$2" "PATH=\$old:\$PATH; $2"
+	versus "$1" '>= 0.9' "$2" "use_release; $2"
 }
 
 about 'Ours is a loop on a node with a disk; the peer is the same under dsutils 0.6.0.'

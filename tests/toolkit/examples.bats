@@ -39,7 +39,7 @@ replay() {
 # bats test_tags=timed
 @test "examples: dsutils-consensus(7)" { replay man/dsutils-consensus.7; }
 # bats test_tags=slow
-@test "examples: dsutils-stores(7)" { need_hosts; replay man/dsutils-stores.7; }
+@test "examples: dsutils-stores(7)" { need_disks; replay man/dsutils-stores.7; }
 # bats test_tags=timed
 @test "examples: dsutils-recipes(7)" { need_hosts; replay man/dsutils-recipes.7; }
 @test "examples: qpush(1)" { replay man/qpush.1; }
@@ -61,7 +61,7 @@ replay() {
 @test "examples: partsim(1)" { need_hosts; replay man/partsim.1; }
 @test "examples: partsim-proxy(7)" { replay man/partsim-proxy.7; }
 @test "examples: partsim-exec(1)" { need_hosts; replay man/partsim-exec.1; }
-@test "examples: partsim-start(1)" { need_hosts; replay man/partsim-start.1; }
+@test "examples: partsim-start(1)" { need_disks; replay man/partsim-start.1; }
 # bats test_tags=slow
 @test "examples: partsim-ci(7)" {
 	"$REPO/tests/support/peers.sh" postgresql
