@@ -28,6 +28,8 @@ list_rows() {
 	cat <<-'END'
 	sqlite			FULL		unsafe	1	sqlite
 	sqlite			EXTRA		safe	1	sqlite
+	git			-		unsafe	1	git
+	git			sync		safe	1	git
 	mariadb			2		unsafe	1	mariadb
 	mariadb			1		safe	1	mariadb
 	postgresql-powercut	off		unsafe	1	postgresql
@@ -72,6 +74,7 @@ prepare_server() {
 	local ask
 	case $1 in
 	etcd)		unpack etcd-server; ask=(etcd --version) ;;
+	git)		ask=(git --version) ;;
 	mariadb)	unpack mariadb-{server,client}-core; ask=(mariadbd --version) ;;
 	new-nats)	unpack -s sid nats-server; ask=(nats-server --version) ;;
 	old-nats)	unpack -s bookworm nats-server; ask=(nats-server --version) ;;

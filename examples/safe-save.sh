@@ -1,0 +1,90 @@
+#!/bin/bash
+# Does my program save its file safely?  This runs a command again and again, and cuts
+# the power after it and during it.  In a directory without ./data:
+#
+#	partsim run --hosts -n 1 /path/to/safe-save.sh data/FILE COMMAND [ARG ...]
+#
+# The command must save data/FILE once, and exit.  If it needs an existing file, name
+# one in the variable FIRST; the experiment works on a copy.  Without operands, the
+# script tries three ways to save a file from the shell.
+#
+# The status is 1 if a finished save was lost, or the file was left empty or missing,
+# and 2 without a verdict.  Other content counts as that of the interrupted save.
+set -u
+
+# The time of the file tells two saves apart that have the same content.
+describe() { cksum <"$file" && stat -c %y "$file"; } 2>/dev/null
+
+now_ms() { date +%s%3N; }
+
+cut_power() { partsim -q powercut n1 2>/dev/null || exit 2; }
+
+conclude() {
+	echo "$file: $2"
+	exit "$1"
+}
+
+# Once the command has returned, a cut must not change the file.
+cut_after_save() {
+	local began saved
+	began=$(now_ms)
+	partsim exec n1 "$@" || conclude 2 'no verdict: the command failed'
+	save_ms=$(($(now_ms) - began))
+	[ -s "$file" ] || conclude 2 'no verdict: the command did not write this file'
+	saved=$(describe)
+	cut_power
+	[ "$(describe)" = "$saved" ] ||
+	    conclude 1 'UNSAFE: a power cut after a save lost that save'
+}
+
+# Print the unsynced changes that the last cut has kept; a real cut may lose them.
+find_doubt() {
+	partsim log | tac | sed '/ powercut n1 /q' | grep -v O_SYNC |
+	    sed -En 's/.* (kept|spared) n1 # //p' | head -n 1
+}
+
+# cut_during_saves delay command ...: the file must survive, old or new.
+cut_during_saves() {
+	local loop='echo; while "$@" >/dev/null; do :; done; echo failed'
+	{
+		read -r
+		partsim -q wait "$1"
+		cut_power
+		! read -r || conclude 2 'no verdict: the command failed after a power cut'
+	} < <(partsim exec n1 sh -c "$loop" sh "${@:2}")
+	[ -s "$file" ] || conclude 1 'UNSAFE: a power cut during a save destroyed the file'
+}
+
+# try file command ...
+try() (
+	file=$1
+	shift
+	[ -z "${FIRST-}" ] || cp -- "$FIRST" "$file" || exit 2
+	cut_after_save "$@"	# This may create the file, and the next replaces it.
+	cut_after_save "$@"
+	doubt=$(find_doubt)
+	# A cut catches any sync within 100 ms, so these steps leave no gap.
+	cuts=$((8 + save_ms / 50))
+	for ((i = 0; i < cuts; i++)); do
+		cut_during_saves $((i * save_ms / cuts))ms "$@"
+	done
+	[ -z "$doubt" ] || conclude 2 "no verdict: partsim could not undo $doubt"
+	conclude 0 "safe in $((cuts + 2)) power cuts"
+)
+
+if [[ $# -eq 1 || ${1-data/file} != */* ]]; then
+	echo "usage: ${0##*/} [new-directory/file command [arg ...]]" >&2
+	exit 64
+fi
+partsim disk --strict n1 "$(dirname -- "${1-data/file}")" || exit
+if [ $# -gt 0 ]; then
+	try "$@"
+	exit
+fi
+
+# The file is empty from the ">" until the sync.
+try data/in-place sh -c 'cd data; date >in-place; sync in-place .'
+# The data is on the disk, but its new name is not.
+try data/renamed sh -c 'cd data; date >new; sync new; mv new renamed'
+# The right way also syncs the directory.
+try data/right sh -c 'cd data; date >new; sync new; mv new right; sync .'
