@@ -129,7 +129,7 @@ milliseconds(void)
 	int64_t ms = opt_duration(NUM_NS_PER_MS) / NUM_NS_PER_MS;
 
 	if (ms > ELECTION_MAX_MS)
-		opt_refuse("at most 1m");
+		opt_refuse("must be at most 1m");
 	return ms;
 }
 
@@ -174,7 +174,7 @@ one_option(struct options *o, int ch)
 		break;
 	case 'i':
 		if (cluster_parse_id(optarg, &o->id) == -1)
-			opt_refuse("not a node");
+			opt_refuse("not a node name, such as n2");
 		break;
 	case 'l':
 		o->links = true;

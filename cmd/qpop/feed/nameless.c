@@ -63,7 +63,7 @@ report_no_qpush(const struct nameless_request *request)
 	if (errno == ESRCH)
 		opt_usage_because(request->usage, "no queue is named, and no "
 		    "qpush has joined" MEETING_FORMS);
-	err(EX_OSERR, "cannot meet qpush");
+	err(EX_OSERR, "cannot connect to the qpush in this pipeline");
 }
 
 static void

@@ -176,8 +176,8 @@ static void
 check_change(const struct client *c, const redisReply *r)
 {
 	if (client_begun(c) && r->type == REDIS_REPLY_ERROR)
-		errx(EX_UNKNOWN, "%s; a part may be done: run the same "
-		    "command again", r->str);
+		errx(EX_UNKNOWN, "%s; the change may be incomplete: run the "
+		    "same command again", r->str);
 	reply_check(r);
 }
 
@@ -242,13 +242,13 @@ describe(struct client *c, const redisReply *members, uint64_t id,
 	*cl = (struct cluster){ .id = id, .state = CLUSTER_JOINING };
 	if (strlen(info_field(r->str, "cluster", cl->name,
 	    sizeof(cl->name))) != CLUSTER_NAME_LEN)
-		errx(EX_SOFTWARE, "unexpected answer");
+		errx(EX_SOFTWARE, "the node sent an unexpected answer");
 	freeReplyObject(r);
 	(void)strlcpy(cl->address, address, sizeof(cl->address));
 	for (i = 0; i < members->elements && i < CLUSTER_NODES_MAX; i++) {
 		if (cluster_parse_id(members->element[i]->element[0]->str,
 		    &cl->voters[i]) == -1)
-			errx(EX_SOFTWARE, "unexpected answer");
+			errx(EX_SOFTWARE, "the node sent an unexpected answer");
 		(void)strlcpy(cl->addresses[i], address_of(members->element[i]),
 		    sizeof(cl->addresses[i]));
 		cl->voters_cnt++;
@@ -415,7 +415,8 @@ replace(struct client *c, const struct options *opt, uint64_t old, uint64_t id,
 	struct cluster cl;
 
 	if (old == id)
-		errx(EX_USAGE, "the new node must have another number");
+		errx(EX_USAGE,
+		    "the new node's number must differ from the old node's");
 	check_address(members, id, address);
 	freeReplyObject(members);
 	if (!there && !voter && !directory_replaces(opt, id, old))
@@ -467,7 +468,7 @@ ctl_member(struct client *c, const struct options *opt, int argc, char *argv[])
 		ctl_usage("add, promote, demote and remove take one node, "
 		    "and replace takes two");
 	if (argc == 3 && cluster_parse_id(argv[1], &old) == -1)
-		errx(EX_USAGE, "%s: not a node", argv[1]);
+		errx(EX_USAGE, "%s: not a node name, such as n2", argv[1]);
 	if (cluster_parse_member(argv[argc - 1], &id, address) == -1)
 		errx(EX_USAGE, "%s: not a node, or nK=" SOCK_TCP_FORM, argv[argc - 1]);
 	if (argc == 3)

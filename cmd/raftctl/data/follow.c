@@ -37,7 +37,7 @@ value_file(const redisReply *value)
 
 	if (fd == -1 || (value != NULL && fsdur_pwrite_all(fd, value->str,
 	    value->len, 0) == -1))
-		err(EX_OSERR, "a file for the value");
+		err(EX_OSERR, "cannot create a temporary file for the value");
 	return fd;
 }
 

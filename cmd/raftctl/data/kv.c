@@ -93,8 +93,8 @@ read_value(struct buf *b)
 			err(EX_IOERR, "stdin");
 		b->len += (size_t)n;
 		if (b->len > FSM_VALUE_MAX)
-			errx(EX_DATAERR, "a value has at most %d bytes",
-			    FSM_VALUE_MAX);
+			errx(EX_DATAERR, "the value is too long (limit: %d "
+			    "bytes)", FSM_VALUE_MAX);
 	} while (n != 0);
 }
 

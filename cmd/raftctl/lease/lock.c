@@ -349,7 +349,7 @@ get(struct claim *cl)
 {
 	cl->ttl_ns = cl->opt->ttl_ns > 0 ? cl->opt->ttl_ns : TTL_NS;
 	if (cl->ttl_ns < TTL_MIN_NS)
-		errx(EX_USAGE, "-t: at least 500ms");
+		errx(EX_USAGE, "-t must be at least 500ms");
 	make_owner(cl);
 	ctl_catch();
 	obtain(cl);
@@ -390,8 +390,8 @@ run(struct client *c, const struct options *opt, const char *name,
 	client_drop(c);			/* two processes cannot share it */
 	rc = lease_run(l, argv, &renewal, opt->quiet);
 	if (!lease_empty(l)) {
-		warnx("%s: the command left processes that cannot be ended; the "
-		    "lock is held until its time is over", name);
+		warnx("%s: the command left processes that cannot be ended; "
+		    "the lock is held until it expires", name);
 		return EX_UNKNOWN;
 	}
 	client_use_learnt(c);
@@ -419,7 +419,8 @@ hold(struct client *c, const struct options *opt, const char *name)
 	struct claim cl = { .client = c, .opt = opt, .name = name };
 
 	if (opt->ttl_ns == 0)
-		ctl_usage("lock --hold: for how long at most? -t ttl");
+		ctl_usage("lock --hold needs -t ttl, the time after which the "
+		    "lock expires");
 	get(&cl);
 	if (printf("%" PRId64 "\n", cl.token) < 0 || fflush(stdout) == EOF) {
 		warn("stdout");
@@ -429,7 +430,7 @@ hold(struct client *c, const struct options *opt, const char *name)
 	}
 	if (boot_now_ns() < cl.sent_ns + cl.ttl_ns)
 		return EX_OK;
-	warnx("%s: lost before the token was printed", name);
+	warnx("%s: the lock was lost before the token was printed", name);
 	return EX_UNKNOWN;
 }
 
@@ -487,8 +488,8 @@ ctl_unlock(struct client *c, const struct options *opt, int argc, char *argv[])
 	freeReplyObject(done);
 	freeReplyObject(r);
 	if (rc == EX_NO && !opt->quiet)
-		warnx("%s: not held with token %s; it may have been somebody "
-		    "else's since", argv[0], argv[1]);
+		warnx("%s: not held with token %s; the lock may have expired "
+		    "and passed to another client", argv[0], argv[1]);
 	return rc;
 }
 
@@ -597,7 +598,7 @@ ctl_elect(struct client *c, const struct options *opt, int argc, char *argv[])
 	if (argc == 1)
 		return show_elected(c, argv[0]);
 	if (opt->value != NULL && opt->value[0] == '\0')
-		errx(EX_USAGE, "-m: an empty value elects nobody");
+		errx(EX_USAGE, "-m: the value must not be empty");
 	if (gethostname(host, sizeof(host) - 1) == -1)
 		err(EX_OSERR, "gethostname");
 	(void)snprintf(self, sizeof(self), "%s:%d", host, (int)getpid());
