@@ -117,8 +117,10 @@ note_tcp(void *census, const struct inet_diag_msg *s)
 static void
 note_unix(void *census, uint32_t inode, uint32_t peer_inode)
 {
-	note_names(census, inode, (struct name){ .words[5] = inode },
-	    (struct name){ .words[5] = peer_inode });
+	const struct name self = { .words[5] = inode };
+	const struct name peer = { .words[5] = peer_inode };
+
+	note_names(census, inode, self, peer);
 }
 
 /* The sockets of the nodes, by their names; none unless two nodes have some. */
