@@ -65,8 +65,9 @@ static bool
 is_this_job(const struct queue_message *message)
 {
 	char text[48];
+	size_t len = num_format_u64(message->seq, text);
 
-	if (!variable_equals("Q_SEQ", text, num_format_u64(message->seq, text)))
+	if (!variable_equals("Q_SEQ", text, len))
 		return false;
 	(void)snprintf(text, sizeof(text), "%" PRId64 ".%09" PRId64,
 	    message->ts_ns / NUM_NS_PER_S, message->ts_ns % NUM_NS_PER_S);

@@ -50,6 +50,8 @@ struct relay_channel {
 	uint64_t flush_end;	/* Where in stdout the flush is complete. */
 };
 
+TAILQ_HEAD(relay_channels, relay_channel);
+
 struct relay {
 	struct buf outgoing;
 	uint64_t written;	/* Bytes written to stdout so far. */
@@ -61,7 +63,7 @@ struct relay {
 	bool to_terminal;
 	bool mixed_binary;	/* Other output came in the middle of some. */
 	bool is_serial;
-	TAILQ_HEAD(, relay_channel) channels;
+	struct relay_channels channels;
 	size_t orphans_cnt, orphans_max;
 };
 
