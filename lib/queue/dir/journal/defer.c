@@ -83,7 +83,7 @@ defer_claim(struct txn *tx, const struct record *claim, struct mono expected_by)
 		.expected_by = expected_by };
 	const struct claimed *rows = claim->rows;
 
-	assert(defer_is_possible(tx, claim));
+	assert(tx->journal->batch_cnt == 1);
 	if (journal_append(tx) == -1)
 		return -1;
 	entry.pos = tx->journal->unsynced.pos;
