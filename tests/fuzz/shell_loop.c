@@ -1,7 +1,7 @@
 /*
  * shell_loop: bytes as a shell script that qpop reads.  The reading always
  * ends, finds no "while read" once stdin has been replaced, and invents no
- * parameter.  A script that shifts is never refused.
+ * parameter.
  *
  * Words:   cmd/qpop/words/script.c cmd/qpop/words/token.c
  */
@@ -24,8 +24,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	script_read(&script);
 	must(!script.skips_last_line);
 	must((script.expands & ~script.mentions & ~SCRIPT_INDIRECT) == 0);
-	if (script_guess_reach(&script) == SCRIPT_FIXED)
-		must(!script.shifts || strstr(script.text, "shift") == NULL);
 	buf_release(&text);
 	return 0;
 }

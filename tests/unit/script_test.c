@@ -1,6 +1,6 @@
 /*
  * script: what qpop concludes from a shell script.  qpop -b may refuse a script
- * that is FIXED, so a row of another kind must never become that.
+ * that is FIXED, so no row may ever become that, or cease to be it.
  */
 
 #include "cmd/qpop/words/script.h"
@@ -51,9 +51,18 @@ static const struct row {
 	{ FIXED, FIRST, "case $1 in a) ;; esac" COPY },
 	{ FIXED, FIRST, "trap 'rm x' 0" COPY },
 	{ FIXED, FIRST, "text=\"now waiting for $1\"" COPY },
+	{ FIXED, FIRST, "n=3\n\tfor ((i = 0; i < n; i++)); do :; done" COPY },
+	{ FIXED, FIRST, "perl -e 'print lc($_) . 1'" COPY },
+	{ FIXED, FIRST, "echo \"(1) source is $1\"" COPY },
+	{ FIXED, FIRST, "# << wait for it" COPY },
+	{ FIXED, FIRST, "x=\"a b\" . ./library" COPY },
+	{ FIXED, FIRST, "title=\"the night\" shift" COPY },
+	{ FIXED, FIRST, "function log { for x; do :; done; }; gzip $1" },
+	{ FIXED, FIRST, "grep -f <(ls) $1 for" },
 
 	{ PERHAPS, 0, "awk '{print $1}' | jq . -" },
 	{ PERHAPS, 0, "echo ${#1} for '$1'" },
+	{ PERHAPS, FIRST, "key=${Q_KEY%% #*}; jq . $1 >$2" },
 	{ PERHAPS, FIRST, "shift" COPY },
 	{ PERHAPS, FIRST, "if (:) then shift; fi" COPY },
 	{ PERHAPS, FIRST, "echo \"$@\"" COPY },

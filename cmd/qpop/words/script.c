@@ -8,8 +8,11 @@
 
 #include "script.h"
 
+#include <err.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "lib/exits.h"
 #include "shell.h"
 #include "token.h"
 
@@ -18,6 +21,7 @@
 /* The name of a command may follow these words. */
 #define PREFIXES	"if|then|elif|else|while|until|do|{|!|time|command|" \
 			"builtin"
+#define UNCLEAR		"eval|trap|alias|case"
 
 enum reader {
 	READER_NONE,
@@ -145,7 +149,7 @@ note_command(const struct scanner *scanner)
 	script->shifts |= is_word(scanner, "shift?(?(&)>*)");
 	script->loops |= is_word(scanner, "@(for|select|until|while)");
 	script->reads_file |= is_word(scanner, "@(.|source)");
-	script->is_unclear |= is_word(scanner, "@(eval|trap|alias|case)");
+	script->is_unclear |= is_word(scanner, "@(" UNCLEAR ")");
 	if (is_word(scanner, "for") && !start_matches(scanner->token.rest,
 	    "*([ \t])@([(]|+([! \t\n;])+([ \t])in)*"))
 		script->expands |= SCRIPT_INDIRECT;
@@ -356,72 +360,90 @@ scan_list(struct scanner *scanner)
 	return first;
 }
 
+/* --- the refusal of a batch ---------------------------------------------- */
+
+static unsigned int
+find_parameters(const char *text)
+{
+	unsigned int parameters = 0;
+
+	while ((text = strchr(text, '$')) != NULL)
+		parameters |= find_parameter(++text);
+	return parameters;
+}
+
+/*
+ * qpop must refuse the same scripts as its releases: more would break a user's
+ * line, and fewer would lose messages.  So this rule must not become smarter.
+ * It splits the code at blanks and separators, and knows no grammar.
+ */
+static bool
+is_fixed(const struct token *token)
+{
+	const char *text = token->text;
+	char *code = token->code, *command, *rest;
+	unsigned int used = find_parameters(code);
+	bool mentions_shift = strstr(text, "shift") != NULL;
+	bool has_doubt = token->met_rare_quoting || (used & SCRIPT_ALL) != 0 ||
+	    (used & SCRIPT_NUMBERED) == 0 || matches(code, "*[!<]<<[!<]*");
+
+	while ((command = strsep(&code, TOKEN_SEPARATORS "`")) != NULL) {
+		const char *word = strtok_r(command, " \t<>", &rest);
+
+		while (word != NULL && matches(word, "@(" PREFIXES "|*=*)")) {
+			has_doubt |= mentions_shift && matches(word, "do");
+			word = strtok_r(NULL, " \t<>", &rest);
+		}
+		if (word == NULL)
+			continue;
+		has_doubt |= matches(word, "@(shift|.|source|" UNCLEAR ")");
+		if (!matches(word, "for") ||
+		    strtok_r(NULL, " \t", &rest) == NULL)
+			continue;
+		word = strtok_r(NULL, " \t", &rest);
+		if (word == NULL || matches(word, "do"))
+			return false;
+	}
+	/* A doubt counts only if some word, even in a text, could reach all. */
+	if (mentions_shift || (find_parameters(text) & SCRIPT_ALL) != 0 ||
+	    matches(text, "*for *") || matches(text, "*. *") ||
+	    matches(text, "*source *"))
+		return !has_doubt;
+	return true;
+}
+
 void
 script_read(struct script *script)
 {
 	struct scanner scanner = { .script = script };
 
 	scanner.token = (struct token){ script->text, on_parameter,
-	    on_substitution, .arg = &scanner };
+	    on_substitution, .arg = &scanner, .text = script->text,
+	    .code = strdup(script->text) };
+	if (scanner.token.code == NULL)
+		err(EX_OSERR, NULL);
 	script->skips_last_line = scan_list(&scanner) == READER_LOOP;
 	if (scanner.token.kind != TOKEN_END || scanner.token.met_rare_quoting)
 		script->is_unclear = true;
-	for (const char *at = script->text; *at != '\0'; at++)
-		if (*at == '$')
-			script->mentions |= find_parameter(at + 1);
-}
-
-/* Is there a word that may reach the arguments, as in "$(date) shift"? */
-static bool
-begins_with_keyword(const char *at)
-{
-	while (start_matches(at, "*([ \t<>])@(" PREFIXES ")[ \t]*") &&
-	    !start_matches(at, "do[ \t]*"))
-		at += strcspn(at, " \t") + 1;
-	at += strspn(at, " \t");
-	/* A "for" with only one word after it, which may have quotes. */
-	if (start_matches(at, "for+([ \t<>])*([! \t])@(['\\\\]*|"
-	    "[! \t]*([ \t<>])?(do*|[\n;&|()#]*))"))
-		return true;
-	return start_matches(at, "@(do|shift|.|source|eval|trap|alias|case)"
-	    "?([ \t\n;&|()<>]*)");
-}
-
-/*
- * qpop may refuse SCRIPT_FIXED, but must run all that a release runs.  So these
- * doubts rest on the plain text, and none may be removed.
- */
-static bool
-leaves_doubt(const struct script *script)
-{
-	const char *text = script->text;
-
-	if ((script->mentions & SCRIPT_ALL) == 0 &&
-	    !matches(text, "*@(for[ \t]|shift|. |source )*"))
-		return false;
-	for (const char *at = text; (at = strpbrk(at, ")<>=")) != NULL; at++) {
-		size_t len = *at == '=' ? strcspn(at, " \t") : 1;
-
-		if (begins_with_keyword(at + len))
-			return true;
-	}
-	return script->shifts || script->reads_file || script->is_unclear ||
-	    (script->expands & SCRIPT_NUMBERED) == 0 ||
-	    (script->loops && strstr(text, "shift") != NULL) ||
-	    matches(text, "*[!<]<<[!<]*");
+	while (scanner.token.kind != TOKEN_END)
+		(void)scan_list(&scanner);
+	script->mentions = find_parameters(script->text);
+	script->is_fixed = is_fixed(&scanner.token);
+	free(scanner.token.code);
 }
 
 enum script_reach
 script_guess_reach(const struct script *script)
 {
+	bool reaches_all = (script->expands & SCRIPT_ALL) != 0 ||
+	    (script->shifts && script->loops);
+
 	if ((script->mentions & SCRIPT_NUMBERED) == 0)
 		return SCRIPT_NOT_FIXED;
-	if ((script->expands & SCRIPT_ALL) != 0 ||
-	    (script->shifts && script->loops)) {
-		/* "$@" may serve only a log, while $2 names the output. */
-		if ((script->expands & SCRIPT_LATER) != 0)
-			return SCRIPT_PERHAPS_FIXED;
+	if (script->is_fixed)
+		return SCRIPT_FIXED;
+	/* "$@" may serve only a log, while $2 names the output. */
+	if (reaches_all && (script->expands & SCRIPT_LATER) == 0)
 		return SCRIPT_NOT_FIXED;
-	}
-	return leaves_doubt(script) ? SCRIPT_PERHAPS_FIXED : SCRIPT_FIXED;
+	return SCRIPT_PERHAPS_FIXED;
 }

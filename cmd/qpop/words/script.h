@@ -32,6 +32,7 @@ struct script {
 	unsigned int mentions;	/* These may be in quotes or comments. */
 	bool is_unclear;	/* Quoted text may be code, as with eval. */
 	bool shifts, loops;
+	bool is_fixed;		/* See SCRIPT_FIXED. */
 	bool reads_file;	/* The file's commands see the arguments. */
 	bool sets_arguments;	/* With "set --", or for a function. */
 	bool skips_last_line;	/* "while read" reads its standard input. */

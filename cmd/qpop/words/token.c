@@ -16,6 +16,18 @@ skip_past(const char *at, char byte)
 	return *at == '\0' ? at : at + 1;
 }
 
+/* These bytes are only text to the shell.  Return their end. */
+static const char *
+mask(const struct token *token, const char *at, size_t len)
+{
+	bool joins_lines = len == 2 && strncmp(at, "\\\n", len) == 0;
+
+	if (!token->met_rare_quoting)
+		memset(token->code + (at - token->text),
+		    joins_lines ? ' ' : '_', len);
+	return at + len;
+}
+
 static void
 copy_without_quotes(char *word, const char *at, size_t at_len)
 {
@@ -46,7 +58,7 @@ static const char *
 read_expansion(struct token *token, const char *at)
 {
 	if (at[0] == '\\' && at[1] != '\0')
-		return at + 2;
+		return mask(token, at, 2);
 	if (at[0] == '$' && at[1] == '(')
 		return read_substitution(token, at + 2);
 	if (at[0] == '`' || (at[0] == '$' && at[1] == '\''))
@@ -109,8 +121,13 @@ read_word(struct token *token, const char *start)
 			in_quotes = !in_quotes;
 		else if (*at == '}' || (*at == '$' && at[1] == '{'))
 			in_braces = *at == '$';
+		/* Releases take the " #" of ${line%% #*} for a comment. */
+		if (in_braces && !in_quotes && strncmp(at, " #", 2) == 0)
+			(void)mask(token, at, strcspn(at, "\n"));
 		if (*at == '\'' && !in_quotes)
-			at = skip_past(at + 1, '\'');
+			at = mask(token, at, skip_past(at + 1, '\'') - at);
+		else if (in_quotes && strchr(TOKEN_SEPARATORS, *at) != NULL)
+			at = mask(token, at, 1);
 		else
 			at = read_expansion(token, at);
 	}
@@ -120,12 +137,12 @@ read_word(struct token *token, const char *start)
 }
 
 static const char *
-skip_blanks_and_comment(const char *at)
+skip_blanks_and_comment(const struct token *token, const char *at)
 {
 	at += strspn(at, " \t");
 	while (at[0] == '\\' && at[1] == '\n')
-		at += 2 + strspn(at + 2, " \t");
-	return *at == '#' ? strchrnul(at, '\n') : at;
+		at = mask(token, at, 2) + strspn(at + 2, " \t");
+	return *at == '#' ? mask(token, at, strcspn(at, "\n")) : at;
 }
 
 void
@@ -143,7 +160,7 @@ token_next(struct token *token)
 		{ "\n", TOKEN_SEPARATOR }, { "", TOKEN_END },
 	};
 	const struct operator *row = operators;
-	const char *at = skip_blanks_and_comment(token->rest);
+	const char *at = skip_blanks_and_comment(token, token->rest);
 
 	if (!ends_word(at, at)) {
 		read_word(token, at);

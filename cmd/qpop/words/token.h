@@ -10,6 +10,7 @@
 #include <stdbool.h>
 
 #define TOKEN_WORD_SIZE	64U	/* A longer word is cut. */
+#define TOKEN_SEPARATORS	";&|()\n"
 
 enum token_kind {
 	TOKEN_END,
@@ -22,7 +23,7 @@ enum token_kind {
 	TOKEN_CLOSE,
 };
 
-/* The caller sets the first four fields, and clears the others. */
+/* The caller sets the first six fields, and clears the others. */
 struct token {
 	const char *rest;	/* The text after this token. */
 	/* The shell expands a "$", which this text follows. */
@@ -30,6 +31,9 @@ struct token {
 	/* This must read the tokens of a $(command) or `command`. */
 	void (*on_substitution)(void *arg);
 	void *arg;
+	const char *text;	/* The whole script. */
+	/* In this copy, "_" replaces literal text until met_rare_quoting. */
+	char *code;
 
 	enum token_kind kind;
 	char word[TOKEN_WORD_SIZE];	/* It has no quotes; or "". */
