@@ -88,7 +88,7 @@ need_small_disks() {
 }
 
 @test "conservation: a power cut loses nothing" {
-	need_hosts
+	need_disks
 	trials 20 faults queue=^nats fault=powercut
 	trials 4 faults queue=named fault=powercut moment=end destination=file \
 	    mode=ordered,ordered-batch option=none
@@ -96,7 +96,7 @@ need_small_disks() {
 
 @test "conservation: a queue on NATS loses nothing" {
 	with_nats || skip 'libnats is missing'
-	need_hosts
+	need_disks
 	need_small_disks
 	nats_path
 	trials 20 faults queue=nats

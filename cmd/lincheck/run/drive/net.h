@@ -18,7 +18,7 @@ struct net_node {
 	char name[NETCTL_NAME_MAX + 1];
 	char address[INET6_ADDRSTRLEN];	/* of a host, or "" */
 	bool has_processes, has_servers, has_disk;
-	uint64_t syncs;			/* of written files on its disk */
+	uint64_t syncs;			/* of anything on its disk */
 	bool has_crashed;		/* A server has exited by itself. */
 	int exit_status;		/* of a server that has ended, or -1 */
 	char outputs[NET_OUTPUTS_MAX];	/* The logs of its servers, or "". */

@@ -19,10 +19,10 @@ static const char *const reasons[UNDO_REASONS] = {
 	[UNDO_AIO] = "written with Linux AIO",
 	[UNDO_MAPPED] = "mapped into memory for writing",
 	[UNDO_OUTSIDE] = "linked or moved outside the disk",
-	[UNDO_IMPORTED] = "written before it came onto the disk, and not "
-	    "synced",
-	[UNDO_OTHER_SYNC] = "not synced, but an msync or syncfs of other files "
-	    "followed",
+	[UNDO_IMPORTED] =
+	    "written before it came onto the disk, and not synced",
+	[UNDO_OTHER_SYNC] =
+	    "not synced, but an msync or syncfs of other files followed",
 	[UNDO_RESIZED] = "resized, but not synced",
 	[UNDO_FLUSHED] = "a range was flushed, but the file was not synced",
 	[UNDO_RENAMED] = "renamed over another file, but not synced",
