@@ -106,19 +106,24 @@ follow_advice() { eval "${stderr##*"$1: "}"; }
 	assert_eq "$(raftctl -W 60 tail | xargs)" '1 2 4 5 1 2 4 5'
 }
 
-@test "propose: the advice for a large record also works on NATS" {
+@test "propose: on NATS, the advice takes the refused message and no other" {
 	with_nats || skip 'libnats is missing'
 	trial_cluster -n 1
 	nats_path
 	start_single
-	local line="qpop -a -x $url/q sh -c 'printf \"%0\$0d\n\" 7'"
-	qpush -k key "$url/q" 1 2 1048577 3
+	local line="qpop -f -x $url/q sh -c 'printf \"%0\$0d\n\" 7'"
+	# An older message of another key is ready again after the refusal.
+	qpush -k b "$url/q" 3
+	receipt=$(qpop -W 60 -l 1h "$url/q" | cut -f 1)
+	qpush -k d "$url/q" 1 1048577 2
 	run -0 into_log "$line"
 	assert_eq "$output" '74 65'
-	follow_advice 'into a file'
+	qctl nack "$url/q" "$receipt"
+	qctl close "$url/q"
+	run bash -c "${stderr##*'into a file: '}"
 	assert_file refused 1048577
 	run -0 into_log "$line"
-	assert_eq "$(raftctl -W 60 tail | xargs)" '7 07 007'
+	assert_eq "$(raftctl -W 60 tail | sort | xargs)" '007 07 7'
 }
 
 @test "propose: confirms nothing to -m, or through a filter" {

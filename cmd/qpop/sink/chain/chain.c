@@ -331,26 +331,33 @@ chain_interrupt(void)
 	is_interrupted = true;
 }
 
-/* A server cannot cancel a message that was put back, but qpop can take it. */
+/*
+ * A server cannot cancel a message that was put back, and may deliver others
+ * before it.  So a job postpones those, saves this one, and then stops qpop.
+ */
 static void
 advise_removal(const struct chain_link *link, const char *group, uint64_t seq)
 {
 	const char *path = quote_path(link->path);
 	const char *option = "", *argument = "";
+	const char *goal = "remove it", *command = "qctl cancel", *job = "";
 
 	if (strcmp(group, "main") != 0) {
 		option = " -g ";
 		argument = quote_word(group);
 	}
-	if (!queue_is_directory(link->path))
-		warnx("to move the next message into a file: qpop%s%s %s "
-		    ">>refused", option, argument, path);
-	else if (link->has_batches)
-		warnx("to remove it, add its number to: qctl cancel%s%s %s",
-		    option, argument, path);
+	if (!queue_is_directory(link->path)) {
+		goal = "move it into a file";
+		command = "qpop -aq -r 0 -B 1s --lines";
+		job = " sh -c '[ $Q_SEQ = $0 ] || exit 75; "
+		    "cat >>refused && kill $PPID'";
+	}
+	if (link->has_batches)
+		warnx("to %s, add its number to: %s%s%s %s%s", goal, command,
+		    option, argument, path, job);
 	else
-		warnx("to remove it: qctl cancel%s%s %s %" PRIu64, option,
-		    argument, path, seq);
+		warnx("to %s: %s%s%s %s%s %" PRIu64, goal, command, option,
+		    argument, path, job, seq);
 }
 
 void
