@@ -65,6 +65,12 @@ assert_both_untried() {
 	assert_eq "$(qdepth q)" 0
 }
 
+@test "interrupted: a handler that ignores a second ^C returns its job with 130" {
+	job "trap 'trap \"\" INT; exit 130' INT"
+	interrupt 'qpop -f -x q sh job'
+	assert_both_untried
+}
+
 # bats test_tags=no-nats
 @test "interrupted: -m and a 0 on descriptor 3 finish a message all the same" {
 	interrupt 'qpop -a -m -x q sh job'
