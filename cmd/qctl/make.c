@@ -179,6 +179,7 @@ qctl_create(const struct options *o, int argc, char *argv[])
 	argv[kept] = NULL;
 	if (kept > 1)
 		how.attributes = (const char *const *)argv + 1;
+	queue_set_admin_warner(queue_warn_slow);
 	if (queue_create(argv[0], &how) == -1)
 		die(argv[0], NULL);
 	return EX_OK;
@@ -189,6 +190,7 @@ qctl_rm(const struct options *o, int argc, char *argv[])
 {
 	(void)o;
 	(void)argc;
+	queue_set_admin_warner(queue_warn_slow);
 	if (queue_remove(argv[0]) == -1)
 		die(argv[0], NULL);
 	return EX_OK;

@@ -36,6 +36,9 @@ int	queue_create(const char *path, const struct queue_create *how);
 
 int	queue_remove(const char *path);		/* with all it holds */
 
+/* From now on these two pass their warnings to warn, with the path as arg. */
+void	queue_set_admin_warner(queue_slow warn);
+
 /*
  * Set one attribute by its name in qctl(1), from text; durable on return.
  * EINVAL: no such attribute, or not such a value.

@@ -123,5 +123,6 @@ int	queue_fail(int errnum, const char *format, ...)
 	    __attribute__((format(printf, 2, 3)));
 void	queue_say_nothing(void);	/* the errno that follows is enough */
 bool	queue_interrupted(void);	/* was queue_interrupt() called? */
+queue_slow queue_admin_warner(void);	/* NULL: none was set */
 
 #endif /* LIB_QUEUE_OPS_H */

@@ -448,6 +448,63 @@ NKEY=UDLVVGABQKYQVN6VJP7NHSLEA45A5YLS6PNKMIZFV4BBU2HXA5IRUVAL
 	NATS_JS_DOMAIN='a b' run -64 qdepth $url/q
 }
 
+@test "nats: a domain that does not answer is 69, and a refusal stays 78" {
+	nats_ports
+	printf '%s\n' "listen: 127.0.0.1:$((base + 2))" \
+	    "leafnodes { remotes [ { url: \"nats://127.0.0.1:$((base + 5))\" } ] }" \
+	    >n2.conf
+	restart 2
+	wait_until 30 grep -q 'Server is ready' "$spawn_err"
+	url=nats://127.0.0.1:$((base + 2))
+	NATS_JS_DOMAIN='' spawn qdepth $url/q
+	NATS_JS_DOMAIN=hub run -69 qpop -f -x $url/q true
+	assert_match "$stderr" 'servers are unreachable, or NATS_JS_DOMAIN is wrong$'
+	wait_status 78
+	NATS_JS_DOMAIN=hub DSQUEUE_TIMEOUT=100ms run -69 qdepth $url/q
+	assert_match "$stderr" 'NATS_JS_DOMAIN is wrong; gave up after DSQUEUE_TIMEOUT$'
+
+	jetstream='domain: hub' server_config 1 'no_auth_user: u' \
+	    'accounts { A { users: [ { user: u, password: p } ],' \
+	    'jetstream { max_bytes_required: true } } }'
+	restart 1
+	wait_until 30 answers 1
+	NATS_JS_DOMAIN=hub run -78 qpush nats://127.0.0.1:$((base + 1))/q a
+}
+
+@test "nats: certificates without TLS get one warning" {
+	local warning=' is set, but the connection is not encrypted[^:]*tls://[^:]*$'
+	make_certificate
+	start_single
+	NATS_CA=cert run -0 qpush $url/q a
+	assert_match "$stderr" "^qpush: $url/q: NATS_CA$warning"
+	NATS_CERT=cert NATS_KEY=key run -0 qctl create $url/other partitions=1
+	assert_match "$stderr" "^qctl: $url/other: NATS_CERT$warning"
+	NATS_CA=cert run -0 qctl rm $url/other
+	assert_match "$stderr" "^qctl: $url/other: NATS_CA$warning"
+	NATS_CA='' NATS_CERT='' run -0 qpop $url/q
+	assert_eq "$stderr" ''
+
+	# This server turns TLS on, whatever the address says.
+	server_config 2 "$tls_config"
+	restart 2
+	wait_until 30 grep -q 'Server is ready' "$spawn_err"
+	for scheme in nats tls; do
+		NATS_CA=cert run -0 qpush $scheme://localhost:$((base + 2))/q a
+		assert_eq "$stderr" ''
+	done
+}
+
+@test "nats: an unreadable DSQUEUE_TIMEOUT gets one warning" {
+	start_single
+	DSQUEUE_TIMEOUT=5min run -0 qpush $url/q a
+	assert_eq "$stderr" "qpush: $url/q: DSQUEUE_TIMEOUT=5min is not a duration \
+such as 90s or 5m; using 30s"
+	DSQUEUE_TIMEOUT='' run -0 qpush $url/q a
+	assert_eq "$stderr" ''
+	DSQUEUE_TIMEOUT=5min run -0 qpush directory a
+	assert_eq "$stderr" ''
+}
+
 # The server picks the nonce; one signature in 256 begins with a zero byte.
 # bats test_tags=slow
 @test "nats: a correct NKey is accepted every time" {

@@ -7,6 +7,8 @@
 #	start_cluster		three, n1 to n3, that replicate; $urls names all;
 #				with $PARTSIM_NET set, through partsim: between the
 #				servers, and (node c) between client and server
+#	make_certificate	files cert and key for the name localhost, and the
+#				line $tls_config for a server
 #	api SUBJECT [JSON] [N]	ask the JetStream API of server N, 1 by default
 #	change STREAM JQ	change its configuration, as an administrator would
 #	publish SUBJECT TEXT [HEADER ...]	as another client would
@@ -60,6 +62,14 @@ server_config() {
 	shift
 	printf '%s\n' "server_name: n$n" "listen: 127.0.0.1:$((base + n))" \
 	    "jetstream { store_dir: \"$PWD/store$n\", ${jetstream-} }" "$@" >"n$n.conf"
+}
+
+make_certificate() {
+	command -v openssl >/dev/null || skip 'no openssl'
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
+	    -days 2 -keyout key -out cert -subj /CN=localhost \
+	    -addext subjectAltName=DNS:localhost 2>openssl.err
+	tls_config="tls { cert_file: \"$PWD/cert\", key_file: \"$PWD/key\", timeout: 30 }"
 }
 
 restart() {

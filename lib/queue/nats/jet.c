@@ -37,13 +37,11 @@ static int
 jet_open(struct queue **qp, const char *path, enum queue_mode mode,
     queue_slow slow, const void *slow_arg)
 {
-	struct jet *q = jet_connect(path);
+	struct jet *q = jet_connect(path, slow, slow_arg);
 
 	if (q == NULL)
 		return -1;
 	q->mode = mode;
-	q->warn = slow;			/* nothing here is locked by anybody */
-	q->warn_arg = slow_arg;
 	if ((jet_read(q) == -1 && (errno != ENOTDIR || mode != QUEUE_MEND ||
 	    jet_mend_description(q) == -1)) ||
 	    (mode != QUEUE_READ && jet_finish(q) == -1)) {

@@ -11,7 +11,7 @@
 #include "lib/num.h"
 #include "lib/random.h"
 
-#define SILENCE_DEFAULT	(30 * NUM_NS_PER_S)
+#define SILENCE_DEFAULT_S	30
 
 /* Twelve hexadecimal digits: the server hashes and copies them for each message. */
 static uint64_t
@@ -31,6 +31,7 @@ set_names(struct jet *q, const char *name)
 	snprintf(q->aside, sizeof(q->aside), "dsqaside-%s", q->name);
 	if (domain == NULL)
 		domain = "";
+	q->has_domain = *domain != '\0';
 	if (strpbrk(domain, ".*> \t\r\n") != NULL || snprintf(q->api,
 	    sizeof(q->api), "$JS.%s%sAPI", domain, *domain == '\0' ? "" : ".") >=
 	    (int)sizeof(q->api))
@@ -47,21 +48,60 @@ tell_listener(void *arg, struct line_msg *m)
 	return listener == NULL || listener->arrived(listener->arg, m);
 }
 
+/* A process may connect many times, but it has only one environment. */
+static bool
+is_first_warning(const struct jet *q, enum jet_warning kind)
+{
+	static atomic_uint warned;
+
+	return q->warn != NULL && (atomic_fetch_or(&warned, kind) & kind) == 0;
+}
+
+static void
+read_timeout(struct jet *q)
+{
+	const char *text = line_variable("DSQUEUE_TIMEOUT");
+
+	if (text != NULL && num_duration(text, &q->silence_ns) == 0)
+		return;
+	q->silence_ns = SILENCE_DEFAULT_S * NUM_NS_PER_S;
+	if (text != NULL && is_first_warning(q, JET_WARN_TIMEOUT))
+		jet_warn(q, JET_WARN_TIMEOUT, "DSQUEUE_TIMEOUT=%.40s is not a "
+		    "duration such as 90s or 5m; using %ds", text,
+		    SILENCE_DEFAULT_S);
+}
+
+/* Other clients of NATS take these variables for a demand for TLS. */
+static void
+warn_if_unencrypted(struct jet *q)
+{
+	const char *name = "NATS_CA";
+
+	if (line_variable(name) == NULL)
+		name = "NATS_CERT";
+	if (line_variable(name) == NULL || line_is_encrypted(q->line))
+		return;
+	if (is_first_warning(q, JET_WARN_CLEAR))
+		jet_warn(q, JET_WARN_CLEAR, "%s is set, but the connection is "
+		    "not encrypted, so passwords and messages travel in clear; "
+		    "use tls:// to require TLS", name);
+}
+
 struct jet *
-jet_connect(const char *path)
+jet_connect(const char *path, queue_slow warn, const void *warn_arg)
 {
 	struct jet *q = malloc(sizeof(*q));
-	const char *silence = getenv("DSQUEUE_TIMEOUT"), *name;
+	const char *name;
 	const char *at = strstr(path, "://") != NULL ? "" : getenv("DSQUEUE_AT");
 	struct buf address = { 0 }, servers = { 0 };
 	char subject[48];
 
 	if (q == NULL)
 		return NULL;
-	*q = (struct jet){ .nonce = random_word(), .patience = MONO_NEVER };
+	*q = (struct jet){ .nonce = random_word(), .patience = MONO_NEVER,
+	    .warn = warn, .warn_arg = warn_arg };
 	TAILQ_INIT(&q->calls.open);
-	if (silence == NULL || num_duration(silence, &q->silence_ns) == -1)
-		q->silence_ns = SILENCE_DEFAULT;
+	read_timeout(q);
 	snprintf(q->inbox, sizeof(q->inbox), "_INBOX.%" PRIx64 ".", random_word());
 	snprintf(subject, sizeof(subject), "%s>", q->inbox);
 	if (buf_printf(&address, "%s%s", at, path) == -1 ||
@@ -72,6 +112,8 @@ jet_connect(const char *path)
 	    line_listen(q->line, subject) == -1) {
 		jet_disconnect(q);
 		q = NULL;
+	} else {
+		warn_if_unencrypted(q);
 	}
 	buf_release(&address);
 	buf_release(&servers);

@@ -166,7 +166,9 @@ int	jet_bury(struct jet *q, const struct jet_reply *r, uint32_t tries,
 
 /* --- connect.c ------------------------------------------------------- */
 
-struct jet *jet_connect(const char *path);	/* no stream yet */
+/* The stream is not read yet.  warn may be NULL. */
+struct jet *jet_connect(const char *path, queue_slow warn,
+	    const void *warn_arg);
 void	jet_disconnect(struct jet *q);			/* keeps errno */
 
 #endif /* LIB_QUEUE_NATS_STREAM_STREAM_H */

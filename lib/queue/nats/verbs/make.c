@@ -246,7 +246,7 @@ jet_create(const char *path, const struct queue_create *how)
 	struct jet *q;
 	int rc;
 
-	if ((q = jet_connect(path)) == NULL)
+	if ((q = jet_connect(path, queue_admin_warner(), path)) == NULL)
 		return -1;
 	rc = make(q, how != NULL ? how : &(struct queue_create){ 0 });
 	jet_disconnect(q);
@@ -260,7 +260,7 @@ jet_remove(const char *path)
 	bool gone;
 	int rc;
 
-	if ((q = jet_connect(path)) == NULL)
+	if ((q = jet_connect(path, queue_admin_warner(), path)) == NULL)
 		return -1;
 	rc = jet_read(q);
 	gone = rc == -1 && errno == ENOENT;

@@ -35,6 +35,9 @@
 #define INTERRUPTED_NS		(2 * NUM_NS_PER_S)
 #define INTERRUPTED_WORK_NS	(10 * NUM_NS_PER_S)
 
+#define NO_DOMAIN	"the JetStream domain does not answer: either its " \
+			"servers are unreachable, or NATS_JS_DOMAIN is wrong"
+
 enum { READY, BLOCKED, SENT, REFUSED, DONE };
 
 struct asking {
@@ -146,8 +149,12 @@ static void
 give_up(struct jet *q, struct asking *w)
 {
 	const struct jet_ask *ask = w->ask;
+	const char *limit = "";
 	bool unsure = false, refused = false;
 
+	/* A signal or the caller's deadline may have ended the wait earlier. */
+	if (mono_now().ns - w->heard_at.ns >= q->silence_ns)
+		limit = "; gave up after DSQUEUE_TIMEOUT";
 	for (size_t i = 0; i < ask->cnt; i++) {
 		unsure |= w->state[i] != DONE && w->sent[i] > 0;
 		refused |= w->state[i] == REFUSED;
@@ -155,12 +162,15 @@ give_up(struct jet *q, struct asking *w)
 	q->calls.gave_up = true;
 	if ((unsure && ask->change) || ask->errnum == EINPROGRESS)
 		(void)queue_fail(EINPROGRESS, "no answer from the server: "
-		    "it may or may not have been done");
+		    "it may or may not have been done%s", limit);
+	else if (q->has_domain && q->answer == NULL)
+		(void)queue_fail(ECONNRESET, NO_DOMAIN "%s", limit);
 	else if (refused)
 		(void)queue_fail(ECONNRESET, "a server that %s needs is down "
-		    "or busy, or there is no leader", q->stream);
+		    "or busy, or there is no leader%s", q->stream, limit);
 	else
-		(void)queue_fail(ECONNRESET, "the server does not answer");
+		(void)queue_fail(ECONNRESET, "the server does not answer%s",
+		    limit);
 	fail_call(q, w);
 }
 
@@ -599,6 +609,17 @@ jet_explain_refusals(struct jet *q)
 	return true;
 }
 
+/* A leaf node whose hub is away says the same as of an unknown domain. */
+static void
+fail_without_api(struct jet *q, struct asking *w)
+{
+	if (q->has_domain)
+		(void)queue_fail(ECONNRESET, NO_DOMAIN);
+	else
+		(void)queue_fail(ENOTSUP, "JetStream is not enabled there");
+	fail_call(q, w);
+}
+
 int
 jet_ask(struct jet *q, struct jet_ask *ask)
 {
@@ -610,9 +631,7 @@ jet_ask(struct jet *q, struct jet_ask *ask)
 		if (is_unheard(w)) {
 			(void)jet_explain_refusals(q);
 		} else if (q->answer == NULL && mono_passed(w->nobody_end)) {
-			(void)queue_fail(ENOTSUP,
-			    "JetStream is not enabled there");
-			fail_call(q, w);
+			fail_without_api(q, w);
 			break;
 		} else {
 			pump_awaited(q, ask, MONO_NEVER);

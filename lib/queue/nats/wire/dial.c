@@ -21,22 +21,17 @@
 #define SERVERS_MAX	64
 #define SIGNED_LOGIN_TRIES	4
 
-static const char *
-variable(const char *name)
-{
-	const char *value = getenv(name);
-
-	return value == NULL || *value == '\0' ? NULL : value;
-}
-
 /* What nats(1) takes from the environment. */
 static natsStatus
 set_login(natsOptions *opts, const char *nkey)
 {
-	const char *creds = variable("NATS_CREDS"), *user = variable("NATS_USER"),
-	    *password = getenv("NATS_PASSWORD"), *ca = variable("NATS_CA"),
-	    *cert = variable("NATS_CERT"), *key = variable("NATS_KEY"),
-	    *token = user != NULL ? user : variable("NATS_TOKEN");
+	const char *creds = line_variable("NATS_CREDS");
+	const char *user = line_variable("NATS_USER");
+	const char *password = getenv("NATS_PASSWORD");
+	const char *ca = line_variable("NATS_CA");
+	const char *cert = line_variable("NATS_CERT");
+	const char *key = line_variable("NATS_KEY");
+	const char *token = user != NULL ? user : line_variable("NATS_TOKEN");
 	natsStatus s = NATS_OK;
 
 	if (creds != NULL)
@@ -44,7 +39,7 @@ set_login(natsOptions *opts, const char *nkey)
 		    NULL);
 	else if (*nkey != '\0')
 		s = nats.natsOptions_SetNKeyFromSeed(opts, nkey,
-		    variable("NATS_NKEY"));
+		    line_variable("NATS_NKEY"));
 	if (s == NATS_OK && user != NULL && password != NULL)
 		s = nats.natsOptions_SetUserInfo(opts, user, password);
 	else if (s == NATS_OK && token != NULL)
@@ -97,14 +92,15 @@ protect_login(char **url)
 static natsStatus
 log_in(natsConnection **nc, natsOptions *opts)
 {
-	bool signs = variable("NATS_CREDS") != NULL ||
-	    variable("NATS_NKEY") != NULL;
+	bool signs = line_variable("NATS_CREDS") != NULL ||
+	    line_variable("NATS_NKEY") != NULL;
 	int tries_left = signs ? SIGNED_LOGIN_TRIES : 1;
 	natsStatus s;
 
-	do
+	do {
+		libnats_began_tls = false;
 		s = nats.natsConnection_Connect(nc, opts);
-	while (s == NATS_CONNECTION_AUTH_FAILED && --tries_left > 0);
+	} while (s == NATS_CONNECTION_AUTH_FAILED && --tries_left > 0);
 	return s;
 }
 
@@ -156,7 +152,8 @@ connect_failed(natsStatus s)
 		return fail_with(ENOMEM);
 	/* Nor why it cannot open a file. */
 	for (size_t i = 0; s == NATS_SSL_ERROR && i < 3; i++)
-		if ((p = variable(files[i])) != NULL && access(p, R_OK) == -1)
+		if ((p = line_variable(files[i])) != NULL &&
+		    access(p, R_OK) == -1)
 			return queue_fail(ECONNREFUSED, "%s: %s: %s", files[i], p,
 			    strerror(errno));
 	if (s == NATS_NO_SERVER || s == NATS_TIMEOUT || text == NULL ||
@@ -176,7 +173,7 @@ int
 libnats_dial(natsConnection **nc, const char *servers,
     natsConnectionHandler reconnected, natsErrHandler failed, void *arg)
 {
-	const char *seed = variable("NATS_NKEY");
+	const char *seed = line_variable("NATS_NKEY");
 	char nkey[LINE_NKEY_LEN + 1] = "";
 	natsOptions *opts = NULL;
 	struct sigaction pipe_action;
@@ -184,8 +181,9 @@ libnats_dial(natsConnection **nc, const char *servers,
 	natsStatus s;
 	int rc;
 
-	if (seed != NULL && variable("NATS_CREDS") == NULL &&
-	    variable("NATS_USER") == NULL && line_nkey(nats.handle, seed, nkey) == -1)
+	if (seed != NULL && line_variable("NATS_CREDS") == NULL &&
+	    line_variable("NATS_USER") == NULL &&
+	    line_nkey(nats.handle, seed, nkey) == -1)
 		return -1;
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);

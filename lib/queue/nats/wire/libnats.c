@@ -19,11 +19,41 @@
 
 #define PARSES_MAX	16		/* of one message's headers */
 #define NO_ATEXIT	0x80000U	/* OPENSSL_INIT_NO_ATEXIT */
+#define CLASS_SSL	0		/* CRYPTO_EX_INDEX_SSL */
 
 #define STRING(x)	#x
 #define SONAME(major, minor)	"libnats.so." STRING(major) "." STRING(minor)
 
 struct libnats nats;
+_Thread_local bool libnats_began_tls;
+
+static void
+on_new_ssl(void *ssl, void *data, void *all_data, int index, long number,
+    void *arg)
+{
+	(void)ssl;
+	(void)data;
+	(void)all_data;
+	(void)index;
+	(void)number;
+	(void)arg;
+	libnats_began_tls = true;
+}
+
+/* Have each SSL_new() call us; see CRYPTO_get_ex_new_index(3ssl). */
+static int
+watch_for_tls(void *lib)
+{
+	int (*new_index)(int class, long number, void *arg,
+	    __typeof__(on_new_ssl) *on_new, void *on_copy, void *on_free);
+
+	*(void **)&new_index = dlsym(lib, "CRYPTO_get_ex_new_index");
+	if (new_index == NULL)		/* The library was built without TLS. */
+		return 0;
+	if (new_index(CLASS_SSL, 0, NULL, on_new_ssl, NULL, NULL) == -1)
+		return fail_with(ENOMEM);
+	return 0;
+}
 
 int
 libnats_load(void)
@@ -49,6 +79,8 @@ libnats_load(void)
 	/* At the exit, OpenSSL would free what a thread of libnats still uses. */
 	if ((*(void **)&init_crypto = dlsym(h, "OPENSSL_init_crypto")) != NULL)
 		(void)init_crypto(NO_ATEXIT, NULL);
+	if (watch_for_tls(h) == -1)
+		return -1;
 	nats.handle = h;
 	return 0;
 }

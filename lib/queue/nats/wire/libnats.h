@@ -56,6 +56,12 @@ extern struct libnats {
 	void *handle;
 } nats;
 
+/*
+ * The library switches to TLS for good when a server demands it, and has no
+ * function that tells.  This is set when it begins a handshake in this thread.
+ */
+extern _Thread_local bool libnats_began_tls;
+
 int	libnats_load(void);		/* ENOTSUP */
 int	libnats_errno(natsStatus s);
 /* dial.c; errors as of line_open(). */

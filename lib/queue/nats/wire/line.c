@@ -43,6 +43,7 @@ struct line {
 	natsConnection *nc;
 	natsSubscription *subs[LISTENS_MAX];
 	size_t subs_cnt;
+	bool is_encrypted;
 	bool drains;
 	bool may_be_released;		/* by libnats; see line_listen() */
 	line_arrived arrived;
@@ -252,6 +253,7 @@ line_open(struct line **lp, const char *servers, int64_t silence_ns,
 	sockets_leave(l->sockets);
 	if (rc == -1)
 		return -1;
+	l->is_encrypted = libnats_began_tls;
 	sockets_connected(l->sockets);
 	return 0;
 }
@@ -403,6 +405,12 @@ line_payload_max(struct line *l)
 	max = nats.natsConnection_GetMaxPayload(l->nc);
 	sockets_leave(l->sockets);
 	return max <= 0 ? 1U << 20 : (size_t)max;
+}
+
+bool
+line_is_encrypted(const struct line *l)
+{
+	return l->is_encrypted;
 }
 
 void

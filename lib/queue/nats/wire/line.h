@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdlib.h>
 
 #include "lib/clock.h"
 
@@ -55,6 +56,7 @@ unsigned int line_number(struct line *l);	/* of connections, so far */
 /* Another number: what was sent may be lost with a connection, or refused. */
 unsigned int line_losses(struct line *l);
 size_t	line_payload_max(struct line *l);
+bool	line_is_encrypted(const struct line *l);
 
 const char *line_subject(struct line_msg *m);
 const char *line_reply(struct line_msg *m);	/* "" if it has none */
@@ -70,6 +72,15 @@ void	line_drain(struct line *l);
 int	line_nkey(void *lib, const char *path, char key[LINE_NKEY_LEN + 1]);
 /* Decode %XX before the last "@", in place. */
 void	line_decode_login(char *url);
+
+/* An empty variable counts as unset. */
+static inline const char *
+line_variable(const char *name)
+{
+	const char *value = getenv(name);
+
+	return value == NULL || *value == '\0' ? NULL : value;
+}
 
 static inline int
 fail_with(int errnum)

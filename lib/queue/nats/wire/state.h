@@ -72,6 +72,7 @@ struct jet {
 	char stream[JET_NAME_MAX + 16];
 	char aside[JET_NAME_MAX + 16];	/* the stream of the dead and of notes */
 	char api[80];			/* "$JS.API", or that of a domain */
+	bool has_domain;
 	unsigned int warned;		/* bits of enum jet_warning */
 	queue_slow warn;
 	const void *warn_arg;

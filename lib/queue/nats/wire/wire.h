@@ -184,7 +184,8 @@ int	jet_send_api(struct jet *q, const char *what, const char *name,
 enum jet_warning {
 	JET_WARN_HALTED = 1, JET_WARN_REPLICAS = 2, JET_WARN_SETTINGS = 4,
 	JET_WARN_STRAY = 8, JET_WARN_TRIES = 16, JET_WARN_IDS = 32,
-	JET_WARN_LATE = 64, JET_WARN_REQUEUED = 128,
+	JET_WARN_LATE = 64, JET_WARN_REQUEUED = 128, JET_WARN_TIMEOUT = 256,
+	JET_WARN_CLEAR = 512,
 };
 
 /* Warn the user, once of each kind. */
