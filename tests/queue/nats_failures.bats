@@ -568,16 +568,6 @@ pass_time() { run -1 qpop -W "$1" nothing; }
 	assert_eq "$stderr" ''
 }
 
-# What takes minutes runs with TORTURE=1: see torture/queue_nats.sh, and .ci/run.
-torture() { [ -n "${TORTURE-}" ] || skip 'a matter for make torture'; }
-
-# A net with the servers n1 to n3 and everything else, c.
-start_net() {
-	export PARTSIM_NET=$BATS_TEST_TMPDIR/net
-	spawn_ready partsim up -s 42 -n n1,n2,n3,c
-	start_cluster
-}
-
 # bats test_tags=slow
 @test "nats: three servers, the leader is cut off from the others under load" {
 	torture

@@ -147,6 +147,16 @@ start_cluster() {
 	api STREAM.DELETE.t >/dev/null || :
 }
 
+# What takes minutes runs with TORTURE=1: see torture/queue_nats.sh, and .ci/run.
+torture() { [ -n "${TORTURE-}" ] || skip 'a matter for make torture'; }
+
+# A net with the servers n1 to n3 and everything else, c.
+start_net() {
+	export PARTSIM_NET=$BATS_TEST_TMPDIR/net
+	spawn_ready partsim up -s 42 -n n1,n2,n3,c
+	start_cluster
+}
+
 api() { server=${3:-1} publish "\$JS.API.$1" "${2-}"; }
 
 publish() {

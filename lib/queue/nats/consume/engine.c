@@ -10,6 +10,7 @@
 
 #include "lib/num.h"
 #include "lib/queue/nats/stream/ids.h"
+#include "lib/queue/nats/wire/scout.h"
 #include "notes.h"
 
 #define RECONNECT_NS	(50 * NUM_NS_PER_MS)	/* between tries to request */
@@ -547,6 +548,7 @@ jet_engine_release(struct jet_engine *e)
 	holds_stop(e->holds);
 	while ((h = holds_next(e->holds, NULL)) != NULL)
 		abandon_message(e, h);
+	scout_stop(e->q);
 	pull_cancel(&e->pull);
 	line_close(e->q->line);
 	e->q->line = NULL;

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/num.h"
+#include "lib/queue/nats/wire/scout.h"
 #include "lib/random.h"
 
 #define SILENCE_DEFAULT_S	30
@@ -109,7 +110,8 @@ jet_connect(const char *path, queue_slow warn, const void *warn_arg)
 	    set_names(q, name) == -1 ||
 	    line_open(&q->line, (char *)servers.data, q->silence_ns,
 	    tell_listener, q) == -1 ||
-	    line_listen(q->line, subject) == -1) {
+	    line_listen(q->line, subject) == -1 ||
+	    scout_start(q, (char *)servers.data) == -1) {
 		jet_disconnect(q);
 		q = NULL;
 	} else {
@@ -125,6 +127,7 @@ jet_disconnect(struct jet *q)
 {
 	int saved = errno;
 
+	scout_stop(q);
 	if (q->line != NULL)
 		line_close(q->line);
 	json_object_put(q->config);

@@ -28,6 +28,17 @@ changes(const char *what)
 	    strcmp(what, "STREAM.MSG.GET") != 0;
 }
 
+/*
+ * A server that is cut off passes its requests on when the partition heals.
+ * These two would then undo later work, so no other server may confirm them.
+ */
+static bool
+is_harmful_when_late(const char *what)
+{
+	return strcmp(what, "STREAM.UPDATE") == 0 ||
+	    strcmp(what, "STREAM.DELETE") == 0;
+}
+
 int
 jet_api(struct jet *q, const char *what, const char *name, const char *format, ...)
 {
@@ -42,8 +53,10 @@ jet_api(struct jet *q, const char *what, const char *name, const char *format, .
 		return -1;
 	snprintf(subject, sizeof(subject), "%s.%s%s%s", q->api, what,
 	    *name == '\0' ? "" : ".", name);
+	q->must_stay = is_harmful_when_late(what);
 	rc = jet_ask(q, &(struct jet_ask){ .cnt = 1, .api = true, .change = changes(what),
 	    .letter = &(struct jet_letter){ NULL, subject, NULL, text, (size_t)rc } });
+	q->must_stay = false;
 	free(text);
 	return rc == -1 && errno == ENOENT && name == q->aside ?
 	    queue_fail(EBADMSG, JET_MISSING_FORMAT, name) : rc;

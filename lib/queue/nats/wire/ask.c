@@ -131,6 +131,8 @@ static void
 end_call(struct jet *q, struct asking *w)
 {
 	TAILQ_REMOVE(&q->calls.open, w, link);
+	if (TAILQ_EMPTY(&q->calls.open))
+		q->calls.stalled_since_ns = 0;
 	w->ask->open = NULL;
 	free(w);
 }
@@ -460,6 +462,18 @@ must_give_up(const struct jet *q, struct asking *w)
 }
 
 static void
+publish_stall(struct jet_calls *calls)
+{
+	const struct asking *w;
+	int64_t since_ns = 0;
+
+	TAILQ_FOREACH(w, &calls->open, link)
+		if (since_ns == 0 || w->heard_at.ns < since_ns)
+			since_ns = w->heard_at.ns;
+	calls->stalled_since_ns = since_ns;
+}
+
+static void
 run_timers(struct jet *q)
 {
 	struct asking *w, *next;
@@ -486,6 +500,7 @@ run_timers(struct jet *q)
 		else if (mono_passed(w->again_at))
 			ping = true;
 	}
+	publish_stall(&q->calls);
 	if (ping)
 		ping_server(q);
 }

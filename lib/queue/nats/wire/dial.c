@@ -18,7 +18,6 @@
 #define CONNECT_MS	2000
 #define RECONNECT_MS	50		/* between two attempts, and as much */
 #define PING_MS		5000		/* a silent server is noticed after two */
-#define SERVERS_MAX	64
 #define SIGNED_LOGIN_TRIES	4
 
 /* What nats(1) takes from the environment. */
@@ -105,31 +104,57 @@ log_in(natsConnection **nc, natsOptions *opts)
 }
 
 static natsStatus
-connect_to(natsConnection **nc, natsOptions *opts, const char *servers, bool decode)
+make_url(const char *first, const char *one, bool decode, char **url)
 {
-	char *copy = strdup(servers), *rest = copy, *one, *urls[SERVERS_MAX];
-	natsStatus s = copy == NULL ? NATS_NO_MEMORY : NATS_OK;
+	if (spread(first, one, url) == -1) {
+		*url = NULL;
+		return NATS_NO_MEMORY;
+	}
+	if (decode)
+		line_decode_login(*url);
+	return protect_login(url);
+}
+
+static natsStatus
+set_tls(natsOptions *opts, const struct libnats_target *target)
+{
+	natsStatus s;
+
+	if (!target->needs_tls && strcasestr(target->servers, "tls://") == NULL)
+		return NATS_OK;
+	s = nats.natsOptions_SetSecure(opts, true);
+	if (s == NATS_OK && target->tls_name != NULL)
+		s = nats.natsOptions_SetExpectedHostname(opts, target->tls_name);
+	return s;
+}
+
+static natsStatus
+connect_to(natsConnection **nc, natsOptions *opts,
+    const struct libnats_target *target, bool decode)
+{
+	const char *preferred = target->preferred;
+	char *copy = strdup(target->servers), *rest = copy, *one;
+	char *urls[LIBNATS_SERVERS_MAX];
+	natsStatus s = NATS_OK;
 	int cnt = 0;
 
-	while (s == NATS_OK && cnt < SERVERS_MAX &&
-	    (one = strsep(&rest, ",")) != NULL) {
+	if (copy == NULL)
+		return NATS_NO_MEMORY;
+	one = strsep(&rest, ",");	/* Now copy is the first server. */
+	if (preferred != NULL) {
+		(void)nats.natsOptions_SetNoRandomize(opts, true);
+		s = make_url(copy, preferred, decode, &urls[cnt++]);
+	}
+	while (s == NATS_OK && one != NULL && cnt < LIBNATS_SERVERS_MAX) {
 		one += strspn(one, " ");
-		if (*one == '\0')
-			continue;
-		if (spread(copy, one, &one) == -1)
-			s = NATS_NO_MEMORY;
-		else
-			urls[cnt++] = one;
-		if (s == NATS_OK && decode)
-			line_decode_login(one);
-		if (s == NATS_OK)
-			s = protect_login(&urls[cnt - 1]);
+		if (*one != '\0' &&
+		    (preferred == NULL || strcmp(one, preferred) != 0))
+			s = make_url(copy, one, decode, &urls[cnt++]);
+		one = strsep(&rest, ",");
 	}
 	if (s == NATS_OK)
 		s = nats.natsOptions_SetServers(opts,
 		    (const char **)(uintptr_t)urls, cnt);
-	if (s == NATS_OK && strcasestr(servers, "tls://") != NULL)
-		s = nats.natsOptions_SetSecure(opts, true);
 	while (cnt > 0)
 		free(urls[--cnt]);
 	free(copy);
@@ -163,21 +188,12 @@ connect_failed(natsStatus s)
 	return queue_fail(libnats_errno(s), "%s", p == NULL ? text : p + 3);
 }
 
-static void
-on_pipe(int sig)
-{
-	(void)sig;
-}
-
 int
-libnats_dial(natsConnection **nc, const char *servers,
-    natsConnectionHandler reconnected, natsErrHandler failed, void *arg)
+libnats_redial(natsConnection **nc, const struct libnats_target *target)
 {
 	const char *seed = line_variable("NATS_NKEY");
 	char nkey[LINE_NKEY_LEN + 1] = "";
 	natsOptions *opts = NULL;
-	struct sigaction pipe_action;
-	sigset_t all, saved;
 	natsStatus s;
 	int rc;
 
@@ -185,12 +201,10 @@ libnats_dial(natsConnection **nc, const char *servers,
 	    line_variable("NATS_USER") == NULL &&
 	    line_nkey(nats.handle, seed, nkey) == -1)
 		return -1;
-	(void)sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);
-	(void)sigaction(SIGPIPE, NULL, &pipe_action);
 	if ((s = nats.natsOptions_Create(&opts)) == NATS_OK &&
 	    (s = nats.natsOptions_SetName(opts, getprogname())) == NATS_OK &&
-	    (s = set_login(opts, nkey)) == NATS_OK) {
+	    (s = set_login(opts, nkey)) == NATS_OK &&
+	    (s = set_tls(opts, target)) == NATS_OK) {
 		/* These fail only on invalid arguments. */
 		(void)nats.natsOptions_SetTimeout(opts, CONNECT_MS);
 		(void)nats.natsOptions_SetPingInterval(opts, PING_MS);
@@ -198,22 +212,45 @@ libnats_dial(natsConnection **nc, const char *servers,
 		(void)nats.natsOptions_SetReconnectWait(opts, RECONNECT_MS);
 		(void)nats.natsOptions_SetReconnectJitter(opts, RECONNECT_MS,
 		    RECONNECT_MS);
-		(void)nats.natsOptions_SetReconnectedCB(opts, reconnected, arg);
-		(void)nats.natsOptions_SetErrorHandler(opts, failed, arg);
+		(void)nats.natsOptions_SetReconnectedCB(opts, target->reconnected,
+		    target->arg);
+		(void)nats.natsOptions_SetErrorHandler(opts, target->failed,
+		    target->arg);
 		/* What cannot be sent now is not kept, but asked again. */
 		(void)nats.natsOptions_SetReconnectBufSize(opts, 1);
 		/* A password is tried as it is written, then with %XX decoded. */
-		s = connect_to(nc, opts, servers, false);
-		if (s != NATS_OK && strchr(servers, '%') != NULL)
-			s = connect_to(nc, opts, servers, true);
+		s = connect_to(nc, opts, target, false);
+		if (s != NATS_OK && strchr(target->servers, '%') != NULL)
+			s = connect_to(nc, opts, target, true);
 	}
 	rc = s == NATS_OK ? 0 : connect_failed(s);
 	nats.natsOptions_Destroy(opts);
+	return rc;
+}
+
+static void
+on_pipe(int sig)
+{
+	(void)sig;
+}
+
+int
+libnats_dial(natsConnection **nc, const struct libnats_target *target)
+{
+	struct sigaction pipe_action;
+	sigset_t all, saved;
+	int rc;
+
+	(void)sigfillset(&all);
+	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);
+	(void)sigaction(SIGPIPE, NULL, &pipe_action);
+	rc = libnats_redial(nc, target);
 	/*
 	 * The library ignores SIGPIPE for good.  It needs that only to write through
 	 * TLS, and there a handler does as well, which commands do not inherit.
 	 */
-	if (pipe_action.sa_handler == SIG_DFL && strcasestr(servers, "tls://") != NULL)
+	if (pipe_action.sa_handler == SIG_DFL &&
+	    strcasestr(target->servers, "tls://") != NULL)
 		pipe_action.sa_handler = on_pipe;
 	(void)sigaction(SIGPIPE, &pipe_action, NULL);
 	(void)pthread_sigmask(SIG_SETMASK, &saved, NULL);

@@ -1,4 +1,4 @@
-/* libnats: the functions of the client library, for line.c and dial.c. */
+/* libnats: the functions of the client library, for this folder only. */
 #ifndef LIB_QUEUE_NATS_WIRE_LIBNATS_H
 #define LIB_QUEUE_NATS_WIRE_LIBNATS_H
 
@@ -16,6 +16,8 @@
 	F(natsOptions_SetSecure)			\
 	F(natsOptions_LoadCATrustedCertificates)	\
 	F(natsOptions_LoadCertificatesChain)		\
+	F(natsOptions_SetExpectedHostname)		\
+	F(natsOptions_SetNoRandomize)			\
 	F(natsOptions_SetTimeout)			\
 	F(natsOptions_SetName)				\
 	F(natsOptions_SetPingInterval)			\
@@ -34,6 +36,11 @@
 	F(natsConnection_GetLastError)			\
 	F(natsConnection_PublishMsg)			\
 	F(natsConnection_Subscribe)			\
+	F(natsConnection_SubscribeSync)			\
+	F(natsConnection_PublishRequestString)		\
+	F(natsConnection_GetConnectedServerId)		\
+	F(natsConnection_GetDiscoveredServers)		\
+	F(natsSubscription_NextMsg)			\
 	F(natsSubscription_Destroy)			\
 	F(natsSubscription_Drain)			\
 	F(natsSubscription_WaitForDrainCompletion)	\
@@ -64,8 +71,36 @@ extern _Thread_local bool libnats_began_tls;
 
 int	libnats_load(void);		/* ENOTSUP */
 int	libnats_errno(natsStatus s);
-/* dial.c; errors as of line_open(). */
-int	libnats_dial(natsConnection **nc, const char *servers,
-	    natsConnectionHandler reconnected, natsErrHandler failed, void *arg);
+
+/* --- dial.c ---------------------------------------------------------- */
+
+#define LIBNATS_SERVERS_MAX	64
+
+struct libnats_target {
+	const char *servers;		/* as for line_open() */
+	const char *preferred;		/* Try this one first; or NULL. */
+	bool needs_tls;			/* even without tls:// */
+	const char *tls_name;		/* of its certificate; NULL: the host */
+	natsConnectionHandler reconnected;
+	natsErrHandler failed;
+	void *arg;			/* of these two */
+};
+
+/* The errors are those of line_open(). */
+int	libnats_dial(natsConnection **nc, const struct libnats_target *target);
+/* The same for a further connection, in a thread that gets no signals. */
+int	libnats_redial(natsConnection **nc, const struct libnats_target *target);
+
+/* --- line.c, for the scout ------------------------------------------- */
+
+struct line;
+
+natsConnection *line_connection(struct line *l);
+struct sockets *line_sockets(struct line *l);
+/* Make a connection that could replace that one.  It is the caller's. */
+int	line_dial(struct line *l, struct libnats_target target,
+	    natsConnection **nc);
+/* Close the line's connection, and go on with nc, which is taken. */
+void	line_replace(struct line *l, natsConnection *nc);
 
 #endif /* LIB_QUEUE_NATS_WIRE_LIBNATS_H */

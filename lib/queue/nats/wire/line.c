@@ -40,12 +40,15 @@ struct list {
 };
 
 struct line {
-	natsConnection *nc;
+	pthread_rwlock_t in_use;	/* Only line_replace() is a writer. */
+	natsConnection *_Atomic nc;
 	natsSubscription *subs[LISTENS_MAX];
+	char *subjects[LISTENS_MAX];
 	size_t subs_cnt;
 	bool is_encrypted;
+	bool is_deaf;			/* A move has lost a subscription. */
 	bool drains;
-	bool may_be_released;		/* by libnats; see line_listen() */
+	bool may_be_released;		/* by libnats; see subscribe() */
 	line_arrived arrived;
 	void *arg;
 	atomic_uint number;
@@ -63,14 +66,29 @@ struct line {
 	struct list got;		/* what the reader took over */
 };
 
+/* The connection is not replaced between these two, which may be nested. */
+static void
+enter_library(struct line *l)
+{
+	sockets_enter(l->sockets);
+	(void)pthread_rwlock_rdlock(&l->in_use);
+}
+
+static void
+leave_library(struct line *l)
+{
+	(void)pthread_rwlock_unlock(&l->in_use);
+	sockets_leave(l->sockets);
+}
+
 static natsStatus
 flush_line(struct line *l, int timeout_ms)
 {
 	natsStatus s;
 
-	sockets_enter(l->sockets);
+	enter_library(l);
 	s = nats.natsConnection_FlushTimeout(l->nc, timeout_ms);
-	sockets_leave(l->sockets);
+	leave_library(l);
 	return s;
 }
 
@@ -111,9 +129,8 @@ on_error(natsConnection *nc, natsSubscription *sub, natsStatus s, void *arg)
 	struct line *l = arg;
 	const char *text = nats.nats_GetLastError(NULL);
 
-	(void)nc;
 	(void)sub;
-	if (s != NATS_NOT_PERMITTED || text == NULL)
+	if (nc != l->nc || s != NATS_NOT_PERMITTED || text == NULL)
 		return;
 	(void)pthread_mutex_lock(&l->lock);
 	(void)strlcpy(l->refused[atomic_fetch_add(&l->refusals, 1) % REFUSALS],
@@ -158,7 +175,8 @@ on_reconnect(natsConnection *nc, void *arg)
 {
 	struct line *l = arg;
 
-	(void)nc;
+	if (nc != l->nc)		/* It is still the scout's. */
+		return;
 	/* Another server, or other permissions. */
 	(void)pthread_mutex_lock(&l->lock);
 	memset(l->refused, 0, sizeof(l->refused));
@@ -238,62 +256,138 @@ int
 line_open(struct line **lp, const char *servers, int64_t silence_ns,
     line_arrived arrived, void *arg)
 {
+	struct libnats_target target = { .servers = servers,
+	    .reconnected = on_reconnect, .failed = on_error };
+	natsConnection *nc = NULL;
 	struct line *l;
 	int rc;
 
 	if (libnats_load() == -1 || (*lp = l = malloc(sizeof(*l))) == NULL)
 		return -1;
 	*l = (struct line){ .arrived = arrived, .arg = arg,
+	    .in_use = PTHREAD_RWLOCK_INITIALIZER,
 	    .lock = PTHREAD_MUTEX_INITIALIZER };
+	target.arg = l;
 	if ((l->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) == -1 ||
 	    (l->sockets = sockets_open(silence_ns)) == NULL)
 		return -1;
-	sockets_enter(l->sockets);
-	rc = libnats_dial(&l->nc, servers, on_reconnect, on_error, l);
-	sockets_leave(l->sockets);
+	enter_library(l);
+	rc = libnats_dial(&nc, &target);
+	leave_library(l);
 	if (rc == -1)
 		return -1;
+	l->nc = nc;
 	l->is_encrypted = libnats_began_tls;
 	sockets_connected(l->sockets);
 	return 0;
 }
 
-int
-line_listen(struct line *l, const char *subject)
+/* Signals must be blocked, because this starts a thread. */
+static natsStatus
+subscribe(struct line *l, size_t i)
 {
-	natsSubscription *sub = NULL;
-	sigset_t all, saved;
 	natsStatus s;
 
-	if (l->subs_cnt == LISTENS_MAX)
-		return fail_with(EMFILE);
-	(void)sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);
-	sockets_enter(l->sockets);
-	s = nats.natsConnection_Subscribe(&sub, l->nc, subject, on_message, l);
-	sockets_leave(l->sockets);
-	(void)pthread_sigmask(SIG_SETMASK, &saved, NULL);
+	l->subs[i] = NULL;
+	s = nats.natsConnection_Subscribe(&l->subs[i], l->nc, l->subjects[i],
+	    on_message, l);
 	/*
 	 * If libnats 3.14 gets no thread or no memory for a subscription, it
 	 * releases the connection twice.
 	 */
 	if (s == NATS_SYS_ERROR || s == NATS_NO_MEMORY)
 		l->may_be_released = true;
-	if (s == NATS_OK) {
-		l->subs[l->subs_cnt++] = sub;
-		s = nats.natsSubscription_SetPendingLimits(sub, -1, -1);
-	}
+	if (s == NATS_OK)		/* This fails only on a closed one. */
+		(void)nats.natsSubscription_SetPendingLimits(l->subs[i], -1, -1);
+	return s;
+}
+
+int
+line_listen(struct line *l, const char *subject)
+{
+	sigset_t all, saved;
+	natsStatus s;
+
+	if (l->subs_cnt == LISTENS_MAX)
+		return fail_with(EMFILE);
+	l->subjects[l->subs_cnt] = strdup(subject);
+	if (l->subjects[l->subs_cnt] == NULL)
+		return -1;
+	(void)sigfillset(&all);
+	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);
+	enter_library(l);
+	s = subscribe(l, l->subs_cnt);
+	if (s == NATS_OK)
+		l->subs_cnt++;
+	else
+		free(l->subjects[l->subs_cnt]);
+	leave_library(l);
+	(void)pthread_sigmask(SIG_SETMASK, &saved, NULL);
 	return s == NATS_OK ? 0 : fail_with(libnats_errno(s));
+}
+
+static void
+close_connection(struct line *l)
+{
+	nats.natsConnection_Close(l->nc);
+	for (size_t i = 0; i < l->subs_cnt; i++)
+		nats.natsSubscription_Destroy(l->subs[i]);
+	if (!l->may_be_released)
+		nats.natsConnection_Destroy(l->nc);
+}
+
+natsConnection *
+line_connection(struct line *l)
+{
+	return l->nc;
+}
+
+struct sockets *
+line_sockets(struct line *l)
+{
+	return l->sockets;
+}
+
+int
+line_dial(struct line *l, struct libnats_target target, natsConnection **nc)
+{
+	int rc;
+
+	target.needs_tls = l->is_encrypted;
+	target.reconnected = on_reconnect;
+	target.failed = on_error;
+	target.arg = l;
+	sockets_enter(l->sockets);
+	rc = libnats_redial(nc, &target);
+	sockets_leave(l->sockets);
+	sockets_connected(l->sockets);
+	return rc;
+}
+
+/* Close first: while both connections listen, a delivery would come twice. */
+void
+line_replace(struct line *l, natsConnection *nc)
+{
+	sockets_enter(l->sockets);
+	(void)pthread_rwlock_wrlock(&l->in_use);
+	close_connection(l);
+	l->nc = nc;
+	for (size_t i = 0; i < l->subs_cnt; i++)
+		if (subscribe(l, i) != NATS_OK)
+			l->is_deaf = true;
+	(void)pthread_rwlock_unlock(&l->in_use);
+	sockets_leave(l->sockets);
+	on_reconnect(nc, l);
 }
 
 void
 line_drain(struct line *l)
 {
 	l->drains = true;
-	sockets_enter(l->sockets);
+	enter_library(l);
 	for (size_t i = 0; i < l->subs_cnt; i++)
 		(void)nats.natsSubscription_Drain(l->subs[i]);
-	sockets_leave(l->sockets);
+	leave_library(l);
 }
 
 void
@@ -302,24 +396,24 @@ line_close(struct line *l)
 	struct line_msg *m;
 
 	if (l->nc != NULL) {
-		sockets_enter(l->sockets);
+		enter_library(l);
 		for (size_t i = 0; l->drains && i < l->subs_cnt; i++)
 			(void)nats.natsSubscription_WaitForDrainCompletion(
 			    l->subs[i], FLUSH_MS);
 		if (!nats.natsConnection_IsReconnecting(l->nc))
 			(void)flush_line(l, FLUSH_MS);
-		nats.natsConnection_Close(l->nc);
-		for (size_t i = 0; i < l->subs_cnt; i++)
-			nats.natsSubscription_Destroy(l->subs[i]);
-		if (!l->may_be_released)
-			nats.natsConnection_Destroy(l->nc);
+		close_connection(l);
+		leave_library(l);
 		while ((m = line_next(l)) != NULL)
 			line_free(m);
 	}
 	if (l->event_fd != -1)
 		(void)close(l->event_fd);
 	(void)pthread_mutex_destroy(&l->lock);
+	(void)pthread_rwlock_destroy(&l->in_use);
 	sockets_close(l->sockets);
+	for (size_t i = 0; i < l->subs_cnt; i++)
+		free(l->subjects[i]);
 	free(l->in.m);
 	free(l->got.m);
 	free(l);
@@ -333,10 +427,14 @@ send_failed(struct line *l, natsStatus s)
 {
 	const char *text = "";
 
+	enter_library(l);
 	if (s == NATS_CONNECTION_CLOSED && nats.natsConnection_GetLastError(
 	    l->nc, &text) == NATS_CONNECTION_AUTH_FAILED)
-		return queue_fail(EACCES, "the server: %s", text);
-	return fail_with(libnats_errno(s));
+		(void)queue_fail(EACCES, "the server: %s", text);
+	else
+		errno = libnats_errno(s);
+	leave_library(l);
+	return -1;
 }
 
 int
@@ -355,10 +453,12 @@ line_send(struct line *l, const char *subject, const char *reply,
 	s = nats.natsMsg_Create(&m, subject, reply, data, (int)len);
 	for (; s == NATS_OK && headers != NULL && *headers != NULL; headers += 2)
 		s = nats.natsMsgHeader_Add(m, headers[0], headers[1]);
-	sockets_enter(l->sockets);
+	enter_library(l);
+	if (l->is_deaf)
+		s = NATS_NO_MEMORY;
 	if (s == NATS_OK)
 		s = nats.natsConnection_PublishMsg(l->nc, m);
-	sockets_leave(l->sockets);
+	leave_library(l);
 	nats.natsMsg_Destroy(m);
 	/* Without answers to pings the library takes a slow line for a dead one. */
 	if (atomic_fetch_add(&l->unpinged, len) + len > PING_BYTES &&
@@ -401,9 +501,9 @@ line_payload_max(struct line *l)
 {
 	int64_t max;
 
-	sockets_enter(l->sockets);
+	enter_library(l);
 	max = nats.natsConnection_GetMaxPayload(l->nc);
-	sockets_leave(l->sockets);
+	leave_library(l);
 	return max <= 0 ? 1U << 20 : (size_t)max;
 }
 

@@ -5,7 +5,8 @@
  * consumer keep their own state, in verbs/push.c and consume/.
  *
  * Threads: one thread at a time talks to the server, and owns a struct jet.
- *          Others use only line, the names, and what never changes in set.
+ *          Others use only line, the names, the atomic members, and what never
+ *          changes in set.
  */
 #ifndef LIB_QUEUE_NATS_WIRE_STATE_H
 #define LIB_QUEUE_NATS_WIRE_STATE_H
@@ -61,12 +62,16 @@ struct jet_calls {			/* belongs to ask.c */
 	unsigned int slowed;		/* how often the window was halved */
 	struct mono alive_at;		/* when a pong or a message last came */
 	bool gave_up;			/* no answer has come since we did */
+	/* For the scout: the oldest last progress of an open call, or 0. */
+	_Atomic int64_t stalled_since_ns;
 };
 
 struct jet {
 	struct queue_kind kind;
 	enum queue_mode mode;
 	struct line *line;
+	struct scout *scout;
+	atomic_bool must_stay;		/* The scout may not move the line. */
 	char inbox[40];			/* "_INBOX.XXXXXXXX." */
 	char name[JET_NAME_MAX];	/* encoded */
 	char stream[JET_NAME_MAX + 16];
