@@ -258,6 +258,22 @@ crash() {
 	assert_match "$output" $'paused\tyes'
 }
 
+# A cluster lists a consumer as missing while it elects a leader.  No fault can hold
+# up one election alone, so the relay makes the server say that.
+@test "nats: a partition without a leader does not stop the others" {
+	local word='"type":"io.nats.jetstream.api.v1.consumer_list_response"' n
+	start_single
+	qctl create $url/q partitions=1
+	relay "$word" "$(printf '%*s' ${#word} '"missing":["main-1"]')"
+	spawn qpop -f $relayed/q
+	for n in 1 2 3 4; do
+		qpush $url/q $n
+		wait_until 20 grep -q $n "$spawn_out"
+		remove_consumer q main-1
+	done
+	kill -KILL "$spawned"
+}
+
 # The relay loses only one answer, so the second stream is removed beforehand.
 @test "nats: a removal succeeds even when its answers were lost" {
 	start_single

@@ -99,26 +99,59 @@ prefer_oldest(struct pull *pull)
 	return rc;
 }
 
+/*
+ * Each consumer holds its own election, and the slowest must not stop all work.
+ * But if a partial look has brought nothing, wait, so that the timeout applies.
+ */
+static bool
+has_other_work(void *arg)
+{
+	const struct search *search = arg;
+	const struct pull *pull = search->pull;
+
+	if (search->looked_at.ns == 0)
+		return false;
+	if (pull->arrived.cnt > 0)
+		return true;
+	if (search->was_partial && search->looked_events == pull->events)
+		return false;
+	for (unsigned int i = 0; i < pull->parts_cnt; i++) {
+		const struct jet_part *seen = &pull->q->parts[i];
+		bool is_blocked = pull->parts[i].keyed && seen->out > 0;
+
+		if (pull_covers(pull, i) && !seen->is_outdated &&
+		    seen->pending > 0 && !is_blocked)
+			return true;
+	}
+	return false;
+}
+
 static int
 look_at_consumers(struct search *search)
 {
 	struct pull *pull = search->pull;
 	struct jet *q = pull->q;
 	struct mono asked_at = mono_now();
+	struct jet_work work = { has_other_work, search };
 	int rc;
 
 	search->stage = SEARCH_BEGUN;
 	search->events = pull->events;
 	search->dialogue = DIALOGUE_LOOK;
-	rc = jet_look_at_parts(q, search->group);
+	rc = jet_look_for_work(q, search->group, &work);
 	search->dialogue = DIALOGUE_OTHER;
 	if (rc == -1 ||
 	    (search->looked_at.ns == 0 && prefer_oldest(pull) == -1))
 		return -1;
 	for (unsigned int i = 0; i < pull->parts_cnt; i++)
-		partition_looked(&pull->parts[i], &q->parts[i], asked_at);
-	search->stage = SEARCH_LOOKED;
+		if (!q->parts[i].is_outdated)
+			partition_looked(&pull->parts[i], &q->parts[i],
+			    asked_at);
+	search->was_partial = rc == 1;
+	if (!search->was_partial)
+		search->stage = SEARCH_LOOKED;
 	search->looked_at = mono_now();
+	search->looked_events = pull->events;
 	search->looked_seq = q->last_seq;
 	return 1;
 }

@@ -30,6 +30,8 @@ struct search {				/* the caller sets pull and group */
 	uint64_t events;
 	struct mono looked_at;		/* when the last look ended; 0: never */
 	uint64_t looked_seq;		/* the stream's last number by then */
+	uint64_t looked_events;		/* pull->events by then */
+	bool was_partial;		/* it has missed some consumers */
 	struct mono correct_at;		/* the next jet_correct_parts() */
 	struct mono again_at;		/* when an exhausted search is old */
 	enum search_dialogue dialogue;

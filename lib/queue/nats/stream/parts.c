@@ -20,6 +20,8 @@ struct looking {
 	char prefix[JET_NAME_MAX + 16];	/* of the names of the group's consumers */
 	bool seen[JET_PARTS_MAX + 1];
 	struct jet_parts missing;
+	const struct jet_work *work;	/* NULL: wait for every consumer */
+	bool is_partial;
 };
 
 /* The partition of the consumer of that name; -1: it is none of the group's. */
@@ -58,6 +60,7 @@ note_part(struct jet *q, struct looking *l, struct json_object *info)
 	p->changed = !jet_consumer_serves(q, (unsigned int)part, config);
 	p->halted = jet_consumer_halted((unsigned int)part, info);
 	p->paused = json_u64(info, "paused") != 0;
+	p->is_outdated = p->changed;
 	l->seen[part] = true;
 	p->pending = json_u64(info, "num_pending");
 	p->out = json_u64(info, "num_ack_pending");
@@ -100,8 +103,10 @@ told(struct jet_ask *ask, struct line_msg *m)
 		int part = part_named(q, l->prefix, json_object_get_string(
 		    json_object_array_get_idx(list, i)));
 
-		if (part != -1 && !l->seen[part])
-			return JET_WAIT;
+		if (part == -1 || l->seen[part])
+			continue;
+		l->is_partial = l->work != NULL && l->work->exists(l->work->arg);
+		return l->is_partial ? JET_DONE : JET_WAIT;
 	}
 	return JET_DONE;
 }
@@ -120,7 +125,8 @@ list_missing(const struct jet *q, struct looking *l)
  * second page is not what the first one left out: the rest are asked one by one.
  */
 static int
-look(struct jet *q, uint32_t group, struct looking *l)
+look(struct jet *q, uint32_t group, const struct jet_work *work,
+    struct looking *l)
 {
 	char subject[JET_SUBJECT_MAX];
 	struct jet_letter letter = { .subject = subject, .data = "" };
@@ -134,13 +140,17 @@ look(struct jet *q, uint32_t group, struct looking *l)
 		return -1;
 	q->parts_cnt = (unsigned int)q->set.parts + 1;
 	q->group = group;
-	*l = (struct looking){ .missing.group = group };
+	*l = (struct looking){ .missing.group = group, .work = work };
+	for (unsigned int i = 0; i <= q->set.parts; i++)
+		q->parts[i].is_outdated = true;
 	l->prefix[strlcpy(l->prefix, jet_consumer(q, group, 0, subject),
 	    sizeof(l->prefix)) - 1] = '\0';
 	snprintf(subject, sizeof(subject), "%s.CONSUMER.LIST.%s", q->api,
 	    q->stream);
 	if (jet_ask(q, &list) == -1)
 		return -1;
+	if (l->is_partial)
+		return 0;
 	list_missing(q, l);
 	ask.cnt = l->missing.cnt;
 	if (jet_ask(q, &ask) == -1)
@@ -208,14 +218,16 @@ behind(struct jet *q, unsigned int *part)
 
 /* Look until the consumers can be trusted: too low a count would be a lie. */
 int
-jet_look_at_parts(struct jet *q, uint32_t group)
+jet_look_for_work(struct jet *q, uint32_t group, const struct jet_work *work)
 {
 	bool may = q->mode != QUEUE_READ;
 	struct looking l;
 	unsigned int part = 0;
 	int wrong, rc;
 
-	for (int n = 1; look(q, group, &l) == 0; n++) {
+	for (int n = 1; look(q, group, work, &l) == 0; n++) {
+		if (l.is_partial)
+			return 1;
 		if (q->set.made == 0)
 			return 0;	/* nothing can be stored yet */
 		if ((wrong = mend(q, &l, may)) == -1)
@@ -236,6 +248,12 @@ jet_look_at_parts(struct jet *q, uint32_t group)
 		jet_sleep(q, BETWEEN_NS);
 	}
 	return -1;
+}
+
+int
+jet_look_at_parts(struct jet *q, uint32_t group)
+{
+	return jet_look_for_work(q, group, NULL);
 }
 
 /* --- where the stream and its consumers disagree -------------------------- */

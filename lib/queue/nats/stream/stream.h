@@ -130,9 +130,22 @@ struct jet_part {			/* what the server says of a consumer */
 	const char *halted;		/* see jet_consumer_halted() */
 	uint64_t batch_max, bytes_max;	/* the most that a request may ask */
 	int64_t wait_ns;		/* the longest wait of a request */
+	bool is_outdated;		/* see jet_look_for_work() */
 };
 
 int	jet_look_at_parts(struct jet *q, uint32_t group);
+
+/*
+ * The same, but stop waiting for consumers without a leader as soon as other
+ * work exists.  The result is then 1, and the parts of these are outdated.
+ */
+struct jet_work {
+	bool	(*exists)(void *arg);	/* It may read the other parts. */
+	void *arg;
+};
+int	jet_look_for_work(struct jet *q, uint32_t group,
+	    const struct jet_work *work);
+
 /*
  * After a crash a consumer may wait for ever for messages that it gave out, and
  * that were acknowledged: they are gone, and in a partition it gives out no
