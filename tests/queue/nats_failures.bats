@@ -271,7 +271,7 @@ crash() {
 		wait_until 20 grep -q $n "$spawn_out"
 		remove_consumer q main-1
 	done
-	kill -KILL "$spawned"
+	stop "$spawned"
 }
 
 # The relay loses only one answer, so the second stream is removed beforehand.

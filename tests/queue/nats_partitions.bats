@@ -90,19 +90,22 @@ sockets_of() { find "/proc/$1/fd" -lname 'socket:*' -printf '%l\n' 2>/dev/null; 
 }
 
 @test "nats: a client stays with its server while no other is better" {
+	torture
 	local socket
 	start_net
 	create_unreplicated
-	DSQUEUE_TIMEOUT=2s start_producer "$(at $away)/q"
+	start_producer "$(at $away)/q"
 	echo job >&$feed
 	wait_until 20 depth_is $urls/q 1
-	partsim -q cut c "n$home" mode refuse
 	socket=$(sockets_of "$producer")
-	nap_ms 1000
-	partsim -q delay "n$home" all 300ms
-	nap_ms 2000
+	# The cluster is idle, then slow, and then the stream is out of reach.
+	nap_ms 5000
+	partsim -q cut c "n$home" mode refuse
+	partsim -q delay "n$home" all 1s
+	echo job >&$feed
+	nap_ms 15000
 	cut_off "$home"
-	nap_ms 2000
+	nap_ms 10000
 	sockets_of "$producer" | grep -Fx "$socket"
 }
 
