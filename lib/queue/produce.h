@@ -127,16 +127,31 @@ void	queue_waiting(struct queue *q, bool on);
 /* --- duplicates ---------------------------------------------------------- */
 
 /*
- * A message is a duplicate if its id is taken.  An id is taken within the
- * window of the message it was pushed with, until that is dead, purged or
- * removed in some group.  These flags of queue_push() change the rule.
+ * The original of a pushed message is the latest message with the same id
+ * within the window, which dedup-time and dedup-count set.  The first line that
+ * applies says what queue_push() does with the pushed message:
  *
- * With QUEUE_PUSH_MOVED, an id is also free once every group is done.
- * With QUEUE_PUSH_RESUME, which is for directories, a dead letter keeps its id,
- * and a batch that would push an id out of the window fails with EMSGSIZE.
- * With QUEUE_PUSH_CHAINED, a message in flight counts as done if it may be the
- * one that is pushed, back from a ring and about to be acknowledged: it has the
- * same ts_ns, or QUEUE_PUSH_UNDATED is given, or see queue_announce_relay().
+ *   1. There is no original, or it was purged, cancelled or removed.  store
+ *   2. The push has QUEUE_PUSH_RESUME.                                drop
+ *   3. The original is a dead letter in some group.                   store
+ *   4. The push lacks QUEUE_PUSH_MOVED.                               drop
+ *   5. Every group has finished the original.                         store
+ *   6. Otherwise.                                                     drop
+ *
+ * In a ring of queues, a message comes back before its original is
+ * acknowledged, so dropping it would lose it.  For line 5, an original in
+ * flight therefore counts as finished in two cases:
+ *
+ *   - A stream consumer holds it in a directory.
+ *   - The push has QUEUE_PUSH_CHAINED, and the two may be the same message:
+ *     their ts_ns are equal, or cannot be compared because of
+ *     QUEUE_PUSH_UNDATED or queue_announce_relay().
+ *
+ * A server knows less.  In the second case it also stores the message if the
+ * original waits for a retry, or still waits in another group.
+ *
+ * QUEUE_PUSH_RESUME is only for directories.  With it, a batch that would push
+ * an id out of the window fails with EMSGSIZE.
  */
 enum {
 	QUEUE_PUSH_MOVED = 8,		/* From a queue, perhaps this one. */

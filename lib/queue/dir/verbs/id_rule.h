@@ -1,7 +1,7 @@
 /*
  * id_rule: the rule on duplicates in a directory.
  *
- * queue_push() states the rule, and tests/unit/queue_duplicates_test.c has
+ * produce.h states the rule, and tests/unit/queue_duplicates_test.c has
  * the table of its answers.
  */
 #ifndef LIB_QUEUE_DIR_VERBS_ID_RULE_H

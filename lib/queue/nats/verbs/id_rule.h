@@ -5,7 +5,7 @@
  * rule says whether the id is really taken.  Each fact costs a round trip, so
  * the verdict may be that one is missing: fetch it, and ask again.
  *
- * queue_push() states the rule, and tests/unit/queue_duplicates_test.c has
+ * produce.h states the rule, and tests/unit/queue_duplicates_test.c has
  * the table of its answers.
  */
 #ifndef LIB_QUEUE_NATS_VERBS_ID_RULE_H
