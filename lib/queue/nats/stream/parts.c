@@ -105,7 +105,8 @@ told(struct jet_ask *ask, struct line_msg *m)
 
 		if (part == -1 || l->seen[part])
 			continue;
-		l->is_partial = l->work != NULL && l->work->exists(l->work->arg);
+		l->is_partial = l->work != NULL &&
+		    l->work->exists(l->work->arg);
 		return l->is_partial ? JET_DONE : JET_WAIT;
 	}
 	return JET_DONE;

@@ -124,7 +124,8 @@ set_tls(natsOptions *opts, const struct libnats_target *target)
 		return NATS_OK;
 	s = nats.natsOptions_SetSecure(opts, true);
 	if (s == NATS_OK && target->tls_name != NULL)
-		s = nats.natsOptions_SetExpectedHostname(opts, target->tls_name);
+		s = nats.natsOptions_SetExpectedHostname(opts,
+		    target->tls_name);
 	return s;
 }
 
@@ -212,8 +213,8 @@ libnats_redial(natsConnection **nc, const struct libnats_target *target)
 		(void)nats.natsOptions_SetReconnectWait(opts, RECONNECT_MS);
 		(void)nats.natsOptions_SetReconnectJitter(opts, RECONNECT_MS,
 		    RECONNECT_MS);
-		(void)nats.natsOptions_SetReconnectedCB(opts, target->reconnected,
-		    target->arg);
+		(void)nats.natsOptions_SetReconnectedCB(opts,
+		    target->reconnected, target->arg);
 		(void)nats.natsOptions_SetErrorHandler(opts, target->failed,
 		    target->arg);
 		/* What cannot be sent now is not kept, but asked again. */

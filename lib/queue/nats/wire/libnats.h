@@ -89,7 +89,8 @@ struct libnats_target {
 /* The errors are those of line_open(). */
 int	libnats_dial(natsConnection **nc, const struct libnats_target *target);
 /* The same for a further connection, in a thread that gets no signals. */
-int	libnats_redial(natsConnection **nc, const struct libnats_target *target);
+int	libnats_redial(natsConnection **nc,
+	    const struct libnats_target *target);
 
 /* --- line.c, for the scout ------------------------------------------- */
 

@@ -124,6 +124,7 @@ on_message(natsConnection *nc, natsSubscription *sub, natsMsg *m, void *arg)
  * send or hear: Permissions Violation for Publish to "SUBJECT"
  */
 static void
+/* cppcheck-suppress constParameter */
 on_error(natsConnection *nc, natsSubscription *sub, natsStatus s, void *arg)
 {
 	struct line *l = arg;
@@ -171,6 +172,7 @@ line_permits(struct line *l, const char *subject)
 }
 
 static void
+/* cppcheck-suppress constParameter */
 on_reconnect(natsConnection *nc, void *arg)
 {
 	struct line *l = arg;
@@ -298,7 +300,8 @@ subscribe(struct line *l, size_t i)
 	if (s == NATS_SYS_ERROR || s == NATS_NO_MEMORY)
 		l->may_be_released = true;
 	if (s == NATS_OK)		/* This fails only on a closed one. */
-		(void)nats.natsSubscription_SetPendingLimits(l->subs[i], -1, -1);
+		(void)nats.natsSubscription_SetPendingLimits(l->subs[i],
+		    -1, -1);
 	return s;
 }
 

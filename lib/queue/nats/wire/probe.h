@@ -17,7 +17,7 @@
 
 struct probe_plan {
 	const char *api, *stream;	/* as in struct jet */
-	int64_t wait_ns;		/* for an answer, after the round trip */
+	int64_t wait_ns;		/* for an answer, after the pong */
 	atomic_bool quit;		/* Any thread may end all waits. */
 };
 

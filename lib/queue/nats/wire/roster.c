@@ -100,7 +100,8 @@ roster_learn(struct roster *roster, natsConnection *nc)
 	char **urls;
 	int cnt;
 
-	if (nats.natsConnection_GetDiscoveredServers(nc, &urls, &cnt) != NATS_OK)
+	if (nats.natsConnection_GetDiscoveredServers(nc, &urls, &cnt) !=
+	    NATS_OK)
 		return;
 	for (int i = 0; i < cnt; i++) {
 		note_announcement(roster, find_host(urls[i]));

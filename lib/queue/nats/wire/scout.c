@@ -12,7 +12,7 @@
 #include "sockets.h"
 #include "thread.h"
 
-/* A step is the time for one probe: a tenth of DSQUEUE_TIMEOUT, within these. */
+/* A step is the time of a probe: a tenth of DSQUEUE_TIMEOUT, within these. */
 #define STEP_MIN_NS	(NUM_NS_PER_S / 4)
 #define STEP_MAX_NS	NUM_NS_PER_S
 #define REST_STEPS	2	/* the pause after a probe that has passed */
@@ -174,7 +174,8 @@ scout_start(struct jet *q, const char *servers)
 		    .every_ns = step_ns / 2 },
 		.plan = { .api = q->api, .stream = q->stream,
 		    .wait_ns = step_ns },
-		.ours = { .plan = &scout->plan, .nc = line_connection(q->line) },
+		.ours = { .plan = &scout->plan,
+		    .nc = line_connection(q->line) },
 		.troubled_since = MONO_NEVER,
 	};
 	if (roster_init(&scout->roster, servers) == 0) {
