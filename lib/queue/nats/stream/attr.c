@@ -174,6 +174,20 @@ read_word(struct jet_setting *s, char *word)
 		*setting_field(s, which) = strtoull(value, NULL, 10);
 }
 
+/* Another thread may be reading the fixed members, so do not rewrite them. */
+static void
+update_settings(struct jet_setting *set, const struct jet_setting *new)
+{
+	size_t fixed = offsetof(struct jet_setting, tries);
+
+	if (strcmp(set->id, new->id) != 0 || set->parts != new->parts ||
+	    set->ack_wait_ns != new->ack_wait_ns)
+		*set = *new;
+	else
+		memcpy((char *)set + fixed, (const char *)new + fixed,
+		    sizeof(*set) - fixed);
+}
+
 int
 jet_read_settings(struct jet *q, struct json_object *config)
 {
@@ -199,7 +213,7 @@ jet_read_settings(struct jet *q, struct json_object *config)
 	if (q->parts != NULL && (s.parts + 1 != q->parts_cnt ||
 	    strcmp(s.id, q->set.id) != 0))
 		return fail_with(ENOENT);
-	q->set = s;
+	update_settings(&q->set, &s);
 	return 0;
 }
 

@@ -30,8 +30,8 @@ struct json_object;
 struct jet_setting {			/* what a stream's description keeps */
 	char id[33];
 	uint64_t parts;			/* of keys; unkeyed messages have their own */
-	uint64_t tries;
 	uint64_t ack_wait_ns;
+	uint64_t tries;			/* The members above are fixed. */
 	uint64_t max_bytes;		/* see jet_room_for() */
 	uint64_t closed, paused;
 	uint64_t others[ATTR_ALL];	/* Attributes without a field above. */
