@@ -21,6 +21,7 @@
 #include "lib/num.h"
 #include "proc.h"
 
+#define SAMPLES_MIN		10U
 #define SEARCH_GAP_MIN_NS	(5 * NUM_NS_PER_MS)
 #define SEARCH_GAP_MAX_NS	(100 * NUM_NS_PER_MS)
 #define MARK_FD_MIN		10	/* Shell scripts use the lower ones. */
@@ -31,7 +32,9 @@ struct job {
 	enum job_scope scope;
 	pid_t pid;		/* The command, or 0 once it has been reaped. */
 	int wait_status;
-	struct proc_stat at_exit;	/* It is read in the foreground only. */
+	/* These two are read in the foreground only. */
+	struct proc_stat at_exit, last_sample;
+	unsigned int samples_cnt;
 	struct child_tree tree;
 	int own_mark_fd;	/* The mark if this file made it, or -1. */
 	bool foreground;
@@ -259,9 +262,31 @@ job_in_foreground(const struct job *job)
 	return job->foreground;
 }
 
+/* The first samples are not used: a script needs time to set its traps. */
+void
+job_sample_signals(struct job *job)
+{
+	struct proc_stat sample;
+	sigset_t pending;
+
+	if (!job->foreground || job->pid == 0 ||
+	    proc_stat(job->pid, &sample) != 1)
+		return;
+	/* If a signal has just arrived, the sample may show its handler. */
+	if (sigpending(&pending) == -1 || sigismember(&pending, SIGINT) == 1 ||
+	    sigismember(&pending, SIGHUP) == 1)
+		return;
+	job->last_sample = sample;
+	if (job->samples_cnt < SAMPLES_MIN)
+		job->samples_cnt++;
+}
+
 bool
 job_ignored_signal(const struct job *job, int sig)
 {
+	if (job->samples_cnt == SAMPLES_MIN &&
+	    !proc_ignores(&job->last_sample, sig))
+		return false;
 	return proc_ignores(&job->at_exit, sig);
 }
 

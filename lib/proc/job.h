@@ -146,7 +146,11 @@ bool	job_in_foreground(const struct job *job);
 /*
  * Did the command of a job in the foreground ignore this signal when it exited?
  * The answer is false if /proc does not tell.
+ *
+ * A handler may ignore the signal while it tidies up.  To tell that apart, call
+ * job_sample_signals() about ten times a second until the signal arrives.
  */
+void	job_sample_signals(struct job *job);
 bool	job_ignored_signal(const struct job *job, int sig);
 
 /* Was the job started in the foreground of a terminal that has since gone? */

@@ -71,6 +71,30 @@ assert_both_untried() {
 	assert_both_untried
 }
 
+# qpop reads /proc for each sample, so its count of reads shows how many it has.
+count_reads() { sed -n 's/^syscr: //p' "/proc/$(<up)/io"; }
+has_read_more_than() { (($(count_reads) > $1)); }
+
+interrupt_after_samples() {
+	type_line 'qpop -f -x q sh job; echo'
+	wait_until 60 has_read_more_than $(($(count_reads) + 40))
+	keys '\003'
+	sees '\^C'
+	: >go
+	wait_until 10 dead "$(<up)"
+}
+
+# bats test_tags=no-nats
+@test "interrupted: a long job ignores ^C only if it did so before its handler" {
+	[ -e /proc/self/io ] || skip 'the kernel does not count reads'
+	job "trap 'trap \"\" INT; exit 0' INT"
+	interrupt_after_samples
+	assert_eq "$(qdepth q)" 2
+	job 'trap "" INT'
+	interrupt_after_samples
+	assert_eq "$(qdepth q)" 1
+}
+
 # bats test_tags=no-nats
 @test "interrupted: -m and a 0 on descriptor 3 finish a message all the same" {
 	interrupt 'qpop -a -m -x q sh job'

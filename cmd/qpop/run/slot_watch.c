@@ -196,6 +196,8 @@ slot_inspect(struct slot *slot)
 	/* A command that has exited by itself has done its other messages. */
 	if (slot->state == SLOT_RUNNING && job_has_exited(slot->job))
 		return;
+	if (slot->terminal_signal == 0)
+		job_sample_signals(slot->job);
 	if (has_cancelled_message(slot))
 		stop_processes(slot, END_CANCELLED);
 	enforce_hold(slot);
