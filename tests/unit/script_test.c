@@ -58,7 +58,7 @@ static const struct row {
 	{ FIXED, FIRST, "x=\"a b\" . ./library" COPY },
 	{ FIXED, FIRST, "title=\"the night\" shift" COPY },
 	{ FIXED, FIRST, "function log { for x; do :; done; }; gzip $1" },
-	{ FIXED, FIRST, "grep -f <(ls) $1 for" },
+	{ FIXED, FIRST, "grep -f <(ls $1) for" },
 
 	{ PERHAPS, 0, "awk '{print $1}' | jq . -" },
 	{ PERHAPS, 0, "echo ${#1} for '$1'" },
