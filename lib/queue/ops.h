@@ -1,9 +1,9 @@
 /*
  * ops: what every kind of queue provides.  There are two: a directory (dir/)
- * and a stream of a NATS server (nats/).  queue.c picks one by the queue's name;
- * programs know queue.h and admin.h only.
+ * and a stream of a NATS server (nats/).  queue.c picks one by the name.
+ * Programs call the functions of queue.h, produce.h, consume.h and admin.h.
  *
- * An entry has the type of the function of its name in those headers, and does
+ * An OP() has the type of the function of its name in those headers, and does
  * the same.  A missing entry means that this kind cannot do it, or that
  * there is nothing to do: queue.c says which.
  */
