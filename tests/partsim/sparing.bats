@@ -116,7 +116,8 @@ earlier changes of names: no directory was synced after them'
 		for i in range(40): dirty(str(i))
 		os.link(str(fd), "late", src_dir_fd=os.open("/proc/self/fd", 0))'
 		partsim powercut n1
-		py 'dirty("bystander"); mmap.mmap(dirty("../outside"), 0).flush()'
+		py 'dirty("bystander"); mmap.mmap(dirty("../outside"), 0).flush()
+		os.rename("../outside", "synced")'
 		partsim powercut n1
 	EOF
 	local imported='written before it came onto the disk, and not synced'

@@ -3,8 +3,10 @@
 #include "syncs.h"
 
 #include <sys/param.h>
+#include <sys/sysmacros.h>
 
 #include <assert.h>
+#include <fcntl.h>
 #include <unistd.h>
 
 #include "mappings.h"
@@ -83,15 +85,33 @@ syncs_note_syncfs(struct disk *disk, const char *link)
 	return 0;
 }
 
+/*
+ * Once its times have been read, Linux 6.13 updates a file's inode at the next
+ * write, which slows the next msync down.  The result is all 0 on failure.
+ */
+static struct stat
+stat_without_times(const char *path)
+{
+	const unsigned int wanted = STATX_TYPE | STATX_INO | STATX_SIZE;
+	struct statx found;
+
+	if (statx(AT_FDCWD, path, 0, wanted, &found) == -1)
+		return (struct stat){ 0 };
+	return (struct stat){
+		.st_dev = makedev(found.stx_dev_major, found.stx_dev_minor),
+		.st_ino = found.stx_ino,
+		.st_mode = found.stx_mode,
+		.st_size = (off_t)found.stx_size,
+	};
+}
+
+/* A file that has lost this path is spared with all the others. */
 static void
 sync_mapping(void *arg, const struct mapping *mapping)
 {
+	const struct stat st = stat_without_times(mapping->path);
 	struct disk *disk = arg;
-	struct stat st;
 
-	/* A file that has lost this name is spared with all the others. */
-	if (stat(mapping->path, &st) == -1)
-		st = (struct stat){ 0 };
 	if (undo_contains(disk->undo, mapping->path))
 		begin_sync(disk, &st);
 	if (mapping->offset == 0 && mapping->len >= (uint64_t)st.st_size)
