@@ -444,10 +444,18 @@ concerns_jobs(int sig, bool all_fatal)
 	}
 }
 
+static bool
+is_obeyed(int sig)
+{
+	struct sigaction action;
+
+	return sigaction(sig, NULL, &action) == 0 &&
+	    action.sa_handler != SIG_IGN;
+}
+
 int
 job_signals_open(const struct job_signal_options *options)
 {
-	struct sigaction action;
 	sigset_t set;
 
 	signals.options = (struct job_signal_options){ .all_fatal = false };
@@ -458,9 +466,13 @@ job_signals_open(const struct job_signal_options *options)
 	(void)sigemptyset(&set);
 	for (int sig = 1; sig <= SIGRTMAX; sig++)
 		if (concerns_jobs(sig, signals.options.all_fatal) &&
-		    sigaction(sig, NULL, &action) == 0 &&
-		    action.sa_handler != SIG_IGN)
+		    is_obeyed(sig))
 			(void)sigaddset(&set, sig);
+	/* Linux does not discard an ignored signal while it is blocked. */
+	if (signals.options.report_ignored) {
+		(void)sigaddset(&set, SIGINT);
+		(void)sigaddset(&set, SIGHUP);
+	}
 	signals.fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 	if (signals.fd == -1)
 		return -1;
@@ -498,9 +510,10 @@ job_signals_next(struct job_signal *received)
 				child_pass_key(companion->pid, SIGSTOP);
 			continue;
 		}
-		if (typed && companion != NULL && companion->foreground)
+		*received = (struct job_signal){ sig, typed, !is_obeyed(sig) };
+		if (typed && !received->is_ignored && companion != NULL &&
+		    companion->foreground)
 			child_pass_key(companion->pid, sig);
-		*received = (struct job_signal){ sig, typed };
 		return true;
 	}
 	companion = find_companion();

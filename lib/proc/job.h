@@ -39,11 +39,14 @@
 struct job_signal {
 	int number;
 	bool from_terminal;	/* Our whole process group has received it. */
+	bool is_ignored;	/* We must not end; see report_ignored. */
 };
 
 struct job_signal_options {
 	/* Report all signals that would kill us, not only INT, TERM and HUP. */
 	bool all_fatal;
+	/* Report INT and HUP even if we ignore them: a job may catch them. */
+	bool report_ignored;
 	/* These are called around each suspension by ^Z; both may be NULL. */
 	void (*before_suspend)(void *arg);
 	void (*after_suspend)(void *arg);

@@ -105,6 +105,25 @@ interrupt_after_samples() {
 	assert_eq "$(qpop -a q)" c
 }
 
+# A shell cannot trap a signal that was ignored at its start, but sox can.
+@test "interrupted: a job that catches a signal which qpop ignores returns" {
+	local catcher='env --default-signal sh job'
+	echo 'trap "" INT; qpop -B 0 -x q "$@"; echo "status $?"' >script
+	interrupt "sh script $catcher"
+	sees 'returns to the queue although it exited with 0.*status [1-9]'
+	type_line "nohup qpop -B 0 -x q $catcher"
+	kill -KILL "$terminal_pid"
+	wait_until 10 dead "$(<up)"
+	assert_both_untried
+}
+
+@test "interrupted: a qpop that ignores ^C continues, and so do its jobs" {
+	echo 'trap "" INT; qpop -f -n 2 -x q sh job; echo "status $?"' >script
+	interrupt 'sh script'
+	sees 'status 0'
+	assert_eq "$(qdepth q)" 0
+}
+
 @test "interrupted: a hangup that the shell passes on returns the job" {
 	type_line 'qpop -a -x q sh job'
 	kill -KILL "$terminal_pid"

@@ -76,6 +76,7 @@ static void
 watch_signals(struct run *run)
 {
 	const struct job_signal_options options = {
+		.report_ignored = spawn_shares_terminal(run->pool.options),
 		.before_suspend = before_suspend,
 		.after_suspend = after_suspend,
 		.arg = &run->supply,
@@ -110,6 +111,8 @@ handle_signals(struct run *run)
 	while (job_signals_next(&received)) {
 		for (size_t i = 0; i < run->slots_cnt; i++)
 			slot_note_signal(run->slots[i], &received);
+		if (received.is_ignored)
+			continue;
 		if (run->pool.signal.number == 0) {
 			run->pool.signal = received;
 			queue_interrupt();

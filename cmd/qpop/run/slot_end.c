@@ -73,12 +73,26 @@ complete_result(struct slot *slot, const char *status, bool succeeded)
 	return 0;
 }
 
-/* A snooze applies to all messages of a command. */
+/* Many programs tidy up at ^C, and exit with 0 although work is left. */
 static bool
-has_snoozed_success(const struct slot *slot)
+has_stopped_with_success(const struct slot *slot)
+{
+	return slot->terminal_signal != 0 && job_wait_status(slot->job) == 0 &&
+	    !slot->pool->options->once &&
+	    !job_ignored_signal(slot->job, slot->terminal_signal);
+}
+
+/*
+ * Status 0 counts as 75 after a snooze, which applies to all messages of a
+ * command.  It also does if the job was stopped by a signal that qpop ignores.
+ */
+static bool
+is_success_postponed(const struct slot *slot)
 {
 	const struct delivery *first = TAILQ_FIRST(&slot->running);
 
+	if (slot->end == END_BY_ITSELF && has_stopped_with_success(slot))
+		return true;
 	if (first == NULL || !first->is_snoozed)
 		return false;
 	return outcome_read_status(slot->pool->options,
@@ -92,7 +106,7 @@ commit_result(struct slot *slot, bool succeeded)
 	const char *remark = "";
 	char line[RESULT_STATUS_MAX];
 
-	if (has_snoozed_success(slot))
+	if (is_success_postponed(slot))
 		status = EX_TEMPFAIL;
 	if (slot->end == END_TIME_LIMIT)
 		remark = " time limit";
@@ -105,16 +119,14 @@ commit_result(struct slot *slot, bool succeeded)
 	}
 }
 
-/* Many programs tidy up at ^C, and exit with 0 although work is left. */
+/* Has the terminal stopped both the job and qpop? */
 static bool
 was_stopped_by_terminal(const struct slot *slot)
 {
-	if (slot->terminal_signal == 0)
+	if (slot->terminal_signal == 0 || slot->pool->signal.number == 0)
 		return false;
-	if (job_wait_status(slot->job) != 0)
-		return true;
-	return !slot->pool->options->once &&
-	    !job_ignored_signal(slot->job, slot->terminal_signal);
+	return job_wait_status(slot->job) != 0 ||
+	    has_stopped_with_success(slot);
 }
 
 /* The user may believe that a job with status 0 is done. */
@@ -123,10 +135,11 @@ report_stopped_success(const struct slot *slot)
 {
 	const struct delivery *delivery;
 
-	if (slot->pool->options->quiet || slot->pool->options->once)
+	if (slot->pool->options->quiet)
 		return;
 	TAILQ_FOREACH(delivery, &slot->running, link) {
-		if (delivery->end != END_INTERRUPTED)
+		if (delivery->end == END_BY_ITSELF &&
+		    delivery->status != EX_TEMPFAIL)
 			continue;
 		source_warn(delivery->source, delivery->message.seq, "the job "
 		    "was interrupted, so it returns to the queue although it "
@@ -147,7 +160,7 @@ slot_end_job(struct slot *slot)
 	errlog_copy(&slot->errlog, false);
 	if (was_stopped_by_terminal(slot))
 		slot->end = END_INTERRUPTED;
-	if (has_snoozed_success(slot))
+	if (is_success_postponed(slot))
 		status = EX_TEMPFAIL;
 	succeeded = status == 0 && slot->end == END_BY_ITSELF;
 	if (succeeded && slot->input_fd != -1)
@@ -168,7 +181,7 @@ slot_end_job(struct slot *slot)
 	else if (slot->report_fd != -1)
 		outcome_read_reports(&slot->running, slot->report_fd,
 		    slot->pool->options->quiet);
-	if (slot->terminal_signal != 0 && wait_status == 0)
+	if (has_stopped_with_success(slot))
 		report_stopped_success(slot);
 	TAILQ_CONCAT(&slot->ended, &slot->running, link);
 	relay_request_flush(slot->channel, true);

@@ -4,6 +4,7 @@
 
 #include <err.h>
 #include <signal.h>
+#include <unistd.h>
 
 static bool
 has_processes(const struct slot *slot)
@@ -26,6 +27,12 @@ void
 slot_note_signal(struct slot *slot, const struct job_signal *received)
 {
 	if (!has_processes(slot) || !job_in_foreground(slot->job))
+		return;
+	if (received->is_ignored && slot->terminal_signal != 0)
+		return;
+	/* An ignored signal is not passed on to a job in its own group. */
+	if (received->is_ignored && job_pid(slot->job) != 0 &&
+	    getpgid(job_pid(slot->job)) != getpgrp())
 		return;
 	if (received->from_terminal ||
 	    (received->number == SIGHUP && job_has_lost_terminal(slot->job)))
