@@ -111,7 +111,7 @@ has_carried_bytes() {
 @test "catching up: promote and replace tell a fetching node from a dead one" {
 	begin_slow_fetch
 	raftctl -i 1 -W 30 member demote n3
-	run -75 raftctl -i 1 -W 4 member promote n3
+	run -65 raftctl -i 1 -W 4 member promote n3
 	assert_match "$stderr" 'n3 is still catching up'
 	# The directory of the learner is on another machine.
 	mkdir here

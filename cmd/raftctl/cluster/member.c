@@ -388,7 +388,7 @@ must_promote(struct client *c, const struct options *opt, uint64_t id)
 	enum promotion outcome = promote(c, opt, id);
 
 	if (outcome == PROMOTION_BEHIND)
-		exit_behind(client_begun(c) ? EX_UNKNOWN : EX_TEMPFAIL, id,
+		exit_behind(client_begun(c) ? EX_UNKNOWN : EX_DATAERR, id,
 		    "this command again");
 	if (outcome == PROMOTION_SILENT)
 		errx(client_begun(c) ? EX_UNKNOWN : EX_DATAERR, "n%" PRIu64
