@@ -50,14 +50,32 @@ starts_with_keys() {
 	cp "$segment" found
 	start_is_refused
 	start_is_refused
-	cmp found "$segment"
 	run -0 raftnode -i 1 --last
 	run -1 raftctl recover
+	assert_match "$stderr" 'a recovery loses that entry'
+	cmp found "$segment"
+	[ ! -e "$log/preview" ]
 	start_is_refused
 	run -0 raftctl recover -y
+	starts_with_keys 'k1 k2'
 	cmp found "$log"/damaged-*
 	starts_with_keys 'k1 k2'
-	starts_with_keys 'k1 k2'
+}
+
+@test "truncated log: a recovery applies nothing after the gap" {
+	local term index
+	write_three_keys
+	cp -a --sparse=always raft whole
+	read -r term index < <(raftnode -C whole -i 1 --last)
+	{ head -c 8 "$segment"; tail -c +$((begin + 1)) "$segment"; } >later
+	cp later "$log/open-10"
+	truncate -s "$(grep -abo VALUE-2 "$segment" | cut -d : -f 1)" "$segment"
+	mv "$segment" "$log/open-9"
+	run -0 raftnode -i 1 --last
+	[ "${output#"$term "}" -le $((index - 2)) ]
+	run -0 raftctl recover -y
+	starts_with_keys k1
+	cmp later "$log"/damaged-*-open-10
 }
 
 @test "truncated log: the cut is noticed in each part of a batch" {
@@ -76,7 +94,8 @@ starts_with_keys() {
 	write_three_keys
 	truncate -s $((end - 9)) "$segment"
 	cp "$segment" found
-	DSUTILS_FAULT=rename:2:EIO run -74 raftnode -i 1 --last
+	run -0 raftctl recover -y
+	DSUTILS_FAULT=rename:1:EIO run -74 timeout 20 raftnode -i 1
 	assert_match "$stderr" 'cannot keep a copy'
 	cmp found "$segment"
 }

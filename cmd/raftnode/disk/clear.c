@@ -19,8 +19,6 @@
  *	before.  What lies behind the cut contradicts a leader's log, so it was
  *	never committed.  Nothing new lies there: libraft writes on only after
  *	the old segments are gone from the disk.
- * Open segment: a write that was not finished may end with the file; see
- *	segment.h.
  *
  * A gap anywhere else is damage, and left for libraft to refuse.
  */
@@ -118,22 +116,16 @@ look_at(const char *name, struct files *f)
 	}
 }
 
-/* List the files, and prepare the open segments among them. */
 static void
 look(const struct disk *d, struct files *f)
 {
 	const struct dirent *e;
 	DIR *dir = opendir(d->log_dir);
-	uint64_t counter;
 
 	if (dir == NULL)
 		err(exit_status(errno), "%s", d->log_dir);
-	while (errno = 0, (e = readdir(dir)) != NULL) {
-		if (strncmp(e->d_name, "open-", 5) == 0 &&
-		    numbers(e->d_name + 5, &counter, 1))
-			damaged_prepare_segment(d, e->d_name);
+	while (errno = 0, (e = readdir(dir)) != NULL)
 		look_at(e->d_name, f);
-	}
 	if (errno != 0)
 		err(exit_status(errno), "%s", d->log_dir);
 	(void)closedir(dir);

@@ -7,14 +7,14 @@
  * is kept.
  *
  * A truncated segment has lost entries, and after a power cut the note of the
- * log's end may be too old to show that.  The node refuses to start.  A
- * recovery must cut off the broken entry to read the log, even if it only
- * looks.  So it first leaves a mark, which keeps the node from starting.  The
- * mark names the cluster, and lapses when the recovery gives that a new name.
+ * log's end may be too old to show that.  The node refuses to start until
+ * raftctl recover has chosen it.  Then the log ends before the broken entry:
+ * libraft would number the entries of later segments as if none were missing.
  */
 
 #include <sys/stat.h>
 
+#include <dirent.h>
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -28,6 +28,7 @@
 
 #include "lib/fsdur.h"
 #include "lib/log.h"
+#include "lib/num.h"
 #include "lib/share.h"
 #include "inside.h"
 #include "segment.h"
@@ -91,55 +92,109 @@ refuse_start(const struct disk *disk, const char *segment)
 	    "left, use raftctl recover", disk->log_dir, segment, disk->id);
 }
 
-static void
-name_mark(const struct disk *disk, char name[NAME_MAX + 1])
+static int
+is_open_segment(const struct dirent *file)
 {
-	(void)snprintf(name, NAME_MAX + 1, "truncated-%s", disk->cluster.name);
+	uint64_t counter;
+
+	return strncmp(file->d_name, "open-", 5) == 0 &&
+	    num_u64(file->d_name + 5, 0, UINT64_MAX, &counter) == 0;
 }
 
-static void
-write_mark(const struct disk *disk)
+/* Read the segment into the empty buffer. */
+static struct segment_end
+examine(const struct disk *disk, const char *segment, struct buf *content)
 {
-	char name[NAME_MAX + 1];
+	int fd = openat(disk->log_fd, segment, O_RDONLY | O_CLOEXEC);
 
-	name_mark(disk, name);
-	if (share_write(disk->log_fd, name, "", 0, 0600, (gid_t)-1) == -1)
-		err(exit_status(errno), "%s/%s", disk->log_dir, name);
-}
-
-void
-damaged_check_mark(const struct disk *disk)
-{
-	char name[NAME_MAX + 1];
-
-	name_mark(disk, name);
-	if (faccessat(disk->log_fd, name, F_OK, 0) == 0)
-		refuse_start(disk, "a file");
-	if (errno != ENOENT)
-		err(exit_status(errno), "%s/%s", disk->log_dir, name);
-}
-
-void
-damaged_prepare_segment(const struct disk *disk, const char *segment)
-{
-	int fd = openat(disk->log_fd, segment, O_RDWR | O_CLOEXEC);
-	struct buf content = { 0 };
-	struct segment_end end;
-
-	if (fd == -1 || read_segment(fd, &content) == -1)
+	if (fd == -1 || read_segment(fd, content) == -1)
 		err(exit_status(errno), "%s/%s", disk->log_dir, segment);
-	end = segment_find_end(content.data, content.len, CONSENSUS_SEGMENT);
-	if (end.is_truncated) {
-		if (!disk->inspects)
-			refuse_start(disk, segment);
-		write_mark(disk);
-		if (write_copy(disk, segment, &content) == -1)
-			err(exit_status(errno), "%s/%s: cannot keep a copy",
-			    disk->log_dir, segment);
-	}
-	if (end.loadable_len != content.len &&
-	    fsdur_truncate(fd, (off_t)end.loadable_len) == -1)
-		err(exit_status(errno), "%s/%s", disk->log_dir, segment);
-	buf_release(&content);
 	(void)close(fd);
+	return segment_find_end(content->data, content->len, CONSENSUS_SEGMENT);
+}
+
+static void
+resize(const struct disk *disk, const char *segment, size_t len, bool sync)
+{
+	int fd = openat(disk->log_fd, segment, O_WRONLY | O_CLOEXEC);
+
+	if (fd == -1 || fsdur_truncate(fd, (off_t)len) == -1 ||
+	    (sync && fsdur_sync(fd) == -1))
+		err(exit_status(errno), "%s/%s", disk->log_dir, segment);
+	(void)close(fd);
+}
+
+/* Add the zeros that libraft needs.  Returns false for a truncated segment. */
+static bool
+pad(const struct disk *disk, const char *segment)
+{
+	struct buf content = { 0 };
+	struct segment_end end = examine(disk, segment, &content);
+
+	if (end.loadable_len > content.len)
+		resize(disk, segment, end.loadable_len, false);
+	buf_release(&content);
+	return !end.is_truncated;
+}
+
+static void
+add_to_preview(const struct disk *disk, const char *segment)
+{
+	struct buf content = { 0 };
+	struct segment_end end = examine(disk, segment, &content);
+
+	preview_add(disk, segment, content.data, content.len, end.loadable_len);
+	buf_release(&content);
+}
+
+static void
+cut(const struct disk *disk, const char *segment, bool follows_gap)
+{
+	struct buf content = { 0 };
+	struct segment_end end = examine(disk, segment, &content);
+
+	if (!segment_is_unused(content.data, content.len) &&
+	    write_copy(disk, segment, &content) == -1)
+		err(exit_status(errno), "%s/%s: cannot keep a copy",
+		    disk->log_dir, segment);
+	resize(disk, segment, follows_gap ? 0 : end.loadable_len, true);
+	buf_release(&content);
+}
+
+/* files are the open segments in order, and gap is the first truncated one. */
+static void
+end_log_at(struct disk *disk, struct dirent *files[], int cnt, int gap)
+{
+	if (disk->inspects) {
+		warnx("%s: the log is damaged: %s was truncated inside an "
+		    "entry; a recovery loses that entry and all later ones",
+		    disk->log_dir, files[gap]->d_name);
+		preview_create(disk);
+		for (int i = 0; i <= gap; i++)
+			add_to_preview(disk, files[i]->d_name);
+	} else if (disk->cluster.state == CLUSTER_RECOVERING) {
+		/* Backwards, so that the gap is found again after a crash. */
+		for (int i = cnt - 1; i >= gap; i--)
+			cut(disk, files[i]->d_name, i > gap);
+	} else {
+		refuse_start(disk, files[gap]->d_name);
+	}
+}
+
+void
+damaged_prepare_segments(struct disk *disk)
+{
+	struct dirent **files;
+	int cnt = scandir(disk->log_dir, &files, is_open_segment, versionsort);
+	int whole = 0;
+
+	if (cnt == -1)
+		err(exit_status(errno), "%s", disk->log_dir);
+	while (whole < cnt && pad(disk, files[whole]->d_name))
+		whole++;
+	if (whole < cnt)
+		end_log_at(disk, files, cnt, whole);
+	for (int i = 0; i < cnt; i++)
+		free(files[i]);
+	free(files);
 }

@@ -55,12 +55,17 @@ void
 disk_open(struct disk *d, struct raft_uv_transport *transport,
     struct consensus_disk *host)
 {
+	const char *libraft_dir;
+
 	data_open(d);
 	d->last_fd = openat(d->log_fd, notes[NOTE_LAST],
 	    O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (d->last_fd == -1)
 		err(exit_status(errno), "%s/%s", d->log_dir, notes[NOTE_LAST]);
-	if (raft_uv_init(&io, d->loop, d->log_dir, transport) != 0)
+	preview_remove(d);
+	damaged_prepare_segments(d);
+	libraft_dir = d->preview_dir[0] != '\0' ? d->preview_dir : d->log_dir;
+	if (raft_uv_init(&io, d->loop, libraft_dir, transport) != 0)
 		node_die(EX_OSERR, io.errmsg);
 	tracer = (struct raft_tracer){ .impl = d, .version = 2, .emit = trace_emit };
 	raft_uv_set_segment_size(&io, CONSENSUS_SEGMENT);
@@ -97,9 +102,9 @@ disk_prepare(struct disk *d, struct consensus *c)
 	 */
 	if (d->cluster.state < CLUSTER_STARTED && consensus_noted_end(c) != 0)
 		data_started(d);
-	if (!d->inspects)
-		damaged_check_mark(d);
 	clear_leftovers(d);
+	if (d->preview_dir[0] != '\0')
+		preview_link_rest(d);
 	save_check(d);
 }
 

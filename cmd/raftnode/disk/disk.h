@@ -34,6 +34,7 @@ struct disk {
 	struct cluster cluster;
 	uint64_t added_term;
 	char log_dir[512];
+	char preview_dir[528];	/* libraft reads this instead, unless "" */
 	int log_fd;		/* locked for life: two processes would ruin the log */
 	int last_fd;
 	bool loaded;		/* libraft has read the log, and runs */

@@ -21,12 +21,17 @@ const char	*clear_needed_snapshot(void);
  */
 void	damaged_save_copy(const struct disk *disk, const char *segment);
 /*
- * Give an open segment a length at which libraft can load it.  If the segment
- * was truncated, only a process that inspects goes on, and marks the log.
+ * Give the open segments lengths at which libraft can load them.  A truncated
+ * one ends the process, unless it recovers, or inspects and so gets a preview.
  */
-void	damaged_prepare_segment(const struct disk *disk, const char *segment);
-/* End the process if the log has that mark, and no recovery has followed. */
-void	damaged_check_mark(const struct disk *disk);
+void	damaged_prepare_segments(struct disk *disk);
+
+void	preview_create(struct disk *disk);	/* sets preview_dir */
+/* Add an open segment with these bytes, cut or padded to file_len. */
+void	preview_add(const struct disk *disk, const char *name,
+	    const void *bytes, size_t len, size_t file_len);
+void	preview_link_rest(const struct disk *disk);
+void	preview_remove(const struct disk *disk);	/* if there is one */
 
 int	room_try(const struct disk *d);	/* can the log grow?  0, or an errno */
 bool	room_left(void *arg);

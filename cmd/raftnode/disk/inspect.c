@@ -31,6 +31,7 @@ disk_inspect(struct disk *d)
 	struct consensus_end end;
 
 	consensus_inspect(d->consensus, &end);
+	preview_remove(d);
 	if (end.lost > 0)
 		warnx("%s: the log is damaged, %" PRIu64 " entries are lost",
 		    d->log_dir, end.lost);

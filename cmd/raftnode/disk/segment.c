@@ -14,8 +14,8 @@
 #define ENTRIES_MAX	262144	/* libraft takes more for damage */
 #define BATCH_MAX	(UINT64_C(260) << 20)	/* a message, and its headers */
 
-static bool
-is_all_zeros(const unsigned char *bytes, size_t len)
+bool
+segment_is_unused(const unsigned char *bytes, size_t len)
 {
 	for (size_t i = 0; i < len; i++)
 		if (bytes[i] != 0)
@@ -77,7 +77,7 @@ segment_find_end(const unsigned char *bytes, size_t len, size_t allocated_len)
 		return (struct segment_end){ .loadable_len = len };
 	/* A batch that is longer than a segment makes its file grow. */
 	is_torn = len >= allocated_len && batch_len <= BATCH_MAX;
-	if (is_torn || is_all_zeros(bytes + whole_len, len - whole_len))
+	if (is_torn || segment_is_unused(bytes + whole_len, len - whole_len))
 		return (struct segment_end){
 		    .loadable_len = at + (size_t)batch_len };
 	return (struct segment_end){ .is_truncated = true,
