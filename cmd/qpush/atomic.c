@@ -86,7 +86,7 @@ spool_read(const struct spool *sp, off_t *at, struct queue_batch *b,
 		return fail_errno(f, "temporary file", EIO);
 	queue_batch_clear(b);
 	if (queue_batch_reserve(b, head.len) == -1)
-		return fail_errno(f, "batch", errno);
+		return fail_errno(f, "cannot buffer the messages", errno);
 	if (fsdur_pread_all(sp->fd, b->data, head.len,
 	    *at + (off_t)sizeof(head)) != (ssize_t)head.len)
 		return fail_errno(f, "temporary file", EIO);

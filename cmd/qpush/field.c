@@ -32,7 +32,7 @@ int
 field_from_cell(struct cell *cell, struct field_value *part, struct failure *f)
 {
 	if (cell_unquote(cell, &part->text) == -1)
-		return fail_errno(f, "field", errno);
+		return fail_errno(f, "cannot extract the field", errno);
 	part->at = cell->text;
 	part->len = cell->len;
 	return 0;
@@ -61,7 +61,7 @@ check_picked(const struct maker *m, enum field_result result,
     const struct field_value *value, struct failure *f)
 {
 	if (result == FIELD_NO_MEMORY)
-		return fail_errno(f, "field", ENOMEM);
+		return fail_errno(f, "cannot extract the field", ENOMEM);
 	if (result != FIELD_OPEN_QUOTE)
 		return 0;
 	return fail_record(f, m, "a field begins with a quote that is not "

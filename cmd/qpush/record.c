@@ -213,9 +213,9 @@ add(struct maker *m, struct queue_batch *b, const void *data, size_t len,
 	/* A key of -F is a part of the payload. */
 	if (m->o->resume && msg.id == NULL && census_give_id(&m->census,
 	    m->o->q, &msg, m->o->key_field.kind == FIELD_NONE) == -1)
-		return fail_errno(f, "ids", errno);
+		return fail_errno(f, "cannot compute the id", errno);
 	if (queue_batch_add(b, &msg) == -1)
-		return fail_errno(f, "batch", errno);
+		return fail_errno(f, "cannot buffer the messages", errno);
 	m->records++;
 	return 0;
 }

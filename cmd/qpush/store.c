@@ -99,7 +99,7 @@ make_seqs(struct store *s, size_t cnt, struct failure *f)
 	if (!is_needed || cnt <= s->seqs_cap)
 		return 0;
 	if ((p = reallocarray(s->seqs, cnt, sizeof(*p))) == NULL)
-		return fail_errno(f, "numbers", errno);
+		return fail_errno(f, "cannot keep the sequence numbers", errno);
 	s->seqs = p;
 	s->seqs_cap = cnt;
 	return 0;
@@ -393,7 +393,7 @@ store_some(struct store *s, struct queue_batch *b, uint32_t count, bool more,
 	int rc;
 
 	if (all == head && queue_batch_head(b, count, head) == -1)
-		return fail_errno(f, "batch", errno);
+		return fail_errno(f, "cannot buffer the messages", errno);
 	rc = store_push(s, all, 0, true, &pushed, f);
 	if (rc == 0 || pushed.done > 0 || pushed.beyond > s->beyond)
 		s->beyond = pushed.beyond;

@@ -470,7 +470,8 @@ ctl_member(struct client *c, const struct options *opt, int argc, char *argv[])
 	if (argc == 3 && cluster_parse_id(argv[1], &old) == -1)
 		errx(EX_USAGE, "%s: not a node name, such as n2", argv[1]);
 	if (cluster_parse_member(argv[argc - 1], &id, address) == -1)
-		errx(EX_USAGE, "%s: not a node, or nK=" SOCK_TCP_FORM, argv[argc - 1]);
+		errx(EX_USAGE, "%s: expected a node name, such as n4, "
+		    "or n4=" SOCK_TCP_FORM, argv[argc - 1]);
 	if (argc == 3)
 		return replace(c, opt, old, id, address);
 	if (strcmp(argv[0], "add") == 0) {

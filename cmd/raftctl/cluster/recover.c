@@ -107,7 +107,7 @@ look(const struct options *opt, uint64_t id, struct survivor *s)
 	if (cluster_read(opt->dir, id, &s->cluster) == -1) {
 		if (errno != ENOENT)
 			s->found = FAILED;
-		warn("n%" PRIu64, id);
+		warn("n%" PRIu64 ": cannot read data/cluster", id);
 		s->cluster.id = 0;	/* it may name another node */
 		return;
 	}
