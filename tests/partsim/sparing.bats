@@ -60,6 +60,17 @@ comments() { sed -n "s/^# at [0-9.]* $1 n1 # //p" log; }
 	assert_eq "$output" syncs=9
 }
 
+# lincheck would otherwise pass a store whose file ext4 fills with zeros.
+@test "partsim status: a directory's sync does not count for unsynced renamed data" {
+	experiment --strict <<-'EOF'
+		on 'echo old >file; echo new >next; mv next file; sync . .'
+		syncs
+		on 'echo newer >next; sync next; mv next file; sync .'
+		syncs
+	EOF
+	assert_eq "$output" $'syncs=0\nsyncs=2'
+}
+
 # These calls wait for all that the other tests have written.
 # bats test_tags=slow
 @test "partsim status: counts sync and syncfs" {

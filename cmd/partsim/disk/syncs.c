@@ -19,13 +19,23 @@ is_on_disk(const struct disk *disk, const char *link)
 	return undo_locate(disk->undo, link, path) != NULL;
 }
 
-/* Every sync on the disk is counted, and keeps the changes of names. */
+static void
+count_data_sync(struct disk *disk)
+{
+	disk->spared_marks = undo_count_spared_marks(disk->undo);
+	disk->syncs++;
+}
+
+/* Every sync on the disk keeps the changes of names. */
 static void
 begin_sync(struct disk *disk, const struct stat *st)
 {
 	assert(!disk->stall_syncs);
 	names_sync_file(disk->names, st);
-	disk->syncs++;
+	if (!S_ISDIR(st->st_mode))
+		count_data_sync(disk);
+	else if (disk->spared_marks == undo_count_spared_marks(disk->undo))
+		disk->syncs++;
 }
 
 static void
@@ -65,7 +75,7 @@ syncs_note_sync(struct disk *disk)
 		return SYNCS_HANG;
 	names_sync(disk->names);
 	undo_sync_all(disk->undo);
-	disk->syncs++;
+	count_data_sync(disk);
 	return 0;
 }
 

@@ -19,6 +19,10 @@
  *
  * The sync of a regular file may only spare the names; see names_sync_file().
  *
+ * Once a rename has spared data, syncs of directories are not counted until
+ * data is synced again.  ext4 can lose the spared data in spite of them, and
+ * lincheck would take the count as a sign that the store syncs its writes.
+ *
  * Order:   names come before data, since a rename that survives spares data.
  * Results: 0 if the call may run, or -1 with errno if it cannot be followed.
  *          With stall_syncs, SYNCS_HANG means that the call must never run;
@@ -37,6 +41,7 @@ struct disk {
 	struct names *names;	/* NULL unless the disk is strict. */
 	bool stall_syncs;	/* Its power is about to be cut. */
 	uint64_t syncs;		/* Those of its files and directories. */
+	uint64_t spared_marks;	/* Their count at the last sync of data. */
 };
 
 /* A link is as in undo.h, and may lead anywhere. */

@@ -45,6 +45,7 @@ struct undo {
 	const void *may_return_arg;
 	bool was_written;
 	uint64_t cuts;
+	uint64_t spared_marks;
 	struct kept kept;
 	struct undo_report report;
 };

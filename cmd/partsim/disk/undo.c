@@ -273,6 +273,13 @@ undo_spare_to_mark(struct undo *undo, dev_t device, ino_t inode)
 		return;
 	tracked_note_spared(undo, file, UNDO_RENAMED);
 	tracked_drop_oldest_snapshot(file);
+	undo->spared_marks++;
+}
+
+uint64_t
+undo_count_spared_marks(const struct undo *undo)
+{
+	return undo->spared_marks;
 }
 
 void

@@ -139,6 +139,7 @@ const char *undo_locate(const struct undo *undo, const char *link,
  */
 bool	undo_mark(struct undo *undo, dev_t device, ino_t inode);
 void	undo_spare_to_mark(struct undo *undo, dev_t device, ino_t inode);
+uint64_t undo_count_spared_marks(const struct undo *undo);
 
 /*
  * Deleted files are forgotten from time to time, unless may_return says so of
