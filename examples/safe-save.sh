@@ -10,6 +10,7 @@
 #
 # The status is 1 if a finished save was lost, or the file was left empty or missing,
 # and 2 without a verdict.  Other content counts as that of the interrupted save.
+# Syncing the file only after its rename is unsafe too, but the cuts can miss that.
 set -u
 
 # The time of the file tells two saves apart that have the same content.
@@ -38,9 +39,9 @@ cut_after_save() {
 }
 
 # Print the unsynced changes that the last cut has kept; a real cut may lose them.
-find_doubt() {
+list_doubts() {
 	partsim log | tac | sed '/ powercut n1 /q' | grep -v O_SYNC |
-	    sed -En 's/.* (kept|spared) n1 # //p' | head -n 1
+	    sed -En 's/.* (kept|spared) n1 # //p'
 }
 
 # cut_during_saves delay command ...: the file must survive, old or new.
@@ -53,6 +54,11 @@ cut_during_saves() {
 		! read -r || conclude 2 'no verdict: the command failed after a power cut'
 	} < <(partsim exec n1 sh -c "$loop" sh "${@:2}")
 	[ -s "$file" ] || conclude 1 'UNSAFE: a power cut during a save destroyed the file'
+	# partsim keeps this data, but ext4 can leave zeros in its place.
+	if list_doubts | grep -qxF -- "${file##*/}: renamed over another file, but not synced"
+	then
+		conclude 1 'UNSAFE: the file was replaced before its new content was synced'
+	fi
 }
 
 # try file command ...
@@ -62,7 +68,7 @@ try() (
 	[ -z "${FIRST-}" ] || cp -- "$FIRST" "$file" || exit 2
 	cut_after_save "$@"	# This may create the file, and the next replaces it.
 	cut_after_save "$@"
-	doubt=$(find_doubt)
+	doubt=$(list_doubts | head -n 1)
 	# A cut catches any sync within 100 ms, so these steps leave no gap.
 	cuts=$((8 + save_ms / 50))
 	for ((i = 0; i < cuts; i++)); do

@@ -45,3 +45,10 @@ try() {
 	try 2 data/file sh -c 'date >elsewhere; mv elsewhere data/file; sync data'
 	assert_match "$output" 'no verdict: .* written before it came onto the disk'
 }
+
+# bats test_tags=slow
+@test "safe-save.sh: a file that is synced long after its rename is unsafe" {
+	try 1 data/file sh -c 'cd data; date >new; mv new file; sync .
+	    timeout 1 tail -f /dev/null; sync file'
+	assert_match "$output" 'UNSAFE: .* before its new content was synced$'
+}
