@@ -71,7 +71,7 @@ filter_diagnostics(void)
 	FILE *stream = fopencookie(NULL, "w", functions);
 
 	if (stream == NULL)
-		err(EX_OSERR, "standard streams");
+		err(EX_OSERR, "cannot set up the standard streams");
 	(void)setvbuf(stream, NULL, _IOLBF, 0);
 	stderr = stream;	/* The manual of glibc allows this. */
 }
@@ -81,7 +81,7 @@ standard_streams(void)
 {
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
 		if (fcntl(fd, F_GETFD) == -1 && open("/", O_PATH) != fd)
-			err(EX_OSERR, "standard streams");
+			err(EX_OSERR, "cannot set up the standard streams");
 	if (isatty(STDERR_FILENO))
 		filter_diagnostics();
 	(void)on_exit(check_output, NULL);

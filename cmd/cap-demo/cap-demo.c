@@ -413,7 +413,7 @@ main(int argc, char *argv[])
 		argv++;
 	}
 	if (getentropy(&o.seed, sizeof(o.seed)) == -1)
-		err(EX_OSERR, "getentropy");
+		err(EX_OSERR, "cannot get random bytes");
 	o.seed %= 1000000000;		/* one that can be typed again */
 	o.job = v->name;
 	one[0] = v->synopsis;

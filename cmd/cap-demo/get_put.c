@@ -31,7 +31,7 @@ wait_for(struct conn *c, short events, struct mono deadline)
 	struct pollfd p = { .fd = c->fd, .events = events };
 
 	if (poll(&p, 1, mono_left_ms(deadline)) == -1 && errno != EINTR)
-		err(EX_OSERR, "poll");
+		err(EX_OSERR, "cannot wait for events");
 }
 
 /*

@@ -170,9 +170,9 @@ run_lincheck(int history_fd, struct buf *output)
 	pid_t pid;
 
 	if (path == NULL)
-		err(EX_SOFTWARE, "lincheck");
+		err(EX_SOFTWARE, "cannot find lincheck");
 	if (pipe2(ends, O_CLOEXEC) == -1)
-		err(EX_OSERR, "pipe");
+		err(EX_OSERR, "cannot create a pipe");
 	streams[1] = (struct child_fd){ ends[1], STDOUT_FILENO };
 	pid = child_start(&plan);
 	if (pid <= 0)

@@ -361,10 +361,11 @@ choose_judge(struct run *run)
 	options_set_model(judging, run->model);
 	options_set_level(judging, run->level);
 	if (!is_model_defined(run, type))
-		errx(EX_USAGE, "-m %s: not a model for the workload %s",
+		errx(EX_USAGE, "-m %s: this model cannot check the workload %s",
 		    run->model, type->name);
 	if (!is_level_defined(&judging->question, type))
-		errx(EX_USAGE, "-c %s: not a level for the workload %s",
+		errx(EX_USAGE, "-c %s: this consistency level does not "
+		    "apply to the workload %s",
 		    run->level, type->name);
 	/* Final reads alone cannot show that a read was stale. */
 	run->plan.workload.has_readers = type->has_readers &&

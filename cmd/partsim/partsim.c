@@ -529,7 +529,7 @@ main(int argc, char *argv[])
 	if (!names_net(&o))
 		refuse_without_net(&o, job->name != NULL, argv);
 	if (!o.has_seed && getentropy(&o.seed, sizeof(o.seed)) == -1)
-		err(EX_OSERR, "getentropy");
+		err(EX_OSERR, "cannot get random bytes");
 	if (!o.has_seed)
 		o.seed %= 1000000000;	/* one that can be typed again */
 	return job->run(&o, argv);

@@ -212,7 +212,7 @@ watch_children(struct keeper *keeper)
 	(void)sigprocmask(SIG_BLOCK, &signals, NULL);
 	keeper->exits = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
 	if (keeper->exits == -1)
-		err(EX_OSERR, "signalfd");
+		err(EX_OSERR, "cannot set up signal handling");
 	if (!keeper->has_host && child_adopt() == -1)
 		err(EX_OSERR, "prctl");
 }
@@ -288,17 +288,17 @@ partsim_start(const struct options *o, const char *node, char *argv[])
 	char byte;
 
 	if (pipe2(ready, O_CLOEXEC) == -1)
-		err(EX_OSERR, "pipe");
+		err(EX_OSERR, "cannot create a pipe");
 	keeper = fork();
 	if (keeper == -1)
-		err(EX_OSERR, "fork");
+		err(EX_OSERR, "cannot start a process");
 	if (keeper == 0)
 		become_keeper(o, node, argv, ready[1]);
 	close(ready[1]);
 	if (read(ready[0], &byte, 1) == 1)
 		return EX_OK;
 	if (waitpid(keeper, &status, 0) == -1)
-		err(EX_OSERR, "waitpid");
+		err(EX_OSERR, "cannot wait for a child process");
 	return child_shell_status(status);
 }
 
@@ -360,7 +360,8 @@ exit_without_seccomp(const char *node, int errnum)
 	default:
 		status = EX_OSERR;
 	}
-	warnx("%s: a disk needs seccomp notification: %s", node, cause);
+	warnx("%s: cannot watch the node's writes; simulating a disk needs "
+	    "seccomp notification: %s", node, cause);
 	_exit(status);
 }
 

@@ -60,7 +60,7 @@ catch_ending_signals(void)
 	    sigaction(SIGHUP, NULL, &hup) == -1 ||
 	    /* nohup(1) */
 	    (hup.sa_handler != SIG_IGN && sigaction(SIGHUP, &sa, NULL) == -1))
-		err(EX_OSERR, "sigaction");
+		err(EX_OSERR, "cannot set up signal handling");
 }
 
 /* Call this after reading the scenario: SIGCONT would end the wait for it. */
@@ -554,7 +554,7 @@ wait_for_command(struct job *job, int caught_before)
 	struct pollfd signals = { job_signals_open(NULL), POLLIN, 0 };
 
 	if (signals.fd == -1)
-		err(EX_OSERR, "signalfd");
+		err(EX_OSERR, "cannot set up signal handling");
 	if (caught != caught_before)
 		job_forward(job, &(struct job_signal){ .number = caught });
 	while (job_step(job) != JOB_ENDED) {

@@ -349,11 +349,13 @@ report_rest(const struct end *from)
 		const struct queue_group_stats *group = &stats.groups[i];
 
 		if (group->depth > 0)
-			warnx("%s: messages that stay in group %s: %" PRIu64,
+			warnx("%s: not everything was moved; messages that "
+			    "stay in group %s: %" PRIu64,
 			    from->path, group->name, group->depth);
 		if (group->dead > 0)
-			warnx("%s: dead letters that stay in group %s: %" PRIu64
-			    "; see \"qctl dead ls -g %s %s\"", from->path,
+			warnx("%s: not everything was moved; dead letters "
+			    "that stay in group %s: %" PRIu64 "; see \"qctl "
+			    "dead ls -g %s %s\"", from->path,
 			    group->name, group->dead, group->name,
 			    quote_path(from->path));
 		if (group->depth + group->dead > 0)

@@ -321,7 +321,8 @@ one_option(struct options *o, int ch)
 	switch (ch) {
 	case '0': case 'd': case 'L': case 'w':
 		if (frame_option(&o->frame, ch, optarg) == -1)
-			opt_refuse("not one byte");
+			opt_refuse("not one byte; give a delimiter such as "
+			    ": or '\\t'");
 		break;
 	case 'a':
 		o->all = true;

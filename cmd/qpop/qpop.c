@@ -168,7 +168,8 @@ set_part(struct options *o)
 		*slash = '\0';
 	if (slash == NULL || num_u64(slash + 1, 1, QUEUE_PARTS_MAX, &n) == -1 ||
 	    num_u64(text, 1, n, &i) == -1)
-		opt_refuse("not i/n, 1 <= i <= n <= %u", QUEUE_PARTS_MAX);
+		opt_refuse("expected i/n, such as 2/4, with 1 <= i <= n <= %u",
+		    QUEUE_PARTS_MAX);
 	free(text);
 	o->part = (unsigned int)i;
 	o->parts = (unsigned int)n;
@@ -230,7 +231,8 @@ one_option(struct options *o, struct given *g, int ch)
 	switch (ch) {
 	case '0': case 'd': case 'L': case 'w':
 		if (frame_option(&o->frame, ch, optarg) == -1)
-			opt_refuse("not one byte");
+			opt_refuse("not one byte; give a delimiter such as "
+			    ": or '\\t'");
 		if (ch == 'w')
 			g->stream = ch;
 		break;
@@ -364,8 +366,9 @@ check_order(const struct options *o)
 		    "run must find it: qpush --resume jobs | qpop --into file "
 		    "jobs");
 	if (o->into != NULL && !queue_is_directory(o->path))
-		errx(EX_USAGE, "--into needs a queue in a directory, because a "
-		    "server may lose an acknowledgement; use -k");
+		errx(EX_USAGE, "--into needs a queue in a directory, "
+		    "because a NATS server may lose an acknowledgement; "
+		    "use -k");
 }
 
 /* Return what keeps -u from following a reader, with the reason; or NULL. */

@@ -39,7 +39,8 @@ spool_open(struct spool *sp, struct failure *f)
 
 	if (snprintf(path, sizeof(path), "%s/qpush.XXXXXX",
 	    fsdur_temp_dir()) >= (int)sizeof(path))
-		return fail_errno(f, "TMPDIR", ENAMETOOLONG);
+		return fail_errno(f,
+		    "cannot create a temporary file in TMPDIR", ENAMETOOLONG);
 	if ((sp->fd = mkostemp(path, O_CLOEXEC)) == -1)
 		return fail(f, exit_status_made(errno), "%s: %s", path,
 		    strerror(errno));
@@ -52,7 +53,7 @@ spool_write(struct spool *sp, const void *data, size_t len,
     struct failure *f)
 {
 	if (fsdur_pwrite_all(sp->fd, data, len, sp->end) == -1)
-		return fail_errno(f, "temporary file", errno);
+		return fail_errno(f, "cannot use the temporary file", errno);
 	sp->end += (off_t)len;
 	return 0;
 }
@@ -83,13 +84,13 @@ spool_read(const struct spool *sp, off_t *at, struct queue_batch *b,
 
 	if (fsdur_pread_all(sp->fd, &head, sizeof(head), *at) !=
 	    (ssize_t)sizeof(head))
-		return fail_errno(f, "temporary file", EIO);
+		return fail_errno(f, "cannot use the temporary file", EIO);
 	queue_batch_clear(b);
 	if (queue_batch_reserve(b, head.len) == -1)
 		return fail_errno(f, "cannot buffer the messages", errno);
 	if (fsdur_pread_all(sp->fd, b->data, head.len,
 	    *at + (off_t)sizeof(head)) != (ssize_t)head.len)
-		return fail_errno(f, "temporary file", EIO);
+		return fail_errno(f, "cannot use the temporary file", EIO);
 	b->len = head.len;
 	b->count = head.count;
 	b->flags = head.flags;

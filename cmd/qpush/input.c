@@ -36,7 +36,7 @@ source_init(struct source *s, int fd, const struct frame *how,
 	s->fd = fd;
 	s->cap = BATCH_BYTES;
 	if ((s->data = malloc(s->cap)) == NULL)
-		return fail_errno(f, "input", errno);
+		return fail_errno(f, "cannot read the input", errno);
 	frame_reader_init(&s->frames, how, record_max);
 	/* Only fails where it is no pipe, or the user has too many of them. */
 	(void)fcntl(fd, F_SETPIPE_SZ, PIPE_BYTES);
@@ -67,7 +67,7 @@ source_room(struct source *s, struct failure *f)
 		return 0;
 	if (__builtin_mul_overflow(cap, 2, &cap) ||
 	    (p = realloc(s->data, cap)) == NULL)
-		return fail_errno(f, "input", ENOMEM);
+		return fail_errno(f, "cannot read the input", ENOMEM);
 	s->data = p;
 	s->cap = cap;
 	return 0;
@@ -108,7 +108,7 @@ source_fill(struct source *s, struct failure *f)
 	if (poll(fds, 3, -1) == -1) {
 		if (errno == EINTR)
 			return 0;
-		return fail_errno(f, "poll", errno);
+		return fail_errno(f, "cannot wait for events", errno);
 	}
 	/* Even without qpop, an input that has ended is not cut short. */
 	if (fds[1].revents != 0 ||
@@ -179,7 +179,7 @@ next_row(struct source *s, struct maker *m, struct frame_record *rec,
 			return fail(f, EX_DATAERR, "%s", m->table.why);
 		if (result == TABLE_NO_MEMORY ||
 		    remember_title(s, &m->table, rec->used) == -1)
-			return fail_errno(f, "table", ENOMEM);
+			return fail_errno(f, "cannot read the table", ENOMEM);
 		report_skipped(m, result);
 		s->from += rec->used;
 	} while (result != TABLE_ROW);
@@ -250,7 +250,7 @@ static int
 add_milestone(struct input *in, uint64_t position)
 {
 	if (confirm_add_milestone(in->maker.records, position) == -1)
-		return fail_errno(&in->failure, "input", errno);
+		return fail_errno(&in->failure, "cannot read the input", errno);
 	return 0;
 }
 
@@ -318,7 +318,7 @@ add_records(struct input *in)
 	/* Output without a final delimiter must not keep its qpop waiting. */
 	if (confirm_add_fragment(in->maker.records, s->bytes,
 	    s->data + s->from, s->to - s->from) == -1)
-		return fail_errno(&in->failure, "input", errno);
+		return fail_errno(&in->failure, "cannot read the input", errno);
 	return 0;
 }
 
@@ -370,7 +370,7 @@ input_start(struct input *in, const struct options *o, int fd,
 	pthread_sigmask(SIG_SETMASK, &old, NULL);
 	if (rc != 0) {
 		source_release(&in->source);
-		return fail_errno(f, "thread", rc);
+		return fail_errno(f, "cannot start a thread", rc);
 	}
 	return 0;
 }

@@ -17,7 +17,7 @@ follow_path(const struct maker *m, const struct field *field,
 	case FIELD_FOUND:
 		return 0;
 	case FIELD_NO_MEMORY:
-		return fail_errno(f, "JSON", ENOMEM);
+		return fail_errno(f, "cannot read the JSON input", ENOMEM);
 	case FIELD_MISSING:
 		misfit = "is missing";
 		break;

@@ -174,7 +174,8 @@ one_option(struct options *o, int ch)
 	switch (ch) {
 	case '0': case 'd': case 'L': case 'w':
 		if (frame_option(&o->how, ch, optarg) == -1)
-			opt_refuse("not one byte");
+			opt_refuse("not one byte; give a delimiter such as "
+			    ": or '\\t'");
 		break;
 	case 'A':
 		o->atomic = true;
@@ -406,7 +407,8 @@ main(int argc, char *argv[])
 		nameless_meet(&set);
 
 	if (qpush_catch() == -1)
-		refuse(EX_OSERR, "signals: %s", strerror(errno));
+		refuse(EX_OSERR,
+		    "cannot set up signal handling: %s", strerror(errno));
 	stored = push_messages(&o, argc, argv, &f);
 	qpop_left = o.nameless && nameless_leave(&f);
 	if (f.status != 0)

@@ -104,7 +104,7 @@ from_json(struct maker *m, struct queue_message *msg, const void *data,
 		if (errno == EILSEQ)
 			return fail_record(f, m, "not a message in JSON: %s",
 			    why);
-		return fail_errno(f, "JSON", errno);
+		return fail_errno(f, "cannot read the JSON input", errno);
 	}
 	if (msg->id != NULL && msg->ts_ns == 0)
 		has_undated_ids = true;

@@ -33,8 +33,8 @@ resume_check_options(struct options *o, bool reads_input)
 		errx(EX_USAGE, "--resume needs a queue with a name, as in: "
 		    "qpush --resume job | qpop -a job");
 	if (!queue_is_directory(o->path))
-		errx(EX_USAGE, "--resume needs a queue in a directory, because "
-		    "a server forgets ids");
+		errx(EX_USAGE, "--resume needs a queue in a directory, "
+		    "because a NATS server forgets ids");
 	if (reads_input && fstat(STDIN_FILENO, &st) == 0)
 		o->needs_last_delimiter = S_ISFIFO(st.st_mode) ||
 		    S_ISSOCK(st.st_mode);

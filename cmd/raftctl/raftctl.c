@@ -302,7 +302,7 @@ static void
 frame_how(struct options *opt, int ch)
 {
 	if (frame_option(&opt->how, ch, optarg) == -1)
-		opt_refuse("not one byte");
+		opt_refuse("not one byte; give a delimiter such as : or '\\t'");
 }
 
 /* recover names the voters that are missing, and asks for one more --lost. */
@@ -608,7 +608,7 @@ main(int argc, char *argv[])
 
 	standard_streams();
 	if (signal(SIGPIPE, SIG_IGN) == SIG_ERR)
-		err(EX_OSERR, "signal");
+		err(EX_OSERR, "cannot set up signal handling");
 	ctl_be_mortal();
 	ctl_set = &set;
 	fill_listed_verbs();

@@ -411,7 +411,7 @@ open_sockets(struct node *n)
 		l->poll.data = l;
 		if (l->fd != -1 && (uv_poll_init(n->loop, &l->poll, l->fd) != 0 ||
 		    uv_poll_start(&l->poll, UV_READABLE, on_listener) != 0))
-			errx(EX_OSERR, "event loop");
+			errx(EX_OSERR, "cannot start the event loop");
 	}
 }
 
@@ -434,7 +434,7 @@ start_loop(uv_loop_t *l)
 	    uv_signal_start(&sighup, on_hangup, SIGHUP) != 0 ||
 	    uv_signal_start(&sigint, on_signal, SIGINT) != 0 ||
 	    uv_signal_start(&sigterm, on_signal, SIGTERM) != 0)
-		errx(EX_OSERR, "event loop");
+		errx(EX_OSERR, "cannot start the event loop");
 }
 
 /* Clients must not use up what peers and disk need. */
@@ -444,7 +444,7 @@ clients_max(void)
 	struct rlimit rl, more;
 
 	if (getrlimit(RLIMIT_NOFILE, &rl) == -1)
-		err(EX_OSERR, "getrlimit");
+		err(EX_OSERR, "cannot get the limit on open files");
 	more = (struct rlimit){ rl.rlim_max, rl.rlim_max };
 	if (setrlimit(RLIMIT_NOFILE, &more) == 0)
 		rl = more;
@@ -473,7 +473,7 @@ main(int argc, char *argv[])
 	log_init(id, n->o.quiet || n->o.last ? LOG_LEVEL_WARN :
 	    n->o.verbose ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO);
 	if (signal(SIGPIPE, SIG_IGN) == SIG_ERR)
-		err(EX_OSERR, "signal");
+		err(EX_OSERR, "cannot set up signal handling");
 	n->conns_max = clients_max();
 	/* Two writers to one disk are enough; each thread has a stack. */
 	(void)setenv("UV_THREADPOOL_SIZE", "2", 0);

@@ -590,7 +590,8 @@ queue_kick(struct queue *q, uint32_t group, const uint64_t *seqs, int *errnums,
     size_t cnt)
 {
 	if (ops_of(q)->kick == NULL)
-		return refused("a server cannot shorten the wait of a message");
+		return refused(
+		    "a NATS server cannot shorten the wait of a message");
 	return ops_of(q)->kick(q, group, seqs, errnums, cnt);
 }
 

@@ -36,7 +36,7 @@ signals_catch(void)
 	    catch_unless_ignored(SIGHUP, &sa) == -1 ||	/* nohup(1) */
 	    catch_unless_ignored(SIGQUIT, &sa) == -1 ||
 	    signal(SIGPIPE, SIG_IGN) == SIG_ERR)
-		err(EX_OSERR, "sigaction");
+		err(EX_OSERR, "cannot set up signal handling");
 }
 
 void

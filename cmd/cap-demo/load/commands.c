@@ -257,7 +257,7 @@ begin(struct run *r, struct rec *c)
 		c->value = (uint32_t)(c - r->seen.recs) + 1;
 	make_args(r, c, args);
 	if (null == -1 || pipe2(ends, O_CLOEXEC) == -1)
-		err(EX_OSERR, "a command");
+		err(EX_OSERR, "cannot start a command");
 	fds[0] = (struct child_fd){ null, STDIN_FILENO };
 	fds[1] = (struct child_fd){ ends[1], STDOUT_FILENO };
 	fds[2] = (struct child_fd){ null, STDERR_FILENO };
@@ -446,7 +446,7 @@ turn(struct run *r, int64_t until)
 	}
 	watches[cnt] = (struct pollfd){ .fd = children_fd, .events = POLLIN };
 	if (poll(watches, cnt + 1, mono_left_ms(next)) == -1 && errno != EINTR)
-		err(EX_OSERR, "poll");
+		err(EX_OSERR, "cannot wait for events");
 	reap_commands();
 	signals_check();
 	for (size_t i = cnt; i-- > 0;) {
@@ -490,9 +490,9 @@ commands_begin(struct run *r)
 	load_begin(r, &driver);
 	children_fd = job_signals_open(NULL);
 	if (children_fd == -1)
-		err(EX_OSERR, "signalfd");
+		err(EX_OSERR, "cannot set up signal handling");
 	signals_unblock();
 	/* Our death would kill only the commands, not what they started. */
 	if (atexit(commands_end) != 0)
-		errx(EX_OSERR, "atexit");
+		errx(EX_OSERR, "cannot register the exit handler");
 }

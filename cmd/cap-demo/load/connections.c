@@ -37,7 +37,7 @@ listen_to(struct run *r, unsigned int node)
 		conn_drop(c, used);
 	}
 	if (rc == -1) {
-		warn("n%u answered", node);
+		warn("cannot read the answer of n%u", node);
 		drop_connection(r, node);
 	}
 }
@@ -62,7 +62,7 @@ connections_wait(struct run *r, int64_t until)
 	ts.tv_sec = left / NUM_NS_PER_S;
 	ts.tv_nsec = left % NUM_NS_PER_S;
 	if (ppoll(p, r->seen.net.cnt, &ts, NULL) == -1 && errno != EINTR)
-		err(EX_OSERR, "poll");
+		err(EX_OSERR, "cannot wait for events");
 	signals_check();
 	for (unsigned int i = 0; i < r->seen.net.cnt; i++)
 		if ((p[i].revents & ~POLLOUT) != 0 &&

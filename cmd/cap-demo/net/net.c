@@ -48,7 +48,7 @@ net_signals(void)
 {
 	signals_catch();
 	if (atexit(stop_running) != 0)	/* also after an err(3) */
-		errx(EX_OSERR, "atexit");
+		errx(EX_OSERR, "cannot register the exit handler");
 }
 
 /* --- the directory ------------------------------------------------------- */

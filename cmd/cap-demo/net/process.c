@@ -33,7 +33,7 @@ process_start(struct process *c, const char *program, char *args[], size_t cnt)
 	if (path == NULL)
 		err(EX_UNAVAILABLE, "%s", program);
 	if (pipe2(ends, O_CLOEXEC) == -1)
-		err(EX_OSERR, "pipe");
+		err(EX_OSERR, "cannot create a pipe");
 	fd.ours = fd.its = ends[1];
 	(void)snprintf(number, sizeof(number), "%d", ends[1]);
 	args[cnt] = (char *)(uintptr_t)"--ready-fd";

@@ -285,7 +285,7 @@ loop_once(struct node *n, const int listeners[2], struct mono wake)
 		    .events = events_of(&n->peers[i].c) };
 	if (poll(p, at, mono_left_ms(next.ns < wake.ns ? next : wake)) == -1) {
 		if (errno != EINTR)
-			err(EX_OSERR, "poll");
+			err(EX_OSERR, "cannot wait for events");
 		return;
 	}
 	for (unsigned int i = 1; i <= n->cnt; i++) {
@@ -377,7 +377,7 @@ init(struct node *n, const struct options *o)
 	char rest[32], name[8];
 
 	if (getentropy(&incarnation, sizeof(incarnation)) == -1)
-		err(EX_OSERR, "getentropy");
+		err(EX_OSERR, "cannot get random bytes");
 	n->o = o;
 	n->id = o->id;
 	n->cnt = o->replicas;

@@ -71,7 +71,7 @@ void
 conn_put(struct conn *c, const struct regwire_msg *m)
 {
 	if (c->fd != -1 && regwire_put(&c->out, m) == -1)
-		err(EX_OSERR, "a frame");
+		err(EX_OSERR, "cannot buffer a message");
 }
 
 void

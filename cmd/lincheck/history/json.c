@@ -399,7 +399,7 @@ read_event(const struct record *record)
 	if (!has_member(record, M_PROCESS))
 		return refuse_record(record, "no \"process\"");
 	if (!has_member(record, M_TYPE))
-		return refuse_record(record, "no \"type\"");
+		return refuse_record(record, "the event has no \"type\"");
 	if (intern_member(record, M_PROCESS, &event.proc) == -1 ||
 	    read_event_position(record, &event) == -1 ||
 	    read_event_type(record, &event.type) == -1 ||

@@ -55,7 +55,8 @@ sync_acknowledgements(struct window *window)
 	window->sync_at = MONO_NEVER;
 	if (queue_sync(window->consumer->q) == -1)
 		take_failed(window->consumer,
-		    "what was printed may come again after a crash");
+		    "cannot sync the queue, so the printed messages may "
+		    "come again after a crash");
 }
 
 /* --- adding -------------------------------------------------------------- */
@@ -178,7 +179,8 @@ settle_printout(struct window *window, struct printout *printout)
 	else
 		rc = queue_settle(consumer->q, printout->claim, end);
 	if (rc == -1 && errno != ESTALE)
-		take_failed(consumer, "what was printed may come again");
+		take_failed(consumer, "cannot update the queue, so the "
+		    "printed messages may come again");
 	else if (rc == -1 && !is_leased && consumer->into == NULL)
 		report_taken_away(window, printout, done);
 	queue_claim_release(printout->claim);

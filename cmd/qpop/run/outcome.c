@@ -312,7 +312,8 @@ read_statuses(int fd, int *statuses, size_t cnt, bool quiet)
 		return;
 	/* A later line may correct an earlier one, so a part is of no use. */
 	if (st.st_size > (off_t)REPORTS_MAX) {
-		warnx("descriptor 3: ignored: more than %u bytes", REPORTS_MAX);
+		warnx("ignored the command's answers on descriptor 3: more "
+		    "than %u bytes", REPORTS_MAX);
 		return;
 	}
 	text = malloc((size_t)st.st_size);

@@ -142,7 +142,8 @@ source_finish(struct source *source)
 	if (queue_sync(consumer->q) == 0)
 		return;
 	if (queue_needs_sync(consumer->q))
-		take_failed(consumer, "messages may come again after a crash");
+		take_failed(consumer, "cannot sync the queue, so finished "
+		    "messages may come again after a crash");
 	else
 		take_failed(consumer, TAKE_UNSETTLED);
 }

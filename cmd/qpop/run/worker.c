@@ -229,7 +229,7 @@ worker_write_input(struct worker *worker)
 	process->input_writable = false;
 	if (process->input_full && events_watch(fd, EPOLLOUT | EPOLLET,
 	    &process->input_writable) == -1)
-		err(EX_OSERR, "epoll");
+		err(EX_OSERR, "cannot wait for events");
 }
 
 /* Has the process read its input up to this offset? */

@@ -36,7 +36,7 @@ handle(void (*handler)(int))
 		if (sigaction(wanted[i], NULL, &was) == -1 ||
 		    (was.sa_handler != SIG_IGN &&
 		    sigaction(wanted[i], &sa, NULL) == -1))
-			err(EX_OSERR, "sigaction");
+			err(EX_OSERR, "cannot set up signal handling");
 }
 
 /* The kernel drops a signal for process 1 unless that has a handler. */
@@ -83,7 +83,7 @@ ctl_tell(void (*tell)(void))
 {
 	/* The last one that is registered is called first. */
 	if (atexit(die) != 0 || atexit(tell) != 0)
-		err(EX_OSERR, "atexit");
+		err(EX_OSERR, "cannot register the exit handler");
 	ctl_catch();
 }
 

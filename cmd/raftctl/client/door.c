@@ -158,12 +158,12 @@ door_find_all(struct client *c)
 		errx(EX_UNAVAILABLE, "n%" PRIu64 ": no such member, or its "
 		    "directory is not in %s", c->id, c->dir);
 	if (getrandom(&first, sizeof(first), 0) != sizeof(first))
-		err(EX_OSERR, "getrandom");
+		err(EX_OSERR, "cannot get random bytes");
 	c->next_door = near == 0 ? 0 : first % near;
 	c->learnt = mmap(NULL, sizeof(*c->learnt), PROT_READ | PROT_WRITE,
 	    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (c->learnt == MAP_FAILED)
-		err(EX_OSERR, "mmap");
+		err(EX_OSERR, "cannot map memory");
 	c->rescan = mono_after(RESCAN_NS);
 }
 

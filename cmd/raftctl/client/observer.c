@@ -235,7 +235,7 @@ observer_start(struct client *c, uint64_t id, int fd)
 
 	client_drop(c);
 	if ((pid = fork()) == -1)
-		err(EX_OSERR, "fork");
+		err(EX_OSERR, "cannot start a process");
 	if (pid != 0)
 		return pid;
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) == -1 || getppid() != parent)

@@ -95,7 +95,7 @@ client_once(struct client *c, const struct words *w, struct words *once,
 
 	if (c->client[0] == '\0') {
 		if (getrandom(&bytes, sizeof(bytes), 0) != sizeof(bytes))
-			err(EX_OSERR, "getrandom");
+			err(EX_OSERR, "cannot get random bytes");
 		(void)snprintf(c->client, sizeof(c->client),
 		    "raftctl-%016" PRIx64, bytes);
 	}

@@ -30,7 +30,7 @@ add_voter(struct cluster *cl, const char *text)
 
 	if (cluster_parse_member(text, &id, address) == -1 ||
 	    address[0] == '\0')
-		errx(EX_USAGE, "%s: not nK=" SOCK_TCP_FORM, text);
+		errx(EX_USAGE, "%s: expected nK=" SOCK_TCP_FORM, text);
 	for (i = 0; i < cl->voters_cnt; i++) {
 		if (cl->voters[i] == id)
 			errx(EX_USAGE, "%s: n%" PRIu64 " is listed twice", text, id);
@@ -60,7 +60,8 @@ check_unused(const struct options *opt)
 			    "already; to add or replace one of its nodes, use "
 			    "raftctl member", opt->dir, here.ids[i]);
 		if (errno != ENOENT && errno != ENOTDIR)
-			err(exit_status_made(errno), "%s/n%" PRIu64, opt->dir,
+			err(exit_status_made(errno),
+			    "cannot use %s/n%" PRIu64, opt->dir,
 			    here.ids[i]);
 	}
 }
@@ -95,7 +96,7 @@ create(const struct options *opt, struct cluster *cl)
 	int errnum;
 
 	if (keys_make(&keys) == -1)
-		err(EX_OSERR, "getrandom");
+		err(EX_OSERR, "cannot get random bytes");
 	for (i = 0; i < cl->voters_cnt; i++) {
 		cl->id = cl->voters[i];
 		(void)strlcpy(cl->address, cl->addresses[i],
@@ -126,7 +127,7 @@ ctl_init(struct client *c, const struct options *opt, int argc, char *argv[])
 		errx(EX_USAGE,
 		    "a cluster can have at most %d nodes", CLUSTER_NODES_MAX);
 	if (cluster_name(cl.name) == -1)
-		err(EX_OSERR, "getrandom");
+		err(EX_OSERR, "cannot get random bytes");
 	for (i = 0; i < cnt; i++) {
 		if (argc > 0)
 			add_voter(&cl, argv[i]);

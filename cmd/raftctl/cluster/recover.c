@@ -64,7 +64,7 @@ run_raftnode(const struct options *opt, uint64_t id, char *out, size_t out_len)
 		err(EX_OSERR, NULL);
 	fd.ours = fds[1];
 	if ((pid = child_start(&plan)) <= 0)
-		err(EX_OSERR, "raftnode");
+		err(EX_OSERR, "cannot run raftnode");
 	(void)close(fds[1]);
 	while ((n = read(fds[0], out, out_len - 1)) > 0) {
 		out += n;
@@ -75,7 +75,7 @@ run_raftnode(const struct options *opt, uint64_t id, char *out, size_t out_len)
 	free(dir);
 	while (waitpid(pid, &status, 0) == -1)
 		if (errno != EINTR)
-			err(EX_OSERR, "waitpid");
+			err(EX_OSERR, "cannot wait for a child process");
 	return WIFEXITED(status) ? WEXITSTATUS(status) : EX_OSERR;
 }
 
@@ -182,7 +182,8 @@ choose(const struct options *opt, const struct survivor *all, uint64_t want)
 			best = i;
 	}
 	if (best == SIZE_MAX)
-		errx(EX_NOINPUT, "%s: no node whose log can be read", opt->dir);
+		errx(EX_NOINPUT,
+		    "%s: found no node whose log can be read", opt->dir);
 	return best;
 }
 
@@ -327,7 +328,7 @@ go_on_with(const struct options *opt, struct survivor *all, size_t best)
 			    here.ids[i]);
 	}
 	if (cluster_name(cl->name) == -1)
-		err(EX_OSERR, "getrandom");
+		err(EX_OSERR, "cannot get random bytes");
 	cl->state = CLUSTER_RECOVERING;
 	cl->voters_cnt = 1;
 	cl->voters[0] = cl->id;

@@ -18,8 +18,9 @@ static redisReply *
 checked(redisReply *r)
 {
 	if (r == NULL)
-		errx(EX_NO, "compacted: these nodes are another cluster now, and "
-		    "its numbers are others");
+		errx(EX_NO, "compacted: these nodes are another cluster "
+		    "now, which numbers its revisions and records "
+		    "differently");
 	if (reply_is(r, "COMPACTED"))
 		errx(EX_NO, "compacted: %s", r->str + strlen("COMPACTED "));
 	reply_expect(r, REDIS_REPLY_ARRAY, 1);

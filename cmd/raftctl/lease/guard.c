@@ -64,7 +64,7 @@ lease_new(void)
 	    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
 	if (l == MAP_FAILED)
-		err(EX_OSERR, "mmap");
+		err(EX_OSERR, "cannot map memory");
 	return l;
 }
 

@@ -386,7 +386,7 @@ run(struct client *c, const struct options *opt, const char *name,
 	(void)snprintf(token, sizeof(token), "%" PRId64, cl.token);
 	if (setenv("RAFT_LOCK_TOKEN", token, 1) == -1 ||
 	    setenv("RAFT_LOCK_NAME", name, 1) == -1)
-		err(EX_OSERR, "setenv");
+		err(EX_OSERR, "cannot set the environment");
 	client_drop(c);			/* two processes cannot share it */
 	rc = lease_run(l, argv, &renewal, opt->quiet);
 	if (!lease_empty(l)) {
@@ -600,7 +600,7 @@ ctl_elect(struct client *c, const struct options *opt, int argc, char *argv[])
 	if (opt->value != NULL && opt->value[0] == '\0')
 		errx(EX_USAGE, "-m: the value must not be empty");
 	if (gethostname(host, sizeof(host) - 1) == -1)
-		err(EX_OSERR, "gethostname");
+		err(EX_OSERR, "cannot get the host name");
 	(void)snprintf(self, sizeof(self), "%s:%d", host, (int)getpid());
 	return run(c, opt, argv[0], opt->value != NULL ? opt->value : self,
 	    command_of(argv + 1));

@@ -144,7 +144,7 @@ monitor_run(struct client *c, const struct options *opt)
 	monitor.client = c;
 	monitor.events.output = opt->json ? EVENTS_AS_JSON : EVENTS_AS_LINES;
 	if (pipe2(monitor.samples, O_CLOEXEC) == -1)
-		err(EX_OSERR, "pipe");
+		err(EX_OSERR, "cannot create a pipe");
 	(void)setvbuf(stdout, NULL, _IOFBF, 0);
 	for (size_t i = 0; i < cnt; i++)
 		follow_node(&monitor, ids[i]);

@@ -68,7 +68,7 @@ cleaner_start(const struct home *home)
 	int ends[2];
 
 	if (file == -1)
-		err(EX_OSERR, "memfd_create");
+		err(EX_OSERR, "cannot create a file in memory");
 	mark = fcntl(file, F_DUPFD_CLOEXEC, MARK_FD_MIN);
 	if (mark == -1 ||
 	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == -1)
@@ -76,7 +76,7 @@ cleaner_start(const struct home *home)
 	(void)close(file);
 	cleaner = fork();
 	if (cleaner == -1)
-		err(EX_OSERR, "fork");
+		err(EX_OSERR, "cannot start a process");
 	if (cleaner == 0) {
 		(void)close(ends[0]);
 		clean_up_later(ends[1], home);

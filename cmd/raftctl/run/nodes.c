@@ -82,7 +82,7 @@ require_success(pid_t pid)
 	int status;
 
 	if (waitpid(pid, &status, 0) == -1)
-		err(EX_OSERR, "waitpid");
+		err(EX_OSERR, "cannot wait for a child process");
 	if (status != 0)
 		exit(child_shell_status(status));
 }
@@ -140,7 +140,7 @@ start_net(const struct local *nodes, const char *dir)
 		    nodes->ids[i]));
 	ctl_must(buf_put_byte(&names, '\0'));
 	if (pipe2(ready, O_CLOEXEC) == -1 || fcntl(ready[1], F_SETFD, 0) == -1)
-		err(EX_OSERR, "pipe");
+		err(EX_OSERR, "cannot create a pipe");
 	(void)snprintf(ready_fd, sizeof(ready_fd), "%d", ready[1]);
 	pid = start_program((const char *const[ARGS_MAX]){ "partsim", "up",
 	    "-q", "-n", (char *)names.data, "--ready-fd", ready_fd });

@@ -55,7 +55,7 @@ run_command(char *const argv[], int *caught)
 	int status;
 
 	if (signals_fd == -1)
-		err(EX_OSERR, "signalfd");
+		err(EX_OSERR, "cannot set up signal handling");
 	cleaner_mark_children();
 	status = job_start(&job, &plan);
 	if (status != EX_OK)

@@ -245,7 +245,8 @@ parse_one(struct parser *p)
 		return finding_refuse(p->f, p->txn, "a transaction has no key "
 		    "of its own; its parts name the keys");
 	if ((p->op->lacks & OP_NO_ARG) != 0)
-		return finding_refuse(p->f, p->txn, "no argument");
+		return finding_refuse(p->f, p->txn,
+		    "the transaction has no argument");
 	return is_text(p->v, p->op->arg) ? from_text(p) : from_list(p);
 }
 

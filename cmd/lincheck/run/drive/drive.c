@@ -309,7 +309,7 @@ wait_for_events(struct drive *drive, int fd, struct mono until)
 	fds[cnt] = (struct pollfd){ .fd = drive->signal_fd, .events = POLLIN };
 	fds[cnt + 1] = (struct pollfd){ .fd = fd, .events = POLLIN };
 	if (ppoll(fds, cnt + 2, &left, NULL) == -1 && errno != EINTR)
-		err(EX_OSERR, "poll");
+		err(EX_OSERR, "cannot wait for events");
 	now = mono_now();
 	while (fds[cnt].revents != 0 && job_signals_next(&received))
 		drive->result.signal = received.number;
@@ -474,7 +474,7 @@ drive_open(const struct drive_plan *plan, struct recorder *recorder)
 	(void)signal(SIGPIPE, SIG_IGN);
 	drive->signal_fd = job_signals_open(&signals);
 	if (drive->signal_fd == -1)
-		err(EX_OSERR, "signalfd");
+		err(EX_OSERR, "cannot set up signal handling");
 	drive->seats_cnt = plan->clients_cnt;
 	if (plan->has_spares)
 		drive->seats_cnt += MIN(SPARES_PER_NODE * plan->nodes_cnt,

@@ -454,8 +454,8 @@ dir_remove(const char *path)
 		r = remove_at(&n, fd);
 	else if (errno == ENOTDIR && fstatat(n.parent, n.base, &st,
 	    AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode))
-		(void)queue_fail(ENOTDIR, "a symbolic link; name the queue "
-		    "itself");
+		(void)queue_fail(ENOTDIR,
+		    "this is a symbolic link; name the queue itself");
 	close_fd(fd);
 	close_name(&n);
 	return r;

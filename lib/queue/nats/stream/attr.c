@@ -97,8 +97,8 @@ change_local_copy(struct jet *q, struct attr_setting setting)
 
 	/* The server would replace 0 by its default of two minutes. */
 	if (setting.which == ATTR_DEDUP_NS && setting.value == 0)
-		return queue_fail(ENOTSUP, "dedup-time=0: a server always "
-		    "remembers ids");
+		return queue_fail(ENOTSUP,
+		    "dedup-time=0: a NATS server always remembers ids");
 	if (field != NULL)
 		put_field(q->config, field, setting.value);
 	else

@@ -36,7 +36,8 @@ set_names(struct jet *q, const char *name)
 	if (strpbrk(domain, ".*> \t\r\n") != NULL || snprintf(q->api,
 	    sizeof(q->api), "$JS.%s%sAPI", domain, *domain == '\0' ? "" : ".") >=
 	    (int)sizeof(q->api))
-		return queue_fail(EINVAL, "NATS_JS_DOMAIN: not a domain's name");
+		return queue_fail(EINVAL,
+		    "NATS_JS_DOMAIN: not a valid JetStream domain name");
 	return 0;
 }
 

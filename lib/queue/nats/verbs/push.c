@@ -265,8 +265,8 @@ check(const struct jet *q, const struct queue_message *m, int flags,
 		return queue_fail(ENOTSUP,
 		    "an atomic push (-A) is not supported on a server");
 	if (m->due_ns != 0)
-		return queue_fail(ENOTSUP, "record %" PRIu64 ": a server cannot "
-		    "delay a message (-D)", no);
+		return queue_fail(ENOTSUP, "record %" PRIu64 ": a NATS "
+		    "server cannot delay a message (-D)", no);
 	if (m->payload_len + m->key_len + m->id_len + HEADERS_MAX >
 	    line_payload_max(q->line))
 		return fail_with(EMSGSIZE);

@@ -61,7 +61,8 @@ line_nkey(void *lib, const char *path, char key[LINE_NKEY_LEN + 1])
 		if ((strchrnul(digits, word[bit / 5]) - digits) & (16 >> bit % 5))
 			seed[bit / 8] |= (unsigned char)(128 >> bit % 8);
 	if (!found || !derive(lib, seed + 2, raw + 1))
-		return queue_fail(EACCES, "NATS_NKEY: no usable seed of a user");
+		return queue_fail(EACCES, "NATS_NKEY: no usable seed (the "
+		    "private key of a user) was found");
 	for (unsigned int bit = 0; bit < 8 * 33; bit++)
 		crc = crc << 1 ^
 		    ((crc >> 15 ^ raw[bit / 8] >> (7 - bit % 8)) & 1) * 0x1021;
