@@ -67,8 +67,12 @@ comments() { sed -n "s/^# at [0-9.]* $1 n1 # //p" log; }
 		syncs
 		on 'echo newer >next; sync next; mv next file; sync .'
 		syncs
+		on 'echo resized >next; truncate -s 3 next; mv next file; sync .'
+		syncs
+		partsim -q powercut n1
 	EOF
-	assert_eq "$output" $'syncs=0\nsyncs=2'
+	assert_eq "$output" $'syncs=0\nsyncs=2\nsyncs=2'
+	assert_eq "$(comments spared)" 'file: renamed over another file, but not synced'
 }
 
 # These calls wait for all that the other tests have written.
@@ -96,7 +100,6 @@ comments() { sed -n "s/^# at [0-9.]* $1 n1 # //p" log; }
 @test "partsim powercut: routine gaps get a comment until they are synced" {
 	experiment --strict <<-'EOF'
 		calls='os.ftruncate(dirty("resized"), 1)
-		dirty("replaced"); dirty("next"); os.rename("next", "replaced")
 		linux.call("sync_file_range", dirty("flushed"), 0, 0, 2)'
 		py "$calls"
 		on 'rm resized'		# It comes back as a copy.
@@ -108,7 +111,6 @@ comments() { sed -n "s/^# at [0-9.]* $1 n1 # //p" log; }
 	assert_eq "$stderr" ''
 	assert_eq "$(comments kept)" 'resized: resized, but not synced
 flushed: a range was flushed, but the file was not synced
-replaced: renamed over another file, but not synced
 earlier changes of names: no directory was synced after them'
 }
 
@@ -136,6 +138,19 @@ earlier changes of names: no directory was synced after them'
 late: $imported
 bystander: not synced, but an msync or syncfs of other files followed"
 	assert_eq "$(grep -c 'n1: not undone: ' <<<"$stderr")" 3
+}
+
+# The sync of another file satisfies lincheck, but it warns of this comment.
+@test "partsim powercut: logs renamed data as spared until it is synced" {
+	experiment --strict <<-'EOF'
+		save='truncate -s 1 next; echo new >>next; mv next file; sync other .'
+		on "touch file other; $save"
+		partsim powercut n1
+		on "$save; sync file"
+		partsim powercut n1
+	EOF
+	assert_eq "$(comments spared)" 'file: renamed over another file, but not synced'
+	assert_eq "$stderr" ''
 }
 
 @test "partsim powercut: resized files take no descriptors" {

@@ -53,17 +53,27 @@ read_birth_ns(const char *path)
 	    st.stx_btime.tv_nsec;
 }
 
-void
-kept_add(struct kept *kept, dev_t device, ino_t inode, const char *path,
+bool
+kept_add_reason(struct kept *kept, dev_t device, ino_t inode,
     enum undo_reason reason)
 {
 	struct kept_file *file = find_file(kept, device, inode);
 
-	if (file != NULL) {
-		if (reason < file->reason)
-			file->reason = reason;
+	if (file == NULL)
+		return false;
+	if (reason < file->reason)
+		file->reason = reason;
+	return true;
+}
+
+void
+kept_add(struct kept *kept, dev_t device, ino_t inode, const char *path,
+    enum undo_reason reason)
+{
+	struct kept_file *file;
+
+	if (kept_add_reason(kept, device, inode, reason))
 		return;
-	}
 	if (kept->cnt == KEPT_FILES_MAX) {
 		kept_clear(kept);
 		kept->is_incomplete = true;

@@ -31,6 +31,9 @@ struct kept {
 /* path leads to the file.  Of two reasons, the first in the enum remains. */
 void	kept_add(struct kept *kept, dev_t device, ino_t inode, const char *path,
 	    enum undo_reason reason);
+/* Do the same only if the file is already known, and say whether it is. */
+bool	kept_add_reason(struct kept *kept, dev_t device, ino_t inode,
+	    enum undo_reason reason);
 bool	kept_has(const struct kept *kept, dev_t device, ino_t inode);
 void	kept_remove(struct kept *kept, dev_t device, ino_t inode);
 /* Remove the file at path, and return whether it was listed. */

@@ -249,7 +249,9 @@ undo_mark(struct undo *undo, dev_t device, ino_t inode)
 	struct earlier *earlier;
 	struct stat st;
 
-	if (file == NULL || file->exempt)
+	if (file == NULL)
+		return kept_has(&undo->kept, device, inode);
+	if (file->exempt)
 		return false;
 	earlier = malloc(sizeof(*earlier));
 	if (earlier == NULL || fstat(file->fd, &st) == -1) {
@@ -269,11 +271,13 @@ undo_spare_to_mark(struct undo *undo, dev_t device, ino_t inode)
 {
 	struct undo_file *file = tracked_find_inode(undo, device, inode);
 
-	if (file == NULL || TAILQ_EMPTY(&file->earlier))
-		return;
-	tracked_note_spared(undo, file, UNDO_RENAMED);
-	tracked_drop_oldest_snapshot(file);
-	undo->spared_marks++;
+	if (file != NULL && !TAILQ_EMPTY(&file->earlier)) {
+		tracked_note_spared(undo, file, UNDO_RENAMED);
+		tracked_drop_oldest_snapshot(file);
+	}
+	/* A resize or a flush may have spared the data before the rename. */
+	if (kept_add_reason(&undo->kept, device, inode, UNDO_RENAMED))
+		undo->spared_marks++;
 }
 
 uint64_t

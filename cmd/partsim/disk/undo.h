@@ -39,9 +39,9 @@ enum undo_reason {
 	UNDO_OUTSIDE,		/* It has a name outside the directory. */
 	UNDO_IMPORTED,		/* It was written before it came there. */
 	UNDO_OTHER_SYNC,	/* An msync or syncfs was meant for others. */
+	UNDO_RENAMED,		/* It has replaced another file. */
 	UNDO_RESIZED,
 	UNDO_FLUSHED,		/* A range of it was sent to the disk. */
-	UNDO_RENAMED,		/* It has replaced another file. */
 	UNDO_REASONS
 };
 

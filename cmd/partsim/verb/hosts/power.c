@@ -235,6 +235,20 @@ warn_spared(struct net *n, const struct node *node,
 	answer_warn(a, "%s: not undone: %s", node->name, detail);
 }
 
+/*
+ * A strict disk promises to keep this data, so the cut itself is quiet.  But
+ * ext4 can lose it, and this comment makes lincheck warn beside its verdict.
+ */
+static void
+log_renamed(struct net *n, const struct node *node,
+    const struct undo_spared *spared)
+{
+	char detail[DETAIL_LEN];
+
+	describe_spared(detail, spared, reasons[UNDO_RENAMED]);
+	log_about(n, "spared", node, detail);
+}
+
 static void
 warn_of_kept_names(struct net *n, const struct node *node,
     const struct names_report *report, struct answer *a)
@@ -263,9 +277,14 @@ warn_of_gaps(struct net *n, const struct node *node,
 	static const struct undo_spared missed = { .name = "earlier writes" };
 	char unused[] = "never wrote to its disk";
 
-	for (size_t i = 0; i < UNDO_FIRST_ROUTINE; i++)
-		if (report->spared[i].files > 0)
+	for (size_t i = 0; i < UNDO_FIRST_ROUTINE; i++) {
+		if (report->spared[i].files == 0)
+			continue;
+		if (i == UNDO_RENAMED)
+			log_renamed(n, node, &report->spared[i]);
+		else
 			warn_spared(n, node, &report->spared[i], reasons[i], a);
+	}
 	if (report->missed > 0)
 		warn_spared(n, node, &missed,
 		    explain_miss(report->missed_errnum), a);
