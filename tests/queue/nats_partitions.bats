@@ -48,23 +48,27 @@ sockets_of() { find "/proc/$1/fd" -lname 'socket:*' -printf '%l\n' 2>/dev/null; 
 @test "nats: clients leave an isolated server, with their login and TLS" {
 	local n q
 	make_certificate
-	start_net
+	# A waiting qpop needs both subscriptions for itself.
+	start_net 'max_subscriptions: 2' "log_file: \"$PWD/log\""
 	create_unreplicated ack-wait=2s
 	for n in 1 2 3; do
-		printf '%s\n' "$tls_config" 'authorization { user: u, password: p,' \
-		    'timeout: 30 }' >>n$n.conf
+		printf '%s\n' "$tls_config" 'authorization { user: u,' \
+		    'password: "p@w", timeout: 30 }' >>n$n.conf
 		kill -HUP "${server_pids[n]}"
 	done
 	export NATS_CA=cert
 	for n in 1 2 3; do
-		wait_until 20 depth_is tls://u:p@localhost:$((base + n))/q 0
+		wait_until 20 depth_is tls://u:p%40w@localhost:$((base + n))/q 0
 	done
-	q=nats://u:p@localhost:$((base + 12 + away))/q
+	q=nats://u:p%40w@localhost:$((base + 12 + away))/q
 	spawn qpop -f $q
 	local consumer=$spawned out=$spawn_out err=$spawn_err
 	start_producer $q
 	echo before >&$feed
 	wait_until 20 grep -q before "$out"
+	# Only a program's first login tries the password as it is written.
+	grep -q 'authentication error' log
+	: >log
 	cut_off $away mode reset
 	echo after >&$feed
 	exec {feed}>&-
@@ -73,6 +77,22 @@ sockets_of() { find "/proc/$1/fd" -lname 'socket:*' -printf '%l\n' 2>/dev/null; 
 	kill -TERM "$consumer"
 	wait_status 0 "$consumer"
 	assert_eq "$(cat "$err" "$spawn_err")" ''
+	run -1 grep -Ei 'authentication error|maximum subscriptions' log
+}
+
+@test "nats: qpush needs only one subscription, even to leave a server" {
+	start_net 'max_subscriptions: 1' "log_file: \"$PWD/log\""
+	create_unreplicated
+	start_producer "$(at $away)/q"
+	echo before >&$feed
+	wait_until 20 depth_is $urls/q 1
+	cut_off $away mode reset
+	echo after >&$feed
+	exec {feed}>&-
+	wait_until 30 depth_is "$(at "$home")/q" 2
+	wait_status 0 "$producer"
+	assert_eq "$(<"$spawn_err")" ''
+	run -1 grep -i 'maximum subscriptions' log
 }
 
 # For ten seconds or more, that leader takes messages that it cannot commit.

@@ -154,7 +154,7 @@ torture() { [ -n "${TORTURE-}" ] || skip 'a matter for make torture'; }
 start_net() {
 	export PARTSIM_NET=$BATS_TEST_TMPDIR/net
 	spawn_ready partsim up -s 42 -n n1,n2,n3,c
-	start_cluster
+	start_cluster "$@"
 }
 
 api() { server=${3:-1} publish "\$JS.API.$1" "${2-}"; }

@@ -47,6 +47,8 @@ tell_listener(void *arg, struct line_msg *m)
 	struct jet *q = arg;
 	const struct jet_listener *listener = q->listener;
 
+	if (scout_note_answer(q, m))
+		return false;
 	return listener == NULL || listener->arrived(listener->arg, m);
 }
 

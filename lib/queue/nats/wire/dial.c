@@ -131,8 +131,9 @@ set_tls(natsOptions *opts, const struct libnats_target *target)
 
 static natsStatus
 connect_to(natsConnection **nc, natsOptions *opts,
-    const struct libnats_target *target, bool decode)
+    const struct libnats_target *target)
 {
+	bool decode = target->login == LOGIN_ESCAPED;
 	const char *preferred = target->preferred;
 	char *copy = strdup(target->servers), *rest = copy, *one;
 	char *urls[LIBNATS_SERVERS_MAX];
@@ -160,6 +161,21 @@ connect_to(natsConnection **nc, natsOptions *opts,
 		free(urls[--cnt]);
 	free(copy);
 	return s == NATS_OK ? log_in(nc, opts) : s;
+}
+
+/* A password is tried as it is written, then with %XX decoded. */
+static natsStatus
+connect_first(natsConnection **nc, natsOptions *opts,
+    struct libnats_target *target)
+{
+	natsStatus s;
+
+	target->login = LOGIN_LITERAL;
+	s = connect_to(nc, opts, target);
+	if (s == NATS_OK || strchr(target->servers, '%') == NULL)
+		return s;
+	target->login = LOGIN_ESCAPED;
+	return connect_to(nc, opts, target);
 }
 
 /* "(file.c:123): words": the words. */
@@ -190,7 +206,7 @@ connect_failed(natsStatus s)
 }
 
 int
-libnats_redial(natsConnection **nc, const struct libnats_target *target)
+libnats_redial(natsConnection **nc, struct libnats_target *target)
 {
 	const char *seed = line_variable("NATS_NKEY");
 	char nkey[LINE_NKEY_LEN + 1] = "";
@@ -219,10 +235,10 @@ libnats_redial(natsConnection **nc, const struct libnats_target *target)
 		    target->arg);
 		/* What cannot be sent now is not kept, but asked again. */
 		(void)nats.natsOptions_SetReconnectBufSize(opts, 1);
-		/* A password is tried as it is written, then with %XX decoded. */
-		s = connect_to(nc, opts, target, false);
-		if (s != NATS_OK && strchr(target->servers, '%') != NULL)
-			s = connect_to(nc, opts, target, true);
+		if (target->login == LOGIN_UNKNOWN)
+			s = connect_first(nc, opts, target);
+		else
+			s = connect_to(nc, opts, target);
 	}
 	rc = s == NATS_OK ? 0 : connect_failed(s);
 	nats.natsOptions_Destroy(opts);
@@ -236,7 +252,7 @@ on_pipe(int sig)
 }
 
 int
-libnats_dial(natsConnection **nc, const struct libnats_target *target)
+libnats_dial(natsConnection **nc, struct libnats_target *target)
 {
 	struct sigaction pipe_action;
 	sigset_t all, saved;

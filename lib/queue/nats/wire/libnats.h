@@ -76,9 +76,13 @@ int	libnats_errno(natsStatus s);
 
 #define LIBNATS_SERVERS_MAX	64
 
+/* What %XX in a URL's login means.  The first connection finds that out. */
+enum libnats_login { LOGIN_UNKNOWN, LOGIN_LITERAL, LOGIN_ESCAPED };
+
 struct libnats_target {
 	const char *servers;		/* as for line_open() */
 	const char *preferred;		/* Try this one first; or NULL. */
+	enum libnats_login login;	/* A successful dial sets it. */
 	bool needs_tls;			/* even without tls:// */
 	const char *tls_name;		/* of its certificate; NULL: the host */
 	natsConnectionHandler reconnected;
@@ -87,10 +91,9 @@ struct libnats_target {
 };
 
 /* The errors are those of line_open(). */
-int	libnats_dial(natsConnection **nc, const struct libnats_target *target);
+int	libnats_dial(natsConnection **nc, struct libnats_target *target);
 /* The same for a further connection, in a thread that gets no signals. */
-int	libnats_redial(natsConnection **nc,
-	    const struct libnats_target *target);
+int	libnats_redial(natsConnection **nc, struct libnats_target *target);
 
 /* --- line.c, for the scout ------------------------------------------- */
 

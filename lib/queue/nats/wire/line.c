@@ -45,6 +45,7 @@ struct line {
 	natsSubscription *subs[LISTENS_MAX];
 	char *subjects[LISTENS_MAX];
 	size_t subs_cnt;
+	enum libnats_login login;
 	bool is_encrypted;
 	bool is_deaf;			/* A move has lost a subscription. */
 	bool drains;
@@ -279,6 +280,7 @@ line_open(struct line **lp, const char *servers, int64_t silence_ns,
 	if (rc == -1)
 		return -1;
 	l->nc = nc;
+	l->login = target.login;
 	l->is_encrypted = libnats_began_tls;
 	sockets_connected(l->sockets);
 	return 0;
@@ -356,6 +358,7 @@ line_dial(struct line *l, struct libnats_target target, natsConnection **nc)
 {
 	int rc;
 
+	target.login = l->login;
 	target.needs_tls = l->is_encrypted;
 	target.reconnected = on_reconnect;
 	target.failed = on_error;

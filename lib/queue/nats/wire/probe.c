@@ -3,13 +3,16 @@
 #include "probe.h"
 
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "lib/num.h"
 #include "lib/random.h"
 #include "wire.h"
 
-#define SLICE_MS	50		/* between two looks at plan->quit */
+#define INBOX_WORD	"s"
+#define SLICE_MS	10		/* between two looks at plan->quit */
 #define NO_SUCH_STREAM	10059U		/* Only the cluster's leader says so. */
 
 static bool
@@ -43,7 +46,6 @@ shows_majority(struct json_object *info, int64_t contact_ns)
 	return heard > members / 2;
 }
 
-/* m is freed. */
 static bool
 is_good_answer(struct line_msg *m, int64_t contact_ns)
 {
@@ -52,72 +54,101 @@ is_good_answer(struct line_msg *m, int64_t contact_ns)
 	bool is_good = shows_majority(info, contact_ns);
 
 	json_object_put(info);
-	line_free(m);
 	return is_good;
 }
 
 /* NATS_OK means that the server has read the question. */
 static natsStatus
-send_question(struct probe *probe)
+send_question(const struct probe *probe, const char *reply)
 {
 	const struct probe_plan *plan = probe->plan;
 	char subject[JET_SUBJECT_MAX];
-	natsStatus s = NATS_OK;
+	natsStatus s;
 
-	if (probe->answers == NULL) {
-		snprintf(probe->inbox, sizeof(probe->inbox),
-		    "_INBOX.%" PRIx64 ".s", random64());
-		s = nats.natsConnection_SubscribeSync(&probe->answers,
-		    probe->nc, probe->inbox);
-	}
-	snprintf(subject, sizeof(subject), "%s.STREAM.INFO.%s", plan->api,
-	    plan->stream);
-	if (s == NATS_OK)
-		s = nats.natsConnection_PublishRequestString(probe->nc, subject,
-		    probe->inbox, "{}");
+	snprintf(subject, sizeof(subject), "%s.STREAM.INFO.%s", plan->q->api,
+	    plan->q->stream);
+	s = nats.natsConnection_PublishRequestString(probe->nc, subject, reply,
+	    "{}");
 	if (s == NATS_OK)
 		s = nats.natsConnection_FlushTimeout(probe->nc,
 		    2 * plan->wait_ns / NUM_NS_PER_MS);
 	return s;
 }
 
-/* Answers that have piled up must not let a later run pass. */
-static void
-discard_answers(struct probe *probe)
+bool
+probe_note_answer(struct jet *q, struct line_msg *m)
 {
-	natsMsg *m;
-
-	while (nats.natsSubscription_NextMsg(&m, probe->answers, 0) == NATS_OK)
-		nats.natsMsg_Destroy(m);
+	if (strcmp(jet_inbox_word(q, m), INBOX_WORD) != 0)
+		return false;
+	if (is_good_answer(m, PROBE_CONTACT_NS))
+		q->has_good_answer = true;
+	return true;
 }
 
 enum probe_result
-probe_run(struct probe *probe, int64_t contact_ns)
+probe_line(const struct probe *probe)
 {
+	struct jet *q = probe->plan->q;
+	char reply[JET_SUBJECT_MAX];
 	struct mono end;
 
 	if (nats.natsConnection_IsReconnecting(probe->nc))
 		return PROBE_FAILED;
-	if (send_question(probe) != NATS_OK)
+	snprintf(reply, sizeof(reply), "%s" INBOX_WORD, q->inbox);
+	if (send_question(probe, reply) != NATS_OK)
 		return PROBE_UNKNOWN;
 	end = mono_after(probe->plan->wait_ns);
+	while (!atomic_exchange(&q->has_good_answer, false)) {
+		if (probe->plan->quit)
+			return PROBE_UNKNOWN;
+		if (mono_passed(end))
+			return PROBE_FAILED;
+		(void)poll(NULL, 0, SLICE_MS);
+	}
+	return PROBE_PASSED;
+}
+
+static enum probe_result
+await_good_answer(const struct probe_plan *plan, natsSubscription *answers,
+    int64_t contact_ns)
+{
+	struct mono end = mono_after(plan->wait_ns);
+
 	while (!mono_passed(end)) {
 		natsStatus s;
 		natsMsg *m;
+		bool is_good;
 
-		if (probe->plan->quit)
+		if (plan->quit)
 			return PROBE_UNKNOWN;
-		s = nats.natsSubscription_NextMsg(&m, probe->answers, SLICE_MS);
+		s = nats.natsSubscription_NextMsg(&m, answers, SLICE_MS);
 		if (s == NATS_TIMEOUT)
 			continue;
 		if (s != NATS_OK)
 			break;
-		if (is_good_answer((struct line_msg *)m, contact_ns)) {
-			discard_answers(probe);
+		is_good = is_good_answer((struct line_msg *)m, contact_ns);
+		nats.natsMsg_Destroy(m);
+		if (is_good)
 			return PROBE_PASSED;
-		}
 	}
 	return PROBE_FAILED;
+}
+
+enum probe_result
+probe_spare(const struct probe *probe, int64_t contact_ns)
+{
+	enum probe_result result = PROBE_UNKNOWN;
+	natsSubscription *answers = NULL;
+	char reply[JET_SUBJECT_MAX];
+	natsStatus s;
+
+	snprintf(reply, sizeof(reply), "_INBOX.%" PRIx64 "." INBOX_WORD,
+	    random64());
+	s = nats.natsConnection_SubscribeSync(&answers, probe->nc, reply);
+	if (s == NATS_OK && send_question(probe, reply) == NATS_OK)
+		result = await_good_answer(probe->plan, answers, contact_ns);
+	nats.natsSubscription_Destroy(answers);
+	return result;
 }
 
 void
@@ -126,11 +157,4 @@ probe_server_id(const struct probe *probe, char id[PROBE_ID_MAX])
 	id[0] = '\0';
 	(void)nats.natsConnection_GetConnectedServerId(probe->nc, id,
 	    PROBE_ID_MAX);
-}
-
-void
-probe_release(struct probe *probe)
-{
-	nats.natsSubscription_Destroy(probe->answers);
-	probe->answers = NULL;
 }

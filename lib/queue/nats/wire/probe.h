@@ -11,21 +11,23 @@
 
 #include <stdatomic.h>
 
+#include "lib/num.h"
 #include "libnats.h"
+#include "state.h"
 
 #define PROBE_ID_MAX	64U
+/* A leader sends a heartbeat every second. */
+#define PROBE_CONTACT_NS	(5 * NUM_NS_PER_S / 2)
 
 struct probe_plan {
-	const char *api, *stream;	/* as in struct jet */
+	struct jet *q;
 	int64_t wait_ns;		/* for an answer, after the pong */
 	atomic_bool quit;		/* Any thread may end all waits. */
 };
 
-struct probe {				/* The caller sets only plan and nc. */
+struct probe {
 	const struct probe_plan *plan;
 	natsConnection *nc;		/* It stays the caller's. */
-	natsSubscription *answers;
-	char inbox[32];
 };
 
 enum probe_result {
@@ -35,12 +37,19 @@ enum probe_result {
 };
 
 /*
- * The leader must have heard a majority within contact_ns.  A late answer to an
- * earlier run counts too, so that a slow server passes.
+ * Probe the line's own connection.  A server may limit its subscriptions, so
+ * the answer comes to the queue's inbox.  A late answer to an earlier probe
+ * counts too, so that a slow server passes.
  */
-enum probe_result probe_run(struct probe *probe, int64_t contact_ns);
+enum probe_result probe_line(const struct probe *probe);
+/* Show it each message that the line receives; true if m answers a probe. */
+bool	probe_note_answer(struct jet *q, struct line_msg *m);
+/*
+ * Probe a spare connection, and leave no subscription on it.  The leader must
+ * have heard a majority within contact_ns.
+ */
+enum probe_result probe_spare(const struct probe *probe, int64_t contact_ns);
 /* The id is "" while there is no connection. */
 void	probe_server_id(const struct probe *probe, char id[PROBE_ID_MAX]);
-void	probe_release(struct probe *probe);
 
 #endif /* LIB_QUEUE_NATS_WIRE_PROBE_H */

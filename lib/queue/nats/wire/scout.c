@@ -18,8 +18,7 @@
 #define REST_STEPS	2	/* the pause after a probe that has passed */
 #define LONG_STEPS	15	/* From here on, trouble is no mere election. */
 
-/* A leader sends a heartbeat every second, and is replaced within nine. */
-#define CONTACT_NS	(5 * NUM_NS_PER_S / 2)
+/* A leader is replaced within nine seconds. */
 #define STALL_NS	(10 * NUM_NS_PER_S)
 /* By default, servers close a silent route within this time. */
 #define ROUTE_NS	(120 * NUM_NS_PER_S)
@@ -65,7 +64,7 @@ has_stalled_call(const struct scout *scout)
 static bool
 is_ours_in_trouble(struct scout *scout)
 {
-	enum probe_result result = probe_run(&scout->ours, CONTACT_NS);
+	enum probe_result result = probe_line(&scout->ours);
 
 	if (result == PROBE_PASSED) {
 		roster_forget_departed(&scout->roster);
@@ -92,13 +91,6 @@ is_worth_probing(const struct scout *scout, const struct probe *other)
 	    age_ns(scout->moved_at) > ROUTE_NS || is_trouble_long(scout);
 }
 
-static void
-hang_up(struct probe *other)
-{
-	probe_release(other);
-	nats.natsConnection_Destroy(other->nc);
-}
-
 /* A leader that was just cut off has heard nobody since our trouble began. */
 static bool
 find_healthy_server(struct scout *scout, struct probe *other)
@@ -110,11 +102,12 @@ find_healthy_server(struct scout *scout, struct probe *other)
 		*other = (struct probe){ .plan = &scout->plan };
 		if (line_dial(scout->q->line, target, &other->nc) == -1)
 			continue;
-		contact_ns = MIN(CONTACT_NS, age_ns(scout->troubled_since));
+		contact_ns = MIN(PROBE_CONTACT_NS,
+		    age_ns(scout->troubled_since));
 		if (is_worth_probing(scout, other) &&
-		    probe_run(other, contact_ns) == PROBE_PASSED)
+		    probe_spare(other, contact_ns) == PROBE_PASSED)
 			return true;
-		hang_up(other);
+		nats.natsConnection_Destroy(other->nc);
 	}
 	return false;
 }
@@ -123,7 +116,6 @@ static void
 move_line(struct scout *scout, const struct probe *other)
 {
 	probe_server_id(&scout->ours, scout->left_id);
-	probe_release(&scout->ours);
 	line_replace(scout->q->line, other->nc);
 	scout->ours = *other;
 	scout->moved_at = mono_now();
@@ -155,7 +147,7 @@ check_server(void *arg)
 	} else if (is_ours_in_trouble(scout) && !scout->q->must_stay) {
 		move_line(scout, &other);
 	} else {
-		hang_up(&other);
+		nats.natsConnection_Destroy(other.nc);
 	}
 }
 
@@ -172,8 +164,7 @@ scout_start(struct jet *q, const char *servers)
 		.q = q,
 		.ticker = { .tick = check_server, .arg = scout,
 		    .every_ns = step_ns / 2 },
-		.plan = { .api = q->api, .stream = q->stream,
-		    .wait_ns = step_ns },
+		.plan = { .q = q, .wait_ns = step_ns },
 		.ours = { .plan = &scout->plan,
 		    .nc = line_connection(q->line) },
 		.troubled_since = MONO_NEVER,
@@ -190,6 +181,12 @@ scout_start(struct jet *q, const char *servers)
 	return fail_with(ENOMEM);
 }
 
+bool
+scout_note_answer(struct jet *q, struct line_msg *m)
+{
+	return probe_note_answer(q, m);
+}
+
 void
 scout_stop(struct jet *q)
 {
@@ -201,7 +198,6 @@ scout_stop(struct jet *q)
 	/* The thread may be stuck in the library. */
 	sockets_enter(line_sockets(q->line));
 	jet_ticker_stop(&scout->ticker);
-	probe_release(&scout->ours);
 	sockets_leave(line_sockets(q->line));
 	roster_release(&scout->roster);
 	free(scout);
