@@ -33,6 +33,24 @@ setup() {
 	wait_status 0 "$follower"
 }
 
+# A new consumer knows as little as a new leader that has missed a delivery.
+@test "nats: qpop goes on in order when the server has forgotten a delivery" {
+	newer_server
+	start_single
+	qctl create $url/q partitions=1
+	printf '1%0300000d\n2\n3\n' 0 | qpush -k key $url/q
+	mkfifo pipe
+	spawn sh -c 'exec qpop -f -n 4 "$0" >pipe' $url/q
+	exec 8<pipe
+	wait_until 20 read -t 0 -u 8
+	remove_consumer q main-1
+	qctl repair $url/q
+	assert_eq "$(cut -c 1 <&8)" $'1\n1\n2\n3'
+	wait_status 0
+	assert_eq "$(<"$spawn_err")" ''
+	depth_is $url/q 0
+}
+
 end_server() {
 	kill "${server_pids[1]}"
 	wait_until 20 dead "${server_pids[1]}"

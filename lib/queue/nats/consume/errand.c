@@ -196,6 +196,64 @@ may_tell(const struct errand *errand, const struct jet_held *h)
 }
 
 /*
+ * Version 2.10 delivers before it replicates.  A new leader may thus not know a
+ * delivery, and ignores its ACK until somebody takes the message again.  So a
+ * repeated ACK also asks how far the consumer is.  -m cannot use that answer,
+ * because it needs the message to be gone.
+ */
+static void
+ask_if_forgotten(struct jet_ask *ask, const struct jet_held *h,
+    const char *reply)
+{
+	const struct errand *errand = ask->arg;
+	char path[JET_SUBJECT_MAX];
+
+	if (errand->kind != ERRAND_SETTLE || h->fate != QUEUE_ACK)
+		return;
+	(void)jet_consumer(ask->q, ask->q->group, h->r.part, path);
+	/* If this fails, the ACK may still be answered. */
+	(void)jet_send_api(ask->q, "CONSUMER.INFO", path, "", reply);
+}
+
+/* Will the consumer deliver one of these messages anew?  Its leader knows. */
+static bool
+has_forgotten(const struct errand *errand, unsigned int part,
+    struct json_object *info)
+{
+	struct json_object *delivered = json_get(info, "delivered");
+	const char *leader = json_text(json_get(info, "cluster"), "leader");
+	uint64_t last = json_u64(delivered, "stream_seq");
+
+	if (delivered == NULL || (errand->q->replicas > 1 && *leader == '\0'))
+		return false;
+	for (size_t i = 0; i < errand->cnt; i++) {
+		const struct jet_held *h = errand->held[i];
+
+		if (h->r.part == part && h->r.seq > last)
+			return true;
+	}
+	return false;
+}
+
+/* A confirmation is empty; anything else answers ask_if_forgotten(). */
+static int
+judge_confirmation(struct jet_ask *ask, struct line_msg *m)
+{
+	const struct errand *errand = ask->arg;
+	size_t len;
+	const char *text = line_data(m, &len);
+	struct json_object *info;
+	bool is_forgotten;
+
+	if (len == 0)
+		return JET_DONE;
+	info = json_tokener_parse(text);
+	is_forgotten = has_forgotten(errand, errand->parts[ask->i], info);
+	json_object_put(info);
+	return is_forgotten ? JET_DONE : JET_UNKNOWN;
+}
+
+/*
  * Each partition is one question.  Its consumer hears fates in order, so only
  * the last wants an answer; without that answer all are sent again.
  */
@@ -214,13 +272,20 @@ send_fates(struct jet_ask *ask, const char *reply)
 			return -1;
 		last = h;
 	}
-	return last == NULL ? JET_SKIP : errand_send_fate(ask->q, last, reply);
+	if (last == NULL)
+		return JET_SKIP;
+	if (errand_send_fate(ask->q, last, reply) == -1)
+		return -1;
+	if (ask->unanswered)
+		ask_if_forgotten(ask, last, reply);
+	return 0;
 }
 
 static struct jet_ask
 tell_fates(struct errand *errand)
 {
-	struct jet_ask ask = { .arg = errand, .send = send_fates };
+	struct jet_ask ask = { .arg = errand, .send = send_fates,
+	    .answer = judge_confirmation };
 	bool seen[JET_PARTS_MAX + 1] = { false };
 
 	for (size_t i = 0; i < errand->cnt; i++) {
