@@ -305,8 +305,9 @@ choose_clients(struct drive_plan *plan)
 	if (plan->nodes_cnt == 0) {
 		for (char *const *word = plan->command; *word != NULL; word++)
 			if (strstr(*word, CLIENT_NODE_MARK) != NULL)
-				errx(EX_USAGE, "the command has %s; name the "
-				    "nodes with -n", CLIENT_NODE_MARK);
+				errx(EX_USAGE, "the command uses %s, but no "
+				    "nodes were given; name the nodes with -n",
+				    CLIENT_NODE_MARK);
 		plan->nodes[plan->nodes_cnt++] = "store";
 	}
 	if (plan->clients_cnt == 0 && plan->nodes_cnt == 1)

@@ -440,8 +440,8 @@ check_options(const struct options *o, const struct given *g)
 		errx(EX_USAGE, "--worker with -b excludes -m, because messages "
 		    "run again after a crash");
 	if (o->first_cnt > 0 && o->command == NULL)
-		errx(EX_USAGE, "--first needs a command, because no message "
-		    "can overtake those that wait in a pipe");
+		errx(EX_USAGE, "--first needs a command, because an urgent "
+		    "message cannot pass those already printed into a pipe");
 	if (o->first_cnt > 0 && o->results != NULL)
 		errx(EX_USAGE, "--first excludes --results, because a "
 		    "directory of results serves one queue");

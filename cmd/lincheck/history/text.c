@@ -197,8 +197,8 @@ text_line(struct hist_reader *r, const char *p, const char *e, uint64_t line,
 	if (!another(p, e) && hist_edn_value(r, &p, e, line, &id) == -1)
 		return -1;
 	if (another(p, e))
-		return hist_bad(r, line, "two records: the first is cut off, "
-		    "remove what there is of it");
+		return hist_bad(r, line, "two records share this line, and "
+		    "the first is cut off; delete the incomplete one");
 	ev.value = id;
 	r->in_error = ev.type >= HIST_FAIL && next(&p, e).len > 0;
 	return hist_pair(r, &ev);

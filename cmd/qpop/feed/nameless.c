@@ -50,8 +50,8 @@ report_no_qpush(const struct nameless_request *request)
 			return;
 		if (errno == EPROTOTYPE)
 			warnx("standard input " MEETING_SOCKET);
-		warnx("no qpush has joined, so - is taken as the name of a "
-		    "queue");
+		warnx("no qpush has joined the pipe on standard input, so "
+		    "\"-\" is taken as the name of a queue");
 		return;
 	}
 	if (errno == EPROTOTYPE)

@@ -135,8 +135,12 @@ read_cluster(struct disk *d)
 			    "For a new cluster of one node, type: "
 			    "raftctl -C %s init -n 1", d->dir, d->id,
 			    quote_word(d->dir));
-		err(errno == EBADMSG ? EX_CONFIG : exit_status(errno),
-		    "%s/n%" PRIu64 "/data/cluster", d->dir, d->id);
+		if (errno == EBADMSG)
+			errx(EX_CONFIG, "%s/n%" PRIu64 "/data/cluster: the "
+			    "file is damaged; see raft-wire(5) for its format",
+			    d->dir, d->id);
+		err(exit_status(errno), "%s/n%" PRIu64 "/data/cluster", d->dir,
+		    d->id);
 	}
 	if (d->cluster.state == CLUSTER_RETIRED)
 		errx(EX_CONFIG, "n%" PRIu64 ": the cluster was recovered without "

@@ -158,13 +158,13 @@ receive_ledger(void)
 		;
 	if (pass_receive(reader_fd, &greeting, 1, &fd, 1) == -1) {
 		if (errno != EPIPE && errno != ECONNRESET)
-			err(EX_OSERR, "cannot join %s", name_reader());
+			err(EX_OSERR, "cannot connect to %s", name_reader());
 		reader_has_ended = true;
 		return;
 	}
 	ledger = ledger_map(fd);
 	if (ledger == NULL)
-		err(EX_OSERR, "cannot join %s", name_reader());
+		err(EX_OSERR, "cannot connect to %s", name_reader());
 	(void)close(fd);
 	ledger->writers++;
 	last_mark = measure_end();
