@@ -739,7 +739,7 @@ use_up_inodes() {
 	local l at
 	build_late
 	raftctl -q init -n 2
-	small_disk 40m
+	small_disk 100m	# Two snapshots must not fill it again.
 	node_options=(-r 0 -e 3s)
 	LD_PRELOAD=$PWD/late.so node_start 1
 	node_start 2
