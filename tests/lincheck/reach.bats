@@ -20,6 +20,9 @@ isolations() { field '[.run.nemesis[] | select(.fault == "isolate").lasted]'; }
 	attack 1 isolate 'our $since = $fault{$node} ? $since // time : undef;
 	    return "ok" if $writes && $since && time > $since + 2' -T 1h --settle 1
 	assert_eq "$(isolations | jq 'length == 2 and all(. >= 3 and . < 60)')" true
+	# Both sides took writes, so the store gets as long again to merge them.
+	assert_eq "$(field '.run.nemesis |
+	    (.[1].at - .[0].at) / 1e9 > 1.9 * .[0].lasted')" true
 }
 
 # bats test_tags=timed

@@ -221,6 +221,23 @@ keep_undone_files(struct striker *striker, struct strike *strike)
 	undone->len = 0;
 }
 
+/*
+ * After a split brain every node takes writes, so the store seems to recover at
+ * once.  It has yet to merge the two sides, and a fault in the middle of that
+ * can leave it without the final reads that would show the loss.
+ */
+static void
+await_merge(struct striker *striker, const struct strike *strike)
+{
+	int64_t timeout_ns = striker->cluster->drive->plan->timeout_ns;
+	struct mono merged = { strike->at + strike->lasted_ns };
+
+	if (strike->victim_writes == 0 || strike->other_writes == 0)
+		return;
+	merged.ns += MIN(strike->lasted_ns, timeout_ns);
+	keep_loading(striker, mono_left_ns(merged));
+}
+
 static void
 end_strike(struct striker *striker, struct strike *strike)
 {
@@ -299,6 +316,8 @@ strike_nodes(struct striker *striker, enum kind kind, uint64_t victims,
 	count_writes(striker, strike, victims);
 	warn_of_roaming_clients(cluster);
 	end_strike(striker, strike);
+	if (kind == ISOLATE)
+		await_merge(striker, strike);
 	return failover;
 }
 
