@@ -78,8 +78,8 @@ fs_look(struct files *files, int fd, bool make, bool force)
 	if (force || where < REMOTE)
 		return 0;
 	if (where == REMOTE || make)
-		return queue_fail(ENOTSUP, "the queue is on a network file "
-		    "system; qctl create --force-fs allows it");
+		return queue_fail(ENOTSUP, "on a network file system; "
+		    "qctl create --force-fs allows it");
 	files_notice(files, QUEUE_WARNING,
 	    "it is on a network file system (%s): "
 	    "only programs of one machine may use it", files->fs);
