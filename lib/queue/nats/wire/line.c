@@ -49,7 +49,8 @@ struct line {
 	bool is_encrypted;
 	bool is_deaf;			/* A move has lost a subscription. */
 	bool drains;
-	bool may_be_released;		/* by libnats; see subscribe() */
+	/* libnats may have freed the connection; see subscribe(). */
+	bool may_be_released;
 	line_arrived arrived;
 	void *arg;
 	atomic_uint number;

@@ -19,7 +19,10 @@
 
 /* servers are those of line_open(), and stay the caller's.  ENOMEM. */
 int	scout_start(struct jet *q, const char *servers);
-/* Show it each message as it arrives; true if m was only for the scout. */
+/*
+ * Call this for each message that arrives.  It returns true if the message was
+ * meant only for the scout.
+ */
 bool	scout_note_answer(struct jet *q, struct line_msg *m);
 /* Call this before the line is drained or closed.  It may be repeated. */
 void	scout_stop(struct jet *q);
