@@ -216,8 +216,8 @@ check_command(const char *option, const char *command, bool put)
 	    put && strstr(command, "{value}") == NULL ? "{value}" : NULL;
 
 	if (missing != NULL)
-		errx(EX_USAGE, "--%s %s: %s is missing; the probe puts the %s "
-		    "there", option, command, missing,
+		errx(EX_USAGE, "--%s %s: %s is missing from the command; the "
+		    "probe replaces it with the %s", option, command, missing,
 		    missing[1] == 'k' ? "key" : "value");
 }
 

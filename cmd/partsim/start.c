@@ -91,7 +91,7 @@ enter_from_outside(const struct options *o, const char *node)
 {
 	if (!partsim_enter(o, node))
 		errx(EX_NOPERM, "%s: this command cannot run on the node "
-		    "itself", node);
+		    "itself; run it outside partsim exec", node);
 }
 
 /* Replace the message by the answer to it; exit if that is an error. */
@@ -214,7 +214,8 @@ watch_children(struct keeper *keeper)
 	if (keeper->exits == -1)
 		err(EX_OSERR, "cannot set up signal handling");
 	if (!keeper->has_host && child_adopt() == -1)
-		err(EX_OSERR, "prctl");
+		err(EX_OSERR,
+		    "cannot become the subreaper of the server's processes");
 }
 
 static void

@@ -25,7 +25,7 @@ value_of(const char *arg, size_t *name_len)
 	const char *eq = strchr(arg, '=');
 
 	if (eq == NULL || eq == arg)
-		errx(EX_USAGE, "%s: not name=value", arg);
+		errx(EX_USAGE, "%s: expected an attribute as name=value", arg);
 	*name_len = (size_t)(eq - arg);
 	return eq + 1;
 }
@@ -43,7 +43,8 @@ fixed_mode(struct queue_create *how, const char *value)
 	if (value[0] < '0' || value[0] > '7' || *end != '\0' || errno != 0 ||
 	    mode > 0666 || (mode & 0111) != 0 || (mode & 0600) != 0600)
 		errx(EX_USAGE, "mode=%s: not an octal number from 600 to 666; "
-		    "directories get the right to search too", value);
+		    "the execute bits of directories are added automatically",
+		    value);
 	how->mode = (mode_t)mode;
 }
 
@@ -58,7 +59,7 @@ fixed_group(struct queue_create *how, const char *value)
 	else if ((gr = getgrnam(value)) != NULL)
 		how->gid = gr->gr_gid;
 	else
-		errx(EX_USAGE, "group=%s: no such group of the system", value);
+		errx(EX_USAGE, "group=%s: no such Unix group", value);
 }
 
 static void

@@ -39,7 +39,8 @@ with_receipts(const struct options *o, int argc, char *argv[],
 	}
 	for (int i = 0; i < cnt; i++) {
 		if (errnums[i] == EINVAL) {
-			warnx("%s: not a receipt", receipts[i]);
+			warnx("%s: not a receipt; qpop -l prints one with each "
+			    "message", receipts[i]);
 			status = EX_USAGE;
 		} else if (errnums[i] == QUEUE_NO_TRY_LEFT) {
 			if (!o->quiet)

@@ -60,7 +60,8 @@ wait_for_all(const struct waiter *w)
 
 	while ((left = depth(w->q, w->group, w->path)) > 0)
 		if (!rest(w))
-			errx(EX_TEMPFAIL, "%s: %" PRIu64 " left", w->path, left);
+			errx(EX_TEMPFAIL, "%s: %" PRIu64 " left in the queue "
+			    "when the wait timed out", w->path, left);
 	return EX_OK;
 }
 

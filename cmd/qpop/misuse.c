@@ -90,8 +90,8 @@ static _Noreturn void
 refuse_script(const char *script, const char *name)
 {
 	if (strcmp(script, "{}") == 0)
-		errx(EX_USAGE, "-e puts no message into the script of a shell; "
-		    "if the messages are commands, use -x");
+		errx(EX_USAGE, "-e does not insert a message into a shell "
+		    "script; to run each message as a command, use -x");
 	errx(EX_USAGE, "-e: {%s} is in the script of a shell, which would run "
 	    "the message as code; write sh -c '... \"$1\" ...' sh '{%s}', or "
 	    "\\{%s} for the braces themselves", name, name, name);

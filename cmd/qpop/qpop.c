@@ -434,11 +434,12 @@ check_options(const struct options *o, const struct given *g)
 	if (o->worker && o->argument)
 		errx(EX_USAGE, "--worker and -%c exclude each other", passing);
 	if (o->tagged && !o->json)
-		errx(EX_USAGE, "--worker with -b needs -J, because each answer "
-		    "begins with the tag of its record");
+		errx(EX_USAGE, "--worker with -b needs -J, because the JSON "
+		    "has the tag with which the worker answers each message");
 	if (o->tagged && o->once)
-		errx(EX_USAGE, "--worker with -b excludes -m, because messages "
-		    "run again after a crash");
+		errx(EX_USAGE, "--worker with -b excludes -m (at most once), "
+		    "because the messages of a worker that crashes are run "
+		    "again");
 	if (o->first_cnt > 0 && o->command == NULL)
 		errx(EX_USAGE, "--first needs a command, because an urgent "
 		    "message cannot pass those already printed into a pipe");

@@ -130,8 +130,8 @@ collect(struct spool *sp, const struct store *s, struct source *src,
 			return -1;
 		if (max_bytes != 0 && (uint64_t)sp->end + sp->last.len >
 		    max_bytes)
-			return fail(f, EX_DATAERR, "%s: the input has more "
-			    "than max-bytes allows", s->o->path);
+			return fail(f, EX_DATAERR, "%s: the input is larger "
+			    "than the queue's max-bytes limit", s->o->path);
 		meter_show(0, src->bytes);
 	} while (!src->eof);
 	if (src->interrupted)

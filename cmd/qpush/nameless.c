@@ -27,8 +27,8 @@ nameless_meet(const struct opt_set *set)
 		return;
 	/* The reader has said what is wrong, which a usage would bury. */
 	if (errno == EPIPE)
-		errx(EX_USAGE, "no queue is named, and the reader has left; no "
-		    "input was read");
+		errx(EX_USAGE, "no queue is named, and the next program in the "
+		    "pipeline has exited; no input was read");
 	if (errno == EPROTOTYPE)
 		opt_usage_because(set, "no queue is named; standard output "
 		    MEETING_SOCKET);

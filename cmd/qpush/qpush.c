@@ -228,8 +228,8 @@ check_columns(const struct options *o, int messages)
 	const struct field *key = &o->key_field, *id = &o->id_field;
 
 	if (messages > 0 || !reads_lines(o))
-		errx(EX_USAGE, "%s is not a field's number, and a column's "
-		    "name needs a table on standard input: no message "
+		errx(EX_USAGE, "%s is not a field's number; a column name "
+		    "works only for a table on standard input, without message "
 		    "operands, -0, -d, -L or -w",
 		    key->kind == FIELD_COLUMN ? key->typed : id->typed);
 	if (selects_by(o, FIELD_MEMBER))

@@ -208,8 +208,8 @@ add(struct maker *m, struct queue_batch *b, const void *data, size_t len,
 	/* qpop sends only the rest, so a repeated line would seem stored. */
 	if (m->o->resume && msg.id == NULL && confirm_is_wanted())
 		return fail_record(f, m, "--resume needs the whole input each "
-		    "time, but qpop sends only what is left; leave it out, or "
-		    "give ids with -I");
+		    "time, but qpop sends only the messages that are still in "
+		    "its queue; omit --resume, or give ids with -I");
 	/* A key of -F is a part of the payload. */
 	if (m->o->resume && msg.id == NULL && census_give_id(&m->census,
 	    m->o->q, &msg, m->o->key_field.kind == FIELD_NONE) == -1)

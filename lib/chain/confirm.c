@@ -224,7 +224,7 @@ adopt_tail(struct fragment *tail)
 		fragment.bytes.len = 0;
 	fragment.begin = tail->begin;
 	if (buf_put(&fragment.bytes, tail->bytes.data, tail->bytes.len) == -1)
-		err(EX_OSERR, "input");
+		err(EX_OSERR, "cannot buffer the input");
 	buf_release(&tail->bytes);
 }
 

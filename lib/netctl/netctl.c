@@ -122,7 +122,8 @@ prefixes(struct parser *p)
 		if (strcmp(word, "at") == 0 && !c->has_at) {
 			p->at++;
 			if (word_peek(p) == NULL)
-				return word_fail(p, "at: a time is missing");
+				return word_fail(p,
+				    "\"at\" needs a time, as in: at 5s heal");
 			time = c->words[p->at];
 			c->has_at = true;
 			c->at_now = time[0] == '+';
@@ -136,17 +137,19 @@ prefixes(struct parser *p)
 		} else if (strcmp(word, "every") == 0 && c->every_ns == 0) {
 			p->at++;
 			if (word_peek(p) == NULL)
-				return word_fail(p, "every: a time is missing");
+				return word_fail(p, "\"every\" needs an "
+				    "interval, as in: every 5s heal");
 			if (word_time(p, TIME_MAX_NS, &c->every_ns) == -1)
 				return -1;
 			if (c->every_ns < NUM_NS_PER_MS)
-				return word_fail(p, "every: 1ms at least");
+				return word_fail(p,
+				    "every: the interval must be at least 1ms");
 		} else if (strcmp(word, "repeat") == 0 && c->repeat == 0) {
 			p->at++;
 			if (word_peek(p) == NULL || num_u64(word_peek(p), 1,
 			    1000000, &c->repeat) == -1)
-				return word_fail(p, "repeat: no number from 1 "
-				    "to 1000000");
+				return word_fail(p, "repeat: expected a count "
+				    "from 1 to 1000000");
 			p->at++;
 		} else {
 			break;
@@ -188,12 +191,13 @@ split(struct parser *p, const char *line)
 		if (c->copy[i] == '#')
 			break;
 		if (c->words_cnt == NETCTL_WORDS_MAX)
-			return word_fail(p, "more than %d words",
+			return word_fail(p, "the line has more than %d words",
 			    NETCTL_WORDS_MAX);
 		c->words[c->words_cnt++] = c->copy + i;
 		for (; i < len && c->copy[i] != ' ' && c->copy[i] != '\t'; i++)
 			if (iscntrl((unsigned char)c->copy[i]))
-				return word_fail(p, "a control character");
+				return word_fail(p,
+				    "the line contains a control character");
 		end = i;
 	}
 	memcpy(c->text, line, end);
@@ -226,7 +230,8 @@ netctl_parse(struct netctl *c, const char *line, char err[NETCTL_ERR_MAX])
 	c->rest = c->text + (word - c->copy);
 	if ((c->has_at || c->every_ns > 0 || c->repeat > 0) &&
 	    c->verb == NETCTL_WAIT)
-		return word_fail(&p, "wait cannot be scheduled");
+		return word_fail(&p,
+		    "wait cannot be scheduled with at, every or repeat");
 	p.opts = netctl_table[c->verb].options;
 	c->shows = netctl_table[c->verb].flags & NETCTL_SHOWS;
 	if (c->repeat > 0 && c->shows)
@@ -241,7 +246,8 @@ netctl_parse(struct netctl *c, const char *line, char err[NETCTL_ERR_MAX])
 	}
 	if (c->dist != NETCTL_CONSTANT && c->time2_ns == 0 &&
 	    c->verb == NETCTL_DELAY)
-		return word_fail(&p, "dist needs a jitter");
+		return word_fail(&p, "dist needs a jitter, whose distribution "
+		    "it sets; see partsim delay -h");
 	if (!p.has_dist && c->time2_ns > 0 && c->verb == NETCTL_DELAY)
 		c->dist = NETCTL_UNIFORM;
 	return 1;

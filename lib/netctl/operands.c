@@ -174,11 +174,13 @@ pair_ok(struct parser *p, const char *pair)
 
 	if (slash == NULL || (len = (size_t)(slash - pair)) == 0 ||
 	    len > NETCTL_NAME_MAX)
-		return word_fail(p, "\"%s\" is not a pair A/B", pair);
+		return word_fail(p,
+		    "\"%s\" is not a pair of nodes, such as n1/n2", pair);
 	memcpy(from, pair, len);
 	from[len] = '\0';
 	if (!netctl_name_ok(from) || !netctl_name_ok(slash + 1))
-		return word_fail(p, "\"%s\" is not a pair A/B", pair);
+		return word_fail(p,
+		    "\"%s\" is not a pair of nodes, such as n1/n2", pair);
 	return 0;
 }
 
@@ -204,13 +206,14 @@ parse_partition(struct parser *p)
 			} else if (strcmp(word, "all") == 0 ||
 			    !word_set_ok(word)) {
 				return word_fail(p, "\"%s\" is neither a group "
-				    "of nodes nor a shape", word);
+				    "of nodes, such as n1,n2, nor a shape, "
+				    "such as halves", word);
 			}
 			p->at++;
 		}
 		c->list_cnt = (size_t)(c->words + p->at - c->list);
-		return c->list_cnt > 0 ? 0 :
-		    word_fail(p, "partition: no pairs");
+		return c->list_cnt > 0 ? 0 : word_fail(p,
+		    "partition: no pairs of nodes were given, such as n1/n2");
 	}
 	word = word_peek(p);
 	if (c->shape == NETCTL_PRIMARIES)
@@ -251,7 +254,7 @@ parse_flap(struct parser *p)
 	    word_time(p, TIME_MAX_NS, &c->time2_ns) == -1)
 		return -1;
 	if (c->time_ns < NUM_NS_PER_MS || c->time2_ns < NUM_NS_PER_MS)
-		return word_fail(p, "flap: times are 1ms at least");
+		return word_fail(p, "flap: each time must be at least 1ms");
 	return 0;
 }
 

@@ -136,7 +136,7 @@ word_is(struct parser *p, const char *word)
 	if (got == NULL)
 		return -1;
 	if (strcmp(got, word) != 0)
-		return word_fail(p, "\"%s\" where \"%s\" belongs; usage: %s",
+		return word_fail(p, "found \"%s\" instead of \"%s\"; usage: %s",
 		    got, word, netctl_usage(p->c->verb));
 	return 0;
 }

@@ -154,7 +154,7 @@ read_time(struct msgjson *j, const struct json_value *member, int64_t *ns,
 	}
 	if (due_date(text, ns) == -1)
 		return refuse_message(why,
-		    "ts and due must be times of RFC 3339");
+		    "the members ts and due must be times in RFC 3339 format");
 	last.ns = *ns;
 	if (strlcpy(last.text, text, sizeof(last.text)) >= sizeof(last.text))
 		last.text[0] = '\0';

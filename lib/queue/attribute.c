@@ -186,8 +186,8 @@ refuse_name(enum attr_backend backend, const char *name, const char *text)
 	char names[QUEUE_WHY_MAX] = "";
 
 	if (backend == ATTR_ON_NATS && attr_find(name) != ATTR_ALL)
-		return queue_fail(ENOTSUP, "%s= is not supported on a server",
-		    name);
+		return queue_fail(ENOTSUP,
+		    "%s= is not supported on a NATS server", name);
 	for (enum attr which = 0; which < ATTR_ALL; which++) {
 		if (!attr_is_supported(which, backend))
 			continue;

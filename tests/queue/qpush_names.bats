@@ -73,6 +73,7 @@ refuses() {
 	refuses 'line 3: a quote is not' 1 'n,who\n1,a\n2,"b\n3,c\n' -F who
 	qctl set q max-message=10
 	refuses 'line 2: longer than' 0 'n,who\n1,abcdefghijkl\n' -F who
+	assert_match "$stderr" 'max-message allows \(10\)'
 }
 
 # bats test_tags=quick

@@ -63,7 +63,8 @@ net_tell(struct net *n, const char *format, ...)
 		if (errno == ENOMEM)
 			err(EX_OSERR, NULL);
 		errx(EX_UNAVAILABLE,
-		    "the net stopped answering; partsim says why");
+		    "the net stopped answering; see partsim's messages for the "
+		    "cause");
 	}
 	if (reply.status != EX_OK)
 		errx(reply.status, "%s: %s", line, reply.text);

@@ -433,8 +433,8 @@ node_main(struct options *o, char *operands[])
 		errx(EX_USAGE, "node: name a directory and a replica, as in: "
 		    "cap-demo node -C store -i 1");
 	if (o->id > o->replicas)
-		errx(EX_USAGE, "node: there is no n%u among %u replicas; "
-		    "give their number with -n", o->id, o->replicas);
+		errx(EX_USAGE, "node: there is no n%u among %u replicas; set "
+		    "the number of replicas with -n", o->id, o->replicas);
 	init(&n, o);
 	listeners[0] = listen_at(o, "store", &made[0]);
 	listeners[1] = listen_at(o, "client", &made[1]);

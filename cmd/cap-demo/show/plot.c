@@ -49,7 +49,7 @@ gnuplot(const struct buf *script, struct buf *out)
 	if (in == -1 || result == -1 || write(in, script->data, script->len) !=
 	    (ssize_t)script->len || lseek(in, 0, SEEK_SET) == -1 ||
 	    (pid = child_start(&plan)) == -1)
-		err(EX_OSERR, "gnuplot");
+		err(EX_OSERR, "cannot start gnuplot");
 	if (pid == 0)
 		return child_status_of(errno);
 	do {
@@ -57,7 +57,7 @@ gnuplot(const struct buf *script, struct buf *out)
 			child_signal(pid, SIGKILL);
 	} while (waitpid(pid, &status, 0) == -1 && errno == EINTR);
 	if (lseek(result, 0, SEEK_SET) == -1)
-		err(EX_OSERR, "gnuplot");
+		err(EX_OSERR, "cannot read the output of gnuplot");
 	do {
 		if (buf_reserve(out, 65536) == -1)
 			err(EX_OSERR, NULL);
@@ -84,7 +84,8 @@ plot_check(void)
 		errx(EX_UNAVAILABLE, "--report needs gnuplot (Debian: "
 		    "gnuplot-nox)");
 	if (rc != 0)
-		errx(EX_UNAVAILABLE, "--report: gnuplot does not work here");
+		errx(EX_UNAVAILABLE,
+		    "--report: gnuplot is installed, but fails when it is run");
 }
 
 /* --- a plot -------------------------------------------------------------- */

@@ -46,8 +46,8 @@ options_set_level(struct options *o, const char *text)
 			q->isolation = i;
 		}
 	if (strcmp(text, "repeatable-read") == 0)
-		opt_refuse("databases differ in what that means; PostgreSQL's "
-		    "is snapshot-isolation");
+		opt_refuse("this level means different things in different "
+		    "databases; for PostgreSQL, use snapshot-isolation");
 	if (q->ask == ASK_DEFAULT)
 		opt_refuse("not a level; lincheck -h lists them");
 }

@@ -126,7 +126,8 @@ string(struct edn *x, uint32_t *id)
 			x->p++;
 			if (hex4(x, &c) == -1)
 				return hist_bad(x->r, x->line,
-				    "\\u without four hexadecimal digits");
+				    "\\u must be followed by four hexadecimal "
+				    "digits");
 			rc = put_utf8(b, c);
 		} else {
 			d = *x->p == '\0' ? NULL : strchr(from, *x->p);
@@ -210,8 +211,8 @@ compound(struct edn *x, enum op_kind kind, char close, int depth, uint32_t *id)
 		if (blanks(x, depth) == -1)
 			return -1;
 		if (x->p == x->e)
-			return hist_bad(r, x->line, "no %c before the end of "
-			    "the record", close);
+			return hist_bad(r, x->line,
+			    "the record ends without a closing %c", close);
 		if (*x->p == close)
 			break;
 		if (value(x, depth - 1, &item) == -1)
@@ -221,7 +222,7 @@ compound(struct edn *x, enum op_kind kind, char close, int depth, uint32_t *id)
 	}
 	x->p++;
 	if (kind == OP_MAP && (r->stack_cnt - base) % 2 != 0)
-		return hist_bad(r, x->line, "a map with a key but no value");
+		return hist_bad(r, x->line, "a map has a key but no value");
 	*id = OP_NIL;
 	rc = x->drop ? 0 : op_compound(r->v, kind,
 	    r->stack == NULL ? NULL : r->stack + base, r->stack_cnt - base,
@@ -234,8 +235,8 @@ static int
 value(struct edn *x, int depth, uint32_t *id)
 {
 	if (depth <= 0)
-		return hist_bad(x->r, x->line, "nested deeper than %d",
-		    DEPTH_MAX);
+		return hist_bad(x->r, x->line,
+		    "a value is nested deeper than %d levels", DEPTH_MAX);
 	if (blanks(x, depth) == -1)
 		return -1;
 	if (x->p == x->e)
@@ -335,7 +336,7 @@ map(struct edn *x, struct hist_event *e, unsigned int *seen)
 			return -1;
 		if (x->p < x->e && *x->p == '}')
 			return hist_bad(x->r, x->line,
-			    "a map with a key but no value");
+			    "a map has a key but no value");
 		x->drop = what >= F_TIME;
 		if (what == F_TIME)	/* a } is behind it at least */
 			e->time = strtod(x->p, NULL);
@@ -381,7 +382,8 @@ hist_edn_read(struct hist_reader *r)
 		seen |= rc == 1 ? 1U << F_F : 0;
 		for (int i = F_TYPE; i <= F_F; i++)
 			if ((seen & 1U << i) == 0)
-				return hist_bad(r, line, "no :%s", fields[i]);
+				return hist_bad(r, line,
+				    "the event has no :%s field", fields[i]);
 		e.has_value = (seen & 1U << F_VALUE) != 0;
 		e.has_index = (seen & 1U << F_INDEX) != 0;
 		if (hist_pair(r, &e) == -1)

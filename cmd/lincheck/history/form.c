@@ -139,8 +139,8 @@ bracket(struct hist_reader *r, char c)
 	bool opens = c == '[' || c == '(';
 
 	if (opens && r->opened == HIST_CONTAINERS)
-		return hist_bad(r, r->src.line, "maps nested in more than %d "
-		    "lists", HIST_CONTAINERS);
+		return hist_bad(r, r->src.line, "the events are nested in more "
+		    "than %d lists", HIST_CONTAINERS);
 	if (opens) {
 		if (r->opened == 0)
 			r->opened_line = r->src.line;

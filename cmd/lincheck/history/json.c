@@ -125,8 +125,8 @@ intern_container(const struct record *record,
 	struct json_value name, item;
 
 	if (depth == DEPTH_MAX)
-		return hist_bad(r, record->line, "nested deeper than %d",
-		    DEPTH_MAX);
+		return hist_bad(r, record->line,
+		    "a value is nested deeper than %d levels", DEPTH_MAX);
 	for (; json_next(&cursor, &name, &item); cnt++) {
 		if (kind == OP_MAP &&
 		    (intern_and_push(record, &name, depth + 1) == -1 ||
@@ -272,7 +272,8 @@ read_interval_class(const struct record *record, struct op *op)
 	if (hist_type_parse(text, len, &type) == -1 || type == HIST_INVOKE) {
 		if (member == M_TYPE)
 			return note_other_type(record, op);
-		return refuse_record(record, "class is not ok, fail or info");
+		return refuse_record(record,
+		    "the \"class\" member must be ok, fail or info");
 	}
 	if (member == M_TYPE)
 		record->reader->classed = true;
@@ -291,7 +292,7 @@ read_interval(const struct record *record)
 	struct op op = { .call_line = place, .ret_line = place };
 
 	if (record->line > UINT32_MAX)
-		return refuse_record(record, "too many lines");
+		return refuse_record(record, "the history has too many lines");
 	if (read_interval_time(record, M_START, &op.call) == -1 ||
 	    read_interval_time(record, M_END, &op.ret) == -1 ||
 	    intern_member(record, M_PROCESS, &op.proc) == -1 ||
@@ -305,13 +306,15 @@ read_interval(const struct record *record)
 		return refuse_record(record, "the operation has no start time");
 	if (op.class == OP_OK && op.ret == OP_NEVER)
 		return refuse_record(record,
-		    "class is ok, but there is no end time");
+		    "the operation's class is ok, but there is no end time");
 	if (op.class == OP_INFO)
 		op.ret = OP_NEVER;
 	if (op.ret < op.call)
-		return refuse_record(record, "it ends before it starts");
+		return refuse_record(record,
+		    "the operation ends before it starts");
 	if (!has_member(record, M_F))
-		return refuse_record(record, "no \"f\"");
+		return refuse_record(record, "no \"f\" member, which names the "
+		    "function, such as read or write");
 	if (!has_member(record, M_ARGUMENT))
 		op.lacks |= OP_NO_ARG;
 	if (!has_member(record, M_RESULT))
@@ -397,7 +400,8 @@ read_event(const struct record *record)
 	struct hist_event event = { .line = record->line };
 
 	if (!has_member(record, M_PROCESS))
-		return refuse_record(record, "no \"process\"");
+		return refuse_record(record,
+		    "no \"process\" member, which names the client");
 	if (!has_member(record, M_TYPE))
 		return refuse_record(record, "the event has no \"type\"");
 	if (intern_member(record, M_PROCESS, &event.proc) == -1 ||
@@ -415,7 +419,8 @@ read_event(const struct record *record)
 		if (found == -1)
 			return -1;
 		if (found == 0)
-			return refuse_record(record, "no \"f\"");
+			return refuse_record(record, "no \"f\" member, which "
+			    "names the function, such as read or write");
 	}
 	return hist_pair(record->reader, &event);
 }
@@ -463,7 +468,9 @@ read_record(struct record *record, const char *text, size_t len)
 	is_interval = has_member(record, M_START);
 	if (r->h->cnt > 0 && is_interval != r->h->timed)
 		return refuse_record(record,
-		    "cannot mix events and intervals in one history");
+		    "cannot mix events and intervals in one history: give each "
+		    "operation either two records (invocation and completion), "
+		    "or one with its start and end times");
 	if (is_interval)
 		return read_interval(record);
 	return read_event(record);
@@ -496,6 +503,7 @@ hist_json_read(struct hist_reader *r)
 	/* Types such as "success" and "failed" must not all count as ok. */
 	if (rc == 0 && r->other_type != 0 && (r->classed || r->others))
 		return hist_bad(r, r->other_type, "type differs between "
-		    "operations, and is not ok, fail or info");
+		    "operations, so it seems to be their outcome; write it as "
+		    "ok, fail or info");
 	return rc;
 }

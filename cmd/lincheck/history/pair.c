@@ -233,12 +233,13 @@ hist_pair(struct hist_reader *r, const struct hist_event *e)
 	size_t len;
 
 	if (e->line > UINT32_MAX)
-		return hist_bad(r, e->line, "too many lines");
+		return hist_bad(r, e->line, "the history has too many lines");
 	if (hist_skip(r, e->proc, e->f, (e->type == HIST_INVOKE ||
 	    e->type == HIST_OK) && e->value != OP_NIL))
 		return 0;
 	if (e->proc == OP_NIL)
-		return hist_bad(r, e->line, "the process is nil");
+		return hist_bad(r, e->line, "the process is nil; every event "
+		    "must name the client that it belongs to");
 	s = seat(r, e->proc);
 	if (s == NULL)
 		return -1;
@@ -350,7 +351,7 @@ take_keys(struct hist_reader *r)
 		if (!is_pair(h->values, op->arg) ||
 		    (op->result != OP_NIL && !is_pair(h->values, op->result)))
 			return hist_bad(r, op->call_line,
-			    "the value is not [key value]");
+			    "the value is not a [key value] pair");
 		item = op_items(h->values, op->arg, &cnt);
 		op->key = item[0];
 		op->arg = item[1];

@@ -172,11 +172,12 @@ text_line(struct hist_reader *r, const char *p, const char *e, uint64_t line,
 		int rc = strict ? 0 : is_wide(r, from, e);
 
 		if (strict && (!r->in_error || begins_event(from, e)))
-			return hist_bad(r, line, "not \"process :type f value\""
-			    ", the type one of :invoke :ok :fail :info");
-		return rc == 1 ? hist_bad(r, line, "this is UTF-16, and what "
-		    "comes before is not: convert one of them with iconv") :
-		    rc;
+			return hist_bad(r, line, "expected \"process :type f "
+			    "value\", where :type is :invoke, :ok, :fail or "
+			    ":info");
+		return rc == 1 ? hist_bad(r, line, "this is UTF-16, but the "
+		    "earlier lines are not; convert this part to UTF-8 with "
+		    "iconv") : rc;
 	}
 	while (e > p && e[-1] == '\r')
 		e--;
@@ -352,7 +353,7 @@ tsv_times(struct hist_reader *r, uint64_t line, char *const *field,
 		return hist_bad(r, line, "it ends before it starts");
 	if (open && op->class == OP_OK)
 		return hist_bad(r, line,
-		    "class is ok, but there is no end time");
+		    "the operation's class is ok, but there is no end time");
 	if (op->class == OP_INFO)
 		op->ret = OP_NEVER;
 	return 0;
@@ -384,22 +385,22 @@ tsv_line(struct hist_reader *r, char *text, size_t len, uint64_t line)
 	for (;; p = tab + 1) {
 		tab = memchr(p, '\t', (size_t)(e - p));
 		if (cnt == TSV_FIELDS)
-			return hist_bad(r, line, "more than %d fields",
-			    TSV_FIELDS);
+			return hist_bad(r, line,
+			    "the line has more than %d fields", TSV_FIELDS);
 		field[cnt] = p;
 		lens[cnt++] = (size_t)((tab == NULL ? e : tab) - p);
 		if (tab == NULL)
 			break;
 	}
 	if (cnt != TSV_FIELDS)
-		return hist_bad(r, line, "%d fields, not %d: start end process "
-		    "f key argument result class, with a tab between", cnt,
-		    TSV_FIELDS);
+		return hist_bad(r, line, "%d fields, not %d: a line must have "
+		    "start, end, process, f, key, argument, result and class, "
+		    "separated by tabs", cnt, TSV_FIELDS);
 	if (lens[3] == 0)
 		return hist_bad(r, line,
 		    "the operation names no function, such as read or write");
 	if (line > UINT32_MAX)
-		return hist_bad(r, line, "too many lines");
+		return hist_bad(r, line, "the history has too many lines");
 	op.call_line = op.ret_line = (uint32_t)line;
 	if (tsv_class(r, line, field[7], lens[7], &class) == -1)
 		return -1;

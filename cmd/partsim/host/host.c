@@ -77,7 +77,8 @@ hosts_open(struct hosts **hp, const char *const *private, int taps[HOST_TAPS],
 	int sock;
 
 	if (h == NULL)
-		return host_fail(e, "make the hub");
+		return host_fail(e,
+		    "create the namespace that connects the hosts");
 	if ((sock = run_helper(NULL, e)) == -1) {
 		free(h);
 		return -1;
@@ -85,7 +86,8 @@ hosts_open(struct hosts **hp, const char *const *private, int taps[HOST_TAPS],
 	if (pass_receive(sock, &r, sizeof(r), h->hub, HUB_FDS) == -1 ||
 	    (r.error.status == 0 && dprintf(h->hub[HUB_NAMES],
 	    "127.0.0.1 localhost\n::1 localhost\n") < 0))
-		(void)host_fail(&r.error, "make the hub");
+		(void)host_fail(&r.error,
+		    "create the namespace that connects the hosts");
 	close(sock);
 	if (r.error.status != 0) {
 		*e = r.error;

@@ -77,13 +77,13 @@ obey(struct net *n, const struct netctl *c, struct source *s,
 		return;
 	}
 	if (c->shows && pending(n) > PENDING_MAX) {
-		answer_fail(a, EX_TEMPFAIL, "too many answers wait to be "
-		    "taken");
+		answer_fail(a, EX_TEMPFAIL, "too many answers are waiting for "
+		    "their clients to read them; try again later");
 		return;
 	}
 	if (c->repeat > REPEAT_NOW_MAX) {
-		answer_fail(a, EX_USAGE, "repeat: more than %u at once",
-		    REPEAT_NOW_MAX);
+		answer_fail(a, EX_USAGE, "repeat: cannot run a verb more than "
+		    "%u times at once", REPEAT_NOW_MAX);
 		return;
 	}
 	for (uint64_t i = 1; i < c->repeat && a->status == 0; i++) {

@@ -301,7 +301,8 @@ check_nodes(const struct net *n, const struct netctl *c, struct answer *a)
 	bool kills = c->faults & NETCTL_CHAOS_KILLS;
 
 	if (n->nodes_cnt < 3 && (!kills || (c->faults & ~CHAOS_OF_NODES))) {
-		answer_fail(a, EX_USAGE, "chaos: fewer than two nodes");
+		answer_fail(a, EX_USAGE,
+		    "chaos: the net has fewer than two nodes");
 		return false;
 	}
 	for (size_t i = 1; i < n->nodes_cnt; i++)

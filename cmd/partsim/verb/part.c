@@ -40,8 +40,8 @@ named_groups(struct net *n, const struct netctl *c, struct answer *a,
 			if (!in[i])
 				continue;
 			if (named[i]) {
-				answer_fail(a, EX_USAGE, "%s is in two groups",
-				    n->nodes[i]->name);
+				answer_fail(a, EX_USAGE, "%s is in two groups "
+				    "of the partition", n->nodes[i]->name);
 				return -1;
 			}
 			named[i] = true;
@@ -283,7 +283,8 @@ verb_partition(struct net *n, const struct netctl *c, struct answer *a)
 	int rc;
 
 	if (m < 2) {
-		answer_fail(a, EX_USAGE, "partition: fewer than two nodes");
+		answer_fail(a, EX_USAGE,
+		    "partition: the net has fewer than two nodes");
 		return;
 	}
 	if (c->shape == NETCTL_GROUPS)

@@ -59,13 +59,13 @@ sched_add(struct net *n, const struct netctl *c, int64_t base_ns,
 	else if (c->every_ns > 0)
 		at += c->every_ns;
 	if (c->every_ns == 0 && c->repeat > REPEAT_NOW_MAX) {
-		answer_fail(a, EX_USAGE, "repeat: more than %u at once",
-		    REPEAT_NOW_MAX);
+		answer_fail(a, EX_USAGE, "repeat: cannot run a verb more than "
+		    "%u times at once", REPEAT_NOW_MAX);
 		return -1;
 	}
 	if (n->ctl->scheds_cnt == SCHED_MAX) {
-		answer_fail(a, EX_TEMPFAIL, "%zu lines are scheduled already",
-		    n->ctl->scheds_cnt);
+		answer_fail(a, EX_TEMPFAIL, "%zu lines are scheduled already, "
+		    "which is the limit", n->ctl->scheds_cnt);
 		return -1;
 	}
 	if (timers_reserve(&n->loop, 1) == -1 ||

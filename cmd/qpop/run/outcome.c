@@ -330,8 +330,10 @@ read_statuses(int fd, int *statuses, size_t cnt, bool quiet)
 		len = (size_t)(newline - line);
 		if (parse_record_status(line, len, statuses, cnt) == -1 &&
 		    !quiet)
-			warnx("descriptor 3: not \"record status\": %.*s",
-			    (int)MIN(len, REPORT_LINE_MAX), line);
+			warnx("the command wrote an invalid line to descriptor "
+			    "3 (expected a position in the batch and a "
+			    "status): %.*s", (int)MIN(len, REPORT_LINE_MAX),
+			    line);
 		left -= (ssize_t)len + 1;
 	}
 	free(text);

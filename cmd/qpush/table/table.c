@@ -16,6 +16,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/num.h"
+
 #define USUAL_SEPARATORS	",;\t"
 #define NAME_SEPARATOR		"give the separator after the column's name, " \
 				"as in 'name:;'"
@@ -341,6 +343,7 @@ frame_row(struct table *table, struct span input, bool eof,
     struct frame_record *row)
 {
 	const unsigned char *end = input.end;
+	char size[24];
 
 	row->data = input.start;
 	row->len = row->used = measure_span(input);
@@ -354,7 +357,8 @@ frame_row(struct table *table, struct span input, bool eof,
 		row->used = row->len + 1;
 	}
 	if (row->len > table->row_max)
-		return refuse_row(table, "longer than max-message allows");
+		return refuse_row(table, "longer than max-message allows (%s)",
+		    num_format_size(table->row_max, size, sizeof(size)));
 	if (row->used == row->len && !eof)
 		return TABLE_MORE;
 	return TABLE_ROW;

@@ -88,8 +88,9 @@ listed_doors(struct client *c)
 		if (!sock_tcp_valid(tcp))
 			errx(EX_USAGE, "-C %s: not tls:HOST:PORT or " SOCK_TCP_FORM, one);
 		if (!tls && (c->tls.ca != NULL || c->tls.cert != NULL))
-			errx(EX_USAGE, "-C %s: not encrypted, but a certificate is given "
-			    "by --tls-* or RAFT_TLS_*; write tls: for tcp:", one);
+			errx(EX_USAGE, "-C %s: not encrypted, but a "
+			    "certificate is given by --tls-* or RAFT_TLS_*; "
+			    "write tls: instead of tcp:", one);
 		add_door(c, 0, one, false);
 	}
 	free(list);

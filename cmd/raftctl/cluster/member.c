@@ -313,9 +313,9 @@ add(struct client *c, const struct options *opt, uint64_t id,
 	here = directory_is_begun(opt, &cl, &have);
 	added = here && strcmp(role, "learner") == 0;
 	if (!added && role[0] != '\0' && strcmp(role, "spare") != 0)
-		errx(EX_DATAERR, "n%" PRIu64 " is a member already.  If it has "
-		    "lost its disk, another number must take its place: "
-		    "raftctl member replace", id);
+		errx(EX_DATAERR, "n%" PRIu64 " is a member already. If it has "
+		    "lost its disk, replace it with a node that has a new "
+		    "number: raftctl member replace", id);
 	check_address(members, id, address);
 	freeReplyObject(members);
 	local_check_log(directory_top(opt), here ? &have : &cl);
@@ -424,10 +424,10 @@ replace(struct client *c, const struct options *opt, uint64_t old, uint64_t id,
 		    learner ? "; to make the new node a voter, use: raftctl "
 		    "member promote" : "");
 	if (voter && !directory_replaces(opt, id, old))
-		errx(EX_DATAERR, "n%" PRIu64 " is a voter already, and %s does "
-		    "not say that it replaces n%" PRIu64 ".  If it was added "
-		    "for that, finish with: raftctl member remove n%" PRIu64
-		    ".  Otherwise name a new node", id, directory_top(opt), old,
+		errx(EX_DATAERR, "n%" PRIu64 " is a voter already, and %s has "
+		    "no record that it was added to replace n%" PRIu64 ". If "
+		    "it was, finish with: raftctl member remove n%" PRIu64 ". "
+		    "Otherwise name a new node", id, directory_top(opt), old,
 		    old);
 	/* The directory of a learner may have moved to its machine. */
 	if (!voter && (!learner ||

@@ -272,8 +272,9 @@ all_here(const struct options *opt, const struct survivor *all,
 	bool ours;
 
 	if (s->voters[0] == '\0')
-		errx(EX_CONFIG, "raftnode does not say who the voters of n%"
-		    PRIu64 " are; is it of an older release?", s->cluster.id);
+		errx(EX_CONFIG, "raftnode did not report the voters in the log "
+		    "of n%" PRIu64 "; it may be from an older release",
+		    s->cluster.id);
 	(void)strlcpy(copy, s->voters, sizeof(copy));
 	while ((one = strsep(&rest, ",")) != NULL) {
 		if (cluster_parse_id(strsep(&one, "="), &id) == -1)
@@ -381,7 +382,7 @@ ctl_recover(struct client *c, const struct options *opt, int argc, char *argv[])
 	go_on_with(opt, all, best);
 	if (!opt->quiet)
 		warnx("n%" PRIu64 " is the only voter of cluster %s; start it, "
-		    "then member add new nodes", here.ids[best],
-		    all[best].cluster.name);
+		    "then add new nodes with raftctl member add",
+		    here.ids[best], all[best].cluster.name);
 	return EX_OK;
 }

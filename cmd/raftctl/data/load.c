@@ -283,11 +283,13 @@ check_alone(struct client *c, int64_t cnt, int64_t from)
 		errx(EX_UNKNOWN, "the cluster was created again meanwhile, so keys "
 		    "may be missing; delete all keys and try again");
 	if (client_is_fresh(c))
-		errx(EX_UNKNOWN, "%s did not say which cluster it belongs to; "
-		    "check that all keys are there", client_at(c));
+		errx(EX_UNKNOWN, "%s did not say which cluster it belongs to, "
+		    "so the load cannot be confirmed; check that all keys are "
+		    "there", client_at(c));
 	if (rev - from + left > 2 * cnt)
-		errx(EX_UNKNOWN, "other clients wrote meanwhile: some keys may "
-		    "have the wrong one of two values");
+		errx(EX_UNKNOWN, "other clients wrote meanwhile, so some of "
+		    "their values may have been overwritten, or have "
+		    "overwritten those of the dump");
 }
 
 /* Several keys that stay, or one that ends. */

@@ -471,13 +471,14 @@ ctl_unlock(struct client *c, const struct options *opt, int argc, char *argv[])
 
 	ctl_check_operands(argc, argv, 2, 2);
 	if (num_u64(argv[1], 1, INT64_MAX, &token) == -1)
-		errx(EX_USAGE, "%s: not a token", argv[1]);
+		errx(EX_USAGE, "%s: not a token; give the number that lock "
+		    "--hold printed", argv[1]);
 	client_set_linear(c);		/* an older holder would be told */
 	r = holder(c, argv[0]);
 	if (r != NULL && r->element[2]->integer == (int64_t)token) {
 		if (is_run(r->element[1]))
 			errx(EX_TEMPFAIL, "%s: a command runs under this lock; "
-			    "end the command", argv[0]);
+			    "end the command to release the lock", argv[0]);
 		words_add(&w, "UNLOCK");
 		words_add(&w, argv[0]);
 		words_add_bytes(&w, r->element[1]->str, r->element[1]->len);

@@ -129,7 +129,8 @@ begin(struct disk *d, struct fsm *f, struct result *r)
 	if ((saving.poll = malloc(sizeof(*saving.poll))) == NULL ||
 	    uv_poll_init(d->loop, saving.poll, saving.fd) != 0 ||
 	    uv_poll_start(saving.poll, UV_READABLE, on_result) != 0)
-		node_die(EX_OSERR, "event loop");
+		node_die(EX_OSERR,
+		    "cannot watch the process that writes a snapshot");
 	saving.poll->data = d;
 	return 0;
 }

@@ -214,5 +214,5 @@ state_free(void *arg, struct fsm *f)
 	c->work.data = c;
 	c->fsm = f;
 	if (uv_queue_work(d->loop, &c->work, on_free, on_freed) != 0)
-		node_die(EX_OSERR, "event loop");
+		node_die(EX_OSERR, "cannot start a background task");
 }

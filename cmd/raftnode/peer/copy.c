@@ -189,7 +189,7 @@ work(uv_work_cb fn)
 	fetch.working = true;
 	fetch.error = 0;
 	if (uv_queue_work(fetch.peers->loop, &fetch.work, fn, on_worked) != 0)
-		node_die(EX_OSERR, "event loop");
+		node_die(EX_OSERR, "cannot start a background task");
 }
 
 /* A slice that has come whole is written while the next one is on its way. */

@@ -419,7 +419,8 @@ take_held(struct node *n)
 
 		if (resp_read(f->request.data, f->request.len, f->request.len, &r) != 1 ||
 		    !resp_number(&r.argv[3], UINT64_MAX, &q.seq))
-			node_die(EX_SOFTWARE, "a held request is not readable");
+			node_die(EX_SOFTWARE, "internal error: cannot parse a "
+			    "request that was waiting for a leader");
 		q.argc = r.argc - 4;
 		q.client = r.argv[2].data;
 		q.client_len = r.argv[2].len;

@@ -48,7 +48,7 @@ serve_init(struct node *n, struct consensus_user *user)
 	    .serves = on_serves, .snapshot = compact_stored,
 	    .changed = member_changed, .stopped = on_stopped };
 	if ((n->loop = uv_default_loop()) == NULL)
-		node_die(EX_OSERR, "event loop");
+		node_die(EX_OSERR, "cannot start the event loop");
 	n->take_request = input_take_request;
 	n->read = command_read;
 	TAILQ_INIT(&n->dirty);

@@ -294,8 +294,8 @@ faults_read(const char *path, const struct op_history *h,
 	start = distance(l.clock, h->ops[0].call) <
 	    distance(l.wall, h->ops[0].call) ? l.clock : l.wall;
 	if (start < 0)
-		errx(EX_DATAERR, "%s: does not say when the net began: no "
-		    "\"clock=\" in its first line", path);
+		errx(EX_DATAERR, "%s: this log does not say when the net "
+		    "began: there is no \"clock=\" in its first line", path);
 	for (size_t i = 0; i < faults->verbs.cnt; i++)
 		faults->verbs.list[i].at += start;
 	for (size_t i = 0; i < faults->mishaps.cnt; i++)

@@ -58,13 +58,14 @@ add_up(struct bank *x, struct audit *a)
 	size_t stride = op_kind(x->h->values, o->result) == OP_MAP ? 2 : 1;
 
 	if ((o->lacks & OP_NO_RESULT) != 0)
-		return finding_refuse(x->f, a->op, "no result");
+		return finding_refuse(x->f, a->op, "no result was recorded");
 	if (linz_items(x->h, &x->b, o->result, false) == -1)
 		return -1;
 	if (o->key != OP_NIL && x->b.list_cnt == 1 &&
 	    op_kind(x->h->values, o->result) < OP_LIST)
-		return finding_refuse(x->f, a->op, "a key names a whole bank: "
-		    "read all its balances at once");
+		return finding_refuse(x->f, a->op, "a key names a whole bank, "
+		    "not one account, so a read must return the balances of "
+		    "all accounts");
 	a->blank = x->b.list_cnt == 0;
 	for (size_t i = stride - 1; i < x->b.list_cnt; i += stride) {
 		int64_t n = 0;

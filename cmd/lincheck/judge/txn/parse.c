@@ -242,8 +242,9 @@ parse_one(struct parser *p)
 		return finding_refuse(p->f, p->txn,
 		    "not a function of the model list-append");
 	if (p->op->key != OP_NIL)
-		return finding_refuse(p->f, p->txn, "a transaction has no key "
-		    "of its own; its parts name the keys");
+		return finding_refuse(p->f, p->txn, "a transaction must not "
+		    "have a key of its own, because each of its reads and "
+		    "appends names one");
 	if ((p->op->lacks & OP_NO_ARG) != 0)
 		return finding_refuse(p->f, p->txn,
 		    "the transaction has no argument");

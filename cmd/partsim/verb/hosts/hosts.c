@@ -119,9 +119,8 @@ check_line(const struct netctl *c, struct answer *a)
 	const char *word = find_proxy_word(c);
 
 	if (word != NULL)
-		answer_fail(a, EX_CONFIG, "\"%s\" needs the proxy, a net "
-		    "without --hosts: this net carries packets, not streams",
-		    word);
+		answer_fail(a, EX_CONFIG, "\"%s\" needs the proxy: it acts on "
+		    "connections, so start the net without --hosts", word);
 }
 
 static size_t
@@ -274,7 +273,7 @@ hosts_attach(struct net *n, const char *const *private, FILE *pcap,
 	if (hosts_open(&n->hosts, private, taps, error) == -1)
 		return -1;
 	if (packets_open(n, taps, pcap) == -1)
-		return host_fail(error, "map the rings for packets");
+		return host_fail(error, "allocate the packet buffers");
 	if (add_node(n, "?", error) == NULL)
 		return -1;
 	if (servers_open(n, KEEPER_HOSTS_SOCKET) == -1)

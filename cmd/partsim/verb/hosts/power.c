@@ -54,12 +54,13 @@ power_add_disk(struct net *n, struct node *node, const char *directory,
 	}
 	/* The syncs of commands that came earlier would not be seen. */
 	if (node->servers_cnt > 0 || n->traffic->count_processes(n, node) > 0) {
-		answer_fail(a, EX_CONFIG, "%s runs commands already; name its "
-		    "disk before them", node->name);
+		answer_fail(a, EX_CONFIG, "%s runs commands already; partsim "
+		    "disk must come before them", node->name);
 		return;
 	}
 	if (host_add_disk(n->hosts, node->index, directory, strict) == -1) {
-		answer_fail(a, EX_OSERR, "%s: %s", node->name, strerror(errno));
+		answer_fail(a, EX_OSERR, "%s: cannot set up its disk: %s",
+		    node->name, strerror(errno));
 		return;
 	}
 	node->has_disk = true;
@@ -349,7 +350,7 @@ verb_sync(struct net *n, const struct netctl *c, struct answer *a)
 		return;
 	for (unsigned int i = 0; i < n->nodes_cnt; i++)
 		if (named[i] && host_sync_disk(n->hosts, i) == -1)
-			answer_fail(a, EX_OSERR, "%s: %s", n->nodes[i]->name,
-			    strerror(errno));
+			answer_fail(a, EX_OSERR, "%s: cannot sync its disk: %s",
+			    n->nodes[i]->name, strerror(errno));
 	answer_log_aside(n, c, a);
 }

@@ -89,7 +89,8 @@ node_pids(struct net *n, struct node *b, const struct netctl *c,
 	uint64_t pid;
 
 	if (c->list_cnt > LINK_PIDS_MAX) {
-		answer_fail(a, EX_USAGE, "more than %u pids", LINK_PIDS_MAX);
+		answer_fail(a, EX_USAGE, "a node cannot have more than %u pids",
+		    LINK_PIDS_MAX);
 		return;
 	}
 	for (; cnt < c->list_cnt; cnt++) {
@@ -126,8 +127,8 @@ node_pids(struct net *n, struct node *b, const struct netctl *c,
 	answer_result(a, "pids=%zu", cnt);
 	if ((unexamined = recognise(n, b, a)) > 0)
 		answer_fail(a, EX_OSERR, "node %s: out of descriptors or "
-		    "memory to look up the callers of %zu connections; "
-		    "repeat the line", b->name, unexamined);
+		    "memory while looking up the processes of %zu connections; "
+		    "repeat the command", b->name, unexamined);
 	log_note(n, "node", "%s", c->rest);
 	a->logged = true;		/* another run has other processes */
 }
@@ -154,7 +155,7 @@ node_addr(struct net *n, struct node *b, const struct netctl *c,
 		if (n->nodes[i] != b && memcmp(&n->nodes[i]->proxy->addr, &addr,
 		    sizeof(addr)) == 0) {
 			answer_fail(a, EX_USAGE, "%s is the address of %s, and "
-			    "can be one node's only", c->to,
+			    "two nodes cannot share an address", c->to,
 			    n->nodes[i]->name);
 			return;
 		}
@@ -198,7 +199,9 @@ listen_to(struct net *n, struct link *l, struct node *shared,
 		goto out;
 	if (same || port_make(n, l, shared, &at, &to, name, &p) == -1) {
 		if (same || errno == EDEADLK)
-			answer_fail(a, EX_USAGE, "%s would call itself", c->to);
+			answer_fail(a, EX_USAGE, "%s would call itself: the "
+			    "proxy cannot forward connections to an address at "
+			    "which it listens", c->to);
 		else
 			answer_fail(a, EX_CANTCREAT, "%s: %s", c->listen,
 			    strerror(errno));

@@ -187,7 +187,8 @@ proxy_fail_no_process(const struct node *node, struct answer *a)
 {
 	if (node == NULL)
 		answer_fail(a, EX_UNAVAILABLE,
-		    "no process is registered (node n1 pid P)");
+		    "no process is registered; register one with: partsim node "
+		    "NODE pid PID");
 	else if (node->servers_cnt > 0)
 		answer_fail(a, EX_UNAVAILABLE, "no process runs on %s",
 		    node->name);
@@ -240,8 +241,8 @@ proxy_add_keeper(struct node *node, pid_t pid, struct answer *a)
 		if (proxy->procs[i].is_keeper)
 			keepers_cnt++;
 	if (keepers_cnt == PROXY_KEEPERS_MAX) {
-		answer_fail(a, EX_CANTCREAT, "%s has %u servers already",
-		    node->name, PROXY_KEEPERS_MAX);
+		answer_fail(a, EX_CANTCREAT, "%s has %u servers already, which "
+		    "is the limit", node->name, PROXY_KEEPERS_MAX);
 	} else if (process_open(pid, &keeper) == -1) {
 		answer_fail(a, EX_OSERR, "%s: the net cannot watch the "
 		    "server's processes: %s", node->name, strerror(errno));

@@ -39,7 +39,8 @@ refuse_disk(struct net *n, struct node *node, const char *directory,
 	(void)n;
 	(void)directory;
 	(void)strict;
-	answer_fail(a, EX_CONFIG, "%s: a disk needs hosts", node->name);
+	answer_fail(a, EX_CONFIG,
+	    "%s: a disk needs hosts; start the net with --hosts", node->name);
 }
 
 static int

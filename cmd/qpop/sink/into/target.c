@@ -105,8 +105,8 @@ open_file(struct target *target)
 
 	if (access(target->record_path, F_OK) == 0 &&
 	    access(target->path, F_OK) == -1 && errno == ENOENT) {
-		warnx("%s: the file is gone, but its record is still there",
-		    target->path);
+		warnx("%s: the file is gone, but qpop's record of what it "
+		    "wrote there still exists", target->path);
 		warnx("put the file back; or, to begin a new one without the "
 		    "messages that are done, type: rm %s",
 		    quote_path(target->record_path));

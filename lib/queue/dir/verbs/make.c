@@ -383,8 +383,9 @@ may_unname(const struct name *n, int dirfd)
 		return -1;
 	if ((parent.st_mode & S_ISVTX) != 0 && geteuid() != 0 &&
 	    geteuid() != dir.st_uid && geteuid() != parent.st_uid)
-		return queue_fail(EPERM, "only its owner may remove its name; "
-		    "nothing was removed");
+		return queue_fail(EPERM, "only the queue's owner may remove it "
+		    "from a directory with the sticky bit; nothing was "
+		    "removed");
 	if ((mount.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
 		return queue_fail(EBUSY, "something is mounted there; nothing "
 		    "was removed");

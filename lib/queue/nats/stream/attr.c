@@ -387,10 +387,9 @@ check_message_limit(struct jet *q, struct attr_setting setting)
 	now = q->messages + (q->last_seq - pushed) * LOOKS;
 	if (now <= limit)
 		return 0;
-	return queue_fail(EAGAIN, "%s=%" PRIu64 " is less than the %" PRIu64
-	    " that the queue holds or will hold within a second, and the "
-	    "server would drop the rest; take some first", row->name,
-	    limit, now);
+	return queue_fail(EAGAIN, "%s=%" PRIu64 " is too low: the queue holds, "
+	    "or will soon hold, %" PRIu64 ", and the server would drop the "
+	    "excess; consume some messages first", row->name, limit, now);
 }
 
 /* Twice our limit, because version 2.9 drops old messages at its own. */

@@ -125,8 +125,9 @@ jet_cancel(struct queue *queue, uint32_t group, const uint64_t *seqs,
 	 * of version 2.9 keeps its number, and later hides the one before it.
 	 */
 	if (q->version == 9)
-		return queue_fail(ENOTSUP, "this server would skip another "
-		    "message; cancel needs version 2.10.27 or later");
+		return queue_fail(ENOTSUP, "cancel needs NATS server version "
+		    "2.10.27 or later, because this version would skip another "
+		    "message");
 	for (size_t at = 0; at < cnt; at += CANCEL_MAX) {
 		struct cancelling c = { .seqs = seqs + at };
 

@@ -169,7 +169,8 @@ take_groups(struct jet_setting *s, const char *list)
 		    s->groups_cnt == JET_GROUPS_MAX ||
 		    strspn(list, "abcdefghijklmnopqrstuvwxyz"
 		    "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") < len)
-			return queue_fail(EINVAL, "groups=: no such value");
+			return queue_fail(EINVAL, "groups=: too many groups, "
+			    "or an invalid group name");
 		(void)strlcpy(s->groups[s->groups_cnt++], list, len + 1);
 		if (list[len] == '\0')
 			return 0;

@@ -38,7 +38,8 @@ settings_from_consumers(struct jet *q)
 		s->ack_wait_ns = json_u64(c, "ack_wait");
 	}
 	if (s->parts == 0 || s->groups_cnt * (s->parts + 1) != q->consumers)
-		return queue_fail(ENOTDIR, "the description of stream %s is lost, "
+		return queue_fail(ENOTDIR, "cannot repair stream %s: its "
+		    "description, which holds the queue's settings, is lost, "
 		    "and its consumers are not those of a queue", q->stream);
 	s->made = 1;
 	s->closed = json_u64(q->config, "max_msg_size") == 1;

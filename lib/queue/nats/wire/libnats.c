@@ -69,12 +69,13 @@ libnats_load(void)
 	if (h == NULL)
 		h = dlopen("libnats.so", RTLD_LAZY | RTLD_LOCAL);
 	if (h == NULL)
-		return queue_fail(ENOTSUP, "%s is not there; Debian has it in "
+		return queue_fail(ENOTSUP, "cannot load %s; Debian has it in "
 		    "the package libnats%d.%d", soname, NATS_VERSION_MAJOR,
 		    NATS_VERSION_MINOR);
 #define FIND(name)							\
 	if ((*(void **)&nats.name = dlsym(h, #name)) == NULL)		\
-		return queue_fail(ENOTSUP, "%s has no %s", soname, #name);
+		return queue_fail(ENOTSUP,				\
+		    "the library %s lacks the function %s", soname, #name);
 	FUNCTIONS(FIND)
 	/* At the exit, OpenSSL would free what a thread of libnats still uses. */
 	if ((*(void **)&init_crypto = dlsym(h, "OPENSSL_init_crypto")) != NULL)
