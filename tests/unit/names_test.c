@@ -2,11 +2,14 @@
 
 #include "cmd/partsim/disk/names.h"
 
+#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
 #include <fcntl.h>
+#include <sched.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <time.h>
 
 #include "tap.h"
@@ -35,8 +38,13 @@ main(void)
 	char directory[PATH_MAX];
 	struct names *names;
 	struct undo *undo;
+	atomic_bool *is_awake;
 	int status = -1;
 
+	is_awake = mmap(NULL, sizeof(*is_awake), PROT_READ | PROT_WRITE,
+	    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (is_awake == MAP_FAILED)
+		tap_bail("mmap");
 	if (realpath(tap_tmpdir(), directory) == NULL ||
 	    chdir(directory) == -1 || mkdir("old", 0700) == -1)
 		tap_bail("the disk");
@@ -52,12 +60,16 @@ main(void)
 		tap_bail("fork");
 	if (call.made.thread == 0) {
 		(void)kill(getpid(), SIGSTOP);
+		*is_awake = true;
 		rename_slowly(&call);
 	}
 
 	(void)waitpid(call.made.thread, NULL, WUNTRACED);
 	names_note(names, &call);
 	(void)kill(call.made.thread, SIGCONT);
+	/* Until the child runs, /proc may show it in another call, kill(). */
+	while (!*is_awake)
+		(void)sched_yield();
 	names_settle(names);
 	(void)waitpid(call.made.thread, &status, 0);
 	is_int(status, 0, "the rename succeeds");
