@@ -24,6 +24,9 @@
 # characters, and makes sense to a reader who has not seen the script.
 # make bench adds the machine and keeps them when asked (tests/bench.sh).
 #
+# A target is there to show a regression.  Set it just beyond the worst turn on a
+# quiet machine.
+#
 # Their files in that directory have hidden names.
 #
 #	bench 'PROG ...' [package ...]	begin, in a directory of our own ($work)

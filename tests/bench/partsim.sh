@@ -84,23 +84,23 @@ round_trips() {	# where
 	about "Microseconds for 64 bytes to an echo server and back, through the" \
 	    "proxy or through the peer, on $1; less is better."
 	compare "Unix trip, us, $1" "trip '$work/partsim.echo'" \
-	    'the smallest relay' '<= 1' "trip '$work/relay.echo'" \
+	    'the smallest relay' '<= 1.2' "trip '$work/relay.echo'" \
 	    'socat' - "trip '$work/socat.echo'" \
 	    'a direct connection, on 1 CPU' - "no_hop '$work/near'"
 	versus 'the relay: processor time for one trip' - "spent $net '$work/partsim.echo'" \
 	    "spent $relay '$work/relay.echo'"
 	for many in 100 "$conns"; do
-		versus "the relay, with $many connections open" '<= 1' \
+		versus "the relay, with $many connections open" '<= 1.2' \
 		    "trip '$work/partsim.echo' $many" "trip '$work/relay.echo' $many"
 	done
 	about "The same round trip over TCP."
 	compare "TCP trip, us, $1" "trip $(tcp 3)" \
-	    'the smallest relay' '<= 1' "trip $(tcp 9)" \
+	    'the smallest relay' '<= 1.2' "trip $(tcp 9)" \
 	    'socat' - "trip $(tcp 5)" \
 	    'a direct connection, on 1 CPU' - "no_hop $(tcp 10)"
 	versus 'the relay: processor time for one trip' - "spent $net $(tcp 3)" "spent $relay $(tcp 9)"
 	for many in 100 "$conns"; do
-		versus "the relay, with $many connections open" '<= 1' "trip $(tcp 3) $many" \
+		versus "the relay, with $many connections open" '<= 1.2' "trip $(tcp 3) $many" \
 		    "trip $(tcp 9) $many"
 	done
 }

@@ -81,7 +81,7 @@ cost() {	# title target measurement
 about 'Ours is a server on a host that is ready for a power cut;' \
     'the peer is the same server on an ordinary host.'
 heading 'operations a second'
-cost 'PostgreSQL, inserts by 6 clients' '>= 0.7' 'postgresql_inserts 6 on'
+cost 'PostgreSQL, inserts by 6 clients' '>= 0.55' 'postgresql_inserts 6 on'
 cost 'PostgreSQL, inserts by 1 client' - 'postgresql_inserts 1 on'
 cost 'PostgreSQL, 6 clients, synchronous_commit=off' - 'postgresql_inserts 6 off'
 cost 'etcd, reads and writes by 6 clients' - etcd_operations

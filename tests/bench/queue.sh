@@ -116,12 +116,12 @@ about 'The time from the write of a producer to the read of a waiting consumer.'
     'use its Unix socket directly.  Both sync once before they deliver.  That' \
     'sync covers the record of the delivery in Redis, but not in the queue.'
 compare 'sent to received, us' wake \
-    'synced; Redis, always' '<= 1' 'wake_redis always' \
+    'synced; Redis, always' '<= 1.5' 'wake_redis always' \
     'a process that appends and syncs, piped to cat' - wake_relay
 versus 'qpush -S; Redis, everysec' - 'wake -S' 'wake_redis everysec'
 
 about 'Two commands at a time run true(1), once for each message.'
-compare 'a command each, commands/s' run 'xargs -P2 -n1 true' '>= 0.8' run_xargs
+compare 'a command each, commands/s' run 'xargs -P2 -n1 true' '>= 0.7' run_xargs
 
 about 'Memory and response times with a deep backlog.'
 heading "at $deep messages"

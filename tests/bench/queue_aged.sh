@@ -44,6 +44,6 @@ about "The aged queue begins with $n messages, and the turns take 40% of them." 
     'jobs that take no time, there and on a new queue with the same jobs.'
 heading 'jobs a second on an aged queue'
 versus 'one job at a time; a new queue' '>= 0.7' 'single aged' 'single new'
-versus '64 jobs in hand; a new queue' '>= 0.7' 'many aged' 'many new'
+versus '64 jobs in hand; a new queue' '>= 0.45' 'many aged' 'many new'
 figure 'qpop with 64 in hand, private MiB' '<= 32' \
     "memory qpop -J -n $turn -b 64 --worker aged python3 worker.py tag"

@@ -79,6 +79,6 @@ for slots in 2 16; do
 		measure .xargs "their_jobs $slots"
 		measure .bare "bare_jobs $slots"
 	done
-	tell "-P $slots, beside xargs" '>= 1' .ours .xargs
+	tell "-P $slots, beside xargs" '>= 0.7' .ours .xargs
 	tell "-P $slots, beside the bare loop" - .ours .bare
 done

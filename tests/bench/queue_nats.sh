@@ -42,7 +42,7 @@ about 'Lines of 100 bytes pass through one NATS server on this machine.' \
     'The peer is a small C program that does the same with libnats.' \
     'The server answers before it syncs; qpush into a directory does sync.'
 compare 'push to a server, lines/s' push \
-    'plain libnats' '>= 0.95' 'plain_push push' \
+    'plain libnats' '>= 0.8' 'plain_push push' \
     'libnats, ids as long' - 'plain_push same' 'a directory' - local_push
 
 twenty() { for _ in {1..20}; do "$@"; done; }

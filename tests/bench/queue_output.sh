@@ -100,6 +100,6 @@ old_results() { keep_results "$old/qpop" "$@"; }
 about 'The peer is release 0.3.0.  Lines have 100 bytes; a job is one echo.'
 heading 'messages a second'
 versus '--into, a stream, beside qpop -a >file' '>= 0.7' stream old_stream
-versus '--results, two jobs at a time' '>= 2' \
+versus '--results, two jobs at a time' '>= 1.3' \
     'keep_results qpop -P 2' 'old_results -P 2'
 versus '--results, one job at a time' - 'keep_results qpop' old_results

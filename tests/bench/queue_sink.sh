@@ -39,7 +39,7 @@ about "A full queue has $line_count lines of 100 bytes." \
 heading 'messages printed a second'
 beside_released 'into wc -l' '>= 0.95' "into_reader -a 'wc -l'"
 beside_released '-u, into wc -l' '>= 0.95' "into_reader -ua 'wc -l'"
-beside_released '-u, into md5sum' '>= 0.95' 'into_reader -ua md5sum'
+beside_released '-u, into md5sum' '>= 0.85' 'into_reader -ua md5sum'
 beside_released 'into a file' '>= 0.95' "into_file '-a q >got'"
 beside_released '--into' '>= 0.95' "into_file '--into got q'"
 

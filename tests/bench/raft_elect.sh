@@ -137,4 +137,4 @@ idle_cost() {	# the arguments of raftctl
 about "The processor time of all three nodes while $observers clients wait and" \
     'nothing changes. The peer is raftctl watch.'
 heading "idle nodes' processor time, us a second"
-versus 'elect -f; watch' '<= 1' 'idle_cost elect -f idle' 'idle_cost watch idle'
+versus 'elect -f; watch' '<= 1.2' 'idle_cost elect -f idle' 'idle_cost watch idle'

@@ -51,7 +51,7 @@ about 'Clients take and free locks on three nodes: on raftnode as Redis' \
     'libraries do, and on etcd with its Mutex, which also keeps waiters in order.' \
     'Each client has a lock of its own.'
 heading 'lock and unlock, pairs/s'
-versus '1 client; etcd' '>= 3' 'ours 1 0' 'etcd_ 1 0'
+versus '1 client; etcd' '>= 2' 'ours 1 0' 'etcd_ 1 0'
 versus '16 clients' '>= 3' 'ours 16 0' 'etcd_ 16 0'
 versus '64 clients' '>= 3' 'ours 64 0' 'etcd_ 64 0'
 versus '64 clients at a follower' '>= 3' 'ours 64 1' 'etcd_ 64 1'

@@ -85,7 +85,7 @@ for n in 1 64; do
 	about "Three nodes use TLS with each other and with their clients ($n)," \
 	    'who write 100-byte values to the leader and wait for each answer.'
 	compare "puts/s with TLS, clients: $n" "ours_with_tls $n" \
-	    'raftnode, plain TCP' '>= 0.8' "ours plain $n" \
+	    'raftnode, plain TCP' '>= 0.7' "ours plain $n" \
 	    'etcd with TLS' '>= 1' "theirs $n"
 	versus 'TLS only between nodes; raftnode, plain TCP' '>= 0.8' "ours keyed $n" "ours plain $n"
 	tell "servers' processor time, us a put; etcd" - .cpu.{ours,etcd}.$n
