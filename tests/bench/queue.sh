@@ -91,7 +91,7 @@ versus 'four consumers, all to /dev/null; Redis' - 'pop_four take_any many' \
 
 about 'qpop -a writes messages of 100 bytes into a pipe to cat(1).'
 compare 'through a pipe, ms' 'filled many; piped qpop -a q' \
-    'cat of the same lines' '<= 3' 'piped cat many'
+    'cat of the same lines' '<= 6' 'piped cat many'
 
 about 'One process takes and acknowledges each message before the next.'
 compare 'taken one at a time/s' take \

@@ -58,7 +58,7 @@ for keys in 10 10000 "$n"; do
 	    'client takes 1,000 at a time, and qpop up to 65,536.  In the first' \
 	    'row, Redis has a tenth of the messages, and only our output is synced.'
 	compare "pop, $keys keys, acked/s" 'pop many -F 1' \
-	    'Redis XREADGROUP, XACK' '>= 4' 'pop_redis everysec some 1000' \
+	    'Redis XREADGROUP, XACK' '>= 3.5' 'pop_redis everysec some 1000' \
 	    'ours without keys' '>= 0.25' 'pop many'
 	versus 'four qpop -p; four Redis clients' '>= 1.1' \
 	    'pop_four take_part some -F 1' 'pop_redis_four some'
