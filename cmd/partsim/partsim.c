@@ -61,7 +61,7 @@ static const struct opt options[] = {
 	{ 0, NULL, NULL, NULL }
 };
 
-/* A word that partsim obeys itself, where it would send a verb to the net. */
+/* A verb such as "up", which partsim runs itself and does not send to a net. */
 struct job {
 	const char *name, *about, *page;
 	bool makes_net;		/* It takes the options of a new net. */

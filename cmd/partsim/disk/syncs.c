@@ -115,7 +115,10 @@ stat_without_times(const char *path)
 	};
 }
 
-/* A file that has lost this path is spared with all the others. */
+/*
+ * If the mapped file is no longer at this path, it is not found here.  Its
+ * writes are then spared with those of all other files.
+ */
 static void
 sync_mapping(void *arg, const struct mapping *mapping)
 {

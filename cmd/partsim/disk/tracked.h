@@ -56,7 +56,10 @@ typedef void file_visitor(struct undo *undo, struct undo_file *file);
 struct undo_file *tracked_find(const struct undo *undo, const struct stat *st);
 struct undo_file *tracked_find_inode(const struct undo *undo, dev_t device,
 	    ino_t inode);
-/* This may drop deleted files.  It returns NULL with errno on failure. */
+/*
+ * Add a file to the table, or return NULL and set errno.  Entries of deleted
+ * files may be dropped meanwhile.
+ */
 struct undo_file *tracked_add(struct undo *undo, const char *link,
 	    const struct stat *st);
 /* The visitor may drop the file that it is given. */

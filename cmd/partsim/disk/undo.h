@@ -70,7 +70,7 @@ struct undo_report {
 	struct undo_changed emptied;
 	struct undo_changed rolled_back;	/* These still have content. */
 	struct undo_spared spared[UNDO_REASONS];
-	bool may_have_spared_more;	/* They were too many to remember. */
+	bool may_have_spared_more;	/* The list of spared files was full. */
 };
 
 /* Copy a path for a report.  If it is too long, "..." replaces its start. */

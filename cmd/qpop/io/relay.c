@@ -431,7 +431,10 @@ advance_flush(struct relay_channel *channel)
 	channel->flush_end = channel->queued_end;
 }
 
-/* No flush ends an orphan's long line, so the others must not wait for it. */
+/*
+ * An orphan's job has ended, so nobody will flush a line that it has left
+ * unfinished.  The other channels must not wait for the end of that line.
+ */
 static void
 advance_orphan(struct relay_channel *channel)
 {

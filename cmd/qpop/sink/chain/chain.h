@@ -37,7 +37,7 @@ struct chain_news {
 	bool is_final;		/* No further mark will become safe. */
 };
 
-/* Join the reader of standard output.  This waits while it starts. */
+/* Connect to the reader of standard output, waiting if it is still starting. */
 void	chain_open(bool quiet);
 
 /* Look for a reader that has started late, if that is due. */

@@ -12,8 +12,8 @@
 enum id_verdict {
 	ID_ERROR = -1,		/* See errno. */
 	ID_FREE,		/* The pushed message is stored. */
-	ID_TAKEN,		/* It is dropped. */
-	ID_TAKEN_BY_JOB,	/* It is dropped, with has_running_original. */
+	ID_TAKEN,		/* It is dropped as a duplicate. */
+	ID_TAKEN_BY_JOB,	/* It is dropped; the original is running. */
 };
 
 /*
