@@ -10,11 +10,11 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/opt.h"
-#include "lib/standard.h"
 #include "cap-demo.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/opt.h"
+#include "lib/cli/std_streams.h"
 
 #define RATE_MAX	2000.0		/* operations a second */
 #define LOAD_MAX_NS	(3600 * NUM_NS_PER_S)

@@ -12,11 +12,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "lincheck.h"
 #include "cmd/cap-demo/base/signals.h"
 #include "cmd/cap-demo/record/history.h"
 #include "cmd/cap-demo/show/show.h"
-#include "lib/exits.h"
-#include "lincheck.h"
+#include "lib/base/exits.h"
 
 #define EXTRA_QUARTERS	4	/* of the duration, for nodes to recover */
 

@@ -10,14 +10,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cap-demo.h"
 #include "cmd/cap-demo/store/abd.h"
 #include "cmd/cap-demo/store/conn.h"
-#include "lib/clock.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/quote.h"
-#include "lib/sock.h"
-#include "cap-demo.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/quote.h"
+#include "lib/os/sock.h"
 
 /* For the answer that says that time is up. */
 #define GRACE_NS	(200 * NUM_NS_PER_MS)

@@ -12,10 +12,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/cap-demo/base/member.h"
+#include "cmd/cap-demo/base/json_field.h"
 #include "cmd/cap-demo/base/signals.h"
 #include "cmd/cap-demo/record/history.h"
-#include "lib/exits.h"
+#include "lib/base/exits.h"
 #include "lib/proc/child.h"
 
 #define READ_LEN	4096U

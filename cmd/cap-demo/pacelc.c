@@ -11,13 +11,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cap-demo.h"
 #include "cmd/cap-demo/load/load.h"
 #include "cmd/cap-demo/record/history.h"
 #include "cmd/cap-demo/show/show.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/progress.h"
-#include "cap-demo.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/progress.h"
 
 #define RATE		100.0
 #define EACH_NS		(3 * NUM_NS_PER_S)

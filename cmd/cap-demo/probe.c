@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/cap-demo/judge/judge.h"
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "cap-demo.h"
 #include "experiment.h"
+#include "cmd/cap-demo/judge/judge.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define RATE		20.0
 #define LOAD_NS		(20 * NUM_NS_PER_S)

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "cap-demo.h"
 #include "experiment.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define RATE		200.0
 #define LOAD_NS		(12 * NUM_NS_PER_S)

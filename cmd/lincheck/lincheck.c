@@ -15,12 +15,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/lincheck/check/check.h"
-#include "lib/exits.h"
-#include "lib/opt.h"
-#include "lib/standard.h"
 #include "record.h"
 #include "run.h"
+#include "cmd/lincheck/check/check.h"
+#include "lib/base/exits.h"
+#include "lib/cli/opt.h"
+#include "lib/cli/std_streams.h"
 
 #define MEMORY_MIN	(UINT64_C(1) << 20)
 

@@ -34,11 +34,11 @@
 
 #include "cmd/lincheck/common/need.h"
 #include "cmd/lincheck/history/hist.h"
-#include "lib/buf.h"
-#include "lib/clock.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/opt.h"
+#include "lib/base/buf.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/opt.h"
 #include "lib/proc/job.h"
 
 #define RESULT_MAX	(16U << 20)	/* bytes of output that are recorded */

@@ -10,11 +10,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/lincheck/run/conduct.h"
+#include "cmd/lincheck/run/orchestrate.h"
 #include "cmd/lincheck/run/workload/table.h"
-#include "lib/num.h"
-#include "lib/opt.h"
-#include "lib/random.h"
+#include "lib/base/num.h"
+#include "lib/base/random.h"
+#include "lib/cli/opt.h"
 
 #define RATE_DEFAULT	200
 #define RATE_MAX	10000000

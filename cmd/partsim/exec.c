@@ -16,12 +16,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "partsim.h"
 #include "cmd/partsim/host/host.h"
-#include "lib/exits.h"
+#include "lib/base/exits.h"
+#include "lib/cli/std_streams.h"
 #include "lib/netctl/netctl.h"
 #include "lib/proc/child.h"
-#include "lib/standard.h"
-#include "partsim.h"
 
 /* The command's status, from waitpid(2). */
 static int

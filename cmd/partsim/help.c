@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/netctl/netctl.h"
-#include "lib/opt.h"
 #include "partsim.h"
+#include "lib/cli/opt.h"
+#include "lib/netctl/netctl.h"
 
 #define WIDTH	80
 #define CONTROL	"partsim-control(5)"

@@ -16,8 +16,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/buf.h"
 #include "partsim.h"
+#include "lib/base/buf.h"
 
 #define WAIT_MAX	(64U << 20)	/* bytes that wait for their reader */
 #define TERMINAL_MAX	256U		/* a terminal takes less than a pipe */

@@ -10,15 +10,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/buf.h"
-#include "lib/exits.h"
-#include "lib/netctl/netctl.h"
-#include "lib/num.h"
-#include "lib/opt.h"
-#include "lib/proc/child.h"
-#include "lib/quote.h"
-#include "lib/standard.h"
 #include "partsim.h"
+#include "lib/base/buf.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/opt.h"
+#include "lib/cli/quote.h"
+#include "lib/cli/std_streams.h"
+#include "lib/netctl/netctl.h"
+#include "lib/proc/child.h"
 
 #define BUFFER_MIN	4096U
 #define BUFFER_MAX	(UINT64_C(1) << 30)

@@ -20,7 +20,7 @@
 #include <stdio.h>
 
 #include "cmd/partsim/host/host.h"
-#include "lib/opt.h"
+#include "lib/cli/opt.h"
 
 struct options {
 	const char *net;		/* -C or PARTSIM_NET */

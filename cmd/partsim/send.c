@@ -7,16 +7,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/buf.h"
-#include "lib/clock.h"
-#include "lib/exits.h"
-#include "lib/json.h"
+#include "partsim.h"
+#include "lib/base/buf.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/opt.h"
+#include "lib/cli/quote.h"
+#include "lib/json/json.h"
 #include "lib/netctl/client.h"
 #include "lib/netctl/netctl.h"
-#include "lib/num.h"
-#include "lib/opt.h"
-#include "lib/quote.h"
-#include "partsim.h"
 
 #define START_NS	(2 * NUM_NS_PER_S)	/* a net may need to come up */
 #define STDIN_LINE_MAX	(128U << 20)		/* bytes, even of a comment */

@@ -1,5 +1,6 @@
 /*
- * start: "partsim start" and "partsim disk"; host/keeper.h has their protocol.
+ * start: "partsim start" and "partsim disk"; host/supervisor_protocol.h has
+ * their protocol.
  *
  * A process that has entered a host ends with _exit(2), because the /proc of
  * the host does not show it, and a leak checker would look there.
@@ -21,13 +22,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/partsim/disk/filter.h"
-#include "cmd/partsim/host/keeper.h"
-#include "lib/exits.h"
-#include "lib/oneline.h"
-#include "lib/proc/child.h"
-#include "lib/sock.h"
 #include "partsim.h"
+#include "cmd/partsim/disk/filter.h"
+#include "cmd/partsim/host/supervisor_protocol.h"
+#include "lib/base/exits.h"
+#include "lib/cli/command_escape.h"
+#include "lib/os/sock.h"
+#include "lib/proc/child.h"
 
 #define DYING_POLL_MS	10
 #define DYING_POLLS	1000

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/netctl/netctl.h"
-#include "lib/num.h"
 #include "partsim.h"
+#include "lib/base/num.h"
+#include "lib/netctl/netctl.h"
 
 #define USUAL_NODES	3U
 #define NAME_LEN	(NETCTL_NAME_MAX + 2)	/* One byte too many fits. */

@@ -15,16 +15,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/partsim/net/net.h"
-#include "lib/buf.h"
-#include "lib/exits.h"
-#include "lib/fsdur.h"
-#include "lib/netctl/netctl.h"
-#include "lib/num.h"
-#include "lib/proc/job.h"
-#include "lib/quote.h"
-#include "lib/ready.h"
 #include "partsim.h"
+#include "cmd/partsim/net/net.h"
+#include "lib/base/buf.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/quote.h"
+#include "lib/netctl/netctl.h"
+#include "lib/os/durable_file.h"
+#include "lib/proc/job.h"
+#include "lib/service/ready.h"
 
 #define AGAIN_NS	(50 * NUM_NS_PER_MS)	/* a reader may read again */
 #define TRACE_MANY	10000U			/* for a browser */

@@ -11,9 +11,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lib/clock.h"
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 /* The consumer gives a command 5 seconds between SIGTERM and SIGKILL. */
 #define WAIT_NS		(10 * NUM_NS_PER_S)

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/qcli/say.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/qcli/diagnostics.h"
 
 void
 die(const char *path, const char *what)

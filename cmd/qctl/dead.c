@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/buf.h"
-#include "lib/exits.h"
+#include "lib/base/buf.h"
+#include "lib/base/exits.h"
 #include "lib/qcli/msgjson.h"
 
 #define BEGINNING_MAX	64U	/* bytes of a message in a listing */

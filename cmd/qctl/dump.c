@@ -9,7 +9,7 @@
 #include <err.h>
 #include <stdlib.h>
 
-#include "lib/exits.h"
+#include "lib/base/exits.h"
 
 struct side {
 	uint32_t group;

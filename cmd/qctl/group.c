@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/qcli/diagnostics.h"
 #include "lib/qcli/due.h"
-#include "lib/qcli/say.h"
 
 struct start {
 	enum queue_from from;

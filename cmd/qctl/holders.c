@@ -21,10 +21,10 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "lib/buf.h"
-#include "lib/clock.h"
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/buf.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define SCAN_NS		NUM_NS_PER_S	/* what is younger is not read again */
 

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lib/exits.h"
+#include "lib/base/exits.h"
 
 int
 qctl_kick(const struct options *o, int argc, char *argv[])

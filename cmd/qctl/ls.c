@@ -16,13 +16,13 @@
 #include <unistd.h>
 #include <wchar.h>
 
-#include "lib/buf.h"
-#include "lib/clock.h"
-#include "lib/column.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/quote.h"
-#include "lib/utf8.h"
+#include "lib/base/buf.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/base/utf8.h"
+#include "lib/cli/column_escape.h"
+#include "lib/cli/quote.h"
 
 #define BEGINNING	80U		/* bytes of a message, at least */
 #define WIDTH		80U		/* if the terminal does not tell */

@@ -20,12 +20,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cargo.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/progress.h"
-#include "lib/qcli/say.h"
-#include "lib/quote.h"
+#include "move_batch.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/progress.h"
+#include "lib/cli/quote.h"
+#include "lib/qcli/diagnostics.h"
 
 #define QUIET_NS	NUM_NS_PER_S	/* A shorter wait is not reported. */
 #define REDRAW_NS	(NUM_NS_PER_S / 5)

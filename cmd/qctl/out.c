@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/buf.h"
-#include "lib/column.h"
-#include "lib/exits.h"
+#include "lib/base/buf.h"
+#include "lib/base/exits.h"
+#include "lib/cli/column_escape.h"
 #include "lib/qcli/msgjson.h"
 
 #define OUT_FULL	262144		/* bytes gathered before a write */

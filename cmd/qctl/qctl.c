@@ -8,12 +8,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/opt.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/opt.h"
+#include "lib/cli/std_streams.h"
 #include "lib/qcli/due.h"
-#include "lib/standard.h"
 
 #define SYNOPSES_MAX	2
 #define VERB_NAME_MAX	32

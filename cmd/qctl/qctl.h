@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "lib/frame.h"
+#include "lib/cli/frame.h"
 #include "lib/qcli/msgjson.h"
 #include "lib/queue/admin.h"
 
@@ -154,7 +154,7 @@ const char	*state_name(enum queue_state state);
 
 /* --- out.c ----------------------------------------------------------- */
 
-/* A column of a listing on stdout; see column.h. */
+/* A column of a listing on stdout; see column_escape.h. */
 void	put_column(const void *data, size_t len, bool last);
 
 /* The message's payload, framed; dies on ENOMEM, as all here do. */

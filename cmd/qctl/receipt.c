@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/clock.h"
-#include "lib/exits.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
 
 static int *
 errnums_for(int cnt)

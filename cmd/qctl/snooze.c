@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 #include "lib/qcli/due.h"
 #include "lib/qpipe/snooze.h"
 

@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/qcli/say.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/qcli/diagnostics.h"
 
 struct waiter {
 	struct queue *q;

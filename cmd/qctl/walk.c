@@ -11,7 +11,7 @@
 #include <inttypes.h>
 #include <limits.h>
 
-#include "lib/exits.h"
+#include "lib/base/exits.h"
 
 /* --- damage ---------------------------------------------------------------- */
 

@@ -15,10 +15,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/column.h"
-#include "lib/num.h"
 #include "qdepth.h"
+#include "lib/base/clock.h"
+#include "lib/base/num.h"
+#include "lib/cli/column_escape.h"
 
 #define SAMPLES		60
 #define LEFT		24		/* columns before a sparkline */

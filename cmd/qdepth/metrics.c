@@ -3,8 +3,8 @@
 #include <math.h>
 #include <string.h>
 
-#include "lib/utf8.h"
 #include "qdepth.h"
+#include "lib/base/utf8.h"
 
 /* A metric of a queue, or of its groups in one state. */
 struct metric {

@@ -6,13 +6,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/exits.h"
-#include "lib/opt.h"
-#include "lib/progress.h"
-#include "lib/qcli/say.h"
-#include "lib/standard.h"
 #include "qdepth.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/cli/opt.h"
+#include "lib/cli/progress.h"
+#include "lib/cli/std_streams.h"
+#include "lib/qcli/diagnostics.h"
 
 static const struct opt options[] = {
 	OPT_HEADING("What to print"),

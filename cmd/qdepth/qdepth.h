@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 #include "lib/queue/admin.h"
 
 enum form { FORM_NUMBER, FORM_TABLE, FORM_JSON, FORM_PROM };

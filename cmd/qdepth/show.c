@@ -6,11 +6,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/column.h"
-#include "lib/frame.h"
-#include "lib/json.h"
-#include "lib/num.h"
 #include "qdepth.h"
+#include "lib/base/num.h"
+#include "lib/cli/column_escape.h"
+#include "lib/cli/frame.h"
+#include "lib/json/json.h"
 
 #define TEXT_MAX	32
 

@@ -6,11 +6,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/exits.h"
-#include "lib/qcli/say.h"
-#include "lib/quote.h"
 #include "qdepth.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/cli/quote.h"
+#include "lib/qcli/diagnostics.h"
 
 int64_t
 view_age_ns(int64_t ts_ns)

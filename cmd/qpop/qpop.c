@@ -10,16 +10,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "missing_results.h"
+#include "qpop.h"
 #include "cmd/qpop/io/copier.h"
 #include "cmd/qpop/sink/sink.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/opt.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/opt.h"
+#include "lib/cli/std_streams.h"
 #include "lib/qpipe/presence.h"
 #include "lib/queue/admin.h"
-#include "lib/standard.h"
-#include "missing.h"
-#include "qpop.h"
 
 #define TRIES_MAX	UINT32_MAX
 #define LEAST_NS	(NUM_NS_PER_MS / 1000)	/* of what cannot be 0 */

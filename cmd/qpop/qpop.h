@@ -11,8 +11,8 @@
  *    we live; if qpop is killed at any later step, they are delivered again.
  * 2. print/ formats them.  Or run/ gives them to commands, whose output passes
  *    through io/, and under -k waits there for its turn.  If a command fails,
- *    run/outcome.c lets its message wait for a retry, or makes it a dead
- *    letter, and the way ends here.
+ *    run/delivery/retry_policy.c lets its message wait for a retry, or makes it
+ *    a dead letter, and the way ends here.
  * 3. The output is written to sink/, which gives it a mark.  If the write
  *    fails, the message returns to the queue, and qpop takes no more.
  * 4. pending.c keeps the message until the sink calls its mark safe, and then
@@ -20,17 +20,17 @@
  *    a counted try.  So its output may appear twice, except with --into.
  * 5. The acknowledgement becomes durable within a second, and before qpop ends.
  *
- * In step 4, outlook.c tells the sink whether further output can come.
+ * In step 4, more_output.c tells the sink whether further output can come.
  *
  * The options -m and -l give up this rule: the message is acknowledged in step
- * 1, or by its reader.  With --results, run/finisher.c replaces steps 3 and 4.
- * After a signal, qpop skips step 1 and completes the others.
+ * 1, or by its reader.  With --results, run/output/results_sync.c replaces
+ * steps 3 and 4.  After a signal, qpop skips step 1 and completes the others.
  *
- * Beside that way, qpop.c reads the options, words/ makes the arguments of -x
- * and -e, and feed/ watches a qpush that writes to standard input.  misuse.c
- * refuses unsafe command lines, slips.c warns of those that miss their message,
- * empty.c says why there was nothing to take, and missing.c why the output of
- * -k or --into is not whole.
+ * Beside that way, qpop.c reads the options, command/ makes the arguments of -x
+ * and -e, and feed/ watches a qpush that writes to standard input.
+ * usage_errors.c refuses unsafe command lines, usage_warnings.c warns of those
+ * that miss their message, empty_queue.c says why there was nothing to take,
+ * and missing_results.c why the output of -k or --into is not whole.
  */
 #ifndef CMD_QPOP_QPOP_H
 #define CMD_QPOP_QPOP_H
@@ -40,9 +40,9 @@
 #include <stdint.h>
 
 #include "cmd/qpop/feed/feed.h"
-#include "lib/buf.h"
-#include "lib/clock.h"
-#include "lib/frame.h"
+#include "lib/base/buf.h"
+#include "lib/base/clock.h"
+#include "lib/cli/frame.h"
 #include "lib/queue/consume.h"
 
 #define QPOP_JOBS_MAX	1024U
@@ -81,7 +81,7 @@ struct options {
 	bool argument;			/* -x or -e */
 	bool expand;			/* -e */
 	bool lines;			/* --lines */
-	bool fills_batches;		/* See run/gather.h. */
+	bool fills_batches;		/* See run/delivery/batch_wait.h. */
 	bool is_ok[UINT8_MAX + 1];	/* The exit statuses of --ok. */
 	bool worker;			/* the command stays for many messages */
 	bool tagged;			/* The worker has -b. */
@@ -171,7 +171,7 @@ int	take_verdict(const struct consumer *c);
 int	stream_main(struct consumer *c);
 int	run_main(struct consumer *c);
 
-/* --- misuse.c --------------------------------------------------------- */
+/* --- usage_errors.c --------------------------------------------------- */
 
 /* Is the queue's name probably the command of "qpush | qpop - command"? */
 bool	misuse_lacks_dash(const struct options *o);
@@ -182,7 +182,7 @@ void	misuse_check_dash(const struct options *o, int status);
 /* End the program if -x or -e cannot pass messages safely to the command. */
 void	misuse_check_placeholders(const struct options *o);
 
-/* --- slips.c ---------------------------------------------------------- */
+/* --- usage_warnings.c ------------------------------------------------- */
 
 /*
  * Warn about the command, whose file has this path.  True: it will skip a
@@ -193,7 +193,7 @@ bool	slips_check(const struct options *o, const char *path);
 /* Does slips_check() name -x, or has the command no need to read its input? */
 bool	slips_explain_unread_input(const struct options *o);
 
-/* --- empty.c ---------------------------------------------------------- */
+/* --- empty_queue.c ---------------------------------------------------- */
 
 /* On a terminal, say why none could be taken; again_ns as of queue_take(). */
 void	empty_tell(struct queue *q, const struct options *o, int64_t again_ns);

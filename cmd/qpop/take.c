@@ -6,14 +6,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cmd/qpop/sink/sink.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/proc/child.h"
-#include "lib/qcli/say.h"
-#include "lib/queue/admin.h"
-#include "lib/quote.h"
 #include "qpop.h"
+#include "cmd/qpop/sink/sink.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/quote.h"
+#include "lib/proc/child.h"
+#include "lib/qcli/diagnostics.h"
+#include "lib/queue/admin.h"
 
 #define LOCK_WAIT_NS	NUM_NS_PER_S	/* for a lock, at least */
 

@@ -14,9 +14,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/fsdur.h"
 #include "qpush.h"
+#include "lib/base/exits.h"
+#include "lib/os/durable_file.h"
 
 struct spool_head {
 	size_t len;

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/exits.h"
 #include "qpush.h"
+#include "lib/base/exits.h"
 
 int
 fail(struct failure *f, int status, const char *format, ...)

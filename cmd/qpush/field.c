@@ -12,8 +12,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/exits.h"
 #include "qpush.h"
+#include "lib/base/exits.h"
 
 #define SAMPLE_MAX	30U
 

@@ -18,11 +18,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "qpush.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 #include "lib/chain/confirm.h"
 #include "lib/chain/rescue.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "qpush.h"
 
 #define PIPE_BYTES	(1 << 20)
 

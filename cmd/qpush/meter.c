@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/chain/confirm.h"
-#include "lib/num.h"
-#include "lib/progress.h"
 #include "qpush.h"
+#include "lib/base/num.h"
+#include "lib/chain/confirm.h"
+#include "lib/cli/progress.h"
 
 #define DRAW_GAP_NS	(200 * NUM_NS_PER_MS)
 

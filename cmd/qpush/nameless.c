@@ -1,4 +1,4 @@
-/* nameless: qpush's side of "qpush | qpop"; see lib/qpipe/meeting.h. */
+/* nameless: qpush's side of "qpush | qpop"; see lib/qpipe/handshake.h. */
 
 #include <err.h>
 #include <errno.h>
@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
-#include "lib/fsdur.h"
-#include "lib/num.h"
-#include "lib/qpipe/meeting.h"
-#include "lib/queue/admin.h"
 #include "qpush.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/os/durable_file.h"
+#include "lib/qpipe/handshake.h"
+#include "lib/queue/admin.h"
 
 static int qpop_fd = -1;
 static struct resume_words resume;

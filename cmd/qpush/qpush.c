@@ -9,15 +9,15 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "qpush.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 #include "lib/chain/confirm.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/opt.h"
-#include "lib/progress.h"
+#include "lib/cli/opt.h"
+#include "lib/cli/progress.h"
+#include "lib/cli/std_streams.h"
 #include "lib/qcli/due.h"
 #include "lib/qpipe/presence.h"
-#include "lib/standard.h"
-#include "qpush.h"
 
 #define DELIM_MAX	64U		/* bytes of -K */
 

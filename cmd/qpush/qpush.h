@@ -6,7 +6,7 @@
  * stored batch by batch by store.c, which waits for room; with -A
  * atomic.c stores them all at once.  nameless.c provides the queue of
  * "qpush | qpop".  Keys and ids come from field.c (by number), table/ (by
- * column) and member.c (from JSON).
+ * column) and json_field.c (from JSON).
  */
 #ifndef CMD_QPUSH_QPUSH_H
 #define CMD_QPUSH_QPUSH_H
@@ -19,14 +19,14 @@
 #include <stdint.h>
 #include <unistd.h>
 
+#include "content_id.h"
 #include "cmd/qpush/table/table.h"
-#include "lib/buf.h"
+#include "lib/base/buf.h"
+#include "lib/cli/frame.h"
+#include "lib/cli/opt.h"
 #include "lib/field/field.h"
-#include "lib/frame.h"
-#include "lib/opt.h"
 #include "lib/qcli/msgjson.h"
 #include "lib/queue/produce.h"
-#include "census.h"
 
 #define BATCH_BYTES	(UINT32_C(1) << 20)	/* of a batch, more or less */
 #define BATCHES_MAX	8		/* that gather while the disk is busy */
@@ -165,7 +165,7 @@ int	field_from_cell(struct cell *cell, struct field_value *part,
 int	field_split(const struct maker *m, const void *data, size_t len,
 	    struct field_value *part, size_t *rest, struct failure *f);
 
-/* --- member.c: keys and ids in JSON ---------------------------------- */
+/* --- json_field.c: keys and ids in JSON ------------------------------ */
 
 /* Check the object, and set m->key and m->id if members are to give them. */
 int	member_take(struct maker *m, const char *text, size_t len,
@@ -280,7 +280,7 @@ int	store_wait(struct store *s, struct failure *f);
 int	store_commit(struct store *s, const struct queue_pushed *pushed,
 	    uint64_t count, struct failure *f);
 
-/* --- announce.c ------------------------------------------------------ */
+/* --- notify_parent.c ------------------------------------------------- */
 
 /*
  * Call this before ids are stored.  If qpush runs in a job of qpop, the first
@@ -323,7 +323,7 @@ void	resume_check_options(struct options *o, bool reads_input);
 /* Make sure that the queue forgets no id, and requeue its dead letters. */
 int	resume_prepare(struct store *s, struct failure *f);
 
-/* --- surprise.c: warnings -------------------------------------------- */
+/* --- usage_warnings.c: warnings -------------------------------------- */
 
 /* The operands are a part of argv, and begin with the queue. */
 void	surprise_check_operands(const struct opt_set *set,

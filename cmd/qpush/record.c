@@ -6,9 +6,9 @@
 #include <stdatomic.h>
 #include <string.h>
 
-#include "lib/chain/confirm.h"
-#include "lib/num.h"
 #include "qpush.h"
+#include "lib/base/num.h"
+#include "lib/chain/confirm.h"
 
 /* A byte may take six as JSON, and the rest of the object has its bounds. */
 #define JSON_FACTOR	6U

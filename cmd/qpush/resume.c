@@ -3,7 +3,7 @@
  *
  * The queue's window of ids is the only memory of what was stored.  The window
  * therefore must not end with time, and QUEUE_PUSH_RESUME keeps it from
- * overflowing.  census.c gives an id to each message that has none.
+ * overflowing.  content_id.c gives an id to each message that has none.
  */
 
 #include <sys/stat.h>
@@ -14,10 +14,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/queue/admin.h"
-#include "lib/quote.h"
 #include "qpush.h"
+#include "lib/base/exits.h"
+#include "lib/cli/quote.h"
+#include "lib/queue/admin.h"
 
 #define WINDOW_COUNT		1000000U
 #define WINDOW_COUNT_TEXT	"1000000"

@@ -6,8 +6,8 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
 #include "qpush.h"
+#include "lib/base/exits.h"
 
 static const int sigs[] = { SIGINT, SIGTERM };
 static sigset_t ours;		/* of those: neither ignored nor blocked */

@@ -13,17 +13,17 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "qpush.h"
+#include "self_push_warning.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 #include "lib/chain/confirm.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/progress.h"
-#include "lib/qcli/say.h"
+#include "lib/cli/progress.h"
+#include "lib/cli/quote.h"
+#include "lib/qcli/diagnostics.h"
 #include "lib/qpipe/fingerprint.h"
 #include "lib/qpipe/presence.h"
 #include "lib/queue/admin.h"
-#include "lib/quote.h"
-#include "own_id.h"
-#include "qpush.h"
 
 /* qpush waits at least this long for a lock, whatever -W is. */
 #define PATIENCE_NS	(2 * NUM_NS_PER_S)

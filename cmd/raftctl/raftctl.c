@@ -13,10 +13,10 @@
 #include "cmd/raftctl/data/data.h"
 #include "cmd/raftctl/lease/lock.h"
 #include "cmd/raftctl/run/run.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/opt.h"
-#include "lib/standard.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/opt.h"
+#include "lib/cli/std_streams.h"
 
 #define WAIT_NS		(5 * NUM_NS_PER_S)
 #define SURE_NS		(10 * NUM_NS_PER_S)

@@ -15,13 +15,13 @@
 
 #include "cmd/raftnode/script/script.h"
 #include "cmd/raftnode/serve/serve.h"
-#include "lib/exits.h"
-#include "lib/log.h"
-#include "lib/num.h"
-#include "lib/opt.h"
-#include "lib/ready.h"
-#include "lib/sock.h"
-#include "lib/standard.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/opt.h"
+#include "lib/cli/std_streams.h"
+#include "lib/os/sock.h"
+#include "lib/service/log.h"
+#include "lib/service/ready.h"
 
 #define ELECTION_MIN_MS	10
 #define ELECTION_MAX_MS	60000

@@ -15,11 +15,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/array.h"
-#include "lib/exits.h"
-#include "lib/pass.h"
-#include "endpoint.h"
-#include "ledger.h"
+#include "confirmed_offset.h"
+#include "pipe_socket.h"
+#include "lib/base/array.h"
+#include "lib/base/exits.h"
+#include "lib/os/fd_passing.h"
 
 #define STACK_BYTES	(256U << 10)
 #define RETRY_MS	100

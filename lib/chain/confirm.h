@@ -1,6 +1,6 @@
 /*
  * confirm: tell each qpop that writes to standard input how much of that input
- * is stored; see ledger.h.
+ * is stored; see confirmed_offset.h.
  *
  * Threads: A thread of its own admits the qpops, so that none has to wait while
  *          the program is blocked.  The state is static.  One thread may both
@@ -16,7 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 
 /* Call this before the program first sleeps: qpop waits only until then. */
 void	confirm_start(void);

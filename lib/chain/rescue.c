@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
 #include "confirm.h"
+#include "lib/os/durable_file.h"
 
 static int
 write_both(int fd, const struct buf *titles, const struct buf *fragment)

@@ -10,7 +10,7 @@
 #ifndef LIB_CHAIN_RESCUE_H
 #define LIB_CHAIN_RESCUE_H
 
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 
 /*
  * After the last read, write the rows above the header and the unfinished

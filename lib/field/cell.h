@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 
 struct cell {
 	const unsigned char *text;	/* Enclosing quotes are left out. */

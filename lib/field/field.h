@@ -14,8 +14,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/buf.h"
-#include "lib/json.h"
+#include "lib/base/buf.h"
+#include "lib/json/json.h"
 
 #define SELECTOR_MAX	1024
 #define MEMBER_DEPTH_MAX 32

@@ -3,8 +3,8 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "lib/num.h"
 #include "field.h"
+#include "lib/base/num.h"
 
 #define FIELD_MAX	65535U
 

@@ -12,8 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/sock.h"
+#include "lib/base/exits.h"
+#include "lib/os/sock.h"
 
 #define READ_LEN	65536
 #define STATUS_MAX	125	/* Higher statuses have a meaning in shells. */

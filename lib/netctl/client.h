@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/buf.h"
-#include "lib/clock.h"
+#include "lib/base/buf.h"
+#include "lib/base/clock.h"
 
 struct netctl_client {
 	int fd;			/* For poll(2); -1 if it is closed. */

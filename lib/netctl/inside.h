@@ -10,8 +10,8 @@
 #ifndef LIB_NETCTL_INSIDE_H
 #define LIB_NETCTL_INSIDE_H
 
-#include "lib/num.h"
 #include "netctl.h"
+#include "lib/base/num.h"
 
 #define TIME_MAX_NS	(INT64_C(366) * 86400 * NUM_NS_PER_S)
 #define DELAY_MAX_NS	(INT64_C(3600) * NUM_NS_PER_S)

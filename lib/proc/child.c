@@ -26,8 +26,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/standard.h"
+#include "lib/base/exits.h"
+#include "lib/cli/std_streams.h"
 
 #define STACK_SIZE	(64U << 10)
 #define SIGNALS_END	32		/* nobody ignores real-time signals */

@@ -17,9 +17,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "proc.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define SAMPLES_MIN		10U
 #define SEARCH_GAP_MIN_NS	(5 * NUM_NS_PER_MS)

@@ -31,7 +31,7 @@
 #include <stdint.h>
 
 #include "child.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 /* --- the signals of a program that runs jobs ----------------------------- */
 

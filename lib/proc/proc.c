@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/array.h"
+#include "lib/base/array.h"
 
 #define PATH_LEN	64
 #define STAT_LEN	1024	/* This holds the fields that we read. */

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 /* The local time as if summer time was or was not in force; does it exist? */
 static bool

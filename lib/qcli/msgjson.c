@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "due.h"
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 /* The members beside the payload usually fit into this many bytes. */
 #define OTHER_MEMBERS_LEN	256U

@@ -25,9 +25,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/buf.h"
-#include "lib/frame.h"
-#include "lib/json.h"
+#include "lib/base/buf.h"
+#include "lib/cli/frame.h"
+#include "lib/json/json.h"
 #include "lib/queue/queue.h"
 
 #define MSGJSON_TIME_MAX	40U	/* a time, with its NUL */

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "lib/crc.h"
+#include "lib/base/crc.h"
 #include "lib/queue/consume.h"
 
 uint64_t

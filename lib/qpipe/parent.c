@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/random.h"
+#include "lib/base/random.h"
 
 #define NAME_PREFIX	"dsqueue-parent-1/"
 

@@ -13,7 +13,7 @@
 #ifndef LIB_QPIPE_PARENT_H
 #define LIB_QPIPE_PARENT_H
 
-#include "lib/chain/endpoint.h"
+#include "lib/chain/pipe_socket.h"
 
 #define PARENT_VARIABLE	"DSQUEUE_PARENT"
 

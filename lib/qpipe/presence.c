@@ -18,7 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/crc.h"
+#include "lib/base/crc.h"
 
 #define REGION_LEN	(INT64_C(1) << 22)	/* Linux has no larger pids. */
 #define QUEUE_REGIONS	(PRESENCE_STILL_FULL - PRESENCE_PUSHING + 1)

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/crc.h"
 #include "parent.h"
+#include "lib/base/crc.h"
 
 _Static_assert(sizeof(struct snooze_request) == 24, "the packet is fixed");
 

@@ -13,7 +13,7 @@
 
 #include <stdint.h>
 
-#include "lib/chain/endpoint.h"
+#include "lib/chain/pipe_socket.h"
 
 #define SNOOZE_VARIABLE		"DSQUEUE_JOB"
 #define SNOOZE_ASSIGNMENT_MAX	80

@@ -12,10 +12,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
-#include "lib/num.h"
+#include "lib/base/num.h"
+#include "lib/cli/quote.h"
+#include "lib/os/durable_file.h"
 #include "lib/queue/admin.h"
-#include "lib/quote.h"
 
 #define BOUND_MAX	(UINT64_C(1) << 30)
 

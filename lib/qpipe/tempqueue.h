@@ -16,7 +16,7 @@
 
 /*
  * The words of qpop before and after its queue, from tempqueue_quote().  This
- * is also a packet of meeting.h.
+ * is also a packet of handshake.h.
  */
 struct resume_words {
 	char options[RESUME_TEXT_MAX];

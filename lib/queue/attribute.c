@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/num.h"
 #include "ops.h"
+#include "lib/base/num.h"
 
 const struct attr_row attr_table[ATTR_ALL] = {
 	[ATTR_MAX_MESSAGES] = { "max-messages", ATTR_IS_COUNT, ATTR_ON_BOTH,

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/buf.h"
-#include "lib/clock.h"
-#include "lib/crc.h"
-#include "lib/num.h"
+#include "lib/base/buf.h"
+#include "lib/base/clock.h"
+#include "lib/base/crc.h"
+#include "lib/base/num.h"
 #include "lib/queue/log/wal.h"
 
 /* Extension fields: u32 type << 24 | length, then the bytes. */

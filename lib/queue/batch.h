@@ -13,9 +13,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/buf.h"
-#include "lib/num.h"
 #include "produce.h"
+#include "lib/base/buf.h"
+#include "lib/base/num.h"
 
 #define MSG_HEAD_SIZE	32U
 /* In the head: checksum, epoch, number | payload_len, ext_len, time. */

@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#include "lib/num.h"
 #include "ops.h"
+#include "lib/base/num.h"
 
 const char *
 queue_id(const struct queue *q)

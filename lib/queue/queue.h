@@ -51,8 +51,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/clock.h"
 #include "attribute.h"
+#include "lib/base/clock.h"
 
 #define QUEUE_KEY_MAX		65536U	/* Bytes in a key or an id. */
 #define QUEUE_MESSAGE_MAX	(UINT32_C(1) << 30)	/* See max-message. */

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/buf.h"
-#include "cluster.h"
+#include "cluster_file.h"
+#include "lib/base/buf.h"
 
 #define VERSION_1	1
 

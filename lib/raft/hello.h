@@ -19,7 +19,7 @@ enum hello_kind {
 };
 
 struct hello {
-	const char *cluster;	/* its name, see cluster.h */
+	const char *cluster;	/* its name, see cluster_file.h */
 	uint64_t from, to;	/* numbers of nodes; a client's: where it is */
 	enum hello_kind kind;
 };

@@ -9,8 +9,8 @@
 #ifndef LIB_RAFT_TLS_H
 #define LIB_RAFT_TLS_H
 
-#include "lib/buf.h"
-#include "keys.h"
+#include "peer_keys.h"
+#include "lib/base/buf.h"
 
 #define TLS_FIRST_BYTE	0x16	/* of every caller */
 

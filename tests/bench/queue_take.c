@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lib/clock.h"
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 #include "lib/queue/admin.h"
 #include "lib/queue/claim.h"
 

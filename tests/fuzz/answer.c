@@ -1,15 +1,15 @@
 /*
  * answer: bytes as the answer of a worker.  Its reason is safe in a listing.
  *
- * Words:   cmd/qpop/answer.c
+ * Words:   cmd/qpop/worker_answer.c
  */
 
 #include <string.h>
 
-#include "cmd/qpop/answer.h"
 #include "fuzz.h"
-#include "lib/buf.h"
-#include "lib/utf8.h"
+#include "cmd/qpop/worker_answer.h"
+#include "lib/base/buf.h"
+#include "lib/base/utf8.h"
 
 static void
 decode(const char *prefix, const uint8_t *data, size_t size, bool numbered)

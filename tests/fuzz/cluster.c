@@ -2,7 +2,7 @@
  * cluster: bytes as the file that `raftctl init` makes for a node, behind its
  * first line.  A cluster that is read is the same when written and read again.
  *
- * Words:   lib/raft/cluster.c
+ * Words:   lib/raft/cluster_file.c
  */
 
 #include <sys/stat.h>
@@ -12,8 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/raft/cluster.h"
 #include "fuzz.h"
+#include "lib/raft/cluster_file.h"
 
 #define FIRST	"dsutils-raft 1\n"
 

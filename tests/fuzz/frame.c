@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/frame.h"
 #include "fuzz.h"
+#include "lib/cli/frame.h"
 
 /* All records, in steps of `step`, as the framing has them. */
 static int

@@ -9,10 +9,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cmd/raftnode/state/fsm.h"
-#include "lib/crc.h"
-#include "tests/unit/fsm_bytes.h"
 #include "fuzz.h"
+#include "cmd/raftnode/state/fsm.h"
+#include "lib/base/crc.h"
+#include "tests/unit/fsm_bytes.h"
 
 #define HEAD	32U
 

@@ -8,11 +8,11 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "fuzz.h"
 #include "cmd/raftnode/state/fsm.h"
 #include "cmd/raftnode/state/resp.h"
-#include "lib/crc.h"
+#include "lib/base/crc.h"
 #include "tests/unit/fsm_bytes.h"
-#include "fuzz.h"
 
 #define HEAD	120U
 

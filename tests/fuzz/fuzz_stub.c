@@ -8,7 +8,7 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#include "lib/crc.h"
+#include "lib/base/crc.h"
 
 uint32_t
 crc32c(const void *data, size_t len)

@@ -2,15 +2,15 @@
  * into_record: bytes as the record of qpop --into, with and without a valid
  * checksum.  A record that is accepted is written and read back unchanged.
  *
- * Words:   cmd/qpop/sink/into/ledger.c
+ * Words:   cmd/qpop/sink/into/commit_record.c
  */
 
 #include <errno.h>
 #include <inttypes.h>
 
-#include "cmd/qpop/sink/into/ledger.h"
 #include "fuzz.h"
-#include "lib/crc.h"
+#include "cmd/qpop/sink/into/commit_record.h"
+#include "lib/base/crc.h"
 
 static void
 check_round_trip(const struct ledger *ledger)

@@ -5,7 +5,7 @@
  * more than JSON, so the other direction uses its output: we must accept that.
  * Finally, any bytes are written as json-c writes them, and are read back.
  *
- * Words:   lib/json_scan.c
+ * Words:   lib/json/scan.c
  */
 
 #include <string.h>
@@ -13,9 +13,9 @@
 #include <json-c/json.h>
 #include <json-c/json_visit.h>
 
-#include "lib/json.h"
-#include "lib/utf8.h"
 #include "fuzz.h"
+#include "lib/base/utf8.h"
+#include "lib/json/json.h"
 
 static bool
 is_utf8(const void *data, size_t len)

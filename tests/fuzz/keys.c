@@ -2,7 +2,7 @@
  * keys: bytes as the key file of a node.  Keys that are read are the same when
  * written and read again.
  *
- * Words:   lib/raft/keys.c lib/raft/keys.h
+ * Words:   lib/raft/peer_keys.c lib/raft/peer_keys.h
  */
 
 #include <sys/stat.h>
@@ -11,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/raft/cluster.h"
-#include "lib/raft/keys.h"
 #include "fuzz.h"
+#include "lib/raft/cluster_file.h"
+#include "lib/raft/peer_keys.h"
 
 static int
 read_from(const void *data, size_t size, struct keys *k)

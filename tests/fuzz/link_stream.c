@@ -10,10 +10,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "fuzz.h"
 #include "cmd/partsim/net/net.h"
 #include "cmd/partsim/wire/frame.h"
-#include "lib/sock.h"
-#include "fuzz.h"
+#include "lib/os/sock.h"
 
 static struct net *net;
 static int listener = -1;

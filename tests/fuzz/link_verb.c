@@ -4,7 +4,7 @@
  * What reaches outside (link, node listen, pid) is only parsed.  A line means
  * the same once it has been stripped for the log, and an answer ends its line.
  *
- * Words:   cmd/partsim/control cmd/partsim/verb/verb.c
+ * Words:   cmd/partsim/verb cmd/partsim/verb/verb.c
  */
 
 #include <sys/socket.h>
@@ -15,10 +15,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "fuzz.h"
 #include "cmd/partsim/net/net.h"
 #include "lib/netctl/netctl.h"
-#include "lib/sock.h"
-#include "fuzz.h"
+#include "lib/os/sock.h"
 
 #define LINES_MAX	64
 #define CALLERS		4

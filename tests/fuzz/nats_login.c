@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "lib/buf.h"
-#include "lib/queue/nats/wire/line.h"
+#include "lib/base/buf.h"
+#include "lib/queue/nats/wire/connection.h"
 
 static void
 as_url(const char *text)

@@ -4,7 +4,7 @@
  * numbers are those of strtoull(3); a duration or a size that is printed is
  * read again as the same, but for the decimals that were not printed.
  *
- * Words:   lib/num.c lib/netctl/word.c lib/sock_tcp.c
+ * Words:   lib/base/num.c lib/netctl/word.c lib/os/sock_tcp.c
  */
 
 #include <ctype.h>
@@ -13,12 +13,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/frame.h"
-#include "lib/netctl/netctl.h"
-#include "lib/num.h"
-#include "lib/raft/cluster.h"
-#include "lib/sock.h"
 #include "fuzz.h"
+#include "lib/base/num.h"
+#include "lib/cli/frame.h"
+#include "lib/netctl/netctl.h"
+#include "lib/os/sock.h"
+#include "lib/raft/cluster_file.h"
 
 static void
 number(const char *text)

@@ -26,11 +26,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/buf.h"
-#include "lib/crc.h"
+#include "fuzz.h"
+#include "lib/base/buf.h"
+#include "lib/base/crc.h"
 #include "lib/queue/admin.h"
 #include "lib/queue/claim.h"
-#include "fuzz.h"
 
 #define HEAD		7U		/* of a file in an input */
 #define FILES_MAX	16

@@ -2,15 +2,15 @@
  * secrets: bytes as a command line in a report.  A password before them is
  * always masked, and a line without a mask is unchanged.
  *
- * Words:   cmd/lincheck/show/secrets.c lib/oneline.c
+ * Words:   cmd/lincheck/show/secrets.c lib/cli/command_escape.c
  */
 
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/lincheck/show/secrets.h"
 #include "fuzz.h"
-#include "lib/oneline.h"
+#include "cmd/lincheck/show/secrets.h"
+#include "lib/cli/command_escape.h"
 
 #define SETTING		"PASSWORD=pw "
 #define MASKED_SETTING	"PASSWORD=" SECRETS_MASK " "

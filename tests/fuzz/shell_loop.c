@@ -3,12 +3,12 @@
  * ends, finds no "while read" once stdin has been replaced, and invents no
  * parameter.
  *
- * Words:   cmd/qpop/words/script.c cmd/qpop/words/token.c
+ * Words:   cmd/qpop/command/script.c cmd/qpop/command/token.c
  */
 
-#include "cmd/qpop/words/script.h"
 #include "fuzz.h"
-#include "lib/buf.h"
+#include "cmd/qpop/command/script.h"
+#include "lib/base/buf.h"
 
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

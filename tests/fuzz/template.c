@@ -2,13 +2,13 @@
  * template: bytes as a word of qpop -e, a NUL, and a message.  The word stays
  * one word, a refused message adds nothing, and a batch fits into its room.
  *
- * Words:   cmd/qpop/words lib/field
+ * Words:   cmd/qpop/command lib/field
  */
 
 #include <string.h>
 
-#include "cmd/qpop/words/template.h"
 #include "fuzz.h"
+#include "cmd/qpop/command/template.h"
 
 #define ROOM		4096U
 #define BATCH_MAX	200U

@@ -6,7 +6,7 @@
 # Other files cross these:
 #	verbs/receipt.c: FEW_LEASES	nats.bats, "the notes of many leases"
 #	consume/pull.c: BYTES_MIN	nats.bats, "more bytes come again"
-#	consume/notes.c: TRIM_EVERY	nats_aged.bats, "the notes of a job"
+#	consume/try_notes.c: TRIM_EVERY	nats_aged.bats, "the notes of a job"
 
 bats_require_minimum_version 1.8.0
 load ../support/helpers
@@ -35,7 +35,7 @@ delivers() {
 # letters COUNT
 letters() { printf "%0$1d" 0 | tr 0 x; }
 
-# wire/ask.c: WINDOW_MAX; stream/parts.c: PULL_MAX
+# wire/request.c: WINDOW_MAX; stream/backlog.c: PULL_MAX
 @test "thresholds: more messages than may be on their way are stored once" {
 	use_server
 	seq 4097 >in
@@ -44,7 +44,7 @@ letters() { printf "%0$1d" 0 | tr 0 x; }
 	delivers <(seq 4098)
 }
 
-# wire/line.c: PING_BYTES; consume/pull.c: BYTES_MAX
+# wire/connection.c: PING_BYTES; consume/pull.c: BYTES_MAX
 @test "thresholds: more bytes than one request asks for arrive whole" {
 	use_server
 	perl -e 'print "$_," x 250000, "\n" for 100 .. 133' >in
@@ -108,7 +108,7 @@ letters() { printf "%0$1d" 0 | tr 0 x; }
 	assert_eq "$(qctl dead peek -a q)" 20
 }
 
-# consume/notes.c: BACK_MAX and TRIM_EVERY
+# consume/try_notes.c: BACK_MAX and TRIM_EVERY
 @test "thresholds: tries are still counted after very many deliveries" {
 	use_server
 	qpush q job
@@ -120,7 +120,7 @@ letters() { printf "%0$1d" 0 | tr 0 x; }
 	assert_eq "$(qctl dead peek q)" job
 }
 
-# consume/turns.c: PASSED_MIN
+# consume/retry_fairness.c: PASSED_MIN
 @test "thresholds: a new message passes many retries, and none of them is lost" {
 	use_server
 	seq 257 | qpush q

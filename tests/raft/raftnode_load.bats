@@ -391,8 +391,8 @@ flip() {
 		#include <fcntl.h>
 		#include <string.h>
 		#include <unistd.h>
-		#include "lib/buf.h"
-		#include "lib/crc.h"
+		#include "lib/base/buf.h"
+		#include "lib/base/crc.h"
 		enum { HEAD = 120, KEYS = 1025, VALUE = 1 << 20, KEY = VALUE + 36 };
 		int main(int argc, char *argv[])
 		{
@@ -421,7 +421,7 @@ flip() {
 		}
 	EOF
 	${CC:-cc} -O2 -D_GNU_SOURCE -iquote "$lib/.." -o grow grow.c \
-	    "$lib"/{buf,crc}.c -lisal -lxxhash
+	    "$lib"/base/{buf,crc}.c -lisal -lxxhash
 	cluster 1
 	assert_eq "$(cli n1 LOCK l holder 3600000)" 1
 	raftctl -W 30 snapshot

@@ -49,7 +49,7 @@ survives_backup() {
 	pairs | cmp - want
 }
 
-# state/read.c: LIST_MAX; data/dump.c: PAGE; client/words.h: CTL_ARGS_MAX
+# state/read.c: LIST_MAX; data/dump.c: PAGE; client/message.h: CTL_ARGS_MAX
 # bats test_tags=quick
 @test "thresholds: list, dump and load have every key of more than a page" {
 	fill 1001 4
@@ -110,7 +110,7 @@ survives_backup() {
 	cat answers? | tr -d ':\r' | sort -n | cmp - <(seq 9225)
 }
 
-# serve/job.c: ACTIVE_MAX and UNSENT_MAX; serve/runner.c, script/script.c: CHUNK
+# serve/script_txn.c: ACTIVE_MAX and UNSENT_MAX; serve/runner.c, script/script.c: CHUNK
 @test "thresholds: more scripts than run at once each write their long value" {
 	perl -MIO::Socket::UNIX -e '
 	    my @clients = map { IO::Socket::UNIX->new(Peer => $ARGV[0]) } 1 .. 65;
@@ -168,7 +168,7 @@ survives_backup() {
 	pairs | cmp - want
 }
 
-# consensus/snapshot.c: SNAPSHOT_BYTES; peer/copy.c: SLICE, and a sync after eight
+# consensus/snapshot.c: SNAPSHOT_BYTES; peer/snapshot_transfer.c: SLICE, and a sync after eight
 @test "thresholds: a new member gets a state of many slices" {
 	fill 17 1000000
 	pairs >want

@@ -1,6 +1,6 @@
 /* array: room, and what a failure leaves. */
 
-#include "lib/array.h"
+#include "lib/base/array.h"
 
 #include <stdint.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* buf: growing, dropping, and little-endian integers byte by byte. */
 
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 
 #include "tap.h"
 

@@ -12,8 +12,8 @@
 #include <pty.h>
 #include <signal.h>
 
-#include "lib/exits.h"
 #include "tap.h"
+#include "lib/base/exits.h"
 
 #define W(text)	(char []){ text }
 #define SH(script)	(char *[]){ W("sh"), W("-c"), W(script), NULL }

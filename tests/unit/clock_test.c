@@ -1,6 +1,6 @@
 /* clock: deadlines at the edges; that time passes is taken on trust. */
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 #include <limits.h>
 

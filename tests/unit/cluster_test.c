@@ -1,6 +1,6 @@
 /* cluster: names of members, and the file as it is written and read. */
 
-#include "lib/raft/cluster.h"
+#include "lib/raft/cluster_file.h"
 
 #include <sys/stat.h>
 

@@ -1,6 +1,6 @@
 /* column: no user's bytes make a line or a column of their own. */
 
-#include "lib/column.h"
+#include "lib/cli/column_escape.h"
 
 #include <string.h>
 

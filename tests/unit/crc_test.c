@@ -1,6 +1,6 @@
 /* crc: known values, places that differ, and long inputs. */
 
-#include "lib/crc.h"
+#include "lib/base/crc.h"
 
 #include "tap.h"
 

@@ -1,6 +1,6 @@
 /* exits: the numbers are promises to shell scripts; see dsutils(7). */
 
-#include "lib/exits.h"
+#include "lib/base/exits.h"
 
 #include "tap.h"
 

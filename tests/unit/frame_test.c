@@ -1,6 +1,6 @@
 /* frame: the five framings, in pieces of every size, and what they refuse. */
 
-#include "lib/frame.h"
+#include "lib/cli/frame.h"
 
 #include "tap.h"
 

@@ -3,7 +3,7 @@
  * the variable is read once a process.
  */
 
-#include "lib/fsdur.h"
+#include "lib/os/durable_file.h"
 
 #include <sys/wait.h>
 
@@ -12,8 +12,8 @@
 #include <limits.h>
 #include <signal.h>
 
-#include "lib/share.h"
 #include "tap.h"
+#include "lib/os/shared_file.h"
 
 static int dirfd_;
 

@@ -1,11 +1,11 @@
 /* json: what the reader accepts and finds, and what the writer spells. */
 
-#include "lib/json.h"
+#include "lib/json/json.h"
 
 #include <math.h>
 
-#include "lib/qcli/msgjson.h"
 #include "tap.h"
+#include "lib/qcli/msgjson.h"
 
 /* Is the text taken?  With the reason, if not. */
 static bool

@@ -6,8 +6,8 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "lib/sock.h"
 #include "tap.h"
+#include "lib/os/sock.h"
 
 static struct net *net;
 static struct buf reply;

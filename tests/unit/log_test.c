@@ -1,6 +1,6 @@
 /* log: one event is one line, whatever a peer sent; errno stays. */
 
-#include "lib/log.h"
+#include "lib/service/log.h"
 
 #include <fcntl.h>
 

@@ -2,8 +2,8 @@
 
 #include "lib/qcli/msgjson.h"
 
-#include "lib/utf8.h"
 #include "tap.h"
+#include "lib/base/utf8.h"
 
 #define ROUNDS	2000
 

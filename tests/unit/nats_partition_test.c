@@ -2,8 +2,8 @@
 
 #include "lib/queue/nats/consume/partition.h"
 
-#include "lib/num.h"
 #include "tap.h"
+#include "lib/base/num.h"
 
 #define DUE_S		5		/* an expected message is overdue */
 #define LOST_S		60		/* a waiting request is lost */

@@ -1,6 +1,6 @@
 /* num: what users may write, what they may not, and back. */
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 #include "tap.h"
 

@@ -1,13 +1,13 @@
 /* opt: which options a synopsis names, what is said of them, and -h. */
 
-#include "lib/opt.h"
+#include "lib/cli/opt.h"
 
 #include <sys/wait.h>
 
 #include <getopt.h>
 
-#include "lib/num.h"
 #include "tap.h"
+#include "lib/base/num.h"
 
 static void
 more(void)

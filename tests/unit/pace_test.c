@@ -1,9 +1,9 @@
 /* pace and gauge: what qpop -u concludes about the reader of its pipe. */
 
-#include "cmd/qpop/sink/gauge.h"
-#include "cmd/qpop/sink/pace.h"
-#include "lib/num.h"
 #include "tap.h"
+#include "cmd/qpop/sink/chunk_size.h"
+#include "cmd/qpop/sink/read_position.h"
+#include "lib/base/num.h"
 
 #define MS	NUM_NS_PER_MS
 #define US	(NUM_NS_PER_MS / 1000)

@@ -4,7 +4,7 @@
 #include <dirent.h>
 #include <lmdb.h>
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 #include "lib/queue/admin.h"
 #include "lib/queue/claim.h"
 

@@ -12,11 +12,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/crc.h"
+#include "tap.h"
+#include "lib/base/clock.h"
+#include "lib/base/crc.h"
 #include "lib/queue/dir/verbs/verbs.h"
 #include "lib/queue/queue.h"
-#include "tap.h"
 
 #define HOUR	(INT64_C(3600) * 1000000000)
 

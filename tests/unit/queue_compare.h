@@ -12,12 +12,12 @@
 
 #include <setjmp.h>
 
-#include "lib/clock.h"
-#include "lib/queue/dir/index/view.h"
-#include "lib/queue/ops.h"
-#include "lib/queue/admin.h"
 #include "queue_twin.h"
 #include "tap.h"
+#include "lib/base/clock.h"
+#include "lib/queue/admin.h"
+#include "lib/queue/dir/index/waiting.h"
+#include "lib/queue/ops.h"
 
 #define HANDLES		3
 #define STEPS_SHOWN	25

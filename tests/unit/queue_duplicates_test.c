@@ -5,7 +5,7 @@
  * that server; tests/queue/nats_same.bats does that.
  */
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 #include "lib/queue/admin.h"
 
 #include "tap.h"

@@ -16,12 +16,12 @@
 #include <fcntl.h>
 #include <signal.h>
 
-#include "lib/buf.h"
-#include "lib/clock.h"
-#include "lib/exits.h"
+#include "tap.h"
+#include "lib/base/buf.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
 #include "lib/queue/admin.h"
 #include "tests/support/powercut/crashlog.h"
-#include "tap.h"
 
 #define ARGS_MAX	16
 

@@ -16,13 +16,13 @@
 #include <fcntl.h>
 #include <time.h>
 
-#include "lib/clock.h"
-#include "lib/num.h"
-#include "lib/queue/queue.h"
 #include "queue_compare.h"
 #include "queue_settlements.h"
 #include "queue_twin.h"
 #include "tap.h"
+#include "lib/base/clock.h"
+#include "lib/base/num.h"
+#include "lib/queue/queue.h"
 
 #define STEPS_IN_ALL	2000U
 

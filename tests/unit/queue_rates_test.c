@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "lib/num.h"
-#include "lib/queue/dir/disk/rates.h"
 #include "tap.h"
+#include "lib/base/num.h"
+#include "lib/queue/dir/disk/rates.h"
 
 static struct control page;
 static struct mono now;

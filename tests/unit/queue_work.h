@@ -6,12 +6,12 @@
 #ifndef TESTS_QUEUE_WORK_H
 #define TESTS_QUEUE_WORK_H
 
-#include "lib/clock.h"
-#include "lib/queue/queue.h"
 #include "queue_compare.h"
 #include "queue_shortcuts.h"
 #include "queue_twin.h"
 #include "tap.h"
+#include "lib/base/clock.h"
+#include "lib/queue/queue.h"
 
 #define BATCH		5
 #define BUSY_MAX	120	/* unfinished messages: push no more */

@@ -1,6 +1,6 @@
 /* quote: a real shell reads each quoted word back as it was. */
 
-#include "lib/quote.h"
+#include "lib/cli/quote.h"
 
 #include "tap.h"
 

@@ -15,9 +15,9 @@
 #include <fcntl.h>
 #include <malloc.h>
 
-#include "lib/log.h"
-#include "tests/unit/raft_sim/sim.h"
 #include "tap.h"
+#include "lib/service/log.h"
+#include "tests/unit/raft_sim/sim.h"
 
 #define SEEDS		1200
 #define STORY_SEEDS	8

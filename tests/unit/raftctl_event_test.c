@@ -1,9 +1,9 @@
 /* raftctl_event_test: what status -f makes of the samples that it gets. */
 
+#include "tap.h"
 #include "cmd/raftctl/monitor/entries.h"
 #include "cmd/raftctl/monitor/event.h"
-#include "lib/num.h"
-#include "tap.h"
+#include "lib/base/num.h"
 
 #define VOTERS		5
 #define TIME_LEN	(sizeof("00:00:00.000 ") - 1)

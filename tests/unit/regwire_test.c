@@ -2,9 +2,9 @@
 
 #include "cmd/cap-demo/store/regwire.h"
 
-#include "cmd/cap-demo/store/abd.h"
-#include "lib/crc.h"
 #include "tap.h"
+#include "cmd/cap-demo/store/abd.h"
+#include "lib/base/crc.h"
 
 static struct dvv entry;
 

@@ -3,7 +3,7 @@
  * that is FIXED, so no row may ever become that, or cease to be it.
  */
 
-#include "cmd/qpop/words/script.h"
+#include "cmd/qpop/command/script.h"
 
 #include "tap.h"
 

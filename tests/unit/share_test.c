@@ -3,7 +3,7 @@
  * of another user, and by users who belong to a group.
  */
 
-#include "lib/share.h"
+#include "lib/os/shared_file.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -14,8 +14,8 @@
 #include <fcntl.h>
 #include <grp.h>
 
-#include "lib/fsdur.h"
 #include "tap.h"
+#include "lib/os/durable_file.h"
 
 #define ALICE	61001
 #define BOB	61002

@@ -1,5 +1,6 @@
 /*
- * sink/reader.c: under -u, output is safe only once its reader has finished it.
+ * sink/unbuffered.c: under -u, output is safe only once its reader has finished
+ * it.
  *
  * Standard output is a real pipe, and the test is its reader.
  */
@@ -8,9 +9,9 @@
 
 #include <signal.h>
 
-#include "cmd/qpop/sink/sink.h"
-#include "lib/num.h"
 #include "tap.h"
+#include "cmd/qpop/sink/sink.h"
+#include "lib/base/num.h"
 
 /* After a signal, the reader must survive for about twice this time. */
 #define QUICK_NS	(100 * NUM_NS_PER_MS)

@@ -1,6 +1,6 @@
 /* sock: addresses of any length, stale sockets, and who may talk to us. */
 
-#include "lib/sock.h"
+#include "lib/os/sock.h"
 
 #include <sys/socket.h>
 

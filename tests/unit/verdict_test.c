@@ -5,9 +5,9 @@
 
 #include "cmd/cap-demo/judge/judge.h"
 
-#include "cmd/cap-demo/record/history.h"
-#include "lib/num.h"
 #include "tap.h"
+#include "cmd/cap-demo/record/history.h"
+#include "lib/base/num.h"
 
 #define MS		NUM_NS_PER_MS
 #define LOAD		(1000 * MS)	/* after a probe's first attempts */

@@ -15,10 +15,10 @@
 #include <fcntl.h>
 #include <signal.h>
 
-#include "lib/buf.h"
-#include "lib/crc.h"
-#include "lib/fsdur.h"
 #include "tap.h"
+#include "lib/base/buf.h"
+#include "lib/base/crc.h"
+#include "lib/os/durable_file.h"
 
 #define MAGIC		"waltest1"
 #define BODY_MAX	4096U

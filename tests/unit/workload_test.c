@@ -222,7 +222,7 @@ test_last_key_and_node(void)
 	is_uint(uptake->awaited_cnt, 0, "last: a write is");
 }
 
-/* workload/uptake.c: VAIN_WRITES_PER_NODE */
+/* workload/writable_keys.c: VAIN_WRITES_PER_NODE */
 static void
 test_stuck_key(void)
 {

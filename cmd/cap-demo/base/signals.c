@@ -5,7 +5,7 @@
 #include <err.h>
 #include <stdlib.h>
 
-#include "lib/exits.h"
+#include "lib/base/exits.h"
 
 volatile sig_atomic_t signal_caught;
 

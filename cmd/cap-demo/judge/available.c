@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "judge.h"
 #include "outage.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 /* A busy machine holds up any answer this long now and then. */
 #define STALL_NS	(250 * NUM_NS_PER_MS)

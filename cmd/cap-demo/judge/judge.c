@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
+#include "lib/base/exits.h"
 
 /* --- times --------------------------------------------------------------- */
 

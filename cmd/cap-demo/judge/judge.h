@@ -6,7 +6,7 @@
 #define CMD_CAP_DEMO_JUDGE_JUDGE_H
 
 #include "cmd/cap-demo/record/recording.h"
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 
 #define GUARANTEES	4		/* of sessions: RYW MR MW WFR */
 
@@ -81,7 +81,7 @@ void	judge(struct recording *r, struct results *res);
 /* Of sorted times; -1: there are none. */
 int64_t	judge_percentile(const int64_t *v, size_t cnt, unsigned int percent);
 
-/* --- order.c --------------------------------------------------------- */
+/* --- anomalies.c ----------------------------------------------------- */
 
 /* Times, the shortest first. */
 void	judge_sort(int64_t *v, size_t cnt);

@@ -1,7 +1,7 @@
 /* status: the exit status that the verdicts add up to. */
 
-#include "lib/exits.h"
 #include "judge.h"
+#include "lib/base/exits.h"
 
 /* Each level has its promise; and nothing may come of what was refused. */
 static int

@@ -11,8 +11,8 @@
 #include <err.h>
 #include <stdlib.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 const int64_t sweep_steps[PBS_STEPS] = { 1, 2, 5, 10, 20, 50, 100 };
 

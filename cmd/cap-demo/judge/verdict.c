@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
 #include "judge.h"
+#include "lib/base/exits.h"
 
 /* A node that answers no more has crashed, whatever the partition did.  Our own
  * replicas would not become equal then. */

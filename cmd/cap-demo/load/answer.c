@@ -3,8 +3,8 @@
 #include <err.h>
 #include <stdlib.h>
 
-#include "lib/exits.h"
 #include "inside.h"
+#include "lib/base/exits.h"
 
 /* Since when eventual clients know of a write that this read has returned. */
 static int64_t

@@ -1,7 +1,7 @@
 /* choice: the keys on our own replicas, and the next operation on them. */
 
-#include "lib/num.h"
 #include "inside.h"
+#include "lib/base/num.h"
 
 /*
  * After healing, clients only read until the replicas are equal, but no longer

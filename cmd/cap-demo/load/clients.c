@@ -3,9 +3,9 @@
 #include <err.h>
 #include <stdlib.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "inside.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define OPEN_MAX	65536U
 #define WATCH_NS	(10 * NUM_NS_PER_MS)

@@ -19,13 +19,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/cap-demo/base/signals.h"
-#include "lib/array.h"
-#include "lib/crc.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/proc/job.h"
 #include "load.h"
+#include "cmd/cap-demo/base/signals.h"
+#include "lib/base/array.h"
+#include "lib/base/crc.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/proc/job.h"
 
 #define RUNNING_MAX	64
 #define ARGS_MAX	64

@@ -4,10 +4,10 @@
 #include <errno.h>
 #include <poll.h>
 
-#include "cmd/cap-demo/base/signals.h"
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "inside.h"
+#include "cmd/cap-demo/base/signals.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 static void
 drop_connection(struct run *r, unsigned int node)

@@ -15,10 +15,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/progress.h"
-#include "lib/random.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/base/random.h"
+#include "lib/cli/progress.h"
 
 #define PROGRESS_NS	(250 * NUM_NS_PER_MS)
 #define LATE_NS		NUM_NS_PER_S	/* what falls due waits no longer */

@@ -6,7 +6,7 @@
 
 #include "cmd/cap-demo/net/net.h"
 #include "cmd/cap-demo/record/recording.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 struct run;
 

@@ -12,10 +12,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/array.h"
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "inside.h"
+#include "lib/base/array.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define GRACE_NS	(500 * NUM_NS_PER_MS)
 

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/num.h"
-#include "lib/progress.h"
 #include "load.h"
+#include "lib/base/num.h"
+#include "lib/cli/progress.h"
 
 #define SLOTS_MAX	56U
 #define LABELS_WIDTH	20U	/* A row has this much beside its slots. */

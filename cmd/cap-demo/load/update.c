@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
 #include "inside.h"
+#include "lib/base/exits.h"
 
 #define SET_MAX		4096U		/* bytes, at the end of the load */
 

@@ -11,9 +11,9 @@
 #include <stdlib.h>
 
 #include "cmd/cap-demo/base/signals.h"
-#include "lib/clock.h"
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define TELL_NS		(10 * NUM_NS_PER_S)
 #define HEAL_NS		NUM_NS_PER_S

@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
 #include "net.h"
 #include "status.h"
+#include "lib/base/exits.h"
 
 /* --- what the net tells -------------------------------------------------- */
 

@@ -13,10 +13,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/cap-demo/base/signals.h"
-#include "lib/exits.h"
-#include "lib/sock.h"
 #include "control.h"
+#include "cmd/cap-demo/base/signals.h"
+#include "lib/base/exits.h"
+#include "lib/os/sock.h"
 
 #define ARGS_MAX	24
 

@@ -2,11 +2,11 @@
 #ifndef CMD_CAP_DEMO_NET_NET_H
 #define CMD_CAP_DEMO_NET_NET_H
 
+#include "process.h"
 #include "cmd/cap-demo/base/options.h"
-#include "cmd/cap-demo/record/facts.h"
+#include "cmd/cap-demo/record/partition_facts.h"
 #include "cmd/cap-demo/store/conn.h"
 #include "lib/netctl/client.h"
-#include "process.h"
 
 struct net {
 	struct facts *facts;		/* set by the caller, filled here */

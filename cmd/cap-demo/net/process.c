@@ -14,9 +14,9 @@
 #include <unistd.h>
 
 #include "cmd/cap-demo/base/signals.h"
-#include "lib/clock.h"
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 #include "lib/proc/child.h"
 
 #define READY_NS	(20 * NUM_NS_PER_S)

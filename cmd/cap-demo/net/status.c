@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/cap-demo/base/member.h"
-#include "lib/array.h"
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "cmd/cap-demo/base/json_field.h"
+#include "lib/base/array.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define LONG_DELAY_NS	NUM_NS_PER_S
 

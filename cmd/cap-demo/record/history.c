@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/fsdur.h"
-#include "lib/num.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/os/durable_file.h"
 
 /* What failed in the middle is not what fclose(3) tells. */
 int

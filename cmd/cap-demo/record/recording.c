@@ -5,8 +5,8 @@
 #include <err.h>
 #include <stdlib.h>
 
-#include "lib/array.h"
-#include "lib/exits.h"
+#include "lib/base/array.h"
+#include "lib/base/exits.h"
 
 const char *const phase_names[] = { "before", "during", "moved", "after",
     "final" };

@@ -9,10 +9,10 @@
 #ifndef CMD_CAP_DEMO_RECORD_RECORDING_H
 #define CMD_CAP_DEMO_RECORD_RECORDING_H
 
+#include "partition_facts.h"
 #include "cmd/cap-demo/base/options.h"
 #include "cmd/cap-demo/store/abd.h"
 #include "cmd/cap-demo/store/regwire.h"
-#include "facts.h"
 
 /* MOVED: under the second partition of --amnesia. */
 enum phase { BEFORE, DURING, MOVED, AFTER, FINAL, PHASES };

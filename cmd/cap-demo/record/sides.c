@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
-#include "facts.h"
+#include "partition_facts.h"
+#include "lib/base/exits.h"
 
 /* cnt if it is not there. */
 static size_t

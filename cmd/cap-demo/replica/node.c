@@ -19,12 +19,12 @@
 #include <unistd.h>
 
 #include "cmd/cap-demo/base/signals.h"
-#include "lib/exits.h"
-#include "lib/fsdur.h"
-#include "lib/log.h"
-#include "lib/num.h"
-#include "lib/ready.h"
-#include "lib/sock.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/sock.h"
+#include "lib/service/log.h"
+#include "lib/service/ready.h"
 
 #define OUT_MAX		(8U << 20)	/* bytes that wait for one peer */
 #define PING_NS		(100 * NUM_NS_PER_MS)

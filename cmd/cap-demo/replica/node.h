@@ -7,7 +7,7 @@
 #include "cmd/cap-demo/store/conn.h"
 #include "cmd/cap-demo/store/hlc.h"
 #include "cmd/cap-demo/store/regstore.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 #define OPS_MAX		1024		/* operations at once */
 #define CONNS_MAX	512		/* that others made to us */

@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "node.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define WAIT_MS_MAX	86400000U
 

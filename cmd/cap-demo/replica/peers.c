@@ -2,10 +2,10 @@
 
 #include <err.h>
 
-#include "lib/exits.h"
-#include "lib/log.h"
-#include "lib/num.h"
 #include "node.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/service/log.h"
 
 #define DROP_MIN	(1U << 20)	/* from here on, messages get lost */
 #define SEEN_NS		(500 * NUM_NS_PER_MS)

@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-#include "lib/num.h"
 #include "fields.h"
 #include "show.h"
+#include "lib/base/num.h"
 
 #define BAR_WIDTH	38
 #define SHOWN_MAX	6U	/* So many delays fit on a screen. */

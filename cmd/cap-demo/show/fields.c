@@ -4,8 +4,8 @@
 
 #include <err.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define AT(noun, member)	offsetof(struct noun, member)
 

@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #include "cmd/cap-demo/judge/judge.h"
-#include "lib/json.h"
+#include "lib/json/json.h"
 
 /* Whose results have a column for it.  JSON has all fields, but those that are
  * OURS alone are null for another store. */

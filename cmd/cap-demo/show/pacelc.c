@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/num.h"
 #include "fields.h"
 #include "plot.h"
 #include "show.h"
+#include "lib/base/num.h"
 
 struct pacelc_row {
 	const char *name;

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "cmd/cap-demo/base/signals.h"
-#include "lib/exits.h"
+#include "lib/base/exits.h"
 #include "lib/proc/child.h"
 
 #define SVG_MAX		(8U << 20)	/* bytes of one plot */

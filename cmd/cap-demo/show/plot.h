@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 
 struct plot {				/* zeroed: nothing yet */
 	struct buf script;		/* axes and data */

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "fields.h"
 #include "plot.h"
 #include "show.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define SLOTS		48
 #define POINT_SLOTS	400	/* of time; each shows two reads at most */

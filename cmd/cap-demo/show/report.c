@@ -13,13 +13,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/cap-demo/base/signals.h"
-#include "cmd/cap-demo/record/history.h"
-#include "lib/exits.h"
-#include "lib/fsdur.h"
 #include "fields.h"
 #include "plot.h"
 #include "show.h"
+#include "cmd/cap-demo/base/signals.h"
+#include "cmd/cap-demo/record/history.h"
+#include "lib/base/exits.h"
+#include "lib/os/durable_file.h"
 
 /* Plots are drawn for a light page: for a dark one their lightness is turned,
  * and the hue stays. */

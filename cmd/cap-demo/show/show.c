@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "fields.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define WIDTH		80U
 

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
+#include "lib/base/exits.h"
 
 #define READ_MAX	65536
 #define IN_MAX		(REGWIRE_FRAME_MAX + 2 * READ_MAX)

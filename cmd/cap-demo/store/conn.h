@@ -9,8 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/buf.h"
 #include "regwire.h"
+#include "lib/base/buf.h"
 
 struct conn {
 	int fd;				/* -1: not connected */

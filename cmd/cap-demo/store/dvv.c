@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/buf.h"
-#include "lib/crc.h"
+#include "lib/base/buf.h"
+#include "lib/base/crc.h"
 
 void
 dvv_release(struct dvv *d)

@@ -19,11 +19,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/buf.h"
-#include "lib/crc.h"
-#include "lib/fsdur.h"
-#include "lib/share.h"
 #include "regwire.h"
+#include "lib/base/buf.h"
+#include "lib/base/crc.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/shared_file.h"
 
 #define LOG_NAME	"log"
 #define MAGIC		"capdemo1"

@@ -1,7 +1,7 @@
 /*
  * regstore: the keys of one replica, in memory and in one durable log.
  *
- * Source:  fsdur.h for what durable means.
+ * Source:  durable_file.h for what durable means.
  * Layout:  DIR/log: the 8 bytes "capdemo1", then records: u32 length of what
  *          follows the checksum, u32 crc_place(0, offset, length) ^ CRC-32C,
  *          u8 key length, key, entry as in cap-demo-wire(5).  The last record
@@ -13,7 +13,7 @@
  * Use:     changes are queued and become durable together in
  *          regstore_commit(); nothing may be acknowledged before that.
  * Errors:  -1 with errno: ENOMEM; EBADMSG not such a log; ENOENT DIR has been
- *          removed, moved or replaced; of fsdur.h.
+ *          removed, moved or replaced; of durable_file.h.
  *          After a failed commit the process must end: what is on the disk is
  *          unknown, and the next sync would not tell.
  */

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/crc.h"
+#include "lib/base/crc.h"
 
 #define VERSION_1	1
 #define HEADER		20		/* with the length */

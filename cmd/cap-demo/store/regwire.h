@@ -17,8 +17,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/buf.h"
 #include "dvv.h"
+#include "lib/base/buf.h"
 
 #define REGWIRE_FRAME_MAX	(2U << 20)	/* bytes after the length */
 #define REGWIRE_KEY_MAX		255		/* bytes */

@@ -6,7 +6,7 @@
 
 #include "cmd/lincheck/common/need.h"
 #include "cmd/lincheck/history/faults/experiment.h"
-#include "cmd/lincheck/judge/question.h"
+#include "cmd/lincheck/judge/dispatch.h"
 
 struct options {
 	struct hist_conf hist;

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "check.h"
-#include "lib/num.h"
-#include "lib/opt.h"
-#include "lib/quote.h"
+#include "lib/base/num.h"
+#include "lib/cli/opt.h"
+#include "lib/cli/quote.h"
 
 #define WAIT_DEFAULT	(60 * NUM_NS_PER_S)
 #define MEMORY_DEFAULT	(UINT64_C(1) << 30)

@@ -5,7 +5,7 @@
 #include <err.h>
 #include <stddef.h>
 
-#include "lib/exits.h"
+#include "lib/base/exits.h"
 
 /* End the program if a call has returned -1 for want of memory. */
 static inline void

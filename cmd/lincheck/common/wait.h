@@ -2,7 +2,7 @@
 #ifndef CMD_LINCHECK_COMMON_WAIT_H
 #define CMD_LINCHECK_COMMON_WAIT_H
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 #define LONG_WAIT_NS	(10 * NUM_NS_PER_S)
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "judges.h"
-#include "lib/exits.h"
+#include "lib/base/exits.h"
 
 int
 verdict_status(const struct verdict *verdict)

@@ -1,10 +1,10 @@
 /*
  * verdict: the answer to a question about a history, whichever judge gave it.
  *
- * Layout:  question.c chooses the judge, adopt.c translates its result, and
- *          verdict.c has what follows from the answer.  No file outside this
- *          folder writes a verdict.  The judges are order/ for objects, txn/
- *          for transactions, and rules/ for what needs no order.
+ * Layout:  dispatch.c chooses the judge, fill_verdict.c translates its result,
+ *          and verdict.c has what follows from the answer.  No file outside
+ *          this folder writes a verdict.  The judges are order/ for objects,
+ *          txn/ for transactions, and rules/ for what needs no order.
  */
 #ifndef CMD_LINCHECK_JUDGE_VERDICT_H
 #define CMD_LINCHECK_JUDGE_VERDICT_H

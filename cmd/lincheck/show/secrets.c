@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "cmd/lincheck/common/need.h"
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 
 #define BLANKS		" \t\n"
 #define SEPARATORS	BLANKS ";&|<>()"

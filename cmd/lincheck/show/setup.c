@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/lincheck/common/need.h"
 #include "inside.h"
-#include "lib/oneline.h"
 #include "secrets.h"
+#include "cmd/lincheck/common/need.h"
+#include "lib/cli/command_escape.h"
 
 static void
 write_command(const char *label, const char *command, FILE *out)

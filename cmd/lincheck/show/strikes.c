@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "inside.h"
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 #define VICTIMS_HEADING	"victims"
 #define UNDONE_INDENT	14		/* the width of the time */

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "inside.h"
-#include "lib/column.h"
+#include "lib/cli/column_escape.h"
 
 #define VALUE_MAX	60		/* bytes of a value that are shown */
 #define LOST_NAMED	20		/* lost items that are listed */

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "inside.h"
-#include "lib/utf8.h"
+#include "lib/base/utf8.h"
 
 /* XML has no control characters, and neither U+FFFE nor U+FFFF. */
 static bool

@@ -9,7 +9,7 @@
 #include <search.h>
 #include <stdlib.h>
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 struct kept_file {
 	dev_t device;

@@ -11,10 +11,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/array.h"
-#include "lib/clock.h"
-#include "lib/num.h"
 #include "change.h"
+#include "lib/base/array.h"
+#include "lib/base/clock.h"
+#include "lib/base/num.h"
 
 #define SETTLE_NS	(5 * NUM_NS_PER_S)
 #define SETTLE_REST_US	20

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/utf8.h"
 #include "tracked.h"
+#include "lib/base/utf8.h"
 
 void
 undo_abbreviate(char *text, const char *path, size_t text_len)

@@ -12,11 +12,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/partsim/disk/filter.h"
-#include "lib/exits.h"
-#include "lib/netctl/netctl.h"
-#include "lib/sock.h"
 #include "inside.h"
+#include "cmd/partsim/disk/filter.h"
+#include "lib/base/exits.h"
+#include "lib/netctl/netctl.h"
+#include "lib/os/sock.h"
 
 #define NEEDED	(1U << CAP_SYS_ADMIN | 1U << CAP_SYS_CHROOT | \
 		    1U << CAP_NET_ADMIN | 1U << CAP_NET_RAW)

@@ -13,12 +13,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/partsim/model/model.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/sock.h"
-#include "lib/syscalls.h"
 #include "inside.h"
+#include "cmd/partsim/model/model.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/base/syscalls.h"
+#include "lib/os/sock.h"
 
 /* An init outlasts the zombies of its host, whose parents may be stopped. */
 #define END_NS	(5 * NUM_NS_PER_S)

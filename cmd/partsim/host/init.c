@@ -15,13 +15,13 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "inside.h"
 #include "cmd/partsim/disk/intercept.h"
 #include "cmd/partsim/model/model.h"
-#include "lib/array.h"
-#include "lib/num.h"
-#include "lib/sock.h"
-#include "lib/syscalls.h"
-#include "inside.h"
+#include "lib/base/array.h"
+#include "lib/base/num.h"
+#include "lib/base/syscalls.h"
+#include "lib/os/sock.h"
 
 #define DYING_MS	2000	/* that a killed process is waited for */
 #define AWAIT_KILL_NS	(30 * NUM_NS_PER_S)

@@ -8,15 +8,16 @@
  *            ends its connections
  * enter.c    in "partsim exec"
  * error.c    in all of these: which step has failed
- * keeper.c   the messages between partsim and a keeper
+ * supervisor_protocol.c
+ *            the messages between partsim and a keeper
  */
 #ifndef CMD_PARTSIM_HOST_INSIDE_H
 #define CMD_PARTSIM_HOST_INSIDE_H
 
 #include <limits.h>
 
-#include "lib/pass.h"
 #include "host.h"
+#include "lib/os/fd_passing.h"
 
 #define CLIENT_NAME	"client.partsim"	/* no node's name has a dot */
 

@@ -17,9 +17,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/syscalls.h"
 #include "inside.h"
+#include "lib/base/exits.h"
+#include "lib/base/syscalls.h"
 
 #define PLAIN	(MS_NOSUID | MS_NODEV | MS_NOEXEC)
 #define SYSCTL	"/proc/sys/net/"

@@ -12,9 +12,9 @@
 #include <netinet/in.h>
 #include <stdlib.h>
 
-#include "cmd/partsim/model/diag.h"
-#include "lib/array.h"
 #include "inside.h"
+#include "cmd/partsim/model/diag.h"
+#include "lib/base/array.h"
 
 #define TIMER_TIME_WAIT	3	/* A value of idiag_timer. */
 

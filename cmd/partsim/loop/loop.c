@@ -15,8 +15,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/num.h"
-#include "lib/syscalls.h"
+#include "lib/base/num.h"
+#include "lib/base/syscalls.h"
 
 #define RUN_NS		(2 * NUM_NS_PER_MS)
 #define SPIN_NS		(50 * NUM_NS_PER_US)

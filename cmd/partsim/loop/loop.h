@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 struct net;
 

@@ -9,11 +9,11 @@
 
 #include <sys/types.h>
 
-#include "cmd/partsim/loop/loop.h"
-#include "lib/buf.h"
 #include "fault.h"
 #include "rand.h"
 #include "traffic.h"
+#include "cmd/partsim/loop/loop.h"
+#include "lib/base/buf.h"
 
 #define LINK_TIMERS	2		/* of one link */
 #define LINK_UNKNOWN	0U		/* index of the node "?" */
@@ -136,7 +136,7 @@ bool	link_unblocked(const struct net *n, const struct link *l);
 /* Does a fault of at least this mode block some traffic, or all?  l may be NULL. */
 bool	link_stopped(const struct link *l, enum netctl_mode least, bool all);
 
-/* made.c */
+/* owned_files.c */
 /* Remember what has just been made at path; remove it if it is still that. */
 void	made_at(struct made *m, const char *path);
 bool	made_stands(const struct made *m, const char *path);

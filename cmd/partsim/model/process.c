@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/proc/proc.h"
-#include "lib/syscalls.h"
 #include "model.h"
+#include "lib/base/syscalls.h"
+#include "lib/proc/proc.h"
 
 /*
  * Its number may be another's by now.  One that nobody has waited for still takes

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 #define DELAY_MAX_NS	((double)(INT64_C(3600) * NUM_NS_PER_S))
 

@@ -9,9 +9,9 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/sock.h"
 #include "inside.h"
+#include "lib/base/exits.h"
+#include "lib/os/sock.h"
 
 #define LINES_MAX	64U		/* of one source in a turn */
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
 #include "inside.h"
+#include "lib/base/exits.h"
 
 #define PENDING_MAX	(64U << 20)	/* bytes of answers not yet taken */
 

@@ -18,10 +18,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/partsim/verb/proxy/proxy.h"
-#include "lib/num.h"
-#include "lib/sock.h"
 #include "inside.h"
+#include "cmd/partsim/verb/proxy/proxy.h"
+#include "lib/base/num.h"
+#include "lib/os/sock.h"
 
 #define NET_TIMERS	2		/* chaos, scan */
 

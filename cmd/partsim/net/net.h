@@ -25,8 +25,8 @@
 
 #include "cmd/partsim/verb/hosts/hosts.h"
 #include "cmd/partsim/verb/state.h"
-#include "lib/buf.h"
-#include "lib/clock.h"
+#include "lib/base/buf.h"
+#include "lib/base/clock.h"
 
 #define LINK_BUFFER	(UINT64_C(4) << 20)	/* bytes of a directed link */
 #define LINK_TOTAL	(UINT64_C(32) << 20)	/* bytes the net holds */

@@ -13,10 +13,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/sock.h"
 #include "inside.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/os/sock.h"
 
 /* The loop allows one watch for a source, because an event may free it. */
 #define POLL_NS		(5 * NUM_NS_PER_MS)

@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
 #include "inside.h"
+#include "lib/base/exits.h"
 
 #define SCENARIO_MAX	(16U << 20)	/* bytes */
 

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "inside.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define PORT_POLL_NS	(25 * NUM_NS_PER_MS)
 

@@ -29,7 +29,7 @@ bool	tap_crowded(const struct tap *t);	/* many frames wait to be read */
 uint64_t tap_dropped(const struct tap *t);	/* since the last call */
 int	tap_send(const struct tap *t, unsigned int to, const struct packet *p);
 
-/* lane.c */
+/* link_queue.c */
 void	lane_take(struct net *n, struct link *l, const struct packet *p);
 void	lane_deliver_due(struct net *n, struct link *l);
 void	lane_free(struct net *n, struct link *l);

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cmd/partsim/record/record.h"
-#include "lib/num.h"
 #include "inside.h"
+#include "cmd/partsim/record/record.h"
+#include "lib/base/num.h"
 
 #define TURN_NS		NUM_NS_PER_MS	/* then verbs and timers have a turn */
 #define REST_US		200		/* between turns outside the loop */

@@ -3,8 +3,8 @@
  * of the model.
  *
  * tap.c reads a packet from the hub, ip.c reads its headers, and packet.c finds
- * its link.  lane.c applies the faults of the link, keeps the packet if it has
- * to wait, and has tap.c write it to the other host.
+ * its link.  link_queue.c applies the faults of the link, keeps the packet if
+ * it has to wait, and has tap.c write it to the other host.
  *
  * Errors:  0, or -1 with errno.
  */

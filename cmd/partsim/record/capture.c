@@ -1,7 +1,7 @@
 /* capture: Ethernet frames in a file, in the format of pcap-savefile(5). */
 
-#include "lib/num.h"
 #include "record.h"
+#include "lib/base/num.h"
 
 #define MAGIC		0xa1b2c3d4U	/* with times in microseconds */
 #define SNAPSHOT_LEN	262144U

@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/json.h"
-#include "lib/num.h"
 #include "record.h"
+#include "lib/base/num.h"
+#include "lib/json/json.h"
 
 static int
 json_text(struct buf *b, const char *text)

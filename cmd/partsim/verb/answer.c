@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
 #include "verb.h"
+#include "lib/base/exits.h"
 
 #define LATE_WARNINGS_MAX	10	/* "every" could repeat one for ever. */
 

@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "verb.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define CHAOS_MIN_NS	(500 * NUM_NS_PER_MS)
 #define CHAOS_MAX_NS	(2 * NUM_NS_PER_S)

@@ -2,8 +2,8 @@
 
 #include <inttypes.h>
 
-#include "lib/exits.h"
 #include "verb.h"
+#include "lib/base/exits.h"
 
 struct tally {
 	uint64_t carried, conns, effects, links, blocked, open, missing;

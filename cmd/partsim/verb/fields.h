@@ -7,7 +7,7 @@
 #ifndef CMD_PARTSIM_VERB_FIELDS_H
 #define CMD_PARTSIM_VERB_FIELDS_H
 
-#include "lib/json.h"
+#include "lib/json/json.h"
 
 struct answer;
 

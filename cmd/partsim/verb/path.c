@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/share.h"
 #include "verb.h"
+#include "lib/os/shared_file.h"
 
 char *
 net_path(const char *dir, const char *a, const char *b, const char *c,

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
 #include "verb.h"
+#include "lib/base/exits.h"
 
 static void
 sched_free(struct net *n, struct sched *s)

@@ -12,9 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/partsim/host/keeper.h"
-#include "lib/exits.h"
-#include "lib/sock.h"
+#include "cmd/partsim/host/supervisor_protocol.h"
+#include "lib/base/exits.h"
+#include "lib/os/sock.h"
 
 #define ANSWER_MS	30000	/* A keeper that takes longer is given up. */
 #define END_MS		2000	/* The net's end waits so long for a keeper. */

@@ -1,6 +1,6 @@
 /*
- * servers: the net's side of host/keeper.h.  A server is a command that the
- * net can run again, by way of its keeper.
+ * servers: the net's side of host/supervisor_protocol.h.  A server is a command
+ * that the net can run again, by way of its keeper.
  */
 #ifndef CMD_PARTSIM_VERB_SERVERS_H
 #define CMD_PARTSIM_VERB_SERVERS_H

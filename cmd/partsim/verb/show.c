@@ -2,8 +2,8 @@
 
 #include <inttypes.h>
 
-#include "lib/num.h"
 #include "verb.h"
+#include "lib/base/num.h"
 
 #define PARAMETER_LEN	32
 

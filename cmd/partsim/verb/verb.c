@@ -2,8 +2,8 @@
 
 #include <inttypes.h>
 
-#include "lib/exits.h"
 #include "verb.h"
+#include "lib/base/exits.h"
 
 /* --- verbs that are too small for a file ------------------------------- */
 

@@ -1,14 +1,15 @@
 /*
  * verb: what each verb does to the net, and its answer.
  *
- * verb.c     the table of verbs, and the small ones
- * set.c      faults are set and lifted; part.c partitions; shape.c their
- *            shapes; flap.c links that flap; chaos.c faults at random
- * signal.c   pause, resume, kill, restart; servers.c what "partsim start" runs
- * show.c     status and help; record.c the log; draw.c the diagram
- * fields.c   a line of the status, as text or JSON
- * answer.c   an answer being made; sets.c the nodes that a line names
- * sched.c    lines for later; condition.c what assert and wait ask for
+ * verb.c       the table of verbs, and the small ones
+ * set_fault.c  faults are set and lifted; partition.c partitions; shape.c their
+ *              shapes; flap.c links that flap; chaos.c faults at random
+ * signal.c     pause, resume, kill, restart
+ * servers.c    what "partsim start" runs
+ * show.c       status and help; record.c the log; diagram.c the diagram
+ * fields.c     a line of the status, as text or JSON
+ * answer.c     an answer being made; node_sets.c the nodes that a line names
+ * sched.c      lines for later; condition.c what assert and wait ask for
  *
  * These files reach connections, packets and processes only through
  * model/traffic.h.  proxy/ and hosts/ implement it, with their own verbs.
@@ -119,7 +120,7 @@ void	net_fail(struct net *n, int status, uint64_t line_no,
 /* Report on standard error the failure of a line that nobody waits for. */
 void	net_warn_late(struct net *n, const char *line, const char *why);
 
-/* sets.c */
+/* node_sets.c */
 int	set_nodes(struct net *n, const char *set, bool *in,
 	    struct answer *a);		/* in[NETCTL_NODES_MAX + 1] */
 typedef void (*pair_fn)(struct net *n, struct link *l, void *arg);
@@ -140,7 +141,7 @@ verb_handler verb_lift;			/* heal, clear, release */
 verb_handler verb_signal;		/* pause, resume, kill */
 verb_handler draw, log_show, show_help, show_status, verb_restart;
 
-/* part.c */
+/* partition.c */
 int	put_modifiers(struct buf *b, const struct netctl *c);	/* as given */
 
 /* signal.c */

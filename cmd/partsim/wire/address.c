@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/num.h"
 #include "wire.h"
+#include "lib/base/num.h"
 
 static int
 inet_parse(char *host, const char *port_text, struct address *a)

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/num.h"
 #include "wire.h"
+#include "lib/base/num.h"
 
 #define LINGER_NS	(5 * NUM_NS_PER_S)
 

@@ -11,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/num.h"
-#include "lib/sock.h"
 #include "wire.h"
+#include "lib/base/num.h"
+#include "lib/os/sock.h"
 
 #define REDIAL_NS	(2 * NUM_NS_PER_MS)	/* a full backlog */
 #define REDIALS_MAX	5			/* doublings of that */

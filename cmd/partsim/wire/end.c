@@ -15,8 +15,8 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 
-#include "lib/num.h"
 #include "wire.h"
+#include "lib/base/num.h"
 
 #define END_EVENTS	(EPOLLIN | EPOLLPRI | EPOLLRDHUP | EPOLLET)
 #define UNREAD_TURNS	64		/* more than a socket buffer holds */

@@ -9,8 +9,8 @@
 
 #include <stdlib.h>
 
-#include "lib/num.h"
 #include "wire.h"
+#include "lib/base/num.h"
 
 #define SWAP_NS		(20 * NUM_NS_PER_MS)	/* reorder waits so long */
 

@@ -10,9 +10,9 @@
 #include <signal.h>
 #include <string.h>
 
-#include "cmd/partsim/model/diag.h"
-#include "lib/sock.h"
 #include "wire.h"
+#include "cmd/partsim/model/diag.h"
+#include "lib/os/sock.h"
 
 static void
 split_address(const struct sockaddr_storage *sa, __be32 addr[4], __be16 *port)

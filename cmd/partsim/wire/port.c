@@ -13,9 +13,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/num.h"
-#include "lib/sock.h"
 #include "wire.h"
+#include "lib/base/num.h"
+#include "lib/os/sock.h"
 
 #define AGAIN_NS	(20 * NUM_NS_PER_MS)	/* after EMFILE */
 #define ACCEPTS_NS	NUM_NS_PER_MS

@@ -63,7 +63,7 @@ int	port_restore(struct net *n, struct port *p);
 bool	port_event(struct net *n, struct port *p);
 void	port_free(struct net *n, struct port *p);
 
-/* who.c */
+/* identify_caller.c */
 /*
  * -1: it could not be looked up for want of descriptors or memory.  Unless it
  * is NULL, *unreadable gets a process of a node that may not be examined, or 0.
@@ -72,7 +72,7 @@ int	who_calls(struct net *n, int fd, bool local, pid_t *unreadable);
 /* The node that this very process is registered for, or LINK_UNKNOWN. */
 unsigned int who_registered(const struct net *n, pid_t pid);
 
-/* direct.c */
+/* detect_bypass.c */
 /* Count the connections that bypass each link, and log new ones: their sum. */
 unsigned int direct_look(struct net *n);
 

@@ -10,8 +10,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "lib/num.h"
 #include "wire.h"
+#include "lib/base/num.h"
 
 #define SLICE_GAP_NS	(100 * NUM_NS_PER_US)
 #define STUCK_NS	(50 * NUM_NS_PER_MS)	/* a busy machine */

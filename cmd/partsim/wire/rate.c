@@ -8,8 +8,8 @@
  * while a flow could use it, whatever other faults do meanwhile.
  */
 
-#include "lib/num.h"
 #include "wire.h"
+#include "lib/base/num.h"
 
 #define BURST_NS	(10 * NUM_NS_PER_MS)	/* of unused time is kept */
 #define ROUNDS		200	/* a second, unless pieces would be too small */

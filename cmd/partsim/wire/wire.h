@@ -2,8 +2,8 @@
  * wire: the proxy, which carries streams over the links of the model.
  *
  * address.c, port.c   listening sockets; links.c those of a link
- * who.c      which node a caller of a shared listener is
- * direct.c   connections between nodes that go past the proxy
+ * identify_caller.c   which node a caller of a shared listener is
+ * detect_bypass.c     connections between nodes that go past the proxy
  * conn.c     callers are accepted; dial.c calls their destination; end.c reads
  *            and writes a socket; close.c ends a connection
  * pump.c     bytes through a connection; queue.c what waits in the net;

@@ -10,8 +10,8 @@
 
 #include <stdbool.h>
 
-#include "lib/clock.h"
-#include "lib/opt.h"
+#include "lib/base/clock.h"
+#include "lib/cli/opt.h"
 #include "lib/queue/queue.h"
 
 /* --- nameless.c ---------------------------------------------------------- */

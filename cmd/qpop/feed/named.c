@@ -11,11 +11,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/num.h"
-#include "lib/qpipe/partner.h"
+#include "feed.h"
+#include "lib/base/num.h"
+#include "lib/qpipe/peer_process.h"
 #include "lib/qpipe/presence.h"
 #include "lib/queue/admin.h"
-#include "feed.h"
 
 #define PAUSE_MS	2
 

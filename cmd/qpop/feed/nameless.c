@@ -1,4 +1,4 @@
-/* nameless: qpop's side of "qpush | qpop"; see lib/qpipe/meeting.h. */
+/* nameless: qpop's side of "qpush | qpop"; see lib/qpipe/handshake.h. */
 
 #include <sys/socket.h>
 
@@ -9,10 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/qpop/io/results.h"
-#include "lib/exits.h"
-#include "lib/qpipe/meeting.h"
 #include "feed.h"
+#include "cmd/qpop/io/results.h"
+#include "lib/base/exits.h"
+#include "lib/qpipe/handshake.h"
 
 #define NO_STATUS	(-1)
 

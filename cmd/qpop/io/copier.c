@@ -23,9 +23,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/pass.h"
 #include "events.h"
+#include "lib/base/exits.h"
+#include "lib/os/fd_passing.h"
 
 #define CHUNK_SIZE	(64U << 10)
 #define SOCKET_TYPE	(SOCK_SEQPACKET | SOCK_CLOEXEC)

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
-#include "lib/progress.h"
+#include "lib/cli/progress.h"
+#include "lib/os/durable_file.h"
 
 #define CHUNK_SIZE	((off_t)16 << 10)
 #define KEPT_SIZE	((off_t)1 << 20)

@@ -13,7 +13,7 @@
 
 #include <stdbool.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 int	events_open(void);
 void	events_close(void);

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/num.h"
-#include "lib/progress.h"
+#include "lib/base/num.h"
+#include "lib/cli/progress.h"
 
 #define DRAW_GAP_NS	NUM_NS_PER_S
 #define SAMPLES_MAX	16U

@@ -1,6 +1,6 @@
 /*
  * meter: the text of the progress line, which shows how the jobs go.
- * lib/progress.h says when it is due, and draws it.
+ * lib/cli/progress.h says when it is due, and draws it.
  */
 #ifndef CMD_QPOP_IO_METER_H
 #define CMD_QPOP_IO_METER_H
@@ -12,7 +12,7 @@ struct meter_counts {
 	uint64_t done;
 	uint64_t running;
 	uint64_t failed;	/* They are dead, or wait for a retry. */
-	uint64_t left;		/* They wait in the queue or in order.h. */
+	uint64_t left;		/* In the queue or in the reorder buffer. */
 };
 
 void	meter_start(void);

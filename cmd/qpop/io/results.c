@@ -18,12 +18,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/fsdur.h"
-#include "lib/num.h"
-#include "lib/share.h"
 #include "copier.h"
 #include "events.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/shared_file.h"
 
 #define OWNER_FILE	"queue"
 #define STATUS_FILE	"status"

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
 #include "events.h"
+#include "lib/os/durable_file.h"
 
 #define MEMORY_MAX	4096U
 #define CHUNK_SIZE	(64U << 10)

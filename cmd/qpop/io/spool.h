@@ -14,7 +14,7 @@
 
 #include <stdbool.h>
 
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 
 struct spool {
 	int pipe_fd;		/* The reading end, or -1. */

@@ -14,11 +14,11 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "cmd/qpop/outlook.h"
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "signals.h"
 #include "writer.h"
+#include "cmd/qpop/more_output.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 /* A claim that follows the speed of the writes has this many bytes. */
 #define CLAIM_MIN	(4U << 10)

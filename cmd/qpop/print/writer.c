@@ -10,9 +10,9 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "lib/array.h"
-#include "lib/exits.h"
 #include "signals.h"
+#include "lib/base/array.h"
+#include "lib/base/exits.h"
 
 #define DIRECT_MIN	(64U << 10)	/* Such a payload is not copied. */
 

@@ -13,7 +13,7 @@
 #ifndef CMD_QPOP_PRINT_WRITER_H
 #define CMD_QPOP_PRINT_WRITER_H
 
-#include "form.h"
+#include "format.h"
 #include "window.h"
 
 struct writer {

@@ -10,11 +10,11 @@
 #include <unistd.h>
 
 #include "cmd/qpop/io/meter.h"
-#include "cmd/qpop/missing.h"
-#include "lib/progress.h"
-#include "lib/qcli/say.h"
+#include "cmd/qpop/missing_results.h"
+#include "cmd/qpop/run/slot/spawn.h"
+#include "lib/cli/progress.h"
+#include "lib/qcli/diagnostics.h"
 #include "lib/queue/admin.h"
-#include "spawn.h"
 
 /* Can the jobs' output reach the terminal without passing through qpop? */
 static bool
@@ -176,7 +176,7 @@ report_summary(const struct supply *supply, bool halted)
 			explain_count(source->consumer);
 			continue;
 		}
-		if (options->keep_order)	/* missing.h reports. */
+		if (options->keep_order)	/* missing_results.h reports. */
 			continue;
 		queue_warn_dead(options->path, options->group_name,
 		    source->tally.dead);

@@ -2,8 +2,8 @@
 #ifndef CMD_QPOP_RUN_REPORT_H
 #define CMD_QPOP_RUN_REPORT_H
 
-#include "order.h"
-#include "supply.h"
+#include "cmd/qpop/run/delivery/input_queues.h"
+#include "cmd/qpop/run/output/reorder_buffer.h"
 
 /* Enable the progress line, unless the jobs' output could mix with it. */
 void	report_begin(const struct options *options);

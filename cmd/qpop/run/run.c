@@ -13,15 +13,15 @@
 #include <signal.h>
 #include <stdlib.h>
 
-#include "cmd/qpop/io/events.h"
-#include "cmd/qpop/outlook.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/progress.h"
-#include "outcome.h"
 #include "report.h"
-#include "slot.h"
-#include "snoozers.h"
+#include "cmd/qpop/io/events.h"
+#include "cmd/qpop/more_output.h"
+#include "cmd/qpop/run/delivery/retry_policy.h"
+#include "cmd/qpop/run/slot/slot.h"
+#include "cmd/qpop/run/slot/snooze_listener.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/progress.h"
 
 #define INSPECT_GAP_NS		(NUM_NS_PER_S / 10)
 #define IDLE_INSPECT_GAP_NS	NUM_NS_PER_S

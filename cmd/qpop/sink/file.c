@@ -13,8 +13,8 @@
 #include <unistd.h>
 
 #include "inside.h"
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 /* After a crash, --into runs at most about this many jobs again. */
 #define INTO_UNCOMMITTED_MAX	1000U

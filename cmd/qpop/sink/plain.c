@@ -8,9 +8,9 @@
 #include <err.h>
 #include <time.h>
 
-#include "gauge.h"
 #include "inside.h"
-#include "lib/num.h"
+#include "read_position.h"
+#include "lib/base/num.h"
 
 #define SLOW_NS			(200 * NUM_NS_PER_MS)
 #define LOOK_GAP_FIRST_NS	INT64_C(50000)

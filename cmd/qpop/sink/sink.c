@@ -14,9 +14,9 @@
 #include <unistd.h>
 
 #include "inside.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "tail.h"
+#include "partial_write.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 /* XFS, for one, refuses writes before it shows no room at all. */
 #define FULL_DISK_ROOM	(64U << 10)

@@ -8,7 +8,7 @@
  * that output is safe, or that it is broken.  Output is safe
  *
  *	in a pipe or terminal	once it is written		plain.c
- *	in a pipe, with -u	once the reader reads on	reader.c
+ *	in a pipe, with -u	once the reader reads on	unbuffered.c
  *	in a regular file	after a sync			file.c
  *	in the file of --into	after a commit			file.c, into/
  *	in a pipe to qpush	once qpush has stored it	qpush.c, chain/
@@ -29,7 +29,7 @@
 
 #include "cmd/qpop/sink/chain/chain.h"
 #include "cmd/qpop/sink/into/into.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 /* Output with this mark is safe already. */
 #define SINK_SAFE_MARK	UINT64_C(0)

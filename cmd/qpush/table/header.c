@@ -7,8 +7,8 @@
 #include <string.h>
 #include <wctype.h>
 
+#include "lib/base/utf8.h"
 #include "lib/field/cell.h"
-#include "lib/utf8.h"
 
 enum likeness { DIFFERENT, SAME_BUT_CASE, SAME };
 

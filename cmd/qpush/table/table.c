@@ -16,7 +16,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 #define USUAL_SEPARATORS	",;\t"
 #define NAME_SEPARATOR		"give the separator after the column's name, " \

@@ -11,10 +11,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/buf.h"
-#include "lib/field/cell.h"
-#include "lib/frame.h"
 #include "header.h"
+#include "lib/base/buf.h"
+#include "lib/cli/frame.h"
+#include "lib/field/cell.h"
 
 #define TABLE_LEADING_MAX	30	/* The header is among so many rows. */
 #define TABLE_SAMPLE_MAX	200

@@ -12,9 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/column.h"
-#include "lib/exits.h"
 #include "signals.h"
+#include "lib/base/exits.h"
+#include "lib/cli/column_escape.h"
 
 const struct opt_set *ctl_set;
 

@@ -4,10 +4,10 @@
 
 #include <hiredis.h>
 
-#include "lib/buf.h"
-#include "lib/json.h"
-#include "lib/opt.h"
 #include "options.h"
+#include "lib/base/buf.h"
+#include "lib/cli/opt.h"
+#include "lib/json/json.h"
 
 _Noreturn void	ctl_stdout_failed(void);
 extern const struct opt_set	*ctl_set;	/* the verb's, for ctl_usage() */
@@ -16,7 +16,7 @@ _Noreturn void	ctl_usage(const char *why);
 void	ctl_check_operands(int argc, char *const argv[], int min, int max);
 void	ctl_must(int rc);		/* not 0: out of memory, and the end */
 void	ctl_record(const struct options *opt, const struct buf *record);
-/* Add a column of a line, see column.h; exact in every other framing. */
+/* Add a column of a line, see column_escape.h; exact in every other framing. */
 void	ctl_column(const struct options *opt, struct buf *line,
     const redisReply *r, bool last);
 void	ctl_flush(void);

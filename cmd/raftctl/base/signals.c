@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
+#include "lib/base/exits.h"
 
 #define NAP_NS		20000000
 

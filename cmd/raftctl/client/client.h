@@ -7,10 +7,10 @@
 #ifndef CMD_RAFTCTL_CLIENT_CLIENT_H
 #define CMD_RAFTCTL_CLIENT_CLIENT_H
 
+#include "message.h"
 #include "cmd/raftctl/base/options.h"
-#include "lib/clock.h"
-#include "lib/raft/cluster.h"
-#include "words.h"
+#include "lib/base/clock.h"
+#include "lib/raft/cluster_file.h"
 
 #define CLIENT_TRY_NS	INT64_C(2000000000)	/* for the answer of one node */
 #define CTL_SOON_NS	INT64_C(2000000000)	/* before the end: no warning */

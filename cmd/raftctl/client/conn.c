@@ -12,9 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "greeting.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define HEAD_START_NS	(200 * NUM_NS_PER_MS)
 #define LEARN_NS	(2 * NUM_NS_PER_S)

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 #define REFRESH_NS	(50 * NUM_NS_PER_MS)	/* then known places are used */
 

@@ -4,8 +4,8 @@
 
 #include <poll.h>
 
-#include "lib/clock.h"
-#include "lib/raft/names.h"
+#include "lib/base/clock.h"
+#include "lib/raft/dns_cache.h"
 
 enum dial_state { DIAL_RESOLVING, DIAL_CONNECTING, DIAL_DONE, DIAL_FAILED };
 

@@ -12,12 +12,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/quote.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/quote.h"
+#include "lib/os/sock.h"
 #include "lib/raft/hello.h"
 #include "lib/raft/password.h"
-#include "lib/sock.h"
 
 #define TCP_STEP_NS	NUM_NS_PER_S
 

@@ -55,7 +55,7 @@ struct client {
 	size_t leaderless;	/* looks in a row that found no leader */
 };
 
-/* door.c */
+/* endpoint.c */
 void	door_find_all(struct client *c);
 /* Read c->keys again, if possible; false with errno if there are none. */
 bool	door_read_keys(struct client *c);

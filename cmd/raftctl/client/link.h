@@ -7,9 +7,9 @@
 #ifndef CMD_RAFTCTL_CLIENT_LINK_H
 #define CMD_RAFTCTL_CLIENT_LINK_H
 
-#include "lib/clock.h"
+#include "message.h"
+#include "lib/base/clock.h"
 #include "lib/raft/tls.h"
-#include "words.h"
 
 enum link_state { LINK_GOOD, LINK_SILENT, LINK_CLOSED, LINK_BAD_TLS };
 

@@ -14,9 +14,9 @@
 #include <unistd.h>
 
 #include "cmd/raftctl/base/options.h"
-#include "lib/exits.h"
-#include "lib/fsdur.h"
-#include "lib/sock.h"
+#include "lib/base/exits.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/sock.h"
 
 static int
 by_number(const void *a, const void *b)

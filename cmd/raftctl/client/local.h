@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "lib/raft/cluster.h"
+#include "lib/raft/cluster_file.h"
 
 #define CTL_NODES_MAX	1000	/* directories, also of former members */
 

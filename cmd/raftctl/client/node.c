@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/num.h"
 #include "inside.h"
+#include "lib/base/num.h"
 
 #define DOOR_NS		NUM_NS_PER_S	/* for the node in between */
 #define RELAY_NS_MAX	(3600 * NUM_NS_PER_S)	/* that node refuses more */

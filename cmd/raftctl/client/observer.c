@@ -18,10 +18,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "inside.h"
 #include "retry.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define ANSWER_NS	NUM_NS_PER_S
 #define PAUSE_MS	25

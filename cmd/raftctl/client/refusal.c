@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/exits.h"
 #include "inside.h"
+#include "lib/base/exits.h"
 
 void
 refusal_note(struct client *c, int status, const char *fmt, ...)

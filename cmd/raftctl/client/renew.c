@@ -10,8 +10,8 @@
 
 #include <poll.h>
 
-#include "lib/num.h"
 #include "inside.h"
+#include "lib/base/num.h"
 
 /* Send the request to the next node that can be reached. */
 static void

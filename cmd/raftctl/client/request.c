@@ -10,11 +10,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "cmd/raftctl/base/signals.h"
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "inside.h"
 #include "retry.h"
+#include "cmd/raftctl/base/signals.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 /* A session lasts an hour. */
 #define REPEAT_NS	(NUM_NS_PER_S * 60 * 55)

@@ -9,9 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/raftctl/base/signals.h"
-#include "lib/num.h"
 #include "inside.h"
+#include "cmd/raftctl/base/signals.h"
+#include "lib/base/num.h"
 
 #define FAIR_NS		(NUM_NS_PER_S / 2)
 #define LONG_REQUEST	32768		/* bytes: 0.25 s at 1 Mbit/s */

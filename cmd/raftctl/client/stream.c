@@ -3,11 +3,11 @@
 #include <err.h>
 #include <string.h>
 
-#include "cmd/raftctl/base/signals.h"
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "inside.h"
 #include "retry.h"
+#include "cmd/raftctl/base/signals.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define BLOCK_NS	INT64_C(3000000000)	/* until a node is given up */
 

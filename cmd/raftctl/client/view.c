@@ -7,11 +7,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "inside.h"
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/base/signals.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "inside.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define LOOK_NS		(NUM_NS_PER_S / 2)
 

@@ -11,14 +11,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "verbs.h"
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/client/client.h"
 #include "cmd/raftctl/client/local.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/sock.h"
-#include "verbs.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/os/sock.h"
 
 /* n1=tcp:HOST:PORT ... */
 static void

@@ -10,10 +10,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "verbs.h"
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/client/client.h"
-#include "lib/exits.h"
-#include "verbs.h"
+#include "lib/base/exits.h"
 
 #define NAME_LEN	32
 #define TRIES_MIN	3	/* A read may outlast -W, and still succeed. */

@@ -10,14 +10,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "new_node_dir.h"
+#include "verbs.h"
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/client/client.h"
 #include "cmd/raftctl/client/local.h"
-#include "lib/exits.h"
-#include "lib/sock.h"
-#include "directory.h"
-#include "verbs.h"
+#include "lib/base/exits.h"
+#include "lib/os/sock.h"
 
 /* --- the list ------------------------------------------------------------ */
 

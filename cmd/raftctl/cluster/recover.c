@@ -24,12 +24,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "verbs.h"
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/client/local.h"
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 #include "lib/proc/child.h"
-#include "verbs.h"
 
 #define VOTERS_LEN	(CLUSTER_NODES_MAX * (CLUSTER_ADDRESS_MAX + 16))
 

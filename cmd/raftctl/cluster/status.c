@@ -8,16 +8,16 @@
 #include <string.h>
 #include <time.h>
 
+#include "metrics.h"
+#include "verbs.h"
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/client/client.h"
 #include "cmd/raftctl/client/view.h"
 #include "cmd/raftctl/monitor/monitor.h"
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/os/sock.h"
 #include "lib/raft/limits.h"
-#include "lib/sock.h"
-#include "metrics.h"
-#include "verbs.h"
 
 #define SILENT_MS	2000		/* the leader no longer hears a node */
 #define HANGS_MS	5000		/* a disk that has ended no write */

@@ -4,12 +4,12 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "verbs.h"
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/client/client.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "verbs.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define LOOK_NS		(NUM_NS_PER_S / 2)
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
+#include "lib/base/exits.h"
 
 char *
 backup_copy_bytes(const void *data, size_t len)

@@ -10,12 +10,12 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cmd/raftctl/base/out.h"
-#include "cmd/raftctl/client/client.h"
-#include "lib/exits.h"
-#include "lib/json.h"
 #include "backup.h"
 #include "data.h"
+#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/client/client.h"
+#include "lib/base/exits.h"
+#include "lib/json/json.h"
 
 #define PAGE		"1000"
 #define LOOK_MS		"1000"

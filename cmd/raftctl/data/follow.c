@@ -17,13 +17,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "data.h"
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/client/client.h"
-#include "lib/exits.h"
-#include "lib/fsdur.h"
+#include "lib/base/exits.h"
+#include "lib/cli/quote.h"
+#include "lib/os/durable_file.h"
 #include "lib/proc/job.h"
-#include "lib/quote.h"
-#include "data.h"
 
 #define PAGE		1000
 

@@ -8,15 +8,15 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "caller.h"
+#include "data.h"
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/client/client.h"
-#include "lib/buf.h"
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/buf.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 #include "lib/raft/limits.h"
-#include "caller.h"
-#include "data.h"
 
 #define DEL_MAX		500		/* keys in one request */
 

@@ -8,16 +8,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "backup.h"
+#include "data.h"
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/client/client.h"
-#include "lib/buf.h"
-#include "lib/exits.h"
-#include "lib/frame.h"
-#include "lib/json.h"
+#include "lib/base/buf.h"
+#include "lib/base/exits.h"
+#include "lib/cli/frame.h"
+#include "lib/json/json.h"
 #include "lib/raft/limits.h"
-#include "backup.h"
-#include "data.h"
 
 #define BATCH_BYTES	262144		/* written at once */
 #define READ_SIZE	65536

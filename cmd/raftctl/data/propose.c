@@ -17,16 +17,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "data.h"
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/client/client.h"
-#include "lib/buf.h"
+#include "lib/base/buf.h"
+#include "lib/base/exits.h"
 #include "lib/chain/confirm.h"
-#include "lib/chain/ledger.h"
+#include "lib/chain/confirmed_offset.h"
 #include "lib/chain/rescue.h"
-#include "lib/exits.h"
 #include "lib/raft/limits.h"
-#include "data.h"
 
 #define BATCH_CNT	500
 #define BATCH_BYTES	262144

@@ -4,12 +4,12 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "data.h"
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/client/client.h"
-#include "lib/buf.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "data.h"
+#include "lib/base/buf.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define BLOCK_MS	1000
 

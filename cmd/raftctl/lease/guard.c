@@ -33,8 +33,8 @@
 #include <unistd.h>
 
 #include "cmd/raftctl/base/signals.h"
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 #include "lib/proc/child.h"
 
 #define SWEEP_NS	NUM_NS_PER_S	/* TERM to KILL, after the command */

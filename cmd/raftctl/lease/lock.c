@@ -14,13 +14,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "guard.h"
+#include "observe.h"
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/client/retry.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "guard.h"
-#include "observe.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define SLICE_MS	300		/* one look at the line */
 #define WITHDRAW_NS	(2 * NUM_NS_PER_S)

@@ -12,7 +12,7 @@
 #include <poll.h>
 
 #include "cmd/raftctl/base/out.h"
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 #define BLOCK_MS	"1000"
 #define POLL_MS		200

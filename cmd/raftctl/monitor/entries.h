@@ -5,7 +5,7 @@
 #ifndef CMD_RAFTCTL_MONITOR_ENTRIES_H
 #define CMD_RAFTCTL_MONITOR_ENTRIES_H
 
-#include "board.h"
+#include "samples.h"
 
 #define ENTRIES_ROW_MAX	512
 

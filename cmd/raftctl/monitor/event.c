@@ -12,7 +12,7 @@
 #include <time.h>
 
 #include "cmd/raftctl/base/out.h"
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 #define COMMIT_GAP_NS	NUM_NS_PER_S	/* between reports of one node's log */
 

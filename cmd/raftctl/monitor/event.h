@@ -2,7 +2,7 @@
 #ifndef CMD_RAFTCTL_MONITOR_EVENT_H
 #define CMD_RAFTCTL_MONITOR_EVENT_H
 
-#include "board.h"
+#include "samples.h"
 
 #define EVENTS_KEPT	64
 #define EVENT_TEXT_MAX	512

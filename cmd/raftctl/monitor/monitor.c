@@ -13,11 +13,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cmd/raftctl/base/out.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/progress.h"
 #include "screen.h"
+#include "cmd/raftctl/base/out.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/progress.h"
 
 #define FRAME_NS	(100 * NUM_NS_PER_MS)
 

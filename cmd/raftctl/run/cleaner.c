@@ -15,10 +15,10 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "cmd/raftctl/base/signals.h"
-#include "lib/exits.h"
-#include "lib/proc/child.h"
 #include "inside.h"
+#include "cmd/raftctl/base/signals.h"
+#include "lib/base/exits.h"
+#include "lib/proc/child.h"
 
 #define MARK_FD_MIN	10	/* Scripts redirect the lower descriptors. */
 #define KILL_ROUNDS	250

@@ -15,7 +15,7 @@ struct home {
 	bool is_temporary;
 };
 
-/* home.c */
+/* work_dir.c */
 /* Make the directory, or check that run made it.  NULL: a temporary one. */
 void	home_open(struct home *home, const char *dir);
 /* Wait until the net has ended, and remove all.  This only warns of errors. */

@@ -19,17 +19,17 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "inside.h"
 #include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/client/client.h"
 #include "cmd/raftctl/client/local.h"
 #include "cmd/raftctl/cluster/verbs.h"
-#include "lib/exits.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 #include "lib/netctl/client.h"
-#include "lib/num.h"
+#include "lib/os/sock.h"
 #include "lib/proc/child.h"
-#include "lib/sock.h"
-#include "inside.h"
 
 #define NODES_DEFAULT		3
 #define ELECTION_DEFAULT_NS	(300 * NUM_NS_PER_MS)

@@ -10,11 +10,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/proc/job.h"
-#include "lib/raft/cluster.h"
 #include "inside.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/proc/job.h"
+#include "lib/raft/cluster_file.h"
 
 #define GRACE_NS	(5 * NUM_NS_PER_S)
 

@@ -3,7 +3,7 @@
  * raftctl-run(1).
  *
  * run.c      the steps in their order, and the command
- * home.c     the cluster's directory
+ * work_dir.c the cluster's directory
  * nodes.c    the net and the nodes, by way of partsim and raftnode
  * cleaner.c  a process that cleans up, even after kill -9
  *

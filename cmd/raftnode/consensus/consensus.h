@@ -16,10 +16,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/buf.h"
-#include "lib/raft/cluster.h"
-#include "lib/raft/limits.h"
 #include "host.h"
+#include "lib/base/buf.h"
+#include "lib/raft/cluster_file.h"
+#include "lib/raft/limits.h"
 
 #define CONSENSUS_SWEEP_MS	1000
 #define CONSENSUS_HOLD_MS	1

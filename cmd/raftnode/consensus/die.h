@@ -4,8 +4,8 @@
 
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/log.h"
+#include "lib/base/exits.h"
+#include "lib/service/log.h"
 
 static inline _Noreturn void
 node_die(int status, const char *why)

@@ -10,8 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/clock.h"
-#include "lib/raft/cluster.h"
+#include "lib/base/clock.h"
+#include "lib/raft/cluster_file.h"
 
 #define CONSENSUS_SEGMENT	(4U << 20)	/* libraft's log grows by so much */
 

@@ -262,7 +262,7 @@ void	backlog_hear(struct consensus *c, struct peer *p,
 bool	backlog_is_catching_up(const struct consensus *c, uint64_t id);
 bool	backlog_is_needed(struct consensus *c);	/* Must the snapshot wait? */
 
-/* flight.c: flight_trim() takes out the entries that were already sent. */
+/* inflight.c: flight_trim() takes out the entries that were already sent. */
 void	flight_trim(struct flight *flight, struct raft_append_entries *message,
 	    raft_index match);
 void	flight_add(struct flight *flight,
@@ -273,7 +273,7 @@ bool	flight_reaches(const struct flight *flight, raft_term term,
 void	flight_forget(struct flight *flight);
 void	flight_answered(struct flight *flight, bool rejected);
 
-/* guard.c */
+/* libraft_private.c */
 bool	guard_layout(struct raft *r, raft_index loaded);
 void	guard_restore_commit(struct raft *r);
 raft_term	guard_term(const struct raft *r, raft_index index);
@@ -290,13 +290,13 @@ bool	guard_change_dropped(struct raft *r);
 bool	guard_members_fit(struct raft *r);
 int	guard_started(struct raft *r);
 
-/* terms.c: before and after libraft gets a message. */
+/* log_tail.c: before and after libraft gets a message. */
 struct consensus_drop	terms_foresee_drop(struct consensus *c,
 			    const struct raft_message *message);
 void	terms_confirm_drop(struct consensus *c,
 	    const struct consensus_drop *drop);
 
-/* last.c */
+/* log_end_file.c */
 void	last_open(struct consensus *c);
 void	last_loaded(struct consensus *c, uint64_t end, uint64_t term, uint64_t vote);
 void	last_voted(struct consensus *c, uint64_t term, uint64_t vote);
@@ -318,7 +318,7 @@ struct loaded {
 	size_t cnt;
 };
 
-/* compare.c */
+/* divergence.c */
 void	compare_applied(struct consensus *c, uint64_t index);
 void	compare_restored(struct consensus *c, uint64_t index);
 void	compare_fetched(struct consensus *c, const struct fsm *f, uint64_t applied);
@@ -337,12 +337,12 @@ void	store_turn(struct consensus *c);
 void	send_wrap(struct consensus *c, struct raft_io *io);
 void	send_turn(struct consensus *c);
 
-/* give.c */
+/* receive.c */
 void	give_wrap(struct raft_io *io);
 void	give_message(struct consensus *c, struct raft_message *message);
 void	give_header(struct consensus *c, const struct raft_message *message);
 
-/* fetch.c */
+/* install_snapshot.c */
 void	fetch_offer(struct consensus *c, struct raft_message *m);
 struct fsm	*fetch_take(struct consensus *c, uint64_t index);
 void	fetch_turn(struct consensus *c);
@@ -355,7 +355,7 @@ uint64_t	snapshot_applied(struct consensus *c);
 void	snapshot_turn(struct consensus *c);
 void	snapshot_stop(struct consensus *c);
 
-/* confirm.c */
+/* read_index.c */
 void	confirm_answered(struct consensus *c, uint64_t from, int64_t number);
 void	confirm_turn(struct consensus *c);
 void	confirm_end(struct consensus *c);
@@ -366,7 +366,7 @@ void	confirm_end(struct consensus *c);
 void	transfer_request(struct consensus *c, const struct consensus_change *q);
 void	transfer_turn(struct consensus *c);
 
-/* change.c */
+/* member_change.c */
 void	change_answered(struct consensus *c, int64_t level);
 void	change_turn(struct consensus *c);
 void	change_sweep(struct consensus *c);

@@ -1,7 +1,7 @@
 /* record: the 48 bytes that libraft stores and sends as a snapshot; raft-wire(5). */
 
-#include "lib/crc.h"
 #include "inside.h"
+#include "lib/base/crc.h"
 
 #define RECORD_MAGIC	UINT32_C(0x31505352)	/* "RSP1" */
 

@@ -1,7 +1,7 @@
 /*
  * store: libraft's log on the disk, watched.  Any error ends the node, because libraft
  * would go on or try again in silence; a full disk is waited for.  The time that a write
- * takes is measured, and where the log ends is noted (last.c).
+ * takes is measured, and where the log ends is noted (log_end_file.c).
  */
 
 #include <assert.h>

@@ -26,12 +26,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
-#include "lib/log.h"
-#include "lib/num.h"
-#include "lib/share.h"
 #include "inside.h"
 #include "segment.h"
+#include "lib/base/num.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/shared_file.h"
+#include "lib/service/log.h"
 
 /* Read the whole file into the empty buffer.  Returns 0 or -1. */
 static int

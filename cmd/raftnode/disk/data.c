@@ -3,7 +3,7 @@
  * mark that is made once, before the first start is noted in the cluster file.
  * A node that has started and finds no mark has lost its log: it may have
  * voted, and must not do so again.
- * Nor if it has lost the end of it: consensus/last.c.
+ * Nor if it has lost the end of it: consensus/log_end_file.c.
  */
 
 #include <sys/file.h>
@@ -20,13 +20,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/buf.h"
-#include "lib/exits.h"
-#include "lib/fsdur.h"
-#include "lib/log.h"
-#include "lib/quote.h"
-#include "lib/share.h"
 #include "inside.h"
+#include "lib/base/buf.h"
+#include "lib/base/exits.h"
+#include "lib/cli/quote.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/shared_file.h"
+#include "lib/service/log.h"
 
 void
 data_own(void *arg)

@@ -5,9 +5,9 @@
 #include <raft.h>
 #include <raft/uv.h>
 
-#include "lib/fsdur.h"
-#include "lib/share.h"
 #include "inside.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/shared_file.h"
 
 static const char *const notes[NOTES] = { "last", "joining" };
 static struct raft_io io;

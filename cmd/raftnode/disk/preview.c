@@ -16,9 +16,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/fsdur.h"
 #include "inside.h"
+#include "lib/base/exits.h"
+#include "lib/os/durable_file.h"
 
 #define PREVIEW	"preview"
 

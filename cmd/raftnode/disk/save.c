@@ -18,10 +18,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/fsdur.h"
-#include "lib/log.h"
 #include "inside.h"
+#include "lib/base/exits.h"
+#include "lib/os/durable_file.h"
+#include "lib/service/log.h"
 
 #define NICE		10
 #define TRIM_MAX	(UINT64_C(64) << 20)	/* a bigger heap takes long to look at */

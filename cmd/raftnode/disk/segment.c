@@ -5,7 +5,7 @@
 #include <isa-l/crc.h>
 #include <stdint.h>
 
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 
 #define FORMAT_LEN	8
 #define CHECKSUMS_LEN	8	/* of the headers, and of the data */

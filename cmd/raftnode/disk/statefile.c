@@ -15,9 +15,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/fsdur.h"
 #include "inside.h"
+#include "lib/base/exits.h"
+#include "lib/os/durable_file.h"
 
 #define NAME_LEN	32
 

@@ -17,9 +17,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/log.h"
 #include "inside.h"
+#include "lib/base/exits.h"
+#include "lib/service/log.h"
 
 static const char *const told[] = {
 	"start election", "start pre-election", "convert to ", "step down",

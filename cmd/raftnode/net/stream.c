@@ -18,10 +18,10 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "cmd/raftnode/consensus/die.h"
-#include "lib/raft/names.h"
-#include "lib/sock.h"
 #include "trust.h"
+#include "cmd/raftnode/consensus/die.h"
+#include "lib/os/sock.h"
+#include "lib/raft/dns_cache.h"
 
 #define READ_SIZE	65536
 #define READS_MAX	32		/* before other streams have their turn */

@@ -9,10 +9,10 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "lib/clock.h"
-#include "lib/exits.h"
-#include "lib/log.h"
-#include "lib/raft/cluster.h"
+#include "lib/base/clock.h"
+#include "lib/base/exits.h"
+#include "lib/raft/cluster_file.h"
+#include "lib/service/log.h"
 
 #define QUIET_NS	INT64_C(10000000000)
 #define CAUSES_MAX	32	/* that are logged in that time */

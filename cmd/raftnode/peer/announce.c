@@ -9,8 +9,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/exits.h"
 #include "inside.h"
+#include "lib/base/exits.h"
 
 #define SILENT_MS	1000
 #define PATIENCE	3		/* seconds, for an answer */

@@ -2,8 +2,8 @@
  * call: connections to other nodes: one is made, greets, asks, hears answers in
  * the order of its questions, and hangs up.  Requests on their way to the
  * leader (serve/forward.c), the questions of consensus (ask.c) and the
- * state for a node that is far behind (copy.c) go this way.  The first message
- * tells who calls and what for: the hello of raft-wire(5).
+ * state for a node that is far behind (snapshot_transfer.c) go this way.  The
+ * first message tells who calls and what for: the hello of raft-wire(5).
  *
  * With --links a node is reached through DIR/nME/to/nK; else at its address of
  * TCP, if it has one, or through DIR/nK/raft.
@@ -15,10 +15,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/raft/names.h"
-#include "lib/sock.h"
 #include "inside.h"
+#include "lib/base/exits.h"
+#include "lib/os/sock.h"
+#include "lib/raft/dns_cache.h"
 
 #define ANSWER_MAX	(UINT64_C(256) << 20)
 

@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-#include "lib/buf.h"
-#include "lib/raft/cluster.h"
+#include "lib/base/buf.h"
+#include "lib/raft/cluster_file.h"
 
 #define ENTRIES_MAX	2048U
 #define INDEX_MAX	(UINT64_C(1) << 56)	/* of terms and indexes */

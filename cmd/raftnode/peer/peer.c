@@ -9,10 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/log.h"
-#include "lib/sock.h"
 #include "inside.h"
+#include "lib/base/exits.h"
+#include "lib/os/sock.h"
+#include "lib/service/log.h"
 
 #define GUESTS_MAX	64
 

@@ -10,10 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
-#include "lib/log.h"
 #include "inside.h"
 #include "message.h"
+#include "lib/base/exits.h"
+#include "lib/service/log.h"
 
 #define SENDERS_MAX	128
 

@@ -13,10 +13,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/log.h"
-#include "lib/sock.h"
 #include "serve.h"
+#include "lib/base/exits.h"
+#include "lib/os/sock.h"
+#include "lib/service/log.h"
 
 #define KEEP_SIZE	((size_t)262144)	/* an empty buffer of more is freed */
 #define OUT_SLOW	(UINT64_C(1) << 20)	/* unwritten: read no more */

@@ -1,6 +1,6 @@
 /*
  * eval: EVAL, EVALSHA and SCRIPT at the client's node, which remembers scripts by their
- * SHA-1.  The leader always gets the text; job.c runs it.
+ * SHA-1.  The leader always gets the text; script_txn.c runs it.
  */
 
 #include <sha1.h>

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "lib/exits.h"
 #include "serve.h"
+#include "lib/base/exits.h"
 
 /* Libraries choose their commands by it; ours behave as in that version. */
 #define REDIS_VERSION	"7.0.0"

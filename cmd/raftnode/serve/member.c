@@ -8,8 +8,8 @@
 
 #include <string.h>
 
-#include "lib/sock.h"
 #include "serve.h"
+#include "lib/os/sock.h"
 
 #define ERRANDS_MAX	16
 #define KNOCK_MS	2000

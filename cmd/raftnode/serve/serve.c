@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "lib/random.h"
+#include "lib/base/random.h"
 
 static void
 on_restored(void *arg)

@@ -3,17 +3,18 @@
  * only those that are declared above them here.
  *
  * A SET of a client, from file to file:
- *   conn.c       reads it and keeps a slot for its answer, in order
- *   cmd.c        finds its row, checks the role, and sees that it is a write
- *   forward.c    passes it on to the leader, or holds it until there is one
- *   round.c      at the leader, puts it into the next entry; serve_turn() submits that
- *                once the one before is committed
- *   consensus/   stores and sends the entry, and hears of its commit
- *   state/       applies it; round.c fills the slot
+ *   conn.c          reads it and keeps a slot for its answer, in order
+ *   dispatch.c      finds its row, checks the role, and sees that it is a write
+ *   forward.c       passes it on to the leader, or holds it until there is one
+ *   group_commit.c  at the leader, puts it into the next entry; serve_turn()
+ *                   submits that once the one before is committed
+ *   consensus/      stores and sends the entry, and learns of its commit
+ *   state/          applies it; group_commit.c fills the slot
  * A GET waits in the same round, which needs only a confirmation if it has no writes.
- * A request that waits for a change or a lock is parked: park.c.
+ * A request that waits for a change or a lock is parked: blocked.c.
  * A transaction is collected by multi.c, and then takes the way of a SET.  A script takes
- * it from eval.c as far as the leader, where job.c makes a transaction of it.
+ * it from eval.c as far as the leader, where script_txn.c makes a transaction
+ * of it.
  */
 #ifndef CMD_RAFTNODE_SERVE_SERVE_H
 #define CMD_RAFTNODE_SERVE_SERVE_H
@@ -101,7 +102,8 @@ struct slot {
 	struct conn *conn;	/* NULL: it is gone */
 	bool soon, done;
 	bool write;		/* its request may change the state */
-	bool in_line;		/* its request only keeps a place; see round.c */
+	/* Its request only keeps a place; see group_commit.c. */
+	bool in_line;
 	bool resp3;		/* its reply comes in version 2, and leaves in 3 */
 	struct buf reply;
 	uint64_t ticket;	/* of a detached slot; otherwise 0 */
@@ -186,7 +188,7 @@ struct waiting_read {
 	size_t at, argc;	/* in round.args */
 };
 
-/* What goes through the log together; see round.c. */
+/* What goes through the log together; see group_commit.c. */
 struct round {
 	struct fsm_batch batch;
 	struct slot **writes;
@@ -231,7 +233,7 @@ struct node {
 	int64_t clock_base, boot_base;	/* the cluster clock, and when */
 	uv_timer_t sweep_timer;
 	struct forwarder *forwarder;	/* private to forward.c */
-	struct jobs *jobs;		/* private to job.c */
+	struct jobs *jobs;		/* private to script_txn.c */
 
 	/* rounds */
 	struct round rounds[2];
@@ -329,7 +331,7 @@ bool	access_reload(struct node *n);
 bool	access_log_in(struct conn *c, const struct resp_arg *argv, size_t argc);
 bool	access_allows(struct conn *c, const struct command *command);
 
-/* --- round.c ------------------------------------------------------------- */
+/* --- group_commit.c ------------------------------------------------------ */
 
 void	round_init(struct node *n, struct consensus_user *user);
 void	round_add(struct node *n, const struct request *q, bool write);
@@ -339,12 +341,12 @@ bool	round_busy(const struct node *n);	/* is any request unanswered? */
 void	round_submit(struct node *n);
 void	round_due(struct node *n);
 
-/* --- park.c -------------------------------------------------------------- */
+/* --- blocked.c ----------------------------------------------------------- */
 
 void	park_add(struct node *n, const struct request *q);
 void	park_look(struct node *n);	/* something was applied */
 
-/* --- relay.c: what other nodes say, for a client ------------------------- */
+/* --- node_query.c: what other nodes say, for a client -------------------- */
 
 void	relay_add(struct node *n, struct conn *c, uint64_t to, uint64_t ms,
 	    const struct buf *command);
@@ -387,7 +389,7 @@ int	runner_start(struct runner *r);		/* unless it is there; -1 with errno */
 void	runner_flush(struct runner *r);
 void	runner_stop(struct runner *r);		/* if it is there; calls ended */
 
-/* --- job.c: scripts at the leader ---------------------------------------- */
+/* --- script_txn.c: scripts at the leader --------------------------------- */
 
 void	job_init(struct node *n);
 void	job_add(struct node *n, const struct request *q);	/* EVAL */
@@ -452,7 +454,7 @@ void	sentinel_info(const struct node *n, struct buf *out);
 void	sentinel_turn(struct node *n);
 void	sentinel_sweep(struct node *n);
 
-/* --- cmd.c --------------------------------------------------------------- */
+/* --- dispatch.c ---------------------------------------------------------- */
 
 extern const struct command node_commands[];
 

@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/log.h"
 #include "serve.h"
+#include "lib/service/log.h"
 
 #define ROUNDS_MAX	4		/* a second each, of looking for room */
 

@@ -1,7 +1,7 @@
 /*
  * command: the row that says all that is known of a command before it runs.
  * The rows for the state are in command.c.  Those for a connection or a node
- * are in serve/cmd.c.  CONTRIBUTING.md has the steps for adding one.
+ * are in serve/dispatch.c.  CONTRIBUTING.md has the steps for adding one.
  */
 #ifndef CMD_RAFTNODE_STATE_COMMAND_H
 #define CMD_RAFTNODE_STATE_COMMAND_H

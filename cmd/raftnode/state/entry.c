@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "lib/crc.h"
 #include "inside.h"
+#include "lib/base/crc.h"
 
 #define ENTRY_MAGIC	UINT32_C(0x31424652)	/* "RFB1", of level 0 */
 #define ENTRY_LEVEL	UINT32_C(0x01000000)	/* "RFB2" of level 1 ... */

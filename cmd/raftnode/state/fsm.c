@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "lib/crc.h"
 #include "inside.h"
+#include "lib/base/crc.h"
 
 static const struct fsm_limits defaults = {
 	.state_bytes = FSM_STATE_MAX,

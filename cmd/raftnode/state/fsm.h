@@ -20,9 +20,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/buf.h"
-#include "lib/raft/limits.h"
 #include "command.h"
+#include "lib/base/buf.h"
+#include "lib/raft/limits.h"
 
 /*
  * What entries mean may change from release to release.  A cluster is at a

@@ -8,9 +8,9 @@
 #include <sys/queue.h>
 #include <sys/tree.h>
 
-#include "lib/buf.h"
 #include "fsm.h"
 #include "resp.h"
+#include "lib/base/buf.h"
 
 /* tree.h's functions, of which a file needs some; cppcheck finds no tree.h. */
 #define TREE(name, type, field, cmp) RB_GENERATE_INTERNAL(name, type, field, \
@@ -177,7 +177,7 @@ bool	entry_open(const void *entry, size_t len, struct entry *e,
 	    struct entry_command *c);
 bool	entry_next(struct entry *e, struct entry_command *c);
 
-/* lead.c */
+/* entry_origin.c */
 void	lead_applied(struct fsm *f, uint64_t origin);
 
 /* key.c */
@@ -246,7 +246,7 @@ void	session_expire(struct fsm *f);
 void	session_free_all(struct fsm *f);
 void	session_moved(struct fsm *f);	/* *f was copied from elsewhere */
 
-/* spell.c */
+/* rewrite.c */
 rewrite_fn	spell_date_option, spell_setex, spell_getset, spell_expireat,
 		spell_unlink;
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/crc.h"
 #include "inside.h"
+#include "lib/base/crc.h"
 
 #define FOUND_CNT	65536
 #define FOUND_FROM	8	/* keys; fewer are found quickly enough */

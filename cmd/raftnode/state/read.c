@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/crc.h"
 #include "inside.h"
+#include "lib/base/crc.h"
 
 #define LIST_MAX	1000		/* keys in one reply of LIST */
 #define LIST_BYTES	(UINT64_C(4) << 20)

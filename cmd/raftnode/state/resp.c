@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 #define LINE_MAX_	32		/* of a *N or $N line */
 #define EMPTY_ARG_LEN	6		/* "$0" and twice CRLF */

@@ -20,7 +20,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 
 #define RESP_ARGS_MAX	1024		/* arguments of one request */
 #define RESP_INLINE_MAX	65536		/* bytes of an inline request */

@@ -9,9 +9,9 @@
 #include <fcntl.h>
 #include <string.h>
 
-#include "lib/crc.h"
-#include "lib/fsdur.h"
 #include "inside.h"
+#include "lib/base/crc.h"
+#include "lib/os/durable_file.h"
 
 #define SNAP_MAGIC	UINT32_C(0x31534652)	/* "RFS1" */
 #define SNAP_HEAD	120

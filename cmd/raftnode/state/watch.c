@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/array.h"
 #include "inside.h"
+#include "lib/base/array.h"
 
 struct absence {
 	struct resp_arg key;

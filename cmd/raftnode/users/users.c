@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/array.h"
+#include "lib/base/array.h"
 #include "lib/raft/password.h"
 
 #define BLANKS		" \t\r"

@@ -11,10 +11,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/buf.h"
-#include "lib/crc.h"
-#include "lib/fsdur.h"
 #include "inside.h"
+#include "lib/base/buf.h"
+#include "lib/base/crc.h"
+#include "lib/os/durable_file.h"
 
 #define VERSION_1	1U
 

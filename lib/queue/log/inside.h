@@ -14,7 +14,7 @@ wal_is_locked(const struct wal *w)
 	return lock_is_held(w->lock, w->lock_append);
 }
 
-/* --- words.c: a word of struct wal_words, paired with its complement --- */
+/* --- shared_offsets.c: each value is paired with its complement --- */
 
 uint64_t pair_get(const _Atomic uint64_t *word);
 void	pair_put(_Atomic uint64_t *word, uint64_t v);

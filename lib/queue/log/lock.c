@@ -17,7 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
+#include "lib/os/durable_file.h"
 
 #define STEP_NS_MIN	20000
 #define STEP_NS_MAX	1000000

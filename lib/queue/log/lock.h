@@ -23,7 +23,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 #define LOCK_MAX	4		/* locks in one file */
 

@@ -17,10 +17,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/array.h"
-#include "lib/buf.h"
-#include "lib/crc.h"
-#include "lib/fsdur.h"
+#include "lib/base/array.h"
+#include "lib/base/buf.h"
+#include "lib/base/crc.h"
+#include "lib/os/durable_file.h"
 
 #define WINDOW_JUMP	(4U << 10)
 #define WINDOW_MIN	(64U << 10)

@@ -19,8 +19,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
 #include "inside.h"
+#include "lib/os/durable_file.h"
 
 /*
  * The first whole batch header at or after pos, searched 8 bytes at a time;

@@ -13,10 +13,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/clock.h"
-#include "lib/fsdur.h"
-#include "lib/share.h"
 #include "inside.h"
+#include "lib/base/clock.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/shared_file.h"
 
 #define SPARE_MIN	(32U << 10)
 #define COPY_STEP	(UINT64_C(1) << 20)

@@ -20,9 +20,9 @@
 #include <errno.h>
 #include <fcntl.h>
 
-#include "lib/crc.h"
-#include "lib/fsdur.h"
 #include "inside.h"
+#include "lib/base/crc.h"
+#include "lib/os/durable_file.h"
 
 #define BESIDE_NS	INT64_C(500000000)	/* then do not rely on others */
 #define MUCH		(256U << 10)

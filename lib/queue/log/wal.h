@@ -32,9 +32,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "lib/clock.h"
 #include "lock.h"
-#include "shelf.h"
+#include "table_cache.h"
+#include "lib/base/clock.h"
 
 #define WAL_HEAD_SIZE	64U		/* segment header, bytes */
 #define WAL_BATCH_SIZE	48U		/* batch header, bytes */
@@ -97,7 +97,7 @@ typedef int (*wal_verify)(const struct wal *w, const unsigned char *body,
 struct wal {
 	int dirfd;			/* the caller's */
 	mode_t mode;			/* of new files */
-	gid_t gid;			/* of new files, see share.h */
+	gid_t gid;			/* of new files, see shared_file.h */
 	const char *magic;		/* 8 bytes: the kind of log */
 	unsigned char id[16];		/* of the queue, in every header */
 	uint64_t seed;			/* for crc_place, from magic and id */

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 #define PAUSE_FIRST_NS	(10 * NUM_NS_PER_MS)
 #define PAUSE_MAX_NS	(NUM_NS_PER_S / 2)

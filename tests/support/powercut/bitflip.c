@@ -33,10 +33,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
 #include "cutmodel.h"
 #include "scenario.h"
 #include "trial.h"
+#include "lib/base/exits.h"
 
 #define SMALL	2048U		/* every bit of files up to this size */
 #define TAILS	4

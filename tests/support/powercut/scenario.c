@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/exits.h"
 #include "cutmodel.h"
+#include "lib/base/exits.h"
 
 #define PAR_MAX		8
 #define LIMIT_MS	20000

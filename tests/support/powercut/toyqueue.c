@@ -31,7 +31,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
+#include "lib/base/exits.h"
 
 #define HEAD	16		/* bytes before a record: sum, length, key, seq */
 #define BIG	(1 << 22)

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/array.h"
+#include "lib/base/array.h"
 
 struct event {
 	int64_t at;

@@ -2,8 +2,8 @@
 
 #include <sys/param.h>
 
-#include "lib/crc.h"
 #include "sim.h"
+#include "lib/base/crc.h"
 
 static uint64_t leaders[INDEX_MAX];	/* by term */
 static bool outlived[INDEX_MAX];	/* it led beside a later leader */

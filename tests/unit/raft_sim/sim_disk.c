@@ -6,9 +6,9 @@
 
 #include <string.h>
 
-#include "lib/array.h"
-#include "tests/unit/fsm_bytes.h"
 #include "sim.h"
+#include "lib/base/array.h"
+#include "tests/unit/fsm_bytes.h"
 
 struct op {
 	STAILQ_ENTRY(op) entry;

@@ -6,8 +6,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/log.h"
 #include "sim.h"
+#include "lib/service/log.h"
 
 static jmp_buf death;
 

@@ -15,8 +15,8 @@
 #include <string.h>
 
 #include "cmd/lincheck/common/need.h"
-#include "lib/array.h"
-#include "lib/json.h"
+#include "lib/base/array.h"
+#include "lib/json/json.h"
 #include "lib/netctl/client.h"
 
 /* The sum of two times of a log must not overflow. */

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "cmd/lincheck/common/need.h"
-#include "lib/array.h"
+#include "lib/base/array.h"
+#include "lib/base/num.h"
 #include "lib/netctl/change.h"
-#include "lib/num.h"
 
 #define NODES_MAX	(NETCTL_NODES_MAX + 1)	/* One of them is "?". */
 #define CHAOS_SUFFIX	" chaos"

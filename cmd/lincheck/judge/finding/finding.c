@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/array.h"
+#include "lib/base/array.h"
 
 #define VALUE_MAX	40		/* bytes of a value within a sentence */
 #define WHOLE_MAX	100		/* and within an operation */

@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "cmd/lincheck/history/op.h"
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 
 #define FINDING_LINE_MAX 400		/* bytes; enough for four values */
 

@@ -18,7 +18,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "lib/array.h"
+#include "lib/base/array.h"
 
 #define DONE		(1U << 31)	/* the entry is that of a component */
 #define VERTICES_MAX	(1U << 29)

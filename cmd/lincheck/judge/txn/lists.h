@@ -63,7 +63,7 @@ int	lists_parse(struct lists *l, struct finding *f);
 int	lists_order(struct lists *l, struct finding *f);
 void	lists_release(struct lists *l);
 
-/* evidence.c: was any append acknowledged, or any item read? */
+/* missing_appends.c: was any append acknowledged, or any item read? */
 bool	lists_were_written(const struct lists *l);
 
 /* Add the acknowledged appends that a later, last read of their key lacks. */

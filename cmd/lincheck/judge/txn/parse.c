@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/array.h"
 #include "lists.h"
+#include "lib/base/array.h"
 
 #define BLANKS		" \t\r\n"
 #define NO_STEP		"a part of a transaction is neither \"r key\" nor " \

@@ -12,8 +12,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "explain.h"
 #include "graph.h"
-#include "words.h"
 
 #define SHORTEN_MAX	10000000	/* edges tried for a shorter cycle */
 

@@ -7,7 +7,7 @@
  *          transactions are known.  Each level forbids some flaws of single
  *          reads, and some kinds of cycle.
  * Layout:  parse.c and lists.c fill struct lists; graph.c walks it; unread.c
- *          orders appends that nobody read; txn.c has the levels; words.c
+ *          orders appends that nobody read; txn.c has the levels; explain.c
  *          explains.
  * Cost:    finding out whether there is a cycle takes linear time.  The levels
  *          that forbid only some cycles search within those found, until the
@@ -21,7 +21,7 @@
 #include <stdbool.h>
 
 #include "cmd/lincheck/judge/finding/finding.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 enum txn_level {			/* none implies a later one */
 	TXN_READ_UNCOMMITTED, TXN_READ_COMMITTED, TXN_MONOTONIC,

@@ -10,8 +10,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "lib/array.h"
 #include "graph.h"
+#include "lib/base/array.h"
 
 #define PAIRS_MAX	(1U << 20)
 

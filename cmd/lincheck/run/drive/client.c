@@ -13,8 +13,8 @@
 #include <unistd.h>
 
 #include "answer.h"
-#include "lib/exits.h"
-#include "lib/num.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define ANSWER_FD	3
 #define GRACE_NS	NUM_NS_PER_S	/* between TERM and KILL */

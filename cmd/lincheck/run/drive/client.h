@@ -7,7 +7,7 @@
 #define CMD_LINCHECK_RUN_DRIVE_CLIENT_H
 
 #include "cmd/lincheck/run/workload/request.h"
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 #include "lib/proc/job.h"
 
 #define CLIENT_NODE_MARK	"{node}"

@@ -15,9 +15,9 @@
 #include <xxhash.h>
 
 #include "cmd/lincheck/common/wait.h"
-#include "lib/exits.h"
-#include "lib/progress.h"
-#include "lib/ready.h"
+#include "lib/base/exits.h"
+#include "lib/cli/progress.h"
+#include "lib/service/ready.h"
 
 #define TICK_NS		(100 * NUM_NS_PER_MS)	/* for flushes and progress */
 #define HINT_NS		(10 * NUM_NS_PER_S)	/* without any success */

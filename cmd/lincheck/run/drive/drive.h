@@ -5,16 +5,16 @@
  * operation, until no seat has any left.
  *
  * Layout:  drive.c decides when each seat acts, workload/ what it asks.
- *          seat.c follows one operation, by way of client.c and answer.c, and
- *          gives its outcome to recorder.c and tally.c.  final.c repeats the
- *          final reads.
+ *          client_slot.c follows one operation, by way of client.c and
+ *          answer.c, and gives its outcome to recorder.c and tally.c.  final.c
+ *          repeats the final reads.
  * Errors:  are printed, and end the run after all clients have been ended.
  */
 #ifndef CMD_LINCHECK_RUN_DRIVE_DRIVE_H
 #define CMD_LINCHECK_RUN_DRIVE_DRIVE_H
 
-#include "lib/num.h"
-#include "seat.h"
+#include "client_slot.h"
+#include "lib/base/num.h"
 
 #define DRIVE_NODES_MAX		NODE_SET_MAX
 #define DRIVE_CLIENTS_MAX	256

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "cmd/lincheck/common/need.h"
-#include "lib/fsdur.h"
-#include "lib/json.h"
+#include "lib/json/json.h"
+#include "lib/os/durable_file.h"
 
 #define QUERY_NS	(10 * NUM_NS_PER_S)
 

@@ -4,9 +4,9 @@
 
 #include <netinet/in.h>
 
+#include "lib/base/num.h"
 #include "lib/netctl/client.h"
 #include "lib/netctl/netctl.h"
-#include "lib/num.h"
 
 /* A restart may take the net half of this. */
 #define NET_REPLY_NS	(60 * NUM_NS_PER_S)

@@ -16,9 +16,9 @@
 #include <unistd.h>
 
 #include "cmd/lincheck/history/hist.h"
-#include "lib/exits.h"
-#include "lib/fsdur.h"
-#include "lib/num.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/os/durable_file.h"
 
 #define PIECE_LEN	65536	/* A long result is escaped in pieces. */
 #define QUOTE_MAX	200	/* bytes of a wrong answer in the log */

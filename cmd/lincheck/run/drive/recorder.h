@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 #include "answer.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 struct recorder {
 	char *history_path, *log_path;

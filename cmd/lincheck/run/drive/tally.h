@@ -4,7 +4,7 @@
 
 #include "cmd/lincheck/common/nodes.h"
 #include "cmd/lincheck/history/op.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 struct tally {
 	struct mono since;

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "diagnose.h"
+#include "inject.h"
 #include "cmd/lincheck/common/need.h"
-#include "servers.h"
-#include "strike.h"
 
 #define ROUNDS_MAX	3
 #define LONE_CUTS	3		/* power cuts of a single node */

@@ -1,17 +1,17 @@
 /*
  * nemesis: make the faults of a run by plan; see lincheck-nemesis(7).
  *
- * Layout:  nemesis.c has the plan, strike.c makes one fault, watch.c waits for
+ * Layout:  nemesis.c has the plan, inject.c makes one fault, watch.c waits for
  *          what the store does, and cluster.c talks to partsim.  All are
  *          plain sequences: whenever they wait, they keep the load going.
- *          servers.c explains a store that does not recover.
+ *          diagnose.c explains a store that does not recover.
  */
 #ifndef CMD_LINCHECK_RUN_NEMESIS_NEMESIS_H
 #define CMD_LINCHECK_RUN_NEMESIS_NEMESIS_H
 
+#include "diagnose.h"
 #include "cmd/lincheck/history/faults/experiment.h"
 #include "cmd/lincheck/run/drive/final.h"
-#include "servers.h"
 
 #define NEMESIS_NAMES	"isolate, pause, kill, powercut, stale or all"
 
@@ -41,7 +41,7 @@ void	nemesis_close(struct nemesis *nemesis);	/* NULL is allowed. */
 struct final_plan nemesis_attack(struct nemesis *nemesis, struct drive *drive,
 	    void (*after_strike)(void *arg), void *arg);
 
-/* Say what became of the servers since the last fault; see servers.h. */
+/* Say what became of the servers since the last fault; see diagnose.h. */
 struct servers_text nemesis_describe_servers(const struct nemesis *nemesis,
 	    uint64_t suspects);
 

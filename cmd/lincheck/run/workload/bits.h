@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 
 /* Returns false if the bit was set already.  Ends the program on ENOMEM. */
 bool	bits_set(struct buf *bits, uint64_t index);

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/lincheck/common/need.h"
 #include "inside.h"
-#include "lib/random.h"
+#include "cmd/lincheck/common/need.h"
+#include "lib/base/random.h"
 
 struct workload *
 workload_open(const struct workload_plan *plan)

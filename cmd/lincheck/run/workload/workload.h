@@ -4,8 +4,8 @@
  *
  * Layout:  table.h lists the workloads, and each has a file that fills in a
  *          type.h.  workload.c does what is the same for all of them:
- *          coverage.c knows which nodes serve which keys, and uptake.c which
- *          keys take writes.
+ *          coverage.c knows which nodes serve which keys, and writable_keys.c
+ *          which keys take writes.
  * Memory:  a few bits for each item, however long the run is.
  * Errors:  the program ends if memory runs out.
  */
@@ -14,7 +14,7 @@
 
 #include "coverage.h"
 #include "type.h"
-#include "uptake.h"
+#include "writable_keys.h"
 
 struct workload_plan {
 	const struct workload_type *type;

@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/partsim/host/keeper.h"
+#include "inside.h"
+#include "cmd/partsim/host/supervisor_protocol.h"
 #include "cmd/partsim/packet/packet.h"
 #include "cmd/partsim/verb/servers.h"
-#include "lib/exits.h"
-#include "inside.h"
+#include "lib/base/exits.h"
 
 static struct node *
 add_node(struct net *n, const char *name, struct host_error *error)

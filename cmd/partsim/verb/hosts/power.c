@@ -5,10 +5,10 @@
 #include <signal.h>
 #include <string.h>
 
-#include "cmd/partsim/packet/packet.h"
-#include "lib/exits.h"
-#include "lib/num.h"
 #include "inside.h"
+#include "cmd/partsim/packet/packet.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
 
 #define STALL_NS	(100 * NUM_NS_PER_MS)
 #define DETAIL_LEN	(UNDO_NAME_LEN + 128)

@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/sock.h"
 #include "inside.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/os/sock.h"
 
 static bool
 is_hit(const struct conn *c)

@@ -3,8 +3,8 @@
  * finished it is reset: an end of file would pass for the end of the data.
  */
 
-#include "lib/num.h"
 #include "inside.h"
+#include "lib/base/num.h"
 
 #define TURN_NS		(2 * NUM_NS_PER_MS)
 #define CALLERS_NS	(100 * NUM_NS_PER_MS)	/* before the first bytes */

@@ -13,8 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/num.h"
 #include "inside.h"
+#include "lib/base/num.h"
 
 #define DEFAULT_SOCKET	"raft"
 #define SCAN_NS		(200 * NUM_NS_PER_MS)

@@ -13,15 +13,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/chain/endpoint.h"
-#include "lib/chain/ledger.h"
-#include "lib/exits.h"
-#include "lib/num.h"
-#include "lib/pass.h"
+#include "deadlock.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/chain/confirmed_offset.h"
+#include "lib/chain/pipe_socket.h"
+#include "lib/cli/quote.h"
+#include "lib/os/fd_passing.h"
 #include "lib/qpipe/fingerprint.h"
-#include "lib/qpipe/partner.h"
-#include "lib/quote.h"
-#include "ring.h"
+#include "lib/qpipe/peer_process.h"
 
 #define RETRY_NS	(50 * NUM_NS_PER_MS)
 #define READ_NS		NUM_NS_PER_S	/* Then the reader is stopped. */

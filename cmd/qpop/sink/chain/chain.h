@@ -6,7 +6,7 @@
  * message may be acknowledged once chain_look() calls that mark safe.  Without
  * such a reader, every mark is safe at once.
  *
- * Source:  lib/chain/ledger.h.
+ * Source:  lib/chain/confirmed_offset.h.
  * Threads: A process has one standard output, so the state is static.
  */
 #ifndef CMD_QPOP_SINK_CHAIN_CHAIN_H
@@ -15,7 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 #include "lib/queue/queue.h"
 
 /* While a mark is not safe, call chain_look() at least this often. */

@@ -6,14 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/crc.h"
-#include "lib/exits.h"
-#include "lib/fsdur.h"
-#include "lib/num.h"
-#include "lib/qcli/say.h"
-#include "lib/queue/admin.h"
 #include "memo.h"
 #include "target.h"
+#include "lib/base/crc.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/os/durable_file.h"
+#include "lib/qcli/diagnostics.h"
+#include "lib/queue/admin.h"
 
 /* To forget messages costs a sync of the queue, so not every commit does it. */
 #define FORGET_GAP_NS	NUM_NS_PER_S

@@ -12,11 +12,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/crc.h"
-#include "lib/fsdur.h"
-#include "lib/num.h"
+#include "lib/base/crc.h"
+#include "lib/base/num.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/shared_file.h"
 #include "lib/queue/admin.h"
-#include "lib/share.h"
 
 #define TEXT_MAX	512U
 #define SCRIPT_PATTERN	"*.@(awk|bash|jq|?(m)js|lua|php|pl|py|rb|sed|sh)"

@@ -14,12 +14,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/crc.h"
-#include "lib/exits.h"
-#include "lib/fsdur.h"
-#include "lib/num.h"
-#include "lib/quote.h"
-#include "lib/share.h"
+#include "lib/base/crc.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+#include "lib/cli/quote.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/shared_file.h"
 
 #define CHUNK_SIZE	(64U << 10)
 #define PRIVATE_MODE	(S_IRUSR | S_IWUSR)

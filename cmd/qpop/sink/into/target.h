@@ -7,7 +7,7 @@
 #ifndef CMD_QPOP_SINK_INTO_TARGET_H
 #define CMD_QPOP_SINK_INTO_TARGET_H
 
-#include "ledger.h"
+#include "commit_record.h"
 
 struct target {
 	char *path;		/* A symbolic link has been followed. */

@@ -27,9 +27,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/crc.h"
-#include "lib/fault.h"
-#include "lib/fsdur.h"
+#include "lib/base/crc.h"
+#include "lib/os/durable_file.h"
+#include "lib/testhook/fault_injection.h"
 
 /* --- the boot ------------------------------------------------------------ */
 

@@ -13,10 +13,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
-#include "lib/queue/ops.h"
-#include "lib/share.h"
 #include "msg.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/shared_file.h"
+#include "lib/queue/ops.h"
 
 #define LOG_MAGIC	"dqlog001"
 #define JOURNAL_MAGIC	"dqjrn001"

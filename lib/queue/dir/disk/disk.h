@@ -7,8 +7,8 @@
 #ifndef LIB_QUEUE_DIR_DISK_DISK_H
 #define LIB_QUEUE_DIR_DISK_DISK_H
 
+#include "control_page.h"
 #include "files.h"
-#include "page.h"
 
 #define RESERVE_FILE		".room"	/* in state/; see txn/reserve.c */
 #define JOURNAL_SEGMENT		(UINT64_C(1) << 20)
@@ -28,7 +28,7 @@ struct disk {
 	uint64_t holder;		/* this process's (holder.h), or 0 */
 	int holder_fd;
 	bool has_pushed;		/* The log may have messages of ours. */
-	struct disk *next_watched;	/* The list of refusal.c. */
+	struct disk *next_watched;	/* The list of sigbus.c. */
 };
 
 /* Open all but the page.  Call disk_close() even after a failure. */

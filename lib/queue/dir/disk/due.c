@@ -10,9 +10,9 @@
 
 #include "due.h"
 
-#include "lib/num.h"
-#include "lib/queue/ops.h"
 #include "boot.h"
+#include "lib/base/num.h"
+#include "lib/queue/ops.h"
 
 struct now
 due_now(const struct disk *disk)

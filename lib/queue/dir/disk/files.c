@@ -10,9 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/shared_file.h"
 #include "lib/queue/ops.h"
-#include "lib/share.h"
 
 /*
  * The file that makes it a queue.  Without it: ENOENT if it may become one, or

@@ -43,7 +43,7 @@ void	files_close(struct files *files);
 void	files_notice(struct files *files, pid_t kind, const char *format, ...)
 	    __attribute__((format(printf, 3, 4)));
 
-/* --- text.c ---------------------------------------------------------- */
+/* --- settings_file.c ------------------------------------------------- */
 
 /* force: --force-fs.  EBADMSG: damaged.  EPROTONOSUPPORT: a newer version. */
 int	text_read(struct files *files, const char *name, bool *force);
@@ -72,7 +72,7 @@ bool	fs_nearly_full(const struct files *files);
 /* Does the errno mean a full disk or quota? */
 bool	fs_refused_space(int errnum);
 
-/* --- ours.c: which files belong to the queue ------------------------- */
+/* --- owned_files.c: which files belong to the queue ------------------ */
 
 #define QUEUE_SUBDIRS	5
 extern const char *const ours_subdirs[QUEUE_SUBDIRS];	/* "log", ... */

@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/fault.h"
-#include "lib/queue/ops.h"
 #include "files.h"
+#include "lib/queue/ops.h"
+#include "lib/testhook/fault_injection.h"
 
 /*
  * REMOTE: other machines may have it mounted, too, and their locks and shared

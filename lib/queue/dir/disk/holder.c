@@ -20,10 +20,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/crc.h"
-#include "lib/fsdur.h"
-#include "lib/random.h"
-#include "lib/share.h"
+#include "lib/base/crc.h"
+#include "lib/base/random.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/shared_file.h"
 
 #define MAKE_TRIES	5
 

@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "lib/buf.h"
-#include "lib/crc.h"
-#include "lib/num.h"
+#include "lib/base/buf.h"
+#include "lib/base/crc.h"
+#include "lib/base/num.h"
 
 #define NEAR_CNT	64U	/* To walk past these beats a search. */
 #define NEAR	(UINT64_C(64) << 10)	/* bytes that are read at once */

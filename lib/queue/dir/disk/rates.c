@@ -4,7 +4,7 @@
 
 #include <sys/param.h>
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 #define SECONDS		60
 #define COUNT_BITS	40

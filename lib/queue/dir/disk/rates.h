@@ -7,7 +7,7 @@
 #ifndef LIB_QUEUE_DIR_DISK_RATES_H
 #define LIB_QUEUE_DIR_DISK_RATES_H
 
-#include "page.h"
+#include "control_page.h"
 
 struct rates {			/* All are messages a second. */
 	double pushed, finished;

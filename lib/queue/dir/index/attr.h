@@ -8,7 +8,7 @@ int	attr_get(struct txn *tx, enum attr which, uint64_t *value);
 int	attr_put(struct txn *tx, enum attr which, uint64_t value);
 int	attrs_load(struct txn *tx, uint64_t values[ATTR_CACHED]);
 
-/* --- pace.c ---------------------------------------------------------- */
+/* --- rate_limit.c ---------------------------------------------------- */
 
 /* What the last take of a group means for the next. */
 struct pace {

@@ -10,9 +10,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/buf.h"
-#include "lib/crc.h"
 #include "inside.h"
+#include "lib/base/buf.h"
+#include "lib/base/crc.h"
 
 #define TAG		8U
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "rows.h"
-#include "view.h"
+#include "waiting.h"
 
 #define GROUP_WORDS	11U
 

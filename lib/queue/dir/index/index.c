@@ -4,7 +4,7 @@
  * LMDB is used without its own locks and without syncs: INDEX (an OFD lock)
  * keeps everybody apart, readers too, and after a reboot the file is thrown
  * away.  Within one boot its pages can still be damaged, by a flipped bit or a
- * copy.  entry.c and fault.c detect that, and the index is then rebuilt.
+ * copy.  entry.c and crash_guard.c detect that, and the index is then rebuilt.
  */
 
 #include "index.h"
@@ -22,9 +22,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
-#include "lib/share.h"
 #include "inside.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/shared_file.h"
 
 #define HEADROOM	((size_t)16 << 20)	/* of the map, at first */
 #define SMALL		(UINT64_C(256) << 10)	/* walked when opened */

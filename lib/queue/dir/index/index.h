@@ -37,7 +37,7 @@
 #define T_PACE		'q'	/* group -> next take (CLOCK_BOOTTIME) */
 /* Released programs may ignore these, so their readers check them. */
 #define T_DEFERRED	'f'	/* See journal/defer.c. */
-#define T_AHEAD		's'	/* See ahead/ahead.h. */
+#define T_AHEAD		's'	/* See lookahead/ahead.h. */
 #define T_COPIED	'c'	/* segment -> messages; see txn/segments.c. */
 
 #define LANES		256U	/* lane 1 + kh % LANES; without a key, lane 0 */
@@ -90,7 +90,7 @@ struct index;			/* opaque: see inside.h */
 /* A handle with no file open; NULL with ENOMEM. */
 struct index *index_new(const struct disk *disk);
 void	index_free(struct index *ix);
-/* Handle SIGSEGV and SIGBUS, for the index and for disk/refusal.h. */
+/* Handle SIGSEGV and SIGBUS, for the index and for disk/sigbus.h. */
 void	index_catch_faults(void);
 /* Lasts as long as the handle; loaded by begin, and saved by commit. */
 struct root *index_root(struct index *ix);

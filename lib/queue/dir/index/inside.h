@@ -1,4 +1,7 @@
-/* inside: what the files that call LMDB share: index.c, entry.c and fault.c. */
+/*
+ * inside: what the files that call LMDB share: index.c, entry.c and
+ * crash_guard.c.
+ */
 #ifndef LIB_QUEUE_DIR_INDEX_INSIDE_H
 #define LIB_QUEUE_DIR_INDEX_INSIDE_H
 

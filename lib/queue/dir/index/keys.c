@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/array.h"
+#include "lib/base/array.h"
 
 #define SLOTS		65536U
 #define CACHED_MAX	(SLOTS / 2)	/* more than one claim has */

@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/array.h"
 #include "id_rows.h"
 #include "ids.h"
 #include "recent.h"
+#include "lib/base/array.h"
 
 struct loaded_id {
 	struct id_sum sum;

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/crc.h"
-#include "lib/random.h"
+#include "lib/base/crc.h"
+#include "lib/base/random.h"
 
 struct link {
 	struct id_place at;

@@ -10,10 +10,10 @@
 
 #include <string.h>
 
+#include "journal.h"
 #include "lib/queue/dir/index/attr.h"
 #include "lib/queue/dir/index/ids.h"
-#include "lib/queue/dir/index/view.h"
-#include "journal.h"
+#include "lib/queue/dir/index/waiting.h"
 
 /* Finished messages may be needed again: tell a running reclaim. */
 static void

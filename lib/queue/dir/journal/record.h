@@ -13,7 +13,7 @@
 #ifndef LIB_QUEUE_DIR_JOURNAL_RECORD_H
 #define LIB_QUEUE_DIR_JOURNAL_RECORD_H
 
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 #include "lib/queue/dir/index/rows.h"
 
 /* Each type, the member of struct record that it uses, and what it says. */

@@ -12,12 +12,12 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "lib/fsdur.h"
-#include "lib/queue/dir/disk/rates.h"
-#include "lib/queue/dir/index/view.h"
-#include "lib/queue/dir/journal/sweep.h"
-#include "lib/queue/ops.h"
 #include "inside.h"
+#include "lib/os/durable_file.h"
+#include "lib/queue/dir/disk/rates.h"
+#include "lib/queue/dir/index/waiting.h"
+#include "lib/queue/dir/journal/expire_claims.h"
+#include "lib/queue/ops.h"
 
 #define RUN_TRIES	3
 #define GROWTHS_MAX	10

@@ -19,12 +19,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/crc.h"
-#include "lib/fsdur.h"
-#include "lib/queue/dir/index/ids.h"
-#include "lib/random.h"
-#include "lib/share.h"
 #include "inside.h"
+#include "lib/base/crc.h"
+#include "lib/base/random.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/shared_file.h"
+#include "lib/queue/dir/index/ids.h"
 
 #define KEPT		2U
 

@@ -17,10 +17,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
-#include "lib/queue/dir/disk/boot.h"
-#include "lib/queue/dir/disk/refusal.h"
 #include "inside.h"
+#include "lib/os/durable_file.h"
+#include "lib/queue/dir/disk/boot.h"
+#include "lib/queue/dir/disk/sigbus.h"
 
 #define SNAPSHOT_NS	INT64_C(500000000)	/* then look again */
 #define LOOKS		5		/* at words that others write */

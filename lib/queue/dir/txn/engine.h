@@ -63,7 +63,9 @@ int	engine_catch_up(struct engine *engine);
  */
 int	loss_check(const struct txn *tx, uint64_t lost_gen);
 
-/* --- load_ids.c, shorten.c, reclaim.c, lost.c; no lock may be held --- */
+/* --- load_ids.c, checkpoint_policy.c, reclaim.c, bad_blocks.c -------- */
+
+/* The caller of these functions must hold no lock. */
 
 /*
  * Enter lagging ids in the way of index/load.h, if that pays.  It reports no

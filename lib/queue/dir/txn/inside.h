@@ -63,8 +63,9 @@ bool	space_ran_out(const struct disk *disk);
 int	journal_renew(struct engine *engine);
 
 /*
- * shorten.c: the bytes of ids that the next checkpoint will hold, as of our
- * last transaction.  It is 0 where room is too scarce to put a checkpoint off.
+ * checkpoint_policy.c: the bytes of ids that the next checkpoint will hold, as
+ * of our last transaction.  It is 0 where room is too scarce to put a
+ * checkpoint off.
  */
 uint64_t checkpoint_cost_of_ids(const struct engine *engine);
 int	checkpoint_if_due(struct engine *engine);

@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <time.h>
 
-#include "lib/num.h"
-#include "lib/queue/dir/index/load.h"
 #include "inside.h"
+#include "lib/base/num.h"
+#include "lib/queue/dir/index/load.h"
 
 #define TURN_NS		(100 * NUM_NS_PER_MS)
 #define PAUSE_NS	(3 * NUM_NS_PER_MS)

@@ -10,10 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/crc.h"
-#include "lib/num.h"
-#include "lib/queue/dir/index/view.h"
 #include "inside.h"
+#include "lib/base/crc.h"
+#include "lib/base/num.h"
+#include "lib/queue/dir/index/waiting.h"
 
 #define OLD_FILES	16	/* earlier index files that may still exist */
 #define RETURN_ROOM	(UINT64_C(4) << 20)	/* free, beyond the index */

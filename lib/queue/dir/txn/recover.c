@@ -18,11 +18,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
+#include "inside.h"
+#include "lib/base/random.h"
+#include "lib/os/durable_file.h"
 #include "lib/queue/dir/disk/boot.h"
 #include "lib/queue/dir/disk/holder.h"
-#include "lib/random.h"
-#include "inside.h"
 
 /* --- steps of both kinds -------------------------------------------------- */
 

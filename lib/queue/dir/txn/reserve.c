@@ -25,9 +25,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
-#include "lib/share.h"
 #include "inside.h"
+#include "lib/os/durable_file.h"
+#include "lib/os/shared_file.h"
 
 #define BEHIND		(INT64_C(1) << 20)	/* an end: at least so much */
 #define FILL_MIN	(INT64_C(16) << 10)

@@ -11,10 +11,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/crc.h"
-#include "lib/fsdur.h"
 #include "checkpoint.h"
 #include "inside.h"
+#include "lib/base/crc.h"
+#include "lib/os/durable_file.h"
 
 #define LOAD_STEP	1000	/* entries a transaction */
 

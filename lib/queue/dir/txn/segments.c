@@ -18,8 +18,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
-#include "lib/num.h"
+#include "lib/base/num.h"
+#include "lib/os/durable_file.h"
 #include "lib/queue/dir/index/ids.h"
 
 /* --- listing ------------------------------------------------------------- */

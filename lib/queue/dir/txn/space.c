@@ -10,8 +10,8 @@
 #include <errno.h>
 #include <time.h>
 
-#include "lib/num.h"
 #include "inside.h"
+#include "lib/base/num.h"
 
 #define RECOVER_TRIES	3
 

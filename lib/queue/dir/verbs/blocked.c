@@ -5,8 +5,8 @@
  * the consumers' own cursors, so a new such cursor has to find them again.
  */
 
-#include "lib/queue/dir/index/view.h"
 #include "verbs.h"
+#include "lib/queue/dir/index/waiting.h"
 
 /* Is the message neither finished nor in flight?  1, 0, -1. */
 static int

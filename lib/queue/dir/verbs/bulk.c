@@ -4,7 +4,7 @@
 
 #include <sys/param.h>
 
-#include "lib/array.h"
+#include "lib/base/array.h"
 #include "lib/queue/dir/disk/holder.h"
 #include "lib/queue/dir/disk/msg.h"
 #include "lib/queue/dir/journal/journal.h"

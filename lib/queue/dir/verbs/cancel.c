@@ -13,11 +13,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/queue/dir/disk/holder.h"
-#include "lib/queue/dir/index/view.h"
-#include "lib/queue/dir/journal/journal.h"
-#include "lib/queue/dir/journal/sweep.h"
 #include "verbs.h"
+#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/index/waiting.h"
+#include "lib/queue/dir/journal/expire_claims.h"
+#include "lib/queue/dir/journal/journal.h"
 
 #define STEP	256U			/* messages in a transaction */
 

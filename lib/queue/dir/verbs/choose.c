@@ -3,23 +3,24 @@
  *
  * They come from three places, in this order: the view, which has the messages
  * below the group's cursor; the log at that cursor; and the log further on,
- * through the consumer's own cursor (ahead/ahead.h).
+ * through the consumer's own cursor (lookahead/ahead.h).
  *
  * The group's cursor can only pass a message by entering it in the view.  That
  * makes the message quick to find for all consumers, but costs disk space and
  * time under the lock.  So the view gets delayed messages, and only a window of
  * those that are blocked by their key or belong to another part.  It gets
- * more of them when looking past them has become too costly (ahead/reach.h).
+ * more of them when looking past them has become too costly
+ * (lookahead/reach.h).
  */
 
 #include "choose.h"
 
 #include <sys/param.h>
 
-#include "lib/array.h"
-#include "lib/queue/dir/ahead/reach.h"
-#include "lib/queue/dir/index/view.h"
+#include "lib/base/array.h"
+#include "lib/queue/dir/index/waiting.h"
 #include "lib/queue/dir/journal/journal.h"
+#include "lib/queue/dir/lookahead/reach.h"
 
 #define SKIP_MAX	100	/* retries, in search of an untried message */
 #define ROWS_MAX_FULL	1000U	/* These fit in the reserve of a full disk. */

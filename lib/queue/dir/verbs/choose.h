@@ -2,11 +2,11 @@
 #ifndef LIB_QUEUE_DIR_VERBS_CHOOSE_H
 #define LIB_QUEUE_DIR_VERBS_CHOOSE_H
 
-#include "lib/num.h"
-#include "lib/queue/dir/index/attr.h"
-#include "lib/queue/dir/journal/record.h"
 #include "in_order.h"
 #include "verbs.h"
+#include "lib/base/num.h"
+#include "lib/queue/dir/index/attr.h"
+#include "lib/queue/dir/journal/record.h"
 
 /* One transaction enters or moves at most this many messages in the view. */
 #define SCAN_STEP	500

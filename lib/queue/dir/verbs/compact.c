@@ -1,8 +1,8 @@
 /* compact: give back all the space that the log and the index can spare. */
 
-#include "lib/queue/dir/index/view.h"
-#include "lib/queue/dir/journal/gone.h"
 #include "verbs.h"
+#include "lib/queue/dir/index/waiting.h"
+#include "lib/queue/dir/journal/removed_ranges.h"
 
 #define GAIN_MIN	(UINT64_C(4) << 20)	/* This is worth a rebuild. */
 

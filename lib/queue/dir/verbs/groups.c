@@ -4,10 +4,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/queue/dir/disk/msg.h"
-#include "lib/queue/dir/journal/gone.h"
-#include "lib/queue/dir/journal/journal.h"
 #include "verbs.h"
+#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/journal/journal.h"
+#include "lib/queue/dir/journal/removed_ranges.h"
 
 struct grouping {
 	const char *name;

@@ -6,13 +6,13 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "lib/array.h"
-#include "lib/num.h"
+#include "settle.h"
+#include "lib/base/array.h"
+#include "lib/base/num.h"
 #include "lib/queue/dir/disk/holder.h"
 #include "lib/queue/dir/index/attr.h"
-#include "lib/queue/dir/index/view.h"
+#include "lib/queue/dir/index/waiting.h"
 #include "lib/queue/dir/journal/journal.h"
-#include "settle.h"
 
 #define PAUSE_POLL_NS	(100 * NUM_NS_PER_MS)
 

@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "lib/queue/dir/disk/msg.h"
-#include "lib/queue/dir/index/view.h"
+#include "lib/queue/dir/index/waiting.h"
 #include "lib/queue/dir/journal/scan.h"
 
 /* The counts of keys are exact only if every group's cursor is at the end. */

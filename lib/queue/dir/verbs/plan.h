@@ -7,7 +7,7 @@
  *                              deleted a few milliseconds later.
  *   bulk     bulk.h            The row of each message in a large batch.
  *   suspend  index_suspend()   A commit for each job of a lone consumer.
- *   ahead    ahead/ahead.h     An entry in the view for each blocked message.
+ *   ahead    lookahead/        An entry in the view for each blocked message.
  *
  * The fifth one is for producers: index/ids.c lets the table of ids lag.
  *

@@ -11,13 +11,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
+#include "dedup.h"
+#include "verbs.h"
+#include "lib/os/durable_file.h"
 #include "lib/queue/batch.h"
 #include "lib/queue/dir/disk/holder.h"
 #include "lib/queue/dir/disk/rates.h"
 #include "lib/queue/dir/index/ids.h"
-#include "dedup.h"
-#include "verbs.h"
 
 #define RESERVE_LOOK_NS	UINT64_C(1000000000)
 #define CLUTTER_MIN	(UINT64_C(1) << 20)

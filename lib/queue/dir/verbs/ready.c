@@ -8,8 +8,8 @@
 
 #include <sys/param.h>
 
-#include "lib/queue/dir/index/view.h"
 #include "verbs.h"
+#include "lib/queue/dir/index/waiting.h"
 
 #define STEPS_MAX	200000U	/* The search looks at this many messages, */
 #define DUE_MAX		1000U	/* and in one list at this many that are due. */

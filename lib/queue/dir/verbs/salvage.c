@@ -14,10 +14,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/fsdur.h"
+#include "verbs.h"
+#include "lib/os/durable_file.h"
 #include "lib/queue/dir/disk/msg.h"
 #include "lib/queue/dir/journal/journal.h"
-#include "verbs.h"
 
 struct salvage {
 	queue_report report;

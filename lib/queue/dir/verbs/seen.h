@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/crc.h"
+#include "lib/base/crc.h"
 
 struct seen_entry {
 	uint64_t hash;

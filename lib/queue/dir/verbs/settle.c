@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/array.h"
+#include "lib/base/array.h"
 #include "lib/queue/dir/disk/holder.h"
 #include "lib/queue/dir/journal/journal.h"
 #include "lib/queue/dir/journal/scan.h"

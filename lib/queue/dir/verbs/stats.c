@@ -7,12 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "verbs.h"
 #include "lib/queue/dir/disk/holder.h"
 #include "lib/queue/dir/disk/rates.h"
 #include "lib/queue/dir/index/ids.h"
-#include "lib/queue/dir/index/view.h"
-#include "lib/queue/dir/journal/sweep.h"
-#include "verbs.h"
+#include "lib/queue/dir/index/waiting.h"
+#include "lib/queue/dir/journal/expire_claims.h"
 
 #define AHEAD_MAX	200000	/* headers looked at beyond a cursor */
 

@@ -7,15 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/num.h"
-#include "lib/queue/dir/disk/holder.h"
-#include "lib/queue/dir/index/attr.h"
-#include "lib/queue/dir/index/view.h"
-#include "lib/queue/dir/journal/journal.h"
-#include "lib/queue/dir/journal/sweep.h"
 #include "bulk.h"
 #include "choose.h"
 #include "settle.h"
+#include "lib/base/num.h"
+#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/index/attr.h"
+#include "lib/queue/dir/index/waiting.h"
+#include "lib/queue/dir/journal/expire_claims.h"
+#include "lib/queue/dir/journal/journal.h"
 
 #define FAST_NS		(250 * NUM_NS_PER_MS)	/* Then it is not fast. */
 #define STALL_NS	(5 * NUM_NS_PER_S)

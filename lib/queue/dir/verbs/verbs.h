@@ -2,12 +2,12 @@
 #ifndef LIB_QUEUE_DIR_VERBS_VERBS_H
 #define LIB_QUEUE_DIR_VERBS_VERBS_H
 
-#include "lib/buf.h"
-#include "lib/queue/dir/ahead/ahead.h"
+#include "plan.h"
+#include "lib/base/buf.h"
 #include "lib/queue/dir/index/rows.h"
+#include "lib/queue/dir/lookahead/ahead.h"
 #include "lib/queue/dir/txn/engine.h"
 #include "lib/queue/ops.h"
-#include "plan.h"
 
 struct producer {			/* push.c */
 	bool append_held;		/* by an unfinished atomic push */
@@ -62,7 +62,7 @@ struct said {
 	uint64_t tail;			/* the journal's, at that time */
 };
 
-struct browser {			/* look.c */
+struct browser {			/* inspect.c */
 	uint64_t seen;			/* messages in the log when it was read */
 	struct said said;
 };
@@ -96,7 +96,7 @@ int	ready_find_oldest(struct txn *tx, const struct group *g,
 /* dir_NAME does what is documented for queue_NAME. */
 #define OP(name)	__typeof__(queue_##name) dir_##name
 
-OP(create); OP(remove);					/* make.c */
+OP(create); OP(remove);					/* lifecycle.c */
 OP(open); OP(close);					/* open.c */
 OP(get); OP(limits);					/* set.c */
 int	dir_set(struct queue *q, struct attr_setting setting);
@@ -111,7 +111,7 @@ OP(settle); OP(settle_each); OP(sync);			/* settle.c */
 OP(receipt); OP(receipts);				/* receipt.c */
 OP(arm); OP(wait); OP(wait_fd);				/* wait.c */
 OP(stats); OP(complete_stats); OP(count_forgotten);	/* stats.c */
-OP(group); OP(depth);					/* look.c */
+OP(group); OP(depth);					/* inspect.c */
 OP(browse); OP(find); OP(expect); OP(hold);
 OP(dead_next); OP(dead_many);				/* dead.c */
 OP(group_add); OP(group_reset); OP(group_remove);	/* groups.c */

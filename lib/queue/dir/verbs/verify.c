@@ -14,11 +14,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/crc.h"
-#include "lib/queue/dir/disk/msg.h"
-#include "lib/queue/dir/journal/journal.h"
-#include "lib/queue/dir/journal/sweep.h"
 #include "verbs.h"
+#include "lib/base/crc.h"
+#include "lib/queue/dir/disk/msg.h"
+#include "lib/queue/dir/journal/expire_claims.h"
+#include "lib/queue/dir/journal/journal.h"
 
 #define REPLAY_GEN	(UINT64_MAX / 2)	/* the file's number */
 

@@ -18,10 +18,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/num.h"
-#include "lib/queue/dir/disk/holder.h"
-#include "lib/queue/dir/journal/sweep.h"
 #include "verbs.h"
+#include "lib/base/num.h"
+#include "lib/queue/dir/disk/holder.h"
+#include "lib/queue/dir/journal/expire_claims.h"
 
 #define LONGEST_NS	NUM_NS_PER_S
 #define STEP_NS		INT64_C(20000000)	/* without inotify */

@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/num.h"
+#include "try_notes.h"
+#include "lib/base/num.h"
 #include "lib/queue/nats/stream/ids.h"
-#include "lib/queue/nats/wire/scout.h"
-#include "notes.h"
+#include "lib/queue/nats/wire/failover.h"
 
 #define RECONNECT_NS	(50 * NUM_NS_PER_MS)	/* between tries to request */
 

@@ -3,7 +3,7 @@
  * fates that are left there.
  *
  *	requested -> arrived -> prepared -> ready -> in use -> settled
- *	  pull.c                errand.c     desk    caller    errand.c
+ *	  pull.c            round_trips.c   mailbox  caller  round_trips.c
  *
  * Messages are at all these stages at once.  One that is no longer wanted goes
  * back to the server, and is no try.
@@ -11,8 +11,8 @@
 #ifndef LIB_QUEUE_NATS_CONSUME_ENGINE_H
 #define LIB_QUEUE_NATS_CONSUME_ENGINE_H
 
-#include "desk.h"
-#include "errand.h"
+#include "mailbox.h"
+#include "round_trips.h"
 #include "search.h"
 
 /* What becomes of a message that arrives while none is wanted. */

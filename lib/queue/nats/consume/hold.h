@@ -10,7 +10,7 @@
  * hold on an old message expired, unless that hold was renewed.  We call such a
  * hold backdated.  A killed server may also forget its latest deliveries
  * altogether.  No answer tells that a delivery or a renewal is stored, so every
- * strict hold is also guarded by the note of its try; see notes.c.
+ * strict hold is also guarded by the note of its try; see try_notes.c.
  */
 #ifndef LIB_QUEUE_NATS_CONSUME_HOLD_H
 #define LIB_QUEUE_NATS_CONSUME_HOLD_H

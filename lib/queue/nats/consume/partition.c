@@ -4,7 +4,7 @@
 
 #include <sys/param.h>
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 #define CROWDED_NS	NUM_NS_PER_S	/* the pause when too many wait there */
 

@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/num.h"
-#include "notes.h"
+#include "try_notes.h"
+#include "lib/base/num.h"
 
 #define BYTES_MIN	(512U << 10)	/* that are worth a request */
 #define BYTES_MAX	(32U << 20)	/* a server buffers twice that */

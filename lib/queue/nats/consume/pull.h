@@ -10,7 +10,7 @@
 
 #include "hold.h"
 #include "partition.h"
-#include "turns.h"
+#include "retry_fairness.h"
 
 struct pull {
 	struct jet *q;

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 #define CURRENT_NS	NUM_NS_PER_S		/* settings last this long */
 #define REFRESH_NS	(CURRENT_NS * 3 / 4)	/* and are read again before */

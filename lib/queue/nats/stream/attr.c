@@ -17,8 +17,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "lib/num.h"
-#include "lib/random.h"
+#include "lib/base/num.h"
+#include "lib/base/random.h"
 
 #define TEXT_MAX	4096U		/* of a description */
 #define FRESH_NS	NUM_NS_PER_S

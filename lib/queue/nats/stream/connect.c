@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/num.h"
-#include "lib/queue/nats/wire/scout.h"
-#include "lib/random.h"
+#include "lib/base/num.h"
+#include "lib/base/random.h"
+#include "lib/queue/nats/wire/failover.h"
 
 #define SILENCE_DEFAULT_S	30
 

@@ -12,9 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/array.h"
-#include "lib/num.h"
 #include "stream.h"
+#include "lib/base/array.h"
+#include "lib/base/num.h"
 
 #define RELAY_FORMAT	"dsqaside.%s.relay"
 #define CLOCK_SKEW_NS	(3600 * NUM_NS_PER_S)	/* from the server's clock */

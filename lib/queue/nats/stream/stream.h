@@ -117,7 +117,7 @@ int	jet_make_consumers(struct jet *q, struct jet_parts *parts);
  */
 int	jet_replace_consumer(struct jet *q, unsigned int part, uint64_t unused);
 
-/* --- parts.c --------------------------------------------------------- */
+/* --- backlog.c ------------------------------------------------------- */
 
 struct jet_part {			/* what the server says of a consumer */
 	uint64_t pending;		/* messages that it has not delivered */
@@ -165,7 +165,7 @@ bool	jet_may_overtake(const struct jet *q, unsigned int part);
 bool	jet_is_stray(const struct jet *q, const char *subject);	/* nobody reads it */
 uint64_t jet_known(const struct jet *q);	/* messages that the consumers count */
 
-/* --- bury.c ---------------------------------------------------------- */
+/* --- dead_letter.c --------------------------------------------------- */
 
 /* The subject of a dead letter; arguments: q->name, the group, the number. */
 #define JET_DEAD_FORMAT	"dsqaside.%s.dead.%" PRIu32 ".%" PRIu64

@@ -1,4 +1,7 @@
-/* dead: list, requeue and remove the dead letters that bury.c has stored. */
+/*
+ * dead: list, requeue and remove the dead letters that dead_letter.c has
+ * stored.
+ */
 
 #include "verbs.h"
 
@@ -8,9 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/array.h"
-#include "lib/crc.h"
-#include "lib/num.h"
+#include "lib/base/array.h"
+#include "lib/base/crc.h"
+#include "lib/base/num.h"
 
 #define SWEEP_EXTRA	16U
 

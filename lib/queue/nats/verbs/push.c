@@ -20,10 +20,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/array.h"
-#include "lib/crc.h"
-#include "lib/num.h"
 #include "id_rule.h"
+#include "lib/base/array.h"
+#include "lib/base/crc.h"
+#include "lib/base/num.h"
 
 #define HEADERS_MAX	1024U		/* of a usual message, and its subject */
 #define PRODUCERS_MAX	UINT64_C(64)	/* that max_bytes has room for at once */

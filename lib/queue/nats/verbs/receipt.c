@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/num.h"
-#include "lib/queue/nats/consume/errand.h"
+#include "lib/base/num.h"
+#include "lib/queue/nats/consume/round_trips.h"
 
 #define RECEIPT_WORDS	5
 #define FEW_LEASES	8U	/* of a message: cheaper to purge one by one */

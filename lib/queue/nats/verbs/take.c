@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/num.h"
+#include "lib/base/num.h"
 
 /* --- taking -------------------------------------------------------------- */
 

@@ -2,8 +2,8 @@
 #ifndef LIB_QUEUE_NATS_VERBS_VERBS_H
 #define LIB_QUEUE_NATS_VERBS_VERBS_H
 
-#include "lib/queue/nats/consume/notes.h"
 #include "lib/queue/nats/consume/taker.h"
+#include "lib/queue/nats/consume/try_notes.h"
 #include "lib/queue/nats/stream/ids.h"
 #include "lib/queue/nats/stream/requeued.h"
 #include "lib/queue/nats/stream/stream.h"
@@ -20,7 +20,7 @@ JET_OP(purge); JET_OP(cancel);
 
 void	jet_producer_close(struct jet *q);
 
-/* --- make.c, repair.c ------------------------------------------------ */
+/* --- lifecycle.c, repair.c ------------------------------------------- */
 
 int	jet_finish(struct jet *q);	/* making it, if nobody did */
 int	jet_make_aside(struct jet *q);	/* if it is missing */

@@ -12,8 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "connection.h"
 #include "lib/queue/ops.h"
-#include "line.h"
 
 #define CONNECT_MS	2000
 #define RECONNECT_MS	50		/* between two attempts, and as much */

@@ -14,8 +14,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connection.h"
 #include "lib/queue/ops.h"
-#include "line.h"
 
 #define PARSES_MAX	16		/* of one message's headers */
 #define NO_ATEXIT	0x80000U	/* OPENSSL_INIT_NO_ATEXIT */

@@ -95,7 +95,7 @@ int	libnats_dial(natsConnection **nc, struct libnats_target *target);
 /* The same for a further connection, in a thread that gets no signals. */
 int	libnats_redial(natsConnection **nc, struct libnats_target *target);
 
-/* --- line.c, for the scout ------------------------------------------- */
+/* --- connection.c, for the scout ------------------------------------- */
 
 struct line;
 

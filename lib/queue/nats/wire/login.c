@@ -6,7 +6,7 @@
  * CRC-16/XMODEM.
  */
 
-#include "line.h"
+#include "connection.h"
 
 #include <dlfcn.h>
 #include <errno.h>
@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/buf.h"
+#include "lib/base/buf.h"
 #include "lib/queue/ops.h"
 
 #define SEED_LEN	58U

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/crc.h"
+#include "lib/base/crc.h"
 
 static bool
 plain(unsigned char c)

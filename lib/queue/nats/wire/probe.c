@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/num.h"
-#include "lib/random.h"
 #include "wire.h"
+#include "lib/base/num.h"
+#include "lib/base/random.h"
 
 #define INBOX_WORD	"s"
 #define SLICE_MS	10		/* between two looks at plan->quit */

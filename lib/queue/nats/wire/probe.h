@@ -11,9 +11,9 @@
 
 #include <stdatomic.h>
 
-#include "lib/num.h"
 #include "libnats.h"
 #include "state.h"
+#include "lib/base/num.h"
 
 #define PROBE_ID_MAX	64U
 /* A leader sends a heartbeat every second. */

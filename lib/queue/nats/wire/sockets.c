@@ -19,9 +19,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/array.h"
-#include "lib/num.h"
 #include "thread.h"
+#include "lib/base/array.h"
+#include "lib/base/num.h"
 
 #define TICK_MS		500
 #define STUCK_MIN_MS	3000		/* longer than the wait for a pong */

@@ -15,9 +15,9 @@
 
 #include <stdatomic.h>
 
-#include "lib/buf.h"
+#include "connection.h"
+#include "lib/base/buf.h"
 #include "lib/queue/ops.h"
-#include "line.h"
 
 #define JET_PARTS_MAX	ATTR_PARTITIONS_MAX
 #define JET_GROUPS_MAX	16U
@@ -55,7 +55,7 @@ struct jet_listener {			/* gets all that answers no question */
 	struct mono (*step)(void *arg);
 };
 
-struct jet_calls {			/* belongs to ask.c */
+struct jet_calls {			/* belongs to request.c */
 	TAILQ_HEAD(askings, asking) open;
 	uint32_t last;			/* the number of the newest call */
 	int64_t trip_ns;		/* the running mean of a round trip */
@@ -101,7 +101,7 @@ struct jet {
 	unsigned int version;		/* 9: 2.9, 10: 2.10, 11: later */
 	char fs[48];			/* "nats-file-3" */
 
-	/* The server's consumers of one group, as parts.c last saw them. */
+	/* The server's consumers of one group, as backlog.c last saw them. */
 	_Atomic uint32_t group;		/* 0 before the first look */
 	struct jet_part *parts;		/* 0: without a key, then 1 to set.parts */
 	unsigned int parts_cnt;

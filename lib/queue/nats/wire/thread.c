@@ -6,8 +6,8 @@
 #include <signal.h>
 #include <time.h>
 
-#include "lib/clock.h"
-#include "lib/num.h"
+#include "lib/base/clock.h"
+#include "lib/base/num.h"
 
 int
 jet_thread_start(pthread_t *thread, void *(*run)(void *arg), void *arg)

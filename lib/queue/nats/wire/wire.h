@@ -39,7 +39,7 @@ void	json_put_text(struct json_object *o, const char *name, const char *text);
 uint64_t json_u64(struct json_object *o, const char *name);
 const char *json_text(struct json_object *o, const char *name);	/* or "" */
 
-/* --- form.c: messages ------------------------------------------------ */
+/* --- message.c: messages --------------------------------------------- */
 
 struct jet_letter {			/* one message */
 	const char *stream;		/* that stores it, for jet_store() */
@@ -93,7 +93,7 @@ const char *jet_form_id(const struct jet_form *f);
 void	jet_form_in(struct jet *q, const struct jet_form *f,
 	    struct queue_message *m);
 
-/* --- answer.c -------------------------------------------------------- */
+/* --- errors.c -------------------------------------------------------- */
 
 enum jet_verdict {
 	JET_FAIL = -1,			/* not done, see errno */
@@ -108,7 +108,7 @@ enum jet_verdict {
 /* The verdict on an answer of the API, which is q->answer until the next. */
 int	jet_answer(struct jet *q, struct line_msg *m);
 
-/* --- ask.c: questions ------------------------------------------------ */
+/* --- request.c: questions -------------------------------------------- */
 
 /*
  * Ask cnt questions, many at a time, until all are answered.  One that gets no
@@ -133,7 +133,7 @@ struct jet_ask {
 	bool outcome;			/* it reports work that is finished */
 	bool api;			/* the answers are those of the API */
 
-	/* Only ask.c writes these. */
+	/* Only request.c writes these. */
 	struct asking *open;		/* NULL once the call has ended */
 	bool repeated;			/* a question had to be sent again */
 	int errnum;

@@ -56,7 +56,7 @@ say(struct classify *c, const struct linz_op *o, const char *what)
  * said so, 0 when there is none of theirs, -1 on error.
  */
 
-/* --- nowhere.c ------------------------------------------------------- */
+/* --- unwritten_value.c ----------------------------------------------- */
 
 #define FAILED		", written only by an operation recorded as failed " \
 	"(line %u)\nIf that one timed out, it may have happened: record it " \

@@ -43,7 +43,7 @@ const struct linz_op *linz_holder(const struct linz_prob *p,
 const struct linz_op *linz_surplus(const struct linz_prob *p,
 	    const struct linz_op *given, size_t *acquires, size_t *releases);
 
-/* --- why.c ----------------------------------------------------------- */
+/* --- longest_order.c ------------------------------------------------- */
 
 /* Fill placed_ops and why of r for these ops, which have no order. */
 int	linz_why(const struct linz_prob *p, const struct op_history *h,

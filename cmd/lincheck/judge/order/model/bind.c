@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/array.h"
 #include "bind.h"
+#include "lib/base/array.h"
 
 /* Say which operation does not fit, and why. */
 static int

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/array.h"
 #include "bind.h"
+#include "lib/base/array.h"
 
 static int
 list_push(struct linz_bound *b, uint32_t id)

@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/array.h"
 #include "bind.h"
 #include "machine.h"
+#include "lib/base/array.h"
 
 static enum linz_kind
 kind_of(const struct linz_prob *p)

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "lib/array.h"
 #include "problem.h"
+#include "lib/base/array.h"
 
 static int
 by_what(const void *a, const void *b)

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "cmd/lincheck/history/op.h"
-#include "lib/clock.h"
+#include "lib/base/clock.h"
 
 enum linz_model {
 	LINZ_AUTO,

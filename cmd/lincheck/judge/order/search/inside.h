@@ -119,7 +119,7 @@ int	search_room(struct search *s, void *array, size_t cnt, size_t *cap,
 /* Has a limit been hit?  s->stop says which. */
 bool	search_stopped(struct search *s);
 
-/* --- next.c ---------------------------------------------------------- */
+/* --- candidates.c ---------------------------------------------------- */
 
 /* A frame with all that may come next, each alternative a few operations. */
 int	search_push_frame(struct search *s);

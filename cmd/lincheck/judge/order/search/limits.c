@@ -2,8 +2,8 @@
 
 #include <errno.h>
 
-#include "lib/array.h"
 #include "inside.h"
+#include "lib/base/array.h"
 
 #define TICK		256		/* steps between looks at the clock */
 

@@ -19,7 +19,7 @@ int	linz_decide(const struct linz_prob *p, enum linz_level level,
 	    struct linz_limit *limit, struct linz_out *o);
 void	linz_out_release(struct linz_out *o);	/* keeps what is wanted, placed */
 
-/* --- sweep.c --------------------------------------------------------- */
+/* --- drop_unobserved.c ----------------------------------------------- */
 
 /*
  * Drop the optional operations whose effect no completed one can have seen,

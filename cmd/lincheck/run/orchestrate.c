@@ -1,0 +1,346 @@
+/* orchestrate: see orchestrate.h. */
+
+#include "orchestrate.h"
+
+#include <sys/param.h>
+#include <sys/stat.h>
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "live_report.h"
+#include "cmd/lincheck/run/drive/net.h"
+#include "cmd/lincheck/show/show.h"
+#include "lib/cli/quote.h"
+#include "lib/os/durable_file.h"
+
+/* After a signal, the report has to be written within two seconds. */
+#define HASTY_SEARCH_NS	(200 * NUM_NS_PER_MS)
+#define HASTY_LEN_MAX	(16 << 20)	/* bytes of the history */
+
+/* The report of an earlier run must not pass for this one's. */
+static void
+create_files(const struct run *run, struct recorder *recorder)
+{
+	const char *report_path = run->judging.report;
+
+	recorder_init(recorder, run->history, run->workload);
+	if (report_path != NULL) {
+		FILE *report;
+
+		options_check_report(&run->judging, recorder->history_path);
+		report = fsdur_output(report_path);
+		if (report == NULL)
+			err(exit_status_made(errno), "%s", report_path);
+		(void)fclose(report);
+	}
+	fprintf(recorder->history, "# lincheck run %s -s %" PRIu64 "\n",
+	    run->workload, run->plan.seed);
+}
+
+/* No fault has met the data of such a node. */
+static void
+warn_of_idle_nodes(struct run *run, uint64_t involved)
+{
+	struct buf text = { 0 };
+
+	for (size_t i = 0; i < run->plan.nodes_cnt; i++)
+		if (!(involved & NODE_BIT(i)))
+			need(buf_printf(&text, "%s%s", text.len > 0 ? "," : "",
+			    run->plan.nodes[i]));
+	if (text.len == 0)
+		return;
+	need(buf_put_str(&text, " never took a write or returned a value"));
+	if (run->plan.workload.type->takes_keys_option)
+		need(buf_put_str(&text, "; if the store has shards, raise "
+		    "--keys"));
+	need(buf_put_byte(&text, '\0'));
+	experiment_warn_of_pass(&run->experiment, (const char *)text.data);
+	buf_release(&text);
+}
+
+static void
+warn_of_deserters(struct run *run, uint64_t deserters)
+{
+	for (size_t i = 0; i < run->plan.nodes_cnt; i++) {
+		const char *name = run->plan.nodes[i];
+
+		if (deserters & NODE_BIT(i))
+			experiment_warn_of(&run->experiment, name, "%s refused "
+			    "the final read of keys that it had served; is it "
+			    "a deposed primary?", name);
+	}
+}
+
+/* The other keys may hide a shard that takes no writes. */
+static void
+warn_of_idle_keys(struct run *run, struct workload *workload)
+{
+	const struct uptake *uptake = workload_uptake(workload);
+	size_t asked_cnt = run->plan.workload.keys_cnt;
+	size_t keys_cnt = MAX(asked_cnt, workload_coverage(workload)->keys_cnt);
+	char name[WORKLOAD_KEY_MAX];
+
+	if (keys_cnt == 1)
+		return;
+	for (size_t key = 0; key < keys_cnt; key++) {
+		workload_name_key(workload, key, name);
+		if (asked_cnt > 1 && !uptake->keys[key].is_written)
+			experiment_warn_of(&run->experiment, name, "the key %s "
+			    "never took a write", name);
+		else if (uptake_is_stuck(uptake, key, run->plan.nodes_cnt))
+			experiment_warn_of(&run->experiment, name, "the key %s "
+			    "took no writes at the end", name);
+	}
+}
+
+static void
+review_workload(struct run *run, struct workload *workload)
+{
+	const char *warning = workload_warning(workload);
+
+	if (workload_missing_evidence(workload) == NULL) {
+		warn_of_idle_nodes(run, workload_involved_nodes(workload));
+		warn_of_idle_keys(run, workload);
+	}
+	if (warning != NULL)
+		experiment_warn(&run->experiment, "%s", warning);
+}
+
+/* nemesis may be NULL. */
+static void
+load_and_read(struct run *run, struct nemesis *nemesis, struct drive *drive,
+    struct final_result *reads)
+{
+	struct experiment *experiment = &run->experiment;
+	struct recorder *recorder = drive->recorder;
+	struct final_plan final_plan = { 0 };
+	struct follower follower = { .judging = &run->judging, .drive = drive,
+	    .recorder = recorder };
+
+	follower.shows_rows = run->plan.is_verbose ||
+	    (!run->plan.quiet && isatty(STDERR_FILENO));
+	experiment->from = mono_now().ns;
+	experiment->to_wall_ns = wall_now_ns() - experiment->from;
+	if (nemesis != NULL)
+		final_plan = nemesis_attack(nemesis, drive, follow_strike,
+		    &follower);
+	drive_finish_load(drive);
+	if (workload_needs_end_mark(drive->workload))
+		recorder_end_load(recorder);
+	if (!drive_is_aborted(drive))
+		final_read_all(drive, &final_plan, reads);
+	experiment->until = mono_now().ns;
+	experiment->settled_from = reads->settled_from.ns;
+	experiment->last_attempt = drive->tally.last_attempt.ns;
+	experiment->last_write = drive->tally.last_write.ns;
+	warn_of_deserters(run, reads->deserters);
+	review_workload(run, drive->workload);
+	drive_dismiss(drive, 0);
+}
+
+/* The server may have exited before the run, or with status 0. */
+static void
+warn_of_dead_servers(const struct net_status *status,
+    struct experiment *experiment)
+{
+	for (size_t i = 0; i < status->nodes_cnt; i++)
+		if (status->nodes[i].has_crashed)
+			experiment_warn_of(experiment, status->nodes[i].name,
+			    "a server of %s was not running at the end",
+			    status->nodes[i].name);
+}
+
+/*
+ * Returns the malloc'd name of the copy of partsim's log, or NULL.  Without a
+ * net, the status stays as it is.
+ */
+static char *
+save_faults(const char *history, struct net_status *status)
+{
+	const char *directory = net_directory();
+	struct netctl_client net;
+	char *path;
+
+	if (directory == NULL)
+		return NULL;
+	need(asprintf(&path, "%s.faults", history));
+	if (netctl_connect(&net, directory) == 0 &&
+	    net_save_log(&net, path) == 0) {
+		(void)net_read_status(&net, status);
+	} else {
+		warn("cannot copy the faults of the net %s to %s", directory,
+		    path);
+		free(path);
+		path = NULL;
+	}
+	netctl_close(&net);
+	return path;
+}
+
+/*
+ * Return the malloc'd doubt of the final reads, or NULL.  A nemesis restarts
+ * the servers that exit, so it knows more of them than the status does.
+ */
+static char *
+explain_unread(const struct run *run, const struct nemesis *nemesis,
+    const struct net_status *status, const struct final_result *reads)
+{
+	struct servers_text servers = { "" };
+	char *doubt;
+
+	if (reads->doubt[0] == '\0')
+		return NULL;
+	if (reads->suspects != 0 && nemesis != NULL)
+		servers = nemesis_describe_servers(nemesis, reads->suspects);
+	else if (reads->suspects != 0)
+		servers = servers_describe_net(status, &run->plan,
+		    reads->suspects);
+	need(asprintf(&doubt, "%s%s", servers.text, reads->doubt));
+	return doubt;
+}
+
+static void
+print_judge_command(FILE *out, const struct run *run, const char *history)
+{
+	fprintf(out, "lincheck -m %s -c %s", run->model, run->level);
+	if (run->judging.faults != NULL)
+		fprintf(out, " --faults %s", quote_path(run->judging.faults));
+	fprintf(out, " %s\n", quote_path(history));
+}
+
+static void
+warn_of_unjudged_order(struct run *run)
+{
+	const struct question *question = &run->judging.question;
+	enum linz_model model = question->linz.model;
+
+	if (question->ask == ASK_EVENTUAL &&
+	    (model == LINZ_FIFO || model == LINZ_STACK))
+		experiment_warn(&run->experiment, "the order of the items was "
+		    "not judged; add -c linearizable");
+}
+
+/* This report calls no item lost, and no store correct. */
+static void
+write_hasty_report(const struct run *run, const struct drive *drive)
+{
+	const char *history = drive->recorder->history_path;
+	struct options judging = run->judging;
+	off_t skipped_len = 0;
+	struct stat st;
+
+	if (stat(history, &st) == 0 && st.st_size > HASTY_LEN_MAX)
+		skipped_len = st.st_size - HASTY_LEN_MAX;
+	judging.copy = drive_copy_history(drive, skipped_len);
+	if (judging.copy == NULL) {
+		warn("cannot copy %s for the report", history);
+		return;
+	}
+	judging.lacks_beginning = skipped_len > 0;
+	judging.quiet = true;
+	judging.doubts.was_interrupted = true;
+	judging.wait_ns = MIN(judging.wait_ns, HASTY_SEARCH_NS);
+	(void)check_file(&judging, history);
+	(void)fclose(judging.copy);
+}
+
+static bool
+needs_hasty_report(const struct run *run, struct drive_result result)
+{
+	const char *path = run->judging.report;
+	struct stat st;
+
+	if (path == NULL)
+		return false;
+	if (result.signal != 0)
+		return true;
+	/* A signal may yet come during the search; a file can be rewritten. */
+	return result.status == EX_OK && lstat(path, &st) == 0 &&
+	    S_ISREG(st.st_mode);
+}
+
+static void
+print_file_line(const char *label, const char *path)
+{
+	printf("%s: ", label);
+	report_file_name(path, stdout);
+	putchar('\n');
+}
+
+static int
+judge_run(struct run *run, const struct recorder *recorder,
+    const struct verdict_doubts *doubts)
+{
+	struct options judging = run->judging;
+	int status;
+
+	judging.doubts = *doubts;
+	judging.explains_waits = run->plan.is_verbose;
+	status = check_file(&judging, recorder->history_path);
+	if (judging.quiet || judging.json)
+		return status;
+	if (status == EX_NO) {
+		fputs("proof: ", stdout);
+		print_judge_command(stdout, run, recorder->history_path);
+	} else {
+		print_file_line("history", recorder->history_path);
+	}
+	if (status == EX_NOVERDICT)
+		print_file_line("output of the clients", recorder->log_path);
+	return status;
+}
+
+static _Noreturn void
+end_interrupted_run(const struct run *run, const char *history, int signal)
+{
+	if (!run->plan.quiet) {
+		warnx("interrupted; an item that seems lost may only be late");
+		warnx("this command judges the history so far:");
+		print_judge_command(stderr, run, history);
+	}
+	exit_by_signal(signal);
+}
+
+int
+conduct_run(struct run *run)
+{
+	struct nemesis *nemesis = NULL;
+	struct verdict_doubts doubts = { 0 };
+	struct final_result reads = { 0 };
+	struct net_status status = { 0 };
+	struct drive_result result;
+	struct recorder recorder;
+	struct drive *drive;
+	char *faults, *unread;
+
+	if (run->has_nemesis)
+		nemesis = nemesis_open(&run->nemesis, &run->plan,
+		    &run->experiment);
+	create_files(run, &recorder);
+	drive = drive_open(&run->plan, &recorder);
+	load_and_read(run, nemesis, drive, &reads);
+	warn_of_unjudged_order(run);
+	faults = save_faults(recorder.history_path, &status);
+	warn_of_dead_servers(&status, &run->experiment);
+	run->judging.faults = faults;
+	/* After a signal, the report must not wait for the clients to end. */
+	if (needs_hasty_report(run, drive->result))
+		write_hasty_report(run, drive);
+	result = drive_close(drive);
+	if (result.signal != 0)
+		end_interrupted_run(run, recorder.history_path, result.signal);
+	unread = explain_unread(run, nemesis, &status, &reads);
+	doubts.unread = unread;
+	if (nemesis != NULL)
+		doubts.untested = nemesis_doubt(nemesis);
+	if (result.status == EX_OK)
+		result.status = judge_run(run, &recorder, &doubts);
+	free(unread);
+	free(faults);
+	nemesis_close(nemesis);
+	recorder_release(&recorder);
+	return result.status;
+}

@@ -1,0 +1,28 @@
+/*
+ * orchestrate: carry out a run from its load to its verdict.
+ *
+ * Layout:  nemesis/ makes the faults, drive/ runs the clients, and workload/
+ *          chooses their operations.  live_report.c shows the run as it goes.
+ */
+#ifndef CMD_LINCHECK_RUN_ORCHESTRATE_H
+#define CMD_LINCHECK_RUN_ORCHESTRATE_H
+
+#include "cmd/lincheck/check/check.h"
+#include "cmd/lincheck/run/nemesis/nemesis.h"
+
+struct run {
+	struct drive_plan plan;
+	bool has_nemesis;
+	struct nemesis_plan nemesis;
+	struct options judging;
+	struct experiment experiment;
+	char *workload;
+	const char *model, *level;
+	const char *history;		/* of -o, or NULL */
+	char *node_list;		/* The plan's nodes point into it. */
+};
+
+/* Returns the exit status.  After a signal, the program dies of it. */
+int	conduct_run(struct run *run);
+
+#endif /* CMD_LINCHECK_RUN_ORCHESTRATE_H */

@@ -1,0 +1,67 @@
+/*
+ * unread_input: see unread_input.h.
+ *
+ * A command that opens /dev/stdin or maps its input leaves our offset alone,
+ * but normally sets the file's access time.
+ */
+
+#include "unread_input.h"
+
+#include <sys/stat.h>
+
+#include <err.h>
+#include <unistd.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/num.h"
+
+static bool is_hint_due;
+static bool has_excused_job;
+
+void
+unread_init(const struct options *options)
+{
+	is_hint_due = !options->argument && !options->quiet &&
+	    isatty(STDERR_FILENO) && !slips_explain_unread_input(options);
+}
+
+bool
+unread_watch(int input_fd)
+{
+	static const struct timespec never_read[2] = { { .tv_sec = 0 },
+	    { .tv_nsec = UTIME_OMIT } };
+
+	return is_hint_due && futimens(input_fd, never_read) == 0;
+}
+
+/*
+ * A command that lacks its argument usually ends at once.  One job that takes
+ * its time may need the message only as a signal to start.
+ */
+static bool
+has_worked_long(const struct stat *input)
+{
+	int64_t began_ns = input->st_mtim.tv_sec * NUM_NS_PER_S +
+	    input->st_mtim.tv_nsec;
+
+	return wall_now_ns() - began_ns >= NUM_NS_PER_S;
+}
+
+void
+unread_check(int input_fd)
+{
+	struct stat st;
+
+	if (!is_hint_due || fstat(input_fd, &st) == -1)
+		return;
+	if (st.st_size == 0 || st.st_atime != 0 ||
+	    lseek(input_fd, 0, SEEK_CUR) != 0)
+		return;
+	if (!has_excused_job && has_worked_long(&st)) {
+		has_excused_job = true;
+		return;
+	}
+	is_hint_due = false;
+	warnx("hint: the command seems not to read its message from standard "
+	    "input; -x or -e passes it as an argument");
+}

@@ -1,0 +1,165 @@
+/*
+ * usage_errors: refuse a command that cannot work, and show what to type
+ * instead.
+ */
+
+#include <sys/stat.h>
+
+#include <err.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cmd/qpop/command/script.h"
+#include "cmd/qpop/command/shell.h"
+#include "cmd/qpop/command/template.h"
+#include "cmd/qpop/qpop.h"
+#include "lib/base/exits.h"
+#include "lib/cli/quote.h"
+#include "lib/proc/child.h"
+
+/* --- "qpush | qpop command", without the "-" ----------------------------- */
+
+bool
+misuse_lacks_dash(const struct options *o)
+{
+	int saved_errno = errno;
+	char *program = NULL;
+	struct stat st;
+	bool found;
+
+	if (o->path != NULL && o->path == o->operands[0] &&
+	    fstat(STDIN_FILENO, &st) == 0 && S_ISFIFO(st.st_mode) &&
+	    (stat(o->path, &st) == -1 || !S_ISDIR(st.st_mode)))
+		program = child_find(o->path);
+	found = program != NULL;
+	free(program);
+	errno = saved_errno;
+	return found;
+}
+
+void
+misuse_check_dash(const struct options *o, int status)
+{
+	static struct buf line;
+
+	if (!misuse_lacks_dash(o))
+		return;
+	for (char *const *word = o->arguments; *word != NULL; word++) {
+		const char *gap = word == o->operands ? " - " : " ";
+
+		if (buf_put_str(&line, gap) == -1 ||
+		    quote_shell(&line, *word) == -1)
+			err(EX_OSERR, NULL);
+	}
+	errx(status, "%s: no such queue; to run this command after "
+	    "\"qpush |\", type: qpop%.*s", o->path, (int)line.len,
+	    (const char *)line.data);
+}
+
+/* --- placeholders -------------------------------------------------------- */
+
+/* Such code gets the message from its arguments, so the braces are its own. */
+static bool
+is_code_with_arguments(char *const *command, char *const *word)
+{
+	return shell_is_foreign_code(command, word) &&
+	    (strcasestr(*word, "argv") != NULL ||
+	    strstr(*word, "shift") != NULL);
+}
+
+/* The message is a word of its own: nobody shall mistake it for a script. */
+static void
+check_whole_words(const struct options *o)
+{
+	char *const *script = shell_find_script(o->command);
+
+	for (char *const *word = o->command; *word != NULL; word++) {
+		if (strstr(*word, "{}") == NULL ||
+		    is_code_with_arguments(o->command, word))
+			continue;
+		if (strcmp(*word, "{}") != 0)
+			errx(EX_USAGE, "-x: %s: {} must be a word of its own; "
+			    "-e replaces it inside words, but in a script of "
+			    "sh -c, use \"$1\"", *word);
+		if (word == script && o->batch > 1)
+			errx(EX_USAGE, "-b: the shell would run only the first "
+			    "message of each batch as its script");
+	}
+}
+
+static _Noreturn void
+refuse_script(const char *script, const char *name)
+{
+	if (strcmp(script, "{}") == 0)
+		errx(EX_USAGE, "-e does not insert a message into a shell "
+		    "script; to run each message as a command, use -x");
+	errx(EX_USAGE, "-e: {%s} is in the script of a shell, which would run "
+	    "the message as code; write sh -c '... \"$1\" ...' sh '{%s}', or "
+	    "\\{%s} for the braces themselves", name, name, name);
+}
+
+static void
+check_expanded_words(const struct options *o)
+{
+	struct template *template = template_open(o->command, true);
+	char *const *script = o->command;
+
+	if (template_first_placeholder(template, 0) != NULL) {
+		misuse_check_dash(o, EX_USAGE);
+		if (strchr(o->command[0], ' ') != NULL)
+			errx(EX_USAGE, "-e: %s: no shell reads the command; "
+			    "write sh -c '... \"$1\" ...' sh {}",
+			    o->command[0]);
+		errx(EX_USAGE, "-e: %s: the name of the command cannot have a "
+		    "placeholder; put env before it", o->command[0]);
+	}
+	while ((script = shell_find_script(script)) != NULL) {
+		const char *name = template_first_placeholder(template,
+		    (size_t)(script - o->command));
+
+		if (name != NULL)
+			refuse_script(*script, name);
+	}
+	template_close(template);
+}
+
+/* In a batch, sh -c 'zcat "$1" >"$2"' sh {} {.} would overwrite an input. */
+static void
+check_script_of_batch(const struct options *o)
+{
+	char *const *script = shell_find_script(o->command);
+	struct script facts = { 0 };
+	struct template *template;
+	enum script_reach reach;
+	bool moves_words;
+
+	if (script == NULL)
+		return;
+	template = template_open(o->command, o->expand);
+	moves_words = template_moves_words(template,
+	    (size_t)(script - o->command));
+	template_close(template);
+	facts.text = *script;
+	script_read(&facts);
+	reach = script_guess_reach(&facts);
+	if (!moves_words || reach == SCRIPT_NOT_FIXED)
+		return;
+	warnx("-b repeats each word that has the message, so the script %s get "
+	    "other messages in place of its later arguments; leave out -b, or "
+	    "use \"$@\"", reach == SCRIPT_FIXED ? "would" : "may");
+	if (reach == SCRIPT_FIXED)
+		exit(EX_USAGE);
+}
+
+void
+misuse_check_placeholders(const struct options *o)
+{
+	if (o->expand)
+		check_expanded_words(o);
+	else if (o->argument)
+		check_whole_words(o);
+	if (o->argument && o->batch > 1)
+		check_script_of_batch(o);
+}

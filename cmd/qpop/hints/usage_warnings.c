@@ -1,0 +1,239 @@
+/*
+ * usage_warnings: command lines with which the command never sees its message.
+ * Such a command succeeds, and the queue is emptied without any work.  These
+ * are guesses about a script, so they only warn.
+ */
+
+#include <err.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/qpop/command/script.h"
+#include "cmd/qpop/command/shell.h"
+#include "cmd/qpop/qpop.h"
+
+#define ANY(...)	((const char *const []){ __VA_ARGS__, NULL })
+
+static char *const *
+find_word(char *const *words, const char *const *patterns)
+{
+	for (; words != NULL && *words != NULL; words++)
+		for (size_t i = 0; patterns[i] != NULL; i++)
+			if (matches(*words, patterns[i]))
+				return words;
+	return NULL;
+}
+
+/* Braces in the code of another language are its own, also within sh -c. */
+static char *const *
+find_braces(char *const *command, const char *const *patterns)
+{
+	char *const *word = find_word(command, patterns);
+
+	while (word != NULL && (shell_is_foreign_code(command, word) ||
+	    matches(*word, "*" SHELL_INTERPRETER " -*")))
+		word = find_word(word + 1, patterns);
+	return word;
+}
+
+/* A program counts by its whole name, even in the command of ssh or su -c. */
+static bool
+names_program(char *const *words, const char *pattern)
+{
+	for (; *words != NULL; words++) {
+		for (const char *at = *words; *at != '\0';) {
+			int len = (int)strcspn(at, " \t\n;&|()<>`'\"=");
+			char path[PATH_MAX];
+
+			(void)snprintf(path, sizeof(path), "%.*s", len, at);
+			if (matches(basename(path), pattern))
+				return true;
+			at += len > 0 ? len : 1;
+		}
+	}
+	return false;
+}
+
+/* Read the script of "sh -c".  Return its word, which $0 follows; or NULL. */
+static char *const *
+read_inline_script(char *const *command, struct script *script)
+{
+	char *const *word = shell_find_script(command);
+
+	*script = (struct script){ 0 };
+	if (word == NULL || strcmp(*word, "{}") == 0)
+		return NULL;
+	script->text = *word;
+	script->has_arguments = word[1] != NULL && word[2] != NULL;
+	script_read(script);
+	return word;
+}
+
+/* Does the word after a script, which becomes its $0, hold the message? */
+static bool
+passes_message_as_name(const struct options *o, char *const *script)
+{
+	if (script[1] == NULL)
+		return true;
+	if (o->expand)
+		return matches(script[1], "*{*}*");
+	return strcmp(script[1], "{}") == 0 && script[2] == NULL;
+}
+
+static void
+check_argument(const struct options *o, char *const *word,
+    const struct script *script)
+{
+	/* The script's commands inherit the variables. */
+	unsigned int used = script->expands |
+	    (script->mentions & SCRIPT_VARIABLE);
+
+	if (script->is_unclear)
+		used |= script->mentions;
+	if (passes_message_as_name(o, word)) {
+		if ((used & SCRIPT_NAME) == 0)
+			warnx("the message becomes $0 of the script, not $1; "
+			    "put the word sh after the script");
+	} else if (used == 0 && !script->reads_file) {
+		warnx("the script does not use its message; -x and -e pass it "
+		    "as \"$1\"");
+	}
+}
+
+/* A script may name each message of a small batch, as in: diff "$1" "$2". */
+static void
+check_batch(const struct options *o, const struct script *script)
+{
+	if (o->batch == 1 || script_guess_reach(script) != SCRIPT_FIXED)
+		return;
+	if (o->batch > 9 || (script->mentions & SCRIPT_LATER) == 0)
+		warnx("the script uses only the first messages of a batch; all "
+		    "of them are in \"$@\"");
+}
+
+/* GNU parallel and fd replace these words, but qpop does so only with -e. */
+static void
+check_unexpanded_placeholders(char *const *command)
+{
+	/* ${#} belongs to the shell. */
+	char *const *word = find_braces(command,
+	    ANY("?(*[!$]){@(.|/|//|/.|#|%)}*", "{[1-9]?(.|/|//|/.|:?)}",
+	    "{.+([a-zA-Z_.])}"));
+
+	if (word != NULL)
+		warnx("%s is passed on as it is; -e replaces placeholders",
+		    *word);
+}
+
+/* These look like placeholders, but -e does not know them. */
+static void
+check_unknown_placeholders(char *const *command)
+{
+	/* ${HOME}, %{http_code}, @{u} and awk's {print} are no such words. */
+	char *const *word = find_braces(command,
+	    ANY("?(*[!$%@^{\\\\]){[a-zA-Z_]*([-a-zA-Z0-9_])}*"));
+
+	if (word != NULL && !names_program(command, "@(*awk|*jq)"))
+		warnx("%s is passed on as it is; write {.name} for a member of "
+		    "JSON, and see qpop-xargs(7) for the columns of a table",
+		    *word);
+	word = find_braces(command, ANY("?(*[!$]){[1-9]@(.|/|//|/.)}*",
+	    "*{@(-[1-9]|..|/..|+.|+/|=*=)}*", "*{.[a-zA-Z_]*\\[*\\]*}*"));
+	if (word != NULL)
+		warnx("%s is passed on as it is; qpop-xargs(7) lists the "
+		    "placeholders of -e", *word);
+}
+
+static void
+check_foreign_placeholders(const struct options *o)
+{
+	if (names_program(o->command, "@(parallel|fd|fdfind)"))
+		return;
+	if (find_word(o->command, ANY(":::?(:)?(+)")) != NULL)
+		warnx("::: is passed on as it is; put the arguments into the "
+		    "queue with qpush");
+	if (o->expand)
+		check_unknown_placeholders(o->command);
+	else
+		check_unexpanded_placeholders(o->command);
+}
+
+/* Some programs have a {} of their own. */
+static bool
+has_bare_braces(char *const *command)
+{
+	return find_word(command, ANY("{}", "{}[ \"';]*", "*[ \"']{}",
+	    "*[ \"']{}[ \"';]*")) != NULL &&
+	    !names_program(command, "@(*xargs|*find|*parallel|*jq|"
+	    "*awk|*sql*|*" SHELL_INTERPRETER ")");
+}
+
+static bool
+uses_absent_argument(const struct script *script)
+{
+	return (script->expands & (SCRIPT_FIRST | SCRIPT_LIST)) != 0 &&
+	    !script->has_arguments && !script->sets_arguments;
+}
+
+/* The input is a file, so these learn its size without reading it. */
+static bool
+may_need_only_size(char *const *command)
+{
+	return names_program(command, "wc") ||
+	    find_word(command, ANY("*@(fstat|stdin|STDIN|/fd/0)*")) != NULL;
+}
+
+bool
+slips_explain_unread_input(const struct options *o)
+{
+	struct script script;
+
+	(void)read_inline_script(o->command, &script);
+	return has_bare_braces(o->command) || uses_absent_argument(&script) ||
+	    find_word(o->command, ANY("*Q_@(ID|KEY|SEQ)*")) != NULL ||
+	    may_need_only_size(o->command);
+}
+
+/* A file may be long and have several uses, so the guess is more careful. */
+static bool
+file_skips_last_line(char *const *command, const char *path)
+{
+	char *const *arguments = NULL;
+	char *text = shell_read_script(command, path, &arguments);
+	struct script script = { .text = text, .loop_must_be_first = true };
+
+	if (text != NULL && strstr(text, "while") != NULL) {
+		script.has_arguments = *arguments != NULL;
+		script_read(&script);
+	}
+	return script.skips_last_line;
+}
+
+bool
+slips_check(const struct options *o, const char *path)
+{
+	struct script script;
+	char *const *word;
+
+	if (o->quiet)
+		return false;
+	word = read_inline_script(o->command, &script);
+	check_foreign_placeholders(o);
+	if (o->argument && word != NULL) {
+		check_argument(o, word, &script);
+		check_batch(o, &script);
+	}
+	if (o->argument || o->worker)
+		return false;
+	if (has_bare_braces(o->command))
+		warnx("{} stands for the message only with -x or -e");
+	if (uses_absent_argument(&script))
+		warnx("the script uses $1, which is the message only with -x "
+		    "or -e");
+	if (o->batch > 1 || o->json || o->lines)
+		return false;
+	if (word != NULL)
+		return script.skips_last_line;
+	return file_skips_last_line(o->command, path);
+}

@@ -1,0 +1,520 @@
+/*
+ * mux: see mux.h.
+ *
+ * Bytes travel from a channel's pipe into its buffer, from there in whole lines
+ * into one outgoing buffer, and then to stdout.  A line that is too long to
+ * keep travels in pieces, while the other channels wait.
+ */
+
+#include "mux.h"
+
+#include <sys/ioctl.h>
+#include <sys/param.h>
+#include <sys/queue.h>
+
+#include <assert.h>
+#include <err.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "events.h"
+#include "cmd/qpop/sink/sink.h"
+#include "lib/base/buf.h"
+#include "lib/base/exits.h"
+#include "lib/cli/progress.h"
+
+#define READ_SIZE	(64U << 10)
+#define KEPT_LINE_MAX	(256U << 10)
+#define OUTGOING_MAX	(64U << 10)
+#define LINGER_MS	100
+
+struct relay_channel {
+	TAILQ_ENTRY(relay_channel) link;
+	struct relay *relay;
+	int read_fd, write_fd;	/* Our ends of the pipe, or -1. */
+	uint64_t read_len;
+	bool is_orphan;		/* No slot has this channel any more. */
+	bool readable;		/* The pipe may hold data. */
+	struct buf incoming;	/* These bytes are read, but not outgoing. */
+	uint64_t queued_end;	/* Where in stdout our latest bytes will end. */
+	bool was_connected;
+	bool is_binary;		/* The current job's output is not text. */
+
+	bool flush_requested;	/* Some bytes to flush are not yet outgoing. */
+	bool flush_last_line;
+	size_t flush_unread;	/* Bytes that the flush has yet to read. */
+	uint64_t flush_end;	/* Where in stdout the flush is complete. */
+};
+
+TAILQ_HEAD(relay_channels, relay_channel);
+
+struct relay {
+	struct buf outgoing;
+	uint64_t written;	/* Bytes written to stdout so far. */
+	uint64_t record_end;	/* A line or a flush has ended at this count. */
+	/* The channel whose long line is partly outgoing, or NULL. */
+	const struct relay_channel *in_mid_line;
+	bool watches_stdout;
+	bool stdout_writable;
+	bool to_terminal;
+	bool mixed_binary;	/* Other output came in the middle of some. */
+	bool is_serial;
+	struct relay_channels channels;
+	size_t orphans_cnt, orphans_max;
+};
+
+struct relay *
+relay_open(bool is_serial)
+{
+	struct relay *relay = calloc(1, sizeof(*relay));
+	size_t files_max = (size_t)sysconf(_SC_OPEN_MAX);
+
+	if (relay == NULL)
+		return NULL;
+	relay->to_terminal = sink_may_block() && isatty(STDOUT_FILENO);
+	relay->is_serial = is_serial;
+	relay->orphans_max = MIN(RELAY_ORPHANS_MAX, files_max / 16);
+	TAILQ_INIT(&relay->channels);
+	return relay;
+}
+
+/* Does a process that outlived its command still use the pipe? */
+static bool
+has_other_writer(const struct relay_channel *channel)
+{
+	struct pollfd pipe_end = { .fd = channel->read_fd, .events = POLLIN };
+
+	if (channel->read_fd == -1)
+		return false;
+	/* A daemon that has just started may be about to close the pipe. */
+	if (poll(&pipe_end, 1, LINGER_MS) == 0)
+		return true;
+	return (pipe_end.revents & POLLIN) != 0;
+}
+
+static void
+free_orphan(struct relay_channel *channel)
+{
+	assert(channel->is_orphan);
+	channel->relay->orphans_cnt--;
+	TAILQ_REMOVE(&channel->relay->channels, channel, link);
+	close_watched_fd(&channel->read_fd);
+	buf_release(&channel->incoming);
+	free(channel);
+}
+
+void
+relay_close(struct relay *relay, bool quiet)
+{
+	struct relay_channel *channel, *next = NULL;
+	bool left_behind = false;
+
+	TAILQ_FOREACH_SAFE(channel, &relay->channels, link, next) {
+		if (!left_behind)
+			left_behind = has_other_writer(channel);
+		free_orphan(channel);
+	}
+	if (left_behind && !quiet)
+		warnx(RELAY_LEFT_BEHIND);
+	if (relay->mixed_binary && !quiet)
+		warnx("binary output of parallel jobs was mixed, and may be "
+		    "corrupt; -k keeps each job's output whole");
+	buf_release(&relay->outgoing);
+	free(relay);
+}
+
+struct relay_channel *
+relay_open_channel(struct relay *relay)
+{
+	struct relay_channel *channel = malloc(sizeof(*channel));
+
+	if (channel == NULL)
+		err(EX_OSERR, NULL);
+	*channel = (struct relay_channel){ .relay = relay, .read_fd = -1,
+	    .write_fd = -1 };
+	TAILQ_INSERT_TAIL(&relay->channels, channel, link);
+	return channel;
+}
+
+void
+relay_close_channel(struct relay_channel *channel)
+{
+	close_if_open(&channel->write_fd);
+	channel->readable = channel->read_fd != -1;
+	channel->is_orphan = true;
+	channel->relay->orphans_cnt++;
+}
+
+int
+relay_connect(struct relay_channel *channel)
+{
+	if (channel->write_fd != -1)
+		return channel->write_fd;
+	if (events_make_pipe(&channel->read_fd, &channel->write_fd,
+	    &channel->readable) == -1)
+		return -1;
+	/*
+	 * A serial job is used to a file.  Node's process.exit() drops all that
+	 * a pipe has not taken, so this one takes as much as the disk could.
+	 */
+	if (channel->relay->is_serial)
+		(void)fcntl(channel->write_fd, F_SETPIPE_SZ, SINK_ROOM_MIN);
+	channel->was_connected = true;
+	return channel->write_fd;
+}
+
+static size_t
+count_unread_bytes(const struct relay_channel *channel)
+{
+	int cnt = 0;
+
+	if (channel->read_fd != -1)
+		(void)ioctl(channel->read_fd, FIONREAD, &cnt);
+	return (size_t)cnt;
+}
+
+void
+relay_hand_over(struct relay_channel *channel)
+{
+	if (channel->relay->orphans_cnt < channel->relay->orphans_max)
+		close_if_open(&channel->write_fd);
+}
+
+bool
+relay_has_writer(const struct relay_channel *channel)
+{
+	return channel->write_fd == -1 && pipe_has_writer(channel->read_fd);
+}
+
+bool
+relay_is_backed_up(const struct relay_channel *channel)
+{
+	return count_unread_bytes(channel) >= PIPE_BUF;
+}
+
+uint64_t
+relay_count_read(const struct relay_channel *channel)
+{
+	return channel->read_len;
+}
+
+struct relay_channel *
+relay_renew_channel(struct relay_channel *channel)
+{
+	if (channel->write_fd != -1)
+		return channel;
+	if (relay_has_writer(channel) || count_unread_bytes(channel) > 0) {
+		relay_close_channel(channel);
+		return relay_open_channel(channel->relay);
+	}
+	close_watched_fd(&channel->read_fd);
+	channel->readable = false;
+	return channel;
+}
+
+/* --- our standard output ------------------------------------------------- */
+
+/* Ask to be woken by a writable stdout only while output waits for it. */
+static void
+update_stdout_watch(struct relay *relay, bool waiting)
+{
+	if (waiting && !relay->watches_stdout)
+		(void)events_watch(STDOUT_FILENO, EPOLLOUT,
+		    &relay->stdout_writable);
+	if (!waiting && relay->watches_stdout)
+		events_unwatch(STDOUT_FILENO);
+	relay->watches_stdout = waiting;
+}
+
+/* Closing the pipes tells the commands that nobody reads their output. */
+static void
+give_up_output(struct relay *relay)
+{
+	struct relay_channel *channel;
+
+	TAILQ_FOREACH(channel, &relay->channels, link) {
+		close_watched_fd(&channel->read_fd);
+		close_if_open(&channel->write_fd);
+	}
+	relay->outgoing.len = 0;
+	update_stdout_watch(relay, false);
+}
+
+/* Return how many of len bytes can be written without blocking. */
+static size_t
+count_writable_bytes(size_t len)
+{
+	struct pollfd out = { .fd = STDOUT_FILENO, .events = POLLOUT };
+
+	if (!sink_may_block())
+		return len;
+	if (poll(&out, 1, 0) == 0)
+		return 0;
+	return MIN(len, PIPE_BUF);
+}
+
+size_t
+relay_write(struct relay *relay, const void *data, size_t len)
+{
+	size_t done = 0;
+
+	while (done < len && !sink_is_broken()) {
+		const char *piece = (const char *)data + done;
+		size_t piece_len = count_writable_bytes(len - done);
+		ssize_t n;
+
+		if (piece_len == 0)
+			break;
+		if (relay->to_terminal)
+			progress_make_way(piece, piece_len);
+		n = sink_write(piece, piece_len);
+		if (n == -1)
+			break;
+		done += (size_t)n;
+		relay->written += (uint64_t)n;
+	}
+	update_stdout_watch(relay, done < len && !sink_is_broken());
+	return done;
+}
+
+/* Output that was flushed is a whole record, even without a newline. */
+static void
+note_completed_flush(const struct relay_channel *channel)
+{
+	struct relay *relay = channel->relay;
+
+	if (channel->flush_end <= relay->written)
+		relay->record_end = MAX(relay->record_end, channel->flush_end);
+}
+
+static void
+break_off_record(struct relay *relay)
+{
+	const struct relay_channel *channel;
+
+	TAILQ_FOREACH(channel, &relay->channels, link)
+		note_completed_flush(channel);
+	sink_break_off(relay->written - relay->record_end);
+}
+
+/* Returns whether anything was written. */
+static bool
+write_some_outgoing(struct relay *relay)
+{
+	struct buf *outgoing = &relay->outgoing;
+	uint64_t start = relay->written;
+	const unsigned char *newline;
+	size_t done;
+
+	if (outgoing->len == 0)
+		return false;
+	done = relay_write(relay, outgoing->data, outgoing->len);
+	newline = memrchr(outgoing->data, '\n', done);
+	if (newline != NULL)
+		relay->record_end = start + (newline - outgoing->data) + 1;
+	buf_drop(outgoing, done);
+	if (sink_is_broken()) {
+		break_off_record(relay);
+		give_up_output(relay);
+	}
+	return done > 0;
+}
+
+/* --- the channels -------------------------------------------------------- */
+
+/* Returns whether anything was read. */
+static bool
+read_pipe(struct relay_channel *channel)
+{
+	struct buf *incoming = &channel->incoming;
+	ssize_t n;
+
+	if (!channel->readable || incoming->len >= KEPT_LINE_MAX)
+		return false;
+	if (buf_reserve(incoming, READ_SIZE) == -1)
+		err(EX_OSERR, NULL);
+	n = read(channel->read_fd, incoming->data + incoming->len, READ_SIZE);
+	channel->readable = n == (ssize_t)READ_SIZE;
+	if (n == 0)
+		close_watched_fd(&channel->read_fd);
+	if (n <= 0)
+		return false;
+	/* One event may stand for both the last bytes and the end. */
+	if (channel->is_orphan)
+		channel->readable = true;
+	channel->read_len += (uint64_t)n;
+	incoming->len += (size_t)n;
+	channel->flush_unread -= MIN((size_t)n, channel->flush_unread);
+	return true;
+}
+
+/* A NUL alone proves nothing: grep -Z puts one into each line of text. */
+static bool
+looks_binary(const unsigned char *bytes, size_t len)
+{
+	if (memchr(bytes, '\0', len) == NULL)
+		return false;
+	for (size_t i = 0; i < len; i++)
+		if (bytes[i] != '\0' && bytes[i] < '\a')
+			return true;
+	return false;
+}
+
+static void
+move_to_outgoing(struct relay_channel *channel, size_t len)
+{
+	struct relay *relay = channel->relay;
+
+	if (len == 0)
+		return;
+	if (!channel->is_binary)
+		channel->is_binary = looks_binary(channel->incoming.data, len);
+	else if (channel->queued_end != relay->written + relay->outgoing.len)
+		relay->mixed_binary = true;
+	if (buf_put(&relay->outgoing, channel->incoming.data, len) == -1)
+		err(EX_OSERR, NULL);
+	buf_drop(&channel->incoming, len);
+	channel->queued_end = relay->written + relay->outgoing.len;
+}
+
+static void
+move_lines(struct relay_channel *channel)
+{
+	struct relay *relay = channel->relay;
+	const struct buf *incoming = &channel->incoming;
+	const unsigned char *newline;
+
+	if (incoming->len == 0)
+		return;
+	newline = memrchr(incoming->data, '\n', incoming->len);
+	if (newline != NULL) {
+		move_to_outgoing(channel,
+		    (size_t)(newline - incoming->data) + 1);
+		relay->in_mid_line = NULL;
+	}
+	if (incoming->len >= KEPT_LINE_MAX)
+		relay->in_mid_line = channel;
+	if (relay->in_mid_line == channel)
+		move_to_outgoing(channel, incoming->len);
+}
+
+static void
+move_nul_records(struct relay_channel *channel)
+{
+	const struct buf *incoming = &channel->incoming;
+	const unsigned char *nul;
+
+	if (incoming->len == 0)
+		return;
+	nul = memrchr(incoming->data, '\0', incoming->len);
+	if (nul != NULL)
+		move_to_outgoing(channel, (size_t)(nul - incoming->data) + 1);
+}
+
+static void
+advance_flush(struct relay_channel *channel)
+{
+	if (!channel->flush_requested || channel->flush_unread > 0)
+		return;
+	if (channel->flush_last_line) {
+		move_to_outgoing(channel, channel->incoming.len);
+		channel->relay->in_mid_line = NULL;
+		channel->is_binary = false;
+	} else {
+		move_nul_records(channel);
+	}
+	channel->flush_requested = false;
+	channel->flush_end = channel->queued_end;
+}
+
+/*
+ * An orphan's job has ended, so nobody will flush a line that it has left
+ * unfinished.  The other channels must not wait for the end of that line.
+ */
+static void
+advance_orphan(struct relay_channel *channel)
+{
+	channel->relay->in_mid_line = NULL;
+	if (channel->read_fd != -1)
+		return;
+	move_to_outgoing(channel, channel->incoming.len);
+	note_completed_flush(channel);
+	free_orphan(channel);
+}
+
+bool
+relay_copy(struct relay *relay)
+{
+	const struct relay_channel *in_mid_line = relay->in_mid_line;
+	bool has_room = relay->outgoing.len < OUTGOING_MAX;
+	struct relay_channel *channel, *next = NULL;
+	bool advanced = false;
+
+	if (sink_is_broken()) {
+		give_up_output(relay);
+		return false;
+	}
+	TAILQ_FOREACH_SAFE(channel, &relay->channels, link, next) {
+		if (has_room && read_pipe(channel))
+			advanced = true;
+		if (relay->in_mid_line != NULL && relay->in_mid_line != channel)
+			continue;
+		move_lines(channel);
+		advance_flush(channel);
+		if (channel->is_orphan)
+			advance_orphan(channel);
+	}
+	if (write_some_outgoing(relay))
+		advanced = true;
+	return advanced || relay->in_mid_line != in_mid_line;
+}
+
+void
+relay_request_flush(struct relay_channel *channel, bool last_line)
+{
+	note_completed_flush(channel);
+	channel->flush_requested = true;
+	channel->flush_last_line = last_line;
+	channel->flush_unread = count_unread_bytes(channel);
+	if (channel->flush_unread > 0)
+		channel->readable = true;
+}
+
+static bool
+is_flush_complete(const struct relay_channel *channel)
+{
+	return !channel->flush_requested &&
+	    channel->relay->written >= channel->flush_end;
+}
+
+bool
+relay_is_flushed(const struct relay_channel *channel)
+{
+	return sink_is_broken() || is_flush_complete(channel);
+}
+
+uint64_t
+relay_count_since_flush(const struct relay_channel *channel)
+{
+	uint64_t written = channel->relay->written;
+
+	/* The output has taken another way, or there was none. */
+	if (channel->queued_end == 0)
+		return 0;
+	/* A broken stdout leaves the flush incomplete. */
+	if (channel->flush_requested)
+		return written - MIN(written, channel->queued_end);
+	return written - MIN(written, channel->flush_end);
+}
+
+/* A write to the closed pipe leaves no trace, and the command may ignore it. */
+bool
+relay_lost_output(const struct relay_channel *channel)
+{
+	return sink_is_broken() && channel->was_connected &&
+	    !is_flush_complete(channel);
+}

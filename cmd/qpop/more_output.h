@@ -1,0 +1,26 @@
+/*
+ * more_output: will more output come before the written output is acknowledged?
+ *
+ * Both loops ask this when they have nothing to write, and tell the sink.  The
+ * answer SINK_NO_MORE costs the reader of -u its proof, so it is given only if
+ * qpop would otherwise wait for ever, or end.
+ */
+#ifndef CMD_QPOP_MORE_OUTPUT_H
+#define CMD_QPOP_MORE_OUTPUT_H
+
+#include "cmd/qpop/sink/sink.h"
+#include "qpop.h"
+
+struct outlook_facts {
+	/* A job is running, or waits for its retry or for its turn. */
+	bool has_jobs;
+	/* Neither -n, a signal nor the pending output forbids a take. */
+	bool may_take;
+	/* A batch is filling, or a server has yet to answer the take. */
+	bool is_taking;
+};
+
+enum sink_outlook outlook_find(struct consumer *consumer,
+	    const struct outlook_facts *facts);
+
+#endif /* CMD_QPOP_MORE_OUTPUT_H */

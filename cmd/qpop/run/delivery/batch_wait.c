@@ -1,0 +1,77 @@
+/*
+ * batch_wait: see batch_wait.h.
+ *
+ * Keys and retries can keep batches small however long we wait.  Therefore all
+ * messages that are in the queue after one wait are taken without another.
+ */
+
+#include "batch_wait.h"
+
+#include <sys/param.h>
+
+#include "lib/qpipe/presence.h"
+
+#define WAIT_NS		(500 * NUM_NS_PER_MS)
+
+/* While commands run, a server's depth is only a recent figure. */
+static bool
+has_exact_depth(const struct source *source)
+{
+	return queue_needs_sync(source->consumer->q);
+}
+
+/* After an error the result is UINT64_MAX, so that a take reports it. */
+static uint64_t
+count_untaken(const struct source *source)
+{
+	const struct consumer *consumer = source->consumer;
+	uint64_t depth, ours = 0;
+
+	if (queue_depth(consumer->q, consumer->o->group, &depth) == -1)
+		return UINT64_MAX;
+	/* Under -m, a taken message has already left the queue. */
+	if (!consumer->o->once)
+		ours = source->in_hand + deliveries_count(&source->decided);
+	return depth - MIN(depth, ours);
+}
+
+bool
+gather_puts_off(struct gather *gather, const struct source *source,
+    uint64_t wanted)
+{
+	struct consumer *consumer = source->consumer;
+	bool was_waiting = gather->waiting;
+	uint64_t untaken;
+
+	gather->waiting = false;
+	if (!consumer->o->fills_batches || wanted <= 1 ||
+	    presence_look(consumer->q) != PRESENCE_PUSHING)
+		return false;
+	untaken = count_untaken(source);
+	if (untaken == 0 && has_exact_depth(source)) {
+		/* The wait begins with the first message. */
+		gather->overdue_cnt = 0;
+		consumer->again_ns = 0;
+		return true;
+	}
+	if (untaken >= wanted || gather->overdue_cnt > 0)
+		return false;
+	if (!was_waiting)
+		gather->until = mono_after(WAIT_NS);
+	if (mono_passed(gather->until)) {
+		gather->overdue_cnt = MAX(untaken, 1);
+		return false;
+	}
+	gather->waiting = true;
+	return true;
+}
+
+void
+gather_count_take(struct gather *gather, const struct source *source,
+    uint64_t wanted, uint64_t taken)
+{
+	gather->overdue_cnt -= MIN(gather->overdue_cnt, taken);
+	/* A full batch suggests more messages than an old depth shows. */
+	if (taken == wanted && !has_exact_depth(source))
+		gather->overdue_cnt = MAX(gather->overdue_cnt, 1);
+}

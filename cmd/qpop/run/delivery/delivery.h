@@ -1,0 +1,124 @@
+/*
+ * delivery: one message, from the moment it is taken until it is settled.
+ *
+ * source.c makes it, a slot gives it to a command, retry_policy.c decides its
+ * fate, and source.c settles and frees it.  It is always on one list, which may
+ * be that of pending.h.
+ *
+ * Most large batches succeed as a whole, and a delivery for each line would be
+ * most of their cost.  So a delivery can be a bundle: it also stands for the
+ * messages with the next numbers, which share its end and its fate.  A bundle
+ * is split before its messages are treated differently.
+ */
+#ifndef CMD_QPOP_RUN_DELIVERY_DELIVERY_H
+#define CMD_QPOP_RUN_DELIVERY_DELIVERY_H
+
+#include <sys/queue.h>
+
+#include "cmd/qpop/pending.h"
+#include "lib/base/buf.h"
+#include "lib/qpipe/snooze.h"
+#include "lib/queue/queue.h"
+
+#define DELIVERY_SMALL_MAX	128U
+
+/* Why the work of a command, or its work on one message, has ended. */
+enum end_reason {
+	END_BY_ITSELF,		/* The command has exited, or has answered. */
+	END_UNSEEN,		/* The message was never given to it. */
+	END_REFUSED,		/* The message cannot be passed to it. */
+	END_NO_ANSWER,		/* The worker exited, or broke the protocol. */
+	END_TIME_LIMIT,		/* -T has run out. */
+	END_INTERRUPTED,	/* ^C or a second signal has reached it. */
+	END_CANCELLED,		/* qctl cancel has hit one of its messages. */
+	END_HOLD_LOST,		/* --strict-hold has stopped it. */
+	END_OUTPUT_LOST,	/* Its output could not be stored or written. */
+};
+
+struct delivery {
+	TAILQ_ENTRY(delivery) link;
+	struct source *source;
+	struct batch *batch;	/* The messages that were taken with it. */
+	struct queue_message message;	/* In a bundle, this is the first. */
+	size_t messages_cnt;	/* It is more than 1 in a bundle. */
+	struct buf bundled;	/* Each further payload, after its length. */
+	void *bytes;		/* Our copy of a large message, or NULL. */
+	bool suspect;		/* It may crash a worker, so it runs alone. */
+	bool told_unheld;	/* We have reported its unrenewed hold. */
+	bool is_snoozed;	/* This try has called "qctl snooze". */
+	struct snooze_wait snooze;
+	off_t stderr_from;	/* The worker's stderr had this size before. */
+
+	/* These are set while a worker has the message. */
+	struct {
+		uint64_t tag;
+		struct mono at;
+		uint64_t start, end;	/* Its offsets in the worker's input. */
+		bool behind_others;	/* Earlier ones were unanswered. */
+		LIST_ENTRY(delivery) same_hash;
+	} sent;
+
+	/* These are set when the work on the message has ended. */
+	enum end_reason end;
+	int status;		/* An exit status, or a negated signal. */
+	char reason[32];	/* The reason for a dead letter, or "". */
+	char *long_reason;	/* All of a reason that is longer, or NULL. */
+	unsigned char *output;	/* The stderr for a dead letter, or NULL. */
+	struct queue_fate fate;
+	struct sink_output printed;	/* What is known of its stdout. */
+	struct pending_item pending;	/* Its output is not yet safe. */
+
+	/* Our copy of a small message, or the start of a dropped payload. */
+	char small[DELIVERY_SMALL_MAX];
+};
+
+TAILQ_HEAD(deliveries, delivery);
+
+/* A position among the payloads of one delivery.  It starts zeroed. */
+struct payload_cursor {
+	const void *data;
+	size_t len;
+	size_t read_cnt;
+	size_t next_offset;
+};
+
+/* Does the message return to the queue without a counted try? */
+bool	end_spares_message(enum end_reason end);
+
+/* Return a delivery for one message, with all other fields zeroed. */
+struct delivery *delivery_make(void);
+
+/* Copy the message's bytes, which belong to the queue until then. */
+void	delivery_keep_bytes(struct delivery *delivery);
+void	delivery_drop_bytes(struct delivery *delivery);
+
+/* End a delivery whose message cannot be passed to the command. */
+void	delivery_refuse(struct delivery *delivery, const char *reason);
+
+/* Move the delivery from one list to the end of another. */
+void	delivery_move(struct delivery *delivery, struct deliveries *from,
+	    struct deliveries *to);
+void	delivery_free(struct delivery *delivery);
+
+/* Count the messages, including those in bundles. */
+size_t	deliveries_count(const struct deliveries *list);
+
+/* --- bundles ------------------------------------------------------------- */
+
+/*
+ * Add a message to the delivery, without its key, id and times.  Returns false
+ * if the message needs a delivery of its own.
+ */
+bool	delivery_bundle(struct delivery *delivery,
+	    const struct queue_message *message);
+
+/* Move the cursor to the next payload.  Returns false after the last one. */
+bool	delivery_next_payload(const struct delivery *delivery,
+	    struct payload_cursor *cursor);
+size_t	delivery_measure_payloads(const struct delivery *delivery);
+
+/* Give each message its own delivery, at the same place in the list. */
+void	delivery_split(struct delivery *delivery, struct deliveries *list);
+void	deliveries_split(struct deliveries *list);
+
+#endif /* CMD_QPOP_RUN_DELIVERY_DELIVERY_H */

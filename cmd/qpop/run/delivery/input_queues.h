@@ -1,0 +1,79 @@
+/*
+ * input_queues: all queues of one qpop, in the order of their urgency.
+ *
+ * The queues of --first come first, and the operand is last.  The limits -n and
+ * -W apply to all of them together.
+ */
+#ifndef CMD_QPOP_RUN_DELIVERY_INPUT_QUEUES_H
+#define CMD_QPOP_RUN_DELIVERY_INPUT_QUEUES_H
+
+#include "batch_wait.h"
+#include "source.h"
+
+#define SUPPLY_SOURCES_MAX	(QPOP_FIRST_MAX + 1)
+
+struct supply {
+	struct source sources[SUPPLY_SOURCES_MAX];
+	size_t sources_cnt;
+	struct consumer *operand;	/* The consumer of the last source. */
+	struct {
+		struct options options;
+		struct consumer consumer;
+	} first[QPOP_FIRST_MAX];
+	/* The consumer whose server has yet to answer a take, or NULL. */
+	struct consumer *awaited;
+	struct gather gather;	/* It concerns only the operand. */
+	bool woken;		/* A queue or the sink has ended a sleep. */
+	bool watches_sink;
+};
+
+/* What one slot asks for. */
+struct demand {
+	uint64_t messages;
+	uint64_t bytes;
+	uint64_t done_below;	/* See struct queue_take. */
+	/* A worker has a holder for each source; a command has only NULLs. */
+	struct queue_holder *const *holders;
+};
+
+/* Open the queues of --first, or end the program. */
+void	supply_init(struct supply *supply, struct consumer *operand);
+void	supply_release(struct supply *supply);
+
+/*
+ * Take from the most urgent queue that has a message, as source_take() does.
+ * total_room is the number of messages that all slots together could start.
+ */
+bool	supply_take(struct supply *supply, const struct demand *demand,
+	    uint64_t total_room, struct deliveries *taken);
+
+/* Tell the servers that no slot can start a message now. */
+void	supply_want_nothing(struct supply *supply);
+
+/* Collect the fates that have waited for safe output. */
+void	supply_settle_pending(struct supply *supply);
+bool	supply_has_pending(const struct supply *supply);
+bool	supply_is_crowded(const struct supply *supply);
+
+/*
+ * Serve push_listener.h, and call source_flush() for each source.  This is due
+ * in each turn of the loop, and again at the returned time.
+ */
+struct mono supply_flush(struct supply *supply);
+
+/* With nothing in hand and nothing to take: is a message worth waiting for? */
+bool	supply_expects_more(struct supply *supply);
+
+/*
+ * After a take that gave nothing, sleep until another is worth trying, until
+ * events.h has an event, or until the deadline.  -W applies only when idle.
+ */
+void	supply_wait(struct supply *supply, bool idle, struct mono deadline);
+
+/* The exit status for a queue that has failed, or 0. */
+int	supply_error(const struct supply *supply);
+
+/* The exit status that the fates of the messages call for. */
+int	supply_verdict(struct supply *supply);
+
+#endif /* CMD_QPOP_RUN_DELIVERY_INPUT_QUEUES_H */

@@ -1,0 +1,25 @@
+/*
+ * push_listener: the qpushes in our jobs that wait before they store ids; see
+ * lib/qpipe/parent.h.
+ *
+ * One call settles the matter for the whole run, so later callers are refused,
+ * and do not wait.  The state is static, and needs events.h to be open.
+ */
+#ifndef CMD_QPOP_RUN_DELIVERY_PUSH_LISTENER_H
+#define CMD_QPOP_RUN_DELIVERY_PUSH_LISTENER_H
+
+#include <stdbool.h>
+
+/* Listen from now on.  Returns the name for jobs, or NULL without a socket. */
+const char *callers_listen(void);
+
+/*
+ * Does a caller wait for callers_dismiss()?  If we run within a job ourselves,
+ * this becomes true only when that job's qpop has been told, too.
+ */
+bool	callers_are_waiting(void);
+
+/* Let all present and future callers go on.  A second call is harmless. */
+void	callers_dismiss(void);
+
+#endif /* CMD_QPOP_RUN_DELIVERY_PUSH_LISTENER_H */

@@ -1,0 +1,89 @@
+/*
+ * source: one queue from which commands get their messages.
+ *
+ * Fates are collected, and are written with the next take, so that a job costs
+ * one transaction.  A thread makes claims durable while their commands start,
+ * so that a try counts even if it brings the machine down.
+ *
+ * Errors:  a failure of the queue is printed, and sets consumer->status.
+ */
+#ifndef CMD_QPOP_RUN_DELIVERY_SOURCE_H
+#define CMD_QPOP_RUN_DELIVERY_SOURCE_H
+
+#include "delivery.h"
+#include "sync_thread.h"
+#include "tally.h"
+#include "cmd/qpop/qpop.h"
+#include "lib/json/json.h"
+
+struct source {
+	struct consumer *consumer;
+	struct tally tally;
+	uint64_t in_hand;	/* Messages that are taken and have no fate. */
+	struct pending pending;		/* These wait for safe output. */
+	size_t pending_messages_cnt;
+	size_t pending_takes_cnt;
+	struct deliveries decided;	/* Their fates are yet to be written. */
+	struct buf fates;	/* Each settling reuses this memory. */
+	struct syncer *syncer;
+	struct mono sync_at;	/* When written fates must become durable. */
+	struct json_writer json;
+};
+
+/* The consumer stays the caller's. */
+void	source_init(struct source *source, struct consumer *consumer);
+/* Wait until all fates are durable.  Only the tally is of use afterwards. */
+void	source_finish(struct source *source);
+void	source_release(struct source *source);
+
+/*
+ * Write the collected fates, and take messages into the empty list.  The caller
+ * sets max_messages, max_bytes and holder in how.  Returns false if the queue
+ * has nothing now; after true, the list is empty if all messages were damaged.
+ * The bytes of a command's single message last until the queue is next used,
+ * except under -k.
+ */
+bool	source_take(struct source *source, struct queue_take *how,
+	    struct deliveries *taken);
+
+/*
+ * Take over a delivery whose fate is set and whose output is written, and
+ * remove it from its list.  An acknowledgement waits until that output is safe;
+ * the slot is free meanwhile, but the key is not.  If the sink fails, the
+ * message returns to the queue without a counted try.
+ */
+void	source_collect(struct delivery *delivery, struct deliveries *list);
+
+/* Should qpop take no message until more output is safe? */
+bool	source_is_crowded(const struct source *source);
+
+/* Put back, even with -m, all these messages, which no command has seen. */
+void	source_return_unseen(struct deliveries *list);
+
+/* Write the collected fates, and start a sync if one is due. */
+void	source_flush(struct source *source);
+
+/* Has an administrator ended our claim on any of these messages? */
+bool	source_is_revoked(const struct delivery *delivery);
+bool	source_any_revoked(const struct deliveries *list);
+
+/* The weakest grip on these messages.  Each weak one is reported once. */
+enum queue_grip source_check_grip(const struct deliveries *list);
+
+/* The claim that holds the message. */
+const struct queue_claim *source_claim_of(const struct delivery *delivery);
+
+/* The queue's attributes, as overridden by -r and -B. */
+struct queue_limits source_read_limits(const struct source *source);
+
+/* Append each message as a command reads it.  Returns -1 if that fails. */
+int	source_format_record(const struct delivery *delivery, struct buf *out);
+
+/* Print "message SEQ: ...", and with --first the name of the queue before. */
+void	source_warn(const struct source *source, uint64_t seq,
+	    const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+/* Has a message failed here that no consumer has finished since? */
+bool	source_has_failures(struct source *source);
+
+#endif /* CMD_QPOP_RUN_DELIVERY_SOURCE_H */

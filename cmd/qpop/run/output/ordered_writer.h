@@ -1,0 +1,37 @@
+/*
+ * ordered_writer: write the output of one job of -k after another to the sink.
+ *
+ * Nothing here blocks, so the running jobs are served meanwhile.
+ */
+#ifndef CMD_QPOP_RUN_OUTPUT_ORDERED_WRITER_H
+#define CMD_QPOP_RUN_OUTPUT_ORDERED_WRITER_H
+
+#include "cmd/qpop/io/mux.h"
+#include "cmd/qpop/io/spool.h"
+#include "cmd/qpop/run/delivery/source.h"
+
+struct outlet {
+	struct relay *relay;
+	struct into *into;	/* It is NULL for standard output. */
+	uint64_t written;	/* The offset in the current job's output. */
+	uint64_t admitted;	/* The sink accepts it up to this offset. */
+};
+
+enum outlet_progress {
+	OUTLET_WRITTEN,
+	OUTLET_UNFINISHED,	/* Call again, after looking at events. */
+	OUTLET_BLOCKED,		/* Call again in the next turn of the loop. */
+	OUTLET_BROKEN,		/* The sink takes no more. */
+	OUTLET_UNREADABLE,	/* The spool has failed with errno. */
+};
+
+/*
+ * Write more of one job's output.  Its messages go to source_collect() once the
+ * output is written, or when the sink has broken.  The outlook says what
+ * follows this output.
+ */
+enum outlet_progress outlet_write(struct outlet *outlet,
+	    const struct spool *output, struct deliveries *messages,
+	    enum sink_outlook outlook);
+
+#endif /* CMD_QPOP_RUN_OUTPUT_ORDERED_WRITER_H */

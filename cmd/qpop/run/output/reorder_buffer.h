@@ -1,0 +1,105 @@
+/*
+ * reorder_buffer: the jobs of -k and their output, from the take until it is
+ * written.
+ *
+ * Each job has a place in one line, in the order of the takes:
+ *
+ *	WAITING <-> RUNNING -> DONE -> (ordered_writer.h)
+ *
+ * Only the first place is written.  A message that has failed keeps its place
+ * and its claim while it waits for a retry.  So no other consumer can take it,
+ * and the line never waits for a message that is elsewhere.
+ *
+ * When qpop halts, the line is written up to its first job that is not done.
+ * All later messages return to the queue, and run again in the next qpop.
+ */
+#ifndef CMD_QPOP_RUN_OUTPUT_REORDER_BUFFER_H
+#define CMD_QPOP_RUN_OUTPUT_REORDER_BUFFER_H
+
+#include "cmd/qpop/io/meter.h"
+#include "cmd/qpop/io/mux.h"
+#include "cmd/qpop/run/delivery/source.h"
+
+/* With fewer descriptors than this, the line may be shorter. */
+#define ORDER_FILES_WANTED	4000U
+
+struct order;
+struct place;
+
+/* Failures end the program. */
+struct order *order_open(struct source *source, struct relay *relay);
+void	order_close(struct order *order);	/* NULL is allowed. */
+
+/* All takes use this holder, and all commands inherit it. */
+struct queue_holder *order_holder(const struct order *order);
+
+/* --- for a slot ---------------------------------------------------------- */
+
+/* The done_below of the next take; see struct queue_take. */
+uint64_t order_find_done_below(const struct order *order);
+
+/* Put the messages of one take at the end of the line. */
+void	order_add(struct order *order, struct deliveries *taken);
+
+/*
+ * Move the messages of the earliest job that may start now into the empty list.
+ * Returns the job's place, or NULL.
+ */
+struct place *order_start_job(struct order *order, struct deliveries *messages);
+
+/* Returns the stdout for the job's command, which the caller closes; or -1. */
+int	place_connect(struct place *place);
+
+/* Has qctl cancelled any message of the line since the last call? */
+bool	place_was_notified(struct place *place);
+
+/* Can a process of the job still print? */
+bool	place_has_writer(const struct place *place);
+
+/* The command has ended.  Returns -1 if some of its output was lost. */
+int	place_end_output(struct place *place, bool succeeded);
+
+/* Take over a delivery whose fate is set, in the order of the job's list. */
+void	place_collect(struct place *place, struct delivery *delivery,
+	    struct deliveries *list);
+
+/* Let messages that the command will not get wait right after its place. */
+void	place_put_off(struct place *place, struct deliveries *unseen);
+
+/* The slot has handed over all messages, and uses the place no longer. */
+void	place_leave(struct place *place);
+
+/* --- for the loop -------------------------------------------------------- */
+
+/* May the line get more messages? */
+bool	order_has_room(const struct order *order);
+bool	order_is_empty(const struct order *order);
+
+/* Is the output of a job ready to be written? */
+bool	order_has_output(const struct order *order);
+
+/* Store and write output.  Returns true if more can be done without waiting. */
+bool	order_step(struct order *order);
+
+/* No job will start any more.  Call this in each turn from then on. */
+void	order_halt(struct order *order);
+
+/* Stop waiting for the reader of standard output. */
+void	order_interrupt(struct order *order);
+
+/* Look for qctl cancel, and for holds that a server has ended. */
+void	order_inspect(struct order *order);
+
+/*
+ * The time by which the loop must run again, or MONO_NEVER.  A slot that is
+ * starved waits for a retry.
+ */
+struct mono order_deadline(const struct order *order, bool starved);
+
+/* Count the messages that wait for a retry or for their turn as left. */
+void	order_count(const struct order *order, struct meter_counts *counts);
+
+/* The exit status for output that could not be stored, or 0. */
+int	order_error(const struct order *order);
+
+#endif /* CMD_QPOP_RUN_OUTPUT_REORDER_BUFFER_H */

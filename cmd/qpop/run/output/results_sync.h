@@ -1,0 +1,40 @@
+/*
+ * results_sync: threads that make results durable while other jobs run.
+ *
+ * A result needs several syncs, which take longer than a short job.  The kernel
+ * lets syncs that run at the same time share commits and flushes of the disk.
+ */
+#ifndef CMD_QPOP_RUN_OUTPUT_RESULTS_SYNC_H
+#define CMD_QPOP_RUN_OUTPUT_RESULTS_SYNC_H
+
+#include "cmd/qpop/io/results.h"
+#include "cmd/qpop/run/delivery/source.h"
+
+#define FINISHER_RESULTS_MAX	8U
+
+struct finisher;
+
+/* Failures end the program. */
+struct finisher *finisher_open(void);
+
+/* The finisher must be idle.  NULL is allowed, here and below. */
+void	finisher_close(struct finisher *finisher);
+
+/*
+ * After result_end_output(), take over the result of a successful job and the
+ * list of its one message.
+ * Returns false if the caller must complete the result itself.
+ */
+bool	finisher_accept(struct finisher *finisher, struct result *result,
+	    const char *status, struct deliveries *message);
+
+/*
+ * Acknowledge the messages whose results are durable by now.  Returns -1 if a
+ * result has failed; its message returns to the queue.
+ */
+int	finisher_step(struct finisher *finisher);
+
+/* The number of results that finisher_step() has yet to complete. */
+size_t	finisher_count_busy(const struct finisher *finisher);
+
+#endif /* CMD_QPOP_RUN_OUTPUT_RESULTS_SYNC_H */

@@ -1,0 +1,24 @@
+/*
+ * stall_warning: notice that all output of -k has waited long for the retry of
+ * one message, while no new message was taken.  missing_results.h then tells
+ * the user.
+ */
+#ifndef CMD_QPOP_RUN_OUTPUT_STALL_WARNING_H
+#define CMD_QPOP_RUN_OUTPUT_STALL_WARNING_H
+
+#include "cmd/qpop/run/delivery/source.h"
+
+/* A stall starts zeroed. */
+struct stall {
+	bool has_begun;
+	uint64_t seq;
+	struct mono report_at;
+};
+
+/* A slot is free, and the first job in the line waits with this message. */
+void	stall_watch(struct stall *stall, const struct delivery *waiting);
+
+/* A new message was taken. */
+void	stall_end(struct stall *stall);
+
+#endif /* CMD_QPOP_RUN_OUTPUT_STALL_WARNING_H */

@@ -1,0 +1,98 @@
+/*
+ * inside: what the files of slot.h share.
+ *
+ *   EMPTY -> RUNNING -> [DISMISSED] -> [STOPPING | LINGERING] -> ENDED -> EMPTY
+ *
+ * A command goes through these states once for its messages.  A worker stays
+ * RUNNING while its messages come and go.
+ *
+ * start.c leads to RUNNING, slot.c to DISMISSED, supervise.c to STOPPING,
+ * linger.c to LINGERING, and finish.c to the last two.
+ */
+#ifndef CMD_QPOP_RUN_SLOT_INSIDE_H
+#define CMD_QPOP_RUN_SLOT_INSIDE_H
+
+#include "cmd/qpop/io/errlog.h"
+#include "slot.h"
+#include "worker.h"
+
+enum slot_state {
+	SLOT_EMPTY,		/* The slot has no process. */
+	SLOT_RUNNING,
+	SLOT_DISMISSED,		/* The worker has got end of file. */
+	SLOT_STOPPING,		/* We have told all processes to end. */
+	SLOT_LINGERING,		/* The command has exited, but more may come. */
+	SLOT_ENDED,		/* The last output is yet to be passed on. */
+};
+
+struct slot {
+	struct pool *pool;
+	unsigned int number;
+	enum slot_state state;
+	enum end_reason end;	/* Why the current process ends. */
+	int terminal_signal;	/* ^C or a hangup has hit the job; or 0. */
+	struct job *job;	/* It is NULL while the slot is empty. */
+	uint64_t job_number;	/* "qctl snooze" names the process by this. */
+	struct mono time_limit;	/* For a command, a dismissal, or lingering. */
+	uint64_t read_at_exit;	/* relay_count_read() when lingering began. */
+
+	struct deliveries running;	/* A command works on these. */
+	struct deliveries ended;	/* These wait for their output. */
+	/* These two count all messages of the slot and of its worker. */
+	uint64_t held_cnt;
+	uint64_t held_bytes;
+
+	struct relay_channel *channel;
+	bool prints_directly;	/* The process has our own standard output. */
+	bool must_restart;	/* The worker gets no further message. */
+	struct errlog errlog;
+	struct result *result;	/* It is NULL without --results. */
+	struct place *place;	/* It is NULL without -k. */
+	int input_fd;		/* Its stdin for unread_input.h, or -1. */
+	int report_fd;		/* Descriptor 3 of a command with -b, or -1. */
+
+	struct worker *worker;	/* It is NULL without --worker. */
+	/* A worker inherits these, to keep its messages if qpop is killed. */
+	struct queue_holder *holders[SUPPLY_SOURCES_MAX];
+};
+
+/* --- slot.c -------------------------------------------------------------- */
+
+/* Does the command or the worker owe us the outcome of a message? */
+bool	slot_is_working(const struct slot *slot);
+
+/* Free all that belongs to one process. */
+void	slot_release_process(struct slot *slot);
+
+void	slot_add_to_held(struct slot *slot, const struct deliveries *list);
+
+/* Give up the messages of the list, whose end and status are set. */
+void	slot_decide_fates(struct slot *slot, struct deliveries *list);
+
+/* Put back the messages for which no process will be started. */
+void	slot_return_unstarted(struct slot *slot);
+
+void	slot_leave_place(struct slot *slot);
+
+/* --- start.c ------------------------------------------------------------- */
+
+/* Send the worker its waiting messages, and start it if need be. */
+void	slot_feed_worker(struct slot *slot);
+
+/* --- linger.c ------------------------------------------------------------ */
+
+/* The command has ended.  Returns true as long as slot_end_job() must wait. */
+bool	slot_linger(struct slot *slot);
+
+/* The time by which slot_linger() must be called again. */
+struct mono slot_linger_deadline(const struct slot *slot);
+
+/* --- finish.c ------------------------------------------------------------ */
+
+/* The job has ended.  Its messages now wait for slot_settle(). */
+void	slot_end_job(struct slot *slot);
+
+/* Pass on what the process has written to its stderr. */
+void	slot_copy_stderr(struct slot *slot);
+
+#endif /* CMD_QPOP_RUN_SLOT_INSIDE_H */

@@ -1,0 +1,76 @@
+/* linger: after a command has exited, wait for late output or a hangup. */
+
+#include "inside.h"
+
+#include "cmd/qpop/run/delivery/retry_policy.h"
+#include "lib/base/num.h"
+
+/* A daemon never closes the pipe.  qpop-output(7) states these limits. */
+#define LINGER_NS	(3 * NUM_NS_PER_S)
+#define LATE_BYTES_MAX	(UINT64_C(16) << 20)
+
+/* A command that reads the terminal ends before the shell sends SIGHUP. */
+static bool
+expects_hangup(const struct slot *slot)
+{
+	return slot->terminal_signal == 0 && job_has_lost_terminal(slot->job) &&
+	    !job_ignored_signal(slot->job, SIGHUP);
+}
+
+static bool
+expects_more(const struct slot *slot)
+{
+	if (slot->end != END_BY_ITSELF)
+		return false;
+	if (expects_hangup(slot))
+		return true;
+	if (slot->place != NULL)
+		return place_has_writer(slot->place);
+	return relay_has_writer(slot->channel);
+}
+
+/* A filter cannot finish while our own reader holds it up. */
+static bool
+deserves_more_time(const struct slot *slot)
+{
+	uint64_t len = relay_count_read(slot->channel) - slot->read_at_exit;
+
+	return len < LATE_BYTES_MAX && relay_is_backed_up(slot->channel);
+}
+
+bool
+slot_linger(struct slot *slot)
+{
+	/* The successor of a worker that has retired must start at once. */
+	if (slot->worker != NULL && slot->state == SLOT_RUNNING)
+		return false;
+	if (!expects_more(slot))
+		return false;
+	if (slot->state != SLOT_LINGERING) {
+		slot->state = SLOT_LINGERING;
+		slot->time_limit = mono_after(LINGER_NS);
+		slot->read_at_exit = relay_count_read(slot->channel);
+	}
+	if (deserves_more_time(slot))
+		slot->time_limit = mono_after(LINGER_NS);
+	return !mono_passed(slot->time_limit);
+}
+
+/* Reading the end of the pipe may have removed the event for it. */
+struct mono
+slot_linger_deadline(const struct slot *slot)
+{
+	return expects_more(slot) ? slot->time_limit : mono_now();
+}
+
+bool
+slot_can_be_replaced(const struct slot *slot)
+{
+	int status;
+
+	if (slot->state != SLOT_LINGERING || slot->worker != NULL)
+		return false;
+	status = outcome_read_status(slot->pool->options,
+	    job_wait_status(slot->job));
+	return !outcome_is_stop(status) && !expects_hangup(slot);
+}

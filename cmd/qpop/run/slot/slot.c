@@ -1,0 +1,166 @@
+/* slot: a slot and the messages that it holds; see slot.h. */
+
+#include "inside.h"
+
+#include <sys/param.h>
+
+#include <err.h>
+#include <stdlib.h>
+
+#include "cmd/qpop/io/events.h"
+#include "cmd/qpop/run/delivery/retry_policy.h"
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+
+#define DISMISSAL_NS	(10 * NUM_NS_PER_S)
+
+bool
+pool_is_halting(const struct pool *pool)
+{
+	if (pool->order != NULL && order_error(pool->order) != 0)
+		return true;
+	return pool->signal.number != 0 || pool->error_status != 0 ||
+	    pool->stop_status != 0 || supply_error(pool->supply) != 0 ||
+	    sink_has_failed();
+}
+
+struct slot *
+slot_open(struct pool *pool, unsigned int number)
+{
+	struct slot *slot = malloc(sizeof(*slot));
+
+	if (slot == NULL)
+		err(EX_OSERR, NULL);
+	*slot = (struct slot){ .pool = pool, .number = number,
+	    .channel = relay_open_channel(pool->relay),
+	    .errlog.fd = -1, .input_fd = -1, .report_fd = -1 };
+	TAILQ_INIT(&slot->running);
+	TAILQ_INIT(&slot->ended);
+	if (pool->options->worker)
+		slot->worker = worker_open(pool->options, &pool->health,
+		    number);
+	return slot;
+}
+
+void
+slot_close(struct slot *slot)
+{
+	const struct supply *supply = slot->pool->supply;
+
+	for (size_t i = 0; i < supply->sources_cnt; i++)
+		queue_holder_close(supply->sources[i].consumer->q,
+		    slot->holders[i]);
+	worker_close(slot->worker);
+	relay_close_channel(slot->channel);
+	free(slot);
+}
+
+bool
+slot_is_idle(const struct slot *slot)
+{
+	return slot->held_cnt == 0 &&
+	    (slot->state == SLOT_EMPTY || slot->state == SLOT_RUNNING);
+}
+
+bool
+slot_is_working(const struct slot *slot)
+{
+	if (slot->worker != NULL)
+		return !TAILQ_EMPTY(worker_sent(slot->worker));
+	return !TAILQ_EMPTY(&slot->running);
+}
+
+void
+slot_dismiss_worker(struct slot *slot)
+{
+	int64_t limit_ns = slot->pool->options->limit_ns;
+
+	if (slot->state != SLOT_RUNNING || !slot_is_idle(slot))
+		return;
+	worker_close_input(slot->worker);
+	slot->state = SLOT_DISMISSED;
+	slot->time_limit = mono_after(MAX(limit_ns, DISMISSAL_NS));
+}
+
+void
+slot_release_process(struct slot *slot)
+{
+	job_close(slot->job);
+	slot->job = NULL;
+	result_close(slot->result);
+	slot->result = NULL;
+	if (slot->errlog.temporary)
+		close_if_open(&slot->errlog.fd);
+	slot->errlog = (struct errlog){ .fd = -1 };
+	close_if_open(&slot->input_fd);
+	close_if_open(&slot->report_fd);
+	slot->channel = relay_renew_channel(slot->channel);
+	slot->prints_directly = false;
+	slot->must_restart = false;
+	slot->terminal_signal = 0;
+	slot->state = SLOT_EMPTY;
+	slot->end = END_BY_ITSELF;
+}
+
+/* --- giving messages up -------------------------------------------------- */
+
+void
+slot_add_to_held(struct slot *slot, const struct deliveries *list)
+{
+	const struct delivery *delivery;
+
+	TAILQ_FOREACH(delivery, list, link) {
+		slot->held_cnt += delivery->messages_cnt;
+		slot->held_bytes += delivery_measure_payloads(delivery);
+	}
+}
+
+static void
+subtract_from_held(struct slot *slot, const struct deliveries *list)
+{
+	const struct delivery *delivery;
+
+	TAILQ_FOREACH(delivery, list, link) {
+		slot->held_cnt -= delivery->messages_cnt;
+		slot->held_bytes -= delivery_measure_payloads(delivery);
+	}
+}
+
+void
+slot_decide_fates(struct slot *slot, struct deliveries *list)
+{
+	subtract_from_held(slot, list);
+	while (!TAILQ_EMPTY(list)) {
+		struct delivery *delivery = TAILQ_FIRST(list);
+
+		if (delivery->end != END_BY_ITSELF || delivery->status != 0)
+			delivery_split(delivery, list);
+		if (slot->pool->stop_status == 0)
+			slot->pool->stop_status = outcome_check_stop(delivery);
+		outcome_decide(delivery, &slot->errlog);
+		if (slot->place != NULL)
+			place_collect(slot->place, delivery, list);
+		else
+			source_collect(delivery, list);
+	}
+}
+
+void
+slot_return_unstarted(struct slot *slot)
+{
+	if (slot->worker != NULL)
+		worker_withdraw(slot->worker, &slot->running);
+	subtract_from_held(slot, &slot->running);
+	if (slot->place != NULL)
+		place_put_off(slot->place, &slot->running);
+	else
+		source_return_unseen(&slot->running);
+}
+
+void
+slot_leave_place(struct slot *slot)
+{
+	if (slot->place != NULL)
+		place_leave(slot->place);
+	slot->place = NULL;
+}

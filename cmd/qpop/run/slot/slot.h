@@ -1,0 +1,94 @@
+/*
+ * slot: one of the -P places in which a command or a worker runs.
+ *
+ * A slot keeps its messages, and so their keys, until the work on them has
+ * ended and their output has been passed on.  If qpop stopped the command, that
+ * includes the end of all its processes.  Under -k, reorder_buffer.h has the
+ * output, and takes the messages over when the command has ended.
+ *
+ * A filter such as tee(1) ends after the command that started it.  So a slot
+ * lingers for a while if the pipe is still open, and a new slot replaces it.
+ */
+#ifndef CMD_QPOP_RUN_SLOT_SLOT_H
+#define CMD_QPOP_RUN_SLOT_SLOT_H
+
+#include "spawn.h"
+#include "worker_health.h"
+#include "cmd/qpop/io/mux.h"
+#include "cmd/qpop/io/results.h"
+#include "cmd/qpop/run/delivery/input_queues.h"
+#include "cmd/qpop/run/output/reorder_buffer.h"
+#include "cmd/qpop/run/output/results_sync.h"
+
+/* What all slots share. */
+struct pool {
+	const struct options *options;
+	struct supply *supply;
+	struct spawner *spawner;
+	struct relay *relay;
+	struct results *results;	/* It is NULL without --results. */
+	struct finisher *finisher;	/* It serves --results with -P. */
+	struct order *order;		/* It is NULL without -k. */
+	struct health health;
+	bool told_no_terminal;	/* The user knows that a command wants one. */
+	bool told_full_disk;
+
+	/*
+	 * Each field below ends qpop once the running commands have finished.
+	 * signal is the first that qpop received; until then its number is 0.
+	 */
+	struct job_signal signal;
+	int error_status;	/* The exit status for our failure, or 0. */
+	int stop_status;	/* 124, 126 or 127 from a command, or 0. */
+};
+
+/* Has something happened after which no message may be started? */
+bool	pool_is_halting(const struct pool *pool);
+
+struct slot;
+
+/* Slots are numbered from 1. */
+struct slot *slot_open(struct pool *pool, unsigned int number);
+void	slot_close(struct slot *slot);
+
+/* Does the slot only wait for late output, so that another may replace it? */
+bool	slot_can_be_replaced(const struct slot *slot);
+
+/* The number of messages that the slot could start now. */
+uint64_t slot_room(const struct slot *slot);
+
+/* Take messages and start them.  The rest is as for supply_take(). */
+bool	slot_fill(struct slot *slot, uint64_t total_room);
+
+/* Under -k, start a job that waits in the line.  False: none may start now. */
+bool	slot_fill_from_order(struct slot *slot);
+
+/* Act on answers, on the exit of the command, and on time limits. */
+void	slot_step(struct slot *slot);
+
+/* Decide the fate of the messages whose output has been passed on. */
+void	slot_settle(struct slot *slot);
+
+/* Look for what causes no event: output on stderr, and qctl cancel. */
+void	slot_inspect(struct slot *slot);
+
+/* The time by which slot_step() must be called again, or MONO_NEVER. */
+struct mono slot_deadline(const struct slot *slot);
+
+/* qpop has received a signal, which the terminal may have sent to the job. */
+void	slot_note_signal(struct slot *slot, const struct job_signal *received);
+
+/* Pass a signal on to a busy command.  Its try will not count. */
+void	slot_interrupt(struct slot *slot, const struct job_signal *received);
+
+/* Carry out the request.  SNOOZE_NOT_RUNNING: it may be for another slot. */
+enum snooze_answer slot_snooze(struct slot *slot,
+	    const struct snooze_request *request);
+
+/* If the slot has an idle worker, ask it to exit. */
+void	slot_dismiss_worker(struct slot *slot);
+
+/* A slot is idle if it is empty, or if its worker waits for a message. */
+bool	slot_is_idle(const struct slot *slot);
+
+#endif /* CMD_QPOP_RUN_SLOT_SLOT_H */

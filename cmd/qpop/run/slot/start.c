@@ -1,0 +1,259 @@
+/* start: take messages for a slot, and start its process. */
+
+#include "inside.h"
+
+#include "snooze_listener.h"
+#include "cmd/qpop/io/events.h"
+#include "lib/base/exits.h"
+
+#define HELD_BYTES_MAX	(16U << 20)
+
+/* Set the plan's stdout and stderr.  Returns an exit status. */
+static int
+open_outputs(struct slot *slot, struct spawn_plan *plan)
+{
+	const struct pool *pool = slot->pool;
+
+	*plan = (struct spawn_plan){ .slot_number = slot->number,
+	    .stdin_fd = -1, .stdout_fd = -1, .report_fd = -1 };
+	if (pool->results != NULL) {
+		slot->result = result_open(pool->results,
+		    &TAILQ_FIRST(&slot->running)->message);
+		if (slot->result == NULL)
+			return EX_IOERR;
+		slot->errlog.fd = result_stderr_file(slot->result);
+		plan->stdout_fd = result_stdout(slot->result);
+		plan->stderr_fd = result_stderr(slot->result);
+		return EX_OK;
+	}
+	plan->stderr_fd = spawn_make_log_file("stderr");
+	if (plan->stderr_fd == -1)
+		return spawn_report_errno(pool->spawner);
+	slot->errlog.fd = plan->stderr_fd;
+	slot->errlog.temporary = true;
+	slot->prints_directly = slot->place == NULL &&
+	    pool->options->jobs == 1 && !sink_is_at_risk();
+	if (slot->prints_directly)
+		return EX_OK;
+	if (slot->place != NULL)
+		plan->stdout_fd = place_connect(slot->place);
+	else
+		plan->stdout_fd = relay_connect(slot->channel);
+	if (plan->stdout_fd == -1)
+		return spawn_report_errno(pool->spawner);
+	return EX_OK;
+}
+
+static int
+launch_command(struct slot *slot, struct spawn_plan *plan)
+{
+	const struct pool *pool = slot->pool;
+	struct delivery *delivery = TAILQ_FIRST(&slot->running);
+	int status;
+
+	if (pool->options->batch > 1) {
+		slot->report_fd = spawn_make_log_file("fates");
+		if (slot->report_fd == -1)
+			return spawn_report_errno(pool->spawner);
+	}
+	plan->report_fd = slot->report_fd;
+	if (pool->order != NULL)
+		plan->held_fds_cnt = queue_holder_fds(order_holder(pool->order),
+		    plan->held_fds);
+	else
+		plan->held_fds_cnt = queue_claim_fds(source_claim_of(delivery),
+		    plan->held_fds);
+	status = spawn_command(pool->spawner, plan, &slot->running, &slot->job);
+	slot->input_fd = plan->stdin_fd;
+	/* Under -k, a retry does not read the messages again. */
+	if (slot->place == NULL)
+		TAILQ_FOREACH(delivery, &slot->running, link)
+			delivery_drop_bytes(delivery);
+	slot->time_limit = mono_after(pool->options->limit_ns);
+	return status;
+}
+
+static int
+launch_worker(struct slot *slot, struct spawn_plan *plan)
+{
+	const struct pool *pool = slot->pool;
+	struct worker *worker = slot->worker;
+	int status;
+
+	for (size_t i = 0; i < pool->supply->sources_cnt; i++)
+		plan->held_fds_cnt += queue_holder_fds(slot->holders[i],
+		    plan->held_fds + plan->held_fds_cnt);
+	if (worker_connect(worker, &plan->stdin_fd, &plan->report_fd) == -1)
+		status = spawn_report_errno(pool->spawner);
+	else
+		status = spawn_worker(pool->spawner, plan,
+		    worker_answer_path(worker), &slot->job);
+	close_if_open(&plan->stdin_fd);
+	close_if_open(&plan->report_fd);
+	return status;
+}
+
+static void
+on_failed_start(struct slot *slot, int status)
+{
+	const struct delivery *first = TAILQ_FIRST(&slot->running);
+
+	slot_release_process(slot);
+	if (status == EX_DATAERR && first != NULL &&
+	    first->end == END_REFUSED) {
+		slot_decide_fates(slot, &slot->running);
+		return;
+	}
+	if (slot->worker != NULL)
+		worker_disconnect(slot->worker);
+	slot_return_unstarted(slot);
+	if (status == EX_NOTFOUND || status == EX_CANNOTRUN)
+		slot->pool->stop_status = status;
+	else
+		slot->pool->error_status = status;
+}
+
+/* The command runs without the messages that cannot be its arguments. */
+static void
+give_up_refused(struct slot *slot)
+{
+	struct deliveries refused = TAILQ_HEAD_INITIALIZER(refused);
+	struct delivery *delivery, *next = NULL;
+
+	TAILQ_FOREACH_SAFE(delivery, &slot->running, link, next)
+		if (delivery->end == END_REFUSED)
+			delivery_move(delivery, &slot->running, &refused);
+	slot_decide_fates(slot, &refused);
+}
+
+static void
+start_process(struct slot *slot)
+{
+	struct spawn_plan plan;
+	int status = open_outputs(slot, &plan);
+
+	plan.ticket = snoozers_issue_ticket();
+	slot->job_number = plan.ticket.job;
+	if (status == EX_OK && slot->worker != NULL)
+		status = launch_worker(slot, &plan);
+	else if (status == EX_OK)
+		status = launch_command(slot, &plan);
+	if (slot->place != NULL)
+		close_if_open(&plan.stdout_fd);
+	else
+		relay_hand_over(slot->channel);
+	if (status != EX_OK) {
+		on_failed_start(slot, status);
+		return;
+	}
+	slot->state = SLOT_RUNNING;
+	if (slot->pool->options->argument)
+		give_up_refused(slot);
+}
+
+void
+slot_feed_worker(struct slot *slot)
+{
+	struct deliveries refused = TAILQ_HEAD_INITIALIZER(refused);
+
+	if (slot->state != SLOT_EMPTY && slot->state != SLOT_RUNNING)
+		return;
+	if (pool_is_halting(slot->pool))
+		slot_return_unstarted(slot);
+	worker_send_waiting(slot->worker, slot->errlog.copied, &refused);
+	slot_decide_fates(slot, &refused);
+	if (slot->state == SLOT_EMPTY && slot_is_working(slot))
+		start_process(slot);
+	worker_write_input(slot->worker);
+	if (slot->must_restart)
+		slot_dismiss_worker(slot);
+}
+
+uint64_t
+slot_room(const struct slot *slot)
+{
+	uint64_t room = slot->pool->options->batch - slot->held_cnt;
+
+	if (slot->must_restart)
+		return 0;
+	if (slot_is_idle(slot))
+		return room;
+	if (slot->worker == NULL || slot->state != SLOT_RUNNING ||
+	    slot->held_bytes >= HELD_BYTES_MAX ||
+	    !worker_accepts_more(slot->worker))
+		return 0;
+	return room;
+}
+
+/* Make the holders that are missing.  Returns 0, or -1 if a queue fails. */
+static int
+open_holders(struct slot *slot)
+{
+	const struct supply *supply = slot->pool->supply;
+
+	for (size_t i = 0; i < supply->sources_cnt; i++) {
+		struct consumer *consumer = supply->sources[i].consumer;
+
+		if (slot->holders[i] == NULL &&
+		    queue_holder_open(consumer->q, &slot->holders[i]) == -1) {
+			take_failed(consumer, NULL);
+			return -1;
+		}
+	}
+	return 0;
+}
+
+bool
+slot_fill_from_order(struct slot *slot)
+{
+	slot->place = order_start_job(slot->pool->order, &slot->running);
+	if (slot->place == NULL)
+		return false;
+	slot_add_to_held(slot, &slot->running);
+	start_process(slot);
+	if (slot->state == SLOT_EMPTY)
+		slot_leave_place(slot);
+	return true;
+}
+
+bool
+slot_fill(struct slot *slot, uint64_t total_room)
+{
+	struct deliveries taken = TAILQ_HEAD_INITIALIZER(taken);
+	struct demand demand = { .messages = slot_room(slot),
+	    .bytes = HELD_BYTES_MAX - slot->held_bytes,
+	    .holders = slot->holders };
+	struct order *order = slot->pool->order;
+	struct queue_holder *shared_holder;
+
+	/* Only a new process can print through the relay. */
+	if (slot->prints_directly && sink_is_at_risk()) {
+		slot->must_restart = true;
+		slot_dismiss_worker(slot);
+		return true;
+	}
+	if (order != NULL) {
+		shared_holder = order_holder(order);
+		demand.holders = &shared_holder;
+		demand.done_below = order_find_done_below(order);
+	}
+	if (slot->worker != NULL && open_holders(slot) == -1)
+		return false;
+	spawn_limit_demand(slot->pool->spawner, &demand);
+	if (!supply_take(slot->pool->supply, &demand, total_room, &taken))
+		return false;
+	if (order != NULL) {
+		order_add(order, &taken);
+		(void)slot_fill_from_order(slot);
+		return true;
+	}
+	slot_add_to_held(slot, &taken);
+	if (slot->worker != NULL) {
+		worker_add(slot->worker, &taken);
+		slot_feed_worker(slot);
+	} else if (!TAILQ_EMPTY(&taken)) {
+		TAILQ_CONCAT(&slot->running, &taken, link);
+		start_process(slot);
+	}
+	return true;
+}

@@ -1,0 +1,84 @@
+/*
+ * worker: the conversation with a command that stays; see qpop-worker(1).
+ *
+ * Messages go into one pipe and answers come out of another; neither blocks.
+ * A struct worker outlasts its processes: when one ends, the messages that are
+ * not to blame stay taken, and go to the next process.
+ *
+ * A message is first "waiting", then "sent".  It leaves through one of the
+ * lists that the functions below append to.
+ */
+#ifndef CMD_QPOP_RUN_SLOT_WORKER_H
+#define CMD_QPOP_RUN_SLOT_WORKER_H
+
+#include "worker_health.h"
+#include "cmd/qpop/run/delivery/source.h"
+
+struct worker;
+
+struct worker *worker_open(const struct options *options,
+	    struct health *health, unsigned int number);
+void	worker_close(struct worker *worker);	/* NULL is allowed. */
+
+/* --- messages ------------------------------------------------------------ */
+
+/* False while a suspect runs alone, or waits for its turn. */
+bool	worker_accepts_more(const struct worker *worker);
+
+/* Append all these messages to the waiting ones. */
+void	worker_add(struct worker *worker, struct deliveries *messages);
+
+/*
+ * Turn the waiting messages that may run now into input.  stderr_size is how
+ * much the process has printed so far.
+ */
+void	worker_send_waiting(struct worker *worker, off_t stderr_size,
+	    struct deliveries *refused);
+
+/* Write as much of the input as the pipe takes. */
+void	worker_write_input(struct worker *worker);
+
+/*
+ * Read new answers.  Without force, this looks only after an event.
+ * Returns -1, after a message to the user, if the process broke the protocol.
+ */
+int	worker_read_answers(struct worker *worker, bool force,
+	    struct deliveries *answered);
+
+const struct deliveries *worker_sent(const struct worker *worker);
+const struct deliveries *worker_waiting(const struct worker *worker);
+
+/* Has the process read any part of a message that it has not answered? */
+bool	worker_has_begun_message(struct worker *worker);
+
+/* Give up the waiting messages. */
+void	worker_withdraw(struct worker *worker, struct deliveries *withdrawn);
+
+/* The time at which the oldest sent message exceeds -T, or MONO_NEVER. */
+struct mono worker_deadline(const struct worker *worker);
+
+/* --- processes ----------------------------------------------------------- */
+
+/* Make the pipes for a new process; its ends become the caller's.  0, or -1. */
+int	worker_connect(struct worker *worker, int *stdin_fd, int *answer_fd);
+
+/* A path by which the process can open the pipe for its answers. */
+const char *worker_answer_path(const struct worker *worker);
+
+/* Call this regularly.  It starts -T, and reports a long silence. */
+void	worker_check_startup(struct worker *worker);
+
+/* Give the process end of file. */
+void	worker_close_input(struct worker *worker);
+
+/*
+ * The process has ended with unanswered messages.  If one of them is certainly
+ * to blame, move it to the list.  If not, mark those that it read as suspects.
+ */
+void	worker_find_culprit(struct worker *worker, bool timed_out,
+	    struct deliveries *culprits);
+
+/* Forget the process.  The messages that were sent to it are waiting again. */
+void	worker_disconnect(struct worker *worker);
+
+#endif /* CMD_QPOP_RUN_SLOT_WORKER_H */

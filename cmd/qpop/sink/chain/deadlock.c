@@ -1,0 +1,86 @@
+/* deadlock: see deadlock.h. */
+
+#include "deadlock.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/random.h"
+#include "lib/chain/pipe_socket.h"
+
+#define PREFIX		"dsqueue-wait-1/"
+#define QUEUES_MAX	256	/* A search visits this many. */
+
+/* The queues that the first of them waits for. */
+struct search {
+	uint64_t queues[QUEUES_MAX];
+	size_t cnt;
+};
+
+int
+ring_announce(uint64_t from, uint64_t to)
+{
+	char name[ENDPOINT_NAME_MAX];
+
+	(void)snprintf(name, sizeof(name), PREFIX "%016" PRIx64 "/%016" PRIx64
+	    "/%016" PRIx64, from, to, random64());
+	return endpoint_listen(name);
+}
+
+static bool
+has_found(const struct search *search, uint64_t queue)
+{
+	for (size_t i = 0; i < search->cnt; i++)
+		if (search->queues[i] == queue)
+			return true;
+	return false;
+}
+
+/* A stranger must not be able to switch confirmations off. */
+static bool
+is_from_our_user(const char *name)
+{
+	int fd = endpoint_connect(name);
+
+	if (fd != -1)
+		(void)close(fd);
+	return fd != -1;
+}
+
+static void
+add_awaited_queues(struct search *search, uint64_t from)
+{
+	FILE *sockets = fopen("/proc/net/unix", "re");
+	char line[512], start[ENDPOINT_NAME_MAX];
+
+	if (sockets == NULL)
+		return;
+	(void)snprintf(start, sizeof(start), PREFIX "%016" PRIx64 "/", from);
+	while (search->cnt < QUEUES_MAX &&
+	    fgets(line, sizeof(line), sockets) != NULL) {
+		char *name = strstr(line, start);
+		uint64_t to;
+
+		if (name == NULL)
+			continue;
+		/* The kernel shows each NUL as an at sign. */
+		name[strcspn(name, "@\n")] = '\0';
+		to = strtoull(name + strlen(start), NULL, 16);
+		if (!has_found(search, to) && is_from_our_user(name))
+			search->queues[search->cnt++] = to;
+	}
+	(void)fclose(sockets);
+}
+
+bool
+ring_has_path(uint64_t from, uint64_t to)
+{
+	struct search search = { .queues = { from }, .cnt = 1 };
+
+	for (size_t i = 0; i < search.cnt && !has_found(&search, to); i++)
+		add_awaited_queues(&search, search.queues[i]);
+	return has_found(&search, to);
+}

@@ -1,0 +1,29 @@
+/*
+ * chunk_size: how many messages a reader gets at once under -u.
+ *
+ * A chunk is what goes into the pipe before qpop waits for its reader.  It
+ * should last the reader about 50 ms.  A reader may need longer than that for
+ * any read, however small; so a chunk also grows while that costs little.
+ */
+#ifndef CMD_QPOP_SINK_CHUNK_SIZE_H
+#define CMD_QPOP_SINK_CHUNK_SIZE_H
+
+#include <stdint.h>
+
+#define PACE_CHUNK_NS		INT64_C(50000000)
+#define PACE_CREDIT_MAX	UINT64_C(65536)
+
+struct pace {
+	uint64_t credit;	/* How many messages to write next. */
+	uint64_t previous_cnt;	/* How many the last chunk had. */
+	int64_t least_ns;	/* No chunk seems to take less. */
+	/* How many chunks must pass before we try one that may be too large. */
+	unsigned int rests_left;
+};
+
+#define PACE_START	((struct pace){ .credit = 1 })
+
+/* A chunk of cnt messages has stayed in the pipe for took_ns. */
+void	pace_record(struct pace *pace, uint64_t cnt, int64_t took_ns);
+
+#endif /* CMD_QPOP_SINK_CHUNK_SIZE_H */

@@ -1,0 +1,33 @@
+/*
+ * read_position: how far the reader of a pipe has come, as seen by one writer.
+ *
+ * FIONREAD tells how many bytes wait in the pipe.  If fewer wait than before,
+ * the reader has come back for more, and so has finished what it had then.
+ * Bytes of other writers make both estimates lower, but never higher.
+ *
+ * Source:  pipe(7).
+ * Units:   Positions count our own bytes.  A gauge starts zeroed.
+ */
+#ifndef CMD_QPOP_SINK_READ_POSITION_H
+#define CMD_QPOP_SINK_READ_POSITION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct gauge {
+	uint64_t read;		/* The reader has read at least this much. */
+	uint64_t finished;	/* It has read again after this much. */
+	bool is_closed;		/* The reader has left. */
+
+	/* These are as of the last update. */
+	uint64_t written;
+	uint64_t unread;	/* The bytes of all writers in the pipe. */
+	uint64_t up_to_ours;	/* At most so many precede or are our last. */
+};
+
+void	gauge_update(struct gauge *gauge, uint64_t written, uint64_t unread);
+
+/* Update the gauge from standard output.  A failure ends the program. */
+void	gauge_measure(struct gauge *gauge, uint64_t written);
+
+#endif /* CMD_QPOP_SINK_READ_POSITION_H */

@@ -1,0 +1,41 @@
+/* worker_answer: see worker_answer.h. */
+
+#include "worker_answer.h"
+
+#include <string.h>
+
+#include "lib/base/num.h"
+#include "lib/base/utf8.h"
+
+static int
+number(char **rest, uint64_t min, uint64_t max, uint64_t *n)
+{
+	return *rest == NULL ? -1 : num_u64(strsep(rest, " "), min, max, n);
+}
+
+int
+answer_decode(struct answer *a, char *line, size_t len, bool numbered)
+{
+	size_t step;
+	uint64_t n, message = 0;
+
+	line[--len] = '\0';
+	/* The reason becomes a column of listings, and a string in JSON. */
+	for (size_t i = 0; i < len; i += step == 0 ? 1 : step) {
+		step = utf8_next(line + i, len - i);
+		if (line[i] == '\t' || line[i] == '\r')
+			line[i] = ' ';
+		else if (step == 0 || (unsigned char)line[i] < ' ')
+			line[i] = '?';
+	}
+	if ((numbered && number(&line, 0, UINT64_MAX, &message) == -1) ||
+	    number(&line, 0, UINT8_MAX, &n) == -1)
+		return -1;
+	*a = (struct answer){ .number = message, .status = (int)n,
+	    .text = line == NULL ? "" : line };
+	len = strnlen(a->text, sizeof(a->reason) - 1);
+	while ((a->text[len] & 0xc0) == 0x80)
+		len--;			/* not in the middle of a character */
+	memcpy(a->reason, a->text, len);
+	return 0;
+}

@@ -1,0 +1,114 @@
+/* content_id: see content_id.h. */
+
+#include "content_id.h"
+
+#include <sys/param.h>
+
+#include <sha2.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/base/buf.h"
+#include "lib/base/num.h"
+
+#define HASH_LEN	16U
+#define CAPACITY_MIN	1024U
+
+struct census_entry {
+	unsigned char hash[HASH_LEN];
+	uint64_t count;		/* It is 0 in a free entry. */
+};
+
+/* Return the entry of this hash, or the free one in which it belongs. */
+static struct census_entry *
+find_entry(struct census_entry *entries, size_t capacity,
+    const unsigned char *hash)
+{
+	size_t index = le_get64(hash) & (capacity - 1);
+
+	while (entries[index].count != 0 &&
+	    memcmp(entries[index].hash, hash, HASH_LEN) != 0)
+		index = (index + 1) & (capacity - 1);
+	return &entries[index];
+}
+
+static int
+grow_table(struct census *census)
+{
+	size_t capacity = MAX(2 * census->capacity, CAPACITY_MIN);
+	struct census_entry *entries = calloc(capacity, sizeof(*entries));
+
+	if (entries == NULL)
+		return -1;
+	for (size_t i = 0; i < census->capacity; i++) {
+		const struct census_entry *old = &census->entries[i];
+
+		if (old->count != 0)
+			*find_entry(entries, capacity, old->hash) = *old;
+	}
+	free(census->entries);
+	census->entries = entries;
+	census->capacity = capacity;
+	return 0;
+}
+
+/* A key has no NUL, so the hashed bytes can be read in only one way. */
+static void
+hash_message(const char *salt, const struct queue_message *message,
+    bool with_key, unsigned char hash[SHA256_DIGEST_LENGTH])
+{
+	SHA2_CTX context;
+
+	SHA256Init(&context);
+	SHA256Update(&context, (const uint8_t *)salt, strlen(salt));
+	if (with_key && message->key != NULL) {
+		SHA256Update(&context, (const uint8_t *)"k", 1);
+		SHA256Update(&context, message->key, message->key_len);
+	}
+	SHA256Update(&context, (const uint8_t *)"", 1);
+	SHA256Update(&context, message->payload, message->payload_len);
+	SHA256Final(hash, &context);
+}
+
+static size_t
+format_id(const struct census_entry *entry, char *id)
+{
+	static const char digits[] = "0123456789abcdef";
+	size_t len = 0;
+
+	for (size_t i = 0; i < HASH_LEN; i++) {
+		id[len++] = digits[entry->hash[i] / 16];
+		id[len++] = digits[entry->hash[i] % 16];
+	}
+	id[len++] = '-';
+	return len + num_format_u64(entry->count, id + len);
+}
+
+int
+census_give_id(struct census *census, const struct queue *queue,
+    struct queue_message *message, bool with_key)
+{
+	unsigned char hash[SHA256_DIGEST_LENGTH];
+	struct census_entry *entry;
+
+	if (census->used >= census->capacity / 4 * 3 &&
+	    grow_table(census) == -1)
+		return -1;
+	hash_message(queue_id(queue), message, with_key, hash);
+	entry = find_entry(census->entries, census->capacity, hash);
+	if (entry->count == 0) {
+		memcpy(entry->hash, hash, HASH_LEN);
+		census->used++;
+	}
+	entry->count++;
+	message->id = census->id;
+	message->id_len = format_id(entry, census->id);
+	return 0;
+}
+
+void
+census_release(struct census *census)
+{
+	free(census->entries);
+	*census = (struct census){ .entries = NULL };
+}

@@ -1,0 +1,100 @@
+/* work_dir: the directory of the cluster and its net. */
+
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include <dirent.h>
+#include <err.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "inside.h"
+#include "lib/base/exits.h"
+
+#define MARK_NAME	"made-by-raftctl-run"
+#define WALK_FDS	8
+
+static bool
+is_empty(DIR *directory, const char *path)
+{
+	const struct dirent *entry;
+
+	errno = 0;
+	while ((entry = readdir(directory)) != NULL)
+		if (strcmp(entry->d_name, ".") != 0 &&
+		    strcmp(entry->d_name, "..") != 0)
+			return false;
+	if (errno != 0)
+		err(EX_IOERR, "%s", path);
+	return true;
+}
+
+/* The nodes of a real cluster must not be started and killed for a test. */
+static void
+claim_directory(const char *path)
+{
+	DIR *directory;
+
+	if (mkdir(path, 0700) == -1 && errno != EEXIST)
+		err(exit_status_made(errno), "%s", path);
+	directory = opendir(path);
+	if (directory == NULL)
+		err(exit_status_made(errno), "%s", path);
+	if (faccessat(dirfd(directory), MARK_NAME, F_OK, 0) == -1) {
+		if (!is_empty(directory, path))
+			errx(EX_CANTCREAT, "%s: not empty, and not made by "
+			    "raftctl run; name a new directory", path);
+		if (mknodat(dirfd(directory), MARK_NAME, S_IFREG | 0600, 0) ==
+		    -1)
+			err(exit_status_made(errno), "%s", path);
+	}
+	(void)closedir(directory);
+}
+
+void
+home_open(struct home *home, const char *dir)
+{
+	const char *top = getenv("TMPDIR");
+
+	home->is_temporary = dir == NULL;
+	if (dir != NULL) {
+		claim_directory(dir);
+		if (realpath(dir, home->dir) == NULL)
+			err(exit_status_made(errno), "%s", dir);
+		return;
+	}
+	if (top == NULL || top[0] != '/')
+		top = "/tmp";
+	(void)snprintf(home->dir, sizeof(home->dir), "%s/raft.XXXXXX", top);
+	if (mkdtemp(home->dir) == NULL)
+		err(EX_CANTCREAT, "cannot make a directory in %s", top);
+}
+
+static int
+remove_entry(const char *path, const struct stat *st, int kind,
+    struct FTW *place)
+{
+	(void)st;
+	(void)kind;
+	(void)place;
+	return remove(path);
+}
+
+void
+home_remove(const struct home *home)
+{
+	int fd = open(home->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (fd == -1)
+		return;
+	/* partsim holds this lock until its servers have ended. */
+	(void)flock(fd, LOCK_EX);
+	if (nftw(home->dir, remove_entry, WALK_FDS, FTW_DEPTH | FTW_PHYS) == -1)
+		warn("cannot remove %s", home->dir);
+	(void)close(fd);
+}

@@ -1,0 +1,29 @@
+/*
+ * pipe_socket: an abstract socket that is named after a pipe.
+ *
+ * The programs at both ends of a pipe know its inode, so they can find each
+ * other without writing to it.  Any user can reach such a socket.
+ *
+ * Source:  unix(7).  The sockets keep packets apart, and do not block.
+ * Errors:  -1 with errno.  ESPIPE: the descriptor is no pipe; EPROTOTYPE: it is
+ *          a socket, whose two ends have different inodes.
+ */
+#ifndef LIB_CHAIN_PIPE_SOCKET_H
+#define LIB_CHAIN_PIPE_SOCKET_H
+
+#define ENDPOINT_NAME_MAX	107
+
+/* Store "PROTOCOL/DEVICE/INODE". */
+int	endpoint_name(char name[ENDPOINT_NAME_MAX], const char *protocol,
+	    int pipe_fd);
+
+/* These return a socket.  EACCES: the peer runs as another user. */
+int	endpoint_listen(const char *name);
+int	endpoint_accept(int listener);
+/* ECONNREFUSED: nobody listens; EAGAIN: too many others wait. */
+int	endpoint_connect(const char *name);
+
+/* Close fd after a failure, and return -1 with this errno. */
+int	endpoint_abandon(int fd, int errnum);
+
+#endif /* LIB_CHAIN_PIPE_SOCKET_H */

@@ -1,0 +1,40 @@
+/* column_escape: see column_escape.h. */
+
+#include "column_escape.h"
+
+#include <unistd.h>
+
+#include "quote.h"
+
+static int
+put_control_byte(struct buf *out, unsigned char c, bool last, bool terminal)
+{
+	if (c == '\n')
+		return buf_put_str(out, "\\n");
+	if (c == '\t')
+		return last ? buf_put_byte(out, c) : buf_put_str(out, "\\t");
+	if (terminal)
+		return buf_printf(out, "\\x%02x", c);
+	return buf_put_byte(out, c);
+}
+
+int
+column_put(struct buf *out, const void *data, size_t len, bool last)
+{
+	const unsigned char *text = data;
+	static int terminal = -1;	/* long listings ask once */
+
+	if (terminal == -1)
+		terminal = isatty(STDOUT_FILENO);
+	for (size_t at = 0; at < len; at++) {
+		size_t cnt = quote_count_harmless(text + at, len - at);
+
+		if (buf_put(out, text + at, cnt) == -1)
+			return -1;
+		at += cnt;
+		if (at < len &&
+		    put_control_byte(out, text[at], last, terminal == 1) == -1)
+			return -1;
+	}
+	return 0;
+}

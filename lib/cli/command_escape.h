@@ -1,0 +1,28 @@
+/*
+ * command_escape: a command as one line of partsim's log, and back.
+ *
+ * Source:  partsim-log(5); sh(1), "Dollar-Single-Quotes".
+ */
+#ifndef LIB_CLI_COMMAND_ESCAPE_H
+#define LIB_CLI_COMMAND_ESCAPE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* A whole command cannot end like this, because its brackets are quoted. */
+#define ONELINE_CUT_MARK	" [cut short]"
+
+/*
+ * Write the command as a shell would read it, without any control character.
+ * If it does not fit, it ends at a blank, and ONELINE_CUT_MARK follows; size
+ * has room for that.  Returns 0, or -1 with ENOMEM.
+ */
+int	oneline_spell(char *const *argv, char *line, size_t size);
+
+/*
+ * Give back its newlines and tabs to a command that oneline_spell() or
+ * quote_shell() has written, and remove the mark.  Returns true if it had one.
+ */
+bool	oneline_restore(char *line);
+
+#endif /* LIB_CLI_COMMAND_ESCAPE_H */

@@ -1,0 +1,676 @@
+/* opt: see opt.h. */
+
+#include "opt.h"
+
+#include <sys/param.h>
+
+#include <err.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <getopt.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/exits.h"
+#include "lib/base/num.h"
+
+#define NO_LETTER	256	/* ids from here on have none */
+#define OPTIONS_MAX	64
+#define WIDTH		80
+#define HELP_AT_MAX	28	/* the column in which the help begins, at most */
+#define CONTINUED_AT	8	/* Completions join lines with this indent. */
+#define UNGROUPED_MAX	6	/* Up to this many options need no headings. */
+
+static const struct opt standard[] = {
+	{ 'h', "help", NULL, "print this" },
+	{ 'V', "version", NULL, "print the version" },
+	{ 0, NULL, NULL, NULL }
+};
+
+static const struct opt *current;	/* the option that was read last */
+
+/* --- which options a synopsis names ---------------------------------------- */
+
+static bool
+names(const char *synopsis, const struct opt *o)
+{
+	const char *p, *end;
+
+	for (p = synopsis; (p = strchr(p, '-')) != NULL; p = end) {
+		end = p + 1 + strcspn(p + 1, " |]");
+		if (p != synopsis && strchr(" [|", p[-1]) == NULL)
+			continue;
+		if (p[1] != '-') {
+			if (o->id < NO_LETTER && memchr(p + 1, o->id,
+			    (size_t)(end - p - 1)) != NULL)
+				return true;
+		} else if (strlen(o->name) == (size_t)(end - p - 2) &&
+		    strncmp(o->name, p + 2, strlen(o->name)) == 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool
+is_heading(const struct opt *o)
+{
+	return o->id == 0;
+}
+
+static bool
+is_named_by(const char *const *synopses, const struct opt *o)
+{
+	if (synopses == NULL || is_heading(o) || o->help == NULL)
+		return false;
+	for (size_t i = 0; synopses[i] != NULL; i++)
+		if (names(synopses[i], o))
+			return true;
+	return false;
+}
+
+static bool
+is_listed(const struct opt_set *set, const struct opt *o)
+{
+	return is_named_by(set->synopses, o);
+}
+
+static bool
+taken(const struct opt_set *set, const struct opt *o)
+{
+	return is_listed(set, o) || is_named_by(set->unlisted, o);
+}
+
+/* --- what is printed -------------------------------------------------------- */
+
+/* The length of the next word; "[-n count]" and "queue ..." are one. */
+static size_t
+word_len(const char *text)
+{
+	size_t i;
+	int depth = 0;
+
+	for (i = 0; text[i] != '\0' && (text[i] != ' ' || depth > 0 ||
+	    strncmp(text + i, " ...", 4) == 0); i++)
+		depth += (text[i] == '[') - (text[i] == ']');
+	return i;
+}
+
+/* Words from column AT on, and from column IN on in the lines that follow. */
+static void
+wrapped(FILE *to, const char *text, int at, int in, size_t (*len)(const char *))
+{
+	bool first = true;
+
+	while (text[0] != '\0') {
+		int n = (int)len(text);
+
+		if (!first && at + 1 + n >= WIDTH) {
+			fprintf(to, "\n%*s", in, "");
+			at = in;
+			first = true;
+		}
+		fprintf(to, "%s%.*s", first ? "" : " ", n, text);
+		at += n + !first;
+		first = false;
+		text += n + (text[n] == ' ');
+	}
+	putc('\n', to);
+}
+
+static size_t
+plain_len(const char *text)
+{
+	return strcspn(text, " ");
+}
+
+static void
+synopses(FILE *to, const struct opt_set *set)
+{
+	const char *const *lines = set->brief;
+
+	if (lines == NULL)
+		lines = set->synopses;
+	for (size_t i = 0; lines[i] != NULL; i++) {
+		int at = fprintf(to, "%s %s ", i == 0 ? "usage:" : "      ",
+		    getprogname());
+
+		wrapped(to, lines[i], at, at, word_len);
+	}
+}
+
+/* "  -n, --count count"; its width. */
+static int
+print_option(FILE *to, const struct opt *o)
+{
+	const char *arg = o->arg == NULL ? "" : o->arg;
+	const char *space = o->arg == NULL ? "" : " ";
+
+	if (o->id < NO_LETTER)
+		return fprintf(to, "  -%c, --%s%s%s", o->id, o->name, space, arg);
+	return fprintf(to, "      --%s%s%s", o->name, space, arg);
+}
+
+static int
+option_width(const struct opt *o)
+{
+	return 8 + (int)(strlen(o->name) +
+	    (o->arg == NULL ? 0 : 1 + strlen(o->arg)));
+}
+
+static const char *
+find_help(const struct opt_set *set, const struct opt *o)
+{
+	const struct opt_meaning *row = set->meanings;
+
+	if (row == NULL || set->verb == NULL)
+		return o->help;
+	for (; row->verb != NULL; row++)
+		if (row->id == o->id && strcmp(row->verb, set->verb) == 0)
+			return row->help;
+	return o->help;
+}
+
+static void
+help_line(const struct opt_set *set, const struct opt *o, int column)
+{
+	int at = print_option(stdout, o);
+
+	if (at + 2 > column) {
+		putchar('\n');
+		at = 0;
+	}
+	printf("%*s", column - at, "");
+	wrapped(stdout, find_help(set, o), column, column, plain_len);
+}
+
+/* Return the column in which the explanations of the options begin. */
+static int
+find_help_column(const struct opt_set *set)
+{
+	int column = sizeof("  -V, --version  ") - 1;
+
+	for (const struct opt *o = set->options; o->name != NULL; o++) {
+		int needed = option_width(o) + 2;
+
+		if (is_listed(set, o) && needed <= HELP_AT_MAX)
+			column = MAX(column, needed);
+	}
+	return column;
+}
+
+static size_t
+count_options(const struct opt_set *set)
+{
+	size_t cnt = 0;
+
+	for (const struct opt *o = set->options; o->name != NULL; o++)
+		if (is_listed(set, o))
+			cnt++;
+	return cnt;
+}
+
+/* Print a heading, unless it is the one that was printed last. */
+static void
+print_new_heading(const char *heading, const char **last)
+{
+	if (strcmp(heading, *last) != 0)
+		printf("\n%s:\n", heading);
+	*last = heading;
+}
+
+/* A heading appears only if the set takes one of the options below it. */
+static void
+print_options(const struct opt_set *set)
+{
+	static const struct opt others = OPT_OTHERS;
+	bool grouped = count_options(set) > UNGROUPED_MAX;
+	const char *heading = grouped ? "Options" : "", *last = "";
+	int column = find_help_column(set);
+
+	if (!grouped)
+		putchar('\n');
+	for (const struct opt *o = set->options; o->name != NULL; o++) {
+		if (grouped && is_heading(o))
+			heading = o->help;
+		if (is_listed(set, o)) {
+			print_new_heading(heading, &last);
+			help_line(set, o, column);
+		}
+	}
+	print_new_heading(grouped ? others.help : heading, &last);
+	for (const struct opt *o = standard; o->name != NULL; o++)
+		help_line(set, o, column);
+}
+
+/* Print the next name of a list; see opt_list_name(). */
+static void
+print_list_name(FILE *to, const char *heading, const char *name, int *column)
+{
+	if (*column == 0)
+		*column = fprintf(to, "%s:", heading);
+	else
+		*column += fprintf(to, ",");
+	if (*column + (int)strlen(name) + 2 >= WIDTH)
+		*column = fprintf(to, "\n%*s", CONTINUED_AT - 1, "") - 1;
+	*column += fprintf(to, " %s", name);
+}
+
+static void
+print_described_verbs(const struct opt_verb *verbs)
+{
+	const struct opt_verb *verb;
+	int column = CONTINUED_AT;
+
+	for (verb = verbs; verb->name != NULL; verb++)
+		if (verb->about != NULL)
+			column = MAX(column, 2 + (int)strlen(verb->name) + 2);
+	printf("\nVerbs; %s VERB -h explains each:\n", getprogname());
+	for (verb = verbs; verb->name != NULL; verb++) {
+		if (verb->about == NULL)
+			continue;
+		printf("  %-*s", column - 2, verb->name);
+		wrapped(stdout, verb->about, column, column, plain_len);
+	}
+}
+
+static void
+print_other_verbs(const struct opt_verb *verbs)
+{
+	int column = 0;
+
+	for (const struct opt_verb *verb = verbs; verb->name != NULL; verb++)
+		if (verb->about == NULL)
+			print_list_name(stdout, "Other verbs", verb->name,
+			    &column);
+	if (column > 0)
+		putchar('\n');
+}
+
+static _Noreturn void
+print_help_and_exit(const struct opt_set *set)
+{
+	synopses(stdout, set);
+	if (set->about != NULL)
+		wrapped(stdout, set->about, 0, 0, plain_len);
+	if (set->examples[0] != NULL)
+		printf("\nExamples:\n  $ %s\n", set->examples[0]);
+	if (set->examples[1] != NULL)
+		printf("  $ %s\n", set->examples[1]);
+	if (set->verbs != NULL) {
+		print_described_verbs(set->verbs);
+		print_other_verbs(set->verbs);
+	}
+	print_options(set);
+	if (set->more != NULL)
+		set->more();
+	if (set->page != NULL)
+		printf("\nSee %s.\n", set->page);
+	exit(EX_OK);
+}
+
+static void
+print_usage(const struct opt_set *set)
+{
+	synopses(stderr, set);
+	fprintf(stderr, "For help, type: %s", getprogname());
+	if (set->verb != NULL)
+		fprintf(stderr, " %s", set->verb);
+	fputs(" -h\n", stderr);
+}
+
+void
+opt_usage_because(const struct opt_set *set, const char *format, ...)
+{
+	va_list args;
+
+	print_usage(set);
+	va_start(args, format);
+	vwarnx(format, args);
+	va_end(args);
+	exit(EX_USAGE);
+}
+
+void
+opt_check_operands(const struct opt_set *set, char *const operands[], int min,
+    int max)
+{
+	int cnt = 0;
+
+	while (operands[cnt] != NULL)
+		cnt++;
+	if (cnt == 0 && min > 0)
+		opt_usage_because(set, "an operand is missing");
+	if (cnt < min)
+		opt_usage_because(set, "an operand is missing after %s",
+		    operands[cnt - 1]);
+	if (max == -1 || cnt <= max)
+		return;
+	for (int i = 1; i < cnt; i++)
+		if (opt_looks_taken(set, operands[i]))
+			opt_usage_because(set, "%s: options go before the "
+			    "first operand", operands[i]);
+	opt_usage_because(set, "%s: unexpected operand", operands[max]);
+}
+
+/* --- wrong guesses ------------------------------------------------------- */
+
+/* The options of other tools.  The advice is a list of our long names. */
+static const struct opt_guess synonyms[] = {
+	{ "--timeout* --deadline --block* --duration --time --seconds",
+	    "wait limit time timeout" },
+	{ "--workers --concurren* --parallel* --threads --proc*",
+	    "jobs clients" },
+	{ "--watch --tail --continuous --loop --forever --stream --live "
+	    "--interval --subscribe --daemon",
+	    "follow" },
+	{ "--retry --retries --attempts --max-retries --max-attempts",
+	    "tries" },
+	{ "--num* --max* --limit --size --count --nodes --replicas --peers",
+	    "count nodes replicas" },
+	{ "--data* --directory --cluster --net* --path", "dir" },
+	{ "--name --node --node-id --dedup* --unique", "id" },
+	{ "--expir* --ttl --lease --visibility* --no-ack --manual-ack",
+	    "ttl lease" },
+	{ "--after --at --schedule* --latency", "delay" },
+	{ "--format --output", "json format output" },
+	{ "--html --plot --graph --visuali*", "report svg" },
+	{ "--type --checker --spec", "model" },
+	{ "--level --isolation --stale --linearizable", "consistency" },
+	{ "--fault* --chaos --partition*", "nemesis" },
+	{ "--consumer*", "group" },
+	{ "--drain --stats --detail*", "all" },
+	{ "--force --confirm", "yes" },
+	{ "--silent", "quiet" },
+	{ "--debug --log-level", "verbose" },
+	{ NULL, NULL }
+};
+
+/* Does one of the patterns, which have spaces between them, match? */
+static bool
+matches_any(const char *patterns, const char *word)
+{
+	char pattern[WIDTH];
+
+	while (*patterns != '\0') {
+		int len = (int)plain_len(patterns);
+
+		(void)snprintf(pattern, sizeof(pattern), "%.*s", len, patterns);
+		if (fnmatch(pattern, word, 0) == 0)
+			return true;
+		patterns += len + strspn(patterns + len, " ");
+	}
+	return false;
+}
+
+const char *
+opt_find_advice(const struct opt_guess *guesses, const char *word)
+{
+	for (; guesses != NULL && guesses->patterns != NULL; guesses++)
+		if (matches_any(guesses->patterns, word))
+			return guesses->advice;
+	return NULL;
+}
+
+bool
+opt_advise(const struct opt_set *set, const char *word)
+{
+	const char *advice, *similar;
+	char name[WIDTH];
+	bool found = false;
+
+	(void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(word, "="),
+	    word);
+	if ((advice = opt_find_advice(set->guesses, name)) != NULL) {
+		warnx("%s", advice);
+		return true;
+	}
+	if ((similar = opt_find_advice(synonyms, name)) == NULL)
+		return false;
+	for (const struct opt *o = set->options; o->name != NULL; o++) {
+		if (is_listed(set, o) && matches_any(similar, o->name)) {
+			warnx("try --%s: %s", o->name, find_help(set, o));
+			found = true;
+		}
+	}
+	return found;
+}
+
+void
+opt_list_name(const char *heading, const char *name, int *column)
+{
+	print_list_name(stderr, heading, name, column);
+}
+
+void
+opt_list_verbs(const struct opt_set *set)
+{
+	int column = 0;
+
+	for (size_t i = 0; set->verbs[i].name != NULL; i++)
+		opt_list_name("Verbs", set->verbs[i].name, &column);
+	putc('\n', stderr);
+}
+
+/* A synopsis has mostly letters, which do not tell what the options do. */
+void
+opt_list_options(FILE *to, const struct opt_set *set)
+{
+	char name[WIDTH];
+	int column = 0;
+
+	for (const struct opt *o = set->options; o->name != NULL; o++) {
+		if (!is_listed(set, o))
+			continue;
+		if (o->id < NO_LETTER)
+			(void)snprintf(name, sizeof(name), "-%c --%s", o->id,
+			    o->name);
+		else
+			(void)snprintf(name, sizeof(name), "--%s", o->name);
+		print_list_name(to, "Options", name, &column);
+	}
+	if (column > 0)
+		putc('\n', to);
+}
+
+/* getopt_long(3) leaves 0 in optopt after a long name that it cannot place. */
+static void
+advise_on_refused_option(const struct opt_set *set, const char *word)
+{
+	const char letter[] = { '-', (char)optopt, '\0' };
+
+	if (!opt_advise(set, optopt == 0 ? word : letter))
+		opt_list_options(stderr, set);
+}
+
+/* --- reading ---------------------------------------------------------------- */
+
+struct tables {
+	char letters[2 * OPTIONS_MAX + 2];	/* for getopt_long(3) */
+	struct option longs[OPTIONS_MAX + 1];
+	size_t len, cnt;
+};
+
+static void
+add(struct tables *t, const struct opt *o)
+{
+	bool arg = o->arg != NULL;
+
+	if (t->cnt == OPTIONS_MAX)
+		errx(EX_SOFTWARE, "too many options (limit: %d)", OPTIONS_MAX);
+	t->longs[t->cnt++] = (struct option){ o->name,
+	    arg ? required_argument : no_argument, NULL, o->id };
+	if (o->id < NO_LETTER)
+		t->letters[t->len++] = (char)o->id;
+	if (o->id < NO_LETTER && arg)
+		t->letters[t->len++] = ':';
+}
+
+static const struct opt *
+find(const struct opt *o, int id)
+{
+	while (o->name != NULL && o->id != id)
+		o++;
+	return o->name != NULL ? o : NULL;
+}
+
+int
+opt_next(const struct opt_set *set, int argc, char *argv[])
+{
+	struct tables t = { .letters = "+", .len = 1 };
+	const struct opt *o;
+	int id;
+
+	for (o = set->options; o->name != NULL; o++) {
+		const struct opt *full = o->help != NULL ? o : find(set->options, o->id);
+
+		if (o->id == 'V' || (full != NULL && taken(set, full)))
+			add(&t, o);
+	}
+	for (o = standard; o->name != NULL; o++)
+		add(&t, o);
+	/* An option that begins with h does not take --h from --help. */
+	add(&t, &(struct opt){ .id = 'h', .name = "h" });
+	id = getopt_long(argc, argv, t.letters, t.longs, NULL);
+	if (id == -1)
+		return -1;
+	current = find(set->options, id);
+	if (current != NULL && id != 'V')
+		return id;
+	if (id == 'h')
+		print_help_and_exit(set);
+	if (id != 'V') {
+		print_usage(set);	/* getopt has printed the reason. */
+		advise_on_refused_option(set, argv[optind - 1]);
+		exit(EX_USAGE);
+	}
+	printf("%s %s\n", getprogname(), VERSION);
+	exit(EX_OK);
+}
+
+void
+opt_translate_help(char *words[])
+{
+	static char option[] = "-h";
+
+	if (words[0] == NULL || strcmp(words[0], "help") != 0)
+		return;
+	if (words[1] == NULL || words[1][0] == '-' ||
+	    strcmp(words[1], "help") == 0) {
+		words[0] = option;
+		return;
+	}
+	/* After an operand, -h would be an operand, and the verb would run. */
+	words[0] = words[1];
+	words[1] = option;
+}
+
+bool
+opt_looks_taken(const struct opt_set *set, const char *word)
+{
+	const struct opt *o;
+	/* Of a long name, which may be abbreviated. */
+	size_t len = strncmp(word, "--", 2) == 0 ? strcspn(word + 2, "=") : 0;
+
+	if (word[0] != '-' || word[1] == '\0')
+		return false;
+	for (o = set->options; o->name != NULL; o++)
+		if (taken(set, o) && (len > 0 ?
+		    strncmp(word + 2, o->name, len) == 0 : word[1] == o->id))
+			return true;
+	return false;
+}
+
+void
+opt_hint(const struct opt_set *set, char *const operands[])
+{
+	char *const *before = operands - 1;
+
+	if (isatty(STDERR_FILENO) && operands[0] != NULL &&
+	    operands[1] != NULL && strcmp(*before, "--") != 0 &&
+	    opt_looks_taken(set, operands[1]))
+		warnx("%s is not read as an option, because it comes after "
+		    "%s; options go first", operands[1], operands[0]);
+}
+
+/* --- arguments -------------------------------------------------------------- */
+
+void
+opt_refuse(const char *fmt, ...)
+{
+	char why[256];
+	va_list args;
+
+	va_start(args, fmt);
+	(void)vsnprintf(why, sizeof(why), fmt, args);
+	va_end(args);
+	if (current->id < NO_LETTER)
+		errx(EX_USAGE, "-%c %s: %s", current->id, optarg, why);
+	errx(EX_USAGE, "--%s %s: %s", current->name, optarg, why);
+}
+
+uint64_t
+opt_number(uint64_t min, uint64_t max)
+{
+	uint64_t v;
+
+	if (num_u64(optarg, min, max, &v) == 0)
+		return v;
+	if (max >= INT64_MAX)
+		opt_refuse("expected a whole number of at least %" PRIu64,
+		    min);
+	opt_refuse("not a number from %" PRIu64 " to %" PRIu64, min, max);
+}
+
+int
+opt_descriptor(void)
+{
+	int fd = (int)opt_number(0, INT_MAX);
+
+	/* Else the next file that is opened would get this number. */
+	if (fcntl(fd, F_GETFD) == -1)
+		opt_refuse("this descriptor is not open");
+	return fd;
+}
+
+const char *
+opt_output_path(void)
+{
+	if (strcmp(optarg, "-") == 0)
+		warnx("--%s -: this is a file named -, not standard output; "
+		    "write ./- if you mean that", current->name);
+	return optarg;
+}
+
+uint64_t
+opt_size(uint64_t min, uint64_t max)
+{
+	char from[24], to[24];
+	uint64_t v;
+
+	if (num_size(optarg, &v) == 0 && v >= min && v <= max)
+		return v;
+	opt_refuse("not a size from %s to %s",
+	    num_format_size(min, from, sizeof(from)),
+	    num_format_size(max, to, sizeof(to)));
+}
+
+int64_t
+opt_duration(int64_t min_ns)
+{
+	char least[24];
+	int64_t ns;
+
+	if (num_duration(optarg, &ns) == -1)
+		opt_refuse("not a duration, such as 500ms or 2h");
+	if (ns < min_ns)
+		opt_refuse("at least %s",
+		    num_format_duration(min_ns, least, sizeof(least)));
+	return ns;
+}

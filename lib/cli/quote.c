@@ -1,0 +1,110 @@
+/* quote: see quote.h. */
+
+#include "quote.h"
+
+#include <errno.h>
+#include <stdbool.h>
+#include <string.h>
+
+#include "lib/base/utf8.h"
+
+#define PLAIN_BYTES	"abcdefghijklmnopqrstuvwxyz" \
+			"ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+=./:,@%"
+/* In UTF-8, this byte and the code itself stand for U+0080 to U+00BF. */
+#define UTF8_LEAD_OF_C1	0xc2
+
+static bool
+is_control_code(unsigned char code)
+{
+	return code < 0x20 || (code >= 0x7f && code < 0xa0);
+}
+
+size_t
+quote_count_harmless(const void *data, size_t len)
+{
+	const unsigned char *text = data;
+	size_t at = 0;
+
+	while (at < len && !is_control_code(text[at])) {
+		size_t size = utf8_next(text + at, len - at);
+
+		if (size == 2 && text[at] == UTF8_LEAD_OF_C1 &&
+		    is_control_code(text[at + 1]))
+			break;
+		at += size > 0 ? size : 1;
+	}
+	return at;
+}
+
+/* zsh expands a word that begins with "=". */
+static bool
+is_plain_word(const char *word)
+{
+	if (word[0] == '\0' || word[0] == '=')
+		return false;
+	return word[strspn(word, PLAIN_BYTES)] == '\0';
+}
+
+/* Append a byte that cannot stand between single quotes.  dash lacks $'\e'. */
+static int
+put_outside_quotes(struct buf *out, unsigned char byte)
+{
+	if (byte == '\'')
+		return buf_put_str(out, "'\\''");
+	return buf_printf(out, "'\"$(printf '\\%03o')\"'", byte);
+}
+
+int
+quote_shell(struct buf *out, const char *word)
+{
+	int rc;
+
+	if (is_plain_word(word))
+		return buf_put_str(out, word);
+	rc = buf_put_byte(out, '\'');
+	while (rc == 0 && *word != '\0') {
+		size_t len = quote_count_harmless(word, strcspn(word, "'"));
+
+		len += strspn(word + len, "\n");
+		if (len > 0) {
+			rc = buf_put(out, word, len);
+			word += len;
+		} else {
+			rc = put_outside_quotes(out, (unsigned char)*word);
+			word++;
+		}
+	}
+	if (rc == -1)
+		return -1;
+	return buf_put_byte(out, '\'');
+}
+
+static const char *
+quote_with_prefix(const char *prefix, const char *word)
+{
+	static struct buf results[QUOTE_RESULTS_MAX];
+	static size_t calls_cnt;
+	struct buf *result = &results[calls_cnt % QUOTE_RESULTS_MAX];
+	const char *text = "...";
+	int errnum = errno;
+
+	calls_cnt++;
+	result->len = 0;
+	if (buf_put_str(result, prefix) == 0 &&
+	    quote_shell(result, word) == 0 && buf_put_byte(result, '\0') == 0)
+		text = (const char *)result->data;
+	errno = errnum;
+	return text;
+}
+
+const char *
+quote_word(const char *word)
+{
+	return quote_with_prefix("", word);
+}
+
+const char *
+quote_path(const char *path)
+{
+	return quote_with_prefix(path[0] == '-' ? "./" : "", path);
+}

@@ -1,0 +1,110 @@
+/* std_streams: see std_streams.h. */
+
+#include "std_streams.h"
+
+#include <err.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "progress.h"
+#include "quote.h"
+#include "lib/base/exits.h"
+#include "lib/testhook/crash_log.h"
+
+/* Any other status says already that something went wrong, or was a no. */
+static void
+check_output(int status, void *arg)
+{
+	(void)arg;
+	if (status != EX_OK)
+		return;
+	/* A network file system may say only at the close that it is full. */
+	if (fflush(stdout) == EOF || close(STDOUT_FILENO) == -1)
+		warn("stdout");
+	else if (ferror(stdout))	/* errno is of a later call by now */
+		warnx("stdout: not all of it could be written");
+	else
+		return;
+	_exit(EX_IOERR);
+}
+
+/* Newline and tab are the only control characters that diagnostics need. */
+static size_t
+count_bytes_to_pass(const char *text, size_t len)
+{
+	size_t cnt = quote_count_harmless(text, len);
+
+	while (cnt < len && (text[cnt] == '\n' || text[cnt] == '\t')) {
+		cnt++;
+		cnt += quote_count_harmless(text + cnt, len - cnt);
+	}
+	return cnt;
+}
+
+static ssize_t
+write_diagnostic(void *cookie, const char *text, size_t len)
+{
+	int errnum = errno;
+
+	(void)cookie;
+	progress_make_way(text, len);
+	for (size_t at = 0; at < len; at++) {
+		size_t cnt = count_bytes_to_pass(text + at, len - at);
+
+		(void)!write(STDERR_FILENO, text + at, cnt);
+		at += cnt;
+		if (at < len)
+			(void)dprintf(STDERR_FILENO, "\\x%02x",
+			    (unsigned char)text[at]);
+	}
+	errno = errnum;
+	return (ssize_t)len;
+}
+
+static void
+filter_diagnostics(void)
+{
+	const cookie_io_functions_t functions = { .write = write_diagnostic };
+	FILE *stream = fopencookie(NULL, "w", functions);
+
+	if (stream == NULL)
+		err(EX_OSERR, "cannot set up the standard streams");
+	(void)setvbuf(stream, NULL, _IOLBF, 0);
+	stderr = stream;	/* The manual of glibc allows this. */
+}
+
+void
+standard_streams(void)
+{
+	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+		if (fcntl(fd, F_GETFD) == -1 && open("/", O_PATH) != fd)
+			err(EX_OSERR, "cannot set up the standard streams");
+	if (isatty(STDERR_FILENO))
+		filter_diagnostics();
+	(void)on_exit(check_output, NULL);
+	crash_log_init();
+}
+
+void
+standard_stream_command(int fd)
+{
+	int flags = fcntl(fd, F_GETFL), null;
+
+	if (flags == -1 || (flags & O_PATH) == 0)
+		return;
+	null = open("/dev/null", O_RDWR | O_CLOEXEC);
+	if (null == -1)
+		return;
+	(void)dup2(null, fd);
+	(void)close(null);
+}
+
+void
+standard_streams_command(void)
+{
+	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+		standard_stream_command(fd);
+}

@@ -1,0 +1,37 @@
+/*
+ * std_streams: the standard streams, also when a program began without them.
+ *
+ * Source:  open(2), O_PATH: such a descriptor is there, but reading and writing
+ *          fail with EBADF, as on one that is closed.
+ * Threads: standard_streams() belongs at the start of main(), before anything
+ *          else is opened.
+ */
+#ifndef LIB_CLI_STD_STREAMS_H
+#define LIB_CLI_STD_STREAMS_H
+
+/*
+ * Occupy each of the descriptors 0 to 2 that is closed.  Some cron and some
+ * daemons start programs that way; the next file or socket would get the
+ * number, and be read or written as if it were the stream.  Ends the program
+ * with EX_OSERR when that is not possible.
+ *
+ * From then on exit(EX_OK) becomes EX_IOERR, with a message, when something
+ * that was printed did not reach stdout.
+ *
+ * At a terminal, stdio's stderr then erases the progress line before it writes,
+ * and shows control characters other than newline and tab as "\x1b".  So any
+ * diagnostic may quote users' text as it is.  That stream has no fileno(3).
+ */
+void	standard_streams(void);
+
+/*
+ * Before a command of the user is started: replace what standard_streams()
+ * occupied by a /dev/null that works.  Only system calls, so a child may call
+ * it between fork() and exec.  Without a /dev/null the streams stay as closed.
+ */
+void	standard_streams_command(void);
+
+/* Do that for one stream, if the command does not get all three. */
+void	standard_stream_command(int fd);
+
+#endif /* LIB_CLI_STD_STREAMS_H */

@@ -1,0 +1,67 @@
+/* diagnostics: see diagnostics.h. */
+
+#include "diagnostics.h"
+
+#include <err.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/cli/quote.h"
+#include "lib/queue/queue.h"
+
+int
+queue_warn(const char *path, const char *what)
+{
+	int errnum = errno;
+
+	/* Of a queue that is gone there is nothing more to say. */
+	if (what == NULL || errnum == ENOENT)
+		warnx("%s: %s", path, queue_why(errnum));
+	else
+		warnx("%s: %s: %s", path, what, queue_why(errnum));
+	if (errnum == ESHUTDOWN && isatty(STDERR_FILENO))
+		warnx("to open it, type: qctl open %s", quote_path(path));
+	return queue_status(errnum);
+}
+
+void
+queue_warn_slow(const void *path, const char *what, pid_t pid)
+{
+	if (pid <= 0) {
+		warnx("%s: %s", (const char *)path, what);
+		return;
+	}
+	warnx("%s: process %jd holds %s; waiting", (const char *)path,
+	    (intmax_t)pid, what);
+}
+
+void
+queue_warn_once(const void *path, const char *what, pid_t pid)
+{
+	if (pid == QUEUE_WARNING_ONCE)
+		queue_warn_slow(path, what, pid);
+}
+
+void
+queue_warn_partly(const char *path)
+{
+	warnx("%s: too many messages ahead of the consumers; some delayed ones "
+	    "are counted as ready", path);
+}
+
+void
+queue_warn_dead(const char *path, const char *group, uint64_t cnt)
+{
+	const char *noun = cnt == 1 ? "dead letter" : "dead letters";
+	char option[QUEUE_NAME_MAX + sizeof("-g  ")] = "";
+
+	if (cnt == 0)
+		return;
+	if (strcmp(group, "main") != 0)
+		(void)snprintf(option, sizeof(option), "-g %s ", group);
+	warnx("%s: %" PRIu64 " %s; see \"qctl dead ls %s%s\"", path, cnt, noun,
+	    option, quote_path(path));
+}

@@ -1,0 +1,138 @@
+/* handshake: qpush listens, and qpop connects; see handshake.h. */
+
+#include "handshake.h"
+
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <poll.h>
+#include <stdbool.h>
+#include <unistd.h>
+
+#include "peer_process.h"
+#include "presence.h"
+#include "lib/base/clock.h"
+#include "lib/base/num.h"
+#include "lib/chain/pipe_socket.h"
+
+#define PATIENCE_NS	(3 * NUM_NS_PER_S)
+#define PAUSE_MAX_MS	100
+#define PROTOCOL	"dsqueue-pipe-1"
+
+int
+meeting_send(int fd, const void *packet, size_t len)
+{
+	if (send(fd, packet, len, MSG_NOSIGNAL) != -1)
+		return 0;
+	if (errno == ECONNRESET)
+		errno = EPIPE;
+	return -1;
+}
+
+int
+meeting_receive(int fd, void *packet, size_t len)
+{
+	struct pollfd readable = { .fd = fd, .events = POLLIN };
+	ssize_t got;
+
+	while (poll(&readable, 1, -1) == -1)
+		if (errno != EINTR)
+			return -1;
+	got = recv(fd, packet, len, 0);
+	if (got == (ssize_t)len)
+		return 0;
+	if (got != -1 || errno == ECONNRESET)
+		errno = EPIPE;
+	return -1;
+}
+
+/*
+ * Ask this before an attempt to meet, not after it: a partner that arrives in
+ * between is no longer starting, and would be missed.
+ */
+static bool
+is_last_attempt(int pipe_fd, struct mono since, bool is_patient)
+{
+	if (is_patient && mono_now().ns - since.ns < PATIENCE_NS)
+		return false;
+	return !partner_is_starting(pipe_fd, since);
+}
+
+/* Any user can connect to an abstract socket, so a stranger ends no wait. */
+static int
+accept_same_user(int listener)
+{
+	struct mono since = mono_now();
+	int reason = ESRCH;
+	bool last = false;
+
+	while (!last) {
+		/* The pipe reports an error once its last reader has gone. */
+		struct pollfd fds[] = { { .fd = listener, .events = POLLIN },
+		    { .fd = STDOUT_FILENO } };
+		int fd;
+
+		last = is_last_attempt(STDOUT_FILENO, since, true);
+		if (poll(fds, 2, PAUSE_MAX_MS) == -1)
+			return -1;
+		if (fds[0].revents == 0 && fds[1].revents != 0) {
+			if (reason != EACCES)
+				reason = EPIPE;
+			break;
+		}
+		if (fds[0].revents == 0)
+			continue;
+		fd = endpoint_accept(listener);
+		if (fd != -1 || errno != EACCES)
+			return fd;
+		reason = EACCES;
+	}
+	errno = reason;
+	return -1;
+}
+
+int
+meeting_await_qpop(struct resume_words *resume)
+{
+	char name[ENDPOINT_NAME_MAX];
+	int listener, fd;
+
+	if (endpoint_name(name, PROTOCOL, STDOUT_FILENO) == -1)
+		return -1;
+	listener = endpoint_listen(name);
+	if (listener == -1)
+		return -1;
+	fd = accept_same_user(listener);
+	if (fd == -1)
+		return endpoint_abandon(listener, errno);
+	(void)close(listener);
+	if (meeting_receive(fd, resume, sizeof(*resume)) == -1)
+		return endpoint_abandon(fd, errno);
+	resume->options[sizeof(resume->options) - 1] = '\0';
+	resume->command[sizeof(resume->command) - 1] = '\0';
+	return fd;
+}
+
+int
+meeting_find_qpush(bool is_patient)
+{
+	struct mono since = mono_now();
+	char name[ENDPOINT_NAME_MAX];
+	bool last = false;
+
+	if (endpoint_name(name, PROTOCOL, STDIN_FILENO) == -1)
+		return -1;
+	for (;;) {
+		int fd = endpoint_connect(name);
+
+		if (fd != -1 || (errno != ECONNREFUSED && errno != EAGAIN))
+			return fd;
+		if (last || presence_look(NULL) != PRESENCE_NONE ||
+		    presence_await_hangup(0))
+			break;
+		partner_pause(since);
+		last = is_last_attempt(STDIN_FILENO, since, is_patient);
+	}
+	errno = ESRCH;
+	return -1;
+}

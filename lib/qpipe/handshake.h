@@ -1,0 +1,64 @@
+/*
+ * handshake: how qpush and qpop find each other in "qpush | qpop".
+ *
+ * Source:  dsqueue-handshake(5).
+ * Layout:  Both programs know the inode of the pipe between them, and meet at
+ *          an abstract socket that is named after it.  Nothing is written to
+ *          the pipe itself.  They exchange three packets:
+ *
+ *            qpop    struct resume_words   "I will take your messages."
+ *            qpush   struct meeting_news   the path of the queue
+ *            qpush   struct meeting_news   its exit status
+ *
+ *          Every packet consists of bytes alone.  Another layout needs another
+ *          version in the name of the socket.
+ * Ending:  The program that ends last calls tempqueue_finish().  qpop shuts the
+ *          socket down before it reads for the last time, so either qpop gets
+ *          the exit status and is last, or qpush fails to send it and is last.
+ * Errors:  Those of pipe_socket.h.  ESRCH: the other program did not come;
+ *          EPIPE: it has ended.
+ */
+#ifndef LIB_QPIPE_HANDSHAKE_H
+#define LIB_QPIPE_HANDSHAKE_H
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "tempqueue.h"
+
+/* The end of the message to a user whose programs did not meet. */
+#define MEETING_FORMS \
+	"; name a queue on both sides of a pipe, or on neither:\n" \
+	"    producer | qpush jobs | qpop -a jobs [command]\n" \
+	"    producer | qpush | qpop [- command]\n" \
+	"Across network namespaces, use the first form with qpop -f, and " \
+	"run qctl close after the last push."
+
+/* The end of the message for EPROTOTYPE. */
+#define MEETING_SOCKET \
+	"is a socket, as ksh93 and Node make them, and qpush and qpop meet " \
+	"only at a pipe; type: bash -c '... | qpush | qpop ...'"
+
+struct meeting_news {
+	unsigned char status;	/* The exit status of qpush, once it ends. */
+	char path[PATH_MAX];	/* The queue, or "" when qpush ends. */
+};
+
+/*
+ * Wait a few seconds for the qpop that reads standard output, and receive its
+ * first packet.  Returns the socket.
+ */
+int	meeting_await_qpop(struct resume_words *resume);
+
+/*
+ * Look for the qpush at standard input while it may be starting, and if
+ * is_patient, for a few seconds in any case.  Returns the socket.
+ */
+int	meeting_find_qpush(bool is_patient);
+
+/* These two fail with EPIPE if the other program has ended. */
+int	meeting_send(int fd, const void *packet, size_t len);
+int	meeting_receive(int fd, void *packet, size_t len);
+
+#endif /* LIB_QPIPE_HANDSHAKE_H */

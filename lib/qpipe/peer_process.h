@@ -1,0 +1,29 @@
+/*
+ * peer_process: the processes at the other end of a pipe.
+ *
+ * A shell starts qpush and qpop at once, but on a busy machine one of them may
+ * wait seconds for a processor or the disk.  The clock cannot tell such a
+ * program from one that never comes; the state of its process can.
+ *
+ * Source:  proc(5): stat, wchan, fd/ and task/TID/children.
+ * Errors:  None.  A process that cannot be examined is no partner.
+ */
+#ifndef LIB_QPIPE_PEER_PROCESS_H
+#define LIB_QPIPE_PEER_PROCESS_H
+
+#include <stdbool.h>
+
+#include "lib/base/clock.h"
+
+/*
+ * May a partner be on its way to become qpush or qpop?  fd is standard input or
+ * output, and the caller has been waiting since the given time.  The answer is
+ * false once all partners and their descendants sleep, or have used more
+ * processor time than a start takes, and in any case after a minute.
+ */
+bool	partner_is_starting(int fd, struct mono since);
+
+/* Sleep before the next look: for a quarter of the wait so far, or less. */
+void	partner_pause(struct mono since);
+
+#endif /* LIB_QPIPE_PEER_PROCESS_H */

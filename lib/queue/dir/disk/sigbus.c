@@ -1,0 +1,71 @@
+/* sigbus: see sigbus.h. */
+
+#include "sigbus.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+/* The handler may take this lock, because no holder touches a control page. */
+static pthread_mutex_t watched_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct disk *watched;
+
+void
+refusal_watch(struct disk *disk)
+{
+	pthread_mutex_lock(&watched_lock);
+	disk->next_watched = watched;
+	watched = disk;
+	pthread_mutex_unlock(&watched_lock);
+}
+
+void
+refusal_unwatch(struct disk *disk)
+{
+	struct disk **link = &watched;
+
+	pthread_mutex_lock(&watched_lock);
+	while (*link != NULL && *link != disk)
+		link = &(*link)->next_watched;
+	if (*link != NULL)
+		*link = disk->next_watched;
+	pthread_mutex_unlock(&watched_lock);
+}
+
+static void
+print_text(const char *text)
+{
+	(void)!write(STDERR_FILENO, text, strlen(text));
+}
+
+static _Noreturn void
+report_and_exit(const struct disk *disk)
+{
+	print_text(getprogname());
+	print_text(": ");
+	print_text(disk->files.path);
+	if (!fs_nearly_full(&disk->files)) {
+		print_text("/control: Input/output error\n");
+		_exit(EX_IOERR);
+	}
+	print_text("/control: No space left on device\n");
+	/* With 75, a producer would promise that the rest is not stored. */
+	_exit(disk->has_pushed ? EX_IOERR : EX_TEMPFAIL);
+}
+
+void
+refusal_exit_if_watched(const void *address)
+{
+	const struct disk *disk;
+
+	pthread_mutex_lock(&watched_lock);
+	for (disk = watched; disk != NULL; disk = disk->next_watched) {
+		uintptr_t start = (uintptr_t)disk->page.ctl;
+
+		if ((uintptr_t)address - start < CONTROL_SIZE)
+			report_and_exit(disk);
+	}
+	pthread_mutex_unlock(&watched_lock);
+}

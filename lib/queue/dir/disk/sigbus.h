@@ -1,0 +1,22 @@
+/*
+ * sigbus: exit with an error when the disk refuses a change of the control
+ * page.
+ *
+ * With copy on write, the first store after each writeback needs a free block,
+ * and raises SIGBUS if there is none.  lock_may_store() asks beforehand, but a
+ * writeback can follow at any moment.  A store cannot return an error, so the
+ * process has to end there.  To the queue, that is the same as a kill.
+ *
+ * Threads: safe.
+ */
+#ifndef LIB_QUEUE_DIR_DISK_SIGBUS_H
+#define LIB_QUEUE_DIR_DISK_SIGBUS_H
+
+#include "disk.h"
+
+void	refusal_watch(struct disk *disk);
+void	refusal_unwatch(struct disk *disk);
+/* For the handler of SIGBUS.  Returns unless address is in a watched page. */
+void	refusal_exit_if_watched(const void *address);
+
+#endif /* LIB_QUEUE_DIR_DISK_SIGBUS_H */

@@ -1,0 +1,37 @@
+/*
+ * fault_injection: the hooks through which tests fake failures, boots and file
+ * systems.
+ *
+ * Faults:  DSUTILS_FAULT=OP:N:ACTION in the environment, read once a process.
+ *          OP      write, sync (files and directories), rename, unlink,
+ *                  truncate, a name given to fsdur_fault_point(), or any.
+ *          N       the N-th such call of this process, from 1; N+ that one
+ *                  and all after it.
+ *          ACTION  kill: SIGKILL before the call; killafter: once it has
+ *                  succeeded; torn: half of a write, then SIGKILL; short: the
+ *                  kernel takes half of a write; EIO, ENOSPC, EDQUOT, EROFS,
+ *                  EINTR: the call fails without being made.
+ *          Several faults are separated by commas.  A specification that
+ *          cannot be read makes every operation fail with EINVAL, so that a
+ *          test with a typing error does not pass.  Always compiled in: unset,
+ *          it costs one load and a branch a call.
+ * Threads: safe.
+ */
+#ifndef LIB_TESTHOOK_FAULT_INJECTION_H
+#define LIB_TESTHOOK_FAULT_INJECTION_H
+
+enum inject {
+	INJECT_NONE, INJECT_KILL, INJECT_KILLAFTER, INJECT_TORN, INJECT_SHORT,
+	INJECT_ERROR		/* errno is set; do not make the call */
+};
+
+/* Count a call of op and say what to do to it.  May kill the process. */
+enum inject fault_before(const char *op);
+/* Return rc, the call's result, unless `what` kills the process now. */
+int	fault_after(enum inject what, int rc);
+
+/* What to use instead of the kernel's answer, or NULL. */
+const char *fault_boot_id(void);	/* DSUTILS_BOOT_ID */
+const char *fault_fs_name(void);	/* DSUTILS_FS */
+
+#endif /* LIB_TESTHOOK_FAULT_INJECTION_H */
