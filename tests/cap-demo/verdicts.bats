@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # shellcheck disable=SC2154	# bats sets status, output, stderr
 # cap-demo probe: stores that invite a false verdict.  These tests hold what is
-# recorded; tests/unit/verdict_test.c holds what follows from a recording.
+# recorded; tests/unit/cap_demo_verdict_test.c holds what follows from a recording.
 
 # bats file_tags=long
 bats_require_minimum_version 1.8.0

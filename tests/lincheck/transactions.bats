@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # Transactions on lists: how they are read, and how a violation is told.
-# tests/unit/txn_test.c compares the verdicts with a naive judge.
+# tests/unit/lincheck_txn_test.c compares the verdicts with a naive judge.
 
 bats_require_minimum_version 1.8.0
 load ../support/helpers

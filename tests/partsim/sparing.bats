@@ -174,7 +174,7 @@ other files: too many to remember'
 }
 
 # The store saves by O_TRUNC, write and fsync, once the syncs of another process hang.
-# On a busy machine, it may miss the 100 ms.  syncs_test.c has the other truncations.
+# On a busy machine, it may miss the 100 ms.  partsim_disk_syncs_test.c has the other truncations.
 # bats test_tags=timed
 @test "partsim disk --strict: a cut empties a file that is overwritten in place" {
 	experiment --strict <<-'EOF'

@@ -11,7 +11,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 tags=nats
 [ "${1-}" != all ] || tags='!no-nats'
 tags+=${TEST_TAGS:+,$TEST_TAGS}
-files=("$here"/{qpush,qpop,pipe_named,chain,postponing,snooze,interrupted,late_output,qpop_commands,workers,worker_batches,urgent,keep_order,unbuffered,job_outcomes,scheduling,qdepth,qctl}.bats)
+files=("$here"/{qpush,qpop,pipe_named,chain,postponing,snooze,interrupted,late_output,qpop_commands,workers,worker_batches,qpop_first,keep_order,unbuffered,job_outcomes,scheduling,qdepth,qctl}.bats)
 
 case ${DSUTILS_BIN-} in
 */tsan)

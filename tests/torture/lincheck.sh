@@ -11,14 +11,14 @@ count=${COUNT:-500} seed=${SEED:-1} end=$((SECONDS + ${TIME:-60}))
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 make -s -C "$root" build/bin/unit/linz_test build/bin/unit/linz_formats_test \
-    build/bin/unit/txn_test >&2 || exit 70
+    build/bin/unit/lincheck_txn_test >&2 || exit 70
 if ! "$root/build/bin/unit/linz_formats_test" "${FORMATS:-20000}" "$seed" \
     >"$work/out"; then
 	grep -v '^ok' "$work/out"
 	exit 1
 fi
 echo "${FORMATS:-20000} random histories have one verdict in every format"
-if ! "$root/build/bin/unit/txn_test" "${LISTS:-100000}" "$seed" >"$work/out"; then
+if ! "$root/build/bin/unit/lincheck_txn_test" "${LISTS:-100000}" "$seed" >"$work/out"; then
 	grep -v '^ok' "$work/out"
 	exit 1
 fi

@@ -1,6 +1,6 @@
 /*
- * fsdur: the operations, and every kind of fault; each fault in a child, since
- * the variable is read once a process.
+ * durable_file: the operations, and every kind of fault; each fault in a child,
+ * since the variable is read once a process.
  */
 
 #include "lib/os/durable_file.h"

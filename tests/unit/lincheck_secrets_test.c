@@ -1,4 +1,4 @@
-/* secrets: what the report of lincheck hides of a command line. */
+/* lincheck_secrets: what the report of lincheck hides of a command line. */
 
 #include "cmd/lincheck/show/secrets.h"
 

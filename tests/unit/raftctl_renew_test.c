@@ -1,5 +1,5 @@
 /*
- * renew: what an answer to a renewal means for the lease.
+ * raftctl_renew: what an answer to a renewal means for the lease.
  *
  * The cluster may have renewed the lease at any time after the request was
  * sent.  A holder that counted from a later time could outlive its lock.

@@ -1,4 +1,7 @@
-/* syncs_test: which truncations run while the syncs of a disk hang. */
+/*
+ * partsim_disk_syncs_test: which truncations run while the syncs of a disk
+ * hang.
+ */
 
 #include "cmd/partsim/disk/syncs.h"
 

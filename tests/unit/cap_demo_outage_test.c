@@ -1,4 +1,4 @@
-/* outage: known values, and how often it errs on simulated stores. */
+/* cap_demo_outage: known values, and how often it errs on simulated stores. */
 
 #include "cmd/cap-demo/judge/outage.h"
 

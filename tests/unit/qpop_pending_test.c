@@ -1,4 +1,6 @@
-/* pending: no work is acknowledged before the sink calls its output safe. */
+/*
+ * qpop_pending: no work is acknowledged before the sink calls its output safe.
+ */
 
 #include "cmd/qpop/pending.h"
 #include "tap.h"

@@ -1,6 +1,6 @@
 /*
- * script: what qpop concludes from a shell script.  qpop -b may refuse a script
- * that is FIXED, so no row may ever become that, or cease to be it.
+ * qpop_script: what qpop concludes from a shell script.  qpop -b may refuse a
+ * script that is FIXED, so no row may ever become that, or cease to be it.
  */
 
 #include "cmd/qpop/command/script.h"

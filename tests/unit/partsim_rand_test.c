@@ -1,4 +1,4 @@
-/* link_rand: the same key says the same, and what it says is fair enough. */
+/* partsim_rand: the same key says the same, and what it says is fair enough. */
 
 #include "cmd/partsim/model/rand.h"
 

@@ -1,4 +1,4 @@
-/* link: a net inside this process, its loop turned by hand. */
+/* partsim_net: a net inside this process, its loop turned by hand. */
 
 #include "cmd/partsim/net/net.h"
 

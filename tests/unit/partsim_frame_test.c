@@ -1,4 +1,4 @@
-/* link_frame: where messages end, however the bytes come. */
+/* partsim_frame: where messages end, however the bytes come. */
 
 #include "cmd/partsim/wire/frame.h"
 

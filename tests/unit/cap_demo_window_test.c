@@ -1,4 +1,4 @@
-/* window: against a loop over all writes, for random ones. */
+/* cap_demo_window: against a loop over all writes, for random ones. */
 
 #include "cmd/cap-demo/judge/window.h"
 

@@ -1,6 +1,7 @@
 /*
- * workload: when the final reads of lincheck run are complete, and when a store
- * has settled.  If either is said too early, a run gets a false verdict.
+ * lincheck_workload: when the final reads of lincheck run are complete, and
+ * when a store has settled.  If either is said too early, a run gets a false
+ * verdict.
  */
 
 #include "cmd/lincheck/run/workload/table.h"

@@ -1,4 +1,4 @@
-/* column: no user's bytes make a line or a column of their own. */
+/* column_escape: no user's bytes make a line or a column of their own. */
 
 #include "lib/cli/column_escape.h"
 

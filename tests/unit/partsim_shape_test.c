@@ -1,4 +1,4 @@
-/* link_shape: what each shape must look like for any number of nodes. */
+/* partsim_shape: what each shape must look like for any number of nodes. */
 
 #include "cmd/partsim/verb/shape.h"
 

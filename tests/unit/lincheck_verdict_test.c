@@ -1,6 +1,6 @@
 /*
- * doubts: what a run of lincheck knows beside its history, and which verdicts
- * it withdraws for that.
+ * lincheck_verdict: what a run of lincheck knows beside its history, and which
+ * verdicts it withdraws for that.
  */
 
 #include "cmd/lincheck/history/faults/experiment.h"

@@ -1,10 +1,11 @@
 /*
- * link_verb: bytes as lines for partsim, obeyed by a net in this process: asked
- * directly, over its control socket, or as a scenario, as the first byte says.
- * What reaches outside (link, node listen, pid) is only parsed.  A line means
- * the same once it has been stripped for the log, and an answer ends its line.
+ * partsim_verb: bytes as lines for partsim, obeyed by a net in this process:
+ * asked directly, over its control socket, or as a scenario, as the first byte
+ * says.  What reaches outside (link, node listen, pid) is only parsed.  A line
+ * means the same once it has been stripped for the log, and an answer ends its
+ * line.
  *
- * Words:   cmd/partsim/verb cmd/partsim/verb/verb.c
+ * Words:   lib/netctl cmd/partsim/verb/verb.c
  */
 
 #include <sys/socket.h>

@@ -1,4 +1,4 @@
-/* fit: lines that the points support, and lines that they do not. */
+/* cap_demo_fit: lines that the points support, and lines that they do not. */
 
 #include "cmd/cap-demo/judge/fit.h"
 

@@ -1,7 +1,8 @@
 /*
- * txn_test [count [seed]]: random transactions on lists, judged by lincheck and
- * by a naive judge.  That one knows no graph: it tries every choice of committed
- * transactions in every order, and asks what each read must then have seen.
+ * lincheck_txn_test [count [seed]]: random transactions on lists, judged by
+ * lincheck and by a naive judge.  That one knows no graph: it tries every
+ * choice of committed transactions in every order, and asks what each read must
+ * then have seen.
  */
 
 #include "cmd/lincheck/judge/txn/txn.h"

@@ -1,4 +1,7 @@
-/* names_test: a strict disk takes no slow call for one that has failed. */
+/*
+ * partsim_disk_names_test: a strict disk takes no slow call for one that has
+ * failed.
+ */
 
 #include "cmd/partsim/disk/names.h"
 

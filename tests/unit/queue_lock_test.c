@@ -1,6 +1,6 @@
 /*
- * lock: between two descriptions, two processes, two PID namespaces; deadlines,
- * who is named, signals, and what kill -9 leaves.
+ * queue_lock: between two descriptions, two processes, two PID namespaces;
+ * deadlines, who is named, signals, and what kill -9 leaves.
  */
 
 #include "lib/queue/log/lock.h"

@@ -1,4 +1,6 @@
-/* cluster: names of members, and the file as it is written and read. */
+/*
+ * raft_cluster_file: names of members, and the file as it is written and read.
+ */
 
 #include "lib/raft/cluster_file.h"
 
@@ -37,7 +39,7 @@ names(void)
 static void
 file(void)
 {
-	char dir[] = "/tmp/cluster_test.XXXXXX", path[64];
+	char dir[] = "/tmp/raft_cluster_file_test.XXXXXX", path[64];
 	struct cluster c = { .id = 2, .state = CLUSTER_RECOVERING,
 	    .voters = { 2, 3 }, .voters_cnt = 2 }, d;
 

@@ -1,6 +1,6 @@
 /*
- * share: owner, group and mode of what is made; as root also in the directory
- * of another user, and by users who belong to a group.
+ * shared_file: owner, group and mode of what is made; as root also in the
+ * directory of another user, and by users who belong to a group.
  */
 
 #include "lib/os/shared_file.h"

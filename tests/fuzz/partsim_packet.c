@@ -1,6 +1,6 @@
 /*
- * link_packet: bytes as a frame from a host.  A packet lies within its frame,
- * and its segments hold exactly its payload.
+ * partsim_packet: bytes as a frame from a host.  A packet lies within its
+ * frame, and its segments hold exactly its payload.
  */
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /*
- * link_stream: bytes on a link of partsim whose framing is declared, in pieces.
- * The first byte chooses framing and faults, the second the pieces.  Without
- * faults that change them the bytes come out as they went in.
+ * partsim_stream: bytes on a link of partsim whose framing is declared, in
+ * pieces.  The first byte chooses framing and faults, the second the pieces.
+ * Without faults that change them the bytes come out as they went in.
  */
 
 #include <sys/socket.h>
