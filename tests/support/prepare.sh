@@ -15,7 +15,8 @@ fetch_peers() {
 
 fetch_peers &
 # Without the history the status is 66, and the tests of releases are skipped.
-for commit in 034b959 4c5dfa6 a312f990 1f7ee995 f2cfd2c6 55564379 1c58fe43; do
+for commit in 034b959 4c5dfa6 a312f990 1f7ee995 f2cfd2c6 55564379 1c58fe43 \
+    f2e134f8; do
 	./release.sh "$commit" qpush qpop qdepth qctl raftnode raftctl || [ $? -eq 66 ]
 done
 wait "$!"
