@@ -12,7 +12,7 @@ setup() { setup_raft; }
 
 # Create its queues and define feed(), with the lines of the page.
 feeder() {
-	eval "$(sed -n '/^.Ss One stream/,/^$ feed east/{ /feed east/d; s/^[$>] //p; }' \
+	eval "$(sed -n '/^.Ss One stream/,/^$ feed east/{ /feed east/d; s/^[$ ] //p; }' \
 	    "$REPO/man/dsutils-recipes.7")"
 }
 
@@ -44,10 +44,10 @@ feeder() {
 }
 
 # The commands of a page, from the line that matches $2 to the one that matches $3.
-typed() { sed -n "/$2/,/$3/{ s/^[\$>] //; s/\\\\(aq/'/g; /^\\./!p; }" "$REPO/man/$1"; }
+typed() { sed -n "/$2/,/$3/{ s/^[\$ ] //; s/\\\\(aq/'/g; /^\\./!p; }" "$REPO/man/$1"; }
 
 @test "recipes: the counter fails when it has not counted" {
-	eval "$(typed raftctl.1 '^$ increment()' '^> }')"
+	eval "$(typed raftctl.1 '^$ increment()' '^  }')"
 	run -66 increment
 	cluster 1
 	run -1 increment

@@ -7,7 +7,7 @@
 # In the literal blocks of a page, those under EXAMPLES if it has such a section:
 #
 #	$ command		is typed
-#	> more of it
+#	  more of it		is indented, so that it can be pasted
 #	anything else		is what it prints, on both streams
 #	...			any text, or any lines
 #
@@ -89,7 +89,7 @@ sub block {
 			} elsif ($text[$i] =~ /^\$ (.*)/) {
 				push @steps, { line => $first + $i, command => $1,
 				    want => '', varies => [@varies] };
-			} elsif ($text[$i] =~ /^> ?(.*)/ && $steps[-1]{want} eq '') {
+			} elsif ($text[$i] =~ /^  (.*)/ && $steps[-1]{want} eq '') {
 				$steps[-1]{command} .= "\n$1";
 			} else {
 				$steps[-1]{want} .= "$text[$i]\n";
@@ -284,7 +284,7 @@ for my $i (0 .. $#steps) {
 	$s->{command} //= "until $s->{until}";
 	my $got = $out[$i];
 	# Only the first line of an entry begins at the margin.
-	my $command = $s->{command} =~ s/\n/\n    > /gr;
+	my $command = $s->{command} =~ s/\n/\n      /gr;
 	if (!defined $got) {
 		print "$name:$s->{line}: not reached: \$ $command\n";
 		$bad = 1;

@@ -120,7 +120,7 @@ replay() {
 # The lines of dsutils-recipes(7) from the first that matches to the end of its block.
 recipe() {
 	sed -n "/$1/,/^.Ed/{ s/\\\\e%/%/; s/\\\\e/\\\\/g; s,/srv/,,
-	    s/^[\$>] //; /^\\./!p; }" \
+	    s/^[\$ ] //; /^\\./!p; }" \
 	    "$REPO/man/dsutils-recipes.7"
 }
 
@@ -287,7 +287,7 @@ page() {
 	page '.\" file: say' '.Bd -literal' '#!/bin/sh' "printf '1\\en%s\\en3\\en' \$1" \
 	    '.Ed' '.\" not run: it says why' '.Bd -literal' 'false' '.Ed' \
 	    '.\" varies: [0-9]+ ms' '.Bd -literal' '$ { sleep .1; echo 7 ms >f; } &' \
-	    '.\" until: test -s f' '$ cat f' '9 ms' '$ cat f \e' '> say' '9 ms' \
+	    '.\" until: test -s f' '$ cat f' '9 ms' '$ cat f \e' '  say' '9 ms' \
 	    '#!/bin/sh' '...' '$ sh say 2' '1' '...' '3' '.Ed'
 	run -0 "$REPO/tests/support/examples.pl" page.1
 	assert_eq "$output$stderr" ''
@@ -300,7 +300,7 @@ page() {
 }
 
 @test "examples: a hang is reported before the differences that follow from it" {
-	page '.Bd -literal' '$ cat </dev/zero >/dev/null' 'done' '$ true |' '> cat' '.Ed'
+	page '.Bd -literal' '$ cat </dev/zero >/dev/null' 'done' '$ true |' '  cat' '.Ed'
 	EXAMPLES_LIMIT=1 run -1 "$REPO/tests/support/examples.pl" page.1
 	assert_eq "${lines[0]}" 'page.1: not done after 1 s'
 	timing_note=cause note_differences "$output"
