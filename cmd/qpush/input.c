@@ -13,7 +13,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -23,6 +22,7 @@
 #include "lib/base/num.h"
 #include "lib/chain/confirm.h"
 #include "lib/chain/rescue.h"
+#include "lib/os/thread.h"
 
 #define PIPE_BYTES	(1 << 20)
 
@@ -349,8 +349,7 @@ int
 input_start(struct input *in, const struct options *o, int fd,
     uint64_t max_message, struct failure *f)
 {
-	sigset_t all, old;
-	int rc;
+	int error;
 
 	memset(in, 0, sizeof(*in));
 	maker_init(&in->maker, o, max_message);
@@ -363,14 +362,10 @@ input_start(struct input *in, const struct options *o, int fd,
 	pthread_mutex_init(&in->lock, NULL);
 	pthread_cond_init(&in->changed, NULL);
 	in->state = INPUT_BUSY;
-	/* Signals are for the thread that holds locks off against them. */
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &old);
-	rc = pthread_create(&in->thread, NULL, input_main, in);
-	pthread_sigmask(SIG_SETMASK, &old, NULL);
-	if (rc != 0) {
+	if (thread_start(&in->thread, input_main, in, NULL) == -1) {
+		error = errno;
 		source_release(&in->source);
-		return fail_errno(f, "cannot start a thread", rc);
+		return fail_errno(f, "cannot start a thread", error);
 	}
 	return 0;
 }

@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -20,6 +19,7 @@
 #include "lib/base/array.h"
 #include "lib/base/exits.h"
 #include "lib/os/fd_passing.h"
+#include "lib/os/thread.h"
 
 #define STACK_BYTES	(256U << 10)
 #define RETRY_MS	100
@@ -138,20 +138,13 @@ serve_listener(void *unused)
 static bool
 start_thread(void)
 {
-	pthread_attr_t attributes;
+	const struct thread_options options = { .stack_size = STACK_BYTES };
 	pthread_t thread;
-	sigset_t all, old;
-	int rc;
 
-	pthread_attr_init(&attributes);
-	pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-	pthread_attr_setstacksize(&attributes, STACK_BYTES);
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &old);
-	rc = pthread_create(&thread, &attributes, serve_listener, NULL);
-	pthread_sigmask(SIG_SETMASK, &old, NULL);
-	pthread_attr_destroy(&attributes);
-	return rc == 0;
+	if (thread_start(&thread, serve_listener, NULL, &options) == -1)
+		return false;
+	(void)pthread_detach(thread);
+	return true;
 }
 
 static bool

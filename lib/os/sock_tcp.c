@@ -13,7 +13,6 @@
 #include <errno.h>
 #include <netdb.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -21,6 +20,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "thread.h"
 #include "lib/base/num.h"
 
 #define SILENT_MS	5000
@@ -109,20 +109,15 @@ look_up(void *arg)
 	return NULL;
 }
 
-/* Signals stay with the threads that expect them. */
 static bool
 start_thread(struct lookup *l)
 {
-	sigset_t all, before;
 	pthread_t thread;
-	int rc;
 
-	(void)sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
-	if ((rc = pthread_create(&thread, NULL, look_up, l)) == 0)
-		(void)pthread_detach(thread);
-	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-	return rc == 0;
+	if (thread_start(&thread, look_up, l, NULL) == -1)
+		return false;
+	(void)pthread_detach(thread);
+	return true;
 }
 
 int

@@ -4,10 +4,10 @@
 
 #include <errno.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <time.h>
 
+#include "lib/os/thread.h"
 #include "lib/queue/consume.h"
 
 struct syncer {
@@ -69,8 +69,7 @@ struct syncer *
 syncer_start(const char *path, int64_t gap_ns)
 {
 	struct syncer *s = calloc(1, sizeof(*s));
-	sigset_t all, saved;
-	int rc;
+	const struct thread_options options = { .receives_sigbus = true };
 
 	if (s == NULL)
 		return NULL;
@@ -79,14 +78,8 @@ syncer_start(const char *path, int64_t gap_ns)
 	(void)pthread_mutex_init(&s->mutex, NULL);
 	(void)pthread_cond_init(&s->cond, NULL);
 	(void)pthread_cond_init(&s->rests, NULL);
-	(void)sigfillset(&all);
-	(void)sigdelset(&all, SIGBUS);	/* The queue handles it. */
-	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);
-	rc = pthread_create(&s->thread, NULL, work, s);
-	(void)pthread_sigmask(SIG_SETMASK, &saved, NULL);
-	if (rc != 0) {
+	if (thread_start(&s->thread, work, s, &options) == -1) {
 		free(s);
-		errno = rc;
 		return NULL;
 	}
 	return s;

@@ -6,7 +6,6 @@
 
 #include <err.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +13,7 @@
 #include "cmd/qpop/io/events.h"
 #include "cmd/qpop/run/delivery/retry_policy.h"
 #include "lib/base/exits.h"
+#include "lib/os/thread.h"
 
 #define STACK_SIZE	(256U << 10)
 
@@ -76,18 +76,9 @@ run_task(void *arg)
 static bool
 start_thread(struct task *task)
 {
-	pthread_attr_t attributes;
-	sigset_t all, saved;
-	int errnum;
+	const struct thread_options options = { .stack_size = STACK_SIZE };
 
-	(void)pthread_attr_init(&attributes);
-	(void)pthread_attr_setstacksize(&attributes, STACK_SIZE);
-	(void)sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);
-	errnum = pthread_create(&task->thread, &attributes, run_task, task);
-	(void)pthread_sigmask(SIG_SETMASK, &saved, NULL);
-	(void)pthread_attr_destroy(&attributes);
-	return errnum == 0;
+	return thread_start(&task->thread, run_task, task, &options) == 0;
 }
 
 bool

@@ -3,23 +3,16 @@
 #include "thread.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <time.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/num.h"
+#include "lib/os/thread.h"
 
 int
 jet_thread_start(pthread_t *thread, void *(*run)(void *arg), void *arg)
 {
-	sigset_t all, saved;
-	int rc;
-
-	(void)sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &saved);
-	rc = pthread_create(thread, NULL, run, arg);
-	(void)pthread_sigmask(SIG_SETMASK, &saved, NULL);
-	if (rc == 0)
+	if (thread_start(thread, run, arg, NULL) == 0)
 		return 0;
 	errno = ENOMEM;
 	return -1;
