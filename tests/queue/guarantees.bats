@@ -522,3 +522,13 @@ polls() {
 	woken true push
 	woken hold die
 }
+
+@test "queue: an index whose header has a page size of 0 is rebuilt" {
+	local index
+	seq 11 | qpush q
+	qpop q
+	index=(q/index/[0-9]*)
+	dd if=/dev/zero of="${index[0]}" bs=1 seek=40 count=4 conv=notrunc
+	run -0 qpop -a q
+	assert_eq "$output" "$(seq 2 11)"
+}

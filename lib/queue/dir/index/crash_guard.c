@@ -12,8 +12,8 @@
 _Thread_local sigjmp_buf index_jump;
 _Thread_local volatile sig_atomic_t index_armed;
 
-/* The actions that the signals had before index_catch_faults(). */
-static struct sigaction earlier_segv, earlier_bus;
+/* The actions before index_catch_faults(), by the number of the signal. */
+static struct sigaction earlier_actions[NSIG];
 
 static void
 on_fault(int sig, siginfo_t *info, void *context)
@@ -28,7 +28,7 @@ on_fault(int sig, siginfo_t *info, void *context)
 	if (sig == SIGBUS && !sent_by_process)
 		refusal_exit_if_watched(info->si_addr);
 	/* The queue is not the cause.  The instruction will fault again. */
-	sigaction(sig, sig == SIGBUS ? &earlier_bus : &earlier_segv, NULL);
+	sigaction(sig, &earlier_actions[sig], NULL);
 	if (sent_by_process)
 		(void)raise(sig);
 }
@@ -50,8 +50,10 @@ install_handlers(void)
 	struct sigaction sa = { .sa_sigaction = on_fault,
 		.sa_flags = SA_NODEFER | SA_SIGINFO };
 
-	sigaction(SIGSEGV, &sa, &earlier_segv);
-	sigaction(SIGBUS, &sa, &earlier_bus);
+	sigaction(SIGSEGV, &sa, &earlier_actions[SIGSEGV]);
+	sigaction(SIGBUS, &sa, &earlier_actions[SIGBUS]);
+	/* LMDB divides by the page size that it reads from the file. */
+	sigaction(SIGFPE, &sa, &earlier_actions[SIGFPE]);
 }
 
 void

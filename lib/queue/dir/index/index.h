@@ -90,7 +90,7 @@ struct index;			/* opaque: see inside.h */
 /* A handle with no file open; NULL with ENOMEM. */
 struct index *index_new(const struct disk *disk);
 void	index_free(struct index *ix);
-/* Handle SIGSEGV and SIGBUS, for the index and for disk/sigbus.h. */
+/* Handle SIGSEGV, SIGBUS and SIGFPE, for the index and for disk/sigbus.h. */
 void	index_catch_faults(void);
 /* Lasts as long as the handle; loaded by begin, and saved by commit. */
 struct root *index_root(struct index *ix);
