@@ -26,7 +26,8 @@
 
 /* Options without a letter. */
 enum { OPT_HOLD = 256, OPT_LOST, OPT_METRICS, OPT_PASSWORD, OPT_PLAIN,
-    OPT_TLS_CA, OPT_TLS_CERT, OPT_TLS_KEY, OPT_CHECK, OPT_PREFIX, OPT_USER };
+    OPT_TLS_CA, OPT_TLS_CERT, OPT_TLS_KEY, OPT_CHECK, OPT_PREFIX, OPT_USER,
+    OPT_ALL };
 
 /*
  * Before the verb, the first row that matches an abbreviation decides whether
@@ -83,6 +84,7 @@ static const struct opt options[] = {
 	    "key with this prefix" },
 
 	OPT_HEADING("Administration"),
+	{ OPT_ALL, "all", NULL, "wait until every member has caught up" },
 	{ OPT_CHECK, "check", NULL, "exit with 1 if a node is missing or "
 	    "unwell, or no further one may fail" },
 	{ 'e', "election", "election", "give the nodes this election timeout "
@@ -116,6 +118,7 @@ static const struct opt_meaning meanings[] = {
 	{ "elect", 'f', "keep running and print each new holder" },
 	{ "tail", 'l', "print the number of each record too" },
 	{ "tail", 'r', "start at this record" },
+	{ "wait", 'W', "wait this long (5s), even for a missing directory" },
 	{ "run", 'C', "keep the cluster in this directory, or run it again" },
 	{ "run", 'n', "create this many nodes (3)" },
 	{ "run", 'W', "wait this long for a leader (1m and 10 elections)" },
@@ -176,7 +179,7 @@ static const struct verb {
 	{ "load", "Put the keys of a dump into an empty cluster.", ctl_load,
 	    true, { "load" } },
 	{ "wait", "Wait until the cluster answers.", ctl_wait, true,
-	    { "wait" } },
+	    { "wait [--all]" } },
 	{ "leader", "Print the leader that a majority confirms.", ctl_leader,
 	    true, { "leader" } },
 	{ "init", "Write the directories of a new cluster.", ctl_init, false,
@@ -368,6 +371,9 @@ verb_option(struct options *opt, int ch)
 		break;
 	case 't':
 		opt->ttl_ns = opt_duration(NUM_NS_PER_MS);
+		break;
+	case OPT_ALL:
+		opt->all = true;
 		break;
 	case OPT_CHECK:
 		opt->check = true;
@@ -644,6 +650,8 @@ main(int argc, char *argv[])
 	opt.away = strncmp(opt.dir, "tcp:", 4) == 0 || strncmp(opt.dir, "tls:", 4) == 0;
 	if (verb->fn == ctl_propose)
 		ctl_admit_qpop();
+	if (verb->fn == ctl_wait)
+		ctl_wait_for_directory(&opt);
 	if (verb->needs_nodes)
 		client = client_open(&opt);
 	else if (opt.away)

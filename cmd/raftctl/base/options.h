@@ -28,7 +28,7 @@ struct options {
 	uint64_t rev, count;
 	int busy_status;
 	bool has_rev, absent, follow, longer, json, yes, hold, metrics, plain;
-	bool check, prefix;
+	bool check, prefix, all;
 	struct frame how;	/* of records, read or written */
 };
 

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "cmd/raftctl/base/options.h"
+#include "cmd/raftctl/base/signals.h"
 #include "lib/base/exits.h"
 #include "lib/os/durable_file.h"
 #include "lib/os/sock.h"
@@ -74,8 +75,9 @@ local_find_all(struct local *here, const char *dir)
 	err(exit_status(errno), "%s", dir);
 }
 
-void
-local_find(struct local *here, const char *dir)
+/* List the nodes that are not retired, in the order of their ids. */
+static void
+list_active_nodes(struct local *here, const char *dir)
 {
 	size_t i, kept = 0;
 
@@ -84,12 +86,50 @@ local_find(struct local *here, const char *dir)
 		if (!is_retired(dir, here->ids[i]))
 			here->ids[kept++] = here->ids[i];
 	here->cnt = kept;
-	if (here->cnt == 0 && strchr(dir, ':') != NULL)
-		warnx("if %s is an address, write -C tcp:%s", dir, dir);
-	if (here->cnt == 0)
-		errx(EX_NOINPUT, "%s: no node has its directory here; see "
-		    "raftctl init; " CTL_TRY_RUN, dir);
 	qsort(here->ids, here->cnt, sizeof(here->ids[0]), by_number);
+}
+
+static void
+warn_if_address(const char *dir)
+{
+	if (strchr(dir, ':') != NULL)
+		warnx("if %s is an address, write -C tcp:%s", dir, dir);
+}
+
+static _Noreturn void
+exit_without_nodes(const char *dir)
+{
+	errx(EX_NOINPUT, "%s: no node has its directory here; see "
+	    "raftctl init; " CTL_TRY_RUN, dir);
+}
+
+void
+local_find(struct local *here, const char *dir)
+{
+	list_active_nodes(here, dir);
+	if (here->cnt > 0)
+		return;
+	warn_if_address(dir);
+	exit_without_nodes(dir);
+}
+
+void
+local_await_node(const char *dir, uint64_t id, struct mono deadline)
+{
+	struct local here;
+
+	list_active_nodes(&here, dir);
+	if (here.cnt > 0)
+		return;
+	warn_if_address(dir);
+	while (!mono_passed(deadline)) {
+		ctl_nap();
+		list_active_nodes(&here, dir);
+		if (id == 0 ? here.cnt > 0 : local_has(&here, id))
+			return;
+	}
+	if (here.cnt == 0)
+		exit_without_nodes(dir);
 }
 
 bool

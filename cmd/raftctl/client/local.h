@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 
+#include "lib/base/clock.h"
 #include "lib/raft/cluster_file.h"
 
 #define CTL_NODES_MAX	1000	/* directories, also of former members */
@@ -19,6 +20,11 @@ int	local_scan(struct local *here, const char *dir);
 void	local_find_all(struct local *here, const char *dir);
 /* Those that are not retired, sorted; exits if there are none. */
 void	local_find(struct local *here, const char *dir);
+/*
+ * If dir has no node, wait for the node with this id, or for any if id is 0.
+ * Exit if dir still has no node at the deadline.
+ */
+void	local_await_node(const char *dir, uint64_t id, struct mono deadline);
 bool	local_has(const struct local *here, uint64_t id);
 /* Was its directory copied to another machine, and left here too? */
 bool	local_is_left(const char *dir, const struct cluster *cl);

@@ -162,14 +162,20 @@ ask_all_nodes(struct client *c, struct view *v)
 }
 
 void
+view_release(struct view *v)
+{
+	while (v->cnt > 0)
+		freeReplyObject(v->info[--v->cnt]);
+}
+
+void
 view_look(struct client *c, struct view *v)
 {
 	ask_all_nodes(c, v);
 	if (v->led || !client_lacks_names(c))
 		return;
 	/* A slow name server must not make the cluster seem down. */
-	while (v->cnt > 0)
-		freeReplyObject(v->info[--v->cnt]);
+	view_release(v);
 	client_await_names(c);
 	ask_all_nodes(c, v);
 }

@@ -25,6 +25,8 @@ struct view {
 
 /* Ask the nodes here, the members that they name, and those that these name. */
 void	view_look(struct client *c, struct view *v);
+/* Free the replies.  The view can then be filled again. */
+void	view_release(struct view *v);
 /* The leader may have heard a silent node just before that stopped. */
 void	view_look_again(struct client *c, struct view *v);
 /* Ask the i-th node; the caller has freed its last answer. */

@@ -8,6 +8,12 @@ verb_fn	ctl_status, ctl_wait, ctl_member, ctl_transfer, ctl_snapshot;
 verb_fn	ctl_leader;
 verb_fn	ctl_init, ctl_recover;		/* on directories alone: no client */
 
+/*
+ * With an explicit -W, wait until the cluster's directory has a node.  Subtract
+ * the time that this took from opt->wait_ns.
+ */
+void	ctl_wait_for_directory(struct options *opt);
+
 void	member_check(struct client *c, uint64_t id);	/* exit if it is none */
 
 #endif /* CMD_RAFTCTL_CLUSTER_VERBS_H */
