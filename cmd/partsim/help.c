@@ -52,7 +52,9 @@ static const struct netctl_row others[] = {
 		.help = "Name a new or empty directory in which powercut "
 		    "undoes the unsynced writes of the node.  With --strict, "
 		    "it also undoes unsynced creations, renames and deletions, "
-		    "and closes no connection.",
+		    "and closes no connection.  A real power cut may keep or "
+		    "lose those changes, so a store must pass both with and "
+		    "without --strict.",
 		.page = "partsim-start(1)",
 	},
 };

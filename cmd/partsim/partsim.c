@@ -42,7 +42,7 @@ static const struct opt options[] = {
 	{ 'b', "buffer", "size", "hold at most this much for each direction of "
 	    "a link (4M)" },
 	{ STRICT, "strict", NULL, "let a power cut also undo renames, and "
-	    "leave peers waiting" },
+	    "leave peers waiting; a store must pass with and without it" },
 
 	OPT_HEADING("Recording what happens"),
 	{ 'l', "log", "log", "write what happens to this file" },

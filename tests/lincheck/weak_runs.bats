@@ -96,6 +96,27 @@ faults() {
 	done
 }
 
+@test "weak: only a pass names the file that strict cuts restored, and only once" {
+	need_disks
+	net --hosts
+	partsim disk --strict n1 data
+	partsim exec n1 sh -c 'echo old >data/db; sync data/db'
+	cat >cuts <<-'END'
+		for cut in 1 2; do
+			partsim exec n1 sh -c 'rm data/db; echo new >data/db'
+			partsim powercut n1
+		done
+	END
+	cut_once='system("sh cuts") if !$writes && mkdir("once")'
+	load_set 0 "$cut_once"
+	assert_match "$stderr" 'n1 replaced db .* without --strict \(2 times\)'
+	assert_eq "$(grep -ow db <<<"$stderr")" db
+	rmdir once
+	load_set 1 "$cut_once"'; return "ok 999999" if !$writes' --settle 0.2
+	assert_eq "$(grep -c ' replaced n1 ' h.faults)" 4
+	[[ $stderr != *replaced* ]]
+}
+
 @test "weak: a pass says that no write has succeeded since a fault" {
 	net
 	load_set 0 'return "fail" if $writes && $log =~ /cut/;

@@ -81,6 +81,25 @@ new'
 	assert_eq "$(wc -c <disk/other)" 0
 }
 
+@test "partsim disk --strict: the log names a synced file that unsynced data replaced" {
+	experiment <<-'EOF'
+		try() {
+			on "f=$1; echo old >\$f; sync \$f; $2"
+			partsim -q powercut n1
+		}
+		try renamed-over 'echo new >next; mv next $f'
+		try deleted-twice 'rm $f; echo new >$f; rm $f; echo newer >$f'
+		try moved-aside 'mv $f backup; echo new >$f'
+		try synced-first 'echo new >next; sync next; mv next $f'
+		try only-deleted 'rm $f; echo new >other'
+		try empty ': >$f; sync $f; rm $f; echo new >$f'
+		try never-synced 'echo 1 >pid; sync .; rm pid; echo 2 >pid'
+	EOF
+	assert_eq "$stderr" ''
+	assert_eq "$(sed -n 's/^# at [0-9.]* replaced n1 # //p' log | xargs)" \
+	    'renamed-over deleted-twice moved-aside'
+}
+
 @test "partsim disk --strict: each kind of sync on the disk keeps names, and none elsewhere" {
 	experiment <<-'EOF'
 		on ': >file; sync file; : >../outside'

@@ -87,6 +87,30 @@ is_undisturbed(const struct change *change, const struct undo *undo,
 	}
 }
 
+/* Did old have synced content, and does its place now hold unsynced data? */
+static bool
+is_replaced_by_unsynced(const struct inode *old, const struct place *place,
+    const struct undo *undo)
+{
+	struct stat now;
+
+	if (old == NULL || !old->had_content ||
+	    undo_is_unsynced(undo, old->device, old->number))
+		return false;
+	return place_examine(place, &now) == 1 &&
+	    undo_is_unsynced(undo, now.st_dev, now.st_ino);
+}
+
+void
+change_find_replacement(struct change *change, const struct undo *undo)
+{
+	if (is_replaced_by_unsynced(change->before, &change->place, undo))
+		change->replaced = &change->place;
+	else if (change->old_place.name != NULL &&
+	    is_replaced_by_unsynced(change->after, &change->old_place, undo))
+		change->replaced = &change->old_place;
+}
+
 static int
 move_file(const struct place *from, const struct place *to, unsigned int flags)
 {
@@ -150,6 +174,16 @@ add_to_list(struct undo_changed *list, const struct change *change,
 		place_describe(&change->place, undo, text, UNDO_NAME_LEN);
 }
 
+static void
+report_replacement(struct undo_changed *list, const struct place *place,
+    const struct undo *undo)
+{
+	if (list->files < UNDO_NAMES_MAX)
+		place_describe(place, undo, list->names[list->files],
+		    UNDO_NAME_LEN);
+	list->files++;
+}
+
 enum names_gap
 change_undo(const struct change *change, struct inodes *inodes,
     struct names_report *report)
@@ -181,6 +215,9 @@ change_undo(const struct change *change, struct inodes *inodes,
 	if (rc == -1)
 		return errno == ENOTEMPTY ? NAMES_DISTURBED : NAMES_FAILED;
 	add_to_list(list, change, inodes->undo);
+	if (change->replaced != NULL)
+		report_replacement(&report->replaced, change->replaced,
+		    inodes->undo);
 	return NAMES_NO_GAP;
 }
 

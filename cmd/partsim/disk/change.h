@@ -17,6 +17,7 @@ struct change {
 	struct inode *before, *after;	/* What the place holds, or NULL. */
 	struct place old_place;		/* Where a renamed file came from. */
 	bool has_marked_data;		/* undo_mark() has noted its rename. */
+	const struct place *replaced;	/* See change_find_replacement(). */
 };
 
 /* Find what a place holds: 1, 0 for nothing, or -1 with errno. */
@@ -24,6 +25,14 @@ int	place_examine(const struct place *place, struct stat *st);
 /* Write its path within the disk, or only its name if it has left the disk. */
 void	place_describe(const struct place *place, const struct undo *undo,
 	    char *text, size_t text_len);
+
+/*
+ * If the change has taken a synced file from a place that now holds unsynced
+ * data, note that place for the report.  A cut that kept the names would leave
+ * neither the old content there nor the new.  Call this before any change is
+ * undone, and do not move the struct afterwards.
+ */
+void	change_find_replacement(struct change *change, const struct undo *undo);
 
 /*
  * Take the change back, and add it to the report.  If a gap is returned, the

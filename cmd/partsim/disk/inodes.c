@@ -88,6 +88,7 @@ inodes_get(struct inodes *inodes, const struct stat *st)
 		return NULL;
 	*inode = (struct inode){ .device = st->st_dev, .number = st->st_ino,
 	    .fd = -1, .next = inodes->first };
+	inode->had_content = S_ISREG(st->st_mode) && st->st_size > 0;
 	if (tsearch(inode, &inodes->by_number, compare_inodes) == NULL) {
 		free(inode);
 		return NULL;

@@ -26,6 +26,7 @@ struct inode {
 	int fd;			/* With O_PATH, or -1 if it is not held. */
 	bool is_on_disk;	/* It is a directory, and was found there. */
 	bool is_new;		/* An unsynced change has created it. */
+	bool had_content;	/* It had data when it was first seen. */
 	uint64_t spare_bytes;	/* The space that only fd keeps in use. */
 	struct inode *next;
 };

@@ -520,6 +520,8 @@ names_undo(struct names *names, struct names_report *report)
 	if (names->waited_for.thread != 0)
 		look_for_effect(names, true);
 	assert(!may_pending_change(names));
+	for (size_t i = 0; i < names->changes_cnt; i++)
+		change_find_replacement(&names->changes[i], names->undo);
 	while (names->changes_cnt > 0) {
 		newest = &names->changes[names->changes_cnt - 1];
 		gap = change_undo(newest, &names->inodes, &names->report);

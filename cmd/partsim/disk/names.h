@@ -76,6 +76,8 @@ struct names_report {
 	uint64_t changes;	/* All that took effect, synced or not. */
 	/* These three name the newest changes that were undone. */
 	struct undo_changed removed, restored, renamed;
+	/* Unsynced data had replaced these synced files, which are back. */
+	struct undo_changed replaced;
 	enum names_gap gap;
 	int errnum;
 	char gap_name[UNDO_NAME_LEN];	/* The newest change kept, or "". */

@@ -243,6 +243,14 @@ undo_locate(const struct undo *undo, const char *link, char path[PATH_MAX])
 }
 
 bool
+undo_is_unsynced(const struct undo *undo, dev_t device, ino_t inode)
+{
+	const struct undo_file *file = tracked_find_inode(undo, device, inode);
+
+	return file != NULL && !file->exempt;
+}
+
+bool
 undo_mark(struct undo *undo, dev_t device, ino_t inode)
 {
 	struct undo_file *file = tracked_find_inode(undo, device, inode);

@@ -132,6 +132,9 @@ bool	undo_shares_device(const struct undo *undo, const struct stat *st);
 const char *undo_locate(const struct undo *undo, const char *link,
 	    char path[PATH_MAX]);
 
+/* Has the file been written since its last sync?  Exempt files do not count. */
+bool	undo_is_unsynced(const struct undo *undo, dev_t device, ino_t inode);
+
 /*
  * A mark divides the unsynced writes of a file; false means that it has none.
  * The second function spares those before the oldest mark, and removes that

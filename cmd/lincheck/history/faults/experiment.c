@@ -119,10 +119,13 @@ experiment_review(struct experiment *experiment, const struct faults *faults)
 	warn_if_writes_ceased(experiment, &faults->verbs);
 	for (size_t i = 0; i < faults->mishaps.cnt; i++) {
 		const struct fault_event *mishap = &faults->mishaps.list[i];
+		struct warning *warning;
 
-		if (mishap->at >= experiment->from)
-			(void)count_warning(experiment, mishap->kind,
-			    mishap->subject, mishap->text);
+		if (mishap->at < experiment->from)
+			continue;
+		warning = count_warning(experiment, mishap->kind,
+		    mishap->subject, mishap->text);
+		warning->concerns_pass = mishap->concerns_pass;
 	}
 }
 

@@ -136,6 +136,16 @@ add_skipped_fault(struct faults *faults, int64_t at, const char *text)
 	free(victim);
 }
 
+static void
+add_replaced_file(struct faults *faults, int64_t at, const char *node,
+    const char *file)
+{
+	add_mishap(faults, at, file, "%s replaced %s with unsynced data, and a "
+	    "strict power cut restored the old file; a real one can lose both, "
+	    "so also run without --strict", node, file);
+	faults->mishaps.list[faults->mishaps.cnt - 1].concerns_pass = true;
+}
+
 /* These events are no verbs.  A daemon exits with 0 whenever it starts. */
 static void
 take_mishap(struct faults *faults, int64_t at, const char *text,
@@ -160,6 +170,8 @@ take_mishap(struct faults *faults, int64_t at, const char *text,
 	else if (begins_with(text, "spared "))
 		add_mishap(faults, at, result, "the power cut of %s could not "
 		    "undo %s", rest, result);
+	else if (begins_with(text, "replaced "))
+		add_replaced_file(faults, at, rest, result);
 	else if (strcmp(rest, "left as it is") == 0)
 		add_skipped_fault(faults, at, text);
 }

@@ -11,6 +11,7 @@ struct fault_event {
 	/* Of a mishap: which ones are alike, and what sets this one apart. */
 	const char *kind;
 	char *subject;
+	bool concerns_pass;		/* It only casts doubt on a pass. */
 };
 
 struct fault_events {

@@ -250,6 +250,18 @@ log_renamed(struct net *n, const struct node *node,
 	log_about(n, "spared", node, detail);
 }
 
+/*
+ * ext4 may also keep the new name of such a file and lose its data, as a plain
+ * cut does.  These comments make lincheck advise a run with plain cuts.
+ */
+static void
+log_replaced_files(struct net *n, const struct node *node,
+    struct undo_changed *replaced)
+{
+	for (size_t i = 0; i < replaced->files && i < UNDO_NAMES_MAX; i++)
+		log_about(n, "replaced", node, replaced->names[i]);
+}
+
 static void
 warn_of_kept_names(struct net *n, const struct node *node,
     const struct names_report *report, struct answer *a)
@@ -336,6 +348,7 @@ verb_powercut(struct net *n, const struct netctl *c, struct answer *a)
 		if (!named[i])
 			continue;
 		record_changed(n, n->nodes[i], &reports[i]);
+		log_replaced_files(n, n->nodes[i], &reports[i].names.replaced);
 		warn_of_gaps(n, n->nodes[i], &reports[i], a);
 		log_routine_gaps(n, n->nodes[i], &reports[i]);
 	}
