@@ -210,4 +210,22 @@ of $node exited with status $code \(see $node.out\)"
 	assert_match "$output" 'did not recover.*the power cut of n1 emptied [^;]*snap'
 	grep '^  *the power cut of n1 emptied .*snap' page
 	grep '^  *the power cut of n1 emptied .*snap' h.log
+	assert_match "$output" 'if only the set-up wrote [a-z ]*snap, run partsim sync all first'
+}
+
+# bats test_tags=timed
+@test "reach: the set-up is not blamed for a file that a later cut has emptied" {
+	need_disks
+	cat >server <<-END
+		[ ! -e disk/snap ] || exit 1
+		[ ! -e disk/first ] || echo state >disk/snap
+		echo state >disk/first
+		exec $BATS_TEST_DIRNAME/lone_store.pl disk/data
+	END
+	run -2 partsim run --hosts -n 1 sh -ec 'partsim disk n1 disk
+	    partsim start n1 sh server
+	    lincheck run set -n n1 -r 40 --nemesis powercut --fault-limit 4 --settle 1 \
+	        -o h "$0"' "$BATS_TEST_DIRNAME/lone_store.pl"
+	assert_match "$output" 'did not recover.*the power cut of n1 emptied [^;]*snap'
+	[[ $output != *set-up* ]]
 }

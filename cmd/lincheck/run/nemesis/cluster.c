@@ -193,10 +193,31 @@ cluster_step(struct cluster *cluster, struct mono deadline)
 	return true;
 }
 
+/* Append "a or b" for a power cut that has "emptied a, b; rolled back c". */
+static void
+list_emptied_files(const char *undone, struct buf *list)
+{
+	static const char prefix[] = "emptied ";
+
+	if (strncmp(undone, prefix, strlen(prefix)) != 0)
+		return;
+	undone += strlen(prefix);
+	for (;;) {
+		size_t len = strcspn(undone, ",;");
+
+		need(op_print_text(undone, len, false, NET_UNDONE_MAX, list));
+		if (undone[len] != ',')
+			return;
+		need(buf_put_str(list, " or"));
+		undone += len + 1;
+	}
+}
+
 static void
 note_undone_files(struct cluster *cluster, uint64_t nodes)
 {
 	struct buf *undone = &cluster->undone;
+	struct buf *emptied = &cluster->first_emptied;
 
 	cluster_check_servers(cluster);
 	if (cluster_is_halted(cluster))
@@ -210,7 +231,10 @@ note_undone_files(struct cluster *cluster, uint64_t nodes)
 		    undone->len > 0 ? "\n" : "", node->name));
 		need(op_print_text(node->undone, strlen(node->undone), false,
 		    sizeof(node->undone) - 2, undone));
+		if (!(cluster->ever_cut & NODE_BIT(i)) && emptied->len == 0)
+			list_emptied_files(node->undone, emptied);
 	}
+	cluster->ever_cut |= nodes;
 }
 
 void

@@ -34,6 +34,9 @@ struct cluster {
 	struct server_exit exits[DRIVE_NODES_MAX];
 	/* What power cuts undid, a line for each node; the reader clears it. */
 	struct buf undone;
+	uint64_t ever_cut;		/* These nodes have lost power. */
+	/* The files that a node's first cut emptied; the reader clears it. */
+	struct buf first_emptied;
 	bool isolation_has_bitten;
 	struct mono next_check;		/* for servers that have exited */
 	bool is_halted;

@@ -168,13 +168,19 @@ doubt_recovery(struct striker *striker)
 {
 	struct cluster *cluster = striker->cluster;
 	const struct watch *watch = striker->watch;
-	char limit[24];
+	const struct buf *emptied = &cluster->first_emptied;
+	char limit[24], advice[CLUSTER_DOUBT_MAX] = "";
 
+	/* Many servers never sync the files that they create only once. */
+	if (emptied->len > 0)
+		(void)snprintf(advice, sizeof(advice), "; if only the set-up "
+		    "wrote %.*s, run partsim sync all first", (int)emptied->len,
+		    (const char *)emptied->data);
 	(void)num_format_duration(striker->recovery_ns, limit, sizeof(limit));
 	cluster_doubt(cluster, "the store did not recover from %s within %s: "
-	    "%s%s%s", striker->last_fault, limit,
+	    "%s%s%s%s", striker->last_fault, limit,
 	    servers_describe(cluster, watch->suspects).text, watch->complaint,
-	    striker->last_damage);
+	    striker->last_damage, advice);
 	cluster->is_halted = true;
 }
 
@@ -251,6 +257,7 @@ end_strike(struct striker *striker, struct strike *strike)
 	cluster_repair(cluster, cluster->all);
 	(void)strlcat(drive->activity, ", recovering", sizeof(drive->activity));
 	await_recovery(striker, strike);
+	cluster->first_emptied.len = 0;
 	if (strike->recovery_ns == STRIKE_NOT_RECOVERED &&
 	    drive_is_aborted(drive))
 		strike->recovery_ns = STRIKE_INTERRUPTED;

@@ -84,6 +84,7 @@ nemesis_close(struct nemesis *nemesis)
 		return;
 	netctl_close(&nemesis->cluster.net);
 	buf_release(&nemesis->cluster.undone);
+	buf_release(&nemesis->cluster.first_emptied);
 	free(nemesis);
 }
 
