@@ -36,12 +36,16 @@ has_rows() { [ "$(grep -cE "$ROW" "$2")" -ge "$1" ]; } 2>/dev/null
 	assert_eq "$(grep -c '^time  .*recovery$' "$spawn_err")$(<"$spawn_out")" 1
 }
 
-@test "follow: a terminal shows the faults, and does not obey a file's name" {
+@test "follow: a terminal shows the faults once, and does not obey a file's name" {
 	net
 	printf '1\t2\ta\tcas\t-\t- 1\t-\tok\n' >$'a\e[2J'
 	terminal
 	keys "lincheck run set -n n1 -r 40 --nemesis pause -o \$'h\\\\e[2J' $CLIENT n1\r"
-	sees 'pause +n1 .*pause +n1 .*history: h\\x1b\[2J'
+	sees 'pause +n1 .*history: h\\x1b\[2J'
+	assert_eq "$(grep -c 'victims  *lasted' "$screen")" 1
+	keys "lincheck run set -n n1 -r 40 --nemesis pause $CLIENT n1 >out\r"
+	sees 'pause +n1 .*% '
+	has_rows 1 out
 	keys 'lincheck a* a*\r'
 	sees 'linearizable.a\\x1b\[2J'
 }

@@ -19,6 +19,7 @@ struct options {
 	/* Only lincheck run has these.  Its yes needs evidence. */
 	struct experiment *experiment;
 	struct verdict_doubts doubts;
+	bool omits_fault_table;		/* The terminal has it already. */
 	FILE *copy;			/* It is read in place of the file. */
 	bool lacks_beginning;		/* The copy has only the last lines. */
 };

@@ -279,6 +279,9 @@ judge_run(struct run *run, const struct recorder *recorder,
 
 	judging.doubts = *doubts;
 	judging.explains_waits = run->plan.is_verbose;
+	/* A terminal on standard error has got each row as its fault ended. */
+	judging.omits_fault_table = isatty(STDOUT_FILENO) &&
+	    isatty(STDERR_FILENO);
 	status = check_file(&judging, recorder->history_path);
 	if (judging.quiet || judging.json)
 		return status;
