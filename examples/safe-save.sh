@@ -8,17 +8,27 @@
 # one in the variable FIRST; the experiment works on a copy.  Without operands, the
 # script tries three ways to save a file from the shell.
 #
+# ext4 may keep or lose a name that was not synced, so the script tries both: plain cuts
+# and strict ones.  A pass is still no proof.  These unsafe ways can pass:
+# - leaving no file for a moment, as "rm FILE; mv NEW FILE" and "mv -b" do;
+# - overwriting the file in place, which a real power cut can leave half done;
+# - moving in a file from outside the directory, and syncing it only afterwards.
+#
 # The status is 1 if a finished save was lost, or the file was left empty or missing,
 # and 2 without a verdict.  Other content counts as that of the interrupted save.
-# Syncing the file only after its rename is unsafe too, but the cuts can miss that.
+# There is no verdict if a cut after a save brings back a deleted file with content:
+# it may be a journal, with which the program would undo the save.
 set -u
 
 # The time of the file tells two saves apart that have the same content.
 describe() { cksum <"$file" && stat -c %y "$file"; } 2>/dev/null
 
+# list_files [test of find ...]
+list_files() { (cd -- "${file%/*}" && find . -type f "$@" -printf '%P\n' | sort); }
+
 now_ms() { date +%s%3N; }
 
-cut_power() { partsim -q powercut n1 2>/dev/null || exit 2; }
+cut_power() { partsim -q powercut "$node" 2>/dev/null || exit 2; }
 
 conclude() {
 	echo "$file: $2"
@@ -27,20 +37,23 @@ conclude() {
 
 # Once the command has returned, a cut must not change the file.
 cut_after_save() {
-	local began saved
+	local began saved files
 	began=$(now_ms)
 	partsim exec n1 "$@" || conclude 2 'no verdict: the command failed'
 	save_ms=$(($(now_ms) - began))
 	[ -s "$file" ] || conclude 2 'no verdict: the command did not write this file'
 	saved=$(describe)
+	files=$(list_files)
 	cut_power
 	[ "$(describe)" = "$saved" ] ||
 	    conclude 1 'UNSAFE: a power cut after a save lost that save'
+	[ -n "$revived" ] ||
+	    revived=$(list_files ! -empty | comm -23 - <(echo "$files") | head -n 1)
 }
 
 # Print the unsynced changes that the last cut has kept; a real cut may lose them.
 list_doubts() {
-	partsim log | tac | sed '/ powercut n1 /q' | grep -v O_SYNC |
+	partsim log | tac | sed "/ powercut $node /q" | grep -v O_SYNC |
 	    sed -En 's/.* (kept|spared) n1 # //p'
 }
 
@@ -52,7 +65,7 @@ cut_during_saves() {
 		partsim -q wait "$1"
 		cut_power
 		! read -r || conclude 2 'no verdict: the command failed after a power cut'
-	} < <(partsim exec n1 sh -c "$loop" sh "${@:2}")
+	} < <(partsim exec "$node" sh -c "$loop" sh "${@:2}")
 	[ -s "$file" ] || conclude 1 'UNSAFE: a power cut during a save destroyed the file'
 	# partsim keeps this data, but ext4 can leave zeros in its place.
 	if list_doubts | grep -qxF -- "${file##*/}: renamed over another file, but not synced"
@@ -63,7 +76,7 @@ cut_during_saves() {
 
 # try file command ...
 try() (
-	file=$1
+	file=$1 node=n1 revived=''
 	shift
 	[ -z "${FIRST-}" ] || cp -- "$FIRST" "$file" || exit 2
 	cut_after_save "$@"	# This may create the file, and the next replaces it.
@@ -71,18 +84,26 @@ try() (
 	doubt=$(list_doubts | head -n 1)
 	# A cut catches any sync within 100 ms, so these steps leave no gap.
 	cuts=$((8 + save_ms / 50))
-	for ((i = 0; i < cuts; i++)); do
-		cut_during_saves $((i * save_ms / cuts))ms "$@"
+	for node in n1 plain; do
+		for ((i = 0; i < cuts; i++)); do
+			cut_during_saves $((i * save_ms / cuts))ms "$@"
+		done
 	done
 	[ -z "$doubt" ] || conclude 2 "no verdict: partsim could not undo $doubt"
-	conclude 0 "safe in $((cuts + 2)) power cuts"
+	[ -z "$revived" ] ||
+	    conclude 2 "no verdict: a power cut after a save brought back $revived"
+	conclude 0 "no loss in $((2 * cuts + 2)) power cuts"
 )
 
 if [[ $# -eq 1 || ${1-data/file} != */* ]]; then
 	echo "usage: ${0##*/} [new-directory/file command [arg ...]]" >&2
 	exit 64
 fi
-partsim disk --strict n1 "$(dirname -- "${1-data/file}")" || exit
+# Two nodes share the directory: a cut of n1 undoes new names, and one of plain keeps them.
+directory=$(dirname -- "${1-data/file}")
+partsim disk --strict n1 "$directory" || exit
+partsim -q node plain || exit
+partsim disk plain "$directory" || exit
 if [ $# -gt 0 ]; then
 	try "$@"
 	exit
