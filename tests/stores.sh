@@ -6,10 +6,11 @@
 #	make stores TESTS='mariadb rabbitmq.quorum' ROUNDS=5
 #
 # ROUNDS	how often each row runs (1); a round of all takes about 20 minutes
-# STRICT=1	give every "partsim disk" the option --strict
+# STRICT=1	give every "partsim disk" the option --strict; with STRICT=0, none
 # RUNS		the directory for the output of each run (build/stores); a run that
 #		does not end as expected also leaves its histories, logs and data
 #
+# The warnings that lincheck gave for a safe setting follow its row.
 # The status is 1 if a safe setting was convicted or never passed, or if an unsafe
 # setting was never convicted.  The servers are Debian's, unpacked by peers.sh.
 
@@ -106,11 +107,14 @@ run_example() {
 
 print_row() { printf '%-20s %-13s %-7s %-9s %9s %6s %7s %7s  %s\n' "$@" | sed 's/ *$//'; }
 
+print_warnings() { sed -n 's/^lincheck: /    warning: /p' "$@" | sort -u; }
+
 # Run a row $rounds times and print it.  Fails if the row is not as expected.
 run_row() {
 	local example=$1 operand=$2 setting=$3 nodes=$4 server=$5
 	local PATH=$PATH version expected=passed began round dir outcome complaint=''
 	local -A count=([convicted]=0 [passed]=0 [unknown]=0)
+	local outputs=()
 
 	if ! prepare_server "$server"; then
 		print_row "$example" "$operand" "$setting" - - - - - 'FAILED: no server'
@@ -125,8 +129,9 @@ run_row() {
 	[ "$setting" = safe ] || expected=convicted
 	began=$SECONDS
 	for ((round = 1; round <= rounds; round++)); do
-		dir=$runs/$example.$operand${STRICT:+.strict}.$round
+		dir=$runs/$example.$operand${STRICT:+.strict$STRICT}.$round
 		outcome=$(run_example "$dir" "$nodes" "$example" "$operand")
+		outputs+=("$dir.out")
 		count[$outcome]=$((count[$outcome] + 1))
 		[ "$outcome" != "$expected" ] || rm -rf "$dir"
 	done
@@ -139,6 +144,7 @@ run_row() {
 	print_row "$example" "$operand" "$setting" "$version" "${count[convicted]}" \
 	    "${count[passed]}" "${count[unknown]}" \
 	    $(((SECONDS - began) / rounds)) "$complaint"
+	[ "$setting" != safe ] || print_warnings "${outputs[@]}"
 	[ -z "$complaint" ]
 }
 
@@ -147,8 +153,8 @@ if [ -n "${STRICT-}" ]; then
 	partsim() {
 		local word words=()
 		for word; do
-			words+=("$word")
-			[[ $word != disk || $* == *--strict* ]] || words+=(--strict)
+			[ "$word" = --strict ] || words+=("$word")
+			[[ $word != disk || $STRICT == 0 ]] || words+=(--strict)
 		done
 		command partsim "${words[@]}"
 	}

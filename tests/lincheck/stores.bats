@@ -19,5 +19,6 @@ setup() {
 	! grep '^verdict: unknown' runs/*.out || blame_timing 'a verdict is missing'
 	assert_match "$output" 'sqlite +FULL +unsafe +3[0-9.]+ +1 +0 +0 '
 	assert_match "$output" 'sqlite +EXTRA +safe +3[0-9.]+ +0 +1 +0 '
+	[[ $output != *'without --strict'* ]]
 	assert_eq "$status" 0
 }
