@@ -192,6 +192,29 @@ add_children(pid_t pid, pid_t thread, struct proc_list *list)
 	return found;
 }
 
+/* Replace the list by all the processes that have this parent. */
+static int
+scan_for_children(pid_t parent, struct proc_list *list)
+{
+	size_t children_cnt = 0;
+	int found;
+
+	free(list->pids);
+	found = proc_list_all(list);
+	for (size_t i = 0; i < list->cnt && found != -1; i++) {
+		struct proc_stat stat;
+		int rc = proc_stat(list->pids[i], &stat);
+
+		if (rc == 1 && stat.parent == parent)
+			list->pids[children_cnt++] = list->pids[i];
+		/* The mount option hidepid=1 refuses other users' processes. */
+		if (rc == -1 && errno != EPERM && errno != EACCES)
+			found = -1;
+	}
+	list->cnt = children_cnt;
+	return found;
+}
+
 int
 proc_list_children(pid_t pid, struct proc_list *list)
 {
@@ -206,10 +229,8 @@ proc_list_children(pid_t pid, struct proc_list *list)
 			lacks_list = true;
 	}
 	free(threads.pids);
-	if (found != -1 && lacks_list) {
-		errno = ENODATA;
-		return -1;
-	}
+	if (found != -1 && lacks_list)
+		return scan_for_children(pid, list);
 	return found;
 }
 

@@ -72,9 +72,9 @@ int	proc_list_all(struct proc_list *list);
 int	proc_list_threads(pid_t pid, struct proc_list *list);
 
 /*
- * List the children of all threads, without a look at any other process.
- * ENODATA: the kernel keeps no such lists, or a thread has just ended and left
- * its children to another.  The parents in proc_stat() tell in any case.
+ * List the children of all threads.  This normally reads the kernel's lists.
+ * It scans all processes instead if the kernel lacks CONFIG_PROC_CHILDREN, or
+ * if a thread has just ended and left its children to another.
  */
 int	proc_list_children(pid_t pid, struct proc_list *list);
 

@@ -497,3 +497,27 @@ push_bad_sixth() {
 	    python3 "$REPO/tests/support/queue_chain.py" powercut 1 4 600
 	assert_match "$output" '^4 powercuts'
 }
+
+@test "chain: the partner is found on a kernel that lists no children" {
+	preload kernel <<-'END'
+	#include <stdio.h>
+	FILE *fopen(const char *path, const char *mode) {
+		FILE *(*real)(const char *, const char *) = dlsym(RTLD_NEXT, "fopen");
+
+		if (strstr(path, "/children") == NULL)
+			return real(path, mode);
+		errno = ENOENT;
+		return NULL;
+	}
+	END
+	# Until its exec, the partner can be found only as a child of the shell.
+	local slowly='slowly() { for _ in {1..5000}; do :; done; exec "$@"; }'
+	seq 5 | qpush a
+	qctl create b
+	qctl close b
+	LD_PRELOAD=$PWD/kernel.so pipeline "$slowly; qpop -a a | slowly qpush b"
+	assert_drains a "$(seq 5)"
+	LD_PRELOAD=$PWD/kernel.so pipeline \
+	    "$slowly; seq 5 | slowly qpush new | qpop -a new >got"
+	seq 5 | cmp - got
+}

@@ -162,11 +162,8 @@ list_own_child(void *arg)
 	struct proc_list list;
 	int found = proc_list_children(getpid(), &list);
 
-	if (access("/proc/thread-self/children", R_OK) == 0)
-		ok(was_listed(&list, pid) && found == 1,
-		    "the child of a second thread is listed");
-	else
-		ok(found == -1, "a kernel without lists gives an error");
+	ok(was_listed(&list, pid) && found == 1,
+	    "the child of a second thread is listed");
 	reap_child(pid);
 	return arg;
 }
