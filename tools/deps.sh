@@ -11,6 +11,7 @@
 #	deps.sh --lists				see that apt has package lists
 #	deps.sh --commands GROUP ...		print the commands that are missing
 #	deps.sh --not-quick			print those that only other tests use
+#	deps.sh --packages GROUP ...		print the packages of the groups' tools
 #	deps.sh --left-out PART PACKAGE ...	say how to get PART built
 
 set -euo pipefail
@@ -82,6 +83,13 @@ packages() {
 	vm	mmdebstrap	mmdebstrap
 	vm	qemu-system-x86_64	qemu-system-x86
 	vm	systemctl	systemd
+	arm64	cpio		cpio
+	arm64	depmod		kmod
+	arm64	mke2fs		e2fsprogs
+	arm64	mmdebstrap	mmdebstrap
+	arm64	qemu-system-aarch64	qemu-system-arm
+	arm64	rsync		rsync
+	arm64	xz		xz-utils
 	stores	-		python3-pika
 	npm	npm		npm
 	fuzz	clang		clang
@@ -278,6 +286,9 @@ case ${1-} in
 	exit ;;
 --commands)
 	missing_tools "${@:2}" | awk '$1 != "-" { print $1 }'
+	exit ;;
+--packages)
+	packages | awk -v groups=" ${*:2} " 'index(groups, " " $1 " ") { print $3 }'
 	exit ;;
 --not-quick)
 	packages | awk '$1 == "test" && $2 != "-" { print $2 }'

@@ -7,7 +7,8 @@
 # who has no sudo, apt or dpkg.  A compiler's warning is a failure.  Ends with the
 # seconds of each step.
 #
-# With -a, such as "-a arm64", the package is only cross-built and looked at.
+# With -a, such as "-a arm64", the package is only cross-built and looked at, and
+# the C files of the tests are compiled.
 #
 # Needs root, debootstrap and some minutes; no part of `make check`.  Takes what
 # is committed.  MIRROR is where packages come from, else where this machine
@@ -165,6 +166,13 @@ build() {
 	cp "$work"/builder/src/dsutils*_*.* "$out"
 }
 
+compile_tests() {
+	local triplet
+	triplet=$(inside builder dpkg-architecture -a "$architecture" -q DEB_HOST_GNU_TYPE)
+	as_user builder make -C /src/dsutils test-sources \
+	    CC="$triplet-gcc" PKG_CONFIG="$triplet-pkg-config"
+}
+
 look() {
 	install_in builder install lintian
 	as_user builder sh -c 'lintian --fail-on error,warning -i /src/*.changes'
@@ -197,6 +205,7 @@ removed() {
 step 'a bare root' bare
 if [ -n "$architecture" ]; then
 	step "build the package for $architecture" build
+	step 'compile the tests' compile_tests
 	step 'lintian' look
 	exit
 fi

@@ -133,3 +133,19 @@ deps() { PATH=$PWD/path "$REPO/tools/deps.sh" "$@"; }
 	grep -qx Wants=network-online.target "$REPO/systemd/qpop@.service"
 	grep -qx After=network-online.target "$REPO/systemd/qpop@.service"
 }
+
+@test "machines: the tests' C uses no system call that arm64 lacks" {
+	local generic=/usr/include/asm-generic/unistd.h name
+	[ -e "$generic" ] || skip 'no headers of the kernel'
+	for name in $(grep -rhoP --include='*.[ch]' --include='*.ba[ts][sh]' \
+	    'syscall\(SYS_\K\w+' "$REPO/tests" | sort -u); do
+		grep -qw "__NR_$name" "$generic" || echo "$name"
+	done >lacking
+	assert_eq "$(<lacking)" ''
+}
+
+@test "machines: man finds the pages through the PATH that README sets" {
+	command -v man >/dev/null || skip 'man-db is not installed'
+	PATH=$REPO/build/bin:$PATH run -0 env -u MANPATH man -w qpop
+	assert_eq "$(realpath "$output")" "$(realpath "$REPO/man/qpop.1")"
+}
