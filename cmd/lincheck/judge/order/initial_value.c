@@ -42,7 +42,8 @@ candidates(struct op_history *h, const struct linz_conf *conf,
 	size_t from = 0, to, n = 0;
 	int rc = linz_bind(h, conf, &b, &misfit);
 
-	while (r->keyed && from < b.cnt && b.keys.ids[b.ops[from].key] != r->key)
+	while (r->keyed && from < b.cnt &&
+	    b.keys.ids[b.ops[from].key] != r->key)
 		from++;
 	for (to = from; to < b.cnt && b.ops[to].key == b.ops[from].key;)
 		to++;
@@ -52,8 +53,8 @@ candidates(struct op_history *h, const struct linz_conf *conf,
 	if (rc == 0 && b.model == LINZ_COUNTER)
 		rc = counter_start(h->values, b.ops + from, to - from, value);
 	else if (rc == 0 && b.model != LINZ_MULTI_REGISTER)
-		rc = linz_starts(h->values, b.ops + from, to - from, conf->level,
-		    value, VALUES_MAX, &n);
+		rc = linz_starts(h->values, b.ops + from, to - from,
+		    conf->level, value, VALUES_MAX, &n);
 	linz_bound_release(&b);
 	linz_release(&misfit);
 	return rc == -1 ? -1 : 0;

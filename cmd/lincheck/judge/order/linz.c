@@ -36,8 +36,8 @@ divide(struct judging *j, bool whole)
 {
 	bool lock = j->b.model == LINZ_LOCK || j->b.model == LINZ_MUTEX;
 	struct linz_prob all = { .ops = j->b.ops, .cnt = j->b.cnt,
-	    .keys = (uint32_t)j->b.keys.cnt, .model = j->b.model,
-	    .init = lock ? 0 : j->conf->init, .v = j->h->values, .parts = j->b.parts };
+	    .keys = (uint32_t)j->b.keys.cnt, .model = j->b.model, .init = lock ?
+	    0 : j->conf->init, .v = j->h->values, .parts = j->b.parts };
 	size_t from = 0, to;
 
 	free(j->probs);
@@ -124,7 +124,8 @@ merge(struct judging *j, bool timed)
 		}
 	}
 	qsort(m, cnt, sizeof(*m), by_moment);
-	for (size_t i = 0; i < cnt; i++)	/* a drain is several in a row */
+	/* a drain is several in a row */
+	for (size_t i = 0; i < cnt; i++)
 		if (i == 0 || m[i].step.op != m[i - 1].step.op)
 			j->r->order[j->r->order_cnt++] = m[i].step;
 	free(m);

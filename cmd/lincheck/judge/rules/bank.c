@@ -143,7 +143,8 @@ int
 rules_bank(struct op_history *h, const struct rules_bank *conf,
     struct finding *f)
 {
-	struct bank x = { .h = h, .conf = conf, .f = f, .b.item_kind = OP_ATOM };
+	struct bank x =
+	    { .h = h, .conf = conf, .f = f, .b.item_kind = OP_ATOM };
 	int rc = 0;
 
 	*f = (struct finding){ .h = h, .model = "bank",

@@ -53,7 +53,7 @@ find_drain(const struct queue_ops *queue)
 			last_enqueue = end;
 		if (!is_completed_dequeue(op))
 			continue;
-		if (op->a == OP_NIL)
+		if (op->item == OP_NIL)
 			drain = op;
 		else if (drain != NULL && op->call > drain->ret)
 			drain = NULL;
@@ -71,11 +71,11 @@ count_deliveries(const struct queue_ops *queue, struct finding_items *counts,
 
 	for (op = queue->from; op < queue->to; op++)
 		if (op->f == LINZ_ENQUEUE)
-			queue->items[op->a].offered++;
+			queue->items[op->item].offered++;
 	for (op = queue->from; op < queue->to; op++) {
-		struct item *item = &queue->items[op->a];
+		struct item *item = &queue->items[op->item];
 
-		if (!is_completed_dequeue(op) || op->a == OP_NIL)
+		if (!is_completed_dequeue(op) || op->item == OP_NIL)
 			continue;
 		item->delivered++;
 		if (item->delivered == 1)
@@ -116,7 +116,7 @@ mark_undelivered(const struct queue_ops *queue, struct finding_items *counts)
 	uint64_t undelivered = 0;
 
 	for (const struct linz_op *op = queue->from; op < queue->to; op++) {
-		struct item *item = &queue->items[op->a];
+		struct item *item = &queue->items[op->item];
 
 		if (op->f != LINZ_ENQUEUE || op->optional)
 			continue;
@@ -170,21 +170,21 @@ show_worst_anomaly(const struct witnesses *first, struct finding *f)
 		finding_show(f, first->drain->src);
 		finding_say(f, &f->words, "%s found the queue empty at the "
 		    "end, but nobody received %s's %s\n", finding_name(f, 1).s,
-		    finding_name(f, 0).s, finding_value(f, first->lost->a).s);
+		    finding_name(f, 0).s,
+		    finding_value(f, first->lost->item).s);
 	} else if (first->invented != NULL) {
 		f->anomaly = linz_anomaly_name(LINZ_NOWHERE);
 		finding_show(f, first->invented->src);
 		finding_say(f, &f->words, "%s received %s, which nobody "
-		    "enqueued, or only in a failed enqueue\n",
-		    finding_name(f, 0).s,
-		    finding_value(f, first->invented->a).s);
+		    "enqueued, or only in a failed enqueue\n", finding_name(f,
+		    0).s, finding_value(f, first->invented->item).s);
 	} else if (first->repeated != NULL) {
 		f->anomaly = linz_anomaly_name(LINZ_DUPLICATE);
 		finding_show(f, first->delivered->src);
 		finding_show(f, first->repeated->src);
 		finding_say(f, &f->words, "%s was delivered more often than it "
 		    "was enqueued; -m at-least-once allows that\n",
-		    finding_value(f, first->repeated->a).s);
+		    finding_value(f, first->repeated->item).s);
 	} else {
 		return;
 	}
@@ -212,7 +212,7 @@ delivery_check(const struct linz_bound *bound, struct finding *f)
 		count_losses(&queue, f, &first);
 		for (const struct linz_op *op = queue.from; op < queue.to;
 		    op++) {
-			queue.items[op->a] = (struct item){ 0 };
+			queue.items[op->item] = (struct item){ 0 };
 			any_answer |= !op->optional;
 		}
 	}

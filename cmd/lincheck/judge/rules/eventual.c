@@ -103,7 +103,7 @@ check_present(struct eventual *x, const struct linz_op *read)
 {
 	struct finding *f = x->f;
 	size_t cnt;
-	const uint32_t *items = op_items(x->h->values, read->a, &cnt);
+	const uint32_t *items = op_items(x->h->values, read->list, &cnt);
 
 	for (size_t i = 0; i < cnt; i++) {
 		struct element *e = &x->elements[items[i]];
@@ -134,7 +134,7 @@ check_absent(struct eventual *x, const struct linz_op *read)
 	struct finding *f = x->f;
 
 	for (const struct linz_op *o = x->from; o < x->to; o++) {
-		struct element *e = &x->elements[o->a];
+		struct element *e = &x->elements[o->item];
 
 		if (o->f != LINZ_ADD)
 			continue;
@@ -145,14 +145,15 @@ check_absent(struct eventual *x, const struct linz_op *read)
 		if (f->verdict == FINDING_NO)
 			continue;
 		if (e->missed != NULL)
-			convict(x, "lost item", read, e->known, o->a);
+			convict(x, "lost item", read, e->known, o->item);
 		else if (!e->unsettled && e->in != NULL && e->out != NULL)
-			convict(x, "reads that diverge", e->out, e->in, o->a);
+			convict(x, "reads that diverge", e->out, e->in,
+			    o->item);
 		else
 			continue;
 		finding_say(f, &f->words, "the final read %s lacks %s's %s\n",
 		    finding_name(f, 0).s, finding_name(f, 1).s,
-		    finding_value(f, o->a).s);
+		    finding_value(f, o->item).s);
 	}
 }
 
@@ -162,7 +163,7 @@ count_missed(struct eventual *x)
 	struct finding_items *counts = &x->f->items;
 
 	for (const struct linz_op *o = x->from; o < x->to; o++) {
-		struct element *e = &x->elements[o->a];
+		struct element *e = &x->elements[o->item];
 
 		if (o->f != LINZ_ADD)
 			continue;
@@ -185,11 +186,11 @@ static void
 forget_elements(struct eventual *x)
 {
 	for (const struct linz_op *o = x->from; o < x->to; o++) {
-		const uint32_t *items = &o->a;
+		const uint32_t *items = &o->item;
 		size_t cnt = 1;
 
 		if (x->final[o->src])
-			items = op_items(x->h->values, o->a, &cnt);
+			items = op_items(x->h->values, o->list, &cnt);
 		for (size_t i = 0; i < cnt; i++)
 			x->elements[items[i]] = (struct element){ 0 };
 	}
@@ -201,7 +202,7 @@ check_set(struct eventual *x, const struct linz_op *first)
 	const struct linz_op *o;
 
 	for (o = x->from; o < x->to; o++) {
-		struct element *e = &x->elements[o->a];
+		struct element *e = &x->elements[o->item];
 
 		if (is_read(o))
 			continue;
@@ -300,7 +301,8 @@ check_keys(struct eventual *x, const struct linz_bound *b)
 		marked |= x->h->ops[i].final;
 	x->to = b->ops;
 	do {
-		for (x->from = x->to; x->to < end && x->to->key == x->from->key;)
+		for (x->from = x->to;
+		    x->to < end && x->to->key == x->from->key;)
 			x->to++;
 		o = mark_final(x, marked);
 		f->items.incomplete |= o == NULL;

@@ -137,13 +137,14 @@ say_edge(const struct lists *l, const struct edge *e, struct finding_op *o,
 	mine = finding_value(f, from->value);
 	its = finding_value(f, to->value);
 	if (e->kind == EDGE_WR)
-		(void)snprintf(o->why, max, "%s saw %s's %s in %s", b, a, mine.s,
-		    key.s);
+		(void)snprintf(o->why, max, "%s saw %s's %s in %s", b, a,
+		    mine.s, key.s);
 	else if (e->kind == EDGE_RW)
 		(void)snprintf(o->why, max, "%s read %s without %s's %s", a,
 		    key.s, b, its.s);
 	else if (from->at == UNREAD)
-		(void)snprintf(o->why, max, "suppose %s's %s came into %s after "
+		(void)snprintf(o->why, max,
+		    "suppose %s's %s came into %s after "
 		    "%s's %s", b, its.s, key.s, a, mine.s);
 	else if (to->at == UNREAD)
 		(void)snprintf(o->why, max, "the read at %s has %s's %s in %s, "
@@ -151,7 +152,8 @@ say_edge(const struct lists *l, const struct edge *e, struct finding_op *o,
 		    finding_place(f, find_longest_reader(l, from)).s, a, mine.s,
 		    key.s, b, its.s);
 	else
-		(void)snprintf(o->why, max, "%s's %s came into %s after %s's %s "
+		(void)snprintf(o->why, max,
+		    "%s's %s came into %s after %s's %s "
 		    "(read at %s)", b, its.s, key.s, a, mine.s,
 		    finding_place(f, find_longest_reader(l, from)).s);
 }
@@ -218,7 +220,8 @@ words_cycle(const struct lists *l, const struct path *p, struct finding *f)
 
 		f->shown[i].edge = names[e->kind];
 		say_edge(l, e, &f->shown[i], f->shown[(i + 1) % n].name, f);
-		supposed |= e->kind == EDGE_WW && l->steps[e->from].at == UNREAD;
+		supposed |= e->kind == EDGE_WW &&
+		    l->steps[e->from].at == UNREAD;
 	}
 	if (supposed)
 		finding_say(f, &f->words, "Every other order of the items that "

@@ -26,7 +26,7 @@
 #define TXN		EDGE_KINDS	/* the kind of a vertex that is no link */
 
 struct vertex {
-	uint32_t at;			/* step or transaction; NONE: no vertex */
+	uint32_t at;		/* step or transaction; NONE: no vertex */
 	uint8_t kind;			/* of its chain, or TXN */
 	bool barred;
 };
@@ -51,7 +51,8 @@ struct reached {			/* a transaction, by graph_path() */
 struct graph {
 	const struct lists *l;
 	struct timing *timing;
-	uint32_t base[TXN + 1], size;	/* numbers of the vertices of one copy */
+	/* numbers of the vertices of one copy */
+	uint32_t base[TXN + 1], size;
 	struct assumption *assumed;
 	size_t assumed_cnt, assumed_cap;
 	uint32_t *assumed_of;		/* + 1, by transaction */
@@ -164,8 +165,8 @@ inside(const struct graph *g, const struct walk *w, struct vertex v,
 static inline struct vertex
 link_txn(const struct graph *g, struct vertex v)
 {
-	return (struct vertex){ v.kind <= EDGE_RW ? g->l->steps[v.at].txn : v.at,
-	    TXN, v.barred };
+	return (struct vertex){
+	    v.kind <= EDGE_RW ? g->l->steps[v.at].txn : v.at, TXN, v.barred };
 }
 
 static inline struct vertex
@@ -205,7 +206,8 @@ exit_link(const struct graph *g, uint32_t txn, uint32_t i)
 		    (struct vertex){ t->own_later, EDGE_PROCESS, false };
 	s = &g->l->steps[exit_step(g, txn, i)];
 	if (i % 2 == 1)
-		return s->append ? (struct vertex){ s->readers, EDGE_WR, false } :
+		return s->append ?
+		    (struct vertex){ s->readers, EDGE_WR, false } :
 		    (struct vertex){ s->missed, EDGE_RW, false };
 	if (!s->append || s->at == UNREAD || s->next == NONE ||
 	    g->l->steps[s->next].txn == txn)
@@ -231,12 +233,17 @@ follow(const struct walk *w, struct vertex from, struct vertex link)
 
 struct frame {
 	struct vertex v;
-	uint32_t left, low;		/* successors to visit; Tarjan's lowlink */
+	uint32_t left, low;	/* successors to visit; Tarjan's lowlink */
 };
 
 struct tarjan {
 	const struct graph *g;
-	uint32_t *entry;	/* 0, the place on the stack + 1, or DONE | ... */
+	/*
+	 * 0, the place on the stack + 1, or DONE
+	 *
+	 *  ...
+	 */
+	uint32_t *entry;
 	uint32_t *stack, components;
 	size_t stack_cnt, stack_cap;
 	struct frame *frames;
@@ -389,7 +396,8 @@ expand(const struct trip *t)
 		if (t->w->rw == RW_FIRST &&
 		    (link.kind == EDGE_RW) != (t->head == 0))
 			continue;
-		for (; rc == 0 && promising(t, link); link = link_next(g, link)) {
+		for (; rc == 0 && promising(t, link);
+		    link = link_next(g, link)) {
 			/* A cycle may come home by the chain that it left by. */
 			if (t->head > 0)
 				g->seen[number(g, link)] = g->round;

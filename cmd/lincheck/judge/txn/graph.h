@@ -71,7 +71,8 @@ graph_in_cycle(const uint32_t *components, uint32_t txn)
 /* A shortest path, or cycle if from is to: 1 it replaces *p, 0 none, -1. */
 int	graph_path(struct graph *g, const struct walk *w, uint32_t from,
 	    uint32_t to, struct path *p);
-uint64_t graph_work(const struct graph *g);	/* edges that paths have tried */
+/* edges that paths have tried */
+uint64_t graph_work(const struct graph *g);
 
 /* Give paths a ww edge between two appends; take back all but the first cnt. */
 int	graph_assume(struct graph *g, uint32_t from, uint32_t to);

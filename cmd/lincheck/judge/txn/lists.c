@@ -224,7 +224,8 @@ link_key(struct ordering *o)
 {
 	struct step *steps = o->l->steps;
 
-	link_appends(o, o->key->longest == NONE ? 0 : steps[o->key->longest].at);
+	link_appends(o,
+	    o->key->longest == NONE ? 0 : steps[o->key->longest].at);
 	for (const uint32_t *i = o->from; i < o->to; i++) {
 		struct step *s = &steps[*i];
 		uint32_t last;

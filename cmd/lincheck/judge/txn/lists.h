@@ -16,7 +16,8 @@
 struct step {				/* one append, or one read */
 	uint32_t txn, key;		/* indices */
 	uint32_t value;			/* the item, or the list */
-	unsigned int at : 27;	/* the item's place or UNREAD; a read's length */
+	/* the item's place or UNREAD; a read's length */
+	unsigned int at : 27;
 	bool append : 1;
 	bool more : 1;		/* its transaction appends to the key again */
 	uint32_t next;		/* append to the key; read of the same length */
@@ -48,7 +49,7 @@ struct lists {				/* begins zeroed, except h and conf */
 	const struct txn_conf *conf;
 	struct step *steps;
 	size_t steps_cnt, steps_cap;
-	uint32_t *first;		/* step of each transaction, and the end */
+	uint32_t *first;	/* step of each transaction, and the end */
 	bool *committed;		/* ok, or indeterminate and seen */
 	struct list *keys;
 	size_t keys_cnt, keys_cap;

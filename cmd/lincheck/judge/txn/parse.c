@@ -71,7 +71,8 @@ txn_fits(const struct op_history *h)
 		if (is_text(v, o->arg) && o->class == OP_OK &&
 		    op_kind(v, o->result) != OP_LIST)
 			return true;
-		parts = op_items(v, o->arg == OP_NIL ? o->result : o->arg, &cnt);
+		parts =
+		    op_items(v, o->arg == OP_NIL ? o->result : o->arg, &cnt);
 		for (size_t i = 0; i < cnt; i++) {
 			const char *name = function(v, parts[i]);
 
@@ -109,7 +110,8 @@ add_step(struct parser *p, bool append, uint32_t key, uint32_t value)
 	    sizeof(*l->steps)) == -1)
 		return -1;
 	if (k == l->keys_cnt)
-		l->keys[l->keys_cnt++] = (struct list){ key, NONE, NONE, false };
+		l->keys[l->keys_cnt++] =
+		    (struct list){ key, NONE, NONE, false };
 	l->steps[l->steps_cnt++] = (struct step){ .txn = p->txn, .key = k,
 	    .value = value, .at = at & UNREAD, .append = append, .next = NONE,
 	    .readers = NONE };

@@ -28,7 +28,8 @@ static const struct level {
 	enum flaw_kind allows;		/* this flaw and the milder ones */
 	unsigned int edges;		/* no cycle of these, */
 	enum rw_rule rw;		/* with rw edges by this rule */
-	unsigned int sees;	/* a read lacks nothing that reaches it by these */
+	/* a read lacks nothing that reaches it by these */
+	unsigned int sees;
 } levels[TXN_LEVELS] = {
 	[TXN_READ_UNCOMMITTED] = { "read-uncommitted",
 	    0, FLAW_ABORTED, WW, RW_NEVER, 0 },

@@ -31,7 +31,7 @@ struct solver {
 	struct path *cycle;		/* the last that was closed */
 	struct pair *pairs;		/* of one component */
 	size_t cnt, cap;
-	size_t forced;			/* the first pairs have only one order */
+	size_t forced;		/* the first pairs have only one order */
 };
 
 /* Would it close a cycle if this append of the pair came first?  1, 0, -1. */
@@ -54,7 +54,8 @@ force(struct solver *s)
 {
 	for (size_t i = s->forced; i < s->cnt; i++) {
 		struct pair p = s->pairs[i];
-		int ab = closes(s, &p, 0), ba = ab == -1 ? -1 : closes(s, &p, 1);
+		int ab = closes(s, &p, 0), ba = ab == -1 ?
+		    -1 : closes(s, &p, 1);
 
 		if (ba == -1 || ab + ba == 2)
 			return ba;

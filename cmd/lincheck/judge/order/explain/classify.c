@@ -17,18 +17,18 @@ is_stale(const struct classify *c, const struct linz_op *o,
     const struct linz_op *w, const struct linz_op **source)
 {
 	*source = NULL;
-	if (!before(w, o) || w->key != o->key || writes(w, o->key, o->a))
+	if (!before(w, o) || w->key != o->key || writes(w, o->key, o->expected))
 		return false;
 	for (size_t i = 0; i < c->p->cnt; i++) {
 		const struct linz_op *s = &c->p->ops[i];
 
-		if (!writes(s, o->key, o->a) || s->call > o->ret)
+		if (!writes(s, o->key, o->expected) || s->call > o->ret)
 			continue;
 		if (!before(s, w))
 			return false;
 		*source = s;
 	}
-	return *source != NULL || o->a == c->p->init;
+	return *source != NULL || o->expected == c->p->init;
 }
 
 static int
@@ -68,14 +68,15 @@ find_lost_update(struct classify *c)
 	for (size_t i = 0; i < c->cnt; i++)
 		for (size_t j = 0; j < i; j++) {
 			const struct linz_op *a = &c->w[j], *b = &c->w[i];
-			size_t writers = a->a == c->p->init;
+			size_t writers = a->expected == c->p->init;
 
 			if (a->f != LINZ_CAS || b->f != LINZ_CAS ||
-			    a->optional || b->optional || a->a != b->a ||
-			    a->key != b->key)
+			    a->optional || b->optional ||
+			    a->expected != b->expected || a->key != b->key)
 				continue;
 			for (size_t k = 0; k < c->p->cnt; k++)
-				writers += writes(&c->p->ops[k], a->key, a->a);
+				writers +=
+				    writes(&c->p->ops[k], a->key, a->expected);
 			if (writers != 1)
 				continue;
 			c->r->anomaly = LINZ_LOST_UPDATE;
@@ -104,8 +105,9 @@ find_inversion(struct classify *c)
 		second = first == NULL ? NULL : &c->w[i];
 		first = first == NULL ? &c->w[i] : first;
 	}
-	if (second == NULL || !c->r->window_least || first->a == second->a ||
-	    first->key != second->key || !before(first, second))
+	if (second == NULL || !c->r->window_least ||
+	    first->value == second->value || first->key != second->key ||
+	    !before(first, second))
 		return 0;
 	c->r->anomaly = LINZ_INVERSION;
 	if (say(c, first, " saw one value and ended before the next began") ==
@@ -118,10 +120,10 @@ find_inversion(struct classify *c)
 static bool
 written_once(const struct classify *c, const struct linz_op *read)
 {
-	size_t writers = read->a == c->p->init;
+	size_t writers = read->value == c->p->init;
 
 	for (size_t i = 0; i < c->p->cnt; i++)
-		writers += writes(&c->p->ops[i], read->key, read->a);
+		writers += writes(&c->p->ops[i], read->key, read->value);
 	return writers <= 1;
 }
 
@@ -139,10 +141,10 @@ find_return(struct classify *c)
 			    o->f != LINZ_READ || o->optional ||
 			    a->key != o->key)
 				continue;
-			if (b == NULL && o->a != a->a && before(a, o))
+			if (b == NULL && o->value != a->value && before(a, o))
 				b = o;
-			if (b == NULL || o->a != a->a || !before(b, o) ||
-			    !written_once(c, a))
+			if (b == NULL || o->value != a->value ||
+			    !before(b, o) || !written_once(c, a))
 				continue;
 			c->r->anomaly = LINZ_INVERSION;
 			return say(c, a, " saw a value written only once") ==
@@ -162,7 +164,7 @@ last_written(const struct classify *c, const struct linz_op *read)
 
 	for (size_t i = 0; i < c->p->cnt; i++)
 		if (c->p->ops[i].ret > last &&
-		    writes(&c->p->ops[i], read->key, read->a))
+		    writes(&c->p->ops[i], read->key, read->value))
 			last = c->p->ops[i].ret;
 	return last;
 }
@@ -182,8 +184,8 @@ find_torn(struct classify *c)
 		for (size_t j = 0; j < i; j++) {
 			const struct linz_op *a = &c->w[j];
 
-			if (a->optional || a->f != LINZ_READ || a->a == b->a ||
-			    a->key != b->key)
+			if (a->optional || a->f != LINZ_READ ||
+			    a->value == b->value || a->key != b->key)
 				continue;
 			begin = a->call < b->call ? a->call : b->call;
 			/* One after the other, they are an inversion. */
@@ -205,8 +207,9 @@ classify_register(struct classify *c)
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < c->cnt; i++)
-		if (observes(&c->w[i]) && c->w[i].a != c->p->init)
-			rc = classify_from_nowhere(c, &c->w[i], c->w[i].a);
+		if (observes(&c->w[i]) && c->w[i].expected != c->p->init)
+			rc = classify_from_nowhere(c, &c->w[i],
+			    c->w[i].expected);
 	if (rc == 0)
 		rc = find_stale(c);
 	if (rc == 0)
@@ -228,8 +231,9 @@ may_follow(const struct linz_prob *p, const struct linz_op *a,
 	if (before(b, a))
 		return false;
 	for (size_t i = 0; i < p->cnt; i++)
-		if (p->ops[i].a == a->b && p->ops[i].b == 0 &&
-		    !before(&p->ops[i], a) && !before(b, &p->ops[i]))
+		if (p->ops[i].expected == a->new_value &&
+		    p->ops[i].new_value == 0 && !before(&p->ops[i], a) &&
+		    !before(b, &p->ops[i]))
 			return true;
 	return false;
 }
@@ -242,7 +246,7 @@ linz_holder(const struct linz_prob *p, const struct linz_op *given)
 	for (size_t i = p->cnt; i-- > 0 && tries < HOLDERS_MAX;) {
 		const struct linz_op *o = &p->ops[i];
 
-		if (o->optional || o->a != 0 || o->src == given->src ||
+		if (o->optional || o->expected != 0 || o->src == given->src ||
 		    o->call > given->ret)
 			continue;
 		tries++;
@@ -260,11 +264,12 @@ linz_surplus(const struct linz_prob *p, const struct linz_op *given,
 
 	*acquires = *releases = 0;
 	for (const struct linz_op *o = p->ops; o < p->ops + p->cnt; o++) {
-		*releases += o->a != 0 && o->call <= given->ret;
-		if (o->a != 0 || o->ret > given->ret)
+		*releases += o->expected != 0 && o->call <= given->ret;
+		if (o->expected != 0 || o->ret > given->ret)
 			continue;
 		++*acquires;
-		if (o->src != given->src && (last == NULL || o->ret > last->ret))
+		if (o->src != given->src &&
+		    (last == NULL || o->ret > last->ret))
 			last = o;
 	}
 	return *acquires >= *releases + 2 ? last : NULL;
@@ -281,8 +286,8 @@ classify_lock(struct classify *c)
 			bad = &c->w[i];
 	if (bad == NULL)
 		return 0;
-	c->r->anomaly = bad->a == 0 ? LINZ_TWO_HOLDERS : LINZ_NOT_HELD;
-	if (bad->a != 0)
+	c->r->anomaly = bad->expected == 0 ? LINZ_TWO_HOLDERS : LINZ_NOT_HELD;
+	if (bad->expected != 0)
 		return say(c, bad, " released it, but cannot have held it "
 		    "then") == -1 ? -1 : 1;
 	other = linz_holder(c->p, bad);

@@ -38,7 +38,7 @@ static inline bool
 observes(const struct linz_op *o)
 {
 	return !o->optional && (o->f == LINZ_READ || o->f == LINZ_CAS ||
-	    (o->f == LINZ_DEQUEUE && o->a != OP_NIL));
+	    (o->f == LINZ_DEQUEUE && o->item != OP_NIL));
 }
 
 /* A line: the operation, and what there is to say of it: 0, -1. */

@@ -12,7 +12,7 @@
 static bool
 is_empty(const struct linz_op *o)
 {
-	return o->f == LINZ_DEQUEUE && !o->optional && o->a == OP_NIL;
+	return o->f == LINZ_DEQUEUE && !o->optional && o->item == OP_NIL;
 }
 
 /* What was there when a drain had taken all, and never came out. */
@@ -30,7 +30,7 @@ find_untaken(struct classify *c, const struct linz_op *empty)
 
 		for (size_t j = 0; j < p->cnt && !taken; j++)
 			taken = p->ops[j].f == LINZ_DEQUEUE &&
-			    (p->ops[j].optional || p->ops[j].a == w->a);
+			    (p->ops[j].optional || p->ops[j].item == w->item);
 		if (taken)
 			continue;
 		c->r->anomaly = LINZ_LOST_ITEM;
@@ -48,18 +48,18 @@ classify_queue(struct classify *c)
 
 	for (size_t i = 0; rc == 0 && i < c->cnt; i++)
 		if (observes(&c->w[i]))
-			rc = classify_from_nowhere(c, &c->w[i], c->w[i].a);
+			rc = classify_from_nowhere(c, &c->w[i], c->w[i].item);
 	for (size_t i = 0; rc == 0 && i < c->cnt; i++)
 		for (size_t j = 0; rc == 0 && j < i; j++) {
 			size_t writers = 0;
 
 			if (!observes(&c->w[i]) || !observes(&c->w[j]) ||
-			    c->w[i].a != c->w[j].a ||
+			    c->w[i].item != c->w[j].item ||
 			    c->p->model == LINZ_AT_LEAST_ONCE)
 				continue;
 			for (size_t k = 0; k < c->p->cnt; k++)
 				writers += writes(&c->p->ops[k], c->w[i].key,
-				    c->w[i].a);
+				    c->w[i].item);
 			if (writers != 1)
 				continue;
 			c->r->anomaly = LINZ_DUPLICATE;
@@ -125,8 +125,8 @@ removed(const struct classify *c, const struct linz_op *w,
 	for (size_t i = 0; i < c->p->cnt; i++) {
 		const struct linz_op *o = &c->p->ops[i];
 
-		if (o->f == LINZ_REMOVE && o->key == w->key && o->a == w->a &&
-		    !before(o, w) && !before(read, o))
+		if (o->f == LINZ_REMOVE && o->key == w->key &&
+		    o->item == w->item && !before(o, w) && !before(read, o))
 			return true;
 	}
 	return false;
@@ -151,10 +151,10 @@ find_item_uses(const struct linz_prob *p, const struct linz_op *read)
 		size_t cnt;
 
 		if (o->f == LINZ_REMOVE)
-			uses[o->a].is_removed = true;
+			uses[o->item].is_removed = true;
 		if (o->f != read->f)
 			continue;
-		items = op_items(p->v, o->a, &cnt);
+		items = op_items(p->v, o->list, &cnt);
 		for (size_t j = 0; j < cnt; j++)
 			uses[items[j]].is_read = true;
 	}
@@ -171,7 +171,7 @@ say_lost(struct classify *c, const struct linz_op *read)
 	size_t lost = 0, len;
 	int rc = 0;
 
-	(void)op_items(p->v, read->a, &len);
+	(void)op_items(p->v, read->list, &len);
 	if (p->cnt * (len + 1) > LOST_WORK)
 		return 0;
 	uses = find_item_uses(p, read);
@@ -181,9 +181,9 @@ say_lost(struct classify *c, const struct linz_op *read)
 		const struct linz_op *w = &p->ops[i];
 
 		if (w->f == read->f || w->f == LINZ_REMOVE || w->optional ||
-		    !before(w, read) || uses[w->a].is_read)
+		    !before(w, read) || uses[w->item].is_read)
 			continue;
-		if (uses[w->a].is_removed && removed(c, w, read))
+		if (uses[w->item].is_removed && removed(c, w, read))
 			continue;
 		lost++;
 		if (lost > LOST_MAX)
@@ -191,7 +191,7 @@ say_lost(struct classify *c, const struct linz_op *read)
 		if (lost > 1)
 			rc = buf_put_str(&all, ", ");
 		if (rc == 0)
-			rc = op_print(p->v, w->a, 30, &all);
+			rc = op_print(p->v, w->item, 30, &all);
 	}
 	if (rc == 0 && lost > 1)
 		rc = buf_printf(b, "%zu acknowledged items are lost: %.*s%s\n",
@@ -206,21 +206,22 @@ say_lost(struct classify *c, const struct linz_op *read)
 static int
 find_missing(struct classify *c, const struct linz_op *read)
 {
-	for (size_t i = 0; i < c->cnt && (read->f != LINZ_LOG_READ ||
-	    read->b == 0); i++) {
+	for (size_t i = 0; i < c->cnt &&
+	    (read->f != LINZ_LOG_READ || read->start_offset == 0); i++) {
 		const struct linz_op *w = &c->w[i];
 		bool ever = false;
 
 		if ((w->f != LINZ_ADD && w->f != LINZ_LOG_APPEND) ||
 		    w->optional || w->key != read->key || !before(w, read) ||
-		    holds(c->p->v, read->a, w->a) || removed(c, w, read))
+		    holds(c->p->v, read->list, w->item) || removed(c, w, read))
 			continue;
 		for (size_t k = 0; k < c->p->cnt && !ever; k++) {
 			const struct linz_op *o = &c->p->ops[k];
 
-			ever = o->f == read->f && holds(c->p->v, o->a, w->a);
+			ever = o->f == read->f &&
+			    holds(c->p->v, o->list, w->item);
 		}
-		if (linz_focus(c->p, read, w->a, &c->r->focus) == -1)
+		if (linz_focus(c->p, read, w->item, &c->r->focus) == -1)
 			return -1;
 		c->r->anomaly = ever ? LINZ_STALE_READ : LINZ_LOST_ITEM;
 		return say(c, w, " ended before the next began") == -1 ||
@@ -236,12 +237,12 @@ static int
 find_invented(struct classify *c, const struct linz_op *read)
 {
 	size_t cnt;
-	const uint32_t *items = op_items(c->p->v, read->a, &cnt);
+	const uint32_t *items = op_items(c->p->v, read->list, &cnt);
 
 	for (size_t i = 0; i < cnt; i++) {
 		int rc;
 
-		c->r->focus = (struct op_focus){ read->src, read->a, i };
+		c->r->focus = (struct op_focus){ read->src, read->list, i };
 		rc = classify_from_nowhere(c, read, items[i]);
 		if (rc != 0)
 			return rc;
@@ -260,12 +261,13 @@ classify_list(struct classify *c)
 		const struct linz_op *o = &c->w[i];
 
 		if ((o->f != LINZ_SET_READ && o->f != LINZ_LOG_READ) ||
-		    o->b > 0)
+		    o->start_offset > 0)
 			continue;
 		rc = find_invented(c, o);
 		if (reads[0] == NULL)
 			reads[0] = o;
-		else if (reads[1] == NULL && diverge(c, reads[0]->a, o->a))
+		else if (reads[1] == NULL &&
+		    diverge(c, reads[0]->list, o->list))
 			reads[1] = o;
 	}
 	for (size_t i = 0; rc == 0 && i < c->cnt; i++)

@@ -20,22 +20,21 @@ text_from_nowhere(struct classify *c, const struct linz_op *o)
 	struct buf *b = &c->r->words;
 	size_t len;
 	bool source = c->p->init != OP_NIL &&
-	    begins(c->p->v, o->a, c->p->init);
+	    begins(c->p->v, o->value, c->p->init);
 
 	for (size_t i = 0; i < c->p->cnt && !source; i++) {
 		const struct linz_op *w = &c->p->ops[i];
 
 		source = w->key == o->key && (w->f == LINZ_APPEND ||
-		    w->f == LINZ_WRITE || w->f == LINZ_CAS) &&
-		    begins(c->p->v, o->a, w->f == LINZ_CAS ? w->b : w->a);
+		    w->f == LINZ_WRITE || w->f == LINZ_CAS) && begins(c->p->v,
+		    o->value, w->f == LINZ_CAS ? w->new_value : w->value);
 	}
-	(void)op_text(c->p->v, o->a, &len);
+	(void)op_text(c->p->v, o->value, &len);
 	if (source || len == 0)
 		return 0;
 	c->r->anomaly = LINZ_NOWHERE;
-	if (op_say(c->h, o->src, b) == -1 ||
-	    buf_put_str(b, " saw ") == -1 ||
-	    op_print(c->h->values, o->a, 60, b) == -1 ||
+	if (op_say(c->h, o->src, b) == -1 || buf_put_str(b, " saw ") == -1 ||
+	    op_print(c->h->values, o->value, 60, b) == -1 ||
 	    buf_put_str(b, ", whose beginning no operation wrote\n") == -1)
 		return -1;
 	return 1;
@@ -47,7 +46,7 @@ text_of_failed(struct classify *c, const struct linz_op *o)
 {
 	const struct op_values *v = c->p->v;
 	size_t len, n;
-	const char *t = op_text(v, o->a, &len), *q;
+	const char *t = op_text(v, o->value, &len), *q;
 	struct buf *b = &c->r->words;
 
 	for (size_t i = 0; i < c->h->cnt; i++) {
@@ -61,8 +60,8 @@ text_of_failed(struct classify *c, const struct linz_op *o)
 		for (size_t j = 0; j < c->p->cnt && !other; j++) {
 			const struct linz_op *w = &c->p->ops[j];
 			size_t m;
-			const char *s = op_text(v, w->f == LINZ_CAS ? w->b :
-			    w->a, &m);
+			const char *s = op_text(v,
+			    w->f == LINZ_CAS ? w->new_value : w->value, &m);
 
 			other = w->f != LINZ_READ && memmem(s, m, q, n) != NULL;
 		}
@@ -100,10 +99,10 @@ classify_text(struct classify *c)
 			bool shorter;
 
 			if (a->f != LINZ_READ || b->f != LINZ_READ ||
-			    a->a == b->a || a->key != b->key ||
-			    begins(c->p->v, b->a, a->a))
+			    a->value == b->value || a->key != b->key ||
+			    begins(c->p->v, b->value, a->value))
 				continue;
-			shorter = begins(c->p->v, a->a, b->a);
+			shorter = begins(c->p->v, a->value, b->value);
 			if (shorter && !before(a, b))
 				continue;
 			c->r->anomaly = shorter ? LINZ_STALE_READ :

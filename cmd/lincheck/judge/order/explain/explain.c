@@ -113,17 +113,19 @@ linz_starts(struct op_values *v, const struct linz_op *ops, size_t cnt,
 	for (size_t i = 0; i < cnt; i++) {
 		texts |= ops[i].f == LINZ_APPEND;
 		if (level != LINZ_SEQUENTIAL && !ops[i].optional &&
-		    ops[i].ret < until && (ops[i].f == LINZ_WRITE ||
-		    (ops[i].f == LINZ_CAS && ops[i].a != ops[i].b)))
+		    ops[i].ret < until &&
+		    (ops[i].f == LINZ_WRITE || (ops[i].f == LINZ_CAS &&
+		    ops[i].expected != ops[i].new_value)))
 			until = ops[i].ret;
 	}
 	for (size_t i = 0; rc == 1 && i < cnt; i++) {
 		if ((ops[i].f != LINZ_READ && ops[i].f != LINZ_CAS) ||
 		    ops[i].call > until)
 			continue;
-		rc = add_start(ops[i].a, value, max, starts);
+		rc = add_start(ops[i].expected, value, max, starts);
 		if (rc == 1 && texts)
-			rc = add_beginnings(v, ops[i].a, value, max, starts);
+			rc = add_beginnings(v, ops[i].expected, value, max,
+			    starts);
 	}
 	/* A text that nobody asks for does no more than none. */
 	value[(*starts)++] = texts ? OP_NIL : LINZ_NOBODYS;
@@ -168,7 +170,7 @@ weaken(const struct explain *x, struct linz_op *o)
 	o->optional = true;
 	o->ret = OP_NEVER;
 	if (o->f == LINZ_LOG_APPEND)
-		o->b = 0;
+		o->offset_plus_one = 0;
 	return true;
 }
 
@@ -418,8 +420,9 @@ is_pair(const struct explain *x, size_t a, size_t b)
 {
 	const struct linz_op *w = x->w;
 
-	if (w[a].optional || w[b].optional || w[a].a != 0 || w[b].b != 0 ||
-	    w[a].proc != w[b].proc || w[a].ret >= w[b].call)
+	if (w[a].optional || w[b].optional || w[a].expected != 0 ||
+	    w[b].new_value != 0 || w[a].proc != w[b].proc ||
+	    w[a].ret >= w[b].call)
 		return false;
 	for (size_t i = 0; i < x->cnt; i++)
 		if (i != a && i != b && w[i].proc == w[a].proc &&
@@ -440,7 +443,7 @@ drop_pairs(struct explain *x)
 
 	for (size_t a = 0; rc != -1 && a < x->cnt; a++) {
 		rc = 0;
-		if (x->w[a].a != 0 || x->w[a].optional)
+		if (x->w[a].expected != 0 || x->w[a].optional)
 			continue;
 		for (size_t b = a + 1; rc == 0 && b < x->cnt; b++) {
 			if (mono_passed(x->deadline))
@@ -598,7 +601,7 @@ two_holders(struct explain *x)
 	if (x->p->model != LINZ_LOCK && x->p->model != LINZ_MUTEX)
 		return 0;
 	for (size_t i = 0; i < x->cnt; i++)
-		if (x->w[i].src == x->r->culprit && x->w[i].a == 0)
+		if (x->w[i].src == x->r->culprit && x->w[i].expected == 0)
 			given = &x->w[i];
 	if (given == NULL || ((held = linz_holder(x->p, given)) == NULL &&
 	    (held = linz_surplus(x->p, given, &acquires, &releases)) == NULL))
@@ -625,19 +628,19 @@ find_missed_add(const struct linz_prob *p, const struct linz_op *read,
     bool *excused)
 {
 	size_t cnt;
-	const uint32_t *items = op_items(p->v, read->a, &cnt);
+	const uint32_t *items = op_items(p->v, read->list, &cnt);
 
 	memset(excused, 0, op_values_count(p->v) * sizeof(*excused));
 	for (size_t i = 0; i < cnt; i++)
 		excused[items[i]] = true;
 	for (size_t i = 0; i < p->cnt; i++)
 		if (p->ops[i].f == LINZ_REMOVE)
-			excused[p->ops[i].a] = true;
+			excused[p->ops[i].item] = true;
 	for (size_t i = p->cnt; i > 0; i--) {
 		const struct linz_op *add = &p->ops[i - 1];
 
 		if ((add->f == LINZ_ADD || add->f == LINZ_LOG_APPEND) &&
-		    add->ret < read->call && !excused[add->a])
+		    add->ret < read->call && !excused[add->item])
 			return add;
 	}
 	return NULL;
@@ -663,7 +666,7 @@ narrow_to_missed_add(struct explain *x)
 	while (add == NULL && read > x->w && tries < READS_TRIED) {
 		read--;
 		if (read->f == LINZ_SET_READ ||
-		    (read->f == LINZ_LOG_READ && read->b == 0)) {
+		    (read->f == LINZ_LOG_READ && read->start_offset == 0)) {
 			add = find_missed_add(x->p, read, excused);
 			tries++;
 		}

@@ -111,8 +111,8 @@ say_text(struct buf *b, const struct linz_prob *p, const struct linz_out *o,
 			continue;
 		if (w->f != LINZ_APPEND)
 			t.len = 0;
-		nil = w->f == LINZ_WRITE && w->a == OP_NIL;
-		last = w->f == LINZ_CAS ? w->b : w->a;
+		nil = w->f == LINZ_WRITE && w->value == OP_NIL;
+		last = w->f == LINZ_CAS ? w->new_value : w->value;
 		q = op_text(p->v, last, &len);
 		rc = buf_put(&t, q, len);
 	}
@@ -141,9 +141,10 @@ static int
 say_txn(struct why *x, struct buf *b, const struct linz_machine *m,
     const struct linz_op *o)
 {
-	for (uint32_t i = 0; i < o->b; i++) {
-		const struct linz_part *part = &x->p->parts[o->a + i];
-		uint32_t value = value_before_part(m, &x->p->parts[o->a], i);
+	for (uint32_t i = 0; i < o->parts_cnt; i++) {
+		const struct linz_part *part = &x->p->parts[o->first_part + i];
+		uint32_t value =
+		    value_before_part(m, &x->p->parts[o->first_part], i);
 
 		if (part->write || value == part->value)
 			continue;
@@ -267,7 +268,7 @@ best_start(struct why *x, struct linz_prob *p, struct mono deadline)
 
 		if (x->w[i].f != LINZ_READ && x->w[i].f != LINZ_CAS)
 			continue;
-		p->init = x->w[i].a;
+		p->init = x->w[i].expected;
 		if (linz_search(p, x->level, &limit, &o) == -1)
 			return -1;
 		if (!any || o.placed > most) {

@@ -81,7 +81,7 @@ slot(const struct fifo *x, const uint32_t *table, size_t mask, uint32_t value)
 	size_t at = (value * UINT64_C(0x9e3779b97f4a7c15) >> 20) & mask;
 
 	while (table[at] != 0 &&
-	    x->p->ops[x->items[table[at] - 1].enq].a != value)
+	    x->p->ops[x->items[table[at] - 1].enq].item != value)
 		at = (at + 1) & mask;
 	return at;
 }
@@ -101,7 +101,7 @@ pair(struct fifo *x, uint32_t *table, size_t mask)
 				x->thieves[x->thieves_cnt++] = i;
 			continue;
 		}
-		at = slot(x, table, mask, o->a);
+		at = slot(x, table, mask, o->item);
 		if (table[at] != 0)
 			return 0;
 		x->items[x->cnt++] = (struct item){ i, NONE, o->call, o->ret,
@@ -112,9 +112,9 @@ pair(struct fifo *x, uint32_t *table, size_t mask)
 		const struct linz_op *o = &p->ops[i];
 		struct item *it;
 
-		if (o->f != LINZ_DEQUEUE || o->optional || o->a == OP_NIL)
+		if (o->f != LINZ_DEQUEUE || o->optional || o->item == OP_NIL)
 			continue;
-		at = slot(x, table, mask, o->a);
+		at = slot(x, table, mask, o->item);
 		if (table[at] == 0)
 			return convict(x, i, NONE, NONE, NONE);
 		it = &x->items[table[at] - 1];
@@ -353,7 +353,7 @@ place_empty(struct fifo *x)
 		int64_t at = p->ops[i].call;
 
 		if (p->ops[i].f != LINZ_DEQUEUE || p->ops[i].optional ||
-		    p->ops[i].a != OP_NIL)
+		    p->ops[i].item != OP_NIL)
 			continue;
 		at = empty_point(x, s, cnt, at, p->ops[i].ret);
 		if (at == OP_NEVER) {

@@ -42,7 +42,7 @@ stage_read(struct growing *g, const struct linz_sources *adds,
     struct step *read)
 {
 	size_t cnt;
-	const uint32_t *items = op_items(g->p->v, read->op->a, &cnt);
+	const uint32_t *items = op_items(g->p->v, read->op->list, &cnt);
 
 	read->stage = 2 * (uint64_t)cnt + 1;
 	for (size_t i = 0; i < cnt; i++) {
@@ -74,7 +74,7 @@ find_stages(struct growing *g, const struct linz_sources *adds)
 		const struct linz_op *op = &p->ops[i];
 
 		if (op->f == LINZ_ADD) {
-			if (linz_source(adds, op->key, op->a)->op != i)
+			if (linz_source(adds, op->key, op->item)->op != i)
 				return false;
 		} else if (op->f != LINZ_SET_READ || op->optional ||
 		    !stage_read(g, adds, &g->steps[i])) {

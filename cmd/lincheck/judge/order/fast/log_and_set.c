@@ -53,7 +53,7 @@ list_len(const struct linz_prob *p, uint32_t op)
 {
 	size_t cnt;
 
-	(void)op_items(p->v, p->ops[op].a, &cnt);
+	(void)op_items(p->v, p->ops[op].list, &cnt);
 	return cnt;
 }
 
@@ -99,19 +99,20 @@ collect(struct slots *x)
 		const struct linz_op *o = &p->ops[i];
 		struct elem *e;
 
-		if (o->f == LINZ_REMOVE || (p->model == LINZ_LOG && o->b != 0))
+		if (o->f == LINZ_REMOVE ||
+		    (p->model == LINZ_LOG && o->operand2 != 0))
 			return 0;
 		if (is_read(o)) {
 			x->reads[x->reads_cnt++] = i;
 			continue;
 		}
-		e = find(x, o->a, &at);
+		e = find(x, o->item, &at);
 		if (e != NULL) {
 			if (p->model == LINZ_LOG)
 				return 0;
 			continue;	/* ops are by call: the first is best */
 		}
-		x->elems[x->elems_cnt++] = (struct elem){ o->a, i, 0, 0 };
+		x->elems[x->elems_cnt++] = (struct elem){ o->item, i, 0, 0 };
 		x->table[at] = (uint32_t)x->elems_cnt;
 	}
 	return 1;
@@ -151,11 +152,11 @@ level_read(struct slots *x, size_t i, size_t *before)
 {
 	const struct linz_prob *p = x->p;
 	size_t cnt, at, old = 0;
-	const uint32_t *list = op_items(p->v, p->ops[x->reads[i]].a, &cnt);
+	const uint32_t *list = op_items(p->v, p->ops[x->reads[i]].list, &cnt);
 	const uint32_t *last = NULL;
 
 	if (i > 0 && p->model == LINZ_LOG)
-		last = op_items(p->v, p->ops[x->reads[i - 1]].a, &at);
+		last = op_items(p->v, p->ops[x->reads[i - 1]].list, &at);
 	for (size_t j = 0; j < cnt; j++) {
 		struct elem *e = find(x, list[j], &at);
 
@@ -259,7 +260,7 @@ seat_free(struct slots *x, const int64_t *latest)
 
 		if (is_read(o) || o->optional)
 			continue;
-		e = find(x, o->a, &at);
+		e = find(x, o->item, &at);
 		assert(e != NULL);	/* every add has an element */
 		if (e->add == i)
 			continue;

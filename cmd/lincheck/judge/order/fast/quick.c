@@ -38,19 +38,19 @@ check(struct quick *q, const struct linz_op *o)
 	switch (o->f) {
 	case LINZ_READ:
 	case LINZ_CAS:
-		return o->a == q->p->init ||
-		    possible(q, o, o->key, o->a);
+		return o->expected == q->p->init ||
+		    possible(q, o, o->key, o->expected);
 	case LINZ_DEQUEUE:
-		return o->a == OP_NIL || possible(q, o, o->key, o->a);
+		return o->item == OP_NIL || possible(q, o, o->key, o->item);
 	case LINZ_SET_READ:
 	case LINZ_LOG_READ:
-		items = op_items(q->p->v, o->a, &cnt);
+		items = op_items(q->p->v, o->list, &cnt);
 		for (size_t i = 0; i < cnt; i++)
 			if (!possible(q, o, o->key, items[i]))
 				return false;
 		return true;
 	case LINZ_TXN:
-		for (uint32_t i = 0; i < o->b; i++) {
+		for (uint32_t i = 0; i < o->parts_cnt; i++) {
 			part = linz_part(q->p, o, i);
 			if (!part->write && part->value != q->p->init &&
 			    !possible(q, o, part->key, part->value))

@@ -84,24 +84,24 @@ check(const struct linz_prob *p, const struct write *w, const struct write *v,
 	int64_t call = over == NONE ? INT64_MIN : p->ops[over].call;
 	size_t lo = 0, hi = cnt;
 
-	if (r->a == p->init && over == NONE)
+	if (r->value == p->init && over == NONE)
 		return 0;
 	while (lo < hi) {
 		size_t mid = lo + (hi - lo) / 2;
 
-		if (v[mid].value < r->a)
+		if (v[mid].value < r->value)
 			lo = mid + 1;
 		else
 			hi = mid;
 	}
-	for (; lo < cnt && v[lo].value == r->a; lo++) {
+	for (; lo < cnt && v[lo].value == r->value; lo++) {
 		source = v[lo].op;
 		/* Another write is between only if called after its return. */
 		if (v[lo].call <= r->ret && v[lo].ret >= call)
 			return 0;
 	}
-	return convict(o, read, source == NONE && r->a != p->init ? NONE :
-	    over, source);
+	return convict(o, read,
+	    source == NONE && r->value != p->init ? NONE : over, source);
 }
 
 int
@@ -126,8 +126,8 @@ linz_regular(const struct linz_prob *p, struct linz_out *o)
 	}
 	for (uint32_t i = 0; i < p->cnt; i++)
 		if (p->ops[i].f == LINZ_WRITE) {
-			w[cnt] = (struct write){ p->ops[i].ret,
-			    p->ops[i].call, i, p->ops[i].a, i };
+			w[cnt] = (struct write){ p->ops[i].ret, p->ops[i].call,
+			    i, p->ops[i].value, i };
 			v[cnt] = w[cnt];
 			cnt++;
 		}

@@ -104,7 +104,7 @@ slot(const struct zones *x, const uint32_t *table, size_t mask, uint32_t value)
 	for (; table[at] != 0; at = (at + 1) & mask) {
 		uint32_t w = x->z[table[at] - 1].write;
 
-		if (value == (w == NONE ? x->p->init : x->p->ops[w].a))
+		if (value == (w == NONE ? x->p->init : x->p->ops[w].value))
 			break;
 	}
 	return at;
@@ -145,7 +145,7 @@ cluster(struct zones *x, uint32_t *table, size_t mask)
 	for (uint32_t i = 0; i < p->cnt; i++) {
 		if (p->ops[i].f != LINZ_WRITE)
 			continue;
-		at = slot(x, table, mask, p->ops[i].a);
+		at = slot(x, table, mask, p->ops[i].value);
 		if (table[at] != 0)
 			return 0;
 		x->of[i] = (uint32_t)x->cnt;
@@ -157,7 +157,7 @@ cluster(struct zones *x, uint32_t *table, size_t mask)
 	for (uint32_t i = 0; rc == 1 && i < p->cnt; i++) {
 		if (p->ops[i].f != LINZ_READ)
 			continue;
-		at = slot(x, table, mask, p->ops[i].a);
+		at = slot(x, table, mask, p->ops[i].value);
 		rc = table[at] == 0 ? convict(x, &i, 1) :
 		    add_read(x, i, table[at] - 1);
 		if (x->o->seed != NULL)

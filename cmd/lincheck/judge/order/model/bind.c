@@ -59,17 +59,18 @@ bind_register(struct binding *c, struct linz_op *o)
 	case OP_READ:
 	case OP_GET:
 		o->f = LINZ_READ;
-		o->a = c->op->result;
-		return !o->optional && (o->a != OP_NIL || !c->conf->nil_any);
+		o->value = c->op->result;
+		return !o->optional &&
+		    (o->value != OP_NIL || !c->conf->nil_any);
 	case OP_DEL:
 		o->f = LINZ_WRITE;
-		o->a = OP_NIL;
+		o->value = OP_NIL;
 		return 1;
 	case OP_APPEND:
 		o->f = LINZ_APPEND;
-		o->a = c->op->arg;
-		if (op_kind(v, o->a) == OP_KIND_NIL || op_kind(v, o->a) >=
-		    OP_LIST)
+		o->value = c->op->arg;
+		if (op_kind(v, o->value) == OP_KIND_NIL ||
+		    op_kind(v, o->value) >= OP_LIST)
 			return misfit(c->r, c->i, "append takes text "
 			    "(lists of items are the model log)");
 		return 1;
@@ -80,12 +81,12 @@ bind_register(struct binding *c, struct linz_op *o)
 			return misfit(c->r, c->i, "the argument of cas is not "
 			    "an old and a new value");
 		o->f = LINZ_CAS;
-		o->a = c->b->list[0];
-		o->b = c->b->list[1];
+		o->expected = c->b->list[0];
+		o->new_value = c->b->list[1];
 		return 1;
 	default:
 		o->f = LINZ_WRITE;
-		o->a = c->op->arg;
+		o->value = c->op->arg;
 		return 1;
 	}
 }
@@ -100,8 +101,8 @@ bind_lock(struct binding *c, struct linz_op *o)
 		return misfit(c->r, c->i, "no process, so nobody knows who "
 		    "holds the lock (the model mutex does not ask)");
 	o->f = LINZ_CAS;
-	o->a = c->fn == OP_ACQUIRE ? 0 : held;
-	o->b = c->fn == OP_ACQUIRE ? held : 0;
+	o->expected = c->fn == OP_ACQUIRE ? 0 : held;
+	o->new_value = c->fn == OP_ACQUIRE ? held : 0;
 	return 1;
 }
 
@@ -115,8 +116,8 @@ bind_drain(struct binding *c, struct linz_op *o)
 	if (linz_items(c->h, c->b, c->op->result, false) == -1)
 		return -1;
 	for (size_t i = 0; i < c->b->list_cnt; i++) {
-		o->a = c->b->list[i];
-		if (o->a == OP_NIL)
+		o->item = c->b->list[i];
+		if (o->item == OP_NIL)
 			return misfit(c->r, c->i, "drain returned a nil item");
 		if (push(c->b, o) == -1)
 			return -1;
@@ -124,7 +125,7 @@ bind_drain(struct binding *c, struct linz_op *o)
 	if (c->b->list_cnt > c->b->drain_most)
 		c->b->drain_most = c->b->list_cnt;
 	c->b->drains++;
-	o->a = OP_NIL;
+	o->item = OP_NIL;
 	return 1;
 }
 
@@ -134,8 +135,8 @@ bind_queue(struct binding *c, struct linz_op *o)
 	bool in = c->fn == OP_ENQUEUE || c->fn == OP_PUSH;
 
 	o->f = in ? LINZ_ENQUEUE : LINZ_DEQUEUE;
-	o->a = in ? c->op->arg : c->op->result;
-	if (in && o->a == OP_NIL)
+	o->item = in ? c->op->arg : c->op->result;
+	if (in && o->item == OP_NIL)
 		return misfit(c->r, c->i, "nil is not an item of a queue");
 	return c->fn == OP_DRAIN ? bind_drain(c, o) : 1;
 }
@@ -148,7 +149,7 @@ bind_list(struct binding *c, struct linz_op *o)
 		return 0;
 	if (linz_items(c->h, c->b, c->op->result, false) == -1 ||
 	    op_compound(c->h->values, OP_LIST, c->b->list, c->b->list_cnt,
-	    &o->a) == -1)
+	    &o->list) == -1)
 		return -1;
 	return 1;
 }
@@ -160,7 +161,7 @@ bind_set(struct binding *c, struct linz_op *o)
 	if (c->fn == OP_READ)
 		return bind_list(c, o);
 	o->f = c->fn == OP_ADD ? LINZ_ADD : LINZ_REMOVE;
-	o->a = c->op->arg;
+	o->item = c->op->arg;
 	return 1;
 }
 
@@ -190,13 +191,13 @@ bind_log(struct binding *c, struct linz_op *o)
 
 	if (c->fn == OP_APPEND) {
 		o->f = LINZ_LOG_APPEND;
-		o->a = c->op->arg;
+		o->item = c->op->arg;
 		if (!c->h->timed || o->optional ||
 		    linz_whole(v, c->op->result, &offset) == -1)
 			return 1;
-		if (place(c, offset, &o->b) == -1)
+		if (place(c, offset, &o->offset_plus_one) == -1)
 			return -1;
-		o->b++;
+		o->offset_plus_one++;
 		return 1;
 	}
 	o->f = LINZ_LOG_READ;
@@ -205,7 +206,7 @@ bind_log(struct binding *c, struct linz_op *o)
 		if (linz_whole(v, c->op->arg, &offset) == -1)
 			return misfit(c->r, c->i, "the argument of a read is "
 			    "not the offset where it begins");
-		if (place(c, offset, &o->b) == -1)
+		if (place(c, offset, &o->start_offset) == -1)
 			return -1;
 	}
 	return bind_list(c, o);
@@ -225,8 +226,8 @@ bind_counter(struct binding *c, struct linz_op *o)
 	    linz_whole(c->h->values, id, &n) == -1)
 		return misfit(c->r, c->i, "a counter has whole numbers of at "
 		    "most 64 bits");
-	o->a = (uint32_t)n;
-	o->b = (uint32_t)((uint64_t)n >> 32);
+	o->number_low = (uint32_t)n;
+	o->number_high = (uint32_t)((uint64_t)n >> 32);
 	return 1;
 }
 
@@ -243,7 +244,7 @@ add_part(struct binding *c, struct linz_op *o, uint32_t key, uint32_t value,
 	    b->parts_cnt, &b->parts_cap, sizeof(*b->parts)) == -1)
 		return -1;
 	b->parts[b->parts_cnt++] = (struct linz_part){ dense, value, write };
-	o->b++;
+	o->parts_cnt++;
 	return 0;
 }
 
@@ -318,7 +319,7 @@ bind_multi(struct binding *c, struct linz_op *o)
 	size_t cnt;
 
 	o->f = LINZ_TXN;
-	o->a = (uint32_t)c->b->parts_cnt;
+	o->first_part = (uint32_t)c->b->parts_cnt;
 	if (c->fn == OP_TXN) {
 		if (bind_txn(c, o) == -1)
 			return -1;
@@ -331,7 +332,7 @@ bind_multi(struct binding *c, struct linz_op *o)
 		return -1;
 	}
 	o->key = 0;
-	return o->b > 0;
+	return o->parts_cnt > 0;
 }
 
 /* Did the store answer that it was not done? */

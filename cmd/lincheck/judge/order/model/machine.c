@@ -130,15 +130,15 @@ init_digests(struct linz_machine *m)
 		struct digest *d = &m->digests[2 * i];
 
 		if (m->kind == KIND_STR) {
-			d[0] = text_of(p->v, o->a);
+			d[0] = text_of(p->v, o->operand1);
 			if (o->f == LINZ_CAS)
-				d[1] = text_of(p->v, o->b);
+				d[1] = text_of(p->v, o->new_value);
 		} else if (o->f == LINZ_SET_READ) {
-			list = op_items(p->v, o->a, &cnt);
+			list = op_items(p->v, o->list, &cnt);
 			if (digest_set(list, cnt, d) == -1)
 				return -1;
 		} else if (o->f == LINZ_LOG_READ) {
-			list = op_items(p->v, o->a, &cnt);
+			list = op_items(p->v, o->list, &cnt);
 			for (size_t j = 0; j < cnt; j++)
 				d[0] = digest_push(d[0], list[j]);
 		}
@@ -194,7 +194,7 @@ init_elements(struct linz_machine *m)
 		if (p->ops[i].f == LINZ_ADD || p->ops[i].f == LINZ_REMOVE ||
 		    p->ops[i].f == LINZ_ENQUEUE)
 			m->elements[cnt++] = (struct linz_element){
-			    p->ops[i].key - p->key0, p->ops[i].a };
+			    p->ops[i].key - p->key0, p->ops[i].item };
 	qsort(m->elements, cnt, sizeof(*m->elements), by_element);
 	m->elements_cnt = 0;
 	for (size_t i = 0; i < cnt; i++)
@@ -283,13 +283,13 @@ can_log_read(const struct linz_machine *m, const struct linz_cell *c,
 	size_t cnt;
 	const uint32_t *list;
 
-	if (o->b == 0)
+	if (o->start_offset == 0)
 		return digest_eq(c->d, d);
-	list = op_items(m->p->v, o->a, &cnt);
-	if (c->d.len <= o->b)
+	list = op_items(m->p->v, o->list, &cnt);
+	if (c->d.len <= o->start_offset)
 		return cnt == 0;
-	return cnt == c->d.len - o->b && memcmp(m->items + c->head + o->b,
-	    list, cnt * sizeof(*list)) == 0;
+	return cnt == c->d.len - o->start_offset && memcmp(m->items + c->head +
+	    o->start_offset, list, cnt * sizeof(*list)) == 0;
 }
 
 /* Reads of a transaction see its own earlier writes. */
@@ -297,7 +297,7 @@ static bool
 can_txn(const struct linz_machine *m, const struct linz_op *o)
 {
 
-	for (uint32_t i = 0; i < o->b; i++) {
+	for (uint32_t i = 0; i < o->parts_cnt; i++) {
 		const struct linz_part *part = linz_part(m->p, o, i);
 		uint32_t val = m->cells[part->key].val;
 
@@ -334,7 +334,7 @@ taken(const struct linz_machine *m, const struct linz_op *o)
 	size_t at = 0;
 
 	if (!o->optional)
-		return find(m, key, o->a);
+		return find(m, key, o->item);
 	/* Whatever is there: it is done only to find nothing afterwards. */
 	while (m->elements[at].key != key || (m->items[at] & ~KNOWN) == 0)
 		at++;
@@ -348,7 +348,7 @@ can_dequeue(const struct linz_machine *m, const struct linz_cell *c,
 	size_t at;
 
 	if (m->kind == KIND_BAG) {
-		if (o->optional || o->a == OP_NIL)
+		if (o->optional || o->item == OP_NIL)
 			return (c->d.len > 0) == o->optional;
 		at = taken(m, o);
 		return at < m->elements_cnt && (m->p->model ==
@@ -357,10 +357,10 @@ can_dequeue(const struct linz_machine *m, const struct linz_cell *c,
 	}
 	if (o->optional)
 		return c->head < c->tail;
-	if (o->a == OP_NIL)
+	if (o->item == OP_NIL)
 		return c->head == c->tail;
-	return c->head < c->tail && m->items[m->kind == KIND_STACK ?
-	    c->tail - 1 : c->head] == o->a;
+	return c->head < c->tail &&
+	    m->items[m->kind == KIND_STACK ? c->tail - 1 : c->head] == o->item;
 }
 
 bool
@@ -373,9 +373,9 @@ linz_can(const struct linz_machine *m, uint32_t op)
 	case LINZ_READ:
 	case LINZ_CAS:
 		if (m->kind == KIND_STR)
-			return str_is(m->p->v, c, o->a,
+			return str_is(m->p->v, c, o->expected,
 			    m->digests[2 * (size_t)op]);
-		return c->val == o->a;
+		return c->val == o->expected;
 	case LINZ_DEQUEUE:
 		return can_dequeue(m, c, o);
 	case LINZ_COUNT_READ:
@@ -383,7 +383,8 @@ linz_can(const struct linz_machine *m, uint32_t op)
 	case LINZ_SET_READ:
 		return digest_eq(c->d, m->digests[2 * (size_t)op]);
 	case LINZ_LOG_APPEND:
-		return o->b == 0 || o->b - 1 == c->d.len;
+		return o->offset_plus_one == 0 ||
+		    o->offset_plus_one - 1 == c->d.len;
 	case LINZ_LOG_READ:
 		return can_log_read(m, c, o, m->digests[2 * (size_t)op]);
 	case LINZ_TXN:
@@ -398,7 +399,7 @@ do_txn(struct linz_machine *m, const struct linz_op *o)
 {
 	size_t had = m->undo_cap;
 
-	for (uint32_t i = 0; i < o->b; i++) {
+	for (uint32_t i = 0; i < o->parts_cnt; i++) {
 		const struct linz_part *part = linz_part(m->p, o, i);
 
 		if (!part->write)
@@ -459,15 +460,15 @@ change(struct linz_machine *m, const struct linz_op *o,
 	switch (o->f) {
 	case LINZ_WRITE:
 		if (m->kind == KIND_STR)
-			set_text(m->p->v, c, o->a, d[0]);
+			set_text(m->p->v, c, o->value, d[0]);
 		else
-			c->val = o->a;
+			c->val = o->value;
 		break;
 	case LINZ_CAS:
 		if (m->kind == KIND_STR)
-			set_text(m->p->v, c, o->b, d[1]);
+			set_text(m->p->v, c, o->new_value, d[1]);
 		else
-			c->val = o->b;
+			c->val = o->new_value;
 		break;
 	case LINZ_APPEND:
 		c->d = digest_concat(c->d, d[0]);
@@ -476,12 +477,12 @@ change(struct linz_machine *m, const struct linz_op *o,
 	case LINZ_ENQUEUE:
 	case LINZ_LOG_APPEND:
 		if (m->kind == KIND_BAG) {
-			put_in(m, c, find(m, key, o->a), u);
+			put_in(m, c, find(m, key, o->item), u);
 			break;
 		}
 		u->item = m->items[c->tail];
-		m->items[c->tail++] = o->a;
-		c->d = digest_push(c->d, o->a);
+		m->items[c->tail++] = o->item;
+		c->d = digest_push(c->d, o->item);
 		break;
 	case LINZ_DEQUEUE:
 		if (m->kind == KIND_BAG) {
@@ -498,13 +499,13 @@ change(struct linz_machine *m, const struct linz_op *o,
 		break;
 	case LINZ_ADD:
 	case LINZ_REMOVE:
-		in = linz_element(m, key, o->a);
+		in = linz_element(m, key, o->item);
 		assert(in != NULL);	/* it was added with all others */
 		if (*in == (o->f == LINZ_ADD))
 			break;
 		*in = o->f == LINZ_ADD;
-		c->d = o->f == LINZ_ADD ? digest_add(c->d, o->a) :
-		    digest_remove(c->d, o->a);
+		c->d = o->f == LINZ_ADD ?
+		    digest_add(c->d, o->item) : digest_remove(c->d, o->item);
 		break;
 	default:
 		break;
@@ -541,7 +542,7 @@ linz_undo(struct linz_machine *m, uint32_t op, const struct linz_undo *u)
 	m->h[0] = u->h[0];
 	m->h[1] = u->h[1];
 	if (o->f == LINZ_TXN) {
-		for (uint32_t i = o->b; i > 0; i--)
+		for (uint32_t i = o->parts_cnt; i > 0; i--)
 			if (linz_part(m->p, o, i - 1)->write)
 				m->cells[linz_part(m->p, o, i - 1)->key].val =
 				    m->undo_vals[--m->undo_cnt];
@@ -549,7 +550,7 @@ linz_undo(struct linz_machine *m, uint32_t op, const struct linz_undo *u)
 	}
 	if ((o->f == LINZ_ADD || o->f == LINZ_REMOVE) &&
 	    m->cells[key].d.len != u->cell.d.len) {
-		uint8_t *in = linz_element(m, key, o->a);
+		uint8_t *in = linz_element(m, key, o->item);
 
 		assert(in != NULL);
 		*in = o->f == LINZ_REMOVE;
@@ -572,12 +573,12 @@ linz_pure(const struct linz_prob *p, const struct linz_op *o)
 	case LINZ_COUNT_READ:
 		return true;
 	case LINZ_CAS:
-		return o->a == o->b;
+		return o->expected == o->new_value;
 	case LINZ_DEQUEUE:
-		return !o->optional && o->a == OP_NIL;
+		return !o->optional && o->item == OP_NIL;
 	case LINZ_TXN:
-		for (uint32_t i = 0; i < o->b; i++)
-			if (p->parts[o->a + i].write)
+		for (uint32_t i = 0; i < o->parts_cnt; i++)
+			if (p->parts[o->first_part + i].write)
 				return false;
 		return true;
 	default:

@@ -9,7 +9,28 @@
 #include "digest.h"
 #include "problem.h"
 
-/* How the state is kept. */
+/*
+ * The 13 models keep their state in nine ways.  The table shows the members of
+ * struct linz_cell and struct linz_machine that each kind uses.  enum linz_f in
+ * problem.h shows the operands of each operation.
+ *
+ * kind     models             in the key's cell    in the machine
+ * -------  -----------------  -------------------  ---------------------------
+ * REG      register, kv,      value
+ *          cas-register,
+ *          lock, mutex
+ * STR      kv, if there is    digest of the text,  digests
+ *          an append          value (see GROWN)
+ * FIFO     fifo               digest, head, tail   items
+ * STACK    stack              digest, head, tail   items
+ * LOG      log                digest, head, tail   items, digests
+ * SET      set                digest               elements, in_set, digests
+ * BAG      unordered-queue,   digest               elements, items as counts
+ *          at-least-once
+ * MULTI    multi-register     value                undo_values
+ * COUNTER  counter            digest.hash[0] is
+ *                             the sum
+ */
 enum linz_kind {
 	KIND_REG, KIND_STR, KIND_FIFO, KIND_SET, KIND_LOG, KIND_MULTI,
 	KIND_STACK, KIND_BAG, KIND_COUNTER

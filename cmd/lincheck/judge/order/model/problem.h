@@ -11,24 +11,39 @@
 #define LINZ_NOBODYS	UINT32_MAX	/* a register's value nobody asks for */
 
 /*
- * What an operation does, in terms of a model's state.  A lock is a register
- * in which acquire and release are compare-and-swaps: 0 is free.
+ * The function of an operation says what it does to the state of a model.  Each
+ * function uses these operands of struct linz_op:
+ *
+ *	READ			value, which code shared with CAS calls expected
+ *	WRITE, APPEND		value
+ *	CAS			expected, new_value
+ *	ENQUEUE, DEQUEUE	item
+ *	ADD, REMOVE		item
+ *	SET_READ		list
+ *	LOG_APPEND		item, offset_plus_one
+ *	LOG_READ		list, start_offset
+ *	TXN			first_part, parts_cnt
+ *	COUNT, COUNT_READ	number_low, number_high
+ *
+ * A delete is a write of nil.  A dequeue has the item nil if it found the queue
+ * empty, and an optional dequeue may have taken any item.  A lock is a register
+ * on which acquire and release are compare-and-swaps.
  */
 enum linz_f {
-	LINZ_READ,			/* a: what it returned */
-	LINZ_WRITE,			/* a: del writes nil */
-	LINZ_CAS,			/* a: old, b: new */
-	LINZ_APPEND,			/* a: text put behind the value */
-	LINZ_ENQUEUE,			/* a */
-	LINZ_DEQUEUE,			/* a: nil: empty; optional: anything */
-	LINZ_ADD,			/* a: element */
-	LINZ_REMOVE,			/* a */
-	LINZ_SET_READ,			/* a: list */
-	LINZ_LOG_APPEND,		/* a; b: offset it got + 1, or 0 */
-	LINZ_LOG_READ,			/* a: list; b: offset it begins at */
-	LINZ_TXN,			/* a: first part, b: how many */
-	LINZ_COUNT,			/* a, b: halves of what is added */
-	LINZ_COUNT_READ,		/* the same of the sum */
+	LINZ_READ,
+	LINZ_WRITE,
+	LINZ_CAS,
+	LINZ_APPEND,			/* Append text to a key's value. */
+	LINZ_ENQUEUE,
+	LINZ_DEQUEUE,
+	LINZ_ADD,			/* Add an item to a set. */
+	LINZ_REMOVE,
+	LINZ_SET_READ,
+	LINZ_LOG_APPEND,
+	LINZ_LOG_READ,
+	LINZ_TXN,
+	LINZ_COUNT,			/* Add a number to a counter. */
+	LINZ_COUNT_READ,
 };
 
 struct linz_op {
@@ -36,7 +51,29 @@ struct linz_op {
 	uint32_t src;			/* index into the history */
 	uint32_t proc;			/* value id */
 	uint32_t key;			/* from 0 on */
-	uint32_t a, b;
+	/*
+	 * Values, items and lists are ids of the history's values.  Code that
+	 * handles operations of any function says operand1 and operand2.  An
+	 * unused operand is 0.
+	 */
+	union {
+		uint32_t operand1;
+		uint32_t value;
+		uint32_t expected;	/* The register must hold this value. */
+		uint32_t item;
+		uint32_t list;		/* The items that a read returned. */
+		uint32_t first_part;	/* An index into the problem's parts. */
+		uint32_t number_low;
+	};
+	union {
+		uint32_t operand2;
+		uint32_t new_value;
+		/* This is 0 if the append did not return its offset. */
+		uint32_t offset_plus_one;
+		uint32_t start_offset;
+		uint32_t parts_cnt;
+		uint32_t number_high;
+	};
 	uint8_t f;			/* enum linz_f */
 	bool optional;
 };
@@ -45,7 +82,7 @@ struct linz_op {
 static inline uint64_t
 linz_number(const struct linz_op *o)
 {
-	return (uint64_t)o->b << 32 | o->a;
+	return (uint64_t)o->number_high << 32 | o->number_low;
 }
 
 struct linz_part {			/* of a transaction */
@@ -68,7 +105,7 @@ struct linz_prob {
 static inline const struct linz_part *
 linz_part(const struct linz_prob *p, const struct linz_op *o, uint32_t i)
 {
-	return &p->parts[o->a + i];
+	return &p->parts[o->first_part + i];
 }
 
 /*
@@ -119,7 +156,7 @@ struct linz_out {
 static inline bool
 linz_leaves(const struct linz_op *o, uint32_t *value)
 {
-	*value = o->f == LINZ_CAS ? o->b : o->a;
+	*value = o->f == LINZ_CAS ? o->new_value : o->operand1;
 	return o->f == LINZ_CAS || o->f == LINZ_WRITE || o->f == LINZ_ENQUEUE ||
 	    o->f == LINZ_ADD || o->f == LINZ_LOG_APPEND;
 }

@@ -44,7 +44,8 @@ linz_sources_of(struct linz_sources *t, const struct linz_prob *p)
 		if (linz_leaves(o, &value) &&
 		    linz_source_add(t, o->key, value, o->call, i) == -1)
 			return -1;
-		for (uint32_t j = 0; o->f == LINZ_TXN && j < o->b; j++) {
+		for (uint32_t j = 0; o->f == LINZ_TXN && j < o->parts_cnt;
+		    j++) {
 			const struct linz_part *part = linz_part(p, o, j);
 
 			if (part->write && linz_source_add(t, part->key,

@@ -61,7 +61,7 @@ enum linz_reason {
 	LINZ_CUT,			/* an operation is cut off */
 	LINZ_SKIPPED,		/* so were operations that may matter */
 	LINZ_STARTS,		/* there are too many ways to begin */
-	LINZ_WEAKER,		/* an isolation level of registers was asked for */
+	LINZ_WEAKER,	/* an isolation level of registers was asked for */
 	LINZ_NO_REGISTER,	/* the values speak against the guess */
 	LINZ_TWO_ORDERS,	/* the times do not confirm a violation */
 };

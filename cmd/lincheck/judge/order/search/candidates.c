@@ -101,18 +101,20 @@ chains(struct search *s, uint32_t key, uint32_t state, uint32_t want,
 			continue;
 		o = &s->p->ops[x];
 		s->chain_ops[depth] = x;
-		if (o->f == LINZ_WRITE || o->a == state) {
+		if (o->f == LINZ_WRITE || o->expected == state) {
 			if (emit(s, s->chain_ops, depth + 1, true, op) == -1)
 				return -1;
 			continue;
 		}
-		if (o->a == want)
+		if (o->expected == want)
 			continue;
 		/* A value met twice makes a detour. */
 		for (size_t i = 0; i < depth && !again; i++)
-			again = s->p->ops[s->chain_ops[i]].b == o->a ||
-			    s->p->ops[s->chain_ops[i]].a == o->a;
-		if (!again && chains(s, key, state, o->a, depth + 1, op) == -1)
+			again = s->p->ops[s->chain_ops[i]].new_value ==
+			    o->expected ||
+			    s->p->ops[s->chain_ops[i]].expected == o->expected;
+		if (!again &&
+		    chains(s, key, state, o->expected, depth + 1, op) == -1)
 			return -1;
 	}
 	return 0;
@@ -128,7 +130,7 @@ next_reg(struct search *s, uint32_t op)
 		return emit(s, NULL, 0, false, op);
 	if (s->classes_cnt == 0)
 		return 0;
-	return chains(s, key, s->m.cells[key].val, o->a, 0, op);
+	return chains(s, key, s->m.cells[key].val, o->expected, 0, op);
 }
 
 /* Optional dequeues until the next item is what this one returned. */
@@ -146,8 +148,8 @@ next_dequeue(struct search *s, uint32_t op)
 	    s->classes[c].f != LINZ_DEQUEUE)
 		return 0;
 	for (; cell->head + cnt < cell->tail; cnt++) {
-		if (o->a != OP_NIL && s->m.items[s->m.kind == KIND_STACK ?
-		    cell->tail - 1 - cnt : cell->head + cnt] == o->a)
+		if (o->item != OP_NIL && s->m.items[s->m.kind == KIND_STACK ?
+		    cell->tail - 1 - cnt : cell->head + cnt] == o->item)
 			break;
 		x = pick(s, c, cnt);
 		if (x == NONE)
@@ -158,7 +160,7 @@ next_dequeue(struct search *s, uint32_t op)
 		}
 		s->chain_ops[cnt] = x;
 	}
-	if (o->a != OP_NIL && cell->head + cnt == cell->tail)
+	if (o->item != OP_NIL && cell->head + cnt == cell->tail)
 		return 0;
 	return emit(s, s->chain_ops, cnt, false, op);
 }
@@ -191,7 +193,7 @@ next_set_read(struct search *s, uint32_t op)
 	const struct linz_op *o = &s->p->ops[op];
 	uint32_t key = o->key - s->p->key0, *want;
 	size_t cnt = 0, n;
-	const uint32_t *list = op_items(s->p->v, o->a, &n);
+	const uint32_t *list = op_items(s->p->v, o->list, &n);
 	int rc = 1;
 
 	if (s->classes_cnt == 0 || s->m.digests[2 * (size_t)op].len > n)
@@ -235,9 +237,9 @@ next_unordered(struct search *s, uint32_t op)
 
 	if (linz_can(&s->m, op))
 		return emit(s, NULL, 0, false, op);
-	if (o->a != OP_NIL)
-		return need(s, key, LINZ_ENQUEUE, o->a, &cnt) == 0 ? 0 :
-		    emit(s, s->chain_ops, cnt, false, op);
+	if (o->item != OP_NIL)
+		return need(s, key, LINZ_ENQUEUE, o->item, &cnt) == 0 ?
+		    0 : emit(s, s->chain_ops, cnt, false, op);
 	c = class_find(s, key, LINZ_DEQUEUE, 0);
 	if (c == s->classes_cnt || s->classes[c].key != key ||
 	    s->classes[c].f != LINZ_DEQUEUE)
@@ -273,8 +275,8 @@ astray(const struct search *s, uint32_t op)
 	if (l->op == NONE || l->resets > 0 || s->done[l->op])
 		return false;
 	if (o->f == LINZ_LOG_APPEND) {
-		list = op_items(s->p->v, s->p->ops[l->op].a, &cnt);
-		return c->d.len >= cnt || list[c->d.len] != o->a;
+		list = op_items(s->p->v, s->p->ops[l->op].list, &cnt);
+		return c->d.len >= cnt || list[c->d.len] != o->item;
 	}
 	if (o->f != LINZ_APPEND || l->prefix == NULL)
 		return false;
@@ -353,8 +355,8 @@ has_twin(const struct search *s, size_t i)
 	while (i-- > least) {
 		const struct linz_op *e = &s->p->ops[s->byret[s->cand[i]]];
 
-		if (e->f == o->f && e->a == o->a && e->b == o->b &&
-		    e->key == o->key)
+		if (e->f == o->f && e->operand1 == o->operand1 &&
+		    e->operand2 == o->operand2 && e->key == o->key)
 			return true;
 	}
 	return false;
@@ -427,7 +429,8 @@ search_push_frame(struct search *s)
 	f->alts = f->at = s->arena_cnt;
 	cnt = candidates(s);
 	for (size_t i = 0; i < cnt && s->stop == LINZ_DECIDED; i++)
-		if (!has_twin(s, i) && next_completed(s, s->byret[s->cand[i]]) == -1)
+		if (!has_twin(s, i) &&
+		    next_completed(s, s->byret[s->cand[i]]) == -1)
 			return -1;
 	for (uint32_t c = 0; c < s->classes_cnt; c++) {
 		uint32_t op;

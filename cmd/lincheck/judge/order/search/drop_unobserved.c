@@ -56,25 +56,25 @@ look(const struct linz_prob *p, const struct linz_op *o, struct seen *s)
 	switch (o->f) {
 	case LINZ_READ:
 	case LINZ_CAS:
-		return see(s, o->key, o->a);
+		return see(s, o->key, o->expected);
 	case LINZ_DEQUEUE:
 		if (o->optional)
 			return 0;
-		return see(s, o->key, ANY) == -1 ? -1 : see(s, o->key, o->a);
+		return see(s, o->key, ANY) == -1 ? -1 : see(s, o->key, o->item);
 	case LINZ_COUNT_READ:
 		return see(s, o->key, ANY);
 	case LINZ_LOG_APPEND:
-		return o->b > 0 ? see(s, o->key, ANY) : 0;
+		return o->offset_plus_one > 0 ? see(s, o->key, ANY) : 0;
 	case LINZ_SET_READ:
 	case LINZ_LOG_READ:
-		items = op_items(p->v, o->a, &cnt);
+		items = op_items(p->v, o->list, &cnt);
 		for (size_t i = 0; i < cnt; i++)
 			if (see(s, o->key, items[i]) == -1)
 				return -1;
-		return o->f == LINZ_LOG_READ && o->b == 0 ? 0 :
-		    see(s, o->key, ANY);
+		return o->f == LINZ_LOG_READ && o->start_offset == 0 ?
+		    0 : see(s, o->key, ANY);
 	case LINZ_TXN:
-		for (uint32_t i = 0; i < o->b; i++) {
+		for (uint32_t i = 0; i < o->parts_cnt; i++) {
 			part = linz_part(p, o, i);
 			if (!part->write &&
 			    see(s, part->key, part->value) == -1)
@@ -95,15 +95,15 @@ noticed(const struct linz_prob *p, const struct seen *s,
 
 	switch (o->f) {
 	case LINZ_CAS:
-		return was_seen(s, o->key, o->b);
+		return was_seen(s, o->key, o->new_value);
 	case LINZ_DEQUEUE:
 	case LINZ_REMOVE:
 	case LINZ_COUNT:
 		return was_seen(s, o->key, ANY);
 	case LINZ_LOG_APPEND:
-		return was_seen(s, o->key, ANY) || was_seen(s, o->key, o->a);
+		return was_seen(s, o->key, ANY) || was_seen(s, o->key, o->item);
 	case LINZ_TXN:
-		for (uint32_t i = 0; i < o->b; i++) {
+		for (uint32_t i = 0; i < o->parts_cnt; i++) {
 			part = linz_part(p, o, i);
 			if (part->write &&
 			    was_seen(s, part->key, part->value))
@@ -111,7 +111,7 @@ noticed(const struct linz_prob *p, const struct seen *s,
 		}
 		return false;
 	default:
-		return was_seen(s, o->key, o->a);
+		return was_seen(s, o->key, o->operand1);
 	}
 }
 

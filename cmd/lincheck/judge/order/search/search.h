@@ -17,7 +17,8 @@ int	linz_search(const struct linz_prob *p, enum linz_level level,
 /* The same, by a fast method if one fits. */
 int	linz_decide(const struct linz_prob *p, enum linz_level level,
 	    struct linz_limit *limit, struct linz_out *o);
-void	linz_out_release(struct linz_out *o);	/* keeps what is wanted, placed */
+/* keeps what is wanted, placed */
+void	linz_out_release(struct linz_out *o);
 
 /* --- drop_unobserved.c ----------------------------------------------- */
 

@@ -34,15 +34,15 @@ class_of_op(const struct search *s, uint32_t op)
 {
 	const struct linz_op *o = &s->p->ops[op];
 	struct search_class c = { .key = o->key - s->p->key0, .f = o->f,
-	    .post = o->a, .at = op };
+	    .post = o->operand1, .at = op };
 
 	switch (o->f) {
 	case LINZ_WRITE:
 	case LINZ_CAS:
 		if (s->m.kind == KIND_REG)
 			c.f = 0;
-		c.post = o->f == LINZ_CAS ? o->b : o->a;
-		c.pre = o->f == LINZ_CAS ? o->a : NONE;
+		c.post = o->f == LINZ_CAS ? o->new_value : o->value;
+		c.pre = o->f == LINZ_CAS ? o->expected : NONE;
 		break;
 	case LINZ_DEQUEUE:
 		c.post = 0;
@@ -51,7 +51,7 @@ class_of_op(const struct search *s, uint32_t op)
 		c.post = op;		/* each is its own class */
 		break;
 	case LINZ_COUNT:
-		c.pre = o->b;
+		c.pre = o->number_high;
 		break;
 	default:
 		break;
@@ -188,7 +188,7 @@ prefixes(struct search *s, struct search_longest *l)
 {
 	struct digest d = { { 0, 0 }, 0 }, one;
 	size_t len;
-	const char *p = op_text(s->p->v, s->p->ops[l->op].a, &len);
+	const char *p = op_text(s->p->v, s->p->ops[l->op].value, &len);
 
 	if (len > PREFIX_MAX)
 		return 0;
@@ -223,7 +223,7 @@ init_longest(struct search *s)
 		if (search_is_reset(o))
 			l->resets++;
 		if ((o->f != LINZ_READ && o->f != LINZ_LOG_READ) ||
-		    (o->f == LINZ_LOG_READ && o->b > 0))
+		    (o->f == LINZ_LOG_READ && o->start_offset > 0))
 			continue;
 		if (l->op == NONE || s->m.digests[2 * (size_t)i].len >
 		    s->m.digests[2 * (size_t)l->op].len)
