@@ -21,7 +21,7 @@ check(int rc, struct finding *f)
 {
 	if (rc == -1)
 		must(errno == EBADMSG && f->reason != NULL &&
-		    f->bad_op < f->h->cnt);
+		    f->bad_op < f->history->cnt);
 	else if (f->verdict == FINDING_NO)
 		must(f->anomaly != NULL && f->shown_cnt > 0);
 	else
@@ -42,7 +42,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size == 0)
 		return 0;
 	fd = memfd_create("history", MFD_CLOEXEC);
-	must(fd != -1 && pwrite(fd, data + 1, size - 1, 0) == (ssize_t)size - 1);
+	must(fd != -1 &&
+	    pwrite(fd, data + 1, size - 1, 0) == (ssize_t)size - 1);
 	rc = hist_read(fd, &(struct hist_conf){ 0 }, &h, &note);
 	close(fd);
 	if (rc == -1)
@@ -50,11 +51,11 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	conf.level = (enum txn_level)(data[0] % TXN_LEVELS);
 	conf.nil_any = (data[0] & 64) != 0;
 	conf.init_unknown = (data[0] & 128) != 0;
-	must(!txn_fits(&h) || !rules_only_balances(&h));
+	must(!txn_looks_like_list_append(&h) || !rules_looks_like_bank(&h));
 	check(txn_judge(&h, &conf, &levels, &f), &f);
-	check(rules_ids(&h, &f), &f);
-	check(rules_bank(&h, &(struct rules_bank){ 0 }, &f), &f);
-	check(rules_eventual(&h, &(struct linz_conf){ 0 }, &f), &f);
+	check(rules_check_unique_ids(&h, &f), &f);
+	check(rules_check_bank(&h, &(struct rules_bank){ 0 }, &f), &f);
+	check(rules_check_eventual(&h, &(struct linz_conf){ 0 }, &f), &f);
 	op_history_release(&h);
 	return 0;
 }

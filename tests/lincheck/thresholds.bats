@@ -61,7 +61,7 @@ open_writes() {
 	judged 1
 }
 
-# search/candidates.c: TWINS_MAX; explain/classify.c: WINDOW_MAX
+# search/candidates.c: EQUAL_LOOKBACK_MAX; explain/classify.c: WINDOW_MAX
 # bats test_tags=quick
 @test "thresholds: many operations that are alike and concurrent are all counted" {
 	for total in 66:0 65:1 67:1; do

@@ -58,7 +58,7 @@ struct nop {
 	enum op_class class;
 	bool optional;			/* in a window: need not be placed */
 	bool within;			/* but if it is, then before ret */
-	int drain;			/* the same for all parts of one, or 0 */
+	int drain;		/* the same for all parts of one, or 0 */
 };
 
 struct nstate {
@@ -69,7 +69,8 @@ struct nstate {
 	unsigned int known[KEYS];	/* S_AGAIN: items that may come again */
 };
 
-static int choice;	/* which item an open dequeue takes where it may choose */
+/* which item an open dequeue takes where it may choose */
+static int choice;
 
 enum shape { S_REG, S_TEXT, S_LOCK, S_MUTEX, S_FIFO, S_SET, S_LOG, S_MULTI,
 	S_STACK, S_BAG, S_AGAIN, S_COUNTER };
@@ -617,7 +618,8 @@ convert(const struct nop *ops, int cnt, struct op_history *h)
 			o->arg = list(v, items, 2);
 		}
 		if (n->fn == CAS || n->fn == ACQUIRE || n->fn == RELEASE)
-			o->result = OP_NIL;	/* else it says if it was done */
+			/* else it says if it was done */
+			o->result = OP_NIL;
 		if (n->fn == TXN)
 			o->arg = o->result = txn(v, n);
 		if (kind->shape == S_SET || kind->shape == S_LOG) {
@@ -962,24 +964,24 @@ agree(int *yes)
 	struct linz_result r = { 0 };
 	struct linz_conf conf = { .model = kind->model };
 	struct linz_limit limit = { MONO_NEVER, 64U << 20, 20000, 0, NULL };
-	struct linz_out fast = { .want_order = true }, slow = fast;
+	struct linz_outcome fast = { .want_order = true }, slow = fast;
 	struct linz_bound b;
-	struct linz_prob p;
+	struct linz_problem p;
 	int cnt = generate(ops, OPS_MAX), rc;
 
 	sort_ops(ops, cnt);
 	convert(ops, cnt, &h);
-	if (linz_bind(&h, &conf, &b, &r) == -1)
-		tap_bail("linz_bind");
-	p = (struct linz_prob){ .ops = b.ops, .cnt = b.cnt,
-	    .keys = (uint32_t)b.keys.cnt, .model = b.model, .v = h.values };
-	rc = linz_zone(&p, &fast);
+	if (linz_bind_history(&h, &conf, &b, &r) == -1)
+		tap_bail("linz_bind_history");
+	p = (struct linz_problem){ .ops = b.ops, .cnt = b.cnt, .keys =
+	    (uint32_t)b.keys.cnt, .model = b.model, .values = h.values };
+	rc = linz_check_register_zones(&p, &fast);
 	if (rc == 0)
-		rc = linz_fifo(&p, &fast);
+		rc = linz_check_fifo(&p, &fast);
 	if (rc == 0)
-		rc = linz_slot(&p, &fast);
-	if (rc == -1 || linz_search(&p, LINZ_LINEARIZABLE, &limit, &slow) ==
-	    -1)
+		rc = linz_check_log_or_set(&p, &fast);
+	if (rc == -1 ||
+	    linz_search_order(&p, LINZ_LINEARIZABLE, &limit, &slow) == -1)
 		tap_bail("judge");
 	if (rc == 0 || slow.verdict == LINZ_UNKNOWN)
 		rc = -1;
@@ -988,7 +990,7 @@ agree(int *yes)
 	*yes += rc == 1 && fast.verdict == LINZ_YES;
 	r.order = calloc(OPS_MAX + 1, sizeof(*r.order));
 	for (size_t i = 0; i < fast.order_cnt && r.order != NULL; i++)
-		r.order[r.order_cnt++].op = b.ops[fast.order[i]].src;
+		r.order[r.order_cnt++].op = b.ops[fast.order[i]].history_op;
 	if (rc == 1 && fast.verdict == LINZ_YES && p.cnt > 0 &&
 	    !order_good(ops, cnt, LINZ_LINEARIZABLE, &r))
 		rc = 0;
@@ -997,8 +999,8 @@ agree(int *yes)
 		show(ops, cnt);
 	}
 	fast.want_order = slow.want_order = false;
-	linz_out_release(&fast);
-	linz_out_release(&slow);
+	linz_outcome_release(&fast);
+	linz_outcome_release(&slow);
 	linz_bound_release(&b);
 	linz_release(&r);
 	op_history_release(&h);
@@ -1191,7 +1193,8 @@ windows(long count, uint64_t seed, const char *only)
 		ok(n == count, "%s: what is left of %d longer histories has "
 		    "no order by itself", kind->name, no);
 	}
-	if (only == NULL && count > 500)	/* among fewer there may be none */
+	/* among fewer there may be none */
+	if (only == NULL && count > 500)
 		ok(cropped > 0, "%d of these begin with any value", cropped);
 }
 

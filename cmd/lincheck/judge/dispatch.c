@@ -1,4 +1,4 @@
-/* dispatch: see dispatch.h. */
+/* dispatch: choose the judge for a history, and withdraw doubtful verdicts. */
 
 #include "dispatch.h"
 
@@ -8,25 +8,33 @@
 #include "fill_verdict.h"
 #include "cmd/lincheck/common/need.h"
 
+/* Names and values in advice are cut off after this many bytes. */
+#define FUNCTION_NAME_MAX	40
+#define VALUE_MAX		60
+
 /* One attempt to answer a question. */
 struct trial {
 	const struct question *question;
-	struct op_history *h;
+	struct op_history *history;
 	const struct hist_note *note;
 	struct verdict *verdict;
-	bool by_time;			/* The order of the file has failed. */
+	/*
+	 * This is the second attempt, with the events ordered by their times.
+	 */
+	bool by_time;
 };
 
 void
-question_list_skipped(const struct op_history *h, const struct hist_note *note,
-    struct buf *out)
+question_list_skipped(const struct op_history *history,
+    const struct hist_note *note, struct buf *out)
 {
 	for (size_t i = 0; i < note->unknown_cnt; i++) {
 		size_t len;
-		const char *name = op_text(h->values, note->unknown_f[i], &len);
+		const char *name =
+		    op_text(history->values, note->unknown_f[i], &len);
 
 		need(buf_put_str(out, i > 0 ? ", " : ""));
-		need(op_print_text(name, len, true, 40, out));
+		need(op_print_text(name, len, true, FUNCTION_NAME_MAX, out));
 	}
 }
 
@@ -35,7 +43,7 @@ question_list_skipped(const struct op_history *h, const struct hist_note *note,
  * Returns why the verdict does not count, or LINZ_DECIDED.
  */
 static enum linz_reason
-doubt_history(const struct trial *trial)
+find_doubt_about_history(const struct trial *trial)
 {
 	const struct hist_note *note = trial->note;
 	bool violated = trial->verdict->answer == VERDICT_NO;
@@ -59,7 +67,7 @@ applies_to_all_levels(enum linz_reason reason)
 	    reason == LINZ_NO_REGISTER || reason == LINZ_TWO_ORDERS;
 }
 
-/* -c all: the weaker levels, once the strongest does not hold. */
+/* For -c all, judge the weaker levels unless linearizability holds. */
 static int
 judge_weaker_levels(const struct trial *trial, enum linz_reason reason)
 {
@@ -78,9 +86,9 @@ judge_weaker_levels(const struct trial *trial, enum linz_reason reason)
 		struct linz_result weaker;
 
 		conf.level = i;
-		if (linz_judge(trial->h, &conf, &weaker) == -1)
+		if (linz_judge(trial->history, &conf, &weaker) == -1)
 			return -1;
-		level->answer = adopt_search_answer(weaker.verdict);
+		level->answer = convert_search_answer(weaker.verdict);
 		level->is_undefined = weaker.reason == LINZ_NO_MEANING;
 		verdict->states += weaker.states;
 		linz_release(&weaker);
@@ -104,68 +112,72 @@ find_strongest_level(struct verdict_levels *levels)
 }
 
 static void
-advise_eventual(struct verdict *verdict)
+add_convergence_advice(struct verdict *verdict)
 {
 	static const char *const words[] = {
 		[VERDICT_YES] = "converged: -c eventual holds",
 		[VERDICT_NO] = "did not converge: -c eventual shows why",
 		[VERDICT_UNKNOWN] = "may or may not have converged: ",
 	};
-	const struct finding *eventual = &verdict->judges->finding;
+	const struct finding *eventual = &verdict->results->finding;
 
-	verdict->converged = adopt_finding_answer(eventual->verdict);
+	verdict->converged = convert_finding_answer(eventual->verdict);
 	need(buf_printf(&verdict->advice, "the %s %s%s\n", eventual->model,
 	    words[verdict->converged],
 	    verdict->converged == VERDICT_UNKNOWN ? eventual->reason : ""));
 }
 
-/* What else is true of a history without an order. */
+/* Add hints about convergence, lost items and other initial values. */
 static void
-advise(const struct trial *trial)
+add_advice(const struct trial *trial)
 {
 	struct verdict *verdict = trial->verdict;
 	const struct linz_conf *conf = &trial->question->linz;
-	const struct linz_result *search = &verdict->judges->search;
+	const struct linz_result *search = &verdict->results->search;
 	struct buf *out = &verdict->advice;
 	uint32_t init;
 	int found;
 
 	if (search->model == LINZ_SET || search->model == LINZ_COUNTER)
-		advise_eventual(verdict);
-	else if (verdict->judges->finding.items.lost > 0 &&
+		add_convergence_advice(verdict);
+	else if (verdict->results->finding.items.lost > 0 &&
 	    search->anomaly != LINZ_LOST_ITEM)
 		need(buf_put_str(out, "the queue lost items: -c eventual "
 		    "shows the first\n"));
 	if (verdict->answer != VERDICT_NO)
 		return;
 	if (search->model == LINZ_MULTI_REGISTER)
-		need(buf_put_str(out, ADOPT_ONLY_LISTS "\n"));
-	found = linz_other_start(trial->h, conf, search, &init);
+		need(buf_put_str(out, ONLY_LISTS_HAVE_ISOLATION "\n"));
+	found = linz_find_initial_value(trial->history, conf, search, &init);
 	need(found);
 	if (found == 0)
 		return;
 	need(buf_printf(out, "the history is %s if the initial value was ",
 	    linz_level_name(conf->level)));
-	need(op_print(trial->h->values, init, 60, out));
+	need(op_print(trial->history->values, init, VALUE_MAX, out));
 	need(buf_put_str(out, ": see --init\n"));
 }
 
-/* Do writes insert and reads list, as in Jepsen's comments workload? */
+/*
+ * Return true if single values are written but lists are read, as in Jepsen's
+ * comments workload.
+ */
 static bool
-writes_insert(const struct op_history *h)
+writes_look_like_inserts(const struct op_history *history)
 {
 	bool written = false, listed = false;
 
-	for (size_t i = 0; i < h->cnt; i++) {
-		const struct op *o = &h->ops[i];
-		enum op_fn fn = op_fn(h->values, o->f);
+	for (size_t i = 0; i < history->cnt; i++) {
+		const struct op *op = &history->ops[i];
+		enum op_fn fn = op_fn(history->values, op->f);
 
-		if (fn == OP_WRITE && op_kind(h->values, o->arg) < OP_LIST) {
+		if (fn == OP_WRITE &&
+		    op_kind(history->values, op->arg) < OP_LIST) {
 			written = true;
 		} else if (fn != OP_READ) {
 			return false;
-		} else if (o->class == OP_OK) {
-			if (op_kind(h->values, o->result) < OP_LIST)
+		} else if (op->class == OP_OK) {
+			if (op_kind(history->values, op->result) < OP_LIST)
 				return false;
 			listed = true;
 		}
@@ -180,7 +192,7 @@ count_items(const struct trial *trial)
 	struct verdict *verdict = trial->verdict;
 	struct linz_conf conf = trial->question->linz;
 
-	conf.model = verdict->judges->search.model;
+	conf.model = verdict->results->search.model;
 	if (!conf.want_window)
 		return;
 	if (!rules_counts_items(conf.model) && conf.model != LINZ_COUNTER)
@@ -189,21 +201,22 @@ count_items(const struct trial *trial)
 	if (verdict->answer == VERDICT_YES && !trial->question->wants_items &&
 	    conf.model != LINZ_AT_LEAST_ONCE)
 		return;
-	need(rules_eventual(trial->h, &conf, &verdict->judges->finding));
-	adopt_items(verdict);
+	need(rules_check_eventual(trial->history, &conf,
+	    &verdict->results->finding));
+	fill_verdict_item_counts(verdict);
 }
 
 /* Return why the answer of the search does not count, or LINZ_DECIDED. */
 static enum linz_reason
-doubt_search(const struct trial *trial)
+find_doubt_about_search(const struct trial *trial)
 {
 	const struct question *question = trial->question;
-	enum linz_reason doubt = doubt_history(trial);
+	enum linz_reason doubt = find_doubt_about_history(trial);
 
 	if (trial->verdict->answer != VERDICT_NO)
 		return doubt;
 	if (question->model == MODEL_AUTO && !question->has_init &&
-	    writes_insert(trial->h))
+	    writes_look_like_inserts(trial->history))
 		return LINZ_NO_REGISTER;
 	if (doubt == LINZ_DECIDED && question->ask == ASK_ISOLATION &&
 	    question->isolation != TXN_STRICT)
@@ -216,18 +229,18 @@ judge_order(const struct trial *trial)
 {
 	const struct linz_conf *conf = &trial->question->linz;
 	struct verdict *verdict = trial->verdict;
-	struct linz_result *search = &verdict->judges->search;
+	struct linz_result *search = &verdict->results->search;
 	enum linz_reason reason;
 
 	verdict->level = linz_level_name(conf->level);
-	if (linz_judge(trial->h, conf, search) == -1)
+	if (linz_judge(trial->history, conf, search) == -1)
 		return -1;
-	adopt_search(verdict, conf->level);
-	reason = doubt_search(trial);
+	fill_verdict_from_search(verdict, conf->level);
+	reason = find_doubt_about_search(trial);
 	if (reason == LINZ_DECIDED || search->reason == LINZ_EMPTY)
 		reason = search->reason;
 	else
-		verdict_withdraw(verdict, adopt_reason(reason));
+		verdict_withdraw(verdict, describe_unknown_reason(reason));
 	if (verdict->levels.asked && judge_weaker_levels(trial, reason) == -1)
 		return -1;
 	find_strongest_level(&verdict->levels);
@@ -235,30 +248,31 @@ judge_order(const struct trial *trial)
 		return 0;
 	count_items(trial);
 	if (conf->want_window && verdict->answer != VERDICT_YES)
-		advise(trial);
+		add_advice(trial);
 	return 0;
 }
 
 /* --- the judges that answer with a finding ------------------------------- */
 
 static void
-take_finding(const struct trial *trial)
+accept_finding(const struct trial *trial)
 {
 	enum linz_reason doubt;
 
-	adopt_finding(trial->verdict);
-	doubt = doubt_history(trial);
+	fill_verdict_from_finding(trial->verdict);
+	doubt = find_doubt_about_history(trial);
 	if (doubt != LINZ_DECIDED)
-		verdict_withdraw(trial->verdict, adopt_reason(doubt));
+		verdict_withdraw(trial->verdict,
+		    describe_unknown_reason(doubt));
 }
 
 static int
 judge_eventual(const struct trial *trial)
 {
-	if (rules_eventual(trial->h, &trial->question->linz,
-	    &trial->verdict->judges->finding) == -1)
+	if (rules_check_eventual(trial->history, &trial->question->linz,
+	    &trial->verdict->results->finding) == -1)
 		return -1;
-	take_finding(trial);
+	accept_finding(trial);
 	return 0;
 }
 
@@ -279,10 +293,11 @@ judge_lists(const struct trial *trial)
 	struct txn_levels all = { 0 };
 
 	verdict->level = txn_level_name(conf.level);
-	if (txn_judge(trial->h, &conf, &all, &verdict->judges->finding) == -1)
+	if (txn_judge(trial->history, &conf, &all,
+	    &verdict->results->finding) == -1)
 		return -1;
-	adopt_isolation(verdict, &all);
-	take_finding(trial);
+	fill_verdict_levels(verdict, &all);
+	accept_finding(trial);
 	if (!is_defined)
 		verdict_withdraw(verdict, "the level is not defined for "
 		    "transactions");
@@ -290,21 +305,22 @@ judge_lists(const struct trial *trial)
 }
 
 static int
-judge_rule(const struct trial *trial, enum question_model model)
+judge_ids_or_bank(const struct trial *trial, enum question_model model)
 {
 	struct verdict *verdict = trial->verdict;
-	struct finding *finding = &verdict->judges->finding;
+	struct finding *finding = &verdict->results->finding;
 	int rc;
 
 	verdict->level = "valid";
 	verdict->word_for_no = "invalid";
 	if (model == MODEL_IDS)
-		rc = rules_ids(trial->h, finding);
+		rc = rules_check_unique_ids(trial->history, finding);
 	else
-		rc = rules_bank(trial->h, &trial->question->bank, finding);
+		rc = rules_check_bank(trial->history, &trial->question->bank,
+		    finding);
 	if (rc == -1)
 		return -1;
-	take_finding(trial);
+	accept_finding(trial);
 	if (trial->question->level != NULL)
 		verdict_withdraw(verdict, "the model has no levels: leave "
 		    "out -c");
@@ -314,21 +330,22 @@ judge_rule(const struct trial *trial, enum question_model model)
 /* --- choosing the judge -------------------------------------------------- */
 
 static enum question_model
-choose_model(const struct question *question, const struct op_history *h)
+choose_model(const struct question *question, const struct op_history *history)
 {
 	if (question->model != MODEL_AUTO)
 		return question->model;
-	for (size_t i = 0; i < h->cnt; i++) {
-		enum op_fn fn = op_fn(h->values, h->ops[i].f);
+	for (size_t i = 0; i < history->cnt; i++) {
+		enum op_fn fn = op_fn(history->values, history->ops[i].f);
 
 		if (fn == OP_GENERATE || fn == OP_TRANSFER)
 			return fn == OP_GENERATE ? MODEL_IDS : MODEL_BANK;
 		if (fn != OP_READ)
-			return txn_fits(h) ? MODEL_LISTS : MODEL_OBJECT;
+			return txn_looks_like_list_append(history) ?
+			    MODEL_LISTS : MODEL_OBJECT;
 	}
 	if (question->has_init || question->linz.init_unknown)
 		return MODEL_OBJECT;
-	return rules_only_balances(h) ? MODEL_BANK : MODEL_OBJECT;
+	return rules_looks_like_bank(history) ? MODEL_BANK : MODEL_OBJECT;
 }
 
 static int
@@ -337,31 +354,33 @@ call_judge(const struct trial *trial, enum question_model model)
 	if (model == MODEL_LISTS)
 		return judge_lists(trial);
 	if (model != MODEL_OBJECT)
-		return judge_rule(trial, model);
+		return judge_ids_or_bank(trial, model);
 	if (trial->question->ask == ASK_EVENTUAL)
 		return judge_eventual(trial);
 	return judge_order(trial);
 }
 
 static void
-name_misfit(struct verdict *verdict)
+report_refused_op(struct verdict *verdict)
 {
-	struct judges *judges = verdict->judges;
+	struct judge_results *results = verdict->results;
 
-	if (judges->finding.reason != NULL) {
-		verdict->misfit = judges->finding.bad_op;
-		verdict->reason = judges->finding.reason;
+	if (results->finding.reason != NULL) {
+		verdict->misfit = results->finding.bad_op;
+		verdict->reason = results->finding.reason;
 	} else {
-		need(buf_put_byte(&judges->search.words, '\0'));
-		verdict->misfit = judges->search.bad_op;
-		verdict->reason = (const char *)judges->search.words.data;
+		need(buf_put_byte(&results->search.words, '\0'));
+		verdict->misfit = results->search.bad_op;
+		verdict->reason = (const char *)results->search.words.data;
 	}
 	errno = EBADMSG;
 }
 
-/* -c all answers with the strongest level, unless a stronger one is open. */
+/*
+ * With -c all, name the strongest level that holds, if all above are decided.
+ */
 static void
-choose_words(struct verdict *verdict, const struct question *question)
+choose_verdict_words(struct verdict *verdict, const struct question *question)
 {
 	const struct verdict_levels *levels = &verdict->levels;
 
@@ -375,50 +394,51 @@ choose_words(struct verdict *verdict, const struct question *question)
 }
 
 static int
-hold_trial(const struct trial *trial)
+judge_history_once(const struct trial *trial)
 {
-	const struct op_history *h = trial->h;
-	enum question_model model = choose_model(trial->question, h);
+	const struct op_history *history = trial->history;
+	enum question_model model = choose_model(trial->question, history);
 	struct verdict *verdict = trial->verdict;
 
 	*verdict = (struct verdict){ 0 };
-	verdict->judges = need_memory(calloc(1, sizeof(*verdict->judges)));
+	verdict->results = need_memory(calloc(1, sizeof(*verdict->results)));
 	verdict->levels.asked = trial->question->ask == ASK_ALL;
 	if (call_judge(trial, model) == -1) {
 		if (errno == EBADMSG)
-			name_misfit(verdict);
+			report_refused_op(verdict);
 		return -1;
 	}
-	choose_words(verdict, trial->question);
+	choose_verdict_words(verdict, trial->question);
 	if (verdict->answer == VERDICT_YES && model == MODEL_OBJECT)
-		verdict->no_evidence = rules_missing_evidence(h,
-		    verdict->judges->search.model == LINZ_LOG && h->timed);
+		verdict->no_evidence = rules_find_missing_evidence(history,
+		    verdict->results->search.model == LINZ_LOG &&
+		    history->timed);
 	if (verdict->answer == VERDICT_UNKNOWN && trial->note->unknown > 0) {
 		need(buf_put_str(&verdict->advice, "no model for this history "
 		    "has these functions: "));
-		question_list_skipped(h, trial->note, &verdict->advice);
+		question_list_skipped(history, trial->note, &verdict->advice);
 	}
 	return 0;
 }
 
 /* Where the times contradict the file, a violation must show in both orders. */
 int
-question_answer(const struct question *question, struct op_history *h,
+question_answer(const struct question *question, struct op_history *history,
     const struct hist_note *note, struct verdict *verdict)
 {
-	struct trial trial = { .question = question, .h = h, .note = note,
-	    .verdict = verdict };
-	size_t cnt = h->cnt;		/* A judge may add operations. */
+	struct trial trial = { .question = question, .history = history,
+	    .note = note, .verdict = verdict };
+	size_t cnt = history->cnt;	/* A judge may add operations. */
 
-	if (hold_trial(&trial) == -1)
+	if (judge_history_once(&trial) == -1)
 		return -1;
-	if (verdict->answer != VERDICT_NO || h->by_time == NULL)
+	if (verdict->answer != VERDICT_NO || history->by_time == NULL)
 		return 0;
 	verdict_release(verdict);
-	free(h->ops);
-	h->ops = h->by_time;
-	h->cnt = h->cap = cnt;
-	h->by_time = NULL;
+	free(history->ops);
+	history->ops = history->by_time;
+	history->cnt = history->cap = cnt;
+	history->by_time = NULL;
 	trial.by_time = true;
-	return hold_trial(&trial);
+	return judge_history_once(&trial);
 }

@@ -1,4 +1,4 @@
-/* dispatch: what the user asks of a history, and which judge answers. */
+/* dispatch: pass the user's question about a history to the right judge. */
 #ifndef CMD_LINCHECK_JUDGE_DISPATCH_H
 #define CMD_LINCHECK_JUDGE_DISPATCH_H
 
@@ -8,11 +8,11 @@
 #include "cmd/lincheck/judge/txn/txn.h"
 #include "verdict.h"
 
-/* The models outside order/; OBJECT stands for all those in it. */
+/* MODEL_OBJECT stands for all the models that order/ judges. */
 enum question_model { MODEL_AUTO, MODEL_OBJECT, MODEL_LISTS, MODEL_IDS,
 	MODEL_BANK };
 
-/* What -c named. */
+/* The kind of consistency level that the option -c named. */
 enum question_ask { ASK_DEFAULT, ASK_ALL, ASK_ORDER, ASK_ISOLATION,
 	ASK_EVENTUAL };
 
@@ -21,21 +21,24 @@ struct question {
 	struct rules_bank bank;
 	enum question_model model;
 	enum question_ask ask;
-	enum txn_level isolation;	/* TXN_LEVELS: -c has no such meaning */
-	const char *level;		/* as given; NULL: none, or all */
+	/* This is TXN_LEVELS if -c names no isolation level. */
+	enum txn_level isolation;
+	/* The argument of -c, or NULL if it is absent or "all". */
+	const char *level;
 	bool has_init;
-	bool wants_items;		/* Count them even after a yes. */
+	bool wants_items;		/* Count lost items even after a yes. */
 };
 
 /*
- * Returns 0, or -1 with errno.  After EBADMSG, the verdict has only the misfit
- * and the reason.  It goes to verdict_release() in any case.
+ * Judge the history.  Return 0, or -1 with errno.  After EBADMSG, only misfit
+ * and reason of the verdict are set.  Call verdict_release() in any case.
  */
-int	question_answer(const struct question *question, struct op_history *h,
-	    const struct hist_note *note, struct verdict *verdict);
+int	question_answer(const struct question *question,
+	    struct op_history *history, const struct hist_note *note,
+	    struct verdict *verdict);
 
-/* Append the names of the functions that no judge was asked about. */
-void	question_list_skipped(const struct op_history *h,
+/* Append the names of the unknown functions whose operations were skipped. */
+void	question_list_skipped(const struct op_history *history,
 	    const struct hist_note *note, struct buf *out);
 
 #endif /* CMD_LINCHECK_JUDGE_DISPATCH_H */

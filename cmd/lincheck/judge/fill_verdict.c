@@ -1,4 +1,4 @@
-/* fill_verdict: see fill_verdict.h. */
+/* fill_verdict: translate each judge's own result into a struct verdict. */
 
 #include "fill_verdict.h"
 
@@ -18,7 +18,7 @@ static const char *const reasons[] = {
 	    "registers only",
 	[LINZ_OVERLAP] = "a process has operations that overlap, so it has "
 	    "no order of its own",
-	[LINZ_NAMELESS] = "operations without a process have no order of "
+	[LINZ_NO_PROCESS] = "operations without a process have no order of "
 	    "their own",
 	[LINZ_AMBIGUOUS] = "the history fits two models, and their verdicts "
 	    "differ: name one with -m",
@@ -26,9 +26,9 @@ static const char *const reasons[] = {
 	    "it may change the verdict: remove the line to judge the rest",
 	[LINZ_SKIPPED] = "operations that no model knows were skipped and may "
 	    "change the verdict",
-	[LINZ_STARTS] = "too much may have been there at the start: "
+	[LINZ_UNKNOWN_START] = "too much may have been there at the start: "
 	    "--init-unknown is not for this model and level",
-	[LINZ_WEAKER] = "not strict-serializable; " ADOPT_ONLY_LISTS,
+	[LINZ_WEAKER] = "not strict-serializable; " ONLY_LISTS_HAVE_ISOLATION,
 	[LINZ_NO_REGISTER] = "single values are written and lists are read, "
 	    "which no model does: -m register judges it anyway",
 	[LINZ_TWO_ORDERS] = "the order of the file shows a violation that the "
@@ -37,13 +37,13 @@ static const char *const reasons[] = {
 };
 
 const char *
-adopt_reason(enum linz_reason reason)
+describe_unknown_reason(enum linz_reason reason)
 {
 	return reasons[reason];
 }
 
 enum verdict_answer
-adopt_search_answer(enum linz_verdict answer)
+convert_search_answer(enum linz_verdict answer)
 {
 	if (answer == LINZ_UNKNOWN)
 		return VERDICT_UNKNOWN;
@@ -51,7 +51,7 @@ adopt_search_answer(enum linz_verdict answer)
 }
 
 enum verdict_answer
-adopt_finding_answer(enum finding_verdict answer)
+convert_finding_answer(enum finding_verdict answer)
 {
 	if (answer == FINDING_UNKNOWN)
 		return VERDICT_UNKNOWN;
@@ -59,7 +59,7 @@ adopt_finding_answer(enum finding_verdict answer)
 }
 
 static void
-adopt_window(struct window *window, const struct linz_result *search)
+fill_window(struct window *window, const struct linz_result *search)
 {
 	*window = (struct window){
 		.keyed = search->keyed,
@@ -90,11 +90,11 @@ adopt_window(struct window *window, const struct linz_result *search)
 }
 
 void
-adopt_search(struct verdict *verdict, enum linz_level level)
+fill_verdict_from_search(struct verdict *verdict, enum linz_level level)
 {
-	const struct linz_result *search = &verdict->judges->search;
+	const struct linz_result *search = &verdict->results->search;
 
-	verdict->answer = adopt_search_answer(search->verdict);
+	verdict->answer = convert_search_answer(search->verdict);
 	verdict->model = linz_model_name(search->model);
 	verdict->reason = reasons[search->reason];
 	verdict->anomaly = linz_anomaly_name(search->anomaly);
@@ -104,7 +104,7 @@ adopt_search(struct verdict *verdict, enum linz_level level)
 	verdict->keys = search->keys;
 	verdict->states = search->states;
 	verdict->proof = PROOF_WINDOW;
-	adopt_window(&verdict->window, search);
+	fill_window(&verdict->window, search);
 	verdict->window.needs_one_order = level != LINZ_REGULAR;
 	if (verdict->answer != VERDICT_YES)
 		return;
@@ -117,9 +117,9 @@ adopt_search(struct verdict *verdict, enum linz_level level)
 
 /* Without a final read, "0 lost" would be a claim that nothing supports. */
 void
-adopt_items(struct verdict *verdict)
+fill_verdict_item_counts(struct verdict *verdict)
 {
-	const struct finding *finding = &verdict->judges->finding;
+	const struct finding *finding = &verdict->results->finding;
 	const struct finding_items *items = &finding->items;
 
 	if (items->is_lost == NULL || finding->verdict == FINDING_UNKNOWN)
@@ -129,11 +129,11 @@ adopt_items(struct verdict *verdict)
 }
 
 void
-adopt_finding(struct verdict *verdict)
+fill_verdict_from_finding(struct verdict *verdict)
 {
-	struct finding *finding = &verdict->judges->finding;
+	struct finding *finding = &verdict->results->finding;
 
-	verdict->answer = adopt_finding_answer(finding->verdict);
+	verdict->answer = convert_finding_answer(finding->verdict);
 	verdict->model = finding->model;
 	verdict->reason = finding->reason;
 	verdict->anomaly = finding->anomaly;
@@ -148,7 +148,7 @@ adopt_finding(struct verdict *verdict)
 		.term = finding->term,
 		.by_time = finding->by_time,
 	};
-	adopt_items(verdict);
+	fill_verdict_item_counts(verdict);
 	if (verdict->answer != VERDICT_YES)
 		return;
 	verdict->no_evidence = finding->no_evidence;
@@ -159,13 +159,13 @@ adopt_finding(struct verdict *verdict)
 }
 
 void
-adopt_isolation(struct verdict *verdict, const struct txn_levels *all)
+fill_verdict_levels(struct verdict *verdict, const struct txn_levels *all)
 {
 	struct verdict_levels *levels = &verdict->levels;
 
 	for (enum txn_level i = 0; i < TXN_LEVELS; i++) {
 		levels->list[i].name = txn_level_name(i);
-		levels->list[i].answer = adopt_finding_answer(all->of[i]);
+		levels->list[i].answer = convert_finding_answer(all->of[i]);
 	}
 	levels->cnt = TXN_LEVELS;
 	levels->strongest = all->strongest;

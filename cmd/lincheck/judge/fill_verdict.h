@@ -6,18 +6,20 @@
 #include "judges.h"
 #include "verdict.h"
 
-enum verdict_answer adopt_search_answer(enum linz_verdict answer);
-enum verdict_answer adopt_finding_answer(enum finding_verdict answer);
-const char *adopt_reason(enum linz_reason reason);
+enum verdict_answer convert_search_answer(enum linz_verdict answer);
+enum verdict_answer convert_finding_answer(enum finding_verdict answer);
+const char *describe_unknown_reason(enum linz_reason reason);
 
-void	adopt_search(struct verdict *verdict, enum linz_level level);
-void	adopt_finding(struct verdict *verdict);
-void	adopt_isolation(struct verdict *verdict, const struct txn_levels *all);
+void	fill_verdict_from_search(struct verdict *verdict,
+	    enum linz_level level);
+void	fill_verdict_from_finding(struct verdict *verdict);
+void	fill_verdict_levels(struct verdict *verdict,
+	    const struct txn_levels *all);
 
-/* Take only the finding's counts of items, if anything supports them. */
-void	adopt_items(struct verdict *verdict);
+/* Copy the finding's item counts, unless the history cannot support them. */
+void	fill_verdict_item_counts(struct verdict *verdict);
 
-#define ADOPT_ONLY_LISTS \
+#define ONLY_LISTS_HAVE_ISOLATION \
 	"weaker isolation levels are judged for the model list-append only"
 
 #endif /* CMD_LINCHECK_JUDGE_FILL_VERDICT_H */

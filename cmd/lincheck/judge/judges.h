@@ -1,11 +1,11 @@
-/* judges: the results of the judges in their own types; see verdict.h. */
+/* raw_results: the judges' own results, into which a verdict points. */
 #ifndef CMD_LINCHECK_JUDGE_JUDGES_H
 #define CMD_LINCHECK_JUDGE_JUDGES_H
 
 #include "cmd/lincheck/judge/finding/finding.h"
 #include "cmd/lincheck/judge/order/linz.h"
 
-struct judges {
+struct judge_results {
 	struct linz_result search;
 	struct finding finding;
 };

@@ -1,4 +1,6 @@
-/* verdict: see verdict.h. */
+/*
+ * verdict: read a verdict, and withdraw one that the evidence cannot support.
+ */
 
 #include "verdict.h"
 
@@ -66,7 +68,7 @@ verdict_withdraw(struct verdict *verdict, const char *reason)
 	}
 }
 
-/* Is a missing item all that speaks against the level eventual? */
+/* Return true if missing items are the only violation of the level eventual. */
 static bool
 is_blamed_only_for_loss(const struct verdict *verdict)
 {
@@ -76,7 +78,7 @@ is_blamed_only_for_loss(const struct verdict *verdict)
 	return strcmp(verdict->anomaly, linz_anomaly_name(LINZ_LOST_ITEM)) == 0;
 }
 
-/* Would the violation remain if all missing items turned up? */
+/* Return true if the violation would remain even if missing items turned up. */
 static bool
 is_proof_complete(const struct verdict *verdict)
 {
@@ -96,7 +98,7 @@ choose_doubt(const struct verdict *verdict, const struct verdict_doubts *doubts)
 	if (verdict->answer == VERDICT_NO) {
 		if (!is_blamed_only_for_loss(verdict))
 			return NULL;
-		/* Unless an item is lost, only some replicas lack it. */
+		/* If no item is lost everywhere, a replica may just be late. */
 		if (doubts->unread == NULL && verdict->items->lost == 0)
 			return doubts->apart;
 		return doubts->unread;
@@ -115,7 +117,9 @@ verdict_demand_evidence(struct verdict *verdict,
 	verdict->no_evidence = choose_doubt(verdict, doubts);
 	if (verdict->no_evidence != NULL)
 		verdict_withdraw(verdict, verdict->no_evidence);
-	/* Another violation stands, but the count of lost items does not. */
+	/*
+	 * Even if the violation remains, the count of lost items is unreliable.
+	 */
 	if (doubts->unread != NULL || doubts->was_interrupted)
 		verdict->items = NULL;
 	if (doubts->was_interrupted)
@@ -129,7 +133,7 @@ verdict_release(struct verdict *verdict)
 		free(verdict->window.steps);
 	free(verdict->order);
 	buf_release(&verdict->advice);
-	linz_release(&verdict->judges->search);
-	finding_release(&verdict->judges->finding);
-	free(verdict->judges);
+	linz_release(&verdict->results->search);
+	finding_release(&verdict->results->finding);
+	free(verdict->results);
 }

@@ -18,7 +18,7 @@ enum verdict_answer { VERDICT_UNKNOWN, VERDICT_YES, VERDICT_NO };
 struct verdict_level {
 	const char *name;
 	enum verdict_answer answer;
-	bool is_undefined;		/* It has no meaning for the model. */
+	bool is_undefined;	/* The model does not have this level. */
 };
 
 /* The answers at all levels, for -c all and for transactions. */
@@ -26,44 +26,50 @@ struct verdict_levels {
 	struct verdict_level list[VERDICT_LEVELS_MAX];
 	size_t cnt;
 	bool asked;			/* The question was -c all. */
-	const char *strongest;		/* The strongest that holds, or NULL. */
-	bool open;			/* A stronger one was not decided. */
+	const char *strongest;	/* The strongest level that holds, or NULL. */
+	bool open;			/* A stronger level was not decided. */
 };
 
 struct window_step {
 	uint32_t op;			/* An index into the history. */
-	bool optional;			/* It may be left out, or be later. */
+	bool optional;	/* The operation may take effect late, or never. */
 };
 
-/* What a search for an order has found. */
+/* The details of a search for an order: how far it came, or why it failed. */
 struct window {
 	bool keyed;
-	uint32_t key;			/* It failed, or was not decided. */
+	uint32_t key;		/* The key that failed or is undecided. */
 
 	/* These say how far a search without an answer has come. */
 	uint64_t placed, to_place;
 	bool hit_limit;
-	const char *other_model;	/* It disagrees, unless it is NULL. */
+	/* A second model that fits but gives another verdict, or NULL. */
+	const char *other_model;
 
 	/* After a no, these operations cannot be ordered. */
 	struct window_step *steps;
 	size_t cnt;
-	uint32_t culprit;		/* There is no order after its end. */
+	/* No order exists once this operation has returned. */
+	uint32_t culprit;
 	bool is_least;			/* No step can be left out. */
 	bool of_lock;
 	bool cropped;			/* The earlier state does not matter. */
-	uint32_t start;			/* The state that got the farthest. */
-	bool needs_one_order;		/* The level regular does not. */
+	/* If cropped, this initial value allows the longest partial order. */
+	uint32_t start;
+	/* This is false for the level regular, which judges each read alone. */
+	bool needs_one_order;
 	const uint32_t *longest;	/* The longest partial order. */
 	size_t longest_cnt;
-	const struct buf *why;		/* Why no operation can follow it. */
+	/* Each line says why an operation cannot extend that order. */
+	const struct buf *why;
 };
 
-/* A few named operations.  Those of transactions are joined by edges. */
+/* A proof made of labelled operations.  Transactions are joined by edges. */
 struct cycle {
 	const struct finding_op *shown;
 	size_t shown_cnt;
-	const char *term;		/* Adya's or Elle's name, or "". */
+	/* The anomaly's name in Adya's or Elle's terms, or "". */
+	const char *term;
 	bool by_time;			/* The proof needs real time. */
 };
 
@@ -74,49 +80,60 @@ struct verdict {
 	const char *level, *model;
 	uint64_t ops, keys, states;
 	struct verdict_levels levels;
-	enum verdict_answer converged;	/* of a set or counter without order */
-	const struct finding_items *items;	/* NULL if not counted */
-	struct buf advice;		/* Lines after the explanation. */
+	/* For a set or counter without an order: whether -c eventual holds. */
+	enum verdict_answer converged;
+	/* This is NULL if no items were counted. */
+	const struct finding_items *items;
+	struct buf advice;	/* Hints to print after the explanation. */
 
-	/* Of a yes. */
+	/* These members are set if the answer is yes. */
 	uint32_t *order;		/* Indexes into the history. */
 	size_t order_cnt;
-	const char *no_evidence;	/* Why it proves nothing, or NULL. */
-	uint64_t missing_appends;	/* The last reads lack so many. */
+	/* The reason why the yes proves nothing, or NULL. */
+	const char *no_evidence;
+	/* The number of acknowledged appends that the last reads lack. */
+	uint64_t missing_appends;
 
-	/* Of a no. */
+	/* These members are set if the answer is no. */
 	const char *word_for_no;	/* NULL stands for "not-LEVEL". */
 	const char *anomaly;
-	const struct buf *words;	/* What happened, a sentence a line. */
+	/* The description of the anomaly, with one sentence on each line. */
+	const struct buf *words;
 	struct op_focus focus;
 
-	/* Of no answer, or of an operation that does not fit the model. */
+	/* This says why the answer is unknown, or why misfit was refused. */
 	const char *reason;
-	uint32_t misfit;
+	uint32_t misfit;	/* The operation that does not fit the model. */
 
 	enum verdict_proof proof;
 	union {
 		struct window window;
 		struct cycle cycle;
 	};
-	struct judges *judges;		/* The pointers above lead into it. */
+	/* This owns the memory that the const pointers above refer to. */
+	struct judge_results *results;
 };
 
-struct verdict_word {			/* It lasts until its statement ends. */
+/* A string returned by value.  It lasts until the calling statement ends. */
+struct verdict_word {
 	char text[48];
 };
 
+/* These return lincheck's exit status, and the first word of its output. */
 int	verdict_status(const struct verdict *verdict);
 struct verdict_word verdict_word(const struct verdict *verdict);
 
-/* The operations that prove a no, with the decisive ones first. */
+/* These list the operations that prove a violation, the decisive ones first. */
 size_t	verdict_proof_cnt(const struct verdict *verdict);
 uint32_t verdict_proof_op(const struct verdict *verdict, size_t i);
 
 /* Make the answer unknown.  The reason must last as long as the verdict. */
 void	verdict_withdraw(struct verdict *verdict, const char *reason);
 
-/* What a run knows that its history does not show: a reason, or NULL. */
+/*
+ * Reasons to doubt a verdict that only `lincheck run` knows, and the history
+ * does not show.  Each string is a message, or NULL.
+ */
 struct verdict_doubts {
 	const char *unread;		/* Missing items may still exist. */
 	const char *apart;		/* A replica could not catch up. */

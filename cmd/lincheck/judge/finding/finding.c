@@ -1,4 +1,4 @@
-/* finding: see finding.h. */
+/* finding: collect and format the operations and sentences of a proof. */
 
 #include "finding.h"
 
@@ -10,78 +10,86 @@
 
 #include "lib/base/array.h"
 
-#define VALUE_MAX	40		/* bytes of a value within a sentence */
-#define WHOLE_MAX	100		/* and within an operation */
+/*
+ * A value is cut off after this many bytes in a sentence, or in an operation.
+ */
+#define VALUE_MAX	40
+#define OP_VALUE_MAX	100
 
 static struct finding_text
-take_text(struct finding *f, int rc, struct buf *b)
+convert_buf_to_text(struct finding *finding, int rc, struct buf *buf)
 {
-	struct finding_text t = { "" };
+	struct finding_text text = { "" };
 
-	f->out_of_memory |= rc == -1;
-	if (b->len > 0)
-		(void)snprintf(t.s, sizeof(t.s), "%.*s", (int)b->len, b->data);
-	buf_release(b);
-	return t;
+	finding->out_of_memory |= rc == -1;
+	if (buf->len > 0)
+		(void)snprintf(text.text, sizeof(text.text), "%.*s",
+		    (int)buf->len, buf->data);
+	buf_release(buf);
+	return text;
 }
 
 struct finding_text
-finding_value(struct finding *f, uint32_t id)
+finding_format_value(struct finding *finding, uint32_t id)
 {
-	struct buf b = { 0 };
+	struct buf buf = { 0 };
 
-	return take_text(f, op_print(f->h->values, id, VALUE_MAX, &b), &b);
+	return convert_buf_to_text(finding,
+	    op_print(finding->history->values, id, VALUE_MAX, &buf), &buf);
 }
 
 struct finding_text
-finding_place(struct finding *f, uint32_t op)
+finding_format_lines(struct finding *finding, uint32_t op)
 {
-	struct buf b = { 0 };
+	struct buf buf = { 0 };
 
-	return take_text(f, op_print_place(f->h, op, ", ", &b), &b);
+	return convert_buf_to_text(finding,
+	    op_print_place(finding->history, op, ", ", &buf), &buf);
 }
 
 struct finding_text
-finding_name(const struct finding *f, size_t n)
+finding_op_label(const struct finding *finding, size_t n)
 {
-	size_t first = f->h->has_faults ? 'P' : 'A';
+	size_t first = finding->history->has_faults ? 'P' : 'A';
 	size_t letters_cnt = 'Z' - first + 1;
-	struct finding_text t = { { (char)(first + n % letters_cnt) } };
+	struct finding_text text = { { (char)(first + n % letters_cnt) } };
 
 	if (n >= letters_cnt)
-		(void)snprintf(t.s + 1, sizeof(t.s) - 1, "%zu",
+		(void)snprintf(text.text + 1, sizeof(text.text) - 1, "%zu",
 		    n / letters_cnt);
-	return t;
+	return text;
 }
 
 struct finding_op *
-finding_add(struct finding *f, uint32_t op)
+finding_add_op(struct finding *finding, uint32_t op)
 {
-	size_t n = f->shown_cnt;
-	struct finding_op *o;
+	size_t n = finding->shown_cnt;
+	struct finding_op *shown;
 
-	if (array_room(&f->shown, n, &f->shown_cap, sizeof(*o)) == -1) {
-		f->out_of_memory = true;
+	if (array_room(&finding->shown, n, &finding->shown_cap,
+	    sizeof(*shown)) == -1) {
+		finding->out_of_memory = true;
 		return NULL;
 	}
-	o = &f->shown[f->shown_cnt++];
-	*o = (struct finding_op){ .op = op };
-	(void)strlcpy(o->name, finding_name(f, n).s, sizeof(o->name));
-	return o;
+	shown = &finding->shown[finding->shown_cnt++];
+	*shown = (struct finding_op){ .op = op };
+	(void)strlcpy(shown->name, finding_op_label(finding, n).text,
+	    sizeof(shown->name));
+	return shown;
 }
 
 void
-finding_show(struct finding *f, uint32_t op)
+finding_show_op(struct finding *finding, uint32_t op)
 {
-	struct finding_op *o = finding_add(f, op);
+	struct finding_op *shown = finding_add_op(finding, op);
 
-	if (o != NULL &&
-	    op_describe(f->h, op, &f->focus, WHOLE_MAX, &o->text) == -1)
-		f->out_of_memory = true;
+	if (shown != NULL && op_describe(finding->history, op, &finding->focus,
+	    OP_VALUE_MAX, &shown->text) == -1)
+		finding->out_of_memory = true;
 }
 
 void
-finding_say(struct finding *f, struct buf *to, const char *format, ...)
+finding_printf(struct finding *finding, struct buf *to, const char *format, ...)
 {
 	char line[FINDING_LINE_MAX];
 	va_list ap;
@@ -89,35 +97,35 @@ finding_say(struct finding *f, struct buf *to, const char *format, ...)
 	va_start(ap, format);
 	(void)vsnprintf(line, sizeof(line), format, ap);
 	va_end(ap);
-	f->out_of_memory |= buf_put_str(to, line) == -1;
+	finding->out_of_memory |= buf_put_str(to, line) == -1;
 }
 
 int
-finding_refuse(struct finding *f, uint32_t op, const char *reason)
+finding_refuse_op(struct finding *finding, uint32_t op, const char *reason)
 {
-	f->bad_op = op;
-	f->reason = reason;
+	finding->bad_op = op;
+	finding->reason = reason;
 	errno = EBADMSG;
 	return -1;
 }
 
 int
-finding_status(const struct finding *f)
+finding_check_memory(const struct finding *finding)
 {
-	if (!f->out_of_memory)
+	if (!finding->out_of_memory)
 		return 0;
 	errno = ENOMEM;
 	return -1;
 }
 
 void
-finding_release(struct finding *f)
+finding_release(struct finding *finding)
 {
-	for (size_t i = 0; i < f->shown_cnt; i++)
-		buf_release(&f->shown[i].text);
-	free(f->shown);
-	free(f->order);
-	free(f->items.is_lost);
-	buf_release(&f->words);
-	*f = (struct finding){ .h = f->h };
+	for (size_t i = 0; i < finding->shown_cnt; i++)
+		buf_release(&finding->shown[i].text);
+	free(finding->shown);
+	free(finding->order);
+	free(finding->items.is_lost);
+	buf_release(&finding->words);
+	*finding = (struct finding){ .history = finding->history };
 }

@@ -1,9 +1,9 @@
 /*
- * finding: a verdict with the few operations behind it, ready to be printed.
+ * finding: a verdict with the few operations that prove it, ready for printing.
  * txn/ and rules/ answer in this form.
  *
  * Errors:  when memory runs out, the functions that add to a finding set its
- *          flag and do nothing; finding_status() reports that once, at the end.
+ *          flag and do nothing.  finding_check_memory() reports it at the end.
  */
 #ifndef CMD_LINCHECK_JUDGE_FINDING_FINDING_H
 #define CMD_LINCHECK_JUDGE_FINDING_FINDING_H
@@ -15,84 +15,106 @@
 #include "cmd/lincheck/history/op.h"
 #include "lib/base/buf.h"
 
-#define FINDING_LINE_MAX 400		/* bytes; enough for four values */
+/* A line of this many bytes has room for four values. */
+#define FINDING_LINE_MAX 400
 
 enum finding_verdict { FINDING_UNKNOWN, FINDING_YES, FINDING_NO };
 
 struct finding_op {
-	uint32_t op;			/* index into the history */
-	char name[24];			/* see finding_name() */
-	struct buf text;		/* the part of it that matters */
-	/* In a cycle, why it comes before the next one; else NULL and "". */
-	const char *edge;		/* ww, wr, rw, process, realtime */
+	uint32_t op;			/* An index into the history. */
+	char name[24];		/* The operation's label, such as "A". */
+	/* The part of the operation that the proof needs. */
+	struct buf text;
+	/*
+	 * In a cycle, these say why the operation precedes the next one: edge
+	 * is ww, wr, rw, process or realtime.  Otherwise they are NULL and "".
+	 */
+	const char *edge;
 	char why[FINDING_LINE_MAX];
 };
 
-/* The fate of the items of sets or queues, summed over all keys. */
+/* These count the items of sets or queues, summed over all keys. */
 struct finding_items {
-	/* By operation: its item is lost.  NULL if nothing was counted. */
+	/* For each operation, whether its item is lost; NULL if not counted. */
 	bool *is_lost;
-	bool incomplete;		/* a key has no final read or drain */
+	bool incomplete;		/* A key has no final read or drain. */
 	uint64_t acknowledged;
-	uint64_t lost;			/* in no final read, or not delivered */
-	uint64_t diverged;		/* missing in only some final reads */
-	uint64_t excused;		/* by indeterminate dequeues */
+	/* Items that are in no final read, or were never delivered. */
+	uint64_t lost;
+	uint64_t diverged;	/* Items that only some final reads lack. */
+	/* Missing items that a dequeue of unknown outcome may have taken. */
+	uint64_t excused;
 	uint64_t repeated;
 	uint64_t invented;
 };
 
-struct finding {			/* begins zeroed, except for h */
-	const struct op_history *h;
+/* A new finding is zeroed, except for its history. */
+struct finding {
+	const struct op_history *history;
 	enum finding_verdict verdict;
 	const char *model;
-	uint64_t ops, keys;		/* judged */
-	const char *reason;		/* of no verdict, or of a refusal */
-	uint32_t bad_op;		/* that was refused */
-	uint32_t *order;		/* of a yes, when wanted */
+	/* The numbers of operations and keys that were judged. */
+	uint64_t ops, keys;
+	/* This says why there is no verdict, or why bad_op was refused. */
+	const char *reason;
+	uint32_t bad_op;	/* The operation that does not fit the model. */
+	uint32_t *order;	/* A valid order, if one was asked for. */
 	size_t order_cnt;
 	struct finding_items items;
-	const char *no_evidence;	/* why a yes proves nothing, or NULL */
-	uint64_t missing_appends;	/* that the last reads of a yes lack */
+	/* The reason why a yes proves nothing, or NULL. */
+	const char *no_evidence;
+	/* After a yes, the number of appends that the last reads lack. */
+	uint64_t missing_appends;
 
-	/* Of a no. */
-	const char *anomaly;		/* in plain words */
-	char term[32];			/* in Adya's or Elle's, or "" */
+	/* The following members describe a violation. */
+	const char *anomaly;		/* The anomaly's name in plain words. */
+	char term[32];		/* Its name in Adya's or Elle's terms, or "". */
 	struct finding_op *shown;
 	size_t shown_cnt, shown_cap;
-	struct op_focus focus;		/* finding_show() obeys it. */
-	struct buf words;		/* one sentence a line */
-	bool by_time;			/* the proof needs real time */
+	/* finding_show_op() quotes a long read at this position. */
+	struct op_focus focus;
+	/* The description, with one sentence on each line. */
+	struct buf words;
+	bool by_time;			/* The proof depends on real time. */
 	bool out_of_memory;
 };
 
-struct finding_text {			/* lasts until its statement ends */
-	char s[72];
+/* A string returned by value.  It lasts until the calling statement ends. */
+struct finding_text {
+	char text[72];
 };
 
-/* A value, cut short and safe for terminals; "lines 3, 4" of an operation. */
-struct finding_text finding_value(struct finding *f, uint32_t id);
-struct finding_text finding_place(struct finding *f, uint32_t op);
+/* Format a value, shortened and safe to print on a terminal. */
+struct finding_text finding_format_value(struct finding *finding, uint32_t id);
+
+/* Format an operation's place in the input, such as "lines 3, 4". */
+struct finding_text finding_format_lines(struct finding *finding, uint32_t op);
 
 /*
- * The name of the n-th operation that is shown: A, B, and so on.  Beside
- * faults, which have the first letters, the names begin with P.
+ * Return the label of the nth operation of the proof: A, B, and so on.  If the
+ * history has faults, they take the first letters, and labels begin with P.
  */
-struct finding_text finding_name(const struct finding *f, size_t n);
+struct finding_text finding_op_label(const struct finding *finding, size_t n);
 
-/* Show one more operation: NULL, or its entry, good until the next call. */
-struct finding_op *finding_add(struct finding *f, uint32_t op);
+/*
+ * Add an operation to the proof, without text.  Return its entry, which is
+ * valid until the next call, or NULL if memory runs out.
+ */
+struct finding_op *finding_add_op(struct finding *finding, uint32_t op);
 
-/* The same with the whole operation as its text. */
-void	finding_show(struct finding *f, uint32_t op);
+/* Add an operation to the proof, with its full description as the text. */
+void	finding_show_op(struct finding *finding, uint32_t op);
 
-/* Append to the words, or to the text of an operation. */
-void	finding_say(struct finding *f, struct buf *to, const char *format, ...)
-	    __attribute__((format(printf, 3, 4)));
+/* Append formatted text to one of the finding's buffers. */
+void	finding_printf(struct finding *finding, struct buf *to,
+	    const char *format, ...) __attribute__((format(printf, 3, 4)));
 
-/* The operation does not fit the model: always -1 with EBADMSG. */
-int	finding_refuse(struct finding *f, uint32_t op, const char *reason);
+/* Record that an operation does not fit the model.  Return -1 with EBADMSG. */
+int	finding_refuse_op(struct finding *finding, uint32_t op,
+	    const char *reason);
 
-int	finding_status(const struct finding *f);	/* 0, -1 with ENOMEM */
-void	finding_release(struct finding *f);
+/* Return 0, or -1 with ENOMEM if an earlier call ran out of memory. */
+int	finding_check_memory(const struct finding *finding);
+void	finding_release(struct finding *finding);
 
 #endif /* CMD_LINCHECK_JUDGE_FINDING_FINDING_H */

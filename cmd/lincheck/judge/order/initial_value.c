@@ -1,4 +1,4 @@
-/* initial_value: would another initial value explain a violation? */
+/* initial_value: check whether another initial value explains a violation. */
 
 #include <stdio.h>
 
@@ -7,12 +7,16 @@
 #include "linz.h"
 
 #define VALUES_MAX	8
-#define TRY_NS		INT64_C(2000000000)	/* for all of them */
+/* All trials together may take this long. */
+#define TRY_NS		INT64_C(2000000000)
 
-/* What the first read found beyond the adds that had ended. */
+/*
+ * Set *value to the amount by which the first read exceeds the adds that had
+ * completed before it, if that amount is positive.
+ */
 static int
-counter_start(struct op_values *v, const struct linz_op *ops, size_t cnt,
-    uint32_t *value)
+guess_initial_count(struct op_values *values, const struct linz_op *ops,
+    size_t cnt, uint32_t *value)
 {
 	char text[24];
 	size_t read = 0;
@@ -22,69 +26,73 @@ counter_start(struct op_values *v, const struct linz_op *ops, size_t cnt,
 		read++;
 	if (read == cnt)
 		return 0;
-	n = linz_number(&ops[read]);
+	n = linz_get_number(&ops[read]);
 	for (size_t i = 0; i < read; i++)
 		if (ops[i].ret < ops[read].call)
-			n -= linz_number(&ops[i]);
-	if ((int64_t)n <= 0)		/* a lost add is far more likely */
+			n -= linz_get_number(&ops[i]);
+	/* A lost add is far more likely than a negative initial value. */
+	if ((int64_t)n <= 0)
 		return 0;
-	return op_scalar(v, OP_ATOM, text, (size_t)snprintf(text, sizeof(text),
-	    "%ju", (uintmax_t)n), value);
+	return op_scalar(values, OP_ATOM, text,
+	    (size_t)snprintf(text, sizeof(text), "%ju", (uintmax_t)n), value);
 }
 
-/* Values worth trying, from the early reads of the key that failed. */
+/* Collect initial values to try from the early reads of the failed key. */
 static int
-candidates(struct op_history *h, const struct linz_conf *conf,
-    const struct linz_result *r, uint32_t value[VALUES_MAX])
+list_candidate_values(struct op_history *history, const struct linz_conf *conf,
+    const struct linz_result *result, uint32_t value[VALUES_MAX])
 {
 	struct linz_result misfit = { 0 };
-	struct linz_bound b;
+	struct linz_bound bound;
 	size_t from = 0, to, n = 0;
-	int rc = linz_bind(h, conf, &b, &misfit);
+	int rc = linz_bind_history(history, conf, &bound, &misfit);
 
-	while (r->keyed && from < b.cnt &&
-	    b.keys.ids[b.ops[from].key] != r->key)
+	while (result->keyed && from < bound.cnt &&
+	    bound.keys.ids[bound.ops[from].key] != result->key)
 		from++;
-	for (to = from; to < b.cnt && b.ops[to].key == b.ops[from].key;)
+	for (to = from;
+	    to < bound.cnt && bound.ops[to].key == bound.ops[from].key;)
 		to++;
-	for (size_t i = 0; i < b.parts_cnt && n < VALUES_MAX; i++)
-		if (!b.parts[i].write)
-			value[n++] = b.parts[i].value;
-	if (rc == 0 && b.model == LINZ_COUNTER)
-		rc = counter_start(h->values, b.ops + from, to - from, value);
-	else if (rc == 0 && b.model != LINZ_MULTI_REGISTER)
-		rc = linz_starts(h->values, b.ops + from, to - from,
-		    conf->level, value, VALUES_MAX, &n);
-	linz_bound_release(&b);
+	for (size_t i = 0; i < bound.parts_cnt && n < VALUES_MAX; i++)
+		if (!bound.parts[i].write)
+			value[n++] = bound.parts[i].value;
+	if (rc == 0 && bound.model == LINZ_COUNTER)
+		rc = guess_initial_count(history->values, bound.ops + from,
+		    to - from, value);
+	else if (rc == 0 && bound.model != LINZ_MULTI_REGISTER)
+		rc = linz_list_initial_values(history->values, bound.ops + from,
+		    to - from, conf->level, value, VALUES_MAX, &n);
+	linz_bound_release(&bound);
 	linz_release(&misfit);
 	return rc == -1 ? -1 : 0;
 }
 
 int
-linz_other_start(struct op_history *h, const struct linz_conf *conf,
-    const struct linz_result *r, uint32_t *init)
+linz_find_initial_value(struct op_history *history,
+    const struct linz_conf *conf, const struct linz_result *result,
+    uint32_t *init)
 {
-	struct linz_conf c = *conf;
+	struct linz_conf trial_conf = *conf;
 	uint32_t value[VALUES_MAX] = { OP_NIL };
 	struct linz_result again;
 	int rc;
 
-	/* A cropped window has no order whatever came before it. */
-	if (!linz_takes_init(r->model) || r->cropped || conf->init_unknown ||
-	    conf->init != OP_NIL)
+	/* A cropped window proves the violation for every initial value. */
+	if (!linz_takes_initial_value(result->model) || result->cropped ||
+	    conf->init_unknown || conf->init != OP_NIL)
 		return 0;
-	c.model = r->model;
-	c.want_order = c.want_window = false;
-	c.deadline = mono_after(TRY_NS);
-	rc = candidates(h, &c, r, value);
+	trial_conf.model = result->model;
+	trial_conf.want_order = trial_conf.want_window = false;
+	trial_conf.deadline = mono_after(TRY_NS);
+	rc = list_candidate_values(history, &trial_conf, result, value);
 	for (int i = 0; rc == 0 && i < VALUES_MAX; i++) {
-		if (value[i] == OP_NIL || value[i] == LINZ_NOBODYS)
+		if (value[i] == OP_NIL || value[i] == LINZ_UNREAD_VALUE)
 			continue;
-		*init = c.init = value[i];
-		rc = linz_judge(h, &c, &again) == -1 ? -1 :
-		    again.verdict == LINZ_YES;
+		*init = trial_conf.init = value[i];
+		rc = linz_judge(history, &trial_conf, &again) == -1 ?
+		    -1 : again.verdict == LINZ_YES;
 		linz_release(&again);
-		if (mono_passed(c.deadline))
+		if (mono_passed(trial_conf.deadline))
 			break;
 	}
 	return rc;

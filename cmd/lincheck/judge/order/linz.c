@@ -17,73 +17,85 @@
 #include "cmd/lincheck/judge/order/model/bind.h"
 #include "cmd/lincheck/judge/order/search/search.h"
 
-#define FIRST_STATES	UINT64_C(20000)	/* each key, before any has more */
+/* Each key may examine this many states before any key gets more. */
+#define FIRST_ROUND_STATES	UINT64_C(20000)
+
+/* The shortcut in judge_sequential() may use that budget this many times. */
+#define SHORTCUT_ROUNDS	50
 
 struct judging {
-	struct op_history *h;
+	struct op_history *history;
 	const struct linz_conf *conf;
-	struct linz_result *r;
-	struct linz_bound b;
-	struct linz_prob *probs;	/* by key */
-	struct linz_out *outs;
+	struct linz_result *result;
+	struct linz_bound bound;
+	/* There is one problem for each key, or one for all keys. */
+	struct linz_problem *problems;
+	struct linz_outcome *outcomes;
 	size_t cnt;
 	struct linz_limit limit;
 };
 
-/* The keys as problems of their own, or all as one. */
+/* Make a problem of each key, or with as_one a single problem of all keys. */
 static int
-divide(struct judging *j, bool whole)
+split_into_problems(struct judging *judging, bool as_one)
 {
-	bool lock = j->b.model == LINZ_LOCK || j->b.model == LINZ_MUTEX;
-	struct linz_prob all = { .ops = j->b.ops, .cnt = j->b.cnt,
-	    .keys = (uint32_t)j->b.keys.cnt, .model = j->b.model, .init = lock ?
-	    0 : j->conf->init, .v = j->h->values, .parts = j->b.parts };
+	bool lock = judging->bound.model == LINZ_LOCK ||
+	    judging->bound.model == LINZ_MUTEX;
+	struct linz_problem all =
+	    { .ops = judging->bound.ops, .cnt = judging->bound.cnt, .keys =
+	    (uint32_t)judging->bound.keys.cnt, .model = judging->bound.model,
+	    .init = lock ? LINZ_UNLOCKED : judging->conf->init,
+	    .values = judging->history->values, .parts = judging->bound.parts };
 	size_t from = 0, to;
 
-	free(j->probs);
-	free(j->outs);
-	j->cnt = whole || j->b.model == LINZ_MULTI_REGISTER ? 1 : j->b.keys.cnt;
-	j->probs = calloc(j->cnt + 1, sizeof(*j->probs));
-	j->outs = calloc(j->cnt + 1, sizeof(*j->outs));
-	if (j->probs == NULL || j->outs == NULL)
+	free(judging->problems);
+	free(judging->outcomes);
+	judging->cnt = as_one || judging->bound.model == LINZ_MULTI_REGISTER ?
+	    1 : judging->bound.keys.cnt;
+	judging->problems =
+	    calloc(judging->cnt + 1, sizeof(*judging->problems));
+	judging->outcomes =
+	    calloc(judging->cnt + 1, sizeof(*judging->outcomes));
+	if (judging->problems == NULL || judging->outcomes == NULL)
 		return -1;
-	if (j->cnt == 1) {
-		j->probs[0] = all;
+	if (judging->cnt == 1) {
+		judging->problems[0] = all;
 		return 0;
 	}
-	for (size_t k = 0; k < j->cnt; k++, from = to) {
+	for (size_t k = 0; k < judging->cnt; k++, from = to) {
 		for (to = from; to < all.cnt && all.ops[to].key == k; to++)
 			;
-		j->probs[k] = all;
-		j->probs[k].ops = all.ops + from;
-		j->probs[k].cnt = to - from;
-		j->probs[k].key0 = (uint32_t)k;
-		j->probs[k].keys = 1;
+		judging->problems[k] = all;
+		judging->problems[k].ops = all.ops + from;
+		judging->problems[k].cnt = to - from;
+		judging->problems[k].first_key = (uint32_t)k;
+		judging->problems[k].keys = 1;
 	}
 	return 0;
 }
 
 static void
-undivide(struct judging *j)
+release_outcomes(struct judging *judging)
 {
-	for (size_t i = 0; i < j->cnt && j->outs != NULL; i++) {
-		j->outs[i].want_order = j->outs[i].want_best = false;
-		linz_out_release(&j->outs[i]);
+	for (size_t i = 0; i < judging->cnt && judging->outcomes != NULL; i++) {
+		judging->outcomes[i].want_order =
+		    judging->outcomes[i].want_best = false;
+		linz_outcome_release(&judging->outcomes[i]);
 	}
-	j->cnt = 0;
+	judging->cnt = 0;
 }
 
-/* For the ops of a problem in this order: when each may have happened. */
-struct moment {
+/* A step of one key's order, with a time at which it can have taken effect. */
+struct timed_step {
 	int64_t at;
 	uint32_t key, seq;
 	struct linz_step step;
 };
 
 static int
-by_moment(const void *a, const void *b)
+compare_timed_steps(const void *a, const void *b)
 {
-	const struct moment *x = a, *y = b;
+	const struct timed_step *x = a, *y = b;
 
 	if (x->at != y->at)
 		return x->at < y->at ? -1 : 1;
@@ -93,196 +105,220 @@ by_moment(const void *a, const void *b)
 }
 
 /*
- * One order of all keys: each operation as early as its call and those before
- * it in its key allow, which is never after its return.
+ * Merge the orders of all keys into one.  Each operation takes effect as early
+ * as its call and its key's order allow, which is never after its return.
  */
 static int
-merge(struct judging *j, bool timed)
+merge_key_orders(struct judging *judging, bool timed)
 {
-	struct moment *m;
+	struct timed_step *steps;
 	size_t total = 0, cnt = 0;
 
-	for (size_t k = 0; k < j->cnt; k++)
-		total += j->outs[k].order_cnt;
-	m = calloc(total + 1, sizeof(*m));
-	j->r->order = calloc(total + 1, sizeof(*j->r->order));
-	if (m == NULL || j->r->order == NULL) {
-		free(m);
+	for (size_t k = 0; k < judging->cnt; k++)
+		total += judging->outcomes[k].order_cnt;
+	steps = calloc(total + 1, sizeof(*steps));
+	judging->result->order =
+	    calloc(total + 1, sizeof(*judging->result->order));
+	if (steps == NULL || judging->result->order == NULL) {
+		free(steps);
 		return -1;
 	}
-	for (size_t k = 0; k < j->cnt; k++) {
+	for (size_t k = 0; k < judging->cnt; k++) {
 		int64_t at = INT64_MIN;
 
-		for (size_t i = 0; i < j->outs[k].order_cnt; i++) {
-			const struct linz_op *o =
-			    &j->probs[k].ops[j->outs[k].order[i]];
+		for (size_t i = 0; i < judging->outcomes[k].order_cnt; i++) {
+			const struct linz_op *op =
+			    &judging->problems[k].ops[judging->outcomes[k].order[i]];
 
-			if (timed && o->call > at)
-				at = o->call;
-			m[cnt++] = (struct moment){ at, (uint32_t)k,
-			    (uint32_t)i, { o->src, o->optional } };
+			if (timed && op->call > at)
+				at = op->call;
+			steps[cnt++] = (struct timed_step){ at, (uint32_t)k,
+			    (uint32_t)i, { op->history_op, op->optional } };
 		}
 	}
-	qsort(m, cnt, sizeof(*m), by_moment);
-	/* a drain is several in a row */
+	qsort(steps, cnt, sizeof(*steps), compare_timed_steps);
+	/* The dequeues of one drain become a single step again. */
 	for (size_t i = 0; i < cnt; i++)
-		if (i == 0 || m[i].step.op != m[i - 1].step.op)
-			j->r->order[j->r->order_cnt++] = m[i].step;
-	free(m);
+		if (i == 0 || steps[i].step.op != steps[i - 1].step.op)
+			judging->result->order[judging->result->order_cnt++] =
+			    steps[i].step;
+	free(steps);
 	return 0;
 }
 
 static void
-report_key(struct judging *j, size_t k)
+copy_outcome_to_result(struct judging *judging, size_t k)
 {
-	struct linz_result *r = j->r;
+	struct linz_result *result = judging->result;
 
-	r->verdict = j->outs[k].verdict;
-	r->reason = j->outs[k].reason;
-	r->placed = j->outs[k].placed;
-	r->to_place = j->outs[k].to_place;
-	r->keyed = j->b.keyed && j->probs[k].keys == 1 &&
-	    j->b.model != LINZ_MULTI_REGISTER;
-	if (r->keyed)
-		r->key = j->b.keys.ids[j->probs[k].key0];
+	result->verdict = judging->outcomes[k].verdict;
+	result->reason = judging->outcomes[k].reason;
+	result->placed = judging->outcomes[k].placed;
+	result->to_place = judging->outcomes[k].to_place;
+	result->keyed = judging->bound.keyed &&
+	    judging->problems[k].keys == 1 &&
+	    judging->bound.model != LINZ_MULTI_REGISTER;
+	if (result->keyed)
+		result->key =
+		    judging->bound.keys.ids[judging->problems[k].first_key];
 }
 
 /*
- * The verdict on one problem.  When nobody knows what was there at the start,
- * it is yes when it is for one of the values that may have been.
+ * Judge one problem.  If the initial value is unknown, the verdict is yes as
+ * soon as one possible initial value allows an order.
  */
 static int
-decide(struct judging *j, const struct linz_conf *conf, struct linz_prob *p,
-    enum linz_level level, struct linz_out *o)
+decide_problem(struct judging *judging, const struct linz_conf *conf,
+    struct linz_problem *problem, enum linz_level level,
+    struct linz_outcome *outcome)
 {
-	uint32_t value[LINZ_STARTS_MAX];
-	bool open = false;
+	uint32_t value[LINZ_INITIAL_VALUES_MAX];
+	bool any_unknown = false;
 	size_t n = 0;
 	int rc = 0;
 
-	/* What was in a queue, set or log was put there by linz_bind(). */
-	if (!conf->init_unknown || (p->model > LINZ_MUTEX &&
-	    p->model != LINZ_MULTI_REGISTER && p->model != LINZ_COUNTER &&
-	    level != LINZ_SEQUENTIAL))
-		return linz_decide(p, level, &j->limit, o);
-	if (p->keys == 1 && p->model <= LINZ_MUTEX)
-		rc = linz_starts(j->h->values, p->ops, p->cnt, level, value,
-		    LINZ_STARTS_MAX, &n);
+	/*
+	 * Queues, sets and logs got their initial items when they were bound.
+	 */
+	if (!conf->init_unknown || (problem->model > LINZ_MUTEX &&
+	    problem->model != LINZ_MULTI_REGISTER &&
+	    problem->model != LINZ_COUNTER && level != LINZ_SEQUENTIAL))
+		return linz_decide_problem(problem, level, &judging->limit,
+		    outcome);
+	if (problem->keys == 1 && problem->model <= LINZ_MUTEX)
+		rc = linz_list_initial_values(judging->history->values,
+		    problem->ops, problem->cnt, level, value,
+		    LINZ_INITIAL_VALUES_MAX, &n);
 	if (rc == -1)
 		return -1;
 	if (rc == 0) {
-		linz_out_release(o);
-		o->verdict = LINZ_UNKNOWN;
-		o->reason = LINZ_STARTS;
+		linz_outcome_release(outcome);
+		outcome->verdict = LINZ_UNKNOWN;
+		outcome->reason = LINZ_UNKNOWN_START;
 		return 0;
 	}
 	for (size_t i = 0; i < n; i++) {
-		p->init = value[i];
-		if (linz_decide(p, level, &j->limit, o) == -1)
+		problem->init = value[i];
+		if (linz_decide_problem(problem, level, &judging->limit,
+		    outcome) == -1)
 			return -1;
-		if (o->verdict == LINZ_YES)
+		if (outcome->verdict == LINZ_YES)
 			return 0;
-		open |= o->verdict == LINZ_UNKNOWN;
+		any_unknown |= outcome->verdict == LINZ_UNKNOWN;
 	}
-	p->init = value[0];		/* what the explanation begins with */
-	if (open && o->verdict == LINZ_NO) {
-		o->verdict = LINZ_UNKNOWN;
-		o->reason = LINZ_STATES;
+	/* The explanation starts from this value. */
+	problem->init = value[0];
+	if (any_unknown && outcome->verdict == LINZ_NO) {
+		outcome->verdict = LINZ_UNKNOWN;
+		outcome->reason = LINZ_STATES;
 	}
 	return 0;
 }
 
-/* Judge all problems; a first round keeps one hard key from hiding others. */
+/*
+ * Judge all problems in two rounds.  The first has a small budget, so that one
+ * hard key cannot hide an obvious violation in another.
+ */
 static int
-judge_all(struct judging *j, const struct linz_conf *conf,
+judge_all_problems(struct judging *judging, const struct linz_conf *conf,
     enum linz_level level)
 {
-	uint64_t most = conf->states_max;
+	uint64_t states_max = conf->states_max;
 	size_t unknown = SIZE_MAX;
 
 	for (int round = 0; round < 2; round++) {
-		for (size_t k = 0; k < j->cnt; k++) {
-			struct linz_out *o = &j->outs[k];
+		for (size_t k = 0; k < judging->cnt; k++) {
+			struct linz_outcome *outcome = &judging->outcomes[k];
 
-			if (round == 1 && (o->verdict != LINZ_UNKNOWN ||
-			    o->reason != LINZ_STATES))
+			if (round == 1 && (outcome->verdict != LINZ_UNKNOWN ||
+			    outcome->reason != LINZ_STATES))
 				continue;
-			j->limit.states_max = most;
-			if (round == 0 && (most == 0 ||
-			    most - j->limit.states > FIRST_STATES))
-				j->limit.states_max = j->limit.states +
-				    FIRST_STATES;
-			o->want_order = conf->want_order;
-			/* j owns what o points to. */
+			judging->limit.states_max = states_max;
+			if (round == 0 && (states_max == 0 || states_max -
+			    judging->limit.states > FIRST_ROUND_STATES))
+				judging->limit.states_max =
+				    judging->limit.states + FIRST_ROUND_STATES;
+			outcome->want_order = conf->want_order;
+			/* The outcome's arrays are freed with judging. */
 			/* NOLINTBEGIN(clang-analyzer-unix.Malloc) */
-			if (decide(j, conf, &j->probs[k], level, o) == -1)
+			if (decide_problem(judging, conf, &judging->problems[k],
+			    level, outcome) == -1)
 				return -1;
-			if (o->verdict == LINZ_NO) {
+			if (outcome->verdict == LINZ_NO) {
 			/* NOLINTEND(clang-analyzer-unix.Malloc) */
-				report_key(j, k);
-				return conf->want_window ? linz_explain(
-				    &j->probs[k], j->h, conf, level, o,
-				    j->r) : 0;
+				copy_outcome_to_result(judging, k);
+				return conf->want_window ?
+				    linz_explain_violation(&judging->problems[k],
+				    judging->history, conf, level, outcome,
+				    judging->result) : 0;
 			}
 		}
 	}
-	for (size_t k = 0; k < j->cnt && unknown == SIZE_MAX; k++)
-		if (j->outs[k].verdict == LINZ_UNKNOWN)
+	for (size_t k = 0; k < judging->cnt && unknown == SIZE_MAX; k++)
+		if (judging->outcomes[k].verdict == LINZ_UNKNOWN)
 			unknown = k;
 	if (unknown != SIZE_MAX) {
-		report_key(j, unknown);
+		copy_outcome_to_result(judging, unknown);
 		return 0;
 	}
-	j->r->verdict = LINZ_YES;
-	j->r->reason = LINZ_DECIDED;
+	judging->result->verdict = LINZ_YES;
+	judging->result->reason = LINZ_DECIDED;
 	return conf->want_order && level != LINZ_REGULAR ?
-	    merge(j, level == LINZ_LINEARIZABLE || j->cnt > 1) : 0;
+	    merge_key_orders(judging, level == LINZ_LINEARIZABLE ||
+	    judging->cnt > 1) : 0;
 }
 
-/* Neither window nor words of an attempt that did not decide. */
+/* Discard the explanation that an earlier attempt left in the result. */
 static void
-forget(struct linz_result *r)
+clear_explanation(struct linz_result *result)
 {
-	free(r->window);
-	free(r->placed_ops);
-	r->window = NULL;
-	r->placed_ops = NULL;
-	r->window_cnt = r->placed_cnt = 0;
-	r->words.len = r->why.len = 0;
-	r->anomaly = LINZ_NONE;
+	free(result->window);
+	free(result->placed_ops);
+	result->window = NULL;
+	result->placed_ops = NULL;
+	result->window_cnt = result->placed_cnt = 0;
+	result->words.len = result->why.len = 0;
+	result->anomaly = LINZ_NONE;
 }
 
 static int
-by_process(const void *a, const void *b)
+compare_by_process(const void *a, const void *b)
 {
 	const struct linz_op *x = a, *y = b;
 
 	if (x->proc != y->proc)
 		return x->proc < y->proc ? -1 : 1;
-	return x->src < y->src ? -1 : x->src > y->src;
+	return x->history_op < y->history_op ?
+	    -1 : x->history_op > y->history_op;
 }
 
-/* 1 a process overlaps itself, so there is no process order; *nameless: nobody
- * knows whose some are; 0; -1. */
+/*
+ * Return 1 if two operations of one process overlap, 0 if none do, and -1 on
+ * error.  Set *lacks_process if an operation names no process.
+ */
 static int
-overlaps(const struct linz_bound *b, bool *nameless)
+check_process_overlap(const struct linz_bound *bound, bool *lacks_process)
 {
-	struct linz_op *ops = calloc(b->cnt + 1, sizeof(*ops));
+	struct linz_op *ops = calloc(bound->cnt + 1, sizeof(*ops));
 	const struct linz_op *last = NULL;
 	int rc = 0;
 
 	if (ops == NULL)
 		return -1;
-	*nameless = false;
-	memcpy(ops, b->ops, b->cnt * sizeof(*ops));
-	qsort(ops, b->cnt, sizeof(*ops), by_process);
-	for (size_t i = 0; i < b->cnt; i++) {
-		*nameless |= ops[i].proc == OP_NIL;
-		/* What is open may have been called before one of its time. */
+	*lacks_process = false;
+	memcpy(ops, bound->ops, bound->cnt * sizeof(*ops));
+	qsort(ops, bound->cnt, sizeof(*ops), compare_by_process);
+	for (size_t i = 0; i < bound->cnt; i++) {
+		*lacks_process |= ops[i].proc == OP_NIL;
+		/*
+		 * An optional operation with the same call time as a completed
+		 * one may have come first, and then the two do not overlap.
+		 */
 		if (ops[i].proc != OP_NIL && last != NULL &&
-		    last->proc == ops[i].proc && last->src != ops[i].src &&
-		    last->ret > ops[i].call && (!ops[i].optional ||
-		    last->call < ops[i].call))
+		    last->proc == ops[i].proc &&
+		    last->history_op != ops[i].history_op &&
+		    last->ret > ops[i].call &&
+		    (!ops[i].optional || last->call < ops[i].call))
 			rc = 1;
 		if (!ops[i].optional)
 			last = &ops[i];
@@ -292,124 +328,127 @@ overlaps(const struct linz_bound *b, bool *nameless)
 }
 
 static int
-judge_sequential(struct judging *j)
+judge_sequential(struct judging *judging)
 {
-	struct linz_conf conf = *j->conf;
-	bool nameless;
-	int rc = overlaps(&j->b, &nameless);
+	struct linz_conf conf = *judging->conf;
+	bool lacks_process;
+	int rc = check_process_overlap(&judging->bound, &lacks_process);
 
 	if (rc != 0) {
-		j->r->verdict = LINZ_UNKNOWN;
-		j->r->reason = LINZ_OVERLAP;
+		judging->result->verdict = LINZ_UNKNOWN;
+		judging->result->reason = LINZ_OVERLAP;
 		return rc == -1 ? -1 : 0;
 	}
+	/* Try a shortcut: a linearizable history is sequential too. */
 	conf.want_window = false;
-	conf.states_max = conf.states_max == 0 ? FIRST_STATES * 50 :
-	    conf.states_max / 4;
-	if (judge_all(j, &conf, LINZ_LINEARIZABLE) == -1)
+	conf.states_max = conf.states_max == 0 ?
+	    FIRST_ROUND_STATES * SHORTCUT_ROUNDS : conf.states_max / 4;
+	if (judge_all_problems(judging, &conf, LINZ_LINEARIZABLE) == -1)
 		return -1;
-	if (j->r->verdict == LINZ_YES)
+	if (judging->result->verdict == LINZ_YES)
 		return 0;
-	if (nameless) {
-		j->r->verdict = LINZ_UNKNOWN;
-		j->r->reason = LINZ_NAMELESS;
+	if (lacks_process) {
+		judging->result->verdict = LINZ_UNKNOWN;
+		judging->result->reason = LINZ_NO_PROCESS;
 		return 0;
 	}
-	conf = *j->conf;
-	if (j->cnt > 1) {
+	conf = *judging->conf;
+	/* One key that is not sequential refutes the whole history. */
+	if (judging->cnt > 1) {
 		conf.want_order = false;
-		undivide(j);
-		if (divide(j, false) == -1 ||
-		    judge_all(j, &conf, LINZ_SEQUENTIAL) == -1)
+		release_outcomes(judging);
+		if (split_into_problems(judging, false) == -1 ||
+		    judge_all_problems(judging, &conf, LINZ_SEQUENTIAL) == -1)
 			return -1;
-		if (j->r->verdict == LINZ_NO)
+		if (judging->result->verdict == LINZ_NO)
 			return 0;
 	}
-	undivide(j);
-	forget(j->r);
-	if (divide(j, true) == -1)
+	release_outcomes(judging);
+	clear_explanation(judging->result);
+	if (split_into_problems(judging, true) == -1)
 		return -1;
-	return judge_all(j, j->conf, LINZ_SEQUENTIAL);
+	return judge_all_problems(judging, judging->conf, LINZ_SEQUENTIAL);
 }
 
 static int
-judge(struct op_history *h, const struct linz_conf *conf,
-    struct linz_result *r, enum linz_model *other)
+judge_with_one_model(struct op_history *history, const struct linz_conf *conf,
+    struct linz_result *result, enum linz_model *other)
 {
-	struct judging j = { .h = h, .conf = conf, .r = r };
+	struct judging judging =
+	    { .history = history, .conf = conf, .result = result };
 	size_t completed = 0;
 	int rc = -1, saved;
 
-	*r = (struct linz_result){ .culprit = UINT32_MAX };
-	j.limit = (struct linz_limit){ conf->deadline, conf->memory_max, 0, 0,
-	    conf };
-	if (linz_bind(h, conf, &j.b, r) == -1)
+	*result = (struct linz_result){ .culprit = UINT32_MAX };
+	judging.limit =
+	    (struct linz_limit){ conf->deadline, conf->memory_max, 0, 0, conf };
+	if (linz_bind_history(history, conf, &judging.bound, result) == -1)
 		goto out;
-	*other = j.b.other;
-	r->model = j.b.model;
-	r->ops = j.b.cnt - j.b.drains;
-	r->keys = j.b.keys.cnt;
-	for (size_t i = 0; i < j.b.cnt; i++)
-		completed += !j.b.ops[i].optional;
+	*other = judging.bound.other;
+	result->model = judging.bound.model;
+	result->ops = judging.bound.cnt - judging.bound.drains;
+	result->keys = judging.bound.keys.cnt;
+	for (size_t i = 0; i < judging.bound.cnt; i++)
+		completed += !judging.bound.ops[i].optional;
 	if (completed == 0) {
-		r->verdict = LINZ_UNKNOWN;
-		r->reason = LINZ_EMPTY;
+		result->verdict = LINZ_UNKNOWN;
+		result->reason = LINZ_EMPTY;
 		rc = 0;
 		goto out;
 	}
-	if (divide(&j, false) == -1)
+	if (split_into_problems(&judging, false) == -1)
 		goto out;
-	rc = conf->level == LINZ_SEQUENTIAL ? judge_sequential(&j) :
-	    judge_all(&j, conf, conf->level);
-	r->states = j.limit.states;
+	rc = conf->level == LINZ_SEQUENTIAL ? judge_sequential(&judging) :
+	    judge_all_problems(&judging, conf, conf->level);
+	result->states = judging.limit.states;
 out:
 	saved = errno;
-	undivide(&j);
-	free(j.probs);
-	free(j.outs);
-	linz_bound_release(&j.b);
+	release_outcomes(&judging);
+	free(judging.problems);
+	free(judging.outcomes);
+	linz_bound_release(&judging.bound);
 	if (rc == -1 && saved != EBADMSG)
-		linz_release(r);
+		linz_release(result);
 	errno = saved;
 	return rc;
 }
 
 /*
- * A no may only say that the guess was wrong: when another model fits too, and
- * does not agree, there is no verdict.
+ * A violation may only mean that the model was guessed wrongly.  If a second
+ * model fits and does not confirm the violation, the verdict is unknown.
  */
 int
-linz_judge(struct op_history *h, const struct linz_conf *conf,
-    struct linz_result *r)
+linz_judge(struct op_history *history, const struct linz_conf *conf,
+    struct linz_result *result)
 {
 	struct linz_conf again = *conf;
 	enum linz_model other;
-	struct linz_result o;
-	int rc = judge(h, conf, r, &other);
+	struct linz_result second;
+	int rc = judge_with_one_model(history, conf, result, &other);
 
-	if (rc == -1 || r->verdict != LINZ_NO || other == LINZ_AUTO)
+	if (rc == -1 || result->verdict != LINZ_NO || other == LINZ_AUTO)
 		return rc;
 	again.model = other;
 	again.want_order = again.want_window = false;
-	rc = judge(h, &again, &o, &other);
-	if (rc == 0 && o.verdict != LINZ_NO) {
-		r->verdict = LINZ_UNKNOWN;
-		r->reason = LINZ_AMBIGUOUS;
-		r->other = again.model;
+	rc = judge_with_one_model(history, &again, &second, &other);
+	if (rc == 0 && second.verdict != LINZ_NO) {
+		result->verdict = LINZ_UNKNOWN;
+		result->reason = LINZ_AMBIGUOUS;
+		result->other = again.model;
 	}
 	if (rc == -1 && errno == EBADMSG)
-		rc = 0;			/* it does not fit */
-	linz_release(&o);
+		rc = 0;		/* The second model does not fit after all. */
+	linz_release(&second);
 	return rc;
 }
 
 void
-linz_release(struct linz_result *r)
+linz_release(struct linz_result *result)
 {
-	free(r->order);
-	free(r->window);
-	free(r->placed_ops);
-	buf_release(&r->words);
-	buf_release(&r->why);
-	*r = (struct linz_result){ .culprit = UINT32_MAX };
+	free(result->order);
+	free(result->window);
+	free(result->placed_ops);
+	buf_release(&result->words);
+	buf_release(&result->why);
+	*result = (struct linz_result){ .culprit = UINT32_MAX };
 }

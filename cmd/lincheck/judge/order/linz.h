@@ -24,20 +24,23 @@
 #include "cmd/lincheck/judge/order/model/terms.h"
 
 /*
- * h changes a little: values that are split into lists are added, and what was
- * answered "not done" becomes OP_FAIL.  With init_unknown, operations come
- * before all others that put there what was found and never put.  *r goes to
- * linz_release() in any case.
+ * Judge the history, and fill *result, which the caller must pass to
+ * linz_release() even after an error.
+ *
+ * The history changes a little.  It gains the items of texts as values, and
+ * operations that the store denied become OP_FAIL.  With init_unknown, it gains
+ * operations at its start that add the initial items.
  */
-int	linz_judge(struct op_history *h, const struct linz_conf *conf,
-	    struct linz_result *r);
-void	linz_release(struct linz_result *r);
+int	linz_judge(struct op_history *history, const struct linz_conf *conf,
+	    struct linz_result *result);
+void	linz_release(struct linz_result *result);
 
 /*
- * After the no in r, try a few other initial values, for two seconds: 1 the
- * level holds with *init, 0 none was found, -1.
+ * After a violation, try a few other initial values for up to two seconds.
+ * Return 1 if the level holds with *init, 0 if no value helps, and -1 on error.
  */
-int	linz_other_start(struct op_history *h, const struct linz_conf *conf,
-	    const struct linz_result *r, uint32_t *init);
+int	linz_find_initial_value(struct op_history *history,
+	    const struct linz_conf *conf, const struct linz_result *result,
+	    uint32_t *init);
 
 #endif /* CMD_LINCHECK_JUDGE_ORDER_LINZ_H */

@@ -1,5 +1,5 @@
 /*
- * delivery: did every item that went into a queue come out again?
+ * delivery: check that every item that went into a queue came out again.
  *
  * The order of the items does not matter here.  An item is lost only if the
  * queue was drained, because otherwise it may still be waiting.
@@ -10,17 +10,19 @@
 #include <stdlib.h>
 
 struct item {
-	uint32_t offered;		/* enqueues, indeterminate ones too */
+	/* The number of enqueues, including those of unknown outcome. */
+	uint32_t offered;
 	uint32_t delivered;
-	uint32_t matched;		/* deliveries paired with an enqueue */
+	/* The number of deliveries that are paired with an enqueue so far. */
+	uint32_t matched;
 	const struct linz_op *first_delivery;
 };
 
 /* The operations of one key. */
 struct queue_ops {
 	const struct linz_op *from, *to;
-	bool redelivers;		/* the model is at-least-once */
-	struct item *items;		/* by value id */
+	bool redelivers;		/* The model is at-least-once. */
+	struct item *items;		/* Indexed by the item's value id. */
 };
 
 /* The first operations that show each anomaly, or NULL. */
@@ -97,7 +99,7 @@ count_deliveries(const struct queue_ops *queue, struct finding_items *counts,
 
 /* Each indeterminate dequeue may have taken one item for good. */
 static uint64_t
-count_excuses(const struct queue_ops *queue)
+count_optional_dequeues(const struct queue_ops *queue)
 {
 	uint64_t excuses = 0;
 
@@ -125,35 +127,37 @@ mark_undelivered(const struct queue_ops *queue, struct finding_items *counts)
 			item->matched++;
 			continue;
 		}
-		counts->is_lost[op->src] = true;
+		counts->is_lost[op->history_op] = true;
 		undelivered++;
 	}
 	return undelivered;
 }
 
 static void
-count_losses(const struct queue_ops *queue, struct finding *f,
+count_losses(const struct queue_ops *queue, struct finding *finding,
     struct witnesses *first)
 {
 	const struct linz_op *drain = find_drain(queue);
-	uint64_t undelivered = mark_undelivered(queue, &f->items);
-	uint64_t excuses = count_excuses(queue);
+	uint64_t undelivered = mark_undelivered(queue, &finding->items);
+	uint64_t excuses = count_optional_dequeues(queue);
 	bool any_lost = drain != NULL && undelivered > excuses;
 
 	if (drain == NULL && undelivered > 0) {
-		f->items.incomplete = true;
-		f->reason = "no final drain: after all enqueues have ended, "
+		finding->items.incomplete = true;
+		finding->reason =
+		    "no final drain: after all enqueues have ended, "
 		    "dequeue until the queue is empty";
 	} else if (any_lost) {
-		f->items.lost += undelivered - excuses;
-		f->items.excused += excuses;
+		finding->items.lost += undelivered - excuses;
+		finding->items.excused += excuses;
 	} else {
-		f->items.excused += undelivered;
+		finding->items.excused += undelivered;
 	}
 	for (const struct linz_op *op = queue->from; op < queue->to; op++) {
 		if (!any_lost)
-			f->items.is_lost[op->src] = false;
-		if (f->items.is_lost[op->src] && first->lost == NULL) {
+			finding->items.is_lost[op->history_op] = false;
+		if (finding->items.is_lost[op->history_op] &&
+		    first->lost == NULL) {
 			first->lost = op;
 			first->drain = drain;
 		}
@@ -162,37 +166,42 @@ count_losses(const struct queue_ops *queue, struct finding *f,
 
 /* Of several anomalies, a loss matters most. */
 static void
-show_worst_anomaly(const struct witnesses *first, struct finding *f)
+show_worst_anomaly(const struct witnesses *first, struct finding *finding)
 {
 	if (first->lost != NULL) {
-		f->anomaly = linz_anomaly_name(LINZ_LOST_ITEM);
-		finding_show(f, first->lost->src);
-		finding_show(f, first->drain->src);
-		finding_say(f, &f->words, "%s found the queue empty at the "
-		    "end, but nobody received %s's %s\n", finding_name(f, 1).s,
-		    finding_name(f, 0).s,
-		    finding_value(f, first->lost->item).s);
+		finding->anomaly = linz_anomaly_name(LINZ_LOST_ITEM);
+		finding_show_op(finding, first->lost->history_op);
+		finding_show_op(finding, first->drain->history_op);
+		finding_printf(finding, &finding->words,
+		    "%s found the queue empty at the "
+		    "end, but nobody received %s's %s\n",
+		    finding_op_label(finding, 1).text,
+		    finding_op_label(finding, 0).text,
+		    finding_format_value(finding, first->lost->item).text);
 	} else if (first->invented != NULL) {
-		f->anomaly = linz_anomaly_name(LINZ_NOWHERE);
-		finding_show(f, first->invented->src);
-		finding_say(f, &f->words, "%s received %s, which nobody "
-		    "enqueued, or only in a failed enqueue\n", finding_name(f,
-		    0).s, finding_value(f, first->invented->item).s);
+		finding->anomaly = linz_anomaly_name(LINZ_NOWHERE);
+		finding_show_op(finding, first->invented->history_op);
+		finding_printf(finding, &finding->words,
+		    "%s received %s, which nobody "
+		    "enqueued, or only in a failed enqueue\n",
+		    finding_op_label(finding, 0).text,
+		    finding_format_value(finding, first->invented->item).text);
 	} else if (first->repeated != NULL) {
-		f->anomaly = linz_anomaly_name(LINZ_DUPLICATE);
-		finding_show(f, first->delivered->src);
-		finding_show(f, first->repeated->src);
-		finding_say(f, &f->words, "%s was delivered more often than it "
+		finding->anomaly = linz_anomaly_name(LINZ_DUPLICATE);
+		finding_show_op(finding, first->delivered->history_op);
+		finding_show_op(finding, first->repeated->history_op);
+		finding_printf(finding, &finding->words,
+		    "%s was delivered more often than it "
 		    "was enqueued; -m at-least-once allows that\n",
-		    finding_value(f, first->repeated->item).s);
+		    finding_format_value(finding, first->repeated->item).text);
 	} else {
 		return;
 	}
-	f->verdict = FINDING_NO;
+	finding->verdict = FINDING_NO;
 }
 
 int
-delivery_check(const struct linz_bound *bound, struct finding *f)
+delivery_check(const struct linz_bound *bound, struct finding *finding)
 {
 	const struct linz_op *end = bound->ops + bound->cnt;
 	struct witnesses first = { 0 };
@@ -200,7 +209,7 @@ delivery_check(const struct linz_bound *bound, struct finding *f)
 	    .redelivers = bound->model == LINZ_AT_LEAST_ONCE };
 	bool any_answer = false;
 
-	queue.items = calloc(op_values_count(f->h->values),
+	queue.items = calloc(op_values_count(finding->history->values),
 	    sizeof(*queue.items));
 	if (queue.items == NULL)
 		return -1;
@@ -208,8 +217,8 @@ delivery_check(const struct linz_bound *bound, struct finding *f)
 		queue.from = queue.to;
 		while (queue.to < end && queue.to->key == queue.from->key)
 			queue.to++;
-		count_deliveries(&queue, &f->items, &first);
-		count_losses(&queue, f, &first);
+		count_deliveries(&queue, &finding->items, &first);
+		count_losses(&queue, finding, &first);
 		for (const struct linz_op *op = queue.from; op < queue.to;
 		    op++) {
 			queue.items[op->item] = (struct item){ 0 };
@@ -217,8 +226,8 @@ delivery_check(const struct linz_bound *bound, struct finding *f)
 		}
 	}
 	if (!any_answer)
-		f->reason = "no completed operation: nothing to check";
-	show_worst_anomaly(&first, f);
+		finding->reason = "no completed operation: nothing to check";
+	show_worst_anomaly(&first, finding);
 	free(queue.items);
 	return 0;
 }

@@ -1,4 +1,4 @@
-/* delivery: the level eventual for queues. */
+/* delivery: check that a queue eventually delivers every acknowledged item. */
 #ifndef CMD_LINCHECK_JUDGE_RULES_DELIVERY_H
 #define CMD_LINCHECK_JUDGE_RULES_DELIVERY_H
 
@@ -6,10 +6,10 @@
 #include "cmd/lincheck/judge/order/model/bind.h"
 
 /*
- * Count the lost, repeated and invented items of all queues into f->items.
- * A violation sets the verdict of f, and a missing drain sets its reason.
- * Returns 0, or -1 with ENOMEM.
+ * Count the lost, repeated and invented items of all queues in the finding.  A
+ * violation sets its verdict, and a missing drain sets its reason.  Return 0,
+ * or -1 with ENOMEM.
  */
-int	delivery_check(const struct linz_bound *bound, struct finding *f);
+int	delivery_check(const struct linz_bound *bound, struct finding *finding);
 
 #endif /* CMD_LINCHECK_JUDGE_RULES_DELIVERY_H */

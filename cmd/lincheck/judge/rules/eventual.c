@@ -1,9 +1,9 @@
 /*
- * eventual: did a set or a counter converge?  delivery.c judges queues.
+ * eventual: check that a set or a counter converged.  delivery.c judges queues.
  *
  * Only final reads count.  An update that ended before such a read began must
- * show in it; an indeterminate or concurrent one may.  Replicated sets differ in
- * whether an add or a remove wins, so the final reads need only agree on an
+ * show in it; an indeterminate or concurrent one may.  Replicated sets differ
+ * in whether an add or a remove wins, so the final reads need only agree on an
  * element that somebody removed.
  */
 
@@ -15,12 +15,17 @@
 #include "delivery.h"
 #include "rules.h"
 
-#define RANGES_MAX	4096		/* of the sums that a counter may have */
+/* A counter's possible sums are tracked as at most this many ranges. */
+#define RANGES_MAX	4096
 
-struct element {			/* zeroed: never added */
-	const struct linz_op *known;	/* first add or final read to end */
-	const struct linz_op *in, *out;	/* last final read with it, without */
-	const struct linz_op *missed;	/* a final read that should have it */
+/* The facts about one element of a set.  They are all zero at first. */
+struct element {
+	/* The add or final read that first proved the element to be there. */
+	const struct linz_op *known;
+	/* The last final reads that had the element, and that lacked it. */
+	const struct linz_op *read_with, *read_without;
+	/* A final read that should have had the element, but did not. */
+	const struct linz_op *missed;
 	bool added, acknowledged, removed, unsettled, repeated, counted;
 };
 
@@ -29,293 +34,328 @@ struct range {
 };
 
 struct eventual {
-	const struct op_history *h;
+	const struct op_history *history;
 	const struct linz_conf *conf;
-	struct finding *f;
-	const struct linz_op *from, *to;	/* of the key in hand */
-	bool *final;			/* by index into the history */
-	uint32_t *client;		/* by value id: last key it read, + 1 */
-	struct element *elements;	/* by value id */
+	struct finding *finding;
+	/* The operations of the current key. */
+	const struct linz_op *from, *to;
+	/* For each operation of the history, whether it is a final read. */
+	bool *final;
+	/* For each process, the key of the read examined last, plus 1. */
+	uint32_t *last_key_read;
+	struct element *elements;	/* Indexed by the element's value id. */
 	struct range *sums;
 };
 
 static bool
-is_read(const struct linz_op *o)
+is_read(const struct linz_op *op)
 {
-	return o->f == LINZ_SET_READ || o->f == LINZ_COUNT_READ;
+	return op->f == LINZ_SET_READ || op->f == LINZ_COUNT_READ;
 }
 
 static bool
-is_read_under_load(const struct op_history *h, const struct linz_op *read)
+is_read_under_load(const struct op_history *history, const struct linz_op *read)
 {
-	return h->final_from != 0 && h->ops[read->src].call < h->final_from;
+	return history->final_from != 0 &&
+	    history->ops[read->history_op].call < history->final_from;
 }
 
-/* Mark the final reads of the key; returns the first, or NULL. */
+/*
+ * Mark the final reads of the current key, and return the first, or NULL.  If
+ * the history has marked none, each client's last read is final, provided that
+ * it began after all updates.
+ */
 static const struct linz_op *
-mark_final(struct eventual *x, bool marked)
+mark_final_reads(struct eventual *check, bool marked)
 {
-	const struct linz_op *o, *first = NULL;
-	int64_t quiet = INT64_MIN;
+	const struct linz_op *op, *first = NULL;
+	int64_t last_update = INT64_MIN;
 
-	for (o = x->from; o < x->to; o++)
-		if (!is_read(o) && (o->optional ? o->call : o->ret) > quiet)
-			quiet = o->optional ? o->call : o->ret;
-	while (o > x->from) {
-		if (!is_read(--o) || is_read_under_load(x->h, o))
+	for (op = check->from; op < check->to; op++)
+		if (!is_read(op) &&
+		    (op->optional ? op->call : op->ret) > last_update)
+			last_update = op->optional ? op->call : op->ret;
+	while (op > check->from) {
+		if (!is_read(--op) || is_read_under_load(check->history, op))
 			continue;
-		x->final[o->src] = marked ? x->h->ops[o->src].final :
-		    o->call > quiet && x->client[o->proc] != o->key + 1;
-		x->client[o->proc] = o->key + 1;
-		if (x->final[o->src])
-			first = o;
+		check->final[op->history_op] = marked ?
+		    check->history->ops[op->history_op].final :
+		    op->call > last_update &&
+		    check->last_key_read[op->proc] != op->key + 1;
+		check->last_key_read[op->proc] = op->key + 1;
+		if (check->final[op->history_op])
+			first = op;
 	}
 	return first;
 }
 
 /* A read of a set is quoted where it has or lacks the item. */
 static void
-show_witness(struct eventual *x, const struct linz_op *o, uint32_t item)
+show_proof_op(struct eventual *check, const struct linz_op *op, uint32_t item)
 {
-	const struct linz_prob of_key = { .v = x->h->values, .ops = x->from,
-	    .cnt = (size_t)(x->to - x->from) };
+	const struct linz_problem of_key = { .values = check->history->values,
+	    .ops = check->from, .cnt = (size_t)(check->to - check->from) };
 
-	if (o->f == LINZ_SET_READ &&
-	    linz_focus(&of_key, o, item, &x->f->focus) == -1)
-		x->f->out_of_memory = true;
-	finding_show(x->f, o->src);
+	if (op->f == LINZ_SET_READ &&
+	    linz_focus_on_item(&of_key, op, item, &check->finding->focus) == -1)
+		check->finding->out_of_memory = true;
+	finding_show_op(check->finding, op->history_op);
 }
 
 static void
-convict(struct eventual *x, const char *anomaly, const struct linz_op *read,
-    const struct linz_op *other, uint32_t item)
+report_violation(struct eventual *check, const char *anomaly,
+    const struct linz_op *read, const struct linz_op *other, uint32_t item)
 {
-	x->f->verdict = FINDING_NO;
-	x->f->anomaly = anomaly;
-	show_witness(x, read, item);
+	check->finding->verdict = FINDING_NO;
+	check->finding->anomaly = anomaly;
+	show_proof_op(check, read, item);
 	if (other != NULL)
-		show_witness(x, other, item);
+		show_proof_op(check, other, item);
 }
 
 /* Note the elements that a final read has. */
 static void
-check_present(struct eventual *x, const struct linz_op *read)
+check_present_elements(struct eventual *check, const struct linz_op *read)
 {
-	struct finding *f = x->f;
+	struct finding *finding = check->finding;
 	size_t cnt;
-	const uint32_t *items = op_items(x->h->values, read->list, &cnt);
+	const uint32_t *items =
+	    op_items(check->history->values, read->list, &cnt);
 
 	for (size_t i = 0; i < cnt; i++) {
-		struct element *e = &x->elements[items[i]];
+		struct element *element = &check->elements[items[i]];
 
-		if (!e->added && e->in == NULL)
-			f->items.invented++;
-		if (!e->added && f->verdict != FINDING_NO) {
-			convict(x, "read of a value nobody wrote", read, NULL,
-			    items[i]);
-			finding_say(f, &f->words, "the final read %s has %s, "
+		if (!element->added && element->read_with == NULL)
+			finding->items.invented++;
+		if (!element->added && finding->verdict != FINDING_NO) {
+			report_violation(check, "read of a value nobody wrote",
+			    read, NULL, items[i]);
+			finding_printf(finding, &finding->words,
+			    "the final read %s has %s, "
 			    "which nobody added, or only in a failed add\n",
-			    finding_name(f, 0).s, finding_value(f, items[i]).s);
+			    finding_op_label(finding, 0).text,
+			    finding_format_value(finding, items[i]).text);
 		}
-		if (e->in == read && !e->repeated) {
-			e->repeated = true;
-			f->items.repeated++;
+		if (element->read_with == read && !element->repeated) {
+			element->repeated = true;
+			finding->items.repeated++;
 		}
-		e->in = read;
-		if (e->added && read->ret < e->known->ret)
-			e->known = read;
+		element->read_with = read;
+		if (element->added && read->ret < element->known->ret)
+			element->known = read;
 	}
 }
 
-/* Note the elements that the same read lacks. */
+/* Note the added elements that a final read lacks. */
 static void
-check_absent(struct eventual *x, const struct linz_op *read)
+check_absent_elements(struct eventual *check, const struct linz_op *read)
 {
-	struct finding *f = x->f;
+	struct finding *finding = check->finding;
 
-	for (const struct linz_op *o = x->from; o < x->to; o++) {
-		struct element *e = &x->elements[o->item];
+	for (const struct linz_op *op = check->from; op < check->to; op++) {
+		struct element *element = &check->elements[op->item];
 
-		if (o->f != LINZ_ADD)
+		if (op->f != LINZ_ADD)
 			continue;
-		if (e->in != read)
-			e->out = read;
-		if (!e->removed && e->in != read && e->known->ret < read->call)
-			e->missed = read;
-		if (f->verdict == FINDING_NO)
+		if (element->read_with != read)
+			element->read_without = read;
+		if (!element->removed && element->read_with != read &&
+		    element->known->ret < read->call)
+			element->missed = read;
+		if (finding->verdict == FINDING_NO)
 			continue;
-		if (e->missed != NULL)
-			convict(x, "lost item", read, e->known, o->item);
-		else if (!e->unsettled && e->in != NULL && e->out != NULL)
-			convict(x, "reads that diverge", e->out, e->in,
-			    o->item);
+		if (element->missed != NULL)
+			report_violation(check, "lost item", read,
+			    element->known, op->item);
+		else if (!element->unsettled && element->read_with != NULL &&
+		    element->read_without != NULL)
+			report_violation(check, "reads that diverge",
+			    element->read_without, element->read_with,
+			    op->item);
 		else
 			continue;
-		finding_say(f, &f->words, "the final read %s lacks %s's %s\n",
-		    finding_name(f, 0).s, finding_name(f, 1).s,
-		    finding_value(f, o->item).s);
+		finding_printf(finding, &finding->words,
+		    "the final read %s lacks %s's %s\n",
+		    finding_op_label(finding, 0).text, finding_op_label(finding,
+		    1).text, finding_format_value(finding, op->item).text);
 	}
 }
 
 static void
-count_missed(struct eventual *x)
+count_missing_elements(struct eventual *check)
 {
-	struct finding_items *counts = &x->f->items;
+	struct finding_items *counts = &check->finding->items;
 
-	for (const struct linz_op *o = x->from; o < x->to; o++) {
-		struct element *e = &x->elements[o->item];
+	for (const struct linz_op *op = check->from; op < check->to; op++) {
+		struct element *element = &check->elements[op->item];
 
-		if (o->f != LINZ_ADD)
+		if (op->f != LINZ_ADD)
 			continue;
-		if (e->missed != NULL && e->in == NULL && !o->optional)
-			counts->is_lost[o->src] = true;
-		if (e->counted)
+		if (element->missed != NULL && element->read_with == NULL &&
+		    !op->optional)
+			counts->is_lost[op->history_op] = true;
+		if (element->counted)
 			continue;
-		e->counted = true;
-		if (e->acknowledged)
+		element->counted = true;
+		if (element->acknowledged)
 			counts->acknowledged++;
-		if (e->missed != NULL && e->in == NULL)
+		if (element->missed != NULL && element->read_with == NULL)
 			counts->lost++;
-		else if (e->missed != NULL)
+		else if (element->missed != NULL)
 			counts->diverged++;
 	}
 }
 
 /* The next key may use the same elements. */
 static void
-forget_elements(struct eventual *x)
+forget_elements(struct eventual *check)
 {
-	for (const struct linz_op *o = x->from; o < x->to; o++) {
-		const uint32_t *items = &o->item;
+	for (const struct linz_op *op = check->from; op < check->to; op++) {
+		const uint32_t *items = &op->item;
 		size_t cnt = 1;
 
-		if (x->final[o->src])
-			items = op_items(x->h->values, o->list, &cnt);
+		if (check->final[op->history_op])
+			items =
+			    op_items(check->history->values, op->list, &cnt);
 		for (size_t i = 0; i < cnt; i++)
-			x->elements[items[i]] = (struct element){ 0 };
+			check->elements[items[i]] = (struct element){ 0 };
 	}
 }
 
 static void
-check_set(struct eventual *x, const struct linz_op *first)
+check_set(struct eventual *check, const struct linz_op *first)
 {
-	const struct linz_op *o;
+	const struct linz_op *op;
 
-	for (o = x->from; o < x->to; o++) {
-		struct element *e = &x->elements[o->item];
+	for (op = check->from; op < check->to; op++) {
+		struct element *element = &check->elements[op->item];
 
-		if (is_read(o))
+		if (is_read(op))
 			continue;
-		e->unsettled |= o->ret >= first->call;
-		if (o->f == LINZ_REMOVE) {
-			e->removed = true;
+		element->unsettled |= op->ret >= first->call;
+		if (op->f == LINZ_REMOVE) {
+			element->removed = true;
 			continue;
 		}
-		if (!e->added || o->ret < e->known->ret)
-			e->known = o;
-		e->added = true;
-		e->acknowledged |= !o->optional;
+		if (!element->added || op->ret < element->known->ret)
+			element->known = op;
+		element->added = true;
+		element->acknowledged |= !op->optional;
 	}
-	for (o = first; o < x->to; o++) {
-		if (!x->final[o->src])
+	for (op = first; op < check->to; op++) {
+		if (!check->final[op->history_op])
 			continue;
-		check_present(x, o);
-		check_absent(x, o);
+		check_present_elements(check, op);
+		check_absent_elements(check, op);
 	}
-	count_missed(x);
-	forget_elements(x);
+	count_missing_elements(check);
+	forget_elements(check);
 }
 
 static int
-by_from(const void *a, const void *b)
+compare_range_starts(const void *a, const void *b)
 {
 	const struct range *x = a, *y = b;
 
 	return x->from < y->from ? -1 : x->from > y->from;
 }
 
-/* Add n to all sums, surely or perhaps: the new count, or 0 beyond the limits. */
+/*
+ * Add an amount to all possible sums.  Unless the add is definite, keep the old
+ * sums too.  Return the new number of ranges, or 0 if a sum overflows or there
+ * are too many ranges.
+ */
 static size_t
-add_to_sums(struct range *r, size_t cnt, int64_t n, bool surely)
+add_to_sums(struct range *ranges, size_t cnt, int64_t amount, bool is_definite)
 {
-	struct range *moved = surely ? r : r + cnt;
+	struct range *moved = is_definite ? ranges : ranges + cnt;
 	size_t last = 0;
 
 	for (size_t i = 0; i < cnt; i++)
-		if (__builtin_add_overflow(r[i].from, n, &moved[i].from) ||
-		    __builtin_add_overflow(r[i].to, n, &moved[i].to))
+		if (__builtin_add_overflow(ranges[i].from, amount,
+		    &moved[i].from) ||
+		    __builtin_add_overflow(ranges[i].to, amount, &moved[i].to))
 			return 0;
-	if (surely)
+	if (is_definite)
 		return cnt;
-	qsort(r, 2 * cnt, sizeof(*r), by_from);
+	qsort(ranges, 2 * cnt, sizeof(*ranges), compare_range_starts);
 	for (size_t i = 1; i < 2 * cnt; i++)
-		if (r[i].from > r[last].to && r[i].from - 1 > r[last].to)
-			r[++last] = r[i];
-		else if (r[i].to > r[last].to)
-			r[last].to = r[i].to;
+		if (ranges[i].from > ranges[last].to &&
+		    ranges[i].from - 1 > ranges[last].to)
+			ranges[++last] = ranges[i];
+		else if (ranges[i].to > ranges[last].to)
+			ranges[last].to = ranges[i].to;
 	return last < RANGES_MAX ? last + 1 : 0;
 }
 
 static void
-check_count(struct eventual *x, const struct linz_op *read)
+check_counter_read(struct eventual *check, const struct linz_op *read)
 {
-	int64_t sure = 0, got = (int64_t)linz_number(read);
-	size_t cnt = 1, open = 0;
+	int64_t definite_sum = 0, got = (int64_t)linz_get_number(read);
+	size_t cnt = 1, uncertain_cnt = 0;
 
-	(void)linz_whole(x->h->values, x->conf->init, &sure);
-	x->sums[0] = (struct range){ sure, sure };
-	for (const struct linz_op *o = x->from; o < x->to && cnt > 0; o++) {
-		int64_t n = (int64_t)linz_number(o);
+	(void)linz_parse_integer(check->history->values, check->conf->init,
+	    &definite_sum);
+	check->sums[0] = (struct range){ definite_sum, definite_sum };
+	for (const struct linz_op *op = check->from; op < check->to && cnt > 0;
+	    op++) {
+		int64_t amount = (int64_t)linz_get_number(op);
 
-		if (is_read(o) || o->call > read->ret)
+		if (is_read(op) || op->call > read->ret)
 			continue;
-		cnt = add_to_sums(x->sums, cnt, n, o->ret < read->call);
-		if (o->ret >= read->call)
-			open++;
+		cnt =
+		    add_to_sums(check->sums, cnt, amount, op->ret < read->call);
+		if (op->ret >= read->call)
+			uncertain_cnt++;
 		else if (cnt > 0)
-			sure += n;
+			definite_sum += amount;
 	}
-	if (cnt == 0 || x->conf->init_unknown) {
-		x->f->reason = "the counter may have too many different sums";
+	if (cnt == 0 || check->conf->init_unknown) {
+		check->finding->reason =
+		    "the counter may have too many different sums";
 		return;
 	}
 	for (size_t i = 0; i < cnt; i++)
-		if (x->sums[i].from <= got && got <= x->sums[i].to)
+		if (check->sums[i].from <= got && got <= check->sums[i].to)
 			return;
-	convict(x, "wrong sum", read, NULL, OP_NIL);
-	finding_say(x->f, &x->f->words, "the final read %s returned %jd, but "
-	    "the acknowledged adds give %jd\n%s", finding_name(x->f, 0).s,
-	    (intmax_t)got, (intmax_t)sure,
-	    open == 0 ? "" : "No choice of the indeterminate or concurrent "
+	report_violation(check, "wrong sum", read, NULL, OP_NIL);
+	finding_printf(check->finding, &check->finding->words,
+	    "the final read %s returned %jd, but "
+	    "the acknowledged adds give %jd\n%s",
+	    finding_op_label(check->finding, 0).text, (intmax_t)got,
+	    (intmax_t)definite_sum, uncertain_cnt == 0 ?
+	    "" : "No choice of the indeterminate or concurrent "
 	    "adds makes up the difference.\n");
 }
 
 static void
-check_keys(struct eventual *x, const struct linz_bound *b)
+check_keys(struct eventual *check, const struct linz_bound *bound)
 {
-	const struct linz_op *end = b->ops + b->cnt, *o;
-	struct finding *f = x->f;
+	const struct linz_op *end = bound->ops + bound->cnt, *o;
+	struct finding *finding = check->finding;
 	bool marked = false;
 
-	for (size_t i = 0; i < x->h->cnt; i++)
-		marked |= x->h->ops[i].final;
-	x->to = b->ops;
+	for (size_t i = 0; i < check->history->cnt; i++)
+		marked |= check->history->ops[i].final;
+	check->to = bound->ops;
 	do {
-		for (x->from = x->to;
-		    x->to < end && x->to->key == x->from->key;)
-			x->to++;
-		o = mark_final(x, marked);
-		f->items.incomplete |= o == NULL;
+		for (check->from = check->to;
+		    check->to < end && check->to->key == check->from->key;)
+			check->to++;
+		o = mark_final_reads(check, marked);
+		finding->items.incomplete |= o == NULL;
 		if (o == NULL)
-			f->reason = "no final read: read every key once more "
+			finding->reason =
+			    "no final read: read every key once more "
 			    "after all adds have ended";
-		else if (b->model == LINZ_SET)
-			check_set(x, o);
+		else if (bound->model == LINZ_SET)
+			check_set(check, o);
 		else
-			for (; o < x->to && f->verdict != FINDING_NO; o++)
-				if (x->final[o->src])
-					check_count(x, o);
-	} while (x->to < end);
+			for (; o < check->to && finding->verdict != FINDING_NO;
+			    o++)
+				if (check->final[o->history_op])
+					check_counter_read(check, o);
+	} while (check->to < end);
 }
 
 bool
@@ -325,67 +365,75 @@ rules_counts_items(enum linz_model model)
 }
 
 static int
-judge(struct op_history *h, const struct linz_conf *conf, struct finding *f,
-    enum linz_model *other)
+judge_with_one_model(struct op_history *history, const struct linz_conf *conf,
+    struct finding *finding, enum linz_model *other)
 {
-	struct eventual x = { .h = h, .conf = conf, .f = f };
-	struct linz_result r = { 0 };
-	struct linz_bound b;
-	int rc = linz_bind(h, conf, &b, &r);
-	size_t values = op_values_count(h->values);
+	struct eventual check =
+	    { .history = history, .conf = conf, .finding = finding };
+	struct linz_result result = { 0 };
+	struct linz_bound bound;
+	int rc = linz_bind_history(history, conf, &bound, &result);
+	size_t values_cnt = op_values_count(history->values);
 
-	*f = (struct finding){ .h = h, .model = linz_model_name(b.model),
-	    .ops = b.cnt, .keys = b.keys.cnt, .words = r.words };
-	*other = b.other;
-	if (rc == -1 && errno == EBADMSG && buf_put_byte(&f->words, 0) == 0)
-		rc = finding_refuse(f, r.bad_op, (const char *)f->words.data);
-	if (rc == 0 && rules_counts_items(b.model)) {
-		f->items.is_lost = calloc(h->cnt + 1, sizeof(bool));
-		if (f->items.is_lost == NULL)
+	*finding = (struct finding){ .history = history,
+	    .model = linz_model_name(bound.model), .ops = bound.cnt,
+	    .keys = bound.keys.cnt, .words = result.words };
+	*other = bound.other;
+	if (rc == -1 && errno == EBADMSG &&
+	    buf_put_byte(&finding->words, 0) == 0)
+		rc = finding_refuse_op(finding, result.bad_op,
+		    (const char *)finding->words.data);
+	if (rc == 0 && rules_counts_items(bound.model)) {
+		finding->items.is_lost = calloc(history->cnt + 1, sizeof(bool));
+		if (finding->items.is_lost == NULL)
 			rc = -1;
 	}
-	if (rc == 0 && linz_is_queue(b.model)) {
-		rc = delivery_check(&b, f);
-	} else if (rc == 0 && b.model != LINZ_SET && b.model != LINZ_COUNTER) {
-		f->reason = "the level is defined for queues, sets and "
+	if (rc == 0 && linz_is_queue(bound.model)) {
+		rc = delivery_check(&bound, finding);
+	} else if (rc == 0 && bound.model != LINZ_SET &&
+	    bound.model != LINZ_COUNTER) {
+		finding->reason = "the level is defined for queues, sets and "
 		    "counters only";
 	} else if (rc == 0) {
-		x.final = calloc(h->cnt + 1, sizeof(*x.final));
-		x.client = calloc(values, sizeof(*x.client));
-		x.elements = calloc(values, sizeof(*x.elements));
-		x.sums = calloc(RANGES_MAX, 2 * sizeof(*x.sums));
-		if (x.final == NULL || x.client == NULL || x.elements == NULL ||
-		    x.sums == NULL)
+		check.final = calloc(history->cnt + 1, sizeof(*check.final));
+		check.last_key_read =
+		    calloc(values_cnt, sizeof(*check.last_key_read));
+		check.elements = calloc(values_cnt, sizeof(*check.elements));
+		check.sums = calloc(RANGES_MAX, 2 * sizeof(*check.sums));
+		if (check.final == NULL || check.last_key_read == NULL ||
+		    check.elements == NULL || check.sums == NULL)
 			rc = -1;
 		else
-			check_keys(&x, &b);
+			check_keys(&check, &bound);
 	}
-	if (f->verdict != FINDING_NO && f->reason == NULL)
-		f->verdict = FINDING_YES;
-	free(x.final);
-	free(x.client);
-	free(x.elements);
-	free(x.sums);
-	linz_bound_release(&b);
-	return rc == -1 ? -1 : finding_status(f);
+	if (finding->verdict != FINDING_NO && finding->reason == NULL)
+		finding->verdict = FINDING_YES;
+	free(check.final);
+	free(check.last_key_read);
+	free(check.elements);
+	free(check.sums);
+	linz_bound_release(&bound);
+	return rc == -1 ? -1 : finding_check_memory(finding);
 }
 
 /* As in linz_judge(), a no counts only if every model that fits agrees. */
 int
-rules_eventual(struct op_history *h, const struct linz_conf *conf,
-    struct finding *f)
+rules_check_eventual(struct op_history *history, const struct linz_conf *conf,
+    struct finding *finding)
 {
 	struct linz_conf again = *conf;
 	struct finding second;
 	enum linz_model third;
-	int rc = judge(h, conf, f, &again.model);
+	int rc = judge_with_one_model(history, conf, finding, &again.model);
 
-	if (rc == -1 || f->verdict != FINDING_NO || again.model == LINZ_AUTO)
+	if (rc == -1 || finding->verdict != FINDING_NO ||
+	    again.model == LINZ_AUTO)
 		return rc;
-	rc = judge(h, &again, &second, &third);
+	rc = judge_with_one_model(history, &again, &second, &third);
 	if (rc == 0 && second.verdict != FINDING_NO) {
-		f->verdict = FINDING_UNKNOWN;
-		f->reason = "the history fits two models, and their verdicts "
+		finding->verdict = FINDING_UNKNOWN;
+		finding->reason =
+		    "the history fits two models, and their verdicts "
 		    "differ: name one with -m set or -m counter";
 	}
 	finding_release(&second);

@@ -1,4 +1,4 @@
-/* evidence: could this history have shown a violation at all? */
+/* missing_evidence: detect a history that could not have shown a violation. */
 
 #include "rules.h"
 
@@ -15,17 +15,18 @@ is_empty_value(const struct op_values *values, uint32_t id)
 }
 
 const char *
-rules_missing_evidence(const struct op_history *h, bool appends_observe)
+rules_find_missing_evidence(const struct op_history *history,
+    bool appends_observe)
 {
 	int64_t first_write = INT64_MAX, last_read = INT64_MIN;
 	bool value_seen = false;
 
-	for (size_t i = 0; i < h->cnt; i++) {
-		const struct op *op = &h->ops[i];
+	for (size_t i = 0; i < history->cnt; i++) {
+		const struct op *op = &history->ops[i];
 
 		if (op->class != OP_OK)
 			continue;
-		switch (op_fn(h->values, op->f)) {
+		switch (op_fn(history->values, op->f)) {
 		case OP_CAS:
 		case OP_ACQUIRE:
 		case OP_TXN:
@@ -39,7 +40,8 @@ rules_missing_evidence(const struct op_history *h, bool appends_observe)
 		case OP_DRAIN:
 			if (op->ret > last_read)
 				last_read = op->ret;
-			value_seen |= !is_empty_value(h->values, op->result);
+			value_seen |=
+			    !is_empty_value(history->values, op->result);
 			break;
 		default:
 			if (appends_observe && op->result != OP_NIL)

@@ -1,57 +1,65 @@
-/* ids: was an id given out twice? */
+/* unique_ids: check that no id was generated twice. */
 
 #include "cmd/lincheck/judge/order/model/problem.h"
 #include "rules.h"
 
 static int
-gather(const struct op_history *h, struct linz_sources *ids, struct finding *f)
+collect_ids(const struct op_history *history, struct linz_writers *ids,
+    struct finding *finding)
 {
-	for (uint32_t i = 0; i < h->cnt; i++) {
-		const struct op *o = &h->ops[i];
+	for (uint32_t i = 0; i < history->cnt; i++) {
+		const struct op *op = &history->ops[i];
 
-		if (op_fn(h->values, o->f) != OP_GENERATE)
-			return finding_refuse(f, i,
+		if (op_fn(history->values, op->f) != OP_GENERATE)
+			return finding_refuse_op(finding, i,
 			    "not a function of the model unique-ids");
-		f->ops += o->class != OP_FAIL;
-		if (o->class != OP_OK)
+		finding->ops += op->class != OP_FAIL;
+		if (op->class != OP_OK)
 			continue;
-		if (o->result == OP_NIL)
-			return finding_refuse(f, i, "it returned no id");
-		if (linz_source_add(ids, o->key, o->result, o->call, i) == -1)
+		if (op->result == OP_NIL)
+			return finding_refuse_op(finding, i,
+			    "it returned no id");
+		if (linz_writers_add(ids, op->key, op->result, op->call,
+		    i) == -1)
 			return -1;
 	}
-	linz_sources_sort(ids);
+	linz_writers_sort(ids);
 	return 0;
 }
 
 int
-rules_ids(const struct op_history *h, struct finding *f)
+rules_check_unique_ids(const struct op_history *history,
+    struct finding *finding)
 {
-	struct linz_sources ids = { 0 };
+	struct linz_writers ids = { 0 };
 	size_t repeats = 0;
 	int rc;
 
-	*f = (struct finding){ .h = h, .model = "unique-ids",
+	*finding = (struct finding){ .history = history, .model = "unique-ids",
 	    .reason = "no completed operation: nothing to check" };
-	rc = gather(h, &ids, f);
+	rc = collect_ids(history, &ids, finding);
 	for (size_t i = 0; rc == 0 && i < ids.cnt; i++) {
-		const struct linz_source *s = &ids.s[i];
+		const struct linz_writer *writer = &ids.list[i];
 
-		f->verdict = FINDING_YES;
-		if (i == 0 || h->ops[s[-1].op].key != h->ops[s->op].key) {
-			f->keys++;
-		} else if (s[-1].what == s->what && repeats++ == 0) {
-			finding_show(f, s[-1].op);
-			finding_show(f, s->op);
+		finding->verdict = FINDING_YES;
+		if (i == 0 || history->ops[writer[-1].op].key !=
+		    history->ops[writer->op].key) {
+			finding->keys++;
+		} else if (writer[-1].key_and_value == writer->key_and_value &&
+		    repeats++ == 0) {
+			finding_show_op(finding, writer[-1].op);
+			finding_show_op(finding, writer->op);
 		}
 	}
 	if (repeats > 0) {
-		f->verdict = FINDING_NO;
-		f->anomaly = "duplicate id";
-		finding_say(f, &f->words, "%s and %s got the same id\n"
-		    "repeated ids: %zu of %zu\n", finding_name(f, 0).s,
-		    finding_name(f, 1).s, repeats, ids.cnt);
+		finding->verdict = FINDING_NO;
+		finding->anomaly = "duplicate id";
+		finding_printf(finding, &finding->words,
+		    "%s and %s got the same id\n"
+		    "repeated ids: %zu of %zu\n",
+		    finding_op_label(finding, 0).text,
+		    finding_op_label(finding, 1).text, repeats, ids.cnt);
 	}
-	linz_sources_release(&ids);
-	return rc == -1 ? -1 : finding_status(f);
+	linz_writers_release(&ids);
+	return rc == -1 ? -1 : finding_check_memory(finding);
 }

@@ -2,8 +2,8 @@
  * rules: promises that are checked without looking for an order.  Each key is
  * an object of its own.
  *
- * Errors:  0, or -1 with ENOMEM, or with EBADMSG: the finding names an operation
- *          that does not fit.  Release the finding in any case.
+ * Errors:  0, or -1 with ENOMEM or EBADMSG.  After EBADMSG, the finding names
+ *          an operation that does not fit.  Release the finding in any case.
  */
 #ifndef CMD_LINCHECK_JUDGE_RULES_RULES_H
 #define CMD_LINCHECK_JUDGE_RULES_RULES_H
@@ -11,39 +11,42 @@
 #include "cmd/lincheck/judge/finding/finding.h"
 #include "cmd/lincheck/judge/order/model/terms.h"
 
-/* No two generates return the same id. */
-int	rules_ids(const struct op_history *h, struct finding *f);
+/* Check that no two operations generated the same id. */
+int	rules_check_unique_ids(const struct op_history *history,
+	    struct finding *finding);
 
 struct rules_bank {
-	bool has_total;			/* else the first read gives it */
+	bool has_total;	/* Without a given total, the first read sets it. */
 	int64_t total;
-	bool overdraft;			/* balances may be negative */
-	bool nil_any;			/* ignore reads of nil */
+	bool overdraft;			/* Balances may be negative. */
+	bool nil_any;			/* Reads of nil are ignored. */
 };
 
-/* Every read of all accounts has the same sum, and no negative balance. */
-int	rules_bank(struct op_history *h, const struct rules_bank *conf,
-	    struct finding *f);
+/* Check that all reads have the same total, and that no balance is negative. */
+int	rules_check_bank(struct op_history *history,
+	    const struct rules_bank *conf, struct finding *finding);
 
 /*
- * Is it nothing but reads of maps of numbers, which no register can return?
- * Maps that change without a transfer must not pass as a valid bank.
+ * Return true if the history only reads maps of numbers, and should be judged
+ * as a bank.  Maps that change without a transfer must not pass as a valid
+ * bank, so they qualify only if a balance is negative.
  */
-bool	rules_only_balances(const struct op_history *h);
+bool	rules_looks_like_bank(const struct op_history *history);
 
 /*
- * The final reads of a set or a counter show all that was acknowledged, and a
- * drained queue has delivered it.  For sets and queues this fills f->items.
+ * Check that the final reads of a set or counter show every acknowledged add,
+ * or that a drained queue has delivered every item.  For sets and queues, also
+ * fill finding->items.
  */
-int	rules_eventual(struct op_history *h, const struct linz_conf *conf,
-	    struct finding *f);
+int	rules_check_eventual(struct op_history *history,
+	    const struct linz_conf *conf, struct finding *finding);
 bool	rules_counts_items(enum linz_model model);
 
 /*
  * Return why even a store that keeps nothing would pass with this history, or
  * NULL.  With appends_observe, the answer to an append is its offset in a log.
  */
-const char *rules_missing_evidence(const struct op_history *h,
+const char *rules_find_missing_evidence(const struct op_history *history,
 	    bool appends_observe);
 
 #endif /* CMD_LINCHECK_JUDGE_RULES_RULES_H */

@@ -1,13 +1,14 @@
-/* explain: see explain.h. */
+/* explain: describe a faulty read or a cycle of transactions in words. */
 
 #include "explain.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#define ITEMS_MAX	4		/* shown of a list */
+/* At most this many items of a list are shown. */
+#define ITEMS_MAX	4
 
-/* The reader is shown first; @ stands for the transaction of the other step. */
+/* The wording for each flaw.  An @ stands for the other transaction's label. */
 static const struct {
 	const char *anomaly, *term, *why;
 } flaws[FLAWS] = {
@@ -30,200 +31,221 @@ static const struct {
 	    "which does not follow from its own earlier steps" },
 };
 
-/* Of a long list, only the items that lead up to this place. */
+/* Format an append or a read.  Of a long list, show only the items up to at. */
 static void
-say_step(const struct lists *l, const struct step *s, uint32_t at,
-    struct finding *f, struct buf *to)
+format_step(const struct lists *lists, const struct step *step, uint32_t at,
+    struct finding *finding, struct buf *to)
 {
 	size_t cnt, end, from;
-	const uint32_t *items = op_items(l->h->values, s->value, &cnt);
+	const uint32_t *items =
+	    op_items(lists->history->values, step->value, &cnt);
 
-	finding_say(f, to, "%s %s ", s->append ? "append" : "r",
-	    finding_value(f, l->keys[s->key].id).s);
-	if (s->append) {
-		finding_say(f, to, "%s", finding_value(f, s->value).s);
+	finding_printf(finding, to, "%s %s ", step->append ? "append" : "r",
+	    finding_format_value(finding, lists->keys[step->key].id).text);
+	if (step->append) {
+		finding_printf(finding, to, "%s",
+		    finding_format_value(finding, step->value).text);
 		return;
 	}
 	end = at < cnt && cnt > ITEMS_MAX ? (size_t)at + 1 : cnt;
 	from = end > ITEMS_MAX ? end - ITEMS_MAX : 0;
-	finding_say(f, to, "-> [%s", from > 0 ? "..." : "");
+	finding_printf(finding, to, "-> [%s", from > 0 ? "..." : "");
 	for (size_t i = from; i < end; i++)
-		finding_say(f, to, "%s%s", i > 0 ? " " : "",
-		    finding_value(f, items[i]).s);
-	finding_say(f, to, "%s]", end < cnt ? " ..." : "");
+		finding_printf(finding, to, "%s%s", i > 0 ? " " : "",
+		    finding_format_value(finding, items[i]).text);
+	finding_printf(finding, to, "%s]", end < cnt ? " ..." : "");
 }
 
-/* Show those of the two steps that the transaction has, and "..." for others. */
+/* Add a transaction to the proof, with "..." in place of unwanted steps. */
 static void
-show(const struct lists *l, uint32_t txn, const uint32_t two[2], uint32_t at,
-    struct finding *f)
+show_transaction(const struct lists *lists, uint32_t txn,
+    const uint32_t wanted_steps[2], uint32_t at, struct finding *finding)
 {
-	struct finding_op *o = finding_add(f, txn);
+	struct finding_op *shown = finding_add_op(finding, txn);
 	bool gap = false;
 
-	for (uint32_t i = l->first[txn]; o != NULL && i < l->first[txn + 1];
-	    i++) {
-		bool wanted = i == two[0] || i == two[1];
+	for (uint32_t i = lists->first_step[txn];
+	    shown != NULL && i < lists->first_step[txn + 1]; i++) {
+		bool wanted = i == wanted_steps[0] || i == wanted_steps[1];
 
 		if (wanted || !gap)
-			finding_say(f, &o->text, "%s%s",
-			    o->text.len > 0 ? "; " : "", wanted ? "" : "...");
+			finding_printf(finding, &shown->text, "%s%s",
+			    shown->text.len > 0 ? "; " : "",
+			    wanted ? "" : "...");
 		if (wanted)
-			say_step(l, &l->steps[i], at, f, &o->text);
+			format_step(lists, &lists->steps[i], at, finding,
+			    &shown->text);
 		gap = !wanted;
 	}
 }
 
 static void
-say_why(struct finding *f, const char *why)
+format_flaw_reason(struct finding *finding, const char *why)
 {
 	const char *mark;
 
 	while ((mark = strchr(why, '@')) != NULL) {
-		finding_say(f, &f->words, "%.*s%s", (int)(mark - why), why,
-		    finding_name(f, 1).s);
+		finding_printf(finding, &finding->words, "%.*s%s",
+		    (int)(mark - why), why, finding_op_label(finding, 1).text);
 		why = mark + 1;
 	}
-	finding_say(f, &f->words, "%s\n", why);
+	finding_printf(finding, &finding->words, "%s\n", why);
 }
 
 void
-words_flaw(const struct lists *l, enum flaw_kind kind, struct finding *f)
+txn_explain_flaw(const struct lists *lists, enum flaw_kind kind,
+    struct finding *finding)
 {
-	const struct flaw *flaw = &l->flaws[kind];
-	const struct step *read = &l->steps[flaw->read];
-	const uint32_t two[2] = { flaw->read, flaw->other };
+	const struct flaw *flaw = &lists->flaws[kind];
+	const struct step *read = &lists->steps[flaw->read];
+	const uint32_t wanted_steps[2] = { flaw->read, flaw->other };
 	size_t cnt;
-	const uint32_t *items = op_items(l->h->values, read->value, &cnt);
+	const uint32_t *items =
+	    op_items(lists->history->values, read->value, &cnt);
 
-	f->anomaly = flaws[kind].anomaly;
-	(void)snprintf(f->term, sizeof(f->term), "%s", flaws[kind].term);
-	show(l, read->txn, two, flaw->at, f);
-	if (flaw->other != NONE && l->steps[flaw->other].txn != read->txn)
-		show(l, l->steps[flaw->other].txn, two, flaw->at, f);
-	finding_say(f, &f->words, "%s read %s in %s, ", finding_name(f, 0).s,
-	    finding_value(f, flaw->at < cnt ? items[flaw->at] : read->value).s,
-	    finding_value(f, l->keys[read->key].id).s);
-	say_why(f, flaws[kind].why);
+	finding->anomaly = flaws[kind].anomaly;
+	(void)snprintf(finding->term, sizeof(finding->term), "%s",
+	    flaws[kind].term);
+	show_transaction(lists, read->txn, wanted_steps, flaw->at, finding);
+	if (flaw->other != NONE && lists->steps[flaw->other].txn != read->txn)
+		show_transaction(lists, lists->steps[flaw->other].txn,
+		    wanted_steps, flaw->at, finding);
+	finding_printf(finding, &finding->words, "%s read %s in %s, ",
+	    finding_op_label(finding, 0).text, finding_format_value(finding,
+	    flaw->at < cnt ? items[flaw->at] : read->value).text,
+	    finding_format_value(finding, lists->keys[read->key].id).text);
+	format_flaw_reason(finding, flaws[kind].why);
 	if (kind == FLAW_GARBAGE && flaw->at == 0)
-		finding_say(f, &f->words, "If the lists were not empty at the "
+		finding_printf(finding, &finding->words,
+		    "If the lists were not empty at the "
 		    "start, use --init-unknown.\n");
 }
 
 /* Return the transaction that has read the most of this step's list. */
 static uint32_t
-find_longest_reader(const struct lists *l, const struct step *step)
+find_longest_reader(const struct lists *lists, const struct step *step)
 {
-	return l->steps[l->keys[step->key].longest].txn;
+	return lists->steps[lists->keys[step->key].longest].txn;
 }
 
 static void
-say_edge(const struct lists *l, const struct edge *e, struct finding_op *o,
-    const char *b, struct finding *f)
+describe_edge(const struct lists *lists, const struct edge *edge,
+    struct finding_op *shown, const char *to_name, struct finding *finding)
 {
 	const struct step *from, *to;
-	struct finding_text key, mine, its;
-	const size_t max = sizeof(o->why);
-	const char *a = o->name;
+	struct finding_text key, from_item, to_item;
+	const size_t max = sizeof(shown->why);
+	const char *from_name = shown->name;
 
-	if (e->from == NONE) {
-		(void)snprintf(o->why, max, "%s ended before %s began%s", a, b,
-		    e->kind == EDGE_PROCESS ? ", in the same process" : "");
+	if (edge->from == NONE) {
+		(void)snprintf(shown->why, max, "%s ended before %s began%s",
+		    from_name, to_name,
+		    edge->kind == EDGE_PROCESS ? ", in the same process" : "");
 		return;
 	}
-	from = &l->steps[e->from];
-	to = &l->steps[e->to];
-	key = finding_value(f, l->keys[from->key].id);
-	mine = finding_value(f, from->value);
-	its = finding_value(f, to->value);
-	if (e->kind == EDGE_WR)
-		(void)snprintf(o->why, max, "%s saw %s's %s in %s", b, a,
-		    mine.s, key.s);
-	else if (e->kind == EDGE_RW)
-		(void)snprintf(o->why, max, "%s read %s without %s's %s", a,
-		    key.s, b, its.s);
+	from = &lists->steps[edge->from];
+	to = &lists->steps[edge->to];
+	key = finding_format_value(finding, lists->keys[from->key].id);
+	from_item = finding_format_value(finding, from->value);
+	to_item = finding_format_value(finding, to->value);
+	if (edge->kind == EDGE_WR)
+		(void)snprintf(shown->why, max, "%s saw %s's %s in %s", to_name,
+		    from_name, from_item.text, key.text);
+	else if (edge->kind == EDGE_RW)
+		(void)snprintf(shown->why, max, "%s read %s without %s's %s",
+		    from_name, key.text, to_name, to_item.text);
 	else if (from->at == UNREAD)
-		(void)snprintf(o->why, max,
+		(void)snprintf(shown->why, max,
 		    "suppose %s's %s came into %s after "
-		    "%s's %s", b, its.s, key.s, a, mine.s);
+		    "%s's %s", to_name, to_item.text, key.text, from_name,
+		    from_item.text);
 	else if (to->at == UNREAD)
-		(void)snprintf(o->why, max, "the read at %s has %s's %s in %s, "
+		(void)snprintf(shown->why, max,
+		    "the read at %s has %s's %s in %s, "
 		    "but lacks %s's %s: that was lost, or came later",
-		    finding_place(f, find_longest_reader(l, from)).s, a, mine.s,
-		    key.s, b, its.s);
+		    finding_format_lines(finding,
+		    find_longest_reader(lists, from)).text, from_name,
+		    from_item.text, key.text, to_name, to_item.text);
 	else
-		(void)snprintf(o->why, max,
+		(void)snprintf(shown->why, max,
 		    "%s's %s came into %s after %s's %s "
-		    "(read at %s)", b, its.s, key.s, a, mine.s,
-		    finding_place(f, find_longest_reader(l, from)).s);
+		    "(read at %s)", to_name, to_item.text, key.text, from_name,
+		    from_item.text, finding_format_lines(finding,
+		    find_longest_reader(lists, from)).text);
 }
 
 static void
-name_cycle(const struct lists *l, const struct path *p, struct finding *f)
+name_cycle_anomaly(const struct lists *lists, const struct path *path,
+    struct finding *finding)
 {
-	const struct edge *e = p->edges;
+	const struct edge *edges = path->edges;
 	size_t cnt[EDGE_KINDS] = { 0 };
 	const char *term = "G-single";
 	bool adjacent = false, timed;
 
-	for (size_t i = 0; i < p->cnt; i++) {
-		cnt[e[i].kind]++;
-		adjacent |= e[i].kind == EDGE_RW &&
-		    e[(i + 1) % p->cnt].kind == EDGE_RW;
+	for (size_t i = 0; i < path->cnt; i++) {
+		cnt[edges[i].kind]++;
+		adjacent |= edges[i].kind == EDGE_RW &&
+		    edges[(i + 1) % path->cnt].kind == EDGE_RW;
 	}
-	f->by_time = cnt[EDGE_TIME] > 0;
-	timed = f->by_time || cnt[EDGE_PROCESS] > 0;
+	finding->by_time = cnt[EDGE_TIME] > 0;
+	timed = finding->by_time || cnt[EDGE_PROCESS] > 0;
 	if (cnt[EDGE_RW] > 1) {
 		term = adjacent ? "G2-item" : "G-nonadjacent";
-		f->anomaly = adjacent ? "write skew" : "long fork";
+		finding->anomaly = adjacent ? "write skew" : "long fork";
 	} else if (cnt[EDGE_RW] == 0 && cnt[EDGE_WR] == 0) {
 		term = "G0";
-		f->anomaly = timed ? "appends out of order" : "write cycle";
+		finding->anomaly = timed ?
+		    "appends out of order" : "write cycle";
 	} else if (cnt[EDGE_RW] == 0) {
 		term = "G1c";
-		f->anomaly = timed ? "read from the future" :
-		    "circular information flow";
+		finding->anomaly = timed ?
+		    "read from the future" : "circular information flow";
 	} else if (timed) {
-		f->anomaly = "stale read";
-	} else if (p->cnt == 2 &&
-	    l->steps[e[0].from].key == l->steps[e[1].from].key) {
-		f->anomaly = cnt[EDGE_WW] > 0 ? "lost update" :
-		    "non-repeatable read";
+		finding->anomaly = "stale read";
+	} else if (path->cnt == 2 && lists->steps[edges[0].from].key ==
+	    lists->steps[edges[1].from].key) {
+		finding->anomaly = cnt[EDGE_WW] > 0 ?
+		    "lost update" : "non-repeatable read";
 	} else {
-		f->anomaly = "read skew";
+		finding->anomaly = "read skew";
 	}
-	(void)snprintf(f->term, sizeof(f->term), "%s%s", term,
-	    f->by_time ? "-realtime" : timed ? "-process" : "");
+	(void)snprintf(finding->term, sizeof(finding->term), "%s%s", term,
+	    finding->by_time ? "-realtime" : timed ? "-process" : "");
 }
 
 void
-words_cycle(const struct lists *l, const struct path *p, struct finding *f)
+txn_explain_cycle(const struct lists *lists, const struct path *path,
+    struct finding *finding)
 {
 	static const char *const names[] = { "ww", "wr", "rw", "process",
 	    "realtime" };
-	size_t n = p->cnt, first = 0;	/* A is the one that began first */
+	/* The cycle is shown from the transaction that began first. */
+	size_t n = path->cnt, first = 0;
 	bool supposed = false;
 
-	name_cycle(l, p, f);
+	name_cycle_anomaly(lists, path, finding);
 	for (size_t i = 0; i < n; i++)
-		if (p->edges[i].txn < p->edges[first].txn)
+		if (path->edges[i].txn < path->edges[first].txn)
 			first = i;
 	for (size_t i = 0; i < n; i++) {
-		const struct edge *e = &p->edges[(first + i) % n];
-		const uint32_t two[2] = { p->edges[(first + i + n - 1) % n].to,
-		    e->from };
+		const struct edge *edge = &path->edges[(first + i) % n];
+		const uint32_t wanted_steps[2] =
+		    { path->edges[(first + i + n - 1) % n].to, edge->from };
 
-		show(l, e->txn, two, NONE, f);
+		show_transaction(lists, edge->txn, wanted_steps, NONE, finding);
 	}
-	for (size_t i = 0; i < n && !f->out_of_memory; i++) {
-		const struct edge *e = &p->edges[(first + i) % n];
+	for (size_t i = 0; i < n && !finding->out_of_memory; i++) {
+		const struct edge *edge = &path->edges[(first + i) % n];
 
-		f->shown[i].edge = names[e->kind];
-		say_edge(l, e, &f->shown[i], f->shown[(i + 1) % n].name, f);
-		supposed |= e->kind == EDGE_WW &&
-		    l->steps[e->from].at == UNREAD;
+		finding->shown[i].edge = names[edge->kind];
+		describe_edge(lists, edge, &finding->shown[i],
+		    finding->shown[(i + 1) % n].name, finding);
+		supposed |= edge->kind == EDGE_WW &&
+		    lists->steps[edge->from].at == UNREAD;
 	}
 	if (supposed)
-		finding_say(f, &f->words, "Every other order of the items that "
+		finding_printf(finding, &finding->words,
+		    "Every other order of the items that "
 		    "nobody read closes a cycle, too.\n");
 }

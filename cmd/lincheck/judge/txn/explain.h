@@ -4,9 +4,9 @@
 
 #include "graph.h"
 
-void	words_flaw(const struct lists *l, enum flaw_kind kind,
-	    struct finding *f);
-void	words_cycle(const struct lists *l, const struct path *p,
-	    struct finding *f);
+void	txn_explain_flaw(const struct lists *lists, enum flaw_kind kind,
+	    struct finding *finding);
+void	txn_explain_cycle(const struct lists *lists, const struct path *path,
+	    struct finding *finding);
 
 #endif /* CMD_LINCHECK_JUDGE_TXN_EXPLAIN_H */

@@ -1,5 +1,5 @@
 /*
- * graph: see graph.h.
+ * graph: find components and shortest cycles in the dependency graph.
  *
  * Edges are not stored: there can be quadratically many.  The targets of each
  * kind form chains, such as the appends to a key or all transactions by their
@@ -20,228 +20,257 @@
 
 #include "lib/base/array.h"
 
-#define DONE		(1U << 31)	/* the entry is that of a component */
+/* This flag marks a vertex whose component is known. */
+#define DONE		(1U << 31)
 #define VERTICES_MAX	(1U << 29)
-#define TICK		(1U << 20)	/* edges between looks at the clock */
-#define TXN		EDGE_KINDS	/* the kind of a vertex that is no link */
+/* A search reads the clock once in this many edges. */
+#define CLOCK_INTERVAL		(1U << 20)
+/* A vertex of this kind is a transaction, and not a link of a chain. */
+#define TXN		EDGE_KINDS
 
 struct vertex {
-	uint32_t at;		/* step or transaction; NONE: no vertex */
-	uint8_t kind;			/* of its chain, or TXN */
-	bool barred;
+	/* The index of a step or transaction, or NONE for no vertex at all. */
+	uint32_t at;
+	uint8_t kind;		/* The edge kind of its chain, or TXN. */
+	bool rw_barred;
 };
 
-struct timing {				/* of a transaction; each may be NONE */
-	uint32_t later;			/* the first to begin after its end */
-	uint32_t own_later;		/* the same within its process */
-	uint32_t own_next;		/* the next that its process began */
+/* The transactions that follow one transaction in time.  Each may be NONE. */
+struct timing {
+	uint32_t later;		/* The first to begin after this one ended. */
+	/* The first of the same process to begin after this one ended. */
+	uint32_t own_later;
+	uint32_t own_next;	/* The next that the same process began. */
 };
 
 struct assumption {
 	uint32_t from, to;
-	uint32_t next;			/* + 1, of the same transaction */
+	/* The transaction's next assumption, counted from 1, or 0. */
+	uint32_t next;
 };
 
-struct reached {			/* a transaction, by graph_path() */
-	struct vertex v;
+/* The breadth-first search has reached this transaction by this edge. */
+struct reached {
+	struct vertex vertex;
 	struct edge by;
 	uint32_t parent, depth;
 };
 
 struct graph {
-	const struct lists *l;
+	const struct lists *lists;
 	struct timing *timing;
-	/* numbers of the vertices of one copy */
+	/* The first vertex index of each kind, and the size of one copy. */
 	uint32_t base[TXN + 1], size;
 	struct assumption *assumed;
 	size_t assumed_cnt, assumed_cap;
-	uint32_t *assumed_of;		/* + 1, by transaction */
-	uint32_t *seen, round;		/* by number: the last search there */
+	/* Each transaction's newest assumption, counted from 1, or 0. */
+	uint32_t *assumed_of;
+	/* Searches are numbered; seen has the last that reached each vertex. */
+	uint32_t *seen, round;
 	struct reached *queue;
 	size_t queue_cnt, queue_cap;
-	uint64_t work;
+	uint64_t tried_edges;
 };
 
 static uint32_t
-first_after(const struct op_history *h, int64_t when)
+find_first_txn_after(const struct op_history *history, int64_t when)
 {
-	size_t lo = 0, hi = h->cnt;
+	size_t lo = 0, hi = history->cnt;
 
 	while (lo < hi) {
 		size_t mid = lo + (hi - lo) / 2;
 
-		if (h->ops[mid].call > when)
+		if (history->ops[mid].call > when)
 			hi = mid;
 		else
 			lo = mid + 1;
 	}
-	return lo == h->cnt ? NONE : (uint32_t)lo;
+	return lo == history->cnt ? NONE : (uint32_t)lo;
 }
 
 static int
-set_timing(struct graph *g)
+link_txns_by_time(struct graph *graph)
 {
-	const struct op_history *h = g->l->h;
-	uint32_t *next = calloc(op_values_count(h->values), sizeof(*next));
+	const struct op_history *history = graph->lists->history;
+	uint32_t *next =
+	    calloc(op_values_count(history->values), sizeof(*next));
 
 	if (next == NULL)
 		return -1;
-	for (uint32_t i = (uint32_t)h->cnt; i-- > 0;) {
-		const struct op *o = &h->ops[i];
-		struct timing *t = &g->timing[i];
+	for (uint32_t i = (uint32_t)history->cnt; i-- > 0;) {
+		const struct op *op = &history->ops[i];
+		struct timing *timing = &graph->timing[i];
 
-		*t = (struct timing){ NONE, NONE, next[o->proc] - 1 };
-		if (o->proc != OP_NIL)
-			next[o->proc] = i + 1;
-		if (o->class != OP_OK ||
-		    (t->later = first_after(h, o->ret)) == NONE)
+		*timing = (struct timing){ NONE, NONE, next[op->proc] - 1 };
+		if (op->proc != OP_NIL)
+			next[op->proc] = i + 1;
+		if (op->class != OP_OK || (timing->later =
+		    find_first_txn_after(history, op->ret)) == NONE)
 			continue;
-		for (t->own_later = t->own_next; t->own_later < t->later;)
-			t->own_later = g->timing[t->own_later].own_next;
+		for (timing->own_later = timing->own_next;
+		    timing->own_later < timing->later;)
+			timing->own_later =
+			    graph->timing[timing->own_later].own_next;
 	}
 	free(next);
 	return 0;
 }
 
 struct graph *
-graph_open(const struct lists *l)
+graph_open(const struct lists *lists)
 {
-	uint32_t txns = (uint32_t)l->h->cnt, steps = (uint32_t)l->steps_cnt;
-	struct graph *g;
+	uint32_t txns = (uint32_t)lists->history->cnt,
+	    steps = (uint32_t)lists->steps_cnt;
+	struct graph *graph;
 
 	if (3 * (uint64_t)txns + 2 * (uint64_t)steps >= VERTICES_MAX) {
 		errno = EOVERFLOW;
 		return NULL;
 	}
-	g = calloc(1, sizeof(*g));
-	if (g == NULL)
+	graph = calloc(1, sizeof(*graph));
+	if (graph == NULL)
 		return NULL;
-	g->l = l;
-	g->base[EDGE_PROCESS] = txns;
-	g->base[EDGE_TIME] = 2 * txns;
-	g->base[EDGE_WW] = g->base[EDGE_WR] = 3 * txns;	/* appends, reads */
-	g->base[EDGE_RW] = 3 * txns + steps;
-	g->size = 3 * txns + 2 * steps;
-	g->timing = calloc(txns, sizeof(*g->timing));
-	g->assumed_of = calloc(txns, sizeof(*g->assumed_of));
-	g->seen = calloc(g->size, 2 * sizeof(*g->seen));
-	if (g->timing != NULL && g->assumed_of != NULL && g->seen != NULL &&
-	    set_timing(g) == 0)
-		return g;
-	graph_close(g);
+	graph->lists = lists;
+	graph->base[EDGE_PROCESS] = txns;
+	graph->base[EDGE_TIME] = 2 * txns;
+	/*
+	 * ww links are appends and wr links are reads, so they share a range.
+	 */
+	graph->base[EDGE_WW] = graph->base[EDGE_WR] = 3 * txns;
+	graph->base[EDGE_RW] = 3 * txns + steps;
+	graph->size = 3 * txns + 2 * steps;
+	graph->timing = calloc(txns, sizeof(*graph->timing));
+	graph->assumed_of = calloc(txns, sizeof(*graph->assumed_of));
+	graph->seen = calloc(graph->size, 2 * sizeof(*graph->seen));
+	if (graph->timing != NULL && graph->assumed_of != NULL &&
+	    graph->seen != NULL && link_txns_by_time(graph) == 0)
+		return graph;
+	graph_close(graph);
 	return NULL;
 }
 
 void
-graph_close(struct graph *g)
+graph_close(struct graph *graph)
 {
-	if (g == NULL)
+	if (graph == NULL)
 		return;
-	free(g->timing);
-	free(g->assumed);
-	free(g->assumed_of);
-	free(g->seen);
-	free(g->queue);
-	free(g);
+	free(graph->timing);
+	free(graph->assumed);
+	free(graph->assumed_of);
+	free(graph->seen);
+	free(graph->queue);
+	free(graph);
 }
 
 /* --- successors ---------------------------------------------------------- */
 
 static inline uint32_t
-number(const struct graph *g, struct vertex v)
+get_vertex_index(const struct graph *graph, struct vertex vertex)
 {
-	return g->base[v.kind] + v.at + (v.barred ? g->size : 0);
+	return graph->base[vertex.kind] + vertex.at +
+	    (vertex.rw_barred ? graph->size : 0);
 }
 
-/* Does v exist, in the component to which a walk from txn is confined? */
+/* Return true if the vertex exists, and a walk from txn may enter it. */
 static inline bool
-inside(const struct graph *g, const struct walk *w, struct vertex v,
-    uint32_t txn)
+is_in_component(const struct graph *graph, const struct walk *walk,
+    struct vertex vertex, uint32_t txn)
 {
-	return v.at != NONE && (w->within == NULL ||
-	    w->within[g->base[v.kind] + v.at] == w->within[txn]);
+	return vertex.at != NONE && (walk->within == NULL ||
+	    walk->within[graph->base[vertex.kind] + vertex.at] ==
+	    walk->within[txn]);
 }
 
 static inline struct vertex
-link_txn(const struct graph *g, struct vertex v)
+get_txn_of_link(const struct graph *graph, struct vertex vertex)
 {
-	return (struct vertex){
-	    v.kind <= EDGE_RW ? g->l->steps[v.at].txn : v.at, TXN, v.barred };
+	return (struct vertex){ vertex.kind <= EDGE_RW ?
+	    graph->lists->steps[vertex.at].txn : vertex.at, TXN,
+	    vertex.rw_barred };
 }
 
 static inline struct vertex
-link_next(const struct graph *g, struct vertex v)
+get_next_link(const struct graph *graph, struct vertex vertex)
 {
-	if (v.kind <= EDGE_RW)
-		v.at = g->l->steps[v.at].next;
-	else if (v.kind == EDGE_PROCESS)
-		v.at = g->timing[v.at].own_next;
-	else if (++v.at == g->l->h->cnt)
-		v.at = NONE;
-	return v;
+	if (vertex.kind <= EDGE_RW)
+		vertex.at = graph->lists->steps[vertex.at].next;
+	else if (vertex.kind == EDGE_PROCESS)
+		vertex.at = graph->timing[vertex.at].own_next;
+	else if (++vertex.at == graph->lists->history->cnt)
+		vertex.at = NONE;
+	return vertex;
 }
 
-/* A transaction has two exits for time, then two for each step. */
+/*
+ * An exit is an edge from a transaction into a chain.  Exit 0 is for real time,
+ * and exit 1 for the process.  Then each step has two: ww, and wr or rw.
+ */
 static inline uint32_t
-exits(const struct graph *g, uint32_t txn)
+count_exits(const struct graph *graph, uint32_t txn)
 {
-	return 2 + 2 * (g->l->first[txn + 1] - g->l->first[txn]);
+	return 2 + 2 *
+	    (graph->lists->first_step[txn + 1] - graph->lists->first_step[txn]);
 }
 
 static inline uint32_t
-exit_step(const struct graph *g, uint32_t txn, uint32_t i)
+get_exit_step(const struct graph *graph, uint32_t txn, uint32_t i)
 {
-	return i < 2 ? NONE : g->l->first[txn] + i / 2 - 1;
+	return i < 2 ? NONE : graph->lists->first_step[txn] + i / 2 - 1;
 }
 
-/* The link at which exit i of a transaction enters a chain. */
+/* Return the link at which exit i of a transaction enters a chain. */
 static inline struct vertex
-exit_link(const struct graph *g, uint32_t txn, uint32_t i)
+get_exit_link(const struct graph *graph, uint32_t txn, uint32_t i)
 {
-	const struct timing *t = &g->timing[txn];
-	const struct step *s;
+	const struct timing *timing = &graph->timing[txn];
+	const struct step *step;
 
 	if (i < 2)
-		return i == 0 ? (struct vertex){ t->later, EDGE_TIME, false } :
-		    (struct vertex){ t->own_later, EDGE_PROCESS, false };
-	s = &g->l->steps[exit_step(g, txn, i)];
+		return i == 0 ?
+		    (struct vertex){ timing->later, EDGE_TIME, false } :
+		    (struct vertex){ timing->own_later, EDGE_PROCESS, false };
+	step = &graph->lists->steps[get_exit_step(graph, txn, i)];
 	if (i % 2 == 1)
-		return s->append ?
-		    (struct vertex){ s->readers, EDGE_WR, false } :
-		    (struct vertex){ s->missed, EDGE_RW, false };
-	if (!s->append || s->at == UNREAD || s->next == NONE ||
-	    g->l->steps[s->next].txn == txn)
+		return step->append ?
+		    (struct vertex){ step->readers, EDGE_WR, false } :
+		    (struct vertex){ step->missed, EDGE_RW, false };
+	if (!step->append || step->at == UNREAD || step->next == NONE ||
+	    graph->lists->steps[step->next].txn == txn)
 		return (struct vertex){ NONE, EDGE_WW, false };
-	return (struct vertex){ s->next, EDGE_WW, false };
+	return (struct vertex){ step->next, EDGE_WW, false };
 }
 
-/* Where the walk is after it went from a transaction to this link. */
+/*
+ * Return the link with its rw_barred flag set for this walk.  If the walk
+ * forbids the edge, return a vertex at NONE.
+ */
 static inline struct vertex
-follow(const struct walk *w, struct vertex from, struct vertex link)
+apply_walk_rules(const struct walk *walk, struct vertex from,
+    struct vertex link)
 {
 	bool rw = link.kind == EDGE_RW;
 
-	if (rw ? w->rw == RW_NEVER || from.barred :
-	    (w->edges & BIT(link.kind)) == 0)
+	if (rw ? walk->rw == RW_NEVER ||
+	    from.rw_barred : (walk->edges & BIT(link.kind)) == 0)
 		link.at = NONE;
-	link.barred = (w->rw == RW_APART && rw) ||
-	    (w->rw == RW_ONCE && (rw || from.barred));
+	link.rw_barred = (walk->rw == RW_APART && rw) ||
+	    (walk->rw == RW_ONCE && (rw || from.rw_barred));
 	return link;
 }
 
 /* --- components: Tarjan's algorithm, without recursion ------------------- */
 
 struct frame {
-	struct vertex v;
-	uint32_t left, low;	/* successors to visit; Tarjan's lowlink */
+	struct vertex vertex;
+	uint32_t successors_left, lowlink;
 };
 
 struct tarjan {
-	const struct graph *g;
+	const struct graph *graph;
 	/*
-	 * 0, the place on the stack + 1, or DONE
-	 *
-	 *  ...
+	 * For each vertex: 0 before its visit, then its stack position plus 1.
+	 * In the end it is DONE, plus twice its component's number, plus 1 if
+	 * that component has a cycle.
 	 */
 	uint32_t *entry;
 	uint32_t *stack, components;
@@ -251,224 +280,263 @@ struct tarjan {
 };
 
 static inline int
-enter(struct tarjan *t, struct vertex v)
+push_vertex(struct tarjan *tarjan, struct vertex vertex)
 {
-	uint32_t n = number(t->g, v);
+	uint32_t index = get_vertex_index(tarjan->graph, vertex);
 
-	if (array_room(&t->stack, t->stack_cnt, &t->stack_cap,
-	    sizeof(*t->stack)) == -1 || array_room(&t->frames, t->frames_cnt,
-	    &t->frames_cap, sizeof(*t->frames)) == -1)
+	if (array_room(&tarjan->stack, tarjan->stack_cnt, &tarjan->stack_cap,
+	    sizeof(*tarjan->stack)) == -1 ||
+	    array_room(&tarjan->frames, tarjan->frames_cnt, &tarjan->frames_cap,
+	    sizeof(*tarjan->frames)) == -1)
 		return -1;
-	t->stack[t->stack_cnt++] = n;
-	t->entry[n] = (uint32_t)t->stack_cnt;
-	t->frames[t->frames_cnt++] = (struct frame){ v,
-	    v.kind == TXN ? exits(t->g, v.at) : 2, t->entry[n] };
+	tarjan->stack[tarjan->stack_cnt++] = index;
+	tarjan->entry[index] = (uint32_t)tarjan->stack_cnt;
+	tarjan->frames[tarjan->frames_cnt++] = (struct frame){ vertex,
+	    vertex.kind == TXN ? count_exits(tarjan->graph, vertex.at) : 2,
+	    tarjan->entry[index] };
 	return 0;
 }
 
 static void
-leave(struct tarjan *t)
+finish_vertex(struct tarjan *tarjan)
 {
-	struct frame *f = &t->frames[--t->frames_cnt];
+	struct frame *frame = &tarjan->frames[--tarjan->frames_cnt];
 	uint32_t txns = 0;
 
-	if (f->low < t->entry[number(t->g, f->v)]) {
-		if (f->low < f[-1].low)
-			f[-1].low = f->low;
+	if (frame->lowlink <
+	    tarjan->entry[get_vertex_index(tarjan->graph, frame->vertex)]) {
+		if (frame->lowlink < frame[-1].lowlink)
+			frame[-1].lowlink = frame->lowlink;
 		return;
 	}
-	for (size_t i = f->low - 1; i < t->stack_cnt; i++)
-		txns += t->stack[i] % t->g->size < t->g->l->h->cnt;
-	while (t->stack_cnt >= f->low)
-		t->entry[t->stack[--t->stack_cnt]] = DONE | t->components << 1 |
-		    (txns > 1 ? 1 : 0);
-	t->components++;
+	for (size_t i = frame->lowlink - 1; i < tarjan->stack_cnt; i++)
+		txns += tarjan->stack[i] %
+		    tarjan->graph->size < tarjan->graph->lists->history->cnt;
+	while (tarjan->stack_cnt >= frame->lowlink)
+		tarjan->entry[tarjan->stack[--tarjan->stack_cnt]] = DONE |
+		    tarjan->components << 1 | (txns > 1 ? 1 : 0);
+	tarjan->components++;
 }
 
 static int
-visit(struct tarjan *t, const struct walk *w, uint32_t root)
+find_components_from(struct tarjan *tarjan, const struct walk *walk,
+    uint32_t root)
 {
-	const struct graph *g = t->g;
-	int rc = enter(t, (struct vertex){ root, TXN, false });
+	const struct graph *graph = tarjan->graph;
+	int rc = push_vertex(tarjan, (struct vertex){ root, TXN, false });
 
-	while (rc == 0 && t->frames_cnt > 0) {
-		struct frame *f = &t->frames[t->frames_cnt - 1];
-		struct vertex v = f->v;
+	while (rc == 0 && tarjan->frames_cnt > 0) {
+		struct frame *frame = &tarjan->frames[tarjan->frames_cnt - 1];
+		struct vertex vertex = frame->vertex;
 		uint32_t entry;
 
-		if (f->left-- == 0) {
-			leave(t);
+		if (frame->successors_left-- == 0) {
+			finish_vertex(tarjan);
 			continue;
 		}
-		if (v.kind == TXN)
-			v = follow(w, v, exit_link(g, v.at, f->left));
+		if (vertex.kind == TXN)
+			vertex =
+			    apply_walk_rules(walk, vertex, get_exit_link(graph,
+			    vertex.at, frame->successors_left));
 		else
-			v = f->left == 1 ? link_next(g, v) : link_txn(g, v);
-		if (!inside(g, w, v, root))
+			vertex = frame->successors_left == 1 ?
+			    get_next_link(graph, vertex) :
+			    get_txn_of_link(graph, vertex);
+		if (!is_in_component(graph, walk, vertex, root))
 			continue;
-		entry = t->entry[number(g, v)];
+		entry = tarjan->entry[get_vertex_index(graph, vertex)];
 		if (entry == 0)
-			rc = enter(t, v);
-		else if (entry < f->low)
-			f->low = entry;
+			rc = push_vertex(tarjan, vertex);
+		else if (entry < frame->lowlink)
+			frame->lowlink = entry;
 	}
 	return rc;
 }
 
 uint32_t *
-graph_components(struct graph *g, const struct walk *w)
+graph_find_components(struct graph *graph, const struct walk *walk)
 {
-	struct tarjan t = { .g = g };
+	struct tarjan tarjan = { .graph = graph };
 	int rc = 0;
 
-	t.entry = calloc(g->size, 2 * sizeof(*t.entry));
-	if (t.entry == NULL)
+	tarjan.entry = calloc(graph->size, 2 * sizeof(*tarjan.entry));
+	if (tarjan.entry == NULL)
 		return NULL;
-	/* From the end: the stack stays low, and the ranks follow real time. */
-	for (uint32_t i = (uint32_t)g->l->h->cnt; rc == 0 && i-- > 0;)
-		if ((w->within == NULL || graph_in_cycle(w->within, i)) &&
-		    t.entry[i] == 0)
-			rc = visit(&t, w, i);
-	free(t.stack);
-	free(t.frames);
+	/*
+	 * Start with the last transaction, so that the stack stays shallow and
+	 * the numbers of the components follow real time.
+	 */
+	for (uint32_t i = (uint32_t)graph->lists->history->cnt;
+	    rc == 0 && i-- > 0;)
+		if ((walk->within == NULL || graph_in_cycle(walk->within, i)) &&
+		    tarjan.entry[i] == 0)
+			rc = find_components_from(&tarjan, walk, i);
+	free(tarjan.stack);
+	free(tarjan.frames);
 	if (rc == 0)
-		return t.entry;
-	free(t.entry);
+		return tarjan.entry;
+	free(tarjan.entry);
 	return NULL;
 }
 
 /* --- paths: breadth first ------------------------------------------------ */
 
-struct trip {
-	struct graph *g;
-	const struct walk *w;
+struct path_search {
+	struct graph *graph;
+	const struct walk *walk;
 	uint32_t from, to;
-	uint32_t head;			/* of the queue: being left */
+	/* The index of the queue entry whose successors are being added. */
+	uint32_t head;
 };
 
-/* Is v new to this search, and may the goal lie behind it? */
+/* Return true if the vertex is unvisited, and the goal may be reachable. */
 static bool
-promising(const struct trip *t, struct vertex v)
+may_lead_to_goal(const struct path_search *search, struct vertex vertex)
 {
-	const uint32_t *ranks = t->w->ranks;
-	uint32_t n = number(t->g, v);
+	const uint32_t *ranks = search->walk->ranks;
+	uint32_t index = get_vertex_index(search->graph, vertex);
 
-	return inside(t->g, t->w, v, t->to) && t->g->seen[n] != t->g->round &&
-	    (ranks == NULL || ranks[n] == 0 || ranks[n] >= ranks[t->to]);
+	return is_in_component(search->graph, search->walk, vertex,
+	    search->to) && search->graph->seen[index] != search->graph->round &&
+	    (ranks == NULL || ranks[index] == 0 ||
+	    ranks[index] >= ranks[search->to]);
 }
 
-/* Queue the transaction of a link: 1 it is the goal, 0, -1. */
+/* Queue a link's transaction.  Return 1 if it is the goal, else 0 or -1. */
 static int
-arrive(const struct trip *t, uint32_t step, struct vertex link)
+enqueue_txn(const struct path_search *search, uint32_t step, struct vertex link)
 {
-	struct graph *g = t->g;
-	const struct reached *here = &g->queue[t->head];
-	struct reached r = { link_txn(g, link), { (enum edge_kind)link.kind,
-	    here->v.at, step, step == NONE ? NONE : link.at }, t->head,
-	    here->depth + 1 };
+	struct graph *graph = search->graph;
+	const struct reached *here = &graph->queue[search->head];
+	struct reached reached = { get_txn_of_link(graph, link),
+	    { (enum edge_kind)link.kind, here->vertex.at, step,
+	    step == NONE ? NONE : link.at }, search->head, here->depth + 1 };
 
-	if (++g->work % TICK == 0 && mono_passed(g->l->conf->deadline)) {
+	if (++graph->tried_edges % CLOCK_INTERVAL == 0 &&
+	    mono_passed(graph->lists->conf->deadline)) {
 		errno = ETIMEDOUT;
 		return -1;
 	}
-	if (r.v.at == here->v.at || !promising(t, r.v))
+	if (reached.vertex.at == here->vertex.at ||
+	    !may_lead_to_goal(search, reached.vertex))
 		return 0;
-	if (r.v.at == t->from && (t->from != t->to || r.v.barred ||
-	    (t->w->monotonic && link.at > here->by.from)))
+	if (reached.vertex.at == search->from &&
+	    (search->from != search->to || reached.vertex.rw_barred ||
+	    (search->walk->monotonic && link.at > here->by.from)))
 		return 0;
-	if (array_room(&g->queue, g->queue_cnt, &g->queue_cap, sizeof(r)) == -1)
+	if (array_room(&graph->queue, graph->queue_cnt, &graph->queue_cap,
+	    sizeof(reached)) == -1)
 		return -1;
-	g->queue[g->queue_cnt++] = r;
-	g->seen[number(g, r.v)] = g->round;
-	return r.v.at == t->to;
+	graph->queue[graph->queue_cnt++] = reached;
+	graph->seen[get_vertex_index(graph, reached.vertex)] = graph->round;
+	return reached.vertex.at == search->to;
 }
 
-/* Last steps first, so that a monotonic walk leaves by the latest read. */
+/*
+ * Queue the successors of the transaction at the queue's head.  Its last steps
+ * go first, so that a monotonic walk leaves by the latest read.
+ */
 static int
-expand(const struct trip *t)
+enqueue_successors(const struct path_search *search)
 {
-	struct graph *g = t->g;
-	struct vertex v = g->queue[t->head].v, link;
+	struct graph *graph = search->graph;
+	struct vertex vertex = graph->queue[search->head].vertex, link;
 	int rc = 0;
 
-	for (uint32_t i = exits(g, v.at); rc == 0 && i-- > 0;) {
-		link = follow(t->w, v, exit_link(g, v.at, i));
-		if (t->w->rw == RW_FIRST &&
-		    (link.kind == EDGE_RW) != (t->head == 0))
+	for (uint32_t i = count_exits(graph, vertex.at); rc == 0 && i-- > 0;) {
+		link = apply_walk_rules(search->walk, vertex,
+		    get_exit_link(graph, vertex.at, i));
+		if (search->walk->rw == RW_FIRST &&
+		    (link.kind == EDGE_RW) != (search->head == 0))
 			continue;
-		for (; rc == 0 && promising(t, link);
-		    link = link_next(g, link)) {
-			/* A cycle may come home by the chain that it left by. */
-			if (t->head > 0)
-				g->seen[number(g, link)] = g->round;
-			rc = arrive(t, exit_step(g, v.at, i), link);
+		for (; rc == 0 && may_lead_to_goal(search, link);
+		    link = get_next_link(graph, link)) {
+			/*
+			 * Leave the first chains unmarked: a cycle may return
+			 * through the chain that it started on.
+			 */
+			if (search->head > 0)
+				graph->seen[get_vertex_index(graph, link)] =
+				    graph->round;
+			rc = enqueue_txn(search,
+			    get_exit_step(graph, vertex.at, i), link);
 		}
 	}
-	for (uint32_t i = g->assumed_of[v.at]; rc == 0 && i != 0;
-	    i = g->assumed[i - 1].next) {
-		link = (struct vertex){ g->assumed[i - 1].to, EDGE_WW, false };
-		rc = arrive(t, g->assumed[i - 1].from, follow(t->w, v, link));
+	for (uint32_t i = graph->assumed_of[vertex.at]; rc == 0 && i != 0;
+	    i = graph->assumed[i - 1].next) {
+		link =
+		    (struct vertex){ graph->assumed[i - 1].to, EDGE_WW, false };
+		rc = enqueue_txn(search, graph->assumed[i - 1].from,
+		    apply_walk_rules(search->walk, vertex, link));
 	}
 	return rc;
 }
 
 int
-graph_path(struct graph *g, const struct walk *w, uint32_t from, uint32_t to,
-    struct path *p)
+graph_find_path(struct graph *graph, const struct walk *walk, uint32_t from,
+    uint32_t to, struct path *path)
 {
-	struct trip t = { g, w, from, to, 0 };
-	const struct reached *r;
+	struct path_search search = { graph, walk, from, to, 0 };
+	const struct reached *reached;
 	struct edge *edges;
 	int rc = 0;
 
-	if (g->round == UINT32_MAX) {	/* after hours; seen[] would wrap */
+	/* Give up before the numbers in seen wrap around, which takes hours. */
+	if (graph->round == UINT32_MAX) {
 		errno = ETIMEDOUT;
 		return -1;
 	}
-	if (array_room(&g->queue, 0, &g->queue_cap, sizeof(*r)) == -1)
+	if (array_room(&graph->queue, 0, &graph->queue_cap,
+	    sizeof(*reached)) == -1)
 		return -1;
-	g->round++;
-	g->queue[0] = (struct reached){ .v = { from, TXN, false } };
-	for (g->queue_cnt = 1; rc == 0 && t.head < g->queue_cnt; t.head++)
-		if (w->edges_max == 0 || g->queue[t.head].depth < w->edges_max)
-			rc = expand(&t);
+	graph->round++;
+	graph->queue[0] = (struct reached){ .vertex = { from, TXN, false } };
+	for (graph->queue_cnt = 1; rc == 0 && search.head < graph->queue_cnt;
+	    search.head++)
+		if (walk->edges_max == 0 ||
+		    graph->queue[search.head].depth < walk->edges_max)
+			rc = enqueue_successors(&search);
 	if (rc != 1)
 		return rc;
-	r = &g->queue[g->queue_cnt - 1];
-	edges = reallocarray(p->edges, (size_t)r->depth + 1, sizeof(*edges));
+	reached = &graph->queue[graph->queue_cnt - 1];
+	edges = reallocarray(path->edges, (size_t)reached->depth + 1,
+	    sizeof(*edges));
 	if (edges == NULL)
 		return -1;
-	*p = (struct path){ edges, r->depth };
-	for (; r->depth > 0; r = &g->queue[r->parent])
-		edges[r->depth - 1] = r->by;
+	*path = (struct path){ edges, reached->depth };
+	for (; reached->depth > 0; reached = &graph->queue[reached->parent])
+		edges[reached->depth - 1] = reached->by;
 	return 1;
 }
 
 uint64_t
-graph_work(const struct graph *g)
+graph_count_tried_edges(const struct graph *graph)
 {
-	return g->work;
+	return graph->tried_edges;
 }
 
 int
-graph_assume(struct graph *g, uint32_t from, uint32_t to)
+graph_assume_edge(struct graph *graph, uint32_t from, uint32_t to)
 {
-	uint32_t *first = &g->assumed_of[g->l->steps[from].txn];
+	uint32_t *first = &graph->assumed_of[graph->lists->steps[from].txn];
 
-	if (array_room(&g->assumed, g->assumed_cnt, &g->assumed_cap,
-	    sizeof(*g->assumed)) == -1)
+	if (array_room(&graph->assumed, graph->assumed_cnt, &graph->assumed_cap,
+	    sizeof(*graph->assumed)) == -1)
 		return -1;
-	g->assumed[g->assumed_cnt++] = (struct assumption){ from, to, *first };
-	*first = (uint32_t)g->assumed_cnt;
+	graph->assumed[graph->assumed_cnt++] =
+	    (struct assumption){ from, to, *first };
+	*first = (uint32_t)graph->assumed_cnt;
 	return 0;
 }
 
 void
-graph_retract(struct graph *g, size_t cnt)
+graph_retract_edges(struct graph *graph, size_t cnt)
 {
-	while (g->assumed_cnt > cnt) {
-		const struct assumption *a = &g->assumed[--g->assumed_cnt];
+	while (graph->assumed_cnt > cnt) {
+		const struct assumption *assumption =
+		    &graph->assumed[--graph->assumed_cnt];
 
-		g->assumed_of[g->l->steps[a->from].txn] = a->next;
+		graph->assumed_of[graph->lists->steps[assumption->from].txn] =
+		    assumption->next;
 	}
 }

@@ -21,46 +21,56 @@ enum edge_kind { EDGE_WW, EDGE_WR, EDGE_RW, EDGE_PROCESS, EDGE_TIME,
 
 #define BIT(n)		(1U << (n))
 
-/* Where a path may take rw edges. */
+/* These rules limit the rw edges (anti-dependencies) that a path may have. */
 enum rw_rule {
 	RW_NEVER,
-	RW_FIRST,			/* it begins with its only one */
-	RW_ONCE,			/* at most one */
-	RW_APART,			/* never two in a row */
+	RW_FIRST,		/* The first edge is rw, and no other. */
+	RW_ONCE,			/* At most one edge is rw. */
+	RW_APART,			/* No two rw edges are adjacent. */
 	RW_ALWAYS,
 };
 
-struct walk {				/* the paths that count */
-	unsigned int edges;		/* BIT() of each kind except rw */
+/* A walk describes which paths a search of the graph may take. */
+struct walk {
+	/* The BIT() of each allowed kind of edge, except rw. */
+	unsigned int edges;
 	enum rw_rule rw;
-	const uint32_t *within;		/* stay in these components; or NULL */
-	/* For graph_path() only. */
-	const uint32_t *ranks;		/* components that rule out detours */
-	size_t edges_max;		/* 0: any number */
-	bool monotonic;		/* the last edge's read precedes the first's */
+	/* Unless this is NULL, a path stays within one of these components. */
+	const uint32_t *within;
+	/* Only graph_find_path() uses the remaining members. */
+	/* Components whose order shows which vertices cannot reach the goal. */
+	const uint32_t *ranks;
+	size_t edges_max;	/* The longest path allowed, or 0 for any. */
+	/*
+	 * A cycle must return to a read no later than the one that it left by.
+	 */
+	bool monotonic;
 };
 
 struct edge {
 	enum edge_kind kind;
-	uint32_t txn;			/* that it leaves */
-	uint32_t from, to;		/* steps; NONE for process and time */
+	uint32_t txn;			/* The edge leaves this transaction. */
+	/* The steps that cause the edge, or NONE for process and time edges. */
+	uint32_t from, to;
 };
 
-struct path {				/* zeroed: empty; free() the edges */
-	struct edge *edges;		/* with room for one more */
+/* A zeroed path is empty.  Its owner must free() the edges. */
+struct path {
+	struct edge *edges;	/* The array has room for one more edge. */
 	size_t cnt;
 };
 
 struct graph;
 
-struct graph *graph_open(const struct lists *l);
-void	graph_close(struct graph *g);
+struct graph *graph_open(const struct lists *lists);
+void	graph_close(struct graph *graph);
 
 /*
- * The strongly connected components, to be freed.  The entries of two
- * transactions are equal within one component, and never rise along a path.
+ * Return a malloc'd array with the strongly connected component of each vertex.
+ * Transactions in one component have equal entries, and entries never increase
+ * along a path.
  */
-uint32_t *graph_components(struct graph *g, const struct walk *w);
+uint32_t *graph_find_components(struct graph *graph, const struct walk *walk);
 
 static inline bool
 graph_in_cycle(const uint32_t *components, uint32_t txn)
@@ -68,21 +78,26 @@ graph_in_cycle(const uint32_t *components, uint32_t txn)
 	return (components[txn] & 1) != 0;
 }
 
-/* A shortest path, or cycle if from is to: 1 it replaces *p, 0 none, -1. */
-int	graph_path(struct graph *g, const struct walk *w, uint32_t from,
-	    uint32_t to, struct path *p);
-/* edges that paths have tried */
-uint64_t graph_work(const struct graph *g);
+/*
+ * Find a shortest path, or a shortest cycle if from equals to.  Return 1 after
+ * replacing *path, 0 if there is none, and -1 on error.
+ */
+int	graph_find_path(struct graph *graph, const struct walk *walk,
+	    uint32_t from, uint32_t to, struct path *path);
+uint64_t graph_count_tried_edges(const struct graph *graph);
 
-/* Give paths a ww edge between two appends; take back all but the first cnt. */
-int	graph_assume(struct graph *g, uint32_t from, uint32_t to);
-void	graph_retract(struct graph *g, size_t cnt);
+/* Add a ww edge between two appends, which only graph_find_path() sees. */
+int	graph_assume_edge(struct graph *graph, uint32_t from, uint32_t to);
+
+/* Remove all assumed edges except the first cnt. */
+void	graph_retract_edges(struct graph *graph, size_t cnt);
 
 /*
- * unread.c: does every order of the appends that nobody read close a cycle?
- * 1 and one such cycle, 0, -1; E2BIG: there are too many to try.
+ * Return 1 if every order of the appends that nobody read closes a cycle, and
+ * store one such cycle.  Return 0 if some order does not, and -1 on error;
+ * E2BIG means that there are too many to try.  This is in unread_appends.c.
  */
-int	unread_conflict(struct graph *g, const struct lists *l,
-	    const struct walk *w, struct path *p);
+int	txn_find_unread_conflict(struct graph *graph, const struct lists *lists,
+	    const struct walk *walk, struct path *path);
 
 #endif /* CMD_LINCHECK_JUDGE_TXN_GRAPH_H */

@@ -10,58 +10,63 @@
 #include <stdlib.h>
 
 struct ordering {
-	struct lists *l;
-	struct list *key;		/* in hand */
-	const uint32_t *from, *to;	/* its steps, in the history's order */
-	uint32_t *by_item;		/* its appends + 1, by value id */
-	uint32_t *by_place;		/* its appends; NONE: nobody's item */
+	struct lists *lists;
+	struct list *key;		/* The key that is being ordered. */
+	/* The key's steps, in the order of the history. */
+	const uint32_t *from, *to;
+	/* Maps an item to the step that appends it, counted from 1. */
+	uint32_t *by_item;
+	/* Maps a position in the list to its append, or to NONE. */
+	uint32_t *by_place;
 };
 
 static void
-note(struct ordering *o, enum flaw_kind kind, uint32_t read, uint32_t other,
-    uint32_t at)
+record_flaw(struct ordering *ordering, enum flaw_kind kind, uint32_t read,
+    uint32_t other, uint32_t at)
 {
-	struct flaw *flaw = &o->l->flaws[kind];
+	struct flaw *flaw = &ordering->lists->flaws[kind];
 
 	if (!flaw->found || read < flaw->read)
 		*flaw = (struct flaw){ true, read, other, at };
-	o->key->broken |= kind <= FLAW_SWAPPED && kind != FLAW_ABORTED;
+	ordering->key->broken |= kind <= FLAW_SWAPPED && kind != FLAW_ABORTED;
 }
 
 static bool
-failed(const struct lists *l, uint32_t step)
+is_in_failed_txn(const struct lists *lists, uint32_t step)
 {
-	return l->h->ops[l->steps[step].txn].class == OP_FAIL;
+	return lists->history->ops[lists->steps[step].txn].class == OP_FAIL;
 }
 
 static const uint32_t *
-items_of(const struct lists *l, uint32_t read)
+get_items_read(const struct lists *lists, uint32_t read)
 {
 	size_t cnt;
 
-	return op_items(l->h->values, l->steps[read].value, &cnt);
+	return op_items(lists->history->values, lists->steps[read].value, &cnt);
 }
 
 /* --- the place of each append -------------------------------------------- */
 
 /* Fill by_item and find the longest read.  A failed append may be retried. */
 static int
-survey(struct ordering *o, struct finding *f)
+index_appends(struct ordering *ordering, struct finding *finding)
 {
-	const struct step *steps = o->l->steps;
+	const struct step *steps = ordering->lists->steps;
 
-	for (const uint32_t *i = o->from; i < o->to; i++) {
-		const struct step *s = &steps[*i];
-		uint32_t *known = &o->by_item[s->value];
+	for (const uint32_t *i = ordering->from; i < ordering->to; i++) {
+		const struct step *step = &steps[*i];
+		uint32_t *known = &ordering->by_item[step->value];
 
-		if (!s->append) {
-			if (o->key->longest == NONE ||
-			    s->at > steps[o->key->longest].at)
-				o->key->longest = *i;
-		} else if (*known == 0 || failed(o->l, *known - 1)) {
+		if (!step->append) {
+			if (ordering->key->longest == NONE ||
+			    step->at > steps[ordering->key->longest].at)
+				ordering->key->longest = *i;
+		} else if (*known == 0 ||
+		    is_in_failed_txn(ordering->lists, *known - 1)) {
 			*known = *i + 1;
-		} else if (!failed(o->l, *i)) {
-			return finding_refuse(f, s->txn, "it appends an item "
+		} else if (!is_in_failed_txn(ordering->lists, *i)) {
+			return finding_refuse_op(finding, step->txn,
+			    "it appends an item "
 			    "that was appended to this key before; items must "
 			    "be unique");
 		}
@@ -69,64 +74,73 @@ survey(struct ordering *o, struct finding *f)
 	return 0;
 }
 
-/* Give a read's items their places; returns how many predate the history. */
+/*
+ * Give the appends of a read's items their positions.  Return the number of
+ * items that were there before the history began.
+ */
 static uint32_t
-place_items(struct ordering *o, uint32_t read)
+assign_item_positions(struct ordering *ordering, uint32_t read)
 {
-	struct lists *l = o->l;
-	const uint32_t *items = items_of(l, read);
-	uint32_t old = 0;
+	struct lists *lists = ordering->lists;
+	const uint32_t *items = get_items_read(lists, read);
+	uint32_t initial_cnt = 0;
 
-	for (uint32_t at = 0; at < l->steps[read].at; at++) {
-		uint32_t append = o->by_item[items[at]] - 1;
-		struct step *s;
+	for (uint32_t at = 0; at < lists->steps[read].at; at++) {
+		uint32_t append = ordering->by_item[items[at]] - 1;
+		struct step *step;
 
 		if (append == NONE) {
-			if (l->conf->init_unknown && at == old)
-				old++;
+			if (lists->conf->init_unknown && at == initial_cnt)
+				initial_cnt++;
 			else
-				note(o, FLAW_GARBAGE, read, NONE, at);
+				record_flaw(ordering, FLAW_GARBAGE, read, NONE,
+				    at);
 			continue;
 		}
-		s = &l->steps[append];
-		if (s->at < at && items[s->at] == items[at])
-			note(o, FLAW_DUPLICATE, read, append, at);
-		s->at = at & UNREAD;
-		if (failed(l, append))
-			note(o, FLAW_ABORTED, read, append, at);
+		step = &lists->steps[append];
+		if (step->at < at && items[step->at] == items[at])
+			record_flaw(ordering, FLAW_DUPLICATE, read, append, at);
+		step->at = at & UNREAD;
+		if (is_in_failed_txn(lists, append))
+			record_flaw(ordering, FLAW_ABORTED, read, append, at);
 		else
-			l->committed[s->txn] = true;
+			lists->committed[step->txn] = true;
 	}
-	return old;
+	return initial_cnt;
 }
 
-/* Every read must be a beginning of the longest. */
+/* Check that every read is a prefix of the longest one. */
 static void
-compare_reads(struct ordering *o)
+compare_reads(struct ordering *ordering)
 {
-	const uint32_t *all = items_of(o->l, o->key->longest), *items;
-	uint32_t old = place_items(o, o->key->longest);
+	const uint32_t *longest =
+	    get_items_read(ordering->lists, ordering->key->longest), *items;
+	uint32_t initial_cnt =
+	    assign_item_positions(ordering, ordering->key->longest);
 
-	for (const uint32_t *i = o->from; i < o->to; i++) {
-		uint32_t at = 0, len = o->l->steps[*i].at;
+	for (const uint32_t *i = ordering->from; i < ordering->to; i++) {
+		uint32_t at = 0, len = ordering->lists->steps[*i].at;
 
-		if (o->l->steps[*i].append)
+		if (ordering->lists->steps[*i].append)
 			continue;
-		items = items_of(o->l, *i);
-		while (at < len && items[at] == all[at])
+		items = get_items_read(ordering->lists, *i);
+		while (at < len && items[at] == longest[at])
 			at++;
-		if (at < len || len < old) {
-			note(o, FLAW_DIVERGED, *i, o->key->longest, at);
-			(void)place_items(o, *i);	/* for graver flaws */
+		if (at < len || len < initial_cnt) {
+			record_flaw(ordering, FLAW_DIVERGED, *i,
+			    ordering->key->longest, at);
+			/* This read may have a worse flaw, too. */
+			(void)assign_item_positions(ordering, *i);
 		}
 	}
 }
 
 /* Compare the steps of one transaction on this key with each other. */
 static void
-check_own(struct ordering *o, const uint32_t *from, const uint32_t *to)
+check_internal_consistency(struct ordering *ordering, const uint32_t *from,
+    const uint32_t *to)
 {
-	struct step *steps = o->l->steps;
+	struct step *steps = ordering->lists->steps;
 	uint32_t first = NONE, last = NONE, read = NONE, widest = NONE;
 	uint32_t appends = 0, since_read = 0;
 
@@ -136,10 +150,12 @@ check_own(struct ordering *o, const uint32_t *from, const uint32_t *to)
 		if (!steps[*i].append) {
 			if (appends > 0 && (steps[last].at + 1U != at ||
 			    steps[first].at + appends != at))
-				note(o, FLAW_INTERNAL, *i, last, at);
+				record_flaw(ordering, FLAW_INTERNAL, *i, last,
+				    at);
 			else if (read != NONE &&
 			    steps[read].at + since_read != at)
-				note(o, FLAW_INTERNAL, *i, read, at);
+				record_flaw(ordering, FLAW_INTERNAL, *i, read,
+				    at);
 			if (widest == NONE || at > steps[widest].at)
 				widest = *i;
 			read = *i;
@@ -147,11 +163,12 @@ check_own(struct ordering *o, const uint32_t *from, const uint32_t *to)
 			continue;
 		}
 		if (widest != NONE && at < steps[widest].at)
-			note(o, FLAW_FUTURE, widest, *i, at);
+			record_flaw(ordering, FLAW_FUTURE, widest, *i, at);
 		if (appends > 0 && at < steps[last].at)
-			note(o, FLAW_SWAPPED, o->key->longest, last, at);
+			record_flaw(ordering, FLAW_SWAPPED,
+			    ordering->key->longest, last, at);
 		if (appends++ > 0)
-			steps[last].more = true;
+			steps[last].appends_again = true;
 		else
 			first = *i;
 		last = *i;
@@ -160,28 +177,30 @@ check_own(struct ordering *o, const uint32_t *from, const uint32_t *to)
 }
 
 static int
-place_key(struct ordering *o, struct finding *f)
+place_appends_of_key(struct ordering *ordering, struct finding *finding)
 {
-	const struct step *steps = o->l->steps;
+	const struct step *steps = ordering->lists->steps;
 	const uint32_t *i, *end;
 
-	if (survey(o, f) == -1)
+	if (index_appends(ordering, finding) == -1)
 		return -1;
-	if (o->key->longest != NONE)
-		compare_reads(o);
-	for (i = o->from; i < o->to && !o->key->broken; i = end) {
-		for (end = i; end < o->to && steps[*end].txn == steps[*i].txn;)
+	if (ordering->key->longest != NONE)
+		compare_reads(ordering);
+	for (i = ordering->from; i < ordering->to && !ordering->key->broken;
+	    i = end) {
+		for (end = i;
+		    end < ordering->to && steps[*end].txn == steps[*i].txn;)
 			end++;
-		if (end - i > 1 && !failed(o->l, *i))
-			check_own(o, i, end);
+		if (end - i > 1 && !is_in_failed_txn(ordering->lists, *i))
+			check_internal_consistency(ordering, i, end);
 	}
-	for (i = o->from; i < o->to; i++)
+	for (i = ordering->from; i < ordering->to; i++)
 		if (steps[*i].append)
-			o->by_item[steps[*i].value] = 0;
+			ordering->by_item[steps[*i].value] = 0;
 	return 0;
 }
 
-/* --- links --------------------------------------------------------------- */
+/* --- linking the steps into the chains of the graph ---------------------- */
 
 /*
  * Chain the committed appends: those that were read, then one unread append of
@@ -189,114 +208,118 @@ place_key(struct ordering *o, struct finding *f)
  * precedes all the others anyway.
  */
 static void
-link_appends(struct ordering *o, uint32_t len)
+link_appends(struct ordering *ordering, uint32_t len)
 {
-	struct step *steps = o->l->steps;
+	struct step *steps = ordering->lists->steps;
 	uint32_t head, *link = &head, writer = NONE;
 
 	for (uint32_t at = 0; at < len; at++)
-		o->by_place[at] = NONE;
-	for (const uint32_t *i = o->from; i < o->to; i++)
+		ordering->by_place[at] = NONE;
+	for (const uint32_t *i = ordering->from; i < ordering->to; i++)
 		if (steps[*i].append && steps[*i].at != UNREAD &&
-		    o->l->committed[steps[*i].txn])
-			o->by_place[steps[*i].at] = *i;
+		    ordering->lists->committed[steps[*i].txn])
+			ordering->by_place[steps[*i].at] = *i;
 	for (uint32_t at = 0; at < len; at++) {
-		if (o->by_place[at] == NONE)
+		if (ordering->by_place[at] == NONE)
 			continue;
-		*link = o->by_place[at];
+		*link = ordering->by_place[at];
 		writer = steps[*link].txn;
 		link = &steps[*link].next;
 	}
-	for (const uint32_t *i = o->to; i > o->from;) {
-		struct step *s = &steps[*--i];
+	for (const uint32_t *i = ordering->to; i > ordering->from;) {
+		struct step *step = &steps[*--i];
 
-		if (s->append && s->at == UNREAD && !s->more &&
-		    s->txn != writer && o->l->committed[s->txn]) {
-			s->next = o->key->unread;
-			o->key->unread = *i;
+		if (step->append && step->at == UNREAD &&
+		    !step->appends_again && step->txn != writer &&
+		    ordering->lists->committed[step->txn]) {
+			step->next = ordering->key->unread;
+			ordering->key->unread = *i;
 		}
 	}
-	*link = o->by_place[len] = o->key->unread;
+	*link = ordering->by_place[len] = ordering->key->unread;
 }
 
 static void
-link_key(struct ordering *o)
+link_steps_of_key(struct ordering *ordering)
 {
-	struct step *steps = o->l->steps;
+	struct step *steps = ordering->lists->steps;
 
-	link_appends(o,
-	    o->key->longest == NONE ? 0 : steps[o->key->longest].at);
-	for (const uint32_t *i = o->from; i < o->to; i++) {
-		struct step *s = &steps[*i];
+	link_appends(ordering, ordering->key->longest == NONE ?
+	    0 : steps[ordering->key->longest].at);
+	for (const uint32_t *i = ordering->from; i < ordering->to; i++) {
+		struct step *step = &steps[*i];
 		uint32_t last;
 
-		if (s->append)
+		if (step->append)
 			continue;
-		s->missed = o->by_place[s->at];
-		last = s->at == 0 ? NONE : o->by_place[s->at - 1];
-		if (last == NONE || steps[last].txn == s->txn)
+		step->missed = ordering->by_place[step->at];
+		last = step->at == 0 ? NONE : ordering->by_place[step->at - 1];
+		if (last == NONE || steps[last].txn == step->txn)
 			continue;
-		if (steps[last].more)
-			note(o, FLAW_INTERMEDIATE, *i, last, s->at - 1U);
-		s->next = steps[last].readers;
+		if (steps[last].appends_again)
+			record_flaw(ordering, FLAW_INTERMEDIATE, *i, last,
+			    step->at - 1U);
+		step->next = steps[last].readers;
 		steps[last].readers = *i;
 	}
 }
 
-/* Counting sort: the steps of key k are sorted[start[k]] to sorted[start[k+1]]. */
+/* Sort the steps by key.  Those of key k begin at sorted[start[k]]. */
 static void
-sort_by_key(const struct lists *l, uint32_t *sorted, uint32_t *start)
+sort_by_key(const struct lists *lists, uint32_t *sorted, uint32_t *start)
 {
-	for (size_t i = 0; i < l->steps_cnt; i++)
-		start[l->steps[i].key]++;
-	for (size_t k = 0; k < l->keys_cnt; k++)
+	for (size_t i = 0; i < lists->steps_cnt; i++)
+		start[lists->steps[i].key]++;
+	for (size_t k = 0; k < lists->keys_cnt; k++)
 		start[k + 1] += start[k];
-	for (size_t i = l->steps_cnt; i-- > 0;)
-		sorted[--start[l->steps[i].key]] = (uint32_t)i;
+	for (size_t i = lists->steps_cnt; i-- > 0;)
+		sorted[--start[lists->steps[i].key]] = (uint32_t)i;
 }
 
 int
-lists_order(struct lists *l, struct finding *f)
+lists_order_appends(struct lists *lists, struct finding *finding)
 {
-	uint32_t *sorted = calloc(l->steps_cnt + 1, sizeof(*sorted));
-	uint32_t *start = calloc(l->keys_cnt + 1, sizeof(*start));
-	struct ordering o = { .l = l };
+	uint32_t *sorted = calloc(lists->steps_cnt + 1, sizeof(*sorted));
+	uint32_t *start = calloc(lists->keys_cnt + 1, sizeof(*start));
+	struct ordering ordering = { .lists = lists };
 	size_t longest = 0;
 	int rc = -1;
 
-	for (size_t i = 0; i < l->steps_cnt; i++)
-		if (!l->steps[i].append && l->steps[i].at > longest)
-			longest = l->steps[i].at;
-	o.by_item = calloc(op_values_count(l->h->values), sizeof(*o.by_item));
-	o.by_place = calloc(longest + 1, sizeof(*o.by_place));
-	if (sorted == NULL || start == NULL || o.by_item == NULL ||
-	    o.by_place == NULL)
+	for (size_t i = 0; i < lists->steps_cnt; i++)
+		if (!lists->steps[i].append && lists->steps[i].at > longest)
+			longest = lists->steps[i].at;
+	ordering.by_item = calloc(op_values_count(lists->history->values),
+	    sizeof(*ordering.by_item));
+	ordering.by_place = calloc(longest + 1, sizeof(*ordering.by_place));
+	if (sorted == NULL || start == NULL || ordering.by_item == NULL ||
+	    ordering.by_place == NULL)
 		goto out;
-	sort_by_key(l, sorted, start);
+	sort_by_key(lists, sorted, start);
 	for (int pass = 0; pass < 2; pass++)
-		for (size_t k = 0; k < l->keys_cnt; k++) {
-			o.key = &l->keys[k];
-			o.from = sorted + start[k];
-			o.to = sorted + start[k + 1];
-			if (pass == 0 && place_key(&o, f) == -1)
+		for (size_t k = 0; k < lists->keys_cnt; k++) {
+			ordering.key = &lists->keys[k];
+			ordering.from = sorted + start[k];
+			ordering.to = sorted + start[k + 1];
+			if (pass == 0 &&
+			    place_appends_of_key(&ordering, finding) == -1)
 				goto out;
-			if (pass == 1 && !o.key->broken)
-				link_key(&o);
+			if (pass == 1 && !ordering.key->broken)
+				link_steps_of_key(&ordering);
 		}
 	rc = 0;
 out:
 	free(sorted);
 	free(start);
-	free(o.by_item);
-	free(o.by_place);
+	free(ordering.by_item);
+	free(ordering.by_place);
 	return rc;
 }
 
 void
-lists_release(struct lists *l)
+lists_release(struct lists *lists)
 {
-	free(l->steps);
-	free(l->first);
-	free(l->committed);
-	free(l->keys);
+	free(lists->steps);
+	free(lists->first_step);
+	free(lists->committed);
+	free(lists->keys);
 }

@@ -11,63 +11,78 @@
 #include "txn.h"
 
 #define NONE		UINT32_MAX
-#define UNREAD		((1U << 27) - 1)	/* also the most steps */
+/* The position of an item that no read has.  It also limits the step count. */
+#define UNREAD		((1U << 27) - 1)
 
-struct step {				/* one append, or one read */
-	uint32_t txn, key;		/* indices */
-	uint32_t value;			/* the item, or the list */
-	/* the item's place or UNREAD; a read's length */
+/* A step is one append or one read within a transaction. */
+struct step {
+	uint32_t txn, key;	/* Indexes into the history and into keys. */
+	uint32_t value;		/* The item appended, or the list read. */
+	/* An append's position in the list, or UNREAD; a read's length. */
 	unsigned int at : 27;
 	bool append : 1;
-	bool more : 1;		/* its transaction appends to the key again */
-	uint32_t next;		/* append to the key; read of the same length */
+	/* The same transaction appends to this key again later. */
+	bool appends_again : 1;
+	/* The next append to the key, or the next read of the same length. */
+	uint32_t next;
 	union {
-		uint32_t readers;	/* first read that ends with the item */
-		uint32_t missed;	/* first append that the read lacks */
+		/* For an append: the first read that ends with its item. */
+		uint32_t readers;
+		/* For a read: the first append that it lacks. */
+		uint32_t missed;
 	};
 };
 
-struct list {				/* of one key */
-	uint32_t id;			/* the key as a value */
-	uint32_t longest;		/* read, or NONE */
-	uint32_t unread;		/* first such append, or NONE */
-	bool broken;			/* its reads agree on no order */
+/* The facts about the list under one key. */
+struct list {
+	uint32_t id;			/* The value id of the key. */
+	uint32_t longest;		/* The longest read, or NONE. */
+	/* The first append that no read shows, or NONE. */
+	uint32_t unread;
+	bool broken;		/* The reads agree on no order of the items. */
 };
 
-/* What is wrong with a read, without any cycle; the gravest first. */
+/* A flaw is an anomaly of a read that needs no cycle.  The worst come first. */
 enum flaw_kind { FLAW_GARBAGE, FLAW_DUPLICATE, FLAW_ABORTED, FLAW_DIVERGED,
 	FLAW_SWAPPED, FLAW_INTERMEDIATE, FLAW_FUTURE, FLAW_INTERNAL, FLAWS };
 
 struct flaw {
 	bool found;
-	uint32_t read, other;		/* steps; other may be NONE */
-	uint32_t at;			/* place in the list */
+	/* The faulty read, and the step that it conflicts with, or NONE. */
+	uint32_t read, other;
+	uint32_t at;			/* The flaw's position in the list. */
 };
 
-struct lists {				/* begins zeroed, except h and conf */
-	struct op_history *h;
+/* The caller sets history and conf, and zeroes the other members. */
+struct lists {
+	struct op_history *history;
 	const struct txn_conf *conf;
 	struct step *steps;
 	size_t steps_cnt, steps_cap;
-	uint32_t *first;	/* step of each transaction, and the end */
-	bool *committed;		/* ok, or indeterminate and seen */
+	/* The first step of each transaction.  An extra entry marks the end. */
+	uint32_t *first_step;
+	/* For each transaction: it succeeded, or one of its items was read. */
+	bool *committed;
 	struct list *keys;
 	size_t keys_cnt, keys_cap;
 	size_t reads_cnt;
-	struct flaw flaws[FLAWS];	/* the first of each kind */
+	struct flaw flaws[FLAWS];	/* The first flaw of each kind. */
 };
 
-/* parse.c: make the steps and keys.  Only ok transactions keep their reads. */
-int	lists_parse(struct lists *l, struct finding *f);
+/* Build the steps and keys.  Only successful transactions keep their reads. */
+int	lists_parse(struct lists *lists, struct finding *finding);
 
-/* lists.c: place and link the steps, and note the flaws. */
-int	lists_order(struct lists *l, struct finding *f);
-void	lists_release(struct lists *l);
+/* Find the position of each append, link the steps, and record any flaws. */
+int	lists_order_appends(struct lists *lists, struct finding *finding);
+void	lists_release(struct lists *lists);
 
-/* missing_appends.c: was any append acknowledged, or any item read? */
-bool	lists_were_written(const struct lists *l);
+/* Return true if any append was acknowledged, or any item was read. */
+bool	lists_were_written(const struct lists *lists);
 
-/* Add the acknowledged appends that a later, last read of their key lacks. */
-int	lists_count_missing(const struct lists *l, uint64_t *cnt);
+/*
+ * Add to *cnt the acknowledged appends that ended before the last read of their
+ * key began, and that this read lacks.
+ */
+int	lists_count_missing(const struct lists *lists, uint64_t *cnt);
 
 #endif /* CMD_LINCHECK_JUDGE_TXN_LISTS_H */

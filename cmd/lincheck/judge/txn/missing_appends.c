@@ -1,48 +1,48 @@
-/* missing_appends: what a level that holds leaves unsaid about the appends. */
+/* missing_appends: count lost appends, which a weak isolation level permits. */
 
 #include <stdlib.h>
 
 #include "lists.h"
 
 static bool
-is_acknowledged_append(const struct lists *l, const struct step *step)
+is_acknowledged_append(const struct lists *lists, const struct step *step)
 {
-	return step->append && l->h->ops[step->txn].class == OP_OK;
+	return step->append && lists->history->ops[step->txn].class == OP_OK;
 }
 
 bool
-lists_were_written(const struct lists *l)
+lists_were_written(const struct lists *lists)
 {
-	for (size_t i = 0; i < l->steps_cnt; i++) {
-		const struct step *step = &l->steps[i];
+	for (size_t i = 0; i < lists->steps_cnt; i++) {
+		const struct step *step = &lists->steps[i];
 
-		if (is_acknowledged_append(l, step) ||
+		if (is_acknowledged_append(lists, step) ||
 		    (!step->append && step->at > 0))
 			return true;
 	}
 	return false;
 }
 
-/* The steps are in the order of their calls, so the last reads come first. */
+/* The loop runs backwards, so it meets the last read of each key first. */
 int
-lists_count_missing(const struct lists *l, uint64_t *cnt)
+lists_count_missing(const struct lists *lists, uint64_t *cnt)
 {
-	const struct op *ops = l->h->ops;
-	/* For each key, the index of a step + 1. */
-	uint32_t *last_read = calloc(l->keys_cnt + 1, sizeof(*last_read));
+	const struct op *ops = lists->history->ops;
+	/* This has the step of each key's last read, counted from 1. */
+	uint32_t *last_read = calloc(lists->keys_cnt + 1, sizeof(*last_read));
 
 	if (last_read == NULL)
 		return -1;
-	for (size_t i = l->steps_cnt; i > 0; i--) {
-		const struct step *step = &l->steps[i - 1], *read;
+	for (size_t i = lists->steps_cnt; i > 0; i--) {
+		const struct step *step = &lists->steps[i - 1], *read;
 
 		if (!step->append && last_read[step->key] == 0)
 			last_read[step->key] = (uint32_t)i;
 		if (!step->append || last_read[step->key] == 0)
 			continue;
-		read = &l->steps[last_read[step->key] - 1];
-		if (step->at >= read->at && is_acknowledged_append(l, step) &&
-		    ops[step->txn].ret < ops[read->txn].call)
+		read = &lists->steps[last_read[step->key] - 1];
+		if (step->at >= read->at && is_acknowledged_append(lists,
+		    step) && ops[step->txn].ret < ops[read->txn].call)
 			(*cnt)++;
 	}
 	free(last_read);

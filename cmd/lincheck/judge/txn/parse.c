@@ -12,40 +12,45 @@
 #include "lib/base/array.h"
 
 #define BLANKS		" \t\r\n"
-#define NO_STEP		"a part of a transaction is neither \"r key\" nor " \
+#define BAD_STEP	"a part of a transaction is neither \"r key\" nor " \
 	"\"append key item\""
-#define NO_LINES	"the result does not have one line for each read"
-#define NO_ANSWER	"the answer is that of another transaction"
+#define BAD_LINE_COUNT	"the result does not have one line for each read"
+#define WRONG_ANSWER	"the answer is that of another transaction"
 
 struct parser {
-	struct lists *l;
-	struct op_values *v;
-	struct finding *f;
+	struct lists *lists;
+	struct op_values *values;
+	struct finding *finding;
 	uint32_t txn;
 	const struct op *op;
 	struct op_numbers keys;
-	struct buf arg, result;		/* copies: interning moves texts */
+	/* These are copies, because op_scalar() may move the original texts. */
+	struct buf arg, result;
 	uint32_t *items;
 	size_t items_cap;
 };
 
 static bool
-is_text(const struct op_values *v, uint32_t id)
+is_text(const struct op_values *values, uint32_t id)
 {
-	return op_kind(v, id) == OP_ATOM || op_kind(v, id) == OP_STRING;
+	return op_kind(values, id) == OP_ATOM ||
+	    op_kind(values, id) == OP_STRING;
 }
 
-/* The function of [function key value]; JSON may keep a keyword's colon. */
+/*
+ * Return the function of [function key value], or "" if the step has another
+ * form.  A leading colon is skipped, since JSON may keep that of a keyword.
+ */
 static const char *
-function(const struct op_values *v, uint32_t part)
+get_step_function(const struct op_values *values, uint32_t part)
 {
 	size_t cnt;
-	const uint32_t *three = op_items(v, part, &cnt);
+	const uint32_t *fields = op_items(values, part, &cnt);
 	const char *name;
 
-	if (cnt != 3 || op_kind(v, part) != OP_LIST)
+	if (cnt != 3 || op_kind(values, part) != OP_LIST)
 		return "";
-	name = op_text(v, three[0], &cnt);
+	name = op_text(values, fields[0], &cnt);
 	return name + (*name == ':');
 }
 
@@ -55,26 +60,26 @@ is_read(const char *name)
 	return strcmp(name, "r") == 0 || strcmp(name, "read") == 0;
 }
 
-/* The first part that is no read decides. */
+/* Reads fit registers as well, so the first step that is not a read decides. */
 bool
-txn_fits(const struct op_history *h)
+txn_looks_like_list_append(const struct op_history *history)
 {
-	struct op_values *v = h->values;
+	struct op_values *values = history->values;
 
-	for (const struct op *o = h->ops; h->cnt > 0 && o < h->ops + h->cnt;
-	    o++) {
+	for (const struct op *op = history->ops;
+	    history->cnt > 0 && op < history->ops + history->cnt; op++) {
 		const uint32_t *parts;
 		size_t cnt;
 
-		if (op_fn(v, o->f) != OP_TXN)
+		if (op_fn(values, op->f) != OP_TXN)
 			continue;
-		if (is_text(v, o->arg) && o->class == OP_OK &&
-		    op_kind(v, o->result) != OP_LIST)
+		if (is_text(values, op->arg) && op->class == OP_OK &&
+		    op_kind(values, op->result) != OP_LIST)
 			return true;
-		parts =
-		    op_items(v, o->arg == OP_NIL ? o->result : o->arg, &cnt);
+		parts = op_items(values,
+		    op->arg == OP_NIL ? op->result : op->arg, &cnt);
 		for (size_t i = 0; i < cnt; i++) {
-			const char *name = function(v, parts[i]);
+			const char *name = get_step_function(values, parts[i]);
 
 			if (!is_read(name))
 				return strcmp(name, "append") == 0;
@@ -84,102 +89,109 @@ txn_fits(const struct op_history *h)
 }
 
 static int
-add_step(struct parser *p, bool append, uint32_t key, uint32_t value)
+add_step(struct parser *parser, bool append, uint32_t key, uint32_t value)
 {
-	struct lists *l = p->l;
+	struct lists *lists = parser->lists;
 	size_t at = UNREAD;
-	uint32_t k;
+	uint32_t key_index;
 
 	if (!append) {
-		if (p->op->class != OP_OK ||
-		    (value == OP_NIL && l->conf->nil_any))
+		if (parser->op->class != OP_OK ||
+		    (value == OP_NIL && lists->conf->nil_any))
 			return 0;
-		if (value != OP_NIL && op_kind(p->v, value) != OP_LIST)
-			return finding_refuse(p->f, p->txn,
+		if (value != OP_NIL &&
+		    op_kind(parser->values, value) != OP_LIST)
+			return finding_refuse_op(parser->finding, parser->txn,
 			    "a read returned something other than a list");
-		(void)op_items(p->v, value, &at);
-		l->reads_cnt++;
+		(void)op_items(parser->values, value, &at);
+		lists->reads_cnt++;
 	}
-	if (l->steps_cnt == UNREAD) {
+	if (lists->steps_cnt == UNREAD) {
 		errno = EOVERFLOW;
 		return -1;
 	}
-	if (op_number(&p->keys, key, &k) == -1 ||
-	    array_room(&l->keys, k, &l->keys_cap, sizeof(*l->keys)) == -1 ||
-	    array_room(&l->steps, l->steps_cnt, &l->steps_cap,
-	    sizeof(*l->steps)) == -1)
+	if (op_number(&parser->keys, key, &key_index) == -1 ||
+	    array_room(&lists->keys, key_index, &lists->keys_cap,
+	    sizeof(*lists->keys)) == -1 || array_room(&lists->steps,
+	    lists->steps_cnt, &lists->steps_cap, sizeof(*lists->steps)) == -1)
 		return -1;
-	if (k == l->keys_cnt)
-		l->keys[l->keys_cnt++] =
+	if (key_index == lists->keys_cnt)
+		lists->keys[lists->keys_cnt++] =
 		    (struct list){ key, NONE, NONE, false };
-	l->steps[l->steps_cnt++] = (struct step){ .txn = p->txn, .key = k,
-	    .value = value, .at = at & UNREAD, .append = append, .next = NONE,
-	    .readers = NONE };
+	lists->steps[lists->steps_cnt++] = (struct step){ .txn = parser->txn,
+	    .key = key_index, .value = value, .at = at & UNREAD,
+	    .append = append, .next = NONE, .readers = NONE };
 	return 0;
 }
 
 static int
-from_list(struct parser *p)
+parse_list_txn(struct parser *parser)
 {
-	const struct op *o = p->op;
-	bool ok = o->class == OP_OK;
-	bool answered = op_kind(p->v, o->result) == OP_LIST &&
-	    (ok || o->arg == OP_NIL);
+	const struct op *op = parser->op;
+	bool ok = op->class == OP_OK;
+	bool answered = op_kind(parser->values, op->result) == OP_LIST &&
+	    (ok || op->arg == OP_NIL);
 	size_t cnt, asked_cnt, n;
-	const uint32_t *asked = op_items(p->v, o->arg, &asked_cnt);
-	const uint32_t *parts = op_items(p->v, answered ? o->result : o->arg,
-	    &cnt);
+	const uint32_t *asked = op_items(parser->values, op->arg, &asked_cnt);
+	const uint32_t *parts =
+	    op_items(parser->values, answered ? op->result : op->arg, &cnt);
 
-	if (o->arg != OP_NIL && op_kind(p->v, o->arg) != OP_LIST)
-		return finding_refuse(p->f, p->txn, NO_STEP);
-	if (o->arg != OP_NIL && asked_cnt != cnt)
-		return finding_refuse(p->f, p->txn, NO_ANSWER);
+	if (op->arg != OP_NIL && op_kind(parser->values, op->arg) != OP_LIST)
+		return finding_refuse_op(parser->finding, parser->txn,
+		    BAD_STEP);
+	if (op->arg != OP_NIL && asked_cnt != cnt)
+		return finding_refuse_op(parser->finding, parser->txn,
+		    WRONG_ANSWER);
 	for (size_t i = 0; i < cnt; i++) {
-		const char *name = function(p->v, parts[i]);
-		const uint32_t *part = op_items(p->v, parts[i], &n);
+		const char *name = get_step_function(parser->values, parts[i]);
+		const uint32_t *part = op_items(parser->values, parts[i], &n);
 		bool append = !is_read(name);
 
 		if (append && strcmp(name, "append") != 0)
-			return finding_refuse(p->f, p->txn, NO_STEP);
+			return finding_refuse_op(parser->finding, parser->txn,
+			    BAD_STEP);
 		if (!append && ok && !answered && part[2] == OP_NIL)
-			return finding_refuse(p->f, p->txn, "the answer does "
+			return finding_refuse_op(parser->finding, parser->txn,
+			    "the answer does "
 			    "not say what the transaction read");
-		if (o->arg != OP_NIL && asked[i] != parts[i] && (append ||
-		    !is_read(function(p->v, asked[i])) ||
-		    op_items(p->v, asked[i], &n)[1] != part[1]))
-			return finding_refuse(p->f, p->txn, NO_ANSWER);
-		if (add_step(p, append, part[1], part[2]) == -1)
+		if (op->arg != OP_NIL && asked[i] != parts[i] && (append ||
+		    !is_read(get_step_function(parser->values, asked[i])) ||
+		    op_items(parser->values, asked[i], &n)[1] != part[1]))
+			return finding_refuse_op(parser->finding, parser->txn,
+			    WRONG_ANSWER);
+		if (add_step(parser, append, part[1], part[2]) == -1)
 			return -1;
 	}
 	return 0;
 }
 
 static int
-intern(struct parser *p, const char *word, uint32_t *id)
+intern_word(struct parser *parser, const char *word, uint32_t *id)
 {
-	return op_scalar(p->v, OP_ATOM, word, strlen(word), id);
+	return op_scalar(parser->values, OP_ATOM, word, strlen(word), id);
 }
 
-/* The next line of the result as a list. */
+/* Parse the next line of the result as a list, and store its value id. */
 static int
-take_line(struct parser *p, char **lines, uint32_t *id)
+parse_result_line(struct parser *parser, char **lines, uint32_t *id)
 {
 	char *line = strsep(lines, "\n"), *rest;
 	size_t cnt = 0;
 
 	if (line == NULL)
-		return finding_refuse(p->f, p->txn, NO_LINES);
-	for (const char *w = strtok_r(line, BLANKS, &rest); w != NULL;
-	    w = strtok_r(NULL, BLANKS, &rest))
-		if (array_room(&p->items, cnt, &p->items_cap,
-		    sizeof(*p->items)) == -1 ||
-		    intern(p, w, &p->items[cnt++]) == -1)
+		return finding_refuse_op(parser->finding, parser->txn,
+		    BAD_LINE_COUNT);
+	for (const char *word = strtok_r(line, BLANKS, &rest); word != NULL;
+	    word = strtok_r(NULL, BLANKS, &rest))
+		if (array_room(&parser->items, cnt, &parser->items_cap,
+		    sizeof(*parser->items)) == -1 ||
+		    intern_word(parser, word, &parser->items[cnt++]) == -1)
 			return -1;
-	return op_compound(p->v, OP_LIST, p->items, cnt, id);
+	return op_compound(parser->values, OP_LIST, parser->items, cnt, id);
 }
 
 static int
-text_step(struct parser *p, char *text, char **lines)
+parse_text_step(struct parser *parser, char *text, char **lines)
 {
 	const char *word[4];
 	uint32_t key, value = OP_NIL;
@@ -194,23 +206,24 @@ text_step(struct parser *p, char *text, char **lines)
 		return 0;
 	append = cnt == 3 && strcmp(word[0], "append") == 0;
 	if (!append && (cnt != 2 || !is_read(word[0])))
-		return finding_refuse(p->f, p->txn, NO_STEP);
-	if (intern(p, word[1], &key) == -1 ||
-	    (append && intern(p, word[2], &value) == -1) ||
-	    (!append && p->op->class == OP_OK &&
-	    take_line(p, lines, &value) == -1))
+		return finding_refuse_op(parser->finding, parser->txn,
+		    BAD_STEP);
+	if (intern_word(parser, word[1], &key) == -1 ||
+	    (append && intern_word(parser, word[2], &value) == -1) ||
+	    (!append && parser->op->class == OP_OK &&
+	    parse_result_line(parser, lines, &value) == -1))
 		return -1;
-	return add_step(p, append, key, value);
+	return add_step(parser, append, key, value);
 }
 
 static char *
-copy_text(struct parser *p, uint32_t id, struct buf *to)
+copy_text(struct parser *parser, uint32_t id, struct buf *to)
 {
 	size_t len;
-	const char *text = op_text(p->v, id, &len);
+	const char *text = op_text(parser->values, id, &len);
 
 	if (strlen(text) != len) {
-		(void)finding_refuse(p->f, p->txn,
+		(void)finding_refuse_op(parser->finding, parser->txn,
 		    "the transaction contains a NUL byte");
 		return NULL;
 	}
@@ -219,61 +232,66 @@ copy_text(struct parser *p, uint32_t id, struct buf *to)
 }
 
 static int
-from_text(struct parser *p)
+parse_text_txn(struct parser *parser)
 {
-	char *steps = copy_text(p, p->op->arg, &p->arg), *one;
-	char *lines = copy_text(p, p->op->result, &p->result);
-	size_t before = p->l->reads_cnt;
+	char *steps = copy_text(parser, parser->op->arg, &parser->arg), *step;
+	char *lines = copy_text(parser, parser->op->result, &parser->result);
+	size_t before = parser->lists->reads_cnt;
 
 	if (steps == NULL || lines == NULL)
 		return -1;
-	if ((p->op->lacks & OP_NO_RESULT) != 0 ||
-	    op_kind(p->v, p->op->result) >= OP_LIST)
+	if ((parser->op->lacks & OP_NO_RESULT) != 0 ||
+	    op_kind(parser->values, parser->op->result) >= OP_LIST)
 		lines = NULL;
-	while ((one = strsep(&steps, ";")) != NULL)
-		if (text_step(p, one, &lines) == -1)
+	while ((step = strsep(&steps, ";")) != NULL)
+		if (parse_text_step(parser, step, &lines) == -1)
 			return -1;
-	return lines != NULL && p->l->reads_cnt > before ?
-	    finding_refuse(p->f, p->txn, NO_LINES) : 0;
+	return lines != NULL && parser->lists->reads_cnt > before ?
+	    finding_refuse_op(parser->finding, parser->txn, BAD_LINE_COUNT) : 0;
 }
 
 static int
-parse_one(struct parser *p)
+parse_txn(struct parser *parser)
 {
-	if (op_fn(p->v, p->op->f) != OP_TXN)
-		return finding_refuse(p->f, p->txn,
+	if (op_fn(parser->values, parser->op->f) != OP_TXN)
+		return finding_refuse_op(parser->finding, parser->txn,
 		    "not a function of the model list-append");
-	if (p->op->key != OP_NIL)
-		return finding_refuse(p->f, p->txn, "a transaction must not "
+	if (parser->op->key != OP_NIL)
+		return finding_refuse_op(parser->finding, parser->txn,
+		    "a transaction must not "
 		    "have a key of its own, because each of its reads and "
 		    "appends names one");
-	if ((p->op->lacks & OP_NO_ARG) != 0)
-		return finding_refuse(p->f, p->txn,
+	if ((parser->op->lacks & OP_NO_ARG) != 0)
+		return finding_refuse_op(parser->finding, parser->txn,
 		    "the transaction has no argument");
-	return is_text(p->v, p->op->arg) ? from_text(p) : from_list(p);
+	return is_text(parser->values, parser->op->arg) ?
+	    parse_text_txn(parser) : parse_list_txn(parser);
 }
 
 int
-lists_parse(struct lists *l, struct finding *f)
+lists_parse(struct lists *lists, struct finding *finding)
 {
-	struct parser p = { .l = l, .v = l->h->values, .f = f };
+	struct parser parser = { .lists = lists,
+	    .values = lists->history->values, .finding = finding };
 	int rc = 0;
 
-	l->first = calloc(l->h->cnt + 1, sizeof(*l->first));
-	l->committed = calloc(l->h->cnt + 1, sizeof(*l->committed));
-	if (l->first == NULL || l->committed == NULL)
+	lists->first_step =
+	    calloc(lists->history->cnt + 1, sizeof(*lists->first_step));
+	lists->committed =
+	    calloc(lists->history->cnt + 1, sizeof(*lists->committed));
+	if (lists->first_step == NULL || lists->committed == NULL)
 		return -1;
-	for (; rc == 0 && p.txn < l->h->cnt; p.txn++) {
-		p.op = &l->h->ops[p.txn];
-		rc = parse_one(&p);
-		l->first[p.txn + 1] = (uint32_t)l->steps_cnt;
-		l->committed[p.txn] = p.op->class == OP_OK;
-		f->ops += p.op->class != OP_FAIL;
+	for (; rc == 0 && parser.txn < lists->history->cnt; parser.txn++) {
+		parser.op = &lists->history->ops[parser.txn];
+		rc = parse_txn(&parser);
+		lists->first_step[parser.txn + 1] = (uint32_t)lists->steps_cnt;
+		lists->committed[parser.txn] = parser.op->class == OP_OK;
+		finding->ops += parser.op->class != OP_FAIL;
 	}
-	f->keys = l->keys_cnt;
-	op_numbers_release(&p.keys);
-	buf_release(&p.arg);
-	buf_release(&p.result);
-	free(p.items);
+	finding->keys = lists->keys_cnt;
+	op_numbers_release(&parser.keys);
+	buf_release(&parser.arg);
+	buf_release(&parser.result);
+	free(parser.items);
 	return rc;
 }

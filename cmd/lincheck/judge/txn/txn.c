@@ -1,10 +1,10 @@
 /*
- * txn: the levels, and which of them a history keeps.
+ * txn: define the isolation levels, and decide which of them a history keeps.
  *
  * One pass finds the components of the graph with all edges.  Every cycle that
  * a level forbids lies within one, so all further work is confined to them.
- * The proof comes from the weakest level that fails, because that makes the name
- * of the anomaly as grave as the history allows.
+ * The proof comes from the weakest level that fails, because that names the
+ * most serious anomaly in the history.
  */
 
 #include "txn.h"
@@ -15,7 +15,8 @@
 #include "explain.h"
 #include "graph.h"
 
-#define SHORTEN_MAX	10000000	/* edges tried for a shorter cycle */
+/* Once a cycle is found, this many more edges are tried for a shorter one. */
+#define SHORTEN_MAX	10000000
 
 #define WW		BIT(EDGE_WW)
 #define WR		BIT(EDGE_WR)
@@ -24,11 +25,17 @@
 
 static const struct level {
 	const char *name;
-	unsigned int implies;		/* BIT() of the levels right below */
-	enum flaw_kind allows;		/* this flaw and the milder ones */
-	unsigned int edges;		/* no cycle of these, */
-	enum rw_rule rw;		/* with rw edges by this rule */
-	/* a read lacks nothing that reaches it by these */
+	/* The BIT() of each level directly below this one. */
+	unsigned int implies;
+	/* The level allows this flaw, and all milder ones. */
+	enum flaw_kind allows;
+	/*
+	 * The level forbids cycles of these edges, and of rw edges by this
+	 * rule.
+	 */
+	unsigned int edges;
+	enum rw_rule rw;
+	/* A read must see every transaction that reaches it by these edges. */
 	unsigned int sees;
 } levels[TXN_LEVELS] = {
 	[TXN_READ_UNCOMMITTED] = { "read-uncommitted",
@@ -61,16 +68,19 @@ static const struct level {
 };
 
 /* These are neither weaker nor stronger than serializable. */
-#define ASIDE		(BIT(TXN_CAUSAL) | BIT(TXN_SESSION_SNAPSHOT) | \
+#define INCOMPARABLE_LEVELS (BIT(TXN_CAUSAL) | BIT(TXN_SESSION_SNAPSHOT) | \
 	BIT(TXN_STRONG_SNAPSHOT))
 
 struct judging {
-	struct lists l;
-	struct graph *g;
-	uint32_t *components;		/* with all dependencies, */
-	unsigned int orders;		/* and with these of PROCESS and TIME */
-	enum finding_verdict *of;	/* by level */
-	const char *reason;		/* of the last level left open */
+	struct lists lists;
+	struct graph *graph;
+	/* The components with all ww, wr and rw edges, and those in orders. */
+	uint32_t *components;
+	unsigned int orders;		/* A combination of PROCESS and TIME. */
+	/* There is one verdict for each level. */
+	enum finding_verdict *verdicts;
+	/* This says why the last level could not be decided. */
+	const char *reason;
 	struct path cycle;
 };
 
@@ -81,119 +91,136 @@ txn_level_name(enum txn_level level)
 }
 
 static bool
-implies(int strong, int weak)
+level_implies(int strong, int weak)
 {
 	for (int i = 0; i < TXN_LEVELS; i++)
-		if ((levels[strong].implies & BIT(i)) != 0 && implies(i, weak))
+		if ((levels[strong].implies & BIT(i)) != 0 &&
+		    level_implies(i, weak))
 			return true;
 	return strong == weak;
 }
 
-/* The gravest flaw that the level forbids, or FLAWS. */
+/* Return the worst flaw found that the level forbids, or FLAWS if none. */
 static enum flaw_kind
-flaw_of(const struct judging *j, int level)
+find_forbidden_flaw(const struct judging *judging, int level)
 {
 	for (enum flaw_kind i = 0; i < levels[level].allows; i++)
-		if (j->l.flaws[i].found)
+		if (judging->lists.flaws[i].found)
 			return i;
 	return FLAWS;
 }
 
 static bool
-has_cycle(const struct judging *j, const uint32_t *components)
+has_cycle(const struct judging *judging, const uint32_t *components)
 {
-	for (uint32_t i = 0; i < j->l.h->cnt; i++)
+	for (uint32_t i = 0; i < judging->lists.history->cnt; i++)
 		if (graph_in_cycle(components, i))
 			return true;
 	return false;
 }
 
-/* Get the components for a level; with fewer edges, by splitting the last. */
+/*
+ * Compute the components for a level's edges.  With fewer edges than last time,
+ * only the previous components need to be split.
+ */
 static int
-narrow(struct judging *j, unsigned int edges)
+update_components(struct judging *judging, unsigned int edges)
 {
 	unsigned int orders = (edges & TIME) != 0 ? TIME | PROCESS :
 	    edges & PROCESS;
-	struct walk w = { .edges = WW | WR | orders, .rw = RW_ALWAYS,
-	    .within = orders < j->orders ? j->components : NULL };
+	struct walk walk = { .edges = WW | WR | orders, .rw = RW_ALWAYS,
+	    .within = orders < judging->orders ? judging->components : NULL };
 	uint32_t *components;
 
-	if (j->components != NULL && orders == j->orders)
+	if (judging->components != NULL && orders == judging->orders)
 		return 0;
-	components = graph_components(j->g, &w);
+	components = graph_find_components(judging->graph, &walk);
 	if (components == NULL)
 		return -1;
-	free(j->components);
-	j->components = components;
-	j->orders = orders;
+	free(judging->components);
+	judging->components = components;
+	judging->orders = orders;
 	return 0;
 }
 
-/* Look for a cycle from each transaction that may have one: 1, 0, -1. */
+/*
+ * Look for a cycle from each transaction that may be in one.  Return 1 if one
+ * is found, 0 if not, and -1 on error.
+ */
 static int
-find_cycle(struct judging *j, struct walk w, bool shortest)
+find_cycle(struct judging *judging, struct walk walk, bool shortest)
 {
-	const uint32_t *suspects = w.rw == RW_FIRST ? w.within : w.ranks;
+	const uint32_t *suspects = walk.rw == RW_FIRST ?
+	    walk.within : walk.ranks;
 	uint64_t until = UINT64_MAX;
 	int found = 0, rc;
 
-	for (uint32_t i = 0; i < j->l.h->cnt && graph_work(j->g) < until; i++) {
+	for (uint32_t i = 0; i < judging->lists.history->cnt &&
+	    graph_count_tried_edges(judging->graph) < until; i++) {
 		if (!graph_in_cycle(suspects, i) ||
-		    (rc = graph_path(j->g, &w, i, i, &j->cycle)) == 0)
+		    (rc = graph_find_path(judging->graph, &walk, i, i,
+		    &judging->cycle)) == 0)
 			continue;
-		if (rc == -1 || !shortest || j->cycle.cnt == 2)
+		if (rc == -1 || !shortest || judging->cycle.cnt == 2)
 			return rc;
 		if (!found)
-			until = graph_work(j->g) + SHORTEN_MAX;
+			until = graph_count_tried_edges(judging->graph) +
+			    SHORTEN_MAX;
 		found = 1;
-		w.edges_max = j->cycle.cnt - 1;
+		walk.edges_max = judging->cycle.cnt - 1;
 	}
 	return found;
 }
 
-/* Is there a cycle that the level forbids?  1, 0, -1.  prove: fill j->cycle. */
+/*
+ * Return 1 if there is a cycle that the level forbids, 0 if not, and -1 on
+ * error.  With want_cycle, store a short one in judging->cycle.
+ */
 static int
-forbidden_cycle(struct judging *j, int level, bool prove)
+find_forbidden_cycle(struct judging *judging, int level, bool want_cycle)
 {
-	const struct level *is = &levels[level];
-	struct walk w = { .edges = is->edges, .rw = is->rw }, stale;
+	const struct level *rules = &levels[level];
+	struct walk walk = { .edges = rules->edges, .rw = rules->rw }, stale;
 	uint32_t *ranks;
 	int rc;
 
-	if (narrow(j, is->edges) == -1)
+	if (update_components(judging, rules->edges) == -1)
 		return -1;
-	rc = has_cycle(j, j->components);
-	if (rc == 0 || (is->rw == RW_ALWAYS && !prove))
+	rc = has_cycle(judging, judging->components);
+	if (rc == 0 || (rules->rw == RW_ALWAYS && !want_cycle))
 		return rc;
-	w.within = j->components;
-	w.ranks = ranks = graph_components(j->g, &w);
+	walk.within = judging->components;
+	walk.ranks = ranks = graph_find_components(judging->graph, &walk);
 	if (ranks == NULL)
 		return -1;
-	rc = prove ? find_cycle(j, w, true) : has_cycle(j, ranks);
-	stale = (struct walk){ is->sees, RW_FIRST, w.within, ranks,
+	rc = want_cycle ?
+	    find_cycle(judging, walk, true) : has_cycle(judging, ranks);
+	stale = (struct walk){ rules->sees, RW_FIRST, walk.within, ranks,
 	    level <= TXN_READ_ATOMIC ? 2 : 0, level == TXN_MONOTONIC };
-	if (rc == 0 && is->sees != 0)
-		rc = find_cycle(j, stale, prove);
+	if (rc == 0 && rules->sees != 0)
+		rc = find_cycle(judging, stale, want_cycle);
 	free(ranks);
-	w.ranks = NULL;
+	walk.ranks = NULL;
 	if (level == TXN_PARALLEL_SNAPSHOT)
-		w.rw = RW_ONCE;
-	if (rc == 0 && (w.rw == RW_ONCE || w.rw == RW_APART))
-		rc = unread_conflict(j->g, &j->l, &w, &j->cycle);
+		walk.rw = RW_ONCE;
+	if (rc == 0 && (walk.rw == RW_ONCE || walk.rw == RW_APART))
+		rc = txn_find_unread_conflict(judging->graph, &judging->lists,
+		    &walk, &judging->cycle);
 	return rc;
 }
 
-/* Why the graph may lack edges that the level needs, or NULL. */
+/* Return why the graph may lack edges that the level needs, or NULL. */
 static const char *
-incomplete(const struct judging *j, int level)
+explain_missing_edges(const struct judging *judging, int level)
 {
-	const struct op_history *h = j->l.h;
+	const struct op_history *history = judging->lists.history;
 
-	if (j->l.flaws[FLAW_DIVERGED].found || j->l.flaws[FLAW_SWAPPED].found)
+	if (judging->lists.flaws[FLAW_DIVERGED].found ||
+	    judging->lists.flaws[FLAW_SWAPPED].found)
 		return "the reads of a list agree on no order of its appends";
 	if ((levels[level].edges & PROCESS) != 0)
-		for (size_t i = 0; i < h->cnt; i++)
-			if (h->ops[i].proc == OP_NIL)
+		for (size_t i = 0; i < history->cnt; i++)
+			if (history->ops[i].proc == OP_NIL)
 				return "operations without a process have no "
 				    "order of their own";
 	return NULL;
@@ -201,54 +228,61 @@ incomplete(const struct judging *j, int level)
 
 /* Judge one level, and pass the verdict on to those that follow from it. */
 static int
-decide(struct judging *j, int level)
+decide_level(struct judging *judging, int level)
 {
-	int rc = flaw_of(j, level) != FLAWS ? 1 :
-	    forbidden_cycle(j, level, false);
+	int rc = find_forbidden_flaw(judging, level) != FLAWS ?
+	    1 : find_forbidden_cycle(judging, level, false);
 
 	if (rc == -1) {
-		j->reason = errno == ETIMEDOUT ? "time limit (-W) hit" :
+		judging->reason = errno == ETIMEDOUT ? "time limit (-W) hit" :
 		    "too many appends were never read: end the history with a "
 		    "read of every key";
 		return errno == ETIMEDOUT || errno == E2BIG ? 0 : -1;
 	}
-	if (rc == 0 && (j->reason = incomplete(j, level)) != NULL)
+	if (rc == 0 &&
+	    (judging->reason = explain_missing_edges(judging, level)) != NULL)
 		return 0;
 	for (int i = 0; i < TXN_LEVELS; i++)
-		if (rc == 0 ? implies(level, i) : implies(i, level))
-			j->of[i] = rc == 0 ? FINDING_YES : FINDING_NO;
+		if (rc == 0 ? level_implies(level, i) : level_implies(i, level))
+			judging->verdicts[i] = rc == 0 ?
+			    FINDING_YES : FINDING_NO;
 	return 0;
 }
 
 static int
-prove(struct judging *j, struct txn_conf *conf, struct finding *f)
+prove_violation(struct judging *judging, struct txn_conf *conf,
+    struct finding *finding)
 {
 	enum flaw_kind flaw;
 	int level = 0, rc = 0;
 
 	for (int i = TXN_LEVELS; i-- > 0;)
-		if (j->of[i] == FINDING_UNKNOWN && decide(j, i) == -1)
+		if (judging->verdicts[i] == FINDING_UNKNOWN &&
+		    decide_level(judging, i) == -1)
 			return -1;
-	while (j->of[level] != FINDING_NO || !implies((int)conf->level, level))
+	while (judging->verdicts[level] != FINDING_NO ||
+	    !level_implies((int)conf->level, level))
 		level++;
-	flaw = flaw_of(j, level);
-	/* The search that refuted the level is known to end. */
+	flaw = find_forbidden_flaw(judging, level);
+	/* Lift the deadline: this search has already found a cycle once. */
 	if (flaw == FLAWS)
 		conf->deadline.ns = INT64_MAX;
-	/* A cycle also shows who changed the list under a transaction. */
+	/*
+	 * For an internal flaw, prefer a cycle: it shows who changed the list.
+	 */
 	if (flaw >= FLAW_INTERNAL)
-		rc = forbidden_cycle(j, level, true);
+		rc = find_forbidden_cycle(judging, level, true);
 	if (rc == 1)
-		words_cycle(&j->l, &j->cycle, f);
+		txn_explain_cycle(&judging->lists, &judging->cycle, finding);
 	else if (flaw != FLAWS)
-		words_flaw(&j->l, flaw, f);
+		txn_explain_flaw(&judging->lists, flaw, finding);
 	else
 		return -1;
-	return finding_status(f);
+	return finding_check_memory(finding);
 }
 
 static int
-by_rank(const void *a, const void *b, void *components)
+compare_by_component(const void *a, const void *b, void *components)
 {
 	const uint32_t *x = a, *y = b, *rank = components;
 
@@ -257,76 +291,83 @@ by_rank(const void *a, const void *b, void *components)
 
 /* Without a cycle, the components are a serial order. */
 static int
-serial_order(struct judging *j, struct finding *f)
+build_serial_order(struct judging *judging, struct finding *finding)
 {
-	f->order = calloc(j->l.h->cnt, sizeof(*f->order));
-	if (f->order == NULL)
+	finding->order =
+	    calloc(judging->lists.history->cnt, sizeof(*finding->order));
+	if (finding->order == NULL)
 		return -1;
-	for (uint32_t i = 0; i < j->l.h->cnt; i++)
-		if (j->l.committed[i])
-			f->order[f->order_cnt++] = i;
-	qsort_r(f->order, f->order_cnt, sizeof(*f->order), by_rank,
-	    j->components);
+	for (uint32_t i = 0; i < judging->lists.history->cnt; i++)
+		if (judging->lists.committed[i])
+			finding->order[finding->order_cnt++] = i;
+	qsort_r(finding->order, finding->order_cnt, sizeof(*finding->order),
+	    compare_by_component, judging->components);
 	return 0;
 }
 
 /* A level without real time holds even if the store drops whole commits. */
 static int
-weigh_evidence(const struct judging *j, const struct txn_conf *conf,
-    struct finding *f)
+note_weak_evidence(const struct judging *judging, const struct txn_conf *conf,
+    struct finding *finding)
 {
-	if (!lists_were_written(&j->l))
-		f->no_evidence = "no append was acknowledged or seen";
+	if (!lists_were_written(&judging->lists))
+		finding->no_evidence = "no append was acknowledged or seen";
 	if ((levels[conf->level].edges & TIME) != 0 || !conf->want_proof)
 		return 0;
-	return lists_count_missing(&j->l, &f->missing_appends);
+	return lists_count_missing(&judging->lists, &finding->missing_appends);
 }
 
 static int
-judge(struct judging *j, struct txn_conf *conf, struct finding *f)
+judge_transactions(struct judging *judging, struct txn_conf *conf,
+    struct finding *finding)
 {
-	if (lists_parse(&j->l, f) == -1 || lists_order(&j->l, f) == -1)
+	if (lists_parse(&judging->lists, finding) == -1 ||
+	    lists_order_appends(&judging->lists, finding) == -1)
 		return -1;
-	if (j->l.reads_cnt == 0) {
-		f->reason = "no completed read: nothing to check";
+	if (judging->lists.reads_cnt == 0) {
+		finding->reason = "no completed read: nothing to check";
 		return 0;
 	}
-	j->g = graph_open(&j->l);
-	if (j->g == NULL || decide(j, (int)conf->level) == -1)
+	judging->graph = graph_open(&judging->lists);
+	if (judging->graph == NULL ||
+	    decide_level(judging, (int)conf->level) == -1)
 		return -1;
-	f->verdict = j->of[conf->level];
-	f->reason = j->reason;
-	if (f->verdict == FINDING_YES && weigh_evidence(j, conf, f) == -1)
+	finding->verdict = judging->verdicts[conf->level];
+	finding->reason = judging->reason;
+	if (finding->verdict == FINDING_YES &&
+	    note_weak_evidence(judging, conf, finding) == -1)
 		return -1;
-	if (f->verdict == FINDING_YES && conf->want_order &&
+	if (finding->verdict == FINDING_YES && conf->want_order &&
 	    levels[conf->level].rw == RW_ALWAYS)
-		return serial_order(j, f);
-	return f->verdict == FINDING_NO && conf->want_proof ?
-	    prove(j, conf, f) : 0;
+		return build_serial_order(judging, finding);
+	return finding->verdict == FINDING_NO && conf->want_proof ?
+	    prove_violation(judging, conf, finding) : 0;
 }
 
 int
-txn_judge(struct op_history *h, const struct txn_conf *conf,
-    struct txn_levels *all, struct finding *f)
+txn_judge(struct op_history *history, const struct txn_conf *conf,
+    struct txn_levels *all, struct finding *finding)
 {
 	struct txn_conf own = *conf;
-	struct judging j = { .l = { .h = h, .conf = &own } };
+	struct judging judging =
+	    { .lists = { .history = history, .conf = &own } };
 	int rc;
 
 	*all = (struct txn_levels){ 0 };
-	j.of = all->of;
-	*f = (struct finding){ .h = h, .model = "list-append" };
-	rc = judge(&j, &own, f);
+	judging.verdicts = all->of;
+	*finding =
+	    (struct finding){ .history = history, .model = "list-append" };
+	rc = judge_transactions(&judging, &own, finding);
 	for (int i = 0; i < TXN_LEVELS; i++) {
-		if ((ASIDE & BIT(i)) != 0)
+		if ((INCOMPARABLE_LEVELS & BIT(i)) != 0)
 			continue;
 		if (all->of[i] == FINDING_YES)
 			all->strongest = levels[i].name;
 		all->open |= all->of[i] == FINDING_UNKNOWN;
 	}
-	free(j.components);
-	free(j.cycle.edges);
-	graph_close(j.g);
-	lists_release(&j.l);
+	free(judging.components);
+	free(judging.cycle.edges);
+	graph_close(judging.graph);
+	lists_release(&judging.lists);
 	return rc;
 }

@@ -6,9 +6,9 @@
  * Method:  a list shows the order of its appends, so the dependencies between
  *          transactions are known.  Each level forbids some flaws of single
  *          reads, and some kinds of cycle.
- * Layout:  parse.c and lists.c fill struct lists; graph.c walks it; unread.c
- *          orders appends that nobody read; txn.c has the levels; explain.c
- *          explains.
+ * Layout:  parse.c and lists.c fill struct lists; graph.c finds cycles in it;
+ *          unread_appends.c orders appends that nobody read; txn.c has the
+ *          levels; explain.c describes the anomaly.
  * Cost:    finding out whether there is a cycle takes linear time.  The levels
  *          that forbid only some cycles search within those found, until the
  *          deadline.
@@ -23,7 +23,8 @@
 #include "cmd/lincheck/judge/finding/finding.h"
 #include "lib/base/clock.h"
 
-enum txn_level {			/* none implies a later one */
+/* Each level comes after all the weaker levels that it implies. */
+enum txn_level {
 	TXN_READ_UNCOMMITTED, TXN_READ_COMMITTED, TXN_MONOTONIC,
 	TXN_READ_ATOMIC, TXN_PARALLEL_SNAPSHOT, TXN_SNAPSHOT, TXN_SERIAL,
 	TXN_CAUSAL, TXN_SESSION_SNAPSHOT, TXN_SESSION_SERIAL,
@@ -32,25 +33,30 @@ enum txn_level {			/* none implies a later one */
 
 struct txn_conf {
 	enum txn_level level;
-	bool nil_any;			/* ignore reads of nil */
-	bool init_unknown;		/* lists may begin with other items */
-	bool want_order;		/* of a yes at a serializable level */
-	bool want_proof;		/* of a no, and all other levels */
+	bool nil_any;			/* Reads of nil are ignored. */
+	bool init_unknown;	/* The lists may hold items at the start. */
+	/* If a serializable level holds, return a serial order. */
+	bool want_order;
+	/* After a violation, explain it, and judge all other levels too. */
+	bool want_proof;
 	struct mono deadline;
 };
 
 struct txn_levels {
 	enum finding_verdict of[TXN_LEVELS];
-	const char *strongest;		/* that holds; NULL: none */
-	bool open;			/* a stronger one was not decided */
+	const char *strongest;	/* The strongest level that holds, or NULL. */
+	bool open;			/* A stronger level was not decided. */
 };
 
-/* Do the operations look like such transactions? */
-bool	txn_fits(const struct op_history *h);
+/* Return true if the operations look like transactions that append to lists. */
+bool	txn_looks_like_list_append(const struct op_history *history);
 
-/* h gains the items of texts as values.  Release *f in any case. */
-int	txn_judge(struct op_history *h, const struct txn_conf *conf,
-	    struct txn_levels *all, struct finding *f);
+/*
+ * Judge the history at conf->level.  The items of texts are added to its
+ * values.  The caller must release the finding even after an error.
+ */
+int	txn_judge(struct op_history *history, const struct txn_conf *conf,
+	    struct txn_levels *all, struct finding *finding);
 
 const char *txn_level_name(enum txn_level level);
 

@@ -1,5 +1,5 @@
 /*
- * unread: look for an order of the appends that nobody read.
+ * unread_appends: look for an order of the appends that nobody read.
  *
  * Under snapshot isolation one of two writers of a key must see the other, even
  * if no read shows which.  Writers in different components can follow the order
@@ -21,78 +21,93 @@ struct writer {
 
 struct pair {
 	uint32_t step[2];
-	int tried;			/* orders, of the two */
+	int tried;		/* How many of the two orders were tried. */
 };
 
 struct solver {
-	struct graph *g;
-	const struct lists *l;
-	const struct walk *w;
-	struct path *cycle;		/* the last that was closed */
-	struct pair *pairs;		/* of one component */
+	struct graph *graph;
+	const struct lists *lists;
+	const struct walk *walk;
+	struct path *cycle;		/* The cycle that was found last. */
+	/* The pairs of appends to one key, within the current component. */
+	struct pair *pairs;
 	size_t cnt, cap;
-	size_t forced;		/* the first pairs have only one order */
+	/* This many pairs, at the front, have only one possible order. */
+	size_t forced;
 };
 
-/* Would it close a cycle if this append of the pair came first?  1, 0, -1. */
+/*
+ * Return 1 if putting this append of the pair first closes a cycle, 0 if it
+ * does not, and -1 on error.
+ */
 static int
-closes(struct solver *s, const struct pair *p, int first)
+would_close_cycle(struct solver *solver, const struct pair *pair, int first)
 {
-	uint32_t a = p->step[first], b = p->step[1 - first];
-	int rc = graph_path(s->g, s->w, s->l->steps[b].txn, s->l->steps[a].txn,
-	    s->cycle);
+	uint32_t earlier = pair->step[first], later = pair->step[1 - first];
+	int rc = graph_find_path(solver->graph, solver->walk,
+	    solver->lists->steps[later].txn, solver->lists->steps[earlier].txn,
+	    solver->cycle);
 
 	if (rc == 1)
-		s->cycle->edges[s->cycle->cnt++] = (struct edge){ EDGE_WW,
-		    s->l->steps[a].txn, a, b };
+		solver->cycle->edges[solver->cycle->cnt++] =
+		    (struct edge){ EDGE_WW, solver->lists->steps[earlier].txn,
+		    earlier, later };
 	return rc;
 }
 
-/* One round over the open pairs: 1 one of them has no order, 0, -1. */
+/*
+ * Fix the order of each pair that has only one order without a cycle.  Return 1
+ * if some pair has none, 0 otherwise, and -1 on error.
+ */
 static int
-force(struct solver *s)
+assume_forced_orders(struct solver *solver)
 {
-	for (size_t i = s->forced; i < s->cnt; i++) {
-		struct pair p = s->pairs[i];
-		int ab = closes(s, &p, 0), ba = ab == -1 ?
-		    -1 : closes(s, &p, 1);
+	for (size_t i = solver->forced; i < solver->cnt; i++) {
+		struct pair pair = solver->pairs[i];
+		int forward_fails = would_close_cycle(solver, &pair, 0),
+		    reverse_fails = forward_fails == -1 ?
+		    -1 : would_close_cycle(solver, &pair, 1);
 
-		if (ba == -1 || ab + ba == 2)
-			return ba;
-		if (ab + ba == 0)
+		if (reverse_fails == -1 || forward_fails + reverse_fails == 2)
+			return reverse_fails;
+		if (forward_fails + reverse_fails == 0)
 			continue;
-		if (graph_assume(s->g, p.step[ab], p.step[ba]) == -1)
+		if (graph_assume_edge(solver->graph, pair.step[forward_fails],
+		    pair.step[reverse_fails]) == -1)
 			return -1;
-		s->pairs[i] = s->pairs[s->forced];
-		s->pairs[s->forced++] = p;
+		solver->pairs[i] = solver->pairs[solver->forced];
+		solver->pairs[solver->forced++] = pair;
 	}
 	return 0;
 }
 
+/*
+ * Return 1 if every order of the pairs closes a cycle, 0 if not, -1 on error.
+ */
 static int
-solve(struct solver *s)
+order_pairs(struct solver *solver)
 {
 	size_t i;
 	int rc;
 
 	do {
-		i = s->forced;
-		rc = force(s);
-	} while (rc == 0 && s->forced > i);
+		i = solver->forced;
+		rc = assume_forced_orders(solver);
+	} while (rc == 0 && solver->forced > i);
 	if (rc != 0)
 		return rc;
-	while (rc != -1 && i < s->cnt) {
-		struct pair *p = &s->pairs[i];
-		int first = p->tried++;
+	while (rc != -1 && i < solver->cnt) {
+		struct pair *pair = &solver->pairs[i];
+		int first = pair->tried++;
 
 		if (first == 2) {
-			if (i == s->forced)
+			if (i == solver->forced)
 				return 1;
-			p->tried = 0;
-			graph_retract(s->g, --i);
-		} else if ((rc = closes(s, p, first)) == 0) {
-			rc = graph_assume(s->g, p->step[first],
-			    p->step[1 - first]);
+			pair->tried = 0;
+			graph_retract_edges(solver->graph, --i);
+		} else if ((rc = would_close_cycle(solver, pair, first)) == 0) {
+			rc = graph_assume_edge(solver->graph, pair->step[first],
+			    pair->step[1 - first]);
 			i++;
 		}
 	}
@@ -100,26 +115,28 @@ solve(struct solver *s)
 }
 
 static int
-solve_component(struct solver *s, const struct writer *w, size_t cnt)
+order_component_appends(struct solver *solver, const struct writer *writers,
+    size_t cnt)
 {
-	s->cnt = s->forced = 0;
+	solver->cnt = solver->forced = 0;
 	for (size_t i = 0; i < cnt; i++)
-		for (size_t j = i; j-- > 0 && w[j].key == w[i].key;) {
-			if (s->cnt == PAIRS_MAX) {
+		for (size_t j = i;
+		    j-- > 0 && writers[j].key == writers[i].key;) {
+			if (solver->cnt == PAIRS_MAX) {
 				errno = E2BIG;
 				return -1;
 			}
-			if (array_room(&s->pairs, s->cnt, &s->cap,
-			    sizeof(*s->pairs)) == -1)
+			if (array_room(&solver->pairs, solver->cnt,
+			    &solver->cap, sizeof(*solver->pairs)) == -1)
 				return -1;
-			s->pairs[s->cnt++] = (struct pair){
-			    { w[j].step, w[i].step }, 0 };
+			solver->pairs[solver->cnt++] = (struct pair){
+			    { writers[j].step, writers[i].step }, 0 };
 		}
-	return solve(s);
+	return order_pairs(solver);
 }
 
 static int
-by_component(const void *a, const void *b)
+compare_by_component(const void *a, const void *b)
 {
 	const struct writer *x = a, *y = b;
 
@@ -131,30 +148,33 @@ by_component(const void *a, const void *b)
 }
 
 int
-unread_conflict(struct graph *g, const struct lists *l, const struct walk *w,
-    struct path *p)
+txn_find_unread_conflict(struct graph *graph, const struct lists *lists,
+    const struct walk *walk, struct path *path)
 {
-	struct solver s = { .g = g, .l = l, .w = w, .cycle = p };
-	struct writer *all = calloc(l->steps_cnt, sizeof(*all));
+	struct solver solver =
+	    { .graph = graph, .lists = lists, .walk = walk, .cycle = path };
+	struct writer *writers = calloc(lists->steps_cnt, sizeof(*writers));
 	size_t cnt = 0, to = 0;
 	int rc = 0;
 
-	if (all == NULL)
+	if (writers == NULL)
 		return -1;
-	for (uint32_t k = 0; k < l->keys_cnt; k++)
-		for (uint32_t i = l->keys[k].unread; i != NONE;
-		    i = l->steps[i].next)
-			if (graph_in_cycle(w->within, l->steps[i].txn))
-				all[cnt++] = (struct writer){
-				    w->within[l->steps[i].txn], k, i };
-	qsort(all, cnt, sizeof(*all), by_component);
+	for (uint32_t k = 0; k < lists->keys_cnt; k++)
+		for (uint32_t i = lists->keys[k].unread; i != NONE;
+		    i = lists->steps[i].next)
+			if (graph_in_cycle(walk->within, lists->steps[i].txn))
+				writers[cnt++] = (struct writer){
+				    walk->within[lists->steps[i].txn], k, i };
+	qsort(writers, cnt, sizeof(*writers), compare_by_component);
 	for (size_t from = 0; rc == 0 && from < cnt; from = to) {
-		while (to < cnt && all[to].component == all[from].component)
+		while (to < cnt &&
+		    writers[to].component == writers[from].component)
 			to++;
-		rc = solve_component(&s, all + from, to - from);
-		graph_retract(g, 0);
+		rc =
+		    order_component_appends(&solver, writers + from, to - from);
+		graph_retract_edges(graph, 0);
 	}
-	free(s.pairs);
-	free(all);
+	free(solver.pairs);
+	free(writers);
 	return rc;
 }

@@ -9,52 +9,63 @@
 #include "classify.h"
 
 #define WINDOW_MAX	64
-#define HOLDERS_MAX	64	/* acquires looked at for one that still holds */
+/* At most this many acquires are tried as the other holder of a lock. */
+#define HOLDERS_MAX	64
 
-/* Was the value surely overwritten by w before o began? */
+/*
+ * Return true if the write definitely replaced the value that op saw, before op
+ * began.  Set *source to a writer of that value, or NULL if it is the initial
+ * value.
+ */
 static bool
-is_stale(const struct classify *c, const struct linz_op *o,
-    const struct linz_op *w, const struct linz_op **source)
+was_overwritten_before(const struct classify *classifier,
+    const struct linz_op *op, const struct linz_op *write,
+    const struct linz_op **source)
 {
 	*source = NULL;
-	if (!before(w, o) || w->key != o->key || writes(w, o->key, o->expected))
+	if (!ended_before(write, op) || write->key != op->key ||
+	    writes_value(write, op->key, op->expected))
 		return false;
-	for (size_t i = 0; i < c->p->cnt; i++) {
-		const struct linz_op *s = &c->p->ops[i];
+	for (size_t i = 0; i < classifier->problem->cnt; i++) {
+		const struct linz_op *writer = &classifier->problem->ops[i];
 
-		if (!writes(s, o->key, o->expected) || s->call > o->ret)
+		if (!writes_value(writer, op->key, op->expected) ||
+		    writer->call > op->ret)
 			continue;
-		if (!before(s, w))
+		if (!ended_before(writer, write))
 			return false;
-		*source = s;
+		*source = writer;
 	}
-	return *source != NULL || o->expected == c->p->init;
+	return *source != NULL || op->expected == classifier->problem->init;
 }
 
 static int
-find_stale(struct classify *c)
+find_stale_read(struct classify *classifier)
 {
 	const struct linz_op *source;
 
-	for (size_t i = 0; i < c->cnt; i++) {
-		const struct linz_op *o = &c->w[i];
+	for (size_t i = 0; i < classifier->cnt; i++) {
+		const struct linz_op *op = &classifier->window[i];
 
-		if (!observes(o) || o->f == LINZ_DEQUEUE)
+		if (!observes_one_value(op) || op->f == LINZ_DEQUEUE)
 			continue;
-		for (size_t j = 0; j < c->cnt; j++) {
-			const struct linz_op *w = &c->w[j];
+		for (size_t j = 0; j < classifier->cnt; j++) {
+			const struct linz_op *write = &classifier->window[j];
 
-			if (w->optional || (w->f != LINZ_WRITE &&
-			    w->f != LINZ_CAS) || !is_stale(c, o, w, &source))
+			if (write->optional ||
+			    (write->f != LINZ_WRITE && write->f != LINZ_CAS) ||
+			    !was_overwritten_before(classifier, op, write,
+			    &source))
 				continue;
-			c->r->anomaly = o->f == LINZ_CAS ? LINZ_LOST_UPDATE :
-			    LINZ_STALE_READ;
-			if (source != NULL && say(c, source,
+			classifier->result->anomaly = op->f == LINZ_CAS ?
+			    LINZ_LOST_UPDATE : LINZ_STALE_READ;
+			if (source != NULL && describe_op(classifier, source,
 			    " ended before the next began") == -1)
 				return -1;
-			if (say(c, w, " overwrote it and ended before the "
-			    "next began") == -1 ||
-			    say(c, o, " still saw the old value") == -1)
+			if (describe_op(classifier, write,
+			    " overwrote it and ended before the "
+			    "next began") == -1 || describe_op(classifier, op,
+			    " still saw the old value") == -1)
 				return -1;
 			return 1;
 		}
@@ -63,25 +74,31 @@ find_stale(struct classify *c)
 }
 
 static int
-find_lost_update(struct classify *c)
+find_lost_update(struct classify *classifier)
 {
-	for (size_t i = 0; i < c->cnt; i++)
+	for (size_t i = 0; i < classifier->cnt; i++)
 		for (size_t j = 0; j < i; j++) {
-			const struct linz_op *a = &c->w[j], *b = &c->w[i];
-			size_t writers = a->expected == c->p->init;
+			const struct linz_op *first = &classifier->window[j],
+			    *second = &classifier->window[i];
+			size_t writers =
+			    first->expected == classifier->problem->init;
 
-			if (a->f != LINZ_CAS || b->f != LINZ_CAS ||
-			    a->optional || b->optional ||
-			    a->expected != b->expected || a->key != b->key)
+			if (first->f != LINZ_CAS || second->f != LINZ_CAS ||
+			    first->optional || second->optional ||
+			    first->expected != second->expected ||
+			    first->key != second->key)
 				continue;
-			for (size_t k = 0; k < c->p->cnt; k++)
+			for (size_t k = 0; k < classifier->problem->cnt; k++)
 				writers +=
-				    writes(&c->p->ops[k], a->key, a->expected);
+				    writes_value(&classifier->problem->ops[k],
+				    first->key, first->expected);
 			if (writers != 1)
 				continue;
-			c->r->anomaly = LINZ_LOST_UPDATE;
-			if (say(c, a, " replaced a value written only once") ==
-			    -1 || say(c, b, " replaced the same value") == -1)
+			classifier->result->anomaly = LINZ_LOST_UPDATE;
+			if (describe_op(classifier, first,
+			    " replaced a value written only once") == -1 ||
+			    describe_op(classifier, second,
+			    " replaced the same value") == -1)
 				return -1;
 			return 1;
 		}
@@ -89,111 +106,130 @@ find_lost_update(struct classify *c)
 }
 
 /*
- * In a window without anything to spare, two reads one after the other that
- * are all that asks for a value: each could be, but not both.
+ * Look for a minimal window whose only observations are two reads, one after
+ * the other.  Each of them is then possible alone, but not both together.
  */
 static int
-find_inversion(struct classify *c)
+find_read_inversion(struct classify *classifier)
 {
 	const struct linz_op *first = NULL, *second = NULL;
 
-	for (size_t i = 0; i < c->cnt; i++) {
-		if (!observes(&c->w[i]))
+	for (size_t i = 0; i < classifier->cnt; i++) {
+		if (!observes_one_value(&classifier->window[i]))
 			continue;
-		if (second != NULL || c->w[i].f != LINZ_READ)
+		if (second != NULL || classifier->window[i].f != LINZ_READ)
 			return 0;
-		second = first == NULL ? NULL : &c->w[i];
-		first = first == NULL ? &c->w[i] : first;
+		second = first == NULL ? NULL : &classifier->window[i];
+		first = first == NULL ? &classifier->window[i] : first;
 	}
-	if (second == NULL || !c->r->window_least ||
+	if (second == NULL || !classifier->result->window_least ||
 	    first->value == second->value || first->key != second->key ||
-	    !before(first, second))
+	    !ended_before(first, second))
 		return 0;
-	c->r->anomaly = LINZ_INVERSION;
-	if (say(c, first, " saw one value and ended before the next began") ==
-	    -1 || say(c, second, " saw another, which cannot be newer") == -1)
+	classifier->result->anomaly = LINZ_INVERSION;
+	if (describe_op(classifier, first,
+	    " saw one value and ended before the next began") == -1 ||
+	    describe_op(classifier, second,
+	    " saw another, which cannot be newer") == -1)
 		return -1;
 	return 1;
 }
 
-/* Was this value written at most once, by anybody? */
+/* The initial value counts as one write. */
 static bool
-written_once(const struct classify *c, const struct linz_op *read)
+is_value_written_once(const struct classify *classifier,
+    const struct linz_op *read)
 {
-	size_t writers = read->value == c->p->init;
+	size_t writers = read->value == classifier->problem->init;
 
-	for (size_t i = 0; i < c->p->cnt; i++)
-		writers += writes(&c->p->ops[i], read->key, read->value);
+	for (size_t i = 0; i < classifier->problem->cnt; i++)
+		writers += writes_value(&classifier->problem->ops[i], read->key,
+		    read->value);
 	return writers <= 1;
 }
 
-/* Of three reads, one after the other, the last sees the value of the first. */
+/* Look for three successive reads that see a value, another, and the first. */
 static int
-find_return(struct classify *c)
+find_reappearing_value(struct classify *classifier)
 {
-	for (size_t i = 0; i < c->cnt; i++) {
-		const struct linz_op *a = &c->w[i], *b = NULL;
+	for (size_t i = 0; i < classifier->cnt; i++) {
+		const struct linz_op *first = &classifier->window[i],
+		    *second = NULL;
 
-		for (size_t j = i + 1; j < c->cnt; j++) {
-			const struct linz_op *o = &c->w[j];
+		for (size_t j = i + 1; j < classifier->cnt; j++) {
+			const struct linz_op *op = &classifier->window[j];
 
-			if (a->f != LINZ_READ || a->optional ||
-			    o->f != LINZ_READ || o->optional ||
-			    a->key != o->key)
+			if (first->f != LINZ_READ || first->optional ||
+			    op->f != LINZ_READ || op->optional ||
+			    first->key != op->key)
 				continue;
-			if (b == NULL && o->value != a->value && before(a, o))
-				b = o;
-			if (b == NULL || o->value != a->value ||
-			    !before(b, o) || !written_once(c, a))
+			if (second == NULL && op->value != first->value &&
+			    ended_before(first, op))
+				second = op;
+			if (second == NULL || op->value != first->value ||
+			    !ended_before(second, op) ||
+			    !is_value_written_once(classifier, first))
 				continue;
-			c->r->anomaly = LINZ_INVERSION;
-			return say(c, a, " saw a value written only once") ==
-			    -1 || say(c, b, " saw another after that") == -1 ||
-			    say(c, o, " saw the first one again") == -1 ?
-			    -1 : 1;
+			classifier->result->anomaly = LINZ_INVERSION;
+			return describe_op(classifier, first,
+			    " saw a value written only once") == -1 ||
+			    describe_op(classifier, second,
+			    " saw another after that") == -1 ||
+			    describe_op(classifier, op,
+			    " saw the first one again") == -1 ? -1 : 1;
 		}
 	}
 	return 0;
 }
 
-/* When the last write of this value ended. */
+/* Return the time at which the last write of the read's value ended. */
 static int64_t
-last_written(const struct classify *c, const struct linz_op *read)
+find_last_write_time(const struct classify *classifier,
+    const struct linz_op *read)
 {
 	int64_t last = INT64_MIN;
 
-	for (size_t i = 0; i < c->p->cnt; i++)
-		if (c->p->ops[i].ret > last &&
-		    writes(&c->p->ops[i], read->key, read->value))
-			last = c->p->ops[i].ret;
+	for (size_t i = 0; i < classifier->problem->cnt; i++)
+		if (classifier->problem->ops[i].ret > last &&
+		    writes_value(&classifier->problem->ops[i], read->key,
+		    read->value))
+			last = classifier->problem->ops[i].ret;
 	return last;
 }
 
-/* Two values, both written before either read began: one read is stale. */
+/*
+ * Look for two reads of different values whose writes had all ended before
+ * either read began.  One of the two reads must be stale.
+ */
 static int
-find_torn(struct classify *c)
+find_disagreeing_reads(struct classify *classifier)
 {
 	int64_t last[WINDOW_MAX], begin;
 
-	for (size_t i = 0; i < c->cnt; i++) {
-		const struct linz_op *b = &c->w[i];
+	for (size_t i = 0; i < classifier->cnt; i++) {
+		const struct linz_op *second = &classifier->window[i];
 
-		if (b->optional || b->f != LINZ_READ)
+		if (second->optional || second->f != LINZ_READ)
 			continue;
-		last[i] = last_written(c, b);
+		last[i] = find_last_write_time(classifier, second);
 		for (size_t j = 0; j < i; j++) {
-			const struct linz_op *a = &c->w[j];
+			const struct linz_op *first = &classifier->window[j];
 
-			if (a->optional || a->f != LINZ_READ ||
-			    a->value == b->value || a->key != b->key)
+			if (first->optional || first->f != LINZ_READ ||
+			    first->value == second->value ||
+			    first->key != second->key)
 				continue;
-			begin = a->call < b->call ? a->call : b->call;
-			/* One after the other, they are an inversion. */
+			begin = first->call < second->call ?
+			    first->call : second->call;
+			/* Successive reads are reported as an inversion. */
 			if (last[i] >= begin || last[j] >= begin ||
-			    (before(a, b) && !c->r->cropped))
+			    (ended_before(first, second) &&
+			    !classifier->result->cropped))
 				continue;
-			c->r->anomaly = LINZ_STALE_READ;
-			return say(c, a, " saw one value") == -1 || say(c, b,
+			classifier->result->anomaly = LINZ_STALE_READ;
+			return describe_op(classifier, first,
+			    " saw one value") == -1 ||
+			    describe_op(classifier, second,
 			    " saw another, but while they ran nobody wrote "
 			    "either: one is stale") == -1 ? -1 : 1;
 		}
@@ -202,123 +238,138 @@ find_torn(struct classify *c)
 }
 
 static int
-classify_register(struct classify *c)
+classify_register(struct classify *classifier)
 {
 	int rc = 0;
 
-	for (size_t i = 0; rc == 0 && i < c->cnt; i++)
-		if (observes(&c->w[i]) && c->w[i].expected != c->p->init)
-			rc = classify_from_nowhere(c, &c->w[i],
-			    c->w[i].expected);
+	for (size_t i = 0; rc == 0 && i < classifier->cnt; i++)
+		if (observes_one_value(&classifier->window[i]) &&
+		    classifier->window[i].expected != classifier->problem->init)
+			rc = classify_unwritten_value(classifier,
+			    &classifier->window[i],
+			    classifier->window[i].expected);
 	if (rc == 0)
-		rc = find_stale(c);
+		rc = find_stale_read(classifier);
 	if (rc == 0)
-		rc = find_lost_update(c);
+		rc = find_lost_update(classifier);
 	if (rc == 0)
-		rc = find_torn(c);
+		rc = find_disagreeing_reads(classifier);
 	if (rc == 0)
-		rc = find_inversion(c);
+		rc = find_read_inversion(classifier);
 	if (rc == 0)
-		rc = find_return(c);
+		rc = find_reappearing_value(classifier);
 	return rc;
 }
 
-/* Can b be given the lock after a had it?  Only if a's holder let go. */
+/* Return true if a release of the first acquire can precede the second. */
 static bool
-may_follow(const struct linz_prob *p, const struct linz_op *a,
-    const struct linz_op *b)
+can_pass_lock(const struct linz_problem *problem, const struct linz_op *first,
+    const struct linz_op *second)
 {
-	if (before(b, a))
+	if (ended_before(second, first))
 		return false;
-	for (size_t i = 0; i < p->cnt; i++)
-		if (p->ops[i].expected == a->new_value &&
-		    p->ops[i].new_value == 0 && !before(&p->ops[i], a) &&
-		    !before(b, &p->ops[i]))
+	for (size_t i = 0; i < problem->cnt; i++)
+		if (problem->ops[i].expected == first->new_value &&
+		    problem->ops[i].new_value == LINZ_UNLOCKED &&
+		    !ended_before(&problem->ops[i], first) &&
+		    !ended_before(second, &problem->ops[i]))
 			return true;
 	return false;
 }
 
 const struct linz_op *
-linz_holder(const struct linz_prob *p, const struct linz_op *given)
+linz_find_other_holder(const struct linz_problem *problem,
+    const struct linz_op *given)
 {
 	int tries = 0;
 
-	for (size_t i = p->cnt; i-- > 0 && tries < HOLDERS_MAX;) {
-		const struct linz_op *o = &p->ops[i];
+	for (size_t i = problem->cnt; i-- > 0 && tries < HOLDERS_MAX;) {
+		const struct linz_op *op = &problem->ops[i];
 
-		if (o->optional || o->expected != 0 || o->src == given->src ||
-		    o->call > given->ret)
+		if (op->optional || op->expected != LINZ_UNLOCKED ||
+		    op->history_op == given->history_op ||
+		    op->call > given->ret)
 			continue;
 		tries++;
-		if (!may_follow(p, o, given) && !may_follow(p, given, o))
-			return o;
+		if (!can_pass_lock(problem, op, given) &&
+		    !can_pass_lock(problem, given, op))
+			return op;
 	}
 	return NULL;
 }
 
 const struct linz_op *
-linz_surplus(const struct linz_prob *p, const struct linz_op *given,
-    size_t *acquires, size_t *releases)
+linz_find_surplus_acquire(const struct linz_problem *problem,
+    const struct linz_op *given, size_t *acquires, size_t *releases)
 {
 	const struct linz_op *last = NULL;
 
 	*acquires = *releases = 0;
-	for (const struct linz_op *o = p->ops; o < p->ops + p->cnt; o++) {
-		*releases += o->expected != 0 && o->call <= given->ret;
-		if (o->expected != 0 || o->ret > given->ret)
+	for (const struct linz_op *op = problem->ops;
+	    op < problem->ops + problem->cnt; op++) {
+		*releases += op->expected != LINZ_UNLOCKED &&
+		    op->call <= given->ret;
+		if (op->expected != LINZ_UNLOCKED || op->ret > given->ret)
 			continue;
 		++*acquires;
-		if (o->src != given->src &&
-		    (last == NULL || o->ret > last->ret))
-			last = o;
+		if (op->history_op != given->history_op &&
+		    (last == NULL || op->ret > last->ret))
+			last = op;
 	}
 	return *acquires >= *releases + 2 ? last : NULL;
 }
 
 static int
-classify_lock(struct classify *c)
+classify_lock(struct classify *classifier)
 {
-	const struct linz_op *bad = NULL, *other;
+	const struct linz_op *culprit = NULL, *other;
 	size_t acquires, releases;
 
-	for (size_t i = 0; i < c->cnt; i++)
-		if (c->w[i].src == c->r->culprit)
-			bad = &c->w[i];
-	if (bad == NULL)
+	for (size_t i = 0; i < classifier->cnt; i++)
+		if (classifier->window[i].history_op ==
+		    classifier->result->culprit)
+			culprit = &classifier->window[i];
+	if (culprit == NULL)
 		return 0;
-	c->r->anomaly = bad->expected == 0 ? LINZ_TWO_HOLDERS : LINZ_NOT_HELD;
-	if (bad->expected != 0)
-		return say(c, bad, " released it, but cannot have held it "
+	classifier->result->anomaly = culprit->expected == LINZ_UNLOCKED ?
+	    LINZ_TWO_HOLDERS : LINZ_NOT_HELD;
+	if (culprit->expected != LINZ_UNLOCKED)
+		return describe_op(classifier, culprit,
+		    " released it, but cannot have held it "
 		    "then") == -1 ? -1 : 1;
-	other = linz_holder(c->p, bad);
-	if (other == NULL &&
-	    linz_surplus(c->p, bad, &acquires, &releases) != NULL)
-		return say(c, bad, " was given it") == -1 ||
-		    buf_printf(&c->r->words, "by then %zu acquires had ended, "
+	other = linz_find_other_holder(classifier->problem, culprit);
+	if (other == NULL && linz_find_surplus_acquire(classifier->problem,
+	    culprit, &acquires, &releases) != NULL)
+		return describe_op(classifier, culprit,
+		    " was given it") == -1 ||
+		    buf_printf(&classifier->result->words,
+		    "by then %zu acquires had ended, "
 		    "but only %zu releases had begun: the last two acquires "
 		    "are left over\n", acquires, releases) == -1 ? -1 : 1;
 	if (other == NULL)
-		return say(c, bad, " was given it, but there are too few "
+		return describe_op(classifier, culprit,
+		    " was given it, but there are too few "
 		    "releases before") == -1 ? -1 : 1;
-	return say(c, other, " had the lock") == -1 || say(c, bad, " was given "
+	return describe_op(classifier, other, " had the lock") == -1 ||
+	    describe_op(classifier, culprit, " was given "
 	    "it, but nobody can have released it before") == -1 ? -1 : 1;
 }
 
 static int
-classify(struct classify *c)
+classify_by_model(struct classify *classifier)
 {
-	switch (c->p->model) {
+	switch (classifier->problem->model) {
 	case LINZ_LOCK:
 	case LINZ_MUTEX:
-		return classify_lock(c);
+		return classify_lock(classifier);
 	case LINZ_FIFO:
 	case LINZ_STACK:
 	case LINZ_UNORDERED:
 	case LINZ_AT_LEAST_ONCE:
-		return classify_queue(c);
+		return classify_queue(classifier);
 	case LINZ_SET:
 	case LINZ_LOG:
-		return classify_list(c);
+		return classify_set_or_log(classifier);
 	case LINZ_MULTI_REGISTER:
 	case LINZ_COUNTER:
 		return 0;
@@ -328,28 +379,28 @@ classify(struct classify *c)
 	case LINZ_KV:
 		break;
 	}
-	for (size_t i = 0; i < c->p->cnt; i++)
-		if (c->p->ops[i].f == LINZ_APPEND)
-			return classify_text(c);
-	return classify_register(c);
+	for (size_t i = 0; i < classifier->problem->cnt; i++)
+		if (classifier->problem->ops[i].f == LINZ_APPEND)
+			return classify_text(classifier);
+	return classify_register(classifier);
 }
 
 int
-linz_classify(const struct linz_prob *p, const struct op_history *h,
-    const struct linz_op *ops, size_t cnt, enum linz_level level,
-    struct linz_result *r)
+linz_classify_anomaly(const struct linz_problem *problem,
+    const struct op_history *history, const struct linz_op *ops, size_t cnt,
+    enum linz_level level, struct linz_result *result)
 {
 	size_t tail = cnt > WINDOW_MAX ? WINDOW_MAX : cnt;
-	struct classify c = { .p = p, .h = h, .w = ops + (cnt - tail),
-	    .cnt = tail, .r = r };
-	int rc = linz_sources_of(&c.sources, p);
+	struct classify classifier = { .problem = problem, .history = history,
+	    .window = ops + (cnt - tail), .cnt = tail, .result = result };
+	int rc = linz_writers_collect(&classifier.writers, problem);
 
 	if (rc == 0)
-		rc = classify(&c);
-	linz_sources_release(&c.sources);
+		rc = classify_by_model(&classifier);
+	linz_writers_release(&classifier.writers);
 	if (rc != 0)
 		return rc == -1 ? -1 : 0;
-	return buf_printf(&r->words, "No order of these %zu operations "
+	return buf_printf(&result->words, "No order of these %zu operations "
 	    "explains what each returned%s.\n", cnt,
 	    level == LINZ_SEQUENTIAL ? ", even if only the order of each "
 	    "process counts" : "");

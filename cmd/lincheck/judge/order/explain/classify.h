@@ -1,4 +1,4 @@
-/* classify: what the files that name an anomaly share. */
+/* classify: the state and helpers of the files that name an anomaly. */
 #ifndef CMD_LINCHECK_JUDGE_ORDER_EXPLAIN_CLASSIFY_H
 #define CMD_LINCHECK_JUDGE_ORDER_EXPLAIN_CLASSIFY_H
 
@@ -9,67 +9,73 @@
 #include "explain.h"
 
 struct classify {
-	const struct linz_prob *p;	/* all operations of the key */
-	const struct op_history *h;
-	const struct linz_op *w;	/* the window */
+	/* This has all operations of the key. */
+	const struct linz_problem *problem;
+	const struct op_history *history;
+	/* These few operations prove the violation. */
+	const struct linz_op *window;
 	size_t cnt;
-	struct linz_result *r;		/* gets the anomaly and the words */
-	struct linz_sources sources;	/* of p */
+	/* The anomaly and its description are stored here. */
+	struct linz_result *result;
+	struct linz_writers writers;
 };
 
-/* Did a end before b began? */
+/* Return true if the first operation ended before the second began. */
 static inline bool
-before(const struct linz_op *a, const struct linz_op *b)
+ended_before(const struct linz_op *first, const struct linz_op *second)
 {
-	return a->ret < b->call;
+	return first->ret < second->call;
 }
 
-/* Does o leave this value behind it? */
+/* Return true if the operation stores this value under this key. */
 static inline bool
-writes(const struct linz_op *o, uint32_t key, uint32_t value)
+writes_value(const struct linz_op *op, uint32_t key, uint32_t value)
 {
-	uint32_t left;
+	uint32_t written;
 
-	return o->key == key && linz_leaves(o, &left) && left == value;
+	return op->key == key && linz_get_written_value(op, &written) &&
+	    written == value;
 }
 
-/* Does o say which single value was there? */
+/* Return true for a completed read or cas, or a dequeue that got an item. */
 static inline bool
-observes(const struct linz_op *o)
+observes_one_value(const struct linz_op *op)
 {
-	return !o->optional && (o->f == LINZ_READ || o->f == LINZ_CAS ||
-	    (o->f == LINZ_DEQUEUE && o->item != OP_NIL));
+	return !op->optional && (op->f == LINZ_READ || op->f == LINZ_CAS ||
+	    (op->f == LINZ_DEQUEUE && op->item != OP_NIL));
 }
 
-/* A line: the operation, and what there is to say of it: 0, -1. */
+/* Add a line to the description: the operation, followed by the remark. */
 static inline int
-say(struct classify *c, const struct linz_op *o, const char *what)
+describe_op(struct classify *classifier, const struct linz_op *op,
+    const char *remark)
 {
-	struct buf *b = &c->r->words;
+	struct buf *out = &classifier->result->words;
 
-	return op_say_focused(c->h, o->src, &c->r->focus, b) == -1 ||
-	    buf_put_str(b, what) == -1 ? -1 : buf_put_byte(b, '\n');
+	return op_say_focused(classifier->history, op->history_op,
+	    &classifier->result->focus, out) == -1 ||
+	    buf_put_str(out, remark) == -1 ? -1 : buf_put_byte(out, '\n');
 }
 
 /*
- * The functions below that look for an anomaly return 1 when they found one and
- * said so, 0 when there is none of theirs, -1 on error.
+ * The functions that look for an anomaly return 1 if they have found and
+ * described one, 0 if they have not, and -1 on error.
  */
 
 /* --- unwritten_value.c ----------------------------------------------- */
 
-#define FAILED		", written only by an operation recorded as failed " \
-	"(line %u)\nIf that one timed out, it may have happened: record it " \
-	"as info.\n"
+#define FAILED_WRITE_FORMAT \
+	", written only by an operation recorded as failed (line %u)\n" \
+	"If that one timed out, it may have happened: record it as info.\n"
 
-/* o returned this value, which nobody can have written. */
-int	classify_from_nowhere(struct classify *c, const struct linz_op *o,
-	    uint32_t value);
+/* Report an anomaly if nobody had written the value that the operation saw. */
+int	classify_unwritten_value(struct classify *classifier,
+	    const struct linz_op *op, uint32_t value);
 
-/* --- one kind of object each ----------------------------------------- */
+/* --- classify_items.c and classify_text.c -------------------------------- */
 
-int	classify_queue(struct classify *c);	/* and stacks */
-int	classify_list(struct classify *c);	/* sets and logs */
-int	classify_text(struct classify *c);	/* appended to */
+int	classify_queue(struct classify *classifier);
+int	classify_set_or_log(struct classify *classifier);
+int	classify_text(struct classify *classifier);
 
 #endif /* CMD_LINCHECK_JUDGE_ORDER_EXPLAIN_CLASSIFY_H */

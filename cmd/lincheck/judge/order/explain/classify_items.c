@@ -1,98 +1,113 @@
-/* classify_items: anomalies of queues, stacks, sets and logs. */
+/* classify_items: name the anomalies of queues, stacks, sets and logs. */
 
 #include <stdlib.h>
 
 #include "classify.h"
 #include "cmd/lincheck/judge/order/model/focus.h"
 
-#define LOST_MAX	20	/* items that are named */
-#define LOST_WORK	50000000U	/* comparisons that this may take */
+#define LOST_MAX	20	/* At most this many lost items are named. */
+/* Lost items are not listed if operations times items read exceeds this. */
+#define LOST_WORK	50000000U
 
-/* Did this dequeue find nothing? */
 static bool
-is_empty(const struct linz_op *o)
+is_empty_dequeue(const struct linz_op *op)
 {
-	return o->f == LINZ_DEQUEUE && !o->optional && o->item == OP_NIL;
+	return op->f == LINZ_DEQUEUE && !op->optional && op->item == OP_NIL;
 }
 
-/* What was there when a drain had taken all, and never came out. */
+/* Look for an item that was enqueued before a drain, but never delivered. */
 static int
-find_untaken(struct classify *c, const struct linz_op *empty)
+find_undelivered_item(struct classify *classifier, const struct linz_op *empty)
 {
-	const struct linz_prob *p = c->p;
+	const struct linz_problem *problem = classifier->problem;
 
-	if (op_fn(c->h->values, c->h->ops[empty->src].f) != OP_DRAIN)
+	if (op_fn(classifier->history->values,
+	    classifier->history->ops[empty->history_op].f) != OP_DRAIN)
 		return 0;
-	for (size_t i = 0; i < c->cnt; i++) {
-		const struct linz_op *w = &c->w[i];
-		bool taken = w->f != LINZ_ENQUEUE || w->optional ||
-		    !before(w, empty);
+	for (size_t i = 0; i < classifier->cnt; i++) {
+		const struct linz_op *add = &classifier->window[i];
+		bool taken = add->f != LINZ_ENQUEUE || add->optional ||
+		    !ended_before(add, empty);
 
-		for (size_t j = 0; j < p->cnt && !taken; j++)
-			taken = p->ops[j].f == LINZ_DEQUEUE &&
-			    (p->ops[j].optional || p->ops[j].item == w->item);
+		for (size_t j = 0; j < problem->cnt && !taken; j++)
+			taken = problem->ops[j].f == LINZ_DEQUEUE &&
+			    (problem->ops[j].optional ||
+			    problem->ops[j].item == add->item);
 		if (taken)
 			continue;
-		c->r->anomaly = LINZ_LOST_ITEM;
-		return say(c, w, " ended before the next began") == -1 ||
-		    say(c, empty, " took all there was, but nobody ever got "
+		classifier->result->anomaly = LINZ_LOST_ITEM;
+		return describe_op(classifier, add,
+		    " ended before the next began") == -1 ||
+		    describe_op(classifier, empty,
+		    " took all there was, but nobody ever got "
 		    "this item") == -1 ? -1 : 1;
 	}
 	return 0;
 }
 
 int
-classify_queue(struct classify *c)
+classify_queue(struct classify *classifier)
 {
 	int rc = 0;
 
-	for (size_t i = 0; rc == 0 && i < c->cnt; i++)
-		if (observes(&c->w[i]))
-			rc = classify_from_nowhere(c, &c->w[i], c->w[i].item);
-	for (size_t i = 0; rc == 0 && i < c->cnt; i++)
+	for (size_t i = 0; rc == 0 && i < classifier->cnt; i++)
+		if (observes_one_value(&classifier->window[i]))
+			rc = classify_unwritten_value(classifier,
+			    &classifier->window[i], classifier->window[i].item);
+	for (size_t i = 0; rc == 0 && i < classifier->cnt; i++)
 		for (size_t j = 0; rc == 0 && j < i; j++) {
 			size_t writers = 0;
 
-			if (!observes(&c->w[i]) || !observes(&c->w[j]) ||
-			    c->w[i].item != c->w[j].item ||
-			    c->p->model == LINZ_AT_LEAST_ONCE)
+			if (!observes_one_value(&classifier->window[i]) ||
+			    !observes_one_value(&classifier->window[j]) ||
+			    classifier->window[i].item !=
+			    classifier->window[j].item ||
+			    classifier->problem->model == LINZ_AT_LEAST_ONCE)
 				continue;
-			for (size_t k = 0; k < c->p->cnt; k++)
-				writers += writes(&c->p->ops[k], c->w[i].key,
-				    c->w[i].item);
+			for (size_t k = 0; k < classifier->problem->cnt; k++)
+				writers +=
+				    writes_value(&classifier->problem->ops[k],
+				    classifier->window[i].key,
+				    classifier->window[i].item);
 			if (writers != 1)
 				continue;
-			c->r->anomaly = LINZ_DUPLICATE;
-			rc = say(c, &c->w[j], " took an item enqueued only "
-			    "once") == -1 || say(c, &c->w[i],
-			    " took it, too") == -1 ? -1 : 1;
+			classifier->result->anomaly = LINZ_DUPLICATE;
+			rc = describe_op(classifier, &classifier->window[j],
+			    " took an item enqueued only "
+			    "once") == -1 || describe_op(classifier,
+			    &classifier->window[i], " took it, too") == -1 ?
+			    -1 : 1;
 		}
-	for (size_t i = 0; rc == 0 && i < c->cnt; i++)
-		if (is_empty(&c->w[i]))
-			rc = find_untaken(c, &c->w[i]);
-	for (size_t i = 0; rc == 0 && i < c->cnt; i++)
-		if (is_empty(&c->w[i])) {
-			c->r->anomaly = LINZ_WRONG_EMPTY;
-			rc = say(c, &c->w[i], " found nothing, but at no time "
+	for (size_t i = 0; rc == 0 && i < classifier->cnt; i++)
+		if (is_empty_dequeue(&classifier->window[i]))
+			rc = find_undelivered_item(classifier,
+			    &classifier->window[i]);
+	for (size_t i = 0; rc == 0 && i < classifier->cnt; i++)
+		if (is_empty_dequeue(&classifier->window[i])) {
+			classifier->result->anomaly = LINZ_WRONG_EMPTY;
+			rc = describe_op(classifier, &classifier->window[i],
+			    " found nothing, but at no time "
 			    "while it ran can the queue have been empty") ==
 			    -1 ? -1 : 1;
 		}
-	if (rc != 0 || (c->p->model != LINZ_FIFO && c->p->model != LINZ_STACK))
+	if (rc != 0 || (classifier->problem->model != LINZ_FIFO &&
+	    classifier->problem->model != LINZ_STACK))
 		return rc;
-	c->r->anomaly = LINZ_ORDER;
-	for (size_t i = 0; i < c->cnt; i++)
-		if (say(c, &c->w[i], "") == -1)
+	classifier->result->anomaly = LINZ_ORDER;
+	for (size_t i = 0; i < classifier->cnt; i++)
+		if (describe_op(classifier, &classifier->window[i], "") == -1)
 			return -1;
-	return buf_put_str(&c->r->words, c->p->model == LINZ_FIFO ?
+	return buf_put_str(&classifier->result->words,
+	    classifier->problem->model == LINZ_FIFO ?
 	    "Items must leave in the order in which they came.\n" :
 	    "The item that came last must leave first.\n") == -1 ? -1 : 1;
 }
 
 static bool
-holds(const struct op_values *v, uint32_t list, uint32_t value)
+list_contains(const struct op_values *values, uint32_t list, uint32_t value)
 {
 	size_t cnt;
-	const uint32_t *items = op_items(v, list, &cnt);
+	const uint32_t *items = op_items(values, list, &cnt);
 
 	for (size_t i = 0; i < cnt; i++)
 		if (items[i] == value)
@@ -100,182 +115,206 @@ holds(const struct op_values *v, uint32_t list, uint32_t value)
 	return false;
 }
 
-/* Neither holds all of the other (set), or neither begins the other (log). */
+/*
+ * Return true if neither list is a subset (set) or prefix (log) of the other.
+ */
 static bool
-diverge(const struct classify *c, uint32_t a, uint32_t b)
+lists_diverge(const struct classify *classifier, uint32_t shorter,
+    uint32_t longer)
 {
-	const struct op_values *v = c->p->v;
-	size_t na, nb;
-	const uint32_t *la = op_items(v, a, &na), *lb = op_items(v, b, &nb);
+	const struct op_values *values = classifier->problem->values;
+	size_t short_cnt, long_cnt;
+	const uint32_t *short_items = op_items(values, shorter, &short_cnt),
+	    *long_items = op_items(values, longer, &long_cnt);
 
-	if (na > nb)
-		return diverge(c, b, a);
-	for (size_t i = 0; i < na; i++)
-		if (c->p->model == LINZ_LOG ? la[i] != lb[i] :
-		    !holds(v, b, la[i]))
+	if (short_cnt > long_cnt)
+		return lists_diverge(classifier, longer, shorter);
+	for (size_t i = 0; i < short_cnt; i++)
+		if (classifier->problem->model == LINZ_LOG ?
+		    short_items[i] != long_items[i] :
+		    !list_contains(values, longer, short_items[i]))
 			return true;
 	return false;
 }
 
-/* May the element have been removed after w added it, before the read? */
+/* Return true if a remove of the item can lie between its add and the read. */
 static bool
-removed(const struct classify *c, const struct linz_op *w,
-    const struct linz_op *read)
+may_have_been_removed(const struct classify *classifier,
+    const struct linz_op *add, const struct linz_op *read)
 {
-	for (size_t i = 0; i < c->p->cnt; i++) {
-		const struct linz_op *o = &c->p->ops[i];
+	for (size_t i = 0; i < classifier->problem->cnt; i++) {
+		const struct linz_op *op = &classifier->problem->ops[i];
 
-		if (o->f == LINZ_REMOVE && o->key == w->key &&
-		    o->item == w->item && !before(o, w) && !before(read, o))
+		if (op->f == LINZ_REMOVE && op->key == add->key &&
+		    op->item == add->item && !ended_before(op, add) &&
+		    !ended_before(read, op))
 			return true;
 	}
 	return false;
 }
 
-/* What the operations of a problem do with one value. */
+/* These flags say whether any operation reads or removes an item. */
 struct item_use {
 	bool is_read, is_removed;
 };
 
 /* Returns a malloc'd array by value id, or NULL. */
 static struct item_use *
-find_item_uses(const struct linz_prob *p, const struct linz_op *read)
+find_item_uses(const struct linz_problem *problem, const struct linz_op *read)
 {
-	struct item_use *uses = calloc(op_values_count(p->v), sizeof(*uses));
+	struct item_use *uses =
+	    calloc(op_values_count(problem->values), sizeof(*uses));
 
 	if (uses == NULL)
 		return NULL;
-	for (size_t i = 0; i < p->cnt; i++) {
-		const struct linz_op *o = &p->ops[i];
+	for (size_t i = 0; i < problem->cnt; i++) {
+		const struct linz_op *op = &problem->ops[i];
 		const uint32_t *items;
 		size_t cnt;
 
-		if (o->f == LINZ_REMOVE)
-			uses[o->item].is_removed = true;
-		if (o->f != read->f)
+		if (op->f == LINZ_REMOVE)
+			uses[op->item].is_removed = true;
+		if (op->f != read->f)
 			continue;
-		items = op_items(p->v, o->list, &cnt);
+		items = op_items(problem->values, op->list, &cnt);
 		for (size_t j = 0; j < cnt; j++)
 			uses[items[j]].is_read = true;
 	}
 	return uses;
 }
 
-/* All that this read should show and no read does, if there is more than one. */
+/* List the items that this read should have and no read has, if several. */
 static int
-say_lost(struct classify *c, const struct linz_op *read)
+describe_lost_items(struct classify *classifier, const struct linz_op *read)
 {
-	const struct linz_prob *p = c->p;
-	struct buf *b = &c->r->words, all = { 0 };
+	const struct linz_problem *problem = classifier->problem;
+	struct buf *out = &classifier->result->words, names = { 0 };
 	struct item_use *uses;
 	size_t lost = 0, len;
 	int rc = 0;
 
-	(void)op_items(p->v, read->list, &len);
-	if (p->cnt * (len + 1) > LOST_WORK)
+	(void)op_items(problem->values, read->list, &len);
+	if (problem->cnt * (len + 1) > LOST_WORK)
 		return 0;
-	uses = find_item_uses(p, read);
+	uses = find_item_uses(problem, read);
 	if (uses == NULL)
 		return -1;
-	for (size_t i = 0; i < p->cnt && rc == 0; i++) {
-		const struct linz_op *w = &p->ops[i];
+	for (size_t i = 0; i < problem->cnt && rc == 0; i++) {
+		const struct linz_op *add = &problem->ops[i];
 
-		if (w->f == read->f || w->f == LINZ_REMOVE || w->optional ||
-		    !before(w, read) || uses[w->item].is_read)
+		if (add->f == read->f || add->f == LINZ_REMOVE ||
+		    add->optional || !ended_before(add, read) ||
+		    uses[add->item].is_read)
 			continue;
-		if (uses[w->item].is_removed && removed(c, w, read))
+		if (uses[add->item].is_removed &&
+		    may_have_been_removed(classifier, add, read))
 			continue;
 		lost++;
 		if (lost > LOST_MAX)
 			continue;
 		if (lost > 1)
-			rc = buf_put_str(&all, ", ");
+			rc = buf_put_str(&names, ", ");
 		if (rc == 0)
-			rc = op_print(p->v, w->item, 30, &all);
+			rc = op_print(problem->values, add->item,
+			    EXPLAIN_ITEM_MAX, &names);
 	}
 	if (rc == 0 && lost > 1)
-		rc = buf_printf(b, "%zu acknowledged items are lost: %.*s%s\n",
-		    lost, (int)all.len, all.data, lost > LOST_MAX ? ", ..." :
-		    "");
-	buf_release(&all);
+		rc = buf_printf(out,
+		    "%zu acknowledged items are lost: %.*s%s\n", lost,
+		    (int)names.len, names.data, lost > LOST_MAX ? ", ..." : "");
+	buf_release(&names);
 	free(uses);
 	return rc;
 }
 
-/* A read of everything without what was added before it began. */
+/* Look for an item that a full read lacks, although it was added earlier. */
 static int
-find_missing(struct classify *c, const struct linz_op *read)
+find_missing_item(struct classify *classifier, const struct linz_op *read)
 {
-	for (size_t i = 0; i < c->cnt &&
+	for (size_t i = 0; i < classifier->cnt &&
 	    (read->f != LINZ_LOG_READ || read->start_offset == 0); i++) {
-		const struct linz_op *w = &c->w[i];
-		bool ever = false;
+		const struct linz_op *add = &classifier->window[i];
+		bool is_ever_read = false;
 
-		if ((w->f != LINZ_ADD && w->f != LINZ_LOG_APPEND) ||
-		    w->optional || w->key != read->key || !before(w, read) ||
-		    holds(c->p->v, read->list, w->item) || removed(c, w, read))
+		if ((add->f != LINZ_ADD && add->f != LINZ_LOG_APPEND) ||
+		    add->optional || add->key != read->key ||
+		    !ended_before(add, read) ||
+		    list_contains(classifier->problem->values, read->list,
+		    add->item) || may_have_been_removed(classifier, add, read))
 			continue;
-		for (size_t k = 0; k < c->p->cnt && !ever; k++) {
-			const struct linz_op *o = &c->p->ops[k];
+		for (size_t k = 0;
+		    k < classifier->problem->cnt && !is_ever_read; k++) {
+			const struct linz_op *op = &classifier->problem->ops[k];
 
-			ever = o->f == read->f &&
-			    holds(c->p->v, o->list, w->item);
+			is_ever_read = op->f == read->f &&
+			    list_contains(classifier->problem->values, op->list,
+			    add->item);
 		}
-		if (linz_focus(c->p, read, w->item, &c->r->focus) == -1)
+		if (linz_focus_on_item(classifier->problem, read, add->item,
+		    &classifier->result->focus) == -1)
 			return -1;
-		c->r->anomaly = ever ? LINZ_STALE_READ : LINZ_LOST_ITEM;
-		return say(c, w, " ended before the next began") == -1 ||
-		    say(c, read, ever ? " does not show it" :
+		classifier->result->anomaly = is_ever_read ?
+		    LINZ_STALE_READ : LINZ_LOST_ITEM;
+		return describe_op(classifier, add,
+		    " ended before the next began") == -1 ||
+		    describe_op(classifier, read,
+		    is_ever_read ? " does not show it" :
 		    " does not show it, and no other read does") == -1 ||
-		    (!ever && say_lost(c, read) == -1) ? -1 : 1;
+		    (!is_ever_read &&
+		    describe_lost_items(classifier, read) == -1) ? -1 : 1;
 	}
 	return 0;
 }
 
-/* An item of this read that nobody had added. */
+/* Look for an item in this read that nobody had added. */
 static int
-find_invented(struct classify *c, const struct linz_op *read)
+find_invented_item(struct classify *classifier, const struct linz_op *read)
 {
 	size_t cnt;
-	const uint32_t *items = op_items(c->p->v, read->list, &cnt);
+	const uint32_t *items =
+	    op_items(classifier->problem->values, read->list, &cnt);
 
 	for (size_t i = 0; i < cnt; i++) {
 		int rc;
 
-		c->r->focus = (struct op_focus){ read->src, read->list, i };
-		rc = classify_from_nowhere(c, read, items[i]);
+		classifier->result->focus =
+		    (struct op_focus){ read->history_op, read->list, i };
+		rc = classify_unwritten_value(classifier, read, items[i]);
 		if (rc != 0)
 			return rc;
 	}
-	c->r->focus = (struct op_focus){ 0 };
+	classifier->result->focus = (struct op_focus){ 0 };
 	return 0;
 }
 
 int
-classify_list(struct classify *c)
+classify_set_or_log(struct classify *classifier)
 {
 	const struct linz_op *reads[2] = { NULL, NULL };
 	int rc = 0;
 
-	for (size_t i = 0; rc == 0 && i < c->cnt; i++) {
-		const struct linz_op *o = &c->w[i];
+	for (size_t i = 0; rc == 0 && i < classifier->cnt; i++) {
+		const struct linz_op *op = &classifier->window[i];
 
-		if ((o->f != LINZ_SET_READ && o->f != LINZ_LOG_READ) ||
-		    o->start_offset > 0)
+		if ((op->f != LINZ_SET_READ && op->f != LINZ_LOG_READ) ||
+		    op->start_offset > 0)
 			continue;
-		rc = find_invented(c, o);
+		rc = find_invented_item(classifier, op);
 		if (reads[0] == NULL)
-			reads[0] = o;
+			reads[0] = op;
 		else if (reads[1] == NULL &&
-		    diverge(c, reads[0]->list, o->list))
-			reads[1] = o;
+		    lists_diverge(classifier, reads[0]->list, op->list))
+			reads[1] = op;
 	}
-	for (size_t i = 0; rc == 0 && i < c->cnt; i++)
-		if (c->w[i].f == LINZ_SET_READ || c->w[i].f == LINZ_LOG_READ)
-			rc = find_missing(c, &c->w[i]);
+	for (size_t i = 0; rc == 0 && i < classifier->cnt; i++)
+		if (classifier->window[i].f == LINZ_SET_READ ||
+		    classifier->window[i].f == LINZ_LOG_READ)
+			rc = find_missing_item(classifier,
+			    &classifier->window[i]);
 	if (rc == 0 && reads[1] != NULL) {
-		c->r->anomaly = LINZ_DIVERGED;
-		return say(c, reads[0], "") == -1 || say(c, reads[1],
+		classifier->result->anomaly = LINZ_DIVERGED;
+		return describe_op(classifier, reads[0], "") == -1 ||
+		    describe_op(classifier, reads[1],
 		    " cannot both have been seen, in either order") == -1 ?
 		    -1 : 1;
 	}

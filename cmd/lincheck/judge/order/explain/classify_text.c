@@ -1,114 +1,134 @@
-/* classify_text: anomalies of texts that grow. */
+/* classify_text: name the anomalies of strings that are appended to. */
 
 #include <string.h>
 
 #include "classify.h"
 
 static bool
-begins(const struct op_values *v, uint32_t text, uint32_t part)
+text_starts_with(const struct op_values *values, uint32_t text, uint32_t prefix)
 {
-	size_t len, n;
-	const char *t = op_text(v, text, &len), *q = op_text(v, part, &n);
+	size_t len, piece_len;
+	const char *whole = op_text(values, text, &len),
+	    *piece = op_text(values, prefix, &piece_len);
 
-	return n <= len && memcmp(t, q, n) == 0;
+	return piece_len <= len && memcmp(whole, piece, piece_len) == 0;
 }
 
-/* A text that begins with nothing that was ever written: 1 said so, 0, -1. */
+/* Report a read whose text does not begin with any value that was written. */
 static int
-text_from_nowhere(struct classify *c, const struct linz_op *o)
+find_unwritten_prefix(struct classify *classifier, const struct linz_op *op)
 {
-	struct buf *b = &c->r->words;
+	struct buf *out = &classifier->result->words;
 	size_t len;
-	bool source = c->p->init != OP_NIL &&
-	    begins(c->p->v, o->value, c->p->init);
+	bool has_writer = classifier->problem->init != OP_NIL &&
+	    text_starts_with(classifier->problem->values, op->value,
+	    classifier->problem->init);
 
-	for (size_t i = 0; i < c->p->cnt && !source; i++) {
-		const struct linz_op *w = &c->p->ops[i];
+	for (size_t i = 0; i < classifier->problem->cnt && !has_writer; i++) {
+		const struct linz_op *write = &classifier->problem->ops[i];
 
-		source = w->key == o->key && (w->f == LINZ_APPEND ||
-		    w->f == LINZ_WRITE || w->f == LINZ_CAS) && begins(c->p->v,
-		    o->value, w->f == LINZ_CAS ? w->new_value : w->value);
+		has_writer = write->key == op->key &&
+		    (write->f == LINZ_APPEND || write->f == LINZ_WRITE ||
+		    write->f == LINZ_CAS) &&
+		    text_starts_with(classifier->problem->values, op->value,
+		    write->f == LINZ_CAS ? write->new_value : write->value);
 	}
-	(void)op_text(c->p->v, o->value, &len);
-	if (source || len == 0)
+	(void)op_text(classifier->problem->values, op->value, &len);
+	if (has_writer || len == 0)
 		return 0;
-	c->r->anomaly = LINZ_NOWHERE;
-	if (op_say(c->h, o->src, b) == -1 || buf_put_str(b, " saw ") == -1 ||
-	    op_print(c->h->values, o->value, 60, b) == -1 ||
-	    buf_put_str(b, ", whose beginning no operation wrote\n") == -1)
+	classifier->result->anomaly = LINZ_NOWHERE;
+	if (op_say(classifier->history, op->history_op, out) == -1 ||
+	    buf_put_str(out, " saw ") == -1 ||
+	    op_print(classifier->history->values, op->value, EXPLAIN_VALUE_MAX,
+	    out) == -1 ||
+	    buf_put_str(out, ", whose beginning no operation wrote\n") == -1)
 		return -1;
 	return 1;
 }
 
-/* A text with something in it that only a failed operation wrote. */
+/* Report a read whose text has a piece that only a failed operation wrote. */
 static int
-text_of_failed(struct classify *c, const struct linz_op *o)
+find_text_of_failed_write(struct classify *classifier, const struct linz_op *op)
 {
-	const struct op_values *v = c->p->v;
-	size_t len, n;
-	const char *t = op_text(v, o->value, &len), *q;
-	struct buf *b = &c->r->words;
+	const struct op_values *values = classifier->problem->values;
+	size_t len, piece_len;
+	const char *whole = op_text(values, op->value, &len), *piece;
+	struct buf *out = &classifier->result->words;
 
-	for (size_t i = 0; i < c->h->cnt; i++) {
-		const struct op *f = &c->h->ops[i];
-		bool other = f->class != OP_FAIL ||
-		    f->key != c->h->ops[o->src].key;
+	for (size_t i = 0; i < classifier->history->cnt; i++) {
+		const struct op *failed = &classifier->history->ops[i];
+		bool is_ruled_out = failed->class != OP_FAIL ||
+		    failed->key != classifier->history->ops[op->history_op].key;
 
-		q = op_text(v, f->arg, &n);
-		if (other || n == 0 || memmem(t, len, q, n) == NULL)
+		piece = op_text(values, failed->arg, &piece_len);
+		if (is_ruled_out || piece_len == 0 ||
+		    memmem(whole, len, piece, piece_len) == NULL)
 			continue;
-		for (size_t j = 0; j < c->p->cnt && !other; j++) {
-			const struct linz_op *w = &c->p->ops[j];
-			size_t m;
-			const char *s = op_text(v,
-			    w->f == LINZ_CAS ? w->new_value : w->value, &m);
+		for (size_t j = 0;
+		    j < classifier->problem->cnt && !is_ruled_out; j++) {
+			const struct linz_op *write =
+			    &classifier->problem->ops[j];
+			size_t written_len;
+			const char *written =
+			    op_text(values, write->f == LINZ_CAS ?
+			    write->new_value : write->value, &written_len);
 
-			other = w->f != LINZ_READ && memmem(s, m, q, n) != NULL;
+			is_ruled_out = write->f != LINZ_READ && memmem(written,
+			    written_len, piece, piece_len) != NULL;
 		}
-		if (other)
+		if (is_ruled_out)
 			continue;
-		c->r->anomaly = LINZ_FAILED_READ;
-		return op_say(c->h, o->src, b) == -1 ||
-		    buf_put_str(b, " saw ") == -1 ||
-		    op_print(v, f->arg, 60, b) == -1 ||
-		    buf_printf(b, FAILED, f->call_line) == -1 ? -1 : 1;
+		classifier->result->anomaly = LINZ_FAILED_READ;
+		return op_say(classifier->history, op->history_op, out) == -1 ||
+		    buf_put_str(out, " saw ") == -1 || op_print(values,
+		    failed->arg, EXPLAIN_VALUE_MAX, out) == -1 ||
+		    buf_printf(out, FAILED_WRITE_FORMAT,
+		    failed->call_line) == -1 ? -1 : 1;
 	}
 	return 0;
 }
 
-/* Texts that are only appended to, as two reads saw them. */
 int
-classify_text(struct classify *c)
+classify_text(struct classify *classifier)
 {
 	int rc = 0;
 
-	for (size_t i = 0; rc == 0 && i < c->cnt; i++)
-		if (c->w[i].f == LINZ_READ)
-			rc = text_of_failed(c, &c->w[i]);
-	for (size_t i = 0; rc == 0 && i < c->cnt; i++)
-		if (c->w[i].f == LINZ_READ)
-			rc = text_from_nowhere(c, &c->w[i]);
+	for (size_t i = 0; rc == 0 && i < classifier->cnt; i++)
+		if (classifier->window[i].f == LINZ_READ)
+			rc = find_text_of_failed_write(classifier,
+			    &classifier->window[i]);
+	for (size_t i = 0; rc == 0 && i < classifier->cnt; i++)
+		if (classifier->window[i].f == LINZ_READ)
+			rc = find_unwritten_prefix(classifier,
+			    &classifier->window[i]);
 	if (rc != 0)
 		return rc;
-	for (size_t i = 0; i < c->p->cnt; i++)
-		if (c->p->ops[i].f == LINZ_WRITE || c->p->ops[i].f == LINZ_CAS)
+	/* Two reads can be compared only if nothing overwrites the text. */
+	for (size_t i = 0; i < classifier->problem->cnt; i++)
+		if (classifier->problem->ops[i].f == LINZ_WRITE ||
+		    classifier->problem->ops[i].f == LINZ_CAS)
 			return 0;
-	for (size_t i = 0; i < c->cnt; i++)
-		for (size_t j = 0; j < c->cnt; j++) {
-			const struct linz_op *a = &c->w[i], *b = &c->w[j];
+	for (size_t i = 0; i < classifier->cnt; i++)
+		for (size_t j = 0; j < classifier->cnt; j++) {
+			const struct linz_op *first = &classifier->window[i],
+			    *second = &classifier->window[j];
 			bool shorter;
 
-			if (a->f != LINZ_READ || b->f != LINZ_READ ||
-			    a->value == b->value || a->key != b->key ||
-			    begins(c->p->v, b->value, a->value))
+			if (first->f != LINZ_READ || second->f != LINZ_READ ||
+			    first->value == second->value ||
+			    first->key != second->key ||
+			    text_starts_with(classifier->problem->values,
+			    second->value, first->value))
 				continue;
-			shorter = begins(c->p->v, a->value, b->value);
-			if (shorter && !before(a, b))
+			shorter = text_starts_with(classifier->problem->values,
+			    first->value, second->value);
+			if (shorter && !ended_before(first, second))
 				continue;
-			c->r->anomaly = shorter ? LINZ_STALE_READ :
-			    LINZ_DIVERGED;
-			if (say(c, a, shorter ? " ended before the next began" :
-			    "") == -1 || say(c, b, shorter ?
+			classifier->result->anomaly = shorter ?
+			    LINZ_STALE_READ : LINZ_DIVERGED;
+			if (describe_op(classifier, first, shorter ?
+			    " ended before the next began" : "") == -1 ||
+			    describe_op(classifier, second, shorter ?
 			    " saw less of the text" : " cannot both have been "
 			    "seen, in either order") == -1)
 				return -1;

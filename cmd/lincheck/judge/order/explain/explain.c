@@ -1,12 +1,13 @@
 /*
- * explain: find a small set of operations that still has no order.
+ * explain: shrink a violation to a window, which is a small set of operations
+ * that still has no valid order.
  *
- * Operations are left out as long as the rest has no order.  Then the whole has
- * none either, because each step keeps an existing order intact: cutting off
- * the end of the history (open operations become indeterminate), dropping a
- * read, making a completed operation optional, and dropping an optional
- * operation whose effect nobody saw.  The beginning can be cut off, too, if the
- * rest has no order for any state that it may have begun with.
+ * If the window has no order, then the history has none, because each step of
+ * shrinking would keep a valid order valid.  The steps are: cutting off the end
+ * of the history, which makes running operations optional; dropping a read;
+ * making a completed operation optional; and dropping an optional operation
+ * whose effect nobody saw.  The beginning can be cut off too, if the rest has
+ * no order for any state that it may have begun with.
  */
 
 #include <errno.h>
@@ -17,56 +18,72 @@
 #include "cmd/lincheck/judge/order/search/search.h"
 #include "explain.h"
 
-#define TEST_STATES	20000U		/* a search for each attempt, at least */
+/* Each trial may examine this many states more than the verdict needed. */
+#define TRIAL_STATES	20000U
 #define EXPLAIN_NS	(3 * INT64_C(1000000000))
 #define MEMORY_MAX	(64U << 20)
-#define BEGIN_MIN	16		/* a shorter window is left whole */
-#define BEGIN_TRIES	64		/* writes tried as the first */
-#define READS_TRIED	64		/* in the search for a missed add */
-#define AGAIN_MAX	5000	/* operations that are judged again */
-#define STARTS_MAX	14		/* values a window may begin with */
+/* A window with fewer operations than this keeps its beginning. */
+#define CROP_MIN	16
+/* At most this many writes are tried as the start of the window. */
+#define WRITES_TRIED	64
+/* At most this many reads are checked for a missing item. */
+#define READS_TRIED	64
+/* A longer problem is not judged again to find an earlier violation. */
+#define REJUDGE_MAX	5000
+/* A cropped window is tried with at most this many initial values. */
+#define WINDOW_VALUES_MAX	14
 
-struct explain {
-	const struct linz_prob *p;
-	const struct op_history *h;
+struct shrinker {
+	const struct linz_problem *problem;
+	const struct op_history *history;
 	enum linz_level level;
-	struct linz_result *r;
+	struct linz_result *result;
 	struct mono deadline;
-	struct linz_op *w, *try;	/* the window, an attempt at less */
-	size_t cnt, try_cnt;
-	uint32_t pinned;		/* src of the write it begins with */
-	uint64_t states;		/* for one attempt */
-	bool complete;			/* no attempt was given up */
-	bool cropped;			/* it may begin with any value */
+	/* The trial is a smaller copy that may replace the window. */
+	struct linz_op *window, *trial;
+	size_t cnt, trial_cnt;
+	/*
+	 * The history's index of the write that must stay first, or UINT32_MAX.
+	 */
+	uint32_t pinned;
+	uint64_t states;	/* Each trial may examine this many states. */
+	bool complete;			/* No trial has hit a limit. */
+	bool cropped;	/* The window must fail for every initial value. */
 };
 
-/* From this value on, is there certainly no order of these? */
+/*
+ * Return 1 if ops definitely have no order from this initial value, 0 if they
+ * may have one, and -1 on error.
+ */
 static int
-test_from(struct explain *x, const struct linz_op *ops, size_t cnt,
-    uint32_t init)
+refute_from_value(struct shrinker *shrinker, const struct linz_op *ops,
+    size_t cnt, uint32_t init)
 {
-	struct linz_prob p = *x->p;
-	struct linz_limit limit = { x->deadline, MEMORY_MAX, x->states, 0,
-	    NULL };
-	struct linz_out o = { .farthest = UINT32_MAX };
+	struct linz_problem problem = *shrinker->problem;
+	struct linz_limit limit =
+	    { shrinker->deadline, MEMORY_MAX, shrinker->states, 0, NULL };
+	struct linz_outcome outcome = { .farthest = UINT32_MAX };
 	int rc;
 
-	p.ops = ops;
-	p.cnt = cnt;
-	p.init = init;
-	rc = linz_decide(&p, x->level, &limit, &o);
+	problem.ops = ops;
+	problem.cnt = cnt;
+	problem.init = init;
+	rc = linz_decide_problem(&problem, shrinker->level, &limit, &outcome);
 	if (rc == 0) {
-		rc = o.verdict == LINZ_NO;
-		if (o.verdict == LINZ_UNKNOWN)
-			x->complete = false;
+		rc = outcome.verdict == LINZ_NO;
+		if (outcome.verdict == LINZ_UNKNOWN)
+			shrinker->complete = false;
 	}
-	linz_out_release(&o);
+	linz_outcome_release(&outcome);
 	return rc;
 }
 
-/* 1, 0 there is no room, which one more would need. */
+/*
+ * Add a value unless it is listed already.  Return 1, or 0 if the list is full;
+ * its last place is reserved for a value that nobody reads.
+ */
 static int
-add_start(uint32_t id, uint32_t *value, size_t max, size_t *cnt)
+add_initial_value(uint32_t id, uint32_t *value, size_t max, size_t *cnt)
 {
 	for (size_t i = 0; i < *cnt; i++)
 		if (value[i] == id)
@@ -77,33 +94,38 @@ add_start(uint32_t id, uint32_t *value, size_t max, size_t *cnt)
 	return 1;
 }
 
-/* What has been appended to since may have begun with less: 1, 0, -1. */
+/*
+ * Add all prefixes of a text, since appends may have supplied the rest.  Return
+ * 1, or 0 if they do not fit, or -1 on error.
+ */
 static int
-add_beginnings(struct op_values *v, uint32_t id, uint32_t *value, size_t max,
-    size_t *cnt)
+add_text_prefixes(struct op_values *values, uint32_t id, uint32_t *value,
+    size_t max, size_t *cnt)
 {
-	char copy[LINZ_STARTS_MAX];	/* interning moves the text */
-	enum op_kind kind = op_kind(v, id);
+	/* op_scalar() may move the text, so work on a copy. */
+	char copy[LINZ_INITIAL_VALUES_MAX];
+	enum op_kind kind = op_kind(values, id);
 	size_t len;
-	const char *text = op_text(v, id, &len);
+	const char *text = op_text(values, id, &len);
 	int rc = 1;
 
 	if (len >= max)
 		return 0;
 	memcpy(copy, text, len);
 	for (size_t i = 0; rc == 1 && i < len; i++)
-		rc = op_scalar(v, kind, copy, i, &id) == -1 ? -1 :
-		    add_start(id, value, max, cnt);
+		rc = op_scalar(values, kind, copy, i, &id) == -1 ?
+		    -1 : add_initial_value(id, value, max, cnt);
 	return rc;
 }
 
 /*
- * What is asked for after something was surely written is not what was there at
- * the start.
+ * A read that begins after a write has completed cannot show the initial value,
+ * except under sequential consistency.
  */
 int
-linz_starts(struct op_values *v, const struct linz_op *ops, size_t cnt,
-    enum linz_level level, uint32_t *value, size_t max, size_t *starts)
+linz_list_initial_values(struct op_values *values, const struct linz_op *ops,
+    size_t cnt, enum linz_level level, uint32_t *value, size_t max,
+    size_t *starts)
 {
 	int64_t until = OP_NEVER;
 	bool texts = false;
@@ -122,118 +144,126 @@ linz_starts(struct op_values *v, const struct linz_op *ops, size_t cnt,
 		if ((ops[i].f != LINZ_READ && ops[i].f != LINZ_CAS) ||
 		    ops[i].call > until)
 			continue;
-		rc = add_start(ops[i].expected, value, max, starts);
+		rc = add_initial_value(ops[i].expected, value, max, starts);
 		if (rc == 1 && texts)
-			rc = add_beginnings(v, ops[i].expected, value, max,
-			    starts);
+			rc = add_text_prefixes(values, ops[i].expected, value,
+			    max, starts);
 	}
-	/* A text that nobody asks for does no more than none. */
-	value[(*starts)++] = texts ? OP_NIL : LINZ_NOBODYS;
+	/* With appends, nil serves as well as any text that nobody reads. */
+	value[(*starts)++] = texts ? OP_NIL : LINZ_UNREAD_VALUE;
 	return rc;
 }
 
-/* Is there certainly no order of these? */
+/* Return 1 if ops definitely have no order, 0 if they may, and -1 on error. */
 static int
-test(struct explain *x, const struct linz_op *ops, size_t cnt)
+refute_ops(struct shrinker *shrinker, const struct linz_op *ops, size_t cnt)
 {
-	uint32_t value[STARTS_MAX];
+	uint32_t value[WINDOW_VALUES_MAX];
 	size_t n;
 	int rc;
 
-	if (!x->cropped)
-		return test_from(x, ops, cnt, x->p->init);
-	rc = linz_starts(x->h->values, ops, cnt, x->level, value, STARTS_MAX,
-	    &n);
+	if (!shrinker->cropped)
+		return refute_from_value(shrinker, ops, cnt,
+		    shrinker->problem->init);
+	rc = linz_list_initial_values(shrinker->history->values, ops, cnt,
+	    shrinker->level, value, WINDOW_VALUES_MAX, &n);
 	for (size_t i = 0; i < n && rc == 1; i++)
-		rc = test_from(x, ops, cnt, value[i]);
+		rc = refute_from_value(shrinker, ops, cnt, value[i]);
 	return rc;
 }
 
 static void
-adopt(struct explain *x)
+accept_trial(struct shrinker *shrinker)
 {
-	struct linz_op *w = x->w;
+	struct linz_op *window = shrinker->window;
 
-	x->w = x->try;
-	x->try = w;
-	x->cnt = x->try_cnt;
+	shrinker->window = shrinker->trial;
+	shrinker->trial = window;
+	shrinker->cnt = shrinker->trial_cnt;
 }
 
-/* --- less and less ------------------------------------------------------- */
+/* --- the steps that shrink the window ------------------------------------ */
 
-/* Ask no more for this one; false when it can be dropped altogether. */
+/* Make an operation optional.  Return false if it only reads, and can go. */
 static bool
-weaken(const struct explain *x, struct linz_op *o)
+make_optional(const struct shrinker *shrinker, struct linz_op *op)
 {
-	if (linz_pure(x->p, o))
+	if (linz_is_read_only(shrinker->problem, op))
 		return false;
-	o->optional = true;
-	o->ret = OP_NEVER;
-	if (o->f == LINZ_LOG_APPEND)
-		o->offset_plus_one = 0;
+	op->optional = true;
+	op->ret = OP_NEVER;
+	if (op->f == LINZ_LOG_APPEND)
+		op->offset_plus_one = 0;
 	return true;
 }
 
-/* try becomes the window as it was at this time. */
+/* Copy the window into the trial as if recording had stopped at this time. */
 static void
-cut_off(struct explain *x, int64_t when)
+cut_trial_at(struct shrinker *shrinker, int64_t when)
 {
-	x->try_cnt = 0;
-	for (size_t i = 0; i < x->cnt; i++) {
-		struct linz_op o = x->w[i];
+	shrinker->trial_cnt = 0;
+	for (size_t i = 0; i < shrinker->cnt; i++) {
+		struct linz_op op = shrinker->window[i];
 
-		if (o.call > when)
+		if (op.call > when)
 			continue;
-		if (!o.optional && o.ret > when && !weaken(x, &o))
+		if (!op.optional && op.ret > when &&
+		    !make_optional(shrinker, &op))
 			continue;
-		x->try[x->try_cnt++] = o;
+		shrinker->trial[shrinker->trial_cnt++] = op;
 	}
 }
 
 static int
-by_i64(const void *a, const void *b)
+compare_times(const void *a, const void *b)
 {
 	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
 
 	return x < y ? -1 : x > y;
 }
 
-/* The window ends with this return, and with whatever returns then. */
+/*
+ * Cut the window off at this time, and blame the operation that returns then.
+ */
 static int
-end_at(struct explain *x, int64_t ret)
+end_window_at(struct shrinker *shrinker, int64_t ret)
 {
 	int rc;
 
-	cut_off(x, ret);
-	for (size_t i = 0; i < x->try_cnt; i++)
-		if (!x->try[i].optional && x->try[i].ret == ret)
-			x->r->culprit = x->try[i].src;
-	rc = linz_sweep(x->p, x->try, &x->try_cnt);
+	cut_trial_at(shrinker, ret);
+	for (size_t i = 0; i < shrinker->trial_cnt; i++)
+		if (!shrinker->trial[i].optional &&
+		    shrinker->trial[i].ret == ret)
+			shrinker->result->culprit =
+			    shrinker->trial[i].history_op;
+	rc = linz_drop_unobserved(shrinker->problem, shrinker->trial,
+	    &shrinker->trial_cnt);
 	if (rc == 0)
-		adopt(x);
+		accept_trial(shrinker);
 	return rc;
 }
 
 /* Cut the window off after the first return that leaves no order. */
 static int
-first_end(struct explain *x)
+bisect_window_end(struct shrinker *shrinker)
 {
-	int64_t *rets = calloc(x->cnt + 1, sizeof(*rets));
+	int64_t *rets = calloc(shrinker->cnt + 1, sizeof(*rets));
 	size_t lo = 0, hi, cnt = 0;
 	int rc = 0;
 
 	if (rets == NULL)
 		return -1;
-	for (size_t i = 0; i < x->cnt; i++)
-		if (!x->w[i].optional)
-			rets[cnt++] = x->w[i].ret;
-	qsort(rets, cnt, sizeof(*rets), by_i64);
-	hi = cnt > 0 ? cnt - 1 : 0;	/* the whole has no order */
-	while (lo < hi && !mono_passed(x->deadline)) {
+	for (size_t i = 0; i < shrinker->cnt; i++)
+		if (!shrinker->window[i].optional)
+			rets[cnt++] = shrinker->window[i].ret;
+	qsort(rets, cnt, sizeof(*rets), compare_times);
+	/* The whole window is known to have no order. */
+	hi = cnt > 0 ? cnt - 1 : 0;
+	while (lo < hi && !mono_passed(shrinker->deadline)) {
 		size_t mid = lo + (hi - lo) / 2;
 
-		cut_off(x, rets[mid]);
-		rc = test(x, x->try, x->try_cnt);
+		cut_trial_at(shrinker, rets[mid]);
+		rc = refute_ops(shrinker, shrinker->trial, shrinker->trial_cnt);
 		if (rc == -1)
 			break;
 		if (rc == 1)
@@ -241,62 +271,69 @@ first_end(struct explain *x)
 		else
 			lo = mid + 1;
 	}
-	x->complete = x->complete && lo >= hi;
+	shrinker->complete = shrinker->complete && lo >= hi;
 	if (rc != -1)
-		rc = end_at(x, rets[hi]);
-	if (!x->complete)
-		x->r->culprit = UINT32_MAX;	/* it may have come earlier */
+		rc = end_window_at(shrinker, rets[hi]);
+	if (!shrinker->complete)
+		/* A trial gave up, so the violation may have come earlier. */
+		shrinker->result->culprit = UINT32_MAX;
 	free(rets);
 	return rc;
 }
 
-/* Weaken from..to of the window: 1 it is enough, 0 it is not, -1. */
+/*
+ * Make a range of the window optional, and keep that change if there is still
+ * no order.  Return 1 if it was kept, 0 if not, and -1 on error.
+ */
 static int
-attempt(struct explain *x, size_t from, size_t to)
+try_relaxing_range(struct shrinker *shrinker, size_t from, size_t to)
 {
 	bool any = false;
 	int rc;
 
-	x->try_cnt = 0;
-	for (size_t i = 0; i < x->cnt; i++) {
-		struct linz_op o = x->w[i];
+	shrinker->trial_cnt = 0;
+	for (size_t i = 0; i < shrinker->cnt; i++) {
+		struct linz_op op = shrinker->window[i];
 
-		if (i >= from && i < to && !o.optional &&
-		    o.src != x->r->culprit && o.src != x->pinned) {
+		if (i >= from && i < to && !op.optional &&
+		    op.history_op != shrinker->result->culprit &&
+		    op.history_op != shrinker->pinned) {
 			any = true;
-			if (!weaken(x, &o))
+			if (!make_optional(shrinker, &op))
 				continue;
 		}
-		x->try[x->try_cnt++] = o;
+		shrinker->trial[shrinker->trial_cnt++] = op;
 	}
 	if (!any)
 		return 0;
-	if (linz_sweep(x->p, x->try, &x->try_cnt) == -1)
+	if (linz_drop_unobserved(shrinker->problem, shrinker->trial,
+	    &shrinker->trial_cnt) == -1)
 		return -1;
-	rc = test(x, x->try, x->try_cnt);
+	rc = refute_ops(shrinker, shrinker->trial, shrinker->trial_cnt);
 	if (rc == 1)
-		adopt(x);
+		accept_trial(shrinker);
 	return rc;
 }
 
+/* Make ever smaller chunks of the window optional, until nothing changes. */
 static int
-lessen(struct explain *x)
+shrink_by_chunks(struct shrinker *shrinker)
 {
-	size_t chunk = x->cnt;
+	size_t chunk = shrinker->cnt;
 	bool changed = true;
 	int rc;
 
 	while (changed || chunk > 1) {
 		chunk = chunk > 1 ? (chunk + 1) / 2 : 1;
-		if (chunk > x->cnt)
-			chunk = x->cnt;
+		if (chunk > shrinker->cnt)
+			chunk = shrinker->cnt;
 		changed = false;
-		for (size_t from = 0; from < x->cnt;) {
-			if (mono_passed(x->deadline)) {
-				x->complete = false;
+		for (size_t from = 0; from < shrinker->cnt;) {
+			if (mono_passed(shrinker->deadline)) {
+				shrinker->complete = false;
 				return 0;
 			}
-			rc = attempt(x, from, from + chunk);
+			rc = try_relaxing_range(shrinker, from, from + chunk);
 			if (rc == -1)
 				return -1;
 			if (rc == 0)
@@ -308,50 +345,55 @@ lessen(struct explain *x)
 }
 
 /*
- * A completed write that no other completed operation overlaps: the register
- * then holds its value, so what completed before it can go.  The last such
- * write that leaves the proof is where the window begins.
+ * Start the window at the latest isolated write that keeps the violation.  A
+ * write that overlaps no other completed operation fixes the register's value,
+ * so the operations that completed before it can go.
  */
 static int
-begin_late(struct explain *x)
+start_window_at_write(struct shrinker *shrinker)
 {
-	int64_t *latest = calloc(x->cnt + 1, sizeof(*latest));
+	int64_t *latest = calloc(shrinker->cnt + 1, sizeof(*latest));
 	int64_t after = INT64_MAX, max = INT64_MIN;
 	int tries = 0, rc = 0;
 
 	if (latest == NULL)
 		return -1;
-	if (x->cnt < BEGIN_MIN) {
+	if (shrinker->cnt < CROP_MIN) {
 		free(latest);
 		return 0;
 	}
-	for (size_t i = 0; i < x->cnt; i++) {
+	for (size_t i = 0; i < shrinker->cnt; i++) {
 		latest[i] = max;
-		if (!x->w[i].optional && x->w[i].ret > max)
-			max = x->w[i].ret;
+		if (!shrinker->window[i].optional &&
+		    shrinker->window[i].ret > max)
+			max = shrinker->window[i].ret;
 	}
-	for (size_t i = x->cnt; rc == 0 && i-- > 0 && tries < BEGIN_TRIES;) {
-		const struct linz_op *r = &x->w[i];
-		bool alone = !r->optional && r->f == LINZ_WRITE &&
-		    r->ret < after && latest[i] < r->call;
+	for (size_t i = shrinker->cnt;
+	    rc == 0 && i-- > 0 && tries < WRITES_TRIED;) {
+		const struct linz_op *write = &shrinker->window[i];
+		bool alone = !write->optional && write->f == LINZ_WRITE &&
+		    write->ret < after && latest[i] < write->call;
 
-		if (!r->optional && r->call < after)
-			after = r->call;
+		if (!write->optional && write->call < after)
+			after = write->call;
 		if (!alone)
 			continue;
-		x->try_cnt = 0;
-		for (size_t j = 0; j < x->cnt; j++)
-			if (x->w[j].optional || j >= i)
-				x->try[x->try_cnt++] = x->w[j];
-		if (x->try_cnt == x->cnt)
+		shrinker->trial_cnt = 0;
+		for (size_t j = 0; j < shrinker->cnt; j++)
+			if (shrinker->window[j].optional || j >= i)
+				shrinker->trial[shrinker->trial_cnt++] =
+				    shrinker->window[j];
+		if (shrinker->trial_cnt == shrinker->cnt)
 			break;
 		tries++;
-		rc = linz_sweep(x->p, x->try, &x->try_cnt);
+		rc = linz_drop_unobserved(shrinker->problem, shrinker->trial,
+		    &shrinker->trial_cnt);
 		if (rc == 0)
-			rc = test(x, x->try, x->try_cnt);
+			rc = refute_ops(shrinker, shrinker->trial,
+			    shrinker->trial_cnt);
 		if (rc == 1) {
-			x->pinned = r->src;
-			adopt(x);
+			shrinker->pinned = write->history_op;
+			accept_trial(shrinker);
 		}
 	}
 	free(latest);
@@ -359,285 +401,323 @@ begin_late(struct explain *x)
 }
 
 /*
- * The window's end alone, so many completed operations of it, the register
- * holding at first whatever it may.
+ * Drop the operations that completed by this time, if the rest has no order for
+ * any initial value.  Return 1 if they were dropped, 0 if not, and -1 on error.
  */
 static int
-crop(struct explain *x, int64_t after)
+try_cropping_at(struct shrinker *shrinker, int64_t after)
 {
 	int rc;
 
-	x->try_cnt = 0;
-	for (size_t i = 0; i < x->cnt; i++) {
-		struct linz_op o = x->w[i];
+	shrinker->trial_cnt = 0;
+	for (size_t i = 0; i < shrinker->cnt; i++) {
+		struct linz_op op = shrinker->window[i];
 
-		if (!o.optional && (o.ret <= after ||
-		    (o.call <= after && !weaken(x, &o))))
+		if (!op.optional && (op.ret <= after ||
+		    (op.call <= after && !make_optional(shrinker, &op))))
 			continue;
-		x->try[x->try_cnt++] = o;
+		shrinker->trial[shrinker->trial_cnt++] = op;
 	}
-	x->cropped = true;
-	rc = linz_sweep(x->p, x->try, &x->try_cnt);
+	shrinker->cropped = true;
+	rc = linz_drop_unobserved(shrinker->problem, shrinker->trial,
+	    &shrinker->trial_cnt);
 	if (rc == 0)
-		rc = test(x, x->try, x->try_cnt);
+		rc = refute_ops(shrinker, shrinker->trial, shrinker->trial_cnt);
 	if (rc == 1)
-		adopt(x);
+		accept_trial(shrinker);
 	else
-		x->cropped = false;
+		shrinker->cropped = false;
 	return rc;
 }
 
-/* The shortest end, doubled each time, that has no order by itself. */
+/* Keep only the last 2, 4, 8 or more operations, once they prove enough. */
 static int
-begin_anyhow(struct explain *x)
+crop_window_start(struct shrinker *shrinker)
 {
 	int64_t *rets;
 	size_t n = 0;
 	int rc = 0;
 
-	if (x->cnt < BEGIN_MIN || x->pinned != UINT32_MAX ||
-	    x->p->keys != 1 || x->p->model > LINZ_MUTEX || linz_has_texts(x->p))
+	if (shrinker->cnt < CROP_MIN || shrinker->pinned != UINT32_MAX ||
+	    shrinker->problem->keys != 1 ||
+	    shrinker->problem->model > LINZ_MUTEX ||
+	    linz_has_text_appends(shrinker->problem))
 		return 0;
-	rets = calloc(x->cnt + 1, sizeof(*rets));
+	rets = calloc(shrinker->cnt + 1, sizeof(*rets));
 	if (rets == NULL)
 		return -1;
-	for (size_t i = 0; i < x->cnt; i++)
-		if (!x->w[i].optional)
-			rets[n++] = x->w[i].ret;
-	qsort(rets, n, sizeof(*rets), by_i64);
+	for (size_t i = 0; i < shrinker->cnt; i++)
+		if (!shrinker->window[i].optional)
+			rets[n++] = shrinker->window[i].ret;
+	qsort(rets, n, sizeof(*rets), compare_times);
 	for (size_t k = 2; rc == 0 && k < n; k *= 2) {
-		if (mono_passed(x->deadline))
+		if (mono_passed(shrinker->deadline))
 			break;
-		rc = crop(x, rets[n - k - 1]);
+		rc = try_cropping_at(shrinker, rets[n - k - 1]);
 	}
 	free(rets);
 	return rc == -1 ? -1 : 0;
 }
 
-/* Does any other operation of its process come between these two, or beside? */
+/*
+ * Return true if these are an acquire and a later release by one process, and
+ * no other operation of that process can come between them.
+ */
 static bool
-is_pair(const struct explain *x, size_t a, size_t b)
+is_acquire_release_pair(const struct shrinker *shrinker, size_t acquire,
+    size_t release)
 {
-	const struct linz_op *w = x->w;
+	const struct linz_op *window = shrinker->window;
 
-	if (w[a].optional || w[b].optional || w[a].expected != 0 ||
-	    w[b].new_value != 0 || w[a].proc != w[b].proc ||
-	    w[a].ret >= w[b].call)
+	if (window[acquire].optional || window[release].optional ||
+	    window[acquire].expected != LINZ_UNLOCKED ||
+	    window[release].new_value != LINZ_UNLOCKED ||
+	    window[acquire].proc != window[release].proc ||
+	    window[acquire].ret >= window[release].call)
 		return false;
-	for (size_t i = 0; i < x->cnt; i++)
-		if (i != a && i != b && w[i].proc == w[a].proc &&
-		    (w[i].optional || (w[i].ret >= w[a].call &&
-		    w[i].call <= w[b].ret)))
+	for (size_t i = 0; i < shrinker->cnt; i++)
+		if (i != acquire && i != release &&
+		    window[i].proc == window[acquire].proc &&
+		    (window[i].optional ||
+		    (window[i].ret >= window[acquire].call &&
+		    window[i].call <= window[release].ret)))
 			return false;
 	return true;
 }
 
 /*
- * A lock taken and given back by one process, with nothing of its own beside:
- * without both the rest still has its order.
+ * Drop each matching acquire and release that the proof does not need.  A valid
+ * order would stay valid without such a pair.
  */
 static int
-drop_pairs(struct explain *x)
+drop_acquire_release_pairs(struct shrinker *shrinker)
 {
 	int rc = 0;
 
-	for (size_t a = 0; rc != -1 && a < x->cnt; a++) {
+	for (size_t acquire = 0; rc != -1 && acquire < shrinker->cnt;
+	    acquire++) {
 		rc = 0;
-		if (x->w[a].expected != 0 || x->w[a].optional)
+		if (shrinker->window[acquire].expected != LINZ_UNLOCKED ||
+		    shrinker->window[acquire].optional)
 			continue;
-		for (size_t b = a + 1; rc == 0 && b < x->cnt; b++) {
-			if (mono_passed(x->deadline))
+		for (size_t release = acquire + 1;
+		    rc == 0 && release < shrinker->cnt; release++) {
+			if (mono_passed(shrinker->deadline))
 				return 0;
-			if (x->w[b].src == x->r->culprit || !is_pair(x, a, b))
+			if (shrinker->window[release].history_op ==
+			    shrinker->result->culprit ||
+			    !is_acquire_release_pair(shrinker, acquire,
+			    release))
 				continue;
-			x->try_cnt = 0;
-			for (size_t i = 0; i < x->cnt; i++)
-				if (i != a && i != b)
-					x->try[x->try_cnt++] = x->w[i];
-			rc = test(x, x->try, x->try_cnt);
+			shrinker->trial_cnt = 0;
+			for (size_t i = 0; i < shrinker->cnt; i++)
+				if (i != acquire && i != release)
+					shrinker->trial[shrinker->trial_cnt++] =
+					    shrinker->window[i];
+			rc = refute_ops(shrinker, shrinker->trial,
+			    shrinker->trial_cnt);
 			if (rc == 0)
 				break;
 			if (rc == 1)
-				adopt(x);
+				accept_trial(shrinker);
 		}
 		if (rc == 1)
-			a--;
+			acquire--;
 	}
 	return rc == -1 ? -1 : 0;
 }
 
-/* The ops of the judge's own proof, if they are one by themselves: 1, 0, -1. */
+/*
+ * Make the operations that a fast method has blamed the window, if they alone
+ * have no order.  Return 1 if so, 0 if not, and -1 on error.
+ */
 static int
-from_seed(struct explain *x, const struct linz_out *o)
+try_fast_method_proof(struct shrinker *shrinker,
+    const struct linz_outcome *outcome)
 {
 	size_t cnt = 0;
 	int rc;
 
-	if (o->seed_cnt == 0)
+	if (outcome->proof_cnt == 0)
 		return 0;
-	for (uint32_t i = 0; i < x->cnt; i++)
-		for (size_t j = 0; j < o->seed_cnt; j++)
-			if (o->seed[j] == i)
-				x->try[cnt++] = x->w[i];
-	x->try_cnt = cnt;
-	rc = test(x, x->try, cnt);
+	for (uint32_t i = 0; i < shrinker->cnt; i++)
+		for (size_t j = 0; j < outcome->proof_cnt; j++)
+			if (outcome->proof[j] == i)
+				shrinker->trial[cnt++] = shrinker->window[i];
+	shrinker->trial_cnt = cnt;
+	rc = refute_ops(shrinker, shrinker->trial, cnt);
 	if (rc == 1)
-		adopt(x);
+		accept_trial(shrinker);
 	return rc;
 }
 
-/* Of all operations, what there was before this time. */
+/* Copy the whole problem into the trial, up to its last return before when. */
 static void
-all_before(struct explain *x, int64_t when)
+copy_history_before(struct shrinker *shrinker, int64_t when)
 {
 	int64_t last = INT64_MIN;
 
-	for (size_t i = 0; i < x->p->cnt; i++)
-		if (!x->p->ops[i].optional && x->p->ops[i].ret < when &&
-		    x->p->ops[i].ret > last)
-			last = x->p->ops[i].ret;
-	x->try_cnt = 0;
-	for (size_t i = 0; i < x->p->cnt; i++) {
-		struct linz_op o = x->p->ops[i];
+	for (size_t i = 0; i < shrinker->problem->cnt; i++)
+		if (!shrinker->problem->ops[i].optional &&
+		    shrinker->problem->ops[i].ret < when &&
+		    shrinker->problem->ops[i].ret > last)
+			last = shrinker->problem->ops[i].ret;
+	shrinker->trial_cnt = 0;
+	for (size_t i = 0; i < shrinker->problem->cnt; i++) {
+		struct linz_op op = shrinker->problem->ops[i];
 
-		if (o.call <= last && (o.optional || o.ret <= last ||
-		    weaken(x, &o)))
-			x->try[x->try_cnt++] = o;
+		if (op.call <= last && (op.optional || op.ret <= last ||
+		    make_optional(shrinker, &op)))
+			shrinker->trial[shrinker->trial_cnt++] = op;
 	}
 }
 
 /*
- * The window ends with the first return after which there is no order.  The
- * judge's proof is any; so what was before its end is judged again, until that
- * has an order.  Of a long history this would take as long as the verdict did:
- * there the proof's own end will do.
+ * End the window at the first return after which no order exists.  A fast
+ * method may have blamed a later violation, so the history before it is judged
+ * again until that part has an order.  A long history skips this, because each
+ * round would take as long as the verdict did.
  */
 static int
-find_end(struct explain *x, const struct linz_out *first)
+find_window_end(struct shrinker *shrinker, const struct linz_outcome *first)
 {
-	struct linz_out next = { .farthest = UINT32_MAX };
-	const struct linz_out *o = first;
-	struct linz_limit limit = { x->deadline, MEMORY_MAX, x->states, 0,
-	    NULL };
-	struct linz_prob p = *x->p;
-	int rc, seeded;
+	struct linz_outcome next = { .farthest = UINT32_MAX };
+	const struct linz_outcome *outcome = first;
+	struct linz_limit limit =
+	    { shrinker->deadline, MEMORY_MAX, shrinker->states, 0, NULL };
+	struct linz_problem problem = *shrinker->problem;
+	int rc, has_proof;
 
 	for (;;) {
 		int64_t end = OP_NEVER;
 
-		seeded = from_seed(x, o);
-		/* The search knows how far it came; else it is looked for. */
-		rc = seeded == -1 ? -1 : seeded == 0 && o->farthest !=
-		    UINT32_MAX ? end_at(x, x->w[o->farthest].ret) :
-		    first_end(x);
-		for (size_t i = 0; rc == 0 && i < x->cnt; i++)
-			if (x->w[i].src == x->r->culprit)
-				end = x->w[i].ret;
-		if (rc == -1 || seeded == 0 || x->cropped || end == OP_NEVER ||
-		    x->p->cnt > AGAIN_MAX)
+		has_proof = try_fast_method_proof(shrinker, outcome);
+		/* Bisect, unless the search has reported where it got stuck. */
+		rc = has_proof == -1 ? -1 : has_proof == 0 &&
+		    outcome->farthest != UINT32_MAX ? end_window_at(shrinker,
+		    shrinker->window[outcome->farthest].ret) :
+		    bisect_window_end(shrinker);
+		for (size_t i = 0; rc == 0 && i < shrinker->cnt; i++)
+			if (shrinker->window[i].history_op ==
+			    shrinker->result->culprit)
+				end = shrinker->window[i].ret;
+		if (rc == -1 || has_proof == 0 || shrinker->cropped ||
+		    end == OP_NEVER || shrinker->problem->cnt > REJUDGE_MAX)
 			break;
-		all_before(x, end);
-		p.ops = x->try;
-		p.cnt = x->try_cnt;
+		copy_history_before(shrinker, end);
+		problem.ops = shrinker->trial;
+		problem.cnt = shrinker->trial_cnt;
 		limit.states = 0;
-		rc = linz_decide(&p, x->level, &limit, &next);
+		rc = linz_decide_problem(&problem, shrinker->level, &limit,
+		    &next);
 		if (rc == -1 || next.verdict != LINZ_NO) {
 			if (next.verdict == LINZ_UNKNOWN)
-				x->r->culprit = UINT32_MAX;
+				shrinker->result->culprit = UINT32_MAX;
 			break;
 		}
-		adopt(x);
-		o = &next;
+		accept_trial(shrinker);
+		outcome = &next;
 	}
-	linz_out_release(&next);
+	linz_outcome_release(&next);
 	return rc;
 }
 
-/* --- all of it ----------------------------------------------------------- */
+/* --- from the whole problem to the final window -------------------------- */
 
 static int
-by_call(const void *a, const void *b)
+compare_by_call(const void *a, const void *b)
 {
 	const struct linz_op *x = a, *y = b;
 
 	if (x->call != y->call)
 		return x->call < y->call ? -1 : 1;
-	return x->src < y->src ? -1 : x->src > y->src;
+	return x->history_op < y->history_op ?
+	    -1 : x->history_op > y->history_op;
 }
 
 static int
-publish(struct explain *x)
+store_window_in_result(struct shrinker *shrinker)
 {
-	struct linz_result *r = x->r;
+	struct linz_result *result = shrinker->result;
 
-	r->window = calloc(x->cnt + 1, sizeof(*r->window));
-	if (r->window == NULL)
+	result->window = calloc(shrinker->cnt + 1, sizeof(*result->window));
+	if (result->window == NULL)
 		return -1;
-	/* Of a drain there are several. */
-	for (size_t i = 0; i < x->cnt; i++) {
-		struct linz_step *last = &r->window[r->window_cnt];
+	/* The dequeues of one drain become a single step again. */
+	for (size_t i = 0; i < shrinker->cnt; i++) {
+		struct linz_step *last = &result->window[result->window_cnt];
 
-		if (r->window_cnt > 0 && last[-1].op == x->w[i].src) {
-			last[-1].optional &= x->w[i].optional;
+		if (result->window_cnt > 0 &&
+		    last[-1].op == shrinker->window[i].history_op) {
+			last[-1].optional &= shrinker->window[i].optional;
 			continue;
 		}
-		*last = (struct linz_step){ x->w[i].src, x->w[i].optional };
-		r->window_cnt++;
+		*last = (struct linz_step){ shrinker->window[i].history_op,
+		    shrinker->window[i].optional };
+		result->window_cnt++;
 	}
-	r->window_least = x->complete;
-	r->cropped = x->cropped;
+	result->window_least = shrinker->complete;
+	result->cropped = shrinker->cropped;
 	return 0;
 }
 
-/* Two holders of a lock are the whole story, whoever held it before: 1, 0. */
+/*
+ * Reduce the window to two acquires that held the lock at the same time.
+ * Return 1 if there are such, 0 if not, and -1 on error.
+ */
 static int
-two_holders(struct explain *x)
+narrow_to_two_holders(struct shrinker *shrinker)
 {
 	const struct linz_op *given = NULL, *held;
-	bool cropped = x->cropped;
+	bool cropped = shrinker->cropped;
 	size_t acquires, releases;
 	int rc;
 
-	if (x->p->model != LINZ_LOCK && x->p->model != LINZ_MUTEX)
+	if (shrinker->problem->model != LINZ_LOCK &&
+	    shrinker->problem->model != LINZ_MUTEX)
 		return 0;
-	for (size_t i = 0; i < x->cnt; i++)
-		if (x->w[i].src == x->r->culprit && x->w[i].expected == 0)
-			given = &x->w[i];
-	if (given == NULL || ((held = linz_holder(x->p, given)) == NULL &&
-	    (held = linz_surplus(x->p, given, &acquires, &releases)) == NULL))
+	for (size_t i = 0; i < shrinker->cnt; i++)
+		if (shrinker->window[i].history_op ==
+		    shrinker->result->culprit &&
+		    shrinker->window[i].expected == LINZ_UNLOCKED)
+			given = &shrinker->window[i];
+	if (given == NULL || ((held =
+	    linz_find_other_holder(shrinker->problem, given)) == NULL &&
+	    (held = linz_find_surplus_acquire(shrinker->problem, given,
+	    &acquires, &releases)) == NULL))
 		return 0;
-	x->try[0] = *held;
-	x->try[1] = *given;
-	x->try_cnt = 2;
-	x->cropped = true;
-	rc = test(x, x->try, x->try_cnt);
+	shrinker->trial[0] = *held;
+	shrinker->trial[1] = *given;
+	shrinker->trial_cnt = 2;
+	shrinker->cropped = true;
+	rc = refute_ops(shrinker, shrinker->trial, shrinker->trial_cnt);
 	if (rc == 1)
-		adopt(x);
+		accept_trial(shrinker);
 	else
-		x->cropped = cropped;
+		shrinker->cropped = cropped;
 	return rc;
 }
 
 /*
- * Return an add or append that ended before the read began, whose item the read
- * lacks although nobody removed it; or NULL.  Of several it is the last, which
- * lessen() would keep too.  excused has room for all values.
+ * Return an add or append that ended before the read began, and whose item the
+ * read lacks although nobody removed it; or NULL.  Of several, return the last,
+ * as shrink_by_chunks() would.  excused must have room for all values.
  */
 static const struct linz_op *
-find_missed_add(const struct linz_prob *p, const struct linz_op *read,
+find_missed_add(const struct linz_problem *problem, const struct linz_op *read,
     bool *excused)
 {
 	size_t cnt;
-	const uint32_t *items = op_items(p->v, read->list, &cnt);
+	const uint32_t *items = op_items(problem->values, read->list, &cnt);
 
-	memset(excused, 0, op_values_count(p->v) * sizeof(*excused));
+	memset(excused, 0, op_values_count(problem->values) * sizeof(*excused));
 	for (size_t i = 0; i < cnt; i++)
 		excused[items[i]] = true;
-	for (size_t i = 0; i < p->cnt; i++)
-		if (p->ops[i].f == LINZ_REMOVE)
-			excused[p->ops[i].item] = true;
-	for (size_t i = p->cnt; i > 0; i--) {
-		const struct linz_op *add = &p->ops[i - 1];
+	for (size_t i = 0; i < problem->cnt; i++)
+		if (problem->ops[i].f == LINZ_REMOVE)
+			excused[problem->ops[i].item] = true;
+	for (size_t i = problem->cnt; i > 0; i--) {
+		const struct linz_op *add = &problem->ops[i - 1];
 
 		if ((add->f == LINZ_ADD || add->f == LINZ_LOG_APPEND) &&
 		    add->ret < read->call && !excused[add->item])
@@ -652,95 +732,108 @@ find_missed_add(const struct linz_prob *p, const struct linz_op *read,
  * all items that the read has.  Returns 1 if the window is now these two.
  */
 static int
-narrow_to_missed_add(struct explain *x)
+narrow_to_missed_add(struct shrinker *shrinker)
 {
-	const struct linz_op *add = NULL, *read = x->w + x->cnt;
+	const struct linz_op *add = NULL,
+	    *read = shrinker->window + shrinker->cnt;
 	bool *excused;
 	int tries = 0;
 
-	if (x->cnt < BEGIN_MIN)
+	if (shrinker->cnt < CROP_MIN)
 		return 0;
-	excused = calloc(op_values_count(x->p->v), sizeof(*excused));
+	excused = calloc(op_values_count(shrinker->problem->values),
+	    sizeof(*excused));
 	if (excused == NULL)
 		return -1;
-	while (add == NULL && read > x->w && tries < READS_TRIED) {
+	while (add == NULL && read > shrinker->window && tries < READS_TRIED) {
 		read--;
 		if (read->f == LINZ_SET_READ ||
 		    (read->f == LINZ_LOG_READ && read->start_offset == 0)) {
-			add = find_missed_add(x->p, read, excused);
+			add = find_missed_add(shrinker->problem, read, excused);
 			tries++;
 		}
 	}
 	free(excused);
 	if (add == NULL)
 		return 0;
-	x->try[0] = *add;
-	x->try[1] = *read;
-	x->try_cnt = 2;
-	x->r->culprit = read->src;
-	adopt(x);
+	shrinker->trial[0] = *add;
+	shrinker->trial[1] = *read;
+	shrinker->trial_cnt = 2;
+	shrinker->result->culprit = read->history_op;
+	accept_trial(shrinker);
 	return 1;
 }
 
-/* From all operations to the few, in this order. */
+/* Apply each shrinking step that suits the level and the model. */
 static int
-narrow(struct explain *x, const struct linz_out *o)
+shrink_window(struct shrinker *shrinker, const struct linz_outcome *outcome)
 {
-	const struct linz_prob *p = x->p;
+	const struct linz_problem *problem = shrinker->problem;
 	int rc;
 
-	if (x->level != LINZ_LINEARIZABLE && from_seed(x, o) == -1)
+	if (shrinker->level != LINZ_LINEARIZABLE &&
+	    try_fast_method_proof(shrinker, outcome) == -1)
 		return -1;
-	if (x->level == LINZ_LINEARIZABLE) {
-		if (find_end(x, o) == -1)
+	if (shrinker->level == LINZ_LINEARIZABLE) {
+		if (find_window_end(shrinker, outcome) == -1)
 			return -1;
-		if (p->model == LINZ_SET || p->model == LINZ_LOG)
-			rc = narrow_to_missed_add(x);
+		if (problem->model == LINZ_SET || problem->model == LINZ_LOG)
+			rc = narrow_to_missed_add(shrinker);
 		else
-			rc = two_holders(x);
+			rc = narrow_to_two_holders(shrinker);
 		if (rc == -1)
 			return -1;
 		if (rc == 1) {
-			x->complete = true;
-			qsort(x->w, x->cnt, sizeof(*x->w), by_call);
-			return publish(x);
+			shrinker->complete = true;
+			qsort(shrinker->window, shrinker->cnt,
+			    sizeof(*shrinker->window), compare_by_call);
+			return store_window_in_result(shrinker);
 		}
-		if (p->keys == 1 &&
-		    (begin_late(x) == -1 || begin_anyhow(x) == -1))
+		if (problem->keys == 1 &&
+		    (start_window_at_write(shrinker) == -1 ||
+		    crop_window_start(shrinker) == -1))
 			return -1;
-		if (p->model == LINZ_LOCK && drop_pairs(x) == -1)
+		if (problem->model == LINZ_LOCK &&
+		    drop_acquire_release_pairs(shrinker) == -1)
 			return -1;
 	}
-	if (lessen(x) == -1)
+	if (shrink_by_chunks(shrinker) == -1)
 		return -1;
-	qsort(x->w, x->cnt, sizeof(*x->w), by_call);
-	return publish(x);
+	qsort(shrinker->window, shrinker->cnt, sizeof(*shrinker->window),
+	    compare_by_call);
+	return store_window_in_result(shrinker);
 }
 
 int
-linz_explain(const struct linz_prob *p, const struct op_history *h,
-    const struct linz_conf *conf, enum linz_level level,
-    const struct linz_out *o, struct linz_result *r)
+linz_explain_violation(const struct linz_problem *problem,
+    const struct op_history *history, const struct linz_conf *conf,
+    enum linz_level level, const struct linz_outcome *outcome,
+    struct linz_result *result)
 {
-	struct linz_op *room = calloc(2 * (p->cnt + 1), sizeof(*room));
-	struct explain x = { .p = p, .h = h, .level = level, .r = r,
-	    .complete = true, .cnt = p->cnt, .pinned = UINT32_MAX,
-	    .cropped = conf->init_unknown && p->model <= LINZ_MUTEX,
-	    .states = TEST_STATES + o->states, .w = room };
+	struct linz_op *room = calloc(2 * (problem->cnt + 1), sizeof(*room));
+	struct shrinker shrinker = { .problem = problem, .history = history,
+	    .level = level, .result = result, .complete = true,
+	    .cnt = problem->cnt, .pinned = UINT32_MAX,
+	    .cropped = conf->init_unknown && problem->model <= LINZ_MUTEX,
+	    .states = TRIAL_STATES + outcome->states, .window = room };
 	int rc, saved;
 
 	if (room == NULL)
 		return -1;
-	x.try = room + p->cnt + 1;
-	x.deadline = mono_after(EXPLAIN_NS);
-	if (x.deadline.ns > conf->deadline.ns && !mono_passed(conf->deadline))
-		x.deadline = conf->deadline;
-	memcpy(x.w, p->ops, p->cnt * sizeof(*x.w));
-	rc = narrow(&x, o);
+	shrinker.trial = room + problem->cnt + 1;
+	shrinker.deadline = mono_after(EXPLAIN_NS);
+	if (shrinker.deadline.ns > conf->deadline.ns &&
+	    !mono_passed(conf->deadline))
+		shrinker.deadline = conf->deadline;
+	memcpy(shrinker.window, problem->ops,
+	    problem->cnt * sizeof(*shrinker.window));
+	rc = shrink_window(&shrinker, outcome);
 	if (rc == 0)
-		rc = linz_classify(p, h, x.w, x.cnt, level, r);
+		rc = linz_classify_anomaly(problem, history, shrinker.window,
+		    shrinker.cnt, level, result);
 	if (rc == 0)
-		rc = linz_why(p, h, x.w, x.cnt, level, r);
+		rc = linz_explain_longest_order(problem, history,
+		    shrinker.window, shrinker.cnt, level, result);
 	saved = errno;
 	free(room);
 	errno = saved;

@@ -8,46 +8,57 @@
 
 #include "cmd/lincheck/judge/order/model/problem.h"
 
+/* Values and items in an explanation are cut off after this many bytes. */
+#define EXPLAIN_VALUE_MAX	60
+#define EXPLAIN_ITEM_MAX	30
+
 /* --- explain.c ------------------------------------------------------- */
 
 /*
- * The values that make a difference to a register at the start: what somebody
- * may have found there, and one that nobody did: 1 *starts of them, 0 they are
- * more than max, which is at most LINZ_STARTS_MAX, -1.
+ * List the initial values of a register that are worth trying: those that an
+ * operation may have found there, and one that none did.  Return 1 with their
+ * number in *starts, 0 if there are more than max, and -1 on error.  max must
+ * not exceed LINZ_INITIAL_VALUES_MAX.
  */
-#define LINZ_STARTS_MAX	256
-int	linz_starts(struct op_values *v, const struct linz_op *ops, size_t cnt,
-	    enum linz_level level, uint32_t *value, size_t max, size_t *starts);
+#define LINZ_INITIAL_VALUES_MAX	256
+int	linz_list_initial_values(struct op_values *values,
+	    const struct linz_op *ops, size_t cnt, enum linz_level level,
+	    uint32_t *value, size_t max, size_t *starts);
 
-/* Fill the failure's part of r for a problem that is not at this level. */
-int	linz_explain(const struct linz_prob *p, const struct op_history *h,
-	    const struct linz_conf *conf, enum linz_level level,
-	    const struct linz_out *o, struct linz_result *r);
+/* Store in result the proof and description of a problem's violation. */
+int	linz_explain_violation(const struct linz_problem *problem,
+	    const struct op_history *history, const struct linz_conf *conf,
+	    enum linz_level level, const struct linz_outcome *outcome,
+	    struct linz_result *result);
 
 /* --- classify.c ------------------------------------------------------ */
 
-/* Name the anomaly that ops (by call) show; say in r->words what is wrong. */
-int	linz_classify(const struct linz_prob *p, const struct op_history *h,
-	    const struct linz_op *ops, size_t cnt, enum linz_level level,
-	    struct linz_result *r);
+/* Name the anomaly that ops, in call order, show; describe it in result. */
+int	linz_classify_anomaly(const struct linz_problem *problem,
+	    const struct op_history *history, const struct linz_op *ops,
+	    size_t cnt, enum linz_level level, struct linz_result *result);
 
-/* An acquire whose holder cannot have let go when this one was given the lock,
- * whatever else happened; or NULL. */
-const struct linz_op *linz_holder(const struct linz_prob *p,
+/*
+ * Return an acquire that conflicts with the given one, because no release can
+ * have come between the two.  Return NULL if none is found.
+ */
+const struct linz_op *linz_find_other_holder(const struct linz_problem *problem,
 	    const struct linz_op *given);
 
 /*
- * The same by counting: when this acquire ended, two more acquires had ended
- * than releases had begun.  The acquire that ended before it, or NULL.
+ * Check whether, when the given acquire ended, at least two more acquires had
+ * ended than releases had begun.  If so, return the acquire that ended last
+ * before it; otherwise return NULL.
  */
-const struct linz_op *linz_surplus(const struct linz_prob *p,
+const struct linz_op
+	    *linz_find_surplus_acquire(const struct linz_problem *problem,
 	    const struct linz_op *given, size_t *acquires, size_t *releases);
 
 /* --- longest_order.c ------------------------------------------------- */
 
-/* Fill placed_ops and why of r for these ops, which have no order. */
-int	linz_why(const struct linz_prob *p, const struct op_history *h,
-	    const struct linz_op *ops, size_t cnt, enum linz_level level,
-	    struct linz_result *r);
+/* Store in result the longest partial order of ops, and why it ends there. */
+int	linz_explain_longest_order(const struct linz_problem *problem,
+	    const struct op_history *history, const struct linz_op *ops,
+	    size_t cnt, enum linz_level level, struct linz_result *result);
 
 #endif /* CMD_LINCHECK_JUDGE_ORDER_EXPLAIN_EXPLAIN_H */

@@ -14,122 +14,137 @@
 #define SEARCH_STATES	20000U
 #define SEARCH_NS	INT64_C(1000000000)
 #define MEMORY_MAX	(64U << 20)
-#define WHY_MAX		12		/* operations whose refusal is told */
-#define TAIL_MAX	60		/* bytes of a text that are told */
-#define OPS_MAX		5000		/* a longer window is not searched */
+/* At most this many operations are listed as unable to come next. */
+#define BLOCKED_OPS_MAX		12
+/* Only this many bytes at the end of a text are shown. */
+#define TAIL_MAX	EXPLAIN_VALUE_MAX
+#define OPS_MAX		5000		/* A longer window is not searched. */
 
-struct why {
-	const struct linz_prob *p;
-	const struct op_history *h;
-	const struct linz_op *w;
+struct order_report {
+	const struct linz_problem *problem;
+	const struct op_history *history;
+	const struct linz_op *window;
 	size_t cnt;
 	enum linz_level level;
-	struct linz_result *r;
+	struct linz_result *result;
 };
 
-/* A lock's owner is a process id + 1. */
+/* Format the value of a register, or the state of a lock. */
 static int
-say_value(struct why *x, struct buf *b, uint32_t val)
+format_register(struct order_report *report, struct buf *out, uint32_t value)
 {
-	if (x->p->model != LINZ_LOCK && x->p->model != LINZ_MUTEX)
-		return op_print(x->h->values, val, 60, b);
-	if (val == 0)
-		return buf_put_str(b, "free");
-	if (x->p->model == LINZ_MUTEX)
-		return buf_put_str(b, "held");
-	if (buf_put_str(b, "held by ") == -1)
+	if (report->problem->model != LINZ_LOCK &&
+	    report->problem->model != LINZ_MUTEX)
+		return op_print(report->history->values, value,
+		    EXPLAIN_VALUE_MAX, out);
+	if (value == LINZ_UNLOCKED)
+		return buf_put_str(out, "free");
+	if (report->problem->model == LINZ_MUTEX)
+		return buf_put_str(out, "held");
+	if (buf_put_str(out, "held by ") == -1)
 		return -1;
-	return op_print(x->h->values, val - 1, 60, b);
+	return op_print(report->history->values, value - 1, EXPLAIN_VALUE_MAX,
+	    out);
 }
 
-/* The first few items of a queue, log or set. */
+/* Format the first few items of a queue, log or set. */
 static int
-say_items(struct why *x, struct buf *b, const struct linz_machine *m,
-    uint32_t key)
+format_items(struct order_report *report, struct buf *out,
+    const struct linz_machine *machine, uint32_t key)
 {
-	const struct linz_cell *c = &m->cells[key];
-	size_t end = b->len + 60;
-	bool first = true, elements = m->kind == KIND_SET ||
-	    m->kind == KIND_BAG;
+	const struct linz_cell *cell = &machine->cells[key];
+	size_t end = out->len + EXPLAIN_VALUE_MAX;
+	bool first = true, elements = machine->kind == KIND_SET ||
+	    machine->kind == KIND_BAG;
 
-	if (buf_put_byte(b, '[') == -1)
+	if (buf_put_byte(out, '[') == -1)
 		return -1;
-	for (size_t i = 0; i < (elements ? m->elements_cnt :
-	    (size_t)(c->tail - c->head)); i++) {
+	for (size_t i = 0; i < (elements ?
+	    machine->elements_cnt : (size_t)(cell->tail - cell->head)); i++) {
 		uint32_t item;
 
 		if (elements) {
-			if (m->elements[i].key != key || (m->kind == KIND_SET ?
-			    m->in[i] == 0 : m->items[i] << 1 == 0))
+			/* The shift drops the flag from a bag's count. */
+			if (machine->elements[i].key != key ||
+			    (machine->kind == KIND_SET ?
+			    machine->in_set[i] == 0 :
+			    machine->items[i] << 1 == 0))
 				continue;
-			item = m->elements[i].value;
+			item = machine->elements[i].value;
 		} else {
-			item = m->items[c->head + i];
+			item = machine->items[cell->head + i];
 		}
-		if (!first && buf_put_byte(b, ' ') == -1)
+		if (!first && buf_put_byte(out, ' ') == -1)
 			return -1;
 		first = false;
-		if (b->len > end)
-			return buf_put_str(b, "...]");
-		if (op_print(x->h->values, item, 30, b) == -1)
+		if (out->len > end)
+			return buf_put_str(out, "...]");
+		if (op_print(report->history->values, item, EXPLAIN_ITEM_MAX,
+		    out) == -1)
 			return -1;
 	}
-	return buf_put_byte(b, ']');
+	return buf_put_byte(out, ']');
 }
 
-/* The end of a text: that is where it grows. */
+/* Format only the end of a long text, because appends change the end. */
 static int
-say_tail(struct buf *b, const struct buf *t)
+format_text_end(struct buf *out, const struct buf *text)
 {
-	size_t from = t->len > TAIL_MAX ? t->len - TAIL_MAX : 0;
+	size_t from = text->len > TAIL_MAX ? text->len - TAIL_MAX : 0;
 
-	/* Not from the middle of a character on. */
-	while (from > 0 && from < t->len && (t->data[from] & 0xc0) == 0x80)
+	/* Do not start in the middle of a UTF-8 character. */
+	while (from > 0 && from < text->len &&
+	    (text->data[from] & 0xc0) == 0x80)
 		from++;
-	if (from > 0 && buf_put_str(b, "...") == -1)
+	if (from > 0 && buf_put_str(out, "...") == -1)
 		return -1;
-	return op_print_text(t->data == NULL ? "" :
-	    (const char *)t->data + from, t->len - from, true, SIZE_MAX / 2, b);
+	return op_print_text(text->data == NULL ?
+	    "" : (const char *)text->data + from, text->len - from, true,
+	    SIZE_MAX / 2, out);
 }
 
-/* A text is put together anew from what was written to it. */
+/* The machine has only a digest of a text, so replay the writes to get it. */
 static int
-say_text(struct buf *b, const struct linz_prob *p, const struct linz_out *o,
-    uint32_t key)
+format_text(struct buf *out, const struct linz_problem *problem,
+    const struct linz_outcome *outcome, uint32_t key)
 {
-	struct buf t = { 0 };
+	struct buf text = { 0 };
 	size_t len;
-	const char *q = op_text(p->v, p->init, &len);
-	bool nil = p->init == OP_NIL;
-	uint32_t last = p->init;	/* what was written */
-	int rc = buf_put(&t, q, len);
+	const char *piece = op_text(problem->values, problem->init, &len);
+	bool nil = problem->init == OP_NIL;
+	uint32_t last = problem->init;
+	int rc = buf_put(&text, piece, len);
 
-	for (size_t i = 0; rc == 0 && i < o->best_cnt; i++) {
-		const struct linz_op *w = &p->ops[o->best[i]];
+	for (size_t i = 0; rc == 0 && i < outcome->best_cnt; i++) {
+		const struct linz_op *write = &problem->ops[outcome->best[i]];
 
-		if (w->key - p->key0 != key || linz_pure(p, w))
+		if (write->key - problem->first_key != key ||
+		    linz_is_read_only(problem, write))
 			continue;
-		if (w->f != LINZ_APPEND)
-			t.len = 0;
-		nil = w->f == LINZ_WRITE && w->value == OP_NIL;
-		last = w->f == LINZ_CAS ? w->new_value : w->value;
-		q = op_text(p->v, last, &len);
-		rc = buf_put(&t, q, len);
+		if (write->f != LINZ_APPEND)
+			text.len = 0;
+		nil = write->f == LINZ_WRITE && write->value == OP_NIL;
+		last = write->f == LINZ_CAS ? write->new_value : write->value;
+		piece = op_text(problem->values, last, &len);
+		rc = buf_put(&text, piece, len);
 	}
 	if (rc == 0)
-		rc = nil ? buf_put_str(b, "nil") :
-		    op_kind(p->v, last) >= OP_LIST ?
-		    op_print(p->v, last, TAIL_MAX, b) : say_tail(b, &t);
-	buf_release(&t);
+		rc = nil ? buf_put_str(out, "nil") :
+		    op_kind(problem->values, last) >= OP_LIST ?
+		    op_print(problem->values, last, TAIL_MAX, out) :
+		    format_text_end(out, &text);
+	buf_release(&text);
 	return rc;
 }
 
-/* The value that part n of a transaction finds, after its earlier parts. */
+/*
+ * Return the value that part n of a transaction sees after its earlier parts.
+ */
 static uint32_t
-value_before_part(const struct linz_machine *m, const struct linz_part *parts,
-    uint32_t n)
+find_value_before_part(const struct linz_machine *machine,
+    const struct linz_part *parts, uint32_t n)
 {
-	uint32_t value = m->cells[parts[n].key].val;
+	uint32_t value = machine->cells[parts[n].key].value;
 
 	for (uint32_t i = 0; i < n; i++)
 		if (parts[i].write && parts[i].key == parts[n].key)
@@ -138,54 +153,59 @@ value_before_part(const struct linz_machine *m, const struct linz_part *parts,
 }
 
 static int
-say_txn(struct why *x, struct buf *b, const struct linz_machine *m,
-    const struct linz_op *o)
+format_txn_mismatch(struct order_report *report, struct buf *out,
+    const struct linz_machine *machine, const struct linz_op *op)
 {
-	for (uint32_t i = 0; i < o->parts_cnt; i++) {
-		const struct linz_part *part = &x->p->parts[o->first_part + i];
-		uint32_t value =
-		    value_before_part(m, &x->p->parts[o->first_part], i);
+	for (uint32_t i = 0; i < op->parts_cnt; i++) {
+		const struct linz_part *part =
+		    &report->problem->parts[op->first_part + i];
+		uint32_t value = find_value_before_part(machine,
+		    &report->problem->parts[op->first_part], i);
 
 		if (part->write || value == part->value)
 			continue;
-		if (buf_put_str(b, "a register it read as ") == -1 ||
-		    op_print(x->h->values, part->value, 60, b) == -1 ||
-		    buf_put_str(b, " is ") == -1)
+		if (buf_put_str(out, "a register it read as ") == -1 ||
+		    op_print(report->history->values, part->value,
+		    EXPLAIN_VALUE_MAX, out) == -1 ||
+		    buf_put_str(out, " is ") == -1)
 			return -1;
-		return op_print(x->h->values, value, 60, b);
+		return op_print(report->history->values, value,
+		    EXPLAIN_VALUE_MAX, out);
 	}
-	return buf_put_str(b, "what it read is not there");
+	return buf_put_str(out, "what it read is not there");
 }
 
 static int
-say_state(struct why *x, struct buf *b, const struct linz_machine *m,
-    const struct linz_out *o, const struct linz_op *op)
+format_state(struct order_report *report, struct buf *out,
+    const struct linz_machine *machine, const struct linz_outcome *outcome,
+    const struct linz_op *op)
 {
 	static const char *const nouns[] = { [KIND_FIFO] = "the queue",
 	    [KIND_SET] = "the set", [KIND_LOG] = "the log",
 	    [KIND_STACK] = "the stack", [KIND_BAG] = "the queue" };
-	uint32_t key = op->key - x->p->key0;
-	bool lock = x->p->model == LINZ_LOCK || x->p->model == LINZ_MUTEX;
+	uint32_t key = op->key - report->problem->first_key;
+	bool lock = report->problem->model == LINZ_LOCK ||
+	    report->problem->model == LINZ_MUTEX;
 
-	/* The operations that the proof leaves out add to such a state, too. */
-	if (m->kind != KIND_REG && m->kind != KIND_MULTI &&
-	    buf_put_str(b, "counting only the placed operations, ") == -1)
+	/* Operations outside the proof also added to the real store's state. */
+	if (machine->kind != KIND_REG && machine->kind != KIND_MULTI &&
+	    buf_put_str(out, "counting only the placed operations, ") == -1)
 		return -1;
-	switch (m->kind) {
+	switch (machine->kind) {
 	case KIND_REG:
-		if (buf_put_str(b, lock ? "the lock is " : "the value is ") ==
-		    -1)
+		if (buf_put_str(out,
+		    lock ? "the lock is " : "the value is ") == -1)
 			return -1;
-		return say_value(x, b, m->cells[key].val);
+		return format_register(report, out, machine->cells[key].value);
 	case KIND_MULTI:
-		return say_txn(x, b, m, op);
+		return format_txn_mismatch(report, out, machine, op);
 	case KIND_STR:
-		if (buf_put_str(b, "the value is ") == -1)
+		if (buf_put_str(out, "the value is ") == -1)
 			return -1;
-		return say_text(b, m->p, o, key);
+		return format_text(out, machine->problem, outcome, key);
 	case KIND_COUNTER:
-		return buf_printf(b, "the count is %" PRId64,
-		    (int64_t)m->cells[key].d.p[0]);
+		return buf_printf(out, "the count is %" PRId64,
+		    (int64_t)machine->cells[key].digest.hash[0]);
 	case KIND_FIFO:
 	case KIND_SET:
 	case KIND_LOG:
@@ -193,132 +213,147 @@ say_state(struct why *x, struct buf *b, const struct linz_machine *m,
 	case KIND_BAG:
 		break;
 	}
-	if (buf_printf(b, "%s is ", nouns[m->kind]) == -1)
+	if (buf_printf(out, "%s is ", nouns[machine->kind]) == -1)
 		return -1;
-	return say_items(x, b, m, key);
+	return format_items(report, out, machine, key);
 }
 
-/* May this come next, as far as time or its process is concerned? */
+/* Return true if no unplaced operation has to precede this one. */
 static bool
-may_follow(const struct why *x, const uint8_t *done, size_t op)
+may_come_next(const struct order_report *report, const uint8_t *done,
+    size_t op_index)
 {
-	const struct linz_op *o = &x->w[op];
+	const struct linz_op *op = &report->window[op_index];
 
-	for (size_t i = 0; i < x->cnt; i++) {
-		const struct linz_op *other = &x->w[i];
+	for (size_t i = 0; i < report->cnt; i++) {
+		const struct linz_op *other = &report->window[i];
 
-		if (done[i] || i == op || other->optional)
+		if (done[i] || i == op_index || other->optional)
 			continue;
-		if (other->src == o->src && i < op)
-			return false;	/* of one drain */
-		if (other->ret < o->call && (x->level != LINZ_SEQUENTIAL ||
-		    other->proc == o->proc))
+		if (other->history_op == op->history_op && i < op_index)
+			/* The dequeues of a drain keep their order. */
+			return false;
+		if (other->ret < op->call &&
+		    (report->level != LINZ_SEQUENTIAL ||
+		    other->proc == op->proc))
 			return false;
 	}
 	return true;
 }
 
 static int
-say_why(struct why *x, const struct linz_prob *p, struct linz_out *o)
+describe_blocked_ops(struct order_report *report,
+    const struct linz_problem *problem, struct linz_outcome *outcome)
 {
-	struct linz_machine m;
-	struct linz_undo u;
-	struct buf *b = &x->r->why;
-	uint8_t *done = calloc(x->cnt + 1, 1);
-	int told = 0, rc = 0;
+	struct linz_machine machine;
+	struct linz_undo undo;
+	struct buf *out = &report->result->why;
+	uint8_t *done = calloc(report->cnt + 1, 1);
+	int described = 0, rc = 0;
 
-	if (done == NULL || linz_machine_init(&m, p) == -1) {
+	if (done == NULL || linz_machine_init(&machine, problem) == -1) {
 		free(done);
 		return -1;
 	}
-	for (size_t i = 0; rc == 0 && i < o->best_cnt; i++) {
-		done[o->best[i]] = 1;
-		rc = linz_do(&m, o->best[i], &u);
+	for (size_t i = 0; rc == 0 && i < outcome->best_cnt; i++) {
+		done[outcome->best[i]] = 1;
+		rc = linz_apply_op(&machine, outcome->best[i], &undo);
 	}
-	for (uint32_t i = 0; rc == 0 && i < x->cnt && told < WHY_MAX; i++) {
-		if (done[i] || x->w[i].optional || !may_follow(x, done, i))
+	for (uint32_t i = 0;
+	    rc == 0 && i < report->cnt && described < BLOCKED_OPS_MAX; i++) {
+		if (done[i] || report->window[i].optional ||
+		    !may_come_next(report, done, i))
 			continue;
-		told++;
-		rc = op_say_focused(x->h, x->w[i].src, &x->r->focus, b);
+		described++;
+		rc = op_say_focused(report->history,
+		    report->window[i].history_op, &report->result->focus, out);
 		if (rc == 0)
-			rc = buf_put_str(b, linz_can(&m, i) ?
+			rc = buf_put_str(out, linz_can_apply_op(&machine, i) ?
 			    ": could follow, but then another cannot; " :
 			    ": cannot follow; ");
 		if (rc == 0)
-			rc = say_state(x, b, &m, o, &x->w[i]);
+			rc = format_state(report, out, &machine, outcome,
+			    &report->window[i]);
 		if (rc == 0)
-			rc = buf_put_byte(b, '\n');
+			rc = buf_put_byte(out, '\n');
 	}
-	linz_machine_release(&m);
+	linz_machine_release(&machine);
 	free(done);
 	return rc;
 }
 
-/* Of all values a register may begin with the one that leads the farthest. */
+/* Choose the initial value that allows the longest partial order. */
 static int
-best_start(struct why *x, struct linz_prob *p, struct mono deadline)
+choose_best_initial_value(struct order_report *report,
+    struct linz_problem *problem, struct mono deadline)
 {
 	size_t most = 0;
 	bool any = false;
 
-	for (size_t i = 0; i < x->cnt; i++) {
+	for (size_t i = 0; i < report->cnt; i++) {
 		struct linz_limit limit = { deadline, MEMORY_MAX,
 		    SEARCH_STATES, 0, NULL };
-		struct linz_out o = { 0 };
+		struct linz_outcome outcome = { 0 };
 
-		if (x->w[i].f != LINZ_READ && x->w[i].f != LINZ_CAS)
+		if (report->window[i].f != LINZ_READ &&
+		    report->window[i].f != LINZ_CAS)
 			continue;
-		p->init = x->w[i].expected;
-		if (linz_search(p, x->level, &limit, &o) == -1)
+		problem->init = report->window[i].expected;
+		if (linz_search_order(problem, report->level, &limit,
+		    &outcome) == -1)
 			return -1;
-		if (!any || o.placed > most) {
+		if (!any || outcome.placed > most) {
 			any = true;
-			most = o.placed;
-			x->r->start = p->init;
+			most = outcome.placed;
+			report->result->start = problem->init;
 		}
-		linz_out_release(&o);
+		linz_outcome_release(&outcome);
 	}
-	p->init = x->r->start;
+	problem->init = report->result->start;
 	return 0;
 }
 
 static int
-longest_order(struct why *x)
+find_longest_order(struct order_report *report)
 {
-	struct linz_prob p = *x->p;
+	struct linz_problem problem = *report->problem;
 	struct linz_limit limit = { mono_after(SEARCH_NS), MEMORY_MAX,
 	    SEARCH_STATES, 0, NULL };
-	struct linz_out o = { .want_best = true };
+	struct linz_outcome outcome = { .want_best = true };
 	int rc;
 
-	p.ops = x->w;
-	p.cnt = x->cnt;
-	if (x->r->cropped && best_start(x, &p, limit.deadline) == -1)
+	problem.ops = report->window;
+	problem.cnt = report->cnt;
+	if (report->result->cropped &&
+	    choose_best_initial_value(report, &problem, limit.deadline) == -1)
 		return -1;
-	rc = linz_search(&p, x->level, &limit, &o);
-	if (rc == 0 && o.best_cnt > 0) {
-		x->r->placed_ops = calloc(o.best_cnt, sizeof(uint32_t));
-		if (x->r->placed_ops == NULL)
+	rc = linz_search_order(&problem, report->level, &limit, &outcome);
+	if (rc == 0 && outcome.best_cnt > 0) {
+		report->result->placed_ops =
+		    calloc(outcome.best_cnt, sizeof(uint32_t));
+		if (report->result->placed_ops == NULL)
 			rc = -1;
-		for (size_t i = 0; rc == 0 && i < o.best_cnt; i++)
-			x->r->placed_ops[i] = x->w[o.best[i]].src;
-		x->r->placed_cnt = o.best_cnt;
+		for (size_t i = 0; rc == 0 && i < outcome.best_cnt; i++)
+			report->result->placed_ops[i] =
+			    report->window[outcome.best[i]].history_op;
+		report->result->placed_cnt = outcome.best_cnt;
 	}
 	if (rc == 0)
-		rc = say_why(x, &p, &o);
-	o.want_best = false;
-	linz_out_release(&o);
+		rc = describe_blocked_ops(report, &problem, &outcome);
+	outcome.want_best = false;
+	linz_outcome_release(&outcome);
 	return rc;
 }
 
 int
-linz_why(const struct linz_prob *p, const struct op_history *h,
-    const struct linz_op *ops, size_t cnt, enum linz_level level,
-    struct linz_result *r)
+linz_explain_longest_order(const struct linz_problem *problem,
+    const struct op_history *history, const struct linz_op *ops, size_t cnt,
+    enum linz_level level, struct linz_result *result)
 {
-	struct why x = { p, h, ops, cnt, level, r };
+	struct order_report report =
+	    { problem, history, ops, cnt, level, result };
 
 	if (level == LINZ_REGULAR || cnt > OPS_MAX)
 		return 0;
-	return longest_order(&x);
+	return find_longest_order(&report);
 }

@@ -4,61 +4,71 @@
 
 #include "classify.h"
 
-/* The last item of a list or of words. */
+/* Return true if the value is the last item or word of arg, as in a cas. */
 static bool
-ends_with(const struct op_values *v, uint32_t arg, uint32_t value)
+ends_with_item(const struct op_values *values, uint32_t arg, uint32_t value)
 {
-	size_t cnt, len, n;
-	const uint32_t *items = op_items(v, arg, &cnt);
-	const char *t = op_text(v, arg, &len), *q = op_text(v, value, &n);
+	size_t cnt, len, item_len;
+	const uint32_t *items = op_items(values, arg, &cnt);
+	const char *whole = op_text(values, arg, &len),
+	    *item = op_text(values, value, &item_len);
 
 	if (cnt > 0)
 		return items[cnt - 1] == value;
-	return n > 0 && len > n && memcmp(t + len - n, q, n) == 0 &&
-	    (t[len - n - 1] == ' ' || t[len - n - 1] == '\t');
+	return item_len > 0 && len > item_len && memcmp(whole + len - item_len,
+	    item, item_len) == 0 && (whole[len - item_len - 1] == ' ' ||
+	    whole[len - item_len - 1] == '\t');
 }
 
-/* A failed operation that would have written the value, or NULL. */
+/* Return a failed operation that would have written the value, or NULL. */
 static const struct op *
-failed_writer(const struct classify *c, uint32_t key, uint32_t value)
+find_failed_writer(const struct classify *classifier, uint32_t key,
+    uint32_t value)
 {
-	for (size_t i = 0; i < c->h->cnt; i++) {
-		const struct op *o = &c->h->ops[i];
+	for (size_t i = 0; i < classifier->history->cnt; i++) {
+		const struct op *op = &classifier->history->ops[i];
 
-		if (o->class == OP_FAIL && o->key == key &&
-		    (o->arg == value || ends_with(c->h->values, o->arg,
+		if (op->class == OP_FAIL && op->key == key &&
+		    (op->arg == value ||
+		    ends_with_item(classifier->history->values, op->arg,
 		    value)))
-			return o;
+			return op;
 	}
 	return NULL;
 }
 
-/* o returned value, which nobody can have written: 1 said so, 0 it is not. */
 int
-classify_from_nowhere(struct classify *c, const struct linz_op *o,
+classify_unwritten_value(struct classify *classifier, const struct linz_op *op,
     uint32_t value)
 {
-	const struct linz_source *first = linz_source(&c->sources, o->key,
-	    value);
+	const struct linz_writer *first =
+	    linz_find_first_writer(&classifier->writers, op->key, value);
 	const struct op *failed;
-	struct buf *b = &c->r->words;
+	struct buf *out = &classifier->result->words;
 
-	if (first != NULL && first->call <= o->ret)
+	if (first != NULL && first->call <= op->ret)
 		return 0;
 	if (first != NULL) {
-		c->r->anomaly = LINZ_FUTURE;
-		return say(c, o, " ended before the value was written") == -1 ||
-		    say(c, &c->p->ops[first->op], " began after that") == -1 ?
-		    -1 : 1;
+		classifier->result->anomaly = LINZ_FUTURE;
+		return describe_op(classifier, op,
+		    " ended before the value was written") == -1 ||
+		    describe_op(classifier,
+		    &classifier->problem->ops[first->op],
+		    " began after that") == -1 ? -1 : 1;
 	}
-	failed = failed_writer(c, c->h->ops[o->src].key, value);
-	c->r->anomaly = failed == NULL ? LINZ_NOWHERE : LINZ_FAILED_READ;
-	if (op_say_focused(c->h, o->src, &c->r->focus, b) == -1 ||
-	    buf_put_str(b, " saw ") == -1 ||
-	    op_print(c->h->values, value, 60, b) == -1)
+	failed = find_failed_writer(classifier,
+	    classifier->history->ops[op->history_op].key, value);
+	classifier->result->anomaly = failed == NULL ?
+	    LINZ_NOWHERE : LINZ_FAILED_READ;
+	if (op_say_focused(classifier->history, op->history_op,
+	    &classifier->result->focus, out) == -1 ||
+	    buf_put_str(out, " saw ") == -1 ||
+	    op_print(classifier->history->values, value, EXPLAIN_VALUE_MAX,
+	    out) == -1)
 		return -1;
 	if (failed == NULL)
-		return buf_put_str(b, ", which no operation wrote\n") == -1 ?
+		return buf_put_str(out, ", which no operation wrote\n") == -1 ?
 		    -1 : 1;
-	return buf_printf(b, FAILED, failed->call_line) == -1 ? -1 : 1;
+	return buf_printf(out, FAILED_WRITE_FORMAT, failed->call_line) == -1 ?
+	    -1 : 1;
 }

@@ -9,18 +9,22 @@
 #include "cmd/lincheck/judge/order/model/problem.h"
 
 /*
- * Each returns 1 with o->verdict YES or NO, 0 when the problem is not of the
- * kind it can judge, -1 on error.
+ * Each method returns 1 after it has set the verdict to yes or no, 0 if it
+ * cannot judge this problem, and -1 on error.
  */
-int	linz_zone(const struct linz_prob *p, struct linz_out *o);
-int	linz_fifo(const struct linz_prob *p, struct linz_out *o);
-int	linz_slot(const struct linz_prob *p, struct linz_out *o);
-int	linz_regular(const struct linz_prob *p, struct linz_out *o);
-int	linz_growing(const struct linz_prob *p, enum linz_level level,
-	    struct linz_out *o);
+int	linz_check_register_zones(const struct linz_problem *problem,
+	    struct linz_outcome *outcome);
+int	linz_check_fifo(const struct linz_problem *problem,
+	    struct linz_outcome *outcome);
+int	linz_check_log_or_set(const struct linz_problem *problem,
+	    struct linz_outcome *outcome);
+int	linz_check_regular(const struct linz_problem *problem,
+	    struct linz_outcome *outcome);
+int	linz_check_grow_only_set(const struct linz_problem *problem,
+	    enum linz_level level, struct linz_outcome *outcome);
 
-/* Only ever NO: something was seen that nobody can have written. */
-int	linz_quick(const struct linz_prob *p, enum linz_level level,
-	    struct linz_out *o);
+/* This method can only refute: it finds a read of a value not yet written. */
+int	linz_find_impossible_read(const struct linz_problem *problem,
+	    enum linz_level level, struct linz_outcome *outcome);
 
 #endif /* CMD_LINCHECK_JUDGE_ORDER_FAST_FAST_H */

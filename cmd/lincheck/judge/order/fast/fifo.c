@@ -1,23 +1,23 @@
 /*
- * fifo: queues whose items are enqueued once, in O(n log n).
+ * fifo: judge a queue whose items are each enqueued once, in O(n log n).
  *
  * Source:  the four violations of Henzinger, Sezgin and Vafeiadis, CONCUR
  *          2013, tested by building an order.
  *
- * A dequeue that found nothing needs a point at which every item whose enqueue
- * has returned may be gone.  These points cut the history into segments; each
- * item comes and goes in one of them, and its intervals shrink accordingly.
- * Then items are taken in any order that respects both the enqueues and the
- * dequeues: two interval orders whose union has a cycle only if it has one of
- * two items, so that whenever some item must be next, it is found by looking
- * at the smallest returns.
+ * A dequeue that found nothing needs an empty point: a time at which every item
+ * whose enqueue has returned may be gone.  These points cut the history into
+ * segments.  Each item enters and leaves within one segment, and its intervals
+ * shrink to fit.  The items are then put into an order that respects the times
+ * of both the enqueues and the dequeues.  These are two interval orders, whose
+ * union has a cycle only if it has a cycle of two items, so the earliest
+ * returns show which item can be next.
  *
- * An indeterminate dequeue may have taken an item that nobody else took; it is
- * open, so all that counts is that it began by a deadline: before the first
- * return of a dequeue of an item enqueued after that one, and before the next
- * point at which the queue was empty.  Such dequeues are given out by earliest
- * deadline.  A point for an empty queue is good when as many of them have begun
- * by then as there were items before it; each point can be chosen for itself.
+ * An item is undelivered if no completed dequeue returned it.  An optional
+ * dequeue may have taken it, if that began by the item's deadline: before a
+ * later item was delivered, and before the next empty point.  Optional dequeues
+ * go to the items with the earliest deadlines.  An empty point is valid if one
+ * has begun for each undelivered item before it, so each point can be chosen
+ * independently.
  */
 
 #include <errno.h>
@@ -28,119 +28,148 @@
 
 #define NONE		UINT32_MAX
 
+/* At most this many items are tried as the first of a reordered pair. */
+#define PROOF_ITEMS_MAX	2000
+
+/* An item has four times.  Each return directly follows its call here. */
+enum { ENQ_CALL, ENQ_RET, DEQ_CALL, DEQ_RET, ITEM_TIMES };
+
 struct item {
-	uint32_t enq, deq;		/* ops; deq NONE: never taken */
+	/* The item's two operations.  deq is NONE if nobody took the item. */
+	uint32_t enq, deq;
 	int64_t enq_call, enq_ret, deq_call, deq_ret;
 	uint32_t segment;
-	uint8_t met;			/* of the two conditions to be next */
-	bool taken;
+	/* The item can be next when both its enqueue and its dequeue can. */
+	uint8_t conditions_met;
+	bool is_ordered;
 };
 
-struct loose {
-	int64_t due;			/* OP_NEVER: it may stay */
+/* No completed dequeue returned this item. */
+struct undelivered {
+	/* The item must be gone by this time, which may be OP_NEVER. */
+	int64_t deadline;
 	int64_t enq_ret;
 	uint32_t item;
 };
 
 struct fifo {
-	const struct linz_prob *p;
-	struct linz_out *o;
+	const struct linz_problem *problem;
+	struct linz_outcome *outcome;
 	struct item *items;
 	size_t cnt;
-	uint32_t *thieves;		/* indeterminate dequeues, by call */
-	size_t thieves_cnt;
-	struct loose *loose;		/* items nobody has surely taken */
-	size_t loose_cnt;
-	int64_t *loose_rets;		/* their enqueues' returns, sorted */
-	struct { int64_t at; uint32_t op; } *empty;	/* points, sorted */
+	/* The dequeues with an unknown outcome, in call order. */
+	uint32_t *optional_deqs;
+	size_t optional_cnt;
+	struct undelivered *undelivered;
+	size_t undelivered_cnt;
+	/*
+	 * The times at which the undelivered items' enqueues returned, sorted.
+	 */
+	int64_t *undelivered_rets;
+	/* The times chosen for the dequeues that found nothing, sorted. */
+	struct { int64_t at; uint32_t op; } *empty;
 	size_t empty_cnt;
-	uint32_t *sort[4];		/* items by each of the four times */
-	uint32_t *seq;			/* items in order */
-	size_t seq_cnt;
+	/* The indexes of the items, sorted by each of their four times. */
+	uint32_t *by_time[ITEM_TIMES];
+	/* The items in the order in which they pass through the queue. */
+	uint32_t *sequence;
+	size_t ordered_cnt;
 };
 
+/*
+ * Set the verdict to no, with up to four operations as proof.  Return 1 or -1.
+ */
 static int
-convict(struct fifo *x, uint32_t a, uint32_t b, uint32_t c, uint32_t d)
+report_violation(struct fifo *fifo, uint32_t op1, uint32_t op2, uint32_t op3,
+    uint32_t op4)
 {
-	const uint32_t ops[] = { a, b, c, d };
-	struct linz_out *o = x->o;
+	const uint32_t ops[] = { op1, op2, op3, op4 };
+	struct linz_outcome *outcome = fifo->outcome;
 
-	o->verdict = LINZ_NO;
-	o->seed = calloc(4, sizeof(*o->seed));
-	if (o->seed == NULL)
+	outcome->verdict = LINZ_NO;
+	outcome->proof = calloc(4, sizeof(*outcome->proof));
+	if (outcome->proof == NULL)
 		return -1;
 	for (int i = 0; i < 4; i++)
 		if (ops[i] != NONE)
-			o->seed[o->seed_cnt++] = ops[i];
+			outcome->proof[outcome->proof_cnt++] = ops[i];
 	return 1;
 }
 
 static size_t
-slot(const struct fifo *x, const uint32_t *table, size_t mask, uint32_t value)
+find_hash_slot(const struct fifo *fifo, const uint32_t *table, size_t mask,
+    uint32_t value)
 {
 	size_t at = (value * UINT64_C(0x9e3779b97f4a7c15) >> 20) & mask;
 
 	while (table[at] != 0 &&
-	    x->p->ops[x->items[table[at] - 1].enq].item != value)
+	    fifo->problem->ops[fifo->items[table[at] - 1].enq].item != value)
 		at = (at + 1) & mask;
 	return at;
 }
 
-/* Pair enqueues with dequeues: 1, 0 not our kind, -1. */
+/*
+ * Build the list of items; this may already find a violation.  Return 1, or 0
+ * if an item is enqueued twice, or -1 on error.
+ */
 static int
-pair(struct fifo *x, uint32_t *table, size_t mask)
+pair_enqueues_with_dequeues(struct fifo *fifo, uint32_t *table, size_t mask)
 {
-	const struct linz_prob *p = x->p;
+	const struct linz_problem *problem = fifo->problem;
 	size_t at, cnt = 0;
 
-	for (uint32_t i = 0; i < p->cnt; i++) {
-		const struct linz_op *o = &p->ops[i];
+	for (uint32_t i = 0; i < problem->cnt; i++) {
+		const struct linz_op *op = &problem->ops[i];
 
-		if (o->f != LINZ_ENQUEUE) {
-			if (o->optional)
-				x->thieves[x->thieves_cnt++] = i;
+		if (op->f != LINZ_ENQUEUE) {
+			if (op->optional)
+				fifo->optional_deqs[fifo->optional_cnt++] = i;
 			continue;
 		}
-		at = slot(x, table, mask, o->item);
+		at = find_hash_slot(fifo, table, mask, op->item);
 		if (table[at] != 0)
 			return 0;
-		x->items[x->cnt++] = (struct item){ i, NONE, o->call, o->ret,
-		    OP_NEVER, OP_NEVER, 0, 0, false };
-		table[at] = (uint32_t)x->cnt;
+		fifo->items[fifo->cnt++] = (struct item){ i, NONE, op->call,
+		    op->ret, OP_NEVER, OP_NEVER, 0, 0, false };
+		table[at] = (uint32_t)fifo->cnt;
 	}
-	for (uint32_t i = 0; i < p->cnt; i++) {
-		const struct linz_op *o = &p->ops[i];
-		struct item *it;
+	for (uint32_t i = 0; i < problem->cnt; i++) {
+		const struct linz_op *op = &problem->ops[i];
+		struct item *item;
 
-		if (o->f != LINZ_DEQUEUE || o->optional || o->item == OP_NIL)
+		if (op->f != LINZ_DEQUEUE || op->optional || op->item == OP_NIL)
 			continue;
-		at = slot(x, table, mask, o->item);
+		at = find_hash_slot(fifo, table, mask, op->item);
 		if (table[at] == 0)
-			return convict(x, i, NONE, NONE, NONE);
-		it = &x->items[table[at] - 1];
-		if (it->deq != NONE)
-			return convict(x, it->enq, it->deq, i, NONE);
-		if (o->ret < it->enq_call)
-			return convict(x, it->enq, i, NONE, NONE);
-		it->deq = i;
-		it->deq_call = o->call > it->enq_call ? o->call : it->enq_call;
-		it->deq_ret = o->ret;
-		if (it->enq_ret > o->ret)
-			it->enq_ret = o->ret;
+			return report_violation(fifo, i, NONE, NONE, NONE);
+		item = &fifo->items[table[at] - 1];
+		if (item->deq != NONE)
+			return report_violation(fifo, item->enq, item->deq, i,
+			    NONE);
+		if (op->ret < item->enq_call)
+			return report_violation(fifo, item->enq, i, NONE, NONE);
+		item->deq = i;
+		item->deq_call = op->call > item->enq_call ?
+		    op->call : item->enq_call;
+		item->deq_ret = op->ret;
+		if (item->enq_ret > op->ret)
+			item->enq_ret = op->ret;
 	}
-	for (size_t i = 0; i < x->cnt; i++) {
-		if (x->items[i].deq == NONE && p->ops[x->items[i].enq].optional)
-			continue;	/* best if it never happened */
-		x->items[cnt++] = x->items[i];
+	for (size_t i = 0; i < fifo->cnt; i++) {
+		if (fifo->items[i].deq == NONE &&
+		    problem->ops[fifo->items[i].enq].optional)
+			/* Assume that this enqueue never happened. */
+			continue;
+		fifo->items[cnt++] = fifo->items[i];
 	}
-	x->cnt = cnt;
+	fifo->cnt = cnt;
 	return 1;
 }
 
-/* --- items that somebody may have taken ---------------------------------- */
+/* --- items that an optional dequeue may have taken ----------------------- */
 
 static int
-by_point(const void *a, const void *b)
+compare_leading_times(const void *a, const void *b)
 {
 	const int64_t *x = a, *y = b;
 
@@ -148,84 +177,94 @@ by_point(const void *a, const void *b)
 }
 
 /*
- * When an item must be gone: before a dequeue of one enqueued after it ends.
- * by_call: items by the call of their enqueue.
+ * List the undelivered items with their deadlines.  An item must be gone before
+ * any item that was enqueued after it is delivered.
  */
 static int
-find_loose(struct fifo *x)
+list_undelivered_items(struct fifo *fifo)
 {
-	int64_t (*t)[2] = calloc(x->cnt + 1, sizeof(*t));
+	int64_t (*times)[2] = calloc(fifo->cnt + 1, sizeof(*times));
 	size_t lo, hi;
 
-	if (t == NULL)
+	if (times == NULL)
 		return -1;
-	for (size_t i = 0; i < x->cnt; i++) {
-		t[i][0] = x->items[i].enq_call;
-		t[i][1] = x->items[i].deq_ret;
+	for (size_t i = 0; i < fifo->cnt; i++) {
+		times[i][0] = fifo->items[i].enq_call;
+		times[i][1] = fifo->items[i].deq_ret;
 	}
-	qsort(t, x->cnt, sizeof(*t), by_point);
-	for (size_t i = x->cnt; i > 1; i--)	/* the least from here on */
-		if (t[i - 1][1] < t[i - 2][1])
-			t[i - 2][1] = t[i - 1][1];
-	for (uint32_t i = 0; i < x->cnt; i++) {
-		const struct item *it = &x->items[i];
+	qsort(times, fifo->cnt, sizeof(*times), compare_leading_times);
+	/* Give each entry the earliest delivery from that entry onwards. */
+	for (size_t i = fifo->cnt; i > 1; i--)
+		if (times[i - 1][1] < times[i - 2][1])
+			times[i - 2][1] = times[i - 1][1];
+	for (uint32_t i = 0; i < fifo->cnt; i++) {
+		const struct item *item = &fifo->items[i];
 
-		if (it->deq != NONE)
+		if (item->deq != NONE)
 			continue;
-		for (lo = 0, hi = x->cnt; lo < hi;) {
+		for (lo = 0, hi = fifo->cnt; lo < hi;) {
 			size_t mid = lo + (hi - lo) / 2;
 
-			if (t[mid][0] <= it->enq_ret)
+			if (times[mid][0] <= item->enq_ret)
 				lo = mid + 1;
 			else
 				hi = mid;
 		}
-		x->loose[x->loose_cnt] = (struct loose){ lo < x->cnt ?
-		    t[lo][1] : OP_NEVER, it->enq_ret, i };
-		x->loose_rets[x->loose_cnt++] = it->enq_ret;
+		fifo->undelivered[fifo->undelivered_cnt] = (struct undelivered){
+		    lo < fifo->cnt ? times[lo][1] : OP_NEVER, item->enq_ret,
+		    i };
+		fifo->undelivered_rets[fifo->undelivered_cnt++] = item->enq_ret;
 	}
-	free(t);
-	qsort(x->loose, x->loose_cnt, sizeof(*x->loose), by_point);
-	qsort(x->loose_rets, x->loose_cnt, sizeof(*x->loose_rets), by_point);
+	free(times);
+	qsort(fifo->undelivered, fifo->undelivered_cnt,
+	    sizeof(*fifo->undelivered), compare_leading_times);
+	qsort(fifo->undelivered_rets, fifo->undelivered_cnt,
+	    sizeof(*fifo->undelivered_rets), compare_leading_times);
 	return 0;
 }
 
-/* Give thieves to items, earliest deadline first: 1, or the verdict is no. */
+/*
+ * Assign the optional dequeues to the undelivered items, earliest deadline
+ * first.  Set the verdict to no if a deadline is missed.  Always return 1.
+ */
 static int
-give_out(struct fifo *x)
+assign_optional_dequeues(struct fifo *fifo)
 {
 	size_t next = 0;
 
-	for (size_t i = 0; i < x->loose_cnt; i++) {
-		struct loose *l = &x->loose[i];
+	for (size_t i = 0; i < fifo->undelivered_cnt; i++) {
+		struct undelivered *entry = &fifo->undelivered[i];
 
-		for (size_t lo = 0, hi = x->empty_cnt; lo < hi;) {
+		for (size_t lo = 0, hi = fifo->empty_cnt; lo < hi;) {
 			size_t mid = lo + (hi - lo) / 2;
 
-			if (x->empty[mid].at <= l->enq_ret) {
+			if (fifo->empty[mid].at <= entry->enq_ret) {
 				lo = mid + 1;
 				continue;
 			}
 			hi = mid;
-			if (x->empty[mid].at < l->due)
-				l->due = x->empty[mid].at;
+			if (fifo->empty[mid].at < entry->deadline)
+				entry->deadline = fifo->empty[mid].at;
 		}
 	}
-	qsort(x->loose, x->loose_cnt, sizeof(*x->loose), by_point);
-	for (size_t i = 0; i < x->loose_cnt; i++) {
-		struct item *it = &x->items[x->loose[i].item];
-		const struct linz_op *d;
+	qsort(fifo->undelivered, fifo->undelivered_cnt,
+	    sizeof(*fifo->undelivered), compare_leading_times);
+	for (size_t i = 0; i < fifo->undelivered_cnt; i++) {
+		struct item *item = &fifo->items[fifo->undelivered[i].item];
+		const struct linz_op *dequeue;
 
-		if (x->loose[i].due == OP_NEVER)
+		if (fifo->undelivered[i].deadline == OP_NEVER)
 			break;
-		d = next < x->thieves_cnt ? &x->p->ops[x->thieves[next]] :
-		    NULL;
-		if (d == NULL || d->call > x->loose[i].due) {
-			x->o->verdict = LINZ_NO;
+		dequeue = next < fifo->optional_cnt ?
+		    &fifo->problem->ops[fifo->optional_deqs[next]] : NULL;
+		if (dequeue == NULL ||
+		    dequeue->call > fifo->undelivered[i].deadline) {
+			fifo->outcome->verdict = LINZ_NO;
 			return 1;
 		}
-		it->deq = x->thieves[next++];
-		it->deq_call = d->call > it->enq_call ? d->call : it->enq_call;
+		item->deq = fifo->optional_deqs[next++];
+		item->deq_call = dequeue->call > item->enq_call ?
+		    dequeue->call : item->enq_call;
 	}
 	return 1;
 }
@@ -233,51 +272,56 @@ give_out(struct fifo *x)
 /* --- dequeues that found nothing ----------------------------------------- */
 
 struct span {
-	int64_t from, to;		/* open: not empty for sure */
+	/* The queue holds an item at all times strictly between these. */
+	int64_t from, to;
 };
 
 static int
-by_from(const void *a, const void *b)
+compare_span_starts(const void *a, const void *b)
 {
 	const struct span *x = a, *y = b;
 
 	return x->from < y->from ? -1 : x->from > y->from;
 }
 
-/* Spans in which the queue surely holds something, joined; how many. */
+/*
+ * Store the merged spans in which the queue cannot be empty; return how many.
+ */
 static size_t
-spans(const struct fifo *x, struct span *s)
+find_nonempty_spans(const struct fifo *fifo, struct span *spans)
 {
 	size_t cnt = 0, out = 0;
 
-	for (size_t i = 0; i < x->cnt; i++)
-		if (x->items[i].enq_ret < x->items[i].deq_call &&
-		    (x->items[i].deq != NONE || x->thieves_cnt == 0))
-			s[cnt++] = (struct span){ x->items[i].enq_ret,
-			    x->items[i].deq_call };
-	qsort(s, cnt, sizeof(*s), by_from);
+	for (size_t i = 0; i < fifo->cnt; i++)
+		if (fifo->items[i].enq_ret < fifo->items[i].deq_call &&
+		    (fifo->items[i].deq != NONE || fifo->optional_cnt == 0))
+			spans[cnt++] = (struct span){ fifo->items[i].enq_ret,
+			    fifo->items[i].deq_call };
+	qsort(spans, cnt, sizeof(*spans), compare_span_starts);
 	for (size_t i = 0; i < cnt; i++) {
-		/* Two open spans that touch leave the point between them. */
-		if (out > 0 && s[i].from < s[out - 1].to) {
-			if (s[i].to > s[out - 1].to)
-				s[out - 1].to = s[i].to;
+		/*
+		 * The queue may be empty at the instant where two spans touch.
+		 */
+		if (out > 0 && spans[i].from < spans[out - 1].to) {
+			if (spans[i].to > spans[out - 1].to)
+				spans[out - 1].to = spans[i].to;
 		} else {
-			s[out++] = s[i];
+			spans[out++] = spans[i];
 		}
 	}
 	return out;
 }
 
-/* Thieves that have begun by then. */
+/* Return the number of optional dequeues that were called by this time. */
 static size_t
-begun(const struct fifo *x, int64_t when)
+count_dequeues_begun(const struct fifo *fifo, int64_t when)
 {
-	size_t lo = 0, hi = x->thieves_cnt;
+	size_t lo = 0, hi = fifo->optional_cnt;
 
 	while (lo < hi) {
 		size_t mid = lo + (hi - lo) / 2;
 
-		if (x->p->ops[x->thieves[mid]].call <= when)
+		if (fifo->problem->ops[fifo->optional_deqs[mid]].call <= when)
 			lo = mid + 1;
 		else
 			hi = mid;
@@ -286,132 +330,143 @@ begun(const struct fifo *x, int64_t when)
 }
 
 /*
- * With the queue empty at this point, are there as many thieves by then as
- * items that were there?  Later deadlines need no look: whatever makes an item
- * due makes those enqueued before it due, too.
+ * Return true if, by this time, an optional dequeue has begun for each
+ * undelivered item in the queue.  Later deadlines need no check, because the
+ * deadline of an item also applies to all items enqueued before it.
  */
 static bool
-enough(const struct fifo *x, int64_t at)
+has_enough_optional_dequeues(const struct fifo *fifo, int64_t at)
 {
-	size_t lo = 0, hi = x->loose_cnt;
+	size_t lo = 0, hi = fifo->undelivered_cnt;
 
 	while (lo < hi) {
 		size_t mid = lo + (hi - lo) / 2;
 
-		if (x->loose_rets[mid] < at)
+		if (fifo->undelivered_rets[mid] < at)
 			lo = mid + 1;
 		else
 			hi = mid;
 	}
-	return lo <= begun(x, at);
+	return lo <= count_dequeues_begun(fifo, at);
 }
 
-/* The first good point for an empty queue at or after `at`, or OP_NEVER. */
+/*
+ * Return the first time from at to ret at which the queue can be empty, or
+ * OP_NEVER.
+ */
 static int64_t
-empty_point(const struct fifo *x, const struct span *s, size_t cnt, int64_t at,
-    int64_t ret)
+find_empty_point(const struct fifo *fifo, const struct span *spans, size_t cnt,
+    int64_t at, int64_t ret)
 {
 	while (at <= ret) {
 		size_t lo = 0, hi = cnt, i;
 
-		while (lo < hi) {	/* the last span with from < at */
+		/* Find the last span that begins before this time. */
+		while (lo < hi) {
 			size_t mid = lo + (hi - lo) / 2;
 
-			if (s[mid].from < at)
+			if (spans[mid].from < at)
 				lo = mid + 1;
 			else
 				hi = mid;
 		}
-		if (lo > 0 && at < s[lo - 1].to) {
-			at = s[lo - 1].to;
+		if (lo > 0 && at < spans[lo - 1].to) {
+			at = spans[lo - 1].to;
 			continue;
 		}
-		if (x->thieves_cnt == 0 || enough(x, at))
+		if (fifo->optional_cnt == 0 ||
+		    has_enough_optional_dequeues(fifo, at))
 			return at;
-		/* Only another thief can make a later point better. */
-		i = begun(x, at);
-		if (i == x->thieves_cnt)
+		/* A later time helps only once another dequeue has begun. */
+		i = count_dequeues_begun(fifo, at);
+		if (i == fifo->optional_cnt)
 			break;
-		at = x->p->ops[x->thieves[i]].call;
+		at = fifo->problem->ops[fifo->optional_deqs[i]].call;
 	}
 	return OP_NEVER;
 }
 
-/* A point for each of them: 1, or the verdict is no. */
+/*
+ * Choose a time for each dequeue that found the queue empty, or set the verdict
+ * to no.  Return 1, or -1 on error.
+ */
 static int
-place_empty(struct fifo *x)
+place_empty_dequeues(struct fifo *fifo)
 {
-	const struct linz_prob *p = x->p;
-	struct span *s = calloc(x->cnt + 1, sizeof(*s));
+	const struct linz_problem *problem = fifo->problem;
+	struct span *spans = calloc(fifo->cnt + 1, sizeof(*spans));
 	size_t cnt;
 	int rc = 1;
 
-	if (s == NULL)
+	if (spans == NULL)
 		return -1;
-	cnt = spans(x, s);
-	for (uint32_t i = 0; rc == 1 && i < p->cnt; i++) {
-		int64_t at = p->ops[i].call;
+	cnt = find_nonempty_spans(fifo, spans);
+	for (uint32_t i = 0; rc == 1 && i < problem->cnt; i++) {
+		int64_t at = problem->ops[i].call;
 
-		if (p->ops[i].f != LINZ_DEQUEUE || p->ops[i].optional ||
-		    p->ops[i].item != OP_NIL)
+		if (problem->ops[i].f != LINZ_DEQUEUE ||
+		    problem->ops[i].optional || problem->ops[i].item != OP_NIL)
 			continue;
-		at = empty_point(x, s, cnt, at, p->ops[i].ret);
+		at =
+		    find_empty_point(fifo, spans, cnt, at, problem->ops[i].ret);
 		if (at == OP_NEVER) {
-			rc = convict(x, i, NONE, NONE, NONE);
-			x->o->seed_cnt = 0;	/* needs all that was inside */
+			rc = report_violation(fifo, i, NONE, NONE, NONE);
+			/* The dequeue proves nothing without the enqueues. */
+			fifo->outcome->proof_cnt = 0;
 			break;
 		}
-		x->empty[x->empty_cnt].at = at;
-		x->empty[x->empty_cnt++].op = i;
+		fifo->empty[fifo->empty_cnt].at = at;
+		fifo->empty[fifo->empty_cnt++].op = i;
 	}
-	qsort(x->empty, x->empty_cnt, sizeof(*x->empty), by_point);
-	free(s);
+	qsort(fifo->empty, fifo->empty_cnt, sizeof(*fifo->empty),
+	    compare_leading_times);
+	free(spans);
 	return rc;
 }
 
 /*
- * The segment an item lives in, as late as it may be: between the points that
- * enclose what it needs; intervals shrink to it.
+ * Put the item into the latest possible segment between two times at which the
+ * queue is empty, and clip the intervals of its operations to that segment.
  */
 static void
-settle(struct fifo *x, struct item *it)
+fit_item_into_segment(struct fifo *fifo, struct item *item)
 {
-	int64_t rets = it->enq_ret;
-	size_t lo = 0, hi = x->empty_cnt;
+	int64_t first_ret = item->enq_ret;
+	size_t lo = 0, hi = fifo->empty_cnt;
 
-	if (x->empty_cnt == 0)
+	if (fifo->empty_cnt == 0)
 		return;
-	if (it->deq != NONE && it->deq_ret < rets)
-		rets = it->deq_ret;
-	/* The last segment whose beginning is not beyond both returns. */
+	if (item->deq != NONE && item->deq_ret < first_ret)
+		first_ret = item->deq_ret;
+	/* Find the last segment that begins no later than either return. */
 	while (lo < hi) {
 		size_t mid = lo + (hi - lo) / 2;
 
-		if (x->empty[mid].at <= rets)
+		if (fifo->empty[mid].at <= first_ret)
 			lo = mid + 1;
 		else
 			hi = mid;
 	}
-	it->segment = (uint32_t)lo;
+	item->segment = (uint32_t)lo;
 	if (lo > 0) {
-		int64_t from = x->empty[lo - 1].at;
+		int64_t from = fifo->empty[lo - 1].at;
 
-		it->enq_call = it->enq_call > from ? it->enq_call : from;
-		if (it->deq != NONE && it->deq_call < from)
-			it->deq_call = from;
+		item->enq_call = item->enq_call > from ? item->enq_call : from;
+		if (item->deq != NONE && item->deq_call < from)
+			item->deq_call = from;
 	}
-	if (lo < x->empty_cnt) {
-		int64_t to = x->empty[lo].at;
+	if (lo < fifo->empty_cnt) {
+		int64_t to = fifo->empty[lo].at;
 
-		it->enq_ret = it->enq_ret < to ? it->enq_ret : to;
-		it->deq_ret = it->deq_ret < to ? it->deq_ret : to;
+		item->enq_ret = item->enq_ret < to ? item->enq_ret : to;
+		item->deq_ret = item->deq_ret < to ? item->deq_ret : to;
 	}
 }
 
 /* --- an order of the items ----------------------------------------------- */
 
 static int
-by_time(const void *a, const void *b)
+compare_time_and_index(const void *a, const void *b)
 {
 	const int64_t *x = a, *y = b;
 
@@ -420,213 +475,231 @@ by_time(const void *a, const void *b)
 	return x[1] < y[1] ? -1 : x[1] > y[1];
 }
 
-/* which: 0 enq_call, 1 enq_ret, 2 deq_call, 3 deq_ret. */
 static int64_t
-time_of(const struct item *it, int which)
+get_item_time(const struct item *item, int which)
 {
 	switch (which) {
-	case 0:
-		return it->enq_call;
-	case 1:
-		return it->enq_ret;
-	case 2:
-		return it->deq_call;
+	case ENQ_CALL:
+		return item->enq_call;
+	case ENQ_RET:
+		return item->enq_ret;
+	case DEQ_CALL:
+		return item->deq_call;
 	default:
-		return it->deq_ret;
+		return item->deq_ret;
 	}
 }
 
 static int
-sort_items(struct fifo *x)
+sort_items(struct fifo *fifo)
 {
-	int64_t (*t)[2] = calloc(x->cnt + 1, sizeof(*t));
+	int64_t (*times)[2] = calloc(fifo->cnt + 1, sizeof(*times));
 
-	if (t == NULL)
+	if (times == NULL)
 		return -1;
-	for (int w = 0; w < 4; w++) {
-		x->sort[w] = calloc(x->cnt + 1, sizeof(*x->sort[w]));
-		if (x->sort[w] == NULL) {
-			free(t);
+	for (int which = 0; which < ITEM_TIMES; which++) {
+		fifo->by_time[which] =
+		    calloc(fifo->cnt + 1, sizeof(*fifo->by_time[which]));
+		if (fifo->by_time[which] == NULL) {
+			free(times);
 			return -1;
 		}
-		for (size_t i = 0; i < x->cnt; i++) {
-			t[i][0] = time_of(&x->items[i], w);
-			t[i][1] = (int64_t)i;
+		for (size_t i = 0; i < fifo->cnt; i++) {
+			times[i][0] = get_item_time(&fifo->items[i], which);
+			times[i][1] = (int64_t)i;
 		}
-		qsort(t, x->cnt, sizeof(*t), by_time);
-		for (size_t i = 0; i < x->cnt; i++)
-			x->sort[w][i] = (uint32_t)t[i][1];
+		qsort(times, fifo->cnt, sizeof(*times), compare_time_and_index);
+		for (size_t i = 0; i < fifo->cnt; i++)
+			fifo->by_time[which][i] = (uint32_t)times[i][1];
 	}
-	free(t);
+	free(times);
 	return 0;
 }
 
-/* Two items of which each should be first. */
+/* Set the verdict to no, and look for two items that left in reverse order. */
 static int
-convict_cycle(struct fifo *x)
+report_reordered_items(struct fifo *fifo)
 {
-	size_t left = 0;
-	const struct item *a, *b;
+	size_t tried = 0;
+	const struct item *earlier, *later;
 
-	/* What is stuck is few in most histories; look at it pairwise. */
-	for (size_t i = 0; i < x->cnt && left < 2000; i++) {
-		a = &x->items[i];
-		if (a->taken)
+	/* Usually few items are left, so comparing all pairs is affordable. */
+	for (size_t i = 0; i < fifo->cnt && tried < PROOF_ITEMS_MAX; i++) {
+		earlier = &fifo->items[i];
+		if (earlier->is_ordered)
 			continue;
-		left++;
-		for (size_t j = 0; j < x->cnt; j++) {
-			b = &x->items[j];
-			if (!b->taken && a->enq_ret < b->enq_call &&
-			    b->deq_ret < a->deq_call)
-				return convict(x, a->enq, b->enq, b->deq,
-				    a->deq);
+		tried++;
+		for (size_t j = 0; j < fifo->cnt; j++) {
+			later = &fifo->items[j];
+			if (!later->is_ordered &&
+			    earlier->enq_ret < later->enq_call &&
+			    later->deq_ret < earlier->deq_call)
+				return report_violation(fifo, earlier->enq,
+				    later->enq, later->deq, earlier->deq);
 		}
 	}
-	x->o->verdict = LINZ_NO;
+	fifo->outcome->verdict = LINZ_NO;
 	return 1;
 }
 
-/* Take items one after the other, each allowed by all that are left. */
+/*
+ * Order the items by repeatedly taking one that no remaining item must precede,
+ * and set the verdict.  Return 1, or -1 on error.
+ */
 static int
-arrange(struct fifo *x)
+order_items(struct fifo *fifo)
 {
-	size_t at[4] = { 0, 0, 0, 0 }, ready = 0;
+	size_t at[ITEM_TIMES] = { 0, 0, 0, 0 }, ready = 0;
 
-	if (sort_items(x) == -1)
+	if (sort_items(fifo) == -1)
 		return -1;
-	x->seq = calloc(x->cnt + 1, sizeof(*x->seq));
-	if (x->seq == NULL)
+	fifo->sequence = calloc(fifo->cnt + 1, sizeof(*fifo->sequence));
+	if (fifo->sequence == NULL)
 		return -1;
-	/* seq is also the list of those ready and not yet taken. */
-	while (x->seq_cnt < x->cnt) {
-		for (int w = 0; w < 4; w += 2) {
+	/* The items that may come next wait in sequence, after the ordered. */
+	while (fifo->ordered_cnt < fifo->cnt) {
+		for (int which = 0; which < ITEM_TIMES; which += 2) {
 			int64_t limit;
 
-			while (x->items[x->sort[w + 1][at[w + 1]]].taken)
-				at[w + 1]++;
-			limit = time_of(&x->items[x->sort[w + 1][at[w + 1]]],
-			    w + 1);
-			while (at[w] < x->cnt && time_of(
-			    &x->items[x->sort[w][at[w]]], w) <= limit) {
-				uint32_t i = x->sort[w][at[w]++];
+			while (fifo->items[fifo->by_time[which +
+			    1][at[which + 1]]].is_ordered)
+				at[which + 1]++;
+			limit = get_item_time(&fifo->items[fifo->by_time[which +
+			    1][at[which + 1]]], which + 1);
+			while (at[which] < fifo->cnt &&
+			    get_item_time(&fifo->items[fifo->by_time[which][at[which]]],
+			    which) <= limit) {
+				uint32_t i = fifo->by_time[which][at[which]++];
 
-				if (++x->items[i].met == 2)
-					x->seq[ready++] = i;
+				if (++fifo->items[i].conditions_met == 2)
+					fifo->sequence[ready++] = i;
 			}
 		}
-		if (ready == x->seq_cnt)
-			return convict_cycle(x);
-		x->items[x->seq[x->seq_cnt++]].taken = true;
+		if (ready == fifo->ordered_cnt)
+			return report_reordered_items(fifo);
+		fifo->items[fifo->sequence[fifo->ordered_cnt++]].is_ordered =
+		    true;
 	}
-	x->o->verdict = LINZ_YES;
+	fifo->outcome->verdict = LINZ_YES;
 	return 1;
 }
 
 /* --- the order of the operations ----------------------------------------- */
 
+enum { PLACED_ENQUEUE, PLACED_DEQUEUE, PLACED_EMPTY };
+
 struct placed {
 	int64_t at;
 	uint32_t segment, op;
-	uint32_t rank;			/* among enqueues or dequeues */
-	uint8_t what;			/* 0 enqueue, 1 dequeue, 2 empty */
+	/* The position among the operations of the same kind. */
+	uint32_t rank;
+	uint8_t kind;			/* One of the PLACED_ constants. */
 };
 
 static int
-by_place(const void *a, const void *b)
+compare_placed_ops(const void *a, const void *b)
 {
 	const struct placed *x = a, *y = b;
 
 	if (x->segment != y->segment)
 		return x->segment < y->segment ? -1 : 1;
-	if ((x->what == 2) != (y->what == 2))
-		return x->what == 2 ? 1 : -1;
+	if ((x->kind == PLACED_EMPTY) != (y->kind == PLACED_EMPTY))
+		return x->kind == PLACED_EMPTY ? 1 : -1;
 	if (x->at != y->at)
 		return x->at < y->at ? -1 : 1;
-	if (x->what != y->what)
-		return x->what < y->what ? -1 : 1;
+	if (x->kind != y->kind)
+		return x->kind < y->kind ? -1 : 1;
 	return x->rank < y->rank ? -1 : x->rank > y->rank;
 }
 
 static int
-order(struct fifo *x)
+build_op_order(struct fifo *fifo)
 {
-	struct placed *pl = calloc(2 * x->cnt + x->empty_cnt + 1, sizeof(*pl));
+	struct placed *placed =
+	    calloc(2 * fifo->cnt + fifo->empty_cnt + 1, sizeof(*placed));
 	int64_t enq = INT64_MIN, deq = INT64_MIN;
 	size_t cnt = 0;
 
-	x->o->order = calloc(x->p->cnt + 1, sizeof(*x->o->order));
-	if (pl == NULL || x->o->order == NULL) {
-		free(pl);
+	fifo->outcome->order =
+	    calloc(fifo->problem->cnt + 1, sizeof(*fifo->outcome->order));
+	if (placed == NULL || fifo->outcome->order == NULL) {
+		free(placed);
 		return -1;
 	}
-	for (size_t i = 0; i < x->cnt; i++) {
-		const struct item *it = &x->items[x->seq[i]];
+	for (size_t i = 0; i < fifo->cnt; i++) {
+		const struct item *item = &fifo->items[fifo->sequence[i]];
 
-		enq = enq > it->enq_call ? enq : it->enq_call;
-		pl[cnt++] = (struct placed){ enq, it->segment, it->enq,
-		    (uint32_t)i, 0 };
-		if (it->deq == NONE)
+		enq = enq > item->enq_call ? enq : item->enq_call;
+		placed[cnt++] = (struct placed){ enq, item->segment, item->enq,
+		    (uint32_t)i, PLACED_ENQUEUE };
+		if (item->deq == NONE)
 			continue;
-		deq = deq > it->deq_call ? deq : it->deq_call;
+		deq = deq > item->deq_call ? deq : item->deq_call;
 		deq = deq > enq ? deq : enq;
-		pl[cnt++] = (struct placed){ deq, it->segment, it->deq,
-		    (uint32_t)i, 1 };
+		placed[cnt++] = (struct placed){ deq, item->segment, item->deq,
+		    (uint32_t)i, PLACED_DEQUEUE };
 	}
-	for (size_t i = 0; i < x->empty_cnt; i++)
-		pl[cnt++] = (struct placed){ x->empty[i].at, (uint32_t)i,
-		    x->empty[i].op, (uint32_t)i, 2 };
-	qsort(pl, cnt, sizeof(*pl), by_place);
+	for (size_t i = 0; i < fifo->empty_cnt; i++)
+		placed[cnt++] = (struct placed){ fifo->empty[i].at, (uint32_t)i,
+		    fifo->empty[i].op, (uint32_t)i, PLACED_EMPTY };
+	qsort(placed, cnt, sizeof(*placed), compare_placed_ops);
 	for (size_t i = 0; i < cnt; i++)
-		x->o->order[x->o->order_cnt++] = pl[i].op;
-	free(pl);
+		fifo->outcome->order[fifo->outcome->order_cnt++] = placed[i].op;
+	free(placed);
 	return 1;
 }
 
 int
-linz_fifo(const struct linz_prob *p, struct linz_out *o)
+linz_check_fifo(const struct linz_problem *problem,
+    struct linz_outcome *outcome)
 {
-	struct fifo x = { .p = p, .o = o };
+	struct fifo fifo = { .problem = problem, .outcome = outcome };
 	uint32_t *table;
 	size_t mask = 4;
 	int rc = -1;
 
-	if (p->model != LINZ_FIFO || p->keys != 1)
+	if (problem->model != LINZ_FIFO || problem->keys != 1)
 		return 0;
-	for (uint32_t i = 0; i < p->cnt; i++)
-		if (!p->ops[i].optional && linz_before(p, i) != NONE)
-			return 0;	/* drains among others */
-	while (mask < p->cnt * 2)
+	for (uint32_t i = 0; i < problem->cnt; i++)
+		if (!problem->ops[i].optional &&
+		    linz_find_drain_predecessor(problem, i) != NONE)
+			/* Only the search keeps a concurrent drain in order. */
+			return 0;
+	while (mask < problem->cnt * 2)
 		mask *= 2;
 	table = calloc(mask, sizeof(*table));
-	x.items = calloc(p->cnt + 1, sizeof(*x.items));
-	x.empty = calloc(p->cnt + 1, sizeof(*x.empty));
-	x.thieves = calloc(p->cnt + 1, sizeof(*x.thieves));
-	x.loose = calloc(p->cnt + 1, sizeof(*x.loose));
-	x.loose_rets = calloc(p->cnt + 1, sizeof(*x.loose_rets));
-	if (table != NULL && x.items != NULL && x.empty != NULL &&
-	    x.thieves != NULL && x.loose != NULL && x.loose_rets != NULL)
-		rc = pair(&x, table, mask - 1);
+	fifo.items = calloc(problem->cnt + 1, sizeof(*fifo.items));
+	fifo.empty = calloc(problem->cnt + 1, sizeof(*fifo.empty));
+	fifo.optional_deqs =
+	    calloc(problem->cnt + 1, sizeof(*fifo.optional_deqs));
+	fifo.undelivered = calloc(problem->cnt + 1, sizeof(*fifo.undelivered));
+	fifo.undelivered_rets =
+	    calloc(problem->cnt + 1, sizeof(*fifo.undelivered_rets));
+	if (table != NULL && fifo.items != NULL && fifo.empty != NULL &&
+	    fifo.optional_deqs != NULL && fifo.undelivered != NULL &&
+	    fifo.undelivered_rets != NULL)
+		rc = pair_enqueues_with_dequeues(&fifo, table, mask - 1);
 	free(table);
-	if (rc == 1 && o->verdict != LINZ_NO && x.thieves_cnt > 0)
-		rc = find_loose(&x) == -1 ? -1 : 1;
-	if (rc == 1 && o->verdict != LINZ_NO)
-		rc = place_empty(&x);
-	if (rc == 1 && o->verdict != LINZ_NO && x.thieves_cnt > 0)
-		rc = give_out(&x);
-	if (rc == 1 && o->verdict != LINZ_NO) {
-		for (size_t i = 0; i < x.cnt; i++)
-			settle(&x, &x.items[i]);
-		rc = arrange(&x);
+	if (rc == 1 && outcome->verdict != LINZ_NO && fifo.optional_cnt > 0)
+		rc = list_undelivered_items(&fifo) == -1 ? -1 : 1;
+	if (rc == 1 && outcome->verdict != LINZ_NO)
+		rc = place_empty_dequeues(&fifo);
+	if (rc == 1 && outcome->verdict != LINZ_NO && fifo.optional_cnt > 0)
+		rc = assign_optional_dequeues(&fifo);
+	if (rc == 1 && outcome->verdict != LINZ_NO) {
+		for (size_t i = 0; i < fifo.cnt; i++)
+			fit_item_into_segment(&fifo, &fifo.items[i]);
+		rc = order_items(&fifo);
 	}
-	if (rc == 1 && o->verdict == LINZ_YES && o->want_order)
-		rc = order(&x);
-	free(x.items);
-	free(x.empty);
-	free(x.seq);
-	free(x.thieves);
-	free(x.loose);
-	free(x.loose_rets);
-	for (int i = 0; i < 4; i++)
-		free(x.sort[i]);
+	if (rc == 1 && outcome->verdict == LINZ_YES && outcome->want_order)
+		rc = build_op_order(&fifo);
+	free(fifo.items);
+	free(fifo.empty);
+	free(fifo.sequence);
+	free(fifo.optional_deqs);
+	free(fifo.undelivered);
+	free(fifo.undelivered_rets);
+	for (int i = 0; i < ITEM_TIMES; i++)
+		free(fifo.by_time[i]);
 	return rc;
 }

@@ -1,5 +1,5 @@
 /*
- * growing: judge sets to which each item is added once, and never removed.
+ * grow_only_set: judge sets whose items are added once, and never removed.
  *
  * The reads of such a set must contain one another.  That gives each operation
  * a stage: an add belongs just before the smallest read that has its item, or
@@ -13,23 +13,31 @@
 
 #include "fast.h"
 
-#define UNSEEN		UINT64_MAX	/* the stage of an add in no read */
+/* An add whose item is in no read has this stage. */
+#define UNSEEN		UINT64_MAX
 
 struct step {
 	const struct linz_op *op;
-	uint64_t stage;			/* 2 * size of a read, + 1 for itself */
-	const struct linz_op *last_read;	/* that has this add's item */
-	size_t in_process;		/* Its place in the list by process. */
-	size_t stage_end;		/* in the list by key */
-	size_t open_cnt;		/* of a stage, in its last step */
-	int waits_cnt;			/* for its process, and for its stage */
+	/*
+	 * A read of n items has stage 2n + 1, and its new items' adds have 2n.
+	 */
+	uint64_t stage;
+	/* For an add, this is the last read found to contain its item. */
+	const struct linz_op *last_read;
+	size_t in_process;	/* The index of the step in by_process. */
+	/* The index in by_key at which the next stage begins. */
+	size_t stage_end;
+	/* The last step of a stage counts the stage's unfinished steps here. */
+	size_t open_cnt;
+	/* A step waits for two things: its process and the previous stage. */
+	int waits_cnt;
 };
 
 struct growing {
-	const struct linz_prob *p;
-	struct step *steps;		/* One for each operation of p. */
+	const struct linz_problem *problem;
+	struct step *steps;	/* There is one step for each operation. */
 	struct step **by_key, **by_process;
-	size_t cnt;			/* of the steps in these lists */
+	size_t cnt;			/* The length of both sorted lists. */
 	uint32_t *order;
 	size_t order_cnt;
 };
@@ -38,21 +46,22 @@ struct growing {
 
 /* Returns false if the read repeats an item, or has one that nobody added. */
 static bool
-stage_read(struct growing *g, const struct linz_sources *adds,
+assign_read_stage(struct growing *set, const struct linz_writers *adds,
     struct step *read)
 {
 	size_t cnt;
-	const uint32_t *items = op_items(g->p->v, read->op->list, &cnt);
+	const uint32_t *items =
+	    op_items(set->problem->values, read->op->list, &cnt);
 
 	read->stage = 2 * (uint64_t)cnt + 1;
 	for (size_t i = 0; i < cnt; i++) {
-		const struct linz_source *source = linz_source(adds,
-		    read->op->key, items[i]);
+		const struct linz_writer *writer =
+		    linz_find_first_writer(adds, read->op->key, items[i]);
 		struct step *add;
 
-		if (source == NULL)
+		if (writer == NULL)
 			return false;
-		add = &g->steps[source->op];
+		add = &set->steps[writer->op];
 		if (add->last_read == read->op)
 			return false;
 		add->last_read = read->op;
@@ -61,23 +70,26 @@ stage_read(struct growing *g, const struct linz_sources *adds,
 	return true;
 }
 
-/* Returns false if the problem is not of our kind. */
+/*
+ * Give each operation its stage.  Return false if this method does not apply.
+ */
 static bool
-find_stages(struct growing *g, const struct linz_sources *adds)
+find_stages(struct growing *set, const struct linz_writers *adds)
 {
-	const struct linz_prob *p = g->p;
+	const struct linz_problem *problem = set->problem;
 
-	for (size_t i = 0; i < p->cnt; i++)
-		g->steps[i] = (struct step){ .op = &p->ops[i], .stage = UNSEEN,
-		    .waits_cnt = 2 };
-	for (size_t i = 0; i < p->cnt; i++) {
-		const struct linz_op *op = &p->ops[i];
+	for (size_t i = 0; i < problem->cnt; i++)
+		set->steps[i] = (struct step){ .op = &problem->ops[i],
+		    .stage = UNSEEN, .waits_cnt = 2 };
+	for (size_t i = 0; i < problem->cnt; i++) {
+		const struct linz_op *op = &problem->ops[i];
 
 		if (op->f == LINZ_ADD) {
-			if (linz_source(adds, op->key, op->item)->op != i)
+			if (linz_find_first_writer(adds, op->key,
+			    op->item)->op != i)
 				return false;
 		} else if (op->f != LINZ_SET_READ || op->optional ||
-		    !stage_read(g, adds, &g->steps[i])) {
+		    !assign_read_stage(set, adds, &set->steps[i])) {
 			return false;
 		}
 	}
@@ -88,37 +100,38 @@ static int
 compare_by_key(const void *a, const void *b)
 {
 	const struct step *x = *(struct step *const *)a;
-	const struct step *y = *(struct step *const *)b;
+	const struct step *step = *(struct step *const *)b;
 
-	if (x->op->key != y->op->key)
-		return x->op->key < y->op->key ? -1 : 1;
-	if (x->stage != y->stage)
-		return x->stage < y->stage ? -1 : 1;
-	if (x->op->call != y->op->call)
-		return x->op->call < y->op->call ? -1 : 1;
-	return x < y ? -1 : x > y;
+	if (x->op->key != step->op->key)
+		return x->op->key < step->op->key ? -1 : 1;
+	if (x->stage != step->stage)
+		return x->stage < step->stage ? -1 : 1;
+	if (x->op->call != step->op->call)
+		return x->op->call < step->op->call ? -1 : 1;
+	return x < step ? -1 : x > step;
 }
 
 /* An indeterminate add that no read has may as well not have happened. */
 static void
-list_by_key(struct growing *g)
+list_by_key(struct growing *set)
 {
-	for (size_t i = 0; i < g->p->cnt; i++)
-		if (!g->steps[i].op->optional || g->steps[i].stage != UNSEEN)
-			g->by_key[g->cnt++] = &g->steps[i];
-	qsort(g->by_key, g->cnt, sizeof(struct step *), compare_by_key);
+	for (size_t i = 0; i < set->problem->cnt; i++)
+		if (!set->steps[i].op->optional ||
+		    set->steps[i].stage != UNSEEN)
+			set->by_key[set->cnt++] = &set->steps[i];
+	qsort(set->by_key, set->cnt, sizeof(struct step *), compare_by_key);
 }
 
 /* Each read must have all the items of the stages before it. */
 static bool
-reads_are_nested(const struct growing *g)
+reads_are_nested(const struct growing *set)
 {
 	uint64_t added_cnt = 0;
 
-	for (size_t i = 0; i < g->cnt; i++) {
-		const struct step *step = g->by_key[i];
+	for (size_t i = 0; i < set->cnt; i++) {
+		const struct step *step = set->by_key[i];
 
-		if (i > 0 && step->op->key != g->by_key[i - 1]->op->key)
+		if (i > 0 && step->op->key != set->by_key[i - 1]->op->key)
 			added_cnt = 0;
 		if (step->op->f == LINZ_ADD)
 			added_cnt++;
@@ -129,25 +142,25 @@ reads_are_nested(const struct growing *g)
 }
 
 static void
-place_step(struct growing *g, const struct step *step)
+place_step(struct growing *set, const struct step *step)
 {
-	g->order[g->order_cnt++] = (uint32_t)(step - g->steps);
+	set->order[set->order_cnt++] = (uint32_t)(step - set->steps);
 }
 
 /* --- linearizable: one key, in real time --------------------------------- */
 
 static bool
-order_by_time(struct growing *g)
+order_by_time(struct growing *set)
 {
 	int64_t last_call = INT64_MIN;
 
-	for (size_t i = 0; i < g->cnt; i++) {
-		const struct linz_op *op = g->by_key[i]->op;
+	for (size_t i = 0; i < set->cnt; i++) {
+		const struct linz_op *op = set->by_key[i]->op;
 
 		if (op->ret < last_call)
 			return false;
 		last_call = MAX(last_call, op->call);
-		place_step(g, g->by_key[i]);
+		place_step(set, set->by_key[i]);
 	}
 	return true;
 }
@@ -158,28 +171,30 @@ static int
 compare_by_process(const void *a, const void *b)
 {
 	const struct step *x = *(struct step *const *)a;
-	const struct step *y = *(struct step *const *)b;
+	const struct step *step = *(struct step *const *)b;
 
-	if (x->op->proc != y->op->proc)
-		return x->op->proc < y->op->proc ? -1 : 1;
-	if (x->op->call != y->op->call)
-		return x->op->call < y->op->call ? -1 : 1;
-	return x < y ? -1 : x > y;
+	if (x->op->proc != step->op->proc)
+		return x->op->proc < step->op->proc ? -1 : 1;
+	if (x->op->call != step->op->call)
+		return x->op->call < step->op->call ? -1 : 1;
+	return x < step ? -1 : x > step;
 }
 
 /* Returns false if the times leave the order within a process open. */
 static bool
-list_by_process(struct growing *g)
+list_by_process(struct growing *set)
 {
-	const struct linz_op *last = NULL;	/* that was completed */
+	/* This is the previous completed operation. */
+	const struct linz_op *last = NULL;
 
-	for (size_t i = 0; i < g->cnt; i++)
-		g->by_process[i] = g->by_key[i];
-	qsort(g->by_process, g->cnt, sizeof(struct step *), compare_by_process);
-	for (size_t i = 0; i < g->cnt; i++) {
-		const struct linz_op *op = g->by_process[i]->op;
+	for (size_t i = 0; i < set->cnt; i++)
+		set->by_process[i] = set->by_key[i];
+	qsort(set->by_process, set->cnt, sizeof(struct step *),
+	    compare_by_process);
+	for (size_t i = 0; i < set->cnt; i++) {
+		const struct linz_op *op = set->by_process[i]->op;
 
-		g->by_process[i]->in_process = i;
+		set->by_process[i]->in_process = i;
 		if (op->proc == OP_NIL)
 			return false;
 		if (last != NULL && last->proc == op->proc &&
@@ -192,120 +207,128 @@ list_by_process(struct growing *g)
 }
 
 static void
-end_one_wait(struct growing *g, struct step *step)
+satisfy_dependency(struct growing *set, struct step *step)
 {
 	step->waits_cnt--;
 	if (step->waits_cnt == 0)
-		place_step(g, step);
+		place_step(set, step);
 }
 
 /* An indeterminate add does not hold up the rest of its process. */
 static void
-continue_process(struct growing *g, size_t from, uint32_t process)
+continue_process(struct growing *set, size_t from, uint32_t process)
 {
-	for (size_t i = from; i < g->cnt; i++) {
-		struct step *step = g->by_process[i];
+	for (size_t i = from; i < set->cnt; i++) {
+		struct step *step = set->by_process[i];
 
 		if (step->op->proc != process)
 			return;
-		end_one_wait(g, step);
+		satisfy_dependency(set, step);
 		if (!step->op->optional)
 			return;
 	}
 }
 
 static void
-begin_stage(struct growing *g, size_t from, uint32_t key)
+begin_stage(struct growing *set, size_t from, uint32_t key)
 {
 	size_t end = from;
 
-	while (end < g->cnt && g->by_key[end]->op->key == key &&
-	    g->by_key[end]->stage == g->by_key[from]->stage)
+	while (end < set->cnt && set->by_key[end]->op->key == key &&
+	    set->by_key[end]->stage == set->by_key[from]->stage)
 		end++;
 	for (size_t i = from; i < end; i++) {
-		g->by_key[i]->stage_end = end;
-		g->by_key[end - 1]->open_cnt++;
-		end_one_wait(g, g->by_key[i]);
+		set->by_key[i]->stage_end = end;
+		set->by_key[end - 1]->open_cnt++;
+		satisfy_dependency(set, set->by_key[i]);
 	}
 }
 
-/* The order is also the queue of the steps whose successors still wait. */
+/*
+ * Sort the steps topologically, and return false if they have a cycle.  The
+ * order doubles as the work queue of steps whose successors still wait.
+ */
 static bool
-order_by_process(struct growing *g)
+order_by_process(struct growing *set)
 {
-	for (size_t i = 0; i < g->cnt; i++) {
-		uint32_t process = g->by_process[i]->op->proc;
-		uint32_t key = g->by_key[i]->op->key;
+	for (size_t i = 0; i < set->cnt; i++) {
+		uint32_t process = set->by_process[i]->op->proc;
+		uint32_t key = set->by_key[i]->op->key;
 
-		if (i == 0 || process != g->by_process[i - 1]->op->proc)
-			continue_process(g, i, process);
-		if (i == 0 || key != g->by_key[i - 1]->op->key)
-			begin_stage(g, i, key);
+		if (i == 0 || process != set->by_process[i - 1]->op->proc)
+			continue_process(set, i, process);
+		if (i == 0 || key != set->by_key[i - 1]->op->key)
+			begin_stage(set, i, key);
 	}
-	for (size_t i = 0; i < g->order_cnt; i++) {
-		const struct step *step = &g->steps[g->order[i]];
-		struct step *last = g->by_key[step->stage_end - 1];
+	for (size_t i = 0; i < set->order_cnt; i++) {
+		const struct step *step = &set->steps[set->order[i]];
+		struct step *last = set->by_key[step->stage_end - 1];
 
 		if (!step->op->optional)
-			continue_process(g, step->in_process + 1,
+			continue_process(set, step->in_process + 1,
 			    step->op->proc);
 		last->open_cnt--;
 		if (last->open_cnt == 0)
-			begin_stage(g, step->stage_end, step->op->key);
+			begin_stage(set, step->stage_end, step->op->key);
 	}
-	return g->order_cnt == g->cnt;
+	return set->order_cnt == set->cnt;
 }
 
 /* --- the verdict --------------------------------------------------------- */
 
-/* A search refutes linearizability quickly, and also finds the culprit. */
+/*
+ * A history that is not linearizable is left to the search, which refutes it
+ * quickly and also finds the operation to blame.
+ */
 static enum linz_verdict
-decide_by_stages(struct growing *g, enum linz_level level)
+decide_by_stages(struct growing *set, enum linz_level level)
 {
-	list_by_key(g);
+	list_by_key(set);
 	if (level == LINZ_LINEARIZABLE) {
-		if (g->p->keys == 1 && reads_are_nested(g) && order_by_time(g))
+		if (set->problem->keys == 1 && reads_are_nested(set) &&
+		    order_by_time(set))
 			return LINZ_YES;
 		return LINZ_UNKNOWN;
 	}
-	if (!list_by_process(g))
+	if (!list_by_process(set))
 		return LINZ_UNKNOWN;
-	return reads_are_nested(g) && order_by_process(g) ? LINZ_YES : LINZ_NO;
+	return reads_are_nested(set) && order_by_process(set) ?
+	    LINZ_YES : LINZ_NO;
 }
 
 int
-linz_growing(const struct linz_prob *p, enum linz_level level,
-    struct linz_out *o)
+linz_check_grow_only_set(const struct linz_problem *problem,
+    enum linz_level level, struct linz_outcome *outcome)
 {
-	struct growing g = { .p = p };
-	struct linz_sources adds = { 0 };
+	struct growing set = { .problem = problem };
+	struct linz_writers adds = { 0 };
 	enum linz_verdict verdict = LINZ_UNKNOWN;
 	int rc = -1;
 
-	if (p->model != LINZ_SET)
+	if (problem->model != LINZ_SET)
 		return 0;
-	g.steps = calloc(p->cnt + 1, sizeof(*g.steps));
-	g.by_key = calloc(p->cnt + 1, sizeof(struct step *));
-	g.by_process = calloc(p->cnt + 1, sizeof(struct step *));
-	g.order = calloc(p->cnt + 1, sizeof(*g.order));
-	if (g.steps != NULL && g.by_key != NULL && g.by_process != NULL &&
-	    g.order != NULL)
-		rc = linz_sources_of(&adds, p);
-	if (rc == 0 && find_stages(&g, &adds))
-		verdict = decide_by_stages(&g, level);
+	set.steps = calloc(problem->cnt + 1, sizeof(*set.steps));
+	set.by_key = calloc(problem->cnt + 1, sizeof(struct step *));
+	set.by_process = calloc(problem->cnt + 1, sizeof(struct step *));
+	set.order = calloc(problem->cnt + 1, sizeof(*set.order));
+	if (set.steps != NULL && set.by_key != NULL && set.by_process != NULL &&
+	    set.order != NULL)
+		rc = linz_writers_collect(&adds, problem);
+	if (rc == 0 && find_stages(&set, &adds))
+		verdict = decide_by_stages(&set, level);
 	if (verdict != LINZ_UNKNOWN) {
-		o->verdict = verdict;
+		outcome->verdict = verdict;
 		rc = 1;
 	}
-	if (verdict == LINZ_YES && o->want_order) {
-		o->order = g.order;
-		o->order_cnt = g.order_cnt;
-		g.order = NULL;
+	if (verdict == LINZ_YES && outcome->want_order) {
+		outcome->order = set.order;
+		outcome->order_cnt = set.order_cnt;
+		set.order = NULL;
 	}
-	linz_sources_release(&adds);
-	free(g.steps);
-	free(g.by_key);
-	free(g.by_process);
-	free(g.order);
+	linz_writers_release(&adds);
+	free(set.steps);
+	free(set.by_key);
+	free(set.by_process);
+	free(set.order);
 	return rc;
 }

@@ -1,14 +1,16 @@
 /*
- * log_and_set: logs of distinct items and sets that only grow, in O(n log n)
- * and the length of all reads.
+ * log_and_set: judge logs of distinct items and sets that only grow, in O(n log
+ * n) plus the length of all reads.
  *
- * The reads themselves tell the order: of a log each must be a beginning of
- * the longest, of a set each must hold the next smaller one.  So every
- * operation belongs into a numbered slot: reads of one length or content, what
- * was added between two of them, and what no read holds behind them all.
- * There is an order exactly when no operation returned before one of an
- * earlier slot was called.  An add of an element that has another add only has
- * to come after the reads without it.
+ * The reads show the order.  Each read of a log must be a prefix of the
+ * longest, and each read of a set must contain the next smaller one.  So the
+ * contents have numbered versions, and each operation belongs in a slot: the
+ * reads of one version, or the adds that lead to it.  Adds that no read shows
+ * come last.
+ *
+ * An order exists exactly if no operation returned before one of an earlier
+ * slot was called.  A repeated add of an element only has to come after the
+ * reads that lack the element.
  */
 
 #include <assert.h>
@@ -20,106 +22,118 @@
 
 #define NONE		UINT32_MAX
 
-struct elem {				/* an item or element that was added */
+/* An element is a value that was added to the set or appended to the log. */
+struct element {
 	uint32_t value;
-	uint32_t add;			/* op: the earliest called */
-	uint32_t level;			/* of the first read with it, 0 none */
-	uint32_t stamp;			/* read it was last seen in, + 1 */
+	uint32_t add;		/* The earliest operation that adds it. */
+	/*
+	 * The first version that contains the element, or 0 if no read has it.
+	 */
+	uint32_t version;
+	/* The last read that contained the element, counted from 1. */
+	uint32_t last_read;
 };
 
-struct seat {
+struct placed_op {
 	uint64_t slot;
 	int64_t call;
 	uint32_t op;
 };
 
 struct slots {
-	const struct linz_prob *p;
-	struct linz_out *o;
-	struct elem *elems;
-	size_t elems_cnt;
-	uint32_t *table;		/* elem + 1 by value */
+	const struct linz_problem *problem;
+	struct linz_outcome *outcome;
+	struct element *elements;
+	size_t elements_cnt;
+	/* A hash table from a value to the index of its element plus 1. */
+	uint32_t *table;
 	size_t mask;
-	uint32_t *reads;		/* ops, by length of the list */
+	uint32_t *reads;		/* The reads, sorted by their length. */
 	size_t reads_cnt;
-	uint32_t *level;		/* of each read; 0: empty list */
-	uint32_t levels;
-	struct seat *seats;
-	size_t seats_cnt;
+	/* The version that each read saw.  Version 0 is the empty list. */
+	uint32_t *read_versions;
+	uint32_t last_version;
+	struct placed_op *placed;
+	size_t placed_cnt;
 };
 
 static size_t
-list_len(const struct linz_prob *p, uint32_t op)
+count_items_read(const struct linz_problem *problem, uint32_t op)
 {
 	size_t cnt;
 
-	(void)op_items(p->v, p->ops[op].list, &cnt);
+	(void)op_items(problem->values, problem->ops[op].list, &cnt);
 	return cnt;
 }
 
 static bool
-is_read(const struct linz_op *o)
+is_read(const struct linz_op *op)
 {
-	return o->f == LINZ_LOG_READ || o->f == LINZ_SET_READ;
+	return op->f == LINZ_LOG_READ || op->f == LINZ_SET_READ;
 }
 
-static struct elem *
-find(const struct slots *x, uint32_t value, size_t *at)
+static struct element *
+find_element(const struct slots *slots, uint32_t value, size_t *at)
 {
-	*at = (value * UINT64_C(0x9e3779b97f4a7c15) >> 20) & x->mask;
-	for (; x->table[*at] != 0; *at = (*at + 1) & x->mask)
-		if (x->elems[x->table[*at] - 1].value == value)
-			return &x->elems[x->table[*at] - 1];
+	*at = (value * UINT64_C(0x9e3779b97f4a7c15) >> 20) & slots->mask;
+	for (; slots->table[*at] != 0; *at = (*at + 1) & slots->mask)
+		if (slots->elements[slots->table[*at] - 1].value == value)
+			return &slots->elements[slots->table[*at] - 1];
 	return NULL;
 }
 
 static int
-convict(struct slots *x, uint32_t a)
+report_violation(struct slots *slots, uint32_t proof_op)
 {
-	struct linz_out *o = x->o;
+	struct linz_outcome *outcome = slots->outcome;
 
-	o->verdict = LINZ_NO;
-	if (a == NONE)
+	outcome->verdict = LINZ_NO;
+	if (proof_op == NONE)
 		return 1;
-	o->seed = calloc(1, sizeof(*o->seed));
-	if (o->seed == NULL)
+	outcome->proof = calloc(1, sizeof(*outcome->proof));
+	if (outcome->proof == NULL)
 		return -1;
-	o->seed[o->seed_cnt++] = a;
+	outcome->proof[outcome->proof_cnt++] = proof_op;
 	return 1;
 }
 
-/* 1, 0 not of this kind. */
+/*
+ * Return 1, or 0 if a remove, an offset or a log's repeated item rules this
+ * method out.
+ */
 static int
-collect(struct slots *x)
+collect_reads_and_adds(struct slots *slots)
 {
-	const struct linz_prob *p = x->p;
+	const struct linz_problem *problem = slots->problem;
 	size_t at;
 
-	for (uint32_t i = 0; i < p->cnt; i++) {
-		const struct linz_op *o = &p->ops[i];
-		struct elem *e;
+	for (uint32_t i = 0; i < problem->cnt; i++) {
+		const struct linz_op *op = &problem->ops[i];
+		struct element *element;
 
-		if (o->f == LINZ_REMOVE ||
-		    (p->model == LINZ_LOG && o->operand2 != 0))
+		if (op->f == LINZ_REMOVE ||
+		    (problem->model == LINZ_LOG && op->operand2 != 0))
 			return 0;
-		if (is_read(o)) {
-			x->reads[x->reads_cnt++] = i;
+		if (is_read(op)) {
+			slots->reads[slots->reads_cnt++] = i;
 			continue;
 		}
-		e = find(x, o->item, &at);
-		if (e != NULL) {
-			if (p->model == LINZ_LOG)
+		element = find_element(slots, op->item, &at);
+		if (element != NULL) {
+			if (problem->model == LINZ_LOG)
 				return 0;
-			continue;	/* ops are by call: the first is best */
+			/* Keep the add that was called first. */
+			continue;
 		}
-		x->elems[x->elems_cnt++] = (struct elem){ o->item, i, 0, 0 };
-		x->table[at] = (uint32_t)x->elems_cnt;
+		slots->elements[slots->elements_cnt++] =
+		    (struct element){ op->item, i, 0, 0 };
+		slots->table[at] = (uint32_t)slots->elements_cnt;
 	}
 	return 1;
 }
 
 static int
-by_len(const void *a, const void *b)
+compare_length_and_index(const void *a, const void *b)
 {
 	const uint64_t *x = a, *y = b;
 
@@ -129,74 +143,86 @@ by_len(const void *a, const void *b)
 }
 
 static int
-sort_reads(struct slots *x)
+sort_reads(struct slots *slots)
 {
-	uint64_t (*t)[2] = calloc(x->reads_cnt + 1, sizeof(*t));
+	uint64_t (*pairs)[2] = calloc(slots->reads_cnt + 1, sizeof(*pairs));
 
-	if (t == NULL)
+	if (pairs == NULL)
 		return -1;
-	for (size_t i = 0; i < x->reads_cnt; i++) {
-		t[i][0] = list_len(x->p, x->reads[i]);
-		t[i][1] = x->reads[i];
+	for (size_t i = 0; i < slots->reads_cnt; i++) {
+		pairs[i][0] = count_items_read(slots->problem, slots->reads[i]);
+		pairs[i][1] = slots->reads[i];
 	}
-	qsort(t, x->reads_cnt, sizeof(*t), by_len);
-	for (size_t i = 0; i < x->reads_cnt; i++)
-		x->reads[i] = (uint32_t)t[i][1];
-	free(t);
+	qsort(pairs, slots->reads_cnt, sizeof(*pairs),
+	    compare_length_and_index);
+	for (size_t i = 0; i < slots->reads_cnt; i++)
+		slots->reads[i] = (uint32_t)pairs[i][1];
+	free(pairs);
 	return 0;
 }
 
-/* Mark what a read holds: 1, or the verdict is no. */
+/*
+ * Check that read i extends the next shorter read, and give it and its new
+ * elements their versions.  Otherwise set the verdict to no.  Return 1, or -1
+ * on error.
+ */
 static int
-level_read(struct slots *x, size_t i, size_t *before)
+assign_read_version(struct slots *slots, size_t i, size_t *previous_len)
 {
-	const struct linz_prob *p = x->p;
-	size_t cnt, at, old = 0;
-	const uint32_t *list = op_items(p->v, p->ops[x->reads[i]].list, &cnt);
-	const uint32_t *last = NULL;
+	const struct linz_problem *problem = slots->problem;
+	size_t cnt, at, known_cnt = 0;
+	const uint32_t *list =
+	    op_items(problem->values, problem->ops[slots->reads[i]].list, &cnt);
+	const uint32_t *previous = NULL;
 
-	if (i > 0 && p->model == LINZ_LOG)
-		last = op_items(p->v, p->ops[x->reads[i - 1]].list, &at);
+	if (i > 0 && problem->model == LINZ_LOG)
+		previous = op_items(problem->values,
+		    problem->ops[slots->reads[i - 1]].list, &at);
 	for (size_t j = 0; j < cnt; j++) {
-		struct elem *e = find(x, list[j], &at);
+		struct element *element = find_element(slots, list[j], &at);
 
-		if (e == NULL || e->stamp == i + 1)	/* nowhere, or twice */
-			return convict(x, e == NULL ? x->reads[i] : NONE);
-		e->stamp = (uint32_t)i + 1;
-		if (e->level != 0)
-			old++;
-		if (last != NULL && j < *before && last[j] != list[j])
-			return convict(x, NONE);
+		/* Nobody added the item, or the read has it twice. */
+		if (element == NULL || element->last_read == i + 1)
+			return report_violation(slots,
+			    element == NULL ? slots->reads[i] : NONE);
+		element->last_read = (uint32_t)i + 1;
+		if (element->version != 0)
+			known_cnt++;
+		if (previous != NULL && j < *previous_len &&
+		    previous[j] != list[j])
+			return report_violation(slots, NONE);
 	}
-	if (old != *before)
-		return convict(x, NONE);
-	if (cnt > *before)
-		x->levels++;
-	for (size_t j = 0; j < cnt && cnt > *before; j++) {
-		struct elem *e = find(x, list[j], &at);
+	if (known_cnt != *previous_len)
+		return report_violation(slots, NONE);
+	if (cnt > *previous_len)
+		slots->last_version++;
+	for (size_t j = 0; j < cnt && cnt > *previous_len; j++) {
+		struct element *element = find_element(slots, list[j], &at);
 
-		assert(e != NULL);	/* the loop above has found it */
-		if (e->level == 0)
-			/* In a log each item has a place of its own. */
-			e->level = p->model == LINZ_LOG ? (uint32_t)j + 1 :
-			    x->levels;
+		/* The loop above has found it. */
+		assert(element != NULL);
+		if (element->version == 0)
+			/* In a log, each item makes a new version. */
+			element->version = problem->model == LINZ_LOG ?
+			    (uint32_t)j + 1 : slots->last_version;
 	}
-	*before = cnt;
-	x->level[i] = p->model == LINZ_LOG ? (uint32_t)cnt : x->levels;
+	*previous_len = cnt;
+	slots->read_versions[i] = problem->model == LINZ_LOG ?
+	    (uint32_t)cnt : slots->last_version;
 	return 1;
 }
 
 static void
-seat(struct slots *x, uint64_t slot, uint32_t op)
+place_in_slot(struct slots *slots, uint64_t slot, uint32_t op)
 {
-	x->seats[x->seats_cnt++] = (struct seat){ slot, x->p->ops[op].call,
-	    op };
+	slots->placed[slots->placed_cnt++] =
+	    (struct placed_op){ slot, slots->problem->ops[op].call, op };
 }
 
 static int
-by_slot(const void *a, const void *b)
+compare_by_slot(const void *a, const void *b)
 {
-	const struct seat *x = a, *y = b;
+	const struct placed_op *x = a, *y = b;
 
 	if (x->slot != y->slot)
 		return x->slot < y->slot ? -1 : 1;
@@ -205,148 +231,160 @@ by_slot(const void *a, const void *b)
 	return x->op < y->op ? -1 : x->op > y->op;
 }
 
-/* Seats of all that has a slot: level L's reads 4L, what they add 4L-2. */
+/* The reads of version v get slot 4v, and the adds that lead to it 4v - 2. */
 static void
-seat_fixed(struct slots *x)
+place_reads_and_first_adds(struct slots *slots)
 {
-	const struct linz_prob *p = x->p;
-	uint64_t end = 4 * ((uint64_t)x->level[x->reads_cnt] + 1) - 2;
+	const struct linz_problem *problem = slots->problem;
+	uint64_t end =
+	    4 * ((uint64_t)slots->read_versions[slots->reads_cnt] + 1) - 2;
 
-	for (size_t i = 0; i < x->reads_cnt; i++)
-		seat(x, 4 * (uint64_t)x->level[i], x->reads[i]);
-	for (size_t i = 0; i < x->elems_cnt; i++) {
-		const struct elem *e = &x->elems[i];
+	for (size_t i = 0; i < slots->reads_cnt; i++)
+		place_in_slot(slots, 4 * (uint64_t)slots->read_versions[i],
+		    slots->reads[i]);
+	for (size_t i = 0; i < slots->elements_cnt; i++) {
+		const struct element *element = &slots->elements[i];
 
-		if (e->level != 0)
-			seat(x, 4 * (uint64_t)e->level - 2, e->add);
-		else if (!p->ops[e->add].optional)
-			seat(x, end, e->add);
+		if (element->version != 0)
+			place_in_slot(slots, 4 * (uint64_t)element->version - 2,
+			    element->add);
+		else if (!problem->ops[element->add].optional)
+			place_in_slot(slots, end, element->add);
 	}
-	qsort(x->seats, x->seats_cnt, sizeof(*x->seats), by_slot);
+	qsort(slots->placed, slots->placed_cnt, sizeof(*slots->placed),
+	    compare_by_slot);
 }
 
 /* No operation may return before one of an earlier slot was called. */
 static int
-check_fixed(struct slots *x, int64_t *latest)
+check_real_time_order(struct slots *slots, int64_t *latest_calls)
 {
 	int64_t max = INT64_MIN, before = INT64_MIN;
 
-	for (size_t i = 0; i < x->seats_cnt; i++) {
-		if (i > 0 && x->seats[i].slot != x->seats[i - 1].slot)
+	for (size_t i = 0; i < slots->placed_cnt; i++) {
+		if (i > 0 && slots->placed[i].slot != slots->placed[i - 1].slot)
 			before = max;
-		if (x->p->ops[x->seats[i].op].ret < before)
-			return convict(x, NONE);
-		if (x->seats[i].call > max)
-			max = x->seats[i].call;
-		latest[i] = max;
+		if (slots->problem->ops[slots->placed[i].op].ret < before)
+			return report_violation(slots, NONE);
+		if (slots->placed[i].call > max)
+			max = slots->placed[i].call;
+		latest_calls[i] = max;
 	}
 	return 1;
 }
 
 /*
- * Adds of elements that have another one: in the first slot with an operation
- * called after they returned, or behind all.
+ * Put each repeated add into the first slot that has an operation called after
+ * the add returned, or at the very end.
  */
 static int
-seat_free(struct slots *x, const int64_t *latest)
+place_repeated_adds(struct slots *slots, const int64_t *latest_calls)
 {
-	const struct linz_prob *p = x->p;
-	size_t fixed = x->seats_cnt, lo, hi, at;
+	const struct linz_problem *problem = slots->problem;
+	size_t fixed = slots->placed_cnt, lo, hi, at;
 
-	for (uint32_t i = 0; i < p->cnt; i++) {
-		const struct linz_op *o = &p->ops[i];
-		struct elem *e;
+	for (uint32_t i = 0; i < problem->cnt; i++) {
+		const struct linz_op *op = &problem->ops[i];
+		struct element *element;
 		uint64_t least, slot;
 
-		if (is_read(o) || o->optional)
+		if (is_read(op) || op->optional)
 			continue;
-		e = find(x, o->item, &at);
-		assert(e != NULL);	/* every add has an element */
-		if (e->add == i)
+		element = find_element(slots, op->item, &at);
+		assert(element != NULL);	/* Every add has an element. */
+		if (element->add == i)
 			continue;
 		for (lo = 0, hi = fixed; lo < hi;) {
 			size_t mid = lo + (hi - lo) / 2;
 
-			if (latest[mid] <= o->ret)
+			if (latest_calls[mid] <= op->ret)
 				lo = mid + 1;
 			else
 				hi = mid;
 		}
-		/* There its call finds it a place among the others. */
-		slot = lo == fixed ? UINT64_MAX : x->seats[lo].slot;
-		least = e->level != 0 ? 4 * (uint64_t)e->level - 2 :
-		    4 * ((uint64_t)x->level[x->reads_cnt] + 1) - 2;
+		/* Sorting by call time then orders the add within its slot. */
+		slot = lo == fixed ? UINT64_MAX : slots->placed[lo].slot;
+		least = element->version != 0 ?
+		    4 * (uint64_t)element->version - 2 : 4 *
+		    ((uint64_t)slots->read_versions[slots->reads_cnt] + 1) - 2;
 		if (slot < least)
-			return convict(x, NONE);
-		seat(x, slot, i);
+			return report_violation(slots, NONE);
+		place_in_slot(slots, slot, i);
 	}
-	qsort(x->seats, x->seats_cnt, sizeof(*x->seats), by_slot);
+	qsort(slots->placed, slots->placed_cnt, sizeof(*slots->placed),
+	    compare_by_slot);
 	return 1;
 }
 
 static int
-judge(struct slots *x)
+judge_by_slots(struct slots *slots)
 {
 	size_t before = 0;
-	int64_t *latest;
-	int rc = collect(x);
+	int64_t *latest_calls;
+	int rc = collect_reads_and_adds(slots);
 
 	if (rc != 1)
 		return rc;
-	if (sort_reads(x) == -1)
+	if (sort_reads(slots) == -1)
 		return -1;
-	for (size_t i = 0; i < x->reads_cnt; i++) {
-		rc = level_read(x, i, &before);
-		if (rc == -1 || x->o->verdict == LINZ_NO)
+	for (size_t i = 0; i < slots->reads_cnt; i++) {
+		rc = assign_read_version(slots, i, &before);
+		if (rc == -1 || slots->outcome->verdict == LINZ_NO)
 			return rc;
 	}
-	x->level[x->reads_cnt] = x->reads_cnt == 0 ? 0 :
-	    x->level[x->reads_cnt - 1];
-	seat_fixed(x);
-	latest = calloc(x->seats_cnt + 1, sizeof(*latest));
-	if (latest == NULL)
+	slots->read_versions[slots->reads_cnt] = slots->reads_cnt == 0 ?
+	    0 : slots->read_versions[slots->reads_cnt - 1];
+	place_reads_and_first_adds(slots);
+	latest_calls = calloc(slots->placed_cnt + 1, sizeof(*latest_calls));
+	if (latest_calls == NULL)
 		return -1;
-	rc = check_fixed(x, latest);
-	if (rc == 1 && x->o->verdict != LINZ_NO)
-		rc = seat_free(x, latest);
-	free(latest);
+	rc = check_real_time_order(slots, latest_calls);
+	if (rc == 1 && slots->outcome->verdict != LINZ_NO)
+		rc = place_repeated_adds(slots, latest_calls);
+	free(latest_calls);
 	return rc;
 }
 
 int
-linz_slot(const struct linz_prob *p, struct linz_out *o)
+linz_check_log_or_set(const struct linz_problem *problem,
+    struct linz_outcome *outcome)
 {
-	struct slots x = { .p = p, .o = o };
+	struct slots slots = { .problem = problem, .outcome = outcome };
 	int rc = -1;
 
-	if ((p->model != LINZ_LOG && p->model != LINZ_SET) || p->keys != 1)
+	if ((problem->model != LINZ_LOG && problem->model != LINZ_SET) ||
+	    problem->keys != 1)
 		return 0;
-	x.mask = 4;
-	while (x.mask < p->cnt * 2)
-		x.mask *= 2;
-	x.table = calloc(x.mask, sizeof(*x.table));
-	x.mask--;
-	x.elems = calloc(p->cnt + 1, sizeof(*x.elems));
-	x.reads = calloc(p->cnt + 1, sizeof(*x.reads));
-	x.level = calloc(p->cnt + 1, sizeof(*x.level));
-	x.seats = calloc(p->cnt + 1, sizeof(*x.seats));
-	if (x.table != NULL && x.elems != NULL && x.reads != NULL &&
-	    x.level != NULL && x.seats != NULL)
-		rc = judge(&x);
-	if (rc == 1 && o->verdict != LINZ_NO)
-		o->verdict = LINZ_YES;
-	if (rc == 1 && o->verdict == LINZ_YES && o->want_order) {
-		o->order = calloc(x.seats_cnt + 1, sizeof(*o->order));
-		if (o->order == NULL)
+	slots.mask = 4;
+	while (slots.mask < problem->cnt * 2)
+		slots.mask *= 2;
+	slots.table = calloc(slots.mask, sizeof(*slots.table));
+	slots.mask--;
+	slots.elements = calloc(problem->cnt + 1, sizeof(*slots.elements));
+	slots.reads = calloc(problem->cnt + 1, sizeof(*slots.reads));
+	slots.read_versions =
+	    calloc(problem->cnt + 1, sizeof(*slots.read_versions));
+	slots.placed = calloc(problem->cnt + 1, sizeof(*slots.placed));
+	if (slots.table != NULL && slots.elements != NULL &&
+	    slots.reads != NULL && slots.read_versions != NULL &&
+	    slots.placed != NULL)
+		rc = judge_by_slots(&slots);
+	if (rc == 1 && outcome->verdict != LINZ_NO)
+		outcome->verdict = LINZ_YES;
+	if (rc == 1 && outcome->verdict == LINZ_YES && outcome->want_order) {
+		outcome->order =
+		    calloc(slots.placed_cnt + 1, sizeof(*outcome->order));
+		if (outcome->order == NULL)
 			rc = -1;
 		else
-			for (size_t i = 0; i < x.seats_cnt; i++)
-				o->order[o->order_cnt++] = x.seats[i].op;
+			for (size_t i = 0; i < slots.placed_cnt; i++)
+				outcome->order[outcome->order_cnt++] =
+				    slots.placed[i].op;
 	}
-	free(x.table);
-	free(x.elems);
-	free(x.reads);
-	free(x.level);
-	free(x.seats);
+	free(slots.table);
+	free(slots.elements);
+	free(slots.reads);
+	free(slots.read_versions);
+	free(slots.placed);
 	return rc;
 }

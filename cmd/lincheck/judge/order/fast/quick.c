@@ -1,6 +1,6 @@
 /*
- * quick: refute a history in which somebody read a value that nobody had
- * written yet.
+ * impossible_read: refute a history in which somebody read a value that nobody
+ * had written yet.
  *
  * This looks at each operation alone.  A search would find the same violation,
  * but only after trying all orders of the operations before it.
@@ -10,50 +10,56 @@
 
 #include "fast.h"
 
-struct quick {
-	const struct linz_prob *p;
+struct read_check {
+	const struct linz_problem *problem;
 	enum linz_level level;
-	struct linz_sources sources;
-	uint32_t late;			/* op that wrote it too late */
+	struct linz_writers writers;
+	/* The first writer of the value checked last, or UINT32_MAX. */
+	uint32_t first_writer;
 };
 
-/* Can o have seen this? */
+/* Return true if the value has a writer that the operation can have seen. */
 static bool
-possible(struct quick *q, const struct linz_op *o, uint32_t key,
-    uint32_t value)
+was_written_in_time(struct read_check *check, const struct linz_op *op,
+    uint32_t key, uint32_t value)
 {
-	const struct linz_source *s = linz_source(&q->sources, key, value);
+	const struct linz_writer *writer =
+	    linz_find_first_writer(&check->writers, key, value);
 
-	q->late = s == NULL ? UINT32_MAX : s->op;
-	return s != NULL && (q->level == LINZ_SEQUENTIAL || s->call <= o->ret);
+	check->first_writer = writer == NULL ? UINT32_MAX : writer->op;
+	return writer != NULL &&
+	    (check->level == LINZ_SEQUENTIAL || writer->call <= op->ret);
 }
 
 static bool
-check(struct quick *q, const struct linz_op *o)
+is_result_possible(struct read_check *check, const struct linz_op *op)
 {
 	const struct linz_part *part;
 	const uint32_t *items;
 	size_t cnt;
 
-	switch (o->f) {
+	switch (op->f) {
 	case LINZ_READ:
 	case LINZ_CAS:
-		return o->expected == q->p->init ||
-		    possible(q, o, o->key, o->expected);
+		return op->expected == check->problem->init ||
+		    was_written_in_time(check, op, op->key, op->expected);
 	case LINZ_DEQUEUE:
-		return o->item == OP_NIL || possible(q, o, o->key, o->item);
+		return op->item == OP_NIL ||
+		    was_written_in_time(check, op, op->key, op->item);
 	case LINZ_SET_READ:
 	case LINZ_LOG_READ:
-		items = op_items(q->p->v, o->list, &cnt);
+		items = op_items(check->problem->values, op->list, &cnt);
 		for (size_t i = 0; i < cnt; i++)
-			if (!possible(q, o, o->key, items[i]))
+			if (!was_written_in_time(check, op, op->key, items[i]))
 				return false;
 		return true;
 	case LINZ_TXN:
-		for (uint32_t i = 0; i < o->parts_cnt; i++) {
-			part = linz_part(q->p, o, i);
-			if (!part->write && part->value != q->p->init &&
-			    !possible(q, o, part->key, part->value))
+		for (uint32_t i = 0; i < op->parts_cnt; i++) {
+			part = linz_get_part(check->problem, op, i);
+			if (!part->write &&
+			    part->value != check->problem->init &&
+			    !was_written_in_time(check, op, part->key,
+			    part->value))
 				return false;
 		}
 		return true;
@@ -63,30 +69,33 @@ check(struct quick *q, const struct linz_op *o)
 }
 
 int
-linz_quick(const struct linz_prob *p, enum linz_level level,
-    struct linz_out *o)
+linz_find_impossible_read(const struct linz_problem *problem,
+    enum linz_level level, struct linz_outcome *outcome)
 {
-	struct quick q = { .p = p, .level = level };
+	struct read_check check = { .problem = problem, .level = level };
 	int rc;
 
-	for (size_t i = 0; i < p->cnt; i++)
-		if (p->ops[i].f == LINZ_APPEND)
-			return 0;	/* texts are made of many */
-	rc = linz_sources_of(&q.sources, p);
-	for (uint32_t i = 0; rc == 0 && i < p->cnt; i++) {
-		if (p->ops[i].optional || check(&q, &p->ops[i]))
+	for (size_t i = 0; i < problem->cnt; i++)
+		if (problem->ops[i].f == LINZ_APPEND)
+			/* An appended text has no single writer. */
+			return 0;
+	rc = linz_writers_collect(&check.writers, problem);
+	for (uint32_t i = 0; rc == 0 && i < problem->cnt; i++) {
+		if (problem->ops[i].optional ||
+		    is_result_possible(&check, &problem->ops[i]))
 			continue;
-		o->verdict = LINZ_NO;
-		o->seed = calloc(2, sizeof(*o->seed));
-		if (o->seed == NULL) {
+		outcome->verdict = LINZ_NO;
+		outcome->proof = calloc(2, sizeof(*outcome->proof));
+		if (outcome->proof == NULL) {
 			rc = -1;
 			break;
 		}
-		o->seed[o->seed_cnt++] = i;
-		if (q.late != UINT32_MAX)
-			o->seed[o->seed_cnt++] = q.late;
+		outcome->proof[outcome->proof_cnt++] = i;
+		if (check.first_writer != UINT32_MAX)
+			outcome->proof[outcome->proof_cnt++] =
+			    check.first_writer;
 		rc = 1;
 	}
-	linz_sources_release(&q.sources);
+	linz_writers_release(&check.writers);
 	return rc;
 }

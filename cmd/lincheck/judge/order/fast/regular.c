@@ -1,5 +1,5 @@
 /*
- * regular: may each read, taken alone, have returned what it did?
+ * regular: check that a register is regular, by judging each read alone.
  *
  * Source:  Lamport, 1986; for many writers the weak form of Shao, Welch,
  *          Pierce and Lee, "Multiwriter consistency conditions for shared
@@ -19,11 +19,12 @@
 struct write {
 	int64_t ret, call;
 	uint32_t op, value;
-	uint32_t latest;	/* op with the latest call of all up to here */
+	/* Of this write and all that return earlier, the one called last. */
+	uint32_t latest;
 };
 
 static int
-by_ret(const void *a, const void *b)
+compare_by_return(const void *a, const void *b)
 {
 	const struct write *x = a, *y = b;
 
@@ -33,116 +34,125 @@ by_ret(const void *a, const void *b)
 }
 
 static int
-by_value(const void *a, const void *b)
+compare_by_value(const void *a, const void *b)
 {
 	const struct write *x = a, *y = b;
 
 	if (x->value != y->value)
 		return x->value < y->value ? -1 : 1;
-	return by_ret(a, b);
+	return compare_by_return(a, b);
 }
 
-/* Of the writes that returned before `when`, the one called last, or NONE. */
+/* Of the writes that returned before when, return the last called, or NONE. */
 static uint32_t
-latest(const struct write *w, size_t cnt, int64_t when)
+find_last_write_before(const struct write *by_return, size_t cnt, int64_t when)
 {
 	size_t lo = 0, hi = cnt;
 
 	while (lo < hi) {
 		size_t mid = lo + (hi - lo) / 2;
 
-		if (w[mid].ret < when)
+		if (by_return[mid].ret < when)
 			lo = mid + 1;
 		else
 			hi = mid;
 	}
-	return lo == 0 ? NONE : w[lo - 1].latest;
+	return lo == 0 ? NONE : by_return[lo - 1].latest;
 }
 
 static int
-convict(struct linz_out *o, uint32_t read, uint32_t between, uint32_t source)
+report_violation(struct linz_outcome *outcome, uint32_t read, uint32_t between,
+    uint32_t source)
 {
 	const uint32_t ops[] = { source, between, read };
 
-	o->verdict = LINZ_NO;
-	o->seed = calloc(3, sizeof(*o->seed));
-	if (o->seed == NULL)
+	outcome->verdict = LINZ_NO;
+	outcome->proof = calloc(3, sizeof(*outcome->proof));
+	if (outcome->proof == NULL)
 		return -1;
 	for (int i = 0; i < 3; i++)
 		if (ops[i] != NONE)
-			o->seed[o->seed_cnt++] = ops[i];
+			outcome->proof[outcome->proof_cnt++] = ops[i];
 	return 1;
 }
 
-/* v: the writes by value; w: by return. */
+/* Return 0 if the read is allowed, 1 if it is a violation, and -1 on error. */
 static int
-check(const struct linz_prob *p, const struct write *w, const struct write *v,
-    size_t cnt, uint32_t read, struct linz_out *o)
+check_read(const struct linz_problem *problem, const struct write *by_return,
+    const struct write *by_value, size_t cnt, uint32_t read,
+    struct linz_outcome *outcome)
 {
-	const struct linz_op *r = &p->ops[read];
-	uint32_t over = latest(w, cnt, r->call), source = NONE;
-	int64_t call = over == NONE ? INT64_MIN : p->ops[over].call;
+	const struct linz_op *read_op = &problem->ops[read];
+	uint32_t last_write = find_last_write_before(by_return, cnt,
+	    read_op->call), source = NONE;
+	int64_t call = last_write == NONE ?
+	    INT64_MIN : problem->ops[last_write].call;
 	size_t lo = 0, hi = cnt;
 
-	if (r->value == p->init && over == NONE)
+	if (read_op->value == problem->init && last_write == NONE)
 		return 0;
 	while (lo < hi) {
 		size_t mid = lo + (hi - lo) / 2;
 
-		if (v[mid].value < r->value)
+		if (by_value[mid].value < read_op->value)
 			lo = mid + 1;
 		else
 			hi = mid;
 	}
-	for (; lo < cnt && v[lo].value == r->value; lo++) {
-		source = v[lo].op;
-		/* Another write is between only if called after its return. */
-		if (v[lo].call <= r->ret && v[lo].ret >= call)
+	for (; lo < cnt && by_value[lo].value == read_op->value; lo++) {
+		source = by_value[lo].op;
+		/* Only a write that began after this one ended can hide it. */
+		if (by_value[lo].call <= read_op->ret &&
+		    by_value[lo].ret >= call)
 			return 0;
 	}
-	return convict(o, read,
-	    source == NONE && r->value != p->init ? NONE : over, source);
+	return report_violation(outcome, read, source == NONE &&
+	    read_op->value != problem->init ? NONE : last_write, source);
 }
 
 int
-linz_regular(const struct linz_prob *p, struct linz_out *o)
+linz_check_regular(const struct linz_problem *problem,
+    struct linz_outcome *outcome)
 {
-	struct write *w, *v;
+	struct write *by_return, *by_value;
 	size_t cnt = 0;
 	int rc = 0;
 
-	if (p->model != LINZ_REGISTER && p->model != LINZ_CAS_REGISTER &&
-	    p->model != LINZ_KV)
+	if (problem->model != LINZ_REGISTER &&
+	    problem->model != LINZ_CAS_REGISTER && problem->model != LINZ_KV)
 		return 0;
-	for (size_t i = 0; i < p->cnt; i++)
-		if (p->ops[i].f != LINZ_READ && p->ops[i].f != LINZ_WRITE)
+	for (size_t i = 0; i < problem->cnt; i++)
+		if (problem->ops[i].f != LINZ_READ &&
+		    problem->ops[i].f != LINZ_WRITE)
 			return 0;
-	w = calloc(p->cnt + 1, sizeof(*w));
-	v = calloc(p->cnt + 1, sizeof(*v));
-	if (w == NULL || v == NULL) {
-		free(w);
-		free(v);
+	by_return = calloc(problem->cnt + 1, sizeof(*by_return));
+	by_value = calloc(problem->cnt + 1, sizeof(*by_value));
+	if (by_return == NULL || by_value == NULL) {
+		free(by_return);
+		free(by_value);
 		return -1;
 	}
-	for (uint32_t i = 0; i < p->cnt; i++)
-		if (p->ops[i].f == LINZ_WRITE) {
-			w[cnt] = (struct write){ p->ops[i].ret, p->ops[i].call,
-			    i, p->ops[i].value, i };
-			v[cnt] = w[cnt];
+	for (uint32_t i = 0; i < problem->cnt; i++)
+		if (problem->ops[i].f == LINZ_WRITE) {
+			by_return[cnt] = (struct write){ problem->ops[i].ret,
+			    problem->ops[i].call, i, problem->ops[i].value, i };
+			by_value[cnt] = by_return[cnt];
 			cnt++;
 		}
-	qsort(w, cnt, sizeof(*w), by_ret);
-	qsort(v, cnt, sizeof(*v), by_value);
+	qsort(by_return, cnt, sizeof(*by_return), compare_by_return);
+	qsort(by_value, cnt, sizeof(*by_value), compare_by_value);
 	for (size_t i = 1; i < cnt; i++)
-		if (p->ops[w[i - 1].latest].call > w[i].call)
-			w[i].latest = w[i - 1].latest;
-	for (uint32_t i = 0; rc == 0 && i < p->cnt; i++)
-		if (p->ops[i].f == LINZ_READ)
-			rc = check(p, w, v, cnt, i, o);
-	free(w);
-	free(v);
+		if (problem->ops[by_return[i - 1].latest].call >
+		    by_return[i].call)
+			by_return[i].latest = by_return[i - 1].latest;
+	for (uint32_t i = 0; rc == 0 && i < problem->cnt; i++)
+		if (problem->ops[i].f == LINZ_READ)
+			rc = check_read(problem, by_return, by_value, cnt, i,
+			    outcome);
+	free(by_return);
+	free(by_value);
 	if (rc == 0) {
-		o->verdict = LINZ_YES;
+		outcome->verdict = LINZ_YES;
 		rc = 1;
 	}
 	return rc;

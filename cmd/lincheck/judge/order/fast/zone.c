@@ -1,12 +1,15 @@
 /*
- * zone: registers whose values are written once, in O(n log n).
+ * register_zones: judge a register whose values are each written once, in O(n
+ * log n), by the zones of Gibbons and Korach.
  *
- * The write of a value and the reads of it are its cluster.  It must hold the
- * register from its first return f to its last call s when f < s (a forward
- * zone); otherwise all its operations overlap and any point of [s, f] will do
- * (a backward zone).  There is an order exactly when no read ends before its
- * write begins, no two forward zones overlap, and no backward zone lies inside
- * a forward one.  The initial value is written before all else.
+ * The write of a value and its reads form a cluster.  If the cluster's first
+ * return precedes its last call, the register must hold the value between these
+ * times: that is a forward zone.  Otherwise all its operations overlap, and any
+ * instant between the two times will do: that is a backward zone.
+ *
+ * An order exists exactly if no read ends before its write begins, no two
+ * forward zones overlap, and no backward zone lies inside a forward one.  The
+ * initial value counts as written before everything else.
  */
 
 #include <errno.h>
@@ -18,267 +21,287 @@
 #define NONE		UINT32_MAX
 
 struct zone {
-	int64_t f, s;			/* first return, last call */
-	int64_t at;			/* where the cluster goes in an order */
-	uint32_t write;			/* NONE: the initial value */
-	uint32_t first, last;		/* ops with that return, that call */
-	uint32_t reads;			/* how many */
+	int64_t first_ret, last_call;
+	/* The time at which the zone's operations go into the order. */
+	int64_t at;
+	uint32_t write;		/* This is NONE for the initial value. */
+	/* The operations that have first_ret and last_call. */
+	uint32_t first, last;
+	uint32_t reads;			/* The number of reads of the value. */
 };
 
 struct zones {
-	const struct linz_prob *p;
-	struct linz_out *o;
-	struct zone *z;
+	const struct linz_problem *problem;
+	struct linz_outcome *outcome;
+	struct zone *list;
 	size_t cnt;
-	uint32_t *of;			/* by op: its zone */
+	/* Maps an operation to its zone's index before any sorting. */
+	uint32_t *zone_of;
 };
 
 static bool
-forward(const struct zone *z)
+is_forward_zone(const struct zone *zone)
 {
-	return z->f < z->s;
+	return zone->first_ret < zone->last_call;
 }
 
-/* The verdict is no; these ops show it (NONE is left out, doubles too). */
+/*
+ * Set the verdict to no, with ops as proof, except for NONE and duplicates.
+ * Return 1, or -1 on error.
+ */
 static int
-convict(struct zones *x, const uint32_t *ops, size_t cnt)
+report_violation(struct zones *zones, const uint32_t *ops, size_t cnt)
 {
-	struct linz_out *o = x->o;
+	struct linz_outcome *outcome = zones->outcome;
 
-	o->verdict = LINZ_NO;
-	o->seed = calloc(cnt + 1, sizeof(*o->seed));
-	if (o->seed == NULL)
+	outcome->verdict = LINZ_NO;
+	outcome->proof = calloc(cnt + 1, sizeof(*outcome->proof));
+	if (outcome->proof == NULL)
 		return -1;
-	o->seed_cnt = 0;
+	outcome->proof_cnt = 0;
 	for (size_t i = 0; i < cnt; i++) {
-		bool there = ops[i] == NONE;
+		bool skip = ops[i] == NONE;
 
-		for (size_t j = 0; j < o->seed_cnt && !there; j++)
-			there = o->seed[j] == ops[i];
-		if (!there)
-			o->seed[o->seed_cnt++] = ops[i];
+		for (size_t j = 0; j < outcome->proof_cnt && !skip; j++)
+			skip = outcome->proof[j] == ops[i];
+		if (!skip)
+			outcome->proof[outcome->proof_cnt++] = ops[i];
 	}
 	return 1;
 }
 
 static int
-convict_zones(struct zones *x, const struct zone *a, const struct zone *b)
+report_zone_conflict(struct zones *zones, const struct zone *one,
+    const struct zone *other)
 {
-	const uint32_t ops[] = { a->write, a->first, a->last, b->write,
-	    b->first, b->last };
+	const uint32_t ops[] = { one->write, one->first, one->last,
+	    other->write, other->first, other->last };
 
-	return convict(x, ops, sizeof(ops) / sizeof(*ops));
+	return report_violation(zones, ops, sizeof(ops) / sizeof(*ops));
 }
 
 static bool
-applies(const struct linz_prob *p)
+is_read_write_register(const struct linz_problem *problem)
 {
-	if (p->keys != 1 || (p->model != LINZ_REGISTER &&
-	    p->model != LINZ_CAS_REGISTER && p->model != LINZ_KV))
+	if (problem->keys != 1 || (problem->model != LINZ_REGISTER &&
+	    problem->model != LINZ_CAS_REGISTER && problem->model != LINZ_KV))
 		return false;
-	for (size_t i = 0; i < p->cnt; i++)
-		if (p->ops[i].f != LINZ_READ && p->ops[i].f != LINZ_WRITE)
+	for (size_t i = 0; i < problem->cnt; i++)
+		if (problem->ops[i].f != LINZ_READ &&
+		    problem->ops[i].f != LINZ_WRITE)
 			return false;
 	return true;
 }
 
 static void
-widen(const struct linz_prob *p, struct zone *z, uint32_t op)
+extend_zone(const struct linz_problem *problem, struct zone *zone, uint32_t op)
 {
-	if (z->first == NONE || p->ops[op].ret < z->f) {
-		z->f = p->ops[op].ret;
-		z->first = op;
+	if (zone->first == NONE || problem->ops[op].ret < zone->first_ret) {
+		zone->first_ret = problem->ops[op].ret;
+		zone->first = op;
 	}
-	if (z->last == NONE || p->ops[op].call > z->s) {
-		z->s = p->ops[op].call;
-		z->last = op;
+	if (zone->last == NONE || problem->ops[op].call > zone->last_call) {
+		zone->last_call = problem->ops[op].call;
+		zone->last = op;
 	}
 }
 
-/* The slot of a value in a table of zone + 1, 0 is free. */
+/* Return the slot for a value.  A slot holds a zone's index plus 1, or 0. */
 static size_t
-slot(const struct zones *x, const uint32_t *table, size_t mask, uint32_t value)
+find_hash_slot(const struct zones *zones, const uint32_t *table, size_t mask,
+    uint32_t value)
 {
 	size_t at = (value * UINT64_C(0x9e3779b97f4a7c15) >> 20) & mask;
 
 	for (; table[at] != 0; at = (at + 1) & mask) {
-		uint32_t w = x->z[table[at] - 1].write;
+		uint32_t write = zones->list[table[at] - 1].write;
 
-		if (value == (w == NONE ? x->p->init : x->p->ops[w].value))
+		if (value == (write == NONE ?
+		    zones->problem->init : zones->problem->ops[write].value))
 			break;
 	}
 	return at;
 }
 
-/* Add a read to its cluster: 1, or convict(). */
+/* Add a read to its zone, or report that it ended before its write began. */
 static int
-add_read(struct zones *x, uint32_t op, uint32_t zone)
+add_read(struct zones *zones, uint32_t op_index, uint32_t zone_index)
 {
-	const struct linz_op *o = &x->p->ops[op];
-	struct zone *z = &x->z[zone];
-	const uint32_t ops[] = { z->write, op };
+	const struct linz_op *op = &zones->problem->ops[op_index];
+	struct zone *zone = &zones->list[zone_index];
+	const uint32_t ops[] = { zone->write, op_index };
 
-	x->of[op] = zone;
-	z->reads++;
-	if (z->write == NONE) {
-		if (z->last == NONE || o->call > z->s) {
-			z->s = o->call;
-			z->last = op;
+	zones->zone_of[op_index] = zone_index;
+	zone->reads++;
+	if (zone->write == NONE) {
+		if (zone->last == NONE || op->call > zone->last_call) {
+			zone->last_call = op->call;
+			zone->last = op_index;
 		}
 		return 1;
 	}
-	widen(x->p, z, op);
-	return o->ret >= x->p->ops[z->write].call ? 1 : convict(x, ops, 2);
+	extend_zone(zones->problem, zone, op_index);
+	return op->ret >= zones->problem->ops[zone->write].call ?
+	    1 : report_violation(zones, ops, 2);
 }
 
-/* Make the clusters: 1, 0 a value is written twice, -1. */
+/* Return 1, or 0 if a value is written twice, or -1 on error. */
 static int
-cluster(struct zones *x, uint32_t *table, size_t mask)
+build_zones(struct zones *zones, uint32_t *table, size_t mask)
 {
-	const struct linz_prob *p = x->p;
+	const struct linz_problem *problem = zones->problem;
 	size_t at;
 	int rc = 1;
 
-	x->z[0] = (struct zone){ INT64_MIN, INT64_MIN, 0, NONE, NONE, NONE, 0 };
-	x->cnt = 1;
-	table[slot(x, table, mask, p->init)] = 1;
-	for (uint32_t i = 0; i < p->cnt; i++) {
-		if (p->ops[i].f != LINZ_WRITE)
+	zones->list[0] =
+	    (struct zone){ INT64_MIN, INT64_MIN, 0, NONE, NONE, NONE, 0 };
+	zones->cnt = 1;
+	table[find_hash_slot(zones, table, mask, problem->init)] = 1;
+	for (uint32_t i = 0; i < problem->cnt; i++) {
+		if (problem->ops[i].f != LINZ_WRITE)
 			continue;
-		at = slot(x, table, mask, p->ops[i].value);
+		at = find_hash_slot(zones, table, mask, problem->ops[i].value);
 		if (table[at] != 0)
 			return 0;
-		x->of[i] = (uint32_t)x->cnt;
-		x->z[x->cnt] = (struct zone){ .write = i, .first = NONE,
-		    .last = NONE };
-		widen(p, &x->z[x->cnt++], i);
-		table[at] = (uint32_t)x->cnt;
+		zones->zone_of[i] = (uint32_t)zones->cnt;
+		zones->list[zones->cnt] =
+		    (struct zone){ .write = i, .first = NONE, .last = NONE };
+		extend_zone(problem, &zones->list[zones->cnt++], i);
+		table[at] = (uint32_t)zones->cnt;
 	}
-	for (uint32_t i = 0; rc == 1 && i < p->cnt; i++) {
-		if (p->ops[i].f != LINZ_READ)
+	for (uint32_t i = 0; rc == 1 && i < problem->cnt; i++) {
+		if (problem->ops[i].f != LINZ_READ)
 			continue;
-		at = slot(x, table, mask, p->ops[i].value);
-		rc = table[at] == 0 ? convict(x, &i, 1) :
-		    add_read(x, i, table[at] - 1);
-		if (x->o->seed != NULL)
+		at = find_hash_slot(zones, table, mask, problem->ops[i].value);
+		rc = table[at] == 0 ? report_violation(zones, &i, 1) :
+		    add_read(zones, i, table[at] - 1);
+		if (zones->outcome->proof != NULL)
 			break;
 	}
 	return rc;
 }
 
 static int
-by_f(const void *a, const void *b)
+compare_forward_first(const void *a, const void *b)
 {
 	const struct zone *x = a, *y = b;
 
-	if (forward(x) != forward(y))
-		return forward(x) ? -1 : 1;
-	return x->f < y->f ? -1 : x->f > y->f;
+	if (is_forward_zone(x) != is_forward_zone(y))
+		return is_forward_zone(x) ? -1 : 1;
+	return x->first_ret < y->first_ret ? -1 : x->first_ret > y->first_ret;
 }
 
 static int
-by_at(const void *a, const void *b)
+compare_by_position(const void *a, const void *b)
 {
 	const struct zone *x = a, *y = b;
 
 	if (x->at != y->at)
 		return x->at < y->at ? -1 : 1;
-	/* A backward zone has its calls behind it, a forward one may not. */
-	return forward(x) - forward(y);
+	/* A backward zone needs only this instant, so it goes first. */
+	return is_forward_zone(x) - is_forward_zone(y);
 }
 
-/*
- * The forward zone a backward one [s, f] touches first: the last whose f is
- * not beyond s, if it lasts beyond s.
- */
+/* Return the forward zone that strictly contains this time, or SIZE_MAX. */
 static size_t
-around(const struct zones *x, size_t forwards, int64_t s)
+find_enclosing_forward_zone(const struct zones *zones, size_t forwards,
+    int64_t when)
 {
 	size_t lo = 0, hi = forwards;
 
 	while (lo < hi) {
 		size_t mid = lo + (hi - lo) / 2;
 
-		if (x->z[mid].f < s)
+		if (zones->list[mid].first_ret < when)
 			lo = mid + 1;
 		else
 			hi = mid;
 	}
-	return lo == 0 || x->z[lo - 1].s <= s ? SIZE_MAX : lo - 1;
+	return lo == 0 || zones->list[lo - 1].last_call <= when ?
+	    SIZE_MAX : lo - 1;
 }
 
 static int
-check(struct zones *x)
+check_zone_conflicts(struct zones *zones)
 {
-	size_t forwards = 0, in;
-	int64_t when = OP_NEVER, then;
-	size_t a = 0, b = 0;
+	size_t forwards = 0, other;
+	int64_t earliest_end = OP_NEVER, end;
+	size_t first_zone = 0, second_zone = 0;
 
-	while (forwards < x->cnt && forward(&x->z[forwards]))
+	while (forwards < zones->cnt && is_forward_zone(&zones->list[forwards]))
 		forwards++;
-	for (size_t i = 0; i < x->cnt; i++) {
-		struct zone *z = &x->z[i];
+	for (size_t i = 0; i < zones->cnt; i++) {
+		struct zone *zone = &zones->list[i];
 
-		z->at = z->f;
-		in = i - 1;
-		if (i == 0 || (i < forwards && z[-1].s <= z->f))
+		zone->at = zone->first_ret;
+		other = i - 1;
+		if (i == 0 ||
+		    (i < forwards && zone[-1].last_call <= zone->first_ret))
 			continue;
 		if (i >= forwards) {
-			z->at = z->s;
-			in = around(x, forwards, z->s);
-			if (in == SIZE_MAX)
+			zone->at = zone->last_call;
+			other = find_enclosing_forward_zone(zones, forwards,
+			    zone->last_call);
+			if (other == SIZE_MAX)
 				continue;
-			z->at = x->z[in].s;
-			if (x->z[in].s <= z->f)
+			zone->at = zones->list[other].last_call;
+			if (zones->list[other].last_call <= zone->first_ret)
 				continue;
 		}
-		/* Of all conflicts the one that was complete first. */
-		then = z->s > x->z[in].s ? z->s : x->z[in].s;
-		if (then < when) {
-			when = then;
-			a = in;
-			b = i;
+		/* Report the conflict whose last call is the earliest. */
+		end = zone->last_call > zones->list[other].last_call ?
+		    zone->last_call : zones->list[other].last_call;
+		if (end < earliest_end) {
+			earliest_end = end;
+			first_zone = other;
+			second_zone = i;
 		}
 	}
-	if (when != OP_NEVER)
-		return convict_zones(x, &x->z[a], &x->z[b]);
-	x->o->verdict = LINZ_YES;
+	if (earliest_end != OP_NEVER)
+		return report_zone_conflict(zones, &zones->list[first_zone],
+		    &zones->list[second_zone]);
+	zones->outcome->verdict = LINZ_YES;
 	return 1;
 }
 
-/* Clusters by place, in each the write and then the reads by call. */
+/* List the zones by position, each with its write first and then its reads. */
 static int
-order(struct zones *x)
+build_op_order(struct zones *zones)
 {
-	const struct linz_prob *p = x->p;
+	const struct linz_problem *problem = zones->problem;
 	uint32_t *start, sum = 0, *map;
 
-	qsort(x->z, x->cnt, sizeof(*x->z), by_at);
-	start = calloc(x->cnt + 1, sizeof(*start));
-	map = calloc(p->cnt + 1, sizeof(*map));
-	x->o->order = calloc(p->cnt + 1, sizeof(*x->o->order));
-	if (start == NULL || map == NULL || x->o->order == NULL) {
+	qsort(zones->list, zones->cnt, sizeof(*zones->list),
+	    compare_by_position);
+	start = calloc(zones->cnt + 1, sizeof(*start));
+	map = calloc(problem->cnt + 1, sizeof(*map));
+	zones->outcome->order =
+	    calloc(problem->cnt + 1, sizeof(*zones->outcome->order));
+	if (start == NULL || map == NULL || zones->outcome->order == NULL) {
 		free(start);
 		free(map);
 		return -1;
 	}
-	/* Where each cluster went: by its write, reads through x->of's old
-	 * number, which the write of the same value has too. */
-	for (size_t i = 0; i < x->cnt; i++) {
-		bool drop = x->z[i].write != NONE && x->z[i].reads == 0 &&
-		    p->ops[x->z[i].write].optional;
+	/* Sorting has moved the zones, so map their old indexes to the new. */
+	for (size_t i = 0; i < zones->cnt; i++) {
+		bool drop = zones->list[i].write != NONE &&
+		    zones->list[i].reads == 0 &&
+		    problem->ops[zones->list[i].write].optional;
 
-		map[x->z[i].write == NONE ? 0 : x->of[x->z[i].write]] =
-		    (uint32_t)i;
+		map[zones->list[i].write == NONE ?
+		    0 : zones->zone_of[zones->list[i].write]] = (uint32_t)i;
 		start[i] = sum;
-		if (x->z[i].write != NONE && !drop)
-			x->o->order[start[i]++] = x->z[i].write;
-		sum += x->z[i].reads + (x->z[i].write != NONE && !drop);
+		if (zones->list[i].write != NONE && !drop)
+			zones->outcome->order[start[i]++] =
+			    zones->list[i].write;
+		sum += zones->list[i].reads +
+		    (zones->list[i].write != NONE && !drop);
 	}
-	for (uint32_t i = 0; i < p->cnt; i++)
-		if (p->ops[i].f == LINZ_READ)
-			x->o->order[start[map[x->of[i]]]++] = i;
-	x->o->order_cnt = sum;
+	for (uint32_t i = 0; i < problem->cnt; i++)
+		if (problem->ops[i].f == LINZ_READ)
+			zones->outcome->order[start[map[zones->zone_of[i]]]++] =
+			    i;
+	zones->outcome->order_cnt = sum;
 	free(start);
 	free(map);
 	return 1;
@@ -286,49 +309,52 @@ order(struct zones *x)
 
 /* A write that may never have happened and that nobody read is left out. */
 static void
-drop_unread(struct zones *x)
+drop_unread_optional_writes(struct zones *zones)
 {
 	size_t cnt = 0;
 
-	for (size_t i = 0; i < x->cnt; i++) {
-		const struct zone *z = &x->z[i];
+	for (size_t i = 0; i < zones->cnt; i++) {
+		const struct zone *zone = &zones->list[i];
 
-		if (z->write == NONE ? z->reads == 0 : z->reads == 0 &&
-		    x->p->ops[z->write].optional)
+		if (zone->write == NONE ? zone->reads == 0 : zone->reads == 0 &&
+		    zones->problem->ops[zone->write].optional)
 			continue;
-		x->z[cnt++] = *z;
+		zones->list[cnt++] = *zone;
 	}
-	x->cnt = cnt;
+	zones->cnt = cnt;
 }
 
 int
-linz_zone(const struct linz_prob *p, struct linz_out *o)
+linz_check_register_zones(const struct linz_problem *problem,
+    struct linz_outcome *outcome)
 {
-	struct zones x = { .p = p, .o = o };
+	struct zones zones = { .problem = problem, .outcome = outcome };
 	uint32_t *table;
 	size_t mask = 4, writes = 1;
 	int rc = -1;
 
-	if (!applies(p))
+	if (!is_read_write_register(problem))
 		return 0;
-	for (size_t i = 0; i < p->cnt; i++)
-		writes += p->ops[i].f == LINZ_WRITE;
+	for (size_t i = 0; i < problem->cnt; i++)
+		writes += problem->ops[i].f == LINZ_WRITE;
 	while (mask < writes * 2)
 		mask *= 2;
 	table = calloc(mask, sizeof(*table));
-	x.z = calloc(p->cnt + 1, sizeof(*x.z));
-	x.of = calloc(p->cnt + 1, sizeof(*x.of));
-	if (table != NULL && x.z != NULL && x.of != NULL)
-		rc = cluster(&x, table, mask - 1);
+	zones.list = calloc(problem->cnt + 1, sizeof(*zones.list));
+	zones.zone_of = calloc(problem->cnt + 1, sizeof(*zones.zone_of));
+	if (table != NULL && zones.list != NULL && zones.zone_of != NULL)
+		rc = build_zones(&zones, table, mask - 1);
 	free(table);
-	if (rc == 1 && o->seed == NULL) {
-		drop_unread(&x);
-		qsort(x.z, x.cnt, sizeof(*x.z), by_f);
-		rc = check(&x);
-		if (rc == 1 && o->verdict == LINZ_YES && o->want_order)
-			rc = order(&x);
+	if (rc == 1 && outcome->proof == NULL) {
+		drop_unread_optional_writes(&zones);
+		qsort(zones.list, zones.cnt, sizeof(*zones.list),
+		    compare_forward_first);
+		rc = check_zone_conflicts(&zones);
+		if (rc == 1 && outcome->verdict == LINZ_YES &&
+		    outcome->want_order)
+			rc = build_op_order(&zones);
 	}
-	free(x.z);
-	free(x.of);
+	free(zones.list);
+	free(zones.zone_of);
 	return rc;
 }

@@ -13,356 +13,409 @@
 #include "bind.h"
 #include "lib/base/array.h"
 
-/* Say which operation does not fit, and why. */
+/* Record why an operation does not fit the model.  Return -1 with EBADMSG. */
 static int
-misfit(struct linz_result *r, size_t op, const char *why)
+refuse_op(struct linz_result *result, size_t op, const char *why)
 {
-	r->bad_op = (uint32_t)op;
-	r->words.len = 0;
-	if (buf_put_str(&r->words, why) == -1)
+	result->bad_op = (uint32_t)op;
+	result->words.len = 0;
+	if (buf_put_str(&result->words, why) == -1)
 		return -1;
 	errno = EBADMSG;
 	return -1;
 }
 
 static int
-push(struct linz_bound *b, const struct linz_op *op)
+append_op(struct linz_bound *bound, const struct linz_op *op)
 {
-	if (b->cnt >= UINT32_MAX - 1) {
+	if (bound->cnt >= UINT32_MAX - 1) {
 		errno = EOVERFLOW;
 		return -1;
 	}
-	if (array_room(&b->ops, b->cnt, &b->cap, sizeof(*b->ops)) == -1)
+	if (array_room(&bound->ops, bound->cnt, &bound->cap,
+	    sizeof(*bound->ops)) == -1)
 		return -1;
-	b->ops[b->cnt++] = *op;
-	return 0;
-}
-
-/* --- one model after the other: 1 keep the operation, 0 drop it, -1 ------ */
-
-struct binding {
-	struct op_history *h;
-	const struct linz_conf *conf;
-	struct linz_bound *b;
-	struct linz_result *r;
-	size_t i;			/* of the operation */
-	struct op *op;
-	enum op_fn fn;
-};
-
-static int
-bind_register(struct binding *c, struct linz_op *o)
-{
-	const struct op_values *v = c->h->values;
-
-	switch (c->fn) {
-	case OP_READ:
-	case OP_GET:
-		o->f = LINZ_READ;
-		o->value = c->op->result;
-		return !o->optional &&
-		    (o->value != OP_NIL || !c->conf->nil_any);
-	case OP_DEL:
-		o->f = LINZ_WRITE;
-		o->value = OP_NIL;
-		return 1;
-	case OP_APPEND:
-		o->f = LINZ_APPEND;
-		o->value = c->op->arg;
-		if (op_kind(v, o->value) == OP_KIND_NIL ||
-		    op_kind(v, o->value) >= OP_LIST)
-			return misfit(c->r, c->i, "append takes text "
-			    "(lists of items are the model log)");
-		return 1;
-	case OP_CAS:
-		if (linz_items(c->h, c->b, c->op->arg, true) == -1)
-			return -1;
-		if (c->b->list_cnt != 2)
-			return misfit(c->r, c->i, "the argument of cas is not "
-			    "an old and a new value");
-		o->f = LINZ_CAS;
-		o->expected = c->b->list[0];
-		o->new_value = c->b->list[1];
-		return 1;
-	default:
-		o->f = LINZ_WRITE;
-		o->value = c->op->arg;
-		return 1;
-	}
-}
-
-static int
-bind_lock(struct binding *c, struct linz_op *o)
-{
-	uint32_t held = c->b->model == LINZ_MUTEX ? 1 : o->proc + 1;
-
-	/* Those without one would all be of the same holder. */
-	if (c->b->model == LINZ_LOCK && c->op->proc == OP_NIL)
-		return misfit(c->r, c->i, "no process, so nobody knows who "
-		    "holds the lock (the model mutex does not ask)");
-	o->f = LINZ_CAS;
-	o->expected = c->fn == OP_ACQUIRE ? 0 : held;
-	o->new_value = c->fn == OP_ACQUIRE ? held : 0;
-	return 1;
-}
-
-/* Items taken one after the other, until nothing was there. */
-static int
-bind_drain(struct binding *c, struct linz_op *o)
-{
-	if (o->optional)
-		return misfit(c->r, c->i, "a drain that did not complete took "
-		    "an unknown number of items: record dequeues instead");
-	if (linz_items(c->h, c->b, c->op->result, false) == -1)
-		return -1;
-	for (size_t i = 0; i < c->b->list_cnt; i++) {
-		o->item = c->b->list[i];
-		if (o->item == OP_NIL)
-			return misfit(c->r, c->i, "drain returned a nil item");
-		if (push(c->b, o) == -1)
-			return -1;
-	}
-	if (c->b->list_cnt > c->b->drain_most)
-		c->b->drain_most = c->b->list_cnt;
-	c->b->drains++;
-	o->item = OP_NIL;
-	return 1;
-}
-
-static int
-bind_queue(struct binding *c, struct linz_op *o)
-{
-	bool in = c->fn == OP_ENQUEUE || c->fn == OP_PUSH;
-
-	o->f = in ? LINZ_ENQUEUE : LINZ_DEQUEUE;
-	o->item = in ? c->op->arg : c->op->result;
-	if (in && o->item == OP_NIL)
-		return misfit(c->r, c->i, "nil is not an item of a queue");
-	return c->fn == OP_DRAIN ? bind_drain(c, o) : 1;
-}
-
-/* A read that says nothing is dropped; else o->a is the list it returned. */
-static int
-bind_list(struct binding *c, struct linz_op *o)
-{
-	if (o->optional || (c->op->result == OP_NIL && c->conf->nil_any))
-		return 0;
-	if (linz_items(c->h, c->b, c->op->result, false) == -1 ||
-	    op_compound(c->h->values, OP_LIST, c->b->list, c->b->list_cnt,
-	    &o->list) == -1)
-		return -1;
-	return 1;
-}
-
-static int
-bind_set(struct binding *c, struct linz_op *o)
-{
-	o->f = LINZ_SET_READ;
-	if (c->fn == OP_READ)
-		return bind_list(c, o);
-	o->f = c->fn == OP_ADD ? LINZ_ADD : LINZ_REMOVE;
-	o->item = c->op->arg;
-	return 1;
-}
-
-/* The place in a log that an offset means; one that no log reaches is LAST. */
-#define LAST		(UINT32_MAX - 2)
-
-static int
-place(struct binding *c, int64_t offset, uint32_t *n)
-{
-	if (offset < 0 || (uint64_t)offset < c->conf->log_base)
-		return misfit(c->r, c->i, "the offset is below the first one");
-	*n = (uint64_t)offset - c->conf->log_base > LAST ? LAST :
-	    (uint32_t)((uint64_t)offset - c->conf->log_base);
+	bound->ops[bound->cnt++] = *op;
 	return 0;
 }
 
 /*
- * An interval has the offset of an append as its result; a completion repeats
- * the argument there.  A read that is given something is given an offset; only
- * events of a history that was completed afterwards repeat a list there.
+ * The bind_ functions below translate one recorded operation into *op.  They
+ * return 1 to keep the operation, 0 to drop it, and -1 on error.
  */
-static int
-bind_log(struct binding *c, struct linz_op *o)
-{
-	const struct op_values *v = c->h->values;
-	int64_t offset;
 
-	if (c->fn == OP_APPEND) {
-		o->f = LINZ_LOG_APPEND;
-		o->item = c->op->arg;
-		if (!c->h->timed || o->optional ||
-		    linz_whole(v, c->op->result, &offset) == -1)
-			return 1;
-		if (place(c, offset, &o->offset_plus_one) == -1)
+struct binding {
+	struct op_history *history;
+	const struct linz_conf *conf;
+	struct linz_bound *bound;
+	struct linz_result *result;
+	size_t op_index;
+	struct op *recorded;
+	enum op_fn fn;
+};
+
+static int
+bind_register(struct binding *binding, struct linz_op *op)
+{
+	const struct op_values *values = binding->history->values;
+
+	switch (binding->fn) {
+	case OP_READ:
+	case OP_GET:
+		op->f = LINZ_READ;
+		op->value = binding->recorded->result;
+		return !op->optional &&
+		    (op->value != OP_NIL || !binding->conf->nil_any);
+	case OP_DEL:
+		op->f = LINZ_WRITE;
+		op->value = OP_NIL;
+		return 1;
+	case OP_APPEND:
+		op->f = LINZ_APPEND;
+		op->value = binding->recorded->arg;
+		if (op_kind(values, op->value) == OP_KIND_NIL ||
+		    op_kind(values, op->value) >= OP_LIST)
+			return refuse_op(binding->result, binding->op_index,
+			    "append takes text "
+			    "(lists of items are the model log)");
+		return 1;
+	case OP_CAS:
+		if (linz_split_list(binding->history, binding->bound,
+		    binding->recorded->arg, true) == -1)
 			return -1;
-		o->offset_plus_one++;
+		if (binding->bound->list_cnt != 2)
+			return refuse_op(binding->result, binding->op_index,
+			    "the argument of cas is not "
+			    "an old and a new value");
+		op->f = LINZ_CAS;
+		op->expected = binding->bound->list[0];
+		op->new_value = binding->bound->list[1];
+		return 1;
+	default:
+		op->f = LINZ_WRITE;
+		op->value = binding->recorded->arg;
 		return 1;
 	}
-	o->f = LINZ_LOG_READ;
-	if (!o->optional && c->op->arg != OP_NIL &&
-	    (c->h->timed || op_kind(v, c->op->arg) < OP_LIST)) {
-		if (linz_whole(v, c->op->arg, &offset) == -1)
-			return misfit(c->r, c->i, "the argument of a read is "
-			    "not the offset where it begins");
-		if (place(c, offset, &o->start_offset) == -1)
-			return -1;
-	}
-	return bind_list(c, o);
 }
 
 static int
-bind_counter(struct binding *c, struct linz_op *o)
+bind_lock(struct binding *binding, struct linz_op *op)
 {
-	uint32_t id = c->fn == OP_ADD ? c->op->arg : c->op->result;
-	int64_t n = 0;
+	uint32_t held = binding->bound->model == LINZ_MUTEX ? 1 : op->proc + 1;
 
-	o->f = c->fn == OP_ADD ? LINZ_COUNT : LINZ_COUNT_READ;
-	if (c->fn != OP_ADD && (o->optional || (id == OP_NIL &&
-	    c->conf->nil_any)))
-		return 0;
-	if ((id != OP_NIL || c->fn == OP_ADD) &&
-	    linz_whole(c->h->values, id, &n) == -1)
-		return misfit(c->r, c->i, "a counter has whole numbers of at "
-		    "most 64 bits");
-	o->number_low = (uint32_t)n;
-	o->number_high = (uint32_t)((uint64_t)n >> 32);
+	/* Operations without a process would all seem to have one holder. */
+	if (binding->bound->model == LINZ_LOCK &&
+	    binding->recorded->proc == OP_NIL)
+		return refuse_op(binding->result, binding->op_index,
+		    "no process, so nobody knows who "
+		    "holds the lock (the model mutex does not ask)");
+	op->f = LINZ_CAS;
+	op->expected = binding->fn == OP_ACQUIRE ? LINZ_UNLOCKED : held;
+	op->new_value = binding->fn == OP_ACQUIRE ? held : LINZ_UNLOCKED;
+	return 1;
+}
+
+/*
+ * A drain becomes a dequeue for each item, and a last one that finds nothing.
+ */
+static int
+bind_drain(struct binding *binding, struct linz_op *op)
+{
+	if (op->optional)
+		return refuse_op(binding->result, binding->op_index,
+		    "a drain that did not complete took "
+		    "an unknown number of items: record dequeues instead");
+	if (linz_split_list(binding->history, binding->bound,
+	    binding->recorded->result, false) == -1)
+		return -1;
+	for (size_t i = 0; i < binding->bound->list_cnt; i++) {
+		op->item = binding->bound->list[i];
+		if (op->item == OP_NIL)
+			return refuse_op(binding->result, binding->op_index,
+			    "drain returned a nil item");
+		if (append_op(binding->bound, op) == -1)
+			return -1;
+	}
+	if (binding->bound->list_cnt > binding->bound->longest_drain)
+		binding->bound->longest_drain = binding->bound->list_cnt;
+	binding->bound->drains++;
+	op->item = OP_NIL;
 	return 1;
 }
 
 static int
-add_part(struct binding *c, struct linz_op *o, uint32_t key, uint32_t value,
-    bool write)
+bind_queue(struct binding *binding, struct linz_op *op)
 {
-	struct linz_bound *b = c->b;
-	uint32_t dense;
+	bool is_enqueue = binding->fn == OP_ENQUEUE || binding->fn == OP_PUSH;
 
-	if (!write && (o->optional || (value == OP_NIL && c->conf->nil_any)))
+	op->f = is_enqueue ? LINZ_ENQUEUE : LINZ_DEQUEUE;
+	op->item = is_enqueue ?
+	    binding->recorded->arg : binding->recorded->result;
+	if (is_enqueue && op->item == OP_NIL)
+		return refuse_op(binding->result, binding->op_index,
+		    "nil is not an item of a queue");
+	return binding->fn == OP_DRAIN ? bind_drain(binding, op) : 1;
+}
+
+/* Translate a read of a set or a log, or drop it if its result is unknown. */
+static int
+bind_list_read(struct binding *binding, struct linz_op *op)
+{
+	if (op->optional ||
+	    (binding->recorded->result == OP_NIL && binding->conf->nil_any))
 		return 0;
-	if (op_number(&b->keys, key, &dense) == -1 || array_room(&b->parts,
-	    b->parts_cnt, &b->parts_cap, sizeof(*b->parts)) == -1)
+	if (linz_split_list(binding->history, binding->bound,
+	    binding->recorded->result, false) == -1 ||
+	    op_compound(binding->history->values, OP_LIST, binding->bound->list,
+	    binding->bound->list_cnt, &op->list) == -1)
 		return -1;
-	b->parts[b->parts_cnt++] = (struct linz_part){ dense, value, write };
-	o->parts_cnt++;
+	return 1;
+}
+
+static int
+bind_set(struct binding *binding, struct linz_op *op)
+{
+	op->f = LINZ_SET_READ;
+	if (binding->fn == OP_READ)
+		return bind_list_read(binding, op);
+	op->f = binding->fn == OP_ADD ? LINZ_ADD : LINZ_REMOVE;
+	op->item = binding->recorded->arg;
+	return 1;
+}
+
+/* No log reaches this position, so it can stand for all larger offsets. */
+#define LOG_POSITION_MAX		(UINT32_MAX - 2)
+
+static int
+convert_log_offset(struct binding *binding, int64_t offset, uint32_t *position)
+{
+	if (offset < 0 || (uint64_t)offset < binding->conf->log_base)
+		return refuse_op(binding->result, binding->op_index,
+		    "the offset is below the first one");
+	*position = (uint64_t)offset -
+	    binding->conf->log_base > LOG_POSITION_MAX ? LOG_POSITION_MAX :
+	    (uint32_t)((uint64_t)offset - binding->conf->log_base);
 	return 0;
 }
 
-/* Is this the answer to that transaction?  It may differ in what was read. */
-static bool
-same_parts(const struct op_values *v, uint32_t asked, uint32_t answered)
+/*
+ * Only a history of intervals has an append's offset as its result; in a
+ * history of events, the completion repeats the argument.  The argument of a
+ * read is its starting offset, unless an event repeats the returned list there.
+ */
+static int
+bind_log(struct binding *binding, struct linz_op *op)
 {
-	size_t cnt, n, three;
-	const uint32_t *a = op_items(v, asked, &cnt), *x;
-	const uint32_t *b = op_items(v, answered, &n), *y;
+	const struct op_values *values = binding->history->values;
+	int64_t offset;
 
-	if (cnt != n)
+	if (binding->fn == OP_APPEND) {
+		op->f = LINZ_LOG_APPEND;
+		op->item = binding->recorded->arg;
+		if (!binding->history->timed || op->optional ||
+		    linz_parse_integer(values, binding->recorded->result,
+		    &offset) == -1)
+			return 1;
+		if (convert_log_offset(binding, offset,
+		    &op->offset_plus_one) == -1)
+			return -1;
+		op->offset_plus_one++;
+		return 1;
+	}
+	op->f = LINZ_LOG_READ;
+	if (!op->optional && binding->recorded->arg != OP_NIL &&
+	    (binding->history->timed ||
+	    op_kind(values, binding->recorded->arg) < OP_LIST)) {
+		if (linz_parse_integer(values, binding->recorded->arg,
+		    &offset) == -1)
+			return refuse_op(binding->result, binding->op_index,
+			    "the argument of a read is "
+			    "not the offset where it begins");
+		if (convert_log_offset(binding, offset,
+		    &op->start_offset) == -1)
+			return -1;
+	}
+	return bind_list_read(binding, op);
+}
+
+static int
+bind_counter(struct binding *binding, struct linz_op *op)
+{
+	uint32_t id = binding->fn == OP_ADD ?
+	    binding->recorded->arg : binding->recorded->result;
+	int64_t n = 0;
+
+	op->f = binding->fn == OP_ADD ? LINZ_COUNT : LINZ_COUNT_READ;
+	if (binding->fn != OP_ADD &&
+	    (op->optional || (id == OP_NIL && binding->conf->nil_any)))
+		return 0;
+	if ((id != OP_NIL || binding->fn == OP_ADD) &&
+	    linz_parse_integer(binding->history->values, id, &n) == -1)
+		return refuse_op(binding->result, binding->op_index,
+		    "a counter has whole numbers of at "
+		    "most 64 bits");
+	op->number_low = (uint32_t)n;
+	op->number_high = (uint32_t)((uint64_t)n >> 32);
+	return 1;
+}
+
+static int
+add_txn_part(struct binding *binding, struct linz_op *op, uint32_t key,
+    uint32_t value, bool write)
+{
+	struct linz_bound *bound = binding->bound;
+	uint32_t key_number;
+
+	if (!write &&
+	    (op->optional || (value == OP_NIL && binding->conf->nil_any)))
+		return 0;
+	if (op_number(&bound->keys, key, &key_number) == -1 ||
+	    array_room(&bound->parts, bound->parts_cnt, &bound->parts_cap,
+	    sizeof(*bound->parts)) == -1)
+		return -1;
+	bound->parts[bound->parts_cnt++] =
+	    (struct linz_part){ key_number, value, write };
+	op->parts_cnt++;
+	return 0;
+}
+
+/* Return true if the answer repeats the request, except for the values read. */
+static bool
+is_answer_to_txn(const struct op_values *values, uint32_t asked,
+    uint32_t answered)
+{
+	size_t cnt, answer_len, request_len;
+	const uint32_t *requests = op_items(values, asked, &cnt), *request;
+	const uint32_t *answers = op_items(values, answered, &answer_len),
+	    *answer;
+
+	if (cnt != answer_len)
 		return false;
 	for (size_t i = 0; i < cnt; i++) {
-		x = op_items(v, a[i], &three);
-		y = op_items(v, b[i], &n);
-		if (three != 3 || n != 3 || x[0] != y[0] || x[1] != y[1] ||
-		    (x[2] != y[2] && !op_is(v, x[0], "r") &&
-		    !op_is(v, x[0], "read")))
+		request = op_items(values, requests[i], &request_len);
+		answer = op_items(values, answers[i], &answer_len);
+		if (request_len != 3 || answer_len != 3 ||
+		    request[0] != answer[0] || request[1] != answer[1] ||
+		    (request[2] != answer[2] && !op_is(values, request[0],
+		    "r") && !op_is(values, request[0], "read")))
 			return false;
 	}
 	return true;
 }
 
 static int
-bind_txn(struct binding *c, struct linz_op *o)
+bind_txn(struct binding *binding, struct linz_op *op)
 {
-	const struct op_values *v = c->h->values;
-	uint32_t id = c->op->result;
+	const struct op_values *values = binding->history->values;
+	uint32_t id = binding->recorded->result;
 	const uint32_t *list, *part;
 	size_t cnt, n;
 	bool write;
 
-	if (o->optional || op_kind(v, id) != OP_LIST)
-		id = c->op->arg;
-	if (op_kind(v, id) != OP_LIST)
-		return misfit(c->r, c->i, "a transaction is a list of "
+	if (op->optional || op_kind(values, id) != OP_LIST)
+		id = binding->recorded->arg;
+	if (op_kind(values, id) != OP_LIST)
+		return refuse_op(binding->result, binding->op_index,
+		    "a transaction is a list of "
 		    "[function key value]");
-	list = op_items(v, id, &cnt);
+	list = op_items(values, id, &cnt);
 	for (size_t i = 0; i < cnt; i++) {
-		part = op_items(v, list[i], &n);
-		if (op_kind(v, list[i]) != OP_LIST || n != 3)
-			return misfit(c->r, c->i, "a part of a transaction is "
+		part = op_items(values, list[i], &n);
+		if (op_kind(values, list[i]) != OP_LIST || n != 3)
+			return refuse_op(binding->result, binding->op_index,
+			    "a part of a transaction is "
 			    "not [function key value]");
-		if (!op_is(v, part[0], "r") && !op_is(v, part[0], "read") &&
-		    !op_is(v, part[0], "w") && !op_is(v, part[0], "write"))
-			return misfit(c->r, c->i, "a part of a transaction is "
+		if (!op_is(values, part[0], "r") && !op_is(values, part[0],
+		    "read") && !op_is(values, part[0], "w") &&
+		    !op_is(values, part[0], "write"))
+			return refuse_op(binding->result, binding->op_index,
+			    "a part of a transaction is "
 			    "neither a read (r) nor a write (w)");
-		write = op_is(v, part[0], "w") || op_is(v, part[0], "write");
-		if (!write && !o->optional && part[2] == OP_NIL &&
-		    op_kind(v, c->op->result) != OP_LIST && !c->conf->nil_any)
-			return misfit(c->r, c->i, "the answer does not say "
+		write = op_is(values, part[0], "w") ||
+		    op_is(values, part[0], "write");
+		if (!write && !op->optional && part[2] == OP_NIL &&
+		    op_kind(values, binding->recorded->result) != OP_LIST &&
+		    !binding->conf->nil_any)
+			return refuse_op(binding->result, binding->op_index,
+			    "the answer does not say "
 			    "what the transaction read");
-		if (add_part(c, o, part[1], part[2], write) == -1)
+		if (add_txn_part(binding, op, part[1], part[2], write) == -1)
 			return -1;
 	}
-	if (op_kind(v, c->op->arg) == OP_LIST &&
-	    !same_parts(v, c->op->arg, id))
-		return misfit(c->r, c->i, "the answer is that of another "
+	if (op_kind(values, binding->recorded->arg) == OP_LIST &&
+	    !is_answer_to_txn(values, binding->recorded->arg, id))
+		return refuse_op(binding->result, binding->op_index,
+		    "the answer is that of another "
 		    "transaction");
 	return 1;
 }
 
-/* Also a plain read or write of one key, or of a map of them. */
+/*
+ * Translate a transaction.  A plain read or write of one key, or of a map of
+ * keys, becomes a transaction too.
+ */
 static int
-bind_multi(struct binding *c, struct linz_op *o)
+bind_multi_register(struct binding *binding, struct linz_op *op)
 {
-	const struct op_values *v = c->h->values;
-	bool write = c->fn == OP_WRITE || c->fn == OP_PUT;
-	uint32_t id = write ? c->op->arg : c->op->result;
+	const struct op_values *values = binding->history->values;
+	bool write = binding->fn == OP_WRITE || binding->fn == OP_PUT;
+	uint32_t id = write ?
+	    binding->recorded->arg : binding->recorded->result;
 	const uint32_t *list;
 	size_t cnt;
 
-	o->f = LINZ_TXN;
-	o->first_part = (uint32_t)c->b->parts_cnt;
-	if (c->fn == OP_TXN) {
-		if (bind_txn(c, o) == -1)
+	op->f = LINZ_TXN;
+	op->first_part = (uint32_t)binding->bound->parts_cnt;
+	if (binding->fn == OP_TXN) {
+		if (bind_txn(binding, op) == -1)
 			return -1;
-	} else if (c->op->key == OP_NIL && op_kind(v, id) == OP_MAP) {
-		list = op_items(v, id, &cnt);
+	} else if (binding->recorded->key == OP_NIL &&
+	    op_kind(values, id) == OP_MAP) {
+		list = op_items(values, id, &cnt);
 		for (size_t i = 0; i + 1 < cnt; i += 2)
-			if (add_part(c, o, list[i], list[i + 1], write) == -1)
+			if (add_txn_part(binding, op, list[i], list[i + 1],
+			    write) == -1)
 				return -1;
-	} else if (add_part(c, o, c->op->key, id, write) == -1) {
+	} else if (add_txn_part(binding, op, binding->recorded->key, id,
+	    write) == -1) {
 		return -1;
 	}
-	o->key = 0;
-	return o->parts_cnt > 0;
+	op->key = 0;
+	return op->parts_cnt > 0;
 }
 
-/* Did the store answer that it was not done? */
+/* Return true if a cas, acquire or release completed with a negative answer. */
 static bool
-denied(const struct binding *c)
+was_denied_by_store(const struct binding *binding)
 {
-	uint32_t id = c->op->result;
+	uint32_t id = binding->recorded->result;
 
-	if (c->op->class != OP_OK || (id != OP_NIL && id == c->op->arg) ||
-	    (c->fn != OP_CAS && c->fn != OP_ACQUIRE && c->fn != OP_RELEASE))
+	if (binding->recorded->class != OP_OK ||
+	    (id != OP_NIL && id == binding->recorded->arg) ||
+	    (binding->fn != OP_CAS && binding->fn != OP_ACQUIRE &&
+	    binding->fn != OP_RELEASE))
 		return false;
 	if (id == OP_NIL)
-		return c->fn == OP_ACQUIRE && c->b->lock_answers;
-	return linz_says_no(c->h->values, id);
+		return binding->fn == OP_ACQUIRE &&
+		    binding->bound->acquires_have_results;
+	return linz_is_negative_answer(binding->history->values, id);
 }
 
-/* The value that the function cannot do without, and that is not there. */
+/* Return a message if the operation lacks a field that it needs, or NULL. */
 static const char *
-missing(const struct binding *c)
+describe_missing_field(const struct binding *binding)
 {
-	bool timed = c->h->timed;
+	bool timed = binding->history->timed;
 
-	/* Else it would be judged as an object of its own. */
-	if (c->b->keyed && c->op->key == OP_NIL &&
-	    c->b->model != LINZ_MULTI_REGISTER)
-		return c->op->arg != OP_NIL && (c->fn == OP_READ ||
-		    c->fn == OP_GET || c->fn == OP_DEL) ? "its key is in the "
+	/* Without its key, the operation would count as a separate object. */
+	if (binding->bound->keyed && binding->recorded->key == OP_NIL &&
+	    binding->bound->model != LINZ_MULTI_REGISTER)
+		return binding->recorded->arg != OP_NIL &&
+		    (binding->fn == OP_READ || binding->fn == OP_GET ||
+		    binding->fn == OP_DEL) ? "its key is in the "
 		    "argument, that of others is not" :
 		    "no key, but others have one";
-	switch (c->fn) {
+	switch (binding->fn) {
 	case OP_WRITE:
 	case OP_PUT:
 	case OP_CAS:
@@ -372,15 +425,15 @@ missing(const struct binding *c)
 	case OP_ADD:
 	case OP_REMOVE:
 	case OP_TXN:
-		return (c->op->lacks & OP_NO_ARG) == 0 ? NULL :
+		return (binding->recorded->lacks & OP_NO_ARG) == 0 ? NULL :
 		    timed ? "no argument" : "no value in the invocation";
 	case OP_READ:
 	case OP_GET:
 	case OP_DEQUEUE:
 	case OP_POP:
 	case OP_DRAIN:
-		return (c->op->lacks & OP_NO_RESULT) == 0 ||
-		    c->op->class != OP_OK ? NULL :
+		return (binding->recorded->lacks & OP_NO_RESULT) == 0 ||
+		    binding->recorded->class != OP_OK ? NULL :
 		    timed ? "no result" : "no value in the completion";
 	default:
 		return NULL;
@@ -388,128 +441,133 @@ missing(const struct binding *c)
 }
 
 static int
-bind_one(struct binding *c, struct linz_op *o)
+bind_op(struct binding *binding, struct linz_op *op)
 {
-	switch (c->b->model) {
+	switch (binding->bound->model) {
 	case LINZ_LOCK:
 	case LINZ_MUTEX:
-		return bind_lock(c, o);
+		return bind_lock(binding, op);
 	case LINZ_FIFO:
 	case LINZ_STACK:
 	case LINZ_UNORDERED:
 	case LINZ_AT_LEAST_ONCE:
-		return bind_queue(c, o);
+		return bind_queue(binding, op);
 	case LINZ_SET:
-		return bind_set(c, o);
+		return bind_set(binding, op);
 	case LINZ_LOG:
-		return bind_log(c, o);
+		return bind_log(binding, op);
 	case LINZ_COUNTER:
-		return bind_counter(c, o);
+		return bind_counter(binding, op);
 	case LINZ_MULTI_REGISTER:
-		return bind_multi(c, o);
+		return bind_multi_register(binding, op);
 	case LINZ_AUTO:
 	case LINZ_REGISTER:
 	case LINZ_CAS_REGISTER:
 	case LINZ_KV:
 		break;
 	}
-	return bind_register(c, o);
+	return bind_register(binding, op);
 }
 
 /* Sort by key, keeping the order by call within each. */
 static int
-sort_by_key(struct linz_bound *b)
+sort_by_key(struct linz_bound *bound)
 {
 	size_t *start, sum = 0;
 	struct linz_op *out;
 
-	if (b->keys.cnt < 2 || b->model == LINZ_MULTI_REGISTER)
+	if (bound->keys.cnt < 2 || bound->model == LINZ_MULTI_REGISTER)
 		return 0;
-	start = calloc(b->keys.cnt + 1, sizeof(*start));
-	out = calloc(b->cnt + 1, sizeof(*out));
+	start = calloc(bound->keys.cnt + 1, sizeof(*start));
+	out = calloc(bound->cnt + 1, sizeof(*out));
 	if (start == NULL || out == NULL) {
 		free(start);
 		free(out);
 		return -1;
 	}
-	for (size_t i = 0; i < b->cnt; i++)
-		start[b->ops[i].key]++;
-	for (size_t i = 0; i < b->keys.cnt; i++) {
+	for (size_t i = 0; i < bound->cnt; i++)
+		start[bound->ops[i].key]++;
+	for (size_t i = 0; i < bound->keys.cnt; i++) {
 		size_t cnt = start[i];
 
 		start[i] = sum;
 		sum += cnt;
 	}
-	for (size_t i = 0; i < b->cnt; i++)
-		out[start[b->ops[i].key]++] = b->ops[i];
+	for (size_t i = 0; i < bound->cnt; i++)
+		out[start[bound->ops[i].key]++] = bound->ops[i];
 	free(start);
-	free(b->ops);
-	b->ops = out;
-	b->cap = b->cnt + 1;
+	free(bound->ops);
+	bound->ops = out;
+	bound->cap = bound->cnt + 1;
 	return 0;
 }
 
 int
-linz_bind(struct op_history *h, const struct linz_conf *conf,
-    struct linz_bound *b, struct linz_result *r)
+linz_bind_history(struct op_history *history, const struct linz_conf *conf,
+    struct linz_bound *bound, struct linz_result *result)
 {
-	struct binding c = { .h = h, .conf = conf, .b = b, .r = r };
-	const char *what;
+	struct binding binding = { .history = history, .conf = conf,
+	    .bound = bound, .result = result };
+	const char *missing;
 	int64_t number;
 	int rc = 0;
 
-	*b = (struct linz_bound){ .model = conf->model };
-	linz_guess(h, conf, b);
-	if (h->cnt > 0 && b->model == LINZ_COUNTER && conf->init != OP_NIL &&
-	    linz_whole(h->values, conf->init, &number) == -1)
-		return misfit(r, 0, "--init is no whole number, and so no "
+	*bound = (struct linz_bound){ .model = conf->model };
+	linz_guess_model(history, conf, bound);
+	if (history->cnt > 0 && bound->model == LINZ_COUNTER &&
+	    conf->init != OP_NIL &&
+	    linz_parse_integer(history->values, conf->init, &number) == -1)
+		return refuse_op(result, 0,
+		    "--init is no whole number, and so no "
 		    "beginning of a counter");
-	if (conf->init_unknown && b->model > LINZ_MUTEX)
-		rc = linz_begin_earlier(h, b);
-	b->ops = calloc(h->cnt + 1, sizeof(*b->ops));
-	if (b->ops == NULL)
+	if (conf->init_unknown && bound->model > LINZ_MUTEX)
+		rc = linz_add_initial_items(history, bound);
+	bound->ops = calloc(history->cnt + 1, sizeof(*bound->ops));
+	if (bound->ops == NULL)
 		return -1;
-	b->cap = h->cnt + 1;
-	for (size_t i = 0; rc == 0 && i < h->cnt; i++) {
-		struct op *op = &h->ops[i];
-		struct linz_op o = { .call = op->call, .ret = op->ret,
-		    .src = (uint32_t)i, .proc = op->proc,
-		    .optional = op->class == OP_INFO };
+	bound->cap = history->cnt + 1;
+	for (size_t i = 0; rc == 0 && i < history->cnt; i++) {
+		struct op *recorded = &history->ops[i];
+		struct linz_op op = { .call = recorded->call,
+		    .ret = recorded->ret, .history_op = (uint32_t)i, .proc =
+		    recorded->proc, .optional = recorded->class == OP_INFO };
 
-		c.i = i;
-		c.op = op;
-		c.fn = op_fn(h->values, op->f);
-		if (!linz_model_has(b->model, c.fn)) {
-			(void)misfit(r, i, "not a function of the model ");
-			(void)buf_put_str(&r->words, linz_model_name(b->model));
+		binding.op_index = i;
+		binding.recorded = recorded;
+		binding.fn = op_fn(history->values, recorded->f);
+		if (!linz_model_has_function(bound->model, binding.fn)) {
+			(void)refuse_op(result, i,
+			    "not a function of the model ");
+			(void)buf_put_str(&result->words,
+			    linz_model_name(bound->model));
 			return -1;
 		}
-		if (denied(&c))
-			op->class = OP_FAIL;
-		if (op->class == OP_FAIL)
+		if (was_denied_by_store(&binding))
+			recorded->class = OP_FAIL;
+		if (recorded->class == OP_FAIL)
 			continue;
-		if ((what = missing(&c)) != NULL)
-			return misfit(r, i, what);
-		if (b->model != LINZ_MULTI_REGISTER)
-			rc = op_number(&b->keys, op->key, &o.key);
+		if ((missing = describe_missing_field(&binding)) != NULL)
+			return refuse_op(result, i, missing);
+		if (bound->model != LINZ_MULTI_REGISTER)
+			rc = op_number(&bound->keys, recorded->key, &op.key);
 		if (rc == 0)
-			rc = bind_one(&c, &o);
+			rc = bind_op(&binding, &op);
 		if (rc == 1)
-			rc = push(b, &o);
+			rc = append_op(bound, &op);
 	}
-	if (rc == 0 && b->drains > 0)
-		rc = linz_spread_drains(b);
+	if (rc == 0 && bound->drains > 0)
+		rc = linz_assign_drain_times(bound);
 	if (rc == 0)
-		rc = sort_by_key(b);
+		rc = sort_by_key(bound);
 	return rc;
 }
 
 void
-linz_bound_release(struct linz_bound *b)
+linz_bound_release(struct linz_bound *bound)
 {
-	free(b->ops);
-	free(b->parts);
-	op_numbers_release(&b->keys);
-	free(b->list);
-	*b = (struct linz_bound){ 0 };
+	free(bound->ops);
+	free(bound->parts);
+	op_numbers_release(&bound->keys);
+	free(bound->list);
+	*bound = (struct linz_bound){ 0 };
 }

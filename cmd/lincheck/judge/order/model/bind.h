@@ -8,62 +8,83 @@
 
 #include "problem.h"
 
+/* The operations of a history, translated into those of a model. */
 struct linz_bound {
-	struct linz_op *ops;		/* by key, then by call */
+	struct linz_op *ops;		/* Sorted by key, then by call time. */
 	size_t cnt, cap;
 	struct linz_part *parts;
 	size_t parts_cnt, parts_cap;
-	struct op_numbers keys;		/* of their value ids */
-	uint32_t *list;			/* being made */
+	struct op_numbers keys;		/* Numbers the keys from 0. */
+	uint32_t *list;		/* linz_split_list() leaves its items here. */
 	size_t list_cnt, list_cap;
-	bool with_blank, with_tab;	/* an item of interval lines has one */
-	bool with_empty;		/* or is "" */
-	enum op_kind item_kind;		/* of items in a text */
-	size_t drain_most;		/* items of one drain */
-	size_t drains;			/* each found nothing in the end */
-	bool lock_answers;		/* acquires say that they succeeded */
+	/* A character that occurs inside an item cannot separate items. */
+	bool items_have_space, items_have_tab;
+	bool has_empty_item;	/* The empty string is used as an item. */
+	/* Items that are split from a text get this kind. */
+	enum op_kind item_kind;
+	size_t longest_drain;	/* The most items that one drain took. */
+	/* The number of drains.  Each adds a dequeue that finds nothing. */
+	size_t drains;
+	/* Successful acquires return a value, so nil means failure. */
+	bool acquires_have_results;
 	enum linz_model model;
-	enum linz_model other;	/* that fits, too, or LINZ_AUTO */
+	/* A second model that fits the history, or LINZ_AUTO. */
+	enum linz_model other;
 	bool keyed;
 };
 
 /* --- guess.c --------------------------------------------------------- */
 
-/* Is the function one of the model's? */
-bool	linz_model_has(enum linz_model model, enum op_fn fn);
+bool	linz_model_has_function(enum linz_model model, enum op_fn fn);
 
-/* Can it begin with a value? */
-bool	linz_takes_init(enum linz_model model);
+/* Return true if --init applies to the model. */
+bool	linz_takes_initial_value(enum linz_model model);
 
-/* Choose the models by functions and values; note what bindings need. */
-void	linz_guess(struct op_history *h, const struct linz_conf *conf,
-	    struct linz_bound *b);
+/*
+ * Guess the model from the history's functions and values, unless it is set
+ * already.  Also note in bound how keys, items and results are written.
+ */
+void	linz_guess_model(struct op_history *history,
+	    const struct linz_conf *conf, struct linz_bound *bound);
 
-/* Is this how a store says that it did nothing? */
-bool	linz_says_no(const struct op_values *v, uint32_t id);
+/* Return true for false and 0, with which a store reports a refusal. */
+bool	linz_is_negative_answer(const struct op_values *values, uint32_t id);
 
-/* A whole number, in quotes or not: 0, -1. */
-int	linz_whole(const struct op_values *v, uint32_t id, int64_t *n);
+/* Parse an integer, quoted or not.  Return 0, or -1 for any other value. */
+int	linz_parse_integer(const struct op_values *values, uint32_t id,
+	    int64_t *n);
 
-/* --- items.c --------------------------------------------------------- */
+/* --- split_list.c -------------------------------------------------------- */
 
-/* The items of a list or text become b->list; cas: they are two values, and a
- * dash is nil. */
-int	linz_items(struct op_history *h, struct linz_bound *b, uint32_t id,
-	    bool cas);
+/*
+ * Store the items of a list or a text in bound->list, until the next call.
+ * With is_cas, the items are the two values of a cas, and a dash means nil.
+ */
+int	linz_split_list(struct op_history *history, struct linz_bound *bound,
+	    uint32_t id, bool is_cas);
 
-/* Items that were seen and never put there get an operation before all others
- * that does it: a history that begins in the middle. */
-int	linz_begin_earlier(struct op_history *h, struct linz_bound *b);
+/* --- initial_items.c ----------------------------------------------------- */
+
+/*
+ * For --init-unknown: if an item was read before anybody added it, insert an
+ * operation that adds it at the start of the history.
+ */
+int	linz_add_initial_items(struct op_history *history,
+	    struct linz_bound *bound);
 
 /* --- drain.c --------------------------------------------------------- */
 
-int	linz_spread_drains(struct linz_bound *b);
+int	linz_assign_drain_times(struct linz_bound *bound);
 
 /* --- bind.c ---------------------------------------------------------- */
 
-int	linz_bind(struct op_history *h, const struct linz_conf *conf,
-	    struct linz_bound *b, struct linz_result *r);
-void	linz_bound_release(struct linz_bound *b);
+/*
+ * Translate the history into *bound.  Return 0, or -1 with errno.  After
+ * EBADMSG, result names the operation that does not fit the model.
+ */
+int	linz_bind_history(struct op_history *history,
+	    const struct linz_conf *conf, struct linz_bound *bound,
+	    struct linz_result *result);
+void	linz_bound_release(struct linz_bound *bound);
 
 #endif /* CMD_LINCHECK_JUDGE_ORDER_MODEL_BIND_H */

@@ -1,8 +1,8 @@
 /*
- * digest: see digest.h.
+ * digest: hash texts, lists and sets incrementally.
  *
- * Texts and lists are hashed as polynomials modulo 2^61-1 at two fixed points,
- * sets as the sum of the hashes of their elements.
+ * Texts and lists are hashed as polynomials modulo 2^61-1, evaluated at two
+ * fixed points.  The hash of a set is the sum of the hashes of its elements.
  */
 
 #include "digest.h"
@@ -18,12 +18,13 @@ static const uint64_t base[2] = {
 	UINT64_C(0x0f3a1c5d7e924b61), UINT64_C(0x1b87d20946c3e5af)
 };
 
-static const uint64_t inverse[2] = {	/* of these, modulo 2^61-1 */
+/* These are the multiplicative inverses of the bases, modulo 2^61-1. */
+static const uint64_t inverse[2] = {
 	UINT64_C(0x0b6b3093d6506b8d), UINT64_C(0x0b9fd54d9fda2a82)
 };
 
 static uint64_t
-mul(uint64_t a, uint64_t b)
+multiply_mod(uint64_t a, uint64_t b)
 {
 	wide x = (wide)a * b;
 	uint64_t r = (uint64_t)(x & DIGEST_PRIME) + (uint64_t)(x >> 61);
@@ -32,7 +33,7 @@ mul(uint64_t a, uint64_t b)
 }
 
 static uint64_t
-add(uint64_t a, uint64_t b)
+add_mod(uint64_t a, uint64_t b)
 {
 	uint64_t r = a + b;
 
@@ -40,13 +41,13 @@ add(uint64_t a, uint64_t b)
 }
 
 static uint64_t
-power(uint64_t x, uint64_t n)
+power_mod(uint64_t x, uint64_t n)
 {
 	uint64_t r = 1;
 
-	for (; n > 0; n >>= 1, x = mul(x, x))
+	for (; n > 0; n >>= 1, x = multiply_mod(x, x))
 		if ((n & 1) != 0)
-			r = mul(r, x);
+			r = multiply_mod(r, x);
 	return r;
 }
 
@@ -73,99 +74,103 @@ digest_mix(uint64_t a, uint64_t b, uint64_t c, uint64_t d, uint64_t out[2])
 }
 
 static uint64_t
-item_hash(uint32_t item, int lane)
+hash_item(uint32_t item, int lane)
 {
 	return digest_scramble(item + ((uint64_t)lane << 40) + 1) %
 	    DIGEST_PRIME;
 }
 
 struct digest
-digest_push(struct digest a, uint32_t item)
+digest_append_item(struct digest digest, uint32_t item)
 {
 	for (int i = 0; i < 2; i++)
-		a.p[i] = add(mul(a.p[i], base[i]), item_hash(item, i));
-	a.len++;
-	return a;
+		digest.hash[i] = add_mod(multiply_mod(digest.hash[i], base[i]),
+		    hash_item(item, i));
+	digest.len++;
+	return digest;
 }
 
 struct digest
-digest_pop(struct digest a, uint32_t item)
+digest_drop_last(struct digest digest, uint32_t item)
 {
 	for (int i = 0; i < 2; i++)
-		a.p[i] = mul(add(a.p[i], DIGEST_PRIME - item_hash(item, i)),
-		    inverse[i]);
-	a.len--;
-	return a;
+		digest.hash[i] = multiply_mod(add_mod(digest.hash[i],
+		    DIGEST_PRIME - hash_item(item, i)), inverse[i]);
+	digest.len--;
+	return digest;
 }
 
 struct digest
-digest_shift(struct digest a, uint32_t item)
+digest_drop_first(struct digest digest, uint32_t item)
 {
-	a.len--;
+	digest.len--;
 	for (int i = 0; i < 2; i++)
-		a.p[i] = add(a.p[i], DIGEST_PRIME -
-		    mul(item_hash(item, i), power(base[i], a.len)));
-	return a;
+		digest.hash[i] = add_mod(digest.hash[i],
+		    DIGEST_PRIME - multiply_mod(hash_item(item, i),
+		    power_mod(base[i], digest.len)));
+	return digest;
 }
 
 struct digest
-digest_concat(struct digest a, struct digest b)
+digest_concat(struct digest head, struct digest tail)
 {
 	for (int i = 0; i < 2; i++)
-		a.p[i] = add(mul(a.p[i], power(base[i], b.len)), b.p[i]);
-	a.len += b.len;
-	return a;
+		head.hash[i] = add_mod(multiply_mod(head.hash[i],
+		    power_mod(base[i], tail.len)), tail.hash[i]);
+	head.len += tail.len;
+	return head;
 }
 
 struct digest
 digest_text(const char *text, size_t len)
 {
-	struct digest d = { { 0, 0 }, 0 };
+	struct digest digest = { { 0, 0 }, 0 };
 
 	for (size_t j = 0; j < len; j++)
 		for (int i = 0; i < 2; i++)
-			d.p[i] = add(mul(d.p[i], base[i]),
-			    (unsigned char)text[j] + 1U);
-	d.len = len;
-	return d;
+			digest.hash[i] = add_mod(multiply_mod(digest.hash[i],
+			    base[i]), (unsigned char)text[j] + 1U);
+	digest.len = len;
+	return digest;
 }
 
 bool
-digest_eq(struct digest a, struct digest b)
+digest_equals(struct digest a, struct digest b)
 {
-	return a.p[0] == b.p[0] && a.p[1] == b.p[1] && a.len == b.len;
+	return a.hash[0] == b.hash[0] && a.hash[1] == b.hash[1] &&
+	    a.len == b.len;
 }
 
 struct digest
-digest_add(struct digest d, uint32_t item)
+digest_add_element(struct digest digest, uint32_t item)
 {
 	uint64_t x[2];
 
 	digest_mix(item, 1, 2, 3, x);
-	d.p[0] += x[0];
-	d.p[1] += x[1];
-	d.len++;
-	return d;
+	digest.hash[0] += x[0];
+	digest.hash[1] += x[1];
+	digest.len++;
+	return digest;
 }
 
 struct digest
-digest_remove(struct digest d, uint32_t item)
+digest_remove_element(struct digest digest, uint32_t item)
 {
 	uint64_t x[2];
 
 	digest_mix(item, 1, 2, 3, x);
-	d.p[0] -= x[0];
-	d.p[1] -= x[1];
-	d.len--;
-	return d;
+	digest.hash[0] -= x[0];
+	digest.hash[1] -= x[1];
+	digest.len--;
+	return digest;
 }
 
 int
-digest_set(const uint32_t *list, size_t cnt, struct digest *d)
+digest_list_as_set(const uint32_t *list, size_t cnt, struct digest *digest)
 {
 	uint32_t *copy;
 
-	*d = (struct digest){ { 0, 0 }, 0 };
+	*digest = (struct digest){ { 0, 0 }, 0 };
 	if (cnt == 0)
 		return 0;
 	copy = malloc(cnt * sizeof(*copy));
@@ -174,9 +179,10 @@ digest_set(const uint32_t *list, size_t cnt, struct digest *d)
 	memcpy(copy, list, cnt * sizeof(*copy));
 	qsort(copy, cnt, sizeof(*copy), op_by_id);
 	for (size_t i = 0; i < cnt; i++) {
-		*d = digest_add(*d, copy[i]);
+		*digest = digest_add_element(*digest, copy[i]);
+		/* A repeated item gives the digest a length that no set has. */
 		if (i > 0 && copy[i] == copy[i - 1])
-			d->len = UINT64_MAX / 2;
+			digest->len = UINT64_MAX / 2;
 	}
 	free(copy);
 	return 0;

@@ -1,8 +1,8 @@
 /*
- * digest: fingerprints of texts, lists and sets that follow a change in
- * constant time.
+ * digest: hashes of texts, lists and sets that can be updated without reading
+ * the contents again.
  *
- * Equal ones have equal digests.  Two that differ have equal ones only by
+ * Equal contents have equal digests.  Different contents collide only by
  * chance: one in 2^80 for lists of a million items.
  */
 #ifndef CMD_LINCHECK_JUDGE_ORDER_MODEL_DIGEST_H
@@ -14,9 +14,10 @@
 
 #define DIGEST_PRIME	((UINT64_C(1) << 61) - 1)
 
-struct digest {				/* zeroed: of nothing */
-	uint64_t p[2];
-	uint64_t len;			/* bytes or items */
+/* A zeroed digest is that of an empty text, list or set. */
+struct digest {
+	uint64_t hash[2];
+	uint64_t len;			/* The number of bytes or items. */
 };
 
 /* Hash four numbers into two. */
@@ -25,20 +26,24 @@ void	digest_mix(uint64_t a, uint64_t b, uint64_t c, uint64_t d,
 uint64_t digest_scramble(uint64_t x);
 
 struct digest digest_text(const char *text, size_t len);
-struct digest digest_concat(struct digest a, struct digest b);	/* a, then b */
+struct digest digest_concat(struct digest head, struct digest tail);
 
-/* Of a list with one item more; without its last; without its first. */
-struct digest digest_push(struct digest a, uint32_t item);
-struct digest digest_pop(struct digest a, uint32_t last);
-struct digest digest_shift(struct digest a, uint32_t first);
+/* These return the digest of a list after a change at one of its ends. */
+struct digest digest_append_item(struct digest digest, uint32_t item);
+struct digest digest_drop_last(struct digest digest, uint32_t last);
+struct digest digest_drop_first(struct digest digest, uint32_t first);
 
-/* Of a set with one element more; without one that it has. */
-struct digest digest_add(struct digest a, uint32_t item);
-struct digest digest_remove(struct digest a, uint32_t item);
+/* These return the digest of a set after it gains or loses an element. */
+struct digest digest_add_element(struct digest digest, uint32_t item);
+struct digest digest_remove_element(struct digest digest, uint32_t item);
 
-/* Of a list as a set; one with an element twice equals no set: 0, -1. */
-int	digest_set(const uint32_t *list, size_t cnt, struct digest *d);
+/*
+ * Compute the digest of the set of a list's items.  If an item is repeated, the
+ * digest equals that of no set.  Return 0, or -1 with ENOMEM.
+ */
+int	digest_list_as_set(const uint32_t *list, size_t cnt,
+	    struct digest *digest);
 
-bool	digest_eq(struct digest a, struct digest b);
+bool	digest_equals(struct digest a, struct digest b);
 
 #endif /* CMD_LINCHECK_JUDGE_ORDER_MODEL_DIGEST_H */

@@ -1,84 +1,87 @@
-/* drain: give each dequeue of a drain a time of its own. */
+/* drain_times: give each dequeue of a drain a time of its own. */
 
 #include <stdlib.h>
 
 #include "bind.h"
 
 static int
-by_time(const void *a, const void *b)
+compare_times(const void *a, const void *b)
 {
 	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
 
 	return x < y ? -1 : x > y;
 }
 
-/* The times at which operations begin and end, sorted, each once. */
+/* Store the distinct call and return times, sorted, and return their number. */
 static size_t
-moments(const struct linz_bound *b, int64_t *t)
+collect_distinct_times(const struct linz_bound *bound, int64_t *times)
 {
 	size_t cnt = 0, out = 0;
 
-	for (size_t i = 0; i < b->cnt; i++) {
-		t[cnt++] = b->ops[i].call;
-		t[cnt++] = b->ops[i].ret;
+	for (size_t i = 0; i < bound->cnt; i++) {
+		times[cnt++] = bound->ops[i].call;
+		times[cnt++] = bound->ops[i].ret;
 	}
-	qsort(t, cnt, sizeof(*t), by_time);
+	qsort(times, cnt, sizeof(*times), compare_times);
 	for (size_t i = 0; i < cnt; i++)
-		if (out == 0 || t[i] != t[out - 1])
-			t[out++] = t[i];
+		if (out == 0 || times[i] != times[out - 1])
+			times[out++] = times[i];
 	return out;
 }
 
 static size_t
-rank(const int64_t *t, size_t cnt, int64_t when)
+find_time_index(const int64_t *times, size_t cnt, int64_t when)
 {
-	const int64_t *p = bsearch(&when, t, cnt, sizeof(*t), by_time);
+	const int64_t *found =
+	    bsearch(&when, times, cnt, sizeof(*times), compare_times);
 
-	return (size_t)(p - t);
+	return (size_t)(found - times);
 }
 
 /*
- * The dequeues of a drain come one after the other.  Where nothing else begins
- * or ends while it runs, each gets a time of its own; elsewhere only the search
- * keeps them in order.  All times become numbers far enough apart for that.
+ * The dequeues of a drain happen one after the other.  If nothing else begins
+ * or ends during the drain, each dequeue gets its own interval; otherwise the
+ * search must keep them in order.  All times are renumbered to make room.
  */
 int
-linz_spread_drains(struct linz_bound *b)
+linz_assign_drain_times(struct linz_bound *bound)
 {
-	int64_t *t = calloc(2 * b->cnt + 1, sizeof(*t));
-	uint32_t *uses = calloc(2 * b->cnt + 1, sizeof(*uses));
-	size_t wide = 2 * b->drain_most + 4, cnt, from, to, next;
+	int64_t *times = calloc(2 * bound->cnt + 1, sizeof(*times));
+	uint32_t *uses = calloc(2 * bound->cnt + 1, sizeof(*uses));
+	size_t spacing = 2 * bound->longest_drain + 4, cnt, from, to, next;
 
-	if (t == NULL || uses == NULL) {
-		free(t);
+	if (times == NULL || uses == NULL) {
+		free(times);
 		free(uses);
 		return -1;
 	}
-	cnt = moments(b, t);
-	for (size_t i = 0; i < b->cnt; i++)
-		if (i == 0 || b->ops[i].src != b->ops[i - 1].src) {
-			uses[rank(t, cnt, b->ops[i].call)]++;
-			uses[rank(t, cnt, b->ops[i].ret)]++;
+	cnt = collect_distinct_times(bound, times);
+	for (size_t i = 0; i < bound->cnt; i++)
+		if (i == 0 ||
+		    bound->ops[i].history_op != bound->ops[i - 1].history_op) {
+			uses[find_time_index(times, cnt, bound->ops[i].call)]++;
+			uses[find_time_index(times, cnt, bound->ops[i].ret)]++;
 		}
-	for (size_t i = 0; i < b->cnt; i = next) {
+	for (size_t i = 0; i < bound->cnt; i = next) {
 		bool alone;
 
-		from = rank(t, cnt, b->ops[i].call);
-		to = rank(t, cnt, b->ops[i].ret);
+		from = find_time_index(times, cnt, bound->ops[i].call);
+		to = find_time_index(times, cnt, bound->ops[i].ret);
 		alone = to - from <= 1 && uses[from] + uses[to] ==
 		    (from == to ? 4 : 2);
-		for (next = i; next < b->cnt && b->ops[next].src ==
-		    b->ops[i].src; next++) {
-			struct linz_op *o = &b->ops[next];
-			size_t nth = alone ? 2 * (next - i) : 0;
+		for (next = i; next < bound->cnt &&
+		    bound->ops[next].history_op == bound->ops[i].history_op;
+		    next++) {
+			struct linz_op *op = &bound->ops[next];
+			size_t shift = alone ? 2 * (next - i) : 0;
 
-			o->call = (int64_t)(from * wide + nth);
-			if (o->ret != OP_NEVER)
-				o->ret = (int64_t)(alone ? from * wide + nth +
-				    1 : to * wide);
+			op->call = (int64_t)(from * spacing + shift);
+			if (op->ret != OP_NEVER)
+				op->ret = (int64_t)(alone ?
+				    from * spacing + shift + 1 : to * spacing);
 		}
 	}
-	free(t);
+	free(times);
 	free(uses);
 	return 0;
 }

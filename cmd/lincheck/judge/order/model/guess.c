@@ -1,8 +1,8 @@
 /*
- * guess: the functions of each model, and which model a history fits.
+ * guess_model: list the functions of each model, and guess a history's model.
  *
- * The functions choose the model, and the values where functions are not
- * enough. When two models fit, linz_judge() gets both.
+ * The functions in the history choose the model, and its values decide where
+ * the functions are not enough.  If two models fit, linz_judge() gets both.
  */
 
 #include <errno.h>
@@ -14,22 +14,22 @@
 
 #define BIT(n)		(1U << (n))
 #define READS		(BIT(OP_READ) | BIT(OP_GET))
-#define RW		(READS | BIT(OP_WRITE) | BIT(OP_PUT))
+#define READS_WRITES		(READS | BIT(OP_WRITE) | BIT(OP_PUT))
 #define LOCKS		(BIT(OP_ACQUIRE) | BIT(OP_RELEASE))
 #define STACKS		(BIT(OP_PUSH) | BIT(OP_POP))
 #define QUEUES		(STACKS | BIT(OP_ENQUEUE) | BIT(OP_DEQUEUE) | \
 	BIT(OP_DRAIN))
 
-static const unsigned int allowed[] = {
-	[LINZ_REGISTER] = RW,
-	[LINZ_CAS_REGISTER] = RW | BIT(OP_CAS),
-	[LINZ_KV] = RW | BIT(OP_CAS) | BIT(OP_APPEND) | BIT(OP_DEL),
+static const unsigned int model_functions[] = {
+	[LINZ_REGISTER] = READS_WRITES,
+	[LINZ_CAS_REGISTER] = READS_WRITES | BIT(OP_CAS),
+	[LINZ_KV] = READS_WRITES | BIT(OP_CAS) | BIT(OP_APPEND) | BIT(OP_DEL),
 	[LINZ_LOCK] = LOCKS,
 	[LINZ_MUTEX] = LOCKS,
 	[LINZ_FIFO] = QUEUES,
 	[LINZ_SET] = BIT(OP_ADD) | BIT(OP_REMOVE) | BIT(OP_READ),
 	[LINZ_LOG] = BIT(OP_APPEND) | BIT(OP_READ),
-	[LINZ_MULTI_REGISTER] = BIT(OP_TXN) | RW,
+	[LINZ_MULTI_REGISTER] = BIT(OP_TXN) | READS_WRITES,
 	[LINZ_STACK] = QUEUES,
 	[LINZ_UNORDERED] = QUEUES,
 	[LINZ_AT_LEAST_ONCE] = QUEUES,
@@ -37,40 +37,41 @@ static const unsigned int allowed[] = {
 };
 
 bool
-linz_model_has(enum linz_model model, enum op_fn fn)
+linz_model_has_function(enum linz_model model, enum op_fn fn)
 {
-	return (allowed[model] & BIT(fn)) != 0;
+	return (model_functions[model] & BIT(fn)) != 0;
 }
 
 bool
-linz_says_no(const struct op_values *v, uint32_t id)
+linz_is_negative_answer(const struct op_values *values, uint32_t id)
 {
-	return op_is(v, id, "false") || op_is(v, id, "False") ||
-	    op_is(v, id, "0");
+	return op_is(values, id, "false") || op_is(values, id, "False") ||
+	    op_is(values, id, "0");
 }
 
 int
-linz_whole(const struct op_values *v, uint32_t id, int64_t *n)
+linz_parse_integer(const struct op_values *values, uint32_t id, int64_t *n)
 {
 	size_t len;
-	const char *p = op_text(v, id, &len);
+	const char *text = op_text(values, id, &len);
 	char *end;
 
-	if (len == 0 || (*p != '-' && (*p < '0' || *p > '9')))
+	if (len == 0 || (*text != '-' && (*text < '0' || *text > '9')))
 		return -1;
 	errno = 0;
-	*n = strtoll(p, &end, 10);
-	return errno == 0 && end == p + len ? 0 : -1;
+	*n = strtoll(text, &end, 10);
+	return errno == 0 && end == text + len ? 0 : -1;
 }
 
 /*
- * Of a history that adds and reads: are the numbers that were read sums, and not
- * elements of a set?  1 surely, 0 they may be, -1 no.
+ * Sets and counters both have adds and reads.  Return 1 if the reads are sums
+ * of a counter, 0 if they may be, and -1 if they are not.
  */
 static int
-counts(const struct op_history *h, struct op_values *v)
+guess_if_counter(const struct op_history *history, struct op_values *values)
 {
-	uint32_t *added = calloc(h->cnt + 1, sizeof(*added)), sum = OP_NIL;
+	uint32_t *added = calloc(history->cnt + 1, sizeof(*added)),
+	    sum = OP_NIL;
 	size_t cnt = 0, reads = 0;
 	bool twice = false, sums = false;
 	int rc = 0;
@@ -78,56 +79,57 @@ counts(const struct op_history *h, struct op_values *v)
 
 	if (added == NULL)
 		return -1;
-	for (size_t i = 0; i < h->cnt && rc != -1; i++) {
-		const struct op *o = &h->ops[i];
-		bool add = op_fn(v, o->f) == OP_ADD;
+	for (size_t i = 0; i < history->cnt && rc != -1; i++) {
+		const struct op *op = &history->ops[i];
+		bool add = op_fn(values, op->f) == OP_ADD;
 
 		if (add)
-			added[cnt++] = o->arg;
-		else if (o->class != OP_OK || o->result == OP_NIL)
+			added[cnt++] = op->arg;
+		else if (op->class != OP_OK || op->result == OP_NIL)
 			continue;
 		reads += !add;
-		if (linz_whole(v, add ? o->arg : o->result, &n) == -1)
+		if (linz_parse_integer(values, add ? op->arg : op->result,
+		    &n) == -1)
 			rc = -1;
 	}
-	if (rc == -1 || reads == 0 || !h->texts) {
+	if (rc == -1 || reads == 0 || !history->texts) {
 		free(added);
 		return rc == -1 || reads == 0 ? -1 : 1;
 	}
 	/*
-	 * Interval lines write a set of one element like a number.  It is a sum
-	 * if nobody added that, and more speaks for it: other such numbers, or
-	 * one that was added twice.
+	 * In a history of interval lines, a set of one element looks like a
+	 * number.  Take it for a sum if nobody added that number, and if there
+	 * is a second such number, or some number was added twice.
 	 */
 	qsort(added, cnt, sizeof(*added), op_by_id);
 	for (size_t i = 1; i < cnt; i++)
 		twice |= added[i] == added[i - 1];
-	for (size_t i = 0; i < h->cnt; i++) {
-		const struct op *o = &h->ops[i];
+	for (size_t i = 0; i < history->cnt; i++) {
+		const struct op *op = &history->ops[i];
 
-		if (op_fn(v, o->f) == OP_ADD || o->class != OP_OK ||
-		    o->result == OP_NIL || bsearch(&o->result, added, cnt,
+		if (op_fn(values, op->f) == OP_ADD || op->class != OP_OK ||
+		    op->result == OP_NIL || bsearch(&op->result, added, cnt,
 		    sizeof(*added), op_by_id) != NULL)
 			continue;
-		sums |= twice || (sum != OP_NIL && sum != o->result);
-		sum = o->result;
+		sums |= twice || (sum != OP_NIL && sum != op->result);
+		sum = op->result;
 	}
 	free(added);
 	return sums;
 }
 
-/* Is all that was read and written of this kind? */
+/* Return true if the history has values, and all of them are of this kind. */
 static bool
-all_of(const struct op_history *h, enum op_kind kind)
+all_values_have_kind(const struct op_history *history, enum op_kind kind)
 {
 	bool any = false;
 
-	for (size_t i = 0; i < h->cnt; i++) {
-		const struct op *o = &h->ops[i];
-		uint32_t id = o->arg != OP_NIL ? o->arg :
-		    o->class == OP_OK ? o->result : OP_NIL;
+	for (size_t i = 0; i < history->cnt; i++) {
+		const struct op *op = &history->ops[i];
+		uint32_t id = op->arg != OP_NIL ? op->arg :
+		    op->class == OP_OK ? op->result : OP_NIL;
 
-		if (id != OP_NIL && op_kind(h->values, id) != kind)
+		if (id != OP_NIL && op_kind(history->values, id) != kind)
 			return false;
 		any |= id != OP_NIL;
 	}
@@ -135,112 +137,122 @@ all_of(const struct op_history *h, enum op_kind kind)
 }
 
 /*
- * Was something read in one piece that is longer than all that was appended?
- * Then it is text that grew, and no log.
+ * Return true if a read returned one word that is longer than any appended
+ * item.  That suggests a growing string, and not a log.
  */
 static bool
-grown(const struct op_history *h, struct op_values *v)
+reads_look_like_joined_text(const struct op_history *history,
+    struct op_values *values)
 {
-	size_t appended = 0, seen = 0, len;
+	size_t longest_append = 0, longest_read = 0, len;
 
-	for (size_t i = 0; i < h->cnt; i++) {
-		const struct op *o = &h->ops[i];
-		bool append = op_fn(v, o->f) == OP_APPEND;
-		const char *p = op_text(v, append ? o->arg : o->result, &len);
+	for (size_t i = 0; i < history->cnt; i++) {
+		const struct op *op = &history->ops[i];
+		bool append = op_fn(values, op->f) == OP_APPEND;
+		const char *text =
+		    op_text(values, append ? op->arg : op->result, &len);
 
-		if (append && len > appended)
-			appended = len;
-		else if (!append && o->class == OP_OK && len > seen &&
-		    strpbrk(p, " \t\n") == NULL)
-			seen = len;
+		if (append && len > longest_append)
+			longest_append = len;
+		else if (!append && op->class == OP_OK && len > longest_read &&
+		    strpbrk(text, " \t\n") == NULL)
+			longest_read = len;
 	}
-	return seen > appended;
+	return longest_read > longest_append;
 }
 
 static void
-choose(const struct op_history *h, struct linz_bound *b, unsigned int seen,
-    bool written)
+choose_model(const struct op_history *history, struct linz_bound *bound,
+    unsigned int functions, bool has_init)
 {
-	b->model = LINZ_REGISTER;
-	if ((seen & BIT(OP_TXN)) != 0) {
-		b->model = LINZ_MULTI_REGISTER;
-	} else if ((seen & LOCKS) != 0) {
-		b->model = LINZ_LOCK;
-	} else if ((seen & QUEUES) != 0) {
-		b->model = LINZ_FIFO;
-		if ((seen & STACKS) == (seen & QUEUES & ~BIT(OP_DRAIN)))
-			b->other = LINZ_STACK;
-	} else if ((seen & (BIT(OP_ADD) | BIT(OP_REMOVE))) != 0) {
-		int rc = (seen & ~allowed[LINZ_COUNTER]) != 0 ? -1 :
-		    counts(h, h->values);
+	bound->model = LINZ_REGISTER;
+	if ((functions & BIT(OP_TXN)) != 0) {
+		bound->model = LINZ_MULTI_REGISTER;
+	} else if ((functions & LOCKS) != 0) {
+		bound->model = LINZ_LOCK;
+	} else if ((functions & QUEUES) != 0) {
+		bound->model = LINZ_FIFO;
+		if ((functions & STACKS) ==
+		    (functions & QUEUES & ~BIT(OP_DRAIN)))
+			bound->other = LINZ_STACK;
+	} else if ((functions & (BIT(OP_ADD) | BIT(OP_REMOVE))) != 0) {
+		int rc = (functions & ~model_functions[LINZ_COUNTER]) != 0 ?
+		    -1 : guess_if_counter(history, history->values);
 
-		b->model = rc == 1 ? LINZ_COUNTER : LINZ_SET;
-		b->other = rc == 0 ? LINZ_COUNTER : LINZ_AUTO;
-	} else if (seen == allowed[LINZ_LOG] || seen == BIT(OP_APPEND)) {
-		b->model = LINZ_LOG;
-		b->other = grown(h, h->values) ? LINZ_KV : LINZ_AUTO;
-	} else if (b->keyed || (seen & (BIT(OP_GET) | BIT(OP_PUT) |
-	    BIT(OP_APPEND) | BIT(OP_DEL))) != 0) {
-		b->model = LINZ_KV;
-	} else if ((seen & BIT(OP_CAS)) != 0) {
-		b->model = LINZ_CAS_REGISTER;
+		bound->model = rc == 1 ? LINZ_COUNTER : LINZ_SET;
+		bound->other = rc == 0 ? LINZ_COUNTER : LINZ_AUTO;
+	} else if (functions == model_functions[LINZ_LOG] ||
+	    functions == BIT(OP_APPEND)) {
+		bound->model = LINZ_LOG;
+		bound->other = reads_look_like_joined_text(history,
+		    history->values) ? LINZ_KV : LINZ_AUTO;
+	} else if (bound->keyed || (functions &
+	    (BIT(OP_GET) | BIT(OP_PUT) | BIT(OP_APPEND) | BIT(OP_DEL))) != 0) {
+		bound->model = LINZ_KV;
+	} else if ((functions & BIT(OP_CAS)) != 0) {
+		bound->model = LINZ_CAS_REGISTER;
 	}
-	if ((seen & ~RW) == 0 && !b->keyed && all_of(h, OP_MAP))
-		b->other = LINZ_MULTI_REGISTER;
-	if (seen == BIT(OP_READ) && !written && all_of(h, OP_LIST))
-		b->model = LINZ_SET;	/* nothing was ever put there */
+	if ((functions & ~READS_WRITES) == 0 && !bound->keyed &&
+	    all_values_have_kind(history, OP_MAP))
+		bound->other = LINZ_MULTI_REGISTER;
+	if (functions == BIT(OP_READ) && !has_init &&
+	    all_values_have_kind(history, OP_LIST))
+		/* No write can have put these lists into a register. */
+		bound->model = LINZ_SET;
 }
 
 bool
-linz_takes_init(enum linz_model model)
+linz_takes_initial_value(enum linz_model model)
 {
 	return model < LINZ_LOCK || model == LINZ_COUNTER ||
 	    model == LINZ_MULTI_REGISTER;
 }
 
 void
-linz_guess(struct op_history *h, const struct linz_conf *conf,
-    struct linz_bound *b)
+linz_guess_model(struct op_history *history, const struct linz_conf *conf,
+    struct linz_bound *bound)
 {
-	struct op_values *v = h->values;
-	unsigned int seen = 0;
+	struct op_values *values = history->values;
+	unsigned int functions = 0;
 	const char *text;
 	size_t len;
 
-	for (size_t i = 0; i < h->cnt; i++) {
-		const struct op *o = &h->ops[i];
-		enum op_fn fn = op_fn(v, o->f);
+	for (size_t i = 0; i < history->cnt; i++) {
+		const struct op *op = &history->ops[i];
+		enum op_fn fn = op_fn(values, op->f);
 
-		seen |= BIT(fn);
-		b->keyed |= o->key != OP_NIL;
-		b->lock_answers |= fn == OP_ACQUIRE && o->class == OP_OK &&
-		    o->result != OP_NIL && o->result != o->arg &&
-		    !linz_says_no(v, o->result);
+		functions |= BIT(fn);
+		bound->keyed |= op->key != OP_NIL;
+		bound->acquires_have_results |= fn == OP_ACQUIRE &&
+		    op->class == OP_OK && op->result != OP_NIL &&
+		    op->result != op->arg &&
+		    !linz_is_negative_answer(values, op->result);
 	}
-	if (b->model == LINZ_AUTO)
-		choose(h, b, seen, conf->init != OP_NIL);
-	if (conf->init != OP_NIL && !linz_takes_init(b->model) &&
-	    b->other != LINZ_AUTO && linz_takes_init(b->other)) {
-		b->model = b->other;
-		b->other = LINZ_AUTO;
+	if (bound->model == LINZ_AUTO)
+		choose_model(history, bound, functions, conf->init != OP_NIL);
+	if (conf->init != OP_NIL && !linz_takes_initial_value(bound->model) &&
+	    bound->other != LINZ_AUTO &&
+	    linz_takes_initial_value(bound->other)) {
+		bound->model = bound->other;
+		bound->other = LINZ_AUTO;
 	}
-	b->item_kind = OP_ATOM;
-	if ((seen & (BIT(OP_ADD) | BIT(OP_ENQUEUE) | BIT(OP_PUSH) |
+	bound->item_kind = OP_ATOM;
+	if ((functions & (BIT(OP_ADD) | BIT(OP_ENQUEUE) | BIT(OP_PUSH) |
 	    BIT(OP_APPEND))) == 0)
 		return;
-	/* Do items have what would divide a list of them? */
-	for (size_t i = 0; i < h->cnt; i++) {
-		const struct op *o = &h->ops[i];
-		enum op_fn fn = op_fn(v, o->f);
+	/* Note which separators of lists occur inside the items themselves. */
+	for (size_t i = 0; i < history->cnt; i++) {
+		const struct op *op = &history->ops[i];
+		enum op_fn fn = op_fn(values, op->f);
 
 		if (fn != OP_ADD && fn != OP_ENQUEUE && fn != OP_PUSH &&
-		    (fn != OP_APPEND || b->model != LINZ_LOG))
+		    (fn != OP_APPEND || bound->model != LINZ_LOG))
 			continue;
-		text = op_text(v, o->arg, &len);
-		b->with_blank |= memchr(text, ' ', len) != NULL;
-		b->with_tab |= memchr(text, '\t', len) != NULL;
-		b->with_empty |= len == 0 && o->arg != OP_NIL;
-		if (op_kind(v, o->arg) == OP_STRING)
-			b->item_kind = OP_STRING;
+		text = op_text(values, op->arg, &len);
+		bound->items_have_space |= memchr(text, ' ', len) != NULL;
+		bound->items_have_tab |= memchr(text, '\t', len) != NULL;
+		bound->has_empty_item |= len == 0 && op->arg != OP_NIL;
+		if (op_kind(values, op->arg) == OP_STRING)
+			bound->item_kind = OP_STRING;
 	}
 }

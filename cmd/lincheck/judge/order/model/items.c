@@ -11,66 +11,68 @@
 #include "lib/base/array.h"
 
 static int
-list_push(struct linz_bound *b, uint32_t id)
+linz_append_to_list(struct linz_bound *bound, uint32_t id)
 {
-	if (array_room(&b->list, b->list_cnt, &b->list_cap, sizeof(*b->list)) ==
-	    -1)
+	if (array_room(&bound->list, bound->list_cnt, &bound->list_cap,
+	    sizeof(*bound->list)) == -1)
 		return -1;
-	b->list[b->list_cnt++] = id;
+	bound->list[bound->list_cnt++] = id;
 	return 0;
 }
 
 /*
- * The items of a list; of a text, what newlines divide when there are any,
- * else tabs, else blanks, as far as these are not part of any item that was
- * ever put there.  Blanks are one however many there are, and an empty item is
- * one only where such a thing was put.  They stay in b->list until the next
- * call.
+ * A text is split at newlines if it has any, otherwise at tabs, otherwise at
+ * spaces.  Tabs and spaces do not separate if an added item contains them.  A
+ * run of spaces is one separator, and an empty item counts only if one was
+ * added.
  */
 int
-linz_items(struct op_history *h, struct linz_bound *b, uint32_t id, bool cas)
+linz_split_list(struct op_history *history, struct linz_bound *bound,
+    uint32_t id, bool is_cas)
 {
 	const uint32_t *list;
 	const char *text, *p, *end;
 	size_t cnt, len;
-	char *copy, sep;
+	char *copy, separator;
 	uint32_t item;
 	int rc = 0;
 
-	b->list_cnt = 0;
-	if (op_kind(h->values, id) >= OP_LIST) {
-		list = op_items(h->values, id, &cnt);
+	bound->list_cnt = 0;
+	if (op_kind(history->values, id) >= OP_LIST) {
+		list = op_items(history->values, id, &cnt);
 		for (size_t i = 0; i < cnt; i++)
-			if (list_push(b, list[i]) == -1)
+			if (linz_append_to_list(bound, list[i]) == -1)
 				return -1;
 		return 0;
 	}
-	text = op_text(h->values, id, &len);
-	if (id == OP_NIL || (len == 0 && !b->with_empty))
+	text = op_text(history->values, id, &len);
+	if (id == OP_NIL || (len == 0 && !bound->has_empty_item))
 		return 0;
-	copy = malloc(len + 1);	/* interning moves the text */
+	/* op_scalar() may move the text, so work on a copy. */
+	copy = malloc(len + 1);
 	if (copy == NULL)
 		return -1;
 	memcpy(copy, text, len);
-	sep = '\n';
-	if (memchr(copy, '\n', len) == NULL && !b->with_tab &&
-	    (b->with_blank || memchr(copy, '\t', len) != NULL))
-		sep = '\t';
-	else if (memchr(copy, '\n', len) == NULL && !b->with_blank)
-		sep = ' ';
+	separator = '\n';
+	if (memchr(copy, '\n', len) == NULL && !bound->items_have_tab &&
+	    (bound->items_have_space || memchr(copy, '\t', len) != NULL))
+		separator = '\t';
+	else if (memchr(copy, '\n', len) == NULL && !bound->items_have_space)
+		separator = ' ';
 	for (p = copy; rc == 0 && p <= copy + len; p = end + 1) {
-		end = memchr(p, sep, (size_t)(copy + len - p));
+		end = memchr(p, separator, (size_t)(copy + len - p));
 		if (end == NULL)
 			end = copy + len;
-		if (p == end && (sep == ' ' || (!b->with_empty && !cas)))
+		if (p == end &&
+		    (separator == ' ' || (!bound->has_empty_item && !is_cas)))
 			continue;
 		item = OP_NIL;
-		/* Only a register can hold nil; else a dash is an item. */
-		if (!cas || end - p != 1 || *p != '-')
-			rc = op_scalar(h->values, cas ? OP_ATOM : b->item_kind,
-			    p, (size_t)(end - p), &item);
+		/* Only a register can hold nil; elsewhere a dash is an item. */
+		if (!is_cas || end - p != 1 || *p != '-')
+			rc = op_scalar(history->values, is_cas ? OP_ATOM :
+			    bound->item_kind, p, (size_t)(end - p), &item);
 		if (rc == 0)
-			rc = list_push(b, item);
+			rc = linz_append_to_list(bound, item);
 	}
 	free(copy);
 	return rc;
@@ -78,132 +80,149 @@ linz_items(struct op_history *h, struct linz_bound *b, uint32_t id, bool cas)
 
 /* --- a history that begins in the middle --------------------------------- */
 
-struct earlier {
-	struct op_history *h;
-	struct linz_bound *b;
-	struct linz_sources puts;
-	struct op *ops;			/* to come before all others */
+struct initial_items {
+	struct op_history *history;
+	struct linz_bound *bound;
+	struct linz_writers writers;
+	/* These operations will be inserted before the history. */
+	struct op *ops;
 	size_t cnt, cap;
-	uint32_t put, take;		/* names of functions */
+	/* The inserted operations have these value ids as their functions. */
+	uint32_t add_function, dequeue_function;
 };
 
 static bool
-puts_item(enum op_fn fn)
+is_adding_function(enum op_fn fn)
 {
 	return fn == OP_ENQUEUE || fn == OP_PUSH || fn == OP_ADD ||
 	    fn == OP_APPEND;
 }
 
 static int
-add(struct earlier *x, const struct op *o)
+add_initial_op(struct initial_items *initial, const struct op *op)
 {
-	if (array_room(&x->ops, x->cnt, &x->cap, sizeof(*x->ops)) == -1)
+	if (array_room(&initial->ops, initial->cnt, &initial->cap,
+	    sizeof(*initial->ops)) == -1)
 		return -1;
-	x->ops[x->cnt] = *o;
-	x->ops[x->cnt].call = x->ops[x->cnt].ret = x->h->ops[0].call - 1;
-	x->cnt++;
+	initial->ops[initial->cnt] = *op;
+	initial->ops[initial->cnt].call = initial->ops[initial->cnt].ret =
+	    initial->history->ops[0].call - 1;
+	initial->cnt++;
 	return 0;
 }
 
-/* How often the list has this item up to there. */
+/* Count how often the item at this position has occurred in the list so far. */
 static size_t
-times(const struct linz_bound *b, size_t at)
+count_occurrences(const struct linz_bound *bound, size_t at)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i <= at; i++)
-		n += b->list[i] == b->list[at];
+		n += bound->list[i] == bound->list[at];
 	return n;
 }
 
-/* Somebody saw the item at this place of the list: was it there before the
- * history began, and so often? */
+/*
+ * The operation returned the item at this position of bound->list.  If nobody
+ * had added the item by then, make sure that the initial state has enough
+ * copies of it.
+ */
 static int
-see(struct earlier *x, const struct op *o, size_t at, bool taken)
+add_item_if_initial(struct initial_items *initial, const struct op *op,
+    size_t at, bool taken)
 {
-	enum linz_model model = x->b->model;
-	uint32_t item = x->b->list[at];
-	const struct linz_source *put = linz_source(&x->puts, o->key, item);
-	size_t left;
+	enum linz_model model = initial->bound->model;
+	uint32_t item = initial->bound->list[at];
+	const struct linz_writer *put =
+	    linz_find_first_writer(&initial->writers, op->key, item);
+	size_t missing_cnt;
 
-	if (put != NULL && put->call <= o->ret)
+	if (put != NULL && put->call <= op->ret)
 		return 0;
-	left = model == LINZ_SET || model == LINZ_AT_LEAST_ONCE ? 1 :
-	    taken ? SIZE_MAX : times(x->b, at);
-	for (size_t i = 0; i < x->cnt && left > 0 && left < SIZE_MAX; i++)
-		left -= x->ops[i].key == o->key && x->ops[i].arg == item;
-	if (left == 0)
+	missing_cnt = model == LINZ_SET || model == LINZ_AT_LEAST_ONCE ? 1 :
+	    taken ? SIZE_MAX : count_occurrences(initial->bound, at);
+	for (size_t i = 0;
+	    i < initial->cnt && missing_cnt > 0 && missing_cnt < SIZE_MAX; i++)
+		missing_cnt -= initial->ops[i].key == op->key &&
+		    initial->ops[i].arg == item;
+	if (missing_cnt == 0)
 		return 0;
-	if (add(x, &(struct op){ .f = x->put, .key = o->key, .arg = item }) ==
-	    -1)
+	if (add_initial_op(initial, &(struct op){ .f = initial->add_function,
+	    .key = op->key, .arg = item }) == -1)
 		return -1;
-	/* It had been delivered, and then comes again at any time. */
-	return model != LINZ_AT_LEAST_ONCE ? 0 : add(x, &(struct op){
-	    .f = x->take, .key = o->key, .result = item });
+	/* Count the item as delivered, so that it may be redelivered. */
+	return model != LINZ_AT_LEAST_ONCE ?
+	    0 : add_initial_op(initial, &(struct op){
+	    .f = initial->dequeue_function, .key = op->key, .result = item });
 }
 
-/* All that was seen in the order of the history. */
+/* Check every item that a completed read, dequeue or drain returned. */
 static int
-look(struct earlier *x)
+find_initial_items(struct initial_items *initial)
 {
-	for (size_t i = 0; i < x->h->cnt; i++) {
-		const struct op *o = &x->h->ops[i];
-		enum op_fn fn = op_fn(x->h->values, o->f);
+	for (size_t i = 0; i < initial->history->cnt; i++) {
+		const struct op *op = &initial->history->ops[i];
+		enum op_fn fn = op_fn(initial->history->values, op->f);
 		bool taken = fn == OP_DEQUEUE || fn == OP_POP;
 
-		if (o->class != OP_OK || o->result == OP_NIL || (!taken &&
-		    fn != OP_READ && fn != OP_DRAIN))
+		if (op->class != OP_OK || op->result == OP_NIL ||
+		    (!taken && fn != OP_READ && fn != OP_DRAIN))
 			continue;
-		x->b->list_cnt = 0;
-		if ((taken ? list_push(x->b, o->result) :
-		    linz_items(x->h, x->b, o->result, false)) == -1)
+		initial->bound->list_cnt = 0;
+		if ((taken ? linz_append_to_list(initial->bound, op->result) :
+		    linz_split_list(initial->history, initial->bound,
+		    op->result, false)) == -1)
 			return -1;
-		for (size_t j = 0; j < x->b->list_cnt; j++)
-			if (see(x, o, j, fn != OP_READ) == -1)
+		for (size_t j = 0; j < initial->bound->list_cnt; j++)
+			if (add_item_if_initial(initial, op, j,
+			    fn != OP_READ) == -1)
 				return -1;
 	}
 	return 0;
 }
 
 int
-linz_begin_earlier(struct op_history *h, struct linz_bound *b)
+linz_add_initial_items(struct op_history *history, struct linz_bound *bound)
 {
-	struct earlier x = { .h = h, .b = b };
-	const char *put = b->model == LINZ_SET ? "add" : b->model == LINZ_LOG ?
-	    "append" : "enqueue";
+	struct initial_items initial = { .history = history, .bound = bound };
+	const char *put = bound->model == LINZ_SET ? "add" :
+	    bound->model == LINZ_LOG ? "append" : "enqueue";
 	struct op *all;
 	int rc = -1;
 
-	if (h->cnt == 0 || b->model == LINZ_MULTI_REGISTER ||
-	    b->model == LINZ_COUNTER)
+	if (history->cnt == 0 || bound->model == LINZ_MULTI_REGISTER ||
+	    bound->model == LINZ_COUNTER)
 		return 0;
-	if (op_scalar(h->values, OP_KEYWORD, put, strlen(put), &x.put) == -1 ||
-	    op_scalar(h->values, OP_KEYWORD, "dequeue", 7, &x.take) == -1)
+	if (op_scalar(history->values, OP_KEYWORD, put, strlen(put),
+	    &initial.add_function) == -1 || op_scalar(history->values,
+	    OP_KEYWORD, "dequeue", 7, &initial.dequeue_function) == -1)
 		goto out;
-	for (uint32_t i = 0; i < h->cnt; i++)
-		if (h->ops[i].class != OP_FAIL &&
-		    puts_item(op_fn(h->values, h->ops[i].f)) &&
-		    linz_source_add(&x.puts, h->ops[i].key, h->ops[i].arg,
-		    h->ops[i].call, i) == -1)
+	for (uint32_t i = 0; i < history->cnt; i++)
+		if (history->ops[i].class != OP_FAIL &&
+		    is_adding_function(op_fn(history->values,
+		    history->ops[i].f)) &&
+		    linz_writers_add(&initial.writers, history->ops[i].key,
+		    history->ops[i].arg, history->ops[i].call, i) == -1)
 			goto out;
-	linz_sources_sort(&x.puts);
-	if (look(&x) == -1)
+	linz_writers_sort(&initial.writers);
+	if (find_initial_items(&initial) == -1)
 		goto out;
 	rc = 0;
-	if (x.cnt == 0)
+	if (initial.cnt == 0)
 		goto out;
 	rc = -1;
-	all = reallocarray(h->ops, h->cnt + x.cnt, sizeof(*all));
+	all = reallocarray(history->ops, history->cnt + initial.cnt,
+	    sizeof(*all));
 	if (all == NULL)
 		goto out;
-	memmove(all + x.cnt, all, h->cnt * sizeof(*all));
-	memcpy(all, x.ops, x.cnt * sizeof(*all));
-	h->ops = all;
-	h->cnt += x.cnt;
-	h->cap = h->cnt;
+	memmove(all + initial.cnt, all, history->cnt * sizeof(*all));
+	memcpy(all, initial.ops, initial.cnt * sizeof(*all));
+	history->ops = all;
+	history->cnt += initial.cnt;
+	history->cap = history->cnt;
 	rc = 0;
 out:
-	linz_sources_release(&x.puts);
-	free(x.ops);
+	linz_writers_release(&initial.writers);
+	free(initial.ops);
 	return rc;
 }

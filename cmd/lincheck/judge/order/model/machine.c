@@ -1,8 +1,8 @@
 /*
- * machine: the state of each model.  Operations change it in place and can be
- * undone, and its fingerprint is updated in constant time.
+ * machine: apply operations to the state of a model, and undo them.
  *
- * The fingerprint of a state is the sum over its keys.
+ * The state changes in place.  Its fingerprint is the sum of the hashes of all
+ * keys, so an operation only has to hash the keys that it changes.
  */
 
 #include <assert.h>
@@ -15,9 +15,9 @@
 #include "lib/base/array.h"
 
 static enum linz_kind
-kind_of(const struct linz_prob *p)
+choose_state_kind(const struct linz_problem *problem)
 {
-	switch (p->model) {
+	switch (problem->model) {
 	case LINZ_FIFO:
 		return KIND_FIFO;
 	case LINZ_SET:
@@ -41,135 +41,142 @@ kind_of(const struct linz_prob *p)
 	case LINZ_MUTEX:
 		break;
 	}
-	for (size_t i = 0; i < p->cnt; i++)
-		if (p->ops[i].f == LINZ_APPEND)
+	for (size_t i = 0; i < problem->cnt; i++)
+		if (problem->ops[i].f == LINZ_APPEND)
 			return KIND_STR;
 	return KIND_REG;
 }
 
-/* What this key's state adds to the fingerprint. */
+/* Compute the share of one key in the fingerprint of the state. */
 static void
-contribution(const struct linz_machine *m, uint32_t key, uint64_t out[2])
+hash_key_state(const struct linz_machine *machine, uint32_t key,
+    uint64_t out[2])
 {
-	const struct linz_cell *c = &m->cells[key];
+	const struct linz_cell *cell = &machine->cells[key];
 
-	if (m->kind == KIND_REG || m->kind == KIND_MULTI) {
-		digest_mix(key, c->val, 0, 0, out);
+	if (machine->kind == KIND_REG || machine->kind == KIND_MULTI) {
+		digest_mix(key, cell->value, 0, 0, out);
 		return;
 	}
-	digest_mix(key, c->d.p[0], c->d.len, c->val, out);
-	out[1] += digest_scramble(c->d.p[1] +
+	digest_mix(key, cell->digest.hash[0], cell->digest.len, cell->value,
+	    out);
+	out[1] += digest_scramble(cell->digest.hash[1] +
 	    UINT64_C(0x2545f4914f6cdd1d) * key);
 }
 
 static void
-leave(struct linz_machine *m, uint32_t key)
+remove_from_fingerprint(struct linz_machine *machine, uint32_t key)
 {
-	uint64_t x[2];
+	uint64_t hash[2];
 
-	contribution(m, key, x);
-	m->h[0] -= x[0];
-	m->h[1] -= x[1];
+	hash_key_state(machine, key, hash);
+	machine->fingerprint[0] -= hash[0];
+	machine->fingerprint[1] -= hash[1];
 }
 
 static void
-enter(struct linz_machine *m, uint32_t key)
+add_to_fingerprint(struct linz_machine *machine, uint32_t key)
 {
-	uint64_t x[2];
+	uint64_t hash[2];
 
-	contribution(m, key, x);
-	m->h[0] += x[0];
-	m->h[1] += x[1];
+	hash_key_state(machine, key, hash);
+	machine->fingerprint[0] += hash[0];
+	machine->fingerprint[1] += hash[1];
 }
 
-/* A list is no text: nothing but itself is like it. */
+/* Return the digest of a value's text.  A list has none, so hash its id. */
 static struct digest
-text_of(const struct op_values *v, uint32_t id)
+digest_value(const struct op_values *values, uint32_t id)
 {
-	struct digest d = { { 0, 0 }, 0 };
+	struct digest digest = { { 0, 0 }, 0 };
 	size_t len;
-	const char *p = op_text(v, id, &len);
+	const char *text = op_text(values, id, &len);
 
-	if (op_kind(v, id) < OP_LIST)
-		return digest_text(p, len);
-	digest_mix(id, 4, 5, 6, d.p);
-	d.p[0] %= DIGEST_PRIME;
-	d.p[1] %= DIGEST_PRIME;
-	return d;
+	if (op_kind(values, id) < OP_LIST)
+		return digest_text(text, len);
+	digest_mix(id, 4, 5, 6, digest.hash);
+	digest.hash[0] %= DIGEST_PRIME;
+	digest.hash[1] %= DIGEST_PRIME;
+	return digest;
 }
 
 /*
- * What a key with appends holds: of which kind it was written, or GROWN once
- * something was appended: that is text, however it was written.
+ * With KIND_STR, a cell's value is the enum op_kind of the last write.  After
+ * an append it is GROWN, and the cell then matches any scalar with its text.
  */
 #define GROWN		UINT32_MAX
-#define KNOWN		(UINT32_C(1) << 31)	/* see put_in() */
+
+/* This flag in a bag's count says that the element has been enqueued. */
+#define EVER_ADDED	(UINT32_C(1) << 31)
 
 static void
-set_text(const struct op_values *v, struct linz_cell *c, uint32_t id,
-    struct digest d)
+set_text(const struct op_values *values, struct linz_cell *cell, uint32_t id,
+    struct digest digest)
 {
-	c->val = op_kind(v, id);
-	c->d = id != OP_NIL ? d : (struct digest){ { 0, 0 }, 0 };
+	cell->value = op_kind(values, id);
+	cell->digest = id != OP_NIL ? digest : (struct digest){ { 0, 0 }, 0 };
 }
 
-/* Digests of what operations carry: cas needs two. */
+/* Precompute the digests of the texts and lists that the operations carry. */
 static int
-init_digests(struct linz_machine *m)
+init_digests(struct linz_machine *machine)
 {
-	const struct linz_prob *p = m->p;
+	const struct linz_problem *problem = machine->problem;
 	const uint32_t *list;
 	size_t cnt;
 
-	m->digests = calloc(p->cnt * 2 + 1, sizeof(*m->digests));
-	if (m->digests == NULL)
+	machine->digests =
+	    calloc(problem->cnt * 2 + 1, sizeof(*machine->digests));
+	if (machine->digests == NULL)
 		return -1;
-	m->size += p->cnt * 2 * sizeof(*m->digests);
-	for (size_t i = 0; i < p->cnt; i++) {
-		const struct linz_op *o = &p->ops[i];
-		struct digest *d = &m->digests[2 * i];
+	machine->size += problem->cnt * 2 * sizeof(*machine->digests);
+	for (size_t i = 0; i < problem->cnt; i++) {
+		const struct linz_op *op = &problem->ops[i];
+		struct digest *digest = &machine->digests[2 * i];
 
-		if (m->kind == KIND_STR) {
-			d[0] = text_of(p->v, o->operand1);
-			if (o->f == LINZ_CAS)
-				d[1] = text_of(p->v, o->new_value);
-		} else if (o->f == LINZ_SET_READ) {
-			list = op_items(p->v, o->list, &cnt);
-			if (digest_set(list, cnt, d) == -1)
+		if (machine->kind == KIND_STR) {
+			digest[0] = digest_value(problem->values, op->operand1);
+			if (op->f == LINZ_CAS)
+				digest[1] = digest_value(problem->values,
+				    op->new_value);
+		} else if (op->f == LINZ_SET_READ) {
+			list = op_items(problem->values, op->list, &cnt);
+			if (digest_list_as_set(list, cnt, digest) == -1)
 				return -1;
-		} else if (o->f == LINZ_LOG_READ) {
-			list = op_items(p->v, o->list, &cnt);
+		} else if (op->f == LINZ_LOG_READ) {
+			list = op_items(problem->values, op->list, &cnt);
 			for (size_t j = 0; j < cnt; j++)
-				d[0] = digest_push(d[0], list[j]);
+				digest[0] =
+				    digest_append_item(digest[0], list[j]);
 		}
 	}
 	return 0;
 }
 
-/* Room for all items each queue, stack or log can ever hold. */
+/* Give each queue, stack or log a range of items that it cannot outgrow. */
 static int
-init_items(struct linz_machine *m)
+init_items(struct linz_machine *machine)
 {
-	const struct linz_prob *p = m->p;
+	const struct linz_problem *problem = machine->problem;
 	uint32_t at = 0;
 
-	m->items = calloc(p->cnt + 1, sizeof(*m->items));
-	if (m->items == NULL)
+	machine->items = calloc(problem->cnt + 1, sizeof(*machine->items));
+	if (machine->items == NULL)
 		return -1;
-	m->size += p->cnt * sizeof(*m->items);
-	for (size_t i = 0; i < p->cnt; i++)
-		m->cells[p->ops[i].key - p->key0].tail++;
-	for (uint32_t k = 0; k < p->keys; k++) {
-		uint32_t cnt = m->cells[k].tail;
+	machine->size += problem->cnt * sizeof(*machine->items);
+	for (size_t i = 0; i < problem->cnt; i++)
+		machine->cells[problem->ops[i].key - problem->first_key].tail++;
+	for (uint32_t k = 0; k < problem->keys; k++) {
+		uint32_t cnt = machine->cells[k].tail;
 
-		m->cells[k].head = m->cells[k].tail = at;
+		machine->cells[k].head = machine->cells[k].tail = at;
 		at += cnt;
 	}
 	return 0;
 }
 
 static int
-by_element(const void *a, const void *b)
+compare_elements(const void *a, const void *b)
 {
 	const struct linz_element *x = a, *y = b;
 
@@ -178,334 +185,375 @@ by_element(const void *a, const void *b)
 	return x->value < y->value ? -1 : x->value > y->value;
 }
 
-/* All that can ever be in a set or in a queue without order. */
+/* List every element that a set or an unordered queue can ever hold. */
 static int
-init_elements(struct linz_machine *m)
+init_elements(struct linz_machine *machine)
 {
-	const struct linz_prob *p = m->p;
+	const struct linz_problem *problem = machine->problem;
 	size_t cnt = 0;
 
-	m->elements = calloc(p->cnt + 1, sizeof(*m->elements));
-	m->in = calloc(p->cnt + 1, 1);
-	if (m->elements == NULL || m->in == NULL)
+	machine->elements =
+	    calloc(problem->cnt + 1, sizeof(*machine->elements));
+	machine->in_set = calloc(problem->cnt + 1, 1);
+	if (machine->elements == NULL || machine->in_set == NULL)
 		return -1;
-	m->size += p->cnt * (sizeof(*m->elements) + 1);
-	for (size_t i = 0; i < p->cnt; i++)
-		if (p->ops[i].f == LINZ_ADD || p->ops[i].f == LINZ_REMOVE ||
-		    p->ops[i].f == LINZ_ENQUEUE)
-			m->elements[cnt++] = (struct linz_element){
-			    p->ops[i].key - p->key0, p->ops[i].item };
-	qsort(m->elements, cnt, sizeof(*m->elements), by_element);
-	m->elements_cnt = 0;
+	machine->size += problem->cnt * (sizeof(*machine->elements) + 1);
+	for (size_t i = 0; i < problem->cnt; i++)
+		if (problem->ops[i].f == LINZ_ADD ||
+		    problem->ops[i].f == LINZ_REMOVE ||
+		    problem->ops[i].f == LINZ_ENQUEUE)
+			machine->elements[cnt++] = (struct linz_element){
+			    problem->ops[i].key - problem->first_key,
+			    problem->ops[i].item };
+	qsort(machine->elements, cnt, sizeof(*machine->elements),
+	    compare_elements);
+	machine->elements_cnt = 0;
 	for (size_t i = 0; i < cnt; i++)
-		if (i == 0 || by_element(&m->elements[i],
-		    &m->elements[i - 1]) != 0)
-			m->elements[m->elements_cnt++] = m->elements[i];
-	if (m->kind != KIND_BAG)
+		if (i == 0 || compare_elements(&machine->elements[i],
+		    &machine->elements[i - 1]) != 0)
+			machine->elements[machine->elements_cnt++] =
+			    machine->elements[i];
+	if (machine->kind != KIND_BAG)
 		return 0;
-	m->items = calloc(m->elements_cnt + 1, sizeof(*m->items));
-	m->size += m->elements_cnt * sizeof(*m->items);
-	return m->items == NULL ? -1 : 0;
+	machine->items =
+	    calloc(machine->elements_cnt + 1, sizeof(*machine->items));
+	machine->size += machine->elements_cnt * sizeof(*machine->items);
+	return machine->items == NULL ? -1 : 0;
 }
 
-/* The place of an element, or elements_cnt. */
+/* Return the index of an element, or elements_cnt if there is none. */
 static size_t
-find(const struct linz_machine *m, uint32_t key, uint32_t value)
+find_element(const struct linz_machine *machine, uint32_t key, uint32_t value)
 {
 	struct linz_element want = { key, value };
-	const struct linz_element *e = bsearch(&want, m->elements,
-	    m->elements_cnt, sizeof(want), by_element);
+	const struct linz_element *found = bsearch(&want, machine->elements,
+	    machine->elements_cnt, sizeof(want), compare_elements);
 
-	return e == NULL ? m->elements_cnt : (size_t)(e - m->elements);
+	return found == NULL ?
+	    machine->elements_cnt : (size_t)(found - machine->elements);
 }
 
 uint8_t *
-linz_element(const struct linz_machine *m, uint32_t key, uint32_t value)
+linz_find_set_flag(const struct linz_machine *machine, uint32_t key,
+    uint32_t value)
 {
-	size_t at = find(m, key, value);
+	size_t at = find_element(machine, key, value);
 
-	return at == m->elements_cnt ? NULL : &m->in[at];
+	return at == machine->elements_cnt ? NULL : &machine->in_set[at];
 }
 
 int
-linz_machine_init(struct linz_machine *m, const struct linz_prob *p)
+linz_machine_init(struct linz_machine *machine,
+    const struct linz_problem *problem)
 {
 	int64_t count = 0;
 
-	*m = (struct linz_machine){ .p = p, .kind = kind_of(p) };
-	m->cells = calloc(p->keys + 1, sizeof(*m->cells));
-	if (m->cells == NULL)
+	*machine = (struct linz_machine){ .problem = problem,
+	    .kind = choose_state_kind(problem) };
+	machine->cells = calloc(problem->keys + 1, sizeof(*machine->cells));
+	if (machine->cells == NULL)
 		goto fail;
-	m->size = p->keys * sizeof(*m->cells);
-	if (m->kind == KIND_STR || m->kind == KIND_SET || m->kind == KIND_LOG)
-		if (init_digests(m) == -1)
+	machine->size = problem->keys * sizeof(*machine->cells);
+	if (machine->kind == KIND_STR || machine->kind == KIND_SET ||
+	    machine->kind == KIND_LOG)
+		if (init_digests(machine) == -1)
 			goto fail;
-	if (m->kind == KIND_FIFO || m->kind == KIND_LOG ||
-	    m->kind == KIND_STACK)
-		if (init_items(m) == -1)
+	if (machine->kind == KIND_FIFO || machine->kind == KIND_LOG ||
+	    machine->kind == KIND_STACK)
+		if (init_items(machine) == -1)
 			goto fail;
-	if ((m->kind == KIND_SET || m->kind == KIND_BAG) &&
-	    init_elements(m) == -1)
+	if ((machine->kind == KIND_SET || machine->kind == KIND_BAG) &&
+	    init_elements(machine) == -1)
 		goto fail;
-	for (uint32_t k = 0; k < p->keys; k++) {
-		m->cells[k].val = p->init;
-		if (m->kind == KIND_STR)
-			set_text(p->v, &m->cells[k], p->init,
-			    text_of(p->v, p->init));
-		else if (m->kind == KIND_COUNTER &&
-		    linz_whole(p->v, p->init, &count) == 0)
-			m->cells[k].d.p[0] = (uint64_t)count;
-		enter(m, k);
+	for (uint32_t k = 0; k < problem->keys; k++) {
+		machine->cells[k].value = problem->init;
+		if (machine->kind == KIND_STR)
+			set_text(problem->values, &machine->cells[k],
+			    problem->init,
+			    digest_value(problem->values, problem->init));
+		else if (machine->kind == KIND_COUNTER &&
+		    linz_parse_integer(problem->values, problem->init,
+		    &count) == 0)
+			machine->cells[k].digest.hash[0] = (uint64_t)count;
+		add_to_fingerprint(machine, k);
 	}
 	return 0;
 fail:
-	linz_machine_release(m);
+	linz_machine_release(machine);
 	errno = ENOMEM;
 	return -1;
 }
 
 void
-linz_machine_release(struct linz_machine *m)
+linz_machine_release(struct linz_machine *machine)
 {
-	free(m->cells);
-	free(m->items);
-	free(m->in);
-	free(m->elements);
-	free(m->digests);
-	free(m->undo_vals);
-	*m = (struct linz_machine){ 0 };
+	free(machine->cells);
+	free(machine->items);
+	free(machine->in_set);
+	free(machine->elements);
+	free(machine->digests);
+	free(machine->undo_values);
+	*machine = (struct linz_machine){ 0 };
 }
 
 static bool
-can_log_read(const struct linz_machine *m, const struct linz_cell *c,
-    const struct linz_op *o, struct digest d)
+can_apply_log_read(const struct linz_machine *machine,
+    const struct linz_cell *cell, const struct linz_op *op,
+    struct digest digest)
 {
 	size_t cnt;
 	const uint32_t *list;
 
-	if (o->start_offset == 0)
-		return digest_eq(c->d, d);
-	list = op_items(m->p->v, o->list, &cnt);
-	if (c->d.len <= o->start_offset)
+	if (op->start_offset == 0)
+		return digest_equals(cell->digest, digest);
+	list = op_items(machine->problem->values, op->list, &cnt);
+	if (cell->digest.len <= op->start_offset)
 		return cnt == 0;
-	return cnt == c->d.len - o->start_offset && memcmp(m->items + c->head +
-	    o->start_offset, list, cnt * sizeof(*list)) == 0;
+	return cnt == cell->digest.len - op->start_offset &&
+	    memcmp(machine->items + cell->head + op->start_offset, list,
+	    cnt * sizeof(*list)) == 0;
 }
 
 /* Reads of a transaction see its own earlier writes. */
 static bool
-can_txn(const struct linz_machine *m, const struct linz_op *o)
+can_apply_txn(const struct linz_machine *machine, const struct linz_op *op)
 {
-
-	for (uint32_t i = 0; i < o->parts_cnt; i++) {
-		const struct linz_part *part = linz_part(m->p, o, i);
-		uint32_t val = m->cells[part->key].val;
+	for (uint32_t i = 0; i < op->parts_cnt; i++) {
+		const struct linz_part *part =
+		    linz_get_part(machine->problem, op, i);
+		uint32_t value = machine->cells[part->key].value;
 
 		if (part->write)
 			continue;
 		for (uint32_t j = 0; j < i; j++) {
-			const struct linz_part *own = linz_part(m->p, o, j);
+			const struct linz_part *own =
+			    linz_get_part(machine->problem, op, j);
 
 			if (own->write && own->key == part->key)
-				val = own->value;
+				value = own->value;
 		}
-		if (val != part->value)
+		if (value != part->value)
 			return false;
 	}
 	return true;
 }
 
 static bool
-str_is(const struct op_values *v, const struct linz_cell *c, uint32_t id,
-    struct digest d)
+text_equals_value(const struct op_values *values, const struct linz_cell *cell,
+    uint32_t id, struct digest digest)
 {
-	enum op_kind kind = op_kind(v, id);
+	enum op_kind kind = op_kind(values, id);
 
-	if (id == OP_NIL || kind >= OP_LIST || c->val != GROWN)
-		return c->val == kind && (id == OP_NIL || digest_eq(c->d, d));
-	return digest_eq(c->d, d);
+	if (id == OP_NIL || kind >= OP_LIST || cell->value != GROWN)
+		return cell->value == kind &&
+		    (id == OP_NIL || digest_equals(cell->digest, digest));
+	return digest_equals(cell->digest, digest);
 }
 
-/* The element of a queue without order that this dequeue takes. */
+/* Return the element that a dequeue takes from an unordered queue. */
 static size_t
-taken(const struct linz_machine *m, const struct linz_op *o)
+choose_bag_element(const struct linz_machine *machine, const struct linz_op *op)
 {
-	uint32_t key = o->key - m->p->key0;
+	uint32_t key = op->key - machine->problem->first_key;
 	size_t at = 0;
 
-	if (!o->optional)
-		return find(m, key, o->item);
-	/* Whatever is there: it is done only to find nothing afterwards. */
-	while (m->elements[at].key != key || (m->items[at] & ~KNOWN) == 0)
+	if (!op->optional)
+		return find_element(machine, key, op->item);
+	/*
+	 * Any element will do: the search uses optional dequeues only to empty
+	 * the whole queue.
+	 */
+	while (machine->elements[at].key != key ||
+	    (machine->items[at] & ~EVER_ADDED) == 0)
 		at++;
 	return at;
 }
 
 static bool
-can_dequeue(const struct linz_machine *m, const struct linz_cell *c,
-    const struct linz_op *o)
+can_dequeue(const struct linz_machine *machine, const struct linz_cell *cell,
+    const struct linz_op *op)
 {
 	size_t at;
 
-	if (m->kind == KIND_BAG) {
-		if (o->optional || o->item == OP_NIL)
-			return (c->d.len > 0) == o->optional;
-		at = taken(m, o);
-		return at < m->elements_cnt && (m->p->model ==
-		    LINZ_AT_LEAST_ONCE ? m->items[at] != 0 :
-		    (m->items[at] & ~KNOWN) != 0);
+	if (machine->kind == KIND_BAG) {
+		if (op->optional || op->item == OP_NIL)
+			return (cell->digest.len > 0) == op->optional;
+		at = choose_bag_element(machine, op);
+		return at < machine->elements_cnt &&
+		    (machine->problem->model == LINZ_AT_LEAST_ONCE ?
+		    machine->items[at] != 0 :
+		    (machine->items[at] & ~EVER_ADDED) != 0);
 	}
-	if (o->optional)
-		return c->head < c->tail;
-	if (o->item == OP_NIL)
-		return c->head == c->tail;
-	return c->head < c->tail &&
-	    m->items[m->kind == KIND_STACK ? c->tail - 1 : c->head] == o->item;
+	if (op->optional)
+		return cell->head < cell->tail;
+	if (op->item == OP_NIL)
+		return cell->head == cell->tail;
+	return cell->head < cell->tail &&
+	    machine->items[machine->kind == KIND_STACK ?
+	    cell->tail - 1 : cell->head] == op->item;
 }
 
 bool
-linz_can(const struct linz_machine *m, uint32_t op)
+linz_can_apply_op(const struct linz_machine *machine, uint32_t op_index)
 {
-	const struct linz_op *o = &m->p->ops[op];
-	const struct linz_cell *c = &m->cells[o->key - m->p->key0];
+	const struct linz_op *op = &machine->problem->ops[op_index];
+	const struct linz_cell *cell =
+	    &machine->cells[op->key - machine->problem->first_key];
 
-	switch (o->f) {
+	switch (op->f) {
 	case LINZ_READ:
 	case LINZ_CAS:
-		if (m->kind == KIND_STR)
-			return str_is(m->p->v, c, o->expected,
-			    m->digests[2 * (size_t)op]);
-		return c->val == o->expected;
+		if (machine->kind == KIND_STR)
+			return text_equals_value(machine->problem->values, cell,
+			    op->expected,
+			    machine->digests[2 * (size_t)op_index]);
+		return cell->value == op->expected;
 	case LINZ_DEQUEUE:
-		return can_dequeue(m, c, o);
+		return can_dequeue(machine, cell, op);
 	case LINZ_COUNT_READ:
-		return c->d.p[0] == linz_number(o);
+		return cell->digest.hash[0] == linz_get_number(op);
 	case LINZ_SET_READ:
-		return digest_eq(c->d, m->digests[2 * (size_t)op]);
+		return digest_equals(cell->digest,
+		    machine->digests[2 * (size_t)op_index]);
 	case LINZ_LOG_APPEND:
-		return o->offset_plus_one == 0 ||
-		    o->offset_plus_one - 1 == c->d.len;
+		return op->offset_plus_one == 0 ||
+		    op->offset_plus_one - 1 == cell->digest.len;
 	case LINZ_LOG_READ:
-		return can_log_read(m, c, o, m->digests[2 * (size_t)op]);
+		return can_apply_log_read(machine, cell, op,
+		    machine->digests[2 * (size_t)op_index]);
 	case LINZ_TXN:
-		return can_txn(m, o);
+		return can_apply_txn(machine, op);
 	default:
 		return true;
 	}
 }
 
 static int
-do_txn(struct linz_machine *m, const struct linz_op *o)
+apply_txn(struct linz_machine *machine, const struct linz_op *op)
 {
-	size_t had = m->undo_cap;
+	size_t old_cap = machine->undo_cap;
 
-	for (uint32_t i = 0; i < o->parts_cnt; i++) {
-		const struct linz_part *part = linz_part(m->p, o, i);
+	for (uint32_t i = 0; i < op->parts_cnt; i++) {
+		const struct linz_part *part =
+		    linz_get_part(machine->problem, op, i);
 
 		if (!part->write)
 			continue;
-		if (array_room(&m->undo_vals, m->undo_cnt, &m->undo_cap,
-		    sizeof(*m->undo_vals)) == -1)
+		if (array_room(&machine->undo_values, machine->undo_cnt,
+		    &machine->undo_cap, sizeof(*machine->undo_values)) == -1)
 			return -1;
-		m->undo_vals[m->undo_cnt++] = m->cells[part->key].val;
-		leave(m, part->key);
-		m->cells[part->key].val = part->value;
-		enter(m, part->key);
+		machine->undo_values[machine->undo_cnt++] =
+		    machine->cells[part->key].value;
+		remove_from_fingerprint(machine, part->key);
+		machine->cells[part->key].value = part->value;
+		add_to_fingerprint(machine, part->key);
 	}
-	m->size += (m->undo_cap - had) * sizeof(*m->undo_vals);
+	machine->size +=
+	    (machine->undo_cap - old_cap) * sizeof(*machine->undo_values);
 	return 0;
 }
 
 /*
- * A queue without order counts how often each element is there.  KNOWN: it has
- * been there; what is delivered at least once may then come again.  The state
- * is what is there, the sum of the elements' hashes, and what is known.
+ * A bag, which is an unordered queue, counts the copies of each element.  With
+ * at-least-once, an element that was ever added may be delivered again, so that
+ * fact is hashed into the state too.
  */
 static void
-put_in(struct linz_machine *m, struct linz_cell *c, size_t at,
-    struct linz_undo *u)
+add_to_bag(struct linz_machine *machine, struct linz_cell *cell, size_t at,
+    struct linz_undo *undo)
 {
 	uint64_t known[2];
 
-	u->at = (uint32_t)at;
-	u->item = m->items[at];
-	if (m->items[at] == 0 && m->p->model == LINZ_AT_LEAST_ONCE) {
+	undo->element = (uint32_t)at;
+	undo->old_item = machine->items[at];
+	if (machine->items[at] == 0 &&
+	    machine->problem->model == LINZ_AT_LEAST_ONCE) {
 		digest_mix(at, 4, 5, 6, known);
-		c->d.p[0] += known[0];
-		c->d.p[1] += known[1];
+		cell->digest.hash[0] += known[0];
+		cell->digest.hash[1] += known[1];
 	}
-	m->items[at] = (m->items[at] + 1) | KNOWN;
-	c->d = digest_add(c->d, m->elements[at].value);
+	machine->items[at] = (machine->items[at] + 1) | EVER_ADDED;
+	cell->digest =
+	    digest_add_element(cell->digest, machine->elements[at].value);
 }
 
 static void
-take_out(struct linz_machine *m, struct linz_cell *c, size_t at,
-    struct linz_undo *u)
+take_from_bag(struct linz_machine *machine, struct linz_cell *cell, size_t at,
+    struct linz_undo *undo)
 {
-	u->at = (uint32_t)at;
-	u->item = m->items[at];
-	if ((m->items[at] & ~KNOWN) == 0)
-		return;			/* once more */
-	m->items[at]--;
-	c->d = digest_remove(c->d, m->elements[at].value);
+	undo->element = (uint32_t)at;
+	undo->old_item = machine->items[at];
+	if ((machine->items[at] & ~EVER_ADDED) == 0)
+		return;			/* A redelivery changes nothing. */
+	machine->items[at]--;
+	cell->digest =
+	    digest_remove_element(cell->digest, machine->elements[at].value);
 }
 
 static void
-change(struct linz_machine *m, const struct linz_op *o,
-    const struct digest *d, struct linz_cell *c, struct linz_undo *u)
+update_cell(struct linz_machine *machine, const struct linz_op *op,
+    const struct digest *digest, struct linz_cell *cell, struct linz_undo *undo)
 {
-	uint32_t key = o->key - m->p->key0;
-	uint8_t *in;
+	uint32_t key = op->key - machine->problem->first_key;
+	uint8_t *in_set;
 
-	switch (o->f) {
+	switch (op->f) {
 	case LINZ_WRITE:
-		if (m->kind == KIND_STR)
-			set_text(m->p->v, c, o->value, d[0]);
+		if (machine->kind == KIND_STR)
+			set_text(machine->problem->values, cell, op->value,
+			    digest[0]);
 		else
-			c->val = o->value;
+			cell->value = op->value;
 		break;
 	case LINZ_CAS:
-		if (m->kind == KIND_STR)
-			set_text(m->p->v, c, o->new_value, d[1]);
+		if (machine->kind == KIND_STR)
+			set_text(machine->problem->values, cell, op->new_value,
+			    digest[1]);
 		else
-			c->val = o->new_value;
+			cell->value = op->new_value;
 		break;
 	case LINZ_APPEND:
-		c->d = digest_concat(c->d, d[0]);
-		c->val = GROWN;
+		cell->digest = digest_concat(cell->digest, digest[0]);
+		cell->value = GROWN;
 		break;
 	case LINZ_ENQUEUE:
 	case LINZ_LOG_APPEND:
-		if (m->kind == KIND_BAG) {
-			put_in(m, c, find(m, key, o->item), u);
+		if (machine->kind == KIND_BAG) {
+			add_to_bag(machine, cell,
+			    find_element(machine, key, op->item), undo);
 			break;
 		}
-		u->item = m->items[c->tail];
-		m->items[c->tail++] = o->item;
-		c->d = digest_push(c->d, o->item);
+		undo->old_item = machine->items[cell->tail];
+		machine->items[cell->tail++] = op->item;
+		cell->digest = digest_append_item(cell->digest, op->item);
 		break;
 	case LINZ_DEQUEUE:
-		if (m->kind == KIND_BAG) {
-			take_out(m, c, taken(m, o), u);
-		} else if (m->kind == KIND_STACK) {
-			c->d = digest_pop(c->d, m->items[--c->tail]);
-		} else if (c->head < c->tail) {
-			c->d = digest_shift(c->d, m->items[c->head]);
-			c->head++;
+		if (machine->kind == KIND_BAG) {
+			take_from_bag(machine, cell,
+			    choose_bag_element(machine, op), undo);
+		} else if (machine->kind == KIND_STACK) {
+			cell->digest = digest_drop_last(cell->digest,
+			    machine->items[--cell->tail]);
+		} else if (cell->head < cell->tail) {
+			cell->digest = digest_drop_first(cell->digest,
+			    machine->items[cell->head]);
+			cell->head++;
 		}
 		break;
 	case LINZ_COUNT:
-		c->d.p[0] += linz_number(o);
+		cell->digest.hash[0] += linz_get_number(op);
 		break;
 	case LINZ_ADD:
 	case LINZ_REMOVE:
-		in = linz_element(m, key, o->item);
-		assert(in != NULL);	/* it was added with all others */
-		if (*in == (o->f == LINZ_ADD))
+		in_set = linz_find_set_flag(machine, key, op->item);
+		/* init_elements() has listed every item. */
+		assert(in_set != NULL);
+		if (*in_set == (op->f == LINZ_ADD))
 			break;
-		*in = o->f == LINZ_ADD;
-		c->d = o->f == LINZ_ADD ?
-		    digest_add(c->d, o->item) : digest_remove(c->d, o->item);
+		*in_set = op->f == LINZ_ADD;
+		cell->digest = op->f == LINZ_ADD ?
+		    digest_add_element(cell->digest, op->item) :
+		    digest_remove_element(cell->digest, op->item);
 		break;
 	default:
 		break;
@@ -513,72 +561,77 @@ change(struct linz_machine *m, const struct linz_op *o,
 }
 
 int
-linz_do(struct linz_machine *m, uint32_t op, struct linz_undo *u)
+linz_apply_op(struct linz_machine *machine, uint32_t op_index,
+    struct linz_undo *undo)
 {
-	const struct linz_op *o = &m->p->ops[op];
-	uint32_t key = o->key - m->p->key0;
+	const struct linz_op *op = &machine->problem->ops[op_index];
+	uint32_t key = op->key - machine->problem->first_key;
 	static const struct digest none[2];
 
-	u->h[0] = m->h[0];
-	u->h[1] = m->h[1];
-	if (o->f == LINZ_TXN)
-		return do_txn(m, o);
-	u->cell = m->cells[key];
-	if (linz_pure(m->p, o))
+	undo->fingerprint[0] = machine->fingerprint[0];
+	undo->fingerprint[1] = machine->fingerprint[1];
+	if (op->f == LINZ_TXN)
+		return apply_txn(machine, op);
+	undo->cell = machine->cells[key];
+	if (linz_is_read_only(machine->problem, op))
 		return 0;
-	leave(m, key);
-	change(m, o, m->digests == NULL ? none : &m->digests[2 * (size_t)op],
-	    &m->cells[key], u);
-	enter(m, key);
+	remove_from_fingerprint(machine, key);
+	update_cell(machine, op, machine->digests == NULL ?
+	    none : &machine->digests[2 * (size_t)op_index],
+	    &machine->cells[key], undo);
+	add_to_fingerprint(machine, key);
 	return 0;
 }
 
 void
-linz_undo(struct linz_machine *m, uint32_t op, const struct linz_undo *u)
+linz_undo_op(struct linz_machine *machine, uint32_t op_index,
+    const struct linz_undo *undo)
 {
-	const struct linz_op *o = &m->p->ops[op];
-	uint32_t key = o->key - m->p->key0;
+	const struct linz_op *op = &machine->problem->ops[op_index];
+	uint32_t key = op->key - machine->problem->first_key;
 
-	m->h[0] = u->h[0];
-	m->h[1] = u->h[1];
-	if (o->f == LINZ_TXN) {
-		for (uint32_t i = o->parts_cnt; i > 0; i--)
-			if (linz_part(m->p, o, i - 1)->write)
-				m->cells[linz_part(m->p, o, i - 1)->key].val =
-				    m->undo_vals[--m->undo_cnt];
+	machine->fingerprint[0] = undo->fingerprint[0];
+	machine->fingerprint[1] = undo->fingerprint[1];
+	if (op->f == LINZ_TXN) {
+		for (uint32_t i = op->parts_cnt; i > 0; i--)
+			if (linz_get_part(machine->problem, op, i - 1)->write)
+				machine->cells[linz_get_part(machine->problem,
+				    op, i - 1)->key].value =
+				    machine->undo_values[--machine->undo_cnt];
 		return;
 	}
-	if ((o->f == LINZ_ADD || o->f == LINZ_REMOVE) &&
-	    m->cells[key].d.len != u->cell.d.len) {
-		uint8_t *in = linz_element(m, key, o->item);
+	if ((op->f == LINZ_ADD || op->f == LINZ_REMOVE) &&
+	    machine->cells[key].digest.len != undo->cell.digest.len) {
+		uint8_t *in_set = linz_find_set_flag(machine, key, op->item);
 
-		assert(in != NULL);
-		*in = o->f == LINZ_REMOVE;
+		assert(in_set != NULL);
+		*in_set = op->f == LINZ_REMOVE;
 	}
-	/* A stack writes over what was taken from it. */
-	if (m->kind == KIND_BAG && !linz_pure(m->p, o))
-		m->items[u->at] = u->item;
-	else if (m->kind == KIND_STACK && o->f == LINZ_ENQUEUE)
-		m->items[u->cell.tail] = u->item;
-	m->cells[key] = u->cell;
+	/* A push may have overwritten a popped item, which is needed again. */
+	if (machine->kind == KIND_BAG &&
+	    !linz_is_read_only(machine->problem, op))
+		machine->items[undo->element] = undo->old_item;
+	else if (machine->kind == KIND_STACK && op->f == LINZ_ENQUEUE)
+		machine->items[undo->cell.tail] = undo->old_item;
+	machine->cells[key] = undo->cell;
 }
 
 bool
-linz_pure(const struct linz_prob *p, const struct linz_op *o)
+linz_is_read_only(const struct linz_problem *problem, const struct linz_op *op)
 {
-	switch (o->f) {
+	switch (op->f) {
 	case LINZ_READ:
 	case LINZ_SET_READ:
 	case LINZ_LOG_READ:
 	case LINZ_COUNT_READ:
 		return true;
 	case LINZ_CAS:
-		return o->expected == o->new_value;
+		return op->expected == op->new_value;
 	case LINZ_DEQUEUE:
-		return !o->optional && o->item == OP_NIL;
+		return !op->optional && op->item == OP_NIL;
 	case LINZ_TXN:
-		for (uint32_t i = 0; i < o->parts_cnt; i++)
-			if (p->parts[o->first_part + i].write)
+		for (uint32_t i = 0; i < op->parts_cnt; i++)
+			if (problem->parts[op->first_part + i].write)
 				return false;
 		return true;
 	default:

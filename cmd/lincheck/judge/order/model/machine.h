@@ -36,16 +36,19 @@ enum linz_kind {
 	KIND_STACK, KIND_BAG, KIND_COUNTER
 };
 
-struct linz_cell {			/* the state of one key */
-	struct digest d;
-	uint32_t val;			/* REG, MULTI; STR: 0 is absent */
-	uint32_t head, tail;		/* of items: FIFO, LOG */
+/* A cell holds the state of one key. */
+struct linz_cell {
+	struct digest digest;
+	uint32_t value;
+	uint32_t head, tail;	/* The key's range in the machine's items. */
 };
 
+/* linz_apply_op() saves here what linz_undo_op() must restore. */
 struct linz_undo {
 	struct linz_cell cell;
-	uint64_t h[2];
-	uint32_t at, item;		/* of items: what was there */
+	uint64_t fingerprint[2];
+	/* The changed entry of items: its index in a bag, and old content. */
+	uint32_t element, old_item;
 };
 
 struct linz_element {
@@ -53,32 +56,47 @@ struct linz_element {
 };
 
 struct linz_machine {
-	const struct linz_prob *p;
+	const struct linz_problem *problem;
 	enum linz_kind kind;
-	uint64_t h[2];			/* fingerprint of the whole state */
-	struct linz_cell *cells;	/* by key - key0 */
-	uint32_t *items;		/* of queues and logs, in a row */
-	struct linz_element *elements;	/* of sets, sorted */
+	uint64_t fingerprint[2];	/* A hash of the state of all keys. */
+	struct linz_cell *cells;	/* Indexed by key - first_key. */
+	/* The items of all keys.  A bag keeps a count for each element here. */
+	uint32_t *items;
+	/* Every element that a set or bag can ever hold, sorted. */
+	struct linz_element *elements;
 	size_t elements_cnt;
-	uint8_t *in;			/* by element: is it in the set? */
-	struct digest *digests;	/* of each op's argument or result */
-	uint32_t *undo_vals;		/* of transactions, a stack */
+	/* For each element, 1 if it is in the set now. */
+	uint8_t *in_set;
+	/* Two digests for each operation: one for each operand. */
+	struct digest *digests;
+	/* A stack of the values that transactions have overwritten. */
+	uint32_t *undo_values;
 	size_t undo_cnt, undo_cap;
-	size_t size;			/* bytes */
+	size_t size;			/* The memory in use, in bytes. */
 };
 
-int	linz_machine_init(struct linz_machine *m, const struct linz_prob *p);
-void	linz_machine_release(struct linz_machine *m);
-bool	linz_can(const struct linz_machine *m, uint32_t op);
-int	linz_do(struct linz_machine *m, uint32_t op, struct linz_undo *u);
-void	linz_undo(struct linz_machine *m, uint32_t op,
-	    const struct linz_undo *u);
+int	linz_machine_init(struct linz_machine *machine,
+	    const struct linz_problem *problem);
+void	linz_machine_release(struct linz_machine *machine);
 
-/* Whether the set holds it now; NULL: it never can. */
-uint8_t	*linz_element(const struct linz_machine *m, uint32_t key,
+/* Return true if the operation's recorded result fits the current state. */
+bool	linz_can_apply_op(const struct linz_machine *machine, uint32_t op);
+
+/* Operations must be undone in the reverse of the order of applying them. */
+int	linz_apply_op(struct linz_machine *machine, uint32_t op,
+	    struct linz_undo *undo);
+void	linz_undo_op(struct linz_machine *machine, uint32_t op,
+	    const struct linz_undo *undo);
+
+/*
+ * Return the element's flag in in_set, or NULL if no operation adds or removes
+ * the element.
+ */
+uint8_t	*linz_find_set_flag(const struct linz_machine *machine, uint32_t key,
 	    uint32_t value);
 
-/* Can it never change the state, whatever that is? */
-bool	linz_pure(const struct linz_prob *p, const struct linz_op *op);
+/* Return true if the operation never changes the state. */
+bool	linz_is_read_only(const struct linz_problem *problem,
+	    const struct linz_op *op);
 
 #endif /* CMD_LINCHECK_JUDGE_ORDER_MODEL_MACHINE_H */

@@ -1,4 +1,9 @@
-/* problem: operations in the terms of a model, as every method reads them. */
+/*
+ * problem: the input and the outcome of every method that looks for an order.
+ *
+ * An optional operation is one whose outcome is unknown: it may take effect at
+ * any time after its call, or never.  All other operations are completed.
+ */
 #ifndef CMD_LINCHECK_JUDGE_ORDER_MODEL_PROBLEM_H
 #define CMD_LINCHECK_JUDGE_ORDER_MODEL_PROBLEM_H
 
@@ -8,7 +13,11 @@
 
 #include "terms.h"
 
-#define LINZ_NOBODYS	UINT32_MAX	/* a register's value nobody asks for */
+/* This stands for any value of a register that no operation reads. */
+#define LINZ_UNREAD_VALUE	UINT32_MAX
+
+/* A held mutex has the value 1, and a held lock its holder's id plus 1. */
+#define LINZ_UNLOCKED	0
 
 /*
  * The function of an operation says what it does to the state of a model.  Each
@@ -47,10 +56,11 @@ enum linz_f {
 };
 
 struct linz_op {
-	int64_t call, ret;		/* ret OP_NEVER when optional */
-	uint32_t src;			/* index into the history */
-	uint32_t proc;			/* value id */
-	uint32_t key;			/* from 0 on */
+	/* The times of call and return.  An optional op returns at OP_NEVER. */
+	int64_t call, ret;
+	uint32_t history_op;		/* An index into the history. */
+	uint32_t proc;			/* The value id of the process. */
+	uint32_t key;			/* Keys are numbered from 0. */
 	/*
 	 * Values, items and lists are ids of the history's values.  Code that
 	 * handles operations of any function says operand1 and operand2.  An
@@ -74,115 +84,134 @@ struct linz_op {
 		uint32_t parts_cnt;
 		uint32_t number_high;
 	};
-	uint8_t f;			/* enum linz_f */
+	uint8_t f;			/* The function, an enum linz_f. */
 	bool optional;
 };
 
-/* The number of LINZ_COUNT and LINZ_COUNT_READ. */
+/* Return the number that an operation added to a counter, or read from it. */
 static inline uint64_t
-linz_number(const struct linz_op *o)
+linz_get_number(const struct linz_op *op)
 {
-	return (uint64_t)o->number_high << 32 | o->number_low;
+	return (uint64_t)op->number_high << 32 | op->number_low;
 }
 
-struct linz_part {			/* of a transaction */
+/* A part is one read or write within a transaction. */
+struct linz_part {
 	uint32_t key, value;
 	bool write;
 };
 
-/* Operations to be judged together. */
-struct linz_prob {
+/* A problem is a set of operations that must be ordered together. */
+struct linz_problem {
 	const struct linz_op *ops;
 	size_t cnt;
-	uint32_t key0, keys;		/* their keys are key0 .. key0+keys-1 */
+	/* The operations use consecutive keys: the first, and their number. */
+	uint32_t first_key, keys;
 	enum linz_model model;
-	uint32_t init;			/* of registers; a lock's is 0, free */
-	const struct op_values *v;
+	/* The initial value of each register, lock or counter. */
+	uint32_t init;
+	const struct op_values *values;
 	const struct linz_part *parts;
 };
 
-/* Part i of a transaction, which has o->b of them. */
+/* Return part i of a transaction. */
 static inline const struct linz_part *
-linz_part(const struct linz_prob *p, const struct linz_op *o, uint32_t i)
+linz_get_part(const struct linz_problem *problem, const struct linz_op *op,
+    uint32_t i)
 {
-	return &p->parts[o->first_part + i];
+	return &problem->parts[op->first_part + i];
 }
 
 /*
- * The dequeue before this one of the same drain, or UINT32_MAX: they come one
- * after the other, even where their times do not say so.
+ * A drain is translated into dequeues that must stay in order.  Return the
+ * completed dequeue before this one in its drain.  Return UINT32_MAX if there
+ * is none, or if their times already order the two.
  */
 static inline uint32_t
-linz_before(const struct linz_prob *p, uint32_t op)
+linz_find_drain_predecessor(const struct linz_problem *problem,
+    uint32_t op_index)
 {
-	const struct linz_op *o = &p->ops[op];
+	const struct linz_op *op = &problem->ops[op_index];
 
-	for (uint32_t i = op; i > 0 && p->ops[i - 1].src == o->src; i--)
-		if (!p->ops[i - 1].optional)
-			return p->ops[i - 1].ret < o->call ? UINT32_MAX : i - 1;
+	for (uint32_t i = op_index;
+	    i > 0 && problem->ops[i - 1].history_op == op->history_op; i--)
+		if (!problem->ops[i - 1].optional)
+			return problem->ops[i - 1].ret < op->call ?
+			    UINT32_MAX : i - 1;
 	return UINT32_MAX;
 }
 
-/* Limits, shared by all that works on one history. */
+/* All searches on one history share these limits. */
 struct linz_limit {
 	struct mono deadline;
 	size_t memory_max;
 	uint64_t states_max;
-	uint64_t states;		/* examined so far, all problems */
-	const struct linz_conf *conf;	/* whose progress is told, or NULL */
+	uint64_t states;	/* The number of states examined so far. */
+	/* This has the progress callback.  It may be NULL. */
+	const struct linz_conf *conf;
 };
 
-/* What came out of one problem.  Indices are into its ops. */
-struct linz_out {
+/* The outcome of judging one problem.  Operations are indexes into its ops. */
+struct linz_outcome {
 	enum linz_verdict verdict;
 	enum linz_reason reason;
-	size_t placed, to_place;	/* the most any search could place */
+	/* The longest order found, and the length of a complete order. */
+	size_t placed, to_place;
 	bool want_order, want_best;
-	uint32_t *order;		/* on success, when wanted */
+	/* A valid order, after a yes with want_order. */
+	uint32_t *order;
 	size_t order_cnt;
-	uint32_t *best;		/* on failure, when wanted: the longest order */
+	uint32_t *best;		/* The longest partial order, with want_best. */
 	size_t best_cnt;
-	uint32_t *seed;	/* on failure, perhaps: ops that alone show it */
-	size_t seed_cnt;
-	/* Of a search for a linearizable order: what it took, and the first
-	 * op, by return, that could never be placed; UINT32_MAX: not known. */
+	/* After a no, a fast method may list the offending operations here. */
+	uint32_t *proof;
+	size_t proof_cnt;
+	/* The number of states that the search examined. */
 	uint64_t states;
+	/*
+	 * Of the operations that a failed search never got past, this is the
+	 * first to return.  It is UINT32_MAX if unknown.
+	 */
 	uint32_t farthest;
 };
 
 /* --- source.c -------------------------------------------------------- */
 
-/* The value that it leaves behind, if that is one. */
+/* If the operation stores one value or item, set *value and return true. */
 static inline bool
-linz_leaves(const struct linz_op *o, uint32_t *value)
+linz_get_written_value(const struct linz_op *op, uint32_t *value)
 {
-	*value = o->f == LINZ_CAS ? o->new_value : o->operand1;
-	return o->f == LINZ_CAS || o->f == LINZ_WRITE || o->f == LINZ_ENQUEUE ||
-	    o->f == LINZ_ADD || o->f == LINZ_LOG_APPEND;
+	*value = op->f == LINZ_CAS ? op->new_value : op->operand1;
+	return op->f == LINZ_CAS || op->f == LINZ_WRITE ||
+	    op->f == LINZ_ENQUEUE || op->f == LINZ_ADD ||
+	    op->f == LINZ_LOG_APPEND;
 }
 
-struct linz_source {			/* an operation that left a value */
-	uint64_t what;			/* key and value */
+/* A writer is an operation that stored a value or an item. */
+struct linz_writer {
+	uint64_t key_and_value;		/* The key is in the upper 32 bits. */
 	int64_t call;
 	uint32_t op;
 };
 
-struct linz_sources {			/* zeroed: empty */
-	struct linz_source *s;
+/* An index of writers by key and value.  A zeroed index is empty. */
+struct linz_writers {
+	struct linz_writer *list;
 	size_t cnt, cap;
 };
 
-/* All that the operations leave, those of transactions, too; then sorted. */
-int	linz_sources_of(struct linz_sources *t, const struct linz_prob *p);
+/* Index all writes of a problem, including those within transactions. */
+int	linz_writers_collect(struct linz_writers *writers,
+	    const struct linz_problem *problem);
 
-/* The same one by one; to be sorted before the first question. */
-int	linz_source_add(struct linz_sources *t, uint32_t key, uint32_t value,
-	    int64_t call, uint32_t op);
-void	linz_sources_sort(struct linz_sources *t);
+/* These build an index by hand.  Sort it before the first lookup. */
+int	linz_writers_add(struct linz_writers *writers, uint32_t key,
+	    uint32_t value, int64_t call, uint32_t op);
+void	linz_writers_sort(struct linz_writers *writers);
 
-/* The first, by call, that left this value, or NULL. */
-const struct linz_source *linz_source(const struct linz_sources *t,
-	    uint32_t key, uint32_t value);
-void	linz_sources_release(struct linz_sources *t);
+/* Return the writer of this value that was called first, or NULL. */
+const struct linz_writer *linz_find_first_writer(
+	    const struct linz_writers *writers, uint32_t key, uint32_t value);
+void	linz_writers_release(struct linz_writers *writers);
 
 #endif /* CMD_LINCHECK_JUDGE_ORDER_MODEL_PROBLEM_H */

@@ -1,4 +1,4 @@
-/* terms: the names of models, levels and anomalies. */
+/* types: the names of models, levels and anomalies. */
 
 #include "terms.h"
 

@@ -1,4 +1,4 @@
-/* terms: what the judge is asked, and what it answers; see ../linz.h. */
+/* types: the models, settings and results of linz_judge() in ../linz.h. */
 #ifndef CMD_LINCHECK_JUDGE_ORDER_MODEL_TERMS_H
 #define CMD_LINCHECK_JUDGE_ORDER_MODEL_TERMS_H
 
@@ -9,21 +9,25 @@
 #include "cmd/lincheck/history/op.h"
 #include "lib/base/clock.h"
 
+/*
+ * lincheck(1) describes the models, and guess_model.c lists their functions.
+ * The order matters: the models up to LINZ_MUTEX keep one value for each key.
+ */
 enum linz_model {
 	LINZ_AUTO,
-	LINZ_REGISTER,			/* read write */
-	LINZ_CAS_REGISTER,		/* and cas [old new] */
-	LINZ_KV,			/* get put append del cas */
-	LINZ_LOCK,			/* acquire release, by the owner */
-	LINZ_MUTEX,			/* the same by anybody */
-	LINZ_FIFO,			/* enqueue dequeue drain */
-	LINZ_SET,			/* add remove read */
-	LINZ_LOG,			/* append read */
-	LINZ_MULTI_REGISTER,		/* txn [[f key value] ...] */
-	LINZ_STACK,			/* push pop drain */
-	LINZ_UNORDERED,			/* a queue that keeps no order */
-	LINZ_AT_LEAST_ONCE,		/* and may deliver an item again */
-	LINZ_COUNTER,			/* add read */
+	LINZ_REGISTER,
+	LINZ_CAS_REGISTER,
+	LINZ_KV,
+	LINZ_LOCK,			/* Only the holder can release it. */
+	LINZ_MUTEX,			/* Any process can release it. */
+	LINZ_FIFO,
+	LINZ_SET,
+	LINZ_LOG,
+	LINZ_MULTI_REGISTER,	/* Transactions read and write registers. */
+	LINZ_STACK,
+	LINZ_UNORDERED,			/* A queue that keeps no order. */
+	LINZ_AT_LEAST_ONCE,	/* An unordered queue that may redeliver. */
+	LINZ_COUNTER,
 };
 
 enum linz_level { LINZ_LINEARIZABLE, LINZ_SEQUENTIAL, LINZ_REGULAR };
@@ -33,101 +37,115 @@ enum linz_verdict { LINZ_YES, LINZ_NO, LINZ_UNKNOWN };
 enum linz_anomaly {
 	LINZ_NONE,
 	LINZ_STALE_READ,
-	LINZ_INVERSION,			/* new value read, then the old one */
+	LINZ_INVERSION,			/* A new value was read, then an old. */
 	LINZ_LOST_UPDATE,
-	LINZ_FAILED_READ,		/* read of a failed write */
-	LINZ_NOWHERE,			/* read of what nobody wrote */
-	LINZ_FUTURE,			/* read before it was written */
+	LINZ_FAILED_READ,		/* A failed write's value was read. */
+	LINZ_NOWHERE,		/* Nobody wrote the value that was read. */
+	LINZ_FUTURE,			/* A value was read before its write. */
 	LINZ_TWO_HOLDERS,
-	LINZ_NOT_HELD,			/* release without the lock */
-	LINZ_DUPLICATE,			/* delivered twice */
-	LINZ_ORDER,			/* delivered out of order */
+	LINZ_NOT_HELD,			/* A lock was released but not held. */
+	LINZ_DUPLICATE,			/* An item was delivered twice. */
+	LINZ_ORDER,			/* Items were delivered out of order. */
 	LINZ_WRONG_EMPTY,
-	LINZ_DIVERGED,			/* two reads no log can both have */
+	LINZ_DIVERGED,			/* Two reads contradict each other. */
 	LINZ_LOST_ITEM,
 };
 
-/* Why there is no verdict. */
+/* The reasons for the verdict unknown.  fill_verdict.c has their messages. */
 enum linz_reason {
 	LINZ_DECIDED,
-	LINZ_EMPTY,			/* nothing to check */
-	LINZ_TIME,			/* the limit of that name was hit */
+	LINZ_EMPTY,			/* No operation completed. */
+	LINZ_TIME,			/* The search hit its time limit. */
 	LINZ_MEMORY,
 	LINZ_STATES,
-	LINZ_NO_MEANING,		/* the level does not know the model */
-	LINZ_OVERLAP,		/* a process overlaps itself */
-	LINZ_NAMELESS,		/* some operations are of no process */
-	LINZ_AMBIGUOUS,		/* another model fits and says yes */
-	LINZ_CUT,			/* an operation is cut off */
-	LINZ_SKIPPED,		/* so were operations that may matter */
-	LINZ_STARTS,		/* there are too many ways to begin */
-	LINZ_WEAKER,	/* an isolation level of registers was asked for */
-	LINZ_NO_REGISTER,	/* the values speak against the guess */
-	LINZ_TWO_ORDERS,	/* the times do not confirm a violation */
+	LINZ_NO_MEANING,	/* The level is undefined for the model. */
+	LINZ_OVERLAP,		/* Two operations of one process overlap. */
+	LINZ_NO_PROCESS,		/* Some operations name no process. */
+	LINZ_AMBIGUOUS,			/* Another model fits, and may hold. */
+	LINZ_CUT,		/* The history's last line is cut off. */
+	LINZ_SKIPPED,			/* Unknown operations were skipped. */
+	LINZ_UNKNOWN_START,	/* Too many initial states are possible. */
+	LINZ_WEAKER,	/* Weak isolation is not judged for registers. */
+	LINZ_NO_REGISTER,	/* The values do not look like a register's. */
+	LINZ_TWO_ORDERS,	/* The times do not confirm a violation. */
 };
 
-struct linz_progress {			/* of the key being searched */
-	uint64_t placed, to_place;	/* the most so far */
-	uint64_t states;		/* of all keys */
+/* A long search reports its progress in this form. */
+struct linz_progress {
+	/* For the current key: the longest order so far, and the goal. */
+	uint64_t placed, to_place;
+	uint64_t states;	/* The states examined, over all keys. */
 };
 
 struct linz_conf {
 	enum linz_model model;
 	enum linz_level level;
-	bool nil_any;			/* a read of nil matches anything */
-	uint32_t init;			/* value of every register at first */
-	bool init_unknown;		/* or any: the history begins later */
-	uint64_t log_base;		/* the offset of a log's first item */
+	bool nil_any;			/* A read of nil matches any value. */
+	uint32_t init;		/* The initial value of each register. */
+	bool init_unknown;		/* Any initial state is allowed. */
+	uint64_t log_base;		/* The offset of a log's first item. */
 	struct mono deadline;
-	size_t memory_max;		/* bytes for the search */
-	uint64_t states_max;		/* configurations, 0: no limit */
-	bool want_order;		/* a witness on success */
-	bool want_window;		/* an explanation on failure */
+	size_t memory_max;	/* The search may use this many bytes. */
+	uint64_t states_max;	/* 0 lets the search examine any number. */
+	bool want_order;		/* After a yes, return a valid order. */
+	bool want_window;		/* After a no, explain the violation. */
 	/* Called every few hundred steps of a long search, unless NULL. */
 	void (*progress)(void *arg, const struct linz_progress *now);
 	void *progress_arg;
 };
 
-struct linz_step {			/* of an order or a window */
-	uint32_t op;			/* index into the history */
-	bool optional;		/* may be left out, or be later */
+/* A step is one operation of a valid order, or of the proof of a violation. */
+struct linz_step {
+	uint32_t op;			/* An index into the history. */
+	bool optional;	/* The operation may take effect late, or never. */
 };
 
 struct linz_result {
 	enum linz_verdict verdict;
 	enum linz_reason reason;
-	enum linz_model model;		/* the one used */
-	enum linz_model other;		/* of LINZ_AMBIGUOUS */
-	uint64_t ops;			/* judged: without failed ones */
+	enum linz_model model;		/* The model that was used. */
+	/* With LINZ_AMBIGUOUS, the second model that fits. */
+	enum linz_model other;
+	uint64_t ops;			/* The number of operations judged. */
 	uint64_t keys;
-	uint64_t states;		/* configurations examined */
-	uint64_t placed, to_place;	/* the most of the key in question */
-	uint32_t key;			/* that failed or was not decided */
+	uint64_t states;		/* The number of states examined. */
+	/* For that key: the longest order found, and the goal. */
+	uint64_t placed, to_place;
+	uint32_t key;		/* The key that failed or is undecided. */
 	bool keyed;
-	uint32_t bad_op;		/* index of the operation not fitting */
+	/* After EBADMSG, the operation that does not fit the model. */
+	uint32_t bad_op;
 
-	/* On success, when wanted: all keys, one after the other. */
+	/* After a yes with want_order, this is a valid order over all keys. */
 	struct linz_step *order;
 	size_t order_cnt;
 
-	/* On failure, when wanted. */
+	/* The remaining members are set after a no with want_window. */
 	enum linz_anomaly anomaly;
-	struct linz_step *window;	/* by call; cannot be ordered */
+	/* The window is a few operations that have no order, sorted by call. */
+	struct linz_step *window;
 	size_t window_cnt;
-	bool window_least;	/* nothing could be left out of it any more */
-	bool cropped;	/* it has none whatever the register held before */
-	uint32_t start;		/* cropped: the value that got the farthest */
-	uint32_t culprit;	/* op whose end made it so; UINT32_MAX: none */
+	/* No operation can be left out of the window. */
+	bool window_least;
+	/* The window has no order, whatever the register held before it. */
+	bool cropped;
+	/* If cropped, this initial value allows the longest partial order. */
+	uint32_t start;
+	/* The operation after whose return no order exists, or UINT32_MAX. */
+	uint32_t culprit;
 	struct op_focus focus;
-	uint32_t *placed_ops;		/* the longest partial order of them */
+	uint32_t *placed_ops;	/* The longest partial order of the window. */
 	size_t placed_cnt;
-	struct buf words;		/* what happened, one sentence a line */
-	struct buf why;			/* why nothing follows, a line an op */
+	/* The description of the anomaly, with one sentence on each line. */
+	struct buf words;
+	/* Each line says why an operation cannot extend the partial order. */
+	struct buf why;
 };
 
 const char *linz_model_name(enum linz_model model);
 int	linz_model_parse(const char *name, enum linz_model *model);
-bool	linz_is_queue(enum linz_model model);	/* or a stack */
+/* A stack counts as a queue here. */
+bool	linz_is_queue(enum linz_model model);
 const char *linz_level_name(enum linz_level level);
 const char *linz_anomaly_name(enum linz_anomaly anomaly);
 

@@ -10,66 +10,77 @@
 
 #include "inside.h"
 
-#define TWINS_MAX	64	/* candidates looked at for one that is alike */
+/* A candidate is compared with at most this many earlier candidates. */
+#define EQUAL_LOOKBACK_MAX	64
 
-/* The j-th optional operation of a class that may be used now, or NONE. */
+#define INSERTION_SORT_MAX	16
+
+/*
+ * Return the nth unused operation of a class that may be placed now, or NONE.
+ *
+ * Pruning: callers try no other choice of members.  Members have the same
+ * effect, and stay available once they are, so they are interchangeable.
+ */
 static uint32_t
-pick(const struct search *s, uint32_t class, uint32_t j)
+pick_class_member(const struct search *search, uint32_t class_index,
+    uint32_t nth)
 {
-	const struct search_class *c = &s->classes[class];
+	const struct search_class *class = &search->classes[class_index];
 
-	if (s->level != LINZ_SEQUENTIAL) {
-		uint32_t op = c->used + j < c->cnt ?
-		    s->members[c->at + c->used + j] : NONE;
+	if (search->level != LINZ_SEQUENTIAL) {
+		uint32_t op = class->used + nth < class->cnt ?
+		    search->members[class->at + class->used + nth] : NONE;
 
-		return op != NONE && s->p->ops[op].call <= s->bound ? op :
-		    NONE;
+		return op != NONE &&
+		    search->problem->ops[op].call <= search->bound ? op : NONE;
 	}
-	for (uint32_t i = 0; i < c->cnt; i++) {
-		uint32_t op = s->members[c->at + i];
+	for (uint32_t i = 0; i < class->cnt; i++) {
+		uint32_t op = search->members[class->at + i];
 
-		if (s->done[op] || s->p->ops[op].call >
-		    search_bound(s, s->list_of[op]))
+		if (search->done[op] || search->problem->ops[op].call >
+		    search_latest_allowed_call(search, search->list_of[op]))
 			continue;
-		if (j-- == 0)
+		if (nth-- == 0)
 			return op;
 	}
 	return NONE;
 }
 
+/* Add an alternative to the newest frame: the chain, followed by op. */
 static int
-emit(struct search *s, const uint32_t *before, size_t cnt, bool reverse,
-    uint32_t op)
+add_alternative(struct search *search, const uint32_t *chain, size_t cnt,
+    bool reverse, uint32_t op)
 {
 	size_t total = cnt + (op != NONE);
 
 	for (size_t i = 0; i <= total; i++) {
-		uint32_t x = (uint32_t)total;
+		uint32_t word = (uint32_t)total;
 
-		if (search_room(s, &s->arena, s->arena_cnt, &s->arena_cap,
-		    sizeof(*s->arena)) == -1)
+		if (search_grow_array(search, &search->arena, search->arena_cnt,
+		    &search->arena_cap, sizeof(*search->arena)) == -1)
 			return -1;
 		if (i > 0 && i <= cnt)
-			x = before[reverse ? cnt - i : i - 1];
+			word = chain[reverse ? cnt - i : i - 1];
 		else if (i > 0)
-			x = op;
-		s->arena[s->arena_cnt++] = x;
+			word = op;
+		search->arena[search->arena_cnt++] = word;
 	}
 	return 0;
 }
 
-/* The first class for this key and state after, by binary search. */
+/* Return the index of the first class that does not sort before these. */
 static uint32_t
-class_find(const struct search *s, uint32_t key, uint32_t f, uint32_t post)
+find_class(const struct search *search, uint32_t key, uint32_t f,
+    uint32_t effect)
 {
-	uint32_t lo = 0, hi = s->classes_cnt;
+	uint32_t lo = 0, hi = search->classes_cnt;
 
 	while (lo < hi) {
 		uint32_t mid = lo + (hi - lo) / 2;
-		const struct search_class *c = &s->classes[mid];
+		const struct search_class *class = &search->classes[mid];
 
-		if (c->key != key ? c->key < key :
-		    c->f != f ? c->f < f : c->post < post)
+		if (class->key != key ? class->key < key : class->f != f ?
+		    class->f < f : class->effect < effect)
 			lo = mid + 1;
 		else
 			hi = mid;
@@ -78,125 +89,159 @@ class_find(const struct search *s, uint32_t key, uint32_t f, uint32_t post)
 }
 
 /*
- * All chains of optional operations that lead a register from its state to
- * `want`, found from their end; op comes behind each.
+ * Add an alternative for each chain of optional writes and compare-and-swaps
+ * that takes a register from state to want, so that the operation can follow.
+ * The chains are built backwards, and depth operations are chosen already.
  */
 static int
-chains(struct search *s, uint32_t key, uint32_t state, uint32_t want,
-    size_t depth, uint32_t op)
+offer_write_chains(struct search *search, uint32_t key, uint32_t state,
+    uint32_t want, size_t depth, uint32_t op_index)
 {
-	uint32_t c = class_find(s, key, 0, want);
+	uint32_t class = find_class(search, key, SEARCH_ANY_WRITE, want);
 
 	if (depth == SEARCH_CHAIN_MAX) {
-		s->stop = LINZ_STATES;
+		search->stop = LINZ_STATES;
 		return 0;
 	}
-	for (; c < s->classes_cnt && s->classes[c].key == key &&
-	    s->classes[c].post == want && !search_stopped(s); c++) {
-		const struct linz_op *o;
-		bool again = false;
-		uint32_t x = pick(s, c, 0);
+	for (; class < search->classes_cnt &&
+	    search->classes[class].key == key &&
+	    search->classes[class].effect == want && !search_must_stop(search);
+	    class++) {
+		const struct linz_op *op;
+		bool is_repeated = false;
+		uint32_t member = pick_class_member(search, class, 0);
 
-		if (x == NONE)
+		if (member == NONE)
 			continue;
-		o = &s->p->ops[x];
-		s->chain_ops[depth] = x;
-		if (o->f == LINZ_WRITE || o->expected == state) {
-			if (emit(s, s->chain_ops, depth + 1, true, op) == -1)
+		op = &search->problem->ops[member];
+		search->chain_ops[depth] = member;
+		if (op->f == LINZ_WRITE || op->expected == state) {
+			if (add_alternative(search, search->chain_ops,
+			    depth + 1, true, op_index) == -1)
 				return -1;
 			continue;
 		}
-		if (o->expected == want)
+		/* Pruning: a cas that changes nothing does not help. */
+		if (op->expected == want)
 			continue;
-		/* A value met twice makes a detour. */
-		for (size_t i = 0; i < depth && !again; i++)
-			again = s->p->ops[s->chain_ops[i]].new_value ==
-			    o->expected ||
-			    s->p->ops[s->chain_ops[i]].expected == o->expected;
-		if (!again &&
-		    chains(s, key, state, o->expected, depth + 1, op) == -1)
+		/*
+		 * Pruning: a chain that passes a value twice contains a shorter
+		 * chain that does the same with fewer operations.
+		 */
+		for (size_t i = 0; i < depth && !is_repeated; i++)
+			is_repeated =
+			    search->problem->ops[search->chain_ops[i]].new_value
+			    == op->expected ||
+			    search->problem->ops[search->chain_ops[i]].expected
+			    == op->expected;
+		if (!is_repeated && offer_write_chains(search, key, state,
+		    op->expected, depth + 1, op_index) == -1)
 			return -1;
 	}
 	return 0;
 }
 
 static int
-next_reg(struct search *s, uint32_t op)
+offer_register_op(struct search *search, uint32_t op_index)
 {
-	const struct linz_op *o = &s->p->ops[op];
-	uint32_t key = o->key - s->p->key0;
+	const struct linz_op *op = &search->problem->ops[op_index];
+	uint32_t key = op->key - search->problem->first_key;
 
-	if (linz_can(&s->m, op))
-		return emit(s, NULL, 0, false, op);
-	if (s->classes_cnt == 0)
+	/*
+	 * Pruning: if the operation fits now, no optional write goes before it.
+	 * It would overwrite that write unseen, or needs the value that is
+	 * there.
+	 */
+	if (linz_can_apply_op(&search->machine, op_index))
+		return add_alternative(search, NULL, 0, false, op_index);
+	if (search->classes_cnt == 0)
 		return 0;
-	return chains(s, key, s->m.cells[key].val, o->expected, 0, op);
+	return offer_write_chains(search, key, search->machine.cells[key].value,
+	    op->expected, 0, op_index);
 }
 
-/* Optional dequeues until the next item is what this one returned. */
+/*
+ * Add an alternative for a dequeue from a queue or stack, preceded by optional
+ * dequeues that remove the items in its way.
+ */
 static int
-next_dequeue(struct search *s, uint32_t op)
+offer_dequeue(struct search *search, uint32_t op_index)
 {
-	const struct linz_op *o = &s->p->ops[op];
-	uint32_t key = o->key - s->p->key0, c, cnt = 0, x;
-	const struct linz_cell *cell = &s->m.cells[key];
+	const struct linz_op *op = &search->problem->ops[op_index];
+	uint32_t key = op->key - search->problem->first_key, class, cnt = 0,
+	    member;
+	const struct linz_cell *cell = &search->machine.cells[key];
 
-	if (linz_can(&s->m, op))
-		return emit(s, NULL, 0, false, op);
-	c = class_find(s, key, LINZ_DEQUEUE, 0);
-	if (c == s->classes_cnt || s->classes[c].key != key ||
-	    s->classes[c].f != LINZ_DEQUEUE)
+	/* Pruning: optional dequeues can wait until an item is in the way. */
+	if (linz_can_apply_op(&search->machine, op_index))
+		return add_alternative(search, NULL, 0, false, op_index);
+	class = find_class(search, key, LINZ_DEQUEUE, 0);
+	if (class == search->classes_cnt || search->classes[class].key != key ||
+	    search->classes[class].f != LINZ_DEQUEUE)
 		return 0;
 	for (; cell->head + cnt < cell->tail; cnt++) {
-		if (o->item != OP_NIL && s->m.items[s->m.kind == KIND_STACK ?
-		    cell->tail - 1 - cnt : cell->head + cnt] == o->item)
+		if (op->item != OP_NIL &&
+		    search->machine.items[search->machine.kind == KIND_STACK ?
+		    cell->tail - 1 - cnt : cell->head + cnt] == op->item)
 			break;
-		x = pick(s, c, cnt);
-		if (x == NONE)
+		member = pick_class_member(search, class, cnt);
+		if (member == NONE)
 			return 0;
 		if (cnt == SEARCH_CHAIN_MAX) {
-			s->stop = LINZ_STATES;
+			search->stop = LINZ_STATES;
 			return 0;
 		}
-		s->chain_ops[cnt] = x;
+		search->chain_ops[cnt] = member;
 	}
-	if (o->item != OP_NIL && cell->head + cnt == cell->tail)
+	if (op->item != OP_NIL && cell->head + cnt == cell->tail)
 		return 0;
-	return emit(s, s->chain_ops, cnt, false, op);
+	return add_alternative(search, search->chain_ops, cnt, false, op_index);
 }
 
-/* One optional operation with this effect: 1, 0 there is none, -1. */
+/*
+ * Append an optional operation with this effect to the chain.  Return 1, or 0
+ * if none is available or the chain is full.
+ */
 static int
-need(struct search *s, uint32_t key, enum linz_f f, uint32_t value,
-    size_t *cnt)
+add_optional_to_chain(struct search *search, uint32_t key, enum linz_f f,
+    uint32_t value, size_t *cnt)
 {
-	uint32_t c = class_find(s, key, f, value), x;
+	uint32_t class = find_class(search, key, f, value), member;
 
-	if (c == s->classes_cnt || s->classes[c].key != key ||
-	    s->classes[c].f != f || s->classes[c].post != value)
+	if (class == search->classes_cnt || search->classes[class].key != key ||
+	    search->classes[class].f != f ||
+	    search->classes[class].effect != value)
 		return 0;
-	x = pick(s, c, 0);
-	if (x == NONE)
+	member = pick_class_member(search, class, 0);
+	if (member == NONE)
 		return 0;
 	if (*cnt == SEARCH_CHAIN_MAX) {
-		s->stop = LINZ_STATES;
+		search->stop = LINZ_STATES;
 		return 0;
 	}
-	s->chain_ops[(*cnt)++] = x;
+	search->chain_ops[(*cnt)++] = member;
 	return 1;
 }
 
-/* The optional adds and removes that make the set what a read returned. */
+/*
+ * Add an alternative for a read of a set, preceded by the optional adds and
+ * removes that make the set equal to the read's result.
+ */
 static int
-next_set_read(struct search *s, uint32_t op)
+offer_set_read(struct search *search, uint32_t op_index)
 {
-	const struct linz_op *o = &s->p->ops[op];
-	uint32_t key = o->key - s->p->key0, *want;
+	const struct linz_op *op = &search->problem->ops[op_index];
+	uint32_t key = op->key - search->problem->first_key, *want;
 	size_t cnt = 0, n;
-	const uint32_t *list = op_items(s->p->v, o->list, &n);
+	const uint32_t *list = op_items(search->problem->values, op->list, &n);
 	int rc = 1;
 
-	if (s->classes_cnt == 0 || s->m.digests[2 * (size_t)op].len > n)
+	/*
+	 * A read that fits without optional operations is placed already.  The
+	 * digest's length shows a repeated item, which no set can explain.
+	 */
+	if (search->classes_cnt == 0 ||
+	    search->machine.digests[2 * (size_t)op_index].len > n)
 		return 0;
 	want = malloc((n + 1) * sizeof(*want));
 	if (want == NULL)
@@ -205,106 +250,126 @@ next_set_read(struct search *s, uint32_t op)
 		memcpy(want, list, n * sizeof(*want));
 	qsort(want, n, sizeof(*want), op_by_id);
 	for (size_t i = 0; i < n && rc == 1; i++) {
-		const uint8_t *in = linz_element(&s->m, key, want[i]);
+		const uint8_t *in_set =
+		    linz_find_set_flag(&search->machine, key, want[i]);
 
-		if (in == NULL)
+		if (in_set == NULL)
 			rc = 0;
-		else if (*in == 0)
-			rc = need(s, key, LINZ_ADD, want[i], &cnt);
+		else if (*in_set == 0)
+			rc = add_optional_to_chain(search, key, LINZ_ADD,
+			    want[i], &cnt);
 	}
-	for (size_t i = 0; i < s->m.elements_cnt && rc == 1; i++)
-		if (s->m.in[i] && s->m.elements[i].key == key &&
-		    bsearch(&s->m.elements[i].value, want, n, sizeof(*want),
-		    op_by_id) == NULL)
-			rc = need(s, key, LINZ_REMOVE, s->m.elements[i].value,
-			    &cnt);
+	for (size_t i = 0; i < search->machine.elements_cnt && rc == 1; i++)
+		if (search->machine.in_set[i] &&
+		    search->machine.elements[i].key == key &&
+		    bsearch(&search->machine.elements[i].value, want, n,
+		    sizeof(*want), op_by_id) == NULL)
+			rc = add_optional_to_chain(search, key, LINZ_REMOVE,
+			    search->machine.elements[i].value, &cnt);
 	free(want);
-	return rc != 1 ? rc : emit(s, s->chain_ops, cnt, false, op);
+	return rc != 1 ? rc :
+	    add_alternative(search, search->chain_ops, cnt, false, op_index);
 }
 
 /*
- * Of a queue without order: the optional enqueue of what this one returned, or
- * dequeues of all that is there when it found nothing.
+ * Add an alternative for a dequeue from an unordered queue.  It may need an
+ * optional enqueue of its item first.  If it found the queue empty, it needs an
+ * optional dequeue for each item that is there.
  */
 static int
-next_unordered(struct search *s, uint32_t op)
+offer_unordered_dequeue(struct search *search, uint32_t op_index)
 {
-	const struct linz_op *o = &s->p->ops[op];
-	uint32_t key = o->key - s->p->key0;
-	uint64_t left = s->m.cells[key].d.len;
-	uint32_t c, x;
+	const struct linz_op *op = &search->problem->ops[op_index];
+	uint32_t key = op->key - search->problem->first_key;
+	uint64_t left = search->machine.cells[key].digest.len;
+	uint32_t class, member;
 	size_t cnt = 0;
 
-	if (linz_can(&s->m, op))
-		return emit(s, NULL, 0, false, op);
-	if (o->item != OP_NIL)
-		return need(s, key, LINZ_ENQUEUE, o->item, &cnt) == 0 ?
-		    0 : emit(s, s->chain_ops, cnt, false, op);
-	c = class_find(s, key, LINZ_DEQUEUE, 0);
-	if (c == s->classes_cnt || s->classes[c].key != key ||
-	    s->classes[c].f != LINZ_DEQUEUE)
+	/* Pruning: optional operations can wait until a dequeue needs them. */
+	if (linz_can_apply_op(&search->machine, op_index))
+		return add_alternative(search, NULL, 0, false, op_index);
+	if (op->item != OP_NIL)
+		return add_optional_to_chain(search, key, LINZ_ENQUEUE,
+		    op->item, &cnt) == 0 ? 0 : add_alternative(search,
+		    search->chain_ops, cnt, false, op_index);
+	class = find_class(search, key, LINZ_DEQUEUE, 0);
+	if (class == search->classes_cnt || search->classes[class].key != key ||
+	    search->classes[class].f != LINZ_DEQUEUE)
 		return 0;
 	for (; cnt < left; cnt++) {
-		x = pick(s, c, (uint32_t)cnt);
-		if (x == NONE)
+		member = pick_class_member(search, class, (uint32_t)cnt);
+		if (member == NONE)
 			return 0;
 		if (cnt == SEARCH_CHAIN_MAX) {
-			s->stop = LINZ_STATES;
+			search->stop = LINZ_STATES;
 			return 0;
 		}
-		s->chain_ops[cnt] = x;
+		search->chain_ops[cnt] = member;
 	}
-	return emit(s, s->chain_ops, cnt, false, op);
+	return add_alternative(search, search->chain_ops, cnt, false, op_index);
 }
 
-/* Would this leave the way to the longest read still to come? */
+/*
+ * Return true if this append would make its key's longest read impossible.
+ *
+ * Pruning: a text or log that can only grow must stay a prefix of that read's
+ * result until the read is placed.
+ */
 static bool
-astray(const struct search *s, uint32_t op)
+contradicts_longest_read(const struct search *search, uint32_t op_index)
 {
-	const struct linz_op *o = &s->p->ops[op];
-	uint32_t key = o->key - s->p->key0;
-	const struct linz_cell *c = &s->m.cells[key];
-	const struct search_longest *l;
-	struct digest d;
+	const struct linz_op *op = &search->problem->ops[op_index];
+	uint32_t key = op->key - search->problem->first_key;
+	const struct linz_cell *cell = &search->machine.cells[key];
+	const struct search_longest *longest;
+	struct digest digest;
 	const uint32_t *list;
 	size_t cnt;
 
-	if (s->longest == NULL)
+	if (search->longest == NULL)
 		return false;
-	l = &s->longest[key];
-	if (l->op == NONE || l->resets > 0 || s->done[l->op])
+	longest = &search->longest[key];
+	/* A write that is still to come could repair a wrong prefix. */
+	if (longest->op == NONE || longest->overwrites_left > 0 ||
+	    search->done[longest->op])
 		return false;
-	if (o->f == LINZ_LOG_APPEND) {
-		list = op_items(s->p->v, s->p->ops[l->op].list, &cnt);
-		return c->d.len >= cnt || list[c->d.len] != o->item;
+	if (op->f == LINZ_LOG_APPEND) {
+		list = op_items(search->problem->values,
+		    search->problem->ops[longest->op].list, &cnt);
+		return cell->digest.len >= cnt ||
+		    list[cell->digest.len] != op->item;
 	}
-	if (o->f != LINZ_APPEND || l->prefix == NULL)
+	if (op->f != LINZ_APPEND || longest->prefix == NULL)
 		return false;
-	d = digest_concat(c->d, s->m.digests[2 * (size_t)op]);
-	return d.len > s->m.digests[2 * (size_t)l->op].len ||
-	    d.p[0] != l->prefix[d.len].p[0] || d.p[1] != l->prefix[d.len].p[1];
+	digest = digest_concat(cell->digest,
+	    search->machine.digests[2 * (size_t)op_index]);
+	return digest.len >
+	    search->machine.digests[2 * (size_t)longest->op].len ||
+	    digest.hash[0] != longest->prefix[digest.len].hash[0] ||
+	    digest.hash[1] != longest->prefix[digest.len].hash[1];
 }
 
+/* Add the alternatives that end with this completed operation. */
 static int
-next_completed(struct search *s, uint32_t op)
+offer_completed_op(struct search *search, uint32_t op)
 {
-	if (search_held(s, op))
+	if (search_waits_for_drain(search, op))
 		return 0;
-	switch (s->m.kind) {
+	switch (search->machine.kind) {
 	case KIND_REG:
-		return next_reg(s, op);
+		return offer_register_op(search, op);
 	case KIND_FIFO:
 	case KIND_STACK:
-		if (s->p->ops[op].f == LINZ_DEQUEUE)
-			return next_dequeue(s, op);
+		if (search->problem->ops[op].f == LINZ_DEQUEUE)
+			return offer_dequeue(search, op);
 		break;
 	case KIND_BAG:
-		if (s->p->ops[op].f == LINZ_DEQUEUE)
-			return next_unordered(s, op);
+		if (search->problem->ops[op].f == LINZ_DEQUEUE)
+			return offer_unordered_dequeue(search, op);
 		break;
 	case KIND_SET:
-		if (s->p->ops[op].f == LINZ_SET_READ)
-			return next_set_read(s, op);
+		if (search->problem->ops[op].f == LINZ_SET_READ)
+			return offer_set_read(search, op);
 		break;
 	case KIND_STR:
 	case KIND_LOG:
@@ -312,68 +377,89 @@ next_completed(struct search *s, uint32_t op)
 	case KIND_COUNTER:
 		break;
 	}
-	if (!linz_can(&s->m, op) || astray(s, op))
+	if (!linz_can_apply_op(&search->machine, op) ||
+	    contradicts_longest_read(search, op))
 		return 0;
-	return emit(s, NULL, 0, false, op);
+	return add_alternative(search, NULL, 0, false, op);
 }
 
-/* Completed operations that may come next, by return. */
+/*
+ * List the completed operations whose times let them come next, sorted by
+ * return.  Return their number.
+ */
 static size_t
-candidates(struct search *s)
+list_candidates(struct search *search)
 {
 	size_t cnt = 0;
 
-	for (uint32_t l = (uint32_t)s->p->cnt; l < s->lists_end; l++)
-		for (uint32_t op = s->next[l]; op != l && s->p->ops[op].call <=
-		    search_bound(s, l); op = s->next[op])
-			s->cand[cnt++] = s->rank[op];
-	if (cnt > 16)
-		qsort(s->cand, cnt, sizeof(*s->cand), op_by_id);
-	for (size_t i = 1; i < cnt && cnt <= 16; i++) {
-		uint32_t x = s->cand[i];
+	for (uint32_t list = (uint32_t)search->problem->cnt;
+	    list < search->lists_end; list++)
+		for (uint32_t op = search->next[list];
+		    op != list && search->problem->ops[op].call <=
+		    search_latest_allowed_call(search, list);
+		    op = search->next[op])
+			search->cand[cnt++] = search->rank[op];
+	if (cnt > INSERTION_SORT_MAX)
+		qsort(search->cand, cnt, sizeof(*search->cand), op_by_id);
+	for (size_t i = 1; i < cnt && cnt <= INSERTION_SORT_MAX; i++) {
+		uint32_t rank = search->cand[i];
 		size_t j = i;
 
-		for (; j > 0 && s->cand[j - 1] > x; j--)
-			s->cand[j] = s->cand[j - 1];
-		s->cand[j] = x;
+		for (; j > 0 && search->cand[j - 1] > rank; j--)
+			search->cand[j] = search->cand[j - 1];
+		search->cand[j] = rank;
 	}
 	return cnt;
 }
 
-/*
- * Does a candidate that returns earlier do the same?  Then that one goes first:
- * where this one does, they can change places.
- */
+/* Return true if a candidate that returns earlier does the same as this one. */
 static bool
-has_twin(const struct search *s, size_t i)
+has_earlier_equal_candidate(const struct search *search, size_t i)
 {
-	const struct linz_op *o = &s->p->ops[s->byret[s->cand[i]]];
-	size_t least = i > TWINS_MAX ? i - TWINS_MAX : 0;
+	const struct linz_op *op =
+	    &search->problem->ops[search->byret[search->cand[i]]];
+	size_t least = i > EQUAL_LOOKBACK_MAX ? i - EQUAL_LOOKBACK_MAX : 0;
 
-	if (s->level != LINZ_LINEARIZABLE || o->f == LINZ_TXN || s->drains)
+	/*
+	 * The order within a process or a drain may forbid a swap, and the
+	 * operands of a transaction do not show what it does.
+	 */
+	if (search->level != LINZ_LINEARIZABLE || op->f == LINZ_TXN ||
+	    search->drains)
 		return false;
 	while (i-- > least) {
-		const struct linz_op *e = &s->p->ops[s->byret[s->cand[i]]];
+		const struct linz_op *earlier =
+		    &search->problem->ops[search->byret[search->cand[i]]];
 
-		if (e->f == o->f && e->operand1 == o->operand1 &&
-		    e->operand2 == o->operand2 && e->key == o->key)
+		if (earlier->f == op->f && earlier->operand1 == op->operand1 &&
+		    earlier->operand2 == op->operand2 &&
+		    earlier->key == op->key)
 			return true;
 	}
 	return false;
 }
 
-/* Are optional operations of this class tried on their own? */
+/*
+ * Return true if an optional operation of the class is an alternative by
+ * itself.  Otherwise it is placed only for a completed operation that needs it.
+ */
 static bool
-on_its_own(const struct search *s, const struct search_class *c)
+is_class_tried_alone(const struct search *search,
+    const struct search_class *class)
 {
-	switch (s->m.kind) {
+	switch (search->machine.kind) {
 	case KIND_REG:
 	case KIND_SET:
 	case KIND_BAG:
+		/*
+		 * Pruning: only an operation that observes the effect needs it,
+		 * and an optional operation can always wait until then.
+		 */
 		return false;
 	case KIND_FIFO:
 	case KIND_STACK:
-		return c->f == LINZ_ENQUEUE;
+		/* An enqueue cannot wait: it fixes its item's position. */
+		return class->f == LINZ_ENQUEUE;
 	case KIND_STR:
 	case KIND_LOG:
 	case KIND_MULTI:
@@ -383,68 +469,76 @@ on_its_own(const struct search *s, const struct search_class *c)
 	return true;
 }
 
-/* Put what needs fewer optional operations first, else leave the order. */
+/* Sort the alternatives stably, so that the shortest are tried first. */
 static int
-sort_alts(struct search *s, size_t from)
+sort_alternatives(struct search *search, size_t from)
 {
-	size_t to = s->arena_cnt, end, len = to - from;
+	size_t to = search->arena_cnt, end, len = to - from;
 	uint32_t most = 0;
 
-	for (size_t i = from; i < to; i += s->arena[i] + 1)
-		if (s->arena[i] > most)
-			most = s->arena[i];
+	for (size_t i = from; i < to; i += search->arena[i] + 1)
+		if (search->arena[i] > most)
+			most = search->arena[i];
 	if (most < 2)
 		return 0;
+	/* Build a sorted copy at the end of the array, then move it back. */
 	for (size_t i = 0; i < len; i++) {
-		if (search_room(s, &s->arena, s->arena_cnt, &s->arena_cap,
-		    sizeof(*s->arena)) == -1)
+		if (search_grow_array(search, &search->arena, search->arena_cnt,
+		    &search->arena_cap, sizeof(*search->arena)) == -1)
 			return -1;
-		s->arena_cnt++;
+		search->arena_cnt++;
 	}
 	end = to;
 	for (uint32_t cnt = 1; cnt <= most; cnt++)
-		for (size_t i = from; i < to; i += s->arena[i] + 1) {
-			if (s->arena[i] != cnt)
+		for (size_t i = from; i < to; i += search->arena[i] + 1) {
+			if (search->arena[i] != cnt)
 				continue;
-			memcpy(s->arena + end, s->arena + i,
-			    (cnt + 1) * sizeof(*s->arena));
+			memcpy(search->arena + end, search->arena + i,
+			    (cnt + 1) * sizeof(*search->arena));
 			end += cnt + 1;
 		}
-	memcpy(s->arena + from, s->arena + to, len * sizeof(*s->arena));
-	s->arena_cnt = to;
+	memcpy(search->arena + from, search->arena + to,
+	    len * sizeof(*search->arena));
+	search->arena_cnt = to;
 	return 0;
 }
 
 int
-search_push_frame(struct search *s)
+search_push_frame(struct search *search)
 {
-	struct search_frame *f;
+	struct search_frame *frame;
 	size_t cnt;
 
-	if (search_room(s, &s->frames, s->frames_cnt, &s->frames_cap,
-	    sizeof(*s->frames)) == -1)
+	if (search_grow_array(search, &search->frames, search->frames_cnt,
+	    &search->frames_cap, sizeof(*search->frames)) == -1)
 		return -1;
-	f = &s->frames[s->frames_cnt++];
-	f->trail = s->trail_cnt;
-	f->alts = f->at = s->arena_cnt;
-	cnt = candidates(s);
-	for (size_t i = 0; i < cnt && s->stop == LINZ_DECIDED; i++)
-		if (!has_twin(s, i) &&
-		    next_completed(s, s->byret[s->cand[i]]) == -1)
+	frame = &search->frames[search->frames_cnt++];
+	frame->trail = search->trail_cnt;
+	frame->alts_start = frame->at = search->arena_cnt;
+	cnt = list_candidates(search);
+	for (size_t i = 0; i < cnt && search->stop == LINZ_DECIDED; i++)
+		/*
+		 * Pruning: two equal candidates can swap places in any order,
+		 * so it is enough to try the one that returns first.
+		 */
+		if (!has_earlier_equal_candidate(search, i) &&
+		    offer_completed_op(search,
+		    search->byret[search->cand[i]]) == -1)
 			return -1;
-	for (uint32_t c = 0; c < s->classes_cnt; c++) {
+	for (uint32_t class = 0; class < search->classes_cnt; class++) {
 		uint32_t op;
 
-		if (!on_its_own(s, &s->classes[c]))
+		if (!is_class_tried_alone(search, &search->classes[class]))
 			continue;
-		op = pick(s, c, 0);
-		if (op != NONE && linz_can(&s->m, op) && !astray(s, op) &&
-		    emit(s, NULL, 0, false, op) == -1)
+		op = pick_class_member(search, class, 0);
+		if (op != NONE && linz_can_apply_op(&search->machine, op) &&
+		    !contradicts_longest_read(search, op) &&
+		    add_alternative(search, NULL, 0, false, op) == -1)
 			return -1;
 	}
-	f = &s->frames[s->frames_cnt - 1];
-	if (sort_alts(s, f->alts) == -1)
+	frame = &search->frames[search->frames_cnt - 1];
+	if (sort_alternatives(search, frame->alts_start) == -1)
 		return -1;
-	f->alts_end = s->arena_cnt;
+	frame->alts_end = search->arena_cnt;
 	return 0;
 }

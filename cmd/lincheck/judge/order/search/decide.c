@@ -6,44 +6,44 @@
 #include "search.h"
 
 void
-linz_out_release(struct linz_out *o)
+linz_outcome_release(struct linz_outcome *outcome)
 {
-	bool order = o->want_order, best = o->want_best;
+	bool order = outcome->want_order, best = outcome->want_best;
 
-	free(o->order);
-	free(o->best);
-	free(o->seed);
-	*o = (struct linz_out){ .want_order = order, .want_best = best,
-	    .placed = o->placed, .farthest = UINT32_MAX };
+	free(outcome->order);
+	free(outcome->best);
+	free(outcome->proof);
+	*outcome = (struct linz_outcome){ .want_order = order, .want_best =
+	    best, .placed = outcome->placed, .farthest = UINT32_MAX };
 }
 
 int
-linz_decide(const struct linz_prob *p, enum linz_level level,
-    struct linz_limit *limit, struct linz_out *o)
+linz_decide_problem(const struct linz_problem *problem, enum linz_level level,
+    struct linz_limit *limit, struct linz_outcome *outcome)
 {
 	int rc = 0;
 
-	linz_out_release(o);
+	linz_outcome_release(outcome);
 	if (level == LINZ_REGULAR) {
-		rc = linz_regular(p, o);
+		rc = linz_check_regular(problem, outcome);
 		if (rc == 0) {
-			o->verdict = LINZ_UNKNOWN;
-			o->reason = LINZ_NO_MEANING;
+			outcome->verdict = LINZ_UNKNOWN;
+			outcome->reason = LINZ_NO_MEANING;
 		}
 		return rc == -1 ? -1 : 0;
 	}
 	if (level == LINZ_LINEARIZABLE) {
-		rc = linz_zone(p, o);
+		rc = linz_check_register_zones(problem, outcome);
 		if (rc == 0)
-			rc = linz_fifo(p, o);
+			rc = linz_check_fifo(problem, outcome);
 		if (rc == 0)
-			rc = linz_slot(p, o);
+			rc = linz_check_log_or_set(problem, outcome);
 	}
 	if (rc == 0)
-		rc = linz_quick(p, level, o);
+		rc = linz_find_impossible_read(problem, level, outcome);
 	if (rc == 0)
-		rc = linz_growing(p, level, o);
+		rc = linz_check_grow_only_set(problem, level, outcome);
 	if (rc != 0)
 		return rc == -1 ? -1 : 0;
-	return linz_search(p, level, limit, o);
+	return linz_search_order(problem, level, limit, outcome);
 }

@@ -11,25 +11,32 @@
 #include "search.h"
 #include "lib/base/array.h"
 
-/* Of a key, what was seen; ANY: all operations of the kind were. */
-#define ANY		UINT32_MAX
+/*
+ * This value records an observation that depends on more than the values
+ * returned, such as a sum, an offset, or the absence of an item.
+ */
+#define ANY_VALUE		UINT32_MAX
 
-struct seen {
-	uint64_t *v;			/* key and value */
+struct observations {
+	/*
+	 * Each entry has a key in its upper 32 bits, and a value in the lower.
+	 */
+	uint64_t *pairs;
 	size_t cnt, cap;
 };
 
 static int
-see(struct seen *s, uint32_t key, uint32_t value)
+add_observation(struct observations *observed, uint32_t key, uint32_t value)
 {
-	if (array_room(&s->v, s->cnt, &s->cap, sizeof(*s->v)) == -1)
+	if (array_room(&observed->pairs, observed->cnt, &observed->cap,
+	    sizeof(*observed->pairs)) == -1)
 		return -1;
-	s->v[s->cnt++] = (uint64_t)key << 32 | value;
+	observed->pairs[observed->cnt++] = (uint64_t)key << 32 | value;
 	return 0;
 }
 
 static int
-by_u64(const void *a, const void *b)
+compare_pairs(const void *a, const void *b)
 {
 	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
 
@@ -37,47 +44,50 @@ by_u64(const void *a, const void *b)
 }
 
 static bool
-was_seen(const struct seen *s, uint32_t key, uint32_t value)
+was_observed(const struct observations *observed, uint32_t key, uint32_t value)
 {
 	uint64_t want = (uint64_t)key << 32 | value;
 
-	return s->cnt > 0 &&
-	    bsearch(&want, s->v, s->cnt, sizeof(want), by_u64) != NULL;
+	return observed->cnt > 0 && bsearch(&want, observed->pairs,
+	    observed->cnt, sizeof(want), compare_pairs) != NULL;
 }
 
-/* What this operation may have seen of others. */
+/* Record the values that this operation observed. */
 static int
-look(const struct linz_prob *p, const struct linz_op *o, struct seen *s)
+collect_observations(const struct linz_problem *problem,
+    const struct linz_op *op, struct observations *observed)
 {
 	const struct linz_part *part;
 	const uint32_t *items;
 	size_t cnt;
 
-	switch (o->f) {
+	switch (op->f) {
 	case LINZ_READ:
 	case LINZ_CAS:
-		return see(s, o->key, o->expected);
+		return add_observation(observed, op->key, op->expected);
 	case LINZ_DEQUEUE:
-		if (o->optional)
+		if (op->optional)
 			return 0;
-		return see(s, o->key, ANY) == -1 ? -1 : see(s, o->key, o->item);
+		return add_observation(observed, op->key, ANY_VALUE) == -1 ?
+		    -1 : add_observation(observed, op->key, op->item);
 	case LINZ_COUNT_READ:
-		return see(s, o->key, ANY);
+		return add_observation(observed, op->key, ANY_VALUE);
 	case LINZ_LOG_APPEND:
-		return o->offset_plus_one > 0 ? see(s, o->key, ANY) : 0;
+		return op->offset_plus_one > 0 ?
+		    add_observation(observed, op->key, ANY_VALUE) : 0;
 	case LINZ_SET_READ:
 	case LINZ_LOG_READ:
-		items = op_items(p->v, o->list, &cnt);
+		items = op_items(problem->values, op->list, &cnt);
 		for (size_t i = 0; i < cnt; i++)
-			if (see(s, o->key, items[i]) == -1)
+			if (add_observation(observed, op->key, items[i]) == -1)
 				return -1;
-		return o->f == LINZ_LOG_READ && o->start_offset == 0 ?
-		    0 : see(s, o->key, ANY);
+		return op->f == LINZ_LOG_READ && op->start_offset == 0 ?
+		    0 : add_observation(observed, op->key, ANY_VALUE);
 	case LINZ_TXN:
-		for (uint32_t i = 0; i < o->parts_cnt; i++) {
-			part = linz_part(p, o, i);
-			if (!part->write &&
-			    see(s, part->key, part->value) == -1)
+		for (uint32_t i = 0; i < op->parts_cnt; i++) {
+			part = linz_get_part(problem, op, i);
+			if (!part->write && add_observation(observed, part->key,
+			    part->value) == -1)
 				return -1;
 		}
 		return 0;
@@ -86,71 +96,77 @@ look(const struct linz_prob *p, const struct linz_op *o, struct seen *s)
 	}
 }
 
-/* Might anybody have noticed the optional o? */
+/* Return true if an observation may depend on this optional operation. */
 static bool
-noticed(const struct linz_prob *p, const struct seen *s,
-    const struct linz_op *o)
+may_have_been_observed(const struct linz_problem *problem,
+    const struct observations *observed, const struct linz_op *op)
 {
 	const struct linz_part *part;
 
-	switch (o->f) {
+	switch (op->f) {
 	case LINZ_CAS:
-		return was_seen(s, o->key, o->new_value);
+		return was_observed(observed, op->key, op->new_value);
 	case LINZ_DEQUEUE:
 	case LINZ_REMOVE:
 	case LINZ_COUNT:
-		return was_seen(s, o->key, ANY);
+		return was_observed(observed, op->key, ANY_VALUE);
 	case LINZ_LOG_APPEND:
-		return was_seen(s, o->key, ANY) || was_seen(s, o->key, o->item);
+		return was_observed(observed, op->key, ANY_VALUE) ||
+		    was_observed(observed, op->key, op->item);
 	case LINZ_TXN:
-		for (uint32_t i = 0; i < o->parts_cnt; i++) {
-			part = linz_part(p, o, i);
+		for (uint32_t i = 0; i < op->parts_cnt; i++) {
+			part = linz_get_part(problem, op, i);
 			if (part->write &&
-			    was_seen(s, part->key, part->value))
+			    was_observed(observed, part->key, part->value))
 				return true;
 		}
 		return false;
 	default:
-		return was_seen(s, o->key, o->operand1);
+		return was_observed(observed, op->key, op->operand1);
 	}
 }
 
-/* Any text may be part of any other. */
 bool
-linz_has_texts(const struct linz_prob *p)
+linz_has_text_appends(const struct linz_problem *problem)
 {
-	for (size_t i = 0; i < p->cnt; i++)
-		if (p->ops[i].f == LINZ_APPEND)
+	for (size_t i = 0; i < problem->cnt; i++)
+		if (problem->ops[i].f == LINZ_APPEND)
 			return true;
 	return false;
 }
 
 int
-linz_sweep(const struct linz_prob *p, struct linz_op *ops, size_t *cnt)
+linz_drop_unobserved(const struct linz_problem *problem, struct linz_op *ops,
+    size_t *cnt)
 {
-	struct seen s = { 0 };
-	bool *keep, more = true;
+	struct observations observed = { 0 };
+	bool *keep, changed = true;
 	size_t left = 0;
 	int rc = 0;
 
-	if (linz_has_texts(p))
+	/* An appended text may be part of any value that was read. */
+	if (linz_has_text_appends(problem))
 		return 0;
 	keep = calloc(*cnt + 1, sizeof(*keep));
 	if (keep == NULL)
 		return -1;
 	for (size_t i = 0; i < *cnt; i++)
 		keep[i] = !ops[i].optional;
-	while (rc == 0 && more) {
-		s.cnt = 0;
+	/* An operation that is kept may have observed further optional ones. */
+	while (rc == 0 && changed) {
+		observed.cnt = 0;
 		for (size_t i = 0; rc == 0 && i < *cnt; i++)
 			if (keep[i])
-				rc = look(p, &ops[i], &s);
-		if (s.cnt > 0)
-			qsort(s.v, s.cnt, sizeof(*s.v), by_u64);
-		more = false;
+				rc = collect_observations(problem, &ops[i],
+				    &observed);
+		if (observed.cnt > 0)
+			qsort(observed.pairs, observed.cnt,
+			    sizeof(*observed.pairs), compare_pairs);
+		changed = false;
 		for (size_t i = 0; rc == 0 && i < *cnt; i++)
-			if (!keep[i] && noticed(p, &s, &ops[i]))
-				keep[i] = more = true;
+			if (!keep[i] &&
+			    may_have_been_observed(problem, &observed, &ops[i]))
+				keep[i] = changed = true;
 	}
 	for (size_t i = 0; rc == 0 && i < *cnt; i++)
 		if (keep[i])
@@ -158,6 +174,6 @@ linz_sweep(const struct linz_prob *p, struct linz_op *ops, size_t *cnt)
 	if (rc == 0)
 		*cnt = left;
 	free(keep);
-	free(s.v);
+	free(observed.pairs);
 	return rc;
 }

@@ -10,46 +10,50 @@
 #include "search.h"
 
 #define NONE	UINT32_MAX
-#define SEARCH_CHAIN_MAX 4096		/* optional operations in a row */
+/* At most this many optional operations are placed for one completed one. */
+#define SEARCH_CHAIN_MAX 4096
+
+/* In a register, the classes of writes and cas share this function. */
+#define SEARCH_ANY_WRITE	0
 
 struct search_class {		/* optional operations that do the same */
-	uint32_t key, f, post, pre;
+	uint32_t key, f, effect, detail;
 	uint32_t at, cnt;		/* of members */
 	uint32_t used;
 };
 
-struct search_trail {
-	struct linz_undo u;
+struct search_placement {
+	struct linz_undo undo;
 	uint32_t op;
 	uint32_t first;			/* linearizable: before it was placed */
 };
 
 struct search_frame {
 	size_t trail;
-	size_t alts, alts_end, at;	/* of the arena */
+	size_t alts_start, alts_end, at;	/* of the arena */
 };
 
 struct search_seen {				/* placed and state alike */
-	uint64_t h[2];			/* 0, 0: free */
+	uint64_t fingerprint[2];			/* 0, 0: free */
 	uint32_t list;			/* of what was used, in pool; NONE */
 };
 
 struct search_longest {			/* read of a key: what it may grow to */
 	uint32_t op;			/* NONE: no such read */
 	struct digest *prefix;	/* STR: by length; else NULL */
-	uint32_t resets;		/* operations to come that overwrite */
+	uint32_t overwrites_left;	/* operations to come that overwrite */
 };
 
 struct search {
-	const struct linz_prob *p;
+	const struct linz_problem *problem;
 	enum linz_level level;
 	struct linz_limit *limit;
-	struct linz_out *o;
-	struct linz_machine m;
+	struct linz_outcome *outcome;
+	struct linz_machine machine;
 	uint32_t n;			/* completed */
 	uint32_t left;			/* of these, not yet placed */
 	uint8_t *done;			/* by op */
-	uint64_t h[2];			/* of what is placed */
+	uint64_t fingerprint[2];			/* of what is placed */
 	uint64_t used_h[2];		/* of the optional ones used */
 	/* Completed ops by call: linearizable, in one list; sequential, in one
 	 * for each process.  By op; the sentinels are p->cnt and on. */
@@ -65,8 +69,8 @@ struct search {
 	uint32_t classes_cnt;
 	uint32_t *members, *class_of;
 	struct search_longest *longest;	/* by key */
-	bool drains;			/* linz_before() has something to say */
-	struct search_trail *trail;
+	bool drains;	/* linz_find_drain_predecessor() has something to say */
+	struct search_placement *trail;
 	size_t trail_cnt, trail_cap;
 	struct search_frame *frames;
 	size_t frames_cnt, frames_cap;
@@ -85,48 +89,56 @@ struct search {
 	enum linz_reason stop;		/* the limit that was hit */
 };
 
-/* Does it overwrite a text? */
+/* Return true if the operation replaces a value instead of appending to it. */
 static inline bool
-search_is_reset(const struct linz_op *o)
+search_overwrites_value(const struct linz_op *op)
 {
-	return o->f == LINZ_WRITE || o->f == LINZ_CAS;
+	return op->f == LINZ_WRITE || op->f == LINZ_CAS;
 }
 
-/* What was called after this must wait for another one of the list. */
+/*
+ * Return the earliest return time among the unplaced operations of a list.  An
+ * operation that was called later than that cannot be placed yet.
+ */
 static inline int64_t
-search_bound(const struct search *s, uint32_t list)
+search_latest_allowed_call(const struct search *search, uint32_t list)
 {
-	/* A process does one after the other: the first is the first to return. */
-	return s->level != LINZ_SEQUENTIAL ? s->bound : s->next[list] == list ?
-	    OP_NEVER : s->p->ops[s->next[list]].ret;
+	/* Within one process, the first operation called returns first. */
+	return search->level != LINZ_SEQUENTIAL ? search->bound :
+	    search->next[list] == list ? OP_NEVER :
+	    search->problem->ops[search->next[list]].ret;
 }
 
-/* Must another dequeue of its drain come first? */
+/* Return true if an earlier dequeue of the same drain is not placed yet. */
 static inline bool
-search_held(const struct search *s, uint32_t op)
+search_waits_for_drain(const struct search *search, uint32_t op)
 {
-	uint32_t before = s->drains ? linz_before(s->p, op) : NONE;
+	uint32_t before = search->drains ?
+	    linz_find_drain_predecessor(search->problem, op) : NONE;
 
-	return before != NONE && !s->done[before];
+	return before != NONE && !search->done[before];
 }
 
 /* --- limits.c -------------------------------------------------------- */
 
-/* Room for one more of cnt elements in *array; doubles, counting bytes. */
-int	search_room(struct search *s, void *array, size_t cnt, size_t *cap,
-	    size_t size);
+/*
+ * Make room for one more element, as array_room() does, and charge it to the
+ * search's memory limit.  Return 0, or -1 with ENOMEM.
+ */
+int	search_grow_array(struct search *search, void *array, size_t cnt,
+	    size_t *cap, size_t size);
 
-/* Has a limit been hit?  s->stop says which. */
-bool	search_stopped(struct search *s);
+/* Return true if the search has hit a limit, which search->stop then names. */
+bool	search_must_stop(struct search *search);
 
 /* --- candidates.c ---------------------------------------------------- */
 
-/* A frame with all that may come next, each alternative a few operations. */
-int	search_push_frame(struct search *s);
+/* Push a frame that lists all the ways to extend the current order. */
+int	search_push_frame(struct search *search);
 
 /* --- setup.c --------------------------------------------------------- */
 
-int	search_init(struct search *s);
-void	search_release(struct search *s);
+int	search_init(struct search *search);
+void	search_release(struct search *search);
 
 #endif /* CMD_LINCHECK_JUDGE_ORDER_SEARCH_INSIDE_H */

@@ -5,51 +5,53 @@
 #include "inside.h"
 #include "lib/base/array.h"
 
-#define TICK		256		/* steps between looks at the clock */
+/* The search reads the clock once in this many steps. */
+#define CLOCK_INTERVAL		256
 
 int
-search_room(struct search *s, void *array, size_t cnt, size_t *cap, size_t size)
+search_grow_array(struct search *search, void *array, size_t cnt, size_t *cap,
+    size_t size)
 {
-	size_t had = *cap;
+	size_t old_cap = *cap;
 
-	if (cnt < had)
+	if (cnt < old_cap)
 		return 0;
-	if (s->size + had / 2 * size > s->limit->memory_max) {
+	if (search->size + old_cap / 2 * size > search->limit->memory_max) {
 		errno = ENOMEM;
 		return -1;
 	}
 	if (array_room(array, cnt, cap, size) == -1)
 		return -1;
-	s->size += (*cap - had) * size;
+	search->size += (*cap - old_cap) * size;
 	return 0;
 }
 
-/* Time has gone by. */
 static void
-tick(struct search *s)
+check_time_and_report_progress(struct search *search)
 {
-	const struct linz_conf *conf = s->limit->conf;
+	const struct linz_conf *conf = search->limit->conf;
 
-	if (mono_passed(s->limit->deadline))
-		s->stop = LINZ_TIME;
+	if (mono_passed(search->limit->deadline))
+		search->stop = LINZ_TIME;
 	if (conf != NULL && conf->progress != NULL)
-		conf->progress(conf->progress_arg, &(struct linz_progress){
-		    s->o->placed, s->n, s->limit->states });
+		conf->progress(conf->progress_arg,
+		    &(struct linz_progress){ search->outcome->placed, search->n,
+		    search->limit->states });
 }
 
 bool
-search_stopped(struct search *s)
+search_must_stop(struct search *search)
 {
-	if (s->stop != LINZ_DECIDED)
+	if (search->stop != LINZ_DECIDED)
 		return true;
-	if (++s->ticks % TICK == 0)
-		tick(s);
-	if (s->stop != LINZ_DECIDED)
+	if (++search->ticks % CLOCK_INTERVAL == 0)
+		check_time_and_report_progress(search);
+	if (search->stop != LINZ_DECIDED)
 		return true;
-	if (s->size + s->m.size > s->limit->memory_max)
-		s->stop = LINZ_MEMORY;
-	else if (s->limit->states_max != 0 &&
-	    s->limit->states >= s->limit->states_max)
-		s->stop = LINZ_STATES;
-	return s->stop != LINZ_DECIDED;
+	if (search->size + search->machine.size > search->limit->memory_max)
+		search->stop = LINZ_MEMORY;
+	else if (search->limit->states_max != 0 &&
+	    search->limit->states >= search->limit->states_max)
+		search->stop = LINZ_STATES;
+	return search->stop != LINZ_DECIDED;
 }

@@ -1,26 +1,15 @@
 /*
- * search: depth-first search for an order, over configurations that are
- * never visited twice.
+ * search: look for a valid order depth first, with backtracking.
  *
- * A configuration is the set of operations placed and the state they lead to.
- * What may come next: a completed operation that was called before any other
- * open one returned (or the next of its process, for sequential consistency),
- * or an optional one.  Cuts, each sound where it is used:
+ * To place an operation is to append it to the order and apply it to the model.
+ * A configuration is the set of placed operations with the state that they lead
+ * to, and none is explored twice.  The search succeeds when all completed
+ * operations are placed.
  *
- * - An operation that never changes the state is placed as soon as it fits:
- *   any order without it at this place has one with it.
- * - Registers, locks, sets and dequeues: optional operations are placed only
- *   right before a completed one that needs them.  In a register any other
- *   operation overwrites them unseen or needs exactly what they leave; in a
- *   set those that no read needs are not needed; a dequeue may be put off
- *   until the next one looks at what it took, and an enqueue into a queue
- *   without order until a dequeue returns that item.
- * - Of optional operations that do the same only the first is tried; of
- *   completed ones (but for sequential consistency) the first to return.
- * - Texts and logs that only grow must stay a beginning of the longest read
- *   still to come.
- * - A configuration that differs from one seen before only in having used up
- *   more optional operations can do nothing that one could not.
+ * An operation may come next unless an unplaced one returned before its call.
+ * For sequential consistency, only operations of its own process count.  Each
+ * rule that skips some of these choices has its reason in a comment that begins
+ * with "Pruning", here and in candidates.c.
  */
 
 #include "inside.h"
@@ -29,106 +18,127 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define USED_MAX	256	/* optional ones used, to compare by parts */
+/*
+ * With more optional operations than this in use, a configuration is compared
+ * with earlier ones only for equality.
+ */
+#define USED_MAX	256
 
-/* --- placing and taking back --------------------------------------------- */
+/* --- placing operations, and undoing that -------------------------------- */
 
+/* Add the pair of id and count to the hash of a set, or remove it. */
 static void
-toggle(uint64_t h[2], uint64_t a, uint64_t b, bool on)
+update_fingerprint(uint64_t fingerprint[2], uint64_t id, uint64_t count,
+    bool is_added)
 {
-	uint64_t x[2];
+	uint64_t hash[2];
 
-	digest_mix(a, b, 7, 9, x);
-	h[0] += on ? x[0] : -x[0];
-	h[1] += on ? x[1] : -x[1];
+	digest_mix(id, count, 7, 9, hash);
+	fingerprint[0] += is_added ? hash[0] : -hash[0];
+	fingerprint[1] += is_added ? hash[1] : -hash[1];
 }
 
-/* Step first over what is placed. */
+/* Find the unplaced completed operation that returns first. */
 static void
-set_bound(struct search *s)
+update_earliest_return(struct search *search)
 {
-	while (s->first < s->n && s->done[s->byret[s->first]])
-		s->first++;
-	s->bound = s->first < s->n ? s->p->ops[s->byret[s->first]].ret :
-	    OP_NEVER;
+	while (search->first < search->n &&
+	    search->done[search->byret[search->first]])
+		search->first++;
+	search->bound = search->first < search->n ?
+	    search->problem->ops[search->byret[search->first]].ret : OP_NEVER;
 }
 
 static int
-place(struct search *s, uint32_t op)
+place_op(struct search *search, uint32_t op_index)
 {
-	const struct linz_op *o = &s->p->ops[op];
-	struct search_trail *t;
+	const struct linz_op *op = &search->problem->ops[op_index];
+	struct search_placement *placement;
 
-	if (search_room(s, &s->trail, s->trail_cnt, &s->trail_cap,
-	    sizeof(*s->trail)) == -1)
+	if (search_grow_array(search, &search->trail, search->trail_cnt,
+	    &search->trail_cap, sizeof(*search->trail)) == -1)
 		return -1;
-	t = &s->trail[s->trail_cnt];
-	t->op = op;
-	t->first = s->first;
-	if (linz_do(&s->m, op, &t->u) == -1)
+	placement = &search->trail[search->trail_cnt];
+	placement->op = op_index;
+	placement->first = search->first;
+	if (linz_apply_op(&search->machine, op_index, &placement->undo) == -1)
 		return -1;
-	s->trail_cnt++;
-	s->done[op] = 1;
-	if (s->longest != NULL && search_is_reset(o))
-		s->longest[o->key - s->p->key0].resets--;
-	if (o->optional) {
-		struct search_class *c = &s->classes[s->class_of[op]];
+	search->trail_cnt++;
+	search->done[op_index] = 1;
+	if (search->longest != NULL && search_overwrites_value(op))
+		search->longest[op->key -
+		    search->problem->first_key].overwrites_left--;
+	if (op->optional) {
+		struct search_class *class =
+		    &search->classes[search->class_of[op_index]];
 
-		if (search_room(s, &s->used, s->used_cnt, &s->used_cap,
-		    sizeof(*s->used)) == -1)
+		if (search_grow_array(search, &search->used, search->used_cnt,
+		    &search->used_cap, sizeof(*search->used)) == -1)
 			return -1;
-		s->used[s->used_cnt++] = s->class_of[op];
-		toggle(s->used_h, s->class_of[op], ++c->used, true);
+		search->used[search->used_cnt++] = search->class_of[op_index];
+		update_fingerprint(search->used_h, search->class_of[op_index],
+		    ++class->used, true);
 		return 0;
 	}
-	s->left--;
-	toggle(s->h, op, 0, true);
-	s->next[s->prev[op]] = s->next[op];
-	s->prev[s->next[op]] = s->prev[op];
-	set_bound(s);
+	search->left--;
+	update_fingerprint(search->fingerprint, op_index, 0, true);
+	search->next[search->prev[op_index]] = search->next[op_index];
+	search->prev[search->next[op_index]] = search->prev[op_index];
+	update_earliest_return(search);
 	return 0;
 }
 
+/* Undo the newest placements until keep_cnt remain. */
 static void
-take_back(struct search *s, size_t trail)
+undo_placements(struct search *search, size_t keep_cnt)
 {
-	while (s->trail_cnt > trail) {
-		struct search_trail *t = &s->trail[--s->trail_cnt];
-		const struct linz_op *o = &s->p->ops[t->op];
+	while (search->trail_cnt > keep_cnt) {
+		struct search_placement *placement =
+		    &search->trail[--search->trail_cnt];
+		const struct linz_op *op = &search->problem->ops[placement->op];
 
-		linz_undo(&s->m, t->op, &t->u);
-		s->done[t->op] = 0;
-		if (s->longest != NULL && search_is_reset(o))
-			s->longest[o->key - s->p->key0].resets++;
-		if (o->optional) {
-			uint32_t c = s->class_of[t->op];
+		linz_undo_op(&search->machine, placement->op, &placement->undo);
+		search->done[placement->op] = 0;
+		if (search->longest != NULL && search_overwrites_value(op))
+			search->longest[op->key -
+			    search->problem->first_key].overwrites_left++;
+		if (op->optional) {
+			uint32_t class = search->class_of[placement->op];
 
-			toggle(s->used_h, c, s->classes[c].used--, false);
-			s->used_cnt--;
+			update_fingerprint(search->used_h, class,
+			    search->classes[class].used--, false);
+			search->used_cnt--;
 			continue;
 		}
-		s->left++;
-		toggle(s->h, t->op, 0, false);
-		s->next[s->prev[t->op]] = t->op;
-		s->prev[s->next[t->op]] = t->op;
-		s->first = t->first;
+		search->left++;
+		update_fingerprint(search->fingerprint, placement->op, 0,
+		    false);
+		search->next[search->prev[placement->op]] = placement->op;
+		search->prev[search->next[placement->op]] = placement->op;
+		search->first = placement->first;
 	}
-	set_bound(s);
+	update_earliest_return(search);
 }
 
-/* Place all that can be placed without changing the state: have any been? */
+/* Place the list's read-only operations that fit now; set *any if one does. */
 static int
-place_pure_of(struct search *s, uint32_t list, bool *any)
+place_reads_of_list(struct search *search, uint32_t list, bool *any)
 {
-	const struct linz_op *ops = s->p->ops;
+	const struct linz_op *ops = search->problem->ops;
 
-	for (uint32_t op = s->next[list], after; op != list &&
-	    ops[op].call <= search_bound(s, list); op = after) {
-		after = s->next[op];
-		if (!linz_pure(s->p, &ops[op]) || !linz_can(&s->m, op) ||
-		    search_held(s, op))
+	for (uint32_t op = search->next[list], after; op != list &&
+	    ops[op].call <= search_latest_allowed_call(search, list);
+	    op = after) {
+		after = search->next[op];
+		if (!linz_is_read_only(search->problem, &ops[op]) ||
+		    !linz_can_apply_op(&search->machine, op) ||
+		    search_waits_for_drain(search, op))
 			continue;
-		if (place(s, op) == -1)
+		/*
+		 * Pruning: no alternative is kept.  The operation changes
+		 * nothing, so an order that has it later can also have it here.
+		 */
+		if (place_op(search, op) == -1)
 			return -1;
 		*any = true;
 	}
@@ -136,96 +146,103 @@ place_pure_of(struct search *s, uint32_t list, bool *any)
 }
 
 static int
-place_pure(struct search *s)
+place_fitting_reads(struct search *search)
 {
 	bool again = true;
 
-	while (again && s->left > 0) {
+	while (again && search->left > 0) {
 		again = false;
-		for (uint32_t l = (uint32_t)s->p->cnt; l < s->lists_end; l++)
-			if (place_pure_of(s, l, &again) == -1)
+		for (uint32_t list = (uint32_t)search->problem->cnt;
+		    list < search->lists_end; list++)
+			if (place_reads_of_list(search, list, &again) == -1)
 				return -1;
 	}
 	return 0;
 }
 
-/* --- configurations seen ------------------------------------------------- */
+/* --- visited configurations ---------------------------------------------- */
 
 static int
-seen_grow(struct search *s)
+grow_visited_table(struct search *search)
 {
-	size_t cap = s->seen_cap * 2 + 256, at;
-	struct search_seen *p;
+	size_t cap = search->seen_cap * 2 + 256, at;
+	struct search_seen *table;
 
-	if (s->seen_cnt * 2 < s->seen_cap)
+	if (search->seen_cnt * 2 < search->seen_cap)
 		return 0;
-	if (s->size + cap * sizeof(*p) > s->limit->memory_max) {
+	if (search->size + cap * sizeof(*table) > search->limit->memory_max) {
 		errno = ENOMEM;
 		return -1;
 	}
-	p = calloc(cap, sizeof(*p));
-	if (p == NULL)
+	table = calloc(cap, sizeof(*table));
+	if (table == NULL)
 		return -1;
-	for (size_t i = 0; i < s->seen_cap; i++) {
-		if (s->seen[i].h[0] == 0 && s->seen[i].h[1] == 0)
+	for (size_t i = 0; i < search->seen_cap; i++) {
+		if (search->seen[i].fingerprint[0] == 0 &&
+		    search->seen[i].fingerprint[1] == 0)
 			continue;
-		at = s->seen[i].h[0] % cap;
-		while (p[at].h[0] != 0 || p[at].h[1] != 0)
+		at = search->seen[i].fingerprint[0] % cap;
+		while (table[at].fingerprint[0] != 0 ||
+		    table[at].fingerprint[1] != 0)
 			at = at + 1 == cap ? 0 : at + 1;
-		p[at] = s->seen[i];
+		table[at] = search->seen[i];
 	}
-	s->size += (cap - s->seen_cap) * sizeof(*p);
-	free(s->seen);
-	s->seen = p;
-	s->seen_cap = cap;
+	search->size += (cap - search->seen_cap) * sizeof(*table);
+	free(search->seen);
+	search->seen = table;
+	search->seen_cap = cap;
 	return 0;
 }
 
-/* Was there one like this that had used no more of any class? */
+/*
+ * Return true if an earlier visit had used no more optional operations of any
+ * class than are used now, or if the search must stop.
+ */
 static bool
-surpassed(struct search *s, uint32_t list)
+was_visited_with_fewer_ops(struct search *search, uint32_t list)
 {
-	for (; list != NONE; list = s->pool[list]) {
-		const uint32_t *p = s->pool + list;
+	for (; list != NONE; list = search->pool[list]) {
+		const uint32_t *record = search->pool + list;
 		uint32_t i = 0;
 
-		while (i < p[1] && p[2 + 2 * i + 1] <=
-		    s->classes[p[2 + 2 * i]].used)
+		while (i < record[1] && record[2 + 2 * i + 1] <=
+		    search->classes[record[2 + 2 * i]].used)
 			i++;
-		if (i == p[1])
+		if (i == record[1])
 			return true;
-		if (search_stopped(s))
+		if (search_must_stop(search))
 			return true;
 	}
 	return false;
 }
 
-/* Put what is used at the head of a list. */
+/* Prepend to the list a record of how many members of each class are used. */
 static int
-note_used(struct search *s, uint32_t *list)
+record_optional_usage(struct search *search, uint32_t *list)
 {
 	uint32_t copy[USED_MAX] = { 0 }, cnt = 0;
-	size_t head = s->pool_cnt;
+	size_t head = search->pool_cnt;
 
-	for (size_t i = 0; i < s->used_cnt; i++)
-		copy[i] = s->used[i];
-	qsort(copy, s->used_cnt, sizeof(*copy), op_by_id);
-	for (size_t i = 0; i < 2 * s->used_cnt + 2; i++) {
-		if (search_room(s, &s->pool, s->pool_cnt, &s->pool_cap,
-		    sizeof(*s->pool)) == -1)
+	for (size_t i = 0; i < search->used_cnt; i++)
+		copy[i] = search->used[i];
+	qsort(copy, search->used_cnt, sizeof(*copy), op_by_id);
+	for (size_t i = 0; i < 2 * search->used_cnt + 2; i++) {
+		if (search_grow_array(search, &search->pool, search->pool_cnt,
+		    &search->pool_cap, sizeof(*search->pool)) == -1)
 			return -1;
-		s->pool_cnt++;
+		search->pool_cnt++;
 	}
-	s->pool_cnt = head + 2;
-	for (size_t i = 0; i < s->used_cnt; i++) {
+	search->pool_cnt = head + 2;
+	for (size_t i = 0; i < search->used_cnt; i++) {
 		if (i > 0 && copy[i] == copy[i - 1])
 			continue;
-		s->pool[s->pool_cnt++] = copy[i];
-		s->pool[s->pool_cnt++] = s->classes[copy[i]].used;
+		search->pool[search->pool_cnt++] = copy[i];
+		search->pool[search->pool_cnt++] =
+		    search->classes[copy[i]].used;
 		cnt++;
 	}
-	s->pool[head] = *list;
-	s->pool[head + 1] = cnt;
+	search->pool[head] = *list;
+	search->pool[head + 1] = cnt;
 	if (head >= NONE) {
 		errno = ENOMEM;
 		return -1;
@@ -234,109 +251,133 @@ note_used(struct search *s, uint32_t *list)
 	return 0;
 }
 
-/* 1 new, 0 no better than one seen before, -1. */
+/*
+ * Record a visit of the current configuration.  Return 1 if it must be
+ * explored, 0 if an earlier visit covers it, and -1 on error.
+ */
 static int
-remember(struct search *s)
+mark_visited(struct search *search)
 {
-	uint64_t h[2] = { s->h[0] + s->m.h[0], s->h[1] + s->m.h[1] };
-	bool by_parts = s->used_cnt <= USED_MAX;
-	struct search_seen *e;
+	uint64_t fingerprint[2] =
+	    { search->fingerprint[0] + search->machine.fingerprint[0],
+	    search->fingerprint[1] + search->machine.fingerprint[1] };
+	bool compares_usage = search->used_cnt <= USED_MAX;
+	struct search_seen *entry;
 	size_t at;
 
-	if (seen_grow(s) == -1)
+	if (grow_visited_table(search) == -1)
 		return -1;
-	if (!by_parts) {
-		h[0] += s->used_h[0];
-		h[1] += s->used_h[1];
+	if (!compares_usage) {
+		fingerprint[0] += search->used_h[0];
+		fingerprint[1] += search->used_h[1];
 	}
-	h[1] |= 1;
-	at = h[0] % s->seen_cap;
-	for (;; at = at + 1 == s->seen_cap ? 0 : at + 1) {
-		e = &s->seen[at];
-		if (e->h[0] == 0 && e->h[1] == 0) {
-			*e = (struct search_seen){ { h[0], h[1] }, NONE };
-			s->seen_cnt++;
+	/* A fingerprint of zero would look like a free entry. */
+	fingerprint[1] |= 1;
+	at = fingerprint[0] % search->seen_cap;
+	for (;; at = at + 1 == search->seen_cap ? 0 : at + 1) {
+		entry = &search->seen[at];
+		if (entry->fingerprint[0] == 0 && entry->fingerprint[1] == 0) {
+			*entry = (struct search_seen){
+			    { fingerprint[0], fingerprint[1] }, NONE };
+			search->seen_cnt++;
 			break;
 		}
-		if (e->h[0] != h[0] || e->h[1] != h[1])
+		if (entry->fingerprint[0] != fingerprint[0] ||
+		    entry->fingerprint[1] != fingerprint[1])
 			continue;
-		if (e->list == NONE || surpassed(s, e->list))
+		/*
+		 * Pruning: an earlier visit with at least the same optional
+		 * operations left can do everything that this one can.
+		 */
+		if (entry->list == NONE ||
+		    was_visited_with_fewer_ops(search, entry->list))
 			return 0;
 		break;
 	}
-	s->limit->states++;
-	if (s->classes_cnt == 0 || !by_parts)
+	search->limit->states++;
+	if (search->classes_cnt == 0 || !compares_usage)
 		return 1;
-	return note_used(s, &e->list) == -1 ? -1 : 1;
+	return record_optional_usage(search, &entry->list) == -1 ? -1 : 1;
 }
 
 /* --- the search ---------------------------------------------------------- */
 
 static int
-trail_copy(const struct search *s, uint32_t **ops, size_t *cnt)
+copy_current_order(const struct search *search, uint32_t **ops, size_t *cnt)
 {
-	uint32_t *p = reallocarray(*ops, s->trail_cnt + 1, sizeof(*p));
+	uint32_t *order =
+	    reallocarray(*ops, search->trail_cnt + 1, sizeof(*order));
 
-	if (p == NULL)
+	if (order == NULL)
 		return -1;
-	for (size_t i = 0; i < s->trail_cnt; i++)
-		p[i] = s->trail[i].op;
-	*ops = p;
-	*cnt = s->trail_cnt;
+	for (size_t i = 0; i < search->trail_cnt; i++)
+		order[i] = search->trail[i].op;
+	*ops = order;
+	*cnt = search->trail_cnt;
 	return 0;
 }
 
 static int
-progress(struct search *s)
+record_longest_order(struct search *search)
 {
-	size_t placed = s->n - s->left;
+	size_t placed = search->n - search->left;
 
-	if (placed < s->o->placed || (placed == s->o->placed &&
-	    (s->o->best != NULL || placed > 0)))
+	if (placed < search->outcome->placed ||
+	    (placed == search->outcome->placed &&
+	    (search->outcome->best != NULL || placed > 0)))
 		return 0;
-	s->o->placed = placed;
-	return s->o->want_best ? trail_copy(s, &s->o->best, &s->o->best_cnt) :
-	    0;
+	search->outcome->placed = placed;
+	return search->outcome->want_best ? copy_current_order(search,
+	    &search->outcome->best, &search->outcome->best_cnt) : 0;
 }
 
-/* Enter the configuration reached: 1 it is the end, 0 go on, -1. */
+/*
+ * Place the reads that fit, and push a frame if the configuration is new.
+ * Return 1 if the order is complete, 0 if it is not, and -1 on error.
+ */
 static int
-arrive(struct search *s)
+enter_configuration(struct search *search)
 {
 	int rc;
 
-	if (place_pure(s) == -1 || progress(s) == -1)
+	if (place_fitting_reads(search) == -1 ||
+	    record_longest_order(search) == -1)
 		return -1;
-	if (s->first > s->farthest)
-		s->farthest = s->first;
-	if (s->left == 0)
+	if (search->first > search->farthest)
+		search->farthest = search->first;
+	if (search->left == 0)
 		return 1;
-	rc = remember(s);
-	return rc != 1 ? rc : search_push_frame(s);
+	rc = mark_visited(search);
+	return rc != 1 ? rc : search_push_frame(search);
 }
 
+/*
+ * Backtrack through all frames.  Return 1 if an order is found, 0 if there is
+ * none or a limit is hit, and -1 on error.
+ */
 static int
-advance(struct search *s)
+try_alternatives(struct search *search)
 {
-	while (s->frames_cnt > 0) {
-		struct search_frame *f = &s->frames[s->frames_cnt - 1];
+	while (search->frames_cnt > 0) {
+		struct search_frame *frame =
+		    &search->frames[search->frames_cnt - 1];
 		uint32_t cnt;
 		int rc;
 
-		if (search_stopped(s))
+		if (search_must_stop(search))
 			return 0;
-		take_back(s, f->trail);
-		if (f->at == f->alts_end) {
-			s->arena_cnt = f->alts;
-			s->frames_cnt--;
+		undo_placements(search, frame->trail);
+		if (frame->at == frame->alts_end) {
+			search->arena_cnt = frame->alts_start;
+			search->frames_cnt--;
 			continue;
 		}
-		cnt = s->arena[f->at];
-		f->at += cnt + 1;
-		for (size_t i = f->at - cnt; i < f->at; i++)
-			if (place(s, s->arena[i]) == -1)
+		cnt = search->arena[frame->at];
+		frame->at += cnt + 1;
+		for (size_t i = frame->at - cnt; i < frame->at; i++)
+			if (place_op(search, search->arena[i]) == -1)
 				return -1;
-		rc = arrive(s);
+		rc = enter_configuration(search);
 		if (rc != 0)
 			return rc;
 	}
@@ -344,46 +385,51 @@ advance(struct search *s)
 }
 
 int
-linz_search(const struct linz_prob *p, enum linz_level level,
-    struct linz_limit *limit, struct linz_out *o)
+linz_search_order(const struct linz_problem *problem, enum linz_level level,
+    struct linz_limit *limit, struct linz_outcome *outcome)
 {
-	struct search s = { .p = p, .level = level, .limit = limit, .o = o };
+	struct search search = { .problem = problem, .level = level,
+	    .limit = limit, .outcome = outcome };
 	uint64_t before = limit->states;
 	int rc, saved;
 
-	o->farthest = UINT32_MAX;
-	rc = search_init(&s);
-	o->to_place = s.n;
-	if (rc == 0 && s.stop == LINZ_DECIDED) {
-		set_bound(&s);
-		rc = arrive(&s);
+	outcome->farthest = UINT32_MAX;
+	rc = search_init(&search);
+	outcome->to_place = search.n;
+	if (rc == 0 && search.stop == LINZ_DECIDED) {
+		update_earliest_return(&search);
+		rc = enter_configuration(&search);
 	}
-	if (rc == 0 && s.stop == LINZ_DECIDED)
-		rc = advance(&s);
-	o->reason = s.stop;
+	if (rc == 0 && search.stop == LINZ_DECIDED)
+		rc = try_alternatives(&search);
+	outcome->reason = search.stop;
 	if (rc == 1) {
-		o->verdict = LINZ_YES;
-		o->reason = LINZ_DECIDED;
-		rc = o->want_order ? trail_copy(&s, &o->order, &o->order_cnt) :
-		    0;
+		outcome->verdict = LINZ_YES;
+		outcome->reason = LINZ_DECIDED;
+		rc = outcome->want_order ? copy_current_order(&search,
+		    &outcome->order, &outcome->order_cnt) : 0;
 	} else if (rc == 0) {
-		o->verdict = s.stop == LINZ_DECIDED ? LINZ_NO : LINZ_UNKNOWN;
+		outcome->verdict = search.stop == LINZ_DECIDED ?
+		    LINZ_NO : LINZ_UNKNOWN;
 		/*
-		 * What looks ahead may stop short of what could be placed;
-		 * and a dequeue that has not ended may take anything.
+		 * The farthest point reached marks the violation, with two
+		 * exceptions.  Pruning by the longest read may stop too early,
+		 * and a dequeue that has not yet returned may take any item.
 		 */
-		if (o->verdict == LINZ_NO && level == LINZ_LINEARIZABLE &&
-		    s.longest == NULL && s.m.kind != KIND_FIFO &&
-		    s.m.kind != KIND_STACK && s.m.kind != KIND_BAG)
-			o->farthest = s.byret[s.farthest];
+		if (outcome->verdict == LINZ_NO && level == LINZ_LINEARIZABLE &&
+		    search.longest == NULL &&
+		    search.machine.kind != KIND_FIFO &&
+		    search.machine.kind != KIND_STACK &&
+		    search.machine.kind != KIND_BAG)
+			outcome->farthest = search.byret[search.farthest];
 	} else if (errno == ENOMEM) {
-		o->verdict = LINZ_UNKNOWN;
-		o->reason = LINZ_MEMORY;
+		outcome->verdict = LINZ_UNKNOWN;
+		outcome->reason = LINZ_MEMORY;
 		rc = 0;
 	}
-	o->states = limit->states - before;
+	outcome->states = limit->states - before;
 	saved = errno;
-	search_release(&s);
+	search_release(&search);
 	errno = saved;
 	return rc;
 }

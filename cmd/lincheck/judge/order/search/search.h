@@ -8,25 +8,32 @@
 
 #include "cmd/lincheck/judge/order/model/problem.h"
 
-/* Always a verdict, or UNKNOWN with the reason: 0, -1. */
-int	linz_search(const struct linz_prob *p, enum linz_level level,
-	    struct linz_limit *limit, struct linz_out *o);
+/*
+ * Search for a valid order.  If a limit is hit, the verdict is LINZ_UNKNOWN
+ * with a reason.  Return 0, or -1 on error.
+ */
+int	linz_search_order(const struct linz_problem *problem,
+	    enum linz_level level, struct linz_limit *limit,
+	    struct linz_outcome *outcome);
 
 /* --- decide.c -------------------------------------------------------- */
 
-/* The same, by a fast method if one fits. */
-int	linz_decide(const struct linz_prob *p, enum linz_level level,
-	    struct linz_limit *limit, struct linz_out *o);
-/* keeps what is wanted, placed */
-void	linz_out_release(struct linz_out *o);
+/* Judge a problem by a fast method if one applies, and otherwise by search. */
+int	linz_decide_problem(const struct linz_problem *problem,
+	    enum linz_level level, struct linz_limit *limit,
+	    struct linz_outcome *outcome);
+
+/* Reset an outcome, but keep want_order, want_best and placed. */
+void	linz_outcome_release(struct linz_outcome *outcome);
 
 /* --- drop_unobserved.c ----------------------------------------------- */
 
 /*
- * Drop the optional operations whose effect no completed one can have seen,
- * nor an optional one that was seen itself.
+ * Remove from ops the optional operations whose effect no completed operation
+ * can have observed, directly or through other optional operations.
  */
-int	linz_sweep(const struct linz_prob *p, struct linz_op *ops, size_t *cnt);
-bool	linz_has_texts(const struct linz_prob *p);	/* appended to */
+int	linz_drop_unobserved(const struct linz_problem *problem,
+	    struct linz_op *ops, size_t *cnt);
+bool	linz_has_text_appends(const struct linz_problem *problem);
 
 #endif /* CMD_LINCHECK_JUDGE_ORDER_SEARCH_SEARCH_H */

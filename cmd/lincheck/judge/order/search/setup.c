@@ -10,10 +10,14 @@
 
 #include "inside.h"
 
-#define PREFIX_MAX	(1U << 20)	/* bytes of a text */
+/* A text of more bytes than this is not used for pruning. */
+#define PREFIX_MAX	(1U << 20)
+
+/* The memory limit is charged this estimate for the fixed tables. */
+#define TABLE_BYTES_PER_OP	40
 
 static int
-by_class(const void *a, const void *b)
+compare_classes(const void *a, const void *b)
 {
 	const struct search_class *x = a, *y = b;
 
@@ -21,83 +25,96 @@ by_class(const void *a, const void *b)
 		return x->key < y->key ? -1 : 1;
 	if (x->f != y->f)
 		return x->f < y->f ? -1 : 1;
-	if (x->post != y->post)
-		return x->post < y->post ? -1 : 1;
-	if (x->pre != y->pre)
-		return x->pre < y->pre ? -1 : 1;
+	if (x->effect != y->effect)
+		return x->effect < y->effect ? -1 : 1;
+	if (x->detail != y->detail)
+		return x->detail < y->detail ? -1 : 1;
 	return x->at < y->at ? -1 : x->at > y->at;
 }
 
-/* What it does, without which operation it is; at holds that one. */
+/*
+ * Return the class of an operation.  Until init_classes() merges equal classes,
+ * first_member holds the index of the operation itself.
+ */
 static struct search_class
-class_of_op(const struct search *s, uint32_t op)
+make_class_for_op(const struct search *search, uint32_t op_index)
 {
-	const struct linz_op *o = &s->p->ops[op];
-	struct search_class c = { .key = o->key - s->p->key0, .f = o->f,
-	    .post = o->operand1, .at = op };
+	const struct linz_op *op = &search->problem->ops[op_index];
+	struct search_class class =
+	    { .key = op->key - search->problem->first_key, .f = op->f,
+	    .effect = op->operand1, .at = op_index };
 
-	switch (o->f) {
+	switch (op->f) {
 	case LINZ_WRITE:
 	case LINZ_CAS:
-		if (s->m.kind == KIND_REG)
-			c.f = 0;
-		c.post = o->f == LINZ_CAS ? o->new_value : o->value;
-		c.pre = o->f == LINZ_CAS ? o->expected : NONE;
+		if (search->machine.kind == KIND_REG)
+			class.f = SEARCH_ANY_WRITE;
+		class.effect = op->f == LINZ_CAS ? op->new_value : op->value;
+		class.detail = op->f == LINZ_CAS ? op->expected : NONE;
 		break;
 	case LINZ_DEQUEUE:
-		c.post = 0;
+		class.effect = 0;
 		break;
 	case LINZ_TXN:
-		c.post = op;		/* each is its own class */
+		/* Each transaction is a class of its own. */
+		class.effect = op_index;
 		break;
 	case LINZ_COUNT:
-		c.pre = o->number_high;
+		class.detail = op->number_high;
 		break;
 	default:
 		break;
 	}
-	return c;
+	return class;
 }
 
-/* ops are by call, so members of a class are too. */
+/* Group the optional operations by effect.  Members stay in call order. */
 static int
-init_classes(struct search *s)
+init_classes(struct search *search)
 {
 	uint32_t cnt = 0, out = 0;
-	const struct linz_prob *p = s->p;
+	const struct linz_problem *problem = search->problem;
 
-	s->classes = calloc(p->cnt - s->n + 1, sizeof(*s->classes));
-	s->members = calloc(p->cnt - s->n + 1, sizeof(*s->members));
-	s->class_of = calloc(p->cnt + 1, sizeof(*s->class_of));
-	if (s->classes == NULL || s->members == NULL || s->class_of == NULL)
+	search->classes =
+	    calloc(problem->cnt - search->n + 1, sizeof(*search->classes));
+	search->members =
+	    calloc(problem->cnt - search->n + 1, sizeof(*search->members));
+	search->class_of = calloc(problem->cnt + 1, sizeof(*search->class_of));
+	if (search->classes == NULL || search->members == NULL ||
+	    search->class_of == NULL)
 		return -1;
-	for (uint32_t i = 0; i < p->cnt; i++)
-		if (p->ops[i].optional)
-			s->classes[cnt++] = class_of_op(s, i);
-	qsort(s->classes, cnt, sizeof(*s->classes), by_class);
+	for (uint32_t i = 0; i < problem->cnt; i++)
+		if (problem->ops[i].optional)
+			search->classes[cnt++] = make_class_for_op(search, i);
+	qsort(search->classes, cnt, sizeof(*search->classes), compare_classes);
 	for (uint32_t i = 0; i < cnt; i++) {
-		struct search_class c = s->classes[i];
-		struct search_class *last = &s->classes[out == 0 ? 0 : out - 1];
+		struct search_class class = search->classes[i];
+		struct search_class *last =
+		    &search->classes[out == 0 ? 0 : out - 1];
 
-		s->members[i] = c.at;
-		if (out > 0 && last->key == c.key && last->f == c.f &&
-		    last->post == c.post && last->pre == c.pre) {
+		search->members[i] = class.at;
+		if (out > 0 && last->key == class.key && last->f == class.f &&
+		    last->effect == class.effect &&
+		    last->detail == class.detail) {
 			last->cnt++;
 		} else {
-			s->classes[out] = c;
-			s->classes[out].at = i;
-			s->classes[out].cnt = 1;
+			search->classes[out] = class;
+			search->classes[out].at = i;
+			search->classes[out].cnt = 1;
 			out++;
 		}
-		s->class_of[s->members[i]] = out - 1;
+		search->class_of[search->members[i]] = out - 1;
 	}
-	s->classes_cnt = out;
+	search->classes_cnt = out;
 	return 0;
 }
 
-/* A time and an index; what was there before the history has a time below 0. */
+/*
+ * Compare pairs of a sort key and an index.  The key is signed, because the
+ * operations that add initial items can have a negative time.
+ */
 static int
-by_ret(const void *a, const void *b)
+compare_pairs(const void *a, const void *b)
 {
 	const int64_t *x = a, *y = b;
 
@@ -107,184 +124,194 @@ by_ret(const void *a, const void *b)
 }
 
 static int
-init_order(struct search *s)
+sort_by_return(struct search *search)
 {
-	const struct linz_prob *p = s->p;
-	int64_t (*sort)[2] = calloc(s->n + 1, sizeof(*sort));
+	const struct linz_problem *problem = search->problem;
+	int64_t (*pairs)[2] = calloc(search->n + 1, sizeof(*pairs));
 	uint32_t cnt = 0;
 
-	s->byret = calloc(s->n + 1, sizeof(*s->byret));
-	s->rank = calloc(p->cnt + 1, sizeof(*s->rank));
-	if (sort == NULL || s->byret == NULL || s->rank == NULL) {
-		free(sort);
+	search->byret = calloc(search->n + 1, sizeof(*search->byret));
+	search->rank = calloc(problem->cnt + 1, sizeof(*search->rank));
+	if (pairs == NULL || search->byret == NULL || search->rank == NULL) {
+		free(pairs);
 		return -1;
 	}
-	for (uint32_t i = 0; i < p->cnt; i++) {
-		if (p->ops[i].optional)
+	for (uint32_t i = 0; i < problem->cnt; i++) {
+		if (problem->ops[i].optional)
 			continue;
-		sort[cnt][0] = p->ops[i].ret;
-		sort[cnt++][1] = i;
+		pairs[cnt][0] = problem->ops[i].ret;
+		pairs[cnt++][1] = i;
 	}
-	qsort(sort, cnt, sizeof(*sort), by_ret);
+	qsort(pairs, cnt, sizeof(*pairs), compare_pairs);
 	for (uint32_t i = 0; i < cnt; i++) {
-		s->byret[i] = (uint32_t)sort[i][1];
-		s->rank[s->byret[i]] = i;
+		search->byret[i] = (uint32_t)pairs[i][1];
+		search->rank[search->byret[i]] = i;
 	}
-	free(sort);
+	free(pairs);
 	return 0;
 }
 
 static void
-begin_list(struct search *s)
+begin_list(struct search *search)
 {
-	s->next[s->lists_end] = s->prev[s->lists_end] = s->lists_end;
-	s->lists_end++;
+	search->next[search->lists_end] = search->prev[search->lists_end] =
+	    search->lists_end;
+	search->lists_end++;
 }
 
-/* The ops of one key are by call, those of a process by their place in the
- * history. */
+/*
+ * Link the completed operations into lists.  One key's operations are in call
+ * order already; those of a process are sorted by their place in the history.
+ */
 static int
-init_lists(struct search *s)
+init_unplaced_lists(struct search *search)
 {
-	const struct linz_prob *p = s->p;
-	int64_t (*sort)[2] = calloc(p->cnt + 1, sizeof(*sort));
+	const struct linz_problem *problem = search->problem;
+	int64_t (*pairs)[2] = calloc(problem->cnt + 1, sizeof(*pairs));
 
-	s->next = calloc(2 * p->cnt + 1, sizeof(*s->next));
-	s->prev = calloc(2 * p->cnt + 1, sizeof(*s->prev));
-	s->list_of = calloc(p->cnt + 1, sizeof(*s->list_of));
-	if (sort == NULL || s->next == NULL || s->prev == NULL ||
-	    s->list_of == NULL) {
-		free(sort);
+	search->next = calloc(2 * problem->cnt + 1, sizeof(*search->next));
+	search->prev = calloc(2 * problem->cnt + 1, sizeof(*search->prev));
+	search->list_of = calloc(problem->cnt + 1, sizeof(*search->list_of));
+	if (pairs == NULL || search->next == NULL || search->prev == NULL ||
+	    search->list_of == NULL) {
+		free(pairs);
 		return -1;
 	}
-	for (uint32_t i = 0; i < p->cnt; i++) {
-		sort[i][0] = (int64_t)((uint64_t)p->ops[i].proc << 32 |
-		    p->ops[i].src);
-		sort[i][1] = i;
+	for (uint32_t i = 0; i < problem->cnt; i++) {
+		pairs[i][0] = (int64_t)((uint64_t)problem->ops[i].proc << 32 |
+		    problem->ops[i].history_op);
+		pairs[i][1] = i;
 	}
-	if (s->level == LINZ_SEQUENTIAL)
-		qsort(sort, p->cnt, sizeof(*sort), by_ret);
-	s->lists_end = (uint32_t)p->cnt;
-	begin_list(s);
-	for (size_t j = 0; j < p->cnt; j++) {
-		uint32_t i = (uint32_t)sort[j][1], list;
+	if (search->level == LINZ_SEQUENTIAL)
+		qsort(pairs, problem->cnt, sizeof(*pairs), compare_pairs);
+	search->lists_end = (uint32_t)problem->cnt;
+	begin_list(search);
+	for (size_t j = 0; j < problem->cnt; j++) {
+		uint32_t i = (uint32_t)pairs[j][1], list;
 
-		if (s->level == LINZ_SEQUENTIAL && j > 0 && p->ops[i].proc !=
-		    p->ops[sort[j - 1][1]].proc)
-			begin_list(s);
-		list = s->list_of[i] = s->lists_end - 1;
-		if (p->ops[i].optional)
+		if (search->level == LINZ_SEQUENTIAL && j > 0 &&
+		    problem->ops[i].proc != problem->ops[pairs[j - 1][1]].proc)
+			begin_list(search);
+		list = search->list_of[i] = search->lists_end - 1;
+		if (problem->ops[i].optional)
 			continue;
-		s->next[i] = list;
-		s->prev[i] = s->prev[list];
-		s->next[s->prev[i]] = s->prev[list] = i;
+		search->next[i] = list;
+		search->prev[i] = search->prev[list];
+		search->next[search->prev[i]] = search->prev[list] = i;
 	}
-	free(sort);
+	free(pairs);
 	return 0;
 }
 
 static int
-prefixes(struct search *s, struct search_longest *l)
+hash_read_prefixes(struct search *search, struct search_longest *longest)
 {
-	struct digest d = { { 0, 0 }, 0 }, one;
+	struct digest digest = { { 0, 0 }, 0 }, next_byte;
 	size_t len;
-	const char *p = op_text(s->p->v, s->p->ops[l->op].value, &len);
+	const char *text = op_text(search->problem->values,
+	    search->problem->ops[longest->op].value, &len);
 
 	if (len > PREFIX_MAX)
 		return 0;
-	l->prefix = calloc(len + 1, sizeof(*l->prefix));
-	if (l->prefix == NULL)
+	longest->prefix = calloc(len + 1, sizeof(*longest->prefix));
+	if (longest->prefix == NULL)
 		return -1;
-	s->size += (len + 1) * sizeof(*l->prefix);
+	search->size += (len + 1) * sizeof(*longest->prefix);
 	for (size_t i = 0; i <= len; i++) {
-		l->prefix[i] = d;
+		longest->prefix[i] = digest;
 		if (i == len)
 			break;
-		one = digest_text(p + i, 1);
-		d = digest_concat(d, one);
+		next_byte = digest_text(text + i, 1);
+		digest = digest_concat(digest, next_byte);
 	}
 	return 0;
 }
 
 static int
-init_longest(struct search *s)
+find_longest_reads(struct search *search)
 {
-	const struct linz_prob *p = s->p;
+	const struct linz_problem *problem = search->problem;
 
-	s->longest = calloc(p->keys + 1, sizeof(*s->longest));
-	if (s->longest == NULL)
+	search->longest = calloc(problem->keys + 1, sizeof(*search->longest));
+	if (search->longest == NULL)
 		return -1;
-	for (uint32_t k = 0; k < p->keys; k++)
-		s->longest[k].op = NONE;
-	for (uint32_t i = 0; i < p->cnt; i++) {
-		const struct linz_op *o = &p->ops[i];
-		struct search_longest *l = &s->longest[o->key - p->key0];
+	for (uint32_t k = 0; k < problem->keys; k++)
+		search->longest[k].op = NONE;
+	for (uint32_t i = 0; i < problem->cnt; i++) {
+		const struct linz_op *op = &problem->ops[i];
+		struct search_longest *longest =
+		    &search->longest[op->key - problem->first_key];
 
-		if (search_is_reset(o))
-			l->resets++;
-		if ((o->f != LINZ_READ && o->f != LINZ_LOG_READ) ||
-		    (o->f == LINZ_LOG_READ && o->start_offset > 0))
+		if (search_overwrites_value(op))
+			longest->overwrites_left++;
+		if ((op->f != LINZ_READ && op->f != LINZ_LOG_READ) ||
+		    (op->f == LINZ_LOG_READ && op->start_offset > 0))
 			continue;
-		if (l->op == NONE || s->m.digests[2 * (size_t)i].len >
-		    s->m.digests[2 * (size_t)l->op].len)
-			l->op = i;
+		if (longest->op == NONE ||
+		    search->machine.digests[2 * (size_t)i].len >
+		    search->machine.digests[2 * (size_t)longest->op].len)
+			longest->op = i;
 	}
-	for (uint32_t k = 0; k < p->keys && s->m.kind == KIND_STR; k++)
-		if (s->longest[k].op != NONE &&
-		    prefixes(s, &s->longest[k]) == -1)
+	for (uint32_t k = 0;
+	    k < problem->keys && search->machine.kind == KIND_STR; k++)
+		if (search->longest[k].op != NONE &&
+		    hash_read_prefixes(search, &search->longest[k]) == -1)
 			return -1;
 	return 0;
 }
 
 int
-search_init(struct search *s)
+search_init(struct search *search)
 {
-	const struct linz_prob *p = s->p;
+	const struct linz_problem *problem = search->problem;
 
-	if (linz_machine_init(&s->m, p) == -1)
+	if (linz_machine_init(&search->machine, problem) == -1)
 		return -1;
-	for (uint32_t i = 0; i < p->cnt; i++) {
-		s->n += !p->ops[i].optional;
-		s->drains |= !p->ops[i].optional && linz_before(p, i) != NONE;
+	for (uint32_t i = 0; i < problem->cnt; i++) {
+		search->n += !problem->ops[i].optional;
+		search->drains |= !problem->ops[i].optional &&
+		    linz_find_drain_predecessor(problem, i) != NONE;
 	}
-	s->left = s->n;
-	s->size = p->cnt * 40;
-	s->done = calloc(p->cnt + 1, 1);
-	s->cand = calloc(s->n + 1, sizeof(*s->cand));
-	s->chain_ops = calloc(SEARCH_CHAIN_MAX, sizeof(*s->chain_ops));
-	if (s->done == NULL || s->cand == NULL || s->chain_ops == NULL ||
-	    init_order(s) == -1 || init_lists(s) == -1 ||
-	    init_classes(s) == -1)
+	search->left = search->n;
+	search->size = problem->cnt * TABLE_BYTES_PER_OP;
+	search->done = calloc(problem->cnt + 1, 1);
+	search->cand = calloc(search->n + 1, sizeof(*search->cand));
+	search->chain_ops =
+	    calloc(SEARCH_CHAIN_MAX, sizeof(*search->chain_ops));
+	if (search->done == NULL || search->cand == NULL ||
+	    search->chain_ops == NULL || sort_by_return(search) == -1 ||
+	    init_unplaced_lists(search) == -1 || init_classes(search) == -1)
 		return -1;
-	if ((s->m.kind == KIND_STR || s->m.kind == KIND_LOG) &&
-	    init_longest(s) == -1)
+	if ((search->machine.kind == KIND_STR ||
+	    search->machine.kind == KIND_LOG) &&
+	    find_longest_reads(search) == -1)
 		return -1;
 	return 0;
 }
 
 void
-search_release(struct search *s)
+search_release(struct search *search)
 {
-	if (s->longest != NULL)
-		for (uint32_t k = 0; k < s->p->keys; k++)
-			free(s->longest[k].prefix);
-	free(s->longest);
-	linz_machine_release(&s->m);
-	free(s->done);
-	free(s->next);
-	free(s->prev);
-	free(s->byret);
-	free(s->rank);
-	free(s->list_of);
-	free(s->classes);
-	free(s->members);
-	free(s->class_of);
-	free(s->trail);
-	free(s->frames);
-	free(s->arena);
-	free(s->cand);
-	free(s->chain_ops);
-	free(s->used);
-	free(s->pool);
-	free(s->seen);
+	if (search->longest != NULL)
+		for (uint32_t k = 0; k < search->problem->keys; k++)
+			free(search->longest[k].prefix);
+	free(search->longest);
+	linz_machine_release(&search->machine);
+	free(search->done);
+	free(search->next);
+	free(search->prev);
+	free(search->byret);
+	free(search->rank);
+	free(search->list_of);
+	free(search->classes);
+	free(search->members);
+	free(search->class_of);
+	free(search->trail);
+	free(search->frames);
+	free(search->arena);
+	free(search->cand);
+	free(search->chain_ops);
+	free(search->used);
+	free(search->pool);
+	free(search->seen);
 }
