@@ -3,7 +3,7 @@
 #define CMD_LINCHECK_JUDGE_FILL_VERDICT_H
 
 #include "cmd/lincheck/judge/txn/txn.h"
-#include "judges.h"
+#include "raw_results.h"
 #include "verdict.h"
 
 enum verdict_answer convert_search_answer(enum linz_verdict answer);

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "judges.h"
+#include "raw_results.h"
 #include "lib/base/exits.h"
 
 int

@@ -21,7 +21,7 @@
 #ifndef CMD_LINCHECK_JUDGE_ORDER_LINZ_H
 #define CMD_LINCHECK_JUDGE_ORDER_LINZ_H
 
-#include "cmd/lincheck/judge/order/model/terms.h"
+#include "cmd/lincheck/judge/order/model/types.h"
 
 /*
  * Judge the history, and fill *result, which the caller must pass to

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #include "cmd/lincheck/judge/order/model/bind.h"
-#include "cmd/lincheck/judge/order/model/focus.h"
+#include "cmd/lincheck/judge/order/model/proof_focus.h"
 #include "delivery.h"
 #include "rules.h"
 

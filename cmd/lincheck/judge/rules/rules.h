@@ -9,7 +9,7 @@
 #define CMD_LINCHECK_JUDGE_RULES_RULES_H
 
 #include "cmd/lincheck/judge/finding/finding.h"
-#include "cmd/lincheck/judge/order/model/terms.h"
+#include "cmd/lincheck/judge/order/model/types.h"
 
 /* Check that no two operations generated the same id. */
 int	rules_check_unique_ids(const struct op_history *history,

@@ -62,7 +62,7 @@ describe_op(struct classify *classifier, const struct linz_op *op,
  * described one, 0 if they have not, and -1 on error.
  */
 
-/* --- unwritten_value.c ----------------------------------------------- */
+/* --- unwritten_value.c --------------------------------------------------- */
 
 #define FAILED_WRITE_FORMAT \
 	", written only by an operation recorded as failed (line %u)\n" \

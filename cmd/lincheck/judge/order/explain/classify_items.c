@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "classify.h"
-#include "cmd/lincheck/judge/order/model/focus.h"
+#include "cmd/lincheck/judge/order/model/proof_focus.h"
 
 #define LOST_MAX	20	/* At most this many lost items are named. */
 /* Lost items are not listed if operations times items read exceeds this. */

@@ -12,7 +12,7 @@
 #define EXPLAIN_VALUE_MAX	60
 #define EXPLAIN_ITEM_MAX	30
 
-/* --- explain.c ------------------------------------------------------- */
+/* --- explain.c ----------------------------------------------------------- */
 
 /*
  * List the initial values of a register that are worth trying: those that an
@@ -31,7 +31,7 @@ int	linz_explain_violation(const struct linz_problem *problem,
 	    enum linz_level level, const struct linz_outcome *outcome,
 	    struct linz_result *result);
 
-/* --- classify.c ------------------------------------------------------ */
+/* --- classify.c ---------------------------------------------------------- */
 
 /* Name the anomaly that ops, in call order, show; describe it in result. */
 int	linz_classify_anomaly(const struct linz_problem *problem,
@@ -54,7 +54,7 @@ const struct linz_op
 	    *linz_find_surplus_acquire(const struct linz_problem *problem,
 	    const struct linz_op *given, size_t *acquires, size_t *releases);
 
-/* --- longest_order.c ------------------------------------------------- */
+/* --- longest_order.c ----------------------------------------------------- */
 
 /* Store in result the longest partial order of ops, and why it ends there. */
 int	linz_explain_longest_order(const struct linz_problem *problem,

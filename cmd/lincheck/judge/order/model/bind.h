@@ -33,7 +33,7 @@ struct linz_bound {
 	bool keyed;
 };
 
-/* --- guess.c --------------------------------------------------------- */
+/* --- guess_model.c ------------------------------------------------------- */
 
 bool	linz_model_has_function(enum linz_model model, enum op_fn fn);
 
@@ -72,11 +72,11 @@ int	linz_split_list(struct op_history *history, struct linz_bound *bound,
 int	linz_add_initial_items(struct op_history *history,
 	    struct linz_bound *bound);
 
-/* --- drain.c --------------------------------------------------------- */
+/* --- drain_times.c ------------------------------------------------------- */
 
 int	linz_assign_drain_times(struct linz_bound *bound);
 
-/* --- bind.c ---------------------------------------------------------- */
+/* --- bind.c -------------------------------------------------------------- */
 
 /*
  * Translate the history into *bound.  Return 0, or -1 with errno.  After

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "terms.h"
+#include "types.h"
 
 /* This stands for any value of a register that no operation reads. */
 #define LINZ_UNREAD_VALUE	UINT32_MAX
@@ -175,7 +175,7 @@ struct linz_outcome {
 	uint32_t farthest;
 };
 
-/* --- source.c -------------------------------------------------------- */
+/* --- writers.c ----------------------------------------------------------- */
 
 /* If the operation stores one value or item, set *value and return true. */
 static inline bool

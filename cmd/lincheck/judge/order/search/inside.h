@@ -119,7 +119,7 @@ search_waits_for_drain(const struct search *search, uint32_t op)
 	return before != NONE && !search->done[before];
 }
 
-/* --- limits.c -------------------------------------------------------- */
+/* --- limits.c ------------------------------------------------------------ */
 
 /*
  * Make room for one more element, as array_room() does, and charge it to the
@@ -131,12 +131,12 @@ int	search_grow_array(struct search *search, void *array, size_t cnt,
 /* Return true if the search has hit a limit, which search->stop then names. */
 bool	search_must_stop(struct search *search);
 
-/* --- candidates.c ---------------------------------------------------- */
+/* --- candidates.c -------------------------------------------------------- */
 
 /* Push a frame that lists all the ways to extend the current order. */
 int	search_push_frame(struct search *search);
 
-/* --- setup.c --------------------------------------------------------- */
+/* --- setup.c ------------------------------------------------------------- */
 
 int	search_init(struct search *search);
 void	search_release(struct search *search);

@@ -16,7 +16,7 @@ int	linz_search_order(const struct linz_problem *problem,
 	    enum linz_level level, struct linz_limit *limit,
 	    struct linz_outcome *outcome);
 
-/* --- decide.c -------------------------------------------------------- */
+/* --- decide.c ------------------------------------------------------------ */
 
 /* Judge a problem by a fast method if one applies, and otherwise by search. */
 int	linz_decide_problem(const struct linz_problem *problem,
@@ -26,7 +26,7 @@ int	linz_decide_problem(const struct linz_problem *problem,
 /* Reset an outcome, but keep want_order, want_best and placed. */
 void	linz_outcome_release(struct linz_outcome *outcome);
 
-/* --- drop_unobserved.c ----------------------------------------------- */
+/* --- drop_unobserved.c --------------------------------------------------- */
 
 /*
  * Remove from ops the optional operations whose effect no completed operation

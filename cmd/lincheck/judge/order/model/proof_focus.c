@@ -1,6 +1,6 @@
 /* proof_focus: find where a read of a set or log has or lacks an item. */
 
-#include "focus.h"
+#include "proof_focus.h"
 
 #include <stdlib.h>
 

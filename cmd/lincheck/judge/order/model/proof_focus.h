@@ -1,6 +1,6 @@
 /* proof_focus: choose the part of a long read that a proof quotes. */
-#ifndef CMD_LINCHECK_JUDGE_ORDER_MODEL_FOCUS_H
-#define CMD_LINCHECK_JUDGE_ORDER_MODEL_FOCUS_H
+#ifndef CMD_LINCHECK_JUDGE_ORDER_MODEL_PROOF_FOCUS_H
+#define CMD_LINCHECK_JUDGE_ORDER_MODEL_PROOF_FOCUS_H
 
 #include "problem.h"
 
@@ -13,4 +13,4 @@
 int	linz_focus_on_item(const struct linz_problem *problem,
 	    const struct linz_op *read, uint32_t item, struct op_focus *focus);
 
-#endif /* CMD_LINCHECK_JUDGE_ORDER_MODEL_FOCUS_H */
+#endif /* CMD_LINCHECK_JUDGE_ORDER_MODEL_PROOF_FOCUS_H */

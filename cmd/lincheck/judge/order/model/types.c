@@ -1,6 +1,6 @@
 /* types: the names of models, levels and anomalies. */
 
-#include "terms.h"
+#include "types.h"
 
 #include <errno.h>
 #include <string.h>

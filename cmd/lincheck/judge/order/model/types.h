@@ -1,6 +1,6 @@
 /* types: the models, settings and results of linz_judge() in ../linz.h. */
-#ifndef CMD_LINCHECK_JUDGE_ORDER_MODEL_TERMS_H
-#define CMD_LINCHECK_JUDGE_ORDER_MODEL_TERMS_H
+#ifndef CMD_LINCHECK_JUDGE_ORDER_MODEL_TYPES_H
+#define CMD_LINCHECK_JUDGE_ORDER_MODEL_TYPES_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -149,4 +149,4 @@ bool	linz_is_queue(enum linz_model model);
 const char *linz_level_name(enum linz_level level);
 const char *linz_anomaly_name(enum linz_anomaly anomaly);
 
-#endif /* CMD_LINCHECK_JUDGE_ORDER_MODEL_TERMS_H */
+#endif /* CMD_LINCHECK_JUDGE_ORDER_MODEL_TYPES_H */

@@ -1,6 +1,6 @@
 /* raw_results: the judges' own results, into which a verdict points. */
-#ifndef CMD_LINCHECK_JUDGE_JUDGES_H
-#define CMD_LINCHECK_JUDGE_JUDGES_H
+#ifndef CMD_LINCHECK_JUDGE_RAW_RESULTS_H
+#define CMD_LINCHECK_JUDGE_RAW_RESULTS_H
 
 #include "cmd/lincheck/judge/finding/finding.h"
 #include "cmd/lincheck/judge/order/linz.h"
@@ -10,4 +10,4 @@ struct judge_results {
 	struct finding finding;
 };
 
-#endif /* CMD_LINCHECK_JUDGE_JUDGES_H */
+#endif /* CMD_LINCHECK_JUDGE_RAW_RESULTS_H */
