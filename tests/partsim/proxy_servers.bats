@@ -103,3 +103,31 @@ start_server() {
 	grep 'restart n1 .* by chaos' log
 	status_has 'processes=1 servers=1$'
 }
+
+# n1 has a lock for which n4 waits.  A server with much memory dies slowly.
+kill_lock_holder_and_waiter() {
+	local node
+	rm -f ./*.ready took-over
+	for node in n1 n2 n3 n4; do
+		partsim start $node perl -e '$node = shift; open LOCK, ">lock";
+		    $memory = $node x 50e6 if $node ne "n4";
+		    flock LOCK, 2 if $node eq "n1";
+		    open READY, ">$node.ready";
+		    if ($node eq "n4") { flock LOCK, 2; open MARK, ">took-over" }
+		    sleep' $node
+		wait_until 10 test -e $node.ready
+	done
+	partsim kill all
+}
+
+@test "partsim kill: signals all nodes before it waits for any" {
+	partsim node n3
+	partsim node n4
+	# A busy machine can hold partsim up between two signals.
+	for _ in 1 2 3 4 5 6; do
+		kill_lock_holder_and_waiter
+		flock -n lock true
+		[ -e took-over ] || break
+	done
+	[ ! -e took-over ]
+}
