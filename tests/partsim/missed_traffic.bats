@@ -1,8 +1,9 @@
 #!/usr/bin/env bats
-# The proxy says what it has missed: direct connections, and unfinished streams.
+# partsim reports the traffic that its faults miss, and that it cannot deliver.
 
 bats_require_minimum_version 1.8.0
 load ../support/helpers
+load ../support/hosts
 load ../support/partsim
 
 direct() { [ "$(partsim -J status n1 n2 | jq .direct | xargs)" = "$1 $1" ]; }
@@ -26,6 +27,7 @@ direct() { [ "$(partsim -J status n1 n2 | jq .direct | xargs)" = "$1 $1" ]; }
 		assert_eq "$output" 'ok links=4 conns=1 direct=1'
 		assert_eq "$(partsim status | count direct=1)" 2
 		assert_eq "$(partsim log | count 'n1 n2 direct=1: .*bypass')" 1
+		assert_eq "$(partsim log | count 'use --hosts')" "$(count ^tcp <<<"$at")"
 		partsim kill n1
 		wait_until 5 direct null
 		partsim quit
@@ -50,6 +52,7 @@ direct() { [ "$(partsim -J status n1 n2 | jq .direct | xargs)" = "$1 $1" ]; }
 	run -1 partsim -q assert bit
 	assert_match "$stderr" 'bypassed the cut'
 	assert_eq "$(count bypass <warned)" 1
+	[[ $stderr$(<warned) != *--hosts* ]]
 	partsim isolate n1
 	partsim assert blocked n1 n2
 }
@@ -63,4 +66,62 @@ direct() { [ "$(partsim -J status n1 n2 | jq .direct | xargs)" = "$1 $1" ]; }
 	run -0 partsim quit
 	assert_eq "$output" 'ok cut-short=1'
 	grep cut-short=1 log
+}
+
+hosts() {
+	need_hosts
+	spawn_ready "${as_user[@]}" partsim up --hosts -n 3 "$@"
+	warnings=$spawn_err
+}
+
+# The server greets each client, which then stays connected.
+serve_on() {	# node socket
+	partsim start "$1" socat "unix-listen:$2,fork" 'system:echo ready; exec cat'
+}
+connect_from() {	# node socket
+	spawn_ready partsim exec "$1" socat -u "unix:$2,retry=1500,interval=0.02" -
+}
+
+@test "partsim --hosts: a Unix connection across a cut is named once, and fails assert" {
+	hosts
+	serve_on n1 server.sock
+	connect_from n2 server.sock
+	partsim isolate n3
+	assert_eq "$(<"$warnings")" ''
+
+	run -0 partsim partition n1 n2 n3
+	assert_match "$output" ' direct=1$'
+	grep 'Unix socket server.sock bypasses the cut between n1 and n2' "$warnings"
+	run -1 partsim assert blocked n1 n2
+	run -1 partsim assert blocked n2 n1
+	assert_match "$stderr" 'bypassed the cut; let the nodes talk over IP'
+	partsim assert blocked n1,n2 n3
+	partsim exec n1 socat -u - udp:n3:9 <<<dropped
+	partsim wait bit within 30s
+	partsim assert bit
+	assert_eq "$(partsim log | count 'bypassed n1 n2 by server.sock$')" 1
+	assert_eq "$(wc -l <"$warnings")" 1
+
+	partsim pause n1		# Its end of the connection stays open.
+	partsim kill n2
+	wait_until 5 direct null
+	partsim heal
+	partsim isolate n1
+	partsim assert blocked n1 n2
+}
+
+@test "partsim --hosts: Unix connections within a node, or of clients, are no bypass" {
+	local node
+	mkdir run
+	hosts --private run
+	for node in n1 n2; do
+		serve_on $node run/same.sock
+		connect_from $node run/same.sock
+	done
+	serve_on n3 admin.sock
+	connect_from '?' admin.sock
+	run -0 partsim cut '?,n1,n2' all
+	[[ $output != *direct* ]]
+	partsim assert blocked '?,n1,n2' all
+	assert_eq "$(<"$warnings")" ''
 }

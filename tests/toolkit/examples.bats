@@ -72,7 +72,7 @@ replay() {
 # bats test_tags=timed
 @test "examples: cap-demo-node(1)" { replay man/cap-demo-node.1; }
 # bats test_tags=timed
-@test "examples: raftnode(8)" { replay man/raftnode.8; }
+@test "examples: raftnode(8)" { need_hosts; replay man/raftnode.8; }
 # bats test_tags=timed
 @test "examples: raftctl(1)" { replay man/raftctl.1; }
 # bats test_tags=timed

@@ -26,6 +26,7 @@
 struct host {
 	struct process init;		/* fd -1: there is none */
 	int sock;			/* to the init, or -1 */
+	int diag_fd;			/* The host's diag_open(), or -1. */
 	bool paused;
 	char *door;
 	struct made made;
@@ -111,6 +112,8 @@ release(struct host *b, struct mono deadline)
 
 	if (b->sock != -1)
 		close(b->sock);
+	if (b->diag_fd != -1)
+		close(b->diag_fd);
 	if (b->init.fd != -1) {
 		while (poll(&p, 1, mono_left_ms(deadline)) == -1 &&
 		    errno == EINTR)
@@ -155,14 +158,18 @@ start(struct host *b, const struct host_plan *plan, struct host_error *e)
 		return -1;
 	/* The helper and the init report, in either order. */
 	for (int i = 0; i < 2; i++) {
-		if (pass_receive(b->sock, &r, sizeof(r), NULL, 0) == -1)
+		int diag_fd = -1;
+
+		if (pass_receive(b->sock, &r, sizeof(r), &diag_fd, 1) == -1)
 			return host_fail(e, "start a host");
 		if (r.error.status != 0) {
 			*e = r.error;
 			return -1;
 		}
-		if (r.init != 0)
+		if (r.init != 0) {
 			init = r.init;
+			b->diag_fd = diag_fd;
+		}
 	}
 	if (process_open(init, &b->init) == -1) {
 		b->init.fd = -1;
@@ -180,7 +187,7 @@ host_add(struct hosts *h, const char *dir, const char *name,
 {
 	struct host_plan plan = { .hub = h->hub, .private = h->private,
 	    .name = h->cnt == HOST_CLIENT ? CLIENT_NAME : name, .index = h->cnt };
-	struct host b = { .init.fd = -1, .sock = -1 };
+	struct host b = { .init.fd = -1, .sock = -1, .diag_fd = -1 };
 	int rc = -1;
 
 	if (asprintf(&b.door, HOST_DOOR, dir, name) == -1)
@@ -250,6 +257,13 @@ int
 host_find_listener(struct hosts *h, unsigned int index, int port)
 {
 	return run_task(&h->all[index], INIT_FIND_LISTENER, port);
+}
+
+int
+host_each_unix_socket(const struct hosts *h, unsigned int index,
+    diag_unix_visitor *visit, void *arg)
+{
+	return diag_each_unix_in(h->all[index].diag_fd, visit, arg);
 }
 
 int

@@ -25,6 +25,7 @@
 
 #include "cmd/partsim/disk/names.h"
 #include "cmd/partsim/disk/undo.h"
+#include "cmd/partsim/model/diag.h"
 
 #define HOST_CLIENT	0U		/* hosts have the indexes of their nodes */
 #define HOST_SUBNET	0x0a4d0000U	/* 10.77.0.0/24 */
@@ -76,6 +77,10 @@ const char *host_address(unsigned int index);	/* until the next call */
 int	host_await_kill(struct hosts *h, unsigned int index);
 /* Return 1 if a socket of the host listens on the TCP port, else 0 or -1. */
 int	host_find_listener(struct hosts *h, unsigned int index, int port);
+
+/* Do as diag_each_unix() would on the host.  This never waits for its init. */
+int	host_each_unix_socket(const struct hosts *h, unsigned int index,
+	    diag_unix_visitor *visit, void *arg);
 
 /*
  * From now on, the init notes what new commands of the host write below the

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "inside.h"
+#include "cmd/partsim/model/diag.h"
 #include "lib/base/exits.h"
 #include "lib/base/syscalls.h"
 
@@ -252,7 +253,10 @@ setup_host(int sock, const struct host_plan *plan)
 	    (client ? 0 : CLONE_NEWPID), NULL, NULL, NULL, NULL),
 	    client ? "start a process" : "make a pid namespace");
 	if (init != 0) {
-		report(init, NULL, 0);
+		int diag_fd = diag_open();
+
+		/* A kernel without sock_diag can still run hosts. */
+		report(init, &diag_fd, diag_fd == -1 ? 0 : 1);
 		_exit(0);
 	}
 	if (!client) {

@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* The kernel answers within our own calls, so this is only a safeguard. */
 #define ANSWER_WAIT_US	100000
@@ -35,10 +36,27 @@ struct request {
 };
 
 static int
-find_unix_peer(const struct nlattr *attr, void *inode)
+read_unix_attribute(const struct nlattr *attr, void *arg)
 {
-	if (mnl_attr_get_type(attr) == UNIX_DIAG_PEER)
-		*(uint32_t *)inode = mnl_attr_get_u32(attr);
+	const void *payload = mnl_attr_get_payload(attr);
+	const struct unix_diag_vfs *file = payload;
+	struct diag_unix *socket = arg;
+
+	switch (mnl_attr_get_type(attr)) {
+	case UNIX_DIAG_PEER:
+		socket->peer_inode = mnl_attr_get_u32(attr);
+		break;
+	case UNIX_DIAG_VFS:
+		socket->file_id = (uint64_t)file->udiag_vfs_dev << 32 |
+		    file->udiag_vfs_ino;
+		break;
+	case UNIX_DIAG_NAME:
+		(void)snprintf(socket->path, sizeof(socket->path), "%.*s",
+		    (int)mnl_attr_get_payload_len(attr), (const char *)payload);
+		break;
+	default:
+		break;
+	}
 	return MNL_CB_OK;
 }
 
@@ -51,19 +69,19 @@ on_answer(const struct nlmsghdr *message, void *arg)
 	if (request->visit_tcp != NULL)
 		return request->visit_tcp(request->arg, payload);
 	if (request->visit_unix != NULL) {
-		const struct unix_diag_msg *socket = payload;
-		uint32_t peer_inode = 0;
+		const struct unix_diag_msg *head = payload;
+		struct diag_unix socket = { .inode = head->udiag_ino,
+		    .listens = head->udiag_state == TCP_LISTEN };
 
-		(void)mnl_attr_parse(message, sizeof(*socket), find_unix_peer,
-		    &peer_inode);
-		request->visit_unix(request->arg, socket->udiag_ino,
-		    peer_inode);
+		(void)mnl_attr_parse(message, sizeof(*head),
+		    read_unix_attribute, &socket);
+		request->visit_unix(request->arg, &socket);
 	}
 	return MNL_CB_OK;
 }
 
 static int
-exchange(const struct mnl_socket *netlink, struct request *request)
+exchange(int diag_fd, struct request *request)
 {
 	_Alignas(struct nlmsghdr) char buffer[32768];
 	struct nlmsghdr *message = mnl_nlmsg_put_header(buffer);
@@ -73,11 +91,10 @@ exchange(const struct mnl_socket *netlink, struct request *request)
 	message->nlmsg_flags = NLM_F_REQUEST | request->flags;
 	memcpy(mnl_nlmsg_put_extra_header(message, request->body_len),
 	    &request->body, request->body_len);
-	if (mnl_socket_sendto(netlink, message, message->nlmsg_len) == -1)
+	if (send(diag_fd, message, message->nlmsg_len, 0) == -1)
 		return -1;
 	while (rc == MNL_CB_OK) {
-		ssize_t len = mnl_socket_recvfrom(netlink, buffer,
-		    sizeof(buffer));
+		ssize_t len = recv(diag_fd, buffer, sizeof(buffer), 0);
 
 		if (len == -1)
 			return -1;
@@ -86,21 +103,29 @@ exchange(const struct mnl_socket *netlink, struct request *request)
 	return rc == MNL_CB_STOP ? 0 : -1;
 }
 
+int
+diag_open(void)
+{
+	const struct timeval limit = { .tv_usec = ANSWER_WAIT_US };
+	int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+
+	if (fd != -1)
+		(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit,
+		    sizeof(limit));
+	return fd;
+}
+
 static int
 ask_kernel(struct request *request)
 {
-	const struct timeval limit = { .tv_usec = ANSWER_WAIT_US };
-	struct mnl_socket *netlink;
+	int diag_fd = diag_open();
 	int rc, errnum;
 
-	netlink = mnl_socket_open2(NETLINK_SOCK_DIAG, SOCK_CLOEXEC);
-	if (netlink == NULL)
+	if (diag_fd == -1)
 		return -1;
-	(void)setsockopt(mnl_socket_get_fd(netlink), SOL_SOCKET, SO_RCVTIMEO,
-	    &limit, sizeof(limit));
-	rc = exchange(netlink, request);
+	rc = exchange(diag_fd, request);
 	errnum = errno;
-	mnl_socket_close(netlink);
+	close(diag_fd);
 	errno = errnum;
 	return rc;
 }
@@ -161,21 +186,37 @@ diag_destroy_tcp(const struct inet_diag_msg *socket)
 	return ask_kernel(&request);
 }
 
-int
-diag_each_unix(diag_unix_visitor *visit, void *arg)
+static struct request
+make_unix_request(diag_unix_visitor *visit, void *arg)
 {
-	struct request request = {
+	return (struct request){
 		.type = SOCK_DIAG_BY_FAMILY,
 		.flags = NLM_F_DUMP,
 		.body.local.sdiag_family = AF_UNIX,
-		.body.local.udiag_states = 1U << TCP_ESTABLISHED,
-		.body.local.udiag_show = UDIAG_SHOW_PEER,
+		.body.local.udiag_states = 1U << TCP_ESTABLISHED |
+		    1U << TCP_LISTEN,
+		.body.local.udiag_show = UDIAG_SHOW_PEER | UDIAG_SHOW_VFS |
+		    UDIAG_SHOW_NAME,
 		.body_len = sizeof(struct unix_diag_req),
 		.visit_unix = visit,
 		.arg = arg,
 	};
+}
+
+int
+diag_each_unix(diag_unix_visitor *visit, void *arg)
+{
+	struct request request = make_unix_request(visit, arg);
 
 	return ask_kernel(&request);
+}
+
+int
+diag_each_unix_in(int diag_fd, diag_unix_visitor *visit, void *arg)
+{
+	struct request request = make_unix_request(visit, arg);
+
+	return exchange(diag_fd, &request);
 }
 
 /* --- the table in /proc -------------------------------------------------- */

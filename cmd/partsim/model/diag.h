@@ -10,6 +10,7 @@
 #define PARTSIM_MODEL_DIAG_H
 
 #include <linux/inet_diag.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #define DIAG_ALL_STATES	UINT32_MAX
@@ -20,9 +21,20 @@ enum diag_step {
 	DIAG_CONTINUE,
 };
 
+#define DIAG_PATH_LEN	109	/* The longest sun_path, and a NUL. */
+
+/* The accepted end of a connection has the file and path of its listener. */
+struct diag_unix {
+	uint32_t inode;
+	uint32_t peer_inode;		/* It is 0 if the peer is closed. */
+	bool listens;
+	uint64_t file_id;		/* Its file's device and inode, or 0. */
+	char path[DIAG_PATH_LEN];	/* The path that was given to bind(2). */
+};
+
 typedef enum diag_step diag_tcp_visitor(void *arg,
 	    const struct inet_diag_msg *socket);
-typedef void diag_unix_visitor(void *arg, uint32_t inode, uint32_t peer_inode);
+typedef void diag_unix_visitor(void *arg, const struct diag_unix *socket);
 
 /* Visit the sockets of AF_INET or AF_INET6; states has a bit for each state. */
 int	diag_each_tcp(uint8_t family, uint32_t states, diag_tcp_visitor *visit,
@@ -34,8 +46,15 @@ int	diag_each_tcp(uint8_t family, uint32_t states, diag_tcp_visitor *visit,
  */
 int	diag_each_in_table(uint8_t family, diag_tcp_visitor *visit, void *arg);
 
-/* Visit the Unix sockets that are connected. */
+/* Visit the Unix sockets that are connected or listen. */
 int	diag_each_unix(diag_unix_visitor *visit, void *arg);
+
+/*
+ * Return a descriptor for queries about this network namespace, or -1.  With
+ * it, a process in another namespace can call diag_each_unix_in().
+ */
+int	diag_open(void);
+int	diag_each_unix_in(int diag_fd, diag_unix_visitor *visit, void *arg);
 
 /* Complete a socket of which the family, addresses and ports are set. */
 int	diag_find_tcp(struct inet_diag_msg *socket);

@@ -9,6 +9,7 @@
 
 #include <sys/types.h>
 
+#include "diag.h"
 #include "fault.h"
 #include "rand.h"
 #include "traffic.h"
@@ -80,6 +81,10 @@ struct link {
 	uint64_t buffered;		/* Bytes of memory that it holds. */
 	bool bypassed;			/* A direct connection evaded a cut. */
 
+	/* These describe the direct connection that was found last. */
+	const char *direct_advice;	/* How the user can avoid it. */
+	char direct_path[DIAG_PATH_LEN];	/* With hosts, its socket. */
+
 	struct proxy_link *proxy;	/* NULL in a net of hosts. */
 	struct lane *lane;		/* NULL until a packet has to wait. */
 };
@@ -108,7 +113,7 @@ struct net {
 	size_t clients_cnt;		/* Open control connections. */
 	size_t conns_cnt;		/* Open connections between nodes. */
 	size_t cut_short;		/* Streams reset by the net's end. */
-	bool warned_direct;		/* A connection has bypassed the net. */
+	bool warned_direct;		/* The user was warned of a bypass. */
 	uint64_t buffered;		/* Bytes of memory in all links. */
 	uint64_t link_buffer;		/* The most bytes in one link. */
 	uint64_t net_buffer;		/* The most bytes in all links. */

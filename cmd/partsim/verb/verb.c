@@ -26,8 +26,16 @@ fail_if_bypassed(struct net *n, struct link *l, void *answer)
 	(void)n;
 	if (l->bypassed)
 		answer_fail(answer, EX_NO, "a direct connection between %s and "
-		    "%s bypassed the cut; use --hosts", l->from->name,
-		    l->to->name);
+		    "%s bypassed the cut; %s", l->from->name, l->to->name,
+		    l->direct_advice);
+}
+
+static bool
+is_refuted_by_bypass(const struct net *n, const struct netctl *c)
+{
+	if (c->what == NETCTL_EFFECT)
+		return n->traffic->bypass_fails_bit;
+	return c->what == NETCTL_BLOCKED;
 }
 
 static void
@@ -37,8 +45,7 @@ verb_assert(struct net *n, const struct netctl *c, struct answer *a)
 
 	if (condition(n, c, a, why, sizeof(why)) == 0)
 		answer_fail(a, EX_NO, "%s", why);
-	if (a->status == 0 && n->warned_direct &&
-	    (c->what == NETCTL_EFFECT || c->what == NETCTL_BLOCKED))
+	if (a->status == 0 && n->warned_direct && is_refuted_by_bypass(n, c))
 		(void)pairs_each(n, c->a != NULL ? c->a : "all",
 		    c->a != NULL ? c->b : "all", c->what == NETCTL_EFFECT, a,
 		    fail_if_bypassed, a);
@@ -118,12 +125,22 @@ is_cut(enum netctl_verb verb)
 	return netctl_table[verb].flags & NETCTL_CUTS;
 }
 
-/* Would a connection past the proxy make its answer misleading? */
+/* Would a connection past the net make its answer misleading? */
 static bool
 minds_direct(enum netctl_verb verb)
 {
 	return is_cut(verb) || verb == NETCTL_HEAL || verb == NETCTL_ASSERT ||
 	    verb == NETCTL_STATUS;
+}
+
+static void
+mark_if_bypassed(struct net *n, struct link *l)
+{
+	if (l->direct == 0 || l->bypassed)
+		return;
+	l->bypassed = true;
+	if (n->traffic->report_bypass != NULL)
+		n->traffic->report_bypass(n, l);
 }
 
 /* Like the bites of a cut, its bypass counts after healing, until the next cut. */
@@ -132,14 +149,14 @@ note_bypasses(struct net *n, enum netctl_verb verb)
 {
 	struct link *l;
 
-	if (!n->warned_direct || !minds_direct(verb))
+	if (!minds_direct(verb))
 		return;
 	for (size_t i = 1; i < n->nodes_cnt; i++)
 		for (size_t j = 1; j < n->nodes_cnt; j++) {
 			if ((l = n->links[i][j]) == NULL)
 				continue;
 			if (l->faults & FAULT_BLOCKS)
-				l->bypassed |= l->direct > 0;
+				mark_if_bypassed(n, l);
 			else if (is_cut(verb))
 				l->bypassed = false;
 		}
@@ -153,7 +170,7 @@ verb_obey(struct net *n, const struct netctl *c, struct answer *a)
 
 	if (handler == NULL)
 		handler = n->traffic->handlers[c->verb];
-	if (n->traffic->count_direct != NULL && minds_direct(c->verb))
+	if (minds_direct(c->verb))
 		direct = n->traffic->count_direct(n);
 	n->verbs++;
 	n->verb = netctl_verb_name(c->verb);

@@ -19,9 +19,10 @@
 
 #define SOCKET_LINK	"socket:["	/* in /proc/PID/fd, before the inode */
 
-/* Of TCP, an address as in IPv6 and a port; of a Unix socket, its inode. */
+/* A TCP socket has an address as in IPv6 and a port; a Unix one, its inode. */
 struct name {
-	uint32_t words[6];
+	uint32_t address[4], port;
+	uint32_t unix_inode;
 };
 
 struct owned {
@@ -101,8 +102,8 @@ static struct name
 tcp_name(int family, const uint32_t a[4], uint16_t port)
 {
 	return family == AF_INET ?
-	    (struct name){ { 0, 0, htonl(0xffff), a[0], port } } :
-	    (struct name){ { a[0], a[1], a[2], a[3], port } };
+	    (struct name){ { 0, 0, htonl(0xffff), a[0] }, port, 0 } :
+	    (struct name){ { a[0], a[1], a[2], a[3] }, port, 0 };
 }
 
 static enum diag_step
@@ -115,12 +116,13 @@ note_tcp(void *census, const struct inet_diag_msg *s)
 }
 
 static void
-note_unix(void *census, uint32_t inode, uint32_t peer_inode)
+note_unix(void *census, const struct diag_unix *socket)
 {
-	const struct name self = { .words[5] = inode };
-	const struct name peer = { .words[5] = peer_inode };
+	const struct name self = { .unix_inode = socket->inode };
+	const struct name peer = { .unix_inode = socket->peer_inode };
 
-	note_names(census, inode, self, peer);
+	if (!socket->listens)
+		note_names(census, socket->inode, self, peer);
 }
 
 /* The sockets of the nodes, by their names; none unless two nodes have some. */
@@ -145,12 +147,22 @@ take_census(const struct net *n, struct census *c)
 	qsort(c->all, c->cnt, sizeof(*c->all), by_names);
 }
 
+/* Hosts would not help against a Unix connection: it bypasses them too. */
+static const char *
+choose_advice(const struct owned *socket)
+{
+	if (socket->self.unix_inode == 0)
+		return "use --hosts";
+	return "connect to the sockets that partsim peers lists";
+}
+
 unsigned int
 direct_look(struct net *n)
 {
 	unsigned int found[NETCTL_NODES_MAX + 1][NETCTL_NODES_MAX + 1] = { { 0 } };
 	unsigned int ends = 0;
 	const struct owned *other;
+	const char *advice = NULL;
 	struct census c = { 0 };
 	struct link *l;
 
@@ -160,8 +172,12 @@ direct_look(struct net *n)
 		const struct owned key = { .self = o->peer, .peer = o->self };
 
 		other = bsearch(&key, c.all, c.cnt, sizeof(key), by_names);
-		if (o->connected && other != NULL)
-			found[o->node][other->node]++;
+		if (!o->connected || other == NULL)
+			continue;
+		found[o->node][other->node]++;
+		l = n->links[o->node][other->node];
+		if (l != NULL)
+			l->direct_advice = choose_advice(o);
 	}
 	free(c.all);
 	for (size_t i = 1; i < n->nodes_cnt; i++)
@@ -171,15 +187,17 @@ direct_look(struct net *n)
 			if (i < j && found[i][j] > l->direct)
 				log_note(n, "direct", "%s %s direct=%u: these "
 				    "connections bypass the net and its faults; "
-				    "use --hosts", l->from->name, l->to->name,
-				    found[i][j]);
+				    "%s", l->from->name, l->to->name,
+				    found[i][j], l->direct_advice);
 			l->direct = found[i][j];
 			ends += l->direct;
+			if (l->direct > 0)
+				advice = l->direct_advice;
 		}
 	/* Nobody reads the answers to a scenario, or with -q. */
-	if (ends > 0 && !n->warned_direct) {
+	if (advice != NULL && !n->warned_direct) {
 		warnx("direct connections between nodes bypass the net and its "
-		    "faults; use --hosts");
+		    "faults; %s", advice);
 		n->warned_direct = true;
 	}
 	return ends / 2;

@@ -260,6 +260,8 @@ static const struct traffic operations = {
 	.add_disk = power_add_disk,
 	.await_kill = await_kill,
 	.find_port = find_port,
+	.count_direct = bypass_count_connections,
+	.report_bypass = bypass_report,
 	.count_overflow = packets_overflow,
 };
 

@@ -2,6 +2,8 @@
  * inside: what the files of hosts/ share.
  *
  * hosts.c    the table of operations; the verbs node and peers
+ * unix_bypass.c
+ *            Unix connections between hosts, which no fault affects
  * power.c    the directories of "partsim disk"; powercut and sync
  */
 #ifndef CMD_PARTSIM_VERB_HOSTS_INSIDE_H
@@ -11,6 +13,10 @@
 #include "cmd/partsim/verb/verb.h"
 
 verb_handler verb_powercut, verb_sync;
+
+/* unix_bypass.c: these are operations of struct traffic. */
+unsigned int bypass_count_connections(struct net *n);
+void	bypass_report(struct net *n, const struct link *l);
 
 /* power.c */
 void	power_add_disk(struct net *n, struct node *node, const char *directory,
