@@ -125,3 +125,23 @@ connect_from() {	# node socket
 	partsim assert blocked '?,n1,n2' all
 	assert_eq "$(<"$warnings")" ''
 }
+
+# Send a datagram from n1 to 10.77.0.N for each N, and wait until all are handled.
+send_datagrams() {
+	local carried
+	carried=$(partsim -J status n1 n2 | jq -s '.[0].carried')
+	partsim exec n1 bash -c 'for last; do echo >/dev/udp/10.77.0.$last/9; done' \
+	    bash "$@" 2
+	partsim wait carried n1 n2 $((carried + 1)) within 30s
+}
+
+@test "partsim --hosts: logs the first 64 addresses without a host, once each" {
+	hosts
+	partsim exec n3 socat -u - udp:224.0.0.18:9 <<<multicast
+	send_datagrams 50 3 100 50 200
+	assert_eq "$(partsim log | grep -o 'unroutable.*' | xargs)" \
+	    'unroutable 10.77.0.50 from n1 unroutable 10.77.0.200 from n1'
+	send_datagrams {10..73}
+	assert_eq "$(partsim log | count unroutable)" 64
+	assert_eq "$(<"$warnings")" ''
+}

@@ -5,12 +5,17 @@
 #include "ip.h"
 #include "packet.h"
 
+#define UNROUTABLE_MAX	64	/* The log names this many addresses. */
+
 struct packets {
 	struct tap *tap;
 	struct watch watch;
 	FILE *pcap;			/* or NULL */
 	struct later flush;		/* of pcap */
 	uint64_t overflow;		/* packets */
+	/* These destinations belong to no host, and have been logged. */
+	uint32_t unroutable[UNROUTABLE_MAX];
+	size_t unroutable_cnt;
 };
 
 /* A frame that a host has sent. */

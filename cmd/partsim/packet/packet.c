@@ -4,6 +4,7 @@
 
 #include <sys/epoll.h>
 
+#include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -15,19 +16,42 @@
 #define TURN_NS		NUM_NS_PER_MS	/* then verbs and timers have a turn */
 #define REST_US		200		/* between turns outside the loop */
 
+/* This prints no warning, because a correct program may probe any address. */
+static void
+log_unroutable_once(struct net *n, unsigned int from, uint32_t address)
+{
+	struct packets *packets = n->packets;
+
+	if (packets->unroutable_cnt == UNROUTABLE_MAX)
+		return;
+	for (size_t i = 0; i < packets->unroutable_cnt; i++)
+		if (packets->unroutable[i] == address)
+			return;
+	packets->unroutable[packets->unroutable_cnt++] = address;
+	log_note(n, "unroutable", "unroutable %s from %s",
+	    inet_ntoa((struct in_addr){ htonl(address) }),
+	    n->nodes[from]->name);
+}
+
 static void
 forward(struct net *n, unsigned int from, const struct packet *p)
 {
 	bool to_all = IN_MULTICAST(p->to) || p->to == HOST_BROADCAST ||
 	    p->to == INADDR_BROADCAST;
+	bool is_routable = false;
 
 	/* Otherwise TCP sends ever more, until the rings lose packets. */
 	if (tap_crowded(n->packets->tap))
 		packet_mark(p);
-	for (unsigned int to = 0; to < n->nodes_cnt; to++)
-		if ((to_all || p->to == HOST_ADDR(to)) &&
-		    n->links[from][to] != NULL)
+	for (unsigned int to = 0; to < n->nodes_cnt; to++) {
+		if (!to_all && p->to != HOST_ADDR(to))
+			continue;
+		is_routable = true;
+		if (n->links[from][to] != NULL)
 			lane_take(n, n->links[from][to], p);
+	}
+	if (!is_routable)
+		log_unroutable_once(n, from, p->to);
 }
 
 static void
