@@ -64,6 +64,9 @@ void	help_show_usage(const char *line, const char *reason);
 const char *suggest_net_for_node(const char *node);
 const char *suggest_net_for_line(const char *line);
 
+/* Print the summary for a terminal; status has the lines of "status json". */
+void	status_print_screen(const char *status);
+
 /* A directory for this run alone, which is removed at its end. */
 const char *partsim_own_net(void);
 

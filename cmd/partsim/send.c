@@ -230,6 +230,46 @@ ask(struct session *s, const char *line)
 	return true;
 }
 
+/* Append the lines of an answer to text; return false if the verb fails. */
+static bool
+append_answer(struct session *s, const char *line, struct buf *text)
+{
+	struct netctl_reply reply;
+
+	if (netctl_ask(&s->client, line, &reply, MONO_NEVER) == -1 ||
+	    reply.status != EX_OK)
+		return false;
+	if (buf_put_str(text, reply.body) == -1)
+		err(EX_OSERR, NULL);
+	return true;
+}
+
+static bool
+wants_status_screen(const struct options *o, const char *line)
+{
+	return strcmp(line, "status") == 0 && !o->json && isatty(STDOUT_FILENO);
+}
+
+/* Print the net's status for a terminal, or report why there is none. */
+static void
+show_status_screen(struct session *s)
+{
+	struct buf status = { 0 };
+
+	if (!append_answer(s, "status json", &status)) {
+		(void)ask(s, "status");
+		return;
+	}
+	/* The first answer omits unused links of "?", even if they are slow. */
+	(void)append_answer(s, "status ? all json", &status);
+	if (buf_put_byte(&status, '\0') == -1)
+		err(EX_OSERR, NULL);
+	status_print_screen((const char *)status.data);
+	buf_release(&status);
+	if (fflush(stdout) == EOF || ferror(stdout))
+		err(EX_IOERR, "stdout");
+}
+
 /* Read the next line as a string.  Return false at the end of the input. */
 static bool
 read_line(struct session *s, struct buf *line)
@@ -306,7 +346,9 @@ partsim_send(const struct options *o, int argc, char *argv[])
 		    "line too long (limit: %d bytes)", NETCTL_LINE_MAX - 1);
 	if (buf_put_byte(&line, '\0') == -1)
 		err(EX_OSERR, NULL);
-	if (!ask(&s, (char *)line.data))
+	if (wants_status_screen(o, (char *)line.data))
+		show_status_screen(&s);
+	else if (!ask(&s, (char *)line.data))
 		errx(EX_USAGE, "no verb given; partsim -h lists the verbs");
 	buf_release(&line);
 	netctl_close(&s.client);

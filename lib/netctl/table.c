@@ -327,7 +327,8 @@ const struct netctl_row netctl_table[NETCTL_VERBS] = {
 	[NETCTL_STATUS] = {
 		.name = "status",
 		.usage = "status [A B] [json]",
-		.help = "Print the counters and faults of each link.",
+		.help = "Print the counters and faults of each link.  At a "
+		    "terminal, a bare status prints a summary.",
 		.page = LOG,
 		.operands = OPERANDS_OPTIONAL_PAIR,
 		.options = OPT_JSON,
