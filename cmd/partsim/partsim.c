@@ -17,6 +17,7 @@
 #include "lib/cli/opt.h"
 #include "lib/cli/quote.h"
 #include "lib/cli/std_streams.h"
+#include "lib/netctl/client.h"
 #include "lib/netctl/netctl.h"
 #include "lib/proc/child.h"
 
@@ -343,6 +344,30 @@ check_node_and_command(const struct options *o, char *operands[])
 		refuse_missing_command(o, operands[0]);
 }
 
+static bool
+is_net_up(const struct options *o)
+{
+	struct netctl_client client;
+
+	if (!names_net(o) || netctl_connect(&client, o->net) == -1)
+		return false;
+	netctl_close(&client);
+	return true;
+}
+
+/* In a net that is up, "start n1" is meant to run the node's servers again. */
+static void
+check_start(const struct options *o, char *operands[])
+{
+	const char *node = operands[0];
+
+	if (node != NULL && find_command(operands)[0] == NULL &&
+	    netctl_name_ok(node) && is_net_up(o))
+		opt_usage_because(&set, "name the command to start; to run the "
+		    "node's servers again, type: partsim restart %s", node);
+	check_node_and_command(o, operands);
+}
+
 static void
 check_disk(const struct options *o, char *operands[])
 {
@@ -454,7 +479,7 @@ static const struct job jobs[] = {
 	    .check = check_node_and_command,
 	    .suggest_net = suggest_for_node, .run = run_exec },
 	{ .name = "start", .page = "partsim-start(1)", .own_option = 'o',
-	    .check = check_node_and_command,
+	    .check = check_start,
 	    .suggest_net = suggest_for_node, .run = run_start },
 	{ .name = "disk", .page = "partsim-start(1)", .own_option = STRICT,
 	    .check = check_disk,

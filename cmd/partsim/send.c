@@ -171,6 +171,19 @@ list_nodes(struct session *s)
 	buf_release(&text);
 }
 
+/* Help a user who has named a node that does not exist. */
+static void
+suggest_nodes(struct session *s, const char *error)
+{
+	const char *cluster = getenv("RAFT_DIR");
+
+	if (strcmp(error, "no node \"leader\"") == 0 && cluster != NULL &&
+	    cluster[0] != '\0')
+		warnx("for the leader of the Raft cluster, write "
+		    "$(raftctl leader)");
+	list_nodes(s);
+}
+
 static bool
 cuts_power_now(const struct netctl *c)
 {
@@ -222,7 +235,7 @@ ask(struct session *s, const char *line)
 		name_undone_files(s, c.a);
 	else if (reply.status == EX_NOINPUT && s->line_no == 0 &&
 	    strncmp(reply.text, "no node ", 8) == 0)
-		list_nodes(s);
+		suggest_nodes(s, reply.text);
 	else if (strcmp(reply.text, "stopped=0") == 0 && s->line_no == 0 &&
 	    !s->o->quiet && isatty(STDERR_FILENO))
 		warnx("nothing was scheduled, and the net is still up; quit "

@@ -131,3 +131,14 @@ kill_lock_holder_and_waiter() {
 	done
 	[ ! -e took-over ]
 }
+
+@test "partsim: 'start n1' and 'kill leader' suggest what was meant" {
+	run -64 partsim start n1
+	assert_match "$stderr" 'type: partsim restart n1$'
+	RAFT_DIR=cluster run -66 partsim kill leader
+	assert_match "$stderr" 'no node "leader".*\$\(raftctl leader\).*n1'
+	RAFT_DIR=cluster run -66 partsim kill follower
+	[[ $stderr != *raftctl* ]]
+	RAFT_DIR='' run -66 partsim kill leader
+	[[ $stderr != *raftctl* ]]
+}

@@ -77,8 +77,8 @@ obey(struct net *n, const struct netctl *c, struct source *s,
 		return;
 	}
 	if (c->shows && pending(n) > PENDING_MAX) {
-		answer_fail(a, EX_TEMPFAIL, "too many answers are waiting for "
-		    "their clients to read them; try again later");
+		answer_fail(a, EX_TEMPFAIL, "the net is busy: other clients "
+		    "have not read their answers; try again later");
 		return;
 	}
 	if (c->repeat > REPEAT_NOW_MAX) {
