@@ -251,7 +251,7 @@ add_reason(struct buf *b, const struct recording *r, const struct results *res,
 		    "no p or count");
 	} else if (r->net.bypassed) {
 		add(b, "a direct connection between nodes bypasses the "
-		    "partition (see partsim log); use partsim --hosts");
+		    "partition; see partsim log");
 	} else if (facts_lifted(&r->net)) {
 		add(b, "another user of the net ended or changed the partition");
 	} else if (facts_slipped(&r->net)) {
