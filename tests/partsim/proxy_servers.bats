@@ -104,32 +104,27 @@ start_server() {
 	status_has 'processes=1 servers=1$'
 }
 
-# n1 has a lock for which n4 waits.  A server with much memory dies slowly.
-kill_lock_holder_and_waiter() {
-	local node
-	rm -f ./*.ready took-over
-	for node in n1 n2 n3 n4; do
-		partsim start $node perl -e '$node = shift; open LOCK, ">lock";
-		    $memory = $node x 50e6 if $node ne "n4";
-		    flock LOCK, 2 if $node eq "n1";
-		    open READY, ">$node.ready";
-		    if ($node eq "n4") { flock LOCK, 2; open MARK, ">took-over" }
-		    sleep' $node
-		wait_until 10 test -e $node.ready
-	done
-	partsim kill all
-}
-
-@test "partsim kill: signals all nodes before it waits for any" {
-	partsim node n3
-	partsim node n4
-	# A busy machine can hold partsim up between two signals.
-	for _ in 1 2 3 4 5 6; do
-		kill_lock_holder_and_waiter
+@test "partsim kill, restart: no node lives to take over from another" {
+	local node verb
+	for node in n3 n4 n5; do partsim node $node; done
+	for verb in kill restart; do
+		rm -f ./*.ready
+		# On their first run, n1 takes a lock and the others wait for it.
+		for node in n1 n2 n3 n4 n5; do
+			partsim start $node perl -e '$node = shift;
+			    sleep if -e "$node.ready";
+			    open LOCK, ">lock";
+			    flock LOCK, 2 if $node eq "n1";
+			    open READY, ">$node.ready";
+			    flock LOCK, 2;
+			    open MARK, ">took-over" if $node ne "n1";
+			    sleep' $node
+			wait_until 10 test -e $node.ready
+		done
+		partsim $verb all
 		flock -n lock true
-		[ -e took-over ] || break
+		[ ! -e took-over ]
 	done
-	[ ! -e took-over ]
 }
 
 @test "partsim: 'start n1' and 'kill leader' suggest what was meant" {
