@@ -20,7 +20,7 @@
 #define FAULT_ROWS_MAX	6	/* With these, the screen has 22 rows. */
 #define STATE_WIDTH	7
 #define CELL_WIDTH	4
-#define SHORT_NAME_WIDTH 22	/* This leaves room for nine numbered columns. */
+#define SHORT_NAME_WIDTH 22	/* This leaves room for nine columns. */
 #define CLIENTS		0	/* The index of the node "?". */
 #define NODES_MAX	(NETCTL_NODES_MAX + 1)
 

@@ -261,9 +261,9 @@ host_find_listener(struct hosts *h, unsigned int index, int port)
 
 int
 host_each_unix_socket(const struct hosts *h, unsigned int index,
-    diag_unix_visitor *visit, void *arg)
+    uint32_t states, diag_unix_visitor *visit, void *arg)
 {
-	return diag_each_unix_in(h->all[index].diag_fd, visit, arg);
+	return diag_each_unix_in(h->all[index].diag_fd, states, visit, arg);
 }
 
 int

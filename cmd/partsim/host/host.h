@@ -78,9 +78,9 @@ int	host_await_kill(struct hosts *h, unsigned int index);
 /* Return 1 if a socket of the host listens on the TCP port, else 0 or -1. */
 int	host_find_listener(struct hosts *h, unsigned int index, int port);
 
-/* Do as diag_each_unix() would on the host.  This never waits for its init. */
+/* Call diag_each_unix_in() for the host.  This never waits for its init. */
 int	host_each_unix_socket(const struct hosts *h, unsigned int index,
-	    diag_unix_visitor *visit, void *arg);
+	    uint32_t states, diag_unix_visitor *visit, void *arg);
 
 /*
  * From now on, the init notes what new commands of the host write below the

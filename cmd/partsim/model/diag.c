@@ -70,8 +70,7 @@ on_answer(const struct nlmsghdr *message, void *arg)
 		return request->visit_tcp(request->arg, payload);
 	if (request->visit_unix != NULL) {
 		const struct unix_diag_msg *head = payload;
-		struct diag_unix socket = { .inode = head->udiag_ino,
-		    .listens = head->udiag_state == TCP_LISTEN };
+		struct diag_unix socket = { .inode = head->udiag_ino };
 
 		(void)mnl_attr_parse(message, sizeof(*head),
 		    read_unix_attribute, &socket);
@@ -187,14 +186,13 @@ diag_destroy_tcp(const struct inet_diag_msg *socket)
 }
 
 static struct request
-make_unix_request(diag_unix_visitor *visit, void *arg)
+make_unix_request(uint32_t states, diag_unix_visitor *visit, void *arg)
 {
 	return (struct request){
 		.type = SOCK_DIAG_BY_FAMILY,
 		.flags = NLM_F_DUMP,
 		.body.local.sdiag_family = AF_UNIX,
-		.body.local.udiag_states = 1U << TCP_ESTABLISHED |
-		    1U << TCP_LISTEN,
+		.body.local.udiag_states = states,
 		.body.local.udiag_show = UDIAG_SHOW_PEER | UDIAG_SHOW_VFS |
 		    UDIAG_SHOW_NAME,
 		.body_len = sizeof(struct unix_diag_req),
@@ -206,15 +204,17 @@ make_unix_request(diag_unix_visitor *visit, void *arg)
 int
 diag_each_unix(diag_unix_visitor *visit, void *arg)
 {
-	struct request request = make_unix_request(visit, arg);
+	struct request request = make_unix_request(1U << TCP_ESTABLISHED,
+	    visit, arg);
 
 	return ask_kernel(&request);
 }
 
 int
-diag_each_unix_in(int diag_fd, diag_unix_visitor *visit, void *arg)
+diag_each_unix_in(int diag_fd, uint32_t states, diag_unix_visitor *visit,
+    void *arg)
 {
-	struct request request = make_unix_request(visit, arg);
+	struct request request = make_unix_request(states, visit, arg);
 
 	return exchange(diag_fd, &request);
 }

@@ -10,7 +10,6 @@
 #define PARTSIM_MODEL_DIAG_H
 
 #include <linux/inet_diag.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define DIAG_ALL_STATES	UINT32_MAX
@@ -27,9 +26,8 @@ enum diag_step {
 struct diag_unix {
 	uint32_t inode;
 	uint32_t peer_inode;		/* It is 0 if the peer is closed. */
-	bool listens;
 	uint64_t file_id;		/* Its file's device and inode, or 0. */
-	char path[DIAG_PATH_LEN];	/* The path that was given to bind(2). */
+	char path[DIAG_PATH_LEN];	/* The path as given to bind(2). */
 };
 
 typedef enum diag_step diag_tcp_visitor(void *arg,
@@ -46,7 +44,7 @@ int	diag_each_tcp(uint8_t family, uint32_t states, diag_tcp_visitor *visit,
  */
 int	diag_each_in_table(uint8_t family, diag_tcp_visitor *visit, void *arg);
 
-/* Visit the Unix sockets that are connected or listen. */
+/* Visit the Unix sockets that are connected. */
 int	diag_each_unix(diag_unix_visitor *visit, void *arg);
 
 /*
@@ -54,7 +52,8 @@ int	diag_each_unix(diag_unix_visitor *visit, void *arg);
  * it, a process in another namespace can call diag_each_unix_in().
  */
 int	diag_open(void);
-int	diag_each_unix_in(int diag_fd, diag_unix_visitor *visit, void *arg);
+int	diag_each_unix_in(int diag_fd, uint32_t states,
+	    diag_unix_visitor *visit, void *arg);
 
 /* Complete a socket of which the family, addresses and ports are set. */
 int	diag_find_tcp(struct inet_diag_msg *socket);

@@ -121,8 +121,7 @@ note_unix(void *census, const struct diag_unix *socket)
 	const struct name self = { .unix_inode = socket->inode };
 	const struct name peer = { .unix_inode = socket->peer_inode };
 
-	if (!socket->listens)
-		note_names(census, socket->inode, self, peer);
+	note_names(census, socket->inode, self, peer);
 }
 
 /* The sockets of the nodes, by their names; none unless two nodes have some. */

@@ -12,6 +12,7 @@
  */
 
 #include <err.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -38,7 +39,7 @@ collect_listener(void *arg, const struct diag_unix *socket)
 	struct search *search = arg;
 
 	/* An abstract socket has no file, and no other host can reach it. */
-	if (!socket->listens || socket->file_id == 0)
+	if (socket->file_id == 0)
 		return;
 	if (array_room(&search->listeners, search->listeners_cnt,
 	    &search->listeners_cap, sizeof(*search->listeners)) == -1)
@@ -64,6 +65,7 @@ count_if_between_hosts(void *arg, const struct diag_unix *socket)
 	struct search *search = arg;
 	unsigned int client = search->host;
 
+	/* The client has gone, and the server has not noticed yet. */
 	if (socket->peer_inode == 0)
 		return;
 	for (size_t i = 0; i < search->listeners_cnt; i++) {
@@ -80,13 +82,15 @@ count_if_between_hosts(void *arg, const struct diag_unix *socket)
 
 /* The clients' host is left out: scripts manage servers by their sockets. */
 static void
-visit_sockets_of_nodes(struct search *search, diag_unix_visitor *visit)
+visit_sockets_of_nodes(struct search *search, unsigned int state,
+    diag_unix_visitor *visit)
 {
 	const struct net *n = search->net;
 
 	for (unsigned int host = HOST_CLIENT + 1; host < n->nodes_cnt; host++) {
 		search->host = host;
-		(void)host_each_unix_socket(n->hosts, host, visit, search);
+		(void)host_each_unix_socket(n->hosts, host, 1U << state, visit,
+		    search);
 	}
 }
 
@@ -100,9 +104,10 @@ bypass_count_connections(struct net *n)
 			if (n->links[from][to] != NULL)
 				n->links[from][to]->direct = 0;
 
-	visit_sockets_of_nodes(&search, collect_listener);
+	visit_sockets_of_nodes(&search, TCP_LISTEN, collect_listener);
 	if (search.listeners_cnt > 0)
-		visit_sockets_of_nodes(&search, count_if_between_hosts);
+		visit_sockets_of_nodes(&search, TCP_ESTABLISHED,
+		    count_if_between_hosts);
 	free(search.listeners);
 	return search.connections_cnt;
 }
