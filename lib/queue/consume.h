@@ -260,7 +260,9 @@ enum queue_grip queue_grip(struct queue *q, const struct queue_claim *c,
  * In a directory it ends before the first message whose key the consumer holds.
  * It is paced while the commands of a dead consumer of this kind hold messages.
  * Commands need one holder for all claims, and an attempt counts only when
- * the consumer reports its failure: by a fate, or by this function.
+ * the consumer reports its failure: by a fate, or by this function.  While that
+ * holder has claims, the process must close no other holder or handle of the
+ * same queue, or other consumers would take it for dead.
  *
  * Begin another attempt at a message that stays in its claim, after this many
  * counted tries.  If *wait_ns is not 0, the queue is paused or has a rate: call

@@ -138,6 +138,80 @@ mix_after() {
 	assert_file "$spawn_out" $'1 2\n3 4\n5 6'
 }
 
+# The qpop in directory $1 follows one that was killed while it started job 2.
+follows_qpop_killed_before_exec() {
+	preload gate <<'C'
+#include <signal.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+int execve(const char *path, char *const argv[], char *const envp[])
+{
+	sigset_t all;
+
+	if (argv[1] == NULL || strcmp(argv[1], "2") != 0)
+		return syscall(SYS_execve, path, argv, envp);
+	sigfillset(&all);
+	sigprocmask(SIG_SETMASK, &all, NULL);
+	mkdir("starting", 0700);
+	open("gate", O_RDONLY);
+	_exit(1);
+}
+C
+	mkfifo gate
+	seq 20 | qpush q
+	spawn env LD_PRELOAD="$PWD/gate.so" qpop -k -P 2 -x q echo
+	ln -s "$spawn_out" out
+	wait_until 10 test -d starting
+	kill -KILL "$spawned"
+	wait_status 137
+	spawn "$1/qpop" -k -P 2 -x q echo
+	watch=$spawned wait_until 10 grep -q 'a dead consumer' "$spawn_err"
+	: >gate
+	wait_status 0
+	assert_eq "$(cat out "$spawn_out" | uniq)" "$(seq 20)"
+}
+
+# bats test_tags=no-nats
+@test "-k: no job is skipped after qpop was killed while it started one" {
+	follows_qpop_killed_before_exec "$DSUTILS_BIN"
+}
+
+# bats test_tags=no-nats
+@test "-k: 0.7.0 skips no job after qpop was killed while it started one" {
+	local old
+	old=$("$REPO/tests/support/release.sh" f2e134f8 qpop) ||
+	    skip 'the sources have no history'
+	follows_qpop_killed_before_exec "$old"
+}
+
+has_opened_queue_twice() { [ "$(grep -c q/control "/proc/$1/maps")" -eq 2 ]; }
+
+# The qpop in directory $2 passes a long job of the qpop in directory $1.
+passes_live_qpop() {
+	rm -rf q gate begun
+	mkfifo gate
+	qpush q : ': >begun; read _ <gate'
+	spawn "$1/qpop" -k -n 2 q sh
+	wait_until 10 test -e begun
+	# The sync thread opens the queue again after the first job.
+	wait_until 10 has_opened_queue_twice "$spawned"
+	qpush q next
+	run -0 timeout 30 "$2/qpop" -k -n 1 -x q echo
+	assert_eq "$output$stderr" next
+	echo >gate
+	wait_status 0
+}
+
+# bats test_tags=no-nats
+@test "-k: a live qpop does not look dead, to this release or to 0.7.0" {
+	local old
+	passes_live_qpop "$DSUTILS_BIN" "$DSUTILS_BIN"
+	old=$("$REPO/tests/support/release.sh" f2e134f8 qpop) ||
+	    skip 'the sources have no history'
+	passes_live_qpop "$DSUTILS_BIN" "$old"
+	passes_live_qpop "$old" "$DSUTILS_BIN"
+}
+
 # bats test_tags=no-nats
 @test "-k: failed tries outlast a reboot, and the interrupted one does not count" {
 	qpush q x

@@ -61,7 +61,6 @@ work(void *arg)
 		}
 	}
 	(void)pthread_mutex_unlock(&s->mutex);
-	queue_close(s->q);
 	return NULL;
 }
 
@@ -133,6 +132,8 @@ syncer_stop(struct syncer *s)
 	(void)pthread_cond_signal(&s->cond);
 	(void)pthread_mutex_unlock(&s->mutex);
 	(void)pthread_join(s->thread, NULL);
+	/* Closing this handle while jobs run would make qpop -k look dead. */
+	queue_close(s->q);
 	(void)pthread_mutex_destroy(&s->mutex);
 	(void)pthread_cond_destroy(&s->cond);
 	(void)pthread_cond_destroy(&s->rests);

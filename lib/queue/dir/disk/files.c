@@ -23,21 +23,20 @@ read_text(struct files *files, const char *name, bool *force)
 {
 	struct stat st;
 
-	if (text_read(files, name, force) == -1) {
+	files->text_fd = text_open(files, name, force);
+	if (files->text_fd == -1) {
 		if (errno == ENOENT)
 			errno = ours_why_none(files->dirfd);
 		if (errno != ENOTDIR)
 			return -1;
 		/* It may have become one while we looked. */
-		if (text_read(files, name, force) == -1) {
+		files->text_fd = text_open(files, name, force);
+		if (files->text_fd == -1) {
 			if (errno == ENOENT)
 				errno = ENOTDIR;
 			return -1;
 		}
 	}
-	files->text_fd = openat(files->dirfd, name, O_RDONLY | FSDUR_INSIDE);
-	if (files->text_fd == -1)
-		return -1;
 	if (files->gid != (gid_t)-1)
 		return 0;
 	if (fstat(files->dirfd, &st) == -1)

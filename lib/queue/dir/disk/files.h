@@ -47,6 +47,11 @@ void	files_notice(struct files *files, pid_t kind, const char *format, ...)
 
 /* force: --force-fs.  EBADMSG: damaged.  EPROTONOSUPPORT: a newer version. */
 int	text_read(struct files *files, const char *name, bool *force);
+/*
+ * Read the settings likewise, and return the open file.  Opening a queue must
+ * not close a descriptor of this file; see holder_attend().
+ */
+int	text_open(struct files *files, const char *name, bool *force);
 int	text_write(const struct files *files, const char *name, bool force);
 /* May a new queue have this list of groups? */
 bool	text_groups_ok(const char *list);

@@ -169,10 +169,18 @@ attendance_at(uint64_t id)
 	return (off_t)(UINT64_C(1) << 61 | id >> 3);
 }
 
+/*
+ * This is a POSIX record lock, which belongs to the process.  A lock of the
+ * open file would outlive a killed consumer in a child that has not yet reached
+ * exec.  Older releases see both kinds of lock.
+ */
 int
 holder_attend(const struct disk *disk, uint64_t id, bool on)
 {
-	return text_lock(disk->files.text_fd, attendance_at(id), on);
+	struct flock lock = { .l_type = on ? F_RDLCK : F_UNLCK,
+	    .l_whence = SEEK_SET, .l_start = attendance_at(id), .l_len = 1 };
+
+	return fcntl(disk->files.text_fd, F_SETLK, &lock);
 }
 
 int

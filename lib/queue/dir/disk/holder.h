@@ -25,7 +25,11 @@ int	holder_count(struct disk *disk, unsigned int kind, unsigned int *cnt);
 void	holder_tell(const struct disk *disk, uint64_t id);
 
 bool	holder_is_for_commands(uint64_t id);
-/* Show, or stop showing, that the maker of a holder for commands is alive. */
+/*
+ * Take or drop the lock which shows that the consumer of a holder for commands
+ * is alive.  The kernel also drops that lock when this process closes any
+ * descriptor of the file `queue`.
+ */
 int	holder_attend(const struct disk *disk, uint64_t id, bool on);
 /* Returns 1 if another process shows that, 0, or -1. */
 int	holder_is_attended(const struct disk *disk, uint64_t id);

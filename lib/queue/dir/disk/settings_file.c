@@ -182,7 +182,7 @@ bad:
 }
 
 int
-text_read(struct files *files, const char *name, bool *force)
+text_open(struct files *files, const char *name, bool *force)
 {
 	char text[QUEUE_FILE_MAX + 1];
 	int fd = openat(files->dirfd, name, O_RDONLY | FSDUR_INSIDE), r, saved;
@@ -199,10 +199,23 @@ text_read(struct files *files, const char *name, bool *force)
 			break;
 		wal_forget_pages(fd);
 	}
+	if (r == 0)
+		return fd;
 	saved = errno;
 	close(fd);
 	errno = saved;
-	return r;
+	return -1;
+}
+
+int
+text_read(struct files *files, const char *name, bool *force)
+{
+	int fd = text_open(files, name, force);
+
+	if (fd == -1)
+		return -1;
+	close(fd);
+	return 0;
 }
 
 static int
