@@ -50,6 +50,7 @@ struct move {
 	int status;			/* of the first error, or 0 */
 	struct mono began_at;
 	bool said_full;
+	bool has_warned_of_lost_wait;
 };
 
 static volatile sig_atomic_t caught;
@@ -254,6 +255,22 @@ ship_cargo(struct move *move)
 	move->unsure_keys = NULL;
 }
 
+/* Turn the rest of a snooze or backoff into a delay in the new queue. */
+static void
+carry_remaining_wait(struct move *move, struct queue_message *m)
+{
+	if (queue_due_left(move->from.q, m->ready_ns) <= 0)
+		return;
+	if (!move->to.stats.remote) {
+		m->due_ns = m->ready_ns;
+	} else if (!move->has_warned_of_lost_wait) {
+		move->has_warned_of_lost_wait = true;
+		warnx("%s: messages that wait for a retry are ready at once on "
+		    "the server, which cannot keep a snooze or backoff",
+		    move->from.path);
+	}
+}
+
 static void
 load_message(struct move *move, struct queue_message m, enum queue_state state)
 {
@@ -267,6 +284,8 @@ load_message(struct move *move, struct queue_message m, enum queue_state state)
 		leave_message(move, m.seq, cargo_hash_key(&m), obstacle);
 		return;
 	}
+	if (state == QUEUE_DELAYED)
+		carry_remaining_wait(move, &m);
 	if (m.id == NULL || m.id_passed_on) {
 		queue_default_id(move->from.q, &m, id);
 		m.id = id;

@@ -107,6 +107,35 @@ list() { qctl dump "$1" | jq -c '[.key, .id, .payload, .due]'; }
 	assert_eq "$(qdepth old) $(qpop -a $url/q | xargs)" '2 a c'
 }
 
+# Two messages of "old" wait for a retry, and a third one for the first.
+push_waiting_retries() {
+	qpush -k k old snoozed
+	qpush old failed
+	run qpop -n 1 old sh -c 'qctl snooze 2h; exit 75'
+	run qpop -n 1 -B 1h old false
+	qpush -k k old follower
+	assert_eq "$(qdepth -S delayed old)" 2
+}
+
+@test "qctl move: a directory keeps the rest of a snooze or backoff" {
+	push_waiting_retries
+	qctl ls -J old | jq .ready_at >before
+	run -0 qctl move old new
+	assert_eq "$output$stderr" 3
+	qctl ls -J new | jq .ready_at | cmp - before
+	run -1 qpop new
+	qctl kick new 0 1
+	assert_eq "$(qpop -a new | xargs)" 'snoozed failed follower'
+}
+
+@test "qctl move: retries go to a server without their wait, with one warning" {
+	need_server
+	push_waiting_retries
+	run -0 qctl move old $url/q
+	assert_eq "$(grep -c 'cannot keep a snooze or backoff' <<<"$stderr")" 1
+	assert_eq "$(qpop -a $url/q | sort | xargs)" 'failed follower snoozed'
+}
+
 @test "qctl move: messages leave a server, and one that stays is ready again" {
 	need_server
 	qpush -k a -I 1 $url/q 1 2 3
