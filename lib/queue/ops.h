@@ -24,6 +24,8 @@ struct queue_ops {
 	/* ENOENT, ENOTDIR, ENOTEMPTY may be what they are of directories. */
 	OP(create);
 	OP(open);			/* never asked to make one */
+	/* queue_open() has just created the queue: warn of its limits. */
+	void (*warn_about_new)(struct queue *q);
 	OP(close);
 	OP(remove);
 	OP(id);

@@ -96,6 +96,8 @@ queue_open(struct queue **qp, const char *path, enum queue_mode mode,
 		if (rc == -1 && errno == ENOENT && !made)
 			errno = EEXIST;		/* but it is no queue */
 	}
+	if (rc == 0 && made && ops->warn_about_new != NULL)
+		ops->warn_about_new(*qp);
 	return rc;
 }
 

@@ -19,9 +19,16 @@ dir_id(const struct queue *q)
 	return q->disk.files.id_hex;
 }
 
+static void
+dir_warn_about_new(struct queue *q)
+{
+	fs_warn_if_no_fifos(&q->disk.files);
+}
+
 const struct queue_ops queue_dir_ops = {
 	.create = dir_create,
 	.open = dir_open,
+	.warn_about_new = dir_warn_about_new,
 	.close = dir_close,
 	.remove = dir_remove,
 	.id = dir_id,

@@ -26,6 +26,7 @@ struct files {
 	int index_fd, holders_fd;	/* -1: missing, and we may only read */
 	const char *fs;			/* the file system's type */
 	bool fs_durable;
+	bool fs_known_local;		/* All such file systems have FIFOs. */
 
 	/* From the text: */
 	unsigned char id[16];
@@ -67,6 +68,9 @@ int	text_locked(const struct files *files, off_t at);
 
 /* Set fs and fs_durable.  ENOTSUP: no queue can be made or used there. */
 int	fs_look(struct files *files, int fd, bool make, bool force);
+/* Does the file system refuse to create a FIFO?  This may change errno. */
+bool	fs_lacks_fifos(const struct files *files);
+void	fs_warn_if_no_fifos(struct files *files);
 /* Might overwriting a block need a free one, as with copy on write? */
 bool	fs_moves(const struct files *files);
 /* Are fewer bytes free than these; hardly any? */

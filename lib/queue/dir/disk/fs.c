@@ -1,5 +1,6 @@
 /* fs: on which file system is the queue, and can it be there? */
 
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/vfs.h>
 
@@ -68,11 +69,13 @@ fs_look(struct files *files, int fd, bool make, bool force)
 	if (fstatfs(fd, &fs) == -1)
 		return -1;
 	files->fs = "other";
+	files->fs_known_local = false;
 	for (size_t i = 0; i < sizeof(filesystems) / sizeof(*filesystems); i++)
 		if (test != NULL ? strcmp(test, filesystems[i].name) == 0 :
 		    (unsigned long)fs.f_type == filesystems[i].type) {
 			files->fs = filesystems[i].name;
 			where = filesystems[i].where;
+			files->fs_known_local = where < REMOTE;
 		}
 	files->fs_durable = where != MEMORY;
 	if (force || where < REMOTE)
@@ -84,6 +87,29 @@ fs_look(struct files *files, int fd, bool make, bool force)
 	    "it is on a network file system (%s): "
 	    "only programs of one machine may use it", files->fs);
 	return 0;
+}
+
+bool
+fs_lacks_fifos(const struct files *files)
+{
+	/* If a kill leaves this FIFO behind, it looks like a dead holder's. */
+	static const char probe[] = "holders/0000000000000000";
+
+	if (files->fs_known_local)
+		return false;
+	if (mkfifoat(files->dirfd, probe, 0600) == -1)
+		return errno == EPERM || errno == EOPNOTSUPP || errno == ENOSYS;
+	(void)unlinkat(files->dirfd, probe, 0);
+	return false;
+}
+
+void
+fs_warn_if_no_fifos(struct files *files)
+{
+	if (files->slow != NULL && fs_lacks_fifos(files))
+		files_notice(files, QUEUE_WARNING_ONCE, "its file system has "
+		    "no FIFOs, so only qpop -l can take messages; for other "
+		    "consumers, create the queue on another file system");
 }
 
 bool

@@ -24,6 +24,7 @@
 #include "lib/base/random.h"
 #include "lib/os/durable_file.h"
 #include "lib/os/shared_file.h"
+#include "lib/queue/ops.h"
 
 #define MAKE_TRIES	5
 
@@ -88,6 +89,20 @@ take_lock(struct disk *disk, uint64_t id, int *lock)
 	return *lock == -1 ? -1 : text_lock(*lock, lock_at(id), true);
 }
 
+/* Return -1 with the same errno, and explain it if FIFOs are impossible. */
+static int
+explain_fifo_failure(const struct disk *disk)
+{
+	int errnum = errno;
+
+	if (fs_lacks_fifos(&disk->files))
+		return queue_fail(errnum, "its file system has no FIFOs, which "
+		    "consumers need; use qpop -l, or qctl move the messages to "
+		    "a queue on another file system");
+	errno = errnum;
+	return -1;
+}
+
 int
 holder_make(struct disk *disk, unsigned int kind, uint64_t *id, int *fd,
     int *lock)
@@ -106,8 +121,10 @@ holder_make(struct disk *disk, unsigned int kind, uint64_t *id, int *fd,
 		if (*fd != -1 || (errno != EEXIST && errno != ENOENT))
 			break;
 	}
-	if (*fd == -1 || take_lock(disk, *id, lock) == 0)
-		return *fd == -1 ? -1 : 0;
+	if (*fd == -1)
+		return explain_fifo_failure(disk);
+	if (take_lock(disk, *id, lock) == 0)
+		return 0;
 	saved = errno;
 	holder_end(disk, *id, *fd);
 	*fd = -1;

@@ -282,6 +282,8 @@ create_at(struct files *files, const char *path, const struct queue_create *how)
 		(void)unlinkat(n.parent, n.base, AT_REMOVEDIR);
 		errno = saved;
 	}
+	if (r == 0)
+		fs_warn_if_no_fifos(files);
 	saved = errno;
 	/* One that was there is as it was. */
 	if (r == -1 && was.st_mode != 0 &&
@@ -336,7 +338,8 @@ dir_create(const char *path, const struct queue_create *how)
 {
 	static const struct queue_create defaults = { .mode = 0600,
 		.gid = (gid_t)-1 };
-	struct files files = { .dirfd = -1 };
+	struct files files = { .dirfd = -1, .slow = queue_admin_warner(),
+	    .slow_arg = path };
 	int r;
 
 	if (how == NULL)
