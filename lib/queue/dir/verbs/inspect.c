@@ -53,6 +53,11 @@ dir_depth(struct queue *q, uint32_t group, uint64_t *depth)
 	struct depth d = { .group = group };
 	uint64_t finished, seq;
 
+	if (group == q->taker.idle.group &&
+	    idle_is_current(&q->taker.idle, &q->disk)) {
+		*depth = q->taker.idle.depth;
+		return 0;
+	}
 	if (group != 0) {
 		if (txn_run_lazy(q->engine, depth_fn, &d) == -1)
 			return -1;

@@ -168,7 +168,12 @@ find_next_time(struct txn *tx, struct taking *t)
 		due_ns = e.due_ns;
 	if (due_ns != 0)
 		*t->again = (int64_t)(due_ns - (t->now.steady - t->now.wall));
-	return doubt(tx, t);
+	if (doubt(tx, t) == -1)
+		return -1;
+	/* Only the view is certain to know every due time. */
+	if (t->looked_ahead)
+		return 0;
+	return idle_confirm(&t->taker->idle, tx, t->g, due_ns);
 }
 
 static int
@@ -200,6 +205,17 @@ allow_index_to_lag(struct txn *tx, const struct taking *t)
 		tx->suspend_after = t->taker->tuning.alone_min;
 }
 
+/* Give the claim of a command its own holder, unless it has one already. */
+static int
+ensure_command_holder(struct disk *disk, const struct queue_take *how,
+    struct queue_claim *c)
+{
+	if (!queue_runs_command(how) || c->shared != NULL || c->holder_fd != -1)
+		return 0;
+	return holder_make(disk, HOLDER_RUN, &c->holder, &c->holder_fd,
+	    &c->lock_fd);
+}
+
 /* 1 taken; 0 nothing; 2 go on in another transaction. */
 static int
 take_fn(struct txn *tx, void *arg)
@@ -211,6 +227,7 @@ take_fn(struct txn *tx, void *arg)
 	if (t->unfinished)
 		ahead_reset(&t->taker->ahead);
 	t->unfinished = true;
+	idle_begin_take(&t->taker->idle, tx->disk, t->group, t->how);
 	t->c->extents_cnt = 0;
 	t->c->messages = 0;
 	copies_clear(copies);
@@ -228,8 +245,11 @@ take_fn(struct txn *tx, void *arg)
 	if ((t->g = group_find(tx, t->group)) == NULL)
 		return -1;
 	t->taker->paced = t->held_back = false;
-	if (attr_now(tx->disk, ATTR_PAUSED) != 0)
+	if (attr_now(tx->disk, ATTR_PAUSED) != 0) {
+		if (idle_confirm(&t->taker->idle, tx, t->g, 0) == -1)
+			return -1;
 		return journal_commit(tx);
+	}
 	if (pace_get(tx, t->group, &t->pace) == -1)
 		return -1;
 	t->early = t->pace.next_ns > boot_now_ns();
@@ -241,7 +261,8 @@ take_fn(struct txn *tx, void *arg)
 		return -1;
 	if (t->rows_cnt > 0) {
 		sort_extents(t->c);
-		if (claim_record(tx, t) == -1)
+		if (ensure_command_holder(tx->disk, t->how, t->c) == -1 ||
+		    claim_record(tx, t) == -1)
 			return -1;
 		if (t->c->bulk)
 			bulk_lengthen_journal(tx->disk, t);
@@ -263,9 +284,11 @@ take_fn(struct txn *tx, void *arg)
 }
 
 static int
-need_holder(struct disk *disk, const struct queue_take *how,
+need_holder(struct queue *q, const struct queue_take *how,
     struct queue_claim *c)
 {
+	struct disk *disk = &q->disk;
+
 	if (how->taker == QUEUE_LEASE)
 		return 0;
 	if (disk->holder == 0 && holder_make(disk, HOLDER_PROCESS,
@@ -278,11 +301,18 @@ need_holder(struct disk *disk, const struct queue_take *how,
 		c->holder = how->holder->id;
 		return 0;
 	}
-	if (queue_runs_command(how))
-		return holder_make(disk, HOLDER_RUN, &c->holder, &c->holder_fd,
-		    &c->lock_fd);
-	c->holder = disk->holder;
-	return 0;
+	if (!queue_runs_command(how)) {
+		c->holder = disk->holder;
+		return 0;
+	}
+	/*
+	 * A busy consumer creates the FIFO here, outside the lock.  A waiting
+	 * one does so only when it gets a message.  A take in order needs the
+	 * holder's id to choose its messages.
+	 */
+	if (q->taker.found_nothing && !how->in_order)
+		return 0;
+	return ensure_command_holder(disk, how, c);
 }
 
 /* The FIFO's time tells qctl roughly when the holder last took messages. */
@@ -363,9 +393,14 @@ take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
 	*claim = (struct queue_claim){ .holder_fd = -1, .lock_fd = -1 };
 	claim->group = group;
 	*again_ns = 0;
+	if (settlements->cnt == 0 && idle_can_skip_take(&q->taker.idle,
+	    &q->disk, group, how, again_ns)) {
+		disk_close_stale(&q->disk);
+		return 0;
+	}
 	if ((t = calloc(1, sizeof(*t))) == NULL)
 		return -1;
-	if (need_holder(&q->disk, how, claim) == -1) {
+	if (need_holder(q, how, claim) == -1) {
 		free(t);
 		return -1;
 	}
@@ -381,6 +416,7 @@ take_claim(struct queue *q, struct settlements *settlements, uint32_t group,
 	t->first = !q->taker.took;
 	r = run_takes(q, t);
 	q->taker.took = true;
+	q->taker.found_nothing = r == 0;
 	claimed = r == 1;
 	if (claimed && how->at_most_once && engine_sync(q->engine) == -1) {
 		saved = errno;

@@ -2,6 +2,7 @@
 #ifndef LIB_QUEUE_DIR_VERBS_VERBS_H
 #define LIB_QUEUE_DIR_VERBS_VERBS_H
 
+#include "idle.h"
 #include "plan.h"
 #include "lib/base/buf.h"
 #include "lib/queue/dir/index/rows.h"
@@ -35,6 +36,7 @@ struct taker {				/* take.c */
 	struct turn turn;
 	struct ahead ahead;
 	struct copies copies;
+	struct idle idle;
 	/* Each take reuses this memory, which would cost it page faults. */
 	struct claimed *rows;
 	size_t rows_cap;
@@ -49,6 +51,7 @@ struct taker {				/* take.c */
 	struct mono tell_orphans_at;	/* See in_order_awaits_orphans(). */
 	bool orphans_ended;
 	bool took;			/* dir_take() was called before */
+	bool found_nothing;		/* The last take got no message. */
 	bool paced;			/* only the rate held a message back */
 	bool doubted;			/* an index was rebuilt on suspicion */
 	unsigned int open_claims;	/* of disk.holder, not settled yet */

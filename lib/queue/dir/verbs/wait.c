@@ -197,7 +197,9 @@ dir_wait(struct queue *q, int64_t due_ns, int fd, struct mono deadline)
 	fds[P_TIMER] = (struct pollfd){ .fd = due_ns == 0 ? -1 :
 		timer(due_ns), .events = POLLIN };
 	fds[P_USER] = (struct pollfd){ .fd = fd, .events = POLLIN };
-	r = probe(q, fds, &cnt);
+	/* The group of an idle consumer has no holders to watch. */
+	if (!idle_is_current(&q->taker.idle, &q->disk))
+		r = probe(q, fds, &cnt);
 	if (r == 0)
 		r = wait_for(q, fds, cnt, deadline);
 	saved = errno;
