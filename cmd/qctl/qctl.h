@@ -61,7 +61,7 @@ int	qctl_set(const struct options *o, int argc, char *argv[]);
 int	qctl_verify(const struct options *o, int argc, char *argv[]);
 int	qctl_wait(const struct options *o, int argc, char *argv[]);
 
-/* --- common.c -------------------------------------------------------- */
+/* --- open_queue.c ---------------------------------------------------- */
 
 /* Open or die with the right status and words. */
 struct queue *open_queue(const char *path, enum queue_mode mode);
@@ -71,6 +71,12 @@ uint32_t group_number(struct queue *q, const char *path, const char *name);
 
 /* Die of errno, which came from an operation on the queue. */
 _Noreturn void	die(const char *path, const char *what);
+
+/* --- selection.c ----------------------------------------------------- */
+
+/* "ready,in-flight" to bits; 0: not such a list. */
+unsigned int	states_parse(const char *text);
+const char	*state_name(enum queue_state state);
 
 /* What peek, ls and dump show if not told otherwise. */
 #define UNFINISHED	(QUEUE_READY | QUEUE_IN_FLIGHT | QUEUE_DELAYED)
@@ -147,10 +153,6 @@ bool	walk_next(struct walk *w, struct queue_message *m,
 void	walk_release(struct walk *w);
 /* 0; or 1: nothing was found, or something was damaged. */
 int	walk_status(const struct walk *w);
-
-/* "ready,in-flight" to bits; 0: not such a list. */
-unsigned int	states_parse(const char *text);
-const char	*state_name(enum queue_state state);
 
 /* --- out.c ----------------------------------------------------------- */
 

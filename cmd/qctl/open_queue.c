@@ -1,0 +1,34 @@
+/* open_queue: open a queue and find its group, or exit with an error. */
+
+#include "qctl.h"
+
+#include <stdlib.h>
+
+#include "lib/qcli/diagnostics.h"
+
+void
+die(const char *path, const char *what)
+{
+	exit(queue_warn(path, what));
+}
+
+struct queue *
+open_queue(const char *path, enum queue_mode mode)
+{
+	/* Whoever dies with the queue open leaves it here, not forgotten. */
+	static struct queue *opened;
+
+	if (queue_open(&opened, path, mode, queue_warn_slow, path) == -1)
+		die(path, NULL);
+	return opened;
+}
+
+uint32_t
+group_number(struct queue *q, const char *path, const char *name)
+{
+	uint32_t group;
+
+	if (queue_group(q, name == NULL ? "main" : name, &group) == -1)
+		die(path, NULL);
+	return group;
+}
