@@ -24,6 +24,7 @@ struct verb {
 	const char *synopses[SYNOPSES_MAX + 1];	/* they begin with its name */
 	int args_min, args_max;		/* after the options; -1: any number */
 	verb_run run;
+	const char *page;
 	const char *about;
 };
 
@@ -32,64 +33,96 @@ struct verb {
 
 /* The common verbs come first, so that they are on the first screen of -h. */
 static const struct verb verbs[] = {
-	{ { "create [--force-fs] queue [name=value ...]" }, 1, -1,
-	    qctl_create, "Make a queue with these attributes." },
+	{ { "create [--force-fs] queue [name=value ...]" },
+	    1, -1, qctl_create, "qctl-create(1)",
+	    "Make a queue with these attributes." },
 	{ { "ls [-aJ] " WHICH "[-m regex] [-n count] [-S state,...] queue "
-	    "[seq ...]" }, 1, -1, qctl_ls,
+	    "[seq ...]" },
+	    1, -1, qctl_ls, "qctl(1)",
 	    "List messages: state, age, tries, key, consumer, beginning." },
 	{ { "peek [-0aJLvw] " FRAMES WHICH "[-n count] [-S state,...] queue "
-	    "[seq ...]" }, 1, -1, qctl_peek,
+	    "[seq ...]" },
+	    1, -1, qctl_peek, "qctl(1)",
 	    "Print messages without taking them." },
-	{ { "cancel [-q] [-g group] [-W wait] queue seq ..." }, 2, -1,
-	    qctl_cancel, "Discard messages, and end the commands that work "
-	    "on them." },
-	{ { "wait [-q] [-g group] [-W wait] queue [seq ...]" }, 1, -1,
-	    qctl_wait,
+	{ { "cancel [-q] [-g group] [-W wait] queue seq ..." },
+	    2, -1, qctl_cancel, "qctl(1)",
+	    "Discard messages, and end the commands that work on them." },
+	{ { "wait [-q] [-g group] [-W wait] queue [seq ...]" },
+	    1, -1, qctl_wait, "qctl(1)",
 	    "Wait until these messages, or all, are finished." },
-	{ { "purge [-q] [-g group] queue" }, 1, 1, qctl_purge,
+	{ { "purge [-q] [-g group] queue" },
+	    1, 1, qctl_purge, "qctl(1)",
 	    "Discard all messages except dead letters." },
-	{ { "rm queue" }, 1, 1, qctl_rm,
+	{ { "rm queue" },
+	    1, 1, qctl_rm, "qctl(1)",
 	    "Remove the queue and all its messages." },
 	{ { "dead ls [-aJ] " WHICH "[-m regex] [-n count] queue [seq ...]" },
-	    1, -1, qctl_dead_ls, "List dead letters." },
+	    1, -1, qctl_dead_ls, "qctl-dead(1)",
+	    "List dead letters." },
 	{ { "dead peek [-0aJLvw] " FRAMES WHICH "[-m regex] [-n count] queue "
-	    "[seq ...]" }, 1, -1, qctl_dead_peek, "Print dead letters." },
-	{ { "dead requeue [-aq] " WHICH "[-m regex] queue [seq ...]" }, 1, -1,
-	    qctl_dead_requeue, "Put dead letters back into the queue." },
-	{ { "dead rm [-aq] " WHICH "[-m regex] queue [seq ...]" }, 1, -1,
-	    qctl_dead_rm, "Remove dead letters for good." },
-	{ { "set queue name=value ..." }, 2, -1, qctl_set,
+	    "[seq ...]" },
+	    1, -1, qctl_dead_peek, "qctl-dead(1)",
+	    "Print dead letters." },
+	{ { "dead requeue [-aq] " WHICH "[-m regex] queue [seq ...]" },
+	    1, -1, qctl_dead_requeue, "qctl-dead(1)",
+	    "Put dead letters back into the queue." },
+	{ { "dead rm [-aq] " WHICH "[-m regex] queue [seq ...]" },
+	    1, -1, qctl_dead_rm, "qctl-dead(1)",
+	    "Remove dead letters for good." },
+	{ { "set queue name=value ..." },
+	    2, -1, qctl_set, "qctl-create(1)",
 	    "Change attributes." },
-	{ { "info [-J] queue" }, 1, 1, qctl_info,
+	{ { "info [-J] queue" },
+	    1, 1, qctl_info, "qctl(1)",
 	    "Print what the queue is and its attributes." },
-	{ { "kick [-q] [-g group] queue seq ..." }, 2, -1, qctl_kick,
+	{ { "kick [-q] [-g group] queue seq ..." },
+	    2, -1, qctl_kick, "qctl(1)",
 	    "Make delayed or retrying messages ready now." },
-	{ { "snooze delay" }, 1, 1, qctl_snooze,
+	{ { "snooze delay" },
+	    1, 1, qctl_snooze, "qctl-snooze(1)",
 	    "Inside a job: try it again after this delay." },
-	{ { "ack queue receipt ..." }, 2, -1, qctl_ack,
+	{ { "ack queue receipt ..." },
+	    2, -1, qctl_ack, "qctl(1)",
 	    "Acknowledge messages taken with a lease." },
 	{ { "nack [-q] [--dead | -D delay] queue receipt ...",
-	    "nack [--force] [-g group] queue seq ..." }, 2, -1, qctl_nack,
+	    "nack [--force] [-g group] queue seq ..." },
+	    2, -1, qctl_nack, "qctl(1)",
 	    "Give messages back to the queue." },
-	{ { "extend -l lease queue receipt ..." }, 2, -1, qctl_extend,
+	{ { "extend -l lease queue receipt ..." },
+	    2, -1, qctl_extend, "qctl(1)",
 	    "Extend leases." },
-	{ { "group ls [-J] queue" }, 1, 1, qctl_group_ls, "List groups." },
-	{ { "group add [-q] queue name [from=start]" }, 2, 3, qctl_group_add,
+	{ { "group ls [-J] queue" },
+	    1, 1, qctl_group_ls, "qctl-group(1)",
+	    "List groups." },
+	{ { "group add [-q] queue name [from=start]" },
+	    2, 3, qctl_group_add, "qctl-group(1)",
 	    "Add a group." },
-	{ { "group reset [-q] queue name from=start" }, 3, 3,
-	    qctl_group_reset, "Deliver stored messages to a group again." },
-	{ { "group rm queue name" }, 2, 2, qctl_group_rm,
+	{ { "group reset [-q] queue name from=start" },
+	    3, 3, qctl_group_reset, "qctl-group(1)",
+	    "Deliver stored messages to a group again." },
+	{ { "group rm queue name" },
+	    2, 2, qctl_group_rm, "qctl-group(1)",
 	    "Remove a group." },
-	{ { "close queue" }, 1, 1, qctl_close, "Refuse new messages." },
-	{ { "open queue" }, 1, 1, qctl_open, "Accept new messages again." },
-	{ { "compact [-q] queue" }, 1, 1, qctl_compact,
+	{ { "close queue" },
+	    1, 1, qctl_close, "qctl(1)",
+	    "Refuse new messages." },
+	{ { "open queue" },
+	    1, 1, qctl_open, "qctl(1)",
+	    "Accept new messages again." },
+	{ { "compact [-q] queue" },
+	    1, 1, qctl_compact, "qctl(1)",
 	    "Return free space to the disk." },
-	{ { "verify [-q] queue" }, 1, 1, qctl_verify,
+	{ { "verify [-q] queue" },
+	    1, 1, qctl_verify, "qctl(1)",
 	    "Check everything that is stored." },
-	{ { "repair queue" }, 1, 1, qctl_repair, "Repair a damaged queue." },
-	{ { "dump [-g group] [-S state,...] queue [seq ...]" }, 1, -1,
-	    qctl_dump, "Print messages as JSON for qpush -J." },
-	{ { "move [-q] [-g group] [-W wait] queue new-queue" }, 2, 2, qctl_move,
+	{ { "repair queue" },
+	    1, 1, qctl_repair, "qctl(1)",
+	    "Repair a damaged queue." },
+	{ { "dump [-g group] [-S state,...] queue [seq ...]" },
+	    1, -1, qctl_dump, "qctl(1)",
+	    "Print messages as JSON for qpush -J." },
+	{ { "move [-q] [-g group] [-W wait] queue new-queue" },
+	    2, 2, qctl_move, "qctl-move(1)",
 	    "Move the messages to another queue." },
 };
 
@@ -284,23 +317,13 @@ describe_verb(struct opt_set *set, const struct verb *v, const char *name)
 	set->synopses = v->synopses;
 	set->about = v->about;
 	set->verb = name;
-	set->page = "qctl(1)";
+	set->page = v->page;
 	if (v->run == qctl_create) {
 		set->more = list_attributes_of_create;
 		set->guesses = attribute_guesses;
-		set->page = "qctl-create(1)";
 	} else if (v->run == qctl_set) {
 		set->more = list_attributes_of_set;
 		set->guesses = attribute_guesses;
-		set->page = "qctl-create(1)";
-	} else if (v->run == qctl_move) {
-		set->page = "qctl-move(1)";
-	} else if (v->run == qctl_snooze) {
-		set->page = "qctl-snooze(1)";
-	} else if (strncmp(name, "dead ", 5) == 0) {
-		set->page = "qctl-dead(1)";
-	} else if (strncmp(name, "group ", 6) == 0) {
-		set->page = "qctl-group(1)";
 	}
 }
 
@@ -406,17 +429,15 @@ answer_family_help(int argc, char *argv[])
 	if (argc < 2 ||
 	    (strcmp(argv[1], "-h") != 0 && strcmp(argv[1], "--help") != 0))
 		return;
-	if (strcmp(argv[0], "dead") == 0)
-		set.page = "qctl-dead(1)";
-	else if (strcmp(argv[0], "group") == 0)
-		set.page = "qctl-group(1)";
-	else
+	if (strcmp(argv[0], "dead") != 0 && strcmp(argv[0], "group") != 0)
 		return;
 	for (size_t i = 0; i < VERBS_CNT; i++) {
 		const char *synopsis = verbs[i].synopses[0];
 
-		if (strncmp(synopsis, argv[0], strlen(argv[0])) == 0)
+		if (strncmp(synopsis, argv[0], strlen(argv[0])) == 0) {
 			synopses[cnt++] = synopsis;
+			set.page = verbs[i].page;
+		}
 	}
 	optind = 0;
 	(void)opt_next(&set, argc, argv);
