@@ -201,7 +201,7 @@ test_unlinked(void)
 	if (unlink(path) == -1)
 		tap_bail("unlink");
 	is_err(lock_try(&l, 0), ENOENT, "unlinked: what it stood for is gone");
-	is_uint(l.held, 0, "unlinked: nothing is held");
+	is_uint(l.held_cnt, 0, "unlinked: nothing is held");
 	ok(!blocked(SIGINT), "unlinked: nor any signal");
 	is_err(lock_take(&l, 0, MONO_NEVER), ENOENT, "unlinked: take");
 	release(&l);

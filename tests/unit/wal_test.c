@@ -80,7 +80,7 @@ set_up(const char *words, int dirfd, uint64_t limit)
 	lock.fd = fd;
 	w = (struct wal){ .dirfd = dirfd, .mode = 0600,
 		.gid = (gid_t)-1, .magic = MAGIC, .limit = limit,
-		.words = &shared->is, .lock = &lock, .lock_append = 1,
+		.offsets = &shared->offsets, .lock = &lock, .lock_append = 1,
 		.lock_commit = 2, .fixup = fixup, .verify = verify };
 	memcpy(w.id, "0123456789abcdef", sizeof(w.id));
 	wal_init(&w);
@@ -124,8 +124,8 @@ fresh(uint64_t limit)
 	fd = open_dir("log");
 	(void)snprintf(words, sizeof(words), "%s/words", dir);
 	set_up(words, fd, limit);
-	memset(&shared->is, 0, sizeof(shared->is));
-	memset(&shared->not, 0xff, sizeof(shared->not));
+	memset(&shared->offsets, 0, sizeof(shared->offsets));
+	memset(&shared->complements, 0xff, sizeof(shared->complements));
 	lock_log();
 	if (wal_begin(&w, 0, 0, 1) == -1)
 		tap_bail("wal_begin");
@@ -180,7 +180,7 @@ segments(void)
 static uint64_t
 read_from(uint64_t pos, uint64_t from, uint64_t *end)
 {
-	uint64_t limit = word(&w.words->visible), seq = from;
+	uint64_t limit = word(&w.offsets->visible), seq = from;
 	const unsigned char *p;
 	struct wal_reader r;
 	struct wal_batch b;
@@ -265,8 +265,8 @@ recover(uint64_t floor, uint64_t *end_seq)
 	int rc;
 
 	wal_release(&w);
-	memset(&shared->is, 0, sizeof(shared->is));
-	memset(&shared->not, 0xff, sizeof(shared->not));
+	memset(&shared->offsets, 0, sizeof(shared->offsets));
+	memset(&shared->complements, 0xff, sizeof(shared->complements));
 	lock_log();
 	rc = wal_recover(&w, floor, 2, end_seq);
 	unlock_log();
@@ -309,13 +309,14 @@ test_roll(void)
 		    i);
 	}
 	free(bases);
-	is_uint(word(&w.words->durable), word(&w.words->base), "roll: what is left behind is on disk");
+	is_uint(word(&w.offsets->durable), word(&w.offsets->base),
+	    "roll: what is left behind is on disk");
 	is_int(wal_commit(&w, &at), 0, "roll: commit");
 	is_uint(read_from(0, 0, &end), 62 * 3, "roll: all is read in order");
 	is_uint(end, at.end, "roll: to the end");
 	is_uint(read_from(first.end, 3, NULL), 61 * 3,
 	    "roll: from any batch on");
-	ok(wal_words_whole(shared), "roll: the words agree");
+	ok(wal_offsets_intact(shared), "roll: the words agree");
 }
 
 static void
@@ -329,7 +330,7 @@ test_read(void)
 	fresh(4096);
 	append_all(200, 16);
 	is_int(wal_commit_all(&w), 0, "read: commit");
-	limit = word(&w.words->visible);
+	limit = word(&w.offsets->visible);
 	wal_reader_init(&r, &w);
 	pos = limit;
 	is_int(wal_read(&r, &pos, limit, 1, &p, &avail), 0,
@@ -342,7 +343,7 @@ test_read(void)
 	is_int(wal_read(&r, &pos, limit, 1, &p, &avail), 0,
 	    "read: what is not visible is not there");
 	is_int(wal_commit_all(&w), 0, "read: commit");
-	is_int(wal_read(&r, &pos, word(&w.words->visible), 64, &p, &avail), 1,
+	is_int(wal_read(&r, &pos, word(&w.offsets->visible), 64, &p, &avail), 1,
 	    "read: then it is");
 	/* A whole segment is gone: the next byte that exists follows. */
 	{
@@ -358,7 +359,7 @@ test_read(void)
 		wal_name(second, name);
 		(void)unlinkat(w.dirfd, name, 0);
 		lock_log();
-		wal_bump(&w);
+		wal_bump_generation(&w);
 		unlock_log();
 		pos = second + 8;
 		is_int(wal_read(&r, &pos, limit, 48, &p, &avail), 1,
@@ -376,7 +377,7 @@ test_more(void)
 	fresh(1 << 20);
 	append_all(2, 3);
 	is_int(append(3, WAL_MORE, &a), 0, "more: the first");
-	is_uint(word(&w.words->tail_seq), 6, "more: it is not published");
+	is_uint(word(&w.offsets->tail_seq), 6, "more: it is not published");
 	is_int(append(3, WAL_MORE, &b), 0, "more: the second");
 	is_uint(b.pos, a.end, "more: they follow each other");
 	wal_abandon(&w);
@@ -385,7 +386,7 @@ test_more(void)
 	is_uint(b.seq, 6, "more: and their number");
 	is_int(append(3, WAL_MORE, &a), 0, "more: again");
 	is_int(append(3, 0, &b), 0, "more: complete");
-	is_uint(word(&w.words->tail), b.end, "more: then all is published");
+	is_uint(word(&w.offsets->tail), b.end, "more: then all is published");
 	is_int(wal_commit_all(&w), 0, "more: commit");
 	is_uint(read_from(0, 0, NULL), 17, "more: and read");
 }
@@ -421,16 +422,16 @@ test_stale(void)
 	is_int(bad, 0, "stale: and in no other");
 
 	/* Killed between write and publishing: the bytes lie behind the tail. */
-	from = word(&w.words->tail);
+	from = word(&w.offsets->tail);
 	if (append(4, 0, &old) == -1)
 		tap_bail("append");
-	atomic_store(&w.words->tail, from);
-	atomic_store(&w.words->tail_seq, 20);
+	atomic_store(&w.offsets->tail, from);
+	atomic_store(&w.offsets->tail_seq, 20);
 	is_int(append(1, 0, &at), 0, "stale: append where a killed one wrote");
 	is_uint(at.pos, from, "stale: in its place");
 	is_int(wal_commit_all(&w), 0, "stale: commit");
 	fd = openat(w.dirfd, "0000000000000000", O_RDONLY | O_CLOEXEC);
-	is_int(wal_check_range(&w, fd, 0, at.end, old.end + 400, 21, &end,
+	is_int(wal_find_valid_end(&w, fd, 0, at.end, old.end + 400, 21, &end,
 	    &end_seq), 0, "stale: look behind it");
 	is_uint(end, at.end, "stale: nothing there any more");
 	(void)close(fd);
@@ -467,7 +468,7 @@ test_torn(void)
 	fresh(1 << 20);
 	append_all(2, 5);
 	is_int(wal_commit_all(&w), 0, "torn: commit");
-	floor = word(&w.words->durable);
+	floor = word(&w.offsets->durable);
 	append_all(1, 5);
 	len = get_file("0000000000000000", file, sizeof(file));
 	for (size_t at = len - last; at < len; at++)
@@ -480,7 +481,7 @@ test_torn(void)
 			if (zeros && memcmp(cut, file, len) == 0)
 				continue;
 			if (recover(floor, &end_seq) == -1 || end_seq != 10 ||
-			    word(&w.words->tail) != floor ||
+			    word(&w.offsets->tail) != floor ||
 			    read_from(0, 0, NULL) != 10)
 				wrong++;
 		}
@@ -513,16 +514,16 @@ test_half_published(void)
 
 	fresh(1 << 20);
 	append_all(3, 4);
-	tail = word(&w.words->tail);
+	tail = word(&w.offsets->tail);
 	append_all(1, 5);
-	atomic_store(&shared->is.tail, tail);
-	atomic_store(&shared->not.tail, ~tail);
-	is_uint(word(&w.words->tail_seq), 17, "half: the number has moved");
+	atomic_store(&shared->offsets.tail, tail);
+	atomic_store(&shared->complements.tail, ~tail);
+	is_uint(word(&w.offsets->tail_seq), 17, "half: the number has moved");
 	lock_log();
 	ok(wal_end(&w, &tail, &seq) == 0 && seq == 12, "half: it is put right");
 	unlock_log();
-	atomic_store(&shared->is.tail_seq, 17);
-	atomic_store(&shared->not.tail_seq, ~UINT64_C(17));
+	atomic_store(&shared->offsets.tail_seq, 17);
+	atomic_store(&shared->complements.tail_seq, ~UINT64_C(17));
 	ok(append(2, 0, NULL) == 0 && wal_commit_all(&w) == 0,
 	    "half: another batch");
 	is_uint(read_from(0, 0, NULL), 14, "half: no number is missing");
@@ -539,7 +540,7 @@ test_floor(void)
 	flip(0, third + 2, 1);
 	is_int(recover(all, &end_seq), 0, "floor: header damaged below it");
 	is_uint(end_seq, 20, "floor: what follows is kept");
-	is_uint(word(&w.words->tail), all, "floor: to the end");
+	is_uint(word(&w.offsets->tail), all, "floor: to the end");
 	append_all(1, 4);
 	is_int(wal_commit_all(&w), 0, "floor: and it goes on");
 	is_uint(read_from(all, 20, NULL), 4, "floor: behind");
@@ -570,7 +571,8 @@ test_floor(void)
 	append_all(5, 4);
 	flip(0, third + 2 * (off_t)(WAL_BATCH_SIZE + 32) + 2, 1);
 	is_int(recover(all, &end_seq), 0, "floor: the last batch damaged");
-	is_uint(word(&w.words->tail), all, "floor: its place is not used again");
+	is_uint(word(&w.offsets->tail), all,
+	    "floor: its place is not used again");
 
 	fresh(1 << 20);
 	append_all(5, 4);
@@ -618,7 +620,7 @@ make_compact(unsigned char *out)
 static bool
 compact_reads(void)
 {
-	uint64_t pos = 0, limit = word(&w.words->visible), seqs[8] = { 0 };
+	uint64_t pos = 0, limit = word(&w.offsets->visible), seqs[8] = { 0 };
 	const unsigned char *p;
 	struct wal_reader r;
 	struct wal_batch b;
@@ -655,7 +657,7 @@ test_compact(void)
 	len = make_compact(good);
 	put_file("0000000000000000", good, len);
 	lock_log();
-	wal_bump(&w);
+	wal_bump_generation(&w);
 	unlock_log();
 	ok(compact_reads(), "compact: what is left is read");
 
@@ -735,7 +737,7 @@ prepare(uint64_t *durable)
 	append_all(3, 3);
 	if (wal_commit_all(&w) == -1)
 		tap_bail("commit");
-	*durable = word(&w.words->durable);
+	*durable = word(&w.offsets->durable);
 	append_all(2, 3);
 }
 
@@ -745,13 +747,13 @@ mended(const char *what, uint64_t durable)
 	uint64_t end;
 
 	is_uint(segments(), 2, "%s: a new segment", what);
-	is_uint(word(&w.words->base), durable,
+	is_uint(word(&w.offsets->base), durable,
 	    "%s: begins where the disk was sure", what);
-	is_uint(word(&w.words->durable), word(&w.words->tail),
+	is_uint(word(&w.offsets->durable), word(&w.offsets->tail),
 	    "%s: all is on disk", what);
-	is_uint(word(&w.words->syncing), 0, "%s: nobody syncs", what);
+	is_uint(word(&w.offsets->syncing), 0, "%s: nobody syncs", what);
 	is_uint(read_from(0, 0, &end), 15, "%s: nothing is lost", what);
-	ok(wal_words_whole(shared), "%s: the words agree", what);
+	ok(wal_offsets_intact(shared), "%s: the words agree", what);
 	is_int(append(3, 0, NULL), 0, "%s: it goes on", what);
 	is_int(wal_commit_all(&w), 0, "%s: durably", what);
 	is_uint(read_from(0, 0, &end), 18, "%s: in order", what);
@@ -774,8 +776,8 @@ test_sync(void)
 	prepare(&durable);
 	is_int(with_fault("sync:1:kill", "commit"), 256 + SIGKILL,
 	    "sync: killed before it could tell");
-	ok(word(&w.words->syncing) != 0, "sync: that is seen");
-	is_int(wal_mend(&w), 0, "sync: and mended");
+	ok(word(&w.offsets->syncing) != 0, "sync: that is seen");
+	is_int(wal_repair_tail(&w), 0, "sync: and mended");
 	mended("killed", durable);
 
 	prepare(&durable);
@@ -786,13 +788,14 @@ test_sync(void)
 
 	/* Nothing can be written: told, and not believed later. */
 	prepare(&durable);
-	at = (struct wal_place){ .end = word(&w.words->tail),
-		.lost_gen = word(&w.words->lost_gen) };
+	at = (struct wal_place){ .end = word(&w.offsets->tail),
+		.lost_gen = word(&w.offsets->lost_gen) };
 	is_int(with_fault("sync:1+:EIO", "commit"), EIO,
 	    "sync: none works: EIO");
-	is_uint(word(&w.words->durable), durable, "sync: nothing is promised");
+	is_uint(word(&w.offsets->durable), durable,
+	    "sync: nothing is promised");
 	is_err(wal_commit(&w, &at), EIO, "sync: who waited is told");
-	is_int(wal_mend(&w), 0, "sync: the disk works again");
+	is_int(wal_repair_tail(&w), 0, "sync: the disk works again");
 	mended("works again", durable);
 
 	/* At every sync and rename of the mending. */
@@ -805,10 +808,10 @@ test_sync(void)
 		(void)snprintf(fault, sizeof(fault), "sync:1:EIO,any:%d:kill",
 		    n);
 		r = with_fault(fault, "commit");
-		if (wal_mend(&w) == -1 || wal_commit_all(&w) == -1)
+		if (wal_repair_tail(&w) == -1 || wal_commit_all(&w) == -1)
 			tap_bail("mend");
 		ok((r == 0 || r == 256 + SIGKILL) &&
-		    read_from(0, 0, NULL) == 15 && wal_words_whole(shared) &&
+		    read_from(0, 0, NULL) == 15 && wal_offsets_intact(shared) &&
 		    append(3, 0, NULL) == 0 && wal_commit_all(&w) == 0 &&
 		    read_from(0, 0, NULL) == 18, "sync: killed at step %d of "
 		    "the mending (%d)", n, r);
@@ -836,15 +839,18 @@ head_seq(uint64_t base, uint64_t add)
 	return h.seq;
 }
 
-/* A segment ends while somebody who has synced is in the middle of wal_publish(). */
+/*
+ * A segment ends while somebody who has synced is in the middle of
+ * wal_publish_durable().
+ */
 static void
 test_half_synced(void)
 {
 	uint64_t durable, end_seq;
 
 	prepare(&durable);
-	pair_put(&w.words->syncing, word(&w.words->tail));
-	pair_put(&w.words->durable_seq, 15);
+	shared_store(&w.offsets->syncing, word(&w.offsets->tail));
+	shared_store(&w.offsets->durable_seq, 15);
 	lock_log();
 	is_int(wal_roll(&w), 0, "half synced: the segment ends");
 	unlock_log();
@@ -853,18 +859,18 @@ test_half_synced(void)
 
 	prepare(&durable);
 	lock_log();
-	is_int(wal_save_tail(&w), 0, "half synced: once more");
+	is_int(wal_rewrite_tail(&w), 0, "half synced: once more");
 	unlock_log();
 	is_uint(head_seq(durable, 6), 15, "half synced: as 0.1 could leave it");
 	is_int(recover(0, &end_seq), 0, "half synced: recover");
 	is_uint(read_from(0, 0, NULL), 15, "half synced: nothing is cut off");
 
 	prepare(&durable);
-	pair_put(&w.words->durable_seq, 15);
-	pair_put(&w.words->visible_seq, 15);
-	pair_put(&w.words->durable, word(&w.words->tail));
+	shared_store(&w.offsets->durable_seq, 15);
+	shared_store(&w.offsets->visible_seq, 15);
+	shared_store(&w.offsets->durable, word(&w.offsets->tail));
 	is_int(wal_commit_all(&w), 0, "half synced: another one is done");
-	is_uint(word(&w.words->visible), word(&w.words->tail),
+	is_uint(word(&w.offsets->visible), word(&w.offsets->tail),
 	    "half synced: what it has appended is visible");
 }
 
@@ -877,13 +883,13 @@ test_full(void)
 
 	fresh(1 << 20);
 	append_all(3, 3);
-	tail = word(&w.words->tail);
+	tail = word(&w.offsets->tail);
 	is_int(with_fault("write:1:ENOSPC", "append"), ENOSPC,
 	    "full: refused");
-	is_uint(word(&w.words->tail), tail, "full: nothing was appended");
+	is_uint(word(&w.offsets->tail), tail, "full: nothing was appended");
 	is_int(with_fault("write:1:torn", "append"), 256 + SIGKILL,
 	    "full: killed in the middle of a write");
-	is_uint(word(&w.words->tail), tail, "full: nothing was published");
+	is_uint(word(&w.offsets->tail), tail, "full: nothing was published");
 	ok(fstatat(w.dirfd, "0000000000000000", &st, 0) == 0 && st.st_size >
 	    (off_t)(WAL_HEAD_SIZE + tail), "full: but it lies there");
 	is_int(append(1, 0, &at), 0, "full: the next one");
@@ -917,16 +923,16 @@ test_words(void)
 	fresh(1 << 20);
 	append_all(3, 3);
 	is_int(wal_commit_all(&w), 0, "words: commit");
-	ok(wal_words_whole(shared), "words: whole");
+	ok(wal_offsets_intact(shared), "words: whole");
 	for (size_t i = 0; i < sizeof(*shared) * 8; i++) {
 		bytes[i / 8] ^= (unsigned char)(1U << i % 8);
-		blind += wal_words_whole(shared);
+		blind += wal_offsets_intact(shared);
 		bytes[i / 8] ^= (unsigned char)(1U << i % 8);
 	}
 	is_int(blind, 0, "words: any flipped bit is seen");
-	ok(wal_words_whole(shared), "words: whole again");
+	ok(wal_offsets_intact(shared), "words: whole again");
 	memset(shared, 0, sizeof(*shared));
-	ok(!wal_words_whole(shared), "words: zeros are nothing");
+	ok(!wal_offsets_intact(shared), "words: zeros are nothing");
 }
 
 static void

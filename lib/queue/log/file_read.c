@@ -1,9 +1,9 @@
 /*
- * file_read: the one place where files of the queue are read.
+ * file_read: read the files of the log, even if the disk has bad blocks.
  *
- * A read that fails says nothing about the bytes: its errno goes up to the
- * user.  Bytes that were read and are wrong may be wrong in memory alone, so
- * they count as damaged only after they were read from the disk once more.
+ * A failed read says nothing about the stored bytes, so its errno is passed on
+ * to the user.  Invalid bytes may be wrong only in memory, so they count as
+ * damaged only after they have been read from the disk again.
  */
 
 #include "wal.h"
@@ -16,7 +16,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define BLOCK	4096U		/* what a disk loses at once, at most */
+/* A bad sector costs at most this many bytes. */
+#define BLOCK_LEN	4096U
 
 void
 wal_forget_pages(int fd)
@@ -25,54 +26,61 @@ wal_forget_pages(int fd)
 }
 
 void
-wal_stay(int fd)
+wal_disable_cow(int fd)
 {
 	int flags;
 
-	/* Others do not know the flag, and do so anyway, or never do. */
+	/*
+	 * File systems without this flag either always overwrite in place or
+	 * never do, so errors are ignored.
+	 */
 	if (ioctl(fd, FS_IOC_GETFLAGS, &flags) == -1)
 		return;
 	flags |= FS_NOCOW_FL;
 	(void)ioctl(fd, FS_IOC_SETFLAGS, &flags);
 }
 
-/* One block, or less, alone and from the disk; zeros if that fails again. */
+/*
+ * Read from the disk up to the next block boundary, without read-ahead.  If
+ * that fails with EIO, return zeros instead and set *lost.
+ */
 static ssize_t
-read_block(int fd, unsigned char *p, size_t len, off_t off, bool *lost)
+read_block_or_zeros(int fd, unsigned char *bytes, size_t len, off_t off,
+    bool *lost)
 {
-	size_t step = BLOCK - (size_t)off % BLOCK;
+	size_t step = BLOCK_LEN - (size_t)off % BLOCK_LEN;
 	ssize_t n;
 
 	if (step > len)
 		step = len;
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
 	wal_forget_pages(fd);
-	n = pread(fd, p, step, off);
+	n = pread(fd, bytes, step, off);
 	if (n >= 0 || errno != EIO)
 		return n;
 	*lost = true;
-	memset(p, 0, step);
+	memset(bytes, 0, step);
 	return (ssize_t)step;
 }
 
 ssize_t
-wal_get(const struct wal *w, int fd, void *buf, size_t len, size_t want,
+wal_pread(const struct wal *wal, int fd, void *buf, size_t len, size_t min_len,
     off_t off)
 {
-	unsigned char *p = buf;
+	unsigned char *bytes = buf;
 	size_t done = 0;
 	bool lost;
 	ssize_t n;
 
 	while (done < len) {
-		n = pread(fd, p + done, len - done, off + (off_t)done);
-		if (n == -1 && errno == EIO && w->salvage)
-			n = read_block(fd, p + done, len - done,
+		n = pread(fd, bytes + done, len - done, off + (off_t)done);
+		if (n == -1 && errno == EIO && wal->salvage)
+			n = read_block_or_zeros(fd, bytes + done, len - done,
 			    off + (off_t)done, &lost);
 		if (n == -1 && errno == EINTR)
 			continue;
 		if (n == -1)
-			return done < want ? -1 : (ssize_t)done;
+			return done < min_len ? -1 : (ssize_t)done;
 		if (n == 0)
 			break;
 		done += (size_t)n;
@@ -81,9 +89,9 @@ wal_get(const struct wal *w, int fd, void *buf, size_t len, size_t want,
 }
 
 int
-wal_get_all(const struct wal *w, int fd, void *buf, size_t len, off_t off)
+wal_pread_all(const struct wal *wal, int fd, void *buf, size_t len, off_t off)
 {
-	ssize_t n = wal_get(w, fd, buf, len, len, off);
+	ssize_t n = wal_pread(wal, fd, buf, len, len, off);
 
 	if (n == (ssize_t)len)
 		return 0;
@@ -93,9 +101,9 @@ wal_get_all(const struct wal *w, int fd, void *buf, size_t len, off_t off)
 }
 
 int
-wal_unreadable(int fd, off_t *end)
+wal_find_bad_blocks(int fd, off_t *end)
 {
-	unsigned char buf[16 * BLOCK];
+	unsigned char buf[16 * BLOCK_LEN];
 	bool lost;
 	off_t off = 0;
 	ssize_t n;
@@ -105,7 +113,8 @@ wal_unreadable(int fd, off_t *end)
 		lost = false;
 		n = pread(fd, buf, sizeof(buf), off);
 		if (n == -1 && errno == EIO)
-			n = read_block(fd, buf, sizeof(buf), off, &lost);
+			n = read_block_or_zeros(fd, buf, sizeof(buf), off,
+			    &lost);
 		if (n == -1 && errno == EINTR)
 			n = 0;
 		else if (n <= 0)

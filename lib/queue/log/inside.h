@@ -1,64 +1,79 @@
-/* inside: what the files of the log share. */
+/* inside: the functions that are private to the files of the log. */
 #ifndef LIB_QUEUE_LOG_INSIDE_H
 #define LIB_QUEUE_LOG_INSIDE_H
 
 #include "wal.h"
 
-#define WAL_SLOW_NS	INT64_C(1000000000)	/* then name who is in the way */
+/* After waiting this long for a commit, report the process that is syncing. */
+#define WAL_SLOW_NS	INT64_C(1000000000)
 
 struct stat;
 
 static inline bool
-wal_is_locked(const struct wal *w)
+wal_is_locked(const struct wal *wal)
 {
-	return lock_is_held(w->lock, w->lock_append);
+	return lock_is_held(wal->lock, wal->lock_append);
 }
 
-/* --- shared_offsets.c: each value is paired with its complement --- */
-
-uint64_t pair_get(const _Atomic uint64_t *word);
-void	pair_put(_Atomic uint64_t *word, uint64_t v);
-void	pair_raise(_Atomic uint64_t *word, uint64_t v);	/* never lowers it */
-void	pair_wait(_Atomic uint64_t *word, uint64_t seen);	/* for a change */
-void	pair_wake(_Atomic uint64_t *word);
-
-/* Sync a segment.  Each success allows one wal_publish(). */
-int	wal_sync(struct wal *w, int fd);
-/* All before end, where record end_seq begins, is safe: say so and wake. */
-void	wal_publish(struct wal *w, uint64_t end, uint64_t end_seq);
-
-/* --- segment.c; all under the append lock ------------------------------- */
-
-/* Have w->fd name the segment that is being written. */
-int	wal_open_current(struct wal *w);
+/* --- shared_offsets.c --------------------------------------------------- */
 
 /*
- * The same, and what fstat says of it; where the file is gone or cut short,
- * what it held is lost (the reader will say so) and a new one begins at the
- * tail.
+ * In these five functions, word points to a member of struct wal_offsets.  A
+ * store also updates the member's complement.
  */
-int	wal_find_current(struct wal *w, struct stat *st);
+uint64_t shared_load(const _Atomic uint64_t *word);
+void	shared_store(_Atomic uint64_t *word, uint64_t value);
+/* Store the value only if it is greater than the current one. */
+void	shared_advance(_Atomic uint64_t *word, uint64_t value);
+/* Sleep until woken, for at most 50 ms, unless the word differs from seen. */
+void	shared_wait(_Atomic uint64_t *word, uint64_t seen);
+void	shared_wake(_Atomic uint64_t *word);
+
+/* Sync a segment.  Each success allows one call of wal_publish_durable(). */
+int	wal_sync_segment(struct wal *wal, int fd);
+/*
+ * Mark the log as durable and visible up to end, where record end_seq begins,
+ * and wake the processes that wait for that.
+ */
+void	wal_publish_durable(struct wal *wal, uint64_t end, uint64_t end_seq);
+
+/* --- segment.c; the caller holds the append lock ------------------------ */
+
+/* Make sure that wal->fd refers to the segment that is being written. */
+int	wal_open_current(struct wal *wal);
 
 /*
- * The bytes between durable and tail may be lost on disk although memory still
- * shows them, and no later sync would tell: move what validates to a new
- * segment that begins at durable, which ends the old one there.
+ * Open the current segment, and store its file status in *st.  If the file is
+ * missing or truncated, begin a new segment at the tail; readers will report
+ * the lost records.
  */
-int	wal_save_tail(struct wal *w);
-
-/* --- reading batches ---------------------------------------------------- */
-
-/* The header of the batch at pos in the segment file fd, begun at base. */
-int	wal_read_batch(const struct wal *w, int fd, uint64_t base,
-	    uint64_t pos, struct wal_batch *b);		/* EBADMSG */
+int	wal_ensure_current(struct wal *wal, struct stat *st);
 
 /*
- * Walk the batches of the segment file fd (begun at base) from `from` up to
- * `to` while they are whole and number their records without a gap from seq
- * on; incomplete WAL_MORE groups do not count.  *end, *end_seq: where the
- * last one that counts ended.
+ * Recover from a failed or interrupted sync.  The bytes between durable and
+ * tail may be missing on disk although the page cache has them, and no later
+ * sync would report that.  Copy the valid batches to a new segment that begins
+ * at durable, which ends the old segment there.
  */
-int	wal_check_range(const struct wal *w, int fd, uint64_t base,
+int	wal_rewrite_tail(struct wal *wal);
+
+/* --- verify_batches.c --------------------------------------------------- */
+
+/*
+ * Read the header of the batch at pos from the segment fd, which begins at
+ * base.  Fail with EBADMSG if there is no valid header.
+ */
+int	wal_read_batch_header(const struct wal *wal, int fd, uint64_t base,
+	    uint64_t pos, struct wal_batch *batch);
+
+/*
+ * Verify the batches between from and to in the segment fd, which begins at
+ * base.  Stop at the first batch that is damaged, or does not continue the
+ * record numbers from seq.  Set *end and *end_seq to the position and record
+ * number after the last valid batch.  An incomplete group of WAL_MORE batches
+ * is not valid.  Damage is not an error; a failed read is.
+ */
+int	wal_find_valid_end(const struct wal *wal, int fd, uint64_t base,
 	    uint64_t from, uint64_t to, uint64_t seq, uint64_t *end,
 	    uint64_t *end_seq);
 

@@ -1,8 +1,9 @@
 /*
- * read: a window of bytes over the segments, by logical offset.
+ * read: read the log by position, across segments, through a buffer (window).
  *
- * pread, not mmap: a disk that fails then gives EIO instead of a signal, and
- * a segment that is replaced under us stays readable through its descriptor.
+ * The reader uses pread rather than mmap, so a failing disk gives EIO instead
+ * of a signal.  A segment that is replaced meanwhile stays readable through its
+ * descriptor.
  */
 
 #include "wal.h"
@@ -24,14 +25,14 @@
 
 #define WINDOW_JUMP	(4U << 10)
 #define WINDOW_MIN	(64U << 10)
-#define WINDOW_MAX	(128U << 10)	/* stays in the processor's cache */
-#define KEPT_MAX	(2U << 20)	/* of a window for a larger record */
+#define WINDOW_MAX	(128U << 10)	/* This fits the processor's cache. */
+#define KEPT_MAX	(2U << 20)	/* A larger buffer is not reused. */
 #define RUN_SIZE	24U		/* bytes of a run in the table */
 #define TRAILER_SIZE	16U
 #define TRAILER_MAGIC	0x534e5552U	/* "RUNS" */
 
 static int
-compare(const void *a, const void *b)
+compare_bases(const void *a, const void *b)
 {
 	uint64_t x, y;
 
@@ -41,13 +42,13 @@ compare(const void *a, const void *b)
 }
 
 static int
-add_names(DIR *dir, uint64_t **list, size_t *cnt, size_t *cap)
+collect_segment_bases(DIR *dir, uint64_t **list, size_t *cnt, size_t *cap)
 {
-	const struct dirent *e;
+	const struct dirent *entry;
 	uint64_t base;
 
-	while (errno = 0, (e = readdir(dir)) != NULL) {
-		if (wal_name_parse(e->d_name, &base) == -1)
+	while (errno = 0, (entry = readdir(dir)) != NULL) {
+		if (wal_name_parse(entry->d_name, &base) == -1)
 			continue;
 		if (array_room(list, *cnt, cap, sizeof(**list)) == -1)
 			return -1;
@@ -57,8 +58,8 @@ add_names(DIR *dir, uint64_t **list, size_t *cnt, size_t *cap)
 }
 
 /*
- * The directory is read twice: readdir(3) may leave out a name that a rename
- * gives to another file meanwhile, and on btrfs it does.
+ * The directory is read twice, because readdir(3) may omit a file that a rename
+ * replaces meanwhile.  This does happen on btrfs.
  */
 int
 wal_list(int dirfd, uint64_t **bases, size_t *cnt)
@@ -66,29 +67,29 @@ wal_list(int dirfd, uint64_t **bases, size_t *cnt)
 	uint64_t *list = NULL;
 	size_t n = 0, cap = 0;
 	DIR *dir;
-	int fd, r, saved;
+	int fd, rc, saved_errno;
 
 	if ((fd = openat(dirfd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)) == -1)
 		return -1;
 	if ((dir = fdopendir(fd)) == NULL) {
-		saved = errno;
+		saved_errno = errno;
 		close(fd);
-		errno = saved;
+		errno = saved_errno;
 		return -1;
 	}
-	if ((r = add_names(dir, &list, &n, &cap)) == 0) {
+	if ((rc = collect_segment_bases(dir, &list, &n, &cap)) == 0) {
 		rewinddir(dir);
-		r = add_names(dir, &list, &n, &cap);
+		rc = collect_segment_bases(dir, &list, &n, &cap);
 	}
-	saved = errno;
+	saved_errno = errno;
 	closedir(dir);
-	if (r == -1) {
+	if (rc == -1) {
 		free(list);
-		errno = saved;
+		errno = saved_errno;
 		return -1;
 	}
 	if (n > 0)
-		qsort(list, n, sizeof(*list), compare);
+		qsort(list, n, sizeof(*list), compare_bases);
 	*bases = list;
 	*cnt = 0;
 	for (size_t i = 0; i < n; i++)
@@ -98,73 +99,75 @@ wal_list(int dirfd, uint64_t **bases, size_t *cnt)
 }
 
 void
-wal_reader_init(struct wal_reader *r, struct wal *w)
+wal_reader_init(struct wal_reader *reader, struct wal *wal)
 {
-	memset(r, 0, sizeof(*r));
-	r->w = w;
-	r->fd = -1;
+	memset(reader, 0, sizeof(*reader));
+	reader->w = wal;
+	reader->fd = -1;
 }
 
 static void
-close_segment(struct wal_reader *r)
+close_segment(struct wal_reader *reader)
 {
-	if (r->fd != -1)
-		close(r->fd);
-	r->fd = -1;
-	if (r->label.runs_cnt > 0)
-		shelf_put(&r->shelf, &r->label, r->runs);
+	if (reader->fd != -1)
+		close(reader->fd);
+	reader->fd = -1;
+	if (reader->table_key.runs_cnt > 0)
+		table_cache_put(&reader->table_cache, &reader->table_key,
+		    reader->runs);
 	else
-		free(r->runs);
-	r->label = (struct shelf_label){ .runs_cnt = 0 };
-	r->runs = NULL;
-	r->runs_cnt = 0;
-	r->win_len = r->block_len = 0;
+		free(reader->runs);
+	reader->table_key = (struct table_key){ .runs_cnt = 0 };
+	reader->runs = NULL;
+	reader->runs_cnt = 0;
+	reader->win_len = reader->block_len = 0;
 }
 
 void
-wal_reader_refresh(struct wal_reader *r)
+wal_reader_refresh(struct wal_reader *reader)
 {
-	close_segment(r);
-	shelf_clear(&r->shelf);
-	free(r->bases);
-	r->bases = NULL;
-	r->bases_cnt = 0;
+	close_segment(reader);
+	table_cache_clear(&reader->table_cache);
+	free(reader->bases);
+	reader->bases = NULL;
+	reader->bases_cnt = 0;
 }
 
 void
-wal_reader_close_stale(struct wal_reader *r)
+wal_reader_close_stale(struct wal_reader *reader)
 {
-	if (r->gen != atomic_load(&r->w->words->gen))
-		wal_reader_refresh(r);
+	if (reader->gen != atomic_load(&reader->w->offsets->gen))
+		wal_reader_refresh(reader);
 }
 
 void
-wal_reader_release(struct wal_reader *r)
+wal_reader_release(struct wal_reader *reader)
 {
-	wal_reader_refresh(r);
-	free(r->win);
-	r->win = NULL;
-	r->win_cap = 0;
+	wal_reader_refresh(reader);
+	free(reader->win);
+	reader->win = NULL;
+	reader->win_cap = 0;
 }
 
-/* Read the table that ends at this offset, or return NULL. */
+/* Read the run table that ends at this file offset.  Return NULL on error. */
 static struct wal_run *
-read_table(const struct wal_reader *r, const struct shelf_label *label,
+read_run_table(const struct wal_reader *reader, const struct table_key *key,
     off_t end)
 {
-	size_t len = label->runs_cnt * RUN_SIZE;
+	size_t len = key->runs_cnt * RUN_SIZE;
 	unsigned char *raw = malloc(len + 1);
 	struct wal_run *runs = NULL;
 
 	if (raw == NULL ||
-	    wal_get_all(r->w, r->fd, raw, len, end - (off_t)len) == -1)
+	    wal_pread_all(reader->w, reader->fd, raw, len, end - (off_t)len) ==
+	    -1)
 		goto done;
-	if (crc32c(raw, len) != label->checksum) {
+	if (crc32c(raw, len) != key->checksum) {
 		errno = EBADMSG;
 		goto done;
 	}
-	runs = calloc(label->runs_cnt + 1, sizeof(*runs));
-	for (size_t i = 0; runs != NULL && i < label->runs_cnt; i++) {
+	runs = calloc(key->runs_cnt + 1, sizeof(*runs));
+	for (size_t i = 0; runs != NULL && i < key->runs_cnt; i++) {
 		runs[i].pos = le_get64(raw + i * RUN_SIZE);
 		runs[i].len = le_get64(raw + i * RUN_SIZE + 8);
 		runs[i].off = le_get64(raw + i * RUN_SIZE + 16);
@@ -174,34 +177,37 @@ done:
 	return runs;
 }
 
-/* The table of a compact segment: where its surviving bytes lie. */
+/*
+ * Load the run table of the open compact segment, from the cache or the file.
+ */
 static int
-load_runs(struct wal_reader *r)
+load_run_table(struct wal_reader *reader)
 {
-	struct shelf_label label = { .base = r->bases[r->cur] };
+	struct table_key key = { .base = reader->bases[reader->current] };
 	unsigned char trailer[TRAILER_SIZE];
 	struct stat st;
 	off_t end;
 
-	if (fstat(r->fd, &st) == -1)
+	if (fstat(reader->fd, &st) == -1)
 		return -1;
 	end = st.st_size - (off_t)TRAILER_SIZE;
 	if (end < (off_t)WAL_HEAD_SIZE)
 		goto bad;
-	if (wal_get_all(r->w, r->fd, trailer, sizeof(trailer), end) == -1)
+	if (wal_pread_all(reader->w, reader->fd, trailer, sizeof(trailer),
+	    end) == -1)
 		return -1;
-	label.runs_cnt = le_get64(trailer);
-	label.checksum = le_get32(trailer + 8);
+	key.runs_cnt = le_get64(trailer);
+	key.checksum = le_get32(trailer + 8);
 	if (le_get32(trailer + 12) != TRAILER_MAGIC ||
-	    label.runs_cnt > ((uint64_t)end - WAL_HEAD_SIZE) / RUN_SIZE)
+	    key.runs_cnt > ((uint64_t)end - WAL_HEAD_SIZE) / RUN_SIZE)
 		goto bad;
-	r->runs = shelf_take(&r->shelf, &label);
-	if (r->runs == NULL)
-		r->runs = read_table(r, &label, end);
-	if (r->runs == NULL)
+	reader->runs = table_cache_take(&reader->table_cache, &key);
+	if (reader->runs == NULL)
+		reader->runs = read_run_table(reader, &key, end);
+	if (reader->runs == NULL)
 		return -1;
-	r->runs_cnt = label.runs_cnt;
-	r->label = label;
+	reader->runs_cnt = key.runs_cnt;
+	reader->table_key = key;
 	return 0;
 bad:
 	errno = EBADMSG;
@@ -216,266 +222,295 @@ compare_runs(const void *a, const void *b)
 	return x->pos < y->pos ? -1 : x->pos > y->pos;
 }
 
-/* The table is damaged or cut off: the runs tell for themselves. */
+/* Rebuild a damaged run table by scanning the file for the headers of runs. */
 static int
-find_runs(struct wal_reader *r)
+rebuild_run_table(struct wal_reader *reader)
 {
 	unsigned char raw[WAL_RUN_SIZE];
 	uint64_t off = WAL_HEAD_SIZE, pos, len;
 	size_t cap = 0;
-	struct wal_run *p;
+	struct wal_run *grown;
 
-	free(r->runs);
-	r->runs = NULL;
-	r->runs_cnt = 0;
-	while (wal_get_all(r->w, r->fd, raw, sizeof(raw), (off_t)off) == 0) {
-		if (wal_run_decode(r->w, raw, &pos, &len) == -1) {
-			off += 8;
+	free(reader->runs);
+	reader->runs = NULL;
+	reader->runs_cnt = 0;
+	while (wal_pread_all(reader->w, reader->fd, raw, sizeof(raw),
+	    (off_t)off) == 0) {
+		if (wal_run_decode(reader->w, raw, &pos, &len) == -1) {
+			off += WAL_ALIGN;
 			continue;
 		}
-		if (r->runs_cnt == cap) {
+		if (reader->runs_cnt == cap) {
 			cap = cap == 0 ? 64 : cap * 2;
-			p = reallocarray(r->runs, cap, sizeof(*p));
-			if (p == NULL)
+			grown = reallocarray(reader->runs, cap, sizeof(*grown));
+			if (grown == NULL)
 				return -1;
-			r->runs = p;
+			reader->runs = grown;
 		}
-		r->runs[r->runs_cnt++] = (struct wal_run){ pos, len,
+		reader->runs[reader->runs_cnt++] = (struct wal_run){ pos, len,
 			off + WAL_RUN_SIZE };
 		off += WAL_RUN_SIZE + len;
 	}
 	if (errno != EBADMSG)
 		return -1;
-	if (r->runs_cnt == 0 && (r->runs = calloc(1, sizeof(*p))) == NULL)
+	/* A NULL table would mean that the segment is not compact. */
+	if (reader->runs_cnt == 0 &&
+	    (reader->runs = calloc(1, sizeof(*grown))) == NULL)
 		return -1;
-	qsort(r->runs, r->runs_cnt, sizeof(*r->runs), compare_runs);
+	qsort(reader->runs, reader->runs_cnt, sizeof(*reader->runs),
+	    compare_runs);
 	return 0;
 }
 
 /*
- * Is the open segment compact, and where are its runs?  EBADMSG: header or
- * table are not right; with guess what is behind them tells.
+ * Read the header of the open segment, and its run table if it is compact.  If
+ * either is damaged, fail with EBADMSG; with may_guess, infer the layout from
+ * the rest of the file instead.
  */
 static int
-look(struct wal_reader *r, bool guess)
+read_segment_layout(struct wal_reader *reader, bool may_guess)
 {
 	unsigned char raw[WAL_HEAD_SIZE + WAL_RUN_SIZE];
-	struct wal_head h = { .flags = 0 };
+	struct wal_head head = { .flags = 0 };
 	uint64_t pos, len;
-	ssize_t n = wal_get(r->w, r->fd, raw, sizeof(raw), sizeof(raw), 0);
+	ssize_t n = wal_pread(reader->w, reader->fd, raw, sizeof(raw),
+	    sizeof(raw), 0);
 
 	if (n == -1)
 		return -1;
 	if (n < (ssize_t)WAL_HEAD_SIZE)
 		errno = EBADMSG;
-	if (n < (ssize_t)WAL_HEAD_SIZE || wal_head_decode(r->w, raw, &h) ==
-	    -1) {
-		if (errno != EBADMSG || !guess)
+	if (n < (ssize_t)WAL_HEAD_SIZE ||
+	    wal_head_decode(reader->w, raw, &head) == -1) {
+		if (errno != EBADMSG || !may_guess)
 			return -1;
-		if (n == (ssize_t)sizeof(raw) && wal_run_decode(r->w, raw +
+		if (n == (ssize_t)sizeof(raw) && wal_run_decode(reader->w, raw +
 		    WAL_HEAD_SIZE, &pos, &len) == 0)
-			h.flags = WAL_COMPACT;
-		h.epoch = 0;
+			head.flags = WAL_COMPACT;
+		head.epoch = 0;
 	}
-	r->epoch = h.epoch;
-	if ((h.flags & WAL_COMPACT) == 0 || load_runs(r) == 0)
+	reader->epoch = head.epoch;
+	if ((head.flags & WAL_COMPACT) == 0 || load_run_table(reader) == 0)
 		return 0;
-	return errno == EBADMSG && guess ? find_runs(r) : -1;
+	return errno == EBADMSG && may_guess ? rebuild_run_table(reader) : -1;
 }
 
 /* Open the segment that holds pos or, if there is none, the next one. */
 static int
-open_segment(struct wal_reader *r, uint64_t pos)
+open_segment(struct wal_reader *reader, uint64_t pos)
 {
-	size_t lo = 0, hi = r->bases_cnt;
-	char name[17];
-	int rc, saved;
+	size_t lo = 0, hi = reader->bases_cnt;
+	char name[WAL_NAME_SIZE];
+	int rc, saved_errno;
 
-	while (lo < hi) {		/* the last base <= pos */
+	while (lo < hi) {		/* Find the last base <= pos. */
 		size_t mid = lo + (hi - lo) / 2;
 
-		if (r->bases[mid] <= pos)
+		if (reader->bases[mid] <= pos)
 			lo = mid + 1;
 		else
 			hi = mid;
 	}
-	r->cur = lo == 0 ? 0 : lo - 1;
-	wal_name(r->bases[r->cur], name);
-	close_segment(r);
-	if ((r->fd = openat(r->w->dirfd, name, O_RDONLY | FSDUR_INSIDE)) == -1)
+	reader->current = lo == 0 ? 0 : lo - 1;
+	wal_name(reader->bases[reader->current], name);
+	close_segment(reader);
+	if ((reader->fd = openat(reader->w->dirfd, name,
+	    O_RDONLY | FSDUR_INSIDE)) == -1)
 		return -1;
-	r->end = r->cur + 1 < r->bases_cnt ? r->bases[r->cur + 1] : UINT64_MAX;
-	rc = look(r, false);
+	reader->end = reader->current + 1 < reader->bases_cnt ?
+	    reader->bases[reader->current + 1] :
+	    UINT64_MAX;
+	rc = read_segment_layout(reader, false);
 	if (rc == -1 && errno == EBADMSG) {
-		wal_forget_pages(r->fd);
-		rc = look(r, true);
+		wal_forget_pages(reader->fd);
+		rc = read_segment_layout(reader, true);
 	}
 	if (rc == -1) {
-		saved = errno;
-		close_segment(r);
-		errno = saved;
+		saved_errno = errno;
+		close_segment(reader);
+		errno = saved_errno;
 	}
 	return rc;
 }
 
 bool
-wal_doubt(struct wal_reader *r)
+wal_prepare_reread(struct wal_reader *reader)
 {
-	if (r->fd == -1 || r->doubted == r->bases[r->cur] + 1)
+	if (reader->fd == -1 ||
+	    reader->reread_base == reader->bases[reader->current] + 1)
 		return false;
-	r->doubted = r->bases[r->cur] + 1;
-	wal_forget_pages(r->fd);
-	close_segment(r);
+	reader->reread_base = reader->bases[reader->current] + 1;
+	wal_forget_pages(reader->fd);
+	close_segment(reader);
 	return true;
 }
 
-/* Where pos lies in the open segment; moves pos over gaps; 0: past its end. */
+/*
+ * Move *pos past any gap in the open segment.  Return 1 with its file offset in
+ * *off and the contiguous length in *len, or 0 if the segment has no more.
+ */
 static int
-locate(struct wal_reader *r, uint64_t *pos, uint64_t *off, uint64_t *len)
+find_file_offset(struct wal_reader *reader, uint64_t *pos, uint64_t *off,
+    uint64_t *len)
 {
-	size_t lo = 0, hi = r->runs_cnt;
+	size_t lo = 0, hi = reader->runs_cnt;
 
-	if (*pos < r->bases[r->cur])
-		*pos = r->bases[r->cur];
-	if (*pos >= r->end)
+	if (*pos < reader->bases[reader->current])
+		*pos = reader->bases[reader->current];
+	if (*pos >= reader->end)
 		return 0;
-	if (r->runs == NULL) {
-		*off = WAL_HEAD_SIZE + *pos - r->bases[r->cur];
-		*len = r->end - *pos;
+	if (reader->runs == NULL) {
+		*off = WAL_HEAD_SIZE + *pos - reader->bases[reader->current];
+		*len = reader->end - *pos;
 		return 1;
 	}
-	while (lo < hi) {		/* the first run that ends after pos */
+	/* Find the first run that ends after pos. */
+	while (lo < hi) {
 		size_t mid = lo + (hi - lo) / 2;
 
-		if (r->runs[mid].pos + r->runs[mid].len <= *pos)
+		if (reader->runs[mid].pos + reader->runs[mid].len <= *pos)
 			lo = mid + 1;
 		else
 			hi = mid;
 	}
-	if (lo == r->runs_cnt) {
-		*pos = r->end;
+	if (lo == reader->runs_cnt) {
+		*pos = reader->end;
 		return 0;
 	}
-	if (*pos < r->runs[lo].pos)
-		*pos = r->runs[lo].pos;
-	*off = r->runs[lo].off + *pos - r->runs[lo].pos;
-	*len = r->runs[lo].len - (*pos - r->runs[lo].pos);
+	if (*pos < reader->runs[lo].pos)
+		*pos = reader->runs[lo].pos;
+	*off = reader->runs[lo].off + *pos - reader->runs[lo].pos;
+	*len = reader->runs[lo].len - (*pos - reader->runs[lo].pos);
 	return 1;
 }
 
-/* As wal_get().  Neighbouring runs of a compact segment share one read. */
+/*
+ * Read a short run into the window, and return its length as wal_pread() does.
+ * Neighbouring runs of a compact segment share one system call.
+ */
 static ssize_t
-read_short_run(struct wal_reader *r, uint64_t off, size_t len, size_t want)
+read_short_run(struct wal_reader *reader, uint64_t off, size_t len,
+    size_t min_len)
 {
-	if (off < r->block_off || off - r->block_off > r->block_len ||
-	    len > r->block_len - (off - r->block_off)) {
-		ssize_t n = wal_get(r->w, r->fd, r->block, sizeof(r->block),
-		    want, (off_t)off);
+	if (off < reader->block_off ||
+	    off - reader->block_off > reader->block_len ||
+	    len > reader->block_len - (off - reader->block_off)) {
+		ssize_t n = wal_pread(reader->w, reader->fd, reader->block,
+		    sizeof(reader->block), min_len, (off_t)off);
 
-		r->block_len = 0;
+		reader->block_len = 0;
 		if (n == -1)
 			return -1;
-		r->block_off = off;
-		r->block_len = (size_t)n;
-		len = MIN(len, r->block_len);
+		reader->block_off = off;
+		reader->block_len = (size_t)n;
+		len = MIN(len, reader->block_len);
 	}
-	memcpy(r->win, r->block + (off - r->block_off), len);
+	memcpy(reader->win, reader->block + (off - reader->block_off), len);
 	return (ssize_t)len;
 }
 
-/* A stream reads more each time; a reader that jumps about reads little. */
+/* Sequential reads get a growing window, and random reads a small one. */
 static size_t
-choose_window_size(const struct wal_reader *r, uint64_t pos)
+choose_window_size(const struct wal_reader *reader, uint64_t pos)
 {
-	if (pos < r->win_pos || pos - r->win_pos > r->win_len + WINDOW_MIN)
+	if (pos < reader->win_pos ||
+	    pos - reader->win_pos > reader->win_len + WINDOW_MIN)
 		return WINDOW_JUMP;
-	if (2 * r->win_len < WINDOW_MIN)
+	if (2 * reader->win_len < WINDOW_MIN)
 		return WINDOW_MIN;
-	return MIN(2 * r->win_len, WINDOW_MAX);
+	return MIN(2 * reader->win_len, WINDOW_MAX);
 }
 
 static int
-fill(struct wal_reader *r, uint64_t pos, uint64_t off, uint64_t len,
-    uint64_t limit, size_t want)
+fill_window(struct wal_reader *reader, uint64_t pos, uint64_t off, uint64_t len,
+    uint64_t limit, size_t min_len)
 {
-	size_t size = choose_window_size(r, pos);
+	size_t size = choose_window_size(reader, pos);
 	ssize_t n;
 
-	if (size < want)
-		size = want;
-	if (r->win_cap < size || r->win_cap > KEPT_MAX) {
-		free(r->win);		/* nothing of it is wanted */
-		r->win_len = r->win_cap = 0;
-		if ((r->win = malloc(size)) == NULL)
+	if (size < min_len)
+		size = min_len;
+	if (reader->win_cap < size || reader->win_cap > KEPT_MAX) {
+		/* Its contents are not needed. */
+		free(reader->win);
+		reader->win_len = reader->win_cap = 0;
+		if ((reader->win = malloc(size)) == NULL)
 			return -1;
-		r->win_cap = size;
+		reader->win_cap = size;
 	}
 	if (len > limit - pos)
 		len = limit - pos;
 	if (len > size)
 		len = size;
-	r->win_len = 0;
-	want = MIN(want, len);
-	if (r->runs != NULL && len < sizeof(r->block))
-		n = read_short_run(r, off, (size_t)len, want);
+	reader->win_len = 0;
+	min_len = MIN(min_len, len);
+	if (reader->runs != NULL && len < sizeof(reader->block))
+		n = read_short_run(reader, off, (size_t)len, min_len);
 	else
-		n = wal_get(r->w, r->fd, r->win, (size_t)len, want, (off_t)off);
+		n = wal_pread(reader->w, reader->fd, reader->win, (size_t)len,
+		    min_len, (off_t)off);
 	if (n < 0)
 		return -1;
-	r->win_pos = pos;
-	r->win_len = (size_t)n;
+	reader->win_pos = pos;
+	reader->win_len = (size_t)n;
 	return 0;
 }
 
 int
-wal_read(struct wal_reader *r, uint64_t *pos, uint64_t limit, size_t want,
-    const unsigned char **data, size_t *avail)
+wal_read(struct wal_reader *reader, uint64_t *pos, uint64_t limit,
+    size_t min_len, const unsigned char **data, size_t *avail)
 {
-	uint64_t off, len, gen = atomic_load(&r->w->words->lost_gen);
+	uint64_t off, len, gen = atomic_load(&reader->w->offsets->lost_gen);
 
-	/* Other bytes take the positions of those that were lost. */
-	if (gen != r->lost_gen)
-		wal_reader_refresh(r);
-	r->lost_gen = gen;
-	if (*pos >= r->win_pos && *pos - r->win_pos + want <= r->win_len) {
-		*data = r->win + (*pos - r->win_pos);
-		*avail = r->win_len - (size_t)(*pos - r->win_pos);
+	/* After a loss, new batches reuse the positions of the lost ones. */
+	if (gen != reader->lost_gen)
+		wal_reader_refresh(reader);
+	reader->lost_gen = gen;
+	if (*pos >= reader->win_pos &&
+	    *pos - reader->win_pos + min_len <= reader->win_len) {
+		*data = reader->win + (*pos - reader->win_pos);
+		*avail = reader->win_len - (size_t)(*pos - reader->win_pos);
 		if (*avail > limit - *pos)
 			*avail = (size_t)(limit - *pos);
 		return *avail > 0;
 	}
-	wal_reader_close_stale(r);
+	wal_reader_close_stale(reader);
 	while (*pos < limit) {
-		if (r->bases == NULL) {
-			r->gen = atomic_load(&r->w->words->gen);
-			if (wal_list(r->w->dirfd, &r->bases, &r->bases_cnt) ==
-			    -1)
+		if (reader->bases == NULL) {
+			reader->gen = atomic_load(&reader->w->offsets->gen);
+			if (wal_list(reader->w->dirfd, &reader->bases,
+			    &reader->bases_cnt) == -1)
 				return -1;
-			if (r->bases_cnt == 0) {	/* all are lost */
+			/* Every segment file may have been lost. */
+			if (reader->bases_cnt == 0) {
 				*pos = limit;
 				return 0;
 			}
 		}
-		if ((r->fd == -1 || *pos < r->bases[r->cur] ||
-		    *pos >= r->end) && open_segment(r, *pos) == -1) {
+		if ((reader->fd == -1 ||
+		    *pos < reader->bases[reader->current] ||
+		    *pos >= reader->end) &&
+		    open_segment(reader, *pos) == -1) {
 			if (errno == ENOENT) {
-				wal_reader_refresh(r);	/* it has gone since */
+				/* The segment was removed after the listing. */
+				wal_reader_refresh(reader);
 				continue;
 			}
 			return -1;
 		}
-		if (locate(r, pos, &off, &len) == 0)
+		if (find_file_offset(reader, pos, &off, &len) == 0)
 			continue;
 		if (*pos >= limit)
 			return 0;
-		if (fill(r, *pos, off, len, limit, want) == -1)
+		if (fill_window(reader, *pos, off, len, limit, min_len) == -1)
 			return -1;
-		if (r->win_len == 0) {		/* the file is too short */
-			*pos = r->end < limit ? r->end : limit;
+		/* Skip the missing end of a truncated file. */
+		if (reader->win_len == 0) {
+			*pos = reader->end < limit ? reader->end : limit;
 			continue;
 		}
-		*data = r->win;
-		*avail = r->win_len;
+		*data = reader->win;
+		*avail = reader->win_len;
 		return 1;
 	}
 	return 0;

@@ -1,12 +1,14 @@
 /*
- * recover: where does the log end after a power cut?
+ * recover: find the end of the log after a power cut.
  *
- * Only the newest segment can have an end that was never synced: its
- * predecessor was synced before it came into use.  Its batches are walked
- * while they are whole.  Below the floor (what some process knew to be durable
- * when it wrote a batch, or what the control page says) a bad batch is damage:
- * it is stepped over.  At or above the floor it is where the power went: it
- * and all behind it were never acknowledged, and end here.
+ * Only the newest segment can have an unsynced end, because its predecessor was
+ * synced before it came into use.  Recovery verifies its batches in order.
+ *
+ * The floor is the highest position that is known to have been durable, from
+ * the control page or from a batch header.  A bad batch before the floor is
+ * damage, and is skipped.  A bad batch at or after the floor was torn by the
+ * power cut.  Neither it nor any later batch was acknowledged, so the log ends
+ * there.
  */
 
 #include "wal.h"
@@ -23,30 +25,31 @@
 #include "lib/os/durable_file.h"
 
 /*
- * The first whole batch header at or after pos, searched 8 bytes at a time;
- * 0 and *found, or -1 with ENOMSG: none before `to`.  It is mostly at pos: a
- * look there alone comes first, longer ones after it.
+ * Find the first valid batch header between pos and to, and store its position
+ * in *found.  Fail with ENOMSG if there is none.  The header is usually right
+ * at pos, so the first read is a short one.
  */
 static int
-resync(const struct wal *w, int fd, uint64_t base, uint64_t pos,
-    uint64_t to, uint64_t *found, struct wal_batch *b)
+find_next_batch(const struct wal *wal, int fd, uint64_t base, uint64_t pos,
+    uint64_t to, uint64_t *found, struct wal_batch *batch)
 {
-	unsigned char win[32768];
+	unsigned char window[32768];
 	size_t len = WAL_BATCH_SIZE, off;
 	ssize_t n;
 
-	for (; pos + WAL_BATCH_SIZE <= to; pos += off, len = sizeof(win)) {
+	for (; pos + WAL_BATCH_SIZE <= to; pos += off, len = sizeof(window)) {
 		if (len > to - pos)
 			len = (size_t)(to - pos);
-		n = wal_get(w, fd, win, len, len, (off_t)(WAL_HEAD_SIZE + pos -
-		    base));
+		n = wal_pread(wal, fd, window, len, len,
+		    (off_t)(WAL_HEAD_SIZE + pos - base));
 		if (n < 0)
 			return -1;
 		if (n < (ssize_t)WAL_BATCH_SIZE)
 			break;
-		for (off = 0; off + WAL_BATCH_SIZE <= (size_t)n; off += 8)
-			if (wal_batch_decode(w, pos + off, win + off, b) ==
-			    0) {
+		for (off = 0; off + WAL_BATCH_SIZE <= (size_t)n;
+		    off += WAL_ALIGN)
+			if (wal_batch_decode(wal, pos + off, window + off,
+			    batch) == 0) {
 				*found = pos + off;
 				return 0;
 			}
@@ -56,22 +59,22 @@ resync(const struct wal *w, int fd, uint64_t base, uint64_t pos,
 }
 
 /*
- * The last position that is known to have been durable in this segment: the
- * greatest floor in any of its batch headers, or the caller's.
+ * Raise *floor to the highest durable position that a batch header of this
+ * segment records, but not beyond the end of the file.
  */
 static int
-find_floor(const struct wal *w, int fd, uint64_t base, uint64_t to,
+raise_floor(const struct wal *wal, int fd, uint64_t base, uint64_t to,
     uint64_t *floor)
 {
 	uint64_t pos = base, next;
-	struct wal_batch b;
+	struct wal_batch batch;
 
-	while (resync(w, fd, base, pos, to, &next, &b) == 0) {
-		if (b.floor > *floor && b.floor <= next)
-			*floor = b.floor;
+	while (find_next_batch(wal, fd, base, pos, to, &next, &batch) == 0) {
+		if (batch.floor > *floor && batch.floor <= next)
+			*floor = batch.floor;
 		pos = next + WAL_BATCH_SIZE;
-		if (b.body_len <= to - pos)
-			pos += b.body_len;
+		if (batch.body_len <= to - pos)
+			pos += batch.body_len;
 	}
 	if (errno != ENOMSG)
 		return -1;
@@ -81,256 +84,267 @@ find_floor(const struct wal *w, int fd, uint64_t base, uint64_t to,
 }
 
 /*
- * Damage below the floor: keep the batch if its header is right (its records
- * stand for themselves), else go on at the next one that is, or at the floor.
+ * Move *end past a damaged batch before the floor.  If its header is valid,
+ * keep the batch, since its records are checked one by one.  Otherwise continue
+ * at the next valid header, or at the floor.
  */
 static int
-step_over(const struct wal *w, int fd, uint64_t base, uint64_t to,
+skip_damaged_batch(const struct wal *wal, int fd, uint64_t base, uint64_t to,
     uint64_t floor, uint64_t *end, uint64_t *end_seq)
 {
-	struct wal_batch b;
+	struct wal_batch batch;
 	uint64_t next;
-	int r = wal_read_batch(w, fd, base, *end, &b);
+	int rc = wal_read_batch_header(wal, fd, base, *end, &batch);
 
-	if (r == -1 && errno != EBADMSG)
+	if (rc == -1 && errno != EBADMSG)
 		return -1;
-	if (r == 0 && b.seq >= *end_seq &&
-	    b.body_len <= to - *end - WAL_BATCH_SIZE) {
-		*end += WAL_BATCH_SIZE + b.body_len;
-		*end_seq = b.seq + b.count;
+	if (rc == 0 && batch.seq >= *end_seq &&
+	    batch.body_len <= to - *end - WAL_BATCH_SIZE) {
+		*end += WAL_BATCH_SIZE + batch.body_len;
+		*end_seq = batch.seq + batch.count;
 		return 0;
 	}
-	r = resync(w, fd, base, *end + 8, to, &next, &b);
-	if (r == -1 && errno != ENOMSG)
+	rc = find_next_batch(wal, fd, base, *end + WAL_ALIGN, to, &next,
+	    &batch);
+	if (rc == -1 && errno != ENOMSG)
 		return -1;
-	if (r == 0 && b.seq >= *end_seq) {
+	if (rc == 0 && batch.seq >= *end_seq) {
 		*end = next;
-		*end_seq = b.seq;
+		*end_seq = batch.seq;
 	} else {
 		*end = floor;
 	}
 	return 0;
 }
 
-/* The end of the newest segment: whole batches, damage below floor skipped. */
+/* Find the end of the segment's valid batches, skipping damage before floor. */
 static int
-find_end(const struct wal *w, int fd, const struct wal_head *h, uint64_t to,
-    uint64_t floor, uint64_t *end, uint64_t *end_seq)
+find_segment_end(const struct wal *wal, int fd, const struct wal_head *head,
+    uint64_t to, uint64_t floor, uint64_t *end, uint64_t *end_seq)
 {
-	if (find_floor(w, fd, h->base, to, &floor) == -1)
+	if (raise_floor(wal, fd, head->base, to, &floor) == -1)
 		return -1;
-	*end = h->base;
-	*end_seq = h->seq;
+	*end = head->base;
+	*end_seq = head->seq;
 	for (;;) {
-		if (wal_check_range(w, fd, h->base, *end, to, *end_seq, end,
-		    end_seq) == -1)
+		if (wal_find_valid_end(wal, fd, head->base, *end, to, *end_seq,
+		    end, end_seq) == -1)
 			return -1;
 		if (*end >= floor)
 			return 0;
-		if (step_over(w, fd, h->base, to, floor, end, end_seq) == -1)
+		if (skip_damaged_batch(wal, fd, head->base, to, floor, end,
+		    end_seq) == -1)
 			return -1;
 	}
 }
 
 /*
- * The same, but nothing is cut off because of what memory alone shows, nor
- * because the disk has lost a place before it.
+ * Call find_segment_end(), with two precautions against dropping good batches.
+ * When salvaging, raise the floor past all unreadable blocks.  If the log seems
+ * to end before the file does, confirm that on the disk, without the page
+ * cache.
  */
 static int
-find_true_end(const struct wal *w, int fd, const struct wal_head *h,
+find_confirmed_end(const struct wal *wal, int fd, const struct wal_head *head,
     uint64_t to, uint64_t floor, uint64_t *end, uint64_t *end_seq)
 {
-	off_t lost = 0;
+	off_t bad_blocks_end = 0;
 
-	if (w->salvage && wal_unreadable(fd, &lost) == -1)
+	if (wal->salvage && wal_find_bad_blocks(fd, &bad_blocks_end) == -1)
 		return -1;
-	if (lost > (off_t)WAL_HEAD_SIZE &&
-	    h->base + (uint64_t)lost - WAL_HEAD_SIZE > floor)
-		floor = h->base + (uint64_t)lost - WAL_HEAD_SIZE;
-	if (find_end(w, fd, h, to, floor, end, end_seq) == -1)
+	if (bad_blocks_end > (off_t)WAL_HEAD_SIZE &&
+	    head->base + (uint64_t)bad_blocks_end - WAL_HEAD_SIZE > floor)
+		floor = head->base + (uint64_t)bad_blocks_end - WAL_HEAD_SIZE;
+	if (find_segment_end(wal, fd, head, to, floor, end, end_seq) == -1)
 		return -1;
 	if (*end == to)
 		return 0;
 	wal_forget_pages(fd);
-	return find_end(w, fd, h, to, floor, end, end_seq);
+	return find_segment_end(wal, fd, head, to, floor, end, end_seq);
 }
 
 /*
- * The newest segment of a copy may have been compacted while it was made: the
- * log ends with the last batch of which something was kept.
+ * Find the end of the last batch that has left something in a compact segment.
+ * The newest segment can be compact in a copy that was made of a busy queue.
  */
 static int
-find_compact_end(struct wal *w, const struct wal_head *h, uint64_t *end,
+find_compact_end(struct wal *wal, const struct wal_head *head, uint64_t *end,
     uint64_t *end_seq)
 {
-	const unsigned char *p;
-	struct wal_reader rd;
-	struct wal_batch b;
-	uint64_t pos = h->base;
+	const unsigned char *bytes;
+	struct wal_reader reader;
+	struct wal_batch batch;
+	uint64_t pos = head->base;
 	size_t avail;
-	int got, saved;
+	int got, saved_errno;
 
-	*end = h->base;
-	*end_seq = h->seq;
-	wal_reader_init(&rd, w);
-	while ((got = wal_read(&rd, &pos, UINT64_MAX, WAL_BATCH_SIZE, &p,
-	    &avail)) == 1)
+	*end = head->base;
+	*end_seq = head->seq;
+	wal_reader_init(&reader, wal);
+	while ((got = wal_read(&reader, &pos, UINT64_MAX, WAL_BATCH_SIZE,
+	    &bytes, &avail)) == 1)
 		if (avail >= WAL_BATCH_SIZE &&
-		    wal_batch_decode(w, pos, p, &b) == 0) {
-			*end = pos += WAL_BATCH_SIZE + b.body_len;
-			*end_seq = b.seq + b.count;
+		    wal_batch_decode(wal, pos, bytes, &batch) == 0) {
+			*end = pos += WAL_BATCH_SIZE + batch.body_len;
+			*end_seq = batch.seq + batch.count;
 		} else {
-			pos += 8;
+			pos += WAL_ALIGN;
 		}
-	saved = errno;
-	wal_reader_release(&rd);
-	errno = saved;
+	saved_errno = errno;
+	wal_reader_release(&reader);
+	errno = saved_errno;
 	return got;
 }
 
-/* The number behind the last whole batch of a segment. */
+/* Set *seq to the record number after a segment's last valid batch header. */
 static int
-number_behind(const struct wal *w, uint64_t base, uint64_t *seq)
+find_seq_after_segment(const struct wal *wal, uint64_t base, uint64_t *seq)
 {
-	struct wal_head h = { .seq = 0 };
-	struct wal_batch b;
+	struct wal_head head = { .seq = 0 };
+	struct wal_batch batch;
 	struct stat st;
 	uint64_t pos = base;
-	char name[17];
-	int fd, r, saved;
+	char name[WAL_NAME_SIZE];
+	int fd, rc, saved_errno;
 
-	if (wal_head_read(w, base, &h) == -1 && errno != EBADMSG)
+	if (wal_head_read(wal, base, &head) == -1 && errno != EBADMSG)
 		return -1;
-	*seq = h.seq;
+	*seq = head.seq;
 	wal_name(base, name);
-	if ((fd = openat(w->dirfd, name, O_RDONLY | FSDUR_INSIDE)) == -1)
+	if ((fd = openat(wal->dirfd, name, O_RDONLY | FSDUR_INSIDE)) == -1)
 		return -1;
-	r = fstat(fd, &st);
-	while (r == 0 && (r = resync(w, fd, base, pos, base +
-	    (uint64_t)st.st_size, &pos, &b)) == 0) {
-		*seq = b.seq + b.count;
-		pos += WAL_BATCH_SIZE + b.body_len;
+	rc = fstat(fd, &st);
+	while (rc == 0 && (rc = find_next_batch(wal, fd, base, pos, base +
+	    (uint64_t)st.st_size, &pos, &batch)) == 0) {
+		*seq = batch.seq + batch.count;
+		pos += WAL_BATCH_SIZE + batch.body_len;
 	}
-	saved = errno;
+	saved_errno = errno;
 	close(fd);
-	errno = saved;
+	errno = saved_errno;
 	return errno == ENOMSG ? 0 : -1;
 }
 
-/* Its header is lost: its first good batch tells, or the last one before it. */
+/*
+ * Infer the first record number of the newest segment, whose header is lost,
+ * from its first valid batch, or else from the end of the previous segment.
+ */
 static int
-number_of(const struct wal *w, int fd, const uint64_t *bases, size_t cnt,
-    off_t size, uint64_t *seq)
+infer_first_seq(const struct wal *wal, int fd, const uint64_t *bases,
+    size_t cnt, off_t size, uint64_t *seq)
 {
 	uint64_t base = bases[cnt - 1], at;
-	struct wal_batch b;
+	struct wal_batch batch;
 
-	if (resync(w, fd, base, base, base + (uint64_t)size, &at, &b) == 0) {
-		*seq = b.seq;
+	if (find_next_batch(wal, fd, base, base, base + (uint64_t)size, &at,
+	    &batch) == 0) {
+		*seq = batch.seq;
 		return 0;
 	}
 	if (errno != ENOMSG)
 		return -1;
-	return cnt > 1 ? number_behind(w, bases[cnt - 2], seq) : 0;
+	return cnt > 1 ? find_seq_after_segment(wal, bases[cnt - 2], seq) : 0;
 }
 
 int
-wal_recover(struct wal *w, uint64_t floor, uint32_t epoch, uint64_t *end_seq)
+wal_recover(struct wal *wal, uint64_t floor, uint32_t epoch, uint64_t *end_seq)
 {
-	struct wal_head h = { .base = 0, .seq = 0 };
+	struct wal_head head = { .base = 0, .seq = 0 };
 	uint64_t *bases = NULL, end = 0, seq = 0;
 	struct stat st;
 	size_t cnt = 0;
-	char name[17];
-	int fd, r, saved;
+	char name[WAL_NAME_SIZE];
+	int fd, rc, saved_errno;
 
-	assert(wal_is_locked(w) && lock_is_held(w->lock, w->lock_commit));
-	if (wal_list(w->dirfd, &bases, &cnt) == -1)
+	assert(wal_is_locked(wal) && lock_is_held(wal->lock, wal->lock_commit));
+	if (wal_list(wal->dirfd, &bases, &cnt) == -1)
 		return -1;
 	if (cnt > 0) {
-		h.base = bases[cnt - 1];
-		if (wal_head_read(w, h.base, &h) == -1) {
+		head.base = bases[cnt - 1];
+		if (wal_head_read(wal, head.base, &head) == -1) {
 			if (errno != EBADMSG)
 				goto fail;
-			h.base = bases[cnt - 1];
-			h.seq = 0;
+			head.base = bases[cnt - 1];
+			head.seq = 0;
 		}
-		wal_name(h.base, name);
-		if ((fd = openat(w->dirfd, name,
+		wal_name(head.base, name);
+		if ((fd = openat(wal->dirfd, name,
 		    O_RDONLY | FSDUR_INSIDE)) == -1)
 			goto fail;
-		r = fstat(fd, &st);
-		if (r == 0 && h.seq == 0 && h.base > 0)
-			r = number_of(w, fd, bases, cnt, st.st_size, &h.seq);
-		if (r == 0 && (h.flags & WAL_COMPACT)) {
-			r = find_compact_end(w, &h, &end, &seq);
-		} else if (r == 0) {
-			uint64_t to = h.base + (st.st_size >
+		rc = fstat(fd, &st);
+		if (rc == 0 && head.seq == 0 && head.base > 0)
+			rc = infer_first_seq(wal, fd, bases, cnt, st.st_size,
+			    &head.seq);
+		if (rc == 0 && (head.flags & WAL_COMPACT)) {
+			rc = find_compact_end(wal, &head, &end, &seq);
+		} else if (rc == 0) {
+			uint64_t to = head.base + (st.st_size >
 			    (off_t)WAL_HEAD_SIZE ? (uint64_t)st.st_size -
 			    WAL_HEAD_SIZE : 0);
 
-			r = find_true_end(w, fd, &h, to & ~UINT64_C(7), floor,
-			    &end, &seq);
+			rc = find_confirmed_end(wal, fd, &head,
+			    to & ~(uint64_t)(WAL_ALIGN - 1), floor, &end, &seq);
 		}
-		saved = errno;
+		saved_errno = errno;
 		close(fd);
-		errno = saved;
-		if (r == -1)
+		errno = saved_errno;
+		if (rc == -1)
 			goto fail;
 	}
 	*end_seq = seq;
-	/* If nothing was kept of it, the new file replaces the old one. */
-	r = wal_begin(w, end, seq, epoch);
+	/* If the newest segment had no valid batch, the new one replaces it. */
+	rc = wal_begin(wal, end, seq, epoch);
 	free(bases);
-	return r;
+	return rc;
 fail:
-	saved = errno;
+	saved_errno = errno;
 	free(bases);
-	errno = saved;
+	errno = saved_errno;
 	return -1;
 }
 
 enum wal_ending
-wal_check_end(const struct wal *w, int *why)
+wal_check_end(const struct wal *wal, int *error)
 {
-	const struct wal_words *s = w->words;
-	uint64_t base = pair_get(&s->base), tail = pair_get(&s->tail);
-	off_t at = (off_t)(WAL_HEAD_SIZE + tail - base);
+	const struct wal_offsets *offsets = wal->offsets;
+	uint64_t base = shared_load(&offsets->base);
+	uint64_t tail = shared_load(&offsets->tail);
+	off_t tail_off = (off_t)(WAL_HEAD_SIZE + tail - base);
 	unsigned char head[WAL_BATCH_SIZE];
-	struct wal_batch b;
+	struct wal_batch batch;
 	struct stat st;
-	char name[17];
+	char name[WAL_NAME_SIZE];
 	ssize_t n;
 	int fd;
 
-	if (pair_get(&s->rolling) != 0)
+	if (shared_load(&offsets->rolling) != 0)
 		return WAL_END_LATE;
 	wal_name(tail, name);
 	if (tail != base) {
-		if (faccessat(w->dirfd, name, F_OK, 0) == 0)
+		if (faccessat(wal->dirfd, name, F_OK, 0) == 0)
 			return WAL_END_LATE;
 		if (errno != ENOENT)
-			*why = errno;
+			*error = errno;
 	}
 	wal_name(base, name);
 	/* If the segment is missing, the next append begins a new one. */
-	if (fstatat(w->dirfd, name, &st, 0) == -1) {
+	if (fstatat(wal->dirfd, name, &st, 0) == -1) {
 		if (errno != ENOENT)
-			*why = errno;
+			*error = errno;
 		return WAL_END_RIGHT;
 	}
-	if (st.st_size == at)
+	if (st.st_size == tail_off)
 		return WAL_END_RIGHT;
-	if (st.st_size < at)
+	if (st.st_size < tail_off)
 		return WAL_END_EARLY;
-	/* After the tail lies a torn write, or a batch that the words lack. */
-	fd = openat(w->dirfd, name, O_RDONLY | FSDUR_INSIDE);
-	n = fd == -1 ? -1 : wal_get(w, fd, head, sizeof(head), sizeof(head),
-	    at);
+	/* The bytes after the tail are a torn write or an unpublished batch. */
+	fd = openat(wal->dirfd, name, O_RDONLY | FSDUR_INSIDE);
+	n = fd == -1 ? -1 : wal_pread(wal, fd, head, sizeof(head), sizeof(head),
+	    tail_off);
 	if (n == -1 && (fd != -1 || errno != ENOENT))
-		*why = errno;
+		*error = errno;
 	if (fd != -1)
 		close(fd);
-	return n == (ssize_t)sizeof(head) && wal_batch_decode(w, tail, head,
-	    &b) == 0 ? WAL_END_LATE : WAL_END_RIGHT;
+	return n == (ssize_t)sizeof(head) && wal_batch_decode(wal, tail, head,
+	    &batch) == 0 ? WAL_END_LATE : WAL_END_RIGHT;
 }

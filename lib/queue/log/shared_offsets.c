@@ -1,6 +1,6 @@
 /*
- * shared_offsets: what the processes that share a log tell each other: how far
- * it is written, safe and visible.
+ * shared_offsets: read and publish, in shared memory, how far the log is
+ * written, durable and visible.
  */
 
 #include <sys/syscall.h>
@@ -14,52 +14,57 @@
 #include "inside.h"
 #include "lib/os/durable_file.h"
 
-#define COMMIT_WAIT_NS	50000000	/* look again after this long */
+#define COMMIT_WAIT_NS	50000000	/* the longest sleep on the futex */
 
 uint64_t
-pair_get(const _Atomic uint64_t *word)
+shared_load(const _Atomic uint64_t *word)
 {
 	return atomic_load_explicit(word, memory_order_acquire);
 }
 
-/* The complement of a word lies one struct wal_words further on. */
-#define WORDS_CNT	(sizeof(struct wal_words) / sizeof(uint64_t))
+/* The complement of a word lies one struct wal_offsets further on. */
+#define WORDS_CNT	(sizeof(struct wal_offsets) / sizeof(uint64_t))
 
 void
-pair_put(_Atomic uint64_t *word, uint64_t v)
+shared_store(_Atomic uint64_t *word, uint64_t value)
 {
-	atomic_store_explicit(word, v, memory_order_release);
-	atomic_store_explicit(word + WORDS_CNT, ~v, memory_order_release);
+	atomic_store_explicit(word, value, memory_order_release);
+	atomic_store_explicit(word + WORDS_CNT, ~value, memory_order_release);
 }
 
 bool
-wal_words_whole(const struct wal_shared *s)
+wal_offsets_intact(const struct wal_shared *shared)
 {
-	const _Atomic uint64_t *a = (const _Atomic uint64_t *)&s->is;
+	const _Atomic uint64_t *words =
+	    (const _Atomic uint64_t *)&shared->offsets;
 
 	for (size_t i = 0; i < WORDS_CNT; i++)
-		if (pair_get(a + i) != ~pair_get(a + WORDS_CNT + i))
+		if (shared_load(words + i) !=
+		    ~shared_load(words + WORDS_CNT + i))
 			return false;
 	return true;
 }
 
 void
-pair_raise(_Atomic uint64_t *word, uint64_t v)
+shared_advance(_Atomic uint64_t *word, uint64_t value)
 {
-	uint64_t old = pair_get(word);
+	uint64_t old = shared_load(word);
 
-	while (old < v && !atomic_compare_exchange_weak(word, &old, v))
+	while (old < value && !atomic_compare_exchange_weak(word, &old, value))
 		;
-	/* Who wrote the complement last has looked again afterwards. */
+	/*
+	 * Another process may advance the word meanwhile.  Repeat until the
+	 * complement that we stored matches the word.
+	 */
 	do {
 		old = atomic_load(word);
 		atomic_store(word + WORDS_CNT, ~old);
 	} while (atomic_load(word) != old);
 }
 
-/* The futex is the word's low half; every commit changes it. */
+/* Return the word's low half, which every commit changes, as a futex. */
 static uint32_t *
-futex_word(_Atomic uint64_t *word)
+get_futex_address(_Atomic uint64_t *word)
 {
 	union { _Atomic uint64_t *a; uint32_t *u; } p = { .a = word };
 
@@ -67,122 +72,125 @@ futex_word(_Atomic uint64_t *word)
 }
 
 void
-pair_wait(_Atomic uint64_t *word, uint64_t seen)
+shared_wait(_Atomic uint64_t *word, uint64_t seen)
 {
-	struct timespec ts = { 0, COMMIT_WAIT_NS };
+	struct timespec timeout = { 0, COMMIT_WAIT_NS };
 
-	(void)syscall(SYS_futex, futex_word(word), FUTEX_WAIT, (uint32_t)seen,
-	    &ts, NULL, 0);
+	(void)syscall(SYS_futex, get_futex_address(word), FUTEX_WAIT,
+	    (uint32_t)seen, &timeout, NULL, 0);
 }
 
 void
-pair_wake(_Atomic uint64_t *word)
+shared_wake(_Atomic uint64_t *word)
 {
-	(void)syscall(SYS_futex, futex_word(word), FUTEX_WAKE, INT_MAX, NULL,
-	    NULL, 0);
+	(void)syscall(SYS_futex, get_futex_address(word), FUTEX_WAKE, INT_MAX,
+	    NULL, NULL, 0);
 }
 
 int
-wal_sync(struct wal *w, int fd)
+wal_sync_segment(struct wal *wal, int fd)
 {
-	w->has_synced = fsdur_sync(fd) == 0;
-	return w->has_synced ? 0 : -1;
+	wal->has_synced = fsdur_sync(fd) == 0;
+	return wal->has_synced ? 0 : -1;
 }
 
-/* The number first, so that counts never lag behind offsets. */
+/* Record numbers are stored first, so that they never lag the positions. */
 void
-wal_publish(struct wal *w, uint64_t end, uint64_t end_seq)
+wal_publish_durable(struct wal *wal, uint64_t end, uint64_t end_seq)
 {
-	struct wal_words *s = w->words;
+	struct wal_offsets *offsets = wal->offsets;
 
-	assert(w->has_synced);
-	w->has_synced = false;
-	pair_raise(&s->durable_seq, end_seq);
-	pair_raise(&s->visible_seq, end_seq);
-	pair_raise(&s->durable, end);
-	pair_raise(&s->visible, end);
-	pair_wake(&s->durable);
-	if (w->woken != NULL)
-		w->woken(w->woken_arg);
-}
-
-void
-wal_show(struct wal *w, const struct wal_place *at)
-{
-	assert(wal_is_locked(w) && w->pending == 0);
-	pair_raise(&w->words->visible_seq, pair_get(&w->words->tail_seq));
-	pair_raise(&w->words->visible, at->end);
-	if (w->woken != NULL)
-		w->woken(w->woken_arg);
+	assert(wal->has_synced);
+	wal->has_synced = false;
+	shared_advance(&offsets->durable_seq, end_seq);
+	shared_advance(&offsets->visible_seq, end_seq);
+	shared_advance(&offsets->durable, end);
+	shared_advance(&offsets->visible, end);
+	shared_wake(&offsets->durable);
+	if (wal->on_visible != NULL)
+		wal->on_visible(wal->on_visible_arg);
 }
 
 void
-wal_attach(struct wal *w, struct wal_shared *shared, bool snapshot)
+wal_make_visible(struct wal *wal, const struct wal_place *at)
 {
-	w->words = &shared->is;
-	w->snapshot = snapshot;
+	assert(wal_is_locked(wal) && wal->pending == 0);
+	shared_advance(&wal->offsets->visible_seq,
+	    shared_load(&wal->offsets->tail_seq));
+	shared_advance(&wal->offsets->visible, at->end);
+	if (wal->on_visible != NULL)
+		wal->on_visible(wal->on_visible_arg);
 }
 
-/* Read in the opposite order of wal_publish(). */
+void
+wal_attach(struct wal *wal, struct wal_shared *shared, bool snapshot)
+{
+	wal->offsets = &shared->offsets;
+	wal->snapshot = snapshot;
+}
+
+/* Load the position first, because wal_publish_durable() stores it last. */
 struct wal_mark
-wal_visible(const struct wal *w)
+wal_visible(const struct wal *wal)
 {
-	uint64_t pos = pair_get(&w->words->visible);
+	uint64_t pos = shared_load(&wal->offsets->visible);
 
-	return (struct wal_mark){ pos, pair_get(&w->words->visible_seq) };
-}
-
-struct wal_mark
-wal_durable(const struct wal *w)
-{
-	uint64_t pos = pair_get(&w->words->durable);
-
-	return (struct wal_mark){ pos, pair_get(&w->words->durable_seq) };
-}
-
-uint64_t
-wal_floor(const struct wal_shared *s)
-{
-	uint64_t pos = pair_get(&s->is.durable);
-
-	return pos == ~pair_get(&s->not.durable) ? pos : 0;
-}
-
-uint64_t
-wal_tail(const struct wal *w)
-{
-	return pair_get(&w->words->tail);
-}
-
-uint64_t
-wal_tail_seq(const struct wal *w)
-{
-	return pair_get(&w->words->tail_seq);
-}
-
-uint64_t
-wal_base(const struct wal *w)
-{
-	return pair_get(&w->words->base);
-}
-
-uint64_t
-wal_losses(const struct wal *w)
-{
-	return pair_get(&w->words->lost_gen);
+	return (
+	    struct wal_mark){ pos, shared_load(&wal->offsets->visible_seq) };
 }
 
 struct wal_mark
-wal_next(const struct wal *w)
+wal_durable(const struct wal *wal)
 {
-	if (w->pending != 0)
-		return (struct wal_mark){ w->pending, w->pending_seq };
-	return (struct wal_mark){ wal_tail(w), wal_tail_seq(w) };
+	uint64_t pos = shared_load(&wal->offsets->durable);
+
+	return (
+	    struct wal_mark){ pos, shared_load(&wal->offsets->durable_seq) };
+}
+
+uint64_t
+wal_floor(const struct wal_shared *shared)
+{
+	uint64_t pos = shared_load(&shared->offsets.durable);
+
+	return pos == ~shared_load(&shared->complements.durable) ? pos : 0;
+}
+
+uint64_t
+wal_tail(const struct wal *wal)
+{
+	return shared_load(&wal->offsets->tail);
+}
+
+uint64_t
+wal_tail_seq(const struct wal *wal)
+{
+	return shared_load(&wal->offsets->tail_seq);
+}
+
+uint64_t
+wal_base(const struct wal *wal)
+{
+	return shared_load(&wal->offsets->base);
+}
+
+uint64_t
+wal_losses(const struct wal *wal)
+{
+	return shared_load(&wal->offsets->lost_gen);
+}
+
+struct wal_mark
+wal_next(const struct wal *wal)
+{
+	if (wal->pending != 0)
+		return (struct wal_mark){ wal->pending, wal->pending_seq };
+	return (struct wal_mark){ wal_tail(wal), wal_tail_seq(wal) };
 }
 
 void
-wal_reset_losses(struct wal *w)
+wal_reset_losses(struct wal *wal)
 {
-	assert(wal_is_locked(w) && lock_is_held(w->lock, w->lock_commit));
-	pair_put(&w->words->lost_gen, 0);
+	assert(wal_is_locked(wal) && lock_is_held(wal->lock, wal->lock_commit));
+	shared_store(&wal->offsets->lost_gen, 0);
 }

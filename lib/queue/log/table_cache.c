@@ -1,4 +1,4 @@
-/* table_cache: see table_cache.h. */
+/* table_cache: keep the run tables of recently read compact segments. */
 
 #include "table_cache.h"
 
@@ -8,52 +8,52 @@
 #define RUNS_MAX	((8U << 20) / sizeof(struct wal_run))
 
 static struct wal_run *
-remove_table(struct shelf *shelf, size_t index)
+remove_table(struct table_cache *cache, size_t index)
 {
-	struct wal_run *runs = shelf->tables[index].runs;
+	struct wal_run *runs = cache->tables[index].runs;
 
-	shelf->runs_cnt -= shelf->tables[index].label.runs_cnt;
-	shelf->tables_cnt--;
-	memmove(shelf->tables + index, shelf->tables + index + 1,
-	    (shelf->tables_cnt - index) * sizeof(*shelf->tables));
+	cache->runs_cnt -= cache->tables[index].key.runs_cnt;
+	cache->tables_cnt--;
+	memmove(cache->tables + index, cache->tables + index + 1,
+	    (cache->tables_cnt - index) * sizeof(*cache->tables));
 	return runs;
 }
 
 void
-shelf_put(struct shelf *shelf, const struct shelf_label *label,
+table_cache_put(struct table_cache *cache, const struct table_key *key,
     struct wal_run *runs)
 {
-	if (label->runs_cnt > RUNS_MAX) {
+	if (key->runs_cnt > RUNS_MAX) {
 		free(runs);
 		return;
 	}
-	while (shelf->tables_cnt == SHELF_TABLES_MAX ||
-	    shelf->runs_cnt + label->runs_cnt > RUNS_MAX)
-		free(remove_table(shelf, 0));
-	shelf->tables[shelf->tables_cnt].label = *label;
-	shelf->tables[shelf->tables_cnt].runs = runs;
-	shelf->tables_cnt++;
-	shelf->runs_cnt += label->runs_cnt;
+	while (cache->tables_cnt == TABLE_CACHE_MAX ||
+	    cache->runs_cnt + key->runs_cnt > RUNS_MAX)
+		free(remove_table(cache, 0));
+	cache->tables[cache->tables_cnt].key = *key;
+	cache->tables[cache->tables_cnt].runs = runs;
+	cache->tables_cnt++;
+	cache->runs_cnt += key->runs_cnt;
 }
 
 struct wal_run *
-shelf_take(struct shelf *shelf, const struct shelf_label *label)
+table_cache_take(struct table_cache *cache, const struct table_key *key)
 {
-	for (size_t i = 0; i < shelf->tables_cnt; i++) {
-		const struct shelf_label *other = &shelf->tables[i].label;
+	for (size_t i = 0; i < cache->tables_cnt; i++) {
+		const struct table_key *other = &cache->tables[i].key;
 
-		if (other->base == label->base &&
-		    other->runs_cnt == label->runs_cnt &&
-		    other->checksum == label->checksum)
-			return remove_table(shelf, i);
+		if (other->base == key->base &&
+		    other->runs_cnt == key->runs_cnt &&
+		    other->checksum == key->checksum)
+			return remove_table(cache, i);
 	}
 	return NULL;
 }
 
 void
-shelf_clear(struct shelf *shelf)
+table_cache_clear(struct table_cache *cache)
 {
-	for (size_t i = 0; i < shelf->tables_cnt; i++)
-		free(shelf->tables[i].runs);
-	shelf->tables_cnt = shelf->runs_cnt = 0;
+	for (size_t i = 0; i < cache->tables_cnt; i++)
+		free(cache->tables[i].runs);
+	cache->tables_cnt = cache->runs_cnt = 0;
 }

@@ -1,5 +1,5 @@
 /*
- * table_cache: the tables of the compact segments that a reader has left.
+ * table_cache: keep the run tables of recently read compact segments.
  *
  * A consumer of an old queue goes back and forth between its lagging keys and
  * the new messages.  A table can have megabytes, too many to read each time.
@@ -12,36 +12,39 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define SHELF_TABLES_MAX	16
+#define TABLE_CACHE_MAX	16
 
+/* A run is a range of the log that survived the compaction of its segment. */
 struct wal_run {
 	uint64_t pos, len, off;		/* logical offset, bytes, file offset */
 };
 
 /* A segment may be replaced, so its base alone does not identify a table. */
-struct shelf_label {
+struct table_key {
 	uint64_t base;
 	size_t runs_cnt;
 	uint32_t checksum;
 };
 
-/* It starts zeroed. */
-struct shelf {
+/* A zeroed cache is empty and ready for use. */
+struct table_cache {
 	struct {
-		struct shelf_label label;
+		struct table_key key;
 		struct wal_run *runs;
-	} tables[SHELF_TABLES_MAX];
+	} tables[TABLE_CACHE_MAX];
 	size_t tables_cnt, runs_cnt;
 };
 
-/* The shelf takes over the runs, and may free them at once. */
-void	shelf_put(struct shelf *shelf, const struct shelf_label *label,
+/*
+ * Add a table.  The cache becomes the owner of runs, and may free it at once.
+ */
+void	table_cache_put(struct table_cache *cache, const struct table_key *key,
 	    struct wal_run *runs);
 
-/* Return the runs, which are the caller's again, or NULL. */
-struct wal_run *shelf_take(struct shelf *shelf,
-	    const struct shelf_label *label);
+/* Remove a table and return it for the caller to free, or return NULL. */
+struct wal_run *table_cache_take(struct table_cache *cache,
+	    const struct table_key *key);
 
-void	shelf_clear(struct shelf *shelf);
+void	table_cache_clear(struct table_cache *cache);
 
 #endif /* LIB_QUEUE_LOG_TABLE_CACHE_H */

@@ -1,15 +1,15 @@
 /*
- * wal: append and group commit.
+ * wal: append batches to the log, and sync them in a group commit.
  *
- * Happy path: under the append lock one pwrite puts a batch behind the tail
- * and the new tail is published; then whoever gets the commit lock syncs the
- * file once for everybody, publishes `durable` and wakes the others.
+ * Under the append lock, a writer puts a batch after the tail with one pwrite,
+ * and publishes the new tail.  The process that gets the commit lock then syncs
+ * the file once for all waiting writers, publishes `durable` and wakes them.
  *
- * Failure modes.  Killed inside the write: the bytes lie behind the published
- * tail and the next appender cuts them off.  Write refused (full disk): cut
- * off here.  Sync refused, or its caller killed before it could say how it
- * ended (`syncing` is then not 0 and the commit lock is free): see
- * wal_save_tail().
+ * If a writer is killed in its write, the bytes are after the published tail,
+ * and the next writer truncates them.  If the write fails, the writer truncates
+ * them itself.  If a sync fails, or its caller is killed before it can record
+ * the result, `syncing` is not 0 although the commit lock is free; see
+ * wal_rewrite_tail().
  */
 
 #include "wal.h"
@@ -24,267 +24,288 @@
 #include "lib/base/crc.h"
 #include "lib/os/durable_file.h"
 
-#define BESIDE_NS	INT64_C(500000000)	/* then do not rely on others */
-#define MUCH		(256U << 10)
+/* After waiting this long for another process's sync, a writer syncs too. */
+#define STALLED_NS	INT64_C(500000000)
+#define LARGE_BATCH	(256U << 10)
 
 void
-wal_init(struct wal *w)
+wal_init(struct wal *wal)
 {
-	w->seed = hash64(w->magic, 8, 0) ^ hash64(w->id, sizeof(w->id), 1);
-	w->fd = -1;
-	w->pending = 0;
+	wal->seed = hash64(wal->magic, 8, 0) ^
+	    hash64(wal->id, sizeof(wal->id), 1);
+	wal->fd = -1;
+	wal->pending = 0;
 }
 
 void
-wal_abandon(struct wal *w)
+wal_abandon(struct wal *wal)
 {
-	w->pending = 0;		/* the next appender cuts them off */
+	/* The next append truncates the batches. */
+	wal->pending = 0;
 }
 
-/* Who has blocks to spare tries it once: then its user must make room. */
+/*
+ * Should a new segment begin before len bytes are appended?  A log with spare
+ * blocks tries only once, as it crosses the limit.  If the disk is full then,
+ * the log uses its spare blocks, and the caller must make room.
+ */
 static bool
-time_to_roll(const struct wal *w, size_t len)
+needs_new_segment(const struct wal *wal, size_t len)
 {
-	uint64_t now = pair_get(&w->words->tail) - w->fd_base;
-	uint64_t limit = wal_limit(w, w->fd_base);
+	uint64_t used = shared_load(&wal->offsets->tail) - wal->fd_base;
+	uint64_t limit = wal_limit(wal, wal->fd_base);
 
-	return now + len > limit && (w->spare == 0 || now <= limit);
+	return used + len > limit && (wal->spare == 0 || used <= limit);
 }
 
-/* The disk begins with much at once, so that the sync waits for little. */
+/* Write a batch.  Start writeback of a large one now, to shorten the sync. */
 static int
-write_batch(int fd, const unsigned char *p, size_t len, off_t off)
+write_batch(int fd, const unsigned char *batch, size_t len, off_t off)
 {
-	if (fsdur_pwrite_all(fd, p, len, off) == -1)
+	if (fsdur_pwrite_all(fd, batch, len, off) == -1)
 		return -1;
-	if (len >= MUCH)
+	if (len >= LARGE_BATCH)
 		(void)sync_file_range(fd, off, (off_t)len,
 		    SYNC_FILE_RANGE_WRITE);
 	return 0;
 }
 
 int
-wal_append(struct wal *w, unsigned char *batch, size_t body_len,
+wal_append(struct wal *wal, unsigned char *batch, size_t body_len,
     uint32_t count, uint32_t flags, struct wal_place *at)
 {
-	struct wal_words *s = w->words;
-	struct wal_batch b = { .body_len = (uint32_t)body_len,
+	struct wal_offsets *offsets = wal->offsets;
+	struct wal_batch head = { .body_len = (uint32_t)body_len,
 		.count = count, .flags = flags };
 	struct stat st;
 	off_t off;
-	int saved;
+	int saved_errno;
 
-	assert(wal_is_locked(w));
-	assert(body_len <= WAL_BODY_MAX && body_len % 8 == 0);
-	if (w->snapshot) {
-		*at = (struct wal_place){ .pos = pair_get(&s->tail),
-			.end = pair_get(&s->tail),
-			.seq = pair_get(&s->tail_seq) };
+	assert(wal_is_locked(wal));
+	assert(body_len <= WAL_BODY_MAX && body_len % WAL_ALIGN == 0);
+	if (wal->snapshot) {
+		*at = (struct wal_place){ .pos = shared_load(&offsets->tail),
+			.end = shared_load(&offsets->tail),
+			.seq = shared_load(&offsets->tail_seq) };
 		return 0;
 	}
-	if (w->pending == 0) {
-		if (wal_find_current(w, &st) == -1)
+	if (wal->pending == 0) {
+		if (wal_ensure_current(wal, &st) == -1)
 			return -1;
-		if (time_to_roll(w, WAL_BATCH_SIZE + body_len) &&
-		    ((wal_roll(w) == -1 && (w->spare == 0 ||
+		/* On a full disk, a log with spare blocks keeps its segment. */
+		if (needs_new_segment(wal, WAL_BATCH_SIZE + body_len) &&
+		    ((wal_roll(wal) == -1 && (wal->spare == 0 ||
 		    (errno != ENOSPC && errno != EDQUOT) ||
-		    wal_open_current(w) == -1)) || fstat(w->fd, &st) == -1))
+		    wal_open_current(wal) == -1)) || fstat(wal->fd, &st) == -1))
 			return -1;
-		off = (off_t)(WAL_HEAD_SIZE + pair_get(&s->tail) - w->fd_base);
-		if (st.st_size > off && (wal_end(w, &w->pending,
-		    &w->pending_seq) == -1 || fsdur_truncate(w->fd, off) ==
+		off = (off_t)(WAL_HEAD_SIZE + shared_load(&offsets->tail) -
+		    wal->fd_base);
+		/* Truncate any unpublished bytes after the tail. */
+		if (st.st_size > off && (wal_end(wal, &wal->pending,
+		    &wal->pending_seq) == -1 || fsdur_truncate(wal->fd, off) ==
 		    -1))
 			goto fail;
-		w->pending = pair_get(&s->tail);
-		w->pending_seq = pair_get(&s->tail_seq);
+		wal->pending = shared_load(&offsets->tail);
+		wal->pending_seq = shared_load(&offsets->tail_seq);
 	}
-	at->pos = w->pending;
-	at->seq = w->pending_seq;
-	at->epoch = (uint32_t)pair_get(&s->epoch);
-	at->lost_gen = pair_get(&s->lost_gen);
+	at->pos = wal->pending;
+	at->seq = wal->pending_seq;
+	at->epoch = (uint32_t)shared_load(&offsets->epoch);
+	at->lost_gen = shared_load(&offsets->lost_gen);
 	at->end = at->pos + WAL_BATCH_SIZE + body_len;
-	b.seq = at->seq;
-	b.floor = pair_get(&s->durable);
-	b.body_crc = w->fixup(w, batch + WAL_BATCH_SIZE, body_len, at);
-	wal_batch_encode(w, at->pos, &b, batch);
-	off = (off_t)(WAL_HEAD_SIZE + at->pos - w->fd_base);
-	w->has_synced = false;
-	if (write_batch(w->fd, batch, WAL_BATCH_SIZE + body_len, off) == -1) {
-		saved = errno;
-		(void)fsdur_truncate(w->fd, off);
-		errno = saved;
+	head.seq = at->seq;
+	head.floor = shared_load(&offsets->durable);
+	head.body_crc = wal->fixup(wal, batch + WAL_BATCH_SIZE, body_len, at);
+	wal_batch_encode(wal, at->pos, &head, batch);
+	off = (off_t)(WAL_HEAD_SIZE + at->pos - wal->fd_base);
+	wal->has_synced = false;
+	if (write_batch(wal->fd, batch, WAL_BATCH_SIZE + body_len, off) == -1) {
+		saved_errno = errno;
+		(void)fsdur_truncate(wal->fd, off);
+		errno = saved_errno;
 		goto fail;
 	}
 	if (flags & WAL_MORE) {
-		w->pending = at->end;
-		w->pending_seq = at->seq + count;
+		wal->pending = at->end;
+		wal->pending_seq = at->seq + count;
 		return 0;
 	}
-	w->pending = 0;
-	pair_put(&s->tail_seq, at->seq + count);
-	pair_put(&s->tail, at->end);
+	wal->pending = 0;
+	shared_store(&offsets->tail_seq, at->seq + count);
+	shared_store(&offsets->tail, at->end);
 	return 0;
 fail:
-	w->pending = 0;
+	wal->pending = 0;
 	return -1;
 }
 
-/* With the commit lock held: sync up to the present tail. */
+/* Sync the log up to its current tail.  The caller holds the commit lock. */
 static int
-sync_now(struct wal *w)
+sync_to_tail(struct wal *wal)
 {
-	struct wal_words *s = w->words;
+	struct wal_offsets *offsets = wal->offsets;
 	uint64_t tail, seq;
-	int r = 0;
+	int rc = 0;
 
-	assert(lock_is_held(w->lock, w->lock_commit));
-	if (lock_take(w->lock, w->lock_append, MONO_NEVER) == -1)
+	assert(lock_is_held(wal->lock, wal->lock_commit));
+	if (lock_take(wal->lock, wal->lock_append, MONO_NEVER) == -1)
 		return -1;
-	if (pair_get(&s->syncing) != 0) {
-		/* A leader died and took its answer along. */
-		r = wal_save_tail(w);
-		lock_drop(w->lock, w->lock_append);
-		return r;
+	if (shared_load(&offsets->syncing) != 0) {
+		/* The previous sync failed, or its result is unknown. */
+		rc = wal_rewrite_tail(wal);
+		lock_drop(wal->lock, wal->lock_append);
+		return rc;
 	}
-	if (wal_end(w, &tail, &seq) == -1) {
-		lock_drop(w->lock, w->lock_append);
+	if (wal_end(wal, &tail, &seq) == -1) {
+		lock_drop(wal->lock, wal->lock_append);
 		return -1;
 	}
-	pair_put(&s->syncing, tail);
-	lock_drop(w->lock, w->lock_append);
+	shared_store(&offsets->syncing, tail);
+	lock_drop(wal->lock, wal->lock_append);
 
-	if (wal_sync(w, w->fd) == 0) {
-		wal_publish(w, tail, seq);
-		/* Unless we were stopped so long that others went on. */
-		if (pair_get(&s->syncing) == tail)
-			pair_put(&s->syncing, 0);
+	if (wal_sync_segment(wal, wal->fd) == 0) {
+		wal_publish_durable(wal, tail, seq);
+		/* If we were stopped, another sync may own the mark now. */
+		if (shared_load(&offsets->syncing) == tail)
+			shared_store(&offsets->syncing, 0);
 		return 0;
 	}
-	if (lock_take(w->lock, w->lock_append, MONO_NEVER) == -1)
+	if (lock_take(wal->lock, wal->lock_append, MONO_NEVER) == -1)
 		return -1;
-	r = wal_save_tail(w);
-	lock_drop(w->lock, w->lock_append);
-	return r;
+	rc = wal_rewrite_tail(wal);
+	lock_drop(wal->lock, wal->lock_append);
+	return rc;
 }
 
 /*
- * Who syncs for all does not come to an end; it may be stopped.  With a
- * descriptor that would have seen its failure, sync beside it; with a younger
- * one a sync would prove nothing, so what is not known to be safe is copied.
+ * Sync without the commit lock, whose holder is slow or stopped.  If our
+ * descriptor was opened after the holder's sync began, it may have missed a
+ * failure, and a sync would prove nothing.  In that case rewrite the tail.
  */
 static int
-sync_beside(struct wal *w)
+sync_without_commit_lock(struct wal *wal)
 {
 	uint64_t tail, seq;
-	bool clean;
-	int r = 0;
+	bool sees_errors;
+	int rc = 0;
 
-	if (lock_try(w->lock, w->lock_append) == -1)
+	if (lock_try(wal->lock, wal->lock_append) == -1)
 		return errno == EBUSY ? 0 : -1;
-	r = wal_end(w, &tail, &seq);
-	clean = w->fd_clean;
-	if (r == 0 && !clean)
-		r = wal_save_tail(w);
-	lock_drop(w->lock, w->lock_append);
-	if (r == 0 && clean && (r = wal_sync(w, w->fd)) == 0)
-		wal_publish(w, tail, seq);
-	return r;
+	rc = wal_end(wal, &tail, &seq);
+	sees_errors = wal->fd_sees_errors;
+	if (rc == 0 && !sees_errors)
+		rc = wal_rewrite_tail(wal);
+	lock_drop(wal->lock, wal->lock_append);
+	if (rc == 0 && sees_errors &&
+	    (rc = wal_sync_segment(wal, wal->fd)) == 0)
+		wal_publish_durable(wal, tail, seq);
+	return rc;
 }
 
 int
-wal_mend(struct wal *w)
+wal_repair_tail(struct wal *wal)
 {
-	int r = 0;
+	int rc = 0;
 
-	if (pair_get(&w->words->syncing) == 0 ||
-	    lock_try(w->lock, w->lock_commit) == -1)
+	if (shared_load(&wal->offsets->syncing) == 0 ||
+	    lock_try(wal->lock, wal->lock_commit) == -1)
 		return 0;
-	if (pair_get(&w->words->syncing) != 0) {
-		if ((r = lock_take(w->lock, w->lock_append, MONO_NEVER)) ==
+	if (shared_load(&wal->offsets->syncing) != 0) {
+		if ((rc = lock_take(wal->lock, wal->lock_append, MONO_NEVER)) ==
 		    0) {
-			r = wal_save_tail(w);
-			lock_drop(w->lock, w->lock_append);
+			rc = wal_rewrite_tail(wal);
+			lock_drop(wal->lock, wal->lock_append);
 		}
 	}
-	lock_drop(w->lock, w->lock_commit);
-	return r;
+	lock_drop(wal->lock, wal->lock_commit);
+	return rc;
 }
 
 int
-wal_finish(struct wal *w)
+wal_commit_orphans(struct wal *wal)
 {
-	int r = 0;
+	int rc = 0;
 
-	if (pair_get(&w->words->visible) >= pair_get(&w->words->tail) ||
-	    lock_try(w->lock, w->lock_commit) == -1)
+	if (shared_load(&wal->offsets->visible) >=
+	    shared_load(&wal->offsets->tail) ||
+	    lock_try(wal->lock, wal->lock_commit) == -1)
 		return 0;
-	if (pair_get(&w->words->visible) < pair_get(&w->words->tail))
-		r = sync_now(w);
-	lock_drop(w->lock, w->lock_commit);
-	return r;
+	if (shared_load(&wal->offsets->visible) <
+	    shared_load(&wal->offsets->tail))
+		rc = sync_to_tail(wal);
+	lock_drop(wal->lock, wal->lock_commit);
+	return rc;
 }
 
 int
-wal_commit(struct wal *w, const struct wal_place *at)
+wal_commit(struct wal *wal, const struct wal_place *at)
 {
-	struct wal_words *s = w->words;
-	struct mono warn = mono_after(WAL_SLOW_NS);
-	struct mono beside = mono_after(BESIDE_NS);
+	struct wal_offsets *offsets = wal->offsets;
+	struct mono warn_at = mono_after(WAL_SLOW_NS);
+	struct mono stalled_at = mono_after(STALLED_NS);
 	uint64_t durable;
-	int r, saved;
+	int rc, saved_errno;
 
-	assert(w->pending == 0);
+	assert(wal->pending == 0);
 	for (;;) {
-		durable = pair_get(&s->durable);
-		/* Read after durable: what was durable before a loss is safe. */
-		if (pair_get(&s->lost_gen) != at->lost_gen) {
+		durable = shared_load(&offsets->durable);
+		/*
+		 * Load lost_gen after durable: if there is still no loss, then
+		 * durable refers to our bytes and not to their replacement.
+		 */
+		if (shared_load(&offsets->lost_gen) != at->lost_gen) {
 			errno = EIO;
 			return -1;
 		}
 		if (durable >= at->end) {
-			/* Who synced may not have come so far yet. */
-			if (pair_get(&s->visible) < durable)
-				pair_raise(&s->visible, durable);
+			/*
+			 * The syncing process may not have raised visible yet.
+			 */
+			if (shared_load(&offsets->visible) < durable)
+				shared_advance(&offsets->visible, durable);
 			return 0;
 		}
-		if (lock_try(w->lock, w->lock_commit) == 0) {
-			r = pair_get(&s->durable) >= at->end ? 0 : sync_now(w);
-			saved = errno;
-			lock_drop(w->lock, w->lock_commit);
-			if (r == -1) {
-				pair_wake(&s->durable);
-				errno = saved == ENOENT ? ENOENT : EIO;
+		if (lock_try(wal->lock, wal->lock_commit) == 0) {
+			rc = shared_load(&offsets->durable) >= at->end ?
+			    0 :
+			    sync_to_tail(wal);
+			saved_errno = errno;
+			lock_drop(wal->lock, wal->lock_commit);
+			if (rc == -1) {
+				shared_wake(&offsets->durable);
+				errno = saved_errno == ENOENT ? ENOENT : EIO;
 				return -1;
 			}
 			continue;
 		}
 		if (errno != EBUSY)
 			return -1;
-		pair_wait(&s->durable, durable);
-		if (mono_passed(beside) && pair_get(&s->durable) == durable) {
-			if (sync_beside(w) == -1) {
+		shared_wait(&offsets->durable, durable);
+		if (mono_passed(stalled_at) &&
+		    shared_load(&offsets->durable) == durable) {
+			if (sync_without_commit_lock(wal) == -1) {
 				errno = errno == ENOENT ? ENOENT : EIO;
 				return -1;
 			}
-			beside = mono_after(BESIDE_NS);
+			stalled_at = mono_after(STALLED_NS);
 		}
-		if (mono_passed(warn)) {
-			if (w->lock->slow != NULL)
-				w->lock->slow(w->lock->slow_arg,
-				    w->lock_commit, (pid_t)atomic_load(
-				    &w->lock->owner[w->lock_commit]));
-			warn = mono_after(10 * WAL_SLOW_NS);
+		if (mono_passed(warn_at)) {
+			if (wal->lock->slow != NULL)
+				wal->lock->slow(wal->lock->slow_arg,
+				    wal->lock_commit, (pid_t)atomic_load(
+				    &wal->lock->owner[wal->lock_commit]));
+			warn_at = mono_after(10 * WAL_SLOW_NS);
 		}
 	}
 }
 
 int
-wal_commit_all(struct wal *w)
+wal_commit_all(struct wal *wal)
 {
 	struct wal_place at = {
-		.lost_gen = pair_get(&w->words->lost_gen),
-		.end = pair_get(&w->words->tail),
+		.lost_gen = shared_load(&wal->offsets->lost_gen),
+		.end = shared_load(&wal->offsets->tail),
 	};
 
-	return wal_commit(w, &at);
+	return wal_commit(wal, &at);
 }

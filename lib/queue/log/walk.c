@@ -1,4 +1,4 @@
-/* walk: the batches of a segment, one after the other, while they are whole. */
+/* verify_batches: find how far the batches of a segment are intact. */
 
 #include "inside.h"
 
@@ -6,59 +6,63 @@
 #include <stdlib.h>
 
 int
-wal_read_batch(const struct wal *w, int fd, uint64_t base, uint64_t pos,
-    struct wal_batch *b)
+wal_read_batch_header(const struct wal *wal, int fd, uint64_t base,
+    uint64_t pos, struct wal_batch *batch)
 {
 	unsigned char raw[WAL_BATCH_SIZE];
 
-	if (wal_get_all(w, fd, raw, sizeof(raw), (off_t)(WAL_HEAD_SIZE + pos -
-	    base)) == -1)
+	if (wal_pread_all(wal, fd, raw, sizeof(raw),
+	    (off_t)(WAL_HEAD_SIZE + pos - base)) == -1)
 		return -1;
-	return wal_batch_decode(w, pos, raw, b);
+	return wal_batch_decode(wal, pos, raw, batch);
 }
 
+/* Read a batch's records into *body, which grows as needed, and verify them. */
 static int
-check_body(const struct wal *w, int fd, uint64_t base, uint64_t pos,
-    const struct wal_batch *b, unsigned char **body, size_t *cap)
+verify_batch_body(const struct wal *wal, int fd, uint64_t base, uint64_t pos,
+    const struct wal_batch *batch, unsigned char **body, size_t *cap)
 {
-	if (*cap < b->body_len) {
-		unsigned char *p = realloc(*body, b->body_len);
+	if (*cap < batch->body_len) {
+		unsigned char *grown = realloc(*body, batch->body_len);
 
-		if (p == NULL)
+		if (grown == NULL)
 			return -1;
-		*body = p;
-		*cap = b->body_len;
+		*body = grown;
+		*cap = batch->body_len;
 	}
-	if (wal_get_all(w, fd, *body, b->body_len, (off_t)(WAL_HEAD_SIZE +
-	    pos + WAL_BATCH_SIZE - base)) == -1)
+	if (wal_pread_all(wal, fd, *body, batch->body_len,
+	    (off_t)(WAL_HEAD_SIZE + pos + WAL_BATCH_SIZE - base)) == -1)
 		return -1;
-	return w->verify(w, *body, b, pos);
+	return wal->verify(wal, *body, batch, pos);
 }
 
 int
-wal_check_range(const struct wal *w, int fd, uint64_t base, uint64_t from,
+wal_find_valid_end(const struct wal *wal, int fd, uint64_t base, uint64_t from,
     uint64_t to, uint64_t seq, uint64_t *end, uint64_t *end_seq)
 {
 	unsigned char *body = NULL;
-	struct wal_batch b;
+	struct wal_batch batch;
 	uint64_t pos = from;
 	size_t cap = 0;
-	int r = 0;
+	int rc = 0;
 
 	*end = from;
 	*end_seq = seq;
 	while (pos + WAL_BATCH_SIZE <= to) {
-		if ((r = wal_read_batch(w, fd, base, pos, &b)) == -1 ||
-		    b.seq != seq || b.body_len > to - pos - WAL_BATCH_SIZE ||
-		    (r = check_body(w, fd, base, pos, &b, &body, &cap)) == -1)
+		if ((rc = wal_read_batch_header(wal, fd, base, pos, &batch)) ==
+		    -1 ||
+		    batch.seq != seq ||
+		    batch.body_len > to - pos - WAL_BATCH_SIZE ||
+		    (rc = verify_batch_body(wal, fd, base, pos, &batch, &body,
+		    &cap)) == -1)
 			break;
-		pos += WAL_BATCH_SIZE + b.body_len;
-		seq += b.count;
-		if (!(b.flags & WAL_MORE)) {
+		pos += WAL_BATCH_SIZE + batch.body_len;
+		seq += batch.count;
+		if (!(batch.flags & WAL_MORE)) {
 			*end = pos;
 			*end_seq = seq;
 		}
 	}
 	free(body);
-	return r == -1 && errno != EBADMSG ? -1 : 0;
+	return rc == -1 && errno != EBADMSG ? -1 : 0;
 }

@@ -50,7 +50,7 @@ page_whole(const struct page *page)
 	for (size_t i = 0; i < MIRROR_CNT; i++)
 		if (word_get(w + i) != ~word_get(w + MIRROR_CNT + i))
 			return false;
-	return wal_words_whole(&c->log) && wal_words_whole(&c->journal);
+	return wal_offsets_intact(&c->log) && wal_offsets_intact(&c->journal);
 }
 
 void

@@ -53,8 +53,8 @@ set_up_log(struct disk *disk, struct wal *w, bool messages)
 	w->lock = &disk->page.lock;
 	w->lock_append = messages ? LOCK_APPEND : LOCK_INDEX;
 	w->lock_commit = messages ? LOCK_LOG_COMMIT : LOCK_JOURNAL_COMMIT;
-	w->woken = messages ? on_commit : NULL;
-	w->woken_arg = &disk->page;
+	w->on_visible = messages ? on_commit : NULL;
+	w->on_visible_arg = &disk->page;
 	w->fixup = messages ? msg_fixup : jrn_fixup;
 	w->verify = messages ? msg_verify : jrn_verify;
 	w->salvage = disk->files.mode == QUEUE_MEND;
@@ -125,7 +125,7 @@ disk_open_page(struct disk *disk)
 	if (st.st_size >= (off_t)CONTROL_SIZE)
 		return 0;
 	if (st.st_size == 0)
-		wal_stay(page->fd);
+		wal_disable_cow(page->fd);
 	do
 		errno = posix_fallocate(page->fd, 0, CONTROL_SIZE);
 	while (errno != 0 && reserve_drop(disk));
@@ -253,7 +253,7 @@ disk_announce_segments(struct disk *disk)
 {
 	if (disk_lock(disk, LOCK_APPEND) == -1)
 		return;
-	wal_bump(&disk->log);
+	wal_bump_generation(&disk->log);
 	disk_unlock(disk, LOCK_APPEND);
 }
 

@@ -62,7 +62,7 @@ disk_holds(const struct disk *disk, unsigned int which)
 static inline bool
 disk_is_unlocked(const struct disk *disk)
 {
-	return disk->page.lock.held == 0;
+	return disk->page.lock.held_cnt == 0;
 }
 
 /*

@@ -205,7 +205,7 @@ msg_item(struct wal_reader *r, uint64_t *pos, uint64_t limit,
 {
 	int got = item_at(r, pos, limit, b, h, m);
 
-	if (got == ITEM_DAMAGE && wal_doubt(r))
+	if (got == ITEM_DAMAGE && wal_prepare_reread(r))
 		got = item_at(r, pos, limit, b, h, m);
 	if (got == ITEM_DAMAGE && resync(r, pos, limit) == -1)
 		return -1;

@@ -267,7 +267,7 @@ index_create(struct index *ix, uint64_t gen)
 		    ix->disk->files.file_mode, ix->disk->files.gid);
 	if (fd == -1)
 		return index_fail(ix, errno);
-	wal_stay(fd);
+	wal_disable_cow(fd);
 	r = env_open(ix, gen, fd);
 	close(fd);
 	return r == -1 ? -1 : begin_only(ix);

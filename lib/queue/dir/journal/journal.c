@@ -204,7 +204,7 @@ journal_next(struct disk *disk, uint64_t *pos, uint64_t tail,
 	uint64_t at = *pos;
 	int got = batch_at(disk, pos, tail, body, b);
 
-	if (got == 0 && *pos == at && wal_doubt(&disk->jrn_rd))
+	if (got == 0 && *pos == at && wal_prepare_reread(&disk->jrn_rd))
 		got = batch_at(disk, pos, tail, body, b);
 	if (got == 0 && *pos == at)
 		*pos += 8;

@@ -46,7 +46,7 @@ replace_lost(struct engine *engine, const uint64_t *bases, size_t i)
 	if ((fd = openat(engine->disk->files.log_fd, name,
 	    O_RDONLY | FSDUR_INSIDE)) == -1)
 		return errno == ENOENT ? 0 : -1;
-	r = fstat(fd, &st) == -1 ? -1 : wal_unreadable(fd, &lost);
+	r = fstat(fd, &st) == -1 ? -1 : wal_find_bad_blocks(fd, &lost);
 	close(fd);
 	if (r == -1 || lost == 0)
 		return r;

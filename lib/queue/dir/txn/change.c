@@ -216,7 +216,7 @@ change_run(struct engine *engine, struct change *c)
 		case PAGE_GONE:
 		case INDEX_DAMAGED:
 			/* A removed page that we can replace costs no try. */
-			if (page->lock.held > 0 || !page_gone(page))
+			if (page->lock.held_cnt > 0 || !page_gone(page))
 				tries++;
 			break;
 		}

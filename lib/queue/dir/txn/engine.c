@@ -91,9 +91,10 @@ open_page(struct engine *engine)
 		return -1;
 	/* Show batches that a killed producer left, or that the page forgot. */
 	if (wal_visible(&disk->log).pos < wal_tail(&disk->log) &&
-	    !boot_others(disk) && wal_finish(&disk->log) == -1)
+	    !boot_others(disk) && wal_commit_orphans(&disk->log) == -1)
 		return -1;
-	if (wal_mend(&disk->log) == -1 || wal_mend(&disk->journal) == -1)
+	if (wal_repair_tail(&disk->log) == -1 ||
+	    wal_repair_tail(&disk->journal) == -1)
 		return -1;
 	disk->page.trusted = true;
 	(void)text_lock(disk->files.text_fd, TEXT_OPEN, true);
@@ -148,7 +149,7 @@ engine_fresh(struct engine *engine)
 {
 	const struct page *page = &engine->disk->page;
 
-	if (page->lock.held > 0)
+	if (page->lock.held_cnt > 0)
 		return 0;
 	if (page->snapshot)
 		return mono_passed(page->snapshot_until) ? open_again(engine) :
@@ -167,8 +168,8 @@ engine_fresh(struct engine *engine)
 bool
 engine_again(struct engine *engine)
 {
-	return engine->disk->page.lock.held == 0 && page_alone(engine->disk) &&
-	    engine_fresh(engine) == 0;
+	return engine->disk->page.lock.held_cnt == 0 &&
+	    page_alone(engine->disk) && engine_fresh(engine) == 0;
 }
 
 int

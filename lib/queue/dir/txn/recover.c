@@ -157,7 +157,7 @@ commit_index(struct txn *tx, bool boot, struct wal_mark end)
 static void
 seal_page(struct disk *disk)
 {
-	assert(disk->page.lock.held == LOCK_MAX);
+	assert(disk->page.lock.held_cnt == LOCK_MAX);
 	word_put(&disk->page.ctl->magic, CONTROL_MAGIC);
 	word_put(&disk->page.ctl->stamp, disk->page.stamp);
 	boot_testify(disk);
@@ -269,7 +269,7 @@ recover_logs(struct disk *disk, enum worth worth, struct wal_mark *end)
 
 	/* However old the page is, what it calls durable was durable. */
 	if (word_get(&c->magic) == CONTROL_MAGIC && worth != WORTH_OTHER) {
-		if (wal_words_whole(&c->log))
+		if (wal_offsets_intact(&c->log))
 			log_floor = wal_durable(&disk->log);
 		journal_floor = wal_floor(&c->journal);
 	}

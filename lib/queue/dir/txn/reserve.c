@@ -189,7 +189,7 @@ reserve_fill(struct disk *disk)
 	int rc;
 
 	if (word_get(&disk->page.ctl->no_space) == 0 ||
-	    disk->page.lock.held > 0)
+	    disk->page.lock.held_cnt > 0)
 		return reserve_for_ids(disk, 0);
 	/* The free blocks may be those that space_recover() is about to use. */
 	if (disk_lock(disk, LOCK_INDEX) == -1)

@@ -49,7 +49,7 @@ need(struct in *in, size_t want)
 		in->at = 0;
 	}
 	while (in->buf.len < want && !in->ended) {
-		if (wal_get_all(in->journal, in->fd, head, sizeof(head),
+		if (wal_pread_all(in->journal, in->fd, head, sizeof(head),
 		    in->off) == -1)
 			return -1;
 		len = le_get32(head);
@@ -57,8 +57,9 @@ need(struct in *in, size_t want)
 			return bad();
 		if (buf_reserve(&in->buf, len + 1) == -1)
 			return -1;
-		if (wal_get_all(in->journal, in->fd, in->buf.data + in->buf.len,
-		    len, in->off + (off_t)sizeof(head)) == -1)
+		if (wal_pread_all(in->journal, in->fd,
+		    in->buf.data + in->buf.len, len,
+		    in->off + (off_t)sizeof(head)) == -1)
 			return -1;
 		in->chain = hash64(in->buf.data + in->buf.len, len,
 		    in->chain);

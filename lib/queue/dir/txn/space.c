@@ -37,14 +37,14 @@ begin_bare_segment(struct disk *disk)
 {
 	int rc;
 
-	disk->journal.bare = true;
+	disk->journal.skip_reserve = true;
 	reserve_release(disk, false);
 	rc = wal_roll(&disk->journal);
 	if (rc == -1 && fs_refused_space(errno)) {
 		reserve_release(disk, true);
 		rc = wal_roll(&disk->journal);
 	}
-	disk->journal.bare = false;
+	disk->journal.skip_reserve = false;
 	return rc;
 }
 

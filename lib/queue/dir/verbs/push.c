@@ -180,7 +180,7 @@ append(struct disk *disk, struct queue_batch *b, int flags,
 		out->end = place.end;
 	/* Of an atomic push nothing is there before its last batch. */
 	if ((flags & QUEUE_PUSH_NOSYNC) && !(flags & QUEUE_PUSH_MORE))
-		wal_show(&disk->log, &place);
+		wal_make_visible(&disk->log, &place);
 	return 0;
 }
 
@@ -408,7 +408,7 @@ no_room(struct queue *q)
 	int saved = errno;
 
 	if (saved == EAGAIN)
-		(void)wal_finish(&q->disk.log);
+		(void)wal_commit_orphans(&q->disk.log);
 	if (saved == ENOSPC || saved == EDQUOT ||
 	    (saved == EAGAIN && attr_now(&q->disk, ATTR_MAX_BYTES) != 0))
 		(void)clear_out(q);

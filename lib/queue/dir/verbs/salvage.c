@@ -140,7 +140,7 @@ has_lost(int dirfd)
 			r = errno == ENOENT ? 0 : -1;
 			continue;
 		}
-		r = wal_unreadable(fd, &end);
+		r = wal_find_bad_blocks(fd, &end);
 		saved = errno;
 		close(fd);
 		errno = saved;

@@ -175,7 +175,7 @@ wait_for(struct queue *q, struct pollfd *fds, size_t cnt,
 		}
 		if (mono_passed(longest)) {
 			/* What killed producers left behind. */
-			(void)wal_finish(&q->disk.log);
+			(void)wal_commit_orphans(&q->disk.log);
 			if (q->producer.waiting_id != 0)
 				reclaim_waiting(q->engine, &q->producer.seen);
 			return 0;
