@@ -176,3 +176,81 @@ checks() {
 		run -1 tools/lint.sh titles
 	done
 }
+
+# --- gates that name paths or identifiers of the real sources ---------------
+
+# Copy the sources that the gates name, and see this gate pass on them.
+choose_gate() {
+	gate=$1
+	cp "$REPO/tools/parts.awk" tools/
+	cp -r "$REPO"/lib/{base,os,queue} lib/
+	cp -r "$REPO/cmd/raftnode" cmd/
+	run -0 tools/lint.sh "$gate"
+}
+
+# refuses_line FOLDER LINE: the gate reports a new file that has this line.
+refuses_line() {
+	echo "$2" >"$1/planted.c"
+	run -1 tools/lint.sh "$gate"
+	assert_match "$output" "$1/planted.c"
+	rm "$1/planted.c"
+}
+
+notices_move() {
+	mv "$1" moved
+	run -1 tools/lint.sh "$gate"
+	assert_match "$output" "$1.*update this gate"
+	mv moved "$1"
+}
+
+# notices_rename FOLDER IDENTIFIER
+notices_rename() {
+	local files
+	mapfile -t files < <(grep -rlw "$2" "$1")
+	sed -i "s/\b$2\b/was_renamed/g" "${files[@]}"
+	run -1 tools/lint.sh "$gate"
+	assert_match "$output" "$2.*update this gate"
+	sed -i "s/was_renamed/$2/g" "${files[@]}"
+}
+
+@test "lint: only the log may touch its shared offsets" {
+	choose_gate words_in_log
+	refuses_line lib/queue/dir 'tail = disk->log.offsets->tail;'
+	refuses_line lib/queue/dir 'tail = control->log.complements.tail;'
+	notices_rename lib/queue/log offsets
+	notices_rename lib/queue/log complements
+	notices_move lib/queue/dir
+}
+
+@test "lint: only the guarded files of the index may call LMDB" {
+	choose_gate lmdb_in_index
+	refuses_line lib/queue/dir/index 'mdb_txn_abort(txn);'
+	refuses_line cmd '#include <lmdb.h>'
+	notices_move lib/queue/dir/index
+}
+
+@test "lint: a layer of the queue may use only lower layers" {
+	choose_gate queue_layers
+	refuses_line lib/queue/dir/disk '#include "lib/queue/dir/txn/any.h"'
+	refuses_line lib/queue/dir/txn 'struct queue *queue;'
+	notices_rename lib/queue/dir 'struct queue'
+	notices_move lib/queue/dir/journal
+}
+
+@test "lint: only raftnode may include libraft and libuv" {
+	choose_gate raft_in_raftnode
+	refuses_line lib '#include <raft.h>'
+	refuses_line cmd '#include <uv.h>'
+	notices_move cmd/raftnode
+}
+
+@test "lint: serving uses no libraft, and consensus no clock or socket" {
+	choose_gate consensus_apart
+	refuses_line cmd/raftnode/serve '#include <raft.h>'
+	refuses_line cmd/raftnode/consensus 'now = mono_now();'
+	refuses_line cmd/raftnode/consensus '#include "lib/os/sock.h"'
+	notices_rename lib/base mono_now
+	notices_move lib/os/sock.h
+	notices_move cmd/raftnode/serve
+	notices_move cmd/raftnode/consensus
+}

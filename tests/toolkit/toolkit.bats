@@ -206,7 +206,6 @@ plain_prove() {
 	printf '#include "lib/a/a.h"\n' >copy/lib/b/b.h
 	printf '#include "../x.h"\n' >copy/lib/a/up.c
 	printf 'size_t x;\n' >copy/lib/x.h
-	printf '#include <raft.h>\n' >copy/lib/c.c
 	printf 'int x;\n' >copy/cmd/prog/prog.h
 	printf '#include "cmd/prog/prog.h"\n' >copy/cmd/other/other.c
 	printf '.Bl -column "ab"\n.It abc Ta d\n.El\n' >copy/man/x.7
@@ -215,7 +214,7 @@ plain_prove() {
 	printf 'O = build/obj-$(V)/lib\nall:\n\tmkdir -p $O\n\t%s\n' \
 	    'cd $O && gcc -c $(CURDIR)/lib/[ab].c' >copy/Makefile
 	for gate in no_bare_sleep headers_alone folders_acyclic rooms_apart \
-	    include_paths raft_in_raftnode complete tables calls_one_way; do
+	    include_paths complete tables calls_one_way; do
 		run -1 copy/tools/lint.sh "$gate"
 		assert_match "$output" "FAILED +$gate"
 		assert_match "$output" 'lint: 0 passed, 1 failed'
