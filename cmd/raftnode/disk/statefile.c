@@ -97,7 +97,8 @@ state_load(void *arg, const struct state_record *r)
 	struct fsm *f = fd == -1 ? NULL : state_read(fd, r);
 
 	if (f == NULL && (errno == ENOENT || errno == EBADMSG))
-		node_die(EX_DATAERR, "the state of a snapshot is missing or damaged");
+		node_die(EX_DATAERR,
+		    "a snapshot's data file is missing or damaged");
 	if (f == NULL)
 		node_die(exit_status(errno), strerror(errno));
 	(void)close(fd);
