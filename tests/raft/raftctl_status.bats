@@ -277,3 +277,23 @@ n3_stays_behind() {	# by so many entries
 	node_kill KILL 1
 	run -69 raftctl status --check
 }
+
+# bats test_tags=timed
+@test "status: the lag of a deposed leader is not the whole log" {
+	local old
+	cluster_links 3
+	add_entries 30
+	old=$(raftctl -W 30 leader)
+	partsim -q isolate "$old"
+	raftctl -W 30 put key new
+	run -0 raftctl status
+	assert_match "$(awk "/^$old / { print \$7 }" <<<"$output")" '^[1-9]$'
+	run -0 raftctl status -J
+	assert_match "$(grep "\"node\":\"$old\"" <<<"$output")" '"lag":[1-9],'
+	run -0 raftctl status --metrics
+	assert_match "$(grep "lag_entries.*$old" <<<"$output")" ' [1-9]$'
+
+	node_kill KILL "${old#n}"
+	run -0 raftctl status --metrics
+	run -1 grep "lag_entries.*$old" <<<"$output"
+}

@@ -5,6 +5,7 @@
 #include <err.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "inside.h"
@@ -111,6 +112,33 @@ view_peer(const struct view *v, uint64_t id, const char *field,
 	(void)snprintf(name, sizeof(name), "peer_n%" PRIu64, id);
 	p = strstr(info_field(v->leader, name, room, 128), field);
 	return p == NULL ? NULL : p + strlen(field);
+}
+
+int64_t
+view_peer_number(const struct view *v, uint64_t id, const char *field)
+{
+	char room[128];
+	const char *text = view_peer(v, id, field, room);
+
+	return text == NULL ? -1 : strtoll(text, NULL, 10);
+}
+
+int64_t
+view_get_lag(const struct view *v, size_t i)
+{
+	uint64_t leader_last, own_commit;
+
+	/* The match index stays 0 until the node has answered this leader. */
+	if (view_peer_number(v, v->ids[i], "match=") != 0)
+		return view_peer_number(v, v->ids[i], "lag=");
+	if (v->info[i] == NULL)
+		return -1;
+	/* The node's uncommitted entries may differ from the leader's. */
+	own_commit = info_number(v->info[i]->str, "commit");
+	leader_last = info_number(v->leader, "last");
+	if (own_commit > leader_last)
+		return 0;
+	return (int64_t)(leader_last - own_commit);
 }
 
 bool

@@ -34,6 +34,10 @@ void	view_ask(struct client *c, struct view *v, size_t i);
 /* What the leader says of a node after "lag=" or "heard_ms="; NULL: nothing. */
 const char	*view_peer(const struct view *v, uint64_t id, const char *field,
 		    char room[128]);
+/* Return the same field as a number, or -1 if the leader reports none. */
+int64_t	view_peer_number(const struct view *v, uint64_t id, const char *field);
+/* Return how many entries the i-th node is behind, or -1 if that is unknown. */
+int64_t	view_get_lag(const struct view *v, size_t i);
 /* Does the leader know that this node is no member? */
 bool	view_is_outside(const struct view *v, uint64_t id);
 /* Warn of useless addresses in the list; exit if they are of two clusters. */

@@ -70,8 +70,14 @@ metrics_print(const struct view *v, unsigned int voters, unsigned int healthy)
 		of_node("up", v->ids[i],
 		    v->info[i] != NULL || v->why[i] == node_older ? "1" : "0", 1);
 	describe("lag_entries", "How far the node is behind the leader");
-	for (size_t i = 0; i < v->cnt; i++)
-		of_node("lag_entries", v->ids[i], view_peer(v, v->ids[i], "lag=", room), 1);
+	for (size_t i = 0; i < v->cnt; i++) {
+		int64_t lag = view_get_lag(v, i);
+
+		if (lag < 0)
+			continue;
+		(void)snprintf(room, sizeof(room), "%" PRId64, lag);
+		of_node("lag_entries", v->ids[i], room, 1);
+	}
 	for (size_t f = 0; f < sizeof(fields) / sizeof(fields[0]); f++) {
 		describe(fields[f].name, fields[f].help);
 		for (size_t i = 0; i < v->cnt; i++)

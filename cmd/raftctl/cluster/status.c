@@ -41,6 +41,7 @@ node_json(const struct view *v, size_t i)
 	const char *info = v->info[i] == NULL ? NULL : v->info[i]->str, *p;
 	struct json_writer *o = ctl_json();
 	char room[128], id[32], keys[KEYS_NAMES_SIZE];
+	int64_t lag = view_get_lag(v, i);
 	uint64_t n;
 	size_t j;
 
@@ -55,8 +56,8 @@ node_json(const struct view *v, size_t i)
 		if (num_u64(info_field(info, numbers[j], room, sizeof(room)),
 		    0, INT64_MAX, &n) == 0)
 			json_add_int(o, numbers[j], (int64_t)n);
-	if ((p = view_peer(v, v->ids[i], "lag=", room)) != NULL)
-		json_add_int(o, "lag", strtoll(p, NULL, 10));
+	if (lag >= 0)
+		json_add_int(o, "lag", lag);
 	p = view_peer(v, v->ids[i], "heard_ms=", room);
 	if (p != NULL && *p == '-')
 		json_add_null(o, "heard_ms");
@@ -79,15 +80,15 @@ node_row(const struct view *v, size_t i)
 	char id[32], lag[32] = "-", heard[32] = "-", room[128];
 	char role[64], term[64], vote[64], commit[64], applied[64];
 	char fsync[64], digest[64];
+	int64_t lag_entries = view_get_lag(v, i);
 
 	(void)snprintf(id, sizeof(id), "n%" PRIu64, v->ids[i]);
 	if (info == NULL) {
 		printf("%-5s %s\n", id, v->why[i]);
 		return;
 	}
-	if ((p = view_peer(v, v->ids[i], "lag=", room)) != NULL)
-		(void)snprintf(lag, sizeof(lag), "%.*s", (int)strcspn(p, ","),
-		    p);
+	if (lag_entries >= 0)
+		(void)snprintf(lag, sizeof(lag), "%" PRId64, lag_entries);
 	p = view_peer(v, v->ids[i], "heard_ms=", room);
 	if (p != NULL && *p == '-')
 		(void)strlcpy(heard, "never", sizeof(heard));

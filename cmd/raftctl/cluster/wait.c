@@ -9,7 +9,6 @@
 
 #include <err.h>
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "verbs.h"
 #include "cmd/raftctl/base/out.h"
@@ -26,23 +25,13 @@ struct target {
 	int64_t heard_within_ms;	/* The time since the verb began. */
 };
 
-/* Return a number that the leader reports about a follower, or -1. */
-static int64_t
-get_peer_number(const struct view *view, uint64_t id, const char *field)
-{
-	char buffer[128];
-	const char *text = view_peer(view, id, field, buffer);
-
-	return text == NULL ? -1 : strtoll(text, NULL, 10);
-}
-
 /* Return why we must still wait for the i-th node, or NULL if we need not. */
 static const char *
 explain_delay(const struct view *view, size_t i, const struct target *target)
 {
 	const char *info = view->info[i] == NULL ? NULL : view->info[i]->str;
 	uint64_t id = view->ids[i];
-	int64_t heard_ms = get_peer_number(view, id, "heard_ms=");
+	int64_t heard_ms = view_peer_number(view, id, "heard_ms=");
 	uint64_t reached;
 
 	if (view_is_outside(view, id))
@@ -59,7 +48,7 @@ explain_delay(const struct view *view, size_t i, const struct target *target)
 		return "it is not in the leader's term";
 	/* Of a remote node of release 0.1, only the stored log is known. */
 	if (info == NULL)
-		reached = (uint64_t)get_peer_number(view, id, "match=");
+		reached = (uint64_t)view_peer_number(view, id, "match=");
 	else
 		reached = info_number(info, "applied");
 	return reached < target->commit_index ? "it has not caught up" : NULL;
