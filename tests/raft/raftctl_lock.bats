@@ -153,3 +153,13 @@ stopped_in_line() {
 	assert_eq "$(sed 1d asked | sort | uniq -c | wc -l)" 1
 	assert_match "$(tail -n 1 asked)" '^REQ raftctl-[0-9a-f]{16} 1 UNLOCK l h:1:hold-2$'
 }
+
+@test "lock, elect: -q reports a lost lock, but not a busy one" {
+	fake_node :7 :0 :7 :0 '$-1'
+	for verb in lock elect; do
+		run -79 raftctl -q $verb l true
+		assert_eq "$stderr" 'raftctl: l: lost while the command ran'
+	done
+	run -75 raftctl -q -W 0 lock l true
+	assert_eq "$stderr" ''
+}

@@ -397,7 +397,7 @@ run(struct client *c, const struct options *opt, const char *name,
 	client_use_learnt(c);
 	given = withdraw(&cl);
 	lost = lease_lost(l) || cl.gone;
-	if (lost && !opt->quiet)
+	if (lost)
 		warnx("%s: lost while the command ran", name);
 	/* After a signal, the rest of the command was about to end anyway. */
 	if (lease_swept(l) && !lost && rc < 128)
