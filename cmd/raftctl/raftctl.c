@@ -405,6 +405,10 @@ read_consistency(void)
 {
 	if (strcmp(optarg, "linearizable") == 0)
 		return "linear";
+	if (strcmp(optarg, "strong") == 0)
+		opt_refuse("that level is called linear here");
+	if (strcmp(optarg, "eventual") == 0)
+		opt_refuse("that level is called stale here");
 	if (strcmp(optarg, "linear") != 0 && strcmp(optarg, "leader") != 0 &&
 	    strcmp(optarg, "stale") != 0)
 		opt_refuse("expected linear, leader or stale");

@@ -159,3 +159,10 @@ setup() { setup_raft; }
 	run -1 raftctl -c linearizable -W 30 get a
 	assert_eq "$(head -n 1 asked)" 'READCONSISTENCY linear'
 }
+
+@test "raftctl: -c strong and -c eventual are told their names here" {
+	run -64 raftctl -c strong get a
+	assert_match "$stderr" 'strong: .* called linear here'
+	run -64 raftctl -c eventual get a
+	assert_match "$stderr" 'eventual: .* called stale here'
+}
