@@ -132,7 +132,7 @@ about 'raftctl beside etcdctl, one process for each put. Each is given all' \
     'a node.'
 heading 'seconds for a put beside a hung node'
 tell "slowest of $puts, no node hangs" - {raftnode,etcd}.healthy
-tell "slowest of $puts, a follower hangs" - {raftnode,etcd}.follower
+tell "slowest of $puts, a follower hangs" '<= 1' {raftnode,etcd}.follower
 tell 'ours beyond the slowest when none hangs' '<= 0.3' raftnode.follower_excess
 tell 'the leader hangs: until another one leads' - {raftnode,etcd}.failover
 tell 'the leader hangs: the first put' '<= 1' {raftnode,etcd}.leader

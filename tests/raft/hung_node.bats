@@ -103,3 +103,25 @@ begin_with_hung_n1() {
 	wait_status 0
 	assert_file "$spawn_out" v
 }
+
+# bats test_tags=timed
+@test "hung node: its head start is 20 ms, but 200 ms for a stale read" {
+	local began
+	begin_with_hung_n1
+	preload waits <<-'EOF'
+		#include <poll.h>
+		#include <stdio.h>
+		int poll(struct pollfd *fds, nfds_t cnt, int ms) {
+			int (*real)(struct pollfd *, nfds_t, int) =
+			    dlsym(RTLD_NEXT, "poll");
+			if (ms > 20) fputs("long wait\n", stderr);
+			return real(fds, cnt, ms);
+		}
+	EOF
+	LD_PRELOAD=$PWD/first.so:$PWD/waits.so run -1 raftctl -v -W 30 get k
+	assert_match "$stderr" $'^raftctl: asking n1\nraftctl: asking n2'
+
+	began=${EPOCHREALTIME/./}
+	LD_PRELOAD=$PWD/first.so run -1 raftctl -c stale -W 30 get k
+	[ $((${EPOCHREALTIME/./} - began)) -ge 200000 ]
+}

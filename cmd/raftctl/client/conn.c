@@ -16,8 +16,9 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-#define HEAD_START_NS	(200 * NUM_NS_PER_MS)
-#define LEARN_NS	(2 * NUM_NS_PER_S)
+#define HEAD_START_NS		(20 * NUM_NS_PER_MS)
+#define STALE_HEAD_START_NS	(200 * NUM_NS_PER_MS)
+#define LEARN_NS		(2 * NUM_NS_PER_S)
 
 /* A node that has been greeted, and has got no request yet. */
 struct call {
@@ -137,6 +138,18 @@ find_call(const struct client *c, size_t door)
 	return call;
 }
 
+/*
+ * The result of a stale read depends on the node, so a short delay of the first
+ * node must not send the read to another.
+ */
+static int64_t
+choose_head_start_ns(const struct client *c)
+{
+	if (c->consistency != NULL && strcmp(c->consistency, "stale") == 0)
+		return STALE_HEAD_START_NS;
+	return HEAD_START_NS;
+}
+
 static void
 begin_call(struct client *c, int64_t timeout_ns)
 {
@@ -152,7 +165,7 @@ begin_call(struct client *c, int64_t timeout_ns)
 	}
 	turn_to_node(c, &call->greeting);
 	call->door = c->next_door;
-	call->head_start = mono_after(HEAD_START_NS);
+	call->head_start = mono_after(choose_head_start_ns(c));
 	while (*end != NULL)
 		end = &(*end)->next;
 	*end = call;
