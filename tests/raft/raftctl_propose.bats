@@ -147,3 +147,27 @@ follow_advice() { eval "${stderr##*"$1: "}"; }
 	    run -0 into_log 'qpop q' "-W 0 -C tcp:127.0.0.1:$port"
 	assert_match "$stderr" 'raftctl propose runs as another user'
 }
+
+# bats test_tags=timed
+@test "propose: loses no message when its link breaks after one batch" {
+	trial_cluster -n 1
+	mkdir -p proxy/n1
+	spawn_ready perl -MIO::Socket -MIO::Select -e '$| = 1;
+	    $listener = IO::Socket::UNIX->new(Local => "proxy/n1/client",
+		Listen => 1) or die;
+	    print "ready\n";
+	    $client = $listener->accept;
+	    $node = IO::Socket::UNIX->new("cluster/n1/client") or die;
+	    while (($from) = IO::Select->new($client, $node)->can_read) {
+		sysread $from, $_, 65536 or exit;
+		exit if /PROPOSE/ && $batches++;
+		syswrite $from == $node ? $client : $node, $_;
+	    }'
+	seq 900 | qpush q
+	run -0 into_log 'qpop -a q' '-C proxy -W 1'
+	assert_eq "$output" '74 79'
+	raftctl -W 60 tail >committed
+	[ -s committed ]
+	qpop -a q >queued
+	assert_eq "$(sort -u committed queued | wc -l)" 900
+}

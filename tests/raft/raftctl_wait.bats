@@ -47,6 +47,21 @@ setup() { setup_raft; }
 	assert_eq "$output" new
 }
 
+# bats test_tags=timed
+@test "wait --all: names a node that answers the leader, but lacks an entry" {
+	cluster_links 3 -e 1s
+	wait_until 30 raftctl -q transfer n1
+	partsim -q rate n1 n3 100kbit
+	head -c 1000000 /dev/urandom | raftctl -i n1 -W 30 put key
+	is_named_as_behind() {
+		raftctl -W 0.5 wait --all 2>&1 | grep 'n3: it has not caught up'
+	}
+	wait_until 10 is_named_as_behind
+	partsim -q rate n1 n3 1gbit
+	raftctl -W 30 wait --all
+	assert_eq "$(raftctl -i n3 -c stale get -w key | wc -c)" 1000000
+}
+
 @test "wait --all: waits for a learner, but not for a removed node" {
 	free_ports 1
 	cluster 1 -a "tcp:127.0.0.1:$port"

@@ -83,6 +83,7 @@ step() {
 	for i in 1 2 3; do
 		wait_until 30 raftctl -q -W 5 transfer $i
 		raftctl -W 30 put "led-$1-$2" "$i"
+		raftctl -W 30 wait --all
 		wait_until 30 compared $(($(cat same) + 50))
 	done
 	[ ! -s "$watcher_err" ] || { cat "$watcher_err"; return 1; }

@@ -124,8 +124,12 @@ spawn_single() {
 @test "slow disk: a follower lets no request overtake a write that waits" {
 	start_with_late_files 2
 	spawn_pipeline 2 'SET old 2' 'DEL old'
-	wait_status 0
+	# A write that still waited now would be applied after the deletion.
+	is_deleted() { [ "$(raftctl -W 30 list)" = big ]; }
+	wait_until 30 is_deleted
 	rm late
+	wait_status 0
+	is_deleted
 	assert_match "$(<"$spawn_out")" '-BUSY .* slow :1 \+OK'
 }
 
