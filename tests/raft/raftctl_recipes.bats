@@ -68,6 +68,20 @@ typed() { sed -n "/$2/,/$3/{ s/^[\$ ] //; s/\\\\(aq/'/g; /^\\./!p; }" "$REPO/man
 	assert_eq "$(cat greeting)" hello
 }
 
+@test "recipes: a file that could not be written gets the newest value later" {
+	line=$(typed dsutils-recipes.7 '^$ raftctl .*watch app.greeting' ' &$' |
+		sed 's/-W 30d watch/-W 30 watch -n 1/; s/ &$//')
+	cluster 1
+	raftctl put app/greeting hello
+	mkdir greeting.new
+	spawn sh -c "exec $line"
+	wait_until 30 grep -q greeting.new "$spawn_err"
+	raftctl put app/greeting corrected
+	rmdir greeting.new
+	wait_status 0
+	assert_file greeting corrected
+}
+
 @test "recipes: a dump that fails leaves the backup alone" {
 	line=$(typed dsutils-consensus.7 '^raftctl dump' '^.Ed')
 	cluster 1
