@@ -139,61 +139,82 @@ static const struct verb {
 	const char *name, *about;
 	verb_fn *fn;
 	bool needs_nodes;
+	const char *page;
 	const char *forms[7];		/* how it is used */
 } verbs[] = {
-	{ "get", "Print the value of a key.", ctl_get, true,
+	{ "get", "Print the value of a key.",
+	    ctl_get, true, "raftctl(1)",
 	    { "get [-J | -l] [-0 | -L | -w | -d delim] key" } },
-	{ "put", "Set a key.", ctl_put, true,
+	{ "put", "Set a key.",
+	    ctl_put, true, "raftctl(1)",
 	    { "put [-t ttl] [-F fence] key [value]" } },
-	{ "cas", "Set a key if it is as expected.", ctl_cas, true,
+	{ "cas", "Set a key if it is as expected.",
+	    ctl_cas, true, "raftctl(1)",
 	    { "cas -a | -o old | -r rev [-t ttl] [-F fence] key [value]" } },
-	{ "del", "Delete keys.", ctl_del, true,
+	{ "del", "Delete keys.",
+	    ctl_del, true, "raftctl(1)",
 	    { "del [-o old] [-r rev] [-F fence] key ..." } },
-	{ "list", "Print the keys that begin with a prefix.", ctl_list, true,
+	{ "list", "Print the keys that begin with a prefix.",
+	    ctl_list, true, "raftctl(1)",
 	    { "list [-J | -l] [-0 | -L | -d delim] [prefix]" } },
 	{ "watch", "Print changes as they are committed, or run a command.",
-	    ctl_follow, true,
+	    ctl_follow, true, "raftctl(1)",
 	    { "watch [-J] [-0 | -L | -d delim] [-n count] [-r rev] "
 	    "[prefix]", "watch [-n count] key command ...",
 	    "watch --prefix [-n count] prefix command ..." } },
-	{ "lock", "Run a command while holding a lock.", ctl_lock, true,
+	{ "lock", "Run a command while holding a lock.",
+	    ctl_lock, true, "raftctl-lock(1)",
 	    { "lock [-t ttl] [-E status] name command ...",
 	    "lock --hold -t ttl [-E status] name", "lock" } },
-	{ "unlock", "Free a lock that is held without a command.", ctl_unlock,
-	    true, { "unlock name token" } },
-	{ "elect", "Run a command while elected.", ctl_elect, true,
+	{ "unlock", "Free a lock that is held without a command.",
+	    ctl_unlock, true, "raftctl-lock(1)",
+	    { "unlock name token" } },
+	{ "elect", "Run a command while elected.",
+	    ctl_elect, true, "raftctl-lock(1)",
 	    { "elect [-t ttl] [-E status] [-m value] name command ...",
 	    "elect [-f] name" } },
-	{ "status", "Print the state of every node.", ctl_status, true,
+	{ "status", "Print the state of every node.",
+	    ctl_status, true, "raftctl-status(1)",
 	    { "status [-J | --metrics] [--check]", "status -f [-J]" } },
 	{ "run", "Run a command, or a shell, with a cluster to try and break.",
-	    ctl_run, false,
+	    ctl_run, false, "raftctl-run(1)",
 	    { "run [-e election] [-n nodes] [-W wait] [command ...]" } },
-	{ "propose", "Append records to the log.", ctl_propose, true,
+	{ "propose", "Append records to the log.",
+	    ctl_propose, true, "raftctl(1)",
 	    { "propose [-0 | -L | -d delim]" } },
-	{ "tail", "Print the records of the log.", ctl_tail, true,
+	{ "tail", "Print the records of the log.",
+	    ctl_tail, true, "raftctl(1)",
 	    { "tail [-f] [-l] [-0 | -L | -d delim] [-n count] "
 	    "[-r number]" } },
-	{ "dump", "Write all keys to the standard output.", ctl_dump, true,
+	{ "dump", "Write all keys to the standard output.",
+	    ctl_dump, true, "raftctl(1)",
 	    { "dump" } },
-	{ "load", "Put the keys of a dump into an empty cluster.", ctl_load,
-	    true, { "load" } },
-	{ "wait", "Wait until the cluster answers.", ctl_wait, true,
+	{ "load", "Put the keys of a dump into an empty cluster.",
+	    ctl_load, true, "raftctl(1)",
+	    { "load" } },
+	{ "wait", "Wait until the cluster answers.",
+	    ctl_wait, true, "raftctl(1)",
 	    { "wait [--all]" } },
-	{ "leader", "Print the leader that a majority confirms.", ctl_leader,
-	    true, { "leader" } },
-	{ "init", "Write the directories of a new cluster.", ctl_init, false,
+	{ "leader", "Print the leader that a majority confirms.",
+	    ctl_leader, true, "raftctl(1)",
+	    { "leader" } },
+	{ "init", "Write the directories of a new cluster.",
+	    ctl_init, false, "raftctl-member(1)",
 	    { "init [--plain] -n voters", "init [--plain] nK=tcp:HOST:PORT ..." } },
-	{ "member", "List or change the members.", ctl_member, true,
+	{ "member", "List or change the members.",
+	    ctl_member, true, "raftctl-member(1)",
 	    { "member [list]", "member add node[=tcp:HOST:PORT]",
 	    "member replace node node[=tcp:HOST:PORT]", "member promote node",
 	    "member demote node", "member remove node" } },
-	{ "transfer", "Hand leadership to another node.", ctl_transfer, true,
+	{ "transfer", "Hand leadership to another node.",
+	    ctl_transfer, true, "raftctl-member(1)",
 	    { "transfer [node]" } },
-	{ "snapshot", "Write a snapshot on every node.", ctl_snapshot, true,
+	{ "snapshot", "Write a snapshot on every node.",
+	    ctl_snapshot, true, "raftctl-member(1)",
 	    { "snapshot" } },
 	{ "recover", "Go on from what is left when a majority is lost.",
-	    ctl_recover, false, { "recover [-y] [--lost node,...] [node]" } },
+	    ctl_recover, false, "raftctl-member(1)",
+	    { "recover [-y] [--lost node,...] [node]" } },
 };
 
 #define VERBS_CNT	(sizeof(verbs) / sizeof(verbs[0]))
@@ -284,19 +305,10 @@ use_verb(const struct verb *v)
 	set.brief = NULL;
 	set.verbs = NULL;
 	set.verb = v->name;
+	set.page = v->page;
 	memset(set.examples, 0, sizeof(set.examples));
 	if (v->fn == ctl_run)
 		set.guesses = run_guesses;
-	if (v->fn == ctl_lock || v->fn == ctl_unlock || v->fn == ctl_elect)
-		set.page = "raftctl-lock(1)";
-	else if (v->fn == ctl_status)
-		set.page = "raftctl-status(1)";
-	else if (v->fn == ctl_run)
-		set.page = "raftctl-run(1)";
-	else if (v->fn == ctl_init || v->fn == ctl_member ||
-	    v->fn == ctl_transfer || v->fn == ctl_snapshot ||
-	    v->fn == ctl_recover)
-		set.page = "raftctl-member(1)";
 }
 
 /* --- options ------------------------------------------------------------- */
