@@ -7,7 +7,9 @@
 #ifndef CMD_RAFTCTL_CLIENT_CLIENT_H
 #define CMD_RAFTCTL_CLIENT_CLIENT_H
 
-#include "message.h"
+#include "arguments.h"
+#include "info.h"
+#include "reply.h"
 #include "cmd/raftctl/base/options.h"
 #include "lib/base/clock.h"
 #include "lib/raft/cluster_file.h"

@@ -7,7 +7,8 @@
 #ifndef CMD_RAFTCTL_CLIENT_LINK_H
 #define CMD_RAFTCTL_CLIENT_LINK_H
 
-#include "message.h"
+#include "arguments.h"
+#include "reply.h"
 #include "lib/base/clock.h"
 #include "lib/raft/tls.h"
 
