@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "inside.h"
-#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/output.h"
 #include "cmd/raftctl/base/signals.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

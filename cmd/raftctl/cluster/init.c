@@ -12,8 +12,8 @@
 #include <string.h>
 
 #include "verbs.h"
-#include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/base/signals.h"
+#include "cmd/raftctl/base/usage.h"
 #include "cmd/raftctl/client/local.h"
 #include "lib/base/clock.h"
 #include "lib/base/exits.h"

@@ -12,8 +12,9 @@
 
 #include "new_node_dir.h"
 #include "verbs.h"
-#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/output.h"
 #include "cmd/raftctl/base/signals.h"
+#include "cmd/raftctl/base/usage.h"
 #include "cmd/raftctl/client/client.h"
 #include "cmd/raftctl/client/local.h"
 #include "lib/base/exits.h"

@@ -25,7 +25,8 @@
 #include <unistd.h>
 
 #include "verbs.h"
-#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/output.h"
+#include "cmd/raftctl/base/usage.h"
 #include "cmd/raftctl/client/local.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

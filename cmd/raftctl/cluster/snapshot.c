@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "verbs.h"
-#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/usage.h"
 #include "cmd/raftctl/client/client.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

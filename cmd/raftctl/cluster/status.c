@@ -10,7 +10,8 @@
 
 #include "metrics.h"
 #include "verbs.h"
-#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/output.h"
+#include "cmd/raftctl/base/usage.h"
 #include "cmd/raftctl/client/client.h"
 #include "cmd/raftctl/client/view.h"
 #include "cmd/raftctl/monitor/monitor.h"

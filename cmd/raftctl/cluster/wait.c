@@ -11,8 +11,8 @@
 #include <inttypes.h>
 
 #include "verbs.h"
-#include "cmd/raftctl/base/out.h"
 #include "cmd/raftctl/base/signals.h"
+#include "cmd/raftctl/base/usage.h"
 #include "cmd/raftctl/client/client.h"
 #include "cmd/raftctl/client/view.h"
 #include "lib/base/exits.h"

@@ -12,7 +12,8 @@
 
 #include "backup.h"
 #include "data.h"
-#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/output.h"
+#include "cmd/raftctl/base/usage.h"
 #include "cmd/raftctl/client/client.h"
 #include "lib/base/exits.h"
 #include "lib/json/json.h"

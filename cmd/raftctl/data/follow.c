@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "data.h"
-#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/usage.h"
 #include "cmd/raftctl/client/client.h"
 #include "lib/base/exits.h"
 #include "lib/cli/quote.h"

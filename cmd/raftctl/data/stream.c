@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "data.h"
-#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/output.h"
+#include "cmd/raftctl/base/usage.h"
 #include "cmd/raftctl/client/client.h"
 #include "lib/base/buf.h"
 #include "lib/base/exits.h"

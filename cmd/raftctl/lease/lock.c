@@ -16,8 +16,9 @@
 
 #include "guard.h"
 #include "observe.h"
-#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/output.h"
 #include "cmd/raftctl/base/signals.h"
+#include "cmd/raftctl/base/usage.h"
 #include "cmd/raftctl/client/retry.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

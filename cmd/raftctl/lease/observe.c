@@ -11,7 +11,7 @@
 #include <err.h>
 #include <poll.h>
 
-#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/output.h"
 #include "lib/base/num.h"
 
 #define BLOCK_MS	"1000"

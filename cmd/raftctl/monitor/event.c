@@ -11,7 +11,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/output.h"
 #include "lib/base/num.h"
 
 #define COMMIT_GAP_NS	NUM_NS_PER_S	/* between reports of one node's log */

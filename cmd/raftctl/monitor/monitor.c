@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "screen.h"
-#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/output.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 #include "lib/cli/progress.h"

@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #include "inside.h"
-#include "cmd/raftctl/base/out.h"
+#include "cmd/raftctl/base/output.h"
 #include "cmd/raftctl/base/signals.h"
 #include "cmd/raftctl/client/client.h"
 #include "cmd/raftctl/client/local.h"

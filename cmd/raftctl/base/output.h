@@ -1,19 +1,14 @@
-/* out: results in the framing that was asked for, or as JSON; the usage. */
-#ifndef CMD_RAFTCTL_BASE_OUT_H
-#define CMD_RAFTCTL_BASE_OUT_H
+/* output: print results as framed records or as JSON.  Errors are fatal. */
+#ifndef CMD_RAFTCTL_BASE_OUTPUT_H
+#define CMD_RAFTCTL_BASE_OUTPUT_H
 
 #include <hiredis.h>
 
 #include "options.h"
 #include "lib/base/buf.h"
-#include "lib/cli/opt.h"
 #include "lib/json/json.h"
 
 _Noreturn void	ctl_stdout_failed(void);
-extern const struct opt_set	*ctl_set;	/* the verb's, for ctl_usage() */
-_Noreturn void	ctl_usage(const char *why);
-/* End with a usage error unless there are min to max operands. */
-void	ctl_check_operands(int argc, char *const argv[], int min, int max);
 void	ctl_must(int rc);		/* not 0: out of memory, and the end */
 void	ctl_record(const struct options *opt, const struct buf *record);
 /* Add a column of a line, see column_escape.h; exact in every other framing. */
@@ -32,4 +27,4 @@ void	ctl_json_text(struct json_writer *o, const char *name,
 void	ctl_json_record(const struct options *opt, struct json_writer *o);
 void	ctl_json_line(struct json_writer *o);
 
-#endif /* CMD_RAFTCTL_BASE_OUT_H */
+#endif /* CMD_RAFTCTL_BASE_OUTPUT_H */

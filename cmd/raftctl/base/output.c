@@ -1,6 +1,6 @@
-/* out: see out.h. */
+/* output: write whole records to standard output, and exit if that fails. */
 
-#include "out.h"
+#include "output.h"
 
 #include <err.h>
 #include <errno.h>
@@ -15,21 +15,6 @@
 #include "signals.h"
 #include "lib/base/exits.h"
 #include "lib/cli/column_escape.h"
-
-const struct opt_set *ctl_set;
-
-_Noreturn void
-ctl_usage(const char *why)
-{
-	opt_usage_because(ctl_set, "%s", why);
-}
-
-void
-ctl_check_operands(int argc, char *const argv[], int min, int max)
-{
-	if (argc < min || argc > max)
-		opt_check_operands(ctl_set, argv, min, max);
-}
 
 /*
  * A node that goes away must not end us; a reader of our output that goes away

@@ -1,0 +1,12 @@
+/* usage: report a wrong command line, and exit with status 64. */
+#ifndef CMD_RAFTCTL_BASE_USAGE_H
+#define CMD_RAFTCTL_BASE_USAGE_H
+
+#include "lib/cli/opt.h"
+
+extern const struct opt_set	*ctl_set;	/* the verb's, for ctl_usage() */
+_Noreturn void	ctl_usage(const char *why);
+/* End with a usage error unless there are min to max operands. */
+void	ctl_check_operands(int argc, char *const argv[], int min, int max);
+
+#endif /* CMD_RAFTCTL_BASE_USAGE_H */
