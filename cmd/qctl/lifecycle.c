@@ -285,6 +285,7 @@ qctl_info(const struct options *o, int argc, char *argv[])
 
 	(void)argc;
 	q = open_queue(argv[0], QUEUE_READ);
+	queue_warn_if_lossy(q);
 	if (queue_stats(q, &info.stats) == -1)
 		die(argv[0], NULL);
 	info.on_disk = queue_needs_sync(q);	/* a server syncs itself */

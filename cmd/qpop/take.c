@@ -88,6 +88,8 @@ take_open(struct consumer *c, struct options *o)
 		misuse_check_dash(o, queue_status(errno));
 	if (q == NULL)
 		fail_opening(o);
+	if (o->follow)
+		queue_warn_if_lossy(q);
 	queue_patience(q, MONO_NEVER);
 	*c = (struct consumer){ .q = q, .o = o };
 	named_add_queue(q, &c->again_ns);

@@ -29,6 +29,7 @@ struct queue_ops {
 	OP(close);
 	OP(remove);
 	OP(id);
+	OP(warn_if_lossy);
 
 	OP(patience);
 	OP(limits);

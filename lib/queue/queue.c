@@ -102,6 +102,13 @@ queue_open(struct queue **qp, const char *path, enum queue_mode mode,
 }
 
 void
+queue_warn_if_lossy(struct queue *q)
+{
+	if (ops_of(q)->warn_if_lossy != NULL)
+		ops_of(q)->warn_if_lossy(q);
+}
+
+void
 queue_close(struct queue *q)
 {
 	if (q != NULL)

@@ -90,6 +90,12 @@ int	queue_open(struct queue **qp, const char *path, enum queue_mode mode,
 	    queue_slow slow, const void *slow_arg);
 void	queue_close(struct queue *q);		/* NULL is allowed. */
 
+/*
+ * Warn through slow if the queue's servers are known to lose messages.  A queue
+ * warns only once, and does so by itself when it is created.
+ */
+void	queue_warn_if_lossy(struct queue *q);
+
 /* Describe an errno.  The text lasts until this thread next uses a queue. */
 const char *queue_why(int errnum);
 /* Return the exit status for an errno. */

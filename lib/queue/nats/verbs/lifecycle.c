@@ -241,6 +241,17 @@ make(struct jet *q, const struct queue_create *how)
 
 /* --- the table's part ---------------------------------------------------- */
 
+void
+jet_warn_if_lossy(struct queue *queue)
+{
+	struct jet *q = jet_of(queue);
+
+	if (q->version == 9 && q->replicas > 1)
+		jet_warn(q, JET_WARN_LOSSY, "a cluster of NATS 2.9 can lose "
+		    "confirmed messages when its leader changes; use NATS 2.11 "
+		    "or later");
+}
+
 int
 jet_create(const char *path, const struct queue_create *how)
 {
@@ -250,6 +261,8 @@ jet_create(const char *path, const struct queue_create *how)
 	if ((q = jet_connect(path, queue_admin_warner(), path)) == NULL)
 		return -1;
 	rc = make(q, how != NULL ? how : &(struct queue_create){ 0 });
+	if (rc == 0)
+		jet_warn_if_lossy((struct queue *)(void *)q);
 	jet_disconnect(q);
 	return rc;
 }

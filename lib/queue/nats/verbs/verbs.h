@@ -8,7 +8,7 @@
 #include "lib/queue/nats/stream/requeued.h"
 #include "lib/queue/nats/stream/stream.h"
 
-JET_OP(create); JET_OP(remove); JET_OP(repair);
+JET_OP(create); JET_OP(remove); JET_OP(repair); JET_OP(warn_if_lossy);
 JET_OP(push); JET_OP(room); JET_OP(announce_relay);
 JET_OP(take); JET_OP(claim_next); JET_OP(grip); JET_OP(try_again);
 JET_OP(settle); JET_OP(settle_each);
