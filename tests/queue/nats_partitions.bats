@@ -95,6 +95,28 @@ sockets_of() { find "/proc/$1/fd" -lname 'socket:*' -printf '%l\n' 2>/dev/null; 
 	run -1 grep -i 'maximum subscriptions' log
 }
 
+@test "nats: behind a load balancer, qpush leaves an isolated server" {
+	local port_of_balancer
+	PATH=$PATH:$("$REPO/tests/support/peers.sh" socat)
+	cluster='no_advertise: true' start_net
+	create_unreplicated
+	port_of_balancer=$((base + 20))
+	echo $((base + away)) >backend
+	echo 'exec socat - "tcp:127.0.0.1:$(cat backend)"' >balance
+	spawn socat tcp-listen:$port_of_balancer,bind=127.0.0.1,reuseaddr,fork \
+	    'exec:sh balance'
+	wait_until 20 depth_is nats://127.0.0.1:$port_of_balancer/q 0
+	start_producer nats://127.0.0.1:$port_of_balancer/q
+	echo before >&$feed
+	wait_until 20 depth_is $urls/q 1
+	cut_off $away mode reset
+	echo $((base + home)) >backend
+	echo after >&$feed
+	exec {feed}>&-
+	wait_status 0 "$producer"
+	depth_is "$(at "$home")/q" 2
+}
+
 # For ten seconds or more, that leader takes messages that it cannot commit.
 @test "nats: qpush leaves an isolated leader, and stores all once and in order" {
 	local led

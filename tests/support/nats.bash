@@ -133,7 +133,7 @@ start_cluster() {
 		advertise=127.0.0.1:$((base + n + (${#PARTSIM_NET} ? 8 : 4)))
 		server_config $n "client_advertise: \"127.0.0.1:$((base + n +
 		    (${#PARTSIM_NET} ? 12 : 0)))\"" \
-		    "cluster { name: test, listen: $listen," \
+		    "cluster { name: test, listen: $listen, ${cluster-}" \
 		    "advertise: \"$advertise\", routes: [$routes] }" "$@"
 		restart $n
 		[ -z "${PARTSIM_NET-}" ] || partsim -q node n$n pid "$spawned"

@@ -252,6 +252,8 @@ jet_read(struct jet *q)
 	q->consumers = json_u64(state, "consumer_count");
 	q->first_ns = q->messages == 0 ? 0 :
 	    jet_parse_time(json_text(state, "first_ts"));
+	if (json_get(json_get(q->answer, "cluster"), "name") != NULL)
+		q->is_clustered = true;
 	json_object_put(q->config);
 	q->config = json_object_get(json_get(q->answer, "config"));
 	q->replicas = (unsigned int)json_u64(q->config, "num_replicas");

@@ -135,7 +135,10 @@ check_server(void *arg)
 	struct probe other;
 
 	roster_learn(&scout->roster, scout->ours.nc);
-	if (scout->roster.cnt < 2 || !mono_passed(scout->rest_until))
+	/* A lone address may be a load balancer in front of the cluster. */
+	if (scout->roster.cnt < 2 && !scout->q->is_clustered)
+		return;
+	if (!mono_passed(scout->rest_until))
 		return;
 	scout->troubled_since = sooner(scout->troubled_since, mono_now());
 	if (!is_ours_in_trouble(scout)) {

@@ -72,6 +72,7 @@ struct jet {
 	struct line *line;
 	struct scout *scout;
 	atomic_bool must_stay;		/* The scout may not move the line. */
+	atomic_bool is_clustered;	/* The stream is in a cluster. */
 	atomic_bool has_good_answer;	/* belongs to probe.c */
 	char inbox[40];			/* "_INBOX.XXXXXXXX." */
 	char name[JET_NAME_MAX];	/* encoded */
