@@ -131,6 +131,34 @@ sockets_of() { find "/proc/$1/fd" -lname 'socket:*' -printf '%l\n' 2>/dev/null; 
 	assert_eq "$(sort -s -k 1,1 <<<"$output")" "$(sort -s -k 1,1 lines)"
 }
 
+# Hold an election, unless server $1 leads queue q.
+elect() {
+	local now
+	now=$(leader dsqueue-q) || return
+	[ "$now" != "$1" ] || return 0
+	api STREAM.LEADER.STEPDOWN.dsqueue-q '' "$now" >/dev/null
+	return 1
+}
+
+@test "nats: qpush names dedup-time if a former leader refuses an id" {
+	torture
+	! server_from 11 || skip 'this server forgets such an id'
+	local led
+	start_net
+	qctl create $urls/q replicas=3 partitions=1 dedup-time=1h
+	wait_until 20 leader dsqueue-q
+	led=$(leader dsqueue-q)
+	cut_off "$led" mode reset
+	server=$led run -1 publish dsqueue.q.free.= first 'Nats-Msg-Id: iorder'
+	qpush "$(at $((led % 3 + 1)))/q" second
+	partsim -q heal
+	wait_until 60 depth_is "$(at "$led")/q" 1
+	poll=1 wait_until 60 elect "$led"
+	DSQUEUE_TIMEOUT=3s run -79 qpush -i order "$(at "$led")/q" first
+	assert_match "$stderr" 'calls the id a duplicate.*election.*dedup-time'
+	assert_eq "$(qctl peek -a $urls/q)" second
+}
+
 @test "nats: a client stays with its server while no other is better" {
 	torture
 	local socket

@@ -245,6 +245,13 @@ answer_one(struct jet_ask *ask, struct line_msg *m)
 		return a->refused ? queue_fail(EAGAIN, "the queue was full, and the "
 		    "server refuses that id until dedup-time is over") : JET_WAIT;
 	}
+	if (rc == JET_UNKNOWN && a->place.duplicate) {
+		ask->unknown_cause = "it may or may not have been done: the "
+		    "server calls the id a duplicate, but names no stored "
+		    "message, as NATS 2.10 can after an election; push it "
+		    "again when dedup-time is over";
+		ask->unknown_at = mono_now();
+	}
 	if (rc == JET_FAIL && errno == EAGAIN) {
 		a->refused = true;
 		a->unanswered = 0;	/* an earlier copy would have had the id */

@@ -146,6 +146,14 @@ fail_call(struct jet *q, struct asking *w)
 	end_call(q, w);
 }
 
+/* A server that still answers repeats the cause after every pause. */
+static bool
+has_recent_cause(const struct jet_ask *ask)
+{
+	return ask->unknown_cause != NULL &&
+	    mono_now().ns - ask->unknown_at.ns < 3 * LATER_MAX_NS;
+}
+
 /* The server was given all the time there is. */
 static void
 give_up(struct jet *q, struct asking *w)
@@ -162,7 +170,10 @@ give_up(struct jet *q, struct asking *w)
 		refused |= w->state[i] == REFUSED;
 	}
 	q->calls.gave_up = true;
-	if ((unsure && ask->change) || ask->errnum == EINPROGRESS)
+	if (unsure && has_recent_cause(ask))
+		(void)queue_fail(EINPROGRESS, "%s%s", ask->unknown_cause,
+		    limit);
+	else if ((unsure && ask->change) || ask->errnum == EINPROGRESS)
 		(void)queue_fail(EINPROGRESS, "no answer from the server: "
 		    "it may or may not have been done%s", limit);
 	else if (q->has_domain && q->answer == NULL)

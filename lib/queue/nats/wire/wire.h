@@ -132,6 +132,9 @@ struct jet_ask {
 	bool change;			/* EINPROGRESS if it may have been done */
 	bool outcome;			/* it reports work that is finished */
 	bool api;			/* the answers are those of the API */
+	/* answer may say why it returns JET_UNKNOWN, in case we give up. */
+	const char *unknown_cause;
+	struct mono unknown_at;		/* When it last said so. */
 
 	/* Only request.c writes these. */
 	struct asking *open;		/* NULL once the call has ended */
