@@ -521,18 +521,19 @@ such as 90s or 5m; using 30s"
 	local command warning=$'^[^\n]*NATS 2.9 can lose[^\n]*2.11 or later$'
 	! server_from 10 || warning='^$'
 	start_cluster
+	unset EXPECTED_WARNING
 	for command in "qctl create $urls/q partitions=1" "qctl info $urls/q" \
 	    "qpush $urls/new a b c" "qpop -f -n 1 $urls/new"; do
-		keep_warnings=1 run -0 $command
+		run -0 $command
 		assert_match "$stderr" "$warning"
 	done
 	# This one both creates the queue and follows it.
-	keep_warnings=1 run qpop -f -W 0 $urls/newer
+	run qpop -f -W 0 $urls/newer
 	assert_match "$stderr" "$warning"
 	for command in "qpush $urls/q a" "qdepth $urls/q" "qpop $urls/new" \
 	    "qpop -q -f -n 1 $urls/new" "qpush -q $urls/quiet a" \
 	    "qctl create $urls/one replicas=1" "qctl info $urls/one"; do
-		keep_warnings=1 run -0 $command
+		run -0 $command
 		assert_eq "$stderr" ''
 	done
 }

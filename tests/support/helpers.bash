@@ -159,6 +159,9 @@ run() {
 	output=$("$@" 2>"$file") && status=0 || status=$?
 	set "-$flags"
 	IFS= read -rd '' stderr <"$file" || :
+	# start_cluster of nats.bash sets this for servers that always get it.
+	[ -z "${EXPECTED_WARNING-}" ] ||
+	    stderr=$(grep -avF "$EXPECTED_WARNING" "$file") || :
 	while [[ $stderr = *$'\n' ]]; do stderr=${stderr%$'\n'}; done
 	IFS=$'\n' read -rd '' -a lines <<<"$output" || :
 

@@ -114,6 +114,7 @@ first_stream() {
 
 start_cluster() {
 	local n routes='' listen advertise since
+	server_from 10 || export EXPECTED_WARNING='a cluster of NATS 2.9 can lose'
 	nats_ports
 	server_pids=()
 	urls=nats://
