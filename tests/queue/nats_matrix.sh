@@ -13,7 +13,7 @@ status=0
 # row SERVERS [TEST ...]
 row() {
 	local log=build/nats/$suite-$1 test rc=0
-	for test in tests/queue/{nats{,_shared_server,_same,_workers},move}.bats \
+	for test in tests/queue/{nats{,_shared_server,_same,_workers,_cancel},move}.bats \
 	    tests/queue/again_on_nats.sh "${@:2}"; do
 		tests/support/tap.sh "$test" || rc=1
 	done >"$log" 2>&1

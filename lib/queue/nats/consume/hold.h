@@ -38,7 +38,8 @@ struct jet_held {
 	enum held_try try;
 	uint32_t attempt;		/* the number of this try, from 1 */
 	bool noted;			/* the server has a note of its tries */
-	uint64_t note_seq;		/* of the note that we read, or 0 */
+	uint64_t note_seq;		/* Its last try note, or 0. */
+	bool had_due_note;		/* That note announced a due note. */
 	bool guarded;			/* that note keeps other workers off */
 	bool lost;			/* another worker may be running it */
 	uint64_t after;			/* we had finished this one before it */
@@ -48,6 +49,7 @@ struct jet_held {
 	/* Its outcome, once it is settled. */
 	enum queue_fate_kind fate;
 	int64_t due_ns;			/* when it comes again; 0: at once */
+	bool gets_due_note;		/* See due_notes.h. */
 	struct queue_fate *death;	/* malloc'd; NULL: it had no try left */
 
 	STAILQ_ENTRY(jet_held) next;	/* in a struct held_list */

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "due_notes.h"
 #include "try_notes.h"
 
 struct errand *
@@ -100,6 +101,14 @@ errand_is_spent(const struct queue_take *how, const struct jet_held *h)
 	    h->attempt > how->tries;
 }
 
+static void
+forget_due_notes(const struct errand *errand)
+{
+	for (size_t i = 0; i < errand->cnt; i++)
+		if (errand->held[i]->had_due_note)
+			jet_forget_due_note(errand->q, errand->held[i]);
+}
+
 static struct jet_ask
 count_tries(struct errand *errand)
 {
@@ -114,7 +123,7 @@ count_tries(struct errand *errand)
 			continue;
 		if (!how->in_order)
 			h->try = TRY_COUNTED;
-		else if (h->guarded)
+		else if (h->guarded || h->had_due_note)
 			h->try = TRY_RESERVED;
 	}
 	return notes_write_tries(errand->held, errand->cnt);
@@ -122,11 +131,24 @@ count_tries(struct errand *errand)
 
 /* --- after it was used --------------------------------------------------- */
 
-/* A failure needs a note if it is not counted yet, or to end a guard. */
+/* A lease gets none, nor does a message that another worker may have. */
+static bool
+deserves_due_note(const struct errand *errand, const struct jet_held *h)
+{
+	return errand->kind == ERRAND_SETTLE && h->try != TRY_UNSTARTED &&
+	    due_note_is_useful(errand->q, h) &&
+	    holds_grip(errand->holds, h) == QUEUE_GRIP_FIRM;
+}
+
+/*
+ * A failure needs a note if it is not counted yet, to end a guard, or to
+ * announce a due note.
+ */
 static bool
 must_note_failure(const struct errand *errand, const struct jet_held *h)
 {
-	return h->fate == QUEUE_RETRY && (errand->how->in_order || h->guarded);
+	return h->fate == QUEUE_RETRY &&
+	    (errand->how->in_order || h->guarded || h->gets_due_note);
 }
 
 static struct jet_ask
@@ -137,6 +159,7 @@ withdraw_tries(struct errand *errand)
 	for (size_t i = 0; i < errand->cnt; i++) {
 		struct jet_held *h = errand->held[i];
 
+		h->gets_due_note = deserves_due_note(errand, h);
 		if (h->fate == QUEUE_BACK || h->fate == QUEUE_RETRY_UNCOUNTED) {
 			notes_withdraw(errand->q, h);
 			cnt = i + 1;
@@ -264,10 +287,14 @@ send_fates(struct jet_ask *ask, const char *reply)
 	const struct jet_held *last = NULL;
 
 	for (size_t i = 0; i < errand->cnt; i++) {
-		const struct jet_held *h = errand->held[i];
+		struct jet_held *h = errand->held[i];
 
-		if (h->r.part != errand->parts[ask->i] || !may_tell(errand, h))
+		if (h->r.part != errand->parts[ask->i])
 			continue;
+		if (!may_tell(errand, h)) {
+			h->gets_due_note = false;
+			continue;
+		}
 		if (last != NULL && errand_send_fate(ask->q, last, NULL) == -1)
 			return -1;
 		last = h;
@@ -320,11 +347,14 @@ prepare_step(struct errand *errand)
 		return read_tries(errand);
 	case STEP_COUNT_TRIES:
 		errand->step = STEP_END;
+		forget_due_notes(errand);
 		return count_tries(errand);
 	case STEP_WITHDRAW_TRIES:
 		return withdraw_tries(errand);
 	case STEP_TELL:
 		return tell_fates(errand);
+	case STEP_NOTE_DUE:
+		return due_notes_write(errand->held, errand->cnt);
 	default:
 		return (struct jet_ask){ .cnt = 0 };
 	}
@@ -334,6 +364,8 @@ enum errand_progress
 errand_advance(struct errand *errand)
 {
 	while (errand->ask.open == NULL) {
+		if (errand->step == STEP_IGNORE_ERROR)
+			errand->ask.errnum = 0;
 		if (errand->ask.errnum != 0 || errand->step == STEP_END)
 			return ERRAND_ENDED;
 		if (must_block(errand))

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "try_notes.h"
 #include "lib/base/num.h"
 
 #define CURRENT_NS	NUM_NS_PER_S		/* settings last this long */
@@ -230,6 +231,12 @@ check_consumers(struct search *search)
 			    q->parts[i].halted);
 		if (is_stuck(pull, i))
 			return insist_on_part(pull, i) == -1 ? -1 : 1;
+	}
+	/* Older workers and qpop without a command leave our due notes. */
+	if (q->has_due_notes && jet_known(q) == 0) {
+		q->has_due_notes = false;
+		(void)jet_sweep_notes(q);
+		return 1;		/* It has read the settings again. */
 	}
 	if (!mono_passed(search->correct_at))
 		return 0;

@@ -26,6 +26,7 @@
 #include "lib/base/random.h"
 
 #define GUARD	" held"
+#define DUE_MARK	" due"	/* A due note follows; see due_notes.h. */
 #define BUNCH	64U		/* notes of a partition that one purge removes */
 #define TRIM_EVERY	16U	/* One in so many notes removes the older. */
 #define BACK_MAX	128U	/* Later deliveries get no note "back". */
@@ -44,6 +45,25 @@ untried_of(const struct jet *q, uint64_t seq, char subject[JET_SUBJECT_MAX])
 	snprintf(subject, JET_SUBJECT_MAX, "dsqaside.%s.back.%" PRIu32 ".%"
 	    PRIu64, q->name, q->group, seq);
 	return subject;
+}
+
+int
+notes_get_last_try(struct jet *q, const struct jet_reply *r,
+    struct jet_form *note)
+{
+	char subject[JET_SUBJECT_MAX];
+
+	return jet_get_aside(q, tries_of(q, r, subject), note);
+}
+
+void
+jet_forget_due_note(struct jet *q, const struct jet_held *h)
+{
+	char subject[JET_SUBJECT_MAX];
+
+	snprintf(subject, sizeof(subject), JET_DUE_FORMAT, q->name, q->group,
+	    h->r.seq, h->note_seq);
+	jet_forget(q, subject);
 }
 
 static struct jet_held *
@@ -101,6 +121,7 @@ take_tries(struct jet_ask *ask, struct line_msg *m)
 	h->note_seq = json_u64(note, "seq");
 	if (h->guarded && strcmp(rest, GUARD) == 0 && is_recent(q, note))
 		h->lost = true;
+	h->had_due_note = strcmp(rest, DUE_MARK) == 0;
 	h->noted = true;
 	return JET_DONE;
 }
@@ -163,7 +184,8 @@ send_tries(struct jet *q, struct jet_held *h, const char *reply)
 	h->noted = true;
 	if (needs_guard(h))
 		return send_guard(q, h, reply);
-	snprintf(text, sizeof(text), "%" PRIu32, get_counted_tries(h));
+	snprintf(text, sizeof(text), "%" PRIu32 "%s", get_counted_tries(h),
+	    h->gets_due_note ? DUE_MARK : "");
 	return line_say(q->line, tries_of(q, &h->r, subject), reply, text);
 }
 
@@ -213,6 +235,7 @@ static int
 noted(struct jet_ask *ask, struct line_msg *m)
 {
 	struct jet_held *h = get_asked(ask);
+	struct jet_place place = { 0 };
 	int rc;
 
 	/*
@@ -228,7 +251,11 @@ noted(struct jet_ask *ask, struct line_msg *m)
 		h->try = TRY_UNSTARTED;
 		return JET_DONE;
 	}
-	rc = jet_stored(ask->q, ask->q->aside, m, &(struct jet_place){ 0 });
+	rc = jet_stored(ask->q, ask->q->aside, m, &place);
+	if (rc == JET_DONE && h->gets_due_note)
+		h->note_seq = place.seq;
+	if (rc == JET_FAIL)
+		h->gets_due_note = false;
 	/* A full account gets room only from its consumers, so they go on. */
 	if (rc != JET_FAIL || (errno != EAGAIN && errno != ENOSPC))
 		return rc;
@@ -281,17 +308,29 @@ jet_forget_tries(struct jet *q, const struct jet_held *h)
 		jet_forget(q, untried_of(q, h->r.seq, subject));
 }
 
+void
+jet_forget_cancelled(struct jet *q, const struct jet_held *h)
+{
+	char subject[JET_SUBJECT_MAX];
+
+	jet_forget_due_note(q, h);
+	jet_forget(q, tries_of(q, &h->r, subject));
+	jet_forget(q, untried_of(q, h->r.seq, subject));
+}
+
 /* A note that was stored before the queue was empty is of a finished message. */
 int
 jet_sweep_notes(struct jet *q)
 {
-	static const char *const kinds[] = { "try", "back", "lease" };
+	static const char *const kinds[] = { "try", "back", "lease", "due" };
 	char filter[JET_SUBJECT_MAX];
 	uint64_t last, cnt;
 
 	if (jet_last_aside(q, &last) == -1 || jet_read(q) == -1)
 		return -1;
-	for (size_t i = 0; i < 3 && last > 0 && q->messages == 0; i++) {
+	if (last == 0 || q->messages > 0)
+		return 0;
+	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
 		snprintf(filter, sizeof(filter), "dsqaside.%s.%s.>", q->name, kinds[i]);
 		if (jet_discard(q, q->aside, filter, last + 1, &cnt) == -1)
 			return -1;

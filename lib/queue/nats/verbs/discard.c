@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "lib/queue/nats/consume/due_notes.h"
+
 #define CANCEL_MAX	256U		/* messages after one look */
 
 int
@@ -33,10 +35,18 @@ jet_purge(struct queue *queue, uint32_t group, uint64_t *count)
 
 /* --- cancel -------------------------------------------------------------- */
 
+struct cancel_target {
+	bool has_id;
+	bool was_delivered;		/* It waits for a retry, or runs. */
+	struct jet_held held;
+	struct mono safe_until;		/* See due_note_proves_wait(). */
+};
+
 struct cancelling {
 	const uint64_t *seqs;
+	bool removes_delivered;		/* Which kind is being removed? */
 	int *errnums;			/* 0 for those that are removed */
-	bool has_id[CANCEL_MAX];
+	struct cancel_target targets[CANCEL_MAX];
 };
 
 static int
@@ -54,45 +64,90 @@ static int
 judge_found(struct jet_ask *ask, struct line_msg *answer)
 {
 	struct cancelling *c = ask->arg;
+	struct cancel_target *target = &c->targets[ask->i];
 	struct queue_message m;
 	struct jet_form form;
+	unsigned int part;
 
 	(void)answer;
 	if (jet_unpack(ask->q, &form) == -1)
 		return JET_FAIL;
 	jet_form_in(ask->q, &form, &m);
-	c->has_id[ask->i] = m.id != NULL;
-	if (form.seq > ask->q->parts[jet_part_in(ask->q, form.subject,
-	    NULL)].last)
-		c->errnums[ask->i] = 0;
-	else
-		c->errnums[ask->i] = EREMOTE;
+	part = jet_part_in(ask->q, form.subject, NULL);
+	target->has_id = m.id != NULL;
+	target->was_delivered = form.seq <= ask->q->parts[part].last;
+	target->held.r = (struct jet_reply){ .seq = form.seq,
+	    .ts_ns = form.ts_ns, .part = part };
+	c->errnums[ask->i] = 0;
 	return JET_DONE;
+}
+
+/* Refuse the delivered messages, except those that are known to wait. */
+static int
+refuse_running_jobs(struct jet *q, struct cancelling *c, size_t cnt)
+{
+	for (size_t i = 0; i < cnt; i++) {
+		struct cancel_target *target = &c->targets[i];
+		int waits;
+
+		if (!target->was_delivered)
+			continue;
+		waits = due_note_proves_wait(q, &target->held,
+		    &target->safe_until);
+		if (waits == -1)
+			return -1;
+		if (waits == 0)
+			c->errnums[i] = EREMOTE;
+	}
+	return 0;
 }
 
 static int
 send_removal(struct jet_ask *ask, const char *reply)
 {
 	const struct cancelling *c = ask->arg;
+	const struct cancel_target *target = &c->targets[ask->i];
 	char text[64];
 
-	if (c->errnums[ask->i] != 0)
+	if (c->errnums[ask->i] != 0 ||
+	    target->was_delivered != c->removes_delivered)
 		return JET_SKIP;
+	/* The server has been so slow that the wait is almost over. */
+	if (target->was_delivered && mono_passed(target->safe_until)) {
+		if (ask->unanswered)
+			return fail_with(EINPROGRESS);
+		c->errnums[ask->i] = EREMOTE;
+		return JET_SKIP;
+	}
 	snprintf(text, sizeof(text), JET_DELETE_FORMAT, c->seqs[ask->i]);
 	return jet_send_api(ask->q, "STREAM.MSG.DELETE", ask->q->stream, text,
 	    reply);
 }
 
-static void
-free_cancelled_ids(struct jet *q, const struct cancelling *c, size_t cnt)
+/* Remove either the delivered messages or the others, and free their ids. */
+static int
+remove_messages(struct jet *q, struct cancelling *c, size_t cnt, bool delivered)
 {
+	struct jet_ask removal = { .arg = c, .cnt = cnt, .send = send_removal,
+	    .harmless = ENOMSG, .api = true, .change = true };
 	uint64_t seqs[CANCEL_MAX] = { 0 };
 	size_t seqs_cnt = 0;
 
-	for (size_t i = 0; i < cnt; i++)
-		if (c->errnums[i] == 0 && c->has_id[i])
+	c->removes_delivered = delivered;
+	if (jet_ask(q, &removal) == -1)
+		return -1;
+	for (size_t i = 0; i < cnt; i++) {
+		const struct cancel_target *target = &c->targets[i];
+
+		if (c->errnums[i] != 0 || target->was_delivered != delivered)
+			continue;
+		if (delivered)
+			jet_forget_cancelled(q, &target->held);
+		if (target->has_id)
 			seqs[seqs_cnt++] = c->seqs[i];
+	}
 	jet_free_each_id(q, seqs, seqs_cnt);
+	return 0;
 }
 
 static int
@@ -100,14 +155,17 @@ cancel_some(struct jet *q, struct cancelling *c, size_t cnt)
 {
 	struct jet_ask lookup = { .arg = c, .cnt = cnt, .send = send_lookup,
 	    .answer = judge_found, .harmless = ENOMSG, .api = true };
-	struct jet_ask removal = { .arg = c, .cnt = cnt, .send = send_removal,
-	    .harmless = ENOMSG, .api = true, .change = true };
 
-	if (jet_look_at_parts(q, 1) == -1 || jet_ask(q, &lookup) == -1 ||
-	    jet_ask(q, &removal) == -1)
+	if (jet_look_at_parts(q, 1) == -1 || jet_ask(q, &lookup) == -1)
 		return -1;
-	free_cancelled_ids(q, c, cnt);
-	return 0;
+	/*
+	 * Delivered messages go last.  Removing one unblocks its partition, and
+	 * a worker would at once get the next, which we may have to cancel too.
+	 */
+	if (remove_messages(q, c, cnt, false) == -1 ||
+	    refuse_running_jobs(q, c, cnt) == -1)
+		return -1;
+	return remove_messages(q, c, cnt, true);
 }
 
 int

@@ -131,6 +131,7 @@ jet_reply(const char *reply, struct jet_reply *r)
 	r->part = (unsigned int)strtoul(dash + 1, NULL, 10);
 	r->delivered = strtoull(words[cnt], NULL, 10);
 	r->seq = strtoull(words[cnt + 1], NULL, 10);
+	r->consumer_seq = strtoull(words[cnt + 2], NULL, 10);
 	r->ts_ns = strtoll(words[cnt + 3], NULL, 10);
 	r->pending = strtoull(words[cnt + 4], NULL, 10);
 	return 0;

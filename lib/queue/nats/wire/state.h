@@ -43,6 +43,7 @@ struct jet_setting {			/* what a stream's description keeps */
 struct jet_reply {			/* what a message's reply subject says */
 	const char *subject;
 	uint64_t delivered, seq, pending;
+	uint64_t consumer_seq;		/* The consumer counts its deliveries. */
 	int64_t ts_ns;
 	unsigned int part;
 };
@@ -106,6 +107,7 @@ struct jet {
 	_Atomic uint32_t group;		/* 0 before the first look */
 	struct jet_part *parts;		/* 0: without a key, then 1 to set.parts */
 	unsigned int parts_cnt;
+	bool has_due_notes;		/* We stored some since our sweep. */
 
 	/* For messages on their way out and in. */
 	uint64_t nonce;			/* makes our ids ours */
