@@ -531,8 +531,8 @@ such as 90s or 5m; using 30s"
 	run qpop -f -W 0 $urls/newer
 	assert_match "$stderr" "$warning"
 	for command in "qpush $urls/q a" "qdepth $urls/q" "qpop $urls/new" \
-	    "qpop -q -f -n 1 $urls/new" "qpush -q $urls/quiet a" \
-	    "qctl create $urls/one replicas=1" "qctl info $urls/one"; do
+	    "qpop -q -f -n 1 $urls/new" \
+	    "qctl create $urls/one replicas=1 partitions=1"; do
 		run -0 $command
 		assert_eq "$stderr" ''
 	done

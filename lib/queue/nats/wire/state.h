@@ -43,7 +43,7 @@ struct jet_setting {			/* what a stream's description keeps */
 struct jet_reply {			/* what a message's reply subject says */
 	const char *subject;
 	uint64_t delivered, seq, pending;
-	uint64_t consumer_seq;		/* The consumer counts its deliveries. */
+	uint64_t consumer_seq;		/* The number of this delivery. */
 	int64_t ts_ns;
 	unsigned int part;
 };
