@@ -4,9 +4,12 @@
 # workers count the lines of dsutils' own source, and one of them is killed in
 # the middle of a message.
 #
-# demo.sh cluster: orders wait in a queue while a Raft cluster is partitioned.
+# demo.sh cap: cap-demo counts what a partition costs.
 #
-# `make demo` runs both, and builds the programs of the second in between.
+# demo.sh cluster: orders wait in a queue while a Raft cluster is partitioned, and
+# then survive the death of its leader.
+#
+# `make demo` runs all three, and builds the other programs after the first.
 
 set -euo pipefail
 
@@ -74,14 +77,6 @@ show_pipe() {
 	show 'cat names | qpush | qpop | cksum'
 	echo "# stored, synced and delivered in $(seconds_since "$begin")"
 	show 'cksum <names'
-
-	say 'The same pipe runs four commands at a time; -k keeps their order:'
-	mkdir pages
-	show 'ls man/q*.1 | qpush | qpop -k -P 4 -e - cp -v {} pages/{/.}.mdoc'
-	say 'Batches of 5,000 lines are compressed in parallel, into one file:'
-	show 'qpush <names | qpop -k -P 4 -b 5000 - gzip >names.gz'
-	show 'zcat names.gz | cksum'
-	zcat names.gz | cmp - names
 }
 
 has_lines() { [ -e "$1" ] && [ "$(wc -l <"$1")" -ge "$2" ]; }
@@ -175,6 +170,14 @@ show_killed_worker() {
 	echo "# $lost was done in try $(grep "^$lost" counted | cut -f 3)"
 }
 
+show_cap_theorem() {
+	local status=0
+	say 'The CAP theorem: one of three replicas is cut off for two seconds.'
+	show 'cap-demo -W 4' || status=$?
+	[ "$status" -eq 2 ] || return "$status"
+	echo '# this run was too short for a verdict on this machine; try: cap-demo -W 30'
+}
+
 # This runs under "raftctl run".
 forward_orders() {
 	local found
@@ -187,6 +190,10 @@ forward_orders() {
 	say 'The network heals, and the backlog drains.'
 	show 'partsim -q heal'
 	show 'qctl close orders; wait; qdepth orders'
+	say 'The leader is killed.  The other two nodes elect one, and have all orders.'
+	show 'leader=$(raftctl -q -W 1m leader); echo $leader'
+	show 'partsim -q kill $leader'
+	show 'raftctl -q -W 1m leader'
 	show 'raftctl -q -W 1m tail >committed; wc -l <committed'
 	found=$(seq 1000 | grep -cxFf committed) || :
 	if [ "${found:-0}" -ne 1000 ]; then
@@ -203,11 +210,13 @@ show_cluster() {
 	raftctl run -q bash -euo pipefail -c forward_orders
 }
 
-if [ "${1-}" = cluster ]; then
+if [ "${1-}" = cap ]; then
+	run_part show_cap_theorem 'the CAP theorem' cap-demo partsim lincheck
+elif [ "${1-}" = cluster ]; then
 	run_part show_cluster 'the cluster' raftnode raftctl partsim \
 	    qpush qpop qctl qdepth
 else
-	ln -s "$root/cmd" "$root/man" .
+	ln -s "$root/cmd" .
 	run_part show_pipes 'the pipe' qpush qpop
 	run_part show_killed_worker 'the workers' qpush qpop qctl qdepth
 fi
