@@ -184,7 +184,7 @@ report_left_out() {
 	names=$(name_by_content %s %s "$@")
 	advice=$(how_to_get "$@")
 	if has_command apt-get && [[ $* == *libraft-dev* ]]; then
-		advice='run "make deps", or use the tarball that README.md describes'
+		advice='run "make deps", or use the tarball that INSTALL.md describes'
 	fi
 	echo "$part is left out: it needs${names/ raft/ libraft $raft_min}; $advice" >&2
 	[ -z "${REQUIRE_ALL-}" ]

@@ -34,7 +34,7 @@ install_programs() {
 # README.md, and the files that its links lead to, at the same relative paths.
 install_readme() {
 	local file
-	for file in README.md LICENSE CONTRIBUTING.md ARCHITECTURE.md \
+	for file in README.md INSTALL.md LICENSE CONTRIBUTING.md ARCHITECTURE.md \
 	    tests/bench/RESULTS.md man/markdown/*.md man/figures/*.svg; do
 		install -D -m 644 "$file" "$top/share/doc/dsutils/$file"
 	done

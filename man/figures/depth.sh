@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # depth.sh: print what "qdepth -f" draws while a queue fills and drains.
-# README.md shows a run with LC_ALL=C.UTF-8, and dsutils-queues(7) one with C.
+# dsutils-queues(7) shows a run with LC_ALL=C.
 
 set -euo pipefail
 

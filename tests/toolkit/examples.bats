@@ -101,6 +101,17 @@ replay() {
 	done
 }
 
+@test "examples: no continuation prompt turns into a redirection when pasted" {
+	run -1 grep -nE '^ *> ' "$REPO/README.md" "$REPO"/man/*.[1-8]
+}
+
+# bats test_tags=slow
+@test "README: the sessions work when they are typed twice" {
+	need_programs raftnode raftctl partsim qpop
+	cat "$REPO/README.md" "$REPO/README.md" >twice.md
+	run -0 "$REPO/tests/support/examples.pl" twice.md
+}
+
 @test "README: the pipelines find their files where they are typed" {
 	local pages=("$REPO"/man/*.1)
 	mkdir -p build/try man
