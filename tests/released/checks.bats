@@ -56,3 +56,10 @@ setup() {
 	TMPDIR=$PWD run -0 "$REPO/tests/released/0.6.0/check.sh" "$DSUTILS_BIN"
 	assert_match "$output" '[0-9]{3} checks, 0 failed'
 }
+
+@test "released: what f2e134f added still holds" {
+	with_nats || skip 'built without libnats'
+	PATH=$PATH:$("$REPO/tests/support/peers.sh" nats-server)
+	TMPDIR=$PWD run -0 "$REPO/tests/released/0.7.0/check.sh" "$DSUTILS_BIN"
+	assert_match "$output" '[0-9]{3} checks, 0 failed'
+}
