@@ -188,7 +188,7 @@ add_ok_statuses(struct options *o)
 		if (num_u64(strsep(&rest, ","), 0, UINT8_MAX, &status) == -1)
 			opt_refuse("not a list of exit statuses from 0 to 255, "
 			    "such as 1,2");
-		o->is_ok[status] = true;
+		o->policy.is_ok[status] = true;
 	}
 	free(list);
 }
@@ -488,6 +488,8 @@ parse(struct options *o, struct given *g, int argc, char *argv[])
 			opt_usage_because(&set,
 			    "a command is missing after --");
 	}
+	o->policy.at_most_once = o->once;
+	o->policy.has_workers = o->worker;
 	o->tagged = o->worker && g->batch;
 	o->fills_batches = o->argument || o->keep_order;
 	if (o->keep_order)

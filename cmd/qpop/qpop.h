@@ -11,8 +11,8 @@
  *    we live; if qpop is killed at any later step, they are delivered again.
  * 2. print/ formats them.  Or run/ gives them to commands, whose output passes
  *    through io/, and under -k waits there for its turn.  If a command fails,
- *    run/delivery/retry_policy.c lets its message wait for a retry, or makes it
- *    a dead letter, and the way ends here.
+ *    job_end.c lets its message wait for a retry, or makes it a dead letter,
+ *    and the way ends here.
  * 3. The output is written to sink/, which gives it a mark.  If the write
  *    fails, the message returns to the queue, and qpop takes no more.
  * 4. pending.c keeps the message until the sink calls its mark safe, and then
@@ -39,6 +39,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "job_end.h"
 #include "cmd/qpop/feed/feed.h"
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"
@@ -82,7 +83,7 @@ struct options {
 	bool expand;			/* -e */
 	bool lines;			/* --lines */
 	bool fills_batches;		/* See run/delivery/batch_wait.h. */
-	bool is_ok[UINT8_MAX + 1];	/* The exit statuses of --ok. */
+	struct job_policy policy;
 	bool worker;			/* the command stays for many messages */
 	bool tagged;			/* The worker has -b. */
 	const char *first[QPOP_FIRST_MAX];	/* The queues of --first. */

@@ -5,11 +5,15 @@
 #include <sys/param.h>
 
 #include <err.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/base/exits.h"
+#include "lib/base/utf8.h"
 
+#define SHOWN_MAX		48U	/* A warning shows this many bytes. */
 #define BUNDLED_PAYLOAD_MAX	4096U
 #define BUNDLE_BYTES_MAX	32768U
 #define LENGTH_BYTES		sizeof(uint16_t)
@@ -41,13 +45,6 @@ delivery_make(void)
 	memset(delivery, 0, sizeof(*delivery));
 	delivery->messages_cnt = 1;
 	return delivery;
-}
-
-bool
-end_spares_message(enum end_reason end)
-{
-	return end == END_INTERRUPTED || end == END_CANCELLED ||
-	    end == END_HOLD_LOST || end == END_OUTPUT_LOST;
 }
 
 /* Copy a part of a message to room; returns the room that is left. */
@@ -95,11 +92,33 @@ delivery_drop_bytes(struct delivery *delivery)
 	delivery->message.id = NULL;
 }
 
+const char *
+delivery_show_payload(const struct delivery *delivery, const char *start,
+    size_t whole)
+{
+	static char text[SHOWN_MAX + sizeof(": ...")];
+	size_t most = MIN(whole, SHOWN_MAX), len = 0;
+
+	if (whole == 0 || !isatty(STDERR_FILENO))
+		return "";
+	if (start == NULL)
+		start = delivery->small;
+	while (len < most && start[len] != '\n' && start[len] != '\0') {
+		size_t size = utf8_next(start + len, most - len);
+
+		if (size == 0)
+			break;
+		len += size;
+	}
+	(void)snprintf(text, sizeof(text), ": %.*s%s", (int)len, start,
+	    len < whole ? "..." : "");
+	return text;
+}
+
 void
 delivery_refuse(struct delivery *delivery, const char *reason)
 {
-	delivery->end = END_REFUSED;
-	delivery->status = EX_DATAERR;
+	delivery->facts.process.cause = END_REFUSED;
 	(void)strlcpy(delivery->reason, reason, sizeof(delivery->reason));
 }
 
@@ -208,11 +227,10 @@ make_successor(const struct delivery *previous,
 		.epoch = previous->message.epoch,
 		.attempt = previous->message.attempt,
 	};
-	delivery->is_snoozed = previous->is_snoozed;
+	delivery->facts = previous->facts;
 	delivery->snooze = previous->snooze;
 	delivery->end = previous->end;
-	delivery->status = previous->status;
-	delivery->fate = previous->fate;
+	delivery->due_ns = previous->due_ns;
 	delivery->printed = previous->printed;
 	delivery_keep_bytes(delivery);
 	return delivery;

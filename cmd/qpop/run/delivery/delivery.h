@@ -1,7 +1,7 @@
 /*
  * delivery: one message, from the moment it is taken until it is settled.
  *
- * source.c makes it, a slot gives it to a command, retry_policy.c decides its
+ * source.c makes it, a slot gives it to a command, job_end.c decides its
  * fate, and source.c settles and frees it.  It is always on one list, which may
  * be that of pending.h.
  *
@@ -15,25 +15,13 @@
 
 #include <sys/queue.h>
 
+#include "cmd/qpop/job_end.h"
 #include "cmd/qpop/pending.h"
 #include "lib/base/buf.h"
 #include "lib/qpipe/snooze.h"
 #include "lib/queue/queue.h"
 
 #define DELIVERY_SMALL_MAX	128U
-
-/* Why the work of a command, or its work on one message, has ended. */
-enum end_reason {
-	END_BY_ITSELF,		/* The command has exited, or has answered. */
-	END_UNSEEN,		/* The message was never given to it. */
-	END_REFUSED,		/* The message cannot be passed to it. */
-	END_NO_ANSWER,		/* The worker exited, or broke the protocol. */
-	END_TIME_LIMIT,		/* -T has run out. */
-	END_INTERRUPTED,	/* ^C or a second signal has reached it. */
-	END_CANCELLED,		/* qctl cancel has hit one of its messages. */
-	END_HOLD_LOST,		/* --strict-hold has stopped it. */
-	END_OUTPUT_LOST,	/* Its output could not be stored or written. */
-};
 
 struct delivery {
 	TAILQ_ENTRY(delivery) link;
@@ -45,7 +33,6 @@ struct delivery {
 	void *bytes;		/* Our copy of a large message, or NULL. */
 	bool suspect;		/* It may crash a worker, so it runs alone. */
 	bool told_unheld;	/* We have reported its unrenewed hold. */
-	bool is_snoozed;	/* This try has called "qctl snooze". */
 	struct snooze_wait snooze;
 	off_t stderr_from;	/* The worker's stderr had this size before. */
 
@@ -59,12 +46,13 @@ struct delivery {
 	} sent;
 
 	/* These are set when the work on the message has ended. */
-	enum end_reason end;
-	int status;		/* An exit status, or a negated signal. */
+	struct job_facts facts;
+	struct job_end end;	/* Only source_decide_end() sets this. */
 	char reason[32];	/* The reason for a dead letter, or "". */
 	char *long_reason;	/* All of a reason that is longer, or NULL. */
 	unsigned char *output;	/* The stderr for a dead letter, or NULL. */
-	struct queue_fate fate;
+	size_t output_len;
+	int64_t due_ns;		/* The time of a retry; see queue_due(). */
 	struct sink_output printed;	/* What is known of its stdout. */
 	struct pending_item pending;	/* Its output is not yet safe. */
 
@@ -82,15 +70,19 @@ struct payload_cursor {
 	size_t next_offset;
 };
 
-/* Does the message return to the queue without a counted try? */
-bool	end_spares_message(enum end_reason end);
-
 /* Return a delivery for one message, with all other fields zeroed. */
 struct delivery *delivery_make(void);
 
 /* Copy the message's bytes, which belong to the queue until then. */
 void	delivery_keep_bytes(struct delivery *delivery);
 void	delivery_drop_bytes(struct delivery *delivery);
+
+/*
+ * Return ": " and the start of one of the delivery's payloads for a terminal;
+ * logs get "".  A payload that was dropped is NULL.
+ */
+const char *delivery_show_payload(const struct delivery *delivery,
+	    const char *start, size_t whole);
 
 /* End a delivery whose message cannot be passed to the command. */
 void	delivery_refuse(struct delivery *delivery, const char *reason);

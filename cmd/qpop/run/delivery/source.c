@@ -52,6 +52,31 @@ allocate_zeroed(size_t cnt, size_t size)
 	return memory;
 }
 
+/* --- the end of a try ---------------------------------------------------- */
+
+void
+source_decide_end(struct delivery *delivery)
+{
+	delivery->end = job_end_decide(&delivery->facts,
+	    &delivery->source->consumer->o->policy);
+}
+
+void
+source_reset_try(struct delivery *delivery)
+{
+	delivery->facts = (struct job_facts){ .process.cause = END_UNSEEN };
+	delivery->due_ns = 0;
+	source_decide_end(delivery);
+}
+
+const char *
+source_name_failure(const struct delivery *delivery)
+{
+	if (delivery->reason[0] != '\0')
+		return delivery->reason;
+	return job_end_name_failure(&delivery->end);
+}
+
 /* --- waiting for safe output --------------------------------------------- */
 
 static uint64_t
@@ -59,8 +84,8 @@ mark_output(struct delivery *delivery)
 {
 	struct sink_output *printed = &delivery->printed;
 
-	printed->is_lost = delivery->fate.kind != QUEUE_ACK;
-	if (printed->is_lost && delivery->end != END_OUTPUT_LOST)
+	printed->is_lost = delivery->end.disposition != QUEUE_ACK;
+	if (printed->is_lost && delivery->end.reason != END_OUTPUT_LOST)
 		return SINK_SAFE_MARK;
 	printed->is_unchecked = !delivery->source->consumer->o->keep_order;
 	return sink_mark(printed);
@@ -92,8 +117,8 @@ end_wait_for_output(void *arg, void *work, uint64_t unsafe_len)
 	TAILQ_INSERT_TAIL(&source->decided, delivery, link);
 	if (unsafe_len == 0)
 		return PENDING_NO_RETURN;
-	delivery->end = END_OUTPUT_LOST;
-	delivery->fate.kind = QUEUE_BACK;
+	delivery->facts.output_is_unsafe = true;
+	source_decide_end(delivery);
 	return delivery->message.seq;
 }
 
@@ -335,7 +360,6 @@ source_collect(struct delivery *delivery, struct deliveries *list)
 {
 	uint64_t mark = mark_output(delivery);
 
-	delivery->fate.seq = delivery->message.seq;
 	delivery->source->in_hand -= delivery->messages_cnt;
 	buf_release(&delivery->bundled);
 	if (mark != SINK_SAFE_MARK)
@@ -347,8 +371,7 @@ source_collect(struct delivery *delivery, struct deliveries *list)
 static void
 return_unseen(struct delivery *delivery, struct deliveries *list)
 {
-	delivery->end = END_UNSEEN;
-	delivery->fate = (struct queue_fate){ .kind = QUEUE_BACK };
+	source_reset_try(delivery);
 	source_collect(delivery, list);
 }
 
@@ -372,7 +395,8 @@ compare_by_batch_and_seq(const void *a, const void *b)
 
 	if (x->batch != y->batch)
 		return (uintptr_t)x->batch < (uintptr_t)y->batch ? -1 : 1;
-	return (x->fate.seq > y->fate.seq) - (x->fate.seq < y->fate.seq);
+	return (x->message.seq > y->message.seq) -
+	    (x->message.seq < y->message.seq);
 }
 
 static bool
@@ -380,7 +404,7 @@ is_one_ordered_batch(struct delivery *const *deliveries, size_t cnt)
 {
 	for (size_t i = 1; i < cnt; i++)
 		if (deliveries[i]->batch != deliveries[0]->batch ||
-		    deliveries[i]->fate.seq < deliveries[i - 1]->fate.seq)
+		    deliveries[i]->message.seq < deliveries[i - 1]->message.seq)
 			return false;
 	return true;
 }
@@ -388,14 +412,21 @@ is_one_ordered_batch(struct delivery *const *deliveries, size_t cnt)
 static void
 add_fates(struct settling *settling, const struct delivery *delivery)
 {
-	assert(delivery->fate.kind != QUEUE_ACK ||
-	    sink_is_safe(delivery->pending.mark));
-	for (size_t i = 0; i < delivery->messages_cnt; i++) {
-		struct queue_fate *fate = &settling->fates[settling->fates_cnt];
+	struct queue_fate fate = { .seq = delivery->message.seq,
+	    .kind = delivery->end.disposition, .status = delivery->end.status,
+	    .due_ns = delivery->due_ns, .output = delivery->output,
+	    .output_len = delivery->output_len };
 
-		*fate = delivery->fate;
-		fate->seq += i;
-		settling->fates_cnt++;
+	if (fate.kind == QUEUE_ACK) {
+		assert(delivery->end.succeeded || delivery->facts.is_appended ||
+		    delivery->source->consumer->o->once);
+		assert(sink_is_safe(delivery->pending.mark));
+	}
+	if (fate.kind == QUEUE_DIE)
+		fate.reason = source_name_failure(delivery);
+	for (size_t i = 0; i < delivery->messages_cnt; i++) {
+		settling->fates[settling->fates_cnt++] = fate;
+		fate.seq++;
 	}
 }
 
@@ -441,12 +472,12 @@ begin_settling(struct source *source, struct settling *settling)
 static void
 tally_fate(struct tally *tally, const struct delivery *delivery, uint64_t seq)
 {
-	enum end_reason end = delivery->end;
+	enum end_reason end = delivery->end.reason;
 
 	tally_forget_return(tally, seq);
-	switch (delivery->fate.kind) {
+	switch (delivery->end.disposition) {
 	case QUEUE_ACK:		/* Under -m, failures have this fate, too. */
-		if (end == END_BY_ITSELF && delivery->status == 0)
+		if (delivery->end.succeeded)
 			tally->done++;
 		else if (end != END_INTERRUPTED && end != END_CANCELLED)
 			tally->lost++;
@@ -495,7 +526,7 @@ end_settling(struct source *source, struct settling *settling)
 		struct delivery *delivery = settling->deliveries[i];
 
 		for (size_t j = 0; j < delivery->messages_cnt; j++, fate++) {
-			if (delivery->end != END_UNSEEN)
+			if (delivery->end.reason != END_UNSEEN)
 				tally_fate(&source->tally, delivery, fate->seq);
 			if (fate->stale)
 				report_stale_fate(source, fate);

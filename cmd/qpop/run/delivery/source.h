@@ -46,6 +46,12 @@ void	source_release(struct source *source);
 bool	source_take(struct source *source, struct queue_take *how,
 	    struct deliveries *taken);
 
+/* Set delivery->end from delivery->facts.  Call this after adding a fact. */
+void	source_decide_end(struct delivery *delivery);
+
+/* Forget the delivery's last try, as if no command had seen the message. */
+void	source_reset_try(struct delivery *delivery);
+
 /*
  * Take over a delivery whose fate is set and whose output is written, and
  * remove it from its list.  An acknowledgement waits until that output is safe;
@@ -78,6 +84,9 @@ struct queue_limits source_read_limits(const struct source *source);
 
 /* Append each message as a command reads it.  Returns -1 if that fails. */
 int	source_format_record(const struct delivery *delivery, struct buf *out);
+
+/* Return the reason that the delivery's dead letter shows. */
+const char *source_name_failure(const struct delivery *delivery);
 
 /* Print "message SEQ: ...", and with --first the name of the queue before. */
 void	source_warn(const struct source *source, uint64_t seq,

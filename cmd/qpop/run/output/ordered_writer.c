@@ -76,8 +76,8 @@ collect_unwritten(const struct outlet *outlet, struct deliveries *messages)
 	while (!TAILQ_EMPTY(messages)) {
 		struct delivery *delivery = TAILQ_FIRST(messages);
 
-		delivery->end = END_OUTPUT_LOST;
-		delivery->fate.kind = QUEUE_BACK;
+		delivery->facts.write_failed = true;
+		source_decide_end(delivery);
 		source_collect(delivery, messages);
 	}
 }

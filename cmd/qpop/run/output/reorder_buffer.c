@@ -180,10 +180,10 @@ uncount_message(struct place *place, const struct delivery *delivery)
 static void
 return_message(struct place *place, struct delivery *delivery)
 {
-	if (delivery->fate.kind == QUEUE_RETRY)
-		delivery->fate.due_ns = queue_due(place->order->queue, 0);
-	else
-		delivery->fate.kind = QUEUE_BACK;
+	delivery->facts.is_abandoned = true;
+	source_decide_end(delivery);
+	if (delivery->end.disposition == QUEUE_RETRY)
+		delivery->due_ns = queue_due(place->order->queue, 0);
 	uncount_message(place, delivery);
 	source_collect(delivery, &place->messages);
 }
@@ -235,7 +235,8 @@ skip_appended(struct place *place)
 		if (!into_has(into, &delivery->message))
 			continue;
 		uncount_message(place, delivery);
-		delivery->fate.kind = QUEUE_ACK;
+		delivery->facts.is_appended = true;
+		source_decide_end(delivery);
 		source_collect(delivery, &place->messages);
 		cnt++;
 	}
@@ -248,8 +249,7 @@ keep_unseen(struct place *place, struct deliveries *unseen)
 	while (!TAILQ_EMPTY(unseen)) {
 		struct delivery *delivery = TAILQ_FIRST(unseen);
 
-		delivery->end = END_UNSEEN;
-		delivery->fate.kind = QUEUE_BACK;
+		source_reset_try(delivery);
 		keep_message(place, delivery, unseen);
 	}
 }
@@ -335,10 +335,10 @@ find_start_time(const struct place *place)
 
 	if (place->state != PLACE_WAITING || !limits_allow_start(place))
 		return MONO_NEVER;
-	if (first->end == END_UNSEEN)
+	if (first->end.reason == END_UNSEEN)
 		return mono_now();
-	if (first->fate.due_ns != 0)
-		left_ns = queue_due_left(order->queue, first->fate.due_ns);
+	if (first->due_ns != 0)
+		left_ns = queue_due_left(order->queue, first->due_ns);
 	if (left_ns > 0)
 		return mono_after(left_ns);
 	return order->paced_until;
@@ -347,7 +347,7 @@ find_start_time(const struct place *place)
 static uint32_t
 count_tries(const struct delivery *delivery)
 {
-	if (delivery->fate.kind == QUEUE_RETRY)
+	if (delivery->end.disposition == QUEUE_RETRY)
 		return delivery->message.attempt;
 	return delivery->message.attempt - 1;
 }
@@ -360,7 +360,7 @@ ask_for_try(struct place *place)
 	struct order *order = place->order;
 	int64_t wait_ns;
 
-	if (first->end == END_UNSEEN)
+	if (first->end.reason == END_UNSEEN)
 		return true;
 	if (queue_try_again(order->queue, source_claim_of(first),
 	    first->message.seq, count_tries(first), &wait_ns) == 0) {
@@ -382,7 +382,8 @@ shares_job_with_next(const struct delivery *delivery)
 {
 	const struct delivery *next = TAILQ_NEXT(delivery, link);
 
-	return next != NULL && next->fate.kind == delivery->fate.kind &&
+	return next != NULL &&
+	    next->end.disposition == delivery->end.disposition &&
 	    count_tries(delivery) == 0 && count_tries(next) == 0;
 }
 
@@ -400,9 +401,7 @@ split_off_job(struct place *waiting, struct deliveries *messages)
 
 		more = shares_job_with_next(delivery);
 		delivery->message.attempt = count_tries(delivery) + 1;
-		delivery->end = END_BY_ITSELF;
-		delivery->is_snoozed = false;
-		delivery->fate = (struct queue_fate){ .kind = QUEUE_BACK };
+		source_reset_try(delivery);
 		uncount_message(waiting, delivery);
 		delivery_move(delivery, &waiting->messages, messages);
 	}
@@ -483,7 +482,8 @@ void
 place_collect(struct place *place, struct delivery *delivery,
     struct deliveries *list)
 {
-	if (delivery->fate.kind == QUEUE_DIE || delivery->end == END_HOLD_LOST)
+	if (delivery->end.disposition == QUEUE_DIE ||
+	    delivery->end.reason == END_HOLD_LOST)
 		source_collect(delivery, list);
 	else
 		keep_message(place, delivery, list);

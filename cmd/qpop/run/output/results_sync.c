@@ -114,8 +114,8 @@ end_task(struct task *task)
 
 	(void)pthread_join(task->thread, NULL);
 	rc = result_finish(task->result, task->status, task->errnum);
-	if (rc == -1)
-		delivery->end = END_OUTPUT_LOST;
+	delivery->facts.store_failed = rc == -1;
+	source_decide_end(delivery);
 	outcome_decide(delivery, &(struct errlog){ .fd = -1 });
 	source_collect(delivery, &task->message);
 	result_close(task->result);

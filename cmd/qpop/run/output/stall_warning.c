@@ -7,7 +7,7 @@
 static bool
 may_be_retried_for_ever(const struct delivery *failed)
 {
-	return failed->fate.kind == QUEUE_RETRY_UNCOUNTED ||
+	return failed->end.disposition == QUEUE_RETRY_UNCOUNTED ||
 	    source_read_limits(failed->source).tries == 0;
 }
 
@@ -16,7 +16,7 @@ stall_watch(struct stall *stall, const struct delivery *waiting)
 {
 	const struct source *source = waiting->source;
 
-	if (waiting->end == END_UNSEEN)
+	if (waiting->end.reason == END_UNSEEN)
 		return;
 	if (stall->has_begun && stall->seq == waiting->message.seq) {
 		if (!mono_passed(stall->report_at))

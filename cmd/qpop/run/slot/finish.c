@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "cmd/qpop/hints/unread_input.h"
-#include "cmd/qpop/run/delivery/retry_policy.h"
+#include "cmd/qpop/run/delivery/batch_answers.h"
 #include "lib/base/exits.h"
 
 static void
@@ -14,7 +14,7 @@ report_idle_worker_exit(const struct slot *slot, int status)
 {
 	if (status == 0 || slot->pool->options->quiet)
 		return;
-	if (slot->end == END_TIME_LIMIT)
+	if (slot->cause == END_TIME_LIMIT)
 		warnx("worker %u ended with status %d; it was stopped, because "
 		    "it did not exit at end of file", slot->number, status);
 	else
@@ -26,7 +26,7 @@ find_cause_of_worker_end(struct slot *slot)
 {
 	sink_probe_reader();
 	slot->pool->health.output_broke = sink_is_broken();
-	worker_find_culprit(slot->worker, slot->end == END_TIME_LIMIT,
+	worker_find_culprit(slot->worker, slot->cause == END_TIME_LIMIT,
 	    &slot->running);
 }
 
@@ -40,10 +40,10 @@ recall_from_worker(struct slot *slot)
 
 	if (slot->held_cnt == 0)
 		report_idle_worker_exit(slot, status);
-	if (slot_is_working(slot) && !end_spares_message(slot->end))
+	if (slot_is_working(slot) && !job_end_is_blameless(slot->cause))
 		find_cause_of_worker_end(slot);
 	worker_disconnect(slot->worker);
-	if (end_spares_message(slot->end))
+	if (job_end_is_blameless(slot->cause))
 		worker_withdraw(slot->worker, &slot->running);
 	symptom = health_diagnose(&pool->health);
 	if (symptom != NULL && pool->stop_status == 0) {
@@ -73,73 +73,47 @@ complete_result(struct slot *slot, const char *status, bool succeeded)
 	return 0;
 }
 
-/* Many programs tidy up at ^C, and exit with 0 although work is left. */
-static bool
-has_stopped_with_success(const struct slot *slot)
-{
-	return slot->terminal_signal != 0 && job_wait_status(slot->job) == 0 &&
-	    !slot->pool->options->once &&
-	    !job_ignored_signal(slot->job, slot->terminal_signal);
-}
-
-/*
- * Status 0 counts as 75 after a snooze, which applies to all messages of a
- * command.  It also does if the job was stopped by a signal that qpop ignores.
- */
-static bool
-is_success_postponed(const struct slot *slot)
-{
-	const struct delivery *first = TAILQ_FIRST(&slot->running);
-
-	if (slot->end == END_BY_ITSELF && has_stopped_with_success(slot))
-		return true;
-	if (first == NULL || !first->is_snoozed)
-		return false;
-	return outcome_read_status(slot->pool->options,
-	    job_wait_status(slot->job)) == 0;
-}
-
-static void
-commit_result(struct slot *slot, bool succeeded)
+static int
+commit_result(struct slot *slot, const struct job_end *end)
 {
 	int status = child_shell_status(job_wait_status(slot->job));
 	const char *remark = "";
 	char line[RESULT_STATUS_MAX];
 
-	if (is_success_postponed(slot))
+	if (end->status == EX_TEMPFAIL)
 		status = EX_TEMPFAIL;
-	if (slot->end == END_TIME_LIMIT)
+	if (end->reason == END_TIME_LIMIT)
 		remark = " time limit";
-	else if (slot->end != END_BY_ITSELF)
+	else if (end->reason != END_BY_ITSELF)
 		remark = " stopped";
 	(void)snprintf(line, sizeof(line), "%d%s\n", status, remark);
-	if (complete_result(slot, line, succeeded) == -1) {
-		slot->pool->error_status = EX_IOERR;
-		slot->end = END_OUTPUT_LOST;
-	}
+	if (complete_result(slot, line, end->succeeded) == 0)
+		return 0;
+	slot->pool->error_status = EX_IOERR;
+	return -1;
 }
 
-/* Has the terminal stopped both the job and qpop? */
-static bool
-was_stopped_by_terminal(const struct slot *slot)
+static int
+store_output(struct slot *slot, const struct job_end *end)
 {
-	if (slot->terminal_signal == 0 || slot->pool->signal.number == 0)
-		return false;
-	return job_wait_status(slot->job) != 0 ||
-	    has_stopped_with_success(slot);
+	if (slot->result != NULL)
+		return commit_result(slot, end);
+	if (slot->place != NULL)
+		return place_end_output(slot->place, end->succeeded);
+	return 0;
 }
 
 /* The user may believe that a job with status 0 is done. */
 static void
-report_stopped_success(const struct slot *slot)
+warn_of_unfinished_job(const struct slot *slot)
 {
-	const struct delivery *delivery;
+	struct delivery *delivery;
 
 	if (slot->pool->options->quiet)
 		return;
 	TAILQ_FOREACH(delivery, &slot->running, link) {
-		if (delivery->end == END_BY_ITSELF &&
-		    delivery->status != EX_TEMPFAIL)
+		source_decide_end(delivery);
+		if (!delivery->end.may_be_unfinished)
 			continue;
 		source_warn(delivery->source, delivery->message.seq, "the job "
 		    "was interrupted, so it returns to the queue although it "
@@ -151,38 +125,28 @@ report_stopped_success(const struct slot *slot)
 void
 slot_end_job(struct slot *slot)
 {
-	int wait_status = job_wait_status(slot->job);
-	int status = outcome_read_status(slot->pool->options, wait_status);
+	const struct process_facts process = slot_describe_process(slot);
+	const struct job_end end = slot_decide_process_end(slot);
 	struct delivery *delivery;
-	bool succeeded;
 
 	/* The command's last words come before our own report. */
 	errlog_copy(&slot->errlog, false);
-	if (was_stopped_by_terminal(slot))
-		slot->end = END_INTERRUPTED;
-	if (is_success_postponed(slot))
-		status = EX_TEMPFAIL;
-	succeeded = status == 0 && slot->end == END_BY_ITSELF;
-	if (succeeded && slot->input_fd != -1)
+	if (end.succeeded && slot->input_fd != -1)
 		unread_check(slot->input_fd);
 	if (slot->worker != NULL)
 		recall_from_worker(slot);
-	if (slot->result != NULL)
-		commit_result(slot, succeeded);
-	if (slot->place != NULL &&
-	    place_end_output(slot->place, succeeded) == -1)
-		slot->end = END_OUTPUT_LOST;
-	TAILQ_FOREACH(delivery, &slot->running, link) {
-		delivery->end = slot->end;
-		delivery->status = status;
-	}
-	if (slot->report_fd != -1 && succeeded)
-		outcome_warn_of_reports(&slot->running, slot->report_fd);
+	TAILQ_FOREACH(delivery, &slot->running, link)
+		delivery->facts.process = process;
+	if (store_output(slot, &end) == -1)
+		TAILQ_FOREACH(delivery, &slot->running, link)
+			delivery->facts.store_failed = true;
+	if (slot->report_fd != -1 && end.succeeded)
+		batch_answers_warn(&slot->running, slot->report_fd);
 	else if (slot->report_fd != -1)
-		outcome_read_reports(&slot->running, slot->report_fd,
+		batch_answers_read(&slot->running, slot->report_fd,
 		    slot->pool->options->quiet);
-	if (has_stopped_with_success(slot))
-		report_stopped_success(slot);
+	if (end.may_be_unfinished)
+		warn_of_unfinished_job(slot);
 	TAILQ_CONCAT(&slot->ended, &slot->running, link);
 	relay_request_flush(slot->channel, true);
 	slot->state = SLOT_ENDED;
@@ -200,14 +164,13 @@ slot_copy_stderr(struct slot *slot)
 static void
 check_output_arrived(const struct slot *slot, struct delivery *delivery)
 {
-	bool failed = delivery->status != 0 || delivery->end != END_BY_ITSELF;
-
 	delivery->printed.printed_since =
 	    relay_count_since_flush(slot->channel);
-	if (failed)
+	source_decide_end(delivery);
+	if (!delivery->end.succeeded)
 		sink_probe_reader();
-	if ((failed && sink_is_broken()) || relay_lost_output(slot->channel))
-		delivery->end = END_OUTPUT_LOST;
+	delivery->facts.sink_is_broken = sink_is_broken();
+	delivery->facts.write_failed = relay_lost_output(slot->channel);
 }
 
 /* The next try prints through the relay, and so shows whether a write fails. */
@@ -224,8 +187,7 @@ doubt_direct_output(struct slot *slot)
 		    "stays in the queue, and the file may have half a line");
 	slot->pool->told_full_disk = true;
 	TAILQ_FOREACH(delivery, &slot->ended, link)
-		if (delivery->end == END_BY_ITSELF)
-			delivery->end = END_OUTPUT_LOST;
+		delivery->facts.disk_was_full = true;
 }
 
 void

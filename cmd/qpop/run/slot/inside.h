@@ -29,7 +29,7 @@ struct slot {
 	struct pool *pool;
 	unsigned int number;
 	enum slot_state state;
-	enum end_reason end;	/* Why the current process ends. */
+	enum end_reason cause;	/* Why we stop the process, or END_BY_ITSELF. */
 	int terminal_signal;	/* ^C or a hangup has hit the job; or 0. */
 	struct job *job;	/* It is NULL while the slot is empty. */
 	uint64_t job_number;	/* "qctl snooze" names the process by this. */
@@ -61,12 +61,18 @@ struct slot {
 /* Does the command or the worker owe us the outcome of a message? */
 bool	slot_is_working(const struct slot *slot);
 
+/* Return the facts about the slot's process, which must have exited. */
+struct process_facts slot_describe_process(const struct slot *slot);
+
+/* Decide how that process has ended, apart from its answers and its output. */
+struct job_end slot_decide_process_end(const struct slot *slot);
+
 /* Free all that belongs to one process. */
 void	slot_release_process(struct slot *slot);
 
 void	slot_add_to_held(struct slot *slot, const struct deliveries *list);
 
-/* Give up the messages of the list, whose end and status are set. */
+/* Give up the messages of the list, whose facts are recorded. */
 void	slot_decide_fates(struct slot *slot, struct deliveries *list);
 
 /* Put back the messages for which no process will be started. */

@@ -2,7 +2,6 @@
 
 #include "inside.h"
 
-#include "cmd/qpop/run/delivery/retry_policy.h"
 #include "lib/base/num.h"
 
 /* A daemon never closes the pipe.  qpop-output(7) states these limits. */
@@ -20,7 +19,7 @@ expects_hangup(const struct slot *slot)
 static bool
 expects_more(const struct slot *slot)
 {
-	if (slot->end != END_BY_ITSELF)
+	if (slot->cause != END_BY_ITSELF)
 		return false;
 	if (expects_hangup(slot))
 		return true;
@@ -66,11 +65,10 @@ slot_linger_deadline(const struct slot *slot)
 bool
 slot_can_be_replaced(const struct slot *slot)
 {
-	int status;
+	struct job_end end;
 
 	if (slot->state != SLOT_LINGERING || slot->worker != NULL)
 		return false;
-	status = outcome_read_status(slot->pool->options,
-	    job_wait_status(slot->job));
-	return !outcome_is_stop(status) && !expects_hangup(slot);
+	end = slot_decide_process_end(slot);
+	return job_end_find_stop_status(&end) == 0 && !expects_hangup(slot);
 }

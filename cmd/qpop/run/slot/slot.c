@@ -32,6 +32,7 @@ slot_open(struct pool *pool, unsigned int number)
 	if (slot == NULL)
 		err(EX_OSERR, NULL);
 	*slot = (struct slot){ .pool = pool, .number = number,
+	    .cause = END_BY_ITSELF,
 	    .channel = relay_open_channel(pool->relay),
 	    .errlog.fd = -1, .input_fd = -1, .report_fd = -1 };
 	TAILQ_INIT(&slot->running);
@@ -70,6 +71,34 @@ slot_is_working(const struct slot *slot)
 	return !TAILQ_EMPTY(&slot->running);
 }
 
+struct process_facts
+slot_describe_process(const struct slot *slot)
+{
+	int sig = slot->terminal_signal;
+
+	return (struct process_facts){
+		.cause = slot->cause,
+		.wait_status = job_wait_status(slot->job),
+		.got_terminal_signal = sig != 0,
+		.ignored_terminal_signal =
+		    sig != 0 && job_ignored_signal(slot->job, sig),
+		.qpop_is_interrupted = slot->pool->signal.number != 0,
+	};
+}
+
+struct job_end
+slot_decide_process_end(const struct slot *slot)
+{
+	const struct delivery *first = TAILQ_FIRST(&slot->running);
+	/* A snooze applies to all messages of a command. */
+	const struct job_facts facts = {
+		.process = slot_describe_process(slot),
+		.is_snoozed = first != NULL && first->facts.is_snoozed,
+	};
+
+	return job_end_decide(&facts, &slot->pool->options->policy);
+}
+
 void
 slot_dismiss_worker(struct slot *slot)
 {
@@ -99,7 +128,7 @@ slot_release_process(struct slot *slot)
 	slot->must_restart = false;
 	slot->terminal_signal = 0;
 	slot->state = SLOT_EMPTY;
-	slot->end = END_BY_ITSELF;
+	slot->cause = END_BY_ITSELF;
 }
 
 /* --- giving messages up -------------------------------------------------- */
@@ -133,7 +162,8 @@ slot_decide_fates(struct slot *slot, struct deliveries *list)
 	while (!TAILQ_EMPTY(list)) {
 		struct delivery *delivery = TAILQ_FIRST(list);
 
-		if (delivery->end != END_BY_ITSELF || delivery->status != 0)
+		source_decide_end(delivery);
+		if (!delivery->end.succeeded)
 			delivery_split(delivery, list);
 		if (slot->pool->stop_status == 0)
 			slot->pool->stop_status = outcome_check_stop(delivery);

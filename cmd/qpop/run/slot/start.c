@@ -100,7 +100,7 @@ on_failed_start(struct slot *slot, int status)
 
 	slot_release_process(slot);
 	if (status == EX_DATAERR && first != NULL &&
-	    first->end == END_REFUSED) {
+	    first->facts.process.cause == END_REFUSED) {
 		slot_decide_fates(slot, &slot->running);
 		return;
 	}
@@ -121,7 +121,7 @@ give_up_refused(struct slot *slot)
 	struct delivery *delivery, *next = NULL;
 
 	TAILQ_FOREACH_SAFE(delivery, &slot->running, link, next)
-		if (delivery->end == END_REFUSED)
+		if (delivery->facts.process.cause == END_REFUSED)
 			delivery_move(delivery, &slot->running, &refused);
 	slot_decide_fates(slot, &refused);
 }

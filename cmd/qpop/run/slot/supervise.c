@@ -16,8 +16,8 @@ has_processes(const struct slot *slot)
 static void
 stop_processes(struct slot *slot, enum end_reason reason)
 {
-	if (!end_spares_message(slot->end))
-		slot->end = reason;
+	if (!job_end_is_blameless(slot->cause))
+		slot->cause = reason;
 	slot->state = SLOT_STOPPING;
 	job_stop(slot->job, NULL);
 }
@@ -45,7 +45,7 @@ slot_interrupt(struct slot *slot, const struct job_signal *received)
 	if (!has_processes(slot) || slot_is_idle(slot) ||
 	    job_has_exited(slot->job))
 		return;
-	slot->end = END_INTERRUPTED;
+	slot->cause = END_INTERRUPTED;
 	job_forward(slot->job, received);
 }
 
@@ -55,7 +55,7 @@ read_answers(struct slot *slot, bool force)
 {
 	struct deliveries answered = TAILQ_HEAD_INITIALIZER(answered);
 
-	if (slot->worker == NULL || slot->end != END_BY_ITSELF)
+	if (slot->worker == NULL || slot->cause != END_BY_ITSELF)
 		return;
 	if (worker_read_answers(slot->worker, force, &answered) == -1)
 		stop_processes(slot, END_NO_ANSWER);
@@ -93,7 +93,7 @@ supervise_command(struct slot *slot)
 		return;
 	if (exited) {
 		/* If its messages run again, nothing of it may work on. */
-		if (slot->end == END_INTERRUPTED)
+		if (slot->cause == END_INTERRUPTED)
 			stop_processes(slot, END_INTERRUPTED);
 		else if (slot->worker != NULL && slot_is_working(slot))
 			stop_processes(slot, END_NO_ANSWER);
@@ -145,7 +145,7 @@ slot_snooze(struct slot *slot, const struct snooze_request *request)
 		messages = worker_sent(slot->worker);
 	}
 	TAILQ_FOREACH(delivery, messages, link) {
-		delivery->is_snoozed = true;
+		delivery->facts.is_snoozed = true;
 		delivery->snooze = request->wait;
 	}
 	return SNOOZE_ACCEPTED;

@@ -320,10 +320,8 @@ accept_answer(struct worker *worker, char *line, size_t len,
 		return describe_malformed_answer(worker->options);
 	if (!has_read_up_to(&worker->process, delivery->sent.end))
 		return "answered before it had read its message";
-	delivery->end = END_BY_ITSELF;
-	delivery->status = answer.status;
-	if (delivery->is_snoozed && answer.status == 0)
-		delivery->status = EX_TEMPFAIL;
+	delivery->facts.has_answer = true;
+	delivery->facts.answer = (uint8_t)answer.status;
 	memcpy(delivery->reason, answer.reason, sizeof(delivery->reason));
 	if (strcmp(answer.text, answer.reason) != 0)
 		delivery->long_reason = strndup(answer.text, QUEUE_OUTPUT_MAX);
