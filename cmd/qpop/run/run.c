@@ -123,8 +123,8 @@ handle_signals(struct run *run)
 		}
 		for (size_t i = 0; i < run->slots_cnt; i++)
 			slot_interrupt(run->slots[i], &received);
-		if (run->pool.order != NULL)
-			order_interrupt(run->pool.order);
+		if (run->pool.out.order != NULL)
+			order_interrupt(run->pool.out.order);
 		sink_give_up();
 	}
 }
@@ -144,10 +144,11 @@ is_idle(const struct run *run)
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		if (!slot_is_idle(run->slots[i]))
 			return false;
-	if (finisher_count_busy(run->pool.finisher) > 0 ||
+	if (finisher_count_busy(run->pool.out.finisher) > 0 ||
 	    supply_has_pending(&run->supply))
 		return false;
-	return run->pool.order == NULL || order_is_empty(run->pool.order);
+	return run->pool.out.order == NULL ||
+	    order_is_empty(run->pool.out.order);
 }
 
 static struct mono
@@ -210,24 +211,24 @@ serve_slots(struct run *run)
 {
 	bool more_output;
 
-	if (finisher_step(run->pool.finisher) == -1)
+	if (finisher_step(run->pool.out.finisher) == -1)
 		run->pool.error_status = EX_IOERR;
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		slot_step(run->slots[i]);
 	if (mono_passed(next_inspection(run))) {
-		if (run->pool.order != NULL)
-			order_inspect(run->pool.order);
+		if (run->pool.out.order != NULL)
+			order_inspect(run->pool.out.order);
 		for (size_t i = 0; i < run->slots_cnt; i++)
 			slot_inspect(run->slots[i]);
 		run->inspected_at = mono_now();
 	}
-	more_output = relay_copy(run->pool.relay);
+	more_output = relay_copy(run->pool.out.relay);
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		slot_settle(run->slots[i]);
 	close_replaced_slots(run);
 	replace_lingering_slots(run);
-	if (run->pool.order != NULL)
-		more_output = order_step(run->pool.order);
+	if (run->pool.out.order != NULL)
+		more_output = order_step(run->pool.out.order);
 	return more_output;
 }
 
@@ -258,7 +259,7 @@ find_roomiest_slot(const struct run *run, uint64_t *total)
 static bool
 must_await_results(const struct run *run)
 {
-	size_t syncing_cnt = finisher_count_busy(run->pool.finisher);
+	size_t syncing_cnt = finisher_count_busy(run->pool.out.finisher);
 
 	return syncing_cnt > 0 &&
 	    syncing_cnt + count_busy_slots(run) >= run->slots_cnt;
@@ -295,7 +296,7 @@ advise_sink(struct run *run, enum fill_result filled)
 {
 	const struct supply *supply = &run->supply;
 	const struct outlook_facts facts = {
-		.has_jobs = !order_is_empty(run->pool.order),
+		.has_jobs = !order_is_empty(run->pool.out.order),
 		.may_take = filled != FILL_NO_ROOM,
 		.is_taking = filled == FILL_UNFINISHED ||
 		    supply->awaited != NULL || supply->gather.waiting,
@@ -304,7 +305,7 @@ advise_sink(struct run *run, enum fill_result filled)
 
 	sink_expect(outlook_find(supply->operand, &facts));
 	if (run->starved && !awaits_server &&
-	    !order_has_output(run->pool.order))
+	    !order_has_output(run->pool.out.order))
 		sink_flush();
 }
 
@@ -312,7 +313,7 @@ advise_sink(struct run *run, enum fill_result filled)
 static enum fill_result
 fill_slots_in_order(struct run *run)
 {
-	struct order *order = run->pool.order;
+	struct order *order = run->pool.out.order;
 	uint64_t total_room;
 	struct slot *slot = find_roomiest_slot(run, &total_room);
 	enum fill_result filled = FILL_NO_ROOM;
@@ -343,9 +344,9 @@ next_deadline(const struct run *run)
 	at = mono_earlier(at, sink_deadline(supply_has_pending(&run->supply)));
 	for (size_t i = 0; i < run->slots_cnt; i++)
 		at = mono_earlier(at, slot_deadline(run->slots[i]));
-	if (run->pool.order != NULL)
+	if (run->pool.out.order != NULL)
 		at = mono_earlier(at,
-		    order_deadline(run->pool.order, run->starved));
+		    order_deadline(run->pool.out.order, run->starved));
 	return at;
 }
 
@@ -361,7 +362,7 @@ run_one_turn(struct run *run)
 	snoozers_serve(snooze_job, run);
 	more_output = serve_slots(run);
 	supply_settle_pending(&run->supply);
-	if (run->pool.order != NULL)
+	if (run->pool.out.order != NULL)
 		filled = fill_slots_in_order(run);
 	else
 		filled = fill_slots(run);
@@ -377,7 +378,7 @@ run_one_turn(struct run *run)
 		if (is_idle(run))
 			return false;
 	}
-	report_progress(&run->supply, run->pool.order);
+	report_progress(&run->supply, run->pool.out.order);
 	deadline = mono_earlier(deadline, next_deadline(run));
 	if (more_output || filled == FILL_UNFINISHED) {
 		events_wait(mono_now());
@@ -426,8 +427,8 @@ choose_exit_status(struct run *run)
 		return supply_error(&run->supply);
 	if (pool->error_status != 0)
 		return pool->error_status;
-	if (pool->order != NULL && order_error(pool->order) != 0)
-		return order_error(pool->order);
+	if (pool->out.order != NULL && order_error(pool->out.order) != 0)
+		return order_error(pool->out.order);
 	if (sink_error() != 0)
 		return sink_error();
 	if (pool->signal.number == SIGTERM && pool->options->follow)
@@ -455,14 +456,15 @@ run_commands(struct run *run, struct consumer *consumer)
 	run->slots_max = options->jobs + raise_file_limit(options);
 	supply_init(&run->supply, consumer);
 	pool->supply = &run->supply;
-	pool->relay = relay_open(options->jobs == 1);
-	if (pool->relay == NULL || events_open() == -1)
+	pool->out.relay = relay_open(options->jobs == 1);
+	if (pool->out.relay == NULL || events_open() == -1)
 		err(EX_OSERR, NULL);
 	if (options->keep_order)
-		pool->order = order_open(&run->supply.sources[0], pool->relay);
+		pool->out.order = order_open(&run->supply.sources[0],
+		    pool->out.relay);
 	/* Without -P, a job finds the results of all earlier ones complete. */
-	if (pool->results != NULL && options->jobs > 1 && !options->once)
-		pool->finisher = finisher_open();
+	if (pool->out.results != NULL && options->jobs > 1 && !options->once)
+		pool->out.finisher = finisher_open();
 	for (unsigned int number = 1; number <= options->jobs; number++)
 		run->slots[run->slots_cnt++] = slot_open(pool, number);
 	watch_signals(run);
@@ -483,9 +485,10 @@ run_commands(struct run *run, struct consumer *consumer)
 		slot_close(run->slots[i]);
 	report_summary(&run->supply, pool_is_halting(pool));
 	status = choose_exit_status(run);
-	finisher_close(pool->finisher);
-	order_close(pool->order);
-	relay_close(pool->relay, options->quiet || pool->signal.number != 0);
+	finisher_close(pool->out.finisher);
+	order_close(pool->out.order);
+	relay_close(pool->out.relay,
+	    options->quiet || pool->signal.number != 0);
 	supply_release(&run->supply);
 	events_close();
 	return status;
@@ -501,14 +504,14 @@ run_main(struct consumer *consumer)
 	if (status != EX_OK)
 		return status;
 	if (options->results != NULL) {
-		run.pool.results = results_open(options->results, consumer->q,
-		    options->group_name, options->direct);
-		if (run.pool.results == NULL)
+		run.pool.out.results = results_open(options->results,
+		    consumer->q, options->group_name, options->direct);
+		if (run.pool.out.results == NULL)
 			status = EX_CANTCREAT;
 	}
 	if (status == EX_OK)
 		status = run_commands(&run, consumer);
-	results_close(run.pool.results);
+	results_close(run.pool.out.results);
 	spawner_close(run.pool.spawner);
 	return status;
 }

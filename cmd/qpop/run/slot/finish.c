@@ -3,7 +3,6 @@
 #include "inside.h"
 
 #include <err.h>
-#include <stdio.h>
 
 #include "cmd/qpop/hints/unread_input.h"
 #include "cmd/qpop/run/delivery/batch_answers.h"
@@ -53,54 +52,20 @@ recall_from_worker(struct slot *slot)
 	}
 }
 
-/* Returns 0, or -1 if the result is incomplete. */
-static int
-complete_result(struct slot *slot, const char *status, bool succeeded)
+static void
+finish_output(struct slot *slot, const struct job_end *end)
 {
-	struct result *result = slot->result;
-
-	if (result_end_output(result) == -1)
-		return -1;
-	errlog_copy(&slot->errlog, false);
-	if (!succeeded || !finisher_accept(slot->pool->finisher, result, status,
-	    &slot->running))
-		return result_finish(result, status,
-		    result_sync(result, status));
-	slot->result = NULL;
-	slot->errlog.fd = -1;
-	slot->held_cnt = 0;
-	slot->held_bytes = 0;
-	return 0;
-}
-
-static int
-commit_result(struct slot *slot, const struct job_end *end)
-{
-	int status = child_shell_status(job_wait_status(slot->job));
-	const char *remark = "";
-	char line[RESULT_STATUS_MAX];
-
-	if (end->status == EX_TEMPFAIL)
-		status = EX_TEMPFAIL;
-	if (end->reason == END_TIME_LIMIT)
-		remark = " time limit";
-	else if (end->reason != END_BY_ITSELF)
-		remark = " stopped";
-	(void)snprintf(line, sizeof(line), "%d%s\n", status, remark);
-	if (complete_result(slot, line, end->succeeded) == 0)
-		return 0;
-	slot->pool->error_status = EX_IOERR;
-	return -1;
-}
-
-static int
-store_output(struct slot *slot, const struct job_end *end)
-{
-	if (slot->result != NULL)
-		return commit_result(slot, end);
-	if (slot->place != NULL)
-		return place_end_output(slot->place, end->succeeded);
-	return 0;
+	switch (output_finish(&slot->output, end, &slot->running)) {
+	case OUTPUT_FINISHED:
+		break;
+	case OUTPUT_SYNCING:
+		slot->held_cnt = 0;
+		slot->held_bytes = 0;
+		break;
+	case OUTPUT_RESULT_FAILED:
+		slot->pool->error_status = EX_IOERR;
+		break;
+	}
 }
 
 /* The user may believe that a job with status 0 is done. */
@@ -130,16 +95,14 @@ slot_end_job(struct slot *slot)
 	struct delivery *delivery;
 
 	/* The command's last words come before our own report. */
-	errlog_copy(&slot->errlog, false);
+	errlog_copy(&slot->output.errlog, false);
 	if (end.succeeded && slot->input_fd != -1)
 		unread_check(slot->input_fd);
 	if (slot->worker != NULL)
 		recall_from_worker(slot);
 	TAILQ_FOREACH(delivery, &slot->running, link)
 		delivery->facts.process = process;
-	if (store_output(slot, &end) == -1)
-		TAILQ_FOREACH(delivery, &slot->running, link)
-			delivery->facts.store_failed = true;
+	finish_output(slot, &end);
 	if (slot->report_fd != -1 && end.succeeded)
 		batch_answers_warn(&slot->running, slot->report_fd);
 	else if (slot->report_fd != -1)
@@ -148,7 +111,6 @@ slot_end_job(struct slot *slot)
 	if (end.may_be_unfinished)
 		warn_of_unfinished_job(slot);
 	TAILQ_CONCAT(&slot->ended, &slot->running, link);
-	relay_request_flush(slot->channel, true);
 	slot->state = SLOT_ENDED;
 }
 
@@ -156,56 +118,23 @@ slot_end_job(struct slot *slot)
 void
 slot_copy_stderr(struct slot *slot)
 {
-	errlog_copy(&slot->errlog,
+	errlog_copy(&slot->output.errlog,
 	    slot->pool->options->jobs > 1 && slot_is_working(slot));
-}
-
-/* A command may have failed only because nobody reads our output. */
-static void
-check_output_arrived(const struct slot *slot, struct delivery *delivery)
-{
-	delivery->printed.printed_since =
-	    relay_count_since_flush(slot->channel);
-	source_decide_end(delivery);
-	if (!delivery->end.succeeded)
-		sink_probe_reader();
-	delivery->facts.sink_is_broken = sink_is_broken();
-	delivery->facts.write_failed = relay_lost_output(slot->channel);
-}
-
-/* The next try prints through the relay, and so shows whether a write fails. */
-static void
-doubt_direct_output(struct slot *slot)
-{
-	struct delivery *delivery;
-
-	if (!slot->prints_directly || slot->pool->options->once ||
-	    !sink_is_disk_full())
-		return;
-	if (!slot->pool->told_full_disk)
-		warnx("stdout: the disk filled up while a job ran; the job "
-		    "stays in the queue, and the file may have half a line");
-	slot->pool->told_full_disk = true;
-	TAILQ_FOREACH(delivery, &slot->ended, link)
-		delivery->facts.disk_was_full = true;
 }
 
 void
 slot_settle(struct slot *slot)
 {
-	bool flushed = relay_is_flushed(slot->channel);
-	struct delivery *delivery;
+	bool flushed = output_is_flushed(&slot->output);
 
 	if (flushed && !TAILQ_EMPTY(&slot->ended)) {
 		slot_copy_stderr(slot);
-		TAILQ_FOREACH(delivery, &slot->ended, link)
-			check_output_arrived(slot, delivery);
-		doubt_direct_output(slot);
+		output_check_arrival(&slot->output, &slot->ended);
 		slot_decide_fates(slot, &slot->ended);
 	}
 	if (flushed && slot->state == SLOT_ENDED) {
 		slot_release_process(slot);
-		slot_leave_place(slot);
+		output_leave_place(&slot->output);
 	}
 	if (slot->worker != NULL)
 		slot_feed_worker(slot);

@@ -12,7 +12,6 @@
 #ifndef CMD_QPOP_RUN_SLOT_INSIDE_H
 #define CMD_QPOP_RUN_SLOT_INSIDE_H
 
-#include "cmd/qpop/io/errlog.h"
 #include "slot.h"
 #include "worker.h"
 
@@ -42,12 +41,8 @@ struct slot {
 	uint64_t held_cnt;
 	uint64_t held_bytes;
 
-	struct relay_channel *channel;
-	bool prints_directly;	/* The process has our own standard output. */
+	struct output output;
 	bool must_restart;	/* The worker gets no further message. */
-	struct errlog errlog;
-	struct result *result;	/* It is NULL without --results. */
-	struct place *place;	/* It is NULL without -k. */
 	int input_fd;		/* Its stdin for unread_input.h, or -1. */
 	int report_fd;		/* Descriptor 3 of a command with -b, or -1. */
 
@@ -77,8 +72,6 @@ void	slot_decide_fates(struct slot *slot, struct deliveries *list);
 
 /* Put back the messages for which no process will be started. */
 void	slot_return_unstarted(struct slot *slot);
-
-void	slot_leave_place(struct slot *slot);
 
 /* --- start.c ------------------------------------------------------------- */
 

@@ -23,18 +23,17 @@ expects_more(const struct slot *slot)
 		return false;
 	if (expects_hangup(slot))
 		return true;
-	if (slot->place != NULL)
-		return place_has_writer(slot->place);
-	return relay_has_writer(slot->channel);
+	return output_has_writer(&slot->output);
 }
 
 /* A filter cannot finish while our own reader holds it up. */
 static bool
 deserves_more_time(const struct slot *slot)
 {
-	uint64_t len = relay_count_read(slot->channel) - slot->read_at_exit;
+	const struct relay_channel *channel = slot->output.channel;
+	uint64_t len = relay_count_read(channel) - slot->read_at_exit;
 
-	return len < LATE_BYTES_MAX && relay_is_backed_up(slot->channel);
+	return len < LATE_BYTES_MAX && relay_is_backed_up(channel);
 }
 
 bool
@@ -48,7 +47,7 @@ slot_linger(struct slot *slot)
 	if (slot->state != SLOT_LINGERING) {
 		slot->state = SLOT_LINGERING;
 		slot->time_limit = mono_after(LINGER_NS);
-		slot->read_at_exit = relay_count_read(slot->channel);
+		slot->read_at_exit = relay_count_read(slot->output.channel);
 	}
 	if (deserves_more_time(slot))
 		slot->time_limit = mono_after(LINGER_NS);

@@ -17,7 +17,7 @@
 bool
 pool_is_halting(const struct pool *pool)
 {
-	if (pool->order != NULL && order_error(pool->order) != 0)
+	if (pool->out.order != NULL && order_error(pool->out.order) != 0)
 		return true;
 	return pool->signal.number != 0 || pool->error_status != 0 ||
 	    pool->stop_status != 0 || supply_error(pool->supply) != 0 ||
@@ -32,9 +32,8 @@ slot_open(struct pool *pool, unsigned int number)
 	if (slot == NULL)
 		err(EX_OSERR, NULL);
 	*slot = (struct slot){ .pool = pool, .number = number,
-	    .cause = END_BY_ITSELF,
-	    .channel = relay_open_channel(pool->relay),
-	    .errlog.fd = -1, .input_fd = -1, .report_fd = -1 };
+	    .cause = END_BY_ITSELF, .input_fd = -1, .report_fd = -1 };
+	output_init(&slot->output, &pool->out, pool->options);
 	TAILQ_INIT(&slot->running);
 	TAILQ_INIT(&slot->ended);
 	if (pool->options->worker)
@@ -52,7 +51,7 @@ slot_close(struct slot *slot)
 		queue_holder_close(supply->sources[i].consumer->q,
 		    slot->holders[i]);
 	worker_close(slot->worker);
-	relay_close_channel(slot->channel);
+	output_release(&slot->output);
 	free(slot);
 }
 
@@ -116,15 +115,9 @@ slot_release_process(struct slot *slot)
 {
 	job_close(slot->job);
 	slot->job = NULL;
-	result_close(slot->result);
-	slot->result = NULL;
-	if (slot->errlog.temporary)
-		close_if_open(&slot->errlog.fd);
-	slot->errlog = (struct errlog){ .fd = -1 };
+	output_close(&slot->output);
 	close_if_open(&slot->input_fd);
 	close_if_open(&slot->report_fd);
-	slot->channel = relay_renew_channel(slot->channel);
-	slot->prints_directly = false;
 	slot->must_restart = false;
 	slot->terminal_signal = 0;
 	slot->state = SLOT_EMPTY;
@@ -167,11 +160,8 @@ slot_decide_fates(struct slot *slot, struct deliveries *list)
 			delivery_split(delivery, list);
 		if (slot->pool->stop_status == 0)
 			slot->pool->stop_status = outcome_check_stop(delivery);
-		outcome_decide(delivery, &slot->errlog);
-		if (slot->place != NULL)
-			place_collect(slot->place, delivery, list);
-		else
-			source_collect(delivery, list);
+		outcome_decide(delivery, &slot->output.errlog);
+		output_collect(&slot->output, delivery, list);
 	}
 }
 
@@ -181,16 +171,5 @@ slot_return_unstarted(struct slot *slot)
 	if (slot->worker != NULL)
 		worker_withdraw(slot->worker, &slot->running);
 	subtract_from_held(slot, &slot->running);
-	if (slot->place != NULL)
-		place_put_off(slot->place, &slot->running);
-	else
-		source_return_unseen(&slot->running);
-}
-
-void
-slot_leave_place(struct slot *slot)
-{
-	if (slot->place != NULL)
-		place_leave(slot->place);
-	slot->place = NULL;
+	output_return_unseen(&slot->output, &slot->running);
 }

@@ -14,24 +14,17 @@
 
 #include "spawn.h"
 #include "worker_health.h"
-#include "cmd/qpop/io/mux.h"
-#include "cmd/qpop/io/results.h"
 #include "cmd/qpop/run/delivery/input_queues.h"
-#include "cmd/qpop/run/output/reorder_buffer.h"
-#include "cmd/qpop/run/output/results_sync.h"
+#include "cmd/qpop/run/output/output.h"
 
 /* What all slots share. */
 struct pool {
 	const struct options *options;
 	struct supply *supply;
 	struct spawner *spawner;
-	struct relay *relay;
-	struct results *results;	/* It is NULL without --results. */
-	struct finisher *finisher;	/* It serves --results with -P. */
-	struct order *order;		/* It is NULL without -k. */
+	struct destinations out;
 	struct health health;
 	bool told_no_terminal;	/* The user knows that a command wants one. */
-	bool told_full_disk;
 
 	/*
 	 * Each field below ends qpop once the running commands have finished.

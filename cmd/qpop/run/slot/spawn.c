@@ -7,7 +7,6 @@
 
 #include "spawn.h"
 
-#include <sys/mman.h>
 #include <sys/param.h>
 
 #include <err.h>
@@ -22,16 +21,13 @@
 #include "cmd/qpop/command/template.h"
 #include "cmd/qpop/hints/unread_input.h"
 #include "cmd/qpop/io/events.h"
+#include "cmd/qpop/io/memory_file.h"
 #include "cmd/qpop/run/delivery/push_listener.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 #include "lib/os/durable_file.h"
 #include "lib/qcli/diagnostics.h"
 #include "lib/qpipe/parent.h"
-
-#ifndef MFD_NOEXEC_SEAL
-#define MFD_NOEXEC_SEAL	0x0008U
-#endif
 
 #define REPORT_FILENO	3
 #define WRITE_BYTES	60000U	/* Such a buffer stays in the cache. */
@@ -240,29 +236,6 @@ finish_environment(struct spawner *spawner, const struct snooze_ticket *ticket)
 /* --- the input ----------------------------------------------------------- */
 
 static int
-make_memory_file(const char *name)
-{
-	static unsigned int flags = MFD_CLOEXEC | MFD_NOEXEC_SEAL;
-	int fd = memfd_create(name, flags);
-
-	if (fd == -1 && errno == EINVAL && flags != MFD_CLOEXEC) {
-		flags = MFD_CLOEXEC;	/* Linux before 6.3 has no such seal. */
-		fd = memfd_create(name, flags);
-	}
-	return fd;
-}
-
-int
-spawn_make_log_file(const char *name)
-{
-	int fd = make_memory_file(name);
-
-	if (fd != -1 && fcntl(fd, F_SETFL, O_APPEND) == -1)
-		close_if_open(&fd);
-	return fd;
-}
-
-static int
 write_single_message(struct spawner *spawner, int fd,
     const struct queue_message *message)
 {
@@ -322,7 +295,7 @@ make_input(struct spawner *spawner, const struct deliveries *messages)
 		return open("/dev/tty", O_RDWR | O_CLOEXEC);
 	if (options->argument)
 		return open("/dev/null", O_RDONLY | O_CLOEXEC);
-	fd = make_memory_file("message");
+	fd = memory_file_make("message");
 	if (fd == -1)
 		return -1;
 	if (options->batch > 1 || options->json) {

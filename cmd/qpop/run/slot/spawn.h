@@ -49,9 +49,6 @@ int	spawn_worker(struct spawner *spawner, const struct spawn_plan *plan,
 /* May a command be given the terminal, with these options? */
 bool	spawn_shares_terminal(const struct options *options);
 
-/* Make a file in memory that several processes can append to; or return -1. */
-int	spawn_make_log_file(const char *name);
-
 /* Report that errno keeps the command from starting; returns EX_OSERR. */
 int	spawn_report_errno(const struct spawner *spawner);
 

@@ -4,6 +4,7 @@
 
 #include "snooze_listener.h"
 #include "cmd/qpop/io/events.h"
+#include "cmd/qpop/io/memory_file.h"
 #include "lib/base/exits.h"
 
 #define HELD_BYTES_MAX	(16U << 20)
@@ -12,36 +13,14 @@
 static int
 open_outputs(struct slot *slot, struct spawn_plan *plan)
 {
-	const struct pool *pool = slot->pool;
+	int status = output_open(&slot->output, &slot->running);
 
 	*plan = (struct spawn_plan){ .slot_number = slot->number,
-	    .stdin_fd = -1, .stdout_fd = -1, .report_fd = -1 };
-	if (pool->results != NULL) {
-		slot->result = result_open(pool->results,
-		    &TAILQ_FIRST(&slot->running)->message);
-		if (slot->result == NULL)
-			return EX_IOERR;
-		slot->errlog.fd = result_stderr_file(slot->result);
-		plan->stdout_fd = result_stdout(slot->result);
-		plan->stderr_fd = result_stderr(slot->result);
-		return EX_OK;
-	}
-	plan->stderr_fd = spawn_make_log_file("stderr");
-	if (plan->stderr_fd == -1)
-		return spawn_report_errno(pool->spawner);
-	slot->errlog.fd = plan->stderr_fd;
-	slot->errlog.temporary = true;
-	slot->prints_directly = slot->place == NULL &&
-	    pool->options->jobs == 1 && !sink_is_at_risk();
-	if (slot->prints_directly)
-		return EX_OK;
-	if (slot->place != NULL)
-		plan->stdout_fd = place_connect(slot->place);
-	else
-		plan->stdout_fd = relay_connect(slot->channel);
-	if (plan->stdout_fd == -1)
-		return spawn_report_errno(pool->spawner);
-	return EX_OK;
+	    .stdin_fd = -1, .stdout_fd = slot->output.stdout_fd,
+	    .stderr_fd = slot->output.stderr_fd, .report_fd = -1 };
+	if (status == EX_OSERR)
+		return spawn_report_errno(slot->pool->spawner);
+	return status;
 }
 
 static int
@@ -52,21 +31,21 @@ launch_command(struct slot *slot, struct spawn_plan *plan)
 	int status;
 
 	if (pool->options->batch > 1) {
-		slot->report_fd = spawn_make_log_file("fates");
+		slot->report_fd = memory_file_make_log("fates");
 		if (slot->report_fd == -1)
 			return spawn_report_errno(pool->spawner);
 	}
 	plan->report_fd = slot->report_fd;
-	if (pool->order != NULL)
-		plan->held_fds_cnt = queue_holder_fds(order_holder(pool->order),
-		    plan->held_fds);
+	if (pool->out.order != NULL)
+		plan->held_fds_cnt = queue_holder_fds(
+		    order_holder(pool->out.order), plan->held_fds);
 	else
 		plan->held_fds_cnt = queue_claim_fds(source_claim_of(delivery),
 		    plan->held_fds);
 	status = spawn_command(pool->spawner, plan, &slot->running, &slot->job);
 	slot->input_fd = plan->stdin_fd;
 	/* Under -k, a retry does not read the messages again. */
-	if (slot->place == NULL)
+	if (!pool->options->keep_order)
 		TAILQ_FOREACH(delivery, &slot->running, link)
 			delivery_drop_bytes(delivery);
 	slot->time_limit = mono_after(pool->options->limit_ns);
@@ -138,10 +117,7 @@ start_process(struct slot *slot)
 		status = launch_worker(slot, &plan);
 	else if (status == EX_OK)
 		status = launch_command(slot, &plan);
-	if (slot->place != NULL)
-		close_if_open(&plan.stdout_fd);
-	else
-		relay_hand_over(slot->channel);
+	output_hand_over(&slot->output);
 	if (status != EX_OK) {
 		on_failed_start(slot, status);
 		return;
@@ -160,7 +136,7 @@ slot_feed_worker(struct slot *slot)
 		return;
 	if (pool_is_halting(slot->pool))
 		slot_return_unstarted(slot);
-	worker_send_waiting(slot->worker, slot->errlog.copied, &refused);
+	worker_send_waiting(slot->worker, slot->output.errlog.copied, &refused);
 	slot_decide_fates(slot, &refused);
 	if (slot->state == SLOT_EMPTY && slot_is_working(slot))
 		start_process(slot);
@@ -206,13 +182,12 @@ open_holders(struct slot *slot)
 bool
 slot_fill_from_order(struct slot *slot)
 {
-	slot->place = order_start_job(slot->pool->order, &slot->running);
-	if (slot->place == NULL)
+	if (!output_take_place(&slot->output, &slot->running))
 		return false;
 	slot_add_to_held(slot, &slot->running);
 	start_process(slot);
 	if (slot->state == SLOT_EMPTY)
-		slot_leave_place(slot);
+		output_leave_place(&slot->output);
 	return true;
 }
 
@@ -223,11 +198,11 @@ slot_fill(struct slot *slot, uint64_t total_room)
 	struct demand demand = { .messages = slot_room(slot),
 	    .bytes = HELD_BYTES_MAX - slot->held_bytes,
 	    .holders = slot->holders };
-	struct order *order = slot->pool->order;
+	struct order *order = slot->pool->out.order;
 	struct queue_holder *shared_holder;
 
 	/* Only a new process can print through the relay. */
-	if (slot->prints_directly && sink_is_at_risk()) {
+	if (output_is_at_risk(&slot->output)) {
 		slot->must_restart = true;
 		slot_dismiss_worker(slot);
 		return true;

@@ -63,7 +63,7 @@ read_answers(struct slot *slot, bool force)
 		return;
 	TAILQ_CONCAT(&slot->ended, &answered, link);
 	/* An unfinished line must not mix with the output of other workers. */
-	relay_request_flush(slot->channel,
+	relay_request_flush(slot->output.channel,
 	    slot->pool->options->jobs == 1 || !slot_is_working(slot));
 }
 
@@ -156,15 +156,10 @@ slot_snooze(struct slot *slot, const struct snooze_request *request)
 static bool
 has_cancelled_message(struct slot *slot)
 {
-	const struct delivery *first = TAILQ_FIRST(&slot->running);
 	bool notified = false;
 
-	if (slot->place != NULL)
-		return place_was_notified(slot->place) &&
-		    source_any_revoked(&slot->running);
-	if (first != NULL)
-		return queue_cancelled(first->source->consumer->q,
-		    source_claim_of(first));
+	if (slot->worker == NULL)
+		return output_is_job_cancelled(&slot->output, &slot->running);
 	for (size_t i = 0; i < slot->pool->supply->sources_cnt; i++)
 		if (queue_holder_notified(slot->holders[i]))
 			notified = true;
