@@ -57,6 +57,33 @@ assert_both_untried() {
 	assert_both_untried
 }
 
+# A take creates a FIFO.  The signal of strace comes from the kernel, as ^C does.
+# bats test_tags=quick,no-nats
+@test "interrupted: no job starts after a ^C that came during its take" {
+	terminal
+	keys 'strace -o trace -e inject=mknodat:signal=INT qpop -x q touch\r'
+	sees '% '
+	grep 'killed by SIGINT' trace
+	[ ! -e a ]
+	assert_both_untried
+}
+
+# SIGTERM comes just when qpop first reads its signals.
+stop_at_first_chance() {
+	strace -o trace -P 'anon_inode:[signalfd]' \
+	    -e inject=read:signal=TERM:when=1 qpop -f "$@" -x q echo
+}
+
+# bats test_tags=quick,nats
+@test "interrupted: a stop returns an unstarted job, but -m runs what it took" {
+	run -0 stop_at_first_chance
+	assert_eq "$output" ''
+	run -0 stop_at_first_chance -k
+	assert_eq "$output" ''
+	run -0 stop_at_first_chance -m
+	assert_eq "$output $(qpop -W 20 q)" 'a b'
+}
+
 @test "interrupted: a job that ignores ^C, or does not get it, is done" {
 	interrupt 'qpop -a -P 2 -x q sh job'
 	assert_eq "$(qdepth q)" 1

@@ -101,12 +101,11 @@ count_busy_slots(const struct run *run)
 
 /* The first signal lets the commands finish.  Further ones reach them. */
 static void
-handle_signals(struct run *run)
+handle_signals(void *arg)
 {
+	struct run *run = arg;
 	struct job_signal received;
 
-	if (!run->signals_readable)
-		return;
 	run->signals_readable = false;
 	while (job_signals_next(&received)) {
 		for (size_t i = 0; i < run->slots_cnt; i++)
@@ -358,7 +357,8 @@ run_one_turn(struct run *run)
 	struct mono deadline;
 	bool more_output;
 
-	handle_signals(run);
+	if (run->signals_readable)
+		handle_signals(run);
 	snoozers_serve(snooze_job, run);
 	more_output = serve_slots(run);
 	supply_settle_pending(&run->supply);
@@ -456,6 +456,8 @@ run_commands(struct run *run, struct consumer *consumer)
 	run->slots_max = options->jobs + raise_file_limit(options);
 	supply_init(&run->supply, consumer);
 	pool->supply = &run->supply;
+	pool->read_signals = handle_signals;
+	pool->run = run;
 	pool->out.relay = relay_open(options->jobs == 1);
 	if (pool->out.relay == NULL || events_open() == -1)
 		err(EX_OSERR, NULL);

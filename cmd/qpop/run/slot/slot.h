@@ -25,6 +25,9 @@ struct pool {
 	struct destinations out;
 	struct health health;
 	bool told_no_terminal;	/* The user knows that a command wants one. */
+	/* Act on the signals that have come during this turn of the loop. */
+	void (*read_signals)(void *run);
+	void *run;
 
 	/*
 	 * Each field below ends qpop once the running commands have finished.

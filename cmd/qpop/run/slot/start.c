@@ -105,12 +105,31 @@ give_up_refused(struct slot *slot)
 	slot_decide_fates(slot, &refused);
 }
 
+/*
+ * A ^C during the take would later seem to have reached the job, which would
+ * then run twice.  Under -m the job must start all the same, because NATS
+ * cannot take its message back.
+ */
+static bool
+is_start_interrupted(struct pool *pool)
+{
+	if (!spawn_shares_terminal(pool->options) || pool->options->once)
+		return false;
+	pool->read_signals(pool->run);
+	return pool->signal.number != 0;
+}
+
 static void
 start_process(struct slot *slot)
 {
 	struct spawn_plan plan;
-	int status = open_outputs(slot, &plan);
+	int status;
 
+	if (is_start_interrupted(slot->pool)) {
+		slot_return_unstarted(slot);
+		return;
+	}
+	status = open_outputs(slot, &plan);
 	plan.ticket = snoozers_issue_ticket();
 	slot->job_number = plan.ticket.job;
 	if (status == EX_OK && slot->worker != NULL)
