@@ -43,7 +43,7 @@ assert_both_untried() {
 @test "interrupted: a job that exits with 0 at ^C returns, and qpop says so" {
 	for options in -e '-x -k' '-x -b 2' '-x --results r'; do
 		interrupt "qpop -f $options q sh job"
-		sees 'returns to the queue although it exited with 0'
+		sees 'may not have finished, so it returns to the queue although it exited with 0'
 	done
 	assert_file r/*/status '0 stopped'
 	assert_both_untried

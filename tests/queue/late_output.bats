@@ -91,3 +91,16 @@ setup() {
 	}
 	assert_file count 200000
 }
+
+# The numbers keep the filter busy after its input has ended.
+@test "late output: the manual's trap waits for a filter of standard error" {
+	{
+		echo 'exec 2> >(cat - <(seq 200000) | sort -r | sed -n 1p >&2)'
+		sed -n '/^.Dl trap/ { s/^.Dl //; s/\\(dq/"/g; p; }' \
+		    "$REPO/man/qpop-output.7"
+		echo 'echo why >&2; exit 65'
+	} >job
+	qpush filtered a
+	run -123 qpop -q filtered bash job
+	assert_eq "$stderr" why
+}

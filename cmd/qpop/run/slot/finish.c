@@ -81,8 +81,8 @@ warn_of_unfinished_job(const struct slot *slot)
 		if (!delivery->end.may_be_unfinished)
 			continue;
 		source_warn(delivery->source, delivery->message.seq, "the job "
-		    "was interrupted, so it returns to the queue although it "
-		    "exited with 0");
+		    "may not have finished, so it returns to the queue "
+		    "although it exited with 0");
 		return;
 	}
 }
