@@ -463,6 +463,19 @@ check_options(const struct options *o, const struct given *g)
 	misuse_check_placeholders(o);
 }
 
+/* No command looks like an option, so scripts get these hints, too. */
+static void
+explain_late_option(const char *queue, const char *word)
+{
+	const char *advice = opt_find_advice(guesses, word);
+
+	if (opt_looks_taken(&set, word))
+		warnx("%s is not read as an option, because it comes after %s; "
+		    "options go first", word, queue);
+	else if (advice != NULL)
+		warnx("%s is not an option; %s", word, advice);
+}
+
 static void
 parse(struct options *o, struct given *g, int argc, char *argv[])
 {
@@ -475,11 +488,9 @@ parse(struct options *o, struct given *g, int argc, char *argv[])
 	argv += optind;
 	o->operands = argv;
 	o->path = argv[0];
-	/* No command looks like an option, so scripts get this hint, too. */
-	if (argc > 1 && opt_looks_taken(&set, argv[1]) &&
+	if (argc > 1 && argv[1][0] == '-' &&
 	    !(expects_command(o, g) && misuse_lacks_dash(o)))
-		warnx("%s is not read as an option, because it comes after %s; "
-		    "options go first", argv[1], argv[0]);
+		explain_late_option(argv[0], argv[1]);
 	if (argc > 1) {
 		o->command = argv + 1;
 		if (strcmp(o->command[0], "--") == 0)

@@ -144,6 +144,8 @@ refuses() {
 	assert_eq "$stderr" ''
 	run -127 qpop q -n 2
 	assert_match "$stderr" 'options go first'
+	run -127 qpop q --exec cat
+	assert_match "$stderr" '--exec is not an option; the command follows the queue'
 }
 
 @test "warnings: a key that serves as the id is reported" {
