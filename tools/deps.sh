@@ -55,6 +55,7 @@ packages() {
 	test	-		git
 	test	-		e2fsprogs
 	test	-		xfsprogs
+	test	inotifywait	inotify-tools
 	test	zsh		zsh
 	test	xz		xz-utils
 	lint	clang		clang

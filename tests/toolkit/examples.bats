@@ -256,6 +256,63 @@ recipe() {
 	PATH=$PEERS:$PATH run -1 sh post "file://$PWD/no/such" </dev/null
 }
 
+@test "recipes: a webhook waits within bounds, whatever the server asks" {
+	local url
+	# This function shows the wait, which is gone a second later.
+	echo 'qctl() { echo "$2"; }' >post
+	recipe '^... file: post' >>post
+	cat >receiver.py <<-'END'
+	import http.server
+
+	class Handler(http.server.BaseHTTPRequestHandler):
+	    def do_POST(self) -> None:
+	        body = self.rfile.read(int(self.headers["Content-Length"]))
+	        self.send_response(429)
+	        self.send_header("Retry-After", body.decode().strip())
+	        self.end_headers()
+
+	server = http.server.HTTPServer(("127.0.0.1", 0), Handler)
+	print(f"http://127.0.0.1:{server.server_port}/", flush=True)
+	server.serve_forever()
+	END
+	spawn sh -c 'exec python3 receiver.py >url'
+	wait_until 30 test -s url
+	url=$(<url)
+	ask() { no_proxy=127.0.0.1 PATH=$PEERS:$PATH sh post "$url" <<<"$1"; }
+	assert_eq "$(ask 0) $(ask 90) $(ask 3601)" '1 90 3600'
+	assert_eq "$(ask 99999999999999999999999)" 3600
+	assert_eq "$(ask 'Thu, 01 Jan 2015 00:00:00 GMT')" 1
+	assert_eq "$(ask "$(date -R -d '2 days')")" 3600
+	run -1 ask nonsense
+}
+
+@test "recipes: a curl that lacks an option makes no dead letter" {
+	recipe '^... file: post' | sed 's/--json/--no-such-option/' >post
+	qpush hooks '{}'
+	PATH=$PEERS:$PATH run -123 qpop -r 1 hooks sh post "file://$PWD/none"
+	assert_eq "$(qctl ls hooks | cut -f 2,4)" $'delayed\t0'
+}
+
+# The first run has read the source before the burst, and writes its target after.
+@test "recipes: a watch folder builds the last save, in few runs" {
+	inotifywait --help | grep close_write
+	mkdir src
+	cat >Makefile <<-'END'
+	out: src/text; cp src/text seen; echo >>runs; flock gate cp seen out
+	END
+	exec 8>gate
+	flock 8
+	TMPDIR=$PWD spawn setsid sh -c "$(recipe '^inotifywait ')" 8>&-
+	save_until_seen() { echo 0 >src/text && [ -e runs ]; }
+	wait_until 30 save_until_seen
+	for save in {1..200}; do echo "$save" >src/text; done
+	flock -u 8
+	wait_until 30 grep -sx 200 out
+	kill -- "-$spawned"
+	(($(wc -l <runs) < 20))
+	wait_until 30 no_leftovers
+}
+
 @test "recipes: the jobs of two nights do not overlap" {
 	line=$(recipe '^30 3 ' | sed 's/^30 3 [* ]*//')
 	eval "${line/\%F/monday}"
