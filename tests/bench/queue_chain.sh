@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# queue_chain.sh: the cost of confirmation in "qpop a | qpush b", beside version
-# 0.3.0, which confirms nothing.  N is the number of lines in a stream.
+# queue_chain.sh: the speed of "qpop a | qpush b", beside version
+# 0.7.0.  N is the number of lines in a stream.
 
 set -euo pipefail
 # shellcheck source=tests/bench/bench.bash
@@ -8,9 +8,9 @@ set -euo pipefail
 bench 'qpush qpop qctl qdepth'
 # shellcheck source=tests/bench/queue_common.bash
 . "$root/tests/bench/queue_common.bash"
-old=${OLD_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" 1f7ee995 \
-    qpush qpop)} || { echo 'No history, so no version 0.3.0.'; exit 0; }
-peer_version dsutils 0.3.0
+old=${OLD_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" f2e134f8 \
+    qpush qpop)} || { echo 'No history, so no version 0.7.0.'; exit 0; }
+peer_version dsutils 0.7.0
 n=${N:-$(full 2000000 100000)} few=$(full 1000 50)
 lines "$n" 1000 >stream
 lines "$few" >short
@@ -33,9 +33,9 @@ released() { PATH=$old:$PATH "$@"; }
 beside_released() { versus "$1" "$2" "$3" "released $3"; }
 
 about 'Lines of 100 bytes leave a queue through a pipe. The peer is version' \
-    '0.3.0, which loses them if qpush fails.'
+    '0.7.0.'
 heading 'messages a second'
-beside_released 'a stream through a chain' '>= 0.7' \
+beside_released 'a stream through a chain' '>= 0.83' \
     "chain 'qpop -a q | qpush next' stream"
 beside_released 'a stream with 1,000 keys through a chain' - \
     "chain 'qpop -a q | qpush -F 1 next' stream -F 1"

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # queue_output.sh: qpop -k and --into beside GNU parallel, and --into and
-# --results beside earlier releases.  JOBS and N are the numbers of jobs and of
-# lines, and BYTES is the output of one long job.  LAST_BIN has release 0.4.0,
-# and OLD_BIN 0.3.0.
+# --results beside release 0.7.0.  JOBS and N are the numbers of jobs and of
+# lines, and BYTES is the output of one long job.  OLD_BIN has that release.
 
 set -euo pipefail
 # shellcheck source=tests/bench/bench.bash
@@ -61,19 +60,15 @@ type_again() {	# directory-of-programs input times
 	cmp "$name.out" "$2"
 }
 
-if last=${LAST_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" f2cfd2c6 \
-    qpush qpop)}; then
-	ours=$(dirname "$(command -v qpop)")
-	about 'The peer is release 0.4.0.  The line is qpush --resume | qpop --into.'
-	heading 'seconds to type a finished line again'
-	versus "$job_count jobs, 50 times" '<= 1.1' \
-	    "type_again '$ours' numbers 50" "type_again '$last' numbers 50"
-	versus "$line_count jobs" '<= 1.1' \
-	    "type_again '$ours' input 1" "type_again '$last' input 1"
-fi
-
-old=${OLD_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" 1f7ee995 qpop)} ||
-	exit 0
+old=${OLD_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" f2e134f8 \
+    qpush qpop)} || exit 0
+ours=$(dirname "$(command -v qpop)")
+about 'The peer is release 0.7.0.  The line is qpush --resume | qpop --into.'
+heading 'seconds to type a finished line again'
+versus "$job_count jobs, 50 times" '<= 1.1' \
+    "type_again '$ours' numbers 50" "type_again '$old' numbers 50"
+versus "$line_count jobs" '<= 1.1' \
+    "type_again '$ours' input 1" "type_again '$old' input 1"
 
 stream_to_file() {
 	filled input
@@ -97,9 +92,9 @@ stream() { stream_to_file 'qpop --into got q'; }
 old_stream() { stream_to_file "'$old/qpop' -a q >got"; }
 old_results() { keep_results "$old/qpop" "$@"; }
 
-about 'The peer is release 0.3.0.  Lines have 100 bytes; a job is one echo.'
+about 'The peer is release 0.7.0.  Lines have 100 bytes; a job is one echo.'
 heading 'messages a second'
 versus '--into, a stream, beside qpop -a >file' '>= 0.7' stream old_stream
-versus '--results, two jobs at a time' '>= 1.3' \
+versus '--results, two jobs at a time' '>= 0.9' \
     'keep_results qpop -P 2' 'old_results -P 2'
 versus '--results, one job at a time' - 'keep_results qpop' old_results

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# queue_propose.sh: what it costs that "qpop | raftctl propose" waits for each
-# commit, beside release 0.6.0, which does not wait.  N and JOBS are the numbers
-# of lines and of jobs, and OLD_BIN has that release.
+# queue_propose.sh: the speed of "qpop | raftctl propose", beside release 0.7.0.
+# N and JOBS are the numbers of lines and of jobs, and OLD_BIN has that release.
 
 set -euo pipefail
 # shellcheck source=tests/bench/bench.bash
@@ -11,7 +10,7 @@ bench 'qpush qpop qctl qdepth raftnode raftctl'
 . "$root/tests/bench/queue_common.bash"
 export TMPDIR=$work RAFT_DIR=$work/cluster
 line_count=${N:-$(full 400000 100000)} job_count=${JOBS:-$(full 1000 200)}
-old=${OLD_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" 1c58fe43 \
+old=${OLD_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" f2e134f8 \
     qpop raftctl)} || exit 0
 raftnode=$(command -v raftnode)
 lines "$line_count" >input
@@ -39,7 +38,7 @@ into_log() {	# file 'words after qpop' [option of qpush ...]
 }
 
 about "A queue of $line_count lines of 100 bytes feeds three nodes." \
-    'The peer is qpop and raftctl of release 0.6.0, with the same nodes.'
+    'The peer is qpop and raftctl of release 0.7.0, with the same nodes.'
 heading 'records committed a second'
 beside_released 'printed' '>= 0.9' "into_log input '-a q'"
 beside_released 'printed, one key' '>= 0.9' "into_log input '-a q' -k key"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# queue_resume.sh: what qpush --resume costs, beside release 0.4.0 and GNU
+# queue_resume.sh: what qpush --resume costs, beside release 0.7.0 and GNU
 # parallel.  N is the number of lines, and OLD_BIN has that release.  parallel
 # gets as many lines as it can pass in PEER_SECONDS.
 
@@ -64,7 +64,7 @@ heading 'typed again over finished work, lines/s'
 versus '--resume, beside parallel --resume' '>= 1' typed_again \
     "typed_again_peer $peer_count"
 
-old=${OLD_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" f2cfd2c6 \
+old=${OLD_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" f2e134f8 \
     qpush qpop)} || exit 0
 
 about 'The lines have about 23 bytes, and come from a pipe.' \
@@ -73,6 +73,6 @@ columns 'MB written' 'qpush --resume' 'qpop --into -b 1000'
 for count in $((line_count / 10)) "$line_count"; do
 	row "$count lines" "$(value "first_run $count")" \
 	    "$(value "work_off $count")"
-	row "$count lines, 0.4.0" "$(PATH=$old:$PATH value "first_run $count")" \
+	row "$count lines, 0.7.0" "$(PATH=$old:$PATH value "first_run $count")" \
 	    "$(PATH=$old:$PATH value "work_off $count")"
 done

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # queue_sink.sh: what it costs that output is safe before it is acknowledged,
-# beside release 0.5.0.  N and JOBS are the numbers of lines and of jobs, and
+# beside release 0.7.0.  N and JOBS are the numbers of lines and of jobs, and
 # OLD_BIN has that release.
 
 set -euo pipefail
@@ -11,7 +11,7 @@ bench 'qpush qpop qctl qdepth'
 . "$root/tests/bench/queue_common.bash"
 export TMPDIR=$work
 line_count=${N:-$(full 10000000 200000)} job_count=${JOBS:-$(full 2000 200)}
-old=${OLD_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" 55564379 qpop)} ||
+old=${OLD_BIN:-$(OPTIMIZED=1 "$root/tests/support/release.sh" f2e134f8 qpop)} ||
 	exit 0
 lines "$line_count" >input
 seq "$job_count" >numbers
@@ -35,11 +35,11 @@ into_file() {	# the words after qpop, which write "got"
 }
 
 about "A full queue has $line_count lines of 100 bytes." \
-    'The peer is release 0.5.0.'
+    'The peer is release 0.7.0.'
 heading 'messages printed a second'
 beside_released 'into wc -l' '>= 0.95' "into_reader -a 'wc -l'"
 beside_released '-u, into wc -l' '>= 0.95' "into_reader -ua 'wc -l'"
-beside_released '-u, into md5sum' '>= 0.85' 'into_reader -ua md5sum'
+beside_released '-u, into md5sum' '>= 0.95' 'into_reader -ua md5sum'
 beside_released 'into a file' '>= 0.95' "into_file '-a q >got'"
 beside_released '--into' '>= 0.95' "into_file '--into got q'"
 
