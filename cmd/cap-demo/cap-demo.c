@@ -1,4 +1,7 @@
-/* cap-demo: what a partition costs, counted; see cap-demo(1). */
+/*
+ * cap-demo: measure what a network partition costs a replicated store.  This
+ * file parses the command line and runs the verb; see cap-demo(1).
+ */
 
 #include <sys/random.h>
 
@@ -25,7 +28,7 @@ enum { AMNESIA = 256, DELAY, DELAYS, EVENTUAL_GET, EVENTUAL_PUT, FAIL_STATUS,
 	GET, HISTORY, KEEP_EMPTY, LINKS, MAX_SKEW, NODE, NO_WRITE_BACK, PUT,
 	READY_FD, REPORT, SIBLINGS, SKEW, TIMEOUT, WEAK_WRITER };
 
-static const struct opt options[] = {
+static const struct opt option_table[] = {
 	OPT_HEADING("The experiment"),
 	{ 'n', "replicas", "replicas", "start this many replicas (3)" },
 	{ 'p', "partition", "shape", "cut the network like this (majority)" },
@@ -114,7 +117,7 @@ static const struct opt_guess guesses[] = {
 struct verb {
 	const char *name, *synopsis;
 	int args_min, args_max;
-	int (*run)(struct options *o, char *operands[]);
+	int (*run)(struct options *options, char *operands[]);
 	const char *about, *page;
 };
 
@@ -152,9 +155,9 @@ static const struct verb verbs[] = {
 static const char *all_synopses[VERBS_CNT + 1];
 static struct opt_verb listed_verbs[VERBS_CNT + 1];
 
-/* What "cap-demo -h" shows. */
+/* The help text of "cap-demo -h". */
 static const struct opt_set program = {
-	.options = options,
+	.options = option_table,
 	.synopses = all_synopses,
 	.brief = (const char *const[]){ "[run] [option ...]",
 	    "verb [option ...] [arg ...]", NULL },
@@ -178,10 +181,10 @@ fill_program_help(void)
 	}
 }
 
-/* --- values of options --------------------------------------------------- */
+/* --- values of options ---------------------------------------------------- */
 
 static int64_t
-duration(const char *text, int64_t min, int64_t max)
+parse_duration(const char *text, int64_t min, int64_t max)
 {
 	char low[24], high[24];
 	int64_t ns;
@@ -193,36 +196,36 @@ duration(const char *text, int64_t min, int64_t max)
 	    num_format_duration(max, high, sizeof(high)));
 }
 
-/* "2" or "n2". */
+/* Parse a replica's number, which may be written as "2" or "n2". */
 static unsigned int
-node_number(const char *text)
+parse_node_number(const char *text)
 {
-	uint64_t v;
+	uint64_t number;
 
-	if (num_u64(text + (text[0] == 'n'), 1, DVV_NODES_MAX, &v) == -1)
+	if (num_u64(text + (text[0] == 'n'), 1, DVV_NODES_MAX, &number) == -1)
 		opt_refuse("not a replica from n1 to n%d", DVV_NODES_MAX);
-	return (unsigned int)v;
+	return (unsigned int)number;
 }
 
 static void
-set_skew(struct options *o, const char *text)
+set_skew(struct options *options, const char *text)
 {
-	const char *eq = strchr(text, '=');
+	const char *equals = strchr(text, '=');
 	char name[8] = "";
 
-	if (strcmp(o->job, "run") == 0) {
-		if (eq == NULL || (size_t)(eq - text) >= sizeof(name))
+	if (strcmp(options->verb, "run") == 0) {
+		if (equals == NULL || (size_t)(equals - text) >= sizeof(name))
 			opt_refuse("expected NODE=TIME, such as n2=+5s");
-		memcpy(name, text, (size_t)(eq - text));
-		if (o->skew_node != 0)
+		memcpy(name, text, (size_t)(equals - text));
+		if (options->skew_node != 0)
 			warnx("--skew: only the last one counts");
-		o->skew_node = node_number(name);
-		text = eq + 1;
+		options->skew_node = parse_node_number(name);
+		text = equals + 1;
 	}
-	o->skew_ms = duration(text + (text[0] == '-' || text[0] == '+'), 0,
-	    SKEW_MAX_NS) / NUM_NS_PER_MS;
+	options->skew_ms = parse_duration(text + (text[0] == '-' ||
+	    text[0] == '+'), 0, SKEW_MAX_NS) / NUM_NS_PER_MS;
 	if (text[0] == '-')
-		o->skew_ms = -o->skew_ms;
+		options->skew_ms = -options->skew_ms;
 }
 
 static bool
@@ -232,17 +235,17 @@ is_cp_or_ap(const char *word)
 }
 
 static void
-set_level(struct options *o)
+set_level(struct options *options)
 {
-	bool run = strcmp(o->job, "run") == 0;
+	bool run = strcmp(options->verb, "run") == 0;
 
 	if (strcmp(optarg, "strong") == 0 ||
 	    strcmp(optarg, "linearizable") == 0)
-		o->level = LEVEL_STRONG;
+		options->level = LEVEL_STRONG;
 	else if (strcmp(optarg, "eventual") == 0)
-		o->level = LEVEL_EVENTUAL;
+		options->level = LEVEL_EVENTUAL;
 	else if (run && strcmp(optarg, "mix") == 0)
-		o->level = LEVEL_MIX;
+		options->level = LEVEL_MIX;
 	else if (is_cp_or_ap(optarg))
 		opt_refuse(LEVEL_ADVICE);
 	else
@@ -250,131 +253,138 @@ set_level(struct options *o)
 		    run ? " or mix" : "");
 }
 
-/* Each word between commas. */
+/* Call add_item for each comma-separated item of the option's argument. */
 static void
-each_word(struct options *o, void (*take)(struct options *o, const char *word))
+parse_comma_list(struct options *options,
+    void (*add_item)(struct options *options, const char *word))
 {
 	char *copy = strdup(optarg), *rest = copy, *word;
 
 	if (copy == NULL)
 		err(EX_OSERR, NULL);
 	while ((word = strsep(&rest, ",")) != NULL)
-		take(o, word);
+		add_item(options, word);
 	free(copy);
 }
 
 static void
-take_delay(struct options *o, const char *word)
+add_delay(struct options *options, const char *word)
 {
-	if (o->delays_cnt == DELAYS_MAX)
+	if (options->delays_cnt == DELAYS_MAX)
 		opt_refuse("too many delays (limit: %d)", DELAYS_MAX);
-	o->delays_ns[o->delays_cnt++] = duration(word, 0, DELAY_MAX_NS);
+	options->delays_ns[options->delays_cnt++] = parse_duration(word, 0,
+	    DELAY_MAX_NS);
 }
 
 static void
-take_fail_status(struct options *o, const char *word)
+add_fail_status(struct options *options, const char *word)
 {
-	uint64_t v;
+	uint64_t number;
 
-	if (num_u64(word, 1, 255, &v) == -1 ||
-	    o->refused_cnt == STATUS_LIST_MAX)
+	if (num_u64(word, 1, 255, &number) == -1 ||
+	    options->fail_statuses_cnt == STATUS_LIST_MAX)
 		opt_refuse("expected up to %d exit statuses from 1 to 255, "
 		    "separated by commas", STATUS_LIST_MAX);
-	o->refused[o->refused_cnt++] = (unsigned char)v;
+	options->fail_statuses[options->fail_statuses_cnt++] =
+	    (unsigned char)number;
 }
 
 static void
-add_node(struct options *o)
+add_node(struct options *options)
 {
-	char *eq = strchr(optarg, '=');
+	char *equals = strchr(optarg, '=');
 
-	if (eq == NULL || eq == optarg || eq[1] == '\0')
+	if (equals == NULL || equals == optarg || equals[1] == '\0')
 		opt_refuse("expected NAME=ADDRESS");
-	if (o->nodes_cnt == PROBE_NODES_MAX)
+	if (options->nodes_cnt == PROBE_NODES_MAX)
 		opt_refuse("too many nodes (limit: %d)", PROBE_NODES_MAX);
-	*eq = '\0';
-	o->nodes[o->nodes_cnt].name = optarg;
-	o->nodes[o->nodes_cnt++].addr = eq + 1;
+	*equals = '\0';
+	options->nodes[options->nodes_cnt].name = optarg;
+	options->nodes[options->nodes_cnt++].addr = equals + 1;
 }
 
 static void
-set_rate(struct options *o)
+set_rate(struct options *options)
 {
 	char *end;
 
 	errno = 0;
-	o->rate = strtod(optarg, &end);
+	options->rate = strtod(optarg, &end);
 	if (errno != 0 || *optarg == '\0' || *end != '\0' ||
-	    !(o->rate > 0 && o->rate <= RATE_MAX))
+	    !(options->rate > 0 && options->rate <= RATE_MAX))
 		opt_refuse("expected a rate of at most %.0f operations per "
 		    "second", RATE_MAX);
 }
 
 static void
-long_option(struct options *o, int id)
+parse_long_option(struct options *options, int id)
 {
 	switch (id) {
-	case AMNESIA: o->amnesia = true; break;
-	case DELAY: o->delay_ns = duration(optarg, 0, DELAY_MAX_NS); break;
+	case AMNESIA: options->amnesia = true; break;
+	case DELAY:
+		options->delay_ns = parse_duration(optarg, 0, DELAY_MAX_NS);
+		break;
 	case DELAYS:
-		o->delays_cnt = 0;
-		each_word(o, take_delay);
-		if (o->delays_cnt < 2)
+		options->delays_cnt = 0;
+		parse_comma_list(options, add_delay);
+		if (options->delays_cnt < 2)
 			opt_refuse("give at least two delays, separated by "
 			    "commas");
 		break;
-	case EVENTUAL_GET: o->eventual_get = optarg; break;
-	case EVENTUAL_PUT: o->eventual_put = optarg; break;
-	case FAIL_STATUS: each_word(o, take_fail_status); break;
-	case GET: o->get = optarg; break;
+	case EVENTUAL_GET: options->eventual_get = optarg; break;
+	case EVENTUAL_PUT: options->eventual_put = optarg; break;
+	case FAIL_STATUS: parse_comma_list(options, add_fail_status); break;
+	case GET: options->get = optarg; break;
 	case HISTORY:
-		o->prints_history = strcmp(optarg, "-") == 0;
-		o->history = o->prints_history ? NULL : optarg;
+		options->prints_history = strcmp(optarg, "-") == 0;
+		options->history = options->prints_history ? NULL : optarg;
 		break;
-	case KEEP_EMPTY: o->keep_empty = true; break;
-	case LINKS: o->links = true; break;
+	case KEEP_EMPTY: options->keep_empty = true; break;
+	case LINKS: options->links = true; break;
 	case MAX_SKEW:
-		o->max_skew_ms = duration(optarg, NUM_NS_PER_MS, SKEW_MAX_NS) /
-		    NUM_NS_PER_MS;
-		o->has_max_skew = true;
+		options->max_skew_ms = parse_duration(optarg, NUM_NS_PER_MS,
+		    SKEW_MAX_NS) / NUM_NS_PER_MS;
+		options->has_max_skew = true;
 		break;
-	case NODE: add_node(o); break;
-	case NO_WRITE_BACK: o->no_write_back = true; break;
-	case PUT: o->put = optarg; break;
+	case NODE: add_node(options); break;
+	case NO_WRITE_BACK: options->no_write_back = true; break;
+	case PUT: options->put = optarg; break;
 	case READY_FD:
-		o->ready_fd = opt_descriptor();
+		options->ready_fd = opt_descriptor();
 		break;
-	case REPORT: o->report = opt_output_path(); break;
-	case SIBLINGS: o->siblings = true; break;
-	case SKEW: set_skew(o, optarg); break;
+	case REPORT: options->report = opt_output_path(); break;
+	case SIBLINGS: options->siblings = true; break;
+	case SKEW: set_skew(options, optarg); break;
 	case TIMEOUT:
-		o->timeout_ns = duration(optarg, 10 * NUM_NS_PER_MS,
+		options->timeout_ns = parse_duration(optarg, 10 * NUM_NS_PER_MS,
 		    60 * NUM_NS_PER_S);
-		o->has_timeout = true;
+		options->has_timeout = true;
 		break;
-	case WEAK_WRITER: o->weak_writer = true; break;
+	case WEAK_WRITER: options->weak_writer = true; break;
 	}
 }
 
 static void
-one_option(struct options *o, int id)
+parse_option(struct options *options, int id)
 {
 	switch (id) {
-	case 'C': o->dir = optarg; break;
-	case 'c': set_level(o); break;
-	case 'i': o->id = node_number(optarg); break;
-	case 'J': o->json = true; break;
-	case 'l': o->details = true; break;
+	case 'C': options->dir = optarg; break;
+	case 'c': set_level(options); break;
+	case 'i': options->id = parse_node_number(optarg); break;
+	case 'J': options->json = true; break;
+	case 'l': options->details = true; break;
 	case 'n':
-		o->replicas = (unsigned int)opt_number(1, DVV_NODES_MAX);
+		options->replicas = (unsigned int)opt_number(1, DVV_NODES_MAX);
 		break;
-	case 'p': o->shape = optarg; break;
-	case 'q': o->quiet = true; break;
-	case 'r': set_rate(o); break;
-	case 's': o->seed = opt_number(0, UINT64_MAX); break;
-	case 'v': o->verbose = true; break;
-	case 'W': o->wait_ns = duration(optarg, 0, LOAD_MAX_NS); break;
-	default: long_option(o, id);
+	case 'p': options->shape = optarg; break;
+	case 'q': options->quiet = true; break;
+	case 'r': set_rate(options); break;
+	case 's': options->seed = opt_number(0, UINT64_MAX); break;
+	case 'v': options->verbose = true; break;
+	case 'W':
+		options->wait_ns = parse_duration(optarg, 0, LOAD_MAX_NS);
+		break;
+	default: parse_long_option(options, id);
 	}
 }
 
@@ -390,12 +400,12 @@ refuse_verb(const char *word)
 int
 main(int argc, char *argv[])
 {
-	const char *one[2] = { NULL, NULL };
-	struct opt_set set = { .options = options, .synopses = one,
+	const char *synopses[2] = { NULL, NULL };
+	struct opt_set set = { .options = option_table, .synopses = synopses,
 	    .meanings = meanings, .guesses = guesses };
-	struct options o = { .replicas = 3, .ready_fd = -1, .wait_ns = -1,
+	struct options options = { .replicas = 3, .ready_fd = -1, .wait_ns = -1,
 	    .max_skew_ms = 1000, .timeout_ns = NUM_NS_PER_S };
-	const struct verb *v = &verbs[0];
+	const struct verb *verb = &verbs[0];
 	int id;
 
 	standard_streams();
@@ -403,32 +413,34 @@ main(int argc, char *argv[])
 	opt_translate_help(argv + 1);
 	for (size_t i = 0; i < VERBS_CNT; i++)
 		if (argc > 1 && strcmp(argv[1], verbs[i].name) == 0)
-			v = &verbs[i];
+			verb = &verbs[i];
 	if (argc == 2 && (strcmp(argv[1], "-h") == 0 ||
 	    strcmp(argv[1], "--help") == 0))
 		(void)opt_next(&program, argc, argv);
-	if (argc > 1 && strcmp(argv[1], v->name) == 0) {
-		argv[1] = argv[0];	/* complaints are in its name */
+	if (argc > 1 && strcmp(argv[1], verb->name) == 0) {
+		/* Drop the verb, but keep the program's name for messages. */
+		argv[1] = argv[0];
 		argc--;
 		argv++;
 	}
-	if (getentropy(&o.seed, sizeof(o.seed)) == -1)
+	if (getentropy(&options.seed, sizeof(options.seed)) == -1)
 		err(EX_OSERR, "cannot get random bytes");
-	o.seed %= 1000000000;		/* one that can be typed again */
-	o.job = v->name;
-	one[0] = v->synopsis;
-	set.about = v->about;
-	set.verb = v->name;
-	set.page = v->page;
+	/* Keep the seed short enough to type. */
+	options.seed %= 1000000000;
+	options.verb = verb->name;
+	synopses[0] = verb->synopsis;
+	set.about = verb->about;
+	set.verb = verb->name;
+	set.page = verb->page;
 	while ((id = opt_next(&set, argc, argv)) != -1)
-		one_option(&o, id);
+		parse_option(&options, id);
 	argc -= optind;
 	argv += optind;
-	if (argc > 0 && v->args_max == 0 && is_cp_or_ap(argv[0]))
+	if (argc > 0 && verb->args_max == 0 && is_cp_or_ap(argv[0]))
 		errx(EX_USAGE, "%s: not a verb; " LEVEL_ADVICE, argv[0]);
-	if (argc > 0 && v->args_max == 0)
+	if (argc > 0 && verb->args_max == 0)
 		refuse_verb(argv[0]);
-	opt_check_operands(&set, argv, v->args_min, v->args_max);
+	opt_check_operands(&set, argv, verb->args_min, verb->args_max);
 	opt_hint(&set, argv);
-	return v->run(&o, argv);
+	return verb->run(&options, argv);
 }

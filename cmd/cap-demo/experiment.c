@@ -1,7 +1,7 @@
 /*
  * experiment: run a load, cut the network in the middle of it, heal it, and
  * report what that cost.  The steps are the same for our own replicas (run.c)
- * and for a store that is not ours (probe.c).
+ * and for the user's store (probe.c).
  */
 
 #include "experiment.h"
@@ -18,117 +18,130 @@
 #include "cmd/cap-demo/show/show.h"
 #include "lib/base/exits.h"
 
-#define EXTRA_QUARTERS	4	/* of the duration, for nodes to recover */
+/*
+ * While a node has not recovered, the load is extended by a quarter of its
+ * duration, at most this often.
+ */
+#define EXTRA_QUARTERS	4
 
 void
-experiment_begin(struct run *r, const struct options *o)
+experiment_begin(struct run *run, const struct options *options)
 {
-	report_check(o);
-	net_signals();
-	load_init(r, o);
-	r->seen.cut_ns = o->wait_ns / 4;
-	r->seen.heal_ns = o->wait_ns / 4 * 3;
-	r->seen.end_ns = o->wait_ns;
+	report_check_outputs(options);
+	net_install_cleanup();
+	load_init(run, options);
+	run->recording.cut_ns = options->wait_ns / 4;
+	run->recording.heal_ns = options->wait_ns / 4 * 3;
+	run->recording.end_ns = options->wait_ns;
 }
 
-/* A phase ended now: those behind it last as long as they should, however
- * late they begin. */
+/*
+ * Move the schedule by the time that this phase has overrun, so that the later
+ * phases keep their full length.
+ */
 static void
-shift(struct run *r, enum phase ended)
+shift_later_phases(struct run *run, enum phase ended)
 {
-	int64_t late = run_now(r) -
-	    (ended == BEFORE ? r->seen.cut_ns : r->seen.heal_ns);
+	int64_t overrun_ns = load_now_ns(run) -
+	    (ended == BEFORE ? run->recording.cut_ns : run->recording.heal_ns);
 
 	if (ended == BEFORE)
-		r->seen.cut_ns += late;
-	r->seen.heal_ns += late;
-	r->seen.end_ns += late;
+		run->recording.cut_ns += overrun_ns;
+	run->recording.heal_ns += overrun_ns;
+	run->recording.end_ns += overrun_ns;
 }
 
 static bool
-any_down(struct run *r)
+is_any_node_down(struct run *run)
 {
-	struct available a;
+	struct availability availability;
 
-	judge_late(&r->seen);
-	for (unsigned int l = 0; l < LEVELS; l++) {
-		judge_available(&r->seen, &a, l);
-		if (a.down != 0)
+	judge_mark_late_answers(&run->recording);
+	for (unsigned int level = 0; level < LEVELS; level++) {
+		judge_availability(&run->recording, &availability, level);
+		if (availability.down != 0)
 			return true;
 	}
 	return false;
 }
 
 void
-experiment_run(struct run *r, const char *cut, void (*last)(struct run *r))
+experiment_run(struct run *run, const char *partition,
+    void (*before_heal)(struct run *run))
 {
-	load_until(r, r->seen.cut_ns, BEFORE);
-	net_cut(&r->net, cut);
-	shift(r, BEFORE);
-	load_until(r, r->seen.heal_ns, DURING);
-	net_look(&r->net, false);
-	if (last != NULL)
-		last(r);
-	net_heal(&r->net);
-	shift(r, DURING);
-	r->seen.healed_ns = run_now(r);
-	load_until(r, r->seen.end_ns, AFTER);
-	/* Under load: without it, a store that is overloaded recovers, too. */
-	for (int i = 0; i < EXTRA_QUARTERS && any_down(r); i++) {
-		r->seen.end_ns = MAX(r->seen.end_ns, load_listening_since(r)) +
-		    r->o->wait_ns / 4;
-		load_until(r, r->seen.end_ns, AFTER);
+	load_run_until(run, run->recording.cut_ns, BEFORE);
+	net_partition(&run->net, partition);
+	shift_later_phases(run, BEFORE);
+	load_run_until(run, run->recording.heal_ns, DURING);
+	net_read_links(&run->net, false);
+	if (before_heal != NULL)
+		before_heal(run);
+	net_heal(&run->net);
+	shift_later_phases(run, DURING);
+	run->recording.healed_ns = load_now_ns(run);
+	load_run_until(run, run->recording.end_ns, AFTER);
+	/*
+	 * Keep up the load while waiting for nodes to recover.  Without load, a
+	 * store that is merely overloaded would recover too.
+	 */
+	for (int i = 0; i < EXTRA_QUARTERS && is_any_node_down(run); i++) {
+		run->recording.end_ns = MAX(run->recording.end_ns,
+		    load_last_resume_ns(run)) +
+		    run->options->wait_ns / 4;
+		load_run_until(run, run->recording.end_ns, AFTER);
 	}
-	load_rest(r, r->seen.end_ns, AFTER);
+	load_start_overdue(run, run->recording.end_ns, AFTER);
 }
 
-/* All files are written, so that none of an earlier run stays. */
+/* Write every history file, so that none is left from an earlier run. */
 static int
-keep_histories(const struct run *r)
+save_histories(const struct run *run)
 {
 	int worst = EX_OK, status;
 
-	if (r->o->prints_history)
-		return history_to_stdout(&r->seen);
-	for (int i = 0; r->o->history != NULL && i <= OF_ALL; i++)
-		if ((status = history_keep(&r->seen, (enum history)i)) != EX_OK)
+	if (run->options->prints_history)
+		return history_to_stdout(&run->recording);
+	for (int i = 0; run->options->history != NULL && i <= HISTORY_ALL; i++)
+		if ((status =
+		    history_save(&run->recording, (enum history)i)) != EX_OK)
 			worst = status;
 	return worst;
 }
 
 int
-experiment_end(struct run *r)
+experiment_end(struct run *run)
 {
-	static struct results res;
-	int kept;
+	static struct results results;
+	int save_status;
 
-	/* Only now are all answers in that waited for healing. */
-	if (r->seen.healed_ns != -1) {
-		judge_late(&r->seen);
-		timeline_draw(r, r->seen.end_ns);
+	/* Redraw the chart, now that all late answers have arrived. */
+	if (run->recording.healed_ns != -1) {
+		judge_mark_late_answers(&run->recording);
+		timeline_draw(run, run->recording.end_ns);
 	}
-	/* If the net has ended, the store is not to blame for what followed. */
-	(void)net_tell(&r->net, "status");
-	kept = keep_histories(r);
-	lincheck_ask(&r->seen, &res);
-	judge(&r->seen, &res);
-	if (kept != EX_OK)
-		res.status = kept;
-	if (r->o->json)
-		show_json(&r->seen, &res);
-	else if (!r->o->quiet)
-		show_text(&r->seen, &res);
-	if (r->o->report != NULL)
-		report_write(&r->seen, &res);
-	signals_check();		/* the status would be untrue */
-	if (r->o->json)
-		show_json_end(&r->seen, &res);
-	net_stop(&r->net);
-	recording_release(&r->seen);
-	free(res.judged[REGWIRE_STRONG].proof);
-	free(res.judged[REGWIRE_EVENTUAL].proof);
-	free(res.plain.proof);
+	/* Exit if partsim has died, rather than blame the store for that. */
+	(void)net_send_verb(&run->net, "status");
+	save_status = save_histories(run);
+	lincheck_check_histories(&run->recording, &results);
+	judge_recording(&run->recording, &results);
+	if (save_status != EX_OK)
+		results.status = save_status;
+	if (run->options->json)
+		show_json(&run->recording, &results);
+	else if (!run->options->quiet)
+		show_text(&run->recording, &results);
+	if (run->options->report != NULL)
+		report_write(&run->recording, &results);
+	/* After a signal, do not print a status that we will not exit with. */
+	signals_exit_if_caught();
+	if (run->options->json)
+		show_json_end(&run->recording, &results);
+	net_stop(&run->net);
+	recording_release(&run->recording);
+	free(results.checks[REGWIRE_STRONG].explanation);
+	free(results.checks[REGWIRE_EVENTUAL].explanation);
+	free(results.weak_writer_check.explanation);
 	if (fflush(stdout) == EOF)
 		err(EX_IOERR, "stdout");
-	return res.status;
+	return results.status;
 }

@@ -4,12 +4,14 @@
 
 #include "cmd/cap-demo/load/load.h"
 
-void	experiment_begin(struct run *r, const struct options *o);
-/* The three phases; cut: the partition, as for net_cut(); last, or NULL: what
- * else happens before it heals. */
-void	experiment_run(struct run *r, const char *cut,
-	    void (*last)(struct run *r));
-/* Judge and show it, clean up: the exit status. */
-int	experiment_end(struct run *r);
+void	experiment_begin(struct run *run, const struct options *options);
+/*
+ * Run the load before, during and after a partition, which is given as for
+ * net_partition().  Call before_heal, unless it is NULL, just before healing.
+ */
+void	experiment_run(struct run *run, const char *partition,
+	    void (*before_heal)(struct run *run));
+/* Judge the run, print its results, clean up, and return the exit status. */
+int	experiment_end(struct run *run);
 
 #endif /* CMD_CAP_DEMO_EXPERIMENT_H */

@@ -1,4 +1,4 @@
-/* get_put: the verbs get and put, through one replica. */
+/* get_put: the verbs get and put, which send one request to one replica. */
 
 #include <sys/stat.h>
 
@@ -19,91 +19,95 @@
 #include "lib/cli/quote.h"
 #include "lib/os/sock.h"
 
-/* For the answer that says that time is up. */
+/* Wait this much longer than -W, so that the replica can report its timeout. */
 #define GRACE_NS	(200 * NUM_NS_PER_MS)
 #define START_REPLICAS	"for i in 1 2 3; do cap-demo node -C %s -i $i & done"
 #define PAUSE_US	20000
-#define NEW_NS		(5 * NUM_NS_PER_S)	/* a replica is, for so long */
+/* A replica counts as just started for this long. */
+#define STARTING_NS	(5 * NUM_NS_PER_S)
+#define READ_LEN	4096
+
+enum { NOT_SENT = -1, NO_REPLY, GOT_REPLY };
 
 static void
-wait_for(struct conn *c, short events, struct mono deadline)
+wait_for_socket(struct conn *conn, short events, struct mono deadline)
 {
-	struct pollfd p = { .fd = c->fd, .events = events };
+	struct pollfd watch = { .fd = conn->fd, .events = events };
 
-	if (poll(&p, 1, mono_left_ms(deadline)) == -1 && errno != EINTR)
+	if (poll(&watch, 1, mono_left_ms(deadline)) == -1 && errno != EINTR)
 		err(EX_OSERR, "cannot wait for events");
 }
 
 /*
- * 1 and its answer, 0 it may have been asked but did not answer, -1 it was
- * surely not asked.
+ * Send a request and wait for its reply.  Return GOT_REPLY, NO_REPLY if the
+ * replica may have received the request, or NOT_SENT if it definitely has not.
  */
 static int
-ask(struct conn *c, const struct regwire_msg *q, struct regwire_msg *a,
-    struct mono deadline)
+exchange_request(struct conn *conn, const struct regwire_msg *request,
+    struct regwire_msg *reply, struct mono deadline)
 {
 	size_t used;
 	int rc;
 
 	/* A replica does nothing about a request that is not complete. */
-	conn_put(c, q);
-	while ((rc = conn_flush(c)) == 0 && c->out.len > 0 &&
+	conn_queue_message(conn, request);
+	while ((rc = conn_flush(conn)) == 0 && conn->out.len > 0 &&
 	    !mono_passed(deadline))
-		wait_for(c, POLLOUT, deadline);
-	if (rc == -1 || c->out.len > 0)
-		return -1;
+		wait_for_socket(conn, POLLOUT, deadline);
+	if (rc == -1 || conn->out.len > 0)
+		return NOT_SENT;
 	for (;;) {
-		if ((rc = conn_next(c, a, &used)) == 1)
-			return 1;
+		if ((rc = conn_peek_message(conn, reply, &used)) == 1)
+			return GOT_REPLY;
 		if (rc == -1 || mono_passed(deadline))
-			return 0;
-		wait_for(c, POLLIN, deadline);
-		if (conn_fill(c) == -1)
-			return 0;
+			return NO_REPLY;
+		wait_for_socket(conn, POLLIN, deadline);
+		if (conn_read_input(conn) == -1)
+			return NO_REPLY;
 	}
 }
 
-/* The value of put, from an operand or standard input. */
 static void
-read_value(struct buf *b)
+read_value_from_stdin(struct buf *out)
 {
-	ssize_t r;
+	ssize_t read_len;
 
 	for (;;) {
-		if (buf_reserve(b, 4096) == -1)
+		if (buf_reserve(out, READ_LEN) == -1)
 			err(EX_OSERR, NULL);
-		r = read(STDIN_FILENO, b->data + b->len, 4096);
-		if (r == -1 && errno == EINTR)
+		read_len = read(STDIN_FILENO, out->data + out->len, READ_LEN);
+		if (read_len == -1 && errno == EINTR)
 			continue;
-		if (r == -1)
+		if (read_len == -1)
 			err(EX_IOERR, "stdin");
-		if (r == 0)
+		if (read_len == 0)
 			return;
-		b->len += (size_t)r;
-		if (b->len > DVV_VALUE_MAX)
+		out->len += (size_t)read_len;
+		if (out->len > DVV_VALUE_MAX)
 			errx(EX_DATAERR, "the value is longer than %d bytes",
 			    DVV_VALUE_MAX);
 	}
 }
 
 static int
-show(const struct options *o, const struct regwire_msg *a)
+print_versions(const struct options *options, const struct regwire_msg *reply)
 {
-	const struct dvv *e = &a->entry;
+	const struct dvv *entry = &reply->entry;
 
-	if (e->cnt == 0)
+	if (entry->cnt == 0)
 		return EX_NO;
-	for (size_t i = 0; i < e->cnt; i++) {
-		const struct dvv_version *v = &e->versions[i];
+	for (size_t i = 0; i < entry->cnt; i++) {
+		const struct dvv_version *version = &entry->versions[i];
 
-		if (fwrite(v->value, 1, v->len, stdout) != v->len ||
-		    putchar('\n') == EOF)
+		if (fwrite(version->value, 1, version->len,
+		    stdout) != version->len || putchar('\n') == EOF)
 			err(EX_IOERR, "stdout");
-		if (o->verbose)
-			warnx("n%u at %ju.%03ju, %s", v->stamp.node,
-			    (uintmax_t)(v->stamp.hlc >> 16) / 1000,
-			    (uintmax_t)(v->stamp.hlc >> 16) % 1000,
-			    v->level == REGWIRE_STRONG ? "strong" : "eventual");
+		if (options->verbose)
+			warnx("n%u at %ju.%03ju, %s", version->stamp.node,
+			    (uintmax_t)(version->stamp.hlc >> 16) / 1000,
+			    (uintmax_t)(version->stamp.hlc >> 16) % 1000,
+			    version->level == REGWIRE_STRONG ?
+			    "strong" : "eventual");
 	}
 	if (fflush(stdout) == EOF)
 		err(EX_IOERR, "stdout");
@@ -111,40 +115,42 @@ show(const struct options *o, const struct regwire_msg *a)
 }
 
 static int
-conclude(const struct options *o, bool put, int rc, const struct regwire_msg *a)
+report_outcome(const struct options *options, bool is_put, int rc,
+    const struct regwire_msg *reply)
 {
-	if (rc == -1)
+	if (rc == NOT_SENT)
 		errx(EX_UNAVAILABLE, "n%u did not take the request: nothing "
-		    "was done", o->id);
-	if (rc == 0 && put)
+		    "was done", options->id);
+	if (rc == NO_REPLY && is_put)
 		errx(EX_UNKNOWN, "n%u did not answer: the write may or may "
-		    "not happen", o->id);
-	if (rc == 0)
-		errx(EX_UNAVAILABLE, "n%u did not answer", o->id);
-	if (a->type != REGWIRE_RESULT)
-		errx(EX_SOFTWARE, "n%u sent an unexpected reply", o->id);
-	if (a->outcome == ABD_REFUSED)
+		    "not happen", options->id);
+	if (rc == NO_REPLY)
+		errx(EX_UNAVAILABLE, "n%u did not answer", options->id);
+	if (reply->type != REGWIRE_RESULT)
+		errx(EX_SOFTWARE, "n%u sent an unexpected reply", options->id);
+	if (reply->outcome == ABD_REFUSED)
 		errx(EX_UNAVAILABLE, "refused: %s",
-		    regwire_reason_name(a->reason));
-	if (a->outcome == ABD_UNKNOWN)
+		    regwire_reason_name(reply->reason));
+	if (reply->outcome == ABD_UNKNOWN)
 		errx(EX_UNKNOWN, "%s: the write may or may not happen",
-		    regwire_reason_name(a->reason));
-	return put ? EX_OK : show(o, a);
+		    regwire_reason_name(reply->reason));
+	return is_put ? EX_OK : print_versions(options, reply);
 }
 
 static _Noreturn void
-exit_without_replica(const struct options *o, const char *path)
+exit_without_replica(const struct options *options, const char *path)
 {
-	warn("n%u is not running: %s", o->id, path);
-	if (access(o->dir, F_OK) == -1)
+	warn("n%u is not running: %s", options->id, path);
+	if (access(options->dir, F_OK) == -1)
 		warnx("to start three replicas, type: " START_REPLICAS,
-		    quote_word(o->dir));
+		    quote_word(options->dir));
 	exit(EX_UNAVAILABLE);
 }
 
-/* Wait for a replica that is just starting. */
+/* Retry until the deadline, because the replica may be just starting. */
 static int
-connect_to(const struct options *o, const char *path, struct mono deadline)
+connect_to_replica(const struct options *options, const char *path,
+    struct mono deadline)
 {
 	int fd;
 
@@ -152,15 +158,18 @@ connect_to(const struct options *o, const char *path, struct mono deadline)
 		if (errno == EACCES || errno == EPERM)
 			err(EX_NOPERM, "%s", path);
 		if (mono_passed(deadline))
-			exit_without_replica(o, path);
+			exit_without_replica(options, path);
 		(void)usleep(PAUSE_US);
 	}
 	return fd;
 }
 
-/* Replicas that start together see each other after a moment. */
+/*
+ * Was the replica's socket created only moments ago?  The replica may then not
+ * have reached its peers yet, so a refusal is worth a retry.
+ */
 static bool
-is_new(const char *path)
+has_just_started(const char *path)
 {
 	struct stat st;
 	int64_t age;
@@ -169,76 +178,80 @@ is_new(const char *path)
 		return false;
 	age = wall_now_ns() - (st.st_ctim.tv_sec * NUM_NS_PER_S +
 	    st.st_ctim.tv_nsec);
-	return age >= 0 && age < NEW_NS;
+	return age >= 0 && age < STARTING_NS;
 }
 
 static bool
-is_alone(const struct regwire_msg *a)
+lacks_majority(const struct regwire_msg *reply)
 {
-	return a->type == REGWIRE_RESULT && a->outcome == ABD_REFUSED &&
-	    a->reason == REGWIRE_NO_MAJORITY;
+	return reply->type == REGWIRE_RESULT && reply->outcome == ABD_REFUSED &&
+	    reply->reason == REGWIRE_NO_MAJORITY;
 }
 
 static int
-do_one(struct options *o, bool put, char *operands[])
+run_get_or_put(struct options *options, bool is_put, char *operands[])
 {
-	int64_t wait_ns = o->wait_ns >= 0 ? o->wait_ns : 5 * NUM_NS_PER_S;
-	struct regwire_msg a = { 0 }, q = { .id = 1,
-	    .type = put ? REGWIRE_PUT : REGWIRE_GET,
-	    .level = o->level == LEVEL_EVENTUAL ? REGWIRE_EVENTUAL :
+	int64_t wait_ns = options->wait_ns >= 0 ?
+	    options->wait_ns : 5 * NUM_NS_PER_S;
+	struct regwire_msg reply = { 0 }, request = { .id = 1,
+	    .type = is_put ? REGWIRE_PUT : REGWIRE_GET,
+	    .level = options->level == LEVEL_EVENTUAL ? REGWIRE_EVENTUAL :
 	    REGWIRE_STRONG };
 	char *path;
-	struct conn c = { .fd = -1 };
-	struct mono deadline, end;
+	struct conn conn = { .fd = -1 };
+	struct mono deadline, reply_deadline;
 	struct buf value = { 0 };
 	int rc, status;
 
-	if (o->dir == NULL)
+	if (options->dir == NULL)
 		errx(EX_USAGE, "%s: name the replicas' directory with -C; to "
-		    "start three, type: " START_REPLICAS, o->job, "store");
-	if (o->id == 0)
-		o->id = 1;
-	path = path_of(o->dir, o->id, "client");
-	q.key = (const unsigned char *)operands[0];
-	q.key_len = strlen(operands[0]);
-	if (q.key_len == 0 || q.key_len > REGWIRE_KEY_MAX)
+		    "start three, type: " START_REPLICAS, options->verb,
+		    "store");
+	if (options->id == 0)
+		options->id = 1;
+	path = make_replica_path(options->dir, options->id, "client");
+	request.key = (const unsigned char *)operands[0];
+	request.key_len = strlen(operands[0]);
+	if (request.key_len == 0 || request.key_len > REGWIRE_KEY_MAX)
 		errx(EX_DATAERR,
 		    "the key must be 1 to %d bytes long", REGWIRE_KEY_MAX);
-	if (put && operands[1] == NULL)
-		read_value(&value);
-	else if (put && buf_put_str(&value, operands[1]) == -1)
+	if (is_put && operands[1] == NULL)
+		read_value_from_stdin(&value);
+	else if (is_put && buf_put_str(&value, operands[1]) == -1)
 		err(EX_OSERR, NULL);
 	if (value.len > DVV_VALUE_MAX)
 		errx(EX_DATAERR, "the value is longer than %d bytes",
 		    DVV_VALUE_MAX);
-	q.value = value.data;
-	q.value_len = value.len;
-	deadline = mono_after(wait_ns);		/* of all attempts together */
-	end = mono_after(wait_ns + GRACE_NS);
+	request.value = value.data;
+	request.value_len = value.len;
+	/* One deadline covers all attempts. */
+	deadline = mono_after(wait_ns);
+	reply_deadline = mono_after(wait_ns + GRACE_NS);
 	do {
-		regwire_release(&a);
-		conn_close(&c);
-		c.fd = connect_to(o, path, deadline);
-		q.wait_ms = (uint32_t)mono_left_ms(deadline);
-		rc = ask(&c, &q, &a, end);
-	} while (rc == 1 && is_alone(&a) && is_new(path) &&
-	    !mono_passed(deadline) && usleep(PAUSE_US) == 0);
-	status = conclude(o, put, rc, &a);
-	regwire_release(&a);
-	conn_close(&c);
+		regwire_release(&reply);
+		conn_close(&conn);
+		conn.fd = connect_to_replica(options, path, deadline);
+		request.wait_ms = (uint32_t)mono_left_ms(deadline);
+		rc = exchange_request(&conn, &request, &reply, reply_deadline);
+	} while (rc == GOT_REPLY && lacks_majority(&reply) &&
+	    has_just_started(path) && !mono_passed(deadline) &&
+	    usleep(PAUSE_US) == 0);
+	status = report_outcome(options, is_put, rc, &reply);
+	regwire_release(&reply);
+	conn_close(&conn);
 	buf_release(&value);
 	free(path);
 	return status;
 }
 
 int
-get_main(struct options *o, char *operands[])
+get_main(struct options *options, char *operands[])
 {
-	return do_one(o, false, operands);
+	return run_get_or_put(options, false, operands);
 }
 
 int
-put_main(struct options *o, char *operands[])
+put_main(struct options *options, char *operands[])
 {
-	return do_one(o, true, operands);
+	return run_get_or_put(options, true, operands);
 }

@@ -1,4 +1,7 @@
-/* lincheck: see lincheck.h. */
+/*
+ * lincheck: run lincheck(1) on the recorded histories, and read its
+ * verdicts.
+ */
 
 #include "lincheck.h"
 
@@ -19,9 +22,10 @@
 #include "lib/proc/child.h"
 
 #define READ_LEN	4096U
-#define CITED_MAX	100U	/* Only so many last operations are listed. */
+/* A counterexample lists at most this many operations, the last ones. */
+#define CITED_MAX	100U
 
-/* --- reading the verdict ------------------------------------------------- */
+/* --- reading the verdict -------------------------------------------------- */
 
 static double
 get_seconds(const struct json_value *op, const char *name, uint64_t origin_ns)
@@ -46,7 +50,8 @@ print_call(FILE *out, const struct json_value *op)
 }
 
 static void
-cite_operation(FILE *out, const struct json_value *op, uint64_t origin_ns)
+print_cited_operation(FILE *out, const struct json_value *op,
+    uint64_t origin_ns)
 {
 	struct json_cursor lines = member_iterate(op, "lines");
 	struct json_value line;
@@ -68,7 +73,7 @@ cite_operation(FILE *out, const struct json_value *op, uint64_t origin_ns)
 }
 
 static void
-cite_window(FILE *out, const struct json_value *result)
+print_counterexample(FILE *out, const struct json_value *result)
 {
 	struct json_cursor window = member_iterate(result, "window");
 	struct json_cursor counter = window;
@@ -82,12 +87,12 @@ cite_window(FILE *out, const struct json_value *result)
 		return;
 	origin_ns = member_to_number(&op, "start");
 	do {
-		cite_operation(out, &op, origin_ns);
+		print_cited_operation(out, &op, origin_ns);
 	} while (json_next(&window, NULL, &op));
 }
 
 static void
-print_words(FILE *out, const struct json_value *result)
+print_explanation(FILE *out, const struct json_value *result)
 {
 	struct json_cursor words = member_iterate(result, "words");
 	struct json_value line;
@@ -104,43 +109,43 @@ print_words(FILE *out, const struct json_value *result)
 }
 
 static void
-explain_violation(struct judged *judged, const struct json_value *result)
+explain_violation(struct check_result *check, const struct json_value *result)
 {
 	char key[32], anomaly[96];
 	size_t len;
-	FILE *out = open_memstream(&judged->proof, &len);
+	FILE *out = open_memstream(&check->explanation, &len);
 
 	if (out == NULL)
 		err(EX_OSERR, NULL);
 	member_copy_text(result, "key", key, sizeof(key));
 	member_copy_text(result, "anomaly", anomaly, sizeof(anomaly));
-	(void)snprintf(judged->anomaly, sizeof(judged->anomaly), "key %s: %s",
+	(void)snprintf(check->anomaly, sizeof(check->anomaly), "key %s: %s",
 	    key, anomaly);
-	fprintf(out, "%s\n", judged->anomaly);
-	print_words(out, result);
-	/* The words of all other anomalies cite their operations. */
-	judged->unnamed = strcmp(anomaly, "no known anomaly") == 0;
-	if (judged->unnamed)
-		cite_window(out, result);
+	fprintf(out, "%s\n", check->anomaly);
+	print_explanation(out, result);
+	/* lincheck's explanation cites operations only for a known anomaly. */
+	check->unnamed = strcmp(anomaly, "no known anomaly") == 0;
+	if (check->unnamed)
+		print_counterexample(out, result);
 	if (fclose(out) == EOF)
 		err(EX_OSERR, NULL);
 }
 
 static void
-read_verdict(struct judged *judged, const struct buf *output)
+read_verdict(struct check_result *check, const struct buf *output)
 {
 	struct json_value result;
 	const char *text = (const char *)output->data, *why;
 
 	if (json_parse(text, output->len, &result, &why) == -1)
 		errx(EX_SOFTWARE, "lincheck's result cannot be read: %s", why);
-	member_copy_text(&result, "verdict", judged->verdict,
-	    sizeof(judged->verdict));
-	if (judged->status == EX_NO)
-		explain_violation(judged, &result);
+	member_copy_text(&result, "verdict", check->verdict,
+	    sizeof(check->verdict));
+	if (check->status == CHECK_FAILED)
+		explain_violation(check, &result);
 }
 
-/* --- running lincheck ---------------------------------------------------- */
+/* --- running lincheck ----------------------------------------------------- */
 
 static void
 read_to_end(int fd, struct buf *output)
@@ -148,7 +153,7 @@ read_to_end(int fd, struct buf *output)
 	ssize_t len;
 
 	do {
-		signals_check();
+		signals_exit_if_caught();
 		if (buf_reserve(output, READ_LEN) == -1)
 			err(EX_OSERR, NULL);
 		len = read(fd, output->data + output->len, READ_LEN);
@@ -157,7 +162,7 @@ read_to_end(int fd, struct buf *output)
 	} while (len > 0 || (len == -1 && errno == EINTR));
 }
 
-/* Returns its exit status. */
+/* Run lincheck on a history, collect its output, and return its exit status. */
 static int
 run_lincheck(int history_fd, struct buf *output)
 {
@@ -186,37 +191,47 @@ run_lincheck(int history_fd, struct buf *output)
 	return child_shell_status(status);
 }
 
-/* Let lincheck judge that history, whatever becomes of the user's copy. */
+/*
+ * Check one history.  lincheck reads a copy in memory, so the verdict does not
+ * depend on the file of --history.
+ */
 static void
-check_one(const struct recording *r, enum history which, struct judged *j)
+check_history(const struct recording *recording, enum history which,
+    struct check_result *check)
 {
 	int fd = memfd_create("history", MFD_CLOEXEC);
-	FILE *f = fd == -1 ? NULL : fdopen(fd, "w");
+	FILE *out = fd == -1 ? NULL : fdopen(fd, "w");
 	struct buf output = { 0 };
 
-	if (f == NULL)
+	if (out == NULL)
 		err(EX_OSERR, "cannot write the history for lincheck");
-	j->ops = history_print(r, f, which);
-	if (fflush(f) == EOF || ferror(f) || lseek(fd, 0, SEEK_SET) == -1)
+	check->ops = history_print(recording, out, which);
+	if (fflush(out) == EOF || ferror(out) || lseek(fd, 0, SEEK_SET) == -1)
 		err(EX_OSERR, "cannot write the history for lincheck");
-	j->status = run_lincheck(fd, &output);
-	(void)fclose(f);	/* not earlier: it may move the offset */
-	if (j->status > EX_NOVERDICT)
-		errx(EX_SOFTWARE, "lincheck failed with status %d", j->status);
-	read_verdict(j, &output);
+	check->status = run_lincheck(fd, &output);
+	/* An earlier fclose could move the file offset that lincheck shares. */
+	(void)fclose(out);
+	if (check->status > CHECK_UNDECIDED)
+		errx(EX_SOFTWARE, "lincheck failed with status %d",
+		    check->status);
+	read_verdict(check, &output);
 	buf_release(&output);
 }
 
 void
-lincheck_ask(const struct recording *r, struct results *res)
+lincheck_check_histories(const struct recording *recording,
+    struct results *results)
 {
-	for (int l = 0; l < LEVELS; l++)
-		res->judged[l].status = -1;
-	res->plain.status = -1;
-	if (r->o->level != LEVEL_EVENTUAL)
-		check_one(r, OF_STRONG, &res->judged[REGWIRE_STRONG]);
-	if (r->o->level != LEVEL_STRONG)
-		check_one(r, OF_EVENTUAL, &res->judged[REGWIRE_EVENTUAL]);
-	if (r->o->weak_writer)
-		check_one(r, OF_PLAIN, &res->plain);
+	for (int level = 0; level < LEVELS; level++)
+		results->checks[level].status = CHECK_NOT_RUN;
+	results->weak_writer_check.status = CHECK_NOT_RUN;
+	if (recording->options->level != LEVEL_EVENTUAL)
+		check_history(recording, HISTORY_STRONG,
+		    &results->checks[REGWIRE_STRONG]);
+	if (recording->options->level != LEVEL_STRONG)
+		check_history(recording, HISTORY_EVENTUAL,
+		    &results->checks[REGWIRE_EVENTUAL]);
+	if (recording->options->weak_writer)
+		check_history(recording, HISTORY_WEAK_WRITER,
+		    &results->weak_writer_check);
 }

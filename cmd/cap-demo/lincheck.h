@@ -4,7 +4,11 @@
 
 #include "cmd/cap-demo/judge/judge.h"
 
-/* Fills res->judged and res->plain; their proofs are the caller's. */
-void	lincheck_ask(const struct recording *r, struct results *res);
+/*
+ * Fill in results->checks and results->weak_writer_check.  The caller frees
+ * their explanations.
+ */
+void	lincheck_check_histories(const struct recording *recording,
+	    struct results *results);
 
 #endif /* CMD_CAP_DEMO_LINCHECK_H */

@@ -19,130 +19,143 @@
 #include "lib/base/num.h"
 #include "lib/cli/progress.h"
 
-#define RATE		100.0
-#define EACH_NS		(3 * NUM_NS_PER_S)
+#define DEFAULT_RATE	100.0
+#define PER_DELAY_NS	(3 * NUM_NS_PER_S)
 
 static void
-set_defaults(struct options *o)
+set_defaults(struct options *options)
 {
 	static const int64_t delays_ms[] = { 0, 5, 10, 20, 50 };
 
-	if (o->rate == 0)
-		o->rate = RATE;
-	if (o->wait_ns == -1)
-		o->wait_ns = EACH_NS;
-	if (o->wait_ns < 200 * NUM_NS_PER_MS)
+	if (options->rate == 0)
+		options->rate = DEFAULT_RATE;
+	if (options->wait_ns == -1)
+		options->wait_ns = PER_DELAY_NS;
+	if (options->wait_ns < 200 * NUM_NS_PER_MS)
 		errx(EX_USAGE, "-W must be at least 200ms");
-	if (o->replicas < 3)
+	if (options->replicas < 3)
 		errx(EX_USAGE, "-n: this experiment needs at least 3 replicas");
-	o->shape = "none";
-	o->level = LEVEL_MIX;
-	if (o->delays_cnt == 0)
-		for (size_t i = 0; i < 5; i++)
-			o->delays_ns[o->delays_cnt++] = delays_ms[i] *
-			    NUM_NS_PER_MS;
+	options->shape = "none";
+	options->level = LEVEL_MIX;
+	if (options->delays_cnt == 0)
+		for (size_t i = 0; i < sizeof(delays_ms) / sizeof(*delays_ms);
+		    i++)
+			options->delays_ns[options->delays_cnt++] =
+			    delays_ms[i] * NUM_NS_PER_MS;
 }
 
 static void
-sweep_all(struct run *r, struct sweep *s)
+measure_each_delay(struct run *run, struct sweep *sweep)
 {
-	const struct options *o = r->o;
+	const struct options *options = run->options;
 	int64_t previous_ns = 0;
 	char buf[24];
 
-	clients_begin(r);
-	for (size_t d = 0; d < o->delays_cnt; d++) {
-		(void)num_format_duration(o->delays_ns[d], buf, sizeof(buf));
+	clients_begin(run);
+	for (size_t delay = 0; delay < options->delays_cnt; delay++) {
+		(void)num_format_duration(options->delays_ns[delay], buf,
+		    sizeof(buf));
 		progress_show("cap-demo: measuring with delay %s, %zu of %zu",
-		    buf, d + 1, o->delays_cnt);
-		net_set_fault(&r->net, "delay all all %jdus",
-		    (intmax_t)(o->delays_ns[d] / NUM_NS_PER_US));
-		clients_wait_settled(r, 2 * MAX(previous_ns, o->delays_ns[d]));
-		previous_ns = o->delays_ns[d];
-		s->first[d] = r->seen.recs_cnt;
-		s->from_ns[d] = r->next_due = run_now(r);
-		load_until(r, s->from_ns[d] + o->wait_ns, BEFORE);
-		load_rest(r, s->from_ns[d] + o->wait_ns, BEFORE);
-		load_drain(r, o->timeout_ns + NUM_NS_PER_S);
-		s->first[d + 1] = r->seen.recs_cnt;
+		    buf, delay + 1, options->delays_cnt);
+		net_set_fault(&run->net, "delay all all %jdus",
+		    (intmax_t)(options->delays_ns[delay] / NUM_NS_PER_US));
+		clients_wait_settled(run,
+		    2 * MAX(previous_ns, options->delays_ns[delay]));
+		previous_ns = options->delays_ns[delay];
+		sweep->first_op[delay] = run->recording.ops_cnt;
+		sweep->from_ns[delay] = run->next_due = load_now_ns(run);
+		load_run_until(run, sweep->from_ns[delay] + options->wait_ns,
+		    BEFORE);
+		load_start_overdue(run,
+		    sweep->from_ns[delay] + options->wait_ns, BEFORE);
+		load_drain(run, options->timeout_ns + NUM_NS_PER_S);
+		sweep->first_op[delay + 1] = run->recording.ops_cnt;
 	}
 	progress_erase();
 }
 
 static void __attribute__((format(printf, 2, 3)))
-doubt(struct sweep *s, const char *format, ...)
+add_warning(struct sweep *sweep, const char *format, ...)
 {
-	char *text = s->doubts[s->doubts_cnt++];
+	char *text = sweep->warnings[sweep->warnings_cnt++];
 	va_list ap;
 
 	va_start(ap, format);
-	(void)vsnprintf(text, sizeof(*s->doubts), format, ap);
+	(void)vsnprintf(text, sizeof(*sweep->warnings), format, ap);
 	va_end(ap);
 	warnx("%s", text);
 }
 
-/* Warn of all that makes the figures less true than they look. */
+/* Warn about anything that makes the figures unreliable. */
 static void
-find_doubts(const struct run *r, struct sweep *s)
+warn_if_unreliable(const struct run *run, struct sweep *sweep)
 {
 	size_t unanswered = 0;
 
-	for (size_t i = 0; i < r->seen.recs_cnt; i++)
-		unanswered += !rec_answered(&r->seen.recs[i]);
+	for (size_t i = 0; i < run->recording.ops_cnt; i++)
+		unanswered += !op_succeeded(&run->recording.ops[i]);
 	if (unanswered > 0)
-		doubt(s, "%zu of %zu operations were not answered and count in "
+		add_warning(sweep,
+		    "%zu of %zu operations were not answered and count in "
 		    "no figure; try a longer --timeout or a lower rate (-r)",
-		    unanswered, r->seen.recs_cnt);
-	if (r->seen.skipped > 0)
-		doubt(s, "%zu operations were left out, so the load was lower; "
-		    "try a lower rate (-r)", r->seen.skipped);
-	if (r->seen.net.changed[0] != '\0')
-		doubt(s, "another user of the net changed its faults (\"%s\"), "
+		    unanswered, run->recording.ops_cnt);
+	if (run->recording.skipped > 0)
+		add_warning(sweep,
+		    "%zu operations were left out, so the load was lower; "
+		    "try a lower rate (-r)",
+		    run->recording.skipped);
+	if (run->recording.facts.foreign_verb[0] != '\0')
+		add_warning(sweep,
+		    "another user of the net changed its faults (\"%s\"), "
 		    "so the figures need not belong to these delays",
-		    r->seen.net.changed);
+		    run->recording.facts.foreign_verb);
 }
 
 int
-pacelc_main(struct options *o, char *operands[])
+pacelc_main(struct options *options, char *operands[])
 {
-	static struct run r;
-	static struct sweep s;
+	static struct run run;
+	static struct sweep sweep;
 	unsigned int failed = 0;
 	int status = EX_OK;
 
 	(void)operands;
-	set_defaults(o);
-	report_check(o);
-	net_signals();
-	load_init(&r, o);
-	clients_keys(&r);
-	net_start(&r.net, o);
-	clients_wait_seen(&r);
-	sweep_all(&r, &s);
-	clients_converge(&r);
-	if (!r.seen.equal_digests)
+	set_defaults(options);
+	report_check_outputs(options);
+	net_install_cleanup();
+	load_init(&run, options);
+	clients_add_keys(&run);
+	net_start(&run.net, options);
+	clients_wait_connected(&run);
+	measure_each_delay(&run, &sweep);
+	clients_wait_converged(&run);
+	if (!run.recording.nodes_agree)
 		errx(EX_UNAVAILABLE, "the replicas did not converge after the "
 		    "load ended; -v shows why");
-	net_look_changes(&r.net);
-	find_doubts(&r, &s);
-	failed += r.seen.net.changed[0] != '\0';
-	sweep_judge(&r.seen, &s);
-	/* A level that has no line has not been measured. */
+	net_detect_fault_changes(&run.net);
+	warn_if_unreliable(&run, &sweep);
+	failed += run.recording.facts.foreign_verb[0] != '\0';
+	sweep_compute_figures(&run.recording, &sweep);
+	/*
+	 * Without a fitted line for each kind of operation there is no verdict.
+	 * Only written-back reads are optional.
+	 */
 	for (int row = 0; row < ROWS; row++)
-		failed += isnan(s.fits[row].b) && row != READ_TWICE;
-	if (o->prints_history)
-		status = history_to_stdout(&r.seen);
-	if (o->json)
-		pacelc_json(o, &s);
-	else if (!o->quiet)
-		pacelc_text(o, &s);
-	if (o->history != NULL)
-		status = history_keep(&r.seen, OF_ALL);
-	if (o->report != NULL)
-		pacelc_report(o, &s, &status);
-	net_stop(&r.net);
-	clients_end(&r);
-	recording_release(&r.seen);
+		failed += isnan(sweep.fits[row].slope) &&
+		    row != READ_WRITTEN_BACK;
+	if (options->prints_history)
+		status = history_to_stdout(&run.recording);
+	if (options->json)
+		pacelc_print_json(options, &sweep);
+	else if (!options->quiet)
+		pacelc_print_text(options, &sweep);
+	if (options->history != NULL)
+		status = history_save(&run.recording, HISTORY_ALL);
+	if (options->report != NULL)
+		pacelc_write_report(options, &sweep, &status);
+	net_stop(&run.net);
+	clients_end(&run);
+	recording_release(&run.recording);
 	if (fflush(stdout) == EOF)
 		err(EX_IOERR, "stdout");
 	return status == EX_OK && failed > 0 ? EX_NOVERDICT : status;

@@ -11,134 +11,152 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-#define RATE		200.0
+#define DEFAULT_RATE	200.0
 #define LOAD_NS		(12 * NUM_NS_PER_S)
 #define GRACE_NS	(2 * NUM_NS_PER_S)
 #define SLOW_WRITE_MS	300	/* The longest delay of --no-write-back. */
 
 static void
-set_defaults(struct options *o)
+set_defaults(struct options *options)
 {
-	if (o->rate == 0)
-		o->rate = o->no_write_back ? 2 * RATE : RATE;
-	if (o->wait_ns == -1)
-		o->wait_ns = LOAD_NS;
-	if (o->wait_ns < 400 * NUM_NS_PER_MS)
+	if (options->rate == 0)
+		options->rate =
+		    options->no_write_back ? 2 * DEFAULT_RATE : DEFAULT_RATE;
+	if (options->wait_ns == -1)
+		options->wait_ns = LOAD_NS;
+	if (options->wait_ns < 400 * NUM_NS_PER_MS)
 		errx(EX_USAGE, "-W must be at least 400ms");
-	if (o->shape == NULL)
-		o->shape = "majority";
-	if (o->no_write_back && o->replicas < 5)
-		o->replicas = 5;	/* three are too few to disagree */
-	if (o->replicas < 2)
+	if (options->shape == NULL)
+		options->shape = "majority";
+	/* Three replicas are too few to show the anomaly; see set_delays(). */
+	if (options->no_write_back && options->replicas < 5)
+		options->replicas = 5;
+	if (options->replicas < 2)
 		errx(EX_USAGE, "-n: a partition needs two replicas");
-	if (o->skew_node > o->replicas)
-		errx(EX_USAGE, "--skew: there is no n%u", o->skew_node);
-	/* A lesson about clocks needs replicas that believe them. */
-	if (o->skew_node != 0 && !o->has_max_skew)
-		o->max_skew_ms += llabs(o->skew_ms);
+	if (options->skew_node > options->replicas)
+		errx(EX_USAGE, "--skew: there is no n%u", options->skew_node);
+	/* --skew shows its effect only if replicas accept the wrong clock. */
+	if (options->skew_node != 0 && !options->has_max_skew)
+		options->max_skew_ms += llabs(options->skew_ms);
 }
 
 /*
- * Replicas of the majority come back empty, and the partition moves: they are
- * a majority now with those that had been cut off, and none of them knows what
- * was acknowledged meanwhile.
+ * Carry out --amnesia: restart some replicas of the majority without their
+ * data, and move the partition.  They now form a majority with the replicas
+ * that were cut off, and none of these knows the writes acknowledged since the
+ * cut.
  */
 static void
-forget(struct run *r)
+erase_and_repartition(struct run *run)
 {
 	char names[DVV_NODES_MAX * 4] = "", name[8];
-	unsigned int others = 0, id;
+	unsigned int new_side_cnt = 0, id;
 
-	for (id = 1; id <= r->seen.net.cnt; id++)
-		others += r->seen.net.side[id] != MAJORITY;
-	for (id = 1; id <= r->seen.net.cnt; id++) {
-		if (r->seen.net.side[id] == MAJORITY) {
-			if (others >= abd_majority(r->seen.net.cnt))
+	for (id = 1; id <= run->recording.facts.nodes_cnt; id++)
+		new_side_cnt += run->recording.facts.side[id] != MAJORITY;
+	for (id = 1; id <= run->recording.facts.nodes_cnt; id++) {
+		if (run->recording.facts.side[id] == MAJORITY) {
+			if (new_side_cnt >=
+			    abd_majority(run->recording.facts.nodes_cnt))
 				continue;
-			net_kill_node(&r->net, id);
-			net_forget_data(&r->net, id);
-			net_start_node(&r->net, r->o, id);
-			net_wait_node(&r->net, id);
-			r->seen.erased = true;
-			others++;
+			net_kill_node(&run->net, id);
+			net_erase_node_data(&run->net, id);
+			net_start_node(&run->net, run->options, id);
+			net_wait_node(&run->net, id);
+			run->recording.erased = true;
+			new_side_cnt++;
 		}
 		(void)snprintf(name, sizeof(name), "%sn%u",
 		    names[0] != '\0' ? "," : "", id);
 		(void)strlcat(names, name, sizeof(names));
 	}
-	if (!r->seen.erased)		/* one group of all would be no partition */
+	/* Without an erased replica there is no new partition to make. */
+	if (!run->recording.erased)
 		return;
-	net_set_fault(&r->net, "partition %s mode drop", names);
-	r->seen.moved_ns = run_now(r);
-	/* If these fail, the first partition is not the reason. */
-	for (size_t i = 0; i < r->seen.recs_cnt; i++)
-		if (!r->seen.recs[i].done && r->seen.recs[i].phase == DURING &&
-		    r->seen.net.side[r->seen.recs[i].node] == MAJORITY)
-			r->seen.recs[i].phase = MOVED;
-	load_until(r, r->seen.moved_ns + (r->seen.end_ns - r->seen.heal_ns) / 2,
+	net_set_fault(&run->net, "partition %s mode drop", names);
+	run->recording.moved_ns = load_now_ns(run);
+	/*
+	 * Open operations of the old majority now belong to MOVED: if they
+	 * fail, the first partition is not the cause.
+	 */
+	for (size_t i = 0; i < run->recording.ops_cnt; i++)
+		if (!run->recording.ops[i].done &&
+		    run->recording.ops[i].phase == DURING &&
+		    run->recording.facts.side[run->recording.ops[i].node] ==
+		    MAJORITY)
+			run->recording.ops[i].phase = MOVED;
+	load_run_until(run,
+	    run->recording.moved_ns +
+	    (run->recording.end_ns - run->recording.heal_ns) / 2,
 	    MOVED);
 }
 
 static void
-end_partition(struct run *r)
+prepare_healing(struct run *run)
 {
-	if (r->o->amnesia)
-		forget(r);
-	clients_before_heal(r, r->seen.erased ? MOVED : DURING);
+	if (run->options->amnesia)
+		erase_and_repartition(run);
+	clients_record_sync_bytes(run, run->recording.erased ? MOVED : DURING);
 }
 
 static void
-set_delays(struct run *r)
+set_delays(struct run *run)
 {
-	const struct options *o = r->o;
-	int64_t round_trip_ns = 2 * o->delay_ns;
+	const struct options *options = run->options;
+	int64_t round_trip_ns = 2 * options->delay_ns;
 
-	if (o->delay_ns > 0)
-		net_set_fault(&r->net, "delay all all %jdus",
-		    (intmax_t)(o->delay_ns / NUM_NS_PER_US));
+	if (options->delay_ns > 0)
+		net_set_fault(&run->net, "delay all all %jdus",
+		    (intmax_t)(options->delay_ns / NUM_NS_PER_US));
 	/*
-	 * Reads must meet half a write for this one to show: what n1 stores is
-	 * at n2 long before it reaches the rest, who are a majority without.
+	 * --no-write-back shows only if reads meet a partly stored write.  So
+	 * let n1's writes reach n2 long before n3, n4 and n5, which form a
+	 * majority of their own.
 	 */
-	if (o->no_write_back) {
-		net_set_fault(&r->net, "delay n1 n3,n4,n5 %dms oneway",
+	if (options->no_write_back) {
+		net_set_fault(&run->net, "delay n1 n3,n4,n5 %dms oneway",
 		    SLOW_WRITE_MS);
-		net_set_fault(&r->net, "delay n2 n3,n4,n5 20ms oneway");
+		net_set_fault(&run->net, "delay n2 n3,n4,n5 20ms oneway");
 		round_trip_ns = MAX(round_trip_ns,
-		    SLOW_WRITE_MS * NUM_NS_PER_MS + o->delay_ns);
+		    SLOW_WRITE_MS * NUM_NS_PER_MS + options->delay_ns);
 	}
 	/*
-	 * If the partition comes before the first message arrives, the run has
-	 * no healthy phase to protect, and its verdict asks for a longer one.
+	 * Let the new delays settle, unless the partition is due before the
+	 * first message could arrive.  Such a run has no usable baseline
+	 * anyway, and its verdict asks for a longer one.
 	 */
-	if (r->seen.cut_ns >= o->delay_ns)
-		clients_wait_settled(r, round_trip_ns);
+	if (run->recording.cut_ns >= options->delay_ns)
+		clients_wait_settled(run, round_trip_ns);
 }
 
 int
-run_main(struct options *o, char *operands[])
+run_main(struct options *options, char *operands[])
 {
-	static struct run r;
-	char *cut;
+	static struct run run;
+	char *partition;
 
 	(void)operands;
-	set_defaults(o);
-	/* What was forgotten must not come back out of the net. */
-	if (asprintf(&cut, "%s%s", o->shape, o->amnesia &&
-	    strstr(o->shape, "mode") == NULL ? " mode drop" : "") == -1)
+	set_defaults(options);
+	/*
+	 * With --amnesia, the partition drops messages rather than holding
+	 * them, or they would later restore the erased writes.
+	 */
+	if (asprintf(&partition, "%s%s", options->shape, options->amnesia &&
+	    strstr(options->shape, "mode") == NULL ? " mode drop" : "") == -1)
 		err(EX_OSERR, NULL);
-	experiment_begin(&r, o);
-	clients_keys(&r);
-	net_start(&r.net, o);
-	clients_wait_seen(&r);
-	set_delays(&r);
-	clients_begin(&r);
-	experiment_run(&r, cut, end_partition);
-	free(cut);
-	load_drain(&r, o->timeout_ns + GRACE_NS);
-	clients_converge(&r);
-	(void)load_every(&r, FINAL, false, o->timeout_ns + GRACE_NS);
-	clients_end(&r);
-	net_look_changes(&r.net);
-	return experiment_end(&r);
+	experiment_begin(&run, options);
+	clients_add_keys(&run);
+	net_start(&run.net, options);
+	clients_wait_connected(&run);
+	set_delays(&run);
+	clients_begin(&run);
+	experiment_run(&run, partition, prepare_healing);
+	free(partition);
+	load_drain(&run, options->timeout_ns + GRACE_NS);
+	clients_wait_converged(&run);
+	(void)load_access_all_keys(&run, FINAL, false,
+	    options->timeout_ns + GRACE_NS);
+	clients_end(&run);
+	net_detect_fault_changes(&run.net);
+	return experiment_end(&run);
 }

@@ -35,11 +35,11 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	while ((k = regstore_next(s, k)) != NULL)
 		cnt++;
-	must(cnt == regstore_count(s));
+	must(cnt == regstore_count_keys(s));
 	digest = regstore_digest(s);
 	regstore_close(s);
 	must(open_here(&s) == 0 && regstore_digest(s) == digest &&
-	    regstore_count(s) == cnt);
+	    regstore_count_keys(s) == cnt);
 	regstore_close(s);
 	return 0;
 }

@@ -35,12 +35,13 @@ one_frame(const uint8_t *data, size_t size)
 	must(buf_put(&frame, "LEN.\0\0\0\0", 8) == 0 &&
 	    buf_put(&frame, data, size) == 0);
 	le_put32(frame.data, (uint32_t)(frame.len - 4));
-	if (regwire_get(frame.data, frame.len, &m, &used) == 1) {
+	if (regwire_decode(frame.data, frame.len, &m, &used) == 1) {
 		must(used == frame.len);
 		merge_both_ways(&m.entry);
-		must(regwire_put(&again, &m) == 0 && regwire_get(again.data,
-		    again.len, &n, &used) == 1 && used == again.len);
-		must(regwire_put(&third, &n) == 0 &&
+		must(regwire_encode(&again, &m) == 0 &&
+		    regwire_decode(again.data, again.len, &n, &used) == 1 &&
+		    used == again.len);
+		must(regwire_encode(&third, &n) == 0 &&
 		    third.len == again.len &&
 		    memcmp(third.data, again.data, again.len) == 0);
 		regwire_release(&n);
@@ -58,9 +59,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct dvv entry = { 0 };
 	size_t used;
 
-	if (regwire_get(data, size, &m, &used) == 1)
+	if (regwire_decode(data, size, &m, &used) == 1)
 		regwire_release(&m);
-	if (regwire_get_entry(data, size, &entry) == 0) {
+	if (regwire_decode_entry(data, size, &entry) == 0) {
 		merge_both_ways(&entry);
 		dvv_release(&entry);
 	}

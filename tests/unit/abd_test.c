@@ -120,7 +120,8 @@ merge(struct sim *s, unsigned int node, const struct dvv *entry)
 	if (dvv_merge(&s->store[node], entry, s->v->versions,
 	    &discarded) == -1)
 		tap_bail("dvv_merge");
-	(void)hlc_take(&s->clock[node], dvv_stamp(entry).hlc, s->now, 1000);
+	(void)hlc_receive(&s->clock[node], dvv_newest_stamp(entry).hlc, s->now,
+	    1000);
 }
 
 static struct dvv_version
@@ -160,10 +161,10 @@ step(struct sim *s, size_t i, int what)
 	if (what == ABD_CHOOSE) {
 		/* Same stamps need that it does not see its other writes. */
 		if (!s->v->same_stamps &&
-		    abd_join(&o->abd, &s->store[o->node]) == -1)
+		    abd_merge_local(&o->abd, &s->store[o->node]) == -1)
 			tap_bail("abd_join");
-		v = version(s, o, dvv_stamp(&o->abd.entry));
-		if ((what = abd_choose(&o->abd, &v)) == -1)
+		v = version(s, o, dvv_newest_stamp(&o->abd.entry));
+		if ((what = abd_choose_version(&o->abd, &v)) == -1)
 			tap_bail("abd_choose");
 		merge(s, o->node, &o->abd.entry);
 	}
@@ -183,7 +184,7 @@ begin(struct sim *s, size_t i)
 	o->begun = true;
 	o->call = s->now;
 	if (o->eventual) {
-		v = version(s, o, dvv_stamp(&s->store[o->node]));
+		v = version(s, o, dvv_newest_stamp(&s->store[o->node]));
 		if (dvv_write(&s->store[o->node], NULL, v.node, &v,
 		    s->v->versions, &discarded) == -1)
 			tap_bail("dvv_write");
@@ -218,11 +219,13 @@ happen(struct sim *s, struct event *e)
 		break;
 	case ANSWER:
 		if (o->outcome == -1)
-			step(s, e->op, abd_state(&o->abd, e->from, &e->entry));
+			step(s, e->op,
+			    abd_on_query_reply(&o->abd, e->from, &e->entry));
 		break;
 	case KEPT:
 		if (o->outcome == -1)
-			step(s, e->op, abd_stored(&o->abd, e->from, true));
+			step(s, e->op,
+			    abd_on_store_reply(&o->abd, e->from, true));
 		break;
 	case GIVE_UP:
 		if (o->outcome == -1)
@@ -312,7 +315,7 @@ by_call(const void *a, const void *b)
 }
 
 static enum linz_verdict
-judge(const struct sim *s)
+judge_recording(const struct sim *s)
 {
 	struct linz_conf conf = { .model = LINZ_REGISTER,
 	    .deadline = MONO_NEVER, .memory_max = 256 << 20 };
@@ -365,7 +368,7 @@ violations(const struct variant *v, unsigned int count, uint64_t seed,
 		s.v = v;
 		plan(&s, seed + i);
 		run_sim(&s);
-		if (judge(&s) != LINZ_YES)
+		if (judge_recording(&s) != LINZ_YES)
 			bad++;
 		/* One round of everybody to everybody, in any order. */
 		for (unsigned int a = 1; a <= s.nodes; a++)
@@ -449,31 +452,35 @@ test_steps(void)
 	is_int(dvv_write(&new, NULL, 1, &v, 1, &discarded), 0, "a newer one");
 
 	abd_init(&a, 3, false, 1);
-	is_int(abd_state(&a, 1, &old), ABD_WAIT, "one of three is too few");
-	is_int(abd_state(&a, 1, &old), ABD_WAIT, "the same again too");
-	is_int(abd_state(&a, 9, &old), ABD_WAIT, "so is a stranger");
-	is_int(abd_state(&a, 2, &old), ABD_DONE, "two that agree will do");
+	is_int(abd_on_query_reply(&a, 1, &old), ABD_WAIT,
+	    "one of three is too few");
+	is_int(abd_on_query_reply(&a, 1, &old), ABD_WAIT, "the same again too");
+	is_int(abd_on_query_reply(&a, 9, &old), ABD_WAIT, "so is a stranger");
+	is_int(abd_on_query_reply(&a, 2, &old), ABD_DONE,
+	    "two that agree will do");
 	abd_release(&a);
 
 	abd_init(&a, 3, false, 1);
-	(void)abd_state(&a, 1, &old);
-	is_int(abd_state(&a, 3, &new), ABD_STORE, "two that differ: write back");
+	(void)abd_on_query_reply(&a, 1, &old);
+	is_int(abd_on_query_reply(&a, 3, &new), ABD_STORE,
+	    "two that differ: write back");
 	is_int(abd_give_up(&a), ABD_REFUSED, "a read is never indeterminate");
 	is_uint(a.entry.versions[0].stamp.hlc, 20, "the newer one");
-	is_int(abd_stored(&a, 1, true), ABD_WAIT, "one has it");
-	is_int(abd_stored(&a, 1, true), ABD_WAIT, "one says it twice");
-	is_int(abd_stored(&a, 2, true), ABD_DONE, "two have it");
+	is_int(abd_on_store_reply(&a, 1, true), ABD_WAIT, "one has it");
+	is_int(abd_on_store_reply(&a, 1, true), ABD_WAIT, "one says it twice");
+	is_int(abd_on_store_reply(&a, 2, true), ABD_DONE, "two have it");
 	abd_release(&a);
 
 	abd_init(&a, 3, true, 1);
 	is_int(abd_give_up(&a), ABD_REFUSED, "a write that only asked");
-	(void)abd_state(&a, 1, &old);
-	is_int(abd_state(&a, 2, &old), ABD_CHOOSE, "now it may choose");
+	(void)abd_on_query_reply(&a, 1, &old);
+	is_int(abd_on_query_reply(&a, 2, &old), ABD_CHOOSE,
+	    "now it may choose");
 	v.stamp.hlc = 30;
-	is_int(abd_choose(&a, &v), ABD_STORE, "and store");
+	is_int(abd_choose_version(&a, &v), ABD_STORE, "and store");
 	is_int(abd_give_up(&a), ABD_UNKNOWN, "a write that may be out there");
-	is_int(abd_stored(&a, 3, false), ABD_WAIT, "one declines");
-	is_int(abd_stored(&a, 2, false), ABD_FAILED, "two decline");
+	is_int(abd_on_store_reply(&a, 3, false), ABD_WAIT, "one declines");
+	is_int(abd_on_store_reply(&a, 2, false), ABD_FAILED, "two decline");
 	abd_release(&a);
 	dvv_release(&old);
 	dvv_release(&new);

@@ -35,13 +35,13 @@ simulate(const struct store *s, int cnt, unsigned int nodes_cnt)
 				counts[k].before.tried++;
 				counts[k].before.ok += good;
 			} else if (at < 3) {
-				outage_count(counts[k].during, left, good);
+				outage_count_op(counts[k].during, left, good);
 			} else {
-				outage_count(counts[k].after, 4 - at, good);
+				outage_count_op(counts[k].after, 4 - at, good);
 			}
 		}
 	}
-	return outage_judge(counts, nodes_cnt);
+	return outage_classify(counts, nodes_cnt);
 }
 
 static void
@@ -67,9 +67,9 @@ false_alarms(int odds, int cnt, unsigned int nodes_cnt)
 }
 
 static bool
-chance_is(struct share high, struct share low, double want)
+chance_is(struct success_rate high, struct success_rate low, double want)
 {
-	return fabs(outage_chance(high, low) - want) < 1e-9;
+	return fabs(outage_p_value(high, low) - want) < 1e-9;
 }
 
 static void
@@ -83,11 +83,13 @@ writes_end(void)
 	struct outage_counts all = { .before = { 27, 9 },
 	    .after = { { 12, 0 }, { 6, 0 } } };
 
-	ok(outage_at_end(&leader, &all), "the only writer stops at healing");
-	ok(!outage_at_end(&follower, &all), "a follower has not stopped");
+	ok(outage_follows_healing(&leader, &all),
+	    "the only writer stops at healing");
+	ok(!outage_follows_healing(&follower, &all),
+	    "a follower has not stopped");
 	all.after[0].ok = all.after[1].ok = 1;
-	ok(!outage_at_end(&leader, &all), "another node takes over");
-	ok(!outage_at_end(&unasked, &unasked), "no write was tried");
+	ok(!outage_follows_healing(&leader, &all), "another node takes over");
+	ok(!outage_follows_healing(&unasked, &unasked), "no write was tried");
 }
 
 static void
@@ -98,11 +100,11 @@ few_operations(void)
 	struct outage_counts all[OUTAGE_KINDS] = {
 	    [OUTAGE_BOTH].before = { 15, 10 } };
 
-	ok(!outage_suspected(node, all), "failures are usual");
+	ok(!outage_is_suspected(node, all), "failures are usual");
 	all[OUTAGE_BOTH].before.ok = 15;
-	ok(outage_suspected(node, all), "the only failures are its last");
+	ok(outage_is_suspected(node, all), "the only failures are its last");
 	node[OUTAGE_BOTH].before.ok = 0;
-	ok(!outage_suspected(node, all), "it has never answered");
+	ok(!outage_is_suspected(node, all), "it has never answered");
 }
 
 /* The last five operations of the replica happen to be puts. */
@@ -120,21 +122,25 @@ read_only_replica(void)
 	    [OUTAGE_PUTS].before = { 20, 10 },
 	    [OUTAGE_BOTH].before = { 40, 30 } };
 
-	ok(!outage_suspected(node, all), "it refuses puts, as it always did");
-	node[OUTAGE_GETS].during[0] = (struct share){ 7, 5 };
-	node[OUTAGE_GETS].during[1] = (struct share){ 2, 0 };
-	ok(outage_suspected(node, all), "it refuses its last gets, too");
+	ok(!outage_is_suspected(node, all),
+	    "it refuses puts, as it always did");
+	node[OUTAGE_GETS].during[0] = (struct success_rate){ 7, 5 };
+	node[OUTAGE_GETS].during[1] = (struct success_rate){ 2, 0 };
+	ok(outage_is_suspected(node, all), "it refuses its last gets, too");
 }
 
 int
 main(void)
 {
 	srandom(1);
-	ok(chance_is((struct share){ 4, 4 }, (struct share){ 4, 0 }, 1.0 / 70),
+	ok(chance_is((struct success_rate){ 4, 4 },
+	    (struct success_rate){ 4, 0 }, 1.0 / 70),
 	    "the lady tasting tea");
-	ok(chance_is((struct share){ 4, 3 }, (struct share){ 4, 1 }, 17.0 / 70),
+	ok(chance_is((struct success_rate){ 4, 3 },
+	    (struct success_rate){ 4, 1 }, 17.0 / 70),
 	    "with one mistake");
-	ok(chance_is((struct share){ 0, 0 }, (struct share){ 9, 0 }, 1),
+	ok(chance_is((struct success_rate){ 0, 0 },
+	    (struct success_rate){ 9, 0 }, 1),
 	    "nothing to compare with");
 	false_alarms(83, 15, 3);
 	false_alarms(50, 8, 3);

@@ -21,31 +21,31 @@
 
 enum answers { RIGHT, WRONG, UNJUDGED };	/* lincheck's status */
 
-typedef void store_fn(struct rec *c);
+typedef void store_fn(struct op *c);
 
 static struct options options;
 static struct recording r;
 static struct results res;
-static struct link_proof links[3], links_before[3];
+static struct link_facts links[3], links_before[3];
 
 /* --- making and judging a recording -------------------------------------- */
 
 static void
 add(store_fn *store, int64_t at, enum phase phase, uint32_t *newest)
 {
-	size_t i = r.recs_cnt;
-	struct rec *c = recording_add(&r, at, phase);
+	size_t i = r.ops_cnt;
+	struct op *c = recording_add_op(&r, at, phase);
 
 	c->node = (uint8_t)(1 + i % 2);
-	c->put = phase != FINAL && i % 4 < 2;
+	c->is_put = phase != FINAL && i % 4 < 2;
 	c->level = (uint8_t)r.keys[0].level;
-	c->value = c->put ? (uint32_t)i + 1 : *newest;
+	c->value = c->is_put ? (uint32_t)i + 1 : *newest;
 	c->end = at + MS;
 	c->done = true;
 	c->outcome = ABD_OK;
 	if (store != NULL)
 		store(c);
-	if (c->put && c->outcome == ABD_OK)
+	if (c->is_put && c->outcome == ABD_OK)
 		*newest = c->value;
 }
 
@@ -55,24 +55,29 @@ probe(enum regwire_level level, store_fn *store)
 {
 	uint32_t newest = 0;
 
-	free(r.recs);
-	options = (struct options){ .job = "probe", .nodes_cnt = 2,
+	free(r.ops);
+	options = (struct options){ .verb = "probe", .nodes_cnt = 2,
 	    .timeout_ns = 2000 * MS };
-	links[0] = (struct link_proof){ .from_name = "n1", .to_name = "n2",
+	links[0] = (struct link_facts){ .from_name = "n1", .to_name = "n2",
 	    .registered = true, .blocked = true, .held = 10 };
-	links[1] = (struct link_proof){ .from_name = "n2", .to_name = "n1",
+	links[1] = (struct link_facts){ .from_name = "n2", .to_name = "n1",
 	    .registered = true, .blocked = true };
-	links[2] = (struct link_proof){ .from_name = "?", .to_name = "n2" };
+	links[2] = (struct link_facts){ .from_name = "?", .to_name = "n2" };
 	memcpy(links_before, links, sizeof(links));
-	r = (struct recording){ .o = &options, .load_ns = LOAD, .cut_ns = CUT,
-	    .heal_ns = HEAL, .healed_ns = HEAL, .end_ns = END, .keys_cnt = 1,
-	    .equal_digests = true };
+	r = (struct recording){ .options = &options,
+	    .load_ns = LOAD,
+	    .cut_ns = CUT,
+	    .heal_ns = HEAL,
+	    .healed_ns = HEAL,
+	    .end_ns = END,
+	    .keys_cnt = 1,
+	    .nodes_agree = true };
 	r.keys[0] = (struct key){ .level = level,
 	    .class = level == REGWIRE_STRONG ? STRONG_KEYS : EVENTUAL_KEYS };
-	r.net = (struct facts){ .cnt = 2, .names = { "", "n1", "n2" },
-	    .proofs = links, .proofs_cnt = 3, .old = links_before,
-	    .old_cnt = 3 };
-	facts_find_sides(&r.net);
+	r.facts = (struct facts){ .nodes_cnt = 2, .names = { "", "n1", "n2" },
+	    .links = links, .links_cnt = 3, .links_before = links_before,
+	    .links_before_cnt = 3 };
+	facts_find_sides(&r.facts);
 	for (int64_t at = 0; at < END + 2 * STEP; at += STEP)
 		add(store, at, at < CUT ? BEFORE : at < HEAL ? DURING :
 		    at < END ? AFTER : FINAL, &newest);
@@ -85,13 +90,13 @@ expect(const char *title, enum answers answers, enum verdict verdict,
 	int level = (int)r.keys[0].level;
 	char *sentence;
 
-	res = (struct results){ .plain.status = -1 };
-	res.judged[level].status = (int)answers;
-	res.judged[1 - level].status = -1;
-	judge(&r, &res);
+	res = (struct results){ .weak_writer_check.status = -1 };
+	res.checks[level].status = (int)answers;
+	res.checks[1 - level].status = -1;
+	judge_recording(&r, &res);
 	is_int(res.verdict[level], verdict, "%s: verdict", title);
 	is_int(res.status, status, "%s: exit status", title);
-	sentence = judge_sentence(&r, &res, level);
+	sentence = judge_explain_verdict(&r, &res, level);
 	ok(strstr(sentence, words) != NULL, "%s: %s", title, sentence);
 	free(sentence);
 }
@@ -99,45 +104,45 @@ expect(const char *title, enum answers answers, enum verdict verdict,
 /* --- stores -------------------------------------------------------------- */
 
 static bool
-is_cut_off(const struct rec *c)
+is_cut_off(const struct op *c)
 {
 	return c->node == 1 && c->phase == DURING;
 }
 
 static int64_t
-round_of(const struct rec *c)
+round_of(const struct op *c)
 {
 	return c->start / (4 * STEP);
 }
 
 static void
-refuse_if(struct rec *c, bool refused)
+refuse_if(struct op *c, bool refused)
 {
 	if (refused)
 		c->outcome = ABD_REFUSED;
 }
 
 static void
-n1_refuses(struct rec *c)
+n1_refuses(struct op *c)
 {
 	refuse_if(c, is_cut_off(c));
 }
 
 static void
-n1_waits_for_healing(struct rec *c)
+n1_waits_for_healing(struct op *c)
 {
 	if (is_cut_off(c))
 		c->end = HEAL + MS;
 }
 
 static void
-recovers_without_load(struct rec *c)
+recovers_without_load(struct op *c)
 {
 	refuse_if(c, c->phase == DURING || c->phase == AFTER);
 }
 
 static void
-answers_after_the_load(struct rec *c)
+answers_after_the_load(struct op *c)
 {
 	refuse_if(c, c->phase == DURING);
 	if (c->phase == AFTER)
@@ -145,63 +150,63 @@ answers_after_the_load(struct rec *c)
 }
 
 static void
-puts_die(struct rec *c)
+puts_die(struct op *c)
 {
-	refuse_if(c, c->put && c->phase != BEFORE);
+	refuse_if(c, c->is_put && c->phase != BEFORE);
 }
 
 static void
-puts_die_at_healing(struct rec *c)
+puts_die_at_healing(struct op *c)
 {
-	refuse_if(c, c->put && c->phase == AFTER);
+	refuse_if(c, c->is_put && c->phase == AFTER);
 }
 
 static void
-refuses_late(struct rec *c)
+refuses_late(struct op *c)
 {
-	refuse_if(c, c->put && c->phase == DURING &&
+	refuse_if(c, c->is_put && c->phase == DURING &&
 	    c->start > HEAL - 1000 * MS);
 }
 
 static void
-refuses_three_puts(struct rec *c)
+refuses_three_puts(struct op *c)
 {
-	refuse_if(c, c->put && is_cut_off(c) && c->start >= HEAL - 300 * MS);
+	refuse_if(c, c->is_put && is_cut_off(c) && c->start >= HEAL - 300 * MS);
 }
 
 /* Only the puts of both nodes together show that these refusals are unusual. */
 static void
-n1_gets_few_puts(struct rec *c)
+n1_gets_few_puts(struct op *c)
 {
-	if (c->put && is_cut_off(c) && c->start >= HEAL - 200 * MS)
+	if (c->is_put && is_cut_off(c) && c->start >= HEAL - 200 * MS)
 		c->outcome = ABD_REFUSED;
-	else if (c->put && round_of(c) > 0 &&
+	else if (c->is_put && round_of(c) > 0 &&
 	    (c->phase == BEFORE || c->start >= HEAL - 600 * MS))
 		c->node = 2;
 }
 
 static void
-always_unsteady(struct rec *c)
+always_unsteady(struct op *c)
 {
 	refuse_if(c, round_of(c) % 6 == 3);
 }
 
 static void
-n1_slows_down(struct rec *c)
+n1_slows_down(struct op *c)
 {
 	if (is_cut_off(c))
 		c->end += 1500 * MS;
 }
 
 static void
-n1_slows_down_late(struct rec *c)
+n1_slows_down_late(struct op *c)
 {
 	if (is_cut_off(c) && c->start > HEAL - 1500 * MS)
 		c->end += 800 * MS;
 }
 
 static void
-one_slow_answer(struct rec *c)
+one_slow_answer(struct op *c)
 {
 	n1_waits_for_healing(c);
 	if (is_cut_off(c) && c->start < CUT + 4 * STEP)
@@ -209,14 +214,14 @@ one_slow_answer(struct rec *c)
 }
 
 static void
-refuses_while_starting(struct rec *c)
+refuses_while_starting(struct op *c)
 {
 	refuse_if(c, c->start < LOAD - 4 * STEP ||
 	    (is_cut_off(c) && round_of(c) % 5 >= 2));
 }
 
 static void
-slow_while_starting(struct rec *c)
+slow_while_starting(struct op *c)
 {
 	n1_waits_for_healing(c);
 	if (round_of(c) == 0)
@@ -224,7 +229,7 @@ slow_while_starting(struct rec *c)
 }
 
 static void
-slow_while_suspended(struct rec *c)
+slow_while_suspended(struct op *c)
 {
 	n1_waits_for_healing(c);
 	if ((c->suspended = round_of(c) == 15))
@@ -232,16 +237,16 @@ slow_while_suspended(struct rec *c)
 }
 
 static void
-n1_always_slow(struct rec *c)
+n1_always_slow(struct op *c)
 {
-	if (c->node == 1 && c->put && c->start < LOAD)
+	if (c->node == 1 && c->is_put && c->start < LOAD)
 		c->start -= 5000 * MS;
-	else if (c->node == 1 && c->put)
+	else if (c->node == 1 && c->is_put)
 		c->end += 5000 * MS;
 }
 
 static void
-asked_only_at_first(struct rec *c)
+asked_only_at_first(struct op *c)
 {
 	if (c->phase == DURING) {
 		c->start = CUT + (c->start - CUT) / 2;
@@ -250,33 +255,33 @@ asked_only_at_first(struct rec *c)
 }
 
 static void
-n2_is_read_only(struct rec *c)
+n2_is_read_only(struct op *c)
 {
-	refuse_if(c, c->node == 2 && c->put);
+	refuse_if(c, c->node == 2 && c->is_put);
 }
 
 static void
-n2_ends_unreadable(struct rec *c)
+n2_ends_unreadable(struct op *c)
 {
 	refuse_if(c, c->node == 2 && c->phase == FINAL);
 }
 
 static void
-keeps_the_first_write(struct rec *c)
+keeps_the_first_write(struct op *c)
 {
-	if (!c->put)
+	if (!c->is_put)
 		c->value = 1;
 }
 
 static void
-forgets_all(struct rec *c)
+forgets_all(struct op *c)
 {
-	if (!c->put && c->phase != BEFORE)
+	if (!c->is_put && c->phase != BEFORE)
 		c->value = 0;
 }
 
 static void
-keeps_a_refused_write(struct rec *c)
+keeps_a_refused_write(struct op *c)
 {
 	refuse_if(c, c->start == 0);
 	keeps_the_first_write(c);
@@ -330,12 +335,13 @@ stores(void)
 static void
 late_answers(void)
 {
-	const struct cell *cell = &res.cells[DURING][ISOLATED][REGWIRE_STRONG];
+	const struct op_stats *cell =
+	    &res.op_stats[DURING][ISOLATED][REGWIRE_STRONG];
 
 	expect(STRONG(n1_waits_for_healing), RIGHT, BEHAVED_CP, 0, N1_STOPPED);
 	is_uint(cell->late, 75, "all 80 but those of the last 250 ms are late");
 	is_uint(cell->unknown, 75, "the table calls them unknown");
-	is_uint(res.available[REGWIRE_STRONG].unanswered, 75,
+	is_uint(res.availability[REGWIRE_STRONG].unanswered, 75,
 	    "and the verdict unanswered");
 }
 
@@ -353,7 +359,7 @@ doubtful_nets(void)
 	links[1].lifted = true;
 	expect("lifted", RIGHT, INCONCLUSIVE, 2, "ended or changed");
 	probe(REGWIRE_STRONG, n1_refuses);
-	r.net.partly = true;
+	r.facts.is_partial = true;
 	expect("partly cut", RIGHT, INCONCLUSIVE, 2, "need not block");
 	probe(REGWIRE_STRONG, n1_refuses);
 	links[2].carried = links[2].vanished = 1;
@@ -366,12 +372,13 @@ doubtful_nets(void)
 	expect("not registered", RIGHT, INCONCLUSIVE, 2, "the pid of n2.");
 
 	probe(REGWIRE_STRONG, n1_refuses);
-	links[2] = (struct link_proof){ .from_name = "n3", .to_name = "n1" };
-	facts_find_sides(&r.net);
+	links[2] = (struct link_facts){ .from_name = "n3", .to_name = "n1" };
+	facts_find_sides(&r.facts);
 	expect("a bridge", RIGHT, INCONCLUSIVE, 2, "on the side of n3");
 
 	probe(REGWIRE_STRONG, n1_refuses);
-	(void)strlcpy(r.net.changed, "pause", sizeof(r.net.changed));
+	(void)strlcpy(r.facts.foreign_verb, "pause",
+	    sizeof(r.facts.foreign_verb));
 	expect("another fault", RIGHT, INCONCLUSIVE, 2, "see \"pause\"");
 	expect("it excuses no wrong answer", WRONG, INCONCLUSIVE, 1,
 	    "were not always right");
@@ -381,10 +388,11 @@ static void
 nodes_that_differ(void)
 {
 	probe(REGWIRE_EVENTUAL, NULL);
-	r.equal_digests = false;
-	r.differ[REGWIRE_EVENTUAL] = true;
+	r.nodes_agree = false;
+	r.nodes_differ[REGWIRE_EVENTUAL] = true;
 	expect("no repair", WRONG, BEHAVED_AP, 1, "stayed different");
-	(void)strlcpy(r.net.kept, "pauses n3", sizeof(r.net.kept));
+	(void)strlcpy(r.facts.other_fault, "pauses n3",
+	    sizeof(r.facts.other_fault));
 	expect("kept apart", WRONG, INCONCLUSIVE, 2, "another fault pauses n3");
 }
 
@@ -423,10 +431,10 @@ expect_write_recorded(bool done, uint8_t outcome, const char *ending,
 	if (history == NULL)
 		tap_bail("fmemopen");
 	probe(REGWIRE_STRONG, NULL);
-	r.recs_cnt = 1;
-	r.recs[0].done = done;
-	r.recs[0].outcome = outcome;
-	(void)history_print(&r, history, OF_STRONG);
+	r.ops_cnt = 1;
+	r.ops[0].done = done;
+	r.ops[0].outcome = outcome;
+	(void)history_print(&r, history, HISTORY_STRONG);
 	(void)fclose(history);
 	is_str(strrchr(line, '\t'), ending, "%s", title);
 }
@@ -449,12 +457,14 @@ test_outcomes_in_history(void)
 static void
 test_writes_undone_by_weak_writer(void)
 {
-	struct fate *strong = &res.fates[STRONG_KEYS][REGWIRE_STRONG];
+	struct write_stats *strong =
+	    &res.write_stats[STRONG_KEYS][REGWIRE_STRONG];
 
 	probe(REGWIRE_STRONG, NULL);
 	options.weak_writer = true;
-	*strong = (struct fate){ .lost_read = 2, .lost_unread = 3 };
-	is_int(judge_weakly_undone(&r, &res), 5, "a weak writer undoes both");
+	*strong = (struct write_stats){ .lost_read = 2, .lost_unread = 3 };
+	is_int(judge_count_weak_writer_losses(&r, &res), 5,
+	    "a weak writer undoes both");
 }
 
 int
@@ -468,6 +478,6 @@ main(void)
 	test_outcomes_in_history();
 	own_replicas();
 	test_writes_undone_by_weak_writer();
-	free(r.recs);
+	free(r.ops);
 	return tap_end();
 }

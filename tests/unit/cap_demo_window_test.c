@@ -12,13 +12,13 @@ static void
 naive(const struct window_write *w, size_t cnt, struct window *x)
 {
 	*x = (struct window){ .above = x->above, .below = x->below,
-	    .least = INT64_MAX };
+	    .earliest_ns = INT64_MAX };
 	for (size_t i = 0; i < cnt; i++) {
-		if (w[i].a <= x->above || w[i].b >= x->below)
+		if (w[i].first_ns <= x->above || w[i].second_ns >= x->below)
 			continue;
 		x->cnt++;
-		if (w[i].b < x->least)
-			x->least = w[i].b;
+		if (w[i].second_ns < x->earliest_ns)
+			x->earliest_ns = w[i].second_ns;
 		if (stamp_cmp(&w[i].stamp, &x->newest) > 0)
 			x->newest = w[i].stamp;
 	}
@@ -43,13 +43,13 @@ main(void)
 		for (size_t i = 0; i < asked; i++)
 			windows[i] = (struct window){ random() % most - 1,
 			    random() % most + 1, i, 9, 9, { 0 } };
-		if (window_answer(writes, cnt, windows, asked) == -1)
+		if (window_summarize_writes(writes, cnt, windows, asked) == -1)
 			tap_bail("window_answer");
 		for (size_t i = 0; i < asked; i++) {
 			want = windows[i];
 			naive(writes, cnt, &want);
 			bad += want.cnt != windows[i].cnt ||
-			    want.least != windows[i].least ||
+			    want.earliest_ns != windows[i].earliest_ns ||
 			    stamp_cmp(&want.newest, &windows[i].newest) != 0;
 			some += want.cnt > 0;
 		}

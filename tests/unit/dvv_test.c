@@ -111,14 +111,14 @@ test_join(size_t limit)
 		memset(r, 0, sizeof(r));
 		for (int i = 0; i < 12; i++) {
 			size_t n = draw(3);
-			struct stamp before = dvv_stamp(&r[n]), after;
+			struct stamp before = dvv_newest_stamp(&r[n]), after;
 
 			if (draw(3) == 0)
 				join(&r[n], &r[draw(3)], limit);
 			else
 				put(&r[n], draw(4) == 0 ? nothing : NULL,
 				    (uint16_t)(n + 1), ++clock, "v", limit);
-			after = dvv_stamp(&r[n]);
+			after = dvv_newest_stamp(&r[n]);
 			backwards += stamp_cmp(&after, &before) < 0;
 		}
 		join(&x, &r[0], limit);

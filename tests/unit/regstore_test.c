@@ -55,11 +55,11 @@ test_keys(void)
 	is_int(regstore_commit(s), 0, "committed");
 	digest = regstore_digest(s);
 	s = reopen(s);
-	is_uint(regstore_count(s), 1000, "all keys are there again");
+	is_uint(regstore_count_keys(s), 1000, "all keys are there again");
 	is_str(value(s, "k999"), "k999", "with their values");
 	ok(regstore_digest(s) == digest, "and their digest");
 	is_err(regstore_open(&other, path, 1), EBUSY, "nobody else may");
-	is_uint(regstore_clock(s), 5999, "and the clock");
+	is_uint(regstore_newest_clock(s), 5999, "and the clock");
 	for (const struct regstore_key *k = regstore_next(s, NULL); k != NULL;
 	    k = regstore_next(s, k))
 		walked++;
@@ -141,7 +141,7 @@ test_rewrite(void)
 	}
 	ok(most < 6 << 20, "16 MB of changes, and the log stayed below 6");
 	s = reopen(s);
-	is_uint(regstore_clock(s), 1000, "the last one is there");
+	is_uint(regstore_newest_clock(s), 1000, "the last one is there");
 	regstore_close(s);
 }
 

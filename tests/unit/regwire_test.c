@@ -37,7 +37,7 @@ sample(enum regwire_type type)
 	m.context[2] = 5;
 	m.digest[63] = 4711;
 	m.info.digest = 3;
-	m.info.seen = 14;
+	m.info.reachable = 14;
 	return m;
 }
 
@@ -49,13 +49,15 @@ test_round_trip(void)
 		struct buf b = { 0 }, again = { 0 };
 		size_t used = 0, short_ones = 0;
 
-		is_int(regwire_put(&b, &m), 0, "type %d is written", (int)t);
+		is_int(regwire_encode(&b, &m), 0, "type %d is written", (int)t);
 		for (size_t len = 0; len < b.len; len++)
-			short_ones += regwire_get(b.data, len, &r, &used) == 0;
+			short_ones += regwire_decode(b.data, len, &r, &used) ==
+			    0;
 		is_uint(short_ones, b.len, "nothing is read before the end");
-		is_int(regwire_get(b.data, b.len, &r, &used), 1, "then it is");
+		is_int(regwire_decode(b.data, b.len, &r, &used), 1,
+		    "then it is");
 		is_uint(used, b.len, "all of it");
-		is_int(regwire_put(&again, &r), 0, "written again");
+		is_int(regwire_encode(&again, &r), 0, "written again");
 		is_mem(again.data, again.len, b.data, b.len, "the same bytes");
 		regwire_release(&r);
 		buf_release(&b);
@@ -75,18 +77,20 @@ test_damage(void)
 		struct buf b = { 0 }, again = { 0 };
 		size_t used;
 
-		if (regwire_put(&b, &m) == -1)
+		if (regwire_encode(&b, &m) == -1)
 			tap_bail("regwire_put");
 		for (size_t i = 4; i < b.len; i++)
 			for (unsigned int bit = 0; bit < 8; bit++) {
 				b.data[i] ^= (unsigned char)(1U << bit);
-				taken += regwire_get(b.data, b.len, &r,
+				taken += regwire_decode(b.data, b.len, &r,
 				    &used) != -1;
 				le_put32(b.data + 4, crc32c(b.data + 8,
 				    b.len - 8));
-				if (regwire_get(b.data, b.len, &r, &used) == 1) {
+				if (regwire_decode(b.data, b.len, &r, &used) ==
+				    1) {
 					again.len = 0;
-					wrong += regwire_put(&again, &r) == -1;
+					wrong += regwire_encode(&again, &r) ==
+					    -1;
 					regwire_release(&r);
 				}
 				b.data[i] ^= (unsigned char)(1U << bit);
@@ -110,24 +114,26 @@ test_refused(void)
 
 	m.value = big;
 	m.value_len = sizeof(big);
-	is_err(regwire_put(&b, &m), EMSGSIZE, "a value too long");
+	is_err(regwire_encode(&b, &m), EMSGSIZE, "a value too long");
 	is_uint(b.len, 0, "leaves nothing behind");
 	m = sample(REGWIRE_GET);
 	m.key = key;
 	m.key_len = 256;
-	is_err(regwire_put(&b, &m), EMSGSIZE, "a key too long");
+	is_err(regwire_encode(&b, &m), EMSGSIZE, "a key too long");
 	m.key_len = 0;
-	is_err(regwire_put(&b, &m), EMSGSIZE, "an empty key");
+	is_err(regwire_encode(&b, &m), EMSGSIZE, "an empty key");
 	m = sample(REGWIRE_PING);
-	is_int(regwire_put(&b, &m), 0, "a ping");
+	is_int(regwire_encode(&b, &m), 0, "a ping");
 	b.data[8] = 2;
 	le_put32(b.data + 4, crc32c(b.data + 8, b.len - 8));
-	is_err(regwire_get(b.data, b.len, &r, &used), EPROTONOSUPPORT,
+	is_err(regwire_decode(b.data, b.len, &r, &used), EPROTONOSUPPORT,
 	    "another version");
 	le_put32(b.data, REGWIRE_FRAME_MAX + 1);
-	is_err(regwire_get(b.data, b.len, &r, &used), EBADMSG, "a huge frame");
+	is_err(regwire_decode(b.data, b.len, &r, &used), EBADMSG,
+	    "a huge frame");
 	le_put32(b.data, 3);
-	is_err(regwire_get(b.data, b.len, &r, &used), EBADMSG, "a tiny frame");
+	is_err(regwire_decode(b.data, b.len, &r, &used), EBADMSG,
+	    "a tiny frame");
 	buf_release(&b);
 }
 

@@ -1,4 +1,7 @@
-/* json_field: see json_field.h. */
+/*
+ * json_field: read members of the JSON objects that partsim and
+ * lincheck print.
+ */
 
 #include "json_field.h"
 

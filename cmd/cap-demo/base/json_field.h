@@ -12,7 +12,7 @@ bool	member_is_true(const struct json_value *object, const char *name);
 bool	member_equals(const struct json_value *object, const char *name,
 	    const char *text);
 uint64_t member_to_number(const struct json_value *object, const char *name);
-/* A text that does not fit is cut short. */
+/* Copy the member's text into a buffer, and truncate it if it does not fit. */
 void	member_copy_text(const struct json_value *object, const char *name,
 	    char *to, size_t size);
 struct json_cursor member_iterate(const struct json_value *object,

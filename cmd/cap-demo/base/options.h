@@ -1,4 +1,4 @@
-/* options: what the command line asked for; see cap-demo(1). */
+/* options: the parsed command line of cap-demo(1). */
 #ifndef CMD_CAP_DEMO_BASE_OPTIONS_H
 #define CMD_CAP_DEMO_BASE_OPTIONS_H
 
@@ -15,20 +15,21 @@
 enum level_choice { LEVEL_MIX, LEVEL_STRONG, LEVEL_EVENTUAL };
 
 struct options {
-	const char *job;
-	const char *dir;		/* -C, or NULL */
-	unsigned int id, replicas;	/* -i, -n */
-	const char *shape;		/* -p */
-	double rate;			/* -r, operations a second */
-	int64_t wait_ns;		/* -W; -1 not given */
-	enum level_choice level;	/* -c */
+	const char *verb;
+	const char *dir;		/* The directory of -C, or NULL. */
+	unsigned int id, replicas;	/* The options -i and -n. */
+	const char *shape;		/* The shape of the partition (-p). */
+	double rate;			/* Operations a second (-r). */
+	int64_t wait_ns;		/* The duration of -W, or -1. */
+	enum level_choice level;	/* The consistency level (-c). */
 	uint64_t seed;
 	bool json, quiet, verbose;
-	bool details;			/* A terminal gets all tables too. */
+	bool details;			/* Print all tables at a terminal. */
 	const char *history, *report;
-	bool prints_history;		/* "--history -"; history is NULL */
-	int64_t delay_ns;		/* on all links, one way */
-	int64_t timeout_ns;		/* of one operation */
+	/* This is set by "--history -", which leaves history NULL. */
+	bool prints_history;
+	int64_t delay_ns;		/* The one-way delay on all links. */
+	int64_t timeout_ns;		/* The timeout of one operation. */
 	bool has_timeout;
 
 	bool links, siblings, no_write_back, amnesia, weak_writer;
@@ -40,11 +41,12 @@ struct options {
 	int64_t delays_ns[DELAYS_MAX];
 	size_t delays_cnt;
 
+	/* The remaining options describe the user's store to the verb probe. */
 	struct { const char *name, *addr; } nodes[PROBE_NODES_MAX];
 	size_t nodes_cnt;
 	const char *get, *put, *eventual_get, *eventual_put;
-	unsigned char refused[STATUS_LIST_MAX];
-	size_t refused_cnt;
+	unsigned char fail_statuses[STATUS_LIST_MAX];
+	size_t fail_statuses_cnt;
 	bool keep_empty;
 };
 

@@ -1,4 +1,4 @@
-/* signals: see signals.h. */
+/* signals: catch the signals that ask cap-demo to end. */
 
 #include "signals.h"
 
@@ -31,9 +31,10 @@ signals_catch(void)
 	struct sigaction sa = { .sa_handler = on_signal };
 
 	sigemptyset(&sa.sa_mask);
+	/* Under nohup(1), SIGHUP is ignored and must stay so. */
 	if (sigaction(SIGINT, &sa, NULL) == -1 ||
 	    sigaction(SIGTERM, &sa, NULL) == -1 ||
-	    catch_unless_ignored(SIGHUP, &sa) == -1 ||	/* nohup(1) */
+	    catch_unless_ignored(SIGHUP, &sa) == -1 ||
 	    catch_unless_ignored(SIGQUIT, &sa) == -1 ||
 	    signal(SIGPIPE, SIG_IGN) == SIG_ERR)
 		err(EX_OSERR, "cannot set up signal handling");
@@ -53,7 +54,7 @@ signals_unblock(void)
 }
 
 void
-signals_check(void)
+signals_exit_if_caught(void)
 {
 	if (signal_caught != 0)
 		exit(EX_SOFTWARE);

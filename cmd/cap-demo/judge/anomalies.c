@@ -12,211 +12,236 @@
 #include "window.h"
 #include "lib/base/exits.h"
 
-struct question {			/* about the writes of one key */
-	const struct recording *r;
+/* A batch of window queries about the writes of one key. */
+struct query {
+	const struct recording *recording;
 	uint8_t key;
-	bool strong;			/* only what is strong counts */
-	struct window_write *writes;	/* room for all records */
+	bool only_strong;		/* Ignore the eventual writes. */
+	struct window_write *writes;	/* This has room for all operations. */
 	struct window *windows;
 	size_t writes_cnt, windows_cnt;
 };
 
 static void
-init(struct question *q, const struct recording *r)
+init_query(struct query *query, const struct recording *recording)
 {
-	*q = (struct question){ .r = r };
-	q->writes = calloc(r->recs_cnt + 1, sizeof(*q->writes));
-	q->windows = calloc(r->recs_cnt + 1, sizeof(*q->windows));
-	if (q->writes == NULL || q->windows == NULL)
+	*query = (struct query){ .recording = recording };
+	query->writes = calloc(recording->ops_cnt + 1, sizeof(*query->writes));
+	query->windows = calloc(recording->ops_cnt + 1,
+	    sizeof(*query->windows));
+	if (query->writes == NULL || query->windows == NULL)
 		err(EX_OSERR, NULL);
 }
 
 static void
-release(struct question *q)
+release_query(struct query *query)
 {
-	free(q->writes);
-	free(q->windows);
+	free(query->writes);
+	free(query->windows);
 }
 
-/* Make another question of it; the records of this key answer it. */
+/* Empty the query, so that it can be used for another key or level. */
 static void
-ask(struct question *q, size_t key, bool strong)
+reset_query(struct query *query, size_t key, bool only_strong)
 {
-	q->key = (uint8_t)key;
-	q->strong = strong;
-	q->writes_cnt = q->windows_cnt = 0;
+	query->key = (uint8_t)key;
+	query->only_strong = only_strong;
+	query->writes_cnt = query->windows_cnt = 0;
 }
 
 static bool
-is_write(const struct question *q, const struct rec *c)
+is_relevant_write(const struct query *query, const struct op *op)
 {
-	return c->put && c->key == q->key &&
-	    (!q->strong || c->level == REGWIRE_STRONG);
+	return op->is_put && op->key == query->key &&
+	    (!query->only_strong || op->level == REGWIRE_STRONG);
 }
 
 static void
-add_write(struct question *q, const struct rec *c, int64_t a, int64_t b)
+add_write(struct query *query, const struct op *op, int64_t first_ns,
+    int64_t second_ns)
 {
-	q->writes[q->writes_cnt++] = (struct window_write){ a, b, c->stamp };
+	query->writes[query->writes_cnt++] = (struct window_write){ first_ns,
+	    second_ns, op->stamp };
 }
 
 static void
-add_window(struct question *q, size_t id, int64_t above, int64_t below)
+add_window(struct query *query, size_t id, int64_t above, int64_t below)
 {
-	q->windows[q->windows_cnt++] = (struct window){ .above = above,
+	query->windows[query->windows_cnt++] = (struct window){ .above = above,
 	    .below = below, .id = id };
 }
 
 static void
-answer(struct question *q)
+run_query(struct query *query)
 {
-	if (window_answer(q->writes, q->writes_cnt, q->windows,
-	    q->windows_cnt) == -1)
+	if (window_summarize_writes(query->writes, query->writes_cnt,
+	    query->windows, query->windows_cnt) == -1)
 		err(EX_OSERR, NULL);
 }
 
-/* --- stale reads --------------------------------------------------------- */
+/* --- stale reads ---------------------------------------------------------- */
 
 /*
- * Ask for what began after the value was known, and was acknowledged before the
- * read began.  A write in doubt is known only once it has been read.
- * known: since when, for each value.  Reads come in the order of their start.
+ * Add a window for the writes that read i has missed: those that began after
+ * its value was known, and were acknowledged before the read began.  known[v]
+ * is the time when value v was acknowledged or first read.  Reads must be added
+ * in the order of their start.
  */
 static void
-ask_read(struct question *q, size_t i, int64_t *known)
+add_read_window(struct query *query, size_t i, int64_t *known)
 {
-	const struct rec *c = &q->r->recs[i];
+	const struct op *op = &query->recording->ops[i];
 
-	add_window(q, i, known[c->value], c->start);
-	if (c->end < known[c->value])
-		known[c->value] = c->end;
+	add_window(query, i, known[op->value], op->start);
+	if (op->end < known[op->value])
+		known[op->value] = op->end;
 }
 
 void
-judge_stale(const struct recording *r, int64_t *age, unsigned int *behind)
+judge_measure_staleness(const struct recording *recording, int64_t *age,
+    unsigned int *behind)
 {
-	int64_t *known = calloc(r->recs_cnt + 1, sizeof(*known));
-	struct question q;
+	int64_t *known = calloc(recording->ops_cnt + 1, sizeof(*known));
+	struct query query;
 
 	if (known == NULL)
 		err(EX_OSERR, NULL);
-	known[0] = INT64_MIN;		/* no value: every write is newer */
-	init(&q, r);
-	for (size_t i = 0; i < r->recs_cnt; i++) {
+	/* Value 0 is the empty key, which is older than every write. */
+	known[0] = INT64_MIN;
+	init_query(&query, recording);
+	for (size_t i = 0; i < recording->ops_cnt; i++) {
 		age[i] = 0;
 		behind[i] = 0;
 	}
-	/* Strong reads owe nothing to eventual writes. */
-	for (size_t k = 0; k < 2 * r->keys_cnt; k++) {
-		ask(&q, k / 2, k % 2 != 0);
-		for (size_t i = 0; i < r->recs_cnt; i++) {
-			const struct rec *c = &r->recs[i];
+	/*
+	 * Each key gets two passes, one for each level of read, because a
+	 * strong read need not see eventual writes.
+	 */
+	for (size_t pass = 0; pass < 2 * recording->keys_cnt; pass++) {
+		reset_query(&query, pass / 2, pass % 2 != 0);
+		for (size_t i = 0; i < recording->ops_cnt; i++) {
+			const struct op *op = &recording->ops[i];
 
 			known[i + 1] = NEVER;
-			if (is_write(&q, c) && rec_answered(c)) {
-				add_write(&q, c, c->start, c->end);
-				known[i + 1] = c->end;
+			if (is_relevant_write(&query, op) && op_succeeded(op)) {
+				add_write(&query, op, op->start, op->end);
+				known[i + 1] = op->end;
 			}
 		}
-		for (size_t i = 0; i < r->recs_cnt; i++) {
-			const struct rec *c = &r->recs[i];
+		for (size_t i = 0; i < recording->ops_cnt; i++) {
+			const struct op *op = &recording->ops[i];
 
-			if (c->key == q.key && rec_is_read(r, c) &&
-			    (c->level == REGWIRE_STRONG) == q.strong)
-				ask_read(&q, i, known);
+			if (op->key == query.key &&
+			    op_is_valid_read(recording, op) &&
+			    (op->level == REGWIRE_STRONG) == query.only_strong)
+				add_read_window(&query, i, known);
 		}
-		answer(&q);
-		for (size_t i = 0; i < q.windows_cnt; i++) {
-			const struct window *w = &q.windows[i];
+		run_query(&query);
+		for (size_t i = 0; i < query.windows_cnt; i++) {
+			const struct window *window = &query.windows[i];
 
-			behind[w->id] = w->cnt;
-			if (w->cnt > 0)
-				age[w->id] = r->recs[w->id].start - w->least;
+			behind[window->id] = window->cnt;
+			if (window->cnt > 0)
+				age[window->id] =
+				    recording->ops[window->id].start -
+				    window->earliest_ns;
 		}
 	}
-	release(&q);
+	release_query(&query);
 	free(known);
 }
 
-/* --- writes that lost ---------------------------------------------------- */
+/* --- writes that lost ----------------------------------------------------- */
 
+/* Mark each write whose window contains a write with a newer stamp. */
 static void
-mark(struct question *q, bool *marks)
+mark_losing_writes(struct query *query, bool *marks)
 {
-	answer(q);
-	for (size_t i = 0; i < q->windows_cnt; i++) {
-		const struct window *w = &q->windows[i];
+	run_query(query);
+	for (size_t i = 0; i < query->windows_cnt; i++) {
+		const struct window *window = &query->windows[i];
 
-		marks[w->id] = stamp_cmp(&w->newest,
-		    &q->r->recs[w->id].stamp) > 0;
+		marks[window->id] = stamp_cmp(&window->newest,
+		    &query->recording->ops[window->id].stamp) > 0;
 	}
 }
 
 void
-judge_losers(const struct recording *r, bool *overlapped, bool *overtaken)
+judge_find_losing_writes(const struct recording *recording, bool *overlapped,
+    bool *overtaken)
 {
-	struct question q;
+	struct query query;
 
-	init(&q, r);
-	for (size_t k = 0; k < r->keys_cnt; k++) {
-		ask(&q, k, true);
-		for (size_t i = 0; i < r->recs_cnt; i++) {
-			const struct rec *c = &r->recs[i];
+	init_query(&query, recording);
+	for (size_t key = 0; key < recording->keys_cnt; key++) {
+		/*
+		 * With end and start swapped, a window finds overlapping
+		 * writes.
+		 */
+		reset_query(&query, key, true);
+		for (size_t i = 0; i < recording->ops_cnt; i++) {
+			const struct op *op = &recording->ops[i];
 
-			if (is_write(&q, c) && c->done &&
-			    c->outcome != ABD_REFUSED)
-				add_write(&q, c, c->outcome == ABD_UNKNOWN ?
-				    NEVER : c->end, c->start);
-			if (c->put && c->key == k && rec_answered(c))
-				add_window(&q, i, c->start, c->end);
+			if (is_relevant_write(&query, op) && op->done &&
+			    op->outcome != ABD_REFUSED)
+				add_write(&query, op, op->outcome ==
+				    ABD_UNKNOWN ? NEVER : op->end, op->start);
+			if (op->is_put && op->key == key && op_succeeded(op))
+				add_window(&query, i, op->start, op->end);
 		}
-		mark(&q, overlapped);
-		ask(&q, k, false);
-		for (size_t i = 0; i < r->recs_cnt; i++) {
-			const struct rec *c = &r->recs[i];
+		mark_losing_writes(&query, overlapped);
+		/*
+		 * Now find the writes that had ended before each write
+		 * began.
+		 */
+		reset_query(&query, key, false);
+		for (size_t i = 0; i < recording->ops_cnt; i++) {
+			const struct op *op = &recording->ops[i];
 
-			if (!is_write(&q, c) || !rec_answered(c))
+			if (!is_relevant_write(&query, op) || !op_succeeded(op))
 				continue;
-			add_write(&q, c, 0, c->end);
-			add_window(&q, i, INT64_MIN, c->start);
+			add_write(&query, op, 0, op->end);
+			add_window(&query, i, INT64_MIN, op->start);
 		}
-		mark(&q, overtaken);
+		mark_losing_writes(&query, overtaken);
 	}
-	release(&q);
+	release_query(&query);
 }
 
 static int
-by_key_and_stamp(const void *a, const void *b, void *recs)
+compare_key_and_stamp(const void *a, const void *b, void *ops)
 {
-	const struct rec *x = (struct rec *)recs + *(const size_t *)a;
-	const struct rec *y = (struct rec *)recs + *(const size_t *)b;
+	const struct op *x = (struct op *)ops + *(const size_t *)a;
+	const struct op *y = (struct op *)ops + *(const size_t *)b;
 
-	return x->key != y->key ? x->key - y->key :
-	    stamp_cmp(&x->stamp, &y->stamp);
+	return x->key != y->key ?
+	    x->key - y->key : stamp_cmp(&x->stamp, &y->stamp);
 }
 
 void
-judge_undone(const struct recording *r, bool *undone)
+judge_find_undone_writes(const struct recording *recording, bool *undone)
 {
-	size_t *puts = calloc(r->recs_cnt + 1, sizeof(*puts)), cnt = 0;
+	size_t *puts = calloc(recording->ops_cnt + 1, sizeof(*puts)), cnt = 0;
 
 	if (puts == NULL)
 		err(EX_OSERR, NULL);
-	for (size_t i = 0; i < r->recs_cnt; i++)
-		if (r->recs[i].put && r->recs[i].outcome != ABD_REFUSED)
+	for (size_t i = 0; i < recording->ops_cnt; i++)
+		if (recording->ops[i].is_put &&
+		    recording->ops[i].outcome != ABD_REFUSED)
 			puts[cnt++] = i;
-	qsort_r(puts, cnt, sizeof(*puts), by_key_and_stamp, r->recs);
+	qsort_r(puts, cnt, sizeof(*puts), compare_key_and_stamp,
+	    recording->ops);
 	for (size_t i = 0; i + 1 < cnt; i++) {
-		const struct rec *next = &r->recs[puts[i + 1]];
+		const struct op *next = &recording->ops[puts[i + 1]];
 
-		undone[puts[i]] = next->key == r->recs[puts[i]].key &&
+		undone[puts[i]] = next->key == recording->ops[puts[i]].key &&
 		    next->level == REGWIRE_EVENTUAL;
 	}
 	free(puts);
 }
 
 static int
-by_value(const void *a, const void *b)
+compare_times(const void *a, const void *b)
 {
 	const int64_t *x = a, *y = b;
 
@@ -224,7 +249,7 @@ by_value(const void *a, const void *b)
 }
 
 void
-judge_sort(int64_t *v, size_t cnt)
+judge_sort_times(int64_t *times, size_t cnt)
 {
-	qsort(v, cnt, sizeof(*v), by_value);
+	qsort(times, cnt, sizeof(*times), compare_times);
 }

@@ -12,238 +12,291 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-/* A busy machine holds up any answer this long now and then. */
+/*
+ * An answer within this time is never late, since a busy machine can delay any
+ * answer that long.
+ */
 #define STALL_NS	(250 * NUM_NS_PER_MS)
-/* For each slow answer: enough for a node whose answers take most of the
- * partition, and too few for one that works off a queue now and then. */
+/*
+ * Each slow answer during the partition excuses this many operations that were
+ * still open at healing.  That is enough for a node whose answers take most of
+ * the partition, but not for one that only clears a backlog now and then.
+ */
 #define EXCUSES		3
-#define LAST_QUARTER	2	/* among the tails of a phase */
+#define LAST_QUARTER	2	/* An index into the tails of outage.h. */
 
-struct tally {				/* of one node, or of all */
+/* The counts of one node, or of all nodes together. */
+struct tally {
 	struct outage_counts counts[OUTAGE_KINDS];
-	/* During the partition, without answers that healing may have helped. */
-	struct share sure[OUTAGE_KINDS][OUTAGE_TAILS];
-	uint32_t final_asked, final_read;	/* keys, bit = number */
-	bool found;			/* a value, before the partition */
+	/* The rates during the partition, without successes after its end. */
+	struct success_rate before_healing[OUTAGE_KINDS][OUTAGE_TAILS];
+	/* The bit sets of keys whose final read was tried, and succeeded. */
+	uint32_t final_asked, final_read;
+	/* A get found a value before the partition. */
+	bool found_value;
 };
 
 static bool
-is_kind(const struct rec *c, unsigned int level, bool put)
+is_success_of_kind(const struct op *op, unsigned int level, bool is_put)
 {
-	return rec_answered(c) && c->level == level && c->put == put;
+	return op_succeeded(op) && op->level == level && op->is_put == is_put;
 }
 
-/* Was it asked before the load, of a store that may still be starting? */
+/* Is the operation part of probe's warm-up, when the store may be starting? */
 static bool
-is_early(const struct recording *r, const struct rec *c)
+is_warm_up(const struct recording *recording, const struct op *op)
 {
-	return c->due < r->load_ns;
+	return op->due < recording->load_ns;
 }
 
-/* The partition itself may have held up an answer that came after it began. */
+/*
+ * Return the longest latency of this kind of operation before the partition,
+ * but at least STALL_NS.  Answers after the cut do not count, because the
+ * partition may have held them up.
+ */
 static int64_t
-usual_wait(const struct recording *r, unsigned int level, bool put)
+find_usual_max_latency(const struct recording *recording, unsigned int level,
+    bool is_put)
 {
-	bool loaded[DVV_NODES_MAX + 1] = { false };
+	bool answered_under_load[DVV_NODES_MAX + 1] = { false };
 	int64_t longest = STALL_NS;
 
-	/* Early answers are the measure only of a node that gave no others. */
-	for (size_t i = r->recs_cnt; i-- > 0;) {
-		const struct rec *c = &r->recs[i];
+	/* Warm-up answers count only if the node gave no later ones. */
+	for (size_t i = recording->ops_cnt; i-- > 0;) {
+		const struct op *op = &recording->ops[i];
 
-		if (!is_kind(c, level, put) || c->end > r->cut_ns ||
-		    c->suspended || (is_early(r, c) && loaded[c->node]))
+		if (!is_success_of_kind(op, level, is_put) ||
+		    op->end > recording->cut_ns || op->suspended ||
+		    (is_warm_up(recording, op) &&
+		    answered_under_load[op->node]))
 			continue;
-		loaded[c->node] = !is_early(r, c);
-		if (c->end - c->start > longest)
-			longest = c->end - c->start;
+		answered_under_load[op->node] = !is_warm_up(recording, op);
+		if (op->end - op->start > longest)
+			longest = op->end - op->start;
 	}
 	return longest;
 }
 
 /*
- * A node that the partition only slows down has operations open at healing,
- * too, but it has answered others that waited longer.  The slowest answers
- * excuse the youngest operations.  took: room for all records.
+ * Mark one node's answers that had to wait for healing.  A node that the
+ * partition only slows down also has operations open at healing, but it has
+ * answered others that waited longer.  So its slowest answers excuse its most
+ * recent operations.  latencies is scratch space for all operations.
  */
 static void
-mark_late(struct recording *r, unsigned int node, unsigned int level, bool put,
-    int64_t *took)
+mark_late_answers(struct recording *recording, unsigned int node,
+    unsigned int level, bool is_put, int64_t *latencies)
 {
-	int64_t usual = usual_wait(r, level, put);
+	int64_t usual = find_usual_max_latency(recording, level, is_put);
 	size_t cnt = 0, excused = 0;
 
-	for (size_t i = 0; i < r->recs_cnt; i++) {
-		const struct rec *c = &r->recs[i];
+	for (size_t i = 0; i < recording->ops_cnt; i++) {
+		const struct op *op = &recording->ops[i];
 
-		if (is_kind(c, level, put) && c->node == node &&
-		    c->phase == DURING && c->end <= during_end(r))
-			took[cnt++] = c->end - c->start;
+		if (is_success_of_kind(op, level, is_put) && op->node == node &&
+		    op->phase == DURING &&
+		    op->end <= partition_end_ns(recording))
+			latencies[cnt++] = op->end - op->start;
 	}
-	judge_sort(took, cnt);
-	for (size_t i = r->recs_cnt; i-- > 0;) {
-		struct rec *c = &r->recs[i];
-		int64_t waited = during_end(r) - c->start;
+	judge_sort_times(latencies, cnt);
+	for (size_t i = recording->ops_cnt; i-- > 0;) {
+		struct op *op = &recording->ops[i];
+		int64_t waited = partition_end_ns(recording) - op->start;
 
-		if (!is_kind(c, level, put) || c->node != node ||
-		    c->phase != DURING || c->end <= during_end(r) ||
-		    waited <= usual)
+		if (!is_success_of_kind(op, level, is_put) ||
+		    op->node != node || op->phase != DURING ||
+		    op->end <= partition_end_ns(recording) || waited <= usual)
 			continue;
-		c->late = excused / EXCUSES >= cnt ||
-		    waited > took[cnt - 1 - excused / EXCUSES];
-		excused += !c->late;
+		op->late = excused / EXCUSES >= cnt ||
+		    waited > latencies[cnt - 1 - excused / EXCUSES];
+		excused += !op->late;
 	}
 }
 
 void
-judge_late(struct recording *r)
+judge_mark_late_answers(struct recording *recording)
 {
-	int64_t *took = calloc(r->recs_cnt + 1, sizeof(*took));
+	int64_t *latencies = calloc(recording->ops_cnt + 1, sizeof(*latencies));
 
-	if (took == NULL)
+	if (latencies == NULL)
 		err(EX_OSERR, NULL);
-	for (unsigned int i = 1; i <= r->net.cnt; i++)
-		for (unsigned int l = 0; l < LEVELS; l++) {
-			mark_late(r, i, l, false, took);
-			mark_late(r, i, l, true, took);
+	for (unsigned int i = 1; i <= recording->facts.nodes_cnt; i++)
+		for (unsigned int level = 0; level < LEVELS; level++) {
+			mark_late_answers(recording, i, level, false,
+			    latencies);
+			mark_late_answers(recording, i, level, true, latencies);
 		}
-	free(took);
+	free(latencies);
 }
 
 static void
-count(struct share *s, bool ok)
+count_attempt(struct success_rate *rate, bool ok)
 {
-	s->tried++;
-	s->ok += ok;
+	rate->tried++;
+	rate->ok += ok;
 }
 
 static double
-part_left(const struct rec *c, int64_t from_ns, int64_t to_ns)
+fraction_of_phase_left(const struct op *op, int64_t from_ns, int64_t to_ns)
 {
-	return (double)(to_ns - c->start) / (double)(to_ns - from_ns + 1);
+	return (double)(to_ns - op->start) / (double)(to_ns - from_ns + 1);
 }
 
 static void
-count_rec(const struct recording *r, const struct rec *c, struct tally *t)
+tally_operation(const struct recording *recording, const struct op *op,
+    struct tally *tally)
 {
-	const int kinds[] = { c->put ? OUTAGE_PUTS : OUTAGE_GETS, OUTAGE_BOTH };
-	bool ok = rec_in_time(c);
+	const int kinds[] = { op->is_put ? OUTAGE_PUTS : OUTAGE_GETS,
+	    OUTAGE_BOTH };
+	bool ok = op_succeeded_in_time(op);
 
-	t->found |= c->phase == BEFORE && rec_found(r, c);
-	if (c->phase == FINAL) {
-		t->final_asked |= 1U << c->key;
-		t->final_read |= (uint32_t)ok << c->key;
+	tally->found_value |= op->phase == BEFORE &&
+	    op_found_value(recording, op);
+	if (op->phase == FINAL) {
+		tally->final_asked |= 1U << op->key;
+		tally->final_read |= (uint32_t)ok << op->key;
 	}
 	for (int i = 0; i < 2; i++) {
-		struct outage_counts *n = &t->counts[kinds[i]];
+		struct outage_counts *counts = &tally->counts[kinds[i]];
 
-		if (c->phase == BEFORE) {
-			count(&n->before, ok);
-		} else if (c->phase == DURING) {
-			double left = part_left(c, r->cut_ns, during_end(r));
+		if (op->phase == BEFORE) {
+			count_attempt(&counts->before, ok);
+		} else if (op->phase == DURING) {
+			double left = fraction_of_phase_left(op,
+			    recording->cut_ns, partition_end_ns(recording));
 
-			outage_count(n->during, left, ok);
-			if (!ok || c->end <= during_end(r))
-				outage_count(t->sure[kinds[i]], left, ok);
-		} else if (c->phase == AFTER && (!ok || c->end <= r->end_ns)) {
-			/* Once the load ends, an overloaded store answers. */
-			outage_count(n->after,
-			    part_left(c, r->heal_ns, r->end_ns), ok);
+			outage_count_op(counts->during, left, ok);
+			if (!ok || op->end <= partition_end_ns(recording))
+				outage_count_op(tally->before_healing[kinds[i]],
+				    left, ok);
+		} else if (op->phase == AFTER &&
+		    (!ok || op->end <= recording->end_ns)) {
+			/*
+			 * Successes after the load do not count, since even an
+			 * overloaded store answers then.
+			 */
+			outage_count_op(counts->after,
+			    fraction_of_phase_left(op, recording->heal_ns,
+			    recording->end_ns),
+			    ok);
 		}
 	}
 }
 
-/* Has the node shown that it still answers all that it answered before? */
+/*
+ * Has the node shown that, during the partition, it still answered every kind
+ * of operation that it answered before?
+ */
 static bool
-kept_answering(const struct recording *r, const struct tally *t)
+kept_answering(const struct recording *recording, const struct tally *tally)
 {
-	/* Commands that hang, or ^Z, can keep the load away until healing. */
-	int tail = r->skipped > 0 ? LAST_QUARTER : 0;
+	/*
+	 * Hanging commands, or ^Z, can hold back the load until healing.  So
+	 * after any skip, require an operation in the last quarter.
+	 */
+	int tail = recording->skipped > 0 ? LAST_QUARTER : 0;
 
-	for (int k = 0; k < OUTAGE_KINDS; k++) {
-		struct share before = t->counts[k].before;
+	for (int kind = 0; kind < OUTAGE_KINDS; kind++) {
+		struct success_rate before = tally->counts[kind].before;
 
-		if ((t->sure[k][tail].tried == 0 && before.ok > 0) ||
-		    outage_halved(before, t->sure[k][0]))
+		if ((tally->before_healing[kind][tail].tried == 0 &&
+		    before.ok > 0) ||
+		    outage_rate_halved(before, tally->before_healing[kind][0]))
 			return false;
 	}
-	return t->sure[OUTAGE_BOTH][0].ok > 0;
+	return tally->before_healing[OUTAGE_BOTH][0].ok > 0;
 }
 
 static void
-judge_node(const struct recording *r, const struct tally *t,
-    struct available *a, uint32_t bit)
+classify_node(const struct recording *recording, const struct tally *tally,
+    struct availability *availability, uint32_t node_bit)
 {
-	enum outage outage = outage_judge(t->counts, r->net.cnt);
-	struct share writes = t->counts[OUTAGE_PUTS].before;
+	enum outage outage = outage_classify(tally->counts,
+	    recording->facts.nodes_cnt);
+	struct success_rate writes = tally->counts[OUTAGE_PUTS].before;
 
 	if (writes.tried > 0 && writes.ok == 0)
-		a->no_puts |= bit;
-	if (t->counts[OUTAGE_GETS].before.ok == 0)
-		a->no_gets |= bit;
-	if (!t->found)
-		a->no_values |= bit;
-	if (t->final_read != t->final_asked)
-		a->gone |= bit;
-	if (!kept_answering(r, t))
-		a->unasked |= bit;
+		availability->no_puts |= node_bit;
+	if (tally->counts[OUTAGE_GETS].before.ok == 0)
+		availability->no_gets |= node_bit;
+	if (!tally->found_value)
+		availability->no_values |= node_bit;
+	if (tally->final_read != tally->final_asked)
+		availability->unreadable |= node_bit;
+	if (!kept_answering(recording, tally))
+		availability->unproven |= node_bit;
 	if (outage == OUTAGE_ENDED)
-		a->stopped |= bit;
+		availability->stopped |= node_bit;
 	if (outage == OUTAGE_LASTS)
-		a->down |= bit;
-	a->dropped |= outage != OUTAGE_NONE;
+		availability->down |= node_bit;
+	availability->rate_dropped |= outage != OUTAGE_NONE;
 }
 
-/* Of the attempts to read or write a key at a node before the load, only the
- * best one counts: a store that starts late would set itself a low standard. */
+/*
+ * Choose the best warm-up attempt for each node, key and kind of operation.
+ * Only that one counts, or a store that starts late would get a low baseline.
+ */
 static void
-choose_early(const struct recording *r, const struct rec *best[][KEYS_MAX][2])
+choose_best_warm_ups(const struct recording *recording,
+    const struct op *best[][KEYS_MAX][2])
 {
-	for (size_t i = 0; i < r->recs_cnt && is_early(r, &r->recs[i]); i++) {
-		const struct rec *c = &r->recs[i];
-		const struct rec **b = &best[c->node][c->key][c->put];
+	for (size_t i = 0; i < recording->ops_cnt &&
+	    is_warm_up(recording, &recording->ops[i]);
+	    i++) {
+		const struct op *op = &recording->ops[i];
+		const struct op **best_so_far =
+		    &best[op->node][op->key][op->is_put];
 
-		if (*b == NULL || !rec_answered(*b) || rec_found(r, c))
-			*b = c;
+		if (*best_so_far == NULL || !op_succeeded(*best_so_far) ||
+		    op_found_value(recording, op))
+			*best_so_far = op;
 	}
 }
 
 void
-judge_available(const struct recording *r, struct available *a,
-    unsigned int level)
+judge_availability(const struct recording *recording,
+    struct availability *availability, unsigned int level)
 {
 	struct tally nodes[DVV_NODES_MAX + 1] = { 0 }, all = { 0 };
 	const struct outage_counts *both = &all.counts[OUTAGE_BOTH];
-	const struct rec *best[DVV_NODES_MAX + 1][KEYS_MAX][2] = { 0 };
+	const struct op *best[DVV_NODES_MAX + 1][KEYS_MAX][2] = { 0 };
 
-	memset(a, 0, sizeof(*a));
-	choose_early(r, best);
-	for (size_t i = 0; i < r->recs_cnt; i++) {
-		const struct rec *c = &r->recs[i];
+	memset(availability, 0, sizeof(*availability));
+	choose_best_warm_ups(recording, best);
+	for (size_t i = 0; i < recording->ops_cnt; i++) {
+		const struct op *op = &recording->ops[i];
 
-		if (c->level != level ||
-		    (is_early(r, c) && c != best[c->node][c->key][c->put]))
+		if (op->level != level ||
+		    (is_warm_up(recording, op) &&
+		    op != best[op->node][op->key][op->is_put]))
 			continue;
-		count_rec(r, c, &nodes[c->node]);
-		count_rec(r, c, &all);
-		a->base_cut_off += c->phase == BEFORE && !rec_answered(c) &&
-		    c->end > r->cut_ns;
+		tally_operation(recording, op, &nodes[op->node]);
+		tally_operation(recording, op, &all);
+		availability->base_cut_off += op->phase == BEFORE &&
+		    !op_succeeded(op) && op->end > recording->cut_ns;
 	}
-	a->asked = both->during[0].tried;
-	a->unanswered = a->asked - both->during[0].ok;
-	a->base_puts = all.counts[OUTAGE_PUTS].before.ok;
-	a->base_asked = both->before.tried;
-	a->base_unanswered = a->base_asked - both->before.ok;
+	availability->asked = both->during[0].tried;
+	availability->unanswered = availability->asked - both->during[0].ok;
+	availability->base_puts = all.counts[OUTAGE_PUTS].before.ok;
+	availability->base_asked = both->before.tried;
+	availability->base_unanswered = availability->base_asked -
+	    both->before.ok;
 	/* The sum may show a drop that is too small to show at any one node. */
-	a->dropped = outage_judge(all.counts, 1) != OUTAGE_NONE;
-	for (unsigned int i = 1; i <= r->net.cnt; i++) {
-		judge_node(r, &nodes[i], a, 1U << i);
-		a->dropped |= outage_suspected(nodes[i].counts, all.counts);
+	availability->rate_dropped =
+	    outage_classify(all.counts, 1) != OUTAGE_NONE;
+	for (unsigned int i = 1; i <= recording->facts.nodes_cnt; i++) {
+		classify_node(recording, &nodes[i], availability, 1U << i);
+		availability->rate_dropped |=
+		    outage_is_suspected(nodes[i].counts, all.counts);
 	}
-	/* Healing may move the writes to another node, but must not end them. */
-	if (a->down == 0)
-		for (unsigned int i = 1; i <= r->net.cnt; i++)
-			if (outage_at_end(&nodes[i].counts[OUTAGE_PUTS],
+	/*
+	 * After healing, writes may move to another node.  But if no node
+	 * accepts them any more, those that did before count as down.
+	 */
+	if (availability->down == 0)
+		for (unsigned int i = 1; i <= recording->facts.nodes_cnt; i++)
+			if (outage_follows_healing(&nodes[i]
+			    .counts[OUTAGE_PUTS],
 			    &all.counts[OUTAGE_PUTS]))
-				a->down |= 1U << i;
+				availability->down |= 1U << i;
 }

@@ -1,16 +1,19 @@
-/* fit: see fit.h. */
+/* fit: fit a line to latency against delay, by least squares. */
 
 #include "fit.h"
 
 #include <math.h>
 
-/* Any delay makes timers fire and processes wake up.  That takes time which
- * repeats in every operation, and so does not show in their spread. */
+/*
+ * Assume at least this much noise, in seconds.  With any delay, timers fire and
+ * processes wake up.  That costs every operation the same time, and so does not
+ * show in the spread of the latencies.
+ */
 #define NOISE_MIN	0.00025
-#define B_ERROR_MAX	0.5
+#define SLOPE_ERROR_MAX	0.5
 
 double
-fit_noise(const int64_t *sorted_ns, size_t cnt)
+fit_estimate_noise(const int64_t *sorted_ns, size_t cnt)
 {
 	/* Two standard deviations of the percentile's rank, to either side. */
 	double rank = 0.1 * (double)cnt, width = 0.6 * sqrt((double)cnt);
@@ -20,35 +23,40 @@ fit_noise(const int64_t *sorted_ns, size_t cnt)
 }
 
 struct fit
-fit_line(const struct fit_point *p, size_t cnt)
+fit_line(const struct fit_point *points, size_t cnt)
 {
-	struct fit f = { (double)NAN, (double)NAN, (double)NAN, 0 };
-	double x = 0, y = 0, xx = 0, xy = 0, squares = 0, error = 0;
+	struct fit fit = { (double)NAN, (double)NAN, (double)NAN, 0 };
+	double mean_delay = 0, mean_latency = 0, sum_xx = 0, sum_xy = 0;
+	double squares = 0, slope_error = 0;
 
 	for (size_t i = 0; i < cnt; i++) {
-		/* No line goes through one point, measured twice. */
-		f.points += i == 0 || p[i].delay != p[0].delay;
-		x += p[i].delay / (double)cnt;
-		y += p[i].latency / (double)cnt;
+		/* Measuring the first delay again does not add a point. */
+		fit.points += i == 0 || points[i].delay != points[0].delay;
+		mean_delay += points[i].delay / (double)cnt;
+		mean_latency += points[i].latency / (double)cnt;
 	}
-	if (f.points < 2)
-		return f;
+	if (fit.points < 2)
+		return fit;
 	for (size_t i = 0; i < cnt; i++) {
-		xx += (p[i].delay - x) * (p[i].delay - x);
-		xy += (p[i].delay - x) * (p[i].latency - y);
+		sum_xx += (points[i].delay - mean_delay) *
+		    (points[i].delay - mean_delay);
+		sum_xy += (points[i].delay - mean_delay) *
+		    (points[i].latency - mean_latency);
 	}
 	for (size_t i = 0; i < cnt; i++) {
-		double dx = p[i].delay - x;
-		double rest = fabs(p[i].latency - y - xy / xx * dx);
+		double dx = points[i].delay - mean_delay;
+		double residual = fabs(points[i].latency - mean_latency -
+		    sum_xy / sum_xx * dx);
 
-		squares += rest * rest;
+		squares += residual * residual;
 		/* At worst, all points tilt the line the same way. */
-		error += fabs(dx) / xx * fmax(fmax(p[i].noise, rest), NOISE_MIN);
+		slope_error += fabs(dx) / sum_xx *
+		    fmax(fmax(points[i].noise, residual), NOISE_MIN);
 	}
-	if (error < B_ERROR_MAX) {
-		f.b = xy / xx;
-		f.a = y - f.b * x;
-		f.rms = sqrt(squares / (double)cnt);
+	if (slope_error < SLOPE_ERROR_MAX) {
+		fit.slope = sum_xy / sum_xx;
+		fit.intercept = mean_latency - fit.slope * mean_delay;
+		fit.rms = sqrt(squares / (double)cnt);
 	}
-	return f;
+	return fit;
 }

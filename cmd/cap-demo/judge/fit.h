@@ -1,8 +1,9 @@
 /*
- * fit: the line latency = a + b x delay, if the measurements support one.
+ * fit: fit the line latency = intercept + slope x delay to measurements.
  *
- * Source:  least squares; the confidence interval of a quantile by ranks.
- * Units:   seconds; b is a number of delays.
+ * Source:  Least squares, and the confidence interval of a quantile by ranks.
+ * Units:   Times are in seconds.  The slope is the number of one-way delays
+ *          that an operation waits for.
  */
 #ifndef CMD_CAP_DEMO_JUDGE_FIT_H
 #define CMD_CAP_DEMO_JUDGE_FIT_H
@@ -12,18 +13,20 @@
 
 struct fit_point {
 	double delay, latency;
-	double noise;			/* the latency may be off by this much */
+	double noise;			/* The uncertainty of the latency. */
 };
 
 struct fit {
-	double a, b, rms;		/* all NAN if there is no line */
-	unsigned int points;		/* below 2: fewer than two delays */
+	/* These are NAN if the measurements support no line. */
+	double intercept, slope, rms;
+	/* This is less than 2 unless two different delays were measured. */
+	unsigned int points;
 };
 
-/* How uncertain is the tenth percentile of these latencies?  cnt >= 5. */
-double		fit_noise(const int64_t *sorted_ns, size_t cnt);
+/* Estimate the uncertainty of the tenth percentile of 5 or more latencies. */
+double		fit_estimate_noise(const int64_t *sorted_ns, size_t cnt);
 
-/* There is no line if noise could change b by half a delay or more. */
-struct fit	fit_line(const struct fit_point *p, size_t cnt);
+/* Fit a line, unless noise could change its slope by 0.5 or more. */
+struct fit	fit_line(const struct fit_point *points, size_t cnt);
 
 #endif /* CMD_CAP_DEMO_JUDGE_FIT_H */

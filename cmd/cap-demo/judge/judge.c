@@ -1,4 +1,7 @@
-/* judge: count what the records of a run show. */
+/*
+ * judge: count a run's successes, stale reads, lost writes and violations of
+ * session guarantees.
+ */
 
 #include "judge.h"
 
@@ -8,290 +11,337 @@
 
 #include "lib/base/exits.h"
 
-/* --- times --------------------------------------------------------------- */
+/* --- times ---------------------------------------------------------------- */
 
 int64_t
-judge_percentile(const int64_t *v, size_t cnt, unsigned int percent)
+judge_percentile(const int64_t *times, size_t cnt, unsigned int percent)
 {
 	if (cnt == 0)
 		return -1;
-	/* The nearest rank: of fewer than 100, p99 is the slowest. */
-	return v[percent == 0 ? 0 : (cnt * percent + 99) / 100 - 1];
+	/* Use the nearest rank: with under 100 times, p99 is the slowest. */
+	return times[percent == 0 ? 0 : (cnt * percent + 99) / 100 - 1];
 }
 
-/* --- availability -------------------------------------------------------- */
+/* --- availability --------------------------------------------------------- */
 
 static void
-fill_cell(const struct recording *r, struct cell *cell, enum phase phase,
-    enum side side, enum regwire_level level, const int64_t *age,
-    const unsigned int *behind)
+compute_op_stats(const struct recording *recording, struct op_stats *stats,
+    enum phase phase, enum side side, enum regwire_level level,
+    const int64_t *age, const unsigned int *behind)
 {
-	int64_t *took = calloc(r->recs_cnt + 1, sizeof(*took));
-	int64_t *refusal = calloc(r->recs_cnt + 1, sizeof(*took));
+	int64_t *latencies = calloc(recording->ops_cnt + 1, sizeof(*latencies));
+	int64_t *refusal_latencies = calloc(recording->ops_cnt + 1,
+	    sizeof(*latencies));
 
-	if (took == NULL || refusal == NULL)
+	if (latencies == NULL || refusal_latencies == NULL)
 		err(EX_OSERR, NULL);
-	for (size_t i = 0; i < r->recs_cnt; i++) {
-		const struct rec *c = &r->recs[i];
+	for (size_t i = 0; i < recording->ops_cnt; i++) {
+		const struct op *op = &recording->ops[i];
 
-		if (c->phase != phase || c->level != level ||
-		    r->net.side[c->node] != side)
+		if (op->phase != phase || op->level != level ||
+		    recording->facts.side[op->node] != side)
 			continue;
-		cell->tried++;
-		if (rec_answered(c)) {
-			took[cell->ok++] = c->end - c->due;
-			cell->late += c->late;
-			cell->reads += rec_is_read(r, c);
-			cell->stale += age[i] > 0;
-			if (age[i] > cell->stale_max_ns)
-				cell->stale_max_ns = age[i];
-			if (behind[i] > cell->stale_max_k)
-				cell->stale_max_k = behind[i];
-		} else if (c->done && c->outcome == ABD_REFUSED) {
-			refusal[cell->refused++] = c->end - c->due;
-			cell->timed_out += c->reason == REGWIRE_TIMEOUT;
+		stats->tried++;
+		if (op_succeeded(op)) {
+			latencies[stats->ok++] = op->end - op->due;
+			stats->late += op->late;
+			stats->reads += op_is_valid_read(recording, op);
+			stats->stale += age[i] > 0;
+			if (age[i] > stats->stale_max_ns)
+				stats->stale_max_ns = age[i];
+			if (behind[i] > stats->stale_max_versions)
+				stats->stale_max_versions = behind[i];
+		} else if (op->done && op->outcome == ABD_REFUSED) {
+			refusal_latencies[stats->refused++] = op->end - op->due;
+			stats->timed_out += op->reason == REGWIRE_TIMEOUT;
 		} else {
-			cell->unknown++;
+			stats->unknown++;
 		}
 	}
-	judge_sort(took, cell->ok);
-	judge_sort(refusal, cell->refused);
-	cell->p50 = judge_percentile(took, cell->ok, 50);
-	cell->p99 = judge_percentile(took, cell->ok, 99);
-	cell->refuse50 = judge_percentile(refusal, cell->refused, 50);
-	/* While the partition lasted, nobody knew their outcome. */
-	cell->ok -= cell->late;
-	cell->unknown += cell->late;
-	free(took);
-	free(refusal);
+	judge_sort_times(latencies, stats->ok);
+	judge_sort_times(refusal_latencies, stats->refused);
+	stats->p50 = judge_percentile(latencies, stats->ok, 50);
+	stats->p99 = judge_percentile(latencies, stats->ok, 99);
+	stats->refusal_p50 = judge_percentile(refusal_latencies, stats->refused,
+	    50);
+	/* Late answers count as unknown, as they were during the partition. */
+	stats->ok -= stats->late;
+	stats->unknown += stats->late;
+	free(latencies);
+	free(refusal_latencies);
 }
 
 static void
-fill_cells(const struct recording *r, struct results *res)
+compute_all_op_stats(const struct recording *recording, struct results *results)
 {
-	int64_t *age = calloc(r->recs_cnt + 1, sizeof(*age));
-	unsigned int *behind = calloc(r->recs_cnt + 1, sizeof(*behind));
+	int64_t *age = calloc(recording->ops_cnt + 1, sizeof(*age));
+	unsigned int *behind = calloc(recording->ops_cnt + 1, sizeof(*behind));
 
 	if (age == NULL || behind == NULL)
 		err(EX_OSERR, NULL);
-	judge_stale(r, age, behind);
-	for (enum phase p = BEFORE; p < FINAL; p++)
-		for (enum side s = MAJORITY; s < SIDES; s++)
-			for (unsigned int l = 0; l < LEVELS; l++)
-				fill_cell(r, &res->cells[p][s][l], p, s,
-				    (enum regwire_level)l, age, behind);
-	for (size_t i = 0; i < r->recs_cnt; i++) {
-		const struct rec *c = &r->recs[i];
+	judge_measure_staleness(recording, age, behind);
+	for (enum phase phase = BEFORE; phase < FINAL; phase++)
+		for (enum side side = MAJORITY; side < SIDES; side++)
+			for (unsigned int level = 0; level < LEVELS; level++)
+				compute_op_stats(recording,
+				    &results->op_stats[phase][side][level],
+				    phase, side, (enum regwire_level)level, age,
+				    behind);
+	for (size_t i = 0; i < recording->ops_cnt; i++) {
+		const struct op *op = &recording->ops[i];
 
-		if (c->siblings > res->siblings_max)
-			res->siblings_max = c->siblings;
-		res->mixed_up[c->level] += rec_mixed_up(r, c) || c->torn;
-		if (c->phase == FINAL && rec_is_read(r, c))
-			res->ended_stale[c->key] = c->value != 0 && age[i] > 0;
+		if (op->siblings > results->siblings_max)
+			results->siblings_max = op->siblings;
+		results->corrupt_reads[op->level] +=
+		    op_found_misplaced_value(recording, op) || op->torn;
+		if (op->phase == FINAL && op_is_valid_read(recording, op))
+			results->ended_stale[op->key] = op->value != 0 &&
+			    age[i] > 0;
 	}
 	free(age);
 	free(behind);
 }
 
-/* --- the fate of writes -------------------------------------------------- */
+/* --- the outcome of writes ------------------------------------------------ */
 
-/* final: was the key read at the end? */
+/* Count an acknowledged write as current, replaced, unmeasured or lost. */
 static void
-acked_fate(struct fate *f, const struct rec *w, bool final, bool overlapped,
-    bool overtaken, bool undone)
+count_acked_write(struct write_stats *stats, const struct op *write,
+    bool has_final_read, bool overlapped, bool overtaken, bool undone)
 {
-	/* A strong write of the same time that came out newer overwrote it. */
-	overlapped &= w->level == REGWIRE_STRONG;
-	f->acked++;
-	if (w->current)
-		f->current++;
-	else if (w->replaced || overlapped)
-		f->replaced++;
-	else if (!final)
-		f->unmeasured++;
-	else if (w->read)
-		f->lost_read++;
+	/*
+	 * A concurrent strong write with a newer stamp may replace a strong
+	 * write without having seen it.  That is not a loss.
+	 */
+	overlapped &= write->level == REGWIRE_STRONG;
+	stats->acked++;
+	if (write->is_final)
+		stats->current++;
+	else if (write->replaced || overlapped)
+		stats->replaced++;
+	else if (!has_final_read)
+		stats->unmeasured++;
+	else if (write->was_read)
+		stats->lost_read++;
 	else
-		f->lost_unread++;
-	if (w->current || w->replaced || overlapped || !final)
+		stats->lost_unread++;
+	if (write->is_final || write->replaced || overlapped || !has_final_read)
 		return;
-	f->undone += w->level == REGWIRE_STRONG && undone;
-	f->overtaken += overtaken;
+	stats->undone += write->level == REGWIRE_STRONG && undone;
+	stats->overtaken += overtaken;
 }
 
 static void
-fill_fates(struct recording *r, struct results *res)
+count_write_outcomes(struct recording *recording, struct results *results)
 {
-	bool *early = calloc(4 * r->recs_cnt + 1, sizeof(*early));
-	bool *overlapped, *overtaken, *undone, final[KEYS_MAX] = { false };
+	/* One allocation holds four arrays, with a flag for each operation. */
+	bool *read_before_heal = calloc(4 * recording->ops_cnt + 1,
+	    sizeof(*read_before_heal));
+	bool *overlapped, *overtaken, *undone;
+	bool has_final_read[KEYS_MAX] = { false };
 
-	if (early == NULL)
+	if (read_before_heal == NULL)
 		err(EX_OSERR, NULL);
-	overlapped = early + r->recs_cnt;
-	overtaken = overlapped + r->recs_cnt;
-	undone = overtaken + r->recs_cnt;
-	judge_losers(r, overlapped, overtaken);
-	judge_undone(r, undone);
-	for (size_t i = 0; i < r->recs_cnt; i++) {
-		const struct rec *c = &r->recs[i];
+	overlapped = read_before_heal + recording->ops_cnt;
+	overtaken = overlapped + recording->ops_cnt;
+	undone = overtaken + recording->ops_cnt;
+	judge_find_losing_writes(recording, overlapped, overtaken);
+	judge_find_undone_writes(recording, undone);
+	for (size_t i = 0; i < recording->ops_cnt; i++) {
+		const struct op *op = &recording->ops[i];
 
-		if (!rec_is_read(r, c))
+		if (!op_is_valid_read(recording, op))
 			continue;
-		final[c->key] |= c->phase == FINAL;
-		if (c->value == 0)
+		has_final_read[op->key] |= op->phase == FINAL;
+		if (op->value == 0)
 			continue;
-		r->recs[c->value - 1].read = true;
-		if (r->healed_ns == -1 || c->start < r->healed_ns)
-			early[c->value - 1] = true;
+		recording->ops[op->value - 1].was_read = true;
+		if (recording->healed_ns == -1 ||
+		    op->start < recording->healed_ns)
+			read_before_heal[op->value - 1] = true;
 	}
-	for (size_t i = 0; i < r->recs_cnt; i++) {
-		const struct rec *w = &r->recs[i];
-		struct fate *f = &res->fates[rec_is_register(r, w) ?
-		    r->keys[w->key].class : STRONG_KEYS][w->level];
+	for (size_t i = 0; i < recording->ops_cnt; i++) {
+		const struct op *write = &recording->ops[i];
+		struct write_stats *stats =
+		    &results->write_stats[op_is_on_register(recording, write) ?
+		    recording->keys[write->key].class :
+		    STRONG_KEYS][write->level];
 
-		if (!w->put || !rec_is_register(r, w))
+		if (!write->is_put || !op_is_on_register(recording, write))
 			continue;
-		if (rec_answered(w)) {
-			acked_fate(f, w, final[w->key], overlapped[i],
+		if (op_succeeded(write)) {
+			count_acked_write(stats, write,
+			    has_final_read[write->key], overlapped[i],
 			    overtaken[i], undone[i]);
-		} else if (w->done && w->outcome == ABD_REFUSED) {
-			f->refused++;
-			f->unexpected += w->read || w->current;
+		} else if (write->done && write->outcome == ABD_REFUSED) {
+			stats->refused++;
+			stats->refused_but_read += write->was_read ||
+			    write->is_final;
 		} else {
-			f->unknown++;
-			f->appeared += w->read || w->current;
-			f->revived += (w->read || w->current) && !early[i] &&
-			    w->start < r->healed_ns;
+			stats->unknown++;
+			stats->appeared += write->was_read || write->is_final;
+			stats->revived += (write->was_read ||
+			    write->is_final) &&
+			    !read_before_heal[i] &&
+			    write->start < recording->healed_ns;
 		}
 	}
-	free(early);
+	free(read_before_heal);
 }
 
-/* Mark the records that added the elements of this list; the greatest. */
+/*
+ * Parse a list such as "3,15,40", and mark the operation that added each
+ * element as present.  Return the highest element.
+ */
 static unsigned int
-read_list(const struct recording *r, const char *list, bool *there)
+mark_present_elements(const struct recording *recording, const char *list,
+    bool *present)
 {
-	unsigned long v, most = 0;
+	unsigned long element, highest = 0;
 	char *end;
 
 	for (; *list != '\0'; list = end + (*end == ',')) {
-		v = strtoul(list, &end, 10);
+		element = strtoul(list, &end, 10);
 		if (end == list)
 			break;
-		if (v > 0 && v <= r->recs_cnt)
-			there[v - 1] = true;
-		most = v > most ? v : most;
+		if (element > 0 && element <= recording->ops_cnt)
+			present[element - 1] = true;
+		highest = element > highest ? element : highest;
 	}
-	return (unsigned int)most;
+	return (unsigned int)highest;
 }
 
-/* What sets and counters hold in the end, against what was acknowledged. */
+/* Compare the final sets and counters with their acknowledged updates. */
 static void
-fill_rmw(const struct recording *r, struct results *res)
+count_lost_updates(const struct recording *recording, struct results *results)
 {
-	bool *there = calloc(r->recs_cnt + 1, sizeof(*there));
+	bool *present = calloc(recording->ops_cnt + 1, sizeof(*present));
 
-	if (there == NULL)
+	if (present == NULL)
 		err(EX_OSERR, NULL);
-	for (size_t k = 0; k < r->keys_cnt; k++) {
-		bool set = r->keys[k].class == SET_KEYS;
-		struct rmw *m = set ? &res->sets[r->keys[k].level] :
-		    &res->counters[r->keys[k].level];
-		unsigned int most;
+	for (size_t key = 0; key < recording->keys_cnt; key++) {
+		bool is_set = recording->keys[key].class == SET_KEYS;
+		struct rmw_stats *stats = is_set ?
+		    &results->sets[recording->keys[key].level] :
+		    &results->counters[recording->keys[key].level];
+		unsigned int highest;
 
-		if (r->keys[k].class < REGISTERS)
+		if (recording->keys[key].class < REGISTERS)
 			continue;
-		memset(there, 0, r->recs_cnt * sizeof(*there));
-		most = read_list(r, r->final[k] != NULL ? r->final[k] : "",
-		    there);
-		for (size_t i = 0; i < r->recs_cnt; i++) {
-			const struct rec *w = &r->recs[i];
+		memset(present, 0, recording->ops_cnt * sizeof(*present));
+		highest = mark_present_elements(recording,
+		    recording->final_values[key] != NULL ?
+		    recording->final_values[key] : "", present);
+		for (size_t i = 0; i < recording->ops_cnt; i++) {
+			const struct op *op = &recording->ops[i];
 
-			m->measured |= w->key == k && w->phase == FINAL &&
-			    rec_answered(w);
-			if (!w->put || w->key != k)
+			stats->measured |= op->key == key &&
+			    op->phase == FINAL && op_succeeded(op);
+			if (!op->is_put || op->key != key)
 				continue;
-			m->acked += rec_answered(w);
-			m->present += rec_answered(w) && there[i];
-			m->unknown += !rec_answered(w) && !(w->done &&
-			    w->outcome == ABD_REFUSED);
+			stats->acked += op_succeeded(op);
+			stats->present += op_succeeded(op) && present[i];
+			stats->unknown += !op_succeeded(op) && !(op->done &&
+			    op->outcome == ABD_REFUSED);
 		}
-		if (!set)		/* it also counts what was unknown */
-			m->present = most;
-		m->lost = m->acked > m->present ? m->acked - m->present : 0;
+		/* A counter may include increments with an unknown outcome. */
+		if (!is_set)
+			stats->present = highest;
+		stats->lost = stats->acked > stats->present ?
+		    stats->acked - stats->present : 0;
 	}
-	free(there);
+	free(present);
 }
 
-/* --- sessions ------------------------------------------------------------ */
+/* --- sessions ------------------------------------------------------------- */
 
-struct past {				/* of reads, or of writes */
+/* The versions that a session has read, or has written, so far. */
+struct past {
 	struct stamp newest;
 	uint32_t context[DVV_NODES_MAX + 1];
 };
 
-struct memory {				/* of a session, for one key */
+/* The past of one session on one key. */
+struct session_past {
 	struct past read, written;
 };
 
-/* A newer stamp replaces a concurrent write only if the last writer wins. */
+/*
+ * Does the operation miss a version in this past?  With --siblings the contexts
+ * must be compared too, since a newer stamp does not replace a concurrent
+ * write.
+ */
 static bool
-misses(const struct recording *r, const struct rec *c, const struct past *p)
+misses_past_version(const struct recording *recording, const struct op *op,
+    const struct past *past)
 {
-	for (unsigned int i = 1; r->o->siblings && i <= r->net.cnt; i++)
-		if (c->context[i] < p->context[i])
+	for (unsigned int i = 1;
+	    recording->options->siblings && i <= recording->facts.nodes_cnt;
+	    i++)
+		if (op->context[i] < past->context[i])
 			return true;
-	return stamp_cmp(&c->stamp, &p->newest) < 0;
+	return stamp_cmp(&op->stamp, &past->newest) < 0;
 }
 
-/* RYW, MR: a read misses the session's own past; MW, WFR: a write does. */
+/* Count the guarantees that an operation violates, then add it to the past. */
 static void
-one_session_op(const struct recording *r, const struct rec *c, struct memory *m,
-    unsigned int session[GUARANTEES][2])
+check_session_guarantees(const struct recording *recording, const struct op *op,
+    struct session_past *pasts, unsigned int violations[GUARANTEES][2])
 {
-	struct past *p = c->put ? &m->written : &m->read;
+	struct past *past = op->is_put ? &pasts->written : &pasts->read;
 
-	session[c->put ? 2 : 0][c->roaming] += misses(r, c, &m->written);
-	session[c->put ? 3 : 1][c->roaming] += misses(r, c, &m->read);
-	if (stamp_cmp(&c->stamp, &p->newest) > 0)
-		p->newest = c->stamp;
-	for (unsigned int i = 1; i <= r->net.cnt; i++)
-		if (c->context[i] > p->context[i])
-			p->context[i] = c->context[i];
+	violations[op->is_put ?
+	    MONOTONIC_WRITES : READ_YOUR_WRITES][op->roaming] +=
+	    misses_past_version(recording, op, &pasts->written);
+	violations[op->is_put ?
+	    WRITES_FOLLOW_READS : MONOTONIC_READS][op->roaming] +=
+	    misses_past_version(recording, op, &pasts->read);
+	if (stamp_cmp(&op->stamp, &past->newest) > 0)
+		past->newest = op->stamp;
+	for (unsigned int i = 1; i <= recording->facts.nodes_cnt; i++)
+		if (op->context[i] > past->context[i])
+			past->context[i] = op->context[i];
 }
 
 static void
-fill_sessions(const struct recording *r, struct results *res)
+count_session_violations(const struct recording *recording,
+    struct results *results)
 {
-	struct memory *m = calloc((size_t)r->sessions_cnt * KEYS_MAX + 1,
-	    sizeof(*m));
+	struct session_past *pasts =
+	    calloc((size_t)recording->sessions_cnt * KEYS_MAX + 1,
+	    sizeof(*pasts));
 
-	if (m == NULL)
+	if (pasts == NULL)
 		err(EX_OSERR, NULL);
-	for (size_t i = 0; i < r->recs_cnt && r->sessions_cnt > 0; i++) {
-		const struct rec *c = &r->recs[i];
+	for (size_t i = 0;
+	    i < recording->ops_cnt && recording->sessions_cnt > 0; i++) {
+		const struct op *op = &recording->ops[i];
 
-		if (rec_answered(c) && c->phase != FINAL &&
-		    r->keys[c->key].class == EVENTUAL_KEYS)
-			one_session_op(r, c,
-			    &m[c->session * KEYS_MAX + c->key], res->session);
+		if (op_succeeded(op) && op->phase != FINAL &&
+		    recording->keys[op->key].class == EVENTUAL_KEYS)
+			check_session_guarantees(recording, op,
+			    &pasts[op->session * KEYS_MAX + op->key],
+			    results->session_violations);
 	}
-	free(m);
+	free(pasts);
 }
 
 void
-judge(struct recording *r, struct results *res)
+judge_recording(struct recording *recording, struct results *results)
 {
-	judge_late(r);
-	fill_fates(r, res);
-	fill_cells(r, res);
-	fill_rmw(r, res);
-	fill_sessions(r, res);
-	res->bit = facts_bit(&r->net);
-	res->converged = r->equal_digests;
-	for (unsigned int l = 0; l < LEVELS; l++) {
-		judge_available(r, &res->available[l], l);
-		res->verdict[l] = judge_verdict(r, res, l);
+	judge_mark_late_answers(recording);
+	count_write_outcomes(recording, results);
+	compute_all_op_stats(recording, results);
+	count_lost_updates(recording, results);
+	count_session_violations(recording, results);
+	results->cut_blocked_traffic =
+	    facts_cut_blocked_traffic(&recording->facts);
+	results->converged = recording->nodes_agree;
+	for (unsigned int level = 0; level < LEVELS; level++) {
+		judge_availability(recording, &results->availability[level],
+		    level);
+		results->verdict[level] = judge_choose_verdict(recording,
+		    results, level);
 	}
-	res->status = judge_status(r, res);
+	results->status = judge_exit_status(recording, results);
 }

@@ -1,6 +1,6 @@
 /*
- * outage: did a node stop answering during the partition, and answer again
- * after it?  Decided from counts alone.
+ * outage: decide from counts of successes whether a node stopped answering
+ * during the partition, and whether it recovered afterwards.
  *
  * Source:  Fisher's exact test, one-sided, with Bonferroni's correction.
  */
@@ -9,50 +9,68 @@
 
 #include <stdbool.h>
 
-/* A store may take a while to notice a partition, or its end.  So a phase is
- * counted whole, and so are its last half, quarter and eighth. */
+/*
+ * A store may take a while to notice a partition, or its end.  So each phase is
+ * counted in four tails: all of it, and its last half, quarter and eighth.
+ */
 #define OUTAGE_TAILS	4
 
 enum outage_kind { OUTAGE_GETS, OUTAGE_PUTS, OUTAGE_BOTH, OUTAGE_KINDS };
 
-struct share {
+struct success_rate {
 	unsigned int tried, ok;
 };
 
-struct outage_counts {			/* of one kind of operation at a node */
-	struct share before, during[OUTAGE_TAILS], after[OUTAGE_TAILS];
+/* The success rates of one kind of operation, in each phase. */
+struct outage_counts {
+	struct success_rate before, during[OUTAGE_TAILS], after[OUTAGE_TAILS];
 };
 
-/* Each finding outweighs those above it. */
+/* The findings are ordered from the mildest to the most severe. */
 enum outage {
 	OUTAGE_NONE,
-	OUTAGE_UNCLEAR,			/* fewer answers, but no proof of a stop */
-	OUTAGE_ENDED,			/* stopped, and recovered after healing */
-	OUTAGE_LASTS			/* stopped, and did not recover */
+	/* The node answered less, but not clearly enough to call it stopped. */
+	OUTAGE_UNCLEAR,
+	OUTAGE_ENDED,			/* It stopped, and then recovered. */
+	OUTAGE_LASTS			/* It stopped, and did not recover. */
 };
 
-/* Count an operation that began with this part (0 to 1) of its phase left. */
-void	outage_count(struct share tails[OUTAGE_TAILS], double left, bool ok);
+/*
+ * Count an operation in each tail that contains it.  left is the fraction of
+ * the phase, from 0 to 1, that remained when the operation began.
+ */
+void	outage_count_op(struct success_rate tails[OUTAGE_TAILS], double left,
+	    bool ok);
 
-/* Was low answered less than half as often as high? */
-bool	outage_halved(struct share high, struct share low);
+/* Is the second success rate less than half of the first? */
+bool	outage_rate_halved(struct success_rate high, struct success_rate low);
 
-/* How likely are so few answers in low, or fewer, if both had the same odds? */
-double	outage_chance(struct share high, struct share low);
+/*
+ * Return the probability that the second sample has this few successes, or
+ * fewer, if both samples have the same true success rate.
+ */
+double	outage_p_value(struct success_rate high, struct success_rate low);
 
-/* If nothing changed at nodes_cnt nodes, at most one run in a hundred finds that
- * any of them stopped. */
-enum outage	outage_judge(const struct outage_counts counts[OUTAGE_KINDS],
+/*
+ * Classify the outage of one of nodes_cnt nodes.  If none of them has really
+ * changed, at most one run in a hundred reports that any has stopped.
+ */
+enum outage	outage_classify(const struct outage_counts counts[OUTAGE_KINDS],
 	    unsigned int nodes_cnt);
 
-/* Did its answers fall by half during the partition, and is chance unlikely to
- * be the reason if it was as reliable before as all nodes together? */
-bool	outage_suspected(const struct outage_counts node[OUTAGE_KINDS],
+/*
+ * Did the node's success rate halve during the partition, and is it also
+ * significantly lower than the earlier rate of all nodes together?
+ */
+bool	outage_is_suspected(const struct outage_counts node[OUTAGE_KINDS],
 	    const struct outage_counts all[OUTAGE_KINDS]);
 
-/* Did this node answer before the partition, but no node in the second half of
- * the time after healing, and is chance unlikely to be the reason? */
-bool	outage_at_end(const struct outage_counts *node,
+/*
+ * Did the whole store fall silent after healing?  This node must have answered
+ * before the partition, no node may have answered in the second half of the
+ * phase AFTER, and the drop must be significant.
+ */
+bool	outage_follows_healing(const struct outage_counts *node,
 	    const struct outage_counts *all);
 
 #endif /* CMD_CAP_DEMO_JUDGE_OUTAGE_H */

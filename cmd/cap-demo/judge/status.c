@@ -1,58 +1,79 @@
-/* status: the exit status that the verdicts add up to. */
+/* status: derive the exit status from the verdicts. */
 
 #include "judge.h"
 #include "lib/base/exits.h"
 
-/* Each level has its promise; and nothing may come of what was refused. */
+/*
+ * Our replicas must behave CP at the strong level and AP at the eventual one,
+ * and a refused write must never be read.
+ */
 static int
-of_replicas(const struct recording *r, const struct results *res)
+choose_run_status(const struct recording *recording,
+    const struct results *results)
 {
-	bool wrong = res->judged[REGWIRE_STRONG].status == 1, open = !res->bit;
-	bool undisturbed = r->net.changed[0] == '\0';
+	bool violated = results->checks[REGWIRE_STRONG].status == CHECK_FAILED;
+	bool undecided = !results->cut_blocked_traffic;
+	bool undisturbed = recording->facts.foreign_verb[0] == '\0';
 
-	for (unsigned int l = 0; l < LEVELS; l++) {
-		enum verdict want = l == REGWIRE_STRONG ? BEHAVED_CP :
-		    BEHAVED_AP;
+	for (unsigned int level = 0; level < LEVELS; level++) {
+		enum verdict expected = level == REGWIRE_STRONG ?
+		    BEHAVED_CP : BEHAVED_AP;
 
-		if (res->verdict[l] == NOT_ASKED || res->verdict[l] == want)
+		if (results->verdict[level] == NOT_ASKED ||
+		    results->verdict[level] == expected)
 			continue;
-		if (res->verdict[l] == INCONCLUSIVE)
-			open = true;
+		if (results->verdict[level] == INCONCLUSIVE)
+			undecided = true;
 		else
-			wrong = true;
-		if (l == REGWIRE_EVENTUAL && res->available[l].stopped != 0)
-			wrong |= undisturbed;
+			violated = true;
+		if (level == REGWIRE_EVENTUAL &&
+		    results->availability[level].stopped != 0)
+			violated |= undisturbed;
 	}
-	for (unsigned int k = 0; k < REGISTERS; k++)
-		for (unsigned int l = 0; l < LEVELS; l++)
-			wrong |= res->fates[k][l].unexpected > 0 ||
-			    (r->o->skew_node != 0 &&
-			    res->fates[k][l].overtaken > 0);
-	wrong |= !res->converged && undisturbed;
-	wrong |= r->o->weak_writer && res->plain.status == 1;
-	return wrong ? EX_NO : open ? EX_NOVERDICT : EX_OK;
+	for (unsigned int class = 0; class < REGISTERS; class++)
+		for (unsigned int level = 0; level < LEVELS; level++)
+			violated |= results->write_stats[class][level]
+			    .refused_but_read > 0 ||
+			    (recording->options->skew_node != 0 &&
+			    results->write_stats[class][level].overtaken >
+			    0);
+	violated |= !results->converged && undisturbed;
+	violated |= recording->options->weak_writer &&
+	    results->weak_writer_check.status == CHECK_FAILED;
+	return violated ? EX_NO : undecided ? EX_NOVERDICT : EX_OK;
 }
 
-/* What was called strong must be, and what was called eventual must come. */
+/*
+ * The user's store must be linearizable at the strong level and converge.  It
+ * must not return corrupt values or refused writes.
+ */
 static int
-of_probe(const struct recording *r, const struct results *res)
+choose_probe_status(const struct recording *recording,
+    const struct results *results)
 {
-	bool wrong = res->judged[REGWIRE_STRONG].status == 1 ||
-	    judge_diverged(r, res) || judge_vanished(r), open = !res->bit;
+	bool violated =
+	    results->checks[REGWIRE_STRONG].status == CHECK_FAILED ||
+	    judge_nodes_diverged(recording, results) ||
+	    judge_keys_vanished(recording);
+	bool undecided = !results->cut_blocked_traffic;
 
-	for (unsigned int l = 0; l < LEVELS; l++) {
-		open |= res->verdict[l] == INCONCLUSIVE;
-		wrong |= res->mixed_up[l] > 0 ||
-		    res->fates[STRONG_KEYS][l].unexpected > 0 ||
-		    res->fates[EVENTUAL_KEYS][l].unexpected > 0;
+	for (unsigned int level = 0; level < LEVELS; level++) {
+		undecided |= results->verdict[level] == INCONCLUSIVE;
+		violated |= results->corrupt_reads[level] > 0 ||
+		    results->write_stats[STRONG_KEYS][level].refused_but_read >
+		    0 ||
+		    results->write_stats[EVENTUAL_KEYS][level]
+		    .refused_but_read > 0;
 	}
-	if (r->healed_ns == -1)		/* there was no partition at all */
+	if (recording->healed_ns == -1)		/* No partition was made. */
 		return EX_NOVERDICT;
-	return wrong ? EX_NO : open ? EX_NOVERDICT : EX_OK;
+	return violated ? EX_NO : undecided ? EX_NOVERDICT : EX_OK;
 }
 
 int
-judge_status(const struct recording *r, const struct results *res)
+judge_exit_status(const struct recording *recording,
+    const struct results *results)
 {
-	return is_probe(r) ? of_probe(r, res) : of_replicas(r, res);
+	return is_probe(recording) ? choose_probe_status(recording,
+	    results) : choose_run_status(recording, results);
 }

@@ -1,9 +1,9 @@
 /*
- * sweep: see sweep.h.
+ * sweep: compute the latency and staleness at each delay that pacelc tries.
  *
- * latency = a + b x delay is fitted by least squares; b is the number of
- * one-way delays that an operation waits for.  The fit uses the tenth
- * percentile, because a busy machine disturbs the fastest operations least.
+ * The slope of latency against delay is the number of one-way delays that an
+ * operation waits for.  The fit uses the tenth percentile, because a busy
+ * machine disturbs the fastest operations least.
  */
 
 #include "sweep.h"
@@ -14,143 +14,158 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-const int64_t sweep_steps[PBS_STEPS] = { 1, 2, 5, 10, 20, 50, 100 };
+#define SAMPLES_MIN	5	/* Fewer latencies give no percentiles. */
+
+const int64_t pbs_steps_ms[PBS_STEPS] = { 1, 2, 5, 10, 20, 50, 100 };
 
 static int
-row_of(const struct rec *c)
+classify_operation(const struct op *op)
 {
-	if (c->level == REGWIRE_EVENTUAL)
-		return c->put ? WRITE_EVENTUAL : READ_EVENTUAL;
-	return c->put ? WRITE_STRONG : c->rounds > 1 ? READ_TWICE : READ_STRONG;
+	if (op->level == REGWIRE_EVENTUAL)
+		return op->is_put ? WRITE_EVENTUAL : READ_EVENTUAL;
+	return op->is_put ? WRITE_STRONG : op->rounds > 1 ? READ_WRITTEN_BACK :
+	    READ_STRONG;
 }
 
-/* --- one delay ----------------------------------------------------------- */
+/* --- one delay ------------------------------------------------------------ */
 
 static void
-medians(const struct recording *r, struct sweep *s, size_t d)
+measure_latencies(const struct recording *recording, struct sweep *sweep,
+    size_t delay)
 {
-	size_t cnt = s->first[d + 1] - s->first[d], n;
-	int64_t *took = calloc(cnt + 1, sizeof(*took));
+	size_t cnt = sweep->first_op[delay + 1] - sweep->first_op[delay],
+	    samples;
+	int64_t *latencies = calloc(cnt + 1, sizeof(*latencies));
 
-	if (took == NULL)
+	if (latencies == NULL)
 		err(EX_OSERR, NULL);
 	for (int row = 0; row < ROWS; row++) {
-		n = 0;
-		for (size_t i = s->first[d]; i < s->first[d + 1]; i++) {
-			const struct rec *c = &r->recs[i];
+		samples = 0;
+		for (size_t i = sweep->first_op[delay];
+		    i < sweep->first_op[delay + 1]; i++) {
+			const struct op *op = &recording->ops[i];
 
-			if (rec_answered(c) && !c->suspended &&
-			    row_of(c) == row)
-				took[n++] = c->end - c->due;
+			if (op_succeeded(op) && !op->suspended &&
+			    classify_operation(op) == row)
+				latencies[samples++] = op->end - op->due;
 		}
-		judge_sort(took, n);
-		s->points[d][row].noise = n < 5 ? 0 : fit_noise(took, n);
-		s->points[d][row].p10 = n < 5 ? -1 :
-		    judge_percentile(took, n, 10);
-		s->points[d][row].p50 = n < 5 ? -1 :
-		    judge_percentile(took, n, 50);
+		judge_sort_times(latencies, samples);
+		sweep->points[delay][row].noise = samples < SAMPLES_MIN ? 0 :
+		    fit_estimate_noise(latencies, samples);
+		sweep->points[delay][row].p10 = samples < SAMPLES_MIN ? -1 :
+		    judge_percentile(latencies, samples, 10);
+		sweep->points[delay][row].p50 = samples < SAMPLES_MIN ? -1 :
+		    judge_percentile(latencies, samples, 50);
 	}
-	free(took);
+	free(latencies);
 }
 
 /*
- * PBS: the youngest acknowledged write of the key before the read began, when
- * no other was under way since; did the read, so much later, return it?
- * puts: the writes of the key, by their start.
+ * Count whether a read returned the latest write of its key, in the PBS step
+ * for the time since that write's acknowledgement.  Ignore the read if that
+ * write failed or overlaps it.  puts lists the key's writes in order of their
+ * start.
  */
 static void
-pbs(const struct recording *r, struct sweep *s, size_t d,
-    const struct rec *read, const uint32_t *puts, size_t cnt)
+count_read_freshness(const struct recording *recording, struct sweep *sweep,
+    size_t delay, const struct op *read, const uint32_t *puts, size_t cnt)
 {
-	const struct rec *w;
+	const struct op *write;
 	int64_t since;
 	size_t lo = 0;
 	int step = 0;
 
-	while (lo < cnt) {		/* those that began before it ended */
+	/* Find the last write that began before the read ended. */
+	while (lo < cnt) {
 		size_t mid = lo + (cnt - lo) / 2;
 
-		if (r->recs[puts[mid]].start <= read->end)
+		if (recording->ops[puts[mid]].start <= read->end)
 			lo = mid + 1;
 		else
 			cnt = mid;
 	}
 	if (lo == 0)
 		return;
-	w = &r->recs[puts[lo - 1]];
-	if (!rec_answered(w) || w->end > read->start)
+	write = &recording->ops[puts[lo - 1]];
+	if (!op_succeeded(write) || write->end > read->start)
 		return;
-	since = read->start - w->end;
-	while (step < PBS_STEPS && since > sweep_steps[step] * NUM_NS_PER_MS)
+	since = read->start - write->end;
+	while (step < PBS_STEPS && since > pbs_steps_ms[step] * NUM_NS_PER_MS)
 		step++;
 	if (step == PBS_STEPS)
 		return;
-	s->asked[d][step]++;
-	s->fresh[d][step] += read->value == (uint32_t)(w - r->recs) + 1;
+	sweep->pbs_reads[delay][step]++;
+	sweep->pbs_fresh[delay][step] +=
+	    read->value == (uint32_t)(write - recording->ops) + 1;
 }
 
-/* Reads of one key at one delay; they and the writes are by their start. */
+/* Count the stale reads of one key at one delay.  puts is scratch space. */
 static void
-one_key(const struct recording *r, struct sweep *s, size_t d, size_t key,
-    const int64_t *age, uint32_t *puts)
+count_stale_reads_of_key(const struct recording *recording, struct sweep *sweep,
+    size_t delay, size_t key, const int64_t *age, uint32_t *puts)
 {
 	size_t cnt = 0;
 
-	for (size_t i = s->first[d]; i < s->first[d + 1]; i++)
-		if (r->recs[i].put && r->recs[i].key == key)
+	for (size_t i = sweep->first_op[delay]; i < sweep->first_op[delay + 1];
+	    i++)
+		if (recording->ops[i].is_put && recording->ops[i].key == key)
 			puts[cnt++] = (uint32_t)i;
-	for (size_t i = s->first[d]; i < s->first[d + 1]; i++) {
-		const struct rec *c = &r->recs[i];
+	for (size_t i = sweep->first_op[delay]; i < sweep->first_op[delay + 1];
+	    i++) {
+		const struct op *op = &recording->ops[i];
 
-		if (c->key != key || !rec_is_read(r, c))
+		if (op->key != key || !op_is_valid_read(recording, op))
 			continue;
-		s->reads[d][c->level]++;
-		s->stale[d][c->level] += age[i] > 0;
-		if (c->level == REGWIRE_EVENTUAL)
-			pbs(r, s, d, c, puts, cnt);
+		sweep->reads[delay][op->level]++;
+		sweep->stale[delay][op->level] += age[i] > 0;
+		if (op->level == REGWIRE_EVENTUAL)
+			count_read_freshness(recording, sweep, delay, op, puts,
+			    cnt);
 	}
 }
 
 static void
-staleness(const struct recording *r, struct sweep *s, size_t cnt)
+count_stale_reads(const struct recording *recording, struct sweep *sweep,
+    size_t cnt)
 {
-	int64_t *age = calloc(r->recs_cnt + 1, sizeof(*age));
-	unsigned int *behind = calloc(r->recs_cnt + 1, sizeof(*behind));
-	uint32_t *puts = calloc(r->recs_cnt + 1, sizeof(*puts));
+	int64_t *age = calloc(recording->ops_cnt + 1, sizeof(*age));
+	unsigned int *behind = calloc(recording->ops_cnt + 1, sizeof(*behind));
+	uint32_t *puts = calloc(recording->ops_cnt + 1, sizeof(*puts));
 
 	if (age == NULL || behind == NULL || puts == NULL)
 		err(EX_OSERR, NULL);
-	judge_stale(r, age, behind);
-	for (size_t d = 0; d < cnt; d++)
-		for (size_t k = 0; k < r->keys_cnt; k++)
-			if (r->keys[k].class < MIXED_KEYS)
-				one_key(r, s, d, k, age, puts);
+	judge_measure_staleness(recording, age, behind);
+	for (size_t delay = 0; delay < cnt; delay++)
+		for (size_t key = 0; key < recording->keys_cnt; key++)
+			if (recording->keys[key].class < MIXED_KEYS)
+				count_stale_reads_of_key(recording, sweep,
+				    delay, key, age, puts);
 	free(puts);
 	free(age);
 	free(behind);
 }
 
 static void
-fit_row(const struct options *o, struct sweep *s, int row)
+fit_latency_line(const struct options *options, struct sweep *sweep, int row)
 {
-	struct fit_point p[DELAYS_MAX] = { 0 };
+	struct fit_point points[DELAYS_MAX] = { 0 };
 	size_t cnt = 0;
 
-	for (size_t d = 0; d < o->delays_cnt; d++)
-		if (s->points[d][row].p10 >= 0)
-			p[cnt++] = (struct fit_point){
-			    (double)o->delays_ns[d] / 1e9,
-			    (double)s->points[d][row].p10 / 1e9,
-			    s->points[d][row].noise };
-	s->fits[row] = fit_line(p, cnt);
+	for (size_t delay = 0; delay < options->delays_cnt; delay++)
+		if (sweep->points[delay][row].p10 >= 0)
+			points[cnt++] = (struct fit_point){
+			    (double)options->delays_ns[delay] / 1e9,
+			    (double)sweep->points[delay][row].p10 / 1e9,
+			    sweep->points[delay][row].noise };
+	sweep->fits[row] = fit_line(points, cnt);
 }
 
 void
-sweep_judge(const struct recording *r, struct sweep *s)
+sweep_compute_figures(const struct recording *recording, struct sweep *sweep)
 {
-	for (size_t d = 0; d < r->o->delays_cnt; d++)
-		medians(r, s, d);
-	staleness(r, s, r->o->delays_cnt);
+	for (size_t delay = 0; delay < recording->options->delays_cnt; delay++)
+		measure_latencies(recording, sweep, delay);
+	count_stale_reads(recording, sweep, recording->options->delays_cnt);
 	for (int row = 0; row < ROWS; row++)
-		fit_row(r->o, s, row);
+		fit_latency_line(recording->options, sweep, row);
 }

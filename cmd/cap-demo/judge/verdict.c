@@ -1,7 +1,7 @@
 /*
- * verdict: did the store stay right, and did it stay available?
+ * verdict: decide whether each level behaved CP or AP, and explain why.
  *
- * lincheck answers the first question, and available.c the second.
+ * lincheck has judged its consistency, and available.c its availability.
  */
 
 #include <err.h>
@@ -11,396 +11,475 @@
 #include "judge.h"
 #include "lib/base/exits.h"
 
-/* A node that answers no more has crashed, whatever the partition did.  Our own
- * replicas would not become equal then. */
+/*
+ * A probed node that cannot be read at the end has crashed, whatever the
+ * partition did.  A crash of our own replicas shows when they should converge.
+ */
 static bool
-crashed(const struct recording *r, const struct available *a)
+has_crashed_node(const struct recording *recording,
+    const struct availability *availability)
 {
-	return is_probe(r) && a->gone != 0;
+	return is_probe(recording) && availability->unreadable != 0;
 }
 
-/* Replicas that cannot keep up without a partition show nothing about it. */
+/*
+ * Did our replicas fail more than a quarter of the operations even before the
+ * partition?  Such a run says nothing about the partition.
+ */
 static bool
-overloaded(const struct recording *r, const struct available *a)
+was_overloaded(const struct recording *recording,
+    const struct availability *availability)
 {
-	return !is_probe(r) && a->base_unanswered > a->base_asked / 4;
+	return !is_probe(recording) &&
+	    availability->base_unanswered > availability->base_asked / 4;
 }
 
 /* Nodes cannot be expected to agree while a fault of the user hinders them. */
 static bool
-kept_apart(const struct recording *r, unsigned int level)
+other_fault_kept_apart(const struct recording *recording, unsigned int level)
 {
-	return r->differ[level] && r->net.kept[0] != '\0';
+	return recording->nodes_differ[level] &&
+	    recording->facts.other_fault[0] != '\0';
 }
 
 enum verdict
-judge_verdict(const struct recording *r, const struct results *res,
-    unsigned int level)
+judge_choose_verdict(const struct recording *recording,
+    const struct results *results, unsigned int level)
 {
-	const struct judged *c = &res->judged[level];
-	const struct available *a = &res->available[level];
-	bool answered = a->stopped == 0;
+	const struct check_result *check = &results->checks[level];
+	const struct availability *availability = &results->availability[level];
+	bool answered = availability->stopped == 0;
 
-	if (c->status < 0)
+	if (check->status <= CHECK_NOT_RUN)
 		return NOT_ASKED;
-	if (!res->bit || a->asked == 0 || overloaded(r, a) || crashed(r, a) ||
-	    a->down != 0 || r->strange_puts[level].cnt > 0 ||
-	    facts_leak(&r->net) != NULL || facts_slipped(&r->net) ||
-	    facts_lifted(&r->net) || r->net.left_out[0] != '\0' ||
-	    kept_apart(r, level) || r->net.changed[0] != '\0' ||
-	    r->net.partly || r->net.bypassed ||
-	    (answered && (a->dropped || a->unasked != 0)))
+	/* explain_inconclusive() puts each of these into words. */
+	if (!results->cut_blocked_traffic || availability->asked == 0 ||
+	    was_overloaded(recording, availability) ||
+	    has_crashed_node(recording, availability) ||
+	    availability->down != 0 ||
+	    recording->unexpected_puts[level].cnt > 0 ||
+	    facts_find_leaking_node(&recording->facts) != NULL ||
+	    facts_have_vanished_callers(&recording->facts) ||
+	    facts_cut_was_lifted(&recording->facts) ||
+	    recording->facts.left_out[0] != '\0' ||
+	    other_fault_kept_apart(recording, level) ||
+	    recording->facts.foreign_verb[0] != '\0' ||
+	    recording->facts.is_partial || recording->facts.bypassed ||
+	    (answered &&
+	    (availability->rate_dropped || availability->unproven != 0)))
 		return INCONCLUSIVE;
-	if (c->status == 0 && !answered)
+	if (check->status == CHECK_PASSED && !answered)
 		return BEHAVED_CP;
-	if (c->status == 1)
+	if (check->status == CHECK_FAILED)
 		return answered ? BEHAVED_AP : BEHAVED_NEITHER;
 	return INCONCLUSIVE;
 }
 
 bool
-judge_diverged(const struct recording *r, const struct results *res)
+judge_nodes_diverged(const struct recording *recording,
+    const struct results *results)
 {
 	bool excused = false;
 
-	for (unsigned int l = 0; l < LEVELS; l++)
-		excused |= res->available[l].gone != 0 || kept_apart(r, l);
-	return is_probe(r) && r->healed_ns != -1 && !res->converged && !excused;
+	for (unsigned int level = 0; level < LEVELS; level++)
+		excused |= results->availability[level].unreadable != 0 ||
+		    other_fault_kept_apart(recording, level);
+	return is_probe(recording) && recording->healed_ns != -1 &&
+	    !results->converged && !excused;
 }
 
 bool
-judge_vanished(const struct recording *r)
+judge_keys_vanished(const struct recording *recording)
 {
 	bool written[KEYS_MAX] = { false }, empty[KEYS_MAX] = { false };
 	bool any = false;
 
-	for (size_t i = 0; is_probe(r) && i < r->recs_cnt; i++) {
-		const struct rec *c = &r->recs[i];
+	for (size_t i = 0; is_probe(recording) && i < recording->ops_cnt; i++) {
+		const struct op *op = &recording->ops[i];
 
-		if (c->level != REGWIRE_EVENTUAL || !rec_answered(c))
+		if (op->level != REGWIRE_EVENTUAL || !op_succeeded(op))
 			continue;
-		if (c->put)
-			written[c->key] = true;
-		else if (c->phase == FINAL)
-			empty[c->key] = !rec_found(r, c) && !c->torn;
+		if (op->is_put)
+			written[op->key] = true;
+		else if (op->phase == FINAL)
+			empty[op->key] = !op_found_value(recording, op) &&
+			    !op->torn;
 	}
-	for (size_t k = 0; k < KEYS_MAX; k++)
-		any |= written[k] && empty[k];
-	return any && !kept_apart(r, REGWIRE_EVENTUAL);
+	for (size_t key = 0; key < KEYS_MAX; key++)
+		any |= written[key] && empty[key];
+	return any && !other_fault_kept_apart(recording, REGWIRE_EVENTUAL);
 }
 
 unsigned int
-judge_weakly_undone(const struct recording *r, const struct results *res)
+judge_count_weak_writer_losses(const struct recording *recording,
+    const struct results *results)
 {
-	const struct fate *strong = &res->fates[STRONG_KEYS][REGWIRE_STRONG];
+	const struct write_stats *strong =
+	    &results->write_stats[STRONG_KEYS][REGWIRE_STRONG];
 
-	if (!r->o->weak_writer)
+	if (!recording->options->weak_writer)
 		return 0;
 	return strong->lost_read + strong->lost_unread;
 }
 
-/* Were strong operations right only if eventual writes are left aside? */
+/*
+ * Were strong operations correct only if the eventual writes of --weak-writer
+ * are ignored?
+ */
 static bool
-was_weakened(const struct recording *r, const struct results *res, int level)
+was_hurt_by_weak_writer(const struct recording *recording,
+    const struct results *results, int level)
 {
-	if (level != REGWIRE_STRONG || res->judged[level].status != 0)
+	if (level != REGWIRE_STRONG || results->checks[level].status != 0)
 		return false;
-	return res->plain.status == 1 || judge_weakly_undone(r, res) > 0;
+	return results->weak_writer_check.status == CHECK_FAILED ||
+	    judge_count_weak_writer_losses(recording, results) > 0;
 }
 
 /* Did the nodes of a store agree on a value that had been overwritten? */
 static bool
-agreed_on_stale(const struct recording *r, const struct results *res, int level)
+agreed_on_stale_value(const struct recording *recording,
+    const struct results *results, int level)
 {
 	bool any = false;
 
-	for (size_t k = 0; k < r->keys_cnt; k++)
-		any |= (int)r->keys[k].level == level && res->ended_stale[k];
-	return any && is_probe(r) && !r->differ[level];
+	for (size_t key = 0; key < recording->keys_cnt; key++)
+		any |= (int)recording->keys[key].level == level &&
+		    results->ended_stale[key];
+	return any && is_probe(recording) && !recording->nodes_differ[level];
 }
 
-/* --- in a sentence ------------------------------------------------------- */
+/* --- the verdict in words ------------------------------------------------- */
 
 static void
-add(struct buf *b, const char *text)
+append_text(struct buf *out, const char *text)
 {
-	if (buf_put_str(b, text) == -1)
+	if (buf_put_str(out, text) == -1)
 		err(EX_OSERR, NULL);
 }
 
-/* "n1", "n1 and n3" or "n1, n2 and n3". */
+/* Append the names of a set of nodes, as in "n1, n2 and n3". */
 static void
-add_nodes(struct buf *b, const struct recording *r, uint32_t set)
+append_node_names(struct buf *out, const struct recording *recording,
+    uint32_t set)
 {
 	int left = __builtin_popcount(set);
 
-	for (unsigned int i = 1; i <= r->net.cnt; i++) {
+	for (unsigned int i = 1; i <= recording->facts.nodes_cnt; i++) {
 		if ((set & 1U << i) == 0)
 			continue;
-		add(b, r->net.names[i]);
+		append_text(out, recording->facts.names[i]);
 		left--;
-		add(b, left > 1 ? ", " : left == 1 ? " and " : "");
+		append_text(out, left > 1 ? ", " : left == 1 ? " and " : "");
 	}
 }
 
-/* "n1 and n2 (minority side)", and so on for each side. */
+/* Append a set of nodes by side, as in "n1 and n2 (minority side)". */
 static void
-add_sides(struct buf *b, const struct recording *r, uint32_t set)
+append_nodes_by_side(struct buf *out, const struct recording *recording,
+    uint32_t set)
 {
-	for (int s = 0; s < SIDES; s++) {
-		uint32_t here = 0;
+	for (int side = 0; side < SIDES; side++) {
+		uint32_t on_side = 0;
 
-		for (unsigned int i = 1; i <= r->net.cnt; i++)
-			if (r->net.side[i] == (enum side)s)
-				here |= set & 1U << i;
-		if (here == 0)
+		for (unsigned int i = 1; i <= recording->facts.nodes_cnt; i++)
+			if (recording->facts.side[i] == (enum side)side)
+				on_side |= set & 1U << i;
+		if (on_side == 0)
 			continue;
-		add_nodes(b, r, here);
-		add(b, " (");
-		add(b, side_names[s]);
-		add(b, " side)");
-		set &= ~here;
-		add(b, set != 0 ? " and " : "");
+		append_node_names(out, recording, on_side);
+		append_text(out, " (");
+		append_text(out, side_names[side]);
+		append_text(out, " side)");
+		set &= ~on_side;
+		append_text(out, set != 0 ? " and " : "");
 	}
 }
 
-/* Why a probe made no partition; the other level may be to blame. */
+/*
+ * Explain which operations failed in probe's warm-up, so that it made no
+ * partition.  They may belong to the other level.
+ */
 static void
-add_no_base(struct buf *b, const struct recording *r, const struct results *res,
-    int level)
+explain_failed_warm_up(struct buf *out, const struct recording *recording,
+    const struct results *results, int level)
 {
-	const struct available *a = &res->available[level];
+	const struct availability *availability = &results->availability[level];
 
-	add(b, "no ");
-	if (judge_has_base(a)) {
-		a = &res->available[LEVELS - 1 - level];
-		add(b, level_names[LEVELS - 1 - level]);
-		add(b, " ");
+	append_text(out, "no ");
+	if (judge_has_baseline(availability)) {
+		availability = &results->availability[LEVELS - 1 - level];
+		append_text(out, level_names[LEVELS - 1 - level]);
+		append_text(out, " ");
 	}
-	if (a->base_puts == 0) {
-		add(b, "put succeeded before the partition");
-	} else if (a->no_gets != 0) {
-		add(b, "get succeeded before the partition at ");
-		add_nodes(b, r, a->no_gets);
+	if (availability->base_puts == 0) {
+		append_text(out, "put succeeded before the partition");
+	} else if (availability->no_gets != 0) {
+		append_text(out, "get succeeded before the partition at ");
+		append_node_names(out, recording, availability->no_gets);
 	} else {
-		add(b, "get returned a value before the partition at ");
-		add_nodes(b, r, a->no_values);
+		append_text(out,
+		    "get returned a value before the partition at ");
+		append_node_names(out, recording, availability->no_values);
 	}
 }
 
-/* Some options make strong operations fail however light the load is. */
+/*
+ * Return advice on an option that makes strong operations fail at any load, or
+ * else the fallback.
+ */
 static const char *
-advice(const struct recording *r, int level, const char *otherwise)
+choose_advice(const struct recording *recording, int level,
+    const char *fallback)
 {
 	if (level != REGWIRE_STRONG)
-		return otherwise;
-	if (r->declined > 0)
+		return fallback;
+	if (recording->declined > 0)
 		return "replicas refused each other's clocks; try a larger "
 		    "--max-skew";
-	if (r->o->timeout_ns <= 4 * r->o->delay_ns)
+	if (recording->options->timeout_ns <= 4 * recording->options->delay_ns)
 		return "a write takes four times --delay; try a longer "
 		    "--timeout";
-	return otherwise;
+	return fallback;
 }
 
 static void
-add_overload(struct buf *b, const struct recording *r,
-    const struct available *a, int level)
+explain_overload(struct buf *out, const struct recording *recording,
+    const struct availability *availability, int level)
 {
-	unsigned int failed_early = a->base_unanswered - a->base_cut_off;
+	unsigned int failed_early = availability->base_unanswered -
+	    availability->base_cut_off;
 
-	if (buf_printf(b, "%u of %u that began before the partition went "
-	    "unanswered; %s", a->base_unanswered, a->base_asked,
-	    advice(r, level, failed_early > a->base_asked / 4 ?
+	if (buf_printf(out, "%u of %u that began before the partition went "
+	    "unanswered; %s", availability->base_unanswered,
+	    availability->base_asked, choose_advice(recording, level,
+	    failed_early > availability->base_asked / 4 ?
 	    "try a lower rate (-r)" : "try a longer run (-W)")) == -1)
 		err(EX_OSERR, NULL);
 }
 
 static void
-add_kept(struct buf *b, const struct recording *r)
+append_other_fault(struct buf *out, const struct recording *recording)
 {
-	if (r->net.kept[0] != '\0' && buf_printf(b, "; another fault %s",
-	    r->net.kept) == -1)
+	if (recording->facts.other_fault[0] != '\0' &&
+	    buf_printf(out, "; another fault %s",
+	    recording->facts.other_fault) == -1)
 		err(EX_OSERR, NULL);
 }
 
-/* Why nothing follows from this level: the first reason that holds. */
+/* Append the first reason that applies for giving this level no verdict. */
 static void
-add_reason(struct buf *b, const struct recording *r, const struct results *res,
-    int level)
+explain_inconclusive(struct buf *out, const struct recording *recording,
+    const struct results *results, int level)
 {
-	const struct available *a = &res->available[level];
-	const struct strange *strange = &r->strange_puts[level];
+	const struct availability *availability = &results->availability[level];
+	const struct unexpected_output *output =
+	    &recording->unexpected_puts[level];
 
-	if (r->healed_ns == -1) {
-		add_no_base(b, r, res, level);
-	} else if (strange->cnt > 0) {
-		if (buf_printf(b, "%zu puts exited with 0 but printed something "
+	if (recording->healed_ns == -1) {
+		explain_failed_warm_up(out, recording, results, level);
+	} else if (output->cnt > 0) {
+		if (buf_printf(out,
+		    "%zu puts exited with 0 but printed something "
 		    "new, such as \"%s\"; a put that fails must exit with "
-		    "another status", strange->cnt, strange->text) == -1)
+		    "another status",
+		    output->cnt, output->text) == -1)
 			err(EX_OSERR, NULL);
-	} else if (overloaded(r, a)) {
-		add_overload(b, r, a, level);
-	} else if (a->asked == 0) {
-		add(b, "nothing was asked during the partition");
-	} else if (crashed(r, a)) {
-		add(b, "a key could not be read after the partition at ");
-		add_nodes(b, r, a->gone);
-	} else if (r->net.partly) {
-		add(b, "the partition need not block every connection; give it "
+	} else if (was_overloaded(recording, availability)) {
+		explain_overload(out, recording, availability, level);
+	} else if (availability->asked == 0) {
+		append_text(out, "nothing was asked during the partition");
+	} else if (has_crashed_node(recording, availability)) {
+		append_text(out,
+		    "a key could not be read after the partition at ");
+		append_node_names(out, recording, availability->unreadable);
+	} else if (recording->facts.is_partial) {
+		append_text(out,
+		    "the partition need not block every connection; give it "
 		    "no p or count");
-	} else if (r->net.bypassed) {
-		add(b, "a direct connection between nodes bypasses the "
+	} else if (recording->facts.bypassed) {
+		append_text(out,
+		    "a direct connection between nodes bypasses the "
 		    "partition; see partsim log");
-	} else if (facts_lifted(&r->net)) {
-		add(b, "another user of the net ended or changed the partition");
-	} else if (facts_slipped(&r->net)) {
-		add(b, "callers that were gone too soon to be recognised may "
+	} else if (facts_cut_was_lifted(&recording->facts)) {
+		append_text(out,
+		    "another user of the net ended or changed the partition");
+	} else if (facts_have_vanished_callers(&recording->facts)) {
+		append_text(out,
+		    "callers that were gone too soon to be recognised may "
 		    "have talked past the partition; give the nodes links or "
 		    "source addresses of their own");
-	} else if (facts_leak(&r->net) != NULL) {
-		add(b, "an unknown caller talked past the partition; tell partsim "
+	} else if (facts_find_leaking_node(&recording->facts) != NULL) {
+		append_text(out,
+		    "an unknown caller talked past the partition; tell partsim "
 		    "the pid of ");
-		add(b, facts_leak(&r->net));
-	} else if (!res->bit) {
-		add(b, "the partition held up no traffic");
-		add_kept(b, r);
-	} else if (kept_apart(r, (unsigned int)level)) {
-		add(b, "the nodes differ in the end");
-		add_kept(b, r);
-	} else if (r->net.changed[0] != '\0') {
-		/* The log of our own net ends with it. */
-		if (buf_printf(b, "another user of the net changed its faults "
-		    "during the %s (%s \"%s\"%s)", r->o->job, is_probe(r) ?
-		    "see" : "with", r->net.changed, is_probe(r) ?
-		    " in partsim log" : "") == -1)
+		append_text(out, facts_find_leaking_node(&recording->facts));
+	} else if (!results->cut_blocked_traffic) {
+		append_text(out, "the partition held up no traffic");
+		append_other_fault(out, recording);
+	} else if (other_fault_kept_apart(recording, (unsigned int)level)) {
+		append_text(out, "the nodes differ in the end");
+		append_other_fault(out, recording);
+	} else if (recording->facts.foreign_verb[0] != '\0') {
+		/* Refer to partsim's log only if the net outlives the run. */
+		if (buf_printf(out,
+		    "another user of the net changed its faults "
+		    "during the %s (%s \"%s\"%s)",
+		    recording->options->verb,
+		    is_probe(recording) ? "see" : "with",
+		    recording->facts.foreign_verb,
+		    is_probe(recording) ? " in partsim log" : "") == -1)
 			err(EX_OSERR, NULL);
-	} else if (a->down != 0) {
-		add_nodes(b, r, a->down);
-		add(b, " stopped answering and did not recover after "
+	} else if (availability->down != 0) {
+		append_node_names(out, recording, availability->down);
+		append_text(out, " stopped answering and did not recover after "
 		    "healing; ");
-		add(b, advice(r, level, "check the store, or try a lower rate "
+		append_text(out,
+		    choose_advice(recording, level,
+		    "check the store, or try a lower rate "
 		    "(-r) or a longer run (-W)"));
-	} else if (res->judged[level].status == 2) {
-		add(b, "lincheck could not judge the history");
-	} else if (r->net.left_out[0] != '\0') {
-		add(b, "no --node is on the side of ");
-		add(b, r->net.left_out);
-	} else if (a->dropped) {
-		add(b, "fewer were answered during the partition, but no node "
+	} else if (results->checks[level].status == CHECK_UNDECIDED) {
+		append_text(out, "lincheck could not judge the history");
+	} else if (recording->facts.left_out[0] != '\0') {
+		append_text(out, "no --node is on the side of ");
+		append_text(out, recording->facts.left_out);
+	} else if (availability->rate_dropped) {
+		append_text(out,
+		    "fewer were answered during the partition, but no node "
 		    "clearly stopped; try a longer run (-W)");
-	} else if (a->unasked != 0) {
-		add(b, "too little was asked during the partition at ");
-		add_nodes(b, r, a->unasked);
-	} else if (was_weakened(r, res, level)) {
-		add(b, "no node stopped answering");
+	} else if (availability->unproven != 0) {
+		append_text(out,
+		    "too little was asked during the partition at ");
+		append_node_names(out, recording, availability->unproven);
+	} else if (was_hurt_by_weak_writer(recording, results, level)) {
+		append_text(out, "no node stopped answering");
 	} else {
-		add(b, "they stayed right and no node stopped answering, so "
+		append_text(out,
+		    "they stayed right and no node stopped answering, so "
 		    "the partition did not show");
 	}
 }
 
 static void
-add_verdict(struct buf *b, const struct recording *r, const struct results *res,
-    int level)
+append_verdict(struct buf *out, const struct recording *recording,
+    const struct results *results, int level)
 {
-	const char *name = level == REGWIRE_STRONG ? "Strong operations " :
-	    "Eventual operations ";
-	const struct judged *c = &res->judged[level];
-	const struct available *a = &res->available[level];
+	const char *name = level == REGWIRE_STRONG ?
+	    "Strong operations " : "Eventual operations ";
+	const struct check_result *check = &results->checks[level];
+	const struct availability *availability = &results->availability[level];
 
-	switch (res->verdict[level]) {
+	switch (results->verdict[level]) {
 	case BEHAVED_CP:
-		add(b, name);
-		if (was_weakened(r, res, level))
-			add(b, "were right only among themselves, and ");
+		append_text(out, name);
+		if (was_hurt_by_weak_writer(recording, results, level))
+			append_text(out,
+			    "were right only among themselves, and ");
 		else
-			add(b, "stayed right, but ");
-		add_sides(b, r, a->stopped);
-		add(b, " stopped answering");
+			append_text(out, "stayed right, but ");
+		append_nodes_by_side(out, recording, availability->stopped);
+		append_text(out, " stopped answering");
 		break;
 	case BEHAVED_AP:
-		add(b, name);
-		add(b, "were answered on every side, but were not always "
+		append_text(out, name);
+		append_text(out,
+		    "were answered on every side, but were not always "
 		    "right");
 		break;
 	case BEHAVED_NEITHER:
-		add(b, name);
-		add(b, "were not always right, and ");
-		add_sides(b, r, a->stopped);
-		add(b, " stopped answering");
+		append_text(out, name);
+		append_text(out, "were not always right, and ");
+		append_nodes_by_side(out, recording, availability->stopped);
+		append_text(out, " stopped answering");
 		break;
 	case INCONCLUSIVE:
 	case NOT_ASKED:
-		if (c->status == 1 && r->healed_ns != -1) {
-			add(b, name);
-			add(b, "were not always right; no verdict on their "
+		if (check->status == CHECK_FAILED &&
+		    recording->healed_ns != -1) {
+			append_text(out, name);
+			append_text(out,
+			    "were not always right; no verdict on their "
 			    "availability: ");
 		} else {
-			add(b, level == REGWIRE_STRONG ? "No verdict on strong "
+			append_text(out,
+			    level == REGWIRE_STRONG ? "No verdict on strong "
 			    "operations: " : "No verdict on eventual "
 			    "operations: ");
 		}
-		add_reason(b, r, res, level);
+		explain_inconclusive(out, recording, results, level);
 		break;
 	}
-	add(b, ".");
+	append_text(out, ".");
 }
 
 static void
-add_weakening(struct buf *b, const struct recording *r,
-    const struct results *res)
+explain_weak_writer(struct buf *out, const struct recording *recording,
+    const struct results *results)
 {
-	unsigned int undone = judge_weakly_undone(r, res);
-	bool reads_were_wrong = res->plain.status == 1;
+	unsigned int undone = judge_count_weak_writer_losses(recording,
+	    results);
+	bool reads_were_wrong =
+	    results->weak_writer_check.status == CHECK_FAILED;
 
-	add(b, " Eventual writes to their keys ");
-	if (undone > 0 && buf_printf(b, "undid %u acknowledged write%s",
+	append_text(out, " Eventual writes to their keys ");
+	if (undone > 0 && buf_printf(out, "undid %u acknowledged write%s",
 	    undone, undone == 1 ? "" : "s") == -1)
 		err(EX_OSERR, NULL);
 	if (undone > 0 && reads_were_wrong)
-		add(b, " and ");
+		append_text(out, " and ");
 	if (reads_were_wrong)
-		add(b, "made reads wrong");
-	add(b, ".");
+		append_text(out, "made reads wrong");
+	append_text(out, ".");
 }
 
 char *
-judge_sentence(const struct recording *r, const struct results *res, int level)
+judge_explain_verdict(const struct recording *recording,
+    const struct results *results, int level)
 {
-	const struct available *a = &res->available[level];
-	const struct strange *strange = &r->strange_gets[level];
-	struct buf b = { 0 };
-	unsigned int unexpected = 0;
+	const struct availability *availability = &results->availability[level];
+	const struct unexpected_output *output =
+	    &recording->unexpected_gets[level];
+	struct buf out = { 0 };
+	unsigned int refused_but_read = 0;
 
-	add_verdict(&b, r, res, level);
-	if (was_weakened(r, res, level))
-		add_weakening(&b, r, res);
-	if (res->mixed_up[level] > 0 && buf_printf(&b, " %u gets returned a "
+	append_verdict(&out, recording, results, level);
+	if (was_hurt_by_weak_writer(recording, results, level))
+		explain_weak_writer(&out, recording, results);
+	if (results->corrupt_reads[level] > 0 &&
+	    buf_printf(&out,
+	    " %u gets returned a "
 	    "value that was never written to their key.",
-	    res->mixed_up[level]) == -1)
+	    results->corrupt_reads[level]) == -1)
 		err(EX_OSERR, NULL);
-	for (int k = 0; k < REGISTERS; k++)
-		unexpected += res->fates[k][level].unexpected;
-	if (unexpected > 0 && buf_printf(&b, " %u refused writes were read: "
-	    "%s.", unexpected, is_probe(r) ? "a status of --fail-status proves "
+	for (int class = 0; class < REGISTERS; class++)
+		refused_but_read +=
+		    results->write_stats[class][level].refused_but_read;
+	if (refused_but_read > 0 &&
+	    buf_printf(&out, " %u refused writes were read: "
+	    "%s.", refused_but_read,
+	    is_probe(recording) ? "a status of --fail-status proves "
 	    "nothing" : "this is a bug") == -1)
 		err(EX_OSERR, NULL);
-	if (is_probe(r) && a->no_puts != 0 && a->base_puts > 0) {
-		add(&b, " No put succeeded before the partition at ");
-		add_nodes(&b, r, a->no_puts);
-		add(&b, ".");
+	if (is_probe(recording) && availability->no_puts != 0 &&
+	    availability->base_puts > 0) {
+		append_text(&out, " No put succeeded before the partition at ");
+		append_node_names(&out, recording, availability->no_puts);
+		append_text(&out, ".");
 	}
-	if (r->differ[level] && judge_diverged(r, res))
-		add(&b, " After the partition the nodes stayed different.");
-	if (agreed_on_stale(r, res, level))
-		add(&b, " In the end the nodes agreed on a value that a later, "
+	if (recording->nodes_differ[level] &&
+	    judge_nodes_diverged(recording, results))
+		append_text(&out,
+		    " After the partition the nodes stayed different.");
+	if (agreed_on_stale_value(recording, results, level))
+		append_text(&out,
+		    " In the end the nodes agreed on a value that a later, "
 		    "acknowledged write should have replaced.");
-	if (level == REGWIRE_EVENTUAL && judge_vanished(r))
-		add(&b, " Keys that had been written were empty at the end.");
-	if ((strange->cnt > 0 && buf_printf(&b, " %zu gets printed something "
-	    "that was never put, such as \"%s\".", strange->cnt,
-	    strange->text) == -1) || buf_put_byte(&b, '\0') == -1)
+	if (level == REGWIRE_EVENTUAL && judge_keys_vanished(recording))
+		append_text(&out,
+		    " Keys that had been written were empty at the end.");
+	if ((output->cnt > 0 && buf_printf(&out, " %zu gets printed something "
+	    "that was never put, such as \"%s\".", output->cnt,
+	    output->text) == -1) || buf_put_byte(&out, '\0') == -1)
 		err(EX_OSERR, NULL);
-	return (char *)b.data;
+	return (char *)out.data;
 }

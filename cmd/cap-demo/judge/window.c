@@ -1,9 +1,9 @@
 /*
- * window: see window.h.
+ * window: summarize the writes that fall into each of many windows of time.
  *
- * Writes are added in the order of b, and a window is answered as soon as all
- * writes below its bound are in.  A Fenwick tree sums up the writes with the
- * greatest a.
+ * Writes are added in the order of second_ns, and a window is evaluated as soon
+ * as all writes below its upper bound are in.  A Fenwick tree, indexed by
+ * descending first_ns, then sums up those above its lower bound.
  */
 
 #include "window.h"
@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 static int
-by_a(const void *x, const void *y)	/* the greatest first */
+compare_descending(const void *x, const void *y)
 {
 	int64_t a = *(const int64_t *)x, b = *(const int64_t *)y;
 
@@ -19,31 +19,31 @@ by_a(const void *x, const void *y)	/* the greatest first */
 }
 
 static int
-by_b(const void *x, const void *y)
+compare_second_times(const void *x, const void *y)
 {
 	const struct window_write *a = x, *b = y;
 
-	return a->b < b->b ? -1 : a->b > b->b;
+	return a->second_ns < b->second_ns ? -1 : a->second_ns > b->second_ns;
 }
 
 static int
-by_below(const void *x, const void *y)
+compare_upper_bounds(const void *x, const void *y)
 {
 	const struct window *a = x, *b = y;
 
 	return a->below < b->below ? -1 : a->below > b->below;
 }
 
-/* How many of these are above bound. */
+/* Count the times that are greater than bound, in a descending array. */
 static size_t
-above(const int64_t *a, size_t cnt, int64_t bound)
+count_times_above(const int64_t *times, size_t cnt, int64_t bound)
 {
 	size_t lo = 0;
 
 	while (lo < cnt) {
 		size_t mid = lo + (cnt - lo) / 2;
 
-		if (a[mid] > bound)
+		if (times[mid] > bound)
 			lo = mid + 1;
 		else
 			cnt = mid;
@@ -52,54 +52,59 @@ above(const int64_t *a, size_t cnt, int64_t bound)
 }
 
 static void
-join(struct window *sum, const struct window *part)
+add_to_summary(struct window *sum, const struct window *part)
 {
 	sum->cnt += part->cnt;
-	if (part->least < sum->least)
-		sum->least = part->least;
+	if (part->earliest_ns < sum->earliest_ns)
+		sum->earliest_ns = part->earliest_ns;
 	if (stamp_cmp(&part->newest, &sum->newest) > 0)
 		sum->newest = part->newest;
 }
 
 int
-window_answer(struct window_write *writes, size_t writes_cnt,
+window_summarize_writes(struct window_write *writes, size_t writes_cnt,
     struct window *windows, size_t windows_cnt)
 {
-	int64_t *a = calloc(writes_cnt + 1, sizeof(*a));
+	int64_t *times = calloc(writes_cnt + 1, sizeof(*times));
 	struct window *tree = calloc(writes_cnt + 1, sizeof(*tree));
-	size_t in = 0;
+	size_t added_cnt = 0;
 
-	if (a == NULL || tree == NULL) {
-		free(a);
+	if (times == NULL || tree == NULL) {
+		free(times);
 		free(tree);
 		return -1;
 	}
 	for (size_t i = 0; i < writes_cnt; i++) {
-		a[i] = writes[i].a;
-		tree[i + 1].least = INT64_MAX;
+		times[i] = writes[i].first_ns;
+		tree[i + 1].earliest_ns = INT64_MAX;
 	}
-	qsort(a, writes_cnt, sizeof(*a), by_a);
-	qsort(writes, writes_cnt, sizeof(*writes), by_b);
-	qsort(windows, windows_cnt, sizeof(*windows), by_below);
+	qsort(times, writes_cnt, sizeof(*times), compare_descending);
+	qsort(writes, writes_cnt, sizeof(*writes), compare_second_times);
+	qsort(windows, windows_cnt, sizeof(*windows), compare_upper_bounds);
 	for (size_t i = 0; i < windows_cnt; i++) {
-		struct window *w = &windows[i];
+		struct window *window = &windows[i];
 
-		for (; in < writes_cnt && writes[in].b < w->below; in++) {
-			struct window one = { .cnt = 1, .least = writes[in].b,
-			    .newest = writes[in].stamp };
+		for (; added_cnt < writes_cnt &&
+		    writes[added_cnt].second_ns < window->below;
+		    added_cnt++) {
+			struct window one = { .cnt = 1,
+			    .earliest_ns = writes[added_cnt].second_ns,
+			    .newest = writes[added_cnt].stamp };
 
-			for (size_t at = above(a, writes_cnt, writes[in].a) + 1;
-			    at <= writes_cnt; at += at & -at)
-				join(&tree[at], &one);
+			for (size_t at = count_times_above(times, writes_cnt,
+			    writes[added_cnt].first_ns) + 1; at <= writes_cnt;
+			    at += at & -at)
+				add_to_summary(&tree[at], &one);
 		}
-		w->cnt = 0;
-		w->least = INT64_MAX;
-		w->newest = (struct stamp){ 0 };
-		for (size_t at = above(a, writes_cnt, w->above); at > 0;
-		    at &= at - 1)
-			join(w, &tree[at]);
+		window->cnt = 0;
+		window->earliest_ns = INT64_MAX;
+		window->newest = (struct stamp){ 0 };
+		for (size_t at =
+		    count_times_above(times, writes_cnt, window->above);
+		    at > 0; at &= at - 1)
+			add_to_summary(window, &tree[at]);
 	}
-	free(a);
+	free(times);
 	free(tree);
 	return 0;
 }

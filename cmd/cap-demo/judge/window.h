@@ -1,8 +1,9 @@
 /*
- * window: of many writes, those that began or ended within a window of
- * time, for many windows at once.
+ * window: summarize the writes that fall into each of many windows of time.
  *
- * Cost:    n log n for n writes and windows together.
+ * Each write has two times, usually its start and its end.  It falls into a
+ * window if its first time is later than window.above, and its second time is
+ * earlier than window.below.  n writes and windows take O(n log n) in all.
  */
 #ifndef CMD_CAP_DEMO_JUDGE_WINDOW_H
 #define CMD_CAP_DEMO_JUDGE_WINDOW_H
@@ -13,21 +14,26 @@
 #include "cmd/cap-demo/store/hlc.h"
 
 struct window_write {
-	int64_t a, b;			/* two moments of it */
+	int64_t first_ns, second_ns;
 	struct stamp stamp;
 };
 
-/* What is asked: the writes whose a is above and whose b is below these. */
+/* The caller sets the bounds and the id; the other members are the result. */
 struct window {
 	int64_t above, below;
-	size_t id;			/* the caller's */
-	unsigned int cnt;		/* how many they are */
-	int64_t least;			/* the least b; INT64_MAX: none */
-	struct stamp newest;		/* zero: none */
+	size_t id;			/* This module does not use the id. */
+	/* The number of writes in the window. */
+	unsigned int cnt;
+	/* Their least second_ns, or INT64_MAX. */
+	int64_t earliest_ns;
+	struct stamp newest;		/* Their newest stamp, or zero. */
 };
 
-/* Answers all windows; changes the order of both arrays.  0, -1 ENOMEM. */
-int	window_answer(struct window_write *writes, size_t writes_cnt,
+/*
+ * Fill in all windows, and reorder both arrays.  Return 0, or -1 with
+ * ENOMEM.
+ */
+int	window_summarize_writes(struct window_write *writes, size_t writes_cnt,
 	    struct window *windows, size_t windows_cnt);
 
 #endif /* CMD_CAP_DEMO_JUDGE_WINDOW_H */

@@ -6,93 +6,109 @@
 #include "inside.h"
 #include "lib/base/exits.h"
 
-/* Since when eventual clients know of a write that this read has returned. */
+/*
+ * Return the time when clients first learnt of a write: its acknowledgement or
+ * the first eventual read of it, whichever was earlier.
+ */
 static int64_t
-known_since(struct rec *w, const struct rec *read)
+find_known_since(struct op *write, const struct op *read)
 {
-	if (w->first_read == NEVER)
-		w->first_read = read->end;
-	return rec_answered(w) && w->end < w->first_read ? w->end :
-	    w->first_read;
+	if (write->first_read == NEVER)
+		write->first_read = read->end;
+	return op_succeeded(write) &&
+	    write->end < write->first_read ? write->end : write->first_read;
 }
 
 /*
- * The write that a read is judged by.  Strong reads are a register of the first
- * sibling.  An eventual read is as fresh as the sibling that became known last:
- * a slow write may have replaced writes that began after it.
+ * Choose the sibling that counts as the result of a read.  A strong read
+ * returns the first one.  An eventual read is as fresh as the sibling that
+ * became known last, because a slow write may have replaced writes that began
+ * after it.
  */
 static uint32_t
-value_read(struct run *r, const struct rec *c, const struct dvv *e)
+choose_value_read(struct run *run, const struct op *op, const struct dvv *entry)
 {
 	int64_t latest = -1, known;
 	uint32_t last = 0;
 
-	for (size_t i = 0; i < e->cnt; i++) {
-		uint32_t v = load_value(r, e->versions[i].value);
+	for (size_t i = 0; i < entry->cnt; i++) {
+		uint32_t value = load_parse_value(run,
+		    entry->versions[i].value);
 
-		if (c->level == REGWIRE_STRONG || v == NO_VALUE)
-			return v;
-		if ((known = known_since(&r->seen.recs[v - 1], c)) > latest) {
+		if (op->level == REGWIRE_STRONG || value == FOREIGN_VALUE)
+			return value;
+		if ((known = find_known_since(&run->recording.ops[value - 1],
+		    op)) > latest) {
 			latest = known;
-			last = v;
+			last = value;
 		}
 	}
 	return last;
 }
 
-/* The versions in an answer: those that a write replaced, or the final ones. */
+/*
+ * Mark the writes whose versions are in an answer: as replaced if it answers a
+ * write, and as final if it answers a final read.
+ */
 static void
-mark_versions(struct run *r, const struct rec *c, const struct dvv *e)
+mark_returned_writes(struct run *run, const struct op *op,
+    const struct dvv *entry)
 {
-	for (size_t i = 0; i < e->cnt; i++) {
-		uint32_t v = load_value(r, e->versions[i].value);
+	for (size_t i = 0; i < entry->cnt; i++) {
+		uint32_t value = load_parse_value(run,
+		    entry->versions[i].value);
 
-		if (v != NO_VALUE && c->put)
-			r->seen.recs[v - 1].replaced = true;
-		else if (v != NO_VALUE && c->phase == FINAL)
-			r->seen.recs[v - 1].current = true;
+		if (value != FOREIGN_VALUE && op->is_put)
+			run->recording.ops[value - 1].replaced = true;
+		else if (value != FOREIGN_VALUE && op->phase == FINAL)
+			run->recording.ops[value - 1].is_final = true;
 	}
 }
 
 void
-answer_take(struct run *r, const struct regwire_msg *m)
+record_answer(struct run *run, const struct regwire_msg *msg)
 {
-	struct rec *c;
+	struct op *op;
 
-	if (m->id == 0 || m->id > r->seen.recs_cnt)
+	if (msg->id == 0 || msg->id > run->recording.ops_cnt)
 		return;
-	c = &r->seen.recs[m->id - 1];
-	/* A write whose client has given up replaces others all the same. */
-	if (c->done && (!c->put || m->outcome == ABD_REFUSED))
+	op = &run->recording.ops[msg->id - 1];
+	/* A write can replace others even after its client has given up. */
+	if (op->done && (!op->is_put || msg->outcome == ABD_REFUSED))
 		return;
-	c->stamp = m->stamp;
-	if (c->put && m->outcome != ABD_REFUSED)
-		mark_versions(r, c, &m->entry);
-	if (c->done)
+	op->stamp = msg->stamp;
+	if (op->is_put && msg->outcome != ABD_REFUSED)
+		mark_returned_writes(run, op, &msg->entry);
+	if (op->done)
 		return;
-	operation_end(r, c, m->outcome, m->reason);
-	c->rounds = m->rounds;
-	if (c->level == REGWIRE_EVENTUAL && c->outcome == ABD_OK) {
-		for (unsigned int i = 1; i <= r->seen.net.cnt; i++)
-			c->context[i] = (uint32_t)m->entry.context[i];
-		c->context[c->node] += c->put;	/* the write itself */
+	operation_end(run, op, msg->outcome, msg->reason);
+	op->rounds = msg->rounds;
+	if (op->level == REGWIRE_EVENTUAL && op->outcome == ABD_OK) {
+		for (unsigned int i = 1; i <= run->recording.facts.nodes_cnt;
+		    i++)
+			op->context[i] = (uint32_t)msg->entry.context[i];
+		/* A write's answer has the context from before the write. */
+		op->context[op->node] += op->is_put;
 	}
-	if (!c->put && c->outcome == ABD_OK) {
-		mark_versions(r, c, &m->entry);
-		c->siblings = (uint8_t)m->entry.cnt;
-		c->value = value_read(r, c, &m->entry);
-		/* A later write would count in a phase that is over. */
-		if (c->modify && c->phase == r->phase)
-			update_write(r, c, &m->entry);
-		else if (c->phase == FINAL && m->entry.cnt > 0 &&
-		    r->seen.keys[c->key].class >= REGISTERS) {
+	if (!op->is_put && op->outcome == ABD_OK) {
+		mark_returned_writes(run, op, &msg->entry);
+		op->siblings = (uint8_t)msg->entry.cnt;
+		op->value = choose_value_read(run, op, &msg->entry);
+		/*
+		 * Skip the write half if the read's phase has ended
+		 * meanwhile.
+		 */
+		if (op->modify && op->phase == run->phase)
+			rmw_send_write(run, op, &msg->entry);
+		else if (op->phase == FINAL && msg->entry.cnt > 0 &&
+		    run->recording.keys[op->key].class >= REGISTERS) {
 			struct buf all = { 0 };
 
-			update_join_set(&all, &m->entry);
+			rmw_merge_set(&all, &msg->entry);
 			if (buf_put_byte(&all, '\0') == -1)
 				err(EX_OSERR, NULL);
-			free(r->seen.final[c->key]);
-			r->seen.final[c->key] = (char *)all.data;
+			free(run->recording.final_values[op->key]);
+			run->recording.final_values[op->key] = (char *)all.data;
 		}
 	}
 }

@@ -1,80 +1,93 @@
-/* choice: the keys on our own replicas, and the next operation on them. */
+/*
+ * choice: define the keys on our replicas, and choose each operation
+ * at random.
+ */
 
 #include "inside.h"
 #include "lib/base/num.h"
 
 /*
- * After healing, clients only read until the replicas are equal, but no longer
- * than this: under new writes that moment could not be seen.
+ * After healing, clients only read until the replicas are equal, because new
+ * writes would hide that moment.  The pause lasts at most this long.
  */
 #define QUIET_NS	NUM_NS_PER_S
+
+#define KEYS_PER_LEVEL	3
 #define RMW_PERCENT	20
 #define PUT_PERCENT	50
-#define RARE_PERCENT	10		/* so that reads meet the old state */
-#define WEAK_PERCENT	30		/* of the writes to strong keys */
+/*
+ * With --amnesia or --no-write-back, writes are rare, so that reads still find
+ * the old state.
+ */
+#define RARE_PERCENT	10
+/* With --weak-writer, this share of the writes to strong keys is eventual. */
+#define WEAK_PERCENT	30
 
 void
-clients_keys(struct run *r)
+clients_add_keys(struct run *run)
 {
-	bool strong = r->o->level != LEVEL_EVENTUAL;
-	bool eventual = r->o->level != LEVEL_STRONG;
+	bool strong = run->options->level != LEVEL_EVENTUAL;
+	bool eventual = run->options->level != LEVEL_STRONG;
 	char name[16];
 
-	for (int i = 1; i <= 3 && strong; i++) {
+	for (int i = 1; i <= KEYS_PER_LEVEL && strong; i++) {
 		(void)snprintf(name, sizeof(name), "s%d", i);
-		load_key(r, name, STRONG_KEYS, REGWIRE_STRONG);
+		load_add_key(run, name, STRONG_KEYS, REGWIRE_STRONG);
 	}
-	for (int i = 1; i <= 3 && eventual; i++) {
+	for (int i = 1; i <= KEYS_PER_LEVEL && eventual; i++) {
 		(void)snprintf(name, sizeof(name), "e%d", i);
-		load_key(r, name, EVENTUAL_KEYS, REGWIRE_EVENTUAL);
+		load_add_key(run, name, EVENTUAL_KEYS, REGWIRE_EVENTUAL);
 	}
 	if (strong && eventual) {
-		load_key(r, "m1", MIXED_KEYS, REGWIRE_STRONG);
-		load_key(r, "m2", MIXED_KEYS, REGWIRE_STRONG);
+		load_add_key(run, "m1", MIXED_KEYS, REGWIRE_STRONG);
+		load_add_key(run, "m2", MIXED_KEYS, REGWIRE_STRONG);
 	}
 	if (strong) {
-		load_key(r, "set.s", SET_KEYS, REGWIRE_STRONG);
-		load_key(r, "count.s", COUNTER_KEYS, REGWIRE_STRONG);
+		load_add_key(run, "set.s", SET_KEYS, REGWIRE_STRONG);
+		load_add_key(run, "count.s", COUNTER_KEYS, REGWIRE_STRONG);
 	}
 	if (eventual) {
-		load_key(r, "set.e", SET_KEYS, REGWIRE_EVENTUAL);
-		load_key(r, "count.e", COUNTER_KEYS, REGWIRE_EVENTUAL);
+		load_add_key(run, "set.e", SET_KEYS, REGWIRE_EVENTUAL);
+		load_add_key(run, "count.e", COUNTER_KEYS, REGWIRE_EVENTUAL);
 	}
 }
 
 static uint8_t
-pick_key(struct run *r, bool modify)
+pick_key(struct run *run, bool modify)
 {
-	uint8_t k;
+	uint8_t key;
 
 	do
-		k = (uint8_t)draw(&r->random, r->seen.keys_cnt);
-	while ((r->seen.keys[k].class >= REGISTERS) != modify);
-	return k;
+		key = (uint8_t)draw_below(&run->random,
+		    run->recording.keys_cnt);
+	while ((run->recording.keys[key].class >= REGISTERS) != modify);
+	return key;
 }
 
-/* What is drawn depends on the seed only, never on the time. */
+/* The sequence of random numbers depends only on the seed, never on timing. */
 void
-choice_draw(struct run *r, struct rec *c)
+choose_operation(struct run *run, struct op *op)
 {
-	bool quiet = digests_are_watched(r) &&
-	    c->due < r->seen.healed_ns + QUIET_NS;
-	bool both = draw(&r->random, 100) < RMW_PERCENT;
-	const struct key *k;
+	bool reads_only = digests_are_watched(run) &&
+	    op->due < run->recording.healed_ns + QUIET_NS;
+	bool is_rmw = draw_below(&run->random, 100) < RMW_PERCENT;
+	const struct key *key;
 
-	r->digests.resumed |= digests_are_watched(r) && !quiet;
-	c->key = pick_key(r, both);
-	k = &r->seen.keys[c->key];
-	c->node = (uint8_t)(1 + draw(&r->random, r->seen.net.cnt));
-	c->put = !both && draw(&r->random, 100) < (r->o->no_write_back ||
-	    r->o->amnesia ? RARE_PERCENT : PUT_PERCENT);
-	c->level = (uint8_t)k->level;
-	if (k->class == MIXED_KEYS)
-		c->level = (uint8_t)draw(&r->random, LEVELS);
-	if (r->o->weak_writer && k->class == STRONG_KEYS && c->put &&
-	    draw(&r->random, 100) < WEAK_PERCENT)
-		c->level = quiet ? REGWIRE_STRONG : REGWIRE_EVENTUAL;
-	c->roaming = draw(&r->random, 2) == 0;
-	c->modify = both && !quiet;
-	c->put &= !quiet;
+	run->digests.writes_resumed |= digests_are_watched(run) && !reads_only;
+	op->key = pick_key(run, is_rmw);
+	key = &run->recording.keys[op->key];
+	op->node = (uint8_t)(1 +
+	    draw_below(&run->random, run->recording.facts.nodes_cnt));
+	op->is_put = !is_rmw &&
+	    draw_below(&run->random, 100) < (run->options->no_write_back ||
+	    run->options->amnesia ? RARE_PERCENT : PUT_PERCENT);
+	op->level = (uint8_t)key->level;
+	if (key->class == MIXED_KEYS)
+		op->level = (uint8_t)draw_below(&run->random, LEVELS);
+	if (run->options->weak_writer && key->class == STRONG_KEYS &&
+	    op->is_put && draw_below(&run->random, 100) < WEAK_PERCENT)
+		op->level = reads_only ? REGWIRE_STRONG : REGWIRE_EVENTUAL;
+	op->roaming = draw_below(&run->random, 2) == 0;
+	op->modify = is_rmw && !reads_only;
+	op->is_put &= !reads_only;
 }

@@ -1,5 +1,5 @@
 /*
- * commands: the load on a store that is not ours, through its command line.
+ * commands: run the user's get and put commands as the load of probe.
  *
  * Each operation is a process.  Its exit status is the outcome, and the first
  * line of its output is the value.  A put that fails may have happened, unless
@@ -29,22 +29,26 @@
 
 #define RUNNING_MAX	64
 #define ARGS_MAX	64
+#define READ_LEN	4096
 #define OUTPUT_MAX	65536
 #define DYING_NS	(5 * NUM_NS_PER_S)
 
-/* load_every() asks every node for every key at once. */
+/* load_access_all_keys() asks every node for every key at once. */
 _Static_assert(PROBE_NODES_MAX * LEVELS * PROBE_KEYS <= RUNNING_MAX, "nodes");
 
-struct command {			/* one that runs */
-	size_t rec;
-	struct job *job;		/* NULL if it has none at present */
-	int out;
-	bool out_ended;			/* poll(2) would report it for ever */
-	struct buf text;
+/* A running command, which carries out one operation. */
+struct command {
+	size_t op_index;
+	struct job *job;		/* NULL before and after it runs. */
+	int out_fd;
+	/* The output has ended, and poll(2) would report that for ever. */
+	bool out_ended;
+	struct buf output;
 	struct mono deadline;
 };
 
-struct ack {				/* what puts printed before the cut */
+/* The line that successful puts printed before the partition. */
+struct ack {
 	uint64_t hash;
 	bool seen, varies;
 };
@@ -52,19 +56,22 @@ struct ack {				/* what puts printed before the cut */
 static struct ack acks[LEVELS][PROBE_NODES_MAX + 1];
 static struct command commands[RUNNING_MAX];
 static size_t commands_cnt;
-static uint32_t processes;
-static int children_fd = -1;		/* see job_signals_open() */
+static uint32_t next_process;
+/* This descriptor from job_signals_open() reports that a child has ended. */
+static int children_fd = -1;
 
 /* The operations of these jobs are over, but some processes may still live. */
 static struct job **killed;
 static size_t killed_cnt, killed_cap;
 
-/* --- templates ----------------------------------------------------------- */
+/* --- templates ------------------------------------------------------------ */
 
-/* Words as a shell would cut them, quotes included; nothing else is special.
- * Returns how many; the words point into text. */
+/*
+ * Split text in place into words at white space, honouring quotes as a shell
+ * does.  No other character is special.  Return the number of words.
+ */
 static size_t
-split(char *text, char *args[ARGS_MAX])
+split_words(char *text, char *args[ARGS_MAX])
 {
 	size_t cnt = 0;
 	char *in = text, *out = text, quote = '\0';
@@ -97,51 +104,53 @@ split(char *text, char *args[ARGS_MAX])
 	return cnt;
 }
 
+/* Return the text for a placeholder such as {key}, or NULL if it is unknown. */
 static const char *
-token(const struct run *r, const struct rec *c, const char *name, size_t len,
-    const char *value)
+look_up_placeholder(const struct run *run, const struct op *op,
+    const char *name, size_t len, const char *value)
 {
 	static const char *const names[] = { "node", "addr", "key", "value",
 	    "level" };
-	const char *const texts[] = { r->o->nodes[c->node - 1].name,
-	    r->o->nodes[c->node - 1].addr, r->seen.keys[c->key].stored, value,
-	    level_names[c->level] };
+	const char *const texts[] = { run->options->nodes[op->node - 1].name,
+	    run->options->nodes[op->node - 1].addr,
+	    run->recording.keys[op->key].stored, value,
+	    level_names[op->level] };
 
-	for (size_t i = 0; i < 5; i++)
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
 		if (strlen(names[i]) == len && memcmp(names[i], name, len) == 0)
 			return texts[i];
 	return NULL;
 }
 
-/* The word with its tokens filled in; the caller's. */
+/* Return the word with its placeholders expanded.  The caller frees it. */
 static char *
-fill(const struct run *r, const struct rec *c, const char *word,
-    const char *value)
+expand_placeholders(const struct run *run, const struct op *op,
+    const char *word, const char *value)
 {
-	struct buf b = { 0 };
+	struct buf out = { 0 };
 	const char *end, *text;
 
 	for (; *word != '\0'; word++) {
 		text = NULL;
 		if (*word == '{' && (end = strchr(word, '}')) != NULL)
-			text = token(r, c, word + 1, (size_t)(end - word - 1),
-			    value);
-		if (text == NULL ? buf_put_byte(&b, (unsigned char)*word) ==
-		    -1 : buf_put_str(&b, text) == -1)
+			text = look_up_placeholder(run, op, word + 1,
+			    (size_t)(end - word - 1), value);
+		if (text == NULL ? buf_put_byte(&out,
+		    (unsigned char)*word) == -1 : buf_put_str(&out, text) == -1)
 			err(EX_OSERR, NULL);
 		if (text != NULL)
 			word = end;
 	}
-	if (buf_put_byte(&b, '\0') == -1)
+	if (buf_put_byte(&out, '\0') == -1)
 		err(EX_OSERR, NULL);
-	return (char *)b.data;
+	return (char *)out.data;
 }
 
-/* --- ending commands ----------------------------------------------------- */
+/* --- ending commands ------------------------------------------------------ */
 
 static const struct job_signal no_grace = { .number = SIGKILL };
 
-/* The load must not wait until all processes of the job have died. */
+/* Kill a job without waiting for its processes, which would stall the load. */
 static void
 kill_job(struct job *job)
 {
@@ -151,7 +160,7 @@ kill_job(struct job *job)
 	killed[killed_cnt++] = job;
 }
 
-/* Forget those that have ended.  Returns when to call this again. */
+/* Free the killed jobs that have ended.  Return when to call this again. */
 static struct mono
 step_killed_jobs(void)
 {
@@ -177,9 +186,12 @@ reap_commands(void)
 		signal_caught = received.number;
 }
 
-/* A process of another user, as under sudo(8), may never obey. */
+/*
+ * Wait for a killed job, but only until the deadline: we may be unable to kill
+ * a process of another user, as under sudo(8).
+ */
 static void
-await_and_close(struct job *job, struct mono deadline)
+await_and_close_job(struct job *job, struct mono deadline)
 {
 	struct pollfd children = { .fd = children_fd, .events = POLLIN };
 
@@ -202,138 +214,147 @@ commands_end(void)
 			job_stop(commands[i].job, &no_grace);
 	for (size_t i = 0; i < commands_cnt; i++)
 		if (commands[i].job != NULL)
-			await_and_close(commands[i].job, deadline);
+			await_and_close_job(commands[i].job, deadline);
 	for (size_t i = 0; i < killed_cnt; i++)
-		await_and_close(killed[i], deadline);
+		await_and_close_job(killed[i], deadline);
 	free(killed);
 	job_signals_close();
 	children_fd = -1;
 }
 
-/* --- one operation ------------------------------------------------------- */
+/* --- one operation -------------------------------------------------------- */
 
 static const char *
-template(const struct options *o, const struct rec *c)
+choose_template(const struct options *options, const struct op *op)
 {
-	if (c->level == REGWIRE_STRONG)
-		return c->put ? o->put : o->get;
-	if (c->put)
-		return o->eventual_put != NULL ? o->eventual_put : o->put;
-	return o->eventual_get;
+	if (op->level == REGWIRE_STRONG)
+		return op->is_put ? options->put : options->get;
+	if (op->is_put)
+		return options->eventual_put != NULL ?
+		    options->eventual_put : options->put;
+	return options->eventual_get;
 }
 
-/* The command's words, tokens filled in; the array ends with NULL. */
+/* Build the NULL-terminated arguments of the operation's command. */
 static void
-make_args(const struct run *r, const struct rec *c, char *args[ARGS_MAX])
+make_args(const struct run *run, const struct op *op, char *args[ARGS_MAX])
 {
-	char *text = strdup(template(r->o, c)), value[24];
+	char *text = strdup(choose_template(run->options, op)), value[24];
 	size_t cnt;
 
 	if (text == NULL)
 		err(EX_OSERR, NULL);
-	(void)snprintf(value, sizeof(value), "v%u", c->value);
-	cnt = split(text, args);
+	(void)snprintf(value, sizeof(value), "v%u", op->value);
+	cnt = split_words(text, args);
 	for (size_t i = 0; i < cnt; i++)
-		args[i] = fill(r, c, args[i], value);
+		args[i] = expand_placeholders(run, op, args[i], value);
 	free(text);
 }
 
 static void
-begin(struct run *r, struct rec *c)
+start_command(struct run *run, struct op *op)
 {
-	struct command *k = &commands[commands_cnt++];
+	struct command *command = &commands[commands_cnt++];
 	struct child_fd fds[3];
 	char *args[ARGS_MAX];
 	struct job_plan plan = {
-		.command = { .argv = args, .fds = fds,
-		    .fds_cnt = r->o->verbose ? 2 : 3, .on_death = SIGKILL },
+		.command = { .argv = args,
+		    .fds = fds,
+		    .fds_cnt = run->options->verbose ? 2 : 3,
+		    .on_death = SIGKILL },
 		.scope = JOB_MARKED_TREE,
 	};
-	int status, ends[2], null = open("/dev/null", O_RDWR | O_CLOEXEC);
+	int status, ends[2], null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
 
-	memset(k, 0, sizeof(*k));
-	c->process = processes++;
-	if (c->put)
-		c->value = (uint32_t)(c - r->seen.recs) + 1;
-	make_args(r, c, args);
-	if (null == -1 || pipe2(ends, O_CLOEXEC) == -1)
+	memset(command, 0, sizeof(*command));
+	op->process = next_process++;
+	if (op->is_put)
+		op->value = (uint32_t)(op - run->recording.ops) + 1;
+	make_args(run, op, args);
+	if (null_fd == -1 || pipe2(ends, O_CLOEXEC) == -1)
 		err(EX_OSERR, "cannot start a command");
-	fds[0] = (struct child_fd){ null, STDIN_FILENO };
+	fds[0] = (struct child_fd){ null_fd, STDIN_FILENO };
 	fds[1] = (struct child_fd){ ends[1], STDOUT_FILENO };
-	fds[2] = (struct child_fd){ null, STDERR_FILENO };
-	c->start = run_now(r);
-	status = job_start(&k->job, &plan);
+	fds[2] = (struct child_fd){ null_fd, STDERR_FILENO };
+	op->start = load_now_ns(run);
+	status = job_start(&command->job, &plan);
 	if (status != EX_OK)
 		err(status, "%s", args[0]);
 	if (fcntl(ends[0], F_SETFL, O_NONBLOCK) == -1)
 		err(EX_OSERR, "%s", args[0]);
 	for (size_t i = 0; args[i] != NULL; i++)
 		free(args[i]);
-	(void)close(null);
+	(void)close(null_fd);
 	(void)close(ends[1]);
-	k->rec = (size_t)(c - r->seen.recs);
-	k->out = ends[0];
-	k->deadline = mono_after(r->o->timeout_ns);
-	r->open++;
+	command->op_index = (size_t)(op - run->recording.ops);
+	command->out_fd = ends[0];
+	command->deadline = mono_after(run->options->timeout_ns);
+	run->open_cnt++;
 }
 
 static void
-read_output(struct command *k)
+read_output(struct command *command)
 {
 	ssize_t got;
 
 	do {
-		if (buf_reserve(&k->text, 4096) == -1)
+		if (buf_reserve(&command->output, READ_LEN) == -1)
 			err(EX_OSERR, NULL);
-		got = read(k->out, k->text.data + k->text.len, 4096);
-		if (got > 0 && k->text.len < OUTPUT_MAX)
-			k->text.len += (size_t)got;
+		got = read(command->out_fd,
+		    command->output.data + command->output.len, READ_LEN);
+		if (got > 0 && command->output.len < OUTPUT_MAX)
+			command->output.len += (size_t)got;
 	} while (got > 0);
-	k->out_ended = got == 0;
+	command->out_ended = got == 0;
 }
 
 static const char *
-first_line(struct command *k)
+get_first_line(struct command *command)
 {
 	char *text;
 
-	if (buf_put_byte(&k->text, '\0') == -1)
+	if (buf_put_byte(&command->output, '\0') == -1)
 		err(EX_OSERR, NULL);
-	text = (char *)k->text.data;
+	text = (char *)command->output.data;
 	text[strcspn(text, "\r\n")] = '\0';
 	return text;
 }
 
 /*
- * What a get printed: its first line.  All that is none of our values is
- * NO_VALUE; the stamp tells whether two of them are the same.
+ * Parse the first line that a get printed, and return the value, 0 for none, or
+ * FOREIGN_VALUE.  Store a hash of the line in the stamp, so that even foreign
+ * values can be compared between nodes.
  */
 static uint32_t
-read_value(const struct run *r, struct command *k, struct stamp *stamp)
+parse_get_output(const struct run *run, struct command *command,
+    struct stamp *stamp)
 {
-	bool nothing = k->text.len == 0;
-	const char *text = first_line(k);
+	bool is_empty = command->output.len == 0;
+	const char *text = get_first_line(command);
 
 	stamp->hlc = hash64(text, strlen(text), 0);
-	if (nothing || (text[0] == '\0' && !r->o->keep_empty))
+	if (is_empty || (text[0] == '\0' && !run->options->keep_empty))
 		return 0;
-	return load_value(r, k->text.data);
+	return load_parse_value(run, command->output.data);
 }
 
 static void
-note_strange(struct strange *s, const char *text)
+count_unexpected_output(struct unexpected_output *unexpected, const char *text)
 {
-	if (s->cnt++ > 0)
+	if (unexpected->cnt++ > 0)
 		return;
-	(void)strlcpy(s->text, text, sizeof(s->text));
-	for (char *p = s->text; *p != '\0'; p++)
+	(void)strlcpy(unexpected->text, text, sizeof(unexpected->text));
+	for (char *p = unexpected->text; *p != '\0'; p++)
 		if ((unsigned char)*p < ' ' || (unsigned char)*p > '~')
 			*p = '?';
 }
 
-/* Is it made of our values, like "v36v43"?  A message has other letters. */
+/*
+ * Does the text consist of pieces of our values, like "v36v43"?  An error
+ * message would have other letters.
+ */
 static bool
-is_torn(const char *text)
+is_torn_value(const char *text)
 {
 	for (const char *p = text; *p != '\0'; p++)
 		if (*p != 'v' && (!isascii(*p) || isalpha((unsigned char)*p)))
@@ -342,157 +363,171 @@ is_torn(const char *text)
 }
 
 /*
- * Keys are new in each run and values are unique, so this is a damaged value,
- * or a message from a command that exits with 0 all the same.
+ * Handle a get that printed none of our values.  Keys are new in each run, so
+ * the text is either a damaged value, or an error message of a command that
+ * exits with 0 anyway.  The latter counts as a refusal.
  */
 static void
-take_strange(struct run *r, struct rec *c, const char *text)
+handle_foreign_value(struct run *run, struct op *op, const char *text)
 {
-	c->torn = is_torn(text);
-	if (!c->torn)
-		c->outcome = ABD_REFUSED;
-	note_strange(&r->seen.strange_gets[c->level], text);
+	op->torn = is_torn_value(text);
+	if (!op->torn)
+		op->outcome = ABD_REFUSED;
+	count_unexpected_output(&run->recording.unexpected_gets[op->level],
+	    text);
 }
 
 /*
- * Some clients print an error and exit with 0.  Where puts always printed the
- * same line before the partition, another line need not be an acknowledgement.
+ * Some client programs print an error and still exit with 0.  So if a node's
+ * puts always printed the same line before the partition, treat a put that
+ * prints another line as having an unknown outcome.
  */
 static void
-check_ack(struct run *r, struct rec *c, const char *text)
+check_put_output(struct run *run, struct op *op, const char *text)
 {
-	struct ack *usual = &acks[c->level][c->node];
+	struct ack *usual = &acks[op->level][op->node];
 	uint64_t hash = hash64(text, strlen(text), 0);
 	bool differs = usual->seen && hash != usual->hash;
 
-	if (!r->net.cut && r->seen.healed_ns == -1) {
+	if (!run->net.is_cut && run->recording.healed_ns == -1) {
 		usual->varies |= differs;
 		usual->seen = true;
 		usual->hash = hash;
 	} else if (differs && !usual->varies) {
-		c->outcome = ABD_UNKNOWN;
-		note_strange(&r->seen.strange_puts[c->level], text);
+		op->outcome = ABD_UNKNOWN;
+		count_unexpected_output(
+		    &run->recording.unexpected_puts[op->level], text);
 	}
 }
 
 static bool
-surely_refused(const struct options *o, int status)
+is_fail_status(const struct options *options, int status)
 {
-	for (size_t i = 0; i < o->refused_cnt; i++)
-		if (o->refused[i] == status)
+	for (size_t i = 0; i < options->fail_statuses_cnt; i++)
+		if (options->fail_statuses[i] == status)
 			return true;
 	return false;
 }
 
 static void
-finish(struct run *r, struct command *k, bool late)
+finish_command(struct run *run, struct command *command, bool timed_out)
 {
-	struct rec *c = &r->seen.recs[k->rec];
+	struct op *op = &run->recording.ops[command->op_index];
 	int rc = -1;
 
-	load_done(r, c);
-	if (late) {
-		kill_job(k->job);
-		c->reason = REGWIRE_TIMEOUT;
+	load_mark_done(run, op);
+	if (timed_out) {
+		kill_job(command->job);
+		op->reason = REGWIRE_TIMEOUT;
 	} else {
-		int status = job_wait_status(k->job);
+		int status = job_wait_status(command->job);
 
 		if (WIFEXITED(status))
 			rc = WEXITSTATUS(status);
-		job_close(k->job);
+		job_close(command->job);
 	}
-	k->job = NULL;
+	command->job = NULL;
 	if (rc == EX_NOTFOUND || rc == EX_CANNOTRUN)
 		errx(rc, "%s: the command, or a program that it runs, %s",
-		    template(r->o, c), rc == EX_NOTFOUND ? "was not found" :
-		    "cannot be executed");
-	read_output(k);
+		    choose_template(run->options, op),
+		    rc == EX_NOTFOUND ? "was not found" : "cannot be executed");
+	read_output(command);
 	if (rc == 0)
-		c->outcome = ABD_OK;
+		op->outcome = ABD_OK;
 	else
-		c->outcome = c->put && !surely_refused(r->o, rc) ?
+		op->outcome = op->is_put && !is_fail_status(run->options, rc) ?
 		    ABD_UNKNOWN : ABD_REFUSED;
-	if (rc == 0 && c->put)
-		check_ack(r, c, first_line(k));
-	if (rc == 0 && !c->put) {
-		c->value = read_value(r, k, &c->stamp);
-		c->siblings = 1;
-		if (c->value == NO_VALUE && k->text.data[0] != '\0')
-			take_strange(r, c, (const char *)k->text.data);
-		else if (c->phase == FINAL && c->value != 0 &&
-		    rec_is_read(&r->seen, c))
-			r->seen.recs[c->value - 1].current = true;
+	if (rc == 0 && op->is_put)
+		check_put_output(run, op, get_first_line(command));
+	if (rc == 0 && !op->is_put) {
+		op->value = parse_get_output(run, command, &op->stamp);
+		op->siblings = 1;
+		if (op->value == FOREIGN_VALUE &&
+		    command->output.data[0] != '\0')
+			handle_foreign_value(run, op,
+			    (const char *)command->output.data);
+		else if (op->phase == FINAL && op->value != 0 &&
+		    op_is_valid_read(&run->recording, op))
+			run->recording.ops[op->value - 1].is_final = true;
 	}
-	(void)close(k->out);
-	buf_release(&k->text);
-	r->open--;
-	*k = commands[--commands_cnt];
+	(void)close(command->out_fd);
+	buf_release(&command->output);
+	run->open_cnt--;
+	*command = commands[--commands_cnt];
 }
 
-/* Wait until something ends, or this time. */
+/* Wait for the commands until the deadline at most, and record their ends. */
 static void
-turn(struct run *r, int64_t until)
+await_commands(struct run *run, int64_t until_ns)
 {
 	struct pollfd watches[RUNNING_MAX + 1];
 	struct mono next = step_killed_jobs();
-	int64_t left_ns = until - run_now(r);
+	int64_t left_ns = until_ns - load_now_ns(run);
 	size_t cnt = commands_cnt;
 
 	next = mono_earlier(next, mono_after(MAX(0, left_ns)));
 	for (size_t i = 0; i < cnt; i++) {
 		watches[i] = (struct pollfd){ .events = POLLIN,
-		    .fd = commands[i].out_ended ? -1 : commands[i].out };
+		    .fd = commands[i].out_ended ? -1 : commands[i].out_fd };
 		next.ns = MIN(next.ns, commands[i].deadline.ns);
 	}
 	watches[cnt] = (struct pollfd){ .fd = children_fd, .events = POLLIN };
 	if (poll(watches, cnt + 1, mono_left_ms(next)) == -1 && errno != EINTR)
 		err(EX_OSERR, "cannot wait for events");
 	reap_commands();
-	signals_check();
+	signals_exit_if_caught();
 	for (size_t i = cnt; i-- > 0;) {
 		if (watches[i].revents != 0)
 			read_output(&commands[i]);
 		if (job_step(commands[i].job) == JOB_ENDED)
-			finish(r, &commands[i], false);
+			finish_command(run, &commands[i], false);
 	}
-	/* A kill searches /proc, so answers get a turn between two kills. */
+	/*
+	 * A kill has to search /proc, so kill only one command in each call,
+	 * and handle answers in between.
+	 */
 	for (size_t i = 0; i < commands_cnt; i++) {
 		if (mono_passed(commands[i].deadline)) {
-			finish(r, &commands[i], true);
+			finish_command(run, &commands[i], true);
 			break;
 		}
 	}
 }
 
 static void
-choose(struct run *r, struct rec *c)
+choose_probe_operation(struct run *run, struct op *op)
 {
-	c->key = (uint8_t)draw(&r->random, r->seen.keys_cnt);
-	c->node = (uint8_t)(1 + draw(&r->random, r->seen.net.cnt));
-	c->level = (uint8_t)r->seen.keys[c->key].level;
-	c->put = draw(&r->random, 2) == 0;
+	op->key = (uint8_t)draw_below(&run->random, run->recording.keys_cnt);
+	op->node = (uint8_t)(1 +
+	    draw_below(&run->random, run->recording.facts.nodes_cnt));
+	op->level = (uint8_t)run->recording.keys[op->key].level;
+	op->is_put = draw_below(&run->random, 2) == 0;
 	/*
 	 * A write that arrives after healing makes the nodes equal even if the
-	 * store repairs nothing.  So the first key of each level is left alone,
-	 * early enough that no write of it is in flight then.
+	 * store repairs nothing.  So stop writing the first key of each level
+	 * when three quarters of the partition have passed.
 	 */
-	if (c->put && c->key % PROBE_KEYS == 0 &&
-	    c->due > r->seen.heal_ns - (r->seen.heal_ns - r->seen.cut_ns) / 4)
-		c->key++;
+	if (op->is_put && op->key % PROBE_KEYS == 0 &&
+	    op->due > run->recording.heal_ns -
+	    (run->recording.heal_ns - run->recording.cut_ns) / 4)
+		op->key++;
 }
 
 void
-commands_begin(struct run *r)
+commands_begin(struct run *run)
 {
-	static const struct driver driver = { RUNNING_MAX, choose, begin,
-	    turn };
+	static const struct driver driver = { RUNNING_MAX,
+	    choose_probe_operation, start_command, await_commands };
 
-	load_begin(r, &driver);
+	load_begin(run, &driver);
 	children_fd = job_signals_open(NULL);
 	if (children_fd == -1)
 		err(EX_OSERR, "cannot set up signal handling");
 	signals_unblock();
-	/* Our death would kill only the commands, not what they started. */
+	/*
+	 * Without this handler, the children of the commands would
+	 * outlive us.
+	 */
 	if (atexit(commands_end) != 0)
 		errx(EX_OSERR, "cannot register the exit handler");
 }

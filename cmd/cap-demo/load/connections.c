@@ -1,4 +1,4 @@
-/* connections: wait for the replicas, over one connection to each. */
+/* connections: poll the connections to the replicas, and dispatch replies. */
 
 #include <err.h>
 #include <errno.h>
@@ -10,62 +10,65 @@
 #include "lib/base/num.h"
 
 static void
-drop_connection(struct run *r, unsigned int node)
+drop_connection(struct run *run, unsigned int node)
 {
-	conn_close(&r->net.conns[node]);
-	operation_abandon(r, node);
+	conn_close(&run->net.conns[node]);
+	operation_abandon(run, node);
 }
 
 static void
-listen_to(struct run *r, unsigned int node)
+read_replies(struct run *run, unsigned int node)
 {
-	struct conn *c = &r->net.conns[node];
-	struct regwire_msg m;
+	struct conn *conn = &run->net.conns[node];
+	struct regwire_msg msg;
 	size_t used;
 	int rc;
 
-	if (conn_fill(c) == -1) {
-		drop_connection(r, node);
+	if (conn_read_input(conn) == -1) {
+		drop_connection(run, node);
 		return;
 	}
-	while ((rc = conn_next(c, &m, &used)) == 1) {
-		if (m.type == REGWIRE_RESULT)
-			answer_take(r, &m);
-		else if (m.type == REGWIRE_INFO)
-			digests_take(r, &m);
-		regwire_release(&m);
-		conn_drop(c, used);
+	while ((rc = conn_peek_message(conn, &msg, &used)) == 1) {
+		if (msg.type == REGWIRE_RESULT)
+			record_answer(run, &msg);
+		else if (msg.type == REGWIRE_INFO)
+			digests_on_reply(run, &msg);
+		regwire_release(&msg);
+		conn_drop_input(conn, used);
 	}
 	if (rc == -1) {
 		warn("cannot read the answer of n%u", node);
-		drop_connection(r, node);
+		drop_connection(run, node);
 	}
 }
 
 void
-connections_wait(struct run *r, int64_t until)
+connections_wait(struct run *run, int64_t until_ns)
 {
-	struct pollfd p[DVV_NODES_MAX];
-	struct timespec ts;
-	int64_t left;
+	struct pollfd watches[DVV_NODES_MAX];
+	struct timespec timeout;
+	int64_t left_ns;
 
-	for (unsigned int i = 0; i < r->seen.net.cnt; i++) {
-		struct conn *c = &r->net.conns[i + 1];
+	for (unsigned int i = 0; i < run->recording.facts.nodes_cnt; i++) {
+		struct conn *conn = &run->net.conns[i + 1];
 
-		if (c->fd != -1 && c->out.len > 0 && conn_flush(c) == -1)
-			drop_connection(r, i + 1);
-		p[i] = (struct pollfd){ .fd = c->fd, .events = (short)(POLLIN |
-		    (c->out.len > 0 ? POLLOUT : 0)) };
+		if (conn->fd != -1 && conn->out.len > 0 &&
+		    conn_flush(conn) == -1)
+			drop_connection(run, i + 1);
+		watches[i] = (struct pollfd){ .fd = conn->fd,
+		    .events = (short)(POLLIN |
+		    (conn->out.len > 0 ? POLLOUT : 0)) };
 	}
-	left = until - run_now(r);
-	left = left < 0 ? 0 : left;
-	ts.tv_sec = left / NUM_NS_PER_S;
-	ts.tv_nsec = left % NUM_NS_PER_S;
-	if (ppoll(p, r->seen.net.cnt, &ts, NULL) == -1 && errno != EINTR)
+	left_ns = until_ns - load_now_ns(run);
+	left_ns = left_ns < 0 ? 0 : left_ns;
+	timeout.tv_sec = left_ns / NUM_NS_PER_S;
+	timeout.tv_nsec = left_ns % NUM_NS_PER_S;
+	if (ppoll(watches, run->recording.facts.nodes_cnt, &timeout,
+	    NULL) == -1 && errno != EINTR)
 		err(EX_OSERR, "cannot wait for events");
-	signals_check();
-	for (unsigned int i = 0; i < r->seen.net.cnt; i++)
-		if ((p[i].revents & ~POLLOUT) != 0 &&
-		    r->net.conns[i + 1].fd != -1)
-			listen_to(r, i + 1);
+	signals_exit_if_caught();
+	for (unsigned int i = 0; i < run->recording.facts.nodes_cnt; i++)
+		if ((watches[i].revents & ~POLLOUT) != 0 &&
+		    run->net.conns[i + 1].fd != -1)
+			read_replies(run, i + 1);
 }

@@ -2,69 +2,73 @@
 
 #include "inside.h"
 
+/* The id of a status request is this bit, plus the time when it was sent. */
 #define STATUS_ID	(UINT64_C(1) << 63)
 
 bool
-digests_are_watched(const struct run *r)
+digests_are_watched(const struct run *run)
 {
-	return r->seen.healed_ns != -1 && !r->digests.watched;
+	return run->recording.healed_ns != -1 && !run->digests.watch_ended;
 }
 
 bool
-digests_are_complete(const struct run *r)
+digests_are_complete(const struct run *run)
 {
-	return (unsigned int)__builtin_popcount(r->digests.answered) >=
-	    r->seen.net.cnt;
+	return (unsigned int)__builtin_popcount(run->digests.answered) >=
+	    run->recording.facts.nodes_cnt;
 }
 
 /* Replicas reconcile all the time, and count the bytes since they started. */
 uint64_t
-digests_synced_bytes(const struct run *r)
+digests_sum_sync_bytes(const struct run *run)
 {
 	uint64_t sum = 0;
 
-	for (unsigned int i = 1; i <= r->seen.net.cnt; i++)
-		sum += r->digests.infos[i].sync_bytes;
+	for (unsigned int i = 1; i <= run->recording.facts.nodes_cnt; i++)
+		sum += run->digests.infos[i].sync_bytes;
 	return sum;
 }
 
 void
-digests_ask(struct run *r, int64_t now)
+digests_request(struct run *run, int64_t now)
 {
-	struct regwire_msg m = { .type = REGWIRE_STATUS };
+	struct regwire_msg msg = { .type = REGWIRE_STATUS };
 
-	r->digests.asked_at = now;
-	r->digests.answered = 0;
-	m.id = STATUS_ID | (uint64_t)now;
-	for (unsigned int i = 1; i <= r->seen.net.cnt; i++) {
-		if (r->net.conns[i].fd == -1)
-			net_connect(&r->net, i);
-		conn_put(&r->net.conns[i], &m);
+	run->digests.asked_at = now;
+	run->digests.answered = 0;
+	msg.id = STATUS_ID | (uint64_t)now;
+	for (unsigned int i = 1; i <= run->recording.facts.nodes_cnt; i++) {
+		if (run->net.conns[i].fd == -1)
+			net_connect_node(&run->net, i);
+		conn_queue_message(&run->net.conns[i], &msg);
 	}
 }
 
 void
-digests_take(struct run *r, const struct regwire_msg *m)
+digests_on_reply(struct run *run, const struct regwire_msg *msg)
 {
 	bool equal = true;
 
-	if (m->from == 0 || m->from > r->seen.net.cnt)
+	if (msg->from == 0 || msg->from > run->recording.facts.nodes_cnt)
 		return;
-	r->digests.infos[m->from] = m->info;
-	if (m->id != (STATUS_ID | (uint64_t)r->digests.asked_at))
+	run->digests.infos[msg->from] = msg->info;
+	if (msg->id != (STATUS_ID | (uint64_t)run->digests.asked_at))
 		return;
-	r->digests.answered |= 1U << m->from;
-	if (!digests_are_complete(r))
+	run->digests.answered |= 1U << msg->from;
+	if (!digests_are_complete(run))
 		return;
-	for (unsigned int i = 2; i <= r->seen.net.cnt; i++)
-		if (r->digests.infos[i].digest != r->digests.infos[1].digest)
+	for (unsigned int i = 2; i <= run->recording.facts.nodes_cnt; i++)
+		if (run->digests.infos[i].digest !=
+		    run->digests.infos[1].digest)
 			equal = false;
-	r->seen.equal_digests = equal;
-	if (!digests_are_watched(r))
+	run->recording.nodes_agree = equal;
+	if (!digests_are_watched(run))
 		return;
-	r->seen.sync_bytes = digests_synced_bytes(r) - r->digests.synced_before;
-	r->digests.watched = equal;
+	run->recording.sync_bytes = digests_sum_sync_bytes(run) -
+	    run->digests.synced_before;
+	run->digests.watch_ended = equal;
 	/* New writes can keep replicas apart for as long as the load lasts. */
-	if (equal && !r->digests.resumed)
-		r->seen.converged_ns = run_now(r) - r->seen.healed_ns;
+	if (equal && !run->digests.writes_resumed)
+		run->recording.converged_ns = load_now_ns(run) -
+		    run->recording.healed_ns;
 }

@@ -1,50 +1,64 @@
 /*
- * inside: the parts of the load on our own replicas.  clients.c drives them,
- * and each calls only those that follow it here.
+ * inside: the private functions of the load on our own replicas.  clients.c
+ * drives these files, and each file calls only those that are listed after it.
  */
 #ifndef CMD_CAP_DEMO_LOAD_INSIDE_H
 #define CMD_CAP_DEMO_LOAD_INSIDE_H
 
 #include "load.h"
 
-/* choice.c: fill in the key, node and kind of a new record. */
-void	choice_draw(struct run *r, struct rec *c);
+/* choice.c: choose the key, node and kind of a new operation at random. */
+void	choose_operation(struct run *run, struct op *op);
 
-/* connections.c: handle answers, and wait for some at most until then. */
-void	connections_wait(struct run *r, int64_t until);
+/*
+ * connections.c: wait for replies until the deadline at most, and
+ * handle them.
+ */
+void	connections_wait(struct run *run, int64_t until_ns);
 
-/* answer.c: the message is a REGWIRE_RESULT. */
-void	answer_take(struct run *r, const struct regwire_msg *m);
+/* answer.c: record a REGWIRE_RESULT in the operation that it answers. */
+void	record_answer(struct run *run, const struct regwire_msg *msg);
 
-/* --- update.c ------------------------------------------------------------ */
+/* --- update.c ------------------------------------------------------------- */
 
-/* This adds a record, so pointers to other records become invalid. */
-void	update_write(struct run *r, const struct rec *get, const struct dvv *e);
-void	update_join_set(struct buf *b, const struct dvv *e);
+/*
+ * Send the write that follows the read of a read-modify-write.  This adds an
+ * operation, so pointers to other operations become invalid.
+ */
+void	rmw_send_write(struct run *run, const struct op *get,
+	    const struct dvv *entry);
+/* Store the union of a set's sibling versions in out, as in "3,15,40". */
+void	rmw_merge_set(struct buf *out, const struct dvv *entry);
 
-/* --- operation.c --------------------------------------------------------- */
+/* --- operation.c ---------------------------------------------------------- */
 
-/* Find a client for the record, and send its request. */
-void	operation_begin(struct run *r, struct rec *c);
-/* Send for the client in c->session.  value and context may be NULL. */
-void	operation_send(struct run *r, struct rec *c, const struct buf *value,
+/* Assign the operation to an idle client, and send its request. */
+void	operation_begin(struct run *run, struct op *op);
+/*
+ * Send the request as the client op->session.  value and context may
+ * be NULL.
+ */
+void	operation_send(struct run *run, struct op *op, const struct buf *value,
 	    const uint64_t *context);
-void	operation_end(struct run *r, struct rec *c, enum abd_outcome outcome,
+void	operation_end(struct run *run, struct op *op, enum abd_outcome outcome,
 	    uint8_t reason);
 /* End all open operations of a replica whose connection is lost. */
-void	operation_abandon(struct run *r, unsigned int node);
-/* End those of which not even a timeout was reported. */
-void	operation_expire(struct run *r, int64_t now);
+void	operation_abandon(struct run *run, unsigned int node);
+/*
+ * End the overdue operations for which no replica has even reported a
+ * timeout.
+ */
+void	operation_expire(struct run *run, int64_t now);
 
-/* --- digests.c ----------------------------------------------------------- */
+/* --- digests.c ------------------------------------------------------------ */
 
-void	digests_ask(struct run *r, int64_t now);
-/* The message is a REGWIRE_INFO. */
-void	digests_take(struct run *r, const struct regwire_msg *m);
-/* Have all replicas answered the last question? */
-bool	digests_are_complete(const struct run *r);
+void	digests_request(struct run *run, int64_t now);
+/* Record a replica's REGWIRE_INFO, and compare the digests once all are in. */
+void	digests_on_reply(struct run *run, const struct regwire_msg *msg);
+/* Have all replicas answered the latest request for their digests? */
+bool	digests_are_complete(const struct run *run);
 /* Are we measuring the time from the healing until the replicas are equal? */
-bool	digests_are_watched(const struct run *r);
-uint64_t digests_synced_bytes(const struct run *r);
+bool	digests_are_watched(const struct run *run);
+uint64_t digests_sum_sync_bytes(const struct run *run);
 
 #endif /* CMD_CAP_DEMO_LOAD_INSIDE_H */

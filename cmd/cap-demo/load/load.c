@@ -3,7 +3,7 @@
  * Their latency counts from the time when they were due.
  *
  * A driver chooses the operations and carries them out: clients.c for our own
- * replicas, commands.c for a store that is not ours.
+ * replicas, commands.c for the user's store.
  */
 
 #include "load.h"
@@ -21,194 +21,208 @@
 #include "lib/cli/progress.h"
 
 #define PROGRESS_NS	(250 * NUM_NS_PER_MS)
-#define LATE_NS		NUM_NS_PER_S	/* what falls due waits no longer */
-#define GAP_MAX_NS	1e18		/* a tiny rate must not overflow */
+/* An operation that is overdue by more than this is skipped. */
+#define LATE_NS		NUM_NS_PER_S
+/* This caps the gap between operations, which a tiny rate would overflow. */
+#define GAP_MAX_NS	1e18
 
-static sigset_t sigcont;		/* blocked, so that it stays pending */
+/* SIGCONT is blocked, so that it stays pending until we poll for it. */
+static sigset_t sigcont;
 
-/* --- chance -------------------------------------------------------------- */
+/* --- random numbers ------------------------------------------------------- */
 
 uint64_t
-draw(uint64_t *random, uint64_t below)
+draw_below(uint64_t *random, uint64_t bound)
 {
-	uint64_t x = *random += UINT64_C(0x9e3779b97f4a7c15);	/* splitmix64 */
+	/* This is the splitmix64 generator. */
+	uint64_t x = *random += UINT64_C(0x9e3779b97f4a7c15);
 
 	x = (x ^ x >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
 	x = (x ^ x >> 27) * UINT64_C(0x94d049bb133111eb);
-	return (x ^ x >> 31) % below;
+	return (x ^ x >> 31) % bound;
 }
 
-/* Exponential, of mean 1: the time between two operations. */
+/* Draw from the exponential distribution with mean 1, for Poisson arrivals. */
 static double
-draw_exp(uint64_t *random)
+draw_exponential(uint64_t *random)
 {
-	return -log(((double)draw(random, UINT64_C(1) << 52) + 1) /
+	return -log(((double)draw_below(random, UINT64_C(1) << 52) + 1) /
 	    (double)(UINT64_C(1) << 52));
 }
 
-/* --- keys and records ---------------------------------------------------- */
+/* --- keys and values ------------------------------------------------------ */
 
 void
-load_init(struct run *r, const struct options *o)
+load_init(struct run *run, const struct options *options)
 {
-	r->o = r->seen.o = o;
-	r->net.facts = &r->seen.net;
-	r->random = o->seed;
-	r->seen.healed_ns = r->seen.converged_ns = -1;
+	run->options = run->recording.options = options;
+	run->net.facts = &run->recording.facts;
+	run->random = options->seed;
+	run->recording.healed_ns = run->recording.converged_ns = -1;
 }
 
 void
-load_key(struct run *r, const char *name, enum class class,
+load_add_key(struct run *run, const char *name, enum key_class class,
     enum regwire_level level)
 {
-	static uint32_t nonce;	/* a store may remember the run before */
-	struct key *k = &r->seen.keys[r->seen.keys_cnt++];
+	/* A random suffix keeps our keys apart from those of earlier runs. */
+	static uint32_t nonce;
+	struct key *key = &run->recording.keys[run->recording.keys_cnt++];
 
 	if (nonce == 0)
 		nonce = (uint32_t)random64();
-	(void)snprintf(k->name, sizeof(k->name), "%s", name);
-	(void)snprintf(k->stored, sizeof(k->stored), "%s.%08" PRIx32, name,
+	(void)snprintf(key->name, sizeof(key->name), "%s", name);
+	(void)snprintf(key->stored, sizeof(key->stored), "%s.%08" PRIx32, name,
 	    nonce);
-	k->class = class;
-	k->level = level;
+	key->class = class;
+	key->level = level;
 }
 
 uint32_t
-load_value(const struct run *r, const unsigned char *text)
+load_parse_value(const struct run *run, const unsigned char *text)
 {
-	unsigned long v;
+	unsigned long value;
 	char *end;
 
 	/* strtoul(3) would also take blanks, a sign and leading zeros. */
 	if (text[0] != 'v' || text[1] < '1' || text[1] > '9')
-		return NO_VALUE;
-	v = strtoul((const char *)text + 1, &end, 10);
-	return *end != '\0' || v > r->seen.recs_cnt ? NO_VALUE : (uint32_t)v;
+		return FOREIGN_VALUE;
+	value = strtoul((const char *)text + 1, &end, 10);
+	return *end != '\0' ||
+	    value > run->recording.ops_cnt ? FOREIGN_VALUE : (uint32_t)value;
 }
 
-/* --- the schedule -------------------------------------------------------- */
+/* --- the schedule --------------------------------------------------------- */
 
 int64_t
-run_now(const struct run *r)
+load_now_ns(const struct run *run)
 {
-	return mono_now().ns - r->zero.ns;
+	return mono_now().ns - run->start.ns;
 }
 
 void
-load_begin(struct run *r, const struct driver *driver)
+load_begin(struct run *run, const struct driver *driver)
 {
 	(void)sigemptyset(&sigcont);
 	(void)sigaddset(&sigcont, SIGCONT);
 	(void)sigprocmask(SIG_BLOCK, &sigcont, NULL);
-	r->driver = driver;
-	r->zero = mono_now();
-	r->next_due = r->next_progress = 0;
-	if (!r->o->quiet)
+	run->driver = driver;
+	run->start = mono_now();
+	run->next_due = run->next_progress = 0;
+	if (!run->options->quiet)
 		progress_enable(PROGRESS_NS);
 }
 
 int64_t
-load_listening_since(const struct run *r)
+load_last_resume_ns(const struct run *run)
 {
-	static int64_t since;
+	static int64_t resumed_ns;
 
 	if (sigtimedwait(&sigcont, NULL, &(struct timespec){ 0 }) == SIGCONT) {
-		since = run_now(r);
+		resumed_ns = load_now_ns(run);
 		progress_erase();	/* The shell wrote below the chart. */
 	}
-	return since;
+	return resumed_ns;
 }
 
 void
-load_done(const struct run *r, struct rec *c)
+load_mark_done(const struct run *run, struct op *op)
 {
-	c->done = true;
-	c->end = run_now(r);
-	c->suspended = load_listening_since(r) > c->due;
+	op->done = true;
+	op->end = load_now_ns(run);
+	op->suspended = load_last_resume_ns(run) > op->due;
 }
 
 static void
-turn(struct run *r, int64_t until)
+show_progress_and_wait(struct run *run, int64_t until_ns)
 {
-	int64_t now = run_now(r);
+	int64_t now = load_now_ns(run);
 
-	if (now >= r->next_progress) {
-		(void)load_listening_since(r);
-		timeline_draw(r, now);
-		r->next_progress = now + PROGRESS_NS;
+	if (now >= run->next_progress) {
+		(void)load_last_resume_ns(run);
+		timeline_draw(run, now);
+		run->next_progress = now + PROGRESS_NS;
 	}
-	r->driver->turn(r, until);
-	(void)load_listening_since(r);	/* before new operations start */
+	run->driver->await_answers(run, until_ns);
+	/* Notice a stop now, or it would be blamed on the next operations. */
+	(void)load_last_resume_ns(run);
 }
 
-/* Start the operation that is due, or leave it out. */
+/* Start or skip the operation that is due, and schedule the next one. */
 static void
-take_due(struct run *r, enum phase phase)
+start_due_operation(struct run *run, enum phase phase)
 {
-	double gap = (double)NUM_NS_PER_S / r->o->rate;
-	struct rec *c = recording_add(&r->seen, r->next_due, phase);
+	double gap = (double)NUM_NS_PER_S / run->options->rate;
+	struct op *op = recording_add_op(&run->recording, run->next_due, phase);
 
-	/* Skipped or not, it takes its share of chance: the seed decides what
-	 * comes next. */
-	r->driver->choose(r, c);
-	/* Later it would say nothing about this phase. */
-	if (r->open >= r->driver->open_max ||
-	    run_now(r) - r->next_due > LATE_NS) {
-		r->seen.recs_cnt--;
-		r->seen.skipped++;
+	/*
+	 * Choose even an operation that will be skipped, so that the later
+	 * choices depend only on the seed.
+	 */
+	run->driver->choose(run, op);
+	/* A postponed operation would say nothing about its phase; skip it. */
+	if (run->open_cnt >= run->driver->open_max ||
+	    load_now_ns(run) - run->next_due > LATE_NS) {
+		run->recording.ops_cnt--;
+		run->recording.skipped++;
 	} else {
-		r->driver->begin(r, c);
+		run->driver->begin(run, op);
 	}
-	r->next_due += (int64_t)fmin(draw_exp(&r->random) * gap, GAP_MAX_NS);
+	run->next_due += (int64_t)fmin(draw_exponential(&run->random) * gap,
+	    GAP_MAX_NS);
 }
 
 void
-load_until(struct run *r, int64_t until_ns, enum phase phase)
+load_run_until(struct run *run, int64_t until_ns, enum phase phase)
 {
 	int64_t now;
 
-	r->phase = phase;
-	while ((now = run_now(r)) < until_ns) {
-		while (r->next_due <= now)
-			take_due(r, phase);
-		turn(r, r->next_due < until_ns ? r->next_due : until_ns);
+	run->phase = phase;
+	while ((now = load_now_ns(run)) < until_ns) {
+		while (run->next_due <= now)
+			start_due_operation(run, phase);
+		show_progress_and_wait(run,
+		    run->next_due < until_ns ? run->next_due : until_ns);
 	}
 }
 
 void
-load_rest(struct run *r, int64_t until_ns, enum phase phase)
+load_start_overdue(struct run *run, int64_t until_ns, enum phase phase)
 {
-	while (r->next_due < until_ns)
-		take_due(r, phase);
+	while (run->next_due < until_ns)
+		start_due_operation(run, phase);
 }
 
 void
-load_drain(struct run *r, int64_t limit_ns)
+load_drain(struct run *run, int64_t limit_ns)
 {
-	int64_t limit = run_now(r) + limit_ns;
+	int64_t limit = load_now_ns(run) + limit_ns;
 
-	while (r->open > 0 && run_now(r) < limit)
-		turn(r, limit);
-	r->next_due = run_now(r);
+	while (run->open_cnt > 0 && load_now_ns(run) < limit)
+		show_progress_and_wait(run, limit);
+	run->next_due = load_now_ns(run);
 }
 
 size_t
-load_every(struct run *r, enum phase phase, bool put, int64_t limit_ns)
+load_access_all_keys(struct run *run, enum phase phase, bool is_put,
+    int64_t limit_ns)
 {
-	size_t first = r->seen.recs_cnt;
+	size_t first = run->recording.ops_cnt;
 
-	for (size_t k = 0; k < r->seen.keys_cnt; k++)
-		for (unsigned int i = 1; i <= r->seen.net.cnt; i++) {
-			struct rec *c =
-			    recording_add(&r->seen, run_now(r), phase);
+	for (size_t key = 0; key < run->recording.keys_cnt; key++)
+		for (unsigned int node = 1;
+		    node <= run->recording.facts.nodes_cnt; node++) {
+			struct op *op = recording_add_op(&run->recording,
+			    load_now_ns(run), phase);
 
-			c->key = (uint8_t)k;
-			c->node = (uint8_t)i;
-			c->level = (uint8_t)r->seen.keys[k].level;
-			c->put = put;
-			c->modify = r->seen.keys[k].class >= REGISTERS;
-			r->driver->begin(r, c);
+			op->key = (uint8_t)key;
+			op->node = (uint8_t)node;
+			op->level = (uint8_t)run->recording.keys[key].level;
+			op->is_put = is_put;
+			op->modify =
+			    run->recording.keys[key].class >= REGISTERS;
+			run->driver->begin(run, op);
 		}
-	load_drain(r, limit_ns);
+	load_drain(run, limit_ns);
 	return first;
 }

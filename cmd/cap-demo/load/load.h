@@ -10,100 +10,130 @@
 
 struct run;
 
-/* How operations are done at a kind of store. */
+/* A driver carries out operations, on our replicas or on the user's store. */
 struct driver {
-	size_t open_max;		/* operations at once */
-	/* Choose what the operation of a new record asks of whom. */
-	void (*choose)(struct run *r, struct rec *c);
-	/* Begin it.  In r->open until its record is done. */
-	void (*begin)(struct run *r, struct rec *c);
-	/* Take answers, and wait for some at most until then. */
-	void (*turn)(struct run *r, int64_t until);
+	/* The limit on concurrent operations. */
+	size_t open_max;
+	/* Choose the key, node and kind of a new operation. */
+	void (*choose)(struct run *run, struct op *op);
+	/* Start the operation.  It counts in run->open_cnt until it is done. */
+	void (*begin)(struct run *run, struct op *op);
+	/* Wait for answers until the deadline at most, and record them. */
+	void (*await_answers)(struct run *run, int64_t until_ns);
 };
 
 struct clients {
-	struct session *sessions;	/* Only operation.c looks inside. */
+	struct session *sessions;	/* This is private to operation.c. */
 	size_t sessions_cap;
-	uint32_t processes;		/* The next process of the history. */
-	size_t first_open;		/* All earlier records are done. */
-	int64_t next_sweep, next_watch;
+	/* The next unused process number for lincheck's history. */
+	uint32_t next_process;
+	size_t first_open;		/* All earlier operations are done. */
+	int64_t next_expiry_ns, next_digests_ns;
 };
 
 struct digests {
 	int64_t asked_at;
-	uint32_t answered;		/* A bit for each replica. */
+	/* Bit n is set once replica n replied. */
+	uint32_t answered;
 	struct regwire_info infos[DVV_NODES_MAX + 1];
-	uint64_t synced_before;		/* Bytes, until the healing. */
-	bool watched;			/* The wait for equality is over. */
-	bool resumed;			/* Writes began again before that. */
+	/* The bytes that replicas had sent to reconcile before healing. */
+	uint64_t synced_before;
+	/* We no longer measure how long the replicas take to converge. */
+	bool watch_ended;
+	/* Clients began to write again before the replicas had converged. */
+	bool writes_resumed;
 };
 
 struct run {
-	const struct options *o;
+	const struct options *options;
 	const struct driver *driver;
 	struct net net;
 	uint64_t random;
-	struct mono zero;		/* when the load began */
+	struct mono start;		/* The time when the load began. */
 	int64_t next_due, next_progress;
-	enum phase phase;		/* of the load; never FINAL */
-	size_t open;			/* operations that are not done */
-	struct recording seen;
-	/* These two serve only our own replicas. */
+	enum phase phase;		/* The current phase; never FINAL. */
+	/* The number of operations in flight. */
+	size_t open_cnt;
+	struct recording recording;
+	/* The last two members are used only with our own replicas. */
 	struct clients clients;
 	struct digests digests;
 };
 
-/* --- load.c: the schedule -------------------------------------------- */
+/* --- load.c: the schedule ------------------------------------------------- */
 
-void	load_init(struct run *r, const struct options *o);
-uint64_t	draw(uint64_t *random, uint64_t below);
-void	load_key(struct run *r, const char *name, enum class class,
+void	load_init(struct run *run, const struct options *options);
+/* Return a pseudo-random number below the bound, and advance *random. */
+uint64_t	draw_below(uint64_t *random, uint64_t bound);
+void	load_add_key(struct run *run, const char *name, enum key_class class,
 	    enum regwire_level level);
-/* What a register's text names: a record's number plus one, 0, NO_VALUE. */
-uint32_t	load_value(const struct run *r, const unsigned char *text);
-int64_t	run_now(const struct run *r);
-void	load_begin(struct run *r, const struct driver *driver);
-/* When we last continued after a stop, such as ^Z, or 0. */
-int64_t	load_listening_since(const struct run *r);
-void	load_done(const struct run *r, struct rec *c);	/* it ends now */
-/* Operations as they fall due, until this time; returns then. */
-void	load_until(struct run *r, int64_t until_ns, enum phase phase);
-/* When a load ends, after ^Z for example: start or count what is overdue. */
-void	load_rest(struct run *r, int64_t until_ns, enum phase phase);
-/* Wait for what is open, at most this long; then it stays open. */
-void	load_drain(struct run *r, int64_t limit_ns);
-/* Read or write every key at every node, and wait; the first record. */
-size_t	load_every(struct run *r, enum phase phase, bool put,
+/*
+ * Parse a register's value, such as "v17", and return its number.  Return
+ * FOREIGN_VALUE if the text does not name an operation of this run.
+ */
+uint32_t	load_parse_value(const struct run *run,
+	    const unsigned char *text);
+/* Return the nanoseconds since the load began. */
+int64_t	load_now_ns(const struct run *run);
+void	load_begin(struct run *run, const struct driver *driver);
+/* Return the time when we last continued after a stop, such as ^Z, or 0. */
+int64_t	load_last_resume_ns(const struct run *run);
+/* Mark the operation as done at the current time. */
+void	load_mark_done(const struct run *run, struct op *op);
+/* Start operations as they fall due, and return at until_ns. */
+void	load_run_until(struct run *run, int64_t until_ns, enum phase phase);
+/*
+ * Start, or count as skipped, the operations that are still due at the end of a
+ * load.  After ^Z there can be many.
+ */
+void	load_start_overdue(struct run *run, int64_t until_ns, enum phase phase);
+/* Wait at most limit_ns for the open operations.  Any that remain stay open. */
+void	load_drain(struct run *run, int64_t limit_ns);
+/*
+ * Read or write every key at every node, and wait for the answers.  Return the
+ * index of the first of these operations.
+ */
+size_t	load_access_all_keys(struct run *run, enum phase phase, bool is_put,
 	    int64_t limit_ns);
 
-/* --- clients.c, choice.c: operations at our own replicas ------------- */
+/* --- operations on our own replicas; see inside.h ------------------------- */
 
-void	clients_keys(struct run *r);
-/* Until all replicas see all: before that, strong operations are refused. */
-void	clients_wait_seen(struct run *r);
+void	clients_add_keys(struct run *run);
+/*
+ * Wait until all replicas reach each other.  Before that, they may refuse
+ * strong operations.
+ */
+void	clients_wait_connected(struct run *run);
 /*
  * Call this after a change of the delay, with the longer of the old and the new
  * round trip.  A longer delay leaves a gap between the answers to pings, which
  * a replica can take for a partition.  With a shorter one, new messages wait
  * behind the old ones.  Both effects are over when this function returns.
  */
-void	clients_wait_settled(struct run *r, int64_t round_trip_ns);
-void	clients_begin(struct run *r);	/* time begins */
-/* Note what has been sent to reconcile so far; the load goes on meanwhile. */
-void	clients_before_heal(struct run *r, enum phase phase);
-/* Ask all for their digests until they are equal, or it is hopeless.  Exits if
- * something other than the experiment has kept the replicas apart. */
-void	clients_converge(struct run *r);
-void	clients_end(struct run *r);
+void	clients_wait_settled(struct run *run, int64_t round_trip_ns);
+/* Prepare the load on our replicas, and start the run's clock. */
+void	clients_begin(struct run *run);
+/*
+ * Record how many bytes the replicas have sent to reconcile before healing.
+ * The load continues meanwhile.
+ */
+void	clients_record_sync_bytes(struct run *run, enum phase phase);
+/*
+ * Poll the replicas until their digests are equal, for about 10 s at most.
+ * Exit if something other than the experiment has kept the replicas apart.
+ */
+void	clients_wait_converged(struct run *run);
+void	clients_end(struct run *run);
 
-/* --- commands.c: operations at a store that is not ours -------------- */
+/* --- commands.c: operations on the user's store --------------------------- */
 
-void	commands_begin(struct run *r);	/* time begins */
+/* Prepare to run the user's commands, and start the run's clock. */
+void	commands_begin(struct run *run);
 /* End all commands.  Until then, we must start no other child. */
 void	commands_end(void);
 
-/* --- timeline.c ------------------------------------------------------ */
+/* --- timeline.c ----------------------------------------------------------- */
 
-void	timeline_draw(const struct run *r, int64_t now);
+void	timeline_draw(const struct run *run, int64_t now);
 
 #endif /* CMD_CAP_DEMO_LOAD_LOAD_H */

@@ -10,25 +10,30 @@
 #include "lib/cli/progress.h"
 
 #define SLOTS_MAX	56U
-#define LABELS_WIDTH	20U	/* A row has this much beside its slots. */
+#define LABELS_WIDTH	20U	/* The columns of a row that are not slots. */
 #define CHART_MAX	((size_t)(SIDES * LEVELS + 2) * PROGRESS_TEXT_MAX)
 
-/* The next slot: # all answered, + some, . none, blank nothing asked. */
+/*
+ * Return the character for the time slot that ends at to, and advance *at past
+ * its operations: '#' if all succeeded, '+' if some, '.' if none, and a space
+ * if there were no operations.
+ */
 static char
-slot_mark(const struct run *r, size_t *at, enum side side, unsigned int level,
-    int64_t to)
+choose_slot_mark(const struct run *run, size_t *at, enum side side,
+    unsigned int level, int64_t to)
 {
 	unsigned int asked = 0, ok = 0;
 
-	for (; *at < r->seen.recs_cnt && r->seen.recs[*at].start < to;
+	for (;
+	    *at < run->recording.ops_cnt && run->recording.ops[*at].start < to;
 	    (*at)++) {
-		const struct rec *c = &r->seen.recs[*at];
+		const struct op *op = &run->recording.ops[*at];
 
-		if (!c->done || c->level != level ||
-		    r->seen.net.side[c->node] != side)
+		if (!op->done || op->level != level ||
+		    run->recording.facts.side[op->node] != side)
 			continue;
 		asked++;
-		ok += rec_in_time(c);
+		ok += op_succeeded_in_time(op);
 	}
 	if (asked == 0)
 		return ' ';
@@ -39,16 +44,17 @@ slot_mark(const struct run *r, size_t *at, enum side side, unsigned int level,
 
 /* A side and level that has had no operation gets no row. */
 static void
-append_row(char chart[CHART_MAX], const struct run *r, enum side side,
+append_row(char chart[CHART_MAX], const struct run *run, enum side side,
     unsigned int level, int64_t now)
 {
 	size_t room = MAX(progress_width(), LABELS_WIDTH + 1) - LABELS_WIDTH;
 	size_t slots = MIN(room, SLOTS_MAX), at = 0, len = 0;
-	int64_t slot_ns = r->seen.end_ns / (int64_t)slots + 1;
+	int64_t slot_ns = run->recording.end_ns / (int64_t)slots + 1;
 	char marks[SLOTS_MAX + 1] = "", row[PROGRESS_TEXT_MAX];
 
 	for (int64_t from = 0; from < now && len < slots; from += slot_ns)
-		marks[len++] = slot_mark(r, &at, side, level, from + slot_ns);
+		marks[len++] = choose_slot_mark(run, &at, side, level,
+		    from + slot_ns);
 	if (strspn(marks, " ") == len)
 		return;
 	(void)snprintf(row, sizeof(row), "%-8s %-8s |%-*s|\n", side_names[side],
@@ -57,31 +63,31 @@ append_row(char chart[CHART_MAX], const struct run *r, enum side side,
 }
 
 static const char *
-name_phase(const struct run *r)
+name_phase(const struct run *run)
 {
-	if (r->phase == BEFORE)
+	if (run->phase == BEFORE)
 		return "before the partition";
-	if (r->phase == AFTER)
+	if (run->phase == AFTER)
 		return "healed";
 	return "partition";
 }
 
 void
-timeline_draw(const struct run *r, int64_t now)
+timeline_draw(const struct run *run, int64_t now)
 {
 	char chart[CHART_MAX] = "side     level     "
 	    "answered over time: # all, + some, . none, blank: idle\n";
 	char footer[PROGRESS_TEXT_MAX];
 
-	if (!progress_is_enabled() || r->seen.end_ns == 0)
+	if (!progress_is_enabled() || run->recording.end_ns == 0)
 		return;
 	for (int side = 0; side < SIDES; side++)
 		for (unsigned int level = 0; level < LEVELS; level++)
-			append_row(chart, r, (enum side)side, level, now);
+			append_row(chart, run, (enum side)side, level, now);
 	(void)snprintf(footer, sizeof(footer),
 	    "%.1f s of %.1f, %s, %zu operations, %zu open\n", (double)now / 1e9,
-	    (double)r->seen.end_ns / 1e9, name_phase(r), r->seen.recs_cnt,
-	    r->open);
+	    (double)run->recording.end_ns / 1e9, name_phase(run),
+	    run->recording.ops_cnt, run->open_cnt);
 	(void)strlcat(chart, footer, sizeof(chart));
 	progress_show_chart(chart);
 }

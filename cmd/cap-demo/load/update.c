@@ -7,85 +7,90 @@
 #include "inside.h"
 #include "lib/base/exits.h"
 
-#define SET_MAX		4096U		/* bytes, at the end of the load */
+/* A set may grow to this many bytes by the end of the load. */
+#define SET_MAX		4096U
 
 static bool
-has_word(const struct buf *b, const char *word, size_t len)
+set_has_element(const struct buf *set, const char *element, size_t len)
 {
-	const char *p = (const char *)b->data, *end = p + b->len, *comma;
+	const char *p = (const char *)set->data, *end = p + set->len, *comma;
 
 	for (; p < end; p = comma + 1) {
 		if ((comma = memchr(p, ',', (size_t)(end - p))) == NULL)
 			comma = end;
-		if ((size_t)(comma - p) == len && memcmp(p, word, len) == 0)
+		if ((size_t)(comma - p) == len && memcmp(p, element, len) == 0)
 			return true;
 	}
 	return false;
 }
 
 static void
-add_word(struct buf *b, const char *word, size_t len)
+add_element(struct buf *set, const char *element, size_t len)
 {
-	if (len == 0 || has_word(b, word, len))
+	if (len == 0 || set_has_element(set, element, len))
 		return;
-	if ((b->len > 0 && buf_put_byte(b, ',') == -1) ||
-	    buf_put(b, word, len) == -1)
+	if ((set->len > 0 && buf_put_byte(set, ',') == -1) ||
+	    buf_put(set, element, len) == -1)
 		err(EX_OSERR, NULL);
 }
 
-/* All that the versions of a set hold: "3,15,40". */
 void
-update_join_set(struct buf *b, const struct dvv *e)
+rmw_merge_set(struct buf *out, const struct dvv *entry)
 {
-	for (size_t i = 0; i < e->cnt; i++) {
-		const char *p = (const char *)e->versions[i].value, *word;
+	for (size_t i = 0; i < entry->cnt; i++) {
+		const char *p = (const char *)entry->versions[i].value;
+		const char *element;
 
-		if (i == 0 && buf_put_str(b, p) == -1)
+		if (i == 0 && buf_put_str(out, p) == -1)
 			err(EX_OSERR, NULL);
-		while (i > 0 && *(word = p) != '\0') {
+		while (i > 0 && *(element = p) != '\0') {
 			p += strcspn(p, ",");
-			add_word(b, word, (size_t)(p - word));
+			add_element(out, element, (size_t)(p - element));
 			p += *p == ',';
 		}
 	}
 }
 
-/* A set that was full early would show nothing of the partition. */
+/*
+ * A set may grow only in proportion to the elapsed time.  If it filled up
+ * early, it could not show the effect of the partition.
+ */
 static bool
-set_has_room(const struct run *r, const struct rec *get, size_t len)
+set_has_room(const struct run *run, const struct op *get, size_t len)
 {
 	return len < SET_MAX &&
-	    (int64_t)len * r->seen.end_ns <= SET_MAX * get->due;
+	    (int64_t)len * run->recording.end_ns <= SET_MAX * get->due;
 }
 
-/* Write what a read found, and one more; a set without room stays as it is. */
+/* Increment the counter, or add an element to the set unless that is full. */
 void
-update_write(struct run *r, const struct rec *get, const struct dvv *e)
+rmw_send_write(struct run *run, const struct op *get, const struct dvv *entry)
 {
-	bool set = r->seen.keys[get->key].class == SET_KEYS;
-	struct rec old = *get, *c;
+	bool is_set = run->recording.keys[get->key].class == SET_KEYS;
+	struct op read = *get, *put;
 	struct buf value = { 0 };
-	unsigned long most = 0, v;
+	unsigned long highest = 0, count;
 	char next[24];
 
-	if (set)
-		update_join_set(&value, e);
-	for (size_t i = 0; !set && i < e->cnt; i++) {
-		v = strtoul((char *)e->versions[i].value, NULL, 10);
-		most = v > most ? v : most;
+	if (is_set)
+		rmw_merge_set(&value, entry);
+	for (size_t i = 0; !is_set && i < entry->cnt; i++) {
+		count = strtoul((char *)entry->versions[i].value, NULL, 10);
+		highest = count > highest ? count : highest;
 	}
-	if (!set || set_has_room(r, get, value.len)) {
-		(void)snprintf(next, sizeof(next), "%zu", set ?
-		    r->seen.recs_cnt + 1 : most + 1);
-		add_word(&value, next, strlen(next));
-		c = recording_add(&r->seen, run_now(r), old.phase);
-		c->key = old.key;
-		c->node = old.node;
-		c->level = old.level;
-		c->put = c->modify = true;
-		c->session = old.session;
-		c->roaming = old.roaming;
-		operation_send(r, c, &value, e->context);
+	if (!is_set || set_has_room(run, get, value.len)) {
+		(void)snprintf(next, sizeof(next), "%zu", is_set ?
+		    run->recording.ops_cnt + 1 : highest + 1);
+		add_element(&value, next, strlen(next));
+		put = recording_add_op(&run->recording, load_now_ns(run),
+		    read.phase);
+		put->key = read.key;
+		put->node = read.node;
+		put->level = read.level;
+		put->is_put = put->modify = true;
+		put->session = read.session;
+		put->roaming = read.roaming;
+		operation_send(run, put, &value, entry->context);
 	}
 	buf_release(&value);
 }

@@ -15,41 +15,42 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-#define TELL_NS		(10 * NUM_NS_PER_S)
+#define REPLY_NS	(10 * NUM_NS_PER_S)
 #define HEAL_NS		NUM_NS_PER_S
 
 /*
- * "heal" would also lift what the user of a net has cut or held.  A partition that
- * only keeps a node from itself ends ours, and nothing else.
+ * The verb "heal" would also lift the user's own faults.  This verb instead
+ * replaces our partition with one that only cuts a node off from itself.
  */
 #define LIFT		"partition pairs %s/%s"
 
 void
-control_open(struct net *n)
+control_open(struct net *net)
 {
-	if (netctl_connect(&n->control, n->dir) == -1)
+	if (netctl_connect(&net->control, net->dir) == -1)
 		err(EX_UNAVAILABLE, "%s/control: no net is up there; "
-		    "start one with partsim up", n->dir);
+		    "start one with partsim up", net->dir);
 }
 
-/* Unlike netctl_ask(), this lets a signal end the program. */
+/* Send a verb and await its reply.  Unlike netctl_ask(), exit on a signal. */
 static int
-ask_net(struct net *n, const char *line, struct netctl_reply *reply)
+send_and_await_reply(struct net *net, const char *line,
+    struct netctl_reply *reply)
 {
-	struct mono deadline = mono_after(TELL_NS);
+	struct mono deadline = mono_after(REPLY_NS);
 	int rc;
 
-	if (netctl_send(&n->control, line, deadline) == -1)
+	if (netctl_send(&net->control, line, deadline) == -1)
 		return -1;
 	do {
-		signals_check();
-		rc = netctl_receive(&n->control, reply, deadline);
+		signals_exit_if_caught();
+		rc = netctl_receive(&net->control, reply, deadline);
 	} while (rc == -1 && errno == EINTR);
 	return rc;
 }
 
 struct netctl_reply
-net_tell(struct net *n, const char *format, ...)
+net_send_verb(struct net *net, const char *format, ...)
 {
 	struct netctl_reply reply;
 	char *line;
@@ -59,7 +60,7 @@ net_tell(struct net *n, const char *format, ...)
 	if (vasprintf(&line, format, ap) == -1)
 		err(EX_OSERR, NULL);
 	va_end(ap);
-	if (ask_net(n, line, &reply) == -1) {
+	if (send_and_await_reply(net, line, &reply) == -1) {
 		if (errno == ENOMEM)
 			err(EX_OSERR, NULL);
 		errx(EX_UNAVAILABLE,
@@ -73,16 +74,17 @@ net_tell(struct net *n, const char *format, ...)
 }
 
 void
-net_heal(struct net *n)
+net_heal(struct net *net)
 {
-	(void)net_tell(n, LIFT, n->facts->names[1], n->facts->names[1]);
-	n->cut = false;
-	n->changes++;
+	(void)net_send_verb(net, LIFT, net->facts->names[1],
+	    net->facts->names[1]);
+	net->is_cut = false;
+	net->expected_changes++;
 }
 
 /*
- * The answer to an earlier verb may be under way, and the net obeys only after
- * it was read.  So read until the net closes the connection.
+ * Send a verb, and return whether partsim has handled it.  partsim does so only
+ * after we have read any earlier reply, so read until it closes the connection.
  */
 static bool
 send_last_verb(struct netctl_client *control, const char *line)
@@ -98,18 +100,18 @@ send_last_verb(struct netctl_client *control, const char *line)
 	return errno == EPIPE;
 }
 
-/* A net of the user goes on when we end, without our partition. */
+/* The user's net outlives us, and must not be left partitioned. */
 void
-control_lift(struct net *n)
+control_lift_partition(struct net *net)
 {
-	char line[sizeof(LIFT) + 2 * sizeof(n->facts->names[1])];
+	char line[sizeof(LIFT) + 2 * sizeof(net->facts->names[1])];
 
-	if (!n->cut || n->partsim.pid != 0)
+	if (!net->is_cut || net->partsim.pid != 0)
 		return;
-	(void)snprintf(line, sizeof(line), LIFT, n->facts->names[1],
-	    n->facts->names[1]);
-	if (!send_last_verb(&n->control, line))
+	(void)snprintf(line, sizeof(line), LIFT, net->facts->names[1],
+	    net->facts->names[1]);
+	if (!send_last_verb(&net->control, line))
 		warnx("%s: the net does not answer, so the partition may "
-		    "remain; end it with partsim heal", n->dir);
-	n->cut = false;
+		    "remain; end it with partsim heal", net->dir);
+	net->is_cut = false;
 }

@@ -1,10 +1,12 @@
-/* control: the beginning and the end of the connection to partsim. */
+/* control: connect to partsim's control socket, and clean up before leaving. */
 #ifndef CMD_CAP_DEMO_NET_CONTROL_H
 #define CMD_CAP_DEMO_NET_CONTROL_H
 
 #include "net.h"
 
-void	control_open(struct net *n);	/* or exit */
-void	control_lift(struct net *n);	/* our partition; never exits */
+/* Connect to partsim, or exit with an error. */
+void	control_open(struct net *net);
+/* End our partition of the user's net.  A failure only causes a warning. */
+void	control_lift_partition(struct net *net);
 
 #endif /* CMD_CAP_DEMO_NET_CONTROL_H */

@@ -1,6 +1,6 @@
 /*
- * links: make the partition, and ask partsim what it did to the links
- * and which other faults there were.
+ * links: make the partition, and collect partsim's evidence of its effect on
+ * the links, and of other faults.
  */
 
 #include <err.h>
@@ -13,50 +13,54 @@
 #include "status.h"
 #include "lib/base/exits.h"
 
-/* --- what the net tells -------------------------------------------------- */
+/* --- the state of the links ----------------------------------------------- */
 
-/* Its number with us, 0 for a node that is none of ours. */
+/* Return our number for the named node, or 0 if it gets no operations. */
 static unsigned int
-node_id(const struct net *n, const char *name)
+find_node_id(const struct net *net, const char *name)
 {
-	for (unsigned int i = 1; i <= n->facts->cnt; i++)
-		if (strcmp(n->facts->names[i], name) == 0)
+	for (unsigned int i = 1; i <= net->facts->nodes_cnt; i++)
+		if (strcmp(net->facts->names[i], name) == 0)
 			return i;
 	return 0;
 }
 
-/* The net counts from its start: an earlier partition proves nothing. */
+/*
+ * Make a link's counters relative to our cut, and detect a lifted cut.  partsim
+ * counts from its own start, which may include earlier partitions.
+ */
 static void
-since_cut(struct net *n, struct link_proof *p)
+count_since_cut(struct net *net, struct link_facts *link)
 {
-	for (size_t i = 0; i < n->facts->old_cnt; i++) {
-		struct link_proof *old = &n->facts->old[i];
+	for (size_t i = 0; i < net->facts->links_before_cnt; i++) {
+		struct link_facts *before = &net->facts->links_before[i];
 
-		if (strcmp(old->from_name, p->from_name) != 0 ||
-		    strcmp(old->to_name, p->to_name) != 0)
+		if (strcmp(before->from_name, link->from_name) != 0 ||
+		    strcmp(before->to_name, link->to_name) != 0)
 			continue;
-		p->was_blocked = old->blocked;
-		p->held -= old->held;
-		p->carried -= old->carried;
-		p->dropped -= old->dropped;
-		p->deferred -= old->deferred;
-		p->vanished -= old->vanished;
-		p->lifted = old->ours && (!p->blocked || p->carried > 0);
-		old->ours = p->blocked && !old->blocked;
-		/* What it carried until the cut was in force is no leak. */
-		if (old->ours)
-			old->carried += p->carried;
+		link->was_blocked = before->blocked;
+		link->held -= before->held;
+		link->carried -= before->carried;
+		link->dropped -= before->dropped;
+		link->deferred -= before->deferred;
+		link->vanished -= before->vanished;
+		link->lifted = before->cut_by_us &&
+		    (!link->blocked || link->carried > 0);
+		before->cut_by_us = link->blocked && !before->blocked;
+		/* Bytes carried before the cut took effect are not a leak. */
+		if (before->cut_by_us)
+			before->carried += link->carried;
 	}
 }
 
 static void
-add_proof(struct net *n, const struct link_status *link)
+record_link(struct net *net, const struct link_status *link)
 {
-	struct link_proof *proof = &n->facts->proofs[n->facts->proofs_cnt++];
+	struct link_facts *added = &net->facts->links[net->facts->links_cnt++];
 
-	*proof = (struct link_proof){
-		.from = node_id(n, link->from),
-		.to = node_id(n, link->to),
+	*added = (struct link_facts){
+		.from = find_node_id(net, link->from),
+		.to = find_node_id(net, link->to),
 		.blocked = link->blocked || link->partly_cut,
 		.carried = link->carried,
 		.held = link->held,
@@ -64,129 +68,135 @@ add_proof(struct net *n, const struct link_status *link)
 		.deferred = link->deferred,
 		.vanished = link->vanished,
 	};
-	(void)strlcpy(proof->from_name, link->from, sizeof(proof->from_name));
-	(void)strlcpy(proof->to_name, link->to, sizeof(proof->to_name));
+	(void)strlcpy(added->from_name, link->from, sizeof(added->from_name));
+	(void)strlcpy(added->to_name, link->to, sizeof(added->to_name));
 	if (link->partly_cut)
-		n->facts->partly = true;
-	if (n->cut && proof->blocked && link->bypassed)
-		n->facts->bypassed = true;
-	since_cut(n, proof);
+		net->facts->is_partial = true;
+	if (net->is_cut && added->blocked && link->bypassed)
+		net->facts->bypassed = true;
+	count_since_cut(net, added);
 }
 
 static void
-note_node(struct facts *facts, const struct node_status *node)
+record_node(struct facts *facts, const struct node_status *node)
 {
 	if (node->is_host)
-		facts->hosts = true;
-	for (size_t i = 0; node->has_process && i < facts->proofs_cnt; i++)
-		if (strcmp(node->name, facts->proofs[i].from_name) == 0)
-			facts->proofs[i].registered = true;
+		facts->has_hosts = true;
+	for (size_t i = 0; node->has_process && i < facts->links_cnt; i++)
+		if (strcmp(node->name, facts->links[i].from_name) == 0)
+			facts->links[i].registered = true;
 }
 
-/* The net counts the verbs that changed a fault: are there more than ours? */
+/*
+ * Fetch partsim's status.  partsim counts the verbs that changed a fault; if
+ * there are more than we sent, record that another user has interfered.
+ */
 static struct net_status
-read_status(struct net *n)
+read_status(struct net *net)
 {
-	struct netctl_reply reply = net_tell(n, "status json");
+	struct netctl_reply reply = net_send_verb(net, "status json");
 	struct net_status status = net_status_decode(reply.body);
 
-	if (n->watched && n->facts->changed[0] == '\0' &&
-	    status.changes > n->changes)
-		(void)strlcpy(n->facts->changed, status.changed_by,
-		    sizeof(n->facts->changed));
-	n->changes = status.changes;
+	if (net->watches_faults && net->facts->foreign_verb[0] == '\0' &&
+	    status.changes > net->expected_changes)
+		(void)strlcpy(net->facts->foreign_verb, status.changed_by,
+		    sizeof(net->facts->foreign_verb));
+	net->expected_changes = status.changes;
 	return status;
 }
 
 void
-net_look(struct net *n, bool sides)
+net_read_links(struct net *net, bool find_sides)
 {
-	struct net_status status = read_status(n);
-	struct facts *facts = n->facts;
+	struct net_status status = read_status(net);
+	struct facts *facts = net->facts;
 
-	free(facts->proofs);
-	facts->proofs = calloc(status.links_cnt + 1, sizeof(*facts->proofs));
-	if (facts->proofs == NULL)
+	free(facts->links);
+	facts->links = calloc(status.links_cnt + 1, sizeof(*facts->links));
+	if (facts->links == NULL)
 		err(EX_OSERR, NULL);
-	facts->proofs_cnt = 0;
-	facts->partly = false;
+	facts->links_cnt = 0;
+	facts->is_partial = false;
 	for (size_t i = 0; i < status.links_cnt; i++)
-		add_proof(n, &status.links[i]);
+		record_link(net, &status.links[i]);
 	for (size_t i = 0; i < status.nodes_cnt; i++)
-		note_node(facts, &status.nodes[i]);
+		record_node(facts, &status.nodes[i]);
 	net_status_release(&status);
-	if (sides)
+	if (find_sides)
 		facts_find_sides(facts);
 }
 
-/* The groups are in the answer: "ok links=4 conns=4 groups=n3/n1,n2". */
+/* partsim's reply names the sides: "ok links=4 conns=4 groups=n3/n1,n2". */
 void
-net_cut(struct net *n, const char *words)
+net_partition(struct net *net, const char *operands)
 {
 	struct netctl_reply reply;
 	const char *groups;
 
-	net_look(n, false);
-	n->facts->old = n->facts->proofs;
-	n->facts->old_cnt = n->facts->proofs_cnt;
-	n->facts->proofs = NULL;
-	n->facts->proofs_cnt = 0;
-	n->cut = true;
-	n->changes++;
-	reply = net_tell(n, "partition %s", words);
+	net_read_links(net, false);
+	net->facts->links_before = net->facts->links;
+	net->facts->links_before_cnt = net->facts->links_cnt;
+	net->facts->links = NULL;
+	net->facts->links_cnt = 0;
+	net->is_cut = true;
+	net->expected_changes++;
+	reply = net_send_verb(net, "partition %s", operands);
 	groups = strstr(reply.text, "groups=");
 	if (groups != NULL) {
 		groups += strlen("groups=");
-		(void)snprintf(n->facts->groups, sizeof(n->facts->groups),
+		(void)snprintf(net->facts->groups, sizeof(net->facts->groups),
 		    "%.*s", (int)strcspn(groups, " \n"), groups);
 	} else {
-		(void)snprintf(n->facts->groups, sizeof(n->facts->groups), "%s",
-		    words);
+		(void)snprintf(net->facts->groups, sizeof(net->facts->groups),
+		    "%s", operands);
 	}
-	net_look(n, true);
+	net_read_links(net, true);
 }
 
 /* A name that the net does not know would be on no side of its partition. */
 void
-net_check_names(const struct net *n)
+net_check_names(const struct net *net)
 {
-	for (unsigned int i = 1; i <= n->facts->cnt; i++) {
+	for (unsigned int i = 1; i <= net->facts->nodes_cnt; i++) {
 		bool known = false;
 
-		if (node_id(n, n->facts->names[i]) != i)
+		if (find_node_id(net, net->facts->names[i]) != i)
 			errx(EX_USAGE, "--node %s: given twice",
-			    n->facts->names[i]);
-		for (size_t k = 0; k < n->facts->proofs_cnt; k++)
-			known |= n->facts->proofs[k].from == i;
+			    net->facts->names[i]);
+		for (size_t k = 0; k < net->facts->links_cnt; k++)
+			known |= net->facts->links[k].from == i;
 		if (!known)
 			errx(EX_NOINPUT, "--node %s: no such node in the net "
-			    "%s", n->facts->names[i], n->dir);
+			    "%s", net->facts->names[i], net->dir);
 	}
 }
 
-/* --- faults that are not ours -------------------------------------------- */
+/* --- faults that are not ours --------------------------------------------- */
 
 void
-net_note_load(struct net *n)
+net_watch_faults(struct net *net)
 {
-	net_look(n, false);
-	n->watched = true;
+	net_read_links(net, false);
+	net->watches_faults = true;
 }
 
 /* Describe a fault that keeps the nodes apart, if there is one. */
 static void
-note_kept(struct facts *facts, const struct net_status *status)
+describe_other_fault(struct facts *facts, const struct net_status *status)
 {
 	for (size_t i = 0; i < status->nodes_cnt; i++)
 		if (status->nodes[i].paused)
-			(void)snprintf(facts->kept, sizeof(facts->kept),
+			(void)snprintf(facts->other_fault,
+			    sizeof(facts->other_fault),
 			    "pauses %s (see partsim status)",
 			    status->nodes[i].name);
 	for (size_t i = 0; i < status->links_cnt; i++) {
 		const struct link_status *link = &status->links[i];
 
-		if (facts->kept[0] == '\0' && (link->blocked || link->hindered))
-			(void)snprintf(facts->kept, sizeof(facts->kept),
+		if (facts->other_fault[0] == '\0' &&
+		    (link->blocked || link->hindered))
+			(void)snprintf(facts->other_fault,
+			    sizeof(facts->other_fault),
 			    "%s the link %s>%s (see partsim status)",
 			    link->blocked ? "blocks" : "hinders", link->from,
 			    link->to);
@@ -194,16 +204,19 @@ note_kept(struct facts *facts, const struct net_status *status)
 }
 
 void
-net_look_changes(struct net *n)
+net_detect_fault_changes(struct net *net)
 {
-	struct net_status status = read_status(n);
+	struct net_status status = read_status(net);
 
 	net_status_release(&status);
 }
 
-/* Look on both sides: a verb that changes nothing must not cover for another. */
+/*
+ * Check the count of changes both before and after our verb.  If the verb
+ * changes nothing, it could otherwise hide a change by another user.
+ */
 void
-net_set_fault(struct net *n, const char *format, ...)
+net_set_fault(struct net *net, const char *format, ...)
 {
 	char *verb;
 	va_list ap;
@@ -212,24 +225,26 @@ net_set_fault(struct net *n, const char *format, ...)
 	if (vasprintf(&verb, format, ap) == -1)
 		err(EX_OSERR, NULL);
 	va_end(ap);
-	net_look_changes(n);
-	n->changes++;
-	(void)net_tell(n, "%s", verb);
-	net_look_changes(n);
+	net_detect_fault_changes(net);
+	net->expected_changes++;
+	(void)net_send_verb(net, "%s", verb);
+	net_detect_fault_changes(net);
 	free(verb);
 }
 
 void
-net_look_others(struct net *n)
+net_find_other_faults(struct net *net)
 {
-	struct net_status status = read_status(n);
+	struct net_status status = read_status(net);
 
-	note_kept(n->facts, &status);
+	describe_other_fault(net->facts, &status);
 	net_status_release(&status);
-	/* What a loss or a kill has destroyed is missing after it, too. */
-	if (n->facts->kept[0] == '\0' && n->facts->changed[0] != '\0')
-		(void)snprintf(n->facts->kept, sizeof(n->facts->kept),
+	/* A fault that has ended may have destroyed data, so it counts too. */
+	if (net->facts->other_fault[0] == '\0' &&
+	    net->facts->foreign_verb[0] != '\0')
+		(void)snprintf(net->facts->other_fault,
+		    sizeof(net->facts->other_fault),
 		    "began or ended "
 		    "during the probe (see \"%s\" in partsim log)",
-		    n->facts->changed);
+		    net->facts->foreign_verb);
 }

@@ -20,22 +20,22 @@
 
 #define ARGS_MAX	24
 
-static struct net *running;		/* what to take down on the way out */
+static struct net *running;		/* The exit handler stops this net. */
 
 static char *
-copy(const char *text)
+copy_string(const char *text)
 {
-	char *s = strdup(text);
+	char *duplicate = strdup(text);
 
-	if (s == NULL)
+	if (duplicate == NULL)
 		err(EX_OSERR, NULL);
-	return s;
+	return duplicate;
 }
 
-/* --- signals ------------------------------------------------------------- */
+/* --- signals -------------------------------------------------------------- */
 
 static void
-stop_running(void)
+stop_net_at_exit(void)
 {
 	if (running != NULL)
 		net_stop(running);
@@ -44,17 +44,19 @@ stop_running(void)
 }
 
 void
-net_signals(void)
+net_install_cleanup(void)
 {
 	signals_catch();
-	if (atexit(stop_running) != 0)	/* also after an err(3) */
+	/* An exit handler also runs after err(3). */
+	if (atexit(stop_net_at_exit) != 0)
 		errx(EX_OSERR, "cannot register the exit handler");
 }
 
-/* --- the directory ------------------------------------------------------- */
+/* --- the directory -------------------------------------------------------- */
 
 static int
-remove_one(const char *path, const struct stat *st, int kind, struct FTW *ftw)
+remove_tree_entry(const char *path, const struct stat *st, int kind,
+    struct FTW *ftw)
 {
 	(void)st;
 	(void)kind;
@@ -62,81 +64,83 @@ remove_one(const char *path, const struct stat *st, int kind, struct FTW *ftw)
 	return remove(path);
 }
 
+/* Create the directory of -C, or a temporary one, and return its path. */
 static char *
-dir_of(const struct options *o, bool *own)
+make_work_dir(const struct options *options, bool *is_temporary)
 {
-	const char *top = getenv("TMPDIR");
+	const char *tmpdir = getenv("TMPDIR");
 	char *dir;
 
-	*own = o->dir == NULL;
-	if (o->dir != NULL) {
-		if (mkdir(o->dir, 0700) == -1 && errno != EEXIST)
-			err(exit_status_made(errno), "%s", o->dir);
-		return copy(o->dir);
+	*is_temporary = options->dir == NULL;
+	if (options->dir != NULL) {
+		if (mkdir(options->dir, 0700) == -1 && errno != EEXIST)
+			err(exit_status_made(errno), "%s", options->dir);
+		return copy_string(options->dir);
 	}
 	if (asprintf(&dir, "%s/cap-demo.XXXXXX",
-	    top == NULL || *top == '\0' ? "/tmp" : top) == -1)
+	    tmpdir == NULL || *tmpdir == '\0' ? "/tmp" : tmpdir) == -1)
 		err(EX_OSERR, NULL);
 	if (mkdtemp(dir) == NULL)
 		err(exit_status_made(errno), "%s", dir);
 	return dir;
 }
 
-/* --- replicas ------------------------------------------------------------ */
+/* --- replicas ------------------------------------------------------------- */
 
 void
-net_start_node(struct net *n, const struct options *o, unsigned int id)
+net_start_node(struct net *net, const struct options *options, unsigned int id)
 {
-	char number[8], cnt[8], skew[32], max[32], *args[ARGS_MAX];
-	size_t k = 0;
+	char number[8], cnt[8], skew[32], max_skew[32], *args[ARGS_MAX];
+	size_t args_cnt = 0;
 
 	(void)snprintf(number, sizeof(number), "n%u", id);
-	(void)snprintf(cnt, sizeof(cnt), "%u", n->facts->cnt);
-	(void)snprintf(max, sizeof(max), "%" PRId64 "ms", o->max_skew_ms);
-	(void)snprintf(skew, sizeof(skew), "%" PRId64 "ms", o->skew_ms);
-#define ARG(x)	(args[k++] = (char *)(uintptr_t)(x))
+	(void)snprintf(cnt, sizeof(cnt), "%u", net->facts->nodes_cnt);
+	(void)snprintf(max_skew, sizeof(max_skew), "%" PRId64 "ms",
+	    options->max_skew_ms);
+	(void)snprintf(skew, sizeof(skew), "%" PRId64 "ms", options->skew_ms);
+#define ARG(x)	(args[args_cnt++] = (char *)(uintptr_t)(x))
 	ARG("cap-demo");
 	ARG("node");
 	ARG("-q");
 	ARG("--links");
 	ARG("-C");
-	ARG(n->dir);
+	ARG(net->dir);
 	ARG("-i");
 	ARG(number);
 	ARG("-n");
 	ARG(cnt);
 	ARG("--max-skew");
-	ARG(max);
-	if (o->verbose)
+	ARG(max_skew);
+	if (options->verbose)
 		ARG("-v");
-	if (o->siblings)
+	if (options->siblings)
 		ARG("--siblings");
-	if (o->no_write_back)
+	if (options->no_write_back)
 		ARG("--no-write-back");
-	if (o->skew_node == id) {
+	if (options->skew_node == id) {
 		ARG("--skew");
 		ARG(skew);
 	}
 #undef ARG
-	process_start(&n->nodes[id], "cap-demo", args, k);
+	process_start(&net->nodes[id], "cap-demo", args, args_cnt);
 }
 
 void
-net_wait_node(struct net *n, unsigned int id)
+net_wait_node(struct net *net, unsigned int id)
 {
-	process_await(&n->nodes[id], "a replica");
+	process_await_ready(&net->nodes[id], "a replica");
 }
 
 void
-net_kill_node(struct net *n, unsigned int id)
+net_kill_node(struct net *net, unsigned int id)
 {
-	process_stop(&n->nodes[id], SIGKILL);
+	process_stop(&net->nodes[id], SIGKILL);
 }
 
 void
-net_forget_data(struct net *n, unsigned int id)
+net_erase_node_data(struct net *net, unsigned int id)
 {
-	char *path = path_of(n->dir, id, "data/log");
+	char *path = make_replica_path(net->dir, id, "data/log");
 
 	if (unlink(path) == -1)
 		warn("%s", path);
@@ -144,76 +148,79 @@ net_forget_data(struct net *n, unsigned int id)
 }
 
 void
-net_connect(struct net *n, unsigned int id)
+net_connect_node(struct net *net, unsigned int id)
 {
-	char *path = path_of(n->dir, id, "client");
+	char *path = make_replica_path(net->dir, id, "client");
 
-	n->conns[id].fd = sock_connect(path);
+	net->conns[id].fd = sock_connect(path);
 	free(path);
 }
 
 void
-net_start(struct net *n, const struct options *o)
+net_start(struct net *net, const struct options *options)
 {
 	char cnt[8], seed[24], *args[ARGS_MAX];
-	size_t k = 0;
+	size_t args_cnt = 0;
 
-	running = n;
-	n->facts->cnt = o->replicas;
-	n->watched = true;
-	n->control.fd = -1;
-	n->dir = dir_of(o, &n->own_dir);
+	running = net;
+	net->facts->nodes_cnt = options->replicas;
+	net->watches_faults = true;
+	net->control.fd = -1;
+	net->dir = make_work_dir(options, &net->dir_is_temporary);
 	for (unsigned int i = 0; i <= DVV_NODES_MAX; i++) {
-		n->conns[i].fd = -1;
-		(void)snprintf(n->facts->names[i], sizeof(n->facts->names[i]),
-		    "n%u", i);
+		net->conns[i].fd = -1;
+		(void)snprintf(net->facts->names[i],
+		    sizeof(net->facts->names[i]), "n%u", i);
 	}
-	(void)snprintf(cnt, sizeof(cnt), "%u", n->facts->cnt);
-	(void)snprintf(seed, sizeof(seed), "%" PRIu64, o->seed);
-	for (const char *const *w = (const char *const[]){ "partsim", "-C",
-	    n->dir, "up", o->verbose ? "-qv" : "-q", "-n", cnt, "-s", seed,
-	    NULL }; *w != NULL; w++)
-		args[k++] = (char *)(uintptr_t)*w;
-	process_start(&n->partsim, "partsim", args, k);
-	process_await(&n->partsim, "partsim");
-	control_open(n);
-	for (unsigned int i = 1; i <= n->facts->cnt; i++)
-		net_start_node(n, o, i);
-	for (unsigned int i = 1; i <= n->facts->cnt; i++) {
-		net_wait_node(n, i);
-		net_connect(n, i);
+	(void)snprintf(cnt, sizeof(cnt), "%u", net->facts->nodes_cnt);
+	(void)snprintf(seed, sizeof(seed), "%" PRIu64, options->seed);
+	for (const char *const *word = (const char *const[]){ "partsim", "-C",
+	    net->dir, "up", options->verbose ? "-qv" : "-q", "-n", cnt,
+	    "-s", seed, NULL };
+	    *word != NULL; word++)
+		args[args_cnt++] = (char *)(uintptr_t)*word;
+	process_start(&net->partsim, "partsim", args, args_cnt);
+	process_await_ready(&net->partsim, "partsim");
+	control_open(net);
+	for (unsigned int i = 1; i <= net->facts->nodes_cnt; i++)
+		net_start_node(net, options, i);
+	for (unsigned int i = 1; i <= net->facts->nodes_cnt; i++) {
+		net_wait_node(net, i);
+		net_connect_node(net, i);
 	}
 }
 
 void
-net_attach(struct net *n, const struct options *o)
+net_attach(struct net *net, const struct options *options)
 {
-	running = n;
+	running = net;
 	for (unsigned int i = 0; i <= DVV_NODES_MAX; i++)
-		n->conns[i].fd = -1;
-	n->facts->cnt = (unsigned int)o->nodes_cnt;
-	for (unsigned int i = 1; i <= n->facts->cnt; i++)
-		(void)snprintf(n->facts->names[i], sizeof(n->facts->names[i]),
-		    "%s", o->nodes[i - 1].name);
-	n->dir = copy(o->dir);
-	n->control.fd = -1;
-	control_open(n);
+		net->conns[i].fd = -1;
+	net->facts->nodes_cnt = (unsigned int)options->nodes_cnt;
+	for (unsigned int i = 1; i <= net->facts->nodes_cnt; i++)
+		(void)snprintf(net->facts->names[i],
+		    sizeof(net->facts->names[i]), "%s",
+		    options->nodes[i - 1].name);
+	net->dir = copy_string(options->dir);
+	net->control.fd = -1;
+	control_open(net);
 }
 
 void
-net_stop(struct net *n)
+net_stop(struct net *net)
 {
-	control_lift(n);
+	control_lift_partition(net);
 	for (unsigned int i = 1; i <= DVV_NODES_MAX; i++) {
-		process_stop(&n->nodes[i], SIGTERM);
-		conn_close(&n->conns[i]);
+		process_stop(&net->nodes[i], SIGTERM);
+		conn_close(&net->conns[i]);
 	}
-	process_stop(&n->partsim, SIGTERM);
-	netctl_close(&n->control);
-	if (n->own_dir && n->dir != NULL)
-		(void)nftw(n->dir, remove_one, 16, FTW_DEPTH | FTW_PHYS);
-	free(n->dir);
-	memset(n, 0, sizeof(*n));
-	n->control.fd = -1;
+	process_stop(&net->partsim, SIGTERM);
+	netctl_close(&net->control);
+	if (net->dir_is_temporary && net->dir != NULL)
+		(void)nftw(net->dir, remove_tree_entry, 16,
+		    FTW_DEPTH | FTW_PHYS);
+	free(net->dir);
+	memset(net, 0, sizeof(*net));
+	net->control.fd = -1;
 	running = NULL;
 }

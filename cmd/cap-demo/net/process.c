@@ -1,4 +1,7 @@
-/* process: see process.h. */
+/*
+ * process: start and stop a program of dsutils that reports when it is
+ * ready.
+ */
 
 #include "process.h"
 
@@ -22,7 +25,8 @@
 #define READY_NS	(20 * NUM_NS_PER_S)
 
 void
-process_start(struct process *c, const char *program, char *args[], size_t cnt)
+process_start(struct process *process, const char *program, char *args[],
+    size_t cnt)
 {
 	char number[16], *path = child_find_sibling(program);
 	int ends[2];
@@ -40,47 +44,48 @@ process_start(struct process *c, const char *program, char *args[], size_t cnt)
 	args[cnt + 1] = number;
 	args[cnt + 2] = NULL;
 	plan.path = path;
-	c->pid = child_start(&plan);
-	if (c->pid <= 0) {
-		c->pid = 0;
+	process->pid = child_start(&plan);
+	if (process->pid <= 0) {
+		process->pid = 0;
 		err(EX_UNAVAILABLE, "%s", path);
 	}
 	(void)close(ends[1]);
-	c->ready = ends[0];
+	process->ready_fd = ends[0];
 	free(path);
 }
 
 void
-process_await(struct process *c, const char *what)
+process_await_ready(struct process *process, const char *description)
 {
-	struct pollfd p = { .fd = c->ready, .events = POLLIN };
+	struct pollfd watch = { .fd = process->ready_fd, .events = POLLIN };
 	struct mono deadline = mono_after(READY_NS);
 	char byte;
 	int rc;
 
 	do
-		rc = poll(&p, 1, mono_left_ms(deadline));
+		rc = poll(&watch, 1, mono_left_ms(deadline));
 	while (rc == -1 && errno == EINTR && signal_caught == 0);
-	signals_check();
-	if (rc <= 0 || read(c->ready, &byte, 1) != 1) {
+	signals_exit_if_caught();
+	if (rc <= 0 || read(process->ready_fd, &byte, 1) != 1) {
 		if (rc > 0)
 			errx(EX_UNAVAILABLE, "%s ended before it was ready",
-			    what);
+			    description);
 		errx(EX_UNAVAILABLE, "%s did not start within %d s; -v shows "
-		    "why", what, (int)(READY_NS / NUM_NS_PER_S));
+		    "why", description, (int)(READY_NS / NUM_NS_PER_S));
 	}
-	(void)close(c->ready);
-	c->ready = -1;
+	(void)close(process->ready_fd);
+	process->ready_fd = -1;
 }
 
 void
-process_stop(struct process *c, int sig)
+process_stop(struct process *process, int sig)
 {
-	if (c->pid == 0)
+	if (process->pid == 0)
 		return;
-	(void)kill(c->pid, SIGCONT);	/* a stopped one would never end */
-	(void)kill(c->pid, sig);
-	while (waitpid(c->pid, NULL, 0) == -1 && errno == EINTR)
+	/* A stopped process would never handle the signal. */
+	(void)kill(process->pid, SIGCONT);
+	(void)kill(process->pid, sig);
+	while (waitpid(process->pid, NULL, 0) == -1 && errno == EINTR)
 		;
-	c->pid = 0;
+	process->pid = 0;
 }

@@ -1,4 +1,4 @@
-/* status: see status.h. */
+/* status: decode partsim's reply to "status json". */
 
 #include "status.h"
 
@@ -41,7 +41,10 @@ is_short_delay(const struct json_value *fault)
 static bool
 hinders_link(const struct json_value *fault)
 {
-	/* A socket that refuses its callers cannot count them. */
+	/*
+	 * partsim cannot count the callers that this fault refuses, so assume
+	 * that it had an effect.
+	 */
 	if (member_equals(fault, "fault", "connect") &&
 	    member_equals(fault, "with", "refuse"))
 		return true;

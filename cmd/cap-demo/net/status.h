@@ -1,4 +1,4 @@
-/* status: what partsim's "status json" says, as far as we need it. */
+/* status: the parts of partsim's "status json" that cap-demo uses. */
 #ifndef CMD_CAP_DEMO_NET_STATUS_H
 #define CMD_CAP_DEMO_NET_STATUS_H
 
@@ -29,15 +29,15 @@ struct link_status {
 };
 
 struct net_status {
-	uint64_t changes;	/* So many verbs have changed a fault. */
-	char changed_by[STATUS_VERB_MAX];	/* This was the last one. */
+	uint64_t changes;	/* The number of verbs that changed a fault. */
+	char changed_by[STATUS_VERB_MAX];	/* The last of those verbs. */
 	struct node_status *nodes;
 	size_t nodes_cnt, nodes_cap;
 	struct link_status *links;
 	size_t links_cnt, links_cap;
 };
 
-/* body has one JSON object a line; otherwise this exits. */
+/* Decode a reply that has one JSON object a line.  Exit if it is malformed. */
 struct net_status net_status_decode(const char *body);
 void	net_status_release(struct net_status *status);
 

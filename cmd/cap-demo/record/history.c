@@ -1,4 +1,4 @@
-/* history: see history.h. */
+/* history: write a recording as text, for lincheck and for --history. */
 
 #include "history.h"
 
@@ -13,170 +13,183 @@
 #include "lib/base/num.h"
 #include "lib/os/durable_file.h"
 
-/* What failed in the middle is not what fclose(3) tells. */
+/* fclose(3) does not report an earlier write error, so check ferror(3) too. */
 int
-history_close(FILE *f, const char *path)
+history_close(FILE *out, const char *path)
 {
-	bool whole = fflush(f) == 0 && !ferror(f);
+	bool is_complete = fflush(out) == 0 && !ferror(out);
 
-	if (fclose(f) == 0 && whole)
+	if (fclose(out) == 0 && is_complete)
 		return EX_OK;
 	warn("%s: not all of it could be written", path);
 	return EX_IOERR;
 }
 
 char *
-history_path(const struct options *o, enum history which)
+history_path(const struct options *options, enum history which)
 {
-	static const char *const suffixes[] = { [OF_STRONG] = "",
-	    [OF_EVENTUAL] = ".eventual", [OF_ALL] = ".operations" };
+	static const char *const suffixes[] = { [HISTORY_STRONG] = "",
+	    [HISTORY_EVENTUAL] = ".eventual", [HISTORY_ALL] = ".operations" };
 	char *path;
 
-	if (asprintf(&path, "%s%s", o->history, suffixes[which]) == -1)
+	if (asprintf(&path, "%s%s", options->history, suffixes[which]) == -1)
 		err(EX_OSERR, NULL);
 	return path;
 }
 
 static void
-put_time(FILE *f, int64_t ns)
+print_time(FILE *out, int64_t ns)
 {
-	fprintf(f, "%" PRId64 ".%09" PRId64 "\t", ns / NUM_NS_PER_S,
+	fprintf(out, "%" PRId64 ".%09" PRId64 "\t", ns / NUM_NS_PER_S,
 	    ns % NUM_NS_PER_S);
 }
 
 static void
-history_line(FILE *f, const struct recording *r, const struct rec *c,
-    const char *class)
+print_history_line(FILE *out, const struct recording *recording,
+    const struct op *op, const char *type)
 {
-	put_time(f, c->start);
-	if (class[0] == 'i')
-		fputs("-\t", f);
+	print_time(out, op->start);
+	/* The type "info" means an unknown outcome, which has no end time. */
+	if (type[0] == 'i')
+		fputs("-\t", out);
 	else
-		put_time(f, c->end);
-	fprintf(f, "c%u\t%s\t%s\t", c->process, c->put ? "write" : "read",
-	    r->keys[c->key].name);
-	if (c->put)
-		fprintf(f, "v%u\t-", c->value);
-	else if (c->value == 0)
-		fputs("-\t-", f);
-	else if (c->value == NO_VALUE)
-		fputs("-\t?", f);
+		print_time(out, op->end);
+	fprintf(out, "c%u\t%s\t%s\t", op->process,
+	    op->is_put ? "write" : "read", recording->keys[op->key].name);
+	if (op->is_put)
+		fprintf(out, "v%u\t-", op->value);
+	else if (op->value == 0)
+		fputs("-\t-", out);
+	else if (op->value == FOREIGN_VALUE)
+		fputs("-\t?", out);
 	else
-		fprintf(f, "-\tv%u", c->value);
-	fprintf(f, "\t%s\n", class);
+		fprintf(out, "-\tv%u", op->value);
+	fprintf(out, "\t%s\n", type);
 }
 
 unsigned int
-history_print(const struct recording *r, FILE *f, enum history which)
+history_print(const struct recording *recording, FILE *out, enum history which)
 {
 	unsigned int cnt = 0;
 
-	for (size_t i = 0; i < r->recs_cnt; i++) {
-		const struct rec *c = &r->recs[i];
-		enum class class = r->keys[c->key].class;
-		bool refused = c->done && c->outcome == ABD_REFUSED;
-		bool ok = rec_answered(c);
+	for (size_t i = 0; i < recording->ops_cnt; i++) {
+		const struct op *op = &recording->ops[i];
+		enum key_class class = recording->keys[op->key].class;
+		bool refused = op->done && op->outcome == ABD_REFUSED;
+		bool ok = op_succeeded(op);
 
-		if (class >= REGISTERS || (!c->put && !ok) ||
-		    (class == EVENTUAL_KEYS) != (which == OF_EVENTUAL))
+		if (class >= REGISTERS || (!op->is_put && !ok) ||
+		    (class == EVENTUAL_KEYS) != (which == HISTORY_EVENTUAL))
 			continue;
-		if (which != OF_EVENTUAL && c->level == REGWIRE_EVENTUAL) {
-			if (!c->put)
+		/*
+		 * A strong history omits eventual reads.  It keeps eventual
+		 * writes, since strong reads may return their values.
+		 */
+		if (which != HISTORY_EVENTUAL &&
+		    op->level == REGWIRE_EVENTUAL) {
+			if (!op->is_put)
 				continue;
-			ok &= which == OF_PLAIN && class == STRONG_KEYS;
+			ok &= which == HISTORY_WEAK_WRITER &&
+			    class == STRONG_KEYS;
 		}
-		history_line(f, r, c, ok ? "ok" : refused ? "fail" : "info");
+		print_history_line(out, recording, op,
+		    ok ? "ok" : refused ? "fail" : "info");
 		cnt += ok;
 	}
 	return cnt;
 }
 
-/* --- every operation, and all that is known of it ------------------------ */
+/* --- the table of all operations, with every recorded detail -------------- */
 
 static void
-put_value(FILE *f, const struct recording *r, const struct rec *c)
+print_value(FILE *out, const struct recording *recording, const struct op *op)
 {
-	bool set = r->keys[c->key].class == SET_KEYS;
+	bool is_set = recording->keys[op->key].class == SET_KEYS;
 
-	if (rec_is_register(r, c) || c->put)
-		fprintf(f, c->value == 0 ? "-" : c->value == NO_VALUE ? "?" :
-		    set ? "%u" : "v%u", c->value);
-	else if (c->phase == FINAL && r->final[c->key] != NULL)
-		fputs(r->final[c->key], f);
+	if (op_is_on_register(recording, op) || op->is_put)
+		fprintf(out, op->value == 0 ? "-" : op->value == FOREIGN_VALUE ?
+		    "?" : is_set ? "%u" : "v%u", op->value);
+	else if (op->phase == FINAL && recording->final_values[op->key] != NULL)
+		fputs(recording->final_values[op->key], out);
 	else
-		putc('?', f);
+		putc('?', out);
 }
 
 static void
-put_operations(const struct recording *r, FILE *f)
+print_operations_table(const struct recording *recording, FILE *out)
 {
 	static const char *const outcomes[] = { [ABD_OK] = "ok",
 	    [ABD_REFUSED] = "refused", [ABD_UNKNOWN] = "unknown" };
 
 	fputs("due\tstart\tend\tclient\tnode\tside\tphase\tlevel\tf\tkey\t"
 	    "value\toutcome\trounds\tsiblings\toverwritten\tstamp\tcontext\t"
-	    "suspended\n", f);
-	for (size_t i = 0; i < r->recs_cnt; i++) {
-		const struct rec *c = &r->recs[i];
+	    "suspended\n", out);
+	for (size_t i = 0; i < recording->ops_cnt; i++) {
+		const struct op *op = &recording->ops[i];
 
-		put_time(f, c->due);
-		put_time(f, c->start);
-		if (c->done)
-			put_time(f, c->end);
+		print_time(out, op->due);
+		print_time(out, op->start);
+		if (op->done)
+			print_time(out, op->end);
 		else
-			fputs("-\t", f);
-		fprintf(f, "%u%s\t%s\t%s\t%s\t%s\t%s\t%s\t", c->session,
-		    c->roaming ? "*" : "", r->net.names[c->node],
-		    side_names[r->net.side[c->node]], phase_names[c->phase],
-		    level_names[c->level], c->put ? "write" : "read",
-		    r->keys[c->key].name);
-		put_value(f, r, c);
-		fprintf(f, "\t%s\t%u\t%u\t%s\t%" PRIu64 ".%u.%" PRIu64,
-		    c->done ? outcomes[c->outcome] : "unknown", c->rounds,
-		    c->siblings, c->replaced ? "yes" : "no", c->stamp.hlc,
-		    c->stamp.node, c->stamp.seq);
-		for (unsigned int n = 1; n <= r->net.cnt; n++)
-			fprintf(f, "%c%u", n == 1 ? '\t' : ',', c->context[n]);
-		fprintf(f, "\t%s\n", c->suspended ? "yes" : "no");
+			fputs("-\t", out);
+		fprintf(out, "%u%s\t%s\t%s\t%s\t%s\t%s\t%s\t", op->session,
+		    op->roaming ? "*" : "", recording->facts.names[op->node],
+		    side_names[recording->facts.side[op->node]],
+		    phase_names[op->phase], level_names[op->level],
+		    op->is_put ? "write" : "read",
+		    recording->keys[op->key].name);
+		print_value(out, recording, op);
+		fprintf(out, "\t%s\t%u\t%u\t%s\t%" PRIu64 ".%u.%" PRIu64,
+		    op->done ? outcomes[op->outcome] : "unknown", op->rounds,
+		    op->siblings, op->replaced ? "yes" : "no", op->stamp.hlc,
+		    op->stamp.node, op->stamp.seq);
+		for (unsigned int n = 1; n <= recording->facts.nodes_cnt; n++)
+			fprintf(out, "%c%u", n == 1 ? '\t' : ',',
+			    op->context[n]);
+		fprintf(out, "\t%s\n", op->suspended ? "yes" : "no");
 	}
 }
 
 int
-history_keep(const struct recording *r, enum history which)
+history_save(const struct recording *recording, enum history which)
 {
-	char *path = history_path(r->o, which);
-	FILE *f = fsdur_output(path);
+	char *path = history_path(recording->options, which);
+	FILE *out = fsdur_output(path);
 	int status;
 
-	if (f == NULL) {
+	if (out == NULL) {
 		status = exit_status_made(errno);
 		warn("%s", path);
 	} else {
-		if (which == OF_ALL)
-			put_operations(r, f);
+		if (which == HISTORY_ALL)
+			print_operations_table(recording, out);
 		else
-			(void)history_print(r, f, which);
-		status = history_close(f, path);
+			(void)history_print(recording, out, which);
+		status = history_close(out, path);
 	}
 	free(path);
 	return status;
 }
 
 int
-history_to_stdout(const struct recording *r)
+history_to_stdout(const struct recording *recording)
 {
-	/* It stays open, so that a reader prints its verdict after ours. */
+	/*
+	 * The stream stays open until we exit, so that a lincheck that reads it
+	 * prints its verdict after our results.
+	 */
 	static FILE *out;
-	enum history which = OF_STRONG;
+	enum history which = HISTORY_STRONG;
 	int fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
 
 	if (fd == -1 || dup2(STDERR_FILENO, STDOUT_FILENO) == -1)
 		err(EX_OSERR, "stdout");
-	if (r->o->level == LEVEL_EVENTUAL)
-		which = OF_EVENTUAL;
+	if (recording->options->level == LEVEL_EVENTUAL)
+		which = HISTORY_EVENTUAL;
 	out = fdopen(fd, "w");
 	if (out != NULL) {
-		(void)history_print(r, out, which);
+		(void)history_print(recording, out, which);
 		if (fflush(out) == 0 && !ferror(out))
 			return EX_OK;
 	}

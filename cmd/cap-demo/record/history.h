@@ -1,4 +1,4 @@
-/* history: a recording as text, for lincheck and for --history. */
+/* history: write a recording as text, for lincheck and for --history. */
 #ifndef CMD_CAP_DEMO_RECORD_HISTORY_H
 #define CMD_CAP_DEMO_RECORD_HISTORY_H
 
@@ -6,32 +6,43 @@
 
 #include "recording.h"
 
-/* Those up to OF_ALL are the files of --history. */
+/* --history writes one file for each kind up to HISTORY_ALL. */
 enum history {
-	OF_STRONG,	/* eventual writes of their keys are indeterminate */
-	OF_EVENTUAL,	/* the operations on eventual keys */
-	OF_ALL,		/* with all that the figures are made of */
-	OF_PLAIN	/* OF_STRONG, but those of strong keys are done */
+	/* Strong and mixed keys; an eventual write has an unknown outcome. */
+	HISTORY_STRONG,
+	/* The operations on eventual keys, in lincheck's format. */
+	HISTORY_EVENTUAL,
+	/* A table of all operations, with the details behind the figures. */
+	HISTORY_ALL,
+	/*
+	 * As HISTORY_STRONG, but acknowledged eventual writes to strong keys
+	 * count as completed.
+	 */
+	HISTORY_WEAK_WRITER
 };
 
-/* The name of its file; the caller's. */
-char	*history_path(const struct options *o, enum history which);
+/* Return the file name for this kind of history.  The caller frees it. */
+char	*history_path(const struct options *options, enum history which);
 
 /*
- * Write its file; close a file that was written.  Both return EX_OK, or warn
- * and return the exit status: the result is still worth printing.
+ * history_save() writes a history file, and history_close() closes any output
+ * file.  On failure they warn and return an exit status other than EX_OK.  They
+ * do not exit, because the result of the run is still worth printing.
  */
-int	history_keep(const struct recording *r, enum history which);
-int	history_close(FILE *f, const char *path);
+int	history_save(const struct recording *recording, enum history which);
+int	history_close(FILE *out, const char *path);
 
 /*
  * For "--history -": print the strong history, or with -c eventual the eventual
- * one.  All later output goes to standard error.  Returns as history_keep().
+ * one.  All later output goes to standard error.  Returns as history_save().
  */
-int	history_to_stdout(const struct recording *r);
+int	history_to_stdout(const struct recording *recording);
 
-/* Print one for lincheck; returns how many operations certainly took effect. */
-unsigned int	history_print(const struct recording *r, FILE *f,
+/*
+ * Print a history in lincheck's format, and return its number of successful
+ * operations.
+ */
+unsigned int	history_print(const struct recording *recording, FILE *out,
     enum history which);
 
 #endif /* CMD_CAP_DEMO_RECORD_HISTORY_H */

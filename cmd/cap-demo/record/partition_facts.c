@@ -1,72 +1,81 @@
-/* partition_facts: see partition_facts.h. */
+/* partition_facts: decide from partsim's counters if the partition held. */
 
 #include "partition_facts.h"
 
 #include <string.h>
 
-/* Not every pair of nodes talks: two replicas of one primary never do. */
+/*
+ * One link is enough, because not every pair of nodes communicates: two
+ * replicas of one primary never do.
+ */
 bool
-facts_bit(const struct facts *n)
+facts_cut_blocked_traffic(const struct facts *facts)
 {
-	for (size_t i = 0; n->old != NULL && i < n->proofs_cnt; i++) {
-		const struct link_proof *p = &n->proofs[i];
+	for (size_t i = 0; facts->links_before != NULL && i < facts->links_cnt;
+	    i++) {
+		const struct link_facts *link = &facts->links[i];
 
-		if (p->blocked && !p->was_blocked &&
-		    (p->held > 0 || p->dropped > 0 || p->deferred > 0))
+		if (link->blocked && !link->was_blocked &&
+		    (link->held > 0 || link->dropped > 0 || link->deferred > 0))
 			return true;
 	}
 	return false;
 }
 
 uint64_t
-facts_unknown_bytes(const struct facts *n)
+facts_count_unknown_bytes(const struct facts *facts)
 {
 	uint64_t sum = 0;
 
-	if (n->hosts)
+	if (facts->has_hosts)
 		return 0;
-	for (size_t i = 0; n->old != NULL && i < n->proofs_cnt; i++)
-		if (strcmp(n->proofs[i].from_name, "?") == 0 ||
-		    strcmp(n->proofs[i].to_name, "?") == 0)
-			sum += n->proofs[i].carried;
+	for (size_t i = 0; facts->links_before != NULL && i < facts->links_cnt;
+	    i++)
+		if (strcmp(facts->links[i].from_name, "?") == 0 ||
+		    strcmp(facts->links[i].to_name, "?") == 0)
+			sum += facts->links[i].carried;
 	return sum;
 }
 
 static const char *
-unregistered(const struct link_proof *proofs, size_t cnt)
+find_unregistered_node(const struct link_facts *links, size_t cnt)
 {
 	while (cnt-- > 0)
-		if (!proofs[cnt].registered &&
-		    strcmp(proofs[cnt].from_name, "?") != 0)
-			return proofs[cnt].from_name;
+		if (!links[cnt].registered &&
+		    strcmp(links[cnt].from_name, "?") != 0)
+			return links[cnt].from_name;
 	return NULL;
 }
 
-/* When every node had its process all along, unknown callers are clients. */
+/* If partsim knew every node's process, unknown callers must be clients. */
 const char *
-facts_leak(const struct facts *n)
+facts_find_leaking_node(const struct facts *facts)
 {
-	const char *suspect = unregistered(n->proofs, n->proofs_cnt);
+	const char *suspect = find_unregistered_node(facts->links,
+	    facts->links_cnt);
 
-	if (facts_unknown_bytes(n) == 0)
+	if (facts_count_unknown_bytes(facts) == 0)
 		return NULL;
-	return suspect != NULL ? suspect : unregistered(n->old, n->old_cnt);
+	return suspect != NULL ?
+	    suspect : find_unregistered_node(facts->links_before,
+	    facts->links_before_cnt);
 }
 
 bool
-facts_slipped(const struct facts *n)
+facts_have_vanished_callers(const struct facts *facts)
 {
-	for (size_t i = 0; n->old != NULL && i < n->proofs_cnt; i++)
-		if (n->proofs[i].vanished > 0 && n->proofs[i].carried > 0)
+	for (size_t i = 0; facts->links_before != NULL && i < facts->links_cnt;
+	    i++)
+		if (facts->links[i].vanished > 0 && facts->links[i].carried > 0)
 			return true;
 	return false;
 }
 
 bool
-facts_lifted(const struct facts *n)
+facts_cut_was_lifted(const struct facts *facts)
 {
-	for (size_t i = 0; i < n->proofs_cnt; i++)
-		if (n->proofs[i].lifted)
+	for (size_t i = 0; i < facts->links_cnt; i++)
+		if (facts->links[i].lifted)
 			return true;
 	return false;
 }

@@ -1,6 +1,6 @@
 /*
- * partition_facts: what partsim reported about the partition, and about other
- * faults.
+ * partition_facts: partsim's evidence about our partition, and about other
+ * faults.  partsim gives the name "?" to a caller that it cannot identify.
  */
 #ifndef CMD_CAP_DEMO_RECORD_PARTITION_FACTS_H
 #define CMD_CAP_DEMO_RECORD_PARTITION_FACTS_H
@@ -11,50 +11,82 @@
 
 #include "cmd/cap-demo/store/dvv.h"
 
-#define NET_NODES_MAX	64		/* as in partsim */
+#define NET_NODES_MAX	64		/* This is partsim's own limit. */
 
+/*
+ * A node is on a BRIDGE side if it reaches a majority whose members do not all
+ * reach the same nodes.
+ */
 enum side { MAJORITY, MINORITY, ISOLATED, BRIDGE, SIDES };
 
-struct link_proof {
+/* The state and the traffic of the link from one node to another. */
+struct link_facts {
 	unsigned int from, to;
-	uint64_t carried, held, dropped;	/* bytes */
-	uint64_t deferred;		/* connections; refused and reset ones too */
-	uint64_t vanished;		/* callers that could not be looked up */
+	uint64_t carried, held, dropped;	/* These three count bytes. */
+	/* The number of connections that were deferred, refused or reset. */
+	uint64_t deferred;
+	/* The number of callers that exited before partsim identified them. */
+	uint64_t vanished;
 	char from_name[40], to_name[40];
-	bool registered;		/* from has a process that lives */
-	bool ours;			/* in old: our partition blocked it */
-	bool lifted;			/* and it was open since */
+	/* partsim knows a running process of the sending node. */
+	bool registered;
+	/* Our partition blocked the link.  This is set in links_before only. */
+	bool cut_by_us;
+	/* The link was opened again while our partition should have held. */
+	bool lifted;
 	bool blocked;
-	bool was_blocked;		/* before our partition, too */
+	/* The link was already blocked before our partition. */
+	bool was_blocked;
 };
 
 struct facts {
-	unsigned int cnt;		/* nodes that are asked, numbered from 1 */
-	char names[DVV_NODES_MAX + 1][40];	/* as the net knows them */
-	struct link_proof *proofs;	/* of each link, at the end of DURING */
-	size_t proofs_cnt;
-	struct link_proof *old;		/* and before we cut anything */
-	size_t old_cnt;
-	char groups[NET_NODES_MAX * 40];	/* "n3/n1,n2", or the shape */
-	bool bypassed;			/* by a direct connection */
-	bool hosts;			/* so "?" is the host of the clients */
-	bool partly;			/* it lets some connections pass */
+	/* The load goes to this many nodes, which are numbered from 1. */
+	unsigned int nodes_cnt;
+	char names[DVV_NODES_MAX + 1][40];	/* Their names in partsim. */
+	/* The links at the end of the phase DURING, counted from the cut. */
+	struct link_facts *links;
+	size_t links_cnt;
+	/* The links just before the cut, or NULL if we made no partition. */
+	struct link_facts *links_before;
+	size_t links_before_cnt;
+	/* The sides, such as "n3/n1,n2", or else the name of the shape. */
+	char groups[NET_NODES_MAX * 40];
+	/* A direct connection between nodes avoided the partition. */
+	bool bypassed;
+	/* The net uses partsim --hosts, where "?" is the clients' host. */
+	bool has_hosts;
+	/* The partition lets some connections pass. */
+	bool is_partial;
 	enum side side[DVV_NODES_MAX + 1];
-	char left_out[40];		/* a node of a side that is not asked */
-	/* Faults of others. */
-	char kept[128];			/* how one may keep the nodes apart */
-	char changed[16];		/* a verb that changed one under load */
+	/* The name of a node on a side that gets no load, or "". */
+	char left_out[40];
+	/* A description of another fault that may keep nodes apart, or "". */
+	char other_fault[128];
+	/*
+	 * The verb with which another user changed a fault under load,
+	 * or "".
+	 */
+	char foreign_verb[16];
 };
 
-bool	facts_bit(const struct facts *n);	/* a link we cut held something */
-uint64_t	facts_unknown_bytes(const struct facts *n);	/* since the cut began */
-/* A node that may have talked past the partition as the unknown caller; NULL. */
-const char	*facts_leak(const struct facts *n);
-/* Did callers pass the partition that were gone too soon to be recognised? */
-bool	facts_slipped(const struct facts *n);
-bool	facts_lifted(const struct facts *n);	/* somebody opened a cut link */
+/* Did our partition hold up or drop traffic on any link? */
+bool	facts_cut_blocked_traffic(const struct facts *facts);
+/* Count the bytes to and from unidentified callers since the cut. */
+uint64_t	facts_count_unknown_bytes(const struct facts *facts);
+/*
+ * Return the name of a node that may have crossed the partition as an
+ * unidentified caller, or NULL.
+ */
+const char	*facts_find_leaking_node(const struct facts *facts);
+/*
+ * Did traffic cross the partition from callers that exited before partsim could
+ * identify them?
+ */
+bool	facts_have_vanished_callers(const struct facts *facts);
+/* Did another user of the net open a link that we had cut? */
+bool	facts_cut_was_lifted(const struct facts *facts);
 
-/* Set side and left_out from the proofs. */
-void	facts_find_sides(struct facts *n);
+/* Work out each node's side, and left_out, from the blocked links. */
+void	facts_find_sides(struct facts *facts);
 
 #endif /* CMD_CAP_DEMO_RECORD_PARTITION_FACTS_H */

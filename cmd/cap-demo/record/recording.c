@@ -1,4 +1,4 @@
-/* recording: see recording.h. */
+/* recording: allocate and free the recorded operations of an experiment. */
 
 #include "recording.h"
 
@@ -16,25 +16,26 @@ const char *const level_names[] = { "strong", "eventual" };
 const char *const class_names[] = { "strong", "eventual", "mixed", "set",
     "counter" };
 
-struct rec *
-recording_add(struct recording *r, int64_t due, enum phase phase)
+struct op *
+recording_add_op(struct recording *recording, int64_t due, enum phase phase)
 {
-	struct rec *c;
+	struct op *op;
 
-	if (array_room(&r->recs, r->recs_cnt, &r->recs_cap, sizeof(*c)) == -1)
+	if (array_room(&recording->ops, recording->ops_cnt, &recording->ops_cap,
+	    sizeof(*op)) == -1)
 		err(EX_OSERR, NULL);
-	c = &r->recs[r->recs_cnt++];
-	*c = (struct rec){ .due = due, .start = due, .end = NEVER,
+	op = &recording->ops[recording->ops_cnt++];
+	*op = (struct op){ .due = due, .start = due, .end = NEVER,
 	    .first_read = NEVER, .phase = (uint8_t)phase };
-	return c;
+	return op;
 }
 
 void
-recording_release(struct recording *r)
+recording_release(struct recording *recording)
 {
-	free(r->recs);
-	free(r->net.proofs);
-	free(r->net.old);
-	for (size_t i = 0; i < r->keys_cnt; i++)
-		free(r->final[i]);
+	free(recording->ops);
+	free(recording->facts.links);
+	free(recording->facts.links_before);
+	for (size_t i = 0; i < recording->keys_cnt; i++)
+		free(recording->final_values[i]);
 }

@@ -1,6 +1,6 @@
 /*
- * sides: on which side of the partition is each node?  All nodes of the net
- * count, even those that a probe does not ask.
+ * sides: find the side of the partition that each node is on.  All nodes of the
+ * net count, even those to which probe sends no operations.
  */
 
 #include <err.h>
@@ -10,9 +10,9 @@
 #include "partition_facts.h"
 #include "lib/base/exits.h"
 
-/* cnt if it is not there. */
+/* Return the index of the name, or cnt if it is not in the list. */
 static size_t
-find(const char *const *names, size_t cnt, const char *name)
+find_name(const char *const *names, size_t cnt, const char *name)
 {
 	size_t i = 0;
 
@@ -21,28 +21,36 @@ find(const char *const *names, size_t cnt, const char *name)
 	return i;
 }
 
-/* apart has a row for each node: the nodes that it is cut off from. */
+/*
+ * apart[a * cnt + b] is true if the nodes a and b are cut off from
+ * each other.
+ */
 static enum side
-side_of(const bool *apart, size_t cnt, size_t node)
+classify_side(const bool *apart, size_t cnt, size_t node)
 {
 	const bool *row = &apart[node * cnt];
 	size_t reached = 0;
-	bool alike = true;
+	bool all_reach_same = true;
 
 	for (size_t i = 0; i < cnt; i++) {
 		if (row[i])
 			continue;
 		reached++;
-		alike &= memcmp(row, &apart[i * cnt], cnt * sizeof(*row)) == 0;
+		all_reach_same &= memcmp(row, &apart[i * cnt],
+		    cnt * sizeof(*row)) == 0;
 	}
 	if (reached == 1 && cnt > 1)
 		return ISOLATED;
-	return reached <= cnt / 2 ? MINORITY : alike ? MAJORITY : BRIDGE;
+	return reached <= cnt / 2 ? MINORITY : all_reach_same ? MAJORITY :
+	    BRIDGE;
 }
 
-/* The nodes that are asked come first. */
+/*
+ * Is this node on the same side as one of the first asked_cnt nodes, which are
+ * those that get operations?
+ */
 static bool
-side_is_asked(const bool *apart, size_t cnt, size_t asked_cnt, size_t node)
+side_gets_load(const bool *apart, size_t cnt, size_t asked_cnt, size_t node)
 {
 	for (size_t i = 0; i < asked_cnt; i++)
 		if (memcmp(&apart[i * cnt], &apart[node * cnt],
@@ -52,36 +60,39 @@ side_is_asked(const bool *apart, size_t cnt, size_t asked_cnt, size_t node)
 }
 
 void
-facts_find_sides(struct facts *n)
+facts_find_sides(struct facts *facts)
 {
-	const char **names = calloc(n->cnt + n->proofs_cnt, sizeof(*names));
-	const struct link_proof *p = n->proofs;
+	const char **names = calloc(facts->nodes_cnt + facts->links_cnt,
+	    sizeof(*names));
+	const struct link_facts *links = facts->links;
 	size_t cnt;
 	bool *apart;
 
 	if (names == NULL)
 		err(EX_OSERR, NULL);
-	for (cnt = 0; cnt < n->cnt; cnt++)
-		names[cnt] = n->names[cnt + 1];
-	for (size_t i = 0; i < n->proofs_cnt; i++)
-		if (strcmp(p[i].from_name, "?") != 0 &&	/* an unknown caller */
-		    find(names, cnt, p[i].from_name) == cnt)
-			names[cnt++] = p[i].from_name;
+	for (cnt = 0; cnt < facts->nodes_cnt; cnt++)
+		names[cnt] = facts->names[cnt + 1];
+	for (size_t i = 0; i < facts->links_cnt; i++)
+		/* The name "?" is an unidentified caller, not a node. */
+		if (strcmp(links[i].from_name, "?") != 0 &&
+		    find_name(names, cnt, links[i].from_name) == cnt)
+			names[cnt++] = links[i].from_name;
 	if ((apart = calloc(cnt * cnt + 1, sizeof(*apart))) == NULL)
 		err(EX_OSERR, NULL);
-	for (size_t i = 0; i < n->proofs_cnt; i++) {
-		size_t a = find(names, cnt, p[i].from_name);
-		size_t b = find(names, cnt, p[i].to_name);
+	for (size_t i = 0; i < facts->links_cnt; i++) {
+		size_t from = find_name(names, cnt, links[i].from_name);
+		size_t to = find_name(names, cnt, links[i].to_name);
 
-		if (p[i].blocked && a < cnt && b < cnt && a != b)
-			apart[a * cnt + b] = apart[b * cnt + a] = true;
+		if (links[i].blocked && from < cnt && to < cnt && from != to)
+			apart[from * cnt + to] = apart[to * cnt + from] = true;
 	}
-	for (unsigned int i = 1; i <= n->cnt; i++)
-		n->side[i] = side_of(apart, cnt, i - 1);
-	n->left_out[0] = '\0';
-	for (size_t i = n->cnt; i < cnt; i++)
-		if (!side_is_asked(apart, cnt, n->cnt, i))
-			(void)strlcpy(n->left_out, names[i], sizeof(n->left_out));
+	for (unsigned int i = 1; i <= facts->nodes_cnt; i++)
+		facts->side[i] = classify_side(apart, cnt, i - 1);
+	facts->left_out[0] = '\0';
+	for (size_t i = facts->nodes_cnt; i < cnt; i++)
+		if (!side_gets_load(apart, cnt, facts->nodes_cnt, i))
+			(void)strlcpy(facts->left_out, names[i],
+			    sizeof(facts->left_out));
 	free(apart);
 	free(names);
 }

@@ -26,140 +26,158 @@
 #include "lib/service/log.h"
 #include "lib/service/ready.h"
 
-#define OUT_MAX		(8U << 20)	/* bytes that wait for one peer */
+#define LISTENERS	2		/* the sockets "store" and "client" */
+#define OUT_MAX		(8U << 20)	/* unsent bytes of one connection */
 #define PING_NS		(100 * NUM_NS_PER_MS)
 #define DIGEST_NS	(250 * NUM_NS_PER_MS)
-#define HEED_NS		(100 * NUM_NS_PER_MS)
+/* Digests from one peer are compared at most this often. */
+#define COMPARE_NS	(100 * NUM_NS_PER_MS)
 #define RETRY_NS	(50 * NUM_NS_PER_MS)
 
-/* --- messages ------------------------------------------------------------ */
+/* --- messages ------------------------------------------------------------- */
 
 /*
- * Send what we have in the buckets that differ.  If not all of it fits, the next
- * answer continues there: the first keys alone may never make a bucket equal.
+ * Send a peer our keys in the buckets whose digests differ from its own.  If
+ * they do not all fit, the next call continues where this one stopped: sending
+ * the first keys again and again might never make a bucket equal.
  */
 static void
-heed_digest(struct node *n, const struct regwire_msg *m)
+send_differing_keys(struct node *node, const struct regwire_msg *msg)
 {
-	const uint64_t *ours = regstore_digests(n->store);
-	const struct regstore_key *k;
-	struct regwire_msg s = { .type = REGWIRE_SYNC,
-	    .from = (uint16_t)n->id };
-	struct peer *p = &n->peers[m->from];
-	size_t before = p->c.out.len;
+	const uint64_t *ours = regstore_bucket_digests(node->store);
+	const struct regstore_key *item;
+	struct regwire_msg sync = { .type = REGWIRE_SYNC,
+	    .from = (uint16_t)node->id };
+	struct peer *peer = &node->peers[msg->from];
+	size_t before = peer->conn.out.len;
 
-	if (m->from == 0 || m->from > n->cnt || m->from == n->id ||
-	    mono_now().ns - p->digested.ns < HEED_NS)
+	if (msg->from == 0 || msg->from > node->replicas_cnt ||
+	    msg->from == node->id ||
+	    mono_now().ns - peer->compared_at.ns < COMPARE_NS)
 		return;
-	p->digested = mono_now();
-	for (uint64_t left = regstore_count(n->store);
-	    left > 0 && node_has_room(p); left--) {
-		if ((k = regstore_next(n->store, p->compared)) == NULL)
-			k = regstore_next(n->store, NULL);
-		p->compared = k;
-		if (ours[regstore_bucket(k)] == m->digest[regstore_bucket(k)])
+	peer->compared_at = mono_now();
+	for (uint64_t left = regstore_count_keys(node->store);
+	    left > 0 && node_can_send(peer); left--) {
+		if ((item =
+		    regstore_next(node->store, peer->last_compared)) == NULL)
+			item = regstore_next(node->store, NULL);
+		peer->last_compared = item;
+		if (ours[regstore_bucket_of(item)] ==
+		    msg->digest[regstore_bucket_of(item)])
 			continue;
-		s.key = k->key;
-		s.key_len = k->len;
-		s.entry = k->entry;
-		node_to_peer(n, m->from, &s);
+		sync.key = item->key;
+		sync.key_len = item->len;
+		sync.entry = item->entry;
+		node_send_to_peer(node, msg->from, &sync);
 	}
-	n->sync_bytes += p->c.out.len - before;
+	node->sync_bytes += peer->conn.out.len - before;
 }
 
 static void
-put_info(const struct node *n, struct conn *c, uint64_t id)
+send_status(const struct node *node, struct conn *conn, uint64_t id)
 {
-	struct regwire_msg r = { .type = REGWIRE_INFO,
-	    .from = (uint16_t)n->id, .id = id };
+	struct regwire_msg reply = { .type = REGWIRE_INFO,
+	    .from = (uint16_t)node->id, .id = id };
 
-	r.info.digest = regstore_digest(n->store);
-	r.info.keys = regstore_count(n->store);
-	r.info.discarded = regstore_discarded(n->store);
-	r.info.sync_bytes = n->sync_bytes;
-	r.info.declined = n->declined;
-	r.info.seen = node_seen(n);
-	conn_put(c, &r);
+	reply.info.digest = regstore_digest(node->store);
+	reply.info.keys = regstore_count_keys(node->store);
+	reply.info.discarded = regstore_count_discarded(node->store);
+	reply.info.sync_bytes = node->sync_bytes;
+	reply.info.declined = node->declined;
+	reply.info.reachable = node_find_reachable(node);
+	conn_queue_message(conn, &reply);
 }
 
-/* What others ask of us. */
+/* Handle a request from a client or from another replica. */
 static void
-serve(struct node *n, struct conn *c, const struct regwire_msg *m)
+handle_request(struct node *node, struct conn *conn,
+    const struct regwire_msg *msg)
 {
-	struct regwire_msg r = { .from = (uint16_t)n->id, .id = m->id };
-	static bool told;
+	struct regwire_msg reply = { .from = (uint16_t)node->id,
+	    .id = msg->id };
+	static bool has_warned;
 
-	/* It has another -n, so its majorities need not meet ours. */
-	if (m->from > n->cnt) {
-		if (!told)
+	/*
+	 * The sender was started with a larger -n, so its majorities need not
+	 * overlap with ours.
+	 */
+	if (msg->from > node->replicas_cnt) {
+		if (!has_warned)
 			log_warn("replica-ignored from=n%u replicas=%u",
-			    (unsigned int)m->from, n->cnt);
-		told = true;
+			    (unsigned int)msg->from, node->replicas_cnt);
+		has_warned = true;
 		return;
 	}
-	switch (m->type) {
+	switch (msg->type) {
 	case REGWIRE_PING:
-		r.type = REGWIRE_PONG;
-		conn_put(c, &r);
+		reply.type = REGWIRE_PONG;
+		conn_queue_message(conn, &reply);
 		break;
 	case REGWIRE_QUERY:
-		r.type = REGWIRE_STATE;
-		r.entry = *node_entry(n, m->key, m->key_len);
-		conn_put(c, &r);
+		reply.type = REGWIRE_STATE;
+		reply.entry = *node_get_entry(node, msg->key, msg->key_len);
+		conn_queue_message(conn, &reply);
 		break;
 	case REGWIRE_STORE:
-		r.type = REGWIRE_STORED;
-		r.accepted = node_merge(n, m->key, m->key_len, &m->entry);
-		conn_put(c, &r);
+		reply.type = REGWIRE_STORED;
+		reply.accepted = node_merge_entry(node, msg->key, msg->key_len,
+		    &msg->entry);
+		conn_queue_message(conn, &reply);
 		break;
 	case REGWIRE_SYNC:
-		(void)node_merge(n, m->key, m->key_len, &m->entry);
+		(void)node_merge_entry(node, msg->key, msg->key_len,
+		    &msg->entry);
 		break;
 	case REGWIRE_DIGEST:
-		heed_digest(n, m);
+		send_differing_keys(node, msg);
 		break;
 	case REGWIRE_GET:
 	case REGWIRE_PUT:
-		op_request(n, c, m);
+		coordinator_on_request(node, conn, msg);
 		break;
 	case REGWIRE_STATUS:
-		put_info(n, c, m->id);
+		send_status(node, conn, msg->id);
 		break;
-	default:			/* an answer nobody waits for */
+	default:
+		/* Ignore a reply that is out of place. */
 		break;
 	}
 }
 
-/* What a peer answers. */
 static void
-hear(struct node *n, unsigned int from, const struct regwire_msg *m)
+handle_peer_reply(struct node *node, unsigned int from,
+    const struct regwire_msg *msg)
 {
-	if (m->from != from)		/* another replica at that address */
+	/* Another replica may be listening at this peer's address. */
+	if (msg->from != from)
 		return;
-	n->peers[from].answered = mono_now();
-	n->peers[from].known = true;
-	if (m->type == REGWIRE_STATE)
-		op_state(n, m);
-	else if (m->type == REGWIRE_STORED)
-		op_stored(n, m);
+	node->peers[from].replied_at = mono_now();
+	node->peers[from].has_replied = true;
+	if (msg->type == REGWIRE_STATE)
+		coordinator_on_query_reply(node, msg);
+	else if (msg->type == REGWIRE_STORED)
+		coordinator_on_store_reply(node, msg);
 }
 
-/* All frames that are there; from is 0 for those who ask. */
+/*
+ * Handle all complete frames in the input.  They are replies of the peer
+ * numbered from, or requests if from is 0.  Return -1 to close the connection.
+ */
 static int
-take_frames(struct node *n, struct conn *c, unsigned int from)
+handle_frames(struct node *node, struct conn *conn, unsigned int from)
 {
-	struct regwire_msg m;
+	struct regwire_msg msg;
 	size_t used;
 	int rc;
 
-	while ((rc = conn_next(c, &m, &used)) == 1) {
+	while ((rc = conn_peek_message(conn, &msg, &used)) == 1) {
 		if (from == 0)
-			serve(n, c, &m);
+			handle_request(node, conn, &msg);
 		else
-			hear(n, from, &m);
-		regwire_release(&m);
-		conn_drop(c, used);
-		if (c->out.len > OUT_MAX)
+			handle_peer_reply(node, from, &msg);
+		regwire_release(&msg);
+		conn_drop_input(conn, used);
+		if (conn->out.len > OUT_MAX)
 			return -1;
 	}
 	if (rc == -1)
@@ -168,151 +186,167 @@ take_frames(struct node *n, struct conn *c, unsigned int from)
 	return rc;
 }
 
-/* --- connections --------------------------------------------------------- */
+/* --- connections ---------------------------------------------------------- */
 
 static void
-accept_all(struct node *n, int listener)
+accept_connections(struct node *node, int listener)
 {
-	struct conn *c;
+	struct conn *conn;
 	int fd;
 
-	while (n->conns_cnt < CONNS_MAX && (fd = sock_accept(listener)) != -1) {
+	while (node->conns_cnt < CONNS_MAX &&
+	    (fd = sock_accept(listener)) != -1) {
 		if (sock_check(fd, false, NULL) == -1) {
 			log_warn("refused-peer error=\"%s\"", strerror(errno));
 			(void)close(fd);
 			continue;
 		}
-		if ((c = calloc(1, sizeof(*c))) == NULL)
+		if ((conn = calloc(1, sizeof(*conn))) == NULL)
 			err(EX_OSERR, NULL);
-		c->fd = fd;
-		c->serial = ++n->serials;
-		n->conns[n->conns_cnt++] = c;
+		conn->fd = fd;
+		conn->serial = ++node->last_serial;
+		node->conns[node->conns_cnt++] = conn;
 	}
 }
 
 static void
-forget(struct node *n, size_t i)
+remove_connection(struct node *node, size_t i)
 {
-	conn_close(n->conns[i]);
-	free(n->conns[i]);
-	n->conns[i] = n->conns[--n->conns_cnt];
+	conn_close(node->conns[i]);
+	free(node->conns[i]);
+	node->conns[i] = node->conns[--node->conns_cnt];
 }
 
-/* Who hung up has to answer again before it is counted on. */
+/*
+ * Close a peer's connection.  The peer is unreachable until it replies
+ * again.
+ */
 static void
-hang_up(struct peer *p)
+disconnect_peer(struct peer *peer)
 {
-	conn_close(&p->c);
-	p->known = false;
+	conn_close(&peer->conn);
+	peer->has_replied = false;
 }
 
 static void
-connect_peers(struct node *n)
+connect_peers(struct node *node)
 {
 	const struct regwire_msg ping = { .type = REGWIRE_PING,
-	    .from = (uint16_t)n->id };
+	    .from = (uint16_t)node->id };
 
-	for (unsigned int i = 1; i <= n->cnt; i++) {
-		struct peer *p = &n->peers[i];
+	for (unsigned int i = 1; i <= node->replicas_cnt; i++) {
+		struct peer *peer = &node->peers[i];
 
-		if (i == n->id || p->c.fd != -1 || !mono_passed(p->retry))
+		if (i == node->id || peer->conn.fd != -1 ||
+		    !mono_passed(peer->retry_at))
 			continue;
-		p->retry = mono_after(RETRY_NS);
-		p->c.fd = sock_connect(p->path);
-		node_to_peer(n, i, &ping);
-		op_ask_again(n, i);
+		peer->retry_at = mono_after(RETRY_NS);
+		peer->conn.fd = sock_connect(peer->path);
+		node_send_to_peer(node, i, &ping);
+		coordinator_resend_requests(node, i);
 	}
 }
 
-/* Pings and digests, when they are due; the next time they are. */
+/*
+ * Reconnect, and send any pings and digests that are due.  Return the time when
+ * the next ones are due.
+ */
 static struct mono
-keep_in_touch(struct node *n)
+send_pings_and_digests(struct node *node)
 {
-	static struct mono ping, digest;
-	struct regwire_msg m = { .from = (uint16_t)n->id };
+	static struct mono ping_at, digest_at;
+	struct regwire_msg msg = { .from = (uint16_t)node->id };
 
-	connect_peers(n);
-	if (mono_passed(ping)) {
-		ping = mono_after(PING_NS);
-		m.type = REGWIRE_PING;
-		node_to_all(n, &m);
+	connect_peers(node);
+	if (mono_passed(ping_at)) {
+		ping_at = mono_after(PING_NS);
+		msg.type = REGWIRE_PING;
+		node_broadcast(node, &msg);
 	}
-	if (mono_passed(digest)) {
-		digest = mono_after(DIGEST_NS);
-		m.type = REGWIRE_DIGEST;
-		memcpy(m.digest, regstore_digests(n->store), sizeof(m.digest));
-		node_to_all(n, &m);
+	if (mono_passed(digest_at)) {
+		digest_at = mono_after(DIGEST_NS);
+		msg.type = REGWIRE_DIGEST;
+		memcpy(msg.digest, regstore_bucket_digests(node->store),
+		    sizeof(msg.digest));
+		node_broadcast(node, &msg);
 	}
-	return ping.ns < digest.ns ? ping : digest;
+	return ping_at.ns < digest_at.ns ? ping_at : digest_at;
 }
 
+/* Commit the store before sending, so that no reply precedes its sync. */
 static void
-flush_all(struct node *n)
+commit_and_send(struct node *node)
 {
-	if (regstore_commit(n->store) == -1)
+	if (regstore_commit(node->store) == -1)
 		err(errno == ENOENT ? EX_IOERR : exit_status(errno),
-		    "n%u: the log", n->id);
-	for (size_t i = n->conns_cnt; i-- > 0;)
-		if (n->conns[i]->out.len > 0 && conn_flush(n->conns[i]) == -1)
-			forget(n, i);
-	for (unsigned int i = 1; i <= n->cnt; i++)
-		if (n->peers[i].c.fd != -1 && n->peers[i].c.out.len > 0 &&
-		    conn_flush(&n->peers[i].c) == -1)
-			hang_up(&n->peers[i]);
+		    "n%u: the log", node->id);
+	for (size_t i = node->conns_cnt; i-- > 0;)
+		if (node->conns[i]->out.len > 0 &&
+		    conn_flush(node->conns[i]) == -1)
+			remove_connection(node, i);
+	for (unsigned int i = 1; i <= node->replicas_cnt; i++)
+		if (node->peers[i].conn.fd != -1 &&
+		    node->peers[i].conn.out.len > 0 &&
+		    conn_flush(&node->peers[i].conn) == -1)
+			disconnect_peer(&node->peers[i]);
 }
 
 static short
-events_of(const struct conn *c)
+choose_poll_events(const struct conn *conn)
 {
-	return (short)(POLLIN | (c->out.len > 0 ? POLLOUT : 0));
+	return (short)(POLLIN | (conn->out.len > 0 ? POLLOUT : 0));
 }
 
 static void
-loop_once(struct node *n, const int listeners[2], struct mono wake)
+poll_and_dispatch(struct node *node, const int listeners[LISTENERS],
+    struct mono wake)
 {
-	struct pollfd p[2 + CONNS_MAX + DVV_NODES_MAX + 1];
-	size_t cnt = n->conns_cnt, at = 2;
-	struct mono next = op_deadline(n);
+	struct pollfd watches[LISTENERS + CONNS_MAX + DVV_NODES_MAX + 1];
+	size_t cnt = node->conns_cnt, at = LISTENERS;
+	struct mono next = coordinator_next_deadline(node);
 
-	for (size_t i = 0; i < 2; i++)
-		p[i] = (struct pollfd){ .fd = n->conns_cnt < CONNS_MAX ?
-		    listeners[i] : -1, .events = POLLIN };
+	for (size_t i = 0; i < LISTENERS; i++)
+		watches[i] = (struct pollfd){
+			.fd = node->conns_cnt < CONNS_MAX ? listeners[i] : -1,
+			.events = POLLIN
+		};
 	for (size_t i = 0; i < cnt; i++)
-		p[at++] = (struct pollfd){ .fd = n->conns[i]->fd,
-		    .events = events_of(n->conns[i]) };
-	for (unsigned int i = 1; i <= n->cnt; i++)
-		p[at++] = (struct pollfd){ .fd = n->peers[i].c.fd,
-		    .events = events_of(&n->peers[i].c) };
-	if (poll(p, at, mono_left_ms(next.ns < wake.ns ? next : wake)) == -1) {
+		watches[at++] = (struct pollfd){ .fd = node->conns[i]->fd,
+		    .events = choose_poll_events(node->conns[i]) };
+	for (unsigned int i = 1; i <= node->replicas_cnt; i++)
+		watches[at++] = (struct pollfd){ .fd = node->peers[i].conn.fd,
+		    .events = choose_poll_events(&node->peers[i].conn) };
+	if (poll(watches, at,
+	    mono_left_ms(next.ns < wake.ns ? next : wake)) == -1) {
 		if (errno != EINTR)
 			err(EX_OSERR, "cannot wait for events");
 		return;
 	}
-	for (unsigned int i = 1; i <= n->cnt; i++) {
-		struct conn *c = &n->peers[i].c;
+	for (unsigned int i = 1; i <= node->replicas_cnt; i++) {
+		struct conn *conn = &node->peers[i].conn;
 
-		if ((p[2 + cnt + i - 1].revents & ~POLLOUT) != 0 &&
-		    c->fd != -1 && (conn_fill(c) == -1 ||
-		    take_frames(n, c, i) == -1))
-			hang_up(&n->peers[i]);
+		if ((watches[LISTENERS + cnt + i - 1].revents & ~POLLOUT) !=
+		    0 && conn->fd != -1 && (conn_read_input(conn) == -1 ||
+		    handle_frames(node, conn, i) == -1))
+			disconnect_peer(&node->peers[i]);
 	}
 	for (size_t i = cnt; i-- > 0;)
-		if ((p[2 + i].revents & ~POLLOUT) != 0 &&
-		    (conn_fill(n->conns[i]) == -1 ||
-		    take_frames(n, n->conns[i], 0) == -1))
-			forget(n, i);
-	for (size_t i = 0; i < 2; i++)
-		if (p[i].revents != 0)
-			accept_all(n, listeners[i]);
+		if ((watches[LISTENERS + i].revents & ~POLLOUT) != 0 &&
+		    (conn_read_input(node->conns[i]) == -1 ||
+		    handle_frames(node, node->conns[i], 0) == -1))
+			remove_connection(node, i);
+	for (size_t i = 0; i < LISTENERS; i++)
+		if (watches[i].revents != 0)
+			accept_connections(node, listeners[i]);
 }
 
-/* --- beginning and end --------------------------------------------------- */
+/* --- beginning and end ---------------------------------------------------- */
 
-/* A power cut must not take a new directory away, and the log with it. */
+/* Create a directory and sync its parent, so that it survives a power cut. */
 static void
-make_dir(const char *path)
+make_durable_dir(const char *path)
 {
-	char *above;
+	char *parent;
 	int fd;
 
 	if (mkdir(path, 0700) == -1) {
@@ -320,135 +354,144 @@ make_dir(const char *path)
 			err(exit_status_made(errno), "%s", path);
 		return;
 	}
-	if (asprintf(&above, "%s/..", path) == -1)
+	if (asprintf(&parent, "%s/..", path) == -1)
 		err(EX_OSERR, NULL);
 	/* A directory that we may write but not read cannot be synced. */
-	fd = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd == -1 ? errno != EACCES : fsdur_sync_dir(fd) == -1)
-		err(exit_status(errno), "%s", above);
+		err(exit_status(errno), "%s", parent);
 	if (fd != -1)
 		(void)close(fd);
-	free(above);
+	free(parent);
 }
 
 static int
-listen_at(const struct options *o, const char *name, struct stat *made)
+open_listener(const struct options *options, const char *name,
+    struct stat *socket_stats)
 {
-	char *path = path_of(o->dir, o->id, name);
+	char *path = make_replica_path(options->dir, options->id, name);
 	int fd = sock_listen(path, 0600);
 
 	if (fd == -1 && errno == EADDRINUSE)
 		errx(EX_TEMPFAIL, "%s: a replica runs there already", path);
-	if (fd == -1 || lstat(path, made) == -1)
+	if (fd == -1 || lstat(path, socket_stats) == -1)
 		err(exit_status(errno), "%s", path);
 	free(path);
 	return fd;
 }
 
 static void
-open_store(struct node *n)
+open_store(struct node *node)
 {
-	const struct options *o = n->o;
+	const struct options *options = node->options;
 	char *path;
 
-	make_dir(o->dir);
-	path = path_of(o->dir, o->id, "");
-	make_dir(path);
+	make_durable_dir(options->dir);
+	path = make_replica_path(options->dir, options->id, "");
+	make_durable_dir(path);
 	free(path);
-	path = path_of(o->dir, o->id, "data");
-	make_dir(path);
-	if (regstore_open(&n->store, path, n->limit) == -1) {
+	path = make_replica_path(options->dir, options->id, "data");
+	make_durable_dir(path);
+	if (regstore_open(&node->store, path, node->versions_max) == -1) {
 		if (errno == EBUSY)
 			errx(EX_TEMPFAIL, "%s: a replica runs there already",
 			    path);
 		err(exit_status(errno), "%s/log", path);
 	}
 	free(path);
-	n->clock.last = regstore_clock(n->store);
-	if (regstore_removed(n->store) > 0)
+	node->clock.last = regstore_newest_clock(node->store);
+	if (regstore_truncated_bytes(node->store) > 0)
 		log_warn("log-damaged removed-bytes=%ju",
-		    (uintmax_t)regstore_removed(n->store));
+		    (uintmax_t)regstore_truncated_bytes(node->store));
 }
 
 static void
-init(struct node *n, const struct options *o)
+init_replica(struct node *node, const struct options *options)
 {
 	uint32_t incarnation;
 	char rest[32], name[8];
 
 	if (getentropy(&incarnation, sizeof(incarnation)) == -1)
 		err(EX_OSERR, "cannot get random bytes");
-	n->o = o;
-	n->id = o->id;
-	n->cnt = o->replicas;
-	n->limit = o->siblings ? DVV_VERSIONS_MAX : 1;
-	n->seq = (uint64_t)incarnation << 32;
-	for (unsigned int i = 1; i <= n->cnt; i++) {
-		n->peers[i].c.fd = -1;
+	node->options = options;
+	node->id = options->id;
+	node->replicas_cnt = options->replicas;
+	node->versions_max = options->siblings ? DVV_VERSIONS_MAX : 1;
+	node->seq = (uint64_t)incarnation << 32;
+	for (unsigned int i = 1; i <= node->replicas_cnt; i++) {
+		node->peers[i].conn.fd = -1;
 		(void)snprintf(rest, sizeof(rest), "to/n%u.store", i);
-		n->peers[i].path = o->links ? path_of(o->dir, o->id, rest) :
-		    path_of(o->dir, i, "store");
+		node->peers[i].path = options->links ?
+		    make_replica_path(options->dir, options->id,
+		    rest) : make_replica_path(options->dir, i, "store");
 	}
-	(void)snprintf(name, sizeof(name), "n%u", n->id);
-	log_init(name, o->verbose ? LOG_LEVEL_DEBUG : LOG_LEVEL_WARN);
-	open_store(n);
+	(void)snprintf(name, sizeof(name), "n%u", node->id);
+	log_init(name, options->verbose ? LOG_LEVEL_DEBUG : LOG_LEVEL_WARN);
+	open_store(node);
 }
 
 static void
-finish(struct node *n, const int listeners[2], const struct stat made[2])
+shut_down_replica(struct node *node, const int listeners[LISTENERS],
+    const struct stat socket_stats[LISTENERS])
 {
-	static const char *const names[2] = { "store", "client" };
+	static const char *const names[LISTENERS] = { "store", "client" };
 
-	for (size_t i = 0; i < 2; i++) {
-		char *path = path_of(n->o->dir, n->id, names[i]);
+	for (size_t i = 0; i < LISTENERS; i++) {
+		char *path = make_replica_path(node->options->dir, node->id,
+		    names[i]);
 		struct stat st;
 
-		/* If the directory was removed, it may be another replica's. */
-		if (lstat(path, &st) == 0 && st.st_dev == made[i].st_dev &&
-		    st.st_ino == made[i].st_ino)
+		/*
+		 * If the directory was replaced, the path may now name the
+		 * socket of another replica.
+		 */
+		if (lstat(path, &st) == 0 &&
+		    st.st_dev == socket_stats[i].st_dev &&
+		    st.st_ino == socket_stats[i].st_ino)
 			(void)unlink(path);
 		free(path);
 		(void)close(listeners[i]);
 	}
-	op_release_all(n);
-	while (n->conns_cnt > 0)
-		forget(n, n->conns_cnt - 1);
-	for (unsigned int i = 1; i <= n->cnt; i++) {
-		conn_close(&n->peers[i].c);
-		free(n->peers[i].path);
+	coordinator_release_ops(node);
+	while (node->conns_cnt > 0)
+		remove_connection(node, node->conns_cnt - 1);
+	for (unsigned int i = 1; i <= node->replicas_cnt; i++) {
+		conn_close(&node->peers[i].conn);
+		free(node->peers[i].path);
 	}
-	regstore_close(n->store);
+	regstore_close(node->store);
 }
 
 int
-node_main(struct options *o, char *operands[])
+node_main(struct options *options, char *operands[])
 {
-	static struct node n;
-	int listeners[2];
-	struct stat made[2];
+	static struct node node;
+	int listeners[LISTENERS];
+	struct stat socket_stats[LISTENERS];
 	struct mono wake;
 
 	(void)operands;
-	if (o->dir == NULL || o->id == 0)
+	if (options->dir == NULL || options->id == 0)
 		errx(EX_USAGE, "node: name a directory and a replica, as in: "
 		    "cap-demo node -C store -i 1");
-	if (o->id > o->replicas)
+	if (options->id > options->replicas)
 		errx(EX_USAGE, "node: there is no n%u among %u replicas; set "
-		    "the number of replicas with -n", o->id, o->replicas);
-	init(&n, o);
-	listeners[0] = listen_at(o, "store", &made[0]);
-	listeners[1] = listen_at(o, "client", &made[1]);
+		    "the number of replicas with -n", options->id,
+		    options->replicas);
+	init_replica(&node, options);
+	listeners[0] = open_listener(options, "store", &socket_stats[0]);
+	listeners[1] = open_listener(options, "client", &socket_stats[1]);
 	signals_catch();
-	ready_say(o->quiet, o->ready_fd);
+	ready_say(options->quiet, options->ready_fd);
 	while (signal_caught == 0) {
-		wake = keep_in_touch(&n);
-		flush_all(&n);
-		loop_once(&n, listeners, wake);
-		op_timeouts(&n);
+		wake = send_pings_and_digests(&node);
+		commit_and_send(&node);
+		poll_and_dispatch(&node, listeners, wake);
+		coordinator_expire_ops(&node);
 	}
 	ready_notify("STOPPING=1");
-	flush_all(&n);
-	finish(&n, listeners, made);
+	commit_and_send(&node);
+	shut_down_replica(&node, listeners, socket_stats);
 	if (signal_caught != SIGTERM)
 		exit_by_signal((int)signal_caught);
 	return EX_OK;

@@ -1,4 +1,4 @@
-/* node: the inside of one replica, shared by its files. */
+/* node: the state of one replica, shared by the files of this folder. */
 #ifndef CMD_CAP_DEMO_REPLICA_NODE_H
 #define CMD_CAP_DEMO_REPLICA_NODE_H
 
@@ -9,14 +9,17 @@
 #include "cmd/cap-demo/store/regstore.h"
 #include "lib/base/clock.h"
 
-#define OPS_MAX		1024		/* operations at once */
-#define CONNS_MAX	512		/* that others made to us */
+#define OPS_MAX		1024		/* concurrent strong operations */
+#define CONNS_MAX	512		/* accepted connections */
 
-struct op {
+/* A strong read or write that this replica coordinates. */
+struct strong_op {
 	uint64_t id;
-	uint64_t conn, client_id;	/* whom to answer */
+	/* The client's connection and request, for the reply. */
+	uint64_t conn_serial, request_id;
 	struct abd abd;
-	struct dvv replaced;		/* what a write found */
+	/* The versions that a write replaces. */
+	struct dvv replaced;
 	unsigned char key[REGWIRE_KEY_MAX];
 	size_t key_len;
 	unsigned char *value;
@@ -26,56 +29,78 @@ struct op {
 };
 
 struct peer {
-	struct conn c;
+	struct conn conn;
 	char *path;
-	struct mono retry;		/* not before */
-	struct mono answered;		/* when it last did */
-	struct mono digested;		/* when its digest was last heeded */
-	const struct regstore_key *compared;	/* last, with its digest */
-	bool known;			/* it has answered once */
+	struct mono retry_at;		/* The earliest time to reconnect. */
+	struct mono replied_at;		/* The time of the peer's last reply. */
+	/* The time when we last compared the peer's digest with ours. */
+	struct mono compared_at;
+	/* The key at which that comparison stopped. */
+	const struct regstore_key *last_compared;
+	bool has_replied;		/* It has replied on this connection. */
 };
 
 struct node {
-	const struct options *o;
-	unsigned int id, cnt;
-	size_t limit;			/* of versions */
+	const struct options *options;
+	unsigned int id, replicas_cnt;
+	/* The limit on the versions of a key. */
+	size_t versions_max;
 	struct regstore *store;
 	struct hlc clock;
-	uint64_t seq, op_id, sync_bytes, declined;
+	uint64_t seq, last_op_id, sync_bytes, declined;
 	struct peer peers[DVV_NODES_MAX + 1];
-	struct conn *conns[CONNS_MAX];	/* of clients and peers */
+	/* Clients and peers send requests here. */
+	struct conn *conns[CONNS_MAX];
 	size_t conns_cnt;
-	uint64_t serials;
-	struct op *ops[OPS_MAX];
+	uint64_t last_serial;
+	struct strong_op *ops[OPS_MAX];
 	size_t ops_cnt;
 };
 
-/* --- op.c ------------------------------------------------------------ */
+/* --- op.c ----------------------------------------------------------------- */
 
-void	op_request(struct node *n, struct conn *c, const struct regwire_msg *m);
-void	op_state(struct node *n, const struct regwire_msg *m);
-void	op_stored(struct node *n, const struct regwire_msg *m);
-/* A connection is new: what went into the last one may be lost. */
-void	op_ask_again(struct node *n, unsigned int peer);
-void	op_timeouts(struct node *n);
-struct mono	op_deadline(const struct node *n);	/* the next one */
-void	op_release_all(struct node *n);
+void	coordinator_on_request(struct node *node, struct conn *conn,
+	    const struct regwire_msg *msg);
+void	coordinator_on_query_reply(struct node *node,
+	    const struct regwire_msg *msg);
+void	coordinator_on_store_reply(struct node *node,
+	    const struct regwire_msg *msg);
+/*
+ * Repeat all open requests to a peer after reconnecting, since those on the old
+ * connection may have been lost.
+ */
+void	coordinator_resend_requests(struct node *node, unsigned int peer);
+void	coordinator_expire_ops(struct node *node);
+/* Return the earliest deadline of an open operation, or MONO_NEVER. */
+struct mono	coordinator_next_deadline(const struct node *node);
+void	coordinator_release_ops(struct node *node);
 
-/* --- peers.c --------------------------------------------------------- */
+/* --- peers.c -------------------------------------------------------------- */
 
-int64_t		node_wall_ms(const struct node *n);
-bool		node_has_room(const struct peer *p);	/* for a message */
-/* Messages to a peer that does not take them are lost: the protocol copes. */
-void		node_to_peer(struct node *n, unsigned int i,
-		    const struct regwire_msg *m);
-void		node_to_all(struct node *n, const struct regwire_msg *m);
-/* NULL: it has gone. */
-struct conn	*node_conn(const struct node *n, uint64_t serial);
-uint32_t	node_seen(const struct node *n);	/* set of replicas */
-/* Merge into the store unless its clock is too far ahead: taken or not. */
-bool		node_merge(struct node *n, const unsigned char *key, size_t len,
-		    const struct dvv *entry);
-const struct dvv *node_entry(const struct node *n, const unsigned char *key,
-		    size_t len);
+/* Return the wall-clock time, shifted by --skew. */
+int64_t		node_wall_ms(const struct node *node);
+/* Is the peer connected, with room for a message in its output buffer? */
+bool		node_can_send(const struct peer *peer);
+/*
+ * Queue a message for a peer.  If the peer is disconnected or too slow, drop
+ * the message; the protocol tolerates that.
+ */
+void		node_send_to_peer(struct node *node, unsigned int peer_id,
+		    const struct regwire_msg *msg);
+void		node_broadcast(struct node *node,
+	    const struct regwire_msg *msg);
+/* Return the accepted connection with this serial, or NULL if it has closed. */
+struct conn	*node_find_conn(const struct node *node, uint64_t serial);
+/* Return the bit set of this replica and the peers that replied recently. */
+uint32_t	node_find_reachable(const struct node *node);
+/*
+ * Merge an entry into the store.  Return false, and do not merge it, if its
+ * clock is further ahead than --max-skew allows.
+ */
+bool		node_merge_entry(struct node *node, const unsigned char *key,
+	    size_t len, const struct dvv *entry);
+/* Return the key's entry, which is empty if the key was never written. */
+const struct dvv *node_get_entry(const struct node *node,
+	    const unsigned char *key, size_t len);
 
 #endif /* CMD_CAP_DEMO_REPLICA_NODE_H */

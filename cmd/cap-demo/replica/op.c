@@ -13,48 +13,54 @@
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 
-#define WAIT_MS_MAX	86400000U
+#define WAIT_MS_MAX	86400000U	/* one day */
+
+enum { QUERY_ROUND = 1, STORE_ROUND = 2 };
 
 static void
-answer(const struct node *n, uint64_t conn, uint64_t id, struct regwire_msg *m)
+send_result(const struct node *node, uint64_t conn_serial, uint64_t id,
+    struct regwire_msg *msg)
 {
-	struct conn *c = node_conn(n, conn);
+	struct conn *conn = node_find_conn(node, conn_serial);
 
-	m->type = REGWIRE_RESULT;
-	m->id = id;
-	if (c != NULL)
-		conn_put(c, m);
+	msg->type = REGWIRE_RESULT;
+	msg->id = id;
+	if (conn != NULL)
+		conn_queue_message(conn, msg);
 }
 
 static void
-refuse(const struct node *n, const struct conn *c, const struct regwire_msg *m,
-    uint8_t reason)
+refuse_request(const struct node *node, const struct conn *conn,
+    const struct regwire_msg *msg, uint8_t reason)
 {
-	struct regwire_msg r = { .from = (uint16_t)n->id,
+	struct regwire_msg reply = { .from = (uint16_t)node->id,
 	    .outcome = ABD_REFUSED, .reason = reason };
 
-	answer(n, c->serial, m->id, &r);
+	send_result(node, conn->serial, msg->id, &reply);
 }
 
-/* --- eventual: here and now ---------------------------------------------- */
+/* --- eventual operations, which need only this replica -------------------- */
 
-/* Above everything seen, and unlike every other of this coordinator. */
+/* Return a unique stamp that is newer than both our clock and the given one. */
 static struct stamp
-new_stamp(struct node *n, struct stamp above)
+make_newer_stamp(struct node *node, struct stamp above)
 {
-	struct stamp s = { .hlc = hlc_tick(&n->clock, node_wall_ms(n)),
-	    .seq = ++n->seq, .node = (uint16_t)n->id };
+	struct stamp stamp = { .hlc = hlc_tick(&node->clock,
+	    node_wall_ms(node)),
+	    .seq = ++node->seq,
+	    .node = (uint16_t)node->id };
 
-	if (s.hlc <= above.hlc)
-		s.hlc = above.hlc + 1;
-	if (s.hlc > n->clock.last)
-		n->clock.last = s.hlc;
-	return s;
+	if (stamp.hlc <= above.hlc)
+		stamp.hlc = above.hlc + 1;
+	if (stamp.hlc > node->clock.last)
+		node->clock.last = stamp.hlc;
+	return stamp;
 }
 
-/* The versions of old that a write with this context replaces. */
+/* Copy those versions of old that a write with this context replaces. */
 static void
-replaced_by(struct dvv *out, const struct dvv *old, const uint64_t *context)
+copy_replaced_versions(struct dvv *out, const struct dvv *old,
+    const uint64_t *context)
 {
 	struct dvv seen = { 0 };
 	size_t kept = 0;
@@ -64,307 +70,334 @@ replaced_by(struct dvv *out, const struct dvv *old, const uint64_t *context)
 	memcpy(seen.context, context != NULL ? context : old->context,
 	    sizeof(seen.context));
 	for (size_t i = 0; i < out->cnt; i++) {
-		struct dvv_version *v = &out->versions[i];
+		struct dvv_version *version = &out->versions[i];
 
-		if (dvv_covers(&seen, v->node, v->counter))
-			out->versions[kept++] = *v;
+		if (dvv_covers(&seen, version->node, version->counter))
+			out->versions[kept++] = *version;
 		else
-			free(v->value);
+			free(version->value);
 	}
 	out->cnt = kept;
 }
 
 static void
-eventual_put(struct node *n, const struct conn *c, const struct regwire_msg *m)
+serve_eventual_put(struct node *node, const struct conn *conn,
+    const struct regwire_msg *msg)
 {
-	const struct dvv *old = node_entry(n, m->key, m->key_len);
-	const uint64_t *context = m->has_context ? m->context : NULL;
-	struct dvv_version v = { .node = (uint16_t)n->id,
-	    .level = REGWIRE_EVENTUAL, .len = m->value_len,
-	    .value = (unsigned char *)(uintptr_t)m->value };
-	struct regwire_msg r = { .from = (uint16_t)n->id, .outcome = ABD_OK };
+	const struct dvv *old = node_get_entry(node, msg->key, msg->key_len);
+	const uint64_t *context = msg->has_context ? msg->context : NULL;
+	struct dvv_version version = { .node = (uint16_t)node->id,
+	    .level = REGWIRE_EVENTUAL, .len = msg->value_len,
+	    .value = (unsigned char *)(uintptr_t)msg->value };
+	struct regwire_msg reply = { .from = (uint16_t)node->id,
+	    .outcome = ABD_OK };
 	struct regwire_msg sync = { .type = REGWIRE_SYNC,
-	    .from = (uint16_t)n->id, .key = m->key, .key_len = m->key_len };
+	    .from = (uint16_t)node->id,
+	    .key = msg->key,
+	    .key_len = msg->key_len };
 
-	v.stamp = r.stamp = new_stamp(n, dvv_stamp(old));
-	replaced_by(&r.entry, old, context);
-	if (regstore_write(n->store, m->key, m->key_len, context,
-	    (uint16_t)n->id, &v) == -1)
+	version.stamp = reply.stamp = make_newer_stamp(node,
+	    dvv_newest_stamp(old));
+	copy_replaced_versions(&reply.entry, old, context);
+	if (regstore_write(node->store, msg->key, msg->key_len, context,
+	    (uint16_t)node->id, &version) == -1)
 		err(EX_OSERR, NULL);
-	answer(n, c->serial, m->id, &r);
-	dvv_release(&r.entry);
-	sync.entry = *node_entry(n, m->key, m->key_len);
-	node_to_all(n, &sync);
+	send_result(node, conn->serial, msg->id, &reply);
+	dvv_release(&reply.entry);
+	sync.entry = *node_get_entry(node, msg->key, msg->key_len);
+	node_broadcast(node, &sync);
 }
 
 static void
-eventual_get(const struct node *n, const struct conn *c,
-    const struct regwire_msg *m)
+serve_eventual_get(const struct node *node, const struct conn *conn,
+    const struct regwire_msg *msg)
 {
-	struct regwire_msg r = { .from = (uint16_t)n->id, .outcome = ABD_OK };
+	struct regwire_msg reply = { .from = (uint16_t)node->id,
+	    .outcome = ABD_OK };
 
-	r.entry = *node_entry(n, m->key, m->key_len);	/* borrowed */
-	r.stamp = dvv_stamp(&r.entry);
-	answer(n, c->serial, m->id, &r);
+	/* The reply shares the store's entry, and so is not released. */
+	reply.entry = *node_get_entry(node, msg->key, msg->key_len);
+	reply.stamp = dvv_newest_stamp(&reply.entry);
+	send_result(node, conn->serial, msg->id, &reply);
 }
 
-/* --- strong: with a majority --------------------------------------------- */
+/* --- strong operations, which need a majority ----------------------------- */
 
-static struct op **
-op_find(struct node *n, uint64_t id)
+static struct strong_op **
+find_operation(struct node *node, uint64_t id)
 {
-	struct op **slot = &n->ops[id % OPS_MAX];
+	struct strong_op **slot = &node->ops[id % OPS_MAX];
 
 	return *slot != NULL && (*slot)->id == id ? slot : NULL;
 }
 
 static void
-op_end(struct node *n, struct op **slot, enum abd_outcome outcome,
-    uint8_t reason)
+finish_operation(struct node *node, struct strong_op **slot,
+    enum abd_outcome outcome, uint8_t reason)
 {
-	struct op *op = *slot;
-	struct regwire_msg r = { .from = (uint16_t)n->id,
+	struct strong_op *op = *slot;
+	struct regwire_msg reply = { .from = (uint16_t)node->id,
 	    .outcome = (uint8_t)outcome, .reason = reason,
 	    .rounds = op->rounds };
 
-	r.stamp = dvv_stamp(&op->abd.entry);
-	if (outcome == ABD_OK || op->abd.write)
-		r.entry = op->abd.write ? op->replaced : op->abd.entry;
-	answer(n, op->conn, op->client_id, &r);
+	reply.stamp = dvv_newest_stamp(&op->abd.entry);
+	if (outcome == ABD_OK || op->abd.is_write)
+		reply.entry = op->abd.is_write ? op->replaced : op->abd.entry;
+	send_result(node, op->conn_serial, op->request_id, &reply);
 	abd_release(&op->abd);
 	dvv_release(&op->replaced);
 	free(op->value);
 	free(op);
 	*slot = NULL;
-	n->ops_cnt--;
+	node->ops_cnt--;
 }
 
-static void	op_step(struct node *n, struct op **slot, int step);
+static void	advance_operation(struct node *node, struct strong_op **slot,
+		    int step);
 
-/* What the others are asked to do: to tell their entry, or to store this one. */
+/* Build the request of the operation's current round: QUERY or STORE. */
 static struct regwire_msg
-op_question(const struct node *n, const struct op *op)
+make_round_request(const struct node *node, const struct strong_op *op)
 {
-	struct regwire_msg m = { .type = REGWIRE_QUERY,
-	    .from = (uint16_t)n->id, .id = op->id, .key = op->key,
+	struct regwire_msg msg = { .type = REGWIRE_QUERY,
+	    .from = (uint16_t)node->id, .id = op->id, .key = op->key,
 	    .key_len = op->key_len };
 
-	if (op->rounds == 2) {
-		m.type = REGWIRE_STORE;
-		m.entry = op->abd.entry;
+	if (op->rounds == STORE_ROUND) {
+		msg.type = REGWIRE_STORE;
+		msg.entry = op->abd.entry;
 	}
-	return m;
+	return msg;
 }
 
 /*
- * The entry to all replicas; ours is merged first.  A write that only the others
- * know would get the same dot as our next one, and each would remove the other.
+ * Store the entry locally, then send it to the other replicas.  A write that
+ * our own replica declines is refused: if only the others knew it, our next
+ * write would get the same dot, and each would remove the other.
  */
 static void
-op_store(struct node *n, struct op **slot)
+begin_store_round(struct node *node, struct strong_op **slot)
 {
-	struct op *op = *slot;
-	struct regwire_msg m;
-	bool taken = node_merge(n, op->key, op->key_len, &op->abd.entry);
+	struct strong_op *op = *slot;
+	struct regwire_msg msg;
+	bool accepted = node_merge_entry(node, op->key, op->key_len,
+	    &op->abd.entry);
 
-	if (!taken && op->abd.write) {
-		op_end(n, slot, ABD_REFUSED, REGWIRE_SKEW);
+	if (!accepted && op->abd.is_write) {
+		finish_operation(node, slot, ABD_REFUSED, REGWIRE_SKEW);
 		return;
 	}
-	op->rounds = 2;
-	m = op_question(n, op);
-	node_to_all(n, &m);
-	op_step(n, slot, abd_stored(&op->abd, n->id, taken));
+	op->rounds = STORE_ROUND;
+	msg = make_round_request(node, op);
+	node_broadcast(node, &msg);
+	advance_operation(node, slot,
+	    abd_on_store_reply(&op->abd, node->id, accepted));
 }
 
 static void
-op_choose(struct node *n, struct op **slot)
+choose_write_version(struct node *node, struct strong_op **slot)
 {
-	struct op *op = *slot;
-	struct dvv_version v = { .node = (uint16_t)n->id,
+	struct strong_op *op = *slot;
+	struct dvv_version version = { .node = (uint16_t)node->id,
 	    .level = REGWIRE_STRONG, .value = op->value,
 	    .len = op->value_len };
 	int step;
 
-	if (abd_join(&op->abd, node_entry(n, op->key, op->key_len)) == -1)
+	if (abd_merge_local(&op->abd,
+	    node_get_entry(node, op->key, op->key_len)) == -1)
 		err(EX_OSERR, NULL);
-	/* Replicas would decline it: better while nothing has been sent. */
-	if (hlc_ms(dvv_stamp(&op->abd.entry).hlc) - node_wall_ms(n) >=
-	    n->o->max_skew_ms) {
-		op_end(n, slot, ABD_REFUSED, REGWIRE_SKEW);
+	/*
+	 * Replicas would decline a stamp this far ahead.  Refuse the write now,
+	 * while it has definitely not been stored anywhere.
+	 */
+	if (hlc_to_ms(dvv_newest_stamp(&op->abd.entry).hlc) -
+	    node_wall_ms(node) >= node->options->max_skew_ms) {
+		finish_operation(node, slot, ABD_REFUSED, REGWIRE_SKEW);
 		return;
 	}
-	v.stamp = new_stamp(n, dvv_stamp(&op->abd.entry));
-	replaced_by(&op->replaced, &op->abd.entry, NULL);
-	if ((step = abd_choose(&op->abd, &v)) == -1)
+	version.stamp = make_newer_stamp(node,
+	    dvv_newest_stamp(&op->abd.entry));
+	copy_replaced_versions(&op->replaced, &op->abd.entry, NULL);
+	if ((step = abd_choose_version(&op->abd, &version)) == -1)
 		err(EX_OSERR, NULL);
-	op_step(n, slot, step);
+	advance_operation(node, slot, step);
 }
 
 static void
-op_step(struct node *n, struct op **slot, int step)
+advance_operation(struct node *node, struct strong_op **slot, int step)
 {
 	switch (step) {
 	case ABD_WAIT:
 		break;
 	case ABD_CHOOSE:
-		op_choose(n, slot);
+		choose_write_version(node, slot);
 		break;
 	case ABD_STORE:
-		op_store(n, slot);
+		begin_store_round(node, slot);
 		break;
 	case ABD_DONE:
-		op_end(n, slot, ABD_OK, REGWIRE_NO_REASON);
+		finish_operation(node, slot, ABD_OK, REGWIRE_NO_REASON);
 		break;
 	case ABD_FAILED:
-		op_end(n, slot, abd_give_up(&(*slot)->abd), REGWIRE_SKEW);
+		finish_operation(node, slot, abd_give_up(&(*slot)->abd),
+		    REGWIRE_SKEW);
 		break;
 	default:
 		err(EX_OSERR, NULL);
 	}
 }
 
-/* A free slot gets the first id that falls into it. */
-static struct op **
-op_new(struct node *n)
+/* Advance to the next operation id whose slot is free, and return the slot. */
+static struct strong_op **
+allocate_slot(struct node *node)
 {
 	do
-		n->op_id++;
-	while (n->ops[n->op_id % OPS_MAX] != NULL);
-	n->ops_cnt++;
-	return &n->ops[n->op_id % OPS_MAX];
+		node->last_op_id++;
+	while (node->ops[node->last_op_id % OPS_MAX] != NULL);
+	node->ops_cnt++;
+	return &node->ops[node->last_op_id % OPS_MAX];
 }
 
 static bool
-majority_seen(const struct node *n)
+is_majority_reachable(const struct node *node)
 {
-	return (unsigned int)__builtin_popcount(node_seen(n)) >=
-	    abd_majority(n->cnt);
+	return (unsigned int)__builtin_popcount(node_find_reachable(node)) >=
+	    abd_majority(node->replicas_cnt);
 }
 
 static void
-strong(struct node *n, const struct conn *c, const struct regwire_msg *m)
+begin_strong_operation(struct node *node, const struct conn *conn,
+    const struct regwire_msg *msg)
 {
-	struct regwire_msg q;
-	uint32_t wait_ms = m->wait_ms > WAIT_MS_MAX ? WAIT_MS_MAX : m->wait_ms;
-	struct op *op, **slot;
+	struct regwire_msg query;
+	uint32_t wait_ms = msg->wait_ms > WAIT_MS_MAX ?
+	    WAIT_MS_MAX : msg->wait_ms;
+	struct strong_op *op, **slot;
 
-	if (!majority_seen(n)) {
-		refuse(n, c, m, REGWIRE_NO_MAJORITY);
+	if (!is_majority_reachable(node)) {
+		refuse_request(node, conn, msg, REGWIRE_NO_MAJORITY);
 		return;
 	}
-	if (n->ops_cnt >= OPS_MAX) {
-		refuse(n, c, m, REGWIRE_BUSY);
+	if (node->ops_cnt >= OPS_MAX) {
+		refuse_request(node, conn, msg, REGWIRE_BUSY);
 		return;
 	}
-	slot = op_new(n);
+	slot = allocate_slot(node);
 	if ((*slot = op = calloc(1, sizeof(*op))) == NULL ||
-	    (op->value = malloc(m->value_len + 1)) == NULL)
+	    (op->value = malloc(msg->value_len + 1)) == NULL)
 		err(EX_OSERR, NULL);
-	abd_init(&op->abd, n->cnt, m->type == REGWIRE_PUT, n->limit);
-	op->abd.no_write_back = n->o->no_write_back;
-	op->id = n->op_id;
-	op->conn = c->serial;
-	op->client_id = m->id;
-	memcpy(op->key, m->key, m->key_len);
-	op->key_len = m->key_len;
-	if (m->value_len > 0)
-		memcpy(op->value, m->value, m->value_len);
-	op->value_len = m->value_len;
-	op->rounds = 1;
+	abd_init(&op->abd, node->replicas_cnt, msg->type == REGWIRE_PUT,
+	    node->versions_max);
+	op->abd.no_write_back = node->options->no_write_back;
+	op->id = node->last_op_id;
+	op->conn_serial = conn->serial;
+	op->request_id = msg->id;
+	memcpy(op->key, msg->key, msg->key_len);
+	op->key_len = msg->key_len;
+	if (msg->value_len > 0)
+		memcpy(op->value, msg->value, msg->value_len);
+	op->value_len = msg->value_len;
+	op->rounds = QUERY_ROUND;
 	op->deadline = mono_after(wait_ms * NUM_NS_PER_MS);
-	q = op_question(n, op);
-	node_to_all(n, &q);
-	op_step(n, slot, abd_state(&op->abd, n->id,
-	    node_entry(n, op->key, op->key_len)));
+	query = make_round_request(node, op);
+	node_broadcast(node, &query);
+	advance_operation(node, slot, abd_on_query_reply(&op->abd, node->id,
+	    node_get_entry(node, op->key, op->key_len)));
 }
 
-/* --- what comes in ------------------------------------------------------- */
+/* --- events from the main loop -------------------------------------------- */
 
 void
-op_request(struct node *n, struct conn *c, const struct regwire_msg *m)
+coordinator_on_request(struct node *node, struct conn *conn,
+    const struct regwire_msg *msg)
 {
-	if (m->level == REGWIRE_STRONG)
-		strong(n, c, m);
-	else if (m->type == REGWIRE_PUT)
-		eventual_put(n, c, m);
+	if (msg->level == REGWIRE_STRONG)
+		begin_strong_operation(node, conn, msg);
+	else if (msg->type == REGWIRE_PUT)
+		serve_eventual_put(node, conn, msg);
 	else
-		eventual_get(n, c, m);
+		serve_eventual_get(node, conn, msg);
 }
 
 void
-op_state(struct node *n, const struct regwire_msg *m)
+coordinator_on_query_reply(struct node *node, const struct regwire_msg *msg)
 {
-	struct op **slot = op_find(n, m->id);
+	struct strong_op **slot = find_operation(node, msg->id);
 
 	if (slot != NULL)
-		op_step(n, slot, abd_state(&(*slot)->abd, m->from, &m->entry));
+		advance_operation(node, slot,
+		    abd_on_query_reply(&(*slot)->abd, msg->from, &msg->entry));
 }
 
 void
-op_stored(struct node *n, const struct regwire_msg *m)
+coordinator_on_store_reply(struct node *node, const struct regwire_msg *msg)
 {
-	struct op **slot = op_find(n, m->id);
+	struct strong_op **slot = find_operation(node, msg->id);
 
 	if (slot != NULL)
-		op_step(n, slot, abd_stored(&(*slot)->abd, m->from,
-		    m->accepted));
+		advance_operation(node, slot,
+		    abd_on_store_reply(&(*slot)->abd, msg->from,
+		    msg->accepted));
 }
 
 void
-op_ask_again(struct node *n, unsigned int peer)
+coordinator_resend_requests(struct node *node, unsigned int peer)
 {
-	for (size_t i = 0, left = n->ops_cnt; i < OPS_MAX && left > 0; i++)
-		if (n->ops[i] != NULL) {
-			struct regwire_msg m = op_question(n, n->ops[i]);
+	for (size_t i = 0, left = node->ops_cnt; i < OPS_MAX && left > 0; i++)
+		if (node->ops[i] != NULL) {
+			struct regwire_msg msg = make_round_request(node,
+			    node->ops[i]);
 
 			left--;
-			node_to_peer(n, peer, &m);
+			node_send_to_peer(node, peer, &msg);
 		}
 }
 
 void
-op_timeouts(struct node *n)
+coordinator_expire_ops(struct node *node)
 {
-	bool alone = n->ops_cnt > 0 && !majority_seen(n);
+	bool lacks_majority = node->ops_cnt > 0 && !is_majority_reachable(node);
 
-	for (size_t i = 0; i < OPS_MAX && n->ops_cnt > 0; i++) {
-		struct op *op = n->ops[i];
+	for (size_t i = 0; i < OPS_MAX && node->ops_cnt > 0; i++) {
+		struct strong_op *op = node->ops[i];
 
 		if (op == NULL)
 			continue;
-		/* What is being stored may yet meet a majority. */
-		if (alone && op->rounds == 1)
-			op_end(n, &n->ops[i], ABD_REFUSED,
+		/*
+		 * An operation in its store round may still reach a majority,
+		 * so it waits until its deadline.
+		 */
+		if (lacks_majority && op->rounds == QUERY_ROUND)
+			finish_operation(node, &node->ops[i], ABD_REFUSED,
 			    REGWIRE_NO_MAJORITY);
 		else if (mono_passed(op->deadline))
-			op_end(n, &n->ops[i], abd_give_up(&op->abd),
-			    REGWIRE_TIMEOUT);
+			finish_operation(node, &node->ops[i],
+			    abd_give_up(&op->abd), REGWIRE_TIMEOUT);
 	}
 }
 
 struct mono
-op_deadline(const struct node *n)
+coordinator_next_deadline(const struct node *node)
 {
 	struct mono first = MONO_NEVER;
 
-	for (size_t i = 0, left = n->ops_cnt; i < OPS_MAX && left > 0; i++)
-		if (n->ops[i] != NULL) {
+	for (size_t i = 0, left = node->ops_cnt; i < OPS_MAX && left > 0; i++)
+		if (node->ops[i] != NULL) {
 			left--;
-			if (n->ops[i]->deadline.ns < first.ns)
-				first = n->ops[i]->deadline;
+			if (node->ops[i]->deadline.ns < first.ns)
+				first = node->ops[i]->deadline;
 		}
 	return first;
 }
 
 void
-op_release_all(struct node *n)
+coordinator_release_ops(struct node *node)
 {
 	for (size_t i = 0; i < OPS_MAX; i++)
-		if (n->ops[i] != NULL) {
-			abd_release(&n->ops[i]->abd);
-			dvv_release(&n->ops[i]->replaced);
-			free(n->ops[i]->value);
-			free(n->ops[i]);
+		if (node->ops[i] != NULL) {
+			abd_release(&node->ops[i]->abd);
+			dvv_release(&node->ops[i]->replaced);
+			free(node->ops[i]->value);
+			free(node->ops[i]);
 		}
 }

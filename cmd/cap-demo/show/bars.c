@@ -9,7 +9,7 @@
 #include "lib/base/num.h"
 
 #define BAR_WIDTH	38
-#define SHOWN_MAX	6U	/* So many delays fit on a screen. */
+#define SHOWN_MAX	6U	/* This many delays fit on a screen. */
 #define ROW_FORMAT	"%-8s %7s %c%-*s %7s %7s %7s\n"
 
 static const enum row read_rows[LEVELS] = { READ_STRONG, READ_EVENTUAL };
@@ -23,7 +23,10 @@ struct chart {
 	int64_t longest_ns;		/* This latency fills a bar. */
 };
 
-/* Of too many delays, show both ends, and evenly spaced ones between them. */
+/*
+ * Sort the delays.  If there are too many to show, keep the shortest, the
+ * longest, and evenly spaced ones between them.
+ */
 static void
 choose_delays(struct chart *chart)
 {
@@ -43,7 +46,7 @@ choose_delays(struct chart *chart)
 }
 
 static int64_t
-find_longest(const struct chart *chart)
+find_longest_latency(const struct chart *chart)
 {
 	int64_t longest_ns = 1;
 
@@ -86,8 +89,8 @@ print_row(const struct chart *chart, int level, size_t place)
 	(void)snprintf(delay, sizeof(delay), "%.3gms",
 	    (double)chart->options->delays_ns[index] / NUM_NS_PER_MS);
 	printf(ROW_FORMAT, place == 0 ? level_names[level] : "", delay, '|',
-	    BAR_WIDTH, bar, show_ms(read_ns, read_text),
-	    show_ms(write_ns, write_text), stale);
+	    BAR_WIDTH, bar, format_time(read_ns, read_text),
+	    format_time(write_ns, write_text), stale);
 }
 
 void
@@ -96,7 +99,7 @@ bars_print(const struct options *options, const struct sweep *sweep)
 	struct chart chart = { .options = options, .sweep = sweep };
 
 	choose_delays(&chart);
-	chart.longest_ns = find_longest(&chart);
+	chart.longest_ns = find_longest_latency(&chart);
 	printf(ROW_FORMAT, "", "one-way", ' ', BAR_WIDTH, "", "", "", "stale");
 	printf(ROW_FORMAT, "level", "delay", ' ', BAR_WIDTH,
 	    "median latency: ## read, ##== write", "read", "write", "reads");

@@ -35,53 +35,57 @@ add_to_share(struct share *share, unsigned int part, unsigned int whole)
 }
 
 static void
-count_operations(struct share costs[COSTS], const struct results *res,
+count_operations(struct share costs[COSTS], const struct results *results,
     int level)
 {
 	for (int phase = BEFORE; phase < FINAL; phase++) {
 		for (int side = 0; side < SIDES; side++) {
-			const struct cell *c = &res->cells[phase][side][level];
+			const struct op_stats *stats =
+			    &results->op_stats[phase][side][level];
 
-			add_to_share(&costs[COST_REFUSED], c->refused,
-			    c->tried);
-			add_to_share(&costs[COST_UNKNOWN], c->unknown,
-			    c->tried);
-			add_to_share(&costs[COST_STALE], c->stale, c->reads);
+			add_to_share(&costs[COST_REFUSED], stats->refused,
+			    stats->tried);
+			add_to_share(&costs[COST_UNKNOWN], stats->unknown,
+			    stats->tried);
+			add_to_share(&costs[COST_STALE], stats->stale,
+			    stats->reads);
 		}
 	}
 }
 
 static void
-count_writes(struct share costs[COSTS], const struct results *res, int level)
+count_writes(struct share costs[COSTS], const struct results *results,
+    int level)
 {
 	for (int keys = 0; keys < REGISTERS; keys++) {
-		const struct fate *f = &res->fates[keys][level];
+		const struct write_stats *stats =
+		    &results->write_stats[keys][level];
 
-		add_to_share(&costs[COST_REFUSED_READ], f->unexpected,
-		    f->refused);
+		add_to_share(&costs[COST_REFUSED_READ], stats->refused_but_read,
+		    stats->refused);
 		/* On a mixed key, the other level may have caused the loss. */
 		if (keys != MIXED_KEYS)
 			add_to_share(&costs[COST_LOST],
-			    f->lost_read + f->lost_unread,
-			    f->acked - f->unmeasured);
+			    stats->lost_read + stats->lost_unread,
+			    stats->acked - stats->unmeasured);
 	}
 }
 
 /* Print a row with a column for each level that the run has used. */
 static void
-print_row(const struct results *res, const char *label, const char *strong,
+print_row(const struct results *results, const char *label, const char *strong,
     const char *eventual)
 {
 	printf("%-*s", LABEL_WIDTH, label);
-	if (res->verdict[REGWIRE_STRONG] != NOT_ASKED)
+	if (results->verdict[REGWIRE_STRONG] != NOT_ASKED)
 		printf(" %*s", COLUMN_WIDTH, strong);
-	if (res->verdict[REGWIRE_EVENTUAL] != NOT_ASKED)
+	if (results->verdict[REGWIRE_EVENTUAL] != NOT_ASKED)
 		printf(" %*s", COLUMN_WIDTH, eventual);
 	putchar('\n');
 }
 
 static void
-print_cost(const struct results *res, enum cost cost, struct share strong,
+print_cost(const struct results *results, enum cost cost, struct share strong,
     struct share eventual)
 {
 	char left[32], right[32];
@@ -91,11 +95,11 @@ print_cost(const struct results *res, enum cost cost, struct share strong,
 	snprintf(left, sizeof(left), "%u of %u", strong.part, strong.whole);
 	snprintf(right, sizeof(right), "%u of %u", eventual.part,
 	    eventual.whole);
-	print_row(res, rows[cost].label, left, right);
+	print_row(results, rows[cost].label, left, right);
 }
 
 void
-costs_print(const struct recording *r, const struct results *res)
+costs_print(const struct recording *recording, const struct results *results)
 {
 	static const char *const verdicts[] = {
 		[INCONCLUSIVE] = "inconclusive",
@@ -107,18 +111,18 @@ costs_print(const struct recording *r, const struct results *res)
 	struct share costs[LEVELS][COSTS] = { 0 };
 
 	for (int level = 0; level < LEVELS; level++) {
-		count_operations(costs[level], res, level);
-		count_writes(costs[level], res, level);
+		count_operations(costs[level], results, level);
+		count_writes(costs[level], results, level);
 	}
-	print_row(res, "", "strong", "eventual");
+	print_row(results, "", "strong", "eventual");
 	for (enum cost cost = 0; cost < COSTS; cost++) {
 		/* Only our own replicas reveal what became of each write. */
-		if (cost == COST_LOST && is_probe(r))
+		if (cost == COST_LOST && is_probe(recording))
 			continue;
-		print_cost(res, cost, costs[REGWIRE_STRONG][cost],
+		print_cost(results, cost, costs[REGWIRE_STRONG][cost],
 		    costs[REGWIRE_EVENTUAL][cost]);
 	}
-	print_row(res, "verdict for this run",
-	    verdicts[res->verdict[REGWIRE_STRONG]],
-	    verdicts[res->verdict[REGWIRE_EVENTUAL]]);
+	print_row(results, "verdict for this run",
+	    verdicts[results->verdict[REGWIRE_STRONG]],
+	    verdicts[results->verdict[REGWIRE_EVENTUAL]]);
 }

@@ -1,4 +1,7 @@
-/* fields: see fields.h. */
+/*
+ * fields: the tables of result fields, and their output as text, JSON
+ * or HTML.
+ */
 
 #include "fields.h"
 
@@ -21,7 +24,7 @@ const char *const guarantee_names[GUARANTEES] = { "read your writes",
     "monotonic reads", "monotonic writes", "writes follow reads" };
 
 const char *
-show_ms(int64_t ns, char buf[24])
+format_time(int64_t ns, char buf[24])
 {
 	if (ns < 0)
 		(void)snprintf(buf, 24, "-");
@@ -33,109 +36,118 @@ show_ms(int64_t ns, char buf[24])
 		(void)snprintf(buf, 24, "%.1fs", (double)ns / 1e9);
 	return buf;
 }
-const struct field cell_fields[] = {
-	{ "tried", "tried", AT(cell, tried), 6, BOTH, false },
-	{ "ok", "ok", AT(cell, ok), 6, BOTH, false },
-	{ "refused", "refused", AT(cell, refused), 7, BOTH, false },
-	{ "unknown", "unknown", AT(cell, unknown), 7, BOTH, false },
-	{ "late", NULL, AT(cell, late), 0, 0, false },
-	{ "p50_ms", "p50", AT(cell, p50), 7, BOTH, true },
-	{ "p99_ms", "p99", AT(cell, p99), 7, BOTH, true },
-	{ "refuse_p50_ms", NULL, AT(cell, refuse50), 0, 0, true },
-	{ "reads", NULL, AT(cell, reads), 0, 0, false },
-	{ "stale", "stale", AT(cell, stale), 7, BOTH, false },
-	{ "stale_max_ms", NULL, AT(cell, stale_max_ns), 0, 0, true },
-	{ "stale_max_versions", NULL, AT(cell, stale_max_k), 0, 0, false },
+
+const struct field op_fields[] = {
+	{ "tried", "tried", AT(op_stats, tried), 6, FOR_BOTH, false },
+	{ "ok", "ok", AT(op_stats, ok), 6, FOR_BOTH, false },
+	{ "refused", "refused", AT(op_stats, refused), 7, FOR_BOTH, false },
+	{ "unknown", "unknown", AT(op_stats, unknown), 7, FOR_BOTH, false },
+	{ "late", NULL, AT(op_stats, late), 0, 0, false },
+	{ "p50_ms", "p50", AT(op_stats, p50), 7, FOR_BOTH, true },
+	{ "p99_ms", "p99", AT(op_stats, p99), 7, FOR_BOTH, true },
+	{ "refuse_p50_ms", NULL, AT(op_stats, refusal_p50), 0, 0, true },
+	{ "reads", NULL, AT(op_stats, reads), 0, 0, false },
+	{ "stale", "stale", AT(op_stats, stale), 7, FOR_BOTH, false },
+	{ "stale_max_ms", NULL, AT(op_stats, stale_max_ns), 0, 0, true },
+	{ "stale_max_versions", NULL, AT(op_stats, stale_max_versions), 0, 0,
+	    false },
 	{ NULL, NULL, 0, 0, 0, false }
 };
 
-/* What became of a write only our own replicas tell. */
-const struct field fate_fields[] = {
-	{ "acked", "acked", AT(fate, acked), 6, BOTH, false },
-	{ "current", "current", AT(fate, current), 7, OURS, false },
-	{ "overwritten", "overwritten", AT(fate, replaced), 11, OURS, false },
-	{ "lost_read", "lost read", AT(fate, lost_read), 10, OURS, false },
-	{ "lost_unread", "lost unread", AT(fate, lost_unread), 11, OURS,
+/* Only our own replicas reveal whether a write was overwritten or lost. */
+const struct field write_fields[] = {
+	{ "acked", "acked", AT(write_stats, acked), 6, FOR_BOTH, false },
+	{ "current", "current", AT(write_stats, current), 7, FOR_RUN, false },
+	{ "overwritten", "overwritten", AT(write_stats, replaced), 11, FOR_RUN,
 	    false },
-	{ "unmeasured", NULL, AT(fate, unmeasured), 0, OURS, false },
-	{ "refused", "refused", AT(fate, refused), 7, OTHERS, false },
-	{ "unknown", "unknown", AT(fate, unknown), 7, BOTH, false },
-	{ "appeared", "came", AT(fate, appeared), 5, BOTH, false },
-	{ "revived", NULL, AT(fate, revived), 0, 0, false },
-	{ "undone", NULL, AT(fate, undone), 0, OURS, false },
-	{ "overtaken", NULL, AT(fate, overtaken), 0, OURS, false },
-	{ "unexpected", NULL, AT(fate, unexpected), 0, 0, false },
+	{ "lost_read", "lost read", AT(write_stats, lost_read), 10, FOR_RUN,
+	    false },
+	{ "lost_unread", "lost unread", AT(write_stats, lost_unread), 11,
+	    FOR_RUN, false },
+	{ "unmeasured", NULL, AT(write_stats, unmeasured), 0, FOR_RUN, false },
+	{ "refused", "refused", AT(write_stats, refused), 7, FOR_PROBE, false },
+	{ "unknown", "unknown", AT(write_stats, unknown), 7, FOR_BOTH, false },
+	{ "appeared", "came", AT(write_stats, appeared), 5, FOR_BOTH, false },
+	{ "revived", NULL, AT(write_stats, revived), 0, 0, false },
+	{ "undone", NULL, AT(write_stats, undone), 0, FOR_RUN, false },
+	{ "overtaken", NULL, AT(write_stats, overtaken), 0, FOR_RUN, false },
+	{ "unexpected", NULL, AT(write_stats, refused_but_read), 0, 0, false },
 	{ NULL, NULL, 0, 0, 0, false }
 };
 
 const struct field rmw_fields[] = {
-	{ "acked", NULL, AT(rmw, acked), 0, 0, false },
-	{ "unknown", NULL, AT(rmw, unknown), 0, 0, false },
-	{ "present", NULL, AT(rmw, present), 0, 0, false },
-	{ "lost", NULL, AT(rmw, lost), 0, 0, false },
+	{ "acked", NULL, AT(rmw_stats, acked), 0, 0, false },
+	{ "unknown", NULL, AT(rmw_stats, unknown), 0, 0, false },
+	{ "present", NULL, AT(rmw_stats, present), 0, 0, false },
+	{ "lost", NULL, AT(rmw_stats, lost), 0, 0, false },
 	{ NULL, NULL, 0, 0, 0, false }
 };
 
 static unsigned int
-count_of(const struct field *f, const void *of)
+get_count_field(const struct field *field, const void *stats)
 {
-	return *(const unsigned int *)(const void *)((const char *)of + f->at);
+	return *(const unsigned int *)(const void *)((const char *)stats +
+	    field->offset);
 }
 
 static int64_t
-time_of(const struct field *f, const void *of)
+get_time_field(const struct field *field, const void *stats)
 {
-	return *(const int64_t *)(const void *)((const char *)of + f->at);
+	return *(const int64_t *)(const void *)((const char *)stats +
+	    field->offset);
 }
 
 const char *
-fate_name(const struct recording *r, int class, int level, char buf[32])
+format_writes_label(const struct recording *recording, int class, int level,
+    char buf[32])
 {
-	bool both = class == MIXED_KEYS ||
-	    (class == STRONG_KEYS && r->o->weak_writer);
+	bool has_both_levels = class == MIXED_KEYS ||
+	    (class == STRONG_KEYS && recording->options->weak_writer);
 
 	(void)snprintf(buf, 32, "%s%s%s", class_names[class],
-	    both ? ", " : "", both ? level_names[level] : "");
+	    has_both_levels ? ", " : "",
+	    has_both_levels ? level_names[level] : "");
 	return buf;
 }
 
-/* --- columns ------------------------------------------------------------- */
+/* --- columns -------------------------------------------------------------- */
 
 void
-fields_head(FILE *f, const struct field *fields, int shown, bool html)
+fields_print_headings(FILE *out, const struct field *fields, int verbs,
+    bool html)
 {
 	for (; fields->name != NULL; fields++) {
-		if (fields->head == NULL || (fields->shown & shown) == 0)
+		if (fields->heading == NULL || (fields->verbs & verbs) == 0)
 			continue;
 		if (html)
-			fprintf(f, "<th>%s", fields->head);
+			fprintf(out, "<th>%s", fields->heading);
 		else
-			fprintf(f, " %*s", fields->width, fields->head);
+			fprintf(out, " %*s", fields->width, fields->heading);
 	}
 }
 
 void
-fields_row(FILE *f, const struct field *fields, int shown, bool html,
-    const void *of)
+fields_print_row(FILE *out, const struct field *fields, int verbs, bool html,
+    const void *stats)
 {
 	char text[24];
 
 	for (; fields->name != NULL; fields++) {
-		if (fields->head == NULL || (fields->shown & shown) == 0)
+		if (fields->heading == NULL || (fields->verbs & verbs) == 0)
 			continue;
-		if (fields->time)
-			(void)show_ms(time_of(fields, of), text);
+		if (fields->is_time)
+			(void)format_time(get_time_field(fields, stats), text);
 		else
 			(void)snprintf(text, sizeof(text), "%u",
-			    count_of(fields, of));
+			    get_count_field(fields, stats));
 		if (html)
-			fprintf(f, "<td>%s", text);
+			fprintf(out, "<td>%s", text);
 		else
-			fprintf(f, " %*s", fields->width, text);
+			fprintf(out, " %*s", fields->width, text);
 	}
 }
 
-/* --- JSON ---------------------------------------------------------------- */
+/* --- JSON ----------------------------------------------------------------- */
 
 struct json_writer *
 start_json_line(const char *type)
@@ -148,43 +160,45 @@ start_json_line(const char *type)
 }
 
 void
-add_decimal(struct json_writer *o, const char *name, double value)
+add_json_decimal(struct json_writer *json, const char *name, double value)
 {
-	json_add_real(o, name, value, 4);
+	json_add_real(json, name, value, 4);
 }
 
 void
-add_ms(struct json_writer *o, const char *name, int64_t ns)
+add_json_ms(struct json_writer *json, const char *name, int64_t ns)
 {
 	if (ns < 0)
-		json_add_null(o, name);
+		json_add_null(json, name);
 	else
-		add_decimal(o, name, (double)ns / 1e6);
+		add_json_decimal(json, name, (double)ns / 1e6);
 }
 
 void
-add_fields(struct json_writer *o, const struct field *fields, int whose,
-    const void *of)
+add_json_fields(struct json_writer *json, const struct field *fields, int verbs,
+    const void *stats)
 {
 	for (; fields->name != NULL; fields++)
-		if (fields->shown == OURS && whose == OTHERS)
-			json_add_null(o, fields->name);
-		else if (fields->time)
-			add_ms(o, fields->name, time_of(fields, of));
+		if (fields->verbs == FOR_RUN && verbs == FOR_PROBE)
+			json_add_null(json, fields->name);
+		else if (fields->is_time)
+			add_json_ms(json, fields->name,
+			    get_time_field(fields, stats));
 		else
-			json_add_uint(o, fields->name, count_of(fields, of));
+			json_add_uint(json, fields->name,
+			    get_count_field(fields, stats));
 }
 
 void
-print_json_line(struct json_writer *o)
+print_json_line(struct json_writer *json)
 {
-	if (json_finish(o) == -1)
+	if (json_finish(json) == -1)
 		err(EX_OSERR, NULL);
-	for (size_t i = 0; i < o->text.len; i++) {
+	for (size_t i = 0; i < json->text.len; i++) {
 		/* Scripts may rely on the released spelling "n3\/n1,n2". */
-		if (o->text.data[i] == '/')
+		if (json->text.data[i] == '/')
 			putchar('\\');
-		putchar(o->text.data[i]);
+		putchar(json->text.data[i]);
 	}
 	putchar('\n');
 }

@@ -7,182 +7,199 @@
 #include "show.h"
 
 static void
-print_run(const struct recording *r)
+print_run_settings(const struct recording *recording)
 {
-	struct json_writer *o = start_json_line("run");
+	struct json_writer *json = start_json_line("run");
 
-	json_add_text(o, "job", r->o->job);
-	json_add_uint(o, "replicas", r->net.cnt);
-	json_add_text(o, "shape", r->o->shape);
-	json_add_text(o, "groups", r->net.groups);
-	json_add_uint(o, "seed", r->o->seed);
-	add_decimal(o, "rate", r->o->rate);
-	json_add_uint(o, "unknown_bytes", facts_unknown_bytes(&r->net));
-	add_ms(o, "load_ms", r->load_ns);
-	add_ms(o, "cut_ms", r->cut_ns);
-	if (r->erased)
-		add_ms(o, "moved_ms", r->moved_ns);
-	add_ms(o, "heal_ms", r->heal_ns);
-	add_ms(o, "end_ms", r->end_ns);
-	add_ms(o, "timeout_ms", r->o->timeout_ns);
-	json_add_text(o, "reconcile", is_probe(r) ? NULL :
-	    r->o->siblings ? "siblings" : "lww");
-	print_json_line(o);
+	json_add_text(json, "job", recording->options->verb);
+	json_add_uint(json, "replicas", recording->facts.nodes_cnt);
+	json_add_text(json, "shape", recording->options->shape);
+	json_add_text(json, "groups", recording->facts.groups);
+	json_add_uint(json, "seed", recording->options->seed);
+	add_json_decimal(json, "rate", recording->options->rate);
+	json_add_uint(json, "unknown_bytes",
+	    facts_count_unknown_bytes(&recording->facts));
+	add_json_ms(json, "load_ms", recording->load_ns);
+	add_json_ms(json, "cut_ms", recording->cut_ns);
+	if (recording->erased)
+		add_json_ms(json, "moved_ms", recording->moved_ns);
+	add_json_ms(json, "heal_ms", recording->heal_ns);
+	add_json_ms(json, "end_ms", recording->end_ns);
+	add_json_ms(json, "timeout_ms", recording->options->timeout_ns);
+	json_add_text(json, "reconcile", is_probe(recording) ? NULL :
+	    recording->options->siblings ? "siblings" : "lww");
+	print_json_line(json);
 }
 
 static void
-print_cell(const struct cell *c, int phase, int side, int level)
+print_op_stats(const struct op_stats *stats, int phase, int side, int level)
 {
-	struct json_writer *o = start_json_line("phase");
+	struct json_writer *json = start_json_line("phase");
 
-	json_add_text(o, "phase", phase_names[phase]);
-	json_add_text(o, "side", side_names[side]);
-	json_add_text(o, "level", level_names[level]);
-	add_fields(o, cell_fields, BOTH, c);
-	print_json_line(o);
+	json_add_text(json, "phase", phase_names[phase]);
+	json_add_text(json, "side", side_names[side]);
+	json_add_text(json, "level", level_names[level]);
+	add_json_fields(json, op_fields, FOR_BOTH, stats);
+	print_json_line(json);
 }
 
 static void
-print_fate(const struct recording *r, const struct fate *f, int class,
-    int level)
+print_write_stats(const struct recording *recording,
+    const struct write_stats *stats, int class, int level)
 {
-	struct json_writer *o = start_json_line("writes");
+	struct json_writer *json = start_json_line("writes");
 
-	json_add_text(o, "keys", class_names[class]);
-	json_add_text(o, "level", level_names[level]);
-	add_fields(o, fate_fields, is_probe(r) ? OTHERS : OURS, f);
-	print_json_line(o);
+	json_add_text(json, "keys", class_names[class]);
+	json_add_text(json, "level", level_names[level]);
+	add_json_fields(json, write_fields,
+	    is_probe(recording) ? FOR_PROBE : FOR_RUN, stats);
+	print_json_line(json);
 }
 
 static void
-print_rmw(const char *type, const struct rmw *m, int level)
+print_rmw_stats(const char *type, const struct rmw_stats *stats, int level)
 {
-	struct json_writer *o;
+	struct json_writer *json;
 
-	if (m->acked == 0 || !m->measured)
+	if (stats->acked == 0 || !stats->measured)
 		return;
-	o = start_json_line(type);
-	json_add_text(o, "level", level_names[level]);
-	add_fields(o, rmw_fields, OURS, m);
-	print_json_line(o);
+	json = start_json_line(type);
+	json_add_text(json, "level", level_names[level]);
+	add_json_fields(json, rmw_fields, FOR_RUN, stats);
+	print_json_line(json);
 }
 
 static void
-print_sessions(const struct recording *r, const struct results *res)
+print_session_violations(const struct recording *recording,
+    const struct results *results)
 {
-	for (int roaming = 0; roaming < 2 && r->sessions_cnt > 0; roaming++) {
-		struct json_writer *o = start_json_line("sessions");
+	for (int roaming = 0; roaming < 2 && recording->sessions_cnt > 0;
+	    roaming++) {
+		struct json_writer *json = start_json_line("sessions");
 
-		json_add_text(o, "clients", roaming ? "roaming" : "sticky");
+		json_add_text(json, "clients", roaming ? "roaming" : "sticky");
 		for (int i = 0; i < GUARANTEES; i++) {
 			char name[32], *blank;
 
 			(void)strlcpy(name, guarantee_names[i], sizeof(name));
 			while ((blank = strchr(name, ' ')) != NULL)
 				*blank = '_';
-			json_add_uint(o, name, res->session[i][roaming]);
+			json_add_uint(json, name,
+			    results->session_violations[i][roaming]);
 		}
-		print_json_line(o);
+		print_json_line(json);
 	}
 }
 
 static void
-print_links(const struct recording *r)
+print_cut_links(const struct recording *recording)
 {
-	for (size_t i = 0; i < r->net.proofs_cnt; i++) {
-		const struct link_proof *p = &r->net.proofs[i];
-		struct json_writer *o;
+	for (size_t i = 0; i < recording->facts.links_cnt; i++) {
+		const struct link_facts *link = &recording->facts.links[i];
+		struct json_writer *json;
 
-		if (!p->blocked)
+		if (!link->blocked)
 			continue;
-		o = start_json_line("link");
-		json_add_text(o, "from", p->from_name);
-		json_add_text(o, "to", p->to_name);
-		json_add_uint(o, "held", p->held);
-		json_add_uint(o, "dropped", p->dropped);
-		json_add_uint(o, "deferred", p->deferred);
-		print_json_line(o);
+		json = start_json_line("link");
+		json_add_text(json, "from", link->from_name);
+		json_add_text(json, "to", link->to_name);
+		json_add_uint(json, "held", link->held);
+		json_add_uint(json, "dropped", link->dropped);
+		json_add_uint(json, "deferred", link->deferred);
+		print_json_line(json);
 	}
 }
 
 static void
-print_verdict(const struct recording *r, const struct results *res, int level)
+print_verdict(const struct recording *recording, const struct results *results,
+    int level)
 {
-	const struct judged *j = &res->judged[level];
-	struct json_writer *o;
+	const struct check_result *check = &results->checks[level];
+	struct json_writer *json;
 	char *sentence;
 
-	if (res->verdict[level] == NOT_ASKED)
+	if (results->verdict[level] == NOT_ASKED)
 		return;
-	o = start_json_line("verdict");
-	json_add_text(o, "level", level_names[level]);
-	json_add_text(o, "verdict", verdict_names[res->verdict[level]]);
-	json_add_text(o, "summary", sentence = judge_sentence(r, res, level));
-	json_add_text(o, "lincheck", j->verdict);
-	if (j->status == 1)
-		json_add_text(o, "anomaly", j->anomaly);
-	json_add_uint(o, "operations", j->ops);
-	json_add_uint(o, "asked", res->available[level].asked);
-	json_add_uint(o, "unanswered", res->available[level].unanswered);
-	print_json_line(o);
+	json = start_json_line("verdict");
+	json_add_text(json, "level", level_names[level]);
+	json_add_text(json, "verdict", verdict_names[results->verdict[level]]);
+	json_add_text(json, "summary",
+	    sentence = judge_explain_verdict(recording, results, level));
+	json_add_text(json, "lincheck", check->verdict);
+	if (check->status == CHECK_FAILED)
+		json_add_text(json, "anomaly", check->anomaly);
+	json_add_uint(json, "operations", check->ops);
+	json_add_uint(json, "asked", results->availability[level].asked);
+	json_add_uint(json, "unanswered",
+	    results->availability[level].unanswered);
+	print_json_line(json);
 	free(sentence);
 }
 
 static void
-print_plain(const struct results *res)
+print_weak_writer_check(const struct results *results)
 {
-	struct json_writer *o = start_json_line("weak-writer");
+	struct json_writer *json = start_json_line("weak-writer");
 
-	json_add_text(o, "lincheck", res->plain.verdict);
-	if (res->plain.status == 1)
-		json_add_text(o, "anomaly", res->plain.anomaly);
-	print_json_line(o);
+	json_add_text(json, "lincheck", results->weak_writer_check.verdict);
+	if (results->weak_writer_check.status == CHECK_FAILED)
+		json_add_text(json, "anomaly",
+		    results->weak_writer_check.anomaly);
+	print_json_line(json);
 }
 
 void
-show_json(const struct recording *r, const struct results *res)
+show_json(const struct recording *recording, const struct results *results)
 {
-	print_run(r);
-	for (int p = BEFORE; p < FINAL; p++)
-		for (int s = 0; s < SIDES; s++)
-			for (int l = 0; l < LEVELS; l++)
-				if (res->cells[p][s][l].tried > 0)
-					print_cell(&res->cells[p][s][l], p, s,
-					    l);
-	for (int k = 0; k < REGISTERS; k++)
-		for (int l = 0; l < LEVELS; l++)
-			if (judge_has_writes(&res->fates[k][l]))
-				print_fate(r, &res->fates[k][l], k, l);
-	for (int l = 0; l < LEVELS; l++) {
-		print_rmw("set", &res->sets[l], l);
-		print_rmw("counter", &res->counters[l], l);
+	print_run_settings(recording);
+	for (int phase = BEFORE; phase < FINAL; phase++)
+		for (int side = 0; side < SIDES; side++)
+			for (int level = 0; level < LEVELS; level++)
+				if (results->op_stats[phase][side][level]
+				    .tried > 0)
+					print_op_stats(
+					    &results
+					    ->op_stats[phase][side][level],
+					    phase, side, level);
+	for (int class = 0; class < REGISTERS; class++)
+		for (int level = 0; level < LEVELS; level++)
+			if (judge_has_writes(
+			    &results->write_stats[class][level]))
+				print_write_stats(recording,
+				    &results->write_stats[class][level], class,
+				    level);
+	for (int level = 0; level < LEVELS; level++) {
+		print_rmw_stats("set", &results->sets[level], level);
+		print_rmw_stats("counter", &results->counters[level], level);
 	}
-	print_sessions(r, res);
-	if (r->net.old != NULL)		/* else no partition is ours */
-		print_links(r);
-	for (int l = 0; l < LEVELS; l++)
-		print_verdict(r, res, l);
-	if (res->plain.status >= 0)
-		print_plain(res);
+	print_session_violations(recording, results);
+	/* Without a partition of ours, there are no cut links to report. */
+	if (recording->facts.links_before != NULL)
+		print_cut_links(recording);
+	for (int level = 0; level < LEVELS; level++)
+		print_verdict(recording, results, level);
+	if (results->weak_writer_check.status > CHECK_NOT_RUN)
+		print_weak_writer_check(results);
 }
 
 void
-show_json_end(const struct recording *r, const struct results *res)
+show_json_end(const struct recording *recording, const struct results *results)
 {
-	struct json_writer *o = start_json_line("end");
+	struct json_writer *json = start_json_line("end");
 
-	json_add_bool(o, "bit", res->bit);
-	json_add_uint(o, "skipped", r->skipped);
-	json_add_uint(o, "strange", r->strange_gets[REGWIRE_STRONG].cnt +
-	    r->strange_gets[REGWIRE_EVENTUAL].cnt);
-	if (r->healed_ns != -1)		/* there was a partition */
-		json_add_bool(o, "converged", res->converged);
-	if (!is_probe(r)) {
-		add_ms(o, "converged_ms", r->converged_ns);
-		json_add_uint(o, "reconcile_bytes", r->sync_bytes);
-		json_add_uint(o, "declined", r->declined);
-		json_add_uint(o, "siblings_max", res->siblings_max);
+	json_add_bool(json, "bit", results->cut_blocked_traffic);
+	json_add_uint(json, "skipped", recording->skipped);
+	json_add_uint(json, "strange",
+	    recording->unexpected_gets[REGWIRE_STRONG].cnt +
+	    recording->unexpected_gets[REGWIRE_EVENTUAL].cnt);
+	if (recording->healed_ns != -1)		/* There was a partition. */
+		json_add_bool(json, "converged", results->converged);
+	if (!is_probe(recording)) {
+		add_json_ms(json, "converged_ms", recording->converged_ns);
+		json_add_uint(json, "reconcile_bytes", recording->sync_bytes);
+		json_add_uint(json, "declined", recording->declined);
+		json_add_uint(json, "siblings_max", results->siblings_max);
 	}
-	json_add_uint(o, "status", (uint64_t)res->status);
-	print_json_line(o);
+	json_add_uint(json, "status", (uint64_t)results->status);
+	print_json_line(json);
 }

@@ -1,8 +1,8 @@
 /*
- * plot: a picture that gnuplot(1) draws, with a legend and a caption, as
- * part of a page.
+ * plot: draw a figure for the HTML report with gnuplot(1), and give it a legend
+ * and a caption.
  *
- * Colours are those of a light page; the page's style turns them for a dark
+ * Colours are chosen for a light page; the style sheet inverts them for a dark
  * one.  Errors end the program, except that a plot which gnuplot fails to draw
  * is left out.
  */
@@ -14,38 +14,40 @@
 
 #include "lib/base/buf.h"
 
-struct plot {				/* zeroed: nothing yet */
-	struct buf script;		/* axes and data */
-	struct buf series;		/* what the plot command draws */
-	struct buf legend;		/* HTML */
+/* A plot under construction.  A zeroed one is empty. */
+struct plot {
+	/* gnuplot's settings and data blocks. */
+	struct buf script;
+	struct buf series;		/* gnuplot's final "plot" command. */
+	struct buf legend;		/* The legend, in HTML. */
 };
 
 enum plot_mark { PLOT_LINE, PLOT_DASHED, PLOT_DOTTED, PLOT_LINKED, PLOT_CIRCLE,
     PLOT_CROSS, PLOT_BOX };
 
-/* Exits unless gnuplot is there and works. */
-void	plot_check(void);
+/* Exit unless gnuplot is installed and works. */
+void	plot_require_gnuplot(void);
 
-/* Axes with these names, units included. */
-void	plot_begin(struct plot *p, const char *name, const char *x,
-	    const char *y);
+/* Begin a plot.  The labels of the axes include their units. */
+void	plot_begin(struct plot *plot, const char *name, const char *x_label,
+	    const char *y_label);
 
-/* More of the script: settings, data blocks. */
-void	plot_put(struct plot *p, const char *format, ...)
+/* Append settings or data to the gnuplot script. */
+void	plot_append_script(struct plot *plot, const char *format, ...)
 	    __attribute__((format(printf, 2, 3)));
 
 /*
- * Draw what format says, such as "$d1 using 1:2", with this mark and colour
- * (#rrggbb).  title goes into the legend; NULL: into none.
+ * Add a series, such as "$d1 using 1:2", with this mark and colour (#rrggbb).
+ * Its title goes into the legend, unless it is NULL.
  */
-void	plot_series(struct plot *p, enum plot_mark mark, const char *colour,
-	    const char *title, const char *format, ...)
+void	plot_add_series(struct plot *plot, enum plot_mark mark,
+	    const char *colour, const char *title, const char *format, ...)
 	    __attribute__((format(printf, 5, 6)));
 
-/* The picture, unless it has no series; then p is empty again. */
-void	plot_end(struct plot *p, FILE *f, const char *caption);
+/* Write the plot as an HTML figure, unless it has no series, and empty it. */
+void	plot_end(struct plot *plot, FILE *file, const char *caption);
 
 /* Was a plot left out because gnuplot failed? */
-bool	plot_failed(void);
+bool	plot_any_failed(void);
 
 #endif /* CMD_CAP_DEMO_SHOW_PLOT_H */

@@ -1,4 +1,7 @@
-/* plots: draw what an experiment showed. */
+/*
+ * plots: draw the report's plots of availability, latency, stale reads and
+ * writes.
+ */
 
 #include <err.h>
 #include <stdlib.h>
@@ -11,224 +14,256 @@
 #include "lib/base/num.h"
 
 #define SLOTS		48
-#define POINT_SLOTS	400	/* of time; each shows two reads at most */
+/*
+ * The plot of staleness has this many time slots, with at most two
+ * reads each.
+ */
+#define POINT_SLOTS	400
 
 static const char *const colours[LEVELS] = { "#0072B2", "#D55E00" };
 
 static double
-seconds(int64_t ns)
+to_seconds(int64_t ns)
 {
 	return (double)ns / 1e9;
 }
 
-/* Over time, the partition shaded. */
+/* Begin a plot with time on its x axis, and a band that marks the partition. */
 static void
-begin(struct plot *p, const struct recording *r, const char *name,
-    const char *y)
+begin_time_plot(struct plot *plot, const struct recording *recording,
+    const char *name, const char *y_label)
 {
-	plot_begin(p, name, "seconds since the start", y);
-	plot_put(p, "set xrange [0:%.3f]\n", seconds(r->end_ns));
-	if (r->healed_ns == -1)
+	plot_begin(plot, name, "seconds since the start", y_label);
+	plot_append_script(plot, "set xrange [0:%.3f]\n",
+	    to_seconds(recording->end_ns));
+	if (recording->healed_ns == -1)
 		return;
-	plot_put(p, "set object 1 rect from %.3f, graph 0 to %.3f, graph 1 fc "
-	    "rgb '#f6e7d8' fs solid noborder behind\n", seconds(r->cut_ns),
-	    seconds(r->heal_ns));
-	plot_put(p, "set label 1 'partition' at %.3f, graph 0.5 center tc rgb "
-	    "'#885522'\n", seconds((r->cut_ns + r->heal_ns) / 2));
-	if (!r->erased)
+	plot_append_script(plot,
+	    "set object 1 rect from %.3f, graph 0 to %.3f, graph 1 fc "
+	    "rgb '#f6e7d8' fs solid noborder behind\n",
+	    to_seconds(recording->cut_ns), to_seconds(recording->heal_ns));
+	plot_append_script(plot,
+	    "set label 1 'partition' at %.3f, graph 0.5 center tc rgb "
+	    "'#885522'\n",
+	    to_seconds((recording->cut_ns + recording->heal_ns) / 2));
+	if (!recording->erased)
 		return;
-	plot_put(p, "set object 2 rect from %.3f, graph 0 to %.3f, graph 1 fc "
-	    "rgb '#e8cdb2' fs solid noborder behind\n", seconds(r->moved_ns),
-	    seconds(r->heal_ns));
-	plot_put(p, "set label 2 'moved' at %.3f, graph 0.15 center rotate tc "
-	    "rgb '#885522'\n", seconds((r->moved_ns + r->heal_ns) / 2));
+	plot_append_script(plot,
+	    "set object 2 rect from %.3f, graph 0 to %.3f, graph 1 fc "
+	    "rgb '#e8cdb2' fs solid noborder behind\n",
+	    to_seconds(recording->moved_ns), to_seconds(recording->heal_ns));
+	plot_append_script(plot,
+	    "set label 2 'moved' at %.3f, graph 0.15 center rotate tc "
+	    "rgb '#885522'\n",
+	    to_seconds((recording->moved_ns + recording->heal_ns) / 2));
 }
 
 static const char *
-title_of(int level, const char *of, char buf[40])
+format_title(int level, const char *subject, char buf[40])
 {
-	(void)snprintf(buf, 40, "%s, %s", level_names[level], of);
+	(void)snprintf(buf, 40, "%s, %s", level_names[level], subject);
 	return buf;
 }
 
-/* A step for each slot.  Where nothing was asked the line has a gap: joined, it
- * would show answers that nobody gave. */
+/*
+ * Append the success rate of each time slot as a step.  A slot without
+ * operations leaves a gap, since a line across it would suggest answers.
+ */
 static void
-put_shares(struct plot *p, const unsigned int *ok, const unsigned int *asked,
-    int64_t slot)
+append_success_rates(struct plot *plot, const unsigned int *ok,
+    const unsigned int *asked, int64_t slot_ns)
 {
-	for (int t = 0; t < SLOTS; t++) {
-		if (asked[t] > 0)
-			for (int end = t; end <= t + 1; end++)
-				plot_put(p, "%.3f %.1f\n", seconds(end * slot),
-				    100.0 * ok[t] / asked[t]);
+	for (int slot = 0; slot < SLOTS; slot++) {
+		if (asked[slot] > 0)
+			for (int end = slot; end <= slot + 1; end++)
+				plot_append_script(plot, "%.3f %.1f\n",
+				    to_seconds(end * slot_ns),
+				    100.0 * ok[slot] / asked[slot]);
 		else
-			plot_put(p, "\n");
+			plot_append_script(plot, "\n");
 	}
 }
 
 static void
-plot_available(FILE *f, const struct recording *r, const struct results *res)
+plot_availability(FILE *out, const struct recording *recording,
+    const struct results *results)
 {
-	/* No partition has both a majority and a bridge. */
+	/* MAJORITY and BRIDGE can share a mark, since no partition has both. */
 	static const enum plot_mark marks[SIDES] = { [MAJORITY] = PLOT_LINE,
 	    [BRIDGE] = PLOT_LINE, [MINORITY] = PLOT_DOTTED,
 	    [ISOLATED] = PLOT_DASHED };
 	unsigned int asked[SIDES][LEVELS][SLOTS] = { 0 };
 	unsigned int ok[SIDES][LEVELS][SLOTS] = { 0 };
-	int64_t slot = r->end_ns / SLOTS + 1;
-	struct plot p = { 0 };
+	int64_t slot_ns = recording->end_ns / SLOTS + 1;
+	struct plot plot = { 0 };
 	char title[40];
 
-	for (size_t i = 0; i < r->recs_cnt; i++) {
-		const struct rec *c = &r->recs[i];
-		enum side s = r->net.side[c->node];
-		int64_t at = c->start / slot;
+	for (size_t i = 0; i < recording->ops_cnt; i++) {
+		const struct op *op = &recording->ops[i];
+		enum side side = recording->facts.side[op->node];
+		int64_t slot = op->start / slot_ns;
 
-		if (c->phase == FINAL || at >= SLOTS)
+		if (op->phase == FINAL || slot >= SLOTS)
 			continue;
-		asked[s][c->level][at]++;
-		ok[s][c->level][at] += rec_in_time(c);
+		asked[side][op->level][slot]++;
+		ok[side][op->level][slot] += op_succeeded_in_time(op);
 	}
-	begin(&p, r, "available", "operations answered, %");
-	plot_put(&p, "set yrange [-4:106]\n");
-	for (int s = 0; s < SIDES; s++)
-		for (int l = 0; l < LEVELS; l++) {
-			if (res->cells[DURING][s][l].tried == 0)
+	begin_time_plot(&plot, recording, "available",
+	    "operations answered, %");
+	plot_append_script(&plot, "set yrange [-4:106]\n");
+	for (int side = 0; side < SIDES; side++)
+		for (int level = 0; level < LEVELS; level++) {
+			if (results->op_stats[DURING][side][level].tried == 0)
 				continue;
-			plot_put(&p, "$d%d%d << EOD\n", s, l);
-			put_shares(&p, ok[s][l], asked[s][l], slot);
-			plot_put(&p, "EOD\n");
-			plot_series(&p, marks[s], colours[l], title_of(l,
-			    side_names[s], title), "$d%d%d", s, l);
+			plot_append_script(&plot, "$d%d%d << EOD\n", side,
+			    level);
+			append_success_rates(&plot, ok[side][level],
+			    asked[side][level], slot_ns);
+			plot_append_script(&plot, "EOD\n");
+			plot_add_series(&plot, marks[side], colours[level],
+			    format_title(level, side_names[side], title),
+			    "$d%d%d", side, level);
 		}
-	plot_end(&p, f, "Availability: the share of operations that were "
+	plot_end(&plot, out, "Availability: the share of operations that were "
 	    "answered, by the time when they were started. A line has a gap "
 	    "where no operation was started. A CP store stops on the side "
 	    "without a majority; an AP store goes on everywhere.");
 }
 
 static void
-plot_latency(FILE *f, const struct recording *r)
+plot_latency(FILE *out, const struct recording *recording)
 {
-	int64_t *took = calloc(r->recs_cnt + 1, sizeof(*took));
-	struct plot p = { 0 };
+	int64_t *latencies = calloc(recording->ops_cnt + 1, sizeof(*latencies));
+	struct plot plot = { 0 };
 	char title[40];
 
-	if (took == NULL)
+	if (latencies == NULL)
 		err(EX_OSERR, NULL);
-	plot_begin(&p, "latency", "answered within this many ms",
+	plot_begin(&plot, "latency", "answered within this many ms",
 	    "operations, %");
-	plot_put(&p, "set logscale x\nset yrange [0:100]\n");
+	plot_append_script(&plot, "set logscale x\nset yrange [0:100]\n");
 	for (int phase = BEFORE; phase <= DURING; phase++)
-		for (int l = 0; l < LEVELS; l++) {
-			size_t n = 0;
+		for (int level = 0; level < LEVELS; level++) {
+			size_t cnt = 0;
 
-			for (size_t i = 0; i < r->recs_cnt; i++) {
-				const struct rec *c = &r->recs[i];
+			for (size_t i = 0; i < recording->ops_cnt; i++) {
+				const struct op *op = &recording->ops[i];
 
-				if (c->phase == phase && c->level == l &&
-				    rec_answered(c))
-					took[n++] = c->end - c->due;
+				if (op->phase == phase && op->level == level &&
+				    op_succeeded(op))
+					latencies[cnt++] = op->end - op->due;
 			}
-			if (n == 0)
+			if (cnt == 0)
 				continue;
-			judge_sort(took, n);
-			plot_put(&p, "$d%d%d << EOD\n", phase, l);
-			for (unsigned int k = 0; k <= 100; k++)
-				plot_put(&p, "%.4f %u\n", (double)
-				    judge_percentile(took, n, k) / 1e6, k);
-			plot_put(&p, "EOD\n");
-			plot_series(&p, phase == BEFORE ? PLOT_LINE :
-			    PLOT_DASHED, colours[l], title_of(l,
-			    phase_names[phase], title), "$d%d%d", phase, l);
+			judge_sort_times(latencies, cnt);
+			plot_append_script(&plot, "$d%d%d << EOD\n", phase,
+			    level);
+			for (unsigned int percent = 0; percent <= 100;
+			    percent++)
+				plot_append_script(&plot, "%.4f %u\n",
+				    (double)judge_percentile(latencies, cnt,
+				    percent) / 1e6, percent);
+			plot_append_script(&plot, "EOD\n");
+			plot_add_series(&plot, phase == BEFORE ? PLOT_LINE :
+			    PLOT_DASHED, colours[level], format_title(level,
+			    phase_names[phase], title), "$d%d%d", phase, level);
 		}
-	plot_end(&p, f, is_probe(r) ? "Latency: how many of the answered "
+	plot_end(&plot, out,
+	    is_probe(recording) ? "Latency: how many of the answered "
 	    "operations took at most this long, before and during the "
 	    "partition. Each operation includes the start of a process." :
 	    "Latency: how many of the answered operations took at most this "
 	    "long, before and during the partition. Without delays between the "
 	    "replicas both levels look alike; cap-demo pacelc shows the "
 	    "difference.");
-	free(took);
+	free(latencies);
 }
 
-/* Of each moment only the freshest and the stalest read: a long run has more
- * than can be told apart. */
+/*
+ * Append only the freshest and the stalest read of each time slot.  A long run
+ * has more reads than a plot can show.
+ */
 static void
-put_reads(struct plot *p, const struct recording *r, const int64_t *age,
-    int level)
+append_read_ages(struct plot *plot, const struct recording *recording,
+    const int64_t *age, int level)
 {
-	int64_t slot = r->end_ns / POINT_SLOTS + 1;
-	size_t least[POINT_SLOTS] = { 0 }, most[POINT_SLOTS] = { 0 };
+	int64_t slot_ns = recording->end_ns / POINT_SLOTS + 1;
+	size_t freshest[POINT_SLOTS] = { 0 }, stalest[POINT_SLOTS] = { 0 };
 
-	for (size_t i = 0; i < r->recs_cnt; i++) {	/* places are + 1 */
-		const struct rec *c = &r->recs[i];
-		int64_t at = c->start / slot;
+	/* Both arrays hold an operation's index plus 1, or 0 for no read. */
+	for (size_t i = 0; i < recording->ops_cnt; i++) {
+		const struct op *op = &recording->ops[i];
+		int64_t slot = op->start / slot_ns;
 
-		if (!rec_is_read(r, c) || c->level != level ||
-		    c->phase == FINAL || at >= POINT_SLOTS)
+		if (!op_is_valid_read(recording, op) || op->level != level ||
+		    op->phase == FINAL || slot >= POINT_SLOTS)
 			continue;
-		if (least[at] == 0 || age[i] < age[least[at] - 1])
-			least[at] = i + 1;
-		if (most[at] == 0 || age[i] > age[most[at] - 1])
-			most[at] = i + 1;
+		if (freshest[slot] == 0 || age[i] < age[freshest[slot] - 1])
+			freshest[slot] = i + 1;
+		if (stalest[slot] == 0 || age[i] > age[stalest[slot] - 1])
+			stalest[slot] = i + 1;
 	}
-	for (int t = 0; t < POINT_SLOTS; t++) {
-		if (least[t] == 0)
+	for (int slot = 0; slot < POINT_SLOTS; slot++) {
+		if (freshest[slot] == 0)
 			continue;
-		plot_put(p, "%.3f %.4f\n", seconds(r->recs[least[t] - 1].start),
-		    seconds(age[least[t] - 1]));
-		if (most[t] != least[t])
-			plot_put(p, "%.3f %.4f\n",
-			    seconds(r->recs[most[t] - 1].start),
-			    seconds(age[most[t] - 1]));
+		plot_append_script(plot, "%.3f %.4f\n",
+		    to_seconds(recording->ops[freshest[slot] - 1].start),
+		    to_seconds(age[freshest[slot] - 1]));
+		if (stalest[slot] != freshest[slot])
+			plot_append_script(plot, "%.3f %.4f\n",
+			    to_seconds(recording->ops[stalest[slot] - 1].start),
+			    to_seconds(age[stalest[slot] - 1]));
 	}
 }
 
 static void
-plot_stale(FILE *f, const struct recording *r)
+plot_staleness(FILE *out, const struct recording *recording)
 {
-	int64_t *age = calloc(r->recs_cnt + 1, sizeof(*age));
-	unsigned int *behind = calloc(r->recs_cnt + 1, sizeof(*behind));
-	int64_t oldest = 100 * NUM_NS_PER_MS;	/* so much is always shown */
-	struct plot p = { 0 };
+	int64_t *age = calloc(recording->ops_cnt + 1, sizeof(*age));
+	unsigned int *behind = calloc(recording->ops_cnt + 1, sizeof(*behind));
+	/* The y axis reaches at least this age. */
+	int64_t oldest = 100 * NUM_NS_PER_MS;
+	struct plot plot = { 0 };
 	char title[40];
 
 	if (age == NULL || behind == NULL)
 		err(EX_OSERR, NULL);
-	judge_stale(r, age, behind);
-	begin(&p, r, "stale", "age of what was read, s");
-	for (size_t i = 0; i < r->recs_cnt; i++)
+	judge_measure_staleness(recording, age, behind);
+	begin_time_plot(&plot, recording, "stale", "age of what was read, s");
+	for (size_t i = 0; i < recording->ops_cnt; i++)
 		if (age[i] > oldest)
 			oldest = age[i];
-	plot_put(&p, "set yrange [0:%.3f]\n", seconds(oldest) * 1.05);
-	for (int l = 0; l < LEVELS; l++) {
+	plot_append_script(&plot, "set yrange [0:%.3f]\n",
+	    to_seconds(oldest) * 1.05);
+	for (int level = 0; level < LEVELS; level++) {
 		size_t before;
 
-		plot_put(&p, "$d%d << EOD\n", l);
-		before = p.script.len;
-		put_reads(&p, r, age, l);
-		if (p.script.len > before)
-			plot_series(&p, l == REGWIRE_STRONG ? PLOT_CIRCLE :
-			    PLOT_CROSS, colours[l], title_of(l, "reads",
-			    title), "$d%d", l);
-		plot_put(&p, "EOD\n");
+		plot_append_script(&plot, "$d%d << EOD\n", level);
+		before = plot.script.len;
+		append_read_ages(&plot, recording, age, level);
+		if (plot.script.len > before)
+			plot_add_series(&plot,
+			    level == REGWIRE_STRONG ? PLOT_CIRCLE : PLOT_CROSS,
+			    colours[level], format_title(level, "reads", title),
+			    "$d%d", level);
+		plot_append_script(&plot, "EOD\n");
 	}
-	plot_end(&p, f, "Staleness: each mark is a read, and how long before "
+	plot_end(&plot, out,
+	    "Staleness: each mark is a read, and how long before "
 	    "it the oldest write was acknowledged that it missed. At 0 a read "
-	    "was fresh; for a strong read only strong writes count. Of reads at "
-	    "the same moment, the freshest and the stalest are shown.");
+	    "was fresh; for a strong read only strong writes count. Of reads "
+	    "at the same moment, the freshest and the stalest are shown.");
 	free(age);
 	free(behind);
 }
 
 static void
-plot_fates(FILE *f, const struct recording *r, const struct results *res)
+plot_write_outcomes(FILE *out, const struct recording *recording,
+    const struct results *results)
 {
 	static const struct {
 		const char *name, *colour;
-		bool others;		/* told of a store that is not ours */
+		bool for_probe;		/* probe shows this part too. */
 	} parts[] = {
 		{ "current", "#009E73", true },
 		{ "overwritten", "#56B4E9", false },
@@ -238,53 +273,62 @@ plot_fates(FILE *f, const struct recording *r, const struct results *res)
 		{ "unknown", "#999999", true },
 		{ "refused", "#cccccc", true },
 	};
-	struct plot p = { 0 };
+	struct plot plot = { 0 };
 	char name[32];
-	bool any = false;	/* gnuplot fails on a histogram of nothing */
+	bool has_data = false;	/* gnuplot fails on a histogram without data. */
 
-	plot_begin(&p, "fates", "", "writes");
-	plot_put(&p, "set style data histograms\n"
+	plot_begin(&plot, "fates", "", "writes");
+	plot_append_script(&plot, "set style data histograms\n"
 	    "set style histogram rowstacked\nset style fill solid noborder\n"
 	    "unset xlabel\nset boxwidth 0.7\nset yrange [0:1<*]\n"
 	    "set bmargin 3.5\n$d << EOD\n");
-	for (int k = 0; k < REGISTERS; k++)
-		for (int l = 0; l < LEVELS; l++) {
-			const struct fate *v = &res->fates[k][l];
+	for (int class = 0; class < REGISTERS; class++)
+		for (int level = 0; level < LEVELS; level++) {
+			const struct write_stats *stats =
+			    &results->write_stats[class][level];
 			char *blank;
 
-			if (!judge_has_writes(v))
+			if (!judge_has_writes(stats))
 				continue;
-			any = true;
-			(void)fate_name(r, k, l, name);
+			has_data = true;
+			(void)format_writes_label(recording, class, level,
+			    name);
 			if ((blank = strchr(name, ' ')) != NULL)
 				*blank = '\0';
-			/* Of others' stores only the answers are known. */
-			plot_put(&p, "\"%s%s%s\" %u %u %u %u %u %u %u\n", name,
-			    blank != NULL ? "\\n" : "", blank != NULL ?
-			    blank + 1 : "", is_probe(r) ? v->acked : v->current,
-			    v->replaced, v->lost_read, v->lost_unread,
-			    v->unmeasured, v->unknown, v->refused);
+			/* probe knows only how each write was answered. */
+			plot_append_script(&plot,
+			    "\"%s%s%s\" %u %u %u %u %u %u %u\n", name,
+			    blank != NULL ? "\\n" : "",
+			    blank != NULL ? blank + 1 : "",
+			    is_probe(recording) ? stats->acked : stats->current,
+			    stats->replaced, stats->lost_read,
+			    stats->lost_unread, stats->unmeasured,
+			    stats->unknown, stats->refused);
 		}
-	plot_put(&p, "EOD\n");
-	for (size_t i = 0; any && i < sizeof(parts) / sizeof(*parts); i++)
-		if (!is_probe(r) || parts[i].others)
-			plot_series(&p, PLOT_BOX, parts[i].colour, i == 0 &&
-			    is_probe(r) ? "acknowledged" : parts[i].name,
-			    "$d using %zu%s", i + 2, i == 0 ? ":xtic(1)" : "");
-	plot_end(&p, f, is_probe(r) ? "Writes, by the keys they went to: how "
+	plot_append_script(&plot, "EOD\n");
+	for (size_t i = 0; has_data && i < sizeof(parts) / sizeof(*parts); i++)
+		if (!is_probe(recording) || parts[i].for_probe)
+			plot_add_series(&plot, PLOT_BOX, parts[i].colour,
+			    i == 0 && is_probe(recording) ? "acknowledged" :
+			    parts[i].name, "$d using %zu%s", i + 2,
+			    i == 0 ? ":xtic(1)" : "");
+	plot_end(&plot, out,
+	    is_probe(recording) ? "Writes, by the keys they went to: how "
 	    "many were acknowledged, refused, or are unknown, which means that "
-	    "they may have happened." : "Writes, by the keys they went to, and what "
+	    "they may have happened." :
+	    "Writes, by the keys they went to, and what "
 	    "became of them. Lost means acknowledged, then dropped when the "
 	    "replicas were reconciled, although nobody had overwritten it.");
 }
 
 void
-plots_write(FILE *f, const struct recording *r, const struct results *res)
+plots_write(FILE *out, const struct recording *recording,
+    const struct results *results)
 {
-	fputs("<div class=plots>\n", f);
-	plot_available(f, r, res);
-	plot_latency(f, r);
-	plot_stale(f, r);
-	plot_fates(f, r, res);
-	fputs("</div>\n", f);
+	fputs("<div class=plots>\n", out);
+	plot_availability(out, recording, results);
+	plot_latency(out, recording);
+	plot_staleness(out, recording);
+	plot_write_outcomes(out, recording, results);
+	fputs("</div>\n", out);
 }

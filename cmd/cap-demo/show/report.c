@@ -21,8 +21,10 @@
 #include "lib/base/exits.h"
 #include "lib/os/durable_file.h"
 
-/* Plots are drawn for a light page: for a dark one their lightness is turned,
- * and the hue stays. */
+/*
+ * Plots are drawn for a light page.  In dark mode, a filter inverts their
+ * lightness and keeps their hue.
+ */
 static const char style[] =
     ":root{color-scheme:light dark;--ink:#111;--page:#fff;--line:#ccc;"
     "--soft:#f4f4f4;--cut:#f6e7d8}"
@@ -57,7 +59,7 @@ static const char style[] =
     "th,td{padding:1px 5px}h2{break-after:avoid}tr{break-inside:avoid}}";
 
 static bool
-same_file(const char *path, const struct stat *other)
+is_same_file(const char *path, const struct stat *other)
 {
 	struct stat st;
 
@@ -65,207 +67,224 @@ same_file(const char *path, const struct stat *other)
 	    st.st_dev == other->st_dev && st.st_ino == other->st_ino;
 }
 
-/* What is there stays until there is something new to write. */
+/*
+ * Exit if the file cannot be written, or if our results go there too.  The file
+ * is not truncated, so it keeps its contents until there are new ones.
+ */
 static void
-check_output(const struct options *o, const char *path)
+check_output_file(const struct options *options, const char *path)
 {
 	struct stat st;
 	int fd;
 
-	/* The reader of a FIFO would take the close for the end. */
+	/* Do not open a FIFO: its reader would see our close as end of file. */
 	if (path == NULL || (stat(path, &st) == 0 && S_ISFIFO(st.st_mode)))
 		return;
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	if (fd == -1 || close(fd) == -1)
 		err(exit_status_made(errno), "%s", path);
-	if ((o->json || !o->quiet) && fstat(STDOUT_FILENO, &st) == 0 &&
-	    same_file(path, &st))
+	if ((options->json || !options->quiet) &&
+	    fstat(STDOUT_FILENO, &st) == 0 && is_same_file(path, &st))
 		errx(EX_USAGE, "%s: standard output goes there, too; use two "
 		    "files", path);
 }
 
 void
-report_check(const struct options *o)
+report_check_outputs(const struct options *options)
 {
-	if (o->report != NULL)
-		plot_check();
-	check_output(o, o->report);
-	if (o->history == NULL)
+	if (options->report != NULL)
+		plot_require_gnuplot();
+	check_output_file(options, options->report);
+	if (options->history == NULL)
 		return;
-	/* pacelc has nothing for lincheck to judge. */
-	for (int i = strcmp(o->job, "pacelc") == 0 ? OF_ALL : 0; i <= OF_ALL;
-	    i++) {
-		char *path = history_path(o, (enum history)i);
+	/* pacelc writes only the table of operations. */
+	for (int i = strcmp(options->verb, "pacelc") == 0 ? HISTORY_ALL : 0;
+	    i <= HISTORY_ALL; i++) {
+		char *path = history_path(options, (enum history)i);
 		struct stat st;
 
-		check_output(o, path);
-		if (o->report != NULL && stat(o->report, &st) == 0 &&
-		    same_file(path, &st))
+		check_output_file(options, path);
+		if (options->report != NULL &&
+		    stat(options->report, &st) == 0 && is_same_file(path, &st))
 			errx(EX_USAGE, "%s: the report would overwrite the "
-			    "history; use two files", o->report);
+			    "history; use two files", options->report);
 		free(path);
 	}
 }
 
-/* --- the page ------------------------------------------------------------ */
+/* --- the page ------------------------------------------------------------- */
 
 static void
-put_cells(FILE *f, const struct results *res)
+print_operations_table(FILE *out, const struct results *results)
 {
 	fputs("<h2>Availability and staleness</h2><div class=scroll>"
-	    "<table class=text3><tr><th>phase<th>side<th>level", f);
-	fields_head(f, cell_fields, BOTH, true);
-	for (int p = BEFORE; p < FINAL; p++)
-		for (int s = 0; s < SIDES; s++)
-			for (int l = 0; l < LEVELS; l++) {
-				const struct cell *c = &res->cells[p][s][l];
+	    "<table class=text3><tr><th>phase<th>side<th>level", out);
+	fields_print_headings(out, op_fields, FOR_BOTH, true);
+	for (int phase = BEFORE; phase < FINAL; phase++)
+		for (int side = 0; side < SIDES; side++)
+			for (int level = 0; level < LEVELS; level++) {
+				const struct op_stats *stats =
+				    &results->op_stats[phase][side][level];
 
-				if (c->tried == 0)
+				if (stats->tried == 0)
 					continue;
-				fprintf(f, "\n<tr%s><td>%s<td>%s<td>%s",
-				    p == DURING || p == MOVED ?
+				fprintf(out, "\n<tr%s><td>%s<td>%s<td>%s",
+				    phase == DURING || phase == MOVED ?
 				    " class=cut" : "",
-				    phase_names[p], side_names[s],
-				    level_names[l]);
-				fields_row(f, cell_fields, BOTH, true, c);
+				    phase_names[phase], side_names[side],
+				    level_names[level]);
+				fields_print_row(out, op_fields, FOR_BOTH, true,
+				    stats);
 			}
-	fputs("</table></div>\n", f);
+	fputs("</table></div>\n", out);
 }
 
 static void
-put_fates(FILE *f, const struct recording *r, const struct results *res)
+print_writes_table(FILE *out, const struct recording *recording,
+    const struct results *results)
 {
-	int shown = is_probe(r) ? OTHERS : OURS;
+	int verbs = is_probe(recording) ? FOR_PROBE : FOR_RUN;
 	unsigned int unmeasured = 0;
 	char name[32];
 
 	fputs("<h2>Writes</h2><div class=scroll><table class=text1>"
-	    "<tr><th>keys", f);
-	fields_head(f, fate_fields, shown, true);
-	for (int k = 0; k < REGISTERS; k++)
-		for (int l = 0; l < LEVELS; l++) {
-			if (!judge_has_writes(&res->fates[k][l]))
+	    "<tr><th>keys", out);
+	fields_print_headings(out, write_fields, verbs, true);
+	for (int class = 0; class < REGISTERS; class++)
+		for (int level = 0; level < LEVELS; level++) {
+			if (!judge_has_writes(
+			    &results->write_stats[class][level]))
 				continue;
-			fprintf(f, "\n<tr><td>%s", fate_name(r, k, l, name));
-			fields_row(f, fate_fields, shown, true,
-			    &res->fates[k][l]);
-			unmeasured += res->fates[k][l].unmeasured;
+			fprintf(out, "\n<tr><td>%s",
+			    format_writes_label(recording, class, level, name));
+			fields_print_row(out, write_fields, verbs, true,
+			    &results->write_stats[class][level]);
+			unmeasured +=
+			    results->write_stats[class][level].unmeasured;
 		}
-	fputs("</table></div>\n", f);
-	if (!is_probe(r) && unmeasured > 0)
-		fprintf(f, "<p>%u acknowledged writes: the final read was "
+	fputs("</table></div>\n", out);
+	if (!is_probe(recording) && unmeasured > 0)
+		fprintf(out, "<p>%u acknowledged writes: the final read was "
 		    "refused, their fate is unknown.</p>\n", unmeasured);
 }
 
-/* Text of ours and of lincheck's, safe in HTML. */
 static void
-put_escaped(FILE *f, const char *text)
+print_html_escaped(FILE *out, const char *text)
 {
 	for (; *text != '\0'; text++)
 		switch (*text) {
-		case '<': fputs("&lt;", f); break;
-		case '>': fputs("&gt;", f); break;
-		case '&': fputs("&amp;", f); break;
-		default: putc(*text, f);
+		case '<': fputs("&lt;", out); break;
+		case '>': fputs("&gt;", out); break;
+		case '&': fputs("&amp;", out); break;
+		default: putc(*text, out);
 		}
 }
 
 static void
-put_verdicts(FILE *f, const struct recording *r, const struct results *res)
+print_verdicts(FILE *out, const struct recording *recording,
+    const struct results *results)
 {
-	for (int l = 0; l < LEVELS; l++) {
+	for (int level = 0; level < LEVELS; level++) {
 		char *sentence;
 
-		if (res->verdict[l] == NOT_ASKED)
+		if (results->verdict[level] == NOT_ASKED)
 			continue;
-		sentence = judge_sentence(r, res, l);
-		fputs("<p class=verdict>", f);
-		put_escaped(f, sentence);
-		fprintf(f, "<br><b>%s</b>: %s</p>\n", level_names[l],
-		    verdict_names[res->verdict[l]]);
+		sentence = judge_explain_verdict(recording, results, level);
+		fputs("<p class=verdict>", out);
+		print_html_escaped(out, sentence);
+		fprintf(out, "<br><b>%s</b>: %s</p>\n", level_names[level],
+		    verdict_names[results->verdict[level]]);
 		free(sentence);
 	}
 }
 
-/* In the words of the terminal, so that the two cannot disagree. */
+/* Embed the findings of the text output, so that the two cannot disagree. */
 static void
-put_details(FILE *f, const struct recording *r, const struct results *res)
+print_findings(FILE *out, const struct recording *recording,
+    const struct results *results)
 {
 	char *text = NULL;
 	size_t len = 0;
-	FILE *m = open_memstream(&text, &len);
+	FILE *memory = open_memstream(&text, &len);
 
-	if (m == NULL)
+	if (memory == NULL)
 		err(EX_OSERR, NULL);
-	show_missed(m, r, res);
-	show_findings(m, r, res);
-	if (is_probe(r))
-		show_commands(m, r->o);
-	if (fclose(m) == EOF)
+	show_late_and_skipped(memory, recording, results);
+	show_findings(memory, recording, results);
+	if (is_probe(recording))
+		show_commands(memory, recording->options);
+	if (fclose(memory) == EOF)
 		err(EX_OSERR, NULL);
-	fputs("<h2>Verdicts</h2>\n<pre>", f);
-	put_escaped(f, text);
-	fputs("</pre>\n", f);
+	fputs("<h2>Verdicts</h2>\n<pre>", out);
+	print_html_escaped(out, text);
+	fputs("</pre>\n", out);
 	free(text);
 }
 
 FILE *
-report_begin(const struct options *o, const char *title, int *status)
+report_begin(const struct options *options, const char *title, int *status)
 {
-	FILE *f = fsdur_output(o->report);
+	FILE *out = fsdur_output(options->report);
 
-	if (f == NULL) {
+	if (out == NULL) {
 		*status = exit_status_made(errno);
-		warn("%s", o->report);
+		warn("%s", options->report);
 		return NULL;
 	}
-	fprintf(f, "<!DOCTYPE html>\n<html lang=en><meta charset=utf-8>"
+	fprintf(out, "<!DOCTYPE html>\n<html lang=en><meta charset=utf-8>"
 	    "<meta name=viewport content=\"width=device-width\">"
 	    "<link rel=icon href=\"data:,\">"
 	    "<title>cap-demo: %s</title>"
 	    "<style>%s</style>\n<h1>%s</h1>\n", title, style, title);
-	return f;
+	return out;
 }
 
 void
-report_end(const struct options *o, FILE *f, int *status)
+report_end(const struct options *options, FILE *out, int *status)
 {
-	fputs("</html>\n", f);
-	if (plot_failed() && signal_caught == 0) {
-		warnx("%s: gnuplot could not draw every plot", o->report);
+	fputs("</html>\n", out);
+	if (plot_any_failed() && signal_caught == 0) {
+		warnx("%s: gnuplot could not draw every plot", options->report);
 		*status = EX_SOFTWARE;
 	}
-	if (history_close(f, o->report) != EX_OK)
+	if (history_close(out, options->report) != EX_OK)
 		*status = EX_IOERR;
 }
 
 void
-report_write(const struct recording *r, struct results *res)
+report_write(const struct recording *recording, struct results *results)
 {
-	FILE *f = report_begin(r->o, "What the partition cost", &res->status);
+	FILE *out = report_begin(recording->options, "What the partition cost",
+	    &results->status);
 
-	if (f == NULL)
+	if (out == NULL)
 		return;
-	put_verdicts(f, r, res);
-	fprintf(f, "<p>%u %s, partition <b>", r->net.cnt, is_probe(r) ?
-	    "nodes" : r->o->siblings ? "replicas, siblings" :
-	    "replicas, last writer wins");
-	put_escaped(f, r->o->shape);
-	fputs("</b> (", f);
-	put_escaped(f, r->healed_ns == -1 ? "not made" : r->net.groups);
-	putc(')', f);
-	if (r->healed_ns != -1)
-		fprintf(f, " from %.1f s to %.1f s of %.1f s, %g operations a "
-		    "second", (double)r->cut_ns / 1e9, (double)r->heal_ns / 1e9,
-		    (double)r->end_ns / 1e9, r->o->rate);
-	fprintf(f, ", seed %" PRIu64 ".</p>\n", r->o->seed);
-	if (r->erased)
-		fprintf(f, "<p>At %.1f s the partition moved and cut off other "
+	print_verdicts(out, recording, results);
+	fprintf(out, "<p>%u %s, partition <b>", recording->facts.nodes_cnt,
+	    is_probe(recording) ? "nodes" : recording->options->siblings ?
+	    "replicas, siblings" : "replicas, last writer wins");
+	print_html_escaped(out, recording->options->shape);
+	fputs("</b> (", out);
+	print_html_escaped(out,
+	    recording->healed_ns == -1 ? "not made" : recording->facts.groups);
+	putc(')', out);
+	if (recording->healed_ns != -1)
+		fprintf(out,
+		    " from %.1f s to %.1f s of %.1f s, %g operations a "
+		    "second",
+		    (double)recording->cut_ns / 1e9,
+		    (double)recording->heal_ns / 1e9,
+		    (double)recording->end_ns / 1e9, recording->options->rate);
+	fprintf(out, ", seed %" PRIu64 ".</p>\n", recording->options->seed);
+	if (recording->erased)
+		fprintf(out,
+		    "<p>At %.1f s the partition moved and cut off other "
 		    "replicas. Plots and tables keep the names of the first "
-		    "sides.</p>\n", (double)r->moved_ns / 1e9);
-	plots_write(f, r, res);
-	put_cells(f, res);
-	put_fates(f, r, res);
-	put_details(f, r, res);
-	report_end(r->o, f, &res->status);
+		    "sides.</p>\n",
+		    (double)recording->moved_ns / 1e9);
+	plots_write(out, recording, results);
+	print_operations_table(out, results);
+	print_writes_table(out, recording, results);
+	print_findings(out, recording, results);
+	report_end(recording->options, out, &results->status);
 }

@@ -14,12 +14,12 @@
 
 #define WIDTH		80U
 
-/* One line, and what does not fit on further ones. */
+/* Print a line, wrapped at spaces to WIDTH, and indent its continuations. */
 static void
-put_wrapped(FILE *f, const char *indent, const char *line, size_t len)
+print_wrapped(FILE *out, const char *indent, const char *line, size_t len)
 {
 	size_t part, width = WIDTH - strlen(indent);
-	const char *more = indent[0] == '\0' ? "  " : "      ";
+	const char *next_indent = indent[0] == '\0' ? "  " : "      ";
 
 	while (len > 0) {
 		part = len;
@@ -29,98 +29,106 @@ put_wrapped(FILE *f, const char *indent, const char *line, size_t len)
 			if (part == 1)
 				part = width;
 		}
-		fprintf(f, "%s%.*s\n", indent, (int)part, line);
+		fprintf(out, "%s%.*s\n", indent, (int)part, line);
 		part += part < len && line[part] == ' ';
 		line += part;
 		len -= part;
-		indent = more;
+		indent = next_indent;
 		width = WIDTH - strlen(indent);
 	}
 }
 
-/* --- the verdicts -------------------------------------------------------- */
+/* --- the verdicts --------------------------------------------------------- */
 
 static void
-show_sentences(const struct recording *r, const struct results *res)
+print_conclusions(const struct recording *recording,
+    const struct results *results)
 {
-	for (int l = 0; l < LEVELS; l++) {
+	for (int level = 0; level < LEVELS; level++) {
 		char *text;
 
-		if (res->verdict[l] == NOT_ASKED)
+		if (results->verdict[level] == NOT_ASKED)
 			continue;
-		text = judge_sentence(r, res, l);
-		put_wrapped(stdout, "", text, strlen(text));
+		text = judge_explain_verdict(recording, results, level);
+		print_wrapped(stdout, "", text, strlen(text));
 		free(text);
 	}
 }
 
-/* lincheck cites lines of the history, which only --history keeps. */
+/*
+ * Print lincheck's explanation of a violation.  Omit its line numbers unless
+ * --history has saved the file that they refer to.
+ */
 static void
-show_counterexample(FILE *f, const struct options *o, const struct judged *j)
+print_counterexample(FILE *out, const struct options *options,
+    const struct check_result *check)
 {
 	size_t len;
 
-	if (j->proof == NULL)
+	if (check->explanation == NULL)
 		return;
-	for (const char *line = j->proof; *line != '\0'; line += len + 1) {
+	for (const char *line = check->explanation; *line != '\0';
+	    line += len + 1) {
 		int cited = 0;
 
-		if (o->history == NULL)
+		if (options->history == NULL)
 			(void)sscanf(line, "%*[ ]line %*[0-9]: %n", &cited);
 		line += cited;
 		len = strcspn(line, "\n");
-		put_wrapped(f, cited > 0 ? "    " : "  ", line, len);
+		print_wrapped(out, cited > 0 ? "    " : "  ", line, len);
 	}
 }
 
 static void
-show_verdicts(FILE *f, const struct options *o, const struct results *res)
+print_verdicts(FILE *out, const struct options *options,
+    const struct results *results)
 {
-	for (int l = 0; l < LEVELS; l++) {
-		const struct judged *j = &res->judged[l];
-		const struct available *a = &res->available[l];
+	for (int level = 0; level < LEVELS; level++) {
+		const struct check_result *check = &results->checks[level];
+		const struct availability *availability =
+		    &results->availability[level];
 
-		if (res->verdict[l] == NOT_ASKED)
+		if (results->verdict[level] == NOT_ASKED)
 			continue;
-		fprintf(f, "%s: %s\n", level_names[l],
-		    verdict_names[res->verdict[l]]);
-		fprintf(f, "  %s, %u operations; unanswered during the "
-		    "partition: %u of %u\n", j->verdict, j->ops, a->unanswered,
-		    a->asked);
-		if (j->status == 1)
-			show_counterexample(f, o, j);
+		fprintf(out, "%s: %s\n", level_names[level],
+		    verdict_names[results->verdict[level]]);
+		fprintf(out, "  %s, %u operations; unanswered during the "
+		    "partition: %u of %u\n", check->verdict, check->ops,
+		    availability->unanswered, availability->asked);
+		if (check->status == CHECK_FAILED)
+			print_counterexample(out, options, check);
 	}
 }
 
-/* A verdict is worth nothing without what was asked. */
+/* A verdict applies only to the commands that were tested, so print them. */
 void
-show_commands(FILE *f, const struct options *o)
+show_commands(FILE *out, const struct options *options)
 {
-	const struct { const char *name, *command; } c[] = {
-		{ "get", o->get }, { "put", o->put },
-		{ "eventual get", o->eventual_get },
-		{ "eventual put", o->eventual_put },
+	const struct { const char *name, *command; } commands[] = {
+		{ "get", options->get }, { "put", options->put },
+		{ "eventual get", options->eventual_get },
+		{ "eventual put", options->eventual_put },
 	};
 
-	for (size_t i = 0; i < 4; i++)
-		if (c[i].command != NULL) {
-			fprintf(f, "%s:\n", c[i].name);
-			put_wrapped(f, "  ", c[i].command,
-			    strlen(c[i].command));
+	for (size_t i = 0; i < sizeof(commands) / sizeof(*commands); i++)
+		if (commands[i].command != NULL) {
+			fprintf(out, "%s:\n", commands[i].name);
+			print_wrapped(out, "  ", commands[i].command,
+			    strlen(commands[i].command));
 		}
 }
 
-/* --- operations ---------------------------------------------------------- */
+/* --- operations ----------------------------------------------------------- */
 
 static const char *
-whole_ms(int64_t ns, char buf[24])
+format_whole_ms(int64_t ns, char buf[24])
 {
 	return num_format_duration(ns / NUM_NS_PER_MS * NUM_NS_PER_MS, buf, 24);
 }
 
-/* A clause moves to the next line as a whole.  Returns the new column. */
+/* Print a clause, on a new line if it does not fit.  Return the new column. */
 static int
-put_clause(int column, const char *clause)
+print_clause(int column, const char *clause)
 {
 	if ((size_t)column + 1 + strlen(clause) <= WIDTH)
 		return column + printf(" %s", clause);
@@ -129,103 +137,121 @@ put_clause(int column, const char *clause)
 }
 
 static void
-show_title(const struct recording *r)
+print_title(const struct recording *recording)
 {
-	const struct options *o = r->o;
+	const struct options *options = recording->options;
 	char seed[32], *cut;
 	int column;
 
-	if (asprintf(&cut, "partition %s (%s),", o->shape,
-	    r->healed_ns == -1 ? "not made" : r->net.groups) == -1)
+	if (asprintf(&cut, "partition %s (%s),", options->shape,
+	    recording->healed_ns == -1 ?
+	    "not made" : recording->facts.groups) == -1)
 		err(EX_OSERR, NULL);
-	(void)snprintf(seed, sizeof(seed), "seed %" PRIu64, o->seed);
-	column = printf("cap-demo: %u %s,", r->net.cnt, is_probe(r) ? "nodes" :
-	    o->siblings ? "replicas, siblings" : "replicas, last writer wins");
-	(void)put_clause(put_clause(column, cut), seed);
+	(void)snprintf(seed, sizeof(seed), "seed %" PRIu64, options->seed);
+	column = printf("cap-demo: %u %s,", recording->facts.nodes_cnt,
+	    is_probe(recording) ? "nodes" : options->siblings ?
+	    "replicas, siblings" : "replicas, last writer wins");
+	(void)print_clause(print_clause(column, cut), seed);
 	putchar('\n');
 	free(cut);
 }
 
 static void
-show_head(const struct recording *r)
+print_run_settings(const struct recording *recording)
 {
-	const struct options *o = r->o;
-	char a[24], b[24];
+	const struct options *options = recording->options;
+	char first[24], second[24];
 
-	show_title(r);
-	if (is_probe(r))
-		show_commands(stdout, o);
-	printf("%g operations/s; before %s, during %s, ", o->rate,
-	    whole_ms(r->cut_ns, a), whole_ms(during_end(r) - r->cut_ns, b));
-	if (r->erased)
-		printf("moved %s,\n  ", whole_ms(r->heal_ns - r->moved_ns, a));
-	printf("after %s; timeout %s\n\n", whole_ms(r->end_ns - r->heal_ns, a),
-	    num_format_duration(o->timeout_ns, b, sizeof(b)));
+	print_title(recording);
+	if (is_probe(recording))
+		show_commands(stdout, options);
+	printf("%g operations/s; before %s, during %s, ", options->rate,
+	    format_whole_ms(recording->cut_ns, first),
+	    format_whole_ms(partition_end_ns(recording) - recording->cut_ns,
+	    second));
+	if (recording->erased)
+		printf("moved %s,\n  ",
+		    format_whole_ms(recording->heal_ns - recording->moved_ns,
+		    first));
+	printf("after %s; timeout %s\n\n",
+	    format_whole_ms(recording->end_ns - recording->heal_ns, first),
+	    num_format_duration(options->timeout_ns, second, sizeof(second)));
 }
 
 void
-show_missed(FILE *f, const struct recording *r, const struct results *res)
+show_late_and_skipped(FILE *out, const struct recording *recording,
+    const struct results *results)
 {
 	unsigned int late = 0;
 
-	for (int s = 0; s < SIDES; s++)
-		for (int l = 0; l < LEVELS; l++)
-			late += res->cells[DURING][s][l].late;
+	for (int side = 0; side < SIDES; side++)
+		for (int level = 0; level < LEVELS; level++)
+			late += results->op_stats[DURING][side][level].late;
 	if (late > 0)
-		fprintf(f, "%u of the unknown operations were answered, but "
-		    "only after %s\n", late, r->erased ? "the move" : "healing");
-	if (r->skipped > 0)
-		fprintf(f, "%zu more operations could not be started in time; "
-		    "try a lower rate (-r)\n", r->skipped);
+		fprintf(out, "%u of the unknown operations were answered, but "
+		    "only after %s\n", late,
+		    recording->erased ? "the move" : "healing");
+	if (recording->skipped > 0)
+		fprintf(out,
+		    "%zu more operations could not be started in time; "
+		    "try a lower rate (-r)\n",
+		    recording->skipped);
 }
 
 static void
-show_cells(const struct results *res)
+print_operations_table(const struct results *results)
 {
 	printf("%-6s %-8s %-8s", "phase", "side", "level");
-	fields_head(stdout, cell_fields, BOTH, false);
+	fields_print_headings(stdout, op_fields, FOR_BOTH, false);
 	putchar('\n');
-	for (int p = BEFORE; p < FINAL; p++)
-		for (int s = 0; s < SIDES; s++)
-			for (int l = 0; l < LEVELS; l++) {
-				const struct cell *c = &res->cells[p][s][l];
+	for (int phase = BEFORE; phase < FINAL; phase++)
+		for (int side = 0; side < SIDES; side++)
+			for (int level = 0; level < LEVELS; level++) {
+				const struct op_stats *stats =
+				    &results->op_stats[phase][side][level];
 
-				if (c->tried == 0)
+				if (stats->tried == 0)
 					continue;
-				printf("%-6s %-8s %-8s", phase_names[p],
-				    side_names[s], level_names[l]);
-				fields_row(stdout, cell_fields, BOTH, false, c);
+				printf("%-6s %-8s %-8s", phase_names[phase],
+				    side_names[side], level_names[level]);
+				fields_print_row(stdout, op_fields, FOR_BOTH,
+				    false, stats);
 				putchar('\n');
 			}
 	putchar('\n');
 }
 
 static void
-show_stale(const struct recording *r, const struct results *res)
+print_stale_reads(const struct recording *recording,
+    const struct results *results)
 {
-	for (int l = 0; l < LEVELS; l++) {
-		struct cell all = { 0 };
+	for (int level = 0; level < LEVELS; level++) {
+		struct op_stats all = { 0 };
 		char buf[24];
 
-		for (int p = BEFORE; p < FINAL; p++)
-			for (int s = 0; s < SIDES; s++) {
-				const struct cell *c = &res->cells[p][s][l];
+		for (int phase = BEFORE; phase < FINAL; phase++)
+			for (int side = 0; side < SIDES; side++) {
+				const struct op_stats *stats =
+				    &results->op_stats[phase][side][level];
 
-				all.reads += c->reads;
-				all.stale += c->stale;
-				if (c->stale_max_ns > all.stale_max_ns)
-					all.stale_max_ns = c->stale_max_ns;
-				if (c->stale_max_k > all.stale_max_k)
-					all.stale_max_k = c->stale_max_k;
+				all.reads += stats->reads;
+				all.stale += stats->stale;
+				if (stats->stale_max_ns > all.stale_max_ns)
+					all.stale_max_ns = stats->stale_max_ns;
+				if (stats->stale_max_versions >
+				    all.stale_max_versions)
+					all.stale_max_versions =
+					    stats->stale_max_versions;
 			}
 		if (all.reads == 0)
 			continue;
-		printf("stale %s reads: %u of %u", level_names[l], all.stale,
-		    all.reads);
+		printf("stale %s reads: %u of %u", level_names[level],
+		    all.stale, all.reads);
 		if (all.stale > 0)
 			printf(", up to %s and %u versions behind",
-			    show_ms(all.stale_max_ns, buf), all.stale_max_k);
-		if (l == REGWIRE_STRONG && r->o->weak_writer)
+			    format_time(all.stale_max_ns, buf),
+			    all.stale_max_versions);
+		if (level == REGWIRE_STRONG && recording->options->weak_writer)
 			fputs("\n  reads that missed only eventual writes are "
 			    "not counted", stdout);
 		putchar('\n');
@@ -233,34 +259,40 @@ show_stale(const struct recording *r, const struct results *res)
 }
 
 static void
-show_refusals(const struct results *res)
+print_refusal_latency(const struct results *results)
 {
 	char buf[24];
 
-	for (int s = 0; s < SIDES; s++) {
-		const struct cell *c = &res->cells[DURING][s][REGWIRE_STRONG];
+	for (int side = 0; side < SIDES; side++) {
+		const struct op_stats *stats =
+		    &results->op_stats[DURING][side][REGWIRE_STRONG];
 
-		if (c->refused > 0)
+		if (stats->refused > 0)
 			printf("the %s side %s after %s (median)\n",
-			    side_names[s], c->timed_out > c->refused / 2 ?
+			    side_names[side],
+			    stats->timed_out > stats->refused / 2 ?
 			    "let strong operations time out" :
 			    "refused strong operations",
-			    show_ms(c->refuse50, buf));
+			    format_time(stats->refusal_p50, buf));
 	}
 }
 
-/* --- writes -------------------------------------------------------------- */
+/* --- writes --------------------------------------------------------------- */
 
 static void
-show_fate(const struct recording *r, const struct fate *f)
+print_write_notes(const struct recording *recording,
+    const struct write_stats *stats)
 {
 	const struct { unsigned int cnt; const char *what; } notes[] = {
-		{ is_probe(r) ? 0 : f->unmeasured, "acknowledged writes: the "
+		{ is_probe(recording) ? 0 : stats->unmeasured,
+		    "acknowledged writes: the "
 		    "final read was refused, their fate is unknown" },
-		{ f->revived, "unknown writes were first read after healing" },
-		{ is_probe(r) ? 0 : f->undone, "acknowledged strong writes "
+		{ stats->revived,
+		    "unknown writes were first read after healing" },
+		{ is_probe(recording) ? 0 : stats->undone,
+		    "acknowledged strong writes "
 		    "were undone by an eventual one" },
-		{ is_probe(r) ? 0 : f->overtaken, "lost to a write "
+		{ is_probe(recording) ? 0 : stats->overtaken, "lost to a write "
 		    "acknowledged before they began" },
 	};
 
@@ -270,255 +302,286 @@ show_fate(const struct recording *r, const struct fate *f)
 }
 
 static void
-show_fates(const struct recording *r, const struct results *res)
+print_writes_table(const struct recording *recording,
+    const struct results *results)
 {
-	int shown = is_probe(r) ? OTHERS : OURS;
+	int verbs = is_probe(recording) ? FOR_PROBE : FOR_RUN;
 
 	printf("\n%-16s", "writes, by key");
-	fields_head(stdout, fate_fields, shown, false);
+	fields_print_headings(stdout, write_fields, verbs, false);
 	putchar('\n');
-	for (int k = 0; k < REGISTERS; k++)
-		for (int l = 0; l < LEVELS; l++) {
-			const struct fate *f = &res->fates[k][l];
+	for (int class = 0; class < REGISTERS; class++)
+		for (int level = 0; level < LEVELS; level++) {
+			const struct write_stats *stats =
+			    &results->write_stats[class][level];
 			char name[32];
 
-			if (!judge_has_writes(f))
+			if (!judge_has_writes(stats))
 				continue;
-			printf("%-16s", fate_name(r, k, l, name));
-			fields_row(stdout, fate_fields, shown, false, f);
+			printf("%-16s",
+			    format_writes_label(recording, class, level, name));
+			fields_print_row(stdout, write_fields, verbs, false,
+			    stats);
 			putchar('\n');
-			show_fate(r, f);
+			print_write_notes(recording, stats);
 		}
 }
 
 static void
-show_lost(const char *what, const struct rmw *m)
+print_lost_count(const char *what, const struct rmw_stats *stats)
 {
-	if (m->measured)
-		printf("%s lost %u of %u", what, m->lost, m->acked);
+	if (stats->measured)
+		printf("%s lost %u of %u", what, stats->lost, stats->acked);
 	else
 		printf("%s unreadable", what);
 }
 
 static void
-show_rmw(const struct results *res)
+print_lost_updates(const struct results *results)
 {
-	for (int l = 0; l < LEVELS; l++) {
-		const struct rmw *s = &res->sets[l], *c = &res->counters[l];
+	for (int level = 0; level < LEVELS; level++) {
+		const struct rmw_stats *set = &results->sets[level],
+		    *counter = &results->counters[level];
 
-		if (s->acked + c->acked == 0)
+		if (set->acked + counter->acked == 0)
 			continue;
-		printf("%s read-modify-write: ", level_names[l]);
-		show_lost("set", s);
-		show_lost(", counter", c);
+		printf("%s read-modify-write: ", level_names[level]);
+		print_lost_count("set", set);
+		print_lost_count(", counter", counter);
 		putchar('\n');
-		if (l == REGWIRE_STRONG && ((s->measured && s->lost > 0) ||
-		    (c->measured && c->lost > 0)))
-			puts("  even correct reads and writes lose updates: two "
+		if (level == REGWIRE_STRONG &&
+		    ((set->measured && set->lost > 0) ||
+		    (counter->measured && counter->lost > 0)))
+			puts(
+			    "  even correct reads and writes lose updates: two "
 			    "clients can read the same\n  value before either "
 			    "writes; only compare-and-set prevents that");
 	}
 }
 
 static void
-show_sessions(const struct results *res)
+print_session_violations(const struct results *results)
 {
 	unsigned int all = 0;
 
 	for (int i = 0; i < GUARANTEES; i++)
-		all += res->session[i][0] + res->session[i][1];
+		all += results->session_violations[i][0] +
+		    results->session_violations[i][1];
 	if (all == 0)
 		return;
 	puts("session guarantees broken on eventual keys:\n"
 	    "  clients that           stay    roam");
 	for (int i = 0; i < GUARANTEES; i++)
 		printf("  %-19s %7u %7u\n", guarantee_names[i],
-		    res->session[i][0], res->session[i][1]);
+		    results->session_violations[i][0],
+		    results->session_violations[i][1]);
 }
 
-/* --- the net ------------------------------------------------------------- */
+/* --- the net -------------------------------------------------------------- */
 
 static void
-show_proof(FILE *f, const struct recording *r, const struct results *res)
+print_cut_links(FILE *out, const struct recording *recording,
+    const struct results *results)
 {
-	uint64_t unknown = facts_unknown_bytes(&r->net);
+	uint64_t unknown = facts_count_unknown_bytes(&recording->facts);
 	char buf[24];
-	unsigned int n = 0;
+	unsigned int cut_cnt = 0;
 
-	fputs("\ncut links, bytes held:", f);
-	for (size_t i = 0; i < r->net.proofs_cnt; i++) {
-		const struct link_proof *p = &r->net.proofs[i];
+	fputs("\ncut links, bytes held:", out);
+	for (size_t i = 0; i < recording->facts.links_cnt; i++) {
+		const struct link_facts *link = &recording->facts.links[i];
 
-		if (!p->blocked)
+		if (!link->blocked)
 			continue;
-		if (n++ % 4 == 3)
-			fputs("\n ", f);
-		fprintf(f, " %s>%s %s", p->from_name, p->to_name,
-		    num_format_size(p->held + p->dropped, buf, sizeof(buf)));
+		if (cut_cnt++ % 4 == 3)
+			fputs("\n ", out);
+		fprintf(out, " %s>%s %s", link->from_name, link->to_name,
+		    num_format_size(link->held + link->dropped, buf,
+		    sizeof(buf)));
 	}
-	fputs(n == 0 ? " none\n" : "\n", f);
+	fputs(cut_cnt == 0 ? " none\n" : "\n", out);
 	if (unknown > 0)
-		fprintf(f, "bytes of unknown callers that passed the partition: "
-		    "%s\n", num_format_size(unknown, buf, sizeof(buf)));
-	if (!res->bit)
+		fprintf(out,
+		    "bytes of unknown callers that passed the partition: "
+		    "%s\n",
+		    num_format_size(unknown, buf, sizeof(buf)));
+	if (!results->cut_blocked_traffic)
 		fputs("the partition held up no traffic, so this run proves "
-		    "nothing\n", f);
+		    "nothing\n", out);
 }
 
 static void
-show_converged(FILE *f, const struct recording *r, const struct results *res)
+print_convergence(FILE *out, const struct recording *recording,
+    const struct results *results)
 {
-	char a[24], b[24];
+	char time_text[24], size_text[24];
 
-	if (is_probe(r)) {
-		fprintf(f, "%s the same in the end\n", res->converged ?
+	if (is_probe(recording)) {
+		fprintf(out, "%s the same in the end\n", results->converged ?
 		    "all nodes returned" : "the nodes did not return");
 		return;
 	}
-	if (!res->converged)
-		fputs("the replicas did NOT become equal after healing\n", f);
-	else if (r->converged_ns >= 0)
-		fprintf(f, "replicas equal %s after healing, %s sent to "
-		    "reconcile\n", show_ms(r->converged_ns, a),
-		    num_format_size(r->sync_bytes, b, sizeof(b)));
+	if (!results->converged)
+		fputs("the replicas did NOT become equal after healing\n", out);
+	else if (recording->converged_ns >= 0)
+		fprintf(out,
+		    "replicas equal %s after healing, %s sent to "
+		    "reconcile\n",
+		    format_time(recording->converged_ns, time_text),
+		    num_format_size(recording->sync_bytes, size_text,
+		    sizeof(size_text)));
 	else
-		fprintf(f, "replicas found equal only after writes had "
+		fprintf(out,
+		    "replicas found equal only after writes had "
 		    "resumed, %s sent to reconcile\n",
-		    num_format_size(r->sync_bytes, b, sizeof(b)));
-	if (res->siblings_max > 1)
-		fprintf(f, "up to %u siblings of one key\n", res->siblings_max);
-	if (r->declined > 0)
-		fprintf(f, "%" PRIu64 " entries declined for a clock too far "
-		    "ahead\n", r->declined);
+		    num_format_size(recording->sync_bytes, size_text,
+		    sizeof(size_text)));
+	if (results->siblings_max > 1)
+		fprintf(out, "up to %u siblings of one key\n",
+		    results->siblings_max);
+	if (recording->declined > 0)
+		fprintf(out, "%" PRIu64 " entries declined for a clock too far "
+		    "ahead\n", recording->declined);
 }
 
-/* --- lessons ------------------------------------------------------------- */
+/* --- the options that break an assumption --------------------------------- */
 
 static const char *
-finding(const struct judged *j)
+describe_check(const struct check_result *check)
 {
-	if (j->unnamed)		/* its anomaly would read like an all-clear */
-		return j->verdict;
-	return j->status == 1 ? j->anomaly : j->status == 0 ?
+	/* The text "no known anomaly" would read as if all were well. */
+	if (check->unnamed)
+		return check->verdict;
+	return check->status == CHECK_FAILED ? check->anomaly :
+	    check->status == CHECK_PASSED ?
 	    "no violation this time; try another seed" : "nothing was judged";
 }
 
 /* Explain what each option that breaks an assumption has caused. */
 static void
-show_lesson(FILE *f, const struct recording *r, const struct results *res,
-    bool with_proof)
+explain_broken_assumptions(FILE *out, const struct recording *recording,
+    const struct results *results, bool with_proof)
 {
-	const struct options *o = r->o;
-	const char *found = finding(&res->judged[REGWIRE_STRONG]);
-	bool broken = res->judged[REGWIRE_STRONG].status == 1;
+	const struct options *options = recording->options;
+	const char *found = describe_check(&results->checks[REGWIRE_STRONG]);
+	bool broken = results->checks[REGWIRE_STRONG].status == CHECK_FAILED;
 
-	if (o->amnesia && !r->erased)
-		fprintf(f, "--amnesia: no replica was erased, because the "
+	if (options->amnesia && !recording->erased)
+		fprintf(out, "--amnesia: no replica was erased, because the "
 		    "partition has no majority side\n");
-	else if (o->amnesia)
-		fprintf(f, "--amnesia: replicas forgot what they had "
+	else if (options->amnesia)
+		fprintf(out, "--amnesia: replicas forgot what they had "
 		    "acknowledged, so majorities no longer\n  meet: %s\n",
 		    found);
-	if (o->no_write_back)
-		fprintf(f, "--no-write-back: reads do not publish what they "
+	if (options->no_write_back)
+		fprintf(out, "--no-write-back: reads do not publish what they "
 		    "saw, so the register is only\n  regular: %s\n", found);
-	if (r->erased && o->no_write_back && broken)
-		fputs("  either of these two options may be the cause\n", f);
-	if (o->weak_writer && broken) {
+	if (recording->erased && options->no_write_back && broken)
+		fputs("  either of these two options may be the cause\n", out);
+	if (options->weak_writer && broken) {
 		fputs("--weak-writer: no conclusion, because the strong "
-		    "operations were wrong anyway\n", f);
-	} else if (o->weak_writer && res->plain.status == 0 &&
-	    judge_weakly_undone(r, res) > 0) {
+		    "operations were wrong anyway\n", out);
+	} else if (options->weak_writer &&
+	    results->weak_writer_check.status == CHECK_PASSED &&
+	    judge_count_weak_writer_losses(recording, results) > 0) {
 		fputs("--weak-writer: a key is as strong as its weakest "
 		    "writer: no violation this time\n  in the reads, but "
-		    "strong writes were lost\n", f);
-	} else if (o->weak_writer) {
-		fprintf(f, "--weak-writer: a key is as strong as its weakest "
-		    "writer: %s\n", res->plain.status == 0 ?
-		    "no violation this time" : finding(&res->plain));
+		    "strong writes were lost\n", out);
+	} else if (options->weak_writer) {
+		fprintf(out, "--weak-writer: a key is as strong as its weakest "
+		    "writer: %s\n", results->weak_writer_check.status ==
+		    CHECK_PASSED ? "no violation this time" :
+		    describe_check(&results->weak_writer_check));
 		if (with_proof)
-			show_counterexample(f, o, &res->plain);
+			print_counterexample(out, options,
+			    &results->weak_writer_check);
 	}
-	if (o->skew_node != 0) {
+	if (options->skew_node != 0) {
 		unsigned int lost = 0;
 
-		for (int k = 0; k < REGISTERS; k++)
-			for (int l = 0; l < LEVELS; l++)
-				lost += res->fates[k][l].overtaken;
-		fprintf(f, "--skew: the newest stamp wins, not the latest "
+		for (int class = 0; class < REGISTERS; class++)
+			for (int level = 0; level < LEVELS; level++)
+				lost += results->write_stats[class][level]
+				    .overtaken;
+		fprintf(out, "--skew: the newest stamp wins, not the latest "
 		    "write: %u acknowledged writes\n  lost to one that was "
 		    "acknowledged before they began\n", lost);
 	}
 }
 
 void
-show_findings(FILE *f, const struct recording *r, const struct results *res)
+show_findings(FILE *out, const struct recording *recording,
+    const struct results *results)
 {
-	if (r->healed_ns != -1) {	/* there was a partition */
-		show_proof(f, r, res);
-		show_converged(f, r, res);
+	if (recording->healed_ns != -1) {	/* There was a partition. */
+		print_cut_links(out, recording, results);
+		print_convergence(out, recording, results);
 	}
-	putc('\n', f);
-	show_verdicts(f, r->o, res);
-	show_lesson(f, r, res, true);
+	putc('\n', out);
+	print_verdicts(out, recording->options, results);
+	explain_broken_assumptions(out, recording, results, true);
 }
 
 static bool
-breaks_an_assumption(const struct options *o)
+breaks_an_assumption(const struct options *options)
 {
-	return o->amnesia || o->no_write_back || o->weak_writer ||
-	    o->skew_node != 0;
+	return options->amnesia || options->no_write_back ||
+	    options->weak_writer || options->skew_node != 0;
 }
 
 /* Print a result that fits below the timeline on a screen of 24 lines. */
 static void
-show_summary(const struct recording *r, const struct results *res)
+print_summary(const struct recording *recording, const struct results *results)
 {
 	putchar('\n');
-	show_title(r);
-	costs_print(r, res);
-	if (res->plain.status == 1)
+	print_title(recording);
+	costs_print(recording, results);
+	if (results->weak_writer_check.status == CHECK_FAILED)
 		puts("strong reads that missed only eventual writes are not "
 		    "counted as stale");
-	show_missed(stdout, r, res);
-	if (r->healed_ns != -1 && !res->converged)
-		show_converged(stdout, r, res);
-	if (breaks_an_assumption(r->o))
-		show_lesson(stdout, r, res, false);
-	else if (!is_probe(r) && r->o->level != LEVEL_MIX)
-		show_rmw(res);		/* One level leaves room for it. */
+	show_late_and_skipped(stdout, recording, results);
+	if (recording->healed_ns != -1 && !results->converged)
+		print_convergence(stdout, recording, results);
+	if (breaks_an_assumption(recording->options))
+		explain_broken_assumptions(stdout, recording, results, false);
+	else if (!is_probe(recording) && recording->options->level != LEVEL_MIX)
+		/* With only one level, the screen has room for this. */
+		print_lost_updates(results);
 	puts("Run with -l for latencies, each phase and side, and the proofs.");
 	putchar('\n');
-	show_sentences(r, res);
+	print_conclusions(recording, results);
 }
 
-/* The conclusion goes where a reader starts: on a screen, that is the end. */
+/*
+ * The conclusion comes last at a terminal, where it stays in view, and first
+ * anywhere else.
+ */
 void
-show_text(const struct recording *r, const struct results *res)
+show_text(const struct recording *recording, const struct results *results)
 {
 	bool terminal = isatty(STDOUT_FILENO);
 
-	if (terminal && !r->o->details) {
-		show_summary(r, res);
+	if (terminal && !recording->options->details) {
+		print_summary(recording, results);
 		return;
 	}
 	if (!terminal)
-		show_sentences(r, res);
+		print_conclusions(recording, results);
 	putchar('\n');
-	show_head(r);
-	show_cells(res);
-	show_missed(stdout, r, res);
-	show_stale(r, res);
-	show_refusals(res);
-	show_fates(r, res);
-	if (!is_probe(r)) {
+	print_run_settings(recording);
+	print_operations_table(results);
+	show_late_and_skipped(stdout, recording, results);
+	print_stale_reads(recording, results);
+	print_refusal_latency(results);
+	print_writes_table(recording, results);
+	if (!is_probe(recording)) {
 		putchar('\n');
-		show_rmw(res);
-		show_sessions(res);
+		print_lost_updates(results);
+		print_session_violations(results);
 	}
-	show_findings(stdout, r, res);
+	show_findings(stdout, recording, results);
 	if (terminal) {
 		putchar('\n');
-		show_sentences(r, res);
+		print_conclusions(recording, results);
 	}
 }

@@ -1,4 +1,4 @@
-/* show: print a recording and its results as text, JSON or a page. */
+/* show: print a recording and its results as text, JSON or an HTML report. */
 #ifndef CMD_CAP_DEMO_SHOW_SHOW_H
 #define CMD_CAP_DEMO_SHOW_SHOW_H
 
@@ -7,50 +7,62 @@
 #include "cmd/cap-demo/judge/judge.h"
 #include "cmd/cap-demo/judge/sweep.h"
 
-void	show_text(const struct recording *r, const struct results *res);
-void	show_json(const struct recording *r, const struct results *res);
-/* Its last line, once the exit status is known. */
-void	show_json_end(const struct recording *r, const struct results *res);
-/* Operations that were answered too late, or not started. */
-void	show_missed(FILE *f, const struct recording *r,
-    const struct results *res);
-/* The cut links, whether the nodes became equal, verdicts, and lessons. */
-void	show_findings(FILE *f, const struct recording *r,
-    const struct results *res);
-void	show_commands(FILE *f, const struct options *o);	/* of probe */
+void	show_text(const struct recording *recording,
+	    const struct results *results);
+void	show_json(const struct recording *recording,
+	    const struct results *results);
+/* Print the last line of JSON, once the exit status is known. */
+void	show_json_end(const struct recording *recording,
+	    const struct results *results);
+/* Print how many operations were answered too late, or were never started. */
+void	show_late_and_skipped(FILE *out, const struct recording *recording,
+    const struct results *results);
+/*
+ * Print the cut links, whether the nodes converged, the verdicts, and the
+ * effect of any option that breaks an assumption.
+ */
+void	show_findings(FILE *out, const struct recording *recording,
+    const struct results *results);
+/* Print the get and put commands that the user gave to probe. */
+void	show_commands(FILE *out, const struct options *options);
 
-/* Can what is asked for be drawn, and be written? */
-void	report_check(const struct options *o);
-/* If the file fails, it warns and sets res->status. */
-void	report_write(const struct recording *r, struct results *res);
+/* Before the run, exit if the report or a history could not be written. */
+void	report_check_outputs(const struct options *options);
+/* Write the HTML report.  On failure, warn and set results->status. */
+void	report_write(const struct recording *recording,
+	    struct results *results);
 
 /*
- * A page of something else: between these it is the caller's.  If the file
- * fails, they warn and set the exit status, and report_begin() returns NULL.
+ * Open and close an HTML report, whose body the caller writes in between.  On
+ * failure they warn and set *status, and report_begin() returns NULL.
  */
-FILE	*report_begin(const struct options *o, const char *title, int *status);
-void	report_end(const struct options *o, FILE *f, int *status);
+FILE	*report_begin(const struct options *options, const char *title,
+	    int *status);
+void	report_end(const struct options *options, FILE *out, int *status);
 
-/* --- bars.c ---------------------------------------------------------- */
+/* --- bars.c --------------------------------------------------------------- */
 
 /* Print latency and stale reads against delay, in at most 14 lines. */
 void	bars_print(const struct options *options, const struct sweep *sweep);
 
-/* --- costs.c --------------------------------------------------------- */
+/* --- costs.c -------------------------------------------------------------- */
 
 /* Print a table of what each level refused, served stale and lost. */
-void	costs_print(const struct recording *r, const struct results *res);
+void	costs_print(const struct recording *recording,
+	    const struct results *results);
 
-/* --- plots.c --------------------------------------------------------- */
+/* --- plots.c -------------------------------------------------------------- */
 
-void	plots_write(FILE *f, const struct recording *r,
-    const struct results *res);
+void	plots_write(FILE *out, const struct recording *recording,
+    const struct results *results);
 
-/* --- pacelc.c -------------------------------------------------------- */
+/* --- pacelc.c ------------------------------------------------------------- */
 
-void	pacelc_text(const struct options *o, const struct sweep *s);
-void	pacelc_json(const struct options *o, const struct sweep *s);
-void	pacelc_report(const struct options *o, const struct sweep *s,
-	    int *status);
+void	pacelc_print_text(const struct options *options,
+	    const struct sweep *sweep);
+void	pacelc_print_json(const struct options *options,
+	    const struct sweep *sweep);
+void	pacelc_write_report(const struct options *options,
+	    const struct sweep *sweep, int *status);
 
 #endif /* CMD_CAP_DEMO_SHOW_SHOW_H */

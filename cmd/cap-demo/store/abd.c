@@ -1,6 +1,6 @@
 /*
- * abd: the phases are ASKING, STORING, ENDED.  Each node has one bit, so a
- * message that the network repeats cannot make a majority.
+ * abd: the state machine of one quorum read or write.  Replies are counted in
+ * bit sets, so a message that the network repeats cannot make a majority.
  */
 
 #include "abd.h"
@@ -8,7 +8,7 @@
 #include <string.h>
 
 static unsigned int
-count(uint32_t set)
+count_nodes(uint32_t set)
 {
 	return (unsigned int)__builtin_popcount(set);
 }
@@ -20,94 +20,98 @@ abd_majority(unsigned int nodes)
 }
 
 void
-abd_init(struct abd *a, unsigned int nodes, bool write, size_t limit)
+abd_init(struct abd *abd, unsigned int nodes, bool write, size_t limit)
 {
-	memset(a, 0, sizeof(*a));
-	a->nodes = nodes;
-	a->write = write;
-	a->limit = limit;
+	memset(abd, 0, sizeof(*abd));
+	abd->nodes_cnt = nodes;
+	abd->is_write = write;
+	abd->versions_max = limit;
 }
 
 void
-abd_release(struct abd *a)
+abd_release(struct abd *abd)
 {
-	dvv_release(&a->entry);
+	dvv_release(&abd->entry);
 }
 
-/* Enough have been heard: what now? */
+/* Choose the next step, once a majority has answered the query. */
 static int
-decide(struct abd *a)
+finish_query_round(struct abd *abd)
 {
-	if (a->write) {
-		a->phase = ABD_CHOOSING;
+	if (abd->is_write) {
+		abd->phase = ABD_CHOOSING;
 		return ABD_CHOOSE;
 	}
-	if (!a->differ || a->no_write_back) {
-		a->phase = ABD_ENDED;
+	if (!abd->replies_differ || abd->no_write_back) {
+		abd->phase = ABD_ENDED;
 		return ABD_DONE;
 	}
-	a->phase = ABD_STORING;
+	abd->phase = ABD_STORING;
 	return ABD_STORE;
 }
 
 int
-abd_state(struct abd *a, unsigned int from, const struct dvv *state)
+abd_on_query_reply(struct abd *abd, unsigned int from, const struct dvv *state)
 {
-	struct stamp have = dvv_stamp(&a->entry), got = dvv_stamp(state);
+	struct stamp have = dvv_newest_stamp(&abd->entry),
+	    got = dvv_newest_stamp(state);
 	uint64_t discarded = 0;
 
-	if (a->phase != ABD_ASKING || from == 0 || from > a->nodes ||
-	    (a->heard & 1U << from) != 0)
+	if (abd->phase != ABD_ASKING || from == 0 || from > abd->nodes_cnt ||
+	    (abd->replied & 1U << from) != 0)
 		return ABD_WAIT;
-	if (dvv_merge(&a->entry, state, a->limit, &discarded) == -1)
+	if (dvv_merge(&abd->entry, state, abd->versions_max, &discarded) == -1)
 		return -1;
-	if (a->heard != 0 && stamp_cmp(&have, &got) != 0)
-		a->differ = true;
-	a->heard |= 1U << from;
-	return count(a->heard) < abd_majority(a->nodes) ? ABD_WAIT : decide(a);
+	if (abd->replied != 0 && stamp_cmp(&have, &got) != 0)
+		abd->replies_differ = true;
+	abd->replied |= 1U << from;
+	return count_nodes(abd->replied) < abd_majority(abd->nodes_cnt) ?
+	    ABD_WAIT : finish_query_round(abd);
 }
 
 int
-abd_join(struct abd *a, const struct dvv *own)
+abd_merge_local(struct abd *abd, const struct dvv *own)
 {
 	uint64_t discarded = 0;
 
-	return dvv_merge(&a->entry, own, a->limit, &discarded);
+	return dvv_merge(&abd->entry, own, abd->versions_max, &discarded);
 }
 
 int
-abd_choose(struct abd *a, const struct dvv_version *v)
+abd_choose_version(struct abd *abd, const struct dvv_version *version)
 {
 	uint64_t discarded = 0;
 
-	if (dvv_write(&a->entry, NULL, v->node, v, a->limit,
-	    &discarded) == -1)
+	if (dvv_write(&abd->entry, NULL, version->node, version,
+	    abd->versions_max, &discarded) == -1)
 		return -1;
-	a->phase = ABD_STORING;
+	abd->phase = ABD_STORING;
 	return ABD_STORE;
 }
 
 int
-abd_stored(struct abd *a, unsigned int from, bool accepted)
+abd_on_store_reply(struct abd *abd, unsigned int from, bool accepted)
 {
-	if (a->phase != ABD_STORING || from == 0 || from > a->nodes)
+	if (abd->phase != ABD_STORING || from == 0 || from > abd->nodes_cnt)
 		return ABD_WAIT;
 	if (accepted)
-		a->stored |= 1U << from;
+		abd->stored |= 1U << from;
 	else
-		a->declined |= 1U << from;
-	if (count(a->stored) >= abd_majority(a->nodes)) {
-		a->phase = ABD_ENDED;
+		abd->declined |= 1U << from;
+	if (count_nodes(abd->stored) >= abd_majority(abd->nodes_cnt)) {
+		abd->phase = ABD_ENDED;
 		return ABD_DONE;
 	}
-	if (count(a->declined & ~a->stored) >
-	    a->nodes - abd_majority(a->nodes))
+	/* Fail once the remaining replicas are too few for a majority. */
+	if (count_nodes(abd->declined & ~abd->stored) > abd->nodes_cnt -
+	    abd_majority(abd->nodes_cnt))
 		return ABD_FAILED;
 	return ABD_WAIT;
 }
 
 enum abd_outcome
-abd_give_up(const struct abd *a)
+abd_give_up(const struct abd *abd)
 {
-	return a->write && a->phase == ABD_STORING ? ABD_UNKNOWN : ABD_REFUSED;
+	return abd->is_write &&
+	    abd->phase == ABD_STORING ? ABD_UNKNOWN : ABD_REFUSED;
 }

@@ -1,20 +1,23 @@
 /*
- * abd: one strong operation on one key, as its coordinator sees it.
+ * abd: the state machine of one quorum read or write, at its coordinator.
+ *
+ * In the first round, the coordinator queries all replicas, and waits for a
+ * majority of the configured ones.  In the second, it asks them to store the
+ * result, and waits for a majority again.  A read skips the second round if its
+ * majority agreed, because the value is then on a majority already.
+ *
+ * A write that fails before any STORE was sent definitely did not happen; after
+ * that, its outcome is unknown.  A failed read can only have spread a value
+ * that another client wrote.
+ *
+ * This module uses no clock or socket.  The caller passes in each reply, and
+ * carries out the step that is returned.
  *
  * Source:  Attiya, Bar-Noy and Dolev, "Sharing memory robustly in
- *          message-passing systems", JACM 1995; several writers after Lynch
- *          and Shvartsman, FTCS 1997.
- * Steps:   ask all replicas and wait for a majority of the configured ones;
- *          then have all store, and wait for a majority again.  A read whose
- *          majority agreed is done after the first step, since what it found
- *          is on a majority already.
- * Outcome: a write of which no STORE was sent surely did not happen, later it
- *          may have; a read that fails has changed nothing but to publish
- *          what somebody else wrote.
- * Pure:    no clock, no socket: the caller brings replies and takes the next
- *          step from the answer.
- * Errors:  -1 with errno: ENOMEM.
- * Memory:  an operation owns its entry; abd_release() after the end.
+ *          message-passing systems", JACM 1995; for several writers, Lynch and
+ *          Shvartsman, FTCS 1997.
+ * Errors:  Functions return -1 with ENOMEM.
+ * Memory:  An operation owns its entry; call abd_release() when it has ended.
  */
 #ifndef CMD_CAP_DEMO_STORE_ABD_H
 #define CMD_CAP_DEMO_STORE_ABD_H
@@ -28,52 +31,62 @@
 enum abd_outcome { ABD_OK, ABD_REFUSED, ABD_UNKNOWN };
 
 enum abd_step {
-	ABD_WAIT,			/* for more replies */
-	ABD_CHOOSE,			/* a write: call abd_choose() */
-	ABD_STORE,			/* send entry to all */
-	ABD_DONE,			/* entry is what was read */
-	ABD_FAILED,			/* see abd_give_up() */
+	ABD_WAIT,			/* Wait for more replies. */
+	ABD_CHOOSE,			/* Call abd_choose_version(). */
+	ABD_STORE,			/* Send the entry to all replicas. */
+	ABD_DONE,			/* The entry holds the result. */
+	ABD_FAILED,			/* Call abd_give_up(). */
 };
 
 enum abd_phase { ABD_ASKING, ABD_CHOOSING, ABD_STORING, ABD_ENDED };
 
 struct abd {
-	unsigned int nodes;		/* configured, down ones too */
-	bool write;
-	bool no_write_back;		/* a lesson: only a regular register */
-	size_t limit;			/* of versions, as in dvv_merge() */
+	unsigned int nodes_cnt;		/* All replicas count, up or down. */
+	bool is_write;
+	/* Skip the second round of reads, which breaks linearizability. */
+	bool no_write_back;
+	size_t versions_max;		/* This is passed to dvv_merge(). */
 
 	enum abd_phase phase;
-	uint32_t heard, stored, declined;	/* sets of nodes, bit = number */
-	bool differ;			/* the replies so far */
-	struct dvv entry;		/* their join, later what is stored */
+	/* In these sets of replicas, bit n stands for replica n. */
+	uint32_t replied, stored, declined;
+	bool replies_differ;
+	/* The merged replies of round one, and then the entry to be stored. */
+	struct dvv entry;
 };
 
 unsigned int	abd_majority(unsigned int nodes);
 
-/* Begin: the caller asks all nodes.  nodes is at most DVV_NODES_MAX. */
-void	abd_init(struct abd *a, unsigned int nodes, bool write, size_t limit);
-void	abd_release(struct abd *a);
+/*
+ * Begin an operation among at most DVV_NODES_MAX replicas.  The caller then
+ * queries all of them.
+ */
+void	abd_init(struct abd *abd, unsigned int nodes, bool write, size_t limit);
+void	abd_release(struct abd *abd);
 
 /*
- * A replica's answer to the question; repeated ones and those that come late
- * do not count.  An abd_step, or -1.
+ * Count a replica's reply to the query, unless it is late or a duplicate.
+ * Return the next enum abd_step, or -1.
  */
-int	abd_state(struct abd *a, unsigned int from, const struct dvv *state);
+int	abd_on_query_reply(struct abd *abd, unsigned int from,
+	    const struct dvv *state);
 
 /*
- * A write names its value now.  Before it chooses a stamp the caller joins
- * what its own replica knows by now: other writes of its own are in there, and
- * their dots are not free.  stamp must be newer than that of a->entry then.
- * ABD_STORE, or -1.
+ * Merge the current entry of the coordinator's own replica, before a write
+ * chooses its stamp.  That entry includes the coordinator's concurrent writes,
+ * whose dots must not be used again.
  */
-int	abd_join(struct abd *a, const struct dvv *own);
-int	abd_choose(struct abd *a, const struct dvv_version *v);
+int	abd_merge_local(struct abd *abd, const struct dvv *own);
+/*
+ * Set the version to be written, whose stamp must be newer than that of
+ * abd->entry.  Return ABD_STORE, or -1.
+ */
+int	abd_choose_version(struct abd *abd, const struct dvv_version *version);
 
-/* A replica has stored the entry, or declined to. */
-int	abd_stored(struct abd *a, unsigned int from, bool accepted);
+/* Count a replica's reply to STORE, and return the next enum abd_step. */
+int	abd_on_store_reply(struct abd *abd, unsigned int from, bool accepted);
 
-/* What is certain when the coordinator stops waiting now. */
-enum abd_outcome	abd_give_up(const struct abd *a);
+/* Return the outcome to report if the coordinator stops waiting now. */
+enum abd_outcome	abd_give_up(const struct abd *abd);
 
 #endif /* CMD_CAP_DEMO_STORE_ABD_H */

@@ -1,4 +1,4 @@
-/* conn: see conn.h. */
+/* conn: buffer the frames of a non-blocking connection. */
 
 #include "conn.h"
 
@@ -16,76 +16,76 @@
 #define IN_MAX		(REGWIRE_FRAME_MAX + 2 * READ_MAX)
 
 int
-conn_fill(struct conn *c)
+conn_read_input(struct conn *conn)
 {
-	ssize_t r;
+	ssize_t read_len;
 
-	/* What came is decoded before more is read: one frame is the most. */
-	if (c->in.len > IN_MAX)
+	/* Callers decode between reads, so at most one frame is left over. */
+	if (conn->in.len > IN_MAX)
 		return -1;
-	if (buf_reserve(&c->in, READ_MAX) == -1)
+	if (buf_reserve(&conn->in, READ_MAX) == -1)
 		err(EX_OSERR, NULL);
-	r = read(c->fd, c->in.data + c->in.len, READ_MAX);
-	if (r > 0) {
-		c->in.len += (size_t)r;
+	read_len = read(conn->fd, conn->in.data + conn->in.len, READ_MAX);
+	if (read_len > 0) {
+		conn->in.len += (size_t)read_len;
 		return 0;
 	}
-	return r == -1 && (errno == EAGAIN || errno == EINTR) ? 0 : -1;
+	return read_len == -1 && (errno == EAGAIN || errno == EINTR) ? 0 : -1;
 }
 
 int
-conn_flush(struct conn *c)
+conn_flush(struct conn *conn)
 {
-	ssize_t w;
+	ssize_t sent_len;
 	size_t done = 0;
 	int rc = 0;
 
-	while (done < c->out.len) {
-		w = send(c->fd, c->out.data + done, c->out.len - done,
-		    MSG_NOSIGNAL);
-		if (w == -1 && errno == EINTR)
+	while (done < conn->out.len) {
+		sent_len = send(conn->fd, conn->out.data + done,
+		    conn->out.len - done, MSG_NOSIGNAL);
+		if (sent_len == -1 && errno == EINTR)
 			continue;
-		if (w == -1) {
+		if (sent_len == -1) {
 			rc = errno == EAGAIN ? 0 : -1;
 			break;
 		}
-		done += (size_t)w;
+		done += (size_t)sent_len;
 	}
-	buf_drop(&c->out, done);
+	buf_drop(&conn->out, done);
 	return rc;
 }
 
 int
-conn_next(struct conn *c, struct regwire_msg *m, size_t *used)
+conn_peek_message(struct conn *conn, struct regwire_msg *msg, size_t *used)
 {
-	return regwire_get(c->in.data, c->in.len, m, used);
+	return regwire_decode(conn->in.data, conn->in.len, msg, used);
 }
 
 void
-conn_drop(struct conn *c, size_t used)
+conn_drop_input(struct conn *conn, size_t used)
 {
-	buf_drop(&c->in, used);
+	buf_drop(&conn->in, used);
 }
 
 void
-conn_put(struct conn *c, const struct regwire_msg *m)
+conn_queue_message(struct conn *conn, const struct regwire_msg *msg)
 {
-	if (c->fd != -1 && regwire_put(&c->out, m) == -1)
+	if (conn->fd != -1 && regwire_encode(&conn->out, msg) == -1)
 		err(EX_OSERR, "cannot buffer a message");
 }
 
 void
-conn_close(struct conn *c)
+conn_close(struct conn *conn)
 {
-	if (c->fd != -1)
-		(void)close(c->fd);
-	c->fd = -1;
-	buf_release(&c->in);
-	buf_release(&c->out);
+	if (conn->fd != -1)
+		(void)close(conn->fd);
+	conn->fd = -1;
+	buf_release(&conn->in);
+	buf_release(&conn->out);
 }
 
 char *
-path_of(const char *dir, unsigned int node, const char *rest)
+make_replica_path(const char *dir, unsigned int node, const char *rest)
 {
 	char *path;
 

@@ -1,7 +1,8 @@
 /*
- * conn: a non-blocking connection that carries frames, as regwire.h has them.
+ * conn: a non-blocking connection that carries the frames of regwire.h.
  *
- * Errors:  -1: the connection is over.  Out of memory ends the program.
+ * Errors:  Functions return -1 if the connection has ended or is unusable.  The
+ *          program exits if a buffer cannot grow.
  */
 #ifndef CMD_CAP_DEMO_STORE_CONN_H
 #define CMD_CAP_DEMO_STORE_CONN_H
@@ -13,23 +14,29 @@
 #include "lib/base/buf.h"
 
 struct conn {
-	int fd;				/* -1: not connected */
+	/* The socket, or -1 if not connected. */
+	int fd;
 	uint64_t serial;
 	struct buf in, out;
 };
 
-/* Read what is there: 0, or -1 the connection is over. */
-int	conn_fill(struct conn *c);
-/* Write what goes: 0, or -1 it is over. */
-int	conn_flush(struct conn *c);
-/* The next frame, as regwire_get(); m is good until conn_drop(c, used). */
-int	conn_next(struct conn *c, struct regwire_msg *m, size_t *used);
-void	conn_drop(struct conn *c, size_t used);
-/* Queue a frame; exits when out of memory. */
-void	conn_put(struct conn *c, const struct regwire_msg *m);
-void	conn_close(struct conn *c);
+/* Read the bytes that have arrived into the input buffer. */
+int	conn_read_input(struct conn *conn);
+/* Send as much of the output buffer as the socket takes without blocking. */
+int	conn_flush(struct conn *conn);
+/*
+ * Decode the next buffered frame, and return as regwire_decode() does.  The
+ * message is valid until conn_drop_input() discards the used bytes.
+ */
+int	conn_peek_message(struct conn *conn, struct regwire_msg *msg,
+	    size_t *used);
+void	conn_drop_input(struct conn *conn, size_t used);
+/* Append a message to the output buffer, unless the connection is closed. */
+void	conn_queue_message(struct conn *conn, const struct regwire_msg *msg);
+void	conn_close(struct conn *conn);
 
-/* A file of a replica, dir/n1/rest; the string is the caller's. */
-char	*path_of(const char *dir, unsigned int node, const char *rest);
+/* Return the path DIR/nNODE/REST of a replica's file.  The caller frees it. */
+char	*make_replica_path(const char *dir, unsigned int node,
+	    const char *rest);
 
 #endif /* CMD_CAP_DEMO_STORE_CONN_H */

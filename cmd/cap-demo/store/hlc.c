@@ -1,4 +1,4 @@
-/* hlc: one integer; see hlc.h for why its parts need not be told apart. */
+/* hlc: advance a hybrid logical clock, and compare stamps. */
 
 #include "hlc.h"
 
@@ -7,28 +7,29 @@
 #define COUNT_BITS	16
 
 uint64_t
-hlc_tick(struct hlc *h, int64_t now_ms)
+hlc_tick(struct hlc *clock, int64_t now_ms)
 {
 	uint64_t now = (uint64_t)now_ms << COUNT_BITS;
 
-	h->last = now > h->last ? now : h->last + 1;
-	return h->last;
+	clock->last = now > clock->last ? now : clock->last + 1;
+	return clock->last;
 }
 
 int
-hlc_take(struct hlc *h, uint64_t remote, int64_t now_ms, int64_t skew_max_ms)
+hlc_receive(struct hlc *clock, uint64_t remote, int64_t now_ms,
+    int64_t skew_max_ms)
 {
-	if (hlc_ms(remote) - now_ms > skew_max_ms) {
+	if (hlc_to_ms(remote) - now_ms > skew_max_ms) {
 		errno = ERANGE;
 		return -1;
 	}
-	if (remote > h->last)
-		h->last = remote;
+	if (remote > clock->last)
+		clock->last = remote;
 	return 0;
 }
 
 int64_t
-hlc_ms(uint64_t hlc)
+hlc_to_ms(uint64_t hlc)
 {
 	return (int64_t)(hlc >> COUNT_BITS);
 }

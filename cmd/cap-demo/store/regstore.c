@@ -29,8 +29,10 @@
 #define MAGIC		"capdemo1"
 #define MAGIC_LEN	8
 #define RECORD_HEAD	8
-#define REWRITE_MIN	(INT64_C(4) << 20)	/* bytes of log */
-#define REWRITE_TIMES	4			/* what is alive */
+#define BUCKET_SHIFT	58	/* This leaves the top 6 bits of a hash. */
+/* Rewrite a log that has grown beyond this size, and by this factor. */
+#define REWRITE_MIN	(INT64_C(4) << 20)
+#define REWRITE_TIMES	4
 
 _Static_assert(REGSTORE_BUCKETS == REGWIRE_BUCKETS, "one digest");
 
@@ -38,252 +40,262 @@ struct regstore {
 	char *dir;
 	int dirfd, fd;
 	off_t log_len;
-	off_t live_len;			/* after the last rewrite */
-	size_t limit;
+	off_t live_len;			/* The length after the last rewrite. */
+	size_t versions_max;
 	struct buf queued;
 	struct regstore_key **chains;
 	size_t chains_cnt;		/* a power of two */
-	uint64_t keys, discarded, clock, removed;
+	uint64_t keys_cnt, discarded, clock, truncated_len;
 	uint64_t digests[REGSTORE_BUCKETS];
 };
 
 /* --- the table ------------------------------------------------------------ */
 
 static struct regstore_key *
-find(const struct regstore *s, const void *key, size_t len, uint64_t hash)
+find_key(const struct regstore *store, const void *key, size_t len,
+    uint64_t hash)
 {
-	struct regstore_key *k = s->chains[hash & (s->chains_cnt - 1)];
+	struct regstore_key *item =
+	    store->chains[hash & (store->chains_cnt - 1)];
 
-	while (k != NULL && (k->hash != hash || k->len != len ||
-	    memcmp(k->key, key, len) != 0))
-		k = k->next;
-	return k;
+	while (item != NULL && (item->hash != hash || item->len != len ||
+	    memcmp(item->key, key, len) != 0))
+		item = item->next;
+	return item;
 }
 
 static int
-grow(struct regstore *s)
+grow_table(struct regstore *store)
 {
-	size_t cnt = s->chains_cnt == 0 ? 64 : s->chains_cnt * 2;
-	struct regstore_key **chains, *k, *next;
+	size_t cnt = store->chains_cnt == 0 ? 64 : store->chains_cnt * 2;
+	struct regstore_key **chains, *item, *next;
 
 	if ((chains = calloc(cnt, sizeof(void *))) == NULL)
 		return -1;
-	for (size_t i = 0; i < s->chains_cnt; i++)
-		for (k = s->chains[i]; k != NULL; k = next) {
-			next = k->next;
-			k->next = chains[k->hash & (cnt - 1)];
-			chains[k->hash & (cnt - 1)] = k;
+	for (size_t i = 0; i < store->chains_cnt; i++)
+		for (item = store->chains[i]; item != NULL; item = next) {
+			next = item->next;
+			item->next = chains[item->hash & (cnt - 1)];
+			chains[item->hash & (cnt - 1)] = item;
 		}
-	free(s->chains);
-	s->chains = chains;
-	s->chains_cnt = cnt;
+	free(store->chains);
+	store->chains = chains;
+	store->chains_cnt = cnt;
 	return 0;
 }
 
 static struct regstore_key *
-find_or_make(struct regstore *s, const void *key, size_t len)
+find_or_add_key(struct regstore *store, const void *key, size_t len)
 {
 	uint64_t hash = hash64(key, len, 0);
-	struct regstore_key *k = find(s, key, len, hash), **chain;
+	struct regstore_key *item = find_key(store, key, len, hash), **chain;
 
-	if (k != NULL)
-		return k;
-	if (s->keys >= s->chains_cnt && grow(s) == -1)
+	if (item != NULL)
+		return item;
+	if (store->keys_cnt >= store->chains_cnt && grow_table(store) == -1)
 		return NULL;
-	if ((k = calloc(1, sizeof(*k) + len)) == NULL)
+	if ((item = calloc(1, sizeof(*item) + len)) == NULL)
 		return NULL;
-	k->hash = hash;
-	k->len = (unsigned char)len;
-	memcpy(k->key, key, len);
-	chain = &s->chains[hash & (s->chains_cnt - 1)];
-	k->next = *chain;
-	*chain = k;
-	s->keys++;
-	return k;
+	item->hash = hash;
+	item->len = (unsigned char)len;
+	memcpy(item->key, key, len);
+	chain = &store->chains[hash & (store->chains_cnt - 1)];
+	item->next = *chain;
+	*chain = item;
+	store->keys_cnt++;
+	return item;
 }
 
 const struct regstore_key *
-regstore_find(const struct regstore *s, const void *key, size_t len)
+regstore_find(const struct regstore *store, const void *key, size_t len)
 {
-	return find(s, key, len, hash64(key, len, 0));
+	return find_key(store, key, len, hash64(key, len, 0));
 }
 
 const struct regstore_key *
-regstore_next(const struct regstore *s, const struct regstore_key *after)
+regstore_next(const struct regstore *store, const struct regstore_key *after)
 {
 	size_t i = 0;
 
 	if (after != NULL) {
 		if (after->next != NULL)
 			return after->next;
-		i = (after->hash & (s->chains_cnt - 1)) + 1;
+		i = (after->hash & (store->chains_cnt - 1)) + 1;
 	}
-	for (; i < s->chains_cnt; i++)
-		if (s->chains[i] != NULL)
-			return s->chains[i];
+	for (; i < store->chains_cnt; i++)
+		if (store->chains[i] != NULL)
+			return store->chains[i];
 	return NULL;
 }
 
 unsigned int
-regstore_bucket(const struct regstore_key *k)
+regstore_bucket_of(const struct regstore_key *item)
 {
-	return (unsigned int)(k->hash >> 58);	/* not the chain's bits */
+	/* The hash table uses the low bits, so buckets use the high ones. */
+	return (unsigned int)(item->hash >> BUCKET_SHIFT);
 }
 
-/* --- records ------------------------------------------------------------- */
+/* --- records -------------------------------------------------------------- */
 
 static uint32_t
-checksum(const unsigned char *data, size_t len, uint64_t pos)
+checksum_record(const unsigned char *data, size_t len, uint64_t pos)
 {
 	return crc32c(data, len) ^ crc_place(0, pos, len);
 }
 
-/* Append one record to b, whose first byte is at pos in the file. */
+/* Append a key's record to a buffer that will be written at file offset pos. */
 static int
-put_record(struct buf *b, uint64_t pos, const struct regstore_key *k)
+encode_record(struct buf *out, uint64_t pos, const struct regstore_key *item)
 {
 	static const unsigned char head[RECORD_HEAD];
-	size_t start = b->len, len;
-	unsigned char *p;
+	size_t start = out->len, len;
+	unsigned char *record;
 
-	if (buf_put(b, head, sizeof(head)) == -1 ||
-	    buf_put_byte(b, k->len) == -1 ||
-	    buf_put(b, k->key, k->len) == -1 ||
-	    regwire_put_entry(b, &k->entry) == -1) {
-		b->len = start;
+	if (buf_put(out, head, sizeof(head)) == -1 ||
+	    buf_put_byte(out, item->len) == -1 ||
+	    buf_put(out, item->key, item->len) == -1 ||
+	    regwire_encode_entry(out, &item->entry) == -1) {
+		out->len = start;
 		return -1;
 	}
-	p = b->data + start;
-	len = b->len - start - RECORD_HEAD;
-	le_put32(p, (uint32_t)len);
-	le_put32(p + 4, checksum(p + RECORD_HEAD, len, pos + start));
+	record = out->data + start;
+	len = out->len - start - RECORD_HEAD;
+	le_put32(record, (uint32_t)len);
+	le_put32(record + 4,
+	    checksum_record(record + RECORD_HEAD, len, pos + start));
 	return 0;
 }
 
-/* The key's entry has changed: keep digests and clock, queue the record. */
+/* Update the digests and the clock for a changed key, and queue its record. */
 static int
-changed(struct regstore *s, struct regstore_key *k)
+queue_changed_key(struct regstore *store, struct regstore_key *item)
 {
-	uint64_t clock = dvv_stamp(&k->entry).hlc, *d;
+	uint64_t clock = dvv_newest_stamp(&item->entry).hlc, *digest;
 
-	d = &s->digests[regstore_bucket(k)];
-	*d ^= k->digest;
-	k->digest = dvv_digest(&k->entry, k->key, k->len);
-	*d ^= k->digest;
-	if (clock > s->clock)
-		s->clock = clock;
-	return put_record(&s->queued, (uint64_t)s->log_len, k);
+	digest = &store->digests[regstore_bucket_of(item)];
+	*digest ^= item->digest;
+	item->digest = dvv_digest(&item->entry, item->key, item->len);
+	*digest ^= item->digest;
+	if (clock > store->clock)
+		store->clock = clock;
+	return encode_record(&store->queued, (uint64_t)store->log_len, item);
 }
 
 int
-regstore_merge(struct regstore *s, const void *key, size_t len,
+regstore_merge(struct regstore *store, const void *key, size_t len,
     const struct dvv *entry)
 {
-	struct regstore_key *k = find_or_make(s, key, len);
+	struct regstore_key *item = find_or_add_key(store, key, len);
 
-	if (k == NULL || dvv_merge(&k->entry, entry, s->limit,
-	    &s->discarded) == -1)
+	if (item == NULL || dvv_merge(&item->entry, entry, store->versions_max,
+	    &store->discarded) == -1)
 		return -1;
-	if (dvv_digest(&k->entry, k->key, k->len) == k->digest)
+	if (dvv_digest(&item->entry, item->key, item->len) == item->digest)
 		return 0;
-	return changed(s, k) == -1 ? -1 : 1;
+	return queue_changed_key(store, item) == -1 ? -1 : 1;
 }
 
 int
-regstore_write(struct regstore *s, const void *key, size_t len,
-    const uint64_t *context, uint16_t node, const struct dvv_version *v)
+regstore_write(struct regstore *store, const void *key, size_t len,
+    const uint64_t *context, uint16_t node, const struct dvv_version *version)
 {
-	struct regstore_key *k = find_or_make(s, key, len);
+	struct regstore_key *item = find_or_add_key(store, key, len);
 
-	if (k == NULL || dvv_write(&k->entry, context, node, v, s->limit,
-	    &s->discarded) == -1)
+	if (item == NULL ||
+	    dvv_write(&item->entry, context, node, version, store->versions_max,
+	    &store->discarded) == -1)
 		return -1;
-	return changed(s, k);
+	return queue_changed_key(store, item);
 }
 
-/* --- the log ------------------------------------------------------------- */
+/* --- the log -------------------------------------------------------------- */
 
-/* Write everything that is alive to a new file and go on in that one. */
+/* Replace the log with a new file that has one record for each key. */
 static int
-rewrite(struct regstore *s)
+rewrite_log(struct regstore *store)
 {
-	const struct regstore_key *k;
-	struct buf b = { 0 };
+	const struct regstore_key *item;
+	struct buf out = { 0 };
 	int rc = -1, fd;
 
-	if (buf_put(&b, MAGIC, MAGIC_LEN) == -1)
+	if (buf_put(&out, MAGIC, MAGIC_LEN) == -1)
 		goto out;
-	for (k = regstore_next(s, NULL); k != NULL; k = regstore_next(s, k))
-		if (put_record(&b, 0, k) == -1)
+	for (item = regstore_next(store, NULL); item != NULL;
+	    item = regstore_next(store, item))
+		if (encode_record(&out, 0, item) == -1)
 			goto out;
-	if (share_write(s->dirfd, LOG_NAME, b.data, b.len, 0600,
+	if (share_write(store->dirfd, LOG_NAME, out.data, out.len, 0600,
 	    (gid_t)-1) == -1)
 		goto out;
-	fd = openat(s->dirfd, LOG_NAME, O_RDWR | O_CLOEXEC);
+	fd = openat(store->dirfd, LOG_NAME, O_RDWR | O_CLOEXEC);
 	if (fd == -1)
 		goto out;
-	if (s->fd != -1)
-		(void)close(s->fd);
-	s->fd = fd;
-	s->log_len = s->live_len = (off_t)b.len;
-	s->queued.len = 0;
+	if (store->fd != -1)
+		(void)close(store->fd);
+	store->fd = fd;
+	store->log_len = store->live_len = (off_t)out.len;
+	store->queued.len = 0;
 	rc = 0;
 out:
-	buf_release(&b);
+	buf_release(&out);
 	return rc;
 }
 
 static bool
-same_file(const struct stat *a, const struct stat *b)
+is_same_file(const struct stat *a, const struct stat *out)
 {
-	return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
+	return a->st_dev == out->st_dev && a->st_ino == out->st_ino;
 }
 
 /*
- * Would the next start read what we have written?  1 yes, 0 no, -1.  ENOENT:
- * it would not even look into our directory, so a new log does not help.
+ * Return 1 if the log's path still names our open file, with the length that we
+ * wrote, and 0 if not.  Return -1 on error, with ENOENT if the directory is no
+ * longer ours either: a restart would then not find a new log.
  */
 static int
-log_in_place(const struct regstore *s)
+check_log_in_place(const struct regstore *store)
 {
 	struct stat ours, named;
 
-	if (fstat(s->dirfd, &ours) == -1 || stat(s->dir, &named) == -1)
+	if (fstat(store->dirfd, &ours) == -1 || stat(store->dir, &named) == -1)
 		return -1;
-	if (!same_file(&named, &ours)) {
+	if (!is_same_file(&named, &ours)) {
 		errno = ENOENT;
 		return -1;
 	}
-	if (fstat(s->fd, &ours) == -1)
+	if (fstat(store->fd, &ours) == -1)
 		return -1;
-	if (fstatat(s->dirfd, LOG_NAME, &named, 0) == -1)
+	if (fstatat(store->dirfd, LOG_NAME, &named, 0) == -1)
 		return errno == ENOENT ? 0 : -1;
-	return same_file(&named, &ours) && named.st_size == s->log_len;
+	return is_same_file(&named, &ours) && named.st_size == store->log_len;
 }
 
 int
-regstore_commit(struct regstore *s)
+regstore_commit(struct regstore *store)
 {
 	int in_place;
 
-	if (s->queued.len == 0)
+	if (store->queued.len == 0)
 		return 0;
-	if ((in_place = log_in_place(s)) == -1)
+	if ((in_place = check_log_in_place(store)) == -1)
 		return -1;
-	if (!in_place || (s->log_len > REWRITE_MIN &&
-	    s->log_len > REWRITE_TIMES * s->live_len))
-		return rewrite(s);
-	if (fsdur_pwrite_all(s->fd, s->queued.data, s->queued.len,
-	    s->log_len) == -1 || fsdur_sync(s->fd) == -1)
+	if (!in_place || (store->log_len > REWRITE_MIN &&
+	    store->log_len > REWRITE_TIMES * store->live_len))
+		return rewrite_log(store);
+	if (fsdur_pwrite_all(store->fd, store->queued.data, store->queued.len,
+	    store->log_len) == -1 || fsdur_sync(store->fd) == -1)
 		return -1;
-	s->log_len += (off_t)s->queued.len;
-	s->queued.len = 0;
+	store->log_len += (off_t)store->queued.len;
+	store->queued.len = 0;
 	return 0;
 }
 
-/* The record at p belongs to the log: take it.  0 it is not whole. */
+/*
+ * Merge one record into the store.  Return 1 and its length in *used, 0 if it
+ * is incomplete or has a wrong checksum, and -1 on error.
+ */
 static int
-load_record(struct regstore *s, const unsigned char *p, size_t left,
+load_record(struct regstore *store, const unsigned char *record, size_t left,
     uint64_t pos, size_t *used)
 {
 	struct dvv entry = { 0 };
@@ -291,25 +303,29 @@ load_record(struct regstore *s, const unsigned char *p, size_t left,
 	size_t key_len;
 	int rc;
 
-	if (left < RECORD_HEAD || (len = le_get32(p)) > left - RECORD_HEAD ||
-	    len < 2 || le_get32(p + 4) != checksum(p + RECORD_HEAD, len, pos))
+	if (left < RECORD_HEAD ||
+	    (len = le_get32(record)) > left - RECORD_HEAD || len < 2 ||
+	    le_get32(record + 4) != checksum_record(record + RECORD_HEAD, len,
+	    pos))
 		return 0;
-	p += RECORD_HEAD;
-	key_len = p[0];
-	if (key_len == 0 || key_len > len - 1 || regwire_get_entry(p + 1 +
-	    key_len, len - 1 - key_len, &entry) == -1) {
+	record += RECORD_HEAD;
+	key_len = record[0];
+	/* The checksum was right, so a bad body is not a torn write. */
+	if (key_len == 0 || key_len > len - 1 ||
+	    regwire_decode_entry(record + 1 + key_len, len - 1 - key_len,
+	    &entry) == -1) {
 		if (errno != ENOMEM)
-			errno = EBADMSG;	/* whole, yet nonsense */
+			errno = EBADMSG;
 		return -1;
 	}
-	rc = regstore_merge(s, p + 1, key_len, &entry);
+	rc = regstore_merge(store, record + 1, key_len, &entry);
 	dvv_release(&entry);
 	*used = RECORD_HEAD + len;
 	return rc == -1 ? -1 : 1;
 }
 
 static int
-load(struct regstore *s, const unsigned char *data, size_t len)
+load_records(struct regstore *store, const unsigned char *data, size_t len)
 {
 	size_t at = MAGIC_LEN, used = 0;
 	int rc;
@@ -318,145 +334,146 @@ load(struct regstore *s, const unsigned char *data, size_t len)
 		errno = EBADMSG;
 		return -1;
 	}
-	while ((rc = load_record(s, data + at, len - at, at, &used)) == 1)
+	while ((rc = load_record(store, data + at, len - at, at, &used)) == 1)
 		at += used;
-	s->removed = len - at;
-	s->queued.len = 0;		/* it is all there already */
-	s->discarded = 0;
+	store->truncated_len = len - at;
+	/* Merging has queued the records, but the log has them already. */
+	store->queued.len = 0;
+	store->discarded = 0;
 	return rc;
 }
 
 static int
-read_log(struct regstore *s)
+read_log(struct regstore *store)
 {
 	struct stat st;
 	unsigned char *data;
 	ssize_t got;
 	int rc = -1;
 
-	if (fstat(s->fd, &st) == -1)
+	if (fstat(store->fd, &st) == -1)
 		return -1;
 	if ((data = malloc((size_t)st.st_size + 1)) == NULL)
 		return -1;
-	got = fsdur_pread_all(s->fd, data, (size_t)st.st_size, 0);
+	got = fsdur_pread_all(store->fd, data, (size_t)st.st_size, 0);
 	if (got != -1)
-		rc = load(s, data, (size_t)got);
+		rc = load_records(store, data, (size_t)got);
 	free(data);
 	return rc;
 }
 
-/* Lock the directory, as long as it is open; remove half-made files. */
+/* Open and lock the directory, and remove leftover temporary files. */
 static int
-lock_and_sweep(struct regstore *s)
+lock_and_clean_dir(struct regstore *store)
 {
-	const struct dirent *e;
+	const struct dirent *dirent;
 	DIR *dir;
 	int fd;
 
-	s->dirfd = open(s->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (s->dirfd == -1)
+	store->dirfd = open(store->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (store->dirfd == -1)
 		return -1;
-	if (flock(s->dirfd, LOCK_EX | LOCK_NB) == -1) {
+	if (flock(store->dirfd, LOCK_EX | LOCK_NB) == -1) {
 		if (errno == EWOULDBLOCK)
 			errno = EBUSY;
 		return -1;
 	}
-	fd = openat(s->dirfd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	fd = openat(store->dirfd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd == -1 || (dir = fdopendir(fd)) == NULL)
 		return -1;
-	while ((e = readdir(dir)) != NULL)
-		if (strncmp(e->d_name, FSDUR_TMP_PREFIX,
+	while ((dirent = readdir(dir)) != NULL)
+		if (strncmp(dirent->d_name, FSDUR_TMP_PREFIX,
 		    sizeof(FSDUR_TMP_PREFIX) - 1) == 0)
-			(void)unlinkat(s->dirfd, e->d_name, 0);
+			(void)unlinkat(store->dirfd, dirent->d_name, 0);
 	(void)closedir(dir);
 	return 0;
 }
 
 int
-regstore_open(struct regstore **sp, const char *dir, size_t limit)
+regstore_open(struct regstore **storep, const char *dir, size_t limit)
 {
-	struct regstore *s = calloc(1, sizeof(*s));
-	int saved;
+	struct regstore *store = calloc(1, sizeof(*store));
+	int saved_errno;
 
-	if (s == NULL)
+	if (store == NULL)
 		return -1;
-	s->fd = s->dirfd = -1;
-	s->limit = limit;
-	if ((s->dir = strdup(dir)) == NULL || grow(s) == -1 ||
-	    lock_and_sweep(s) == -1)
+	store->fd = store->dirfd = -1;
+	store->versions_max = limit;
+	if ((store->dir = strdup(dir)) == NULL || grow_table(store) == -1 ||
+	    lock_and_clean_dir(store) == -1)
 		goto fail;
-	s->fd = openat(s->dirfd, LOG_NAME, O_RDWR | O_CLOEXEC);
-	if (s->fd == -1 && errno != ENOENT)
+	store->fd = openat(store->dirfd, LOG_NAME, O_RDWR | O_CLOEXEC);
+	if (store->fd == -1 && errno != ENOENT)
 		goto fail;
-	if (s->fd != -1 && read_log(s) == -1)
+	if (store->fd != -1 && read_log(store) == -1)
 		goto fail;
-	/* A new log each time: short, and without a torn end. */
-	if (rewrite(s) == -1)
+	/* Rewriting compacts the log, and drops any torn record at its end. */
+	if (rewrite_log(store) == -1)
 		goto fail;
-	*sp = s;
+	*storep = store;
 	return 0;
 fail:
-	saved = errno;
-	regstore_close(s);
-	errno = saved;
+	saved_errno = errno;
+	regstore_close(store);
+	errno = saved_errno;
 	return -1;
 }
 
 void
-regstore_close(struct regstore *s)
+regstore_close(struct regstore *store)
 {
-	struct regstore_key *k, *next;
+	struct regstore_key *item, *next;
 
-	if (s == NULL)
+	if (store == NULL)
 		return;
-	for (size_t i = 0; i < s->chains_cnt; i++)
-		for (k = s->chains[i]; k != NULL; k = next) {
-			next = k->next;
-			dvv_release(&k->entry);
-			free(k);
+	for (size_t i = 0; i < store->chains_cnt; i++)
+		for (item = store->chains[i]; item != NULL; item = next) {
+			next = item->next;
+			dvv_release(&item->entry);
+			free(item);
 		}
-	free(s->chains);
-	buf_release(&s->queued);
-	if (s->fd != -1)
-		(void)close(s->fd);
-	if (s->dirfd != -1)
-		(void)close(s->dirfd);
-	free(s->dir);
-	free(s);
+	free(store->chains);
+	buf_release(&store->queued);
+	if (store->fd != -1)
+		(void)close(store->fd);
+	if (store->dirfd != -1)
+		(void)close(store->dirfd);
+	free(store->dir);
+	free(store);
 }
 
 const uint64_t *
-regstore_digests(const struct regstore *s)
+regstore_bucket_digests(const struct regstore *store)
 {
-	return s->digests;
+	return store->digests;
 }
 
 uint64_t
-regstore_digest(const struct regstore *s)
+regstore_digest(const struct regstore *store)
 {
-	return hash64(s->digests, sizeof(s->digests), 0);
+	return hash64(store->digests, sizeof(store->digests), 0);
 }
 
 uint64_t
-regstore_count(const struct regstore *s)
+regstore_count_keys(const struct regstore *store)
 {
-	return s->keys;
+	return store->keys_cnt;
 }
 
 uint64_t
-regstore_discarded(const struct regstore *s)
+regstore_count_discarded(const struct regstore *store)
 {
-	return s->discarded;
+	return store->discarded;
 }
 
 uint64_t
-regstore_removed(const struct regstore *s)
+regstore_truncated_bytes(const struct regstore *store)
 {
-	return s->removed;
+	return store->truncated_len;
 }
 
 uint64_t
-regstore_clock(const struct regstore *s)
+regstore_newest_clock(const struct regstore *store)
 {
-	return s->clock;
+	return store->clock;
 }

@@ -1,21 +1,23 @@
 /*
  * regstore: the keys of one replica, in memory and in one durable log.
  *
- * Source:  durable_file.h for what durable means.
- * Layout:  DIR/log: the 8 bytes "capdemo1", then records: u32 length of what
- *          follows the checksum, u32 crc_place(0, offset, length) ^ CRC-32C,
- *          u8 key length, key, entry as in cap-demo-wire(5).  The last record
- *          of a key counts.  A record that is not whole ends the log: it was
- *          being written in a crash and nobody was told of it.
- * Rewrite: once the log is several times what is alive, as a new file that
- *          replaces the old one.  Also when a commit finds that somebody has
- *          removed, replaced or shortened the log.
- * Use:     changes are queued and become durable together in
- *          regstore_commit(); nothing may be acknowledged before that.
- * Errors:  -1 with errno: ENOMEM; EBADMSG not such a log; ENOENT DIR has been
- *          removed, moved or replaced; of durable_file.h.
- *          After a failed commit the process must end: what is on the disk is
- *          unknown, and the next sync would not tell.
+ * Changes are queued, and become durable together in regstore_commit().  The
+ * caller must not acknowledge them before that.
+ *
+ * A new file replaces the log once the log is several times as large as the
+ * live data, or when a commit finds it removed, replaced or truncated.
+ *
+ * Source:  durable_file.h defines durability.
+ * Layout:  DIR/log has the 8 bytes "capdemo1", then records.  A record has the
+ *          u32 length of the bytes after its checksum, the u32 checksum
+ *          crc_place(0, offset, length) ^ CRC-32C, a u8 key length, the key,
+ *          and an entry as in cap-demo-wire(5).  The last record of a key has
+ *          its current entry.  An incomplete record ends the log: a crash
+ *          interrupted its write, so it was never acknowledged.
+ * Errors:  Functions return -1 with errno.  EBADMSG means that the file is not
+ *          such a log, and ENOENT that DIR was removed, moved or replaced.
+ *          After a failed commit the process must end: the state of the disk is
+ *          unknown, and another sync would not report the failure.
  */
 #ifndef CMD_CAP_DEMO_STORE_REGSTORE_H
 #define CMD_CAP_DEMO_STORE_REGSTORE_H
@@ -30,50 +32,59 @@
 struct regstore;
 
 struct regstore_key {
-	struct regstore_key *next;	/* in its chain */
+	struct regstore_key *next;	/* The next key in the hash chain. */
 	uint64_t hash;
-	struct dvv entry;		/* only read by others */
+	struct dvv entry;		/* Callers must not change this. */
 	uint64_t digest;
 	unsigned char len;
 	unsigned char key[];
 };
 
 /*
- * Opens or makes DIR/log and keeps others out of DIR; *sp goes to
- * regstore_close().  EBUSY: another process has it.
+ * Lock dir, and open or create its log.  Each key keeps at most limit versions.
+ * Fail with EBUSY if another process has the lock.
  */
-int	regstore_open(struct regstore **sp, const char *dir, size_t limit);
-void	regstore_close(struct regstore *s);
+int	regstore_open(struct regstore **storep, const char *dir, size_t limit);
+void	regstore_close(struct regstore *store);
 
-/* NULL: never written. */
-const struct regstore_key *regstore_find(const struct regstore *s,
+/* Look up a key, and return NULL if it was never written. */
+const struct regstore_key *regstore_find(const struct regstore *store,
 	    const void *key, size_t len);
 
 /*
- * Merge an entry into the key's: 1 it changed and is queued for the log, 0 it
- * brought nothing new, -1.
+ * Merge an entry into that of the key.  Return 1 if the key changed and was
+ * queued for the log, 0 if nothing changed, and -1 on error.
  */
-int	regstore_merge(struct regstore *s, const void *key, size_t len,
+int	regstore_merge(struct regstore *store, const void *key, size_t len,
 	    const struct dvv *entry);
 
-/* A new write, as dvv_write(); queued. */
-int	regstore_write(struct regstore *s, const void *key, size_t len,
+/* Write a new version with dvv_write(), and queue the key for the log. */
+int	regstore_write(struct regstore *store, const void *key, size_t len,
 	    const uint64_t *context, uint16_t node,
-	    const struct dvv_version *v);
+	    const struct dvv_version *version);
 
-int	regstore_commit(struct regstore *s);	/* durable; cheap if clean */
+/* Make the queued changes durable.  Without any, this makes no system call. */
+int	regstore_commit(struct regstore *store);
 
-/* The keys one after the other: pass NULL first, NULL after the last. */
-const struct regstore_key *regstore_next(const struct regstore *s,
+/* Iterate over the keys.  Pass NULL to begin; NULL is returned at the end. */
+const struct regstore_key *regstore_next(const struct regstore *store,
 	    const struct regstore_key *after);
 
-unsigned int	regstore_bucket(const struct regstore_key *k);
-const uint64_t *regstore_digests(const struct regstore *s);
-uint64_t	regstore_digest(const struct regstore *s);
-uint64_t	regstore_count(const struct regstore *s);
-uint64_t	regstore_discarded(const struct regstore *s);
-uint64_t	regstore_clock(const struct regstore *s);	/* newest */
-/* Bytes that opening removed from the log, from the first damaged record on. */
-uint64_t	regstore_removed(const struct regstore *s);
+/*
+ * Keys are divided into REGSTORE_BUCKETS buckets with a digest each.  Replicas
+ * send each other only the keys of the buckets whose digests differ.
+ */
+unsigned int	regstore_bucket_of(const struct regstore_key *item);
+const uint64_t *regstore_bucket_digests(const struct regstore *store);
+uint64_t	regstore_digest(const struct regstore *store);
+uint64_t	regstore_count_keys(const struct regstore *store);
+uint64_t	regstore_count_discarded(const struct regstore *store);
+/* Return the highest clock value of any stored version. */
+uint64_t	regstore_newest_clock(const struct regstore *store);
+/*
+ * Return how many bytes regstore_open() dropped from the log, from the first
+ * damaged record to the end.
+ */
+uint64_t	regstore_truncated_bytes(const struct regstore *store);
 
 #endif /* CMD_CAP_DEMO_STORE_REGSTORE_H */

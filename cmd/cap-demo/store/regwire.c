@@ -1,6 +1,8 @@
 /*
- * regwire: a cursor reads the body.  The first field that does not fit marks it
- * bad, and every later field reads as zero.
+ * regwire: encode and decode the messages of replicas and their clients.
+ *
+ * A cursor reads the body.  The first invalid field marks the cursor as bad,
+ * and every later field reads as zero, so one check at the end is enough.
  */
 
 #include "regwire.h"
@@ -9,157 +11,161 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "abd.h"
 #include "lib/base/crc.h"
 
 #define VERSION_1	1
-#define HEADER		20		/* with the length */
-#define AFTER_LEN	16		/* of it, what the length counts */
+#define HEADER_LEN	20		/* The header, with its length field. */
+#define FRAME_MIN	16		/* The header without that field. */
 #define COUNTER_MAX	(UINT64_C(1) << 62)
 
 _Static_assert(DVV_VERSIONS_MAX * (DVV_VALUE_MAX + 64) + 4096 <
     REGWIRE_FRAME_MAX, "an entry fits in a frame");
 
-/* --- writing ------------------------------------------------------------- */
+/* --- writing -------------------------------------------------------------- */
 
 static int
-put16(struct buf *out, uint16_t v)
+encode_u16(struct buf *out, uint16_t value)
 {
-	unsigned char b[2];
+	unsigned char bytes[2];
 
-	le_put16(b, v);
-	return buf_put(out, b, sizeof(b));
+	le_put16(bytes, value);
+	return buf_put(out, bytes, sizeof(bytes));
 }
 
 static int
-put32(struct buf *out, uint32_t v)
+encode_u32(struct buf *out, uint32_t value)
 {
-	unsigned char b[4];
+	unsigned char bytes[4];
 
-	le_put32(b, v);
-	return buf_put(out, b, sizeof(b));
+	le_put32(bytes, value);
+	return buf_put(out, bytes, sizeof(bytes));
 }
 
 static int
-put64(struct buf *out, uint64_t v)
+encode_u64(struct buf *out, uint64_t value)
 {
-	unsigned char b[8];
+	unsigned char bytes[8];
 
-	le_put64(b, v);
-	return buf_put(out, b, sizeof(b));
+	le_put64(bytes, value);
+	return buf_put(out, bytes, sizeof(bytes));
 }
 
 static int
-put_stamp(struct buf *out, const struct stamp *s)
+encode_stamp(struct buf *out, const struct stamp *stamp)
 {
-	return put64(out, s->hlc) == -1 || put64(out, s->seq) == -1 ||
-	    put16(out, s->node) == -1 ? -1 : 0;
+	return encode_u64(out, stamp->hlc) == -1 || encode_u64(out,
+	    stamp->seq) == -1 || encode_u16(out, stamp->node) == -1 ? -1 : 0;
 }
 
 static int
-put_context(struct buf *out, const uint64_t *context)
+encode_context(struct buf *out, const uint64_t *context)
 {
 	uint16_t cnt = 0;
 
 	for (size_t i = 1; i <= DVV_NODES_MAX; i++)
 		if (context[i] != 0)
 			cnt++;
-	if (put16(out, cnt) == -1)
+	if (encode_u16(out, cnt) == -1)
 		return -1;
 	for (uint16_t i = 1; i <= DVV_NODES_MAX; i++)
 		if (context[i] != 0 &&
-		    (put16(out, i) == -1 || put64(out, context[i]) == -1))
+		    (encode_u16(out, i) == -1 ||
+		    encode_u64(out, context[i]) == -1))
 			return -1;
 	return 0;
 }
 
 int
-regwire_put_entry(struct buf *out, const struct dvv *entry)
+regwire_encode_entry(struct buf *out, const struct dvv *entry)
 {
-	if (put_context(out, entry->context) == -1 ||
-	    put16(out, (uint16_t)entry->cnt) == -1)
+	if (encode_context(out, entry->context) == -1 ||
+	    encode_u16(out, (uint16_t)entry->cnt) == -1)
 		return -1;
 	for (size_t i = 0; i < entry->cnt; i++) {
-		const struct dvv_version *v = &entry->versions[i];
+		const struct dvv_version *version = &entry->versions[i];
 
-		if (put16(out, v->node) == -1 || put64(out, v->counter) == -1 ||
-		    put_stamp(out, &v->stamp) == -1 ||
-		    buf_put_byte(out, v->level) == -1 ||
-		    put32(out, (uint32_t)v->len) == -1 ||
-		    buf_put(out, v->value, v->len) == -1)
+		if (encode_u16(out, version->node) == -1 ||
+		    encode_u64(out, version->counter) == -1 ||
+		    encode_stamp(out, &version->stamp) == -1 ||
+		    buf_put_byte(out, version->level) == -1 ||
+		    encode_u32(out, (uint32_t)version->len) == -1 ||
+		    buf_put(out, version->value, version->len) == -1)
 			return -1;
 	}
 	return 0;
 }
 
 static int
-put_key(struct buf *out, const struct regwire_msg *m)
+encode_key(struct buf *out, const struct regwire_msg *msg)
 {
-	if (m->key_len == 0 || m->key_len > REGWIRE_KEY_MAX) {
+	if (msg->key_len == 0 || msg->key_len > REGWIRE_KEY_MAX) {
 		errno = EMSGSIZE;
 		return -1;
 	}
-	return buf_put_byte(out, (unsigned char)m->key_len) == -1 ||
-	    buf_put(out, m->key, m->key_len) == -1 ? -1 : 0;
+	return buf_put_byte(out, (unsigned char)msg->key_len) == -1 ||
+	    buf_put(out, msg->key, msg->key_len) == -1 ? -1 : 0;
 }
 
 static int
-put_request(struct buf *out, const struct regwire_msg *m)
+encode_request(struct buf *out, const struct regwire_msg *msg)
 {
-	if (buf_put_byte(out, m->level) == -1 || put32(out, m->wait_ms) == -1 ||
-	    put_key(out, m) == -1)
+	if (buf_put_byte(out, msg->level) == -1 ||
+	    encode_u32(out, msg->wait_ms) == -1 || encode_key(out, msg) == -1)
 		return -1;
-	if (m->type == REGWIRE_GET)
+	if (msg->type == REGWIRE_GET)
 		return 0;
-	if (m->value_len > DVV_VALUE_MAX) {
+	if (msg->value_len > DVV_VALUE_MAX) {
 		errno = EMSGSIZE;
 		return -1;
 	}
-	if (put32(out, (uint32_t)m->value_len) == -1 ||
-	    buf_put(out, m->value, m->value_len) == -1 ||
-	    buf_put_byte(out, m->has_context) == -1)
+	if (encode_u32(out, (uint32_t)msg->value_len) == -1 ||
+	    buf_put(out, msg->value, msg->value_len) == -1 ||
+	    buf_put_byte(out, msg->has_context) == -1)
 		return -1;
-	return m->has_context ? put_context(out, m->context) : 0;
+	return msg->has_context ? encode_context(out, msg->context) : 0;
 }
 
 static int
-put_info(struct buf *out, const struct regwire_info *i)
+encode_info(struct buf *out, const struct regwire_info *info)
 {
-	return put64(out, i->digest) == -1 || put64(out, i->keys) == -1 ||
-	    put64(out, i->discarded) == -1 ||
-	    put64(out, i->sync_bytes) == -1 ||
-	    put64(out, i->declined) == -1 || put32(out, i->seen) == -1 ? -1 : 0;
+	return encode_u64(out, info->digest) == -1 || encode_u64(out,
+	    info->keys) == -1 || encode_u64(out, info->discarded) == -1 ||
+	    encode_u64(out, info->sync_bytes) == -1 ||
+	    encode_u64(out, info->declined) == -1 ||
+	    encode_u32(out, info->reachable) == -1 ? -1 : 0;
 }
 
 static int
-put_body(struct buf *out, const struct regwire_msg *m)
+encode_body(struct buf *out, const struct regwire_msg *msg)
 {
-	switch (m->type) {
+	switch (msg->type) {
 	case REGWIRE_QUERY:
-		return put_key(out, m);
+		return encode_key(out, msg);
 	case REGWIRE_STATE:
-		return regwire_put_entry(out, &m->entry);
+		return regwire_encode_entry(out, &msg->entry);
 	case REGWIRE_STORE:
 	case REGWIRE_SYNC:
-		return put_key(out, m) == -1 ? -1 :
-		    regwire_put_entry(out, &m->entry);
+		return encode_key(out,
+		    msg) == -1 ? -1 : regwire_encode_entry(out, &msg->entry);
 	case REGWIRE_STORED:
-		return buf_put_byte(out, m->accepted);
+		return buf_put_byte(out, msg->accepted);
 	case REGWIRE_DIGEST:
 		for (size_t i = 0; i < REGWIRE_BUCKETS; i++)
-			if (put64(out, m->digest[i]) == -1)
+			if (encode_u64(out, msg->digest[i]) == -1)
 				return -1;
 		return 0;
 	case REGWIRE_GET:
 	case REGWIRE_PUT:
-		return put_request(out, m);
+		return encode_request(out, msg);
 	case REGWIRE_RESULT:
-		return buf_put_byte(out, m->outcome) == -1 ||
-		    buf_put_byte(out, m->rounds) == -1 ||
-		    buf_put_byte(out, m->reason) == -1 ||
-		    put_stamp(out, &m->stamp) == -1 ? -1 :
-		    regwire_put_entry(out, &m->entry);
+		return buf_put_byte(out, msg->outcome) == -1 ||
+		    buf_put_byte(out, msg->rounds) == -1 ||
+		    buf_put_byte(out, msg->reason) == -1 ||
+		    encode_stamp(out, &msg->stamp) == -1 ? -1 :
+		    regwire_encode_entry(out, &msg->entry);
 	case REGWIRE_INFO:
-		return put_info(out, &m->info);
+		return encode_info(out, &msg->info);
 	case REGWIRE_PING:
 	case REGWIRE_PONG:
 	case REGWIRE_STATUS:
@@ -170,261 +176,267 @@ put_body(struct buf *out, const struct regwire_msg *m)
 }
 
 int
-regwire_put(struct buf *out, const struct regwire_msg *m)
+regwire_encode(struct buf *out, const struct regwire_msg *msg)
 {
 	size_t start = out->len;
-	unsigned char *p;
-	int saved;
+	unsigned char *bytes;
+	int saved_errno;
 
-	if (put64(out, 0) == -1 || buf_put_byte(out, VERSION_1) == -1 ||
-	    buf_put_byte(out, (unsigned char)m->type) == -1 ||
-	    put16(out, m->from) == -1 || put64(out, m->id) == -1 ||
-	    put_body(out, m) == -1) {
-		saved = errno;
+	/* The length and the checksum are filled in last. */
+	if (encode_u64(out, 0) == -1 || buf_put_byte(out, VERSION_1) == -1 ||
+	    buf_put_byte(out, (unsigned char)msg->type) == -1 ||
+	    encode_u16(out, msg->from) == -1 ||
+	    encode_u64(out, msg->id) == -1 || encode_body(out, msg) == -1) {
+		saved_errno = errno;
 		out->len = start;
-		errno = saved;
+		errno = saved_errno;
 		return -1;
 	}
-	p = out->data + start;
-	le_put32(p, (uint32_t)(out->len - start - 4));
-	le_put32(p + 4, crc32c(p + 8, out->len - start - 8));
+	bytes = out->data + start;
+	le_put32(bytes, (uint32_t)(out->len - start - 4));
+	le_put32(bytes + 4, crc32c(bytes + 8, out->len - start - 8));
 	return 0;
 }
 
-/* --- reading ------------------------------------------------------------- */
+/* --- reading -------------------------------------------------------------- */
 
 struct cursor {
-	const unsigned char *p, *end;
+	const unsigned char *next, *end;
 	bool bad;
 };
 
 static const unsigned char *
-take(struct cursor *c, size_t len)
+take_bytes(struct cursor *cursor, size_t len)
 {
-	const unsigned char *p = c->p;
+	const unsigned char *bytes = cursor->next;
 
-	if (c->bad || (size_t)(c->end - c->p) < len) {
-		c->bad = true;
+	if (cursor->bad || (size_t)(cursor->end - cursor->next) < len) {
+		cursor->bad = true;
 		return NULL;
 	}
-	c->p += len;
-	return p;
+	cursor->next += len;
+	return bytes;
 }
 
 static uint8_t
-get8(struct cursor *c)
+decode_u8(struct cursor *cursor)
 {
-	const unsigned char *p = take(c, 1);
+	const unsigned char *bytes = take_bytes(cursor, 1);
 
-	return p == NULL ? 0 : *p;
+	return bytes == NULL ? 0 : *bytes;
 }
 
 static uint16_t
-get16(struct cursor *c)
+decode_u16(struct cursor *cursor)
 {
-	const unsigned char *p = take(c, 2);
+	const unsigned char *bytes = take_bytes(cursor, 2);
 
-	return p == NULL ? 0 : le_get16(p);
+	return bytes == NULL ? 0 : le_get16(bytes);
 }
 
 static uint32_t
-get32(struct cursor *c)
+decode_u32(struct cursor *cursor)
 {
-	const unsigned char *p = take(c, 4);
+	const unsigned char *bytes = take_bytes(cursor, 4);
 
-	return p == NULL ? 0 : le_get32(p);
+	return bytes == NULL ? 0 : le_get32(bytes);
 }
 
 static uint64_t
-get64(struct cursor *c)
+decode_u64(struct cursor *cursor)
 {
-	const unsigned char *p = take(c, 8);
+	const unsigned char *bytes = take_bytes(cursor, 8);
 
-	return p == NULL ? 0 : le_get64(p);
+	return bytes == NULL ? 0 : le_get64(bytes);
 }
 
 static uint16_t
-get_node(struct cursor *c)
+decode_node(struct cursor *cursor)
 {
-	uint16_t node = get16(c);
+	uint16_t node = decode_u16(cursor);
 
 	if (node == 0 || node > DVV_NODES_MAX)
-		c->bad = true;
-	return c->bad ? 0 : node;
+		cursor->bad = true;
+	return cursor->bad ? 0 : node;
 }
 
 static struct stamp
-get_stamp(struct cursor *c)
+decode_stamp(struct cursor *cursor)
 {
-	struct stamp s;
+	struct stamp stamp;
 
-	s.hlc = get64(c);
-	s.seq = get64(c);
-	s.node = get16(c);
-	return s;
+	stamp.hlc = decode_u64(cursor);
+	stamp.seq = decode_u64(cursor);
+	stamp.node = decode_u16(cursor);
+	return stamp;
 }
 
 static void
-get_context(struct cursor *c, uint64_t *context)
+decode_context(struct cursor *cursor, uint64_t *context)
 {
-	uint16_t cnt = get16(c), node;
+	uint16_t cnt = decode_u16(cursor), node;
 
 	if (cnt > DVV_NODES_MAX)
-		c->bad = true;
-	for (uint16_t i = 0; i < cnt && !c->bad; i++) {
-		node = get_node(c);
-		if (!c->bad && context[node] != 0)
-			c->bad = true;
-		context[node] = get64(c);
+		cursor->bad = true;
+	for (uint16_t i = 0; i < cnt && !cursor->bad; i++) {
+		node = decode_node(cursor);
+		if (!cursor->bad && context[node] != 0)
+			cursor->bad = true;
+		context[node] = decode_u64(cursor);
+		/* A huge counter could overflow with our later writes. */
 		if (context[node] == 0 || context[node] > COUNTER_MAX)
-			c->bad = true;	/* ours could not go on from there */
+			cursor->bad = true;
 	}
 }
 
-/* One version; the context must know it and stamps must descend. */
+/*
+ * Decode a version, and append it to the entry.  The entry's context must cover
+ * it, and it must be older than the previous version.
+ */
 static int
-get_version(struct cursor *c, struct dvv *d)
+decode_version(struct cursor *cursor, struct dvv *entry)
 {
-	struct dvv_version *v = &d->versions[d->cnt];
-	const unsigned char *p;
+	struct dvv_version *version = &entry->versions[entry->cnt];
+	const unsigned char *bytes;
 	uint32_t len;
 
-	v->node = get_node(c);
-	v->counter = get64(c);
-	v->stamp = get_stamp(c);
-	v->level = get8(c);
-	len = get32(c);
-	if (len > DVV_VALUE_MAX || v->counter == 0 ||
-	    !dvv_covers(d, v->node, v->counter) ||
-	    (d->cnt > 0 && stamp_cmp(&v[-1].stamp, &v->stamp) <= 0))
-		c->bad = true;
-	if ((p = take(c, c->bad ? 0 : len)) == NULL)
+	version->node = decode_node(cursor);
+	version->counter = decode_u64(cursor);
+	version->stamp = decode_stamp(cursor);
+	version->level = decode_u8(cursor);
+	len = decode_u32(cursor);
+	if (len > DVV_VALUE_MAX || version->counter == 0 ||
+	    !dvv_covers(entry, version->node, version->counter) ||
+	    (entry->cnt > 0 &&
+	    stamp_cmp(&version[-1].stamp, &version->stamp) <= 0))
+		cursor->bad = true;
+	if ((bytes = take_bytes(cursor, cursor->bad ? 0 : len)) == NULL)
 		return 0;
-	if ((v->value = malloc((size_t)len + 1)) == NULL)
+	if ((version->value = malloc((size_t)len + 1)) == NULL)
 		return -1;
-	memcpy(v->value, p, len);
-	v->value[len] = '\0';
-	v->len = len;
-	d->cnt++;
+	memcpy(version->value, bytes, len);
+	version->value[len] = '\0';
+	version->len = len;
+	entry->cnt++;
 	return 0;
 }
 
 static int
-get_entry(struct cursor *c, struct dvv *d)
+decode_entry(struct cursor *cursor, struct dvv *entry)
 {
 	uint16_t cnt;
 
-	memset(d, 0, sizeof(*d));
-	get_context(c, d->context);
-	cnt = get16(c);
+	memset(entry, 0, sizeof(*entry));
+	decode_context(cursor, entry->context);
+	cnt = decode_u16(cursor);
 	if (cnt > DVV_VERSIONS_MAX)
-		c->bad = true;
-	if (c->bad)
+		cursor->bad = true;
+	if (cursor->bad)
 		return 0;
-	if ((d->versions = calloc((size_t)cnt + 1,
-	    sizeof(*d->versions))) == NULL)
+	if ((entry->versions = calloc((size_t)cnt + 1,
+	    sizeof(*entry->versions))) == NULL)
 		return -1;
-	for (uint16_t i = 0; i < cnt && !c->bad; i++)
-		if (get_version(c, d) == -1)
+	for (uint16_t i = 0; i < cnt && !cursor->bad; i++)
+		if (decode_version(cursor, entry) == -1)
 			return -1;
 	return 0;
 }
 
 int
-regwire_get_entry(const unsigned char *data, size_t len, struct dvv *entry)
+regwire_decode_entry(const unsigned char *data, size_t len, struct dvv *entry)
 {
-	struct cursor c = { data, data + len, false };
-	int rc = get_entry(&c, entry), saved = errno;
+	struct cursor cursor = { data, data + len, false };
+	int rc = decode_entry(&cursor, entry), saved_errno = errno;
 
-	if (rc == 0 && (c.bad || c.p != c.end)) {
+	if (rc == 0 && (cursor.bad || cursor.next != cursor.end)) {
 		rc = -1;
-		saved = EBADMSG;
+		saved_errno = EBADMSG;
 	}
 	if (rc == -1)
 		dvv_release(entry);
-	errno = saved;
+	errno = saved_errno;
 	return rc;
 }
 
 static void
-get_key(struct cursor *c, struct regwire_msg *m)
+decode_key(struct cursor *cursor, struct regwire_msg *msg)
 {
-	m->key_len = get8(c);
-	if (m->key_len == 0)
-		c->bad = true;
-	m->key = take(c, m->key_len);
+	msg->key_len = decode_u8(cursor);
+	if (msg->key_len == 0)
+		cursor->bad = true;
+	msg->key = take_bytes(cursor, msg->key_len);
 }
 
 static void
-get_request(struct cursor *c, struct regwire_msg *m)
+decode_request(struct cursor *cursor, struct regwire_msg *msg)
 {
-	m->level = get8(c);
-	if (m->level > REGWIRE_EVENTUAL)
-		c->bad = true;
-	m->wait_ms = get32(c);
-	get_key(c, m);
-	if (m->type == REGWIRE_GET)
+	msg->level = decode_u8(cursor);
+	if (msg->level > REGWIRE_EVENTUAL)
+		cursor->bad = true;
+	msg->wait_ms = decode_u32(cursor);
+	decode_key(cursor, msg);
+	if (msg->type == REGWIRE_GET)
 		return;
-	m->value_len = get32(c);
-	if (m->value_len > DVV_VALUE_MAX)
-		c->bad = true;
-	m->value = take(c, m->value_len);
-	m->has_context = get8(c) != 0;
-	if (m->has_context)
-		get_context(c, m->context);
+	msg->value_len = decode_u32(cursor);
+	if (msg->value_len > DVV_VALUE_MAX)
+		cursor->bad = true;
+	msg->value = take_bytes(cursor, msg->value_len);
+	msg->has_context = decode_u8(cursor) != 0;
+	if (msg->has_context)
+		decode_context(cursor, msg->context);
 }
 
 static void
-get_info(struct cursor *c, struct regwire_info *i)
+decode_info(struct cursor *cursor, struct regwire_info *info)
 {
-	i->digest = get64(c);
-	i->keys = get64(c);
-	i->discarded = get64(c);
-	i->sync_bytes = get64(c);
-	i->declined = get64(c);
-	i->seen = get32(c);
+	info->digest = decode_u64(cursor);
+	info->keys = decode_u64(cursor);
+	info->discarded = decode_u64(cursor);
+	info->sync_bytes = decode_u64(cursor);
+	info->declined = decode_u64(cursor);
+	info->reachable = decode_u32(cursor);
 }
 
 static int
-get_result(struct cursor *c, struct regwire_msg *m)
+decode_result(struct cursor *cursor, struct regwire_msg *msg)
 {
-	m->outcome = get8(c);
-	m->rounds = get8(c);
-	m->reason = get8(c);
-	m->stamp = get_stamp(c);
-	if (m->outcome > 2 || m->reason >= REGWIRE_REASONS)
-		c->bad = true;
-	return get_entry(c, &m->entry);
+	msg->outcome = decode_u8(cursor);
+	msg->rounds = decode_u8(cursor);
+	msg->reason = decode_u8(cursor);
+	msg->stamp = decode_stamp(cursor);
+	if (msg->outcome > ABD_UNKNOWN || msg->reason >= REGWIRE_REASONS)
+		cursor->bad = true;
+	return decode_entry(cursor, &msg->entry);
 }
 
 static int
-get_body(struct cursor *c, struct regwire_msg *m)
+decode_body(struct cursor *cursor, struct regwire_msg *msg)
 {
-	switch (m->type) {
+	switch (msg->type) {
 	case REGWIRE_QUERY:
-		get_key(c, m);
+		decode_key(cursor, msg);
 		return 0;
 	case REGWIRE_STATE:
-		return get_entry(c, &m->entry);
+		return decode_entry(cursor, &msg->entry);
 	case REGWIRE_STORE:
 	case REGWIRE_SYNC:
-		get_key(c, m);
-		return get_entry(c, &m->entry);
+		decode_key(cursor, msg);
+		return decode_entry(cursor, &msg->entry);
 	case REGWIRE_STORED:
-		m->accepted = get8(c) != 0;
+		msg->accepted = decode_u8(cursor) != 0;
 		return 0;
 	case REGWIRE_DIGEST:
 		for (size_t i = 0; i < REGWIRE_BUCKETS; i++)
-			m->digest[i] = get64(c);
+			msg->digest[i] = decode_u64(cursor);
 		return 0;
 	case REGWIRE_GET:
 	case REGWIRE_PUT:
-		get_request(c, m);
+		decode_request(cursor, msg);
 		return 0;
 	case REGWIRE_RESULT:
-		return get_result(c, m);
+		return decode_result(cursor, msg);
 	case REGWIRE_INFO:
-		get_info(c, &m->info);
+		decode_info(cursor, &msg->info);
 		return 0;
 	case REGWIRE_PING:
 	case REGWIRE_PONG:
@@ -436,57 +448,58 @@ get_body(struct cursor *c, struct regwire_msg *m)
 }
 
 int
-regwire_get(const unsigned char *data, size_t len, struct regwire_msg *m,
+regwire_decode(const unsigned char *data, size_t len, struct regwire_msg *msg,
     size_t *used)
 {
-	struct cursor c = { 0 };
-	size_t frame;
+	struct cursor cursor = { 0 };
+	size_t frame_len;
 	int rc;
 
-	memset(m, 0, sizeof(*m));
+	memset(msg, 0, sizeof(*msg));
 	if (len < 4)
 		return 0;
-	frame = le_get32(data);
-	if (frame < AFTER_LEN || frame > REGWIRE_FRAME_MAX) {
+	frame_len = le_get32(data);
+	if (frame_len < FRAME_MIN || frame_len > REGWIRE_FRAME_MAX) {
 		errno = EBADMSG;
 		return -1;
 	}
-	if (len < 4 + frame)
+	if (len < 4 + frame_len)
 		return 0;
 	errno = EBADMSG;
-	if (le_get32(data + 4) != crc32c(data + 8, frame - 4))
+	if (le_get32(data + 4) != crc32c(data + 8, frame_len - 4))
 		return -1;
 	if (data[8] != VERSION_1) {
 		errno = EPROTONOSUPPORT;
 		return -1;
 	}
-	m->type = data[9];
-	m->from = le_get16(data + 10);
-	m->id = le_get64(data + 12);
-	if (m->type == 0 || m->type >= REGWIRE_TYPES ||
-	    m->from > DVV_NODES_MAX)
+	msg->type = data[9];
+	msg->from = le_get16(data + 10);
+	msg->id = le_get64(data + 12);
+	if (msg->type == 0 || msg->type >= REGWIRE_TYPES ||
+	    msg->from > DVV_NODES_MAX)
 		return -1;
-	c.p = data + HEADER;
-	c.end = data + 4 + frame;
-	if ((rc = get_body(&c, m)) == 0 && (c.bad || c.p != c.end)) {
+	cursor.next = data + HEADER_LEN;
+	cursor.end = data + 4 + frame_len;
+	if ((rc = decode_body(&cursor, msg)) == 0 &&
+	    (cursor.bad || cursor.next != cursor.end)) {
 		errno = EBADMSG;
 		rc = -1;
 	}
 	if (rc == -1) {
-		regwire_release(m);
+		regwire_release(msg);
 		return -1;
 	}
-	*used = 4 + frame;
+	*used = 4 + frame_len;
 	return 1;
 }
 
 void
-regwire_release(struct regwire_msg *m)
+regwire_release(struct regwire_msg *msg)
 {
-	int saved = errno;
+	int saved_errno = errno;
 
-	dvv_release(&m->entry);
-	errno = saved;
+	dvv_release(&msg->entry);
+	errno = saved_errno;
 }
 
 const char *

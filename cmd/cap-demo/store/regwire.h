@@ -1,14 +1,16 @@
 /*
- * regwire: what replicas of a register and their clients say to each other.
+ * regwire: the wire format between cap-demo's replicas and their clients.
  *
- * Source:  cap-demo-wire(5), which is the format.
- * Layout:  length, CRC-32C, version, type, sender, id, body; little-endian.
- * Input:   hostile.  A frame is decoded only when all of it is there, its
- *          checksum fits and every length inside it does.
- * Errors:  -1 with errno: EBADMSG not such a frame; EPROTONOSUPPORT another
- *          version; EMSGSIZE a key or value too long; ENOMEM.
- * Memory:  a decoded message owns its entry, its key and value point into the
- *          bytes it was decoded from; regwire_release() when done.
+ * Source:  cap-demo-wire(5) defines the format.
+ * Layout:  A frame has a length, CRC-32C, version, type, sender, id and body,
+ *          all little-endian.
+ * Safety:  Input is not trusted.  A frame is accepted only if it is complete,
+ *          and its checksum and all lengths inside it are right.
+ * Errors:  Functions return -1 with errno: EBADMSG for a malformed frame,
+ *          EPROTONOSUPPORT for another version, EMSGSIZE for a key or value
+ *          that is too long, or ENOMEM.
+ * Memory:  A decoded message owns its entry, which regwire_release() frees.
+ *          Its key and value point into the input bytes.
  */
 #ifndef CMD_CAP_DEMO_STORE_REGWIRE_H
 #define CMD_CAP_DEMO_STORE_REGWIRE_H
@@ -22,7 +24,7 @@
 
 #define REGWIRE_FRAME_MAX	(2U << 20)	/* bytes after the length */
 #define REGWIRE_KEY_MAX		255		/* bytes */
-#define REGWIRE_BUCKETS		64		/* of a digest */
+#define REGWIRE_BUCKETS		64		/* hashes in a DIGEST message */
 
 enum regwire_type {
 	REGWIRE_PING = 1, REGWIRE_PONG,
@@ -46,45 +48,51 @@ enum regwire_reason {
 };
 
 struct regwire_info {
-	uint64_t digest;		/* of all keys */
+	uint64_t digest;		/* A hash of all keys and entries. */
 	uint64_t keys;
-	uint64_t discarded;		/* versions that reconciling dropped */
-	uint64_t sync_bytes;		/* sent to reconcile */
-	uint64_t declined;		/* stores with a clock too far ahead */
-	uint32_t seen;			/* set of replicas, bit = number */
+	/* Versions dropped while reconciling. */
+	uint64_t discarded;
+	uint64_t sync_bytes;		/* Bytes sent to reconcile replicas. */
+	/* The number of entries refused because their clock was far ahead. */
+	uint64_t declined;
+	/* Bit n is set if replica n is the sender, or answered it recently. */
+	uint32_t reachable;
 };
 
 struct regwire_msg {
 	enum regwire_type type;
-	uint16_t from;			/* a node, 0: a client */
+	/* The sending replica; 0 is a client. */
+	uint16_t from;
 	uint64_t id;
 	const unsigned char *key, *value;
 	size_t key_len, value_len;
-	uint8_t level, outcome, rounds, reason;	/* outcome: an abd_outcome */
+	/* The outcome is an enum abd_outcome. */
+	uint8_t level, outcome, rounds, reason;
 	bool accepted, has_context;
 	uint32_t wait_ms;
 	uint64_t context[DVV_NODES_MAX + 1];
 	struct stamp stamp;
-	struct dvv entry;		/* to be sent: may be borrowed */
+	/* A message that is only encoded may share another owner's entry. */
+	struct dvv entry;
 	uint64_t digest[REGWIRE_BUCKETS];
 	struct regwire_info info;
 };
 
-/* Append the frame of m; m is only read. */
-int	regwire_put(struct buf *out, const struct regwire_msg *m);
+/* Encode the message, and append its frame to out. */
+int	regwire_encode(struct buf *out, const struct regwire_msg *msg);
 
 /*
- * The first frame of len bytes: 1 and *m, *used bytes were taken; 0 more bytes
- * are needed; -1.
+ * Decode the first frame in data.  Return 1 and its length in *used, 0 if more
+ * bytes are needed, and -1 on error.
  */
-int	regwire_get(const unsigned char *data, size_t len,
-	    struct regwire_msg *m, size_t *used);
-void	regwire_release(struct regwire_msg *m);
+int	regwire_decode(const unsigned char *data, size_t len,
+	    struct regwire_msg *msg, size_t *used);
+void	regwire_release(struct regwire_msg *msg);
 
-/* An entry alone, as it stands in a frame and in a replica's file. */
-int	regwire_put_entry(struct buf *out, const struct dvv *entry);
-/* Takes all of len; *entry was empty. */
-int	regwire_get_entry(const unsigned char *data, size_t len,
+/* Encode one entry, in the form that frames and a replica's log share. */
+int	regwire_encode_entry(struct buf *out, const struct dvv *entry);
+/* Decode an entry of exactly len bytes into *entry, which must be empty. */
+int	regwire_decode_entry(const unsigned char *data, size_t len,
 	    struct dvv *entry);
 
 const char *regwire_reason_name(unsigned int reason);
