@@ -315,7 +315,7 @@ by_call(const void *a, const void *b)
 }
 
 static enum linz_verdict
-judge_recording(const struct sim *s)
+judge(const struct sim *s)
 {
 	struct linz_conf conf = { .model = LINZ_REGISTER,
 	    .deadline = MONO_NEVER, .memory_max = 256 << 20 };
@@ -368,7 +368,7 @@ violations(const struct variant *v, unsigned int count, uint64_t seed,
 		s.v = v;
 		plan(&s, seed + i);
 		run_sim(&s);
-		if (judge_recording(&s) != LINZ_YES)
+		if (judge(&s) != LINZ_YES)
 			bad++;
 		/* One round of everybody to everybody, in any order. */
 		for (unsigned int a = 1; a <= s.nodes; a++)

@@ -1,6 +1,6 @@
 /* cap_demo_fit: lines that the points support, and lines that they do not. */
 
-#include "cmd/cap-demo/judge/fit.h"
+#include "cmd/cap-demo/judge/latency_fit.h"
 
 #include <math.h>
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "judge.h"
-#include "window.h"
+#include "window_query.h"
 #include "lib/base/exits.h"
 
 /* A batch of window queries about the writes of one key. */

@@ -151,7 +151,7 @@ void	judge_find_losing_writes(const struct recording *recording,
 void	judge_find_undone_writes(const struct recording *recording,
 	    bool *undone);
 
-/* --- available.c ---------------------------------------------------------- */
+/* --- availability.c ------------------------------------------------------- */
 
 /* Set op->late in the operations whose answers the partition held up. */
 void	judge_mark_late_answers(struct recording *recording);
@@ -195,7 +195,7 @@ judge_has_writes(const struct write_stats *stats)
 	return stats->acked + stats->unknown + stats->refused > 0;
 }
 
-/* --- status.c ------------------------------------------------------------- */
+/* --- exit_status.c -------------------------------------------------------- */
 
 /* Return 0 if the store kept its promises, 1 if not, and 2 for no verdict. */
 int	judge_exit_status(const struct recording *recording,

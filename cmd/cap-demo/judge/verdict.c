@@ -1,7 +1,7 @@
 /*
  * verdict: decide whether each level behaved CP or AP, and explain why.
  *
- * lincheck has judged its consistency, and available.c its availability.
+ * lincheck has judged its consistency, and availability.c its availability.
  */
 
 #include <err.h>

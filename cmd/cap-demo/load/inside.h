@@ -7,7 +7,10 @@
 
 #include "load.h"
 
-/* choice.c: choose the key, node and kind of a new operation at random. */
+/*
+ * choose_operation.c: choose the key, node and kind of a new operation at
+ * random.
+ */
 void	choose_operation(struct run *run, struct op *op);
 
 /*
@@ -16,10 +19,10 @@ void	choose_operation(struct run *run, struct op *op);
  */
 void	connections_wait(struct run *run, int64_t until_ns);
 
-/* answer.c: record a REGWIRE_RESULT in the operation that it answers. */
+/* record_answer.c: record a REGWIRE_RESULT in the operation that it answers. */
 void	record_answer(struct run *run, const struct regwire_msg *msg);
 
-/* --- update.c ------------------------------------------------------------- */
+/* --- read_modify_write.c -------------------------------------------------- */
 
 /*
  * Send the write that follows the read of a read-modify-write.  This adds an
@@ -50,7 +53,7 @@ void	operation_abandon(struct run *run, unsigned int node);
  */
 void	operation_expire(struct run *run, int64_t now);
 
-/* --- digests.c ------------------------------------------------------------ */
+/* --- compare_digests.c ---------------------------------------------------- */
 
 void	digests_request(struct run *run, int64_t now);
 /* Record a replica's REGWIRE_INFO, and compare the digests once all are in. */

@@ -3,7 +3,7 @@
  * Their latency counts from the time when they were due.
  *
  * A driver chooses the operations and carries them out: clients.c for our own
- * replicas, commands.c for the user's store.
+ * replicas, probe_commands.c for the user's store.
  */
 
 #include "load.h"

@@ -125,14 +125,14 @@ void	clients_record_sync_bytes(struct run *run, enum phase phase);
 void	clients_wait_converged(struct run *run);
 void	clients_end(struct run *run);
 
-/* --- commands.c: operations on the user's store --------------------------- */
+/* --- probe_commands.c: operations on the user's store --------------------- */
 
 /* Prepare to run the user's commands, and start the run's clock. */
 void	commands_begin(struct run *run);
 /* End all commands.  Until then, we must start no other child. */
 void	commands_end(void);
 
-/* --- timeline.c ----------------------------------------------------------- */
+/* --- timeline_chart.c ----------------------------------------------------- */
 
 void	timeline_draw(const struct run *run, int64_t now);
 

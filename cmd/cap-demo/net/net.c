@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "control.h"
+#include "partsim_control.h"
 #include "cmd/cap-demo/base/signals.h"
 #include "lib/base/exits.h"
 #include "lib/os/sock.h"

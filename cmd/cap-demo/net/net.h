@@ -48,7 +48,7 @@ void	net_connect_node(struct net *net, unsigned int id);
 /* Catch signals, and arrange for the net to be stopped when we exit. */
 void	net_install_cleanup(void);
 
-/* --- links.c -------------------------------------------------------------- */
+/* --- partition.c ---------------------------------------------------------- */
 
 /* Refresh net->facts from partsim's status, and optionally the nodes' sides. */
 void	net_read_links(struct net *net, bool find_sides);

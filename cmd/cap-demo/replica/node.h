@@ -57,7 +57,7 @@ struct node {
 	size_t ops_cnt;
 };
 
-/* --- op.c ----------------------------------------------------------------- */
+/* --- coordinator.c -------------------------------------------------------- */
 
 void	coordinator_on_request(struct node *node, struct conn *conn,
 	    const struct regwire_msg *msg);

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "fields.h"
-#include "plot.h"
+#include "gnuplot.h"
+#include "result_fields.h"
 #include "show.h"
 #include "lib/base/num.h"
 

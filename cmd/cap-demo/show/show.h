@@ -4,8 +4,8 @@
 
 #include <stdio.h>
 
+#include "cmd/cap-demo/judge/delay_sweep.h"
 #include "cmd/cap-demo/judge/judge.h"
-#include "cmd/cap-demo/judge/sweep.h"
 
 void	show_text(const struct recording *recording,
 	    const struct results *results);
@@ -40,18 +40,18 @@ FILE	*report_begin(const struct options *options, const char *title,
 	    int *status);
 void	report_end(const struct options *options, FILE *out, int *status);
 
-/* --- bars.c --------------------------------------------------------------- */
+/* --- latency_bars.c ------------------------------------------------------- */
 
 /* Print latency and stale reads against delay, in at most 14 lines. */
 void	bars_print(const struct options *options, const struct sweep *sweep);
 
-/* --- costs.c -------------------------------------------------------------- */
+/* --- cost_summary.c ------------------------------------------------------- */
 
 /* Print a table of what each level refused, served stale and lost. */
 void	costs_print(const struct recording *recording,
 	    const struct results *results);
 
-/* --- plots.c -------------------------------------------------------------- */
+/* --- report_plots.c ------------------------------------------------------- */
 
 void	plots_write(FILE *out, const struct recording *recording,
     const struct results *results);

@@ -1,9 +1,9 @@
 /*
- * fields: the tables of result fields, and their output as text, JSON
+ * result_fields: the tables of result fields, and their output as text, JSON
  * or HTML.
  */
 
-#include "fields.h"
+#include "result_fields.h"
 
 #include <err.h>
 

@@ -1,4 +1,4 @@
-/* status: derive the exit status from the verdicts. */
+/* exit_status: derive the exit status from the verdicts. */
 
 #include "judge.h"
 #include "lib/base/exits.h"

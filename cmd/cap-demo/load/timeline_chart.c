@@ -1,4 +1,4 @@
-/* timeline: the chart that a terminal shows while the load runs. */
+/* timeline_chart: the chart that a terminal shows while the load runs. */
 
 #include <sys/param.h>
 

@@ -1,6 +1,6 @@
 /*
- * sides: find the side of the partition that each node is on.  All nodes of the
- * net count, even those to which probe sends no operations.
+ * partition_sides: find the side of the partition that each node is on.  All
+ * nodes of the net count, even those to which probe sends no operations.
  */
 
 #include <err.h>

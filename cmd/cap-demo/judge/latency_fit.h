@@ -1,12 +1,12 @@
 /*
- * fit: fit the line latency = intercept + slope x delay to measurements.
+ * latency_fit: fit latency = intercept + slope x delay to measurements.
  *
  * Source:  Least squares, and the confidence interval of a quantile by ranks.
  * Units:   Times are in seconds.  The slope is the number of one-way delays
  *          that an operation waits for.
  */
-#ifndef CMD_CAP_DEMO_JUDGE_FIT_H
-#define CMD_CAP_DEMO_JUDGE_FIT_H
+#ifndef CMD_CAP_DEMO_JUDGE_LATENCY_FIT_H
+#define CMD_CAP_DEMO_JUDGE_LATENCY_FIT_H
 
 #include <stddef.h>
 #include <stdint.h>
@@ -29,4 +29,4 @@ double		fit_estimate_noise(const int64_t *sorted_ns, size_t cnt);
 /* Fit a line, unless noise could change its slope by 0.5 or more. */
 struct fit	fit_line(const struct fit_point *points, size_t cnt);
 
-#endif /* CMD_CAP_DEMO_JUDGE_FIT_H */
+#endif /* CMD_CAP_DEMO_JUDGE_LATENCY_FIT_H */

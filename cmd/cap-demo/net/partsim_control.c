@@ -1,6 +1,6 @@
-/* control: send verbs to partsim, and read its answers. */
+/* partsim_control: send verbs to partsim, and read its answers. */
 
-#include "control.h"
+#include "partsim_control.h"
 
 #include <sys/socket.h>
 

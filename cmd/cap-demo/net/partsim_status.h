@@ -1,6 +1,6 @@
-/* status: the parts of partsim's "status json" that cap-demo uses. */
-#ifndef CMD_CAP_DEMO_NET_STATUS_H
-#define CMD_CAP_DEMO_NET_STATUS_H
+/* partsim_status: the parts of partsim's "status json" that cap-demo uses. */
+#ifndef CMD_CAP_DEMO_NET_PARTSIM_STATUS_H
+#define CMD_CAP_DEMO_NET_PARTSIM_STATUS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -41,4 +41,4 @@ struct net_status {
 struct net_status net_status_decode(const char *body);
 void	net_status_release(struct net_status *status);
 
-#endif /* CMD_CAP_DEMO_NET_STATUS_H */
+#endif /* CMD_CAP_DEMO_NET_PARTSIM_STATUS_H */

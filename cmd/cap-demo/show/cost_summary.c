@@ -1,6 +1,9 @@
-/* costs: sum up what each level refused, served stale and lost in a run. */
+/*
+ * cost_summary: sum up what each level refused, served stale and lost
+ * in a run.
+ */
 
-#include "fields.h"
+#include "result_fields.h"
 #include "show.h"
 
 #define LABEL_WIDTH	32

@@ -1,12 +1,13 @@
 /*
- * window: summarize the writes that fall into each of many windows of time.
+ * window_query: summarize the writes that fall into each of many windows of
+ * time.
  *
  * Each write has two times, usually its start and its end.  It falls into a
  * window if its first time is later than window.above, and its second time is
  * earlier than window.below.  n writes and windows take O(n log n) in all.
  */
-#ifndef CMD_CAP_DEMO_JUDGE_WINDOW_H
-#define CMD_CAP_DEMO_JUDGE_WINDOW_H
+#ifndef CMD_CAP_DEMO_JUDGE_WINDOW_QUERY_H
+#define CMD_CAP_DEMO_JUDGE_WINDOW_QUERY_H
 
 #include <stddef.h>
 #include <stdint.h>
@@ -36,4 +37,4 @@ struct window {
 int	window_summarize_writes(struct window_write *writes, size_t writes_cnt,
 	    struct window *windows, size_t windows_cnt);
 
-#endif /* CMD_CAP_DEMO_JUDGE_WINDOW_H */
+#endif /* CMD_CAP_DEMO_JUDGE_WINDOW_QUERY_H */

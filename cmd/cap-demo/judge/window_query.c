@@ -1,12 +1,13 @@
 /*
- * window: summarize the writes that fall into each of many windows of time.
+ * window_query: summarize the writes that fall into each of many windows of
+ * time.
  *
  * Writes are added in the order of second_ns, and a window is evaluated as soon
  * as all writes below its upper bound are in.  A Fenwick tree, indexed by
  * descending first_ns, then sums up those above its lower bound.
  */
 
-#include "window.h"
+#include "window_query.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,9 @@
-/* fields: describe the fields of the results once, for text, JSON and HTML. */
-#ifndef CMD_CAP_DEMO_SHOW_FIELDS_H
-#define CMD_CAP_DEMO_SHOW_FIELDS_H
+/*
+ * result_fields: describe the fields of the results once, for text, JSON and
+ * HTML.
+ */
+#ifndef CMD_CAP_DEMO_SHOW_RESULT_FIELDS_H
+#define CMD_CAP_DEMO_SHOW_RESULT_FIELDS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -63,4 +66,4 @@ void	add_json_ms(struct json_writer *json, const char *name, int64_t ns);
 void	add_json_fields(struct json_writer *json, const struct field *fields,
 	    int verbs, const void *stats);
 
-#endif /* CMD_CAP_DEMO_SHOW_FIELDS_H */
+#endif /* CMD_CAP_DEMO_SHOW_RESULT_FIELDS_H */

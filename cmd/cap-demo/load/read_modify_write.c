@@ -1,4 +1,4 @@
-/* update: read, modify and write a set or a counter. */
+/* read_modify_write: read, modify and write a set or a counter. */
 
 #include <err.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* show: print the results as text, 80 columns wide. */
+/* text: print the results as text, 80 columns wide. */
 
 #include "show.h"
 
@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "fields.h"
+#include "result_fields.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"
 

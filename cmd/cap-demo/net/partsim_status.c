@@ -1,6 +1,6 @@
-/* status: decode partsim's reply to "status json". */
+/* partsim_status: decode partsim's reply to "status json". */
 
-#include "status.h"
+#include "partsim_status.h"
 
 #include <err.h>
 #include <stdlib.h>

@@ -1,14 +1,14 @@
 /*
- * plots: draw the report's plots of availability, latency, stale reads and
- * writes.
+ * report_plots: draw the report's plots of availability, latency, stale reads
+ * and writes.
  */
 
 #include <err.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "fields.h"
-#include "plot.h"
+#include "gnuplot.h"
+#include "result_fields.h"
 #include "show.h"
 #include "lib/base/exits.h"
 #include "lib/base/num.h"

@@ -1,5 +1,5 @@
 /*
- * commands: run the user's get and put commands as the load of probe.
+ * probe_commands: run the user's get and put commands as the load of probe.
  *
  * Each operation is a process.  Its exit status is the outcome, and the first
  * line of its output is the value.  A put that fails may have happened, unless

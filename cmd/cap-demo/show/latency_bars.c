@@ -1,10 +1,13 @@
-/* bars: the chart of latency against delay that pacelc shows at a terminal. */
+/*
+ * latency_bars: the chart of latency against delay that pacelc shows at a
+ * terminal.
+ */
 
 #include <sys/param.h>
 
 #include <string.h>
 
-#include "fields.h"
+#include "result_fields.h"
 #include "show.h"
 #include "lib/base/num.h"
 

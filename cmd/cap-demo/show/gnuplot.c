@@ -1,9 +1,9 @@
 /*
- * plot: build a gnuplot script, run it, and embed the SVG in the HTML
+ * gnuplot: build a gnuplot script, run it, and embed the SVG in the HTML
  * report.
  */
 
-#include "plot.h"
+#include "gnuplot.h"
 
 #include <sys/mman.h>
 #include <sys/wait.h>

@@ -1,4 +1,7 @@
-/* digests: ask the replicas for their state, to see when they are equal. */
+/*
+ * compare_digests: ask the replicas for their state, to see when they are
+ * equal.
+ */
 
 #include "inside.h"
 

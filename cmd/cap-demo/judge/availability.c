@@ -1,6 +1,7 @@
 /*
- * available: count what each node answered in each phase.  A node is compared
- * with itself, so a store that is always a little slow is not unavailable.
+ * availability: count what each node answered in each phase.  A node is
+ * compared with itself, so a store that is always a little slow is not
+ * unavailable.
  */
 
 #include <err.h>

@@ -1,6 +1,6 @@
 /*
- * links: make the partition, and collect partsim's evidence of its effect on
- * the links, and of other faults.
+ * partition: make the partition, and collect partsim's evidence of its effect
+ * on the links, and of other faults.
  */
 
 #include <err.h>
@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "net.h"
-#include "status.h"
+#include "partsim_status.h"
 #include "lib/base/exits.h"
 
 /* --- the state of the links ----------------------------------------------- */

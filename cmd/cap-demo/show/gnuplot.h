@@ -1,13 +1,13 @@
 /*
- * plot: draw a figure for the HTML report with gnuplot(1), and give it a legend
- * and a caption.
+ * gnuplot: draw a figure for the HTML report with gnuplot(1), and give it a
+ * legend and a caption.
  *
  * Colours are chosen for a light page; the style sheet inverts them for a dark
  * one.  Errors end the program, except that a plot which gnuplot fails to draw
  * is left out.
  */
-#ifndef CMD_CAP_DEMO_SHOW_PLOT_H
-#define CMD_CAP_DEMO_SHOW_PLOT_H
+#ifndef CMD_CAP_DEMO_SHOW_GNUPLOT_H
+#define CMD_CAP_DEMO_SHOW_GNUPLOT_H
 
 #include <stdbool.h>
 #include <stdio.h>
@@ -50,4 +50,4 @@ void	plot_end(struct plot *plot, FILE *file, const char *caption);
 /* Was a plot left out because gnuplot failed? */
 bool	plot_any_failed(void);
 
-#endif /* CMD_CAP_DEMO_SHOW_PLOT_H */
+#endif /* CMD_CAP_DEMO_SHOW_GNUPLOT_H */

@@ -1,9 +1,12 @@
-/* sweep: the latency and staleness at each delay that the verb pacelc tries. */
-#ifndef CMD_CAP_DEMO_JUDGE_SWEEP_H
-#define CMD_CAP_DEMO_JUDGE_SWEEP_H
+/*
+ * delay_sweep: the latency and staleness at each delay that the verb pacelc
+ * tries.
+ */
+#ifndef CMD_CAP_DEMO_JUDGE_DELAY_SWEEP_H
+#define CMD_CAP_DEMO_JUDGE_DELAY_SWEEP_H
 
-#include "fit.h"
 #include "judge.h"
+#include "latency_fit.h"
 
 /*
  * Eventual reads are put into this many steps by the time since the last write,
@@ -44,4 +47,4 @@ extern const int64_t pbs_steps_ms[PBS_STEPS];
 void	sweep_compute_figures(const struct recording *recording,
 	    struct sweep *sweep);
 
-#endif /* CMD_CAP_DEMO_JUDGE_SWEEP_H */
+#endif /* CMD_CAP_DEMO_JUDGE_DELAY_SWEEP_H */

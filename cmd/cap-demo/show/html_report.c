@@ -1,6 +1,7 @@
 /*
- * report: write one HTML page with all results.  A plot is 440 pixels wide, so
- * that it can be read on a telephone; wider pages show two beside each other.
+ * html_report: write one HTML page with all results.  A plot is 440 pixels
+ * wide, so that it can be read on a telephone; wider pages show two beside each
+ * other.
  */
 
 #include <sys/stat.h>
@@ -13,8 +14,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "fields.h"
-#include "plot.h"
+#include "gnuplot.h"
+#include "result_fields.h"
 #include "show.h"
 #include "cmd/cap-demo/base/signals.h"
 #include "cmd/cap-demo/record/history.h"

@@ -1,4 +1,4 @@
-/* answer: record a replica's answer to an operation. */
+/* record_answer: record a replica's answer to an operation. */
 
 #include <err.h>
 #include <stdlib.h>

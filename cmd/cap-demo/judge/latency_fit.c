@@ -1,6 +1,6 @@
-/* fit: fit a line to latency against delay, by least squares. */
+/* latency_fit: fit a line to latency against delay, by least squares. */
 
-#include "fit.h"
+#include "latency_fit.h"
 
 #include <math.h>
 

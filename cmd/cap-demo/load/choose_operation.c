@@ -1,5 +1,5 @@
 /*
- * choice: define the keys on our replicas, and choose each operation
+ * choose_operation: define the keys on our replicas, and choose each operation
  * at random.
  */
 

@@ -1,5 +1,5 @@
 /*
- * op: carry out the operations of clients, as their coordinator.
+ * coordinator: carry out the operations of clients, as their coordinator.
  *
  * An answer may be queued before its write is durable: output buffers are only
  * sent after the store was committed.

@@ -1,12 +1,13 @@
 /*
- * sweep: compute the latency and staleness at each delay that pacelc tries.
+ * delay_sweep: compute the latency and staleness at each delay that pacelc
+ * tries.
  *
  * The slope of latency against delay is the number of one-way delays that an
  * operation waits for.  The fit uses the tenth percentile, because a busy
  * machine disturbs the fastest operations least.
  */
 
-#include "sweep.h"
+#include "delay_sweep.h"
 
 #include <err.h>
 #include <stdlib.h>
