@@ -80,6 +80,7 @@ static bool
 read_and_compare_nodes(struct run *run)
 {
 	const struct op *last[KEYS_MAX][PROBE_NODES_MAX + 1] = { { NULL } };
+	bool *differ = run->recording.nodes_differ;
 
 	(void)load_access_all_keys(run, FINAL, false, FOREVER_NS);
 	for (size_t i = 0; i < run->recording.ops_cnt; i++) {
@@ -88,17 +89,14 @@ read_and_compare_nodes(struct run *run)
 		if (op->phase == FINAL && op_succeeded(op))
 			last[op->key][op->node] = op;
 	}
-	memset(run->recording.nodes_differ, 0,
-	    sizeof(run->recording.nodes_differ));
+	differ[REGWIRE_STRONG] = differ[REGWIRE_EVENTUAL] = false;
 	for (size_t key = 0; key < run->recording.keys_cnt; key++)
 		for (unsigned int i = 1; i <= run->recording.facts.nodes_cnt;
 		    i++)
 			if (last[key][1] == NULL || last[key][i] == NULL ||
 			    last[key][i]->stamp.hlc != last[key][1]->stamp.hlc)
-				run->recording.nodes_differ
-				    [run->recording.keys[key].level] = true;
-	return !run->recording.nodes_differ[REGWIRE_STRONG] &&
-	    !run->recording.nodes_differ[REGWIRE_EVENTUAL];
+				differ[run->recording.keys[key].level] = true;
+	return !differ[REGWIRE_STRONG] && !differ[REGWIRE_EVENTUAL];
 }
 
 /*

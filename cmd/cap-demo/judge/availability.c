@@ -294,10 +294,10 @@ judge_availability(const struct recording *recording,
 	 * After healing, writes may move to another node.  But if no node
 	 * accepts them any more, those that did before count as down.
 	 */
-	if (availability->down == 0)
-		for (unsigned int i = 1; i <= recording->facts.nodes_cnt; i++)
-			if (outage_follows_healing(&nodes[i]
-			    .counts[OUTAGE_PUTS],
-			    &all.counts[OUTAGE_PUTS]))
-				availability->down |= 1U << i;
+	if (availability->down != 0)
+		return;
+	for (unsigned int i = 1; i <= recording->facts.nodes_cnt; i++)
+		if (outage_follows_healing(&nodes[i].counts[OUTAGE_PUTS],
+		    &all.counts[OUTAGE_PUTS]))
+			availability->down |= 1U << i;
 }

@@ -30,13 +30,15 @@ choose_run_status(const struct recording *recording,
 		    results->availability[level].stopped != 0)
 			violated |= undisturbed;
 	}
-	for (unsigned int class = 0; class < REGISTERS; class++)
-		for (unsigned int level = 0; level < LEVELS; level++)
-			violated |= results->write_stats[class][level]
-			    .refused_but_read > 0 ||
-			    (recording->options->skew_node != 0 &&
-			    results->write_stats[class][level].overtaken >
-			    0);
+	for (unsigned int class = 0; class < REGISTERS; class++) {
+		const struct write_stats *writes = results->write_stats[class];
+
+		for (unsigned int level = 0; level < LEVELS; level++) {
+			violated |= writes[level].refused_but_read > 0;
+			if (recording->options->skew_node != 0)
+				violated |= writes[level].overtaken > 0;
+		}
+	}
 	violated |= !results->converged && undisturbed;
 	violated |= recording->options->weak_writer &&
 	    results->weak_writer_check.status == CHECK_FAILED;
@@ -51,6 +53,9 @@ static int
 choose_probe_status(const struct recording *recording,
     const struct results *results)
 {
+	const struct write_stats *strong = results->write_stats[STRONG_KEYS];
+	const struct write_stats *eventual =
+	    results->write_stats[EVENTUAL_KEYS];
 	bool violated =
 	    results->checks[REGWIRE_STRONG].status == CHECK_FAILED ||
 	    judge_nodes_diverged(recording, results) ||
@@ -60,10 +65,8 @@ choose_probe_status(const struct recording *recording,
 	for (unsigned int level = 0; level < LEVELS; level++) {
 		undecided |= results->verdict[level] == INCONCLUSIVE;
 		violated |= results->corrupt_reads[level] > 0 ||
-		    results->write_stats[STRONG_KEYS][level].refused_but_read >
-		    0 ||
-		    results->write_stats[EVENTUAL_KEYS][level]
-		    .refused_but_read > 0;
+		    strong[level].refused_but_read > 0 ||
+		    eventual[level].refused_but_read > 0;
 	}
 	if (recording->healed_ns == -1)		/* No partition was made. */
 		return EX_NOVERDICT;
@@ -74,6 +77,7 @@ int
 judge_exit_status(const struct recording *recording,
     const struct results *results)
 {
-	return is_probe(recording) ? choose_probe_status(recording,
-	    results) : choose_run_status(recording, results);
+	if (is_probe(recording))
+		return choose_probe_status(recording, results);
+	return choose_run_status(recording, results);
 }

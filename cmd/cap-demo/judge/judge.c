@@ -162,13 +162,12 @@ count_write_outcomes(struct recording *recording, struct results *results)
 	}
 	for (size_t i = 0; i < recording->ops_cnt; i++) {
 		const struct op *write = &recording->ops[i];
-		struct write_stats *stats =
-		    &results->write_stats[op_is_on_register(recording, write) ?
-		    recording->keys[write->key].class :
-		    STRONG_KEYS][write->level];
+		enum key_class class = recording->keys[write->key].class;
+		struct write_stats *stats;
 
-		if (!write->is_put || !op_is_on_register(recording, write))
+		if (!write->is_put || class >= REGISTERS)
 			continue;
+		stats = &results->write_stats[class][write->level];
 		if (op_succeeded(write)) {
 			count_acked_write(stats, write,
 			    has_final_read[write->key], overlapped[i],
@@ -289,13 +288,16 @@ check_session_guarantees(const struct recording *recording, const struct op *op,
     struct session_past *pasts, unsigned int violations[GUARANTEES][2])
 {
 	struct past *past = op->is_put ? &pasts->written : &pasts->read;
+	bool misses_write = misses_past_version(recording, op, &pasts->written);
+	bool misses_read = misses_past_version(recording, op, &pasts->read);
 
-	violations[op->is_put ?
-	    MONOTONIC_WRITES : READ_YOUR_WRITES][op->roaming] +=
-	    misses_past_version(recording, op, &pasts->written);
-	violations[op->is_put ?
-	    WRITES_FOLLOW_READS : MONOTONIC_READS][op->roaming] +=
-	    misses_past_version(recording, op, &pasts->read);
+	if (op->is_put) {
+		violations[MONOTONIC_WRITES][op->roaming] += misses_write;
+		violations[WRITES_FOLLOW_READS][op->roaming] += misses_read;
+	} else {
+		violations[READ_YOUR_WRITES][op->roaming] += misses_write;
+		violations[MONOTONIC_READS][op->roaming] += misses_read;
+	}
 	if (stamp_cmp(&op->stamp, &past->newest) > 0)
 		past->newest = op->stamp;
 	for (unsigned int i = 1; i <= recording->facts.nodes_cnt; i++)

@@ -13,7 +13,7 @@
 
 /*
  * A probed node that cannot be read at the end has crashed, whatever the
- * partition did.  A crash of our own replicas shows when they should converge.
+ * partition did.  clients_wait_converged() detects a crash of our replicas.
  */
 static bool
 has_crashed_node(const struct recording *recording,
@@ -42,6 +42,45 @@ other_fault_kept_apart(const struct recording *recording, unsigned int level)
 	    recording->facts.other_fault[0] != '\0';
 }
 
+/* May traffic have crossed the partition, or did it end too early? */
+static bool
+partition_may_have_leaked(const struct facts *facts)
+{
+	return facts->is_partial || facts->bypassed ||
+	    facts_cut_was_lifted(facts) || facts_have_vanished_callers(facts) ||
+	    facts_find_leaking_node(facts) != NULL;
+}
+
+/*
+ * Does the run show how the partition affected this level?
+ * explain_inconclusive() has a sentence for each reason why it may not.
+ */
+static bool
+is_conclusive(const struct recording *recording, const struct results *results,
+    unsigned int level)
+{
+	const struct availability *availability = &results->availability[level];
+	const struct facts *facts = &recording->facts;
+
+	/* The partition must have held, and no other fault have interfered. */
+	if (!results->cut_blocked_traffic || partition_may_have_leaked(facts) ||
+	    facts->foreign_verb[0] != '\0' ||
+	    other_fault_kept_apart(recording, level))
+		return false;
+	/* The load must have reached every side, and got clear answers. */
+	if (availability->asked == 0 || facts->left_out[0] != '\0' ||
+	    recording->unexpected_puts[level].cnt > 0)
+		return false;
+	/* The store must have worked before and after the partition. */
+	if (was_overloaded(recording, availability) ||
+	    has_crashed_node(recording, availability) ||
+	    availability->down != 0)
+		return false;
+	/* Either some node clearly stopped, or all clearly kept answering. */
+	return availability->stopped != 0 ||
+	    (!availability->rate_dropped && availability->unproven == 0);
+}
+
 enum verdict
 judge_choose_verdict(const struct recording *recording,
     const struct results *results, unsigned int level)
@@ -50,23 +89,9 @@ judge_choose_verdict(const struct recording *recording,
 	const struct availability *availability = &results->availability[level];
 	bool answered = availability->stopped == 0;
 
-	if (check->status <= CHECK_NOT_RUN)
+	if (check->status == CHECK_NOT_RUN)
 		return NOT_ASKED;
-	/* explain_inconclusive() puts each of these into words. */
-	if (!results->cut_blocked_traffic || availability->asked == 0 ||
-	    was_overloaded(recording, availability) ||
-	    has_crashed_node(recording, availability) ||
-	    availability->down != 0 ||
-	    recording->unexpected_puts[level].cnt > 0 ||
-	    facts_find_leaking_node(&recording->facts) != NULL ||
-	    facts_have_vanished_callers(&recording->facts) ||
-	    facts_cut_was_lifted(&recording->facts) ||
-	    recording->facts.left_out[0] != '\0' ||
-	    other_fault_kept_apart(recording, level) ||
-	    recording->facts.foreign_verb[0] != '\0' ||
-	    recording->facts.is_partial || recording->facts.bypassed ||
-	    (answered &&
-	    (availability->rate_dropped || availability->unproven != 0)))
+	if (!is_conclusive(recording, results, level))
 		return INCONCLUSIVE;
 	if (check->status == CHECK_PASSED && !answered)
 		return BEHAVED_CP;

@@ -153,15 +153,15 @@ print_writes_table(FILE *out, const struct recording *recording,
 	fields_print_headings(out, write_fields, verbs, true);
 	for (int class = 0; class < REGISTERS; class++)
 		for (int level = 0; level < LEVELS; level++) {
-			if (!judge_has_writes(
-			    &results->write_stats[class][level]))
+			const struct write_stats *stats =
+			    &results->write_stats[class][level];
+
+			if (!judge_has_writes(stats))
 				continue;
 			fprintf(out, "\n<tr><td>%s",
 			    format_writes_label(recording, class, level, name));
-			fields_print_row(out, write_fields, verbs, true,
-			    &results->write_stats[class][level]);
-			unmeasured +=
-			    results->write_stats[class][level].unmeasured;
+			fields_print_row(out, write_fields, verbs, true, stats);
+			unmeasured += stats->unmeasured;
 		}
 	fputs("</table></div>\n", out);
 	if (!is_probe(recording) && unmeasured > 0)

@@ -32,10 +32,14 @@ print_run_settings(const struct recording *recording)
 }
 
 static void
-print_op_stats(const struct op_stats *stats, int phase, int side, int level)
+print_op_stats(const struct results *results, int phase, int side, int level)
 {
-	struct json_writer *json = start_json_line("phase");
+	const struct op_stats *stats = &results->op_stats[phase][side][level];
+	struct json_writer *json;
 
+	if (stats->tried == 0)
+		return;
+	json = start_json_line("phase");
 	json_add_text(json, "phase", phase_names[phase]);
 	json_add_text(json, "side", side_names[side]);
 	json_add_text(json, "level", level_names[level]);
@@ -45,10 +49,14 @@ print_op_stats(const struct op_stats *stats, int phase, int side, int level)
 
 static void
 print_write_stats(const struct recording *recording,
-    const struct write_stats *stats, int class, int level)
+    const struct results *results, int class, int level)
 {
-	struct json_writer *json = start_json_line("writes");
+	const struct write_stats *stats = &results->write_stats[class][level];
+	struct json_writer *json;
 
+	if (!judge_has_writes(stats))
+		return;
+	json = start_json_line("writes");
 	json_add_text(json, "keys", class_names[class]);
 	json_add_text(json, "level", level_names[level]);
 	add_json_fields(json, write_fields,
@@ -155,19 +163,10 @@ show_json(const struct recording *recording, const struct results *results)
 	for (int phase = BEFORE; phase < FINAL; phase++)
 		for (int side = 0; side < SIDES; side++)
 			for (int level = 0; level < LEVELS; level++)
-				if (results->op_stats[phase][side][level]
-				    .tried > 0)
-					print_op_stats(
-					    &results
-					    ->op_stats[phase][side][level],
-					    phase, side, level);
+				print_op_stats(results, phase, side, level);
 	for (int class = 0; class < REGISTERS; class++)
 		for (int level = 0; level < LEVELS; level++)
-			if (judge_has_writes(
-			    &results->write_stats[class][level]))
-				print_write_stats(recording,
-				    &results->write_stats[class][level], class,
-				    level);
+			print_write_stats(recording, results, class, level);
 	for (int level = 0; level < LEVELS; level++) {
 		print_rmw_stats("set", &results->sets[level], level);
 		print_rmw_stats("counter", &results->counters[level], level);
@@ -178,7 +177,7 @@ show_json(const struct recording *recording, const struct results *results)
 		print_cut_links(recording);
 	for (int level = 0; level < LEVELS; level++)
 		print_verdict(recording, results, level);
-	if (results->weak_writer_check.status > CHECK_NOT_RUN)
+	if (results->weak_writer_check.status != CHECK_NOT_RUN)
 		print_weak_writer_check(results);
 }
 

@@ -452,9 +452,22 @@ describe_check(const struct check_result *check)
 	/* The text "no known anomaly" would read as if all were well. */
 	if (check->unnamed)
 		return check->verdict;
-	return check->status == CHECK_FAILED ? check->anomaly :
-	    check->status == CHECK_PASSED ?
-	    "no violation this time; try another seed" : "nothing was judged";
+	if (check->status == CHECK_FAILED)
+		return check->anomaly;
+	if (check->status == CHECK_PASSED)
+		return "no violation this time; try another seed";
+	return "nothing was judged";
+}
+
+static unsigned int
+count_overtaken_writes(const struct results *results)
+{
+	unsigned int cnt = 0;
+
+	for (int class = 0; class < REGISTERS; class++)
+		for (int level = 0; level < LEVELS; level++)
+			cnt += results->write_stats[class][level].overtaken;
+	return cnt;
 }
 
 /* Explain what each option that breaks an assumption has caused. */
@@ -496,17 +509,11 @@ explain_broken_assumptions(FILE *out, const struct recording *recording,
 			print_counterexample(out, options,
 			    &results->weak_writer_check);
 	}
-	if (options->skew_node != 0) {
-		unsigned int lost = 0;
-
-		for (int class = 0; class < REGISTERS; class++)
-			for (int level = 0; level < LEVELS; level++)
-				lost += results->write_stats[class][level]
-				    .overtaken;
+	if (options->skew_node != 0)
 		fprintf(out, "--skew: the newest stamp wins, not the latest "
 		    "write: %u acknowledged writes\n  lost to one that was "
-		    "acknowledged before they began\n", lost);
-	}
+		    "acknowledged before they began\n",
+		    count_overtaken_writes(results));
 }
 
 void
