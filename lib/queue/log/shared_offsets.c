@@ -135,8 +135,8 @@ wal_visible(const struct wal *wal)
 {
 	uint64_t pos = shared_load(&wal->offsets->visible);
 
-	return (
-	    struct wal_mark){ pos, shared_load(&wal->offsets->visible_seq) };
+	return (struct wal_mark){ pos,
+	    shared_load(&wal->offsets->visible_seq) };
 }
 
 struct wal_mark
@@ -144,8 +144,8 @@ wal_durable(const struct wal *wal)
 {
 	uint64_t pos = shared_load(&wal->offsets->durable);
 
-	return (
-	    struct wal_mark){ pos, shared_load(&wal->offsets->durable_seq) };
+	return (struct wal_mark){ pos,
+	    shared_load(&wal->offsets->durable_seq) };
 }
 
 uint64_t
