@@ -23,7 +23,7 @@
 #include <unistd.h>
 
 #include "partsim.h"
-#include "cmd/partsim/disk/filter.h"
+#include "cmd/partsim/disk/seccomp_filter.h"
 #include "cmd/partsim/host/supervisor_protocol.h"
 #include "lib/base/exits.h"
 #include "lib/cli/command_escape.h"

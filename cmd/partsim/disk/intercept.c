@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "caller.h"
-#include "filter.h"
+#include "seccomp_filter.h"
 #include "path_calls.h"
 
 #define PROC_PATH_LEN		64

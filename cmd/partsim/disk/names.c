@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "change.h"
+#include "name_change.h"
 #include "lib/base/array.h"
 #include "lib/base/clock.h"
 #include "lib/base/num.h"

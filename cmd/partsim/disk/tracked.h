@@ -7,7 +7,7 @@
 
 #include <sys/queue.h>
 
-#include "kept.h"
+#include "spared_files.h"
 #include "snapshot.h"
 #include "undo.h"
 

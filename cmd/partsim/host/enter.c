@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "inside.h"
-#include "cmd/partsim/disk/filter.h"
+#include "cmd/partsim/disk/seccomp_filter.h"
 #include "lib/base/exits.h"
 #include "lib/netctl/netctl.h"
 #include "lib/os/sock.h"

@@ -6,7 +6,7 @@
  *
  * Layout:  drive.c decides when each seat acts, workload/ what it asks.
  *          client_slot.c follows one operation, by way of client.c and
- *          answer.c, and gives its outcome to recorder.c and tally.c.  final.c
+ *          answer.c, and gives its outcome to recorder.c and tally.c.  final_reads.c
  *          repeats the final reads.
  * Errors:  are printed, and end the run after all clients have been ended.
  */

@@ -11,7 +11,7 @@
 
 #include "diagnose.h"
 #include "cmd/lincheck/history/faults/experiment.h"
-#include "cmd/lincheck/run/drive/final.h"
+#include "cmd/lincheck/run/drive/final_reads.h"
 
 #define NEMESIS_NAMES	"isolate, pause, kill, powercut, stale or all"
 

@@ -24,7 +24,7 @@ struct workload {
 	bool only_writes;		/* A power cut is about to happen. */
 	struct uptake uptake;
 
-	/* The rest belongs to workload.c and ask.c. */
+	/* The rest belongs to workload.c and build_request.c. */
 	unsigned int run_id;		/* It is a part of each key. */
 	struct coverage coverage;
 	uint64_t involved_nodes;

@@ -1,6 +1,6 @@
-/* kept: see kept.h. */
+/* spared_files: see spared_files.h. */
 
-#include "kept.h"
+#include "spared_files.h"
 
 #include <sys/stat.h>
 

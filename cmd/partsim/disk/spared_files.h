@@ -1,5 +1,5 @@
 /*
- * kept: the files with unsynced data that a power cut will not undo, and why.
+ * spared_files: the files with unsynced data that a power cut will not undo, and why.
  *
  * The list serves only the report of the cut, so it holds no descriptors.  It
  * may therefore name a deleted file whose inode has been used again.  The time
@@ -9,8 +9,8 @@
  * Limits:  beyond KEPT_FILES_MAX, the list begins again and is incomplete.
  * Errors:  none.  Without memory the list is incomplete too.
  */
-#ifndef CMD_PARTSIM_DISK_KEPT_H
-#define CMD_PARTSIM_DISK_KEPT_H
+#ifndef CMD_PARTSIM_DISK_SPARED_FILES_H
+#define CMD_PARTSIM_DISK_SPARED_FILES_H
 
 #include <sys/types.h>
 
@@ -41,4 +41,4 @@ bool	kept_take(struct kept *kept, dev_t device, ino_t inode,
 	    const char *path, enum undo_reason *reason);
 void	kept_clear(struct kept *kept);
 
-#endif /* CMD_PARTSIM_DISK_KEPT_H */
+#endif /* CMD_PARTSIM_DISK_SPARED_FILES_H */

@@ -1,6 +1,6 @@
-/* final: see final.h. */
+/* final_reads: see final_reads.h. */
 
-#include "final.h"
+#include "final_reads.h"
 
 #include <sys/param.h>
 

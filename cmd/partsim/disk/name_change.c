@@ -1,6 +1,6 @@
-/* change: see change.h. */
+/* name_change: see name_change.h. */
 
-#include "change.h"
+#include "name_change.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
-/* final: read everything back at each node, until the store has settled. */
-#ifndef CMD_LINCHECK_RUN_DRIVE_FINAL_H
-#define CMD_LINCHECK_RUN_DRIVE_FINAL_H
+/* final_reads: read everything back at each node, until the store has settled. */
+#ifndef CMD_LINCHECK_RUN_DRIVE_FINAL_READS_H
+#define CMD_LINCHECK_RUN_DRIVE_FINAL_READS_H
 
 #include "drive.h"
 
@@ -26,4 +26,4 @@ struct final_result {
 void	final_read_all(struct drive *drive, const struct final_plan *plan,
 	    struct final_result *result);
 
-#endif /* CMD_LINCHECK_RUN_DRIVE_FINAL_H */
+#endif /* CMD_LINCHECK_RUN_DRIVE_FINAL_READS_H */

@@ -1,6 +1,6 @@
-/* filter: see filter.h. */
+/* seccomp_filter: see seccomp_filter.h. */
 
-#include "filter.h"
+#include "seccomp_filter.h"
 
 #include <sys/ioctl.h>
 #include <sys/mman.h>

@@ -1,6 +1,6 @@
-/* change: one change of a name on the disk, and its reversal; see names.h. */
-#ifndef CMD_PARTSIM_DISK_CHANGE_H
-#define CMD_PARTSIM_DISK_CHANGE_H
+/* name_change: one change of a name on the disk, and its reversal; see names.h. */
+#ifndef CMD_PARTSIM_DISK_NAME_CHANGE_H
+#define CMD_PARTSIM_DISK_NAME_CHANGE_H
 
 #include "inodes.h"
 #include "names.h"
@@ -42,4 +42,4 @@ enum names_gap change_undo(const struct change *change, struct inodes *inodes,
 	    struct names_report *report);
 void	change_release(struct change *change);
 
-#endif /* CMD_PARTSIM_DISK_CHANGE_H */
+#endif /* CMD_PARTSIM_DISK_NAME_CHANGE_H */

@@ -1,11 +1,11 @@
 /*
- * filter: the system calls that are held on a host with a disk, and the seccomp
+ * seccomp_filter: the system calls that are held on a host with a disk, and the seccomp
  * filter that holds them; see intercept.h.
  *
  * Errors:  -1 with errno; never prints, never exits.
  */
-#ifndef CMD_PARTSIM_DISK_FILTER_H
-#define CMD_PARTSIM_DISK_FILTER_H
+#ifndef CMD_PARTSIM_DISK_SECCOMP_FILTER_H
+#define CMD_PARTSIM_DISK_SECCOMP_FILTER_H
 
 #include <stdbool.h>
 
@@ -54,4 +54,4 @@ int	filter_install(bool strict);
  */
 int	filter_probe(void);
 
-#endif /* CMD_PARTSIM_DISK_FILTER_H */
+#endif /* CMD_PARTSIM_DISK_SECCOMP_FILTER_H */
